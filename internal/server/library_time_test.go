@@ -1,24 +1,36 @@
 package server
 
 import (
-	"fmt"
+	"sync/atomic"
 	"testing"
+	"time"
 
-	"sigrun/internal/netio"
-	"sigrun/internal/testkit"
+	"sigrun/internal/clock"
+	"sigrun/internal/vfs"
 )
+
+// steppingClock advances by step each time it is read, so that work takes as long as
+// the test says on any machine.
+type steppingClock struct {
+	*clock.Manual
+	step atomic.Int64 // nanoseconds
+}
+
+func (c *steppingClock) Mono() int64 {
+	c.Advance(time.Duration(c.step.Load()))
+	return c.Manual.Mono()
+}
 
 // TestSlowLibrary: a client may not load a library whose code takes long. One that is
 // among the data was accepted once, and is there however slow the machine is now.
 func TestSlowLibrary(t *testing.T) {
-	steps := 100_000_000
-	if testkit.Race {
-		steps /= 10
-	}
-	code := fmt.Sprintf("#!lua name=slow\nfor i = 1, %d do end\nserver.register_function('f', function() return 'ran' end)", steps)
-	r := startBusy(t, netio.DriverAuto, 1)
-	c := r.dial()
-	wantText(t, c.Do("FUNCTION", "LOAD", code), "ERR Error registering functions: ERR FUNCTION LOAD timeout")
-	r.persist.KeepLibrary([]byte(code))
+	const code = "#!lua name=slow\nfor i = 1, 100000 do end\nserver.register_function('f', function() return 'ran' end)"
+	clk := &steppingClock{Manual: clock.NewManual(1_700_000_000_000_000)}
+	c := client(t, startOn(t, vfs.NewMem(), clk))
+	wantText(t, c.Do("FUNCTION", "LOAD", code), "slow")
+
+	clk.step.Store(int64(time.Second))
+	wantText(t, c.Do("FUNCTION", "LOAD", "REPLACE", code), "ERR Error registering functions: ERR FUNCTION LOAD timeout")
+	c.MustDo("DEBUG", "RELOAD")
 	wantText(t, c.Do("FCALL", "f", "0"), "ran")
 }
