@@ -1,4 +1,4 @@
-# The same words for people and for CI. `make` alone builds; `make help` lists all.
+# People and CI use the same targets. `make` builds; `make help` lists the rest.
 
 GO      ?= go
 FUZZTIME ?= 20s
@@ -7,23 +7,22 @@ ARGS    ?=
 
 export CGO_ENABLED = 0
 
-# Packages whose tests run a second time under the race detector: those in
-# which goroutines meet, and the module's own package, which joins them all. The
-# list may name packages that do not exist yet. The client libraries then meet a
-# server built with the detector, too.
+# Packages whose tests run again under the race detector: the concurrent ones, and
+# the root package, which joins them all. The list may name packages that do not
+# exist yet. The client tests also run against a server built with the detector.
 RACE := clock thread vfs offheap bigbuf netio keyspace feed rdb aof stats pubsub tracking config acl audit metrics \
 	snapshot persist exec server testkit
 RACE_PKGS = $(patsubst %,./%,$(wildcard $(addprefix internal/,$(RACE))))
 
-# Packages whose tests run again with the net.Conn driver, the only one that
-# systems other than Linux have.
+# Packages whose tests run again with the net.Conn driver, the only driver outside
+# Linux.
 PORTABLE_PKGS = $(patsubst %,./%,$(wildcard internal/netio internal/exec internal/server test/compat))
 
-# Long tests in which the driver has no part: they have no server of ours, or ask it one
-# question after the other about what commands do.
+# Long tests that do not depend on the driver: they either start no Sigrun or send
+# it one command at a time.
 OF_NO_DRIVER := '^(TestPeerEqualsItself|TestFindsSeededDifference|TestEdges|TestReplay|TestStreamDumps)$$'
 
-# Long tests of what files hold: the race detector has nothing to see there.
+# Long tests of file contents, in which the race detector has nothing to find.
 OF_FILES := '(GoBothWays|Flips)$$'
 
 CROSS := linux/arm64 darwin/arm64 windows/amd64
@@ -31,35 +30,35 @@ CROSS := linux/arm64 darwin/arm64 windows/amd64
 .PHONY: build help run check fmt vet staticcheck lint cross \
 	peers test test-unit test-invariants test-portable race compat faults clients bench profile fuzz clean
 
-build: ## the server, bin/sigrun
+build: ## build bin/sigrun
 	$(GO) build -trimpath -o bin/sigrun ./cmd/sigrun
 
-help: ## this list
+help: ## show this list
 	@sed -nE 's/^([a-z-]+):.* ## (.*)/  \1\t\2/p' $(MAKEFILE_LIST) | expand -t 20
 
 run: build ## build, then serve on PORT (6379) with ARGS
 	bin/sigrun server --port $(PORT) $(ARGS)
 
-# --- what must hold before anything runs -------------------------------------
+# --- static checks ------------------------------------------------------------
 
-check: fmt vet staticcheck lint cross ## all that must hold before anything runs
+check: fmt vet staticcheck lint cross ## run all static checks
 
-fmt: ## gofmt
+fmt: ## check formatting with gofmt
 	@out=$$(gofmt -l $(wildcard *.go bench cmd internal test)); \
 	if [ -n "$$out" ]; then echo "not gofmt-ed:"; echo "$$out"; exit 1; fi
 
-vet: ## go vet, also of the code behind build tags
+vet: ## run go vet, also on code behind build tags
 	$(GO) vet ./...
 	$(GO) vet -tags 'invariants portable clients' ./...
 
-staticcheck: ## bugs and dead code that vet does not see
+staticcheck: ## find bugs and dead code that vet misses
 	$(GO) tool staticcheck ./...
 
-lint: ## the project's own style: layers, doors, sizes, comments
+lint: ## check the project's style rules: layers, doors, sizes, comments
 	$(GO) test -count=1 ./internal/lint
 
 # go vet type-checks the tests too, so that they stay portable.
-cross: ## type-check for every system
+cross: ## type-check for the other supported systems
 	@set -e; for target in $(CROSS); do \
 		echo "cross $$target"; \
 		GOOS=$${target%/*} GOARCH=$${target#*/} $(GO) vet ./...; \
@@ -67,12 +66,12 @@ cross: ## type-check for every system
 
 # --- tests --------------------------------------------------------------------
 
-# Tests that start servers are never taken from the test cache: it does not know
-# that the server's code has changed. Hence -count=1 throughout.
-test: test-unit test-invariants test-portable race ## all tests that a change has to pass
+# Go's test cache cannot tell that the code of a server started by a test has
+# changed, so every target passes -count=1.
+test: test-unit test-invariants test-portable race ## run every test that a change has to pass
 
-# A machine may lack the means for a fault, and `go test` says nothing of tests that
-# were skipped: this runs a command, and then tells which faults have not come.
+# Some machines cannot inject every fault, and `go test` is silent about skipped
+# tests. This macro runs a command and then lists the faults that were skipped.
 NOT_RUN := $(abspath .cache/faults-not-run)
 define with_faults
 @rm -f $(NOT_RUN); echo "$(1)"; status=0; \
@@ -81,50 +80,50 @@ define with_faults
 	exit $$status
 endef
 
-test-unit: peers ## go test of everything
+test-unit: peers ## run all tests once
 	$(call with_faults,$(GO) test -count=1 -timeout 30m ./...)
 
-test-invariants: peers ## again with all invariants checked
+test-invariants: peers ## run tests with all invariants checked
 	$(GO) test -count=1 -timeout 30m -tags invariants ./internal/...
 
-test-portable: peers ## again with the net.Conn driver
+test-portable: peers ## run tests with the net.Conn driver
 	$(GO) test -count=1 -timeout 30m -tags portable -skip $(OF_NO_DRIVER) $(PORTABLE_PKGS)
 
-race: peers ## again under the race detector
+race: peers ## run tests under the race detector
 	CGO_ENABLED=1 $(GO) test -count=1 -timeout 30m -race -skip $(OF_FILES) . $(RACE_PKGS) ./test/clients
 
-# The real servers that tests compare with, in .cache/.
-peers: ## fetch the real server that tests compare with
+# Downloads go into .cache/.
+peers: ## download the Valkey server that tests compare against
 	@test/peers/install
 
-# Commands against a real Valkey, byte for byte, other ones in every run.
+# Compares replies with a real Valkey byte for byte, using new commands in every run.
 # RAPID='-rapid.checks=5000' runs longer.
-compat: peers ## compare with the real server; RAPID='-rapid.checks=5000' for longer
+compat: peers ## compare against Valkey; RAPID='-rapid.checks=5000' runs longer
 	SIGRUN_EXPLORE=1 $(GO) test -count=1 -timeout 60m -v ./test/compat $(RAPID)
 
 # The whole fault matrix; `make test` runs a sample of it.
-faults: peers ## the whole fault matrix
+faults: peers ## run the whole fault matrix
 	$(call with_faults,SIGRUN_FAULTS=all $(GO) test -count=1 -timeout 120m -v ./test/faults ./test/linear)
 	SIGRUN_FAULTS=all $(GO) test -count=1 -timeout 60m -v -run 'Flips$$|^TestLongestStrings$$' ./internal/server
 
-# Real client libraries against a real process. It fetches those that are not Go's
-# into .cache/; it needs python3 with pip, node with npm, and a JDK with mvn.
-clients: peers ## client libraries, applications and redis_exporter; CLIENTS='-run TestClients/sigrun/Jedis' for some
+# Runs real client libraries against a real process, after downloading the non-Go
+# ones into .cache/. Needs python3 with pip, node with npm, and a JDK with mvn.
+clients: peers ## test client libraries, applications and redis_exporter; CLIENTS='-run TestClients/sigrun/Jedis' selects some
 	$(GO) test -count=1 -timeout 60m -v -tags clients -run 'TestClients|TestApplications|TestExporter' ./test/clients $(CLIENTS)
 
-# The table of figures beside the real server's. BENCH='-scale 0.05 -rounds 2' gives
-# a first impression, BENCH=-check fails when a bar is missed, BENCH=-list explains.
-bench: peers ## measure beside the real server; BENCH='-list' shows how and what
+# BENCH='-scale 0.05 -rounds 2' gives a quick first look. BENCH=-check fails if a
+# bar is missed.
+bench: peers ## benchmark against Valkey; BENCH=-list describes the measurements
 	$(GO) run ./bench $(BENCH)
 
-# What the compiler goes by when it builds the program. To be recorded again, on a
-# machine with nothing else to do, when the hot path has changed.
-profile: peers ## record cmd/sigrun/default.pgo anew
+# The profile guides the compiler's optimizations. Record it again on an idle
+# machine whenever the hot path changes.
+profile: peers ## record a new cmd/sigrun/default.pgo
 	$(GO) run ./bench -cells speed,types -profile cmd/sigrun/default.pgo
 
-# Every fuzz target of the tree in turn, FUZZTIME each. Unless told otherwise, Go spends up
-# to a minute on making each input that reached something new shorter.
-fuzz: ## every fuzz target in turn, FUZZTIME (20s) each
+# By default Go spends up to a minute minimizing each interesting input, hence
+# -fuzzminimizetime.
+fuzz: ## run every fuzz target in turn, for FUZZTIME (20s) each
 	@set -e; for pkg in $$($(GO) list ./internal/... ./test/...); do \
 		for target in $$($(GO) test -list '^Fuzz' $$pkg | grep '^Fuzz' || true); do \
 			echo "$$pkg $$target"; \
@@ -132,5 +131,5 @@ fuzz: ## every fuzz target in turn, FUZZTIME (20s) each
 		done; \
 	done
 
-clean: ## remove what was built and fetched
+clean: ## remove builds and downloads
 	rm -rf bin .cache
