@@ -101,21 +101,17 @@ func (r *rig) len() (n int) {
 }
 
 func (r *rig) startSave() (err error) {
-	r.do(func() { err = r.StartSave(r.tx) })
+	r.do(func() { err = r.Saver.Start(r.tx) })
 	return err
 }
 
 func (r *rig) save() error {
 	r.gate.Enter()
 	defer r.gate.Leave()
-	return r.Save(r.tx)
+	return r.Saver.Save(r.tx)
 }
 
-func (r *rig) idle() bool {
-	r.Manager.mu.Lock()
-	defer r.Manager.mu.Unlock()
-	return r.job == idle
-}
+func (r *rig) idle() bool { return r.jobs.state().running == idle }
 
 // stuck is a file system on which operations of a kind with a path that holds part
 // wait until they are let go on.
@@ -151,8 +147,8 @@ func TestOneJobAtATime(t *testing.T) {
 		background error
 	}{
 		{"save", "temp-", (*rig).startSave, ErrSaving, ErrSaving},
-		{"rewrite", "rewrite", func(r *rig) error { _, err := r.StartRewrite(); return err }, nil, ErrBusy},
-		{"load", "-", func(r *rig) error { r.claim(); return nil }, ErrLoading, ErrLoading},
+		{"rewrite", "rewrite", func(r *rig) error { _, err := r.Rewriter.Start(); return err }, nil, ErrBusy},
+		{"load", "-", func(r *rig) error { r.jobs.beginLoad(); return nil }, ErrLoading, ErrLoading},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			disk := newStuck(vfs.NewMem(), vfs.OpWrite, c.part)
@@ -166,22 +162,22 @@ func TestOneJobAtATime(t *testing.T) {
 			if err := r.startSave(); err != c.background {
 				t.Errorf("a save in the background during a %s: %v", c.name, err)
 			}
-			if r.tryClaim() {
+			if r.jobs.tryBeginLoad() {
 				t.Errorf("data may be loaded during a %s", c.name)
 			}
 			saved := make(chan error, 1)
-			go func() { saved <- r.SaveAside() }()
+			go func() { saved <- r.Saver.SaveAside() }()
 			if c.foreground != nil {
 				if err := <-saved; err != c.foreground {
 					t.Errorf("a save in the foreground during a %s: %v", c.name, err)
 				}
 				saved <- nil
 			}
-			scheduled, err := r.StartRewrite()
+			scheduled, err := r.Rewriter.Start()
 			if c.name == "rewrite" && err != ErrRewriting || c.name != "rewrite" && !scheduled {
 				t.Errorf("a rewrite during a %s: %v, %v", c.name, scheduled, err)
 			}
-			r.Schedule()
+			r.Saver.Schedule()
 			saves := r.Info().Saves
 			if r.Cron(); r.Info().Saves != saves {
 				t.Errorf("a scheduled save has begun during a %s", c.name)
@@ -191,7 +187,7 @@ func TestOneJobAtATime(t *testing.T) {
 			}
 			close(disk.goOn)
 			if c.name == "load" {
-				r.unclaim()
+				r.jobs.end()
 			}
 			testkit.NoError(t, <-saved)
 			testkit.Eventually(r.t, "all jobs", func() bool {
@@ -301,13 +297,13 @@ func TestStopJobs(t *testing.T) {
 	r.fill(100)
 	testkit.NoError(t, r.startSave())
 	<-disk.waits
-	r.ScheduleRewrite()
+	r.Rewriter.Schedule()
 	stopped := make(chan struct{})
 	go func() {
 		r.StopJobs()
 		close(stopped)
 	}()
-	testkit.Eventually(r.t, "the save to be cancelled", r.isCancelled)
+	testkit.Eventually(r.t, "the save to be cancelled", r.jobs.cancelled)
 	close(disk.goOn)
 	<-stopped
 	if i := r.Info(); i.Saving || i.RewriteWaits || i.Dirty != 100 || !i.LastOK {
@@ -334,9 +330,9 @@ func TestStopJobsBesideCron(t *testing.T) {
 	})
 	others.Go(func() {
 		for !over.Load() {
-			r.Schedule()
-			r.ScheduleRewrite()
-			_, _ = r.StartRewrite() // refused while a job runs
+			r.Saver.Schedule()
+			r.Rewriter.Schedule()
+			_, _ = r.Rewriter.Start() // refused while a job runs
 			_ = r.startSave()
 		}
 	})
@@ -371,7 +367,7 @@ func TestSweepTemp(t *testing.T) {
 	}
 	r := newRig(t, fsys)
 	r.Alive = func(pid int) bool { return pid == 9 }
-	r.sweepTemp()
+	r.Saver.sweepTemp()
 	for name, stays := range names {
 		if _, err := fsys.Stat("/" + name); (err == nil) != stays {
 			t.Errorf("%s: %v", name, err)
@@ -395,14 +391,14 @@ func TestFailuresAreTold(t *testing.T) {
 			return f
 		}), "save", "1 1")
 		r.gate.Enter()
-		err := r.Save(r.tx)
+		err := r.Saver.Save(r.tx)
 		r.gate.Leave()
 		r.mu.Lock()
 		if err == nil || !strings.Contains(strings.Join(r.log, "\n"), want) {
 			t.Errorf("%v: %v\n%s", op, err, strings.Join(r.log, "\n"))
 		}
 		r.mu.Unlock()
-		if r.SaveBroken() {
+		if r.Saver.Broken() {
 			t.Errorf("%v: writes are refused", op)
 		}
 	}
@@ -424,7 +420,7 @@ func TestIncrementalSync(t *testing.T) {
 			r.tx.Set(keyspace.KeyOf(fmt.Append(nil, i)), make([]byte, 4<<20), keyspace.NoExpiry)
 		}
 		r.tx.Leave()
-		testkit.NoError(t, r.Save(r.tx))
+		testkit.NoError(t, r.Saver.Save(r.tx))
 		r.gate.Leave()
 		// How many there are depends on which values are written together.
 		if n := syncs.Load(); want != (n > 1) || n == 0 {

@@ -8,88 +8,136 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/keyspace"
 	"sigrun/internal/logs"
-	"sigrun/internal/snapshot"
 )
 
-// StartRewrite starts rewriting the append-only file because somebody has asked for
-// it: failures before do not delay it. If another job runs, the rewrite is
-// scheduled, which is what scheduled tells. The new files have been opened when it
-// returns, which may take long: no loop may wait for it.
-func (m *Manager) StartRewrite() (scheduled bool, err error) {
-	m.mu.Lock()
-	if m.job == rewriting && !m.cancelled {
-		m.mu.Unlock()
+// Rewriter rewrites the AOF, and switches it on and off while the server runs. It is safe
+// for concurrent use.
+type Rewriter struct {
+	*Options
+	jobs   *jobs
+	source *source
+	writer *aof.Writer
+}
+
+// Start starts a rewrite on request, so earlier failures do not delay it. If another job
+// runs it schedules the rewrite instead. It opens the new files before it returns, which
+// may take long: no loop may wait for it. The errors are ErrRewriting and ErrNoRewrite.
+func (r *Rewriter) Start() (scheduled bool, err error) {
+	switch err := r.jobs.begin(rewriting, false); {
+	case err == nil:
+		return false, r.open()
+	case err == ErrBusy && !r.jobs.cancelled():
 		return false, ErrRewriting
 	}
-	claimed := m.claimRewrite()
-	m.mu.Unlock()
-	if !claimed {
-		m.ScheduleRewrite()
-		return true, nil
+	r.Schedule()
+	return true, nil
+}
+
+// Schedule starts a rewrite at the next possible moment.
+func (r *Rewriter) Schedule() {
+	r.writer.ForgetFailures() // asked for by hand, it need not wait
+	r.jobs.schedule(rewriting)
+	r.Logf(logs.Notice, "Background append only file rewriting scheduled.")
+}
+
+// startAutomatic starts a rewrite unless another job has just begun. It does not wait
+// for the files.
+func (r *Rewriter) startAutomatic() {
+	if r.jobs.begin(rewriting, false) == nil {
+		go func() { _ = r.open() }() // it logs its error
 	}
-	return false, m.startRewrite()
 }
 
-// ScheduleRewrite makes the next possible moment start a rewrite.
-func (m *Manager) ScheduleRewrite() {
-	m.AOF.ForgetFailures() // asked for by hand, it need not wait
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.wantRewrite = true
-	m.Logf(logs.Notice, "Background append only file rewriting scheduled.")
-}
-
-// claimRewrite makes a rewrite the job that runs, unless another one does. It is
-// one of m.done's. REQUIRES: m.mu.
-func (m *Manager) claimRewrite() bool {
-	if m.job != idle || m.stopped {
-		return false
-	}
-	m.job, m.wantRewrite, m.cancelled = rewriting, false, false
-	m.done.Add(1)
-	return true
-}
-
-// endRewrite lets other jobs run.
-func (m *Manager) endRewrite() {
-	m.mu.Lock()
-	m.job, m.cut = idle, nil
-	m.mu.Unlock()
-	m.done.Done()
-}
-
-// startRewrite opens the files of a rewrite and goes on in the background.
-// REQUIRES: claimRewrite. Of an error the reason has been logged.
-func (m *Manager) startRewrite() error {
-	err := m.findFiles()
-	var r *aof.Rewrite
+// open opens the files of the rewrite that has just become the running job, and goes on
+// in the background. It logs the reason of an error.
+func (r *Rewriter) open() error {
+	err := r.findFiles()
+	var files *aof.Rewrite
 	if err == nil {
-		r, err = m.AOF.BeginRewrite(m.Config.Bool(config.AOFUseRDBPreamble))
+		files, err = r.writer.BeginRewrite(r.Config.Bool(config.AOFUseRDBPreamble))
 	}
 	if err != nil {
-		m.endRewrite()
+		r.jobs.end()
 		return ErrNoRewrite
 	}
-	m.Logf(logs.Notice, "Background append only file rewriting started by pid %d", m.PID)
+	r.Logf(logs.Notice, "Background append only file rewriting started by pid %d", r.PID)
 	go func() {
-		defer m.endRewrite()
-		if err := m.rewrite(r); errors.Is(err, aof.ErrAborted) {
-			m.Logf(logs.Notice, "Background AOF rewrite was given up")
+		defer r.jobs.end()
+		if err := r.rewrite(files); errors.Is(err, aof.ErrAborted) {
+			r.Logf(logs.Notice, "Background AOF rewrite was given up")
 		}
 	}()
 	return nil
 }
 
+// rewrite writes a new base and puts it in place. It logs the reason of an error.
+func (r *Rewriter) rewrite(files *aof.Rewrite) error {
+	var img image
+	r.withAllShards(func(t *keyspace.Txn) {
+		img = r.source.capture(t, baseForm(files.RDB()))
+		img.cut.Patient = true
+		files.Cut()
+	})
+	r.writer.SetSaving(true)
+	err := r.source.write(img, files)
+	r.writer.SetSaving(false)
+	switch {
+	case r.jobs.cancelled():
+		files.Abort(false) // half of the data must not become the base
+		return aof.ErrAborted
+	case err != nil:
+		files.Abort(true)
+		return err
+	}
+	return files.Commit()
+}
+
+// writeFirstBase writes the present data to w, as the base of a new AOF at the start.
+func (r *Rewriter) writeFirstBase(w io.Writer) error {
+	var img image
+	r.withAllShards(func(t *keyspace.Txn) {
+		img = r.source.capture(t, baseForm(r.Config.Bool(config.AOFUseRDBPreamble)))
+	})
+	return r.source.write(img, w)
+}
+
+// First reports whether the rewrite runs that completes an AOF which has just been
+// switched on. Until it ends, nothing on disk holds the data.
+func (r *Rewriter) First() bool {
+	return r.jobs.state().running == rewriting && r.writer.State() == aof.Waiting
+}
+
+// due reports whether the append-only file has grown enough, or needs a
+// rewrite to be complete. Failures before make it pause.
+func (r *Rewriter) due() bool {
+	state := r.writer.State()
+	if state == aof.Waiting || state == aof.On && r.writer.NeedsRewrite() {
+		return !r.writer.RewriteLimited()
+	}
+	percentage := r.Config.Int(config.AutoAOFRewritePercentage)
+	info := r.writer.Info()
+	if state != aof.On || percentage <= 0 || info.CurrentSize <= r.Config.Int(config.AutoAOFRewriteMinSize) {
+		return false
+	}
+	base := max(info.BaseSize, 1)
+	growth := info.CurrentSize*100/base - 100
+	if growth < percentage || r.writer.RewriteLimited() {
+		return false
+	}
+	r.Logf(logs.Notice, "Starting automatic rewriting of AOF on %d%% growth", growth)
+	return true
+}
+
 // findFiles looks for the files of the append-only file where dir is now, while it is
 // off. Of an error the reason has been logged.
-func (m *Manager) findFiles() error {
-	if m.AOF.State() != aof.Off {
+func (r *Rewriter) findFiles() error {
+	if r.writer.State() != aof.Off {
 		return nil
 	}
-	cfg := m.aofConfig()
+	cfg := r.aofConfig()
 	manifest, err := aof.ReadManifest(&cfg)
 	if err == nil {
-		m.AOF.Adopt(cfg, manifest)
+		r.writer.Adopt(cfg, manifest)
 	}
 	return err
 }
@@ -99,167 +147,71 @@ var errStays = errors.New("the append-only file can't move while it is on: set a
 
 // CheckDir refuses a changed dir while the append-only file is on: its files stay where
 // they are, and the next start would not find them.
-func (m *Manager) CheckDir() error {
-	if m.AOF.State() != aof.Off && m.AOF.Dir != m.aofConfig().Dir {
+func (r *Rewriter) CheckDir() error {
+	if r.writer.State() != aof.Off && r.writer.Dir != r.aofConfig().Dir {
 		return errStays
 	}
 	return nil
 }
 
-// rewrite writes a new base from a cut and makes it the base. Of an error the
-// reason has been logged.
-func (m *Manager) rewrite(r *aof.Rewrite) error {
-	c, o := m.cutForRewrite(r)
-	m.mu.Lock()
-	m.cut = c
-	if m.cancelled {
-		c.Abort()
-	}
-	m.mu.Unlock()
-	m.AOF.SetSaving(true)
-	err := m.writeBase(c, r, o, r.RDB())
-	m.AOF.SetSaving(false)
-	switch {
-	case m.isCancelled():
-		r.Abort(false) // half of the data must not become the base
-		return aof.ErrAborted
-	case err != nil:
-		r.Abort(true)
-		return err
-	}
-	return r.Commit()
+// Configure takes over changed settings.
+func (r *Rewriter) Configure() error {
+	r.writer.Configure(r.aofSettings())
+	return r.setAppendOnly(r.Config.Bool(config.AppendOnly))
 }
 
-// cutForRewrite makes the cut of keyspace and log that belongs to r.
-func (m *Manager) cutForRewrite(r *aof.Rewrite) (*keyspace.Cut, snapshot.Options) {
-	gate := m.Keyspace.NewGate()
-	defer m.Keyspace.DropGate(gate)
-	gate.Enter()
-	defer gate.Leave()
-	t := m.Keyspace.NewTxn(gate, nil)
-	t.EnterAll()
-	defer t.Leave()
-	c, o := m.startBase(t, r.RDB())
-	c.Patient = true
-	r.Cut()
-	return c, o
-}
+// errNotOn is why CONFIG SET cannot switch the append-only file on.
+var errNotOn = errors.New("Unable to turn on AOF. Check server logs.")
 
-// startBase makes the cut for a base, whose form is RDB or commands. t has entered
-// all shards.
-func (m *Manager) startBase(t *keyspace.Txn, asRDB bool) (*keyspace.Cut, snapshot.Options) {
-	o := m.snapshotOptions(t, true)
-	if asRDB {
-		return t.StartCut(snapshot.NewEncoders(o)), o
-	}
-	commands := snapshot.Commands{Keyspace: m.Keyspace}
-	return t.StartCut(commands, commands), o
-}
-
-// writeBase writes the base of a cut that startBase has made. It ends the cut in any
-// case.
-func (m *Manager) writeBase(c *keyspace.Cut, w io.Writer, o snapshot.Options, asRDB bool) (err error) {
-	if asRDB {
-		_, err = snapshot.Write(c, w, o, m.delay)
-		return err
-	}
-	var head []byte
-	if m.Config.Bool(config.AOFTimestampEnabled) {
-		head = aof.AppendTimestamp(nil, o.Header.CTime)
-	}
-	if m.Config.Bool(config.AOFChecksum) {
-		w = aof.NewSumWriter(w)
-	}
-	return snapshot.WriteCommands(c, w, head, o.Functions, m.delay)
-}
-
-// SetAppendOnly switches the append-only file on or off while the server runs. On
+// setAppendOnly switches the append-only file on or off while the server runs. On
 // it is complete only after a rewrite, which is started, or scheduled if another
 // job runs. Of an error the reason has been logged.
-func (m *Manager) SetAppendOnly(on bool) error {
+func (r *Rewriter) setAppendOnly(on bool) error {
 	switch {
-	case on == (m.AOF.State() != aof.Off):
+	case on == (r.writer.State() != aof.Off):
 		return nil
 	case !on:
-		return m.disable()
-	case m.findFiles() != nil:
+		r.disable()
+		return nil
+	case r.findFiles() != nil:
 		return errNotOn
 	}
-	m.AOF.Enable()
-	if !m.claimFirst() {
+	r.writer.Enable()
+	if !r.beginFirst() {
 		return nil
 	}
-	if m.startRewrite() != nil {
-		m.Logf(logs.Warning, "The server needs to enable the AOF but can't trigger a background AOF rewrite operation. "+
+	if r.open() != nil {
+		r.Logf(logs.Warning, "The server needs to enable the AOF but can't trigger a background AOF rewrite operation. "+
 			"Check the above logs for more info about the error.")
-		_ = m.AOF.Disable() // nothing has been written
+		_ = r.writer.Disable() // nothing has been written
 		return errNotOn
 	}
 	return nil
 }
 
-// claimFirst is claimRewrite for the rewrite that completes the append-only file, or
-// schedules it. A rewrite under way is of no use any more.
-func (m *Manager) claimFirst() bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.claimRewrite() {
+// beginFirst makes the rewrite that completes the AOF the running job, or schedules it
+// and returns false. A rewrite under way is of no use any more.
+func (r *Rewriter) beginFirst() bool {
+	switch {
+	case r.jobs.begin(rewriting, false) == nil:
 		return true
+	case r.jobs.cancel(rewriting):
+		r.Logf(logs.Notice, "AOF was enabled but there is already an AOF rewriting in background. Stopping background AOF and starting a rewrite now.")
+	default:
+		r.Logf(logs.Notice, "AOF was enabled but there is already another background operation. An AOF background was scheduled to start when possible.")
 	}
-	m.wantRewrite = true
-	if m.job == rewriting {
-		m.Logf(logs.Notice, "AOF was enabled but there is already an AOF rewriting in background. Stopping background AOF and starting a rewrite now.")
-		m.cancelJob()
-	} else {
-		m.Logf(logs.Notice, "AOF was enabled but there is already another background operation. An AOF background was scheduled to start when possible.")
-	}
+	r.jobs.schedule(rewriting)
 	return false
 }
 
-// disable switches the append-only file off, and gives up a rewrite that runs or is
-// scheduled.
-func (m *Manager) disable() error {
-	err := m.AOF.Disable()
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.wantRewrite {
-		m.wantRewrite = false
-		m.Logf(logs.Notice, "AOF was disabled but there is a scheduled AOF background, cancel it.")
+// disable switches the AOF off, and gives up a rewrite that runs or is scheduled.
+func (r *Rewriter) disable() {
+	err := r.writer.Disable()
+	if r.jobs.unschedule(rewriting) {
+		r.Logf(logs.Notice, "AOF was disabled but there is a scheduled AOF background, cancel it.")
 	}
-	if m.job == rewriting {
-		m.cancelJob()
-	}
+	r.jobs.cancel(rewriting)
 	if err != nil {
-		m.Logf(logs.Warning, "The append-only file was disabled, but may lack the last changes: %v", err)
+		r.Logf(logs.Warning, "The append-only file was disabled, but may lack the last changes: %v", err)
 	}
-	return nil
-}
-
-// cancelJob has the job that runs end soon, without a result. REQUIRES: m.mu.
-func (m *Manager) cancelJob() {
-	m.cancelled = true
-	if m.cut != nil { // else it will see that it is cancelled
-		m.cut.Abort()
-	}
-}
-
-// aofSettings are the writer's settings as configured.
-func (m *Manager) aofSettings() aof.Settings {
-	policy := map[int64]aof.Policy{
-		config.FsyncEverySec: aof.EverySecond, config.FsyncAlways: aof.Always, config.FsyncNo: aof.Never,
-	}[m.Config.Int(config.AppendFsync)]
-	return aof.Settings{
-		Policy:          policy,
-		Timestamps:      m.Config.Bool(config.AOFTimestampEnabled),
-		Checksums:       m.Config.Bool(config.AOFChecksum),
-		NoSyncOnRewrite: m.Config.Bool(config.NoAppendFsyncOnRewrite),
-		KeepHistory:     m.Config.Bool(config.AOFDisableAutoGC),
-		IncrementalSync: m.Config.Bool(config.AOFRewriteIncrementalFsync),
-	}
-}
-
-// Configure takes over changed settings.
-func (m *Manager) Configure() error {
-	m.AOF.Configure(m.aofSettings())
-	return m.SetAppendOnly(m.Config.Bool(config.AppendOnly))
 }

@@ -33,16 +33,16 @@ func TestEnableFails(t *testing.T) {
 		testkit.NoError(t, r.Open())
 		bad.Store(true)
 		var err error
-		r.do(func() { err = r.SetAppendOnly(true) })
+		r.do(func() { err = r.Rewriter.setAppendOnly(true) })
 		if err != errNotOn || r.AOF.State() != aof.Off || !r.idle() {
 			t.Errorf("%s: %v, state %v", part, err, r.AOF.State())
 		}
-		if _, err := r.StartRewrite(); (err == ErrNoRewrite) != (part == "rewriteaof") {
+		if _, err := r.Rewriter.Start(); (err == ErrNoRewrite) != (part == "rewriteaof") {
 			t.Errorf("%s: BGREWRITEAOF: %v", part, err)
 		}
 		testkit.Eventually(r.t, "the end of the rewrite", r.idle)
 		bad.Store(false)
-		r.do(func() { testkit.NoError(t, r.SetAppendOnly(true)) })
+		r.do(func() { testkit.NoError(t, r.Rewriter.setAppendOnly(true)) })
 		testkit.Eventually(r.t, "the switch", func() bool { return r.AOF.State() == aof.On && r.idle() })
 	}
 }
@@ -56,7 +56,7 @@ func TestFirstRewriteIsRepeated(t *testing.T) {
 	r := newRig(t, badDisk(&bad, vfs.OpSync, "rewriteaof"))
 	testkit.NoError(t, r.Open())
 	r.fill(10)
-	r.do(func() { testkit.NoError(t, r.SetAppendOnly(true)) })
+	r.do(func() { testkit.NoError(t, r.Rewriter.setAppendOnly(true)) })
 	rounds := func(done func() bool) {
 		testkit.Eventually(r.t, "rewrites", func() bool {
 			r.Cron()
@@ -70,7 +70,7 @@ func TestFirstRewriteIsRepeated(t *testing.T) {
 	r.Clock.(*clock.Manual).Advance(6 * time.Second)
 	rounds(func() bool { return r.AOF.Info().RewriteFails == 4 })
 	bad.Store(false)
-	r.ScheduleRewrite() // by hand it need not wait
+	r.Rewriter.Schedule() // by hand it need not wait
 	rounds(func() bool { return r.AOF.State() == aof.On })
 	if i := r.AOF.Info(); i.RewriteFails != 0 || !i.LastRewriteOK {
 		t.Errorf("at the end: %+v", i)
@@ -84,7 +84,7 @@ func TestEnableDuringJobs(t *testing.T) {
 		start           func(r *rig) error
 	}{
 		{"save", "temp-", "there is already another background operation", (*rig).startSave},
-		{"rewrite", "rewrite", "there is already an AOF rewriting in background", func(r *rig) error { _, err := r.StartRewrite(); return err }},
+		{"rewrite", "rewrite", "there is already an AOF rewriting in background", func(r *rig) error { _, err := r.Rewriter.Start(); return err }},
 	} {
 		t.Run(c.job, func(t *testing.T) {
 			disk := newStuck(vfs.NewMem(), vfs.OpWrite, c.part)
@@ -93,16 +93,16 @@ func TestEnableDuringJobs(t *testing.T) {
 			r.fill(100)
 			testkit.NoError(t, c.start(r))
 			<-disk.waits
-			r.do(func() { testkit.NoError(t, r.SetAppendOnly(true)) })
+			r.do(func() { testkit.NoError(t, r.Rewriter.setAppendOnly(true)) })
 			if !r.logged(c.says) || !r.Info().RewriteWaits || r.AOF.State() != aof.Waiting {
 				t.Errorf("no rewrite is scheduled: %+v", r.Info())
 			}
-			if _, err := r.StartRewrite(); err != nil {
+			if _, err := r.Rewriter.Start(); err != nil {
 				t.Errorf("a rewrite besides: %v", err)
 			}
 			close(disk.goOn)
 			testkit.Eventually(r.t, "the switch", func() bool { r.Cron(); return r.AOF.State() == aof.On && r.idle() })
-			r.do(func() { testkit.NoError(t, r.SetAppendOnly(false)) })
+			r.do(func() { testkit.NoError(t, r.Rewriter.setAppendOnly(false)) })
 			if r.AOF.State() != aof.Off {
 				t.Errorf("state %v", r.AOF.State())
 			}
@@ -120,13 +120,13 @@ func TestDisableDuringRewrite(t *testing.T) {
 	r := newRig(t, disk, "appendonly", "yes")
 	testkit.NoError(t, r.Open())
 	r.fill(100)
-	_, err := r.StartRewrite()
+	_, err := r.Rewriter.Start()
 	testkit.NoError(t, err)
 	<-disk.waits
-	r.do(func() { testkit.NoError(t, r.SetAppendOnly(false)) })
-	r.ScheduleRewrite()
-	r.do(func() { testkit.NoError(t, r.SetAppendOnly(true)) })
-	r.do(func() { testkit.NoError(t, r.SetAppendOnly(false)) })
+	r.do(func() { testkit.NoError(t, r.Rewriter.setAppendOnly(false)) })
+	r.Rewriter.Schedule()
+	r.do(func() { testkit.NoError(t, r.Rewriter.setAppendOnly(true)) })
+	r.do(func() { testkit.NoError(t, r.Rewriter.setAppendOnly(false)) })
 	if r.Info().RewriteWaits || !r.logged("there is a scheduled AOF background, cancel it") {
 		t.Error("the scheduled rewrite is not forgotten")
 	}

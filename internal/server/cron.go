@@ -134,7 +134,7 @@ func (k *keeper) round() {
 	s.shutdownAsAsked()
 	s.reloadTLS()
 	s.persist.Cron()
-	s.engine.SetState(exec.DiskError, s.persist.AOF.Err() != nil || s.persist.SaveBroken())
+	s.engine.SetState(exec.DiskError, s.persist.AOF.Err() != nil || s.persist.Saver.Broken())
 	k.expire()
 	k.tidy()
 	for s.engine.Tracking.Tidy() {

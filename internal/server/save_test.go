@@ -174,7 +174,7 @@ func logAtCut(t *testing.T, s *Server) []byte {
 	g.Enter()
 	tx := s.ks.NewTxn(g, nil)
 	tx.EnterAll()
-	err := s.persist.StartSave(tx)
+	err := s.persist.Saver.Start(tx)
 	end := s.log.End()
 	tx.Leave()
 	g.Leave()

@@ -175,7 +175,7 @@ func (s *Server) build() (err error) {
 		thread.Spare.Store(true)
 	}
 	s.acls = aclcmd.NewStore(s.Config, s.FS, s.Logf)
-	scripted := scripts.New(func() scripts.Libraries { return s.persist })
+	scripted := scripts.New(func() scripts.Libraries { return s.persist.Libraries })
 	if s.table, err = command.NewTable(catalog.Specs(), s.handlers(scripted)); err != nil {
 		return err
 	}
@@ -282,7 +282,7 @@ func (s *Server) reloadLog(t *keyspace.Txn) error {
 	var r *exec.Replayer
 	t.Outside(func() { r = s.engine.NewReplayer(s.persist.CPUs) })
 	defer t.Outside(func() { r.Close() })
-	return s.replaying(r, func() error { return s.persist.ReloadLog(t) })
+	return s.replaying(r, func() error { return s.persist.ReloadAOF(t) })
 }
 
 // load loads the data from disk.

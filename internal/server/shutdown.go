@@ -90,7 +90,7 @@ func (d *shutdowns) end() {
 func (s *Server) ShutdownBySignal(name string, o savecmd.ShutdownOptions) {
 	if name == "SIGINT" && s.shutdowns.isAsked() {
 		s.Logf(logs.Warning, "You insist... exiting now.")
-		s.persist.RemoveTemp()
+		s.persist.Saver.RemoveTemp()
 		s.Exit(1)
 		return
 	}
@@ -183,7 +183,7 @@ func (s *Server) endAtOnce() {
 			s.Logf(logs.Warning, "Fail to fsync the AOF file: %s.", vfs.Reason(err))
 		}
 	}
-	s.persist.RemoveTemp()
+	s.persist.Saver.RemoveTemp()
 	s.net.StopListening() // or somebody could still connect when the first connections have ended
 	s.farewell()
 	s.Exit(0)
@@ -194,7 +194,7 @@ func (s *Server) endAtOnce() {
 func (s *Server) lastWords(o savecmd.ShutdownOptions) error {
 	save := o.Save || !o.NoSave && len(s.Config.SavePoints()) > 0
 	unsaved := !save && !o.NoSave && s.persist.AOF.State() == aof.Waiting // for its first rewrite to begin
-	if s.persist.FirstRewrite() || unsaved {
+	if s.persist.Rewriter.First() || unsaved {
 		if !o.Force {
 			s.Logf(logs.Warning, "Writing initial AOF, can't exit.")
 			return errFirstWrite
@@ -240,7 +240,7 @@ func (s *Server) diskError() error {
 	if err := s.persist.AOF.Err(); err != nil {
 		return misconfAOF(err)
 	}
-	if s.persist.SaveBroken() {
+	if s.persist.Saver.Broken() {
 		return errMisconfRDB
 	}
 	return nil
@@ -268,5 +268,5 @@ func (s *Server) saveLast(save bool) (err error) {
 		return nil
 	}
 	s.Logf(logs.Notice, "Saving the final RDB snapshot before exiting.")
-	return s.persist.Save(t)
+	return s.persist.Saver.Save(t)
 }

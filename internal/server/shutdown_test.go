@@ -117,7 +117,7 @@ func TestFirstRewriteStopsShutdown(t *testing.T) {
 	c := client(t, s)
 	fillKeys(c, 1000)
 	c.MustDo("CONFIG", "SET", "rdb-key-save-delay", "1000000000", "appendonly", "yes")
-	testkit.Eventually(t, "the rewrite runs", s.persist.FirstRewrite)
+	testkit.Eventually(t, "the rewrite runs", s.persist.Rewriter.First)
 	if got := c.Do("SHUTDOWN").Text; !strings.HasPrefix(got, "ERR Errors trying to SHUTDOWN") {
 		t.Errorf("got %q", got)
 	}

@@ -18,7 +18,7 @@ const maxFaults = 2
 // process has no time to mind its result.
 var unreached = []string{
 	"_ = w.out.next.file.Close()", "_ = r.next.file.Close()", "err = errors.Join(err, o.next.file.Close())",
-	"func (m *Manager) RemoveTemp() { _ = m.FS.Remove(m.tempPath()) }",
+	"func (s *Saver) RemoveTemp() { _ = s.FS.Remove(s.tempPath()) }",
 }
 
 // target is a call to be made to fail, and how to get to it.

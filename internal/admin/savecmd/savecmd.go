@@ -45,12 +45,12 @@ type handlers struct{ Server }
 
 // save has its client wait, and nobody else.
 func (h handlers) save(c *command.Ctx) error {
-	if h.Persist().Saving() {
+	if h.Persist().Saver.Running() {
 		return persist.ErrSaving
 	}
 	answer := exec.Of(c).Suspend()
 	go func() {
-		switch err := h.Persist().SaveAside(); {
+		switch err := h.Persist().Saver.SaveAside(); {
 		case err == nil:
 			answer("+OK\r\n")
 		case err == persist.ErrSaving:
@@ -76,8 +76,8 @@ func (h handlers) bgsave(c *command.Ctx) error {
 	var err error
 	switch {
 	case !c.Nested:
-		err = h.Persist().StartSave(c.Tx)
-	case h.Persist().Saving():
+		err = h.Persist().Saver.Start(c.Tx)
+	case h.Persist().Saver.Running():
 		err = persist.ErrSaving
 	default: // within EXEC, which is not over: half of it must not be saved
 		err, schedule, why = persist.ErrBusy, true, "to run after transaction execution"
@@ -86,7 +86,7 @@ func (h handlers) bgsave(c *command.Ctx) error {
 	case err == nil:
 		c.W.SimpleString("Background saving started")
 	case err == persist.ErrBusy && schedule:
-		h.Persist().Schedule()
+		h.Persist().Saver.Schedule()
 		h.note("Background saving scheduled " + why)
 		c.W.SimpleString("Background saving scheduled")
 	default:
@@ -96,7 +96,7 @@ func (h handlers) bgsave(c *command.Ctx) error {
 }
 
 func (h handlers) cancel(c *command.Ctx) error {
-	switch scheduled, err := h.Persist().Cancel(); {
+	switch scheduled, err := h.Persist().Saver.Cancel(); {
 	case err != nil:
 		return err
 	case scheduled:
@@ -122,14 +122,14 @@ const (
 
 func (h handlers) rewrite(c *command.Ctx) error {
 	if c.Nested {
-		h.Persist().ScheduleRewrite()
+		h.Persist().Rewriter.Schedule()
 		c.W.SimpleString(rewriteScheduled)
 		return nil
 	}
 	// To open the files may take long on a slow disk: only this client waits.
 	answer := exec.Of(c).Suspend()
 	go func() {
-		switch scheduled, err := h.Persist().StartRewrite(); {
+		switch scheduled, err := h.Persist().Rewriter.Start(); {
 		case err != nil:
 			answer("-" + err.Error() + "\r\n")
 		case scheduled:
@@ -142,7 +142,7 @@ func (h handlers) rewrite(c *command.Ctx) error {
 }
 
 func (h handlers) lastSave(c *command.Ctx) error {
-	c.W.Int(h.Persist().LastSave())
+	c.W.Int(h.Persist().Saver.LastSave())
 	return nil
 }
 

@@ -1,45 +1,11 @@
 package persist
 
 import (
-	"bytes"
-	"strconv"
 	"sync/atomic"
 	"time"
 
-	"sigrun/internal/config"
-	"sigrun/internal/rdb"
-	"sigrun/internal/snapshot"
 	"sigrun/internal/thread"
 )
-
-// sink is where a file's contents go: keys to the keyspace, the rest to the
-// manager.
-type sink struct {
-	*snapshot.Loader
-	m *Manager
-}
-
-// Key implements rdb.Sink. It waits after each key if key-load-delay says so.
-func (s sink) Key(key []byte, meta rdb.Meta, typ byte, r *rdb.Reader) error {
-	err := s.Loader.Key(key, meta, typ, r)
-	s.m.progress.waitABit(s.m.Config.Int(config.KeyLoadDelay))
-	return err
-}
-
-// Aux implements rdb.Sink.
-func (s sink) Aux(name, value []byte) error {
-	if bytes.EqualFold(name, []byte("used-mem")) {
-		n, _ := strconv.ParseInt(string(value), 10, 64)
-		s.m.progress.usedMem.Store(n)
-	}
-	return nil
-}
-
-// Function implements rdb.FunctionSink.
-func (s sink) Function(code []byte) error {
-	s.m.libraries.keep(code)
-	return nil
-}
 
 // progress is how far loading is. Safe for concurrent use.
 type progress struct {
@@ -107,8 +73,7 @@ func (i LoadInfo) Remaining(now int64) int64 {
 	return (now - i.Began) * max(i.Expected()-i.Loaded, 0) / (i.Loaded + 1)
 }
 
-// Loading returns how far loading is, for as long as data are being loaded.
-func (m *Manager) Loading() LoadInfo {
-	p := &m.progress
+// info returns the present figures.
+func (p *progress) info() LoadInfo {
 	return LoadInfo{Began: p.began.Load(), Total: p.total.Load(), Loaded: p.loaded.Load(), UsedMem: p.usedMem.Load()}
 }

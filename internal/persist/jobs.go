@@ -1,0 +1,196 @@
+package persist
+
+import (
+	"sync"
+	"time"
+
+	"sigrun/internal/clock"
+	"sigrun/internal/command"
+	"sigrun/internal/keyspace"
+)
+
+// Errors that the commands answer with.
+const (
+	ErrSaving    = command.ReplyError("ERR Background save already in progress")
+	ErrBusy      = command.ReplyError("ERR Another child process is active (AOF?): can't BGSAVE right now. Use BGSAVE SCHEDULE in order to schedule a BGSAVE whenever possible.")
+	ErrRewriting = command.ReplyError("ERR Background append only file rewriting already in progress")
+	ErrNoRewrite = command.ReplyError("ERR Can't execute an AOF background rewriting. Please check the server logs for more information.")
+	ErrLoading   = command.ReplyError("LOADING Valkey is loading the dataset in memory")
+	ErrNoSave    = command.ReplyError("ERR Background saving is currently not in progress or scheduled")
+)
+
+// errStopped refuses a save while the server stops.
+const errStopped = command.ReplyError("ERR The server is shutting down")
+
+// job is work that needs the keyspace's only cut, or that must keep others from making it.
+type job uint8
+
+const (
+	idle   job = iota
+	saving     // a client or the shutdown waits for it, so it can't be cancelled
+	backgroundSaving
+	rewriting
+	loading
+)
+
+// saves reports whether j writes a snapshot.
+func (j job) saves() bool { return j == saving || j == backgroundSaving }
+
+// pollInterval is how often a goroutine that waits for a job looks at it.
+const pollInterval = 10 * time.Millisecond
+
+// jobState says which job runs and which ones wait.
+type jobState struct {
+	running   job
+	cut       *keyspace.Cut // of the running job; nil until it has made one
+	cancelled bool          // the running job has to end without a result
+	stopped   bool          // the server shuts down
+	scheduled [loading]bool // by job: it starts at the next possible moment
+}
+
+// jobs lets one job run at a time. It knows nothing of what the jobs do. It is ready
+// for use when zero, and safe for concurrent use.
+type jobs struct {
+	mu      sync.Mutex
+	now     jobState
+	pending sync.WaitGroup // what the shutdown waits for
+}
+
+// state returns a copy of the present state.
+func (j *jobs) state() jobState {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.now
+}
+
+// begin makes next, a save or a rewrite, the running job; the caller has to call end.
+// The error says what prevents that. Only a final job begins after stop.
+func (j *jobs) begin(next job, final bool) error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	switch {
+	case j.now.running.saves():
+		return ErrSaving
+	case j.now.running == loading:
+		return ErrLoading
+	case j.now.stopped && !final:
+		return errStopped
+	case j.now.running == rewriting:
+		return ErrBusy
+	}
+	j.now.running = next
+	if next.saves() {
+		next = backgroundSaving // any save makes the scheduled one needless
+	}
+	j.now.scheduled[next] = false
+	j.pending.Add(1)
+	return nil
+}
+
+// beginLoad waits for the running job, whose cut needs the present data, and then keeps
+// others from saving half of the new data. The caller has to call end.
+func (j *jobs) beginLoad() {
+	for !j.tryBeginLoad() {
+		j.awaitIdle()
+	}
+}
+
+func (j *jobs) tryBeginLoad() bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.now.running != idle {
+		return false
+	}
+	j.now.running = loading
+	return true
+}
+
+// attach notes the cut of the running job, so that cancel can abort it.
+func (j *jobs) attach(c *keyspace.Cut) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.now.cut = c
+	if j.now.cancelled {
+		c.Abort()
+	}
+}
+
+// end ends the running job.
+func (j *jobs) end() {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.now.running != loading {
+		j.pending.Done()
+	}
+	j.now.running, j.now.cut, j.now.cancelled = idle, nil, false
+}
+
+// awaitIdle returns when no job runs. The next one may begin at once.
+func (j *jobs) awaitIdle() {
+	for j.state().running != idle {
+		clock.Sleep(pollInterval)
+	}
+}
+
+// cancel reports whether a job of that kind runs, and makes it end soon without a result.
+func (j *jobs) cancel(kind job) bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.now.running != kind {
+		return false
+	}
+	j.now.cancelled = true
+	if j.now.cut != nil { // otherwise attach aborts it
+		j.now.cut.Abort()
+	}
+	return true
+}
+
+// cancelled reports whether the running job has been cancelled.
+func (j *jobs) cancelled() bool { return j.state().cancelled }
+
+// schedule notes that a background save or a rewrite is wanted.
+func (j *jobs) schedule(kind job) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.now.scheduled[kind] = true
+}
+
+// unschedule takes schedule back, and reports whether the job was scheduled.
+func (j *jobs) unschedule(kind job) (was bool) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	was, j.now.scheduled[kind] = j.now.scheduled[kind], false
+	return was
+}
+
+// hold runs f, which may wait for its turn, and makes wait wait for it. After stop it
+// returns errStopped instead.
+func (j *jobs) hold(f func() error) error {
+	j.mu.Lock()
+	if j.now.stopped {
+		j.mu.Unlock()
+		return errStopped
+	}
+	j.pending.Add(1)
+	j.mu.Unlock()
+	defer j.pending.Done()
+	return f()
+}
+
+// stop forgets the scheduled jobs and refuses new ones until resume.
+func (j *jobs) stop() {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.now.stopped = true
+	clear(j.now.scheduled[:])
+}
+
+// wait returns when all saves and rewrites have ended. Call stop first.
+func (j *jobs) wait() { j.pending.Wait() }
+
+func (j *jobs) resume() {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.now.stopped = false
+}

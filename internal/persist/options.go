@@ -1,0 +1,106 @@
+package persist
+
+import (
+	"path/filepath"
+	"sync/atomic"
+
+	"sigrun/internal/aof"
+	"sigrun/internal/clock"
+	"sigrun/internal/config"
+	"sigrun/internal/feed"
+	"sigrun/internal/keyspace"
+	"sigrun/internal/logs"
+	"sigrun/internal/vfs"
+)
+
+// Replayer runs the commands of an append-only file: those that Queue takes when Flush is
+// called, others at once. Select changes the database of those that follow.
+type Replayer interface {
+	Queue(args [][]byte) bool
+	Flush()
+	Apply(args [][]byte) error
+	Select(db int)
+}
+
+// Options are what a Manager needs.
+type Options struct {
+	Keyspace *keyspace.Keyspace
+	Config   *config.Store
+	FS       vfs.FS
+	Log      *feed.Log
+	Clock    clock.Clock
+	Version  string        // of the server that files name
+	PID      int           // for the names of temporary files
+	Dirty    *atomic.Int64 // changes since the last save
+	Settle   func()        // brings Dirty up to date, with all shards entered
+	Logf     func(level logs.Level, format string, args ...any)
+	// Replay runs the commands of the append-only file being loaded.
+	Replay Replayer
+	// Safe is called, on any goroutine, when more of the log has become safe.
+	Safe func(upTo uint64)
+	// Durable is called, on any goroutine, when more of the log is on disk.
+	Durable func()
+	// Fatal ends the server: what was promised can't be kept.
+	Fatal func()
+	// Trouble is called, on any goroutine, when the append-only file can't be written.
+	// Replies to mere reads, held up to upTo, need not wait for it.
+	Trouble func(upTo uint64)
+	// Took is told, on any goroutine, how many nanoseconds the disk took for the log.
+	Took func(event string, nanos int64)
+	// Alive reports whether a process runs; nil: nobody knows.
+	Alive func(pid int) bool
+	// CPUs is how many there are to load a file, besides the one that reads it.
+	CPUs int
+}
+
+// now is the time in Unix seconds.
+func (o *Options) now() int64 { return o.Clock.Wall() / 1e6 }
+
+// rdbPath is the file that snapshots are saved to.
+func (o *Options) rdbPath() string {
+	return filepath.Join(o.Config.String(config.Dir), o.Config.String(config.DBFilename))
+}
+
+// aofConfig says where the AOF is, by the present settings.
+func (o *Options) aofConfig() aof.Config {
+	return aof.Config{
+		FS:   o.FS,
+		Dir:  filepath.Join(o.Config.String(config.Dir), o.Config.String(config.AppendDirName)),
+		Name: o.Config.String(config.AppendFilename),
+		Logf: o.Logf,
+	}
+}
+
+// aofSettings are the writer's settings as configured.
+func (o *Options) aofSettings() aof.Settings {
+	policy := map[int64]aof.Policy{
+		config.FsyncEverySec: aof.EverySecond, config.FsyncAlways: aof.Always, config.FsyncNo: aof.Never,
+	}[o.Config.Int(config.AppendFsync)]
+	return aof.Settings{
+		Policy:          policy,
+		Timestamps:      o.Config.Bool(config.AOFTimestampEnabled),
+		Checksums:       o.Config.Bool(config.AOFChecksum),
+		NoSyncOnRewrite: o.Config.Bool(config.NoAppendFsyncOnRewrite),
+		KeepHistory:     o.Config.Bool(config.AOFDisableAutoGC),
+		IncrementalSync: o.Config.Bool(config.AOFRewriteIncrementalFsync),
+	}
+}
+
+// withTxn calls f with a new transaction that holds a gate and no shard. The caller
+// holds no gate.
+func (o *Options) withTxn(f func(t *keyspace.Txn)) {
+	gate := o.Keyspace.NewGate()
+	defer o.Keyspace.DropGate(gate)
+	gate.Enter()
+	defer gate.Leave()
+	f(o.Keyspace.NewTxn(gate, nil))
+}
+
+// withAllShards is withTxn with all shards entered.
+func (o *Options) withAllShards(f func(t *keyspace.Txn)) {
+	o.withTxn(func(t *keyspace.Txn) {
+		t.EnterAll()
+		defer t.Leave()
+		f(t)
+	})
+}

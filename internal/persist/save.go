@@ -1,0 +1,329 @@
+package persist
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"sync"
+
+	"sigrun/internal/aof"
+	"sigrun/internal/config"
+	"sigrun/internal/keyspace"
+	"sigrun/internal/logs"
+	"sigrun/internal/vfs"
+)
+
+// Saver saves snapshots and remembers how that went. It is safe for concurrent use.
+type Saver struct {
+	*Options
+	jobs   *jobs
+	source *source
+	writer *aof.Writer
+
+	// mu is held while a save begins and ends, so that the figures below agree with the
+	// state of the jobs. It is taken before their lock.
+	mu          sync.Mutex
+	lastSave    int64 // Unix seconds
+	lastTry     int64 // when the latest save began, in Unix seconds
+	lastOK      bool
+	lastSeconds int64 // duration of the last background save; -1 if there was none
+	saves       int64
+	dirtyAtSave int64 // changes that the running save covers
+}
+
+// saveKind tells saves apart.
+type saveKind struct {
+	background bool // nobody waits for it, and it may be cancelled
+	counted    bool // in INFO
+	patient    bool // waits for the end of another save
+	final      bool // runs although jobs are stopped
+}
+
+// errCancelled ends a save that was cancelled.
+var errCancelled = errors.New("cancelled")
+
+// Start starts saving in the background. t has entered all shards: what it sees is what
+// will be saved. The error is a reply that names the job in the way.
+func (s *Saver) Start(t *keyspace.Txn) error {
+	img, err := s.begin(t, saveKind{background: true, counted: true})
+	if err != nil {
+		return err
+	}
+	s.Logf(logs.Notice, "Background saving started by pid %d", s.PID)
+	go func() {
+		s.writer.SetSaving(true)
+		err := s.write(img)
+		s.writer.SetSaving(false)
+		s.end(err, true)
+	}()
+	return nil
+}
+
+// Save saves in the foreground, also after StopJobs. Only the caller waits. t holds its
+// gate and no shard.
+func (s *Saver) Save(t *keyspace.Txn) error { return s.save(t, saveKind{patient: true, final: true}) }
+
+// SaveAside saves in the foreground for a caller that holds no gate, as SAVE needs it.
+func (s *Saver) SaveAside() error { return s.saveAside(saveKind{counted: true}) }
+
+func (s *Saver) saveAside(kind saveKind) error {
+	return s.jobs.hold(func() (err error) {
+		s.withTxn(func(t *keyspace.Txn) { err = s.save(t, kind) })
+		return err
+	})
+}
+
+// save saves in the foreground. It waits for a running rewrite.
+func (s *Saver) save(t *keyspace.Txn, kind saveKind) error {
+	for {
+		t.EnterAll()
+		img, err := s.begin(t, kind)
+		t.Leave()
+		if err == ErrBusy || err == ErrSaving && kind.patient {
+			t.Outside(s.jobs.awaitIdle)
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		t.Outside(func() { err = s.write(img) })
+		s.end(err, false)
+		return err
+	}
+}
+
+// begin makes a save the running job, and makes its cut.
+func (s *Saver) begin(t *keyspace.Txn, kind saveKind) (image, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	next := saving
+	if kind.background {
+		next = backgroundSaving
+	}
+	if err := s.jobs.begin(next, kind.final); err != nil {
+		return image{}, err
+	}
+	s.Settle()
+	s.lastTry, s.dirtyAtSave = s.now(), s.Dirty.Load()
+	if kind.counted {
+		s.saves++
+	}
+	img := s.source.capture(t, snapshotFile)
+	img.cut.Patient = kind.background
+	return img, nil
+}
+
+// write replaces the snapshot on disk by img, and ends its cut.
+func (s *Saver) write(img image) error {
+	walked := false
+	err := vfs.ReplaceFile(vfs.Patient{FS: s.FS}, s.rdbPath(), s.tempPath(), 0o644, func(w io.Writer) error {
+		walked = true
+		if f, ok := w.(vfs.File); ok && s.Config.Bool(config.RDBSaveIncrementalFsync) {
+			w = &vfs.Steady{File: f}
+		}
+		err := s.source.write(img, w)
+		if err == nil && s.jobs.cancelled() {
+			return errCancelled
+		}
+		return err
+	})
+	if !walked {
+		img.discard()
+	}
+	return err
+}
+
+// end notes how a save ended.
+func (s *Saver) end(err error, background bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	defer s.jobs.end()
+	now := s.now()
+	if background {
+		s.lastSeconds = now - s.lastTry
+	}
+	switch {
+	case errors.Is(err, errCancelled):
+		s.Logf(logs.Warning, "Background saving terminated by signal %d", 10)
+	case err != nil:
+		s.logFailure(err)
+		if background { // who saves in the foreground is told
+			s.lastOK = false
+			s.Logf(logs.Warning, "Background saving error")
+		}
+	default:
+		s.lastOK = true
+		s.lastSave = now
+		s.Dirty.Add(-s.dirtyAtSave)
+		s.Logf(logs.Notice, "DB saved on disk")
+		if background {
+			s.Logf(logs.Notice, "Background saving terminated with success")
+		}
+	}
+}
+
+// logFailure tells why a save failed.
+func (s *Saver) logFailure(err error) {
+	dir, temp := s.Config.String(config.Dir), filepath.Base(s.tempPath())
+	switch step, reason := vfs.Step(err), vfs.Reason(err); step {
+	case "open":
+		s.Logf(logs.Warning, "Failed opening the temp RDB file %s (in server root dir %s) for saving: %s", temp, dir, reason)
+	case "rename":
+		s.Logf(logs.Warning, "Error moving temp DB file %s on the final destination %s (in server root dir %s): %s",
+			temp, s.Config.String(config.DBFilename), dir, reason)
+	default:
+		s.Logf(logs.Warning, "Write error while saving DB to the disk(%s): %s", step, reason)
+	}
+}
+
+// Emptying precedes FLUSHALL, with all shards entered. It cancels a background save. With
+// save points the snapshot has to be replaced, or a restart would bring the data back.
+// If replace is not nil, the client calls it after the command, outside of any
+// transaction. Otherwise a save is scheduled: if the client can't wait, if the AOF records
+// the command anyway, or if a rewrite runs, which may take long.
+func (s *Saver) Emptying(waits bool) (replace func()) {
+	if s.jobs.cancel(backgroundSaving) {
+		s.Logf(logs.Notice, "The background save is given up, for all data are being deleted")
+	}
+	switch {
+	case len(s.Config.SavePoints()) == 0:
+		return nil
+	case !waits || s.jobs.state().running == rewriting || s.writer.State() == aof.On:
+		s.Schedule()
+		return nil
+	}
+	return func() {
+		if s.saveAside(saveKind{patient: true, final: true}) != nil { // the log says why
+			s.Schedule()
+		}
+	}
+}
+
+// Schedule starts a background save at the next possible moment.
+func (s *Saver) Schedule() { s.jobs.schedule(backgroundSaving) }
+
+// Running reports whether a save runs.
+func (s *Saver) Running() bool { return s.jobs.state().running.saves() }
+
+// Cancel stops the running background save or forgets the scheduled one, and reports
+// which. Without either it returns ErrNoSave.
+func (s *Saver) Cancel() (scheduled bool, err error) {
+	s.mu.Lock() // a scheduled save must not begin between the two questions
+	defer s.mu.Unlock()
+	switch {
+	case s.jobs.cancel(backgroundSaving):
+		return false, nil
+	case s.jobs.unschedule(backgroundSaving):
+		return true, nil
+	}
+	return false, ErrNoSave
+}
+
+// LastSave is when the last snapshot was saved, in Unix seconds.
+func (s *Saver) LastSave() int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.lastSave
+}
+
+// Broken reports whether the last save failed though there are save points,
+// and writes are to be refused for that.
+func (s *Saver) Broken() bool {
+	if !s.Config.Bool(config.StopWritesOnBGSaveError) || len(s.Config.SavePoints()) == 0 {
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !s.lastOK
+}
+
+// retryDelay is how long, in seconds, a save point waits after a failed save.
+const retryDelay = 5
+
+// due reports whether a save point asks for a save.
+func (s *Saver) due() bool {
+	dirty := s.Dirty.Load()
+	now := s.now()
+	s.mu.Lock()
+	last, ok, try := s.lastSave, s.lastOK, s.lastTry
+	s.mu.Unlock()
+	for _, p := range s.Config.SavePoints() {
+		if dirty >= int64(p.Changes) && now-last > int64(p.Seconds) && (ok || now-try > retryDelay) {
+			s.Logf(logs.Notice, "%d changes in %d seconds. Saving...", p.Changes, p.Seconds)
+			return true
+		}
+	}
+	return false
+}
+
+// tempForm is the name of the file that a process saves to.
+const tempForm = "temp-%d.rdb"
+
+func (s *Saver) tempPath() string {
+	return filepath.Join(s.Config.String(config.Dir), fmt.Sprintf(tempForm, s.PID))
+}
+
+// RemoveTemp removes what a save has written so far, for a process that ends at
+// once.
+func (s *Saver) RemoveTemp() { _ = s.FS.Remove(s.tempPath()) }
+
+// sweepTemp removes what processes that have been killed left of their saves. One
+// that runs may be saving.
+func (s *Saver) sweepTemp() {
+	dir := s.Config.String(config.Dir)
+	files, err := s.FS.List(dir)
+	if err != nil {
+		return // who loads from there will tell
+	}
+	for _, f := range files {
+		pid := 0
+		if n, _ := fmt.Sscanf(f.Name(), tempForm, &pid); n == 0 || pid <= 0 || fmt.Sprintf(tempForm, pid) != f.Name() {
+			continue
+		}
+		if pid != s.PID && (s.Alive == nil || s.Alive(pid)) {
+			continue
+		}
+		s.Logf(logs.Notice, "Removing %s, which a save of an earlier process left", f.Name())
+		if err := s.FS.Remove(filepath.Join(dir, f.Name())); err != nil {
+			s.Logf(logs.Warning, "Can't remove %s: %s", f.Name(), vfs.Reason(err))
+		}
+	}
+}
+
+// Info is what INFO tells about snapshots.
+type Info struct {
+	Saving          bool
+	Dirty           int64
+	LastSave        int64 // Unix seconds
+	LastOK          bool
+	LastSeconds     int64 // of the last save in the background; -1 if there was none
+	CurrentSeconds  int64 // -1 if none runs
+	Saves           int64
+	KeysSaved       int64 // by the running save
+	KeysTotal       int64
+	LoadedKeys      int64
+	ExpiredAtLoad   int64
+	RewriteWaits    bool
+	RewriteRunning  bool
+	SnapshotRunning bool
+}
+
+// info returns the figures of saves and jobs.
+func (s *Saver) info() Info {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	j := s.jobs.state()
+	i := Info{
+		Saving: j.running == backgroundSaving, Dirty: s.Dirty.Load(), LastSave: s.lastSave, LastOK: s.lastOK,
+		LastSeconds: s.lastSeconds, CurrentSeconds: -1, Saves: s.saves,
+		RewriteWaits: j.scheduled[rewriting], RewriteRunning: j.running == rewriting, SnapshotRunning: j.cut != nil,
+	}
+	if i.Saving {
+		i.CurrentSeconds = s.now() - s.lastTry
+	}
+	if j.cut != nil {
+		i.KeysSaved, i.KeysTotal = j.cut.Saved(), j.cut.Total()
+	}
+	return i
+}

@@ -1,0 +1,111 @@
+package persist
+
+import (
+	"io"
+	"time"
+
+	"sigrun/internal/aof"
+	"sigrun/internal/clock"
+	"sigrun/internal/config"
+	"sigrun/internal/keyspace"
+	"sigrun/internal/rdb"
+	"sigrun/internal/snapshot"
+)
+
+// source turns the server's data into the content of a file: a snapshot, or the base of
+// the AOF. It knows nothing of where that goes.
+type source struct {
+	*Options
+	jobs      *jobs
+	libraries *Libraries
+}
+
+// form is the kind of file that an image becomes.
+type form uint8
+
+const (
+	snapshotFile form = iota
+	rdbBase
+	commandBase
+)
+
+// baseForm is the form of a base by aof-use-rdb-preamble.
+func baseForm(asRDB bool) form {
+	if asRDB {
+		return rdbBase
+	}
+	return commandBase
+}
+
+// image is the data as they were at one moment. It has to be written or discarded.
+type image struct {
+	form    form
+	cut     *keyspace.Cut
+	options snapshot.Options
+}
+
+// capture makes the cut of the running job. t has entered all shards.
+func (s *source) capture(t *keyspace.Txn, f form) image {
+	img := image{form: f, options: s.snapshotOptions(t, f != snapshotFile)}
+	if f == commandBase {
+		commands := snapshot.Commands{Keyspace: s.Keyspace}
+		img.cut = t.StartCut(commands, commands)
+	} else {
+		img.cut = t.StartCut(snapshot.NewEncoders(img.options))
+	}
+	s.jobs.attach(img.cut)
+	return img
+}
+
+// snapshotOptions are those of a file made now.
+func (s *source) snapshotOptions(t *keyspace.Txn, base bool) snapshot.Options {
+	return snapshot.Options{
+		Keyspace: s.Keyspace,
+		Header: rdb.Header{
+			Version:   rdb.Version,
+			ValkeyVer: s.Version,
+			CTime:     s.now(),
+			UsedMem:   s.Keyspace.Used(),
+			AOFBase:   base,
+		},
+		Compress: s.Config.Bool(config.RDBCompression),
+		Checksum: s.Config.Bool(config.RDBChecksum),
+		Access:   t.AccessReader(),
+
+		Functions: s.libraries.all(),
+	}
+}
+
+// write writes img to w. It ends the cut in any case.
+func (s *source) write(img image, w io.Writer) error {
+	if img.form != commandBase {
+		_, err := snapshot.Write(img.cut, w, img.options, s.delay)
+		return err
+	}
+	var head []byte
+	if s.Config.Bool(config.AOFTimestampEnabled) {
+		head = aof.AppendTimestamp(nil, img.options.Header.CTime)
+	}
+	if s.Config.Bool(config.AOFChecksum) {
+		w = aof.NewSumWriter(w)
+	}
+	return snapshot.WriteCommands(img.cut, w, head, img.options.Functions, s.delay)
+}
+
+// discard ends the cut without writing anything.
+func (img image) discard() {
+	img.cut.Abort()
+	_ = img.cut.Walk(func([]byte) error { return nil }) // its only errors are those of this function
+}
+
+// delay waits when so many keys have been saved (rdb-key-save-delay), unless the job
+// is cancelled or the setting is lowered meanwhile.
+func (s *source) delay(keys int64) {
+	for waited := time.Duration(0); ; waited += pollInterval {
+		left := time.Duration(s.Config.Int(config.RDBKeySaveDelay)*keys)*time.Microsecond - waited
+		if left <= 0 || s.jobs.cancelled() {
+			return
+		}
+		clock.Sleep(min(left, pollInterval))
+	}
+}
