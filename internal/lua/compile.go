@@ -1,5 +1,7 @@
 package lua
 
+import "sigrun/internal/lua/syntax"
+
 // signal says how a statement ended.
 type signal int
 
@@ -18,22 +20,31 @@ type (
 	test  func(f *frame) bool
 )
 
-// Compile parses a chunk. name stands in errors ("user_script"), with the source "@name".
-func Compile(src, name string) (*Chunk, error) { return compile(src, nil, name) }
+// proto is the compiled code of a function, which all its closures share.
+type proto struct {
+	source  string // "@user_script"
+	params  int
+	vararg  bool
+	slots   int // registers that it needs
+	cells   int // captured locals that it declares
+	ups     []syntax.Upvalue
+	body    []exec
+	argCell []int // the cell of each parameter, or -1
+	cost    int   // ticks of a call
+	size    int   // bytes of its source
+}
 
-// compile is Compile for a source of which more may come in parts, the last one empty.
-func compile(src string, more func() string, name string) (fn *Chunk, err error) {
-	defer func() {
-		if r := recover(); r != nil {
-			e, ok := r.(*SyntaxError)
-			if !ok {
-				panic(r)
-			}
-			fn, err = nil, e
-		}
-	}()
-	p := parseChunk(lexer{src: src, more: more, name: name, line: 1, lastLine: 1}, "@"+name)
-	p.generate()
+// Compile compiles a chunk. name stands in errors ("user_script"), with the source "@name".
+func Compile(src, name string) (*Chunk, error) { return CompileParts(src, nil, name) }
+
+// CompileParts is Compile for a source that may come in parts; see syntax.Parse.
+func CompileParts(src string, more func() string, name string) (*Chunk, error) {
+	fn, err := syntax.Parse(src, more, name)
+	if err != nil {
+		return nil, err
+	}
+	p := generate(fn)
+	p.source = "@" + name
 	return &Chunk{p, p.size}, nil
 }
 
@@ -46,7 +57,7 @@ type Chunk struct {
 // Function makes a function of the chunk, without upvalues.
 func (c *Chunk) Function() Value {
 	fn := &Function{proto: c.p}
-	fn.self = object{kind: kindFunction, fn: fn}
+	fn.self = object{kind: KindFunction, fn: fn}
 	return Value{o: &fn.self}
 }
 
@@ -54,14 +65,18 @@ func (c *Chunk) Function() Value {
 func (c *Chunk) Bytes() int { return 512 + CodeBytes(c.size) }
 
 // CodeBytes estimates what code takes that is compiled from so many bytes of source.
-func CodeBytes(source int) int { return 512 + codeBytes*source }
+func CodeBytes(source int) int { return codeBytes * source }
 
-func (p *proto) generate() {
-	p.body = genBlock(p.tree)
-	p.tree = nil
+// levelsPerTick is how deep a function may nest what it does for each tick that a call
+// of it costs: the stacks are looked at every so many ticks (see depth.go).
+const levelsPerTick = 16
+
+func generate(fn *syntax.Function) *proto {
+	return &proto{params: fn.Params, vararg: fn.Vararg, slots: fn.Slots, cells: fn.Cells, ups: fn.Upvalues,
+		body: genBlock(fn.Body), argCell: fn.ParamCells, cost: 1 + fn.Depth/levelsPerTick, size: fn.Size}
 }
 
-func genBlock(tree []stmt) []exec {
+func genBlock(tree []syntax.Stmt) []exec {
 	out := make([]exec, 0, len(tree))
 	for _, s := range tree {
 		out = append(out, genStmt(s))
@@ -70,7 +85,7 @@ func genBlock(tree []stmt) []exec {
 }
 
 // genBody makes one function of a block.
-func genBody(tree []stmt) exec {
+func genBody(tree []syntax.Stmt) exec {
 	body := genBlock(tree)
 	switch len(body) {
 	case 0:
@@ -96,89 +111,89 @@ func genBody(tree []stmt) exec {
 	}
 }
 
-func genStmt(s stmt) exec {
+func genStmt(s syntax.Stmt) exec {
 	switch s := s.(type) {
-	case *localStmt:
+	case *syntax.LocalStmt:
 		return genLocal(s)
-	case *assignStmt:
+	case *syntax.AssignStmt:
 		return genAssign(s)
-	case *callStmt:
-		call := genMulti(s.call)
+	case *syntax.CallStmt:
+		call := genMulti(s.Call)
 		return func(f *frame) signal {
 			call(f)
 			return next
 		}
-	case *doStmt:
-		return genBody(s.body)
-	case *whileStmt:
+	case *syntax.DoStmt:
+		return genBody(s.Body)
+	case *syntax.WhileStmt:
 		return genWhile(s)
-	case *repeatStmt:
+	case *syntax.RepeatStmt:
 		return genRepeat(s)
-	case *ifStmt:
+	case *syntax.IfStmt:
 		return genIf(s)
-	case *numForStmt:
+	case *syntax.NumForStmt:
 		return genNumericFor(s)
-	case *genForStmt:
+	case *syntax.GenForStmt:
 		return genGenericFor(s)
-	case *localFunctionStmt:
-		set := genDeclare(s.v)
-		fn := genFunction(s.fn.p)
-		bind := genSetLocal(s.v)
+	case *syntax.LocalFunctionStmt:
+		set := genDeclare(s.Var)
+		fn := genFunction(s.Func.Func)
+		bind := genSetLocal(s.Var)
 		return func(f *frame) signal {
 			set(f, Nil)
 			bind(f, fn(f))
 			return next
 		}
-	case *returnStmt:
+	case *syntax.ReturnStmt:
 		return genReturn(s)
 	}
 	return func(*frame) signal { return broke }
 }
 
 // genDeclare makes a fresh variable; genSetLocal changes the one that there is.
-func genDeclare(l *local) func(f *frame, v Value) {
-	if l.captured {
-		c := l.cell
+func genDeclare(l *syntax.Local) func(f *frame, v Value) {
+	if l.Captured {
+		c := l.Cell
 		return func(f *frame, v Value) {
 			f.t.Alloc(32)
 			f.cells[c] = &cell{v}
 		}
 	}
-	slot := l.slot
+	slot := l.Slot
 	return func(f *frame, v Value) { f.regs[slot] = v }
 }
 
-func genSetLocal(l *local) func(f *frame, v Value) {
-	if l.captured {
-		c := l.cell
+func genSetLocal(l *syntax.Local) func(f *frame, v Value) {
+	if l.Captured {
+		c := l.Cell
 		return func(f *frame, v Value) { f.cells[c].v = v }
 	}
-	slot := l.slot
+	slot := l.Slot
 	return func(f *frame, v Value) { f.regs[slot] = v }
 }
 
-func genLocal(s *localStmt) exec {
-	if len(s.vars) == 1 && len(s.vals) == 1 {
-		val := genExpr(s.vals[0])
-		if !s.vars[0].captured {
-			slot := s.vars[0].slot
+func genLocal(s *syntax.LocalStmt) exec {
+	if len(s.Vars) == 1 && len(s.Values) == 1 {
+		val := genExpr(s.Values[0])
+		if !s.Vars[0].Captured {
+			slot := s.Vars[0].Slot
 			return func(f *frame) signal {
 				v := val(f)
 				f.regs[slot] = v
 				return next
 			}
 		}
-		set := genDeclare(s.vars[0])
+		set := genDeclare(s.Vars[0])
 		return func(f *frame) signal {
 			set(f, val(f))
 			return next
 		}
 	}
-	sets := make([]func(*frame, Value), len(s.vars))
-	for i, v := range s.vars {
+	sets := make([]func(*frame, Value), len(s.Vars))
+	for i, v := range s.Vars {
 		sets[i] = genDeclare(v)
 	}
-	if len(s.vals) == 0 {
+	if len(s.Values) == 0 {
 		return func(f *frame) signal {
 			for _, set := range sets {
 				set(f, Nil)
@@ -186,11 +201,11 @@ func genLocal(s *localStmt) exec {
 			return next
 		}
 	}
-	return genSpread(s.vals, sets)
+	return genSpread(s.Values, sets)
 }
 
 // genSpread evaluates all values, then gives them to the setters, nil to those left over.
-func genSpread(vals []expr, sets []func(*frame, Value)) exec {
+func genSpread(vals []syntax.Expr, sets []func(*frame, Value)) exec {
 	list := genPushed(vals)
 	n := len(sets)
 	return func(f *frame) signal {
@@ -209,7 +224,7 @@ func genSpread(vals []expr, sets []func(*frame, Value)) exec {
 }
 
 // genPushed evaluates a list onto the stack and says where it starts and how many values there are.
-func genPushed(list []expr) func(f *frame) (base, n int) {
+func genPushed(list []syntax.Expr) func(f *frame) (base, n int) {
 	fixed := make([]eval, 0, len(list))
 	var last multi
 	for i, e := range list {
@@ -246,17 +261,17 @@ func genPushed(list []expr) func(f *frame) (base, n int) {
 	}
 }
 
-func isMulti(e expr) bool {
+func isMulti(e syntax.Expr) bool {
 	switch e.(type) {
-	case *callExpr, *methodExpr, *varargExpr:
+	case *syntax.CallExpr, *syntax.MethodExpr, *syntax.VarargExpr:
 		return true
 	}
 	return false
 }
 
-func genAssign(s *assignStmt) exec {
-	if len(s.targets) == 1 && len(s.vals) == 1 {
-		return genAssignOne(s.targets[0], s.vals[0])
+func genAssign(s *syntax.AssignStmt) exec {
+	if len(s.Targets) == 1 && len(s.Values) == 1 {
+		return genAssignOne(s.Targets[0], s.Values[0])
 	}
 	// The tables and keys of the targets are evaluated first, then the values; assigned is from the right.
 	var prepare []eval
@@ -265,16 +280,16 @@ func genAssign(s *assignStmt) exec {
 		at   int // of table and key among the prepared, or -1
 		site *site
 	}
-	places := make([]place, len(s.targets))
-	for i, e := range s.targets {
-		if ix, ok := e.(*indexExpr); ok {
-			places[i] = place{at: len(prepare), site: nameOf(ix.obj, ix.line)}
-			prepare = append(prepare, genExpr(ix.obj), genExpr(ix.key))
+	places := make([]place, len(s.Targets))
+	for i, e := range s.Targets {
+		if ix, ok := e.(*syntax.IndexExpr); ok {
+			places[i] = place{at: len(prepare), site: nameOf(ix.Object, ix.Line)}
+			prepare = append(prepare, genExpr(ix.Object), genExpr(ix.Key))
 			continue
 		}
 		places[i] = place{set: genSetVariable(e), at: -1}
 	}
-	list := genPushed(s.vals)
+	list := genPushed(s.Values)
 	return func(f *frame) signal {
 		t := f.t
 		base := t.push(len(prepare))
@@ -300,25 +315,25 @@ func genAssign(s *assignStmt) exec {
 	}
 }
 
-func genSetVariable(e expr) func(*frame, Value) {
+func genSetVariable(e syntax.Expr) func(*frame, Value) {
 	switch e := e.(type) {
-	case *localExpr:
-		return genSetLocal(e.l)
-	case *upvalueExpr:
-		i := e.index
+	case *syntax.LocalExpr:
+		return genSetLocal(e.Local)
+	case *syntax.UpvalueExpr:
+		i := e.Index
 		return func(f *frame, v Value) { f.fn.up[i].v = v }
 	}
-	g := e.(*globalExpr)
-	name, s := g.name, &site{line: g.line}
+	g := e.(*syntax.GlobalExpr)
+	name, s := String(g.Name), &site{line: g.Line}
 	return func(f *frame, v Value) { f.setIndex(f.t.globals.Value(), name, v, s) }
 }
 
-func genAssignOne(target, val expr) exec {
+func genAssignOne(target, val syntax.Expr) exec {
 	v := genExpr(val)
-	ix, ok := target.(*indexExpr)
+	ix, ok := target.(*syntax.IndexExpr)
 	if !ok {
-		if l, ok := target.(*localExpr); ok && !l.l.captured {
-			slot := l.l.slot
+		if l, ok := target.(*syntax.LocalExpr); ok && !l.Local.Captured {
+			slot := l.Local.Slot
 			return func(f *frame) signal {
 				x := v(f)
 				f.regs[slot] = x
@@ -331,8 +346,8 @@ func genAssignOne(target, val expr) exec {
 			return next
 		}
 	}
-	obj, key, s := genExpr(ix.obj), genExpr(ix.key), nameOf(ix.obj, ix.line)
-	if calls(ix.obj) || calls(ix.key) || calls(val) {
+	obj, key, s := genExpr(ix.Object), genExpr(ix.Key), nameOf(ix.Object, ix.Line)
+	if calls(ix.Object) || calls(ix.Key) || calls(val) {
 		return func(f *frame) signal {
 			t := f.t
 			base := t.push(2)
@@ -357,7 +372,7 @@ func genAssignOne(target, val expr) exec {
 
 // store is setIndex with the common case first.
 func (f *frame) store(o, k, v Value, s *site) {
-	if o.o != nil && o.o.kind == kindTable {
+	if o.o != nil && o.o.kind == KindTable {
 		if tb := o.o.table; tb.meta == nil && !tb.readonly {
 			if k.o == &numberObject {
 				if i := int(k.n); float64(i) == k.n && uint(i-1) < uint(len(tb.array)) {

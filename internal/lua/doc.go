@@ -1,7 +1,7 @@
 // Package lua is a Lua 5.1 machine for scripts that users of a database send: it compiles chunks, runs them against
 // functions of its host, and holds them to limits. It knows no server, key or reply.
 //
-// A chunk is parsed into a tree (lex.go, parse.go) in which every name is already a slot, an upvalue or a global. The tree
+// A chunk is parsed into a tree (package syntax) in which every name is already a slot, an upvalue or a global. The tree
 // is compiled into Go closures (compile.go and gen_*.go): an expression becomes a func(*frame) Value, a statement a
 // func(*frame) signal. There is no byte code, so what an operation needs (constants, slots, names for errors) is bound once.
 //

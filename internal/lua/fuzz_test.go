@@ -1,10 +1,13 @@
-package lua
+package lua_test
 
 import (
 	"errors"
 	"fmt"
 	"testing"
 	"time"
+
+	"sigrun/internal/lua"
+	"sigrun/internal/lua/stdlib"
 )
 
 // seeds are scripts that between them use every statement, operator and library.
@@ -31,12 +34,12 @@ func FuzzRun(f *testing.F) {
 	}
 	late := errors.New("late")
 	f.Fuzz(func(t *testing.T, text string) {
-		chunk, err := Compile(text, "script")
+		chunk, err := lua.Compile(text, "script")
 		if err != nil {
 			return
 		}
-		st := New()
-		st.OpenLibraries(func() float64 { return 0 })
+		st := lua.New()
+		stdlib.Open(st, func() float64 { return 0 })
 		st.MemoryLimit = 8 << 20
 		began := time.Now()
 		st.Interrupt = func() error {
@@ -48,12 +51,12 @@ func FuzzRun(f *testing.F) {
 		watch := time.AfterFunc(patience, func() { panic(fmt.Sprintf("does not end: %q", text)) })
 		_, _ = st.Run(chunk.Function())
 		watch.Stop()
-		again, err := Compile("return #'abc' + 1", "again")
+		again, err := lua.Compile("return #'abc' + 1", "again")
 		if err != nil {
 			t.Fatal(err)
 		}
 		began = time.Now()
-		if ret, failure := st.Run(again.Function()); failure != nil || len(ret) != 1 || ret[0] != Number(4) {
+		if ret, failure := st.Run(again.Function()); failure != nil || len(ret) != 1 || ret[0] != lua.Number(4) {
 			t.Errorf("afterwards: %v, %v", ret, failure)
 		}
 	})

@@ -1,11 +1,13 @@
 package lua
 
+import "sigrun/internal/lua/syntax"
+
 // genArith makes arithmetic, with the commonest operators and operands unrolled.
-func genArith(e *binaryExpr) eval {
-	sa, sb := nameOf(e.a, e.line), nameOf(e.b, e.line)
-	op := e.op
-	if c, ok := e.b.(constExpr); ok && c.v.IsNumber() && (op == '+' || op == '-') {
-		a, n, con := genExpr(e.a), c.v.n, c.v
+func genArith(e *syntax.BinaryExpr) eval {
+	sa, sb := nameOf(e.X, e.Line), nameOf(e.Y, e.Line)
+	op := e.Op
+	if c, ok := e.Y.(syntax.ConstExpr); ok && constant(c).IsNumber() && (op == '+' || op == '-') {
+		a, n, con := genExpr(e.X), constant(c).n, constant(c)
 		if op == '-' {
 			return func(f *frame) Value {
 				x := a(f)
@@ -23,7 +25,7 @@ func genArith(e *binaryExpr) eval {
 			return f.arithSlow('+', x, con, sa, sb)
 		}
 	}
-	a, b := genExpr(e.a), genExpr(e.b)
+	a, b := genExpr(e.X), genExpr(e.Y)
 	switch op {
 	case '+':
 		return func(f *frame) Value {
@@ -64,21 +66,21 @@ func genArith(e *binaryExpr) eval {
 }
 
 // genTest makes a condition.
-func genTest(e expr) test {
+func genTest(e syntax.Expr) test {
 	switch e := e.(type) {
-	case *notExpr:
-		a := genTest(e.a)
+	case *syntax.NotExpr:
+		a := genTest(e.X)
 		return func(f *frame) bool { return !a(f) }
-	case *andExpr:
-		a, b := genTest(e.a), genTest(e.b)
+	case *syntax.AndExpr:
+		a, b := genTest(e.X), genTest(e.Y)
 		return func(f *frame) bool { return a(f) && b(f) }
-	case *orExpr:
-		a, b := genTest(e.a), genTest(e.b)
+	case *syntax.OrExpr:
+		a, b := genTest(e.X), genTest(e.Y)
 		return func(f *frame) bool { return a(f) || b(f) }
-	case *parenExpr:
-		return genTest(e.a)
-	case *binaryExpr:
-		if _, ok := arithEvents[e.op]; !ok {
+	case *syntax.ParenExpr:
+		return genTest(e.X)
+	case *syntax.BinaryExpr:
+		if _, ok := arithEvents[e.Op]; !ok {
 			return genCompare(e)
 		}
 	}
@@ -86,9 +88,9 @@ func genTest(e expr) test {
 	return func(f *frame) bool { return v(f).Truth() }
 }
 
-func genCompare(e *binaryExpr) test {
+func genCompare(e *syntax.BinaryExpr) test {
 	a, b, s := genOperands(e)
-	switch e.op {
+	switch e.Op {
 	case '=':
 		return func(f *frame) bool {
 			x := a(f)
@@ -126,9 +128,9 @@ func genCompare(e *binaryExpr) test {
 }
 
 // genOperands keeps the left operand of a comparison on the stack while the right one is computed by other code.
-func genOperands(e *binaryExpr) (a, b eval, s *site) {
-	a, b, s = genExpr(e.a), genExpr(e.b), &site{line: e.line}
-	if !calls(e.b) || !calls(e.a) {
+func genOperands(e *syntax.BinaryExpr) (a, b eval, s *site) {
+	a, b, s = genExpr(e.X), genExpr(e.Y), &site{line: e.Line}
+	if !calls(e.Y) || !calls(e.X) {
 		return a, b, s
 	}
 	left, right := a, b

@@ -1,19 +1,21 @@
 package lua
 
+import "sigrun/internal/lua/syntax"
+
 // nameOf says what an expression is called in errors.
-func nameOf(e expr, line int) *site {
+func nameOf(e syntax.Expr, line int) *site {
 	s := &site{line: line}
 	switch e := e.(type) {
-	case *localExpr:
-		s.kind, s.name = "local", e.l.name
-	case *upvalueExpr:
-		s.kind, s.name = "upvalue", e.name
-	case *globalExpr:
-		s.kind, s.name = "global", e.name.Str()
-	case *indexExpr:
+	case *syntax.LocalExpr:
+		s.kind, s.name = "local", e.Local.Name
+	case *syntax.UpvalueExpr:
+		s.kind, s.name = "upvalue", e.Name
+	case *syntax.GlobalExpr:
+		s.kind, s.name = "global", e.Name
+	case *syntax.IndexExpr:
 		s.kind, s.name = "field", "?"
-		if c, ok := e.key.(constExpr); ok && c.v.IsString() {
-			s.name = c.v.Str()
+		if c, ok := e.Key.(syntax.ConstExpr); ok && constant(c).IsString() {
+			s.name = constant(c).Str()
 		}
 	}
 	return s
@@ -21,78 +23,78 @@ func nameOf(e expr, line int) *site {
 
 // calls reports whether evaluating e may run other code, so that what was evaluated before must lie on the stack, where
 // the measuring of memory sees it.
-func calls(e expr) bool {
+func calls(e syntax.Expr) bool {
 	switch e.(type) {
-	case constExpr, *localExpr, *upvalueExpr, *globalExpr, *varargExpr, *functionExpr:
+	case syntax.ConstExpr, *syntax.LocalExpr, *syntax.UpvalueExpr, *syntax.GlobalExpr, *syntax.VarargExpr, *syntax.FunctionExpr:
 		return false
 	}
 	return true
 }
 
-func genExpr(e expr) eval {
+func genExpr(e syntax.Expr) eval {
 	switch e := e.(type) {
-	case constExpr:
-		v := e.v
+	case syntax.ConstExpr:
+		v := constant(e)
 		return func(*frame) Value { return v }
-	case *localExpr:
-		if e.l.captured {
-			c := e.l.cell
+	case *syntax.LocalExpr:
+		if e.Local.Captured {
+			c := e.Local.Cell
 			return func(f *frame) Value { return f.cells[c].v }
 		}
-		slot := e.l.slot
+		slot := e.Local.Slot
 		return func(f *frame) Value { return f.regs[slot] }
-	case *upvalueExpr:
-		i := e.index
+	case *syntax.UpvalueExpr:
+		i := e.Index
 		return func(f *frame) Value { return f.fn.up[i].v }
-	case *globalExpr:
+	case *syntax.GlobalExpr:
 		return genGlobal(e)
-	case *indexExpr:
+	case *syntax.IndexExpr:
 		return genIndex(e)
-	case *functionExpr:
-		return genFunction(e.p)
-	case *varargExpr:
+	case *syntax.FunctionExpr:
+		return genFunction(e.Func)
+	case *syntax.VarargExpr:
 		return func(f *frame) Value { return first(f.varargs) }
-	case argExpr:
+	case syntax.ArgExpr:
 		return (*frame).argTable
-	case *callExpr, *methodExpr:
+	case *syntax.CallExpr, *syntax.MethodExpr:
 		call := genMulti(e)
 		return func(f *frame) Value { return first(call(f)) }
-	case *parenExpr:
-		return genExpr(e.a)
-	case *tableExpr:
+	case *syntax.ParenExpr:
+		return genExpr(e.X)
+	case *syntax.TableExpr:
 		return genTable(e)
 	}
 	return genOperator(e)
 }
 
-func genOperator(e expr) eval {
+func genOperator(e syntax.Expr) eval {
 	switch e := e.(type) {
-	case *concatExpr:
+	case *syntax.ConcatExpr:
 		return genConcat(e)
-	case *andExpr:
-		a, b := genExpr(e.a), genExpr(e.b)
+	case *syntax.AndExpr:
+		a, b := genExpr(e.X), genExpr(e.Y)
 		return func(f *frame) Value {
 			if v := a(f); !v.Truth() {
 				return v
 			}
 			return b(f)
 		}
-	case *orExpr:
-		a, b := genExpr(e.a), genExpr(e.b)
+	case *syntax.OrExpr:
+		a, b := genExpr(e.X), genExpr(e.Y)
 		return func(f *frame) Value {
 			if v := a(f); v.Truth() {
 				return v
 			}
 			return b(f)
 		}
-	case *negExpr:
-		a, s := genExpr(e.a), nameOf(e.a, e.line)
+	case *syntax.NegExpr:
+		a, s := genExpr(e.X), nameOf(e.X, e.Line)
 		return func(f *frame) Value { return f.negate(a(f), s) }
-	case *lenExpr:
-		a, s := genExpr(e.a), nameOf(e.a, e.line)
+	case *syntax.LenExpr:
+		a, s := genExpr(e.X), nameOf(e.X, e.Line)
 		return func(f *frame) Value { return f.length(a(f), s) }
-	case *binaryExpr:
-		if _, ok := arithEvents[e.op]; ok {
+	case *syntax.BinaryExpr:
+		if _, ok := arithEvents[e.Op]; ok {
 			return genArith(e)
 		}
 	}
@@ -100,8 +102,8 @@ func genOperator(e expr) eval {
 	return func(f *frame) Value { return Bool(cond(f)) }
 }
 
-func genGlobal(e *globalExpr) eval {
-	name, s := e.name, nameOf(e, e.line)
+func genGlobal(e *syntax.GlobalExpr) eval {
+	name, s := String(e.Name), nameOf(e, e.Line)
 	return func(f *frame) Value {
 		if v := f.t.globals.getStr(name.o); v.o != nil {
 			return v
@@ -110,13 +112,13 @@ func genGlobal(e *globalExpr) eval {
 	}
 }
 
-func genIndex(e *indexExpr) eval {
-	obj, s := genExpr(e.obj), nameOf(e.obj, e.line)
-	if c, ok := e.key.(constExpr); ok && c.v.IsString() {
-		key := c.v
+func genIndex(e *syntax.IndexExpr) eval {
+	obj, s := genExpr(e.Object), nameOf(e.Object, e.Line)
+	if c, ok := e.Key.(syntax.ConstExpr); ok && constant(c).IsString() {
+		key := constant(c)
 		return func(f *frame) Value {
 			o := obj(f)
-			if o.o != nil && o.o.kind == kindTable {
+			if o.o != nil && o.o.kind == KindTable {
 				if v := o.o.table.getStr(key.o); v.o != nil {
 					return v
 				}
@@ -124,8 +126,8 @@ func genIndex(e *indexExpr) eval {
 			return f.index(o, key, s)
 		}
 	}
-	key := genExpr(e.key)
-	if calls(e.key) {
+	key := genExpr(e.Key)
+	if calls(e.Key) {
 		return func(f *frame) Value {
 			o := obj(f)
 			at := f.t.push(1)
@@ -143,7 +145,7 @@ func genIndex(e *indexExpr) eval {
 
 // load is index with the common case first.
 func (f *frame) load(o, k Value, s *site) Value {
-	if o.o != nil && o.o.kind == kindTable && k.o == &numberObject {
+	if o.o != nil && o.o.kind == KindTable && k.o == &numberObject {
 		tb := o.o.table
 		if i := int(k.n); float64(i) == k.n && uint(i-1) < uint(len(tb.array)) {
 			if v := tb.array[i-1]; v.o != nil {
@@ -154,18 +156,19 @@ func (f *frame) load(o, k Value, s *site) Value {
 	return f.index(o, k, s)
 }
 
-func genFunction(p *proto) eval {
-	p.generate()
+func genFunction(fn *syntax.Function) eval {
+	p := generate(fn)
 	return func(f *frame) Value {
+		p.source = f.fn.proto.source
 		fn := &Function{proto: p}
-		fn.self = object{kind: kindFunction, fn: fn}
+		fn.self = object{kind: KindFunction, fn: fn}
 		if len(p.ups) > 0 {
 			fn.up = make([]*cell, len(p.ups))
 			for i := range p.ups {
-				if u := &p.ups[i]; u.fromLocal {
-					fn.up[i] = f.cells[u.local.cell]
+				if u := &p.ups[i]; u.FromLocal {
+					fn.up[i] = f.cells[u.Local.Cell]
 				} else {
-					fn.up[i] = f.fn.up[u.index]
+					fn.up[i] = f.fn.up[u.Index]
 				}
 			}
 		}
@@ -175,12 +178,12 @@ func genFunction(p *proto) eval {
 }
 
 // genCallParts evaluates a function and its arguments, which it leaves on top of the stack.
-func genCallParts(e expr) func(f *frame) (fv Value, base, n int) {
-	if m, ok := e.(*methodExpr); ok {
-		obj, name := genExpr(m.obj), m.name
-		args := genPushed(m.args)
-		s := &site{line: m.line, kind: "method", name: name.Str(), method: true}
-		at := nameOf(m.obj, m.line)
+func genCallParts(e syntax.Expr) func(f *frame) (fv Value, base, n int) {
+	if m, ok := e.(*syntax.MethodExpr); ok {
+		obj, name := genExpr(m.Object), String(m.Name)
+		args := genPushed(m.Args)
+		s := &site{line: m.Line, kind: "method", name: name.Str(), method: true}
+		at := nameOf(m.Object, m.Line)
 		return func(f *frame) (Value, int, int) {
 			t := f.t
 			self := obj(f)
@@ -192,8 +195,8 @@ func genCallParts(e expr) func(f *frame) (fv Value, base, n int) {
 			return fv, base, n + 1
 		}
 	}
-	c := e.(*callExpr)
-	fn, args, s := genExpr(c.fn), genPushed(c.args), nameOf(c.fn, c.line)
+	c := e.(*syntax.CallExpr)
+	fn, args, s := genExpr(c.Func), genPushed(c.Args), nameOf(c.Func, c.Line)
 	return func(f *frame) (Value, int, int) {
 		fv := fn(f)
 		base, n := args(f)
@@ -202,8 +205,8 @@ func genCallParts(e expr) func(f *frame) (fv Value, base, n int) {
 	}
 }
 
-func genMulti(e expr) multi {
-	if _, ok := e.(*varargExpr); ok {
+func genMulti(e syntax.Expr) multi {
+	if _, ok := e.(*syntax.VarargExpr); ok {
 		return func(f *frame) []Value { return f.varargs }
 	}
 	parts := genCallParts(e)
@@ -213,12 +216,12 @@ func genMulti(e expr) multi {
 	}
 }
 
-func genConcat(e *concatExpr) eval {
-	list := make([]eval, len(e.parts))
-	sites := make([]*site, len(e.parts))
-	for i, p := range e.parts {
+func genConcat(e *syntax.ConcatExpr) eval {
+	list := make([]eval, len(e.Parts))
+	sites := make([]*site, len(e.Parts))
+	for i, p := range e.Parts {
 		list[i] = genExpr(p)
-		sites[i] = nameOf(p, e.line)
+		sites[i] = nameOf(p, e.Line)
 	}
 	n := len(list)
 	return func(f *frame) Value {
@@ -246,25 +249,25 @@ func (f *frame) argTable() Value {
 	return tb.Value()
 }
 
-func genTable(e *tableExpr) eval {
+func genTable(e *syntax.TableExpr) eval {
 	type field struct {
 		key, val eval
 	}
-	fields := make([]field, len(e.items))
+	fields := make([]field, len(e.Items))
 	var last multi
-	for i, it := range e.items {
-		if it.key != nil {
-			fields[i].key = genExpr(it.key)
-		} else if i == len(e.items)-1 && isMulti(it.val) {
-			last = genMulti(it.val)
+	for i, it := range e.Items {
+		if it.Key != nil {
+			fields[i].key = genExpr(it.Key)
+		} else if i == len(e.Items)-1 && isMulti(it.Value) {
+			last = genMulti(it.Value)
 			fields = fields[:i]
 			break
 		}
-		fields[i].val = genExpr(it.val)
+		fields[i].val = genExpr(it.Value)
 	}
-	array, hash, s := roundSize(e.array), roundSize(e.hash), &site{line: e.line}
+	array, hash, s := roundSize(e.Array), roundSize(e.Hash), &site{line: e.Line}
 	if last != nil {
-		array = roundSize(e.array - 1)
+		array = roundSize(e.Array - 1)
 	}
 	return func(f *frame) Value {
 		t := f.t
@@ -322,4 +325,16 @@ func (t *Table) resizeArray(n int) {
 		used = len(t.nodes)
 	}
 	t.resize(n, used)
+}
+
+func constant(c syntax.ConstExpr) Value {
+	switch v := c.Value.(type) {
+	case bool:
+		return Bool(v)
+	case float64:
+		return Number(v)
+	case string:
+		return Constant(v)
+	}
+	return Nil
 }

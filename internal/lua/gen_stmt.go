@@ -1,13 +1,15 @@
 package lua
 
-func genIf(s *ifStmt) exec {
-	conds := make([]test, len(s.conds))
-	bodies := make([]exec, len(s.bodies))
-	for i := range s.conds {
-		conds[i] = genTest(s.conds[i])
-		bodies[i] = genBody(s.bodies[i])
+import "sigrun/internal/lua/syntax"
+
+func genIf(s *syntax.IfStmt) exec {
+	conds := make([]test, len(s.Conds))
+	bodies := make([]exec, len(s.Bodies))
+	for i := range s.Conds {
+		conds[i] = genTest(s.Conds[i])
+		bodies[i] = genBody(s.Bodies[i])
 	}
-	orElse := genBody(s.orElse)
+	orElse := genBody(s.Else)
 	if len(conds) == 1 {
 		cond, body := conds[0], bodies[0]
 		return func(f *frame) signal {
@@ -36,8 +38,8 @@ func (f *frame) turn(s *site) {
 	}
 }
 
-func genWhile(s *whileStmt) exec {
-	cond, body, at := genTest(s.cond), genBody(s.body), &site{line: s.line}
+func genWhile(s *syntax.WhileStmt) exec {
+	cond, body, at := genTest(s.Cond), genBody(s.Body), &site{line: s.Line}
 	return func(f *frame) signal {
 		for cond(f) {
 			f.turn(at)
@@ -52,8 +54,8 @@ func genWhile(s *whileStmt) exec {
 	}
 }
 
-func genRepeat(s *repeatStmt) exec {
-	cond, body, at := genTest(s.cond), genBody(s.body), &site{line: s.line}
+func genRepeat(s *syntax.RepeatStmt) exec {
+	cond, body, at := genTest(s.Cond), genBody(s.Body), &site{line: s.Line}
 	return func(f *frame) signal {
 		for {
 			f.turn(at)
@@ -70,15 +72,15 @@ func genRepeat(s *repeatStmt) exec {
 	}
 }
 
-func genNumericFor(s *numForStmt) exec {
-	from, limit := genExpr(s.from), genExpr(s.limit)
+func genNumericFor(s *syntax.NumForStmt) exec {
+	from, limit := genExpr(s.From), genExpr(s.Limit)
 	step := eval(func(*frame) Value { return Number(1) })
-	if s.step != nil {
-		step = genExpr(s.step)
+	if s.Step != nil {
+		step = genExpr(s.Step)
 	}
-	body, at := genBody(s.body), &site{line: s.line}
-	set := genDeclare(s.v)
-	captured, slot := s.v.captured, s.v.slot
+	body, at := genBody(s.Body), &site{line: s.Line}
+	set := genDeclare(s.Var)
+	captured, slot := s.Var.Captured, s.Var.Slot
 	return func(f *frame) signal {
 		a := f.loopNumber(from(f), "initial", at)
 		b := f.loopNumber(limit(f), "limit", at)
@@ -112,13 +114,13 @@ func (f *frame) loopNumber(v Value, what string, s *site) float64 {
 	return n
 }
 
-func genGenericFor(s *genForStmt) exec {
-	list := genPushed(s.vals)
-	sets := make([]func(*frame, Value), len(s.vars))
-	for i, v := range s.vars {
+func genGenericFor(s *syntax.GenForStmt) exec {
+	list := genPushed(s.Values)
+	sets := make([]func(*frame, Value), len(s.Vars))
+	for i, v := range s.Vars {
 		sets[i] = genDeclare(v)
 	}
-	body, at, base := genBody(s.body), &site{line: s.line}, s.base
+	body, at, base := genBody(s.Body), &site{line: s.Line}, s.Base
 	return func(f *frame) signal {
 		t := f.t
 		from, n := list(f)
@@ -134,7 +136,7 @@ func genGenericFor(s *genForStmt) exec {
 			f.turn(at)
 			f.site = at
 			var got []Value
-			if fn := f.regs[base]; fn.o == nextFunction.o {
+			if fn := f.regs[base]; fn == t.Next && f.regs[base+1].Table() != nil {
 				got = f.pairsStep(base)
 			} else {
 				args := t.push(2)
@@ -165,9 +167,6 @@ func genGenericFor(s *genForStmt) exec {
 // pairsStep is next without a call.
 func (f *frame) pairsStep(base int) []Value {
 	tb := f.regs[base+1].Table()
-	if tb == nil {
-		return nextNative(f.t, f.regs[base+1:base+3])
-	}
 	k, v, ok := tb.Next(f.regs[base+2])
 	if !ok {
 		f.t.Raise(String("invalid key to 'next'"))
@@ -177,31 +176,31 @@ func (f *frame) pairsStep(base int) []Value {
 	return t.pair[:]
 }
 
-func genReturn(s *returnStmt) exec {
-	switch len(s.vals) {
+func genReturn(s *syntax.ReturnStmt) exec {
+	switch len(s.Values) {
 	case 0:
 		return func(f *frame) signal {
 			f.ret = nil
 			return returned
 		}
 	case 1:
-		switch c := s.vals[0].(type) {
-		case *callExpr, *methodExpr:
+		switch c := s.Values[0].(type) {
+		case *syntax.CallExpr, *syntax.MethodExpr:
 			return genTailCall(c)
-		case *varargExpr:
+		case *syntax.VarargExpr:
 			return func(f *frame) signal {
 				f.ret = f.varargs
 				return returned
 			}
 		}
-		val := genExpr(s.vals[0])
+		val := genExpr(s.Values[0])
 		return func(f *frame) signal {
 			f.one[0] = val(f)
 			f.ret = f.one[:]
 			return returned
 		}
 	}
-	list := genPushed(s.vals)
+	list := genPushed(s.Values)
 	return func(f *frame) signal {
 		base, n := list(f)
 		f.ret = f.t.stack[base : base+n]
@@ -210,12 +209,12 @@ func genReturn(s *returnStmt) exec {
 }
 
 // genTailCall hands a call of a Lua function to callLua, which reuses the activation.
-func genTailCall(e expr) exec {
+func genTailCall(e syntax.Expr) exec {
 	call := genCallParts(e)
 	return func(f *frame) signal {
 		fv, base, n := call(f)
 		t := f.t
-		if fv.o == nil || fv.o.kind != kindFunction || fv.o.fn.native != nil {
+		if fv.o == nil || fv.o.kind != KindFunction || fv.o.fn.native != nil {
 			f.ret = t.invoke(fv, base, n)
 			return returned
 		}

@@ -1,8 +1,11 @@
-package lua
+package lua_test
 
 import (
 	"strings"
 	"testing"
+
+	"sigrun/internal/lua"
+	"sigrun/internal/lua/stdlib"
 )
 
 // TestHostile runs scripts that would end a server that trusted them. Each must end with
@@ -43,12 +46,12 @@ func TestHostile(t *testing.T) {
 // outcomeOf is what a script returns, or the text of its error.
 func outcomeOf(t *testing.T, text string) string {
 	t.Helper()
-	chunk, err := Compile(text, "script")
+	chunk, err := lua.Compile(text, "script")
 	if err != nil {
 		return err.Error()
 	}
-	st := New()
-	st.OpenLibraries(func() float64 { return 0 })
+	st := lua.New()
+	stdlib.Open(st, func() float64 { return 0 })
 	st.MemoryLimit = 256 << 20
 	ret, failure := st.Run(chunk.Function())
 	if failure != nil {
@@ -60,11 +63,11 @@ func outcomeOf(t *testing.T, text string) string {
 
 // A script that ran out of memory leaves nothing behind that those after it would pay for.
 func TestMemoryAfterwards(t *testing.T) {
-	st := New()
-	st.OpenLibraries(func() float64 { return 0 })
+	st := lua.New()
+	stdlib.Open(st, func() float64 { return 0 })
 	st.MemoryLimit = 16 << 20
 	run := func(text string) error {
-		chunk, err := Compile(text, "script")
+		chunk, err := lua.Compile(text, "script")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -24,8 +24,7 @@ func (st *State) squeeze(n int) {
 	st.collect(before - st.used)
 	if st.used > st.MemoryLimit-st.MemoryLimit/8 {
 		st.used -= n
-		t := st.current()
-		t.Raise(String(errMemory))
+		st.current().Raise(String(errMemory))
 	}
 	st.check()
 }
@@ -67,7 +66,7 @@ func (st *State) Measure() int {
 	st.round++
 	m := meter{round: st.round}
 	m.table(st.globals)
-	m.table(st.stringMeta)
+	m.table(st.StringMeta)
 	m.thread(st.main)
 	for _, c := range st.coroutines {
 		m.coroutine(c)
@@ -102,7 +101,7 @@ type meter struct {
 
 	todo      []*Table
 	todoFuncs []*Function
-	todoCos   []*coroutine
+	todoCos   []*Coroutine
 
 	funcs map[*Function]struct{}
 	cells map[*cell]struct{}
@@ -138,19 +137,19 @@ func (m *meter) contents(t *Table) {
 }
 
 func (m *meter) value(v Value) {
-	switch v.kind() {
-	case kindString:
+	switch v.Kind() {
+	case KindString:
 		m.str(v.o)
-	case kindTable:
+	case KindTable:
 		m.table(v.o.table)
-	case kindFunction:
+	case KindFunction:
 		m.function(v.o.fn)
-	case kindThread:
+	case KindThread:
 		m.coroutine(v.o.co)
 	}
 }
 
-func (m *meter) coroutine(c *coroutine) {
+func (m *meter) coroutine(c *Coroutine) {
 	if c.mark != m.round {
 		c.mark = m.round
 		m.bytes += coroutineBytes
@@ -198,7 +197,7 @@ func (m *meter) code(p *proto) {
 	}
 	if _, seen := m.codes[p]; !seen {
 		m.codes[p] = struct{}{}
-		m.bytes += CodeBytes(p.size)
+		m.bytes += 512 + CodeBytes(p.size)
 	}
 }
 
@@ -243,10 +242,27 @@ const (
 	coroutineBytes = 2048
 )
 
+// maxString is the longest string that a script may make, in bytes.
+const maxString = 1 << 31
+
+// AllocString is Alloc for a string of n bytes.
+func (t *Thread) AllocString(n int) {
+	if n > maxString {
+		t.Raise(String(errMemory))
+	}
+	t.Alloc(stringBytes + n)
+}
+
+// NewFunction makes a native function that counts; see NewNative.
+func (t *Thread) NewFunction(fn Native, captured ...Value) Value {
+	t.Alloc(2 * functionBytes)
+	return NewNative(fn, captured...)
+}
+
 // NewString makes a string that counts.
 func (t *Thread) NewString(s string) Value {
-	t.Alloc(stringBytes + len(s))
-	return Value{o: &object{kind: kindString, s: s}}
+	t.AllocString(len(s))
+	return Value{o: &object{kind: KindString, s: s}}
 }
 
 // NewTable makes a table that counts.

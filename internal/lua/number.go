@@ -3,17 +3,16 @@ package lua
 import (
 	"math"
 	"strconv"
-	"strings"
 )
 
 // FormatNumber writes a number as Lua's tostring does, %.14g.
 func FormatNumber(n float64) string {
 	var b [32]byte
-	return string(appendNumber(b[:0], n, 14))
+	return string(AppendNumber(b[:0], n, 14))
 }
 
-// appendNumber writes n as C's %.<precision>g.
-func appendNumber(dst []byte, n float64, precision int) []byte {
+// AppendNumber writes n as C's %.<precision>g.
+func AppendNumber(dst []byte, n float64, precision int) []byte {
 	switch {
 	case n != n:
 		if math.Signbit(n) {
@@ -28,70 +27,4 @@ func appendNumber(dst []byte, n float64, precision int) []byte {
 		return strconv.AppendInt(dst, int64(n), 10)
 	}
 	return strconv.AppendFloat(dst, n, 'g', precision, 64)
-}
-
-const spaces = " \t\n\v\f\r"
-
-// parseNumber reads a whole string as strtod and Lua do: spaces around it, decimal or hexadecimal, and nothing after a zero byte.
-func parseNumber(s string) (float64, bool) {
-	s, _, _ = strings.Cut(s, "\x00")
-	if s = strings.Trim(s, spaces); s == "" {
-		return 0, false
-	}
-	c := s[len(s)-1]
-	if c > 'z' || strings.IndexByte(s, '_') >= 0 {
-		return 0, false
-	}
-	body, negative := s, false
-	if body[0] == '+' || body[0] == '-' {
-		negative = body[0] == '-'
-		body = body[1:]
-	}
-	if body == "" {
-		return 0, false
-	}
-	switch lower := strings.ToLower(body); {
-	case strings.HasPrefix(lower, "0x"):
-		return parseHex(lower[2:], negative)
-	case lower == "inf" || lower == "infinity":
-		return signed(math.Inf(1), negative), true
-	case lower == "nan":
-		return signed(math.NaN(), negative), true
-	case lower[0] != '.' && (lower[0] < '0' || lower[0] > '9'):
-		return 0, false
-	}
-	n, err := strconv.ParseFloat(body, 64)
-	if err != nil && !math.IsInf(n, 0) {
-		return 0, false
-	}
-	return signed(n, negative), true
-}
-
-func signed(n float64, negative bool) float64 {
-	if negative {
-		return -n
-	}
-	return n
-}
-
-func parseHex(digits string, negative bool) (float64, bool) {
-	if digits == "" {
-		return 0, false
-	}
-	if strings.ContainsAny(digits, ".p") {
-		if !strings.Contains(digits, "p") {
-			digits += "p0"
-		}
-		n, err := strconv.ParseFloat("0x"+digits, 64)
-		return signed(n, negative), err == nil
-	}
-	n := 0.0
-	for i := range len(digits) {
-		d, err := strconv.ParseUint(digits[i:i+1], 16, 8)
-		if err != nil {
-			return 0, false
-		}
-		n = n*16 + float64(d)
-	}
-	return signed(n, negative), true
 }

@@ -7,41 +7,33 @@ import (
 	"sigrun/internal/num"
 )
 
-// metamethod returns the handler of an event, or nil.
-func (t *Thread) metamethod(v Value, event string) Value {
-	m := t.metatable(v)
+// Metamethod returns the handler of an event, or nil.
+func (t *Thread) Metamethod(v Value, event string) Value {
+	m := t.Metatable(v)
 	if m == nil {
 		return Nil
 	}
 	return m.GetString(event)
 }
 
-func (st *State) metatable(v Value) *Table {
-	switch v.kind() {
-	case kindTable:
+// Metatable returns the metatable of v, or nil.
+func (st *State) Metatable(v Value) *Table {
+	switch v.Kind() {
+	case KindTable:
 		return v.o.table.meta
-	case kindString:
-		return st.stringMeta
+	case KindString:
+		return st.StringMeta
 	}
 	return nil
 }
 
 const maxMetaLoop = 100
 
-// Field is v[name] with metamethods. Native code calls it.
-func (t *Thread) Field(v Value, name string) Value {
-	f := t.caller()
-	if f == nil { // a coroutine that has nothing but native code
-		f = &frame{t: t}
-	}
-	return f.index(v, String(name), &site{})
-}
-
 // index is obj[k] with metamethods.
 func (f *frame) index(obj, k Value, s *site) Value {
 	for range maxMetaLoop {
 		var h Value
-		if obj.o != nil && obj.o.kind == kindTable {
+		if obj.o != nil && obj.o.kind == KindTable {
 			tb := obj.o.table
 			v := tb.Get(k)
 			if v.o != nil || tb.meta == nil {
@@ -50,7 +42,7 @@ func (f *frame) index(obj, k Value, s *site) Value {
 			if h = tb.meta.GetString("__index"); h.o == nil {
 				return Nil
 			}
-		} else if h = f.t.metamethod(obj, "__index"); h.o == nil {
+		} else if h = f.t.Metamethod(obj, "__index"); h.o == nil {
 			f.typeFail(s, "index", obj)
 		}
 		if h.IsFunction() {
@@ -67,7 +59,7 @@ func (f *frame) index(obj, k Value, s *site) Value {
 func (f *frame) setIndex(obj, k, v Value, s *site) {
 	for range maxMetaLoop {
 		var h Value
-		if obj.o != nil && obj.o.kind == kindTable {
+		if obj.o != nil && obj.o.kind == KindTable {
 			tb := obj.o.table
 			if tb.readonly {
 				f.fail(s, "Attempt to modify a readonly table")
@@ -85,7 +77,7 @@ func (f *frame) setIndex(obj, k, v Value, s *site) {
 				f.rawSet(tb, k, v, s)
 				return
 			}
-		} else if h = f.t.metamethod(obj, "__newindex"); h.o == nil {
+		} else if h = f.t.Metamethod(obj, "__newindex"); h.o == nil {
 			f.typeFail(s, "index", obj)
 		}
 		if h.IsFunction() {
@@ -152,9 +144,9 @@ func (f *frame) arithSlow(op byte, a, b Value, sa, sb *site) Value {
 		}
 	}
 	event := arithEvents[op]
-	h := f.t.metamethod(a, event)
+	h := f.t.Metamethod(a, event)
 	if h.o == nil {
-		h = f.t.metamethod(b, event)
+		h = f.t.Metamethod(b, event)
 	}
 	if h.o != nil {
 		f.site = sa
@@ -171,7 +163,7 @@ func (f *frame) negate(v Value, s *site) Value {
 	if n, ok := v.ToNumber(); ok {
 		return Number(-n)
 	}
-	if h := f.t.metamethod(v, "__unm"); h.o != nil {
+	if h := f.t.Metamethod(v, "__unm"); h.o != nil {
 		f.site = s
 		return first(f.t.callMeta(h, v, v))
 	}
@@ -180,10 +172,10 @@ func (f *frame) negate(v Value, s *site) Value {
 }
 
 func (f *frame) length(v Value, s *site) Value {
-	switch v.kind() {
-	case kindString:
+	switch v.Kind() {
+	case KindString:
 		return Number(float64(len(v.o.s)))
-	case kindTable:
+	case KindTable:
 		return Number(float64(v.o.table.Len()))
 	}
 	f.typeFail(s, "get length of", v)
@@ -192,10 +184,10 @@ func (f *frame) length(v Value, s *site) Value {
 
 // equal is a == b with metamethods.
 func (f *frame) equal(a, b Value, s *site) bool {
-	if rawEqual(a, b) {
+	if RawEqual(a, b) {
 		return true
 	}
-	if a.kind() != kindTable || b.kind() != kindTable {
+	if a.Kind() != KindTable || b.Kind() != KindTable {
 		return false
 	}
 	h := f.shared(a, b, "__eq")
@@ -208,8 +200,8 @@ func (f *frame) equal(a, b Value, s *site) bool {
 
 // shared returns the handler of a comparison, which both operands must have.
 func (f *frame) shared(a, b Value, event string) Value {
-	h := f.t.metamethod(a, event)
-	if h.o == nil || !rawEqual(h, f.t.metamethod(b, event)) {
+	h := f.t.Metamethod(a, event)
+	if h.o == nil || !RawEqual(h, f.t.Metamethod(b, event)) {
 		return Nil
 	}
 	return h
@@ -223,7 +215,7 @@ func (f *frame) less(a, b Value, s *site) bool {
 		f.t.budget -= len(a.o.s) >> 8
 		return a.o.s < b.o.s
 	}
-	if a.kind() == b.kind() {
+	if a.Kind() == b.Kind() {
 		if h := f.shared(a, b, "__lt"); h.o != nil {
 			f.site = s
 			return first(f.t.callMeta(h, a, b)).Truth()
@@ -241,7 +233,7 @@ func (f *frame) lessEqual(a, b Value, s *site) bool {
 		f.t.budget -= len(a.o.s) >> 8
 		return a.o.s <= b.o.s
 	}
-	if a.kind() == b.kind() {
+	if a.Kind() == b.Kind() {
 		f.site = s
 		if h := f.shared(a, b, "__le"); h.o != nil {
 			return first(f.t.callMeta(h, a, b)).Truth()
@@ -273,10 +265,10 @@ func (f *frame) concat(n int, sites []*site) Value {
 	vals := t.stack[t.top-n : t.top]
 	total := 0
 	for _, v := range vals {
-		switch v.kind() {
-		case kindString:
+		switch v.Kind() {
+		case KindString:
 			total += len(v.o.s)
-		case kindNumber:
+		case KindNumber:
 			total += 8
 		default:
 			return f.concatSlow(vals, sites)
@@ -288,7 +280,7 @@ func (f *frame) concat(n int, sites []*site) Value {
 	var buf [32]byte
 	for _, v := range vals {
 		if v.o == &numberObject {
-			b.Write(appendNumber(buf[:0], v.n, 14))
+			b.Write(AppendNumber(buf[:0], v.n, 14))
 		} else {
 			b.WriteString(v.o.s)
 		}
@@ -307,9 +299,9 @@ func (f *frame) concatSlow(vals []Value, sites []*site) Value {
 			acc = String(x + y)
 			continue
 		}
-		h := f.t.metamethod(a, "__concat")
+		h := f.t.Metamethod(a, "__concat")
 		if h.o == nil {
-			h = f.t.metamethod(acc, "__concat")
+			h = f.t.Metamethod(acc, "__concat")
 		}
 		if h.o == nil {
 			if okA {

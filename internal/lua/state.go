@@ -2,7 +2,6 @@ package lua
 
 import (
 	"fmt"
-	"math"
 
 	"sigrun/internal/num"
 )
@@ -12,7 +11,6 @@ const (
 	maxNative     = 200   // calls from native functions and metamethods, nested
 	maxStack      = 1 << 20
 	ticksPerCheck = 1000
-	maxResults    = 8000 // that unpack may give
 )
 
 // State is a world of globals in which chunks run. It belongs to one goroutine at a time.
@@ -23,17 +21,20 @@ type State struct {
 	MemoryLimit int
 	// Random is where math.random continues. States may share one while only one of them runs.
 	Random *num.Random
+	// StringMeta is the metatable of strings, or nil.
+	StringMeta *Table
+	// Next is the iterator that pairs returns. Loops step through a table without calling it.
+	Next Value
 
 	globals    *Table
-	stringMeta *Table
 	main       *Thread
-	running    *coroutine
+	running    *Coroutine
 	budget     int // ticks until Interrupt is asked
 	used       int // bytes, as of the last measuring plus what was allocated since
 	dropped    int // bytes since a collection was thought of
 	round      uint32
 	native     int // nesting of calls from native functions
-	coroutines []*coroutine
+	coroutines []*Coroutine
 	rets       []Value
 	deep       bool // the script took much room on stacks
 	heap       int  // bytes of Go's heap when a collection was first thought of in this run; -1 before
@@ -50,7 +51,7 @@ type Thread struct {
 	one    [1]Value
 	pair   [2]Value
 	bare   bool // the running native function was called by another
-	co     *coroutine
+	co     *Coroutine
 	yield  func(yielded) bool
 	held   int // bytes that native functions are putting together
 }
@@ -95,7 +96,7 @@ func (e *Error) Error() string {
 	return "(" + e.Value.TypeName() + ")"
 }
 
-// New makes a state with the given globals (see OpenLibraries).
+// New makes a state without any globals.
 func New() *State {
 	st := &State{globals: NewTable(0, 0), budget: ticksPerCheck, Random: num.NewRandom()}
 	st.main = newThread(st, 256)
@@ -104,12 +105,6 @@ func New() *State {
 
 // Globals returns the table of globals.
 func (st *State) Globals() *Table { return st.globals }
-
-// Main returns the thread on which Call runs.
-func (st *State) Main() *Thread { return st.main }
-
-// StringMeta returns the metatable of strings, or nil.
-func (st *State) StringMeta() *Table { return st.stringMeta }
 
 func newThread(st *State, size int) *Thread {
 	t := &Thread{State: st, stack: make([]Value, size)}
@@ -214,12 +209,15 @@ func (f *frame) typeFail(s *site, what string, v Value) {
 	f.fail(s, "attempt to %s a %s value", what, v.TypeName())
 }
 
-// tick counts a step of the script and now and then asks whether to go on.
-func (st *State) tick() {
+// Tick counts a step of the script, and asks Interrupt after every so many.
+func (st *State) Tick() {
 	if st.budget--; st.budget < 0 {
 		st.check()
 	}
 }
+
+// Charge counts work that took as long as n steps. The next Tick acts on it.
+func (st *State) Charge(n int) { st.budget -= n }
 
 func (st *State) check() {
 	st.budget = ticksPerCheck
@@ -247,8 +245,8 @@ func (st *State) current() *Thread {
 // invoke calls what lies in fv with the n arguments from base on, which are the topmost of the stack. They are gone when it
 // returns; the results are valid until the next call.
 func (t *Thread) invoke(fv Value, base, n int) []Value {
-	if fv.o == nil || fv.o.kind != kindFunction {
-		h := t.metamethod(fv, "__call")
+	if fv.o == nil || fv.o.kind != KindFunction {
+		h := t.Metamethod(fv, "__call")
 		if !h.IsFunction() {
 			t.notCallable(fv)
 		}
@@ -430,25 +428,9 @@ func (st *State) Run(fn Value, args ...Value) (ret []Value, err *Error) {
 	return st.rets, err
 }
 
-func (t *Thread) ret1(v Value) []Value {
-	t.one[0] = v
-	return t.one[:]
-}
-
-// Return1 is the result of a native function that returns one value.
-func (t *Thread) Return1(v Value) []Value { return t.ret1(v) }
-
 func first(vs []Value) Value {
 	if len(vs) == 0 {
 		return Nil
 	}
 	return vs[0]
-}
-
-// toInt converts a number to an integer as C does for indices, held within 2^53.
-func toInt(n float64) int {
-	if n != n {
-		return 0
-	}
-	return int(math.Max(-1<<53, math.Min(1<<53, n)))
 }

@@ -1,9 +1,6 @@
 package lua
 
-import (
-	"math"
-	"sync/atomic"
-)
+import "math"
 
 // Table is a Lua table. Keys lie where Lua 5.1 puts them, since pairs shows it: positive integers up to a size of which more
 // than half is in use lie in an array, all else in nodes chained from their main position (Brent's variation).
@@ -32,7 +29,7 @@ const (
 // NewTable makes a table with room for that many array elements and other keys. It is not counted; see Thread.NewTable.
 func NewTable(array, hash int) *Table {
 	t := &Table{}
-	t.self = object{kind: kindTable, table: t}
+	t.self = object{kind: KindTable, table: t}
 	if array > 0 {
 		t.array = make([]Value, array)
 	}
@@ -45,6 +42,9 @@ func (t *Table) Value() Value { return Value{o: &t.self} }
 
 // SetReadonly forbids or allows changes by scripts.
 func (t *Table) SetReadonly(on bool) { t.readonly = on }
+
+// Readonly reports whether scripts may not change the table.
+func (t *Table) Readonly() bool { return t.readonly }
 
 // SetMeta sets the metatable, or none.
 func (t *Table) SetMeta(m *Table) { t.meta = m }
@@ -68,23 +68,18 @@ func (t *Table) bytes() int {
 	return tableBytes + cap(t.array)*valueBytes + len(t.nodes)*nodeBytes
 }
 
-// identities numbers what is no number, string or boolean, for tables that have it as a key.
-var identities atomic.Uint32
-
-func newIdentity() uint32 { return identities.Add(2654435761) }
-
 func (t *Table) mainPosition(k Value) int {
 	size := uint32(len(t.nodes))
 	switch k.o.kind {
-	case kindNumber:
+	case KindNumber:
 		if k.n == 0 {
 			return 0
 		}
 		bits := math.Float64bits(k.n)
 		return int((uint32(bits) + uint32(bits>>32)) % ((size - 1) | 1))
-	case kindString:
+	case KindString:
 		return int(k.o.stringHash() & (size - 1))
-	case kindBool:
+	case KindBool:
 		return int(uint32(k.n) & (size - 1))
 	}
 	if !k.o.hashed { // never so if States may share it
@@ -99,9 +94,9 @@ func (t *Table) Get(k Value) Value {
 		return Nil
 	}
 	switch k.o.kind {
-	case kindNumber:
+	case KindNumber:
 		return t.getNumber(k)
-	case kindString:
+	case KindString:
 		return t.getStr(k.o)
 	}
 	if n := t.find(k); n != nil {
@@ -126,7 +121,7 @@ func (t *Table) GetString(k string) Value {
 	if len(t.nodes) == 0 {
 		return Nil
 	}
-	o := object{kind: kindString, s: k}
+	o := object{kind: KindString, s: k}
 	return t.getStr(&o)
 }
 
@@ -148,7 +143,7 @@ func (t *Table) getStr(o *object) Value {
 	for i := int32(h&uint32(len(t.nodes)-1)) + 1; i != 0; {
 		n := &t.nodes[i-1]
 		k := n.key.o
-		if k == o || k != nil && k.kind == kindString && k.hash == h && k.s == o.s {
+		if k == o || k != nil && k.kind == KindString && k.hash == h && k.s == o.s {
 			return n.val
 		}
 		i = n.next
@@ -162,7 +157,7 @@ func (t *Table) find(k Value) *node {
 	}
 	for i := int32(t.mainPosition(k)) + 1; i != 0; {
 		n := &t.nodes[i-1]
-		if n.key.o != nil && rawEqual(n.key, k) {
+		if n.key.o != nil && RawEqual(n.key, k) {
 			return n
 		}
 		i = n.next
@@ -402,7 +397,7 @@ func (t *Table) position(k Value) int {
 		return -1
 	}
 	for i := int32(t.mainPosition(k)) + 1; i != 0; i = t.nodes[i-1].next {
-		if n := &t.nodes[i-1]; n.key.o != nil && rawEqual(n.key, k) {
+		if n := &t.nodes[i-1]; n.key.o != nil && RawEqual(n.key, k) {
 			return len(t.array) + int(i)
 		}
 	}

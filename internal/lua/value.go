@@ -1,37 +1,45 @@
 package lua
 
-import "math/bits"
+import (
+	"fmt"
+	"math/bits"
+	"strconv"
+	"sync/atomic"
 
-// kind is the type of a value. Nil has no object, so it has no kind of its own but kindNil.
-type kind uint8
+	"sigrun/internal/lua/syntax"
+)
 
+// Kind is the type of a value.
+type Kind uint8
+
+// The types of Lua.
 const (
-	kindNil kind = iota
-	kindBool
-	kindNumber
-	kindString
-	kindTable
-	kindFunction
-	kindUserdata
-	kindThread
+	KindNil Kind = iota
+	KindBool
+	KindNumber
+	KindString
+	KindTable
+	KindFunction
+	KindUserdata
+	KindThread
 )
 
 var kindNames = [...]string{"nil", "boolean", "number", "string", "table", "function", "userdata", "thread"}
 
 // object is what a value points to. A string lies in it; tables, functions and threads contain theirs and are pointed back to.
 type object struct {
-	kind   kind
+	kind   Kind
 	hashed bool
 	hash   uint32 // of s, if hashed; or the identity of anything else
 	s      string
 	table  *Table
 	fn     *Function
-	co     *coroutine
+	co     *Coroutine
 }
 
 var (
-	numberObject = object{kind: kindNumber}
-	boolObject   = object{kind: kindBool}
+	numberObject = object{kind: KindNumber}
+	boolObject   = object{kind: KindBool}
 )
 
 // Value is any Lua value. The zero Value is nil.
@@ -55,22 +63,31 @@ func Bool(b bool) Value {
 }
 
 // String makes a string. It is not counted against the memory limit; see Thread.NewString.
-func String(s string) Value { return Value{o: &object{kind: kindString, s: s}} }
+func String(s string) Value { return Value{o: &object{kind: KindString, s: s}} }
 
-// Userdata makes a value that equals only itself, with a name for debugging.
-func Userdata(name string) Value {
-	return Value{o: &object{kind: kindUserdata, s: name, hashed: true, hash: newIdentity()}}
+// Constant makes a string that several States may use at the same time.
+func Constant(s string) Value {
+	v := String(s)
+	v.o.stringHash()
+	return v
 }
 
-func (v Value) kind() kind {
+// Null is the userdata that holds C's null pointer. Scripts know it as cjson.null.
+var Null = Value{o: &object{kind: KindUserdata, hashed: true}}
+
+// String returns the name that Lua's type function gives.
+func (k Kind) String() string { return kindNames[k] }
+
+// Kind returns the type of v.
+func (v Value) Kind() Kind {
 	if v.o == nil {
-		return kindNil
+		return KindNil
 	}
 	return v.o.kind
 }
 
 // TypeName returns the type as Lua's type does.
-func (v Value) TypeName() string { return kindNames[v.kind()] }
+func (v Value) TypeName() string { return v.Kind().String() }
 
 // IsNil reports whether v is nil.
 func (v Value) IsNil() bool { return v.o == nil }
@@ -79,13 +96,16 @@ func (v Value) IsNil() bool { return v.o == nil }
 func (v Value) IsNumber() bool { return v.o == &numberObject }
 
 // IsString reports whether v is a string.
-func (v Value) IsString() bool { return v.o != nil && v.o.kind == kindString }
+func (v Value) IsString() bool { return v.o != nil && v.o.kind == KindString }
 
 // IsBool reports whether v is a boolean.
 func (v Value) IsBool() bool { return v.o == &boolObject }
 
 // IsFunction reports whether v is a function.
-func (v Value) IsFunction() bool { return v.o != nil && v.o.kind == kindFunction }
+func (v Value) IsFunction() bool { return v.o != nil && v.o.kind == KindFunction }
+
+// IsNative reports whether v is a function written in Go.
+func (v Value) IsNative() bool { return v.IsFunction() && v.o.fn.native != nil }
 
 // Truth is false for nil and false.
 func (v Value) Truth() bool { return v.o != nil && (v.o != &boolObject || v.n != 0) }
@@ -111,32 +131,48 @@ func (v Value) Table() *Table {
 
 // ToNumber converts v as arithmetic does: numbers, and strings that hold one.
 func (v Value) ToNumber() (float64, bool) {
-	switch v.kind() {
-	case kindNumber:
+	switch v.Kind() {
+	case KindNumber:
 		return v.n, true
-	case kindString:
-		return parseNumber(v.o.s)
+	case KindString:
+		return syntax.ParseNumber(v.o.s)
 	}
 	return 0, false
 }
 
 // ToText converts v as concatenation does: strings, and numbers as %.14g.
 func (v Value) ToText() (string, bool) {
-	switch v.kind() {
-	case kindString:
+	switch v.Kind() {
+	case KindString:
 		return v.o.s, true
-	case kindNumber:
+	case KindNumber:
 		return FormatNumber(v.n), true
 	}
 	return "", false
 }
 
-// rawEqual compares without metamethods.
-func rawEqual(a, b Value) bool {
+// String converts v as tostring does, without metamethods.
+func (v Value) String() string {
+	if s, ok := v.ToText(); ok {
+		return s
+	}
+	switch {
+	case v.IsNil():
+		return "nil"
+	case v.IsBool():
+		return strconv.FormatBool(v.Truth())
+	case v == Null:
+		return "userdata: (nil)"
+	}
+	return fmt.Sprintf("%s: %p", v.TypeName(), v.o)
+}
+
+// RawEqual compares without metamethods.
+func RawEqual(a, b Value) bool {
 	if a.o == b.o {
 		return a.n == b.n
 	}
-	return a.o != nil && b.o != nil && a.o.kind == kindString && b.o.kind == kindString && a.o.s == b.o.s
+	return a.o != nil && b.o != nil && a.o.kind == KindString && b.o.kind == KindString && a.o.s == b.o.s
 }
 
 // hashString is MurmurHash3 (Austin Appleby, x86, 32 bits) seeded with the length, as
@@ -176,15 +212,23 @@ type Function struct {
 	proto  *proto
 	up     []*cell
 	native Native
-	name   string
 }
 
 // cell holds a local variable that a closure has captured.
 type cell struct{ v Value }
 
-// NewNative makes a function of fn. Its name stands in errors about bad arguments.
-func NewNative(name string, fn Native) Value {
-	f := &Function{native: fn, name: name}
-	f.self = object{kind: kindFunction, fn: f, hashed: true, hash: newIdentity()}
+// NewNative makes a function of fn. The values that fn has captured count against the
+// memory limit for as long as the function is reachable.
+func NewNative(fn Native, captured ...Value) Value {
+	f := &Function{native: fn}
+	for _, v := range captured {
+		f.up = append(f.up, &cell{v})
+	}
+	f.self = object{kind: KindFunction, fn: f, hashed: true, hash: newIdentity()}
 	return Value{o: &f.self}
 }
+
+// identities numbers what is no number, string or boolean, for tables that have it as a key.
+var identities atomic.Uint32
+
+func newIdentity() uint32 { return identities.Add(2654435761) }

@@ -8,6 +8,7 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/logs"
 	"sigrun/internal/lua"
+	"sigrun/internal/lua/stdlib"
 	"sigrun/internal/num"
 	"sigrun/internal/version"
 )
@@ -67,9 +68,9 @@ func (e *Engine) newState(c *command.Ctx, eval bool) *lua.State {
 	clock := exec.Of(c).Engine().Clock
 	st := lua.New()
 	st.Random = e.random
-	st.OpenLibraries(func() float64 { return float64(clock.Mono()) / 1e9 })
+	stdlib.Open(st, func() float64 { return float64(clock.Mono()) / 1e9 })
 	g := st.Globals()
-	g.SetString("pcall", lua.NewNative("pcall", pcall))
+	g.SetString("pcall", lua.NewNative(pcall))
 	api := e.api(eval)
 	g.SetString("redis", api.Value())
 	g.SetString("server", api.Value())
@@ -79,7 +80,7 @@ func (e *Engine) newState(c *command.Ctx, eval bool) *lua.State {
 		}
 	}
 	meta := lua.NewTable(0, 1)
-	meta.SetString("__index", lua.NewNative("__index", func(t *lua.Thread, args []lua.Value) []lua.Value {
+	meta.SetString("__index", lua.NewNative(func(t *lua.Thread, args []lua.Value) []lua.Value {
 		name := ""
 		if len(args) > 1 {
 			name, _ = args[1].ToText()
@@ -87,7 +88,7 @@ func (e *Engine) newState(c *command.Ctx, eval bool) *lua.State {
 		t.Errorf("Script attempted to access nonexistent global variable '%s'", name)
 		return nil
 	}))
-	st.StringMeta().SetReadonly(true)
+	st.StringMeta.SetReadonly(true)
 	protect(meta, nil)
 	protect(g, meta)
 	return st
@@ -111,7 +112,7 @@ func pcall(t *lua.Thread, args []lua.Value) []lua.Value {
 	}
 	v := err.Value
 	if v.Table() != nil {
-		if s := t.Field(v, "err"); s.IsString() || s.IsNumber() {
+		if s := t.Index(v, lua.String("err")); s.IsString() || s.IsNumber() {
 			v = s
 		}
 	}
@@ -138,7 +139,7 @@ func (e *Engine) api(eval bool) *lua.Table {
 		fns["debug"] = func(*lua.Thread, []lua.Value) []lua.Value { return nil }
 	}
 	for name, fn := range fns {
-		tb.SetString(name, lua.NewNative(name, fn))
+		tb.SetString(name, lua.NewNative(fn))
 	}
 	for name, n := range map[string]float64{
 		"LOG_DEBUG": 0, "LOG_VERBOSE": 1, "LOG_NOTICE": 2, "LOG_WARNING": 3,

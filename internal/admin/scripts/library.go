@@ -162,7 +162,7 @@ func (e *Engine) loadingAPI(g *lua.Table) *lua.Table {
 			tb.Set(k, v)
 		}
 	}
-	tb.SetString("register_function", lua.NewNative("register_function", e.register))
+	tb.SetString("register_function", lua.NewNative(e.register))
 	meta := lua.NewTable(0, 1)
 	meta.SetString("__index", g.Meta().GetString("__index"))
 	protect(meta, nil)

@@ -1,44 +1,46 @@
-package lua
+package stdlib
 
 import (
 	"fmt"
 	"math"
 	"math/bits"
+
+	"sigrun/internal/lua"
 )
 
 // toBits converts as LuaBitOp does: modulo 2^32.
-func (t *Thread) toBits(args []Value, i int) uint32 {
-	n := t.checkNumber(args, i)
+func toBits(t *lua.Thread, args []lua.Value, i int) uint32 {
+	n := checkNumber(t, args, i)
 	if math.Abs(n) < 1<<51 {
 		return uint32(int64(math.RoundToEven(n)))
 	}
 	return uint32(math.Float64bits(n + 6755399441055744.0))
 }
 
-func bits1(fn func(uint32) uint32) Native {
-	return func(t *Thread, args []Value) []Value {
-		return t.ret1(Number(float64(int32(fn(t.toBits(args, 0))))))
+func bits1(fn func(uint32) uint32) lua.Native {
+	return func(t *lua.Thread, args []lua.Value) []lua.Value {
+		return t.Return1(lua.Number(float64(int32(fn(toBits(t, args, 0))))))
 	}
 }
 
-func bitsFold(fn func(a, b uint32) uint32) Native {
-	return func(t *Thread, args []Value) []Value {
-		acc := t.toBits(args, 0)
+func bitsFold(fn func(a, b uint32) uint32) lua.Native {
+	return func(t *lua.Thread, args []lua.Value) []lua.Value {
+		acc := toBits(t, args, 0)
 		for i := 1; i < len(args); i++ {
-			acc = fn(acc, t.toBits(args, i))
+			acc = fn(acc, toBits(t, args, i))
 		}
-		return t.ret1(Number(float64(int32(acc))))
+		return t.Return1(lua.Number(float64(int32(acc))))
 	}
 }
 
-func bitsShift(fn func(x uint32, n int) uint32) Native {
-	return func(t *Thread, args []Value) []Value {
-		x := t.toBits(args, 0)
-		return t.ret1(Number(float64(int32(fn(x, int(t.toBits(args, 1)&31))))))
+func bitsShift(fn func(x uint32, n int) uint32) lua.Native {
+	return func(t *lua.Thread, args []lua.Value) []lua.Value {
+		x := toBits(t, args, 0)
+		return t.Return1(lua.Number(float64(int32(fn(x, int(toBits(t, args, 1)&31))))))
 	}
 }
 
-var bitFunctions = map[string]Native{
+var bitFunctions = map[string]lua.Native{
 	"tobit":   bits1(func(x uint32) uint32 { return x }),
 	"bnot":    bits1(func(x uint32) uint32 { return ^x }),
 	"bswap":   bits1(bits.ReverseBytes32),
@@ -53,11 +55,11 @@ var bitFunctions = map[string]Native{
 	"tohex":   bitToHex,
 }
 
-func bitToHex(t *Thread, args []Value) []Value {
-	x := t.toBits(args, 0)
+func bitToHex(t *lua.Thread, args []lua.Value) []lua.Value {
+	x := toBits(t, args, 0)
 	n := int32(8)
 	if len(args) > 1 {
-		n = int32(t.toBits(args, 1))
+		n = int32(toBits(t, args, 1))
 	}
 	format := "%08x"
 	if n < 0 {
@@ -65,5 +67,5 @@ func bitToHex(t *Thread, args []Value) []Value {
 		n = -max(n, -8)
 	}
 	n = min(n, 8)
-	return t.retString(fmt.Sprintf(format, x)[8-n:])
+	return retString(t, fmt.Sprintf(format, x)[8-n:])
 }

@@ -1,11 +1,13 @@
-package lua
+package stdlib
 
 import (
 	"math"
 	"strings"
+
+	"sigrun/internal/lua"
 )
 
-var structFunctions = map[string]Native{"pack": structPack, "unpack": structUnpack, "size": structSize}
+var structFunctions = map[string]lua.Native{"pack": structPack, "unpack": structUnpack, "size": structSize}
 
 const (
 	maxInteger = 32 // bytes of an integer
@@ -14,7 +16,7 @@ const (
 
 // layout reads a format string of the struct library.
 type layout struct {
-	t      *Thread
+	t      *lua.Thread
 	format string
 	pos    int
 	big    bool
@@ -81,8 +83,8 @@ func (l *layout) control(opt byte) {
 	}
 }
 
-func structPack(t *Thread, args []Value) []Value {
-	l := layout{t: t, format: t.checkString(args, 0), align: 1}
+func structPack(t *lua.Thread, args []lua.Value) []lua.Value {
+	l := layout{t: t, format: checkString(t, args, 0), align: 1}
 	b := buffer{t: t}
 	n := 1
 	for l.pos < len(l.format) {
@@ -90,22 +92,22 @@ func structPack(t *Thread, args []Value) []Value {
 		b.room(size + padding)
 		b.b = append(b.b, make([]byte, padding)...)
 		if n == len(args) {
-			args = append(args, Nil) // errors name it so
+			args = append(args, lua.Nil) // errors name it so
 		}
 		switch opt {
 		case 'b', 'B', 'h', 'H', 'l', 'L', 'T', 'i', 'I':
-			b.b = l.appendInt(b.b, t.checkNumber(args, n), size)
+			b.b = l.appendInt(b.b, checkNumber(t, args, n), size)
 			n++
 		case 'x':
 			b.put(0)
 		case 'f':
-			b.b = l.appendBits(b.b, uint64(math.Float32bits(float32(t.checkNumber(args, n)))), 4)
+			b.b = l.appendBits(b.b, uint64(math.Float32bits(float32(checkNumber(t, args, n)))), 4)
 			n++
 		case 'd':
-			b.b = l.appendBits(b.b, math.Float64bits(t.checkNumber(args, n)), 8)
+			b.b = l.appendBits(b.b, math.Float64bits(checkNumber(t, args, n)), 8)
 			n++
 		case 'c', 's':
-			s := t.checkString(args, n)
+			s := checkString(t, args, n)
 			n++
 			if size == 0 {
 				size = len(s)
@@ -121,7 +123,7 @@ func structPack(t *Thread, args []Value) []Value {
 			l.control(opt)
 		}
 	}
-	return t.ret1(b.value())
+	return t.Return1(b.value())
 }
 
 func (l *layout) appendInt(b []byte, n float64, size int) []byte {
@@ -161,14 +163,14 @@ func (l *layout) bits(s string) (v uint64) {
 	return v
 }
 
-func structUnpack(t *Thread, args []Value) []Value {
-	l := layout{t: t, format: t.checkString(args, 0), align: 1}
-	data := t.checkString(args, 1)
-	pos := t.optOffset(args, 2, 1) - 1
+func structUnpack(t *lua.Thread, args []lua.Value) []lua.Value {
+	l := layout{t: t, format: checkString(t, args, 0), align: 1}
+	data := checkString(t, args, 1)
+	pos := optOffset(t, args, 2, 1) - 1
 	if pos < 0 {
 		t.ArgError(3, "offset must be 1 or greater")
 	}
-	var out []Value
+	var out []lua.Value
 	for l.pos < len(l.format) {
 		opt, size, padding := l.next(pos)
 		if padding > len(data) || pos > len(data)-padding || size > len(data)-pos-padding {
@@ -181,39 +183,39 @@ func structUnpack(t *Thread, args []Value) []Value {
 		field := data[pos : pos+size]
 		switch opt {
 		case 'b', 'B', 'h', 'H', 'l', 'L', 'T', 'i', 'I':
-			out = append(out, Number(l.integer(opt, field)))
+			out = append(out, lua.Number(l.integer(opt, field)))
 		case 'x':
 		case 'f':
-			out = append(out, Number(float64(math.Float32frombits(uint32(l.bits(field))))))
+			out = append(out, lua.Number(float64(math.Float32frombits(uint32(l.bits(field))))))
 		case 'd':
-			out = append(out, Number(math.Float64frombits(l.bits(field))))
+			out = append(out, lua.Number(math.Float64frombits(l.bits(field))))
 		case 'c':
 			if size == 0 {
 				size = l.sized(&out, data, pos)
 			}
-			out = append(out, t.part(data, pos, pos+size))
+			out = append(out, part(t, data, pos, pos+size))
 		case 's':
 			i := strings.IndexByte(data[pos:], 0)
 			if i < 0 {
 				t.Errorf("unfinished string in data")
 			}
-			out = append(out, t.part(data, pos, pos+i))
+			out = append(out, part(t, data, pos, pos+i))
 			size = i + 1
 		default:
 			l.control(opt)
 		}
 		pos += size
 	}
-	return append(out, Number(float64(pos+1)))
+	return append(out, lua.Number(float64(pos+1)))
 }
 
 // sized is the length of "c0": the number before it.
-func (l *layout) sized(out *[]Value, data string, pos int) int {
+func (l *layout) sized(out *[]lua.Value, data string, pos int) int {
 	vals := *out
 	if len(vals) == 0 || !vals[len(vals)-1].IsNumber() {
 		l.t.Errorf("format 'c0' needs a previous size")
 	}
-	n := vals[len(vals)-1].n
+	n := vals[len(vals)-1].Num()
 	*out = vals[:len(vals)-1]
 	if !(n >= 0) || n > float64(len(data)-pos) {
 		l.t.ArgError(2, "data string too short")
@@ -232,8 +234,8 @@ func (l *layout) integer(opt byte, field string) float64 {
 	return float64(v)
 }
 
-func structSize(t *Thread, args []Value) []Value {
-	l := layout{t: t, format: t.checkString(args, 0), align: 1}
+func structSize(t *lua.Thread, args []lua.Value) []lua.Value {
+	l := layout{t: t, format: checkString(t, args, 0), align: 1}
 	pos := 0
 	for l.pos < len(l.format) {
 		opt, size, padding := l.next(pos)
@@ -251,5 +253,5 @@ func structSize(t *Thread, args []Value) []Value {
 		}
 		pos += padding + size
 	}
-	return t.ret1(Number(float64(pos)))
+	return t.Return1(lua.Number(float64(pos)))
 }

@@ -1,6 +1,10 @@
-package lua
+package stdlib
 
-import "strings"
+import (
+	"strings"
+
+	"sigrun/internal/lua"
+)
 
 const maxCaptures = 32
 
@@ -11,7 +15,7 @@ const (
 
 // matcher matches a Lua pattern at one place after the other.
 type matcher struct {
-	t       *Thread
+	t       *lua.Thread
 	src     string
 	pat     string
 	level   int
@@ -22,7 +26,7 @@ type matcher struct {
 const maxMatchDepth = 200000
 
 // newMatcher matches src with a pattern, which ends at a NUL as it does in C.
-func newMatcher(t *Thread, src, pat string) matcher {
+func newMatcher(t *lua.Thread, src, pat string) matcher {
 	pat, _, _ = strings.Cut(pat, "\x00")
 	return matcher{t: t, src: src, pat: pat}
 }
@@ -34,7 +38,7 @@ func (m *matcher) match(s, p int) int {
 	}
 	defer func() { m.depth-- }()
 	for {
-		m.t.tick()
+		m.t.Tick()
 		if p == len(m.pat) {
 			return s
 		}
@@ -156,7 +160,7 @@ func (m *matcher) single(c byte, p, end int) bool {
 // set matches "[...]" whose closing bracket is at end.
 func (m *matcher) set(c byte, p, end int) bool {
 	want := true
-	m.t.budget -= (end - p) >> 5
+	m.t.Charge((end - p) >> 5)
 	p++
 	if m.pat[p] == '^' {
 		want = false
@@ -213,7 +217,7 @@ func classMatch(c, class byte) bool {
 func (m *matcher) expand(s, p, end int) int {
 	i := 0
 	for s+i < len(m.src) && m.single(m.src[s+i], p, end) {
-		m.t.tick()
+		m.t.Tick()
 		i++
 	}
 	for ; i >= 0; i-- {
@@ -276,14 +280,14 @@ func (m *matcher) balance(s, p int) int {
 		switch m.src[i] {
 		case closing:
 			if depth--; depth == 0 {
-				m.t.budget -= (i - s) >> 8
+				m.t.Charge((i - s) >> 8)
 				return i + 1
 			}
 		case open:
 			depth++
 		}
 	}
-	m.t.budget -= (len(m.src) - s) >> 8
+	m.t.Charge((len(m.src) - s) >> 8)
 	return -1
 }
 
@@ -314,32 +318,32 @@ func (m *matcher) back(s int, digit byte) int {
 		return -1 // it has no text
 	}
 	c := m.src[m.capture[l].at : m.capture[l].at+m.capture[l].n]
-	m.t.budget -= len(c) >> 8
+	m.t.Charge(len(c) >> 8)
 	if strings.HasPrefix(m.src[s:], c) {
 		return s + len(c)
 	}
 	return -1
 }
 
-func (m *matcher) value(i, from, to int) Value {
+func (m *matcher) value(i, from, to int) lua.Value {
 	if i >= m.level {
 		if i != 0 {
 			m.t.Errorf("invalid capture index")
 		}
-		return m.t.part(m.src, from, to)
+		return part(m.t, m.src, from, to)
 	}
 	c := m.capture[i]
 	switch c.n {
 	case captureOpen:
 		m.t.Errorf("unfinished capture")
 	case capturePosition:
-		return Number(float64(c.at + 1))
+		return lua.Number(float64(c.at + 1))
 	}
-	return m.t.part(m.src, c.at, c.at+c.n)
+	return part(m.t, m.src, c.at, c.at+c.n)
 }
 
 // captures appends what the match captured, or all of it. It is kept, see Keep.
-func (m *matcher) captures(dst []Value, from, to int, whole bool) []Value {
+func (m *matcher) captures(dst []lua.Value, from, to int, whole bool) []lua.Value {
 	n := m.level
 	if n == 0 && whole {
 		n = 1
@@ -352,12 +356,12 @@ func (m *matcher) captures(dst []Value, from, to int, whole bool) []Value {
 	return dst
 }
 
-func strFind(t *Thread, args []Value) []Value  { return find(t, args, true) }
-func strMatch(t *Thread, args []Value) []Value { return find(t, args, false) }
+func strFind(t *lua.Thread, args []lua.Value) []lua.Value  { return find(t, args, true) }
+func strMatch(t *lua.Thread, args []lua.Value) []lua.Value { return find(t, args, false) }
 
-func find(t *Thread, args []Value, positions bool) []Value {
-	s, p := t.checkString(args, 0), t.checkString(args, 1)
-	init := t.optOffset(args, 2, 1)
+func find(t *lua.Thread, args []lua.Value, positions bool) []lua.Value {
+	s, p := checkString(t, args, 0), checkString(t, args, 1)
+	init := optOffset(t, args, 2, 1)
 	if init < 0 {
 		init = max(init+len(s)+1, 1)
 	}
@@ -367,11 +371,11 @@ func find(t *Thread, args []Value, positions bool) []Value {
 	}
 	special := strings.IndexAny(p, "\x00^$*+?.([%-")
 	if positions && (arg(args, 3).Truth() || special < 0 || p[special] == 0) {
-		t.budget -= len(s) >> 8
+		t.Charge(len(s) >> 8)
 		if i := strings.Index(s[init:], p); i >= 0 {
-			return t.ret2(Number(float64(init+i+1)), Number(float64(init+i+len(p))))
+			return t.Return2(lua.Number(float64(init+i+1)), lua.Number(float64(init+i+len(p))))
 		}
-		return t.ret1(Nil)
+		return t.Return1(lua.Nil)
 	}
 	pat, anchored := strings.CutPrefix(p, "^")
 	m := newMatcher(t, s, pat)
@@ -379,7 +383,7 @@ func find(t *Thread, args []Value, positions bool) []Value {
 		m.level = 0
 		if e := m.match(at, 0); e >= 0 {
 			if positions {
-				out := []Value{Number(float64(at + 1)), Number(float64(e))}
+				out := []lua.Value{lua.Number(float64(at + 1)), lua.Number(float64(e))}
 				return m.captures(out, at, e, false)
 			}
 			return m.captures(nil, at, e, true)
@@ -388,14 +392,13 @@ func find(t *Thread, args []Value, positions bool) []Value {
 			break
 		}
 	}
-	return t.ret1(Nil)
+	return t.Return1(lua.Nil)
 }
 
-func strGmatch(t *Thread, args []Value) []Value {
-	s, p := t.checkString(args, 0), t.checkString(args, 1)
+func strGmatch(t *lua.Thread, args []lua.Value) []lua.Value {
+	s, p := checkString(t, args, 0), checkString(t, args, 1)
 	at := 0
-	t.Alloc(2 * functionBytes)
-	next := NewNative("gmatch", func(t *Thread, _ []Value) []Value {
+	next := t.NewFunction(func(t *lua.Thread, _ []lua.Value) []lua.Value {
 		m := newMatcher(t, s, p)
 		for ; at <= len(s); at++ {
 			m.level = 0
@@ -409,20 +412,19 @@ func strGmatch(t *Thread, args []Value) []Value {
 			}
 		}
 		return nil
-	})
-	next.o.fn.up = []*cell{{args[0]}, {args[1]}} // they count as long as the function does
-	return t.ret1(next)
+	}, args[0], args[1])
+	return t.Return1(next)
 }
 
-func strGsub(t *Thread, args []Value) []Value {
-	s, p := t.checkString(args, 0), t.checkString(args, 1)
+func strGsub(t *lua.Thread, args []lua.Value) []lua.Value {
+	s, p := checkString(t, args, 0), checkString(t, args, 1)
 	repl := arg(args, 2)
-	switch repl.kind() {
-	case kindString, kindNumber, kindTable, kindFunction:
+	switch repl.Kind() {
+	case lua.KindString, lua.KindNumber, lua.KindTable, lua.KindFunction:
 	default:
 		t.ArgError(3, "string/function/table expected")
 	}
-	limit := t.optInt(args, 3, len(s)+1)
+	limit := optInt(t, args, 3, len(s)+1)
 	pat, anchored := strings.CutPrefix(p, "^")
 	m := newMatcher(t, s, pat)
 	b := buffer{t: t}
@@ -450,24 +452,18 @@ func strGsub(t *Thread, args []Value) []Value {
 	if at < len(s) {
 		b.add(s[at:])
 	}
-	return t.ret2(b.value(), Number(float64(n)))
+	return t.Return2(b.value(), lua.Number(float64(n)))
 }
 
 // replace appends what stands for the match.
-func (m *matcher) replace(b *buffer, repl Value, from, to int) {
+func (m *matcher) replace(b *buffer, repl lua.Value, from, to int) {
 	t := m.t
-	var v Value
-	switch repl.kind() {
-	case kindTable:
-		f := t.caller()
-		k := m.value(0, from, to)
-		if f == nil {
-			v = repl.o.table.Get(k)
-		} else {
-			v = f.index(repl, k, f.site)
-		}
-	case kindFunction:
-		at := t.top
+	var v lua.Value
+	switch repl.Kind() {
+	case lua.KindTable:
+		v = t.Index(repl, m.value(0, from, to))
+	case lua.KindFunction:
+		at := t.Keep(repl)
 		v = first(t.Call(repl, m.captures(nil, from, to, true)...))
 		t.Drop(at)
 	default:

@@ -1,8 +1,10 @@
-package lua
+package stdlib
 
 import (
 	"encoding/binary"
 	"math"
+
+	"sigrun/internal/lua"
 )
 
 const (
@@ -10,17 +12,17 @@ const (
 	maxUnpackNesting = 200
 )
 
-func (st *State) openCmsgpack() {
-	tb := library(st.globals, "cmsgpack", map[string]Native{
+func openCmsgpack(st *lua.State) {
+	tb := library(st.Globals(), "cmsgpack", map[string]lua.Native{
 		"pack": msgPack, "unpack": msgUnpack, "unpack_one": msgUnpackOne, "unpack_limit": msgUnpackLimit,
 	})
-	tb.SetString("_NAME", String("cmsgpack"))
-	tb.SetString("_VERSION", String("lua-cmsgpack 0.4.0"))
-	tb.SetString("_COPYRIGHT", String("Copyright (C) 2012, Redis Ltd."))
-	tb.SetString("_DESCRIPTION", String("MessagePack C implementation for Lua"))
+	tb.SetString("_NAME", lua.String("cmsgpack"))
+	tb.SetString("_VERSION", lua.String("lua-cmsgpack 0.4.0"))
+	tb.SetString("_COPYRIGHT", lua.String("Copyright (C) 2012, Redis Ltd."))
+	tb.SetString("_DESCRIPTION", lua.String("MessagePack C implementation for Lua"))
 }
 
-func msgPack(t *Thread, args []Value) []Value {
+func msgPack(t *lua.Thread, args []lua.Value) []lua.Value {
 	if len(args) == 0 {
 		t.ArgError(0, "MessagePack pack needs input.")
 	}
@@ -31,26 +33,30 @@ func msgPack(t *Thread, args []Value) []Value {
 	for _, v := range args {
 		p.any(v, 0)
 	}
-	return t.ret1(p.value())
+	return t.Return1(p.value())
 }
 
 // packer writes MessagePack.
 type packer struct{ buffer }
 
-func (p *packer) any(v Value, depth int) {
-	p.t.tick()
+func (p *packer) any(v lua.Value, depth int) {
+	p.t.Tick()
 	p.room(9)
-	switch v.kind() {
-	case kindString:
-		p.room(5 + len(v.o.s))
-		p.b = append(packHead(p.b, len(v.o.s), 0xa0, 31, 0xd9, 0xda, 0xdb), v.o.s...)
-	case kindBool:
-		p.b = append(p.b, 0xc2+byte(v.n))
-	case kindNumber:
-		p.b = packNumber(p.b, v.n)
-	case kindTable:
+	switch v.Kind() {
+	case lua.KindString:
+		p.room(5 + len(v.Str()))
+		p.b = append(packHead(p.b, len(v.Str()), 0xa0, 31, 0xd9, 0xda, 0xdb), v.Str()...)
+	case lua.KindBool:
+		tag := byte(0xc2)
+		if v.Truth() {
+			tag = 0xc3
+		}
+		p.b = append(p.b, tag)
+	case lua.KindNumber:
+		p.b = packNumber(p.b, v.Num())
+	case lua.KindTable:
 		if depth < maxPackNesting {
-			p.table(v.o.table, depth+1)
+			p.table(v.Table(), depth+1)
 			return
 		}
 		fallthrough
@@ -102,15 +108,15 @@ func packNumber(b []byte, n float64) []byte {
 	return be.AppendUint64(append(b, 0xd3), uint64(i))
 }
 
-func (p *packer) table(tb *Table, depth int) {
+func (p *packer) table(tb *lua.Table, depth int) {
 	count, top, array := 0, 0.0, true
-	for k, _, _ := tb.Next(Nil); k.o != nil; k, _, _ = tb.Next(k) {
+	for k, _, _ := tb.Next(lua.Nil); !k.IsNil(); k, _, _ = tb.Next(k) {
 		count++
-		if !k.IsNumber() || k.n < 1 || k.n != math.Trunc(k.n) {
+		if !k.IsNumber() || k.Num() < 1 || k.Num() != math.Trunc(k.Num()) {
 			array = false
 			continue
 		}
-		top = max(top, k.n)
+		top = max(top, k.Num())
 	}
 	if array && top == float64(count) {
 		p.b = packHead(p.b, count, 0x90, 15, 0, 0xdc, 0xdd)
@@ -120,28 +126,28 @@ func (p *packer) table(tb *Table, depth int) {
 		return
 	}
 	p.b = packHead(p.b, count, 0x80, 15, 0, 0xde, 0xdf)
-	for k, v, _ := tb.Next(Nil); k.o != nil; k, v, _ = tb.Next(k) {
+	for k, v, _ := tb.Next(lua.Nil); !k.IsNil(); k, v, _ = tb.Next(k) {
 		p.any(k, depth)
 		p.any(v, depth)
 	}
 }
 
-func msgUnpack(t *Thread, args []Value) []Value {
-	out, _ := t.unpackMany(t.checkString(args, 0), 0, 0)
+func msgUnpack(t *lua.Thread, args []lua.Value) []lua.Value {
+	out, _ := unpackMany(t, checkString(t, args, 0), 0, 0)
 	return out
 }
 
-func msgUnpackOne(t *Thread, args []Value) []Value {
-	return t.unpackLimited(args, t.optInt(args, 1, 0), 1)
+func msgUnpackOne(t *lua.Thread, args []lua.Value) []lua.Value {
+	return unpackLimited(t, args, optInt(t, args, 1, 0), 1)
 }
 
-func msgUnpackLimit(t *Thread, args []Value) []Value {
-	limit := t.checkInt(args, 1)
-	return t.unpackLimited(args, t.optInt(args, 2, 0), limit)
+func msgUnpackLimit(t *lua.Thread, args []lua.Value) []lua.Value {
+	limit := checkInt(t, args, 1)
+	return unpackLimited(t, args, optInt(t, args, 2, 0), limit)
 }
 
-func (t *Thread) unpackLimited(args []Value, offset, limit int) []Value {
-	s := t.checkString(args, 0)
+func unpackLimited(t *lua.Thread, args []lua.Value, offset, limit int) []lua.Value {
+	s := checkString(t, args, 0)
 	switch {
 	case offset < 0 || limit < 0:
 		t.Errorf("Invalid request to unpack with offset of %d and limit of %d.", offset, len(s))
@@ -152,19 +158,19 @@ func (t *Thread) unpackLimited(args []Value, offset, limit int) []Value {
 	if limit == 0 && !decodeAll {
 		limit = math.MaxInt32
 	}
-	out, pos := t.unpackMany(s, offset, limit)
+	out, pos := unpackMany(t, s, offset, limit)
 	if decodeAll {
 		return out
 	}
 	if pos == len(s) {
 		pos = -1
 	}
-	return prepend(Number(float64(pos)), out)
+	return prepend(lua.Number(float64(pos)), out)
 }
 
-func (t *Thread) unpackMany(s string, offset, limit int) ([]Value, int) {
+func unpackMany(t *lua.Thread, s string, offset, limit int) ([]lua.Value, int) {
 	u := unpacker{t: t, s: s, pos: offset}
-	var out []Value
+	var out []lua.Value
 	for u.pos < len(s) && (limit == 0 || len(out) < limit) {
 		if len(out) >= maxResults {
 			t.Errorf("too many values to unpack")
@@ -178,15 +184,15 @@ func (t *Thread) unpackMany(s string, offset, limit int) ([]Value, int) {
 
 // unpacker reads MessagePack.
 type unpacker struct {
-	t   *Thread
+	t   *lua.Thread
 	s   string
 	pos int
 }
 
 // text takes a string of n bytes.
-func (u *unpacker) text(n int) Value {
+func (u *unpacker) text(n int) lua.Value {
 	u.take(n)
-	return u.t.part(u.s, u.pos-n, u.pos)
+	return part(u.t, u.s, u.pos-n, u.pos)
 }
 
 func (u *unpacker) take(n int) string {
@@ -205,17 +211,17 @@ func (u *unpacker) uint(n int) (v uint64) {
 	return v
 }
 
-func (u *unpacker) value(depth int) Value {
-	u.t.tick()
+func (u *unpacker) value(depth int) lua.Value {
+	u.t.Tick()
 	if depth > maxUnpackNesting {
 		u.t.Errorf("Bad data format in input.")
 	}
 	c := u.take(1)[0]
 	switch {
 	case c <= 0x7f:
-		return Number(float64(c))
+		return lua.Number(float64(c))
 	case c >= 0xe0:
-		return Number(float64(int8(c)))
+		return lua.Number(float64(int8(c)))
 	case c <= 0x8f:
 		return u.table(int(c&15), true, depth)
 	case c <= 0x9f:
@@ -225,19 +231,19 @@ func (u *unpacker) value(depth int) Value {
 	}
 	switch c {
 	case 0xc0:
-		return Nil
+		return lua.Nil
 	case 0xc2, 0xc3:
-		return Bool(c == 0xc3)
+		return lua.Bool(c == 0xc3)
 	case 0xca:
-		return Number(float64(math.Float32frombits(uint32(u.uint(4)))))
+		return lua.Number(float64(math.Float32frombits(uint32(u.uint(4)))))
 	case 0xcb:
-		return Number(math.Float64frombits(u.uint(8)))
+		return lua.Number(math.Float64frombits(u.uint(8)))
 	case 0xcc, 0xcd, 0xce, 0xcf:
-		return Number(float64(int64(u.uint(1 << (c - 0xcc))))) // from 2^63 up it wraps around, as Valkey's
+		return lua.Number(float64(int64(u.uint(1 << (c - 0xcc))))) // from 2^63 up it wraps around, as Valkey's
 	case 0xd0, 0xd1, 0xd2, 0xd3:
 		n := 1 << (c - 0xd0)
 		shift := 64 - 8*n
-		return Number(float64(int64(u.uint(n)<<shift) >> shift))
+		return lua.Number(float64(int64(u.uint(n)<<shift) >> shift))
 	case 0xd9, 0xda, 0xdb:
 		return u.text(int(u.uint(1 << (c - 0xd9))))
 	case 0xdc, 0xdd:
@@ -246,21 +252,21 @@ func (u *unpacker) value(depth int) Value {
 		return u.table(int(u.uint(2<<(c-0xde))), true, depth)
 	}
 	u.t.Errorf("Bad data format in input.")
-	return Nil
+	return lua.Nil
 }
 
-func (u *unpacker) table(n int, pairs bool, depth int) Value {
+func (u *unpacker) table(n int, pairs bool, depth int) lua.Value {
 	tb := u.t.NewTable(0, 0)
 	at := u.t.Keep(tb.Value())
 	for i := 1; i <= n; i++ {
-		k := Number(float64(i))
+		k := lua.Number(float64(i))
 		if pairs {
 			k = u.value(depth + 1)
 		}
 		key := u.t.Keep(k)
 		v := u.value(depth + 1)
 		u.t.Drop(key)
-		if k.o == nil || k.IsNumber() && k.n != k.n {
+		if k.IsNil() || k.IsNumber() && math.IsNaN(k.Num()) {
 			u.t.Errorf("Bad data format in input.")
 		}
 		u.t.Alloc(tb.Set(k, v))

@@ -1,13 +1,17 @@
-package lua
+package stdlib
 
-import "strings"
+import (
+	"strings"
+
+	"sigrun/internal/lua"
+)
 
 // buffer is a string that a library function puts together. What it takes counts as
 // reachable until the function is done with it, or an error has ended that (see PCall).
 type buffer struct {
-	t    *Thread
+	t    *lua.Thread
 	b    []byte
-	held int // of t.held: the capacity of b when it was last counted
+	held int // the capacity of b when it was last counted
 }
 
 // room makes sure of n more bytes. The larger block is counted before it is there, while
@@ -25,7 +29,7 @@ func (o *buffer) room(n int) {
 // count has what b takes count as reachable. After small pieces that were appended
 // without room, it is enough to count now and then.
 func (o *buffer) count() {
-	o.t.held += cap(o.b) - o.held
+	o.t.Hold(cap(o.b) - o.held)
 	o.held = cap(o.b)
 }
 
@@ -40,17 +44,20 @@ func (o *buffer) put(c byte) {
 }
 
 // value ends the buffer and returns what is in it.
-func (o *buffer) value() Value {
+func (o *buffer) value() lua.Value {
 	o.count()
 	v := o.t.NewString(string(o.b))
-	o.t.held -= o.held
+	o.t.Hold(-o.held)
 	o.b, o.held = nil, 0
 	return v
 }
 
+// largeString is the length from which a part of a string does not share its bytes.
+const largeString = 64
+
 // part makes a string of a part of s. Go's strings share their bytes: a part of a large
 // string is copied, or it would keep the whole.
-func (t *Thread) part(s string, from, to int) Value {
+func part(t *lua.Thread, s string, from, to int) lua.Value {
 	p := s[from:to]
 	if len(s) > largeString && len(p) < len(s) {
 		p = strings.Clone(p)
@@ -58,13 +65,12 @@ func (t *Thread) part(s string, from, to int) Value {
 	return t.NewString(p)
 }
 
-// Keep has v count as reachable until Drop is called with the result, or an error has
-// ended the native function that called it.
-func (t *Thread) Keep(v Value) int {
-	at := t.push(1)
-	t.stack[at] = v
-	return at
-}
+// maxNumberText is more than any number takes, in bytes.
+const maxNumberText = 32
 
-// Drop ends what Keep began, and all that was kept after it.
-func (t *Thread) Drop(at int) { t.top = at }
+const hexDigits = "0123456789abcdef"
+
+const spaces = " \t\n\v\f\r"
+
+func isDigit(c byte) bool  { return c >= '0' && c <= '9' }
+func isLetter(c byte) bool { return c|32 >= 'a' && c|32 <= 'z' }

@@ -2,8 +2,8 @@ package lua
 
 import "iter"
 
-// coroutine is a thread whose body runs in an iter.Pull, so that a switch is no scheduling.
-type coroutine struct {
+// Coroutine is a thread whose body runs in an iter.Pull, so that a switch is no scheduling.
+type Coroutine struct {
 	self   object
 	t      *Thread
 	fn     Value                  // its body
@@ -12,7 +12,7 @@ type coroutine struct {
 	mark   uint32  // the round of measuring that has seen it
 	in     []Value // what resume passes
 	status string
-	parent *coroutine
+	parent *Coroutine
 }
 
 // yielded is what a coroutine gives to who resumed it.
@@ -23,16 +23,30 @@ type yielded struct {
 	done bool
 }
 
-var coroutineFunctions = map[string]Native{
-	"create": coCreate, "resume": coResume, "running": coRunning, "status": coStatus, "wrap": coWrap, "yield": coYield,
-}
-
 const maxCoroutines = 10000
 
-func (t *Thread) newCoroutine(fn Value) *coroutine {
+// Coroutine returns the coroutine in v, or nil.
+func (v Value) Coroutine() *Coroutine {
+	if v.o == nil {
+		return nil
+	}
+	return v.o.co
+}
+
+// Coroutine returns the coroutine that t belongs to, or nil for the main thread.
+func (t *Thread) Coroutine() *Coroutine { return t.co }
+
+// Value returns the coroutine as a value.
+func (co *Coroutine) Value() Value { return Value{o: &co.self} }
+
+// Status is "suspended", "running", "normal" or "dead".
+func (co *Coroutine) Status() string { return co.status }
+
+// NewCoroutine makes a suspended coroutine that will run the Lua function fn.
+func (t *Thread) NewCoroutine(fn Value) *Coroutine {
 	t.Alloc(coroutineBytes)
-	co := &coroutine{status: "suspended", fn: fn}
-	co.self = object{kind: kindThread, co: co}
+	co := &Coroutine{status: "suspended", fn: fn}
+	co.self = object{kind: KindThread, co: co}
 	co.t = newThread(t.State, 32)
 	co.t.co = co
 	return co
@@ -40,7 +54,7 @@ func (t *Thread) newCoroutine(fn Value) *coroutine {
 
 // begin has co run with the next resume. From now on it lives until it has ended or the
 // script has.
-func (t *Thread) begin(co *coroutine) {
+func (t *Thread) begin(co *Coroutine) {
 	if len(t.coroutines) >= maxCoroutines {
 		t.Errorf(errMemory)
 	}
@@ -88,28 +102,8 @@ func (st *State) endCoroutines() {
 	st.native = 0
 }
 
-func (t *Thread) checkCoroutine(args []Value, i int) *coroutine {
-	v := arg(args, i)
-	if v.kind() != kindThread {
-		t.ArgError(i+1, "coroutine expected")
-	}
-	return v.o.co
-}
-
-func (t *Thread) checkBody(args []Value) Value {
-	fn := arg(args, 0)
-	if !fn.IsFunction() || fn.o.fn.native != nil {
-		t.ArgError(1, "Lua function expected")
-	}
-	return fn
-}
-
-func coCreate(t *Thread, args []Value) []Value {
-	return t.ret1(Value{o: &t.newCoroutine(t.checkBody(args)).self})
-}
-
-// transfer runs a coroutine until it yields or ends.
-func (t *Thread) transfer(co *coroutine, args []Value) ([]Value, *Error) {
+// Resume runs a coroutine until it yields or ends, and returns what it passed or its error.
+func (t *Thread) Resume(co *Coroutine, args []Value) ([]Value, *Error) {
 	if co.status != "suspended" {
 		return nil, &Error{Value: String("cannot resume " + co.status + " coroutine")}
 	}
@@ -146,7 +140,7 @@ func (t *Thread) transfer(co *coroutine, args []Value) ([]Value, *Error) {
 	return y.vals, y.err
 }
 
-func (t *Thread) drop(co *coroutine) {
+func (t *Thread) drop(co *Coroutine) {
 	for i, c := range t.coroutines {
 		if c == co {
 			last := len(t.coroutines) - 1
@@ -162,32 +156,8 @@ func (t *Thread) drop(co *coroutine) {
 	co.fn, co.resume, co.stop = Nil, nil, nil
 }
 
-func coResume(t *Thread, args []Value) []Value {
-	co := t.checkCoroutine(args, 0)
-	ret, err := t.transfer(co, args[1:])
-	if err != nil {
-		return t.ret2(Bool(false), err.Value)
-	}
-	return prepend(Bool(true), ret)
-}
-
-func coWrap(t *Thread, args []Value) []Value {
-	co := t.newCoroutine(t.checkBody(args))
-	next := NewNative("wrap", func(t *Thread, args []Value) []Value {
-		ret, err := t.transfer(co, args)
-		if err != nil {
-			if err.Value.IsString() {
-				err.Value = t.NewString(t.where() + err.Value.Str())
-			}
-			t.Raise(err.Value)
-		}
-		return ret
-	})
-	next.o.fn.up = []*cell{{Value{o: &co.self}}} // it counts as long as the function does
-	return t.ret1(next)
-}
-
-func coYield(t *Thread, args []Value) []Value {
+// Yield suspends the coroutine of t and passes args to its resumer. It returns the arguments of the next Resume.
+func (t *Thread) Yield(args []Value) []Value {
 	if t.co == nil {
 		t.Raise(String("attempt to yield across metamethod/C-call boundary"))
 	}
@@ -198,19 +168,8 @@ func coYield(t *Thread, args []Value) []Value {
 }
 
 // take is what resume has passed, which the coroutine has from now on.
-func (co *coroutine) take() []Value {
+func (co *Coroutine) take() []Value {
 	in := co.in
 	co.in = nil
 	return in
-}
-
-func coRunning(t *Thread, _ []Value) []Value {
-	if t.co == nil {
-		return t.ret1(Nil)
-	}
-	return t.ret1(Value{o: &t.co.self})
-}
-
-func coStatus(t *Thread, args []Value) []Value {
-	return t.ret1(String(t.checkCoroutine(args, 0).status))
 }

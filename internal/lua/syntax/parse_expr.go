@@ -1,8 +1,8 @@
-package lua
+package syntax
 
-func (ps *parser) exprList() []expr {
+func (ps *parser) exprList() []Expr {
 	r := ps.beginRow()
-	out := []expr{ps.expr()}
+	out := []Expr{ps.expr()}
 	for ps.item(&r); ps.accept(','); ps.item(&r) {
 		out = append(out, ps.expr())
 	}
@@ -10,7 +10,7 @@ func (ps *parser) exprList() []expr {
 	return out
 }
 
-func (ps *parser) expr() expr { return ps.binary(0) }
+func (ps *parser) expr() Expr { return ps.binary(0) }
 
 // priorities of binary operators, left and right.
 var priorities = map[token][2]int{
@@ -20,10 +20,10 @@ var priorities = map[token][2]int{
 
 const unaryPriority = 8
 
-func (ps *parser) binary(limit int) expr {
+func (ps *parser) binary(limit int) Expr {
 	ps.enter()
 	defer ps.leave()
-	var left expr
+	var left Expr
 	switch ps.tok {
 	case tokNot, '-', '#':
 		left = ps.unary(ps.tok)
@@ -42,63 +42,64 @@ func (ps *parser) binary(limit int) expr {
 	}
 }
 
-func (ps *parser) unary(op token) expr {
+func (ps *parser) unary(op token) Expr {
 	ps.advance()
 	a := ps.binary(unaryPriority)
 	switch op {
 	case tokNot:
-		return &notExpr{a}
+		return &NotExpr{a}
 	case '-':
-		if c, ok := a.(constExpr); ok && c.v.IsNumber() {
-			return constExpr{Number(-c.v.n)}
+		c, _ := a.(ConstExpr)
+		if n, ok := c.Value.(float64); ok {
+			return ConstExpr{-n}
 		}
-		return &negExpr{a, ps.lastLine}
+		return &NegExpr{a, ps.lastLine}
 	}
-	return &lenExpr{a, ps.lastLine}
+	return &LenExpr{a, ps.lastLine}
 }
 
-func makeBinary(op token, a, b expr, line int) expr {
+func makeBinary(op token, a, b Expr, line int) Expr {
 	switch op {
 	case tokAnd:
-		return &andExpr{a, b}
+		return &AndExpr{a, b}
 	case tokOr:
-		return &orExpr{a, b}
+		return &OrExpr{a, b}
 	case tokConcat:
-		if c, ok := b.(*concatExpr); ok {
-			return &concatExpr{append([]expr{a}, c.parts...), c.line}
+		if c, ok := b.(*ConcatExpr); ok {
+			return &ConcatExpr{append([]Expr{a}, c.Parts...), c.Line}
 		}
-		return &concatExpr{[]expr{a, b}, line}
+		return &ConcatExpr{[]Expr{a, b}, line}
 	case tokEq:
-		return &binaryExpr{'=', a, b, line}
+		return &BinaryExpr{'=', a, b, line}
 	case tokNe:
-		return &binaryExpr{'!', a, b, line}
+		return &BinaryExpr{'!', a, b, line}
 	case tokLe:
-		return &binaryExpr{'l', a, b, line}
+		return &BinaryExpr{'l', a, b, line}
 	case tokGe:
-		return &binaryExpr{'g', a, b, line}
+		return &BinaryExpr{'g', a, b, line}
 	}
-	return &binaryExpr{byte(op), a, b, line}
+	return &BinaryExpr{byte(op), a, b, line}
 }
 
-func (ps *parser) simple() expr {
-	var e expr
+func (ps *parser) simple() Expr {
+	var e Expr
 	switch ps.tok {
 	case tokNumber:
-		e = constExpr{Number(ps.num)}
+		e = ConstExpr{ps.num}
 	case tokString:
-		e = constExpr{String(ps.str)}
+		e = ConstExpr{ps.str}
 	case tokNil:
-		e = constExpr{Nil}
+		e = ConstExpr{}
 	case tokTrue:
-		e = constExpr{Bool(true)}
+		e = ConstExpr{true}
 	case tokFalse:
-		e = constExpr{Bool(false)}
+		e = ConstExpr{false}
 	case tokDots:
-		if !ps.fn.p.vararg {
+		if !ps.fn.p.Vararg {
 			ps.fail("cannot use '...' outside a vararg function", "...")
 		}
 		ps.fn.dots = true
-		e = &varargExpr{ps.line}
+		e = &VarargExpr{ps.line}
 	case '{':
 		return ps.table()
 	case tokFunction:
@@ -112,14 +113,14 @@ func (ps *parser) simple() expr {
 	return e
 }
 
-func (ps *parser) primary() expr {
+func (ps *parser) primary() Expr {
 	switch ps.tok {
 	case '(':
 		line := ps.line
 		ps.advance()
 		e := ps.expr()
 		ps.close(')', '(', line)
-		return &parenExpr{e}
+		return &ParenExpr{e}
 	case tokName:
 		return ps.variable(ps.nameToken())
 	}
@@ -127,8 +128,8 @@ func (ps *parser) primary() expr {
 	return nil
 }
 
-func (ps *parser) suffixed() expr {
-	ps.fn.levels = max(ps.fn.levels, ps.depth+ps.links+1)
+func (ps *parser) suffixed() Expr {
+	ps.fn.p.Depth = max(ps.fn.p.Depth, ps.depth+ps.links+1)
 	e := ps.primary()
 	for links := 0; ; links++ {
 		switch ps.tok {
@@ -138,34 +139,34 @@ func (ps *parser) suffixed() expr {
 		switch ps.tok {
 		case '.':
 			ps.advance()
-			e = &indexExpr{e, constExpr{String(ps.nameToken())}, ps.lastLine}
+			e = &IndexExpr{e, ConstExpr{ps.nameToken()}, ps.lastLine}
 		case '[':
 			ps.advance()
 			k := ps.expr()
 			ps.expect(']')
-			e = &indexExpr{e, k, ps.lastLine}
+			e = &IndexExpr{e, k, ps.lastLine}
 		case ':':
 			ps.advance()
-			name := String(ps.nameToken())
+			name := ps.nameToken()
 			line := ps.line
-			e = &methodExpr{e, name, ps.args(), line}
+			e = &MethodExpr{e, name, ps.args(), line}
 		case '(', tokString, '{':
 			line := ps.line
-			e = &callExpr{e, ps.args(), line}
+			e = &CallExpr{e, ps.args(), line}
 		default:
 			return e
 		}
 	}
 }
 
-func (ps *parser) args() []expr {
+func (ps *parser) args() []Expr {
 	switch ps.tok {
 	case tokString:
 		s := ps.str
 		ps.advance()
-		return []expr{constExpr{String(s)}}
+		return []Expr{ConstExpr{s}}
 	case '{':
-		return []expr{ps.table()}
+		return []Expr{ps.table()}
 	case '(':
 		line := ps.line
 		if line != ps.lastLine {
@@ -183,28 +184,28 @@ func (ps *parser) args() []expr {
 	return nil
 }
 
-func (ps *parser) table() expr {
+func (ps *parser) table() Expr {
 	line := ps.line
 	ps.expect('{')
-	t := &tableExpr{line: line}
+	t := &TableExpr{Line: line}
 	r := ps.beginRow()
 	for ; ps.tok != '}'; ps.item(&r) {
 		switch {
 		case ps.tok == tokName && ps.peek() == '=':
-			k := constExpr{String(ps.nameToken())}
+			k := ConstExpr{ps.nameToken()}
 			ps.expect('=')
-			t.items = append(t.items, tableItem{k, ps.expr()})
-			t.hash++
+			t.Items = append(t.Items, TableItem{k, ps.expr()})
+			t.Hash++
 		case ps.tok == '[':
 			ps.advance()
 			k := ps.expr()
 			ps.expect(']')
 			ps.expect('=')
-			t.items = append(t.items, tableItem{k, ps.expr()})
-			t.hash++
+			t.Items = append(t.Items, TableItem{k, ps.expr()})
+			t.Hash++
 		default:
-			t.items = append(t.items, tableItem{nil, ps.expr()})
-			t.array++
+			t.Items = append(t.Items, TableItem{nil, ps.expr()})
+			t.Array++
 		}
 		if !ps.accept(',') && !ps.accept(';') {
 			ps.item(&r)

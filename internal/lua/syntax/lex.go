@@ -1,4 +1,4 @@
-package lua
+package syntax
 
 import (
 	"fmt"
@@ -69,7 +69,7 @@ func (t token) String() string {
 	return string([]byte{byte(t)})
 }
 
-// lexer turns source into tokens. Errors are panics of *SyntaxError, caught by Compile.
+// lexer turns source into tokens. Errors are panics of *Error, caught by Parse.
 type lexer struct {
 	src      string        // as far as it is known
 	more     func() string // the next part of it, "" at its end; nil if src is all
@@ -94,18 +94,18 @@ type lexed struct {
 	start int
 }
 
-// SyntaxError says why a chunk does not compile, in Lua's words.
-type SyntaxError struct{ Text string }
+// Error says why a chunk does not compile, in Lua's words.
+type Error struct{ Text string }
 
 // Error is the text, with the name of the chunk and the line.
-func (e *SyntaxError) Error() string { return e.Text }
+func (e *Error) Error() string { return e.Text }
 
 func (l *lexer) fail(msg, near string) {
 	text := fmt.Sprintf("%s:%d: %s", l.name, l.line, msg)
 	if near, _, _ = strings.Cut(near, "\x00"); near != "" {
 		text += " near '" + near + "'"
 	}
-	panic(&SyntaxError{text})
+	panic(&Error{text})
 }
 
 // failHere complains about the current token.
@@ -332,7 +332,7 @@ func (l *lexer) number() token {
 		l.pos++
 	}
 	text := l.src[l.start:l.pos]
-	n, ok := parseNumber(text)
+	n, ok := ParseNumber(text)
 	if !ok {
 		l.fail("malformed number", text)
 	}
@@ -395,4 +395,40 @@ func (l *lexer) escape(quote byte, b *strings.Builder) {
 		b.WriteByte(c)
 		l.pos++
 	}
+}
+
+func (l *lexer) expected(t token) { l.failHere("'" + t.String() + "' expected") }
+
+func (l *lexer) accept(t token) bool {
+	if l.tok != t {
+		return false
+	}
+	l.advance()
+	return true
+}
+
+func (l *lexer) expect(t token) {
+	if !l.accept(t) {
+		l.expected(t)
+	}
+}
+
+// close expects the end of what was opened by another token in some line.
+func (l *lexer) close(t, opened token, line int) {
+	if l.accept(t) {
+		return
+	}
+	if line == l.line {
+		l.expected(t)
+	}
+	l.failHere(fmt.Sprintf("'%s' expected (to close '%s' at line %d)", t, opened, line))
+}
+
+func (l *lexer) nameToken() string {
+	if l.tok != tokName {
+		l.expected(tokName)
+	}
+	s := strings.Clone(l.str) // not the whole source
+	l.advance()
+	return s
 }

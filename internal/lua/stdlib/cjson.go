@@ -1,8 +1,10 @@
-package lua
+package stdlib
 
 import (
 	"math"
 	"strconv"
+
+	"sigrun/internal/lua"
 )
 
 // jsonConfig is what the functions of cjson that set something set. It lasts as long as the state.
@@ -19,107 +21,105 @@ type jsonConfig struct {
 	keepBuffer       bool
 }
 
-// jsonNull stands for null in tables.
-var jsonNull = Userdata("NULL")
-
-func (st *State) openCJSON() {
-	tb := NewTable(0, 16)
-	st.fillCJSON(tb)
-	st.globals.SetString("cjson", tb.Value())
+func openCJSON(st *lua.State) {
+	tb := lua.NewTable(0, 16)
+	fillCJSON(tb)
+	st.Globals().SetString("cjson", tb.Value())
 }
 
 // fillCJSON puts the functions of one instance into tb; all share a configuration.
-func (st *State) fillCJSON(tb *Table) {
+func fillCJSON(tb *lua.Table) {
 	c := &jsonConfig{sparseRatio: 2, sparseSafe: 10, encodeDepth: 1000, decodeDepth: 1000, precision: 14, decodeInvalid: true, keepBuffer: true}
-	register(tb, map[string]Native{
-		"encode": func(t *Thread, args []Value) []Value {
+	register(tb, map[string]lua.Native{
+		"encode": func(t *lua.Thread, args []lua.Value) []lua.Value {
 			if len(args) != 1 {
 				t.ArgError(1, "expected 1 argument")
 			}
 			e := jsonEncoder{buffer: buffer{t: t}, c: c}
 			e.any(args[0], 0)
-			return t.ret1(e.value())
+			return t.Return1(e.value())
 		},
-		"decode": func(t *Thread, args []Value) []Value {
+		"decode": func(t *lua.Thread, args []lua.Value) []lua.Value {
 			if len(args) != 1 {
 				t.ArgError(1, "expected 1 argument")
 			}
-			return t.ret1(t.decodeJSON(c, t.checkString(args, 0)))
+			return t.Return1(decodeJSON(t, c, checkString(t, args, 0)))
 		},
-		"new": func(t *Thread, _ []Value) []Value {
+		"new": func(t *lua.Thread, _ []lua.Value) []lua.Value {
 			tb := t.NewTable(0, 16)
-			t.fillCJSON(tb)
-			return t.ret1(tb.Value())
+			fillCJSON(tb)
+			return t.Return1(tb.Value())
 		},
-		"encode_sparse_array":     c.setSparse,
-		"encode_max_depth":        jsonSetter(func(t *Thread, args []Value) []Value { return t.jsonInt(args, 0, &c.encodeDepth, 1, math.MaxInt32) }),
-		"decode_max_depth":        jsonSetter(func(t *Thread, args []Value) []Value { return t.jsonInt(args, 0, &c.decodeDepth, 1, math.MaxInt32) }),
-		"encode_number_precision": jsonSetter(func(t *Thread, args []Value) []Value { return t.jsonInt(args, 0, &c.precision, 1, 14) }),
-		"encode_keep_buffer":      jsonSetter(func(t *Thread, args []Value) []Value { return t.jsonBool(args, 0, &c.keepBuffer) }),
-		"decode_invalid_numbers":  jsonSetter(func(t *Thread, args []Value) []Value { return t.jsonBool(args, 0, &c.decodeInvalid) }),
+		"encode_sparse_array": c.setSparse,
+		"encode_max_depth": jsonSetter(func(t *lua.Thread, args []lua.Value) []lua.Value {
+			return setInt32(t, args, 0, &c.encodeDepth, 1, math.MaxInt32)
+		}),
+		"decode_max_depth": jsonSetter(func(t *lua.Thread, args []lua.Value) []lua.Value {
+			return setInt32(t, args, 0, &c.decodeDepth, 1, math.MaxInt32)
+		}),
+		"encode_number_precision": jsonSetter(func(t *lua.Thread, args []lua.Value) []lua.Value { return setInt32(t, args, 0, &c.precision, 1, 14) }),
+		"encode_keep_buffer":      jsonSetter(func(t *lua.Thread, args []lua.Value) []lua.Value { return setBool(t, args, 0, &c.keepBuffer) }),
+		"decode_invalid_numbers":  jsonSetter(func(t *lua.Thread, args []lua.Value) []lua.Value { return setBool(t, args, 0, &c.decodeInvalid) }),
 		"encode_invalid_numbers":  jsonSetter(c.setInvalid),
 	})
-	tb.SetString("null", jsonNull)
-	tb.SetString("_NAME", String("cjson"))
-	tb.SetString("_VERSION", String("2.1.0"))
+	tb.SetString("null", lua.Null)
+	tb.SetString("_NAME", lua.String("cjson"))
+	tb.SetString("_VERSION", lua.String("2.1.0"))
 }
 
 // jsonSetter takes at most one argument.
-func jsonSetter(set Native) Native {
-	return func(t *Thread, args []Value) []Value {
-		t.jsonMost(args, 1)
+func jsonSetter(set lua.Native) lua.Native {
+	return func(t *lua.Thread, args []lua.Value) []lua.Value {
+		jsonMost(t, args, 1)
 		return set(t, args)
 	}
 }
 
-func (t *Thread) jsonMost(args []Value, n int) {
+func jsonMost(t *lua.Thread, args []lua.Value, n int) {
 	if len(args) > n {
 		t.ArgError(n+1, "found too many arguments")
 	}
 }
 
-func (t *Thread) jsonInt(args []Value, i int, p *int, low, high int) []Value {
-	if arg(args, i).o != nil {
-		n := t.checkOffset(args, i)
+func setInt32(t *lua.Thread, args []lua.Value, i int, p *int, low, high int) []lua.Value {
+	if !arg(args, i).IsNil() {
+		n := checkOffset(t, args, i)
 		if n < low || n > high {
 			t.ArgError(i+1, "expected integer between "+strconv.Itoa(low)+" and "+strconv.Itoa(high))
 		}
 		*p = n
 	}
-	return t.ret1(Number(float64(*p)))
+	return t.Return1(lua.Number(float64(*p)))
 }
 
-func (t *Thread) jsonBool(args []Value, i int, p *bool) []Value {
+func setBool(t *lua.Thread, args []lua.Value, i int, p *bool) []lua.Value {
 	switch v := arg(args, i); {
 	case v.IsBool():
 		*p = v.Truth()
 	case v.IsString() && (v.Str() == "on" || v.Str() == "off"):
 		*p = v.Str() == "on"
-	case v.o != nil:
+	case !v.IsNil():
 		t.ArgError(i+1, "invalid option '"+v.Str()+"'")
 	}
-	return t.ret1(Bool(*p))
+	return t.Return1(lua.Bool(*p))
 }
 
-func (c *jsonConfig) setSparse(t *Thread, args []Value) []Value {
-	t.jsonMost(args, 3)
-	t.jsonBool(args, 0, &c.sparseConvert)
-	t.jsonInt(args, 1, &c.sparseRatio, 0, math.MaxInt32)
-	t.jsonInt(args, 2, &c.sparseSafe, 0, math.MaxInt32)
-	return []Value{Bool(c.sparseConvert), Number(float64(c.sparseRatio)), Number(float64(c.sparseSafe))}
+func (c *jsonConfig) setSparse(t *lua.Thread, args []lua.Value) []lua.Value {
+	jsonMost(t, args, 3)
+	setBool(t, args, 0, &c.sparseConvert)
+	setInt32(t, args, 1, &c.sparseRatio, 0, math.MaxInt32)
+	setInt32(t, args, 2, &c.sparseSafe, 0, math.MaxInt32)
+	return []lua.Value{lua.Bool(c.sparseConvert), lua.Number(float64(c.sparseRatio)), lua.Number(float64(c.sparseSafe))}
 }
 
-func (c *jsonConfig) setInvalid(t *Thread, args []Value) []Value {
+func (c *jsonConfig) setInvalid(t *lua.Thread, args []lua.Value) []lua.Value {
 	if v := arg(args, 0); v.IsString() && v.Str() == "null" {
 		c.encodeInvalid, c.encodeInvalidNil = true, true
-		return t.ret1(v)
+		return t.Return1(v)
 	}
 	c.encodeInvalidNil = false
-	return t.jsonBool(args, 0, &c.encodeInvalid)
+	return setBool(t, args, 0, &c.encodeInvalid)
 }
-
-// maxNumberText is more than any number takes, in bytes.
-const maxNumberText = 32
 
 // jsonEncoder writes a value as JSON. What it has written counts against the memory limit as it grows.
 type jsonEncoder struct {
@@ -127,37 +127,37 @@ type jsonEncoder struct {
 	c *jsonConfig
 }
 
-func (e *jsonEncoder) fail(v Value, why string) {
+func (e *jsonEncoder) fail(v lua.Value, why string) {
 	e.t.Errorf("Cannot serialise %s: %s", v.TypeName(), why)
 }
 
-func (e *jsonEncoder) any(v Value, depth int) {
-	e.t.tick()
+func (e *jsonEncoder) any(v lua.Value, depth int) {
+	e.t.Tick()
 	e.room(maxNumberText)
-	switch v.kind() {
-	case kindString:
-		e.str(v.o.s)
-	case kindNumber:
+	switch v.Kind() {
+	case lua.KindString:
+		e.str(v.Str())
+	case lua.KindNumber:
 		e.number(v)
-	case kindBool:
-		e.b = strconv.AppendBool(e.b, v.n != 0)
-	case kindNil:
+	case lua.KindBool:
+		e.b = strconv.AppendBool(e.b, v.Truth())
+	case lua.KindNil:
 		e.b = append(e.b, "null"...)
-	case kindTable:
+	case lua.KindTable:
 		if depth++; depth > min(e.c.encodeDepth, maxEncodeDepth) {
 			e.t.Errorf("Cannot serialise, excessive nesting (%d)", depth)
 		}
 		e.table(v, depth)
 	default:
-		if v.o != jsonNull.o {
+		if v != lua.Null {
 			e.fail(v, "type not supported")
 		}
 		e.b = append(e.b, "null"...)
 	}
 }
 
-func (e *jsonEncoder) number(v Value) {
-	if math.IsInf(v.n, 0) || v.n != v.n {
+func (e *jsonEncoder) number(v lua.Value) {
+	if math.IsInf(v.Num(), 0) || math.IsNaN(v.Num()) {
 		if !e.c.encodeInvalid {
 			e.fail(v, "must not be NaN or Inf")
 		}
@@ -166,10 +166,8 @@ func (e *jsonEncoder) number(v Value) {
 			return
 		}
 	}
-	e.b = appendNumber(e.b, v.n, e.c.precision)
+	e.b = lua.AppendNumber(e.b, v.Num(), e.c.precision)
 }
-
-const hexDigits = "0123456789abcdef"
 
 var jsonEscapes = map[byte]string{'"': `\"`, '\\': `\\`, '/': `\/`, 8: `\b`, 9: `\t`, 10: `\n`, 12: `\f`, 13: `\r`}
 
@@ -194,17 +192,17 @@ func (e *jsonEncoder) str(s string) {
 
 // arrayLength returns the highest index if all keys are positive integers, else -1. An index that is no int in C is the
 // lowest one there, which any other exceeds.
-func (e *jsonEncoder) arrayLength(v Value) int {
-	tb := v.o.table
+func (e *jsonEncoder) arrayLength(v lua.Value) int {
+	tb := v.Table()
 	top, items := 0, 0
-	for k, _, _ := tb.Next(Nil); k.o != nil; k, _, _ = tb.Next(k) {
-		if !k.IsNumber() || k.n < 1 || k.n != math.Trunc(k.n) {
+	for k, _, _ := tb.Next(lua.Nil); !k.IsNil(); k, _, _ = tb.Next(k) {
+		if !k.IsNumber() || k.Num() < 1 || k.Num() != math.Trunc(k.Num()) {
 			return -1
 		}
-		if k.n > math.MaxInt32 {
+		if k.Num() > math.MaxInt32 {
 			top = math.MinInt32
 		} else {
-			top = max(top, int(k.n))
+			top = max(top, int(k.Num()))
 		}
 		items++
 	}
@@ -217,8 +215,8 @@ func (e *jsonEncoder) arrayLength(v Value) int {
 	return top
 }
 
-func (e *jsonEncoder) table(v Value, depth int) {
-	tb := v.o.table
+func (e *jsonEncoder) table(v lua.Value, depth int) {
+	tb := v.Table()
 	if n := e.arrayLength(v); n > 0 {
 		e.b = append(e.b, '[')
 		for i := 1; i <= n; i++ {
@@ -232,18 +230,18 @@ func (e *jsonEncoder) table(v Value, depth int) {
 	}
 	e.b = append(e.b, '{')
 	comma := false
-	for k, val, _ := tb.Next(Nil); k.o != nil; k, val, _ = tb.Next(k) {
+	for k, val, _ := tb.Next(lua.Nil); !k.IsNil(); k, val, _ = tb.Next(k) {
 		if comma {
 			e.b = append(e.b, ',')
 		}
 		comma = true
-		switch k.kind() {
-		case kindNumber:
+		switch k.Kind() {
+		case lua.KindNumber:
 			e.b = append(e.b, '"')
 			e.number(k)
 			e.b = append(e.b, '"', ':')
-		case kindString:
-			e.str(k.o.s)
+		case lua.KindString:
+			e.str(k.Str())
 			e.b = append(e.b, ':')
 		default:
 			e.fail(v, "table key must be a number or string")

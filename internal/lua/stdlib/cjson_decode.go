@@ -1,10 +1,13 @@
-package lua
+package stdlib
 
 import (
 	"math"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"sigrun/internal/lua"
+	"sigrun/internal/lua/syntax"
 )
 
 // jsonToken is what the decoder sees next, under the names that its errors use.
@@ -27,17 +30,17 @@ const (
 var jsonSymbols = map[byte]jsonToken{'{': jsonObjBegin, '}': jsonObjEnd, '[': jsonArrBegin, ']': jsonArrEnd, ':': jsonColon, ',': jsonComma}
 
 type jsonDecoder struct {
-	t     *Thread
+	t     *lua.Thread
 	c     *jsonConfig
 	s     string
 	pos   int
 	start int // of the token
 	tok   jsonToken
-	val   Value
+	val   lua.Value
 	depth int
 }
 
-func (t *Thread) decodeJSON(c *jsonConfig, s string) Value {
+func decodeJSON(t *lua.Thread, c *jsonConfig, s string) lua.Value {
 	if len(s) >= 2 && (s[0] == 0 || s[1] == 0) {
 		t.Errorf("JSON parser does not support UTF-16 or UTF-32")
 	}
@@ -61,7 +64,7 @@ func (d *jsonDecoder) bad(what, found string, at int) {
 func (d *jsonDecoder) invalid(text string) { d.tok = jsonToken(text) }
 
 func (d *jsonDecoder) next() {
-	d.t.tick()
+	d.t.Tick()
 	for d.pos < len(d.s) && (d.s[d.pos] == ' ' || d.s[d.pos] == '\t' || d.s[d.pos] == '\n' || d.s[d.pos] == '\r') {
 		d.pos++
 	}
@@ -82,11 +85,11 @@ func (d *jsonDecoder) next() {
 	case c == '-' || c == '+' || isDigit(c):
 		d.number()
 	case strings.HasPrefix(d.s[d.pos:], "true"):
-		d.word(4, jsonBool, Bool(true))
+		d.word(4, jsonBool, lua.Bool(true))
 	case strings.HasPrefix(d.s[d.pos:], "false"):
-		d.word(5, jsonBool, Bool(false))
+		d.word(5, jsonBool, lua.Bool(false))
 	case strings.HasPrefix(d.s[d.pos:], "null"):
-		d.word(4, jsonNil, jsonNull)
+		d.word(4, jsonNil, lua.Null)
 	default:
 		if d.c.decodeInvalid {
 			for _, w := range []string{"infinity", "inf", "nan"} {
@@ -95,7 +98,7 @@ func (d *jsonDecoder) next() {
 					if w == "nan" {
 						n = math.NaN()
 					}
-					d.word(len(w), jsonNumber, Number(n))
+					d.word(len(w), jsonNumber, lua.Number(n))
 					return
 				}
 			}
@@ -104,7 +107,7 @@ func (d *jsonDecoder) next() {
 	}
 }
 
-func (d *jsonDecoder) word(n int, tok jsonToken, v Value) {
+func (d *jsonDecoder) word(n int, tok jsonToken, v lua.Value) {
 	d.pos += n
 	d.tok, d.val = tok, v
 }
@@ -126,8 +129,8 @@ func (d *jsonDecoder) number() {
 	// The longest prefix that is a number, as strtod takes it. No number that anybody
 	// writes is as long as the most that is tried.
 	for i = min(i, d.pos+maxNumber); i > d.pos; i-- {
-		if n, ok := parseNumber(d.s[d.pos:i]); ok {
-			d.word(i-d.pos, jsonNumber, Number(n))
+		if n, ok := syntax.ParseNumber(d.s[d.pos:i]); ok {
+			d.word(i-d.pos, jsonNumber, lua.Number(n))
 			return
 		}
 	}
@@ -140,7 +143,7 @@ func (d *jsonDecoder) str() {
 		i++
 	}
 	if i < len(d.s) && d.s[i] == '"' {
-		v := d.t.part(d.s, d.pos+1, i)
+		v := part(d.t, d.s, d.pos+1, i)
 		d.word(i+1-d.pos, jsonString, v)
 		return
 	}
@@ -216,7 +219,7 @@ func hex4(s string) (rune, bool) {
 }
 
 // value reads the value that the current token starts.
-func (d *jsonDecoder) value() Value {
+func (d *jsonDecoder) value() lua.Value {
 	switch d.tok {
 	case jsonString, jsonNumber, jsonBool, jsonNil:
 		return d.val
@@ -226,10 +229,10 @@ func (d *jsonDecoder) value() Value {
 		return d.nested(d.array)
 	}
 	d.expected("value")
-	return Nil
+	return lua.Nil
 }
 
-func (d *jsonDecoder) nested(fill func(tb *Table)) Value {
+func (d *jsonDecoder) nested(fill func(tb *lua.Table)) lua.Value {
 	if d.depth++; d.depth > min(d.c.decodeDepth, maxDecodeDepth) {
 		d.t.Errorf("Found too many nested data structures (%d) at character %d", d.depth, d.pos)
 	}
@@ -241,7 +244,7 @@ func (d *jsonDecoder) nested(fill func(tb *Table)) Value {
 	return tb.Value()
 }
 
-func (d *jsonDecoder) object(tb *Table) {
+func (d *jsonDecoder) object(tb *lua.Table) {
 	d.next()
 	if d.tok == jsonObjEnd {
 		return
@@ -267,7 +270,7 @@ func (d *jsonDecoder) object(tb *Table) {
 	}
 }
 
-func (d *jsonDecoder) array(tb *Table) {
+func (d *jsonDecoder) array(tb *lua.Table) {
 	d.next()
 	if d.tok == jsonArrEnd {
 		return

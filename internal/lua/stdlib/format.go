@@ -1,14 +1,16 @@
-package lua
+package stdlib
 
 import (
 	"fmt"
 	"math"
 	"strings"
+
+	"sigrun/internal/lua"
 )
 
 // strFormat is string.format. What C's printf does with flags, width and precision is left to fmt where both agree.
-func strFormat(t *Thread, args []Value) []Value {
-	format := t.checkString(args, 0)
+func strFormat(t *lua.Thread, args []lua.Value) []lua.Value {
+	format := checkString(t, args, 0)
 	b := buffer{t: t}
 	n := 0
 	for i := 0; i < len(format); i++ {
@@ -21,7 +23,7 @@ func strFormat(t *Thread, args []Value) []Value {
 			b.put('%')
 			continue
 		}
-		spec := t.formatSpec(format[i:])
+		spec := formatSpec(t, format[i:])
 		i += len(spec)
 		n++
 		var verb byte
@@ -31,13 +33,13 @@ func strFormat(t *Thread, args []Value) []Value {
 		if n >= len(args) {
 			t.ArgError(n+1, "no value")
 		}
-		b.add(t.formatOne(args, n, spec, verb))
+		b.add(formatOne(t, args, n, spec, verb))
 	}
-	return t.ret1(b.value())
+	return t.Return1(b.value())
 }
 
 // formatSpec returns the flags, width and precision at the start of s.
-func (t *Thread) formatSpec(s string) string {
+func formatSpec(t *lua.Thread, s string) string {
 	i := 0
 	for i < len(s) && strings.IndexByte("-+ #0", s[i]) >= 0 {
 		i++
@@ -63,15 +65,15 @@ func (t *Thread) formatSpec(s string) string {
 	return s[:i]
 }
 
-func (t *Thread) formatOne(args []Value, n int, spec string, verb byte) string {
+func formatOne(t *lua.Thread, args []lua.Value, n int, spec string, verb byte) string {
 	switch verb {
 	case 'c':
-		s, _, _ := strings.Cut(pad(spec, string([]byte{byte(t.checkInt(args, n))})), "\x00")
+		s, _, _ := strings.Cut(pad(spec, string([]byte{byte(checkInt(t, args, n))})), "\x00")
 		return s
 	case 'd', 'i':
-		return formatInt(spec, 'd', int64(t.checkNumber(args, n)))
+		return formatInt(spec, 'd', int64(checkNumber(t, args, n)))
 	case 'o', 'u', 'x', 'X':
-		x := t.checkNumber(args, n)
+		x := checkNumber(t, args, n)
 		u := uint64(int64(x))
 		if x >= math.MaxInt64 {
 			u = uint64(x)
@@ -81,11 +83,11 @@ func (t *Thread) formatOne(args []Value, n int, spec string, verb byte) string {
 		}
 		return formatUint(spec, verb, u)
 	case 'e', 'E', 'f', 'g', 'G':
-		return formatFloat(spec, verb, t.checkNumber(args, n))
+		return formatFloat(spec, verb, checkNumber(t, args, n))
 	case 'q':
-		return quote(t, t.checkString(args, n))
+		return quote(t, checkString(t, args, n))
 	case 's':
-		s := t.checkString(args, n)
+		s := checkString(t, args, n)
 		if strings.IndexByte(spec, '.') < 0 && len(s) >= 100 {
 			return s
 		}
@@ -213,7 +215,7 @@ func formatFloat(spec string, verb byte, n float64) string {
 	return justify(flags, width, sign+s)
 }
 
-func quote(t *Thread, s string) string {
+func quote(t *lua.Thread, s string) string {
 	size := len(s) + 2 + 3*strings.Count(s, "\x00")
 	for _, c := range []string{`"`, `\`, "\n", "\r"} {
 		size += strings.Count(s, c)

@@ -1,9 +1,6 @@
-package lua
+package syntax
 
-import (
-	"fmt"
-	"strings"
-)
+import "fmt"
 
 const (
 	maxLocals   = 200
@@ -24,71 +21,43 @@ type parser struct {
 // funcState is a function that is being parsed.
 type funcState struct {
 	parent *funcState
-	p      *proto
-	active []*local
+	p      *Function
+	active []*Local
 	slots  int
 	loops  int
-	upAt   map[*local]int
-	levels int  // of Go's stack that a run takes at most
+	upAt   map[*Local]int
 	dots   bool // it has "..." in its body
 	most   int  // links of its longest statement, with those of the functions in it
 }
 
-func parseChunk(l lexer, source string) *proto {
-	ps := &parser{lexer: l}
-	p := &proto{source: source, vararg: true}
-	ps.fn = &funcState{p: p}
+// Parse parses a chunk. If more is not nil, src must be empty and more returns the source
+// in parts, the last one empty. An error is an *Error whose text begins with name.
+func Parse(src string, more func() string, name string) (chunk *Function, err error) {
+	defer func() {
+		if r := recover(); r != nil {
+			e, ok := r.(*Error)
+			if !ok {
+				panic(r)
+			}
+			chunk, err = nil, e
+		}
+	}()
+	chunk = &Function{Vararg: true}
+	ps := &parser{lexer: lexer{src: src, more: more, name: name, line: 1, lastLine: 1}, fn: &funcState{p: chunk}}
 	ps.advance()
-	p.tree = ps.block()
+	chunk.Body = ps.block()
 	if ps.tok != tokEOF {
 		ps.expected(tokEOF)
 	}
-	p.slots = max(p.slots, ps.fn.slots)
-	ps.fn.finish(len(ps.src))
-	return p
-}
-
-func (ps *parser) expected(t token) { ps.failHere("'" + t.String() + "' expected") }
-
-func (ps *parser) accept(t token) bool {
-	if ps.tok != t {
-		return false
-	}
-	ps.advance()
-	return true
-}
-
-func (ps *parser) expect(t token) {
-	if !ps.accept(t) {
-		ps.expected(t)
-	}
-}
-
-// close expects the end of what was opened by another token in some line.
-func (ps *parser) close(t, opened token, line int) {
-	if ps.accept(t) {
-		return
-	}
-	if line == ps.line {
-		ps.expected(t)
-	}
-	ps.failHere(fmt.Sprintf("'%s' expected (to close '%s' at line %d)", t, opened, line))
-}
-
-func (ps *parser) nameToken() string {
-	if ps.tok != tokName {
-		ps.expected(tokName)
-	}
-	s := strings.Clone(ps.str) // not the whole source
-	ps.advance()
-	return s
+	chunk.Size = len(ps.src)
+	return chunk, nil
 }
 
 func (ps *parser) enter() {
 	if ps.depth++; ps.depth > maxNesting {
 		ps.fail("chunk has too many syntax levels", "")
 	}
-	ps.fn.levels = max(ps.fn.levels, ps.depth+ps.links)
+	ps.fn.p.Depth = max(ps.fn.p.Depth, ps.depth+ps.links)
 }
 
 func (ps *parser) leave() { ps.depth-- }
@@ -110,7 +79,7 @@ func (ps *parser) addLinks(n int) {
 		ps.fail("chunk has too many syntax levels", "")
 	}
 	ps.fn.most = max(ps.fn.most, ps.links)
-	ps.fn.levels = max(ps.fn.levels, ps.depth+ps.links)
+	ps.fn.p.Depth = max(ps.fn.p.Depth, ps.depth+ps.links)
 }
 
 // row counts the links of items that stand beside each other: they take the same room on
@@ -127,28 +96,19 @@ func (ps *parser) item(r *row) {
 
 func (ps *parser) endRow(r row) { ps.links = r.most }
 
-// levelsPerTick is how deep a function may nest what it does for each tick that a call
-// of it costs: the stacks are looked at every so many ticks (see depth.go).
-const levelsPerTick = 16
-
-// finish notes what a function costs that has been parsed from so many bytes.
-func (f *funcState) finish(size int) {
-	f.p.cost, f.p.size = 1+f.levels/levelsPerTick, size
-}
-
 // declare makes a local; it is visible after activate.
-func (ps *parser) declare(name string) *local {
+func (ps *parser) declare(name string) *Local {
 	f := ps.fn
-	l := &local{name: name, slot: f.slots, cell: -1}
+	l := &Local{Name: name, Slot: f.slots, Cell: -1}
 	f.slots++
-	f.p.slots = max(f.p.slots, f.slots)
+	f.p.Slots = max(f.p.Slots, f.slots)
 	if f.slots > maxSlots {
 		ps.fail("function or expression too complex", ps.tokenText(ps.tok))
 	}
 	return l
 }
 
-func (ps *parser) activate(ls ...*local) {
+func (ps *parser) activate(ls ...*Local) {
 	ps.fn.active = append(ps.fn.active, ls...)
 	if len(ps.fn.active) > maxLocals {
 		ps.limit(maxLocals, "local variables")
@@ -156,10 +116,10 @@ func (ps *parser) activate(ls ...*local) {
 }
 
 func (ps *parser) limit(n int, what string) {
-	if ps.fn.p.line == 0 {
+	if ps.fn.p.Line == 0 {
 		ps.fail(fmt.Sprintf("main function has more than %d %s", n, what), ps.tokenText(ps.tok))
 	}
-	ps.fail(fmt.Sprintf("function at line %d has more than %d %s", ps.fn.p.line, n, what), ps.tokenText(ps.tok))
+	ps.fail(fmt.Sprintf("function at line %d has more than %d %s", ps.fn.p.Line, n, what), ps.tokenText(ps.tok))
 }
 
 // scope parses with fn; locals that it declares end with it.
@@ -169,7 +129,7 @@ func (ps *parser) scope(fn func()) {
 	ps.fn.active, ps.fn.slots = ps.fn.active[:active], slots
 }
 
-func (ps *parser) scopedBlock() (b []stmt) {
+func (ps *parser) scopedBlock() (b []Stmt) {
 	ps.scope(func() { b = ps.block() })
 	return b
 }
@@ -182,8 +142,8 @@ func (ps *parser) blockEnds() bool {
 	return false
 }
 
-func (ps *parser) block() []stmt {
-	var out []stmt
+func (ps *parser) block() []Stmt {
+	var out []Stmt
 	ps.enter()
 	defer ps.leave()
 	for !ps.blockEnds() {
@@ -197,7 +157,7 @@ func (ps *parser) block() []stmt {
 	return out
 }
 
-func (ps *parser) statement() (s stmt, last bool) {
+func (ps *parser) statement() (s Stmt, last bool) {
 	line := ps.line
 	ps.links = 0
 	switch ps.tok {
@@ -209,12 +169,12 @@ func (ps *parser) statement() (s stmt, last bool) {
 		ps.expect(tokDo)
 		body := ps.loopBody()
 		ps.close(tokEnd, tokWhile, line)
-		return &whileStmt{cond, body, line}, false
+		return &WhileStmt{cond, body, line}, false
 	case tokDo:
 		ps.advance()
 		body := ps.scopedBlock()
 		ps.close(tokEnd, tokDo, line)
-		return &doStmt{body}, false
+		return &DoStmt{body}, false
 	case tokFor:
 		return ps.forStatement(line), false
 	case tokRepeat:
@@ -226,14 +186,14 @@ func (ps *parser) statement() (s stmt, last bool) {
 		if ps.accept(tokFunction) {
 			v := ps.declare(ps.nameToken())
 			ps.activate(v)
-			return &localFunctionStmt{v, ps.functionBody(false, ps.line)}, false
+			return &LocalFunctionStmt{v, ps.functionBody(false, ps.line)}, false
 		}
 		return ps.localStatement(line), false
 	case tokReturn:
 		ps.advance()
-		r := &returnStmt{line: line}
+		r := &ReturnStmt{Line: line}
 		if !ps.blockEnds() && ps.tok != ';' {
-			r.vals = ps.exprList()
+			r.Values = ps.exprList()
 		}
 		return r, true
 	case tokBreak:
@@ -241,50 +201,50 @@ func (ps *parser) statement() (s stmt, last bool) {
 		if ps.fn.loops == 0 {
 			ps.fail("no loop to break", ps.tokenText(ps.tok))
 		}
-		return &breakStmt{}, true
+		return &BreakStmt{}, true
 	}
 	return ps.exprStatement(line), false
 }
 
-func (ps *parser) loopBody() []stmt {
+func (ps *parser) loopBody() []Stmt {
 	ps.fn.loops++
 	b := ps.scopedBlock()
 	ps.fn.loops--
 	return b
 }
 
-func (ps *parser) ifStatement(line int) stmt {
-	s := &ifStmt{}
+func (ps *parser) ifStatement(line int) Stmt {
+	s := &IfStmt{}
 	for {
 		ps.advance()
-		s.conds = append(s.conds, ps.expr())
+		s.Conds = append(s.Conds, ps.expr())
 		ps.expect(tokThen)
-		s.bodies = append(s.bodies, ps.scopedBlock())
+		s.Bodies = append(s.Bodies, ps.scopedBlock())
 		if ps.tok != tokElseif {
 			break
 		}
 	}
 	if ps.accept(tokElse) {
-		s.orElse = ps.scopedBlock()
+		s.Else = ps.scopedBlock()
 	}
 	ps.close(tokEnd, tokIf, line)
 	return s
 }
 
-func (ps *parser) repeatStatement(line int) stmt {
+func (ps *parser) repeatStatement(line int) Stmt {
 	ps.advance()
-	s := &repeatStmt{line: line}
+	s := &RepeatStmt{Line: line}
 	ps.fn.loops++
 	ps.scope(func() {
-		s.body = ps.block()
+		s.Body = ps.block()
 		ps.close(tokUntil, tokRepeat, line)
-		s.cond = ps.expr()
+		s.Cond = ps.expr()
 	})
 	ps.fn.loops--
 	return s
 }
 
-func (ps *parser) forStatement(line int) (s stmt) {
+func (ps *parser) forStatement(line int) (s Stmt) {
 	ps.advance()
 	name := ps.nameToken()
 	ps.scope(func() {
@@ -300,46 +260,46 @@ func (ps *parser) forStatement(line int) (s stmt) {
 	return s
 }
 
-func (ps *parser) numericFor(name string, line int) stmt {
+func (ps *parser) numericFor(name string, line int) Stmt {
 	ps.advance()
-	s := &numForStmt{line: line}
-	s.from = ps.expr()
+	s := &NumForStmt{Line: line}
+	s.From = ps.expr()
 	ps.expect(',')
-	s.limit = ps.expr()
+	s.Limit = ps.expr()
 	if ps.accept(',') {
-		s.step = ps.expr()
+		s.Step = ps.expr()
 	}
 	ps.expect(tokDo)
-	s.v = ps.declare(name)
-	ps.activate(s.v)
-	s.body = ps.loopBody()
+	s.Var = ps.declare(name)
+	ps.activate(s.Var)
+	s.Body = ps.loopBody()
 	ps.close(tokEnd, tokFor, line)
 	return s
 }
 
-func (ps *parser) genericFor(name string, line int) stmt {
-	s := &genForStmt{}
+func (ps *parser) genericFor(name string, line int) Stmt {
+	s := &GenForStmt{}
 	names := []string{name}
 	for ps.accept(',') {
 		names = append(names, ps.nameToken())
 	}
 	ps.expect(tokIn)
-	s.line = ps.line
-	s.vals = ps.exprList()
-	s.base = ps.declare("(for generator)").slot
+	s.Line = ps.line
+	s.Values = ps.exprList()
+	s.Base = ps.declare("(for generator)").Slot
 	ps.declare("(for state)")
 	ps.declare("(for control)")
 	ps.expect(tokDo)
 	for _, n := range names {
-		s.vars = append(s.vars, ps.declare(n))
+		s.Vars = append(s.Vars, ps.declare(n))
 	}
-	ps.activate(s.vars...)
-	s.body = ps.loopBody()
+	ps.activate(s.Vars...)
+	s.Body = ps.loopBody()
 	ps.close(tokEnd, tokFor, line)
 	return s
 }
 
-func (ps *parser) functionStatement(line int) stmt {
+func (ps *parser) functionStatement(line int) Stmt {
 	ps.advance()
 	target := ps.variable(ps.nameToken())
 	method := false
@@ -347,16 +307,16 @@ func (ps *parser) functionStatement(line int) stmt {
 		ps.link(links)
 		method = ps.tok == ':'
 		ps.advance()
-		target = &indexExpr{target, constExpr{String(ps.nameToken())}, ps.lastLine}
+		target = &IndexExpr{target, ConstExpr{ps.nameToken()}, ps.lastLine}
 		if method {
 			break
 		}
 	}
-	return &assignStmt{[]expr{target}, []expr{ps.functionBody(method, line)}, line}
+	return &AssignStmt{[]Expr{target}, []Expr{ps.functionBody(method, line)}, line}
 }
 
-func (ps *parser) localStatement(line int) stmt {
-	s := &localStmt{line: line}
+func (ps *parser) localStatement(line int) Stmt {
+	s := &LocalStmt{Line: line}
 	var names []string
 	for {
 		names = append(names, ps.nameToken())
@@ -365,22 +325,22 @@ func (ps *parser) localStatement(line int) stmt {
 		}
 	}
 	if ps.accept('=') {
-		s.vals = ps.exprList()
+		s.Values = ps.exprList()
 	}
 	for _, n := range names {
-		s.vars = append(s.vars, ps.declare(n))
+		s.Vars = append(s.Vars, ps.declare(n))
 	}
-	ps.activate(s.vars...)
+	ps.activate(s.Vars...)
 	return s
 }
 
-func (ps *parser) exprStatement(line int) stmt {
+func (ps *parser) exprStatement(line int) Stmt {
 	e := ps.suffixed()
 	switch e.(type) {
-	case *callExpr, *methodExpr:
-		return &callStmt{e}
+	case *CallExpr, *MethodExpr:
+		return &CallStmt{e}
 	}
-	targets := []expr{e}
+	targets := []Expr{e}
 	for ps.accept(',') {
 		targets = append(targets, ps.suffixed())
 		if len(targets) > maxNesting {
@@ -389,17 +349,17 @@ func (ps *parser) exprStatement(line int) stmt {
 	}
 	for _, t := range targets {
 		switch t.(type) {
-		case *localExpr, *upvalueExpr, *globalExpr, *indexExpr:
+		case *LocalExpr, *UpvalueExpr, *GlobalExpr, *IndexExpr:
 		default:
 			ps.failHere("syntax error")
 		}
 	}
 	ps.expect('=')
-	return &assignStmt{targets, ps.exprList(), line}
+	return &AssignStmt{targets, ps.exprList(), line}
 }
 
-func (ps *parser) functionBody(method bool, line int) *functionExpr {
-	f := &funcState{parent: ps.fn, p: &proto{source: ps.fn.p.source, line: line}}
+func (ps *parser) functionBody(method bool, line int) *FunctionExpr {
+	f := &funcState{parent: ps.fn, p: &Function{Line: line}}
 	ps.fn = f
 	links, start := ps.links, ps.pos
 	if method {
@@ -409,7 +369,7 @@ func (ps *parser) functionBody(method bool, line int) *functionExpr {
 	if ps.tok != ')' {
 		for {
 			if ps.accept(tokDots) {
-				f.p.vararg = true
+				f.p.Vararg = true
 				break
 			}
 			if ps.tok != tokName {
@@ -422,53 +382,53 @@ func (ps *parser) functionBody(method bool, line int) *functionExpr {
 		}
 	}
 	ps.expect(')')
-	f.p.params = len(f.active)
-	params := append([]*local(nil), f.active...)
-	if f.p.vararg {
-		f.p.tree = ps.bodyWithArg()
+	f.p.Params = len(f.active)
+	params := append([]*Local(nil), f.active...)
+	if f.p.Vararg {
+		f.p.Body = ps.bodyWithArg()
 	} else {
-		f.p.tree = ps.block()
+		f.p.Body = ps.block()
 	}
 	ps.close(tokEnd, tokFunction, line)
 	for _, l := range params {
-		f.p.argCell = append(f.p.argCell, l.cell)
+		f.p.ParamCells = append(f.p.ParamCells, l.Cell)
 	}
-	f.finish(ps.pos - start)
+	f.p.Size = ps.pos - start
 	ps.fn, ps.links = f.parent, links
 	ps.addLinks(f.most)
-	return &functionExpr{f.p}
+	return &FunctionExpr{f.p}
 }
 
 // bodyWithArg parses the body of a function with "...". As in Lua 5.0 it has the local
 // variable arg, a table of what came for the dots, unless it uses these.
-func (ps *parser) bodyWithArg() []stmt {
+func (ps *parser) bodyWithArg() []Stmt {
 	l, line := ps.declare("arg"), ps.line
 	ps.activate(l)
 	body := ps.block()
 	if !l.used {
 		return body
 	}
-	var v expr = argExpr{}
+	var v Expr = ArgExpr{}
 	if ps.fn.dots {
-		v = constExpr{Nil}
+		v = ConstExpr{}
 	}
-	return append([]stmt{&localStmt{vars: []*local{l}, vals: []expr{v}, line: line}}, body...)
+	return append([]Stmt{&LocalStmt{Vars: []*Local{l}, Values: []Expr{v}, Line: line}}, body...)
 }
 
 // variable resolves a name.
-func (ps *parser) variable(name string) expr {
+func (ps *parser) variable(name string) Expr {
 	if l := ps.fn.lookup(name); l != nil {
-		return &localExpr{l}
+		return &LocalExpr{l}
 	}
 	if i := ps.upvalue(ps.fn, name); i >= 0 {
-		return &upvalueExpr{i, name}
+		return &UpvalueExpr{i, name}
 	}
-	return &globalExpr{String(name), ps.lastLine}
+	return &GlobalExpr{name, ps.lastLine}
 }
 
-func (f *funcState) lookup(name string) *local {
+func (f *funcState) lookup(name string) *Local {
 	for i := len(f.active) - 1; i >= 0; i-- {
-		if f.active[i].name == name {
+		if f.active[i].Name == name {
 			f.active[i].used = true
 			return f.active[i]
 		}
@@ -484,30 +444,30 @@ func (ps *parser) upvalue(f *funcState, name string) int {
 	l := f.parent.lookup(name)
 	if l == nil {
 		if outer := ps.upvalue(f.parent, name); outer >= 0 {
-			return ps.addUpvalue(f, upvalue{name: name, index: outer, local: f.parent.p.ups[outer].local})
+			return ps.addUpvalue(f, Upvalue{Index: outer, Local: f.parent.p.Upvalues[outer].Local})
 		}
 		return -1
 	}
-	if !l.captured {
-		l.captured = true
-		l.cell = f.parent.p.cells
-		f.parent.p.cells++
+	if !l.Captured {
+		l.Captured = true
+		l.Cell = f.parent.p.Cells
+		f.parent.p.Cells++
 	}
-	return ps.addUpvalue(f, upvalue{name: name, fromLocal: true, local: l})
+	return ps.addUpvalue(f, Upvalue{FromLocal: true, Local: l})
 }
 
-func (ps *parser) addUpvalue(f *funcState, u upvalue) int {
-	if i, ok := f.upAt[u.local]; ok {
+func (ps *parser) addUpvalue(f *funcState, u Upvalue) int {
+	if i, ok := f.upAt[u.Local]; ok {
 		return i
 	}
 	if f.upAt == nil {
-		f.upAt = map[*local]int{}
+		f.upAt = map[*Local]int{}
 	}
-	i := len(f.p.ups)
+	i := len(f.p.Upvalues)
 	if i >= maxUpvalues {
 		ps.limit(maxUpvalues, "upvalues")
 	}
-	f.upAt[u.local] = i
-	f.p.ups = append(f.p.ups, u)
+	f.upAt[u.Local] = i
+	f.p.Upvalues = append(f.p.Upvalues, u)
 	return i
 }

@@ -1,0 +1,154 @@
+// Package syntax parses Lua 5.1 source into a tree in which every name is already
+// resolved to a local variable, an upvalue or a global. It reports errors in the words of
+// the reference implementation, and bounds the depth of the tree so that a recursive
+// walk of it is safe. It knows nothing of values or of running code.
+package syntax
+
+// Function is a function as written. A chunk is a function with "..." and no upvalues.
+type Function struct {
+	Line       int // where it is defined; 0 for a chunk
+	Params     int
+	Vararg     bool
+	Slots      int // registers that it needs
+	Cells      int // captured locals that it declares
+	Upvalues   []Upvalue
+	Body       []Stmt
+	ParamCells []int // the cell of each parameter, or -1
+	Depth      int   // how deep Body nests, at most
+	Size       int   // bytes of its source
+}
+
+// Upvalue says where a new closure finds a variable that it captures.
+type Upvalue struct {
+	FromLocal bool   // the enclosing function declares it
+	Local     *Local // the declaration
+	Index     int    // among the upvalues of the enclosing function, unless FromLocal
+}
+
+// Local is a local variable. It lives in a slot, or in a cell if a closure captures it.
+type Local struct {
+	Name     string
+	Slot     int
+	Captured bool
+	Cell     int
+	used     bool
+}
+
+// Expressions. Line is the line that a runtime error reports.
+type (
+	Expr any
+
+	ConstExpr    struct{ Value any } // nil, bool, float64 or string
+	VarargExpr   struct{ Line int }
+	ArgExpr      struct{} // the table arg
+	FunctionExpr struct{ Func *Function }
+	LocalExpr    struct{ Local *Local }
+	UpvalueExpr  struct {
+		Index int
+		Name  string
+	}
+	GlobalExpr struct {
+		Name string
+		Line int
+	}
+	IndexExpr struct {
+		Object, Key Expr
+		Line        int
+	}
+	CallExpr struct {
+		Func Expr
+		Args []Expr
+		Line int
+	}
+	MethodExpr struct {
+		Object Expr
+		Name   string
+		Args   []Expr
+		Line   int
+	}
+	BinaryExpr struct {
+		Op   byte // + - * / % ^ < > l(<=) g(>=) =(==) !(~=)
+		X, Y Expr
+		Line int
+	}
+	ConcatExpr struct {
+		Parts []Expr
+		Line  int
+	}
+	AndExpr struct{ X, Y Expr }
+	OrExpr  struct{ X, Y Expr }
+	NotExpr struct{ X Expr }
+	NegExpr struct {
+		X    Expr
+		Line int
+	}
+	LenExpr struct {
+		X    Expr
+		Line int
+	}
+	ParenExpr struct{ X Expr }
+	TableExpr struct {
+		Items []TableItem
+		Array int // positional items
+		Hash  int
+		Line  int
+	}
+)
+
+// TableItem is a field of a constructor; a positional one has no key.
+type TableItem struct{ Key, Value Expr }
+
+// Statements.
+type (
+	Stmt any
+
+	LocalStmt struct {
+		Vars   []*Local
+		Values []Expr
+		Line   int
+	}
+	AssignStmt struct {
+		Targets []Expr
+		Values  []Expr
+		Line    int
+	}
+	CallStmt  struct{ Call Expr }
+	DoStmt    struct{ Body []Stmt }
+	WhileStmt struct {
+		Cond Expr
+		Body []Stmt
+		Line int
+	}
+	RepeatStmt struct {
+		Body []Stmt
+		Cond Expr
+		Line int
+	}
+	IfStmt struct {
+		Conds  []Expr
+		Bodies [][]Stmt
+		Else   []Stmt
+	}
+	NumForStmt struct {
+		Var               *Local
+		From, Limit, Step Expr
+		Body              []Stmt
+		Line              int
+	}
+	GenForStmt struct {
+		Vars   []*Local
+		Values []Expr
+		Base   int // three hidden slots: function, state, control
+		Body   []Stmt
+		Line   int
+	}
+	LocalFunctionStmt struct {
+		Var  *Local
+		Func *FunctionExpr
+	}
+	ReturnStmt struct {
+		Values []Expr
+		Line   int
+	}
+	BreakStmt struct{}
+)
