@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"sigrun/internal/seccomp"
 	"sigrun/internal/version"
 )
 
@@ -28,6 +29,7 @@ var applets = []applet{
 }
 
 func main() {
+	seccomp.EnableProbes()
 	os.Exit(run(os.Args))
 }
 

@@ -3,6 +3,7 @@
 package netio
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -11,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"sigrun/internal/seccomp"
 )
 
 // open creates ln's socket, for the epoll driver as a descriptor, else as a
@@ -92,7 +95,7 @@ func (ln *Listener) prepare(fd, family int) error {
 // guard gives a Unix socket its mode and group.
 func (ln *Listener) guard() error {
 	if g := ln.opts.Group; g != nil {
-		if err := unix.Chown(ln.addr, -1, *g); err != nil {
+		if err := setGroup(ln.addr, *g); err != nil {
 			return os.NewSyscallError("chown", err)
 		}
 	}
@@ -100,6 +103,20 @@ func (ln *Listener) guard() error {
 		return os.NewSyscallError("chmod", unix.Chmod(ln.addr, ln.opts.Perm))
 	}
 	return nil
+}
+
+var errChownFiltered = errors.New("the system call filter does not allow chown, which unixsocketgroup needs")
+
+// setGroup gives a file to a group, unless it belongs to it already.
+func setGroup(path string, gid int) error {
+	var st unix.Stat_t
+	if unix.Stat(path, &st) == nil && int(st.Gid) == gid {
+		return nil
+	}
+	if !seccomp.Allows(seccomp.Chown) {
+		return errChownFiltered
+	}
+	return unix.Chown(path, -1, gid)
 }
 
 // resolve turns addr into a socket address.

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -51,6 +52,14 @@ func StartPeer(t testing.TB, args ...string) *Server {
 func StartSigrun(t testing.TB, args ...string) *Server {
 	t.Helper()
 	return start(t, &Server{name: "sigrun", binary: SigrunBinary(t), word: []string{"server"}}, args)
+}
+
+// StartSigrunUnder is StartSigrun through a wrapper: a program and its first arguments,
+// which must replace itself with the command line that follows them.
+func StartSigrunUnder(t testing.TB, wrapper []string, args ...string) *Server {
+	t.Helper()
+	word := slices.Concat(wrapper[1:], []string{SigrunBinary(t), "server"})
+	return start(t, &Server{name: "sigrun", binary: wrapper[0], word: word}, args)
 }
 
 func start(t testing.TB, s *Server, args []string) *Server {
@@ -195,6 +204,9 @@ func (s *Server) WaitExit(d time.Duration) int {
 		return 0
 	}
 }
+
+// State describes how the process ended. Call it after WaitExit.
+func (s *Server) State() *os.ProcessState { return s.cmd.ProcessState }
 
 // Log is all that the server has written to its standard output and error, in
 // all its runs.

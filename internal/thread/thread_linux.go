@@ -7,6 +7,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"sigrun/internal/seccomp"
 )
 
 // Yield lets other threads of the machine run that wait for this core. A worker
@@ -40,6 +42,9 @@ const sliceNs = 100_000
 // of a turn of several milliseconds. The share of the processor is the same. Linux before
 // 6.12 has no ear for it.
 func Hurry() {
+	if !seccomp.Allows(seccomp.SchedSetattr) {
+		return
+	}
 	attr, err := unix.SchedGetAttr(0, 0)
 	if err != nil || attr.Policy != unix.SCHED_NORMAL {
 		return
@@ -64,6 +69,9 @@ const (
 // is nice, that never takes the core from others (SCHED_BATCH), and that has slept, so
 // that it does not go on with a turn from before.
 func StepBack(niceness int) {
+	if !seccomp.Allows(seccomp.SchedSetattr) {
+		return
+	}
 	runtime.LockOSThread()
 	_ = unix.SchedSetAttr(0, &unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_BATCH, Nice: int32(niceness)}, 0)
 	Nap(50 * time.Microsecond)
