@@ -1,6 +1,7 @@
 package config
 
 import (
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -27,20 +28,31 @@ func (e *EnvironError) Error() string {
 	return "\n*** FATAL CONFIG ERROR ***\nReading the environment variable " + e.Name + "\n" + e.Reason + "\n"
 }
 
-// linked are how variables begin that Kubernetes and Docker make for a service that is
-// itself called sigrun.
-var linked = []string{"SIGRUN_SERVICE_", "SIGRUN_PORT_", "SIGRUN_NAME=", "SIGRUN_ENV_", "SIGRUN_PORT=tcp:", "SIGRUN_PORT=udp:"}
-
-func isLinked(variable string) bool {
-	return slices.ContainsFunc(linked, func(begin string) bool { return strings.HasPrefix(variable, begin) })
+// isServiceLink reports whether Kubernetes or Docker made a variable for a service whose
+// name begins with "sigrun", such as sigrun-metrics. Some look like settings, but no setting
+// takes such a value.
+func isServiceLink(name, value string) bool {
+	if scheme, _, ok := strings.Cut(value, "://"); ok && strings.HasSuffix(name, "_PORT") {
+		return scheme == "tcp" || scheme == "udp" || scheme == "sctp"
+	}
+	if _, _, known := byVariable(name); known {
+		return false
+	}
+	return slices.ContainsFunc(serviceLinks, func(pattern string) bool {
+		matches, _ := filepath.Match(pattern, name)
+		return matches
+	})
 }
+
+// serviceLinks are patterns for the names of such variables.
+var serviceLinks = []string{"*_SERVICE_HOST", "*_SERVICE_PORT*", "*_PORT_[0-9]*", "*_ENV_*", "*_NAME"}
 
 // loadEnviron takes over the settings in the environment. What they say replaces what
 // the file said, lists too, and what the command line says replaces them.
 func (l *loader) loadEnviron(environ []string) error {
 	for _, variable := range slices.Sorted(slices.Values(environ)) {
 		name, text, _ := strings.Cut(variable, "=")
-		if !strings.HasPrefix(name, environPrefix) || isLinked(variable) {
+		if !strings.HasPrefix(name, environPrefix) || isServiceLink(name, text) {
 			continue
 		}
 		id, fromFile, known := byVariable(name)

@@ -44,6 +44,10 @@ func TestEnviron(t *testing.T) {
 		{"", "SIGRUN_LUA_TIME_LIMIT=7", "", "busy-reply-threshold", "7"},
 		// What Kubernetes makes for a service called sigrun.
 		{"", "SIGRUN_PORT=tcp://10.0.0.1:6379;SIGRUN_SERVICE_HOST=10.0.0.1;SIGRUN_SERVICE_PORT=6379;SIGRUN_PORT_6379_TCP=tcp://10.0.0.1:6379", "", "port", "6379"},
+		{"", "SIGRUN_METRICS_PORT=tcp://10.0.0.7:9121;SIGRUN_METRICS_SERVICE_HOST=10.0.0.7;SIGRUN_METRICS_SERVICE_PORT_HTTP=9121", "", "metrics-port", "0"},
+		{"", "SIGRUN_METRICS_PORT=9000;SIGRUN_METRICS_PORT_9121_TCP_PORT=9121;SIGRUN_METRICS_PORT_9121_TCP_PROTO=tcp", "", "metrics-port", "9000"},
+		{"", "SIGRUN_TLS_PORT=sctp://[fd00::1]:1;SIGRUN_NODE_0_PORT=udp://10.0.0.7:1;SIGRUN_1_NAME=/web/db;SIGRUN_1_ENV_HZ=1", "", "tls-port", "0"},
+		{"", "SIGRUN_REQUIREPASS=tcp://x", "", "requirepass", "tcp://x"},
 		{"", "SIGRUN_PORT=7000", "", "port", "7000"},
 	} {
 		s, logged, err := environ(t, c.file, strings.Split(c.variables, ";"), strings.Fields(c.args)...)

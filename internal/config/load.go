@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -17,15 +18,19 @@ type FileError struct {
 	Line    int    // from 1; 0 if it is not one line that is wrong but what all of them say
 	Text    string // the line
 	Reason  string
+	More    []*FileError // further wrong lines
 }
 
 // Error is the whole report, of several lines and with a final newline.
 func (e *FileError) Error() string {
-	head := fmt.Sprintf("\n*** FATAL CONFIG FILE ERROR (Version %s) ***\n", e.Version)
-	if e.Line == 0 {
-		return head + e.Reason + "\n"
+	text := fmt.Sprintf("\n*** FATAL CONFIG FILE ERROR (Version %s) ***\n", e.Version)
+	for _, wrong := range append([]*FileError{e}, e.More...) {
+		if wrong.Line != 0 {
+			text += fmt.Sprintf("Reading the configuration file, at line %d\n>>> '%s'\n", wrong.Line, wrong.Text)
+		}
+		text += wrong.Reason + "\n"
 	}
-	return head + fmt.Sprintf("Reading the configuration file, at line %d\n>>> '%s'\n%s\n", e.Line, e.Text, e.Reason)
+	return text
 }
 
 // An OpenError is a config file that cannot be read.
@@ -74,6 +79,7 @@ func Load(args []string, opt Options) (*Store, error) {
 	opt.Sentinel = opt.Sentinel || slices.Contains(args, "--sentinel")
 	s := New(opt)
 	cmd := parseCommandLine(args)
+	l := loader{s: s, table: directiveTable()}
 	var config strings.Builder
 	if cmd.file != "" {
 		s.file = s.absolute(cmd.file)
@@ -82,6 +88,7 @@ func Load(args []string, opt Options) (*Store, error) {
 			return nil, &OpenError{s.file, err}
 		}
 		config.Write(data)
+		l.mainLines = 1 + strings.Count(strings.TrimSuffix(config.String(), "\n"), "\n")
 	}
 	if cmd.stdin {
 		s.log(LevelNotice, "Reading config from stdin")
@@ -91,15 +98,13 @@ func Load(args []string, opt Options) (*Store, error) {
 		}
 		config.Write(data)
 	}
-	l := loader{s: s, table: directiveTable(), users: map[string]bool{}}
-	if err := l.load(config.String(), 0, 1); err != nil {
-		return nil, err
+	s.included, s.users.defined = map[ID]string{}, map[string]definition{}
+	err := l.loadAll(config.String(), cmd.options)
+	if len(l.mistakes) > 0 { // they came before err, and may have caused it
+		l.mistakes[0].More = l.mistakes[1:]
+		return nil, l.mistakes[0]
 	}
-	if err := l.loadEnviron(opt.Environ); err != nil {
-		return nil, err
-	}
-	// They count as lines behind those of the file.
-	if err := l.load(cmd.options, 0, 2+strings.Count(config.String(), "\n")); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	if err := l.finish(); err != nil {
@@ -139,11 +144,12 @@ var errIncludeDepth = errors.New("too many levels of include")
 
 // loader reads a config file into a Store that nobody else sees yet.
 type loader struct {
-	s     *Store
-	table map[string]directive
-	again [numIDs]bool    // a further line adds to what earlier ones said
-	users map[string]bool // defined by an earlier line
-	alien *line           // the first that looks like the setting of a module
+	s         *Store
+	table     map[string]directive
+	again     [numIDs]bool // a further line adds to what earlier ones said
+	mainLines int          // how many lines the main file has
+	mistakes  []*FileError
+	alien     *line // the first that looks like the setting of a module
 }
 
 // line is one line of a config file.
@@ -154,32 +160,62 @@ type line struct {
 	depth int      // of includes
 }
 
-// load reads a file's content, whose lines are numbered from first.
+// loadAll reads the config file, the environment and the options of the command line.
+func (l *loader) loadAll(config, options string) error {
+	if err := l.load(config, 0, 1); err != nil {
+		return err
+	}
+	if err := l.loadEnviron(l.s.opt.Environ); err != nil {
+		return err
+	}
+	return l.load(options, 0, 2+strings.Count(config, "\n")) // as further lines of the file
+}
+
+// maxMistakes ends the report about a file that is no config file at all.
+const maxMistakes = 50
+
+// load reads a file's content, whose lines are numbered from first. It notes wrong lines
+// and goes on, so that one report shows them all.
 func (l *loader) load(config string, depth, first int) error {
 	for i, text := range strings.Split(config, "\n") {
-		text = strings.Trim(text, " \t\r\n")
-		if text == "" || text[0] == '#' {
-			continue
-		}
-		ln := line{num: first + i, text: text, depth: depth}
-		words, ok := SplitWords(text)
-		if !ok {
-			return l.wrong(&ln, "Unbalanced quotes in configuration line")
-		}
-		if len(words) == 0 {
-			continue
-		}
-		words[0] = strings.ToLower(words[0])
-		ln.words = words
-		if err := l.do(&ln); err != nil {
+		err := l.loadLine(&line{num: first + i, text: strings.Trim(text, " \t\r\n"), depth: depth})
+		if wrong, ok := errors.AsType[*FileError](err); ok && len(l.mistakes) < maxMistakes {
+			l.mistakes = append(l.mistakes, wrong)
+		} else if err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+func (l *loader) loadLine(ln *line) error {
+	if ln.text == "" || ln.text[0] == '#' {
+		return nil
+	}
+	words, ok := SplitWords(ln.text)
+	if !ok {
+		return l.wrong(ln, "Unbalanced quotes in configuration line")
+	}
+	if len(words) == 0 {
+		return nil
+	}
+	words[0] = strings.ToLower(words[0])
+	ln.words = words
+	return l.do(ln)
+}
+
+func (l *loader) originOf(ln *line) origin {
+	switch {
+	case ln.depth > 0:
+		return fromInclude
+	case ln.num <= l.mainLines:
+		return fromMainFile
+	}
+	return fromArguments
+}
+
 func (l *loader) wrong(ln *line, reason string) error {
-	return &FileError{l.s.opt.Version, ln.num, ln.text, reason}
+	return &FileError{Version: l.s.opt.Version, Line: ln.num, Text: ln.text, Reason: reason}
 }
 
 // badDirective is the reason for a name that nobody knows.
@@ -230,7 +266,11 @@ func (l *loader) do(ln *line) error {
 	if strings.Contains(name, ".") {
 		return l.moduleSetting(ln)
 	}
-	return l.wrong(ln, badDirective)
+	if server := relativeWith(name); server != "" {
+		l.s.log(LevelWarning, "Skipping '"+name+"': it is a setting of "+server+" and has no effect here.")
+		return nil
+	}
+	return l.wrong(ln, cmp.Or(unsafeToSkip[name], badDirective))
 }
 
 func (l *loader) set(id ID, ln *line) error {
@@ -243,6 +283,9 @@ func (l *loader) set(id ID, ln *line) error {
 	}
 	s.given[id], l.again[id] = true, true
 	s.publish(id, v)
+	if l.originOf(ln) == fromInclude {
+		s.included[id] = s.Text(id)
+	}
 	return nil
 }
 
@@ -251,13 +294,8 @@ func (l *loader) include(ln *line) error {
 	if ln.depth == maxIncludeDepth {
 		return &OpenError{name, errIncludeDepth}
 	}
-	names := []string{name}
-	if strings.ContainsAny(name, "*?[") && l.s.opt.FS != nil {
-		// A pattern that cannot be matched includes nothing, as one that
-		// matches nothing.
-		names, _ = l.s.opt.FS.Glob(l.s.absolute(name))
-	}
-	for _, n := range names {
+	l.s.includes = append(l.s.includes, l.s.absolute(name))
+	for _, n := range l.s.expand(name) {
 		data, err := l.s.readFile(l.s.absolute(n))
 		if err != nil {
 			return &OpenError{n, err}
@@ -267,6 +305,15 @@ func (l *loader) include(ln *line) error {
 		}
 	}
 	return nil
+}
+
+// expand lists the files that an include line names. A malformed pattern matches nothing.
+func (s *Store) expand(name string) []string {
+	if !strings.ContainsAny(name, "*?[") || s.opt.FS == nil {
+		return []string{name}
+	}
+	names, _ := s.opt.FS.Glob(s.absolute(name))
+	return names
 }
 
 func (l *loader) renameCommand(ln *line) error {
@@ -283,7 +330,7 @@ func (l *loader) renameCommand(ln *line) error {
 
 func (l *loader) defineUser(ln *line) error {
 	words := ln.words[1:]
-	if l.users[words[0]] {
+	if !l.s.users.define(&l.s.directives, words, l.originOf(ln)) {
 		return l.wrong(ln, "Error in user declaration '"+words[0]+
 			"': Duplicate user found. A user can only be defined once in config files")
 	}
@@ -292,9 +339,6 @@ func (l *loader) defineUser(ln *line) error {
 			return l.wrong(ln, err.Error())
 		}
 	}
-	l.users[words[0]] = true
-	d := &l.s.directives
-	d.Users = append(d.Users, words)
 	return nil
 }
 

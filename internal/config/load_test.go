@@ -95,7 +95,8 @@ func TestLoadRefuses(t *testing.T) {
 			"hash-seed must be less than or equal to 256 characters")},
 		{"-", "dir /nope", fatal(1, "dir /nope", "No such file or directory")},
 		{"-", "dir /data/a.conf", fatal(1, "dir /data/a.conf", "Not a directory")},
-		{"-", "replica-full-sync-buffer-limit 10mb", fatal(1, "replica-full-sync-buffer-limit 10mb", badDirective)},
+		{"-", "tls-allowlist a", fatal(1, "tls-allowlist a", unsafeToSkip["tls-allowlist"])},
+		{"-", "foo\nhz 1\nhz x", fatal(1, "foo", badDirective) + "Reading the configuration file, at line 3\n>>> 'hz x'\n" + notInteger + "\n"},
 		{"-", "maxmemory 50%", fatal(1, "maxmemory 50%", "argument must be a memory value")},
 		{"-", "include /data/bad.conf", fatal(3, "foo", badDirective)},
 		{"-", "include nope.conf", "Fatal error, can't open config file 'nope.conf': No such file or directory"},
@@ -261,6 +262,17 @@ func TestIsGiven(t *testing.T) {
 	for id, want := range map[ID]bool{Hz: true, IOThreads: true, Port: false} {
 		if got := s.IsGiven(id); got != want || !s.IsDefault(id) {
 			t.Errorf("%s: given %v, want %v", id.Name(), got, want)
+		}
+	}
+}
+
+func TestSettingsOfRelatives(t *testing.T) {
+	for line, server := range map[string]string{
+		"vm-enabled no": "older versions", "server-threads 2": "KeyDB", "replica-full-sync-buffer-limit 0": "Redis 8", "search-timeout 500": "modules",
+	} {
+		s, logged, err := environ(t, line+"\nhz 20", nil)
+		if err != nil || s.Int(Hz) != 20 || len(logged) != 1 || !strings.Contains(logged[0], server) {
+			t.Errorf("%s: %v, logged %q", line, err, logged)
 		}
 	}
 }

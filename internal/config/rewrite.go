@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"io/fs"
+	"slices"
 	"strings"
 
 	"sigrun/internal/vfs"
@@ -39,6 +40,9 @@ func (s *Store) OnRewrite(lines func() []RewriteLine, names ...string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.rewriters = append(s.rewriters, rewriter{names, lines})
+	if slices.Contains(names, "user") {
+		s.users.remember(lines())
+	}
 }
 
 // Rewrite answers CONFIG REWRITE: it writes the settings into the config file
@@ -94,19 +98,33 @@ func (s *Store) rewritten(old string, all bool) string {
 		if s.leavesOut(id) {
 			continue
 		}
+		if _, included := s.included[id]; id == Save && included && len(s.SavePoints()) > 0 {
+			d.put(r.name, `save ""`, true) // or the next lines would add to the included ones
+		}
 		for _, l := range r.kind.lines(s.value(id), s.defaults[id]) {
-			d.put(r.name, r.name+" "+l.text, s.adds(id, l.force || all))
+			d.put(r.name, r.name+" "+l.text, s.adds(id, l.force || all || s.differsFromIncluded(id)))
 		}
 	}
 	for _, w := range s.rewriters {
 		for _, name := range w.names {
 			d.drop(name)
 		}
-		for _, l := range w.lines() {
+		lines := w.lines()
+		if slices.Contains(w.names, "user") {
+			lines = s.users.forMainFile(lines, s.includedUsers())
+		}
+		for _, l := range lines {
 			d.put(l.Name, l.Text, true)
 		}
 	}
 	return d.text()
+}
+
+// differsFromIncluded reports whether an included file gave a setting another value than it
+// has now. Then the main file must state even the default.
+func (s *Store) differsFromIncluded(id ID) bool {
+	text, included := s.included[id]
+	return included && text != s.Text(id)
 }
 
 // leavesOut reports whether the file must not mention a setting: a cluster
@@ -178,7 +196,7 @@ func directiveName(text string, known map[string]bool) (name string, ok bool) {
 	if name == "sentinel" && len(words) > 1 {
 		return name + " " + words[1], true
 	}
-	return name, known[name]
+	return name, known[name] || relativeWith(name) != ""
 }
 
 // drop has the former lines of name that no new line takes removed.

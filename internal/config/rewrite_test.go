@@ -295,3 +295,13 @@ func FuzzLoad(f *testing.F) {
 		}
 	})
 }
+
+func TestRewriteDoesNotRepeatIncludedSavePoints(t *testing.T) {
+	fsys := tree(t, map[string]string{"/data/t.conf": "include more.conf\n", "/data/more.conf": "save 60 1\n"})
+	if err := start(t, fsys).Rewrite(); err != nil {
+		t.Fatal(err)
+	}
+	if got := start(t, fsys).Text(Save); got != "60 1" {
+		t.Errorf("save is %q", got)
+	}
+}

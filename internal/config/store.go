@@ -56,6 +56,9 @@ type Store struct {
 	told       [numIDs]bool // that setting it has no effect yet
 	file       string       // absolute name of the config file, or ""
 	directives Directives
+	includes   []string      // the absolute names or patterns of all include lines
+	included   map[ID]string // the values that included files gave
+	users      userSources
 }
 
 // hook is who acts on a change of one of ids.
