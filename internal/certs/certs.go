@@ -15,7 +15,6 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"path/filepath"
 	"time"
 
 	"sigrun/internal/clock"
@@ -99,6 +98,7 @@ func Load(fs vfs.FS, clk clock.Clock, o Options) (*Set, error) {
 	if err != nil {
 		return nil, err
 	}
+	l.completeChain(&cert)
 	suites, err := l.suites(o)
 	if err != nil {
 		return nil, err
@@ -133,10 +133,11 @@ func Load(fs vfs.FS, clk clock.Clock, o Options) (*Set, error) {
 
 // loader reads files for a Set.
 type loader struct {
-	fs  vfs.FS
-	now time.Time
-	set *Set
-	sum []byte // of the files that were read
+	fs      vfs.FS
+	now     time.Time
+	set     *Set
+	sum     []byte              // of the files that were read
+	issuers []*x509.Certificate // the authorities that are valid now
 }
 
 // read reads a file and notes its content.
@@ -165,9 +166,6 @@ func (l *loader) pair(whose, certFile, keyFile, pass string) (tls.Certificate, e
 		return none, fmt.Errorf("Failed to load certificate: %s: %w", certFile, err)
 	}
 	certs, err := parseCerts(chain)
-	if err == nil && len(certs) == 0 {
-		err = errors.New("no certificate in it")
-	}
 	if err != nil {
 		return none, fmt.Errorf("Failed to load certificate: %s: %w", certFile, err)
 	}
@@ -193,81 +191,23 @@ func (l *loader) valid(c *x509.Certificate) bool {
 	return !l.now.Before(c.NotBefore) && !l.now.After(c.NotAfter)
 }
 
-// parseCerts returns all certificates in b.
+// parseCerts returns the well-formed certificates in b. The error is about the last
+// malformed one, or says that there is none at all.
 func parseCerts(b []byte) (all []*x509.Certificate, err error) {
 	for block, rest := pem.Decode(b); block != nil; block, rest = pem.Decode(rest) {
 		if block.Type != "CERTIFICATE" && block.Type != "X509 CERTIFICATE" {
 			continue
 		}
-		c, err := x509.ParseCertificate(block.Bytes)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, c)
-	}
-	return all, nil
-}
-
-// authorities reads those who may have signed certificates of peers. Without any
-// the pool is empty: nobody is trusted, not who the system trusts.
-func (l *loader) authorities(o Options) (*x509.CertPool, error) {
-	pool := x509.NewCertPool()
-	if o.CACertFile != "" {
-		b, err := l.read(o.CACertFile)
-		var certs []*x509.Certificate
-		if err == nil {
-			certs, err = parseCerts(b)
-		}
-		if err == nil && len(certs) == 0 {
-			err = errors.New("no certificate in it")
-		}
-		if err != nil {
-			return nil, fmt.Errorf("Failed to configure CA certificate(s) file/directory: %s: %w", o.CACertFile, err)
-		}
-		for _, c := range certs {
-			if err := l.trust(pool, c); err != nil {
-				return nil, err
-			}
+		if c, malformed := x509.ParseCertificate(block.Bytes); malformed != nil {
+			err = malformed
+		} else {
+			all = append(all, c)
 		}
 	}
-	if o.CACertDir != "" {
-		return pool, l.trustFolder(pool, o.CACertDir)
+	if err == nil && len(all) == 0 {
+		err = errors.New("no certificate in it")
 	}
-	return pool, nil
-}
-
-// trustFolder adds the first certificate of each file in dir. Others may lie there
-// too.
-func (l *loader) trustFolder(pool *x509.CertPool, dir string) error {
-	entries, err := l.fs.List(dir)
-	if err != nil {
-		return fmt.Errorf("Failed to open CA certificate directory: %s: %s", dir, vfs.Reason(err))
-	}
-	for _, e := range entries {
-		b, err := l.read(filepath.Join(dir, e.Name()))
-		if err != nil {
-			continue // a folder, or gone
-		}
-		certs, err := parseCerts(b)
-		if err != nil || len(certs) == 0 {
-			continue
-		}
-		if err := l.trust(pool, certs[0]); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (l *loader) trust(pool *x509.CertPool, c *x509.Certificate) error {
-	if !l.valid(c) {
-		return errCA
-	}
-	pool.AddCert(c)
-	if ca := infoOf(c); l.set.CA.Serial == "" || ca.Expires < l.set.CA.Expires {
-		l.set.CA = ca
-	}
-	return nil
+	return all, err
 }
 
 func infoOf(c *x509.Certificate) Info {

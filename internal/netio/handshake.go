@@ -50,7 +50,13 @@ type socket interface {
 
 // Read reads from the peer.
 func (h *handshake) Read(b []byte) (int, error) {
-	return h.wait(h.socket.Read, b)
+	n, err := h.wait(h.socket.Read, b)
+	if h.all != nil {
+		// Nothing answers the client's last message. A client without TCP_NODELAY would hold
+		// back its first command until the delayed acknowledgement, 40 ms later.
+		acknowledge(h.socket)
+	}
+	return n, err
 }
 
 // wait gives the turn away for as long as the peer takes.

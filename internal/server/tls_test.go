@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -480,5 +481,30 @@ func TestTLSStorm(t *testing.T) {
 	}
 	if served < 20 {
 		t.Errorf("only %d pings were answered meanwhile", served)
+	}
+}
+
+// TestCABundle: the server sends the intermediates of the CA file. Expired and malformed
+// certificates there do no harm and admit nobody.
+func TestCABundle(t *testing.T) {
+	s := secure(t)
+	upper := s.ca.Intermediate(testkit.Cert{Name: "upper"})
+	lower := upper.Intermediate(testkit.Cert{Name: "lower"})
+	expired := testkit.NewAuthority(t, testkit.Cert{Name: "expired", From: -48 * time.Hour})
+	malformed := []byte("-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n")
+	cert, key := lower.Issue(testkit.Cert{Name: "server"})
+	s.write("server.crt", cert)
+	s.write("server.key", key)
+	s.write("bundle.crt", slices.Concat(expired.PEM, malformed, upper.PEM, s.ca.PEM, lower.PEM))
+	testkit.Dial(t, s.plain).MustDo("CONFIG", "SET", "tls-ca-cert-file", "/bundle.crt")
+	for signer, admitted := range map[*testkit.Authority]bool{s.ca: true, expired: false} {
+		cfg := s.ca.Client(nil)
+		cfg.Certificates = signer.Client(&testkit.Cert{Name: "client"}).Certificates
+		conn, err := tls.Dial("tcp", s.addr, cfg)
+		testkit.NoError(t, err)
+		if _, err := testkit.NewClient(t, conn).TryDo("PING"); (err == nil) != admitted {
+			t.Errorf("want admitted %v, got error %v", admitted, err)
+		}
+		_ = conn.Close()
 	}
 }

@@ -46,7 +46,18 @@ func NewAuthority(t testing.TB, c Cert) *Authority {
 }
 
 // MakeAuthority is NewAuthority for those that are no test; they call Sign alone.
-func MakeAuthority(c Cert) (*Authority, error) {
+func MakeAuthority(c Cert) (*Authority, error) { return makeAuthority(c, nil) }
+
+// Intermediate returns an authority that a has signed.
+func (a *Authority) Intermediate(c Cert) *Authority {
+	a.t.Helper()
+	below, err := makeAuthority(c, a)
+	NoError(a.t, err)
+	below.t = a.t
+	return below
+}
+
+func makeAuthority(c Cert, parent *Authority) (*Authority, error) {
 	template, err := c.template()
 	if err != nil {
 		return nil, err
@@ -57,7 +68,10 @@ func MakeAuthority(c Cert) (*Authority, error) {
 	if err != nil {
 		return nil, err
 	}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
+	if parent == nil {
+		parent = &Authority{cert: template, key: key}
+	}
+	der, err := x509.CreateCertificate(rand.Reader, template, parent.cert, &key.PublicKey, parent.key)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,20 @@
+package netio
+
+import (
+	"io"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// acknowledge sends a pending TCP acknowledgement now. It ignores other kinds of connections.
+func acknowledge(conn io.Reader) {
+	sc, ok := conn.(syscall.Conn)
+	if !ok {
+		return
+	}
+	if raw, err := sc.SyscallConn(); err == nil {
+		// An even value lets the kernel go on delaying later ones, so that replies carry them.
+		_ = raw.Control(func(fd uintptr) { _ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_QUICKACK, 2) })
+	}
+}

@@ -1,0 +1,8 @@
+//go:build !linux
+
+package netio
+
+import "io"
+
+// acknowledge does nothing: TCP_QUICKACK exists only on Linux.
+func acknowledge(io.Reader) {}
