@@ -42,7 +42,7 @@ func TestRepliesThatFail(t *testing.T) {
 		"*2\r\n+a\r\n-ERR in\r\n": "ERR in",
 		"$12x\r\n":                "bad length",
 		"+OK\n":                   "malformed",
-		"?x\r\n":                  "no cell expects",
+		"?x\r\n":                  "unexpected reply type",
 	} {
 		var c replyCounter
 		if err := c.add([]byte(stream)); err == nil || !strings.Contains(err.Error(), want) {

@@ -59,7 +59,7 @@ func freeing(way string) func(r *rig) (outcome, error) {
 			p99[whose(s)], stopped[whose(s)] = millis(times.ValueAtQuantile(99)), load.stops
 			return millis(times.Max()), errors.Join(err, freeErr)
 		})
-		out.note = fmt.Sprintf("p99 %s, %s ms; all was free after %.1f, %.1f s; %s",
+		out.note = fmt.Sprintf("p99 %s, %s ms; fully freed after %.1f, %.1f s; %s",
 			number(p99[peer]), number(p99[ours]), took[peer], took[ours], stopsNote(stopped))
 		out.more = map[string]float64{"peer_p99_ms": p99[peer], "ours_p99_ms": p99[ours],
 			"peer_seconds_to_free": took[peer], "ours_seconds_to_free": took[ours]}
@@ -92,7 +92,7 @@ func free(s *server, way string) (float64, error) {
 			return took.Seconds(), nil
 		}
 		if took > freeMax {
-			return 0, fmt.Errorf("%s: not gone after %v", way, freeMax)
+			return 0, fmt.Errorf("%s: not freed after %v", way, freeMax)
 		}
 		time.Sleep(lookEvery)
 	}

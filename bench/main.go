@@ -63,17 +63,17 @@ type options struct {
 func parseFlags() options {
 	var o options
 	flag.StringVar(&o.cells, "cells", "all", "what to measure: names or groups, comma-separated")
-	flag.IntVar(&o.rounds, "rounds", 5, "rounds of each server; the least counts")
-	flag.Float64Var(&o.scale, "scale", 1, "factor on the numbers of operations, and of keys where memory or latency is measured")
-	flag.Int64Var(&o.keys, "keys", 1_000_000, "keys of the cells that measure speed; fewer than fill the caches flatter everybody")
+	flag.IntVar(&o.rounds, "rounds", 5, "rounds per server; the best one counts")
+	flag.Float64Var(&o.scale, "scale", 1, "scale factor for operation counts, and for key counts in memory and latency cells")
+	flag.Int64Var(&o.keys, "keys", 1_000_000, "number of keys in the speed cells; too few fit in the CPU caches and flatter both servers")
 	flag.StringVar(&o.jsonFile, "json", "", "also write figures and environment to this `file`")
-	flag.StringVar(&o.profile, "profile", "", "measure nothing, but write a CPU profile of ours under the chosen cells' loads to this `file`")
-	flag.BoolVar(&o.check, "check", false, "exit with status 1 when a bar is missed")
-	flag.BoolVar(&o.list, "list", false, "list the cells and stop")
+	flag.StringVar(&o.profile, "profile", "", "instead of measuring, write Sigrun's CPU profile under the chosen cells' loads to this `file`")
+	flag.BoolVar(&o.check, "check", false, "exit with status 1 if a bar is missed")
+	flag.BoolVar(&o.list, "list", false, "list the cells and exit")
 	flag.StringVar(&o.peer, "peer", "", "valkey-server to compare with (default: the one that test/peers installs)")
 	flag.StringVar(&o.ours, "ours", "", "sigrun to measure (default: built from this tree)")
-	flag.StringVar(&o.serverCores, "server-cores", "", "cores of the server, as 0,2 (default: the first)")
-	flag.StringVar(&o.clientCores, "client-cores", "", "cores of the generator (default: all others)")
+	flag.StringVar(&o.serverCores, "server-cores", "", "cores for the server, such as 0,2 (default: the first)")
+	flag.StringVar(&o.clientCores, "client-cores", "", "cores for the load generator (default: all others)")
 	flag.Parse()
 	return o
 }

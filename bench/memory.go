@@ -111,7 +111,7 @@ func goHeap(r *rig) (outcome, error) {
 	size, err3 := resident(s.pid)
 	each := size / float64(wrote)
 	return outcome{peer: none, ours: heap / 1e6,
-		note: fmt.Sprintf("GC %s %% of the CPU; %s resident bytes a key", number(share), number(each)),
+		note: fmt.Sprintf("GC %s %% of the CPU; %s resident bytes per key", number(share), number(each)),
 		more: map[string]float64{"ours_gc_cpu_percent": share, "ours_resident_bytes_per_key": each},
 	}, errors.Join(err1, err2, err3)
 }

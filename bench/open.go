@@ -58,7 +58,7 @@ func (a stops) String() string {
 
 // stopsNote is the part of a note that tells what the machine did.
 func stopsNote(s [2]stops) string {
-	return fmt.Sprintf("the machine stopped generator + server for up to %s, %s", s[peer], s[ours])
+	return fmt.Sprintf("the machine stalled generator + server for up to %s, %s", s[peer], s[ours])
 }
 
 // timedReply is a reply that came, in nanoseconds of the witness's clock.

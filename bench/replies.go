@@ -73,7 +73,7 @@ func (c *replyCounter) head(line []byte) error {
 	case '-':
 		return errReply(bytes.TrimSpace(line))
 	}
-	return fmt.Errorf("reply of a kind that no cell expects: %q", line)
+	return fmt.Errorf("unexpected reply type: %q", line)
 }
 
 // body takes a bulk string of n bytes or an array of n elements; -1 is nil.

@@ -79,7 +79,7 @@ func startPinned(cmd *exec.Cmd, cores []int) error {
 func cpuNanos(pid int) (int64, error) {
 	files, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", pid))
 	if err != nil || len(files) == 0 {
-		return 0, fmt.Errorf("process %d keeps no account of its CPU time", pid)
+		return 0, fmt.Errorf("no CPU time accounting for process %d", pid)
 	}
 	total := int64(0)
 	for _, file := range files {

@@ -104,7 +104,7 @@ func callWitness(core int) (*witness, error) {
 	w := &witness{cmd: cmd, out: in, clock: newMonotonic()}
 	if _, err := in.Read(make([]byte, spanSize)); err != nil {
 		w.dismiss()
-		return nil, fmt.Errorf("nobody may watch core %d: %w", core, err)
+		return nil, fmt.Errorf("cannot monitor core %d: %w", core, err)
 	}
 	w.fd = int(in.Fd())
 	return w, unblock(w.fd)

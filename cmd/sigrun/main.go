@@ -24,8 +24,8 @@ type applet struct {
 
 var applets = []applet{
 	{"server", "serve clients: sigrun server [FILE] [--name value]...", runServer},
-	{"check-rdb", "examine an RDB file: sigrun check-rdb FILE", runCheckRDB},
-	{"check-aof", "examine an append-only file: sigrun check-aof [--fix] FILE", runCheckAOF},
+	{"check-rdb", "check an RDB file: sigrun check-rdb FILE", runCheckRDB},
+	{"check-aof", "check an append-only file: sigrun check-aof [--fix] FILE", runCheckAOF},
 }
 
 func main() {

@@ -70,7 +70,7 @@ func ownStrings(args []string) {
 func serverUsage(w *os.File, name string) {
 	fmt.Fprintf(w, "Usage: %s [FILE] [--name value]... [-]\n"+
 		"  FILE           a valkey.conf or redis.conf; - reads one from standard input\n"+
-		"  --name value   sets what a line \"name value\" in the file would\n"+
+		"  --name value   same as the line \"name value\" in the file\n"+
 		"  -v, --version  -h, --help\n", name)
 }
 
@@ -107,7 +107,7 @@ func newProcess(args []string) (*process, error) {
 		return nil, err
 	}
 	if p.cfg.Sentinel() {
-		return nil, errors.New("Sentinel is not there yet: use Valkey's")
+		return nil, errors.New("Sentinel is not implemented yet: use Valkey's")
 	}
 	p.cfg.OnApply(p.enterDir, config.Dir)
 	return p, errors.Join(p.enterDir(), p.openLog())
@@ -183,7 +183,7 @@ func (p *process) serve() int {
 		return 1
 	}
 	if err := p.notify("READY=1\nSTATUS=Ready to accept connections"); err != nil {
-		p.log.Logf(logs.Warning, "Can't tell systemd that the server is ready: %v", err)
+		p.log.Logf(logs.Warning, "Can't notify systemd that the server is ready: %v", err)
 	}
 	s.Wait()
 	return 0

@@ -99,8 +99,8 @@ func (r *Rewrite) open() error {
 }
 
 // errLastNumber is why no increment can follow: its number has to be higher.
-var errLastNumber = errors.New("the last AOF incr file has the highest number there is. " +
-	"To begin again with low ones switch appendonly off and on")
+var errLastNumber = errors.New("the AOF incr files have run out of sequence numbers. Turn " +
+	"appendonly off and on again to restart the numbering")
 
 // openNext creates the next increment and enters it in the manifest. Most of the
 // present one is synced now, so that little is left for the switch.
@@ -108,7 +108,7 @@ func (r *Rewrite) openNext() error {
 	w := r.w
 	w.switchFiles() // what an earlier rewrite has left to do
 	if w.split.Load() != noSplit {
-		return fmt.Errorf("the last rewrite's increment cannot be written: %w", w.Err())
+		return fmt.Errorf("cannot write the incr file of the last rewrite: %w", w.Err())
 	}
 	m := w.manifest.clone()
 	if m.incrSeq == math.MaxInt64 {

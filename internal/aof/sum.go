@@ -71,7 +71,7 @@ type SumError struct {
 
 // Error implements error.
 func (e *SumError) Error() string {
-	return fmt.Sprintf("the checksum of the %d bytes before does not match", e.Bytes)
+	return fmt.Sprintf("the checksum of the previous %d bytes does not match", e.Bytes)
 }
 
 // sumWriter makes a block of each write.

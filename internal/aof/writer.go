@@ -277,7 +277,7 @@ func (w *Writer) WriteAll() error {
 }
 
 // errBehind tells that the file could not be brought up to the end of the log.
-var errBehind = errors.New("the append-only file is behind the log")
+var errBehind = errors.New("the append-only file is behind the feed")
 
 // mayBlock tells whether a write is better left to the committer.
 func (w *Writer) mayBlock() bool {
@@ -436,7 +436,7 @@ func (w *Writer) settle(m *Manifest) error {
 	}
 	for _, dir := range []string{w.Dir, filepath.Dir(w.Dir)} {
 		if err := w.FS.SyncDir(dir); err != nil {
-			w.Logf(logs.Warning, "Fail to fsync the folder %s: %s", dir, vfs.Reason(err))
+			w.Logf(logs.Warning, "Failed to fsync the directory %s: %s", dir, vfs.Reason(err))
 			return err
 		}
 	}

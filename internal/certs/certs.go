@@ -205,7 +205,7 @@ func parseCerts(b []byte) (all []*x509.Certificate, err error) {
 		}
 	}
 	if err == nil && len(all) == 0 {
-		err = errors.New("no certificate in it")
+		err = errors.New("no certificate found")
 	}
 	return all, err
 }
@@ -238,6 +238,6 @@ func (l *loader) dhParams(path string) error {
 	if block, _ := pem.Decode(b); block == nil || block.Type != "DH PARAMETERS" {
 		return fmt.Errorf("%s: failed to read DH params.", path)
 	}
-	l.set.Notes = append(l.set.Notes, "tls-dh-params-file has no effect: keys are exchanged with elliptic curves only.")
+	l.set.Notes = append(l.set.Notes, "tls-dh-params-file has no effect: key exchange uses only elliptic curves.")
 	return nil
 }

@@ -111,7 +111,7 @@ func (l *loader) suites(o Options) (c chosenSuites, err error) {
 		c.only13 = nil
 		return c, nil
 	}
-	l.set.Notes = append(l.set.Notes, "tls-ciphersuites leaves out suites that crypto/tls would choose: clients that offer those get TLS 1.2, if tls-protocols allows that, or are refused.")
+	l.set.Notes = append(l.set.Notes, "tls-ciphersuites excludes suites that Go's TLS 1.3 cannot disable. Clients that offer them get TLS 1.2, or are refused if tls-protocols does not allow it.")
 	return c, nil
 }
 

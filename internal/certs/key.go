@@ -18,9 +18,9 @@ import (
 )
 
 var (
-	errNoPEM   = errors.New("no private key in it")
-	errPass    = errors.New("it is encrypted, and tls-key-file-pass is not its passphrase")
-	errMethod  = errors.New("it is encrypted in a way that is not supported: use PBES2 with PBKDF2 and AES")
+	errNoPEM   = errors.New("no private key found")
+	errPass    = errors.New("the key is encrypted, and tls-key-file-pass is not its passphrase")
+	errMethod  = errors.New("the key's encryption is not supported: use PBES2 with PBKDF2 and AES")
 	errPadding = errors.New("wrong padding")
 )
 

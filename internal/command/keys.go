@@ -18,7 +18,7 @@ type KeysFunc func(argv [][]byte, dst []KeyPos) ([]KeyPos, error)
 // Errors of key extraction.
 var (
 	ErrNoKeys      = errors.New("the command has no keys")
-	ErrInvalidKeys = errors.New("the arguments do not tell where the keys are")
+	ErrInvalidKeys = errors.New("cannot find the keys in these arguments")
 )
 
 // simpleKeys is what first, last and step of COMMAND INFO say: enough for most

@@ -274,7 +274,7 @@ func (l *Log) NewReader(from uint64) (*Reader, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if first, end := l.start(), l.end.Load(); from < first || from > end {
-		return nil, fmt.Errorf("feed: offset %d is outside of the log's %d to %d", from, first, end)
+		return nil, fmt.Errorf("feed: offset %d is outside the available range %d to %d", from, first, end)
 	}
 	return l.open(from), nil
 }

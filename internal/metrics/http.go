@@ -46,8 +46,8 @@ type answer struct {
 var reasons = map[int]string{200: "OK", 400: "Bad Request", 403: "Forbidden", 404: "Not Found", 405: "Method Not Allowed", 503: "Service Unavailable"}
 
 var (
-	errLong = errors.New("the question is too long")
-	errForm = errors.New("this is no request of HTTP/1")
+	errLong = errors.New("the request is too long")
+	errForm = errors.New("not an HTTP/1 request")
 )
 
 // Server answers HTTP requests about a Source.

@@ -26,7 +26,7 @@ type Source interface {
 func (s *Server) answer(q *question) answer {
 	if q.method != "GET" && q.method != "HEAD" {
 		q.close = true
-		return say(405, "only GET and HEAD")
+		return say(405, "only GET and HEAD are supported")
 	}
 	switch q.path {
 	case "/metrics":
@@ -44,7 +44,7 @@ func (s *Server) answer(q *question) answer {
 	if name, ok := strings.CutPrefix(q.path, "/debug/pprof/"); ok {
 		return s.profile(name, q.query)
 	}
-	return say(404, "there are /metrics, /healthz, /readyz and /debug/pprof/")
+	return say(404, "not found: try /metrics, /healthz, /readyz or /debug/pprof/")
 }
 
 func say(status int, text string) answer { return answer{status: status, body: []byte(text + "\n")} }
@@ -66,7 +66,7 @@ func (s *Server) metrics() answer {
 	case <-late.C:
 		return say(503, "a command has kept the server busy for too long")
 	case <-s.quit:
-		return say(503, "the server stops")
+		return say(503, "the server is shutting down")
 	}
 	defer func() { <-s.gathering }()
 	if s.report == nil || time.Duration(clock.Real.Mono()-s.gathered) >= reportPause {

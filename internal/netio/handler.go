@@ -87,7 +87,7 @@ type Options struct {
 var (
 	ErrServerClosed = errors.New("netio: server closed")
 	ErrNoEpoll      = errors.New("netio: this build has no epoll driver")
-	ErrStale        = errors.New("netio: the peer does not take its last output")
+	ErrStale        = errors.New("netio: the peer is not reading its remaining output")
 )
 
 func (o Options) withDefaults() Options {

@@ -102,7 +102,7 @@ func (t *secure) Write(b []byte) (int, error) {
 
 // errDeaf ends a connection whose peer asks for new keys again and again, but reads
 // nothing.
-var errDeaf = errors.New("the peer does not read what it asks for")
+var errDeaf = errors.New("the peer is not reading its replies")
 
 // What else a net.Conn has is of no use to a tls.Conn whose connection is the loop's.
 

@@ -64,7 +64,7 @@ func (r *Rewriter) open() error {
 	go func() {
 		defer r.jobs.end()
 		if err := r.rewrite(files); errors.Is(err, aof.ErrAborted) {
-			r.Logf(logs.Notice, "Background AOF rewrite was given up")
+			r.Logf(logs.Notice, "Background AOF rewrite was cancelled")
 		}
 	}()
 	return nil
@@ -143,7 +143,7 @@ func (r *Rewriter) findFiles() error {
 }
 
 // errStays is why dir can't be changed.
-var errStays = errors.New("the append-only file can't move while it is on: set appendonly to no first")
+var errStays = errors.New("the append-only file can't move while it is enabled: set appendonly to no first")
 
 // CheckDir refuses a changed dir while the append-only file is on: its files stay where
 // they are, and the next start would not find them.

@@ -132,7 +132,7 @@ func TestDisableDuringRewrite(t *testing.T) {
 	}
 	close(disk.goOn)
 	testkit.Eventually(r.t, "the end", r.idle)
-	if i := r.AOF.Info(); !i.LastRewriteOK || i.RewriteFails != 0 || !r.logged("Background AOF rewrite was given up") {
+	if i := r.AOF.Info(); !i.LastRewriteOK || i.RewriteFails != 0 || !r.logged("Background AOF rewrite was cancelled") {
 		t.Errorf("given up by wish, it counts as failed: %+v", i)
 	}
 }

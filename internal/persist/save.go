@@ -184,7 +184,7 @@ func (s *Saver) logFailure(err error) {
 // the command anyway, or if a rewrite runs, which may take long.
 func (s *Saver) Emptying(waits bool) (replace func()) {
 	if s.jobs.cancel(backgroundSaving) {
-		s.Logf(logs.Notice, "The background save is given up, for all data are being deleted")
+		s.Logf(logs.Notice, "Cancelling the background save because all data is being deleted")
 	}
 	switch {
 	case len(s.Config.SavePoints()) == 0:
@@ -284,7 +284,7 @@ func (s *Saver) sweepTemp() {
 		if pid != s.PID && (s.Alive == nil || s.Alive(pid)) {
 			continue
 		}
-		s.Logf(logs.Notice, "Removing %s, which a save of an earlier process left", f.Name())
+		s.Logf(logs.Notice, "Removing %s, left over from an earlier process's save", f.Name())
 		if err := s.FS.Remove(filepath.Join(dir, f.Name())); err != nil {
 			s.Logf(logs.Warning, "Can't remove %s: %s", f.Name(), vfs.Reason(err))
 		}

@@ -220,7 +220,7 @@ func (c *crew) share(l *loader) error {
 }
 
 // errStopped ends the reading of a file in which a worker has found damage.
-var errStopped = errors.New("damage was found further in front")
+var errStopped = errors.New("damage was found earlier in the file")
 
 // wholeKeys returns how many bytes at the start of p are whole records of keys,
 // and notes in r where they are.

@@ -52,7 +52,7 @@ var (
 )
 
 // ErrBusy is what TryKey returns for a key that it could not take yet.
-var ErrBusy = errors.New("somebody else is there")
+var ErrBusy = errors.New("the shard is busy")
 
 // Internal is the line in which Valkey reports damage found while reading.
 func (e *Error) Internal() string {

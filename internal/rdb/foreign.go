@@ -56,8 +56,8 @@ const (
 
 // strangers names the types that are known, and refused.
 var strangers = map[byte]string{
-	typeRedisArray - firstRedisType + FirstOwnType:   "an array of Redis 8.8",
-	typeRedisLimiter - firstRedisType + FirstOwnType: "a rate limiter of Redis",
+	typeRedisArray - firstRedisType + FirstOwnType:   "a Redis 8.8 array",
+	typeRedisLimiter - firstRedisType + FirstOwnType: "a Redis rate limiter",
 }
 
 // typePathHash is the type of Valkey 9.2 that Valkey 9.1 doesn't have.
@@ -67,7 +67,7 @@ const typePathHash = 23
 // type which this server has nothing for.
 func (v FileVersion) stranger(code byte) (name string, ok bool) {
 	if v.Valkey {
-		return "a path hash of Valkey 9.2", code == typePathHash && v.Version >= newest
+		return "a Valkey 9.2 path hash", code == typePathHash && v.Version >= newest
 	}
 	name, ok = strangers[code]
 	return name, ok && v.Foreign()
@@ -89,8 +89,8 @@ const (
 
 // noteTexts is what is logged of each note, from the lowest bit up.
 var noteTexts = [...]string{
-	"Streams hold what producers have sent, for XADD with IDMP of Redis 8.6: dropped, what was sent before may be added twice.",
-	"Streams hold pending entries that were released with XNACK of Redis 8.8: they now belong to the consumer '" + ReleasedConsumer + "'.",
+	"Dropped the idempotency state of streams (XADD with IDMP, Redis 8.6). Entries that producers send again may be added twice.",
+	"Some pending stream entries were released with XNACK (Redis 8.8). They now belong to the consumer '" + ReleasedConsumer + "'.",
 }
 
 // ReleasedConsumer owns the pending entries that have no owner in Redis.
@@ -199,7 +199,7 @@ func (r *Reader) FieldNames() (Fields, error) {
 	case form == fieldsRaw:
 		return r.rawFields()
 	}
-	return Fields{}, r.Corruptf("Unknown form %d of the fields of a hash template", form)
+	return Fields{}, r.Corruptf("Unknown field encoding %d in a hash template", form)
 }
 
 func (r *Reader) rawFields() (f Fields, err error) {

@@ -14,7 +14,7 @@ func TestSkipModules(t *testing.T) {
 	if err != nil || stats.Loaded != 2 || stats.ModuleKeys != 1 || stats.ModuleData != 1 || len(sink.dbs[0]) != 2 {
 		t.Errorf("%+v, %v", stats, err)
 	}
-	if got, want := sink.logged(), "Left out what belongs to modules: 1 keys, and 1 other records.\n"+done(2, 0); got != want {
+	if got, want := sink.logged(), "Skipped module data: 1 keys and 1 other records.\n"+done(2, 0); got != want {
 		t.Errorf("logged %s", got)
 	}
 	meta := "\xf3\x02\x28" + metaKMT1 + "\x05\x01v\x00\x29" + metaKMT1 + "\x00\x00\x01k\x01v"

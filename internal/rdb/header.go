@@ -22,8 +22,8 @@ func (r *Reader) ReadVersion() (FileVersion, error) {
 		return FileVersion{int(leadingInt(p[len(magicRedis):])), false}, nil
 	}
 	if string(p[:len(magicCompressed)]) == magicCompressed {
-		return FileVersion{}, r.Refusef("The RDB file is compressed as a whole, as Valkey 9.2 does with rdbcompression lz4 or zstd: " +
-			"save it there with rdbcompression yes")
+		return FileVersion{}, r.Refusef("The RDB file is compressed as a whole (rdbcompression lz4 or zstd in Valkey " +
+			"9.2). Save it again on that server with rdbcompression yes")
 	}
 	return FileVersion{}, r.Refusef("Wrong signature trying to load DB from file: %s", printable(p))
 }

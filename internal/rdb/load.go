@@ -252,7 +252,7 @@ func (l *loader) record() error {
 // refuseType returns the error of a type or opcode of somebody else's files.
 func (l *loader) refuseType(code byte) error {
 	if name, ok := l.file.stranger(code); ok {
-		return l.r.Refusef("The RDB file contains %s (type %d), which this server has nothing for", name, code)
+		return l.r.Refusef("The RDB file contains %s (type %d), which Sigrun does not support", name, code)
 	}
 	return l.r.Refusef("Can't handle foreign type or opcode %d in RDB with version %d", code, l.file.Version)
 }
@@ -321,7 +321,7 @@ func (l *loader) logEmpty() {
 func (l *loader) logDone() {
 	s := &l.stats
 	if s.ModuleKeys > 0 || s.ModuleData > 0 {
-		l.o.Log(logs.Warning, "Left out what belongs to modules: %d keys, and %d other records.", s.ModuleKeys, s.ModuleData)
+		l.o.Log(logs.Warning, "Skipped module data: %d keys and %d other records.", s.ModuleKeys, s.ModuleData)
 	}
 	notes := l.r.state().notes.Load()
 	for i, text := range noteTexts {

@@ -45,7 +45,7 @@ func (l *loader) update() error {
 	if l.file.Version < newest {
 		return l.unknownType(OpUpdate)
 	}
-	return l.r.Refusef("The RDB file contains commands, as streams to replicas do, and can't be loaded from disk")
+	return l.r.Refusef("The RDB file contains commands, like a replication stream, and can't be loaded from disk")
 }
 
 func (l *loader) eof() error {
@@ -196,7 +196,7 @@ func (l *loader) slotImport() error {
 	}
 	sink, ok := l.sink.(SlotImportSink)
 	if !ok {
-		return l.r.Refusef("The RDB file contains a slot import under way, and this server is not in cluster mode")
+		return l.r.Refusef("The RDB file contains a slot import in progress, but this server is not in cluster mode")
 	}
 	return sink.SlotImport(job, ranges)
 }

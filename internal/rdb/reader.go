@@ -333,7 +333,7 @@ func (r *Reader) length() (n uint64, special bool, err error) {
 func (r *Reader) Len() (uint64, error) {
 	n, special, err := r.length()
 	if special {
-		return 0, r.Corruptf("Special encoding %d where a length must be", n-encInt8)
+		return 0, r.Corruptf("Expected a length, found special encoding %d", n-encInt8)
 	}
 	return n, err
 }

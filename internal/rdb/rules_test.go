@@ -56,8 +56,8 @@ var headers = []loadCase{
 	{"valkey 81", summed("VALKEY081\xff"), false, done(0, 0)},
 	{"valkey 82", summed("VALKEY082\xff"), false, version(82)},
 	{"valkey 82 relaxed", summed("VALKEY082\xff"), true, done(0, 0)},
-	{"compressed", []byte("VCS\x01\x01\x00\x01more"), false, "The RDB file is compressed as a whole, as Valkey 9.2 does with " +
-		"rdbcompression lz4 or zstd: save it there with rdbcompression yes"},
+	{"compressed", []byte("VCS\x01\x01\x00\x01more"), false, "The RDB file is compressed as a whole (rdbcompression lz4 or zstd in Valkey 9.2). " +
+		"Save it again on that server with rdbcompression yes"},
 	{"valkey 999", summed("VALKEY999\xff"), false, version(999)},
 	{"valkey 11", summed("VALKEY011\xff"), false, version(11)},
 	{"valkey 11 relaxed", summed("VALKEY011\xff"), true, version(11)},
@@ -100,7 +100,7 @@ var typeCases = []loadCase{
 	{"opcode 242", summed(v80 + "\xf2\x01k\x01v\xff"), false, internal(10, "Unknown RDB encoding type 242")},
 	{"type 8 relaxed", summed(v80 + "\x08\x01k\x01v\xff"), true, unknownRelaxed},
 	{"type 23 of the future", summed("VALKEY081\x17\x01k\x01v\xff"), false,
-		"The RDB file contains a path hash of Valkey 9.2 (type 23), which this server has nothing for"},
+		"The RDB file contains a Valkey 9.2 path hash (type 23), which Sigrun does not support"},
 	{"type 24 of the future", summed("VALKEY082\x18\x01k\x01v\xff"), true, unknownRelaxed},
 	{"type 22", summed(v80 + "\x16\x01k\x01\x01f\x01v" + strings.Repeat("\xff", 8) + "\xff"), false, done(1, 0)},
 	{"type 22 of Redis 7.2", summed("REDIS0011\x16\x01k\xff"), false, foreignType(22, 11)},
@@ -109,15 +109,15 @@ var typeCases = []loadCase{
 	{"type 26 without producers", summed("REDIS0013\x1a\x01k" + stream3 + "\x00\x00\x00\x00\x00\xff"), false, done(1, 0)},
 	{"type 27 of Redis 8.8", summed("REDIS0014\x1b\x01k" + stream3 + idmp + "\xff"), false, producersLost + done(1, 0)},
 	{"type 28 of Redis 8.8", summed("REDIS0014\x1c\x01k\x00\x00\xff"), false,
-		"The RDB file contains an array of Redis 8.8 (type 28), which this server has nothing for"},
+		"The RDB file contains a Redis 8.8 array (type 28), which Sigrun does not support"},
 	{"type 33 of Redis 8.8", summed("REDIS0014\x21\x01k\x00\x00\xff"), false,
-		"The RDB file contains a rate limiter of Redis (type 33), which this server has nothing for"},
+		"The RDB file contains a Redis rate limiter (type 33), which Sigrun does not support"},
 	{"type 34", summed("REDIS0015\x22\x01k\x00\x00\xff"), true, foreignType(34, 15)},
 	{"type 24 of Redis 7.2", summed("REDIS0011\x18\x01k\xff"), true, foreignType(24, 11)},
 	{"the number of a type in this program", summed(v80 + "\x98\x01k\xff"), false, internal(10, "Unknown RDB encoding type 152")},
 	{"opcode 243 of Redis 8.4", summed("REDIS0012\xf3\x01k\xff"), true, foreignType(243, 12)},
 	{"what a module lets others ignore", summed("REDIS0013\xf3\x01\x29" + metaKMT1 + "\x05\x01v\x00\x00\x01k\x01v\xff"), false,
-		"Left out what belongs to modules: 0 keys, and 1 other records.\n" + done(1, 0)},
+		"Skipped module data: 0 keys and 1 other records.\n" + done(1, 0)},
 	{"what a module needs", summed("REDIS0013\xf3\x01\x28" + metaKMT1 + "\x05\x01v\x00\x00\x01k\x01v\xff"), true,
 		"RDB load key metadata failed: Class 'KMT1' not registered or missing rdb_load()."},
 	{"opcode 242 of Redis 8.8", summed("REDIS0014\xf2\x00\x01\x01f\xff"), true, foreignType(242, 14)},
@@ -126,7 +126,7 @@ var typeCases = []loadCase{
 	{"template twice", summed("REDIS0015\xf2\x05\x01\x01f\xf2\x05\x01\x01g\xff"), false, internal(19, "Duplicate hash template ID 5")},
 	{"no such template", summed("REDIS0015\xf2\x05\x01\x01f\x20\x01k\x04\x01v\xff"), false, internal(18, "Invalid hash template ID 4")},
 	{"command of Valkey 9.2", summed("VALKEY081\xf2*1\r\n$4\r\nPING\r\n\xff"), false,
-		"The RDB file contains commands, as streams to replicas do, and can't be loaded from disk"},
+		"The RDB file contains commands, like a replication stream, and can't be loaded from disk"},
 	{"module's value", summed(v80 + "\xfe\x00\x07\x01k" + moduleID + "\x02\x01\x05\x01v\x00\xff"), false,
 		"The RDB file contains module data I can't load: no matching module type 'ReJSON-RL'"},
 	{"opcode 244 of Redis 7.4", summed("REDIS0012\xf4\x01\x02\x03\xff"), true, done(0, 0)},
@@ -181,7 +181,7 @@ var recordCases = []loadCase{
 	{"databases again", summed(v80 + "\xfe\x00\x00\x01a\x01v\xfe\x01\x00\x01k\x01v\xfe\x00\x00\x01b\x01v\xff"), false, done(3, 0)},
 	{"no database", summed(v80 + "\x00\x01k\x01v\xff"), false, done(1, 0)},
 	{"size before database", summed(v80 + "\xfb\x01\x00\xfe\x00\x00\x01k\x01v\xff"), false, done(1, 0)},
-	{"special length", []byte(v80 + "\xfe\xc0\x01"), false, internal(11, "Special encoding 0 where a length must be")},
+	{"special length", []byte(v80 + "\xfe\xc0\x01"), false, internal(11, "Expected a length, found special encoding 0")},
 }
 
 const (
@@ -191,7 +191,7 @@ const (
 	// idmp is an end: 100 seconds, 10 for each producer, of which there is p, who
 	// has sent i, which became 5-0.
 	idmp          = "\x40\x64\x0a\x01\x01p\x01\x01i\x05\x00\x01\x00"
-	producersLost = "Streams hold what producers have sent, for XADD with IDMP of Redis 8.6: dropped, what was sent before may be added twice.\n"
+	producersLost = "Dropped the idempotency state of streams (XADD with IDMP, Redis 8.6). Entries that producers send again may be added twice.\n"
 	// metaKMT1 is the name of a class of metadata, behind its version 5 and flags.
 	metaKMT1 = "\xf5\xc4\x28"
 	// moduleID is that of JSON values in version 3.
@@ -270,7 +270,7 @@ func TestWideSinks(t *testing.T) {
 	job := "\xf3\x28" + strings.Repeat("a", 40) + "\x02\x01\x02\x05\x7f\xff"
 	code := string(AppendFunction(nil, []byte("#!lua name=x"), nil))
 	for body, log := range map[string]string{
-		job:  "The RDB file contains a slot import under way, and this server is not in cluster mode",
+		job:  "The RDB file contains a slot import in progress, but this server is not in cluster mode",
 		code: "The RDB file contains a function library, and functions are not supported here",
 	} {
 		narrow := newMemorySink()

@@ -154,7 +154,7 @@ func SkipModuleParts(r *Reader) error {
 		case code == moduleEOF:
 			return nil
 		case code >= uint64(len(parts)):
-			return r.Corruptf("Unknown part %d of a module's value", code)
+			return r.Corruptf("Unknown opcode %d in a module value", code)
 		}
 		if err := parts[code](r); err != nil {
 			return err

@@ -75,9 +75,9 @@ func TestThreadsAtRunTime(t *testing.T) {
 	s := testkit.StartSigrun(t, "--io-threads", "2")
 	c := s.Dial(t)
 	for n, told := range map[string]bool{"1": false, "2": false, "9": true} {
-		before := strings.Count(s.Log(), "event loops than io-threads")
+		before := strings.Count(s.Log(), "event loops are running than io-threads")
 		c.MustDo("CONFIG", "SET", "io-threads", n)
-		if got := strings.Count(s.Log(), "event loops than io-threads") > before; got != told {
+		if got := strings.Count(s.Log(), "event loops are running than io-threads") > before; got != told {
 			t.Errorf("io-threads %s: told %v", n, got)
 		}
 	}

@@ -284,6 +284,6 @@ func (k *keeper) scavenge() {
 	}
 	if given := ks.Scavenge(scavengeBytes); given > 0 {
 		k.s.host.Cycle.ScavengedBytes.Add(given)
-		k.s.Logf(logs.Debug, "%d bytes of free memory given back to the system", given)
+		k.s.Logf(logs.Debug, "Returned %d bytes of free memory to the operating system", given)
 	}
 }

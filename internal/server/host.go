@@ -46,8 +46,8 @@ func Memory() int64 { return machine().TotalMemory }
 // process that wants more than there is.
 func (s *Server) tellMemory() {
 	if m := &s.host.Machine; m.Limited && s.Config.Uint(config.MaxMemory) == 0 {
-		s.Logf(logs.Warning, "The system lets this process have %d MB of memory, and maxmemory is not set: "+
-			"with more data than fits it is killed. Set maxmemory to a part of that, say 75%%.", m.TotalMemory>>20)
+		s.Logf(logs.Warning, "This process is limited to %d MB of memory, and maxmemory is not set. It will be killed if "+
+			"the data outgrows the limit. Set maxmemory to a share of it, such as 75%%.", m.TotalMemory>>20)
 	}
 }
 

@@ -98,7 +98,7 @@ func TestModulesAreSkipped(t *testing.T) {
 	if got := s.Do("GET", "k").Text + s.Do("DBSIZE").String(); got != "v(integer) 1" {
 		t.Errorf("loaded %q", got)
 	}
-	if !strings.Contains(s.Log(), "Left out what belongs to modules: 1 keys, and 1 other records.") {
+	if !strings.Contains(s.Log(), "Skipped module data: 1 keys and 1 other records.") {
 		t.Errorf("log %s", s.Log())
 	}
 }

@@ -43,7 +43,7 @@ func (s *Server) listen() error {
 	return nil
 }
 
-var errNowhere = errors.New("there is nowhere to listen")
+var errNowhere = errors.New("no port or Unix socket to listen on")
 
 func (s *Server) listenUnix(path string) error {
 	o := s.listenOptions()

@@ -70,9 +70,9 @@ const answerTime = time.Second
 var (
 	errLoading   = errors.New("loading data")
 	errEnding    = errors.New("shutting down")
-	errNoDisk    = errors.New("writes are refused: the disk fails")
-	errBusy      = errors.New("a script takes long")
-	errNoAnswer  = errors.New("a loop does not answer")
+	errNoDisk    = errors.New("writes are refused because of a disk error")
+	errBusy      = errors.New("a slow script is running")
+	errNoAnswer  = errors.New("an event loop is not responding")
 	readyReasons = []struct {
 		bit uint32
 		err error

@@ -66,7 +66,7 @@ func (s *Server) boundLoops() func() error {
 		}
 		before, now = now, int(s.Config.Int(config.IOThreads))
 		if !s.net.SetActiveMax(now) {
-			s.Logf(logs.Warning, "There are fewer event loops than io-threads %d: the others come with the next start.", now)
+			s.Logf(logs.Warning, "Fewer event loops are running than io-threads %d asks for. Restart the server to add the rest.", now)
 		}
 		return nil
 	}

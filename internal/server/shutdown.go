@@ -129,7 +129,7 @@ func (s *Server) AbortShutdown() bool {
 
 // The reasons why a server does not stop.
 var (
-	errStopping   = errors.New("the server is stopping already")
+	errStopping   = errors.New("the server is already shutting down")
 	errFirstWrite = errors.New("the append-only file has not been written yet")
 )
 

@@ -15,7 +15,7 @@ func (s *Server) showTitle() error {
 		return nil
 	}
 	if err := setTitle(s.titleText()); err != nil {
-		s.Logf(logs.Debug, "The title of the process can't be set: %v", err)
+		s.Logf(logs.Debug, "Can't set the process title: %v", err)
 	}
 	return nil
 }

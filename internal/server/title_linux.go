@@ -52,7 +52,7 @@ func titleMemory() (from, to int64, err error) {
 		to, _ = num.ParseInt(fields[envEnd])
 	}
 	if from <= 0 || to <= from || to-from > most {
-		return 0, 0, fmt.Errorf("%s doesn't tell where the arguments are", path)
+		return 0, 0, fmt.Errorf("%s does not contain the address of the arguments", path)
 	}
 	return from, to, nil
 }

@@ -132,7 +132,7 @@ func (l *Loader) store(m rdb.Meta, typ byte, r *rdb.Reader) error {
 	case err != nil:
 		return err
 	case !ok:
-		return r.Refusef("this server has no values of type %s yet", rdb.TypeName(typ))
+		return r.Refusef("values of type %s are not supported yet", rdb.TypeName(typ))
 	case !l.added && !l.merge:
 		return r.Corruptf("RDB has duplicated key in DB %d", l.tx.DB())
 	}

@@ -36,7 +36,7 @@ type Options struct {
 
 // ErrUnfit is what Write returns for data that a reader of older files can't have:
 // hashes whose fields expire.
-var ErrUnfit = errors.New("the data need a newer RDB version than the file is to have")
+var ErrUnfit = errors.New("the data needs a newer RDB version than the one requested")
 
 // Encoder is a Saver that appends records as an RDB file holds them. With a
 // Packer it belongs to one goroutine, without one it is safe for several.

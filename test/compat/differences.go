@@ -26,56 +26,56 @@ var differences = slices.Concat(
 		{
 			command: "GEOSEARCH astray", first: []string{"GEOADD", "astray", "13.4", "40.75", "x"}, same: noneAndSome,
 			example: []string{"GEOSEARCH", "astray", "BYPOLYGON", "4", "0", "37.5", "12.5", "48.85", "180", "37.5", "180", "48.85"},
-			why:     "Valkey finds nothing in a polygon whose middle lies beyond the latitude at which its cells end",
+			why:     "Valkey finds nothing in a polygon whose centre lies beyond the latitude limit of its geohash cells",
 		},
 		{
 			command: "HELLO", example: []string{"HELLO"}, same: pairsExcept("id", "modules"),
-			why: "Valkey's Lua engine is a module, which it lists; ours is no module",
+			why: "Valkey lists its Lua engine as a module; Sigrun's is built in",
 		},
 		{
 			command: "COMMAND DOCS", example: []string{"COMMAND", "DOCS", "get"}, same: sameDocsButProse,
-			why: "summaries and the like are prose, written anew; commands to come are not listed",
+			why: "Sigrun words its own summaries, and does not list unimplemented commands",
 		},
 		{
 			command: "COMMAND INFO", example: []string{"COMMAND", "INFO"}, same: sameCommandsThere,
-			why: "commands to come are not listed",
+			why: "unimplemented commands are not listed",
 		},
 		{
 			command: "COMMAND LIST", example: []string{"COMMAND", "LIST"}, same: listedToo,
-			why: "commands to come are not listed",
+			why: "unimplemented commands are not listed",
 		},
 		{
 			command: "COMMAND COUNT", example: []string{"COMMAND", "COUNT"}, same: notMore,
-			why: "commands to come are not counted",
+			why: "unimplemented commands are not counted",
 		},
 		{
 			command: "COMMAND", example: []string{"COMMAND"}, same: sameCommandsThere,
-			why: "commands to come are not listed",
+			why: "unimplemented commands are not listed",
 		},
 		{
 			command: "KEYS " + manyStars, first: []string{"SET", strings.Repeat("a", len(manyStars)), "v"}, same: noneAndSome,
 			example: []string{"KEYS", manyStars},
-			why:     "Valkey gives up where stars nest more than a thousand deep; ours do not nest",
+			why:     "Valkey gives up when stars nest more than a thousand deep; Sigrun matches without recursion",
 		},
 		{
 			command: "SRANDMEMBER none", example: []string{"SRANDMEMBER", "none", "-4611686018427387904"}, same: noneAndRefused,
-			why: "a reply of more than 2^27 draws is refused, whatever the key holds",
+			why: "Sigrun refuses to return more than 2^27 random elements, whatever the key holds",
 		},
 		{
 			command: "ZRANDMEMBER none", example: []string{"ZRANDMEMBER", "none", "-4611686018427387904"}, same: noneAndRefused,
-			why: "a reply of more than 2^27 draws is refused, whatever the key holds",
+			why: "Sigrun refuses to return more than 2^27 random elements, whatever the key holds",
 		},
 		{
 			command: "HRANDFIELD none", example: []string{"HRANDFIELD", "none", "-4611686018427387904"}, same: noneAndRefused,
-			why: "a reply of more than 2^27 draws is refused, whatever the key holds",
+			why: "Sigrun refuses to return more than 2^27 random elements, whatever the key holds",
 		},
 		{
 			command: "LSET", first: []string{"RPUSH", "a", "x"}, example: []string{"LSET", "a", "4294967295", "y"}, same: foundAndNot,
-			why: "Valkey drops all but 32 bits of the index and replaces another element",
+			why: "Valkey truncates the index to 32 bits and replaces the wrong element",
 		},
 		{
 			command: "OBJECT ENCODING", first: []string{"EVAL", wrappers[0], "0", "SET", "a", "10"}, example: []string{"OBJECT", "ENCODING", "a"},
-			same: textAndNumber, scripted: true, why: "Valkey keeps a number as text while a script holds it, and until it is written again",
+			same: textAndNumber, scripted: true, why: "Valkey stores a number as text if a script holds it, until the key is written again",
 		},
 		{
 			command: "DEBUG OBJECT", first: []string{"EVAL", wrappers[0], "0", "SET", "a", "10"}, example: []string{"DEBUG", "OBJECT", "a"},
@@ -83,11 +83,11 @@ var differences = slices.Concat(
 		},
 		{
 			command: "SCRIPT DEBUG", example: []string{"SCRIPT", "DEBUG", "NO"}, same: fineAndRefused,
-			why: "there is no Lua debugger here",
+			why: "Sigrun has no Lua debugger",
 		},
 		{
 			command: "MODULE LIST", example: []string{"MODULE", "LIST"}, same: bothArrays,
-			why: "Valkey's Lua engine is a module, which it lists; ours is no module",
+			why: "Valkey lists its Lua engine as a module; Sigrun's is built in",
 		},
 	},
 )
@@ -98,7 +98,7 @@ func helpDifferences(containers ...string) []difference {
 	for _, container := range containers {
 		list = append(list, difference{
 			command: container + " HELP", example: []string{container, "HELP"}, same: bothHelp,
-			why: "help is prose: ours is written anew, and says what is ours",
+			why: "Sigrun words its own help texts, which describe its own behaviour",
 		})
 	}
 	return list
@@ -148,7 +148,7 @@ var notYet []string
 // by itself, in a way for which there is no rule. Whatever else differs once is a
 // mistake that needs its moment.
 var momentary = []struct{ command, why string }{
-	{"CLIENT LIST", "another connection's reply may still be on its way: oll, omem and events tell"},
+	{"CLIENT LIST", "another connection's reply may still be in flight, which shows in oll, omem and events"},
 }
 
 // isMomentary reports whether momentary has the command of a call, which may be

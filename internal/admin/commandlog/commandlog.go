@@ -114,12 +114,12 @@ func reset(c *command.Ctx, kind stats.LogKind) error {
 func slowHelp(c *command.Ctx) error {
 	c.Help(
 		"GET [<count>]",
-		"    Show the newest entries, 10 unless told, all with -1: each with id, time,",
-		"    microseconds, arguments, the client's address and its name.",
+		"    Show the newest entries (10 by default, -1 for all). Each has an ID, a timestamp,",
+		"    the duration in microseconds, the arguments, and the client's address and name.",
 		"LEN",
-		"    Tell how many entries there are.",
+		"    Count the entries.",
 		"RESET",
-		"    Forget all entries.",
+		"    Remove all entries.",
 	)
 	return nil
 }
@@ -127,13 +127,13 @@ func slowHelp(c *command.Ctx) error {
 func commandHelp(c *command.Ctx) error {
 	c.Help(
 		"GET <count> <type>",
-		"    Show the newest entries of a log, all with -1: each with id, time, size in",
-		"    bytes (of slow: microseconds), arguments, the client's address and its name.",
+		"    Show the newest entries of a log (-1 for all). Each has an ID, a timestamp, the size",
+		"    in bytes (microseconds for slow), the arguments, and the client's address and name.",
 		"    The types are slow, large-request and large-reply.",
 		"LEN <type>",
-		"    Tell how many entries a log has.",
+		"    Count the entries of a log.",
 		"RESET <type>",
-		"    Forget all entries of a log.",
+		"    Remove all entries from a log.",
 	)
 	return nil
 }

@@ -102,17 +102,17 @@ func help(c *command.Ctx) error {
 		"(no subcommand)",
 		"    Describe every command.",
 		"COUNT",
-		"    Tell how many commands there are.",
+		"    Count the commands.",
 		"LIST [FILTERBY (MODULE <module>|ACLCAT <category>|PATTERN <pattern>)]",
-		"    Name the commands and subcommands, or some of them.",
+		"    List the names of commands and subcommands, optionally filtered.",
 		"INFO [<command-name> ...]",
-		"    Describe these commands for a client; without a name, every command.",
+		"    Show the arity, flags and key positions of these commands (default: all).",
 		"DOCS [<command-name> ...]",
-		"    Describe these commands for a reader; without a name, every command.",
+		"    Show the documentation of these commands (default: all).",
 		"GETKEYS <full-command>",
-		"    Tell which words of a command line are keys.",
+		"    Show which arguments of a command are keys.",
 		"GETKEYSANDFLAGS <full-command>",
-		"    Tell which words of a command line are keys and what is done with them.",
+		"    Show which arguments of a command are keys, and how it accesses them.",
 	)
 	return nil
 }

@@ -98,11 +98,11 @@ func help(c *command.Ctx) error {
 		"GET <pattern>",
 		"    Show the settings whose names match the pattern.",
 		"SET <directive> <value>",
-		"    Change a setting; of several, all or none.",
+		"    Change one or more settings. If one fails, none changes.",
 		"RESETSTAT",
-		"    Start the counts of INFO from zero.",
+		"    Reset the counters that INFO reports.",
 		"REWRITE",
-		"    Write the settings into the config file.",
+		"    Write the current settings to the config file.",
 	)
 	return nil
 }

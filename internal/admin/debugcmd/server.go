@@ -20,7 +20,7 @@ import (
 func crash(headline string) func(*debugger, *command.Ctx) error {
 	return func(d *debugger, _ *command.Ctx) error {
 		d.Crash(headline)
-		return command.ReplyError("ERR the server goes on")
+		return command.ReplyError("ERR the server is still running")
 	}
 }
 

@@ -156,17 +156,17 @@ func byLength(a, b stats.Delay) int { return cmp.Compare(a.Millis, b.Millis) }
 func help(c *command.Ctx) error {
 	c.Help(
 		"DOCTOR",
-		"    Tell in words what was slow and what to do about it.",
+		"    Explain what was slow and what to do about it.",
 		"GRAPH <event>",
-		"    Draw the delays of an event.",
+		"    Draw a graph of an event's latency spikes.",
 		"HISTOGRAM [<command> ...]",
-		"    Show how the times of these commands, or of all, are spread.",
+		"    Show the latency distribution of these commands (default: all).",
 		"HISTORY <event>",
-		"    Show the delays of an event, one a second at most.",
+		"    List an event's latency spikes, at most one per second.",
 		"LATEST",
-		"    Show the last delay of each event, the longest, their sum and number.",
+		"    Show each event's latest and worst spike, and the sum and count of its spikes.",
 		"RESET [<event> ...]",
-		"    Forget the delays of these events, or of all.",
+		"    Clear the recorded spikes of these events (default: all).",
 	)
 	return nil
 }

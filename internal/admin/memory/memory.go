@@ -69,7 +69,7 @@ func SizeOf(o value.Object) int {
 
 func mallocStats(c *command.Ctx) error {
 	ks := c.Tx.Keyspace()
-	b := []byte("Sigrun keeps data in memory of its own, by purpose in bytes:\n")
+	b := []byte("Sigrun manages the memory for data itself. Bytes by purpose:\n")
 	for p, name := range offheap.PurposeNames {
 		b = append(append(b, name...), ": "...)
 		b = append(strconv.AppendInt(b, ks.UsedFor(offheap.Purpose(p)), 10), '\n')
@@ -93,15 +93,15 @@ func purge(c *command.Ctx) error {
 func help(c *command.Ctx) error {
 	c.Help(
 		"DOCTOR",
-		"    Tell what about the use of memory is not as it should be.",
+		"    Diagnose problems with memory usage.",
 		"MALLOC-STATS",
 		"    Show what memory is used for.",
 		"PURGE",
-		"    Give free memory back to the system.",
+		"    Return free memory to the operating system.",
 		"STATS",
-		"    Show the use of memory in figures.",
+		"    Show memory statistics.",
 		"USAGE <key> [SAMPLES <count>]",
-		"    Show how many bytes a key takes with its value.",
+		"    Show how many bytes a key and its value use.",
 	)
 	return nil
 }
@@ -121,22 +121,22 @@ func doctor(c *command.Ctx) error {
 	e := exec.Of(c).Engine()
 	m := e.Host.Meter.Read()
 	if m.Used() < tooEmpty {
-		c.W.Verbatim("txt", []byte("Hello. There is hardly any data here yet, so there is nothing to find fault with. Come back with some.\n"))
+		c.W.Verbatim("txt", []byte("This server holds hardly any data yet, so there is nothing to diagnose. Try again when it has more.\n"))
 		return nil
 	}
 	var advice []string
 	if float64(m.Peak) > highPeak*float64(m.Used()) {
-		advice = append(advice, "At its peak this server used more than 150% of the memory that it uses now. What is free again is given back to the system over time; MEMORY PURGE does it at once.")
+		advice = append(advice, "At its peak this server used more than 150% of the memory that it uses now. Freed memory returns to the operating system over time; MEMORY PURGE returns it at once.")
 	}
 	if waste := m.Provided() - m.Used(); float64(m.Provided()) > highFragments*float64(m.Used()) && waste > muchFragments {
-		advice = append(advice, "The system provides "+strconv.FormatInt(waste, 10)+" bytes more than what is in use, more than 40%: free blocks lie scattered among used ones. New keys of similar sizes will fill them.")
+		advice = append(advice, "The process holds "+strconv.FormatInt(waste, 10)+" bytes more than it uses, an overhead of more than 40%. Free blocks are scattered among used ones. New keys of similar sizes will fill them.")
 	}
 	if clients, memory := clientsOf(c, e); clients > 0 && memory/clients > bigClients {
 		advice = append(advice, "Clients take more than 200 kB each on average. Some send faster than they read replies, or send large requests: see CLIENT LIST.")
 	}
-	text := "Hello. I found nothing wrong with the memory of this server.\n"
+	text := "I found nothing wrong with this server's memory usage.\n"
 	if len(advice) > 0 {
-		text = "Hello. This is what I found:\n"
+		text = "I found these memory issues:\n"
 		for _, a := range advice {
 			text += "\n * " + a + "\n"
 		}

@@ -27,10 +27,10 @@ func moduleUnload(*command.Ctx) error {
 func moduleHelp(c *command.Ctx) error {
 	c.Help(
 		"LIST",
-		"    Show the loaded modules, of which there are none.",
+		"    List the loaded modules. The list is always empty.",
 		"LOAD <path> [<argument> ...]",
 		"LOADEX <path> [CONFIG <name> <value> ...] [ARGS <argument> ...]",
-		"    Fail: this server can't load modules.",
+		"    Always fails: Sigrun can't load modules.",
 		"UNLOAD <name>",
 		"    Unload a module.",
 	)

@@ -164,15 +164,15 @@ func scriptDebug(*command.Ctx) error {
 func scriptHelp(c *command.Ctx) error {
 	c.Help(
 		"EXISTS <sha1> [<sha1> ...]",
-		"    Tell for each digest whether EVALSHA would find its script.",
+		"    Check for each digest whether its script is cached.",
 		"FLUSH [ASYNC|SYNC]",
-		"    Forget all scripts, SYNC before the reply.",
+		"    Empty the script cache. SYNC finishes before replying.",
 		"KILL",
-		"    End the script that is running, unless it has written.",
+		"    Stop the running script, unless it has already written data.",
 		"LOAD <script>",
-		"    Remember a script for EVALSHA, and answer with its digest.",
+		"    Cache a script for EVALSHA and return its digest.",
 		"SHOW <sha1>",
-		"    Answer with the text of a script.",
+		"    Return the source of a cached script.",
 	)
 	return nil
 }

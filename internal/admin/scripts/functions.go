@@ -45,7 +45,7 @@ func (e *Engine) sync(c *command.Ctx) {
 			err = e.registry.fits(l)
 		}
 		if err != nil {
-			exec.Of(c).Engine().Logf(logs.Warning, "A function library that came with the data cannot be used: %v", err)
+			exec.Of(c).Engine().Logf(logs.Warning, "A function library in the loaded data cannot be used: %v", err)
 			continue
 		}
 		e.registry.add(l)
@@ -409,20 +409,20 @@ func functionHelp(c *command.Ctx) error {
 		"DELETE <library-name>",
 		"    Delete a library with its functions.",
 		"DUMP",
-		"    Answer with all libraries as one payload for RESTORE.",
+		"    Return all libraries as one payload for RESTORE.",
 		"FLUSH [ASYNC|SYNC]",
-		"    Delete all libraries, SYNC before the reply.",
+		"    Delete all libraries. SYNC finishes before replying.",
 		"KILL",
-		"    End the function that is running, unless it has written.",
+		"    Stop the running function, unless it has already written data.",
 		"LIST [LIBRARYNAME <pattern>] [WITHCODE]",
-		"    Describe the libraries, or those with such a name: engine and functions, and the code if wanted.",
+		"    List all or matching libraries with their engine, functions and, optionally, code.",
 		"LOAD [REPLACE] <function-code>",
-		"    Create a library, in the place of one with its name if it may.",
+		"    Create a library. REPLACE overwrites an existing one with the same name.",
 		"RESTORE <payload> [FLUSH|APPEND|REPLACE]",
-		"    Add the libraries of a payload. If one is there already: FLUSH deletes all before, REPLACE puts",
-		"    the new one in its place, APPEND, which is usual, changes nothing and fails.",
+		"    Load the libraries in a payload. FLUSH deletes all existing libraries first. On a name",
+		"    conflict, REPLACE overwrites; APPEND (the default) fails and changes nothing.",
 		"STATS",
-		"    Tell which function is running, since when, and how much each engine has.",
+		"    Show the running function, its run time, and each engine's library and function counts.",
 	)
 	return nil
 }

@@ -116,7 +116,7 @@ const yieldEvery = 1e6
 var (
 	errKilledScript   = errors.New("Script killed by user with SCRIPT KILL.")
 	errKilledFunction = errors.New("Script killed by user with FUNCTION KILL.")
-	errServerEnds     = errors.New("Script ended by the end of the server.")
+	errServerEnds     = errors.New("Script stopped because the server is shutting down.")
 )
 
 // parseKeys checks the number of keys at argument 2.

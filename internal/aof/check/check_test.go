@@ -208,7 +208,7 @@ func TestChecksums(t *testing.T) {
 		bad[at] ^= 1
 		put(t, mem, "f", string(bad))
 		got, ok := examine(t, mem, "f", nil)
-		want := fmt.Sprintf("Checksum error: the checksum of the %d bytes before does not match\n", 70000+30)
+		want := fmt.Sprintf("Checksum error: the checksum of the previous %d bytes does not match\n", 70000+30)
 		if ok || !strings.Contains(got, want) || !strings.Contains(got, fmt.Sprintf("ok_up_to=%d,", second)) {
 			t.Fatalf("byte %d: %s", at, got)
 		}

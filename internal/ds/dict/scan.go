@@ -104,11 +104,11 @@ func (d *Dict) checkSegment(h *offheap.Heap, i uint64, e *entry, all *tally) err
 			rec := At(h, r)
 			x := Hash(rec.Key()) << d.shift
 			if c, _ := d.canonical(h, d.index(x)); c != i || bucketIn(h, e, x) != bucket {
-				return fmt.Errorf("dict: key %q hangs in the wrong bucket", rec.Key())
+				return fmt.Errorf("dict: key %q is in the wrong bucket", rec.Key())
 			}
 			var p Pos
 			if !d.Find(h, Hash(rec.Key()), rec.Key(), &p) || p.Ref() != r {
-				return fmt.Errorf("dict: key %q is there twice", rec.Key())
+				return fmt.Errorf("dict: key %q appears twice", rec.Key())
 			}
 			if rec.HasExpiry() {
 				all.expires++

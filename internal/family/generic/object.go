@@ -15,14 +15,14 @@ const (
 func runObjectHelp(c *command.Ctx) error {
 	c.Help(
 		"ENCODING <key>",
-		"    Tell how Valkey would hold the value: int, embstr, raw, listpack and so on.",
+		"    Show the encoding that Valkey would use: int, embstr, raw, listpack and so on.",
 		"FREQ <key>",
-		"    Tell how often the key is used, on a logarithmic scale from 0 to 255.",
+		"    Show how often the key is used, on a logarithmic scale from 0 to 255.",
 		"    Needs an LFU policy.",
 		"IDLETIME <key>",
-		"    Tell for how many seconds nobody used the key. Needs a policy without LFU.",
+		"    Show the seconds since the key was last used. Needs a non-LFU policy.",
 		"REFCOUNT <key>",
-		"    Tell 1, as no value is shared.",
+		"    Always return 1, because values are never shared.",
 	)
 	return nil
 }

@@ -161,15 +161,15 @@ func patterns(c *command.Ctx) error {
 func help(c *command.Ctx) error {
 	c.Help(
 		"CHANNELS [<pattern>]",
-		"    List the channels that somebody listens to, or those that fit.",
+		"    List the channels that have subscribers, optionally filtered by a pattern.",
 		"NUMPAT",
-		"    Count the patterns that somebody listens to.",
+		"    Count the patterns that have subscribers.",
 		"NUMSUB [<channel> ...]",
-		"    Count the listeners of channels, those by patterns not included.",
+		"    Count each channel's subscribers, excluding pattern subscribers.",
 		"SHARDCHANNELS [<pattern>]",
-		"    List the shard channels that somebody listens to, or those that fit.",
+		"    List the shard channels that have subscribers, optionally filtered by a pattern.",
 		"SHARDNUMSUB [<shardchannel> ...]",
-		"    Count the listeners of shard channels.",
+		"    Count each shard channel's subscribers.",
 	)
 	return nil
 }

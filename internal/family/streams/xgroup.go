@@ -189,17 +189,17 @@ func runGroupDelConsumer(c *command.Ctx) error {
 func runGroupHelp(c *command.Ctx) error {
 	c.Help(
 		"CREATE <key> <group> <id|$> [MKSTREAM] [ENTRIESREAD <n>]",
-		"    Make a group that reads on behind the entry <id>, $ being the last one.",
-		"    MKSTREAM makes the stream, too. ENTRIESREAD tells how many entries the",
-		"    group has read up to there.",
+		"    Create a group that starts reading after entry <id> ($ for the last entry).",
+		"    MKSTREAM also creates the stream. ENTRIESREAD sets how many entries the",
+		"    group has read up to that point.",
 		"CREATECONSUMER <key> <group> <consumer>",
-		"    Make a consumer.",
+		"    Create a consumer.",
 		"DELCONSUMER <key> <group> <consumer>",
-		"    Remove a consumer with its pending entries.",
+		"    Remove a consumer and its pending entries.",
 		"DESTROY <key> <group>",
 		"    Remove a group.",
 		"SETID <key> <group> <id|$> [ENTRIESREAD <n>]",
-		"    Let a group read on behind another entry.",
+		"    Make a group continue reading after another entry.",
 	)
 	return nil
 }

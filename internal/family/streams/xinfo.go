@@ -232,7 +232,7 @@ func runInfoHelp(c *command.Ctx) error {
 		"GROUPS <key>",
 		"    Describe the groups of a stream.",
 		"STREAM <key> [FULL [COUNT <n>]]",
-		"    Describe a stream; FULL shows <n> entries of every list, 0 meaning all.",
+		"    Describe a stream. FULL shows up to <n> items of each list (0 for all).",
 	)
 	return nil
 }
