@@ -10,21 +10,21 @@ var clusterRows = rows{
 	},
 	{
 		Name: "cluster", Arity: -2, Since: "3.0.0",
-		Summary:    "Holds the commands about the cluster.",
-		Complexity: "As the subcommand",
+		Summary:    "Groups the subcommands for the cluster.",
+		Complexity: "Depends on the subcommand",
 		Sub: rows{
 			{
 				Name: "cluster|addslots", Arity: -3, Since: "3.0.0",
 				Flags:      admin | stale | noAsyncLoading,
-				Summary:    "Gives slots to this node.",
-				Complexity: "O(N), N the slots",
+				Summary:    "Assigns slots to this node.",
+				Complexity: "O(N) for N slots",
 				Args:       args(integer("slot").many()),
 			},
 			{
 				Name: "cluster|addslotsrange", Arity: -4, Since: "7.0.0",
 				Flags:      admin | stale | noAsyncLoading,
-				Summary:    "Gives ranges of slots to this node.",
-				Complexity: "O(N), N the slots in the ranges",
+				Summary:    "Assigns ranges of slots to this node.",
+				Complexity: "O(N) for N slots in the ranges",
 				Args:       args(block("range", integer("start-slot"), integer("end-slot")).many()),
 			},
 			{
@@ -37,16 +37,16 @@ var clusterRows = rows{
 			{
 				Name: "cluster|cancelslotmigrations", Arity: 2, Since: "9.0.0",
 				Flags:      admin | stale | noAsyncLoading | allDBs,
-				Summary:    "Ends all moves of slots that run on this node.",
-				Complexity: "O(N), N the moves",
+				Summary:    "Cancels all slot migrations on this node.",
+				Complexity: "O(N) for N migrations",
 			},
 			{
 				Name: "cluster|count-failure-reports", Arity: 3, Since: "3.0.0",
 				Flags:      admin | stale,
 				Tips:       tips("nondeterministic_output"),
 				Summary:    "Counts the nodes that report another as failing.",
-				Complexity: "O(N), N the reports",
-				History:    history{{"9.0.0", "none are counted any more once the node has failed"}},
+				Complexity: "O(N) for N reports",
+				History:    history{{"9.0.0", "reports are no longer counted once the node has failed"}},
 				Args:       args(text("node-id")),
 			},
 			{
@@ -59,15 +59,15 @@ var clusterRows = rows{
 			{
 				Name: "cluster|delslots", Arity: -3, Since: "3.0.0",
 				Flags:      admin | stale | noAsyncLoading,
-				Summary:    "Takes slots away from this node.",
-				Complexity: "O(N), N the slots",
+				Summary:    "Unassigns slots from this node.",
+				Complexity: "O(N) for N slots",
 				Args:       args(integer("slot").many()),
 			},
 			{
 				Name: "cluster|delslotsrange", Arity: -4, Since: "7.0.0",
 				Flags:      admin | stale | noAsyncLoading,
-				Summary:    "Takes ranges of slots away from this node.",
-				Complexity: "O(N), N the slots in the ranges",
+				Summary:    "Unassigns ranges of slots from this node.",
+				Complexity: "O(N) for N slots in the ranges",
 				Args:       args(block("range", integer("start-slot"), integer("end-slot")).many()),
 			},
 			{
@@ -81,13 +81,13 @@ var clusterRows = rows{
 				Name: "cluster|flushslot", Arity: -3, Since: "9.0.0",
 				Flags: write | admin | noAsyncLoading, Categories: catKeyspace,
 				Summary:    "Removes all keys of a slot.",
-				Complexity: "O(N), N the keys of the slot",
+				Complexity: "O(N) for N keys in the slot",
 				Args:       args(integer("slot"), oneOf("flush-type", token("ASYNC"), token("SYNC")).opt()),
 			},
 			{
 				Name: "cluster|flushslots", Arity: 2, Since: "3.0.0",
 				Flags:      admin | stale | noAsyncLoading,
-				Summary:    "Takes all slots away from this node.",
+				Summary:    "Unassigns all slots from this node.",
 				Complexity: "O(1)",
 			},
 			{
@@ -102,19 +102,19 @@ var clusterRows = rows{
 				Flags:      stale,
 				Tips:       tips("nondeterministic_output"),
 				Summary:    "Lists some keys of a slot.",
-				Complexity: "O(N), N the keys asked for",
+				Complexity: "O(N) for N keys requested",
 				Args:       args(integer("slot"), integer("count")),
 			},
 			{
 				Name: "cluster|getslotmigrations", Arity: 2, Since: "9.0.0",
 				Flags:      admin | stale | noAsyncLoading,
-				Summary:    "Describes the moves of slots, running and past.",
-				Complexity: "O(N), N the moves",
+				Summary:    "Describes current and past slot migrations.",
+				Complexity: "O(N) for N migrations",
 			},
 			{
 				Name: "cluster|help", Arity: 2, Since: "5.0.0",
 				Flags:      loading | stale,
-				Summary:    "Shows how CLUSTER is used.",
+				Summary:    "Shows help for CLUSTER.",
 				Complexity: "O(1)",
 			},
 			{
@@ -127,8 +127,8 @@ var clusterRows = rows{
 			{
 				Name: "cluster|keyslot", Arity: 3, Since: "3.0.0",
 				Flags:      stale,
-				Summary:    "Tells to which slot a key belongs.",
-				Complexity: "O(N), N the bytes of the key",
+				Summary:    "Returns the slot that a key belongs to.",
+				Complexity: "O(N) for N bytes in the key",
 				Args:       args(text("key")),
 			},
 			{
@@ -136,21 +136,21 @@ var clusterRows = rows{
 				Flags:      stale,
 				Tips:       tips("nondeterministic_output"),
 				Summary:    "Describes the links between this node and the others.",
-				Complexity: "O(N), N the nodes",
+				Complexity: "O(N) for N nodes",
 			},
 			{
 				Name: "cluster|meet", Arity: -4, Since: "3.0.0",
 				Flags:      admin | stale | noAsyncLoading,
-				Summary:    "Makes this node and another know each other.",
+				Summary:    "Introduces this node to another.",
 				Complexity: "O(1)",
-				History:    history{{"4.0.0", "port of the bus"}},
+				History:    history{{"4.0.0", "cluster bus port"}},
 				Args:       args(text("ip"), integer("port"), integer("cluster-bus-port").since("4.0.0").opt()),
 			},
 			{
 				Name: "cluster|migrateslots", Arity: -4, Since: "9.0.0",
 				Flags:      admin | stale | noAsyncLoading | allDBs,
-				Summary:    "Starts to move ranges of slots to other nodes.",
-				Complexity: "O(N), N the slots in the ranges",
+				Summary:    "Starts migrating ranges of slots to other nodes.",
+				Complexity: "O(N) for N slots in the ranges",
 				Args: args(
 					block("migration-group",
 						word("slotsrange-token", "SLOTSRANGE"),
@@ -163,14 +163,14 @@ var clusterRows = rows{
 			{
 				Name: "cluster|myid", Arity: 2, Since: "3.0.0",
 				Flags:      loading | stale,
-				Summary:    "Tells the ID of this node.",
+				Summary:    "Returns the ID of this node.",
 				Complexity: "O(1)",
 			},
 			{
 				Name: "cluster|myshardid", Arity: 2, Since: "7.2.0",
 				Flags:      loading | stale,
 				Tips:       tips("nondeterministic_output"),
-				Summary:    "Tells the ID of this node's shard.",
+				Summary:    "Returns the ID of this node's shard.",
 				Complexity: "O(1)",
 			},
 			{
@@ -178,14 +178,14 @@ var clusterRows = rows{
 				Flags:      loading | stale,
 				Tips:       tips("nondeterministic_output"),
 				Summary:    "Prints all nodes as lines of the nodes file.",
-				Complexity: "O(N), N the nodes",
+				Complexity: "O(N) for N nodes",
 			},
 			{
 				Name: "cluster|replicas", Arity: 3, Since: "5.0.0",
 				Flags:      admin | stale,
 				Tips:       tips("nondeterministic_output"),
 				Summary:    "Prints the replicas of a node.",
-				Complexity: "O(N), N the replicas",
+				Complexity: "O(N) for N replicas",
 				Args:       args(text("node-id")),
 			},
 			{
@@ -193,7 +193,7 @@ var clusterRows = rows{
 				Flags:      admin | stale | noAsyncLoading,
 				Summary:    "Makes this node a replica of another.",
 				Complexity: "O(1)",
-				History:    history{{"9.0.0", "NO ONE: a replica of nobody"}},
+				History:    history{{"9.0.0", "NO ONE stops replication"}},
 				Args: args(
 					oneOf("args",
 						text("node-id"),
@@ -204,8 +204,8 @@ var clusterRows = rows{
 			{
 				Name: "cluster|reset", Arity: -2, Since: "3.0.0",
 				Flags:      admin | noScript | stale,
-				Summary:    "Lets this node forget the cluster.",
-				Complexity: "O(N), N the nodes, and what FLUSHALL takes",
+				Summary:    "Makes this node forget the cluster.",
+				Complexity: "O(N) for N nodes, plus the cost of FLUSHALL",
 				Args:       args(oneOf("reset-type", token("HARD"), token("SOFT")).opt()),
 			},
 			{
@@ -224,7 +224,7 @@ var clusterRows = rows{
 			{
 				Name: "cluster|setslot", Arity: -4, Since: "3.0.0",
 				Flags:      admin | stale | mayReplicate | noAsyncLoading,
-				Summary:    "Binds a slot to a node or marks it as on its way.",
+				Summary:    "Assigns a slot to a node, or marks it as migrating or importing.",
 				Complexity: "O(1)",
 				History:    history{{"8.0.0", "TIMEOUT"}},
 				Args: args(
@@ -243,7 +243,7 @@ var clusterRows = rows{
 				Flags:      loading | stale,
 				Tips:       tips("nondeterministic_output"),
 				Summary:    "Lists the shards with their slots and nodes.",
-				Complexity: "O(N), N the nodes",
+				Complexity: "O(N) for N nodes",
 				History:    history{{"9.1.0", "field id of a shard, field availability-zone of a node"}},
 			},
 			{
@@ -252,15 +252,15 @@ var clusterRows = rows{
 				Tips:     tips("nondeterministic_output"),
 				DocFlags: []string{"deprecated"}, Deprecated: "5.0.0", ReplacedBy: "`CLUSTER REPLICAS`",
 				Summary:    "Prints the replicas of a node; the older name of CLUSTER REPLICAS.",
-				Complexity: "O(N), N the replicas",
+				Complexity: "O(N) for N replicas",
 				Args:       args(text("node-id")),
 			},
 			{
 				Name: "cluster|slot-stats", Arity: -4, Since: "8.0.0",
 				Flags:      loading | stale,
 				Tips:       tips("nondeterministic_output", "request_policy:all_shards"),
-				Summary:    "Tells how much slots hold and how much they are used.",
-				Complexity: "O(N), N the slots; O(N*log(N)) with ORDERBY",
+				Summary:    "Reports the size and usage of slots.",
+				Complexity: "O(N) for N slots; O(N*log(N)) with ORDERBY",
 				Args: args(
 					oneOf("filter",
 						block("slotsrange", integer("start-slot"), integer("end-slot")).after("SLOTSRANGE"),
@@ -277,19 +277,19 @@ var clusterRows = rows{
 				Flags:      loading | stale,
 				Tips:       tips("nondeterministic_output"),
 				Summary:    "Lists ranges of slots with their nodes.",
-				Complexity: "O(N), N the nodes",
+				Complexity: "O(N) for N nodes",
 				History: history{
 					{"4.0.0", "IDs of the nodes"},
-					{"7.0.0", "more about a node's network"},
-					{"9.1.0", "availability-zone in it"},
+					{"7.0.0", "network metadata for each node"},
+					{"9.1.0", "availability-zone in the network metadata"},
 				},
 			},
 			{
 				Name: "cluster|syncslots", Arity: -3, Since: "9.0.0",
 				Flags:      admin | stale | mayReplicate | noAsyncLoading,
 				DocFlags:   []string{"syscmd"},
-				Summary:    "Talks about a move of slots; nodes use it among themselves.",
-				Complexity: "As the subcommand",
+				Summary:    "Coordinates a slot migration between nodes. For internal use.",
+				Complexity: "Depends on the subcommand",
 			},
 		},
 	},
@@ -298,8 +298,8 @@ var clusterRows = rows{
 		Flags: readOnly | touchesArbitraryKeys, Categories: catKeyspace,
 		Keys:       keys(at(1, notKey)),
 		Tips:       tips("nondeterministic_output", "request_policy:special", "response_policy:special"),
-		Summary:    "Walks over the keys of a cluster, a few with each call.",
-		Complexity: "O(N), N the keys returned",
+		Summary:    "Iterates over the keys of a cluster, a few with each call.",
+		Complexity: "O(N) for N keys returned",
 		Args: args(
 			text("cursor"),
 			pattern("match-pattern").after("MATCH").opt(),
@@ -317,7 +317,7 @@ var clusterRows = rows{
 	{
 		Name: "readwrite", Arity: 1, Since: "3.0.0",
 		Flags: loading | stale | fast, Categories: catConnection,
-		Summary:    "Takes READONLY back.",
+		Summary:    "Cancels READONLY for this connection.",
 		Complexity: "O(1)",
 	},
 }

@@ -6,8 +6,8 @@ var streamRows = rows{
 		Name: "xack", Arity: -4, Since: "5.0.0",
 		Flags: write | fast, Categories: catStream,
 		Keys:       keys(at(1, rw|update)),
-		Summary:    "Marks entries as done for a consumer group.",
-		Complexity: "O(1) an entry",
+		Summary:    "Acknowledges entries for a consumer group.",
+		Complexity: "O(1) per entry",
 		Args:       args(key("key"), text("group"), text("id").many()),
 	},
 	{
@@ -15,7 +15,7 @@ var streamRows = rows{
 		Flags: write | denyOOM | fast, Categories: catStream,
 		Keys:       keys(noted(at(1, rw|update), "UPDATE instead of INSERT because of the optional trimming feature")),
 		Tips:       tips("nondeterministic_output"),
-		Summary:    "Appends an entry to a stream, and may trim it.",
+		Summary:    "Appends an entry to a stream, and optionally trims it.",
 		Complexity: "O(1), and O(N) for N entries trimmed",
 		History:    history{{"6.2.0", "NOMKSTREAM, MINID and LIMIT"}, {"7.0.0", "IDs of the form <ms>-*"}},
 		Args: args(
@@ -36,9 +36,9 @@ var streamRows = rows{
 		Flags: write | fast, Categories: catStream,
 		Keys:       keys(at(1, rw|remove)),
 		Tips:       tips("nondeterministic_output"),
-		Summary:    "Hands entries that lie idle over to another consumer, a few with each call.",
+		Summary:    "Transfers idle pending entries to another consumer, a few with each call.",
 		Complexity: "O(1) if COUNT is small",
-		History:    history{{"7.0.0", "the reply tells which entries were gone"}},
+		History:    history{{"7.0.0", "the reply lists entries that were deleted"}},
 		Args: args(
 			key("key"),
 			text("group"),
@@ -54,8 +54,8 @@ var streamRows = rows{
 		Flags: write | fast, Categories: catStream,
 		Keys:       keys(at(1, rw|update)),
 		Tips:       tips("nondeterministic_output"),
-		Summary:    "Hands given entries over to another consumer.",
-		Complexity: "O(log(N)), N the pending entries of the group",
+		Summary:    "Transfers the given pending entries to another consumer.",
+		Complexity: "O(log(N)) for N pending entries in the group",
 		Args: args(
 			key("key"),
 			text("group"),
@@ -75,19 +75,19 @@ var streamRows = rows{
 		Flags: write | fast, Categories: catStream,
 		Keys:       keys(at(1, rw|remove)),
 		Summary:    "Removes entries of a stream.",
-		Complexity: "O(1) an entry",
+		Complexity: "O(1) per entry",
 		Args:       args(key("key"), text("id").many()),
 	},
 	{
 		Name: "xgroup", Arity: -2, Since: "5.0.0",
-		Summary:    "Holds the commands about consumer groups.",
-		Complexity: "As the subcommand",
+		Summary:    "Groups the subcommands for consumer groups.",
+		Complexity: "Depends on the subcommand",
 		Sub: rows{
 			{
 				Name: "xgroup|create", Arity: -5, Since: "5.0.0",
 				Flags: write | denyOOM, Categories: catStream,
 				Keys:       keys(at(2, rw|insert)),
-				Summary:    "Makes a consumer group.",
+				Summary:    "Adds a consumer group to a stream.",
 				Complexity: "O(1)",
 				History:    history{{"7.0.0", "ENTRIESREAD"}},
 				Args: args(
@@ -102,7 +102,7 @@ var streamRows = rows{
 				Name: "xgroup|createconsumer", Arity: 5, Since: "6.2.0",
 				Flags: write | denyOOM, Categories: catStream,
 				Keys:       keys(at(2, rw|insert)),
-				Summary:    "Makes a consumer in a group.",
+				Summary:    "Adds a consumer to a group.",
 				Complexity: "O(1)",
 				Args:       args(key("key"), text("group"), text("consumer")),
 			},
@@ -119,20 +119,20 @@ var streamRows = rows{
 				Flags: write, Categories: catStream,
 				Keys:       keys(at(2, rw|remove)),
 				Summary:    "Removes a consumer group.",
-				Complexity: "O(N), N the pending entries of the group",
+				Complexity: "O(N) for N pending entries in the group",
 				Args:       args(key("key"), text("group")),
 			},
 			{
 				Name: "xgroup|help", Arity: 2, Since: "5.0.0",
 				Flags: loading | stale, Categories: catStream,
-				Summary:    "Shows how XGROUP is used.",
+				Summary:    "Shows help for XGROUP.",
 				Complexity: "O(1)",
 			},
 			{
 				Name: "xgroup|setid", Arity: -5, Since: "5.0.0",
 				Flags: write, Categories: catStream,
 				Keys:       keys(at(2, rw|update)),
-				Summary:    "Sets the entry after which a group reads on.",
+				Summary:    "Sets the entry after which a group continues reading.",
 				Complexity: "O(1)",
 				History:    history{{"7.0.0", "ENTRIESREAD"}},
 				Args: args(
@@ -146,8 +146,8 @@ var streamRows = rows{
 	},
 	{
 		Name: "xinfo", Arity: -2, Since: "5.0.0",
-		Summary:    "Holds the commands that describe streams.",
-		Complexity: "As the subcommand",
+		Summary:    "Groups the subcommands that describe streams.",
+		Complexity: "Depends on the subcommand",
 		Sub: rows{
 			{
 				Name: "xinfo|consumers", Arity: 4, Since: "5.0.0",
@@ -156,7 +156,7 @@ var streamRows = rows{
 				Tips:       tips("nondeterministic_output"),
 				Summary:    "Describes the consumers of a group.",
 				Complexity: "O(1) a consumer",
-				History:    history{{"7.2.0", "field inactive, and another meaning of idle"}},
+				History:    history{{"7.2.0", "field inactive, and a new meaning of idle"}},
 				Args:       args(key("key"), text("group")),
 			},
 			{
@@ -171,7 +171,7 @@ var streamRows = rows{
 			{
 				Name: "xinfo|help", Arity: 2, Since: "5.0.0",
 				Flags: loading | stale, Categories: catStream,
-				Summary:    "Shows how XINFO is used.",
+				Summary:    "Shows help for XINFO.",
 				Complexity: "O(1)",
 			},
 			{
@@ -183,7 +183,7 @@ var streamRows = rows{
 				History: history{
 					{"6.0.0", "FULL"},
 					{"7.0.0", "fields max-deleted-entry-id, entries-added, recorded-first-entry-id, entries-read and lag"},
-					{"7.2.0", "field active-time, and another meaning of seen-time"},
+					{"7.2.0", "field active-time, and a new meaning of seen-time"},
 				},
 				Args: args(
 					key("key"),
@@ -205,8 +205,8 @@ var streamRows = rows{
 		Flags: readOnly, Categories: catStream,
 		Keys:       keys(at(1, ro|access)),
 		Tips:       tips("nondeterministic_output"),
-		Summary:    "Lists entries that were read by a consumer of a group but aren't done.",
-		Complexity: "O(N), N the entries returned or, with IDLE, looked at",
+		Summary:    "Lists the entries that a group has delivered but that are not yet acknowledged.",
+		Complexity: "O(N) for N entries returned or, with IDLE, examined",
 		History:    history{{"6.2.0", "IDLE and exclusive bounds"}},
 		Args: args(
 			key("key"),
@@ -225,7 +225,7 @@ var streamRows = rows{
 		Flags: readOnly, Categories: catStream,
 		Keys:       keys(at(1, ro|access)),
 		Summary:    "Lists the entries between two IDs.",
-		Complexity: "O(N), N the entries returned",
+		Complexity: "O(N) for N entries returned",
 		History:    history{{"6.2.0", "exclusive bounds"}},
 		Args:       args(key("key"), text("start"), text("end"), integer("count").after("COUNT").opt()),
 	},
@@ -233,7 +233,7 @@ var streamRows = rows{
 		Name: "xread", Arity: -4, Since: "5.0.0",
 		Flags: readOnly | blocking | movableKeys, Categories: catStream,
 		Keys:    keys(halfBehind("STREAMS", 1, ro|access)),
-		Summary: "Lists the entries after given IDs of several streams, waiting for some if need be.",
+		Summary: "Reads the entries after given IDs from several streams, optionally blocking.",
 		Args: args(
 			integer("count").after("COUNT").opt(),
 			integer("milliseconds").after("BLOCK").opt(),
@@ -245,8 +245,8 @@ var streamRows = rows{
 		Flags: write | blocking | movableKeys, Categories: catStream,
 		Keys:       keys(halfBehind("STREAMS", 4, ro|access)),
 		GetKeys:    readGroupKeys,
-		Summary:    "Gives new or pending entries of several streams to a consumer, waiting for some if need be.",
-		Complexity: "O(M) a stream, M the entries returned",
+		Summary:    "Delivers new or pending entries from several streams to a consumer, optionally blocking.",
+		Complexity: "O(M) per stream for M entries returned",
 		Args: args(
 			block("group-block", text("group"), text("consumer")).after("GROUP"),
 			integer("count").after("COUNT").opt(),
@@ -260,7 +260,7 @@ var streamRows = rows{
 		Flags: readOnly, Categories: catStream,
 		Keys:       keys(at(1, ro|access)),
 		Summary:    "Lists the entries between two IDs, backwards.",
-		Complexity: "O(N), N the entries returned",
+		Complexity: "O(N) for N entries returned",
 		History:    history{{"6.2.0", "exclusive bounds"}},
 		Args:       args(key("key"), text("end"), text("start"), integer("count").after("COUNT").opt()),
 	},
@@ -268,7 +268,7 @@ var streamRows = rows{
 		Name: "xsetid", Arity: -3, Since: "5.0.0",
 		Flags: write | denyOOM | fast, Categories: catStream,
 		Keys:       keys(at(1, rw|update)),
-		Summary:    "Sets the last ID of a stream; the server's own logs need it.",
+		Summary:    "Sets the last ID of a stream. Used in the append-only file.",
 		Complexity: "O(1)",
 		History:    history{{"7.0.0", "ENTRIESADDED and MAXDELETEDID"}},
 		Args: args(
@@ -284,7 +284,7 @@ var streamRows = rows{
 		Keys:       keys(at(1, rw|remove)),
 		Tips:       tips("nondeterministic_output"),
 		Summary:    "Removes the oldest entries of a stream.",
-		Complexity: "O(N), N the entries removed",
+		Complexity: "O(N) for N entries removed",
 		History:    history{{"6.2.0", "MINID and LIMIT"}},
 		Args: args(
 			key("key"),
