@@ -1,16 +1,16 @@
 // Package sigrun runs a Sigrun server inside a Go program, for tests and for
-// programs that bring their database along. It is the real server: the engine,
-// commands, settings and files of the program sigrun, with or without a network.
+// applications that embed their database. It has the same engine, commands, settings
+// and files as the sigrun program, and works with or without a network.
 //
 //	s, err := sigrun.Start(sigrun.Options{})
 //	…
 //	defer s.Close()
 //	client := redis.NewClient(&redis.Options{Dialer: s.Dial})
 //
-// A server without [Options.Addr] and [Options.UnixSocket] has no socket: its
-// clients come through [Server.Dial], which any Go client can use that takes a
-// function to connect. A server without [Options.Dir] touches no file. Any number
-// of servers can run in one process; they share nothing.
+// Without [Options.Addr] or [Options.UnixSocket], the server opens no socket. Clients
+// then connect through [Server.Dial], which works with any Go client that accepts a
+// dial function. Without [Options.Dir], the server touches no files. One process can
+// run any number of independent servers.
 package sigrun
 
 import (

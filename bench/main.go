@@ -1,38 +1,38 @@
-// Command bench measures Sigrun beside a real Valkey and prints one table: what
-// the peer needs, what ours needs, their ratio, the bar that has to be held and
-// the goal.
+// Command bench measures Sigrun against a real Valkey, the peer, and prints one table:
+// both results, their ratio, the bar that must hold, and the goal.
 //
 //	go run ./bench                          everything, about an hour
 //	go run ./bench -cells speed,types       some groups of cells; -list shows all
-//	go run ./bench -scale 0.05 -rounds 2    a first impression
+//	go run ./bench -scale 0.05 -rounds 2    a quick first look
 //	go run ./bench -cells get-p16,mem-16+16 -json figures.json
 //	go run ./bench -check                   exit status 1 when a bar is missed
 //
 // How it measures:
 //
-//   - Both servers run side by side and take turns, peer ours, ours peer, peer
-//     ours…, so that whatever else the machine does meets both.
-//   - Server and load generator are pinned to cores of their own. On a machine
-//     with one core they share it, and the table says so.
-//   - Speed is the CPU time that the scheduler booked on all threads of the
-//     server, divided by the operations: it stays meaningful where the generator
-//     is the bottleneck. The least of the rounds counts, for both.
-//   - Memory is the growth of the resident size of a fresh server.
-//   - Growth is what one command costs among 10^3, 10^5 and 10^7 elements: the
-//     ratio is that among most, the note has all three.
-//   - Latency comes from an open loop: requests leave at a fixed rate whether or
-//     not earlier ones were answered, and each is timed from the moment at which
-//     it was due, so that a stall counts for all whom it held up. Time in which
-//     a virtual machine had lost the generator's core or the server's is left out;
-//     requests that spent most of theirs so are counted instead, in the notes.
+//   - Both servers run at once and take turns in alternating order, so that noise on
+//     the machine affects both alike.
+//   - The server and the load generator are pinned to separate cores. On a single-core
+//     machine they share it, and the table says so.
+//   - Speed is the CPU time of all the server's threads, divided by the number of
+//     operations. It stays meaningful even if the generator is the bottleneck. Each
+//     server's best round counts.
+//   - Memory is the growth in resident size of a fresh server.
+//   - Growth is the cost of one command on 10^3, 10^5 and 10^7 elements. The ratio is
+//     for the largest size, and the note shows all three.
+//   - Latency is measured in an open loop: requests leave at a fixed rate, whether or
+//     not earlier ones were answered. Each is timed from when it was due, so a stall
+//     counts for every request that it delayed. Time in which the hypervisor took
+//     either core away is excluded. Requests that spent most of their time that way are
+//     only counted, in the notes.
 //
-// The servers keep their files below TMPDIR. On a virtual machine a disk that writes often
-// stops the cores as well: with TMPDIR=/dev/shm the latencies during snapshots are the
-// servers' own.
+// The servers keep their files under TMPDIR. On a virtual machine, disk writes often
+// stall the cores too. Set TMPDIR=/dev/shm to see only the servers' own latency during
+// snapshots.
 //
-// The peer is the server that test/peers installs, with jemalloc preloaded if
-// the machine has it, as Valkey is shipped. It has no TLS; -peer or SIGRUN_PEER
-// names another one, such as conda-forge's valkey-server, which has both.
+// The default peer is the server that test/peers installs. Valkey normally ships with
+// jemalloc, so bench preloads it if the machine has it. This peer has no TLS. Use -peer
+// or SIGRUN_PEER to choose another, such as conda-forge's valkey-server, which has
+// both.
 package main
 
 import (

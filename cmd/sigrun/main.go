@@ -1,6 +1,6 @@
-// Command sigrun is the server and its tools in one binary. What it does is
-// chosen by its first argument, or by the name it is called by: a link named
-// valkey-server or redis-server makes it the server.
+// Command sigrun is the server and its tools in one binary. The first argument or the
+// program's name selects the role: a link named valkey-server or redis-server starts
+// the server.
 package main
 
 import (

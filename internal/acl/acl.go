@@ -1,22 +1,21 @@
-// Package acl is who may do what: users with passwords, what each may run, which
-// keys, channels and databases it may use, the rules in which that is written,
-// and the log of what was denied.
+// Package acl decides who may do what. It owns users and their passwords, the rules
+// that grant them commands, keys, channels and databases, and the ACL log of denials.
 //
 //	acl.go       all users
 //	user.go      one user
 //	selector.go  a set of permissions; a user has one or more
-//	rules.go     the words of ACL SETUSER
+//	rules.go     the rules that ACL SETUSER accepts
 //	commands.go  the commands that rules can name, and the databases they need
 //	check.go     whether a user may run a command line
 //	log.go       ACL LOG
 //	file.go      users as lines of a file
 //
-// A rule about commands turns bits of the selector on or off at once, so that to
-// check a command is to look at one bit; its text is kept to be told again. A
-// session whose user may do everything (User.Free) asks nothing.
+// A command rule sets or clears bits in the selector when it is applied, so checking a
+// command means testing one bit. The rule's text is kept for display. A session whose
+// user may do everything (User.Free) skips all checks.
 //
-// Users change only while all shards are entered, so whoever holds a gate may read
-// them without a lock. The log and the counts have their own.
+// Users change only while all shards are entered, so the holder of any gate may read
+// them without a lock. The ACL log has its own lock, and its counters are atomic.
 package acl
 
 import (

@@ -1,5 +1,6 @@
-// Package aof keeps the append-only file: a directory with a snapshot (base) and
-// the effects since then (increments), named in order by a manifest.
+// Package aof maintains the append-only file (AOF). The AOF is a directory with a
+// snapshot (the base), the effects since then (the increments), and a manifest that
+// lists these files in order.
 //
 //	appendonlydir/
 //	    appendonly.aof.manifest        file appendonly.aof.2.base.rdb seq 2 type b
@@ -8,21 +9,20 @@
 //	    appendonly.aof.2.base.rdb      an RDB, or RESP commands (.base.aof)
 //	    appendonly.aof.2.incr.aof      RESP commands, "#TS:<seconds>" between them
 //
-// [ReadManifest] and [Load] read it at the start. [Writer] appends what the log
-// of effects (package feed) gets. [Rewrite] replaces base and increments by a new
-// base while the writer goes on.
+// [ReadManifest] and [Load] read the AOF at startup. [Writer] appends the effects from
+// the feed. [Rewrite] replaces the base and increments with a new base while the writer
+// keeps running.
 //
 // Invariants, each tested against a crash at every operation:
 //
-//  1. The manifest on disk names only files that exist, but for history (h).
-//  2. Every increment but the last that has bytes is complete and durable: a
-//     file is synced before the first byte goes into its successor. So after a
-//     power cut only the end of the last one can be missing, and what is lost is
-//     a suffix.
-//  3. A base that the manifest names is durable and holds exactly the effects
-//     before the first increment.
-//  4. Bytes that a failed sync may have lost are never counted as durable, until
-//     a newer base holds them.
+//  1. Every file that the manifest on disk names exists, except history files (h).
+//  2. Every increment before the last non-empty one is complete and durable, because a
+//     file is synced before its successor gets its first byte. A power cut can
+//     therefore lose only a suffix of the last one.
+//  3. The base that the manifest names is durable, and holds exactly the effects before
+//     the first increment.
+//  4. Bytes that a failed sync may have lost do not count as durable until a newer base
+//     holds them.
 package aof
 
 import (

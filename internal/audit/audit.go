@@ -1,9 +1,8 @@
-// Package audit writes who did what, and what was refused, as lines of JSON to a file.
+// Package audit records who did what, and what was refused, as JSON lines in a file.
 //
-// Who has something to tell appends a line to a buffer and goes on; a goroutine writes.
-// The buffer is bounded: when the disk does not keep up, is full or broken, lines are
-// dropped and counted, and the next line that gets through says how many. Nobody ever
-// waits.
+// Callers append a line to a bounded buffer and never wait; a goroutine writes the
+// buffer out. If the disk is slow, full or broken, lines are dropped and counted. The
+// next line that gets through reports how many.
 package audit
 
 import (

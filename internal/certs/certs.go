@@ -1,10 +1,9 @@
-// Package certs makes what crypto/tls goes by out of files and settings: keys and
-// certificates, authorities, versions and ciphers, in the words that Valkey's config
-// files have for them, which are OpenSSL's.
+// Package certs builds the crypto/tls configuration from files and settings: keys,
+// certificates, CAs, protocol versions and ciphers. Like Valkey's config files, it uses
+// OpenSSL's names for them.
 //
-// [Load] reads everything or fails: a [Set] never mixes old files with new ones, and
-// it does not change. Who wants what the files say now loads another one, and
-// compares the two with [Set.Same].
+// [Load] reads everything or fails, so a [Set] never mixes old and new files. A Set is
+// immutable. To pick up changes, load another and compare the two with [Set.Same].
 package certs
 
 import (

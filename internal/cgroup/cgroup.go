@@ -1,15 +1,15 @@
-// Package cgroup reads how much memory and CPU time Linux lets this process have: the
-// limits of its control groups, in the first and the second version of their files.
+// Package cgroup reads the memory and CPU limits of the process's Linux control groups,
+// in version 1 or 2.
 //
 //	version 2   /sys/fs/cgroup/PATH/memory.max
 //	            /sys/fs/cgroup/PATH/cpu.max
 //	version 1   /sys/fs/cgroup/memory/PATH/memory.limit_in_bytes
 //	            /sys/fs/cgroup/cpu/PATH/cpu.cfs_quota_us and cpu.cfs_period_us
 //
-// PATH stands in /proc/self/cgroup. A limit counts for all groups below it, so the
-// least one on the way up is what holds. A container may see PATH as the host does,
-// but its own group where the root should be: then only the root is there, which is
-// the right one.
+// PATH comes from /proc/self/cgroup. A limit applies to all groups below it, so the
+// lowest one on the way to the root wins. A container may see the host's PATH while its
+// own group is mounted as the root. Only the root exists then, and it has the right
+// limit.
 package cgroup
 
 import (

@@ -1,5 +1,5 @@
-// Package clock is the only reader of time in the project. Everything else is
-// given a Clock, so that tests can move it.
+// Package clock is the project's only source of time. Other packages take a Clock, so
+// that tests can control it.
 package clock
 
 import (

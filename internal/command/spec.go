@@ -1,7 +1,7 @@
-// Package command is the model of a command: its row (Spec), the table that
-// finds it, the context in which its handler runs, the extraction of its keys
-// and the errors that it answers with. It knows no particular command: rows
-// stand in the catalog, handlers in the families.
+// Package command defines what a command is: its row (Spec), the lookup table, the
+// context that its handler runs in, key extraction, and reply errors. It knows no
+// particular command. The rows are in the catalog, and the handlers are in the
+// families.
 package command
 
 import "strings"

@@ -1,28 +1,26 @@
-// Package config owns the settings of a server: which there are, what they may
-// be, where they come from and how they are written back.
+// Package config owns a server's settings: their names, their valid values, their
+// sources, and how they are written back.
 //
-// A setting is one row of a table (rows_*.go): its name, the older name it is
-// also known by, the kind of its value, its default and its flags. Everything
-// else is read from the rows:
+// Each setting is a row in a table (rows_*.go), with its name, alias, kind of value,
+// default and flags. The rows drive everything else:
 //
 //	Load     config file, standard input and command line → Store
 //	Get      CONFIG GET
 //	Set      CONFIG SET: all of the given settings or none
-//	Rewrite  CONFIG REWRITE: the file as its owner wrote it, with what changed
+//	Rewrite  CONFIG REWRITE: updates the file and keeps its layout
 //
-// A kind (kind.go and kind_*.go) knows the three spellings of a value: the
-// words that a person gives, the text that CONFIG GET answers, and the line of
-// a rewritten file. These and every error text are Valkey's.
+// A kind (kind.go and kind_*.go) handles three forms of a value: the user's input, the
+// reply of CONFIG GET, and the line in a rewritten file. These forms and all error
+// texts match Valkey's.
 //
 // # Reading and writing
 //
-// A Store is read by every loop for every command, so a read is one atomic load
-// of a slot that is indexed by the setting's ID. Writers take turns under one
-// lock: they parse all of what they were given, publish it, then run the hooks
-// of those who act on it. When a hook refuses, the old values are published
-// again and the hooks run once more. A value is never changed once published;
-// a setting made of several numbers is replaced whole.
+// Every loop reads the Store for every command, so a read is one atomic load from a
+// slot indexed by the setting's ID. Writers share one lock. A writer parses all its
+// values, publishes them, and then runs the hooks. If a hook refuses, the writer
+// restores the old values and runs the hooks again. Published values are immutable; a
+// setting with several numbers is replaced as a whole.
 //
-// Readers of two settings may see one changed and the other not yet. Who needs
-// both of one moment copies them in a hook.
+// A reader may see one setting changed and another not yet. To get a consistent pair,
+// copy both in a hook.
 package config

@@ -1,10 +1,9 @@
-// Package examine looks into the values of an RDB file as a server does that
-// loads it, and counts what they are: for check-rdb.
+// Package examine validates and counts the values of an RDB file, for check-rdb.
 //
-// Each value is loaded, by the code that a server loads it with, into a keyspace
-// of its own, counted and deleted again. So what a server refuses is found, and the
-// memory needed is that of the largest value. Its elements are read from the
-// commands that make it, the one form that all types share.
+// It loads each value into a private keyspace with the server's own loader, counts it,
+// and deletes it. It therefore finds whatever the server would refuse, and needs only
+// enough memory for the largest value. It counts elements from the commands that would
+// rebuild the value, the one form that all types share.
 package examine
 
 import (

@@ -1,7 +1,7 @@
-// Package feed is the one ordered log of effects: what write commands did, as
-// whole RESP commands, addressed by replication offset (a count of bytes). The
-// append-only file, the backlog, every replica and slot migration are readers
-// of it, each at its own offset.
+// Package feed is the single ordered stream of effects. It holds what write commands
+// did, as whole RESP commands, addressed by replication offset in bytes. Each reader
+// has its own offset. The AOF is one reader; replicas and slot migration are meant to
+// be others.
 //
 //	          start                                            End
 //	            |                                               |
@@ -9,16 +9,15 @@
 //	                          ^                      ^
 //	                        reader                 reader
 //
-// Appenders copy their bytes into the last chunk under a short lock and then
-// publish the new End. Readers see bytes below End only, straight in the chunks
-// and without the lock. A chunk is reused when no reader is in it or before it
-// and the backlog does not need it.
+// An appender copies its bytes into the last chunk under a short lock, and then
+// publishes the new End. Readers see only bytes below End, and read them in place
+// without the lock. A chunk is reused once all readers have passed it and the backlog
+// no longer needs it.
 //
-// Invariants: (1) End never falls, and moves over one whole unit at a time, so
-// that a reader never sees half of a command, and a transaction that was
-// appended as one unit is never torn apart; (2) bytes below End never change;
-// (3) chunks are full but for the last, and every chunk starts where the one
-// before it ends.
+// Invariants: (1) End only advances, by one whole unit at a time, so a reader never
+// sees part of a command or of a transaction appended as one unit; (2) bytes below End
+// never change; (3) all chunks but the last are full, and each starts where the
+// previous one ends.
 package feed
 
 import (

@@ -1,13 +1,14 @@
 // Package glob matches byte strings against the patterns of KEYS, SCAN, PSUBSCRIBE, CONFIG GET and ACL rules:
 //
-//   - any bytes, also none
-//     ?       any byte
-//     [abc]   one of these bytes; [a-c] is a range, either end first; [^abc] is any other byte
-//     \x      the byte x, also inside a class
+//	?       any one byte
+//	*       any number of bytes, including none
+//	[abc]   one of these bytes; [a-c] is a range, in either order; [^abc] is any other byte
+//	\x      the byte x, also inside a class
 //
-// A pattern is bytes, not text, and none is malformed: a class that is not closed ends with the pattern, a
-// backslash at the end is itself. The empty string matches only the empty pattern, not even "*": who wants that
-// to match everything checks for it first, as KEYS and SCAN do.
+// Patterns work on bytes, not characters, and every pattern is valid. An unclosed class
+// ends with the pattern, and a trailing backslash matches itself. The empty string
+// matches only the empty pattern, not even "*". Callers that want "*" to match
+// everything check for it first, as KEYS and SCAN do.
 package glob
 
 import "bytes"

@@ -1,5 +1,5 @@
-// Package hash holds the checksum that Valkey's RDB files and DUMP payloads end in,
-// CRC-64. It is part of the format: every implementation must compute the same.
+// Package hash computes the CRC-64 at the end of RDB files and DUMP payloads. The
+// checksum is part of the format, so it must match Valkey's exactly.
 package hash
 
 import "encoding/binary"

@@ -1,5 +1,4 @@
-// Package heaptest gives tests a heap of their own off Go's, and finds what they
-// leave in it.
+// Package heaptest gives a test its own off-heap allocator and checks it for leaks.
 package heaptest
 
 import "sigrun/internal/offheap"

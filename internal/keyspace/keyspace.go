@@ -1,23 +1,22 @@
-// Package keyspace holds the data: databases of keys, divided into shards, and
-// the only way to them, the Txn.
+// Package keyspace holds the data: databases of keys, divided into shards. A Txn is the
+// only way to reach them.
 //
-// A key's hash chooses its shard; a shard has a lock, a heap and one table per
-// database. A Txn enters the shards of all keys that it names, in ascending
-// order, and everything that it does is one atomic step to all others. Nobody
-// outside this package knows that locks exist.
+// A key's hash selects its shard. Each shard has a lock, a heap and one table per
+// database. A Txn enters (locks) the shards of all its keys in ascending order, so
+// others see its work as one atomic step. The locks themselves are private to this
+// package.
 //
-// Entering every shard at once (a script, FLUSHALL, the cut of a snapshot) takes
-// no shard lock: everybody who enters shards holds a Gate meanwhile, one per
-// event loop or background worker, and a global Txn takes all gates. A loop
-// holds its gate for a batch of commands, so the gates cost it one uncontended
-// lock per batch.
+// Scripts, FLUSHALL and the cut of a snapshot enter all shards without taking any shard
+// lock. Each event loop and background worker holds its own Gate while it uses shards,
+// and a global Txn takes all gates. A loop holds its gate for a whole batch of
+// commands, so it pays for one uncontended lock per batch.
 //
 // Snapshots don't fork: see cut.go. Expiry and eviction: expire.go, evict.go.
 //
-// Invariants: (1) a record is read or changed only by a Txn that has entered
-// its shard; (2) every record that is older than the current cut and about to
-// change or vanish goes to the cut first; (3) whatever a Txn keeps of a key or a
-// value it has copied, for arguments are views into a read buffer.
+// Invariants: (1) only a Txn that has entered a record's shard reads or changes the
+// record; (2) a record older than the current cut is handed to the cut before it is
+// changed or deleted; (3) a Txn copies every key or value that it keeps, because
+// arguments are views into a read buffer.
 package keyspace
 
 import (

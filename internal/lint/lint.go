@@ -1,17 +1,16 @@
-// Package lint is the project's style as tests that fail. It owns no code that
-// runs in the server: `go test ./internal/lint` reads the source of the whole
-// tree and checks
+// Package lint enforces the project's style rules. None of its code runs in the server.
+// `go test ./internal/lint` reads the whole source tree and checks
 //
 //   - import direction, against the layers in deps.txt;
-//   - doors: time, chance, files, system calls, unsafe and the like are used only
+//   - doors: time, randomness, files, system calls, unsafe and the like are used only
 //     where doors.go says, with the reason;
 //   - sizes: functions, files, structs and packages;
 //   - that packages and exported names have their comments, and that no comment
 //     holds a note to self.
 //
-// What must break a rule stands in exceptions.txt with its reason. An exception
-// for a size is a ratchet: it gives the size that may not be exceeded. One that
-// is no longer needed fails the tests, too.
+// Code that has to break a rule is listed in exceptions.txt with the reason. A size
+// exception is a ratchet: it states a size that must not be exceeded. An exception that
+// is no longer needed also fails the tests.
 package lint
 
 import (

@@ -1,11 +1,11 @@
-// Package logs is the server's log: lines in the forms that tools for Valkey
-// read, to a file, to standard output and to the system's log.
+// Package logs writes the server's log to a file, standard output or syslog, in
+// Valkey's formats:
 //
 //	legacy  4711:M 23 Nov 2026 11:11:53.079 * Ready to accept connections tcp
 //	logfmt  pid=4711 role=primary timestamp="23 Nov 2026 11:11:53.079" level=notice message="Ready to ..."
 //	json    {"pid":4711,"role":"primary","timestamp":"...","level":"notice","message":"Ready to ..."}
 //
-// The file is opened for each line, so that it may be moved away at any time.
+// The file is reopened for each line, so it can be rotated at any time.
 package logs
 
 import (

@@ -1,7 +1,7 @@
 // Package lzf is the LZF compression that RDB files and DUMP payloads use for
 // strings.
 //
-// A compressed string is a row of instructions, each led by a control byte:
+// A compressed string is a sequence of instructions, each starting with a control byte:
 //
 //	000nnnnn <n+1 bytes>            copy the n+1 (1..32) bytes that follow
 //	nnnddddd dddddddd               repeat n+2 (3..8) bytes from d+1 back
@@ -11,10 +11,10 @@
 // repeats what it has just written. There is no header and no checksum; the
 // caller stores both lengths beside the bytes.
 //
-// A Compressor makes the same choices as the compressor of Valkey and Redis on
-// a clean table, so that a DUMP payload has the same bytes here and there.
-// Decoding trusts nothing: damaged input is an error, never a panic, and
-// output is never larger than the caller asked for.
+// A Compressor makes the same choices as that of Valkey and Redis with a cleared table,
+// so DUMP payloads are byte for byte the same. Decoding trusts nothing. Damaged input
+// gives an error, never a panic, and the output never exceeds the size that the caller
+// asked for.
 package lzf
 
 import "errors"

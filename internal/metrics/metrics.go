@@ -1,10 +1,9 @@
-// Package metrics tells what INFO and its kin know as Prometheus text, and serves it
-// over HTTP, with what orchestrators ask for: whether the server lives and is ready.
+// Package metrics serves the server's statistics over HTTP in the Prometheus text
+// format, along with liveness and readiness probes.
 //
-// A metric has the name that redis_exporter gives it, prefix redis_ included, so that
-// dashboards and alerts made for that work unchanged; what only Sigrun has begins with
-// sigrun_. The report is gathered when somebody asks: between two scrapes nothing is
-// counted, kept or computed for it.
+// Metrics have redis_exporter's names, including the prefix redis_, so existing
+// dashboards and alerts work unchanged. Sigrun's own metrics start with sigrun_. The
+// report is gathered on request and costs nothing between scrapes.
 package metrics
 
 import (

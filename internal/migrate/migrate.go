@@ -1,8 +1,8 @@
-// Package migrate stores keys in another server, as MIGRATE does: over a connection of its own, with RESTORE. It knows
-// payloads, not values; whose keys they are, and what becomes of them here, is its caller's business.
+// Package migrate stores keys on another server with RESTORE, for MIGRATE. It handles
+// only payloads. The caller reads the keys and decides what happens to them afterwards.
 //
-// Connections are kept for a while, because keys are moved many at a time: one for each target, which one request has to
-// itself while it lasts.
+// Migrations come in batches, so one connection per target is cached for a while. A
+// request has exclusive use of it until it ends.
 package migrate
 
 import (

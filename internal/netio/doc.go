@@ -1,5 +1,5 @@
-// Package netio owns the connections: listeners, event loops, input and output
-// buffers. It knows bytes and turns, not commands.
+// Package netio owns the connections: listeners, event loops, and input and output
+// buffers. It deals in bytes and turns, not commands.
 //
 // A [Server] has a few loops. Each [Conn] lives on one [Loop], and a loop calls
 // its [Handler] from one goroutine at a time, so that neither needs locks. There
@@ -19,20 +19,20 @@
 //
 //	inbox → read all ready sockets → Tick → write → Backlog, Drained → Closed → Cron
 //
-// Input lies densely packed in an arena of the loop:
+// Input is packed densely into the loop's arena:
 //
 //	arena  |conn 7: "PING\r\n"|conn 3: "GET k\r\nSET"|conn 9: …|      room       |
 //
-// The bytes that the handler leaves (a partial command, or commands of a blocked
-// client) move to a carry buffer of the connection when the turn ends, and further
-// input is appended there. A connection without such bytes owns no input buffer.
-// A handler that waits for a big argument says so with [Conn.Want]: the kernel then
-// fills the carry buffer directly, and the handler is not called before it is full.
+// When a turn ends, bytes that the handler has not consumed move to the connection's
+// carry buffer, and later input is appended there. These are a partial command, or the
+// commands of a blocked client. A connection without such bytes has no input buffer. A
+// handler that expects a large argument calls [Conn.Want]. The kernel then fills the
+// carry buffer directly, and the handler is not called until it is full.
 //
-// Output lies in an arena too, [Loop.Out], to which the handler appends; with
-// [Loop.Queue] it says which range goes to which connection. What the socket does
-// not take at once, what is held back, and what [Conn.Write] was given outside of
-// the arena order, is copied to the connection's own queue:
+// Output goes into another arena, [Loop.Out]. The handler appends to it and assigns
+// each range to a connection with [Loop.Queue]. Output is copied to the connection's
+// own queue if the socket does not accept it at once, if it is held back, or if
+// [Conn.Write] got it out of arena order:
 //
 //	queue  |sent|unsent ………………|held by barrier 7 …|held by barrier 9 …|
 //
@@ -41,21 +41,20 @@
 //
 // # TLS
 //
-// A handshake is made before a connection comes to its loop, on a goroutine of its
-// own that waits for the peer by Go's means. A few handshakes compute at a time
-// ([turnstile]), so that a thousand clients who come at once do not hold up those
-// who are there. Then the epoll driver gives the tls.Conn buffers instead of its
-// socket (tls_linux.go): the loop goes on to read and write the socket itself, once
-// per turn, and decrypts into the arena and encrypts out of it. Output is counted,
-// held back and dropped as plain text; at most 64 KB of it are encrypted ahead of what
-// the socket takes.
+// The handshake runs on its own goroutine, with Go's network poller, before the
+// connection joins a loop. Only a few handshakes compute at once ([turnstile]), so a
+// burst of new clients does not delay existing ones. Afterwards the epoll driver gives
+// the tls.Conn buffers in place of its socket (tls_linux.go). The loop still reads and
+// writes the socket itself, once per turn, decrypting into the arena and encrypting out
+// of it. Output is counted, held back and dropped as plaintext. At most 64 KB are
+// encrypted ahead of the socket.
 //
 // # Invariants
 //
 //  1. Bytes leave a connection in the order in which the handler queued them.
 //  2. Held output, and all output behind it, leaves only after its barrier has been
 //     released.
-//  3. Views (Conn.In, Loop.Out) die with the turn.
+//  3. Views (Conn.In, Loop.Out) are valid only until the turn ends.
 //  4. Closed is called exactly once for each connection for which Open was called,
 //     and nothing is called for it afterwards.
 //  5. A connection is touched only by the goroutine that runs its loop. While it

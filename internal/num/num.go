@@ -1,6 +1,7 @@
-// Package num reads and prints integers and floating-point numbers exactly as Valkey does: what a client may
-// send as a number, and the bytes in which a number is answered and stored, are part of the protocol. The functions of
-// mathematics that scripts call give what they give there, too.
+// Package num parses and formats integers and floating-point numbers exactly as Valkey
+// does. Which numbers a client may send, and how they are returned and stored, is part
+// of the protocol. The math functions for scripts also give the same results as
+// Valkey's.
 //
-// What makes text appends to the caller's slice and keeps nothing.
+// The formatting functions append to the caller's slice and retain nothing.
 package num

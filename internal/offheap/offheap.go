@@ -11,10 +11,10 @@
 //	          │      large spans: one block of more than 8 KiB
 //	          └───── slab spans: blocks of one size class, owned by one Heap
 //
-// A Heap is the allocator of one shard and is used by one goroutine at a time;
-// several Heaps share a Space, which locks only to take or give back spans.
-// Descriptors of spans (32 bytes each) and the map from page to span lie
-// outside the Go heap too, apart from the blocks: a block has no header.
+// A Heap is one shard's allocator and is used by one goroutine at a time. Several Heaps
+// share a Space, which locks only to hand out or take back spans. Blocks have no
+// header. The span descriptors (32 bytes each) and the map from pages to spans are
+// stored separately, also outside the Go heap.
 //
 // Invariants: (1) every page below the top belongs to exactly one span, and
 // the first and last page of each span map to it (all pages for slabs and

@@ -1,6 +1,6 @@
-// Package pubsub knows who listens to which channel, and carries messages to
-// them. It knows neither connections nor commands: whoever executes commands is a
-// line (a loop), and each listener (Client) lives on one.
+// Package pubsub tracks subscriptions and carries messages to the subscribers. It knows
+// nothing of connections or commands. It calls each event loop a line, and each
+// listener (Client) lives on one line.
 //
 //	Publisher ──finds the topic──▶ topic  "news"  line 0: c1 c7 c9 │ line 2: c4
 //	          ──one item per line──▶ Box 0 [… item │ item │ item]   Box 2 [… item]
@@ -8,25 +8,24 @@
 //	                                  ▼
 //	                                 c1 c7 c9, as bytes that are encoded
 //
-// A topic is a channel, a pattern or a shard channel that somebody listens to. Its
-// listeners stand in a list for each line. Topics are spread by hash over stripes,
-// each with a lock of its own; a message takes the lock of its channel's stripe and,
-// holding that, of the stripe of each pattern that fits, one after the other.
+// A topic is a channel, pattern or shard channel that has listeners. It keeps one list
+// of listeners per line. Topics are hashed into stripes, each with its own lock. A
+// publisher locks the channel's stripe. While holding that lock, it locks the stripe of
+// each matching pattern in turn.
 //
-// A message is encoded once. What goes into a Box is its bytes and the list of the
-// line's listeners as it is, not a copy: such a list is lent. Who subscribes
-// appends to it, behind what the item sees; who unsubscribes makes a copy first if
-// the list is lent.
+// A message is encoded once. A Box receives those bytes and borrows the line's list of
+// listeners without copying it. Subscribing appends to the list, beyond the part that
+// the item sees. Unsubscribing first copies the list if it is lent out.
 //
 // # Invariants
 //
-//  1. Who gets a message is settled while the stripe is locked: who subscribes
-//     later doesn't get it, who unsubscribed before neither.
-//  2. All items of a topic are put into the boxes under its lock. So all listeners
-//     of a channel see its messages in the same order, whoever publishes.
-//  3. A line takes the items of its own commands when the command has ended, and
-//     those of others at the latest when it executes what was sent to it after
-//     the publisher was answered.
+//  1. A message's recipients are fixed while the stripe is locked. Clients that
+//     subscribe later, or unsubscribed earlier, do not get it.
+//  2. A topic's items are put into the boxes under its lock, so all listeners of a
+//     channel see its messages in the same order.
+//  3. A line takes the items of its own command when that command ends. It takes other
+//     lines' items before it executes any request that was sent after the publisher got
+//     its reply.
 //  4. Nothing is published while a Client moves to another line.
 package pubsub
 

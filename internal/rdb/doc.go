@@ -1,7 +1,7 @@
 // Package rdb reads and writes RDB: the format of dump files, of full
 // synchronisation, of the base of append-only files and of DUMP payloads.
 //
-// A file is a row of records behind a header of nine bytes:
+// A file is a nine-byte header followed by a sequence of records:
 //
 //	"VALKEY080" or "REDIS0011"
 //	AUX name value …                     version, creation time, replication position
@@ -10,26 +10,24 @@
 //	…
 //	EOF, CRC-64 of everything before it  zero: not computed
 //
-// Numbers in front of things (lengths, counts, databases) have a short form of
-// their own, see AppendLen. Strings are a length and bytes, or one of four
-// special forms: an integer of 1, 2 or 4 bytes, or LZF. Everything else is
-// little endian.
+// Lengths, counts and database numbers have a variable-length encoding (see AppendLen).
+// A string is a length followed by bytes, or has one of four special encodings: an
+// integer of 1, 2 or 4 bytes, or LZF. Everything else is little endian.
 //
 // The parts, each usable alone:
 //
-//   - Append… functions write one thing each to a caller's slice. A snapshot's
-//     walkers build chunks of whole records with them, each chunk beginning
-//     with its own SELECTDB, so that chunks of many goroutines may follow each
-//     other in any order.
-//   - Writer frames chunks into a file: header, running checksum, footer.
-//   - Reader takes the same things apart. It counts offsets, sums the checksum,
-//     and believes no length: memory is only taken for bytes that are there.
-//   - Load walks over a whole file and hands records to a Sink. It knows the
-//     opcodes and no value; the Sink decodes those by type byte.
+//   - The Append functions each encode one item into the caller's slice. Snapshots use
+//     them to build chunks of whole records. Each chunk starts with its own SELECTDB,
+//     so chunks from different goroutines can be written in any order.
+//   - Writer frames chunks as a file: header, running checksum, footer.
+//   - Reader decodes the same items, and tracks the offset and the checksum. It trusts
+//     no length, and allocates only for bytes that really exist.
+//   - Load reads a whole file and passes its records to a Sink. Load handles the
+//     opcodes; the Sink decodes values by their type byte.
 //   - AppendDump and ParseDump frame one value for DUMP and RESTORE.
 //
-// Types and opcodes 22 to 243 mean different things in files of Redis 7.4 and
-// later and in those of Valkey: magic and version tell which. The foreign ones have
-// numbers of their own here, see foreign.go. Hashes and streams are known; arrays
-// and rate limiters are refused by name, as are path hashes of Valkey 9.2.
+// Types and opcodes 22 to 243 have different meanings in Valkey and in Redis 7.4 and
+// later. The magic string and the version decide which apply. foreign.go gives Redis's
+// types their own numbers. Its hashes and streams are supported. Its arrays and rate
+// limiters are refused by name, as are the path hashes of Valkey 9.2.
 package rdb

@@ -1,5 +1,5 @@
-// Package rng is the only reader of chance in the project: seeded streams that
-// a test can repeat, and unguessable bytes for identifiers.
+// Package rng is the project's only source of randomness. It provides seeded streams
+// that tests can repeat, and unguessable bytes for identifiers.
 package rng
 
 import (

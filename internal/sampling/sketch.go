@@ -1,7 +1,6 @@
-// Package sampling knows the keys that stand out: which are used most, and which are
-// the largest. It learns that from samples, taken all the time at a cost that nobody
-// notices: of one in some hundred commands, and of a walk over the keys that takes its
-// time.
+// Package sampling finds the most used keys and the largest keys. It samples
+// continuously at negligible cost: one command in a few hundred, and a slow background
+// scan of the keys.
 package sampling
 
 import "slices"

@@ -1,5 +1,5 @@
-// Package server builds a server from its parts and owns its life: start, work
-// that is due from time to time, and stop.
+// Package server assembles a server from its parts and runs its startup, periodic work
+// and shutdown.
 package server
 
 import (

@@ -1,9 +1,9 @@
-// Package snapshot turns a cut of the keyspace into the bytes of an RDB file,
-// and such a file into keys.
+// Package snapshot writes a cut of the keyspace as an RDB file, and loads such a file
+// back into the keyspace.
 //
-// One mechanism serves SAVE, BGSAVE and the rewrite of the append-only file (and
-// later full syncs and slot migration): whoever wants a snapshot makes the cut
-// with the two Savers of an Encoder and walks it into an rdb.Writer.
+// One mechanism serves SAVE, BGSAVE and AOF rewrites, and is meant for full syncs and
+// slot migration too. The caller starts a cut with an Encoder's two Savers, and walks
+// it into an rdb.Writer.
 package snapshot
 
 import (

@@ -1,9 +1,9 @@
-// Package testkit is the rig that tests share. It starts servers as processes
-// of their own (ours, or the real Valkey that ours is compared with), talks to
-// them byte for byte, and runs scripts of commands with recorded replies.
+// Package testkit is the shared test rig. It starts Sigrun or a real Valkey as a
+// separate process, talks to it byte for byte, and runs scripts of commands with
+// recorded replies.
 //
-// Its RESP reader is its own on purpose: the rig must not trust the code that
-// it tests. For the same reason it imports nothing of the server.
+// The rig must not trust the code under test. It therefore has its own RESP reader and
+// imports nothing from the server.
 //
 // Environment:
 //

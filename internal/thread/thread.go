@@ -1,7 +1,7 @@
-// Package thread asks the system for what Go's scheduler has no words for: a lock whose
-// waiters the kernel wakes, and threads that are in a hurry or have time.
+// Package thread provides what Go's scheduler does not: a lock whose waiters the kernel
+// wakes directly, and thread priorities.
 //
-// On systems other than Linux it does what the standard library can.
+// Outside Linux it falls back on the standard library.
 package thread
 
 import "sync/atomic"

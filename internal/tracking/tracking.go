@@ -1,27 +1,28 @@
-// Package tracking knows which clients may hold which keys in a cache of their
-// own (CLIENT TRACKING), so that they can be told when a key changes. It knows
-// neither connections nor replies, only clients by their ids.
+// Package tracking records which clients may have cached which keys (CLIENT TRACKING),
+// so that they can be notified when a key changes. It knows clients only by ID, and
+// nothing of connections or replies.
 //
 //	Table ── 16 stripes, by the hash of the key, each a lock, a heap and a table:
-//	         key ──▶ ids of those who have read it, 8 bytes each
-//	      ── Clients: id ──▶ *Client, what was said with CLIENT TRACKING
+//	         key ──▶ IDs of the clients that read it, 8 bytes each
+//	      ── Clients: id ──▶ *Client, the options of CLIENT TRACKING
 //	      ── prefixes: "user:" ──▶ clients in broadcasting mode
 //
-// Who reads a key is remembered under its name, whatever the database, until the
-// key changes: then its entry is taken out, and all in it are told, once. So a
-// client that is gone, or tracks no more, leaves ids behind that name nobody; they
-// go with their entries. Entries lie off the Go heap.
+// A client that reads a key is recorded under the key's name, regardless of the
+// database. When the key changes, its entry is removed and each client in it is
+// notified once. A client that disconnects or stops tracking leaves stale IDs, which
+// disappear with their entries. Entries live off the Go heap.
 //
-// A client in broadcasting mode leaves nothing behind when it reads. What changes
-// is gathered by who changes it (Changes), and told at the end of its turn.
+// Reads by a client in broadcasting mode are not recorded. Instead, each writer
+// collects the keys that it changes (Changes) and announces them at the end of its
+// turn.
 //
 // # Invariants
 //
-//  1. An entry is made, and taken out, by who has entered the shard of its key: so
-//     whoever changes the key after a read finds the reader. Only Evict takes one
-//     out without that, and tells the same as a change would.
-//  2. Ids are never used twice.
-//  3. Counts are exact when nobody is at work.
+//  1. An entry is added or removed only with its key's shard entered, so a write after
+//     a read always finds the reader. Evict is the exception, and it sends the same
+//     notification as a change.
+//  2. IDs are never reused.
+//  3. Counts are exact whenever no operation is in progress.
 package tracking
 
 import (

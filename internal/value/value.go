@@ -1,12 +1,10 @@
-// Package value is the door for values of every type: one Class per type says
-// how its values are named, freed, copied, saved, loaded and digested. The
-// keyspace holds records and calls the class of their kind; it knows no type by
-// itself.
+// Package value is the common interface of all data types. Each type has a Class that
+// names, frees, copies, saves, loads and digests its values. The keyspace knows no
+// type: it holds records and calls the class of each record's kind.
 //
-// A value lives in its record (dict.Rec): strings entirely, up to a size;
-// larger strings and all other types in blocks that the record refers to.
-// Adding a type means a package under types that registers its Class, its structure
-// under ds and its family of commands.
+// A short string is stored inside its record (dict.Rec). Longer strings and all other
+// types are stored in blocks that the record refers to. A new type needs a structure
+// under ds, a package under types that registers its Class, and a family of commands.
 package value
 
 import (

@@ -1,6 +1,6 @@
-// Package version owns the names and versions that the server gives itself.
-// Clients and tools refuse to work with servers that they don't know, so it
-// answers with those of the Valkey whose behaviour it has.
+// Package version owns the names and versions that the server reports. Clients and
+// tools reject servers that they don't recognize, so Sigrun reports the Valkey version
+// whose behaviour it matches.
 package version
 
 const (

@@ -1,14 +1,14 @@
-// Package vfs is the only door to files in the project. Everything that reads
-// or writes a file is given an FS, so that a test can hold the files in memory,
-// make a chosen operation fail, or cut the power between any two operations.
+// Package vfs is the project's only way to access files. Other packages take an FS, so
+// a test can keep files in memory, make a chosen operation fail, or cut the power
+// between any two operations.
 //
-// There are three of them: OS is the machine's, Mem lives in memory and knows
-// what would survive a power cut (CrashClone), Faulty wraps another and fails
+// There are three implementations. OS uses real files. Mem keeps files in memory and
+// tracks what would survive a power cut (CrashClone). Faulty wraps another FS and fails
 // on demand.
 //
-// Paths use the separator of the machine; Mem takes both. Every error is an
-// *fs.PathError or an *os.LinkError in its chain and so names operation and
-// path; compare with ErrNotExist and the like through errors.Is.
+// Paths use the operating system's separator; Mem accepts both kinds. Every error has
+// an *fs.PathError or an *os.LinkError in its chain, so it names the operation and the
+// path. Use errors.Is to test for ErrNotExist and the like.
 package vfs
 
 import (

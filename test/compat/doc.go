@@ -1,6 +1,6 @@
-// Package compat compares sigrun with the real Valkey: the same commands go to
-// both, live, and the replies must be the same bytes, in RESP2 and in RESP3;
-// after each conversation both must hold the same data, by DEBUG DIGEST.
+// Package compat compares Sigrun with a real Valkey. It sends the same commands to both
+// and requires identical replies, in RESP2 and RESP3. After each conversation, DEBUG
+// DIGEST must show that both hold the same data.
 //
 // Where the commands come from:
 //
@@ -13,16 +13,17 @@
 //     value, each command with each number of arguments;
 //   - COMMAND DOCS of the real server: every number that it knows of meets the
 //     extremes, whether or not a grammar has it (extremes_test.go);
-//   - scripts in testdata, for what no grammar says;
+//   - scripts in testdata, for what the grammar cannot express;
 //   - what was reported as a flaw of Redis or Valkey (cve_test.go);
-//   - streams after which ours, and then the real server, load the log of ours
+//   - streams after which Sigrun, and then Valkey, load Sigrun's AOF
 //     (replay_test.go).
 //
-// What cannot be equal byte by byte (times, ids, the order of a hash table) is
-// compared by a rule of rules.go, never left out. What is meant to differ stands
-// in differences.go with its reason, and so does what is not there yet.
+// Some replies cannot be identical, such as times, IDs and hash table order. They are
+// compared by a rule in rules.go, never skipped. differences.go lists the intended
+// differences and the missing features, with reasons.
 //
-// `make compat` runs it; -rapid.checks=N makes more streams of each group,
-// -commands=N as many as have N commands together, and -rapid.seed=N repeats those
-// of a failure: `go test ./test/compat -run TestStreams/list -commands 100000`.
+// `make compat` runs the comparison. -rapid.checks=N sets the number of streams per
+// group, -commands=N runs streams until they total N commands, and -rapid.seed=N
+// repeats a failure. For example: `go test ./test/compat -run TestStreams/list
+// -commands 100000`.
 package compat

@@ -1,8 +1,8 @@
-// Package faults breaks a server while clients work with it, starts it again,
-// and compares what is left with what the clients were told.
+// Package faults breaks a server while clients use it, restarts it, and compares the
+// surviving data with the replies that the clients received.
 //
-// Every writer uses keys of its own, numbered, each once: after the restart the
-// history of each connection and the data say together
+// Each writer has its own numbered keys and writes each one once. After the restart,
+// comparing each connection's history with the data gives five counts:
 //
 //	lost   a write that was acknowledged and is not there
 //	seen   a value that a client has read and that is not there
@@ -10,38 +10,38 @@
 //	hole   a write that is there although an earlier one of its connection is not
 //	torn   a transaction of which only a part is there
 //
-// and all five have to be 0. A write without an answer may be either.
+// All five must be 0. A write that got no reply may be present or absent.
 //
 //	P1  the process is killed, appendfsync always
 //	P2  the process is killed, appendfsync everysec
 //	P3  the power is cut, appendfsync always
 //	P4  the power is cut, appendfsync everysec, or snapshots alone: what is lost
-//	    is an end of what was written, with everysec at most two seconds, and of
+//	    is a suffix of what was written, with everysec at most two seconds, and of
 //	    snapshots the last one that was reported is there, whole
 //	P5  the disk is full, everysec: writes are refused and reads served, snapshot,
 //	    rewrite and CONFIG REWRITE fail without a trace, and all goes on by itself
 //	    once there is room; always: the server ends, and has acknowledged nothing
 //	    that it could not write
 //	P6  each call to the file system in the source fails once, found by their types
-//	    and by the ways that led to them
+//	    and by their call paths
 //	P7  a sync fails once: what it may have lost is never said to be durable
-//	P8  the disk stands still: all clients go on as soon as it works again; syncs
+//	P8  the disk hangs: all clients go on as soon as it works again; syncs
 //	    are slow: they delay nobody
-//	P9  the log is cut off anywhere: it is loaded up to there, or refused
-//	P10 bits of the log and of its manifest are flipped: damage to its form is refused
+//	P9  the AOF is truncated anywhere: it is loaded up to there, or refused
+//	P10 bits of the AOF and its manifest are flipped: structural damage is refused
 //	P12 the process is killed in CONFIG REWRITE: the file is the old or the new one
 //
-// P3 to P5 and P8 use an ext4 file system of their own, on a loop device: that takes
-// Linux and the rights to mount. Where they are missing the test is skipped, and
-// its name and the reason are told with -v, by `make test` and by `make faults`; with
-// SIGRUN_FAULTS_REQUIRED=1 it fails.
+// P3 to P5 and P8 mount their own ext4 file system on a loop device, which needs Linux
+// and permission to mount. Without these the test is skipped; -v, `make test` and `make
+// faults` report its name and the reason. With SIGRUN_FAULTS_REQUIRED=1 it fails
+// instead.
 //
-// P6 and P7 and the slow syncs use a build whose file system fails by the place that
-// a call comes from (testdata/inject.go).
+// P6, P7 and the slow syncs use a build that injects file system faults by call site
+// (testdata/inject.go).
 //
-// A rig that never saw a fault proves nothing, so each comes with a control: a server
-// that lacks the defence (lacks_test.go) and which must fail.
+// A rig that has never caught a fault proves nothing. Each test therefore has a
+// control: a server without the defence (lacks_test.go), which must fail.
 //
-// Flags: -kills is the number of kills for each mode, -seed repeats a run.
-// SIGRUN_FAULTS=all runs all there is, instead of a sample.
+// -kills sets the number of kills per mode, and -seed repeats a run. SIGRUN_FAULTS=all
+// runs the whole matrix instead of a sample.
 package faults

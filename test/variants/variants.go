@@ -1,7 +1,6 @@
-// Package variants builds servers whose source differs from the tree's in a few
-// places: controls, from which a defence was taken so that a test can be seen to
-// fail, and servers that are made to do what they seldom do by themselves. The
-// tree itself is not touched, and holds no code for tests.
+// Package variants builds servers from slightly patched source. Some are controls, with
+// a defence removed to show that a test can fail. Others force behaviour that is
+// normally rare. The source tree stays unchanged and needs no test hooks.
 package variants
 
 import (

@@ -1,8 +1,8 @@
-// Package aclcmd is ACL: it shows and changes the users, tells what was denied, and
-// keeps the users in files.
+// Package aclcmd implements ACL. It shows and changes users, reports denials, and
+// stores users in files.
 //
 //	aclcmd.go the commands
-//	show.go   GETUSER, LOG, DRYRUN and what else only looks
+//	show.go   GETUSER, LOG, DRYRUN and the other read-only subcommands
 //	store.go  where users are kept: lines of the config file, or a file of their own
 package aclcmd
 

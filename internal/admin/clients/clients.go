@@ -1,13 +1,13 @@
-// Package clients is the commands about connections: who a client is, which
-// protocol it speaks, and what one client may see of the others and do to them.
+// Package clients implements the connection commands. They set a client's identity and
+// protocol, and let it inspect and control other clients.
 //
 //	connection.go  PING, ECHO, SELECT, QUIT, RESET
 //	hello.go       HELLO and AUTH
-//	client.go      CLIENT about the own connection
+//	client.go      CLIENT subcommands for the caller's connection
 //	info.go        how CLIENT INFO and CLIENT LIST describe a connection
 //	filter.go      the filters of CLIENT LIST and CLIENT KILL
-//	others.go      CLIENT about other connections: LIST, KILL, PAUSE, UNBLOCK
-//	tracking.go    CLIENT TRACKING and what belongs to it
+//	others.go      CLIENT subcommands for other connections: LIST, KILL, PAUSE, UNBLOCK
+//	tracking.go    CLIENT TRACKING and related subcommands
 //	monitor.go     MONITOR
 package clients
 

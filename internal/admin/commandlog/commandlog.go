@@ -1,5 +1,5 @@
-// Package commandlog is COMMANDLOG and its older form SLOWLOG: the commands that
-// took long, and those with large requests or replies.
+// Package commandlog implements COMMANDLOG and its predecessor SLOWLOG. They list slow
+// commands, and commands with large requests or replies.
 package commandlog
 
 import (

@@ -1,9 +1,9 @@
-// Package commands is COMMAND with its subcommands: what clients and proxies
-// ask to learn which commands there are, how they are called and where their
-// keys stand. All of it is read from the command table.
+// Package commands implements COMMAND and its subcommands. Clients and proxies use them
+// to learn which commands exist, how to call them, and where their keys are. All
+// answers come from the command table.
 //
-// Commands are told in the order of the alphabet, where Valkey's order is that
-// of a hash table. Summaries, complexities and histories are Sigrun's own words.
+// Commands are listed alphabetically, whereas Valkey lists them in hash table order.
+// Summaries, complexities and histories are in Sigrun's own words.
 package commands
 
 import (

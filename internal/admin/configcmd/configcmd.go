@@ -1,5 +1,5 @@
-// Package configcmd is CONFIG: it reads and changes the settings of a running
-// server, writes them back into its file and resets what INFO counts.
+// Package configcmd implements CONFIG. It reads and changes a running server's
+// settings, writes them back to the config file, and resets the counters of INFO.
 package configcmd
 
 import (

@@ -1,4 +1,4 @@
-// Package dbcmd has the commands on whole databases: DBSIZE, FLUSHDB, FLUSHALL
+// Package dbcmd implements the commands on whole databases: DBSIZE, FLUSHDB, FLUSHALL
 // and SWAPDB.
 package dbcmd
 

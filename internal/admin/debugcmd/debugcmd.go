@@ -1,5 +1,5 @@
-// Package debugcmd is DEBUG: what those who test the server and its data need.
-// Its words are rows of a table.
+// Package debugcmd implements DEBUG, which tests use to inspect and control the server.
+// Each subcommand is a row in a table.
 package debugcmd
 
 import (

@@ -1,5 +1,5 @@
-// Package hotkeys is HOTKEYS and BIGKEYS, commands of Sigrun's own: the keys that stand
-// out, as package sampling has found them. Nothing is searched for when they are asked.
+// Package hotkeys implements Sigrun's commands HOTKEYS and BIGKEYS. They report what
+// package sampling has already found, and do no searching themselves.
 package hotkeys
 
 import (

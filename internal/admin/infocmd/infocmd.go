@@ -1,10 +1,9 @@
-// Package infocmd is INFO: a report on the server in sections of fields. Sections
-// and fields are rows of tables (sections_*.go) in Valkey's order and with its
-// names; fields about what Sigrun doesn't have say so with 0.
+// Package infocmd implements INFO. Sections and fields are rows in tables
+// (sections_*.go), with Valkey's names and order. Fields for features that Sigrun lacks
+// report 0.
 //
-// A section of our own, Sigrun, is told only when it is asked for by its name
-// or with "everything", so that whoever parses the usual report finds nothing
-// unexpected in it.
+// The extra section Sigrun appears only when requested by name or with "everything", so
+// parsers of the default report find nothing unexpected.
 package infocmd
 
 import (

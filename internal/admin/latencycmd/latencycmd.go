@@ -1,5 +1,5 @@
-// Package latencycmd is LATENCY: how the times of commands are spread, and what took
-// longer than the setting latency-monitor-threshold allows.
+// Package latencycmd implements LATENCY. It reports the latency distribution of
+// commands, and the events that exceeded latency-monitor-threshold.
 package latencycmd
 
 import (

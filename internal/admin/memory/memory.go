@@ -1,4 +1,5 @@
-// Package memory is MEMORY: how much of it keys take, and the server as a whole.
+// Package memory implements MEMORY, which reports the memory usage of keys and of the
+// whole server.
 package memory
 
 import (

@@ -1,10 +1,12 @@
-// Package migratecmd is MIGRATE: keys that go to another server.
+// Package migratecmd implements MIGRATE, which moves keys to another server.
 //
-// The other server may be slow or dead, and no loop waits for it. The values are taken as DUMP gives them, under the locks
-// of their shards, and sent by a goroutine while the client waits as one does for BLPOP. When all is stored there, the
-// command runs again: what has not changed since is deleted here. What has changed is sent once more, replacing what is
-// there, for a number of times; then under the locks, so that it ends. Within a transaction or a script, which nothing may
-// come between, all is sent under the locks.
+// The target may be slow or dead, so loops avoid waiting for it. The command serializes
+// the values as DUMP does, with their shards locked. A goroutine then sends them while
+// the client blocks, as in BLPOP. Once the target has stored them, the command runs
+// again. It deletes the keys that are unchanged and resends the others, replacing the
+// target's copies. After a few attempts it sends with the shards locked, so that it is
+// sure to finish. A transaction or script must be atomic, so there the shards stay
+// locked throughout.
 package migratecmd
 
 import (

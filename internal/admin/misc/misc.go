@@ -1,5 +1,5 @@
-// Package misc has commands that tell one small thing: TIME, ROLE and LOLWUT;
-// and MODULE.
+// Package misc implements small commands that fit nowhere else: TIME, ROLE, LOLWUT and
+// MODULE.
 package misc
 
 import (

@@ -1,6 +1,6 @@
-// Package savecmd has the commands that save data and stop the server: SAVE,
-// BGSAVE, BGREWRITEAOF, LASTSAVE and SHUTDOWN; and WAIT and WAITAOF, which wait
-// until data are safe.
+// Package savecmd implements the commands that save data and stop the server: SAVE,
+// BGSAVE, BGREWRITEAOF, LASTSAVE and SHUTDOWN. It also implements WAIT and WAITAOF,
+// which block until writes are safe.
 package savecmd
 
 import (

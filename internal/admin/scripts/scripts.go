@@ -1,16 +1,19 @@
-// Package scripts is EVAL, SCRIPT, FUNCTION and FCALL: users' Lua code, run by internal/lua in a transaction over all shards, so
-// that keys need not be declared and a script is atomic.
+// Package scripts implements EVAL, SCRIPT, FUNCTION and FCALL on top of internal/lua. A
+// script runs in a transaction over all shards, so it is atomic and need not declare
+// its keys.
 //
 //	scripts.go    the engine, its cache and its states
 //	eval.go       EVAL and SCRIPT
-//	functions.go  FCALL and FUNCTION; libraries themselves are kept by who saves them
+//	functions.go  FCALL and FUNCTION; package persist keeps the libraries' sources
 //	run.go        one run, from the first line's flags to the reply
 //	api.go        what scripts call: the table redis, also called server
 //	convert.go    replies into values and values into replies
 //
-// Scripts of EVAL share one Lua state and functions another. What users could change in them for each other is read-only.
-// Only one script runs at a time: everything here belongs to whoever has entered all shards. One that takes longer than
-// busy-reply-threshold yields every now and then (exec.Script.Yield), so that others are told to wait, and may stop it.
+// EVAL scripts share one Lua state, and functions share another. Anything through which
+// scripts could affect each other is read-only. Only one script runs at a time: all
+// state here belongs to the goroutine that has entered all shards. A script that
+// exceeds busy-reply-threshold yields regularly, so that other clients get a BUSY reply
+// and can kill it.
 package scripts
 
 import (

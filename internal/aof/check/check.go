@@ -1,9 +1,8 @@
-// Package check examines append-only files without running their commands, and
-// shortens damaged ones if it is told to. It reports like valkey-check-aof: a
-// single file, old or new, or all files of a manifest, each up to where it is
-// sound.
+// Package check examines AOFs without executing their commands, and truncates damaged
+// ones on request. It takes a single file or a manifest. Like valkey-check-aof, it
+// reports how far each file is valid.
 //
-// A file holds an RDB preamble, or not, and then commands and annotations:
+// A file holds an optional RDB preamble, followed by commands and annotations:
 //
 //	REDIS... or VALKEY...   everything up to the snapshot's own end
 //	#TS:1700000000          an annotation: a line of text

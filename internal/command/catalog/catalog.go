@@ -1,11 +1,9 @@
-// Package catalog holds the facts of every command as one row each: arity,
-// flags, categories, keys and the description that COMMAND DOCS gives. A row
-// whose command has no handler in any family is not served.
+// Package catalog describes each command in one row: arity, flags, categories, keys,
+// and the documentation for COMMAND DOCS. A command without a handler is not served.
 //
-// There is a file for each group of commands. A row states only what can't be
-// told from the rest of it: the group comes from the list in which it stands,
-// and the categories that follow from flags (see implied) are added when the
-// rows are first asked for.
+// Each group of commands has its own file. A row omits whatever can be derived. Its
+// group comes from the list that holds it, and the categories that follow from its
+// flags (see implied) are added on first use.
 package catalog
 
 import (

@@ -1,13 +1,12 @@
-// Package bitmap works on strings of bits that lie in bytes, the first bit of a
-// string being the most significant one of its first byte:
+// Package bitmap treats byte slices as strings of bits. Bit 0 is the most significant
+// bit of the first byte:
 //
 //	byte     0                 1
 //	bits    |0 1 2 3 4 5 6 7| 8 9 10 11 …
 //	value   |128 64 … 2 1   | 128 …
 //
-// Its functions change bytes in place and keep nothing. Positions count bits
-// from 0. All loops go through whole words of 64 bits; a bit costs as little as
-// the memory allows.
+// The functions work in place and retain nothing. Positions are in bits and start at 0.
+// All loops process whole 64-bit words, so they run at memory speed.
 package bitmap
 
 import (

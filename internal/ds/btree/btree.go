@@ -1,7 +1,6 @@
-// Package btree is the order of a large sorted set: a counted B+tree of
-// references to its members' records (dict.Rec), ordered by score and then by
-// member. It lies off the Go heap and holds no pointers; the records are the
-// caller's.
+// Package btree orders a large sorted set. It is a counted B+tree of references to the
+// members' records (dict.Rec), sorted by score and then by member. It lives off the Go
+// heap and holds no pointers. The caller owns the records.
 //
 //	inner   n u16, room u16, 4 unused     leaf   base u64
 //	        ┌ key of the first element u64       n u16, room u16, shift u8, width u8
@@ -9,16 +8,16 @@
 //	        └ its ref 40 b. │ count, high  room × ┤
 //	          24 bytes a child                    └ delta, width bytes
 //
-// A score is compared by its Key, an integer that orders as scores do. A leaf
-// packs keys as base + delta<<shift: neighbours are close to each other, and the
-// keys of whole numbers end in zeros, so two to five bytes do for most. Members
-// are looked at (a cache miss each) only to tell equal keys apart. Ranks come
-// from the counts in inner nodes.
+// Scores are compared by their Key, an integer that sorts as the score does. A leaf
+// packs keys as base + delta<<shift. Neighbouring keys are close, and the keys of whole
+// numbers end in zeros, so most fit in two to five bytes. Reading a member costs a
+// cache miss, so members are read only to break ties. Ranks come from the counts in
+// inner nodes.
 //
-// Blocks have just the room that their entries need, and a sixteenth (small ones
-// a quarter): so a tree fills its memory however it was built. A node that overflows is split in
-// halves, or, if it grew at its end, left full; one that falls below a quarter
-// is joined with a neighbour, or takes from it.
+// A block has only a sixteenth more room than its entries need (a quarter more if it is
+// small), so a tree is compact whatever the insertion order. A node that overflows
+// splits in half, or stays full if it grew at its end. A node that falls below a
+// quarter merges with a neighbour or borrows from it.
 //
 // Invariants: (1) an inner node has the key and the ref of the first element of
 // each child, and the number of elements below it; (2) all leaves are equally

@@ -1,6 +1,6 @@
-// Package dict is the hash table of the server: the keys of a shard, the fields of a
-// large hash, the members of a large set or sorted set. All of it lies off the Go heap and
-// holds no pointers.
+// Package dict is the server's hash table. It holds the keys of a shard, the fields of
+// a large hash, and the members of a large set or sorted set. It lives entirely off the
+// Go heap and holds no pointers.
 //
 //	Dict       directory             segment: 1 to 32 buckets of 64 bytes
 //	 root ───► 2^depth entries ────► ┌──────────┬─────────┬──────┐
@@ -8,34 +8,32 @@
 //	           ref depth buckets     │  5 bytes │ 1 byte  │ 4 B  │
 //	           count, min. expiry    └──────────┴─────────┴──────┘
 //
-// A ref names a record (see Rec), which holds key and value. The table is
-// ordered by hash: the top bits choose the directory entry, the next 16 the
-// bucket (scaled to however many the segment has), so that segments, buckets
-// and scan cursors are all ranges of the same line of hash values. A segment
-// deeper than the directory's depth fills several entries; only the first of
-// them (the canonical one) holds its count and its earliest expiry.
+// A ref points to a record (see Rec), which holds the key and the value. The table is
+// ordered by hash. The top bits select the directory entry, and the next 16, scaled to
+// the segment's size, select the bucket. Segments, buckets and scan cursors thus all
+// describe ranges of hash values. A segment shallower than the directory spans several
+// entries. Only the first of them, the canonical entry, holds its count and its
+// earliest expiry.
 //
-// A segment grows when it holds about ten records per bucket: it is built
-// anew a fifth to a half larger, or split in two when that takes more than 32
-// buckets. So growth costs some microseconds at a time, never a rehash of
-// the table, and the load stays between 80 and 100 % of the slots. What doesn't
-// fit a bucket goes to a chain of small children (4 refs in 32 bytes), to which
-// the bucket's tenth ref then points.
+// A segment grows when it holds about ten records per bucket. It is rebuilt a fifth to
+// a half larger, or split in two if that would exceed 32 buckets. Each step takes a few
+// microseconds, the table as a whole is never rehashed, and 80 to 100 % of the slots
+// stay in use. A full bucket overflows into a chain of small children (4 refs in 32
+// bytes), linked from its tenth ref.
 //
-// Scanning needs no state: a cursor is a position on the line of hash values. A
-// call visits the bucket whose range holds the position and returns the end of
-// that range. A record never changes its hash, so whatever is there from the
-// beginning to the end of a scan is visited, however the table grew or shrank
-// in between.
+// Scans are stateless: a cursor is a hash value. Each call visits the bucket whose
+// range contains the cursor, and returns the end of that range. A record's hash never
+// changes, so a scan visits every record that exists throughout it, even if the table
+// grows or shrinks.
 //
-// Invariants: (1) a record hangs in the bucket of its hash, once; (2) tag 0
-// marks an empty slot and tag 1 none, and no slot of a chained bucket or of a child but the
-// first one is empty; (3) canonical entries count their segment's records, and
-// their earliest expiry is not later than that of any record in it, nor than
-// when anything within one of KindTimed expires.
+// Invariants: (1) a record appears once, in the bucket of its hash; (2) tag 0 marks an
+// empty slot and no record has tag 1; a chained bucket has no empty slot, nor has any
+// child but the first; (3) a canonical entry counts its segment's records, and its
+// earliest expiry is no later than that of any record in the segment, or of any element
+// of a KindTimed record.
 //
-// Find, Insert and Delete cost O(1), a rebuild O(320). Not safe for concurrent
-// use, but for the Touch functions, whose result doesn't matter.
+// Find, Insert and Delete cost O(1), and a rebuild O(320). A Dict is not safe for
+// concurrent use, except for the Touch functions, which only prefetch.
 package dict
 
 import (

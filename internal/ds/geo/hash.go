@@ -1,20 +1,19 @@
-// Package geo is places on the earth as sorted sets hold them: a place is a
-// number of 52 bits, the score of its member.
+// Package geo encodes locations for sorted sets. A location is a 52-bit geohash, stored
+// as its member's score.
 //
-// The world between 85 degrees south and north is halved 26 times by longitude
-// and by latitude in turn; each time a bit tells the half. So the first 2n bits
-// of a number name a cell, one of 4^n, in which the place lies, and all places of
-// a cell are neighbours in the order of numbers:
+// The world between 85 degrees south and north is halved 26 times by longitude and by
+// latitude in turn, and each bit selects one half. The first 2n bits therefore identify
+// one of 4^n cells, and the locations in a cell form one range of scores:
 //
 //	bits 51 50 49 48 … 1 0     a place, Steps pairs of bits: longitude, latitude
 //	bits  1  0                 its cell at step 1, one of four
 //
-// A search covers its shape with a cell and those of its eight neighbours that
-// the shape may reach, and looks at each place in them.
+// A search covers its shape with one cell and those of the eight neighbours that the
+// shape may reach. It then tests each location in these cells.
 //
-// Distances are along great circles of a sphere. They are the numbers that exact
-// sines give, as those of C libraries nearly do: clients see them, and the order
-// of close places hangs on them. See trig.go.
+// Distances follow great circles on a sphere. Clients see them, and the order of nearby
+// locations depends on them. To match C libraries, they use more accurate sines than
+// those of package math. See trig.go.
 package geo
 
 // Steps is how often the world is halved in each direction.

@@ -1,7 +1,6 @@
-// Package hll counts the distinct elements of a set approximately: HyperLogLogs
-// as Valkey stores them in strings, byte for byte. An element is hashed; the hash
-// names one of 16384 registers and a rank, and the register keeps the largest rank
-// that it has seen.
+// Package hll estimates the number of distinct elements with HyperLogLogs, in exactly
+// the format that Valkey stores in strings. An element's hash gives a rank and selects
+// one of 16384 registers. Each register keeps the highest rank that it has seen.
 //
 //	 0      4    5        8                16
 //	+------+----+--------+----------------+------------+
@@ -18,10 +17,9 @@
 //	01llllll llllllll   zeros   l+1 registers of 0, up to 16384
 //	1vvvvvll            value   l+1 registers of v+1
 //
-// Invariants of a sound sparse value: the runs cover exactly 16384 registers, and
-// no run is cut off. Bytes from outside need not be sound: Valid looks at the
-// header only, and everything that walks over runs reports ErrCorrupt and reads or
-// writes nothing beyond the value.
+// In a valid sparse value, the runs cover exactly 16384 registers and none is
+// truncated. Untrusted bytes may break this, and Valid checks only the header. Every
+// function that walks the runs therefore stays within bounds and reports ErrCorrupt.
 //
 // Adding costs O(1) for dense and O(runs) for sparse values, estimating O(registers).
 package hll

@@ -1,4 +1,4 @@
-// Package intset is a sorted set of integers in one run of bytes, the same as in
+// Package intset stores a sorted set of integers in one byte slice, in the format of
 // RDB files:
 //
 //	+-----------+------------+---------------------------+
@@ -8,9 +8,9 @@
 // Invariants: (1) width is 2, 4 or 8 bytes, grows with the integers and never
 // shrinks; (2) the integers strictly increase.
 //
-// Functions take the bytes of a set, behind which others may follow (the rest of
-// a block), and return exactly its own: in place if the capacity suffices, else
-// in a new slice. Find costs O(log n), Add and Remove O(n).
+// The functions accept trailing bytes after the set, such as the rest of a block, and
+// return only the set's own bytes. They work in place if the capacity suffices, and
+// allocate a new slice otherwise. Find costs O(log n); Add and Remove cost O(n).
 package intset
 
 import (

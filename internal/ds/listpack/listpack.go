@@ -1,5 +1,5 @@
-// Package listpack is a sequence of strings and integers in one run of bytes,
-// the same bytes as in an RDB file:
+// Package listpack stores a sequence of strings and integers in one byte slice, in the
+// format of RDB files:
 //
 //	+-----------+-----------+-------+-----+-------+------+
 //	| total u32 | count u16 | entry | ... | entry | 0xff |   little endian
@@ -14,21 +14,20 @@
 //	11110000 l u32             string of l bytes
 //	11110001 … 11110100        integer of 16, 24, 32, 64 bits, little endian
 //
-// back is the length of head and data in groups of 7 bits, the highest first;
-// all but the first have their top bit set, so that it is read backwards.
+// back is the length of head and data in groups of 7 bits, highest first. All groups
+// but the first have their top bit set, so it can be read backwards.
 //
-// Invariants: (1) total is the length of all of it; (2) count is the number of
-// entries, or 65535 if there may be more than fit; (3) a string that is the
-// decimal text of an integer is stored as that (entries from elsewhere may break
-// this, and are found and compared all the same).
+// Invariants: (1) total is the length of the whole listpack; (2) count is the number of
+// entries, or 65535 if it may be larger; (3) a string that spells a decimal integer is
+// stored as an integer. Listpacks from other programs may break (3); lookups and
+// comparisons still work on them.
 //
-// The functions are pure: a list is a []byte that may be longer than total, as
-// the view of a block is. What they return is cut to total. Those that change
-// it work in place if the capacity suffices, and behave like append otherwise:
-// the result may lie elsewhere. Going through costs O(1) per entry, reaching an
-// index O(entries), changing O(bytes behind).
+// The functions keep no state. They accept a slice that is longer than total, such as a
+// whole block, and return one of exactly that length. Changes behave like append: they
+// work in place if the capacity suffices, and reallocate otherwise. Iterating costs
+// O(1) per entry, indexing O(entries), and a change O(bytes after it).
 //
-// They trust the bytes; Valid tells whether bytes from outside can be trusted.
+// The functions trust their input. Check untrusted bytes with Valid first.
 package listpack
 
 import (

@@ -1,5 +1,5 @@
-// Package quicklist is a long list: a chain of nodes, each a listpack of some
-// kilobytes, or a single large element as it is.
+// Package quicklist stores a long list as a chain of nodes. Each node holds a listpack
+// of a few kilobytes, or one large element.
 //
 //	root:  head · tail · elements · nodes · bytes · index · fill · compress · epoch · frozen
 //	         │      │
@@ -9,26 +9,25 @@
 //	         ▼
 //	block: [free] listpack [free]     or     the bytes of the element
 //
-// The free space in front lets a list grow and shrink at its head without moving
-// entries; the offset says how long it is. Blocks double as they grow, up to the
-// size that the fill allows, and are cut to what they hold once another node
-// becomes the end.
+// The free space in front, whose length is the offset, lets a list grow and shrink at
+// its head without moving entries. A block doubles as it grows, up to the fill limit.
+// It is trimmed once its node is no longer at the end.
 //
-// How full nodes get, when they are split and merged, and which elements are
-// large follows Valkey, whose reports of nodes, and whose conversions to the
-// short form, hang on it: see fill.go. Nodes are never kept compressed, for all
-// that the depth of compression is remembered.
+// The rules for filling, splitting and merging nodes, and for large elements, follow
+// Valkey's (see fill.go). Clients can see them in node statistics and in conversions
+// back to a listpack. The compression depth is remembered, but nodes are never
+// compressed.
 //
-// A list can be saved as it was at one moment while it goes on changing: see
-// Frozen.
+// A snapshot can save a list while it keeps changing: see Frozen.
 //
-// Invariants: (1) elements and nodes of the root are what the chain holds; (2) no
-// node is empty; (3) bytes is the size of all blocks but the root's and the index's; (4) unless the
-// list is frozen all nodes have the root's epoch.
+// Invariants: (1) the root's counts of elements and nodes match the chain; (2) no node
+// is empty; (3) bytes is the size of all blocks except the root and the index; (4) all
+// nodes have the root's epoch, unless the list is frozen.
 //
-// Costs: O(1) at the ends; O(nodes) from the nearer end to an index, but O(log nodes)
-// where one has been asked for before and only the ends have changed since, see index;
-// O(node) to insert or delete. Not safe for concurrent use, nor is reading.
+// Operations at the ends cost O(1). Reaching a position costs O(nodes) from the nearer
+// end. After one such lookup it costs O(log nodes), as long as only the ends change
+// (see index). Inserting or deleting costs O(node size). A list is not safe for
+// concurrent use, even by readers.
 package quicklist
 
 import (

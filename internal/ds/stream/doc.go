@@ -1,5 +1,5 @@
-// Package stream is a log of entries by ID with the groups of consumers that
-// read it, in blocks outside the Go heap.
+// Package stream stores a stream's entries, ordered by ID, and its consumer groups in
+// blocks outside the Go heap.
 //
 //	root ─┬─ nodes      tree: ID of a block's first entry → block
 //	      │               block: the listpack of an RDB file, see below
@@ -8,34 +8,33 @@
 //	                  └─ consumers   list of blocks, by name
 //	                       consumer ── pending   tree: ID
 //
-// A block of entries is a listpack. Its head describes the first entry, the
-// master, whose ID is the key in the tree; other entries store what differs:
+// A block of entries is a listpack. Its header describes the first entry, the master,
+// whose ID is the block's key in the tree. Entries store only how they differ from the
+// master:
 //
 //	entries deleted n field₁ … fieldₙ 0
 //	flags ms seq value₁ … valueₙ elements            if the fields are the master's
 //	flags ms seq n field₁ value₁ … valueₙ elements   if not
 //
-// ms and seq are distances from the master's ID, modulo 2^64; elements is the
-// number of elements before it, for reading backwards. flags has bit 1 of an
-// entry that was deleted and is left where it is, and bit 2 of one with the
-// master's fields. A block whose last entry is deleted one by one goes with it.
+// ms and seq are offsets from the master's ID, modulo 2^64. elements counts the entry's
+// preceding listpack elements, for reading backwards. Flag 1 marks a deleted entry that
+// is left in place, and flag 2 an entry with the master's fields. Deleting a block's
+// last live entry frees the block.
 //
-// The trees are B+trees of blocks of up to 2 KiB, see tree. Appending costs
-// O(1): the root knows the last block, and trees split at their right edge so
-// that what grows at its end is full. An ID is found in O(log n) and a walk
-// through one block; groups and consumers in O(log n) comparisons of names, and
-// are added and removed in O(n) moves of 8 bytes.
+// The trees are B+trees with nodes of up to 2 KiB (see tree). Appending costs O(1),
+// because the root points to the last block. Trees split at their right edge, so
+// appending leaves full nodes. Finding an ID takes O(log n) plus a scan of one block.
+// Finding a group or consumer takes O(log n) name comparisons; adding or removing one
+// takes O(n) moves of 8 bytes.
 //
-// A stream can be saved as it was at one moment while it goes on changing: see
-// Frozen.
+// A snapshot can save a stream while it keeps changing: see Frozen.
 //
-// Invariants: (1) IDs increase strictly, within a block and from block to block,
-// and none is above the last ID; (2) the length is the sum of the entries of all
-// blocks; (3) the pending entries of a group are, each exactly once, those of
-// its consumers; (4) bytes is the sum of the sizes of all blocks, the root's
-// included, unless the stream is frozen.
+// Invariants: (1) IDs increase strictly, within and across blocks, and none exceeds the
+// last ID; (2) the length is the number of entries in all blocks; (3) a group's pending
+// entries are exactly those of its consumers, and each has one consumer; (4) bytes is
+// the size of all blocks, including the root, unless the stream is frozen.
 //
-// A Stream, Group, Consumer or Nack is a view: it dies when what it shows is
-// removed, and a Nack and what an Iter shows with any change of the stream.
-// Nothing here is safe for concurrent use.
+// Stream, Group, Consumer and Nack are views, valid until their object is removed. Any
+// change to the stream also invalidates a Nack and the results of an Iter. Nothing here
+// is safe for concurrent use.
 package stream

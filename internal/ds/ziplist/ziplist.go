@@ -1,6 +1,5 @@
-// Package ziplist reads the sequence of strings and integers that servers before
-// Redis 7.0 kept small collections in. Nothing makes one any more: what is read
-// becomes a listpack.
+// Package ziplist reads the format in which servers before Redis 7.0 stored small
+// collections. Sigrun never writes ziplists; it converts them to listpacks.
 //
 //	+-----------+----------+-----------+-------+-----+-------+------+
 //	| total u32 | last u32 | count u16 | entry | ... | entry | 0xff |   little endian

@@ -1,10 +1,9 @@
-// Package bitmaps holds the commands that take strings for strings of bits:
-// GETBIT, SETBIT, BITCOUNT, BITPOS, BITOP, BITFIELD.
+// Package bitmaps implements the commands that treat strings as bit arrays: GETBIT,
+// SETBIT, BITCOUNT, BITPOS, BITOP and BITFIELD.
 //
-// There is a file for each command or small group: its parsed form, its parser
-// and its handler. The bits themselves are the business of ds/bitmap. Nothing
-// here allocates but for errors and very long command lines, and a string that
-// has the size it needs is changed where it is.
+// Each command or small group has a file with its parsed form, parser and handler.
+// ds/bitmap does the bit operations. Handlers allocate only for errors and very long
+// commands, and change a string in place if it is long enough.
 package bitmaps
 
 import (

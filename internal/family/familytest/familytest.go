@@ -1,6 +1,5 @@
-// Package familytest runs commands of families as the server does, but without
-// one: a table of the families under test, a keyspace, and what a command
-// replies, logs and tells, for tests to look at.
+// Package familytest runs command handlers without a server. It provides a command
+// table and a keyspace, and captures each command's reply, effects and keyspace events.
 package familytest
 
 import (

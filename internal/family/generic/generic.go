@@ -1,8 +1,7 @@
-// Package generic holds the commands that work on keys of any type: whether
-// they are there, when they expire, where they are, how they are held.
+// Package generic implements the commands for keys of any type, such as those that
+// find, expire, move and inspect them.
 //
-// What depends on the type is asked of the value's class; no type is known
-// here but by name.
+// It knows types only by name, and leaves type-specific work to the value's class.
 package generic
 
 import (

@@ -1,7 +1,7 @@
-// Package geo holds the commands that keep places in sorted sets and search them.
+// Package geo implements the commands that store and search locations in sorted sets.
 //
-// A place is a member whose score is the number of its cell (see ds/geo). All
-// searches, old and new, are one parsed form: see search.go.
+// A location is a member whose score is its geohash (see ds/geo). All search commands,
+// old and new, parse into one form: see search.go.
 package geo
 
 import (

@@ -1,8 +1,7 @@
-// Package hashes holds the commands of the hash type.
+// Package hashes implements the hash commands.
 //
-// There is a file for each command or small group. What a hash is made of, and
-// which of its fields are dead, is the business of types/hash; here is what
-// commands make of it: replies, events, and what goes into the log. Replies go
+// Each command or small group has its own file. types/hash stores the fields and knows
+// which have expired; this package produces the replies, events and effects. Replies go
 // straight from the hash to the reply buffer.
 package hashes
 

@@ -1,11 +1,9 @@
-// Package hyperloglogs holds the commands that count distinct elements
-// approximately: PFADD, PFCOUNT, PFMERGE, and two for tests of them, PFDEBUG and
-// PFSELFTEST.
+// Package hyperloglogs implements PFADD, PFCOUNT and PFMERGE, and the test commands
+// PFDEBUG and PFSELFTEST.
 //
-// A HyperLogLog is a string. Its bytes are the business of ds/hll and the same as
-// Valkey's, so that a value made by one goes on in the other. Dense values are
-// changed where they are; sparse ones, which are short and change their size, in
-// a buffer.
+// A HyperLogLog is a string in Valkey's format (see ds/hll), so either server can use
+// the other's values. Dense values change in place. Sparse values are short and change
+// size, so they are edited in a buffer.
 package hyperloglogs
 
 import (

@@ -1,8 +1,8 @@
-// Package lists holds the commands of the list type.
+// Package lists implements the list commands.
 //
-// There is a file for each small group. A handler's name is run and the command's
-// name. Elements go straight from the list to the reply buffer; nothing here
-// allocates but for errors, long elements that move, and waiting.
+// Each small group of commands has its own file, and the handler of command X is runX.
+// Elements go straight from the list to the reply buffer. Handlers allocate only for
+// errors, for moving long elements, and for blocking.
 package lists
 
 import (

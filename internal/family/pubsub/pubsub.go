@@ -1,6 +1,6 @@
-// Package pubsub holds the commands about channels: SUBSCRIBE and its like,
-// PUBLISH and SPUBLISH, PUBSUB. Who listens is the business of internal/pubsub;
-// what they do to the connection that calls them, of whoever executes them.
+// Package pubsub implements the SUBSCRIBE and PUBLISH commands and PUBSUB.
+// internal/pubsub tracks the subscriptions, and the executor changes the state of the
+// calling connection.
 package pubsub
 
 import (

@@ -1,8 +1,7 @@
-// Package sets holds the commands of the set type.
+// Package sets implements the set commands.
 //
-// There is a file for each command or small group. What a set is made of is the
-// business of types/set; here is what commands make of it: replies, events, and
-// what goes into the log.
+// Each command or small group has its own file. types/set stores the members; this
+// package produces the replies, events and effects.
 package sets
 
 import (

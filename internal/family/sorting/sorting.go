@@ -1,14 +1,11 @@
-// Package sorting holds SORT and SORT_RO, which answer with the elements of a list,
-// a set or a sorted set in an order of their own.
+// Package sorting implements SORT and SORT_RO for lists, sets and sorted sets.
 //
-// A command goes through four steps: parse (this file), load the elements as views
-// (elements.go), order them (order.go, radix.go), and answer or store, looking up
-// what GET asks for (output.go). pattern.go finds the keys and fields that BY and
-// GET name by a pattern. As these may be any, a command with such a pattern runs in
-// a transaction over all shards.
+// A command takes four steps: parse (this file), load the elements as views
+// (elements.go), sort them (order.go, radix.go), and reply or store, with the lookups
+// for GET (output.go). pattern.go resolves the patterns of BY and GET to keys and
+// fields. A pattern can name any key, so a command that has one enters all shards.
 //
-// What is worked on lies in a sorter, which is used again: small sorts don't
-// allocate.
+// The working memory belongs to a reusable sorter, so small sorts don't allocate.
 package sorting
 
 import (

@@ -1,4 +1,4 @@
-// Package streams holds the commands of the stream type.
+// Package streams implements the stream commands.
 //
 // There is a file for each command or small group: its parsed form, its parser
 // and its handler. Replies go straight from the blocks of a stream to the reply

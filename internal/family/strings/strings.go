@@ -1,9 +1,8 @@
-// Package strings holds the commands of the string type.
+// Package strings implements the string commands.
 //
-// There is a file for each command or small group: its parsed form, its parser
-// and its handler. A handler's name is run and the command's name. Replies go
-// straight from the record to the reply buffer; nothing here allocates but for
-// errors and rare options.
+// Each command or small group has a file with its parsed form, parser and handler. The
+// handler of command X is runX. Replies go straight from the record to the reply
+// buffer. Handlers allocate only for errors and rare options.
 package strings
 
 import (

@@ -1,9 +1,8 @@
-// Package zsets holds the commands of the type "zset".
+// Package zsets implements the sorted set commands.
 //
-// There is a file for each small group: its parsed form, its parser and its
-// handlers. Whatever selects members (ranks, scores, names) becomes a span of
-// ranks, which is then read, counted or deleted. Replies go straight from the set
-// to the reply buffer.
+// Each small group of commands has a file with its parsed form, parser and handlers.
+// Every range, whether of ranks, scores or names, becomes a span of ranks, which is
+// then read, counted or deleted. Replies go straight from the set to the reply buffer.
 package zsets
 
 import (

@@ -1,9 +1,9 @@
-// Package check examines RDB files without loading them and reports like
-// valkey-check-rdb: what stands at which offset, what is wrong and what was
-// being read then, and how much was found.
+// Package check examines RDB files without loading them. Like valkey-check-rdb, it
+// reports what is at each offset, any error and what was being read at the time, and
+// the totals.
 //
-// It walks over the same records as rdb.Load, but goes on where a server would
-// refuse: into files of other versions, over modules and functions.
+// It reads the same records as rdb.Load, but continues where a server would refuse: it
+// accepts other versions, and skips modules and functions.
 package check
 
 import (

@@ -1,5 +1,5 @@
-// Package hash is the type "hash": its forms, when one becomes another, the
-// expiry of fields, and how it is copied, saved, loaded and digested.
+// Package hash implements the hash type: its encodings and their conversions, field
+// expiry, and copying, saving, loading and digests.
 //
 //	kind           word of the record             fields
 //	KindHashPack   block of a listpack            short, few, none expires
@@ -8,21 +8,20 @@
 //
 //	root: | header of a dict.Dict, 32 bytes | bytes of the records u64 | due i64 |
 //
-// A field in a table is a record (dict.Rec) whose key is the field and whose
-// value is the value, in a block of its own if it is longer than value.MaxInline;
-// its expiry is the record's.
+// In a table, each field is a record (dict.Rec) that holds its name, value and expiry.
+// A value longer than value.MaxInline gets its own block.
 //
-// A hash only grows into larger forms, at the sizes of value.Limits, or when a
-// field gets an expiry: what is removed never makes a listpack of a table. When it
-// changes, clients see in OBJECT ENCODING: it must be where Valkey does it.
+// A listpack becomes a table when it exceeds value.Limits or a field gets an expiry.
+// Removing fields never converts it back. OBJECT ENCODING shows the conversion, so it
+// must happen at the same point as in Valkey.
 //
-// A field whose expiry has passed is dead: nothing finds it any more, but it
-// counts in Len until Expire takes it out, or Set overwrites it.
+// An expired field is dead: lookups do not find it, but Len counts it until Expire
+// removes it or Set overwrites it.
 //
-// Invariants: (1) a hash that a record holds has a field, dead or not; (2) a field
-// is there once; (3) the kind is KindHashTimed exactly while a field has an
-// expiry; (4) due is not later than the expiry of any field; (5) the bytes in the
-// root are those of the blocks of all records and long values.
+// Invariants: (1) a stored hash has at least one field, dead or alive; (2) fields are
+// unique; (3) the kind is KindHashTimed exactly when some field has an expiry; (4) due
+// is no later than any field's expiry; (5) the root's byte count is the size of the
+// blocks of all records and long values.
 package hash
 
 import (

@@ -1,17 +1,16 @@
-// Package list is the type "list": its two forms, when one becomes the other, and
-// how it is copied, saved, loaded and digested.
+// Package list implements the list type: its two encodings and their conversions, and
+// copying, saving, loading and digests.
 //
 //	kind          word of the record
 //	KindListPack  block of a listpack
 //	KindList      root block of a quicklist
 //
-// A list that is about to outgrow what list-max-listpack-size allows to one
-// listpack becomes a quicklist; one that has shrunk to a single node of half that
-// size becomes a listpack again. When it changes, clients see in OBJECT ENCODING:
-// it must be where Valkey does it.
+// A listpack that would exceed list-max-listpack-size becomes a quicklist. A quicklist
+// that shrinks to one node of half that size becomes a listpack again. OBJECT ENCODING
+// shows the conversions, so they must happen at the same points as in Valkey.
 //
-// Invariants: (1) a list that a record holds has an element; (2) what removes
-// elements leaves the form as it is until Shrink or the like is called.
+// Invariants: (1) a stored list is never empty; (2) removing elements keeps the
+// encoding until Shrink or a similar method is called.
 package list
 
 import (

@@ -1,5 +1,5 @@
-// Package set is the type "set": its three forms, when one becomes another, and
-// how it is copied, saved, loaded and digested.
+// Package set implements the set type: its three encodings and their conversions, and
+// copying, saving, loading and digests.
 //
 //	kind         word of the record             members
 //	KindSetInts  block of an intset             integers, few
@@ -8,16 +8,15 @@
 //
 //	root: | header of a dict.Dict, 32 bytes | bytes of the records u64 |
 //
-// A member in a table is a record of nothing but its key (dict.KindKey), of 24
-// bytes for members of up to 22, and takes about eight more in the table.
+// In a table, each member is a key-only record (dict.KindKey). A member of up to 22
+// bytes takes 24, plus about eight in the table.
 //
-// A set only grows into larger forms, at the sizes of value.Limits; what is
-// removed never changes the form. When it changes, clients see in OBJECT
-// ENCODING: it must be where Valkey does it.
+// A set converts to a larger encoding when it exceeds value.Limits, and never converts
+// back. OBJECT ENCODING shows the conversions, so they must happen at the same points
+// as in Valkey.
 //
-// Invariants: (1) a set that a record holds has a member; (2) an intset and a
-// table have a member once, and so has a listpack; (3) the bytes in the root are
-// those of the blocks of all records.
+// Invariants: (1) a stored set is never empty; (2) members are unique in every
+// encoding; (3) the root's byte count is the size of the blocks of all records.
 package set
 
 import (

@@ -1,6 +1,6 @@
-// Package stream makes streams values: how they are freed, copied, counted,
-// digested, saved and loaded. What they are made of is the business of ds/stream;
-// the record of a key holds the ref of a stream's root.
+// Package stream implements the stream type: freeing, copying, counting, digests,
+// saving and loading. ds/stream holds the data structure, and a key's record holds the
+// ref of its root.
 package stream
 
 import (

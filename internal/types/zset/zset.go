@@ -1,5 +1,5 @@
-// Package zset is the type "zset": its two forms, when one becomes the other,
-// and how it is copied, saved, loaded and digested.
+// Package zset implements the sorted set type: its two encodings and their conversion,
+// and copying, saving, loading and digests.
 //
 //	kind          word of the record             members
 //	KindZSetPack  block of a listpack            few: member, score, member, score … in order
@@ -7,20 +7,21 @@
 //
 //	root: | header of a dict.Dict | header of a btree.Tree | bytes of the records u64 |
 //
-// In the large form a member is a record whose payload is the score. The table
-// finds it by its name, the tree by its score or rank: both hold a ref to it.
+// In the large encoding, each member is a record whose payload is the score. Both the
+// table and the tree refer to it. The table finds it by name, and the tree by score or
+// rank.
 //
-// Scores are doubles, but for NaN. Members of equal score, and the two zeros are
-// equal, are ordered by their bytes. In a listpack a score that is a whole number
-// is an integer, so a negative zero is a zero there; any other is the shortest
-// text that reads back as the same number.
+// A score is any double except NaN. Members with equal scores sort by their bytes, and
+// -0 equals 0. A listpack stores whole scores as integers, so -0 becomes 0 there. It
+// stores other scores as the shortest text that parses back to the same number.
 //
-// A sorted set only grows into the large form, at the sizes of value.Limits. When
-// it does, clients see in OBJECT ENCODING: it must be where Valkey does it.
+// A sorted set converts to the large encoding when it exceeds value.Limits, and never
+// converts back. OBJECT ENCODING shows the conversion, so it must happen at the same
+// point as in Valkey.
 //
-// Invariants: (1) a sorted set that a record holds has a member; (2) a member is
-// there once, and members are in order; (3) table and tree of the large form have
-// the same records; (4) the bytes in the root are those of their blocks.
+// Invariants: (1) a stored sorted set is never empty; (2) members are unique and in
+// order; (3) the table and the tree hold the same records; (4) the root's byte count is
+// the size of those records' blocks.
 package zset
 
 import (

@@ -1,5 +1,5 @@
-// Command asynq puts github.com/hibiken/asynq to work: asynq URL. It has a client, a
-// server that works on the tasks, and a scheduler.
+// Command asynq exercises github.com/hibiken/asynq with a client, a task server and a
+// scheduler. Usage: asynq URL.
 package main
 
 import (

@@ -1,5 +1,5 @@
-// Command redsync puts github.com/go-redsync/redsync to work: redsync URL. Three
-// databases of one server are its three masters.
+// Command redsync exercises github.com/go-redsync/redsync, with three databases of one
+// server as its three masters. Usage: redsync URL.
 package main
 
 import (

@@ -1,6 +1,6 @@
-// Package rig is what the applications in Go share: running checks, comparing, and
-// asking for faults. The module is one of its own, so that what the applications need
-// stays out of the server's.
+// Package rig helps the Go test applications run checks, compare results and request
+// faults. They form a separate module, which keeps their dependencies out of the
+// server's.
 package rig
 
 import (
