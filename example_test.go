@@ -27,7 +27,7 @@ func Example() {
 	// Output: hello
 }
 
-// A test of what happens later need not wait for it.
+// A test can move the clock instead of waiting for a key to expire.
 func ExampleClock() {
 	ctx := context.Background()
 	clock := sigrun.NewClock(time.Now())

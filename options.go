@@ -18,38 +18,37 @@ import (
 	"sigrun/internal/vfs"
 )
 
-// Options say what a server is to be like. The zero value is a server in memory
-// without a socket.
+// Options configure a server. The zero value gives an in-memory server without a
+// socket.
 type Options struct {
-	// Addr is where to listen for TCP connections, such as "127.0.0.1:0" for a
-	// free port. Empty means nowhere.
+	// Addr is the TCP address to listen on. "127.0.0.1:0" picks a free port. If it is
+	// empty, the server does not listen on TCP.
 	Addr string
-	// UnixSocket is the path of a Unix socket to listen at. Empty means nowhere.
+	// UnixSocket is the path of a Unix socket to listen on, or empty for none.
 	UnixSocket string
-	// Dir is the folder of the data files, which must exist. Empty means that
-	// files are kept in memory and end with the server.
+	// Dir is the directory for the data files. It must exist. If Dir is empty, files are
+	// kept in memory and are lost when the server stops.
 	Dir string
-	// Settings are what a config file would say, by name: "maxmemory": "100mb".
-	// What differs from the defaults of the program: there is no port and there
-	// are no save points.
+	// Settings holds config file settings by name, such as "maxmemory": "100mb". Unlike
+	// the sigrun program, an embedded server has no port and no save points by default.
 	Settings map[string]string
-	// Clock is the time that the server goes by. nil means the machine's.
+	// Clock is the server's source of time. If it is nil, the server uses real time.
 	Clock *Clock
-	// Logger gets the lines of the server's log. nil drops them.
+	// Logger receives the server's log. If it is nil, nothing is logged.
 	Logger *slog.Logger
 }
 
-// Clock is a clock for tests: it stands still until it is told to move.
+// Clock is a manual clock for tests. It moves only when you call [Clock.Advance].
 type Clock struct{ manual *clock.Manual }
 
-// NewClock returns a clock that stands at now.
+// NewClock returns a clock set to now.
 func NewClock(now time.Time) *Clock { return &Clock{clock.NewManual(now.UnixMicro())} }
 
-// Advance moves the clock by d, which is what lets keys expire. It may move
-// backwards, as clocks of machines do.
+// Advance moves the clock by d, for example to make keys expire. A negative d moves it
+// backwards, as can happen to a real clock.
 func (c *Clock) Advance(d time.Duration) { c.manual.Advance(d) }
 
-// Now is where the clock stands.
+// Now returns the clock's current time.
 func (c *Clock) Now() time.Time { return time.UnixMicro(c.manual.Wall()) }
 
 // forServer turns the options into those of the server itself.

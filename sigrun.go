@@ -22,14 +22,14 @@ import (
 	"sigrun/internal/server"
 )
 
-// Server is a running server. Its methods may be called by any goroutine.
+// Server is a running server. It is safe for concurrent use.
 type Server struct {
 	inner *server.Server
 	addr  string
 }
 
-// Start starts a server. It is ready when Start returns. The error says which
-// setting, file or address was at fault; then nothing is left running.
+// Start starts a server and returns once it is ready for clients. On failure, nothing
+// is left running, and the error names the setting, file or address at fault.
 func Start(o Options) (*Server, error) {
 	so, err := o.forServer()
 	if err != nil {
@@ -71,13 +71,13 @@ func (s *Server) listen(o Options) (err error) {
 	return err
 }
 
-// Addr is where the server listens for TCP connections, with the port that was
-// really taken: "127.0.0.1:40123". It is empty without [Options.Addr].
+// Addr returns the server's TCP address with the actual port, such as
+// "127.0.0.1:40123". It is empty if [Options.Addr] was not set.
 func (s *Server) Addr() string { return s.addr }
 
-// Dial connects to the server inside the process, without any socket. It has the
-// form that go-redis wants of a Dialer, and ignores network and addr. The server
-// takes the client for one on its own machine.
+// Dial opens an in-process connection to the server, without a socket. Its signature
+// matches the Dialer of go-redis, but it ignores network and addr. The server treats
+// the client as local. The caller must close the connection.
 func (s *Server) Dial(ctx context.Context, network, addr string) (net.Conn, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -90,7 +90,7 @@ func (s *Server) Dial(ctx context.Context, network, addr string) (net.Conn, erro
 	return ours, nil
 }
 
-// Wait returns when the server has ended: by Close, or because a client sent
+// Wait blocks until the server has stopped, through [Server.Close] or a client's
 // SHUTDOWN.
 func (s *Server) Wait() { s.inner.Wait() }
 

@@ -30,11 +30,11 @@ import (
 // authenticates.
 const DefaultName = "default"
 
-// Options of a set of users.
+// Options configure a set of users.
 type Options struct {
 	// Rows are the commands that rules can name.
 	Rows []*command.Spec
-	// Databases is how many there are.
+	// Databases is the number of databases.
 	Databases int
 	// OpenChannels reports whether a new user may use all channels
 	// (acl-pubsub-default); nil means no.
@@ -43,9 +43,9 @@ type Options struct {
 	Warn func(line string)
 }
 
-// Users is all users.
+// Users holds all users of a server.
 type Users struct {
-	// Log is what was denied.
+	// Log is the ACL log of denials.
 	Log Log
 
 	opt      Options
@@ -54,8 +54,8 @@ type Users struct {
 	standard *User // the default user, which is always there
 }
 
-// New returns the default user, who may do everything without a password, and
-// nobody else.
+// New returns a set that holds only the default user, who may do everything without a
+// password.
 func New(o Options) *Users {
 	us := &Users{opt: o, commands: NewCommands(o.Rows)}
 	us.standard = &User{name: DefaultName, profile: us.open()}
@@ -63,19 +63,19 @@ func New(o Options) *Users {
 	return us
 }
 
-// Commands is what rules can name.
+// Commands returns the commands that rules can name.
 func (us *Users) Commands() *Commands { return us.commands }
 
 // Default is the default user.
 func (us *Users) Default() *User { return us.standard }
 
-// Get is the user of that name, or nil.
+// Get returns the named user, or nil.
 func (us *Users) Get(name string) *User { return us.byName[name] }
 
 // Names are the names of all users in ascending order.
 func (us *Users) Names() []string { return slices.Sorted(maps.Keys(us.byName)) }
 
-// Lines are all users as lines of a file, in the order of their names.
+// Lines returns all users as lines of an ACL file, sorted by name.
 func (us *Users) Lines() (lines []string) {
 	for _, name := range us.Names() {
 		lines = append(lines, "user "+name+" "+us.byName[name].Describe())
@@ -83,7 +83,7 @@ func (us *Users) Lines() (lines []string) {
 	return lines
 }
 
-// Authenticate is the user whom name and password let in, or nil.
+// Authenticate returns the user that name and password log in, or nil.
 func (us *Users) Authenticate(name, password []byte) *User {
 	if u := us.byName[string(name)]; u != nil && u.accepts(password) {
 		return u
@@ -91,7 +91,7 @@ func (us *Users) Authenticate(name, password []byte) *User {
 	return nil
 }
 
-// A RuleError is a rule that makes no sense.
+// A RuleError reports an invalid rule.
 type RuleError struct {
 	Rule string
 	Err  error // one of the reasons in rules.go
@@ -107,8 +107,8 @@ func (e *RuleError) Error() string {
 	return "Error in ACL SETUSER modifier '" + cut(e.Rule) + "': " + e.Err.Error()
 }
 
-// Edit is what rules make of the user called name, who need not be there: nothing
-// has changed yet. The error is a *RuleError.
+// Edit prepares the result of applying rules to the named user, who need not exist yet.
+// Nothing changes until Commit. The error is a *RuleError.
 func (us *Users) Edit(name string, rules []string) (*Edit, error) {
 	p := us.blank()
 	if u := us.byName[name]; u != nil {
@@ -120,13 +120,13 @@ func (us *Users) Edit(name string, rules []string) (*Edit, error) {
 	return &Edit{name, p}, nil
 }
 
-// Edit is a user as it is to become.
+// Edit is a prepared change to a user.
 type Edit struct {
 	name string
 	p    profile
 }
 
-// Commit makes e true, and returns the user. The caller has entered all shards.
+// Commit applies e and returns the user. The caller has entered all shards.
 func (us *Users) Commit(e *Edit) *User {
 	e.p.settle()
 	u := us.byName[e.name]
@@ -138,7 +138,7 @@ func (us *Users) Commit(e *Edit) *User {
 	return u
 }
 
-// Delete forgets a user, whom it returns; nil if there is none. The default user
+// Delete removes a user and returns it, or nil if there is none. The default user
 // cannot be deleted. The caller has entered all shards.
 func (us *Users) Delete(name string) *User {
 	u := us.byName[name]
@@ -149,9 +149,9 @@ func (us *Users) Delete(name string) *User {
 	return u
 }
 
-// SetDefaultPassword makes password the only one of the default user; with the
-// empty one it needs none (requirepass). Calling undo at once takes that back. The
-// caller has entered all shards.
+// SetDefaultPassword makes password the default user's only password (requirepass). If
+// it is empty, the user needs none. Calling undo right afterwards reverts the change.
+// The caller has entered all shards.
 func (us *Users) SetDefaultPassword(password string) (undo func()) {
 	p := &us.standard.profile
 	before := *p
@@ -162,7 +162,8 @@ func (us *Users) SetDefaultPassword(password string) (undo func()) {
 	return func() { p.passwords, p.noPass = before.passwords, before.noPass }
 }
 
-// ValidName reports whether name may be a user's: it stands between blanks.
+// ValidName reports whether name is a valid user name. It must be a single word in an
+// ACL file.
 func ValidName(name []byte) bool { return !hasBlanks(string(name)) }
 
 // applyAll obeys rules, of which those that are a selector may be spread over

@@ -9,8 +9,8 @@ import (
 	"sigrun/internal/num"
 )
 
-// Reason is why something was denied. Of several that the selectors of a user
-// have, the greatest is told.
+// Reason is why something was denied. If a user's selectors give different reasons, the
+// greatest is reported.
 type Reason uint8
 
 // Reasons.
@@ -24,19 +24,20 @@ const (
 	DeniedCert // a certificate that names nobody who may come in
 )
 
-// Denial is what a user may not do: Reason is Granted if it may. Arg is the
-// argument that says so, 0 for the command itself.
+// Denial is the result of a permission check. Reason is Granted if the command is
+// allowed. Otherwise Arg is the index of the offending argument, or 0 for the command
+// itself.
 type Denial struct {
 	Reason Reason
 	Arg    int
 }
 
-// Request is a command line to be judged.
+// Request is a command line to check.
 type Request struct {
 	Spec *command.Spec // of the table that was bound
 	Argv [][]byte      // its arity is right
 	DB   int           // the selected database
-	// Keys is room for the keys, which is grown and kept.
+	// Keys is scratch space for the key positions. It grows as needed and is reused.
 	Keys []command.KeyPos
 
 	located bool // Keys holds them
@@ -49,7 +50,7 @@ type dbArg struct {
 	arg int
 }
 
-// Check tells whether u may run r. It takes no memory once r.Keys has grown.
+// Check reports whether u may run r. It does not allocate once r.Keys has grown.
 func (us *Users) Check(u *User, r *Request) (worst Denial) {
 	if u.free {
 		return Denial{}
@@ -160,8 +161,8 @@ func (s *selector) permitsKey(key []byte, a access) bool {
 	return false
 }
 
-// ReadsAllKeys reports whether u may run r and, with the same selector, read any
-// key there is: SORT reads keys that its arguments do not name.
+// ReadsAllKeys reports whether u may run r and, with the same selector, read every key.
+// SORT needs this, because it reads keys that its arguments do not name.
 func (us *Users) ReadsAllKeys(u *User, r *Request) bool {
 	if u.free {
 		return true

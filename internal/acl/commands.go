@@ -17,8 +17,8 @@ type Commands struct {
 	ofTable []int32        // by Spec.ID of the table that serves
 }
 
-// NewCommands numbers rows and their subcommands, but for those that only a
-// Sentinel has.
+// NewCommands numbers rows and their subcommands, except those that only a Sentinel
+// has.
 func NewCommands(rows []*command.Spec) *Commands {
 	c := &Commands{numbers: map[string]int{}}
 	c.add(rows)
@@ -40,8 +40,8 @@ func (c *Commands) add(rows []*command.Spec) {
 	}
 }
 
-// Bind makes the commands of t checkable. A command of t without a row could never
-// be allowed, so it is a mistake of ours.
+// Bind makes the commands of t checkable. A command of t without a row could never be
+// allowed, so it is a bug.
 func (c *Commands) Bind(t *command.Table) {
 	c.ofTable = make([]int32, t.Len())
 	for id := range t.Len() {
@@ -74,8 +74,8 @@ func category(name string) command.Category {
 	return 0
 }
 
-// InCategory lists the full names of the commands and subcommands in a category,
-// which goes without its @; known is false if there is no such category.
+// InCategory lists the full names of the commands and subcommands in a category, named
+// without its @. known is false if there is no such category.
 func (c *Commands) InCategory(name string) (names []string, known bool) {
 	cat := category(name)
 	if cat == 0 {

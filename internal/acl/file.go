@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// CheckLine tells whether a line "user name rules..." of a config file can be
-// right; words are what follows on "user". Commands that it doesn't know may come
-// later. The error is what the line is reported with.
+// CheckLine validates a config file line "user name rules...", given the words after
+// "user". It tolerates unknown commands, which may be defined later. The error is the
+// message to report for the line.
 func (us *Users) CheckLine(words []string) error {
 	line := append([]string{"user"}, words...)
 	rules, unmatched := mergeSelectors(words[1:])
@@ -31,8 +31,8 @@ func declarationError(word string, err error) error {
 	return fmt.Errorf("Error in user declaration '%s': %w", word, err)
 }
 
-// Define makes the user that a line of a config file declares, from nothing. The
-// error is a line for the log. It is for the time before the server starts.
+// Define creates the user that a config file line declares. Call it only before the
+// server starts. The error is a line for the log.
 func (us *Users) Define(words []string) error {
 	name := words[0]
 	if hasBlanks(name) {
@@ -47,15 +47,14 @@ func (us *Users) Define(words []string) error {
 	return nil
 }
 
-// Replacement is all users as a file says that they are to be.
+// Replacement is a complete set of users parsed from an ACL file.
 type Replacement struct{ users map[string]*profile }
 
 // Has reports whether there will be a user called name.
 func (r *Replacement) Has(name string) bool { return r.users[name] != nil || name == DefaultName }
 
-// Parse reads the content of an ACL file. Everything that is wrong with it is in
-// the one error, which is the reply to ACL LOAD without its code; file is how it
-// calls the file.
+// Parse parses the content of an ACL file. One error lists all problems; it is the
+// reply to ACL LOAD without its code. file is the name that the error uses.
 func (us *Users) Parse(content []byte, file string) (*Replacement, error) {
 	f := fileReader{us: us, name: file, to: map[string]*profile{}}
 	for i, line := range strings.Split(joinAtNUL(string(content)), "\n") {
@@ -136,9 +135,9 @@ func (f *fileReader) obey(p *profile, words []string) {
 
 func (f *fileReader) wrong(format string, args ...any) { fmt.Fprintf(&f.errors, format, args...) }
 
-// Replace makes the users those of r, and returns those who are no more. Who stays
-// is the same User as before; the default user is as without rules if r does not
-// know it. The caller has entered all shards.
+// Replace replaces all users with those of r and returns the deleted ones. A user that
+// remains keeps its *User. If r has no default user, that user returns to its initial
+// state. The caller has entered all shards.
 func (us *Users) Replace(r *Replacement) (gone []*User) {
 	for name, u := range us.byName {
 		if !r.Has(name) {

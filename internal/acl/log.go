@@ -18,15 +18,15 @@ const (
 	InScript
 )
 
-// String is the word of ACL LOG.
+// String returns the name that ACL LOG shows.
 func (c Context) String() string { return [...]string{"toplevel", "multi", "lua"}[c] }
 
-// String is the word of ACL LOG.
+// String returns the name that ACL LOG shows.
 func (r Reason) String() string {
 	return [...]string{"granted", "database", "command", "key", "channel", "auth", "tls-cert"}[r]
 }
 
-// Entry is a line of the log: what was denied, once or several times.
+// Entry is an entry of the ACL log: one denial, which may have been repeated.
 type Entry struct {
 	ID      uint64
 	Count   uint64
@@ -39,7 +39,7 @@ type Entry struct {
 	Updated int64  // Unix milliseconds
 }
 
-// Log is what was denied of late, the latest first. Any goroutine may use it.
+// Log is the ACL log of recent denials, newest first. It is safe for concurrent use.
 type Log struct {
 	mu      sync.Mutex
 	entries []Entry // the latest last
@@ -48,7 +48,7 @@ type Log struct {
 	denied [DeniedCert + 1]atomic.Int64
 }
 
-// Denied is how often something was denied for that reason since the start.
+// Denied returns the number of denials for reason r since startup.
 func (l *Log) Denied(r Reason) int64 { return l.denied[r].Load() }
 
 // Entries that differ in time alone are one if they are at most groupMillis apart
@@ -58,8 +58,8 @@ const (
 	groupEntries = 10
 )
 
-// Add notes that something was denied: e.Updated tells when, its ID, Count and
-// Created are not looked at. The log keeps at most limit entries.
+// Add records a denial at time e.Updated. It ignores e.ID, e.Count and e.Created. At
+// most limit entries are kept.
 func (l *Log) Add(e Entry, limit int) {
 	l.denied[e.Reason].Add(1)
 	l.mu.Lock()
@@ -93,7 +93,7 @@ func (e *Entry) like(o *Entry) bool {
 		max(e.Updated-o.Updated, o.Updated-e.Updated) <= groupMillis
 }
 
-// Latest are up to n entries, the latest first.
+// Latest returns up to n entries, newest first.
 func (l *Log) Latest(n int) []Entry {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -103,14 +103,14 @@ func (l *Log) Latest(n int) []Entry {
 	return list
 }
 
-// Reset empties the log.
+// Reset removes all entries.
 func (l *Log) Reset() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.entries = nil
 }
 
-// Object is what d was about, as the log names it.
+// Object returns what was denied, as the ACL log names it.
 func (d Denial) Object(spec *command.Spec, argv [][]byte) string {
 	if d.Arg == 0 && d.Reason != DeniedAuth {
 		return spec.Name
@@ -118,7 +118,7 @@ func (d Denial) Object(spec *command.Spec, argv [][]byte) string {
 	return string(argv[d.Arg])
 }
 
-// Message is the reply to who was denied, without its code.
+// Message returns the error reply for the denied client, without its code.
 func (d Denial) Message(u *User, spec *command.Spec) string {
 	switch d.Reason {
 	case DeniedCommand:
@@ -131,7 +131,8 @@ func (d Denial) Message(u *User, spec *command.Spec) string {
 	return "No permissions to access database"
 }
 
-// Explain is the reply to ACL DRYRUN, which names what Message keeps to itself.
+// Explain returns the reply to ACL DRYRUN, which includes the details that Message
+// withholds.
 func (d Denial) Explain(u *User, spec *command.Spec, argv [][]byte) string {
 	object := string(argv[d.Arg])
 	switch d.Reason {
@@ -143,8 +144,7 @@ func (d Denial) Explain(u *User, spec *command.Spec, argv [][]byte) string {
 	return d.Message(u, spec)
 }
 
-// Changed is the reply to a queued command that was allowed when it was queued and
-// is no longer.
+// Changed returns the reply to a command that lost its permission after it was queued.
 func (d Denial) Changed() string {
 	return "ACLs rules changed between the moment the transaction was accumulated and the EXEC call. " +
 		"This command is no longer allowed for the following reason: " + changedReasons[d.Reason]

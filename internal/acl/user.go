@@ -8,9 +8,9 @@ import (
 	"strings"
 )
 
-// User is who a client has authenticated as. It is the same for as long as it is
-// not deleted: sessions hold it. Its content changes only while all shards are
-// entered.
+// User is an identity that clients authenticate as. Sessions hold the pointer, which
+// stays the same until the user is deleted. Its content changes only while all shards
+// are entered.
 type User struct {
 	name string
 	profile
@@ -28,19 +28,19 @@ type profile struct {
 // Name is the user's name.
 func (u *User) Name() string { return u.name }
 
-// Free reports whether the user may do everything, so that nobody needs to ask.
+// Free reports whether the user may do everything, so that checks can be skipped.
 func (u *User) Free() bool { return u.free }
 
-// On reports whether anybody can log in as the user.
+// On reports whether the user is enabled.
 func (u *User) On() bool { return u.on }
 
-// Open reports whether a connection is the user without a password.
+// Open reports whether a connection can act as the user without a password.
 func (u *User) Open() bool { return u.on && u.noPass }
 
-// NoPass reports whether any password is right.
+// NoPass reports whether every password is accepted.
 func (u *User) NoPass() bool { return u.noPass }
 
-// Flags are the words of ACL GETUSER about the user.
+// Flags returns the user's flags as ACL GETUSER shows them.
 func (u *User) Flags() []string {
 	flags := []string{"off"}
 	if u.on {
@@ -53,11 +53,11 @@ func (u *User) Flags() []string {
 }
 
 // Passwords are the hashes of the passwords, 64 hexadecimal digits each. The slice
-// is the user's.
+// belongs to the User.
 func (u *User) Passwords() []string { return u.passwords }
 
-// Describe is the user's rules as ACL LIST tells them, without the name: the same
-// rules make the same user.
+// Describe returns the user's rules as ACL LIST shows them, without the name. Applying
+// them creates an equal user.
 func (u *User) Describe() string {
 	var b strings.Builder
 	for _, f := range u.Flags() {
@@ -76,7 +76,7 @@ func (u *User) Describe() string {
 	return b.String()
 }
 
-// Part is a selector as ACL GETUSER tells it.
+// Part is a selector as ACL GETUSER shows it.
 type Part struct{ Commands, Keys, Channels, Databases string }
 
 // Parts are the user's selectors; the first one is the root.

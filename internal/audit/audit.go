@@ -16,7 +16,7 @@ import (
 	"sigrun/internal/vfs"
 )
 
-// Event is what happened.
+// Event is one audit record.
 type Event struct {
 	Time   int64  // Unix microseconds
 	Kind   string // one of auth, denied, admin, write, read
@@ -38,7 +38,7 @@ const (
 	maxText = 128 // bytes of a text
 )
 
-// Log is a file of events. It is safe for concurrent use.
+// Log is an open audit file. It is safe for concurrent use.
 type Log struct {
 	file    vfs.File
 	most    int // bytes in waiting
@@ -56,8 +56,8 @@ type Log struct {
 // perm lets nobody else read what users did.
 const perm = 0o600
 
-// Open opens the file at path, or makes it, to append to it. At most so many bytes
-// wait to be written.
+// Open opens or creates the file at path for appending. most limits the bytes that may
+// be queued.
 func Open(fs vfs.FS, path string, most int) (*Log, error) {
 	f, err := vfs.OpenAppend(fs, path, perm)
 	if err != nil {
@@ -68,10 +68,10 @@ func Open(fs vfs.FS, path string, most int) (*Log, error) {
 	return l, nil
 }
 
-// Counts are how many events were written, and how many dropped.
+// Counts returns how many events were written and how many were dropped.
 func (l *Log) Counts() (written, dropped int64) { return l.written.Load(), l.dropped.Load() }
 
-// Add tells an event. What it refers to is not kept.
+// Add records an event. It retains nothing that e refers to.
 func (l *Log) Add(e *Event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -87,7 +87,7 @@ func (l *Log) Add(e *Event) {
 	}
 }
 
-// Close writes what waits and closes the file.
+// Close writes the queued events and closes the file.
 func (l *Log) Close() error {
 	l.mu.Lock()
 	closed := l.closed

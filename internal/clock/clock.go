@@ -33,7 +33,7 @@ type Manual struct {
 	alarms alarms
 }
 
-// NewManual returns a clock that stands at wall microseconds since the epoch.
+// NewManual returns a clock set to wall microseconds since the epoch.
 func NewManual(wall int64) *Manual { return &Manual{wall: wall, mono: 1} }
 
 // Wall implements Clock.
@@ -65,7 +65,7 @@ func (m *Manual) move(d time.Duration) (mono int64) {
 	return m.mono
 }
 
-// Deadline is the moment that comes in d, as connections want it.
+// Deadline returns the real time d from now, for use as a connection's deadline.
 func Deadline(d time.Duration) time.Time { return time.Now().Add(d) }
 
 // Millis is c's wall clock in milliseconds since the Unix epoch.

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// AfterFunc has f called, in a goroutine of its own, once d has passed by clock
-// c. The returned function keeps that from happening if it has not begun yet.
+// AfterFunc calls f in its own goroutine once d has passed on clock c. stop cancels the
+// call if it has not started.
 func AfterFunc(c Clock, d time.Duration, f func()) (stop func()) {
 	if m, ok := c.(*Manual); ok {
 		return m.afterFunc(d, f)

@@ -6,7 +6,7 @@ package command
 
 import "strings"
 
-// Flag is what the server must know of a command before it runs it.
+// Flag is a property of a command that the server must know before running it.
 type Flag uint32
 
 // The flags of COMMAND INFO, in the order in which it lists them.
@@ -103,7 +103,7 @@ const (
 	SearchKeyword        // after the argument Keyword, searched from From on (negative: from the end)
 )
 
-// Find says which arguments from there on are keys.
+// Find says which arguments are keys, starting from the first key.
 type Find uint8
 
 // The ways to find the keys that follow.
@@ -129,7 +129,7 @@ type KeySpec struct {
 	FirstKey int
 }
 
-// Arg is an argument as COMMAND DOCS tells it.
+// Arg is an argument as COMMAND DOCS describes it.
 type Arg struct {
 	Name    string
 	Type    ArgType
@@ -144,8 +144,8 @@ type Arg struct {
 	Deprecated string // deprecated_since
 }
 
-// EmptyToken as an argument's Token is the empty string: an argument without
-// a Token has none.
+// EmptyToken is the Token of an argument whose token is the empty string. A Token of ""
+// means that there is no token.
 const EmptyToken = `""`
 
 // ArgType is the type of an argument.
@@ -220,8 +220,8 @@ func (s *Spec) Everywhere(argv [][]byte) bool {
 	return s.Is(AllShards) || s.Wide != nil && s.Wide(argv)
 }
 
-// Brief reports whether a command line of n words takes so little time that it is not
-// measured by itself.
+// Brief reports whether a command line of n words is too fast to be worth timing
+// individually.
 func (s *Spec) Brief(n int) bool { return n <= s.brief }
 
 // Parent is the container of a subcommand, nil for a command.
@@ -233,8 +233,7 @@ func (s *Spec) Is(f Flag) bool { return s.Flags&f == f }
 // Any reports whether s has one of f.
 func (s *Spec) Any(f Flag) bool { return s.Flags&f != 0 }
 
-// ArityOK reports whether a command line of n words, name included, is
-// possible.
+// ArityOK reports whether a command line of n words, name included, has a valid length.
 func (s *Spec) ArityOK(n int) bool {
 	if s.Arity >= 0 {
 		return n == s.Arity

@@ -39,13 +39,13 @@ const spareChunks = 4
 // noDB is the selected database when none is: the next effect must select.
 const noDB = -1
 
-// Pos is a place in the log between two units.
+// Pos is a position in the feed between two units.
 type Pos struct {
 	Offset uint64 // bytes before it
 	DB     int    // database selected there, -1 if the bytes that follow select one
 }
 
-// Log is the log. It is safe for concurrent use.
+// Log stores the feed. It is safe for concurrent use.
 type Log struct {
 	end     atomic.Uint64 // offset after the last published byte; written under mu
 	enabled atomic.Bool   // somebody reads: readers or a backlog; written under mu
@@ -68,28 +68,29 @@ type chunk struct {
 
 func (c *chunk) end() uint64 { return c.start + uint64(len(c.buf)) }
 
-// New returns an empty log that begins at offset start.
+// New returns an empty feed that begins at offset start.
 func New(start uint64) *Log {
 	l := &Log{db: noDB, readers: map[*Reader]struct{}{}}
 	l.end.Store(start)
 	return l
 }
 
-// Enabled tells whether anybody reads the log. While it is false effects need
-// not even be encoded. NewReader, Tail and SetBacklog switch it on: call them
-// inside a cut of the keyspace, so that no command misses it half-way.
+// Enabled reports whether the feed has a reader. While it is false, effects need not
+// even be encoded. NewReader, Tail and SetBacklog enable the feed. Call them inside a
+// cut of the keyspace, so that no command is halfway done.
 func (l *Log) Enabled() bool { return l.enabled.Load() }
 
 // End is the offset after the last byte.
 func (l *Log) End() uint64 { return l.end.Load() }
 
-// Append adds p, one unit of one or more whole RESP commands that apply to
-// database db, and returns the offset after it. A SELECT goes before it, or behind
-// the MULTI that it begins with, if the last unit left another database selected.
-// p must leave db selected; it is copied. While nobody reads, the bytes are dropped and no offset moves.
+// Append copies p into the feed and returns the offset after it. p is one unit of whole
+// RESP commands for database db, and must leave db selected. If the previous unit left
+// another database selected, Append inserts a SELECT before p, or after its leading
+// MULTI. While the feed has no reader, the bytes are dropped and the offset stays the
+// same.
 //
-// It is called inside the critical section of the keys concerned, so that the
-// effects of commands that share a key stand in the order of their execution.
+// Call it while the affected keys are locked, so that the effects of commands that
+// share a key appear in execution order.
 func (l *Log) Append(db int, p []byte) (end uint64) {
 	if invariant.Enabled {
 		checkUnit(p)
@@ -122,9 +123,9 @@ func (l *Log) publish(at uint64) {
 	}
 }
 
-// Relay adds bytes of the primary's stream as they came. p ends with a whole
-// command after which database db is selected. Unlike Append it never adds a
-// SELECT, so that the offsets here are those of the primary.
+// Relay adds bytes of the primary's stream unchanged. p ends with a whole command after
+// which database db is selected. Unlike Append it never adds a SELECT, so that the
+// offsets here are those of the primary.
 func (l *Log) Relay(db int, p []byte) (end uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -140,9 +141,9 @@ func (l *Log) Relay(db int, p []byte) (end uint64) {
 	return at
 }
 
-// Cut returns the present end of the log. Inside a cut of the keyspace it is
-// the place that the snapshot belongs to. mark, which may be nil, is called with
-// it before anything more can be appended, and must not use the log.
+// Cut returns the current end of the feed. Inside a cut of the keyspace, this is the
+// snapshot's position. If mark is not nil, it is called with that position before
+// anything more can be appended. It must not use the feed.
 func (l *Log) Cut(mark func(Pos)) Pos {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -153,16 +154,16 @@ func (l *Log) Cut(mark func(Pos)) Pos {
 	return pos
 }
 
-// Reselect makes the next Append select its database again, for a reader that
-// starts here and knows of none.
+// Reselect makes the next Append select its database again, for a reader that starts
+// here and has seen no SELECT.
 func (l *Log) Reselect() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.db = noDB
 }
 
-// Reset empties the log and sets its end to offset, as after a full sync from a
-// primary. Nobody may be reading.
+// Reset empties the feed and sets its end to offset, as after a full sync from a
+// primary. There must be no readers.
 func (l *Log) Reset(offset uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -174,8 +175,7 @@ func (l *Log) Reset(offset uint64) {
 	}
 }
 
-// SetBacklog keeps the last n bytes readable though nobody reads them; 0 keeps
-// none.
+// SetBacklog keeps the last n bytes readable even without a reader; 0 keeps none.
 func (l *Log) SetBacklog(n uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -278,7 +278,7 @@ func (l *Log) NewReader(from uint64) (*Reader, error) {
 	return l.open(from), nil
 }
 
-// Tail returns a reader that begins at the end of the log, and that place.
+// Tail returns a reader that starts at the end of the feed, and that position.
 func (l *Log) Tail() (*Reader, Pos) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

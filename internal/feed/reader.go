@@ -1,11 +1,11 @@
 package feed
 
-// Reader reads a Log from its own offset on. It has one user at a time, but for
-// Close no method waits for another reader or, other than for the moment of
-// stepping from one chunk to the next, for appenders.
+// Reader reads the feed from its own offset. It is not safe for concurrent use. Except
+// for Close, its methods never wait for other readers, and wait for appenders only
+// briefly when they move to the next chunk.
 //
-// The log keeps all bytes from the slowest reader's chunk on: whoever reads
-// slowly must be closed by whoever watches the memory.
+// The feed retains every chunk that its slowest reader has not passed. To bound memory,
+// the owner must close readers that fall too far behind.
 type Reader struct {
 	log *Log
 	off uint64
@@ -15,13 +15,12 @@ type Reader struct {
 // Offset is the offset of the next byte to read.
 func (r *Reader) Offset() uint64 { return r.off }
 
-// Lag is how many bytes of the log are still to be read.
+// Lag returns the number of unread bytes.
 func (r *Reader) Lag() uint64 { return r.log.End() - r.off }
 
-// View returns bytes that come next, as many as lie together but none at or
-// after offset limit, and nothing if there are none yet. They stay valid and
-// unchanged until Advance passes them. Only the end of the log is surely the
-// end of a command: a view may stop anywhere.
+// View returns the next contiguous bytes before offset limit, or nothing if there are
+// none yet. They stay valid and unchanged until Advance passes them. A view may end in
+// the middle of a command; only the end of the feed is a guaranteed boundary.
 func (r *Reader) View(limit uint64) []byte {
 	limit = min(limit, r.log.End())
 	if limit <= r.off {
@@ -34,9 +33,9 @@ func (r *Reader) View(limit uint64) []byte {
 	return r.at.buf[r.off-r.at.start : limit-r.at.start : limit-r.at.start]
 }
 
-// Views appends to dst all bytes that come next up to offset limit, which must
-// not be after the end of the log, as few slices as possible. They stay valid
-// and unchanged until Advance passes them.
+// Views appends all unread bytes up to offset limit to dst, in as few slices as
+// possible. limit must not be past the end of the feed. The bytes stay valid and
+// unchanged until Advance passes them.
 func (r *Reader) Views(dst [][]byte, limit uint64) [][]byte {
 	v := r.View(limit)
 	if len(v) == 0 {
@@ -57,8 +56,8 @@ func (r *Reader) Views(dst [][]byte, limit uint64) [][]byte {
 	return dst
 }
 
-// Advance passes the next n bytes, which View or Views must have returned.
-// Views of them are dead.
+// Advance consumes the next n bytes, which View or Views must have returned. Views of
+// them become invalid.
 func (r *Reader) Advance(n int) {
 	r.off += uint64(n)
 	if r.off > r.log.End() {
@@ -86,7 +85,7 @@ func (r *Reader) walk() {
 	}
 }
 
-// Close lets go of the log. The reader must not be used again.
+// Close detaches the reader from the feed. The reader must not be used again.
 func (r *Reader) Close() {
 	r.log.mu.Lock()
 	defer r.log.mu.Unlock()

@@ -2,8 +2,7 @@ package feed
 
 import "sigrun/internal/resp"
 
-// Unit gathers the effects of a transaction as they go into the log. The zero value holds
-// none.
+// Unit collects a transaction's effects for the feed. The zero value is empty.
 type Unit struct {
 	buf     []byte
 	count   int // effects
@@ -17,8 +16,8 @@ func (u *Unit) Count() int { return u.count }
 // DB is the database that has to be selected for Bytes.
 func (u *Unit) DB() int { return u.db }
 
-// Add adds n effects on database db, which appendTo appends to what it is given. It counts
-// nothing if that appends nothing.
+// Add adds n effects on database db, which appendTo encodes. If appendTo appends
+// nothing, nothing is counted.
 func (u *Unit) Add(db, n int, appendTo func(dst []byte) []byte) {
 	if u.count == 0 {
 		u.buf = append(u.buf[:0], Multi...) // there may be one of a command that logged nothing
@@ -38,8 +37,8 @@ func (u *Unit) Add(db, n int, appendTo func(dst []byte) []byte) {
 	u.count += max(1, n)
 }
 
-// AddDeletion adds the deletion, by the command word, of a key that has expired or was
-// evicted. There has to be another effect before.
+// AddDeletion adds the deletion of an expired or evicted key, using word as the command
+// name. The unit must already hold an effect.
 func (u *Unit) AddDeletion(db int, word, key []byte) {
 	if db != u.current {
 		u.buf = AppendSelect(u.buf, db)
@@ -49,8 +48,8 @@ func (u *Unit) AddDeletion(db int, word, key []byte) {
 	u.count++
 }
 
-// Bytes is the unit, which holds something: without MULTI and EXEC if it is one command.
-// It ends the gathering.
+// Bytes finishes the unit, which must not be empty, and returns it. A single command is
+// not wrapped in MULTI and EXEC.
 func (u *Unit) Bytes() []byte {
 	if u.current != u.db {
 		u.buf = AppendSelect(u.buf, u.db)

@@ -58,13 +58,13 @@ var (
 	ErrRead    = errors.New("reading")
 )
 
-// TargetError is a reply of the target that is an error, without its minus sign.
+// TargetError is an error reply from the target, without its minus sign.
 type TargetError string
 
 // Error is what the target said.
 func (e TargetError) Error() string { return string(e) }
 
-// Pool holds the connections that nobody uses. The zero Pool is ready to use.
+// Pool holds idle connections. The zero Pool is ready to use.
 type Pool struct {
 	mu     sync.Mutex
 	idle   map[target]*conn
@@ -83,9 +83,9 @@ type conn struct {
 // has logged in with.
 type target struct{ addr, auth string }
 
-// Store stores the items of r and reports which of them the target has taken. The
-// error is the first one: ErrConnect, ErrWrite or ErrRead, or a TargetError. It is given
-// up when ctx is done.
+// Store stores the items of r and reports which of them the target accepted. The error
+// is the first one: ErrConnect, ErrWrite or ErrRead, or a TargetError. Store gives up
+// when ctx is done.
 func (p *Pool) Store(ctx context.Context, r *Request) (taken []bool, err error) {
 	to := target{net.JoinHostPort(r.Host, strconv.Itoa(int(r.Port))), string(resp.AppendCommand(nil, r.Auth...))}
 	for {
@@ -153,8 +153,7 @@ func (p *Pool) drop(to target, c *conn) {
 	}
 }
 
-// Close closes the connections that nobody uses; those in use are closed when their
-// requests end.
+// Close closes the idle connections; those in use are closed when their requests end.
 func (p *Pool) Close() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 )
 
-// Box is what waits for the listeners of one line.
+// Box holds the pending messages for one line's listeners.
 type Box struct {
 	full atomic.Bool
 
@@ -26,7 +26,8 @@ type Batch struct {
 	copied int    // bytes that were copied, for all items
 }
 
-// Copied is how many bytes of small items there are, which a line that sends them copies again.
+// Copied returns the total size in bytes of the small items, which the line copies
+// again when it sends them.
 func (b *Batch) Copied() int { return b.copied }
 
 // A full block is not moved to a larger one, but followed by another: many items may be
@@ -47,17 +48,17 @@ func (b *Batch) copyOf(p []byte) []byte {
 	return b.block[at:len(b.block):len(b.block)]
 }
 
-// Item is one message, or anything else that is sent as it is, and who gets it.
+// Item is a message, or other ready-made output, together with its recipients.
 type Item struct {
-	// To is who gets it. The list is not the reader's.
+	// To lists the recipients. The reader must not change it.
 	To []Listener
-	// Push tells that the bytes begin with an array's mark, which is another one for
-	// those who speak RESP3.
+	// Push means that the bytes start with an array marker, which becomes a push marker
+	// for RESP3 clients.
 	Push bool
-	// Heads is what comes before the bytes; nil if they are all.
+	// Heads is the prefix to send before Bytes, or nil.
 	Heads *Heads
-	// Bytes are what is to be sent, as RESP2 has it. They are not the reader's, and die
-	// with the batch unless Lasting is set: then they never change.
+	// Bytes is the output in RESP2. The reader must not change it. It is valid only as
+	// long as the batch, unless Lasting is set; then it never changes.
 	Bytes   []byte
 	Lasting bool
 
@@ -65,8 +66,9 @@ type Item struct {
 	seq uint64
 }
 
-// Heads are how a message begins in RESP2 and in RESP3. Without a head it is not for
-// who speaks that. That of RESP2 is for those who listen: others take it for a reply.
+// Heads are a message's prefixes in RESP2 and RESP3. An empty head means that clients
+// of that protocol do not get the message. In RESP2 only subscribed clients get it,
+// because others would mistake it for a reply.
 type Heads [2]string
 
 // Head is what c is sent before the bytes of i; ok is false if i is not for c.
@@ -91,7 +93,8 @@ func (i *Item) Append(dst []byte, head string, proto3 bool) []byte {
 	return dst
 }
 
-// Mark is what the bytes of i have to begin with instead of first, as it was published.
+// Mark returns the type marker to send in place of first, the marker that was
+// published.
 func (i *Item) Mark(first byte, proto3 bool) byte {
 	if i.Push && proto3 {
 		return '>'
@@ -127,8 +130,8 @@ func (b *Box) put(i Item) {
 	}
 }
 
-// Take empties the box into batch, whose memory it uses for what comes next. Only
-// its line may call it.
+// Take moves the box's items into batch, and reuses batch's memory for later items.
+// Only the box's line may call it.
 func (b *Box) Take(batch *Batch) {
 	clear(batch.Items)
 	batch.Items, batch.block, batch.copied = batch.Items[:0], batch.block[:0], 0
@@ -145,8 +148,8 @@ func (b *Box) Take(batch *Batch) {
 	b.mu.Unlock()
 }
 
-// Extract appends what is in the box for c, in the form of RESP3 if proto3 is set,
-// and marks it as heard. It leaves what the line's running command has put there.
+// Extract appends c's pending messages to dst, in RESP3 if proto3 is set, and marks
+// them as delivered. It skips the messages of the line's running command.
 func (b *Box) Extract(dst []byte, c *Client, proto3 bool) []byte {
 	if b.Empty() {
 		return dst
@@ -156,8 +159,8 @@ func (b *Box) Extract(dst []byte, c *Client, proto3 bool) []byte {
 	return b.extract(dst, c, proto3)
 }
 
-// Depart is Extract for a client that leaves the line. If the line's running command has
-// put something there it is one that lets others go on, and the client gets that, too.
+// Depart is Extract for a client that is leaving the line. It includes the messages of
+// the line's running command, which must be one that has yielded to other clients.
 func (b *Box) Depart(dst []byte, c *Client, proto3 bool) []byte {
 	if b.Empty() {
 		return dst

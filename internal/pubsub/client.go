@@ -2,10 +2,10 @@ package pubsub
 
 import "slices"
 
-// Client is what one connection listens to. It belongs to its line; other
-// goroutines may only find it in lists.
+// Client holds one connection's subscriptions. It belongs to its line; other goroutines
+// may only find it in lists.
 type Client struct {
-	// Owner is the user's.
+	// Owner is for the caller's use.
 	Owner any
 
 	hub   *Hub
@@ -76,8 +76,8 @@ func (c *Client) Count(k Kind) int { return len(c.subs[k].all) }
 // Total is how many channels, patterns and shard channels c listens to.
 func (c *Client) Total() int { return c.Count(Channel) + c.Count(Pattern) + c.Count(Shard) }
 
-// Subscribe has c listen to a topic, and reports whether it didn't yet. The name
-// is copied.
+// Subscribe subscribes c to a topic and reports whether the subscription is new. It
+// copies name.
 func (c *Client) Subscribe(k Kind, name []byte) bool {
 	if c.subs[k].find(name) >= 0 {
 		return false
@@ -90,8 +90,8 @@ func (c *Client) Subscribe(k Kind, name []byte) bool {
 	return true
 }
 
-// Unsubscribe ends that, and reports whether c listened. What was published
-// before may still be in the box.
+// Unsubscribe ends a subscription and reports whether it existed. Earlier messages may
+// still be in the box.
 func (c *Client) Unsubscribe(k Kind, name []byte) bool {
 	i := c.subs[k].find(name)
 	if i < 0 {
@@ -122,8 +122,8 @@ func (c *Client) UnsubscribeAny(k Kind) (name []byte) {
 	return name
 }
 
-// Any reports whether f, which must not change the name, says so of one of c's topics
-// of a kind.
+// Any reports whether f returns true for any of c's topics of kind k. f must not change
+// the name.
 func (c *Client) Any(k Kind, f func(name []byte) bool) bool {
 	return slices.ContainsFunc(c.subs[k].all, func(s *subscription) bool { return f(s.topic.name) })
 }
@@ -137,8 +137,8 @@ func (c *Client) Leave() {
 	}
 }
 
-// Move has c live on another line. Nobody publishes meanwhile. What is in the box of
-// the old line must have been taken for c with Extract.
+// Move moves c to another line. Nothing may be published meanwhile. The caller must
+// first take c's messages from the old line's box with Extract.
 func (c *Client) Move(line int) {
 	from := c.line
 	for k := range c.subs {
@@ -159,5 +159,5 @@ func (c *Client) Move(line int) {
 // and one in the client's.
 const subscriptionBytes = 64
 
-// Memory is about how many bytes c's subscriptions take.
+// Memory estimates the size of c's subscriptions in bytes.
 func (c *Client) Memory() int { return c.bytes }

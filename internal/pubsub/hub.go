@@ -36,7 +36,7 @@ import (
 	"sync/atomic"
 )
 
-// Kind is what a client may listen to.
+// Kind is a kind of topic.
 type Kind uint8
 
 // Kinds of topics. Monitor is the stream of all commands; it has no name.
@@ -51,8 +51,7 @@ const (
 // stripes is how many locks the topics of a kind share. A power of two.
 const stripes = 64
 
-// Hub is all topics and boxes of a server. Its methods may be called by any
-// goroutine.
+// Hub holds all topics and boxes of a server. It is safe for concurrent use.
 type Hub struct {
 	dirs     [kinds]directory
 	patterns patterns
@@ -102,9 +101,9 @@ type patterns struct {
 	gone map[*topic]bool // those of all that nobody listens to any more
 }
 
-// New returns a hub without clients for so many lines. wake is called, by any
-// goroutine and with locks held, when a line should take what is in its box
-// although it may be asleep; it must not block.
+// New returns an empty hub for the given number of lines. wake is called when a line
+// that may be asleep should check its box. It runs on any goroutine with locks held, so
+// it must not block.
 func New(lines int, wake func(line int)) *Hub {
 	h := &Hub{boxes: make([]Box, lines), seed: maphash.MakeSeed()}
 	for k := range h.dirs {
@@ -126,10 +125,10 @@ func (h *Hub) Box(line int) *Box { return &h.boxes[line] }
 // Topics is how many topics of a kind have listeners.
 func (h *Hub) Topics(k Kind) int { return int(h.dirs[k].count.Load()) }
 
-// Clients is how many clients listen to anything but commands.
+// Clients returns the number of clients with a subscription other than MONITOR.
 func (h *Hub) Clients() int { return int(h.clients.Load()) }
 
-// Deaf reports whether nobody listens to any channel or pattern.
+// Deaf reports whether there are no channel or pattern subscriptions.
 func (h *Hub) Deaf() bool {
 	return h.dirs[Channel].count.Load() == 0 && h.dirs[Pattern].count.Load() == 0
 }

@@ -7,10 +7,11 @@ import (
 	"sigrun/internal/resp"
 )
 
-// Publisher is who publishes on one line, or on none. It belongs to one goroutine.
+// Publisher publishes messages from one line, or from outside all lines. It belongs to
+// one goroutine.
 type Publisher struct {
-	// Own tells that the line takes what is in its box when the running command has
-	// ended, so that it need not be woken.
+	// Own means that the line checks its box when the running command ends, so it need not
+	// be woken.
 	Own bool
 
 	hub   *Hub
@@ -28,9 +29,9 @@ const keptFrame = 64 << 10
 // words are how the messages of a kind begin.
 var words = [...]string{Channel: "message", Pattern: "pmessage", Shard: "smessage"}
 
-// Publish sends a message to all who listen to a channel (kind Channel), also by
-// patterns, or to a shard channel (kind Shard). It returns how many got it, each
-// fitting pattern of a client counting.
+// Publish sends a message to the subscribers of a channel and of matching patterns
+// (kind Channel), or of a shard channel (kind Shard). It returns the number of
+// deliveries; each matching pattern of a client counts as one.
 func (p *Publisher) Publish(k Kind, channel, message []byte) (n int) {
 	h := p.hub
 	patterns := k == Channel && h.dirs[Pattern].count.Load() > 0
@@ -95,19 +96,18 @@ func (p *Publisher) send(t *topic, push bool) int {
 	return t.count
 }
 
-// Tell sends bytes, a whole reply, to one client of the line itself, behind all that
-// is in its box. If push is set it begins with an array's mark.
+// Tell queues a complete reply for a client on the publisher's own line, after
+// everything already in the box. If push is set, the reply starts with an array marker.
 func (p *Publisher) Tell(c *Client, bytes []byte, push bool) {
 	p.hub.boxes[c.line].put(Item{To: []Listener{{Client: c}}, Push: push, Bytes: bytes, own: p.Own})
 }
 
-// Send sends a message to one client, on whatever line it lives. No client moves
-// meanwhile.
+// Send sends a message to one client on any line. No client may move meanwhile.
 func (p *Publisher) Send(c *Client, heads *Heads, body []byte) {
 	p.hub.boxes[c.line].put(Item{To: []Listener{{Client: c}}, Heads: heads, Bytes: body, own: p.Own && c.line == p.line})
 }
 
-// Feed sends a line, which is a whole reply, to all who listen to commands.
+// Feed sends a line, encoded as a complete reply, to all MONITOR clients.
 func (p *Publisher) Feed(line []byte) {
 	s := p.hub.stripe(Monitor, nil)
 	s.mu.Lock()

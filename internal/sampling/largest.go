@@ -13,10 +13,10 @@ import (
 	"sigrun/internal/value"
 )
 
-// Largest looks for the keys whose values take the most memory, and those with the
-// most elements, of each type, by going round all keys a little at a time. It knows
-// those of the last whole round and of the present one. What it tells has to be looked
-// up again: keys change. One goroutine steps; to ask one has entered all shards.
+// Largest scans all keys a few at a time. For each type it finds the keys with the most
+// memory and those with the most elements. It remembers the last complete round and the
+// current one. Keys change, so callers must look its results up again. One goroutine
+// calls Step; readers must have entered all shards.
 type Largest struct {
 	tour        keyspace.Tour
 	size        func(o value.Object) int
@@ -34,7 +34,7 @@ var names = [...]string{"string", "list", "set", "zset", "hash", "stream"}
 
 const kinds = len(names)
 
-// Found is a key that was large when the tour came by.
+// Found is a key that was large when the scan reached it.
 type Found struct {
 	DB     int
 	Key    []byte // or only its beginning: see Cut
@@ -44,8 +44,8 @@ type Found struct {
 	Len    int // elements; of a string bytes
 }
 
-// Cut reports whether Key is only the beginning: hundreds of keys of any length would be
-// more than there is memory for.
+// Cut reports whether Key was truncated. Keeping hundreds of arbitrarily long names
+// would take too much memory.
 func (f *Found) Cut() bool { return len(f.Key) < f.KeyLen }
 
 // name keeps a copy of o's key.
@@ -57,8 +57,7 @@ func (f *Found) name(o value.Object) {
 // largest are the largest of one type, in no order.
 type largest struct{ bySize, byLen []Found }
 
-// NewLargest returns one that knows nothing yet. size tells how much memory a key
-// takes.
+// NewLargest returns an empty Largest. size returns the bytes that a key uses.
 func NewLargest(size func(o value.Object) int) *Largest { return &Largest{size: size} }
 
 // Step looks at the keys of some buckets. The owner of t holds its gate and has no
@@ -72,7 +71,7 @@ func (l *Largest) Step(t *keyspace.Txn, buckets int) {
 	}
 }
 
-// Rounds is how many times all keys were looked at, and how many there were then.
+// Rounds returns the number of complete scans, and how many keys the last one saw.
 func (l *Largest) Rounds() (n, keys uint64) { return l.rounds, l.lastSeen }
 
 func (l *Largest) note(db int, o value.Object) {
@@ -87,7 +86,7 @@ func (l *Largest) note(db int, o value.Object) {
 	f.offer(&k.byLen, o, Found.len)
 }
 
-// Len is the number of o's elements; of a string its bytes.
+// Len returns the number of o's elements, or a string's length in bytes.
 func Len(o value.Object) int {
 	switch o.Class().Name {
 	case "list":
@@ -133,7 +132,7 @@ func (f *Found) offer(to *[]Found, o value.Object, by func(Found) int) {
 	l[at] = *f
 }
 
-// All are all keys that are known, each once.
+// All returns the keys found so far, without duplicates.
 func (l *Largest) All() (all []Found) {
 	type name struct {
 		db  int

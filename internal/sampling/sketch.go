@@ -5,14 +5,14 @@ package sampling
 
 import "slices"
 
-// Sketch finds the keys with the largest weights in a stream of samples, in bounded
-// memory: it has a counter for each of some keys, and whoever is new takes over the
-// smallest one, with what it counts (the space-saving algorithm). So the weight of a
-// key is at most its counter, and at least that less what it took over. A key with
-// more than 1/width of all weight is always there.
+// Sketch finds the heaviest keys in a stream of samples with the space-saving
+// algorithm. It has a fixed number of counters, and a new key takes over the smallest
+// one, including its count. A key's true weight is therefore at most its counter, and
+// at least the counter minus the inherited count. A key with more than 1/width of the
+// total weight is always present.
 //
-// It looks back over the present span of time and the one before. It belongs to one
-// goroutine, or to whoever keeps that from running. The zero value is empty.
+// A Sketch covers the current time span and the previous one. It is not safe for
+// concurrent use. The zero value is empty.
 type Sketch struct {
 	now, before []counter
 	began       int64 // when now began, and
@@ -100,7 +100,7 @@ func (s *Sketch) counter(u *Sample) *counter {
 // Reset forgets everything.
 func (s *Sketch) Reset() { *s = Sketch{} }
 
-// Top is what is known of a key.
+// Top is the estimate for one key.
 type Top struct {
 	DB     int
 	Key    []byte
@@ -112,8 +112,8 @@ type Top struct {
 	hash uint64
 }
 
-// Merge is the keys of several sketches, those with the most weight that is surely
-// theirs first, and the time in milliseconds over which it was gathered.
+// Merge combines sketches. It returns their keys by descending guaranteed weight, and
+// the period that they cover in milliseconds.
 func Merge(now int64, sketches ...*Sketch) (tops []Top, over int64) {
 	type name struct {
 		db   int

@@ -25,7 +25,7 @@ func PeerBinary(t testing.TB) string {
 	return path
 }
 
-// FindPeer is PeerBinary for those that are no test.
+// FindPeer is PeerBinary for callers outside tests.
 func FindPeer() (string, error) {
 	if path := os.Getenv("SIGRUN_PEER"); path != "" {
 		return path, nil
@@ -42,9 +42,8 @@ func FindPeer() (string, error) {
 	return path, nil
 }
 
-// SigrunBinary is the path of a sigrun built from this tree in the way in which
-// the test itself was built: with its race detector, invariants and portable
-// tags. It is built once a test process.
+// SigrunBinary returns the path of a sigrun built from this tree with the test's own
+// race, invariants and portable options. It is built once per test process.
 func SigrunBinary(t testing.TB) string {
 	t.Helper()
 	if path := os.Getenv("SIGRUN_BIN"); path != "" {

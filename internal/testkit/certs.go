@@ -25,7 +25,7 @@ type Authority struct {
 	key  *ecdsa.PrivateKey
 }
 
-// Cert is what a certificate is to say.
+// Cert describes a certificate to issue.
 type Cert struct {
 	Name string
 	URIs []string
@@ -114,7 +114,7 @@ func (a *Authority) Issue(c Cert) (cert, key []byte) {
 	return cert, key
 }
 
-// Sign is Issue for those that are no test.
+// Sign is Issue for callers outside tests.
 func (a *Authority) Sign(c Cert) (cert, key []byte, err error) {
 	template, err := c.template()
 	if err != nil {
@@ -133,7 +133,8 @@ func (a *Authority) Sign(c Cert) (cert, key []byte, err error) {
 		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: raw}), err
 }
 
-// Client is what a client goes by that trusts a, with a certificate unless c is nil.
+// Client returns a client configuration that trusts a. It has a client certificate
+// unless c is nil.
 func (a *Authority) Client(c *Cert) *tls.Config {
 	a.t.Helper()
 	pool := x509.NewCertPool()

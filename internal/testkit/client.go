@@ -45,8 +45,8 @@ func NewClient(t testing.TB, conn net.Conn) *Client {
 // Close closes the connection. It may be called again.
 func (c *Client) Close() { _ = c.conn.Close() }
 
-// Conn is the connection beneath, for tests of half-closed or stalled peers.
-// Bytes that the Client has buffered are not seen there.
+// Conn is the underlying connection, for tests of half-closed or stalled peers. Bytes
+// that the Client has buffered are not seen there.
 func (c *Client) Conn() net.Conn { return c.conn }
 
 // Do sends one command and returns its reply. Trouble with the connection

@@ -2,5 +2,5 @@
 
 package testkit
 
-// Portable tells that tests and servers use the driver of the net package.
+// Portable reports whether tests and servers use the driver of the net package.
 const Portable = true

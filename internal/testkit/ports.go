@@ -28,8 +28,8 @@ func FreePort(t testing.TB) int {
 	return port
 }
 
-// ReservePort is FreePort for those that are no test: the port is theirs until they call
-// release, once.
+// ReservePort is FreePort for callers outside tests. The port stays reserved until they
+// call release, which they must do only once.
 func ReservePort() (port int, release func() error, err error) {
 	low, high, err := portRange()
 	if err != nil {

@@ -5,8 +5,8 @@ import (
 	"syscall"
 )
 
-// DieWithUs makes the kernel kill the process that cmd will start when this one goes, so
-// that an interrupted run leaves nothing behind.
+// DieWithUs makes the kernel kill the process that cmd will start when this one exits,
+// so that an interrupted run leaves nothing behind.
 func DieWithUs(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 }

@@ -4,5 +4,5 @@ package testkit
 
 import "os/exec"
 
-// DieWithUs does nothing where the kernel has no such promise.
+// DieWithUs does nothing on this system, whose kernel lacks the feature.
 func DieWithUs(*exec.Cmd) {}

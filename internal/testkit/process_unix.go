@@ -10,7 +10,7 @@ import (
 // terminate asks the process to end in good order.
 func terminate(p *os.Process) error { return p.Signal(syscall.SIGTERM) }
 
-// Pause stops the process where it stands, as a machine that hangs would.
+// Pause suspends the process, to simulate a machine that hangs.
 func (s *Server) Pause() { s.signal(syscall.SIGSTOP) }
 
 // Resume lets a paused process go on.

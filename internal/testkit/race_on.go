@@ -2,5 +2,5 @@
 
 package testkit
 
-// Race tells that the race detector watches tests and servers.
+// Race reports whether tests and servers run under the race detector.
 const Race = true

@@ -213,8 +213,7 @@ func (r Reply) Get(key string) (value Reply, found bool) {
 	return Reply{}, false
 }
 
-// String is the form in which command-line clients show r to a person, without
-// a newline at its end.
+// String formats r as command-line clients show it, without a trailing newline.
 func (r Reply) String() string {
 	var b strings.Builder
 	r.write(&b, "")

@@ -172,8 +172,7 @@ func (s *Server) Exited() bool {
 	}
 }
 
-// Kill9 ends the process without a chance to say goodbye, and returns when it
-// is gone. It may be called again.
+// Kill9 kills the process and waits for it to exit. It may be called again.
 func (s *Server) Kill9() {
 	if s.cmd == nil {
 		return
@@ -182,8 +181,8 @@ func (s *Server) Kill9() {
 	<-s.exited
 }
 
-// Stop asks the server to shut down and returns its exit code. The test fails if
-// it takes longer than a server may.
+// Stop asks the server to shut down and returns its exit code. The test fails if the
+// shutdown times out.
 func (s *Server) Stop() int {
 	s.t.Helper()
 	if err := terminate(s.cmd.Process); err != nil && !s.Exited() {
@@ -224,7 +223,7 @@ func (s *Server) LogTail() string {
 	return strings.Join(lines[max(0, len(lines)-tailLines):], "\n")
 }
 
-// WaitLog waits until text stands in the server's log.
+// WaitLog waits until text appears in the server's log.
 func (s *Server) WaitLog(text string) {
 	s.t.Helper()
 	Eventually(s.t, fmt.Sprintf("%q in the log of %s", text, s.name), func() bool { return strings.Contains(s.Log(), text) })

@@ -30,7 +30,7 @@ const (
 	patience = time.Minute
 )
 
-// Root is the project's folder: the nearest one upwards that holds go.mod.
+// Root returns the project's directory: the nearest ancestor that holds go.mod.
 func Root(t testing.TB) string {
 	t.Helper()
 	dir, err := FindRoot()
@@ -38,7 +38,7 @@ func Root(t testing.TB) string {
 	return dir
 }
 
-// FindRoot is Root for those that are no test.
+// FindRoot is Root for callers outside tests.
 var FindRoot = sync.OnceValues(func() (string, error) {
 	dir, err := os.Getwd()
 	if err != nil {
@@ -99,8 +99,8 @@ func Allocs(t testing.TB, limit float64, f func()) {
 	}
 }
 
-// Allocated returns how many bytes run, and whatever runs beside it, take from the Go
-// heap in all.
+// Allocated returns the total bytes allocated on the Go heap during run, by any
+// goroutine.
 func Allocated(run func()) uint64 {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)

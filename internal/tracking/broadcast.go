@@ -82,13 +82,13 @@ func (ps *prefixes) clientsOf(name string) []*Client {
 	return nil
 }
 
-// Changes are the keys that one goroutine has changed in its turn, as far as clients
-// in broadcasting mode want to know. Its zero value is empty.
+// Changes collects the keys that one goroutine changed during its turn and that clients
+// in broadcasting mode track. The zero value is empty.
 type Changes struct {
 	by map[string]map[string]uint64 // prefix, key: the id of who changed it last, or 0
 }
 
-// Note notes that the client with an id (0 for nobody) has changed key.
+// Note records that the client with ID by changed key. 0 means no client.
 func (ch *Changes) Note(t *Table, key []byte, by uint64) {
 	if t.prefixes.count.Load() == 0 {
 		return
@@ -115,12 +115,12 @@ func (ch *Changes) Note(t *Table, key []byte, by uint64) {
 	}
 }
 
-// Empty reports whether there is nothing to tell.
+// Empty reports whether there are no changes to announce.
 func (ch *Changes) Empty() bool { return len(ch.by) == 0 }
 
-// Tell empties ch: it calls send with each client that wants to know of some of the
-// keys, and these as a RESP array in ascending order, by ascending prefix. The
-// array is not the callee's to keep.
+// Tell announces the changes and empties ch. For each prefix in ascending order, it
+// calls send with each interested client and the sorted keys as a RESP array. send must
+// not retain the array.
 func (ch *Changes) Tell(t *Table, send func(c *Client, keys []byte)) {
 	var all, some []byte
 	for _, name := range slices.Sorted(maps.Keys(ch.by)) {

@@ -18,8 +18,8 @@ const (
 	NoLoop                     // is not told of its own changes
 )
 
-// Client is what a connection has said with CLIENT TRACKING ON. But for Broken it
-// never changes: the next CLIENT TRACKING makes another one.
+// Client holds a connection's CLIENT TRACKING ON options. Except for Broken it is
+// immutable: the next CLIENT TRACKING creates a new Client.
 type Client struct {
 	ID    uint64
 	Owner any // the user's
@@ -27,7 +27,7 @@ type Client struct {
 	// Prefixes are those of Broadcast, in ascending order: at least one, which may be
 	// empty.
 	Prefixes []string
-	// Target is who is told instead; nil if it is the client itself.
+	// Target receives the notifications. It is nil if the client receives them itself.
 	Target *Target
 	// Broken is set once Target was found to be gone.
 	Broken atomic.Bool
@@ -36,7 +36,7 @@ type Client struct {
 // Is reports whether c has all of these modes.
 func (c *Client) Is(m Mode) bool { return c.Mode&m == m }
 
-// Memory is about how many bytes c takes.
+// Memory estimates c's size in bytes.
 func (c *Client) Memory() int {
 	n := clientBytes
 	for _, p := range c.Prefixes {
@@ -52,14 +52,14 @@ const (
 	prefixBytes = 64
 )
 
-// Target is a connection that is told what others track.
+// Target is a connection that receives other clients' notifications.
 type Target struct {
 	ID    uint64
 	Owner any
 	Gone  atomic.Bool // it is closed
 }
 
-// Clients are all who track.
+// Clients is the set of tracking clients.
 type Clients struct {
 	mu    sync.RWMutex
 	byID  map[uint64]*Client
@@ -76,7 +76,7 @@ func (cs *Clients) Find(id uint64) *Client {
 	return cs.byID[id]
 }
 
-// All are all clients, in no order.
+// All returns all clients, in no particular order.
 func (cs *Clients) All() []*Client {
 	cs.mu.RLock()
 	defer cs.mu.RUnlock()
@@ -87,7 +87,7 @@ func (cs *Clients) All() []*Client {
 	return all
 }
 
-// Enable has c track, in place of what stood under its id.
+// Enable starts tracking for c, replacing any Client with the same ID.
 func (t *Table) Enable(c *Client) {
 	cs := &t.Clients
 	cs.mu.Lock()
@@ -98,7 +98,7 @@ func (t *Table) Enable(c *Client) {
 	t.prefixes.replace(old, c)
 }
 
-// Disable has c track no more.
+// Disable stops tracking for c.
 func (t *Table) Disable(c *Client) {
 	cs := &t.Clients
 	cs.mu.Lock()
@@ -142,7 +142,7 @@ func overlap(a, b string) bool {
 	return a[:n] == b[:n]
 }
 
-// Merge is the prefixes of both lists in ascending order, each once.
+// Merge returns the sorted union of both lists of prefixes.
 func Merge(have, given []string) []string {
 	all := append(slices.Clone(have), given...)
 	slices.Sort(all)

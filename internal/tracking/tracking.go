@@ -41,7 +41,7 @@ const (
 	stripes    = 1 << stripeBits
 )
 
-// Table is all that is tracked. Its methods may be called by any goroutine.
+// Table holds all tracking state. It is safe for concurrent use.
 type Table struct {
 	Clients  Clients
 	prefixes prefixes
@@ -60,8 +60,8 @@ type stripe struct {
 	used int64       // bytes of heap, as accounted
 }
 
-// New returns an empty table. newHeap is called for the heap of each part; account
-// is told of changes of the memory that entries take, in bytes.
+// New returns an empty table. newHeap creates each stripe's heap. account receives
+// changes in the entries' memory usage, in bytes.
 func New(newHeap func() *offheap.Heap, account func(bytes int64)) *Table {
 	t := &Table{account: account}
 	t.Clients.byID = map[uint64]*Client{}
@@ -79,8 +79,7 @@ func (t *Table) Keys() int64 { return t.keys.Load() }
 // Items is the number of ids in all entries.
 func (t *Table) Items() int64 { return t.items.Load() }
 
-// Active reports whether changes are of interest: somebody tracks, or an entry is
-// left.
+// Active reports whether changes matter: a client is tracking, or an entry remains.
 func (t *Table) Active() bool { return t.Clients.Len() > 0 || t.keys.Load() > 0 }
 
 func (t *Table) stripe(hash uint64) *stripe { return &t.parts[hash>>(64-stripeBits)] }
@@ -158,7 +157,7 @@ func (t *Table) remove(s *stripe, p *dict.Pos, ids []uint64) []uint64 {
 	return ids
 }
 
-// Evict takes out some entry, and appends its key and its ids. It reports false if
+// Evict removes a random entry, and appends its key and its ids. It reports false if
 // there is none.
 func (t *Table) Evict(chance *rng.Source, key []byte, ids []uint64) ([]byte, []uint64, bool) {
 	first := chance.Uint64()
@@ -234,7 +233,8 @@ func (t *Table) tidy(s *stripe) {
 	t.settle(s)
 }
 
-// Check verifies the tables and counts, for tests. Nobody is at work.
+// Check verifies the tables and counts, for tests. No other goroutine may use the table
+// meanwhile.
 func (t *Table) Check() error {
 	keys := int64(0)
 	for i := range t.parts {

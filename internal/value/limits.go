@@ -1,8 +1,7 @@
 package value
 
-// Limits are the settings about when values change from a small form to a large
-// one, and how large the parts of the large one get. Entries count elements,
-// sizes are in bytes.
+// Limits are the settings that decide when values convert to a larger encoding, and how
+// large its nodes get. Entries count elements; sizes are in bytes.
 type Limits struct {
 	ListSize     int // list-max-listpack-size: entries, or if negative a class of sizes
 	ListCompress int // list-compress-depth

@@ -6,7 +6,7 @@ import (
 	"sigrun/internal/rdb"
 )
 
-// Builder is what a loaded value is handed to, exactly once.
+// Builder receives a loaded value, exactly once.
 type Builder interface {
 	// String takes the bytes of a string; it copies them.
 	String(b []byte)
@@ -19,13 +19,13 @@ type Builder interface {
 	Heap() *offheap.Heap
 	// Limits are the sizes at which values change their form.
 	Limits() *Limits
-	// Deadline is the time up to which parts of the value with an expiry of their
-	// own count as expired and are left out, in Unix milliseconds; 0 to keep all.
+	// Deadline is a time in Unix milliseconds. Elements that expire by then are skipped; 0
+	// keeps them all.
 	Deadline() int64
 }
 
-// Loader decodes a value of an RDB file and hands it to b. What it reads may be
-// damaged or made by an enemy.
+// Loader decodes a value of an RDB file and hands it to b. The input may be damaged or
+// hostile.
 type Loader func(r *rdb.Reader, b Builder) error
 
 // loaders decode the values of an RDB file by type byte.

@@ -2,18 +2,17 @@ package value
 
 import "sigrun/internal/offheap"
 
-// Pack is the bytes of a small value (a listpack, an intset) in a block of their
-// own: a view of the whole block, of which the value's own header says how much
-// is in use. It dies with the block.
+// Pack returns a view of the whole block that holds a small value, such as a listpack
+// or an intset. The value's header says how much is in use. The view is valid until the
+// block is freed.
 func Pack(h *offheap.Heap, word uint64) []byte {
 	r := offheap.Ref(word)
 	return h.Space().Bytes(r, h.Size(r))
 }
 
-// PutPack stores b as the bytes of a small value and returns its word. old is the
-// word that it had, whose block is used again if it suits and freed if it
-// doesn't; 0 if it is new. b may be a view of that block that was changed in
-// place.
+// PutPack stores b as a small value and returns its word. old is the value's previous
+// word, or 0 for a new value. The old block is reused if its size fits, and freed
+// otherwise. b may be a view of that block that was changed in place.
 func PutPack(h *offheap.Heap, old uint64, b []byte) (word uint64) {
 	if old == 0 {
 		return newPack(h, b)

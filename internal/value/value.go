@@ -13,8 +13,8 @@ import (
 	"sigrun/internal/rdb"
 )
 
-// Object is a view of a record as the holder of a value. It dies when the
-// record changes.
+// Object is a view of a record as the holder of a value. It is valid until the record
+// changes.
 type Object struct {
 	Heap *offheap.Heap
 	Rec  dict.Rec
@@ -29,24 +29,23 @@ type Digester interface {
 	Unordered(parts ...[]byte)
 }
 
-// Class is one type of values.
+// Class holds the operations of one data type.
 type Class struct {
 	Name string // as TYPE answers
 
 	// Encoding is the name that OBJECT ENCODING answers.
 	Encoding func(o Object) string
-	// Free gives back what lies outside the record; nil if FreeSome does for that, too.
+	// Free frees the memory outside the record. It is nil if FreeSome does that too.
 	Free func(o Object)
-	// Effort is about how many blocks Free gives back. It and FreeSome are nil for
-	// strings.
+	// Effort estimates how many blocks Free frees. It and FreeSome are nil for strings.
 	Effort func(o Object) int
-	// FreeSome gives back about n blocks of a value that no record holds any more,
-	// and returns the word of what is left of it.
+	// FreeSome frees about n blocks of a value that no record holds any more, and returns
+	// the word of what is left of it.
 	FreeSome func(h *offheap.Heap, kind dict.Kind, word uint64, n int) (rest uint64, done bool)
 	// Outside is the number of bytes outside the record.
 	Outside func(o Object) int
-	// Copy writes into dst, the value part of a new record of the same kind in
-	// heap h, a value of its own. The record's shape is the same.
+	// Copy makes a deep copy of o in heap h and writes it to dst, the value part of a new
+	// record of the same kind and shape.
 	Copy func(h *offheap.Heap, dst []byte, o Object)
 	// RDBType is the type byte of the value in an RDB file or DUMP.
 	RDBType func(o Object) byte
@@ -56,30 +55,29 @@ type Class struct {
 	// AppendCommands appends the commands that make key hold the value, for an
 	// append-only file without an RDB base.
 	AppendCommands func(dst []byte, key []byte, o Object) []byte
-	// Digest tells d the parts of the value.
+	// Digest passes the value's parts to d.
 	Digest func(d Digester, o Object)
-	// Elements is there for types whose large values are saved a little at a time, in
-	// any order.
+	// Elements is set for types whose large values are saved incrementally, in any order.
 	Elements *Elements
-	// Freeze is there for types whose values are saved so in an order; the word of
-	// such a value is its first block. It begins the saving of o, or returns nil if o
-	// is better saved as a whole. The heap's Saving must know the result's State by
-	// the address of that block from then on.
+	// Freeze is set for types whose values are saved incrementally and in order. The word
+	// of such a value is its first block. Freeze starts saving o, or returns nil if o is
+	// better saved in one go. From then on, the heap's Saving must map that block's
+	// address to the result's State.
 	Freeze func(o Object) Saving
 
 	// Due and Expire are for values of dict.KindTimed, parts of which expire; nil if
 	// the type has none. Due is a time in Unix milliseconds before which no part
 	// does.
 	Due func(o Object) int64
-	// Expire takes out about n parts that expire before now, tells gone of each
-	// (a view that dies with its return), and returns the kind that the value has
-	// then. If no part at all is left the value is only good for Free.
+	// Expire removes about n parts that expire before now, and returns the value's new
+	// kind. It calls gone for each part, with a view that is valid only during the call.
+	// If no part is left, the value may only be freed.
 	Expire func(o Object, now int64, n int, gone func(part []byte)) (kind dict.Kind, left int)
 }
 
-// Elements says how large values are saved a little at a time: the number of
-// their elements, then these, in any order. A type that has them makes all changes
-// of its tables through dict's methods, or Shields first.
+// Elements describes how to save a large value incrementally: first the number of
+// elements, then the elements in any order. A type that uses it must change its tables
+// only through dict's methods, or call Shield first.
 type Elements struct {
 	// Table is the table of the elements of a value; nil if its form has none.
 	Table func(h *offheap.Heap, kind dict.Kind, word uint64) *dict.Dict
@@ -89,14 +87,13 @@ type Elements struct {
 	AppendCommands func(dst, key []byte, h *offheap.Heap, refs []offheap.Ref) []byte
 }
 
-// Saving is a large value as it was when it was frozen, to be saved a little at a
-// time while it changes. The heap that a method is told is that of who holds the
-// value at that time.
+// Saving is a large value as it was when frozen. It is saved incrementally while the
+// value keeps changing. Its methods take the heap of the value's current owner.
 type Saving interface {
 	// State is what the heap's Saving answers.
 	State() any
-	// TakeRDB copies what is next in an RDB file after the key, about n bytes, and
-	// reports whether that was the rest.
+	// TakeRDB copies about the next n bytes of the value's RDB form, and reports whether
+	// it reached the end.
 	TakeRDB(h *offheap.Heap, n int) (done bool)
 	// AppendRDB appends what TakeRDB has copied, as the file has it. The value need
 	// not be held for it.
@@ -105,15 +102,15 @@ type Saving interface {
 	// hold the value. The key is kept until AppendCommands returns.
 	TakeCommands(key []byte, h *offheap.Heap, n int) (done bool)
 	AppendCommands(dst, key []byte) []byte
-	// Skip goes on without saving anything, about as far as n parts.
+	// Skip advances by about n parts without saving them.
 	Skip(h *offheap.Heap, n int) (done bool)
-	// Gone reports whether the value has left its structure, which has nothing to
-	// save then but what is kept of its past, for who saves it to free.
+	// Gone reports whether the value has abandoned its structure. Only the frozen state
+	// then remains to be saved, and the saver frees it.
 	Gone() bool
 }
 
-// FreezeFrom is the size in bytes from which on values that have Freeze are not
-// saved as a whole.
+// FreezeFrom is the minimum size in bytes at which values that have Freeze are saved
+// incrementally.
 const FreezeFrom = 32 << 10
 
 // Table is the table of o's elements; nil if it has none.

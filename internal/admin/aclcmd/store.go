@@ -27,8 +27,8 @@ type Store struct {
 	logf   func(level logs.Level, format string, args ...any)
 }
 
-// NewStore returns the users that cfg makes by itself: the default one, with the
-// password of requirepass, which it follows from now on.
+// NewStore returns a Store that holds only the default user. That user's password
+// follows the requirepass setting in cfg.
 func NewStore(cfg *config.Store, fsys vfs.FS, logf func(level logs.Level, format string, args ...any)) *Store {
 	st := &Store{config: cfg, fs: fsys, logf: logf}
 	st.Users = acl.New(acl.Options{
@@ -52,7 +52,8 @@ var (
 	errCritical = errors.New("Critical error while loading ACLs. Exiting.")
 )
 
-// Start reads all users, before there are clients. The error is a line for the log.
+// Start loads all users. Call it before clients connect. The error is a line for the
+// log.
 func (st *Store) Start() error {
 	lines := st.config.Directives().Users
 	if st.file() != "" && len(lines) > 0 {

@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/stats"
 )
 
-// Handlers are the subcommands of both by full name.
+// Handlers returns the subcommands of COMMANDLOG and SLOWLOG by full name.
 func Handlers() map[string]command.Handler {
 	return map[string]command.Handler{
 		"slowlog|get":      slowGet,

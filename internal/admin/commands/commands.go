@@ -15,8 +15,8 @@ import (
 // handlers are made.
 type about struct{ table func() *command.Table }
 
-// Handlers are COMMAND and its subcommands, by full name. What they tell is
-// about the table that the given function returns, called for each command.
+// Handlers returns COMMAND and its subcommands by full name. Each call of a handler
+// describes the table that the given function returns at that time.
 func Handlers(table func() *command.Table) map[string]command.Handler {
 	a := about{table}
 	return map[string]command.Handler{

@@ -9,9 +9,9 @@ import (
 	"sigrun/internal/num"
 )
 
-// Handlers are the commands of this package.
-// emptying is called before each FLUSHALL and told whether its client can wait. If it
-// returns a function the client has its reply when that has returned.
+// Handlers returns the commands of this package. emptying is called before each
+// FLUSHALL, with waits set if the client can block. If it returns a function, the
+// client gets its reply after that function returns.
 func Handlers(emptying func(waits bool) func()) map[string]command.Handler {
 	return map[string]command.Handler{
 		"dbsize":   size,

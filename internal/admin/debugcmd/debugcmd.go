@@ -11,16 +11,16 @@ import (
 	"sigrun/internal/logs"
 )
 
-// Options are what DEBUG needs of the server.
+// Options are what DEBUG needs from the server.
 type Options struct {
 	// Logf writes a line of the server's log.
 	Logf func(level logs.Level, format string, args ...any)
-	// Reload saves all data unless noSave, forgets them unless noFlush, and loads
-	// the file. t has no shard entered.
+	// Reload saves all data unless noSave, discards it unless noFlush, and loads the file.
+	// t has no shard entered.
 	Reload func(t *keyspace.Txn, noSave, noFlush bool) error
-	// LoadAOF forgets all data and loads the append-only file.
+	// LoadAOF discards all data and loads the append-only file.
 	LoadAOF func(t *keyspace.Txn) error
-	// FlushSleep makes each write to the append-only file come d later.
+	// FlushSleep delays each write to the AOF by d.
 	FlushSleep func(d time.Duration)
 	// Crash ends the process with a report, whose headline it is given.
 	Crash func(headline string)

@@ -53,8 +53,8 @@ const (
 // scope up to its own.
 var words = map[string]scope{"default": byDefault, "all": inAll, "everything": inEverything}
 
-// Text is what INFO with these words would reply. The worker w has entered all shards;
-// during a command it is not the one that runs it.
+// Text returns INFO's reply for these section names. Worker w has entered all shards.
+// If a command is running, w must not be the worker that runs it.
 func Text(w *exec.Worker, s Server, words ...string) string {
 	r := gather(w, w.Tx, s)
 	names := make([][]byte, len(words))

@@ -179,7 +179,7 @@ func when(cond func(r *report) bool, value func(*report) []byte) func(*report) [
 	}
 }
 
-// AppendHuman appends n bytes in the unit that suits it, as 1.30M.
+// AppendHuman appends a size of n bytes in a readable unit, such as 1.30M.
 func AppendHuman(b []byte, n int64) []byte {
 	if n < 1024 {
 		return append(strconv.AppendInt(b, n, 10), 'B')

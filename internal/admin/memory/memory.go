@@ -56,7 +56,7 @@ func usage(c *command.Ctx) error {
 // about nine tenths full, and its part of the directory.
 const tableShare = 8
 
-// SizeOf is how many bytes a key takes with its value and its place in the
+// SizeOf returns the bytes that a key uses, including its value and its slot in the
 // table.
 func SizeOf(o value.Object) int {
 	s := dict.Shape{Kind: o.Rec.Kind(), Len: len(o.Rec.Value()), Expiry: keyspace.NoExpiry}

@@ -37,7 +37,7 @@ const (
 	errTimeout = command.ReplyError("IOERR error or timeout reading to target instance")
 )
 
-// Options are what MIGRATE needs of the server.
+// Options are what MIGRATE needs from the server.
 type Options struct {
 	Pool *migrate.Pool
 	Wake func() // has clients looked at that wait for something else than keys

@@ -10,20 +10,20 @@ import (
 	"sigrun/internal/persist"
 )
 
-// Server is what the commands need of the server.
+// Server is what the commands need from the server.
 type Server interface {
 	Persist() *persist.Manager
 	// Shutdown stops the server, unless it returns an error. It may take long.
 	Shutdown(o ShutdownOptions) error
-	// AbortShutdown takes back a shutdown that a signal asked for and that has not
-	// begun, and reports whether there was one.
+	// AbortShutdown cancels a signal's shutdown that has not begun yet, and reports
+	// whether there was one.
 	AbortShutdown() bool
 }
 
-// ShutdownOptions are those of SHUTDOWN and of the settings for signals.
+// ShutdownOptions come from SHUTDOWN's arguments, or from the settings for signals.
 type ShutdownOptions struct {
 	Save, NoSave, Now, Force, Safe, Failover bool
-	// By is the line about the client that asks, for the log; "" if none does.
+	// By describes the requesting client for the log. It is "" if no client asked.
 	By string
 }
 

@@ -69,8 +69,8 @@ func (f *flags) set(name string) bool {
 	return true
 }
 
-// OnlyReads reports whether the script or function that a command line runs has said that
-// it does not write. The caller has entered all shards.
+// OnlyReads reports whether the script or function that a command line runs has
+// declared that it does not write. The caller has entered all shards.
 func (e *Engine) OnlyReads(spec *command.Spec, argv [][]byte) bool {
 	if len(argv) < 2 {
 		return false

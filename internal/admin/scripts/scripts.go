@@ -40,7 +40,7 @@ type Libraries interface {
 	FlushLibraries()
 }
 
-// Engine is the scripts of a server.
+// Engine holds a server's scripts and functions.
 type Engine struct {
 	libraries func() Libraries
 
@@ -84,7 +84,7 @@ func (s *script) size() int64 { return int64(len(s.body)+len(s.sha)) + 160 }
 // maxRecent is how many scripts that came with EVAL stay compiled.
 const maxRecent = 500
 
-// New returns the scripts of a server. libraries is asked when there are commands to run.
+// New returns an Engine. It does not call libraries until a command runs.
 func New(libraries func() Libraries) *Engine {
 	e := &Engine{libraries: libraries, cache: map[string]*script{}, bodies: map[string]*script{}, random: num.NewRandom()}
 	e.registry.version = ^uint64(0)

@@ -8,9 +8,9 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// Allocs wants each of the command lines, which r runs in this order, to allocate nothing
-// on the Go heap from its second run on. Words may be quoted as in scripts. With
-// invariants the test is skipped: their checks allocate.
+// Allocs runs the command lines on r in order, and fails if one allocates on the Go
+// heap after its first run. Words may be quoted as in scripts. Invariant builds skip
+// the test, because their checks allocate.
 func Allocs(t *testing.T, r *Rig, lines ...string) {
 	t.Helper()
 	if invariant.Enabled {

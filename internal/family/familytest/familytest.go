@@ -17,7 +17,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// Start is the time at which a Rig's clock stands, in Unix milliseconds.
+// Start is the initial time of a Rig's clock, in Unix milliseconds.
 const Start = 1_700_000_000_000
 
 // maxBulk is the largest string that a Rig allows, in bytes: the server's own
@@ -219,8 +219,8 @@ func (r *Rig) findKeys(spec *command.Spec, argv [][]byte) {
 	}
 }
 
-// Effects are the commands that the last command put into the log, deletions of
-// expired keys first, as text.
+// Effects returns, as text, what the last command added to the feed. Deletions of
+// expired keys come first.
 func (r *Rig) Effects() []string {
 	var p resp.Parser
 	var lines []string
@@ -239,6 +239,6 @@ func (r *Rig) Effects() []string {
 	return lines
 }
 
-// Events are the keyspace events of the last command, "set:key" each; those of
-// another database than the selected one end in "@" and its number.
+// Events returns the last command's keyspace events in the form "set:key". Events
+// outside the selected database end in "@" and the database's number.
 func (r *Rig) Events() []string { return r.events }

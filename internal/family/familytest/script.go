@@ -32,7 +32,7 @@ type step struct {
 	want []string // the lines that follow
 }
 
-// Scripts plays each script of folder dir, each on a Rig of its own.
+// Scripts runs each script in dir on a new Rig.
 func Scripts(t *testing.T, dir string, newRig func(t testing.TB) *Rig) {
 	files, err := filepath.Glob(filepath.Join(dir, "*.txt"))
 	if err != nil || len(files) == 0 {
@@ -109,7 +109,7 @@ func (r *Rig) outcome(t *testing.T) string {
 	return strings.Join(lines, "\n")
 }
 
-// OneLine shows a reply as scripts hold it.
+// OneLine formats a reply in the notation of scripts.
 func OneLine(r testkit.Reply) string {
 	if r.Nil {
 		return "nil"
@@ -133,7 +133,7 @@ func OneLine(r testkit.Reply) string {
 // time.
 const near = 100_000_000_000
 
-// Quote shows text on one line, times as their distance from now.
+// Quote formats text on one line, with timestamps relative to now.
 func Quote(text string, now int64) string {
 	words := strings.Split(text, " ")
 	for i, w := range words {
