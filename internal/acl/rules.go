@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/resp"
 )
 
-// Reasons why a rule makes no sense, as clients and the log are told them.
+// Reasons why a rule is invalid, as reported to clients and in the log.
 var (
 	errUnknown   = errors.New("Unknown command or category name in ACL")
 	errRule      = errors.New("Syntax error")

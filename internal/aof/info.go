@@ -17,7 +17,7 @@ type Info struct {
 	LastWriteOK    bool
 	CurrentSize    int64  // bytes of all files
 	BaseSize       int64  // bytes of all files after the last rewrite or, of the base, at the start
-	BufferLength   uint64 // bytes of the log that are not written yet
+	BufferLength   uint64 // bytes of the feed that are not written yet
 	PendingSyncs   int    // syncs under way
 	DelayedSyncs   uint64 // syncs that were due while another was still under way
 }

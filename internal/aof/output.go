@@ -20,7 +20,7 @@ type segment struct {
 	file vfs.File
 	name string
 	size int64 // bytes in it
-	db   int   // of next: selected in the log where it takes over
+	db   int   // of next: selected in the feed where it takes over
 }
 
 // output is the writing half of a Writer: Writer.mu guards it.
@@ -29,9 +29,9 @@ type output struct {
 	cur     *segment
 	next    *segment     // takes over at Writer.split
 	total   atomic.Int64 // bytes of base and increments (aof_current_size)
-	db      int          // to select before the next bytes of the log; -1 if they do it themselves
+	db      int          // to select before the next bytes of the feed; -1 if they do it themselves
 	stamp   int64        // the second of the last timestamp in cur
-	head    []byte       // goes into the file before the next bytes of the log, of which it is no part
+	head    []byte       // goes into the file before the next bytes of the feed, of which it is no part
 	tail    []byte       // goes behind them: their checksum
 	sums    blockState
 	torn    bool // cur ends inside of a command, for an undo has failed
@@ -48,13 +48,13 @@ const (
 	between                     // at the end of a block
 )
 
-// enter goes on with file cur, in which no database is selected yet; where the
-// log stands it is db.
+// enter continues with file cur, which has no database selected yet. db is the database
+// selected at this point of the feed.
 func (o *output) enter(cur *segment, db int) {
 	o.cur, o.db, o.stamp, o.head, o.torn, o.sums = cur, db, 0, o.head[:0], false, uncovered
 }
 
-// close lets go of the log and of the files.
+// close releases the feed and the files.
 func (o *output) close() error {
 	o.reader.Close()
 	err := o.cur.file.Close()
@@ -117,8 +117,8 @@ func (w *Writer) writeEvent() string {
 	return "aof-write-alone"
 }
 
-// makeHead makes what belongs into the file but not into the log: the beginning of a
-// block, a timestamp, and the SELECT that makes a file readable by itself.
+// makeHead builds the bytes that belong in the file but not in the feed: the beginning
+// of a block, a timestamp, and the SELECT that makes a file readable by itself.
 // REQUIRES: w.mu.
 func (w *Writer) makeHead() {
 	o, s := &w.out, w.settings.Load()
@@ -163,9 +163,9 @@ func AppendTimestamp(dst []byte, second int64) []byte {
 	return append(strconv.AppendInt(append(dst, "#TS:"...), second, 10), "\r\n"...)
 }
 
-// pass counts n more bytes in the current file: those of the head, those of the log
-// before offset end, and those of the tail, in this order. What is left of a tail
-// that has been begun is the next head.
+// pass counts n more bytes in the current file: those of the head, those of the feed
+// before offset end, and those of the tail, in this order. What is left of a tail that
+// has been begun is the next head.
 func (o *output) pass(n int64, end uint64) {
 	o.cur.size += n
 	o.total.Add(n)
@@ -204,7 +204,7 @@ func (s *segment) undo() error {
 // writeErrorPause is the time between two reports of write errors, in ns.
 const writeErrorPause = 30e9
 
-// writeFailed undoes a write of head, the log up to end, and tail, of which n bytes
+// writeFailed undoes a write of head, the feed up to end, and tail, of which n bytes
 // reached the file, and enters the error state. REQUIRES: w.mu.
 func (w *Writer) writeFailed(n int64, end uint64, err error) {
 	o := &w.out

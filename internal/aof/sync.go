@@ -36,8 +36,8 @@ type syncState struct {
 // commit is what there was to write, written and synced.
 type commit struct {
 	ended, took int64 // monotonic; in nanoseconds
-	// expect is where the log will end when all whom the commit answers have written
-	// as much again.
+	// expect is where the feed will end once the clients that this commit answers have
+	// written as much again.
 	expect uint64
 }
 
@@ -56,8 +56,8 @@ func (s *syncState) slow(clk clock.Clock) bool {
 	return started != 0 && clk.Mono()-started > syncSlow
 }
 
-// syncCurrent syncs the current file, which holds the log's bytes before offset
-// upTo and is f. REQUIRES: w.syncMu.
+// syncCurrent syncs the current file f, which holds the feed's bytes before offset
+// upTo. REQUIRES: w.syncMu.
 func (w *Writer) syncCurrent(f vfs.File, upTo uint64) error {
 	s := &w.synced
 	if s.upTo >= upTo || s.curBroken {
@@ -156,10 +156,9 @@ func (w *Writer) commitLocked() {
 	}
 }
 
-// switchFiles goes on with the next file if a rewrite's cut asks for it. The
-// present one is complete and durable before the next one gets its first byte:
-// otherwise a power cut could leave a hole in the middle of the log. Loops park
-// their replies meanwhile.
+// switchFiles moves to the next file if a rewrite's cut asks for it. The present one is
+// complete and durable before the next one gets its first byte: otherwise a power cut
+// could leave a hole in the middle of the AOF. Loops park their replies meanwhile.
 func (w *Writer) switchFiles() {
 	if w.split.Load() == noSplit {
 		return
@@ -220,7 +219,7 @@ func (w *Writer) commitTogether() {
 // that one before theirs, and each would see two. But for expect it belongs to the
 // committer.
 type company struct {
-	expect  atomic.Uint64 // loops need not call the committer before the log ends here
+	expect  atomic.Uint64 // loops need not call the committer before the feed ends here
 	skip    int           // syncs that wait for nobody,
 	penalty int           // and how many the next time that somebody does not come
 }
@@ -232,7 +231,7 @@ const (
 	penaltyMost = 63
 )
 
-// await returns when the log ends where it will after last, or it has taken too long.
+// await waits until the feed reaches the end that last expects, or until it times out.
 func (c *company) await(w *Writer, last commit) {
 	left := last.ended + min(last.took, longSync)/2 - w.Clock.Mono()
 	switch {

@@ -228,11 +228,11 @@ func (w *Writer) Safe() uint64 {
 	return w.written.Load()
 }
 
-// Flush is for an event loop at the end of a tick. It sees to it that the bytes
-// before offset upTo become safe, and reports whether they are: then the replies
-// may leave. If not, they must be parked until Safe has reached upTo, of which
-// OnSafe tells. upTo is the end of the log when the loop's last command ran,
-// also if that only read: it may have read what is not safe yet.
+// Flush starts making the bytes before offset upTo safe, and reports whether they
+// already are. An event loop calls it at the end of a tick. If it returns false, the
+// loop must hold its replies until Safe reaches upTo, which OnSafe announces. upTo is
+// the end of the feed at the loop's last command. This includes reads, which may have
+// seen data that is not safe yet.
 func (w *Writer) Flush(upTo uint64) bool {
 	if written := w.written.Load(); written < upTo && w.active.Load() && w.writeErr.Load() == nil {
 		switch {
@@ -263,7 +263,7 @@ func (w *Writer) Flush(upTo uint64) bool {
 	return false
 }
 
-// WriteAll writes what the log holds to the file. The caller keeps others from
+// WriteAll writes what the feed holds to the file. The caller keeps others from
 // appending.
 func (w *Writer) WriteAll() error {
 	w.syncRound()
@@ -287,11 +287,11 @@ func (w *Writer) mayBlock() bool {
 	return w.synced.slow(w.Clock)
 }
 
-// maxBehind is how many bytes of the log may wait in memory for a disk that is slower
-// than the clients. Some of these need no replies to go on.
+// maxBehind is how many bytes of the feed may wait in memory for a disk that is slower
+// than the clients. Some clients keep writing without waiting for replies.
 const maxBehind = 256 << 20
 
-// catchUp writes what the log has, however long that takes.
+// catchUp writes what the feed holds, however long that takes.
 func (w *Writer) catchUp() {
 	w.mu.Lock()
 	_ = w.writeOut(min(w.Log.End(), w.split.Load())) // has been dealt with
@@ -303,8 +303,8 @@ func (w *Writer) catchUp() {
 // before it leaves that to the committer.
 const pushRounds = 3
 
-// push writes what the log has, unless somebody else is doing so: he will then
-// write ours, too.
+// push writes what the feed holds. If another goroutine is already writing, that one
+// writes these bytes too.
 func (w *Writer) push() {
 	for range pushRounds {
 		end := w.Log.End() // before split: whoever sees bytes after a cut must see the cut
@@ -480,8 +480,8 @@ func (w *Writer) openSegment(name string, flag vfs.Flag) (*segment, error) {
 	return &segment{file: f, name: name, size: size}, nil
 }
 
-// begin makes seg the current file, for the bytes from the present end of the
-// log on, which it returns. REQUIRES: admin. Nothing else is at work while the state is Off or
+// begin makes seg the current file, for the bytes from the present end of the feed on,
+// which it returns. REQUIRES: admin. Nothing else is at work while the state is Off or
 // there is no current file.
 func (w *Writer) begin(seg *segment, s State) feed.Pos {
 	w.syncMu.Lock()

@@ -100,7 +100,7 @@ func (l *Log) Close() error {
 	return nil
 }
 
-// write writes what waits until the log is closed.
+// write writes queued events until the audit file is closed.
 func (l *Log) write() {
 	defer close(l.done)
 	w := writer{log: l}

@@ -76,7 +76,7 @@ func (e *Expiry) allows(u expiryUnit) bool { return e.unit == unitNone || e.unit
 // Timed reports whether e names a time.
 func (e *Expiry) Timed() bool { return e.unit >= unitEX }
 
-// Millis reports whether e names a time just as the log wants it: PXAT.
+// Millis reports whether e is already in the form that the feed needs: PXAT.
 func (e *Expiry) Millis() bool { return e.unit == unitPXAT }
 
 // Keeps reports whether e is KEEPTTL.

@@ -59,7 +59,7 @@ type Log struct {
 	spare   []*chunk
 }
 
-// chunk is a run of the log's bytes. buf is as long as the chunk can get.
+// chunk is a run of the feed's bytes. buf is as long as the chunk can get.
 type chunk struct {
 	start uint64
 	buf   []byte
@@ -231,8 +231,8 @@ func (l *Log) grow(start uint64, size int) {
 	l.tail = c
 }
 
-// settle lets go of chunks that nobody needs any more, and switches the log on
-// or off. REQUIRES: l.mu.
+// settle releases the chunks that are no longer needed, and enables or disables the
+// feed. REQUIRES: l.mu.
 func (l *Log) settle() {
 	on := len(l.readers) > 0 || l.backlog > 0
 	switch {
@@ -286,8 +286,7 @@ func (l *Log) Tail() (*Reader, Pos) {
 	return l.open(pos.Offset), pos
 }
 
-// open enters a new reader at offset from, which the log holds.
-// REQUIRES: l.mu.
+// open registers a new reader at offset from, which the feed holds. REQUIRES: l.mu.
 func (l *Log) open(from uint64) *Reader {
 	r := &Reader{log: l, off: from}
 	l.readers[r] = struct{}{}

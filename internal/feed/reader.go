@@ -68,8 +68,8 @@ func (r *Reader) Advance(n int) {
 	}
 }
 
-// step goes to the next chunk, if there is one, and lets the log free those
-// that nobody is in any more.
+// step moves to the next chunk, if there is one, and lets the feed free the chunks that
+// all readers have passed.
 func (r *Reader) step() {
 	r.log.mu.Lock()
 	defer r.log.mu.Unlock()

@@ -18,9 +18,9 @@ const (
 	Evicted
 )
 
-// Observer hears of keys that vanish while a Txn is open, so that their
-// deletion gets into the log as an effect of its own, before that of the
-// command. The key is a view that dies when the call returns.
+// Observer is notified of keys that vanish while a Txn is open, so that each deletion
+// enters the feed as its own effect, before the command's. The key is valid only during
+// the call.
 type Observer interface {
 	Vanished(t *Txn, key []byte, why Reason)
 	// PartsVanished tells that parts of the value of key (fields of a hash) have

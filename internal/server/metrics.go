@@ -129,7 +129,7 @@ func (m *metricsSource) Report() *metrics.Report {
 	return r
 }
 
-// logNames are the metrics of how many entries a log has.
+// logNames are the metrics of how many entries each command log has.
 var logNames = [stats.LogKinds]string{
 	stats.Slow: "commandlog_slow_length", stats.LargeRequest: "commandlog_large_request_length", stats.LargeReply: "commandlog_large_reply_length",
 }

@@ -175,8 +175,8 @@ func (s *Server) shutdown(o savecmd.ShutdownOptions) error {
 	return s.end(s.farewell)
 }
 
-// endAtOnce ends the server although a script runs and may never end. Nothing of what
-// that has changed so far was promised to anybody, or is in the log.
+// endAtOnce ends the server although a script runs and may never end. None of the
+// script's changes has been acknowledged or added to the feed.
 func (s *Server) endAtOnce() {
 	if s.persist.AOF.State() != aof.Off {
 		if err := s.persist.AOF.WriteAll(); err != nil {
@@ -246,8 +246,8 @@ func (s *Server) diskError() error {
 	return nil
 }
 
-// saveLast keeps all clients waiting from now on, ends the jobs under way, brings
-// the log to disk and, if wanted, saves.
+// saveLast keeps all clients waiting from now on, ends the jobs under way, syncs the
+// AOF and, if wanted, saves.
 func (s *Server) saveLast(save bool) (err error) {
 	gate := s.ks.NewGate()
 	defer s.ks.DropGate(gate)

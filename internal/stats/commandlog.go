@@ -16,7 +16,7 @@ const (
 	LogKinds
 )
 
-// Entry is a command in a log.
+// Entry is an entry of a command log.
 type Entry struct {
 	ID     int64
 	Time   int64 // Unix seconds
@@ -26,7 +26,7 @@ type Entry struct {
 	Name   string // of the client
 }
 
-// The most that is kept of a command in a log.
+// Limits on how much of a command an entry keeps.
 const (
 	maxLogArgs  = 32
 	maxLogBytes = 128

@@ -31,7 +31,7 @@ const (
 	errCount = command.ReplyError("ERR count should be greater than or equal to -1")
 )
 
-// withKind runs f with the log that argument i names.
+// withKind runs f with the command log that argument i names.
 func withKind(c *command.Ctx, i int, f func(c *command.Ctx, kind stats.LogKind) error) error {
 	for kind, name := range kinds {
 		if command.Is(c.Arg(i), name) {

@@ -55,8 +55,8 @@ func (p *addArgs) parse(c *command.Ctx) error {
 	return nil
 }
 
-// runGeoAdd answers GEOADD: how many members were added, or with CH added or
-// moved. The log has it as ZADD.
+// runGeoAdd answers GEOADD: how many members were added, or with CH added or moved. Its
+// effect is a ZADD.
 func runGeoAdd(c *command.Ctx) error {
 	var room [8]float64
 	p := addArgs{scores: room[:0]}
@@ -106,7 +106,7 @@ func runGeoAdd(c *command.Ctx) error {
 	return nil
 }
 
-// log puts ZADD with the scores in the place of coordinates into the log.
+// log records the effect as a ZADD, with scores in place of the coordinates.
 func (p *addArgs) log(c *command.Ctx) {
 	if !c.Logging() {
 		return

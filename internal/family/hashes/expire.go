@@ -120,14 +120,14 @@ func (t *target) expired(fields [][]byte) {
 	t.dropIfEmpty()
 }
 
-// anyDead reports whether one of the fields that a command named has expired but is
-// there still. The log must then name those that the command changed: when it is
-// loaded no field is dead.
+// anyDead reports whether any of the fields has expired but is still stored. The effect
+// must then name only the fields that the command changed, because no field is dead
+// during replay.
 func (t *target) anyDead(fields [][]byte) bool {
 	return slices.ContainsFunc(fields, t.IsDead)
 }
 
-// logFields puts a command into the log that ends with fields.
+// logFields records an effect that consists of words followed by fields.
 func (t *target) logFields(fields [][]byte, words ...[]byte) {
 	if !t.c.Logging() {
 		return

@@ -98,5 +98,5 @@ func (t *target) touched(fields [][]byte, at int64) {
 	t.event("hexpire")
 }
 
-// count is the number of fields as the log names it.
+// count formats the number of fields for an effect.
 func count(fields [][]byte) []byte { return num.AppendInt(nil, int64(len(fields))) }

@@ -47,7 +47,7 @@ func Handlers() map[string]command.Handler {
 	}
 }
 
-// Words of commands in the log.
+// Command names and keywords used in effects.
 var (
 	wordFields     = []byte("FIELDS")
 	wordHDel       = []byte("HDEL")

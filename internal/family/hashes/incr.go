@@ -88,8 +88,8 @@ func (t *target) openField(c *command.Ctx) (v hash.Value, found bool, err error)
 	return v, found, nil
 }
 
-// store sets the command's field to b, with the expiry that it has. The log gets
-// the command line, or, if absolute, the field as it is then.
+// store sets the command's field to b and keeps its expiry. The effect is the command
+// line or, if absolute is set, the field's new state.
 func (t *target) store(b []byte, event string, absolute bool) {
 	c, field := t.c, t.c.Arg(2)
 	expiry := hash.NoExpiry

@@ -72,7 +72,7 @@ func runHSetNX(c *command.Ctx) error {
 	default:
 		t.Prepare(c.Limits, pair)
 	}
-	if t.Timed() { // whoever reads the log may not know yet that the field is dead
+	if t.Timed() { // whoever reads the feed may not know yet that the field is dead
 		c.Effect(wordHSet, t.key.B, pair[0], pair[1])
 	}
 	out := t.Set(c.Limits, pair[0], pair[1], hash.NoExpiry)

@@ -141,9 +141,9 @@ func (p *setExArgs) set(t *target, there bool, at int64) {
 	}
 }
 
-// log puts into the log what happened, without conditions and with an absolute
-// time. Who keeps the expiry of a field that was dead here would keep that of a
-// dead field: it is deleted there first.
+// log records the effect, without conditions and with an absolute time. The effect
+// first deletes the dead fields; otherwise a replay with KEEPTTL would keep their old
+// expiry.
 func (p *setExArgs) log(t *target, at int64, dead [][]byte) {
 	c := t.c
 	relative := p.expiry.Timed() && !p.expiry.Millis()

@@ -41,7 +41,7 @@ func Handlers() map[string]command.Handler {
 	}
 }
 
-// Words of commands in the log.
+// Command names and keywords used in effects.
 var (
 	wordLMove     = []byte("LMOVE")
 	wordLPop      = []byte("LPOP")
@@ -66,7 +66,7 @@ func wordsOf(atFront bool) words {
 	return words{"rpop", "rpush"}
 }
 
-// popWord is the command in the log that pops from an end.
+// popWord returns the command name for the effect of a pop from one end.
 func popWord(atFront bool) []byte {
 	if atFront {
 		return wordLPop

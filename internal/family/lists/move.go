@@ -88,8 +88,8 @@ func runBLMove(c *command.Ctx) error {
 // runBRPopLPush answers BRPOPLPUSH source destination timeout, as BLMOVE RIGHT LEFT.
 func runBRPopLPush(c *command.Ctx) error { return moveOrWait(c, back, front, 3, wordRPopLPush) }
 
-// moveOrWait moves an element, which goes into the log as a command of this name
-// without the timeout, or waits for one.
+// moveOrWait moves an element or waits for one. The effect is the named command,
+// without the timeout.
 func moveOrWait(c *command.Ctx, from, to bool, timeout int, name []byte) error {
 	until, err := c.TimeoutSeconds(c.Arg(timeout))
 	if err != nil {

@@ -123,10 +123,10 @@ func popMost(c *command.Ctx, k keyspace.Key, m *keyspace.Mutable, s *set.Set, n 
 	c.Tx.Dirty += n - 1
 }
 
-// batch is how many members a command in the log removes at most.
+// batch is the most members that one effect removes.
 const batch = 1024
 
-// removals puts the removal of members of key into the log.
+// removals records the removal of members from key as effects.
 type removals struct {
 	c    *command.Ctx
 	key  []byte

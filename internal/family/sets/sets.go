@@ -34,7 +34,7 @@ func Handlers() map[string]command.Handler {
 	}
 }
 
-// Words of commands in the log.
+// Command names and keywords used in effects.
 var (
 	wordSRem   = []byte("SREM")
 	wordUnlink = []byte("UNLINK")

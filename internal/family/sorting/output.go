@@ -69,7 +69,7 @@ func (s *sorter) storeOutput() {
 	c.W.Int(int64(n))
 }
 
-// build adds what comes out to b, and to the log if p is not nil.
+// build adds the results to b, and to the effects if p is not nil.
 func (s *sorter) build(b *builder, p *pusher) {
 	add := func(e listpack.Entry) {
 		b.add(e)

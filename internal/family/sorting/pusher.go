@@ -7,21 +7,21 @@ import (
 	"sigrun/internal/ds/listpack"
 )
 
-// pusher puts a list into the log element by element, instead of the command line that
-// made it.
+// pusher records a list's elements as effects, in place of the command that produced
+// them.
 type pusher struct {
 	c    *command.Ctx
-	argv [][]byte // the next command of the log
+	argv [][]byte // the next command of the feed
 }
 
-// pushWords is how many words a command of the log has at most.
+// pushWords is the most words that one effect has.
 const pushWords = 512
 
 var wordDel, wordRPush = []byte("DEL"), []byte("RPUSH")
 
-// pusher returns what logs the list that is to lie under name, or nil if the command line
-// will make it again. With BY or GET fields of hashes it may not: one that has expired but
-// is still there would be found when the log is loaded.
+// pusher returns a pusher for the list to be stored under name, or nil if replaying the
+// command gives the same list. It may not if BY or GET read hash fields, because a
+// replay would also find the dead ones.
 func (s *sorter) pusher(name []byte) *pusher {
 	fields := s.by != nil && s.by.field != nil || slices.ContainsFunc(s.gets, func(p pattern) bool { return p.field != nil })
 	if !fields || !s.c.Logging() {

@@ -125,7 +125,7 @@ func replyRange(w *resp.Writer, it ds.Iter, count int64) {
 	w.PatchArray(mark, n)
 }
 
-// line is a command for the log in the making.
+// line is an effect under construction.
 type line struct {
 	words [][]byte
 	text  []byte
@@ -167,7 +167,7 @@ func (l *line) idText(id ds.ID) []byte {
 // since is the text that was added; it stays as it is when more is.
 func (l *line) since(start int) []byte { return l.text[start:len(l.text):len(l.text)] }
 
-// log puts the line into the log.
+// log records the line as an effect.
 func (l *line) log(c *command.Ctx) {
 	c.Effect(l.words...)
 	clear(l.words)

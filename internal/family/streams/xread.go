@@ -270,7 +270,7 @@ func logClaim(c *command.Ctx, key []byte, g ds.Group, id ds.ID, text []byte, n d
 	l.log(c)
 }
 
-// Words of commands in the log.
+// Command names and keywords used in effects.
 var (
 	wordCreateConsumer = []byte("CREATECONSUMER")
 	wordEntriesRead    = []byte("ENTRIESREAD")

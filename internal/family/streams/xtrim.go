@@ -85,8 +85,8 @@ func (t *trimArgs) threshold(a *command.Args, argv [][]byte, at int) []byte {
 	return a.Next()
 }
 
-// finish checks the options together. A command from the log has no limit: what
-// it says is what was done.
+// finish checks the options together. A replayed command has no limit, because it
+// states exactly what was done.
 func (t *trimArgs) finish(c *command.Ctx) error {
 	switch {
 	case t.Limit != 0 && !t.given:

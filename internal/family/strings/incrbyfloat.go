@@ -9,9 +9,9 @@ import (
 // longText is room for the text of all sums but huge ones.
 const longText = 64
 
-// runIncrByFloat answers INCRBYFLOAT key increment: the sum. It stays text even
-// if it is whole, and the log gets the sum, so that no replica has to add in
-// the same precision.
+// runIncrByFloat answers INCRBYFLOAT key increment: the sum. It stays text even if it
+// is whole, and the feed gets the sum, so that no replica has to add in the same
+// precision.
 func runIncrByFloat(c *command.Ctx) error {
 	k := c.Keys[0]
 	o, found, err := lookup(c, k)

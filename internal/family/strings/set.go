@@ -135,8 +135,8 @@ func (s *setArgs) holds(old value.Object, found bool) bool {
 	return true
 }
 
-// log puts a SET with an absolute time, or one without GET, into the log. A
-// command line that gives the time so is good as it stands.
+// log records the effect: a SET with an absolute time and without GET. A command line
+// that already has this form is used unchanged.
 func (s *setArgs) log(c *command.Ctx, at int64) {
 	switch {
 	case !c.Logging():

@@ -43,7 +43,7 @@ func Handlers() map[string]command.Handler {
 	}
 }
 
-// Words of commands in the log.
+// Command names and keywords used in effects.
 var (
 	wordDel       = []byte("DEL")
 	wordKeepTTL   = []byte("KEEPTTL")
@@ -122,7 +122,7 @@ func told(c *command.Ctx, k keyspace.Key, added bool, event string) {
 	c.Event(command.EventString, event, k.B)
 }
 
-// removed deletes k and puts that into the log.
+// removed deletes k and records that as the effect.
 func removed(c *command.Ctx, k keyspace.Key) {
 	c.Tx.Delete(k)
 	c.Effect(wordDel, k.B)

@@ -13,7 +13,7 @@ const (
 	errPopCount = command.ReplyError("ERR count should be greater than 0")
 )
 
-// Words of commands in the log.
+// Command names and keywords used in effects.
 var (
 	wordZPopMin = []byte("ZPOPMIN")
 	wordZPopMax = []byte("ZPOPMAX")
@@ -23,7 +23,7 @@ var (
 type end struct {
 	max   bool
 	event string
-	word  []byte // of the log
+	word  []byte // the command name in effects
 }
 
 var (
