@@ -106,8 +106,12 @@ func (h *Heap) newSlab(ci int) uint32 {
 			return i
 		}
 	}
+	return h.addSlab(ci, classes[ci].slabPages(h.slabs[ci]))
+}
+
+// addSlab makes an empty slab the one from which the next blocks of class ci come.
+func (h *Heap) addSlab(ci int, pages uint32) uint32 {
 	c := &classes[ci]
-	pages := c.slabPages(h.slabs[ci])
 	h.slabs[ci]++
 	i := h.space.takeSpan(pages, spanSlab)
 	sp := h.space.span(i)

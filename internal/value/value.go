@@ -47,6 +47,10 @@ type Class struct {
 	// Copy makes a deep copy of o in heap h and writes it to dst, the value part of a new
 	// record of the same kind and shape.
 	Copy func(h *offheap.Heap, dst []byte, o Object)
+	// Defrag does the work of Object.Defrag for all blocks but the one that the record's
+	// word names. A cursor must hold no Ref, and may stem from another value of any type.
+	// It is nil for strings.
+	Defrag func(m *offheap.Mover, o Object, cursor any) (next any)
 	// RDBType is the type byte of the value in an RDB file or DUMP.
 	RDBType func(o Object) byte
 	// AppendRDB appends the value as such a file holds it after its key. Strings

@@ -19,6 +19,7 @@ func init() {
 		FreeSome:       freeSome,
 		Outside:        outside,
 		Copy:           copyHash,
+		Defrag:         value.DefragTable,
 		RDBType:        rdbType,
 		AppendRDB:      appendRDB,
 		AppendCommands: appendCommands,

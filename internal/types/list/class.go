@@ -5,6 +5,7 @@ import (
 	"sigrun/internal/ds/quicklist"
 	"sigrun/internal/ds/ziplist"
 	"sigrun/internal/num"
+	"sigrun/internal/offheap"
 	"sigrun/internal/rdb"
 	"sigrun/internal/resp"
 	"sigrun/internal/value"
@@ -18,6 +19,7 @@ func init() {
 		FreeSome:       freeSome,
 		Outside:        outside,
 		Copy:           copyList,
+		Defrag:         defrag,
 		RDBType:        func(value.Object) byte { return rdb.TypeListQuicklist2 },
 		AppendRDB:      appendRDB,
 		AppendCommands: appendCommands,
@@ -35,6 +37,18 @@ func encoding(o value.Object) string {
 		return "listpack"
 	}
 	return "quicklist"
+}
+
+func defrag(m *offheap.Mover, o value.Object, cursor any) (next any) {
+	l := Of(o)
+	if l.short() {
+		return nil
+	}
+	i, _ := cursor.(int)
+	if i = quicklist.Defrag(m, l.quick(), i); i == 0 {
+		return nil
+	}
+	return i
 }
 
 // What a node of an RDB file is.

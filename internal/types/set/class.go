@@ -20,6 +20,7 @@ func init() {
 		FreeSome:       freeSome,
 		Outside:        outside,
 		Copy:           copySet,
+		Defrag:         value.DefragTable,
 		RDBType:        rdbType,
 		AppendRDB:      appendRDB,
 		AppendCommands: appendCommands,

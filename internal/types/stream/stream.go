@@ -25,6 +25,7 @@ func init() {
 		FreeSome:       freeSome,
 		Outside:        func(o value.Object) int { return Of(o).Bytes() },
 		Copy:           copyStream,
+		Defrag:         defrag,
 		RDBType:        func(value.Object) byte { return rdb.TypeStream3 },
 		AppendRDB:      appendRDB,
 		AppendCommands: appendCommands,
@@ -53,6 +54,14 @@ func freeSome(h *offheap.Heap, _ dict.Kind, word uint64, n int) (rest uint64, do
 
 func copyStream(h *offheap.Heap, dst []byte, o value.Object) {
 	dict.PutWord(dst, uint64(Of(o).Copy(h)))
+}
+
+func defrag(m *offheap.Mover, o value.Object, cursor any) (next any) {
+	at, _ := cursor.(ds.DefragCursor)
+	if at.Defrag(m, Of(o)) {
+		return nil
+	}
+	return at
 }
 
 // digest tells the entries; groups are no part of it.

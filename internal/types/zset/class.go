@@ -20,6 +20,7 @@ func init() {
 		FreeSome:       freeSome,
 		Outside:        outside,
 		Copy:           copySet,
+		Defrag:         defrag,
 		RDBType:        rdbType,
 		AppendRDB:      appendRDB,
 		AppendCommands: appendCommands,
@@ -49,6 +50,32 @@ func freeSome(h *offheap.Heap, kind dict.Kind, word uint64, n int) (rest uint64,
 		return 0, true
 	}
 	return word, tableAt(h, word).freeSome(n)
+}
+
+// defragCursor is how far defrag has come: first in the tree, then in the table.
+type defragCursor struct {
+	rank int
+	pos  uint64
+}
+
+// defrag moves the members as it meets them in the tree. Both structures refer to a member,
+// and to find it in the table costs less than to find it in the tree.
+func defrag(m *offheap.Mover, o value.Object, cursor any) (next any) {
+	if o.Rec.Kind() == value.KindZSetPack {
+		return nil
+	}
+	t := tableAt(o.Heap, o.Rec.Word())
+	at, _ := cursor.(defragCursor)
+	if at.pos == 0 {
+		at.rank = t.tree().Defrag(m, at.rank, func(r offheap.Ref) offheap.Ref { return t.offer(m, r) })
+	}
+	if at.rank == 0 {
+		at.pos = t.Dict().Defrag(m, at.pos, func(r offheap.Ref) offheap.Ref { return r })
+	}
+	if at == (defragCursor{}) {
+		return nil
+	}
+	return at
 }
 
 func outside(o value.Object) int {

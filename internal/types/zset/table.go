@@ -133,15 +133,31 @@ func (t table) removeRange(rank, n int) {
 	}
 }
 
-// forget takes a record out of the table that the tree has no more.
-func (t table) forget(r offheap.Ref) {
+// locate finds the place in the table of a record of the tree.
+func (t table) locate(r offheap.Ref, p *dict.Pos) {
 	member := dict.At(t.Heap, r).Key()
-	var p dict.Pos
-	if !t.Dict().Find(t.Heap, dict.Hash(member), member, &p) {
+	if !t.Dict().Find(t.Heap, dict.Hash(member), member, p) {
 		panic("BUG: a member of a sorted set's tree is not in its table")
 	}
+}
+
+// forget takes a record out of the table that the tree has no more.
+func (t table) forget(r offheap.Ref) {
+	var p dict.Pos
+	t.locate(r, &p)
 	t.Dict().Delete(t.Heap, &p)
 	t.free(r)
+}
+
+// offer is m.Move for a record of the tree. It updates the table; the caller updates the tree.
+func (t table) offer(m *offheap.Mover, r offheap.Ref) offheap.Ref {
+	if !m.Wants(r) {
+		return r
+	}
+	var p dict.Pos
+	t.locate(r, &p)
+	p.SetRef(m.Relocate(r, offheap.Values))
+	return p.Ref()
 }
 
 // free gives back a record that is in neither table nor tree.
