@@ -123,6 +123,12 @@ var cells = []cell{
 	{"idle", "memory", "MB", false, flat(14), flat(10), idleResident, "resident size of an empty server"},
 	{"start", "start", "ms", false, flat(30), flat(15), startToPong, "from the start of the process to PONG"},
 
+	{"thin-50", "thin", "× live", false, flat(1.4), flat(1.15), thinResident("50"), "resident growth ÷ live data 10 s after 9 of 10 keys of 50 bytes were deleted (peer: activedefrag yes)"},
+	{"thin-700", "thin", "× live", false, flat(1.4), flat(1.15), thinResident("700"), "the same with 700 bytes"},
+	{"thin-5k", "thin", "× live", false, flat(1.4), flat(1.15), thinResident("5k"), "the same with 5 KB"},
+	{"thin-mixed", "thin", "× live", false, flat(1.4), flat(1.15), thinResident("mixed"), "the same with 60 sizes from 20 bytes to 12 KB"},
+	{"thin-p99", "thin", "× before", false, flat(1.5), flat(1.2), thinLatency, "p99 of GET while the memory of thin-700 is being returned ÷ before"},
+
 	{"heap-10m", "heap", "MB", false, flat(64), flat(32), goHeap, "Go heap with 10 M keys; the note gives the collector's share of the CPU"},
 
 	{"grow-max", "latency", "ms", false, flat(5), flat(2), longest("SET", "key:############", value64), "slowest reply while 10 M keys are added at 20,000 SET/s"},
@@ -145,6 +151,7 @@ var cells = []cell{
 
 	{"save-time", "disk", "s", false, times(1.00), times(0.70), mixedSave(false), "BGSAVE of these keys"},
 	{"save-cpu", "disk", "s CPU", false, times(1.00), times(0.70), mixedSave(true), "CPU time of that BGSAVE, including child processes"},
+	{"save-crowded", "disk", "s", false, times(1.00), times(0.70), crowdedSave, "BGSAVE of 300,000 keys beside two busy processes on the server's cores, median"},
 	{"everysec-p16", "disk", "µs CPU/op", false, times(0.80), times(0.65), logged("everysec", "set-p16"), "SET in pipelines of 16 with appendfsync everysec"},
 	{"always-p1", "disk", "op/s", true, times(1.5), times(3), durable(0), "SET from 50 clients with appendfsync always"},
 	{"always-5ms-p1", "disk", "op/s", true, times(1.5), times(3), durable(5 * time.Millisecond), "the same with each write delayed by 5 ms, as on a network disk"},

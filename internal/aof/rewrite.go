@@ -218,7 +218,7 @@ func (r *Rewrite) Commit() error {
 	w.rewrite = nil
 	r.gone.Store(true)
 	w.rewrites.end(w.Clock, outcomeDone)
-	w.removeHistory()
+	w.removeHistory(vfs.Patient{FS: w.FS})
 	w.Logf(logs.Notice, "Background AOF rewrite finished successfully")
 	w.wake()
 	return nil
@@ -423,18 +423,17 @@ func (r *Rewrite) dropBase() {
 func (w *Writer) RemoveHistory() {
 	w.admin.Lock()
 	defer w.admin.Unlock()
-	w.removeHistory()
+	w.removeHistory(w.FS)
 }
 
 // removeHistory is RemoveHistory. A file that cannot be removed stays listed, for
 // the next time. REQUIRES: w.admin.
-func (w *Writer) removeHistory() {
+func (w *Writer) removeHistory(files vfs.FS) {
 	if len(w.manifest.History) == 0 || w.settings.Load().KeepHistory {
 		return
 	}
 	m := w.manifest.clone()
 	m.History = nil
-	files := vfs.Patient{FS: w.FS}
 	for _, f := range w.manifest.History {
 		w.Logf(logs.Notice, "Removing the history file %s in the background", f.Name)
 		if err := files.Remove(w.path(f.Name)); err != nil && !errors.Is(err, vfs.ErrNotExist) {

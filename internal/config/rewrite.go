@@ -134,9 +134,9 @@ func (s *Store) leavesOut(id ID) bool {
 }
 
 // adds reports whether a file that has no line of a setting gets one: usually if it must,
-// but no number of threads means more than Valkey's default, 1, does.
+// but for a few settings Valkey's default counts only if it is written down.
 func (s *Store) adds(id ID, must bool) bool {
-	if id == IOThreads {
+	if id == IOThreads || id == ActiveDefrag || id == ActiveDefragIgnoreBytes {
 		return s.given[id]
 	}
 	return must

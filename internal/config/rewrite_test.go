@@ -163,7 +163,7 @@ func TestRewriteAll(t *testing.T) {
 		case bindKind, replicaOfKind:
 			want = false
 		}
-		if id == IOThreads {
+		if id == IOThreads || id == ActiveDefrag || id == ActiveDefragIgnoreBytes {
 			want = false // nobody has set it, which is not what its default says
 		}
 		if strings.Contains(got, "\n"+id.Name()+" ") != want && id != Hz {

@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -50,8 +51,8 @@ type Saver interface {
 // so there is one cut at a time; and as the bit travels with the record, tables
 // may grow, shrink, be swapped or be discarded meanwhile.
 type Cut struct {
-	// Patient lets Walk give way to whoever wants to use the processor.
-	Patient bool
+	// Pacer makes Walk give way to the event loops. Whoever waits for the walk calls its Hurry.
+	Pacer thread.Pacer
 
 	ks      *Keyspace
 	bit     uint8
@@ -147,7 +148,10 @@ func (c *Cut) Databases() int { return len(c.sizes) }
 func (c *Cut) Len(db int) (n, expires int) { return c.sizes[db][0], c.sizes[db][1] }
 
 // Abort makes the rest of the walk save nothing.
-func (c *Cut) Abort() { c.broken.Store(true) }
+func (c *Cut) Abort() {
+	c.broken.Store(true)
+	c.Pacer.Hurry() // the next cut, or the exit, waits
+}
 
 // preserve saves the record before it changes, if the cut still needs it.
 func (t *Txn) preserve(sh *shard, tb *table, rec dict.Rec) {
@@ -194,44 +198,53 @@ func (c *Cut) Walk(emit func(p []byte) error) (err error) {
 			c.Abort()
 		}
 	}
-	walk := func() {
-		for db, column := range c.tables {
-			c.walkDatabase(db, column, put)
-		}
-	}
-	if c.Patient {
-		thread.Aside(thread.Patient, walk)
-	} else {
-		walk()
-	}
+	var at walkPosition
+	c.Pacer.Run(func() bool { return c.step(&at, put) })
 	c.finish(put)
 	return err
 }
 
-// walkDatabase saves some records of each of the database's tables in turn. Were it to go
-// on in the same shard, it would be back there before those who wait for it, of whom each
-// needs a moment to wake up.
-func (c *Cut) walkDatabase(db int, column []*table, put func(p []byte)) {
-	var own []byte
-	next := make([]uint64, len(column))
-	for left, first := len(column), true; left > 0; first = false {
-		for i, tb := range column {
-			if next[i] == 0 && !first {
-				continue // done
-			}
-			own, next[i] = c.slice(db, i, tb, next[i], own[:0])
-			put(c.walker.Finish(own))
-			c.emitTaken(put)
-			c.saveFrozen(put)
-			thread.Yield()
-			if next[i] == 0 {
-				left--
-			}
-			if left < len(column) && c.due() { // there are shards where it does not come by
-				c.collectAll(put)
-			}
+// walkPosition is how far the walker has come.
+type walkPosition struct {
+	db   int
+	left []tablePosition // the tables of db that are not done
+	turn int             // in left
+	own  []byte          // reused for each slice
+}
+
+type tablePosition struct {
+	shard int
+	pos   uint64
+}
+
+// step saves one slice and reports whether there are more. The tables of a database take
+// turns. If the walker stayed in one shard, it would be back there before those who wait for
+// it have woken up.
+func (c *Cut) step(at *walkPosition, put func(p []byte)) (more bool) {
+	column := c.tables[at.db]
+	if len(at.left) == 0 {
+		for i := range column {
+			at.left = append(at.left, tablePosition{shard: i})
 		}
 	}
+	at.turn %= len(at.left)
+	t := &at.left[at.turn]
+	at.own, t.pos = c.slice(at.db, t.shard, column[t.shard], t.pos, at.own[:0])
+	put(c.walker.Finish(at.own))
+	c.emitTaken(put)
+	c.saveFrozen(put)
+	if t.pos == 0 {
+		at.left = slices.Delete(at.left, at.turn, at.turn+1)
+	} else {
+		at.turn++
+	}
+	if len(at.left) < len(column) && c.due() { // there are shards where it does not come by
+		c.collectAll(put)
+	}
+	if len(at.left) == 0 {
+		at.db++
+	}
+	return at.db < len(c.tables)
 }
 
 // slice saves some records of a table from pos on into own, and takes what writers

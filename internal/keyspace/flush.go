@@ -103,13 +103,14 @@ type discarded struct {
 // trash frees discarded tables and values in slices, each holding its shard for as long as
 // a few commands take.
 type trash struct {
-	ks   *Keyspace
-	gate *Gate
-	mu   sync.Mutex
-	wake *sync.Cond
-	list []discarded
-	stop bool
-	done chan struct{}
+	ks    *Keyspace
+	gate  *Gate
+	pacer thread.Pacer
+	mu    sync.Mutex
+	wake  *sync.Cond
+	list  []discarded
+	stop  bool
+	done  chan struct{}
 }
 
 const (
@@ -167,7 +168,7 @@ func (tr *trash) free(d discarded) {
 			pos, done = tr.slice(&d, pos)
 		}
 		tr.gate.Leave()
-		thread.Yield()
+		tr.pacer.Yield()
 		tr.mu.Lock()
 		stop = tr.stop
 		tr.mu.Unlock()

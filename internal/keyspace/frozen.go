@@ -7,7 +7,6 @@ import (
 
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/offheap"
-	"sigrun/internal/thread"
 	"sigrun/internal/value"
 )
 
@@ -165,7 +164,8 @@ func (c *Cut) saveFrozen(put func(p []byte)) {
 // saveElements saves the elements of f.
 func (c *Cut) saveElements(f *frozen, put func(p []byte)) {
 	var own, others []byte
-	for pos, first := uint64(0), true; first || pos != 0; first = false {
+	var pos uint64
+	c.Pacer.Run(func() bool {
 		sh := c.enterHome(f)
 		own, pos = c.elements(f, sh, pos, own[:0])
 		f.buf, others = others[:0], f.buf
@@ -177,7 +177,8 @@ func (c *Cut) saveElements(f *frozen, put func(p []byte)) {
 		put(c.walker.Finish(own))
 		put(others)
 		c.pause(f, put)
-	}
+		return pos != 0
+	})
 }
 
 // saveParts saves the parts of f, which is a row. They are copied while its home is
@@ -185,7 +186,8 @@ func (c *Cut) saveElements(f *frozen, put func(p []byte)) {
 // hardly get in between two slices that take as long as that.
 func (c *Cut) saveParts(f *frozen, put func(p []byte)) {
 	var own []byte
-	for done := false; !done; {
+	var done bool
+	c.Pacer.Run(func() bool {
 		sh := c.enterHome(f)
 		broken := c.broken.Load()
 		if broken {
@@ -203,12 +205,12 @@ func (c *Cut) saveParts(f *frozen, put func(p []byte)) {
 			put(own)
 		}
 		c.pause(f, put)
-	}
+		return !done
+	})
 }
 
 // pause is between two slices of f.
 func (c *Cut) pause(f *frozen, put func(p []byte)) {
-	thread.Yield()
 	if c.due() && !c.walker.Contiguous() {
 		c.collectAll(put)
 		put(c.walker.Select(nil, f.db))
@@ -217,12 +219,16 @@ func (c *Cut) pause(f *frozen, put func(p []byte)) {
 
 // freeDeserted frees f, which is saved, if no record holds it any more.
 func (c *Cut) freeDeserted(f *frozen) {
-	for done := !f.deserted; !done; {
+	if !f.deserted {
+		return
+	}
+	var done bool
+	c.Pacer.Run(func() bool {
 		sh := c.enterHome(f)
 		f.word, done = f.class.FreeSome(sh.heap, f.kind, f.word, trashSlice)
 		c.leaveHome(sh)
-		thread.Yield()
-	}
+		return !done
+	})
 }
 
 // enterHome enters the shard in which f lives.

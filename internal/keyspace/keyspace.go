@@ -42,6 +42,9 @@ type Options struct {
 	Databases int         // at least 1
 	Shards    int         // rounded up to a power of two; 0 means 16
 	Clock     clock.Clock // nil means clock.Real
+	// HashSeed, unless empty, makes scan cursors valid in all processes that have the same one.
+	// New fails if a keyspace with another seed is open in this process.
+	HashSeed string
 }
 
 // Keyspace is all databases. Its methods may be called from any goroutine.
@@ -112,6 +115,9 @@ func New(o Options) (*Keyspace, error) {
 	if err != nil {
 		return nil, fmt.Errorf("keyspace: %w", err)
 	}
+	if err := holdSeed(o.HashSeed); err != nil {
+		return nil, errors.Join(err, space.Close())
+	}
 	ks := &Keyspace{space: space, databases: o.Databases, dbs: min(o.Databases, nearDatabases), clock: o.Clock}
 	ks.gates.over.L = &ks.gates.mu
 	ks.slots.count.Store(int32(ks.dbs))
@@ -133,6 +139,7 @@ func (ks *Keyspace) newTable() *table { return &table{d: dict.New(uint8(ks.shard
 // Close gives all memory back to the system. No Txn may be open.
 func (ks *Keyspace) Close() error {
 	ks.trash.close()
+	releaseSeed()
 	return ks.space.Close()
 }
 
@@ -188,8 +195,11 @@ func (ks *Keyspace) LazyFreed() int64 { return ks.lazyFreed.Load() }
 // Relax is to be called some ten times a second: see offheap.Space.Relax.
 func (ks *Keyspace) Relax() { ks.space.Relax() }
 
-// Scavenge gives free memory back to the system, at most budget bytes.
-func (ks *Keyspace) Scavenge(budget int64) int64 { return ks.space.Scavenge(budget) }
+// Idle is the number of bytes in free pages that may still be resident.
+func (ks *Keyspace) Idle() int64 { return ks.space.Idle() }
+
+// Scavenge returns some of them to the system: see offheap.Space.Scavenge.
+func (ks *Keyspace) Scavenge(pause func()) int64 { return ks.space.Scavenge(pause) }
 
 func (ks *Keyspace) shardOf(hash uint64) (int, *shard) {
 	i := int(hash >> 1 >> (63 - ks.shardBits))

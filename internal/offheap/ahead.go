@@ -41,29 +41,28 @@ func (a *ahead) start(s *Space) {
 func (a *ahead) wait() { a.done.Wait() }
 
 // prepare commits the next chunk, which joins the free pages, and has the system
-// provide its memory. What it can't get it leaves to who needs it. It takes the
-// goroutine's thread with it.
+// provide its memory. What it can't get it leaves to who needs it.
 func (s *Space) prepare() {
 	from, pages := s.nextChunk()
-	thread.StepBack(thread.VeryPatient) // and hold no lock for long from here on
-	if pages > 0 {
-		populate(unsafe.Add(s.base, uintptr(from)<<pageShift), uintptr(pages)<<pageShift)
-	}
-	s.widen()
+	chunk, widen := s.nextToWiden()
+	thread.Briefly(func() { // takes no lock: a loop might wait for it
+		s.advise(populate, from, pages)
+		if widen {
+			collapse(unsafe.Add(s.base, chunk*chunkSize), chunkSize)
+		}
+	})
 }
 
-// widen makes a chunk that began as small pages a huge one, when the process has
-// grown so much that this makes no difference to its size.
-func (s *Space) widen() {
+// nextToWiden picks a chunk that began as small pages to become a huge one, when the process
+// has grown so much that this makes no difference to its size.
+func (s *Space) nextToWiden() (chunk int, ok bool) {
 	s.mu.Lock()
-	chunk := s.ahead.wide
-	if uint64(s.committed)<<pageShift < 2*hugeFrom || chunk == hugeFrom/chunkSize {
-		s.mu.Unlock()
-		return
+	defer s.mu.Unlock()
+	if uint64(s.committed)<<pageShift < 2*hugeFrom || s.ahead.wide == hugeFrom/chunkSize {
+		return 0, false
 	}
 	s.ahead.wide++
-	s.mu.Unlock()
-	collapse(unsafe.Add(s.base, chunk*chunkSize), chunkSize)
+	return s.ahead.wide - 1, true
 }
 
 // Relax is to be called some ten times a second: when nothing has grown for a
@@ -74,9 +73,10 @@ func (s *Space) Relax() {
 	if s.top == 1 {
 		return // nothing was ever needed
 	}
+	s.resumeHuge()
 	i := *s.page(s.top - 1)
 	tail := s.span(i)
-	if tail.state != spanFree {
+	if tail.state != spanFree || tail.pages > 2*chunkPages && !tail.clean { // too long to release under the lock
 		return
 	}
 	a := &s.ahead
@@ -88,7 +88,7 @@ func (s *Space) Relax() {
 		return
 	}
 	s.removeFree(i)
-	releasePages(unsafe.Add(s.base, uintptr(tail.start)<<pageShift), uintptr(tail.pages)<<pageShift)
+	s.advise(releasePages, tail.start, tail.pages)
 	tail.clean = true
 	s.addFree(i)
 }

@@ -12,6 +12,10 @@ const mapNoReserve = 0
 
 func adviseHuge(unsafe.Pointer, uintptr) {}
 
+func adviseSmall(unsafe.Pointer, uintptr) {}
+
+func splitHuge(unsafe.Pointer, uintptr) {}
+
 func collapse(unsafe.Pointer, uintptr) {}
 
 func populate(unsafe.Pointer, uintptr) {}

@@ -14,6 +14,17 @@ func adviseHuge(p unsafe.Pointer, size uintptr) {
 	_ = unix.Madvise(unsafe.Slice((*byte)(p), size), unix.MADV_HUGEPAGE)
 }
 
+// adviseSmall undoes adviseHuge for pages that are not huge yet.
+func adviseSmall(p unsafe.Pointer, size uintptr) {
+	_ = unix.Madvise(unsafe.Slice((*byte)(p), size), unix.MADV_NOHUGEPAGE)
+}
+
+// splitHuge breaks up the huge page around p. If a part of one is merely released, the
+// resident size falls, but the control group pays for all of it until memory runs short.
+func splitHuge(p unsafe.Pointer, _ uintptr) {
+	_ = unix.Madvise(unsafe.Slice((*byte)(p), 1), unix.MADV_COLD)
+}
+
 // releasePages tells the system that the contents of the pages are not needed.
 func releasePages(p unsafe.Pointer, size uintptr) {
 	_ = unix.Madvise(unsafe.Slice((*byte)(p), size), unix.MADV_DONTNEED)

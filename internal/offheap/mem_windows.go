@@ -30,6 +30,10 @@ func release(p unsafe.Pointer, _ uintptr) error {
 
 func adviseHuge(unsafe.Pointer, uintptr) {}
 
+func adviseSmall(unsafe.Pointer, uintptr) {}
+
+func splitHuge(unsafe.Pointer, uintptr) {}
+
 func collapse(unsafe.Pointer, uintptr) {}
 
 func populate(unsafe.Pointer, uintptr) {}

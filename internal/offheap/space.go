@@ -16,10 +16,9 @@ const (
 	// Small processes stay small: huge pages only from here on.
 	hugeFrom = 8 << 20
 	// Free spans are kept in exact lists up to this many pages, then by power of two.
+	// Each length has two lists: an even one for dirty spans, then one for clean spans.
 	exactLists = 64
-	freeLists  = exactLists + 32
-	// A free span at least this long gives its memory back to the system.
-	scavengePages = 16
+	freeLists  = 2 * (exactLists + 32)
 )
 
 // Space is a reserved range of addresses and the pages in it. Its methods may
@@ -38,6 +37,9 @@ type Space struct {
 	free      [freeLists]list
 	nonEmpty  [(freeLists + 63) / 64]uint64
 	dirty     uint64 // bytes of free spans whose memory the system still provides
+
+	holes      uint32 // free pages in chunks that are partly in use
+	smallBelow uint32 // the pages below this one get no new huge pages
 
 	heaps []*Heap // by id
 	ahead ahead
@@ -181,12 +183,12 @@ func (s *Space) takeSpan(n uint32, st state) uint32 {
 
 // fit takes the best of the free spans of at least n pages off its list.
 func (s *Space) fit(n uint32) uint32 {
-	for b := s.nextList(listOf(n)); b < freeLists; b = s.nextList(b + 1) {
+	for b := s.nextList(listOf(n, false)); b < freeLists; b = s.nextList(b + 1) {
 		best := uint32(0)
 		for i := s.free[b].head; i != 0; i = s.span(i).next {
 			if p := s.span(i).pages; p >= n && (best == 0 || p < s.span(best).pages) {
 				best = i
-				if b < exactLists {
+				if b < 2*exactLists {
 					break
 				}
 			}
@@ -209,11 +211,15 @@ func (s *Space) nextList(b int) int {
 	return freeLists
 }
 
-func listOf(pages uint32) int {
-	if pages < exactLists {
-		return int(pages)
+func listOf(pages uint32, clean bool) int {
+	b := int(pages)
+	if pages >= exactLists {
+		b = exactLists + bits.Len32(pages) - 7
 	}
-	return exactLists + bits.Len32(pages) - 7
+	if clean {
+		return 2*b + 1
+	}
+	return 2 * b
 }
 
 func (s *Space) addFree(i uint32) {
@@ -224,14 +230,16 @@ func (s *Space) addFree(i uint32) {
 	if !sp.clean {
 		s.dirty += uint64(sp.pages) << pageShift
 	}
-	b := listOf(sp.pages)
+	s.holes += sp.holes()
+	b := listOf(sp.pages, sp.clean)
 	s.push(&s.free[b], i)
 	s.nonEmpty[b/64] |= 1 << (b % 64)
 }
 
 func (s *Space) removeFree(i uint32) {
 	sp := s.span(i)
-	b := listOf(sp.pages)
+	s.holes -= sp.holes()
+	b := listOf(sp.pages, sp.clean)
 	s.unlink(&s.free[b], i)
 	if s.free[b].head == 0 {
 		s.nonEmpty[b/64] &^= 1 << (b % 64)
@@ -315,7 +323,7 @@ func (s *Space) giveSpan(i uint32) {
 	s.inUse.Add(-int64(sp.pages) << pageShift)
 	sp.clean = false
 	if sp.pages >= 4*chunkPages { // too big to wait for the next scavenge
-		releasePages(unsafe.Add(s.base, uintptr(sp.start)<<pageShift), uintptr(sp.pages)<<pageShift)
+		s.advise(releasePages, sp.start, sp.pages)
 		sp.clean = true
 	}
 	s.giveFree(i)
@@ -355,51 +363,6 @@ func (s *Space) joins(i, p uint32) bool {
 func (s *Space) retire(i uint32) {
 	*s.span(i) = span{}
 	s.push(&s.unused, i)
-}
-
-// Scavenge gives the memory of long free spans back to the system, at most
-// budget bytes of it, and returns how many bytes it gave.
-func (s *Space) Scavenge(budget int64) (given int64) {
-	for given < budget {
-		n := s.scavengeOne()
-		if n == 0 {
-			break
-		}
-		given += n
-	}
-	return given
-}
-
-func (s *Space) scavengeOne() int64 {
-	s.mu.Lock()
-	if s.dirty == 0 {
-		s.mu.Unlock()
-		return 0
-	}
-	found := uint32(0)
-	for b := s.nextList(scavengePages); b < freeLists && found == 0; b = s.nextList(b + 1) {
-		for i := s.free[b].head; i != 0; i = s.span(i).next {
-			if !s.span(i).clean {
-				found = i
-				break
-			}
-		}
-	}
-	if found == 0 {
-		s.mu.Unlock()
-		return 0
-	}
-	s.removeFree(found)
-	sp := s.span(found)
-	sp.state = spanLarge // nobody joins it meanwhile
-	s.mu.Unlock()
-	n := uintptr(sp.pages) << pageShift
-	releasePages(unsafe.Add(s.base, uintptr(sp.start)<<pageShift), n)
-	s.mu.Lock()
-	sp.clean = true
-	s.giveFree(found)
-	s.mu.Unlock()
-	return int64(n)
 }
 
 // Check walks all spans and reports the first broken invariant.

@@ -125,9 +125,12 @@ func (j *jobs) end() {
 	j.now.running, j.now.cut, j.now.cancelled = idle, nil, false
 }
 
-// awaitIdle returns when no job runs. The next one may begin at once.
+// awaitIdle hurries the running job and returns when none runs. The next one may begin at once.
 func (j *jobs) awaitIdle() {
-	for j.state().running != idle {
+	for now := j.state(); now.running != idle; now = j.state() {
+		if now.cut != nil {
+			now.cut.Pacer.Hurry()
+		}
 		clock.Sleep(pollInterval)
 	}
 }

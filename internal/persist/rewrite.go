@@ -75,7 +75,6 @@ func (r *Rewriter) rewrite(files *aof.Rewrite) error {
 	var img image
 	r.withAllShards(func(t *keyspace.Txn) {
 		img = r.source.capture(t, baseForm(files.RDB()))
-		img.cut.Patient = true
 		files.Cut()
 	})
 	r.writer.SetSaving(true)
@@ -98,6 +97,7 @@ func (r *Rewriter) writeFirstBase(w io.Writer) error {
 	r.withAllShards(func(t *keyspace.Txn) {
 		img = r.source.capture(t, baseForm(r.Config.Bool(config.AOFUseRDBPreamble)))
 	})
+	img.cut.Pacer.Hurry()
 	return r.source.write(img, w)
 }
 

@@ -110,14 +110,16 @@ func (s *Saver) begin(t *keyspace.Txn, kind saveKind) (image, error) {
 		s.saves++
 	}
 	img := s.source.capture(t, snapshotFile)
-	img.cut.Patient = kind.background
+	if !kind.background {
+		img.cut.Pacer.Hurry()
+	}
 	return img, nil
 }
 
 // write replaces the snapshot on disk by img, and ends its cut.
 func (s *Saver) write(img image) error {
 	walked := false
-	err := vfs.ReplaceFile(vfs.Patient{FS: s.FS}, s.rdbPath(), s.tempPath(), 0o644, func(w io.Writer) error {
+	err := vfs.ReplaceFile(vfs.Patient{FS: s.FS, While: img.cut.Pacer.GivesWay}, s.rdbPath(), s.tempPath(), 0o644, func(w io.Writer) error {
 		walked = true
 		if f, ok := w.(vfs.File); ok && s.Config.Bool(config.RDBSaveIncrementalFsync) {
 			w = &vfs.Steady{File: f}

@@ -65,7 +65,7 @@ func (s *Server) handlers(scripted *scripts.Engine) map[string]command.Handler {
 			FlushSleep: s.flushSleep}),
 		infocmd.Handlers(s),
 		latencycmd.Handlers(),
-		memory.Handlers(),
+		memory.Handlers(func(done func()) { s.keeper.reclaimer.Purge(done) }),
 		migratecmd.Handlers(migratecmd.Options{Pool: &s.migrations, Wake: func() { s.engine.Recheck(s.net.Loops()) }}),
 		misc.Handlers(),
 		savecmd.Handlers(s),

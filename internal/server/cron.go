@@ -7,7 +7,7 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/keyspace"
-	"sigrun/internal/logs"
+	"sigrun/internal/reclaim"
 	"sigrun/internal/thread"
 )
 
@@ -17,25 +17,23 @@ import (
 //
 // Its times are those of the machine, but for what keys are told of time.
 type keeper struct {
-	s       *Server
-	worker  *exec.Worker
-	sweeper keyspace.Sweeper
-	sampled int64 // monotonic nanoseconds
-	gaveOff int64
-	gc      gcTuner
-	calls   uint64 // commands executed before the last round
-	idle    int    // rounds since the last one in which there was something to do
-	untidy  bool   // memory is left to be taken back
+	s         *Server
+	worker    *exec.Worker
+	reclaimer *reclaim.Reclaimer
+	sweeper   keyspace.Sweeper
+	sampled   int64 // monotonic nanoseconds
+	pacer     thread.Pacer
+	gc        gcTuner
+	calls     uint64 // commands executed before the last round
+	idle      int    // rounds since the last one in which there was something to do
+	untidy    bool   // memory is left to be taken back
 
 	looked    uint64 // commands executed when the search for large keys came round last
 	unchanged bool   // there were none from one time to the next
 }
 
-// The periods of what is not done in each round.
-const (
-	samplePeriod   = 100 * time.Millisecond
-	scavengePeriod = time.Second
-)
+// samplePeriod is how often memory and rates are measured, at most.
+const samplePeriod = 100 * time.Millisecond
 
 // A server that nobody uses has a round each restPeriod only, after so many rounds
 // without anything to do that all rates have come down to zero.
@@ -47,7 +45,7 @@ const (
 // cron runs the keeper until the server stops.
 func (s *Server) cron() {
 	defer close(s.cronDone)
-	k := &keeper{s: s, worker: s.keeperWorker}
+	k := s.keeper
 	var hz int64
 	period := restPeriod
 	ticker := clock.NewTicker(period)
@@ -119,7 +117,7 @@ func (k *keeper) tidy() {
 	k.untidy = true
 	for n := 0; k.untidy && n < tidyTurns; n++ {
 		k.worker.Do(func() { k.untidy = k.worker.Tx.Tidy() })
-		thread.Yield()
+		k.pacer.Yield()
 	}
 }
 
@@ -138,18 +136,15 @@ func (k *keeper) round() {
 	k.expire()
 	k.tidy()
 	for s.engine.Tracking.Tidy() {
-		thread.Yield()
+		k.pacer.Yield()
 	}
 	k.lookForLarge()
 	now := clock.Real.Mono()
 	if now-k.sampled >= int64(samplePeriod)*9/10 {
 		k.sampled = now
 		s.ks.Relax()
+		k.reclaimer.Check()
 		k.sample(now)
-	}
-	if now-k.gaveOff >= int64(scavengePeriod) {
-		k.gaveOff = now
-		k.scavenge()
 	}
 }
 
@@ -267,23 +262,4 @@ func (k *keeper) do(f func()) (vanished bool) {
 		vanished = k.worker.Tx.Stats != before
 	})
 	return vanished
-}
-
-// The part of its memory that the server keeps although nothing lies in it, for
-// what comes next: an eighth and as much as is given back at once.
-const (
-	keptPart      = 8
-	scavengeBytes = 64 << 20
-)
-
-// scavenge gives memory back to the system that has become free.
-func (k *keeper) scavenge() {
-	ks := k.s.ks
-	if free := ks.Mapped() - ks.Used(); free < ks.Mapped()/keptPart+scavengeBytes/2 {
-		return
-	}
-	if given := ks.Scavenge(scavengeBytes); given > 0 {
-		k.s.host.Cycle.ScavengedBytes.Add(given)
-		k.s.Logf(logs.Debug, "Returned %d bytes of free memory to the operating system", given)
-	}
 }

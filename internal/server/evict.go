@@ -88,7 +88,7 @@ func (v *evictor) evict(w *exec.Worker) bool {
 		return true
 	}
 	limit := v.limit.Load()
-	if limit == 0 || v.s.engine.State()&keepsKeys != 0 {
+	if limit == 0 || v.s.engine.State()&(exec.Paused|exec.Loading) != 0 {
 		return true
 	}
 	room := limit - v.s.host.Meter.Limited()
@@ -138,7 +138,7 @@ const keysPerLook = 16
 
 // free evicts keys until less than limit is in use, for at most nanos.
 func (v *evictor) free(w *exec.Worker, limit, nanos int64) outcome {
-	if v.s.ks.Policy() == keyspace.NoEviction {
+	if v.s.ks.Policy() == keyspace.NoEviction || v.s.engine.State()&exec.Importing != 0 {
 		return freedNothing
 	}
 	began := clock.Real.Mono()

@@ -29,6 +29,7 @@ import (
 	"sigrun/internal/migrate"
 	"sigrun/internal/netio"
 	"sigrun/internal/persist"
+	"sigrun/internal/reclaim"
 	"sigrun/internal/sampling"
 	"sigrun/internal/stats"
 	"sigrun/internal/thread"
@@ -78,12 +79,12 @@ type Server struct {
 
 	migrations migrate.Pool
 
-	metrics      *metricsSource // nil unless somebody may ask for metrics
-	largest      *sampling.Largest
-	auditLog     *audit.Log // nil while nobody wants to know; changed by settings only
-	keeperWorker *exec.Worker
-	resting      atomic.Bool   // the keeper has less to do
-	stirred      chan struct{} // wakes the resting keeper
+	metrics  *metricsSource // nil unless somebody may ask for metrics
+	largest  *sampling.Largest
+	auditLog *audit.Log // nil while nobody wants to know; changed by settings only
+	keeper   *keeper
+	resting  atomic.Bool   // the keeper has less to do
+	stirred  chan struct{} // wakes the resting keeper
 
 	shutdowns shutdowns
 	loaded    atomic.Bool // what was on disk at the start
@@ -184,6 +185,7 @@ func (s *Server) build() (err error) {
 	}
 	s.ks, err = keyspace.New(keyspace.Options{
 		Databases: int(s.Config.Int(config.Databases)),
+		HashSeed:  s.Config.String(config.HashSeed),
 		Shards:    max(leastShards, 4*loops),
 		Clock:     s.Clock,
 	})
@@ -198,7 +200,7 @@ func (s *Server) build() (err error) {
 		Loops: loops + 1, DiskError: s.diskError, Evict: s.evictor.evict,
 		OnlyReads: scripted.OnlyReads, Stir: s.stir, Opened: s.certify, Logf: s.Logf,
 	})
-	s.keeperWorker = s.engine.NewBackground()
+	s.keeper = &keeper{s: s, worker: s.engine.NewBackground()}
 	s.largest = sampling.NewLargest(memory.SizeOf)
 	s.evictor.configure()
 	if s.Config.Int(config.MetricsPort) != 0 {
@@ -217,6 +219,7 @@ func (s *Server) build() (err error) {
 		Safe: s.net.Release, Durable: func() { s.engine.Recheck(s.net.Loops()) }, Fatal: func() { s.Exit(1) },
 		Trouble: s.diskFailed, Took: s.engine.Delayed, Alive: alive, CPUs: cpus,
 	})
+	s.keeper.reclaimer = reclaim.Start(s.ks, s.Config, &s.host.Cycle.Reclaim)
 	return nil
 }
 
@@ -305,6 +308,7 @@ func (s *Server) Wait() { <-s.stopped }
 // release ends what build made, for a server that did not start.
 func (s *Server) release() {
 	s.migrations.Close()
+	s.keeper.reclaimer.Close()
 	_ = s.metrics.close()
 	_ = s.closeAudit()
 	_ = s.net.Close()
@@ -331,6 +335,7 @@ func (s *Server) end(last func()) (err error) {
 		close(s.quit)
 		<-s.cronDone
 		s.migrations.Close()
+		s.keeper.reclaimer.Close()
 		s.persist.StopJobs() // a loop may be waiting for one (DEBUG RELOAD)
 		err = errors.Join(s.metrics.close(), s.net.Close(), s.closeAudit(), s.persist.Close(), s.ks.Close())
 		last()

@@ -75,11 +75,12 @@ type Cycle struct {
 	EvictionSince  atomic.Int64 // monotonic nanoseconds since when memory is over its limit; 0 if it isn't
 	EvictedClients atomic.Int64
 	LazyFreed      atomic.Int64 // objects freed in the background
-	ScavengedBytes atomic.Int64 // given back to the system
+	Reclaim        Reclaim
 }
 
 // Reset sets the counts to zero that CONFIG RESETSTAT does.
 func (c *Cycle) Reset() {
+	c.Reclaim.reset()
 	for _, n := range []*atomic.Int64{&c.RoundMicros, &c.ExpireMicros, &c.ExpireCapped, &c.StalePerMille, &c.EvictionNanos, &c.EvictedClients, &c.LazyFreed} {
 		n.Store(0)
 	}

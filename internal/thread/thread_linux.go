@@ -11,10 +11,8 @@ import (
 	"sigrun/internal/seccomp"
 )
 
-// Yield lets other threads of the machine run that wait for this core. A worker
-// that has all the time in the world calls it after every few microseconds of
-// work: else, on a machine with few cores, the scheduler would let it run for
-// milliseconds while an event loop has clients waiting.
+// Yield lets other threads of the machine run that wait for this core. Beside busy processes
+// each call loses milliseconds, so workers call it through a Pacer.
 func Yield() { _, _, _ = syscall.RawSyscall(syscall.SYS_SCHED_YIELD, 0, 0, 0) }
 
 // Nap is clock.Sleep for short times: that knows no less than a millisecond when
@@ -56,11 +54,11 @@ func Hurry() {
 // Niceness of threads that have time. One of 10 gets a tenth of an event loop's share of a
 // core that both want, one of 15 a thirtieth.
 const (
-	Patient     = 10
-	VeryPatient = 15
+	patient     = 10
+	veryPatient = 15
 )
 
-// StepBack lets all others go before the calling goroutine, and keeps it on its thread
+// stepBack lets all others go before the calling goroutine, and keeps it on its thread
 // until both end: without privileges none gets its priority back.
 //
 // On a single core that spares clients milliseconds. Whose turn it is Linux decides
@@ -68,22 +66,11 @@ const (
 // before it was owed its turn waits for so long. It is owed it at once by a thread that
 // is nice, that never takes the core from others (SCHED_BATCH), and that has slept, so
 // that it does not go on with a turn from before.
-func StepBack(niceness int) {
+func stepBack(niceness int) {
 	if !seccomp.Allows(seccomp.SchedSetattr) {
 		return
 	}
 	runtime.LockOSThread()
 	_ = unix.SchedSetAttr(0, &unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_BATCH, Nice: int32(niceness)}, 0)
 	Nap(50 * time.Microsecond)
-}
-
-// Aside calls f on a thread that has stepped back, and waits for it.
-func Aside(niceness int, f func()) {
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		StepBack(niceness)
-		f()
-	}()
-	<-done
 }

@@ -21,15 +21,12 @@ func Doze(d time.Duration) { clock.Sleep(d) }
 
 // Niceness of threads that have time.
 const (
-	Patient = iota
-	VeryPatient
+	patient = iota
+	veryPatient
 )
 
-// StepBack does nothing here.
-func StepBack(int) {}
-
-// Aside calls f.
-func Aside(_ int, f func()) { f() }
+// stepBack does nothing here.
+func stepBack(int) {}
 
 // Mutex is a lock for what is held for microseconds.
 type Mutex struct{ sync.Mutex }

@@ -63,7 +63,7 @@ var memoryRows = []row{
 	{"mem_aof_buffer", num(func(r *report) int64 { return int64(r.aof.BufferLength) })},
 	{"mem_allocator", constant("sigrun-" + version.Sigrun)},
 	{"mem_overhead_db_hashtable_rehashing", zero},
-	{"active_defrag_running", zero},
+	{"active_defrag_running", num(func(r *report) int64 { return r.host.Cycle.Reclaim.Percent.Load() })},
 	{"lazyfree_pending_objects", num(func(r *report) int64 { return int64(r.engine.Keyspace.PendingFrees()) })},
 	{"lazyfreed_objects", num(func(r *report) int64 { return r.host.Cycle.LazyFreed.Load() + r.engine.Keyspace.LazyFreed() })},
 }

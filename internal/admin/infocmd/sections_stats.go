@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"sigrun/internal/acl"
+	"sigrun/internal/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/offheap"
@@ -104,12 +105,12 @@ var statsRows = []row{
 	{"total_forks", zero},
 	{"migrate_cached_sockets", zero},
 	{"slave_expires_tracked_keys", zero},
-	{"active_defrag_hits", zero},
-	{"active_defrag_misses", zero},
-	{"active_defrag_key_hits", zero},
-	{"active_defrag_key_misses", zero},
-	{"total_active_defrag_time", zero},
-	{"current_active_defrag_time", zero},
+	{"active_defrag_hits", num(func(r *report) int64 { return r.host.Cycle.Reclaim.Hits.Load() })},
+	{"active_defrag_misses", num(func(r *report) int64 { return r.host.Cycle.Reclaim.Misses.Load() })},
+	{"active_defrag_key_hits", num(func(r *report) int64 { return r.host.Cycle.Reclaim.KeyHits.Load() })},
+	{"active_defrag_key_misses", num(func(r *report) int64 { return r.host.Cycle.Reclaim.KeyMisses.Load() })},
+	{"total_active_defrag_time", num(func(r *report) int64 { return r.host.Cycle.Reclaim.Total(clock.Real.Mono()) / 1e6 })},
+	{"current_active_defrag_time", num(func(r *report) int64 { return r.host.Cycle.Reclaim.Current(clock.Real.Mono()) / 1e6 })},
 	{"tracking_total_keys", num(func(r *report) int64 { return r.engine.Tracking.Keys() })},
 	{"tracking_total_items", num(func(r *report) int64 { return r.engine.Tracking.Items() })},
 	{"tracking_total_prefixes", num(func(r *report) int64 { return r.engine.Tracking.Prefixes() })},
@@ -296,7 +297,7 @@ var sigrunRows = []row{
 	{"sigrun_gc_cpu_percent", fixed((*report).collecting)},
 	{"sigrun_data_bytes", num(func(r *report) int64 { return r.mem.Data })},
 	{"sigrun_data_mapped_bytes", num(func(r *report) int64 { return r.mem.Mapped })},
-	{"sigrun_scavenged_bytes", num(func(r *report) int64 { return r.host.Cycle.ScavengedBytes.Load() })},
+	{"sigrun_scavenged_bytes", num(func(r *report) int64 { return r.host.Cycle.Reclaim.Scavenged.Load() })},
 	{"sigrun_audit_written", num(func(r *report) int64 { n, _ := r.engine.AuditCounts(); return n })},
 	{"sigrun_audit_dropped", num(func(r *report) int64 { _, n := r.engine.AuditCounts(); return n })},
 	{"sigrun_log_end", num(func(r *report) int64 { return int64(r.engine.Log.End()) })},

@@ -15,14 +15,15 @@ import (
 	"sigrun/internal/value"
 )
 
-// Handlers are the subcommands of MEMORY by full name.
-func Handlers() map[string]command.Handler {
+// Handlers are the subcommands of MEMORY by full name. reclaim starts returning the unused
+// memory of the keyspace to the system, and calls done on another goroutine when it has.
+func Handlers(reclaim func(done func())) map[string]command.Handler {
 	return map[string]command.Handler{
 		"memory|usage":        usage,
 		"memory|stats":        showStats,
 		"memory|doctor":       doctor,
 		"memory|malloc-stats": mallocStats,
-		"memory|purge":        purge,
+		"memory|purge":        func(c *command.Ctx) error { return purge(c, reclaim) },
 		"memory|help":         help,
 	}
 }
@@ -43,7 +44,7 @@ func usage(c *command.Ctx) error {
 	if err := a.Err(); err != nil {
 		return err
 	}
-	o, ok := c.Tx.Peek(keyspace.KeyOf(c.Arg(2)))
+	o, ok := c.Tx.Stored(keyspace.KeyOf(c.Arg(2)))
 	if !ok {
 		c.W.Null()
 		return nil
@@ -82,12 +83,21 @@ func mallocStats(c *command.Ctx) error {
 
 // MEMORY PURGE
 
-// purge gives back to the system whatever is free.
-func purge(c *command.Ctx) error {
-	c.Tx.Keyspace().Scavenge(1 << 62)
-	debug.FreeOSMemory()
-	exec.Of(c).Engine().Host.Meter.Sample()
-	c.W.OK()
+// purge makes its client wait, and nobody else. A transaction or script cannot wait, so there
+// it only starts the work.
+func purge(c *command.Ctx, reclaim func(done func())) error {
+	meter := exec.Of(c).Engine().Host.Meter
+	answer := func(string) {}
+	if c.Nested {
+		c.W.OK()
+	} else {
+		answer = exec.Of(c).Suspend()
+	}
+	reclaim(func() {
+		debug.FreeOSMemory()
+		meter.Sample()
+		answer("+OK\r\n")
+	})
 	return nil
 }
 
@@ -130,7 +140,7 @@ func doctor(c *command.Ctx) error {
 		advice = append(advice, "At its peak this server used more than 150% of the memory that it uses now. Freed memory returns to the operating system over time; MEMORY PURGE returns it at once.")
 	}
 	if waste := m.Provided() - m.Used(); float64(m.Provided()) > highFragments*float64(m.Used()) && waste > muchFragments {
-		advice = append(advice, "The process holds "+strconv.FormatInt(waste, 10)+" bytes more than it uses, an overhead of more than 40%. Free blocks are scattered among used ones. New keys of similar sizes will fill them.")
+		advice = append(advice, "The process holds "+strconv.FormatInt(waste, 10)+" bytes more than it uses, an overhead of more than 40%. Free blocks are scattered among used ones. Defragmentation returns them unless activedefrag was set to no; MEMORY PURGE does it at once.")
 	}
 	if clients, memory := clientsOf(c, e); clients > 0 && memory/clients > bigClients {
 		advice = append(advice, "Clients take more than 200 kB each on average. Some send faster than they read replies, or send large requests: see CLIENT LIST.")

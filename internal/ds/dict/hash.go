@@ -1,6 +1,7 @@
 package dict
 
 import (
+	"crypto/sha256"
 	"encoding/binary"
 	"math/bits"
 
@@ -9,11 +10,17 @@ import (
 
 // seed holds the secret of this process's hashes; without it nobody can choose
 // keys that collide.
-var seed = randomSeed()
+var seed = makeSeed("")
 
-func randomSeed() (s [4]uint64) {
-	var b [32]byte
-	rng.Read(b[:])
+// SetSeed derives the secret from text, so that other processes can have the same hashes. ""
+// picks a random secret. No table may be in use, and nobody may call Hash meanwhile.
+func SetSeed(text string) { seed = makeSeed(text) }
+
+func makeSeed(text string) (s [4]uint64) {
+	b := sha256.Sum256([]byte(text))
+	if text == "" {
+		rng.Read(b[:])
+	}
 	for i := range s {
 		s[i] = binary.LittleEndian.Uint64(b[i*8:]) | 1
 	}

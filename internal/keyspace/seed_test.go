@@ -1,0 +1,18 @@
+package keyspace
+
+import (
+	"errors"
+	"testing"
+)
+
+func TestSeedStaysWhileAKeyspaceIsOpen(t *testing.T) {
+	ks, err := New(Options{Databases: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ks.Close()
+	before := KeyOf([]byte("k")).Hash
+	if _, err := New(Options{Databases: 1, HashSeed: "other"}); !errors.Is(err, errSeedInUse) || KeyOf([]byte("k")).Hash != before {
+		t.Errorf("a second seed was not refused cleanly: %v", err)
+	}
+}

@@ -1,0 +1,54 @@
+package offheap
+
+import (
+	"bytes"
+	"testing"
+	"unsafe"
+)
+
+func TestScavengeHoles(t *testing.T) {
+	const size, blocks = 3 * pageSize, 2000
+	h := newTestHeap(t)
+	s := h.space
+	want := bytes.Repeat([]byte{7}, size)
+	var refs [2][]Ref
+	for i := range blocks {
+		r := h.Alloc(size, Values)
+		copy(s.Bytes(r, size), want)
+		refs[i%2] = append(refs[i%2], r)
+	}
+	for _, r := range refs[0] {
+		h.Free(r, Values)
+	}
+	s.ahead.wait()
+	for s.Scavenge(func() {}) > 0 {
+		s.Relax()
+	}
+	if s.Idle() != 0 || s.smallBelow == 0 {
+		t.Errorf("%d bytes are idle; huge pages are suspended below page %d", s.Idle(), s.smallBelow)
+	}
+	for _, r := range refs[1] {
+		if !bytes.Equal(s.Bytes(r, size), want) {
+			t.Fatal("a block beside a hole has changed")
+		}
+		h.Free(r, Values)
+	}
+	if s.Relax(); s.smallBelow != 0 {
+		t.Errorf("huge pages stay suspended with %d holes", s.holes)
+	}
+}
+
+func TestAdviceStaysWithinLargeSystemPages(t *testing.T) {
+	defer func(size uintptr) { systemPage = size }(systemPage)
+	systemPage = 4 * pageSize
+	s := newTestHeap(t).space
+	for asked, want := range map[[2]uint32][2]uintptr{{4, 3}: {}, {1, 6}: {}, {4, 5}: {4, 4}, {3, 10}: {4, 8}} {
+		var got [2]uintptr
+		s.advise(func(p unsafe.Pointer, size uintptr) {
+			got = [2]uintptr{(uintptr(p) - uintptr(s.base)) / pageSize, size / pageSize}
+		}, asked[0], asked[1])
+		if got != want {
+			t.Errorf("first page and length %v became %v, want %v", asked, got, want)
+		}
+	}
+}

@@ -1,0 +1,103 @@
+package server_test
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+
+	"sigrun/internal/testkit"
+)
+
+// thin stores 20 MB and deletes nine keys of ten.
+func thin(c *testkit.Client) {
+	const keys = 20_000
+	fill(c, "k", keys)
+	del := []string{"DEL"}
+	for i := range keys {
+		if i%10 != 0 {
+			del = append(del, "k"+strconv.Itoa(i))
+		}
+	}
+	c.MustDo(del...)
+}
+
+// compact reports whether the system provides little more than the 2 MB that thin leaves.
+func compact(t *testing.T, c *testkit.Client) bool {
+	words := strings.Fields(c.MustDo("MEMORY", "MALLOC-STATS").Text)
+	provided, err := strconv.Atoi(words[len(words)-1])
+	testkit.NoError(t, err)
+	return provided < 5<<20
+}
+
+func TestMemoryReturnsByDefault(t *testing.T) {
+	c := testkit.StartSigrun(t).Dial(t)
+	thin(c)
+	testkit.Eventually(t, "memory to be returned", func() bool { return compact(t, c) && info(t, c, "active_defrag_running") == 0 })
+	for _, field := range []string{"hits", "misses", "key_hits", "key_misses"} {
+		if info(t, c, "active_defrag_"+field) == 0 {
+			t.Errorf("active_defrag_%s is 0", field)
+		}
+	}
+}
+
+func TestPurgeWhenDefragIsOff(t *testing.T) {
+	for _, off := range [][]string{{"--activedefrag", "no"}, {"--active-defrag-ignore-bytes", "100mb"}} {
+		c := testkit.StartSigrun(t, off...).Dial(t)
+		thin(c)
+		testkit.Eventually(t, "empty slabs to be returned", func() bool { return info(t, c, "sigrun_scavenged_bytes") > 0 })
+		if compact(t, c) || info(t, c, "active_defrag_hits") > 0 {
+			t.Errorf("defragmented in spite of %s", off)
+		}
+		if c.MustDo("MEMORY", "PURGE"); !compact(t, c) {
+			t.Error("MEMORY PURGE answered before memory was returned")
+		}
+		if got := c.Pipeline([]string{"MULTI"}, []string{"MEMORY", "PURGE"}, []string{"EXEC"})[2].String(); !strings.Contains(got, "OK") {
+			t.Errorf("MEMORY PURGE in a transaction: %s", got)
+		}
+	}
+}
+
+func TestImportModeKeepsTheLimit(t *testing.T) {
+	c := testkit.StartSigrun(t, "--import-mode", "yes").Dial(t)
+	limit(t, c, "allkeys-lru", 1<<20)
+	refused := fill(c, "k", 10_000)
+	if kept := c.MustDo("DBSIZE").Int(); refused == 0 || int(kept)+refused != 10_000 {
+		t.Errorf("of 10000 keys %d were refused and %d kept", refused, kept)
+	}
+	c.MustDo("CONFIG", "SET", "import-mode", "no")
+	if refused := fill(c, "more", 10); refused > 0 {
+		t.Errorf("%d writes were refused after the import", refused)
+	}
+}
+
+func TestMemoryUsageIsNoAccess(t *testing.T) {
+	c := testkit.StartSigrun(t).Dial(t)
+	c.MustDo("SET", "k", "v")
+	c.MustDo("MEMORY", "USAGE", "k")
+	c.MustDo("MEMORY", "USAGE", "absent")
+	if n := info(t, c, "keyspace_hits") + info(t, c, "keyspace_misses"); n != 0 {
+		t.Errorf("%d hits and misses", n)
+	}
+}
+
+func TestHashSeedLetsCursorsTravel(t *testing.T) {
+	var servers [2]*testkit.Client
+	for i, loops := range []string{"1", "16"} { // and so different numbers of shards
+		servers[i] = testkit.StartSigrun(t, "--hash-seed", "shared", "--io-threads", loops).Dial(t)
+		fill(servers[i], "k", 999)
+		servers[i].MustDo("EVAL", "for i = 1, 1000 do redis.call('SADD', KEYS[1], 'm' .. i) end", "1", "set")
+	}
+	for _, scan := range [][]string{{"SCAN"}, {"SSCAN", "set"}} {
+		seen := map[string]bool{}
+		for i, cursor := 0, "0"; i == 0 || cursor != "0"; i++ {
+			reply := servers[i%2].MustDo(append(scan, cursor)...)
+			cursor = reply.Elems[0].Text
+			for _, e := range reply.Elems[1].Elems {
+				seen[e.Text] = true
+			}
+		}
+		if len(seen) != 1000 {
+			t.Errorf("%s on two servers in turn saw %d of 1000", scan[0], len(seen))
+		}
+	}
+}

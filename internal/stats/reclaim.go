@@ -1,0 +1,41 @@
+package stats
+
+import "sync/atomic"
+
+// Reclaim counts the work of defragmenting memory and of returning it to the system. It is
+// safe for concurrent use. Times are monotonic nanoseconds of the machine's clock.
+type Reclaim struct {
+	Percent            atomic.Int64 // of a core that the running pass may take; 0 if none runs
+	Hits, Misses       atomic.Int64 // blocks that moved, and that stayed
+	KeyHits, KeyMisses atomic.Int64 // the same for keys
+	Scavenged          atomic.Int64 // bytes returned to the system
+
+	began atomic.Int64 // of the running pass; 0 if none runs
+	past  atomic.Int64 // the duration of earlier passes
+}
+
+// BeginPass notes that a pass of defragmentation begins.
+func (r *Reclaim) BeginPass(now int64) { r.began.Store(now) }
+
+// EndPass notes that it has ended.
+func (r *Reclaim) EndPass(now int64) {
+	r.past.Add(now - r.began.Swap(0))
+	r.Percent.Store(0)
+}
+
+// Current is how long the running pass has lasted; 0 if none runs.
+func (r *Reclaim) Current(now int64) int64 {
+	if began := r.began.Load(); began != 0 {
+		return max(now-began, 0)
+	}
+	return 0
+}
+
+// Total is how long all passes have lasted.
+func (r *Reclaim) Total(now int64) int64 { return r.past.Load() + r.Current(now) }
+
+func (r *Reclaim) reset() {
+	for _, n := range []*atomic.Int64{&r.Hits, &r.Misses, &r.KeyHits, &r.KeyMisses, &r.past} {
+		n.Store(0)
+	}
+}
