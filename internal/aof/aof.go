@@ -34,7 +34,7 @@ import (
 	"sigrun/internal/vfs"
 )
 
-// Config says where the append-only file is and who hears of it.
+// Config says where the AOF is and where its messages go.
 type Config struct {
 	FS   vfs.FS
 	Dir  string // appenddirname

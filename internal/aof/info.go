@@ -5,7 +5,7 @@ import (
 	"sigrun/internal/logs"
 )
 
-// Info is what INFO tells about the append-only file.
+// Info is what INFO reports about the append-only file.
 type Info struct {
 	Enabled        bool
 	RewriteRunning bool
@@ -50,7 +50,7 @@ func (w *Writer) Info() Info {
 	return info
 }
 
-// ResetCounts has the rewrites counted anew.
+// ResetCounts resets the count of rewrites.
 func (w *Writer) ResetCounts() {
 	w.rewrites.mu.Lock()
 	defer w.rewrites.mu.Unlock()
@@ -71,10 +71,10 @@ type rewriteLimit struct {
 	until   int64 // the end of the present pause; 0 if there is none
 }
 
-// RewriteLimited tells whether automatic rewrites are to pause because several
-// have failed in a row: for a minute, then for two, for four and so on up to an
-// hour; for some seconds only if writes are refused until one succeeds. Ask it only
-// when a rewrite is otherwise due.
+// RewriteLimited reports whether automatic rewrites should pause after repeated
+// failures. The pause starts at a minute and doubles up to an hour. It lasts only
+// seconds if writes are refused until a rewrite succeeds. Call it only when a rewrite
+// is otherwise due.
 func (w *Writer) RewriteLimited() bool {
 	s := &w.rewrites
 	s.mu.Lock()

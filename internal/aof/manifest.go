@@ -41,7 +41,7 @@ type Manifest struct {
 	baseSeq, incrSeq int64 // the last numbers given, so that none is given twice
 }
 
-// Empty tells whether there is nothing to load.
+// Empty reports whether there is nothing to load.
 func (m *Manifest) Empty() bool { return m.Base == nil && len(m.Incrs) == 0 }
 
 // Files returns the files to load, in order.
@@ -132,7 +132,7 @@ func (m *Manifest) addHistory(f File) {
 	m.History = slices.Insert(m.History, 0, f)
 }
 
-// AppendTo appends the manifest as it stands in its file.
+// AppendTo appends the manifest in its file format.
 func (m *Manifest) AppendTo(dst []byte) []byte {
 	if m.Base != nil {
 		dst = m.Base.appendLine(dst)

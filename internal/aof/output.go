@@ -157,8 +157,8 @@ func (w *Writer) makeTail() {
 	o.tail = appendSum(o.tail, n, crc)
 }
 
-// AppendTimestamp appends the annotation that tells when what follows was written, in
-// Unix seconds.
+// AppendTimestamp appends the annotation that dates the following commands, in Unix
+// seconds.
 func AppendTimestamp(dst []byte, second int64) []byte {
 	return append(strconv.AppendInt(append(dst, "#TS:"...), second, 10), "\r\n"...)
 }

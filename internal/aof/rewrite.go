@@ -164,7 +164,7 @@ func (r *Rewrite) Cut() (offset uint64) {
 	return r.split
 }
 
-// RDB tells in which format the base is to be.
+// RDB reports whether the base is to be written in RDB format.
 func (r *Rewrite) RDB() bool { return r.rdb }
 
 // Write appends p to the new base. An error has been logged.
@@ -324,9 +324,8 @@ func (w *Writer) firstDone() {
 	w.state.CompareAndSwap(uint32(Waiting), uint32(On))
 }
 
-// Abort gives the rewrite up. failed tells whether it counts as a failure, or
-// somebody just wanted it to stop. After Commit, or if the writer has given it up
-// itself, it does nothing.
+// Abort ends the rewrite. failed distinguishes a failure from a cancellation. It does
+// nothing after Commit, or if the writer has already aborted the rewrite.
 func (r *Rewrite) Abort(failed bool) {
 	r.w.admin.Lock()
 	defer r.w.admin.Unlock()

@@ -51,7 +51,7 @@ func (s *Sums) Add(p []byte) {
 }
 
 // Line takes the next bytes of the file, which are an annotation with its line end.
-// ends tells whether what comes next begins a block. The error is a *SumError.
+// ends reports whether what comes next begins a block. The error is a *SumError.
 func (s *Sums) Line(line []byte) (ends bool, err error) {
 	switch {
 	case !bytes.HasPrefix(line, []byte(sumPrefix)):

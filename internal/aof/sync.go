@@ -109,7 +109,7 @@ func (w *Writer) syncHealed(split uint64) {
 	w.Logf(logs.Notice, "AOF write error looks solved. The server can write again.")
 }
 
-// NeedsRewrite tells whether only a rewrite can end the error state.
+// NeedsRewrite reports whether only a rewrite can end the error state.
 func (w *Writer) NeedsRewrite() bool { return w.syncErr.Load() != nil }
 
 // syncRound writes what there is to the current file and syncs it.

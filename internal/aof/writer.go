@@ -42,25 +42,25 @@ type Options struct {
 	Settings Settings
 	Log      *feed.Log
 	Clock    clock.Clock
-	// OnSafe, unless nil, is called when Safe has moved and a Flush has returned
-	// false since it last did: replies that are parked up to Safe may leave. It
-	// is called on any goroutine and must neither block nor use the writer, but
-	// for Safe.
+	// OnSafe, unless nil, is called when Safe has moved and a Flush has returned false
+	// since it last did: replies that are parked up to Safe may leave. It is called on any
+	// goroutine and must neither block nor use the writer, except for Safe.
 	OnSafe func()
 	// OnDurable, unless nil, is called when Durable has moved. It is called on any
-	// goroutine and must neither block nor use the writer, but for Durable.
+	// goroutine and must neither block nor use the writer, except for Durable.
 	OnDurable func()
 	// Fatal is called once, after the reason has been logged, when nothing can be
 	// promised any more: the server must exit. Nothing becomes safe from then on.
 	// It must not use the writer.
 	Fatal func()
-	// Trouble, unless nil, is called when a write fails, and may be called again
-	// before it works: Err has commands refused until then. Replies that tell of
-	// a change stay parked. Those that only tell of what there is, parked up to
-	// upTo, may leave: they could wait for hours. It must not use the writer.
+	// Trouble, unless nil, is called when a write fails, possibly several times. Err makes
+	// the server refuse commands until a write succeeds. Replies that acknowledge a change
+	// stay parked. Read-only replies parked up to upTo may leave, since they could
+	// otherwise wait for hours. It must not use the writer.
 	Trouble func(upTo uint64)
-	// Took, unless nil, is told how many nanoseconds each write took, and each sync that
-	// commands waited for, by the name that LATENCY has for it. It must not use the writer.
+	// Took, unless nil, receives the duration in nanoseconds of each write, and of each
+	// sync that commands waited for. event is the name that LATENCY uses. It must not use
+	// the writer.
 	Took func(event string, nanos int64)
 }
 
@@ -71,7 +71,7 @@ func (o *Options) took(event string, began int64) {
 	}
 }
 
-// State tells whether the append-only file is on.
+// State says whether the append-only file is on.
 type State uint32
 
 // The states.
@@ -159,7 +159,7 @@ func (w *Writer) Configure(s Settings) {
 	w.kick.commit()
 }
 
-// SetSaving tells whether a snapshot is being written, for NoSyncOnRewrite.
+// SetSaving records whether a snapshot is being written, for NoSyncOnRewrite.
 func (w *Writer) SetSaving(on bool) {
 	w.saving.Store(on)
 	w.kick.commit()
@@ -214,9 +214,9 @@ func (w *Writer) syncless(s *Settings) bool {
 	return s.Policy == Never || s.NoSyncOnRewrite && w.saving.Load()
 }
 
-// Safe is the offset up to which the present policy's promise is kept: replies
-// that tell of bytes before it may leave. It is the highest number there is
-// while nothing is promised, that is, while the writer is not On.
+// Safe returns the offset up to which the current policy's guarantee holds. Replies
+// that depend only on earlier bytes may leave. While the writer is not On, nothing is
+// guaranteed and Safe returns the maximum offset.
 func (w *Writer) Safe() uint64 {
 	s := w.settings.Load()
 	switch {
@@ -443,7 +443,8 @@ func (w *Writer) settle(m *Manifest) error {
 	return nil
 }
 
-// Adopt goes by c and by m, which has just been read from the disk, if the writer is Off.
+// Adopt switches to c and m, which has just been read from the disk, if the writer is
+// Off.
 func (w *Writer) Adopt(c Config, m *Manifest) {
 	w.admin.Lock()
 	defer w.admin.Unlock()

@@ -52,14 +52,15 @@ type Set struct {
 	// Server and Client are the certificate shown to clients, and to servers, if
 	// that is another one. CA is the authority that expires first.
 	Server, Client, CA Info
-	// Notes tell which settings can't have all of the effect that they ask for.
+	// Notes describe the settings that cannot take full effect.
 	Notes []string
 
 	configs [numAuths]*tls.Config
 	sum     [sha256.Size]byte // of all files
 }
 
-// Config is what a handshake with a client goes by. It must not be changed.
+// Config returns the configuration for handshakes with clients. The caller must not
+// change it.
 func (s *Set) Config(a Auth) *tls.Config { return s.configs[a] }
 
 // Same reports whether the files of s and o had the same content.

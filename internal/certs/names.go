@@ -8,8 +8,8 @@ import (
 
 var oidCommonName = asn1.ObjectIdentifier{2, 5, 4, 3}
 
-// CommonName is the first common name in the certificate of a peer who has proved to
-// be its owner; nil without such a certificate or name.
+// CommonName is the first common name in the peer's verified certificate; nil without
+// such a certificate or name.
 func CommonName(s *tls.ConnectionState) []string {
 	if len(s.VerifiedChains) == 0 {
 		return nil

@@ -17,7 +17,7 @@ type Args struct {
 // Args reads c's arguments from index from on (0 is the name).
 func (c *Ctx) Args(from int) Args { return Args{argv: c.Argv, i: from} }
 
-// ArgsTo reads c's arguments from index from on that stand before index to.
+// ArgsTo reads c's arguments in the index range [from, to).
 func (c *Ctx) ArgsTo(from, to int) Args { return Args{argv: c.Argv[:to], i: from} }
 
 // More reports whether an argument is left and nothing has failed.
@@ -64,8 +64,8 @@ func (a *Args) Int() int64 {
 }
 
 // Cursor is the next argument as the cursor of a scan; otherwise it fails with
-// ErrBadCursor. As C libraries read numbers, spaces and a sign may stand in
-// front of the digits, and a NUL byte ends the text.
+// ErrBadCursor. As in C, spaces and a sign may precede the digits, and a NUL byte ends
+// the text.
 func (a *Args) Cursor() uint64 {
 	b := a.Next()
 	if a.err != nil {

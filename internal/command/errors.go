@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// ReplyError is an error that goes to the client as it stands, code first and
-// without the leading minus.
+// ReplyError is an error that goes to the client verbatim, code first and without the
+// leading minus.
 type ReplyError string
 
 // Error implements error.
@@ -37,8 +37,8 @@ const (
 	ErrNotPositive   = ReplyError("ERR value is out of range, must be positive")
 )
 
-// ErrNoReply tells that the handler has written (or will write) everything
-// itself and that the command counts as failed. The reply stays as it is.
+// ErrNoReply reports that the handler has written (or will write) everything itself and
+// that the command counts as failed. The reply stays as it is.
 var ErrNoReply = errors.New("reply already written")
 
 // ErrBadExpire is the answer to an expiry that name can't take.

@@ -186,8 +186,8 @@ func (when ExpireWhen) Holds(has bool, old, at int64) bool {
 
 var wordUnlink = []byte("UNLINK")
 
-// ExpireNow deletes k because the command gave it an expiry that has passed, and
-// logs and tells just that. It reports whether k was there.
+// ExpireNow deletes k because the command gave it an expiry in the past. The effect and
+// the event are those of the deletion alone. It reports whether k existed.
 func (c *Ctx) ExpireNow(k keyspace.Key) bool {
 	if !c.Tx.Delete(k) {
 		return false

@@ -2,9 +2,9 @@ package command
 
 import "strings"
 
-// Help replies with how the container of the running subcommand is used: a
-// headline, then lines, in which a usage stands at the margin and what it does
-// behind four blanks, then HELP itself.
+// Help replies with the help text of the running subcommand's container: a headline,
+// then lines, then an entry for HELP itself. In lines, a usage starts at the margin and
+// its description is indented by four spaces.
 func (c *Ctx) Help(lines ...string) {
 	name, _, _ := strings.Cut(c.Spec.Name, "|")
 	c.W.Array(len(lines) + 3)

@@ -1,7 +1,7 @@
 package command
 
-// FlagNames are the flags that COMMAND INFO tells, in its order. The others
-// are the server's own business.
+// FlagNames are the flags that COMMAND INFO reports, in its order. The others are
+// internal.
 var FlagNames = []struct {
 	Flag Flag
 	Name string
@@ -91,5 +91,5 @@ var argTypes = [...]string{
 	ArgUnixTime: "unix-time", ArgPureToken: "pure-token", ArgOneOf: "oneof", ArgBlock: "block",
 }
 
-// String is the name of t as COMMAND DOCS tells it.
+// String is the name of t as COMMAND DOCS shows it.
 func (t ArgType) String() string { return argTypes[t] }

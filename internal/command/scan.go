@@ -13,7 +13,7 @@ const (
 // maxScanCount bounds COUNT where more makes no difference.
 const maxScanCount = 1 << 40
 
-// Scan is what a scan asks for, but for options that only one command has.
+// Scan holds the options that the scan commands share.
 type Scan struct {
 	Cursor  uint64
 	Count   int

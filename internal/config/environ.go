@@ -22,8 +22,8 @@ type EnvironError struct {
 	Reason string
 }
 
-// Error is the report, with a final newline like that of a FileError. It does not tell
-// the value, which may be a secret.
+// Error is the report, with a final newline like that of a FileError. It does not
+// include the value, which may be a secret.
 func (e *EnvironError) Error() string {
 	return "\n*** FATAL CONFIG ERROR ***\nReading the environment variable " + e.Name + "\n" + e.Reason + "\n"
 }

@@ -19,7 +19,7 @@ const (
 	errSaveAndNoSave = reason("shutdown options SAVE and NOSAVE can't be used simultaneously")
 )
 
-// ClientClass tells clients apart by how much output may wait for them.
+// ClientClass selects a client's output buffer limit.
 type ClientClass uint8
 
 // The classes of clients.

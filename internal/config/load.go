@@ -70,11 +70,11 @@ type SentinelLine struct {
 // Directives are what the config file said beside settings.
 func (s *Store) Directives() *Directives { return &s.directives }
 
-// Load builds a Store from the arguments of the command line without the name
-// of the program: a config file, or "-" for standard input, and after it
-// settings as "--name value ...", which count as further lines of that file. Between
-// the two stand the variables of Options.Environ. The error is a *FileError, an
-// *OpenError or an *EnvironError.
+// Load builds a Store from the arguments of the command line without the name of the
+// program: a config file, or "-" for standard input, and after it settings as "--name
+// value ...", which count as further lines of that file. The variables of
+// Options.Environ override the file, and the arguments override both. The error is a
+// *FileError, an *OpenError or an *EnvironError.
 func Load(args []string, opt Options) (*Store, error) {
 	opt.Sentinel = opt.Sentinel || slices.Contains(args, "--sentinel")
 	s := New(opt)

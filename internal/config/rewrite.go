@@ -45,12 +45,11 @@ func (s *Store) OnRewrite(lines func() []RewriteLine, names ...string) {
 	}
 }
 
-// Rewrite answers CONFIG REWRITE: it writes the settings into the config file
-// and keeps the comments and the order of the lines that are there. Lines of a
-// setting take the places of its former lines; what is left of these goes. A
-// setting that the file does not mention is added at the end unless it has its
-// default. The error is ErrNoFile or says what the system refused; then the
-// file is as it was.
+// Rewrite implements CONFIG REWRITE. It writes the settings to the config file, keeping
+// the comments and the order of lines. A setting's new lines replace its old ones, and
+// surplus old lines are removed. A setting that the file does not mention is appended,
+// unless it has its default. The error is ErrNoFile or a system error; the file is then
+// unchanged.
 func (s *Store) Rewrite() error { return s.rewrite(false) }
 
 // RewriteAll is Rewrite, but the settings that have their default are added

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Caller is who wants to set something.
+// Caller describes the client that changes a setting.
 type Caller struct {
 	Local   bool // on this machine: by loopback, by a Unix socket, or the server itself
 	Loading bool // the data set is being loaded

@@ -140,10 +140,10 @@ func (s *Store) String(id ID) string {
 // Text is any setting as CONFIG GET answers it.
 func (s *Store) Text(id ID) string { return table[id].kind.text(s.value(id)) }
 
-// IsDefault reports whether a setting means what it would if nobody had set it.
+// IsDefault reports whether a setting has its default value.
 func (s *Store) IsDefault(id ID) bool { return s.value(id).same(s.defaults[id]) }
 
-// IsGiven reports whether somebody has set a setting, if only to its default.
+// IsGiven reports whether a setting was set explicitly, even if to its default.
 func (s *Store) IsGiven(id ID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -189,10 +189,10 @@ func (s *Store) Allows(id ID, local bool) bool {
 // File is the absolute name of the config file, or "" if there is none.
 func (s *Store) File() string { return s.file }
 
-// OnApply has apply called after a Set changed one or more of ids, once for
-// each such Set, with the Store at its new values. An error takes all of that
-// Set back and is the reason that the client is told; then apply is called
-// again, with the old values. apply must not call Set, Assign or Rewrite.
+// OnApply registers a hook. apply runs once after each Set that changes any of ids, and
+// sees the new values. If it fails, the whole Set is rolled back, the client gets the
+// error, and apply runs again with the old values. apply must not call Set, Assign or
+// Rewrite.
 func (s *Store) OnApply(apply func() error, ids ...ID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -55,7 +55,7 @@ func New(clk clock.Clock, stats *Stats) (*Values, error) {
 	return v, nil
 }
 
-// Close gives back the memory.
+// Close frees the memory.
 func (v *Values) Close() error {
 	v.loader.Close()
 	v.ks.DropGate(v.gate)

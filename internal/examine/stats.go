@@ -53,8 +53,8 @@ type Stats struct {
 	big  []Big // at most keep, the biggest first
 }
 
-// NewStats returns Stats that keep so many of the biggest keys. What expires
-// before now, in Unix milliseconds, counts as expired.
+// NewStats returns Stats that keep the given number of biggest keys. Keys that expire
+// before now, in Unix milliseconds, count as expired.
 func NewStats(now int64, biggest int) *Stats {
 	return &Stats{now: now, keep: biggest, dbs: map[uint64]*[len(types)]Group{}}
 }

@@ -13,8 +13,9 @@ package glob
 
 import "bytes"
 
-// Match tells whether the whole of s matches pattern. It takes no memory and no recursion. Its time is at most
-// len(pattern) × len(s), and near their sum for patterns whose parts between stars are plain text.
+// Match reports whether the whole of s matches pattern. It takes no memory and no
+// recursion. Its time is at most len(pattern) × len(s), and near their sum for patterns
+// whose parts between stars are plain text.
 func Match(pattern, s []byte) bool { return match(pattern, s, false) }
 
 // MatchFold is Match without regard to the case of ASCII letters, except for letters after a backslash inside a

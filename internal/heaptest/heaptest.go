@@ -21,7 +21,7 @@ func New(t TB) *offheap.Heap {
 	return open(t, true)
 }
 
-// NewLoose is New for those who need not free what they allocate.
+// NewLoose is New without the leak check.
 func NewLoose(t TB) *offheap.Heap {
 	t.Helper()
 	return open(t, false)

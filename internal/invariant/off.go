@@ -2,5 +2,5 @@
 
 package invariant
 
-// Enabled tells that this build asserts invariants at their full cost.
+// Enabled reports whether this build asserts invariants at their full cost.
 const Enabled = false

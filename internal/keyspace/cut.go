@@ -100,9 +100,9 @@ const (
 // Cutting reports whether there is a cut.
 func (ks *Keyspace) Cutting() bool { return ks.cut.Load() != nil }
 
-// StartCut makes a cut. t has entered all shards and there is no other cut. The
-// caller must Walk it. The walker saves with walker, who changes or deletes a
-// record with writers.
+// StartCut makes a cut. t has entered all shards and there is no other cut. The caller
+// must Walk it. The walk saves records with walker; transactions that change or delete
+// records save them with writers.
 func (t *Txn) StartCut(walker, writers Saver) *Cut {
 	invariant.Assert(t.all, "a cut needs all shards")
 	invariant.Assert(!t.ks.Cutting(), "one cut at a time")

@@ -51,8 +51,8 @@ func (ks *Keyspace) slot(db int) int {
 	return i
 }
 
-// Number is the number of the database in the given slot: what a Saver is told is
-// the slot.
+// Number returns the number of the database in the given slot. Savers receive slots,
+// not numbers.
 func (ks *Keyspace) Number(slot int) int {
 	if slot < nearDatabases {
 		return slot

@@ -130,8 +130,8 @@ func (a *accessClock) increment(counter uint32) uint32 {
 // idle is how many seconds ago r was last accessed, under an LRU policy.
 func (a *accessClock) idle(r dict.Rec) uint32 { return (a.lru - r.Access()) & accessMask }
 
-// AccessReader tells what the access bits of records mean at one moment. It may
-// be used by several goroutines at once.
+// AccessReader interprets the access bits of records as of one moment. It is safe for
+// concurrent use.
 type AccessReader struct {
 	clock accessClock
 	kind  Policy

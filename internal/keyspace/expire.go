@@ -8,10 +8,9 @@ import (
 	"sigrun/internal/value"
 )
 
-// Sweeper deletes expired keys, and parts of values, before anybody asks for them.
-// It goes round all tables; each segment of a table knows its earliest expiry, so
-// what has nothing to give is passed over, and all that has expired is found in
-// one round.
+// Sweeper actively deletes expired keys and expired parts of values. It cycles through
+// all tables. Each segment knows its earliest expiry, so the sweeper skips segments
+// with nothing due, and finds everything expired in one round.
 type Sweeper struct {
 	db, shard int
 	pos       uint64

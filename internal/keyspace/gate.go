@@ -45,7 +45,7 @@ func (ks *Keyspace) NewGate() *Gate {
 	return g
 }
 
-// DropGate forgets a gate whose owner is gone and that nobody holds.
+// DropGate removes an unlocked gate whose owner is gone.
 func (ks *Keyspace) DropGate(g *Gate) {
 	ks.gates.lock()
 	defer ks.gates.mu.Unlock()
@@ -124,11 +124,11 @@ type parked struct {
 	ready                      []ReadyKey
 }
 
-// Lend lets the owners of these gates, t's own among them, pass, although t has
-// entered all shards and is not done, and until Retake. They may use shards, and all of
-// them by Visit, but must not look at data nor change any: nobody may see or disturb
-// what is half done. Workers with other gates wait, and whoever calls EnterAll. t may be
-// used meanwhile, as if nothing were entered.
+// Lend lets the owners of these gates, including t's own, proceed until Retake,
+// although t still has all shards entered. They may use shards, even all of them
+// through Visit. They must not read or change data, because t's work is unfinished.
+// Workers with other gates, and callers of EnterAll, keep waiting. Meanwhile t may be
+// used as if it had entered nothing.
 func (t *Txn) Lend(gates []*Gate) {
 	invariant.Assert(t.all && !t.guest, "lending gates that are not taken")
 	t.dropAll()

@@ -163,8 +163,8 @@ func (ks *Keyspace) Used() (n int64) {
 	return n
 }
 
-// NewHeap returns a heap beside those of the shards, for what is no data but serves
-// it. Nobody uses the keyspace yet.
+// NewHeap returns an extra heap for auxiliary structures. Call it before the keyspace
+// is in use.
 func (ks *Keyspace) NewHeap() *offheap.Heap {
 	ks.otherHeaps++
 	return offheap.NewHeap(ks.space, uint16(MaxShards+ks.otherHeaps))
@@ -206,8 +206,8 @@ func (ks *Keyspace) shardOf(hash uint64) (int, *shard) {
 	return i, ks.shards[i]
 }
 
-// Lane is for who works on keys with several goroutines, n of them: what two keys of
-// different lanes hold lies in different shards.
+// Lane assigns k to one of n goroutines. Keys in different lanes are in different
+// shards.
 func (ks *Keyspace) Lane(k Key, n int) int {
 	i, _ := ks.shardOf(k.Hash)
 	return i % n

@@ -12,11 +12,11 @@ import (
 // bits that can differ. It fits 53 bits, for clients that keep it in a double.
 const cursorShift = 64 - dict.CursorBits - 8
 
-// Scan visits the keys of t's database from cursor on, at least count of them or
-// those of ten times as many buckets, and returns the next cursor; 0 after the
-// last key. Keys that are there from the first call (cursor 0) to the last are
-// visited; some may be visited twice. visit must not change anything; expired
-// keys are visited too. t has entered all shards.
+// Scan visits the keys of t's database from cursor on, at least count of them or those
+// of ten times as many buckets, and returns the next cursor; 0 after the last key. Keys
+// that exist from the first call (cursor 0) to the last are visited; some may be
+// visited twice. visit must not change anything; expired keys are visited too. t has
+// entered all shards.
 func (t *Txn) Scan(cursor uint64, count int, visit func(o value.Object)) uint64 {
 	invariant.Assert(t.all, "a scan needs all shards")
 	bits := t.ks.shardBits

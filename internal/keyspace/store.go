@@ -153,9 +153,9 @@ func (t *Txn) reshape(l *loc, key []byte, s dict.Shape) []byte {
 	return v
 }
 
-// Edit makes k hold a string of n bytes that the caller may change: the bytes of
-// the old string as far as they go, then zeros. The view dies with the next
-// operation. The key must be absent or hold a string.
+// Edit makes k hold a string of n bytes that the caller may change: the bytes of the
+// old string as far as they go, then zeros. The view is valid until the next operation.
+// The key must be absent or hold a string.
 func (t *Txn) Edit(k Key, n int) []byte {
 	var l loc
 	found := t.find(k, &l)
@@ -278,8 +278,8 @@ func (t *Txn) detach(l *loc, k Key) {
 	l.sh.heap.Free(r, offheap.Records)
 }
 
-// SetExpiry makes k expire at ms (Unix milliseconds), or never if ms is
-// NoExpiry, and reports whether k is there.
+// SetExpiry makes k expire at ms (Unix milliseconds), or never if ms is NoExpiry, and
+// reports whether k exists.
 func (t *Txn) SetExpiry(k Key, ms int64) bool {
 	var l loc
 	if !t.find(k, &l) {
@@ -309,8 +309,8 @@ func (t *Txn) rewrite(l *loc, key []byte, ms int64) {
 	copy(t.reshape(l, key, s), t.buf)
 }
 
-// Rename moves the value of src, which is there, to dst, with its expiry. What
-// dst held is deleted.
+// Rename moves the value of src, which must exist, to dst, with its expiry. What dst
+// held is deleted.
 func (t *Txn) Rename(src, dst Key) {
 	t.move(src, t.db, dst)
 }
@@ -352,8 +352,8 @@ func shapeOf(o value.Object) dict.Shape {
 	return s
 }
 
-// CopyTo stores a copy of the value of src, which is there, with its expiry,
-// under dst in database db. What dst held is deleted.
+// CopyTo stores a copy of the value of src, which must exist, with its expiry, under
+// dst in database db. What dst held is deleted.
 func (t *Txn) CopyTo(src Key, db int, dst Key) {
 	var l loc
 	if !t.find(src, &l) {

@@ -5,11 +5,11 @@ import (
 	"sigrun/internal/offheap"
 )
 
-// TouchPart starts loading what a command about a part of k's value will look at
-// there: the bucket of the part in the table of a large value (a field of a hash, a
-// member of a set), to be followed by TouchRecord; of another value its first
-// block. It does nothing while somebody else is in the shard. The caller holds its gate and has no shard entered; the record of k
-// should be on its way already.
+// TouchPart starts loading what a command about a part of k's value will look at there:
+// the bucket of the part in the table of a large value (a field of a hash, a member of
+// a set), to be followed by TouchRecord; of another value its first block. It does
+// nothing while the shard is locked. The caller holds its gate and has no shard
+// entered; the record of k should be on its way already.
 func (ks *Keyspace) TouchPart(db int, k Key, part []byte) (p Place) {
 	_, sh := ks.shardOf(k.Hash)
 	if !sh.mu.TryLock() {

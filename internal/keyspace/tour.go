@@ -5,8 +5,8 @@ import (
 	"sigrun/internal/value"
 )
 
-// Tour goes round the keys of all databases, a few at a time, while they change.
-// A key that is there during a whole round is met at least once in it.
+// Tour cycles through the keys of all databases, a few at a time, while they change. A
+// key that exists for a whole round is visited at least once in that round.
 type Tour struct {
 	db, shard int
 	pos       uint64
@@ -16,10 +16,10 @@ type Tour struct {
 // emptyTables is how many empty tables a step passes over.
 const emptyTables = 64
 
-// Next visits the keys of at most so many buckets of one shard, and reports whether
-// it has come round. visit must not change anything; keys that have expired and are
-// not deleted yet are visited too. The owner of t holds its gate and has no shard
-// entered.
+// Next visits the keys of at most the given number of buckets of one shard, and reports
+// whether the round is complete. visit must not change anything; keys that have expired
+// and are not deleted yet are visited too. The owner of t holds its gate and has no
+// shard entered.
 func (tr *Tour) Next(t *Txn, buckets int, visit func(db int, o value.Object)) (round bool) {
 	t.settleSlots()
 	ks := t.ks

@@ -23,18 +23,18 @@ const (
 // the call.
 type Observer interface {
 	Vanished(t *Txn, key []byte, why Reason)
-	// PartsVanished tells that parts of the value of key (fields of a hash) have
+	// PartsVanished reports that parts of the value of key (fields of a hash) have
 	// expired, and with the last of them the key itself if gone.
 	PartsVanished(t *Txn, key []byte, parts [][]byte, gone bool)
 }
 
-// Tracker hears of all changes of keys in the shards that a Txn has entered. The key
-// dies when the call returns.
+// Tracker is notified of every change to a key in the shards that a Txn has entered.
+// The key is valid only during the call.
 type Tracker interface {
-	// Changed tells of a key that has changed or is gone. asked is false if it
-	// vanished: no command asked for that.
+	// Changed reports that a key was changed or deleted. asked is false if the key
+	// vanished without a command asking for it.
 	Changed(t *Txn, k Key, asked bool)
-	// Flushed tells that a database, or all, was emptied.
+	// Flushed reports that a database, or all, was emptied.
 	Flushed(t *Txn)
 }
 
@@ -47,19 +47,19 @@ type Stats struct {
 // Txn is the way to keys. Its owner (a loop or a worker) opens it again and
 // again: Enter, some operations, Leave. It is not safe for concurrent use.
 type Txn struct {
-	// Dirty counts the changes since the owner last set it to 0, but for keys
-	// that vanished.
+	// Dirty counts the changes since the owner last set it to 0, except for keys that
+	// vanished.
 	Dirty int
 	// NoTouch keeps reads from changing access times (CLIENT NO-TOUCH).
 	NoTouch bool
 	// SeeExpired makes expired keys be there that KeepExpired keeps.
 	SeeExpired bool
-	// Tracker hears of changes, unless it is nil.
+	// Tracker is notified of changes, unless it is nil.
 	Tracker Tracker
 	// Stats of this Txn's owner.
 	Stats Stats
-	// Used, in builds with invariants, hears of each use of a key, in which
-	// database it was, and whether the key's value has changed; nil for nobody.
+	// Used, unless nil, is called in invariant builds for each access to a key, with its
+	// database and whether its value changed.
 	Used func(db int, key []byte, changed bool)
 
 	ks       *Keyspace
@@ -91,7 +91,7 @@ func (ks *Keyspace) NewTxn(gate *Gate, observer Observer) *Txn {
 // Keyspace is what t works on.
 func (t *Txn) Keyspace() *Keyspace { return t.ks }
 
-// Rand is chance for whoever works with t.
+// Rand returns t's source of randomness.
 func (t *Txn) Rand() *rng.Source { return t.random }
 
 // SetNow freezes t's time at ms Unix milliseconds until the next call.
@@ -130,7 +130,7 @@ func (t *Txn) EnterOne(hash uint64) {
 	t.hold(sh)
 }
 
-// TryEnterOne is EnterOne unless somebody else is in the shard.
+// TryEnterOne is like EnterOne, but returns false if the shard is locked.
 func (t *Txn) TryEnterOne(hash uint64) bool {
 	i, sh := t.ks.shardOf(hash)
 	if !sh.mu.TryLock() {
@@ -382,7 +382,7 @@ func (t *Txn) Lookup(k Key) (o value.Object, ok bool) {
 	return o, true
 }
 
-// Exists reports whether k is there, and changes nothing but what expired.
+// Exists reports whether k exists, and changes nothing but what expired.
 func (t *Txn) Exists(k Key) bool {
 	var l loc
 	return t.find(k, &l)

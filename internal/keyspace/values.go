@@ -7,9 +7,8 @@ import (
 	"sigrun/internal/value"
 )
 
-// Mutable is the value of a key that lies outside its record, for a command that
-// is about to change it. It dies with the next operation on its Txn that is not
-// its own.
+// Mutable is the value of a key that lies outside its record, for a command that is
+// about to change it. Any other operation on its Txn invalidates it.
 type Mutable struct {
 	value.Object
 	t *Txn
@@ -73,8 +72,7 @@ func (m *Mutable) Changed(n int) {
 	m.t.Dirty += n - 1
 }
 
-// Wake has who waits for the key look at it again, without a change that
-// transactions which watch it would notice.
+// Wake makes the key's waiters check it again, without breaking a WATCH.
 func (m *Mutable) Wake() {
 	if len(m.l.sh.waiting) > 0 {
 		m.t.noteReady(m.l.sh, watchKey{m.t.DB(), string(m.k.B)})

@@ -2,11 +2,10 @@ package keyspace
 
 import "slices"
 
-// Waiter is a client that waits until something can be done with one of its
-// keys. It hangs in a queue of each key's shard; whoever changes such a key
-// finds it there (see Txn.NextReady). Its fields don't change while it waits,
-// and to serve it or to end its waiting one must have entered the shards of all
-// its keys, so that only one does.
+// Waiter is a client that is blocked on some keys. It is queued in each key's shard,
+// where writers find it (see Txn.NextReady). Its fields don't change while it waits. To
+// serve or remove it, a transaction must enter the shards of all its keys, so only one
+// can do so.
 type Waiter struct {
 	Keys  []Key  // the waiter's own
 	DB    int    //
@@ -35,7 +34,7 @@ type queue struct {
 	ready       *Txn // the last that has noted it in its list of ready keys
 }
 
-// ReadyKey is a key for which somebody waits and that has changed.
+// ReadyKey is a key that has waiters and has changed.
 type ReadyKey struct {
 	Key
 	DB int
@@ -120,12 +119,11 @@ func (t *Txn) noteReady(sh *shard, id watchKey) {
 	}
 }
 
-// HasReady reports whether keys changed for which somebody waits.
+// HasReady reports whether any key with waiters has changed.
 func (t *Txn) HasReady() bool { return len(t.ready) > t.served }
 
-// NextReady takes the first of the keys that changed and for which somebody
-// waits, of those whose shards t has entered. Others, which were evicted, stay
-// for a transaction that has entered more.
+// NextReady takes the first ready key among the shards that t has entered. Ready keys
+// in other shards, which were evicted, are left for a transaction that enters those.
 func (t *Txn) NextReady() (k ReadyKey, ok bool) {
 	i := slices.IndexFunc(t.ready[t.served:], func(k ReadyKey) bool { return t.holds(k.Hash) })
 	if i < 0 {
@@ -145,9 +143,9 @@ func (t *Txn) NextReady() (k ReadyKey, ok bool) {
 	return k, true
 }
 
-// EachWaiter calls f for who waits for k and can use what it holds now, who came
-// first first, until f returns false. f may end the waiting of the waiter that it
-// is given. t has entered k's shard and works on k's database.
+// EachWaiter calls f for each waiter of k that can use its current value, oldest first,
+// until f returns false. f may remove the waiter that it is given. t has entered k's
+// shard and works on k's database.
 func (t *Txn) EachWaiter(k ReadyKey, f func(b *Waiter) bool) {
 	_, sh := t.ks.shardOf(k.Hash)
 	q := sh.waiting[watchKey{k.DB, string(k.B)}]
@@ -183,9 +181,9 @@ func (t *Txn) holds(hash uint64) bool {
 	return t.all || i == t.one || t.set[i/64]>>(i%64)&1 != 0
 }
 
-// WaitedFor is the number of keys that somebody waits for. Any goroutine may ask.
+// WaitedFor returns the number of keys that have waiters. Any goroutine may call it.
 func (ks *Keyspace) WaitedFor() int64 { return ks.waitingKeys.Load() }
 
-// WaitedForEnd is how many of these somebody waits for who also wants to know
-// when the key is not there. Any goroutine may ask.
+// WaitedForEnd returns the number of keys with a waiter that also wakes when the key is
+// deleted. Any goroutine may call it.
 func (ks *Keyspace) WaitedForEnd() int64 { return ks.waitingGone.Load() }

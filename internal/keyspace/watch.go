@@ -124,8 +124,8 @@ func (t *Txn) Changed(w *Watcher) bool {
 // MayHaveChanged reports whether a change was seen so far. It needs no shard.
 func (w *Watcher) MayHaveChanged() bool { return w.changed.Load() }
 
-// KeyHasChanged is MayHaveChanged, but for databases that were emptied or replaced as
-// a whole.
+// KeyHasChanged is like MayHaveChanged, but ignores databases that were emptied or
+// replaced as a whole.
 func (w *Watcher) KeyHasChanged() bool { return w.byKey.Load() }
 
 // Unwatch ends all watches of w; t has entered the shards of all of w's keys.

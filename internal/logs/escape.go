@@ -24,8 +24,8 @@ func appendPlain(b []byte, s string) []byte {
 // stand for.
 var escapeLetters = [256]byte{'"': '"', '\\': '\\', '\b': 'b', '\f': 'f', '\n': 'n', '\r': 'r', '\t': 't'}
 
-// AppendJSON appends s as the inside of a JSON string. A byte that is no UTF-8 is told
-// as the character of its number: readers of JSON take nothing else, and nothing is lost.
+// AppendJSON appends s as the content of a JSON string. JSON must be valid UTF-8, so an
+// invalid byte becomes the code point with the same number.
 func AppendJSON(b []byte, s string) []byte {
 	for i := 0; i < len(s); {
 		c := s[i]

@@ -28,8 +28,8 @@ const (
 // Conn is a connection. Its methods and fields belong to the goroutine that runs
 // its loop, except for ID, User's initial value, Loop, Post and the addresses.
 type Conn struct {
-	// In is the unconsumed input: a view that dies with the turn. It is empty
-	// outside of Handler.Tick.
+	// In is the unconsumed input, valid until the turn ends. It is empty outside
+	// Handler.Tick.
 	In []byte
 	// User is the handler's.
 	User any
@@ -73,9 +73,8 @@ func (c *Conn) Listener() *Listener { return c.lst }
 // Discard consumes the first n bytes of In.
 func (c *Conn) Discard(n int) { c.In = c.In[n:] }
 
-// Promise tells that this turn's output of c says that something was done: a barrier
-// holds it back until it is released for good, also when others need not wait any
-// more (Server.ReleaseReads).
+// Promise marks c's output of this turn as acknowledging a write. A barrier then holds
+// it until the final release, even if Server.ReleaseReads lets other output go.
 func (c *Conn) Promise() {
 	if !c.is(isAcking) {
 		c.state |= isAcking
@@ -91,8 +90,7 @@ func (c *Conn) Closing() bool { return c.is(isClosing | isFlushing) }
 // Closed reports that c has been closed: what is still written to it gets lost.
 func (c *Conn) Closed() bool { return c.is(isClosing) }
 
-// Pending is the number of output bytes that were neither sent nor lie in this
-// turn's arena.
+// Pending returns the number of unsent output bytes outside this turn's arena.
 func (c *Conn) Pending() int {
 	n := 0
 	if c.out != nil {

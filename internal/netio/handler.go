@@ -13,20 +13,20 @@ import (
 type Handler interface {
 	// Open announces a new connection, on its loop. It may Write to it and close it.
 	Open(c *Conn)
-	// Tick hands over all connections of a turn that have input in Conn.In.
-	// The handler consumes with Conn.Discard and answers with Loop.Queue or
-	// Conn.Write. The slice is the loop's and dies with the call.
+	// Tick hands over all connections of a turn that have input in Conn.In. The handler
+	// consumes with Conn.Discard and answers with Loop.Queue or Conn.Write. The slice
+	// belongs to the loop and is valid only during the call.
 	Tick(l *Loop, ready []*Conn)
 	// Backlog is called after the writes of a turn in which c had output, if some
 	// of it could not be sent. It may close c; it must not write to it.
 	Backlog(c *Conn)
 	// Drained follows Backlog once nothing of c's output is unsent any more.
 	Drained(c *Conn)
-	// Moved tells that c left from and lives on c.Loop() now, whose goroutine
-	// makes this call.
+	// Moved reports that c left from and lives on c.Loop() now, whose goroutine makes this
+	// call.
 	Moved(c *Conn, from *Loop)
-	// Closed tells that c is gone. err is nil after Conn.CloseAfterFlush, io.EOF
-	// when the peer closed, else the cause.
+	// Closed reports that c is gone. err is nil after Conn.CloseAfterFlush, io.EOF when
+	// the peer closed, else the cause.
 	Closed(c *Conn, err error)
 	// Cron is called about every Options.CronEvery on each loop that is awake:
 	// loop 0 and all that own connections.
@@ -75,11 +75,11 @@ type Options struct {
 	// HandshakeTime is how long a TLS handshake may take, without the time that it waits
 	// for its turn to compute; by default 10 s.
 	HandshakeTime time.Duration
-	// HandshakeFailed, if set, hears why a TLS handshake came to nothing, and of the
-	// addresses of both ends, on the handshake's goroutine.
+	// HandshakeFailed, if set, receives the error and both addresses of a failed TLS
+	// handshake. It runs on the handshake's goroutine.
 	HandshakeFailed func(err error, remote, local string)
-	// AcceptFailed, if set, hears why connections could not be accepted, on the
-	// accepting goroutine and at most about ten times a second per listener.
+	// AcceptFailed, if set, receives accept errors, on the accepting goroutine and at most
+	// about ten times a second per listener.
 	AcceptFailed func(err error)
 }
 

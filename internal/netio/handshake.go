@@ -212,8 +212,8 @@ func beneath(nc net.Conn) net.Conn {
 	return nc
 }
 
-// TLS is what was agreed upon with the peer, nil if c is not encrypted by TLS.
-// It is not for every turn: the answer is put together anew each time.
+// TLS returns the negotiated TLS state, or nil if c does not use TLS. It builds the
+// result on each call, so keep it off hot paths.
 func (c *Conn) TLS() *tls.ConnectionState {
 	tc := c.tls.conn()
 	if c.net != nil {

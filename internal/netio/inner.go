@@ -38,10 +38,10 @@ func (l *Loop) BeginTurns(stay *Conn) (ready []*Conn) {
 	return ready
 }
 
-// Turn has the loop serve its connections in the midst of a Tick. It does not wait for
-// input. The handler is called as ever, but for Message and for Cron, which only the net
-// driver calls. What was queued before goes out first; Out and Requests are afterwards
-// what they were.
+// Turn serves the loop's connections in the middle of a Tick, without waiting for
+// input. The handler is called as usual, except for Message, and for Cron, which only
+// the net driver calls. Output queued earlier is sent first. Out and Requests are
+// restored afterwards.
 func (l *Loop) Turn() {
 	l.flushDirty()
 	l.swapInner()

@@ -23,8 +23,8 @@ type ListenOptions struct {
 	Perm uint32
 	// Group is the group id that a Unix socket is given; nil leaves it.
 	Group *int
-	// TLS, unless nil, is asked for the settings of each handshake; a connection comes
-	// in when its handshake is done. The handler does not hear of those that fail.
+	// TLS, unless nil, is asked for the settings of each handshake; a connection comes in
+	// when its handshake is done. The handler never sees those that fail.
 	TLS func() *tls.Config
 }
 
@@ -67,9 +67,9 @@ func (ln *Listener) Close() error {
 }
 
 // Listen opens a listener; connections are accepted once the server runs. network is
-// "tcp4", "tcp6" (IPv6 only) or "unix". addr is "host:port", where an empty host
-// means all addresses and port 0 any free one, or a path; a socket that lies at that
-// path already is replaced. The error wraps the system's.
+// "tcp4", "tcp6" (IPv6 only) or "unix". addr is "host:port", where an empty host means
+// all addresses and port 0 any free one, or a path; an existing socket at that path is
+// replaced. The error wraps the system's.
 func (s *Server) Listen(network, addr string, o ListenOptions) (*Listener, error) {
 	if o.Backlog <= 0 {
 		o.Backlog = 511

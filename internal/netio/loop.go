@@ -23,9 +23,9 @@ const (
 // farewellTime is how long a peer may take nothing of a connection's last output.
 const farewellTime = 10 * time.Second
 
-// Loop runs the handler for its connections, one call at a time. But for Index,
-// Post and the counters its fields and methods belong to the goroutine that runs it,
-// that is to handler calls.
+// Loop runs the handler for its connections, one call at a time. Except for Index, Post
+// and the counters its fields and methods belong to the goroutine that runs it, that is
+// to handler calls.
 type Loop struct {
 	// Index counts the loops of a server from 0.
 	Index int
@@ -141,7 +141,7 @@ func (l *Loop) Traffic() (in, out uint64) {
 	return l.counts.bytesIn.Load(), l.counts.bytesOut.Load()
 }
 
-// ResetCounts has Traffic and Work begin anew, but for what l is counting at the moment.
+// ResetCounts resets Traffic and Work, except for what l is counting right now.
 func (l *Loop) ResetCounts() {
 	c := &l.counts
 	for _, n := range []*atomic.Uint64{&c.bytesIn, &c.bytesOut, &c.reads, &c.writes, &c.turns} {
@@ -229,8 +229,8 @@ func (l *Loop) ReadyFirst() {
 	}
 }
 
-// SendFirst has those whom f gives their first output of this turn sent it before all
-// others.
+// SendFirst calls f. Connections that get their first output of this turn from f are
+// written before all others.
 func (l *Loop) SendFirst(f func()) {
 	others := len(l.dirty)
 	f()

@@ -19,8 +19,8 @@ func AppendDouble(dst []byte, f float64) []byte {
 	return AppendShortest(dst, f)
 }
 
-// AppendShortest is AppendDouble but for whole numbers that are shorter with an exponent: those have one here. It
-// appends at most MaxDoubleLen bytes.
+// AppendShortest is AppendDouble except for whole numbers that are shorter with an
+// exponent: those have one here. It appends at most MaxDoubleLen bytes.
 func AppendShortest(dst []byte, f float64) []byte {
 	switch {
 	case f != f:

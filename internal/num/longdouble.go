@@ -38,7 +38,8 @@ func LongDoubleOf(v int64) LongDouble {
 	return roundLong(v < 0, 0, u, 0, false)
 }
 
-// Finite tells whether x is a number, neither infinite nor the sum of opposite infinities.
+// Finite reports whether x is a number, neither infinite nor the sum of opposite
+// infinities.
 func (x LongDouble) Finite() bool { return !x.over }
 
 // roundLong returns the LongDouble next to (hi × 2^64 + lo) × 2^exp. sticky tells that the true value is more, by

@@ -65,8 +65,8 @@ func (s *Space) nextToWiden() (chunk int, ok bool) {
 	return s.ahead.wide - 1, true
 }
 
-// Relax is to be called some ten times a second: when nothing has grown for a
-// while it gives back the memory that lies ready for growth.
+// Relax releases the memory prepared for growth if nothing has grown for a while. Call
+// it about ten times a second.
 func (s *Space) Relax() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -200,7 +200,7 @@ func (h *Heap) Size(r Ref) int {
 	return int(classes[sp.class].size)
 }
 
-// Trim gives back the empty span that Free keeps, and takes back all strays.
+// Trim frees the empty span that Free keeps, and takes back all strays.
 func (h *Heap) Trim() {
 	h.TakeBack(math.MaxInt)
 	for ci := range h.partial {

@@ -156,8 +156,8 @@ func (s *Space) Mapped() int64 {
 	return s.inUse.Load() + int64(s.dirty)
 }
 
-// Readable reports whether the page that r lies in and the next one can be read,
-// for who follows a ref that may be stale, only to warm the cache.
+// Readable reports whether r's page and the next one can be read. It lets prefetching
+// follow a ref that may be stale.
 func (s *Space) Readable(r Ref) bool { return uint64(r) < s.limit.Load() }
 
 // takeSpan returns a span of exactly n pages in state st; its pages are in the

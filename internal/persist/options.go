@@ -45,9 +45,9 @@ type Options struct {
 	// Trouble is called, on any goroutine, when the append-only file can't be written.
 	// Replies to mere reads, held up to upTo, need not wait for it.
 	Trouble func(upTo uint64)
-	// Took is told, on any goroutine, how many nanoseconds the disk took for the log.
+	// Took receives the duration of AOF disk operations in nanoseconds, on any goroutine.
 	Took func(event string, nanos int64)
-	// Alive reports whether a process runs; nil: nobody knows.
+	// Alive reports whether a process is running. It is nil if that cannot be known.
 	Alive func(pid int) bool
 	// CPUs is how many there are to load a file, besides the one that reads it.
 	CPUs int

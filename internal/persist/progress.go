@@ -47,7 +47,7 @@ func (p *progress) waitABit(n int64) {
 	thread.Nap(time.Duration(n) * time.Microsecond)
 }
 
-// LoadInfo is what INFO tells while data are being loaded.
+// LoadInfo is what INFO reports while data is being loaded.
 type LoadInfo struct {
 	Began   int64 // Unix seconds
 	Total   int64 // bytes

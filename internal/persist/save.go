@@ -293,7 +293,7 @@ func (s *Saver) sweepTemp() {
 	}
 }
 
-// Info is what INFO tells about snapshots.
+// Info is what INFO reports about snapshots.
 type Info struct {
 	Saving          bool
 	Dirty           int64

@@ -106,10 +106,10 @@ func AppendFunction(dst, code []byte, p *Packer) []byte {
 	return AppendString(append(dst, OpFunction), code, p)
 }
 
-// None stands in a Meta for what a key doesn't have.
+// None marks an absent field of a Meta.
 const None = -1
 
-// Meta is what stands in front of a key. Start from NoMeta.
+// Meta is the metadata that precedes a key. Start from NoMeta.
 type Meta struct {
 	ExpireMs int64 // milliseconds since the Unix epoch, or None
 	LRUIdle  int64 // seconds since the last use, or None

@@ -38,14 +38,13 @@ func AppendDump(dst []byte, typ byte, body []byte) []byte {
 	return AppendDumpFooter(append(append(dst, typ), body...), start)
 }
 
-// AppendDumpFooter ends a payload whose type byte and body stand in dst from
-// start on.
+// AppendDumpFooter ends a payload whose type byte and body are in dst[start:].
 func AppendDumpFooter(dst []byte, start int) []byte {
 	dst = binary.LittleEndian.AppendUint16(dst, Version)
 	return binary.LittleEndian.AppendUint64(dst, hash.CRC64(dst[start:]))
 }
 
-// DumpOptions tells what ParseDump lets pass.
+// DumpOptions control what ParseDump accepts.
 type DumpOptions struct {
 	Relaxed      bool // rdb-version-check relaxed: any version
 	SkipChecksum bool // as DEBUG SET-SKIP-CHECKSUM-VALIDATION asks

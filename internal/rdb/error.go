@@ -6,7 +6,7 @@ import (
 	"io"
 )
 
-// Kind tells what is wrong with a stream.
+// Kind classifies what is wrong with the input.
 type Kind uint8
 
 // The kinds of Error.

@@ -290,8 +290,7 @@ type KeyMetaClass struct {
 	Optional bool   // the module lets others ignore it
 }
 
-// ReadKeyMetaClass reads what stands in front of the parts of one piece of a
-// key's metadata.
+// ReadKeyMetaClass reads what precedes the parts of one piece of a key's metadata.
 func (r *Reader) ReadKeyMetaClass() (KeyMetaClass, error) {
 	spec, err := r.Uint32()
 	if err != nil {

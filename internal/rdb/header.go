@@ -58,9 +58,9 @@ func (v FileVersion) Future() bool { return v.Version > Version }
 // HasChecksum reports whether files of this version end with a checksum.
 func (v FileVersion) HasChecksum() bool { return v.Version >= firstChecksum }
 
-// Accepted reports whether a server loads such a file, a relaxed one or one that
-// insists on versions that this package knows. Valkey's insists on its own; but
-// who comes from Redis 7.4 or later, or from Valkey 9.2, has such files.
+// Accepted reports whether the server loads such a file. Unless relaxed is set, the
+// version must be one that this package knows. That includes Redis 7.4 and later and
+// Valkey 9.2, which Valkey 9.1 refuses, so that their users can migrate.
 func (v FileVersion) Accepted(relaxed bool) bool {
 	switch {
 	case v.Impossible(), v.Valkey && v.Foreign():

@@ -33,11 +33,11 @@ type Sink interface {
 // SharedSink is a Sink that stores keys where others do so at the same time.
 type SharedSink interface {
 	Sink
-	// TryKey is Key, unless it would have to wait for somebody else: then it
-	// returns ErrBusy, has read nothing, and is called for the key again.
+	// TryKey is Key, unless it would have to wait for a lock: then it returns ErrBusy, has
+	// read nothing, and is called for the key again.
 	TryKey(key []byte, m Meta, typ byte, r *Reader) error
-	// KeyAhead tells of a key some time before it comes, so that memory which
-	// will be looked at gets near. Some keys come unannounced.
+	// KeyAhead announces a key early, so that its memory can be prefetched. Not every key
+	// is announced.
 	KeyAhead(key []byte)
 }
 
@@ -58,7 +58,7 @@ type SlotImportSink interface {
 	SlotImport(job []byte, slots []SlotRange) error
 }
 
-// LoadOptions tells Load what to let pass and whom to tell.
+// LoadOptions control what Load accepts and where it reports.
 type LoadOptions struct {
 	Databases    int         // a file with more of them is refused; 0: 16
 	Relaxed      bool        // rdb-version-check relaxed: try foreign and newer files

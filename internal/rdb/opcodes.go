@@ -123,8 +123,8 @@ func (l *loader) function() error {
 	return sink.Function(code)
 }
 
-// ReadModuleAux reads what stands in front of the parts of a module's auxiliary
-// data and returns the module type's id.
+// ReadModuleAux reads what precedes the parts of a module's auxiliary data and returns
+// the module type's id.
 func (r *Reader) ReadModuleAux() (id uint64, err error) {
 	if id, err = r.Len(); err != nil {
 		return 0, err

@@ -20,8 +20,9 @@ type Packer struct {
 // at from, and it ends at end.
 type leftString struct{ head, from, end int }
 
-// Later has strings left as they are from now on, for who appends them while others wait,
-// or no longer. They must then all be appended to one slice that was empty, for Pack.
+// Later turns deferred compression on or off, for callers that append strings while
+// holding a lock. While it is on, append all strings to one initially empty slice, and
+// pass that to Pack.
 func (p *Packer) Later(on bool) { p.later = on }
 
 // Pack appends src to dst, and compresses what was left as it is in it. src and dst must

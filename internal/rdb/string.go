@@ -103,8 +103,8 @@ func (r *Reader) appendLZF(dst []byte) ([]byte, error) {
 	return dst, r.Corruptf("Invalid LZF compressed string")
 }
 
-// SkipString reads over a string. It costs no memory but for compressed ones
-// larger than the buffer, and finds all the damage that String finds.
+// SkipString reads over a string. It costs no memory except for compressed ones larger
+// than the buffer, and finds all the damage that String finds.
 func (r *Reader) SkipString() error {
 	n, special, err := r.length()
 	switch {

@@ -19,7 +19,7 @@ type Header struct {
 	AOFBase   bool // the file is the base of an append-only file
 }
 
-// ReplPosition is where in the replication stream a file stands.
+// ReplPosition is a file's position in the replication stream.
 type ReplPosition struct {
 	DB     int    // database selected there
 	ID     string // 40 hexadecimal digits

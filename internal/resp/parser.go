@@ -81,7 +81,8 @@ func (p *Parser) Scanned() int {
 	return max(p.pos, p.data)
 }
 
-// Pending tells whether part of a request with arguments has been scanned: the client is in the middle of it.
+// Pending reports whether part of a request with arguments has been scanned: the client
+// is in the middle of it.
 func (p *Parser) Pending() bool { return p.left > 0 }
 
 // Reset makes p ready for another connection.

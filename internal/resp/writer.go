@@ -32,8 +32,8 @@ type Writer struct {
 	Large func(b []byte, end string) (sent int)
 }
 
-// LargeMin is the size from which on, as measured, it costs less to send a string
-// from where it lies than to copy it first, in bytes.
+// LargeMin is the measured size in bytes from which sending a string in place is
+// cheaper than copying it.
 const LargeMin = 64 << 10
 
 // Plenty is how many bytes of replies make Writer.Large worth a question for each string:
@@ -104,8 +104,8 @@ func (w *Writer) Bulk(b []byte) {
 	w.Buf = append(append(w.Buf, b...), crlf...)
 }
 
-// View is Bulk for a string that may be sent from where it lies (see Large).
-// Offsets into Buf, marks too, are void after it.
+// View is Bulk for a string that may be sent in place (see Large). Offsets into Buf,
+// marks too, are void after it.
 func (w *Writer) View(b []byte) {
 	w.head('$', int64(len(b)))
 	end := crlf
@@ -129,8 +129,8 @@ func (w *Writer) BulkInt(v int64) {
 	w.Buf = append(num.AppendInt(w.Buf, v), crlf...)
 }
 
-// BulkHeader begins a string of n bytes. The caller appends just so many to Buf and then calls BulkEnd: for
-// strings that are put together from parts.
+// BulkHeader begins a string of n bytes. The caller appends exactly n bytes to Buf and
+// then calls BulkEnd: for strings that are put together from parts.
 func (w *Writer) BulkHeader(n int) { w.head('$', int64(n)) }
 
 // BulkEnd ends what BulkHeader began.
@@ -145,7 +145,7 @@ func (w *Writer) Null() {
 	w.Buf = append(w.Buf, "$-1\r\n"...)
 }
 
-// NullArray appends the absence of an array, which version 3 does not tell from that of a value.
+// NullArray appends a null array. In RESP3 this is the same as any other null.
 func (w *Writer) NullArray() {
 	if w.Proto3 {
 		w.Buf = append(w.Buf, "_\r\n"...)

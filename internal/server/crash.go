@@ -13,9 +13,9 @@ import (
 // crashStatus is the exit status of a process that ended by a failure of its own.
 const crashStatus = 134
 
-// CrashBy is what the process does about a signal that tells of a failure and was
-// sent to it: it logs a report and ends. For failures of the process itself the
-// runtime does as much, see vfs.SetCrashOutput.
+// CrashBy handles a fatal signal sent from outside: it logs a report and ends the
+// process. The runtime does the same for the process's own crashes; see
+// vfs.SetCrashOutput.
 func (o *Options) CrashBy(sig syscall.Signal) {
 	o.crash(fmt.Sprintf("crashed by signal: %d", int(sig)))
 }

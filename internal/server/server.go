@@ -46,8 +46,8 @@ type Options struct {
 	Logf func(level logs.Level, format string, args ...any)
 	// Logger is what settings about the log apply to; may be nil.
 	Logger *logs.Logger
-	// OwnProcess tells that the process is this server's alone: it may set how Go
-	// collects garbage.
+	// OwnProcess means that the server has the process to itself, so it may tune the
+	// garbage collector.
 	OwnProcess bool
 	// Title, unless empty, is the name of the program in the title of the process. The
 	// title is written over the memory of its arguments and of its environment: those

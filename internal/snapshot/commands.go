@@ -34,7 +34,7 @@ func appendExpiry(dst []byte, o value.Object) []byte {
 	return resp.AppendCommand(dst, pexpireat, o.Rec.Key(), num.AppendInt(text[:0], o.Rec.Expiry()))
 }
 
-// Contiguous implements keyspace.Saver: each command stands for itself.
+// Contiguous implements keyspace.Saver: each command is self-contained.
 func (Commands) Contiguous() bool { return false }
 
 // Ends implements keyspace.Saver.

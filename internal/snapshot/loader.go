@@ -26,12 +26,12 @@ type Loader struct {
 // and, for nearly all, a byte of text.
 const leastKey = 4
 
-// Merge lets keys take the place of those that are there. Without it they are
-// damage, for a file holds no key twice.
+// Merge lets loaded keys replace existing ones. Without it, a duplicate key counts as
+// damage.
 func (l *Loader) Merge() { l.merge = true }
 
-// Expect tells how large the file is, which bounds the keys that it can hold.
-// Without it no room is made for keys before they come.
+// Expect sets the file's size, which limits how many keys it can hold. Without it,
+// tables are not sized in advance.
 func (l *Loader) Expect(bytes int64) { l.believed = uint64(max(0, bytes)) / leastKey }
 
 // NewLoader returns a sink that stores keys in ks. It drops keys and fields that

@@ -49,9 +49,8 @@ type Encoder struct {
 	unfit    *atomic.Bool
 }
 
-// NewEncoders returns the encoder for the walker of a cut, and the one for those
-// who hand records over to it. The latter doesn't compress, for a client waits
-// for it.
+// NewEncoders returns one encoder for a cut's walker and one for the writers. The
+// second doesn't compress, because a client is waiting.
 func NewEncoders(o Options) (walker, writers *Encoder) {
 	invariant.Assert(o.Header.Version >= rdb.Version || o.Unfit != nil, "snapshot: an older version, and nobody to tell that it does not do")
 	walker = &Encoder{access: o.Access, keyspace: o.Keyspace, version: o.Header.Version, unfit: o.Unfit}

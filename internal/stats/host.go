@@ -45,8 +45,8 @@ func newID() *string {
 	return &id
 }
 
-// Machine answers questions about the system and about the process as the
-// system sees it. What the system doesn't tell is 0.
+// Machine answers questions about the system and about the process as the system sees
+// it. Unavailable values are 0.
 type Machine struct {
 	OS          string        // name, release and architecture
 	TotalMemory int64         // bytes that the process can have: the machine's, or a limit below

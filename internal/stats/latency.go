@@ -23,8 +23,8 @@ type Delays struct {
 	Count  int64   // and how many those are
 }
 
-// LatencyMonitor remembers what took longer than somebody wanted to know of, by the
-// name of the event. It is safe for concurrent use; the zero value is ready.
+// LatencyMonitor remembers latency spikes by event name. It is safe for concurrent use;
+// the zero value is ready.
 type LatencyMonitor struct {
 	mu     sync.Mutex
 	events map[string]*Delays

@@ -61,8 +61,8 @@ const (
 )
 
 // NewMeter returns a meter of ks and this process, which knows nothing before Begin.
-// clients tells what clients take, without what they share, and resident what of the
-// process lies in memory.
+// clients returns the clients' unshared memory, and resident the process's resident
+// size.
 func NewMeter(ks *keyspace.Keyspace, clients, resident func() int64) *Meter {
 	m := &Meter{ks: ks, clients: clients, resident: resident, values: []metrics.Sample{
 		liveAt:     {Name: "/gc/heap/live:bytes"},

@@ -16,7 +16,7 @@ type Rate struct {
 	mean    atomic.Int64 // thousandths per second
 }
 
-// Add tells what the count is at a moment of the monotonic clock.
+// Add records the count at time now on the monotonic clock.
 func (r *Rate) Add(count, now int64) {
 	if r.seen && now > r.lastAt {
 		grown := max(count-r.last, 0) // a count may have been reset
@@ -34,7 +34,7 @@ func (r *Rate) Add(count, now int64) {
 // PerSecond is the rate.
 func (r *Rate) PerSecond() float64 { return float64(r.mean.Load()) / 1000 }
 
-// Rates are the rates that INFO tells.
+// Rates are the rates that INFO reports.
 type Rates struct {
 	Calls, NetIn, NetOut Rate
 	Turns, Busy          Rate // of all event loops: turns, and nanoseconds on a CPU

@@ -9,14 +9,15 @@ import (
 	"sigrun/internal/invariant"
 )
 
-// Mutex is a lock for what is held for microseconds. Who has to wait for it sleeps in the
-// kernel, which wakes him at once; a sync.Mutex tells Go's scheduler, and on a busy core it
-// takes two more threads and a tenth of a millisecond until a goroutine runs again that
-// keeps its thread. The zero value is unlocked. A Mutex must not be copied.
+// Mutex is a lock for critical sections of a few microseconds. A waiter sleeps in the
+// kernel, which wakes it directly. A sync.Mutex goes through Go's scheduler instead. On
+// a busy core, that takes two more threads and a tenth of a millisecond to resume a
+// goroutine locked to its thread. The zero value is unlocked. A Mutex must not be
+// copied.
 //
-// Whoever comes may take a free lock before somebody who is still waking up, but nobody has
-// to bear that twice: then the lock is granted, and only who has slept may take it. But for
-// that it is the second mutex of Drepper, "Futexes Are Tricky" (2011).
+// A newcomer may take a free lock ahead of a waiter that is still waking up, but only
+// once. After that the lock is granted, and only a thread that has slept may take it.
+// Otherwise this is the second mutex in Drepper, "Futexes Are Tricky" (2011).
 type Mutex struct {
 	state  atomic.Uint32
 	passed atomic.Int32 // how many still wait although they were woken
@@ -37,7 +38,7 @@ func (m *Mutex) Lock() {
 	}
 }
 
-// TryLock locks m unless somebody else has.
+// TryLock locks m if it is free, and reports whether it did.
 func (m *Mutex) TryLock() bool { return m.state.CompareAndSwap(free, held) }
 
 // Unlock unlocks m, which any goroutine may do.
@@ -47,7 +48,7 @@ func (m *Mutex) Unlock() {
 	}
 }
 
-// Wanted reports whether somebody may wait for m, which is locked.
+// Wanted reports whether m, which must be locked, may have waiters.
 func (m *Mutex) Wanted() bool { return m.state.Load() == wanted }
 
 func (m *Mutex) handOver() {

@@ -6,6 +6,6 @@ package thread
 
 import "sync/atomic"
 
-// Spare says that Go has processors (GOMAXPROCS) to spare, so that event loops may keep theirs
-// while they sleep for moments. Whoever owns the process sets it before he starts any.
+// Spare says that Go has processors (GOMAXPROCS) to spare, so that event loops may keep
+// theirs while they sleep for moments. The program sets it before starting any loop.
 var Spare atomic.Bool

@@ -31,5 +31,5 @@ func stepBack(int) {}
 // Mutex is a lock for what is held for microseconds.
 type Mutex struct{ sync.Mutex }
 
-// Wanted is false: nobody here knows.
+// Wanted always returns false, because waiters cannot be detected on this system.
 func (*Mutex) Wanted() bool { return false }

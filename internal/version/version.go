@@ -14,7 +14,7 @@ const (
 	Sigrun = "0.1.0"
 )
 
-// Of is the name and version that clients are told; asRedis is the setting
+// Of returns the name and version to report to clients. asRedis is the setting
 // extended-redis-compatibility.
 func Of(asRedis bool) (name, version string) {
 	if asRedis {

@@ -7,14 +7,14 @@ import (
 	"sigrun/internal/rng"
 )
 
-// CrashClone returns what a machine could find on its disk if its power were
-// cut now; chance chooses among the possibilities. m goes on unharmed.
+// CrashClone returns what the disk could hold if the power were cut now. chance picks
+// among the possibilities, and m is unaffected.
 //
-// Synced bytes and directory entries are always there. Of a directory's later
-// edits some first part is there. Of a file that only grew since its Sync, the
-// synced bytes and some part of the rest are there, of a file rewritten
-// otherwise either the synced bytes or the present ones. A file whose entry is
-// lost is lost with all its synced bytes.
+// Synced bytes and directory entries always survive, and so does some prefix of a
+// directory's later edits. A file that has only grown since its Sync keeps the synced
+// bytes and part of the rest. A file changed in other ways has either its synced or its
+// current bytes. A file whose directory entry is lost disappears, even if its bytes
+// were synced.
 func (m *Mem) CrashClone(chance *rng.Source) *Mem {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -30,7 +30,7 @@ var opNames = [...]string{
 	OpWrite: "write", OpSync: "fdatasync", OpTruncate: "truncate", OpClose: "close",
 }
 
-// String is the name of the operation as it stands in errors.
+// String is the name of the operation as it appears in errors.
 func (k OpKind) String() string { return opNames[k] }
 
 // Op is one operation about to happen.
@@ -44,7 +44,7 @@ type Op struct {
 // String describes op for a test's log.
 func (o Op) String() string { return fmt.Sprintf("%s %s %d", o.Kind, o.Path, o.Size) }
 
-// Mutates tells whether the operation can change what is on the disk.
+// Mutates reports whether the operation can change what is on the disk.
 func (o Op) Mutates() bool {
 	switch o.Kind {
 	case OpOpen:

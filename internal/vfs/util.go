@@ -20,9 +20,9 @@ func Open(fsys FS, path string) (File, error) { return fsys.OpenFile(path, Read,
 // ErrNotRegular is the error of StatData and OpenData.
 var ErrNotRegular = errors.New("not a regular file")
 
-// StatData is Stat of a path that holds data. Of a pipe, a socket or a device the
-// error is ErrNotRegular: to open or read it could take for ever. What is wrong with
-// a directory those tell who read it.
+// StatData is Stat for a data file. For a pipe, socket or device it returns
+// ErrNotRegular, because opening or reading one could block forever. A directory is
+// accepted here and fails when it is read.
 func StatData(fsys FS, path string) (FileInfo, error) {
 	const endless = fs.ModeNamedPipe | fs.ModeSocket | fs.ModeDevice | fs.ModeIrregular
 	info, err := fsys.Stat(path)
@@ -61,8 +61,8 @@ func ReadFile(fsys FS, path string) ([]byte, error) {
 	return b, errors.Join(err, f.Close())
 }
 
-// Exists tells whether there is something at path. An error other than
-// ErrNotExist counts as yes: better to fail on opening than to overwrite.
+// Exists reports whether there is something at path. An error other than ErrNotExist
+// counts as yes: better to fail on opening than to overwrite.
 func Exists(fsys FS, path string) bool {
 	_, err := fsys.Stat(path)
 	return !errors.Is(err, ErrNotExist)
@@ -147,7 +147,7 @@ func tempName(path string) string {
 	return dir + "temp-" + base + "." + strconv.FormatUint(tempSeq.Add(1), 10)
 }
 
-// IsNoSpace tells whether err says that the disk or the quota is full.
+// IsNoSpace reports whether err says that the disk or the quota is full.
 func IsNoSpace(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, errQuota)
 }

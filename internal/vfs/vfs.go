@@ -77,9 +77,9 @@ type File interface {
 	// is one). After an error nobody knows which bytes are durable, and a later
 	// success says nothing about them.
 	Sync() error
-	// Flush has the system begin to write n bytes from off on to the disk, and waits
-	// until it has written those before them. Nothing is durable by that: a Sync commits
-	// what there is to say of all files, and so holds up who syncs another one.
+	// Flush starts writeback of n bytes at offset off, and waits until the earlier bytes
+	// are written. It makes nothing durable. Unlike Sync, it does not commit the file
+	// system's journal, so it does not delay syncs of other files.
 	Flush(off, n int64) error
 	// Truncate sets the length to size bytes.
 	Truncate(size int64) error

@@ -54,8 +54,8 @@ type Tree struct {
 // HeaderSize is the number of bytes of a Tree.
 const HeaderSize = int(unsafe.Sizeof(Tree{}))
 
-// Open is the tree whose header lies off bytes, a multiple of 8, into block r. A
-// header of zeros is an empty tree. The result dies with the block.
+// Open returns the tree whose header is at offset off, a multiple of 8, in block r. A
+// header of zeros is an empty tree. The result is valid until the block is freed.
 func Open(h *offheap.Heap, r offheap.Ref, off int) *Tree {
 	return (*Tree)(unsafe.Add(h.Ptr(r), off))
 }

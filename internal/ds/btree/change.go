@@ -45,8 +45,8 @@ const (
 	builtInner = maxInner * 7 / 8
 )
 
-// Build fills an empty tree with n elements, whose keys and records element tells
-// in their order.
+// Build fills an empty tree with n elements. element returns the key and record of
+// each, in sorted order.
 func (t *Tree) Build(h *offheap.Heap, n int, element func(i int) (key uint64, ref offheap.Ref)) {
 	if n == 0 {
 		return
@@ -213,8 +213,8 @@ func (t *Tree) Delete(h *offheap.Heap, key uint64, ref offheap.Ref) {
 	t.removeAt(h, &p, 1)
 }
 
-// Move gives the element whose record is ref another key. Most moves are small
-// and change nobody's place: those stay within the leaf.
+// Move gives the element whose record is ref another key. Most moves are small and keep
+// the order: those stay within the leaf.
 func (t *Tree) Move(h *offheap.Heap, from, to uint64, ref offheap.Ref) {
 	var p place
 	t.find(h, from, memberOf(h, ref), &p)
@@ -344,8 +344,8 @@ func (t *Tree) joinInner(h *offheap.Heap, p *place, level int) {
 	*parent.at(i + 1) = t.innerOf(h, all[half:])
 }
 
-// Drop frees about n blocks of a tree that nobody needs any more, and reports
-// whether it was the last of them. Nothing else may be done with the tree then.
+// Drop frees about n blocks of a discarded tree, and reports whether none is left.
+// After the first call, the tree may only be dropped further.
 func (t *Tree) Drop(h *offheap.Heap, n int) (done bool) {
 	for ; n > 0 && t.root != 0; n-- {
 		var path [maxHeight]offheap.Ref

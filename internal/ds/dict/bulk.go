@@ -33,10 +33,10 @@ const (
 	nearBy = 1 << 13
 )
 
-// FindEach looks for the keys of records, which may be those of another table
-// with the same shift, in order, and calls visit for each with whether it is there, until
-// that returns false; then it returns false. The cache misses of many searches
-// overlap. visit may insert and delete what it is called for.
+// FindEach looks for the keys of records, which may be those of another table with the
+// same shift, in order, and calls visit for each with whether it exists, until that
+// returns false; then it returns false. The cache misses of many searches overlap.
+// visit may insert and delete what it is called for.
 func (d *Dict) FindEach(h *offheap.Heap, refs []offheap.Ref, visit func(r offheap.Ref, found bool) bool) bool {
 	if d.Len() <= nearBy {
 		return d.findNear(h, refs, visit)

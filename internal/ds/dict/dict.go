@@ -198,8 +198,7 @@ func (p *Pos) Ref() offheap.Ref { return loadRef(p.at) }
 // SetRef makes p hold another record with the same key.
 func (p *Pos) SetRef(r offheap.Ref) { storeRef(p.at, r) }
 
-// Find looks for the record of key, whose Hash is hash, and fills p if it is
-// there.
+// Find looks for the record of key, whose Hash is hash, and fills p if it exists.
 func (d *Dict) Find(h *offheap.Heap, hash uint64, key []byte, p *Pos) bool {
 	if d.root == 0 {
 		return false

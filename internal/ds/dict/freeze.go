@@ -23,8 +23,8 @@ func (d *Dict) Thaw() { d.frozen = false }
 // Frozen reports whether the table is being saved.
 func (d *Dict) Frozen() bool { return d.frozen }
 
-// Take reports whether record r is one to be saved that nobody took yet, and
-// takes it.
+// Take claims record r for saving. It reports whether r needed saving and was still
+// unclaimed.
 func (d *Dict) Take(h *offheap.Heap, r offheap.Ref) bool {
 	rec := At(h, r)
 	if rec.Epoch() == d.epoch {

@@ -228,7 +228,7 @@ func (r Rec) SetWord(kind Kind, word uint64) {
 // PutWord writes what Word reads.
 func PutWord(v []byte, word uint64) { binary.LittleEndian.PutUint64(v, word) }
 
-// Shape is what a record is made of, but for its bytes.
+// Shape describes a record's layout, without its content.
 type Shape struct {
 	Kind   Kind
 	Len    int   // bytes of a raw value

@@ -42,7 +42,7 @@ func (t Root) word() *uint64 {
 	return (*uint64)(unsafe.Add(t.Heap.Ptr(t.Ref), HeaderSize))
 }
 
-// Bytes is the sum of what AddBytes was told.
+// Bytes returns the total passed to AddBytes.
 func (t Root) Bytes() int {
 	invariant.Assert(!t.Freeing(), "a root that is being freed has no bytes")
 	return int(*t.word())
@@ -76,8 +76,8 @@ func (t Root) Each(visit func(r offheap.Ref) bool) {
 	}
 }
 
-// Some appends the records of some buckets from position pos on, for those to whom a call
-// for each record is too much, and returns the position behind them; 0 after the last.
+// Some appends the records of a few buckets from position pos on, and returns the next
+// position, or 0 at the end. It avoids the cost of a callback per record.
 func (t Root) Some(pos uint64, refs []offheap.Ref) ([]offheap.Ref, uint64) {
 	d := t.Dict()
 	for {

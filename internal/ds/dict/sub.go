@@ -15,8 +15,8 @@ import (
 // HeaderSize is the number of bytes of a table's header.
 const HeaderSize = int(unsafe.Sizeof(Dict{}))
 
-// Open is the table whose header lies off bytes, a multiple of 8, into block r.
-// A header of zeros is an empty table. The result dies with the block.
+// Open returns the table whose header is at offset off, a multiple of 8, in block r. A
+// header of zeros is an empty table. The result is valid until the block is freed.
 func Open(h *offheap.Heap, r offheap.Ref, off int) *Dict {
 	return (*Dict)(unsafe.Add(h.Ptr(r), off))
 }
@@ -28,11 +28,11 @@ func NewRecord(h *offheap.Heap, p offheap.Purpose, s Shape, key []byte) (offheap
 	return r, s.Write(h.Ptr(r), key)
 }
 
-// TouchRef starts loading record r, for whoever is about to visit several.
+// TouchRef prefetches record r.
 func TouchRef(h *offheap.Heap, r offheap.Ref) { offheap.Prefetch(h.Ptr(r)) }
 
-// Random is a record of the table, each with the same chance; the table must not
-// be empty. It looks at about three directory entries and half a segment.
+// Random returns a uniformly random record; the table must not be empty. It looks at
+// about three directory entries and half a segment.
 func (d *Dict) Random(h *offheap.Heap, src *rng.Source) offheap.Ref {
 	if d.depth() == 0 { // one segment, which may hold a few records only
 		_, e := d.canonical(h, 0)
@@ -149,10 +149,10 @@ func (d *Dict) Dismantle(h *offheap.Heap, i uint64, dst []offheap.Ref) ([]offhea
 	return dst, 0
 }
 
-// ScanFrom is a step of a scan with cursors of CursorBits bits: it appends at
-// least count records from cursor on, or those of ten times as many buckets, and
-// returns the cursor to go on with; 0 after the last one. What is there from the
-// first step (cursor 0) to the last is visited; some may be twice.
+// ScanFrom is a step of a scan with cursors of CursorBits bits: it appends at least
+// count records from cursor on, or those of ten times as many buckets, and returns the
+// cursor to go on with; 0 after the last one. Every record that exists from the first
+// step (cursor 0) to the last is visited at least once.
 func (d *Dict) ScanFrom(h *offheap.Heap, cursor uint64, count int, dst []offheap.Ref) ([]offheap.Ref, uint64) {
 	const unused = 64 - CursorBits
 	from, pos := len(dst), cursor<<unused

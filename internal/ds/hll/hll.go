@@ -55,7 +55,7 @@ const (
 	emptySparse = "\x7f\xff" // all registers are 0
 )
 
-// ErrCorrupt tells that runs do not cover the registers.
+// ErrCorrupt reports that runs do not cover the registers.
 var ErrCorrupt = errors.New("hll: the runs don't cover the registers")
 
 // Valid reports whether b may be a HyperLogLog: whether the header and the size are

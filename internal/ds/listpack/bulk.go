@@ -19,8 +19,8 @@ func PrependBack(buf []byte, off int, it Item) int {
 	return to
 }
 
-// DropFirst removes the first n entries, or all there are, and returns the rest:
-// a list that begins so many bytes later.
+// DropFirst removes up to n entries from the front and returns the rest, which starts
+// later in the same memory.
 func DropFirst(lp []byte, n int) []byte {
 	off, gone := HeaderSize, 0
 	for ; gone < n && lp[off] != terminator; gone++ {

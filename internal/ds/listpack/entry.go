@@ -7,7 +7,7 @@ import (
 	"sigrun/internal/num"
 )
 
-// Entry is what an entry holds: an integer, or a view of a string that dies with
+// Entry is what an entry holds: an integer, or a view of a string that is valid until
 // the list's next change.
 type Entry struct {
 	Bytes []byte

@@ -204,14 +204,14 @@ func Seek(lp []byte, index int) Pos {
 	return p
 }
 
-// Append puts b behind the last entry. b must not lie in lp.
+// Append puts b behind the last entry. b must not point into lp.
 func Append(lp, b []byte) []byte { return InsertBefore(lp, End, b) }
 
 // AppendInt puts n behind the last entry.
 func AppendInt(lp []byte, n int64) []byte { return InsertIntBefore(lp, End, n) }
 
-// InsertBefore puts b before the entry at p, or at the end if that is End. b has
-// the position p then. It must not lie in lp.
+// InsertBefore puts b before the entry at p, or at the end if that is End. b has the
+// position p then. It must not point into lp.
 func InsertBefore(lp []byte, p Pos, b []byte) []byte { return Insert(lp, p, ItemOf(b)) }
 
 // InsertIntBefore is InsertBefore for an integer.
@@ -226,7 +226,7 @@ func Insert(lp []byte, p Pos, it Item) []byte {
 	return lp
 }
 
-// Replace puts b in the place of the entry at p. b must not lie in lp.
+// Replace puts b in the place of the entry at p. b must not point into lp.
 func Replace(lp []byte, p Pos, b []byte) []byte { return Exchange(lp, p, ItemOf(b)) }
 
 // ReplaceInt puts n in the place of the entry at p.
@@ -257,8 +257,8 @@ func DeleteRange(lp []byte, p Pos, n int) (out []byte, next Pos) {
 	return lp, at(lp, int(p))
 }
 
-// AppendList puts all entries of the list from behind those of lp. It must not
-// lie in lp.
+// AppendList puts all entries of the list from behind those of lp. It must not point
+// into lp.
 func AppendList(lp, from []byte) []byte {
 	end := Bytes(lp) - 1
 	body := from[HeaderSize : Bytes(from)-1]

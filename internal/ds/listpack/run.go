@@ -23,8 +23,8 @@ var shortSizes = func() (t [256]uint8) {
 	return t
 }()
 
-// Skip is the position n entries behind p. There are so many; p must not be End
-// unless n is 0.
+// Skip returns the position n entries after p. That many entries must exist, and p must
+// not be End unless n is 0.
 func Skip(lp []byte, p Pos, n int) Pos {
 	if n == 0 {
 		return p

@@ -5,7 +5,7 @@ import (
 	"sigrun/internal/offheap"
 )
 
-// Cursor is the place of an element. It dies with the list's next change.
+// Cursor is the place of an element. It is valid until the list's next change.
 type Cursor struct {
 	r offheap.Ref
 	p listpack.Pos // in the listpack of a node that is not plain
@@ -68,7 +68,7 @@ func (l List) Find(m *listpack.Matcher) Cursor {
 	return Cursor{}
 }
 
-// Reader goes through elements in one direction. It dies with the list's next
+// Reader goes through elements in one direction. It is valid until the list's next
 // change.
 type Reader struct {
 	l    List
@@ -118,8 +118,9 @@ func (d *Reader) Next() (e listpack.Entry, ok bool) {
 	}
 }
 
-// Pack is the listpack that d is in and the position of the next element, for a loop
-// over it that is told to d by Skip; nil if there is none and Next goes on elsewhere.
+// Pack returns the current listpack and the position of the next element, so that the
+// caller can loop over it and then call Skip. It returns nil if Next will not read from
+// this listpack.
 func (d *Reader) Pack() (lp []byte, p listpack.Pos) {
 	if d.lp == nil || d.p == listpack.End {
 		return nil, listpack.End

@@ -5,7 +5,7 @@ import (
 	"sigrun/internal/offheap"
 )
 
-// Insert puts b before the element at c, or after it. It must not lie in l.
+// Insert puts b before the element at c, or after it. It must not point into l.
 func (l List) Insert(c Cursor, b []byte, after bool) {
 	l.forget()
 	l.root().count++
@@ -118,7 +118,7 @@ func (l List) mergePair(r offheap.Ref) bool {
 	return true
 }
 
-// Replace puts b in the place of the element at c. It must not lie in l.
+// Replace puts b in the place of the element at c. It must not point into l.
 func (l List) Replace(c Cursor, b []byte) {
 	n, large := l.node(c.r), isLarge(len(b), l.Fill())
 	switch {

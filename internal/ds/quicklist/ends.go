@@ -13,7 +13,7 @@ func (l List) maybe(r offheap.Ref) *node {
 	return l.node(r)
 }
 
-// PushFront makes b the first element. It must not lie in l.
+// PushFront makes b the first element. It must not point into l.
 func (l List) PushFront(b []byte) {
 	t := l.root()
 	if isLarge(len(b), int(t.fill)) {
@@ -33,7 +33,7 @@ func (l List) PushFront(b []byte) {
 	l.moved(-1)
 }
 
-// PushBack makes b the last element. It must not lie in l.
+// PushBack makes b the last element. It must not point into l.
 func (l List) PushBack(b []byte) {
 	t := l.root()
 	if isLarge(len(b), int(t.fill)) {

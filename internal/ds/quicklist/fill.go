@@ -40,7 +40,7 @@ func Limits(fill int) (bytes, count int) {
 	return sizes[min(-fill, len(sizes))-1], noLimit
 }
 
-// Exceeds reports whether a listpack of so many bytes and elements is larger than a
+// Exceeds reports whether a listpack of that many bytes and elements is larger than a
 // fill allows.
 func Exceeds(fill, bytes, count int) bool {
 	maxBytes, maxCount := Limits(fill)

@@ -48,8 +48,8 @@ type Frozen struct {
 // chain is a row of nodes that are in no list, linked by next.
 type chain struct{ first, last offheap.Ref }
 
-// Freeze begins the saving of the list, which must not be frozen, nor empty. The list's heap
-// must give the result to those who ask its Saving from then on.
+// Freeze starts saving the list, which must be neither frozen nor empty. From then on,
+// the Saving of the list's heap must return the result.
 func (l List) Freeze() *Frozen {
 	t := l.root()
 	invariant.Assert(!t.frozen && t.nodes > 0, "an empty list is frozen, or one twice")
@@ -185,6 +185,6 @@ func (f *Frozen) giveOut(l List, r offheap.Ref, visit func(b []byte, plain bool)
 	}
 }
 
-// Gone reports whether the list has become something else, and the root, which has
-// no nodes any more, is for who saves it to free.
+// Gone reports whether the list has been converted. The saver must then free the root,
+// which has no nodes left.
 func (f *Frozen) Gone() bool { return f.gone }

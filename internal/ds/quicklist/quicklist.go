@@ -103,7 +103,7 @@ func (l List) Len() int { return int(l.root().count) }
 // Nodes is the number of nodes.
 func (l List) Nodes() int { return int(l.root().nodes) }
 
-// Fill and Compress are what New was told.
+// Fill and Compress return the arguments of New.
 func (l List) Fill() int { return int(l.root().fill) }
 
 // Compress is the number of nodes at each end that are not to be compressed, as far
@@ -285,8 +285,8 @@ func (l List) Data() (sum int) {
 	return sum
 }
 
-// EachNode calls f for each node: with its listpack, or with its element and plain
-// set. What f is given dies when it returns.
+// EachNode calls f for each node: with its listpack, or with its element and plain set.
+// The bytes are valid only during the call.
 func (l List) EachNode(f func(b []byte, plain bool)) {
 	for r := l.root().head; r != 0; r = l.node(r).next() {
 		n := l.node(r)

@@ -10,16 +10,16 @@ import (
 	"sigrun/internal/offheap"
 )
 
-// Frozen is a stream as it was at one moment, while the stream goes on changing.
-// The numbers of the stream, its groups and consumers are copied when it is frozen;
-// blocks of entries and pending entries, of which there may be many, stay where
-// they are: they are the past of their trees.
+// Frozen is a stream as it was at one moment, while the stream goes on changing. The
+// numbers of the stream, its groups and consumers are copied when it is frozen; blocks
+// of entries and pending entries, of which there may be many, stay where they are: they
+// are the past of their trees.
 //
-// They are given out in the order of an RDB file, or of commands; what comes first
-// must be done with before what follows is asked for.
+// They are returned in the order of an RDB file, or of commands. Finish each part
+// before asking for the next.
 //
-// The heap that a method is told is that of who holds the stream at that time. A
-// change of the stream finds its Frozen by the heap's Saving.
+// The methods take the heap of the stream's current owner. A change of the stream finds
+// its Frozen by the heap's Saving.
 type Frozen struct {
 	// What the methods of Stream with these names answered.
 	Len, Added, Nodes          uint64
@@ -57,9 +57,8 @@ type FrozenConsumer struct {
 // Identity is what a heap's Saving is asked for.
 func (s Stream) Identity() unsafe.Pointer { return unsafe.Pointer(s.r) }
 
-// Freeze begins the saving of the stream with root ref, which must not be frozen.
-// The heap must give the result to those who ask its Saving from then on. It costs
-// O(groups and consumers).
+// Freeze starts saving the stream with root ref, which must not be frozen. From then
+// on, the heap's Saving must return the result. It costs O(groups and consumers).
 func Freeze(h *offheap.Heap, ref offheap.Ref) *Frozen {
 	s := Open(h, ref)
 	r := s.r

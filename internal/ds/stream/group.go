@@ -67,8 +67,8 @@ func (s Stream) FindGroup(name []byte) (g Group, ok bool) {
 	return s.groupAt(i), true
 }
 
-// AddGroup makes a group that has read up to last, which were read entries or
-// Unknown. ok is false, and nothing changes, if it is there already.
+// AddGroup creates a group that has read up to last. read is the number of entries
+// read, or Unknown. If the group exists, ok is false and nothing changes.
 func (s Stream) AddGroup(name []byte, last ID, read int64) (g Group, ok bool) {
 	i, there := s.r.groups.find(s, name)
 	if there {
@@ -176,8 +176,8 @@ func (g Group) FindConsumer(name []byte) (c Consumer, ok bool) {
 	return g.Consumer(i), true
 }
 
-// AddConsumer makes a consumer that was seen at now, Unix milliseconds, and has
-// not been active. ok is false, and c the one there, if it is there already.
+// AddConsumer creates a consumer that was seen at now, in Unix milliseconds, and has
+// never been active. If it exists, AddConsumer returns it with ok false.
 func (g Group) AddConsumer(name []byte, now int64) (c Consumer, ok bool) {
 	i, there := g.p.consumers.find(g.s, name)
 	if there {
@@ -250,7 +250,7 @@ type Nack struct {
 	w  []uint64
 }
 
-// Consumer is who has got it.
+// Consumer returns the entry's owner.
 func (n Nack) Consumer() Consumer { return n.g.s.consumer(offheap.Ref(n.w[nackConsumer])) }
 
 // Time is when it was given out last, Unix milliseconds.
@@ -314,8 +314,8 @@ func (g Group) Ack(id ID) bool {
 	return true
 }
 
-// PendingIter goes through pending entries by ID. It dies with any change of
-// them but Nack.Set.
+// PendingIter iterates over pending entries by ID. Any change to them, except Nack.Set,
+// invalidates it.
 type PendingIter struct {
 	c cursor
 	g Group
@@ -338,16 +338,16 @@ func (g Group) PendingUpTo(id ID) PendingIter {
 	return PendingIter{c: g.p.pending.seekBack(g.s, id), g: g, all: true}
 }
 
-// Ok reports whether it stands at an entry.
+// Ok reports whether the iterator is at an entry.
 func (p *PendingIter) Ok() bool { return p.c.ok() }
 
 // Next moves on.
 func (p *PendingIter) Next() { p.c.next() }
 
-// ID is the entry where it stands.
+// ID returns the current entry's ID.
 func (p *PendingIter) ID() ID { return p.c.id() }
 
-// Nack is what is known of the entry where it stands.
+// Nack returns the current entry's delivery state.
 func (p *PendingIter) Nack() Nack {
 	if p.all {
 		return Nack{p.g, p.c.id(), p.c.words()}

@@ -117,7 +117,7 @@ func (it *Iter) Pair() (field, value listpack.Entry) {
 	return field, value
 }
 
-// LastValidID is the ID of the last entry that is there, zero if there is none.
+// LastValidID returns the ID of the last live entry, or zero if there is none.
 func (s Stream) LastValidID() ID {
 	if s.r.length == 0 {
 		return ID{}
@@ -199,8 +199,8 @@ func (f *forks) add(depth int) (nodes uint64) {
 	return nodes
 }
 
-// Top is the ID of the last entry that is there or was deleted and left where it
-// is; no entry can be added that is not above it.
+// Top returns the ID of the last stored entry, live or deleted. New entries must have a
+// higher ID.
 func (s Stream) Top() ID {
 	last := s.r.nodes.seekBack(s, MaxID)
 	if !last.ok() {
@@ -210,8 +210,8 @@ func (s Stream) Top() ID {
 	return c.lastID()
 }
 
-// Finder looks entries up one after the other, in the order of their IDs. It is
-// made by Stream.Finder, and dies when entries are added or removed.
+// Finder looks entries up one after the other, in the order of their IDs. It is made by
+// Stream.Finder, and is valid until entries are added or removed.
 type Finder struct {
 	it   Iter
 	some bool // it stands at an entry
@@ -220,8 +220,8 @@ type Finder struct {
 // Finder returns a Finder.
 func (s Stream) Finder() Finder { return Finder{it: Iter{s: s, hi: MaxID}} }
 
-// Find looks up the entry with this ID, which is not below those that were looked
-// up before. The Iter stands there and dies with the next call.
+// Find looks up the entry with this ID, which is not below those that were looked up
+// before. The Iter is positioned at the entry and is valid until the next call.
 func (f *Finder) Find(id ID) (it *Iter, ok bool) {
 	it = &f.it
 	if f.some && it.lo.Less(id) {

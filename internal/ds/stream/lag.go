@@ -1,10 +1,10 @@
 package stream
 
-// Unknown stands for a number of entries read that nobody knows.
+// Unknown means that the number of entries read is not known.
 const Unknown = -1
 
-// EntriesUpTo is how many entries had been added when the one with this ID was
-// the last, as far as that can be told without counting; else Unknown.
+// EntriesUpTo is how many entries had been added when the one with this ID was the
+// last, as far as that can be known without counting; else Unknown.
 func (s Stream) EntriesUpTo(id ID) int64 {
 	r := s.r
 	switch {
@@ -35,7 +35,7 @@ func (s Stream) GapBehind(from ID) bool {
 	return s.r.length > 0 && !s.r.deleted.IsZero() && !s.r.deleted.Less(from)
 }
 
-// Lag is how many entries g has not read yet; ok is false if that can't be told
+// Lag is how many entries g has not read yet; ok is false if that can't be known
 // without counting.
 func (g Group) Lag() (n int64, ok bool) {
 	added := int64(g.s.r.added)

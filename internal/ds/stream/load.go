@@ -117,8 +117,8 @@ func (c *checker) entry(key ID, width int64) (id ID, deleted bool) {
 	return id, flags&entryDeleted != 0
 }
 
-// AddLoose adds an entry, not pending yet, to those pending in g, for Take to
-// give it to a consumer. ok is false if it is there already.
+// AddLoose adds an entry, not pending yet, to those pending in g, for Take to give it
+// to a consumer. ok is false if it already exists.
 func (g Group) AddLoose(id ID, ms int64, count uint64) (ok bool) {
 	if _, there := g.FindPending(id); there {
 		return false
@@ -151,5 +151,5 @@ func (g Group) AllTaken() bool {
 	return n == g.p.pending.count
 }
 
-// Free gives back all blocks of the stream with root ref.
+// Free frees all blocks of the stream with root ref.
 func Free(h *offheap.Heap, ref offheap.Ref) { FreeSome(h, ref, 1<<62) }

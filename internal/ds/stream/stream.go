@@ -125,8 +125,8 @@ func (s Stream) moved(slot *uint64, n offheap.Ref) {
 	*slot = uint64(n)
 }
 
-// FreeSome gives back about n blocks of the stream with root ref, which must not
-// be used any more but for that, and reports whether nothing is left.
+// FreeSome frees about n blocks of the stream with root ref, which must not be used any
+// more except for that, and reports whether nothing is left.
 func FreeSome(h *offheap.Heap, ref offheap.Ref, n int) (done bool) {
 	s := Open(h, ref)
 	for ; s.r.nodes.count > 0; n-- {

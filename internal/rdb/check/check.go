@@ -16,7 +16,7 @@ import (
 	"sigrun/internal/rdb"
 )
 
-// Options tells Check about the file and the world.
+// Options configure Check.
 type Options struct {
 	Name  string      // of the file, for the report
 	Clock clock.Clock // for counting expired keys; nil: the real one
@@ -28,8 +28,8 @@ type Options struct {
 
 // Values looks into the values of a file.
 type Values interface {
-	// Value reads the value of key, a view, and says what is wrong with it. m tells
-	// of the key's expiry alone.
+	// Value reads the value of key, a view, and says what is wrong with it. m holds only
+	// the key's expiry.
 	Value(db uint64, key []byte, m rdb.Meta, typ byte, r *rdb.Reader) error
 }
 
@@ -60,9 +60,9 @@ type Counts struct {
 	Keys, Expires, Expired, Functions, Scripts int64
 }
 
-// Check reads a whole RDB file from r, prints a report to w and returns what it
-// found. What w refuses is lost. If r is a *rdb.Reader, it stands behind the file
-// when that is sound.
+// Check reads a whole RDB file from r, prints a report to w and returns what it found.
+// Write errors are ignored. If r is a *rdb.Reader, it is left just past the end of a
+// valid file.
 func Check(r io.Reader, w io.Writer, o Options) Result {
 	in, isReader := r.(*rdb.Reader)
 	if !isReader {

@@ -25,8 +25,8 @@ func (h *Hash) IsDead(field []byte) bool {
 	return h.Timed() && h.table().Dict().Find(h.Heap, dict.Hash(field), field, &p) && h.dead(dict.At(h.Heap, p.Ref()))
 }
 
-// SetExpiry makes a field, which is there, expire at ms (Unix milliseconds), or
-// never if ms is NoExpiry.
+// SetExpiry makes a field, which must exist, expire at ms (Unix milliseconds), or never
+// if ms is NoExpiry.
 func (h *Hash) SetExpiry(field []byte, ms int64) {
 	if h.packed() {
 		if ms < 0 {

@@ -47,8 +47,8 @@ type Hash struct {
 	now  int64 // a field that expires before is dead
 }
 
-// Value is a field or its value: a text or, in a listpack, an integer that stands
-// for its text. A text is a view that dies with the hash's next change.
+// Value is a field or its value: a text or, in a listpack, an integer that stands for
+// its text. A text is a view that is valid until the hash's next change.
 type Value = listpack.Entry
 
 // Is reports whether o is a hash.
@@ -152,7 +152,7 @@ func (h *Hash) Get(field []byte) (v Value, ok bool) {
 	return valueOf(h.Heap, dict.At(h.Heap, p.Ref())), true
 }
 
-// Has reports whether a field is there.
+// Has reports whether a field exists.
 func (h *Hash) Has(field []byte) bool {
 	if h.packed() {
 		return findPacked(h.pack(), field) != listpack.End

@@ -16,8 +16,8 @@ func pair(lp []byte, p listpack.Pos) (field, v Value) {
 	return field, listpack.Get(lp, p)
 }
 
-// Random is a field and its value, each with the same chance. The hash must not be
-// empty; ok is false if only dead fields were found.
+// Random returns a uniformly random field and its value. The hash must not be empty; ok
+// is false if only dead fields were found.
 func (h *Hash) Random(src *rng.Source) (field, v Value, ok bool) {
 	if h.packed() {
 		lp := h.pack()
@@ -76,8 +76,8 @@ func (h *Hash) live() (n int) {
 	return n
 }
 
-// Sample calls visit for n different fields, or all if there are fewer, each choice
-// with the same chance. Their order is not random. visit must not change the hash.
+// Sample calls visit for n different fields, or all if there are fewer, chosen
+// uniformly at random. Their order is not random. visit must not change the hash.
 func (h *Hash) Sample(src *rng.Source, n int, visit func(field, v Value)) {
 	if !h.packed() && n < h.Len()/3 {
 		h.sampleFew(src, n, visit)

@@ -12,9 +12,9 @@ type Step struct {
 	refs []offheap.Ref
 }
 
-// Scan is a step of a scan from cursor on, of at least count fields if there are
-// so many; a listpack is done in one. refs is room for what it finds. The step dies
-// with the hash's next change.
+// Scan is a step of a scan from cursor on, of at least count fields if there are that
+// many; a listpack is done in one. refs is scratch space for what it finds. The step is
+// valid until the hash's next change.
 func (h *Hash) Scan(cursor uint64, count int, refs []offheap.Ref) Step {
 	if h.packed() {
 		return Step{hash: h}

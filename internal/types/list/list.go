@@ -31,11 +31,11 @@ type List struct {
 	Word uint64
 }
 
-// Element is an element: a text, or an integer that stands for its text. A text is
-// a view that dies with the list's next change.
+// Element is an element: a text, or an integer that stands for its text. A text is a
+// view that is valid until the list's next change.
 type Element = listpack.Entry
 
-// Reader goes through the elements of a list. It dies with the list's next change.
+// Reader goes through the elements of a list. It is valid until the list's next change.
 type Reader = quicklist.Reader
 
 // Is reports whether o is a list.
@@ -73,9 +73,9 @@ func (l *List) Len() int {
 	return l.quick().Len()
 }
 
-// Read returns a Reader that begins at an index, counted from the end if negative,
-// and goes on towards the end, or backwards. Behind an index where no element is
-// there is nothing to read.
+// Read returns a Reader that begins at an index, counted from the end if negative, and
+// goes on towards the end, or backwards. If the index is out of range, the Reader is
+// empty.
 func (l *List) Read(index int, back bool) Reader {
 	if l.short() {
 		return quicklist.ReadPack(l.pack(), index, back)
@@ -115,7 +115,7 @@ func (l *List) End(front bool) Element {
 	return l.quick().Last()
 }
 
-// Push puts b on an end. It must not lie in l. Grow has been called for it.
+// Push puts b on an end. It must not point into l. Grow has been called for it.
 func (l *List) Push(b []byte, front bool) {
 	switch {
 	case l.short():
@@ -168,7 +168,7 @@ func (l *List) Keep(index, n int) {
 }
 
 // Replace puts b in the place of the element with an index, counted from the end if
-// negative, and reports whether there is one. b must not lie in l. Grow has been
+// negative, and reports whether there is one. b must not point into l. Grow has been
 // called for it.
 func (l *List) Replace(index int, b []byte) bool {
 	if !l.short() {
@@ -188,8 +188,8 @@ func (l *List) Replace(index int, b []byte) bool {
 	return true
 }
 
-// Insert puts b before the first element whose text is pivot, or after it, and
-// reports whether there is one. b must not lie in l. Grow has been called for it.
+// Insert puts b before the first element whose text is pivot, or after it, and reports
+// whether there is one. b must not point into l. Grow has been called for it.
 func (l *List) Insert(pivot, b []byte, after bool) bool {
 	m := listpack.NewMatcher(pivot)
 	if !l.short() {

@@ -16,8 +16,8 @@ func (s *Set) Prepare(l *value.Limits, n int) {
 	}
 }
 
-// Reserve makes room for about n members if s is empty and a table or an intset.
-// Fit gives back what an intset did not need of it.
+// Reserve makes room for about n members if s is empty and a table or an intset. Fit
+// frees what an intset did not need of it.
 func (s *Set) Reserve(n int) {
 	switch s.Kind {
 	case value.KindSet:

@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/value"
 )
 
-// Random is a member, each with the same chance. The set must not be empty.
+// Random returns a uniformly random member. The set must not be empty.
 func (s *Set) Random(src *rng.Source) Member {
 	switch s.Kind {
 	case value.KindSetInts:
@@ -23,9 +23,8 @@ func (s *Set) Random(src *rng.Source) Member {
 	return Text(dict.At(t.Heap, t.Dict().Random(t.Heap, src)).Key())
 }
 
-// Sample calls visit for n different members, each choice of n with the same
-// chance; n is at most the length. Their order is not random. visit must not
-// change the set.
+// Sample calls visit for n different members, chosen uniformly at random; n is at most
+// the length. Their order is not random. visit must not change the set.
 func (s *Set) Sample(src *rng.Source, n int, visit func(m Member)) {
 	if s.Kind == value.KindSet && n < s.Len()/3 {
 		s.table().sample(src, n, visit)

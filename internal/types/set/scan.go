@@ -13,9 +13,9 @@ type Step struct {
 	refs []offheap.Ref
 }
 
-// Scan is a step of a scan from cursor on, of at least count members if there are
-// so many; a small form is done in one. refs is room for what it finds. The step
-// dies with the set's next change.
+// Scan is a step of a scan from cursor on, of at least count members if there are that
+// many; a small form is done in one. refs is scratch space for what it finds. The step
+// is valid until the set's next change.
 func (s *Set) Scan(cursor uint64, count int, refs []offheap.Ref) Step {
 	if s.Kind != value.KindSet {
 		return Step{set: s}

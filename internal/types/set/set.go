@@ -37,8 +37,8 @@ type Set struct {
 	Word uint64
 }
 
-// Member is a member: a text or, in the small forms, an integer that stands for
-// its text. A text is a view that dies with the set's next change.
+// Member is a member: a text or, in the small forms, an integer that stands for its
+// text. A text is a view that is valid until the set's next change.
 type Member = listpack.Entry
 
 // Text is the member whose text is b.

@@ -92,8 +92,8 @@ func (s *Set) putPacked(l *value.Limits, member []byte, score float64, how How) 
 	return score, o, true
 }
 
-// Prepare makes a set large that is about to get so many members of at most so
-// many bytes, some of which it may have.
+// Prepare converts the set to the large encoding if it needs that for n more members of
+// at most size bytes. Some of them may already be in the set.
 func (s *Set) Prepare(l *value.Limits, n, size int) {
 	if s.Small() && (n > l.ZSetEntries || size > l.ZSetValue) {
 		s.enlarge()
@@ -122,8 +122,8 @@ func (s *Set) Delete(member []byte) bool {
 	return true
 }
 
-// DeleteRange takes the members of the ranks [from, to) out, which are there. The
-// set may be empty then.
+// DeleteRange removes the members with ranks [from, to), which must exist. It may leave
+// the set empty.
 func (s *Set) DeleteRange(from, to int) {
 	switch {
 	case from >= to:

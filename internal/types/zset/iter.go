@@ -110,7 +110,7 @@ func (it *Iter) load() {
 	}
 }
 
-// Member is the member: a view that dies with the next call of Next. For one that
+// Member is the member: a view that is valid until the next call of Next. For one that
 // IsInt this may allocate memory: see Int.
 func (it *Iter) Member() []byte {
 	switch {
@@ -123,8 +123,8 @@ func (it *Iter) Member() []byte {
 	return it.member
 }
 
-// IsInt reports whether Member puts the text of an integer together: only then its
-// view dies before the set changes.
+// IsInt reports whether Member has to format an integer. Only then can its view become
+// invalid before the set changes.
 func (it *Iter) IsInt() bool { return it.isInt }
 
 // Int is the integer of a member that IsInt.
@@ -138,8 +138,8 @@ func (it *Iter) Score() float64 {
 	return math.Float64frombits(it.rec.Word())
 }
 
-// ScoreText is the text of the score as num.AppendDouble gives it, if it lies ready: a
-// view that dies with the set's next change.
+// ScoreText is the text of the score as num.AppendDouble gives it, if it is stored: a
+// view that is valid until the set's next change.
 func (it *Iter) ScoreText() (text []byte, ok bool) {
 	if !it.small {
 		return nil, false
@@ -182,9 +182,9 @@ type Step struct {
 	refs []offheap.Ref
 }
 
-// Scan is a step of a scan from cursor on, of at least count members if there are
-// so many; a small set is done in one. refs is room for what it finds. The step
-// dies with the set's next change.
+// Scan is a step of a scan from cursor on, of at least count members if there are that
+// many; a small set is done in one. refs is scratch space for what it finds. The step
+// is valid until the set's next change.
 func (s *Set) Scan(cursor uint64, count int, refs []offheap.Ref) Step {
 	if s.Small() {
 		return Step{set: s}

@@ -9,8 +9,8 @@ import (
 	"sigrun/internal/rng"
 )
 
-// Random is a member drawn with fair chance, with its score. The member is a view
-// that dies with the set's next change; room is for its text.
+// Random returns a uniformly random member and its score. The member is valid until the
+// set changes. room is scratch space for its text.
 func (s *Set) Random(src *rng.Source, room *[num.MaxIntLen]byte) (member []byte, score float64) {
 	if !s.Small() {
 		r := s.table().Dict().Random(s.Heap, src)
@@ -24,8 +24,8 @@ func (s *Set) Random(src *rng.Source, room *[num.MaxIntLen]byte) (member []byte,
 	return e.Bytes, packedScore(lp, next)
 }
 
-// Sample calls visit for n different members, each choice of so many with the same
-// chance, in order. There must be so many.
+// Sample calls visit, in order, for n different members chosen uniformly at random. The
+// set must have at least n members.
 func (s *Set) Sample(src *rng.Source, n int, visit func(member []byte, score float64)) {
 	if n > s.Len()/8 {
 		s.sampleMany(src, n, visit)

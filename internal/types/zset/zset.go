@@ -86,7 +86,7 @@ func (s *Set) Len() int {
 	return s.table().Dict().Len()
 }
 
-// Score is the score of member, if it is there.
+// Score is the score of member, if it exists.
 func (s *Set) Score(member []byte) (score float64, ok bool) {
 	if !s.Small() {
 		return s.table().score(member)
@@ -99,7 +99,7 @@ func (s *Set) Score(member []byte) (score float64, ok bool) {
 	return packedScore(lp, listpack.Next(lp, p)), true
 }
 
-// Rank is the number of members before member, and its score, if it is there.
+// Rank is the number of members before member, and its score, if it exists.
 func (s *Set) Rank(member []byte) (rank int, score float64, ok bool) {
 	if !s.Small() {
 		return s.table().rank(member)
