@@ -70,6 +70,9 @@ type Options struct {
 	File   string
 	FS     vfs.FS
 	Stdout io.Writer
+	// MayBlock says that the log is a pipe, socket or terminal. Its lines then pass through a
+	// bounded queue, as those for Syslog always do. Call Flush before the process ends.
+	MayBlock bool
 	// Syslog gets each message without pid and time; nil for none.
 	Syslog func(l Level, message string)
 }
@@ -83,13 +86,25 @@ type Logger struct {
 
 	mu  sync.Mutex // held while a line is put together and written
 	buf []byte
+
+	pipe, syslog queue
 }
 
 // New returns a logger that writes notices and warnings in the legacy form.
 func New(o Options) *Logger {
 	l := &Logger{opt: o}
+	l.pipe.deliver = func(_ Level, text string) { l.writeNow([]byte(text)) }
+	l.pipe.report = func(message string) { l.writeNow(l.appendLine(nil, Warning, message)) }
+	l.syslog.deliver = o.Syslog
+	l.syslog.report = func(message string) { o.Syslog(Warning, message) }
 	l.SetLevel(Notice)
 	return l
+}
+
+// Flush waits until the queued lines are written, at most d for each destination.
+func (l *Logger) Flush(d time.Duration) {
+	l.pipe.flush(d)
+	l.syslog.flush(d)
 }
 
 // SetLevel makes lines below that level be dropped.
@@ -120,7 +135,7 @@ func (l *Logger) Logf(level Level, format string, args ...any) {
 	l.buf = l.appendLine(l.buf[:0], level, message)
 	l.write(l.buf)
 	if l.opt.Syslog != nil {
-		l.opt.Syslog(level, message)
+		l.syslog.put(level, message)
 	}
 }
 
@@ -138,6 +153,14 @@ func (l *Logger) Raw(text string) {
 // write puts b at the end of the log. Where that fails there is nobody left to
 // tell. REQUIRES: l.mu.
 func (l *Logger) write(b []byte) {
+	if l.opt.MayBlock {
+		l.pipe.put(Notice, string(b))
+		return
+	}
+	l.writeNow(b)
+}
+
+func (l *Logger) writeNow(b []byte) {
 	if l.opt.File == "" {
 		if l.opt.Stdout != nil {
 			_, _ = l.opt.Stdout.Write(b)

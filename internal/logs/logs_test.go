@@ -1,9 +1,12 @@
 package logs_test
 
 import (
+	"bufio"
 	"encoding/json"
 	"fmt"
+	"io"
 	"io/fs"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -124,6 +127,7 @@ func TestSyslogGetsTheMessageAlone(t *testing.T) {
 	l := logs.New(logs.Options{Clock: clock.NewManual(noon), Syslog: func(l logs.Level, m string) { got += fmt.Sprint(l, m) }})
 	l.Logf(logs.Warning, "a %d", 1)
 	l.Logf(logs.Debug, "b")
+	l.Flush(time.Minute)
 	if got != "3a 1" {
 		t.Errorf("the system's log got %q", got)
 	}
@@ -133,4 +137,26 @@ func TestNilLoggerIsSilent(t *testing.T) {
 	var l *logs.Logger
 	l.Logf(logs.Warning, "nobody hears")
 	l.Raw("nothing")
+}
+
+// TestStalledReader: logging goes on, and every line is either delivered or counted.
+func TestStalledReader(t *testing.T) {
+	r, w := io.Pipe()
+	defer r.Close()
+	l := logs.New(logs.Options{Clock: clock.Real, Stdout: w, MayBlock: true})
+	const lines = 2000
+	for i := range lines {
+		l.Logf(logs.Notice, "%900d", i)
+	}
+	in, delivered := bufio.NewScanner(r), 0
+	for in.Scan() && strings.HasSuffix(in.Text(), " "+strconv.Itoa(delivered)) {
+		delivered++
+	}
+	if want := fmt.Sprintf("Dropped %d log lines", lines-delivered); !strings.Contains(in.Text(), want) {
+		t.Errorf("got %q, want %q", in.Text(), want)
+	}
+	l.Logf(logs.Notice, "again")
+	if !in.Scan() || !strings.HasSuffix(in.Text(), "again") {
+		t.Errorf("then came %q", in.Text())
+	}
 }
