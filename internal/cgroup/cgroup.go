@@ -67,6 +67,18 @@ func CPULimit(fs vfs.FS) float64 {
 	return least
 }
 
+// TasksLeft returns how many more threads and processes pids.max allows, or math.MaxInt64
+// if there is no known limit.
+func TasksLeft(fs vfs.FS) int64 {
+	least := int64(math.MaxInt64)
+	for _, dir := range folders(fs, "pids") {
+		if n := append(numbers(fs, dir, "pids.max"), numbers(fs, dir, "pids.current")...); len(n) == 2 {
+			least = min(least, n[0]-n[1])
+		}
+	}
+	return least
+}
+
 // folders are where the files of a controller may lie whose limits count for the
 // process.
 func folders(fs vfs.FS, controller string) (dirs []string) {

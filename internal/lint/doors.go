@@ -55,11 +55,11 @@ var doors = []door{
 		why: "only a command may end the process: everything else must be embeddable",
 	},
 	{
-		imports: "unsafe", folders: []string{"offheap", "ds/*", "bigbuf", "netio", "keyspace", "thread"}, inTests: true,
+		imports: "unsafe", folders: []string{"offheap", "ds/*", "bigbuf", "netio", "keyspace", "thread", "proc"}, inTests: true,
 		why: "memory outside the type system is handled in few packages that are fuzzed for it",
 	},
 	{
-		imports: "syscall", folders: []string{"vfs", "offheap", "netio", "server", "thread", "seccomp", "./cmd/*"},
+		imports: "syscall", folders: []string{"vfs", "offheap", "netio", "server", "thread", "seccomp", "proc", "./cmd/*"},
 		why: "system calls differ between systems: they stay in the packages that hide that",
 	},
 	{

@@ -8,6 +8,8 @@ import (
 	"unsafe"
 
 	"sigrun/internal/invariant"
+	"sigrun/internal/proc"
+	"sigrun/internal/vfs"
 )
 
 const (
@@ -62,11 +64,29 @@ type Options struct {
 	Reserve uint64
 }
 
+// The bounds of DefaultReserve, in bytes.
+const (
+	minReserve = 16 << 20
+	maxReserve = 1 << 40
+)
+
+// DefaultReserve returns how many bytes NewSpace would try to reserve now. Under ulimit -v it
+// leaves a third of the free addresses to buffers and to the Go heap, and at least enough
+// for that heap to grow by one step.
+func DefaultReserve() int64 {
+	const goArena = 64 << 20
+	free := proc.AddressSpace(vfs.OS(""))
+	return min(max(free-max(free/3, goArena+minReserve), minReserve), maxReserve)
+}
+
 // NewSpace reserves a range of addresses.
 func NewSpace(o Options) (*Space, error) {
 	sizes := []uint64{o.Reserve}
 	if o.Reserve == 0 {
-		sizes = []uint64{1 << 40, 1 << 38, 1 << 36, 1 << 34, 1 << 32}
+		sizes = nil
+		for size := uint64(DefaultReserve()); size >= minReserve; size /= 2 {
+			sizes = append(sizes, size)
+		}
 	}
 	var err error
 	for _, size := range sizes {
@@ -77,7 +97,7 @@ func NewSpace(o Options) (*Space, error) {
 		}
 		_ = s.Close()
 	}
-	return nil, fmt.Errorf("cannot reserve address space: %w", err)
+	return nil, fmt.Errorf("cannot reserve address space (is ulimit -v too low?): %w", err)
 }
 
 func (s *Space) reserve() error {
@@ -253,7 +273,7 @@ func (s *Space) removeFree(i uint32) {
 func (s *Space) extend(n uint32) uint32 {
 	need := (s.top + n + chunkPages - 1) / chunkPages * chunkPages
 	if uint64(need)<<pageShift > s.size {
-		panic("offheap: the reserved address range is used up")
+		panic("offheap: the reserved address range is used up; set maxmemory, or raise ulimit -v")
 	}
 	if need > s.committed {
 		if err := s.commitTo(need); err != nil {

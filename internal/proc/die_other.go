@@ -1,0 +1,8 @@
+//go:build !linux
+
+package proc
+
+import "syscall"
+
+// Die returns: only on Linux can this package restore a signal's default action.
+func Die(syscall.Signal) {}
