@@ -1,9 +1,11 @@
 package main
 
 import (
+	"bufio"
 	"fmt"
 	"os"
 	"os/exec"
+	"time"
 
 	"sigrun/internal/config"
 	"sigrun/internal/server"
@@ -43,11 +45,34 @@ func (p *process) spawn(c *exec.Cmd) error {
 	if err != nil {
 		return err
 	}
+	messages, err := c.StderrPipe()
+	if err != nil {
+		return err
+	}
 	if err := c.Start(); err != nil {
 		return err
 	}
-	if _, err := input.Write(p.input.Bytes()); err != nil {
-		return err
+	_, _ = input.Write(p.input.Bytes()) // fails only if the daemon has ended, which shows below
+	_ = input.Close()
+	text, err := bufio.NewReader(messages).ReadString(detachMark)
+	if err == nil {
+		return nil
 	}
-	return input.Close()
+	fmt.Fprint(os.Stderr, text)
+	return c.Wait()
+}
+
+// The parent reads the daemon's standard error until detachMark, so that a failed start shows
+// on the terminal and in the exit status. It waits only daemonLoadWait for the data to load:
+// init systems give up on a parent that stays.
+const (
+	detachMark     = 0
+	daemonLoadWait = 10 * time.Second
+)
+
+// detach lets the parent of a daemon exit with success.
+func (p *process) detach() {
+	if p.daemon {
+		_, _ = os.Stderr.Write([]byte{detachMark})
+	}
 }

@@ -3,8 +3,10 @@
 package main
 
 import (
+	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
@@ -14,7 +16,7 @@ import (
 	"sigrun/internal/vfs"
 )
 
-// TestDaemonize: with daemonize yes the program returns at once, and the server goes on in the
+// TestDaemonize: with daemonize yes the program returns, and the server goes on in the
 // background with the settings that came by file, standard input or command line.
 func TestDaemonize(t *testing.T) {
 	for _, by := range []string{"file", "input", "arguments"} {
@@ -30,7 +32,7 @@ func TestDaemonize(t *testing.T) {
 		case "arguments":
 			args = append([]string{"server"}, strings.Fields("--"+strings.ReplaceAll(strings.TrimSpace(text), "\n", " --"))...)
 		}
-		c := exec.Command(testkit.SigrunBinary(t), args...)
+		c := exec.Command(called(t, testkit.SigrunBinary(t), "redis-server").path, args[1:]...)
 		c.Dir, c.Stdin = dir, strings.NewReader(text)
 		if out, err := c.CombinedOutput(); err != nil || len(out) > 0 {
 			t.Fatalf("%s: %v, %s", by, err, out)
@@ -47,6 +49,9 @@ func TestDaemonize(t *testing.T) {
 		})
 		if pid == c.Process.Pid {
 			t.Errorf("%s: it is still the same process", by)
+		}
+		if name, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/comm"); runtime.GOOS == "linux" && string(name) != "redis-server\n" {
+			t.Errorf("%s: the process is called %q", by, name)
 		}
 		client := testkit.Dial(t, "127.0.0.1:"+strconv.Itoa(port))
 		if r, _ := client.MustDo("CONFIG", "GET", "daemonize").Get("daemonize"); r.Text != "yes" {

@@ -55,6 +55,7 @@ func run(argv []string) int {
 			usage(os.Stdout)
 			return 0
 		}
+		fmt.Fprintf(os.Stderr, "%s: unknown command %q\n", name, argv[1])
 	}
 	usage(os.Stderr)
 	return 1

@@ -2,17 +2,20 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/signal"
 	"path/filepath"
 	"runtime"
+	"runtime/debug"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
+	"time"
 
 	"sigrun/internal/acl"
 	"sigrun/internal/admin/savecmd"
@@ -20,6 +23,7 @@ import (
 	"sigrun/internal/command/catalog"
 	"sigrun/internal/config"
 	"sigrun/internal/logs"
+	"sigrun/internal/proc"
 	"sigrun/internal/server"
 	"sigrun/internal/version"
 	"sigrun/internal/vfs"
@@ -82,6 +86,8 @@ type process struct {
 	fs   vfs.FS
 	quit chan os.Signal
 
+	maxLoops int
+
 	early []func() // lines for the log that were there before it
 
 	daemon bool         // daemonize has put it into the background
@@ -95,13 +101,17 @@ func newProcess(args []string) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
+	if p.maxLoops, err = server.LoopsFor(proc.Threads(p.fs)); err != nil {
+		return nil, err
+	}
 	p.from, p.daemon = dir, os.Getenv(daemonMark) != ""
 	_ = os.Unsetenv(daemonMark)
 	p.cfg, err = config.Load(args, config.Options{
 		FS: config.Files(p.fs), WorkDir: dir, Stdin: io.TeeReader(os.Stdin, &p.input), Version: version.Valkey,
 		Environ: os.Environ(), Memory: server.Memory,
-		Log:        func(level int64, line string) { p.logLater(level, line) },
-		DefineUser: acl.New(acl.Options{Rows: catalog.Specs()}).CheckLine,
+		Log:           func(level int64, line string) { p.logLater(level, line) },
+		DefineUser:    acl.New(acl.Options{Rows: catalog.Specs()}).CheckLine,
+		RenameCommand: checkRenames(),
 	})
 	if err != nil {
 		return nil, err
@@ -134,7 +144,8 @@ func (p *process) openLog() error {
 	if o.File != "" && !filepath.IsAbs(o.File) {
 		o.File = filepath.Join(p.cfg.String(config.Dir), o.File)
 	}
-	if o.File != "" {
+	o.MayBlock = p.mayBlock(o.File)
+	if o.File != "" && !o.MayBlock { // opening a pipe waits for a reader
 		f, err := vfs.OpenAppend(p.fs, o.File, 0o644)
 		if err != nil {
 			return fmt.Errorf("Can't open the log file: %s", vfs.Reason(err))
@@ -159,8 +170,23 @@ func (p *process) openLog() error {
 	return nil
 }
 
+// mayBlock reports whether writes to the log depend on a reader. "" is standard output.
+func (p *process) mayBlock(file string) bool {
+	info, err := os.Stdout.Stat()
+	if file != "" {
+		info, err = p.fs.Stat(file)
+	}
+	return err == nil && !info.Mode().IsRegular() && !info.IsDir()
+}
+
 // serve starts the server and waits for its end.
 func (p *process) serve() int {
+	signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE)
+	debug.SetTraceback("crash") // a panic ends by SIGABRT, which service managers count as a crash
+	defer p.log.Flush(flushTime)
+	if p.daemon { // it was started by the path behind all links
+		_ = proc.SetName(p.fs, filepath.Base(os.Args[0]))
+	}
 	p.announce()
 	for _, say := range p.early {
 		say()
@@ -168,25 +194,44 @@ func (p *process) serve() int {
 	if err := p.writePID(); err != nil {
 		p.log.Logf(logs.Warning, "Failed to write PID file: %s", vfs.Reason(err))
 	}
-	o := server.Options{Config: p.cfg, FS: p.fs, Logf: p.log.Logf, Logger: p.log, OwnProcess: true, Title: p.name, Exit: os.Exit}
-	if p.cfg.Bool(config.CrashLogEnabled) {
-		crashOnSignal(o)
-	}
+	report := &startReport{log: p.log}
+	o := server.Options{Config: p.cfg, FS: p.fs, Logf: report.logf, Logger: p.log, OwnProcess: true, Title: p.name,
+		MaxLoops: p.maxLoops, Exit: p.exit, Abort: p.abort}
+	crashOnSignal(o)
+	detach := sync.OnceFunc(p.detach)
 	o.Loading = func(s *server.Server) {
 		signal.Notify(p.quit, syscall.SIGINT, syscall.SIGTERM)
-		signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE)
+		if p.daemon {
+			clock.AfterFunc(clock.Real, daemonLoadWait, detach)
+		}
 		go p.stopOnSignal(s)
 	}
 	traceOnSignal(o)
 	s, err := server.Start(o)
+	warnings := report.end()
 	if err != nil {
+		if p.daemon || p.cfg.String(config.LogFile) != "" || logs.Level(p.cfg.Int(config.LogLevel)) == logs.Nothing {
+			fmt.Fprintf(os.Stderr, "%sThe server did not start.\n", cmp.Or(warnings, err.Error()+"\n"))
+		}
 		return 1
 	}
-	if err := p.notify("READY=1\nSTATUS=Ready to accept connections"); err != nil {
-		p.log.Logf(logs.Warning, "Can't notify systemd that the server is ready: %v", err)
-	}
+	detach()
 	s.Wait()
 	return 0
+}
+
+// flushTime is how long the end of the process waits for the reader of the log.
+const flushTime = 2 * time.Second
+
+func (p *process) exit(status int) {
+	p.log.Flush(flushTime)
+	os.Exit(status)
+}
+
+func (p *process) abort(sig syscall.Signal) {
+	p.log.Flush(flushTime)
+	proc.Die(sig)
+	os.Exit(128 + int(sig))
 }
 
 // announce writes the first lines of the log, which tools wait for.
@@ -225,19 +270,6 @@ func (p *process) writePID() error {
 	}
 	_, err = fmt.Fprintln(f, os.Getpid())
 	return errors.Join(err, f.Close())
-}
-
-// notify tells systemd of the state of the process, if that wants to know.
-func (p *process) notify(state string) error {
-	if server.Supervisor(p.cfg) == "no" {
-		return nil
-	}
-	c, err := net.Dial("unixgram", os.Getenv("NOTIFY_SOCKET"))
-	if err != nil {
-		return err
-	}
-	_, err = c.Write([]byte(state))
-	return errors.Join(err, c.Close())
 }
 
 // crashOnSignal has a server report signals that others send and that stand for

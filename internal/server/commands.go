@@ -61,7 +61,7 @@ func (s *Server) handlers(scripted *scripts.Engine) map[string]command.Handler {
 		commandlog.Handlers(),
 		configcmd.Handlers(s.resetCounts),
 		dbcmd.Handlers(func(waits bool) func() { return s.persist.Saver.Emptying(waits) }),
-		debugcmd.Handlers(debugcmd.Options{Logf: s.Logf, Crash: s.crash, Reload: s.reload, LoadAOF: s.reloadLog,
+		debugcmd.Handlers(debugcmd.Options{Logf: s.Logf, Crash: s.crashOnRequest, Reload: s.reload, LoadAOF: s.reloadLog,
 			FlushSleep: s.flushSleep}),
 		infocmd.Handlers(s),
 		latencycmd.Handlers(),

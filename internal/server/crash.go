@@ -10,21 +10,18 @@ import (
 	"sigrun/internal/version"
 )
 
-// crashStatus is the exit status of a process that ended by a failure of its own.
-const crashStatus = 134
-
 // CrashBy handles a fatal signal sent from outside: it logs a report and ends the
 // process. The runtime does the same for the process's own crashes; see
 // vfs.SetCrashOutput.
 func (o *Options) CrashBy(sig syscall.Signal) {
-	o.crash(fmt.Sprintf("crashed by signal: %d", int(sig)))
+	o.crash(sig, fmt.Sprintf("crashed by signal: %d", int(sig)))
 }
 
 // traceMost is the most of the goroutines' stacks that is logged, in bytes.
 const traceMost = 1 << 20
 
 // crash logs a report on what the server is doing and ends the process.
-func (o *Options) crash(headline string) {
+func (o *Options) crash(sig syscall.Signal, headline string) {
 	if o.Config.Bool(config.CrashLogEnabled) {
 		o.Logf(logs.Warning, "=== SIGRUN BUG REPORT START: Cut & paste starting from here ===")
 		o.Logf(logs.Warning, "Sigrun %s (valkey %s) %s", version.Sigrun, version.Valkey, headline)
@@ -33,7 +30,16 @@ func (o *Options) crash(headline string) {
 	} else {
 		o.Logf(logs.Warning, "Sigrun %s %s", version.Sigrun, headline)
 	}
-	o.Exit(crashStatus)
+	o.Abort(sig)
+}
+
+// crashOnRequest is DEBUG SEGFAULT, DEBUG PANIC and the like.
+func (o *Options) crashOnRequest(headline string, segfault bool) {
+	sig := syscall.SIGABRT
+	if segfault {
+		sig = syscall.SIGSEGV
+	}
+	o.crash(sig, headline)
 }
 
 // TraceBy logs what the server is doing, for a signal of that name that asks for it.

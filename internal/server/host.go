@@ -30,15 +30,6 @@ func (s *Server) newHost() *stats.Host {
 	return h
 }
 
-// Supervisor is who wants to know how the process is doing, and may: "systemd" or "no".
-func Supervisor(cfg *config.Store) string {
-	how := cfg.Int(config.Supervised)
-	if os.Getenv("NOTIFY_SOCKET") == "" || how != config.SupervisedSystemd && how != config.SupervisedAuto {
-		return "no"
-	}
-	return "systemd"
-}
-
 // Memory is how much memory the process can have, in bytes; 0 if that is not known.
 func Memory() int64 { return machine().TotalMemory }
 

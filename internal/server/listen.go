@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"sigrun/internal/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/logs"
 	"sigrun/internal/netio"
@@ -56,11 +57,26 @@ func (s *Server) listenUnix(path string) error {
 		}
 		o.Group = &id
 	}
+	s.clearSocketPath(path)
 	if _, err := s.net.Listen("unix", path, o); err != nil {
 		s.Logf(logs.Warning, "Failed opening Unix socket: bind: %s", vfs.Reason(err))
 		return err
 	}
 	return nil
+}
+
+// clearSocketPath makes room for the Unix socket. It keeps a file with content under another
+// name, in case the path is a mistake. If it fails, bind reports that.
+func (s *Server) clearSocketPath(path string) {
+	switch info, err := s.FS.Stat(path); {
+	case err != nil, info.Mode().IsRegular() && info.Size() == 0: // the error may be a dangling link
+		_ = s.FS.Remove(path)
+	case info.Mode().IsRegular():
+		kept := path + ".replaced-" + strconv.FormatInt(clock.Millis(s.Clock), 10)
+		if s.FS.Rename(path, kept) == nil {
+			s.Logf(logs.Warning, "A regular file was in the place of the Unix socket. It is now %s.", kept)
+		}
+	}
 }
 
 func groupID(name string) (int, error) {

@@ -9,6 +9,7 @@ import (
 
 	"sigrun/internal/cgroup"
 	"sigrun/internal/num"
+	"sigrun/internal/offheap"
 	"sigrun/internal/stats"
 	"sigrun/internal/vfs"
 )
@@ -27,8 +28,15 @@ func machine() stats.Machine {
 	if limit := cgroup.MemoryLimit(vfs.OS("")); limit > 0 && limit < m.TotalMemory {
 		m.TotalMemory, m.Limited = limit, true
 	}
+	if addressRoom < m.TotalMemory {
+		m.TotalMemory, m.Limited = addressRoom, true
+	}
 	return m
 }
+
+// addressRoom is how many bytes of data fit the address space. It is measured before any
+// server has reserved a part of that.
+var addressRoom = offheap.DefaultReserve()
 
 // text is a C string.
 func text(b []byte) string {

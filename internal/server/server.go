@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"sigrun/internal/admin/aclcmd"
@@ -58,6 +59,11 @@ type Options struct {
 	// Exit is called when the server can't go on: what was promised would not be
 	// kept. It should end the server, or the process; nil does neither.
 	Exit func(code int)
+	// Abort ends the process by a signal, after a crash report. With nil, Exit gets the status
+	// that shells show for that signal.
+	Abort func(sig syscall.Signal)
+	// MaxLoops, unless 0, bounds the number of event loops and of CPUs in use. See LoopsFor.
+	MaxLoops int
 	// Loading, unless nil, is called with the server when it begins to load its data.
 	Loading func(s *Server)
 }
@@ -86,12 +92,13 @@ type Server struct {
 	resting  atomic.Bool   // the keeper has less to do
 	stirred  chan struct{} // wakes the resting keeper
 
-	shutdowns shutdowns
-	loaded    atomic.Bool // what was on disk at the start
-	stopping  sync.Once
-	stopped   chan struct{}
-	quit      chan struct{} // ends the cron
-	cronDone  chan struct{}
+	supervisor *supervisor
+	shutdowns  shutdowns
+	loaded     atomic.Bool // what was on disk at the start
+	stopping   sync.Once
+	stopped    chan struct{}
+	quit       chan struct{} // ends the cron
+	cronDone   chan struct{}
 }
 
 // loadsUnnoticed is how long loading may take before clients are served and hear of it. Until
@@ -104,6 +111,7 @@ const loadsUnnoticed = 100 * time.Millisecond
 func Start(o Options) (*Server, error) {
 	o.setDefaults()
 	s := &Server{Options: o, log: feed.New(0), stirred: make(chan struct{}, 1), stopped: make(chan struct{}), quit: make(chan struct{}), cronDone: make(chan struct{})}
+	s.supervisor = newSupervisor(&o)
 	if err := s.build(); err != nil {
 		s.Logf(logs.Warning, "%v", err)
 		return nil, err
@@ -144,6 +152,7 @@ func Start(o Options) (*Server, error) {
 	s.net.Start()
 	go s.cron()
 	s.tellReady()
+	s.supervisor.notify("READY=1\n" + statusReady)
 	return s, nil
 }
 
@@ -160,6 +169,9 @@ func (o *Options) setDefaults() {
 	if o.Exit == nil {
 		o.Exit = func(int) {}
 	}
+	if exit := o.Exit; o.Abort == nil {
+		o.Abort = func(sig syscall.Signal) { exit(128 + int(sig)) }
+	}
 }
 
 // leastShards is how many shards there are even with few loops: a snapshot is in one of them
@@ -169,10 +181,14 @@ const leastShards = 32
 // build makes the parts and joins them.
 func (s *Server) build() (err error) {
 	cpus, loops := runtime.GOMAXPROCS(0), s.loops() // the former minds the cgroup's CPU limit
+	if s.MaxLoops > 0 && max(cpus, loops) > s.MaxLoops {
+		cpus, loops = min(cpus, s.MaxLoops), min(loops, s.MaxLoops)
+		s.Logf(logs.Warning, "The system limits the threads of this process. Event loops: %d.", loops)
+	}
 	if s.OwnProcess {
 		// Loops keep their threads. A snapshot takes all the time that it gets: those who
 		// write and sync the log, whom loops wait for, must not stand in line behind it.
-		runtime.GOMAXPROCS(max(runtime.GOMAXPROCS(0), loops+background))
+		runtime.GOMAXPROCS(max(cpus, loops+background))
 		thread.Spare.Store(true)
 	}
 	s.acls = aclcmd.NewStore(s.Config, s.FS, s.Logf)
@@ -290,6 +306,7 @@ func (s *Server) reloadLog(t *keyspace.Txn) error {
 
 // load loads the data from disk.
 func (s *Server) load() error {
+	defer s.supervisor.working("Loading the data")()
 	r := s.engine.NewReplayer(s.persist.CPUs)
 	defer r.Close()
 	if err := s.replaying(r, s.persist.Open); err != nil {
@@ -317,15 +334,44 @@ func (s *Server) release() {
 
 // Close stops the server as SHUTDOWN NOSAVE does: what the append-only file was
 // promised is written, no snapshot is saved.
-func (s *Server) Close() error {
-	for !s.shutdowns.begin() { // one that runs may be saving the data
-		if s.engine.State()&exec.Busy != 0 {
-			s.engine.EndScripts() // it may wait for one that never ends
+func (s *Server) Close() error { return s.close(false) }
+
+// SaveAndClose is Close, but first saves a snapshot if there are save points. The server
+// stops even if that fails.
+func (s *Server) SaveAndClose() error { return s.close(len(s.Config.SavePoints()) > 0) }
+
+var errScriptAborted = errors.New("no snapshot was saved: a script had to be aborted halfway")
+
+func (s *Server) close(save bool) error {
+	closed := make(chan error, 1)
+	go func() { closed <- s.closeInTurn(save) }()
+	poll := clock.NewTicker(reloadPoll)
+	defer poll.Stop()
+	for {
+		select {
+		case err := <-closed:
+			return err
+		case <-poll.C:
+			if s.engine.State()&exec.Busy != 0 {
+				s.engine.EndScripts() // a save may be waiting for one that never ends
+			}
 		}
+	}
+}
+
+// closeInTurn waits for any shutdown under way, which may be saving the data.
+func (s *Server) closeInTurn(save bool) (err error) {
+	for !s.shutdowns.begin() {
 		clock.Sleep(reloadPoll)
 	}
 	defer s.shutdowns.end()
-	return s.end(func() {})
+	if save && !s.hasStopped() {
+		s.awaitReload()
+		if err = s.saveLast(true); err == nil && s.engine.Ending() {
+			err = errScriptAborted
+		}
+	}
+	return errors.Join(err, s.end(func() {}))
 }
 
 // end stops everything, calls last and lets Wait return.

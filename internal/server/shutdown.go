@@ -145,19 +145,15 @@ func (s *Server) Shutdown(o savecmd.ShutdownOptions) error {
 
 // shutdown is Shutdown for who has begun it.
 func (s *Server) shutdown(o savecmd.ShutdownOptions) error {
-	select {
-	case <-s.stopped:
+	if s.hasStopped() {
 		return errStopping
-	default:
 	}
 	by := ""
 	if o.By != "" {
 		by = " (user request from '" + o.By + "')"
 	}
 	s.Logf(logs.Notice, "User requested shutdown...%s", by)
-	for s.loaded.Load() && s.engine.State()&exec.Loading != 0 {
-		clock.Sleep(reloadPoll) // DEBUG RELOAD: what there is must be whole to be saved
-	}
+	s.awaitReload()
 	if s.engine.State()&exec.Loading != 0 {
 		// What is loaded so far must not replace what is on disk.
 		s.farewell()
@@ -173,6 +169,22 @@ func (s *Server) shutdown(o savecmd.ShutdownOptions) error {
 		return err
 	}
 	return s.end(s.farewell)
+}
+
+func (s *Server) hasStopped() bool {
+	select {
+	case <-s.stopped:
+		return true
+	default:
+		return false
+	}
+}
+
+// awaitReload waits for the end of DEBUG RELOAD: only complete data may be saved.
+func (s *Server) awaitReload() {
+	for s.loaded.Load() && s.engine.State()&exec.Loading != 0 {
+		clock.Sleep(reloadPoll)
+	}
 }
 
 // endAtOnce ends the server although a script runs and may never end. None of the
@@ -212,11 +224,13 @@ func (s *Server) lastWords(o savecmd.ShutdownOptions) error {
 	s.Logf(logs.Warning, "Error trying to save the DB, can't exit.")
 	s.persist.AllowJobs()
 	s.engine.Resume()
+	s.supervisor.notify(statusReady)
 	return err
 }
 
 // farewell ends what others see of the server.
 func (s *Server) farewell() {
+	s.supervisor.notify("STOPPING=1") // no earlier: systemd would kill a server whose shutdown failed
 	if path := s.Config.String(config.PIDFile); path != "" && s.OwnProcess {
 		s.Logf(logs.Notice, "Removing the pid file.")
 		_ = s.FS.Remove(path)
@@ -257,6 +271,7 @@ func (s *Server) saveLast(save bool) (err error) {
 	t.EnterAll()
 	s.engine.Stop()
 	t.Leave()
+	defer s.supervisor.working("Saving the data before exiting")() // only now: an endless script earns no extra time
 	t.Outside(s.persist.StopJobs)
 	if s.persist.AOF.State() != aof.Off {
 		s.Logf(logs.Notice, "Calling fsync() on the AOF file.")

@@ -23,7 +23,8 @@ type Options struct {
 	// FlushSleep delays each write to the AOF by d.
 	FlushSleep func(d time.Duration)
 	// Crash ends the process with a report, whose headline it is given.
-	Crash func(headline string)
+	// The signal is SIGSEGV for a segfault, else SIGABRT.
+	Crash func(headline string, segfault bool)
 }
 
 // Handlers are the commands of this package.
@@ -66,7 +67,7 @@ func words() []word {
 		{"quicklist", 1, 2, quickList},
 		{"quicklist-packed-threshold", 1, 1, packedThreshold},
 		{"reload", 0, -1, reload},
-		{"segfault", 0, 0, crash("crashed by signal: 11, si_code: 1")},
+		{"segfault", 0, 0, crash(segfault)},
 		{"set-active-expire", 1, 1, setActiveExpire},
 		{"set-disable-deny-scripts", 1, 1, setTrialScripts},
 		{"set-skip-checksum-validation", 1, 1, setSkipChecksum},

@@ -16,10 +16,12 @@ import (
 	"sigrun/internal/rng"
 )
 
+const segfault = "crashed by signal: 11, si_code: 1"
+
 // crash is a word that ends the process.
 func crash(headline string) func(*debugger, *command.Ctx) error {
 	return func(d *debugger, _ *command.Ctx) error {
-		d.Crash(headline)
+		d.Crash(headline, headline == segfault)
 		return command.ReplyError("ERR the server is still running")
 	}
 }

@@ -1,0 +1,26 @@
+//go:build !race
+
+// The race detector needs terabytes of address space.
+
+package main
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+
+	"sigrun/internal/testkit"
+)
+
+func TestLimitedAddressSpace(t *testing.T) {
+	// In a build with cgo each thread takes addresses for a stack and a C heap.
+	wrapper := append([]string{"env", "GOMAXPROCS=2", "MALLOC_ARENA_MAX=1"}, ulimit("-v 3000000")...)
+	c := testkit.StartSigrunUnder(t, wrapper).Dial(t)
+	c.MustDo("DEBUG", "POPULATE", "10000", "key", "4000")
+	c.MustDo("SET", "large", strings.Repeat("x", 8<<20))
+	c.MustDo("DEBUG", "RELOAD")
+	_, rest, _ := strings.Cut(c.MustDo("INFO", "memory").Text, "total_system_memory:")
+	if total, _ := strconv.Atoi(strings.Fields(rest)[0]); total <= 0 || total > 2<<30 {
+		t.Errorf("total_system_memory is %d", total)
+	}
+}

@@ -1,0 +1,28 @@
+package server
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"sigrun/internal/config"
+	"sigrun/internal/testkit"
+	"sigrun/internal/vfs"
+)
+
+func TestFewThreads(t *testing.T) {
+	if _, err := LoopsFor(8); err == nil || !strings.Contains(err.Error(), "ulimit -u") {
+		t.Errorf("with 8 threads: %v", err)
+	}
+	loops, err := LoopsFor(24)
+	testkit.NoError(t, err)
+	cfg := config.New(config.Options{WorkDir: "/"})
+	testkit.NoError(t, errors.Join(cfg.Assign(config.Port, "0"), cfg.Assign(config.IOThreads, "16")))
+	log := &logLines{}
+	s, err := Start(Options{Config: cfg, FS: vfs.NewMem(), MaxLoops: loops, Logf: log.logf})
+	testkit.NoError(t, err)
+	defer s.Close()
+	if n := len(s.net.Loops()); n > loops+1 || !log.has("Event loops: 3.") { // one more serves net.Conns
+		t.Errorf("%d loops", n)
+	}
+}
