@@ -60,6 +60,9 @@ func (o *Options) forServer() (so server.Options, err error) {
 		if dir, err = filepath.Abs(o.Dir); err != nil {
 			return so, err
 		}
+		if dir, err = config.Files(so.FS).ResolveDir(dir); err != nil {
+			return so, fmt.Errorf("Options.Dir: %w", err)
+		}
 	}
 	so.Config = config.New(config.Options{FS: config.Files(so.FS), WorkDir: dir, Version: version.Valkey, Memory: server.Memory})
 	if err := o.applySettings(so.Config); err != nil {

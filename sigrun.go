@@ -42,7 +42,7 @@ func Start(o Options) (*Server, error) {
 		return nil, fmt.Errorf("sigrun: starting: %w", err)
 	}
 	if err := s.listen(o); err != nil {
-		_ = s.Close()
+		_ = s.inner.Close()
 		return nil, fmt.Errorf("sigrun: %w", err)
 	}
 	return s, nil
@@ -51,7 +51,7 @@ func Start(o Options) (*Server, error) {
 // giveUp ends a server that can't go on, once it has started.
 func (s *Server) giveUp(started <-chan struct{}) {
 	if <-started; s.inner != nil {
-		_ = s.Close()
+		_ = s.inner.Close()
 	}
 }
 
@@ -94,12 +94,14 @@ func (s *Server) Dial(ctx context.Context, network, addr string) (net.Conn, erro
 // SHUTDOWN.
 func (s *Server) Wait() { s.inner.Wait() }
 
-// Close ends the server and all its connections. What the append-only file was
-// promised is written; no snapshot is saved: a client may send SAVE before. When
-// Close returns no goroutine and no memory of the server is left. Later calls do
-// nothing.
+// Close ends the server and all its connections. Like SHUTDOWN it syncs the append-only file
+// and, if the setting "save" has save points, saves a snapshot. It aborts a script that
+// exceeds busy-reply-threshold, and then saves no snapshot.
+//
+// The error reports what could not be saved. Even then no goroutine and no memory of the
+// server is left. Later calls do nothing.
 func (s *Server) Close() error {
-	if err := s.inner.Close(); err != nil {
+	if err := s.inner.SaveAndClose(); err != nil {
 		return fmt.Errorf("sigrun: closing: %w", err)
 	}
 	s.inner.Wait()

@@ -1,0 +1,45 @@
+//go:build !race && !invariants && !portable
+
+// The example is built without these options, so one run is enough.
+
+package sigrun_test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"sigrun/internal/testkit"
+)
+
+// TestReadmeExample runs the README's program with the README's commands in a separate module.
+func TestReadmeExample(t *testing.T) {
+	readme, err := os.ReadFile("README.md")
+	testkit.NoError(t, err)
+	_, section, _ := strings.Cut(string(readme), "### Inside a Go program")
+	block := func(language string) string {
+		_, rest, _ := strings.Cut(section, "```"+language+"\n")
+		text, _, _ := strings.Cut(rest, "```")
+		return text
+	}
+	dir := t.TempDir()
+	testkit.NoError(t, os.WriteFile(filepath.Join(dir, "main.go"), []byte(block("go")), 0o600))
+	var out []byte
+	for line := range strings.Lines(block("sh")) {
+		// The test stays offline, so tidy must pass over what only the tests of dependencies need.
+		words := strings.Fields(strings.Replace(line, "tidy", "tidy -e", 1))
+		for i := range words {
+			words[i] = strings.Replace(words[i], "/path/to/sigrun", testkit.Root(t), 1)
+		}
+		cmd := exec.Command(words[0], words[1:]...)
+		cmd.Dir, cmd.Env = dir, append(os.Environ(), "GOPROXY=off", "GONOSUMDB=*", "GOWORK=off")
+		if out, err = cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%s%v\n%s", line, err, out)
+		}
+	}
+	if !strings.HasSuffix(string(out), "PONG\n") {
+		t.Errorf("the program printed %q", out)
+	}
+}
