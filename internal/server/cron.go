@@ -130,7 +130,7 @@ func (k *keeper) round() {
 	began := clock.Real.Mono()
 	defer func() { s.host.Cycle.RoundMicros.Add((clock.Real.Mono() - began) / 1000) }()
 	s.shutdownAsAsked()
-	s.reloadTLS()
+	s.listeners.credentials.reloadIfDue()
 	s.persist.Cron()
 	s.engine.SetState(exec.DiskError, s.persist.AOF.Err() != nil || s.persist.Saver.Broken())
 	k.expire()

@@ -3,6 +3,7 @@ package server
 import (
 	"os"
 
+	"sigrun/internal/certs"
 	"sigrun/internal/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/logs"
@@ -44,3 +45,8 @@ func (s *Server) tellMemory() {
 
 // Network is the server's connections; it implements infocmd.Server.
 func (s *Server) Network() *netio.Server { return s.net }
+
+// Certificates implements infocmd.Server.
+func (s *Server) Certificates() (server, client, ca certs.Info) {
+	return s.listeners.credentials.inUse()
+}

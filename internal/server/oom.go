@@ -15,7 +15,7 @@ import (
 // oomScore is how willingly the system kills this process when memory is short, see
 // oom-score-adj.
 type oomScore struct {
-	s    *Server
+	*Options
 	ours bool // the system goes by our setting
 	base int  // what it went by before
 }
@@ -29,7 +29,7 @@ var errOOMScore = errors.New("Failed to set current oom_score_adj. Check server 
 
 // apply follows the settings. What was there before them comes back when they are off.
 func (o *oomScore) apply() error {
-	mode := o.s.Config.Int(config.OOMScoreAdj)
+	mode := o.Config.Int(config.OOMScoreAdj)
 	if mode == config.OOMScoreNo && !o.ours {
 		return nil
 	}
@@ -40,12 +40,12 @@ func (o *oomScore) apply() error {
 			err = fmt.Errorf("%s says %q", oomScoreFile, b)
 		}
 		if err != nil {
-			o.s.Logf(logs.Warning, "Unable to read oom_score_adj: %s", vfs.Reason(err))
+			o.Logf(logs.Warning, "Unable to read oom_score_adj: %s", vfs.Reason(err))
 			return errOOMScore
 		}
 		o.base = int(base)
 	}
-	score := o.s.Config.OOMScores()[0] // there are no replicas yet
+	score := o.Config.OOMScores()[0] // there are no replicas yet
 	switch mode {
 	case config.OOMScoreNo:
 		score = o.base
@@ -53,7 +53,7 @@ func (o *oomScore) apply() error {
 		score += o.base
 	}
 	if err := writeOOMScore(min(max(score, -mostOOMScore), mostOOMScore)); err != nil {
-		o.s.Logf(logs.Warning, "Unable to write oom_score_adj: %s", vfs.Reason(err))
+		o.Logf(logs.Warning, "Unable to write oom_score_adj: %s", vfs.Reason(err))
 		return errOOMScore
 	}
 	o.ours = mode != config.OOMScoreNo

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"net"
 	"os"
 	"runtime"
 	"sync"
@@ -71,17 +72,16 @@ type Options struct {
 // Server is a running server.
 type Server struct {
 	Options
-	ks      *keyspace.Keyspace
-	log     *feed.Log
-	table   *command.Table
-	acls    *aclcmd.Store
-	engine  *exec.Engine
-	net     *netio.Server
-	persist *persist.Manager
-	host    *stats.Host
-	evictor *evictor
-	ports   ports
-	tls     security
+	ks        *keyspace.Keyspace
+	log       *feed.Log
+	table     *command.Table
+	acls      *aclcmd.Store
+	engine    *exec.Engine
+	net       *netio.Server
+	persist   *persist.Manager
+	host      *stats.Host
+	evictor   *evictor
+	listeners *listeners
 
 	migrations migrate.Pool
 
@@ -116,12 +116,12 @@ func Start(o Options) (*Server, error) {
 		s.Logf(logs.Warning, "%v", err)
 		return nil, err
 	}
-	if err := s.fitClients(); err != nil {
+	if err := (fileLimit{&s.Options}).fitClients(); err != nil {
 		s.release()
 		return nil, err
 	}
 	s.engine.SetState(exec.Loading, true)
-	if err := s.listen(); err != nil {
+	if err := s.listeners.open(); err != nil {
 		s.release()
 		return nil, err
 	}
@@ -134,7 +134,7 @@ func Start(o Options) (*Server, error) {
 		s.release()
 		return nil, err
 	}
-	_ = s.showTitle()
+	_ = title{&s.Options}.show()
 	s.host.Meter.Begin()
 	s.hookSettings()
 	s.Logf(logs.Notice, "Server initialized")
@@ -151,7 +151,7 @@ func Start(o Options) (*Server, error) {
 	s.engine.SetState(exec.Loading, false)
 	s.net.Start()
 	go s.cron()
-	s.tellReady()
+	s.listeners.logReady()
 	s.supervisor.notify("READY=1\n" + statusReady)
 	return s, nil
 }
@@ -222,13 +222,15 @@ func (s *Server) build() (err error) {
 	if s.Config.Int(config.MetricsPort) != 0 {
 		s.metrics = newMetricsSource(s)
 	}
+	creds := &credentials{Options: &s.Options}
 	s.net, err = netio.New(netio.Options{Handler: s.engine, Driver: s.Driver, Loops: loops, NetLoops: 1, Clock: s.Clock,
 		Handshakes:      max(1, cpus/2),
-		HandshakeFailed: s.handshakeFailed,
+		HandshakeFailed: creds.handshakeFailed,
 		AcceptFailed:    func(err error) { s.Logf(logs.Warning, "Accepting client connection: %v", err) }})
 	if err != nil {
 		return fmt.Errorf("network: %w", err)
 	}
+	s.listeners = &listeners{Options: &s.Options, net: s.net, credentials: creds}
 	s.persist = persist.New(persist.Options{
 		Keyspace: s.ks, Config: s.Config, FS: s.FS, Log: s.log, Clock: s.Clock,
 		Version: version.Valkey, PID: os.Getpid(), Dirty: &s.engine.Dirty, Settle: s.engine.PublishAll, Logf: s.Logf,
@@ -389,3 +391,16 @@ func (s *Server) end(last func()) (err error) {
 	})
 	return err
 }
+
+// ListenAt lets clients in at another address than those of the settings: a
+// network and an address as for netio.Server.Listen. It returns where that is.
+func (s *Server) ListenAt(network, addr string) (string, error) {
+	ln, err := s.net.Listen(network, addr, netio.ListenOptions{})
+	if err != nil {
+		return "", err
+	}
+	return ln.Addr(), nil
+}
+
+// Attach serves the other end of nc as a client. The server owns nc.
+func (s *Server) Attach(nc net.Conn) error { return s.net.Attach(nc) }

@@ -23,7 +23,7 @@ func (s *Server) hookSettings() {
 		s.engine.SettleTracking()
 		return nil
 	}, config.LatencyTracking)
-	s.Config.OnApply(s.raiseFiles, config.MaxClients)
+	s.Config.OnApply(fileLimit{&s.Options}.apply, config.MaxClients)
 	s.Config.OnApply(s.boundLoops(), config.IOThreads)
 	s.Config.OnApply(func() error {
 		s.engine.Relieve()
@@ -40,18 +40,15 @@ func (s *Server) hookSettings() {
 		return nil
 	}, config.LogLevel, config.LogFormat, config.LogTimestampFormat)
 	if s.OwnProcess {
-		oom := &oomScore{s: s}
+		oom := &oomScore{Options: &s.Options}
 		_ = oom.apply() // why it doesn't is in the log, and the server can do without
 		s.Config.OnApply(oom.apply, config.OOMScoreAdj, config.OOMScoreAdjValues)
 	}
 	watchdog := s.followWatchdog()
 	_ = watchdog() // never fails
 	s.Config.OnApply(watchdog, config.WatchdogPeriod)
-	s.Config.OnApply(s.movePort, config.Port)
-	s.Config.OnApply(s.applyTLS, tlsSettings...)
-	s.Config.OnApply(s.moveTLSPort, config.TLSPort)
-	s.Config.OnApply(s.rebind, config.Bind)
-	s.Config.OnApply(s.showTitle, config.ProcTitleTemplate, config.Port, config.TLSPort, config.Bind)
+	s.listeners.followSettings()
+	s.Config.OnApply(title{&s.Options}.show, config.ProcTitleTemplate, config.Port, config.TLSPort, config.Bind)
 }
 
 // boundLoops follows io-threads. What held before need not be what the setting said: all

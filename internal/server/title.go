@@ -8,21 +8,24 @@ import (
 	"sigrun/internal/logs"
 )
 
-// showTitle shows the title of the process, as the settings want it, where its
+// title is what ps shows as the command line.
+type title struct{ *Options }
+
+// show shows the title of the process, as the settings want it, where its
 // command line was. That it can't is no reason to fail.
-func (s *Server) showTitle() error {
-	if s.Title == "" || !s.Config.Bool(config.SetProcTitle) {
+func (t title) show() error {
+	if t.Title == "" || !t.Config.Bool(config.SetProcTitle) {
 		return nil
 	}
-	if err := setTitle(s.titleText()); err != nil {
-		s.Logf(logs.Debug, "Can't set the process title: %v", err)
+	if err := setTitle(t.text()); err != nil {
+		t.Logf(logs.Debug, "Can't set the process title: %v", err)
 	}
 	return nil
 }
 
-// titleText is the setting proc-title-template with its variables filled in.
-func (s *Server) titleText() string {
-	cfg := s.Config
+// text is the setting proc-title-template with its variables filled in.
+func (t title) text() string {
+	cfg := t.Config
 	port := strconv.FormatInt(cfg.Int(config.Port), 10)
 	address := cfg.String(config.UnixSocket)
 	if cfg.Int(config.Port) != 0 {
@@ -34,7 +37,7 @@ func (s *Server) titleText() string {
 	}
 	mode := "" // there is neither cluster nor Sentinel
 	text := strings.NewReplacer(
-		"{title}", s.Title,
+		"{title}", t.Title,
 		"{listen-addr}", address,
 		"{server-mode}", mode,
 		"{port}", port,

@@ -13,8 +13,9 @@ import (
 	"sigrun/internal/logs"
 )
 
-// security is TLS: what was read from the files that settings name.
-type security struct {
+// credentials are the certificates and keys of TLS. They follow the settings and the files.
+type credentials struct {
+	*Options
 	set      atomic.Pointer[certs.Set] // in force; nil before TLS was first asked for
 	checking atomic.Bool               // files are being looked at in the background
 
@@ -36,140 +37,137 @@ var tlsSettings = []config.ID{
 // errTLS is the answer to settings of TLS that can't be followed.
 var errTLS = errors.New("Unable to update TLS configuration. Check server logs.")
 
-// tlsOptions are the settings for certs.Load.
-func (s *Server) tlsOptions() certs.Options {
-	str, on := s.Config.String, s.Config.Bool
+// settings are the settings for certs.Load.
+func (c *credentials) settings() certs.Options {
+	str, on := c.Config.String, c.Config.Bool
 	return certs.Options{
 		CertFile: str(config.TLSCertFile), KeyFile: str(config.TLSKeyFile), KeyPass: str(config.TLSKeyFilePass),
 		ClientCertFile: str(config.TLSClientCertFile), ClientKeyFile: str(config.TLSClientKeyFile), ClientKeyPass: str(config.TLSClientKeyFilePass),
 		CACertFile: str(config.TLSCACertFile), CACertDir: str(config.TLSCACertDir), DHParamsFile: str(config.TLSDHParamsFile),
 		Protocols: str(config.TLSProtocols), Ciphers: str(config.TLSCiphers), Ciphersuites: str(config.TLSCiphersuites),
-		NeedCA: s.Config.Int(config.TLSAuthClients) != config.TLSAuthNo || on(config.TLSCluster) || on(config.TLSReplication),
-		Resume: on(config.TLSSessionCaching), ResumeSeconds: s.Config.Int(config.TLSSessionCacheTimeout),
+		NeedCA: c.Config.Int(config.TLSAuthClients) != config.TLSAuthNo || on(config.TLSCluster) || on(config.TLSReplication),
+		Resume: on(config.TLSSessionCaching), ResumeSeconds: c.Config.Int(config.TLSSessionCacheTimeout),
 	}
 }
 
-// usesTLS reports whether any setting asks for TLS.
-func (s *Server) usesTLS() bool {
-	return s.Config.Int(config.TLSPort) != 0 || s.Config.Bool(config.TLSReplication) || s.Config.Bool(config.TLSCluster)
+// wanted reports whether any setting asks for TLS.
+func (c *credentials) wanted() bool {
+	return c.Config.Int(config.TLSPort) != 0 || c.Config.Bool(config.TLSReplication) || c.Config.Bool(config.TLSCluster)
 }
 
-// startTLS reads the files if TLS is asked for.
-func (s *Server) startTLS() error {
-	if !s.usesTLS() {
+// start reads the files if TLS is asked for.
+func (c *credentials) start() error {
+	if !c.wanted() {
 		return nil
 	}
-	err := s.applyTLS()
+	err := c.apply()
 	if err != nil {
-		s.Logf(logs.Warning, "Failed to configure TLS. Check logs for more info.")
+		c.Logf(logs.Warning, "Failed to configure TLS. Check logs for more info.")
 	}
 	return err
 }
 
-// applyTLS follows a change of settings. Connections keep what they have agreed upon.
-func (s *Server) applyTLS() error {
-	if !s.usesTLS() {
+// apply follows a change of settings. Connections keep what they have agreed upon.
+func (c *credentials) apply() error {
+	if !c.wanted() {
 		return nil
 	}
-	return s.loadTLS()
+	return c.load()
 }
 
-// loadTLS reads the files and puts them in force, or leaves those in force that are.
+// load reads the files and puts them in force, or leaves those in force that are.
 // Settings that are taken back get what was read for them, even if that can no longer
 // be read.
-func (s *Server) loadTLS() error {
-	t := &s.tls
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	o := s.tlsOptions()
-	set, err := certs.Load(s.FS, s.Clock, o)
+func (c *credentials) load() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	o := c.settings()
+	set, err := certs.Load(c.FS, c.Clock, o)
 	switch {
 	case err == nil:
-		s.noteTLS(set)
-	case s.Config.TakingBack() && t.before != nil && t.was == o:
-		set = t.before
+		c.logNotes(set)
+	case c.Config.TakingBack() && c.before != nil && c.was == o:
+		set = c.before
 	default:
-		s.Logf(logs.Warning, "%v", err)
+		c.Logf(logs.Warning, "%v", err)
 		return errTLS
 	}
-	t.before, t.was = t.set.Load(), t.now
-	t.now = o
-	t.set.Store(set)
-	t.looked = clock.Real.Mono()
+	c.before, c.was = c.set.Load(), c.now
+	c.now = o
+	c.set.Store(set)
+	c.looked = clock.Real.Mono()
 	return nil
 }
 
-// noteTLS logs what set can't do as it is asked.
-func (s *Server) noteTLS(set *certs.Set) {
+// logNotes logs what set can't do as it is asked.
+func (c *credentials) logNotes(set *certs.Set) {
 	for _, note := range set.Notes {
-		s.Logf(logs.Notice, "%s", note)
+		c.Logf(logs.Notice, "%s", note)
 	}
 }
 
 // handshake is what the next handshake goes by.
-func (s *Server) handshake() *tls.Config {
+func (c *credentials) handshake() *tls.Config {
 	auth := certs.AuthYes
-	switch s.Config.Int(config.TLSAuthClients) {
+	switch c.Config.Int(config.TLSAuthClients) {
 	case config.TLSAuthNo:
 		auth = certs.AuthNo
 	case config.TLSAuthOptional:
 		auth = certs.AuthOptional
 	}
-	return s.tls.set.Load().Config(auth)
+	return c.set.Load().Config(auth)
 }
 
 // handshakeFailed implements netio.Options.HandshakeFailed.
-func (s *Server) handshakeFailed(err error, remote, local string) {
-	s.Logf(logs.Warning, "Error accepting a client connection: %v (addr=%s laddr=%s)", err, remote, local)
+func (c *credentials) handshakeFailed(err error, remote, local string) {
+	c.Logf(logs.Warning, "Error accepting a client connection: %v (addr=%s laddr=%s)", err, remote, local)
 }
 
-// reloadTLS has the files looked at if that is due. A disk that hangs holds up nobody.
-func (s *Server) reloadTLS() {
-	period := s.Config.Int(config.TLSAutoReloadInterval)
-	if period == 0 || !s.usesTLS() || !s.tls.checking.CompareAndSwap(false, true) {
+// reloadIfDue has the files looked at if that is due. A disk that hangs holds up nobody.
+func (c *credentials) reloadIfDue() {
+	period := c.Config.Int(config.TLSAutoReloadInterval)
+	if period == 0 || !c.wanted() || !c.checking.CompareAndSwap(false, true) {
 		return
 	}
-	if !s.tls.mu.TryLock() {
-		s.tls.checking.Store(false) // the settings are just being changed
+	if !c.mu.TryLock() {
+		c.checking.Store(false) // the settings are just being changed
 		return
 	}
-	due := clock.Real.Mono()-s.tls.looked >= period*int64(time.Second)
-	s.tls.mu.Unlock()
+	due := clock.Real.Mono()-c.looked >= period*int64(time.Second)
+	c.mu.Unlock()
 	if !due {
-		s.tls.checking.Store(false)
+		c.checking.Store(false)
 		return
 	}
 	go func() {
-		defer s.tls.checking.Store(false)
-		s.checkTLS()
+		defer c.checking.Store(false)
+		c.check()
 	}()
 }
 
-// checkTLS puts the files in force if they have changed and can be used.
-func (s *Server) checkTLS() {
-	t := &s.tls
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.looked = clock.Real.Mono()
-	set, err := certs.Load(s.FS, s.Clock, t.now)
+// check puts the files in force if they have changed and can be used.
+func (c *credentials) check() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.looked = clock.Real.Mono()
+	set, err := certs.Load(c.FS, c.Clock, c.now)
 	switch {
 	case err != nil:
-		s.Logf(logs.Warning, "%v", err)
-		s.Logf(logs.Warning, "Background TLS reload failed")
-	case set.Same(t.set.Load()):
-		s.Logf(logs.Debug, "TLS reload skipped: materials unchanged")
+		c.Logf(logs.Warning, "%v", err)
+		c.Logf(logs.Warning, "Background TLS reload failed")
+	case set.Same(c.set.Load()):
+		c.Logf(logs.Debug, "TLS reload skipped: materials unchanged")
 	default:
-		s.Logf(logs.Notice, "TLS materials changed, reloading in background")
-		s.noteTLS(set)
-		t.set.Store(set)
-		s.Logf(logs.Notice, "TLS materials reloaded successfully")
+		c.Logf(logs.Notice, "TLS materials changed, reloading in background")
+		c.logNotes(set)
+		c.set.Store(set)
+		c.Logf(logs.Notice, "TLS materials reloaded successfully")
 	}
 }
 
-// Certificates are those in use; all are empty without TLS. It implements
-// infocmd.Server.
-func (s *Server) Certificates() (server, client, ca certs.Info) {
-	if set := s.tls.set.Load(); set != nil && s.usesTLS() {
+// inUse describes the certificates in use; all are empty without TLS.
+func (c *credentials) inUse() (server, client, ca certs.Info) {
+	if set := c.set.Load(); set != nil && c.wanted() {
 		return set.Server, set.Client, set.CA
 	}
 	return server, client, ca
