@@ -1,11 +1,11 @@
 package acl
 
 import (
-	"slices"
 	"sync"
 	"sync/atomic"
 
 	"sigrun/internal/command"
+	"sigrun/internal/ring"
 )
 
 // Context is where something was denied.
@@ -42,8 +42,8 @@ type Entry struct {
 // Log is the ACL log of recent denials, newest first. It is safe for concurrent use.
 type Log struct {
 	mu      sync.Mutex
-	entries []Entry // the latest last
-	next    uint64  // ID of the next one
+	entries ring.Buffer[Entry]
+	next    uint64 // ID of the next one
 
 	denied [DeniedCert + 1]atomic.Int64
 }
@@ -64,28 +64,35 @@ func (l *Log) Add(e Entry, limit int) {
 	l.denied[e.Reason].Add(1)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if limit > 0 {
-		l.put(e)
-	}
-	if drop := len(l.entries) - limit; drop > 0 {
-		l.entries = slices.Delete(l.entries, 0, drop)
+	switch {
+	case limit <= 0:
+		l.entries.Reset()
+	case l.merge(&e):
+		l.entries.Trim(limit)
+	default:
+		e.ID, e.Count, e.Created = l.next, 1, e.Updated
+		l.next++
+		l.entries.Push(e, limit)
 	}
 }
 
-func (l *Log) put(e Entry) {
-	for i := len(l.entries) - 1; i >= max(0, len(l.entries)-groupEntries); i-- {
-		old := l.entries[i]
-		if !old.like(&e) {
+// merge counts e in a recent entry like it, which becomes the latest. It reports
+// whether there was one.
+func (l *Log) merge(e *Entry) bool {
+	for i := range min(l.entries.Len(), groupEntries) {
+		old := *l.entries.At(i)
+		if !old.like(e) {
 			continue
 		}
 		old.Count++
 		old.Client, old.Updated = e.Client, e.Updated
-		l.entries = append(slices.Delete(l.entries, i, i+1), old)
-		return
+		for j := i; j > 0; j-- {
+			*l.entries.At(j) = *l.entries.At(j - 1)
+		}
+		*l.entries.At(0) = old
+		return true
 	}
-	e.ID, e.Count, e.Created = l.next, 1, e.Updated
-	l.next++
-	l.entries = append(l.entries, e)
+	return false
 }
 
 func (e *Entry) like(o *Entry) bool {
@@ -97,17 +104,14 @@ func (e *Entry) like(o *Entry) bool {
 func (l *Log) Latest(n int) []Entry {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	n = min(n, len(l.entries))
-	list := slices.Clone(l.entries[len(l.entries)-n:])
-	slices.Reverse(list)
-	return list
+	return l.entries.Latest(n)
 }
 
 // Reset removes all entries.
 func (l *Log) Reset() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.entries = nil
+	l.entries.Reset()
 }
 
 // Object returns what was denied, as the ACL log names it.

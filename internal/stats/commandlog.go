@@ -3,6 +3,8 @@ package stats
 import (
 	"strconv"
 	"sync"
+
+	"sigrun/internal/ring"
 )
 
 // LogKind is one of the three logs of COMMANDLOG.
@@ -36,7 +38,7 @@ const (
 type CommandLog struct {
 	mu   sync.Mutex
 	logs [LogKinds]struct {
-		entries []Entry // newest last
+		entries ring.Buffer[Entry]
 		nextID  int64
 	}
 }
@@ -52,39 +54,32 @@ func (l *CommandLog) Add(kind LogKind, e Entry, limit int) {
 	g := &l.logs[kind]
 	e.ID = g.nextID
 	g.nextID++
-	g.entries = append(g.entries, e)
-	if over := len(g.entries) - limit; over > 0 {
-		g.entries = append(g.entries[:0:0], g.entries[over:]...)
-	}
+	g.entries.Push(e, limit)
 }
 
 // Get is the newest n entries, newest first; all of them if n is negative.
 func (l *CommandLog) Get(kind LogKind, n int) []Entry {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	all := l.logs[kind].entries
-	if n < 0 || n > len(all) {
-		n = len(all)
+	entries := &l.logs[kind].entries
+	if n < 0 {
+		n = entries.Len()
 	}
-	out := make([]Entry, 0, n)
-	for i := range n {
-		out = append(out, all[len(all)-1-i])
-	}
-	return out
+	return entries.Latest(n)
 }
 
 // Len is the number of entries.
 func (l *CommandLog) Len(kind LogKind) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return len(l.logs[kind].entries)
+	return l.logs[kind].entries.Len()
 }
 
 // Reset removes all entries.
 func (l *CommandLog) Reset(kind LogKind) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.logs[kind].entries = nil
+	l.logs[kind].entries.Reset()
 }
 
 // cut copies args, at most maxLogArgs of them with at most maxLogBytes each, and

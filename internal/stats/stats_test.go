@@ -162,3 +162,17 @@ func TestReplID(t *testing.T) {
 		t.Error("the replication id has not changed")
 	}
 }
+
+func TestFullCommandLogIsNotCopied(t *testing.T) {
+	const limit = 1000
+	var l stats.CommandLog
+	fill := func() {
+		for range limit {
+			l.Add(stats.Slow, stats.Entry{}, limit)
+		}
+	}
+	fill()
+	if n := testing.AllocsPerRun(10, fill); n > 0 {
+		t.Errorf("%v allocations for %d entries without arguments", n, limit)
+	}
+}
