@@ -1,7 +1,5 @@
 package pubsub
 
-import "slices"
-
 // Client holds one connection's subscriptions. It belongs to its line; other goroutines
 // may only find it in lists.
 type Client struct {
@@ -15,63 +13,13 @@ type Client struct {
 	bytes int // that the subscriptions take, about
 }
 
-// subscription is a client's place in the list of a topic, guarded by its stripe.
-type subscription struct {
-	topic *topic
-	at    int // in the list of the client's line
-}
-
-// subscriptions are a client's topics of one kind, in no order.
-type subscriptions struct {
-	all   []*subscription
-	index map[string]int // into all; nil while they are few
-}
-
-// few is how many subscriptions are looked through one by one.
-const few = 8
-
-func (s *subscriptions) find(name []byte) int {
-	if s.index != nil {
-		if i, ok := s.index[string(name)]; ok {
-			return i
-		}
-		return -1
-	}
-	return slices.IndexFunc(s.all, func(o *subscription) bool { return string(o.topic.name) == string(name) })
-}
-
-func (s *subscriptions) add(sub *subscription) {
-	s.all = append(s.all, sub)
-	switch {
-	case s.index != nil:
-		s.index[string(sub.topic.name)] = len(s.all) - 1
-	case len(s.all) > few:
-		s.index = make(map[string]int, 2*few)
-		for i, o := range s.all {
-			s.index[string(o.topic.name)] = i
-		}
-	}
-}
-
-func (s *subscriptions) remove(i int) {
-	last := len(s.all) - 1
-	if s.index != nil {
-		delete(s.index, string(s.all[i].topic.name))
-		if i < last {
-			s.index[string(s.all[last].topic.name)] = i
-		}
-	}
-	s.all[i], s.all[last] = s.all[last], nil
-	s.all = s.all[:last]
-}
-
 // NewClient returns a client on a line that listens to nothing yet.
 func (h *Hub) NewClient(line int, owner any) *Client {
 	return &Client{Owner: owner, hub: h, line: line}
 }
 
 // Count is how many topics of a kind c listens to.
-func (c *Client) Count(k Kind) int { return len(c.subs[k].all) }
+func (c *Client) Count(k Kind) int { return c.subs[k].n }
 
 // Total is how many channels, patterns and shard channels c listens to.
 func (c *Client) Total() int { return c.Count(Channel) + c.Count(Pattern) + c.Count(Shard) }
@@ -79,7 +27,7 @@ func (c *Client) Total() int { return c.Count(Channel) + c.Count(Pattern) + c.Co
 // Subscribe subscribes c to a topic and reports whether the subscription is new. It
 // copies name.
 func (c *Client) Subscribe(k Kind, name []byte) bool {
-	if c.subs[k].find(name) >= 0 {
+	if c.subs[k].find(name) != nil {
 		return false
 	}
 	if k != Monitor && c.Total() == 0 {
@@ -93,46 +41,51 @@ func (c *Client) Subscribe(k Kind, name []byte) bool {
 // Unsubscribe ends a subscription and reports whether it existed. Earlier messages may
 // still be in the box.
 func (c *Client) Unsubscribe(k Kind, name []byte) bool {
-	i := c.subs[k].find(name)
-	if i < 0 {
+	sub := c.subs[k].find(name)
+	if sub == nil {
 		return false
 	}
-	c.drop(k, i)
+	c.drop(k, sub)
 	return true
 }
 
-func (c *Client) drop(k Kind, i int) {
-	sub := c.subs[k].all[i]
+func (c *Client) drop(k Kind, sub *subscription) {
 	c.hub.quit(k, c, sub)
 	c.bytes -= subscriptionBytes + len(sub.topic.name)
-	c.subs[k].remove(i)
+	c.subs[k].remove(sub)
 	if k != Monitor && c.Total() == 0 {
 		c.hub.clients.Add(-1)
 	}
 }
 
-// UnsubscribeAny ends one subscription of a kind and returns its name; nil if
+// UnsubscribeAny ends the oldest subscription of a kind and returns its name; nil if
 // there is none left.
 func (c *Client) UnsubscribeAny(k Kind) (name []byte) {
-	if len(c.subs[k].all) == 0 {
+	sub := c.subs[k].first
+	if sub == nil {
 		return nil
 	}
-	name = c.subs[k].all[0].topic.name
-	c.drop(k, 0)
+	name = sub.topic.name
+	c.drop(k, sub)
 	return name
 }
 
 // Any reports whether f returns true for any of c's topics of kind k. f must not change
 // the name.
 func (c *Client) Any(k Kind, f func(name []byte) bool) bool {
-	return slices.ContainsFunc(c.subs[k].all, func(s *subscription) bool { return f(s.topic.name) })
+	for sub := c.subs[k].first; sub != nil; sub = sub.next {
+		if f(sub.topic.name) {
+			return true
+		}
+	}
+	return false
 }
 
 // Leave ends all subscriptions.
 func (c *Client) Leave() {
 	for k := range kinds {
-		for len(c.subs[k].all) > 0 {
-			c.drop(k, len(c.subs[k].all)-1)
+		for c.subs[k].n > 0 {
+			c.drop(k, c.subs[k].last)
 		}
 	}
 }
@@ -142,7 +95,7 @@ func (c *Client) Leave() {
 func (c *Client) Move(line int) {
 	from := c.line
 	for k := range c.subs {
-		for _, sub := range c.subs[k].all {
+		for sub := c.subs[k].first; sub != nil; sub = sub.next {
 			t := sub.topic
 			t.stripe.mu.Lock()
 			t.leave(from, sub)
