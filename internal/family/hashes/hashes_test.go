@@ -208,3 +208,27 @@ func BenchmarkCommands(b *testing.B) {
 		})
 	}
 }
+
+func TestRandomFieldsAmongExpired(t *testing.T) {
+	r := newRig(t)
+	for i := range 2000 {
+		r.Line(fmt.Sprintf("hsetex h px 10 fields 1 dead%d v", i))
+	}
+	r.Line("hset h live1 v live2 v live3 v")
+	r.Advance(20)
+	for count, want := range map[string]int{"": 1, "1": 1, "2": 2, "3": 3, "3 withvalues": 3, "50": 3, "5000": 3, "-1": 1, "-20": 20} {
+		for range 10 {
+			got := r.Line("hrandfield h " + count)
+			repeats := !strings.HasPrefix(count, "-") && strings.Count(got, "live1") > 1
+			if strings.Count(got, "live") != want || strings.Contains(got, "dead") || repeats {
+				t.Fatalf("count %q: got %q, want %d live fields", count, got, want)
+			}
+		}
+	}
+	r.Line("hdel h live1 live2 live3")
+	for count, want := range map[string]string{"": "$-1\r\n", "3": "*0\r\n", "-3": "*0\r\n"} {
+		if got := r.Line("hrandfield h " + count); got != want {
+			t.Errorf("count %q without live fields: %q", count, got)
+		}
+	}
+}
