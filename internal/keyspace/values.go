@@ -72,10 +72,30 @@ func (m *Mutable) Changed(n int) {
 	m.t.Dirty += n - 1
 }
 
-// Wake makes the key's waiters check it again, without breaking a WATCH.
-func (m *Mutable) Wake() {
-	if len(m.l.sh.waiting) > 0 {
-		m.t.noteReady(m.l.sh, watchKey{m.t.DB(), string(m.k.B)})
+// Amended is Changed for a change that cannot help a client blocked on the key,
+// such as an acknowledgement in a stream. It wakes nobody.
+func (m *Mutable) Amended(n int) {
+	m.t.Dirty += n
+	m.invalidate()
+	if len(m.l.sh.watched) == 0 {
+		return
+	}
+	for _, o := range m.l.sh.watched[watchKey{m.t.DB(), string(m.k.B)}] {
+		o.notify(false)
+	}
+}
+
+// Refreshed notes that a read has updated a cache inside the value. The new bytes
+// reach the feed and invalidate the copies of clients. They mean the same as the
+// old ones, so they do not break a WATCH.
+func (m *Mutable) Refreshed() {
+	m.t.Dirty++
+	m.invalidate()
+}
+
+func (m *Mutable) invalidate() {
+	if m.t.Tracker != nil {
+		m.t.Tracker.Changed(m.t, m.k, true)
 	}
 }
 

@@ -20,8 +20,17 @@ type difference struct {
 
 // differences is the whole list: a reply that differs and stands not here is a
 // mistake. TestDifferences plays each example and wants it to differ.
+//
+// Two kinds of difference cannot be told from a reply alone. Those that depend on
+// the data are the peerBugs. What breaks a WATCH is listed in TestWhatCountsAsChange.
 var differences = slices.Concat(
 	helpDifferences("ACL", "CLIENT", "COMMAND", "COMMANDLOG", "CONFIG", "DEBUG", "FUNCTION", "LATENCY", "MEMORY", "MODULE", "OBJECT", "PUBSUB", "SCRIPT", "SLOWLOG", "XGROUP", "XINFO"),
+	zeroDifferences(
+		"ZSCORE z a", "ZMSCORE z a", "ZADD z INCR -0 a", "ZINCRBY z -0 a", "ZRANK z a WITHSCORE", "ZREVRANK z a WITHSCORE",
+		"ZRANGE z 0 0 WITHSCORES", "ZREVRANGE z 0 0 WITHSCORES", "ZRANGEBYSCORE z 0 0 WITHSCORES", "ZREVRANGEBYSCORE z 0 0 WITHSCORES",
+		"ZUNION 1 z WITHSCORES", "ZINTER 1 z WITHSCORES", "ZDIFF 1 z WITHSCORES",
+		"ZPOPMIN z", "ZPOPMAX z", "ZMPOP 1 z MIN", "BZPOPMIN z 1", "BZPOPMAX z 1", "BZMPOP 1 1 z MIN",
+	),
 	[]difference{
 		{
 			command: "GEOSEARCH astray", first: []string{"GEOADD", "astray", "13.4", "40.75", "x"}, same: noneAndSome,
@@ -102,6 +111,24 @@ func helpDifferences(containers ...string) []difference {
 		})
 	}
 	return list
+}
+
+// zeroDifferences are the commands that show scores, each with an example.
+func zeroDifferences(examples ...string) []difference {
+	var list []difference
+	for _, example := range examples {
+		args := strings.Fields(example)
+		list = append(list, difference{
+			command: args[0], first: []string{"ZADD", "z", "-0", "a", "-0", longText}, example: args, same: sameButSignOfZero,
+			why: "Valkey shows a score of -0 with its sign only in large sets; Sigrun never shows the sign",
+		})
+	}
+	return list
+}
+
+func sameButSignOfZero(peer, ours testkit.Reply) bool {
+	return sameShape(peer, ours) && (peer.Text == ours.Text || peer.Text == "-0" && ours.Text == "0") &&
+		slices.EqualFunc(peer.Elems, ours.Elems, sameButSignOfZero)
 }
 
 func bothArrays(peer, ours testkit.Reply) bool {

@@ -411,12 +411,18 @@ func (p *pair) compare(st stream, clients int) string { return p.diff(st, client
 
 // diff holds a conversation with both servers and says what differs. A difference
 // counts only if the real server, asked again, says the same again: otherwise the
-// stream hangs on the moment.
+// stream hangs on the moment. It must also remain when the calls that meet one of
+// the peerBugs are left out.
 func (p *pair) diff(st stream, clients int) diff {
 	peer, ours := p.play(st, clients)
 	found := diffTranscripts(st, peer, ours)
 	if found.text == "" {
 		return diff{}
+	}
+	if peer.err == nil && ours.err == nil {
+		if rest, some := p.withoutPeerBugs(st, clients, peer); some {
+			return p.diff(rest, clients)
+		}
 	}
 	if peer.err == nil {
 		if again := p.peer.play(st, clients); diffTranscripts(st, peer, again).text != "" {

@@ -60,6 +60,9 @@ func TestStreamDumps(t *testing.T) {
 		}
 		for _, question := range [][]string{{"DUMP", "k"}, {"DEBUG", "DIGEST-VALUE", "k"}, {"XINFO", "STREAM", "k", "FULL", "COUNT", "0"}, {"XINFO", "STREAM", "k"}} {
 			a, b := from.Do(question...), to.Do(question...)
+			if p.meetsPeerBug(question) {
+				a, b = withoutFields([]string{"lag"}, a), withoutFields([]string{"lag"}, b)
+			}
 			if !sameTree(a, b) {
 				t.Errorf("seed %d: %v\n%.3000s\n%.3000s", seed, question, a, b)
 			}

@@ -35,18 +35,25 @@ func (s Stream) GapBehind(from ID) bool {
 	return s.r.length > 0 && !s.r.deleted.IsZero() && !s.r.deleted.Less(from)
 }
 
-// Lag is how many entries g has not read yet; ok is false if that can't be known
-// without counting.
+// Lag returns how many entries of the stream g has yet to read. ok is false if
+// only counting them could tell.
 func (g Group) Lag() (n int64, ok bool) {
-	added := int64(g.s.r.added)
-	switch {
-	case added == 0:
-		return 0, true
-	case g.p.read != Unknown && !g.s.GapBehind(g.p.last):
-		return added - g.p.read, true
+	s, last := g.s, g.p.last
+	length := int64(s.r.length)
+	if length == 0 || last.Less(s.r.first) && s.r.deleted.Less(s.r.first) {
+		return length, true // g's counter knows nothing of trimmed entries
 	}
-	if read := g.s.EntriesUpTo(g.p.last); read != Unknown {
-		return added - read, true
+	if g.p.read != Unknown && !s.GapBehind(last) {
+		if !last.Less(s.LastValidID()) {
+			return 0, true
+		}
+		// Clients can set both counters, so their difference may be impossible.
+		if n := int64(s.r.added) - g.p.read; 0 < n && n < length {
+			return n, true
+		}
+	}
+	if read := s.EntriesUpTo(last); read != Unknown {
+		return int64(s.r.added) - read, true
 	}
 	return 0, false
 }

@@ -22,7 +22,7 @@ func runPFCount(c *command.Ctx) error {
 }
 
 // countOne answers with the estimate that the value holds. If that is stale the
-// value is given a new one, which counts as a change.
+// value is given a new one.
 func countOne(c *command.Ctx) error {
 	k := c.Keys[0]
 	o, found, err := read(c, k)
@@ -45,7 +45,7 @@ func countOne(c *command.Ctx) error {
 			return errCorrupt
 		}
 		hll.SetCard(b, n)
-		m.Changed(1)
+		m.Refreshed()
 	}
 	c.W.Int(int64(n))
 	return nil

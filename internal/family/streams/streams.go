@@ -5,9 +5,11 @@
 // buffer.
 //
 // What a command puts into the log are its effects: IDs that were chosen, limits
-// that a trimming reached, one XCLAIM for each entry that a consumer got. As the
-// real server does it, what only concerns groups counts as a change but does not
-// touch transactions that watch the key.
+// that a trimming reached, one XCLAIM for each entry that a consumer got.
+//
+// Consumer groups are part of the value: a change to them breaks a WATCH and
+// invalidates tracked copies. The time at which a consumer was last seen does not
+// count, so polling an idle stream disturbs nobody.
 package streams
 
 import (
@@ -72,10 +74,10 @@ func mutate(c *command.Ctx, k keyspace.Key) (m keyspace.Mutable, s ds.Stream, ok
 
 // readToChange looks k up for a command that may change it, but looks it up as if
 // it only read.
-func readToChange(c *command.Ctx, k keyspace.Key) (s ds.Stream, ok bool, err error) {
-	_, s, ok, err = mutate(c, k)
+func readToChange(c *command.Ctx, k keyspace.Key) (m keyspace.Mutable, s ds.Stream, ok bool, err error) {
+	m, s, ok, err = mutate(c, k)
 	lookedUp(c, k, ok || err != nil)
-	return s, ok, err
+	return m, s, ok, err
 }
 
 // store makes k, which is absent, hold a new stream.

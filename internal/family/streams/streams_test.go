@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"pgregory.net/rapid"
+
 	"sigrun/internal/family/familytest"
 	"sigrun/internal/family/generic"
 	"sigrun/internal/family/streams"
@@ -89,5 +91,45 @@ func TestReplayed(t *testing.T) {
 	r.Ctx.Replayed = true
 	if r.Line(line); r.Line("xlen s") != ":5\r\n" {
 		t.Errorf("from the log: %q", r.Line("xlen s"))
+	}
+}
+
+// TestLagAndLastEntry checks a group's lag and XREAD's "+" against XRANGE.
+func TestLagAndLastEntry(t *testing.T) {
+	r := newRig(t)
+	changes := rapid.SampledFrom([]string{
+		"xadd s 0-* f #", "xadd s 0-* f #", "xadd s maxlen # 0-* f v", "xdel s 0-#", "xtrim s maxlen #", "xtrim s minid 0-#",
+		"xreadgroup group g c count # streams s >", "xreadgroup group g c count 1 streams s >",
+		"xgroup setid s g 0-#", "xgroup setid s g $ entriesread 100", "xgroup setid s g 0 entriesread 100",
+	})
+	rapid.Check(t, func(rt *rapid.T) {
+		r.Line("del s")
+		r.Line("xgroup create s g 0 mkstream entriesread 100")
+		for range 40 {
+			n := rapid.IntRange(0, 12).Draw(rt, "n")
+			r.Line(strings.ReplaceAll(changes.Draw(rt, "change"), "#", fmt.Sprint(n)))
+			group := r.Ask(t, "xinfo", "groups", "s").Elems[0]
+			last, _ := group.Get("last-delivered-id")
+			unread := len(r.Ask(t, "xrange", "s", "("+last.Text, "+").Elems)
+			if lag, _ := group.Get("lag"); !lag.Nil && lag.Int() != int64(unread) {
+				rt.Fatalf("%d entries are unread: %s", unread, group)
+			}
+			want := r.Line("xrevrange s + - count 1")
+			if want == "*0\r\n" {
+				want = "*-1\r\n"
+			}
+			if got := r.Line("xread streams s +"); !strings.HasSuffix(got, want) {
+				rt.Fatalf("the last entry: got %q, want %q", got, want)
+			}
+		}
+	})
+}
+
+func TestCappedEntriesReadIsReplayed(t *testing.T) {
+	r := newRig(t)
+	r.Line("xadd s 1-1 f v")
+	r.Line("xgroup create s g $ entriesread 100 mkstream")
+	if got := r.Effects(); len(got) != 1 || got[0] != "xgroup create s g $ entriesread 1 mkstream" {
+		t.Errorf("effects: %q", got)
 	}
 }

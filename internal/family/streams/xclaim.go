@@ -3,6 +3,7 @@ package streams
 import (
 	"sigrun/internal/command"
 	ds "sigrun/internal/ds/stream"
+	"sigrun/internal/keyspace"
 	"sigrun/internal/num"
 	"sigrun/internal/resp"
 )
@@ -20,6 +21,7 @@ const (
 // claim is an XCLAIM or XAUTOCLAIM under way.
 type claim struct {
 	c       *command.Ctx
+	m       keyspace.Mutable
 	s       ds.Stream
 	g       ds.Group
 	to      ds.Consumer
@@ -34,12 +36,12 @@ type claim struct {
 
 // open looks up stream and group, for changes.
 func (p *claim) open() error {
-	s, ok, err := readToChange(p.c, p.c.Keys[0])
+	m, s, ok, err := readToChange(p.c, p.c.Keys[0])
 	if err != nil {
 		return err
 	}
 	if ok {
-		p.s = s
+		p.m, p.s = m, s
 		p.g, ok = s.FindGroup(p.c.Arg(2))
 	}
 	if !ok {
@@ -51,7 +53,7 @@ func (p *claim) open() error {
 // begin makes the consumer.
 func (p *claim) begin() {
 	p.c.NoEffect()
-	p.to, p.created = addConsumer(p.c, p.c.Arg(1), p.g, p.c.Arg(3))
+	p.to, p.created = addConsumer(p.c, &p.m, p.c.Arg(1), p.g, p.c.Arg(3))
 	p.to.SetSeen(p.c.Now())
 }
 
@@ -65,7 +67,7 @@ func (p *claim) end() {
 // drop ends the pending of an entry that is gone from the stream. Here as in take
 // text is the ID as the client wrote it, nil if it didn't.
 func (p *claim) drop(id ds.ID, text []byte, n ds.Nack) {
-	p.c.Tx.Dirty++
+	p.m.Amended(1)
 	if p.c.Logging() {
 		logClaim(p.c, p.c.Arg(1), p.g, id, text, n)
 	}
@@ -90,7 +92,7 @@ func (p *claim) take(it *ds.Iter, text []byte, n ds.Nack) {
 		replyEntry(p.c.W, it)
 	}
 	p.to.SetActive(p.c.Now())
-	p.c.Tx.Dirty++
+	p.m.Amended(1)
 	p.logged = true
 	if p.c.Logging() {
 		logClaim(p.c, p.c.Arg(1), p.g, id, text, n)
@@ -190,7 +192,7 @@ func runXClaim(c *command.Ctx) error {
 	c.W.PatchArray(mark, n)
 	p.end()
 	if moved && c.Tx.Dirty == effects {
-		c.Tx.Dirty++
+		p.m.Amended(1)
 		logGroupID(c, c.Arg(1), p.g)
 	}
 	return nil
@@ -266,7 +268,7 @@ func (p *autoClaim) parse() (err error) {
 func runXAutoClaim(c *command.Ctx) error {
 	p := autoClaim{claim: claim{c: c}}
 	if err := p.parse(); err != nil {
-		_, _, _ = readToChange(c, c.Keys[0]) // whoever hears of absent keys hears of this one
+		_, _, _, _ = readToChange(c, c.Keys[0]) // whoever hears of absent keys hears of this one
 		return err
 	}
 	if err := p.open(); err != nil {

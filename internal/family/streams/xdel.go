@@ -95,7 +95,7 @@ func runXSetID(c *command.Ctx) error {
 		return err
 	}
 	k := c.Keys[0]
-	_, s, ok, err := mutate(c, k)
+	m, s, ok, err := mutate(c, k)
 	switch {
 	case err != nil:
 		return err
@@ -115,7 +115,7 @@ func runXSetID(c *command.Ctx) error {
 	if !p.deleted.IsZero() {
 		s.SetMaxDeletedID(p.deleted)
 	}
-	c.Tx.Dirty++
+	m.Amended(1)
 	c.Event(command.EventStream, "xsetid", k.B)
 	c.W.OK()
 	return nil

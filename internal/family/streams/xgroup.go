@@ -22,6 +22,7 @@ func errNoGroup(key, group []byte) error {
 type groupArgs struct {
 	create bool
 	read   int64
+	readAt int // the argument that read came from
 }
 
 // parseGroup reads [MKSTREAM] [ENTRIESREAD n]; only CREATE has the first.
@@ -33,6 +34,7 @@ func parseGroup(c *command.Ctx, create bool) (p groupArgs, err error) {
 		case create && a.Flag("mkstream"):
 			p.create = true
 		case a.Option("entriesread"):
+			p.readAt = len(c.Argv) - a.Left()
 			n, ok := num.ParseInt(a.Next())
 			switch {
 			case !ok:
@@ -46,6 +48,20 @@ func parseGroup(c *command.Ctx, create bool) (p groupArgs, err error) {
 		}
 	}
 	return p, a.Err()
+}
+
+// entriesRead returns ENTRIESREAD, but no more than the entries that s ever had,
+// and puts that number into the command's effect. A replayed command restores a
+// state, so its number stays as it is.
+func (p *groupArgs) entriesRead(c *command.Ctx, s ds.Stream) int64 {
+	if p.read == ds.Unknown || uint64(p.read) <= s.Added() || c.Replayed {
+		return p.read
+	}
+	l := newLine(c.Argv[:p.readAt]...)
+	l.uint(s.Added())
+	l.word(c.Argv[p.readAt+1:]...)
+	l.log(c)
+	return int64(s.Added())
 }
 
 // theGroup looks up the stream and the group that a subcommand is about.
@@ -73,7 +89,7 @@ func runGroupCreate(c *command.Ctx) error {
 		return err
 	}
 	k := c.Keys[0]
-	_, s, there, err := mutate(c, k)
+	m, s, there, err := mutate(c, k)
 	switch {
 	case err != nil:
 		return err
@@ -93,12 +109,13 @@ func runGroupCreate(c *command.Ctx) error {
 	}
 	if !there {
 		s = store(c, k)
-		c.Tx.Dirty-- // making the stream and the group count as one
 	}
-	if _, ok := s.AddGroup(c.Arg(3), id, p.read); !ok {
+	if _, ok := s.AddGroup(c.Arg(3), id, p.entriesRead(c, s)); !ok {
 		return errGroupBusy
 	}
-	c.Tx.Dirty++
+	if there { // a new stream and its group count as one change
+		m.Amended(1)
+	}
 	c.Event(command.EventStream, "xgroup-create", k.B)
 	c.W.OK()
 	return nil
@@ -110,7 +127,7 @@ func runGroupSetID(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	_, s, g, err := theGroup(c)
+	m, s, g, err := theGroup(c)
 	switch {
 	case err != nil:
 		return err
@@ -127,8 +144,8 @@ func runGroupSetID(c *command.Ctx) error {
 		return err
 	}
 	g.SetLastID(id)
-	g.SetEntriesRead(p.read)
-	c.Tx.Dirty++
+	g.SetEntriesRead(p.entriesRead(c, s))
+	m.Amended(1)
 	c.Event(command.EventStream, "xgroup-setid", c.Keys[0].B)
 	c.W.OK()
 	return nil
@@ -148,8 +165,7 @@ func runGroupDestroy(c *command.Ctx) error {
 		c.W.Int(0)
 		return nil
 	}
-	c.Tx.Dirty++
-	m.Wake()
+	m.Changed(1)
 	c.Event(command.EventStream, "xgroup-destroy", k.B)
 	c.W.Int(1)
 	return nil
@@ -158,12 +174,12 @@ func runGroupDestroy(c *command.Ctx) error {
 // runGroupCreateConsumer answers XGROUP CREATECONSUMER key group consumer: 1, or
 // 0 if it was there.
 func runGroupCreateConsumer(c *command.Ctx) error {
-	_, _, g, err := theGroup(c)
+	m, _, g, err := theGroup(c)
 	if err != nil {
 		return err
 	}
 	n := int64(0)
-	if _, created := addConsumer(c, c.Keys[0].B, g, c.Arg(4)); created {
+	if _, created := addConsumer(c, &m, c.Keys[0].B, g, c.Arg(4)); created {
 		n = 1
 	}
 	c.W.Int(n)
@@ -173,13 +189,13 @@ func runGroupCreateConsumer(c *command.Ctx) error {
 // runGroupDelConsumer answers XGROUP DELCONSUMER key group consumer: how many
 // entries it had pending.
 func runGroupDelConsumer(c *command.Ctx) error {
-	_, _, g, err := theGroup(c)
+	m, _, g, err := theGroup(c)
 	if err != nil {
 		return err
 	}
 	n, ok := g.RemoveConsumer(c.Arg(4))
 	if ok {
-		c.Tx.Dirty++
+		m.Amended(1)
 		c.Event(command.EventStream, "xgroup-delconsumer", c.Keys[0].B)
 	}
 	c.W.Int(int64(n))

@@ -140,7 +140,7 @@ func (p *pendingArgs) reply(c *command.Ctx, g ds.Group) {
 
 // runXAck answers XACK key group id …: how many of them were pending.
 func runXAck(c *command.Ctx) error {
-	s, ok, err := readToChange(c, c.Keys[0])
+	m, s, ok, err := readToChange(c, c.Keys[0])
 	if !ok {
 		return c.OrZero(err)
 	}
@@ -159,7 +159,9 @@ func runXAck(c *command.Ctx) error {
 			n++
 		}
 	}
-	c.Tx.Dirty += n
+	if n > 0 {
+		m.Amended(n)
+	}
 	c.W.Int(int64(n))
 	return nil
 }

@@ -129,10 +129,8 @@ func (p *readArgs) look(c *command.Ctx, i int) (from source, err error) {
 		from.after = onlyNew
 	case isMark(text, '$') && from.ok:
 		from.after = from.s.LastID()
-	case isMark(text, '+') && from.ok:
-		if from.after = from.s.LastID(); !from.after.IsZero() {
-			from.after = from.after.Prev()
-		}
+	case isMark(text, '+') && from.ok && from.s.Len() > 0:
+		from.after = from.s.LastValidID().Prev()
 	case isMark(text, '$'), isMark(text, '+'):
 	default:
 		from.after, err = parseID(text)

@@ -47,9 +47,9 @@ func (p *readArgs) hasNew(s ds.Stream) bool {
 // serve gives the consumer what there is for it in one stream, which is there
 // and has the group.
 func (p *readArgs) serve(c *command.Ctx, r *reading, k keyspace.Key, after ds.ID) {
-	_, s, _, _ := mutate(c, k)
+	m, s, _, _ := mutate(c, k)
 	g, _ := s.FindGroup(p.group)
-	o, created := addConsumer(c, k.B, g, p.consumer)
+	o, created := addConsumer(c, &m, k.B, g, p.consumer)
 	o.SetSeen(c.Now())
 	if created && p.noAck {
 		logConsumer(c, k.B, g, p.consumer)
@@ -58,12 +58,15 @@ func (p *readArgs) serve(c *command.Ctx, r *reading, k keyspace.Key, after ds.ID
 	switch {
 	case after != onlyNew:
 		r.begin(k.B)
-		p.history(c, s, g, o, after)
-		c.Tx.Dirty++
+		if p.history(c, s, g, o, after) {
+			m.Amended(1)
+		} else {
+			c.Tx.Dirty++ // as Valkey counts it
+		}
 	case hasBehind(s, g.LastID()):
 		r.begin(k.B)
 		claimed = p.giveNew(c, k.B, s, g, o)
-		c.Tx.Dirty++
+		m.Amended(1)
 	}
 	if created && !p.noAck && !claimed {
 		logConsumer(c, k.B, g, p.consumer)
@@ -71,9 +74,9 @@ func (p *readArgs) serve(c *command.Ctx, r *reading, k keyspace.Key, after ds.ID
 }
 
 // addConsumer looks the consumer with this name up, or makes it.
-func addConsumer(c *command.Ctx, key []byte, g ds.Group, name []byte) (o ds.Consumer, created bool) {
+func addConsumer(c *command.Ctx, m *keyspace.Mutable, key []byte, g ds.Group, name []byte) (o ds.Consumer, created bool) {
 	if o, created = g.AddConsumer(name, c.Now()); created {
-		c.Tx.Dirty++
+		m.Amended(1)
 		c.Event(command.EventStream, "xgroup-createconsumer", key)
 	}
 	return o, created
@@ -130,8 +133,9 @@ func give(g ds.Group, id ds.ID, o ds.Consumer, now int64) ds.Nack {
 }
 
 // history answers with the entries behind an ID that o has got and not
-// acknowledged; those that are gone have no fields.
-func (p *readArgs) history(c *command.Ctx, s ds.Stream, g ds.Group, o ds.Consumer, after ds.ID) {
+// acknowledged; those that are gone have no fields. It reports whether it
+// delivered an entry again.
+func (p *readArgs) history(c *command.Ctx, s ds.Stream, g ds.Group, o ds.Consumer, after ds.ID) (delivered bool) {
 	mark, n := c.W.Mark(), 0
 	entries := s.Finder()
 	for pending := g.PendingOf(o, after.Next()); pending.Ok(); pending.Next() {
@@ -150,6 +154,8 @@ func (p *readArgs) history(c *command.Ctx, s ds.Stream, g ds.Group, o ds.Consume
 		replyEntry(c.W, it)
 		nack := pending.Nack()
 		nack.Set(c.Now(), nack.Count()+1)
+		delivered = true
 	}
 	c.W.PatchArray(mark, n)
+	return delivered
 }

@@ -140,7 +140,7 @@ func (p *addArgs) reply(c *command.Ctx, score float64, o zset.Outcome, added, up
 	case p.how.Incr && o == zset.Refused:
 		c.W.Null()
 	case p.how.Incr:
-		c.W.Double(score)
+		c.W.Double(shown(score))
 	case p.changed:
 		c.W.Int(int64(added + updated))
 	default:

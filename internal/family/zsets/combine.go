@@ -267,7 +267,7 @@ func (p *combineArgs) common(visit func(member []byte, score float64, kept bool)
 			if !ok {
 				return true
 			}
-			score = p.aggregate(score, other*src.weight)
+			score = p.aggregate(score, src.weighted(other))
 		}
 		return visit(member, score, kept)
 	})

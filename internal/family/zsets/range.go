@@ -87,9 +87,6 @@ func (p *rangeArgs) selected(s *zset.Set) (from, n int) {
 		from = s.Len() - to
 	}
 	offset := p.offset
-	if offset < 0 && !s.Small() {
-		offset += int64(n) // Valkey's large sets count from the other end of the range
-	}
 	if offset < 0 || offset >= int64(n) {
 		return 0, 0
 	}

@@ -53,7 +53,7 @@ func runZScan(c *command.Ctx) error {
 		n++
 		if !bare {
 			var text [num.MaxDoubleLen]byte
-			c.W.Bulk(appendScanned(text[:0], score, small))
+			c.W.Bulk(appendScanned(text[:0], shown(score), small))
 			n++
 		}
 		return true

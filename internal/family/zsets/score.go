@@ -21,7 +21,7 @@ func runZScore(c *command.Ctx) error {
 	if ok {
 		var score float64
 		if score, ok = s.Score(c.Arg(2)); ok {
-			c.W.Double(score)
+			c.W.Double(shown(score))
 			return nil
 		}
 	}
@@ -42,7 +42,7 @@ func runZMScore(c *command.Ctx) error {
 			score, ok = s.Score(member)
 		}
 		if ok {
-			c.W.Double(score)
+			c.W.Double(shown(score))
 		} else {
 			c.W.Null()
 		}
@@ -84,7 +84,7 @@ func rank(c *command.Ctx, reverse bool) error {
 	case withScore:
 		c.W.Array(2)
 		c.W.Int(int64(i))
-		c.W.Double(score)
+		c.W.Double(shown(score))
 	default:
 		c.W.Int(int64(i))
 	}

@@ -131,13 +131,23 @@ func beginPairs(w *resp.Writer, n int, scores bool) {
 	w.Array(n)
 }
 
+// shown returns a score as replies show it: zero has no sign. Only a large set can
+// store -0, and a reply must not depend on the size of the set. The stored sign
+// stays, so that DUMP and DEBUG DIGEST agree with Valkey's.
+func shown(score float64) float64 {
+	if score == 0 {
+		return 0
+	}
+	return score
+}
+
 // replyPair is one member of a reply that beginPairs began.
 func replyPair(w *resp.Writer, member []byte, score float64) {
 	if w.Proto3 {
 		w.Array(2)
 	}
 	w.Bulk(member)
-	w.Double(score)
+	w.Double(shown(score))
 }
 
 // replyMembers answers with n members from a rank on, which in reverse is counted
@@ -168,7 +178,7 @@ func replyScore(w *resp.Writer, it *zset.Iter) {
 			return
 		}
 	}
-	w.Double(it.Score())
+	w.Double(shown(it.Score()))
 }
 
 // replyName answers with the member that it is on.

@@ -143,3 +143,38 @@ func BenchmarkUnion(b *testing.B) {
 		r.Run(argv)
 	}
 }
+
+// TestSizeAndOrderDoNotShow covers replies that in Valkey depend on the size of a
+// set or on the order of the keys.
+func TestSizeAndOrderDoNotShow(t *testing.T) {
+	for _, entries := range []int{0, 128} {
+		r := newRig(t)
+		r.Ctx.Limits = &value.Limits{ZSetEntries: entries, ZSetValue: 64}
+		r.Line("zadd zero -0 a")
+		r.Line("zadd five 5 a")
+		r.Line("zadd inf inf a")
+		const zero, five = `*[$"a" $"0"]`, `*[$"a" $"5"]`
+		for _, c := range [][2]string{
+			{"zrangebyscore five -inf inf limit -1 1", "*[]"},
+			{"zrevrangebylex five + - limit -1 1", "*[]"},
+			{"zrangestore to five -inf inf byscore limit -1 -1", "0"},
+			{"zinter 2 inf five weights 0 1 withscores", five},
+			{"zinter 2 five inf weights 1 0 withscores", five},
+			{"zinter 2 five zero weights 1 inf withscores", five},
+			{"zinter 2 five inf weights 1 0 aggregate min withscores", zero},
+			{"zscore zero a", `$"0"`},
+			{"zmscore zero a", `*[$"0"]`},
+			{"zincrby zero -0 a", `$"0"`},
+			{"zrank zero a withscore", `*[0 $"0"]`},
+			{"zrange zero 0 -1 withscores", zero},
+			{"zrandmember zero 1 withscores", zero},
+			{"zunion 1 zero weights -1 withscores", zero},
+			{"zscan zero 0", `*[$"0" ` + zero + "]"},
+			{"zpopmin zero", zero},
+		} {
+			if got := familytest.OneLine(r.Ask(t, strings.Fields(c[0])...)); got != c[1] {
+				t.Errorf("listpacks of up to %d: %s: got %s, want %s", entries, c[0], got, c[1])
+			}
+		}
+	}
+}
