@@ -1,321 +1,146 @@
 package lua
 
-import "sigrun/internal/lua/syntax"
+import (
+	"fmt"
 
-// signal says how a statement ended.
-type signal int
-
-const (
-	next signal = iota
-	broke
-	returned // f.ret has the results
-	tailCall // f.tail is to be called with f.ret
+	"sigrun/internal/lua/syntax"
 )
 
-type (
-	exec func(f *frame) signal
-	eval func(f *frame) Value
-	// multi gives any number of values, valid until the next call.
-	multi func(f *frame) []Value
-	test  func(f *frame) bool
-)
-
-// proto is the compiled code of a function, which all its closures share.
-type proto struct {
-	source  string // "@user_script"
-	params  int
-	vararg  bool
-	slots   int // registers that it needs
-	cells   int // captured locals that it declares
-	ups     []syntax.Upvalue
-	body    []exec
-	argCell []int // the cell of each parameter, or -1
-	cost    int   // ticks of a call
-	size    int   // bytes of its source
-}
-
-// Compile compiles a chunk. name stands in errors ("user_script"), with the source "@name".
-func Compile(src, name string) (*Chunk, error) { return CompileParts(src, nil, name) }
-
-// CompileParts is Compile for a source that may come in parts; see syntax.Parse.
-func CompileParts(src string, more func() string, name string) (*Chunk, error) {
-	fn, err := syntax.Parse(src, more, name)
-	if err != nil {
-		return nil, err
-	}
-	p := generate(fn)
-	p.source = "@" + name
-	return &Chunk{p, p.size}, nil
-}
-
-// Chunk is a compiled chunk. It may be used in any State.
-type Chunk struct {
-	p    *proto
-	size int
-}
-
-// Function makes a function of the chunk, without upvalues.
-func (c *Chunk) Function() Value {
-	fn := &Function{proto: c.p}
-	fn.self = object{kind: KindFunction, fn: fn}
-	return Value{o: &fn.self}
-}
-
-// Bytes estimates what the compiled chunk takes.
-func (c *Chunk) Bytes() int { return 512 + CodeBytes(c.size) }
-
-// CodeBytes estimates what code takes that is compiled from so many bytes of source.
-func CodeBytes(source int) int { return codeBytes * source }
+// compiler walks the tree of a chunk and picks a closure of code_*.go for each node.
+type compiler struct{ source *source }
 
 // levelsPerTick is how deep a function may nest what it does for each tick that a call
 // of it costs: the stacks are looked at every so many ticks (see depth.go).
 const levelsPerTick = 16
 
-func generate(fn *syntax.Function) *proto {
-	return &proto{params: fn.Params, vararg: fn.Vararg, slots: fn.Slots, cells: fn.Cells, ups: fn.Upvalues,
-		body: genBlock(fn.Body), argCell: fn.ParamCells, cost: 1 + fn.Depth/levelsPerTick, size: fn.Size}
+func (c compiler) function(fn *syntax.Function) *proto {
+	return &proto{source: c.source, params: fn.Params, vararg: fn.Vararg, slots: fn.Slots, cells: fn.Cells, ups: fn.Upvalues,
+		body: c.block(fn.Body), argCell: fn.ParamCells, cost: 1 + fn.Depth/levelsPerTick}
 }
 
-func genBlock(tree []syntax.Stmt) []exec {
-	out := make([]exec, 0, len(tree))
-	for _, s := range tree {
-		out = append(out, genStmt(s))
+func (c compiler) block(tree []syntax.Stmt) block {
+	b := make(block, len(tree))
+	for i, s := range tree {
+		b[i] = c.statement(s)
 	}
-	return out
+	return b
 }
 
-// genBody makes one function of a block.
-func genBody(tree []syntax.Stmt) exec {
-	body := genBlock(tree)
-	switch len(body) {
-	case 0:
-		return func(*frame) signal { return next }
-	case 1:
-		return body[0]
-	case 2:
-		a, b := body[0], body[1]
-		return func(f *frame) signal {
-			if s := a(f); s != next {
-				return s
-			}
-			return b(f)
-		}
-	}
-	return func(f *frame) signal {
-		for _, s := range body {
-			if sig := s(f); sig != next {
-				return sig
-			}
-		}
-		return next
-	}
-}
-
-func genStmt(s syntax.Stmt) exec {
+func (c compiler) statement(s syntax.Stmt) exec {
 	switch s := s.(type) {
 	case *syntax.LocalStmt:
-		return genLocal(s)
+		return c.local(s)
+	case *syntax.LocalFunctionStmt: // the function sees its own variable
+		return block{genSet(genDeclare(s.Var), &operand{slot: -1}), genSet(genSetLocal(s.Var), new(c.operand(s.Func)))}.run
 	case *syntax.AssignStmt:
-		return genAssign(s)
+		return c.assign(s)
 	case *syntax.CallStmt:
-		call := genMulti(s.Call)
-		return func(f *frame) signal {
-			call(f)
-			return next
-		}
+		return c.call(s.Call).statement
 	case *syntax.DoStmt:
-		return genBody(s.Body)
-	case *syntax.WhileStmt:
-		return genWhile(s)
-	case *syntax.RepeatStmt:
-		return genRepeat(s)
+		return c.block(s.Body).run
 	case *syntax.IfStmt:
-		return genIf(s)
+		branches := make([]branch, len(s.Conds))
+		for i, cond := range s.Conds {
+			branches[i] = branch{c.test(cond), c.block(s.Bodies[i])}
+		}
+		return genIf(branches, c.block(s.Else))
+	case *syntax.WhileStmt:
+		return genWhile(&loop{c.block(s.Body), atLine(s.Line)}, c.test(s.Cond))
+	case *syntax.RepeatStmt:
+		return genRepeat(&loop{c.block(s.Body), atLine(s.Line)}, c.test(s.Cond))
 	case *syntax.NumForStmt:
-		return genNumericFor(s)
+		return c.numericFor(s)
 	case *syntax.GenForStmt:
-		return genGenericFor(s)
-	case *syntax.LocalFunctionStmt:
-		set := genDeclare(s.Var)
-		fn := genFunction(s.Func.Func)
-		bind := genSetLocal(s.Var)
-		return func(f *frame) signal {
-			set(f, Nil)
-			bind(f, fn(f))
-			return next
-		}
+		return c.genericFor(s)
 	case *syntax.ReturnStmt:
-		return genReturn(s)
-	}
-	return func(*frame) signal { return broke }
-}
-
-// genDeclare makes a fresh variable; genSetLocal changes the one that there is.
-func genDeclare(l *syntax.Local) func(f *frame, v Value) {
-	if l.Captured {
-		c := l.Cell
-		return func(f *frame, v Value) {
-			f.t.Alloc(32)
-			f.cells[c] = &cell{v}
+		if len(s.Values) == 1 && isCall(s.Values[0]) {
+			return c.call(s.Values[0]).tail
 		}
+		return genReturn(new(c.list(s.Values)))
+	case *syntax.BreakStmt:
+		return func(*frame) signal { return broke }
 	}
-	slot := l.Slot
-	return func(f *frame, v Value) { f.regs[slot] = v }
+	panic(fmt.Sprintf("BUG: unknown statement %T", s))
 }
 
-func genSetLocal(l *syntax.Local) func(f *frame, v Value) {
-	if l.Captured {
-		c := l.Cell
-		return func(f *frame, v Value) { f.cells[c].v = v }
+func (c compiler) numericFor(s *syntax.NumForStmt) exec {
+	l := &numericFor{loop: loop{c.block(s.Body), atLine(s.Line)}, atStart: atLine(s.DoLine),
+		from: c.operand(s.From), limit: c.operand(s.Limit), step: c.operand(s.Step),
+		declare: genDeclare(s.Var), slot: s.Var.Slot}
+	if s.Var.Captured {
+		l.slot = -1
 	}
-	slot := l.Slot
-	return func(f *frame, v Value) { f.regs[slot] = v }
+	return l.run
 }
 
-func genLocal(s *syntax.LocalStmt) exec {
+func (c compiler) genericFor(s *syntax.GenForStmt) exec {
+	at := &site{line: int32(s.Line), call: true, name: "(for generator)"}
+	l := &genericFor{loop: loop{c.block(s.Body), at}, values: c.list(s.Values), base: s.Base}
+	for _, v := range s.Vars {
+		l.vars = append(l.vars, genDeclare(v))
+	}
+	return l.run
+}
+
+func (c compiler) local(s *syntax.LocalStmt) exec {
 	if len(s.Vars) == 1 && len(s.Values) == 1 {
-		val := genExpr(s.Values[0])
-		if !s.Vars[0].Captured {
-			slot := s.Vars[0].Slot
-			return func(f *frame) signal {
-				v := val(f)
-				f.regs[slot] = v
-				return next
-			}
+		v, val := s.Vars[0], c.operand(s.Values[0])
+		if v.Captured {
+			return genSet(genDeclare(v), &val)
 		}
-		set := genDeclare(s.Vars[0])
-		return func(f *frame) signal {
-			set(f, val(f))
-			return next
-		}
+		return genSetRegister(v.Slot, &val)
 	}
-	sets := make([]func(*frame, Value), len(s.Vars))
-	for i, v := range s.Vars {
-		sets[i] = genDeclare(v)
+	a := &assignment{values: c.list(s.Values)}
+	for _, v := range s.Vars {
+		a.targets = append(a.targets, target{set: genDeclare(v)})
 	}
-	if len(s.Values) == 0 {
-		return func(f *frame) signal {
-			for _, set := range sets {
-				set(f, Nil)
-			}
-			return next
-		}
-	}
-	return genSpread(s.Values, sets)
+	return a.run
 }
 
-// genSpread evaluates all values, then gives them to the setters, nil to those left over.
-func genSpread(vals []syntax.Expr, sets []func(*frame, Value)) exec {
-	list := genPushed(vals)
-	n := len(sets)
-	return func(f *frame) signal {
-		t := f.t
-		base, count := list(f)
-		for i := range n {
-			v := Nil
-			if i < count {
-				v = t.stack[base+i]
-			}
-			sets[i](f, v)
-		}
-		t.top = base
-		return next
+func (c compiler) assign(s *syntax.AssignStmt) exec {
+	if len(s.Targets) > 1 || len(s.Values) > 1 {
+		return c.assignment(s)
 	}
+	val := s.Values[0]
+	switch to := s.Targets[0].(type) {
+	case *syntax.IndexExpr:
+		if name, ok := constantString(to.Key); ok {
+			b := c.keptPair(to.Object, val, s.Line)
+			return genSetField(b, newField(name, b.atX))
+		}
+		if calls(val) && (readLate(to.Object) || readLate(to.Key)) {
+			return c.assignment(s)
+		}
+		keep := calls(val) && (temporary(to.Object) || temporary(to.Key))
+		return genSetIndex(c.keptPair(to.Object, to.Key, s.Line), new(c.operand(val)), keep)
+	case *syntax.LocalExpr:
+		if !to.Local.Captured {
+			return genSetRegister(to.Local.Slot, new(c.operand(val)))
+		}
+	}
+	return genSet(setVariable(s.Targets[0], s.Line), new(c.operand(val)))
 }
 
-// genPushed evaluates a list onto the stack and says where it starts and how many values there are.
-func genPushed(list []syntax.Expr) func(f *frame) (base, n int) {
-	fixed := make([]eval, 0, len(list))
-	var last multi
-	for i, e := range list {
-		if i == len(list)-1 && isMulti(e) {
-			last = genMulti(e)
-			break
-		}
-		fixed = append(fixed, genExpr(e))
-	}
-	n := len(fixed)
-	if last == nil {
-		return func(f *frame) (int, int) {
-			t := f.t
-			base := t.push(n)
-			for i, e := range fixed {
-				v := e(f)
-				t.stack[base+i] = v
-			}
-			return base, n
-		}
-	}
-	return func(f *frame) (int, int) {
-		t := f.t
-		base := t.push(n)
-		clear(t.stack[base : base+n])
-		for i, e := range fixed {
-			v := e(f)
-			t.stack[base+i] = v
-		}
-		more := last(f)
-		at := t.push(len(more))
-		copy(t.stack[at:], more)
-		return base, n + len(more)
-	}
-}
-
-func isMulti(e syntax.Expr) bool {
-	switch e.(type) {
-	case *syntax.CallExpr, *syntax.MethodExpr, *syntax.VarargExpr:
-		return true
-	}
-	return false
-}
-
-func genAssign(s *syntax.AssignStmt) exec {
-	if len(s.Targets) == 1 && len(s.Values) == 1 {
-		return genAssignOne(s.Targets[0], s.Values[0])
-	}
-	// The tables and keys of the targets are evaluated first, then the values; assigned is from the right.
-	var prepare []eval
-	type place struct {
-		set  func(*frame, Value)
-		at   int // of table and key among the prepared, or -1
-		site *site
-	}
-	places := make([]place, len(s.Targets))
-	for i, e := range s.Targets {
-		if ix, ok := e.(*syntax.IndexExpr); ok {
-			places[i] = place{at: len(prepare), site: nameOf(ix.Object, ix.Line)}
-			prepare = append(prepare, genExpr(ix.Object), genExpr(ix.Key))
+func (c compiler) assignment(s *syntax.AssignStmt) exec {
+	a := &assignment{values: c.list(s.Values)}
+	for _, to := range s.Targets {
+		ix, ok := to.(*syntax.IndexExpr)
+		if !ok {
+			a.targets = append(a.targets, target{set: setVariable(to, s.Line)})
 			continue
 		}
-		places[i] = place{set: genSetVariable(e), at: -1}
-	}
-	list := genPushed(s.Values)
-	return func(f *frame) signal {
-		t := f.t
-		base := t.push(len(prepare))
-		clear(t.stack[base : base+len(prepare)])
-		for i, e := range prepare {
-			v := e(f)
-			t.stack[base+i] = v
-		}
-		vals, count := list(f)
-		for i := len(places) - 1; i >= 0; i-- {
-			v := Nil
-			if i < count {
-				v = t.stack[vals+i]
+		a.targets = append(a.targets, target{place: len(a.places.fixed), at: nameOf(ix.Object, s.Line)})
+		for _, e := range []syntax.Expr{ix.Object, ix.Key} {
+			if readLate(e) {
+				a.late = append(a.late, len(a.places.fixed))
 			}
-			if p := places[i]; p.at >= 0 {
-				f.setIndex(t.stack[base+p.at], t.stack[base+p.at+1], v, p.site)
-			} else {
-				p.set(f, v)
-			}
+			a.places.fixed = append(a.places.fixed, c.operand(e))
 		}
-		t.top = base
-		return next
 	}
+	return a.run
 }
 
-func genSetVariable(e syntax.Expr) func(*frame, Value) {
+func setVariable(e syntax.Expr, line int) setter {
 	switch e := e.(type) {
 	case *syntax.LocalExpr:
 		return genSetLocal(e.Local)
@@ -323,70 +148,166 @@ func genSetVariable(e syntax.Expr) func(*frame, Value) {
 		i := e.Index
 		return func(f *frame, v Value) { f.fn.up[i].v = v }
 	}
-	g := e.(*syntax.GlobalExpr)
-	name, s := String(g.Name), &site{line: g.Line}
-	return func(f *frame, v Value) { f.setIndex(f.t.globals.Value(), name, v, s) }
+	return newField(e.(*syntax.GlobalExpr).Name, atLine(line)).setGlobal
 }
 
-func genAssignOne(target, val syntax.Expr) exec {
-	v := genExpr(val)
-	ix, ok := target.(*syntax.IndexExpr)
-	if !ok {
-		if l, ok := target.(*syntax.LocalExpr); ok && !l.Local.Captured {
-			slot := l.Local.Slot
-			return func(f *frame) signal {
-				x := v(f)
-				f.regs[slot] = x
-				return next
-			}
-		}
-		set := genSetVariable(target)
-		return func(f *frame) signal {
-			set(f, v(f))
-			return next
+// operand compiles an expression for its first value.
+func (c compiler) operand(e syntax.Expr) operand {
+	e = plain(e)
+	switch e := e.(type) {
+	case syntax.ConstExpr:
+		return operand{slot: -1, constant: constant(e)}
+	case *syntax.LocalExpr:
+		if !e.Local.Captured {
+			return operand{slot: e.Local.Slot}
 		}
 	}
-	obj, key, s := genExpr(ix.Object), genExpr(ix.Key), nameOf(ix.Object, ix.Line)
-	if calls(ix.Object) || calls(ix.Key) || calls(val) {
-		return func(f *frame) signal {
-			t := f.t
-			base := t.push(2)
-			t.stack[base], t.stack[base+1] = Nil, Nil
-			o := obj(f)
-			t.stack[base] = o
-			k := key(f)
-			t.stack[base+1] = k
-			x := v(f)
-			t.top = base
-			f.store(o, k, x, s)
-			return next
-		}
-	}
-	return func(f *frame) signal {
-		o := obj(f)
-		k := key(f)
-		f.store(o, k, v(f), s)
-		return next
-	}
+	return computed(c.eval(e))
 }
 
-// store is setIndex with the common case first.
-func (f *frame) store(o, k, v Value, s *site) {
-	if o.o != nil && o.o.kind == KindTable {
-		if tb := o.o.table; tb.meta == nil && !tb.readonly {
-			if k.o == &numberObject {
-				if i := int(k.n); float64(i) == k.n && uint(i-1) < uint(len(tb.array)) {
-					tb.array[i-1] = v
-					return
-				}
-			}
-			if p := tb.slot(k); p != nil {
-				*p = v
-				return
-			}
-			f.rawSet(tb, k, v, s)
-			return
+// eval compiles an expression that is neither a constant nor a register.
+func (c compiler) eval(e syntax.Expr) eval {
+	switch e := e.(type) {
+	case *syntax.LocalExpr:
+		i := e.Local.Cell
+		return func(f *frame) Value { return f.cells[i].v }
+	case *syntax.UpvalueExpr:
+		i := e.Index
+		return func(f *frame) Value { return f.fn.up[i].v }
+	case *syntax.GlobalExpr:
+		return newField(e.Name, atLine(e.Line)).global
+	case *syntax.IndexExpr:
+		if name, ok := constantString(e.Key); ok {
+			return genField(new(c.operand(e.Object)), newField(name, nameOf(e.Object, e.Line)))
+		}
+		return genIndex(c.keptPair(e.Object, e.Key, e.Line))
+	case *syntax.FunctionExpr:
+		return c.function(e.Func).closure
+	case *syntax.VarargExpr:
+		return func(f *frame) Value { return first(f.varargs) }
+	case syntax.ArgExpr:
+		return (*frame).argTable
+	case *syntax.CallExpr, *syntax.MethodExpr:
+		return c.call(e).value
+	case *syntax.TableExpr:
+		return c.table(e)
+	}
+	return c.operator(e)
+}
+
+func (c compiler) operator(e syntax.Expr) eval {
+	switch e := e.(type) {
+	case *syntax.ConcatExpr:
+		sites := make([]*site, len(e.Parts))
+		for i, p := range e.Parts {
+			sites[i] = nameOf(p, e.Line)
+		}
+		return genConcat(&list{fixed: c.operands(e.Parts)}, sites)
+	case *syntax.AndExpr:
+		return genLogical(&binary{x: c.operand(e.X), y: c.operand(e.Y)}, false)
+	case *syntax.OrExpr:
+		return genLogical(&binary{x: c.operand(e.X), y: c.operand(e.Y)}, true)
+	case *syntax.NegExpr:
+		x, at := c.operand(e.X), nameOf(e.X, e.Line)
+		return func(f *frame) Value { return f.negate(x.get(f), at) }
+	case *syntax.LenExpr:
+		x, at := c.operand(e.X), nameOf(e.X, e.Line)
+		return func(f *frame) Value { return f.length(x.get(f), at) }
+	case *syntax.BinaryExpr:
+		if gen := arithmetic[e.Op]; gen != nil {
+			b := c.pair(e.X, e.Y, e.Line)
+			b.atY = nameOf(e.Y, e.Line)
+			return gen(b)
 		}
 	}
-	f.setIndex(o, k, v, s)
+	cond := c.test(e)
+	return func(f *frame) Value { return Bool(cond(f)) }
+}
+
+// test compiles an expression for its truth.
+func (c compiler) test(e syntax.Expr) test {
+	switch e := plain(e).(type) {
+	case *syntax.NotExpr:
+		x := c.test(e.X)
+		return func(f *frame) bool { return !x(f) }
+	case *syntax.AndExpr:
+		x, y := c.test(e.X), c.test(e.Y)
+		return func(f *frame) bool { return x(f) && y(f) }
+	case *syntax.OrExpr:
+		x, y := c.test(e.X), c.test(e.Y)
+		return func(f *frame) bool { return x(f) || y(f) }
+	case *syntax.BinaryExpr:
+		if gen := comparisons[e.Op]; gen != nil {
+			return gen(c.keptPair(e.X, e.Y, e.Line))
+		}
+	}
+	x := c.operand(e)
+	return func(f *frame) bool { return x.get(f).Truth() }
+}
+
+// pair compiles two operands, to be evaluated in the order of C Lua.
+func (c compiler) pair(x, y syntax.Expr, line int) *binary {
+	b := &binary{x: c.operand(x), y: c.operand(y), atX: nameOf(x, line)}
+	if readLate(x) && calls(y) {
+		b.rightFirst()
+	}
+	return b
+}
+
+// keptPair is pair for operations whose left operand is often more than a number.
+func (c compiler) keptPair(x, y syntax.Expr, line int) *binary {
+	b := c.pair(x, y, line)
+	if temporary(x) && calls(y) {
+		b.keepLeft()
+	}
+	return b
+}
+
+func (c compiler) operands(exprs []syntax.Expr) []operand {
+	out := make([]operand, len(exprs))
+	for i, e := range exprs {
+		out[i] = c.operand(e)
+	}
+	return out
+}
+
+func (c compiler) list(exprs []syntax.Expr) list {
+	if last := len(exprs) - 1; last >= 0 && isMulti(exprs[last]) {
+		return list{c.operands(exprs[:last]), c.multi(exprs[last])}
+	}
+	return list{fixed: c.operands(exprs)}
+}
+
+// multi compiles a call or "..." for all its values.
+func (c compiler) multi(e syntax.Expr) multi {
+	if isCall(e) {
+		return c.call(e).results
+	}
+	return func(f *frame) []Value { return f.varargs }
+}
+
+func (c compiler) call(e syntax.Expr) *call {
+	if m, ok := e.(*syntax.MethodExpr); ok {
+		return &call{target: c.operand(m.Object), method: newField(m.Name, nameOf(m.Object, m.Line)), args: c.list(m.Args),
+			at: &site{line: int32(m.Line), call: true, kind: "method", name: m.Name}}
+	}
+	fn := e.(*syntax.CallExpr)
+	at := nameOf(fn.Func, fn.Line)
+	at.call = true
+	return &call{target: c.operand(fn.Func), args: c.list(fn.Args), at: at}
+}
+
+func (c compiler) table(e *syntax.TableExpr) eval {
+	t := &constructor{items: make([]item, 0, len(e.Items)), array: roundSize(e.Array), hash: roundSize(e.Hash), at: atLine(e.Line)}
+	for i, it := range e.Items {
+		switch {
+		case it.Key != nil:
+			t.items = append(t.items, item{*c.pair(it.Key, it.Value, it.Line), true})
+		case i == len(e.Items)-1 && isMulti(it.Value):
+			t.rest, t.array = c.multi(it.Value), roundSize(e.Array-1)
+		default:
+			t.items = append(t.items, item{binary: binary{y: c.operand(it.Value)}})
+		}
+	}
+	return t.build
 }

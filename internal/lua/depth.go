@@ -34,12 +34,12 @@ func heapBytes(metric string) int {
 
 // checkStacks raises an error if the stacks take too much.
 func (st *State) checkStacks() {
-	if st.others < 0 {
-		st.others = min(stacks(), maxStacks/2) // never so much that a stack of half a gigabyte passes
-	}
 	t := st.current()
 	if t.depth <= shallow && len(st.coroutines) == 0 {
 		return
+	}
+	if st.others < 0 {
+		st.others = min(stacks(), maxStacks/2) // never so much that a stack of half a gigabyte passes
 	}
 	limit := maxStacks
 	if st.MemoryLimit > 0 {
@@ -49,7 +49,7 @@ func (st *State) checkStacks() {
 	st.deep = st.deep || n > restful
 	if n > limit {
 		st.budget = 0 // who catches it is asked again at once, and goes no deeper
-		t.Errorf("stack overflow")
+		t.Raise(String(t.where() + "stack overflow"))
 	}
 }
 

@@ -18,25 +18,14 @@ func (t *Thread) Results(n int) []Value {
 	return t.stack[at : at+n]
 }
 
-// Keep has v count as reachable until Drop is called with the result, or an error has
-// ended the native function that called it.
-func (t *Thread) Keep(v Value) int {
-	at := t.push(1)
-	t.stack[at] = v
-	return at
-}
-
-// Drop ends what Keep began, and all that was kept after it.
-func (t *Thread) Drop(at int) { t.top = at }
-
 // ArgError raises the error of a bad argument, counted from 1, in the words of Lua's library.
 func (t *Thread) ArgError(i int, msg string) {
 	name, method := "?", false
-	if f := t.caller(); f != nil && f.site != nil && !t.bare {
+	if f := t.caller(); f != nil && f.site != nil && f.site.call && !t.bare {
 		if f.site.name != "" {
 			name = f.site.name
 		}
-		method = f.site.method
+		method = f.site.kind == "method"
 	}
 	if method {
 		if i--; i == 0 {
@@ -46,25 +35,43 @@ func (t *Thread) ArgError(i int, msg string) {
 	t.Errorf("bad argument #%d to '%s' (%s)", i, name, msg)
 }
 
-// Where is the position of the function so many calls above the running native one. Native functions have none, neither
-// have those that are gone because they ended with a call.
-func (t *Thread) Where(level int) string {
+// frameAbove returns the activation so many calls above the running native function; ok is
+// false if there are fewer calls. Native functions have none, and neither have those that ended with a tail call.
+func (t *Thread) frameAbove(level int) (f *frame, ok bool) {
 	native := t.bare
 	for depth := t.depth; depth > 0; depth-- {
 		if native {
 			level--
 		}
-		f := t.frames[depth]
-		switch {
-		case level < 1:
-			return ""
-		case level == 1:
-			return f.where()
+		if level < 1 {
+			break
+		}
+		if f = t.frames[depth]; level == 1 {
+			return f, true
 		}
 		level -= 1 + f.tails
 		native = f.outer
 	}
+	return nil, level < 1
+}
+
+// Where returns "script:line: " of the function so many calls above the running native one,
+// or "" if that is no Lua function.
+func (t *Thread) Where(level int) string {
+	if f, _ := t.frameAbove(level); f != nil {
+		return f.where()
+	}
 	return ""
+}
+
+// Caller returns the function so many calls above the running native one, or Nil if that is
+// no Lua function. ok is false if there are fewer calls.
+func (t *Thread) Caller(level int) (fn Value, ok bool) {
+	f, ok := t.frameAbove(level)
+	if f == nil {
+		return Nil, ok
+	}
+	return Value{o: &f.fn.self}, true
 }
 
 // Hold makes n more bytes, which a native function keeps in Go's memory, count as reachable.

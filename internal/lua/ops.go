@@ -7,31 +7,29 @@ import (
 	"sigrun/internal/num"
 )
 
-// Metamethod returns the handler of an event, or nil.
-func (t *Thread) Metamethod(v Value, event string) Value {
-	m := t.Metatable(v)
-	if m == nil {
-		return Nil
-	}
-	return m.GetString(event)
-}
-
-// Metatable returns the metatable of v, or nil.
-func (st *State) Metatable(v Value) *Table {
-	switch v.Kind() {
-	case KindTable:
-		return v.o.table.meta
-	case KindString:
-		return st.StringMeta
-	}
-	return nil
-}
-
 const maxMetaLoop = 100
+
+// The names of the commonest events are hashed once.
+var indexEvent, newindexEvent = Constant("__index"), Constant("__newindex")
+
+// handler returns the __index or __newindex of obj, which is no table, or fails.
+// step is how many handlers have led to obj: only the first object has a name.
+func (f *frame) handler(obj, event Value, s *site, step int) (h Value) {
+	if m := f.t.Metatable(obj); m != nil {
+		h = m.getStr(event.o)
+	}
+	if h.o == nil {
+		if step > 0 {
+			s = s.unnamed()
+		}
+		f.typeFail(s, "index", obj)
+	}
+	return h
+}
 
 // index is obj[k] with metamethods.
 func (f *frame) index(obj, k Value, s *site) Value {
-	for range maxMetaLoop {
+	for step := range maxMetaLoop {
 		var h Value
 		if obj.o != nil && obj.o.kind == KindTable {
 			tb := obj.o.table
@@ -39,11 +37,11 @@ func (f *frame) index(obj, k Value, s *site) Value {
 			if v.o != nil || tb.meta == nil {
 				return v
 			}
-			if h = tb.meta.GetString("__index"); h.o == nil {
+			if h = tb.meta.getStr(indexEvent.o); h.o == nil {
 				return Nil
 			}
-		} else if h = f.t.Metamethod(obj, "__index"); h.o == nil {
-			f.typeFail(s, "index", obj)
+		} else {
+			h = f.handler(obj, indexEvent, s, step)
 		}
 		if h.IsFunction() {
 			f.site = s
@@ -57,7 +55,7 @@ func (f *frame) index(obj, k Value, s *site) Value {
 
 // setIndex is obj[k] = v with metamethods.
 func (f *frame) setIndex(obj, k, v Value, s *site) {
-	for range maxMetaLoop {
+	for step := range maxMetaLoop {
 		var h Value
 		if obj.o != nil && obj.o.kind == KindTable {
 			tb := obj.o.table
@@ -71,14 +69,14 @@ func (f *frame) setIndex(obj, k, v Value, s *site) {
 			}
 			f.checkKey(k, s)
 			if tb.meta != nil {
-				h = tb.meta.GetString("__newindex")
+				h = tb.meta.getStr(newindexEvent.o)
 			}
 			if h.o == nil {
 				f.rawSet(tb, k, v, s)
 				return
 			}
-		} else if h = f.t.Metamethod(obj, "__newindex"); h.o == nil {
-			f.typeFail(s, "index", obj)
+		} else {
+			h = f.handler(obj, newindexEvent, s, step)
 		}
 		if h.IsFunction() {
 			f.site = s
@@ -126,14 +124,8 @@ func arith(op byte, a, b float64) float64 {
 	return num.Pow(a, b)
 }
 
-func modulo(a, b float64) float64 {
-	if b > 0 && a >= 0 && a < 1<<53 && b < 1<<53 {
-		if x, y := int64(a), int64(b); float64(x) == a && float64(y) == b {
-			return float64(x % y)
-		}
-	}
-	return a - math.Floor(a/b)*b
-}
+// modulo is a % b. The conversion keeps Go from fusing two roundings into one.
+func modulo(a, b float64) float64 { return a - float64(math.Floor(a/b)*b) }
 
 // arithSlow is arithmetic on values of which one is not a number. The sites name the operands.
 func (f *frame) arithSlow(op byte, a, b Value, sa, sb *site) Value {
@@ -178,6 +170,10 @@ func (f *frame) length(v Value, s *site) Value {
 	case KindTable:
 		return Number(float64(v.o.table.Len()))
 	}
+	if h := f.t.Metamethod(v, "__len"); h.o != nil {
+		f.site = s
+		return first(f.t.callMeta(h, v, Nil))
+	}
 	f.typeFail(s, "get length of", v)
 	return Nil
 }
@@ -187,7 +183,7 @@ func (f *frame) equal(a, b Value, s *site) bool {
 	if RawEqual(a, b) {
 		return true
 	}
-	if a.Kind() != KindTable || b.Kind() != KindTable {
+	if k := a.Kind(); k != b.Kind() || k != KindTable && k != KindUserdata {
 		return false
 	}
 	h := f.shared(a, b, "__eq")
@@ -247,7 +243,7 @@ func (f *frame) lessEqual(a, b Value, s *site) bool {
 }
 
 func (f *frame) orderFail(a, b Value, s *site) {
-	f.fail(&site{line: s.line}, "%s", orderText(a, b))
+	f.fail(s, "%s", orderText(a, b))
 }
 
 // orderText says that a and b have no order.

@@ -1,6 +1,9 @@
 package lua
 
-import "math"
+import (
+	"math"
+	"math/bits"
+)
 
 // Table is a Lua table. Keys lie where Lua 5.1 puts them, since pairs shows it: positive integers up to a size of which more
 // than half is in use lie in an array, all else in nodes chained from their main position (Brent's variation).
@@ -75,8 +78,8 @@ func (t *Table) mainPosition(k Value) int {
 		if k.n == 0 {
 			return 0
 		}
-		bits := math.Float64bits(k.n)
-		return int((uint32(bits) + uint32(bits>>32)) % ((size - 1) | 1))
+		b := math.Float64bits(k.n)
+		return int((uint32(b) + uint32(b>>32)) % ((size - 1) | 1))
 	case KindString:
 		return int(k.o.stringHash() & (size - 1))
 	case KindBool:
@@ -90,17 +93,8 @@ func (t *Table) mainPosition(k Value) int {
 
 // Get returns the value at k without metamethods.
 func (t *Table) Get(k Value) Value {
-	if k.o == nil {
-		return Nil
-	}
-	switch k.o.kind {
-	case KindNumber:
-		return t.getNumber(k)
-	case KindString:
-		return t.getStr(k.o)
-	}
-	if n := t.find(k); n != nil {
-		return n.val
+	if p := t.slot(k); p != nil {
+		return *p
 	}
 	return Nil
 }
@@ -113,7 +107,7 @@ func (t *Table) GetInt(i int) Value {
 	if len(t.nodes) == 0 {
 		return Nil
 	}
-	return t.getNumber(Number(float64(i)))
+	return t.Get(Number(float64(i)))
 }
 
 // GetString returns the value at a string key.
@@ -125,55 +119,58 @@ func (t *Table) GetString(k string) Value {
 	return t.getStr(&o)
 }
 
-func (t *Table) getNumber(k Value) Value {
-	if i := int(k.n); float64(i) == k.n && uint(i-1) < uint(len(t.array)) {
-		return t.array[i-1]
-	}
-	if n := t.find(k); n != nil {
-		return n.val
+func (t *Table) getStr(o *object) Value {
+	if i := t.stringNode(o); i >= 0 {
+		return t.nodes[i].val
 	}
 	return Nil
 }
 
-func (t *Table) getStr(o *object) Value {
+// stringNode returns the index of the node that has the string o as its key, or -1.
+func (t *Table) stringNode(o *object) int {
 	if len(t.nodes) == 0 {
-		return Nil
+		return -1
 	}
 	h := o.stringHash()
-	for i := int32(h&uint32(len(t.nodes)-1)) + 1; i != 0; {
-		n := &t.nodes[i-1]
-		k := n.key.o
-		if k == o || k != nil && k.kind == KindString && k.hash == h && k.s == o.s {
-			return n.val
+	i := int(h) & (len(t.nodes) - 1)
+	for ; i >= 0; i = int(t.nodes[i].next) - 1 {
+		if k := t.nodes[i].key.o; k == o || k != nil && k.hash == h && k.kind == KindString && k.s == o.s {
+			break
 		}
-		i = n.next
 	}
-	return Nil
+	return i
 }
 
-func (t *Table) find(k Value) *node {
-	if k.o == nil || len(t.nodes) == 0 {
-		return nil
+// node returns the index of the node that has the key k, or -1.
+func (t *Table) node(k Value) int {
+	switch {
+	case k.o == nil || len(t.nodes) == 0:
+		return -1
+	case k.o.kind == KindString:
+		return t.stringNode(k.o)
 	}
-	for i := int32(t.mainPosition(k)) + 1; i != 0; {
-		n := &t.nodes[i-1]
-		if n.key.o != nil && RawEqual(n.key, k) {
-			return n
-		}
-		i = n.next
+	i := t.mainPosition(k)
+	for i >= 0 && t.nodes[i].key != k {
+		i = int(t.nodes[i].next) - 1
+	}
+	return i
+}
+
+// element returns the place of k if it is in the array, else nil.
+func (t *Table) element(k Value) *Value {
+	if i := int(k.n); k.o == &numberObject && float64(i) == k.n && uint(i-1) < uint(len(t.array)) {
+		return &t.array[i-1]
 	}
 	return nil
 }
 
 // slot returns the place of k if it has one.
 func (t *Table) slot(k Value) *Value {
-	if k.o == &numberObject {
-		if i := int(k.n); float64(i) == k.n && uint(i-1) < uint(len(t.array)) {
-			return &t.array[i-1]
-		}
+	if p := t.element(k); p != nil {
+		return p
 	}
-	if n := t.find(k); n != nil {
-		return &n.val
+	if i := t.node(k); i >= 0 {
+		return &t.nodes[i].val
 	}
 	return nil
 }
@@ -245,11 +242,7 @@ func arrayClass(k Value) int {
 	if k.o != &numberObject || float64(i) != k.n || i < 1 || i > 1<<26 {
 		return -1
 	}
-	c := 0
-	for 1<<c < i {
-		c++
-	}
-	return c
+	return bits.Len(uint(i - 1))
 }
 
 // rehash sizes the array and the nodes anew for what is in use and for k, and makes a place for k.
@@ -283,7 +276,12 @@ func (t *Table) rehash(k Value) *Value {
 	}
 	size, used := arraySize(&nums, inArray)
 	t.resize(size, total-used)
-	if p := t.slot(k); p != nil {
+	return t.place(k)
+}
+
+// place returns a place for k, which is in none of the nodes.
+func (t *Table) place(k Value) *Value {
+	if p := t.element(k); p != nil {
 		return p
 	}
 	return t.insert(k)
@@ -324,7 +322,7 @@ func (t *Table) resize(array, hash int) {
 	}
 	for i := len(oldNodes) - 1; i >= 0; i-- {
 		if n := &oldNodes[i]; n.val.o != nil {
-			t.Set(n.key, n.val)
+			*t.place(n.key) = n.val
 		}
 	}
 }
@@ -367,39 +365,34 @@ func (t *Table) Len() int {
 
 // Next returns the key and value after k in the order of pairs, nil keys at the end. ok is false if k is not a key.
 func (t *Table) Next(k Value) (key, val Value, ok bool) {
-	i := 0
-	if k.o != nil {
-		if i = t.position(k); i < 0 {
-			return Nil, Nil, false
-		}
-	}
-	for ; i < len(t.array); i++ {
-		if t.array[i].o != nil {
-			return Number(float64(i + 1)), t.array[i], true
-		}
-	}
-	for i -= len(t.array); i < len(t.nodes); i++ {
-		if n := &t.nodes[i]; n.val.o != nil {
-			return n.key, n.val, true
-		}
-	}
-	return Nil, Nil, true
+	key, val, at := t.after(k, 0)
+	return key, val, at >= 0
 }
 
-// position returns the index after that of k, counting the array first.
-func (t *Table) position(k Value) int {
-	if k.o == &numberObject {
-		if i := int(k.n); float64(i) == k.n && uint(i-1) < uint(len(t.array)) {
-			return i
+// after is Next that also returns the position of key, or -1 if k is not a key. Positions count
+// from 1, the array first. If hint is the position of k, k need not be looked up.
+func (t *Table) after(k Value, hint int) (key, val Value, at int) {
+	switch i := hint - 1 - len(t.array); {
+	case k.o == nil:
+	case t.element(k) != nil:
+		at = int(k.n)
+	case uint(i) < uint(len(t.nodes)) && t.nodes[i].key == k:
+		at = hint
+	default:
+		if i = t.node(k); i < 0 {
+			return Nil, Nil, -1
+		}
+		at = len(t.array) + i + 1
+	}
+	for ; at < len(t.array); at++ {
+		if t.array[at].o != nil {
+			return Number(float64(at + 1)), t.array[at], at + 1
 		}
 	}
-	if len(t.nodes) == 0 {
-		return -1
-	}
-	for i := int32(t.mainPosition(k)) + 1; i != 0; i = t.nodes[i-1].next {
-		if n := &t.nodes[i-1]; n.key.o != nil && RawEqual(n.key, k) {
-			return len(t.array) + int(i)
+	for ; at < len(t.array)+len(t.nodes); at++ {
+		if n := &t.nodes[at-len(t.array)]; n.val.o != nil {
+			return n.key, n.val, at + 1
 		}
 	}
-	return -1
+	return Nil, Nil, at
 }

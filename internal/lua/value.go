@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/bits"
 	"strconv"
+	"strings"
 	"sync/atomic"
 
 	"sigrun/internal/lua/syntax"
@@ -32,7 +33,7 @@ type object struct {
 	hashed bool
 	hash   uint32 // of s, if hashed; or the identity of anything else
 	s      string
-	table  *Table
+	table  *Table // or the metatable of a userdata
 	fn     *Function
 	co     *Coroutine
 }
@@ -123,7 +124,7 @@ func (v Value) Str() string {
 
 // Table returns the table in v, or nil.
 func (v Value) Table() *Table {
-	if v.o == nil {
+	if v.o == nil || v.o.kind != KindTable {
 		return nil
 	}
 	return v.o.table
@@ -212,6 +213,7 @@ type Function struct {
 	proto  *proto
 	up     []*cell
 	native Native
+	env    *Table // of global names; nil for the globals of the State
 }
 
 // cell holds a local variable that a closure has captured.
@@ -232,3 +234,19 @@ func NewNative(fn Native, captured ...Value) Value {
 var identities atomic.Uint32
 
 func newIdentity() uint32 { return identities.Add(2654435761) }
+
+// nth returns a value of a list, counted from 0, or nil beyond its end.
+func nth(vs []Value, i int) Value {
+	if i < len(vs) {
+		return vs[i]
+	}
+	return Nil
+}
+
+func first(vs []Value) Value { return nth(vs, 0) }
+
+// CString is what C code sees of s: the part before the first zero byte.
+func CString(s string) string {
+	s, _, _ = strings.Cut(s, "\x00")
+	return s
+}

@@ -81,9 +81,12 @@ func (e *Engine) newState(c *command.Ctx, eval bool) *lua.State {
 	}
 	meta := lua.NewTable(0, 1)
 	meta.SetString("__index", lua.NewNative(func(t *lua.Thread, args []lua.Value) []lua.Value {
-		name := ""
-		if len(args) > 1 {
-			name, _ = args[1].ToText()
+		if len(args) != 2 {
+			t.Errorf("Wrong number of arguments to luaProtectedTableError")
+		}
+		name, ok := args[1].ToText()
+		if !ok {
+			t.Errorf("Second argument to luaProtectedTableError must be a string or number")
 		}
 		t.Errorf("Script attempted to access nonexistent global variable '%s'", name)
 		return nil
@@ -221,7 +224,7 @@ func singleField(t *lua.Thread, args []lua.Value, field string) []lua.Value {
 	}
 	text := args[0].Str()
 	if field == "err" {
-		text = withCode(untilNUL(text))
+		text = withCode(lua.CString(text))
 	}
 	tb := t.NewTable(0, 1)
 	tb.SetString(field, t.NewString(strings.Clone(text))) // it may be a part of a long one
@@ -249,22 +252,29 @@ func sha1hex(t *lua.Thread, args []lua.Value) []lua.Value {
 	return t.Return1(t.NewString(sha1Hex([]byte(s))))
 }
 
+// integer converts an argument as C does: it drops the fraction.
+func integer(v lua.Value) (int64, bool) {
+	n, ok := v.ToNumber()
+	return toInt64(n), ok
+}
+
 func (e *Engine) log(t *lua.Thread, args []lua.Value) []lua.Value {
 	if len(args) < 2 {
 		raise(t, "ERR server.log() requires two arguments or more.")
 	}
-	if !args[0].IsNumber() {
+	level, ok := integer(args[0])
+	if !ok {
 		raise(t, "ERR First argument must be a number (log level).")
 	}
-	level := args[0].Num()
-	if !(level >= 0 && level <= 3) {
+	if level < 0 || level > 3 {
 		raise(t, "ERR Invalid log level.")
 	}
 	words, total := make([]string, 0, len(args)), 0
 	for _, v := range args[1:] {
-		s, _ := v.ToText()
-		total += len(s) + 1
-		words = append(words, s)
+		if s, ok := v.ToText(); ok {
+			total += len(s) + 1
+			words = append(words, s)
+		}
 	}
 	t.Alloc(total)
 	if e.run.c != nil {
@@ -277,7 +287,7 @@ func (e *Engine) setResp(t *lua.Thread, args []lua.Value) []lua.Value {
 	if len(args) != 1 {
 		raise(t, "ERR server.setresp() requires one argument.")
 	}
-	v, _ := args[0].ToNumber()
+	v, _ := integer(args[0])
 	if v != 2 && v != 3 {
 		raise(t, "ERR RESP version must be 2 or 3.")
 	}
@@ -291,12 +301,12 @@ func (e *Engine) setRepl(t *lua.Thread, args []lua.Value) []lua.Value {
 	if len(args) != 1 {
 		raise(t, "ERR server.set_repl() requires one argument.")
 	}
-	v, _ := args[0].ToNumber()
-	if v != math.Trunc(v) || v < 0 || v > 3 {
+	v, _ := integer(args[0])
+	if v < 0 || v > 3 {
 		raise(t, "ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.")
 	}
 	if e.run.script != nil {
-		e.run.script.NoEffects = int(v)&1 == 0
+		e.run.script.NoEffects = v&1 == 0
 	}
 	return nil
 }

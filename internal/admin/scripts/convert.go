@@ -75,7 +75,7 @@ func toInt64(f float64) int64 {
 func (r *replier) table(tb *lua.Table, slots int) {
 	w := r.w
 	if v := tb.GetString("err"); v.IsString() {
-		r.error(tb, untilNUL(v.Str()))
+		r.error(tb, lua.CString(v.Str()))
 		return
 	}
 	if v := tb.GetString("ok"); v.IsString() {
@@ -104,7 +104,7 @@ func (r *replier) table(tb *lua.Table, slots int) {
 	if v := tb.GetString("verbatim_string").Table(); v != nil {
 		s, format := v.GetString("string"), v.GetString("format")
 		if s.IsString() && format.IsString() {
-			w.Verbatim((untilNUL(format.Str()) + "   ")[:3], []byte(s.Str()))
+			w.Verbatim((lua.CString(format.Str()) + "   ")[:3], []byte(s.Str()))
 			return
 		}
 	}

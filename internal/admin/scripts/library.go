@@ -2,6 +2,7 @@ package scripts
 
 import (
 	"math"
+	"slices"
 	"strings"
 
 	"sigrun/internal/command"
@@ -199,18 +200,20 @@ func (e *Engine) register(t *lua.Thread, args []lua.Value) []lua.Value {
 }
 
 func (f *function) named(t *lua.Thread, tb *lua.Table) {
+	named := false
 	for k, v, _ := tb.Next(lua.Nil); !k.IsNil(); k, v, _ = tb.Next(k) {
 		if !k.IsString() && !k.IsNumber() {
 			raise(t, "ERR named argument key given to server.register_function is not a string")
 		}
 		key, _ := k.ToText()
-		switch key {
+		text, isText := v.ToText()
+		switch strings.ToLower(key) {
 		case "function_name":
-			if f.name = v.Str(); !v.IsString() {
+			if f.name, named = text, true; !isText {
 				raise(t, "ERR function_name argument given to server.register_function must be a string")
 			}
 		case "description":
-			if f.description, f.described = v.Str(), true; !v.IsString() {
+			if f.description, f.described = text, true; !isText {
 				raise(t, "ERR description argument given to server.register_function must be a string")
 			}
 		case "callback":
@@ -223,7 +226,7 @@ func (f *function) named(t *lua.Thread, tb *lua.Table) {
 			raise(t, "ERR unknown argument given to server.register_function")
 		}
 	}
-	if f.name == "" {
+	if !named {
 		raise(t, "ERR server.register_function must get a function name argument")
 	}
 	if f.fn.IsNil() {
@@ -235,11 +238,13 @@ func (f *function) takeFlags(t *lua.Thread, tb *lua.Table) {
 	if tb == nil {
 		raise(t, "ERR flags argument to server.register_function must be a table representing function flags")
 	}
+	given := map[string]bool{}
 	for i := 1; !tb.GetInt(i).IsNil(); i++ {
-		name := tb.GetInt(i).Str()
+		name := strings.ToLower(tb.GetInt(i).Str())
 		if !f.flags.set(name) {
 			raise(t, "ERR unknown flag given")
 		}
-		f.flagNames = append(f.flagNames, name)
+		given[name] = true
 	}
+	f.flagNames = slices.DeleteFunc(slices.Clone(flagNames), func(name string) bool { return !given[name] })
 }

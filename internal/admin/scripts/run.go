@@ -3,6 +3,7 @@ package scripts
 import (
 	"bytes"
 	"errors"
+	"slices"
 	"strings"
 
 	"sigrun/internal/command"
@@ -55,18 +56,14 @@ func parseShebang(body string) (f flags, code string, err error) {
 	return f, body[len(line):], nil
 }
 
+// flagNames are all flags, in the order of FUNCTION LIST. The last three concern replicas and clusters.
+var flagNames = []string{"no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"}
+
 // set sets a flag by its name and reports whether there is such a one.
 func (f *flags) set(name string) bool {
-	switch name {
-	case "no-writes":
-		f.noWrites = true
-	case "allow-oom":
-		f.allowOOM = true
-	case "allow-stale", "no-cluster", "allow-cross-slot-keys": // about replicas and clusters
-	default:
-		return false
-	}
-	return true
+	f.noWrites = f.noWrites || name == "no-writes"
+	f.allowOOM = f.allowOOM || name == "allow-oom"
+	return slices.Contains(flagNames, name)
 }
 
 // OnlyReads reports whether the script or function that a command line runs has
@@ -267,32 +264,17 @@ func place(err *lua.Error) string {
 
 // errorText is an error value as a reply, code first.
 func errorText(v lua.Value) string {
-	if tb := v.Table(); tb != nil {
-		if s := tb.GetString("err"); s.IsString() {
-			return untilNUL(s.Str())
-		}
-		return "ERR unknown error"
+	tb := v.Table()
+	if tb == nil {
+		return lua.CString("ERR " + v.String())
 	}
-	s, ok := v.ToText()
-	if !ok {
-		s = v.TypeName()
-		if v.IsBool() {
-			s = "false"
-			if v.Truth() {
-				s = "true"
-			}
-		}
+	if s, ok := tb.GetString("err").ToText(); ok {
+		return lua.CString(s)
 	}
-	return untilNUL("ERR " + s)
+	return "ERR unknown error"
 }
 
 var lineEnds = strings.NewReplacer("\r", " ", "\n", " ")
 
 // oneLine makes a text fit for a line of the protocol.
-func oneLine(s string) string { return lineEnds.Replace(untilNUL(s)) }
-
-// untilNUL is what C code sees of a text.
-func untilNUL(s string) string {
-	s, _, _ = strings.Cut(s, "\x00")
-	return s
-}
+func oneLine(s string) string { return lineEnds.Replace(lua.CString(s)) }

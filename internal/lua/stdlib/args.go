@@ -47,6 +47,9 @@ func optString(t *lua.Thread, args []lua.Value, i int, d string) string {
 }
 
 func checkNumber(t *lua.Thread, args []lua.Value, i int) float64 {
+	if v := arg(args, i); v.IsNumber() {
+		return v.Num()
+	}
 	n, ok := arg(args, i).ToNumber()
 	if !ok {
 		typeError(t, args, i, "number")
@@ -125,10 +128,20 @@ func toInt(n float64) int {
 	if n != n {
 		return 0
 	}
-	return int(math.Max(-1<<53, math.Min(1<<53, n)))
+	return int(max(-1<<53, min(1<<53, n)))
 }
 
 func first(results []lua.Value) lua.Value { return arg(results, 0) }
 
 // maxResults is how many values a function may return: the size of a native function's stack in C.
 const maxResults = 8000
+
+// checkKey fails for what can be no key of a table.
+func checkKey(t *lua.Thread, k lua.Value) {
+	switch {
+	case k.IsNil():
+		t.Raise(lua.String("table index is nil"))
+	case k.IsNumber() && math.IsNaN(k.Num()):
+		t.Raise(lua.String("table index is NaN"))
+	}
+}

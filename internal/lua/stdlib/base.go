@@ -2,7 +2,6 @@ package stdlib
 
 import (
 	"errors"
-	"math"
 	"strconv"
 	"strings"
 
@@ -10,7 +9,7 @@ import (
 )
 
 var baseFunctions = map[string]lua.Native{
-	"assert": baseAssert, "collectgarbage": baseCollect, "error": baseError, "gcinfo": baseGCInfo,
+	"assert": baseAssert, "error": baseError, "gcinfo": baseGCInfo,
 	"getmetatable": baseGetMeta, "ipairs": baseIpairs, "load": baseLoad, "loadstring": baseLoadString, "pairs": basePairs,
 	"pcall": basePCall, "rawequal": baseRawEqual, "rawget": baseRawGet, "rawset": baseRawSet, "select": baseSelect,
 	"setmetatable": baseSetMeta, "tonumber": baseToNumber, "tostring": baseToString, "type": baseType, "unpack": baseUnpack,
@@ -23,22 +22,32 @@ func baseAssert(t *lua.Thread, args []lua.Value) []lua.Value {
 	if checkAny(t, args, 0).Truth() {
 		return args
 	}
-	t.Errorf("%s", optString(t, args, 1, "assertion failed!"))
+	t.Errorf("%s", lua.CString(optString(t, args, 1, "assertion failed!")))
 	return nil
 }
 
-func baseCollect(t *lua.Thread, args []lua.Value) []lua.Value {
-	switch what := optString(t, args, 0, "collect"); what {
-	case "count":
-		return t.Return1(lua.Number(float64(t.Used()) / 1024))
-	case "collect", "stop", "restart", "setpause", "setstepmul":
-		return t.Return1(lua.Number(0))
-	case "step":
-		return t.Return1(lua.Bool(true))
-	default:
-		t.ArgError(1, "invalid option '"+what+"'")
+// collectGarbage returns the function collectgarbage. Go collects the garbage, so the
+// settings of Lua's collector are only remembered.
+func collectGarbage() lua.Native {
+	settings := map[string]int{"setpause": 200, "setstepmul": 200}
+	return func(t *lua.Thread, args []lua.Value) []lua.Value {
+		result := t.Return1(lua.Number(0)) // replaces an earlier result, which would count as reachable
+		switch what := optString(t, args, 0, "collect"); what {
+		case "collect":
+			t.Collect()
+		case "count":
+			result[0] = lua.Number(float64(t.Used()) / 1024)
+		case "setpause", "setstepmul":
+			result[0] = lua.Number(float64(settings[what]))
+			settings[what] = optInt(t, args, 1, 0)
+		case "step":
+			result[0] = lua.Bool(true)
+		case "stop", "restart":
+		default:
+			t.ArgError(1, "invalid option '"+what+"'")
+		}
+		return result
 	}
-	return nil
 }
 
 func baseGCInfo(t *lua.Thread, _ []lua.Value) []lua.Value {
@@ -89,19 +98,19 @@ var ipairsStep = lua.NewNative(func(t *lua.Thread, args []lua.Value) []lua.Value
 	i := checkInt(t, args, 1) + 1
 	v := checkTable(t, args, 0).GetInt(i)
 	if v.IsNil() {
-		return t.Return1(lua.Nil)
+		return nil
 	}
 	return t.Return2(lua.Number(float64(i)), v)
 })
 
 func baseIpairs(t *lua.Thread, args []lua.Value) []lua.Value {
 	tb := checkTable(t, args, 0)
-	return []lua.Value{ipairsStep, tb.Value(), lua.Number(0)}
+	return append(t.Results(3)[:0], ipairsStep, tb.Value(), lua.Number(0))
 }
 
 func basePairs(t *lua.Thread, args []lua.Value) []lua.Value {
 	tb := checkTable(t, args, 0)
-	return []lua.Value{pairsStep, tb.Value(), lua.Nil}
+	return append(t.Results(3)[:0], pairsStep, tb.Value(), lua.Nil)
 }
 
 func baseNext(t *lua.Thread, args []lua.Value) []lua.Value {
@@ -115,62 +124,38 @@ func baseNext(t *lua.Thread, args []lua.Value) []lua.Value {
 	return t.Return2(k, v)
 }
 
-// load compiles a source, with more of it if that is not nil, see compile.
-func load(t *lua.Thread, src string, more func() string, name string) []lua.Value {
-	t.Alloc(512 + lua.CodeBytes(len(src)))
-	name, _, _ = strings.Cut(name, "\x00") // as a C string
-	source := strings.TrimPrefix(strings.TrimPrefix(name, "@"), "=")
-	if source == name {
-		source = `[string "` + shorten(name) + `"]`
-	} else {
-		source = strings.Clone(source[:min(len(source), 59)])
-	}
-	c, err := lua.CompileParts(src, more, source)
+func load(t *lua.Thread, read func() string, name string) []lua.Value {
+	fn, err := t.Load(read, name)
 	if err != nil {
 		return t.Return2(lua.Nil, t.NewString(err.Error()))
 	}
-	return t.Return1(c.Function())
-}
-
-// shorten is how a piece of source stands for its name: its first line, not too long.
-func shorten(src string) string {
-	const room = 63
-	end := strings.IndexAny(src, "\r\n")
-	if end < 0 {
-		end = len(src)
-	}
-	if end = min(end, room); end < len(src) {
-		return src[:end] + "..."
-	}
-	return src
+	return t.Return1(fn)
 }
 
 func baseLoadString(t *lua.Thread, args []lua.Value) []lua.Value {
 	s := checkString(t, args, 0)
-	return load(t, s, nil, optString(t, args, 1, s))
+	read := func() (part string) {
+		part, s = s, ""
+		return part
+	}
+	return load(t, read, optString(t, args, 1, s))
 }
 
 func baseLoad(t *lua.Thread, args []lua.Value) []lua.Value {
 	fn := checkFunction(t, args, 0)
 	name := optString(t, args, 1, "=(load)")
-	held := 0
 	read := func() string {
 		part := first(t.Call(fn))
 		s, ok := part.ToText()
 		if !ok && !part.IsNil() {
 			t.Errorf("reader function must return a string")
 		}
-		n := lua.CodeBytes(len(s))
-		t.Alloc(n)
-		t.Hold(n) // the lexer keeps all parts
-		held += n
 		return s
 	}
-	ret, err := t.PCall(lua.NewNative(func(t *lua.Thread, _ []lua.Value) []lua.Value { return load(t, "", read, name) }))
+	ret, err := t.PCall(lua.NewNative(func(t *lua.Thread, _ []lua.Value) []lua.Value { return load(t, read, name) }))
 	if err != nil {
 		return t.Return2(lua.Nil, err.Value)
 	}
-	t.Hold(-held)
 	return ret
 }
 
@@ -213,18 +198,13 @@ func baseRawSet(t *lua.Thread, args []lua.Value) []lua.Value {
 	if tb.Readonly() {
 		readonly(t)
 	}
-	switch {
-	case k.IsNil():
-		t.Raise(lua.String("table index is nil"))
-	case k.IsNumber() && math.IsNaN(k.Num()):
-		t.Raise(lua.String("table index is NaN"))
-	}
+	checkKey(t, k)
 	t.Alloc(tb.Set(k, v))
 	return t.Return1(args[0])
 }
 
 func baseSelect(t *lua.Thread, args []lua.Value) []lua.Value {
-	if s := arg(args, 0); s.IsString() && s.Str() == "#" {
+	if strings.HasPrefix(arg(args, 0).Str(), "#") {
 		return t.Return1(lua.Number(float64(len(args) - 1)))
 	}
 	i := checkInt(t, args, 0)
@@ -248,12 +228,14 @@ func baseToNumber(t *lua.Thread, args []lua.Value) []lua.Value {
 		}
 		return t.Return1(lua.Nil)
 	}
-	s := strings.Trim(strings.ToLower(checkString(t, args, 0)), spaces)
+	s := strings.Trim(strings.ToLower(lua.CString(checkString(t, args, 0))), spaces)
 	if base < 2 || base > 36 {
 		t.ArgError(2, "base out of range")
 	}
-	negative := strings.HasPrefix(s, "-")
-	s = strings.TrimPrefix(strings.TrimPrefix(s, "-"), "+")
+	s, negative := strings.CutPrefix(s, "-")
+	if !negative {
+		s = strings.TrimPrefix(s, "+")
+	}
 	if base == 16 {
 		s = strings.TrimPrefix(s, "0x")
 	}

@@ -26,7 +26,7 @@ func bits1(fn func(uint32) uint32) lua.Native {
 func bitsFold(fn func(a, b uint32) uint32) lua.Native {
 	return func(t *lua.Thread, args []lua.Value) []lua.Value {
 		acc := toBits(t, args, 0)
-		for i := 1; i < len(args); i++ {
+		for i := len(args) - 1; i > 0; i-- {
 			acc = fn(acc, toBits(t, args, i))
 		}
 		return t.Return1(lua.Number(float64(int32(acc))))

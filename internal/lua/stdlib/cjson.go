@@ -85,7 +85,7 @@ func setInt32(t *lua.Thread, args []lua.Value, i int, p *int, low, high int) []l
 	if !arg(args, i).IsNil() {
 		n := checkOffset(t, args, i)
 		if n < low || n > high {
-			t.ArgError(i+1, "expected integer between "+strconv.Itoa(low)+" and "+strconv.Itoa(high))
+			t.ArgError(1, "expected integer between "+strconv.Itoa(low)+" and "+strconv.Itoa(high))
 		}
 		*p = n
 	}
@@ -99,7 +99,7 @@ func setBool(t *lua.Thread, args []lua.Value, i int, p *bool) []lua.Value {
 	case v.IsString() && (v.Str() == "on" || v.Str() == "off"):
 		*p = v.Str() == "on"
 	case !v.IsNil():
-		t.ArgError(i+1, "invalid option '"+v.Str()+"'")
+		t.ArgError(i+1, "invalid option '"+checkString(t, args, i)+"'")
 	}
 	return t.Return1(lua.Bool(*p))
 }
@@ -113,9 +113,9 @@ func (c *jsonConfig) setSparse(t *lua.Thread, args []lua.Value) []lua.Value {
 }
 
 func (c *jsonConfig) setInvalid(t *lua.Thread, args []lua.Value) []lua.Value {
-	if v := arg(args, 0); v.IsString() && v.Str() == "null" {
+	if v := arg(args, 0); v.Str() == "null" || v.IsNil() && c.encodeInvalidNil {
 		c.encodeInvalid, c.encodeInvalidNil = true, true
-		return t.Return1(v)
+		return t.Return1(lua.String("null"))
 	}
 	c.encodeInvalidNil = false
 	return setBool(t, args, 0, &c.encodeInvalid)
@@ -169,7 +169,7 @@ func (e *jsonEncoder) number(v lua.Value) {
 	e.b = lua.AppendNumber(e.b, v.Num(), e.c.precision)
 }
 
-var jsonEscapes = map[byte]string{'"': `\"`, '\\': `\\`, '/': `\/`, 8: `\b`, 9: `\t`, 10: `\n`, 12: `\f`, 13: `\r`}
+var jsonEscapes = [256]string{'"': `\"`, '\\': `\\`, '/': `\/`, 8: `\b`, 9: `\t`, 10: `\n`, 12: `\f`, 13: `\r`}
 
 func (e *jsonEncoder) str(s string) {
 	e.room(len(s) + 2)
@@ -244,7 +244,7 @@ func (e *jsonEncoder) table(v lua.Value, depth int) {
 			e.str(k.Str())
 			e.b = append(e.b, ':')
 		default:
-			e.fail(v, "table key must be a number or string")
+			e.fail(k, "table key must be a number or string")
 		}
 		e.any(val, depth)
 	}

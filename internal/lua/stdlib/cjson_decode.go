@@ -1,6 +1,7 @@
 package stdlib
 
 import (
+	"cmp"
 	"math"
 	"strings"
 	"unicode/utf16"
@@ -10,33 +11,43 @@ import (
 	"sigrun/internal/lua/syntax"
 )
 
-// jsonToken is what the decoder sees next, under the names that its errors use.
-type jsonToken string
+// jsonToken is what the decoder sees next.
+type jsonToken uint8
 
 const (
-	jsonObjBegin jsonToken = "T_OBJ_BEGIN"
-	jsonObjEnd   jsonToken = "T_OBJ_END"
-	jsonArrBegin jsonToken = "T_ARR_BEGIN"
-	jsonArrEnd   jsonToken = "T_ARR_END"
-	jsonString   jsonToken = "T_STRING"
-	jsonNumber   jsonToken = "T_NUMBER"
-	jsonBool     jsonToken = "T_BOOLEAN"
-	jsonNil      jsonToken = "T_NULL"
-	jsonColon    jsonToken = "T_COLON"
-	jsonComma    jsonToken = "T_COMMA"
-	jsonEnd      jsonToken = "T_END"
+	jsonInvalid jsonToken = iota
+	jsonObjBegin
+	jsonObjEnd
+	jsonArrBegin
+	jsonArrEnd
+	jsonString
+	jsonNumber
+	jsonBool
+	jsonNil
+	jsonColon
+	jsonComma
+	jsonEnd
 )
 
-var jsonSymbols = map[byte]jsonToken{'{': jsonObjBegin, '}': jsonObjEnd, '[': jsonArrBegin, ']': jsonArrEnd, ':': jsonColon, ',': jsonComma}
+// jsonTokenNames are what errors call the tokens.
+var jsonTokenNames = [...]string{
+	jsonObjBegin: "T_OBJ_BEGIN", jsonObjEnd: "T_OBJ_END", jsonArrBegin: "T_ARR_BEGIN", jsonArrEnd: "T_ARR_END",
+	jsonString: "T_STRING", jsonNumber: "T_NUMBER", jsonBool: "T_BOOLEAN", jsonNil: "T_NULL",
+	jsonColon: "T_COLON", jsonComma: "T_COMMA", jsonEnd: "T_END",
+}
+
+var jsonSymbols = [256]jsonToken{'{': jsonObjBegin, '}': jsonObjEnd, '[': jsonArrBegin, ']': jsonArrEnd, ':': jsonColon, ',': jsonComma}
 
 type jsonDecoder struct {
 	t     *lua.Thread
 	c     *jsonConfig
+	build builder
 	s     string
 	pos   int
 	start int // of the token
 	tok   jsonToken
-	val   lua.Value
+	text  string    // of a string, maybe a part of s; or what is wrong with an invalid token
+	val   lua.Value // of a number, a boolean or null
 	depth int
 }
 
@@ -44,7 +55,8 @@ func decodeJSON(t *lua.Thread, c *jsonConfig, s string) lua.Value {
 	if len(s) >= 2 && (s[0] == 0 || s[1] == 0) {
 		t.Errorf("JSON parser does not support UTF-16 or UTF-32")
 	}
-	d := jsonDecoder{t: t, c: c, s: s}
+	d := jsonDecoder{t: t, c: c, build: builder{t: t}, s: lua.CString(s)}
+	t.Charge(len(s) >> 8)
 	d.next()
 	v := d.value()
 	d.next()
@@ -54,18 +66,15 @@ func decodeJSON(t *lua.Thread, c *jsonConfig, s string) lua.Value {
 	return v
 }
 
-func (d *jsonDecoder) expected(what string) { d.bad(what, string(d.tok), d.start) }
-
-func (d *jsonDecoder) bad(what, found string, at int) {
-	d.t.Errorf("Expected %s but found %s at character %d", what, found, at+1)
+func (d *jsonDecoder) expected(what string) {
+	d.t.Errorf("Expected %s but found %s at character %d", what, cmp.Or(jsonTokenNames[d.tok], d.text), d.start+1)
 }
 
 // invalid notes a token that is none; who expects something else says so.
-func (d *jsonDecoder) invalid(text string) { d.tok = jsonToken(text) }
+func (d *jsonDecoder) invalid(text string) { d.tok, d.text = jsonInvalid, text }
 
 func (d *jsonDecoder) next() {
-	d.t.Tick()
-	for d.pos < len(d.s) && (d.s[d.pos] == ' ' || d.s[d.pos] == '\t' || d.s[d.pos] == '\n' || d.s[d.pos] == '\r') {
+	for d.pos < len(d.s) && d.s[d.pos] <= ' ' && (d.s[d.pos] == ' ' || d.s[d.pos] == '\t' || d.s[d.pos] == '\n' || d.s[d.pos] == '\r') {
 		d.pos++
 	}
 	d.start = d.pos
@@ -74,7 +83,7 @@ func (d *jsonDecoder) next() {
 		return
 	}
 	c := d.s[d.pos]
-	if tok, ok := jsonSymbols[c]; ok {
+	if tok := jsonSymbols[c]; tok != jsonInvalid {
 		d.tok = tok
 		d.pos++
 		return
@@ -82,7 +91,7 @@ func (d *jsonDecoder) next() {
 	switch {
 	case c == '"':
 		d.str()
-	case c == '-' || c == '+' || isDigit(c):
+	case c == '-' || isDigit(c) || c == '+' && d.c.decodeInvalid:
 		d.number()
 	case strings.HasPrefix(d.s[d.pos:], "true"):
 		d.word(4, jsonBool, lua.Bool(true))
@@ -121,7 +130,23 @@ const (
 // maxNumber is how many bytes of a number are looked at.
 const maxNumber = 512
 
+// beyondJSON reports whether s starts with a number that only strtod reads: hexadecimal,
+// with leading zeros, infinity or NaN.
+func beyondJSON(s string) bool {
+	s = strings.TrimPrefix(s, "-")
+	return len(s) > 1 && (isLetter(s[0]) || s[0] == '0' && (isDigit(s[1]) || s[1]|32 == 'x'))
+}
+
 func (d *jsonDecoder) number() {
+	rest := d.s[d.pos:]
+	if !d.c.decodeInvalid && beyondJSON(rest) {
+		d.invalid("invalid number")
+		return
+	}
+	if n, size := syntax.ShortDecimal(rest); size > 0 && (size == len(rest) || !isLetter(rest[size])) {
+		d.word(size, jsonNumber, lua.Number(n))
+		return
+	}
 	i := d.pos
 	for i < len(d.s) && (isDigit(d.s[i]) || isLetter(d.s[i]) || strings.IndexByte("+-.", d.s[i]) >= 0) {
 		i++
@@ -143,8 +168,7 @@ func (d *jsonDecoder) str() {
 		i++
 	}
 	if i < len(d.s) && d.s[i] == '"' {
-		v := part(d.t, d.s, d.pos+1, i)
-		d.word(i+1-d.pos, jsonString, v)
+		d.tok, d.text, d.pos = jsonString, d.s[d.pos+1:i], i+1
 		return
 	}
 	var b strings.Builder
@@ -152,8 +176,7 @@ func (d *jsonDecoder) str() {
 	for i < len(d.s) {
 		c := d.s[i]
 		if c == '"' {
-			v := d.t.NewString(b.String())
-			d.word(i+1-d.pos, jsonString, v)
+			d.tok, d.text, d.pos = jsonString, b.String(), i+1
 			return
 		}
 		if c != '\\' {
@@ -173,14 +196,14 @@ func (d *jsonDecoder) str() {
 	d.invalid("unexpected end of string")
 }
 
-var jsonUnescapes = map[byte]byte{'"': '"', '\\': '\\', '/': '/', 'b': 8, 't': 9, 'n': 10, 'f': 12, 'r': 13}
+var jsonUnescapes = [256]byte{'"': '"', '\\': '\\', '/': '/', 'b': 8, 't': 9, 'n': 10, 'f': 12, 'r': 13}
 
 // unescape reads one escape at the start of s and returns its length, or what is wrong.
 func unescape(b *strings.Builder, s string) (int, string) {
 	if len(s) < 2 {
 		return 0, "invalid escape code"
 	}
-	if c, ok := jsonUnescapes[s[1]]; ok {
+	if c := jsonUnescapes[s[1]]; c != 0 {
 		b.WriteByte(c)
 		return 2, ""
 	}
@@ -220,70 +243,64 @@ func hex4(s string) (rune, bool) {
 
 // value reads the value that the current token starts.
 func (d *jsonDecoder) value() lua.Value {
+	d.t.Tick()
 	switch d.tok {
-	case jsonString, jsonNumber, jsonBool, jsonNil:
+	case jsonString:
+		return d.t.NewString(strings.Clone(d.text))
+	case jsonNumber, jsonBool, jsonNil:
 		return d.val
 	case jsonObjBegin:
-		return d.nested(d.object)
+		return d.object()
 	case jsonArrBegin:
-		return d.nested(d.array)
+		return d.array()
 	}
 	d.expected("value")
 	return lua.Nil
 }
 
-func (d *jsonDecoder) nested(fill func(tb *lua.Table)) lua.Value {
+// open enters an object or array, and reports whether it has a first item.
+func (d *jsonDecoder) open(end jsonToken) bool {
 	if d.depth++; d.depth > min(d.c.decodeDepth, maxDecodeDepth) {
 		d.t.Errorf("Found too many nested data structures (%d) at character %d", d.depth, d.pos)
 	}
-	tb := d.t.NewTable(0, 0)
-	at := d.t.Keep(tb.Value())
-	fill(tb)
-	d.t.Drop(at)
-	d.depth--
-	return tb.Value()
+	d.next()
+	return d.tok != end
 }
 
-func (d *jsonDecoder) object(tb *lua.Table) {
-	d.next()
-	if d.tok == jsonObjEnd {
-		return
+// more moves on after an item, and reports whether another one follows.
+func (d *jsonDecoder) more(end jsonToken, expected string) bool {
+	if d.next(); d.tok == end {
+		return false
 	}
-	for {
+	if d.tok != jsonComma {
+		d.expected(expected)
+	}
+	d.next()
+	return true
+}
+
+func (d *jsonDecoder) object() lua.Value {
+	var tb draft
+	for ok := d.open(jsonObjEnd); ok; ok = d.more(jsonObjEnd, "comma or object end") {
 		if d.tok != jsonString {
 			d.expected("object key string")
 		}
-		k := d.val
+		k := d.build.key(d.text)
 		if d.next(); d.tok != jsonColon {
 			d.expected("colon")
 		}
 		d.next()
-		d.t.Alloc(tb.Set(k, d.value()))
-		d.next()
-		if d.tok == jsonObjEnd {
-			return
-		}
-		if d.tok != jsonComma {
-			d.expected("comma or object end")
-		}
-		d.next()
+		d.build.set(&tb, k, d.value())
 	}
+	d.depth--
+	return d.build.object(&tb)
 }
 
-func (d *jsonDecoder) array(tb *lua.Table) {
-	d.next()
-	if d.tok == jsonArrEnd {
-		return
+func (d *jsonDecoder) array() lua.Value {
+	var tb draft
+	for ok := d.open(jsonArrEnd); ok; ok = d.more(jsonArrEnd, "comma or array end") {
+		d.build.append(&tb, d.value())
 	}
-	for i := 1; ; i++ {
-		d.t.Alloc(tb.SetInt(i, d.value()))
-		d.next()
-		if d.tok == jsonArrEnd {
-			return
-		}
-		if d.tok != jsonComma {
-			d.expected("comma or array end")
-		}
-		d.next()
-	}
+	d.depth--
+	return d.build.array(&tb)
 }

@@ -9,7 +9,7 @@ import (
 
 const (
 	maxPackNesting   = 16
-	maxUnpackNesting = 200
+	maxUnpackNesting = 4000 // about what the stack of a native function in C has room for
 )
 
 func openCmsgpack(st *lua.State) {
@@ -133,7 +133,7 @@ func (p *packer) table(tb *lua.Table, depth int) {
 }
 
 func msgUnpack(t *lua.Thread, args []lua.Value) []lua.Value {
-	out, _ := unpackMany(t, checkString(t, args, 0), 0, 0)
+	out, _ := unpackMany(t, checkString(t, args, 0), 0, math.MaxInt32)
 	return out
 }
 
@@ -155,7 +155,7 @@ func unpackLimited(t *lua.Thread, args []lua.Value, offset, limit int) []lua.Val
 		t.Errorf("Start offset %d greater than input length %d.", offset, len(s))
 	}
 	decodeAll := limit == 0 && offset == 0
-	if limit == 0 && !decodeAll {
+	if decodeAll {
 		limit = math.MaxInt32
 	}
 	out, pos := unpackMany(t, s, offset, limit)
@@ -171,7 +171,7 @@ func unpackLimited(t *lua.Thread, args []lua.Value, offset, limit int) []lua.Val
 func unpackMany(t *lua.Thread, s string, offset, limit int) ([]lua.Value, int) {
 	u := unpacker{t: t, s: s, pos: offset}
 	var out []lua.Value
-	for u.pos < len(s) && (limit == 0 || len(out) < limit) {
+	for u.pos < len(s) && len(out) < limit {
 		if len(out) >= maxResults {
 			t.Errorf("too many values to unpack")
 		}
@@ -266,9 +266,7 @@ func (u *unpacker) table(n int, pairs bool, depth int) lua.Value {
 		key := u.t.Keep(k)
 		v := u.value(depth + 1)
 		u.t.Drop(key)
-		if k.IsNil() || k.IsNumber() && math.IsNaN(k.Num()) {
-			u.t.Errorf("Bad data format in input.")
-		}
+		checkKey(u.t, k)
 		u.t.Alloc(tb.Set(k, v))
 	}
 	u.t.Drop(at)

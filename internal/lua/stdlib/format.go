@@ -68,8 +68,8 @@ func formatSpec(t *lua.Thread, s string) string {
 func formatOne(t *lua.Thread, args []lua.Value, n int, spec string, verb byte) string {
 	switch verb {
 	case 'c':
-		s, _, _ := strings.Cut(pad(spec, string([]byte{byte(checkInt(t, args, n))})), "\x00")
-		return s
+		flags, width, _ := split(spec)
+		return lua.CString(justify(flags, width, string([]byte{byte(checkInt(t, args, n))})))
 	case 'd', 'i':
 		return formatInt(spec, 'd', int64(checkNumber(t, args, n)))
 	case 'o', 'u', 'x', 'X':
@@ -96,7 +96,7 @@ func formatOne(t *lua.Thread, args []lua.Value, n int, spec string, verb byte) s
 		}
 		return pad(spec, s)
 	}
-	t.Errorf("invalid option '%%%s' to 'format'", strings.Trim(string(rune(verb)), "\x00"))
+	t.Errorf("invalid option '%%%s' to 'format'", lua.CString(string([]byte{verb})))
 	return ""
 }
 
@@ -162,10 +162,15 @@ func formatInt(spec string, verb byte, n int64) string {
 func formatUint(spec string, verb byte, u uint64) string {
 	flags, width, precision := split(spec)
 	prefix := ""
-	if strings.Contains(flags, "#") && u != 0 {
-		prefix = map[byte]string{'x': "0x", 'X': "0X", 'o': "0"}[verb]
+	s := fmt.Sprintf("%"+string(verb), u)
+	switch {
+	case !strings.Contains(flags, "#"):
+	case verb == 'o':
+		return digits(flags, width, precision, "", "0"+strings.TrimPrefix(s, "0"), false)
+	case verb != 'd' && u != 0:
+		prefix = "0" + string(verb)
 	}
-	return digits(flags, width, precision, prefix, fmt.Sprintf("%"+string(verb), u), u == 0)
+	return digits(flags, width, precision, prefix, s, u == 0)
 }
 
 func digits(flags string, width, precision int, prefix, s string, zero bool) string {

@@ -419,12 +419,12 @@ func strGmatch(t *lua.Thread, args []lua.Value) []lua.Value {
 func strGsub(t *lua.Thread, args []lua.Value) []lua.Value {
 	s, p := checkString(t, args, 0), checkString(t, args, 1)
 	repl := arg(args, 2)
+	limit := optInt(t, args, 3, len(s)+1)
 	switch repl.Kind() {
 	case lua.KindString, lua.KindNumber, lua.KindTable, lua.KindFunction:
 	default:
 		t.ArgError(3, "string/function/table expected")
 	}
-	limit := optInt(t, args, 3, len(s)+1)
 	pat, anchored := strings.CutPrefix(p, "^")
 	m := newMatcher(t, s, pat)
 	b := buffer{t: t}

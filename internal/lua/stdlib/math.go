@@ -56,7 +56,7 @@ func mathModf(t *lua.Thread, args []lua.Value) []lua.Value {
 		return t.Return2(lua.Number(n), lua.Number(math.Copysign(0, n)))
 	}
 	i := math.Trunc(n)
-	return t.Return2(lua.Number(i), lua.Number(n-i))
+	return t.Return2(lua.Number(i), lua.Number(math.Copysign(n-i, n)))
 }
 
 // extreme is the argument than which no other is better.

@@ -14,7 +14,8 @@ import "sigrun/internal/lua"
 func Open(st *lua.State, clock func() float64) {
 	g := st.Globals()
 	register(g, baseFunctions)
-	st.Next = pairsStep
+	st.Pairs, st.Ipairs = pairsStep, ipairsStep
+	g.SetString("collectgarbage", lua.NewNative(collectGarbage()))
 	g.SetString("_G", g.Value())
 	g.SetString("_VERSION", lua.String("Lua 5.1"))
 	openString(st)

@@ -40,7 +40,7 @@ func strByte(t *lua.Thread, args []lua.Value) []lua.Value {
 	i := optOffset(t, args, 1, 1)
 	from, to := span(i, optOffset(t, args, 2, i), len(s))
 	if to-from >= maxResults {
-		t.Errorf("string slice too long")
+		t.Errorf("stack overflow (string slice too long)")
 	}
 	out := t.Results(to - from)
 	for k := range out {

@@ -84,7 +84,7 @@ func (l *layout) control(opt byte) {
 }
 
 func structPack(t *lua.Thread, args []lua.Value) []lua.Value {
-	l := layout{t: t, format: checkString(t, args, 0), align: 1}
+	l := layout{t: t, format: lua.CString(checkString(t, args, 0)), align: 1}
 	b := buffer{t: t}
 	n := 1
 	for l.pos < len(l.format) {
@@ -164,7 +164,7 @@ func (l *layout) bits(s string) (v uint64) {
 }
 
 func structUnpack(t *lua.Thread, args []lua.Value) []lua.Value {
-	l := layout{t: t, format: checkString(t, args, 0), align: 1}
+	l := layout{t: t, format: lua.CString(checkString(t, args, 0)), align: 1}
 	data := checkString(t, args, 1)
 	pos := optOffset(t, args, 2, 1) - 1
 	if pos < 0 {
@@ -212,10 +212,10 @@ func structUnpack(t *lua.Thread, args []lua.Value) []lua.Value {
 // sized is the length of "c0": the number before it.
 func (l *layout) sized(out *[]lua.Value, data string, pos int) int {
 	vals := *out
-	if len(vals) == 0 || !vals[len(vals)-1].IsNumber() {
+	n, ok := arg(vals, max(len(vals)-1, 0)).ToNumber()
+	if !ok {
 		l.t.Errorf("format 'c0' needs a previous size")
 	}
-	n := vals[len(vals)-1].Num()
 	*out = vals[:len(vals)-1]
 	if !(n >= 0) || n > float64(len(data)-pos) {
 		l.t.ArgError(2, "data string too short")
@@ -235,7 +235,7 @@ func (l *layout) integer(opt byte, field string) float64 {
 }
 
 func structSize(t *lua.Thread, args []lua.Value) []lua.Value {
-	l := layout{t: t, format: checkString(t, args, 0), align: 1}
+	l := layout{t: t, format: lua.CString(checkString(t, args, 0)), align: 1}
 	pos := 0
 	for l.pos < len(l.format) {
 		opt, size, padding := l.next(pos)
@@ -245,7 +245,7 @@ func structSize(t *lua.Thread, args []lua.Value) []lua.Value {
 		if opt == 'c' && size == 0 {
 			t.ArgError(1, "option 'c0' has no fixed size")
 		}
-		if _, data := structSizes[opt]; !data && opt != 'c' && opt != 'i' && opt != 'I' {
+		if !isLetter(opt) && !isDigit(opt) {
 			l.control(opt)
 		}
 		if pos > math.MaxInt32-padding-size {

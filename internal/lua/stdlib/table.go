@@ -12,8 +12,8 @@ var tableFunctions = map[string]lua.Native{
 }
 
 func tableConcat(t *lua.Thread, args []lua.Value) []lua.Value {
-	tb := checkTable(t, args, 0)
 	sep := optString(t, args, 1, "")
+	tb := checkTable(t, args, 0)
 	i, j := optInt(t, args, 2, 1), optInt(t, args, 3, tb.Len())
 	size := 0
 	for k := i; k <= j; k++ {

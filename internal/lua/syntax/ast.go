@@ -4,7 +4,14 @@
 // walk of it is safe. It knows nothing of values or of running code.
 package syntax
 
-// Function is a function as written. A chunk is a function with "..." and no upvalues.
+// Chunk is a whole source: a function with "..." and no upvalues.
+type Chunk struct {
+	Function
+	Tokens int // how many it has
+	Text   int // bytes of its string constants
+}
+
+// Function is a function as written.
 type Function struct {
 	Line       int // where it is defined; 0 for a chunk
 	Params     int
@@ -15,7 +22,6 @@ type Function struct {
 	Body       []Stmt
 	ParamCells []int // the cell of each parameter, or -1
 	Depth      int   // how deep Body nests, at most
-	Size       int   // bytes of its source
 }
 
 // Upvalue says where a new closure finds a variable that it captures.
@@ -27,11 +33,12 @@ type Upvalue struct {
 
 // Local is a local variable. It lives in a slot, or in a cell if a closure captures it.
 type Local struct {
-	Name     string
-	Slot     int
-	Captured bool
-	Cell     int
-	used     bool
+	Name         string
+	Slot         int
+	Captured     bool
+	Cell         int
+	SetByClosure bool // an inner function assigns to it
+	used         bool
 }
 
 // Expressions. Line is the line that a runtime error reports.
@@ -96,7 +103,10 @@ type (
 )
 
 // TableItem is a field of a constructor; a positional one has no key.
-type TableItem struct{ Key, Value Expr }
+type TableItem struct {
+	Key, Value Expr
+	Line       int
+}
 
 // Statements.
 type (
@@ -133,7 +143,7 @@ type (
 		Var               *Local
 		From, Limit, Step Expr
 		Body              []Stmt
-		Line              int
+		Line, DoLine      int
 	}
 	GenForStmt struct {
 		Vars   []*Local

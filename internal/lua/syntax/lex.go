@@ -84,6 +84,8 @@ type lexer struct {
 	num      float64
 	ahead    bool
 	next     lexed
+	tokens   int // consumed so far
+	text     int // bytes of the strings among them
 }
 
 type lexed struct {
@@ -137,6 +139,9 @@ func (l *lexer) stringText() string {
 
 func (l *lexer) advance() {
 	l.lastLine = l.line
+	if l.tokens++; l.tok == tokString {
+		l.text += len(l.str)
+	}
 	if l.ahead {
 		l.ahead = false
 		l.tok, l.str, l.num, l.line, l.start = l.next.tok, l.next.str, l.next.num, l.next.line, l.next.start
@@ -306,8 +311,6 @@ func (l *lexer) long(level int, what string) string {
 		case c == '\n' || c == '\r':
 			l.newline()
 			b.WriteByte('\n')
-		case c == '[' && level == 0 && l.at(1) == '[':
-			l.fail("nesting of [[...]] is deprecated", "[")
 		case c == ']' && l.at(1) == closing[1] && l.has(len(closing)) && strings.HasPrefix(l.src[l.pos:], closing):
 			l.pos += len(closing)
 			return b.String()

@@ -10,6 +10,9 @@ const spaces = " \t\n\v\f\r"
 
 // ParseNumber reads a whole string as strtod and Lua do: spaces around it, decimal or hexadecimal, and nothing after a zero byte.
 func ParseNumber(s string) (float64, bool) {
+	if n, size := ShortDecimal(s); size > 0 && size == len(s) {
+		return n, true
+	}
 	s, _, _ = strings.Cut(s, "\x00")
 	if s = strings.Trim(s, spaces); s == "" {
 		return 0, false
@@ -59,7 +62,7 @@ func parseHex(digits string, negative bool) (float64, bool) {
 			digits += "p0"
 		}
 		n, err := strconv.ParseFloat("0x"+digits, 64)
-		return signed(n, negative), err == nil
+		return signed(n, negative), err == nil || math.IsInf(n, 0)
 	}
 	n := 0.0
 	for i := range len(digits) {
@@ -70,4 +73,33 @@ func parseHex(digits string, negative bool) (float64, bool) {
 		n = n*16 + float64(d)
 	}
 	return signed(n, negative), true
+}
+
+// ShortDecimal reads a number such as -12.5 from the start of s, and returns its size in
+// bytes. The size is 0 unless there are 1 to 15 digits: up to there the digits and their
+// scale are exact as float64, so one division rounds correctly.
+func ShortDecimal(s string) (n float64, size int) {
+	negative := strings.HasPrefix(s, "-")
+	if negative {
+		size++
+	}
+	var value int64
+	digits, point := 0, -1
+	for ; size < len(s); size++ {
+		if c := s[size]; isDigit(c) {
+			value = value*10 + int64(c-'0')
+			digits++
+		} else if c == '.' && point < 0 {
+			point = digits
+		} else {
+			break
+		}
+	}
+	if digits == 0 || digits > 15 {
+		return 0, 0
+	}
+	if n = float64(value); point >= 0 {
+		n /= math.Pow10(digits - point)
+	}
+	return signed(n, negative), size
 }

@@ -32,7 +32,7 @@ type funcState struct {
 
 // Parse parses a chunk. If more is not nil, src must be empty and more returns the source
 // in parts, the last one empty. An error is an *Error whose text begins with name.
-func Parse(src string, more func() string, name string) (chunk *Function, err error) {
+func Parse(src string, more func() string, name string) (chunk *Chunk, err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			e, ok := r.(*Error)
@@ -42,14 +42,14 @@ func Parse(src string, more func() string, name string) (chunk *Function, err er
 			chunk, err = nil, e
 		}
 	}()
-	chunk = &Function{Vararg: true}
-	ps := &parser{lexer: lexer{src: src, more: more, name: name, line: 1, lastLine: 1}, fn: &funcState{p: chunk}}
+	chunk = &Chunk{Function: Function{Vararg: true}}
+	ps := &parser{lexer: lexer{src: src, more: more, name: name, line: 1, lastLine: 1}, fn: &funcState{p: &chunk.Function}}
 	ps.advance()
 	chunk.Body = ps.block()
 	if ps.tok != tokEOF {
 		ps.expected(tokEOF)
 	}
-	chunk.Size = len(ps.src)
+	chunk.Tokens, chunk.Text = ps.tokens, ps.text
 	return chunk, nil
 }
 
@@ -117,9 +117,9 @@ func (ps *parser) activate(ls ...*Local) {
 
 func (ps *parser) limit(n int, what string) {
 	if ps.fn.p.Line == 0 {
-		ps.fail(fmt.Sprintf("main function has more than %d %s", n, what), ps.tokenText(ps.tok))
+		ps.fail(fmt.Sprintf("main function has more than %d %s", n, what), "")
 	}
-	ps.fail(fmt.Sprintf("function at line %d has more than %d %s", ps.fn.p.Line, n, what), ps.tokenText(ps.tok))
+	ps.fail(fmt.Sprintf("function at line %d has more than %d %s", ps.fn.p.Line, n, what), "")
 }
 
 // scope parses with fn; locals that it declares end with it.
@@ -203,7 +203,7 @@ func (ps *parser) statement() (s Stmt, last bool) {
 		}
 		return &BreakStmt{}, true
 	}
-	return ps.exprStatement(line), false
+	return ps.exprStatement(), false
 }
 
 func (ps *parser) loopBody() []Stmt {
@@ -262,7 +262,7 @@ func (ps *parser) forStatement(line int) (s Stmt) {
 
 func (ps *parser) numericFor(name string, line int) Stmt {
 	ps.advance()
-	s := &NumForStmt{Line: line}
+	s := &NumForStmt{Line: line, Step: ConstExpr{1.0}}
 	s.From = ps.expr()
 	ps.expect(',')
 	s.Limit = ps.expr()
@@ -270,6 +270,7 @@ func (ps *parser) numericFor(name string, line int) Stmt {
 		s.Step = ps.expr()
 	}
 	ps.expect(tokDo)
+	s.DoLine = ps.lastLine
 	s.Var = ps.declare(name)
 	ps.activate(s.Var)
 	s.Body = ps.loopBody()
@@ -312,7 +313,7 @@ func (ps *parser) functionStatement(line int) Stmt {
 			break
 		}
 	}
-	return &AssignStmt{[]Expr{target}, []Expr{ps.functionBody(method, line)}, line}
+	return &AssignStmt{[]Expr{ps.target(target)}, []Expr{ps.functionBody(method, line)}, line}
 }
 
 func (ps *parser) localStatement(line int) Stmt {
@@ -334,34 +335,40 @@ func (ps *parser) localStatement(line int) Stmt {
 	return s
 }
 
-func (ps *parser) exprStatement(line int) Stmt {
+func (ps *parser) exprStatement() Stmt {
 	e := ps.suffixed()
 	switch e.(type) {
 	case *CallExpr, *MethodExpr:
 		return &CallStmt{e}
 	}
-	targets := []Expr{e}
+	targets := []Expr{ps.target(e)}
 	for ps.accept(',') {
-		targets = append(targets, ps.suffixed())
+		targets = append(targets, ps.target(ps.suffixed()))
 		if len(targets) > maxNesting {
-			ps.limit(maxNesting, "variable names")
-		}
-	}
-	for _, t := range targets {
-		switch t.(type) {
-		case *LocalExpr, *UpvalueExpr, *GlobalExpr, *IndexExpr:
-		default:
-			ps.failHere("syntax error")
+			ps.limit(maxNesting, "variables in assignment")
 		}
 	}
 	ps.expect('=')
-	return &AssignStmt{targets, ps.exprList(), line}
+	values := ps.exprList()
+	return &AssignStmt{targets, values, ps.lastLine}
+}
+
+// target checks that e can be assigned to, and notes that it is.
+func (ps *parser) target(e Expr) Expr {
+	switch e := e.(type) {
+	case *UpvalueExpr:
+		ps.fn.p.Upvalues[e.Index].Local.SetByClosure = true
+	case *LocalExpr, *GlobalExpr, *IndexExpr:
+	default:
+		ps.failHere("syntax error")
+	}
+	return e
 }
 
 func (ps *parser) functionBody(method bool, line int) *FunctionExpr {
 	f := &funcState{parent: ps.fn, p: &Function{Line: line}}
 	ps.fn = f
-	links, start := ps.links, ps.pos
+	links := ps.links
 	if method {
 		ps.activate(ps.declare("self"))
 	}
@@ -393,7 +400,6 @@ func (ps *parser) functionBody(method bool, line int) *FunctionExpr {
 	for _, l := range params {
 		f.p.ParamCells = append(f.p.ParamCells, l.Cell)
 	}
-	f.p.Size = ps.pos - start
 	ps.fn, ps.links = f.parent, links
 	ps.addLinks(f.most)
 	return &FunctionExpr{f.p}

@@ -4,6 +4,7 @@ func (ps *parser) exprList() []Expr {
 	r := ps.beginRow()
 	out := []Expr{ps.expr()}
 	for ps.item(&r); ps.accept(','); ps.item(&r) {
+		readAt(out[len(out)-1], ps.lastLine)
 		out = append(out, ps.expr())
 	}
 	ps.endRow(r)
@@ -38,7 +39,9 @@ func (ps *parser) binary(limit int) Expr {
 		}
 		ps.link(links)
 		ps.advance()
-		left = makeBinary(op, left, ps.binary(p[1]), ps.lastLine)
+		readAt(left, ps.lastLine)
+		right := ps.binary(p[1])
+		left = makeBinary(op, left, right, ps.lastLine)
 	}
 }
 
@@ -103,9 +106,8 @@ func (ps *parser) simple() Expr {
 	case '{':
 		return ps.table()
 	case tokFunction:
-		line := ps.line
 		ps.advance()
-		return ps.functionBody(false, line)
+		return ps.functionBody(false, ps.line)
 	default:
 		return ps.suffixed()
 	}
@@ -120,6 +122,7 @@ func (ps *parser) primary() Expr {
 		ps.advance()
 		e := ps.expr()
 		ps.close(')', '(', line)
+		readAt(e, ps.lastLine)
 		return &ParenExpr{e}
 	case tokName:
 		return ps.variable(ps.nameToken())
@@ -178,6 +181,7 @@ func (ps *parser) args() []Expr {
 		}
 		list := ps.exprList()
 		ps.close(')', '(', line)
+		readAt(list[len(list)-1], ps.lastLine)
 		return list
 	}
 	ps.failHere("function arguments expected")
@@ -194,17 +198,19 @@ func (ps *parser) table() Expr {
 		case ps.tok == tokName && ps.peek() == '=':
 			k := ConstExpr{ps.nameToken()}
 			ps.expect('=')
-			t.Items = append(t.Items, TableItem{k, ps.expr()})
+			v := ps.expr()
+			t.Items = append(t.Items, TableItem{k, v, ps.lastLine})
 			t.Hash++
 		case ps.tok == '[':
 			ps.advance()
 			k := ps.expr()
 			ps.expect(']')
 			ps.expect('=')
-			t.Items = append(t.Items, TableItem{k, ps.expr()})
+			v := ps.expr()
+			t.Items = append(t.Items, TableItem{k, v, ps.lastLine})
 			t.Hash++
 		default:
-			t.Items = append(t.Items, TableItem{nil, ps.expr()})
+			t.Items = append(t.Items, TableItem{Value: ps.expr()})
 			t.Array++
 		}
 		if !ps.accept(',') && !ps.accept(';') {
@@ -214,5 +220,19 @@ func (ps *parser) table() Expr {
 	}
 	ps.endRow(r)
 	ps.close('}', '{', line)
+	if n := len(t.Items); n > 0 && t.Items[n-1].Key == nil {
+		readAt(t.Items[n-1].Value, ps.lastLine)
+	}
 	return t
+}
+
+// readAt moves the read of a global or a field to a later line. C Lua compiles such a read
+// only after the token that follows it, and its errors report the line of that token.
+func readAt(e Expr, line int) {
+	switch e := e.(type) {
+	case *GlobalExpr:
+		e.Line = line
+	case *IndexExpr:
+		e.Line = line
+	}
 }

@@ -535,3 +535,226 @@ for i = 1, 10001 do coroutine.wrap(function() end) end return 1
 local c = coroutine.create(function(a, b) return a + b end) return {coroutine.status(c), select(2, coroutine.resume(c, 1, 2)), coroutine.status(c)}
 return {string.rep('(', 100):find('%b()'), ('aXb'):find('%u'), ('a_b'):gsub('%_', '.'), ('x-y'):match('[%-x]+')}
 local t = {} for i = 1, 3 do t = {map = {a = t, b = {set = {x = true}}}} end return t
+-- long brackets
+return [[a [[ b]]
+--[[ x [[ y ]] return 1
+return [=[a [=[ b ]] ]=]
+return [[a [[ b]] c]]
+return [[[[]]
+-- constructors store positional items in batches of 50
+return ({'x',[1]='y'})[1]
+return ({[1]='y','x'})[1]
+return {'a','b',[2]='c',[3]='d',(function() return 'e' end)()}
+return tostring(({nil,[1]='y'})[1])
+local r = {} for n = 48, 52 do local t = loadstring('return {' .. ('"p",'):rep(n) .. '[1]="k",[' .. n .. ']="k"}')() r[#r+1] = t[1] .. t[n] end return r
+return #{1,2,nil,4,x=1,nil}
+local r = {} for k in pairs({10,20,[5]=1,a=1,[3]=2,b=2,unpack({1,2})}) do r[#r+1] = k end return r
+-- error values
+error({err=5})
+error({err=5.5})
+error({err=true})
+error({err={}})
+error({})
+error({err='a', source='s', line=7})
+error({err=''})
+error({err='-X y'})
+error({err='a\r\nb'})
+error(setmetatable({}, {__tostring=function() return 'x' end}))
+error(true)
+error(5, 0)
+error(cjson.null)
+error('x', 2)
+return {err=5}
+return {ok=5}
+return {err=''}
+return {err='-X y'}
+return {double='1.5'}
+return {big_number=5}
+return setmetatable({}, {__index={err='MY meta'}})
+return {pcall(error, {err=5})}
+return {pcall(error, 5)}
+return {pcall(assert, false, 5)}
+return {pcall(assert, false, {})}
+return {pcall(assert, false, 'a\0b')}
+-- the API converts its arguments
+return redis.log(3.14, 'x')
+return redis.log(-0.5, 'x')
+return redis.log('0', 'x')
+return redis.log(4, 'x')
+return redis.log(0, {}, nil, 'x')
+return redis.setresp(2.5)
+return redis.setresp('3')
+return redis.set_repl(1.5)
+return redis.set_repl('x')
+return redis.set_repl(-0.5)
+return redis.error_reply(5)
+return redis.status_reply(5)
+return redis.error_reply('A b\r\n')
+return redis.error_reply('\r\nb\r\n')
+return redis.error_reply(' a')
+return redis.acl_check_cmd('get')
+return redis.acl_check_cmd(5)
+return redis.call('echo', 1e19)
+return redis.call('echo', 0.1+0.2)
+return _G[{}]
+return _G[5]
+return _G[nil]
+return redis.nope
+return getmetatable(_G).__index()
+-- names in errors
+local a return (a) + 1
+local a return 1 + ((a))
+local a = {} return (a.b).c
+local a = {} return (a.b)()
+local a = {} return a[('b')].c
+local a return (a) .. 'x'
+local a return 'x' .. ('y' .. a)
+local a return #(a)
+local a return -(a)
+local a return (function() return (a).x end)()
+local a; (a).x = 1
+local a return (a):m()
+return (string.rep)()
+local a, b return (a or b).x
+local a, b = 1 return (a and b).x
+local a = {} return (a.x or a.y).z
+local a = {} return (a.x and a.y) + 1
+local a return (true and a).x
+local a return (1 and a).x
+local a return (nil or a).x
+local a return (false or a).x
+local a return (a or nil).x
+local a return (a or {}) + 1
+local a = {} return a[1].x
+local a = setmetatable({}, {__index=5}) return a.x
+local a = setmetatable({}, {__newindex=5}) a.x = 1
+local a = setmetatable({}, {__add=5}) return a + 1
+local a = setmetatable({}, {__concat=5}) return a .. 1
+local a = setmetatable({}, {__call=5}) return a()
+local a = setmetatable({}, {__index=string.rep}) return a.x
+local a = setmetatable({}, {__add=string.rep}) return a + 1
+local a = setmetatable({}, {__concat=function() return {} end}) return 'x' .. a .. 'y'
+for k in 5 do end
+for k in next, 5 do end
+for k in string.rep do end
+for k in ipairs({}), 5, 0 do end
+return {} < coroutine.create(function() end)
+local a = {} return a['x\0y'].z
+-- order of evaluation
+local a = 1 local function f() a = 10 return 1 end return a + f()
+local a = 1 local function f() a = 10 return 1 end return (a) + f()
+local a = 1 local function f() a = 10 return 5 end return tostring(a < f())
+local a = 1 local function f() a = 10 return 10 end return tostring(a == f())
+local a = 1 local function f() a = 10 return 1 end return a .. f()
+local t = {1} local function f() t = {2} return 1 end return t[f()]
+local t, i = {0, 0}, 1 local function f() i = 2 return 7 end t[i] = f() return t
+local t = {0} local function f() t = {1} return 7 end t[1] = f() return t
+local t, i = {0, 0}, 1 local function f() i = 2 return 7 end local x t[i], x = f(), 1 return t
+local t, i = {0, 0}, 1 local function f() return i end t[i], i = 5, 2 return t
+local i = 1 local function f() i = 2 return 7 end return {[i] = f()}
+local a a, a = 1, 2 return a
+local n = 0 local function f() n = n + 1 return 1 end pcall(function() for i = {}, f(), f() do end end) return n
+local r = {} for i = 0.1, 2 do r[#r+1] = ('%.17g'):format(i) end return r
+local n = 0 for i = 1, 2, math.huge do n = n + 1 end return n
+local n = 0 for i = 2, 1, 0 do n = n + 1 if n > 3 then break end end return n
+local r = {} for i = '1', '3' do r[i] = type(i) i = 7 end return r
+local r = {} for i = 3, 0.5, -1 do r[#r+1] = i end for i = -3, -0.5 do r[#r+1] = i end return r
+local n = 0 for i = 1, 0/0 do n = n + 1 end for i = 1, math.huge do n = n + 1 if i == 3 then break end end return n
+local r = {} for i = 1, 3 do r[i] = function() return i end end return {r[1](), r[3]()}
+return {tostring(5 % 0 ~= 5 % 0), -5 % 3, 5 % -3, tostring(5.5 % 2), tostring((2^53 - 1) % 10), tostring(2^60 % 7)}
+-- syntax errors
+return select(2, loadstring('local a' .. (',a'):rep(200)))
+return select(2, loadstring('(a), b = 1'))
+return select(2, loadstring('a, f(), c = 1'))
+return select(2, loadstring('a.b'))
+return select(2, loadstring('return {a b}'))
+return select(2, loadstring('x = 1;;'))
+return select(2, loadstring('return 1..2'))
+return select(2, loadstring('\27Lua'))
+return select(2, loadstring('return "\\300"'))
+return select(2, loadstring('function a:b.c() end'))
+return select(2, loadstring('return function\n(\n) x = 1'))
+return select(2, pcall(loadstring('local a\na.x =\n1\n+\n2', '=c')))
+return select(2, pcall(loadstring('x =\n1', '=c')))
+return select(2, pcall(loadstring('local a, b\na.x, b =\n1,\n2', '=c')))
+return select(2, pcall(loadstring('local a\nfunction a.x()\nend', '=c')))
+return select(2, pcall(loadstring('local a\nreturn {\n1,\n[a] = 1\n}', '=c')))
+return select(2, pcall(loadstring('for i = 1,\n{}\ndo\nend', '=c')))
+return select(2, pcall(loadstring('local a\nreturn a\n:m(\n1)', '=c')))
+return select(2, pcall(loadstring('local a\nreturn type(\na.x\n)', '=c')))
+return select(2, pcall(loadstring('return type(\nnope\n)', '=c')))
+return select(2, pcall(loadstring('return type(\nnope,\n1)', '=c')))
+return select(2, pcall(loadstring('return {\n1,\nnope\n}', '=c')))
+return select(2, pcall(loadstring('local a = {}\nreturn a\n.b\n.c\n.d', '=c')))
+return select(2, pcall(loadstring('error("x") --' .. ('a'):rep(80))))
+return select(2, loadstring('?' .. ('a'):rep(80)))
+return select(2, loadstring('?', '@' .. ('ab'):rep(50)))
+return select(2, loadstring('?', '=' .. ('ab'):rep(50)))
+return select(2, pcall(loadstring('error("x")', '@' .. ('ab'):rep(50))))
+loadstring('error("x")')()
+loadstring('error("x")', '=c')()
+-- base library
+return type(tostring(setmetatable({}, {__tostring=function() return 5 end})))
+return type(tostring(setmetatable({}, {__tostring=function() end})))
+return select('#x', 1, 2)
+return select('#', ipairs({})({}, 0))
+return tostring(pairs({}) == next)
+return {collectgarbage('setpause', 100), collectgarbage('setpause', 200), collectgarbage('setstepmul', 200)}
+return {xpcall(function() error('a') end, function(e) return e, 2 end)}
+return {pcall(function() coroutine.wrap(function() error(5, 0) end)() end)}
+local function f(...) local a, b = ... return b, a end return {f(1, 2, 3)}
+local function f(a, b, c) return type(c) end local function g(n) if n > 0 then return (g(n-1)) .. '' end return f(1) end for i = 1, 300 do g(i) end return 1
+return {unpack({1,2,3}, -1, 1)}
+local t = {1,2,3} table.foreach(t, function(k) t[k] = nil end) return #t
+return table.concat(5, {})
+local t = setmetatable({}, {__newindex=function() end}) t[nil] = 1
+return {string.byte('abc', -10)}
+return {string.byte('abc', 0)}
+return string.byte(('a'):rep(9000), 1, -1)
+return string.format('%5s|%-5s|%.1s|%05s|%c', 1, 2, 34, 'a', 65)
+return string.format('%.0c|%#.3o|%#.0o|%#x|%+u|% d|%#g|%#.0f', 65, 8, 0, 0, 1, 1, 1, 1)
+return string.format('%\200', 1)
+return string.format('%g|%g|%g|%.20g', 1e5, 1e6, 1e-5, 0.1)
+return string.format('%s', {})
+return {string.find('abc', '', 10)}
+return {string.gsub('abc', '', '-')}
+return {string.gsub('abc', 'b', true, 'x')}
+return {string.find('a]b', '[]]'), string.find('a-b', '[a-]+'), string.find('a^', '[%^]')}
+return {tostring('a' < 'B'), tostring('a\0b' < 'a\0c'), tostring('\200' < 'a')}
+return {tostring(select(2, math.modf(-3))), tostring(math.ceil(-0.5)), tostring(1e15), tostring(2^63)}
+return bit.band(1, {}, 'x')
+return bit.tohex(255, nil)
+-- cjson
+return cjson.decode('[01, +1, 0x10, 1., 1e2, -2, 12345678901234567]')
+return cjson.encode(cjson.decode('[-0, 0.1, 1.5e300, -1.25, 123456789.12345, 1E-2]'))
+return cjson.decode('[.5]')
+return cjson.decode('[1e]')
+return cjson.decode('[-]')
+return cjson.decode('[1.2.3]')
+return cjson.decode('[12abc]')
+return cjson.decode('[+]')
+return cjson.decode('"ab\0c"')
+return cjson.decode('"a\\n\0c"')
+return cjson.decode('[1]\0x')
+return cjson.decode('[1,\0]')
+return cjson.decode('{"a":1,}')
+local c = cjson.new() c.decode_invalid_numbers(false) local r = {} for _, s in ipairs({'01', '+1', '0x1', '-inf', 'nan', '-01', '1.', '-.5'}) do r[#r+1] = tostring(select(2, pcall(c.decode, s))) end return r
+local t = cjson.decode('[1,2,3,4,5]') t[8] = 1 return #t
+return cjson.encode(cjson.decode('[{"id":1,"name":"a","tags":[],"x":null,"yy":true},{"id":2,"name":"b","tags":[1],"x":1,"yy":2},{"id":1,"id":2},{"id":3,"id":4},{"id":5,"name":6}]'))
+return cjson.encode({[true]=1})
+return cjson.encode({[1.5]=1})
+local c = cjson.new() c.encode_invalid_numbers('null') return {c.encode_invalid_numbers(), c.encode(1/0)}
+return cjson.new().encode_keep_buffer(5)
+return cjson.new().encode_keep_buffer({})
+return cjson.new().encode_sparse_array(true, -1)
+return type(cjson.decode_array_with_array_mt)
+return #cjson.null
+-- cmsgpack and struct
+return cmsgpack.unpack('\129\192\1')
+return type(cmsgpack.unpack(('\145'):rep(300) .. '\1'))
+return {cmsgpack.unpack_limit('\1\2\3', 0, 1)}
+return struct.pack('b\0b', 1, 2)
+return struct.pack('=b', 1)
+return {struct.unpack('c1c0', '2abc')}
+return struct.size('z')
+return struct.pack('i16', -1)

@@ -1,0 +1,238 @@
+package lua
+
+import "fmt"
+
+// Errorf raises a text, with the position of the calling Lua code before it.
+func (t *Thread) Errorf(format string, args ...any) {
+	t.Raise(t.NewString(t.where() + fmt.Sprintf(format, args...)))
+}
+
+func (f *frame) fail(s *site, format string, args ...any) {
+	f.site, f.t.bare = s, false
+	f.t.Errorf(format, args...)
+}
+
+// typeFail is an operation on a value of the wrong type, with the name of it if it has one.
+func (f *frame) typeFail(s *site, what string, v Value) {
+	if s.kind != "" {
+		f.fail(s, "attempt to %s %s '%s' (a %s value)", what, s.kind, s.name, v.TypeName())
+	}
+	f.fail(s, "attempt to %s a %s value", what, v.TypeName())
+}
+
+// frameAt returns the frame for calls of that depth.
+func (t *Thread) frameAt(depth int) *frame {
+	if depth < len(t.frames) {
+		return t.frames[depth]
+	}
+	f := &frame{t: t}
+	t.frames = append(t.frames, f)
+	return f
+}
+
+// grow makes room for at least n more values above top.
+func (t *Thread) grow(n int) {
+	need := t.top + n
+	if need > maxStack {
+		t.Errorf("stack overflow")
+	}
+	size := len(t.stack) * 2
+	for size < need {
+		size *= 2
+	}
+	t.Alloc((size - len(t.stack)) * valueBytes)
+	grown := make([]Value, size)
+	copy(grown, t.stack[:t.top])
+	t.stack = grown
+	for i := 1; i <= t.depth; i++ {
+		f := t.frames[i]
+		f.regs = grown[f.base : f.base+len(f.regs)]
+	}
+}
+
+// push reserves n values above top and returns where they start.
+func (t *Thread) push(n int) int {
+	if t.top+n > len(t.stack) {
+		t.grow(n)
+	}
+	base := t.top
+	t.top += n
+	return base
+}
+
+// Keep has v count as reachable until Drop is called with the result, or an error has
+// ended the native function that called it.
+func (t *Thread) Keep(v Value) int {
+	at := t.push(1)
+	t.stack[at] = v
+	return at
+}
+
+// Kept returns the values that were kept from at on. They are valid until the next Keep or call.
+func (t *Thread) Kept(at int) []Value { return t.stack[at:t.top] }
+
+// Drop ends what Keep began, and all that was kept after it.
+func (t *Thread) Drop(at int) { t.top = at }
+
+// invoke calls what lies in fv with the n arguments from base on, which are the topmost of the stack. They are gone when it
+// returns; the results are valid until the next call.
+func (t *Thread) invoke(fv Value, base, n int) []Value {
+	if fv.o == nil || fv.o.kind != KindFunction {
+		h := t.Metamethod(fv, "__call")
+		if !h.IsFunction() {
+			t.notCallable(fv)
+		}
+		t.push(1)
+		copy(t.stack[base+1:base+1+n], t.stack[base:base+n])
+		t.stack[base] = fv
+		fv, n = h, n+1
+	}
+	fn := fv.o.fn
+	if fn.native == nil {
+		return t.callLua(fn, base, n)
+	}
+	t.bare = false
+	t.budget--
+	ret := fn.native(t, t.stack[base:base+n:base+n])
+	t.top = base
+	return ret
+}
+
+func (t *Thread) notCallable(v Value) {
+	if f := t.caller(); f != nil && f.site != nil && f.site.call && !t.bare {
+		f.typeFail(f.site, "call", v)
+	}
+	t.Errorf("attempt to call a %s value", v.TypeName())
+}
+
+// callLua runs a Lua function whose n arguments lie at base, and what it calls at its very end.
+func (t *Thread) callLua(fn *Function, base, n int) []Value {
+	if t.depth >= maxDepth {
+		t.Errorf("stack overflow")
+	}
+	f := t.frameAt(t.depth + 1)
+	f.tails, f.outer, t.bare = 0, t.bare, false
+	if t.budget -= fn.proto.cost; t.budget < 0 {
+		t.check()
+	}
+	for start := base; ; f.tails++ {
+		t.prepare(f, fn, base, n)
+		t.depth++
+		p := fn.proto
+		var sig signal
+		for _, s := range p.body {
+			if sig = s(f); sig != next {
+				break
+			}
+		}
+		t.depth--
+		if sig != tailCall {
+			if sig == next {
+				f.ret = nil
+			}
+			t.top = start
+			clear(f.regs) // what nobody can reach any more must not stay
+			ret := f.ret
+			f.fn, f.cells, f.varargs, f.ret = nil, nil, nil, nil
+			return ret
+		}
+		// A tail call: its arguments take the place of this activation.
+		fv, args := f.tail, f.ret
+		if t.budget -= fv.o.fn.proto.cost; t.budget < 0 {
+			t.check()
+		}
+		f.tail = Nil
+		t.top = start
+		base, n = t.push(len(args)), len(args)
+		copy(t.stack[base:], args)
+		fn = fv.o.fn
+	}
+}
+
+// prepare lays out the registers of an activation whose n arguments lie at base.
+func (t *Thread) prepare(f *frame, fn *Function, base, n int) {
+	p := fn.proto
+	f.varargs = nil
+	if p.vararg && n > p.params {
+		from := base
+		base = t.push(p.params)
+		copy(t.stack[base:], t.stack[from:from+p.params])
+		f.varargs = t.stack[from+p.params : from+n]
+		n = p.params
+	}
+	for i := n; i < p.params; i++ {
+		if base+i >= len(t.stack) {
+			t.grow(p.params)
+		}
+		t.stack[base+i] = Nil
+	}
+	top := base + max(p.slots, p.params)
+	if top > len(t.stack) { // top is still above the arguments, which have to come along
+		t.grow(top - t.top)
+	}
+	t.top = top
+	f.fn, f.base, f.regs, f.site = fn, base, t.stack[base:t.top], nil
+	if p.cells > 0 {
+		f.cells = make([]*cell, p.cells)
+		for i, c := range p.argCell {
+			if c >= 0 {
+				f.cells[c] = &cell{f.regs[i]}
+			}
+		}
+		t.Alloc(p.cells * 32)
+	}
+}
+
+// Call calls a function from native code. The results are valid until the next call.
+func (t *Thread) Call(fn Value, args ...Value) []Value {
+	if t.native++; t.native >= maxNative {
+		t.native--
+		t.Errorf("C stack overflow")
+	}
+	base := t.push(len(args))
+	copy(t.stack[base:], args)
+	if fn.IsFunction() && fn.o.fn.native != nil {
+		t.bare = true
+		ret := fn.o.fn.native(t, t.stack[base:base+len(args):base+len(args)])
+		t.top, t.bare = base, false
+		t.native--
+		return ret
+	}
+	t.bare = true
+	ret := t.invoke(fn, base, len(args))
+	t.bare = false
+	t.native--
+	return ret
+}
+
+// callMeta calls a metamethod: for errors it was called by Lua code.
+func (t *Thread) callMeta(fn Value, args ...Value) []Value {
+	if t.native++; t.native >= maxNative {
+		t.native--
+		t.Errorf("C stack overflow")
+	}
+	base := t.push(len(args))
+	copy(t.stack[base:], args)
+	ret := t.invoke(fn, base, len(args))
+	t.native--
+	return ret
+}
+
+// PCall calls a function and catches what it raises. The results are valid until the next call.
+func (t *Thread) PCall(fn Value, args ...Value) (ret []Value, err *Error) {
+	depth, top, native, held := t.depth, t.top, t.native, t.held
+	defer func() {
+		if r := recover(); r != nil {
+			e, ok := r.(*Error)
+			if !ok {
+				panic(r)
+			}
+			t.depth, t.top, t.native, t.held, t.bare = depth, top, native, held, false
+			if e.fatal && (native > 0 || depth > 0) {
+				panic(e)
+			}
+			ret, err = nil, e
+		}
+	}()
+	return t.Call(fn, args...), nil
+}

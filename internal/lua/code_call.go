@@ -1,0 +1,104 @@
+package lua
+
+// list is a list of expressions. The last one may give any number of values.
+type list struct {
+	fixed []operand
+	rest  multi // or nil
+}
+
+// push evaluates the list onto the stack, and returns where it starts and how long it is.
+func (l *list) push(f *frame) (base, n int) {
+	t := f.t
+	base = t.push(len(l.fixed))
+	for i := range l.fixed {
+		v := l.fixed[i].get(f) // may move the stack
+		t.stack[base+i] = v
+	}
+	if l.rest == nil {
+		return base, len(l.fixed)
+	}
+	more := l.rest(f)
+	at := t.push(len(more))
+	copy(t.stack[at:], more)
+	return base, len(l.fixed) + len(more)
+}
+
+// call is the call of a function or of a method.
+type call struct {
+	target operand // the function, or the object of a method
+	method *field  // or nil
+	args   list
+	at     *site
+}
+
+// push evaluates the function and its n arguments, which it leaves on top of the stack.
+func (c *call) push(f *frame) (fn Value, base, n int) {
+	fn = c.target.get(f)
+	base = f.t.top
+	if c.method != nil {
+		f.t.Keep(fn)
+		fn = c.method.get(f, fn)
+	}
+	c.args.push(f)
+	f.site = c.at
+	return fn, base, f.t.top - base
+}
+
+func (c *call) results(f *frame) []Value { return f.t.invoke(c.push(f)) }
+
+func (c *call) value(f *frame) Value { return first(f.t.invoke(c.push(f))) }
+
+func (c *call) statement(f *frame) signal {
+	f.t.invoke(c.push(f))
+	return next
+}
+
+// tail hands the call of a Lua function to callLua, which reuses the activation.
+func (c *call) tail(f *frame) signal {
+	fn, base, n := c.push(f)
+	if !fn.IsFunction() || fn.IsNative() {
+		f.ret = f.t.invoke(fn, base, n)
+		return returned
+	}
+	f.tail, f.ret = fn, f.t.stack[base:base+n]
+	return tailCall
+}
+
+func genReturn(l *list) exec {
+	if len(l.fixed) == 1 && l.rest == nil {
+		val := &l.fixed[0]
+		return func(f *frame) signal {
+			f.one[0] = val.get(f)
+			f.ret = f.one[:]
+			return returned
+		}
+	}
+	return func(f *frame) signal {
+		base, n := l.push(f)
+		f.ret = f.t.stack[base : base+n]
+		return returned
+	}
+}
+
+// closure makes a function of p inside the running function f.
+func (p *proto) closure(f *frame) Value {
+	fn := p.function(f.fn.env)
+	if len(p.ups) > 0 {
+		fn.up = make([]*cell, len(p.ups))
+		for i, u := range p.ups {
+			if u.FromLocal {
+				fn.up[i] = f.cells[u.Local.Cell]
+			} else {
+				fn.up[i] = f.fn.up[u.Index]
+			}
+		}
+	}
+	f.t.Alloc(functionBytes + 8*len(p.ups))
+	return Value{o: &fn.self}
+}
+
+func (p *proto) function(env *Table) *Function {
+	fn := &Function{proto: p, env: env}
+	fn.self = object{kind: KindFunction, fn: fn}
+	return fn
+}

@@ -1,0 +1,151 @@
+package lua
+
+// field is an access with a constant name, such as t.name or a global. It remembers the
+// node in which it last found the name (an inline cache): the same code mostly meets the
+// same table, or tables that were built alike.
+type field struct {
+	name Value
+	at   *site
+	node int
+	key  *object // the key of that node, a string equal to name
+}
+
+func newField(name string, at *site) *field {
+	v := Constant(name)
+	return &field{name: v, at: at, key: v.o}
+}
+
+// cached returns the field's place in tb if it is where it was last time, else nil.
+func (c *field) cached(tb *Table) *Value {
+	if uint(c.node) < uint(len(tb.nodes)) && tb.nodes[c.node].key.o == c.key {
+		return &tb.nodes[c.node].val
+	}
+	return nil
+}
+
+// find returns the field's place in tb, or nil.
+func (c *field) find(tb *Table) *Value {
+	i := tb.stringNode(c.name.o)
+	if i < 0 {
+		return nil
+	}
+	c.node, c.key = i, tb.nodes[i].key.o
+	return &tb.nodes[i].val
+}
+
+func (c *field) get(f *frame, obj Value) Value {
+	if tb := obj.Table(); tb != nil {
+		p := c.cached(tb)
+		if p == nil {
+			p = c.find(tb)
+		}
+		if p != nil && p.o != nil {
+			return *p
+		}
+	}
+	return f.index(obj, c.name, c.at)
+}
+
+func (c *field) set(f *frame, obj, v Value) {
+	if tb := obj.Table(); tb != nil && !tb.readonly {
+		p := c.cached(tb)
+		if p == nil {
+			p = c.find(tb)
+		}
+		if p != nil && p.o != nil {
+			*p = v
+			return
+		}
+	}
+	f.setIndex(obj, c.name, v, c.at)
+}
+
+func (c *field) global(f *frame) Value { return c.get(f, f.t.envOf(f.fn).Value()) }
+
+func (c *field) setGlobal(f *frame, v Value) { c.set(f, f.t.envOf(f.fn).Value(), v) }
+
+func genField(obj *operand, c *field) eval {
+	return func(f *frame) Value { return c.get(f, obj.get(f)) }
+}
+
+// genIndex makes x[y].
+func genIndex(b *binary) eval {
+	return func(f *frame) Value {
+		obj, k := b.x.get(f), b.y.get(f)
+		if tb := obj.Table(); tb != nil {
+			if p := tb.element(k); p != nil && p.o != nil {
+				return *p
+			}
+		}
+		return f.index(obj, k, b.atX)
+	}
+}
+
+// constructor is a table constructor.
+type constructor struct {
+	items       []item
+	rest        multi // the last item if it gives any number of values
+	array, hash int   // the sizes that the table starts with
+	at          *site
+}
+
+// item is [x] = y, or only y.
+type item struct {
+	binary
+	keyed bool
+}
+
+// batch is how many positional items C Lua collects before it stores them. Those that still
+// wait will overwrite a keyed item: {'x', [1] = 'y'} holds 'x'.
+const batch = 50
+
+func (c *constructor) build(f *frame) Value {
+	t := f.t
+	f.site = c.at
+	tb := t.NewTable(c.array, c.hash)
+	at := t.Keep(tb.Value())
+	n := 0
+	for i := range c.items {
+		it := &c.items[i]
+		if !it.keyed {
+			n++
+			f.rawSet(tb, Number(float64(n)), it.y.get(f), c.at)
+			continue
+		}
+		k, v := it.x.get(f), it.y.get(f)
+		if waits := tb.element(k) != nil && int(k.n) > n-n%batch && int(k.n) <= n; !waits {
+			f.rawSet(tb, k, v, it.atX)
+		}
+	}
+	if c.rest != nil {
+		more := c.rest(f)
+		if n+len(more) > len(tb.array) {
+			t.Alloc(len(more) * valueBytes)
+			tb.resize(n+len(more), len(tb.nodes))
+		}
+		copy(tb.array[n:], more)
+	}
+	t.Drop(at)
+	return tb.Value()
+}
+
+// argTable holds what came for "...", and its number as n.
+func (f *frame) argTable() Value {
+	tb := f.t.NewTable(len(f.varargs), 1)
+	for i, v := range f.varargs {
+		tb.SetInt(i+1, v)
+	}
+	tb.SetString("n", Number(float64(len(f.varargs))))
+	return tb.Value()
+}
+
+// roundSize is the precision that sizes of constructors have in Lua 5.1: three bits and an exponent.
+func roundSize(n int) int {
+	e := 0
+	x := n
+	for x >= 16 {
+		x = (x + 1) >> 1
+		e++
+	}
+	return x << e
+}

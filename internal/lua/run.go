@@ -1,0 +1,25 @@
+package lua
+
+// Run calls a function from outside with nothing else running, and puts the state in order afterwards. The results are
+// valid until the next call. The State keeps them alive until then, unless the caller clears the slice.
+func (st *State) Run(fn Value, args ...Value) (ret []Value, err *Error) {
+	st.budget, st.others, st.heap = ticksPerCheck, -1, -1
+	ret, err = st.main.PCall(fn, args...)
+	st.endCoroutines()
+	st.shrinkStacks()
+	st.rets, st.env = append(st.rets[:0], ret...), nil
+	m := st.main
+	m.one, m.pair = [1]Value{}, [2]Value{}
+	clear(m.stack)
+	for _, f := range m.frames {
+		f.ret, f.varargs, f.cells, f.fn, f.one[0], f.tail = nil, nil, nil, nil, Nil, Nil
+		f.regs = nil
+	}
+	if len(m.stack) > 1<<14 {
+		m.stack = make([]Value, 256)
+	}
+	if len(m.frames) > 256 {
+		m.frames = m.frames[:256:256]
+	}
+	return st.rets, err
+}
