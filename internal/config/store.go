@@ -99,7 +99,20 @@ func (s *Store) parseDefault(r *row) value {
 	if err != nil {
 		panic("BUG: the default of " + r.name + ": " + err.Error())
 	}
+	if r.id == LuaMemoryLimit && s.opt.Memory != nil {
+		v.num = scriptShare(s.opt.Memory(), v.num)
+	}
 	return v
+}
+
+// scriptShare is the default of lua-memory-limit for a process that can have total bytes, 0 if
+// unknown. It is a quarter, because Go's heap grows to twice what is alive and the data need
+// room too. On a small machine it is usual, but at most half.
+func scriptShare(total, usual int64) int64 {
+	if total == 0 {
+		return usual
+	}
+	return min(max(total/4, usual), total/2)
 }
 
 // publish makes v the value of a setting. REQUIRES: mu, but in New and Load.
