@@ -73,7 +73,7 @@ var effective = listed(
 	LogFormat,
 	LogLevel,
 	LogTimestampFormat,
-	LuaMemoryLimit,
+	LuaMemoryLimit, LuaEnableInsecureAPI,
 	MaxClients,
 	MaxMemory,
 	MaxMemoryClients,

@@ -12,23 +12,24 @@ import (
 
 // Flags of a session.
 const (
-	Closing       uint32 = 1 << iota // nothing of it is executed any more
-	InMulti                          // between MULTI and EXEC
-	DirtyExec                        // a command of the transaction was refused
-	Authenticated                    // or no password is needed
-	ReplyOff                         // CLIENT REPLY OFF
-	ReplySkip                        // CLIENT REPLY SKIP: the next reply
-	ReplySkipping                    // this reply
-	NoEvict                          // CLIENT NO-EVICT
-	NoTouch                          // CLIENT NO-TOUCH
-	Held                             // input waits until a pause ends
-	Internal                         // not a client: loading, tests
-	ImportSource                     // CLIENT IMPORT-SOURCE
-	Restricted                       // its user may not do everything
-	Listening                        // listens to channels, patterns or shard channels
-	Monitoring                       // sees all commands
-	refused                          // never was a client
-	stranger                         // was told that it has to authenticate
+	Closing         uint32 = 1 << iota // nothing of it is executed any more
+	InMulti                            // between MULTI and EXEC
+	DirtyExec                          // a command of the transaction was refused
+	Authenticated                      // or no password is needed
+	ReplyOff                           // CLIENT REPLY OFF
+	ReplySkip                          // CLIENT REPLY SKIP: the next reply
+	ReplySkipping                      // this reply
+	NoEvict                            // CLIENT NO-EVICT
+	NoTouch                            // CLIENT NO-TOUCH
+	Held                               // input waits until a pause ends
+	Internal                           // not a client: loading, tests
+	ExpectsDebugger                    // SCRIPT DEBUG was refused, and no script has come since
+	ImportSource                       // CLIENT IMPORT-SOURCE
+	Restricted                         // its user may not do everything
+	Listening                          // listens to channels, patterns or shard channels
+	Monitoring                         // sees all commands
+	refused                            // never was a client
+	stranger                           // was told that it has to authenticate
 )
 
 // Session is what the server knows of a connection. It belongs to the worker of

@@ -2,9 +2,12 @@ package persist
 
 import (
 	"bytes"
+	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"sigrun/internal/config"
 )
@@ -14,58 +17,57 @@ import (
 // concurrent use.
 type Libraries struct {
 	mu      sync.Mutex
-	version uint64    // grows with each change
-	list    []library // in the order in which they came
+	version atomic.Uint64 // grows with each change
+	byName  map[string]library
 }
 
 type library struct {
-	name string
-	code []byte
+	version uint64 // at which it came
+	code    []byte
 }
 
-// KeepLibrary takes over a library; one of the same name makes room.
-func (l *Libraries) KeepLibrary(code []byte) {
+// KeepLibrary stores a copy of a library's source, in place of one with the same name.
+// It returns the copy, which must not be changed.
+func (l *Libraries) KeepLibrary(code []byte) []byte {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.version++
-	name := libraryName(code)
-	l.list = append(slices.DeleteFunc(l.list, func(o library) bool { return o.name == name }), library{name, bytes.Clone(code)})
+	if l.byName == nil {
+		l.byName = map[string]library{}
+	}
+	code = bytes.Clone(code)
+	l.byName[libraryName(code)] = library{l.version.Add(1), code}
+	return code
 }
 
 // DropLibrary forgets the library of that name.
 func (l *Libraries) DropLibrary(name string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.version++
-	l.list = slices.DeleteFunc(l.list, func(o library) bool { return o.name == name })
+	l.version.Add(1)
+	delete(l.byName, name)
 }
 
 // FlushLibraries forgets all libraries.
 func (l *Libraries) FlushLibraries() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.version++
-	l.list = nil
+	l.version.Add(1)
+	l.byName = nil
 }
 
-// all returns the sources, which must not be changed.
-func (l *Libraries) all() (codes [][]byte) {
+// Sources returns the sources, oldest first. They must not be changed.
+func (l *Libraries) Sources() (codes [][]byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, o := range l.list {
+	oldestFirst := func(a, b library) int { return cmp.Compare(a.version, b.version) }
+	for _, o := range slices.SortedFunc(maps.Values(l.byName), oldestFirst) {
 		codes = append(codes, o.code)
 	}
 	return codes
 }
 
-// Libraries returns the sources of all function libraries, which must not be
-// changed, and a number that changes with them.
-func (l *Libraries) Libraries() (codes [][]byte, version uint64) {
-	l.mu.Lock()
-	version = l.version
-	l.mu.Unlock()
-	return l.all(), version
-}
+// Version returns a number that changes whenever the libraries do.
+func (l *Libraries) Version() uint64 { return l.version.Load() }
 
 // libraryName is the name in a library's first line: #!engine name=the-name.
 func libraryName(code []byte) string {

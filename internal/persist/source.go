@@ -72,7 +72,7 @@ func (s *source) snapshotOptions(t *keyspace.Txn, base bool) snapshot.Options {
 		Checksum: s.Config.Bool(config.RDBChecksum),
 		Access:   t.AccessReader(),
 
-		Functions: s.libraries.all(),
+		Functions: s.libraries.Sources(),
 	}
 }
 

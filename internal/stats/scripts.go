@@ -9,6 +9,7 @@ type Scripts struct {
 	Evicted       atomic.Int64 // since the counts were last reset
 	EvalBytes     atomic.Int64 // of the state of EVAL
 	Libraries     atomic.Int64
+	LibraryBytes  atomic.Int64 // their sources and compiled code
 	Functions     atomic.Int64
 	FunctionBytes atomic.Int64 // of the state of functions
 }

@@ -91,7 +91,7 @@ var differences = slices.Concat(
 			same: textAndNumber, scripted: true, why: "as OBJECT ENCODING",
 		},
 		{
-			command: "SCRIPT DEBUG", example: []string{"SCRIPT", "DEBUG", "NO"}, same: fineAndRefused,
+			command: "SCRIPT DEBUG", example: []string{"SCRIPT", "DEBUG", "YES"}, same: fineAndRefused,
 			why: "Sigrun has no Lua debugger",
 		},
 		{

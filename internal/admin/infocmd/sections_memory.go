@@ -37,9 +37,9 @@ var memoryRows = []row{
 	{"used_memory_vm_functions", num(func(r *report) int64 { return r.host.Scripts.FunctionBytes.Load() })},
 	{"used_memory_vm_total", num(vmBytes)},
 	{"used_memory_vm_total_human", human(func(r *report) int64 { return vmBytes(r) })},
-	{"used_memory_functions", zero},
-	{"used_memory_scripts", num(func(r *report) int64 { return r.host.Scripts.CachedBytes.Load() })},
-	{"used_memory_scripts_human", human(func(r *report) int64 { return r.host.Scripts.CachedBytes.Load() })},
+	{"used_memory_functions", num(func(r *report) int64 { return r.host.Scripts.LibraryBytes.Load() })},
+	{"used_memory_scripts", num(func(r *report) int64 { return r.mem.Scripts })},
+	{"used_memory_scripts_human", human(func(r *report) int64 { return r.mem.Scripts })},
 	{"maxmemory", text(func(r *report) string { return strconv.FormatUint(r.cfg.Uint(config.MaxMemory), 10) })},
 	{"maxmemory_human", human(func(r *report) int64 { return r.cfg.Int(config.MaxMemory) })},
 	{"maxmemory_policy", setting(config.MaxMemoryPolicy)},
@@ -75,7 +75,7 @@ func provided(r *report) int64 { return r.mem.Provided() }
 
 // overhead is what is used for anything but keys and values.
 func overhead(r *report) int64 {
-	return min(r.mem.Startup+r.mem.Tables+int64(r.clients.memory), used(r))
+	return min(r.mem.Startup+r.mem.Scripts+r.mem.Tables+int64(r.clients.memory), used(r))
 }
 
 func dataset(r *report) int64 { return used(r) - overhead(r) }

@@ -176,7 +176,7 @@ type keysIn struct {
 type figures struct {
 	stats.Memory
 	clients   int64
-	evals     int64 // scripts of EVAL and their state
+	evals     int64 // cached scripts
 	functions int64
 	keys      int64
 	keysIn    []keysIn // of the databases in use
@@ -188,7 +188,7 @@ func gather(c *command.Ctx) figures {
 	f := figures{Memory: e.Host.Meter.Read()}
 	_, f.clients = clientsOf(c, e)
 	s := &e.Host.Scripts
-	f.evals, f.functions = s.CachedBytes.Load()+s.EvalBytes.Load(), s.FunctionBytes.Load()
+	f.evals, f.functions = s.CachedBytes.Load(), s.LibraryBytes.Load()
 	here := c.Tx.DB()
 	for _, db := range c.Tx.Keyspace().InUse() {
 		c.Tx.Select(db)
@@ -197,6 +197,6 @@ func gather(c *command.Ctx) figures {
 		f.keys += n
 	}
 	c.Tx.Select(here)
-	f.overhead = min(f.Startup+f.Tables+f.clients, f.Used())
+	f.overhead = min(f.Startup+f.Scripts+f.Tables+f.clients, f.Used())
 	return f
 }

@@ -59,12 +59,20 @@ func (e *Engine) lookup(sha []byte) *script {
 	return e.cache[string(low[:])]
 }
 
+var keysName, argvName = lua.Constant("KEYS"), lua.Constant("ARGV")
+
 func (e *Engine) runScript(c *command.Ctx, s *script, keys int) error {
-	st := e.evalState(c)
+	st := e.state(c, &e.eval)
 	g := st.Globals()
-	g.SetString("KEYS", list(c.Argv[3:3+keys]))
-	g.SetString("ARGV", list(c.Argv[3+keys:]))
-	return e.execute(c, st, s.flags, c.Spec.Is(command.ReadOnly), "", s.fn)
+	g.Set(keysName, list(c.Argv[3:3+keys]))
+	g.Set(argvName, list(c.Argv[3+keys:]))
+	err := e.execute(c, st, s.flags, c.Spec.Is(command.ReadOnly), "", s.fn)
+	// Nothing that the script has made outlives it.
+	g.Set(keysName, lua.Nil)
+	g.Set(argvName, lua.Nil)
+	s.fn.SetEnv(nil)
+	e.settle(c, &e.eval)
+	return err
 }
 
 // list makes a table of strings.
@@ -154,12 +162,6 @@ const (
 	errBusyScript   = command.ReplyError("BUSY Valkey is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.")
 	errBusyFunction = command.ReplyError("BUSY Valkey is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE.")
 )
-
-// SCRIPT DEBUG is refused: there is no debugger, and a client that believed in one would wait for ever.
-
-func scriptDebug(*command.Ctx) error {
-	return command.ReplyError("ERR SCRIPT DEBUG is not supported: this server has no Lua debugger")
-}
 
 func scriptHelp(c *command.Ctx) error {
 	c.Help(

@@ -10,7 +10,6 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/glob"
 	"sigrun/internal/logs"
-	"sigrun/internal/lua"
 	"sigrun/internal/rdb"
 )
 
@@ -19,27 +18,22 @@ type registry struct {
 	version   uint64
 	libraries map[string]*library
 	functions map[string]*function // by name, in lower case
+	bytes     int64                // of all libraries
 }
 
-// functionState is the state of functions, made when it is first needed.
-func (e *Engine) functionState(c *command.Ctx) *lua.State {
-	if e.functions == nil {
-		e.functions = e.newState(c, false)
-		e.functions.Settle()
-	}
-	e.functions.MemoryLimit = limit(c)
-	return e.functions
+func newRegistry(version uint64) registry {
+	return registry{version: version, libraries: map[string]*library{}, functions: map[string]*function{}}
 }
 
 // sync compiles the libraries anew if they have changed behind the engine's back: by loading a file.
 func (e *Engine) sync(c *command.Ctx) {
-	codes, version := e.libraries().Libraries()
+	version := e.libraries().Version()
 	if version == e.registry.version {
 		return
 	}
-	e.functions = nil
-	e.registry = registry{version: version, libraries: map[string]*library{}, functions: map[string]*function{}}
-	for _, code := range codes {
+	e.functions = vm{}
+	e.registry = newRegistry(version)
+	for _, code := range e.libraries().Sources() {
 		l, err := e.compile(c, code, nil, noTimeout)
 		if err == nil {
 			err = e.registry.fits(l)
@@ -50,6 +44,7 @@ func (e *Engine) sync(c *command.Ctx) {
 		}
 		e.registry.add(l)
 	}
+	e.settle(c, &e.functions)
 	e.count(c)
 }
 
@@ -75,6 +70,7 @@ func (r *registry) find(name []byte) *function {
 func (r *registry) add(l *library) {
 	r.remove(l.name)
 	r.libraries[l.name] = l
+	r.bytes += l.size()
 	for _, f := range l.functions {
 		r.functions[strings.ToLower(f.name)] = f
 	}
@@ -83,6 +79,7 @@ func (r *registry) add(l *library) {
 func (r *registry) remove(name string) {
 	if l := r.libraries[name]; l != nil {
 		delete(r.libraries, name)
+		r.bytes -= l.size()
 		for _, f := range l.functions {
 			delete(r.functions, strings.ToLower(f.name))
 		}
@@ -91,7 +88,7 @@ func (r *registry) remove(name string) {
 
 // clone copies the registry, for changes that may fail.
 func (r *registry) clone() registry {
-	return registry{r.version, maps.Clone(r.libraries), maps.Clone(r.functions)}
+	return registry{r.version, maps.Clone(r.libraries), maps.Clone(r.functions), r.bytes}
 }
 
 // FCALL function numkeys [key ...] [arg ...]
@@ -106,7 +103,8 @@ func (e *Engine) runFcall(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	return e.execute(c, e.functionState(c), f.flags, c.Spec.Is(command.ReadOnly), f.name, f.fn,
+	defer e.settle(c, &e.functions)
+	return e.execute(c, e.state(c, &e.functions), f.flags, c.Spec.Is(command.ReadOnly), f.name, f.fn,
 		list(c.Argv[3:3+n]), list(c.Argv[3+n:]))
 }
 
@@ -134,7 +132,7 @@ func (e *Engine) functionLoad(c *command.Ctx) error {
 		return err
 	}
 	e.registry.add(l)
-	e.libraries().KeepLibrary(code)
+	l.code = e.libraries().KeepLibrary(code)
 	e.changed(c)
 	c.W.BulkString(l.name)
 	return nil
@@ -142,8 +140,9 @@ func (e *Engine) functionLoad(c *command.Ctx) error {
 
 // changed notes that the libraries are as the registry has them.
 func (e *Engine) changed(c *command.Ctx) {
-	_, e.registry.version = e.libraries().Libraries()
+	e.registry.version = e.libraries().Version()
 	c.Tx.Dirty++
+	e.settle(c, &e.functions)
 	e.count(c)
 }
 
@@ -157,6 +156,7 @@ func (e *Engine) functionDelete(c *command.Ctx) error {
 	}
 	e.registry.remove(name)
 	e.libraries().DropLibrary(name)
+	e.measure(c, &e.functions)
 	e.changed(c)
 	c.W.OK()
 	return nil
@@ -179,8 +179,8 @@ func (e *Engine) functionFlush(c *command.Ctx) error {
 }
 
 func (e *Engine) clear() {
-	e.functions = nil
-	e.registry.libraries, e.registry.functions = map[string]*library{}, map[string]*function{}
+	e.functions = vm{}
+	e.registry = newRegistry(e.registry.version)
 	e.libraries().FlushLibraries()
 }
 
@@ -244,7 +244,7 @@ func writeLibrary(c *command.Ctx, l *library, withCode bool) {
 	}
 	if withCode {
 		c.W.BulkString("library_code")
-		c.W.BulkString(l.code)
+		c.W.Bulk(l.code)
 	}
 }
 
@@ -287,7 +287,7 @@ func (e *Engine) functionStats(c *command.Ctx) error {
 
 func (e *Engine) functionDump(c *command.Ctx) error {
 	e.sync(c)
-	codes, _ := e.libraries().Libraries()
+	codes := e.libraries().Sources()
 	pack := &rdb.Packer{}
 	if c.Dump.Plain {
 		pack = nil
@@ -325,7 +325,7 @@ func (e *Engine) functionRestore(c *command.Ctx) error {
 	e.sync(c)
 	next := e.registry.clone()
 	if flush {
-		next = registry{e.registry.version, map[string]*library{}, map[string]*function{}}
+		next = newRegistry(e.registry.version)
 	}
 	libraries, err := e.restored(c, codes)
 	if err != nil {
@@ -339,9 +339,9 @@ func (e *Engine) functionRestore(c *command.Ctx) error {
 		c.Effect([]byte("FUNCTION"), []byte("FLUSH"))
 	}
 	e.registry = next
-	for _, code := range codes {
-		e.libraries().KeepLibrary(code)
-		c.Effect([]byte("FUNCTION"), []byte("LOAD"), []byte("REPLACE"), code)
+	for _, l := range libraries {
+		l.code = e.libraries().KeepLibrary(l.code)
+		c.Effect([]byte("FUNCTION"), []byte("LOAD"), []byte("REPLACE"), l.code)
 	}
 	e.changed(c)
 	c.W.OK()
@@ -350,7 +350,7 @@ func (e *Engine) functionRestore(c *command.Ctx) error {
 
 // restored compiles the libraries of a payload, which must get along with each other.
 func (e *Engine) restored(c *command.Ctx, codes [][]byte) (list []*library, err error) {
-	among := registry{libraries: map[string]*library{}, functions: map[string]*function{}}
+	among := newRegistry(0)
 	for _, code := range codes {
 		l, err := e.compile(c, code, among.libraries, loadTimeout)
 		if err != nil {

@@ -14,8 +14,17 @@ import (
 // library is a source and the functions that it registered.
 type library struct {
 	name      string
-	code      string
+	code      []byte // shared with Libraries once it is kept there
+	compiled  int    // bytes of its compiled code
 	functions []*function
+}
+
+// entryBytes is about what the registry takes for a library or a function.
+const entryBytes = 160
+
+// size is about how many bytes l takes, without the values that its functions hold.
+func (l *library) size() int64 {
+	return int64(len(l.code) + l.compiled + entryBytes*(1+len(l.functions)))
 }
 
 type function struct {
@@ -86,8 +95,8 @@ func (e *Engine) compile(c *command.Ctx, code []byte, taken map[string]*library,
 	if err != nil {
 		return nil, command.ReplyError("ERR Error compiling function: " + oneLine(err.Error()))
 	}
-	l := &library{name: name, code: string(code)}
-	st := e.functionState(c)
+	l := &library{name: strings.Clone(name), code: code, compiled: chunk.Bytes()}
+	st := e.state(c, &e.functions)
 	defer e.narrow(st.Globals())()
 	defer func(before run) { e.run = before }(e.run)
 	engine := exec.Of(c).Engine()

@@ -159,6 +159,7 @@ func (e *Engine) execute(c *command.Ctx, st *lua.State, f flags, readOnly bool, 
 	e.run = run{c: c, script: sc, name: name}
 	st.Interrupt = e.interrupt
 	ret, err := st.Run(fn, args...)
+	defer clear(ret) // or a large result would stay in memory until the next script
 	sc.End()
 	e.running.Store(nil)
 	killed := e.run.killed()

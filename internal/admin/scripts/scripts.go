@@ -6,6 +6,8 @@
 //	eval.go       EVAL and SCRIPT
 //	functions.go  FCALL and FUNCTION; package persist keeps the libraries' sources
 //	run.go        one run, from the first line's flags to the reply
+//	vm.go         the two Lua states, their settings and their memory
+//	debug.go      SCRIPT DEBUG
 //	api.go        what scripts call: the table redis, also called server
 //	convert.go    replies into values and values into replies
 //
@@ -17,25 +19,27 @@
 package scripts
 
 import (
+	"cmp"
 	"crypto/sha1"
 	"encoding/hex"
-	"errors"
 	"slices"
 	"sync/atomic"
 
 	"sigrun/internal/command"
-	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/lua"
 	"sigrun/internal/num"
-	"sigrun/internal/stats"
 )
 
-// Libraries keeps the sources of function libraries with the data.
+// Libraries keeps the sources of function libraries with the data. Nobody may change a
+// source that it has returned.
 type Libraries interface {
-	// Libraries returns all sources, and a number that changes with them.
-	Libraries() (codes [][]byte, version uint64)
-	KeepLibrary(code []byte)
+	// Sources returns all sources, oldest first.
+	Sources() [][]byte
+	// Version changes whenever the sources do.
+	Version() uint64
+	// KeepLibrary stores a copy of code, and returns the copy.
+	KeepLibrary(code []byte) []byte
 	DropLibrary(name string)
 	FlushLibraries()
 }
@@ -44,13 +48,14 @@ type Libraries interface {
 type Engine struct {
 	libraries func() Libraries
 
-	eval   *lua.State
-	cache  map[string]*script // by hexadecimal SHA1
-	bodies map[string]*script // the same by text
-	bytes  int64              // that they take, about
-	recent []*script          // those that EVAL brought, the oldest first
+	eval     vm
+	cache    map[string]*script // by hexadecimal SHA1
+	bodies   map[string]*script // the same by text
+	bytes    int64              // that they take, about
+	compiled int                // bytes of their code
+	recent   []*script          // those that EVAL brought, the oldest first
 
-	functions *lua.State
+	functions vm
 	registry  registry
 
 	random *num.Random // of both states, and of those that come after a flush
@@ -84,6 +89,9 @@ func (s *script) size() int64 { return int64(len(s.body)+len(s.sha)) + 160 }
 // maxRecent is how many scripts that came with EVAL stay compiled.
 const maxRecent = 500
 
+// maxRecentBytes bounds their code, however much memory one script may take.
+const maxRecentBytes = 256 << 20
+
 // New returns an Engine. It does not call libraries until a command runs.
 func New(libraries func() Libraries) *Engine {
 	e := &Engine{libraries: libraries, cache: map[string]*script{}, bodies: map[string]*script{}, random: num.NewRandom()}
@@ -94,10 +102,10 @@ func New(libraries func() Libraries) *Engine {
 // Handlers are the commands by full name.
 func (e *Engine) Handlers() map[string]command.Handler {
 	return map[string]command.Handler{
-		"eval":             announced(e.runEval),
-		"eval_ro":          announced(e.runEval),
-		"evalsha":          announced(e.runEvalSHA),
-		"evalsha_ro":       announced(e.runEvalSHA),
+		"eval":             announced(unlessDebugging(e.runEval)),
+		"eval_ro":          announced(unlessDebugging(e.runEval)),
+		"evalsha":          announced(unlessDebugging(e.runEvalSHA)),
+		"evalsha_ro":       announced(unlessDebugging(e.runEvalSHA)),
 		"script|debug":     scriptDebug,
 		"script|exists":    e.scriptExists,
 		"script|flush":     e.scriptFlush,
@@ -151,6 +159,7 @@ func (e *Engine) find(c *command.Ctx, body []byte, eval bool) (*script, error) {
 	e.cache[s.sha] = s
 	e.bodies[s.body] = s
 	e.bytes += s.size()
+	e.compiled += chunk.Bytes()
 	if eval {
 		e.recent = append(e.recent, s)
 		e.trim(c)
@@ -159,12 +168,10 @@ func (e *Engine) find(c *command.Ctx, body []byte, eval bool) (*script, error) {
 	return s, nil
 }
 
-var errMemory = errors.New("not enough memory")
-
 // compile compiles code, unless that would take more than a script may.
 func compile(c *command.Ctx, code, name string) (*lua.Chunk, error) {
 	if most := limit(c); most > 0 && lua.CodeBytes(len(code)) > most {
-		return nil, errMemory
+		return nil, lua.MemoryError(limitName, most)
 	}
 	return lua.Compile(code, name)
 }
@@ -186,11 +193,12 @@ func (e *Engine) used(s *script, eval bool) {
 }
 
 // trim drops scripts that came with EVAL, the oldest first, while there are too many or
-// they take more than one script may. The newest stays.
+// they take too much memory. The newest stays.
 func (e *Engine) trim(c *command.Ctx) {
+	most := min(cmp.Or(limit(c), maxRecentBytes), maxRecentBytes)
 	first, bytes := max(0, len(e.recent)-maxRecent), 0
 	for i := len(e.recent) - 1; i > first; i-- {
-		if bytes += e.recent[i].chunk.Bytes(); bytes > limit(c) && limit(c) > 0 {
+		if bytes += lua.CodeBytes(len(e.recent[i].body)); bytes > most {
 			first = min(i+1, len(e.recent)-1)
 		}
 	}
@@ -204,45 +212,14 @@ func (e *Engine) drop(c *command.Ctx, s *script) {
 	delete(e.cache, s.sha)
 	delete(e.bodies, s.body)
 	e.bytes -= s.size()
-	e.stats(c).Evicted.Add(1)
-}
-
-func (e *Engine) stats(c *command.Ctx) *stats.Scripts { return &exec.Of(c).Engine().Host.Scripts }
-
-// count tells INFO what there is now.
-func (e *Engine) count(c *command.Ctx) {
-	st := e.stats(c)
-	st.Cached.Store(int64(len(e.cache)))
-	st.CachedBytes.Store(e.bytes)
-	if e.eval != nil {
-		st.EvalBytes.Store(int64(e.eval.Used()))
-	}
-	if e.functions != nil {
-		st.FunctionBytes.Store(int64(e.functions.Used()))
-	}
-	st.Libraries.Store(int64(len(e.registry.libraries)))
-	st.Functions.Store(int64(len(e.registry.functions)))
+	e.compiled -= s.chunk.Bytes()
+	exec.Of(c).Engine().Host.Scripts.Evicted.Add(1)
 }
 
 // flush forgets all scripts, and what they left in their state.
 func (e *Engine) flush(c *command.Ctx) {
-	e.eval, e.recent, e.bytes = nil, nil, 0
+	e.eval, e.recent, e.bytes, e.compiled = vm{}, nil, 0, 0
 	clear(e.cache)
 	clear(e.bodies)
 	e.count(c)
-}
-
-// evalState is the state of EVAL, made when it is first needed.
-func (e *Engine) evalState(c *command.Ctx) *lua.State {
-	if e.eval == nil {
-		e.eval = e.newState(c, true)
-		e.eval.Settle()
-		e.count(c)
-	}
-	e.eval.MemoryLimit = limit(c)
-	return e.eval
-}
-
-func limit(c *command.Ctx) int {
-	return int(exec.Of(c).Engine().Config.Int(config.LuaMemoryLimit))
 }

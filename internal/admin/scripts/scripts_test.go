@@ -73,3 +73,21 @@ func TestLogLevels(t *testing.T) {
 		}
 	}
 }
+
+// TestNamedArguments registers functions with names in any case, and numbers for strings.
+func TestNamedArguments(t *testing.T) {
+	peer, ours := testkit.StartPeer(t).Dial(t), testkit.StartSigrun(t).Dial(t)
+	for _, fields := range []string{
+		"function_name = 5, description = 6",
+		"FUNCTION_NAME = 'f', Flags = {'allow-oom', 'NO-WRITES', 'allow-oom'}",
+		"function_name = 'f', flags = {'allow-cross-slot-keys', 'no-cluster', 'allow-stale', 'allow-oom'}",
+		"function_name = ''",
+	} {
+		code := "#!lua name=l\nredis.register_function{callback = function() end, " + fields + "}"
+		for _, args := range [][]string{{"FUNCTION", "LOAD", "REPLACE", code}, {"FUNCTION", "LIST"}} {
+			if want, got := peer.Do(args...).String(), ours.Do(args...).String(); got != want {
+				t.Errorf("%s\nvalkey: %s\nsigrun: %s", fields, want, got)
+			}
+		}
+	}
+}
