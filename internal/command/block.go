@@ -27,33 +27,24 @@ type Block struct {
 	Done func(w *resp.Writer) bool
 
 	// Ready is what it waits for if it has neither: when it reports true the command
-	// runs again, with Job as its Ctx's. If that waits anew, it is for the same.
+	// runs again, and finds Job in Ctx.Resumed. If that waits anew, it is for the same.
 	Ready func() bool
 	Job   any
 
-	// Over, unless nil, is called when the waiting is over, also because the client has
+	// Ended, unless nil, is called when the waiting is over, also because the client has
 	// gone. It must not block.
-	Over func()
+	Ended func()
 }
 
 // MayBlock reports whether the command may wait: not as part of something else,
 // nor for anybody but a client.
-func (c *Ctx) MayBlock() bool { return c.Session != nil && !c.Nested }
+func (c *Ctx) MayBlock() bool { return c.Caller != nil && !c.Nested() }
 
 // Block has the client wait. The command has changed nothing and written
 // nothing.
 func (c *Ctx) Block(b Block) error {
-	c.block = &b
+	c.Outcome.Block = &b
 	return nil
-}
-
-// Blocks reports whether the command that ran waits for something.
-func (c *Ctx) Blocks() bool { return c.block != nil }
-
-// Blocked takes what the command that ran waits for; nil if it doesn't.
-func (c *Ctx) Blocked() (b *Block) {
-	b, c.block = c.block, nil
-	return b
 }
 
 const (

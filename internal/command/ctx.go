@@ -1,8 +1,6 @@
 package command
 
 import (
-	"strconv"
-
 	"sigrun/internal/keyspace"
 	"sigrun/internal/rdb"
 	"sigrun/internal/resp"
@@ -47,46 +45,54 @@ type DumpRules struct {
 	Damaged func(reason *rdb.Error)
 }
 
-// Ctx is one command being run. Handlers keep nothing of it.
+// Settings is the configuration that handlers obey.
+type Settings struct {
+	MaxBulk int64         // the longest string allowed (proto-max-bulk-len), in bytes
+	Limits  *value.Limits // the sizes at which values change their encoding
+	Dump    DumpRules
+	Events  Events // nil while notify-keyspace-events is off
+}
+
+// Origin says what a command is a part of. It is 0 for a plain request of a client.
+type Origin uint8
+
+// The origins of nested commands.
+const (
+	FromTransaction Origin = iota + 1
+	FromScript
+	FromReplay // it was accepted before, and must be applied as it stands
+)
+
+// Caller is the client for which a command runs. Commands about connections or the
+// server get more from it through exec.SessionOf and exec.EngineOf.
+type Caller interface {
+	// ReadsAllKeys reports whether ACL rules let the running command read every key.
+	ReadsAllKeys() bool
+}
+
+// Ctx is one running command. A handler must not keep any part of it.
 type Ctx struct {
 	Spec *Spec
-	// Argv is the command line, name first (of a subcommand: container, then
-	// name). Its elements are views that die when the handler returns.
+	// Argv is the command line, name first. Its elements are views that are valid until
+	// the handler returns.
 	Argv [][]byte
-	// Keys are the keys of Argv in the order of the key specs, hashed.
-	Keys []keyspace.Key
-	Tx   *keyspace.Txn
-	W    *resp.Writer
-	// MaxBulk is the largest string allowed (proto-max-bulk-len), in bytes.
-	MaxBulk int64
-	// Dump says how DUMP and RESTORE treat payloads.
-	Dump DumpRules
-	// Limits are the sizes at which values change their form.
-	Limits *value.Limits
-	// Session is the connection's state, for commands about it: an
-	// *exec.Session.
-	Session any
-	// Events is nil while nobody listens.
-	Events Events
-	// Nested is set while the command is part of something else: a transaction, a
-	// script, a log that is being loaded.
-	Nested bool
-	// Scripted is set while a script runs the command.
-	Scripted bool
-	// Again is set while a command runs again that waited (see Block).
-	Again bool
-	// Job is Block.Job of a command that runs again.
-	Job any
-	// Replayed is set while the command comes from the log: it was accepted before
-	// and is done as it stands.
-	Replayed bool
-
-	block     *Block
-	effects   []byte // encoded commands that replace Argv in the log
-	count     int    // of them
-	rewritten bool
-	logging   bool
+	// Keys is the hashed keys of Argv, in the order of the key specs.
+	Keys     []keyspace.Key
+	Tx       *keyspace.Txn
+	W        *resp.Writer
+	Settings *Settings
+	Caller   Caller // nil if the command runs without a server
+	Origin   Origin
+	Resumed  *Block // what the command waited for, if it is running again
+	Outcome  Outcome
 }
+
+// Nested reports whether the command is part of a transaction, a script or a replay.
+func (c *Ctx) Nested() bool { return c.Origin != 0 }
+
+// Notifying reports whether keyspace events are on. A handler asks before it does work
+// only for Event.
+func (c *Ctx) Notifying() bool { return c.Settings.Events != nil }
 
 // Now is the frozen time of the command in Unix milliseconds.
 func (c *Ctx) Now() int64 { return c.Tx.Now() }
@@ -96,8 +102,8 @@ func (c *Ctx) Arg(i int) []byte { return c.Argv[i] }
 
 // Event tells whoever listens that something happened to key.
 func (c *Ctx) Event(class EventClass, event string, key []byte) {
-	if c.Events != nil {
-		c.Events.KeyEvent(class, event, key, c.Tx.DB())
+	if c.Notifying() {
+		c.Settings.Events.KeyEvent(class, event, key, c.Tx.DB())
 	}
 }
 
@@ -131,90 +137,28 @@ func (c *Ctx) OrZero(err error) error {
 	return err
 }
 
-// Effect puts a command into the log instead of the one that is running: its
-// effect in absolute terms. Several calls put several. It does nothing when
-// there is no log. If the handler changes nothing, nothing is logged whatever it
-// says here; if it changes something and calls neither Effect nor NoEffect, the
-// command line itself is logged.
-//
-// It is not inlined because the compiler, inlining it, takes the generic call in
-// it for one that keeps args, and allocates them.
-//
-//go:noinline
-func (c *Ctx) Effect(args ...[]byte) {
-	c.rewritten = true
-	c.count++
-	if c.logging {
-		c.effects = resp.AppendCommand(c.effects, args...)
-	}
-}
+// Effect puts a command into the feed in place of the running one, to state its change in
+// absolute terms. Several calls add several commands. A handler that changes nothing adds
+// nothing to the feed. One that calls neither Effect nor NoEffect adds its command line.
+func (c *Ctx) Effect(args ...[]byte) { c.Outcome.Effects.Add(args...) }
 
-// EffectsOf takes over the effects of another command that ran as a part of this
-// one, in database db, which was in use before in database from.
-func (c *Ctx) EffectsOf(part *Ctx, from, db int) {
-	c.rewritten = true
-	if !c.logging {
-		return
-	}
-	if from != db {
-		c.Select(db)
-	}
-	c.count += max(1, part.count)
-	c.effects = part.AppendEffects(c.effects)
-}
+// NoEffect keeps the command line out of the feed.
+func (c *Ctx) NoEffect() { c.Outcome.Effects.replaced = true }
 
-// Select has the effects that follow apply to database db.
-func (c *Ctx) Select(db int) {
-	c.count++
-	c.effects = resp.AppendCommand(c.effects, selectWord, strconv.AppendInt(nil, int64(db), 10))
-}
+// Propagating reports whether anybody reads the feed. A handler asks before it does work only
+// for Effect.
+func (c *Ctx) Propagating() bool { return c.Outcome.Effects.Wanted }
 
-var selectWord = []byte("SELECT")
+// Hide marks argument i as a secret. Argument 0 is the command's name.
+func (c *Ctx) Hide(i int) { c.Outcome.Secrets |= 1 << min(i, lastSecret) }
 
-// Several reports whether there are several effects that belong together.
-func (c *Ctx) Several() bool { return c.count > 1 }
+// ReadsAllKeys reports whether the command may read keys that its arguments do not name.
+func (c *Ctx) ReadsAllKeys() bool { return c.Caller == nil || c.Caller.ReadsAllKeys() }
 
-// NoEffect keeps the command out of the log.
-func (c *Ctx) NoEffect() { c.rewritten = true }
-
-// Logging reports whether effects are kept at all, for handlers that would do
-// work only to call Effect.
-func (c *Ctx) Logging() bool { return c.logging }
-
-// Permissions is what a Session knows of what its user may do.
-type Permissions interface {
-	// ReadsAllKeys reports whether the user may read any key with a command line.
-	ReadsAllKeys(spec *Spec, argv [][]byte) bool
-}
-
-// ReadsAllKeys reports whether the running command may read keys that its arguments
-// do not name. Whoever runs it without a session may.
-func (c *Ctx) ReadsAllKeys() bool {
-	p, limited := c.Session.(Permissions)
-	return !limited || p.ReadsAllKeys(c.Spec, c.Argv)
-}
-
-// Begin readies c for a command line; keys may be nil for the caller to fill in.
-func (c *Ctx) Begin(s *Spec, argv [][]byte, logging bool) {
+// Begin prepares c for the next command line. The executor calls it, and then sets Keys.
+func (c *Ctx) Begin(s *Spec, argv [][]byte) {
 	c.Spec, c.Argv = s, argv
-	c.effects, c.count, c.rewritten, c.logging = c.effects[:0], 0, false, logging
-	c.block = nil
-}
-
-// Trim gives up the room for effects if it is larger than most bytes.
-func (c *Ctx) Trim(most int) {
-	if cap(c.effects) > most {
-		c.effects = nil
-	}
-}
-
-// Effects is the number of commands that Effect put into the log.
-func (c *Ctx) Effects() int { return c.count }
-
-// AppendEffects appends what the command that ran does to the log.
-func (c *Ctx) AppendEffects(dst []byte) []byte {
-	if c.rewritten {
-		return append(dst, c.effects...)
-	}
-	return resp.AppendCommand(dst, c.Argv...)
+	o := &c.Outcome
+	o.Effects.encoded, o.Effects.count, o.Effects.replaced = o.Effects.encoded[:0], 0, false
+	o.Block, o.Secrets = nil, 0
 }

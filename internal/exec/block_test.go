@@ -2,7 +2,6 @@ package exec
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -12,6 +11,7 @@ import (
 	"sigrun/internal/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
+	"sigrun/internal/exec/session"
 	"sigrun/internal/keyspace"
 	"sigrun/internal/rng"
 	"sigrun/internal/testkit"
@@ -20,13 +20,13 @@ import (
 // blocked waits until n clients wait.
 func (r *rig) blocked(n int64) {
 	r.t.Helper()
-	testkit.Eventually(r.t, fmt.Sprintf("%d clients that wait, not %d", n, r.Counts.Blocked.Load()), func() bool { return r.Counts.Blocked.Load() == n })
+	testkit.Eventually(r.t, fmt.Sprintf("%d clients that wait, not %d", n, r.Sessions.Counts.Blocked.Load()), func() bool { return r.Sessions.Counts.Blocked.Load() == n })
 }
 
 // waiter is a new client that waits in a command.
 func (r *rig) waiter(args ...string) *testkit.Client {
 	r.t.Helper()
-	n := r.Counts.Blocked.Load()
+	n := r.Sessions.Counts.Blocked.Load()
 	c := r.dial()
 	c.Send(args...)
 	r.blocked(n + 1)
@@ -72,7 +72,7 @@ func (r *rig) empty() {
 			r.t.Errorf("%d keys are waited for by nobody", n)
 		}
 	})
-	if n := r.Counts.Timeouts.Load(); n != 0 {
+	if n := r.Sessions.Counts.Timeouts.Load(); n != 0 {
 		r.t.Errorf("%d timers are left", n)
 	}
 }
@@ -191,9 +191,9 @@ func TestUnblock(t *testing.T) {
 	r := newRig(t, 2, clock.Real)
 	w := r.waiter("BLPOP", "k", "l", "100")
 	unblock := func(why error) (n int) {
-		r.within(func(tx *keyspace.Txn) {
-			r.Sessions(func(s *Session) {
-				if s.Unblock(tx, why) {
+		r.global(func() {
+			r.Sessions.Each(func(s *session.Session) {
+				if r.workers[0].Blocking.Unblock(s, why) {
 					n++
 				}
 			})
@@ -213,7 +213,7 @@ func TestUnblock(t *testing.T) {
 	equal(t, show(r.dial().Do("RPUSH", "k", "x")), "1")
 	equal(t, show(w.Do("BLPOP", "l", "k", "0")), popped("k", "x"))
 	r.within(func(*keyspace.Txn) {
-		sums := r.Totals()
+		sums := r.Stats.Totals()
 		if n := sums.Commands[r.Table.Find([]byte("blpop")).ID()]; n.Calls != 3 || n.Rejected != 1 || sums.Errors["ENOUGH"] != 1 {
 			t.Errorf("counted %+v, errors %v", n, sums.Errors)
 		}
@@ -532,10 +532,8 @@ func TestWaitingIsNotIdle(t *testing.T) {
 	look := func(c *testkit.Client) {
 		t.Helper()
 		done := make(chan struct{})
-		r.workers[0].loop.Post(func(w *Worker) {
-			for _, s := range slices.Clone(w.sessions) {
-				w.look(s)
-			}
+		r.workers[0].loop.Load().Post(func(w *Worker) {
+			w.guard.Patrol()
 			close(done)
 		})
 		<-done
@@ -553,10 +551,10 @@ func TestWaitingIsNotIdle(t *testing.T) {
 	}
 	look(c)
 
-	r.Pause(clk.Wall()/1000+60_000, true)
+	r.State.Pause(clk.Wall()/1000+60_000, true)
 	c.Send("SET", "k", "v")
 	testkit.Eventually(t, "the client is held", func() (held bool) {
-		r.global(func() { held = r.Paused() == 1 })
+		r.global(func() { held = r.Sessions.Postponed() == 1 })
 		return held
 	})
 	clk.Advance(2 * time.Minute)

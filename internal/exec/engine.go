@@ -1,118 +1,73 @@
 package exec
 
 import (
-	"sync"
 	"sync/atomic"
 
 	"sigrun/internal/acl"
 	"sigrun/internal/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
+	"sigrun/internal/exec/admission"
+	"sigrun/internal/exec/blocking"
+	"sigrun/internal/exec/effects"
+	"sigrun/internal/exec/measure"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/feed"
 	"sigrun/internal/keyspace"
 	"sigrun/internal/logs"
 	"sigrun/internal/netio"
 	"sigrun/internal/pubsub"
-	"sigrun/internal/rdb"
 	"sigrun/internal/stats"
 	"sigrun/internal/tracking"
 	"sigrun/internal/value"
 )
 
-// State bits of the engine: while none is set, no gate but authentication and
-// transactions can refuse a command.
-const (
-	Loading     uint32 = 1 << iota // the data set is being loaded
-	MemoryLimit                    // maxmemory is set
-	DiskError                      // writing to disk failed; see Options.DiskError
-	Paused                         // CLIENT PAUSE
-	Importing                      // import-mode: nothing expires, nothing is evicted
-	Stopping                       // the server is shutting down: nothing runs any more
-	Busy                           // a script takes long; see Script.Yield
-	Replaying                      // an append-only file is being loaded: keys expire when it says so
-)
-
-// Durability makes effects durable before replies leave; *aof.Writer is one.
-type Durability interface {
-	// Flush sees to it that the bytes of the log before upTo are safe and
-	// reports whether they are; if not, replies must be held until they are.
-	Flush(upTo uint64) bool
-	// Safe is the offset before which all bytes are safe.
-	Safe() uint64
-}
-
-// Options of an Engine.
+// Options configure an Engine.
 type Options struct {
 	Keyspace *keyspace.Keyspace
 	Table    *command.Table
 	Config   *config.Store
-	Log      *feed.Log
+	Feed     *feed.Log
 	Clock    clock.Clock
-	// ACL is all users; nil means that there is but the default one.
-	ACL *acl.Users
-	// Evict makes room before a command that needs memory; it reports whether
-	// there is enough. The worker's transaction is closed.
-	Evict func(w *Worker) bool
-	// OnlyReads, unless nil, reports whether a command line runs a script that has said
-	// that it changes nothing. All shards are entered.
-	OnlyReads func(spec *command.Spec, argv [][]byte) bool
-	// DiskError is asked for the reply to a write while the state has DiskError.
-	DiskError func() error
-	// Loops is the number of loops.
-	Loops int
-	// Stir, unless nil, is called at the cron of a loop that has executed commands
-	// since the one before.
-	Stir func()
-	// Opened, unless nil, is called with each session that has come in, before its
-	// first command.
-	Opened func(s *Session)
-	// Logf writes a line of the server's log; nil drops it.
-	Logf func(level logs.Level, format string, args ...any)
-	// Host is what commands about the server tell and change.
-	Host *stats.Host
+	ACL      *acl.Users  // nil for the default user alone
+	Host     *stats.Host // may be nil
+	Loops    int
+	Logf     func(level logs.Level, format string, args ...any) // writes to the server's log; may be nil
+	Hooks    Hooks
 }
 
-// Engine is what all workers share. It is the Handler of the network.
+// Hooks are the calls from the engine into the rest of the server.
+type Hooks struct {
+	// Evict makes room before a command and reports whether there is enough. No shard is
+	// entered. It is needed while the state has MemoryLimit.
+	Evict func(w *Worker) bool
+	// DiskError returns the reply to a write. It is needed while the state has DiskError.
+	DiskError func() error
+	// OnlyReads is admission.Checker.OnlyReads. It may be nil.
+	OnlyReads func(spec *command.Spec, argv [][]byte) bool
+	// Active, unless nil, is called at the cron of a loop that ran commands since the last one.
+	Active func()
+	// Opened, unless nil, sees each accepted session before its first command.
+	Opened func(w *Worker, s *session.Session)
+}
+
+// Engine is what all workers share. It is the netio.Handler of the server.
 type Engine struct {
 	Options
-	CommandLog stats.CommandLog
-	Hub        *pubsub.Hub
-	Tracking   *tracking.Table
-	Counts     Counts
-	Dirty      atomic.Int64 // changes since the last save
+	State      *state.State
+	Admission  admission.Services
+	Sessions   session.Registry
+	Stats      measure.Server
+	Durability effects.Durability
+	Dirty      atomic.Int64 // changes since the last save; see PublishChanges
 
-	state      atomic.Uint32
-	durability atomic.Pointer[Durability]
-	limits     atomic.Pointer[value.Limits]
-	workers    []*Worker
-	background []*Worker       // without a loop
-	published  []atomic.Uint64 // Worker.Calls for CallsOfLate, by loop
-	pause      pause
-	damaged    func(*rdb.Error)
-	audit      atomic.Pointer[auditor]
-	busy       atomic.Pointer[command.ReplyError] // what is said while Busy
-	lendable   []*keyspace.Gate                   // the workers'
-	ending     atomic.Bool                        // scripts have to end
+	workers     []*Worker        // one per loop, then those without a loop
+	loopGates   []*keyspace.Gate // of the workers with a loop
+	valueLimits atomic.Pointer[value.Limits]
 
-	attacked atomic.Int64 // when a client was last taken for an attacker, Unix microseconds
-	awaiting atomic.Int64 // sessions that wait for something else than keys
-
-	stops struct {
-		sync.Mutex
-		n int // of Stop without a Resume
-	}
-}
-
-// Counts are counts of the whole engine that change rarely.
-type Counts struct {
-	Accepted atomic.Int64 // connections since the start
-	Clients  atomic.Int64 // open now
-	Rejected atomic.Int64 // refused because of maxclients
-	OutLimit atomic.Int64 // closed for their output buffers
-	InLimit  atomic.Int64 // closed for their query buffers
-	Watching atomic.Int64 // clients that watch keys
-	Blocked  atomic.Int64 // clients that wait for something
-	Timeouts atomic.Int64 // of them not for ever
+	polledClients   atomic.Int64
+	lastHTTPWarning atomic.Int64
 }
 
 var _ netio.Handler = (*Engine)(nil)
@@ -129,130 +84,90 @@ func NewEngine(o Options) *Engine {
 		o.ACL = acl.New(acl.Options{Rows: o.Table.Commands(), Databases: int(o.Config.Int(config.Databases))})
 	}
 	o.ACL.Commands().Bind(o.Table)
-	e := &Engine{Options: o, published: make([]atomic.Uint64, o.Loops)}
-	e.Hub = pubsub.New(o.Loops, e.wake)
-	e.Tracking = tracking.New(o.Keyspace.NewHeap, o.Keyspace.AddUsed)
-	e.SettleLimits()
-	e.damaged = e.logDamage
+	e := &Engine{
+		Options:    o,
+		State:      state.New(o.Keyspace.KeepExpired),
+		Stats:      measure.Server{Config: o.Config, Clock: o.Clock, Table: o.Table, Delays: &o.Host.Delays},
+		Durability: effects.Durability{Feed: o.Feed},
+	}
+	e.Sessions = session.Registry{
+		Config: o.Config, Users: o.ACL, Host: o.Host, Rosters: make([]session.Roster, o.Loops),
+		Hub:      pubsub.New(o.Loops, func(loop int) { e.workers[loop].post(deliverMessages) }),
+		Tracking: tracking.New(o.Keyspace.NewHeap, o.Keyspace.AddUsed),
+	}
+	e.ConfigureValues()
 	for i := range o.Loops {
-		e.workers = append(e.workers, newWorker(e, i))
-		e.lendable = append(e.lendable, e.workers[i].gate)
+		e.loopGates = append(e.loopGates, e.addWorker(i).gate)
 	}
 	return e
 }
 
-// SetState sets or clears bits of the state.
-func (e *Engine) SetState(bits uint32, on bool) {
-	if on {
-		e.state.Or(bits)
-	} else {
-		e.state.And(^bits)
-	}
+// deliverMessages has nothing to do, because every turn delivers messages first.
+var deliverMessages = func() {}
+
+// NewBackground returns a worker without a loop, for work that no client asked for; see
+// Worker.Do. No client is served yet.
+func (e *Engine) NewBackground() *Worker { return e.addWorker(session.NoWorker) }
+
+func (e *Engine) addWorker(index int) *Worker {
+	w := newWorker(e, index)
+	e.workers = append(e.workers, w)
+	e.Stats.Include(&w.Stats)
+	return w
 }
 
-// SettleLimits follows the settings about the forms of values.
-func (e *Engine) SettleLimits() { e.limits.Store(e.Config.Limits()) }
+// Workers returns the workers of the loops, by index. Only a caller that has entered all
+// shards may look into another worker than its own.
+func (e *Engine) Workers() []*Worker { return e.workers[:e.Loops] }
 
-// State is the current state.
-func (e *Engine) State() uint32 { return e.state.Load() }
+// ConfigureValues applies the settings about the encodings of values.
+func (e *Engine) ConfigureValues() { e.valueLimits.Store(e.Config.Limits()) }
 
-// Stop keeps all clients waiting, from this moment on, until each Stop has had its
-// Resume. The caller has entered all shards.
-func (e *Engine) Stop() {
-	e.stops.Lock()
-	defer e.stops.Unlock()
-	e.stops.n++
-	e.SetState(Stopping, true)
-}
-
-// Resume takes back a Stop. Clients go on at the next cron of their loops.
-func (e *Engine) Resume() {
-	e.stops.Lock()
-	defer e.stops.Unlock()
-	if e.stops.n--; e.stops.n == 0 {
-		e.SetState(Stopping, false)
-	}
-}
-
-// SetDurability makes d responsible for effects from now on; nil for nobody.
-func (e *Engine) SetDurability(d Durability) {
-	if d == nil {
-		e.durability.Store(nil)
-		return
-	}
-	e.durability.Store(&d)
-}
-
-// Workers are all workers, by the index of their loop. To look into another
-// worker than one's own one must have entered all shards.
-func (e *Engine) Workers() []*Worker { return e.workers }
-
-func (e *Engine) worker(l *netio.Loop) *Worker { return e.workers[l.Index] }
-
-// Message implements netio.Handler: a func(*Worker) is called with the worker's
-// gate held.
-func (e *Engine) Message(l *netio.Loop, m any) {
-	w := e.worker(l)
-	f, ok := m.(func(w *Worker))
-	if !ok {
-		return
-	}
-	w.gate.Enter()
-	w.begin(l)
-	w.publisher.Own = true
-	w.hear()
-	f(w)
-	w.broadcast()
-	w.hear()
-	w.publisher.Own = false
-	w.gate.Leave()
-	w.vouch(l)
-}
-
-// Cron implements netio.Handler.
-func (e *Engine) Cron(l *netio.Loop) {
-	w := e.worker(l)
-	w.gate.Enter()
-	w.begin(l)
-	w.cron()
-	w.broadcast()
-	w.cycle.crons.Add(e.Clock.Mono() - w.clock.read)
-	w.publish() // save points count the last quick commands, too
-	e.published[w.index].Store(w.Calls)
-	rests := w.rests()
-	w.gate.Leave()
-	if rests {
-		l.Rest(restPeriod)
-	}
-	if w.idle == 0 && e.Stir != nil {
-		e.Stir()
-	}
-}
-
-// Sessions calls f for each open session, by worker. The caller has entered all
-// shards.
-func (e *Engine) Sessions(f func(s *Session)) {
+// PublishChanges brings Dirty up to date. The caller has entered all shards.
+func (e *Engine) PublishChanges() {
 	for _, w := range e.workers {
-		for _, s := range w.sessions {
-			if !s.Is(Closing) {
-				f(s)
-			}
+		w.effects.Publish()
+	}
+}
+
+// ResetStats clears what CONFIG RESETSTAT clears. The caller has entered all shards.
+func (e *Engine) ResetStats() {
+	e.Stats.Reset()
+	e.Sessions.Counts.Reset()
+}
+
+// Unpause ends a pause and resumes the postponed clients. The caller has entered all shards.
+func (e *Engine) Unpause() {
+	e.State.EndPause()
+	for _, w := range e.Workers() {
+		if len(w.roster.Postponed) > 0 {
+			w.post((*Worker).resumePostponed)
 		}
 	}
 }
 
-// ResetStats sets the counts to zero that CONFIG RESETSTAT does. The caller has
-// entered all shards.
-func (e *Engine) ResetStats() {
-	e.eachWorker(func(w *Worker) {
-		clear(w.Commands)
-		w.latencies.reset()
-		w.cycle.reset()
-		w.Errors.Reset()
-		w.Tx.Stats = keyspace.Stats{}
-		w.Calls = 0
-	})
-	for _, n := range []*atomic.Int64{&e.Counts.Accepted, &e.Counts.Rejected, &e.Counts.OutLimit, &e.Counts.InLimit} {
-		n.Store(0)
+// Track is messages.Tracker.Enable for all workers. The caller has entered all shards.
+func (e *Engine) Track(s *session.Session, mode tracking.Mode, prefixes []string, target *session.Session) {
+	e.workers[s.Worker].Messages.Tracker.Enable(s, mode, prefixes, target)
+	for _, w := range e.workers {
+		w.Messages.Tracker.Attach()
+	}
+}
+
+// PollBlocked makes the loops check their clients that wait for something other than keys,
+// without waiting for the next cron. Any goroutine may call it; it never blocks.
+func (e *Engine) PollBlocked() {
+	if e.polledClients.Load() == 0 {
+		return
+	}
+	for _, w := range e.Workers() {
+		w.post((*blocking.Clients).Poll)
+	}
+}
+
+// EvictClients makes the loops apply maxmemory-clients soon. Any goroutine may call it.
+func (e *Engine) EvictClients() {
+	for _, w := range e.Workers() {
+		w.post(func(w *Worker) { w.guard.EvictClients() })
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/command/catalog"
 	"sigrun/internal/config"
+	"sigrun/internal/exec/session"
 	"sigrun/internal/family/generic"
 	"sigrun/internal/family/lists"
 	"sigrun/internal/family/pubsub"
@@ -33,6 +34,18 @@ type rig struct {
 	t    *testing.T
 	net  *netio.Server
 	addr string
+
+	opened *sync.Map // every session there ever was
+}
+
+// gathered is how many bytes of replies all sessions have had, including closed ones.
+func (r *rig) gathered() (n uint64) {
+	r.global(func() {
+		for s := range r.opened.Range {
+			n += s.(*session.Session).Usage.NetOut
+		}
+	})
+	return n
 }
 
 // newRig serves with so many loops, over all of which connections are spread.
@@ -46,9 +59,10 @@ func newRig(t *testing.T, loops int, clk clock.Clock) *rig {
 	testkit.NoError(t, err)
 	ks, err := keyspace.New(keyspace.Options{Databases: 2, Shards: 16, Clock: clk})
 	testkit.NoError(t, err)
+	opened := new(sync.Map)
 	e := NewEngine(Options{
-		Keyspace: ks, Table: table, Config: config.New(config.Options{}), Log: feed.New(0), Clock: clk,
-		Loops: loops + 1,
+		Keyspace: ks, Table: table, Config: config.New(config.Options{}), Feed: feed.New(0), Clock: clk,
+		Loops: loops + 1, Hooks: Hooks{Opened: func(_ *Worker, s *session.Session) { opened.Store(s, nil) }},
 	})
 	srv, err := netio.New(netio.Options{Handler: e, Loops: loops, Fixed: true, CronEvery: 10 * time.Millisecond})
 	testkit.NoError(t, err)
@@ -59,7 +73,7 @@ func newRig(t *testing.T, loops int, clk clock.Clock) *rig {
 		testkit.NoError(t, srv.Close())
 		testkit.NoError(t, ks.Close())
 	})
-	return &rig{Engine: e, t: t, net: srv, addr: ln.Addr()}
+	return &rig{Engine: e, t: t, net: srv, addr: ln.Addr(), opened: opened}
 }
 
 func (r *rig) dial() *testkit.Client { return testkit.Dial(r.t, r.addr) }
@@ -180,7 +194,7 @@ func TestWatchAcrossLoops(t *testing.T) {
 func (r *rig) heldSessions() (n int) {
 	r.global(func() {
 		for _, w := range r.Workers() {
-			n += len(w.held)
+			n += len(w.roster.Postponed)
 		}
 	})
 	return n
@@ -195,7 +209,7 @@ func TestPause(t *testing.T) {
 		"by time":    func() { clk.Advance(10 * time.Second) },
 	}
 	for name, end := range ends {
-		r.Pause(clock.Millis(clk)+10_000, false)
+		r.State.Pause(clock.Millis(clk)+10_000, false)
 		// What comes before the write is answered, what comes after it waits too.
 		writer.Send("GET", "k")
 		writer.Send("SET", "k", name)

@@ -13,6 +13,7 @@ import (
 
 	"sigrun/internal/clock"
 	"sigrun/internal/config"
+	"sigrun/internal/exec/session"
 	"sigrun/internal/keyspace"
 	"sigrun/internal/testkit"
 )
@@ -38,10 +39,10 @@ func TestSlowReaders(t *testing.T) {
 	}
 	r.global(func() {
 		want := versions
-		if r.workers[0].loop.Thread() == 0 { // this driver takes all at once, and nobody holds a copy any more
+		if r.workers[0].loop.Load().Thread() == 0 { // this driver takes all at once, and nobody holds a copy any more
 			want *= clients
 		}
-		if n := r.workers[0].copies.Made; n != want {
+		if n := r.workers[0].output.Copies.Made; n != want {
 			t.Errorf("%d copies were made of %d versions", n, versions)
 		}
 	})
@@ -56,7 +57,7 @@ func TestSlowReaders(t *testing.T) {
 		}
 	}
 	r.global(func() {
-		for _, s := range r.workers[0].copies.Last {
+		for _, s := range r.workers[0].output.Copies.Last {
 			if s != nil && s.Hold() {
 				t.Error("a copy is left that nobody waits for")
 			}
@@ -67,8 +68,8 @@ func TestSlowReaders(t *testing.T) {
 // unsent is how many clients have output that waits for them.
 func (r *rig) unsent() (n int) {
 	r.within(func(*keyspace.Txn) {
-		r.Sessions(func(s *Session) {
-			if s.limits.backlog {
+		r.Sessions.Each(func(s *session.Session) {
+			if s.Backlog.Present {
 				n++
 			}
 		})
@@ -89,9 +90,8 @@ func TestLimitStopsPipeline(t *testing.T) {
 	_ = conn.(*net.TCPConn).SetReadBuffer(4096)
 	_, err = conn.Write(bytes.Repeat(testkit.AppendCommand(nil, "GET", "k"), 8000)) // 480 MB
 	testkit.NoError(t, err)
-	testkit.Eventually(t, "the end of the client", func() bool { return r.Counts.OutLimit.Load() == 1 })
-	var out uint64
-	r.global(func() { out = r.workers[0].NetOut })
+	testkit.Eventually(t, "the end of the client", func() bool { return r.Sessions.Counts.OutLimit.Load() == 1 })
+	out := r.gathered()
 	if out > 64<<20 {
 		t.Errorf("%d MB of replies were gathered", out>>20)
 	}
@@ -132,11 +132,10 @@ func TestLimitStopsLargeReplies(t *testing.T) {
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
 			go func() { _, _ = conn.Write(ask) }() // which may be cut off
-			testkit.Eventually(t, "the end of the client", func() bool { return r.Counts.OutLimit.Load() == 1 })
+			testkit.Eventually(t, "the end of the client", func() bool { return r.Sessions.Counts.OutLimit.Load() == 1 })
 			c.MustDo("EXISTS", "m0") // when all has been dealt with
 			runtime.ReadMemStats(&after)
-			var out uint64
-			r.global(func() { out = r.workers[0].NetOut })
+			out := r.gathered()
 			if taken := after.TotalAlloc - before.TotalAlloc; taken > 400<<20 || out > 64<<20 {
 				t.Errorf("%d MB were taken to gather %d MB of replies", taken>>20, out>>20)
 			}
@@ -158,7 +157,7 @@ func TestAllBeforeTheEnd(t *testing.T) {
 	testkit.NoError(t, conn.(*net.TCPConn).CloseWrite())
 	testkit.Eventually(t, "the last reply", func() bool {
 		n := 0
-		r.within(func(*keyspace.Txn) { r.Sessions(func(*Session) { n++ }) })
+		r.within(func(*keyspace.Txn) { r.Sessions.Each(func(*session.Session) { n++ }) })
 		return n == 1 // it counts no more
 	})
 	for range 10 {

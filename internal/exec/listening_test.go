@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"sigrun/internal/clock"
+	"sigrun/internal/exec/session"
 	"sigrun/internal/testkit"
 )
 
@@ -26,15 +27,15 @@ func (r *rig) subscriber(proto int, channel string) *testkit.Client {
 // speak3 has a connection speak RESP3: there is no HELLO in a rig.
 func (r *rig) speak3(c *testkit.Client) {
 	s := r.session(c)
-	r.global(func() { s.proto3 = true })
+	r.global(func() { s.Proto3 = true })
 }
 
 // session is what the server knows of a connection.
-func (r *rig) session(c *testkit.Client) (found *Session) {
+func (r *rig) session(c *testkit.Client) (found *session.Session) {
 	c.MustDo("GET", "none") // it has come in
 	name := c.Conn().LocalAddr().String()
 	r.global(func() {
-		r.Sessions(func(s *Session) {
+		r.Sessions.Each(func(s *session.Session) {
 			if s.Conn.RemoteAddr() == name {
 				found = s
 			}
@@ -83,7 +84,7 @@ func TestUnsubscribeAmongMessages(t *testing.T) {
 	all.Wait()
 	over.Store(true)
 	flood.Wait()
-	if n := r.Hub.Clients(); n != 0 {
+	if n := r.Sessions.Hub.Clients(); n != 0 {
 		t.Errorf("%d clients listen", n)
 	}
 }

@@ -8,12 +8,13 @@ import (
 	"sync"
 
 	"sigrun/internal/command"
+	"sigrun/internal/exec/session"
 	"sigrun/internal/keyspace"
 	"sigrun/internal/logs"
 )
 
 // Replayer runs commands that were accepted before: those of an append-only
-// file. No gate is asked and nobody gets the replies.
+// file. It skips admission and drops the replies.
 //
 // A command that has a single key and looks at nothing else can be queued: its lane,
 // that of the key's shard, runs it in turn there, while other lanes run theirs.
@@ -26,7 +27,7 @@ type Replayer struct {
 // lane is what one goroutine replays.
 type lane struct {
 	w     *Worker
-	s     *Session
+	s     *session.Session
 	queue []replayed
 }
 
@@ -34,7 +35,7 @@ type lane struct {
 type replayed struct {
 	spec *command.Spec
 	argv [][]byte
-	key  keyspace.Key
+	key  [1]keyspace.Key
 }
 
 // touchAhead is by how many commands a lane asks for memory before it needs it.
@@ -48,9 +49,9 @@ const mostLanes = 6
 func (e *Engine) NewReplayer(n int) *Replayer {
 	r := &Replayer{engine: e}
 	for range min(max(1, n), mostLanes) {
-		w := newWorker(e, -1)
-		w.silent, w.ctx.Nested, w.ctx.Replayed = true, true, true
-		r.lanes = append(r.lanes, &lane{w: w, s: &Session{worker: w, flags: Authenticated | Internal, user: e.ACL.Default()}})
+		w := newWorker(e, session.NoWorker)
+		w.effects.Muted, w.frame.Ctx.Origin = true, command.FromReplay
+		r.lanes = append(r.lanes, &lane{w: w, s: e.Sessions.NewInternal()})
 	}
 	return r
 }
@@ -65,14 +66,14 @@ func (r *Replayer) Close() {
 // Select makes the commands that follow apply to database db.
 func (r *Replayer) Select(db int) { r.lanes[0].s.DB = db }
 
-// frames are the commands that change nothing, but are run: those of a log, and the one
+// frames are the commands that change nothing, but are run: those of an AOF, and the one
 // that has function libraries compiled.
 var frames = map[string]bool{"select": true, "multi": true, "exec": true, "discard": true, "function|list": true}
 
 // Queue takes a command for the next Flush, and returns false if this is none of those
 // that can wait: then Apply has to run it. The arguments are in use until Flush returns.
 func (r *Replayer) Queue(argv [][]byte) bool {
-	spec, err := resolve(r.engine.Table.Lookup(argv[0]), argv)
+	spec, err := command.Resolve(r.engine.Table.Lookup(argv[0]), argv)
 	if err != nil || !spec.Is(command.Write) || spec.Everywhere(argv) {
 		return false
 	}
@@ -82,7 +83,7 @@ func (r *Replayer) Queue(argv [][]byte) bool {
 	}
 	key := keyspace.KeyOf(argv[first])
 	l := r.lanes[r.engine.Keyspace.Lane(key, len(r.lanes))]
-	l.queue = append(l.queue, replayed{spec, argv, key})
+	l.queue = append(l.queue, replayed{spec, argv, [1]keyspace.Key{key}})
 	return true
 }
 
@@ -104,10 +105,10 @@ func (l *lane) run() {
 	l.begin()
 	for i := range l.queue {
 		if next := i + touchAhead; next < len(l.queue) {
-			l.w.engine.Keyspace.Touch(l.s.DB, l.queue[next].key.Hash)
+			l.w.engine.Keyspace.Touch(l.s.DB, l.queue[next].key[0].Hash)
 		}
 		q := &l.queue[i]
-		l.call(q.spec, q.argv, append(l.w.moreKeys[:0], q.key))
+		l.call(q.spec, q.argv, q.key[:])
 	}
 	l.end()
 	clear(l.queue) // the arguments are another's again
@@ -122,7 +123,7 @@ var ErrUnknown = errors.New("unknown command")
 // arguments may be used again afterwards.
 func (r *Replayer) Apply(argv [][]byte) error {
 	r.Flush()
-	spec, err := resolve(r.engine.Table.Lookup(argv[0]), argv)
+	spec, err := command.Resolve(r.engine.Table.Lookup(argv[0]), argv)
 	if spec == nil || err != nil && len(spec.Sub) == 0 && spec.ArityOK(len(argv)) {
 		return ErrUnknown
 	}
@@ -135,34 +136,32 @@ func (r *Replayer) Apply(argv [][]byte) error {
 	l := r.lanes[0]
 	l.begin()
 	defer l.end()
-	if !l.call(spec, argv, l.w.appendKeys(l.w.moreKeys[:0], spec, argv)) && spec.Name == "select" {
+	if !l.call(spec, argv, nil) && spec.Name == "select" {
 		return fmt.Errorf("there is no database %s: the file was written by a server configured to handle more than %d databases",
 			argv[1], r.engine.Keyspace.Databases())
 	}
 	return nil
 }
 
-// begin is to be called before commands are run.
+// begin starts a turn of the lane's worker.
 func (l *lane) begin() {
 	w := l.w
-	w.gate.Enter()
-	w.now = w.engine.Clock.Wall() / 1000
-	w.Tx.SetNow(w.now)
-	w.followTracking()
-	w.ctx.MaxBulk = math.MaxInt64 // what was accepted once is not judged again
-	w.ctx.Dump = w.engine.dumpRules()
-	w.ctx.Dump.Relaxed = true
-	w.ctx.Limits = w.engine.limits.Load()
+	w.beginTurn(nil)
+	w.settings.MaxBulk = math.MaxInt64 // what was accepted once is not judged again
+	w.settings.Dump.Relaxed = true
+	w.settings.Events = w.Messages.Events.Configure(0)
 }
 
-// call runs a command, and reports whether it answered without an error. keys may have been
-// appended to w.moreKeys.
+// call runs a command and reports whether it succeeded. If keys is nil, it finds them.
 func (l *lane) call(spec *command.Spec, argv [][]byte, keys []keyspace.Key) bool {
 	w := l.w
-	w.W.Buf = w.W.Buf[:0]
-	w.moreKeys = keys
-	w.call(l.s, spec, argv, keys)
-	text, failed := bytes.CutPrefix(w.W.Buf, []byte("-"))
+	w.output.W.Buf = w.output.W.Buf[:0]
+	w.frame.Begin(l.s, spec, argv)
+	if w.frame.Ctx.Keys = keys; keys == nil {
+		w.frame.FindKeys()
+	}
+	_ = w.execute() // admission never refuses an internal session
+	text, failed := bytes.CutPrefix(w.output.W.Buf, []byte("-"))
 	if failed {
 		w.engine.Logf(logs.Warning, "== CRITICAL == This server is sending an error to its AOF-loading-client: '%s' after processing the command '%s'",
 			bytes.TrimSpace(text), spec.Name)
@@ -170,9 +169,9 @@ func (l *lane) call(spec *command.Spec, argv [][]byte, keys []keyspace.Key) bool
 	return !failed
 }
 
-// end is to be called when they have been run.
+// end ends the turn.
 func (l *lane) end() {
-	l.w.publish()
-	l.w.broadcast()
+	l.w.effects.Publish()
+	l.w.Messages.Tracker.Broadcast()
 	l.w.gate.Leave()
 }

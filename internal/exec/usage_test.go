@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"sigrun/internal/clock"
+	"sigrun/internal/exec/session"
 	"sigrun/internal/keyspace"
 )
 
@@ -24,8 +25,8 @@ func TestWaitingTakesMemory(t *testing.T) {
 		}
 	}
 	r.waiter("BLPOP", strings.Repeat("k", size), "0")
-	var sessions []*Session
-	r.within(func(*keyspace.Txn) { r.Sessions(func(s *Session) { sessions = append(sessions, s) }) })
+	var sessions []*session.Session
+	r.within(func(*keyspace.Txn) { r.Sessions.Each(func(s *session.Session) { sessions = append(sessions, s) }) })
 	for _, s := range sessions {
 		measured := make(chan int)
 		s.Conn.Post(func(w *Worker) {
@@ -33,7 +34,7 @@ func TestWaitingTakesMemory(t *testing.T) {
 			if s.Blocked() {
 				least = 2 * size // for the command and for the waiter
 			}
-			measured <- w.UsageOf(s).Memory - least
+			measured <- w.Turn.View().Usage(s).Memory - least
 		})
 		if beyond := <-measured; beyond < 0 {
 			t.Errorf("%d bytes less than are in use", -beyond)

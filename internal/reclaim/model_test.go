@@ -42,7 +42,7 @@ func newRig(t *testing.T) *rig {
 		hashes.Handlers(), zsets.Handlers(), streams.Handlers())}
 	limits := *config.New(config.Options{}).Limits()
 	limits.ListSize, limits.StreamNodes = 3, 3 // many nodes, and so an index and a deep tree
-	r.Ctx.Limits = &limits
+	r.Ctx.Settings.Limits = &limits
 	r.gate = r.Keyspace().NewGate()
 	r.tx = r.Keyspace().NewTxn(r.gate, nil)
 	return r
@@ -191,7 +191,7 @@ func (w *twins) saveAndLoad() *rig {
 	_, err := snapshot.Write(cut, &file, o, func(int64) { w.turn() })
 	testkit.NoError(r.t, err)
 	loaded := newRig(r.t)
-	loader := snapshot.NewLoader(loaded.Keyspace(), loaded.Ctx.Limits, true)
+	loader := snapshot.NewLoader(loaded.Keyspace(), loaded.Ctx.Settings.Limits, true)
 	defer loader.Close()
 	_, err = rdb.Load(&file, rdb.LoadOptions{Databases: 16, Clock: clock.NewManual(familytest.Start * 1000)}, loader)
 	testkit.NoError(r.t, err)

@@ -21,7 +21,7 @@ func (s *Server) openAudit() error {
 			return err
 		}
 	}
-	s.engine.SetAudit(log)
+	s.engine.Stats.SetAudit(log)
 	old := s.auditLog
 	s.auditLog = log
 	if old != nil { // its last line: from here on other events are told, or none

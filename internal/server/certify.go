@@ -4,13 +4,14 @@ import (
 	"sigrun/internal/certs"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
 	"sigrun/internal/logs"
 )
 
 // certify makes a client the user whom its certificate names (the setting
 // tls-auth-clients-user): its common name, or the first of its URIs that is a user's.
 // A client whose certificate names nobody is who it would have been without.
-func (s *Server) certify(x *exec.Session) {
+func (s *Server) certify(w *exec.Worker, x *session.Session) {
 	field := s.Config.Int(config.TLSAuthClientsUser)
 	if field == config.TLSUserOff {
 		return
@@ -23,7 +24,7 @@ func (s *Server) certify(x *exec.Session) {
 	if field == config.TLSUserFromCN {
 		names = certs.CommonName(state)
 	}
-	name, ok := x.AdmitNamed(names)
+	name, ok := w.Access.LogInByCertificate(x, names)
 	switch {
 	case ok && s.Config.Bool(config.HideUserDataFromLog):
 		s.Logf(logs.Verbose, "TLS: Auto-authenticated client as *redacted*")

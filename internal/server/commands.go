@@ -66,7 +66,7 @@ func (s *Server) handlers(scripted *scripts.Engine) map[string]command.Handler {
 		infocmd.Handlers(s),
 		latencycmd.Handlers(),
 		memory.Handlers(func(done func()) { s.keeper.reclaimer.Purge(done) }),
-		migratecmd.Handlers(migratecmd.Options{Pool: &s.migrations, Wake: func() { s.engine.Recheck(s.net.Loops()) }}),
+		migratecmd.Handlers(migratecmd.Options{Pool: &s.migrations, Wake: func() { s.engine.PollBlocked() }}),
 		misc.Handlers(),
 		savecmd.Handlers(s),
 		hotkeys.Handlers(func() *sampling.Largest { return s.largest }, memory.SizeOf),

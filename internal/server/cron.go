@@ -6,6 +6,7 @@ import (
 	"sigrun/internal/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/keyspace"
 	"sigrun/internal/reclaim"
 	"sigrun/internal/thread"
@@ -88,9 +89,9 @@ func (k *keeper) period() time.Duration {
 // once after each round.
 func (k *keeper) rests() bool {
 	s := k.s
-	calls := s.engine.CallsOfLate()
+	calls := s.engine.Stats.RecentCalls()
 	busy := calls != k.calls || k.untidy || k.sweeper.Volatile() || s.ks.PendingFrees() > 0 || !s.persist.Quiet() ||
-		s.engine.State()&^exec.MemoryLimit != 0 || s.host.Knobs.NoCron.Load()
+		s.engine.State.Load()&^state.MemoryLimit != 0 || s.host.Knobs.NoCron.Load()
 	k.calls = calls
 	if k.idle++; busy {
 		k.idle = 0
@@ -98,7 +99,7 @@ func (k *keeper) rests() bool {
 	return k.idle > restAfter
 }
 
-// stir implements exec.Options.Stir: a resting keeper goes on.
+// stir implements exec.Hooks.Active: a resting keeper goes on.
 func (s *Server) stir() {
 	if !s.resting.CompareAndSwap(true, false) {
 		return
@@ -132,10 +133,10 @@ func (k *keeper) round() {
 	s.shutdownAsAsked()
 	s.listeners.credentials.reloadIfDue()
 	s.persist.Cron()
-	s.engine.SetState(exec.DiskError, s.persist.AOF.Err() != nil || s.persist.Saver.Broken())
+	s.engine.State.Set(state.DiskError, s.persist.AOF.Err() != nil || s.persist.Saver.Broken())
 	k.expire()
 	k.tidy()
-	for s.engine.Tracking.Tidy() {
+	for s.engine.Sessions.Tracking.Tidy() {
 		k.pacer.Yield()
 	}
 	k.lookForLarge()
@@ -160,7 +161,7 @@ func (k *keeper) sample(now int64) {
 		in, out, turns = in+i, out+o, turns+n
 		busy += l.BusyNanos()
 	}
-	calls := k.s.engine.CallsOfLate()
+	calls := k.s.engine.Stats.RecentCalls()
 	if k.s.OwnProcess {
 		m := h.Meter.Read()
 		k.gc.tune(m.Live)
@@ -187,7 +188,7 @@ func expirePercent(effort int64) int64 { return 25 + 2*(effort-1) }
 // of the round's time is up.
 func (k *keeper) expire() {
 	s := k.s
-	if s.host.Knobs.NoActiveExpire.Load() || s.engine.State()&keepsKeys != 0 {
+	if s.host.Knobs.NoActiveExpire.Load() || s.engine.State.Any(keepsKeys) {
 		return
 	}
 	began := clock.Real.Mono()
@@ -203,10 +204,10 @@ func (k *keeper) expire() {
 		now = clock.Real.Mono()
 	}
 	if vanished { // keys, or fields of hashes
-		k.worker.Flush()
+		k.worker.Engine().Durability.Flush()
 	}
 	s.host.Cycle.ExpireMicros.Add(worked / 1000)
-	s.engine.Delayed("expire-cycle", worked)
+	s.engine.Stats.Delayed("expire-cycle", worked)
 	if !done {
 		s.host.Cycle.ExpireCapped.Add(1)
 	}
@@ -223,13 +224,13 @@ const (
 // any command meanwhile there is nothing to look for.
 func (k *keeper) lookForLarge() {
 	s := k.s
-	if s.engine.State()&exec.Loading != 0 {
+	if s.engine.State.Any(state.Loading) {
 		return
 	}
 	began := clock.Real.Mono()
 	for clock.Real.Mono()-began < lookNanos {
 		before, _ := s.largest.Rounds()
-		calls := s.engine.CallsOfLate()
+		calls := s.engine.Stats.RecentCalls()
 		if before > 0 && k.looked == calls && k.unchanged {
 			return
 		}
@@ -249,7 +250,7 @@ func (k *keeper) evict() {
 		vanished = k.do(func() { more = k.s.evictor.slice(k.worker) }) || vanished
 	}
 	if vanished {
-		k.worker.Flush()
+		k.worker.Engine().Durability.Flush()
 	}
 }
 

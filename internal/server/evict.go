@@ -7,6 +7,7 @@ import (
 	"sigrun/internal/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/keyspace"
 	"sigrun/internal/logs"
 )
@@ -52,7 +53,7 @@ func (v *evictor) configure() {
 		int(cfg.Int(config.LFULogFactor)), int(cfg.Int(config.LFUDecayTime)))
 	changed := v.limit.Swap(limit) != limit
 	v.turn.Add(1)
-	v.s.engine.SetState(exec.MemoryLimit, limit > 0)
+	v.s.engine.State.Set(state.MemoryLimit, limit > 0)
 	if used := v.s.host.Meter.Limited(); limit > 0 && used > limit {
 		if changed {
 			v.s.Logf(logs.Warning, "WARNING: the new maxmemory value set via CONFIG SET (%d) is smaller than the current memory usage (%d). "+
@@ -79,21 +80,21 @@ func (v *evictor) wake() {
 
 // keepsKeys are the states in which no key may go by itself: least of all while a log is
 // replayed that goes on about it.
-const keepsKeys = exec.Paused | exec.Importing | exec.Loading
+const keepsKeys = state.Paused | state.Importing | state.Loading
 
-// evict implements exec.Options.Evict.
+// evict implements exec.Hooks.Evict.
 func (v *evictor) evict(w *exec.Worker) bool {
-	l := &v.looks[w.Index()]
-	if l.turn == v.turn.Load() && w.Calls < l.next && v.s.ks.Claimed() < l.full {
+	l := &v.looks[w.Turn.Worker]
+	if l.turn == v.turn.Load() && w.Stats.Calls < l.next && v.s.ks.Claimed() < l.full {
 		return true
 	}
 	limit := v.limit.Load()
-	if limit == 0 || v.s.engine.State()&(exec.Paused|exec.Loading) != 0 {
+	if limit == 0 || v.s.engine.State.Any(state.Paused|state.Loading) {
 		return true
 	}
 	room := limit - v.s.host.Meter.Limited()
 	if room >= 0 {
-		l.turn, l.next = v.turn.Load(), w.Calls
+		l.turn, l.next = v.turn.Load(), w.Stats.Calls
 		if room > max(limit/roomPart, roomBytes) {
 			l.next += roomCalls
 			l.full = v.s.ks.Claimed() + room/2
@@ -118,7 +119,7 @@ func (v *evictor) evict(w *exec.Worker) bool {
 // to do.
 func (v *evictor) slice(w *exec.Worker) (more bool) {
 	limit := v.limit.Load()
-	if limit == 0 || v.s.engine.State()&keepsKeys != 0 || v.s.host.Meter.Limited() <= limit {
+	if limit == 0 || v.s.engine.State.Any(keepsKeys) || v.s.host.Meter.Limited() <= limit {
 		return false
 	}
 	return v.free(w, limit, sliceNanos) == outOfTime
@@ -138,11 +139,11 @@ const keysPerLook = 16
 
 // free evicts keys until less than limit is in use, for at most nanos.
 func (v *evictor) free(w *exec.Worker, limit, nanos int64) outcome {
-	if v.s.ks.Policy() == keyspace.NoEviction || v.s.engine.State()&exec.Importing != 0 {
+	if v.s.ks.Policy() == keyspace.NoEviction || v.s.engine.State.Any(state.Importing) {
 		return freedNothing
 	}
 	began := clock.Real.Mono()
-	defer func() { v.s.engine.Delayed("eviction-cycle", clock.Real.Mono()-began) }()
+	defer func() { v.s.engine.Stats.Delayed("eviction-cycle", clock.Real.Mono()-began) }()
 	over := v.s.host.Meter.Limited() - limit
 	for n := 1; over > 0; n++ {
 		freed := w.Evictor.Evict(w.Tx)

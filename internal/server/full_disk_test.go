@@ -46,7 +46,7 @@ func TestFullDisk(t *testing.T) {
 		full.Store(true)
 		writer, popper, transaction := client(t, s), client(t, s), client(t, s)
 		popper.Send("BLPOP", "list", "0")
-		testkit.Eventually(t, "a client that waits", func() bool { return s.engine.Counts.Blocked.Load() == 1 })
+		testkit.Eventually(t, "a client that waits", func() bool { return s.engine.Sessions.Counts.Blocked.Load() == 1 })
 		if write := []string{"RPUSH", "list", "a"}; round%2 == 0 {
 			writer.Send(write...)
 		} else {
@@ -119,12 +119,12 @@ func TestSkippedReplyHoldsThePromise(t *testing.T) {
 	c.Send("CLIENT", "REPLY", "SKIP")
 	c.Send("SET", "k", "2")
 	testkit.Eventually(t, "the write to be in the log", func() bool { return s.log.End() > durable })
-	before := s.engine.CallsOfLate()
+	before := s.engine.Stats.RecentCalls()
 	c.Send("GET", "k")
 	c.Send("CLIENT", "REPLY", "SKIP")
 	c.Send("PING", "not wanted")
 	c.Send("PING", "wanted")
-	testkit.Eventually(t, "all to have run", func() bool { return s.engine.CallsOfLate() >= before+4 })
+	testkit.Eventually(t, "all to have run", func() bool { return s.engine.Stats.RecentCalls() >= before+4 })
 	if released := s.net.Released(); released > durable {
 		t.Fatalf("replies up to %d may leave, but only %d is durable", released, durable)
 	}
@@ -152,8 +152,8 @@ func TestReadsWaitForTheDisk(t *testing.T) {
 		readers = append(readers, c)
 		c.Send("GET", "k")
 	}
-	before := s.engine.CallsOfLate()
-	testkit.Eventually(t, "the readers to have read", func() bool { return s.engine.CallsOfLate() >= before+4 })
+	before := s.engine.Stats.RecentCalls()
+	testkit.Eventually(t, "the readers to have read", func() bool { return s.engine.Stats.RecentCalls() >= before+4 })
 	if released := s.net.Released(); released > durable {
 		t.Fatalf("replies up to %d may leave, but only %d is durable", released, durable)
 	}

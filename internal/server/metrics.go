@@ -12,6 +12,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/logs"
 	"sigrun/internal/metrics"
 	"sigrun/internal/stats"
@@ -74,16 +75,15 @@ var (
 	errBusy      = errors.New("a slow script is running")
 	errNoAnswer  = errors.New("an event loop is not responding")
 	readyReasons = []struct {
-		bit uint32
+		bit state.Bits
 		err error
-	}{{exec.Loading, errLoading}, {exec.Stopping, errEnding}, {exec.DiskError, errNoDisk}, {exec.Busy, errBusy}}
+	}{{state.Loading, errLoading}, {state.Stopping, errEnding}, {state.DiskError, errNoDisk}, {state.Busy, errBusy}}
 )
 
 // Ready implements metrics.Source.
 func (m *metricsSource) Ready() error {
-	state := m.s.engine.State()
 	for _, r := range readyReasons {
-		if state&r.bit != 0 {
+		if m.s.engine.State.Any(r.bit) {
 			return r.err
 		}
 	}
@@ -121,9 +121,9 @@ func (m *metricsSource) Report() *metrics.Report {
 		}
 	}
 	for kind, name := range logNames {
-		r.Logs[name] = m.s.engine.CommandLog.Len(stats.LogKind(kind))
+		r.Logs[name] = m.s.engine.Stats.CommandLog.Len(stats.LogKind(kind))
 	}
-	if newest := m.s.engine.CommandLog.Get(stats.Slow, 1); len(newest) > 0 {
+	if newest := m.s.engine.Stats.CommandLog.Get(stats.Slow, 1); len(newest) > 0 {
 		r.Slow.ID, r.Slow.Micros = newest[0].ID, newest[0].Value
 	}
 	return r
@@ -145,7 +145,7 @@ func (m *metricsSource) setting(name string) string {
 // shards.
 func (m *metricsSource) latencies() (all []metrics.Latency) {
 	add := func(spec *command.Spec) {
-		h, calls := m.s.engine.Latency(spec.ID())
+		h, calls := m.s.engine.Stats.Latency(spec.ID())
 		if h == nil {
 			return
 		}

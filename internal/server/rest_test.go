@@ -28,7 +28,7 @@ func expired(s *Server) (n uint64) {
 	tx := s.ks.NewTxn(g, nil)
 	tx.EnterAll()
 	defer tx.Leave()
-	return s.engine.Totals().Keys.Expired
+	return s.engine.Stats.Totals().Keys.Expired
 }
 
 // TestResetWhileKeysExpire sets the counts to zero while the keeper counts: the race

@@ -14,7 +14,7 @@ import (
 
 	"sigrun/internal/clock"
 	"sigrun/internal/config"
-	"sigrun/internal/exec"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/netio"
 	"sigrun/internal/rng"
 	"sigrun/internal/testkit"
@@ -425,9 +425,9 @@ func TestCloseWhileWaitingForRewrite(t *testing.T) {
 		fillKeys(c, 100)
 		c.MustDo("CONFIG", "SET", "rdb-key-save-delay", "10000000")
 		c.MustDo("BGREWRITEAOF")
-		calls := s.engine.CallsOfLate()
+		calls := s.engine.Stats.RecentCalls()
 		c.Send(args...)
-		testkit.Eventually(t, strings.Join(args, " ")+" to begin", func() bool { return s.engine.CallsOfLate() > calls || s.engine.State()&exec.Loading != 0 })
+		testkit.Eventually(t, strings.Join(args, " ")+" to begin", func() bool { return s.engine.Stats.RecentCalls() > calls || s.engine.State.Any(state.Loading) })
 		testkit.NoError(t, s.Close())
 	}
 }

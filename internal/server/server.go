@@ -25,6 +25,7 @@ import (
 	"sigrun/internal/command/catalog"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/feed"
 	"sigrun/internal/keyspace"
 	"sigrun/internal/logs"
@@ -120,7 +121,7 @@ func Start(o Options) (*Server, error) {
 		s.release()
 		return nil, err
 	}
-	s.engine.SetState(exec.Loading, true)
+	s.engine.State.Set(state.Loading, true)
 	if err := s.listeners.open(); err != nil {
 		s.release()
 		return nil, err
@@ -148,7 +149,7 @@ func Start(o Options) (*Server, error) {
 		s.release()
 		return nil, err
 	}
-	s.engine.SetState(exec.Loading, false)
+	s.engine.State.Set(state.Loading, false)
 	s.net.Start()
 	go s.cron()
 	s.listeners.logReady()
@@ -212,9 +213,9 @@ func (s *Server) build() (err error) {
 	s.tellMemory()
 	s.evictor = newEvictor(s, loops+1)
 	s.engine = exec.NewEngine(exec.Options{
-		Keyspace: s.ks, Table: s.table, ACL: s.acls.Users, Config: s.Config, Log: s.log, Clock: s.Clock, Host: s.host,
-		Loops: loops + 1, DiskError: s.diskError, Evict: s.evictor.evict,
-		OnlyReads: scripted.OnlyReads, Stir: s.stir, Opened: s.certify, Logf: s.Logf,
+		Keyspace: s.ks, Table: s.table, ACL: s.acls.Users, Config: s.Config, Feed: s.log, Clock: s.Clock, Host: s.host,
+		Loops: loops + 1, Logf: s.Logf,
+Hooks: exec.Hooks{DiskError: s.diskError, Evict: s.evictor.evict, OnlyReads: scripted.OnlyReads, Active: s.stir, Opened: s.certify},
 	})
 	s.keeper = &keeper{s: s, worker: s.engine.NewBackground()}
 	s.largest = sampling.NewLargest(memory.SizeOf)
@@ -233,9 +234,9 @@ func (s *Server) build() (err error) {
 	s.listeners = &listeners{Options: &s.Options, net: s.net, credentials: creds}
 	s.persist = persist.New(persist.Options{
 		Keyspace: s.ks, Config: s.Config, FS: s.FS, Log: s.log, Clock: s.Clock,
-		Version: version.Valkey, PID: os.Getpid(), Dirty: &s.engine.Dirty, Settle: s.engine.PublishAll, Logf: s.Logf,
-		Safe: s.net.Release, Durable: func() { s.engine.Recheck(s.net.Loops()) }, Fatal: func() { s.Exit(1) },
-		Trouble: s.diskFailed, Took: s.engine.Delayed, Alive: alive, CPUs: cpus,
+		Version: version.Valkey, PID: os.Getpid(), Dirty: &s.engine.Dirty, Settle: s.engine.PublishChanges, Logf: s.Logf,
+		Safe: s.net.Release, Durable: s.engine.PollBlocked, Fatal: func() { s.Exit(1) },
+		Trouble: s.diskFailed, Took: s.engine.Stats.Delayed, Alive: alive, CPUs: cpus,
 	})
 	s.keeper.reclaimer = reclaim.Start(s.ks, s.Config, &s.host.Cycle.Reclaim)
 	return nil
@@ -264,10 +265,8 @@ func usableCPUs() int {
 
 // replaying calls f, in which r runs the commands of an append-only file.
 func (s *Server) replaying(r *exec.Replayer, f func() error) error {
-	defer s.engine.SettleExpiry()
-	defer s.engine.SetState(exec.Replaying, false)
-	s.engine.SetState(exec.Replaying, true)
-	s.engine.SettleExpiry()
+	defer s.engine.State.Set(state.Replaying, false)
+	s.engine.State.Set(state.Replaying, true)
 	s.persist.Replay = replayer{r}
 	return f()
 }
@@ -286,8 +285,8 @@ func (r replayer) Apply(argv [][]byte) error {
 // loading keeps everybody else from the data, of which half is there, until done is
 // called.
 func (s *Server) loading() (done func()) {
-	s.engine.SetState(exec.Loading, true)
-	return func() { s.engine.SetState(exec.Loading, false) }
+	s.engine.State.Set(state.Loading, true)
+	return func() { s.engine.State.Set(state.Loading, false) }
 }
 
 // reload is DEBUG RELOAD.
@@ -316,7 +315,7 @@ func (s *Server) load() error {
 	}
 	// INFO tells how many there are, unless rename-command has taken the command away.
 	_ = r.Apply([][]byte{[]byte("FUNCTION"), []byte("LIST")})
-	s.engine.SetDurability(s.persist.AOF)
+	s.engine.Durability.SetStore(s.persist.AOF)
 	s.loaded.Store(true)
 	return s.hookPersistence()
 }
@@ -354,8 +353,8 @@ func (s *Server) close(save bool) error {
 		case err := <-closed:
 			return err
 		case <-poll.C:
-			if s.engine.State()&exec.Busy != 0 {
-				s.engine.EndScripts() // a save may be waiting for one that never ends
+			if s.engine.State.Any(state.Busy) {
+				s.engine.State.EndScripts() // a save may be waiting for one that never ends
 			}
 		}
 	}
@@ -369,7 +368,7 @@ func (s *Server) closeInTurn(save bool) (err error) {
 	defer s.shutdowns.end()
 	if save && !s.hasStopped() {
 		s.awaitReload()
-		if err = s.saveLast(true); err == nil && s.engine.Ending() {
+		if err = s.saveLast(true); err == nil && s.engine.State.ScriptsMustEnd() {
 			err = errScriptAborted
 		}
 	}
@@ -379,7 +378,7 @@ func (s *Server) closeInTurn(save bool) (err error) {
 // end stops everything, calls last and lets Wait return.
 func (s *Server) end(last func()) (err error) {
 	s.stopping.Do(func() {
-		s.engine.EndScripts()
+		s.engine.State.EndScripts()
 		close(s.quit)
 		<-s.cronDone
 		s.migrations.Close()

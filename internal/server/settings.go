@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"sigrun/internal/config"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/logs"
 )
 
@@ -14,19 +15,19 @@ func (s *Server) hookSettings() {
 		return nil
 	}, config.MaxMemory, config.MaxMemoryPolicy, config.MaxMemorySamples, config.LFULogFactor, config.LFUDecayTime)
 	s.Config.OnApply(func() error {
-		s.engine.SettleLimits()
+		s.engine.ConfigureValues()
 		return nil
 	}, config.HashMaxListpackEntries, config.HashMaxListpackValue, config.HLLSparseMaxBytes, config.ListCompressDepth,
 		config.ListMaxListpackSize, config.SetMaxIntsetEntries, config.SetMaxListpackEntries, config.SetMaxListpackValue,
 		config.StreamNodeMaxBytes, config.StreamNodeMaxEntries, config.ZSetMaxListpackEntries, config.ZSetMaxListpackValue)
 	s.Config.OnApply(func() error {
-		s.engine.SettleTracking()
+		s.engine.Stats.ConfigureLatency()
 		return nil
 	}, config.LatencyTracking)
 	s.Config.OnApply(fileLimit{&s.Options}.apply, config.MaxClients)
 	s.Config.OnApply(s.boundLoops(), config.IOThreads)
 	s.Config.OnApply(func() error {
-		s.engine.Relieve()
+		s.engine.EvictClients()
 		return nil
 	}, config.MaxMemoryClients)
 	s.Config.OnApply(s.openAudit, config.AuditFile, config.AuditEvents)
@@ -69,7 +70,9 @@ func (s *Server) boundLoops() func() error {
 	}
 }
 
-func (s *Server) followImportMode() { s.engine.SetImporting(s.Config.Bool(config.ImportMode)) }
+func (s *Server) followImportMode() {
+	s.engine.State.Set(state.Importing, s.Config.Bool(config.ImportMode))
+}
 
 // configureLog makes the log follow its settings.
 func (s *Server) configureLog() {

@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/aof"
 	"sigrun/internal/clock"
 	"sigrun/internal/config"
-	"sigrun/internal/exec"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/logs"
 	"sigrun/internal/persist"
 	"sigrun/internal/vfs"
@@ -154,13 +154,13 @@ func (s *Server) shutdown(o savecmd.ShutdownOptions) error {
 	}
 	s.Logf(logs.Notice, "User requested shutdown...%s", by)
 	s.awaitReload()
-	if s.engine.State()&exec.Loading != 0 {
+	if s.engine.State.Any(state.Loading) {
 		// What is loaded so far must not replace what is on disk.
 		s.farewell()
 		s.Exit(0)
 		return nil
 	}
-	if o.NoSave && s.engine.State()&exec.Busy != 0 {
+	if o.NoSave && s.engine.State.Any(state.Busy) {
 		s.endAtOnce()
 		return nil
 	}
@@ -182,7 +182,7 @@ func (s *Server) hasStopped() bool {
 
 // awaitReload waits for the end of DEBUG RELOAD: only complete data may be saved.
 func (s *Server) awaitReload() {
-	for s.loaded.Load() && s.engine.State()&exec.Loading != 0 {
+	for s.loaded.Load() && s.engine.State.Any(state.Loading) {
 		clock.Sleep(reloadPoll)
 	}
 }
@@ -223,7 +223,7 @@ func (s *Server) lastWords(o savecmd.ShutdownOptions) error {
 	}
 	s.Logf(logs.Warning, "Error trying to save the DB, can't exit.")
 	s.persist.AllowJobs()
-	s.engine.Resume()
+	s.engine.State.Resume()
 	s.supervisor.notify(statusReady)
 	return err
 }
@@ -245,7 +245,7 @@ func (s *Server) farewell() {
 // diskFailed has writes refused from now on, and lets go of replies to reads that
 // wait for what can't be written.
 func (s *Server) diskFailed(upTo uint64) {
-	s.engine.SetState(exec.DiskError, true)
+	s.engine.State.Set(state.DiskError, true)
 	s.net.ReleaseReads(upTo)
 }
 
@@ -269,7 +269,7 @@ func (s *Server) saveLast(save bool) (err error) {
 	defer gate.Leave()
 	t := s.ks.NewTxn(gate, nil)
 	t.EnterAll()
-	s.engine.Stop()
+	s.engine.State.Stop()
 	t.Leave()
 	defer s.supervisor.working("Saving the data before exiting")() // only now: an endless script earns no extra time
 	t.Outside(s.persist.StopJobs)
@@ -279,7 +279,7 @@ func (s *Server) saveLast(save bool) (err error) {
 			s.Logf(logs.Warning, "Fail to fsync the AOF file: %s.", vfs.Reason(err))
 		}
 	}
-	if !save || s.engine.Ending() { // half a script must not be saved
+	if !save || s.engine.State.ScriptsMustEnd() { // half a script must not be saved
 		return nil
 	}
 	s.Logf(logs.Notice, "Saving the final RDB snapshot before exiting.")

@@ -35,9 +35,9 @@ var spread = variants.Edit{
 
 // blindExec has EXEC go through whatever has happened to the watched keys.
 var blindExec = variants.Edit{
-	File: "internal/exec/multi.go",
-	Old:  "changed := s.watch != nil && w.Tx.Changed(s.watch)",
-	New:  "changed := s.watch != nil && w.Tx.Changed(s.watch) && false",
+	File: "internal/exec/multi/exec.go",
+	Old:  "changed = c.Tx.Changed(w)",
+	New:  "changed = c.Tx.Changed(w) && false",
 }
 
 func start(t *testing.T, edits ...variants.Edit) *testkit.Server {

@@ -10,6 +10,7 @@ import (
 	"sigrun/internal/acl"
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
 )
 
 // Handlers are the subcommands of ACL by full name.
@@ -31,12 +32,12 @@ func (st *Store) Handlers() map[string]command.Handler {
 	}
 }
 
-func usersOf(c *command.Ctx) *acl.Users { return exec.Of(c).Engine().ACL }
+func usersOf(c *command.Ctx) *acl.Users { return exec.EngineOf(c).ACL }
 
 // hideArgs keeps all arguments out of the logs: they tell of users and passwords.
 func hideArgs(c *command.Ctx) {
 	for i := 2; i < len(c.Argv); i++ {
-		exec.Of(c).Hide(i)
+		c.Hide(i)
 	}
 }
 
@@ -57,7 +58,7 @@ func setUser(c *command.Ctx) error {
 		return command.ReplyError("ERR " + err.Error())
 	}
 	us.Commit(edit)
-	exec.Of(c).Engine().UsersChanged()
+	exec.WorkerOf(c).Access.RulesChanged(&exec.EngineOf(c).Sessions)
 	c.W.OK()
 	return nil
 }
@@ -93,13 +94,13 @@ func endSessions(c *command.Ctx, gone []*acl.User) {
 	for _, u := range gone {
 		isGone[u] = true
 	}
-	exec.Of(c).Engine().Sessions(func(s *exec.Session) {
+	exec.EngineOf(c).Sessions.Each(func(s *session.Session) {
 		switch {
-		case !isGone[s.Principal()]:
-		case s == exec.Of(c):
+		case !isGone[s.User()]:
+		case s == exec.SessionOf(c):
 			s.Quit()
 		default:
-			s.Kill()
+			s.Kill(nil)
 		}
 	})
 }

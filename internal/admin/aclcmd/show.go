@@ -13,7 +13,7 @@ import (
 // ACL WHOAMI
 
 func whoAmI(c *command.Ctx) error {
-	c.W.BulkString(exec.Of(c).User())
+	c.W.BulkString(exec.SessionOf(c).User().Name())
 	return nil
 }
 
@@ -172,14 +172,14 @@ func writeEntry(c *command.Ctx, e *acl.Entry) {
 // ACL DRYRUN username command [arg ...]
 
 func dryRun(c *command.Ctx) error {
-	s := exec.Of(c)
+	s := exec.SessionOf(c)
 	us := usersOf(c)
 	u := us.Get(string(c.Argv[2]))
 	if u == nil {
 		return command.ReplyError("ERR User '" + command.Text(c.Argv[2]) + "' not found")
 	}
 	argv := c.Argv[3:]
-	spec := s.Engine().Table.Lookup(argv[0])
+	spec := exec.EngineOf(c).Table.Lookup(argv[0])
 	if spec != nil && len(spec.Sub) > 0 && len(argv) > 1 {
 		spec = spec.LookupSub(argv[1])
 	}

@@ -140,7 +140,7 @@ func (st *Store) load(c *command.Ctx) error {
 		return command.ReplyError("ERR " + err.Error())
 	}
 	gone := st.Users.Replace(r)
-	exec.Of(c).Engine().UsersChanged()
+	exec.WorkerOf(c).Access.RulesChanged(&exec.EngineOf(c).Sessions)
 	c.W.OK()
 	endSessions(c, gone)
 	return nil

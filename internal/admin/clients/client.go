@@ -4,6 +4,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
 )
 
 const (
@@ -34,12 +35,12 @@ func parseSwitch(c *command.Ctx) (on bool, err error) {
 }
 
 // setFlag is a command that turns a flag of its session on or off.
-func setFlag(c *command.Ctx, flag uint32) error {
+func setFlag(c *command.Ctx, flag session.Flags) error {
 	on, err := parseSwitch(c)
 	if err != nil {
 		return err
 	}
-	exec.Of(c).Set(flag, on)
+	exec.SessionOf(c).Set(flag, on)
 	c.W.OK()
 	return nil
 }
@@ -47,14 +48,14 @@ func setFlag(c *command.Ctx, flag uint32) error {
 // CLIENT ID
 
 func id(c *command.Ctx) error {
-	c.W.Int(int64(exec.Of(c).ID))
+	c.W.Int(int64(exec.SessionOf(c).ID))
 	return nil
 }
 
 // CLIENT GETNAME
 
 func getName(c *command.Ctx) error {
-	if name := exec.Of(c).Name; name != "" {
+	if name := exec.SessionOf(c).Name; name != "" {
 		c.W.BulkString(name)
 	} else {
 		c.W.Null()
@@ -68,7 +69,7 @@ func setName(c *command.Ctx) error {
 	if !printable(c.Argv[2]) {
 		return errBadName
 	}
-	exec.Of(c).Name = string(c.Argv[2])
+	exec.SessionOf(c).Name = string(c.Argv[2])
 	c.W.OK()
 	return nil
 }
@@ -76,7 +77,7 @@ func setName(c *command.Ctx) error {
 // CLIENT SETINFO (LIB-NAME libname | LIB-VER libver)
 
 func setInfo(c *command.Ctx) error {
-	s := exec.Of(c)
+	s := exec.SessionOf(c)
 	var field *string
 	switch {
 	case command.Is(c.Argv[2], "lib-name"):
@@ -101,7 +102,7 @@ func setInfo(c *command.Ctx) error {
 func capa(c *command.Ctx) error {
 	for _, word := range c.Argv[2:] {
 		if command.Is(word, "redirect") {
-			exec.Of(c).SetRedirect()
+			exec.SessionOf(c).Set(session.Redirects, true)
 		}
 	}
 	c.W.OK()
@@ -111,15 +112,15 @@ func capa(c *command.Ctx) error {
 // CLIENT REPLY (ON | OFF | SKIP)
 
 func reply(c *command.Ctx) error {
-	s := exec.Of(c)
+	s := exec.SessionOf(c)
 	switch {
 	case command.Is(c.Argv[2], "on"):
-		s.Set(exec.ReplyOff|exec.ReplySkip|exec.ReplySkipping, false)
+		s.Set(session.ReplyOff|session.ReplySkip|session.ReplySkipping, false)
 		c.W.OK()
 	case command.Is(c.Argv[2], "off"):
-		s.Set(exec.ReplyOff, true)
+		s.Set(session.ReplyOff, true)
 	case command.Is(c.Argv[2], "skip"):
-		s.Set(exec.ReplySkip, !s.Is(exec.ReplyOff))
+		s.Set(session.ReplySkip, !s.Is(session.ReplyOff))
 	default:
 		return command.ErrSyntax
 	}
@@ -128,20 +129,20 @@ func reply(c *command.Ctx) error {
 
 // CLIENT NO-EVICT (ON | OFF)
 
-func noEvict(c *command.Ctx) error { return setFlag(c, exec.NoEvict) }
+func noEvict(c *command.Ctx) error { return setFlag(c, session.NoEvict) }
 
 // CLIENT NO-TOUCH (ON | OFF)
 
-func noTouch(c *command.Ctx) error { return setFlag(c, exec.NoTouch) }
+func noTouch(c *command.Ctx) error { return setFlag(c, session.NoTouch) }
 
 // CLIENT IMPORT-SOURCE (ON | OFF)
 
 func importSource(c *command.Ctx) error {
-	importing := exec.Of(c).Engine().Config.Bool(config.ImportMode)
+	importing := exec.EngineOf(c).Config.Bool(config.ImportMode)
 	if !importing && !command.Is(c.Argv[2], "off") {
 		return errNotImporting
 	}
-	return setFlag(c, exec.ImportSource)
+	return setFlag(c, session.ImportSource)
 }
 
 // CLIENT HELP

@@ -6,6 +6,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
 	"sigrun/internal/num"
 	"sigrun/internal/resp"
 )
@@ -13,7 +14,7 @@ import (
 // PING [message]
 
 func ping(c *command.Ctx) error {
-	if s := exec.Of(c); len(c.Argv) <= 2 && s.Listens() && s.Proto() == 2 {
+	if s := exec.SessionOf(c); len(c.Argv) <= 2 && s.Is(session.Subscribed) && s.Proto() == 2 {
 		c.W.Array(2) // in the form of a message
 		c.W.BulkString("pong")
 		c.W.Bulk(bytes.Join(c.Argv[1:], nil))
@@ -42,14 +43,14 @@ func echo(c *command.Ctx) error {
 const errNotInt32 = command.ReplyError("ERR value is out of range, value must between -2147483648 and 2147483647")
 
 func selectDB(c *command.Ctx) error {
-	s := exec.Of(c)
+	s := exec.SessionOf(c)
 	n, ok := num.ParseInt(c.Argv[1])
 	switch {
 	case !ok:
 		return command.ErrNotInteger
 	case int64(int32(n)) != n:
 		return errNotInt32
-	case n < 0 || n >= s.Engine().Config.Int(config.Databases):
+	case n < 0 || n >= exec.EngineOf(c).Config.Int(config.Databases):
 		return command.ErrDBIndex
 	}
 	s.DB = int(n)
@@ -62,14 +63,14 @@ func selectDB(c *command.Ctx) error {
 // quit closes the connection once all of its replies are sent.
 func quit(c *command.Ctx) error {
 	c.W.OK()
-	exec.Of(c).Quit()
+	exec.SessionOf(c).Quit()
 	return nil
 }
 
 // RESET
 
 func reset(c *command.Ctx) error {
-	exec.Of(c).Reset()
+	exec.ResetSession(c)
 	c.W.SimpleString("RESET")
 	return nil
 }

@@ -9,11 +9,12 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
 	"sigrun/internal/num"
 )
 
 // test reports whether a connection fits one condition of a filter.
-type test func(s *exec.Session) bool
+type test func(s *session.Session) bool
 
 // filter is the conditions of CLIENT LIST or CLIENT KILL. A connection has to fit
 // all of them.
@@ -22,8 +23,8 @@ type filter struct {
 	skipMe bool
 }
 
-func (f *filter) matches(c *command.Ctx, s *exec.Session) bool {
-	if f.skipMe && s == exec.Of(c) {
+func (f *filter) matches(c *command.Ctx, s *session.Session) bool {
+	if f.skipMe && s == exec.SessionOf(c) {
 		return false
 	}
 	for _, fits := range f.tests {
@@ -67,17 +68,17 @@ func (l label) filterName(word string) string {
 var options = []option{
 	{"type", true, byType},
 	{"user", true, byUser},
-	{"addr", true, byText(func(s *exec.Session) string { return s.Conn.RemoteAddr() })},
-	{"laddr", true, byText(func(s *exec.Session) string { return s.LocalAddr() })},
-	{"name", true, byWord(func(s *exec.Session) string { return s.Name })},
-	{"lib-name", true, byWord(func(s *exec.Session) string { return s.LibName })},
-	{"lib-ver", true, byWord(func(s *exec.Session) string { return s.LibVer })},
+	{"addr", true, byText(func(s *session.Session) string { return s.Conn.RemoteAddr() })},
+	{"laddr", true, byText(func(s *session.Session) string { return s.LocalAddr() })},
+	{"name", true, byWord(func(s *session.Session) string { return s.Name })},
+	{"lib-name", true, byWord(func(s *session.Session) string { return s.LibName })},
+	{"lib-ver", true, byWord(func(s *session.Session) string { return s.LibVer })},
 	{"ip", true, byWord(ipOf)},
 	{"flags", true, byFlags},
 	{"capa", true, byCapa},
 	{"db", true, byDB},
-	{"maxage", false, byAge("maxage", func(s *exec.Session) int64 { return s.Created })},
-	{"idle", false, byAge("idle", func(s *exec.Session) int64 { return s.Active })},
+	{"maxage", false, byAge("maxage", func(s *session.Session) int64 { return s.Created })},
+	{"idle", false, byAge("idle", func(s *session.Session) int64 { return s.Active })},
 }
 
 // parseFilter reads the options that follow the subcommand.
@@ -104,7 +105,7 @@ func parseFilter(c *command.Ctx, skipMe bool) (*filter, error) {
 		argv = argv[used:]
 	}
 	for not, list := range ids {
-		f.tests[optionKey("id", not)] = func(s *exec.Session) bool { return slices.Contains(list, s.ID) != not }
+		f.tests[optionKey("id", not)] = func(s *session.Session) bool { return slices.Contains(list, s.ID) != not }
 	}
 	return f, nil
 }
@@ -126,7 +127,7 @@ func (f *filter) parseOption(c *command.Ctx, word []byte, not bool, value []byte
 		if err != nil {
 			return err
 		}
-		f.tests[optionKey(o.word, not)] = func(s *exec.Session) bool { return fits(s) != not }
+		f.tests[optionKey(o.word, not)] = func(s *session.Session) bool { return fits(s) != not }
 		return nil
 	}
 	return command.ErrSyntax
@@ -179,36 +180,36 @@ func byType(_ *command.Ctx, value []byte, _ label) (test, error) {
 	if !known {
 		return nil, command.ReplyError("ERR Unknown client type '" + string(value) + "'")
 	}
-	return func(s *exec.Session) bool { return slices.Contains(classes, s.Class()) }, nil
+	return func(s *session.Session) bool { return slices.Contains(classes, s.Class()) }, nil
 }
 
 func byUser(c *command.Ctx, value []byte, _ label) (test, error) {
-	u := exec.Of(c).Engine().ACL.Get(string(value))
+	u := exec.EngineOf(c).ACL.Get(string(value))
 	if u == nil {
 		return nil, command.ReplyError("ERR No such user '" + string(value) + "'")
 	}
-	return func(s *exec.Session) bool { return s.Principal() == u }, nil
+	return func(s *session.Session) bool { return s.User() == u }, nil
 }
 
 // byText wants a text to be just value.
-func byText(get func(s *exec.Session) string) func(*command.Ctx, []byte, label) (test, error) {
+func byText(get func(s *session.Session) string) func(*command.Ctx, []byte, label) (test, error) {
 	return func(_ *command.Ctx, value []byte, _ label) (test, error) {
 		want := string(value)
-		return func(s *exec.Session) bool { return get(s) == want }, nil
+		return func(s *session.Session) bool { return get(s) == want }, nil
 	}
 }
 
 // byWord is byText for what a client may not have: then it has none that could be
 // asked for, not even the empty one.
-func byWord(get func(s *exec.Session) string) func(*command.Ctx, []byte, label) (test, error) {
+func byWord(get func(s *session.Session) string) func(*command.Ctx, []byte, label) (test, error) {
 	return func(_ *command.Ctx, value []byte, _ label) (test, error) {
 		want := string(value)
-		return func(s *exec.Session) bool { return want != "" && get(s) == want }, nil
+		return func(s *session.Session) bool { return want != "" && get(s) == want }, nil
 	}
 }
 
 // ipOf is the address of the client without its port, if it has one.
-func ipOf(s *exec.Session) string {
+func ipOf(s *session.Session) string {
 	if a := s.Conn.Remote(); a.IsValid() {
 		return a.Addr().String()
 	}
@@ -225,7 +226,7 @@ func byFlags(_ *command.Ctx, value []byte, l label) (test, error) {
 		return nil, command.ReplyError("ERR Unknown flags found in " + l.filterName("FLAGS") + ": " + string(value))
 	}
 	want := bytes.Clone(value)
-	return func(s *exec.Session) bool { return containsAll(s.AppendFlags(nil), want) }, nil
+	return func(s *session.Session) bool { return containsAll(s.AppendFlags(nil), want) }, nil
 }
 
 func containsAll(have, want []byte) bool {
@@ -239,28 +240,28 @@ func containsAll(have, want []byte) bool {
 
 // byCapa wants the letters of capabilities; there is but one.
 func byCapa(_ *command.Ctx, value []byte, l label) (test, error) {
-	if !containsAll([]byte{exec.CapaRedirect}, value) {
+	if !containsAll([]byte{session.CapaRedirect}, value) {
 		return nil, command.ReplyError("ERR Unknown capa found in " + l.filterName("CAPA") + ": " + string(value))
 	}
 	want := len(value) > 0
-	return func(s *exec.Session) bool { return !want || s.Capa() != "" }, nil
+	return func(s *session.Session) bool { return !want || s.Capa() != "" }, nil
 }
 
 func byDB(c *command.Ctx, value []byte, l label) (test, error) {
 	db, ok := num.ParseInt(value)
-	last := exec.Of(c).Engine().Config.Int(config.Databases) - 1
+	last := exec.EngineOf(c).Config.Int(config.Databases) - 1
 	switch {
 	case !ok || int64(int32(db)) != db:
 		return nil, command.ReplyError("ERR " + l.of("DB") + " is not an integer or out of range")
 	case db < 0 || db > last:
 		return nil, command.ReplyError("ERR " + l.of("DB") + " number should be between 0 and " + strconv.FormatInt(last, 10))
 	}
-	return func(s *exec.Session) bool { return int64(s.DB) == db }, nil
+	return func(s *session.Session) bool { return int64(s.DB) == db }, nil
 }
 
 // byAge wants at least value seconds to have passed since a time in Unix
 // milliseconds.
-func byAge(word string, since func(s *exec.Session) int64) func(*command.Ctx, []byte, label) (test, error) {
+func byAge(word string, since func(s *session.Session) int64) func(*command.Ctx, []byte, label) (test, error) {
 	return func(c *command.Ctx, value []byte, _ label) (test, error) {
 		least, ok := num.ParseInt(value)
 		switch {
@@ -270,6 +271,6 @@ func byAge(word string, since func(s *exec.Session) int64) func(*command.Ctx, []
 			return nil, command.ReplyError("ERR " + word + " should be greater than 0")
 		}
 		now := c.Now()
-		return func(s *exec.Session) bool { return max(now-since(s), 0)/1000 >= least }, nil
+		return func(s *session.Session) bool { return max(now-since(s), 0)/1000 >= least }, nil
 	}
 }

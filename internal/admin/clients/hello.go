@@ -5,6 +5,8 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/access"
+	"sigrun/internal/exec/session"
 	"sigrun/internal/num"
 	"sigrun/internal/version"
 )
@@ -20,9 +22,8 @@ const (
 // AUTH [username] password
 
 func auth(c *command.Ctx) error {
-	s := exec.Of(c)
 	for i := range c.Argv[1:] {
-		s.Hide(i + 1)
+		c.Hide(i + 1)
 	}
 	if len(c.Argv) > 3 {
 		return command.ErrSyntax
@@ -30,25 +31,26 @@ func auth(c *command.Ctx) error {
 	user, password := []byte(acl.DefaultName), c.Argv[len(c.Argv)-1]
 	if len(c.Argv) == 3 {
 		user = c.Argv[1]
-	} else if s.Engine().ACL.Default().NoPass() {
+	} else if exec.EngineOf(c).ACL.Default().NoPass() {
 		return errNoPassword
 	}
-	if err := login(s, c.Argv[0], user, password); err != nil {
+	if err := login(c, user, password); err != nil {
 		return err
 	}
 	c.W.OK()
 	return nil
 }
 
-// login authenticates s with the command called word, or notes the failure and
-// leaves s as it was.
-func login(s *exec.Session, word, user, password []byte) error {
-	u := s.Engine().ACL.Authenticate(user, password)
+// login authenticates the session of c. If that fails, it adds an entry to ACL LOG
+// and leaves the session as it was.
+func login(c *command.Ctx, user, password []byte) error {
+	s := exec.SessionOf(c)
+	u := exec.EngineOf(c).ACL.Authenticate(user, password)
 	if u == nil {
-		s.WrongPassword(word, user)
+		exec.WorkerOf(c).Access.LogDenial(s, acl.DeniedAuth, access.ContextOf(s), string(c.Argv[0]), string(user))
 		return errWrongPass
 	}
-	s.Admit(u)
+	s.LogIn(u)
 	return nil
 }
 
@@ -68,8 +70,8 @@ func parseHello(c *command.Ctx) (h helloArgs, err error) {
 	}
 	for i, word := range c.Argv { // before anything else can be wrong
 		if command.Is(word, "auth") {
-			exec.Of(c).Hide(i + 1)
-			exec.Of(c).Hide(i + 2)
+			c.Hide(i + 1)
+			c.Hide(i + 2)
 		}
 	}
 	proto, ok := num.ParseInt(c.Argv[1])
@@ -104,34 +106,34 @@ func hello(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	s := exec.Of(c)
+	s := exec.SessionOf(c)
 	if h.auth {
-		if err := login(s, c.Argv[0], h.user, h.password); err != nil {
+		if err := login(c, h.user, h.password); err != nil {
 			return err
 		}
 	}
-	if !s.Admitted() {
+	if !s.LoggedIn() {
 		return errHelloFirst
 	}
 	if h.setName {
 		s.Name = string(h.name)
 	}
 	if h.proto != 0 {
-		s.SetProto(h.proto)
+		exec.SetProto(c, h.proto)
 	}
 	writeHello(c, s)
 	return nil
 }
 
-func writeHello(c *command.Ctx, s *exec.Session) {
+func writeHello(c *command.Ctx, s *session.Session) {
 	w := c.W
-	zone := s.Engine().Config.String(config.AvailabilityZone)
+	zone := exec.EngineOf(c).Config.String(config.AvailabilityZone)
 	pairs := 7
 	if zone != "" {
 		pairs++
 	}
 	w.Map(pairs)
-	name, number := version.Of(s.Engine().Config.Bool(config.ExtendedRedisCompatibility))
+	name, number := version.Of(exec.EngineOf(c).Config.Bool(config.ExtendedRedisCompatibility))
 	w.BulkString("server")
 	w.BulkString(name)
 	w.BulkString("version")

@@ -12,10 +12,10 @@ const errMonitorNested = command.ReplyError("ERR MONITOR isn't allowed for DENY 
 // monitor shows the client all commands from now on. Who sees them already gets
 // no reply.
 func monitor(c *command.Ctx) error {
-	if c.Nested {
+	if c.Nested() {
 		return errMonitorNested
 	}
-	if exec.Of(c).Monitor() {
+	if exec.SessionOf(c).Monitor() {
 		c.W.OK()
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
 	"sigrun/internal/num"
 )
 
@@ -28,13 +29,13 @@ func list(c *command.Ctx) error {
 }
 
 // find is the connections that fit, oldest first.
-func (f *filter) find(c *command.Ctx) (found []*exec.Session) {
-	exec.Of(c).Engine().Sessions(func(s *exec.Session) {
+func (f *filter) find(c *command.Ctx) (found []*session.Session) {
+	exec.EngineOf(c).Sessions.Each(func(s *session.Session) {
 		if f.matches(c, s) {
 			found = append(found, s)
 		}
 	})
-	slices.SortFunc(found, func(a, b *exec.Session) int { return int(int64(a.ID) - int64(b.ID)) })
+	slices.SortFunc(found, func(a, b *session.Session) int { return int(int64(a.ID) - int64(b.ID)) })
 	return found
 }
 
@@ -56,7 +57,7 @@ func kill(c *command.Ctx) error {
 
 // killByAddr is the older form, which also takes the asking connection.
 func killByAddr(c *command.Ctx) error {
-	fits, _ := byText(func(s *exec.Session) string { return s.Conn.RemoteAddr() })(c, c.Argv[2], label{})
+	fits, _ := byText(func(s *session.Session) string { return s.Conn.RemoteAddr() })(c, c.Argv[2], label{})
 	f := filter{tests: map[string]test{"addr": fits}}
 	found := f.find(c)
 	if len(found) == 0 {
@@ -68,12 +69,12 @@ func killByAddr(c *command.Ctx) error {
 }
 
 // end closes connections: the asking one once it has its reply.
-func end(c *command.Ctx, found []*exec.Session) {
+func end(c *command.Ctx, found []*session.Session) {
 	for _, s := range found {
-		if s == exec.Of(c) {
+		if s == exec.SessionOf(c) {
 			s.Quit()
 		} else {
-			s.Kill()
+			s.Kill(nil)
 		}
 	}
 }
@@ -92,7 +93,7 @@ func pause(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	exec.Of(c).Engine().Pause(until, all)
+	exec.EngineOf(c).State.Pause(until, all)
 	c.W.OK()
 	return nil
 }
@@ -115,7 +116,7 @@ func parseTimeout(c *command.Ctx, arg []byte) (until int64, err error) {
 // CLIENT UNPAUSE
 
 func unpause(c *command.Ctx) error {
-	exec.Of(c).Engine().Unpause()
+	exec.EngineOf(c).Unpause()
 	c.W.OK()
 	return nil
 }
@@ -141,8 +142,8 @@ func unblock(c *command.Ctx) error {
 		return command.ErrNotInteger
 	}
 	done := int64(0)
-	exec.Of(c).Engine().Sessions(func(s *exec.Session) {
-		if s.ID == uint64(id) && s.Unblock(c.Tx, why) {
+	exec.EngineOf(c).Sessions.Each(func(s *session.Session) {
+		if s.ID == uint64(id) && exec.WorkerOf(c).Blocking.Unblock(s, why) {
 			done = 1
 		}
 	})

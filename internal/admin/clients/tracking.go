@@ -5,6 +5,7 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
 	"sigrun/internal/num"
 	"sigrun/internal/tracking"
 )
@@ -26,7 +27,7 @@ const (
 type trackArgs struct {
 	mode     tracking.Mode
 	prefixes []string
-	to       *exec.Session
+	to       *session.Session
 }
 
 // trackModes are the options that stand for themselves.
@@ -76,12 +77,12 @@ func trackMode(word []byte) tracking.Mode {
 }
 
 // findTarget is the connection with an id.
-func findTarget(c *command.Ctx, arg []byte) (found *exec.Session, err error) {
+func findTarget(c *command.Ctx, arg []byte) (found *session.Session, err error) {
 	id, ok := num.ParseInt(arg)
 	if !ok {
 		return nil, command.ErrNotInteger
 	}
-	exec.Of(c).Engine().Sessions(func(s *exec.Session) {
+	exec.EngineOf(c).Sessions.Each(func(s *session.Session) {
 		if s.ID == uint64(id) {
 			found = s
 		}
@@ -145,13 +146,13 @@ func track(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	s := exec.Of(c)
+	s := exec.SessionOf(c)
 	if !on {
 		s.StopTracking()
 		c.W.OK()
 		return nil
 	}
-	old := s.Tracks()
+	old := s.Push.Tracker
 	if err := a.check(old); err != nil {
 		return err
 	}
@@ -165,7 +166,7 @@ func track(c *command.Ctx) error {
 		}
 		a.prefixes = tracking.Merge(have, a.prefixes)
 	}
-	s.Track(a.mode, a.prefixes, a.to)
+	exec.EngineOf(c).Track(s, a.mode, a.prefixes, a.to)
 	c.W.OK()
 	return nil
 }
@@ -173,8 +174,8 @@ func track(c *command.Ctx) error {
 // CLIENT CACHING (YES | NO)
 
 func caching(c *command.Ctx) error {
-	s := exec.Of(c)
-	how := s.Tracks()
+	s := exec.SessionOf(c)
+	how := s.Push.Tracker
 	if how == nil {
 		return errNotTracking
 	}
@@ -187,7 +188,7 @@ func caching(c *command.Ctx) error {
 	case !yes && !how.Is(tracking.OptOut):
 		return errNotOptOut
 	}
-	s.SetCaching()
+	s.Push.Caching = true
 	c.W.OK()
 	return nil
 }
@@ -195,15 +196,15 @@ func caching(c *command.Ctx) error {
 // CLIENT GETREDIR
 
 func getRedir(c *command.Ctx) error {
-	c.W.Int(exec.Of(c).RedirectsTo())
+	c.W.Int(exec.SessionOf(c).Push.RedirectsTo())
 	return nil
 }
 
 // CLIENT TRACKINGINFO
 
 func trackingInfo(c *command.Ctx) error {
-	s := exec.Of(c)
-	how := s.Tracks()
+	s := exec.SessionOf(c)
+	how := s.Push.Tracker
 	flags, prefixes := trackingFlags(s, how), []string(nil)
 	if how != nil {
 		prefixes = how.Prefixes
@@ -215,7 +216,7 @@ func trackingInfo(c *command.Ctx) error {
 		c.W.BulkString(f)
 	}
 	c.W.BulkString("redirect")
-	c.W.Int(s.RedirectsTo())
+	c.W.Int(s.Push.RedirectsTo())
 	c.W.BulkString("prefixes")
 	c.W.Array(len(prefixes))
 	for _, p := range prefixes {
@@ -225,7 +226,7 @@ func trackingInfo(c *command.Ctx) error {
 }
 
 // trackingFlags are the words that say how s tracks.
-func trackingFlags(s *exec.Session, how *tracking.Client) []string {
+func trackingFlags(s *session.Session, how *tracking.Client) []string {
 	if how == nil {
 		return []string{"off"}
 	}
@@ -236,9 +237,9 @@ func trackingFlags(s *exec.Session, how *tracking.Client) []string {
 	}{
 		{how.Is(tracking.Broadcast), "bcast"},
 		{how.Is(tracking.OptIn), "optin"},
-		{how.Is(tracking.OptIn) && s.Caching(), "caching-yes"},
+		{how.Is(tracking.OptIn) && s.Push.Caching, "caching-yes"},
 		{how.Is(tracking.OptOut), "optout"},
-		{how.Is(tracking.OptOut) && s.Caching(), "caching-no"},
+		{how.Is(tracking.OptOut) && s.Push.Caching, "caching-no"},
 		{how.Is(tracking.NoLoop), "noloop"},
 		{how.Broken.Load(), "broken_redirect"},
 	} {

@@ -41,7 +41,7 @@ func withKind(c *command.Ctx, i int, f func(c *command.Ctx, kind stats.LogKind) 
 	return errKind
 }
 
-func logOf(c *command.Ctx) *stats.CommandLog { return &exec.Of(c).Engine().CommandLog }
+func logOf(c *command.Ctx) *stats.CommandLog { return &exec.EngineOf(c).Stats.CommandLog }
 
 // slowCount is how many entries SLOWLOG GET tells by itself.
 const slowCount = 10

@@ -55,7 +55,7 @@ func run(table *command.Table, proto3 bool, line string) []byte {
 		s = s.LookupSub(argv[1])
 	}
 	c := &command.Ctx{W: w}
-	c.Begin(s, argv, false)
+	c.Begin(s, argv)
 	if !s.ArityOK(len(argv)) {
 		w.Error("ERR wrong number of arguments for '" + s.Name + "' command")
 	} else if err := s.Run(c); err != nil {

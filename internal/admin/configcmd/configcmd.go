@@ -8,6 +8,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/state"
 )
 
 // Handlers are the subcommands of CONFIG by full name. reset is called by CONFIG
@@ -32,7 +33,7 @@ func get(c *command.Ctx) error {
 	for _, p := range c.Argv[2:] {
 		patterns = append(patterns, string(p))
 	}
-	pairs := exec.Of(c).Engine().Config.Get(patterns...)
+	pairs := exec.EngineOf(c).Config.Get(patterns...)
 	c.W.Map(len(pairs))
 	for _, p := range pairs {
 		c.W.BulkString(p.Name)
@@ -48,23 +49,23 @@ func set(c *command.Ctx) error {
 	if len(words)%2 != 0 {
 		return command.ErrSyntax
 	}
-	s := exec.Of(c)
+	s := exec.SessionOf(c)
 	pairs := make([]config.Pair, 0, len(words)/2)
 	for i := 0; i < len(words); i += 2 {
 		pairs = append(pairs, config.Pair{Name: string(words[i]), Value: string(words[i+1])})
 		if id, known := config.Lookup(string(words[i])); known && id.Flags()&config.Sensitive != 0 {
-			s.Hide(2 + i + 1)
+			c.Hide(2 + i + 1)
 		}
 	}
-	e := s.Engine()
-	err := e.Config.Set(pairs, config.Caller{Local: s.Local(), Loading: e.State()&exec.Loading != 0})
+	e := exec.EngineOf(c)
+	err := e.Config.Set(pairs, config.Caller{Local: s.Local(), Loading: e.State.Any(state.Loading)})
 	switch {
 	case errors.Is(err, config.ErrLoading):
 		return command.ErrLoading
 	case err != nil:
 		return command.ReplyError("ERR " + err.Error())
 	}
-	s.Worker().Settle() // the next command of this very batch obeys already
+	exec.WorkerOf(c).Configure() // the next command of this very batch obeys already
 	c.W.OK()
 	return nil
 }
@@ -72,7 +73,7 @@ func set(c *command.Ctx) error {
 // CONFIG RESETSTAT
 
 func resetStat(c *command.Ctx) error {
-	e := exec.Of(c).Engine()
+	e := exec.EngineOf(c)
 	e.ResetStats()
 	e.Host.Cycle.Reset()
 	e.Host.Scripts.Evicted.Store(0)
@@ -84,7 +85,7 @@ func resetStat(c *command.Ctx) error {
 // CONFIG REWRITE
 
 func rewrite(c *command.Ctx) error {
-	if err := exec.Of(c).Engine().Config.Rewrite(); err != nil {
+	if err := exec.EngineOf(c).Config.Rewrite(); err != nil {
 		return command.ReplyError("ERR " + err.Error())
 	}
 	c.W.OK()

@@ -44,7 +44,7 @@ func flush(c *command.Ctx, db int, emptying func(waits bool) func()) error {
 	if emptying != nil {
 		last = emptying(c.MayBlock())
 	}
-	host := exec.Of(c).Engine().Host
+	host := exec.EngineOf(c).Host
 	removed := c.Tx.Flush(db, async)
 	switch {
 	case removed == 0:
@@ -56,7 +56,7 @@ func flush(c *command.Ctx, db int, emptying func(waits bool) func()) error {
 		c.W.OK()
 		return nil
 	}
-	answer := exec.Of(c).Suspend()
+	answer := exec.Suspend(c)
 	go func() {
 		last()
 		answer("+OK\r\n")
@@ -67,7 +67,7 @@ func flush(c *command.Ctx, db int, emptying func(waits bool) func()) error {
 func parseFlush(c *command.Ctx) (async bool, err error) {
 	switch a := c.Args(1); {
 	case a.Left() == 0:
-		return exec.Of(c).Engine().Config.Bool(config.LazyFreeLazyUserFlush), nil
+		return exec.EngineOf(c).Config.Bool(config.LazyFreeLazyUserFlush), nil
 	case a.Left() == 1 && a.Flag("async"):
 		return true, nil
 	case a.Left() == 1 && a.Flag("sync"):

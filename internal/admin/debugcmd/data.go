@@ -43,7 +43,7 @@ func object(_ *debugger, c *command.Ctx) error {
 	length := ""
 	if !fast {
 		var pack *rdb.Packer
-		if exec.Of(c).Engine().Config.Bool(config.RDBCompression) {
+		if exec.EngineOf(c).Config.Bool(config.RDBCompression) {
 			pack = new(rdb.Packer)
 		}
 		b := o.Class().AppendRDB(nil, o, pack)
@@ -70,7 +70,7 @@ func populate(_ *debugger, c *command.Ctx) error {
 	if !ok || count < 0 || size < 0 {
 		return command.ErrNotPositive
 	}
-	if size > c.MaxBulk {
+	if size > c.Settings.MaxBulk {
 		return command.ErrStringTooLong
 	}
 	var key, text []byte

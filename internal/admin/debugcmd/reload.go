@@ -3,6 +3,7 @@ package debugcmd
 import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/logs"
 )
 
@@ -47,15 +48,15 @@ func loadAOF(d *debugger, c *command.Ctx) error {
 // alone runs f, which loads data, with all other clients waiting but without the
 // shards that c has entered.
 func alone(c *command.Ctx, f func() error) error {
-	e := exec.Of(c).Engine()
-	if e.State()&exec.Loading != 0 {
+	e := exec.EngineOf(c)
+	if e.State.Any(state.Loading) {
 		return command.ErrLoading
 	}
-	e.Stop()
+	e.State.Stop()
 	c.Tx.Leave()
 	err := f()
 	c.Tx.EnterAll()
-	e.Resume()
+	e.State.Resume()
 	c.Tx.Dirty = 0
 	if err == nil {
 		c.W.OK()

@@ -30,7 +30,7 @@ func crash(headline string) func(*debugger, *command.Ctx) error {
 
 func changeReplID(d *debugger, c *command.Ctx) error {
 	d.Logf(logs.Notice, "Changing replication IDs after receiving change-repl-id")
-	exec.Of(c).Engine().Host.ChangeReplID()
+	exec.EngineOf(c).Host.ChangeReplID()
 	c.W.OK()
 	return nil
 }
@@ -38,7 +38,7 @@ func changeReplID(d *debugger, c *command.Ctx) error {
 // DEBUG CONFIG-REWRITE-FORCE-ALL
 
 func rewriteAll(_ *debugger, c *command.Ctx) error {
-	if err := exec.Of(c).Engine().Config.RewriteAll(); err != nil {
+	if err := exec.EngineOf(c).Config.RewriteAll(); err != nil {
 		var system *config.RewriteError
 		if errors.As(err, &system) {
 			err = system.Err
@@ -104,7 +104,7 @@ func flushSleep(d *debugger, c *command.Ctx) error {
 // DEBUG PAUSE-CRON 0 | 1
 
 func pauseCron(_ *debugger, c *command.Ctx) error {
-	exec.Of(c).Engine().Host.Knobs.NoCron.Store(isOn(c.Arg(2)))
+	exec.EngineOf(c).Host.Knobs.NoCron.Store(isOn(c.Arg(2)))
 	c.W.OK()
 	return nil
 }
@@ -112,7 +112,7 @@ func pauseCron(_ *debugger, c *command.Ctx) error {
 // DEBUG SET-ACTIVE-EXPIRE 0 | 1
 
 func setActiveExpire(_ *debugger, c *command.Ctx) error {
-	exec.Of(c).Engine().Host.Knobs.NoActiveExpire.Store(!isOn(c.Arg(2)))
+	exec.EngineOf(c).Host.Knobs.NoActiveExpire.Store(!isOn(c.Arg(2)))
 	c.W.OK()
 	return nil
 }
@@ -120,7 +120,7 @@ func setActiveExpire(_ *debugger, c *command.Ctx) error {
 // DEBUG SET-DISABLE-DENY-SCRIPTS 0 | 1
 
 func setTrialScripts(_ *debugger, c *command.Ctx) error {
-	exec.Of(c).Engine().Host.Knobs.TrialScripts.Store(isOn(c.Arg(2)))
+	exec.EngineOf(c).Host.Knobs.TrialScripts.Store(isOn(c.Arg(2)))
 	c.W.OK()
 	return nil
 }
@@ -128,7 +128,7 @@ func setTrialScripts(_ *debugger, c *command.Ctx) error {
 // DEBUG SET-SKIP-CHECKSUM-VALIDATION 0 | 1
 
 func setSkipChecksum(_ *debugger, c *command.Ctx) error {
-	exec.Of(c).Engine().Host.Knobs.NoChecksum.Store(isOn(c.Arg(2)))
+	exec.EngineOf(c).Host.Knobs.NoChecksum.Store(isOn(c.Arg(2)))
 	c.W.OK()
 	return nil
 }

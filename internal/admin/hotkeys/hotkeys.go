@@ -67,13 +67,13 @@ func hotKeys(c *command.Ctx, size func(o value.Object) int) error {
 	if err != nil {
 		return err
 	}
-	e := exec.Of(c).Engine()
+	e := exec.EngineOf(c)
 	if o.reset {
-		e.ForgetHotKeys()
+		e.Stats.ForgetHotKeys()
 		c.W.OK()
 		return nil
 	}
-	tops, over := e.HotKeys(o.second)
+	tops, over := e.Stats.HotKeys(o.second)
 	seconds := max(float64(over)/1000, 1)
 	unit, per := 1.0, "calls-per-second"
 	if o.second {

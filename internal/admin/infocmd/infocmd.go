@@ -33,7 +33,7 @@ func Handlers(s Server) map[string]command.Handler {
 // INFO [section ...]
 
 func info(c *command.Ctx, s Server) error {
-	r := gather(exec.Of(c).Worker(), c.Tx, s)
+	r := gather(exec.WorkerOf(c), c.Tx, s)
 	r.tell(c.Argv[1:])
 	c.W.Verbatim("txt", r.b)
 	return nil

@@ -7,6 +7,8 @@ import (
 	"sigrun/internal/certs"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/measure"
+	"sigrun/internal/exec/session"
 	"sigrun/internal/keyspace"
 	"sigrun/internal/netio"
 	"sigrun/internal/persist"
@@ -22,7 +24,7 @@ type report struct {
 	net     *netio.Server
 	tx      *keyspace.Txn
 	mem     stats.Memory
-	totals  exec.Totals
+	totals  measure.Totals
 	clients clientSums
 	rdb     persist.Info
 	load    persist.LoadInfo
@@ -53,7 +55,7 @@ func gather(w *exec.Worker, tx *keyspace.Txn, s Server) *report {
 	e := w.Engine()
 	r := &report{
 		engine: e, cfg: e.Config, host: e.Host, net: s.Network(), tx: tx,
-		mem: e.Host.Meter.Read(), totals: e.Totals(), rdb: s.Persist().Info(), load: s.Persist().Loading(),
+		mem: e.Host.Meter.Read(), totals: e.Stats.Totals(), rdb: s.Persist().Info(), load: s.Persist().Loading(),
 		cpu: e.Host.Machine.CPU(), wall: e.Clock.Wall(), aof: s.Persist().AOF.Info(),
 	}
 	r.certs.server, r.certs.client, r.certs.ca = s.Certificates()
@@ -63,12 +65,12 @@ func gather(w *exec.Worker, tx *keyspace.Txn, s Server) *report {
 		r.out += out
 	}
 	r.clients.watchedKeys = tx.WatchedKeys()
-	e.Sessions(func(o *exec.Session) {
-		u := w.UsageOf(o)
+	e.Sessions.Each(func(o *session.Session) {
+		u := w.Turn.View().Usage(o)
 		r.clients.memory += u.Memory
 		r.clients.maxIn = max(r.clients.maxIn, u.Unread)
 		r.clients.maxOut = max(r.clients.maxOut, u.Unsent)
-		if o.Watched() > 0 {
+		if o.Multi.Watched() > 0 {
 			r.clients.watching++
 		}
 	})
@@ -76,7 +78,7 @@ func gather(w *exec.Worker, tx *keyspace.Txn, s Server) *report {
 }
 
 // hub knows who listens to channels.
-func (r *report) hub() *pubsub.Hub { return r.engine.Hub }
+func (r *report) hub() *pubsub.Hub { return r.engine.Sessions.Hub }
 
 // collecting is the share of the process's CPU time that Go's collector took, in percent.
 func (r *report) collecting() float64 {

@@ -106,16 +106,16 @@ func expires(of func(r *report) certs.Info) func(r *report) []byte {
 }
 
 var clientRows = []row{
-	{"connected_clients", num(func(r *report) int64 { return r.engine.Counts.Clients.Load() })},
+	{"connected_clients", num(func(r *report) int64 { return r.engine.Sessions.Counts.Clients.Load() })},
 	{"cluster_connections", zero},
 	{"maxclients", setting(config.MaxClients)},
 	{"client_recent_max_input_buffer", num(func(r *report) int64 { return int64(r.clients.maxIn) })},
 	{"client_recent_max_output_buffer", num(func(r *report) int64 { return int64(r.clients.maxOut) })},
-	{"blocked_clients", num(func(r *report) int64 { return r.engine.Counts.Blocked.Load() + r.engine.Paused() })},
-	{"tracking_clients", num(func(r *report) int64 { return r.engine.Tracking.Clients.Len() })},
+	{"blocked_clients", num(func(r *report) int64 { return r.engine.Sessions.Counts.Blocked.Load() + r.engine.Sessions.Postponed() })},
+	{"tracking_clients", num(func(r *report) int64 { return r.engine.Sessions.Tracking.Clients.Len() })},
 	{"pubsub_clients", num(func(r *report) int64 { return int64(r.hub().Clients()) })},
 	{"watching_clients", num(func(r *report) int64 { return int64(r.clients.watching) })},
-	{"clients_in_timeout_table", num(func(r *report) int64 { return r.engine.Counts.Timeouts.Load() })},
+	{"clients_in_timeout_table", num(func(r *report) int64 { return r.engine.Sessions.Counts.Timeouts.Load() })},
 	{"total_watched_keys", num(func(r *report) int64 { return int64(r.clients.watchedKeys) })},
 	{"total_blocking_keys", num(func(r *report) int64 { return r.engine.Keyspace.WaitedFor() })},
 	{"total_blocking_keys_on_nokey", num(func(r *report) int64 { return r.engine.Keyspace.WaitedForEnd() })},
@@ -132,7 +132,7 @@ func pausedReason(r *report) string {
 }
 
 func pausedActions(r *report) string {
-	switch _, all := r.engine.PauseState(); {
+	switch _, all := r.engine.State.PausedUntil(); {
 	case pausedFor(r) == 0:
 		return "none"
 	case all:
@@ -143,7 +143,7 @@ func pausedActions(r *report) string {
 
 // pausedFor is how many milliseconds clients will still be paused.
 func pausedFor(r *report) int64 {
-	until, _ := r.engine.PauseState()
+	until, _ := r.engine.State.PausedUntil()
 	return max(until-r.wall/1000, 0)
 }
 

@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/acl"
 	"sigrun/internal/clock"
 	"sigrun/internal/config"
-	"sigrun/internal/exec"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/offheap"
 	"sigrun/internal/pubsub"
 	"sigrun/internal/rng"
@@ -62,11 +62,11 @@ var persistenceRows = []row{
 	{"loading_eta_seconds", when(loading, num(func(r *report) int64 { return r.load.Remaining(r.wall / 1e6) }))},
 }
 
-func loading(r *report) bool { return r.engine.State()&exec.Loading != 0 }
+func loading(r *report) bool { return r.engine.State.Any(state.Loading) }
 func aofOn(r *report) bool   { return r.aof.Enabled }
 
 var statsRows = []row{
-	{"total_connections_received", num(func(r *report) int64 { return r.engine.Counts.Accepted.Load() })},
+	{"total_connections_received", num(func(r *report) int64 { return r.engine.Sessions.Counts.Accepted.Load() })},
 	{"total_commands_processed", num(func(r *report) int64 { return int64(r.totals.Calls) })},
 	{"instantaneous_ops_per_sec", num(func(r *report) int64 { return int64(r.host.Rates.Calls.PerSecond()) })},
 	{"total_net_input_bytes", num(func(r *report) int64 { return int64(r.in) })},
@@ -79,7 +79,7 @@ var statsRows = []row{
 	{"instantaneous_output_kbps", fixed(func(r *report) float64 { return r.host.Rates.NetOut.PerSecond() / 1024 })},
 	{"instantaneous_input_repl_kbps", constant("0.00")},
 	{"instantaneous_output_repl_kbps", constant("0.00")},
-	{"rejected_connections", num(func(r *report) int64 { return r.engine.Counts.Rejected.Load() })},
+	{"rejected_connections", num(func(r *report) int64 { return r.engine.Sessions.Counts.Rejected.Load() })},
 	{"sync_full", zero},
 	{"sync_partial_ok", zero},
 	{"sync_partial_err", zero},
@@ -111,9 +111,9 @@ var statsRows = []row{
 	{"active_defrag_key_misses", num(func(r *report) int64 { return r.host.Cycle.Reclaim.KeyMisses.Load() })},
 	{"total_active_defrag_time", num(func(r *report) int64 { return r.host.Cycle.Reclaim.Total(clock.Real.Mono()) / 1e6 })},
 	{"current_active_defrag_time", num(func(r *report) int64 { return r.host.Cycle.Reclaim.Current(clock.Real.Mono()) / 1e6 })},
-	{"tracking_total_keys", num(func(r *report) int64 { return r.engine.Tracking.Keys() })},
-	{"tracking_total_items", num(func(r *report) int64 { return r.engine.Tracking.Items() })},
-	{"tracking_total_prefixes", num(func(r *report) int64 { return r.engine.Tracking.Prefixes() })},
+	{"tracking_total_keys", num(func(r *report) int64 { return r.engine.Sessions.Tracking.Keys() })},
+	{"tracking_total_items", num(func(r *report) int64 { return r.engine.Sessions.Tracking.Items() })},
+	{"tracking_total_prefixes", num(func(r *report) int64 { return r.engine.Sessions.Tracking.Prefixes() })},
 	{"unexpected_error_replies", zero},
 	{"total_error_replies", num(func(r *report) int64 { return int64(r.totals.ErrorSum) })},
 	{"dump_payload_sanitizations", zero},
@@ -126,8 +126,8 @@ var statsRows = []row{
 	{"io_threaded_poll_processed", zero},
 	{"io_threaded_total_prefetch_batches", zero},
 	{"io_threaded_total_prefetch_entries", zero},
-	{"client_query_buffer_limit_disconnections", num(func(r *report) int64 { return r.engine.Counts.InLimit.Load() })},
-	{"client_output_buffer_limit_disconnections", num(func(r *report) int64 { return r.engine.Counts.OutLimit.Load() })},
+	{"client_query_buffer_limit_disconnections", num(func(r *report) int64 { return r.engine.Sessions.Counts.InLimit.Load() })},
+	{"client_output_buffer_limit_disconnections", num(func(r *report) int64 { return r.engine.Sessions.Counts.OutLimit.Load() })},
 	{"reply_buffer_shrinks", zero},
 	{"reply_buffer_expands", zero},
 	{"eventloop_cycles", num(func(r *report) int64 { turns, _, _ := loopWork(r); return turns })},
@@ -168,7 +168,7 @@ func loopWork(r *report) (turns, reads, writes int64) {
 
 // loopMicros is how long all event loops together were at work. What they wait for within
 // a command is no time on the CPU, and what they read and send is not within a command.
-func loopMicros(r *report) int64 { return max(busyMicros(r), r.engine.Cycles().Ticks/1000) }
+func loopMicros(r *report) int64 { return max(busyMicros(r), r.engine.Stats.Cycles().Ticks/1000) }
 
 // busyMicros is how long all event loops together have been running on a CPU.
 func busyMicros(r *report) (n int64) {
@@ -203,7 +203,7 @@ var replicationRows = []row{
 	{"master_failover_state", constant("no-failover")},
 	{"master_replid", text(func(r *report) string { return r.host.ReplID() })},
 	{"master_replid2", constant(noReplID)},
-	{"master_repl_offset", num(func(r *report) int64 { return int64(r.engine.Log.End()) })},
+	{"master_repl_offset", num(func(r *report) int64 { return int64(r.engine.Feed.End()) })},
 	{"second_repl_offset", constant("-1")},
 	{"repl_backlog_active", zero},
 	{"repl_backlog_size", setting(config.ReplBacklogSize)},
@@ -232,7 +232,7 @@ func latencyStats(r *report) {
 		return
 	}
 	for id := range r.totals.Commands {
-		h, _ := r.engine.Latency(id)
+		h, _ := r.engine.Stats.Latency(id)
 		if h == nil {
 			continue
 		}
@@ -278,10 +278,10 @@ func databases(r *report) {
 }
 
 var debugRows = []row{
-	{"eventloop_duration_aof_sum", num(func(r *report) int64 { return r.engine.Cycles().Durable / 1000 })},
-	{"eventloop_duration_cron_sum", num(func(r *report) int64 { return r.engine.Cycles().Crons/1000 + r.host.Cycle.RoundMicros.Load() })},
-	{"eventloop_duration_max", num(func(r *report) int64 { return r.engine.Cycles().Longest / 1000 })},
-	{"eventloop_cmd_per_cycle_max", num(func(r *report) int64 { return r.engine.Cycles().Requests })},
+	{"eventloop_duration_aof_sum", num(func(r *report) int64 { return r.engine.Stats.Cycles().Durable / 1000 })},
+	{"eventloop_duration_cron_sum", num(func(r *report) int64 { return r.engine.Stats.Cycles().Crons/1000 + r.host.Cycle.RoundMicros.Load() })},
+	{"eventloop_duration_max", num(func(r *report) int64 { return r.engine.Stats.Cycles().Longest / 1000 })},
+	{"eventloop_cmd_per_cycle_max", num(func(r *report) int64 { return r.engine.Stats.Cycles().Requests })},
 	{"io_threaded_reads_pending", zero},
 	{"io_threaded_writes_pending", zero},
 }
@@ -298,9 +298,9 @@ var sigrunRows = []row{
 	{"sigrun_data_bytes", num(func(r *report) int64 { return r.mem.Data })},
 	{"sigrun_data_mapped_bytes", num(func(r *report) int64 { return r.mem.Mapped })},
 	{"sigrun_scavenged_bytes", num(func(r *report) int64 { return r.host.Cycle.Reclaim.Scavenged.Load() })},
-	{"sigrun_audit_written", num(func(r *report) int64 { n, _ := r.engine.AuditCounts(); return n })},
-	{"sigrun_audit_dropped", num(func(r *report) int64 { _, n := r.engine.AuditCounts(); return n })},
-	{"sigrun_log_end", num(func(r *report) int64 { return int64(r.engine.Log.End()) })},
+	{"sigrun_audit_written", num(func(r *report) int64 { n, _ := r.engine.Stats.AuditCounts(); return n })},
+	{"sigrun_audit_dropped", num(func(r *report) int64 { _, n := r.engine.Stats.AuditCounts(); return n })},
+	{"sigrun_log_end", num(func(r *report) int64 { return int64(r.engine.Feed.End()) })},
 }
 
 // purposes are the lines about what the data takes, by purpose.

@@ -27,7 +27,7 @@ var advice = []struct {
 // doctor tells in words what was slow.
 func doctor(c *command.Ctx) error {
 	m := monitor(c)
-	limit := exec.Of(c).Engine().Config.Int(config.LatencyMonitorThreshold)
+	limit := exec.EngineOf(c).Config.Int(config.LatencyMonitorThreshold)
 	events := m.Events()
 	switch {
 	case len(events) == 0 && limit == 0:
@@ -44,7 +44,7 @@ func doctor(c *command.Ctx) error {
 		}
 	}
 	b = append(b, "\nWhat may help:\n\n"...)
-	if slow := exec.Of(c).Engine().Config.Int(config.CommandLogExecutionSlowerThan); limit > 0 && (slow < 0 || slow > limit*1000) {
+	if slow := exec.EngineOf(c).Config.Int(config.CommandLogExecutionSlowerThan); limit > 0 && (slow < 0 || slow > limit*1000) {
 		b = fmt.Appendf(b, "- The slow log may miss these commands. To catch them, use CONFIG SET slowlog-log-slower-than %d.\n", limit*1000)
 	}
 	for _, a := range advice {

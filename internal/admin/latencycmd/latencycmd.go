@@ -25,14 +25,14 @@ func Handlers() map[string]command.Handler {
 	}
 }
 
-func monitor(c *command.Ctx) *stats.LatencyMonitor { return &exec.Of(c).Engine().Host.Delays }
+func monitor(c *command.Ctx) *stats.LatencyMonitor { return &exec.EngineOf(c).Host.Delays }
 
 // LATENCY HISTOGRAM [command ...]
 
 // histogram replies with the times of the named commands, or of all; a container
 // stands for its subcommands.
 func histogram(c *command.Ctx) error {
-	e := exec.Of(c).Engine()
+	e := exec.EngineOf(c)
 	var wanted []*command.Spec
 	add := func(s *command.Spec) {
 		if wanted = append(wanted, s); len(s.Sub) > 0 {
@@ -51,7 +51,7 @@ func histogram(c *command.Ctx) error {
 	}
 	mark, n := c.W.Mark(), 0
 	for _, s := range wanted {
-		if h, calls := e.Latency(s.ID()); h != nil {
+		if h, calls := e.Stats.Latency(s.ID()); h != nil {
 			c.W.BulkString(s.Name)
 			appendHistogram(c, h, calls)
 			n++
@@ -143,7 +143,7 @@ func graph(c *command.Ctx) error {
 	if !ok {
 		return command.ReplyError("ERR No samples available for event '" + event + "'")
 	}
-	now := exec.Of(c).Engine().Clock.Wall() / 1e6
+	now := exec.EngineOf(c).Clock.Wall() / 1e6
 	least := slices.MinFunc(d.Recent, byLength).Millis
 	most := slices.MaxFunc(d.Recent, byLength).Millis
 	b := fmt.Appendf(nil, "%s - high %d ms, low %d ms (all time high %d ms)\n", event, most, least, d.Max)

@@ -9,6 +9,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
 	"sigrun/internal/keyspace"
 	"sigrun/internal/offheap"
 	"sigrun/internal/stats"
@@ -86,12 +87,12 @@ func mallocStats(c *command.Ctx) error {
 // purge makes its client wait, and nobody else. A transaction or script cannot wait, so there
 // it only starts the work.
 func purge(c *command.Ctx, reclaim func(done func())) error {
-	meter := exec.Of(c).Engine().Host.Meter
+	meter := exec.EngineOf(c).Host.Meter
 	answer := func(string) {}
-	if c.Nested {
+	if c.Nested() {
 		c.W.OK()
 	} else {
-		answer = exec.Of(c).Suspend()
+		answer = exec.Suspend(c)
 	}
 	reclaim(func() {
 		debug.FreeOSMemory()
@@ -129,7 +130,7 @@ const (
 // MEMORY DOCTOR
 
 func doctor(c *command.Ctx) error {
-	e := exec.Of(c).Engine()
+	e := exec.EngineOf(c)
 	m := e.Host.Meter.Read()
 	if m.Used() < tooEmpty {
 		c.W.Verbatim("txt", []byte("This server holds hardly any data yet, so there is nothing to diagnose. Try again when it has more.\n"))
@@ -158,10 +159,10 @@ func doctor(c *command.Ctx) error {
 
 // clientsOf counts the clients and the bytes that they take.
 func clientsOf(c *command.Ctx, e *exec.Engine) (clients, memory int64) {
-	w := exec.Of(c).Worker()
-	e.Sessions(func(s *exec.Session) {
+	w := exec.WorkerOf(c)
+	e.Sessions.Each(func(s *session.Session) {
 		clients++
-		memory += int64(w.UsageOf(s).Memory)
+		memory += int64(w.Turn.View().Usage(s).Memory)
 	})
 	return clients, memory
 }
@@ -184,7 +185,7 @@ type figures struct {
 }
 
 func gather(c *command.Ctx) figures {
-	e := exec.Of(c).Engine()
+	e := exec.EngineOf(c)
 	f := figures{Memory: e.Host.Meter.Read()}
 	_, f.clients = clientsOf(c, e)
 	s := &e.Host.Scripts

@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"sigrun/internal/command"
-	"sigrun/internal/exec"
 	"sigrun/internal/keyspace"
 	"sigrun/internal/migrate"
 	"sigrun/internal/num"
@@ -73,8 +72,8 @@ type sent struct {
 
 // run answers MIGRATE: OK, or NOKEY if none of the keys is there.
 func (o Options) run(c *command.Ctx) error {
-	if c.Again {
-		return c.Job.(*job).goOn(c)
+	if c.Resumed != nil {
+		return c.Resumed.Job.(*job).goOn(c)
 	}
 	j := &job{options: o}
 	if err := j.parse(c); err != nil {
@@ -150,7 +149,7 @@ options:
 // hideNext keeps the next n arguments out of all logs.
 func hideNext(c *command.Ctx, a *command.Args, n int) {
 	for i := range n {
-		exec.Of(c).Hide(len(c.Argv) - a.Left() + i)
+		c.Hide(len(c.Argv) - a.Left() + i)
 	}
 }
 
@@ -165,7 +164,7 @@ func read(c *command.Ctx, k keyspace.Key) (v sent, ok bool) {
 		v.expiry = o.Rec.Expiry()
 	}
 	pack := new(rdb.Packer)
-	if c.Dump.Plain {
+	if c.Settings.Dump.Plain {
 		pack = nil
 	}
 	class := o.Class()
@@ -186,7 +185,7 @@ func (j *job) start(c *command.Ctx) error {
 		Timeout: func(w *resp.Writer) { w.Error(errTimeout.Error()) },
 		Ready:   j.done.Load,
 		Job:     j,
-		Over:    j.leave,
+		Ended:    j.leave,
 	})
 }
 

@@ -67,7 +67,7 @@ func lolwut(c *command.Ctx) error {
 
 // signature is the last line: the name and version that clients are told.
 func signature(c *command.Ctx, between string) string {
-	if exec.Of(c).Engine().Config.Bool(config.ExtendedRedisCompatibility) {
+	if exec.EngineOf(c).Config.Bool(config.ExtendedRedisCompatibility) {
 		return "Redis" + between + version.Redis + "\n"
 	}
 	return "Valkey" + between + version.Valkey + "\n"

@@ -27,7 +27,7 @@ func Handlers() map[string]command.Handler {
 // TIME
 
 func now(c *command.Ctx) error {
-	wall := exec.Of(c).Worker().Instant(c)
+	wall := exec.WorkerOf(c).Turn.Micros(c)
 	c.W.Array(2)
 	c.W.BulkString(strconv.FormatInt(wall/1e6, 10))
 	c.W.BulkString(strconv.FormatInt(wall%1e6, 10))
@@ -39,7 +39,7 @@ func now(c *command.Ctx) error {
 func role(c *command.Ctx) error {
 	c.W.Array(3)
 	c.W.BulkString("master")
-	c.W.Int(int64(exec.Of(c).Engine().Log.End()))
+	c.W.Int(int64(exec.EngineOf(c).Feed.End()))
 	c.W.Array(0) // replicas
 	return nil
 }

@@ -48,7 +48,7 @@ func (h handlers) save(c *command.Ctx) error {
 	if h.Persist().Saver.Running() {
 		return persist.ErrSaving
 	}
-	answer := exec.Of(c).Suspend()
+	answer := exec.Suspend(c)
 	go func() {
 		switch err := h.Persist().Saver.SaveAside(); {
 		case err == nil:
@@ -75,7 +75,7 @@ func (h handlers) bgsave(c *command.Ctx) error {
 	}
 	var err error
 	switch {
-	case !c.Nested:
+	case !c.Nested():
 		err = h.Persist().Saver.Start(c.Tx)
 	case h.Persist().Saver.Running():
 		err = persist.ErrSaving
@@ -121,13 +121,13 @@ const (
 )
 
 func (h handlers) rewrite(c *command.Ctx) error {
-	if c.Nested {
+	if c.Nested() {
 		h.Persist().Rewriter.Schedule()
 		c.W.SimpleString(rewriteScheduled)
 		return nil
 	}
 	// To open the files may take long on a slow disk: only this client waits.
-	answer := exec.Of(c).Suspend()
+	answer := exec.Suspend(c)
 	go func() {
 		switch scheduled, err := h.Persist().Rewriter.Start(); {
 		case err != nil:
@@ -180,12 +180,11 @@ func (h handlers) shutdown(c *command.Ctx) error {
 		return nil
 	}
 	// The reply comes when it failed; until then the client waits.
-	session := exec.Of(c)
-	if err := session.Engine().Busy(); err != nil && !o.NoSave {
+	if err := exec.EngineOf(c).State.BusyError(); err != nil && !o.NoSave {
 		return err
 	}
-	o.By = session.Worker().Brief(session)
-	answer := session.Suspend()
+	o.By = exec.SessionOf(c).Brief()
+	answer := exec.Suspend(c)
 	go func() {
 		if h.Shutdown(o) != nil {
 			answer("-ERR Errors trying to SHUTDOWN. Check logs.\r\n")

@@ -64,13 +64,13 @@ func (h handlers) waitAOF(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	settings := exec.Of(c).Engine().Config
+	settings := exec.EngineOf(c).Config
 	log := func() bool { return settings.Bool(config.AppendOnly) }
 	file := h.Persist().AOF
 	if local > 0 && !log() {
 		return errNoAOF
 	}
-	end := exec.Of(c).Wrote()
+	end := exec.SessionOf(c).Wrote
 	here := func() int64 {
 		if file.State() == aof.On && file.Durable() >= end {
 			return 1

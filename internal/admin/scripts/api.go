@@ -65,7 +65,7 @@ func appendArg(dst []byte, n float64) []byte {
 
 // newState makes a state with everything that scripts may use. eval is false for functions.
 func (e *Engine) newState(c *command.Ctx, eval bool) *lua.State {
-	clock := exec.Of(c).Engine().Clock
+	clock := exec.EngineOf(c).Clock
 	st := lua.New()
 	st.Random = e.random
 	stdlib.Open(st, func() float64 { return float64(clock.Mono()) / 1e9 })
@@ -278,7 +278,7 @@ func (e *Engine) log(t *lua.Thread, args []lua.Value) []lua.Value {
 	}
 	t.Alloc(total)
 	if e.run.c != nil {
-		exec.Of(e.run.c).Engine().Logf(logs.Level(level), "<lua> %s", strings.Join(words, " "))
+		exec.EngineOf(e.run.c).Logf(logs.Level(level), "<lua> %s", strings.Join(words, " "))
 	}
 	return nil
 }

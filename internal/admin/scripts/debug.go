@@ -3,6 +3,7 @@ package scripts
 import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
 )
 
 const (
@@ -15,12 +16,12 @@ const (
 func scriptDebug(c *command.Ctx) error {
 	switch mode := c.Arg(2); {
 	case command.Is(mode, "yes"), command.Is(mode, "sync"):
-		exec.Of(c).Set(exec.ExpectsDebugger, true)
+		exec.SessionOf(c).Set(session.ExpectsDebugger, true)
 		return errNoDebugger
 	case !command.Is(mode, "no"):
 		return command.ReplyError("ERR Use SCRIPT DEBUG YES/SYNC/NO")
 	}
-	exec.Of(c).Set(exec.ExpectsDebugger, false)
+	exec.SessionOf(c).Set(session.ExpectsDebugger, false)
 	c.W.OK()
 	return nil
 }
@@ -30,8 +31,8 @@ func scriptDebug(c *command.Ctx) error {
 // line and to change nothing.
 func unlessDebugging(h command.Handler) command.Handler {
 	return func(c *command.Ctx) error {
-		if s := exec.Of(c); s.Is(exec.ExpectsDebugger) {
-			s.Set(exec.ExpectsDebugger, false)
+		if s := exec.SessionOf(c); s.Is(session.ExpectsDebugger) {
+			s.Set(session.ExpectsDebugger, false)
 			return errNotRun
 		}
 		return h(c)

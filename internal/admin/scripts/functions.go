@@ -39,7 +39,7 @@ func (e *Engine) sync(c *command.Ctx) {
 			err = e.registry.fits(l)
 		}
 		if err != nil {
-			exec.Of(c).Engine().Logf(logs.Warning, "A function library in the loaded data cannot be used: %v", err)
+			exec.EngineOf(c).Logf(logs.Warning, "A function library in the loaded data cannot be used: %v", err)
 			continue
 		}
 		e.registry.add(l)
@@ -251,7 +251,7 @@ func writeLibrary(c *command.Ctx, l *library, withCode bool) {
 // FUNCTION STATS
 
 func (e *Engine) functionStats(c *command.Ctx) error {
-	host := &exec.Of(c).Engine().Host.Scripts
+	host := &exec.EngineOf(c).Host.Scripts
 	r := e.running.Load()
 	if r != nil && r.function == "" {
 		return errBusyScript
@@ -270,7 +270,7 @@ func (e *Engine) functionStats(c *command.Ctx) error {
 			c.W.Bulk(a)
 		}
 		c.W.BulkString("duration_ms")
-		c.W.Int((exec.Of(c).Engine().Clock.Mono() - r.began) / 1e6)
+		c.W.Int((exec.EngineOf(c).Clock.Mono() - r.began) / 1e6)
 	}
 	c.W.BulkString("engines")
 	c.W.Map(1)
@@ -289,7 +289,7 @@ func (e *Engine) functionDump(c *command.Ctx) error {
 	e.sync(c)
 	codes := e.libraries().Sources()
 	pack := &rdb.Packer{}
-	if c.Dump.Plain {
+	if c.Settings.Dump.Plain {
 		pack = nil
 	}
 	var b []byte
@@ -385,7 +385,7 @@ func (r *registry) join(list []*library, replace bool) error {
 
 // parseDump takes the sources out of what FUNCTION DUMP gave.
 func parseDump(c *command.Ctx, p []byte) (codes [][]byte, err error) {
-	body, err := rdb.ParseDumpFooter(p, c.Dump.DumpOptions)
+	body, err := rdb.ParseDumpFooter(p, c.Settings.Dump.DumpOptions)
 	if err != nil {
 		return nil, command.ReplyError("ERR " + err.Error())
 	}

@@ -99,12 +99,12 @@ func (e *Engine) compile(c *command.Ctx, code []byte, taken map[string]*library,
 	st := e.state(c, &e.functions)
 	defer e.narrow(st.Globals())()
 	defer func(before run) { e.run = before }(e.run)
-	engine := exec.Of(c).Engine()
+	engine := exec.EngineOf(c)
 	began := engine.Clock.Mono()
 	e.run = run{c: c, loading: l}
 	st.Interrupt = func() error {
 		switch {
-		case engine.Ending():
+		case engine.State.ScriptsMustEnd():
 			return errServerEnds
 		case engine.Clock.Mono()-began > timeout:
 			return command.ReplyError("FUNCTION LOAD timeout")

@@ -9,6 +9,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/scripting"
 	"sigrun/internal/logs"
 	"sigrun/internal/lua"
 )
@@ -94,7 +95,7 @@ func (e *Engine) OnlyReads(spec *command.Spec, argv [][]byte) bool {
 // run is the script that is running.
 type run struct {
 	c       *command.Ctx
-	script  *exec.Script
+	script  *scripting.Script
 	loading *library // nil unless one is
 	name    string   // of the function, "" for EVAL
 	began   int64    // monotonic nanoseconds
@@ -137,9 +138,9 @@ func mayRun(c *command.Ctx, f flags, readOnly bool) error {
 	if !f.known {
 		return nil
 	}
-	w := exec.Of(c).Worker()
+	w := exec.WorkerOf(c)
 	switch {
-	case !f.noWrites && !f.allowOOM && w.Full():
+	case !f.noWrites && !f.allowOOM && w.Admission.OutOfMemory():
 		return command.ErrOOM
 	case readOnly && !f.noWrites:
 		return command.ReplyError("ERR Can not execute a script with write flag using *_ro command.")
@@ -152,8 +153,8 @@ func (e *Engine) execute(c *command.Ctx, st *lua.State, f flags, readOnly bool, 
 	if err := mayRun(c, f, readOnly); err != nil {
 		return err
 	}
-	s := exec.Of(c)
-	sc := s.Worker().Script(c)
+	s := exec.SessionOf(c)
+	sc := exec.WorkerOf(c).Scripts.Begin(c, s)
 	sc.ReadOnly = readOnly || f.noWrites
 	sc.OOMAllowed = f.allowOOM || f.known
 	e.run = run{c: c, script: sc, name: name}
@@ -165,10 +166,10 @@ func (e *Engine) execute(c *command.Ctx, st *lua.State, f flags, readOnly bool, 
 	killed := e.run.killed()
 	e.run = run{}
 	if killed != nil {
-		exec.Of(c).Engine().Logf(logs.Notice, "%s", killed)
+		exec.EngineOf(c).Logf(logs.Notice, "%s", killed)
 		return command.ReplyError("ERR " + killed.Error() + place(err))
 	}
-	r := replier{w: c.W, bools: sc.Proto3(), errors: &s.Worker().Errors, start: len(c.W.Buf), limit: st.MemoryLimit}
+	r := replier{w: c.W, bools: sc.Proto3(), errors: &exec.WorkerOf(c).Stats.Errors, start: len(c.W.Buf), limit: st.MemoryLimit}
 	switch {
 	case err != nil:
 		r.error(err.Value.Table(), errorText(err.Value)+place(err))
@@ -193,9 +194,9 @@ func (e *Engine) interrupt() error {
 	if r.c == nil || r.script == nil {
 		return nil
 	}
-	engine := exec.Of(r.c).Engine()
+	engine := exec.EngineOf(r.c)
 	now := engine.Clock.Mono()
-	if engine.Ending() {
+	if engine.State.ScriptsMustEnd() {
 		return errServerEnds
 	}
 	if r.began == 0 {

@@ -27,6 +27,7 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
+	"sigrun/internal/exec/scripting"
 	"sigrun/internal/lua"
 	"sigrun/internal/num"
 )
@@ -70,7 +71,7 @@ type running struct {
 	function string // or "" for EVAL
 	argv     [][]byte
 	began    int64 // monotonic nanoseconds
-	script   *exec.Script
+	script   *scripting.Script
 }
 
 // script is a compiled script of EVAL.
@@ -131,7 +132,7 @@ func (e *Engine) Handlers() map[string]command.Handler {
 // one's commands come after it.
 func announced(h command.Handler) command.Handler {
 	return func(c *command.Ctx) error {
-		exec.Of(c).Worker().Announce(c)
+		exec.WorkerOf(c).Scripts.Announce(c, exec.SessionOf(c))
 		return h(c)
 	}
 }
@@ -213,7 +214,7 @@ func (e *Engine) drop(c *command.Ctx, s *script) {
 	delete(e.bodies, s.body)
 	e.bytes -= s.size()
 	e.compiled -= s.chunk.Bytes()
-	exec.Of(c).Engine().Host.Scripts.Evicted.Add(1)
+	exec.EngineOf(c).Host.Scripts.Evicted.Add(1)
 }
 
 // flush forgets all scripts, and what they left in their state.

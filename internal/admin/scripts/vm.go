@@ -12,7 +12,7 @@ import (
 const limitName = "lua-memory-limit"
 
 func limit(c *command.Ctx) int {
-	return int(exec.Of(c).Engine().Config.Int(config.LuaMemoryLimit))
+	return int(exec.EngineOf(c).Config.Int(config.LuaMemoryLimit))
 }
 
 // vm is the Lua state of EVAL or that of functions.
@@ -30,7 +30,7 @@ func (e *Engine) state(c *command.Ctx, v *vm) *lua.State {
 		e.measure(c, v)
 	}
 	v.state.MemoryLimit = limit(c)
-	if on := exec.Of(c).Engine().Config.Bool(config.LuaEnableInsecureAPI); on != v.deprecated {
+	if on := exec.EngineOf(c).Config.Bool(config.LuaEnableInsecureAPI); on != v.deprecated {
 		stdlib.SetDeprecated(v.state, on)
 		v.deprecated = on
 	}
@@ -58,7 +58,7 @@ func (e *Engine) measure(c *command.Ctx, v *vm) {
 
 // count publishes the figures of INFO, and the bytes that count toward maxmemory.
 func (e *Engine) count(c *command.Ctx) {
-	host := exec.Of(c).Engine().Host
+	host := exec.EngineOf(c).Host
 	st := &host.Scripts
 	st.Cached.Store(int64(len(e.cache)))
 	st.CachedBytes.Store(e.bytes)

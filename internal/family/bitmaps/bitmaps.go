@@ -34,7 +34,7 @@ const (
 // bitOffset is the position that b names, of a bit that a string may have.
 func bitOffset(c *command.Ctx, b []byte) (uint64, error) {
 	n, ok := num.ParseInt(b)
-	if !ok || n < 0 || n/8 >= c.MaxBulk {
+	if !ok || n < 0 || n/8 >= c.Settings.MaxBulk {
 		return 0, errBitOffset
 	}
 	return uint64(n), nil

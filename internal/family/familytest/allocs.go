@@ -16,7 +16,7 @@ func Allocs(t *testing.T, r *Rig, lines ...string) {
 	if invariant.Enabled {
 		t.Skip("checks of invariants allocate")
 	}
-	r.Ctx.Events = nil // the Rig's own note of them allocates
+	r.Ctx.Settings.Events = nil // the Rig's own note of them allocates
 	for _, line := range lines {
 		t.Run(line[:min(len(line), 100)], func(t *testing.T) {
 			argv, ok := resp.AppendWords(nil, []byte(line))

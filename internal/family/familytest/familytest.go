@@ -64,8 +64,8 @@ func New(t testing.TB, handlers ...map[string]command.Handler) *Rig {
 	r := &Rig{t: t, table: table, keyspace: ks, gate: ks.NewGate(), now: Start}
 	r.Ctx.Tx = ks.NewTxn(r.gate, r)
 	r.Ctx.W = &r.writer
-	r.Ctx.MaxBulk = maxBulk
-	r.Ctx.Events = r
+	r.Ctx.Settings = &command.Settings{MaxBulk: maxBulk, Events: r}
+	r.Ctx.Outcome.Effects.Wanted = true
 	t.Cleanup(r.close)
 	return r
 }
@@ -165,7 +165,7 @@ func (r *Rig) Run(argv [][]byte) {
 	if spec == nil {
 		return
 	}
-	c.Begin(spec, argv, true)
+	c.Begin(spec, argv)
 	c.Tx.SetNow(r.now)
 	c.Tx.Select(r.db)
 	c.Tx.Dirty = 0
@@ -183,7 +183,7 @@ func (r *Rig) Run(argv [][]byte) {
 	}
 	r.effects = append(r.effects, r.vanished...)
 	if c.Tx.Dirty > 0 {
-		r.effects = c.AppendEffects(r.effects)
+		r.effects = c.Outcome.Effects.AppendTo(r.effects, argv)
 	}
 }
 

@@ -33,7 +33,7 @@ func runDump(c *command.Ctx) error {
 	}
 	d := dumpers.Get().(*dumper)
 	pack := &d.pack
-	if c.Dump.Plain {
+	if c.Settings.Dump.Plain {
 		pack = nil
 	}
 	class := o.Class()
@@ -153,7 +153,7 @@ func (p *restoreArgs) noteAccess(c *command.Ctx, k keyspace.Key) {
 
 // log logs the command line with an absolute time.
 func (p *restoreArgs) log(c *command.Ctx, at int64) {
-	if at < 0 || p.absolute || !c.Logging() {
+	if at < 0 || p.absolute || !c.Propagating() {
 		return
 	}
 	var buf [num.MaxIntLen]byte
@@ -187,21 +187,21 @@ func (r *restored) Value(kind dict.Kind, word uint64) { r.kind, r.word = kind, w
 func (r *restored) Heap() *offheap.Heap { return r.c.Tx.Heap(r.key) }
 
 // Limits implements value.Builder.
-func (r *restored) Limits() *value.Limits { return r.c.Limits }
+func (r *restored) Limits() *value.Limits { return r.c.Settings.Limits }
 
 // Deadline implements value.Builder.
 func (r *restored) Deadline() int64 { return 0 }
 
 // decode takes the payload of the command apart.
 func (r *restored) decode(c *command.Ctx) error {
-	typ, body, err := rdb.ParseDump(c.Arg(3), c.Dump.DumpOptions)
+	typ, body, err := rdb.ParseDump(c.Arg(3), c.Settings.Dump.DumpOptions)
 	if err != nil {
 		return command.ReplyError("ERR " + err.Error())
 	}
 	ok, err := value.Load(typ, rdb.NewBytesReader(body), r)
 	var damage *rdb.Error
-	if errors.As(err, &damage) && c.Dump.Damaged != nil {
-		c.Dump.Damaged(damage)
+	if errors.As(err, &damage) && c.Settings.Dump.Damaged != nil {
+		c.Settings.Dump.Damaged(damage)
 	}
 	if !ok || err != nil {
 		return command.ReplyError("ERR " + rdb.ErrDumpFormat.Error())

@@ -197,7 +197,7 @@ func TestDumpRules(t *testing.T) {
 	r := newRig(t)
 	long := text.Repeat("a", 100)
 	r.Do("set", "k", long)
-	r.Ctx.Dump.Plain = true
+	r.Ctx.Settings.Dump.Plain = true
 	dump := r.Ask(t, "dump", "k").Text
 	if !text.Contains(dump, long) {
 		t.Errorf("compressed: %q", dump)
@@ -206,7 +206,7 @@ func TestDumpRules(t *testing.T) {
 	if got := r.Do("restore", "l", "0", broken); got != "-ERR DUMP payload version or checksum are wrong\r\n" {
 		t.Errorf("wrong checksum: %q", got)
 	}
-	r.Ctx.Dump.SkipChecksum = true
+	r.Ctx.Settings.Dump.SkipChecksum = true
 	if got := r.Do("restore", "l", "0", broken); got != "+OK\r\n" {
 		t.Errorf("unchecked: %q", got)
 	}
@@ -226,7 +226,7 @@ func FuzzRestore(f *testing.F) {
 	f.Add([]byte("\x00\xc3\x12C\xe8\x01aa\xe0\xff\x00\xe0\xff\x00\xe0\xff\x00\xe0\xc3\x00\x01aaP\x00I\xe8\xdbJ\xca\xd3\xf9\xc8"))
 	f.Fuzz(func(t *testing.T, payload []byte) {
 		r := newRig(t)
-		r.Ctx.Dump.SkipChecksum = true
+		r.Ctx.Settings.Dump.SkipChecksum = true
 		if r.Do("restore", "k", "0", string(payload)) != "+OK\r\n" {
 			return
 		}

@@ -71,16 +71,16 @@ func runGeoAdd(c *command.Ctx) error {
 		return command.ErrWrongType
 	case found:
 		s = zset.Of(m.Object)
-		s.Prepare(c.Limits, len(p.scores), p.longest)
+		s.Prepare(c.Settings.Limits, len(p.scores), p.longest)
 	case p.how.XX:
 		c.W.Int(0)
 		return nil
 	default:
-		s = zset.New(c.Tx.Heap(k), c.Limits, len(p.scores), p.longest)
+		s = zset.New(c.Tx.Heap(k), c.Settings.Limits, len(p.scores), p.longest)
 	}
 	var count [zset.NaN + 1]int
 	for i, score := range p.scores {
-		_, o := s.Put(c.Limits, p.places[3*i+2], score, p.how)
+		_, o := s.Put(c.Settings.Limits, p.places[3*i+2], score, p.how)
 		count[o]++
 	}
 	added, updated := count[zset.Added], count[zset.Updated]
@@ -108,7 +108,7 @@ func runGeoAdd(c *command.Ctx) error {
 
 // log records the effect as a ZADD, with scores in place of the coordinates.
 func (p *addArgs) log(c *command.Ctx) {
-	if !c.Logging() {
+	if !c.Propagating() {
 		return
 	}
 	argv := append([][]byte{wordZAdd}, c.Argv[1:2+p.options]...)

@@ -15,7 +15,7 @@ import (
 
 func newRig(t testing.TB) *familytest.Rig {
 	r := familytest.New(t, geo.Handlers(), zsets.Handlers(), strs.Handlers(), generic.Handlers())
-	r.Ctx.Limits = &value.Limits{ZSetEntries: 128, ZSetValue: 64}
+	r.Ctx.Settings.Limits = &value.Limits{ZSetEntries: 128, ZSetValue: 64}
 	return r
 }
 
@@ -41,7 +41,7 @@ func TestProto3(t *testing.T) {
 
 func BenchmarkSearch(b *testing.B) {
 	r := newRig(b)
-	r.Ctx.Events = nil
+	r.Ctx.Settings.Events = nil
 	for i := range 50000 {
 		r.Do("geoadd", "g", strconv.FormatFloat(-20+float64(i*7919%60013)/1000, 'f', 4, 64),
 			strconv.FormatFloat(30+float64(i*104729%30011)/1000, 'f', 4, 64), "p"+strconv.Itoa(i))

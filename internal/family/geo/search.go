@@ -204,7 +204,7 @@ func (p *searchArgs) keep(c *command.Ctx) {
 		s.Gather(p.found[i].member, score)
 	}
 	s.Order()
-	s.Shrink(c.Limits)
+	s.Shrink(c.Settings.Limits)
 	if c.Tx.Store(p.to, s.Kind, s.Word, keyspace.NoExpiry) {
 		c.Event(command.EventNew, "new", p.to.B)
 	}

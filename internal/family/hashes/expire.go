@@ -129,7 +129,7 @@ func (t *target) anyDead(fields [][]byte) bool {
 
 // logFields records an effect that consists of words followed by fields.
 func (t *target) logFields(fields [][]byte, words ...[]byte) {
-	if !t.c.Logging() {
+	if !t.c.Propagating() {
 		return
 	}
 	var room [24][]byte
@@ -140,7 +140,7 @@ func (t *target) logFields(fields [][]byte, words ...[]byte) {
 func (t *target) logExpire(at int64) {
 	argv := t.c.Argv
 	switch {
-	case !t.c.Logging():
+	case !t.c.Propagating():
 	case len(argv) == plainExpire:
 		var buf [num.MaxIntLen]byte
 		t.c.Effect(wordHPExpireAt, t.key.B, num.AppendInt(buf[:0], at), argv[3], argv[4], argv[5])

@@ -95,7 +95,7 @@ func (t *target) open(c *command.Ctx) (ok bool, err error) {
 // create makes an empty hash for a key that is absent, with room for fields and
 // values in pairs; done stores it.
 func (t *target) create(pairs [][]byte) {
-	t.Hash = hash.NewFor(t.c.Tx.Heap(t.key), t.c.Limits, pairs)
+	t.Hash = hash.NewFor(t.c.Tx.Heap(t.key), t.c.Settings.Limits, pairs)
 	t.new = true
 }
 

@@ -17,7 +17,7 @@ import (
 
 func newRig(t testing.TB) *familytest.Rig {
 	r := familytest.New(t, hashes.Handlers(), strs.Handlers(), generic.Handlers())
-	r.Ctx.Limits = &value.Limits{HashEntries: 512, HashValue: 64}
+	r.Ctx.Settings.Limits = &value.Limits{HashEntries: 512, HashValue: 64}
 	return r
 }
 
@@ -191,7 +191,7 @@ func BenchmarkCommands(b *testing.B) {
 	} {
 		b.Run(line, func(b *testing.B) {
 			r := newRig(b)
-			r.Ctx.Events = nil
+			r.Ctx.Settings.Events = nil
 			fill(r, "large", 1_000_000)
 			fill(r, "small", 10)
 			words := strings.Fields(line)

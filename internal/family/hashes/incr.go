@@ -99,14 +99,14 @@ func (t *target) store(b []byte, event string, absolute bool) {
 	case t.Timed():
 		expiry, _ = t.Expiry(field)
 	}
-	out := t.Set(c.Limits, field, b, expiry)
+	out := t.Set(c.Settings.Limits, field, b, expiry)
 	t.done(1)
 	if out == hash.Revived {
 		t.revived(1)
 	}
 	t.event(event)
 	switch {
-	case !absolute || !c.Logging():
+	case !absolute || !c.Propagating():
 	case expiry == hash.NoExpiry:
 		c.Effect(wordHSet, t.key.B, field, b)
 	default:

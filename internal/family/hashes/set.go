@@ -38,11 +38,11 @@ func set(c *command.Ctx) (added int, err error) {
 	case !ok:
 		t.create(pairs)
 	default:
-		t.Prepare(c.Limits, pairs)
+		t.Prepare(c.Settings.Limits, pairs)
 	}
 	revived := 0
 	for i := 0; i < len(pairs); i += 2 {
-		switch t.Set(c.Limits, pairs[i], pairs[i+1], hash.NoExpiry) {
+		switch t.Set(c.Settings.Limits, pairs[i], pairs[i+1], hash.NoExpiry) {
 		case hash.Revived:
 			revived++
 			added++
@@ -70,12 +70,12 @@ func runHSetNX(c *command.Ctx) error {
 		c.W.Int(0)
 		return nil
 	default:
-		t.Prepare(c.Limits, pair)
+		t.Prepare(c.Settings.Limits, pair)
 	}
 	if t.Timed() { // whoever reads the feed may not know yet that the field is dead
 		c.Effect(wordHSet, t.key.B, pair[0], pair[1])
 	}
-	out := t.Set(c.Limits, pair[0], pair[1], hash.NoExpiry)
+	out := t.Set(c.Settings.Limits, pair[0], pair[1], hash.NoExpiry)
 	t.done(1)
 	if out == hash.Revived {
 		t.revived(1)

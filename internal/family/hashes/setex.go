@@ -128,7 +128,7 @@ func (p *setExArgs) set(t *target, there bool, at int64) {
 	}
 	var dead [][]byte
 	for i := 0; i < len(p.pairs); i += 2 {
-		if t.Set(c.Limits, p.pairs[i], p.pairs[i+1], expiry) == hash.Revived {
+		if t.Set(c.Settings.Limits, p.pairs[i], p.pairs[i+1], expiry) == hash.Revived {
 			dead = append(dead, p.pairs[i])
 		}
 	}
@@ -147,7 +147,7 @@ func (p *setExArgs) set(t *target, there bool, at int64) {
 func (p *setExArgs) log(t *target, at int64, dead [][]byte) {
 	c := t.c
 	relative := p.expiry.Timed() && !p.expiry.Millis()
-	if !c.Logging() || !relative && p.key == whatever && p.field == whatever && (len(dead) == 0 || !p.expiry.Keeps()) {
+	if !c.Propagating() || !relative && p.key == whatever && p.field == whatever && (len(dead) == 0 || !p.expiry.Keeps()) {
 		return
 	}
 	if p.expiry.Timed() && len(p.pairs) == 2 {

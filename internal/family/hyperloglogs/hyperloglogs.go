@@ -46,7 +46,7 @@ var scratches = sync.Pool{New: func() any { return new(scratch) }}
 // settings say. Whoever takes it gives it back.
 func takeScratch(c *command.Ctx) *scratch {
 	s := scratches.Get().(*scratch)
-	s.ed.Limit = c.Limits.HLLSparse
+	s.ed.Limit = c.Settings.Limits.HLLSparse
 	return s
 }
 

@@ -14,7 +14,7 @@ import (
 
 func newRig(t testing.TB) *familytest.Rig {
 	r := familytest.New(t, hyperloglogs.Handlers(), strings.Handlers(), generic.Handlers())
-	r.Ctx.Limits = &value.Limits{HLLSparse: 3000}
+	r.Ctx.Settings.Limits = &value.Limits{HLLSparse: 3000}
 	return r
 }
 

@@ -86,7 +86,7 @@ func gather(c *command.Ctx, dst []value.Object) ([]value.Object, error) {
 			return dst, err
 		case found:
 			dst = append(dst, o)
-			if c.Events != nil && damaged(o) {
+			if c.Notifying() && damaged(o) {
 				return dst, nil
 			}
 		}

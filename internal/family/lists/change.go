@@ -17,12 +17,12 @@ func runLSet(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	e.Grow(c.Limits, b)
+	e.Grow(c.Settings.Limits, b)
 	if !e.Replace(int(index), b) {
 		e.m.Set(e.Kind, e.Word) // it has grown all the same
 		return command.ErrOutOfRange
 	}
-	e.Shrink(c.Limits)
+	e.Shrink(c.Settings.Limits)
 	e.save(1)
 	c.Event(command.EventList, "lset", k.B)
 	c.W.OK()
@@ -41,7 +41,7 @@ func runLInsert(c *command.Ctx) error {
 	if !ok {
 		return c.OrZero(err)
 	}
-	e.Grow(c.Limits, b)
+	e.Grow(c.Settings.Limits, b)
 	if !e.Insert(c.Arg(3), b, after) {
 		e.m.Set(e.Kind, e.Word) // it has grown all the same
 		c.W.Int(-1)
@@ -100,7 +100,7 @@ func runLTrim(c *command.Ctx) error {
 		from, left := span(n, start, stop)
 		if left == n {
 			c.Event(command.EventList, "ltrim", k.B)
-			e.Shrink(c.Limits)
+			e.Shrink(c.Settings.Limits)
 			e.m.Set(e.Kind, e.Word)
 			c.W.OK()
 			return nil

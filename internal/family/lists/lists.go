@@ -109,7 +109,7 @@ func (e *edit) save(n int) {
 func (e *edit) shrunk(c *command.Ctx, k keyspace.Key, n int, event string) {
 	c.Event(command.EventList, event, k.B)
 	if e.Len() > 0 {
-		e.Shrink(c.Limits)
+		e.Shrink(c.Settings.Limits)
 		e.save(n)
 		return
 	}

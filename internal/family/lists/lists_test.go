@@ -14,7 +14,7 @@ import (
 
 func newRig(t testing.TB) *familytest.Rig {
 	r := familytest.New(t, strings.Handlers(), generic.Handlers(), lists.Handlers())
-	r.Ctx.Limits = &value.Limits{ListSize: -2}
+	r.Ctx.Settings.Limits = &value.Limits{ListSize: -2}
 	return r
 }
 

@@ -55,7 +55,7 @@ func move(c *command.Ctx, from, to bool) (done bool, err error) {
 	b := list.AppendText(room[:0], s.End(from))
 	if bytes.Equal(src.B, dst.B) {
 		s.Drop(1, from)
-		s.Grow(c.Limits, b)
+		s.Grow(c.Settings.Limits, b)
 		s.Push(b, to)
 		c.Event(command.EventList, wordsOf(to).push, dst.B)
 		c.W.Bulk(b)
@@ -100,7 +100,7 @@ func moveOrWait(c *command.Ctx, from, to bool, timeout int, name []byte) error {
 	case err != nil:
 		return err
 	case done:
-		if c.Logging() {
+		if c.Propagating() {
 			c.Effect(append([][]byte{name}, c.Argv[1:timeout]...)...)
 		}
 		return nil

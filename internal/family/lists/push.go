@@ -40,7 +40,7 @@ func pushTo(c *command.Ctx, k keyspace.Key, e *edit, there, where bool, elements
 	if !there {
 		e.List = list.New(c.Tx.Heap(k))
 	}
-	e.Grow(c.Limits, elements...)
+	e.Grow(c.Settings.Limits, elements...)
 	for _, b := range elements {
 		e.Push(b, where)
 	}

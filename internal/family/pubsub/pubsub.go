@@ -31,7 +31,7 @@ func Handlers() map[string]command.Handler {
 }
 
 // Session is what the commands need of the connection that calls them
-// (command.Ctx.Session).
+// (command.Ctx.Caller).
 type Session interface {
 	Hub() *pubsub.Hub
 	Subscribe(k pubsub.Kind, name []byte)
@@ -45,7 +45,7 @@ type Session interface {
 	Confirm(c *command.Ctx, f func(w *resp.Writer))
 }
 
-func session(c *command.Ctx) Session { return c.Session.(Session) }
+func session(c *command.Ctx) Session { return c.Caller.(Session) }
 
 // count is how many subscriptions the client is told that it has: shard channels
 // are counted for themselves.
@@ -78,7 +78,7 @@ const errNested = command.ReplyError("ERR SSUBSCRIBE isn't allowed for a DENY BL
 // subscribe is SUBSCRIBE channel [channel ...] and its like.
 func subscribe(k pubsub.Kind) command.Handler {
 	return func(c *command.Ctx) error {
-		if k == pubsub.Shard && c.Nested {
+		if k == pubsub.Shard && c.Nested() {
 			return errNested
 		}
 		for _, name := range c.Argv[1:] {

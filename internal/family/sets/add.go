@@ -17,7 +17,7 @@ func runSAdd(c *command.Ctx) error {
 		c.W.Int(int64(create(c, k, members)))
 		return nil
 	}
-	s.Prepare(c.Limits, len(members))
+	s.Prepare(c.Settings.Limits, len(members))
 	added := add(c, &s, members)
 	keep(&m, &s)
 	if added > 0 {
@@ -30,7 +30,7 @@ func runSAdd(c *command.Ctx) error {
 
 func add(c *command.Ctx, s *set.Set, members [][]byte) (added int) {
 	for _, b := range members {
-		if s.Add(c.Limits, set.Text(b)) {
+		if s.Add(c.Settings.Limits, set.Text(b)) {
 			added++
 		}
 	}
@@ -40,7 +40,7 @@ func add(c *command.Ctx, s *set.Set, members [][]byte) (added int) {
 // create makes k, which is absent, a set of these members, of which it returns
 // the number.
 func create(c *command.Ctx, k keyspace.Key, members [][]byte) int {
-	s := set.New(c.Tx.Heap(k), set.Smallest(c.Limits, set.Text(members[0]), len(members)))
+	s := set.New(c.Tx.Heap(k), set.Smallest(c.Settings.Limits, set.Text(members[0]), len(members)))
 	added := add(c, &s, members)
 	c.Tx.Store(k, s.Kind, s.Word, keyspace.NoExpiry)
 	c.Tx.Dirty += added - 1

@@ -128,14 +128,14 @@ func runSInterStore(c *command.Ctx) error {
 			result = set.New(c.Tx.Heap(c.Keys[0]), min(sets[0].Kind, value.KindSetPack))
 			result.Reserve(sets[0].Len())
 		}
-		result.AddNew(c.Limits, m)
+		result.AddNew(c.Settings.Limits, m)
 		return true
 	})
 	if result.Heap == nil {
 		storeNothing(c, c.Keys[0])
 		return nil
 	}
-	result.Shrink(c.Limits)
+	result.Shrink(c.Settings.Limits)
 	store(c, c.Keys[0], &result, "sinterstore")
 	return nil
 }

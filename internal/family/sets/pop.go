@@ -108,7 +108,7 @@ func popMost(c *command.Ctx, k keyspace.Key, m *keyspace.Mutable, s *set.Set, n 
 	rest := set.New(s.Heap, kind)
 	for s.Len() > n {
 		member := s.Random(c.Tx.Rand())
-		rest.AddNew(c.Limits, member)
+		rest.AddNew(c.Settings.Limits, member)
 		s.Remove(member)
 	}
 	replyAll(c, s)
@@ -135,7 +135,7 @@ type removals struct {
 }
 
 func (r *removals) add(m set.Member) {
-	if !r.c.Logging() {
+	if !r.c.Propagating() {
 		return
 	}
 	r.text = set.AppendText(r.text, m)

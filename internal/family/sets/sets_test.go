@@ -18,7 +18,7 @@ import (
 
 func newRig(t testing.TB) *familytest.Rig {
 	r := familytest.New(t, sets.Handlers(), strs.Handlers(), generic.Handlers())
-	r.Ctx.Limits = &value.Limits{SetInts: 512, SetEntries: 128, SetValue: 64}
+	r.Ctx.Settings.Limits = &value.Limits{SetInts: 512, SetEntries: 128, SetValue: 64}
 	return r
 }
 

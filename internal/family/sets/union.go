@@ -39,7 +39,7 @@ func runSUnion(c *command.Ctx) error {
 		return err
 	}
 	all := scratch(c, sets)
-	unite(c.Limits, sets, &all)
+	unite(c.Settings.Limits, sets, &all)
 	return replyScratch(c, &all)
 }
 
@@ -52,7 +52,7 @@ func runSUnionStore(c *command.Ctx) error {
 		return err
 	}
 	all := set.New(c.Tx.Heap(c.Keys[0]), value.KindSetInts)
-	unite(c.Limits, sets, &all)
+	unite(c.Settings.Limits, sets, &all)
 	store(c, c.Keys[0], &all, "sunionstore")
 	return nil
 }
@@ -86,7 +86,7 @@ func runSDiff(c *command.Ctx) error {
 		w.PatchSet(mark, n)
 	case diffAll:
 		rest := scratch(c, sets[:1])
-		subtractAll(c.Limits, sets, &rest)
+		subtractAll(c.Settings.Limits, sets, &rest)
 		return replyScratch(c, &rest)
 	}
 	return nil
@@ -100,7 +100,7 @@ func runSDiffStore(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	rest, l := set.New(c.Tx.Heap(c.Keys[0]), value.KindSetInts), c.Limits
+	rest, l := set.New(c.Tx.Heap(c.Keys[0]), value.KindSetInts), c.Settings.Limits
 	if sets[0].there && sets[0].Kind == value.KindSetInts {
 		rest.Reserve(sets[0].Len())
 	}

@@ -60,7 +60,7 @@ func (s *sorter) loadList(l list.List) {
 // none, or that a script wants so, is ordered by its elements: what follows from it is
 // the same everywhere.
 func (s *sorter) loadSet(t set.Set) {
-	if s.asIs && (s.store || s.c.Scripted) {
+	if s.asIs && (s.store || s.c.Origin == command.FromScript) {
 		s.asIs, s.alpha, s.by = false, true, nil
 	}
 	n := t.Len()

@@ -53,7 +53,7 @@ func (s *sorter) storeOutput() {
 	dst := c.Keys[len(c.Keys)-1]
 	switch {
 	case n > 0:
-		b := builder{heap: c.Tx.Heap(dst), limits: c.Limits, pack: listpack.AppendEmpty(s.pack[:0])}
+		b := builder{heap: c.Tx.Heap(dst), limits: c.Settings.Limits, pack: listpack.AppendEmpty(s.pack[:0])}
 		s.build(&b, s.pusher(dst.B))
 		kind, word := b.finish()
 		s.pack = b.pack

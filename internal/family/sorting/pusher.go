@@ -24,7 +24,7 @@ var wordDel, wordRPush = []byte("DEL"), []byte("RPUSH")
 // replay would also find the dead ones.
 func (s *sorter) pusher(name []byte) *pusher {
 	fields := s.by != nil && s.by.field != nil || slices.ContainsFunc(s.gets, func(p pattern) bool { return p.field != nil })
-	if !fields || !s.c.Logging() {
+	if !fields || !s.c.Propagating() {
 		return nil
 	}
 	s.c.Effect(wordDel, name)

@@ -19,7 +19,7 @@ import (
 func newRig(t testing.TB) *familytest.Rig {
 	r := familytest.New(t,
 		sorting.Handlers(), strings.Handlers(), generic.Handlers(), lists.Handlers(), sets.Handlers(), zsets.Handlers(), hashes.Handlers())
-	r.Ctx.Limits = &value.Limits{
+	r.Ctx.Settings.Limits = &value.Limits{
 		ListSize: -2, HashEntries: 128, HashValue: 64, SetInts: 512, SetEntries: 128, SetValue: 64, ZSetEntries: 128, ZSetValue: 64,
 	}
 	return r
@@ -79,7 +79,7 @@ func TestLarge(t *testing.T) {
 
 func BenchmarkSort(b *testing.B) {
 	r := newRig(b)
-	r.Ctx.Events = nil
+	r.Ctx.Settings.Events = nil
 	for i := range 1000 {
 		r.Do("rpush", "l", fmt.Sprint(i*7919%1000))
 		r.Do("set", fmt.Sprint("w", i), fmt.Sprint(i*31%1000))

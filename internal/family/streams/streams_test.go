@@ -7,6 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"sigrun/internal/command"
 	"sigrun/internal/family/familytest"
 	"sigrun/internal/family/generic"
 	"sigrun/internal/family/streams"
@@ -19,7 +20,7 @@ const blockEntries = 3
 
 func newRig(t testing.TB) *familytest.Rig {
 	r := familytest.New(t, streams.Handlers(), generic.Handlers(), strs.Handlers())
-	r.Ctx.Limits = &value.Limits{StreamBytes: 4096, StreamNodes: blockEntries}
+	r.Ctx.Settings.Limits = &value.Limits{StreamBytes: 4096, StreamNodes: blockEntries}
 	return r
 }
 
@@ -28,7 +29,7 @@ func TestScripts(t *testing.T) { familytest.Scripts(t, "testdata", newRig) }
 // TestAllocs holds the hot commands to not allocating.
 func TestAllocs(t *testing.T) {
 	r := newRig(t)
-	r.Ctx.Limits.StreamNodes = 100
+	r.Ctx.Settings.Limits.StreamNodes = 100
 	for i := range 1000 {
 		r.Line(fmt.Sprintf("xadd s %d-1 field value%d", i+1, i))
 	}
@@ -88,7 +89,7 @@ func TestReplayed(t *testing.T) {
 	if got := r.Line(line); !strings.HasPrefix(got, "-ERR syntax error, LIMIT") {
 		t.Errorf("from a client: %q", got)
 	}
-	r.Ctx.Replayed = true
+	r.Ctx.Origin = command.FromReplay
 	if r.Line(line); r.Line("xlen s") != ":5\r\n" {
 		t.Errorf("from the log: %q", r.Line("xlen s"))
 	}

@@ -115,7 +115,7 @@ func runXAdd(c *command.Ctx) error {
 	} else {
 		s = store(c, k)
 	}
-	s.Append(id, pairs, ds.Limits{Bytes: c.Limits.StreamBytes, Entries: c.Limits.StreamNodes})
+	s.Append(id, pairs, ds.Limits{Bytes: c.Settings.Limits.StreamBytes, Entries: c.Settings.Limits.StreamNodes})
 	replyID(c.W, id)
 	c.Event(command.EventStream, "xadd", k.B)
 	if p.trim.given && s.Trim(p.trim.Trim) > 0 {
@@ -136,7 +136,7 @@ func tooLarge(pairs [][]byte) bool {
 // log logs the command with the ID and the limit that it came to.
 func (p *addArgs) log(c *command.Ctx, s ds.Stream, id ds.ID) {
 	chosen := p.auto || p.id.auto
-	if !c.Logging() || !chosen && !p.trim.approximate() {
+	if !c.Propagating() || !chosen && !p.trim.approximate() {
 		return
 	}
 	l := newLine(c.Argv...)

@@ -68,7 +68,7 @@ func (p *claim) end() {
 // text is the ID as the client wrote it, nil if it didn't.
 func (p *claim) drop(id ds.ID, text []byte, n ds.Nack) {
 	p.m.Amended(1)
-	if p.c.Logging() {
+	if p.c.Propagating() {
 		logClaim(p.c, p.c.Arg(1), p.g, id, text, n)
 	}
 	p.g.Ack(id)
@@ -94,7 +94,7 @@ func (p *claim) take(it *ds.Iter, text []byte, n ds.Nack) {
 	p.to.SetActive(p.c.Now())
 	p.m.Amended(1)
 	p.logged = true
-	if p.c.Logging() {
+	if p.c.Propagating() {
 		logClaim(p.c, p.c.Arg(1), p.g, id, text, n)
 	}
 }

@@ -54,7 +54,7 @@ func parseGroup(c *command.Ctx, create bool) (p groupArgs, err error) {
 // and puts that number into the command's effect. A replayed command restores a
 // state, so its number stays as it is.
 func (p *groupArgs) entriesRead(c *command.Ctx, s ds.Stream) int64 {
-	if p.read == ds.Unknown || uint64(p.read) <= s.Added() || c.Replayed {
+	if p.read == ds.Unknown || uint64(p.read) <= s.Added() || c.Origin == command.FromReplay {
 		return p.read
 	}
 	l := newLine(c.Argv[:p.readAt]...)

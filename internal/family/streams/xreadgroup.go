@@ -21,7 +21,7 @@ func runXReadGroup(c *command.Ctx) error {
 			return err
 		}
 		streams = append(streams, from)
-		some = some || !c.Again || from.after != onlyNew || p.hasNew(from.s)
+		some = some || c.Resumed == nil || from.after != onlyNew || p.hasNew(from.s)
 	}
 	if !some {
 		return p.wait(c) // leaves the consumer as it is
@@ -93,7 +93,7 @@ func (p *readArgs) giveNew(c *command.Ctx, key []byte, s ds.Stream, g ds.Group, 
 		if !p.noAck {
 			nack := give(g, id, o, c.Now())
 			o.SetActive(c.Now())
-			if c.Logging() {
+			if c.Propagating() {
 				logClaim(c, key, g, id, nil, nack)
 			}
 			claimed = true
@@ -103,7 +103,7 @@ func (p *readArgs) giveNew(c *command.Ctx, key []byte, s ds.Stream, g ds.Group, 
 		}
 	}
 	c.W.PatchArray(mark, n)
-	if c.Logging() {
+	if c.Propagating() {
 		logGroupID(c, key, g)
 	}
 	return claimed

@@ -91,12 +91,12 @@ func (t *trimArgs) finish(c *command.Ctx) error {
 	switch {
 	case t.Limit != 0 && !t.given:
 		return errTrimNothing
-	case c.Replayed:
+	case c.Origin == command.FromReplay:
 		t.Limit = 0
 	case t.limited && !t.Whole:
 		return errTrimNoLimit
 	case t.Whole && !t.limited:
-		t.Limit = trimBlocks * int64(c.Limits.StreamNodes)
+		t.Limit = trimBlocks * int64(c.Settings.Limits.StreamNodes)
 		if t.Limit <= 0 {
 			t.Limit = trimEntries
 		}
@@ -154,7 +154,7 @@ func runXTrim(c *command.Ctx) error {
 	if n > 0 {
 		c.Event(command.EventStream, "xtrim", k.B)
 		m.Changed(int(n))
-		if c.Logging() && t.Whole {
+		if c.Propagating() && t.Whole {
 			l := newLine(c.Argv...)
 			t.rewrite(l, s)
 			l.log(c)

@@ -56,7 +56,7 @@ func increment(c *command.Ctx, by int64) error {
 	case !c.Tx.AddInt(k, o, sum):
 		c.Tx.SetInt(k, sum, keyspace.KeepTTL)
 	}
-	if c.Events != nil {
+	if c.Notifying() {
 		told(c, k, !found, "incrby")
 	}
 	c.W.Int(sum)

@@ -57,7 +57,7 @@ func runLCS(c *command.Ctx) error {
 		return err
 	}
 	// The length alone needs no table, but its time: a call must not take minutes.
-	if lcsMemory(len(a), len(b)) > c.MaxBulk {
+	if lcsMemory(len(a), len(b)) > c.Settings.MaxBulk {
 		return errLCSMemory
 	}
 	s := takeScratch()

@@ -105,7 +105,7 @@ func runMSetEx(c *command.Ctx) error {
 	for i, k := range c.Keys {
 		store(c, k, c.Arg(3+2*i), at)
 	}
-	if c.Logging() && m.expiry.Timed() && !m.expiry.Millis() {
+	if c.Propagating() && m.expiry.Timed() && !m.expiry.Millis() {
 		var buf [num.MaxIntLen]byte
 		c.Effect(m.absolute(c.Argv, num.AppendInt(buf[:0], at))...)
 	}

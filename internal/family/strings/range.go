@@ -17,7 +17,7 @@ func runAppend(c *command.Ctx) error {
 	if found {
 		old := o.StringLen()
 		n += old
-		if int64(n) > c.MaxBulk {
+		if int64(n) > c.Settings.MaxBulk {
 			return command.ErrStringTooLong
 		}
 		copy(c.Tx.Edit(k, n)[old:], tail)
@@ -52,7 +52,7 @@ func runSetRange(c *command.Ctx) error {
 		c.W.Int(int64(n))
 		return nil
 	}
-	if offset > c.MaxBulk-int64(len(part)) {
+	if offset > c.Settings.MaxBulk-int64(len(part)) {
 		return command.ErrStringTooLong
 	}
 	n = max(n, int(offset)+len(part))

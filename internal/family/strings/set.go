@@ -139,7 +139,7 @@ func (s *setArgs) holds(old value.Object, found bool) bool {
 // that already has this form is used unchanged.
 func (s *setArgs) log(c *command.Ctx, at int64) {
 	switch {
-	case !c.Logging():
+	case !c.Propagating():
 	case s.expiry.Millis():
 	case s.expiry.Timed():
 		name := wordSet

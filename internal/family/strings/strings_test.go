@@ -94,7 +94,7 @@ func checkGet(t *testing.T, r *familytest.Rig, want []byte) {
 // TestMaxBulk checks the limit of what APPEND and SETRANGE may make.
 func TestMaxBulk(t *testing.T) {
 	r := newRig(t)
-	r.Ctx.MaxBulk = 10
+	r.Ctx.Settings.MaxBulk = 10
 	const tooLong = "-ERR string exceeds maximum allowed size (proto-max-bulk-len)\r\n"
 	for _, step := range []struct{ line, want string }{
 		{"set k 12345678", "+OK\r\n"},
@@ -115,7 +115,7 @@ func TestMaxBulk(t *testing.T) {
 
 func BenchmarkLCS(b *testing.B) {
 	r := newRig(b)
-	r.Ctx.Events = nil
+	r.Ctx.Settings.Events = nil
 	x := make([]byte, 350)
 	y := make([]byte, 350)
 	source := rng.New(1)

@@ -98,15 +98,15 @@ func add(c *command.Ctx, incr bool) error {
 		p.reply(c, 0, zset.Refused, 0, 0)
 		return nil
 	case !found:
-		s = zset.New(c.Tx.Heap(k), c.Limits, len(scores), p.longest)
+		s = zset.New(c.Tx.Heap(k), c.Settings.Limits, len(scores), p.longest)
 	default:
-		s.Prepare(c.Limits, len(scores), p.longest)
+		s.Prepare(c.Settings.Limits, len(scores), p.longest)
 	}
 	var now float64
 	var o zset.Outcome
 	var count [zset.NaN + 1]int
 	for i, score := range scores {
-		now, o = s.Put(c.Limits, p.pairs[2*i+1], score, p.how)
+		now, o = s.Put(c.Settings.Limits, p.pairs[2*i+1], score, p.how)
 		count[o]++
 	}
 	added, updated := count[zset.Added], count[zset.Updated]
@@ -120,7 +120,7 @@ func add(c *command.Ctx, incr bool) error {
 	if count[zset.NaN] > 0 {
 		return errNaN
 	}
-	if added+updated > 0 && c.Events != nil {
+	if added+updated > 0 && c.Notifying() {
 		p.tell(c, k)
 	}
 	p.reply(c, now, o, added, updated)

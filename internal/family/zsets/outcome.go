@@ -94,8 +94,8 @@ func (o *outcome) reply(c *command.Ctx, scores bool) {
 // set is a set of the members, in the form that is right for them.
 func (o *outcome) set(c *command.Ctx) zset.Set {
 	if o.small {
-		return zset.Build(o.heap, c.Limits, o.list[:o.n])
+		return zset.Build(o.heap, c.Settings.Limits, o.list[:o.n])
 	}
-	o.large.Shrink(c.Limits)
+	o.large.Shrink(c.Settings.Limits)
 	return o.large
 }

@@ -48,7 +48,7 @@ func (e *end) take(c *command.Ctx, k keyspace.Key, m *keyspace.Mutable, s *zset.
 	}
 	s.DeleteRange(from, from+n)
 	removed := keep(m, s, n)
-	if c.Events != nil {
+	if c.Notifying() {
 		told(c, k, e.event, removed)
 	}
 }

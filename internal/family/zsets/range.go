@@ -163,12 +163,12 @@ func runZRangeStore(c *command.Ctx) error {
 func (p *rangeArgs) copied(c *command.Ctx, heap *offheap.Heap, s *zset.Set, from, n int) zset.Set {
 	// Valkey begins with a small set unless it knows that there are too many
 	// members; what is added to that loses the sign of a zero.
-	small := p.by != byRank || n <= c.Limits.ZSetEntries
+	small := p.by != byRank || n <= c.Settings.Limits.ZSetEntries
 	it, i := s.Iter(from, n, p.reverse), 0
 	next := func() ([]byte, float64) {
 		it.Next()
 		member, score := it.Member(), it.Score()
-		small = small && i < c.Limits.ZSetEntries && len(member) <= c.Limits.ZSetValue
+		small = small && i < c.Settings.Limits.ZSetEntries && len(member) <= c.Settings.Limits.ZSetValue
 		if i++; small && score == 0 {
 			score = 0
 		}
@@ -177,7 +177,7 @@ func (p *rangeArgs) copied(c *command.Ctx, heap *offheap.Heap, s *zset.Set, from
 	if n > fewMembers {
 		large := zset.NewLarge(heap)
 		large.Fill(n, p.reverse, next)
-		large.Shrink(c.Limits)
+		large.Shrink(c.Settings.Limits)
 		return large
 	}
 	var o outcome

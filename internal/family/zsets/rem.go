@@ -17,7 +17,7 @@ func runZRem(c *command.Ctx) error {
 			}
 		}
 	}
-	if removed := keep(&m, &s, n); n > 0 && c.Events != nil {
+	if removed := keep(&m, &s, n); n > 0 && c.Notifying() {
 		told(c, k, "zrem", removed)
 	}
 	c.W.Int(int64(n))

@@ -16,7 +16,7 @@ import (
 
 func newRig(t testing.TB) *familytest.Rig {
 	r := familytest.New(t, zsets.Handlers(), sets.Handlers(), strs.Handlers(), generic.Handlers())
-	r.Ctx.Limits = &value.Limits{ZSetEntries: 128, ZSetValue: 64, SetInts: 512, SetEntries: 128, SetValue: 64}
+	r.Ctx.Settings.Limits = &value.Limits{ZSetEntries: 128, ZSetValue: 64, SetInts: 512, SetEntries: 128, SetValue: 64}
 	return r
 }
 
@@ -103,7 +103,7 @@ func TestScanAll(t *testing.T) {
 
 func BenchmarkSmall(b *testing.B) {
 	r := newRig(b)
-	r.Ctx.Events = nil
+	r.Ctx.Settings.Events = nil
 	fill(r, "z", 10)
 	for _, line := range []string{"zrange z 0 -1 withscores", "zrange z 0 -1", "zscore z m5", "zadd z 35 m5", "zrank z m5"} {
 		argv := words(line)
@@ -118,7 +118,7 @@ func BenchmarkSmall(b *testing.B) {
 
 func BenchmarkQueue(b *testing.B) {
 	r := newRig(b)
-	r.Ctx.Events = nil
+	r.Ctx.Settings.Events = nil
 	for i := range 100000 {
 		r.Do("zadd", "q", strconv.Itoa(i*7919%1000003), "m"+strconv.Itoa(i))
 	}
@@ -133,7 +133,7 @@ func BenchmarkQueue(b *testing.B) {
 
 func BenchmarkUnion(b *testing.B) {
 	r := newRig(b)
-	r.Ctx.Events = nil
+	r.Ctx.Settings.Events = nil
 	for i := range 20 {
 		r.Do("zadd", "a", strconv.Itoa(i), "m"+strconv.Itoa(i))
 		r.Do("zadd", "b", strconv.Itoa(i), "m"+strconv.Itoa(i+10))
@@ -149,7 +149,7 @@ func BenchmarkUnion(b *testing.B) {
 func TestSizeAndOrderDoNotShow(t *testing.T) {
 	for _, entries := range []int{0, 128} {
 		r := newRig(t)
-		r.Ctx.Limits = &value.Limits{ZSetEntries: entries, ZSetValue: 64}
+		r.Ctx.Settings.Limits = &value.Limits{ZSetEntries: entries, ZSetValue: 64}
 		r.Line("zadd zero -0 a")
 		r.Line("zadd five 5 a")
 		r.Line("zadd inf inf a")

@@ -1,0 +1,170 @@
+package admission
+
+import (
+	"errors"
+
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/exec/access"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/state"
+	"sigrun/internal/exec/turn"
+)
+
+// ErrPostponed means that the command has to wait. The worker tries it again later.
+var ErrPostponed = errors.New("postponed until a pause ends")
+
+// Request is a command line that wants to run. A check must not keep it.
+type Request struct {
+	Session  *session.Session
+	Spec     *command.Spec
+	Argv     [][]byte
+	InScript bool // a script calls it
+}
+
+// Queue returns the transaction that r runs, or nil if r is not an EXEC after MULTI.
+func (r *Request) Queue() *session.Queue {
+	if q := r.Session.Multi.Queue; q != nil && r.Spec.Name == "exec" {
+		return q
+	}
+	return nil
+}
+
+// Any reports whether the command has one of the flags. For EXEC it looks at the
+// queued commands.
+func (r *Request) Any(flags command.Flag) bool {
+	if q := r.Queue(); q != nil {
+		return q.Flags&flags != 0
+	}
+	return r.Spec.Any(flags)
+}
+
+// Check is the admission check of a service. It returns nil, ErrPostponed or the reply
+// error. All loops call it concurrently, each with its gate held.
+type Check func(r *Request) error
+
+// Services is the checks that services have installed. The zero value has none.
+type Services struct {
+	installed uint32 // bit i: checks[i] is not nil
+	checks    [steps]Check
+}
+
+// Set installs a check at its place in the order, or removes it if check is nil. The
+// caller has entered all shards, or no client is served yet.
+func (s *Services) Set(step Step, check Check) {
+	if rows[step].check != nil {
+		panic("BUG: a service replaces a built-in admission check")
+	}
+	s.checks[step] = check
+	s.installed &^= 1 << step
+	if check != nil {
+		s.installed |= 1 << step
+	}
+}
+
+// Checker runs the admission checks for one worker.
+type Checker struct {
+	Turn     *turn.Turn
+	State    *state.State
+	Services *Services
+	Config   *config.Store
+	Access   *access.Checker
+	// MakeRoom evicts keys if necessary and reports whether there is enough memory.
+	MakeRoom func() bool
+	// DiskError returns the reply to a write while the state has DiskError.
+	DiskError func() error
+	// OnlyReads, unless nil, reports whether a command line runs a script that declares
+	// no writes. It is called with all shards entered.
+	OnlyReads func(spec *command.Spec, argv [][]byte) bool
+
+	request     Request
+	outOfMemory bool
+	// Conditions rarely change between commands, so the steps that they fire are cached.
+	conditions trigger
+	firing     []Step
+}
+
+// Admit decides about a request of a client. lineErr is the result of command.Resolve,
+// and spec may be nil only together with such an error. Admit returns nil, ErrPostponed,
+// command.ErrHTTP or the reply error.
+func (c *Checker) Admit(s *session.Session, spec *command.Spec, argv [][]byte, lineErr error) error {
+	if !s.LoggedIn() && lineErr != command.ErrHTTP && (spec == nil || !spec.Is(command.NoAuth)) {
+		return command.ErrNoAuth // a stranger does not learn which commands exist
+	}
+	if lineErr != nil {
+		return lineErr
+	}
+	for _, step := range c.stepsFor(s, spec) {
+		if err := c.run(step, Request{Session: s, Spec: spec, Argv: argv}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// AdmitAfterWait checks an admitted command again once it has entered all shards. Other
+// loops ran while it waited for them.
+func (c *Checker) AdmitAfterWait(s *session.Session, spec *command.Spec, argv [][]byte) error {
+	if s.Is(session.Internal) {
+		return nil
+	}
+	for _, step := range c.stepsFor(s, spec) {
+		if !rows[step].afterWait {
+			continue
+		}
+		if err := c.run(step, Request{Session: s, Spec: spec, Argv: argv}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// AdmitInScript checks a command that a script calls. A script has its own rules about
+// memory and writes. Their verdict, scriptErr, takes the place of the Memory check.
+func (c *Checker) AdmitInScript(s *session.Session, spec *command.Spec, argv [][]byte, scriptErr error) error {
+	for _, step := range c.stepsFor(s, spec) {
+		if step >= Memory && scriptErr != nil {
+			break
+		}
+		if !rows[step].inScript || s.Is(session.Internal) {
+			continue
+		}
+		if err := c.run(step, Request{Session: s, Spec: spec, Argv: argv, InScript: true}); err != nil {
+			return err
+		}
+	}
+	return scriptErr
+}
+
+// OutOfMemory reports whether the server was over maxmemory when it admitted the running
+// command.
+func (c *Checker) OutOfMemory() bool { return c.outOfMemory && c.State.Any(state.MemoryLimit) }
+
+// stepsFor returns the checks that apply to a command right now, in order.
+func (c *Checker) stepsFor(s *session.Session, spec *command.Spec) []Step {
+	now := trigger{c.State.Load() & anyTrigger.server, s.Flags() & anyTrigger.session, spec.Flags & anyTrigger.command, c.Services.installed}
+	if uint32(now.server)|uint32(now.session)|uint32(now.command)|now.services == 0 {
+		return nil
+	}
+	if now != c.conditions {
+		c.selectSteps(now)
+	}
+	return c.firing
+}
+
+func (c *Checker) selectSteps(now trigger) {
+	c.conditions, c.firing = now, c.firing[:0]
+	for step := range steps {
+		if now.fires(step) {
+			c.firing = append(c.firing, step)
+		}
+	}
+}
+
+func (c *Checker) run(step Step, r Request) error {
+	c.request = r // a local would escape to the heap
+	if check := rows[step].check; check != nil {
+		return check(c, &c.request)
+	}
+	return c.Services.checks[step](&c.request)
+}

@@ -1,0 +1,141 @@
+package admission
+
+import (
+	"slices"
+	"strings"
+
+	"sigrun/internal/acl"
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/exec/access"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/state"
+)
+
+// checkStopping postpones commands during a shutdown, because their changes would not
+// be saved.
+func checkStopping(_ *Checker, r *Request) error {
+	if r.Spec.Name == "shutdown" {
+		return nil
+	}
+	return ErrPostponed
+}
+
+// checkProtected guards the commands that can do anything.
+func checkProtected(c *Checker, r *Request) error {
+	setting, name := config.EnableDebugCommand, "debug"
+	if strings.HasPrefix(r.Spec.Name, "module") {
+		setting, name = config.EnableModuleCommand, "module"
+	}
+	if allow := c.Config.Int(setting); allow == config.AllowAll || allow == config.AllowLocal && r.Session.Local() {
+		return nil
+	}
+	return command.ReplyError("ERR " + strings.ToUpper(name) + " command not allowed. If the enable-" + name +
+		"-command option is set to \"local\", you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server.")
+}
+
+func checkNoMulti(_ *Checker, r *Request) error {
+	if r.Spec.Is(command.NoMulti) {
+		return command.ReplyError("ERR Command '" + r.Spec.Name + "' not allowed inside a transaction")
+	}
+	return nil
+}
+
+// ScriptDenial is why the user of a script may not call a command.
+type ScriptDenial string
+
+// Error returns the reply.
+func (e ScriptDenial) Error() string { return "ERR ACL failure in script: " + string(e) }
+
+func checkPermission(c *Checker, r *Request) error {
+	s := r.Session
+	if r.InScript {
+		if d, ok := c.Access.Authorize(s, r.Spec, r.Argv, s.DB, acl.InScript); !ok {
+			return ScriptDenial(d.Message(s.User(), r.Spec))
+		}
+		return nil
+	}
+	if d, ok := c.Access.Authorize(s, r.Spec, r.Argv, s.DB, access.ContextOf(s)); !ok {
+		return access.NoPermission(d.Message(s.User(), r.Spec))
+	}
+	return nil
+}
+
+// checkMemory makes room, and refuses a command that needs memory if there is none.
+func checkMemory(c *Checker, r *Request) error {
+	if c.State.Any(state.Busy) {
+		return nil // no key may vanish in the middle of a script
+	}
+	if c.outOfMemory = !c.MakeRoom(); c.outOfMemory && r.Any(command.DenyOOM) {
+		return command.ErrOOM
+	}
+	return nil
+}
+
+// checkDisk refuses writes that could not become durable. It refuses PING too, so that
+// health checks notice.
+func checkDisk(c *Checker, r *Request) error {
+	if r.Any(command.Write) || r.Queue() != nil && r.Any(command.MayReplicate) || r.Spec.Name == "ping" && !r.InScript {
+		return c.DiskError()
+	}
+	return nil
+}
+
+// checkSubscribed restricts RESP2 subscribers, which cannot tell replies from messages.
+func checkSubscribed(_ *Checker, r *Request) error {
+	if r.Session.Proto3 || r.Spec.Is(command.WhileListening) {
+		return nil
+	}
+	return command.ReplyError("ERR Can't execute '" + r.Spec.Name +
+		"': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context")
+}
+
+func checkLoading(_ *Checker, r *Request) error {
+	if r.Spec.Is(command.Loading) {
+		return nil
+	}
+	return command.ErrLoading
+}
+
+func checkBusy(c *Checker, r *Request) error {
+	if r.Spec.Is(command.AllowBusy) {
+		return nil
+	}
+	return c.State.BusyError()
+}
+
+func checkMonitor(_ *Checker, r *Request) error {
+	if r.Spec.Any(command.ReadOnly | command.Write | command.MayReplicate) {
+		return command.ReplyError("ERR Replica can't interact with the keyspace")
+	}
+	return nil
+}
+
+// checkPause postpones commands during CLIENT PAUSE. As in Valkey, a pause of all
+// commands includes CLIENT UNPAUSE.
+func checkPause(c *Checker, r *Request) error {
+	until, all := c.State.PausedUntil()
+	if c.Turn.Now < until && (all || requestMayWrite(c, r)) {
+		return ErrPostponed
+	}
+	return nil
+}
+
+func requestMayWrite(c *Checker, r *Request) bool {
+	if q := r.Queue(); q != nil {
+		return slices.ContainsFunc(q.Commands, func(q session.Queued) bool { return mayWrite(c, q.Spec, q.Argv) })
+	}
+	return mayWrite(c, r.Spec, r.Argv)
+}
+
+// mayWrite reports whether a command line may change data, as far as it declares.
+func mayWrite(c *Checker, spec *command.Spec, argv [][]byte) bool {
+	if !spec.Is(command.MayReplicate) || c.OnlyReads == nil {
+		return spec.Any(command.Write | command.MayReplicate)
+	}
+	if tx := c.Turn.Tx; !tx.All() {
+		tx.Visit()
+		defer tx.Leave()
+	}
+	return !c.OnlyReads(spec, argv)
+}

@@ -1,0 +1,92 @@
+// Package admission decides whether a command may run now. Each reason to refuse
+// or postpone a command is an admission check. Clients can see which check wins,
+// so the order is Valkey's, and it is one list: see Step.
+//
+// To add a check, give it a Step and a row in the table below. A check that
+// belongs to a service, such as replication, has no function in its row. The
+// service installs one with Services.Set for as long as the check applies.
+//
+// A check costs nothing while its trigger is off.
+package admission
+
+import (
+	"sigrun/internal/command"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/state"
+)
+
+// Step is the place of a check in the order.
+type Step uint8
+
+// The checks, in the order in which a command meets them. Authentication and the
+// errors of the command line itself come before all of them.
+const (
+	Stopping    Step = iota // the server is shutting down
+	Protected               // enable-debug-command, enable-module-command
+	NoMulti                 // the command is not allowed in MULTI
+	Permission              // ACL rules
+	Cluster                 // service: this node does not serve the keys
+	Redirect                // service: a replica sends the client to its primary
+	Memory                  // maxmemory
+	Disk                    // a write to disk failed
+	MinReplicas             // service: min-replicas-to-write
+	ReadOnly                // service: replica-read-only
+	Subscribed              // a RESP2 subscriber may do little else
+	Stale                   // service: replica-serve-stale-data
+	Loading                 // the data set is being loaded
+	Busy                    // a script is slow
+	Monitor                 // a monitor may not use keys
+	Pause                   // CLIENT PAUSE
+	steps
+)
+
+// row says when a check runs.
+type row struct {
+	when      trigger
+	check     func(c *Checker, r *Request) error // nil if a service brings it
+	afterWait bool                               // also after the command waited for all shards
+	inScript  bool                               // also for the commands that a script calls
+}
+
+var rows = [steps]row{
+	Stopping:    {when: trigger{server: state.Stopping}, check: checkStopping, afterWait: true},
+	Protected:   {when: trigger{command: command.Protected}, check: checkProtected, inScript: true},
+	NoMulti:     {when: trigger{session: session.InMulti}, check: checkNoMulti},
+	Permission:  {when: trigger{session: session.Restricted}, check: checkPermission, inScript: true},
+	Cluster:     {inScript: true},
+	Redirect:    {afterWait: true},
+	Memory:      {when: trigger{server: state.MemoryLimit}, check: checkMemory},
+	Disk:        {when: trigger{server: state.DiskError}, check: checkDisk, inScript: true},
+	MinReplicas: {inScript: true},
+	ReadOnly:    {afterWait: true, inScript: true},
+	Subscribed:  {when: trigger{session: session.Subscribed}, check: checkSubscribed},
+	Stale:       {inScript: true},
+	Loading:     {when: trigger{server: state.Loading}, check: checkLoading},
+	Busy:        {when: trigger{server: state.Busy}, check: checkBusy, afterWait: true},
+	Monitor:     {when: trigger{session: session.Monitoring}, check: checkMonitor},
+	Pause:       {when: trigger{server: state.Paused}, check: checkPause, afterWait: true},
+}
+
+// trigger is a set of conditions. A check runs if one of its conditions holds.
+type trigger struct {
+	server   state.Bits
+	session  session.Flags
+	command  command.Flag
+	services uint32 // bit i: a service has installed a check at Step i
+}
+
+// anyTrigger is the conditions of all rows together.
+var anyTrigger = func() (all trigger) {
+	for _, r := range rows {
+		all.server |= r.when.server
+		all.session |= r.when.session
+		all.command |= r.when.command
+	}
+	return all
+}()
+
+// fires reports whether the check at step has to run under the conditions t.
+func (t trigger) fires(step Step) bool {
+	when := &rows[step].when
+	return t.server&when.server != 0 || t.session&when.session != 0 || t.command&when.command != 0 || t.services&(1<<step) != 0
+}

@@ -1,0 +1,239 @@
+// Package blocking holds the clients that wait in a command: BLPOP, XREAD, WAIT,
+// MIGRATE and the like.
+//
+// A client that waits for keys has a keyspace.Waiter in their shards. The worker that
+// makes such a key ready runs the client's command again (serve.go), and sends the
+// reply to the client's own loop. Only a worker that has entered the shards of all the
+// command's keys may end a wait, so exactly one does.
+//
+// A client that waits for anything else is polled by its own worker (poll.go).
+package blocking
+
+import (
+	"bytes"
+	"math"
+	"sync/atomic"
+	"time"
+
+	"sigrun/internal/acl"
+	"sigrun/internal/clock"
+	"sigrun/internal/command"
+	"sigrun/internal/exec/access"
+	"sigrun/internal/exec/call"
+	"sigrun/internal/exec/messages"
+	"sigrun/internal/exec/reply"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/state"
+	"sigrun/internal/exec/turn"
+	"sigrun/internal/keyspace"
+	"sigrun/internal/resp"
+)
+
+// Clients blocks and serves clients on behalf of one worker. A func(*Clients) that is
+// posted to a loop must be called with the Clients of that loop's worker.
+type Clients struct {
+	Turn    *turn.Turn
+	Runner  *call.Runner
+	Frame   *call.Frame // for commands that run again; it has its own reply buffer
+	Output  *reply.Output
+	Access  *access.Checker
+	Tracker *messages.Tracker
+	State   *state.State
+	Counts  *session.Counts
+	// AllPolled is the number of polled clients of all workers.
+	AllPolled *atomic.Int64
+
+	unserved []keyspace.ReadyKey // Serve leaves these to ServeRest
+	polled   []*session.Session
+}
+
+// wait is one blocked command. It implements session.Wait.
+type wait struct {
+	how       command.Block
+	waiter    keyspace.Waiter
+	blockedBy *Clients
+	session   *session.Session
+
+	// Another loop may run the command, so the wait has copies of all that it needs.
+	spec    *command.Spec
+	argv    [][]byte
+	keys    []keyspace.Key
+	secrets command.Secrets
+	proto3  bool
+	flags   session.Flags
+
+	memory     int   // bytes
+	firstNanos int64 // how long the command ran before it blocked
+	stopTimer  func()
+	ended      bool // guarded by the shards of keys
+}
+
+// result is how a wait ended.
+type result struct {
+	reply     []byte
+	uncounted bool       // the handler did not finish, so the call has yet to be counted
+	rejection string     // the error reply, if the command counts as rejected
+	denial    acl.Denial // for ACL LOG
+}
+
+// Block makes the frame's session wait as its handler asked. The command's shards are
+// still entered, so no change can slip in. nanos is how long the handler took.
+func (b *Clients) Block(f *call.Frame, nanos int64) {
+	c, s := &f.Ctx, f.Session
+	w := &wait{how: *c.Outcome.Block, blockedBy: b, session: s, spec: c.Spec, secrets: c.Outcome.Secrets,
+		proto3: s.Proto3, flags: s.Flags(), firstNanos: nanos}
+	w.argv = make([][]byte, len(c.Argv))
+	for i, a := range c.Argv {
+		w.argv[i] = bytes.Clone(a)
+		w.memory += 2 * (len(a) + session.ArgOverhead) // the waiter copies the keys too
+	}
+	w.keys = new(command.KeyFinder).Find(w.spec, w.argv)
+	w.waiter = keyspace.Waiter{DB: s.DB, Class: w.how.Class, Gone: w.how.Gone, Owner: w}
+	for _, k := range w.how.Keys {
+		w.waiter.Keys = append(w.waiter.Keys, keyspace.Key{B: bytes.Clone(k.B), Hash: k.Hash})
+	}
+	if w.isPolled() {
+		b.startPolling(s)
+	} else {
+		c.Tx.Await(&w.waiter)
+	}
+	s.Wait = w
+	s.Hold()
+	b.Counts.Blocked.Add(1)
+	b.startTimer(w)
+}
+
+func (b *Clients) startTimer(w *wait) {
+	millis := w.how.Until - b.Turn.Now
+	if w.how.Until == 0 || millis > math.MaxInt64/int64(time.Millisecond) { // centuries away
+		return
+	}
+	b.Counts.Timeouts.Add(1)
+	w.stopTimer = clock.AfterFunc(b.Turn.Clock.Source, time.Duration(millis)*time.Millisecond, func() {
+		w.session.Conn.Post(func(home *Clients) {
+			home.ifWaiting(w, func() { home.finish(w, w.timeout()) })
+		})
+	})
+}
+
+// ifWaiting enters the shards of w and calls f, unless the wait has ended.
+func (b *Clients) ifWaiting(w *wait, f func()) {
+	if len(w.keys) > 0 {
+		b.Turn.Tx.Enter(w.keys)
+		defer b.Turn.Tx.Leave()
+	}
+	if !w.ended {
+		f()
+	}
+}
+
+// Unblock ends the wait of s with err, or like a timeout if err is nil. It reports whether
+// s was blocked. The caller has entered all shards.
+func (b *Clients) Unblock(s *session.Session, err error) bool {
+	if !s.Blocked() {
+		return false
+	}
+	w := s.Wait.(*wait)
+	if err == nil {
+		b.finish(w, w.timeout())
+		return true
+	}
+	r := rejection(err)
+	r.uncounted = true
+	b.finish(w, r)
+	return true
+}
+
+// Closed forgets a session of this worker whose connection is gone.
+func (b *Clients) Closed(s *session.Session) {
+	w, ok := s.Wait.(*wait)
+	if !ok {
+		return
+	}
+	b.ifWaiting(w, func() {
+		w.end(b.Turn.Tx)
+		s.Wait = nil
+	})
+	b.stopPolling(s)
+}
+
+// finish ends a wait whose shards are entered, and sends the result to the session's loop.
+func (b *Clients) finish(w *wait, r result) {
+	w.end(b.Turn.Tx)
+	b.onLoopOf(w.session, func(home *Clients) { home.answer(w, r) })
+}
+
+// onLoopOf calls f later, on the loop of s. Calls keep their order.
+func (b *Clients) onLoopOf(s *session.Session, f func(home *Clients)) {
+	if b.Turn.Ticking && b.Turn.Owns(s) {
+		b.Turn.Defer(func() { f(b) })
+		return
+	}
+	s.Conn.Post(f)
+}
+
+// answer sends the result of a wait to a session of this worker, and lets it continue.
+func (b *Clients) answer(w *wait, r result) {
+	s, recorder := w.session, b.Runner.Stats
+	if s.Wait != w {
+		return
+	}
+	b.stopPolling(s)
+	s.Wait, s.Push.Caching = nil, false
+	s.Release(b.Turn.Now)
+	if r.uncounted {
+		recorder.Called(s, w.spec)
+		recorder.Took(b.load(w), s, w.firstNanos)
+	}
+	if r.rejection != "" {
+		recorder.Rejected(w.spec, r.rejection)
+	}
+	if d := r.denial; d.Reason != acl.Granted {
+		b.Access.LogDenial(s, d.Reason, acl.TopLevel, d.Object(w.spec, w.argv), s.User().Name())
+	}
+	if !s.Is(session.Closing) && w.flags&session.Muted == 0 {
+		s.Conn.Promise()
+		b.Output.Push(s, r.reply)
+	}
+}
+
+// load puts the command of w into the frame.
+func (b *Clients) load(w *wait) *command.Ctx {
+	b.Frame.Begin(w.session, w.spec, w.argv)
+	c := &b.Frame.Ctx
+	c.Keys, c.Resumed, c.Outcome.Secrets = w.keys, &w.how, w.secrets
+	c.W.Buf, c.W.Proto3 = nil, w.proto3
+	return c
+}
+
+func (w *wait) timeout() result {
+	out := resp.Writer{Proto3: w.proto3}
+	w.how.Timeout(&out)
+	return result{reply: out.Buf, uncounted: true}
+}
+
+func rejection(err error) result {
+	var out resp.Writer
+	out.Error(err.Error())
+	return result{reply: out.Buf, rejection: err.Error()}
+}
+
+// end ends the wait. tx has entered the shards of its keys.
+func (w *wait) end(tx *keyspace.Txn) {
+	w.ended = true
+	if w.how.Ended != nil {
+		w.how.Ended()
+	}
+	tx.Forget(&w.waiter)
+	w.blockedBy.Counts.Blocked.Add(-1)
+	if w.stopTimer != nil {
+		w.stopTimer()
+		w.blockedBy.Counts.Timeouts.Add(-1)
+	}
+}
+
+func (w *wait) isPolled() bool { return len(w.how.Keys) == 0 }
+
+func (w *wait) Ended() bool { return w.ended }
+func (w *wait) Cancel()     { w.end(w.blockedBy.Frame.Ctx.Tx) }
+func (w *wait) Memory() int { return w.memory }

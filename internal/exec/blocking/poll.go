@@ -1,0 +1,58 @@
+package blocking
+
+import (
+	"slices"
+
+	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/state"
+	"sigrun/internal/resp"
+)
+
+// Polling reports whether a session of this worker waits for something other than keys.
+func (b *Clients) Polling() bool { return len(b.polled) > 0 }
+
+// Poll checks whether those sessions can continue. No shard is entered.
+func (b *Clients) Poll() {
+	for _, s := range slices.Clone(b.polled) {
+		if !s.Blocked() {
+			continue
+		}
+		switch w := s.Wait.(*wait); {
+		case w.how.Done != nil:
+			out := resp.Writer{Proto3: w.proto3}
+			if w.how.Done(&out) {
+				b.finish(w, result{reply: out.Buf})
+			}
+		case w.how.Ready != nil && !b.State.Any(state.Busy|state.Stopping|state.Paused) && w.how.Ready():
+			b.Turn.Tx.SetNow(b.Turn.Clock.Millis())
+			b.ifWaiting(w, func() {
+				b.runAgain(w)
+				b.Serve()
+			})
+			b.ServeRest()
+		}
+	}
+}
+
+// Adopt takes over a session that comes from another worker. The caller has entered all
+// shards.
+func (b *Clients) Adopt(s *session.Session, from *Clients) {
+	if w, ok := s.Wait.(*wait); ok && w.isPolled() {
+		from.stopPolling(s)
+		b.startPolling(s)
+	}
+}
+
+func (b *Clients) startPolling(s *session.Session) {
+	b.polled = append(b.polled, s)
+	b.AllPolled.Add(1)
+	// The event may have happened since the handler looked, while AllPolled was still 0.
+	s.Conn.Post((*Clients).Poll)
+}
+
+func (b *Clients) stopPolling(s *session.Session) {
+	if i := slices.Index(b.polled, s); i >= 0 {
+		b.polled = slices.Delete(b.polled, i, i+1)
+		b.AllPolled.Add(-1)
+	}
+}

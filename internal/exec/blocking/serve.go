@@ -1,0 +1,133 @@
+package blocking
+
+import (
+	"sigrun/internal/acl"
+	"sigrun/internal/exec/access"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/keyspace"
+)
+
+// Serve runs the commands that wait for keys which the worker's open transaction has
+// changed, oldest first. They may make further keys ready. If a command needs a shard
+// that is not entered, its key is left to ServeRest.
+func (b *Clients) Serve() {
+	if b.Turn.Tx.HasReady() {
+		b.serveReady()
+	}
+}
+
+func (b *Clients) serveReady() {
+	tx := b.Turn.Tx
+	db, dirty := tx.DB(), tx.Dirty
+	tx.SetNow(b.Turn.Clock.Millis()) // the command that made them ready may have been slow
+	for k, ok := tx.NextReady(); ok; k, ok = tx.NextReady() {
+		tx.Select(k.DB)
+		tx.EachWaiter(k, func(waiter *keyspace.Waiter) bool {
+			w := waiter.Owner.(*wait)
+			if !tx.HoldsAll(w.keys) {
+				b.unserved = append(b.unserved, k)
+				return false
+			}
+			b.runAgain(w)
+			tx.Select(k.DB)
+			return true
+		})
+	}
+	tx.Select(db)
+	tx.Dirty = dirty
+}
+
+// ServeRest runs what Serve had to leave, each command in its own transaction. No shard
+// is entered.
+func (b *Clients) ServeRest() {
+	if len(b.unserved) > 0 {
+		b.serveUnserved()
+	}
+}
+
+func (b *Clients) serveUnserved() {
+	tx := b.Turn.Tx
+	for len(b.unserved) > 0 {
+		k := b.unserved[0]
+		b.unserved = b.unserved[1:]
+		for _, w := range b.waitsFor(k) {
+			tx.Enter(w.keys)
+			tx.Select(k.DB)
+			if !w.ended && tx.Useful(&w.waiter, k) {
+				b.runAgain(w)
+				b.Serve()
+			}
+			tx.Leave()
+		}
+	}
+	b.unserved = nil
+}
+
+// ServeVanished serves the clients that wait for keys which expired or were evicted
+// outside of a command. No shard is entered.
+func (b *Clients) ServeVanished() {
+	if tx := b.Turn.Tx; tx.HasReady() {
+		tx.EnterAll()
+		b.serveReady()
+		tx.Leave()
+	}
+}
+
+// waitsFor returns the waits that could use what k holds now.
+func (b *Clients) waitsFor(k keyspace.ReadyKey) (all []*wait) {
+	tx := b.Turn.Tx
+	tx.EnterOne(k.Hash)
+	defer tx.Leave()
+	tx.Select(k.DB)
+	tx.EachWaiter(k, func(waiter *keyspace.Waiter) bool {
+		all = append(all, waiter.Owner.(*wait))
+		return true
+	})
+	return all
+}
+
+// runAgain runs a blocked command whose shards are entered. If it blocks again, the wait
+// goes on. The session may belong to another loop, so this touches only the fields that
+// its own loop leaves alone while it is blocked.
+func (b *Clients) runAgain(w *wait) {
+	s, tx := w.session, b.Turn.Tx
+	if b.Turn.Owns(s) && s.Conn.Closing() { // whatever it popped would be lost
+		w.end(tx)
+		return
+	}
+	if !b.stillPermitted(w) {
+		return
+	}
+	tx.Select(w.waiter.DB)
+	tx.NoTouch, tx.SeeExpired = w.flags&session.NoTouch != 0, false
+	c := b.load(w)
+	began := b.Turn.Clock.Source.Mono()
+	b.Tracker.Withhold()
+	b.Runner.Run(b.Frame)
+	withheld := b.Tracker.TakeWithheld()
+	if c.Outcome.Block == nil {
+		b.Runner.Stats.Took(c, s, b.Turn.Clock.Source.Mono()-began)
+		b.Runner.Effects.Commit(c, s)
+		b.finish(w, result{reply: c.W.Buf})
+	}
+	c.W.Buf = nil
+	if len(withheld) > 0 {
+		b.onLoopOf(s, func(home *Clients) { home.Tracker.SendWithheld(s, withheld) })
+	}
+}
+
+// stillPermitted checks the ACL rules again, and ends the wait if they now deny the command.
+func (b *Clients) stillPermitted(w *wait) bool {
+	u := w.session.User()
+	if u.Free() {
+		return true
+	}
+	d := b.Access.Check(u, w.spec, w.argv, w.waiter.DB)
+	if d.Reason == acl.Granted {
+		return true
+	}
+	r := rejection(access.NoPermission(d.Message(u, w.spec)))
+	r.denial = d
+	b.finish(w, r)
+	return false
+}

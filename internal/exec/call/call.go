@@ -1,0 +1,89 @@
+// Package call runs the handler of one command whose shards are entered.
+//
+// Runner.Run is the only place that calls a handler. A request gets there from the
+// worker. A transaction, a script and a blocked client that runs again come back
+// through the same door, each with its own Frame.
+package call
+
+import (
+	"errors"
+
+	"sigrun/internal/command"
+	"sigrun/internal/exec/effects"
+	"sigrun/internal/exec/measure"
+	"sigrun/internal/exec/session"
+)
+
+// Frame is one running command and its session. A worker has a frame for each level at
+// which commands can nest, and reuses them.
+type Frame struct {
+	Ctx     command.Ctx
+	Session *session.Session
+
+	keys command.KeyFinder
+}
+
+// Begin loads a command line of s into the frame. The caller then sets Ctx.Keys, or
+// calls FindKeys.
+func (f *Frame) Begin(s *session.Session, spec *command.Spec, argv [][]byte) {
+	f.Session = s
+	f.Ctx.Begin(spec, argv)
+}
+
+// FindKeys finds and hashes the keys of the command line.
+func (f *Frame) FindKeys() { f.Ctx.Keys = f.keys.Find(f.Ctx.Spec, f.Ctx.Argv) }
+
+// Fresh returns an idle frame that can take the place of f.
+func (f *Frame) Fresh() Frame {
+	c := &f.Ctx
+	return Frame{Ctx: command.Ctx{Tx: c.Tx, W: c.W, Settings: c.Settings, Caller: c.Caller}}
+}
+
+// Trim lets go of the last command, and frees the room that a huge one needed.
+func (f *Frame) Trim() {
+	f.Ctx.Argv, f.Ctx.Keys = nil, nil
+	f.Ctx.Outcome.Effects.Trim()
+	f.keys.Trim()
+}
+
+// Observer sees the commands of the sessions that use CLIENT TRACKING.
+type Observer interface {
+	BeforeHandler(c *command.Ctx, s *session.Session)
+	AfterHandler(c *command.Ctx, s *session.Session)
+}
+
+// Runner calls handlers for one worker.
+type Runner struct {
+	Effects  *effects.Writer
+	Stats    *measure.Recorder
+	Observer Observer
+}
+
+// Run calls the handler of the frame's command, writes its error if it returns one, and
+// counts the call. A command that blocks counts when its wait ends. Afterwards
+// Ctx.Outcome and Tx.Dirty say what the command did, and the caller commits that.
+func (r *Runner) Run(f *Frame) {
+	c, s := &f.Ctx, f.Session
+	c.Tx.Dirty = 0
+	// Ask only now: the AOF may have been turned on while the command waited for its shards.
+	c.Outcome.Effects.Wanted = r.Effects.Enabled()
+	observed := s.Push.Tracker != nil
+	if observed {
+		r.Observer.BeforeHandler(c, s)
+	}
+	err := c.Spec.Run(c)
+	if observed {
+		r.Observer.AfterHandler(c, s)
+	}
+	if c.Outcome.Block != nil {
+		return
+	}
+	r.Stats.Called(s, c.Spec)
+	if err == nil {
+		return
+	}
+	r.Stats.Failed(c.Spec, err)
+	if !errors.Is(err, command.ErrNoReply) {
+		c.W.Error(err.Error())
+	}
+}

@@ -1,0 +1,112 @@
+package exec
+
+import (
+	"sigrun/internal/command"
+	"sigrun/internal/exec/call"
+	"sigrun/internal/exec/multi"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/pubsub"
+	"sigrun/internal/resp"
+)
+
+// caller is the command.Caller of a frame. It is how a handler reaches back to its session
+// and its worker.
+type caller struct {
+	worker *Worker
+	frame  *call.Frame
+}
+
+// SessionOf returns the session for which a command runs.
+func SessionOf(c *command.Ctx) *session.Session { return c.Caller.(*caller).frame.Session }
+
+// WorkerOf returns the worker that runs a command.
+func WorkerOf(c *command.Ctx) *Worker { return c.Caller.(*caller).worker }
+
+// EngineOf returns the engine that runs a command.
+func EngineOf(c *command.Ctx) *Engine { return WorkerOf(c).engine }
+
+// Handlers returns the handlers of the transaction commands.
+func Handlers() map[string]command.Handler {
+	return multi.Handlers(func(c *command.Ctx) (*multi.Executor, *session.Session) {
+		return &WorkerOf(c).multi, SessionOf(c)
+	})
+}
+
+// Suspend holds the session of a command that replies later. Any goroutine may call answer,
+// once, with the reply in RESP. The session then continues.
+func Suspend(c *command.Ctx) (answer func(text string)) {
+	s := SessionOf(c)
+	muted := s.Is(session.Muted)
+	s.Hold()
+	return func(text string) {
+		s.Conn.Post(func(w *Worker) {
+			if !muted {
+				s.Conn.Write([]byte(text))
+			}
+			s.Release(w.Turn.Now)
+		})
+	}
+}
+
+// SetProto switches the session of a command to RESP 2 or 3, starting with this reply.
+func SetProto(c *command.Ctx, proto int) {
+	SessionOf(c).Proto3, c.W.Proto3 = proto == 3, proto == 3
+}
+
+// ResetSession gives the session of a command the state of a new connection. No shard is
+// entered.
+func ResetSession(c *command.Ctx) {
+	s, w := SessionOf(c), WorkerOf(c)
+	w.multi.Reset(s)
+	s.StopListening()
+	w.Messages.Mailbox.Unsubscribed(s)
+	s.StopTracking()
+	s.DB, s.Name = 0, ""
+	s.Set(session.ReplyOff|session.ReplySkip|session.NoEvict|session.NoTouch|session.ImportSource, false)
+	SetProto(c, 2)
+	s.LogOut()
+}
+
+func (c *caller) ReadsAllKeys() bool {
+	return c.worker.Access.ReadsAllKeys(c.frame.Session, c.frame.Ctx.Spec, c.frame.Ctx.Argv)
+}
+
+// The remaining methods implement the Session of the pub/sub commands.
+
+func (c *caller) Hub() *pubsub.Hub { return c.worker.engine.Sessions.Hub }
+
+func (c *caller) Subscriptions(k pubsub.Kind) int { return c.frame.Session.Push.Subscriptions(k) }
+
+func (c *caller) Subscribe(k pubsub.Kind, name []byte) { c.frame.Session.Subscribe(k, name) }
+
+func (c *caller) Unsubscribe(k pubsub.Kind, name []byte) {
+	if s := c.frame.Session; s.Push.Listener != nil && s.Push.Listener.Unsubscribe(k, name) {
+		c.worker.Messages.Mailbox.Unsubscribed(s)
+	}
+}
+
+func (c *caller) UnsubscribeAny(k pubsub.Kind) (name []byte) {
+	s := c.frame.Session
+	if s.Push.Listener == nil {
+		return nil
+	}
+	if name = s.Push.Listener.UnsubscribeAny(k); name != nil {
+		c.worker.Messages.Mailbox.Unsubscribed(s)
+	}
+	return name
+}
+
+func (c *caller) Publish(k pubsub.Kind, channel, message []byte) int {
+	return c.worker.Messages.Publisher.Publish(k, channel, message)
+}
+
+func (c *caller) Confirm(ctx *command.Ctx, write func(w *resp.Writer)) {
+	s := c.frame.Session
+	if !s.Is(session.Muted) {
+		write(ctx.W)
+		return
+	}
+	w := resp.Writer{Proto3: s.Proto3}
+	write(&w)
+	c.worker.Messages.Publisher.Tell(s.Listener(), w.Buf, true)
+}

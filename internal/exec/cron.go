@@ -1,0 +1,65 @@
+package exec
+
+import (
+	"time"
+
+	"sigrun/internal/exec/state"
+	"sigrun/internal/netio"
+)
+
+// Cron implements netio.Handler. It does a loop's periodic work, hz times a second.
+func (e *Engine) Cron(l *netio.Loop) {
+	w := e.workers[l.Index]
+	w.beginTurn(l)
+	if until, _ := e.State.PausedUntil(); until != 0 && w.Turn.Now >= until {
+		e.State.EndPause()
+	}
+	if !e.State.Any(state.Paused | state.Stopping) {
+		w.resumePostponed()
+	}
+	w.Messages.Tracker.Cron()
+	w.guard.Patrol()
+	w.Blocking.Poll()
+	if !e.State.Any(state.Busy) {
+		w.Blocking.ServeVanished()
+	}
+	w.Messages.Tracker.Broadcast()
+	w.effects.Publish() // save points count the last quick commands too
+	w.Stats.CronRan(e.Clock.Mono() - w.Turn.Clock.LastRead)
+	w.idle.update(w.Stats.Calls)
+	rest := w.mayRest()
+	w.gate.Leave()
+	if rest {
+		l.Rest(restPeriod)
+	}
+	if w.idle.crons == 0 && e.Hooks.Active != nil {
+		e.Hooks.Active()
+	}
+}
+
+// An idle loop has a cron only once per restPeriod. It starts to rest after restAfter idle
+// crons, when all averaged rates have reached zero. With more than restSessions, one cron
+// would have too many sessions to check.
+const (
+	restPeriod   = time.Second
+	restAfter    = 20
+	restSessions = 1000
+)
+
+// idleness counts the crons since a worker last ran a command.
+type idleness struct {
+	crons int
+	calls uint64 // the worker's count at the last cron
+}
+
+func (i *idleness) update(calls uint64) {
+	if i.crons++; calls != i.calls {
+		*i = idleness{calls: calls}
+	}
+}
+
+// mayRest reports whether everything that can happen on this loop would also wake it.
+func (w *Worker) mayRest() bool {
+	return w.idle.crons >= restAfter && len(w.roster.All) <= restSessions && len(w.roster.Postponed) == 0 &&
+		!w.Blocking.Polling() && !w.engine.State.Any(state.Paused|state.Stopping|state.Loading)
+}

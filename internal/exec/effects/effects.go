@@ -1,0 +1,160 @@
+// Package effects puts the changes of commands into the feed, and counts them for the
+// save points.
+//
+// A worker appends an effect while the command's shards are still entered. Effects
+// on one key therefore stand in the feed in the order in which they happened. The
+// effects of a transaction or script go in as one unit when it ends.
+package effects
+
+import (
+	"strconv"
+	"sync/atomic"
+
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/turn"
+	"sigrun/internal/feed"
+	"sigrun/internal/keyspace"
+	"sigrun/internal/resp"
+)
+
+// Writer appends the effects of one worker.
+type Writer struct {
+	Turn   *turn.Turn
+	Feed   *feed.Log
+	Config *config.Store
+	Dirty  *atomic.Int64 // the server's changes since the last save
+	Muted  bool          // the worker replays commands, so it appends nothing
+
+	unpublished int64 // changes that Dirty does not include yet
+	buf         []byte
+	unit        *feed.Unit       // of the running transaction, or nil
+	script      *command.Effects // of the running script, or nil
+	scriptDB    int              // the database of the script's last effect
+}
+
+// Enabled reports whether anybody reads the effects.
+func (w *Writer) Enabled() bool { return w.Feed.Enabled() && !w.Muted }
+
+// Commit records the changes of the command that has just run for s.
+func (w *Writer) Commit(c *command.Ctx, s *session.Session) {
+	if c.Tx.Dirty == 0 {
+		return
+	}
+	w.unpublished += int64(c.Tx.Dirty)
+	if c.Propagating() {
+		w.append(c, s)
+	}
+}
+
+func (w *Writer) append(c *command.Ctx, s *session.Session) {
+	e := &c.Outcome.Effects
+	if w.unit != nil {
+		w.unit.Add(c.Tx.DB(), e.Count(), func(dst []byte) []byte { return e.AppendTo(dst, c.Argv) })
+		return
+	}
+	if e.Count() > 1 {
+		w.buf = append(e.AppendTo(append(w.buf[:0], feed.Multi...), c.Argv), feed.Exec...)
+	} else {
+		w.buf = e.AppendTo(w.buf[:0], c.Argv)
+	}
+	if len(w.buf) == 0 {
+		return
+	}
+	w.Feed.Append(c.Tx.DB(), w.buf)
+	s.Wrote = w.Feed.End()
+	// A blocked client of another loop gets its promise there, with its reply.
+	if !c.Spec.Is(command.ReadOnly) && w.Turn.Owns(s) {
+		s.Conn.Promise()
+	}
+}
+
+// BeginTransaction collects all effects until EndTransaction.
+func (w *Writer) BeginTransaction() { w.unit = &feed.Unit{} }
+
+// EndTransaction appends the collected effects of s as one unit.
+func (w *Writer) EndTransaction(s *session.Session) {
+	unit := w.unit
+	if w.unit = nil; unit.Count() == 0 {
+		return
+	}
+	w.Feed.Append(unit.DB(), unit.Bytes())
+	s.Wrote = w.Feed.End()
+	s.Conn.Promise()
+}
+
+// BeginScript makes the commands of a script the effects of c, the command that runs it.
+func (w *Writer) BeginScript(c *command.Ctx) { w.script, w.scriptDB = &c.Outcome.Effects, c.Tx.DB() }
+
+// AddToScript adds the effects of a command that the script has called.
+func (w *Writer) AddToScript(c *command.Ctx) {
+	w.selectInScript(c.Tx.DB())
+	w.script.Merge(&c.Outcome.Effects, c.Argv)
+}
+
+// EndScript ends the script's effects in database db, where they began.
+func (w *Writer) EndScript(db int) {
+	w.selectInScript(db)
+	w.script = nil
+}
+
+func (w *Writer) selectInScript(db int) {
+	if db != w.scriptDB {
+		w.script.Add(wordSelect, strconv.AppendInt(nil, int64(db), 10))
+		w.scriptDB = db
+	}
+}
+
+var wordDel, wordUnlink, wordHDel, wordSelect = []byte("DEL"), []byte("UNLINK"), []byte("HDEL"), []byte("SELECT")
+
+// KeyVanished appends the deletion of an expired or evicted key. It goes before the
+// effect of the command that found the key. It goes after what the running script or
+// transaction has done so far, because that may have swapped databases.
+func (w *Writer) KeyVanished(db int, key []byte, why keyspace.Reason) {
+	if !w.Enabled() {
+		return
+	}
+	lazy, word := config.LazyFreeLazyExpire, wordDel
+	if why == keyspace.Evicted {
+		lazy = config.LazyFreeLazyEviction
+	}
+	if w.Config.Bool(lazy) {
+		word = wordUnlink
+	}
+	switch {
+	case w.script != nil && w.script.Count() > 0:
+		w.selectInScript(db)
+		w.script.Add(word, key)
+	case w.unit != nil && w.unit.Count() > 0:
+		w.unit.AddDeletion(db, word, key)
+	default:
+		w.Feed.Append(db, resp.AppendCommand(nil, word, key))
+	}
+}
+
+// FieldsVanished appends the deletion of expired hash fields.
+func (w *Writer) FieldsVanished(db int, key []byte, fields [][]byte) {
+	if w.Enabled() {
+		w.Feed.Append(db, resp.AppendCommand(nil, append([][]byte{wordHDel, key}, fields...)...))
+	}
+}
+
+// Publish adds the worker's changes to Dirty. Quick commands skip this, to keep the
+// shared counter off their path.
+func (w *Writer) Publish() {
+	if w.unpublished != 0 {
+		w.Dirty.Add(w.unpublished)
+		w.unpublished = 0
+	}
+}
+
+// maxKept is the largest buffer that a Writer keeps between ticks, in bytes.
+const maxKept = 1 << 20
+
+// Trim frees the room that a huge effect needed.
+func (w *Writer) Trim() {
+	if cap(w.buf) > maxKept {
+		w.buf = nil
+	}
+}

@@ -1,0 +1,63 @@
+package exec
+
+import (
+	"sigrun/internal/command"
+	"sigrun/internal/exec/multi"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/state"
+)
+
+// execute runs the admitted command in the frame: it enters the shards, calls the handler,
+// commits the effects, serves the clients that were blocked on the changed keys, and leaves.
+// An error means that admission changed its mind, and that nothing has happened.
+func (w *Worker) execute() error {
+	c, s := &w.frame.Ctx, w.frame.Session
+	began := w.Stats.Start(c.Spec, len(c.Argv))
+	if began != 0 {
+		w.effects.Publish()
+	}
+	entered, err := w.enter(c, s)
+	if err != nil {
+		return err
+	}
+	w.runner.Run(&w.frame)
+	w.effects.Commit(c, s)
+	if c.Outcome.Block != nil {
+		w.Blocking.Block(&w.frame, w.Stats.Since(began))
+		began = 0 // its time counts when the wait ends
+	}
+	if entered {
+		w.Blocking.Serve()
+		w.Tx.Leave()
+		w.Blocking.ServeRest()
+	}
+	if began != 0 && w.Stats.Finished(c, s, w.Stats.Since(began)) {
+		w.Turn.SetNow(w.engine.Clock.Wall() / 1000) // later commands must not count from before it
+	}
+	return nil
+}
+
+// enter enters the shards that the command needs, and reports whether it needs any.
+func (w *Worker) enter(c *command.Ctx, s *session.Session) (entered bool, err error) {
+	tx := w.Tx
+	tx.Select(s.DB)
+	tx.NoTouch = s.Is(session.NoTouch)
+	tx.SeeExpired = s.Is(session.Internal) || s.Is(session.ImportSource) && w.engine.State.Any(state.Importing)
+	entered = true
+	switch {
+	case c.Spec.Everywhere(c.Argv):
+		tx.Visit()
+	case len(c.Keys) > 0:
+		tx.Enter(c.Keys)
+	default:
+		entered = s.Is(session.InMulti) && multi.IsExec(c.Spec) && w.multi.Enter(s)
+	}
+	w.Messages.Entered(s)
+	if tx.All() {
+		if err = w.Admission.AdmitAfterWait(s, c.Spec, c.Argv); err != nil {
+			tx.Leave()
+			return false, err
+		}
+	}
+	return entered, nil
+}

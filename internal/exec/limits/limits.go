@@ -1,0 +1,72 @@
+// Package limits decides which clients the server keeps. It turns away connections
+// beyond maxclients or in protected mode. It closes clients that have too much
+// input or output waiting, take too much memory together, idle for too long, or
+// speak HTTP.
+package limits
+
+import (
+	"errors"
+	"sync/atomic"
+
+	"sigrun/internal/config"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/turn"
+	"sigrun/internal/logs"
+)
+
+// Guard enforces the limits on the sessions of one worker.
+type Guard struct {
+	Turn     *turn.Turn
+	Sessions *session.Registry
+	Config   *config.Store
+	Logf     func(level logs.Level, format string, args ...any)
+	// LastHTTPWarning is when any worker last logged an HTTP request, in Unix microseconds.
+	LastHTTPWarning *atomic.Int64
+
+	patrolSlot int   // index in the roster of the session that Patrol checked last
+	patrolTime int64 // Unix milliseconds
+}
+
+// Reasons why the server closes a connection.
+var (
+	errOutputLimit = errors.New("output buffer limit reached")
+	errQueryLimit  = errors.New("query buffer limit reached")
+	errIdle        = errors.New("idle for too long")
+	errEvicted     = errors.New("evicted because of the memory that it took")
+)
+
+// Patrol measures some of the worker's sessions and closes those that are idle or stay
+// over their soft limit. Called from every cron, it reaches each session once a second.
+func (g *Guard) Patrol() {
+	roster := &g.Sessions.Rosters[g.Turn.Worker]
+	n := len(roster.All)
+	elapsed := min(max(g.Turn.Now-g.patrolTime, 0), 1000)
+	g.patrolTime = g.Turn.Now
+	for range min(n, max(n*int(elapsed)/1000, 10)) {
+		g.patrolSlot = (g.patrolSlot + 1) % len(roster.All)
+		g.inspect(roster.All[g.patrolSlot])
+	}
+	g.EvictClients()
+}
+
+// neverIdle are the states in which the setting timeout does not apply.
+const neverIdle = session.Held | session.Closing | session.Subscribed | session.Monitoring
+
+func (g *Guard) inspect(s *session.Session) {
+	if s.Is(session.Closing) || !g.Turn.Owns(s) {
+		return
+	}
+	if s.Backlog.Present {
+		g.checkBacklog(s)
+	}
+	before := s.Usage
+	s.Measure()
+	if s.Usage.Unread != before.Unread || s.Usage.Unsent != before.Unsent {
+		s.Active = g.Turn.Now // a large request or reply is making progress
+	}
+	timeout := g.Config.Int(config.Timeout) * 1000
+	if timeout > 0 && g.Turn.Now-s.Active > timeout && !s.Is(neverIdle) {
+		g.Logf(logs.Verbose, "Closing idle client")
+		s.Abort(errIdle)
+	}
+}

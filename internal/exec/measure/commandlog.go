@@ -1,0 +1,35 @@
+package measure
+
+import (
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/stats"
+)
+
+// commandLog names one of the command logs and its settings.
+type commandLog struct {
+	kind              stats.LogKind
+	threshold, maxLen config.ID
+}
+
+var (
+	slowLog         = commandLog{stats.Slow, config.CommandLogExecutionSlowerThan, config.CommandLogSlowExecutionMaxLen}
+	largeRequestLog = commandLog{stats.LargeRequest, config.CommandLogRequestLargerThan, config.CommandLogLargeRequestMaxLen}
+	largeReplyLog   = commandLog{stats.LargeReply, config.CommandLogReplyLargerThan, config.CommandLogLargeReplyMaxLen}
+)
+
+// logIfOver adds a command to l if amount, in microseconds or bytes, reaches its threshold.
+func (r *Recorder) logIfOver(l *commandLog, c *command.Ctx, s *session.Session, amount int64) {
+	if limit := r.config.Int(l.threshold); amount >= limit && limit >= 0 {
+		r.log(l, c, s, amount)
+	}
+}
+
+func (r *Recorder) log(l *commandLog, c *command.Ctx, s *session.Session, amount int64) {
+	if c.Spec.Is(command.SkipCommandLog) || s.Conn == nil {
+		return
+	}
+	e := stats.Entry{Time: r.turn.Now / 1000, Value: amount, Args: c.Outcome.Secrets.Redact(c.Argv), Client: s.Conn.RemoteAddr(), Name: s.Name}
+	r.server.CommandLog.Add(l.kind, e, int(r.config.Int(l.maxLen)))
+}

@@ -1,0 +1,87 @@
+// Package measure records what commands do: call counts, errors, latencies, hot
+// keys, the command log, the audit file and the duration of ticks.
+//
+// Each worker writes to its own Recorder without locks. Server adds the recorders
+// up for a reader that has entered all shards.
+//
+// To add a measurement, give it a file and a field in Recorder, and feed it from one
+// of the hooks in this file: Called, Rejected, Took or Replied. Add it up and reset
+// it in server.go. A row in admin/infocmd then shows it in INFO.
+package measure
+
+import (
+	"errors"
+	"sync/atomic"
+
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/turn"
+	"sigrun/internal/stats"
+)
+
+// Recorder holds the measurements of one worker.
+type Recorder struct {
+	Commands []stats.Command // by Spec.ID
+	Errors   stats.Errors
+	Calls    uint64
+	Timer    Timer
+
+	server         *Server
+	config         *config.Store
+	turn           *turn.Turn
+	latencies      latencies
+	hotKeys        hotKeys
+	cycles         cycles
+	auditor        *auditor // nil without an audit file
+	auditKeys      command.KeyFinder
+	publishedCalls atomic.Uint64
+}
+
+// Called counts a command of s that has run, whether or not it failed.
+func (r *Recorder) Called(s *session.Session, spec *command.Spec) {
+	r.Commands[spec.ID()].Calls++
+	r.Calls++
+	s.Calls++
+}
+
+// Failed counts the error that a handler returned.
+func (r *Recorder) Failed(spec *command.Spec, err error) {
+	r.Commands[spec.ID()].Failed++
+	if !errors.Is(err, command.ErrNoReply) {
+		r.Errors.Count(err.Error())
+	}
+}
+
+// Rejected counts a command that did not run, with its error reply. spec may be nil.
+func (r *Recorder) Rejected(spec *command.Spec, text string) {
+	if spec != nil {
+		r.Commands[spec.ID()].Rejected++
+	}
+	r.Errors.Count(text)
+}
+
+// Took records how many nanoseconds a command of s took. Most quick commands are not
+// timed one by one and never get here; see Timer.
+func (r *Recorder) Took(c *command.Ctx, s *session.Session, nanos int64) {
+	if c.Origin != command.FromScript { // the script's own command includes this time
+		r.Timer.timedNanos += nanos
+	}
+	r.Commands[c.Spec.ID()].Nanos += uint64(nanos)
+	r.latencies.record(c.Spec.ID(), uint64(nanos))
+	r.server.Delayed(delayEvent(c.Spec), nanos)
+	r.logIfOver(&slowLog, c, s, nanos/1000)
+}
+
+// Received records the size in bytes of a request that has run.
+func (r *Recorder) Received(c *command.Ctx, s *session.Session, size int) {
+	r.logIfOver(&largeRequestLog, c, s, int64(size))
+}
+
+// Replied records the size in bytes of the reply to a command that has run.
+func (r *Recorder) Replied(c *command.Ctx, s *session.Session, size int) {
+	r.logIfOver(&largeReplyLog, c, s, int64(size))
+}
+
+// Configure applies the current audit settings.
+func (r *Recorder) Configure() { r.auditor = r.server.auditor.Load() }

@@ -1,0 +1,91 @@
+package measure
+
+import (
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/window"
+)
+
+// Timer times the commands of a window.
+//
+// Reading the clock costs a tenth of a quick command. So only commands that may take long
+// are timed one by one. For the others, one window in sampledWindows is timed as a whole,
+// and its quick commands share that time.
+type Timer struct {
+	windows    uint32
+	began      int64 // monotonic nanoseconds; 0 unless this window is timed
+	timedNanos int64 // taken by the commands that were timed one by one
+	quick      []int // the Spec.ID of each other command, if this window is timed
+	timeAll    bool  // the slow log's threshold is so low that any command could reach it
+}
+
+// sampledWindows is how many windows one timed window stands for.
+const sampledWindows = 16
+
+// quickMicros is a time that no quick command reaches.
+const quickMicros = 1000
+
+// BeginWindow is called before the requests of a window run.
+func (r *Recorder) BeginWindow(w *window.Window) {
+	if r.hotKeys.untilSample--; r.hotKeys.untilSample <= 0 {
+		r.sampleKey(w)
+	}
+	t := &r.Timer
+	if t.windows++; t.windows%sampledWindows == 0 {
+		t.began = r.server.Clock.Mono()
+	}
+	limit := r.config.Int(config.CommandLogExecutionSlowerThan)
+	t.timedNanos, t.timeAll = 0, limit >= 0 && limit < quickMicros
+}
+
+// EndWindow is called when they have run.
+func (r *Recorder) EndWindow() {
+	t := &r.Timer
+	if n := len(t.quick); n > 0 {
+		each := uint64(max(r.server.Clock.Mono()-t.began-t.timedNanos, 0)) / uint64(n)
+		for _, id := range t.quick {
+			r.Commands[id].Nanos += sampledWindows * each
+			r.latencies.record(id, each)
+		}
+	}
+	t.began, t.quick = 0, t.quick[:0]
+}
+
+// MayBeSlow reports whether a command line needs its own timing.
+func (r *Recorder) MayBeSlow(spec *command.Spec, argc int) bool {
+	return !spec.Brief(argc) || r.Timer.timeAll
+}
+
+// Start is called before a request runs. It returns the monotonic time in nanoseconds
+// if the request is timed on its own, or else 0.
+func (r *Recorder) Start(spec *command.Spec, argc int) (began int64) {
+	if r.MayBeSlow(spec, argc) || r.latencies.needsFirst[spec.ID()] {
+		return r.server.Clock.Mono()
+	}
+	if t := &r.Timer; t.began != 0 {
+		t.quick = append(t.quick, spec.ID())
+	}
+	return 0
+}
+
+// longCall is the time in nanoseconds from which a command counts as long.
+const longCall = 100_000
+
+// Since returns the nanoseconds since began, a result of Start. It returns 0 for 0.
+func (r *Recorder) Since(began int64) int64 {
+	if began == 0 {
+		return 0
+	}
+	return r.server.Clock.Mono() - began
+}
+
+// Finished is Took for a command that a client sent. It reports whether the command took
+// so long that the frozen time is out of date.
+func (r *Recorder) Finished(c *command.Ctx, s *session.Session, nanos int64) (long bool) {
+	r.Took(c, s, nanos)
+	if nanos >= longCall {
+		r.chargeKeys(c, s, nanos)
+	}
+	return nanos >= longCall
+}

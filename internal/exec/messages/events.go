@@ -1,0 +1,64 @@
+package messages
+
+import (
+	"strconv"
+
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/pubsub"
+)
+
+// Events publishes keyspace events.
+type Events struct {
+	hub       *pubsub.Hub
+	publisher *pubsub.Publisher
+	setting   int64 // notify-keyspace-events
+	channel   []byte
+}
+
+// Configure applies a value of notify-keyspace-events. It returns e, or nil if that value
+// publishes nothing.
+func (e *Events) Configure(setting int64) command.Events {
+	e.setting = setting
+	if setting&(config.NotifyKeyspace|config.NotifyKeyevent) == 0 {
+		return nil
+	}
+	return e
+}
+
+// KeyEvent implements command.Events.
+func (e *Events) KeyEvent(class command.EventClass, event string, key []byte, db int) {
+	if e.setting&settingBits(class) == 0 || e.hub.Deaf() {
+		return
+	}
+	if e.setting&config.NotifyKeyspace != 0 {
+		e.channel = append(appendPrefix(e.channel[:0], "__keyspace@", db), key...)
+		e.publisher.Publish(pubsub.Channel, e.channel, []byte(event))
+	}
+	if e.setting&config.NotifyKeyevent != 0 {
+		e.channel = append(appendPrefix(e.channel[:0], "__keyevent@", db), event...)
+		e.publisher.Publish(pubsub.Channel, e.channel, key)
+	}
+	if cap(e.channel) > maxKept {
+		e.channel = nil
+	}
+}
+
+// classBits has the bit of notify-keyspace-events for each bit of command.EventClass.
+var classBits = [...]int64{
+	config.NotifyGeneric, config.NotifyString, config.NotifyList, config.NotifySet, config.NotifyHash, config.NotifyZSet,
+	config.NotifyExpired, config.NotifyEvicted, config.NotifyStream, config.NotifyKeyMiss, config.NotifyModule, config.NotifyNew,
+}
+
+func settingBits(classes command.EventClass) (bits int64) {
+	for i := 0; classes != 0; i, classes = i+1, classes>>1 {
+		if classes&1 != 0 {
+			bits |= classBits[i]
+		}
+	}
+	return bits
+}
+
+func appendPrefix(dst []byte, prefix string, db int) []byte {
+	return append(strconv.AppendInt(append(dst, prefix...), int64(db), 10), "__:"...)
+}

@@ -1,0 +1,109 @@
+package messages
+
+import (
+	"slices"
+
+	"sigrun/internal/bigbuf"
+	"sigrun/internal/exec/reply"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/turn"
+	"sigrun/internal/pubsub"
+)
+
+// Mailbox delivers messages to the sessions of one loop.
+type Mailbox struct {
+	turn  *turn.Turn
+	out   *reply.Output
+	box   *pubsub.Box
+	batch pubsub.Batch // the items that are being delivered
+}
+
+// Deliver sends all waiting messages, after the replies so far and before later ones.
+func (m *Mailbox) Deliver() {
+	if !m.box.Empty() {
+		m.deliverAll()
+	}
+}
+
+func (m *Mailbox) deliverAll() {
+	m.box.Take(&m.batch)
+	m.out.BeginMessages()
+	l := m.turn.Loop
+	l.Out = slices.Grow(l.Out, m.batch.Copied()) // once, because it may be a lot
+	for i := range m.batch.Items {
+		m.deliver(&m.batch.Items[i])
+	}
+	m.out.EndMessages()
+}
+
+// deliver appends an item to the loop's output once per protocol, and queues that place
+// for each receiver. A large item stays outside of the output, which moves as it grows.
+func (m *Mailbox) deliver(item *pubsub.Item) {
+	l := m.turn.Loop
+	offsets := [2]int{-1, -1} // for RESP2 and RESP3
+	var large *bigbuf.Shared
+	if item.Lasting && len(item.Bytes) >= reply.ShareMin {
+		large = bigbuf.Share(item.Bytes)
+		defer large.Release()
+	}
+	for _, to := range item.To {
+		s := to.Client.Owner.(*session.Session)
+		if s.Worker != m.turn.Worker || s.Is(session.Closing) || !item.For(to.Client) {
+			continue
+		}
+		head, ok := item.Head(to.Client, s.Proto3)
+		if !ok {
+			continue
+		}
+		if s.Conn.Loop() != l { // it is moving to another loop
+			s.Push.Undelivered = item.Append(s.Push.Undelivered, head, s.Proto3)
+			continue
+		}
+		n := len(head) + len(item.Bytes)
+		s.Usage.NetOut += uint64(n)
+		if large != nil {
+			l.Out = append(l.Out, item.Mark(item.Bytes[0], s.Proto3))
+			l.Queue(s.Conn, len(l.Out)-1, len(l.Out))
+			large.Hold()
+			l.QueueShared(s.Conn, large, 1)
+			continue
+		}
+		at := &offsets[s.Proto()-2]
+		if *at < 0 {
+			*at = len(l.Out)
+			l.Out = item.Append(l.Out, head, s.Proto3)
+		}
+		l.Queue(s.Conn, *at, *at+n)
+	}
+}
+
+// Unsubscribed follows the end of a subscription of s. It delivers the messages that
+// wait for s before the reply of its running command, so none follows the confirmation.
+func (m *Mailbox) Unsubscribed(s *session.Session) {
+	if s.Push.Listener == nil {
+		return
+	}
+	s.Set(session.Subscribed, s.Push.Listener.Total() > 0)
+	waiting := m.box.Extract(nil, s.Push.Listener, s.Proto3)
+	if len(waiting) == 0 {
+		return
+	}
+	if s == m.turn.Session {
+		m.out.QueueEarlier()
+	}
+	m.out.Push(s, waiting)
+}
+
+// Adopt takes over the subscriptions of a session that comes from another loop, and
+// sends the messages that waited for it there. The caller has entered all shards.
+func (m *Mailbox) Adopt(s *session.Session, from *Mailbox) {
+	if s.Push.Listener == nil {
+		return
+	}
+	waiting := from.box.Depart(s.Push.Undelivered, s.Push.Listener, s.Proto3)
+	s.Push.Undelivered = nil
+	s.Push.Listener.Move(m.turn.Worker)
+	if len(waiting) > 0 {
+		m.out.Push(s, waiting)
+	}
+}

@@ -1,0 +1,76 @@
+// Package messages sends clients what they did not just ask for.
+//
+// Each kind of message has a sender in its own file: Events for keyspace events,
+// Monitor for MONITOR, Tracker for invalidations. PUBLISH needs none. A sender
+// encodes its message and gives it to the worker's pubsub.Publisher, which puts it
+// into the box of every loop that has a receiver. That loop's Mailbox delivers it
+// between two replies.
+//
+// To add a kind of message, write a sender like Monitor, add it to Parts, and call
+// it where the event happens. Publisher.Publish reaches the subscribers of a channel.
+// Publisher.Tell reaches one session, by its Listener.
+package messages
+
+import (
+	"sigrun/internal/command"
+	"sigrun/internal/exec/reply"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/pubsub"
+)
+
+// Parts is the mailbox and the senders of one worker.
+type Parts struct {
+	Publisher *pubsub.Publisher
+	Mailbox   Mailbox
+	Events    Events
+	Monitor   Monitor
+	Tracker   Tracker
+}
+
+// Init connects the parts to the output of their worker.
+func (p *Parts) Init(out *reply.Output, all *session.Registry) {
+	t := out.Turn
+	p.Publisher = all.Hub.NewPublisher(t.Worker)
+	p.Mailbox = Mailbox{turn: t, out: out}
+	if t.Worker != session.NoWorker {
+		p.Mailbox.box = all.Hub.Box(t.Worker)
+	}
+	p.Events = Events{hub: all.Hub, publisher: p.Publisher}
+	p.Monitor = Monitor{hub: all.Hub, publisher: p.Publisher, clock: t.Clock.Source}
+	p.Tracker = Tracker{turn: t, table: all.Tracking, config: all.Config, publisher: p.Publisher, mailbox: &p.Mailbox}
+}
+
+// BeginTurn delivers what other loops have sent. Until EndTurn, messages to the worker's
+// own sessions do not wake its loop.
+func (p *Parts) BeginTurn() {
+	p.Publisher.Own = true
+	p.Mailbox.Deliver()
+}
+
+// Entered is called when a command of s has entered its shards. It delivers what others
+// sent before they left these shards, so s never reads a change before its message.
+func (p *Parts) Entered(s *session.Session) {
+	if s.Push.Listener != nil {
+		p.Mailbox.Deliver()
+	}
+}
+
+// AfterRequest delivers the messages that follow the reply to a request. spec may be nil.
+func (p *Parts) AfterRequest(s *session.Session, spec *command.Spec) {
+	p.Mailbox.Deliver()
+	if s.Push.Caching {
+		endCaching(s, spec)
+	}
+}
+
+// Flush sends the turn's broadcast invalidations and delivers all that waits.
+func (p *Parts) Flush() {
+	p.Tracker.Broadcast()
+	p.Mailbox.Deliver()
+}
+
+// EndTurn ends what BeginTurn began.
+func (p *Parts) EndTurn() { p.Publisher.Own = false }
+
+// maxKept is the largest buffer that a sender keeps, in bytes.
+const maxKept = 1 << 20

@@ -1,0 +1,107 @@
+package multi
+
+import (
+	"sigrun/internal/acl"
+	"sigrun/internal/command"
+	"sigrun/internal/exec/access"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/keyspace"
+)
+
+// Enter enters the shards that the EXEC of s needs. It returns false, and enters nothing,
+// if the transaction was aborted.
+func (x *Executor) Enter(s *session.Session) bool {
+	switch q := s.Multi.Queue; {
+	case q.Aborted:
+		return false
+	case q.AllShards:
+		x.Turn.Tx.Visit()
+	default:
+		x.Turn.Tx.Enter(x.allKeys(&s.Multi))
+	}
+	return true
+}
+
+// allKeys returns the queued and the watched keys.
+func (x *Executor) allKeys(t *session.Transaction) (keys []keyspace.Key) {
+	for _, q := range t.Queue.Commands {
+		keys = x.keys.Append(keys, q.Spec, q.Argv)
+	}
+	x.keys.Trim()
+	if t.Watch != nil {
+		keys = t.Watch.Keys(keys)
+	}
+	return keys
+}
+
+// exec runs after Enter.
+func (x *Executor) exec(c *command.Ctx, s *session.Session) error {
+	q := s.Multi.Queue
+	if q == nil {
+		return command.ReplyError("ERR EXEC without MULTI")
+	}
+	if q.Aborted {
+		x.Reset(s)
+		return command.ErrExecAbort
+	}
+	changed := false
+	if w := s.Multi.Watch; w != nil {
+		changed = c.Tx.Changed(w)
+		c.Tx.Unwatch(w)
+		s.Multi.Watch = nil
+	}
+	if changed {
+		c.W.NullArray()
+	} else {
+		x.runAll(s, q.Commands)
+	}
+	leaveMulti(s)
+	c.Tx.Dirty = 0 // runAll has committed the changes
+	return nil
+}
+
+func (x *Executor) runAll(s *session.Session, commands []session.Queued) {
+	outer, c, source := x.Turn.Command, &x.Frame.Ctx, x.Turn.Clock.Source
+	x.Turn.Command, x.Turn.Instant = c, 0
+	x.Runner.Effects.BeginTransaction()
+	c.W.Array(len(commands))
+	began := source.Mono()
+	for _, q := range commands {
+		if !x.run(s, q) {
+			continue
+		}
+		now := source.Mono()
+		x.Runner.Stats.Finished(c, s, now-began)
+		x.Runner.Stats.Replied(c, s, x.Output.Size()) // as in Valkey: EXEC's reply so far
+		x.Output.CheckLimit()
+		began = now
+	}
+	x.Runner.Effects.EndTransaction(s)
+	x.Turn.Command = outer
+	x.Frame.Trim()
+}
+
+// run runs one queued command. It returns false if the user may no longer run it.
+func (x *Executor) run(s *session.Session, q session.Queued) bool {
+	c := &x.Frame.Ctx
+	x.Frame.Begin(s, q.Spec, q.Argv)
+	if d, ok := x.Access.Authorize(s, q.Spec, q.Argv, s.DB, acl.InTransaction); !ok {
+		text := access.NoPermission(d.Changed()).Error()
+		x.Runner.Stats.Errors.Count(text)
+		c.W.Error(text)
+		return false
+	}
+	x.Frame.FindKeys()
+	c.Tx.Select(s.DB)
+	closing, start := s.Is(session.Closing), len(c.W.Buf)
+	x.Runner.Run(x.Frame)
+	if closing { // an earlier command closed the session, so nobody reads this reply
+		c.W.Buf = c.W.Buf[:start]
+	}
+	x.Runner.Effects.Commit(c, s)
+	x.Monitor.Ran(c, s)
+	if x.Runner.Stats.Auditing() {
+		x.Runner.Stats.Audit(c, s, c.W.Buf[start:], false)
+	}
+	return true
+}

@@ -1,0 +1,136 @@
+// Package multi implements transactions: MULTI, EXEC, DISCARD, WATCH and UNWATCH.
+//
+// EXEC enters the shards of all queued and watched keys at once. It then checks the
+// watched keys, runs the commands, and appends their effects as one unit.
+package multi
+
+import (
+	"strings"
+
+	"sigrun/internal/command"
+	"sigrun/internal/exec/access"
+	"sigrun/internal/exec/call"
+	"sigrun/internal/exec/messages"
+	"sigrun/internal/exec/reply"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/turn"
+	"sigrun/internal/keyspace"
+)
+
+// Executor runs the transactions of one worker's sessions.
+type Executor struct {
+	Turn    *turn.Turn
+	Runner  *call.Runner
+	Frame   *call.Frame // for the queued commands; it writes to Output
+	Output  *reply.Output
+	Access  *access.Checker
+	Monitor *messages.Monitor
+
+	keys command.KeyFinder
+}
+
+// Handlers returns the handlers of the five commands. of finds the executor and the
+// session of a running command.
+func Handlers(of func(c *command.Ctx) (*Executor, *session.Session)) map[string]command.Handler {
+	bind := func(method func(*Executor, *command.Ctx, *session.Session) error) command.Handler {
+		return func(c *command.Ctx) error {
+			x, s := of(c)
+			return method(x, c, s)
+		}
+	}
+	return map[string]command.Handler{
+		"multi":   bind((*Executor).multi),
+		"exec":    bind((*Executor).exec),
+		"discard": bind((*Executor).discard),
+		"watch":   bind((*Executor).watch),
+		"unwatch": bind((*Executor).unwatch),
+	}
+}
+
+func (x *Executor) multi(c *command.Ctx, s *session.Session) error {
+	if s.Is(session.InMulti) {
+		return command.ReplyError("ERR MULTI calls can not be nested")
+	}
+	s.Multi.Queue, s.Multi.Used = &session.Queue{}, true
+	s.Set(session.InMulti, true)
+	c.W.OK()
+	return nil
+}
+
+// Queues reports whether s queues this command instead of running it.
+func Queues(s *session.Session, spec *command.Spec) bool {
+	return s.Is(session.InMulti) && !spec.Is(command.AtOnce)
+}
+
+// Enqueue adds the command to the transaction of s, and replies.
+func Enqueue(c *command.Ctx, s *session.Session) {
+	if q := s.Multi.Queue; !q.Aborted && !s.Multi.WatchChanged() { // or it will never run
+		q.Add(c.Spec, c.Argv)
+	}
+	c.W.Raw("+QUEUED\r\n")
+}
+
+// IsExec reports whether spec, which may be nil, is EXEC.
+func IsExec(spec *command.Spec) bool { return spec != nil && spec.Name == "exec" }
+
+// Refused aborts the transaction of s, if it has one, because a command was refused with
+// err. It returns the error for the client.
+func (x *Executor) Refused(s *session.Session, spec *command.Spec, err error) error {
+	switch {
+	case IsExec(spec):
+		x.Reset(s)
+		return command.ReplyError("EXECABORT Transaction discarded because of: " + strings.TrimPrefix(err.Error(), "ERR "))
+	case s.Is(session.InMulti):
+		s.Multi.Queue.Abort()
+	}
+	return err
+}
+
+func (x *Executor) discard(c *command.Ctx, s *session.Session) error {
+	if !s.Is(session.InMulti) {
+		return command.ReplyError("ERR DISCARD without MULTI")
+	}
+	x.Reset(s)
+	c.W.OK()
+	return nil
+}
+
+// Reset drops the transaction and the watched keys of s. No shard is entered.
+func (x *Executor) Reset(s *session.Session) {
+	leaveMulti(s)
+	x.forgetWatched(s)
+}
+
+func leaveMulti(s *session.Session) {
+	s.Multi.Queue = nil
+	s.Set(session.InMulti, false)
+}
+
+func (x *Executor) watch(c *command.Ctx, s *session.Session) error {
+	if s.Is(session.InMulti) {
+		return command.ReplyError("ERR WATCH inside MULTI is not allowed")
+	}
+	if s.Multi.Watch == nil {
+		s.Multi.Watch, s.Multi.Used = &keyspace.Watcher{}, true
+	}
+	for _, k := range c.Keys {
+		c.Tx.Watch(s.Multi.Watch, k)
+	}
+	c.W.OK()
+	return nil
+}
+
+func (x *Executor) unwatch(c *command.Ctx, s *session.Session) error {
+	x.forgetWatched(s)
+	c.W.OK()
+	return nil
+}
+
+func (x *Executor) forgetWatched(s *session.Session) {
+	if w, tx := s.Multi.Watch, x.Turn.Tx; w != nil && w.Len() > 0 {
+		tx.Enter(w.Keys(nil))
+		tx.Unwatch(w)
+		tx.Leave()
+	}
+	s.Multi.Watch = nil
+}

@@ -1,0 +1,53 @@
+package exec
+
+import (
+	"strings"
+
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/exec/multi"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/logs"
+)
+
+// reject answers the request in the frame, which does not run.
+func (w *Worker) reject(s *session.Session, err error) {
+	if err == command.ErrHTTP {
+		w.guard.RefuseHTTP(s)
+		return
+	}
+	c := &w.frame.Ctx
+	w.writeRejection(c.Spec, w.multi.Refused(s, c.Spec, err))
+	if multi.IsExec(c.Spec) { // monitors have seen its MULTI
+		w.Messages.Monitor.Ran(c, s)
+	}
+	if w.Stats.Auditing() {
+		w.Stats.Audit(c, s, w.output.Written(), true)
+	}
+	w.output.EndReply(s)
+}
+
+// rejectProtocol answers input that cannot be parsed, and closes the connection.
+func (w *Worker) rejectProtocol(s *session.Session, err error) {
+	w.frame.Begin(s, nil, nil)
+	if w.verbose() {
+		w.engine.Logf(logs.Verbose, "Protocol error (%s) from client: %s.",
+			strings.TrimPrefix(err.Error(), "ERR Protocol error: "), w.Turn.View().ForLog(s))
+	}
+	w.output.BeginReply()
+	w.writeRejection(nil, err)
+	w.output.EndReply(s)
+	s.Set(session.Closing, true)
+	w.output.SwitchTo(nil)
+	s.Quit()
+}
+
+// writeRejection counts and writes an error reply. spec may be nil.
+func (w *Worker) writeRejection(spec *command.Spec, err error) {
+	text := err.Error()
+	w.Stats.Rejected(spec, text)
+	if w.engine.Config.Bool(config.ExtendedRedisCompatibility) {
+		text = command.AsRedis(text)
+	}
+	w.output.W.Error(text)
+}

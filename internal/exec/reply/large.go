@@ -1,0 +1,44 @@
+package reply
+
+import (
+	"sigrun/internal/command"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/resp"
+)
+
+// ShareMin is the size in bytes from which connections share one copy of their output.
+const ShareMin = 256 << 10
+
+// SendLarge implements resp.Writer.Large. It writes a string from its value straight to
+// the socket, while its shard is entered. If the socket leaves much of it, the connection
+// gets a copy that it may share with others.
+func (o *Output) SendLarge(b []byte, end string) (sent int) {
+	s, c, l := o.Turn.Session, o.Turn.Command, o.Turn.Loop
+	if s == nil {
+		return 0
+	}
+	to := len(o.W.Buf)
+	o.Guard.CheckReply(s, to-o.unqueued+s.Conn.Pending())
+	switch {
+	case s.Conn.Closed():
+		return len(b) + len(end) // nobody receives it
+	case c.Nested(), len(b) < resp.LargeMin, s.Is(session.Closing | session.Muted | session.ReplySkip):
+		return 0 // the reply may still be taken back
+	}
+	l.Out = o.W.Buf
+	// A reply must not leave before the changes that it shows are durable.
+	if !c.Spec.Is(command.Write) && o.Durability.Reached() {
+		sent = l.Send(s.Conn, o.unqueued, to, b, end)
+	} else {
+		l.Queue(s.Conn, o.unqueued, to)
+	}
+	if len(b)-sent >= ShareMin {
+		l.QueueShared(s.Conn, o.Copies.Of(b), sent)
+		o.budgetEnd -= len(b) - sent // a copy is output too
+		sent = len(b)
+	}
+	s.Usage.NetOut += uint64(to - o.unqueued + sent)
+	o.unqueued = to
+	o.bypassed += sent
+	return sent
+}

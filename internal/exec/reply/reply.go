@@ -1,0 +1,165 @@
+// Package reply carries replies from handlers to connections.
+//
+// All handlers of a tick append to one buffer, which belongs to the loop. This
+// package knows which part of it goes to which session, drops the replies that a
+// client does not want, and holds output back until the changes that it reports
+// are durable.
+package reply
+
+import (
+	"sigrun/internal/bigbuf"
+	"sigrun/internal/exec/effects"
+	"sigrun/internal/exec/limits"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/turn"
+	"sigrun/internal/resp"
+)
+
+// tickBudget is how much output ends a tick, in bytes. The loop then sends it and checks
+// the clients' limits before there is more.
+const tickBudget = 1 << 20
+
+// Output is the replies of one worker.
+type Output struct {
+	W          resp.Writer // handlers write here
+	Turn       *turn.Turn
+	Guard      *limits.Guard
+	Durability *effects.Durability
+	Copies     bigbuf.Copies // of large strings that sockets did not take at once
+
+	unqueued   int  // offset in W.Buf of the first byte that the loop does not know of
+	replyStart int  // offset in W.Buf of the running command's reply
+	bypassed   int  // bytes of that reply that did not go through W.Buf
+	budgetEnd  int  // length of W.Buf at which the tick ends
+	readyFirst bool // the loop knows that replies leave before messages in this tick
+	pushed     bool // there is output that no tick may make durable
+}
+
+// Fresh returns an empty Output of the same worker. It works only in the place of o.
+func (o *Output) Fresh() Output {
+	return Output{W: resp.Writer{Large: o.W.Large}, Turn: o.Turn, Guard: o.Guard, Durability: o.Durability}
+}
+
+// BeginTick borrows the loop's buffer.
+func (o *Output) BeginTick() {
+	o.W.Buf = o.Turn.Loop.Out
+	o.readyFirst = false
+}
+
+// StartBudget starts counting the output that ends the tick.
+func (o *Output) StartBudget() { o.budgetEnd = len(o.W.Buf) + tickBudget }
+
+// Full reports whether the tick has produced enough output.
+func (o *Output) Full() bool { return len(o.W.Buf) >= o.budgetEnd }
+
+// EndTick returns the buffer to the loop.
+func (o *Output) EndTick() { o.Turn.Loop.Out, o.W.Buf = o.W.Buf, nil }
+
+// SwitchTo queues the replies of the current session and directs further ones to s,
+// which may be nil.
+func (o *Output) SwitchTo(s *session.Session) {
+	o.queue(len(o.W.Buf))
+	o.Turn.Session, o.unqueued = s, len(o.W.Buf)
+	if s != nil {
+		o.W.Proto3 = s.Proto3
+	}
+}
+
+// BeginReply notes that the reply of the running command starts here.
+func (o *Output) BeginReply() { o.replyStart, o.bypassed = len(o.W.Buf), 0 }
+
+// Size is the length of the running command's reply so far, in bytes.
+func (o *Output) Size() int { return len(o.W.Buf) - o.replyStart + o.bypassed }
+
+// Written returns the buffered part of that reply. It is valid until the next write.
+func (o *Output) Written() []byte { return o.W.Buf[min(o.replyStart, len(o.W.Buf)):] }
+
+// EndReply applies CLIENT REPLY to the reply that s has just got.
+func (o *Output) EndReply(s *session.Session) {
+	if s.Is(session.Muted | session.ReplySkip) {
+		o.mute(s)
+	}
+}
+
+func (o *Output) mute(s *session.Session) {
+	if s.Is(session.Muted) {
+		o.W.Buf = o.W.Buf[:o.replyStart]
+	}
+	s.Set(session.ReplySkipping, s.Is(session.ReplySkip))
+	s.Set(session.ReplySkip, false)
+}
+
+// CheckLimit closes the current session if its unqueued replies reach its output limit.
+func (o *Output) CheckLimit() {
+	if n := len(o.W.Buf) - o.unqueued; n > limits.SmallReply {
+		o.Guard.CheckReply(o.Turn.Session, n)
+	}
+}
+
+// QueueEarlier hands the replies before that of the running command to the loop.
+func (o *Output) QueueEarlier() {
+	o.queue(o.replyStart)
+	o.Turn.Loop.Out = o.W.Buf
+}
+
+// queue hands the current session's output up to offset end to the loop.
+func (o *Output) queue(end int) {
+	s, n := o.Turn.Session, end-o.unqueued
+	if s == nil || n <= 0 {
+		return
+	}
+	if n > limits.SmallReply {
+		o.Guard.CheckReply(s, n)
+	}
+	s.Usage.NetOut += uint64(n)
+	o.Turn.Loop.Out = o.W.Buf
+	o.Turn.Loop.Queue(s.Conn, o.unqueued, end)
+	o.unqueued = end
+}
+
+// BeginMessages returns the buffer to the loop, so that the caller can append messages
+// for any session to Loop.Out. They follow all replies so far.
+func (o *Output) BeginMessages() {
+	o.pushed = true
+	if !o.Turn.Ticking {
+		return
+	}
+	if !o.readyFirst {
+		o.readyFirst = true
+		o.Turn.Loop.ReadyFirst()
+	}
+	o.queue(len(o.W.Buf))
+	o.Turn.Loop.Out = o.W.Buf
+}
+
+// EndMessages borrows the buffer again. The next reply follows the messages.
+func (o *Output) EndMessages() {
+	if o.Turn.Ticking {
+		o.W.Buf = o.Turn.Loop.Out
+		o.unqueued, o.replyStart = len(o.W.Buf), len(o.W.Buf)
+	}
+}
+
+// Push sends a copy of b to s, after the output that is queued for it. It runs on the
+// loop of s.
+func (o *Output) Push(s *session.Session, b []byte) {
+	s.Usage.NetOut += uint64(len(b))
+	s.Conn.Write(b)
+	o.pushed = true
+}
+
+// AwaitDurability holds the turn's output back until the whole feed is durable. That
+// covers what its commands wrote, and what they read of other clients' writes.
+func (o *Output) AwaitDurability() {
+	if end, done := o.Durability.Flush(); !done {
+		o.Turn.Loop.SetBarrier(end)
+	}
+}
+
+// EndTurn is AwaitDurability for a turn that is no tick, if it had output.
+func (o *Output) EndTurn() {
+	if o.pushed {
+		o.pushed = false
+		o.AwaitDurability()
+	}
+}

@@ -1,0 +1,54 @@
+package exec
+
+import (
+	"sigrun/internal/command"
+	"sigrun/internal/exec/admission"
+	"sigrun/internal/exec/multi"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/window"
+)
+
+// process takes one request through admission, and then executes, queues, postpones or
+// rejects it.
+func (w *Worker) process(r *window.Request) {
+	s, argv := r.Session, w.window.Argv(r)
+	w.Messages.Tracker.BeforeRequest()
+	w.output.BeginReply()
+	spec, err := command.Resolve(r.Spec, argv)
+	s.Active, s.Last = w.Turn.Now, spec
+	w.frame.Begin(s, spec, argv)
+
+	err = w.Admission.Admit(s, spec, argv, err)
+	queued := err == nil && multi.Queues(s, spec)
+	if err == nil && !queued {
+		if w.frame.Ctx.Keys = w.window.Keys(r); !r.Hashed {
+			w.frame.FindKeys()
+		}
+		err = w.execute()
+	}
+	switch {
+	case queued:
+		multi.Enqueue(&w.frame.Ctx, s)
+		w.output.EndReply(s)
+	case err == nil:
+		w.complete(s, int(r.End-r.Start))
+	case err == admission.ErrPostponed:
+		w.roster.Postpone(s, int(r.Start))
+		return
+	default:
+		w.reject(s, err)
+	}
+	w.Messages.AfterRequest(s, spec)
+}
+
+// complete reports a request of size bytes that has run, and ends its reply.
+func (w *Worker) complete(s *session.Session, size int) {
+	c := &w.frame.Ctx
+	w.Messages.Monitor.Ran(c, s)
+	if w.Stats.Auditing() {
+		w.Stats.Audit(c, s, w.output.Written(), false)
+	}
+	w.output.EndReply(s)
+	w.Stats.Received(c, s, size)
+	w.Stats.Replied(c, s, w.output.Size())
+}

@@ -1,0 +1,226 @@
+// Package scripting runs the commands that a script calls. It knows nothing of Lua:
+// admin/scripts hands it command lines and gets RESP back.
+//
+// The commands are parts of the command that runs the script, such as EVAL. That command
+// has entered all shards, and their effects become its effects.
+package scripting
+
+import (
+	"sync/atomic"
+
+	"sigrun/internal/acl"
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/exec/admission"
+	"sigrun/internal/exec/call"
+	"sigrun/internal/exec/messages"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/state"
+	"sigrun/internal/exec/turn"
+	"sigrun/internal/stats"
+)
+
+// Host is what the scripts of one worker run on.
+type Host struct {
+	Turn      *turn.Turn
+	Runner    *call.Runner
+	Frame     *call.Frame // for the script's commands; it has its own reply buffer
+	Admission *admission.Checker
+	Monitor   *messages.Monitor
+	Table     *command.Table
+	Config    *config.Store
+	State     *state.State
+	Knobs     *stats.Knobs
+	Yielder   Yielder
+
+	script Script // reused
+}
+
+// Script is one run of a script, from Host.Begin to End.
+type Script struct {
+	ReadOnly   bool // it may not write
+	OOMAllowed bool // it may use memory beyond maxmemory
+	NoEffects  bool // its changes stay out of the feed
+	// Wrote says that it has called a write command. Other loops may read this only while
+	// the script yields.
+	Wrote bool
+
+	host         *Host
+	session      *session.Session
+	outer        *command.Ctx
+	outerDB      int
+	changes      int
+	replyTooLong bool
+	yielding     bool
+	killed       atomic.Bool
+}
+
+// The errors of commands that a script may not call.
+const (
+	errUnknown  = command.ReplyError("ERR Unknown command called from script")
+	errArity    = command.ReplyError("ERR Wrong number of args calling command from script")
+	errNoScript = command.ReplyError("ERR This Valkey command is not allowed from script")
+	errKilled   = command.ReplyError("ERR Script killed by user.")
+	errReadOnly = command.ReplyError("ERR Write commands are not allowed from read-only scripts.")
+
+	replyTooLong = "-ERR The reply to a command of the script is longer than lua-memory-limit\r\n"
+)
+
+// Announce shows c, a command that is about to run a script, to MONITOR. It thus appears
+// before the commands of its script.
+func (h *Host) Announce(c *command.Ctx, s *session.Session) {
+	if h.Monitor.Active() {
+		h.Monitor.Show(c, s)
+	}
+}
+
+// Begin starts a script for the command c of s. The result is valid until the next Begin.
+func (h *Host) Begin(c *command.Ctx, s *session.Session) *Script {
+	if !c.Nested() {
+		h.Turn.Instant = 0
+	}
+	h.script = Script{host: h, session: s, outer: c, outerDB: s.DB}
+	out := h.Frame.Ctx.W
+	if out.Proto3 = false; out.Large == nil {
+		out.Large = h.script.limitReply
+	}
+	h.Runner.Effects.BeginScript(c)
+	return &h.script
+}
+
+// SetProto3 chooses RESP3 or RESP2 for the replies of Call.
+func (sc *Script) SetProto3(on bool) { sc.host.Frame.Ctx.W.Proto3 = on }
+
+// Proto3 reports the last choice of SetProto3, also after End.
+func (sc *Script) Proto3() bool { return sc.host.Frame.Ctx.W.Proto3 }
+
+// Call runs a command line and returns its reply, which is valid until the next Call. It
+// does not keep argv. err is set if the command was refused; an error of the command
+// itself is in the reply.
+func (sc *Script) Call(argv [][]byte) (answer []byte, err error) {
+	h := sc.host
+	if sc.yielding {
+		h.Turn.Tx.Retake()
+		defer h.Turn.Tx.Lend(h.Yielder.Gates())
+		h.Turn.Instant = 0 // a slow script may be waiting for the clock
+	}
+	if sc.Killed() || h.State.ScriptsMustEnd() {
+		return nil, errKilled
+	}
+	spec, err := sc.admit(argv)
+	if err != nil {
+		text := err.Error()
+		if _, denied := err.(admission.ScriptDenial); denied {
+			text = "NOPERM " + text
+		}
+		h.Runner.Stats.Rejected(spec, text)
+		return nil, err
+	}
+	sc.Wrote = sc.Wrote || spec.Is(command.Write)
+	out := h.Frame.Ctx.W
+	out.Buf = out.Buf[:0]
+	sc.run(spec, argv)
+	if sc.replyTooLong {
+		sc.replyTooLong, out.Buf = false, append(out.Buf[:0], replyTooLong...)
+	}
+	return out.Buf, nil
+}
+
+// admit finds the command and decides whether the script may call it. It may return the
+// command together with an error.
+func (sc *Script) admit(argv [][]byte) (*command.Spec, error) {
+	h := sc.host
+	named := h.Table.Lookup(argv[0])
+	if named == nil {
+		return nil, errUnknown
+	}
+	spec, err := command.Resolve(named, argv)
+	switch {
+	case spec == nil: // an unknown subcommand
+		return nil, err
+	case err != nil:
+		return spec, errArity
+	case spec.Is(command.NoScript) && !h.allowedByDebug(spec, argv):
+		return spec, errNoScript
+	case spec.Is(command.DenyOOM) && h.Admission.OutOfMemory() && !sc.Wrote && !sc.OOMAllowed:
+		err = command.ErrOOM
+	case spec.Any(command.Write|command.MayReplicate) && sc.ReadOnly:
+		err = errReadOnly
+	}
+	return spec, h.Admission.AdmitInScript(sc.session, spec, argv, err)
+}
+
+// allowedByDebug reports whether DEBUG SET-DISABLE-DENY-SCRIPTS opens this command to
+// scripts. Valkey opens all commands. Sigrun opens those that test suites use, because
+// they need nothing that the script holds.
+func (h *Host) allowedByDebug(spec *command.Spec, argv [][]byte) bool {
+	if !h.Knobs.TrialScripts.Load() {
+		return false
+	}
+	return spec.Name == "debug" && (command.Is(argv[1], "protocol") || command.Is(argv[1], "sleep")) ||
+		spec.Name == "client|list"
+}
+
+func (sc *Script) run(spec *command.Spec, argv [][]byte) {
+	h, s := sc.host, sc.session
+	c, recorder := &h.Frame.Ctx, h.Runner.Stats
+	h.Frame.Begin(s, spec, argv)
+	h.Frame.FindKeys()
+	c.Tx.Select(s.DB)
+	if recorder.MayBeSlow(spec, len(argv)) {
+		began := h.Turn.Clock.Source.Mono()
+		h.Runner.Run(h.Frame)
+		recorder.Took(c, s, h.Turn.Clock.Source.Mono()-began)
+	} else {
+		h.Runner.Run(h.Frame)
+	}
+	if sc.changes += c.Tx.Dirty; c.Tx.Dirty > 0 && !sc.NoEffects {
+		h.Runner.Effects.AddToScript(c)
+	}
+	h.Monitor.Ran(c, s)
+	recorder.Replied(c, s, len(c.W.Buf))
+}
+
+// limitReply implements resp.Writer.Large. It drops what a script could not hold anyway.
+func (sc *Script) limitReply(b []byte, end string) int {
+	limit := sc.host.Config.Int(config.LuaMemoryLimit)
+	if limit > 0 && int64(len(sc.host.Frame.Ctx.W.Buf)+len(b)) > limit {
+		sc.replyTooLong = true
+	}
+	if sc.replyTooLong {
+		return len(b) + len(end)
+	}
+	return 0
+}
+
+// Allowed reports whether the user may run a command line. known is false if there is no
+// such command, or if it has too few arguments to tell.
+func (sc *Script) Allowed(argv [][]byte) (allowed, known bool) {
+	s := sc.session
+	spec, _ := command.Resolve(sc.host.Table.Lookup(argv[0]), argv)
+	if spec == nil || s.Is(session.Restricted) && !spec.ArityOK(len(argv)) {
+		return false, false
+	}
+	return sc.host.Admission.Access.Check(s.User(), spec, argv, s.DB).Reason == acl.Granted, true
+}
+
+// maxKeptReply is the largest reply buffer that is kept between scripts, in bytes.
+const maxKeptReply = 1 << 20
+
+// End ends the script. Its changes become those of the command that ran it.
+func (sc *Script) End() {
+	h, tx := sc.host, sc.host.Turn.Tx
+	sc.stopYielding()
+	sc.session.DB = sc.outerDB
+	tx.Select(sc.outerDB)
+	h.Runner.Effects.EndScript(sc.outerDB)
+	sc.outer.NoEffect()
+	if tx.Dirty = sc.changes; h.State.ScriptsMustEnd() {
+		tx.Dirty = 0 // half a script must not reach the AOF
+	}
+	if out := h.Frame.Ctx.W; cap(out.Buf) > maxKeptReply {
+		out.Buf = nil
+	}
+	h.Frame.Trim()
+	sc.outer, sc.session = nil, nil
+}

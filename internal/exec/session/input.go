@@ -1,0 +1,58 @@
+package session
+
+import (
+	"sigrun/internal/config"
+	"sigrun/internal/resp"
+)
+
+// Input is how far a session has read the input of its connection.
+type Input struct {
+	Parser resp.Parser
+	Parsed int // bytes at the front of Conn.In that became requests in this tick
+}
+
+// unauthenticatedInput is the input limit of a client that has not logged in, in bytes.
+const unauthenticatedInput = 1 << 20
+
+// InputLimit is the most input that s may have waiting, in bytes.
+func (s *Session) InputLimit() int {
+	limit := int(s.registry.Config.Int(config.ClientQueryBufferLimit))
+	if !s.LoggedIn() {
+		limit = min(limit, unauthenticatedInput)
+	}
+	return limit
+}
+
+// Rewind makes the input from offset start on unparsed again, if it was parsed.
+func (s *Session) Rewind(start int) {
+	if s.Input.Parsed <= start {
+		return
+	}
+	s.Input.Parsed = start
+	s.Input.Parser.Reset()
+	s.Conn.Want(0)
+}
+
+// DiscardParsed drops the input that ran in this tick.
+func (s *Session) DiscardParsed() {
+	s.Conn.Discard(s.Input.Parsed)
+	s.Usage.NetIn += uint64(s.Input.Parsed)
+	s.Usage.Unread = len(s.Conn.In)
+	s.Input.Parsed = 0
+}
+
+// Hold stops running the input of s until Release. It runs on the loop of s.
+func (s *Session) Hold() {
+	s.flags |= Held
+	s.Conn.Pause(s.InputLimit())
+}
+
+// Release lets a held session continue. now, in Unix milliseconds, becomes the time
+// of its last activity, because a client that has to wait is not idle.
+func (s *Session) Release(now int64) {
+	s.flags &^= Held
+	s.Active = now
+	if !s.Is(Closing) {
+		s.Conn.Resume()
+	}
+}

@@ -1,0 +1,134 @@
+// Package session is what the server knows about a connection: its user, flags,
+// unread input, transaction and subscriptions, the memory that it takes, and its
+// line in CLIENT LIST. A session runs no commands.
+//
+// A session belongs to the worker of its connection's loop, which holds its gate
+// while it changes the session. Anyone who has entered all shards may therefore
+// read or change any session.
+package session
+
+import (
+	"sigrun/internal/acl"
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/netio"
+)
+
+// Flags is a set of states of a session.
+type Flags uint32
+
+// The states of a session.
+const (
+	Closing         Flags = 1 << iota // no more of its input runs
+	Held                              // its input waits: it is paused, blocked or suspended
+	InMulti                           // between MULTI and EXEC
+	Authenticated                     // it gave a password, or needed none when it connected
+	Restricted                        // its user may not do everything
+	ReplyOff                          // CLIENT REPLY OFF
+	ReplySkip                         // CLIENT REPLY SKIP: drop the next reply
+	ReplySkipping                     // drop the current reply
+	NoEvict                           // CLIENT NO-EVICT
+	NoTouch                           // CLIENT NO-TOUCH
+	ImportSource                      // CLIENT IMPORT-SOURCE
+	Redirects                         // CLIENT CAPA redirect
+	Subscribed                        // to a channel, a pattern or a shard channel
+	Monitoring                        // MONITOR
+	ExpectsDebugger                   // SCRIPT DEBUG was refused, and no script has come since
+	Internal                          // it replays commands and has no connection
+	Rejected                          // turned away when it connected, so never counted as a client
+	AuditedNoAuth                     // the audit file already shows one NOAUTH for it
+
+	// Muted are the states in which the client does not want the current reply.
+	Muted = ReplyOff | ReplySkipping
+)
+
+// Session is the state of one connection.
+type Session struct {
+	Conn   *netio.Conn // nil if the session is Internal
+	Worker int         // index of the worker that owns it
+	DB     int
+	Proto3 bool // it speaks RESP3
+	flags  Flags
+	Input  Input
+
+	Active int64         // time of its last command, in Unix milliseconds
+	Last   *command.Spec // its last command; nil if that was unknown
+	Calls  uint64
+	Wrote  uint64 // offset of the feed after its last change
+
+	Push    Push
+	Multi   Transaction
+	Wait    Wait // nil unless it is blocked, or its reply is still on the way
+	Usage   Usage
+	Backlog Backlog
+
+	ID      uint64
+	Created int64 // Unix milliseconds
+	Name    string
+	LibName string
+	LibVer  string
+
+	user      *acl.User
+	localAddr string
+	slot      int // index in its Roster
+	registry  *Registry
+}
+
+// Wait is the command that a blocked session waits in. Package blocking implements it.
+type Wait interface {
+	// Ended reports whether the wait is over. The reply may not have arrived yet.
+	Ended() bool
+	// Cancel ends the wait without a reply. The caller has entered all shards.
+	Cancel()
+	// Memory is what the wait takes, in bytes.
+	Memory() int
+}
+
+// Of returns the session of a connection.
+func Of(c *netio.Conn) *Session { return c.User.(*Session) }
+
+// Flags returns all flags that are set.
+func (s *Session) Flags() Flags { return s.flags }
+
+// Is reports whether at least one of the flags is set.
+func (s *Session) Is(flags Flags) bool { return s.flags&flags != 0 }
+
+// Set sets or clears flags.
+func (s *Session) Set(flags Flags, on bool) {
+	if on {
+		s.flags |= flags
+	} else {
+		s.flags &^= flags
+	}
+}
+
+// Proto is the version of the protocol, 2 or 3.
+func (s *Session) Proto() int {
+	if s.Proto3 {
+		return 3
+	}
+	return 2
+}
+
+// Blocked reports whether s waits in a blocking command.
+func (s *Session) Blocked() bool { return s.Wait != nil && !s.Wait.Ended() }
+
+// Class is the class of s in client-output-buffer-limit.
+func (s *Session) Class() config.ClientClass {
+	if s.Is(Subscribed) {
+		return config.PubSubClient
+	}
+	return config.NormalClient
+}
+
+// LocalAddr is the address of the server's end, as CLIENT LIST shows it.
+func (s *Session) LocalAddr() string { return s.localAddr }
+
+// Local reports whether the client runs on this machine.
+func (s *Session) Local() bool {
+	if s.Conn.Unix() {
+		return true
+	}
+	a := s.Conn.Remote()
+	return !a.IsValid() || a.Addr().Unmap().IsLoopback()
+}

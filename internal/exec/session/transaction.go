@@ -1,0 +1,93 @@
+package session
+
+import (
+	"sigrun/internal/command"
+	"sigrun/internal/keyspace"
+)
+
+// Transaction is what MULTI and WATCH have gathered. Package multi runs it.
+type Transaction struct {
+	Queue *Queue            // nil outside of MULTI
+	Watch *keyspace.Watcher // nil without WATCH
+	Used  bool              // the session has called MULTI or WATCH at least once
+}
+
+// WatchChanged reports whether a watched key may have changed.
+func (t *Transaction) WatchChanged() bool { return t.Watch != nil && t.Watch.MayHaveChanged() }
+
+// Watched is the number of watched keys. It is 0 once one of them has changed.
+func (t *Transaction) Watched() int {
+	if t.Watch == nil || t.Watch.KeyHasChanged() {
+		return 0
+	}
+	return t.Watch.Len()
+}
+
+// Queued returns the number of queued commands and the bytes of their arguments. As in
+// Valkey, the number is -1 for a session that never called MULTI or WATCH.
+func (t *Transaction) Queued() (n, bytes int) {
+	switch {
+	case t.Queue != nil:
+		return len(t.Queue.Commands), t.Queue.bytes
+	case t.Used:
+		return 0, 0
+	}
+	return -1, 0
+}
+
+// memory is what t takes, in bytes.
+func (t *Transaction) memory() (n int) {
+	if q := t.Queue; q != nil {
+		n += q.bytes + q.args*ArgOverhead + cap(q.Commands)*queuedOverhead
+	}
+	if t.Watch != nil {
+		n += t.Watch.Memory()
+	}
+	return n
+}
+
+const (
+	// ArgOverhead is what a copied argument takes besides its content, in bytes.
+	ArgOverhead = 24
+	// queuedOverhead is the same for a queued command besides its arguments.
+	queuedOverhead = 32
+)
+
+// Queue is the commands between MULTI and EXEC.
+type Queue struct {
+	Commands  []Queued
+	Flags     command.Flag // the flags that at least one of the commands has
+	AllShards bool         // one of the commands needs all shards
+	Aborted   bool         // a command was refused, so EXEC will fail
+
+	bytes, args int
+}
+
+// Queued is a command in a Queue.
+type Queued struct {
+	Spec *command.Spec
+	Argv [][]byte // owned by the queue
+}
+
+// Add appends a copy of a command line.
+func (q *Queue) Add(spec *command.Spec, argv [][]byte) {
+	size := 0
+	for _, a := range argv {
+		size += len(a)
+	}
+	buf := make([]byte, 0, size)
+	args := make([][]byte, len(argv))
+	for i, a := range argv {
+		from := len(buf)
+		buf = append(buf, a...)
+		args[i] = buf[from:len(buf):len(buf)]
+	}
+	q.Commands = append(q.Commands, Queued{spec, args})
+	q.bytes += size
+	q.args += len(argv)
+	q.Flags |= spec.Flags
+	q.AllShards = q.AllShards || spec.Everywhere(argv)
+}
+
+// Abort drops the commands and makes EXEC fail.
+func (q *Queue) Abort() { *q = Queue{Aborted: true} }

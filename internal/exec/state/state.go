@@ -1,0 +1,129 @@
+// Package state holds the conditions that affect all clients at once: loading,
+// a pause, a slow script, a failed disk. They share one word, so a command
+// learns with a single load that none of them applies.
+package state
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"sigrun/internal/command"
+)
+
+// Bits is a set of conditions.
+type Bits uint32
+
+// The conditions of a server.
+const (
+	Loading     Bits = 1 << iota // the data set is being loaded
+	MemoryLimit                  // maxmemory is set
+	DiskError                    // a write to disk failed
+	Paused                       // CLIENT PAUSE; see State.Pause
+	Importing                    // import-mode: nothing expires, nothing is evicted
+	Stopping                     // the server is shutting down; see State.Stop
+	Busy                         // a script is slow; see State.SetBusy
+	Replaying                    // an AOF is being loaded: keys expire only when it says so
+)
+
+// keepsExpired are the conditions under which nobody deletes an expired key.
+const keepsExpired = Paused | Importing | Replaying
+
+// State is the current conditions of one server. It is safe for concurrent use.
+type State struct {
+	bits        atomic.Uint32
+	keepExpired func(keep bool)
+
+	pausedUntil atomic.Int64 // Unix milliseconds
+	pausedReads atomic.Bool
+
+	busyReply  atomic.Pointer[command.ReplyError]
+	endScripts atomic.Bool
+
+	stopMu sync.Mutex
+	stops  int // calls of Stop that have had no Resume
+}
+
+// New returns a state without any condition. It calls keepExpired whenever the
+// answer to "must expired keys stay?" may have changed.
+func New(keepExpired func(keep bool)) *State { return &State{keepExpired: keepExpired} }
+
+// Load returns the current conditions.
+func (s *State) Load() Bits { return Bits(s.bits.Load()) }
+
+// Any reports whether at least one of the conditions holds.
+func (s *State) Any(bits Bits) bool { return s.Load()&bits != 0 }
+
+// Set sets or clears conditions.
+func (s *State) Set(bits Bits, on bool) {
+	if on {
+		s.bits.Or(uint32(bits))
+	} else {
+		s.bits.And(^uint32(bits))
+	}
+	if bits&keepsExpired != 0 {
+		s.keepExpired(s.Any(keepsExpired))
+	}
+}
+
+// Stop keeps all clients waiting until every Stop has had its Resume. The caller
+// has entered all shards.
+func (s *State) Stop() {
+	s.stopMu.Lock()
+	defer s.stopMu.Unlock()
+	s.stops++
+	s.Set(Stopping, true)
+}
+
+// Resume undoes one Stop. Clients continue at the next cron of their loops.
+func (s *State) Resume() {
+	s.stopMu.Lock()
+	defer s.stopMu.Unlock()
+	if s.stops--; s.stops == 0 {
+		s.Set(Stopping, false)
+	}
+}
+
+// Pause holds back writes, or all commands, until a time in Unix milliseconds. It
+// never shortens or relaxes a pause that is in effect.
+func (s *State) Pause(until int64, all bool) {
+	before, allBefore := s.PausedUntil()
+	s.pausedUntil.Store(max(until, before))
+	s.pausedReads.Store(all || allBefore)
+	s.Set(Paused, true)
+}
+
+// EndPause ends a pause. Clients continue at the next cron of their loops.
+func (s *State) EndPause() {
+	s.pausedUntil.Store(0)
+	s.Set(Paused, false)
+}
+
+// PausedUntil returns the end of the pause in Unix milliseconds, or 0 without one.
+// all is false if the pause holds back writes only.
+func (s *State) PausedUntil() (until int64, all bool) {
+	if !s.Any(Paused) {
+		return 0, false
+	}
+	return s.pausedUntil.Load(), s.pausedReads.Load()
+}
+
+// SetBusy sets Busy, with the error that clients get meanwhile.
+func (s *State) SetBusy(refusal command.ReplyError) {
+	s.busyReply.Store(&refusal)
+	s.Set(Busy, true)
+}
+
+// BusyError returns the error that clients get while a script is slow, or nil.
+func (s *State) BusyError() error {
+	if !s.Any(Busy) {
+		return nil
+	}
+	return *s.busyReply.Load()
+}
+
+// EndScripts makes the running script and all later ones end soon, and keeps their
+// changes out of the feed. The server calls it just before it exits.
+func (s *State) EndScripts() { s.endScripts.Store(true) }
+
+// ScriptsMustEnd reports whether EndScripts was called.
+func (s *State) ScriptsMustEnd() bool { return s.endScripts.Load() }

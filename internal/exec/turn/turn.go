@@ -1,0 +1,85 @@
+// Package turn says where and when a worker is: on which loop, at which frozen
+// time, and for which session. All parts of a worker share one Turn.
+//
+// A turn is one call from the event loop into the worker: a tick, a cron or a
+// posted function. A tick is the turn that runs the requests of all ready
+// connections.
+package turn
+
+import (
+	"sigrun/internal/command"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/keyspace"
+	"sigrun/internal/netio"
+)
+
+// Turn is the place and time of one worker. Only that worker uses it.
+type Turn struct {
+	Worker  int              // its index, or session.NoWorker
+	Loop    *netio.Loop      // nil for a worker without a loop
+	Tx      *keyspace.Txn    // the worker's way to the keys
+	Now     int64            // when the turn began, in Unix milliseconds
+	Ticking bool             // the turn is a tick
+	Session *session.Session // whose requests the tick is running; nil between sessions
+	Command *command.Ctx     // the running request, or the running command of its transaction
+	Clock   Clock
+	Instant int64 // see Micros; a transaction or script starts by clearing it
+
+	deferred []func()
+}
+
+// Begin starts a turn on loop l and freezes the time.
+func (t *Turn) Begin(l *netio.Loop) {
+	t.Loop = l
+	t.SetNow(t.Clock.Millis())
+}
+
+// SetNow moves the frozen time to now, in Unix milliseconds.
+func (t *Turn) SetNow(now int64) {
+	t.Now = now
+	t.Tx.SetNow(now)
+}
+
+// Micros returns the wall clock for a command, in Unix microseconds. Within a transaction
+// or script it stands still once a command has asked.
+func (t *Turn) Micros(c *command.Ctx) int64 {
+	if !c.Nested() || t.Instant == 0 {
+		t.Instant = t.Clock.Source.Wall()
+	}
+	return t.Instant
+}
+
+// Owns reports whether s belongs to this worker and is not moving to another loop.
+func (t *Turn) Owns(s *session.Session) bool {
+	return s.Worker == t.Worker && s.Conn != nil && s.Conn.Loop() == t.Loop
+}
+
+// Defer calls f at the end of the tick. That is a turn sooner than posting f to the
+// worker's own loop.
+func (t *Turn) Defer(f func()) { t.deferred = append(t.deferred, f) }
+
+// EndTick ends a tick and calls the deferred functions. Their output leaves first, as
+// in Valkey, because it goes to the clients that have waited longest.
+func (t *Turn) EndTick() {
+	t.Ticking = false
+	if len(t.deferred) == 0 {
+		return
+	}
+	t.Loop.SendFirst(func() {
+		for _, f := range t.deferred {
+			f()
+		}
+	})
+	clear(t.deferred)
+	t.deferred = t.deferred[:0]
+}
+
+// Fresh returns an idle Turn of the same worker, whose requests run in c.
+func (t *Turn) Fresh(c *command.Ctx) Turn {
+	return Turn{Worker: t.Worker, Loop: t.Loop, Tx: t.Tx, Command: c, Clock: t.Clock}
+}
+
+// View is this worker's point of view, from which it describes sessions.
+func (t *Turn) View() session.View {
+	return session.View{Worker: t.Worker, Now: t.Now, Running: t.Session, Argv: t.Command.Argv}
+}

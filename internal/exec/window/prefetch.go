@@ -1,0 +1,70 @@
+package window
+
+import (
+	"sigrun/internal/command"
+	"sigrun/internal/keyspace"
+)
+
+// recordDistance is how many keys ahead a record is prefetched: about as many loads as a
+// processor keeps in flight. Records in a bucket's chain follow at half that distance.
+const recordDistance = 24
+
+// elementDistance is how many requests ahead the bucket of a field or member is
+// prefetched. By then the key's record has arrived. The element's own record follows
+// at half that distance.
+const elementDistance = 10
+
+// prefetcher remembers how far each stage of prefetching has come.
+type prefetcher struct {
+	places           []keyspace.Place // parallel to Window.keys
+	records, chained int              // indexes into places
+
+	hasElements                    bool // some request names a field or member
+	elementBuckets, elementRecords int  // indexes into Window.Requests
+}
+
+func (p *prefetcher) reset() { *p = prefetcher{places: p.places[:0]} }
+
+func (r *Request) namesElement() bool {
+	return r.Spec != nil && r.Spec.Is(command.OfElement) && r.keyCount == 1 && r.argCount > 2
+}
+
+// prefetchBuckets starts loading the bucket of every key. The loop is short, so the
+// processor works on many directories at once.
+func (w *Window) prefetchBuckets() {
+	for i := range w.Requests {
+		r := &w.Requests[i]
+		for _, k := range w.Keys(r) {
+			w.prefetch.places = append(w.prefetch.places, w.Keyspace.Touch(r.Session.DB, k.Hash))
+		}
+	}
+}
+
+// Advance notes that request i runs next, and prefetches for the requests after it.
+func (w *Window) Advance(i int) {
+	w.running = i
+	p, ks, r := &w.prefetch, w.Keyspace, &w.Requests[i]
+	key := int(r.firstKey + r.keyCount)
+	for to := min(key+recordDistance, len(p.places)); p.records < to; p.records++ {
+		ks.TouchRecord(&p.places[p.records])
+	}
+	for to := min(key+recordDistance/2, len(p.places)); p.chained < to; p.chained++ {
+		ks.TouchChild(&p.places[p.chained])
+	}
+	if p.hasElements {
+		w.prefetchElements(i)
+	}
+}
+
+func (w *Window) prefetchElements(i int) {
+	p, ks := &w.prefetch, w.Keyspace
+	p.elementBuckets = max(p.elementBuckets, i) // skipped requests need nothing
+	for to := min(i+elementDistance, len(w.Requests)); p.elementBuckets < to; p.elementBuckets++ {
+		if r := &w.Requests[p.elementBuckets]; r.namesElement() {
+			r.element = ks.TouchPart(r.Session.DB, w.keys[r.firstKey], w.args[r.firstArg+2])
+		}
+	}
+	for to := min(i+elementDistance/2, len(w.Requests)); p.elementRecords < to; p.elementRecords++ {
+		ks.TouchRecord(&w.Requests[p.elementRecords].element)
+	}
+}

@@ -1,0 +1,201 @@
+// Package window turns the input of a tick into requests, a few dozen at a time.
+//
+// Running one command after the other would take one cache miss after the other.
+// A window therefore parses its requests, looks up their commands and hashes their
+// keys first. It then prefetches buckets, records and elements while earlier
+// requests run, so the misses overlap.
+package window
+
+import (
+	"bytes"
+	"slices"
+
+	"sigrun/internal/command"
+	"sigrun/internal/exec/limits"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/keyspace"
+	"sigrun/internal/netio"
+	"sigrun/internal/resp"
+)
+
+// A window ends at maxRequests or maxKeys. That is enough for cache misses to overlap,
+// and few enough for prefetched lines to stay in the first-level cache.
+const (
+	maxRequests = 64
+	maxKeys     = 128
+)
+
+// Request is a parsed command line that waits for its turn.
+type Request struct {
+	Session    *session.Session
+	Spec       *command.Spec // the command or container that it names; nil if unknown
+	Err        error         // a protocol error in place of a command
+	Start, End int32         // its offsets in the connection's input
+	Hashed     bool          // Window.Keys has all of its keys
+
+	firstArg, argCount int32
+	firstKey, keyCount int32
+	element            keyspace.Place
+}
+
+// Window is the requests that a worker runs next. Their arguments are views of the
+// connections' input, valid until the next Fill.
+type Window struct {
+	Keyspace *keyspace.Keyspace
+	Table    *command.Table
+	Guard    *limits.Guard
+	Requests []Request
+
+	args     [][]byte
+	keys     []keyspace.Key
+	inline   []byte // copies of inline requests
+	running  int    // index of the request that runs
+	prefetch prefetcher
+
+	lastName []byte
+	lastSpec *command.Spec
+}
+
+// Fresh returns an empty window of the same worker.
+func (w *Window) Fresh() Window { return Window{Keyspace: w.Keyspace, Table: w.Table, Guard: w.Guard} }
+
+// Argv returns the command line of r.
+func (w *Window) Argv(r *Request) [][]byte { return w.args[r.firstArg : r.firstArg+r.argCount] }
+
+// Keys returns the keys of r that are hashed already.
+func (w *Window) Keys(r *Request) []keyspace.Key { return w.keys[r.firstKey : r.firstKey+r.keyCount] }
+
+// Fill replaces the window with the next requests of the ready connections, and starts
+// to prefetch their keys. maxBulk is the longest argument allowed, in bytes. Fill
+// returns the connections that may have more requests.
+func (w *Window) Fill(ready []*netio.Conn, maxBulk int) []*netio.Conn {
+	w.Requests, w.args, w.inline, w.keys = w.Requests[:0], w.args[:0], w.inline[:0], w.keys[:0]
+	w.prefetch.reset()
+	for len(ready) > 0 && w.parse(session.Of(ready[0]), maxBulk) {
+		ready = ready[1:]
+	}
+	w.prefetchBuckets()
+	return ready
+}
+
+// parse adds the requests of s. It returns false if the window has to end first.
+func (w *Window) parse(s *session.Session, maxBulk int) (done bool) {
+	in := &s.Input
+	for !s.Is(session.Closing | session.Held) {
+		lim := resp.Limits{MaxBulk: maxBulk, Unauthenticated: !s.LoggedIn()}
+		firstArg, start := len(w.args), in.Parsed
+		args, n, err := in.Parser.Next(w.copyIfInline(s.Conn.In[start:]), w.args, lim)
+		w.args = args
+		in.Parsed += n
+		if err != nil {
+			w.grow(s, start).Err = err
+			break
+		}
+		if len(args) == firstArg {
+			if n > 0 && in.Parsed < len(s.Conn.In) {
+				continue // an empty line
+			}
+			w.Guard.AwaitInput(s)
+			break
+		}
+		if w.Guard.CheckRequest(s, n); s.Is(session.Closing) {
+			break
+		}
+		w.add(s, firstArg, start)
+		// This request may log the client in, which changes the limits for the next one.
+		if len(w.Requests) == maxRequests || len(w.keys) >= maxKeys || lim.Unauthenticated {
+			return false
+		}
+	}
+	return true
+}
+
+// copyIfInline returns in, or a copy of its first line if that is an inline request.
+// The parser unquotes such a line in place, and a postponed request is parsed again.
+func (w *Window) copyIfInline(in []byte) []byte {
+	if len(in) == 0 || in[0] == '*' {
+		return in
+	}
+	end := bytes.IndexByte(in, '\n') + 1
+	if end == 0 {
+		return in
+	}
+	at := len(w.inline)
+	w.inline = append(w.inline, in[:end]...)
+	return w.inline[at:len(w.inline):len(w.inline)]
+}
+
+// add appends the request that s has just parsed, and hashes its keys.
+func (w *Window) add(s *session.Session, firstArg, start int) {
+	argv := w.args[firstArg:]
+	r := w.grow(s, start)
+	r.firstArg, r.argCount = int32(firstArg), int32(len(argv))
+	if r.Spec = w.lookup(argv[0]); r.Spec == nil {
+		return
+	}
+	r.firstKey = int32(len(w.keys))
+	w.keys, r.Hashed = r.Spec.AppendSimpleKeys(w.keys, argv)
+	r.Hashed = r.Hashed && len(r.Spec.Sub) == 0
+	r.keyCount = int32(len(w.keys)) - r.firstKey
+	if r.namesElement() {
+		w.prefetch.hasElements = true
+	}
+}
+
+// grow appends an empty request. The caller fills it in place, because copying a struct
+// that was just written field by field stalls the processor.
+func (w *Window) grow(s *session.Session, start int) *Request {
+	n := len(w.Requests)
+	if n < cap(w.Requests) {
+		w.Requests = w.Requests[:n+1]
+	} else {
+		w.Requests = append(w.Requests, Request{})
+	}
+	r := &w.Requests[n]
+	*r = Request{Session: s, Start: int32(start), End: int32(s.Input.Parsed)}
+	return r
+}
+
+// maxName is longer than the name of any command.
+const maxName = 64
+
+// lookup finds a command. Most requests name the same one as the request before.
+func (w *Window) lookup(name []byte) *command.Spec {
+	if string(name) == string(w.lastName) {
+		return w.lastSpec
+	}
+	spec := w.Table.Lookup(name)
+	if len(name) <= maxName {
+		w.lastName, w.lastSpec = append(w.lastName[:0], name...), spec
+	}
+	return spec
+}
+
+// KeepOnly removes the requests of all sessions but s that have not run yet. Their
+// sessions will parse them again.
+func (w *Window) KeepOnly(s *session.Session) {
+	waiting := w.Requests[w.running+1:]
+	kept := slices.DeleteFunc(waiting, func(r Request) bool {
+		if r.Session != s {
+			r.Session.Rewind(int(r.Start))
+		}
+		return r.Session != s
+	})
+	w.Requests = w.Requests[:w.running+1+len(kept)]
+}
+
+// maxKept is how many arguments and keys a window keeps room for between ticks.
+const maxKept = 16 << 10
+
+// Trim frees the room that a huge request needed.
+func (w *Window) Trim() {
+	if cap(w.args) > maxKept {
+		w.args = nil
+	}
+	if cap(w.keys) > maxKept {
+		w.keys, w.prefetch.places = nil, nil
+	}
+	if cap(w.inline) > maxKept {
+		w.inline = nil
+	}
+}

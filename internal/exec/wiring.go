@@ -1,0 +1,100 @@
+package exec
+
+import (
+	"sigrun/internal/command"
+	"sigrun/internal/exec/access"
+	"sigrun/internal/exec/admission"
+	"sigrun/internal/exec/blocking"
+	"sigrun/internal/exec/call"
+	"sigrun/internal/exec/effects"
+	"sigrun/internal/exec/limits"
+	"sigrun/internal/exec/messages"
+	"sigrun/internal/exec/multi"
+	"sigrun/internal/exec/reply"
+	"sigrun/internal/exec/scripting"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/turn"
+	"sigrun/internal/exec/window"
+	"sigrun/internal/keyspace"
+	"sigrun/internal/logs"
+	"sigrun/internal/rdb"
+	"sigrun/internal/resp"
+)
+
+// newWorker builds the parts of a worker and gives each the others that it needs.
+func newWorker(e *Engine, index int) *Worker {
+	w := &Worker{engine: e, gate: e.Keyspace.NewGate(), Evictor: keyspace.NewEvictor()}
+	w.Tx = e.Keyspace.NewTxn(w.gate, vanishing{&w.effects, &w.Messages.Events})
+	w.Turn = turn.Turn{Worker: index, Tx: w.Tx, Command: &w.frame.Ctx, Clock: turn.Clock{Source: e.Clock}}
+	t := &w.Turn
+	if index != session.NoWorker {
+		w.roster = &e.Sessions.Rosters[index]
+	}
+	w.settings.Dump.Damaged = w.logDamagedPayload
+	w.Access = access.Checker{Turn: t, Users: e.ACL, Config: e.Config}
+	w.guard = limits.Guard{Turn: t, Sessions: &e.Sessions, Config: e.Config, Logf: e.Logf, LastHTTPWarning: &e.lastHTTPWarning}
+
+	w.window = window.Window{Keyspace: e.Keyspace, Table: e.Table, Guard: &w.guard}
+	w.Admission = admission.Checker{Turn: t, State: e.State, Services: &e.Admission, Config: e.Config, Access: &w.Access,
+		MakeRoom: w.makeRoom, DiskError: e.Hooks.DiskError, OnlyReads: e.Hooks.OnlyReads}
+	w.initFrame(&w.frame, &w.output.W, 0)
+	w.runner = call.Runner{Effects: &w.effects, Stats: &w.Stats, Observer: &w.Messages.Tracker}
+	w.effects = effects.Writer{Turn: t, Feed: e.Feed, Config: e.Config, Dirty: &e.Dirty}
+	w.output = reply.Output{Turn: t, Guard: &w.guard, Durability: &e.Durability}
+	w.output.W.Large = w.output.SendLarge
+	w.Messages.Init(&w.output, &e.Sessions)
+	e.Stats.Init(&w.Stats, t)
+
+	w.multi = multi.Executor{Turn: t, Runner: &w.runner, Frame: w.initFrame(new(call.Frame), &w.output.W, command.FromTransaction),
+		Output: &w.output, Access: &w.Access, Monitor: &w.Messages.Monitor}
+	w.Scripts = scripting.Host{Turn: t, Runner: &w.runner, Frame: w.initFrame(new(call.Frame), new(resp.Writer), command.FromScript),
+		Admission: &w.Admission, Monitor: &w.Messages.Monitor, Table: e.Table, Config: e.Config, State: e.State,
+		Knobs: &e.Host.Knobs, Yielder: &yielder{worker: w}}
+	w.Blocking = blocking.Clients{Turn: t, Runner: &w.runner, Frame: w.initFrame(new(call.Frame), new(resp.Writer), 0),
+		Output: &w.output, Access: &w.Access, Tracker: &w.Messages.Tracker, State: e.State,
+		Counts: &e.Sessions.Counts, AllPolled: &e.polledClients}
+	return w
+}
+
+func (w *Worker) initFrame(f *call.Frame, out *resp.Writer, origin command.Origin) *call.Frame {
+	f.Ctx = command.Ctx{Tx: w.Tx, W: out, Settings: &w.settings, Caller: &caller{w, f}, Origin: origin}
+	return f
+}
+
+// makeRoom is admission.Checker.MakeRoom. Clients hear of evicted keys before the reply.
+func (w *Worker) makeRoom() bool {
+	enough := w.engine.Hooks.Evict(w)
+	w.Messages.Mailbox.Deliver()
+	return enough
+}
+
+// logDamagedPayload logs why RESTORE could not decode a payload, without showing data.
+func (w *Worker) logDamagedPayload(reason *rdb.Error) {
+	if w.verbose() {
+		w.engine.Logf(logs.Verbose, "%s", reason.Internal())
+	}
+}
+
+// vanishing implements keyspace.Observer. It reports what expires or is evicted to the
+// feed and to subscribers.
+type vanishing struct {
+	feed   *effects.Writer
+	events *messages.Events
+}
+
+func (v vanishing) Vanished(t *keyspace.Txn, key []byte, why keyspace.Reason) {
+	v.feed.KeyVanished(t.DB(), key, why)
+	if why == keyspace.Expired {
+		v.events.KeyEvent(command.EventExpired, "expired", key, t.DB())
+	} else {
+		v.events.KeyEvent(command.EventEvicted, "evicted", key, t.DB())
+	}
+}
+
+func (v vanishing) PartsVanished(t *keyspace.Txn, key []byte, parts [][]byte, gone bool) {
+	v.feed.FieldsVanished(t.DB(), key, parts)
+	v.events.KeyEvent(command.EventHash, "hexpired", key, t.DB())
+	if gone {
+		v.events.KeyEvent(command.EventGeneric, "del", key, t.DB())
+	}
+}
