@@ -10,7 +10,7 @@ import (
 // difference is a reply that is meant to differ from Valkey's.
 type difference struct {
 	command string   // the first words of the call
-	first   []string // a call that makes what the example needs; nil if it needs nothing
+	first   []string // a call that sets up the example, or nil
 	example []string // a call that shows it
 	same    func(peer, ours testkit.Reply) bool
 	why     string
@@ -170,10 +170,9 @@ func bothHelp(peer, ours testkit.Reply) bool {
 // of them is there, and for any other that is not.
 var notYet []string
 
-// momentary names commands whose reply may differ once, if it does not when the
-// same conversation is held again: they tell of time, or of what the server does
-// by itself, in a way for which there is no rule. Whatever else differs once is a
-// mistake that needs its moment.
+// momentary names commands whose reply may differ once, provided that it matches when
+// the conversation is repeated. They report time or background work in a way that no
+// rule covers. For any other command, a single difference is a timing-dependent bug.
 var momentary = []struct{ command, why string }{
 	{"CLIENT LIST", "another connection's reply may still be in flight, which shows in oll, omem and events"},
 }
