@@ -37,6 +37,20 @@ func Short(lp []byte, p Pos) (b []byte, next Pos, ok bool) {
 	return lp[p+1 : end], at(lp, end+1), true
 }
 
+// Overwrite replaces the string at p in place if b is a string of the same length,
+// below 64 bytes. It reports whether it did.
+func Overwrite(lp []byte, p Pos, b []byte) bool {
+	old, _, ok := Short(lp, p)
+	if !ok || len(old) != len(b) {
+		return false
+	}
+	if _, isInt := num.ParseInt(b); isInt {
+		return false
+	}
+	copy(old, b)
+	return true
+}
+
 // get is the entry at off and the length of its head and data.
 func get(lp []byte, off int) (e Entry, size int) {
 	c := lp[off]

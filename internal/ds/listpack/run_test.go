@@ -53,3 +53,16 @@ func TestRuns(t *testing.T) {
 		}
 	})
 }
+
+func TestOverwrite(t *testing.T) {
+	for text, fits := range map[string]bool{"xyz": true, "007": true, "123": false, "xy": false, "wxyz": false} {
+		lp := Insert(New(), End, ItemOf([]byte("abc")))
+		want := string(lp)
+		if fits {
+			want = string(Insert(New(), End, ItemOf([]byte(text))))
+		}
+		if did := Overwrite(lp, First(lp), []byte(text)); did != fits || string(lp) != want {
+			t.Errorf("%q: %v, %q", text, did, lp)
+		}
+	}
+}

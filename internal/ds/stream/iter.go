@@ -117,6 +117,17 @@ func (it *Iter) Pair() (field, value listpack.Entry) {
 	return field, value
 }
 
+// Packed returns where the pairs of the current entry lie, for a caller that reads
+// them without Pair. If the entry shares its fields with others, they begin at fields
+// and its values at body. Otherwise fields is listpack.End, and fields and values
+// alternate from body on.
+func (it *Iter) Packed() (lp []byte, fields, body listpack.Pos) {
+	if it.scan.flags&entrySame == 0 {
+		return it.scan.lp, listpack.End, it.scan.body
+	}
+	return it.scan.lp, it.scan.fields, it.scan.body
+}
+
 // LastValidID returns the ID of the last live entry, or zero if there is none.
 func (s Stream) LastValidID() ID {
 	if s.r.length == 0 {

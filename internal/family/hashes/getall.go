@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"sigrun/internal/command"
+	"sigrun/internal/ds/listpack"
 	"sigrun/internal/types/hash"
 )
 
@@ -22,6 +23,12 @@ func runHGetAll(c *command.Ctx) error {
 		return nil
 	}
 	w := c.W
+	if lp := h.Listpack(); lp != nil {
+		n := listpack.Len(lp)
+		w.Map(n / 2)
+		w.Listpack(lp, listpack.First(lp), n)
+		return nil
+	}
 	visit := func(field, v hash.Value) bool {
 		reply(w, field)
 		reply(w, v)

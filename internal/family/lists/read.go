@@ -2,7 +2,6 @@ package lists
 
 import (
 	"sigrun/internal/command"
-	"sigrun/internal/ds/listpack"
 	"sigrun/internal/resp"
 	"sigrun/internal/types/list"
 )
@@ -79,16 +78,7 @@ func replyRun(w *resp.Writer, r *list.Reader, n int) (done int) {
 		reply(w, e)
 		return 1
 	}
-	for ; p != listpack.End && done < n; done++ {
-		if b, next, ok := listpack.Short(lp, p); ok { // what most are
-			w.Bulk(b)
-			p = next
-			continue
-		}
-		e, next := listpack.GetNext(lp, p)
-		reply(w, e)
-		p = next
-	}
+	p, done = w.Listpack(lp, p, n)
 	r.Skip(p)
 	return done
 }

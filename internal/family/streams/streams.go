@@ -100,19 +100,15 @@ func replyEntry(w *resp.Writer, it *ds.Iter) {
 	w.Array(2)
 	replyID(w, it.ID())
 	w.Array(2 * it.Pairs())
-	for range it.Pairs() {
-		field, value := it.Pair()
-		replyText(w, field)
-		replyText(w, value)
-	}
-}
-
-func replyText(w *resp.Writer, e listpack.Entry) {
-	if e.IsInt {
-		w.BulkInt(e.Int)
+	lp, fields, body := it.Packed()
+	if fields == listpack.End {
+		w.Listpack(lp, body, 2*it.Pairs())
 		return
 	}
-	w.Bulk(e.Bytes)
+	for range it.Pairs() {
+		fields, _ = w.Listpack(lp, fields, 1)
+		body, _ = w.Listpack(lp, body, 1)
+	}
 }
 
 // replyRange answers with up to count entries of it, 0 meaning all.

@@ -75,12 +75,13 @@ func (h *Hash) Set(l *value.Limits, field, b []byte, expiry int64) Outcome {
 // setPacked is Set for a listpack, which is lp, into which field and value fit.
 func (h *Hash) setPacked(l *value.Limits, lp, field, b []byte) Outcome {
 	used := len(lp)
-	it := listpack.ItemOf(b)
 	if p := findPacked(lp, field); p != listpack.End {
-		h.replace(lp, listpack.Next(lp, p), it)
+		if p = listpack.Skip(lp, p, 1); !listpack.Overwrite(lp, p, b) {
+			h.replace(lp, p, listpack.ItemOf(b))
+		}
 		return Updated
 	}
-	head := listpack.ItemOf(field)
+	head, it := listpack.ItemOf(field), listpack.ItemOf(b)
 	h.Word, lp = value.GrowPack(h.Heap, h.Word, used, used+head.Size()+it.Size())
 	lp = listpack.Insert(lp, listpack.End, head)
 	lp = listpack.Insert(lp, listpack.End, it)

@@ -98,6 +98,15 @@ func (h *Hash) pack() []byte {
 	return s.Bytes(r, listpack.Bytes(s.Bytes(r, listpack.EmptySize)))
 }
 
+// Listpack returns the fields and values of a small hash, alternating, or nil for a
+// table. The view dies with the hash's next change.
+func (h *Hash) Listpack() []byte {
+	if !h.packed() {
+		return nil
+	}
+	return h.pack()
+}
+
 func (h *Hash) packed() bool { return h.Kind == value.KindHashPack }
 
 func (h *Hash) table() table { return tableAt(h.Heap, h.Word) }
