@@ -7,8 +7,9 @@ import (
 
 // Cursor is the place of an element. It is valid until the list's next change.
 type Cursor struct {
-	r offheap.Ref
-	p listpack.Pos // in the listpack of a node that is not plain
+	chain chain
+	r     offheap.Ref
+	p     listpack.Pos // in the listpack of a node that is not plain
 }
 
 // Valid reports whether there is an element at c.
@@ -17,52 +18,43 @@ func (c Cursor) Valid() bool { return c.r != 0 }
 // Seek is the place of the element with an index from 0, or counted from the end
 // if negative.
 func (l List) Seek(index int) Cursor {
-	t := l.root()
-	count := int(t.count)
+	count := l.Len()
 	if index < 0 {
 		index += count
 	}
 	if index < 0 || index >= count {
 		return Cursor{}
 	}
-	var r offheap.Ref
-	switch {
-	case t.nodes >= minNodes:
-		r, index = l.lookUp(index)
-	case index < count/2:
-		r, index = l.walk(mark{0, t.head}, int64(index), false)
-	default:
-		r, index = l.walkBack(count - index)
-	}
-	n := l.node(r)
+	r, index := l.chain.seeker().find(index)
+	n := l.chain.node(r)
 	if n.plain() {
-		return Cursor{r: r}
+		return Cursor{chain: l.chain, r: r}
 	}
-	return Cursor{r, listpack.Seek(l.pack(n), index)}
+	return Cursor{l.chain, r, listpack.Seek(n.pack(l.chain.h), index)}
 }
 
 // Get is the element at c.
-func (l List) Get(c Cursor) listpack.Entry {
-	n := l.node(c.r)
+func (c Cursor) Get() listpack.Entry {
+	n := c.chain.node(c.r)
 	if n.plain() {
-		return listpack.Entry{Bytes: l.element(n)}
+		return listpack.Entry{Bytes: n.element(c.chain.h)}
 	}
-	return listpack.Get(l.pack(n), c.p)
+	return listpack.Get(n.pack(c.chain.h), c.p)
 }
 
 // Find is the place of the first element that m matches.
 func (l List) Find(m *listpack.Matcher) Cursor {
-	for r := l.root().head; r != 0; r = l.node(r).next() {
-		n := l.node(r)
+	for r := l.chain.root.head; r != 0; r = l.chain.node(r).next() {
+		n := l.chain.node(r)
 		if n.plain() {
-			if m.Match(listpack.Entry{Bytes: l.element(n)}) {
-				return Cursor{r: r}
+			if m.Match(listpack.Entry{Bytes: n.element(l.chain.h)}) {
+				return Cursor{chain: l.chain, r: r}
 			}
 			continue
 		}
-		lp := l.pack(n)
+		lp := n.pack(l.chain.h)
 		if p := listpack.FindMatch(lp, listpack.First(lp), m, 0); p != listpack.End {
-			return Cursor{r, p}
+			return Cursor{l.chain, r, p}
 		}
 	}
 	return Cursor{}
@@ -71,20 +63,20 @@ func (l List) Find(m *listpack.Matcher) Cursor {
 // Reader goes through elements in one direction. It is valid until the list's next
 // change.
 type Reader struct {
-	l    List
-	r    offheap.Ref  // the node; 0 after the last, and for a bare listpack
-	lp   []byte       // its listpack; nil if it is plain
-	p    listpack.Pos // the next element
-	back bool
+	chain chain
+	r     offheap.Ref  // the node; 0 after the last, and for a bare listpack
+	lp    []byte       // its listpack; nil if it is plain
+	p     listpack.Pos // the next element
+	back  bool
 }
 
 // Read returns a Reader that begins at an index, as Seek takes it, and goes on
 // towards the end, or backwards.
 func (l List) Read(index int, back bool) Reader {
 	c := l.Seek(index)
-	d := Reader{l: l, r: c.r, p: c.p, back: back}
-	if c.r != 0 && !l.node(c.r).plain() {
-		d.lp = l.pack(l.node(c.r))
+	d := Reader{chain: l.chain, r: c.r, p: c.p, back: back}
+	if c.r != 0 && !l.chain.node(c.r).plain() {
+		d.lp = l.chain.node(c.r).pack(l.chain.h)
 	}
 	return d
 }
@@ -109,11 +101,11 @@ func (d *Reader) Next() (e listpack.Entry, ok bool) {
 		if d.r == 0 {
 			return e, false
 		}
-		n := d.l.node(d.r)
+		n := d.chain.node(d.r)
 		plain := d.lp == nil
 		d.enter(d.step(n))
 		if plain {
-			return listpack.Entry{Bytes: d.l.element(n)}, true
+			return listpack.Entry{Bytes: n.element(d.chain.h)}, true
 		}
 	}
 }
@@ -145,11 +137,11 @@ func (d *Reader) enter(r offheap.Ref) {
 	if r == 0 {
 		return
 	}
-	n := d.l.node(r)
+	n := d.chain.node(r)
 	if n.plain() {
 		return
 	}
-	d.lp = d.l.pack(n)
+	d.lp = n.pack(d.chain.h)
 	if d.back {
 		d.p = listpack.Last(d.lp)
 	} else {

@@ -14,11 +14,11 @@ func Defrag(m *offheap.Mover, l List, i int) (next int) {
 	if i >= l.Len() {
 		return 0
 	}
-	t := l.root()
+	t := l.chain.root
 	r := t.head
 	if i > 0 {
 		var rest int
-		r, rest = l.lookUp(i)
+		r, rest = l.chain.seeker().lookUp(i)
 		i -= rest
 	}
 	if t.index != 0 {
@@ -27,9 +27,9 @@ func Defrag(m *offheap.Mover, l List, i int) (next int) {
 	for {
 		to := m.Move(r, offheap.Values)
 		if to != r {
-			relink(l, to, i)
+			relink(l.chain, to, i)
 		}
-		n := l.node(to)
+		n := l.chain.node(to)
 		n.setBlock(m.Move(n.block(), offheap.Values))
 		if r, i = n.next(), i+n.count(); r == 0 || m.Spent() {
 			return i % l.Len()
@@ -38,19 +38,19 @@ func Defrag(m *offheap.Mover, l List, i int) (next int) {
 }
 
 // relink updates the references to the node that begins with element i and has moved to r.
-func relink(l List, r offheap.Ref, i int) {
-	n := l.node(r)
+func relink(c chain, r offheap.Ref, i int) {
+	n := c.node(r)
 	if n.prev() != 0 {
-		l.node(n.prev()).setNext(r)
+		c.node(n.prev()).setNext(r)
 	} else {
-		l.root().head = r
+		c.root.head = r
 	}
 	if n.next() != 0 {
-		l.node(n.next()).setPrev(r)
+		c.node(n.next()).setPrev(r)
 	} else {
-		l.root().tail = r
+		c.root.tail = r
 	}
-	if x := l.index(); x != nil {
+	if x := c.seeker().index(); x != nil {
 		byPosition := func(m mark, at int64) int { return cmp.Compare(m.at, at) }
 		if j, ok := slices.BinarySearchFunc(x.marks(), x.base+int64(i), byPosition); ok {
 			x.marks()[j].node = r

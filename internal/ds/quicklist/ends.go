@@ -1,90 +1,79 @@
 package quicklist
 
-import (
-	"sigrun/internal/ds/listpack"
-	"sigrun/internal/offheap"
-)
-
-// maybe is the node at r, nil if r is 0.
-func (l List) maybe(r offheap.Ref) *node {
-	if r == 0 {
-		return nil
-	}
-	return l.node(r)
-}
+import "sigrun/internal/ds/listpack"
 
 // PushFront makes b the first element. It must not point into l.
 func (l List) PushFront(b []byte) {
-	t := l.root()
+	t := l.chain.root
 	if isLarge(len(b), int(t.fill)) {
-		l.insertPlain(0, b)
-		l.moved(-1)
+		l.chain.insertPlain(0, b)
+		l.chain.seeker().moved(-1)
 		return
 	}
 	it := listpack.ItemOf(b)
-	n := l.maybe(t.head)
-	if !l.takes(n, len(b)) {
-		l.fit(n)
-		l.link(0, l.newPack(it))
+	n := l.chain.maybe(t.head)
+	if !l.chain.takes(n, len(b)) {
+		l.chain.fit(n)
+		l.chain.link(0, l.chain.newPack(it))
 	} else {
-		l.prepend(t.head, it)
+		l.chain.edit(t.head).prepend(it)
 	}
 	t.count++
-	l.moved(-1)
+	l.chain.seeker().moved(-1)
 }
 
 // PushBack makes b the last element. It must not point into l.
 func (l List) PushBack(b []byte) {
-	t := l.root()
+	t := l.chain.root
 	if isLarge(len(b), int(t.fill)) {
-		l.insertPlain(t.tail, b)
+		l.chain.insertPlain(t.tail, b)
 		return
 	}
 	it := listpack.ItemOf(b)
-	n := l.maybe(t.tail)
-	if !l.takes(n, len(b)) {
-		l.fit(n)
-		l.link(t.tail, l.newPack(it))
+	n := l.chain.maybe(t.tail)
+	if !l.chain.takes(n, len(b)) {
+		l.chain.fit(n)
+		l.chain.link(t.tail, l.chain.newPack(it))
 	} else {
-		l.insert(t.tail, listpack.End, it)
+		l.chain.edit(t.tail).insert(listpack.End, it)
 	}
 	t.count++
 }
 
 // First is the first element of a list that is not empty.
 func (l List) First() listpack.Entry {
-	n := l.node(l.root().head)
+	n := l.chain.node(l.chain.root.head)
 	if n.plain() {
-		return listpack.Entry{Bytes: l.element(n)}
+		return listpack.Entry{Bytes: n.element(l.chain.h)}
 	}
-	return listpack.Get(l.pack(n), listpack.HeaderSize)
+	return listpack.Get(n.pack(l.chain.h), listpack.HeaderSize)
 }
 
 // Last is the last element of a list that is not empty.
 func (l List) Last() listpack.Entry {
-	n := l.node(l.root().tail)
+	n := l.chain.node(l.chain.root.tail)
 	if n.plain() {
-		return listpack.Entry{Bytes: l.element(n)}
+		return listpack.Entry{Bytes: n.element(l.chain.h)}
 	}
-	lp := l.pack(n)
+	lp := n.pack(l.chain.h)
 	return listpack.Get(lp, listpack.Last(lp))
 }
 
 // DropFront removes the first n elements, or all there are.
 func (l List) DropFront(n int) {
-	t := l.root()
+	t := l.chain.root
 	before := t.count
-	defer func() { l.moved(int(before - t.count)) }()
+	defer func() { l.chain.seeker().moved(int(before - t.count)) }()
 	for t.head != 0 && n > 0 {
-		head := l.node(t.head)
+		head := l.chain.node(t.head)
 		c := head.count()
 		if n >= c {
 			n -= c
-			l.remove(t.head)
+			l.chain.remove(t.head)
 			continue
 		}
-		l.shield(t.head)
-		lp := l.pack(head)
+		l.chain.shield(t.head)
+		lp := head.pack(l.chain.h)
 		rest := listpack.DropFirst(lp, n)
 		head.setPack(c-n, head.offset()+len(lp)-len(rest))
 		t.count -= uint64(n)
@@ -94,17 +83,17 @@ func (l List) DropFront(n int) {
 
 // DropBack removes the last n elements, or all there are.
 func (l List) DropBack(n int) {
-	t := l.root()
-	defer func() { l.moved(0) }()
+	t := l.chain.root
+	defer func() { l.chain.seeker().moved(0) }()
 	for t.tail != 0 && n > 0 {
-		tail := l.node(t.tail)
+		tail := l.chain.node(t.tail)
 		c := tail.count()
 		if n >= c {
 			n -= c
-			l.remove(t.tail)
+			l.chain.remove(t.tail)
 			continue
 		}
-		l.cut(t.tail, listpack.Seek(l.pack(tail), -n), n)
+		l.chain.edit(t.tail).cut(listpack.Seek(tail.pack(l.chain.h), -n), n)
 		t.count -= uint64(n)
 		return
 	}

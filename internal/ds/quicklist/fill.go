@@ -69,18 +69,12 @@ func isLarge(n, fill int) bool {
 
 // takes reports whether node n, if there is one, has room for an element of size
 // bytes.
-func (l List) takes(n *node, size int) bool {
-	fill := l.Fill()
+func (c chain) takes(n *node, size int) bool {
+	fill := c.fill()
 	if n == nil || n.plain() || isLarge(size, fill) {
 		return false
 	}
-	return !Exceeds(fill, len(l.pack(n))+size+entryOverhead, n.count()+1)
+	return !Exceeds(fill, len(n.pack(c.h))+size+entryOverhead, n.count()+1)
 }
 
-// mergeable reports whether nodes a and b, if there are both, fit in one.
-func (l List) mergeable(a, b *node) bool {
-	if a == nil || b == nil || a.plain() || b.plain() {
-		return false
-	}
-	return !Exceeds(l.Fill(), len(l.pack(a))+len(l.pack(b))-joinedOverhead, a.count()+b.count())
-}
+func (c chain) fill() int { return int(c.root.fill) }

@@ -38,22 +38,22 @@ import (
 // change of the list finds its Frozen by the heap's Saving.
 type Frozen struct {
 	root offheap.Ref
-	kept map[offheap.Ref]chain // by the node that it goes before, 0 being the end
-	at   offheap.Ref           // the node to go on with
-	left int                   // how many nodes are still to be given out
+	kept map[offheap.Ref]keptChain // by the node that it goes before, 0 being the end
+	at   offheap.Ref               // the node to go on with
+	left int                       // how many nodes are still to be given out
 	gone bool
 	sums []uint64 // in builds with invariants: of the nodes to be given out
 }
 
-// chain is a row of nodes that are in no list, linked by next.
-type chain struct{ first, last offheap.Ref }
+// keptChain is a row of nodes that are in no list, linked by next.
+type keptChain struct{ first, last offheap.Ref }
 
 // Freeze starts saving the list, which must be neither frozen nor empty. From then on,
 // the Saving of the list's heap must return the result.
 func (l List) Freeze() *Frozen {
-	t := l.root()
+	t := l.chain.root
 	invariant.Assert(!t.frozen && t.nodes > 0, "an empty list is frozen, or one twice")
-	f := &Frozen{root: l.r, kept: map[offheap.Ref]chain{}, at: t.head, left: int(t.nodes)}
+	f := &Frozen{root: l.r, kept: map[offheap.Ref]keptChain{}, at: t.head, left: int(t.nodes)}
 	if invariant.Enabled {
 		l.EachNode(func(b []byte, _ bool) { f.sums = append(f.sums, hash.CRC64(b)) })
 	}
@@ -62,51 +62,51 @@ func (l List) Freeze() *Frozen {
 }
 
 // Identity is what a heap's Saving is asked for.
-func (l List) Identity() unsafe.Pointer { return unsafe.Pointer(l.root()) }
+func (l List) Identity() unsafe.Pointer { return unsafe.Pointer(l.chain.root) }
 
 // past is the Frozen of a list that is frozen.
-func (l List) past() *Frozen { return l.h.Saving(l.Identity()).(*Frozen) }
+func (c chain) past() *Frozen { return c.h.Saving(unsafe.Pointer(c.root)).(*Frozen) }
 
 // unsaved reports whether node r is still to be saved.
-func (l List) unsaved(r offheap.Ref) bool {
-	t := l.root()
-	return t.frozen && l.node(r).epoch() != t.epoch
+func (c chain) unsaved(r offheap.Ref) bool {
+	t := c.root
+	return t.frozen && c.node(r).epoch() != t.epoch
 }
 
 // shield is to be called before elements of node r change or move elsewhere, unless
 // the whole node goes.
-func (l List) shield(r offheap.Ref) {
-	if !l.unsaved(r) {
+func (c chain) shield(r offheap.Ref) {
+	if !c.unsaved(r) {
 		return
 	}
-	n, past := l.node(r), l.newDescriptor()
-	p := l.node(past)
+	n, past := c.node(r), c.newDescriptor()
+	p := c.node(past)
 	*p = *n
 	if n.plain() {
-		p.setBlock(l.copyOf(l.element(n)))
+		p.setBlock(c.copyOf(n.element(c.h)))
 	} else {
-		p.setBlock(l.copyOf(l.pack(n)))
+		p.setBlock(c.copyOf(n.pack(c.h)))
 		p.setPack(n.count(), 0)
 	}
-	l.past().keep(l, r, past)
+	c.past().keep(c, r, past)
 }
 
 // keep keeps past, what node r was, with it. The node is saved then.
-func (f *Frozen) keep(l List, r, past offheap.Ref) {
-	f.kept[r] = l.joined(f.kept[r], chain{past, past})
-	l.node(r).setEpoch(l.root().epoch)
+func (f *Frozen) keep(c chain, r, past offheap.Ref) {
+	f.kept[r] = c.joined(f.kept[r], keptChain{past, past})
+	c.node(r).setEpoch(c.root.epoch)
 }
 
 // leave is told that node r has left the list, where node next, 0 for none, was
 // behind it. It reports whether the node belongs to f now.
-func (f *Frozen) leave(l List, r, next offheap.Ref) (ours bool) {
-	c := f.kept[r]
+func (f *Frozen) leave(c chain, r, next offheap.Ref) (ours bool) {
+	kept := f.kept[r]
 	delete(f.kept, r)
-	if ours = l.node(r).epoch() != l.root().epoch; ours {
-		c = l.joined(c, chain{r, r})
+	if ours = c.node(r).epoch() != c.root.epoch; ours {
+		kept = c.joined(kept, keptChain{r, r})
 	}
-	if c.first != 0 {
-		f.kept[next] = l.joined(c, f.kept[next])
+	if kept.first != 0 {
+		f.kept[next] = c.joined(kept, f.kept[next])
 	}
 	if f.at == r {
 		f.at = next
@@ -115,15 +115,15 @@ func (f *Frozen) leave(l List, r, next offheap.Ref) (ours bool) {
 }
 
 // joined is chain a with b behind it.
-func (l List) joined(a, b chain) chain {
+func (c chain) joined(a, b keptChain) keptChain {
 	switch {
 	case a.first == 0:
 		return b
 	case b.first == 0:
 		return a
 	}
-	l.node(a.last).setNext(b.first)
-	return chain{a.first, b.last}
+	c.node(a.last).setNext(b.first)
+	return keptChain{a.first, b.last}
 }
 
 // Nodes is how many nodes are still to be given out.
@@ -133,50 +133,45 @@ func (f *Frozen) Nodes() int { return f.left }
 // called as by EachNode. done is set when there is none left; the list isn't frozen
 // any more then. It takes a bounded number of steps.
 func (f *Frozen) Next(h *offheap.Heap, visit func(b []byte, plain bool)) (done bool) {
-	l := At(h, f.root)
+	c := At(h, f.root).chain
 	if f.left > 0 {
-		f.step(l, visit)
+		f.step(c, visit)
 	}
 	if f.left > 0 {
 		return false
 	}
 	invariant.Assert(len(f.kept) == 0, "more nodes were kept than the list had")
-	l.root().frozen = false
+	c.root.frozen = false
 	return true
 }
 
 // step gives out a kept node, or looks at one of the list.
-func (f *Frozen) step(l List, visit func(b []byte, plain bool)) {
-	c, kept := f.kept[f.at]
-	if !kept {
+func (f *Frozen) step(c chain, visit func(b []byte, plain bool)) {
+	kept, ok := f.kept[f.at]
+	if !ok {
 		invariant.Assert(f.at != 0, "a list lost nodes that are still to be saved")
 		r := f.at
-		f.at = l.node(r).next()
-		if l.unsaved(r) {
-			f.giveOut(l, r, visit)
-			l.node(r).setEpoch(l.root().epoch)
+		f.at = c.node(r).next()
+		if c.unsaved(r) {
+			f.giveOut(c, r, visit)
+			c.node(r).setEpoch(c.root.epoch)
 		}
 		return
 	}
-	r := c.first
-	if r == c.last {
+	r := kept.first
+	if r == kept.last {
 		delete(f.kept, f.at)
 	} else {
-		f.kept[f.at] = chain{l.node(r).next(), c.last}
+		f.kept[f.at] = keptChain{c.node(r).next(), kept.last}
 	}
-	f.giveOut(l, r, visit)
-	l.freeNode(r)
+	f.giveOut(c, r, visit)
+	c.freeNode(r)
 }
 
-func (f *Frozen) giveOut(l List, r offheap.Ref, visit func(b []byte, plain bool)) {
-	n := l.node(r)
+func (f *Frozen) giveOut(c chain, r offheap.Ref, visit func(b []byte, plain bool)) {
+	n := c.node(r)
 	f.left--
-	var b []byte
-	if n.plain() {
-		b = l.element(n)
-	} else {
-		b = l.pack(n)
-	}
+	b := n.contents(c.h)
 	if invariant.Enabled {
 		invariant.Assert(hash.CRC64(b) == f.sums[len(f.sums)-f.left-1], "a node changed before it was saved")
 	}

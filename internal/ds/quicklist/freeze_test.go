@@ -118,8 +118,8 @@ func (s *saving) leave(t *rapid.T, h *offheap.Heap, m *machine) {
 }
 
 func checkEpochs(t *rapid.T, l List) {
-	for r := l.root().head; r != 0; r = l.node(r).next() {
-		if l.node(r).epoch() != l.root().epoch {
+	for r := l.chain.root.head; r != 0; r = l.chain.node(r).next() {
+		if l.chain.node(r).epoch() != l.chain.root.epoch {
 			t.Fatal("bits do not agree")
 		}
 	}
@@ -138,7 +138,7 @@ func TestFreezeCopiesLittle(t *testing.T) {
 	used := h.Used()
 	match := listpack.NewMatcher([]byte("nothing"))
 	l.DeleteEqual(&match, 1, false)
-	l.Replace(l.Seek(1), []byte(strings.Repeat("z", 30000)))
+	l.Seek(1).Replace([]byte(strings.Repeat("z", 30000)))
 	l.DropFront(100)
 	if n := h.Used() - used; n > 40000 {
 		t.Fatalf("%d bytes more", n)

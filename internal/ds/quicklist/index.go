@@ -43,11 +43,30 @@ const (
 	maxAhead = 4 * markEvery
 )
 
+// seeker finds the node that holds a position, and maintains the index for that. It
+// never changes the chain.
+type seeker struct{ chain chain }
+
+func (c chain) seeker() seeker { return seeker{c} }
+
+// find returns the node that holds element i, which exists, and the element's index
+// within that node.
+func (s seeker) find(i int) (r offheap.Ref, rest int) {
+	switch t := s.chain.root; {
+	case t.nodes >= minNodes:
+		return s.lookUp(i)
+	case i < int(t.count)/2:
+		return s.walk(mark{0, t.head}, int64(i), false)
+	default:
+		return s.walkBack(int(t.count) - i)
+	}
+}
+
 // index is the list's, nil if it has none. It dies with the next call that may add
 // a mark.
-func (l List) index() *index {
-	if x := l.root().index; x != 0 {
-		return (*index)(l.h.Ptr(x))
+func (s seeker) index() *index {
+	if x := s.chain.root.index; x != 0 {
+		return (*index)(s.chain.h.Ptr(x))
 	}
 	return nil
 }
@@ -59,22 +78,22 @@ func (x *index) marks() []mark {
 }
 
 // forget drops the index: elements are about to come or go elsewhere than at an end.
-func (l List) forget() {
-	if t := l.root(); t.index != 0 {
-		l.h.Free(t.index, offheap.Values)
+func (s seeker) forget() {
+	if t := s.chain.root; t.index != 0 {
+		s.chain.h.Free(t.index, offheap.Values)
 		t.index = 0
 	}
 }
 
 // moved is told that n elements have gone from the front, or -n have come there,
 // and that some may have gone from the back. The root counts them already.
-func (l List) moved(n int) {
-	x := l.index()
+func (s seeker) moved(n int) {
+	x := s.index()
 	if x == nil {
 		return
 	}
 	x.base += int64(n)
-	end := x.base + int64(l.root().count)
+	end := x.base + int64(s.chain.root.count)
 	row := x.marks()
 	for len(row) > 0 && row[len(row)-1].at >= end {
 		row = row[:len(row)-1]
@@ -88,13 +107,13 @@ func (l List) moved(n int) {
 
 // lookUp is the node that holds the element with an index, which there is, and which
 // of the node's elements it is.
-func (l List) lookUp(i int) (r offheap.Ref, rest int) {
-	if l.root().index == 0 {
-		r := l.h.Alloc(indexSize+firstRoom*markSize, offheap.Values)
-		*(*index)(l.h.Ptr(r)) = index{room: firstRoom}
-		l.root().index = r
+func (s seeker) lookUp(i int) (r offheap.Ref, rest int) {
+	if s.chain.root.index == 0 {
+		r := s.chain.h.Alloc(indexSize+firstRoom*markSize, offheap.Values)
+		*(*index)(s.chain.h.Ptr(r)) = index{room: firstRoom}
+		s.chain.root.index = r
 	}
-	x := l.index()
+	x := s.index()
 	row := x.marks()
 	at := x.base + int64(i)
 	below, end := 0, len(row) // row[:below] are at or before at, row[end:] behind it
@@ -105,64 +124,64 @@ func (l List) lookUp(i int) (r offheap.Ref, rest int) {
 			end = mid
 		}
 	}
-	start := mark{x.base, l.root().head}
+	start := mark{x.base, s.chain.root.head}
 	if below > 0 {
 		start = row[below-1]
 	}
 	if below < len(row) {
-		return l.walk(start, at, below == 0)
+		return s.walk(start, at, below == 0)
 	}
-	if tail := x.base + int64(l.root().count); tail-at < at-start.at {
-		return l.walkBack(int(tail - at))
+	if tail := x.base + int64(s.chain.root.count); tail-at < at-start.at {
+		return s.walkBack(int(tail - at))
 	}
-	return l.walkOn(start, at)
+	return s.walkOn(start, at)
 }
 
 // walk goes from a mark to the node that holds position at, where there is a mark
 // behind that. From the first node it may be far.
-func (l List) walk(m mark, at int64, first bool) (r offheap.Ref, rest int) {
+func (s seeker) walk(m mark, at int64, first bool) (r offheap.Ref, rest int) {
 	r, rest = m.node, int(at-m.at)
 	nodes := 0
-	for c := l.node(r).count(); rest >= c; c = l.node(r).count() {
+	for c := s.chain.node(r).count(); rest >= c; c = s.chain.node(r).count() {
 		rest -= c
-		r = l.node(r).next()
+		r = s.chain.node(r).next()
 		nodes++
 	}
 	if first && nodes > maxAhead {
-		x := l.index()
+		x := s.index()
 		x.from, x.to = 0, 0
 	}
 	return r, rest
 }
 
 // walkOn is walk where there is no mark any more, and adds those of the way.
-func (l List) walkOn(m mark, at int64) (r offheap.Ref, rest int) {
+func (s seeker) walkOn(m mark, at int64) (r offheap.Ref, rest int) {
 	nodes := 0
-	for c := l.node(m.node).count(); at-m.at >= int64(c); c = l.node(m.node).count() {
-		m = mark{m.at + int64(c), l.node(m.node).next()}
+	for c := s.chain.node(m.node).count(); at-m.at >= int64(c); c = s.chain.node(m.node).count() {
+		m = mark{m.at + int64(c), s.chain.node(m.node).next()}
 		if nodes++; nodes%markEvery == 0 {
-			l.addMark(m)
+			s.addMark(m)
 		}
 	}
 	return m.node, int(at - m.at)
 }
 
 // walkBack is the node of the element that is the n-th from the end, from 1.
-func (l List) walkBack(n int) (r offheap.Ref, rest int) {
-	r = l.root().tail
-	c := l.node(r).count()
-	for ; n > c; c = l.node(r).count() {
+func (s seeker) walkBack(n int) (r offheap.Ref, rest int) {
+	r = s.chain.root.tail
+	c := s.chain.node(r).count()
+	for ; n > c; c = s.chain.node(r).count() {
 		n -= c
-		r = l.node(r).prev()
+		r = s.chain.node(r).prev()
 	}
 	return r, c - n
 }
 
 // addMark puts m behind all marks.
-func (l List) addMark(m mark) {
-	x := l.index()
+func (s seeker) addMark(m mark) {
+	x := s.index()
 	if x.to == x.room {
-		x = l.makeMarkRoom(x)
+		x = s.makeMarkRoom(x)
 	}
 	x.to++
 	row := x.marks()
@@ -170,19 +189,19 @@ func (l List) addMark(m mark) {
 }
 
 // makeMarkRoom returns an index that has room for another mark.
-func (l List) makeMarkRoom(x *index) *index {
+func (s seeker) makeMarkRoom(x *index) *index {
 	row := x.marks()
 	if x.from > x.room/2 {
 		x.from, x.to = 0, uint32(len(row))
 		copy(x.marks(), row)
 		return x
 	}
-	old, room := l.root().index, uint32(2*len(row))
-	r := l.h.Alloc(indexSize+int(room)*markSize, offheap.Values)
-	y := (*index)(l.h.Ptr(r))
+	old, room := s.chain.root.index, uint32(2*len(row))
+	r := s.chain.h.Alloc(indexSize+int(room)*markSize, offheap.Values)
+	y := (*index)(s.chain.h.Ptr(r))
 	*y = index{base: x.base, to: uint32(len(row)), room: room}
 	copy(y.marks(), row)
-	l.h.Free(old, offheap.Values)
-	l.root().index = r
+	s.chain.h.Free(old, offheap.Values)
+	s.chain.root.index = r
 	return y
 }

@@ -1,139 +1,95 @@
 package quicklist
 
 import (
+	"unsafe"
+
 	"sigrun/internal/ds/listpack"
 	"sigrun/internal/offheap"
 )
 
-// What happens inside one node, in and around its block. The nodes here are not
-// plain. What changes the elements of a node shields it first; fit and slim change
-// only where they lie.
-
-// newPack returns a node that holds one element, in no chain yet.
-func (l List) newPack(it listpack.Item) offheap.Ref {
-	size := listpack.EmptySize + it.Size()
-	block := l.h.Alloc(size, offheap.Values)
-	lp := listpack.AppendEmpty(l.h.Space().Bytes(block, size)[:0])
-	listpack.Insert(lp, listpack.End, it)
-	r := l.newNode(block)
-	l.node(r).setPack(1, 0)
-	return r
+// node is the descriptor of a node. A Ref has 40 bits: the first word holds prev
+// and the low bits of the block, the second next, the other bits and the marks.
+type node struct {
+	prevBlock uint64
+	nextBlock uint64
+	body      uint64
 }
 
-// insert puts an element before the one at p of node r; the caller counts it.
-func (l List) insert(r offheap.Ref, p listpack.Pos, it listpack.Item) {
-	l.shield(r)
-	n := l.node(r)
-	block, off := l.block(n), n.offset()
-	if total := listpack.Bytes(block[off:]); off+total+it.Size() > len(block) {
-		block, off = l.makeRoom(n, block, it.Size(), false)
+const (
+	nodeSize  = int(unsafe.Sizeof(node{}))
+	refMask   = 1<<offheap.RefBits - 1
+	lowBits   = 64 - offheap.RefBits // of the block's Ref in the first word
+	lowMask   = 1<<lowBits - 1
+	highMask  = 1<<(offheap.RefBits-lowBits) - 1
+	plainMark = 1 << 63
+	epochBit  = 62
+	epochMark = 1 << epochBit
+)
+
+func (n *node) prev() offheap.Ref { return offheap.Ref(n.prevBlock & refMask) }
+func (n *node) next() offheap.Ref { return offheap.Ref(n.nextBlock & refMask) }
+
+func (n *node) setPrev(r offheap.Ref) { n.prevBlock = n.prevBlock&^refMask | uint64(r) }
+func (n *node) setNext(r offheap.Ref) { n.nextBlock = n.nextBlock&^refMask | uint64(r) }
+
+func (n *node) block() offheap.Ref {
+	return offheap.Ref(n.prevBlock>>offheap.RefBits | (n.nextBlock>>offheap.RefBits&highMask)<<lowBits)
+}
+
+func (n *node) setBlock(r offheap.Ref) {
+	n.prevBlock = n.prevBlock&refMask | (uint64(r)&lowMask)<<offheap.RefBits
+	n.nextBlock = n.nextBlock&(refMask|plainMark|epochMark) | (uint64(r)>>lowBits)<<offheap.RefBits
+}
+
+func (n *node) plain() bool { return n.nextBlock&plainMark != 0 }
+
+func (n *node) epoch() uint8 { return uint8(n.nextBlock >> epochBit & 1) }
+
+func (n *node) setEpoch(bit uint8) { n.nextBlock = n.nextBlock&^epochMark | uint64(bit)<<epochBit }
+
+// count is the number of elements.
+func (n *node) count() int {
+	if n.plain() {
+		return 1
 	}
-	listpack.Insert(block[off:], p, it)
-	n.setPack(n.count()+1, off)
+	return int(uint32(n.body))
 }
 
-// prepend is insert before the first element.
-func (l List) prepend(r offheap.Ref, it listpack.Item) {
-	l.shield(r)
-	n := l.node(r)
+func (n *node) offset() int { return int(n.body >> 32) }
+
+// length is that of a plain node's element.
+func (n *node) length() int { return int(n.body) }
+
+func (n *node) setPack(count, offset int) {
+	n.nextBlock &^= plainMark
+	n.body = uint64(count) | uint64(offset)<<32
+}
+
+func (n *node) setPlain(length int) {
+	n.nextBlock |= plainMark
+	n.body = uint64(length)
+}
+
+// room is a view of the node's whole block.
+func (n *node) room(h *offheap.Heap) []byte {
+	b := n.block()
+	return h.Space().Bytes(b, h.Size(b))
+}
+
+// pack is a view of the listpack of a node that is not plain.
+func (n *node) pack(h *offheap.Heap) []byte {
 	off := n.offset()
-	block := l.h.Space().Bytes(n.block(), off+listpack.EmptySize)
-	if off < it.Size() {
-		block, off = l.makeRoom(n, l.block(n), it.Size(), true)
-	}
-	off = listpack.PrependBack(block, off, it)
-	n.setPack(n.count()+1, off)
+	head := h.Space().Bytes(n.block(), off+listpack.EmptySize)[off:]
+	return unsafe.Slice(unsafe.SliceData(head), listpack.Bytes(head))
 }
 
-// makeRoom makes at least extra bytes free behind the listpack of node n, or in
-// front of it, and returns the block, which may be a larger one, and the offset.
-func (l List) makeRoom(n *node, block []byte, extra int, front bool) (_ []byte, off int) {
-	old := n.block()
-	lp := block[n.offset():]
-	lp = lp[:listpack.Bytes(lp)]
-	if room := len(lp) + extra; room > len(block) {
-		r := l.h.Alloc(max(room, min(2*len(lp), blockLimit(l.Fill()))), offheap.Values)
-		l.setBlock(n, r)
-		block = l.block(n)
-	}
-	if front {
-		off = len(block) - len(lp)
-	}
-	copy(block[off:], lp)
-	n.setPack(n.count(), off)
-	if n.block() != old {
-		l.h.Free(old, offheap.Values)
-	}
-	return block, off
-}
+// element is a view of the element of a plain node.
+func (n *node) element(h *offheap.Heap) []byte { return h.Space().Bytes(n.block(), n.length()) }
 
-// setBlock gives node n another block; the old one is the caller's.
-func (l List) setBlock(n *node, r offheap.Ref) {
-	l.root().bytes += uint64(l.h.Size(r) - l.h.Size(n.block()))
-	n.setBlock(r)
-}
-
-// fit gives back what node n, which may be nil, has in its block and doesn't need.
-func (l List) fit(n *node) {
-	if n == nil || n.plain() {
-		return
+// contents is a view of the node's listpack or element.
+func (n *node) contents(h *offheap.Heap) []byte {
+	if n.plain() {
+		return n.element(h)
 	}
-	lp, old := l.pack(n), n.block()
-	if offheap.RoundUp(len(lp)) < l.h.Size(old) {
-		l.setBlock(n, l.copyOf(lp))
-		n.setPack(n.count(), 0)
-		l.h.Free(old, offheap.Values)
-	}
-}
-
-// slim is fit if most of the block is free.
-func (l List) slim(n *node) {
-	if 3*len(l.pack(n)) < l.h.Size(n.block()) {
-		l.fit(n)
-	}
-}
-
-// cut removes count elements of node r from the one at p on; not all, and the caller
-// counts them.
-func (l List) cut(r offheap.Ref, p listpack.Pos, count int) {
-	l.shield(r)
-	n := l.node(r)
-	listpack.DeleteRange(l.pack(n), p, count)
-	n.setPack(n.count()-count, n.offset())
-	l.slim(n)
-}
-
-// split takes the elements from p on away from node r and returns a node of them,
-// in no chain yet. Neither may become empty.
-func (l List) split(r offheap.Ref, p listpack.Pos) offheap.Ref {
-	l.shield(r)
-	n := l.node(r)
-	lp := l.pack(n)
-	size := listpack.HeaderSize + len(lp) - int(p)
-	block := l.h.Alloc(size, offheap.Values)
-	tail := listpack.Split(l.h.Space().Bytes(block, size)[:0], lp, p, -1)
-	moved := listpack.Len(tail)
-	s := l.newNode(block)
-	l.node(s).setPack(moved, 0)
-	listpack.DeleteRange(lp, p, moved)
-	n.setPack(n.count()-moved, n.offset())
-	l.fit(n)
-	return s
-}
-
-// join moves the elements of the node behind r to r.
-func (l List) join(r offheap.Ref) {
-	l.shield(r)
-	a := l.node(r)
-	next := a.next()
-	b := l.node(next)
-	from := l.pack(b)
-	extra := len(from) - joinedOverhead
-	block, off := l.block(a), a.offset()
-	if off+len(l.pack(a))+extra > len(block) {
-		block, off = l.makeRoom(a, block, extra, false)
-	}
-	listpack.AppendList(block[off:], from)
-	a.setPack(a.count()+b.count(), off)
-	l.unlink(next)
+	return n.pack(h)
 }

@@ -36,8 +36,8 @@ func compare(t *rapid.T, l List, want []string) {
 		t.Fatalf("backwards %q, want %q", back, want)
 	}
 	for i, w := range want {
-		if !listpack.Equal(l.Get(l.Seek(i)), []byte(w)) || !listpack.Equal(l.Get(l.Seek(i-len(want))), []byte(w)) {
-			t.Fatalf("element %d is %v, want %q", i, l.Get(l.Seek(i)), w)
+		if !listpack.Equal(l.Seek(i).Get(), []byte(w)) || !listpack.Equal(l.Seek(i-len(want)).Get(), []byte(w)) {
+			t.Fatalf("element %d is %v, want %q", i, l.Seek(i).Get(), w)
 		}
 	}
 	if l.Seek(len(want)).Valid() || l.Seek(-len(want)-1).Valid() {
@@ -64,13 +64,13 @@ func (m *machine) step(t *rapid.T, op int, s string, i, n int) {
 		m.l.PushFront(b)
 		m.want = slices.Insert(m.want, 0, s)
 	case 2:
-		m.l.Insert(m.l.Seek(i), b, false)
+		m.l.Seek(i).Insert(b, false)
 		m.want = slices.Insert(m.want, i, s)
 	case 3:
-		m.l.Insert(m.l.Seek(i), b, true)
+		m.l.Seek(i).Insert(b, true)
 		m.want = slices.Insert(m.want, i+1, s)
 	case 4:
-		m.l.Replace(m.l.Seek(i), b)
+		m.l.Seek(i).Replace(b)
 		m.want[i] = s
 	case 5:
 		m.l.DropFront(n)
@@ -113,7 +113,7 @@ func (m *machine) checkEnds(t *rapid.T, s string) {
 	}
 	match := listpack.NewMatcher([]byte(s))
 	c := m.l.Find(&match)
-	m.l.Insert(c, []byte("found"), false)
+	c.Insert([]byte("found"), false)
 	m.want = slices.Insert(m.want, slices.Index(m.want, s), "found")
 }
 
@@ -161,14 +161,14 @@ func TestIndex(t *testing.T) {
 			}
 			for range min(len(m.want), 5) {
 				i := rapid.IntRange(0, len(m.want)-1).Draw(t, "index")
-				if !listpack.Equal(m.l.Get(m.l.Seek(i)), []byte(m.want[i])) {
-					t.Fatalf("element %d is %v, want %q", i, m.l.Get(m.l.Seek(i)), m.want[i])
+				if !listpack.Equal(m.l.Seek(i).Get(), []byte(m.want[i])) {
+					t.Fatalf("element %d is %v, want %q", i, m.l.Seek(i).Get(), m.want[i])
 				}
 			}
 			if err := m.l.Check(); err != nil {
 				t.Fatal(err)
 			}
-			if x := m.l.index(); x != nil {
+			if x := m.l.chain.seeker().index(); x != nil {
 				marks += len(x.marks())
 			}
 		}

@@ -98,7 +98,7 @@ func (l *List) At(index int) (e Element, ok bool) {
 	if !c.Valid() {
 		return e, false
 	}
-	return q.Get(c), true
+	return c.Get(), true
 }
 
 // End is the first element, or the last one.
@@ -175,7 +175,7 @@ func (l *List) Replace(index int, b []byte) bool {
 		q := l.quick()
 		c := q.Seek(index)
 		if c.Valid() {
-			q.Replace(c, b)
+			c.Replace(b)
 		}
 		return c.Valid()
 	}
@@ -196,7 +196,7 @@ func (l *List) Insert(pivot, b []byte, after bool) bool {
 		q := l.quick()
 		c := q.Find(&m)
 		if c.Valid() {
-			q.Insert(c, b, after)
+			c.Insert(b, after)
 		}
 		return c.Valid()
 	}
