@@ -23,10 +23,10 @@ func (s Stream) Append(id ID, pairs [][]byte, l Limits) {
 	for _, b := range pairs {
 		payload += len(b)
 	}
-	if s.tailTakes(payload, l) {
-		s.appendTail(id, pairs)
+	if s.blocks().tailTakes(payload, l) {
+		s.blocks().appendTail(id, pairs)
 	} else {
-		s.appendNode(id, pairs)
+		s.blocks().appendNode(id, pairs)
 	}
 	s.r.added++
 	s.r.length++
@@ -38,19 +38,19 @@ func (s Stream) Append(id ID, pairs [][]byte, l Limits) {
 
 // tailTakes reports whether the last block can take payload bytes more; if not a
 // new one is to be begun.
-func (s Stream) tailTakes(payload int, l Limits) bool {
-	r := s.r
+func (bs blocks) tailTakes(payload int, l Limits) bool {
+	r := bs.r
 	if r.nodes.count == 0 {
 		return false
 	}
 	if r.tail == 0 {
-		last := r.nodes.seekBack(s, MaxID)
+		last := r.nodes.seekBack(bs.mem, MaxID)
 		r.tailKey, r.tail = last.id(), offheap.Ref(last.words()[0])
 	}
 	if l.Bytes <= 0 || l.Bytes > MaxEntry {
 		l.Bytes = MaxEntry
 	}
-	lp := s.list(r.tail)
+	lp := bs.mem.list(r.tail)
 	if len(lp)+payload >= l.Bytes {
 		return false
 	}
@@ -63,16 +63,16 @@ func (s Stream) tailTakes(payload int, l Limits) bool {
 }
 
 // appendTail adds an entry to the last block.
-func (s Stream) appendTail(id ID, pairs [][]byte) {
-	s.shieldNode(s.r.tailKey, s.r.tail)
-	lp := s.block(s.r.tail)
+func (bs blocks) appendTail(id ID, pairs [][]byte) {
+	bs.shieldNode(bs.r.tailKey, bs.r.tail)
+	lp := bs.mem.block(bs.r.tail)
 	same := hasFields(lp, pairs)
 	if need := listpack.Bytes(lp) + growth + entryBound(pairs); need > len(lp) {
-		slot, _ := s.r.nodes.find(s, s.r.tailKey)
-		lp = s.resize(&slot[0], need+need/4)
+		slot, _ := bs.r.nodes.find(bs.mem, bs.r.tailKey)
+		lp = bs.resize(&slot[0], need+need/4)
 	}
 	lp = addCounts(lp, 1, 0)
-	writeEntry(lp, id, s.r.tailKey, pairs, same)
+	writeEntry(lp, id, bs.r.tailKey, pairs, same)
 }
 
 // growth is how many bytes the counts at the head of a block may grow by when an
@@ -89,16 +89,16 @@ func entryBound(pairs [][]byte) int {
 }
 
 // appendNode begins a new block with an entry.
-func (s Stream) appendNode(id ID, pairs [][]byte) {
-	s.seal()
-	s.bearNode(id)
+func (bs blocks) appendNode(id ID, pairs [][]byte) {
+	bs.seal()
+	bs.bearNode(id)
 	n := len(pairs) / 2
 	size := listpack.EmptySize + masterInts*listpack.IntSize(0) + 2*listpack.IntSize(int64(n)+extraSame)
 	for _, b := range pairs {
 		size += listpack.Size(b)
 	}
-	r := s.alloc(size)
-	w := listpack.Write(listpack.AppendEmpty(s.block(r)[:0]))
+	r := bs.mem.alloc(size)
+	w := listpack.Write(listpack.AppendEmpty(bs.mem.block(r)[:0]))
 	w.Int(1)
 	w.Int(0)
 	w.Int(int64(n))
@@ -107,8 +107,8 @@ func (s Stream) appendNode(id ID, pairs [][]byte) {
 	}
 	w.Int(0)
 	writeEntry(w.Close(), id, id, pairs, true)
-	s.r.nodes.insert(s, 1, id)[0] = uint64(r)
-	s.r.tailKey, s.r.tail = id, r
+	bs.r.nodes.insert(bs.mem, 1, id)[0] = uint64(r)
+	bs.r.tailKey, bs.r.tail = id, r
 }
 
 // masterInts is how many small integers a block of one entry has, besides the
@@ -116,14 +116,14 @@ func (s Stream) appendNode(id ID, pairs [][]byte) {
 const masterInts = 6
 
 // seal gives back what the last block doesn't need.
-func (s Stream) seal() {
-	if s.r.tail == 0 {
+func (bs blocks) seal() {
+	if bs.r.tail == 0 {
 		return
 	}
-	n := len(s.list(s.r.tail)) + growth
-	if offheap.RoundUp(n) < s.h.Size(s.r.tail) {
-		slot, _ := s.r.nodes.find(s, s.r.tailKey)
-		s.resize(&slot[0], n)
+	n := len(bs.mem.list(bs.r.tail)) + growth
+	if offheap.RoundUp(n) < bs.mem.h.Size(bs.r.tail) {
+		slot, _ := bs.r.nodes.find(bs.mem, bs.r.tailKey)
+		bs.resize(&slot[0], n)
 	}
 }
 

@@ -43,13 +43,13 @@ func (c *audit) entries() error {
 	}
 	var last, first ID
 	var length uint64
-	for p := s.r.nodes.seek(s, ID{}); p.ok(); p.next() {
+	for p := s.r.nodes.seek(s.arena(), ID{}); p.ok(); p.next() {
 		r := offheap.Ref(p.words()[0])
 		c.block(r)
 		if !last.Less(p.id()) {
 			return fmt.Errorf("block %v begins before the end of the one before it, %v", p.id(), last)
 		}
-		end, n, err := checkNode(p.id(), s.list(r))
+		end, n, err := checkNode(p.id(), s.arena().list(r))
 		if err != nil {
 			return fmt.Errorf("block %v: %w", p.id(), err)
 		}
@@ -84,7 +84,7 @@ func (c *audit) group(g Group) error {
 			return err
 		}
 		pending += o.Pending()
-		for p := o.p.pending.seek(c.s, ID{}); p.ok(); p.next() {
+		for p := o.p.pending.seek(c.s.arena(), ID{}); p.ok(); p.next() {
 			n, ok := g.FindPending(p.id())
 			if !ok || !n.Consumer().Same(o) {
 				return fmt.Errorf("entry %v of consumer %q is not pending for it", p.id(), o.Name())
@@ -101,9 +101,9 @@ func (c *audit) list(l *names) error {
 	if l.room > 0 {
 		c.block(l.list)
 	}
-	refs := l.refs(c.s)
+	refs := l.refs(c.s.arena())
 	for i := 1; i < len(refs); i++ {
-		if a, b := c.s.nameOf(refs[i-1]), c.s.nameOf(refs[i]); string(a) >= string(b) {
+		if a, b := c.s.arena().nameOf(refs[i-1]), c.s.arena().nameOf(refs[i]); string(a) >= string(b) {
 			return fmt.Errorf("name %q before %q", a, b)
 		}
 	}
@@ -126,7 +126,7 @@ func (c *audit) tree(t *tree, width int) error {
 
 // node checks the node r and those below it, whose IDs must lie from lo to hi.
 func (c *audit) node(r offheap.Ref, height uint64, width int, lo, hi ID) (count uint64, err error) {
-	n := c.s.node(r)
+	n := c.s.arena().node(r)
 	c.block(r)
 	w := width
 	if height > 1 {

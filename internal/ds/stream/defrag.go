@@ -26,7 +26,7 @@ func (c *DefragCursor) Defrag(m *offheap.Mover, s Stream) (done bool) {
 }
 
 func (c *DefragCursor) advance(s Stream) {
-	if c.group > 0 && c.consumer < s.groupAt(c.group-1).Consumers() {
+	if c.group > 0 && c.consumer < s.Group(c.group-1).Consumers() {
 		*c = DefragCursor{group: c.group, consumer: c.consumer + 1}
 	} else {
 		*c = DefragCursor{group: c.group + 1}
@@ -53,14 +53,14 @@ func (w defragWalk) part() (done bool) {
 		w.move(&s.r.groups.list)
 		return w.tree(&s.r.nodes)
 	}
-	w.move(&s.r.groups.refs(s)[w.at.group-1])
-	g := s.groupAt(w.at.group - 1)
+	w.move(&s.r.groups.refs(s.arena())[w.at.group-1])
+	g := s.Group(w.at.group - 1)
 	switch i := w.at.consumer; {
 	case i == 0:
 		w.move(&g.p.consumers.list)
 		return w.tree(&g.p.pending)
 	case i <= g.Consumers():
-		w.moveConsumer(g, &g.p.consumers.refs(s)[i-1])
+		w.moveConsumer(g, &g.p.consumers.refs(s.arena())[i-1])
 		return w.tree(&g.Consumer(i - 1).p.pending)
 	}
 	return true
@@ -75,8 +75,8 @@ func (w defragWalk) moveConsumer(g Group, ref *offheap.Ref) {
 		return
 	}
 	*ref = w.m.Relocate(*ref, offheap.Values)
-	for p := w.s.consumer(*ref).p.pending.seek(w.s, ID{}); p.ok(); p.next() {
-		words, _ := g.p.pending.find(w.s, p.id())
+	for p := w.s.consumer(*ref).p.pending.seek(w.s.arena(), ID{}); p.ok(); p.next() {
+		words, _ := g.p.pending.find(w.s.arena(), p.id())
 		words[nackConsumer] = uint64(*ref)
 		w.m.Budget--
 	}
@@ -92,7 +92,7 @@ func (w defragWalk) node(t *tree, ref *offheap.Ref, height uint64) (done bool) {
 	if height == 1 && t != &w.s.r.nodes {
 		return true // pending entries have no blocks of their own
 	}
-	n := w.s.node(*ref)
+	n := w.s.arena().node(*ref)
 	first := n.toward(w.at.from)
 	for i := first; i < n.len(); i++ {
 		slot := &n.all()[i]
@@ -101,7 +101,7 @@ func (w defragWalk) node(t *tree, ref *offheap.Ref, height uint64) (done bool) {
 			w.at.from = n.ids()[i]
 			return false
 		case height == 1:
-			w.s.moved(slot, w.m.Move(offheap.Ref(*slot), offheap.Values))
+			w.s.blocks().moved(slot, w.m.Move(offheap.Ref(*slot), offheap.Values))
 		case !w.node(t, (*offheap.Ref)(slot), height-1):
 			return false
 		}

@@ -67,7 +67,7 @@ func Freeze(h *offheap.Heap, ref offheap.Ref) *Frozen {
 		Len: r.length, Added: r.added, Nodes: r.nodes.count, LastID: r.last, FirstID: r.first, MaxDelete: r.deleted,
 		ref: ref, Groups: make([]FrozenGroup, s.Groups()),
 	}
-	f.nodes.begin(s, &r.nodes, s.sumOfBlock)
+	f.nodes.begin(s.arena(), &r.nodes, s.arena().sumOfBlock)
 	for i := range f.Groups {
 		f.Groups[i].begin(s.Group(i))
 	}
@@ -75,8 +75,8 @@ func Freeze(h *offheap.Heap, ref offheap.Ref) *Frozen {
 	return f
 }
 
-func (s Stream) sumOfBlock(id ID, words []uint64) uint64 {
-	return hash.CRC64(s.list(offheap.Ref(words[0]))) ^ id.Ms ^ id.Seq
+func (a arena) sumOfBlock(id ID, words []uint64) uint64 {
+	return hash.CRC64(a.list(offheap.Ref(words[0]))) ^ id.Ms ^ id.Seq
 }
 
 func sumOfNack(id ID, words []uint64) uint64 {
@@ -90,7 +90,7 @@ func (f *FrozenGroup) begin(g Group) {
 		Name: bytes.Clone(g.Name()), LastID: g.p.last, EntriesRead: g.p.read, Pending: g.Pending(), ref: g.ref,
 		Consumers: make([]FrozenConsumer, g.Consumers()),
 	}
-	f.pending.begin(g.s, &g.p.pending, sumOfNack)
+	f.pending.begin(g.s.arena(), &g.p.pending, sumOfNack)
 	var names []byte // one block, or a few, for all: there may be thousands
 	for i := range f.Consumers {
 		c := g.Consumer(i)
@@ -99,53 +99,53 @@ func (f *FrozenGroup) begin(g Group) {
 		f.Consumers[i] = FrozenConsumer{
 			Name: names[from:], Seen: c.p.seen, Active: c.p.active, Pending: c.Pending(), ref: c.ref,
 		}
-		f.Consumers[i].pending.begin(g.s, &c.p.pending, sumOfID)
+		f.Consumers[i].pending.begin(g.s.arena(), &c.p.pending, sumOfID)
 	}
 }
 
 // The hooks: each is called before the change that it is named for.
 
 // past is the Frozen of a stream that is frozen, else nil.
-func (s Stream) past() *Frozen {
-	if !s.r.frozen {
+func (r *root) past(h *offheap.Heap) *Frozen {
+	if !r.frozen {
 		return nil
 	}
-	return s.h.Saving(s.Identity()).(*Frozen)
+	return h.Saving(unsafe.Pointer(r)).(*Frozen)
 }
 
 // shieldNode is for the block r of key, whose entries change.
-func (s Stream) shieldNode(key ID, r offheap.Ref) {
-	f := s.past()
-	if f == nil || !f.nodes.needs(s, key) {
+func (bs blocks) shieldNode(key ID, r offheap.Ref) {
+	f := bs.r.past(bs.mem.h)
+	if f == nil || !f.nodes.needs(bs.mem, key) {
 		return
 	}
-	lp := s.list(r)
-	past := s.alloc(len(lp))
-	copy(s.h.Space().Bytes(past, len(lp)), lp)
-	f.nodes.note(s, 1, key, uint64(past))
+	lp := bs.mem.list(r)
+	past := bs.mem.alloc(len(lp))
+	copy(bs.mem.h.Space().Bytes(past, len(lp)), lp)
+	f.nodes.note(bs.mem, 1, key, uint64(past))
 }
 
 // bearNode is for a block of key that is added.
-func (s Stream) bearNode(key ID) {
-	if f := s.past(); f != nil && f.nodes.needs(s, key) {
-		f.nodes.note(s, 1, key)
+func (bs blocks) bearNode(key ID) {
+	if f := bs.r.past(bs.mem.h); f != nil && f.nodes.needs(bs.mem, key) {
+		f.nodes.note(bs.mem, 1, key)
 	}
 }
 
 // takeNode is for the block r of key that is removed. It reports whether the block
 // is the Frozen's now.
-func (s Stream) takeNode(key ID, r offheap.Ref) bool {
-	f := s.past()
-	if f == nil || !f.nodes.needs(s, key) {
+func (bs blocks) takeNode(key ID, r offheap.Ref) bool {
+	f := bs.r.past(bs.mem.h)
+	if f == nil || !f.nodes.needs(bs.mem, key) {
 		return false
 	}
-	f.nodes.note(s, 1, key, uint64(r))
+	f.nodes.note(bs.mem, 1, key, uint64(r))
 	return true
 }
 
 // frozen is g as it was, if it was there.
 func (g Group) frozen() *FrozenGroup {
-	f := g.s.past()
+	f := g.s.r.past(g.s.h)
 	if f == nil {
 		return nil
 	}
@@ -169,8 +169,8 @@ func (f *FrozenGroup) consumer(c Consumer) *FrozenConsumer {
 // shieldNack is for the pending entry with this ID, which changes or is removed;
 // words are nil for one that is added.
 func (g Group) shieldNack(id ID, words []uint64) {
-	if f := g.frozen(); f != nil && f.pending.needs(g.s, id) {
-		f.pending.note(g.s, nackWords, id, words...)
+	if f := g.frozen(); f != nil && f.pending.needs(g.s.arena(), id) {
+		f.pending.note(g.s.arena(), nackWords, id, words...)
 	}
 }
 
@@ -182,11 +182,11 @@ func (g Group) shieldOf(c Consumer, id ID, has bool) {
 	}
 	o := f.consumer(c)
 	switch {
-	case o == nil || !o.pending.needs(g.s, id):
+	case o == nil || !o.pending.needs(g.s.arena(), id):
 	case has:
-		o.pending.note(g.s, 1, id, 1)
+		o.pending.note(g.s.arena(), 1, id, 1)
 	default:
-		o.pending.note(g.s, 1, id)
+		o.pending.note(g.s.arena(), 1, id)
 	}
 }
 
@@ -213,18 +213,18 @@ func (g Group) take() bool {
 // there is none left.
 func (f *Frozen) NextNode(h *offheap.Heap, visit func(key ID, lp []byte)) (ok bool) {
 	s := Open(h, f.ref)
-	key, words, noted, ok := f.nodes.next(s)
+	key, words, noted, ok := f.nodes.next(s.arena())
 	if !ok {
 		return false
 	}
 	r := offheap.Ref(words[0])
 	if invariant.Enabled {
-		f.nodes.check(s.sumOfBlock(key, words))
+		f.nodes.check(s.arena().sumOfBlock(key, words))
 	}
-	visit(key, s.list(r))
+	visit(key, s.arena().list(r))
 	if noted {
 		words[0] = 0
-		s.free(r)
+		s.arena().free(r)
 	}
 	return true
 }
@@ -233,7 +233,7 @@ func (f *Frozen) NextNode(h *offheap.Heap, visit func(key ID, lp []byte)) (ok bo
 // is none left.
 func (f *Frozen) NextPending(h *offheap.Heap, g int) (id ID, ms int64, count uint64, ok bool) {
 	p := &f.Groups[g].pending
-	id, w, _, ok := p.next(Open(h, f.ref))
+	id, w, _, ok := p.next(Open(h, f.ref).arena())
 	if !ok {
 		return id, 0, 0, false
 	}
@@ -247,7 +247,7 @@ func (f *Frozen) NextPending(h *offheap.Heap, g int) (id ID, ms int64, count uin
 // none left.
 func (f *Frozen) NextOf(h *offheap.Heap, g, c int) (id ID, ok bool) {
 	p := &f.Groups[g].Consumers[c].pending
-	if id, _, _, ok = p.next(Open(h, f.ref)); ok && invariant.Enabled {
+	if id, _, _, ok = p.next(Open(h, f.ref).arena()); ok && invariant.Enabled {
 		p.check(sumOfID(id, nil))
 	}
 	return id, ok
@@ -256,7 +256,7 @@ func (f *Frozen) NextOf(h *offheap.Heap, g, c int) (id ID, ok bool) {
 // FindPending is a pending entry of group g, none of which NextPending has been
 // asked for.
 func (f *Frozen) FindPending(h *offheap.Heap, g int, id ID) (ms int64, count uint64) {
-	w, ok := f.Groups[g].pending.find(Open(h, f.ref), id)
+	w, ok := f.Groups[g].pending.find(Open(h, f.ref).arena(), id)
 	invariant.Assert(ok, "an entry of a consumer that was not pending")
 	return int64(w[nackTime]), w[nackCount]
 }
@@ -266,20 +266,20 @@ func (f *Frozen) FindPending(h *offheap.Heap, g int, id ID) (ms int64, count uin
 func (f *Frozen) Close(h *offheap.Heap, n int) (done bool) {
 	s := Open(h, f.ref)
 	nothing := func([]uint64) {}
-	n = f.nodes.drop(s, n, func(words []uint64) {
+	n = f.nodes.drop(s.arena(), n, func(words []uint64) {
 		if words[0] != 0 {
-			s.free(offheap.Ref(words[0]))
+			s.arena().free(offheap.Ref(words[0]))
 		}
 	})
 	for len(f.Groups) > 0 && n > 0 {
 		g := &f.Groups[len(f.Groups)-1]
-		n = g.pending.drop(s, n, nothing)
+		n = g.pending.drop(s.arena(), n, nothing)
 		for i := range g.Consumers {
-			n = g.Consumers[i].pending.drop(s, n, nothing)
+			n = g.Consumers[i].pending.drop(s.arena(), n, nothing)
 		}
 		if g.ours != 0 && n > 0 {
 			if n = s.group(g.ours).freeSome(n); n > 0 {
-				s.free(g.ours)
+				s.arena().free(g.ours)
 			}
 		}
 		if n > 0 {

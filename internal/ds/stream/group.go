@@ -50,9 +50,7 @@ type Consumer struct {
 func (s Stream) Groups() int { return int(s.r.groups.n) }
 
 // Group is the i-th group by name.
-func (s Stream) Group(i int) Group { return s.groupAt(i) }
-
-func (s Stream) groupAt(i int) Group { return s.group(s.r.groups.refs(s)[i]) }
+func (s Stream) Group(i int) Group { return s.group(s.r.groups.refs(s.arena())[i]) }
 
 func (s Stream) group(r offheap.Ref) Group { return Group{s, (*group)(s.h.Ptr(r)), r} }
 
@@ -60,37 +58,37 @@ func (s Stream) consumer(r offheap.Ref) Consumer { return Consumer{s, (*consumer
 
 // FindGroup looks a group up by name.
 func (s Stream) FindGroup(name []byte) (g Group, ok bool) {
-	i, ok := s.r.groups.find(s, name)
+	i, ok := s.r.groups.find(s.arena(), name)
 	if !ok {
 		return g, false
 	}
-	return s.groupAt(i), true
+	return s.Group(i), true
 }
 
 // AddGroup creates a group that has read up to last. read is the number of entries
 // read, or Unknown. If the group exists, ok is false and nothing changes.
 func (s Stream) AddGroup(name []byte, last ID, read int64) (g Group, ok bool) {
-	i, there := s.r.groups.find(s, name)
+	i, there := s.r.groups.find(s.arena(), name)
 	if there {
 		return g, false
 	}
-	r := s.newNamed(int(unsafe.Sizeof(group{})), name)
+	r := s.arena().newNamed(int(unsafe.Sizeof(group{})), name)
 	g = s.group(r)
 	*g.p = group{label: g.p.label, last: last, read: read}
-	s.r.groups.insert(s, i, r)
+	s.r.groups.insert(s.arena(), i, r)
 	return g, true
 }
 
 // RemoveGroup removes a group with all its consumers and reports whether it was
 // there.
 func (s Stream) RemoveGroup(name []byte) bool {
-	i, ok := s.r.groups.find(s, name)
+	i, ok := s.r.groups.find(s.arena(), name)
 	switch {
 	case !ok:
-	case s.groupAt(i).take():
-		s.r.groups.remove(s, i)
+	case s.Group(i).take():
+		s.r.groups.remove(s.arena(), i)
 	default:
-		s.groupAt(i).freeSome(1 << 62)
+		s.Group(i).freeSome(1 << 62)
 		s.dropGroup(i)
 	}
 	return ok
@@ -98,9 +96,9 @@ func (s Stream) RemoveGroup(name []byte) bool {
 
 // dropGroup removes a group that freeSome has emptied.
 func (s Stream) dropGroup(i int) {
-	r := s.r.groups.refs(s)[i]
-	s.r.groups.remove(s, i)
-	s.free(r)
+	r := s.r.groups.refs(s.arena())[i]
+	s.r.groups.remove(s.arena(), i)
+	s.arena().free(r)
 }
 
 // freeSome gives back up to about n blocks of g and returns how many it could
@@ -111,7 +109,7 @@ func (g Group) freeSome(n int) int {
 		if n <= 0 {
 			return 0
 		}
-		g.p.pending.dropLeaf(g.s, nothing)
+		g.p.pending.dropLeaf(g.s.arena(), nothing)
 	}
 	for i := int(g.p.consumers.n) - 1; i >= 0; i-- {
 		c := g.Consumer(i)
@@ -119,13 +117,13 @@ func (g Group) freeSome(n int) int {
 			if n <= 0 {
 				return 0
 			}
-			c.p.pending.dropLeaf(g.s, nothing)
+			c.p.pending.dropLeaf(g.s.arena(), nothing)
 		}
 		if n--; n <= 0 {
 			return 0
 		}
-		g.p.consumers.remove(g.s, i)
-		g.s.free(c.ref)
+		g.p.consumers.remove(g.s.arena(), i)
+		g.s.arena().free(c.ref)
 	}
 	return max(n-1, 0)
 }
@@ -140,14 +138,14 @@ func (g Group) copyTo(c Stream) {
 		n.p.active = from.p.active
 		moved[from.ref] = n
 	}
-	for p := g.p.pending.seek(g.s, ID{}); p.ok(); p.next() {
+	for p := g.p.pending.seek(g.s.arena(), ID{}); p.ok(); p.next() {
 		w := p.words()
 		to.AddPending(p.id(), moved[offheap.Ref(w[nackConsumer])], int64(w[nackTime]), w[nackCount])
 	}
 }
 
 // Name is a view of g's name.
-func (g Group) Name() []byte { return g.s.nameOf(g.ref) }
+func (g Group) Name() []byte { return g.s.arena().nameOf(g.ref) }
 
 // LastID is the ID of the last entry that was given out.
 func (g Group) LastID() ID { return g.p.last }
@@ -165,11 +163,11 @@ func (g Group) SetEntriesRead(n int64) { g.p.read = n }
 func (g Group) Consumers() int { return int(g.p.consumers.n) }
 
 // Consumer is the i-th consumer by name.
-func (g Group) Consumer(i int) Consumer { return g.s.consumer(g.p.consumers.refs(g.s)[i]) }
+func (g Group) Consumer(i int) Consumer { return g.s.consumer(g.p.consumers.refs(g.s.arena())[i]) }
 
 // FindConsumer looks a consumer up by name.
 func (g Group) FindConsumer(name []byte) (c Consumer, ok bool) {
-	i, ok := g.p.consumers.find(g.s, name)
+	i, ok := g.p.consumers.find(g.s.arena(), name)
 	if !ok {
 		return c, false
 	}
@@ -179,21 +177,21 @@ func (g Group) FindConsumer(name []byte) (c Consumer, ok bool) {
 // AddConsumer creates a consumer that was seen at now, in Unix milliseconds, and has
 // never been active. If it exists, AddConsumer returns it with ok false.
 func (g Group) AddConsumer(name []byte, now int64) (c Consumer, ok bool) {
-	i, there := g.p.consumers.find(g.s, name)
+	i, there := g.p.consumers.find(g.s.arena(), name)
 	if there {
 		return g.Consumer(i), false
 	}
-	r := g.s.newNamed(int(unsafe.Sizeof(consumer{})), name)
+	r := g.s.arena().newNamed(int(unsafe.Sizeof(consumer{})), name)
 	c = g.s.consumer(r)
 	*c.p = consumer{label: c.p.label, seen: now, active: Never}
-	g.p.consumers.insert(g.s, i, r)
+	g.p.consumers.insert(g.s.arena(), i, r)
 	return c, true
 }
 
 // RemoveConsumer removes a consumer and with it its pending entries, whose number
 // it returns.
 func (g Group) RemoveConsumer(name []byte) (pending uint64, ok bool) {
-	i, ok := g.p.consumers.find(g.s, name)
+	i, ok := g.p.consumers.find(g.s.arena(), name)
 	if !ok {
 		return 0, false
 	}
@@ -202,7 +200,7 @@ func (g Group) RemoveConsumer(name []byte) (pending uint64, ok bool) {
 	for c.p.pending.count > 0 {
 		var ids [treeBlock / idSize]ID
 		n := 0
-		for p := c.p.pending.seek(g.s, ID{}); p.ok() && n < len(ids); p.next() {
+		for p := c.p.pending.seek(g.s.arena(), ID{}); p.ok() && n < len(ids); p.next() {
 			ids[n] = p.id()
 			n++
 		}
@@ -211,8 +209,8 @@ func (g Group) RemoveConsumer(name []byte) (pending uint64, ok bool) {
 		}
 	}
 	g.forget(c)
-	g.p.consumers.remove(g.s, i)
-	g.s.free(c.ref)
+	g.p.consumers.remove(g.s.arena(), i)
+	g.s.arena().free(c.ref)
 	return pending, true
 }
 
@@ -220,7 +218,7 @@ func (g Group) RemoveConsumer(name []byte) (pending uint64, ok bool) {
 const Never = -1
 
 // Name is a view of c's name.
-func (c Consumer) Name() []byte { return c.s.nameOf(c.ref) }
+func (c Consumer) Name() []byte { return c.s.arena().nameOf(c.ref) }
 
 // Same reports whether c and o are the same consumer.
 func (c Consumer) Same(o Consumer) bool { return c.ref == o.ref }
@@ -269,7 +267,7 @@ func (n Nack) set(ms int64, count uint64) { n.w[nackTime], n.w[nackCount] = uint
 
 // FindPending looks up the entry with this ID.
 func (g Group) FindPending(id ID) (n Nack, ok bool) {
-	w, ok := g.p.pending.find(g.s, id)
+	w, ok := g.p.pending.find(g.s.arena(), id)
 	return Nack{g, id, w}, ok
 }
 
@@ -277,10 +275,10 @@ func (g Group) FindPending(id ID) (n Nack, ok bool) {
 func (g Group) AddPending(id ID, c Consumer, ms int64, count uint64) Nack {
 	g.shieldNack(id, nil)
 	g.shieldOf(c, id, false)
-	n := Nack{g, id, g.p.pending.insert(g.s, nackWords, id)}
+	n := Nack{g, id, g.p.pending.insert(g.s.arena(), nackWords, id)}
 	n.w[nackConsumer] = uint64(c.ref)
 	n.set(ms, count)
-	c.p.pending.insert(g.s, 0, id)
+	c.p.pending.insert(g.s.arena(), 0, id)
 	return n
 }
 
@@ -293,8 +291,8 @@ func (g Group) Give(id ID, n Nack, c Consumer) {
 	// The group's entry needs no shield: whose it was the consumers' trees tell.
 	g.shieldOf(from, id, true)
 	g.shieldOf(c, id, false)
-	from.p.pending.remove(g.s, id)
-	c.p.pending.insert(g.s, 0, id)
+	from.p.pending.remove(g.s.arena(), id)
+	c.p.pending.insert(g.s.arena(), 0, id)
 	n.w[nackConsumer] = uint64(c.ref)
 }
 
@@ -308,9 +306,9 @@ func (g Group) Ack(id ID) bool {
 	c := n.Consumer()
 	g.shieldNack(id, n.w)
 	g.shieldOf(c, id, true)
-	there := c.p.pending.remove(g.s, id)
+	there := c.p.pending.remove(g.s.arena(), id)
 	invariant.Assert(there, "a pending entry that its consumer doesn't have")
-	g.p.pending.remove(g.s, id)
+	g.p.pending.remove(g.s.arena(), id)
 	return true
 }
 
@@ -325,17 +323,17 @@ type PendingIter struct {
 
 // PendingFrom goes through those of all consumers, from id on.
 func (g Group) PendingFrom(id ID) PendingIter {
-	return PendingIter{c: g.p.pending.seek(g.s, id), g: g, all: true}
+	return PendingIter{c: g.p.pending.seek(g.s.arena(), id), g: g, all: true}
 }
 
 // PendingOf goes through those of c, from id on.
 func (g Group) PendingOf(c Consumer, id ID) PendingIter {
-	return PendingIter{c: c.p.pending.seek(g.s, id), g: g}
+	return PendingIter{c: c.p.pending.seek(g.s.arena(), id), g: g}
 }
 
 // PendingUpTo goes, by Prev, through those of all consumers, from id down.
 func (g Group) PendingUpTo(id ID) PendingIter {
-	return PendingIter{c: g.p.pending.seekBack(g.s, id), g: g, all: true}
+	return PendingIter{c: g.p.pending.seekBack(g.s.arena(), id), g: g, all: true}
 }
 
 // Ok reports whether the iterator is at an entry.

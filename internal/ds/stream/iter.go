@@ -24,9 +24,9 @@ func (s Stream) Range(lo, hi ID, back bool) Iter {
 		return it
 	}
 	if back {
-		it.node = s.r.nodes.seekBack(s, hi)
-	} else if it.node = s.r.nodes.seekBack(s, lo); !it.node.ok() {
-		it.node = s.r.nodes.seek(s, lo)
+		it.node = s.r.nodes.seekBack(s.arena(), hi)
+	} else if it.node = s.r.nodes.seekBack(s.arena(), lo); !it.node.ok() {
+		it.node = s.r.nodes.seek(s.arena(), lo)
 	}
 	return it
 }
@@ -35,7 +35,7 @@ func (s Stream) Range(lo, hi ID, back bool) Iter {
 func (it *Iter) Next() bool {
 	for it.open || it.node.ok() {
 		if !it.open {
-			it.scan = openScan(it.s.list(offheap.Ref(it.node.words()[0])), it.node.id())
+			it.scan = openScan(it.s.arena().list(offheap.Ref(it.node.words()[0])), it.node.id())
 			it.open = true
 			if it.back {
 				it.scan.pos = listpack.End
@@ -143,8 +143,8 @@ func (s Stream) LastValidID() ID {
 // EachNode calls f for the blocks of entries in order, with the ID of the first
 // entry and the listpack as an RDB file holds it, both views.
 func (s Stream) EachNode(f func(key ID, lp []byte)) {
-	for c := s.r.nodes.seek(s, ID{}); c.ok(); c.next() {
-		f(c.id(), s.list(offheap.Ref(c.words()[0])))
+	for c := s.r.nodes.seek(s.arena(), ID{}); c.ok(); c.next() {
+		f(c.id(), s.arena().list(offheap.Ref(c.words()[0])))
 	}
 }
 
@@ -163,7 +163,7 @@ func (s Stream) RadixNodes() uint64 {
 	total := n // one leaf for each key
 	before := -1
 	seen := uint64(0)
-	for c := s.r.nodes.seek(s, ID{}); c.ok(); seen++ {
+	for c := s.r.nodes.seek(s.arena(), ID{}); c.ok(); seen++ {
 		if seen == nodesCounted {
 			return n + (total-n)*n/seen
 		}
@@ -213,11 +213,11 @@ func (f *forks) add(depth int) (nodes uint64) {
 // Top returns the ID of the last stored entry, live or deleted. New entries must have a
 // higher ID.
 func (s Stream) Top() ID {
-	last := s.r.nodes.seekBack(s, MaxID)
+	last := s.r.nodes.seekBack(s.arena(), MaxID)
 	if !last.ok() {
 		return ID{}
 	}
-	c := openScan(s.list(offheap.Ref(last.words()[0])), last.id())
+	c := openScan(s.arena().list(offheap.Ref(last.words()[0])), last.id())
 	return c.lastID()
 }
 

@@ -21,7 +21,7 @@ func (s Stream) AddNode(key ID, lp []byte) error {
 	if err != nil {
 		return err
 	}
-	s.addBlock(key, lp)
+	s.blocks().addBlock(key, lp)
 	s.r.length += uint64(entries)
 	s.r.last = last
 	return nil
@@ -123,7 +123,7 @@ func (g Group) AddLoose(id ID, ms int64, count uint64) (ok bool) {
 	if _, there := g.FindPending(id); there {
 		return false
 	}
-	n := Nack{g, id, g.p.pending.insert(g.s, nackWords, id)}
+	n := Nack{g, id, g.p.pending.insert(g.s.arena(), nackWords, id)}
 	n.w[nackConsumer] = 0
 	n.set(ms, count)
 	return true
@@ -137,7 +137,7 @@ func (g Group) Take(id ID, c Consumer) (ok bool) {
 		return false
 	}
 	n.w[nackConsumer] = uint64(c.ref)
-	c.p.pending.insert(g.s, 0, id)
+	c.p.pending.insert(g.s.arena(), 0, id)
 	return true
 }
 

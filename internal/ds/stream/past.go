@@ -20,50 +20,50 @@ type past struct {
 
 // begin makes p the past of t from now on. In builds with invariants sum is a
 // checksum of an entry.
-func (p *past) begin(s Stream, t *tree, sum func(id ID, words []uint64) uint64) {
+func (p *past) begin(a arena, t *tree, sum func(id ID, words []uint64) uint64) {
 	*p = past{live: t, left: t.count}
-	if last := t.seekBack(s, MaxID); last.ok() {
+	if last := t.seekBack(a, MaxID); last.ok() {
 		p.end = last.id()
 	}
 	if invariant.Enabled {
-		for c := t.seek(s, ID{}); c.ok(); c.next() {
+		for c := t.seek(a, ID{}); c.ok(); c.next() {
 			p.sums = append(p.sums, sum(c.id(), c.words()))
 		}
 	}
 }
 
 // needs reports whether what was at id is to be noted before it changes.
-func (p *past) needs(s Stream, id ID) bool {
+func (p *past) needs(a arena, id ID) bool {
 	if p.left == 0 || id.Less(p.at) || p.end.Less(id) {
 		return false
 	}
-	_, noted := p.kept.find(s, id)
+	_, noted := p.kept.find(a, id)
 	return !noted
 }
 
 // note notes that an entry with these words, the first of which is not 0, was at
 // id, or nothing if there are none. It is needed.
-func (p *past) note(s Stream, width int, id ID, words ...uint64) {
-	w := p.kept.insert(s, width, id)
+func (p *past) note(a arena, width int, id ID, words ...uint64) {
+	w := p.kept.insert(a, width, id)
 	clear(w)
 	copy(w, words)
 }
 
 // find is the entry that was at id.
-func (p *past) find(s Stream, id ID) (words []uint64, ok bool) {
-	if words, ok = p.kept.find(s, id); ok {
+func (p *past) find(a arena, id ID) (words []uint64, ok bool) {
+	if words, ok = p.kept.find(a, id); ok {
 		return words, words[0] != 0
 	}
-	return p.live.find(s, id)
+	return p.live.find(a, id)
 }
 
 // next gives out the next entry. noted is set if it has been noted; its first word
 // may then be set to 0. ok is false if there is none left.
-func (p *past) next(s Stream) (id ID, words []uint64, noted, ok bool) {
+func (p *past) next(a arena) (id ID, words []uint64, noted, ok bool) {
 	for p.left > 0 {
-		kept, live := p.kept.seek(s, p.at), cursor{}
+		kept, live := p.kept.seek(a, p.at), cursor{}
 		if p.live != nil {
-			live = p.live.seek(s, p.at)
+			live = p.live.seek(a, p.at)
 		}
 		switch {
 		case kept.ok() && (!live.ok() || !live.id().Less(kept.id())):
@@ -92,10 +92,10 @@ func (p *past) check(sum uint64) {
 // drop forgets about n of the entries that were noted, having called free with the
 // words of each, and returns what is left of n; above 0 if all are forgotten. Nothing
 // is given out any more.
-func (p *past) drop(s Stream, n int, free func(words []uint64)) (rest int) {
+func (p *past) drop(a arena, n int, free func(words []uint64)) (rest int) {
 	p.left = 0
 	for ; p.kept.count > 0 && n > 0; n-- {
-		p.kept.dropLeaf(s, func(words []uint64) {
+		p.kept.dropLeaf(a, func(words []uint64) {
 			free(words)
 			n--
 		})

@@ -6,12 +6,12 @@ import (
 
 // Delete removes the entry with this ID and reports whether it was there.
 func (s Stream) Delete(id ID) bool {
-	node := s.r.nodes.seekBack(s, id)
+	node := s.r.nodes.seekBack(s.arena(), id)
 	if !node.ok() {
 		return false
 	}
 	slot := &node.words()[0]
-	lp := s.block(offheap.Ref(*slot))
+	lp := s.arena().block(offheap.Ref(*slot))
 	c := openScan(lp, node.id())
 	for c.next() && c.id.Less(id) {
 		c.skip()
@@ -20,11 +20,11 @@ func (s Stream) Delete(id ID) bool {
 		return false
 	}
 	if n, _ := counts(lp); n == 1 {
-		s.removeNode(node.id())
+		s.blocks().removeNode(node.id())
 	} else {
-		s.shieldNode(node.id(), offheap.Ref(*slot))
+		s.blocks().shieldNode(node.id(), offheap.Ref(*slot))
 		c.markDeleted()
-		s.put(slot, addCounts(lp, -1, 1))
+		s.blocks().put(slot, addCounts(lp, -1, 1))
 	}
 	s.r.length--
 	if s.r.deleted.Less(id) {
@@ -38,19 +38,6 @@ func (s Stream) Delete(id ID) bool {
 
 // markDeleted marks the current entry.
 func (c *scan) markDeleted() { setInt(c.lp, c.at, c.flags|entryDeleted) }
-
-// removeNode removes a block with all its entries.
-func (s Stream) removeNode(key ID) {
-	words, _ := s.r.nodes.find(s, key)
-	r := offheap.Ref(words[0])
-	if r == s.r.tail {
-		s.r.tail = 0
-	}
-	if !s.takeNode(key, r) {
-		s.free(r)
-	}
-	s.r.nodes.remove(s, key)
-}
 
 // findFirst finds out which entry is the first.
 func (s Stream) findFirst() {
@@ -74,24 +61,24 @@ type Trim struct {
 
 // Trim removes entries as t says, block by block, and returns how many.
 func (s Stream) Trim(t Trim) (removed int64) {
-	for node := s.r.nodes.seek(s, ID{}); node.ok(); node = s.r.nodes.seek(s, ID{}) {
+	for node := s.r.nodes.seek(s.arena(), ID{}); node.ok(); node = s.r.nodes.seek(s.arena(), ID{}) {
 		if !t.ByID && s.r.length <= t.MaxLen {
 			break
 		}
 		key := node.id()
-		lp := s.list(offheap.Ref(node.words()[0]))
+		lp := s.arena().list(offheap.Ref(node.words()[0]))
 		entries, _ := counts(lp)
 		if t.Limit > 0 && removed+entries > t.Limit {
 			break
 		}
 		if t.allows(s, lp, key, entries) {
-			s.removeNode(key)
+			s.blocks().removeNode(key)
 			s.r.length -= uint64(entries)
 			removed += entries
 			continue
 		}
 		if !t.Whole {
-			removed += s.trimNode(t, &node.words()[0], key)
+			removed += s.blocks().trimNode(t, &node.words()[0], key)
 		}
 		break
 	}
@@ -111,19 +98,19 @@ func (t *Trim) allows(s Stream, lp []byte, key ID, entries int64) bool {
 }
 
 // trimNode marks entries of one block as deleted as far as t says.
-func (s Stream) trimNode(t Trim, slot *uint64, key ID) (removed int64) {
-	s.shieldNode(key, offheap.Ref(*slot))
-	lp := s.block(offheap.Ref(*slot))
+func (bs blocks) trimNode(t Trim, slot *uint64, key ID) (removed int64) {
+	bs.shieldNode(key, offheap.Ref(*slot))
+	lp := bs.mem.block(offheap.Ref(*slot))
 	for c := openScan(lp, key); c.next(); c.skip() {
-		if !t.ByID && s.r.length <= t.MaxLen || t.ByID && !c.id.Less(t.MinID) {
+		if !t.ByID && bs.r.length <= t.MaxLen || t.ByID && !c.id.Less(t.MinID) {
 			break
 		}
 		if !c.isDeleted() {
 			c.markDeleted()
 			removed++
-			s.r.length--
+			bs.r.length--
 		}
 	}
-	s.put(slot, addCounts(lp, -removed, removed))
+	bs.put(slot, addCounts(lp, -removed, removed))
 	return removed
 }

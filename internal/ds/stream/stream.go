@@ -3,7 +3,6 @@ package stream
 import (
 	"unsafe"
 
-	"sigrun/internal/ds/listpack"
 	"sigrun/internal/offheap"
 )
 
@@ -43,15 +42,9 @@ func Open(h *offheap.Heap, ref offheap.Ref) Stream {
 	return Stream{h, (*root)(h.Ptr(ref))}
 }
 
-func (s Stream) alloc(n int) offheap.Ref {
-	s.r.bytes += uint64(offheap.RoundUp(n))
-	return s.h.Alloc(n, offheap.Values)
-}
+func (s Stream) arena() arena { return arena{s.h, &s.r.bytes} }
 
-func (s Stream) free(r offheap.Ref) {
-	s.r.bytes -= uint64(s.h.Size(r))
-	s.h.Free(r, offheap.Values)
-}
+func (s Stream) blocks() blocks { return blocks{s.arena(), s.r} }
 
 // Len is the number of entries.
 func (s Stream) Len() uint64 { return s.r.length }
@@ -84,47 +77,6 @@ func (s Stream) SetAdded(n uint64) { s.r.added = n }
 // SetMaxDeletedID sets what MaxDeletedID answers.
 func (s Stream) SetMaxDeletedID(id ID) { s.r.deleted = id }
 
-// block is a view of a whole block, to read the listpack in it or to change it.
-func (s Stream) block(r offheap.Ref) []byte { return s.h.Space().Bytes(r, s.h.Size(r)) }
-
-// list is a view of the listpack in a block, to be read.
-func (s Stream) list(r offheap.Ref) []byte {
-	n := listpack.Bytes(s.h.Space().Bytes(r, listpack.HeaderSize))
-	return s.h.Space().Bytes(r, n)
-}
-
-// put makes lp, which was a view of the block at slot before it was changed,
-// the contents of a block there again.
-func (s Stream) put(slot *uint64, lp []byte) {
-	r := offheap.Ref(*slot)
-	old := s.h.Space().Bytes(r, 1)
-	if &lp[0] == &old[0] {
-		return
-	}
-	n := s.alloc(len(lp))
-	copy(s.h.Space().Bytes(n, len(lp)), lp)
-	s.free(r)
-	s.moved(slot, n)
-}
-
-// resize moves the listpack at slot into a block of size bytes.
-func (s Stream) resize(slot *uint64, size int) []byte {
-	old := offheap.Ref(*slot)
-	n := s.alloc(size)
-	copy(s.h.Space().Bytes(n, size), s.list(old))
-	s.free(old)
-	s.moved(slot, n)
-	return s.block(n)
-}
-
-// moved notes that the block at slot is now n.
-func (s Stream) moved(slot *uint64, n offheap.Ref) {
-	if s.r.tail == offheap.Ref(*slot) {
-		s.r.tail = n
-	}
-	*slot = uint64(n)
-}
-
 // FreeSome frees about n blocks of the stream with root ref, which must not be used any
 // more except for that, and reports whether nothing is left.
 func FreeSome(h *offheap.Heap, ref offheap.Ref, n int) (done bool) {
@@ -133,13 +85,13 @@ func FreeSome(h *offheap.Heap, ref offheap.Ref, n int) (done bool) {
 		if n <= 0 {
 			return false
 		}
-		s.r.nodes.dropLeaf(s, func(words []uint64) {
-			s.free(offheap.Ref(words[0]))
+		s.r.nodes.dropLeaf(s.arena(), func(words []uint64) {
+			s.arena().free(offheap.Ref(words[0]))
 			n--
 		})
 	}
 	for s.r.groups.n > 0 {
-		g := s.groupAt(int(s.r.groups.n) - 1)
+		g := s.Group(int(s.r.groups.n) - 1)
 		if n = g.freeSome(n); n <= 0 {
 			return false
 		}
@@ -155,18 +107,11 @@ func (s Stream) Copy(h *offheap.Heap) offheap.Ref {
 	bytes := c.r.bytes
 	*c.r = *s.r
 	c.r.nodes, c.r.groups, c.r.bytes, c.r.tail, c.r.frozen = tree{}, names{}, bytes, 0, false
-	for p := s.r.nodes.seek(s, ID{}); p.ok(); p.next() {
-		c.addBlock(p.id(), s.list(offheap.Ref(p.words()[0])))
+	for p := s.r.nodes.seek(s.arena(), ID{}); p.ok(); p.next() {
+		c.blocks().addBlock(p.id(), s.arena().list(offheap.Ref(p.words()[0])))
 	}
 	for i := range s.Groups() {
 		s.Group(i).copyTo(c)
 	}
 	return ref
-}
-
-// addBlock adds a copy of the listpack lp behind all other blocks.
-func (s Stream) addBlock(key ID, lp []byte) {
-	r := s.alloc(len(lp))
-	copy(s.h.Space().Bytes(r, len(lp)), lp)
-	s.r.nodes.insert(s, 1, key)[0] = uint64(r)
 }

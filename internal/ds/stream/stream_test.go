@@ -40,7 +40,7 @@ func testTree(t *testing.T, width int, how string) {
 			continue
 		}
 		there[id] = true
-		for j, w := 0, tr.insert(s, width, id); j < len(w); j++ {
+		for j, w := 0, tr.insert(s.arena(), width, id); j < len(w); j++ {
 			w[j] = id.Ms*7 + uint64(j)
 		}
 	}
@@ -50,13 +50,13 @@ func testTree(t *testing.T, width int, how string) {
 			t.Fatal(err)
 		}
 		n := 0
-		for p := tr.seek(s, ID{}); p.ok(); p.next() {
+		for p := tr.seek(s.arena(), ID{}); p.ok(); p.next() {
 			if !there[p.id()] || width > 0 && p.words()[width-1] != p.id().Ms*7+uint64(width-1) {
 				t.Fatalf("%v is wrong", p.id())
 			}
 			n++
 		}
-		for p := tr.seekBack(s, MaxID); p.ok(); p.prev() {
+		for p := tr.seekBack(s.arena(), MaxID); p.ok(); p.prev() {
 			n--
 		}
 		if n != 0 || tr.count != uint64(len(there)) {
@@ -72,7 +72,7 @@ func testTree(t *testing.T, width int, how string) {
 		if len(there) == left {
 			break
 		}
-		if !tr.remove(s, id) || tr.remove(s, id) {
+		if !tr.remove(s.arena(), id) || tr.remove(s.arena(), id) {
 			t.Fatalf("%v not removed once", id)
 		}
 		delete(there, id)
@@ -82,7 +82,7 @@ func testTree(t *testing.T, width int, how string) {
 		t.Errorf("%d bytes for %d entries that are left", s.r.bytes, left)
 	}
 	for tr.count > 0 {
-		tr.dropLeaf(s, func([]uint64) {})
+		tr.dropLeaf(s.arena(), func([]uint64) {})
 	}
 	Free(h, ref)
 	if n := h.Used(); n != 0 {

@@ -45,11 +45,11 @@ type treeNode struct {
 	_              uint16
 }
 
-func (s Stream) node(r offheap.Ref) *treeNode { return (*treeNode)(s.h.Ptr(r)) }
+func (a arena) node(r offheap.Ref) *treeNode { return (*treeNode)(a.h.Ptr(r)) }
 
-func (s Stream) newNode(width, room int) (*treeNode, offheap.Ref) {
-	r := s.alloc(treeHead + room*(idSize+width*wordSize))
-	n := s.node(r)
+func (a arena) newNode(width, room int) (*treeNode, offheap.Ref) {
+	r := a.alloc(treeHead + room*(idSize+width*wordSize))
+	n := a.node(r)
 	*n = treeNode{room: uint16(room), width: uint16(width)}
 	return n, r
 }
@@ -136,10 +136,10 @@ type path [maxHeight]struct {
 
 // descend fills p with the way to the first entry not below id, which may be
 // behind the last one of its leaf, and returns the leaf and its depth.
-func (t *tree) descend(s Stream, id ID, p *path) (leaf *treeNode, d int) {
+func (t *tree) descend(a arena, id ID, p *path) (leaf *treeNode, d int) {
 	r := t.top
 	for ; ; d++ {
-		n := s.node(r)
+		n := a.node(r)
 		p[d].ref = r
 		if d == int(t.height)-1 {
 			p[d].at = n.from(id)
@@ -151,16 +151,16 @@ func (t *tree) descend(s Stream, id ID, p *path) (leaf *treeNode, d int) {
 }
 
 // find is the words of id, nil if it is not there.
-func (t *tree) find(s Stream, id ID) (words []uint64, ok bool) {
+func (t *tree) find(a arena, id ID) (words []uint64, ok bool) {
 	if t.height == 0 {
 		return nil, false
 	}
 	r := t.top
 	for d := t.height; d > 1; d-- {
-		n := s.node(r)
+		n := a.node(r)
 		r = n.child(n.toward(id))
 	}
-	n := s.node(r)
+	n := a.node(r)
 	i := n.from(id)
 	if i == n.len() || n.ids()[i] != id {
 		return nil, false
@@ -170,59 +170,59 @@ func (t *tree) find(s Stream, id ID) (words []uint64, ok bool) {
 
 // insert adds id, which must not be there, and returns its words for the caller
 // to fill. There are width of them, in this tree always.
-func (t *tree) insert(s Stream, width int, id ID) []uint64 {
+func (t *tree) insert(a arena, width int, id ID) []uint64 {
 	if t.height == 0 {
-		_, t.top = s.newNode(width, 1)
+		_, t.top = a.newNode(width, 1)
 		t.height = 1
 	}
 	var p path
-	leaf, d := t.descend(s, id, &p)
+	leaf, d := t.descend(a, id, &p)
 	if d == 0 && leaf.n == leaf.room && leaf.len() < fanout(width) {
-		t.widen(s, leaf)
+		t.widen(a, leaf)
 		p[0].ref = t.top
 	}
 	for i := range d { // IDs of inner nodes stay below those of their children
-		if ids := s.node(p[i].ref).ids(); id.Less(ids[0]) {
+		if ids := a.node(p[i].ref).ids(); id.Less(ids[0]) {
 			ids[0] = id
 		}
 	}
 	t.count++
-	return t.place(s, &p, d, p[d].at, id)
+	return t.place(a, &p, d, p[d].at, id)
 }
 
 // widen gives the only leaf more room.
-func (t *tree) widen(s Stream, leaf *treeNode) {
-	n, r := s.newNode(int(leaf.width), min(2*leaf.len(), fanout(int(leaf.width))))
+func (t *tree) widen(a arena, leaf *treeNode) {
+	n, r := a.newNode(int(leaf.width), min(2*leaf.len(), fanout(int(leaf.width))))
 	n.take(leaf, 0)
-	s.free(t.top)
+	a.free(t.top)
 	t.top = r
 }
 
 // place makes a place for id in front of entry i of the node at depth d of p,
 // which it splits if it is full.
-func (t *tree) place(s Stream, p *path, d, i int, id ID) []uint64 {
-	n := s.node(p[d].ref)
+func (t *tree) place(a arena, p *path, d, i int, id ID) []uint64 {
+	n := a.node(p[d].ref)
 	if n.n < n.room {
 		return n.open(i, id)
 	}
 	cut := n.len() / 2
-	if i == n.len() && t.atEdge(s, p, d) {
+	if i == n.len() && t.atEdge(a, p, d) {
 		cut = i
 	}
-	right, r := s.newNode(int(n.width), fanout(int(n.width)))
+	right, r := a.newNode(int(n.width), fanout(int(n.width)))
 	right.take(n, cut)
 	first := id
 	if right.n > 0 {
 		first = right.ids()[0]
 	}
 	if d > 0 {
-		t.place(s, p, d-1, p[d-1].at+1, first)[0] = uint64(r)
+		t.place(a, p, d-1, p[d-1].at+1, first)[0] = uint64(r)
 	} else {
 		low := n.ids()[0]
 		if id.Less(low) {
 			low = id
 		}
-		t.raise(s, low, first, r)
+		t.raise(a, low, first, r)
 	}
 	if i > cut || right.n == 0 {
 		return right.open(i-cut, id)
@@ -231,9 +231,9 @@ func (t *tree) place(s Stream, p *path, d, i int, id ID) []uint64 {
 }
 
 // atEdge reports whether the node at depth d of p is the last one there.
-func (t *tree) atEdge(s Stream, p *path, d int) bool {
+func (t *tree) atEdge(a arena, p *path, d int) bool {
 	for i := range d {
-		if p[i].at != s.node(p[i].ref).len()-1 {
+		if p[i].at != a.node(p[i].ref).len()-1 {
 			return false
 		}
 	}
@@ -241,8 +241,8 @@ func (t *tree) atEdge(s Stream, p *path, d int) bool {
 }
 
 // raise puts a new top over the old one and its new neighbour.
-func (t *tree) raise(s Stream, left, right ID, neighbour offheap.Ref) {
-	top, r := s.newNode(1, fanout(1))
+func (t *tree) raise(a arena, left, right ID, neighbour offheap.Ref) {
+	top, r := a.newNode(1, fanout(1))
 	top.open(0, left)[0] = uint64(t.top)
 	top.open(1, right)[0] = uint64(neighbour)
 	t.top = r
@@ -251,79 +251,79 @@ func (t *tree) raise(s Stream, left, right ID, neighbour offheap.Ref) {
 }
 
 // remove takes id out and reports whether it was there.
-func (t *tree) remove(s Stream, id ID) bool {
+func (t *tree) remove(a arena, id ID) bool {
 	if t.height == 0 {
 		return false
 	}
 	var p path
-	leaf, d := t.descend(s, id, &p)
+	leaf, d := t.descend(a, id, &p)
 	i := p[d].at
 	if i == leaf.len() || leaf.ids()[i] != id {
 		return false
 	}
 	leaf.close(i)
 	t.count--
-	t.settle(s, &p, d)
+	t.settle(a, &p, d)
 	return true
 }
 
 // settle mends the tree after the node at depth d of p has lost an entry.
-func (t *tree) settle(s Stream, p *path, d int) {
-	n := s.node(p[d].ref)
+func (t *tree) settle(a arena, p *path, d int) {
+	n := a.node(p[d].ref)
 	switch {
 	case d == 0:
-		t.lower(s)
+		t.lower(a)
 		return
 	case n.n > n.room/4:
 		return
 	}
-	parent, at := s.node(p[d-1].ref), p[d-1].at
+	parent, at := a.node(p[d-1].ref), p[d-1].at
 	if n.n > 0 {
 		if at = max(at, 1); at == parent.len() {
 			return // no neighbour
 		}
-		left, right := s.node(parent.child(at-1)), s.node(parent.child(at))
+		left, right := a.node(parent.child(at-1)), a.node(parent.child(at))
 		if left.n+right.n > left.room/2 {
 			return
 		}
 		left.take(right, 0)
 	}
-	s.free(parent.child(at))
+	a.free(parent.child(at))
 	parent.close(at)
-	t.settle(s, p, d-1)
+	t.settle(a, p, d-1)
 }
 
 // lower takes away tops that have one child or nothing.
-func (t *tree) lower(s Stream) {
-	for t.height > 1 && s.node(t.top).n == 1 {
-		child := s.node(t.top).child(0)
-		s.free(t.top)
+func (t *tree) lower(a arena) {
+	for t.height > 1 && a.node(t.top).n == 1 {
+		child := a.node(t.top).child(0)
+		a.free(t.top)
 		t.top = child
 		t.height--
 	}
-	if t.height > 0 && s.node(t.top).n == 0 {
-		s.free(t.top)
+	if t.height > 0 && a.node(t.top).n == 0 {
+		a.free(t.top)
 		t.top, t.height = 0, 0
 	}
 }
 
 // dropLeaf removes all entries of the last leaf, having called f with the words
 // of each. The tree is not empty.
-func (t *tree) dropLeaf(s Stream, f func(words []uint64)) {
+func (t *tree) dropLeaf(a arena, f func(words []uint64)) {
 	var p path
-	leaf, d := t.descend(s, MaxID, &p)
+	leaf, d := t.descend(a, MaxID, &p)
 	for i := range leaf.len() {
 		f(leaf.words(i))
 	}
 	t.count -= uint64(leaf.n)
 	leaf.n = 0
-	t.settle(s, &p, d)
+	t.settle(a, &p, d)
 }
 
 // cursor is a place in a tree; it dies when the tree changes.
 type cursor struct {
 	t  *tree
-	s  Stream
+	a  arena
 	n  *treeNode // nil: at no entry
 	at int
 }
@@ -333,20 +333,20 @@ func (c *cursor) id() ID          { return c.n.ids()[c.at] }
 func (c *cursor) words() []uint64 { return c.n.words(c.at) }
 
 // seek is the first entry not below id.
-func (t *tree) seek(s Stream, id ID) cursor {
-	c := cursor{t: t, s: s}
+func (t *tree) seek(a arena, id ID) cursor {
+	c := cursor{t: t, a: a}
 	if t.height == 0 {
 		return c
 	}
 	var p path
-	leaf, d := t.descend(s, id, &p)
+	leaf, d := t.descend(a, id, &p)
 	if p[d].at < leaf.len() {
 		c.n, c.at = leaf, p[d].at
 		return c
 	}
 	for i := d - 1; i >= 0; i-- {
-		if n := s.node(p[i].ref); p[i].at+1 < n.len() {
-			c.n = t.down(s, n.child(p[i].at+1), i+1, func(*treeNode) int { return 0 })
+		if n := a.node(p[i].ref); p[i].at+1 < n.len() {
+			c.n = t.down(a, n.child(p[i].at+1), i+1, func(*treeNode) int { return 0 })
 			return c
 		}
 	}
@@ -354,13 +354,13 @@ func (t *tree) seek(s Stream, id ID) cursor {
 }
 
 // seekBack is the last entry not above id.
-func (t *tree) seekBack(s Stream, id ID) cursor {
-	c := cursor{t: t, s: s}
+func (t *tree) seekBack(a arena, id ID) cursor {
+	c := cursor{t: t, a: a}
 	if t.height == 0 {
 		return c
 	}
 	var p path
-	leaf, d := t.descend(s, id, &p)
+	leaf, d := t.descend(a, id, &p)
 	at := p[d].at
 	if at == leaf.len() || leaf.ids()[at] != id {
 		at--
@@ -371,8 +371,8 @@ func (t *tree) seekBack(s Stream, id ID) cursor {
 	}
 	last := func(n *treeNode) int { return n.len() - 1 }
 	for i := d - 1; i >= 0; i-- {
-		if n := s.node(p[i].ref); p[i].at > 0 {
-			c.n = t.down(s, n.child(p[i].at-1), i+1, last)
+		if n := a.node(p[i].ref); p[i].at > 0 {
+			c.n = t.down(a, n.child(p[i].at-1), i+1, last)
 			c.at = last(c.n)
 			return c
 		}
@@ -381,10 +381,10 @@ func (t *tree) seekBack(s Stream, id ID) cursor {
 }
 
 // down is the leaf that choose leads to from node r at depth d.
-func (t *tree) down(s Stream, r offheap.Ref, d int, choose func(*treeNode) int) *treeNode {
-	n := s.node(r)
+func (t *tree) down(a arena, r offheap.Ref, d int, choose func(*treeNode) int) *treeNode {
+	n := a.node(r)
 	for ; d < int(t.height)-1; d++ {
-		n = s.node(n.child(choose(n)))
+		n = a.node(n.child(choose(n)))
 	}
 	return n
 }
@@ -396,7 +396,7 @@ func (c *cursor) next() {
 			c.n = nil
 			return
 		}
-		*c = c.t.seek(c.s, last.Next())
+		*c = c.t.seek(c.a, last.Next())
 	}
 }
 
@@ -407,6 +407,6 @@ func (c *cursor) prev() {
 			c.n = nil
 			return
 		}
-		*c = c.t.seekBack(c.s, first.Prev())
+		*c = c.t.seekBack(c.a, first.Prev())
 	}
 }
