@@ -10,7 +10,7 @@ import (
 // Reserve makes room in an empty table for about n records, so that they can be
 // inserted without growth. The room is taken at once.
 func (d *Dict) Reserve(h *offheap.Heap, n int) {
-	if d.root != 0 || n <= slots {
+	if d.dir.root != 0 || n <= slots {
 		return
 	}
 	depth, each := uint(0), n
@@ -19,11 +19,11 @@ func (d *Dict) Reserve(h *offheap.Heap, n int) {
 	}
 	buckets := roundBuckets(bucketsFor(each))
 	dir := h.Alloc(entrySize<<depth, offheap.Tables)
-	next := Dict{root: uint64(dir) | uint64(depth)<<40}
+	next := directory{root: uint64(dir) | uint64(depth)<<40}
 	for i := range uint64(1) << depth {
 		*next.entryAt(h, i) = makeEntry(newSegment(h, buckets), depth, buckets, 0, never)
 	}
-	atomic.StoreUint64(&d.root, next.root)
+	atomic.StoreUint64(&d.dir.root, next.root)
 }
 
 // batch is how many keys are looked for together. In a table of up to nearBy

@@ -11,32 +11,24 @@ import (
 // replaces each record by what move returns for it, which must be the record or a copy. It
 // returns the position to go on from, as Scan does, and handles at least one bucket.
 func (d *Dict) Defrag(m *offheap.Mover, pos uint64, move func(offheap.Ref) offheap.Ref) (next uint64) {
-	if d.root == 0 {
+	if d.dir.root == 0 {
 		return 0
 	}
 	if pos == 0 {
-		dir := m.Move(offheap.Ref(d.root&refMask), offheap.Tables)
-		atomic.StoreUint64(&d.root, d.root&^refMask|uint64(dir))
+		dir := m.Move(offheap.Ref(d.dir.root&refMask), offheap.Tables)
+		atomic.StoreUint64(&d.dir.root, d.dir.root&^refMask|uint64(dir))
 	}
 	for {
-		i, e := d.canonical(m.Heap, d.index(pos))
+		i, e := d.dir.canonical(m.Heap, d.dir.index(pos))
 		b := int(bucketNumber(pos, e.depth(), uint64(e.buckets())))
 		if b == 0 {
-			d.moveSegment(m, i, e)
+			d.dir.moveSegment(m, i, e)
 		}
 		moveBucket(m, addBucket(m.Heap.Ptr(e.ref()), b), move)
 		m.Budget--
-		if pos = positionAfter(i<<1<<(63-d.depth()), e.depth(), b, e.buckets()); pos == 0 || m.Spent() {
+		if pos = positionAfter(i<<1<<(63-d.dir.depth()), e.depth(), b, e.buckets()); pos == 0 || m.Spent() {
 			return pos
 		}
-	}
-}
-
-// moveSegment offers the segment of e, which is canonical entry i.
-func (d *Dict) moveSegment(m *offheap.Mover, i uint64, e *entry) {
-	seg := e.seg&^refMask | uint64(m.Move(e.ref(), offheap.Tables))
-	for k := range uint64(1) << (d.depth() - e.depth()) {
-		d.entryAt(m.Heap, i+k).seg = seg
 	}
 }
 

@@ -68,7 +68,7 @@ const CursorBits = maxDepth + 16
 // Dict is an empty table when zero. It holds no Go pointer: its blocks belong
 // to the Heap that each method is given, always the same one.
 type Dict struct {
-	root    uint64 // ref of the directory | depth<<40
+	dir     directory
 	count   uint64
 	expires uint64 // records with an expiry
 	shift   uint8  // bits of a hash that chose the shard, shifted out
@@ -85,50 +85,6 @@ func (d *Dict) Len() int { return int(d.count) }
 
 // Expires is the number of records that have an expiry.
 func (d *Dict) Expires() int { return int(d.expires) }
-
-type entry struct {
-	seg  uint64 // ref | depth<<40 | buckets<<48
-	info uint64 // count | earliest expiry<<16
-}
-
-func (e *entry) ref() offheap.Ref { return offheap.Ref(e.seg & refMask) }
-func (e *entry) depth() uint      { return uint(e.seg>>40) & 0xff }
-func (e *entry) buckets() int     { return int(e.seg >> 48) }
-func (e *entry) count() int       { return int(e.info & 0xffff) }
-func (e *entry) earliest() int64  { return int64(e.info >> 16) }
-
-func (e *entry) setEarliest(ms int64) { e.info = e.info&0xffff | uint64(ms)<<16 }
-
-func makeEntry(seg offheap.Ref, depth uint, buckets, count int, earliest int64) entry {
-	return entry{
-		seg:  uint64(seg) | uint64(depth)<<40 | uint64(buckets)<<48,
-		info: uint64(count) | uint64(earliest)<<16,
-	}
-}
-
-func (d *Dict) depth() uint { return uint(d.root >> 40) }
-
-// entryAt is directory entry i.
-func (d *Dict) entryAt(h *offheap.Heap, i uint64) *entry {
-	return (*entry)(unsafe.Add(h.Ptr(offheap.Ref(d.root&refMask)), uintptr(i)*entrySize))
-}
-
-// index is the directory entry of a hash (already shifted).
-func (d *Dict) index(x uint64) uint64 {
-	return x >> 1 >> (63 - d.depth()) // a depth of 0 shifts everything out
-}
-
-// canonicalOf is the first of the entries of the segment of e, which is entry i.
-func (d *Dict) canonicalOf(i uint64, e *entry) uint64 {
-	return i &^ (1<<(d.depth()-e.depth()) - 1)
-}
-
-// canonical is the first of the entries of the segment that entry i belongs to.
-func (d *Dict) canonical(h *offheap.Heap, i uint64) (uint64, *entry) {
-	e := d.entryAt(h, i)
-	i = d.canonicalOf(i, e)
-	return i, d.entryAt(h, i)
-}
 
 // bucketNumber scales the 16 bits of x below the top depth ones to n buckets.
 // They are enough to spread 32 buckets evenly, and few enough that the ends of
@@ -200,28 +156,28 @@ func (p *Pos) SetRef(r offheap.Ref) { storeRef(p.at, r) }
 
 // Find looks for the record of key, whose Hash is hash, and fills p if it exists.
 func (d *Dict) Find(h *offheap.Heap, hash uint64, key []byte, p *Pos) bool {
-	if d.root == 0 {
+	if d.dir.root == 0 {
 		return false
 	}
 	x := hash << d.shift
-	i := d.index(x)
-	e := d.entryAt(h, i)
+	i := d.dir.index(x)
+	e := d.dir.entryAt(h, i)
 	b := bucketIn(h, e, x)
 	tag := tagOf(x)
 	for m := matches(*(*uint64)(unsafe.Add(b, tagsOffset)), tag); m != 0; m &= m - 1 {
 		s := bits.TrailingZeros64(m) >> 3
 		if at := refAt(b, s); At(h, loadRef(at)).hasKey(key) {
-			p.set(at, b, nil, d.canonicalOf(i, e), s)
+			p.set(at, b, nil, d.dir.canonicalOf(i, e), s)
 			return true
 		}
 	}
 	for s := 8; s < slots; s++ {
 		if at := refAt(b, s); *tagAt(b, s) == tag && At(h, loadRef(at)).hasKey(key) {
-			p.set(at, b, nil, d.canonicalOf(i, e), s)
+			p.set(at, b, nil, d.dir.canonicalOf(i, e), s)
 			return true
 		}
 	}
-	return *chained(b) != 0 && findChained(h, b, tag, key, p, d.canonicalOf(i, e))
+	return *chained(b) != 0 && findChained(h, b, tag, key, p, d.dir.canonicalOf(i, e))
 }
 
 // findChained looks at the children of bucket b.
@@ -241,14 +197,14 @@ func findChained(h *offheap.Heap, b unsafe.Pointer, tag uint8, key []byte, p *Po
 
 // Insert adds record r, whose key has the given hash and is not in the table.
 func (d *Dict) Insert(h *offheap.Heap, hash uint64, r offheap.Ref) {
-	if d.root == 0 {
-		d.create(h)
+	if d.dir.root == 0 {
+		d.dir.create(h)
 	}
 	x := hash << d.shift
-	i, e := d.canonical(h, d.index(x))
+	i, e := d.dir.canonical(h, d.dir.index(x))
 	if e.count() >= growAt(i, e.buckets()) {
 		d.grow(h, i, e)
-		_, e = d.canonical(h, d.index(x))
+		_, e = d.dir.canonical(h, d.dir.index(x))
 	}
 	if d.epoch != 0 {
 		At(h, r).SetEpoch(d.epoch)
@@ -259,11 +215,11 @@ func (d *Dict) Insert(h *offheap.Heap, hash uint64, r offheap.Ref) {
 	rec := At(h, r)
 	if rec.HasExpiry() {
 		d.expires++
-		d.noteExpiry(e, rec.Expiry())
+		e.noteExpiry(rec.Expiry())
 	}
 	if rec.Kind() == KindTimed {
 		d.timed++
-		d.noteExpiry(e, 0)
+		e.noteExpiry(0)
 	}
 }
 
@@ -319,9 +275,9 @@ func (d *Dict) Delete(h *offheap.Heap, p *Pos) {
 	}
 	d.forget(At(h, p.Ref()))
 	d.count--
-	e := d.entryAt(h, p.index)
+	e := d.dir.entryAt(h, p.index)
 	e.info--
-	d.vacate(h, p)
+	p.vacate(h)
 	switch n := e.count(); {
 	case d.count == 0:
 		d.Clear(h)
@@ -331,7 +287,7 @@ func (d *Dict) Delete(h *offheap.Heap, p *Pos) {
 }
 
 // vacate empties the slot of p and fills it from the first child, if there is one.
-func (d *Dict) vacate(h *offheap.Heap, p *Pos) {
+func (p *Pos) vacate(h *offheap.Heap) {
 	tag := tagAt(p.bucket, p.slot)
 	if p.child != nil {
 		tag = childTagAt(p.child, p.slot)
@@ -365,16 +321,16 @@ func (d *Dict) vacate(h *offheap.Heap, p *Pos) {
 
 // Clear frees the table's own blocks and leaves it empty. Records are not freed.
 func (d *Dict) Clear(h *offheap.Heap) {
-	if d.root == 0 {
+	if d.dir.root == 0 {
 		return
 	}
-	for i := uint64(0); i < 1<<d.depth(); {
-		e := d.entryAt(h, i)
-		i += 1 << (d.depth() - e.depth())
+	for i := uint64(0); i < 1<<d.dir.depth(); {
+		e := d.dir.entryAt(h, i)
+		i += 1 << (d.dir.depth() - e.depth())
 		freeSegment(h, e)
 	}
-	dir := offheap.Ref(d.root & refMask)
-	atomic.StoreUint64(&d.root, 0)
+	dir := offheap.Ref(d.dir.root & refMask)
+	atomic.StoreUint64(&d.dir.root, 0)
 	h.Free(dir, offheap.Tables)
 	d.count, d.expires, d.timed = 0, 0, 0
 }
@@ -397,13 +353,7 @@ func (d *Dict) SetExpiry(h *offheap.Heap, p *Pos, had bool, ms int64) {
 	}
 	if ms >= 0 {
 		d.expires++
-		d.noteExpiry(d.entryAt(h, p.index), ms)
-	}
-}
-
-func (d *Dict) noteExpiry(e *entry, ms int64) {
-	if ms = min(max(ms, 0), never-1); ms < e.earliest() {
-		e.setEarliest(ms)
+		d.dir.entryAt(h, p.index).noteExpiry(ms)
 	}
 }
 
@@ -412,7 +362,7 @@ func (d *Dict) noteExpiry(e *entry, ms int64) {
 // goroutine changes the table: what they find may be stale, and is used for
 // nothing else. The bucket is nil if there is nothing to load.
 func (d *Dict) Touch(h *offheap.Heap, hash uint64) (bucket unsafe.Pointer, tag uint8) {
-	root := atomic.LoadUint64(&d.root)
+	root := atomic.LoadUint64(&d.dir.root)
 	if root == 0 {
 		return nil, 0
 	}
@@ -460,13 +410,6 @@ func TouchChild(s *offheap.Space, child unsafe.Pointer, tag uint8) {
 			return
 		}
 	}
-}
-
-func (d *Dict) create(h *offheap.Heap) {
-	seg := newSegment(h, 1)
-	dir := h.Alloc(entrySize, offheap.Tables)
-	*(*entry)(h.Ptr(dir)) = makeEntry(seg, 0, 1, 0, never)
-	atomic.StoreUint64(&d.root, uint64(dir))
 }
 
 func newSegment(h *offheap.Heap, buckets int) offheap.Ref {

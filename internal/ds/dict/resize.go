@@ -1,8 +1,6 @@
 package dict
 
 import (
-	"sync/atomic"
-
 	"sigrun/internal/invariant"
 	"sigrun/internal/offheap"
 )
@@ -39,19 +37,19 @@ func (d *Dict) grow(h *offheap.Heap, i uint64, e *entry) {
 	refs, hashes := d.collect(h, e, s.refs[:0], s.hashes[:0])
 	want := bucketsFor(len(refs))
 	if want <= maxBuckets || e.depth() >= maxDepth || !splits(hashes, e.depth()) {
-		d.rebuild(h, i, e.depth(), max(want, e.buckets()+1), e.earliest(), refs, hashes)
+		d.dir.rebuild(h, i, e.depth(), max(want, e.buckets()+1), e.earliest(), refs, hashes)
 		return
 	}
 	depth, floor := e.depth(), e.earliest()
-	if depth == d.depth() {
-		d.double(h)
+	if depth == d.dir.depth() {
+		d.dir.double(h)
 		i *= 2
 	}
-	freeSegment(h, d.entryAt(h, i))
+	freeSegment(h, d.dir.entryAt(h, i))
 	n := partition(refs, hashes, depth)
-	half := uint64(1) << (d.depth() - depth - 1)
-	d.build(h, i, depth+1, bucketsFor(n), floor, refs[:n], hashes[:n])
-	d.build(h, i+half, depth+1, bucketsFor(len(refs)-n), floor, refs[n:], hashes[n:])
+	half := uint64(1) << (d.dir.depth() - depth - 1)
+	d.dir.build(h, i, depth+1, bucketsFor(n), floor, refs[:n], hashes[:n])
+	d.dir.build(h, i+half, depth+1, bucketsFor(len(refs)-n), floor, refs[n:], hashes[n:])
 }
 
 // splits reports whether one more bit divides the hashes at all. If all are on
@@ -98,96 +96,28 @@ func roundBuckets(n int) int {
 	return maxBuckets
 }
 
-// rebuild replaces the segment of canonical entry i.
-func (d *Dict) rebuild(h *offheap.Heap, i uint64, depth uint, buckets int, floor int64, refs []offheap.Ref, hashes []uint64) {
-	freeSegment(h, d.entryAt(h, i))
-	d.build(h, i, depth, buckets, floor, refs, hashes)
-}
-
-// build makes a segment of the records and puts it into its directory entries
-// from i on. A segment whose records can't be divided has at most maxBuckets
-// buckets and long chains. Nothing in records of KindTimed expires before floor.
-func (d *Dict) build(h *offheap.Heap, i uint64, depth uint, buckets int, floor int64, refs []offheap.Ref, hashes []uint64) {
-	buckets = roundBuckets(buckets)
-	seg := newSegment(h, buckets)
-	e := makeEntry(seg, depth, buckets, len(refs), never)
-	for j, r := range refs {
-		place(h, bucketIn(h, &e, hashes[j]), tagOf(hashes[j]), r)
-		rec := At(h, r)
-		if rec.HasExpiry() {
-			d.noteExpiry(&e, rec.Expiry())
-		}
-		if rec.Kind() == KindTimed {
-			d.noteExpiry(&e, floor)
-		}
-	}
-	for k := range uint64(1) << (d.depth() - depth) {
-		*d.entryAt(h, i+k) = e
-	}
-}
-
-// double doubles the directory.
-func (d *Dict) double(h *offheap.Heap) {
-	old := offheap.Ref(d.root & refMask)
-	depth := d.depth()
-	n := uint64(1) << depth
-	dir := h.Alloc(int(n*2*entrySize), offheap.Tables)
-	next := Dict{root: uint64(dir) | uint64(depth+1)<<40}
-	for i := range n {
-		e := *d.entryAt(h, i)
-		*next.entryAt(h, 2*i) = e
-		*next.entryAt(h, 2*i+1) = e
-	}
-	atomic.StoreUint64(&d.root, next.root)
-	h.Free(old, offheap.Tables)
-}
-
 // shrink gives the segment of canonical entry i fewer buckets, or joins it with
 // the other half of the segment that it was split from.
 func (d *Dict) shrink(h *offheap.Heap, i uint64, e *entry) {
 	var s scratch
 	depth := e.depth()
 	if depth > 0 {
-		half := uint64(1) << (d.depth() - depth)
+		half := uint64(1) << (d.dir.depth() - depth)
 		j := i ^ half
-		o := d.entryAt(h, j)
+		o := d.dir.entryAt(h, j)
 		if o.depth() == depth && e.count()+o.count() <= maxBuckets*grownLoad/2 {
 			refs, hashes := d.collect(h, e, s.refs[:0], s.hashes[:0])
 			refs, hashes = d.collect(h, o, refs, hashes)
 			floor := min(e.earliest(), o.earliest())
 			freeSegment(h, e)
 			freeSegment(h, o)
-			d.build(h, i&^half, depth-1, bucketsFor(len(refs)), floor, refs, hashes)
-			d.halve(h)
+			d.dir.build(h, i&^half, depth-1, bucketsFor(len(refs)), floor, refs, hashes)
+			d.dir.halve(h, d.count)
 			return
 		}
 	}
 	if e.buckets() > 1 {
 		refs, hashes := d.collect(h, e, s.refs[:0], s.hashes[:0])
-		d.rebuild(h, i, depth, bucketsFor(len(refs)), e.earliest(), refs, hashes)
-	}
-}
-
-// halve shrinks the directory as long as no segment needs its depth. It looks
-// only when the directory is much larger than the records need, so its cost is
-// that of the deletes before.
-func (d *Dict) halve(h *offheap.Heap) {
-	for d.depth() > 0 && uint64(1)<<d.depth() > d.count/(maxBuckets*slots/8)+1 {
-		n := uint64(1) << d.depth()
-		for i := uint64(0); i < n; {
-			e := d.entryAt(h, i)
-			if e.depth() == d.depth() {
-				return
-			}
-			i += 1 << (d.depth() - e.depth())
-		}
-		dir := h.Alloc(int(n/2*entrySize), offheap.Tables)
-		next := Dict{root: uint64(dir) | uint64(d.depth()-1)<<40}
-		for i := range n / 2 {
-			*next.entryAt(h, i) = *d.entryAt(h, 2*i)
-		}
-		old := offheap.Ref(d.root & refMask)
-		atomic.StoreUint64(&d.root, next.root)
-		h.Free(old, offheap.Tables)
+		d.dir.rebuild(h, i, depth, bucketsFor(len(refs)), e.earliest(), refs, hashes)
 	}
 }

@@ -13,22 +13,22 @@ func addBucket(base unsafe.Pointer, b int) unsafe.Pointer { return unsafe.Add(ba
 // and returns the position behind it; 0 when that was the last one. Positions
 // are hashes shifted by the table's shift.
 func (d *Dict) Scan(h *offheap.Heap, pos uint64, dst []offheap.Ref) ([]offheap.Ref, uint64) {
-	if d.root == 0 {
+	if d.dir.root == 0 {
 		return dst, 0
 	}
-	i, e := d.canonical(h, d.index(pos))
+	i, e := d.dir.canonical(h, d.dir.index(pos))
 	b := int(bucketNumber(pos, e.depth(), uint64(e.buckets())))
 	dst = appendRefs(h, addBucket(h.Ptr(e.ref()), b), dst)
-	start := i << 1 << (63 - d.depth())
+	start := i << 1 << (63 - d.dir.depth())
 	return dst, positionAfter(start, e.depth(), b, e.buckets())
 }
 
 // Volatile reports whether the segment at pos may hold a record with an expiry.
 func (d *Dict) Volatile(h *offheap.Heap, pos uint64) bool {
-	if d.root == 0 || d.expires == 0 {
+	if d.dir.root == 0 || d.expires == 0 {
 		return false
 	}
-	_, e := d.canonical(h, d.index(pos))
+	_, e := d.dir.canonical(h, d.dir.index(pos))
 	return e.earliest() < never
 }
 
@@ -40,12 +40,12 @@ type Stats struct {
 
 // Stats walks the whole table.
 func (d *Dict) Stats(h *offheap.Heap) (s Stats) {
-	if d.root == 0 {
+	if d.dir.root == 0 {
 		return s
 	}
-	for i := uint64(0); i < 1<<d.depth(); {
-		e := d.entryAt(h, i)
-		i += 1 << (d.depth() - e.depth())
+	for i := uint64(0); i < 1<<d.dir.depth(); {
+		e := d.dir.entryAt(h, i)
+		i += 1 << (d.dir.depth() - e.depth())
 		s.Segments++
 		s.Buckets += e.buckets()
 		base := h.Ptr(e.ref())
@@ -66,21 +66,21 @@ func (d *Dict) Stats(h *offheap.Heap) (s Stats) {
 
 // Check walks the table and reports the first broken invariant.
 func (d *Dict) Check(h *offheap.Heap) error {
-	if d.root == 0 {
+	if d.dir.root == 0 {
 		if d.count != 0 || d.expires != 0 || d.timed != 0 {
 			return fmt.Errorf("dict: empty, but counts %d, %d and %d", d.count, d.expires, d.timed)
 		}
 		return nil
 	}
 	var total tally
-	for i := uint64(0); i < 1<<d.depth(); {
-		e := d.entryAt(h, i)
-		span := uint64(1) << (d.depth() - e.depth())
+	for i := uint64(0); i < 1<<d.dir.depth(); {
+		e := d.dir.entryAt(h, i)
+		span := uint64(1) << (d.dir.depth() - e.depth())
 		if err := d.checkSegment(h, i, e, &total); err != nil {
 			return err
 		}
 		for k := range span {
-			if o := d.entryAt(h, i+k); o.seg != e.seg {
+			if o := d.dir.entryAt(h, i+k); o.seg != e.seg {
 				return fmt.Errorf("dict: entry %d differs from its canonical %d", i+k, i)
 			}
 		}
@@ -103,7 +103,7 @@ func (d *Dict) checkSegment(h *offheap.Heap, i uint64, e *entry, all *tally) err
 		for _, r := range appendRefs(h, bucket, nil) {
 			rec := At(h, r)
 			x := Hash(rec.Key()) << d.shift
-			if c, _ := d.canonical(h, d.index(x)); c != i || bucketIn(h, e, x) != bucket {
+			if c, _ := d.dir.canonical(h, d.dir.index(x)); c != i || bucketIn(h, e, x) != bucket {
 				return fmt.Errorf("dict: key %q is in the wrong bucket", rec.Key())
 			}
 			var p Pos
@@ -138,7 +138,7 @@ func (d *Dict) Drain(h *offheap.Heap, pos uint64, dst []offheap.Ref) ([]offheap.
 	if len(dst) == from {
 		return dst, next
 	}
-	_, e := d.canonical(h, d.index(pos))
+	_, e := d.dir.canonical(h, d.dir.index(pos))
 	b := addBucket(h.Ptr(e.ref()), int(bucketNumber(pos, e.depth(), uint64(e.buckets()))))
 	freeChildren(h, b)
 	clear(unsafe.Slice((*byte)(b), bucketSize))

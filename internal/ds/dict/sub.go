@@ -34,18 +34,18 @@ func TouchRef(h *offheap.Heap, r offheap.Ref) { offheap.Prefetch(h.Ptr(r)) }
 // Random returns a uniformly random record; the table must not be empty. It looks at
 // about three directory entries and half a segment.
 func (d *Dict) Random(h *offheap.Heap, src *rng.Source) offheap.Ref {
-	if d.depth() == 0 { // one segment, which may hold a few records only
-		_, e := d.canonical(h, 0)
+	if d.dir.depth() == 0 { // one segment, which may hold a few records only
+		_, e := d.dir.canonical(h, 0)
 		return nthOf(h, e, int(src.Uint64n(uint64(e.count()))))
 	}
 	for {
 		x := src.Uint64()
-		i, e := d.canonical(h, d.index(x))
+		i, e := d.dir.canonical(h, d.dir.index(x))
 		// Each entry of the directory stands for as many tickets, and the records
 		// of a segment hold the first tickets of its entries.
-		first := d.index(x) - i
+		first := d.dir.index(x) - i
 		ticket := int(first*tickets + x%tickets)
-		if room := tickets << (d.depth() - e.depth()); e.count() > room {
+		if room := tickets << (d.dir.depth() - e.depth()); e.count() > room {
 			ticket = int(src.Uint64n(uint64(e.count()))) // only if hashes collide on purpose
 		}
 		if ticket < e.count() {
@@ -94,22 +94,22 @@ func taken(bucket unsafe.Pointer) int {
 // TableBytes is about how many bytes the table takes without its records: exactly
 // for one of up to sampled segments, else as those would have it.
 func (d *Dict) TableBytes(h *offheap.Heap) int {
-	if d.root == 0 {
+	if d.dir.root == 0 {
 		return 0
 	}
 	const sampled = 64
 	segments, n, records := 0, 0, 0
 	i := uint64(0)
-	for ; i < 1<<d.depth() && segments < sampled; segments++ {
-		e := d.entryAt(h, i)
-		i += 1 << (d.depth() - e.depth())
+	for ; i < 1<<d.dir.depth() && segments < sampled; segments++ {
+		e := d.dir.entryAt(h, i)
+		i += 1 << (d.dir.depth() - e.depth())
 		n += h.Size(e.ref()) + childSize*children(h, e)
 		records += e.count()
 	}
-	if i < 1<<d.depth() {
+	if i < 1<<d.dir.depth() {
 		n = int(float64(n) * float64(d.Len()) / float64(max(records, 1)))
 	}
-	return n + h.Size(offheap.Ref(d.root&refMask))
+	return n + h.Size(offheap.Ref(d.dir.root&refMask))
 }
 
 // children counts the children of the buckets of e's segment.
@@ -132,19 +132,19 @@ func children(h *offheap.Heap, e *entry) (n int) {
 // when the whole table is gone. In between the table is good for nothing else.
 // One call frees at most some hundred records.
 func (d *Dict) Dismantle(h *offheap.Heap, i uint64, dst []offheap.Ref) ([]offheap.Ref, uint64) {
-	if d.root == 0 {
+	if d.dir.root == 0 {
 		return dst, 0
 	}
-	e := d.entryAt(h, i)
+	e := d.dir.entryAt(h, i)
 	base := h.Ptr(e.ref())
 	for b := range e.buckets() {
 		dst = appendRefs(h, addBucket(base, b), dst)
 	}
 	freeSegment(h, e)
-	if i += 1 << (d.depth() - e.depth()); i < 1<<d.depth() {
+	if i += 1 << (d.dir.depth() - e.depth()); i < 1<<d.dir.depth() {
 		return dst, i
 	}
-	h.Free(offheap.Ref(d.root&refMask), offheap.Tables)
+	h.Free(offheap.Ref(d.dir.root&refMask), offheap.Tables)
 	*d = Dict{shift: d.shift}
 	return dst, 0
 }

@@ -22,18 +22,18 @@ func (d *Dict) SetTimed(h *offheap.Heap, p *Pos, timed bool) {
 }
 
 // NoteDue tells the table that something in the record at p expires at ms.
-func (d *Dict) NoteDue(h *offheap.Heap, p *Pos, ms int64) { d.noteExpiry(d.entryAt(h, p.index), ms) }
+func (d *Dict) NoteDue(h *offheap.Heap, p *Pos, ms int64) { d.dir.entryAt(h, p.index).noteExpiry(ms) }
 
 // Earliest is a time, in Unix milliseconds, before which nothing of the table
 // expires. It costs a look at every segment.
 func (d *Dict) Earliest(h *offheap.Heap) int64 {
 	earliest := int64(never)
-	if d.root == 0 || d.expires == 0 && d.timed == 0 {
+	if d.dir.root == 0 || d.expires == 0 && d.timed == 0 {
 		return earliest
 	}
-	for i := uint64(0); i < 1<<d.depth(); {
-		e := d.entryAt(h, i)
-		i += 1 << (d.depth() - e.depth())
+	for i := uint64(0); i < 1<<d.dir.depth(); {
+		e := d.dir.entryAt(h, i)
+		i += 1 << (d.dir.depth() - e.depth())
 		earliest = min(earliest, e.earliest())
 	}
 	return earliest
@@ -50,24 +50,24 @@ const expirySegments = 4
 // expired are passed over; the call also ends when it has looked at a few of the
 // others in vain.
 func (d *Dict) Expired(h *offheap.Heap, pos uint64, now int64, due func(Rec) int64, dst []offheap.Ref) ([]offheap.Ref, uint64) {
-	if d.root == 0 || d.expires == 0 && d.timed == 0 {
+	if d.dir.root == 0 || d.expires == 0 && d.timed == 0 {
 		return dst, 0
 	}
 	from := len(dst)
-	i, _ := d.canonical(h, d.index(pos))
-	for looked := 0; i < 1<<d.depth() && looked < expirySegments && len(dst) == from; {
-		e := d.entryAt(h, i)
-		i += 1 << (d.depth() - e.depth())
+	i, _ := d.dir.canonical(h, d.dir.index(pos))
+	for looked := 0; i < 1<<d.dir.depth() && looked < expirySegments && len(dst) == from; {
+		e := d.dir.entryAt(h, i)
+		i += 1 << (d.dir.depth() - e.depth())
 		if e.earliest() > now {
 			continue
 		}
 		dst = expiredIn(h, e, now, due, dst)
 		looked++
 	}
-	if i == 1<<d.depth() {
+	if i == 1<<d.dir.depth() {
 		return dst, 0
 	}
-	return dst, i << 1 << (63 - d.depth())
+	return dst, i << 1 << (63 - d.dir.depth())
 }
 
 // expiredIn appends the expired records of e's segment and makes its earliest
