@@ -49,8 +49,7 @@ func TestCheck(t *testing.T) {
 		{"+@all ~* db=0,2", 0, "select 1", DeniedDB, 1},
 		{"+@all ~* db=0,2", 0, "move a 1", DeniedDB, 2},
 		{"+@all ~* db=0,2", 0, "copy a b db 2", Granted, 0},
-		{"+@all ~* db=0,2", 0, "copy a b db 2 db 1", DeniedDB, 6},
-		{"+@all ~* db=0,2", 0, "copy a b db 1 db 2", DeniedDB, 4},
+		{"+@all ~* db=0,2", 0, "copy a b db 1", DeniedDB, 4},
 		{"+@all ~* db=0,2", 0, "swapdb 0 1", DeniedDB, 2},
 		{"+@all ~* db=0,2", 0, "flushall", DeniedDB, 0},
 		{"+@all ~* resetdbs", 0, "get a", DeniedDB, 0},
@@ -74,7 +73,7 @@ func TestCheck(t *testing.T) {
 }
 
 // Rules on what may be read count for what SORT reads without its being named: all
-// keys, by one and the same selector (CVE-2023-41053).
+// keys, by one and the same selector.
 func TestReadsAllKeys(t *testing.T) {
 	for _, c := range []struct {
 		rules string

@@ -272,10 +272,15 @@ func TestFlips(t *testing.T) {
 }
 
 func TestHugeLengthTakesNoMemory(t *testing.T) {
-	mem := disk(t, "file i seq 1 type i\n", map[string]string{"i": "*2\r\n$4\r\nPUSH\r\n$1000000000000000\r\nx"})
-	back, err := recoverFrom(mem, true)
-	if err != nil || !back.result.Truncated || back.next != 0 {
-		t.Fatalf("%v, %+v", err, back.result)
+	mem := disk(t, "file i seq 1 type i\n", map[string]string{"i": "*2\r\n$4\r\nPUSH\r\n$100000000\r\nx"})
+	used := testkit.Allocated(func() {
+		back, err := recoverFrom(mem, true)
+		if err != nil || !back.result.Truncated || back.next != 0 {
+			t.Fatalf("%v, %+v", err, back.result)
+		}
+	})
+	if used > 50<<20 {
+		t.Errorf("loading took %d MB", used>>20)
 	}
 }
 

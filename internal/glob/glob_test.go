@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"strings"
 	"testing"
-	"time"
 
 	"sigrun/internal/rng"
 )
@@ -158,30 +157,19 @@ func FuzzMatch(f *testing.F) {
 	})
 }
 
-// TestHostile has the patterns that take exponential time elsewhere, or a stack as deep as they are long.
-func TestHostile(t *testing.T) {
-	const n = 50_000
-	as := bytes.Repeat([]byte("a"), n)
-	tests := []struct {
-		name    string
-		pattern string
-		want    bool
-	}{
-		{"star any", strings.Repeat("*?", n), true},
-		{"star any, too long", strings.Repeat("*?", n+1), false},
-		{"star a", strings.Repeat("*a", n), true},
-		{"star a, then b", strings.Repeat("*a", n/2) + "b", false},
-		{"long text", "*" + strings.Repeat("a", n/2) + "b*", false},
-		{"long end", "*" + strings.Repeat("a", n/2) + "b", false},
-		{"class", strings.Repeat("*[^b]", n/2) + "b", false},
-	}
-	for _, tt := range tests {
-		start := time.Now()
-		if got := Match([]byte(tt.pattern), as); got != tt.want {
-			t.Errorf("%s: got %v", tt.name, got)
-		}
-		if took := time.Since(start); took > 2*time.Second { // takes about a millisecond
-			t.Errorf("%s: took %v", tt.name, took)
+// Only the last star is ever retried, and it moves on each time. So a match starts over at
+// most once for each byte of the string.
+func TestStarTriesEachPlaceOnce(t *testing.T) {
+	s := []byte("aabaabab")
+	for _, after := range []string{"a", "ab", "a?", "?", "?b", "[ab]", "a*", "c?"} {
+		for _, fold := range []bool{false, true} {
+			last, left := newStar([]byte(after), s, fold), len(s)+1
+			for p, rest := last.next(); p != nil; p, rest = last.next() {
+				if len(rest) >= left {
+					t.Fatalf("*%s, fold %v: %d bytes are left after %d", after, fold, len(rest), left)
+				}
+				left = len(rest)
+			}
 		}
 	}
 }

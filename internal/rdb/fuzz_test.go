@@ -24,10 +24,14 @@ func (s *greedySink) Key(key []byte, m Meta, typ byte, r *Reader) error {
 	return err
 }
 
-// TestHostileLengths proves that memory follows what is there, not what is
-// claimed.
-func TestHostileLengths(t *testing.T) {
-	huge := "\x81\x10\x00\x00\x00\x00\x00\x00\x00"
+// Memory follows what a file holds, whatever lengths it claims.
+func TestClaimedLengthsTakeNoMemory(t *testing.T) {
+	for bits := 23; bits < 64; bits += 4 {
+		checkClaimedLength(t, string(AppendLen(nil, 1<<bits)))
+	}
+}
+
+func checkClaimedLength(t *testing.T, huge string) {
 	tail := strings.Repeat("x", 100_000)
 	for name, file := range map[string]string{
 		"key":              v80 + "\x00" + huge + tail,

@@ -150,13 +150,13 @@ var typeCases = []loadCase{
 }
 
 var stringCases = []loadCase{
-	{"length 2^60", []byte(v80 + key1 + "\x81\x10\x00\x00\x00\x00\x00\x00\x00abc"), false, eof(23)},
+	{"length 2^24", []byte(v80 + key1 + "\x81\x00\x00\x00\x00\x01\x00\x00\x00abc"), false, eof(23)},
 	{"length 2^64-1", []byte(v80 + "\xfe\x00\x00\x81" + strings.Repeat("\xff", 8) + "abc"), false, eof(21)},
 	{"encoding 5", summed(v80 + key1 + "\xc5\x01\xff"), false, internal(15, "Unknown RDB string encoding type 5")},
 	{"length encoding 2", summed(v80 + key1 + "\x82\x01\xff"), false, internal(15, "Unknown length encoding 2 in rdbLoadLen()")},
 	{"LZF back beyond the start", summed(v80 + key1 + "\xc3\x03\x05\xff\xff\xff\xff"), false, internal(20, "Invalid LZF compressed string")},
 	{"LZF shorter", summed(v80 + key1 + "\xc3\x03\x05\x01ab\xff"), false, internal(20, "Invalid LZF compressed string")},
-	{"LZF of 2^60", summed(v80 + key1 + "\xc3\x03\x81\x10\x00\x00\x00\x00\x00\x00\x00\x01ab\xff"), false, internal(28, "Invalid LZF compressed string")},
+	{"LZF of 2^24", summed(v80 + key1 + "\xc3\x03\x81\x00\x00\x00\x00\x01\x00\x00\x00\x01ab\xff"), false, internal(28, "Invalid LZF compressed string")},
 	{"LZF of nothing", summed(v80 + key1 + "\xc3\x00\x00\xff"), false, done(1, 0)},
 	{"number as key", summed(v80 + "\xfe\x00\x00\xc0\x07\x01v\xff"), false, done(1, 0)},
 }

@@ -28,8 +28,7 @@ const secret = "SECRET"
 // few rights. What is used must be what was checked: no key but those that the
 // rules allow, none in another database, none changed that may only be read; and no
 // reply may tell what may not be read. Builds with invariants tell which keys are
-// used (CVE-2023-41053, SORT_RO; keys checked are not keys used in SORT, GEORADIUS
-// and XREAD; COPY to another database).
+// used.
 func TestKeysAreThoseChecked(t *testing.T) {
 	if !invariant.Enabled {
 		t.Skip("only builds with invariants tell which keys are used: go test -tags invariants")
@@ -245,7 +244,7 @@ func (r *rightsRig) args(list []command.Arg) (words []string) {
 			times = 2
 		}
 		for n := range times {
-			if a.Token != "" && (n == 0 || a.Flags&command.MultipleToken != 0) {
+			if a.Token != "" && (n == 0 || a.Flags&command.Multiple == 0 || a.Flags&command.MultipleToken != 0) {
 				words = append(words, a.Token)
 			}
 			words = append(words, r.arg(a)...)

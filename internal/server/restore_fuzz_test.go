@@ -13,7 +13,7 @@ import (
 )
 
 // traffic are commands that go through a value of each type, change it and save
-// it, in forms that an attacker may hope for. Those of other types are errors.
+// it. Those of other types are errors.
 var traffic = commandLines(`
 	TYPE k; OBJECT ENCODING k; OBJECT FREQ k; MEMORY USAGE k; DEBUG DIGEST-VALUE k; DUMP k; COPY k other REPLACE; EXPIRE k 1000; PERSIST k
 	GET k; STRLEN k; APPEND k x; GETRANGE k 0 -1; BITCOUNT k; PFCOUNT k; SETRANGE k 5 abc; INCR k

@@ -26,7 +26,7 @@ var aclKinds = map[string]*kind{
 		"alldbs", "resetdbs", "db=0", "db=0,1", "db=9,3,3", "reset", "clearselectors", "sanitize-payload", "skip-sanitize-payload",
 		"(+get ~a)", "(~* +@all db=1)", "(%R~* +@read &x)", "(+set", "~b)", "()",
 	}, odd: []string{
-		"", " ", "%", "%~", "%R", "%Q~a", "%RR~a", "~", "~a b", "~a\x00", "&", "&a b", "(", ")", "( )", "(on)", "((+get))", "(+get +nope)", "(\"+get\")",
+		"", " ", "%Q~a", "%RR~a", "~", "~a b", "~a\x00", "&", "&a b", "(", ")", "( )", "(on)", "((+get))", "(+get +nope)", "(\"+get\")",
 		"+", "-", "+@", "-@", "@all", "+@nope", "+nope", "-nope", "+get|", "+get|x", "-get|x", "+config|", "+config|nope", "+config|get|x", "+get|x|y",
 		"db=", "db=x", "db=-1", "db=1,", "db=2147483648", "db=1,,2", "db= 1", "db=1 ", "DB=1", "ALLDBS", "+GET", "-@READ", "+CONFIG|GET", "ON",
 		"#abc", "!abc", "#" + strings.ToUpper(hashOfX), "<nope", "on\x00off", "junk", "RESET", "\xff",

@@ -177,7 +177,7 @@ func refusal(t *testing.T, binary string, ours bool, file string, lines []string
 // runIn runs a program in a folder until it ends, for which it has a while.
 func runIn(t *testing.T, dir, binary string, args ...string) (out string, code int) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), soon)
+	ctx, cancel := context.WithTimeout(context.Background(), replyTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, binary, args...)
 	cmd.Dir = dir

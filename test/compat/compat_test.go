@@ -277,9 +277,6 @@ func TestDifferences(t *testing.T) {
 			p.ours.server.Do(d.first...)
 		}
 		peer, ours := p.peer.server.Do(d.example...), p.ours.server.Do(d.example...)
-		for tries := 0; tries < 3 && sameReply(d.example, peer, ours); tries++ { // the real server reads memory that it has not set
-			peer = p.peer.server.Do(d.example...)
-		}
 		if sameReply(d.example, peer, ours) {
 			t.Errorf("%s is listed as different but is not", showArgs(d.example))
 		} else if !calls(d.example, d.command) || !d.same(peer, ours) {

@@ -23,6 +23,10 @@ type difference struct {
 //
 // Two kinds of difference cannot be told from a reply alone. Those that depend on
 // the data are the peerBugs. What breaks a WATCH is listed in TestWhatCountsAsChange.
+//
+// Two more have no example, because Valkey's answer to them is a fault of its own, and the
+// grammars stay clear of them: Sigrun checks the range of every list index, and it searches
+// polygons anywhere on the globe.
 var differences = slices.Concat(
 	helpDifferences("ACL", "CLIENT", "COMMAND", "COMMANDLOG", "CONFIG", "DEBUG", "FUNCTION", "LATENCY", "MEMORY", "MODULE", "OBJECT", "PUBSUB", "SCRIPT", "SLOWLOG", "XGROUP", "XINFO"),
 	zeroDifferences(
@@ -32,11 +36,6 @@ var differences = slices.Concat(
 		"ZPOPMIN z", "ZPOPMAX z", "ZMPOP 1 z MIN", "BZPOPMIN z 1", "BZPOPMAX z 1", "BZMPOP 1 1 z MIN",
 	),
 	[]difference{
-		{
-			command: "GEOSEARCH astray", first: []string{"GEOADD", "astray", "13.4", "40.75", "x"}, same: noneAndSome,
-			example: []string{"GEOSEARCH", "astray", "BYPOLYGON", "4", "0", "37.5", "12.5", "48.85", "180", "37.5", "180", "48.85"},
-			why:     "Valkey finds nothing in a polygon whose centre lies beyond the latitude limit of its geohash cells",
-		},
 		{
 			command: "HELLO", example: []string{"HELLO"}, same: pairsExcept("id", "modules"),
 			why: "Valkey lists its Lua engine as a module; Sigrun's is built in",
@@ -67,20 +66,16 @@ var differences = slices.Concat(
 			why:     "Valkey gives up when stars nest more than a thousand deep; Sigrun matches without recursion",
 		},
 		{
-			command: "SRANDMEMBER none", example: []string{"SRANDMEMBER", "none", "-4611686018427387904"}, same: noneAndRefused,
+			command: "SRANDMEMBER none", example: []string{"SRANDMEMBER", "none", "-134217729"}, same: noneAndRefused,
 			why: "Sigrun refuses to return more than 2^27 random elements, whatever the key holds",
 		},
 		{
-			command: "ZRANDMEMBER none", example: []string{"ZRANDMEMBER", "none", "-4611686018427387904"}, same: noneAndRefused,
+			command: "ZRANDMEMBER none", example: []string{"ZRANDMEMBER", "none", "-134217729"}, same: noneAndRefused,
 			why: "Sigrun refuses to return more than 2^27 random elements, whatever the key holds",
 		},
 		{
-			command: "HRANDFIELD none", example: []string{"HRANDFIELD", "none", "-4611686018427387904"}, same: noneAndRefused,
+			command: "HRANDFIELD none", example: []string{"HRANDFIELD", "none", "-134217729"}, same: noneAndRefused,
 			why: "Sigrun refuses to return more than 2^27 random elements, whatever the key holds",
-		},
-		{
-			command: "LSET", first: []string{"RPUSH", "a", "x"}, example: []string{"LSET", "a", "4294967295", "y"}, same: foundAndNot,
-			why: "Valkey truncates the index to 32 bits and replaces the wrong element",
 		},
 		{
 			command: "OBJECT ENCODING", first: []string{"EVAL", wrappers[0], "0", "SET", "a", "10"}, example: []string{"OBJECT", "ENCODING", "a"},
@@ -133,10 +128,6 @@ func sameButSignOfZero(peer, ours testkit.Reply) bool {
 
 func bothArrays(peer, ours testkit.Reply) bool {
 	return peer.Kind == testkit.Array && ours.Kind == testkit.Array
-}
-
-func foundAndNot(peer, ours testkit.Reply) bool {
-	return peer.Text == "OK" && ours.Text == "ERR index out of range"
 }
 
 // textAndNumber wants replies that are the same but for the encoding of a number.

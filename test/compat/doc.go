@@ -14,7 +14,6 @@
 //   - COMMAND DOCS of the real server: every number that it knows of meets the
 //     extremes, whether or not a grammar has it (extremes_test.go);
 //   - scripts in testdata, for what the grammar cannot express;
-//   - what was reported as a flaw of Redis or Valkey (cve_test.go);
 //   - streams after which Sigrun, and then Valkey, load Sigrun's AOF
 //     (replay_test.go).
 //

@@ -72,10 +72,7 @@ var unfair = []struct {
 	why               string
 }{
 	{"setbit|bitfield|getbit", "offset", []string{"2147483647", "2147483648", "4294967295"}, "makes a value of up to 512 MB"},
-	{".*randmember|hrandfield", "count", []string{"-2147483647", "-2147483648", "-2147483649", "-4294967296", "-9223372036854775807"},
-		"asks for a reply of so many elements"},
-	{"xautoclaim", "count", []string{"2147483647", "2147483648", "4294967295", "4294967296"},
-		"the real server takes memory for as many, if there is so much"},
+	{".*randmember|hrandfield|xautoclaim|lset|msetex|hsetex", "count|index|num.*", without(extremes, modest(extremes)...), "left to test/guards"},
 	{"scan", "cursor", []string{"1", "-1", "01", "2147483647", "-2147483647", "2147483648", "-2147483648", "-2147483649", "4294967295",
 		"4294967296", "-4294967296", "9223372036854775807", "-9223372036854775807", "-9223372036854775808", "9223372036854775808",
 		"18446744073709551615", strings.Repeat("0", 300) + "1"},
@@ -86,10 +83,6 @@ var unfair = []struct {
 	{"x.*", "min-idle-time|ms", []string{"1"}, "passes while the test looks"},
 	{"spop", "count", []string{"1"}, "chance decides what is left"},
 	{"b.*", "timeout", []string{"0", "-0", "0.0", "-0.0"}, "waits for ever where there is nothing to pop"},
-	{"lset", "index", []string{"4294967295", "4294967296", "-4294967296", "9223372036854775807", "-9223372036854775807", "-9223372036854775808"},
-		"see differences"},
-	{"msetex|hsetex", "numkeys|numfields", []string{"-9223372036854775807"},
-		"the real server doubles it, beyond 64 bits, and takes it for 1"},
 }
 
 // besides are words without which some options of a command are wrong.

@@ -58,9 +58,7 @@ func addGeoKinds() {
 	for name, k := range map[string]*kind{
 		"lon": {plain: "15", usual: lons, odd: append([]string{"180.0001", "-181", "360"}, scoreEdges...)},
 		"lat": {plain: "37", usual: lats, odd: append([]string{"85.06", "-90", "90"}, scoreEdges...)},
-		// The real server goes astray if the middle of a polygon's corners lies behind
-		// the last latitude that has a cell, as it may for corners on both sides of the
-		// world: see differences.
+		// Polygons stay within one part of the world: see differences.
 		"cornerlon": {plain: "15", usual: []string{"0", "-0.0001", "13.361389", "15.087269", "2.35", "-73.98", "12.5", "13.4", "60"},
 			odd: append([]string{"180.0001", "-181", "360"}, scoreEdges...)},
 		"cornerlat": {plain: "37", usual: lats[:5], odd: []string{"", "x", "-90", "90", "1e400", "nan"}},

@@ -66,6 +66,15 @@ func without(list []string, texts ...string) []string {
 	return left
 }
 
+// modest returns list without its large integers. For some arguments only test/guards
+// tries those, on Sigrun alone.
+func modest(list []string) []string {
+	return slices.DeleteFunc(slices.Clone(list), func(text string) bool {
+		n, err := strconv.ParseInt(text, 10, 64)
+		return err == nil && (n > 1<<16 || n < -1<<16)
+	})
+}
+
 // The units of renderTime: days, so that times of different steps never meet, in
 // seconds and in milliseconds.
 const (
@@ -117,10 +126,7 @@ var kinds = map[string]*kind{
 	"int":   {plain: "1", usual: []string{"0", "1", "-1", "2", "5", "-3", "100"}, odd: integers},
 	"float": {plain: "1", usual: []string{"1", "0.5", "-2.25", "1e2", "3.0"}, odd: append(append([]string{}, floatEdges...), notIntegers...)},
 	"index": {plain: "0", usual: []string{"0", "1", "2", "-1", "-2", "5", "100", "-100"}, odd: integers},
-	// An index of which no 32 bits are one within reach: see differences.
-	"near": {plain: "0", usual: []string{"0", "1", "2", "-1", "-2", "5", "100", "-100"}, odd: without(integers,
-		"4294967295", "4294967296", "9007199254740992", "9007199254740993", "9223372036854775806", "9223372036854775807",
-		"-9223372036854775807", "-9223372036854775808")},
+	"near":  {plain: "0", usual: []string{"0", "1", "2", "-1", "-2", "5", "100", "-100"}, odd: modest(integers)},
 	// An offset within reach makes a value of that size: none far from the rest.
 	"offset": {plain: "0", usual: []string{"0", "1", "5", "100"},
 		odd: without(integers, "536870911", "536870912")},
@@ -129,7 +135,7 @@ var kinds = map[string]*kind{
 	// So it is with the offset of a bit.
 	"bit-offset": {plain: "0", usual: []string{"0", "1", "7", "8", "13", "63", "64", "100", "1000", "#0", "#1", "#3", "40000"},
 		odd: append(without(integers, "2147483647", "2147483648", "4294967295", "536870911", "536870912"),
-			"#", "#-1", "#a", "##1", "#9223372036854775807", "#2305843009213693952", "#576460752303423488", "# 1")},
+			"#", "#-1", "#a", "##1", "# 1")},
 	"bit": {plain: "1", usual: []string{"0", "1"}, odd: integers},
 	"field": {plain: "u8", usual: []string{"u8", "i8", "u1", "i1", "u4", "i5", "u63", "i64", "i16", "u7", "u32", "i33"},
 		odd: []string{"", "u", "i", "u0", "i0", "u64", "i65", "x8", "U8", "u-1", "u08", "u 8", "8", "u8\x00", "i64x"}},
@@ -149,12 +155,9 @@ var kinds = map[string]*kind{
 	"sort-pattern": {plain: "W*", usual: []string{"W*", "H*->F", "#", "x", "*"}, odd: []string{"", "**", "W*->", "->*", "W*->F->g", "H*->->F", "W*\x00", "\x00*", "#x"}},
 
 	"hash-field": {plain: "f", usual: []string{"f", "g", "h", "1", "-70000", "", "field:1"}, odd: []string{"missing", "\x00\xff", text65, longText}},
-	// The real server doubles this number, beyond 64 bits, and takes it for 1.
-	"pair-count": {plain: "1", usual: []string{"1", "2", "3"}, odd: without(integers, "-9223372036854775807")},
-	// Huge counts of draws would take memory for as long a reply.
-	"hash-draws": {plain: "2", usual: []string{"1", "0", "2", "-1", "-3", "10"},
-		odd: without(integers, "-2147483648", "-2147483649", "-9223372036854775807")},
-	"past": {plain: "0", usual: []string{"0", "1", "1000"}, odd: []string{"-1", "-0", ""}},
+	"pair-count": {plain: "1", usual: []string{"1", "2", "3"}, odd: modest(integers)},
+	"hash-draws": {plain: "2", usual: []string{"1", "0", "2", "-1", "-3", "10"}, odd: modest(integers)},
+	"past":       {plain: "0", usual: []string{"0", "1", "1000"}, odd: []string{"-1", "-0", ""}},
 
 	"hll": {plain: hllEmpty, usual: hlls, odd: notHLLs},
 
@@ -175,11 +178,9 @@ var kinds = map[string]*kind{
 	"cg":       {plain: "g", usual: []string{"g", "g", "h"}, odd: []string{"", "none", longText}},
 	"consumer": {plain: "c", usual: []string{"c", "d", "e"}, odd: []string{"", longText, "a b"}},
 	// What lies idle does so for the time of a test, or was said to for days.
-	"min-idle": {plain: "0", usual: []string{"0", "0", "-5", "1000000"}, odd: times},
-	"long-ago": {plain: "5000000", usual: []string{"5000000", "7000000"}, odd: times},
-	// The real server takes memory for as many; whether there is so much, who knows.
-	"claim-count": {plain: "1", usual: []string{"1", "2", "10"},
-		odd: without(integers, "2147483647", "2147483648", "4294967295", "4294967296", "536870912", "536870911")},
+	"min-idle":    {plain: "0", usual: []string{"0", "0", "-5", "1000000"}, odd: times},
+	"long-ago":    {plain: "5000000", usual: []string{"5000000", "7000000"}, odd: times},
+	"claim-count": {plain: "1", usual: []string{"1", "2", "10"}, odd: modest(integers)},
 
 	// Ends during the test, which only one that compares a server with itself can use.
 	"soon":   {plain: "1", usual: []string{"1", "2", "5"}},
@@ -196,9 +197,8 @@ var kinds = map[string]*kind{
 		odd: integers},
 	// How many are popped must not be left to chance.
 	"all": {plain: "1000000", usual: []string{"0", "1000000"}, odd: without(integers, "1", "2"), fixed: true},
-	// So many that may be the same would be a reply without end.
 	"draws": {plain: "2", usual: []string{"0", "1", "2", "10", "1000", "-1", "-3", "-20"},
-		odd: without(integers, "-128", "-2147483648", "-2147483649", "-9223372036854775807")},
+		odd: without(modest(integers), "-128")},
 	// Few, so that lists have elements in common; the long ones make large forms.
 	"element": {plain: "a", usual: []string{"a", "b", "c", "1", "-5", "123456789", longText, largeElement, hugeElement},
 		odd: append([]string{"\x00\xff", hugeElement[:8184], hugeElement[:8192]}, integers...)},

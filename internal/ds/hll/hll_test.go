@@ -229,8 +229,8 @@ func TestCard(t *testing.T) {
 	}
 }
 
-// FuzzHostile does everything with values that may be damaged.
-func FuzzHostile(f *testing.F) {
+// FuzzDamaged does everything with values that may be damaged.
+func FuzzDamaged(f *testing.F) {
 	var s Set
 	e := Editor{Limit: 3000}
 	for _, n := range []int{0, 3, 500, 5000} {
@@ -238,9 +238,8 @@ func FuzzHostile(f *testing.F) {
 		s = Set{}
 		add(f, &e, &s, 0, n)
 		f.Add(slices.Clone(e.Bytes()), []byte("x"))
+		f.Add(slices.Clone(e.Bytes()[:len(e.Bytes())-1]), []byte("x"))
 	}
-	f.Add([]byte("HYLL\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x80\x7f\xff\x7f\xff\x7f"), []byte("a"))
-	f.Add([]byte("HYLL\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x80\xff\x7f"), []byte("b"))
 	f.Fuzz(func(t *testing.T, b, elem []byte) {
 		if !Valid(b) {
 			return

@@ -145,7 +145,7 @@ func TestSampleOfLarge(t *testing.T) {
 	if found := texts(t, r, "srandmember", "s", "-7000"); len(found) != 7000 {
 		t.Errorf("%d drawn", len(found))
 	}
-	if got := r.Do("srandmember", "s", "-1000000000"); got != "-ERR value is out of range\r\n" {
+	if got := r.Do("srandmember", "none", "-1000000000"); got != "-ERR value is out of range\r\n" {
 		t.Errorf("%.40q", got)
 	}
 }

@@ -92,7 +92,7 @@ var cases = []struct{ name, file, report string }{
 		"Unknown object type 23 in RDB file with future version 81", doing("read-type"), "0 0 0 0")},
 	{"cut key", v80 + "\x00\x01k\x01v\x00\x05a", damaged("", "16", end,
 		doing("read-key")+"[additional info] Reading type 0 (string)\n", "1 0 0 0")},
-	{"2^60", v80 + "\xfe\x00\x00\x01k\x81\x10\x00\x00\x00\x00\x00\x00\x00abc",
+	{"2^24", v80 + "\xfe\x00\x00\x01k\x81\x00\x00\x00\x00\x01\x00\x00\x00abc",
 		damaged(db0, "23", end, value("k", "0 (string)"), "1 0 0 0")},
 	{"empty set", v80 + "\xfe\x00\x02\x01k\x00", damaged(db0, "15", end, value("k", "2 (set-hashtable)"), "1 0 0 0")},
 	{"string encoding", v80 + "\xfe\x00\x00\x01k\xc5\x01\xff", damaged(db0, "15",

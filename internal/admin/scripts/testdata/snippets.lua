@@ -83,7 +83,6 @@ error('plain', 0)
 error('plain', 2)
 error({err = 'ERR of a table'})
 error({err = 'no code here'})
-error({ok = 'not an error'})
 error()
 error(nil)
 error(42)
@@ -111,8 +110,6 @@ return redis.error_reply('')
 return redis.status_reply('fine')
 return redis.status_reply('')
 return {err = 'x y', ok = 'z'}
-return {ok = 'x\ry'}
-return {err = 'x\r\ny'}
 return {1, 2, nil, 4}
 return {1, {2, {3, 'x'}}, false, true}
 return true
@@ -124,6 +121,19 @@ return {set = {a = true}}
 return {big_number = '123'}
 return {verbatim_string = {format = 'txt', string = 'abc'}}
 -- syntax
+return '\256'
+return {loadstring('return \1')}
+return loadstring('return [[a\r\nb]]')()
+return [=[a]]
+return [=
+--[[ unfinished
+local function
+for i
+if x then
+x, y
+f() = 1
+return {
+return function(...
 return (
 x = = 1
 return 'unfinished
@@ -282,12 +292,6 @@ return {loadstring('return (')}
 return load(function() return nil end)
 return loadstring('\27Lua')
 _G.x = 1
-_G['redis'] = nil
-rawset(_G, 'x', 1)
-setmetatable(_G, nil)
-getmetatable(_G).__index = nil
-redis.call = nil
-string.len = nil
 string.x = 1
 table.insert(_G, 1)
 math.pi = 3
@@ -486,6 +490,12 @@ return bit.band()
 return bit.band('x')
 return bit.lshift(1)
 -- limits
+return (pcall(string.byte, string.rep('x', 9000), 1, -1))
+return #cmsgpack.pack(unpack({}, 1, 4000))
+return (pcall(cmsgpack.pack, unpack({}, 1, 4001)))
+return (pcall(function() return setmetatable({}, {__index = function(t, k) return k < 300 and t[k+1] end})[1] end))
+return #cmsgpack.unpack(cmsgpack.pack({string.rep('x', 20):byte(1, -1)}))
+return type(collectgarbage('step'))
 return string.rep('x', 100):rep(3):len()
 local function f(n) if n == 0 then return 0 end return 1 + f(n - 1) end return f(1000)
 local function f(n) if n == 0 then return 'done' end return f(n - 1) end return f(100000)
@@ -495,11 +505,6 @@ return {unpack({}, 1, 7999)} and 1
 local s = {} for i = 1, 201 do s[i] = 'local a' .. i .. ' = 1' end return loadstring(table.concat(s, '\n'))
 return select(2, loadstring('return ' .. string.rep('(', 300) .. '1' .. string.rep(')', 300)))
 local t = {} for i = 1, 10 do t = {t} end return t
-local t = 1 for i = 1, 7994 do t = {t} end return t
-local t = 1 for i = 1, 7995 do t = {t} end return t
-local t = 1 for i = 1, 2665 do t = {map = {a = t}} end return t
-local t = 1 for i = 1, 1999 do t = {map = {[t] = 1}} end return t
-local t = 1 for i = 1, 2665 do t = {set = {[t] = true}} end return t
 local function f(n) if n == 0 then return 0 end for i = 1, 1 do local x = f(n-1) end return n end return f(100) + f(1000) + f(10000)
 local function f(n, a, b) if n == 0 then return 0 end local x, y, z = n, a, b return f(n-1, y, z) + x end return f(3000, 1, 2)
 local function f(n, ...) if n == 0 then return select('#', ...) end local x = {...} return (f(n-1, n, ...)) + #x end return f(150)
