@@ -30,6 +30,7 @@ type Mem struct {
 	mu      sync.Mutex
 	root    *memNode
 	journal []memEdit
+	locks   sync.Map // the paths that are locked; clones have none
 }
 
 // memNode is a file or a directory. Mem.mu guards it.
@@ -263,6 +264,14 @@ func (m *Mem) SyncDir(dir string) error {
 	}
 	m.journal = rest
 	return nil
+}
+
+// Lock implements FS.
+func (m *Mem) Lock(p string) (unlock func(), err error) {
+	if _, held := m.locks.LoadOrStore(clean(p), true); held {
+		return nil, memError("lock", p, ErrLocked)
+	}
+	return func() { m.locks.Delete(clean(p)) }, nil
 }
 
 func (e memEdit) touches(n *memNode) bool { return e[0].dir == n || e[1].dir == n }

@@ -87,6 +87,8 @@ func (o osFS) List(dir string) ([]FileInfo, error) {
 
 func (o osFS) SyncDir(dir string) error { return syncDir(o.resolve(dir)) }
 
+func (o osFS) Lock(path string) (func(), error) { return lockFile(o.resolve(path)) }
+
 type osFile struct{ *os.File }
 
 // Enter makes dir the folder of the process, in which relative names begin.

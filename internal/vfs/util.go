@@ -6,9 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"unicode"
 	"unicode/utf8"
@@ -102,49 +100,6 @@ func Perm(fsys FS, path string) fs.FileMode {
 		return 0
 	}
 	return info.Mode().Perm()
-}
-
-// tempSeq keeps the temporary names of concurrent WriteFileAtomic calls apart.
-var tempSeq atomic.Uint64
-
-// WriteFileAtomic replaces the content of path by data: after a crash at any
-// moment there is the old file or the new one, whole; after success the new one
-// is durable. The temporary file, in the same directory, is removed on error.
-func WriteFileAtomic(fsys FS, path string, data []byte, perm fs.FileMode) error {
-	return ReplaceFile(fsys, path, tempName(path), perm, func(w io.Writer) error {
-		_, err := w.Write(data)
-		return err
-	})
-}
-
-// ReplaceFile is WriteFileAtomic for content that write produces, by way of the
-// given temporary path, which must be in the same directory as path.
-func ReplaceFile(fsys FS, path, temp string, perm fs.FileMode, write func(io.Writer) error) error {
-	f, err := Create(fsys, temp, perm)
-	if err != nil {
-		return err
-	}
-	err = write(f)
-	if err == nil {
-		err = f.Sync()
-	}
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
-	if err == nil {
-		err = fsys.Rename(temp, path)
-	}
-	if err != nil {
-		// The error to tell is the first; a leftover file is swept by its name.
-		_ = fsys.Remove(temp)
-		return err
-	}
-	return fsys.SyncDir(filepath.Dir(path))
-}
-
-func tempName(path string) string {
-	dir, base := filepath.Split(path)
-	return dir + "temp-" + base + "." + strconv.FormatUint(tempSeq.Add(1), 10)
 }
 
 // IsNoSpace reports whether err says that the disk or the quota is full.

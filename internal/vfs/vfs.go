@@ -12,6 +12,7 @@
 package vfs
 
 import (
+	"errors"
 	"io"
 	"io/fs"
 )
@@ -22,6 +23,7 @@ var (
 	ErrExist      = fs.ErrExist
 	ErrPermission = fs.ErrPermission
 	ErrClosed     = fs.ErrClosed
+	ErrLocked     = errors.New("in use by another server")
 )
 
 // FileInfo describes a file: its base name, size in bytes, mode and whether it
@@ -62,6 +64,10 @@ type FS interface {
 	// SyncDir makes the entries of dir durable: files created, renamed and
 	// removed in it. It does nothing where the system offers no such call.
 	SyncDir(dir string) error
+	// Lock takes the advisory lock called path, until unlock is called or the process
+	// ends. A file of that name may exist meanwhile. It does not wait: if anybody holds
+	// the lock, in this process or another, the error is ErrLocked.
+	Lock(path string) (unlock func(), err error)
 }
 
 // File is an open file. One goroutine may Sync while another writes; otherwise

@@ -41,13 +41,13 @@ var defences = []variants.Edit{
 	},
 	// tidying: the temporary file of a replacement that failed is removed.
 	{
-		File: "internal/vfs/util.go",
+		File: "internal/vfs/replace.go",
 		Old:  "_ = fsys.Remove(temp)\n",
 		New:  "if !Lacks(\"tidying\") {\n\t\t\t_ = fsys.Remove(temp)\n\t\t}\n",
 	},
 	// replacing: a new file is written beside the old one and then renamed.
 	{
-		File: "internal/vfs/util.go",
+		File: "internal/vfs/replace.go",
 		Old:  "return ReplaceFile(fsys, path, tempName(path), perm,",
 		New:  "return ReplaceFile(fsys, path, map[bool]string{false: tempName(path), true: path}[Lacks(\"replacing\")], perm,",
 	},

@@ -1,0 +1,61 @@
+package vfs
+
+import (
+	"errors"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// TestMountedFile replaces a file that no rename can replace, while each operation fails
+// in turn.
+func TestMountedFile(t *testing.T) {
+	const path, old = "/a file", "the old content"
+	for _, readOnlyDir := range []bool{false, true} {
+		for _, text := range []string{"short", "a new content that is much longer"} {
+			for fail, done := 1, false; !done; fail++ {
+				mem, ops := NewMem(), 0
+				if err := errors.Join(WriteFileAtomic(mem, path, []byte(old), 0o600), mem.MkdirAll("/proc/self", 0o700),
+					WriteFileAtomic(mem, "/proc/self/mountinfo", []byte(`9 1 8:1 /x /a\040file rw`), 0o600)); err != nil {
+					t.Fatal(err)
+				}
+				err := WriteFileAtomic(NewFaulty(mem, func(op Op) Fault {
+					switch {
+					case op.Kind == OpRename && op.Path == path:
+						return Fault{Err: syscall.EBUSY}
+					case readOnlyDir && op.Flag&MakeNew != 0:
+						return Fault{Err: syscall.EROFS}
+					case op.Mutates():
+						if ops++; ops == fail {
+							return Fault{Err: syscall.ENOSPC, Short: 2}
+						}
+					}
+					return Fault{}
+				}), path, []byte(text), 0o600)
+				now, _ := ReadFile(mem, path)
+				staged, _ := ReadFile(mem, StagedName(path))
+				if done = ops < fail; done != (err == nil) || done && (string(now) != text || staged != nil) ||
+					string(now) != old && string(staged) != text && !strings.Contains(string(now), text) {
+					t.Fatalf("read-only %v, operation %d fails: %v; file %q, staged %q", readOnlyDir, fail, err, now, staged)
+				}
+			}
+		}
+	}
+}
+
+func TestLock(t *testing.T) {
+	for _, fsys := range []FS{NewMem(), OS(t.TempDir())} {
+		for range 2 {
+			unlock, err := fsys.Lock("lock")
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, err := fsys.Lock("lock"); !errors.Is(err, ErrLocked) {
+				t.Errorf("a second lock: %v", err)
+			}
+			if unlock(); Exists(fsys, "lock") {
+				t.Error("the lock leaves a file")
+			}
+		}
+	}
+}
