@@ -23,6 +23,7 @@
 //     the first increment.
 //  4. Bytes that a failed sync may have lost do not count as durable until a newer base
 //     holds them.
+//  5. Bytes are cut from a file found on disk only after a copy of them is durable.
 package aof
 
 import (
@@ -63,7 +64,6 @@ const (
 	incrSuffix     = ".incr"
 	rdbSuffix      = ".rdb"
 	aofSuffix      = ".aof"
-	tempBaseName   = tempPrefix + "rewriteaof-bg" + aofSuffix
 )
 
 const (
@@ -80,16 +80,17 @@ func (c *Config) shownDir() string { return filepath.Base(c.Dir) }
 // shown is how the log names the path of the file called name.
 func (c *Config) shown(name string) string { return filepath.Join(c.shownDir(), name) }
 
-// oldPath is where servers before there were manifests had their only file: in the
+// OldPath is where servers before there were manifests had their only file: in the
 // directory above.
-func (c *Config) oldPath() string { return filepath.Join(filepath.Dir(filepath.Clean(c.Dir)), c.Name) }
+func (c *Config) OldPath() string { return filepath.Join(filepath.Dir(filepath.Clean(c.Dir)), c.Name) }
 
 func (c *Config) manifestName() string     { return c.Name + manifestSuffix }
 func (c *Config) tempManifestName() string { return tempPrefix + c.Name + manifestSuffix }
+func (c *Config) tempBaseName() string     { return tempPrefix + "rewriteaof-bg-" + c.Name }
 func (c *Config) tempIncrName() string     { return tempPrefix + c.Name + incrSuffix }
 
-// makeDir creates the directory if it is missing, durably.
-func (c *Config) makeDir() error {
+// MakeDir creates the directory if it is missing, durably. It logs its error.
+func (c *Config) MakeDir() error {
 	if vfs.Exists(c.FS, c.Dir) {
 		return nil
 	}

@@ -129,6 +129,7 @@ func recoverFrom(fsys vfs.FS, truncated bool) (*recovered, error) {
 	r.result, err = Load(m, &LoadOptions{
 		Config: c, Clock: clock.NewManual(0), Truncated: truncated,
 		Apply: r.apply, LoadRDB: r.loadSnapshot,
+		Known:   func(args [][]byte) bool { return string(args[0]) == "PUSH" || string(args[0]) == "SELECT" },
 		NewFile: func(string) { r.db = 0 },
 	})
 	return r, err

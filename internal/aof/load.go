@@ -17,7 +17,7 @@ type LoadOptions struct {
 	Config
 	Clock clock.Clock
 	// Truncated allows the last file to be cut short: what is left of an
-	// unfinished command or transaction is removed (aof-load-truncated).
+	// unfinished command or transaction moves to a file beside it (aof-load-truncated).
 	Truncated bool
 	// Apply runs one command. The arguments are valid during the call only. The
 	// commands of a transaction come together, without MULTI and EXEC, once the
@@ -25,6 +25,8 @@ type LoadOptions struct {
 	// its code, ends the loading: it is for commands that cannot be meant, like
 	// those that are unknown (UnknownCommandError).
 	Apply func(args [][]byte) error
+	// Known, unless nil, reports whether the command exists.
+	Known func(args [][]byte) bool
 	// Queue, unless nil, may take a command that need not be run at once; else it returns
 	// false, and Apply has to run what was queued first. The arguments stay valid until
 	// Flush, which is called from time to time and runs what was queued, has returned.
@@ -42,7 +44,7 @@ type LoadOptions struct {
 
 // LoadResult is what was loaded.
 type LoadResult struct {
-	Found     bool  // there was something to load, if only empty files
+	Found     bool  // there was something to load, if only empty files or a snapshot for the first base
 	Truncated bool  // an unfinished end was cut off
 	Total     int64 // bytes of all files
 	Base      int64 // bytes of the base
@@ -77,6 +79,9 @@ func Load(m *Manifest, o *LoadOptions) (LoadResult, error) {
 	}
 	l.report(0)
 	last := lastWithBytes(sizes)
+	if m.Base != nil && len(m.Incrs) > 0 {
+		last = max(last, 1) // a base is durable before an increment follows it: no crash tears it
+	}
 	for i, f := range files {
 		if sizes[i] == 0 {
 			continue
@@ -109,7 +114,7 @@ func lastWithBytes(sizes []int64) int {
 // adopt moves a single append-only file of the old kind into the directory, as
 // the base, if this has not been done yet.
 func adopt(m *Manifest, c *Config) error {
-	old := c.oldPath()
+	old := c.OldPath()
 	info, err := c.FS.Stat(old)
 	if errors.Is(err, vfs.ErrNotExist) || err == nil && info.IsDir() {
 		return nil
@@ -122,7 +127,7 @@ func adopt(m *Manifest, c *Config) error {
 	if !m.Empty() && !half {
 		return nil
 	}
-	if err := c.makeDir(); err != nil {
+	if err := c.MakeDir(); err != nil {
 		return err
 	}
 	m.Base, m.baseSeq = &File{Name: c.Name, Seq: 1, Type: Base}, 1
@@ -145,11 +150,12 @@ func adopt(m *Manifest, c *Config) error {
 // loader is the state of one Load.
 type loader struct {
 	*LoadOptions
-	result   LoadResult
-	done     int64  // bytes of the files before the present one
-	commands uint64 // read so far
-	txn      []byte // the commands since MULTI, as they stand in the file
-	inTxn    bool
+	result     LoadResult
+	done       int64  // bytes of the files before the present one
+	commands   uint64 // read so far
+	txn        []byte // the commands since MULTI, as they stand in the file
+	inTxn      bool
+	txnUnknown bool // txn has a command that does not exist
 }
 
 // sizes returns the sizes of files in bytes. A file that the manifest names
@@ -162,7 +168,10 @@ func (l *loader) sizes(files []File) ([]int64, error) {
 			l.Logf(logs.Warning, "Unable to obtain the AOF file %s length. stat: %s", f.Name, vfs.Reason(err))
 			return nil, err
 		}
-		out[i] = info.Size()
+		if out[i] = info.Size(); out[i] == 0 && strings.HasSuffix(f.Name, baseSuffix+rdbSuffix) {
+			l.Logf(logs.Warning, "Fatal error: the RDB base file %s is empty. Even without keys it has a header, so its content was lost.", f.Name)
+			return nil, fmt.Errorf("%s: %w", l.path(f.Name), ErrDamaged)
+		}
 	}
 	return out, nil
 }
@@ -273,7 +282,7 @@ func (l *loader) command(args [][]byte, raw []byte, name string) error {
 	switch {
 	case isWord(args, "MULTI"):
 		if !l.inTxn {
-			l.inTxn, l.txn = true, l.txn[:0]
+			l.inTxn, l.txn, l.txnUnknown = true, l.txn[:0], false
 		}
 	case isWord(args, "EXEC") && !l.inTxn:
 		l.Logf(logs.Warning, "== CRITICAL == This server is sending an error to its AOF-loading-client: "+
@@ -283,6 +292,7 @@ func (l *loader) command(args [][]byte, raw []byte, name string) error {
 		return l.transaction(name)
 	case l.inTxn:
 		l.txn = append(l.txn, raw...)
+		l.txnUnknown = l.txnUnknown || l.Known != nil && !l.Known(args)
 	case l.Queue != nil && l.Queue(args):
 	default:
 		return l.apply(args, name)
@@ -340,15 +350,13 @@ func (l *loader) unfinished(s *scanner, name string, good int64, last bool, err 
 	if errors.As(err, new(*applyError)) {
 		return err
 	}
-	if errors.Is(err, ErrDamaged) && last && l.Truncated {
-		if zeros, zerr := s.endsInZeros(); zerr == nil && zeros {
-			err = errShort
-		}
-	}
+	err = l.diagnose(s, good, last, err)
 	switch {
 	case errors.Is(err, ErrDamaged):
 		if bad := (*SumError)(nil); errors.As(err, &bad) {
 			l.Logf(logs.Warning, "Checksum error in the append only file %s: the %d bytes before offset %d are not what was written", name, bad.Bytes, s.off)
+		} else {
+			l.Logf(logs.Warning, "The AOF %s is damaged at %v. It has not been changed.", name, err)
 		}
 		l.Logf(logs.Warning, "Bad file format reading the append only file %s: make a backup of your AOF file, "+
 			"then use ./valkey-check-aof --fix <filename.manifest>", name)
@@ -369,21 +377,37 @@ func (l *loader) unfinished(s *scanner, name string, good int64, last bool, err 
 	return fmt.Errorf("%w after offset %d: %w", ErrDamaged, good, errShort)
 }
 
+// errNoExec is a transaction that seems unfinished because its EXEC is damaged.
+var errNoExec = errors.New("a transaction has an unknown command and no EXEC")
+
+// diagnose takes a closer look at where the scanner stopped with err. It returns errShort
+// only for a torn end.
+func (l *loader) diagnose(s *scanner, good int64, last bool, err error) error {
+	short := errors.Is(err, errShort)
+	if !short && !errors.Is(err, ErrDamaged) {
+		return err
+	}
+	switch closer := checkTorn(s.f, s.off, s.size); {
+	case closer != nil && (short || errors.Is(closer, errLineEnds)):
+		return closer
+	case closer != nil, !short && !(last && l.Truncated): // zeros pass only where they may be cut off
+		return err
+	case l.inTxn && l.txnUnknown:
+		return &formatError{good, errNoExec}
+	}
+	return errShort
+}
+
 // truncate durably cuts the last file off at offset good.
 func (l *loader) truncate(name string, good int64) error {
 	l.Logf(logs.Warning, "!!! Warning: short read while loading the AOF file %s!!!", name)
 	l.Logf(logs.Warning, "!!! Truncating the AOF %s at offset %d !!!", name, good)
-	f, err := l.FS.OpenFile(l.path(name), vfs.ReadWrite, 0)
-	if err == nil {
-		if err = f.Truncate(good); err == nil {
-			err = f.Sync()
-		}
-		err = errors.Join(err, f.Close())
-	}
+	kept, err := CutTail(l.FS, l.path(name), good)
 	if err != nil {
-		l.Logf(logs.Warning, "Error truncating the AOF file %s: %s", name, vfs.Reason(err))
+		l.Logf(logs.Warning, "Error truncating the AOF file %s: %s. Truncating needs room for a copy of the removed bytes in %s.", name, vfs.Reason(err), l.Dir)
 		return err
 	}
+	l.Logf(logs.Warning, "The removed bytes are kept in %s", kept)
 	l.Logf(logs.Warning, "AOF %s loaded anyway because aof-load-truncated is enabled", name)
 	l.result.Truncated = true
 	return nil

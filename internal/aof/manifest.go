@@ -37,6 +37,9 @@ type Manifest struct {
 	Base    *File  // nil if there is none
 	Incrs   []File // in the order of their numbers, which increase
 	History []File
+	// Unloaded names files whose data the server has never loaded, so no new base holds
+	// them. When they become history they are set aside, not removed. It is not stored.
+	Unloaded []string
 
 	baseSeq, incrSeq int64 // the last numbers given, so that none is given twice
 }
@@ -53,17 +56,9 @@ func (m *Manifest) Files() []File {
 	return append(out, m.Incrs...)
 }
 
-// IsPart reports whether file is named as a base or an increment of the append-only file
-// called name is.
-func IsPart(name, file string) bool {
-	number, ok := strings.CutPrefix(file, name+".")
-	for _, suffix := range []string{baseSuffix + rdbSuffix, baseSuffix + aofSuffix, incrSuffix + aofSuffix} {
-		if digits, found := strings.CutSuffix(number, suffix); ok && found {
-			_, err := strconv.ParseInt(digits, 10, 64)
-			return err == nil
-		}
-	}
-	return false
+// needs reports whether the file called name is one of those to load.
+func (m *Manifest) needs(name string) bool {
+	return slices.ContainsFunc(m.Files(), func(f File) bool { return f.Name == name })
 }
 
 func (m *Manifest) clone() *Manifest {

@@ -119,6 +119,9 @@ func tell(lines []string, line string) []string {
 	if strings.Contains(line, "DB loaded from append only file") {
 		return lines // said by the server, not by us
 	}
+	if strings.Contains(line, "is damaged at offset") {
+		return lines // only Sigrun says where
+	}
 	if slices.ContainsFunc(telling, func(part string) bool { return strings.Contains(line, part) }) {
 		return append(lines, line)
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -69,10 +70,10 @@ func (w *Writer) BeginRewrite(rdb bool) (*Rewrite, error) {
 // REQUIRES: w.admin.
 func (r *Rewrite) open() error {
 	w := r.w
-	if err := w.makeDir(); err != nil {
+	if err := w.MakeDir(); err != nil {
 		return err
 	}
-	base, err := vfs.Create(w.FS, w.path(tempBaseName), filePerm)
+	base, err := vfs.Create(w.FS, w.path(w.tempBaseName()), filePerm)
 	if err != nil {
 		w.Logf(logs.Warning, "Opening the temp file for AOF rewrite in rewriteAppendOnlyFile(): %s", vfs.Reason(err))
 		return err
@@ -232,18 +233,21 @@ func (r *Rewrite) commit() error {
 		w.Logf(logs.Warning, writeErrorText, vfs.Reason(err))
 		return err
 	}
-	w.Logf(logs.Notice, "Successfully created the temporary AOF base file %s", tempBaseName)
+	w.Logf(logs.Notice, "Successfully created the temporary AOF base file %s", w.tempBaseName())
 	w.Logf(logs.Notice, "Background AOF rewrite terminated with success")
 	if err := r.settleIncr(); err != nil {
 		return err
 	}
 	m := w.manifest.clone()
 	name := m.addBase(w.Name, r.rdb)
-	if err := w.FS.Rename(w.path(tempBaseName), w.path(name)); err != nil {
-		w.Logf(logs.Warning, "Error trying to rename the temporary AOF base file %s into %s: %s", tempBaseName, name, vfs.Reason(err))
+	if err := r.makeRoom(name); err != nil {
 		return err
 	}
-	w.Logf(logs.Notice, "Successfully renamed the temporary AOF base file %s into %s", tempBaseName, name)
+	if err := w.FS.Rename(w.path(w.tempBaseName()), w.path(name)); err != nil {
+		w.Logf(logs.Warning, "Error trying to rename the temporary AOF base file %s into %s: %s", w.tempBaseName(), name, vfs.Reason(err))
+		return err
+	}
+	w.Logf(logs.Notice, "Successfully renamed the temporary AOF base file %s into %s", w.tempBaseName(), name)
 	keep := r.incr
 	if r.state == Waiting {
 		keep = m.addIncr(w.Name)
@@ -264,6 +268,16 @@ func (r *Rewrite) commit() error {
 	w.manifest = m
 	r.adopted(size, err)
 	return err
+}
+
+// makeRoom saves the files of an AOF that has lost its manifest from being replaced by the
+// new base, called base, and by the increment. REQUIRES: w.admin.
+func (r *Rewrite) makeRoom(base string) error {
+	w := r.w
+	if !w.manifest.Empty() {
+		return nil
+	}
+	return errors.Join(w.setAside(base), w.setAside(w.manifest.clone().addIncr(w.Name)))
 }
 
 // settleIncr sees to it that the effects after the cut, and only those, are in
@@ -414,7 +428,7 @@ func (r *Rewrite) dropBase() {
 	if base := r.takeBase(); base != nil {
 		_ = base.Close()
 	}
-	_ = r.w.FS.Remove(r.w.path(tempBaseName))
+	_ = r.w.FS.Remove(r.w.path(r.w.tempBaseName()))
 }
 
 // RemoveHistory deletes the files that are no longer needed, as a server does
@@ -434,6 +448,13 @@ func (w *Writer) removeHistory(files vfs.FS) {
 	m := w.manifest.clone()
 	m.History = nil
 	for _, f := range w.manifest.History {
+		if m.needs(f.Name) { // somebody has listed it twice
+			continue
+		}
+		if slices.Contains(m.Unloaded, f.Name) && w.setAside(f.Name) != nil {
+			m.History = append(m.History, f)
+			continue
+		}
 		w.Logf(logs.Notice, "Removing the history file %s in the background", f.Name)
 		if err := files.Remove(w.path(f.Name)); err != nil && !errors.Is(err, vfs.ErrNotExist) {
 			w.Logf(logs.Warning, "Error removing the history file %s: %s", f.Name, vfs.Reason(err))

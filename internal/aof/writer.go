@@ -375,18 +375,23 @@ func (w *Writer) die() {
 func (w *Writer) Start(loaded LoadResult, rdb bool, writeBase func(io.Writer) error) error {
 	w.admin.Lock()
 	defer w.admin.Unlock()
-	if err := w.makeDir(); err != nil {
+	if err := w.MakeDir(); err != nil {
 		return err
 	}
 	w.sweep()
 	m := w.manifest.clone()
 	if m.Empty() {
 		name := m.addBase(w.Name, rdb)
-		if err := vfs.ReplaceFile(w.FS, w.path(name), w.path(tempBaseName), filePerm, writeBase); err != nil {
+		if err := vfs.ReplaceFile(w.FS, w.path(name), w.path(w.tempBaseName()), filePerm, writeBase); err != nil {
 			w.Logf(logs.Warning, writeErrorText, vfs.Reason(err))
 			return err
 		}
 		w.Logf(logs.Notice, "Creating AOF base file %s on server start", name)
+		if loaded.Found { // it has the data of a snapshot, and automatic rewrites go by its size
+			if info, err := w.FS.Stat(w.path(name)); err == nil {
+				loaded.Base, loaded.Total = info.Size(), info.Size()
+			}
+		}
 	}
 	if err := w.settle(m); err != nil {
 		return err
@@ -456,7 +461,7 @@ func (w *Writer) Adopt(c Config, m *Manifest) {
 
 // sweep removes what a rewrite left behind when the process died.
 func (w *Writer) sweep() {
-	for _, name := range []string{tempBaseName, w.tempIncrName(), w.tempManifestName()} {
+	for _, name := range []string{w.tempBaseName(), w.tempIncrName(), w.tempManifestName()} {
 		_ = w.FS.Remove(w.path(name)) // nearly always it is not there
 	}
 }
@@ -465,6 +470,11 @@ func (w *Writer) sweep() {
 // to there. An error has been logged. Flags have vfs.Append: should two processes use one
 // folder for a moment, neither may write over what the other has promised.
 func (w *Writer) openSegment(name string, flag vfs.Flag) (*segment, error) {
+	if flag&vfs.Trunc != 0 && name != w.tempIncrName() {
+		if err := w.setAside(name); err != nil {
+			return nil, err
+		}
+	}
 	f, err := w.FS.OpenFile(w.path(name), flag, filePerm)
 	if err != nil {
 		w.Logf(logs.Warning, "Can't open the append-only file %s: %s", name, vfs.Reason(err))

@@ -132,7 +132,7 @@ func TestFirstRewriteFails(t *testing.T) {
 	for _, kind := range []vfs.OpKind{vfs.OpOpen, vfs.OpWrite, vfs.OpSync} {
 		var bad atomic.Bool
 		r := newRig(t, vfs.NewFaulty(vfs.NewMem(), func(op vfs.Op) (f vfs.Fault) {
-			if bad.Load() && op.Kind == kind && strings.Contains(op.Path, tempBaseName) {
+			if bad.Load() && op.Kind == kind && strings.Contains(op.Path, "rewriteaof") {
 				f.Err = syscall.ENOSPC
 			}
 			return f

@@ -1,4 +1,5 @@
-// Package examine validates and counts the values of an RDB file, for check-rdb.
+// Package examine validates and counts the values of an RDB file, for check-rdb, and for a server that has to
+// know what a file holds before it acts on it.
 //
 // It loads each value into a private keyspace with the server's own loader, counts it,
 // and deletes it. It therefore finds whatever the server would refuse, and needs only
@@ -52,6 +53,7 @@ func New(clk clock.Clock, stats *Stats) (*Values, error) {
 	}
 	v := &Values{Stats: stats, ks: ks, loader: snapshot.NewLoader(ks, &limits, true), gate: ks.NewGate()}
 	v.tx = ks.NewTxn(v.gate, nil)
+	v.tx.SeeExpired = true
 	return v, nil
 }
 
@@ -73,7 +75,15 @@ func (v *Values) Value(db uint64, key []byte, m rdb.Meta, typ byte, r *rdb.Reade
 		v.count(entry{db, v.key, m.ExpireMs, "module", r.Offset() - began}, nil)
 		return nil
 	}
-	if err := v.loader.Key(v.key, rdb.NoMeta, typ, r); err != nil {
+	return v.look(v.key, rdb.NoMeta, typ, r, func(o value.Object) {
+		v.count(entry{db, v.key, m.ExpireMs, o.Class().Name, r.Offset() - began}, &o)
+	})
+}
+
+// look loads a value, shows it to visit and deletes it again.
+func (v *Values) look(key []byte, m rdb.Meta, typ byte, r *rdb.Reader, visit func(o value.Object)) error {
+	v.key = append(v.key[:0], key...)
+	if err := v.loader.Key(v.key, m, typ, r); err != nil {
 		return err
 	}
 	v.gate.Enter()
@@ -85,7 +95,7 @@ func (v *Values) Value(db uint64, key []byte, m rdb.Meta, typ byte, r *rdb.Reade
 	if !ok {
 		panic("BUG: examine: a value was loaded and is not there")
 	}
-	v.count(entry{db, v.key, m.ExpireMs, o.Class().Name, r.Offset() - began}, &o)
+	visit(o)
 	v.tx.Delete(k)
 	return nil
 }

@@ -35,6 +35,7 @@ func (l *loader) loadAOF(manifest *aof.Manifest, cfg aof.Config, mend bool) (aof
 		Config:    cfg,
 		Clock:     l.Clock,
 		Truncated: mend,
+		Known:     l.knows,
 		Apply:     l.replay,
 		Queue:     l.queue,
 		Flush:     l.Replay.Flush,
@@ -68,9 +69,8 @@ func (l *loader) queue(args [][]byte) bool {
 	return l.Config.Int(config.KeyLoadDelay) == 0 && l.Replay.Queue(args)
 }
 
-// loadRDB loads the last snapshot, maybe to what is there; that there is none is
-// fine.
-func (l *loader) loadRDB(merge bool) error {
+// loadRDB loads the snapshot at the start, if there is one.
+func (l *loader) loadRDB() error {
 	path := l.rdbPath()
 	f, err := vfs.OpenData(l.FS, path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -81,6 +81,21 @@ func (l *loader) loadRDB(merge bool) error {
 		return err
 	}
 	defer f.Close()
+	if size, err := f.Size(); err == nil && size == 0 && !isDir(l.FS, path) { // made with touch, to be mounted into a container
+		l.Logf(logs.Warning, "The RDB file %s is empty. Starting without data.", path)
+		return nil
+	}
+	return l.loadFile(f, false)
+}
+
+func isDir(fsys vfs.FS, path string) bool {
+	info, err := fsys.Stat(path)
+	return err == nil && info.IsDir()
+}
+
+// loadFile loads the open snapshot f. With merge its keys may replace others.
+func (l *loader) loadFile(f vfs.File, merge bool) error {
+	path := l.rdbPath()
 	began := l.Clock.Mono()
 	l.progress.begin(l.now(), fileSize(f))
 	if _, err := l.read(f, false, merge); err != nil {
@@ -120,19 +135,10 @@ func (l *loader) read(f vfs.File, keepExpired, merge bool) (rdb.LoadStats, error
 			helpers = append(helpers, s)
 		}
 	}
-	stats, err := rdb.Load(f, rdb.LoadOptions{
-		Helpers:      helpers,
-		Databases:    l.Keyspace.Databases(),
-		SkipModules:  l.Config.Bool(config.RDBSkipModules),
-		Relaxed:      l.Config.Int(config.RDBVersionCheck) == config.RDBVersionRelaxed,
-		SkipChecksum: !l.Config.Bool(config.RDBChecksum),
-		ShowUserData: !l.Config.Bool(config.HideUserDataFromLog),
-		Clock:        l.Clock,
-		Log:          l.Logf,
-
-		Progress:      l.progress.at,
-		ProgressEvery: l.Config.Int(config.LoadingProcessEventsIntervalBytes),
-	}, first)
+	o := l.rdbRules()
+	o.Helpers, o.Log = helpers, l.Logf
+	o.Progress, o.ProgressEvery = l.progress.at, l.Config.Int(config.LoadingProcessEventsIntervalBytes)
+	stats, err := rdb.Load(f, o, first)
 	l.loadedKeys.Store(stats.Loaded)
 	l.expiredKeys.Store(stats.Expired)
 	return stats, err

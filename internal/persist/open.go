@@ -6,53 +6,123 @@ import (
 
 	"sigrun/internal/aof"
 	"sigrun/internal/config"
+	"sigrun/internal/examine"
 	"sigrun/internal/logs"
 	"sigrun/internal/rdb"
+	"sigrun/internal/vfs"
 )
 
-// Open loads the data and starts the append-only file, if it is on. Of an error
-// everything has been logged: the server must exit.
-func (m *Manager) Open() error {
+// Open loads the data and starts the AOF, if it is on. It logs its error, after which the
+// server must exit.
+func (m *Manager) Open() (err error) {
 	m.jobs.beginLoad() // clients are connected already
 	defer m.jobs.end()
-	m.Saver.sweepTemp()
-	cfg := m.aofConfig()
-	manifest, err := aof.ReadManifest(&cfg)
-	if err != nil {
-		return err
-	}
-	began := m.Clock.Mono()
-	on := m.Config.Bool(config.AppendOnly)
-	var loaded aof.LoadResult
-	if on && manifest.Empty() {
-		err = m.checkOrphans(&cfg)
-	}
-	switch {
-	case err != nil:
-	case on:
-		loaded, err = m.loader.loadAOF(manifest, cfg, m.Config.Bool(config.AOFLoadTruncated))
-	default:
-		err = m.loader.loadRDB(false)
+	if m.Config.Bool(config.AppendOnly) {
+		err = m.openAOF()
+	} else {
+		err = m.openSnapshot()
 	}
 	if err != nil {
-		var damage *rdb.Error
-		if errors.As(err, &damage) && damage.Kind == rdb.Corrupt {
-			m.Logf(logs.Warning, "Terminating server after rdb file reading failure.")
-		}
-		return err
+		m.Rewriter.unlockForWriter()
 	}
-	took := time.Duration(m.Clock.Mono() - began).Seconds()
-	if on && loaded.Found {
-		m.Logf(logs.Notice, "DB loaded from append only file: %.3f seconds", took)
+	var damage *rdb.Error
+	if errors.As(err, &damage) && damage.Kind == rdb.Corrupt {
+		m.Logf(logs.Warning, "Terminating server after rdb file reading failure.")
 	}
-	m.AOF.Configure(m.aofSettings())
-	m.AOF.Adopt(cfg, manifest)
 	m.Dirty.Store(0)
-	if on {
-		if err := m.AOF.Start(loaded, m.Config.Bool(config.AOFUseRDBPreamble), m.Rewriter.writeFirstBase); err != nil {
-			return err
+	return err
+}
+
+// openSnapshot is Open with appendonly no.
+func (m *Manager) openSnapshot() error {
+	found, err := m.prepare()
+	if err != nil {
+		return err
+	}
+	m.Rewriter.unloaded = found.ignoredAOF()
+	if err := m.loader.loadRDB(); err != nil {
+		return err
+	}
+	if len(found.manifest.History) == 0 {
+		return nil
+	}
+	if unlock, ok := found.cfg.Lock(); ok { // otherwise the files are another server's
+		defer unlock()
+		if m.Rewriter.findFiles() == nil {
+			m.AOF.RemoveHistory()
 		}
+	}
+	return nil
+}
+
+// openAOF is Open with appendonly yes.
+func (m *Manager) openAOF() error {
+	if err := m.Rewriter.lockForWriter(lockPatience); err != nil {
+		return err
+	}
+	found, err := m.prepare()
+	if err == nil && found.manifest.Empty() {
+		err = found.checkUnlisted()
+	}
+	if err != nil {
+		return err
+	}
+	loaded, err := m.loadForAOF(found)
+	if err != nil {
+		return err
+	}
+	m.AOF.Configure(m.aofSettings()) // a client may have changed them meanwhile
+	m.AOF.Adopt(found.cfg, found.manifest)
+	if err := m.AOF.Start(loaded, m.Config.Bool(config.AOFUseRDBPreamble), m.Rewriter.writeFirstBase); err != nil {
+		return err
 	}
 	m.AOF.RemoveHistory()
 	return nil
+}
+
+// loadForAOF loads the AOF or, if there is none yet, the snapshot.
+func (m *Manager) loadForAOF(found *survey) (aof.LoadResult, error) {
+	if !found.hasAOF() && found.snapshot.hasData {
+		m.Logf(logs.Notice, "There is no AOF yet. Loading the snapshot %s, whose data become its first base.", m.rdbPath())
+		return aof.LoadResult{Found: true}, m.loader.loadRDB()
+	}
+	began := m.Clock.Mono()
+	loaded, err := m.loader.loadAOF(found.manifest, found.cfg, m.Config.Bool(config.AOFLoadTruncated))
+	if err != nil || !loaded.Found {
+		return loaded, err
+	}
+	m.Logf(logs.Notice, "DB loaded from append only file: %.3f seconds", time.Duration(m.Clock.Mono()-began).Seconds())
+	return loaded, found.checkSnapshot()
+}
+
+// prepare cleans up after the last process and looks at what is on disk then.
+func (m *Manager) prepare() (*survey, error) {
+	m.Saver.sweepTemp()
+	if err := errors.Join(m.Saver.CheckDir(), m.finishStaged()); err != nil {
+		return nil, err
+	}
+	return newSurvey(&m.Options)
+}
+
+// finishStaged repairs a mounted snapshot that the last process was overwriting when it
+// died. A sound one stays: somebody may have put it there since.
+func (m *Manager) finishStaged() error {
+	path := m.rdbPath()
+	if !vfs.Exists(m.FS, vfs.StagedName(path)) {
+		return nil
+	}
+	f, err := vfs.OpenData(m.FS, path)
+	if err == nil {
+		_, err = examine.Try(f, m.rdbRules())
+		_ = f.Close() // it was only read
+	}
+	if !errors.As(err, new(*rdb.Error)) {
+		m.Logf(logs.Warning, "An interrupted save has left %s. It is not loaded.", vfs.StagedName(path))
+		return nil
+	}
+	m.Logf(logs.Warning, "An interrupted save has damaged %s. Restoring it from %s", path, vfs.StagedName(path))
+	if err = vfs.FinishStaged(m.FS, path); err != nil {
+		m.Logf(logs.Warning, "Fatal error: can't restore the RDB file: %v", err)
+	}
+	return err
 }

@@ -6,10 +6,12 @@ import (
 
 	"sigrun/internal/aof"
 	"sigrun/internal/clock"
+	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/feed"
 	"sigrun/internal/keyspace"
 	"sigrun/internal/logs"
+	"sigrun/internal/rdb"
 	"sigrun/internal/vfs"
 )
 
@@ -36,6 +38,8 @@ type Options struct {
 	Logf     func(level logs.Level, format string, args ...any)
 	// Replay runs the commands of the append-only file being loaded.
 	Replay Replayer
+	// Commands are those that Replay knows; nil: it takes any.
+	Commands *command.Table
 	// Safe is called, on any goroutine, when more of the log has become safe.
 	Safe func(upTo uint64)
 	// Durable is called, on any goroutine, when more of the log is on disk.
@@ -103,4 +107,28 @@ func (o *Options) withAllShards(f func(t *keyspace.Txn)) {
 		defer t.Leave()
 		f(t)
 	})
+}
+
+// knows reports whether the command or subcommand in args exists.
+func (o *Options) knows(args [][]byte) bool {
+	if o.Commands == nil {
+		return true
+	}
+	spec := o.Commands.Lookup(args[0])
+	if spec != nil && len(spec.Sub) > 0 && len(args) > 1 {
+		spec = spec.LookupSub(args[1])
+	}
+	return spec != nil
+}
+
+// rdbRules say which RDB files are accepted, by the present settings.
+func (o *Options) rdbRules() rdb.LoadOptions {
+	return rdb.LoadOptions{
+		Databases:    o.Keyspace.Databases(),
+		SkipModules:  o.Config.Bool(config.RDBSkipModules),
+		Relaxed:      o.Config.Int(config.RDBVersionCheck) == config.RDBVersionRelaxed,
+		SkipChecksum: !o.Config.Bool(config.RDBChecksum),
+		ShowUserData: !o.Config.Bool(config.HideUserDataFromLog),
+		Clock:        o.Clock,
+	}
 }

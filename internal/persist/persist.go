@@ -6,6 +6,8 @@
 //	jobs       lets one save, rewrite or load run at a time, as there is only one cut
 //	source     turns a cut of the keyspace into the content of a file
 //	loader     reads files into the keyspace
+//	survey     checks at the start that no file with newer data is passed over
+//	aofLocks   keeps other servers away from the AOF
 //	Saver      snapshots: SAVE, BGSAVE, save points
 //	Rewriter   rewrites of the AOF, and switching it on and off
 //	Manager    has all of these; what needs several: start, reload, cron, stop
@@ -100,5 +102,6 @@ func (m *Manager) AllowJobs() { m.jobs.resume() }
 // Close ends all jobs and the append-only file.
 func (m *Manager) Close() error {
 	m.StopJobs()
+	defer m.Rewriter.unlockForWriter()
 	return m.AOF.Close()
 }

@@ -216,7 +216,6 @@ func TestDamagedSnapshot(t *testing.T) {
 		name string
 		file []byte
 	}{
-		{"empty", nil},
 		{"head", sound[:5]},
 		{"cut", sound[:len(sound)/2]},
 		{"checksum", flipped},

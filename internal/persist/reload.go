@@ -2,14 +2,24 @@ package persist
 
 import (
 	"fmt"
+	"io"
 
 	"sigrun/internal/aof"
+	"sigrun/internal/command"
+	"sigrun/internal/examine"
 	"sigrun/internal/keyspace"
+	"sigrun/internal/logs"
+	"sigrun/internal/num"
+	"sigrun/internal/snapshot"
+	"sigrun/internal/vfs"
 )
 
-// Reload saves a snapshot, empties the keyspace and loads the snapshot again
-// (DEBUG RELOAD). noSave loads what is on disk; noFlush keeps what is there. t
-// has its gate held and no shard entered.
+// A reload reads its files twice. The first pass decodes everything and keeps nothing, so
+// a file that can't be loaded costs no data, and no memory for a second data set.
+
+// Reload saves a snapshot, empties the keyspace and loads the snapshot again (DEBUG
+// RELOAD). noSave loads what is on disk; noFlush keeps the other keys. If the file is
+// missing or damaged the data stay as they are. t holds its gate and no shard.
 func (m *Manager) Reload(t *keyspace.Txn, noSave, noFlush bool) error {
 	if !noSave {
 		if err := m.Saver.save(t, saveKind{patient: true}); err != nil {
@@ -18,22 +28,30 @@ func (m *Manager) Reload(t *keyspace.Txn, noSave, noFlush bool) error {
 	}
 	t.Outside(m.jobs.beginLoad)
 	defer m.jobs.end()
-	if _, err := m.FS.Stat(m.rdbPath()); err != nil {
-		return fmt.Errorf("%s: %w", m.rdbPath(), err)
+	f, err := vfs.OpenData(m.FS, m.rdbPath())
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if noSave { // a file that was written a moment ago needs no trial
+		t.Outside(func() { _, err = m.tryRDB(f) })
+		if err == nil {
+			_, err = f.Seek(0, io.SeekStart)
+		}
+		if err != nil {
+			return &snapshot.LoadError{Path: m.rdbPath(), Err: err}
+		}
 	}
 	if !noFlush {
-		t.EnterAll()
-		t.Flush(-1, false)
-		t.Leave()
-		m.Libraries.FlushLibraries()
+		m.dropData(t)
 	}
-	var err error
-	t.Outside(func() { err = m.loader.loadRDB(noFlush) })
+	t.Outside(func() { err = m.loader.loadFile(f, noFlush) })
 	return err
 }
 
-// ReloadAOF empties the keyspace and loads the append-only file again (DEBUG
-// LOADAOF), after the job that runs. t has its gate held and no shard entered.
+// ReloadAOF empties the keyspace and loads the AOF again (DEBUG LOADAOF), after the running
+// job. If a file is missing or damaged the data stay as they are. t holds its gate and no
+// shard.
 func (m *Manager) ReloadAOF(t *keyspace.Txn) error {
 	t.Outside(m.jobs.beginLoad)
 	defer m.jobs.end()
@@ -44,13 +62,13 @@ func (m *Manager) ReloadAOF(t *keyspace.Txn) error {
 	}
 	cfg := m.aofConfig()
 	manifest, err := aof.ReadManifest(&cfg)
-	if err != nil {
-		return err // with nothing lost
+	if err == nil {
+		t.Outside(func() { err = m.tryAOF(manifest, cfg) })
 	}
-	t.EnterAll()
-	t.Flush(-1, false)
-	t.Leave()
-	m.Libraries.FlushLibraries()
+	if err != nil {
+		return err
+	}
+	m.dropData(t)
 	// The writer knows how long the file is: nothing may be cut off.
 	t.Outside(func() { _, err = m.loader.loadAOF(manifest, cfg, false) })
 	if err == nil {
@@ -58,4 +76,52 @@ func (m *Manager) ReloadAOF(t *keyspace.Txn) error {
 		m.AOF.Adopt(cfg, manifest)
 	}
 	return err
+}
+
+func (m *Manager) dropData(t *keyspace.Txn) {
+	t.EnterAll()
+	t.Flush(-1, false)
+	t.Leave()
+	m.Libraries.FlushLibraries()
+}
+
+// tryRDB is the first pass over an RDB file. It returns its size in bytes.
+func (m *Manager) tryRDB(f vfs.File) (int64, error) {
+	o := m.rdbRules()
+	o.Log = m.logWarnings
+	stats, err := examine.Try(f, o)
+	return stats.Bytes, err
+}
+
+// tryAOF is the first pass over the AOF.
+func (m *Manager) tryAOF(manifest *aof.Manifest, cfg aof.Config) error {
+	cfg.Logf = m.logWarnings
+	loaded, err := aof.Load(manifest, &aof.LoadOptions{
+		Config: cfg, Clock: m.Clock, Apply: m.tryCommand, NewFile: func(string) {},
+		LoadRDB: func(f vfs.File, _ string) (int64, error) { return m.tryRDB(f) },
+	})
+	if err == nil && !loaded.Found {
+		return fmt.Errorf("%s: %w", cfg.ManifestPath(), vfs.ErrNotExist)
+	}
+	return err
+}
+
+// tryCommand returns an error for a command that would end a replay.
+func (m *Manager) tryCommand(args [][]byte) error {
+	if !m.knows(args) {
+		return aof.UnknownCommandError("unknown command '" + string(args[0]) + "'")
+	}
+	if len(args) == 2 && command.Is(args[0], "select") {
+		if db, ok := num.ParseInt(args[1]); !ok || db < 0 || db >= int64(m.Keyspace.Databases()) {
+			return fmt.Errorf("there is no database %s", args[1])
+		}
+	}
+	return nil
+}
+
+// logWarnings keeps a first pass from reporting that it has loaded anything.
+func (m *Manager) logWarnings(level logs.Level, format string, args ...any) {
+	if level >= logs.Warning {
+		m.Logf(level, format, args...)
+	}
 }

@@ -3,6 +3,8 @@ package persist
 import (
 	"errors"
 	"io"
+	"sync/atomic"
+	"time"
 
 	"sigrun/internal/aof"
 	"sigrun/internal/config"
@@ -17,6 +19,10 @@ type Rewriter struct {
 	jobs   *jobs
 	source *source
 	writer *aof.Writer
+
+	locks      aofLocks
+	writerLock atomic.Pointer[func()] // releases the writer's share of the lock; nil while it is off
+	unloaded   []string               // files of an AOF that the start has passed over; see aof.Manifest
 }
 
 // Start starts a rewrite on request, so earlier failures do not delay it. If another job
@@ -51,18 +57,25 @@ func (r *Rewriter) startAutomatic() {
 // open opens the files of the rewrite that has just become the running job, and goes on
 // in the background. It logs the reason of an error.
 func (r *Rewriter) open() error {
-	err := r.findFiles()
+	release, err := r.locks.acquire(r.aofConfig(), 0)
+	if err != nil {
+		r.jobs.end()
+		return ErrNoRewrite
+	}
+	err = r.findFiles()
 	var files *aof.Rewrite
 	if err == nil {
 		files, err = r.writer.BeginRewrite(r.Config.Bool(config.AOFUseRDBPreamble))
 	}
 	if err != nil {
+		release()
 		r.jobs.end()
 		return ErrNoRewrite
 	}
 	r.Logf(logs.Notice, "Background append only file rewriting started by pid %d", r.PID)
 	go func() {
 		defer r.jobs.end()
+		defer release()
 		if err := r.rewrite(files); errors.Is(err, aof.ErrAborted) {
 			r.Logf(logs.Notice, "Background AOF rewrite was cancelled")
 		}
@@ -137,6 +150,7 @@ func (r *Rewriter) findFiles() error {
 	cfg := r.aofConfig()
 	manifest, err := aof.ReadManifest(&cfg)
 	if err == nil {
+		manifest.Unloaded = r.unloaded
 		r.writer.Adopt(cfg, manifest)
 	}
 	return err
@@ -173,7 +187,8 @@ func (r *Rewriter) setAppendOnly(on bool) error {
 	case !on:
 		r.disable()
 		return nil
-	case r.findFiles() != nil:
+	case r.lockForWriter(0) != nil, r.findFiles() != nil:
+		r.unlockForWriter()
 		return errNotOn
 	}
 	r.writer.Enable()
@@ -184,6 +199,7 @@ func (r *Rewriter) setAppendOnly(on bool) error {
 		r.Logf(logs.Warning, "The server needs to enable the AOF but can't trigger a background AOF rewrite operation. "+
 			"Check the above logs for more info about the error.")
 		_ = r.writer.Disable() // nothing has been written
+		r.unlockForWriter()
 		return errNotOn
 	}
 	return nil
@@ -207,11 +223,28 @@ func (r *Rewriter) beginFirst() bool {
 // disable switches the AOF off, and gives up a rewrite that runs or is scheduled.
 func (r *Rewriter) disable() {
 	err := r.writer.Disable()
+	r.unlockForWriter()
 	if r.jobs.unschedule(rewriting) {
 		r.Logf(logs.Notice, "AOF was disabled but there is a scheduled AOF background, cancel it.")
 	}
 	r.jobs.cancel(rewriting)
 	if err != nil {
 		r.Logf(logs.Warning, "The append-only file was disabled, but may lack the last changes: %v", err)
+	}
+}
+
+// lockForWriter locks the AOF before the writer is switched on. It logs its error.
+func (r *Rewriter) lockForWriter(patience time.Duration) error {
+	release, err := r.locks.acquire(r.aofConfig(), patience)
+	if err == nil {
+		r.writerLock.Store(&release)
+	}
+	return err
+}
+
+// unlockForWriter takes back lockForWriter, if that has succeeded.
+func (r *Rewriter) unlockForWriter() {
+	if release := r.writerLock.Swap(nil); release != nil {
+		(*release)()
 	}
 }

@@ -118,6 +118,7 @@ func (s *Saver) begin(t *keyspace.Txn, kind saveKind) (image, error) {
 
 // write replaces the snapshot on disk by img, and ends its cut.
 func (s *Saver) write(img image) error {
+	img.options.Header.AOFID = s.aofID()
 	walked := false
 	err := vfs.ReplaceFile(vfs.Patient{FS: s.FS, While: img.cut.Pacer.GivesWay}, s.rdbPath(), s.tempPath(), 0o644, func(w io.Writer) error {
 		walked = true
@@ -134,6 +135,40 @@ func (s *Saver) write(img image) error {
 		img.discard()
 	}
 	return err
+}
+
+// aofID is what a snapshot says about the AOF, so that the next start need not compare
+// the two. It is empty if the AOF does not record the data.
+func (s *Saver) aofID() string {
+	switch {
+	case s.writer.State() != aof.On:
+		return ""
+	case s.writer.Err() != nil:
+		return unknownAOF
+	}
+	return identify(s.aofConfig())
+}
+
+// CheckDir logs a warning if there are save points and no file can be created in dir. It
+// returns no error: a cache runs well without its snapshots.
+func (s *Saver) CheckDir() error {
+	if len(s.Config.SavePoints()) == 0 {
+		return nil
+	}
+	dir := s.Config.String(config.Dir)
+	probe := filepath.Join(dir, fmt.Sprintf(".probe-%d", s.PID))
+	f, err := vfs.Create(s.FS, probe, 0o600)
+	switch {
+	case err == nil:
+		_, _ = f.Close(), s.FS.Remove(probe) // an empty file
+	case vfs.IsMountPoint(s.FS, s.rdbPath()):
+		s.Logf(logs.Warning, "WARNING: Can't write to dir %s: %s. Snapshots will overwrite %s without a second copy, "+
+			"so a crash during a save can destroy it. Mount the directory instead of the file.", dir, vfs.Reason(err), s.rdbPath())
+	default:
+		s.Logf(logs.Warning, "WARNING: Can't write to dir %s: %s. Every snapshot will fail, also the one at shutdown. "+
+			`Make the directory writable, choose another dir, or set save "".`, dir, vfs.Reason(err))
+	}
+	return nil
 }
 
 // end notes how a save ended.
@@ -281,6 +316,9 @@ func (s *Saver) sweepTemp() {
 	for _, f := range files {
 		pid := 0
 		if n, _ := fmt.Sscanf(f.Name(), tempForm, &pid); n == 0 || pid <= 0 || fmt.Sprintf(tempForm, pid) != f.Name() {
+			continue
+		}
+		if f.Name() == s.Config.String(config.DBFilename) { // somebody is rescuing it
 			continue
 		}
 		if pid != s.PID && (s.Alive == nil || s.Alive(pid)) {

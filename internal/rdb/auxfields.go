@@ -20,6 +20,7 @@ var auxFields = map[string]func(l *loader, value []byte) error{
 
 	// These are the Sink's, or nobody's.
 	"redis-bits":     auxSilent,
+	AuxAOFID:         auxSilent,
 	"lua":            auxSilent,
 	"repl-stream-db": auxSilent,
 	"repl-id":        auxSilent,

@@ -17,7 +17,12 @@ type Header struct {
 	UsedMem   int64  // bytes in use when the file was begun
 	Repl      *ReplPosition
 	AOFBase   bool // the file is the base of an append-only file
+	// AOFID, unless empty, names the append-only file that recorded the same data.
+	AOFID string
 }
+
+// AuxAOFID is the AUX record of Header.AOFID. Only Sigrun knows it.
+const AuxAOFID = "sigrun-aof-id"
 
 // ReplPosition is a file's position in the replication stream.
 type ReplPosition struct {
@@ -41,6 +46,9 @@ func AppendHeader(dst []byte, h Header) []byte {
 		dst = AppendAuxInt(dst, "repl-stream-db", int64(h.Repl.DB))
 		dst = AppendAux(dst, "repl-id", h.Repl.ID)
 		dst = AppendAuxInt(dst, "repl-offset", h.Repl.Offset)
+	}
+	if h.AOFID != "" {
+		dst = AppendAux(dst, AuxAOFID, h.AOFID)
 	}
 	base := int64(0)
 	if h.AOFBase {

@@ -87,6 +87,9 @@ var kinder = map[string]string{
 	"cut base": "the real server cuts the base off, and then finds that it must not",
 }
 
+// extras are a file or a warning that only Sigrun has, by case.
+var extras = map[string]string{"cut increment": "i.cut-at-27", "history while off": "is not loaded because appendonly is no"}
+
 // TestManifests starts our server and the real one on the same files: both start, with
 // the same data and the same files then, or both exit with the same lines in their log.
 func TestManifests(t *testing.T) {
@@ -96,6 +99,14 @@ func TestManifests(t *testing.T) {
 			got := startOnManifest(t, []string{testkit.SigrunBinary(t), "server"}, c)
 			if kinder[c.name] != "" {
 				want.fatal, want.left, got.fatal, got.left = nil, nil, nil, nil
+			}
+			if extra := extras[c.name]; extra != "" {
+				all := len(got.fatal) + len(got.left)
+				isExtra := func(s string) bool { return strings.Contains(s, extra) }
+				got.fatal, got.left = slices.DeleteFunc(got.fatal, isExtra), slices.DeleteFunc(got.left, isExtra)
+				if len(got.fatal)+len(got.left) == all {
+					t.Errorf("%q is missing", extra)
+				}
 			}
 			if got.up != want.up || got.code != want.code || got.keys != want.keys ||
 				!slices.Equal(got.fatal, want.fatal) || !slices.Equal(got.left, want.left) {

@@ -215,7 +215,7 @@ func (s *Server) build() (err error) {
 	s.engine = exec.NewEngine(exec.Options{
 		Keyspace: s.ks, Table: s.table, ACL: s.acls.Users, Config: s.Config, Feed: s.log, Clock: s.Clock, Host: s.host,
 		Loops: loops + 1, Logf: s.Logf,
-Hooks: exec.Hooks{DiskError: s.diskError, Evict: s.evictor.evict, OnlyReads: scripted.OnlyReads, Active: s.stir, Opened: s.certify},
+		Hooks: exec.Hooks{DiskError: s.diskError, Evict: s.evictor.evict, OnlyReads: scripted.OnlyReads, Active: s.stir, Opened: s.certify},
 	})
 	s.keeper = &keeper{s: s, worker: s.engine.NewBackground()}
 	s.largest = sampling.NewLargest(memory.SizeOf)
@@ -236,7 +236,7 @@ Hooks: exec.Hooks{DiskError: s.diskError, Evict: s.evictor.evict, OnlyReads: scr
 		Keyspace: s.ks, Config: s.Config, FS: s.FS, Log: s.log, Clock: s.Clock,
 		Version: version.Valkey, PID: os.Getpid(), Dirty: &s.engine.Dirty, Settle: s.engine.PublishChanges, Logf: s.Logf,
 		Safe: s.net.Release, Durable: s.engine.PollBlocked, Fatal: func() { s.Exit(1) },
-		Trouble: s.diskFailed, Took: s.engine.Stats.Delayed, Alive: alive, CPUs: cpus,
+		Trouble: s.diskFailed, Took: s.engine.Stats.Delayed, Alive: alive, Commands: s.table, CPUs: cpus,
 	})
 	s.keeper.reclaimer = reclaim.Start(s.ks, s.Config, &s.host.Cycle.Reclaim)
 	return nil

@@ -90,5 +90,6 @@ func (s *Server) hookPersistence() error {
 		config.AppendOnly, config.AppendFsync, config.AOFTimestampEnabled, config.AOFChecksum, config.NoAppendFsyncOnRewrite,
 		config.AOFDisableAutoGC, config.AOFRewriteIncrementalFsync)
 	s.Config.OnApply(s.persist.Rewriter.CheckDir, config.Dir)
+	s.Config.OnApply(s.persist.Saver.CheckDir, config.Dir, config.Save)
 	return s.persist.Rewriter.Configure()
 }

@@ -110,7 +110,7 @@ func (o *Options) manifest() bool {
 	dir, line := filepath.Dir(o.Path), new(int64)
 	files := m.Files()
 	for i, part := range files {
-		f := &file{path: dir + string(filepath.Separator) + part.Name, name: part.Name, kind: "INCR AOF", last: i == len(files)-1, line: line}
+		f := &file{path: dir + string(filepath.Separator) + part.Name, name: part.Name, kind: "INCR AOF", last: o.allEmpty(dir, files[i+1:]), line: line}
 		if part.Type == aof.Base {
 			f.kind = "BASE AOF"
 			head, err := readHead(o.FS, f.path)
@@ -134,11 +134,21 @@ func (o *Options) manifest() bool {
 	return true
 }
 
+// allEmpty reports whether all these files in dir exist and have no bytes.
+func (o *Options) allEmpty(dir string, files []aof.File) bool {
+	for _, f := range files {
+		if info, err := o.FS.Stat(filepath.Join(dir, f.Name)); err != nil || info.Size() > 0 {
+			return false
+		}
+	}
+	return true
+}
+
 // file is one file under examination.
 type file struct {
 	path, name string
 	kind       string // in the verdict
-	last       bool   // of its manifest
+	last       bool   // no file behind it in the manifest has any bytes
 	line       *int64 // lines of commands read so far, in all files
 	size       int64
 }
@@ -168,13 +178,13 @@ func (o *Options) file(f *file) bool {
 	case !ok:
 		return false
 	case s.late:
-		return o.cutToTime(in, f, s.good)
+		return o.cutToTime(f, s.good)
 	case o.Until != 0 && s.good == f.size:
 		o.sayf("Truncate nothing in AOF %s to timestamp %d\n", f.name, o.Until)
 	default:
 		o.sayf("AOF analyzed: filename=%s, size=%d, ok_up_to=%d, ok_up_to_line=%d, diff=%d\n", f.name, f.size, s.good, *f.line, f.size-s.good)
 		if s.good < f.size {
-			return o.cut(in, f, s.good)
+			return o.cut(f, s.good)
 		}
 	}
 	o.sayf("%s %s is valid\n", f.kind, f.name)
@@ -239,7 +249,7 @@ func (o *Options) preamble(in vfs.File, f *file, s *scanner) bool {
 }
 
 // cut offers to shorten f to its sound bytes.
-func (o *Options) cut(in vfs.File, f *file, good int64) bool {
+func (o *Options) cut(f *file, good int64) bool {
 	switch {
 	case !o.Fix:
 		return o.sayf("AOF %s is not valid. Use the --fix option to try fixing it.\n", f.name)
@@ -251,7 +261,7 @@ func (o *Options) cut(in vfs.File, f *file, good int64) bool {
 	if !o.Confirm() {
 		return o.sayf("Aborting...\n")
 	}
-	if err := shorten(in, good); err != nil {
+	if err := o.shorten(f, good); err != nil {
 		return o.sayf("Failed to truncate AOF %s: %s\n", f.name, vfs.Reason(err))
 	}
 	o.sayf("Successfully truncated AOF %s\n", f.name)
@@ -259,7 +269,7 @@ func (o *Options) cut(in vfs.File, f *file, good int64) bool {
 }
 
 // cutToTime shortens f to the bytes from before the time asked for.
-func (o *Options) cutToTime(in vfs.File, f *file, good int64) bool {
+func (o *Options) cutToTime(f *file, good int64) bool {
 	switch {
 	case good == 0:
 		return o.sayf("AOF %s has nothing before timestamp %d, aborting...\n", f.path, o.Until)
@@ -268,16 +278,25 @@ func (o *Options) cutToTime(in vfs.File, f *file, good int64) bool {
 		return o.sayf("If you insist, please delete all files after this file according to the manifest file "+
 			"and delete the corresponding records in manifest file manually. Then re-run %s.\n", o.Tool)
 	}
-	if err := shorten(in, good); err != nil {
+	if err := o.shorten(f, good); err != nil {
 		return o.sayf("Failed to truncate AOF %s to timestamp %d: %s\n", f.name, o.Until, vfs.Reason(err))
 	}
 	o.sayf("Successfully truncated AOF %s to timestamp %d\n", f.name, o.Until)
 	return true
 }
 
-func shorten(f vfs.File, size int64) error {
-	if err := f.Truncate(size); err != nil {
-		return err
+// shorten cuts f off at size bytes and keeps the rest beside it, unless a server is
+// writing to it.
+func (o *Options) shorten(f *file, size int64) error {
+	c := aof.Config{FS: o.FS, Dir: filepath.Dir(o.Path), Name: aof.NameOf(filepath.Base(o.Path)), Logf: o.Logf}
+	unlock, ok := c.Lock()
+	if !ok {
+		return vfs.ErrLocked
 	}
-	return f.Sync()
+	defer unlock()
+	kept, err := aof.CutTail(o.FS, f.path, size)
+	if err == nil {
+		o.sayf("The removed bytes are kept in %s\n", kept)
+	}
+	return err
 }

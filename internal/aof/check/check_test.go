@@ -217,3 +217,28 @@ func TestChecksums(t *testing.T) {
 		t.Fatal(got)
 	}
 }
+
+// TestCutIsKept: both ways to shorten a file keep the rest, and respect a server's lock.
+func TestCutIsKept(t *testing.T) {
+	const incr = "a.1.incr.aof"
+	for rest, option := range map[string]func(o *Options){
+		"garbage" + set:    func(o *Options) { o.Fix = true },
+		"#TS:20\r\n" + set: func(o *Options) { o.Until = 10 },
+	} {
+		fs := vfs.NewMem()
+		put(t, fs, "a.manifest", "file "+incr+" seq 1 type i\nfile empty seq 2 type i\n")
+		put(t, fs, incr, set+rest)
+		put(t, fs, "empty", "")
+		unlock, _ := (&aof.Config{FS: fs, Name: "a"}).Lock()
+		for _, path := range []string{"a.manifest", incr} {
+			if report, ok := examine(t, fs, path, option); ok || !strings.Contains(report, "another server") {
+				t.Errorf("beside a server: %s", report)
+			}
+		}
+		unlock()
+		report, ok := examine(t, fs, "a.manifest", option)
+		if kept, _ := vfs.ReadFile(fs, incr+".cut-at-27"); !ok || string(kept) != rest || !strings.Contains(report, incr+".cut-at-27") {
+			t.Errorf("kept %q\n%s", kept, report)
+		}
+	}
+}

@@ -1,0 +1,108 @@
+package aof
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"sigrun/internal/rng"
+	"sigrun/internal/vfs"
+)
+
+const oneIncr = "file i seq 1 type i\n"
+
+// TestDamageIsNoTornEnd: the scanner runs out of bytes in all of these, but no crash leaves them.
+func TestDamageIsNoTornEnd(t *testing.T) {
+	whole := pushes(0, 40)
+	overrun := strings.Replace(whole, "$4", "$4444444", 1)
+	for name, text := range map[string]string{
+		"LF":                         strings.ReplaceAll(whole, "\r\n", "\n"),
+		"CR":                         strings.ReplaceAll(whole, "\r\n", "\r"),
+		"LF in the last command":     whole + "*2\n$4\nPUSH\n$2\n40\n",
+		"letter in a count":          whole + "*2x",
+		"letter in a length":         whole + "*2\r\n$4x",
+		"no length":                  whole + "*2\r\nPUSH",
+		"leading zero":               whole + "*2\r\n$04",
+		"endless length":             whole + "*2\r\n$" + strings.Repeat("9", 30),
+		"argument too long":          whole + "*2\r\n$4\r\nPUSHX",
+		"wrong length":               overrun,
+		"two wrong lengths":          strings.Replace(whole, "$4", "$4444444", 2),
+		"wrong length, torn end":     overrun[:len(overrun)-3],
+		"wrong length, zeros":        overrun + strings.Repeat("\x00", 100),
+		"wrong length, garbage":      overrun + "garbage",
+		"wrong length, last but one": whole + "*2\r\n$4\r\nPUSH\r\n$92\r\n40\r\n" + string(command("PUSH", "41")),
+		"damaged EXEC":               strings.ReplaceAll(whole, "EXEC", "EXEB"),
+	} {
+		mem := disk(t, oneIncr, map[string]string{"i": text})
+		back, err := recoverFrom(mem, true)
+		if !errors.Is(err, ErrDamaged) || back.journal.has("is damaged at offset") != 1 || readFile(t, mem, "appendonlydir/i") != text {
+			t.Errorf("%s: %v\n%s", name, err, back.journal.String())
+		}
+	}
+}
+
+// TestTornValueWithCommands: a value may look like a file of commands.
+func TestTornValueWithCommands(t *testing.T) {
+	before := pushes(0, 3)
+	last := string(command("PUSH", strings.Repeat(string(command("SET", "k", "v")), 4)))
+	for cut := 1; cut < len(last); cut++ {
+		mem := disk(t, oneIncr, map[string]string{"i": before + last[:cut]})
+		if back, err := recoverFrom(mem, true); err != nil || back.next != 3 {
+			t.Fatalf("cut at %d: %v", cut, err)
+		}
+	}
+}
+
+func TestShortBaseIsDamage(t *testing.T) {
+	for name, text := range map[string]string{"a.1.base.aof": pushes(0, 9)[:50], "a.1.base.rdb": "", "a.2.base.rdb": "\x00\x00\x00"} {
+		mem := disk(t, "file "+name+" seq 1 type b\n"+oneIncr, map[string]string{name: text, "i": ""})
+		if _, err := recoverFrom(mem, true); !errors.Is(err, ErrDamaged) || readFile(t, mem, "appendonlydir/"+name) != text {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+// TestCutIsKept fails each operation of a repair in turn, and cuts the power afterwards.
+func TestCutIsKept(t *testing.T) {
+	good, torn := pushes(0, 3), "*2\r\n$4\r\nPU"
+	earlier := fmt.Sprint("i.cut-at-", len(good))
+	for fail, done := int32(1), false; !done; fail++ {
+		mem := disk(t, oneIncr, map[string]string{"i": good + torn, earlier: "earlier"})
+		must(t, mem.SyncDir("/"))
+		var ops atomic.Int32
+		back, err := recoverFrom(vfs.NewFaulty(mem, func(op vfs.Op) (f vfs.Fault) {
+			if op.Mutates() && ops.Add(1) == fail {
+				f.Err = syscall.ENOSPC
+			}
+			return f
+		}), true)
+		for seed := range uint64(8) {
+			left := mem.CrashClone(rng.New(seed))
+			text := readFile(t, left, "appendonlydir/i")
+			if text == good {
+				text += readFile(t, left, "appendonlydir/"+earlier+".2")
+			}
+			if text != good+torn || readFile(t, left, "appendonlydir/"+earlier) != "earlier" {
+				t.Fatalf("operation %d fails: %q is left", fail, text)
+			}
+		}
+		if done = ops.Load() < fail; done && (err != nil || back.journal.has(earlier+".2") != 1) {
+			t.Errorf("%v\n%s", err, back.journal.String())
+		}
+	}
+}
+
+// TestWrongManifestDeletesNothing has one that lacks its increment and calls its base history too.
+func TestWrongManifestDeletesNothing(t *testing.T) {
+	const incr = "appendonly.aof.1.incr.aof"
+	mem := disk(t, oneBase+"file b seq 1 type h\n", map[string]string{"b": pushes(0, 3), incr: pushes(3, 9)})
+	back, err := recoverFrom(mem, true)
+	must(t, err)
+	newRig(t, mem, Settings{}, back).w.RemoveHistory()
+	if readFile(t, mem, "appendonlydir/b")+readFile(t, mem, "appendonlydir/"+incr+".kept") != pushes(0, 9) {
+		t.Error("the files have changed")
+	}
+}

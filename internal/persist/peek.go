@@ -1,0 +1,103 @@
+package persist
+
+import (
+	"bytes"
+	"errors"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"sigrun/internal/aof"
+	"sigrun/internal/num"
+	"sigrun/internal/rdb"
+	"sigrun/internal/vfs"
+)
+
+// head is what the beginning of an RDB file says. It is the rdb.Sink that reads it.
+type head struct {
+	rdb.Discard
+	hasData bool      // a key or a function library follows, or the file can't be read
+	created time.Time // rounded down to seconds; zero if the file does not say
+	aofID   string
+}
+
+// errFoundData ends the reading of a head.
+var errFoundData = errors.New("found data")
+
+// readHead reads the RDB file at path up to its first key.
+func readHead(fsys vfs.FS, path string) (h head) {
+	f, err := vfs.OpenData(fsys, path)
+	if err == nil {
+		defer f.Close()
+		_, err = rdb.Load(f, rdb.LoadOptions{}, &h)
+	}
+	h.hasData = err != nil
+	return h
+}
+
+// Aux implements rdb.Sink.
+func (h *head) Aux(name, value []byte) error {
+	switch string(name) {
+	case "ctime":
+		seconds, _ := num.ParseInt(value)
+		h.created = time.Unix(seconds, 0)
+	case rdb.AuxAOFID:
+		h.aofID = string(value)
+	}
+	return nil
+}
+
+// Key implements rdb.Sink.
+func (*head) Key([]byte, rdb.Meta, byte, *rdb.Reader) error { return errFoundData }
+
+// Function implements rdb.FunctionSink.
+func (*head) Function([]byte) error { return errFoundData }
+
+// emptyPartSize is more bytes than a file of the AOF has without data.
+const emptyPartSize = 4096
+
+// holdsData reports whether f, a file of an AOF in dir, has more than annotations or an
+// RDB without keys. A file that can't be read may have.
+func holdsData(fsys vfs.FS, dir string, f vfs.FileInfo) bool {
+	path := filepath.Join(dir, f.Name())
+	switch {
+	case f.IsDir() || f.Size() == 0:
+		return false
+	case f.Size() > emptyPartSize || !f.Mode().IsRegular():
+		return true
+	case strings.HasSuffix(path, ".rdb"):
+		return readHead(fsys, path).hasData
+	}
+	text, err := vfs.ReadFile(fsys, path)
+	for line := range bytes.Lines(text) {
+		if line[0] != '#' {
+			return true
+		}
+	}
+	return err != nil
+}
+
+// partsWithData returns the names of the bases and increments in dir that hold data.
+func partsWithData(fsys vfs.FS, dir string) (names []string, err error) {
+	files, err := fsys.List(dir)
+	for _, f := range files {
+		if aof.IsPart(f.Name()) && holdsData(fsys, dir, f) {
+			names = append(names, f.Name())
+		}
+	}
+	return names, err
+}
+
+// unknownAOF is the ID of an AOF that can't vouch for a snapshot.
+const unknownAOF = "unknown"
+
+// identify returns an ID that stays the same while the AOF only grows: the time of its
+// manifest.
+func identify(cfg aof.Config) string {
+	info, err := cfg.FS.Stat(cfg.ManifestPath())
+	if err != nil {
+		return unknownAOF
+	}
+	return strconv.FormatInt(info.ModTime().UnixNano(), 10)
+}

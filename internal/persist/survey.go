@@ -1,0 +1,219 @@
+package persist
+
+import (
+	"errors"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"sigrun/internal/aof"
+	"sigrun/internal/config"
+	"sigrun/internal/examine"
+	"sigrun/internal/logs"
+	"sigrun/internal/vfs"
+)
+
+// Why a start is refused: it would go on with older data than the disk has, or with none.
+var (
+	errOrphans       = errors.New("the append-only file has lost its manifest")
+	errOtherAOF      = errors.New("the append-only file has another name than appendfilename")
+	errNewerSnapshot = errors.New("the snapshot is newer than the append-only file")
+)
+
+// survey is what a start finds on disk. The settings choose the files to load; the survey
+// sees to it that no other file with data is passed over in silence. Its methods log
+// their errors.
+type survey struct {
+	*Options
+	cfg      aof.Config
+	manifest *aof.Manifest
+
+	aofFiles   []string  // names of those that hold data
+	aofWritten time.Time // the latest change to any of its files
+
+	snapshot        head // zero if there is none
+	snapshotWritten time.Time
+}
+
+// newSurvey looks at the files, before loading can change them.
+func newSurvey(o *Options) (s *survey, err error) {
+	s = &survey{Options: o, cfg: o.aofConfig()}
+	if s.manifest, err = aof.ReadManifest(&s.cfg); err != nil {
+		return nil, err
+	}
+	if s.manifest.Empty() {
+		s.noteAOF(s.cfg.OldPath())
+	}
+	for _, f := range s.manifest.Files() {
+		s.noteAOF(filepath.Join(s.cfg.Dir, f.Name))
+	}
+	switch info, err := s.FS.Stat(s.rdbPath()); {
+	case err != nil:
+		s.snapshot.hasData = !errors.Is(err, vfs.ErrNotExist)
+	case info.Size() > 0 && !info.IsDir():
+		s.snapshot, s.snapshotWritten = readHead(s.FS, s.rdbPath()), info.ModTime()
+	}
+	return s, nil
+}
+
+// noteAOF adds a file to what is known about the AOF.
+func (s *survey) noteAOF(path string) {
+	info, err := s.FS.Stat(path)
+	if errors.Is(err, vfs.ErrNotExist) {
+		return
+	}
+	if err != nil || holdsData(s.FS, filepath.Dir(path), info) {
+		s.aofFiles = append(s.aofFiles, filepath.Base(path))
+	}
+	if err == nil && info.ModTime().After(s.aofWritten) {
+		s.aofWritten = info.ModTime()
+	}
+}
+
+// hasAOF reports whether there is an AOF to load.
+func (s *survey) hasAOF() bool { return !s.manifest.Empty() || len(s.aofFiles) > 0 }
+
+// checkUnlisted precedes the creation of a manifest. It looks for the files of an AOF that
+// has lost its own, or whose name or directory has changed in the settings.
+func (s *survey) checkUnlisted() error {
+	parts, err := partsWithData(s.FS, s.cfg.Dir)
+	if err != nil {
+		s.Logf(logs.Warning, "Can't open or create append-only dir %s: %s", s.cfg.Dir, vfs.Reason(err))
+		return err
+	}
+	own := slices.DeleteFunc(slices.Clone(parts), func(file string) bool { return aof.NameOf(file) != s.cfg.Name })
+	switch {
+	case len(own) == 1 && !s.hasAOF() && s.cfg.AdoptFirstBase(s.manifest, own[0]):
+		s.Logf(logs.Warning, "The AOF has its first base, %s, but no manifest. An earlier start was probably interrupted. Continuing from that base.", own[0])
+		s.noteAOF(filepath.Join(s.cfg.Dir, own[0]))
+	case len(own) > 0:
+		s.Logf(logs.Warning, "Fatal error: %s holds data of an append-only file, but its manifest is missing. "+
+			"Restore the manifest, or move the files away to start without them.", filepath.Join(s.cfg.Dir, own[0]))
+		return errOrphans
+	case !s.hasAOF():
+		s.warnOfNeighbours()
+		return s.checkOtherNames(parts)
+	}
+	return nil
+}
+
+// checkOtherNames refuses to begin a new AOF beside files of another name, unless a running
+// server owns them.
+func (s *survey) checkOtherNames(files []string) error {
+	for _, file := range files {
+		other := s.cfg
+		other.Name = aof.NameOf(file)
+		if unlock, free := other.Lock(); free {
+			unlock()
+			s.Logf(logs.Warning, "Fatal error: %s has no AOF called %s, but one called %s. To load it, set appendfilename to %[3]s. "+
+				"To start without it, move its files away or choose another appenddirname.", s.cfg.Dir, s.cfg.Name, other.Name)
+			return errOtherAOF
+		}
+	}
+	return nil
+}
+
+// warnOfNeighbours names what looks like an AOF in dir and the directories in it. It may well
+// be a backup or another server's, so the start goes on.
+func (s *survey) warnOfNeighbours() {
+	isAOF := func(f vfs.FileInfo) bool {
+		return !f.IsDir() && f.Size() > 0 && (aof.IsPart(f.Name()) || strings.HasSuffix(f.Name(), ".aof"))
+	}
+	dir := s.Config.String(config.Dir)
+	entries, _ := s.FS.List(dir) // what can't be listed is not named
+	for _, e := range entries {
+		path, files := filepath.Join(dir, e.Name()), []vfs.FileInfo{e}
+		if e.IsDir() {
+			files, _ = s.FS.List(path)
+		}
+		if slices.ContainsFunc(files, isAOF) {
+			s.Logf(logs.Warning, "WARNING: %s holds an AOF that is not loaded. If it is this server's, "+
+				"stop the server and correct appenddirname and appendfilename.", path)
+		}
+	}
+}
+
+// ignoredAOF is for a start with appendonly no. If the AOF may have newer data than the
+// snapshot, it warns and returns the names of its files.
+func (s *survey) ignoredAOF() []string {
+	if len(s.aofFiles) == 0 || s.snapshot.hasData && !s.aofWritten.After(s.snapshotWritten) {
+		return nil
+	}
+	s.Logf(logs.Warning, "WARNING: The AOF %s in %s is not loaded because appendonly is no, and no snapshot has its latest changes. "+
+		"To load it, stop the server with SHUTDOWN NOSAVE and start it with appendonly yes.", s.cfg.Name, s.Config.String(config.Dir))
+	return s.aofFiles
+}
+
+// checkSnapshot follows the loading of the AOF. If the snapshot has other data and may be
+// the better source, it keeps a copy, because the next save overwrites it. If it is
+// certainly newer it also refuses the start: only the operator knows which data are wanted.
+func (s *survey) checkSnapshot() error {
+	if !s.snapshotInDoubt() {
+		return nil
+	}
+	same, unreadable := s.snapshotIsLoaded()
+	if same {
+		return nil
+	}
+	path := s.rdbPath()
+	s.Logf(logs.Warning, "WARNING: The snapshot %s (written %s) has other data than the AOF (written %s). "+
+		"To use the snapshot, start with %s moved away. To use the AOF, move the snapshot away.",
+		path, s.snapshotWritten.Format(time.DateTime), s.aofWritten.Format(time.DateTime), s.cfg.Dir)
+	if s.snapshot.hasData {
+		if err := s.keepSnapshot(); err != nil {
+			return err
+		}
+		if unreadable == nil && s.snapshotIsNewer() {
+			s.Logf(logs.Warning, "Fatal error: the snapshot is newer than the AOF. The server has probably run with appendonly no.")
+			return errNewerSnapshot
+		}
+	}
+	s.Logf(logs.Warning, "Continuing with the data of the AOF.")
+	return nil
+}
+
+// snapshotInDoubt reports whether the snapshot may hold anything that the AOF has not seen.
+func (s *survey) snapshotInDoubt() bool {
+	if !s.snapshotWritten.After(s.aofWritten) {
+		return s.snapshot.hasData && len(s.aofFiles) == 0 && s.snapshot.aofID == ""
+	}
+	// A shutdown saves after the last write to the AOF. A backup that somebody has put back
+	// has a new file time too, but was created earlier.
+	fromThisAOF := s.snapshot.aofID != unknownAOF && s.snapshot.aofID == identify(s.cfg)
+	return !fromThisAOF || s.aofWritten.Unix() > s.snapshot.created.Unix()
+}
+
+// snapshotIsNewer reports whether the snapshot was begun after the last write to the AOF,
+// which was off then as far as anybody can tell, or was put beside an empty AOF.
+func (s *survey) snapshotIsNewer() bool {
+	return s.snapshot.aofID == "" && s.snapshotWritten.After(s.aofWritten) &&
+		(s.snapshot.created.After(s.aofWritten) || len(s.aofFiles) == 0)
+}
+
+// snapshotIsLoaded reports whether the keyspace has the data of the snapshot.
+func (s *survey) snapshotIsLoaded() (same bool, err error) {
+	s.Logf(logs.Notice, "Comparing the data of the AOF with the snapshot %s", s.rdbPath())
+	f, err := vfs.OpenData(s.FS, s.rdbPath())
+	if err == nil {
+		defer f.Close()
+		same, err = examine.Same(f, s.rdbRules(), s.Keyspace)
+	}
+	if err != nil {
+		s.Logf(logs.Warning, "Can't read the snapshot: %v", err)
+	}
+	return same, err
+}
+
+// keepSnapshot copies the snapshot, unless an earlier start has done so.
+func (s *survey) keepSnapshot() error {
+	kept := s.rdbPath() + ".kept-" + s.snapshotWritten.UTC().Format("20060102-150405.000")
+	if _, err := s.FS.Stat(kept); err != nil {
+		if err := vfs.Copy(s.FS, s.rdbPath(), 0, kept); err != nil {
+			s.Logf(logs.Warning, "Fatal error: can't copy the snapshot to %s: %s", kept, vfs.Reason(err))
+			return err
+		}
+	}
+	s.Logf(logs.Warning, "A copy of the snapshot is kept in %s", kept)
+	return nil
+}
