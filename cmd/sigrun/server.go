@@ -205,6 +205,7 @@ func (p *process) serve() int {
 			clock.AfterFunc(clock.Real, daemonLoadWait, detach)
 		}
 		go p.stopOnSignal(s)
+		proc.ReleaseStartupPages()
 	}
 	traceOnSignal(o)
 	s, err := server.Start(o)

@@ -1,0 +1,6 @@
+//go:build !linux
+
+package proc
+
+// ReleaseStartupPages does nothing on this system.
+func ReleaseStartupPages() {}
