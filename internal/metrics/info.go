@@ -3,6 +3,8 @@ package metrics
 import (
 	"strconv"
 	"strings"
+
+	dto "github.com/prometheus/client_model/go"
 )
 
 // info adds the metrics of the fields of INFO.
@@ -57,13 +59,13 @@ func (p *page) field(name, value string) {
 	if name == "latest_fork_usec" {
 		v /= 1e6
 	}
-	p.one("redis_"+metric, kind, v)
+	p.described("redis_"+metric, "From the field "+name+" of INFO.", kind, v)
 }
 
 // own is a field of Sigrun's own section.
 func (p *page) own(name, value string) {
 	if v, ok := valueOf(value); ok {
-		p.one(name, gauge, v)
+		p.described(name, "From the field "+name+" of INFO sigrun.", gauge, v)
 	}
 }
 
@@ -107,17 +109,15 @@ func (p *page) errors(name, value string) {
 }
 
 func (p *page) percentiles(name, value string) {
-	const prefix = "latency_percentiles_usec_"
-	m := p.metric("redis_latency_percentiles_usec", "summary")
-	cmd := labels("cmd", strings.TrimPrefix(name, prefix))
+	cmd := strings.TrimPrefix(name, "latency_percentiles_usec_")
+	calls := p.fields["cmdstat_"+cmd] // its section comes first
+	s := &dto.Summary{SampleSum: new(number(part(calls, "usec"))), SampleCount: new(uint64(number(part(calls, "calls"))))}
 	for pair := range strings.SplitSeq(value, ",") {
 		if percentile, v, ok := strings.Cut(pair, "="); ok && percentile != "" {
-			m.sample("", cmd+`,quantile="`+percentile[1:]+`"`, number(v))
+			s.Quantile = append(s.Quantile, &dto.Quantile{Quantile: new(number(percentile[1:])), Value: new(number(v))})
 		}
 	}
-	calls := p.fields["cmdstat_"+strings.TrimPrefix(name, prefix)] // stands before
-	m.sample("_sum", cmd, number(part(calls, "usec")))
-	m.sample("_count", cmd, number(part(calls, "calls")))
+	p.sample("redis_latency_percentiles_usec", dto.MetricType_SUMMARY, labels("cmd", cmd)).Summary = s
 }
 
 func (p *page) database(name, value string) {
@@ -145,6 +145,10 @@ func (p *page) engine(name, value string) {
 func (p *page) certificate(name, value string) {
 	if whose, ok := strings.CutSuffix(strings.TrimPrefix(name, "tls_"), "_cert_serial"); ok {
 		p.add("redis_tls_certificate_info", gauge, labels("certificate", whose, "serial", value), 1)
+		return
+	}
+	// INFO shows 0 seconds for a certificate that does not exist, which would trigger alerts.
+	if cert, ok := strings.CutSuffix(name, "_expires_in_seconds"); ok && p.fields[cert+"_serial"] == "none" {
 		return
 	}
 	p.field(name, value)
@@ -212,10 +216,10 @@ func (p *page) instance() {
 // settings adds those that are of interest beside what is measured.
 func (p *page) settings(setting func(string) string) {
 	for _, name := range configured {
-		p.one("redis_config_"+strings.ReplaceAll(name, "-", "_"), gauge, number(setting(name)))
+		p.described("redis_config_"+strings.ReplaceAll(name, "-", "_"), "The setting "+name+".", gauge, number(setting(name)))
 	}
 	for _, name := range commandLog {
-		p.one("redis_"+strings.ReplaceAll(name, "-", "_"), gauge, number(setting(name)))
+		p.described("redis_"+strings.ReplaceAll(name, "-", "_"), "The setting "+name+".", gauge, number(setting(name)))
 	}
 	limits := strings.Fields(setting("client-output-buffer-limit"))
 	for ; len(limits) >= 4; limits = limits[4:] {

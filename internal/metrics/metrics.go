@@ -6,10 +6,7 @@
 // report is gathered on request and costs nothing between scrapes.
 package metrics
 
-import (
-	"strconv"
-	"strings"
-)
+import dto "github.com/prometheus/client_model/go"
 
 // Report is what is told. Its parts belong to who gathered it until Append returns.
 type Report struct {
@@ -37,15 +34,9 @@ type Delay struct {
 	Time, Millis int64 // Unix seconds
 }
 
-// The two types of single values.
-const (
-	gauge   = "gauge"
-	counter = "counter"
-)
-
 // Append appends the report as Prometheus text, version 0.0.4.
 func Append(dst []byte, r *Report) []byte {
-	p := page{at: map[string]int{}, fields: map[string]string{}}
+	p := page{byName: map[string]*dto.MetricFamily{}, fields: map[string]string{}}
 	p.one("redis_up", gauge, 1)
 	p.info(r.Info)
 	p.instance()
@@ -57,7 +48,7 @@ func Append(dst []byte, r *Report) []byte {
 		p.add("redis_latency_spike_duration_seconds", gauge, labels("event_name", d.Event), float64(d.Millis)/1e3)
 	}
 	for name, n := range r.Logs {
-		p.one("redis_"+name, gauge, float64(n))
+		p.described("redis_"+name, "Entries in this command log.", gauge, float64(n))
 	}
 	p.one("redis_slowlog_length", gauge, float64(r.Logs["commandlog_slow_length"]))
 	p.one("redis_slowlog_last_id", gauge, float64(r.Slow.ID))
@@ -65,79 +56,13 @@ func Append(dst []byte, r *Report) []byte {
 	return p.append(dst)
 }
 
-// page is metrics in the making: the samples of one must stand together.
-type page struct {
-	metrics []metric
-	at      map[string]int    // by name
-	fields  map[string]string // of INFO
-}
-
-type metric struct {
-	name, kind string
-	samples    []byte // lines
-}
-
-func (p *page) metric(name, kind string) *metric {
-	i, ok := p.at[name]
-	if !ok {
-		i = len(p.metrics)
-		p.at[name] = i
-		p.metrics = append(p.metrics, metric{name: name, kind: kind})
-	}
-	return &p.metrics[i]
-}
-
-func (p *page) one(name, kind string, v float64) { p.add(name, kind, "", v) }
-
-// add adds a sample with labels as labels makes them.
-func (p *page) add(name, kind, labels string, v float64) {
-	p.metric(name, kind).sample("", labels, v)
-}
-
-// sample adds a line; suffix is behind the metric's name.
-func (m *metric) sample(suffix, labels string, v float64) {
-	b := append(append(m.samples, m.name...), suffix...)
-	if labels != "" {
-		b = append(append(append(b, '{'), labels...), '}')
-	}
-	b = strconv.AppendFloat(append(b, ' '), v, 'f', -1, 64)
-	m.samples = append(b, '\n')
-}
-
-func (p *page) append(dst []byte) []byte {
-	for _, m := range p.metrics {
-		dst = append(append(append(dst, "# TYPE "...), m.name...), ' ')
-		dst = append(append(dst, m.kind...), '\n')
-		dst = append(dst, m.samples...)
-	}
-	return dst
-}
-
-var escapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
-
-// labels puts names and values, in turn, into the form of a sample's labels.
-func labels(pairs ...string) string {
-	var b strings.Builder
-	for i := 0; i+1 < len(pairs); i += 2 {
-		if i > 0 {
-			b.WriteByte(',')
-		}
-		b.WriteString(pairs[i] + `="` + escapes.Replace(pairs[i+1]) + `"`)
-	}
-	return b.String()
-}
-
-// latencies has histograms of commands; their sums are those of INFO.
+// latencies adds the histograms of commands; their sums are those of INFO.
 func (p *page) latencies(all []Latency) {
-	const name = "redis_commands_latencies_usec"
 	for _, l := range all {
-		m := p.metric(name, "histogram")
-		cmd := labels("cmd", l.Command)
+		h := &dto.Histogram{SampleCount: new(l.Calls), SampleSum: new(number(part(p.fields["cmdstat_"+l.Command], "usec")))}
 		for _, s := range l.Steps {
-			m.sample("_bucket", cmd+`,le="`+strconv.FormatUint(s.Micros, 10)+`"`, float64(s.Calls))
+			h.Bucket = append(h.Bucket, &dto.Bucket{UpperBound: new(float64(s.Micros)), CumulativeCount: new(s.Calls)})
 		}
-		m.sample("_bucket", cmd+`,le="+Inf"`, float64(l.Calls))
-		m.sample("_sum", cmd, number(part(p.fields["cmdstat_"+l.Command], "usec")))
-		m.sample("_count", cmd, float64(l.Calls))
+		p.sample("redis_commands_latencies_usec", dto.MetricType_HISTOGRAM, labels("cmd", l.Command)).Histogram = h
 	}
 }

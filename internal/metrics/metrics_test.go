@@ -6,11 +6,12 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 
+	"github.com/prometheus/common/expfmt"
+	"github.com/prometheus/common/model"
 	"go.uber.org/goleak"
 
 	"sigrun/internal/metrics"
@@ -41,12 +42,12 @@ func setting(name string) string {
 }
 
 const info = "# Server\r\nserver_mode:standalone\r\nuptime_in_seconds:10\r\nserver_time_usec:1000000000\r\nos:a \"b\" \\c\r\n\r\n" +
-	"# TLS\r\ntls_server_cert_serial:0A1B\r\ntls_server_cert_expires_in_seconds:77\r\n\r\n" +
+	"# TLS\r\ntls_server_cert_serial:0A1B\r\ntls_server_cert_expires_in_seconds:77\r\ntls_ca_cert_serial:none\r\ntls_ca_cert_expires_in_seconds:0\r\n\r\n" +
 	"# Scripting Engines\r\nengines_count:1\r\nengine_0:name=LUA,module=lua,abi_version=4,used_memory=40,memory_overhead=2\r\n\r\n" +
 	"# Replication\r\nrole:master\r\nslave0:ip=1.2.3.4,port=1,state=online,offset=9,lag=2\r\n\r\n" +
 	"# Stats\r\nlatest_fork_usec:5\r\nrdb_last_bgsave_status:ok\r\nunknown_field:3\r\nkeyspace_hits:4\r\n\r\n" +
 	"# Commandstats\r\ncmdstat_config|get:calls=2,usec=30,usec_per_call=15.00,rejected_calls=1,failed_calls=0\r\n\r\n" +
-	"# Errorstats\r\nerrorstat_ERR:count=6\r\n\r\n" +
+	"# Errorstats\r\nerrorstat_ERR:count=6\r\nerrorstat_\xe4:count=1\r\n\r\n" +
 	"# Latencystats\r\nlatency_percentiles_usec_config|get:p50=1.5,p99.9=2\r\n\r\n" +
 	"# Keyspace\r\ndb1:keys=3,expires=1,avg_ttl=2500,keys_with_volatile_items=2\r\n\r\n# Sigrun\r\nsigrun_loops:2\r\nsigrun_version:1.2.3\r\n"
 
@@ -61,8 +62,8 @@ func TestText(t *testing.T) {
 	for _, want := range []string{
 		"redis_up 1", "redis_uptime_in_seconds 10", "redis_start_time_seconds 990", `os="a \"b\" \\c"`,
 		`redis_connected_slave_lag_seconds{slave_ip="1.2.3.4",slave_port="1",slave_state="online"} 2`,
-		"redis_latest_fork_seconds 0.000005", "redis_rdb_last_bgsave_status 1", "redis_keyspace_hits_total 4",
-		`redis_commands_total{cmd="config|get"} 2`, `redis_commands_duration_seconds_total{cmd="config|get"} 0.00003`,
+		"redis_latest_fork_seconds 5e-06", "redis_rdb_last_bgsave_status 1", "redis_keyspace_hits_total 4",
+		`redis_commands_total{cmd="config|get"} 2`, `redis_commands_duration_seconds_total{cmd="config|get"} 3e-05`,
 		`redis_errors_total{err="ERR"} 6`, `redis_latency_percentiles_usec{cmd="config|get",quantile="99.9"} 2`,
 		`redis_latency_percentiles_usec_sum{cmd="config|get"} 30`, `redis_latency_percentiles_usec_count{cmd="config|get"} 2`,
 		`redis_db_keys{db="db1"} 3`, `redis_db_keys{db="db2"} 0`, `redis_db_avg_ttl_seconds{db="db1"} 2.5`,
@@ -79,7 +80,7 @@ func TestText(t *testing.T) {
 			t.Errorf("the text lacks %s", want)
 		}
 	}
-	for _, never := range []string{"unknown_field", "sigrun_version"} {
+	for _, never := range []string{"unknown_field", "sigrun_version", "tls_ca_cert_expires"} {
 		if strings.Contains(text, never) {
 			t.Errorf("the text has %s", never)
 		}
@@ -87,25 +88,15 @@ func TestText(t *testing.T) {
 	wellFormed(t, text)
 }
 
-// wellFormed checks what the format demands: each metric has one type, which stands
-// before its samples, and these stand together.
+// wellFormed has Prometheus' parser read the text, and wants help for every metric.
 func wellFormed(t *testing.T, text string) {
 	t.Helper()
-	seen := map[string]bool{}
-	current := ""
-	for line := range strings.SplitSeq(strings.TrimSuffix(text, "\n"), "\n") {
-		if rest, ok := strings.CutPrefix(line, "# TYPE "); ok {
-			name, kind, _ := strings.Cut(rest, " ")
-			if seen[name] || !slices.Contains([]string{"gauge", "counter", "histogram", "summary"}, kind) {
-				t.Errorf("%q comes twice or is of no type", line)
-			}
-			seen[name], current = true, name
-			continue
-		}
-		name, _, _ := strings.Cut(line, " ")
-		name, _, _ = strings.Cut(name, "{")
-		if base := strings.TrimPrefix(name, current); current == "" || base != "" && base != "_bucket" && base != "_sum" && base != "_count" {
-			t.Errorf("%q stands among the samples of %s", line, current)
+	parser := expfmt.NewTextParser(model.LegacyValidation)
+	families, err := parser.TextToMetricFamilies(strings.NewReader(text))
+	testkit.NoError(t, err)
+	for name, f := range families {
+		if f.GetHelp() == "" {
+			t.Errorf("%s has no help", name)
 		}
 	}
 }

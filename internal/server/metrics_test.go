@@ -4,6 +4,8 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -48,6 +50,9 @@ func TestMetrics(t *testing.T) {
 	}}
 	status, text := scrape(t, port, "/metrics")
 	got := names(text)
+	if strings.Contains(text, "_cert_expires_") || strings.Contains(text, " \n# TYPE") {
+		t.Errorf("an expiry without TLS, or a metric without help:\n%s", text)
+	}
 	for name := range names(string(metrics.Append(nil, &report))) {
 		// Which thread runs a loop is known only of the driver that has threads of its own.
 		if !got[name] && !(testkit.Portable && strings.HasSuffix(name, "main_thread_seconds_total")) {
@@ -90,5 +95,15 @@ func TestReadiness(t *testing.T) {
 	c.Receive()
 	if status, body := scrape(t, port, "/readyz"); status != 200 {
 		t.Errorf("not ready after loading: %d %s", status, body)
+	}
+}
+
+func TestInfoSigrunIsDocumented(t *testing.T) {
+	page, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs", "looking-inside.md"))
+	testkit.NoError(t, err)
+	for line := range strings.Lines(testkit.StartSigrun(t).Do("INFO", "sigrun").Text) {
+		if field, _, ok := strings.Cut(line, ":"); ok && !strings.Contains(string(page), "`"+field+"`") {
+			t.Errorf("docs/looking-inside.md does not explain %s", field)
+		}
 	}
 }

@@ -42,7 +42,8 @@ func TestExporter(t *testing.T) {
 	own := scrape(t, "http://127.0.0.1:"+port+"/metrics")
 	t.Logf("%d series of the real server, %d of ours, %d in /metrics", len(ofPeer), len(ofOurs), len(own))
 	lacks(t, "redis_exporter beside our server", shapes(ofOurs), shapes(ofPeer))
-	lacks(t, "/metrics", own, ofOurs)
+	// Without a certificate /metrics reports no expiry.
+	lacks(t, "/metrics", own, slices.DeleteFunc(slices.Clone(ofOurs), func(s string) bool { return strings.Contains(s, "_cert_expires_") }))
 	lacks(t, "redis_exporter, whose names /metrics has,", shapes(ofOurs), shapes(own))
 }
 
