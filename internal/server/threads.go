@@ -5,12 +5,12 @@ import (
 	"math"
 )
 
-// The Go runtime crashes when the system refuses it a thread, so the server plans for the
-// worst case. A loop keeps one thread, and its processor may run on another meanwhile. The
+// The Go runtime crashes when the system refuses it a thread, so the server leaves a
+// margin. A loop keeps one thread, and its processor may run on another meanwhile. The
 // fixed threads serve the runtime, signals, background work and blocking system calls.
 const (
 	threadsPerLoop = 2
-	fixedThreads   = 18
+	fixedThreads   = 14
 )
 
 // LoopsFor returns how many event loops a process with that many threads can run, at least

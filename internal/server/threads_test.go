@@ -14,7 +14,7 @@ func TestFewThreads(t *testing.T) {
 	if _, err := LoopsFor(8); err == nil || !strings.Contains(err.Error(), "ulimit -u") {
 		t.Errorf("with 8 threads: %v", err)
 	}
-	loops, err := LoopsFor(24)
+	loops, err := LoopsFor(20)
 	testkit.NoError(t, err)
 	cfg := config.New(config.Options{WorkDir: "/"})
 	testkit.NoError(t, errors.Join(cfg.Assign(config.Port, "0"), cfg.Assign(config.IOThreads, "16")))
