@@ -183,7 +183,7 @@ func TestEveryCell(t *testing.T) {
 	}
 	alone := []string{"heap-10m", "insight-p16"}
 	if _, err := exec.LookPath("redis-server"); err != nil && !hasTLS(testkit.PeerBinary(t)) {
-		alone = append(alone, "tls-get-p1", "tls-get-p16")
+		alone = append(alone, "tls-get-p1", "tls-get-p16", "set-tls-1m", "get-tls-1m")
 	}
 	for _, got := range figures.Cells {
 		if got.Ours == nil || got.Peer == nil && !slices.Contains(alone, got.Cell) {

@@ -23,6 +23,7 @@ type closedLoop struct {
 	numbers  func(conn int) numbers
 	dial     func(addr string) (net.Conn, error) // nil: over TCP
 	noNils   bool                                // a nil reply is a mistake of the cell: the keys are there
+	refusals bool                                // error replies count as replies
 }
 
 // run sends load.total commands to addr, rounded up to whole pipelines, and
@@ -73,7 +74,7 @@ func (load closedLoop) run(addr string, ready func()) (int64, time.Duration, err
 func (load closedLoop) drive(conn net.Conn, src numbers, left *atomic.Int64) (int64, error) {
 	req := newRequest(load.args, load.pipeline)
 	in := make([]byte, readBuffer)
-	var replies replyCounter
+	replies := replyCounter{refusals: load.refusals}
 	sent := int64(0)
 	for left.Add(-int64(load.pipeline)) > -int64(load.pipeline) {
 		req.fill(src)

@@ -16,7 +16,7 @@ import (
 func published(subscribers int, messages int64) func(r *rig) (outcome, error) {
 	return func(r *rig) (outcome, error) {
 		return r.each(r.opts.rounds, nil, func(s *server) (float64, error) {
-			listen, err := subscribe(s.addr, subscribers)
+			listen, err := subscribe(s.addr, subscribers, readBuffer/16)
 			if err != nil {
 				return 0, err
 			}
@@ -35,8 +35,8 @@ type listeners struct {
 	all   sync.WaitGroup
 }
 
-// subscribe has n clients subscribe to the channel.
-func subscribe(addr string, n int) (*listeners, error) {
+// subscribe has n clients subscribe to the channel. Each reads buffer bytes at a time.
+func subscribe(addr string, n, buffer int) (*listeners, error) {
 	l := &listeners{}
 	confirmed := make([]byte, len("*3\r\n$9\r\nsubscribe\r\n$4\r\nnews\r\n:1\r\n"))
 	for range n {
@@ -56,7 +56,7 @@ func subscribe(addr string, n int) (*listeners, error) {
 			return nil, fmt.Errorf("subscribing: %w", err)
 		}
 		l.all.Go(func() {
-			for in := make([]byte, readBuffer/16); err == nil; {
+			for in := make([]byte, buffer); err == nil; {
 				_, err = conn.Read(in)
 			}
 		})

@@ -10,6 +10,8 @@ import (
 // pieces. It looks at no more of a reply than it must: the generator has to be
 // cheaper than the server. Zero is ready for use.
 type replyCounter struct {
+	refusals bool // an error reply counts like any other
+
 	replies int64 // whole ones
 	nils    int64 // "$-1" among them, and inside arrays
 
@@ -18,7 +20,7 @@ type replyCounter struct {
 	line    []byte // the beginning of a line that the last piece cut
 }
 
-// errReply is an error reply of the server: no cell expects one.
+// errReply is an error reply of the server: few cells expect one.
 type errReply string
 
 func (e errReply) Error() string { return "the server replied " + string(e) }
@@ -71,6 +73,10 @@ func (c *replyCounter) head(line []byte) error {
 		c.body(line[0], n)
 		return nil
 	case '-':
+		if c.refusals {
+			c.done()
+			return nil
+		}
 		return errReply(bytes.TrimSpace(line))
 	}
 	return fmt.Errorf("unexpected reply type: %q", line)

@@ -14,50 +14,58 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// secured measures the CPU time of a load per operation over TLS. If the peer of the other
-// cells was built without TLS, the redis-server of the system takes its place.
+// secured measures the CPU time of a load per operation over TLS.
 func secured(name string) func(r *rig) (outcome, error) {
 	return func(r *rig) (outcome, error) {
-		other, version, err := tlsPeer(r)
-		if err != nil {
-			return outcome{}, err
-		}
-		cert, key, err := certificate(r.dir)
-		if err != nil {
-			return outcome{}, err
-		}
-		makers := [2]*maker{peer: other, ours: r.makers[ours]}
-		best := [2]float64{peer: none, ours: none}
-		err = inTurns(r.opts.rounds, func(who int) error {
-			if makers[who] == nil {
-				return nil
-			}
-			port, release, err := testkit.ReservePort()
-			if err != nil {
-				return err
-			}
-			defer release()
-			s, err := makers[who].start("--tls-port", strconv.Itoa(port), "--tls-cert-file", cert, "--tls-key-file", key,
-				"--tls-ca-cert-file", cert, "--tls-auth-clients", "no")
-			if err != nil {
-				return err
-			}
-			defer s.stop()
+		return r.eachWithTLS(func(s *server, addr string) (float64, error) {
 			l := loads[name]
 			if err := dataSets[l.needs](r, s); err != nil {
-				return err
+				return 0, err
 			}
-			s.addr = net.JoinHostPort(loopback, strconv.Itoa(port))
+			s.addr = addr
 			load := r.loop(l)
 			load.dial, load.total = dialTLS, load.total/4
 			us, _, err := cpuPerOp(s, load)
-			if best[who] == none || us < best[who] {
-				best[who] = us
-			}
-			return err
+			return us, err
 		})
-		return outcome{peer: best[peer], ours: best[ours], note: version}, err
 	}
+}
+
+// eachWithTLS is each for servers that also speak TLS, at addr. If the peer was built without
+// TLS, the system's redis-server takes its place.
+func (r *rig) eachWithTLS(f func(s *server, addr string) (float64, error)) (outcome, error) {
+	other, version, err := tlsPeer(r)
+	if err != nil {
+		return outcome{}, err
+	}
+	cert, key, err := certificate(r.dir)
+	if err != nil {
+		return outcome{}, err
+	}
+	makers := [2]*maker{peer: other, ours: r.makers[ours]}
+	best := [2]float64{peer: none, ours: none}
+	err = inTurns(r.opts.rounds, func(who int) error {
+		if makers[who] == nil {
+			return nil
+		}
+		port, release, err := testkit.ReservePort()
+		if err != nil {
+			return err
+		}
+		defer release()
+		s, err := makers[who].start("--tls-port", strconv.Itoa(port), "--tls-cert-file", cert, "--tls-key-file", key,
+			"--tls-ca-cert-file", cert, "--tls-auth-clients", "no")
+		if err != nil {
+			return err
+		}
+		defer s.stop()
+		us, err := f(s, net.JoinHostPort(loopback, strconv.Itoa(port)))
+		if best[who] == none || us < best[who] {
+			best[who] = us
+		}
+		return err
+	})
+	return outcome{peer: best[peer], ours: best[ours], note: version}, err
 }
 
 // tlsPeer is the peer if it has TLS, or else the redis-server in the PATH, and what it calls

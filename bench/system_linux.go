@@ -104,6 +104,11 @@ func resident(pid int) (float64, error) {
 	return kilobytes(fmt.Sprintf("/proc/%d/status", pid), "VmRSS:")
 }
 
+// peakResident is the largest resident size that a process has had, in bytes.
+func peakResident(pid int) (float64, error) {
+	return kilobytes(fmt.Sprintf("/proc/%d/status", pid), "VmHWM:")
+}
+
 // footprint is the memory in bytes that a process and its children hold, what
 // they share counted once.
 func footprint(pid int) (float64, error) {

@@ -17,6 +17,7 @@ func pinSelf([]int) error                    { return errNotLinux }
 func startPinned(*exec.Cmd, []int) error     { return errNotLinux }
 func cpuNanos(int) (int64, error)            { return 0, errNotLinux }
 func resident(int) (float64, error)          { return 0, errNotLinux }
+func peakResident(int) (float64, error)      { return 0, errNotLinux }
 func footprint(int) (float64, error)         { return 0, errNotLinux }
 func tryRead(int, []byte) (n int, err error) { return 0, errNotLinux }
 func tryWrite(int, []byte) (int, error)      { return 0, errNotLinux }

@@ -1,0 +1,216 @@
+package main
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"sigrun/internal/rng"
+)
+
+// largeLoad is a load whose requests or replies are large. In its commands the word V stands
+// for a value of size bytes.
+type largeLoad struct {
+	name    string
+	size    int
+	bytes   int    // of one request or reply
+	fill    string // is run for each key before the load
+	command string
+	args    []string // of the server
+}
+
+var withAOF = []string{"--appendonly", "yes", "--appendfsync", "no", "--auto-aof-rewrite-percentage", "0"}
+
+var largeLoads = []largeLoad{
+	{"setex-80k", 80e3, 80e3, "", "SETEX k## 1000 V", nil},
+	{"set-300k", 300e3, 300e3, "", "SET k## V", nil},
+	{"set-1m", 1e6, 1e6, "", "SET k## V", nil},
+	{"set-10m", 10e6, 10e6, "", "SET k## V", nil},
+	{"setex-aof-2m", 2e6, 2e6, "", "SETEX k## 1000 V", withAOF},
+	{"set-multi-1m", 1e6, 1e6, "", "MULTI ; SET k## V ; EXEC", nil},
+	{"set-tls-1m", 1e6, 1e6, "", "SET k## V", nil},
+	{"mset-20x50k", 50e3, 1e6, "", "MSET" + strings.Repeat(" k## V", 20), nil},
+	{"hset-1m", 1e6, 1e6, "", "HSET k## field V", nil},
+	{"rpush-1m", 1e6, 1e6, "", "RPUSH k## V ; LTRIM k%% -1 -1", nil},
+	{"xadd-1m", 1e6, 1e6, "", "XADD k## MAXLEN 1 * field V", nil},
+	{"publish-1m", 1e6, 1e6, "", "PUBLISH news V", []string{"--client-output-buffer-limit", "pubsub 0 0 0"}},
+	{"get-80k", 80e3, 80e3, "SET k## V", "GET k##", nil},
+	{"get-1m", 1e6, 1e6, "SET k## V", "GET k##", nil},
+	{"get-10m", 10e6, 10e6, "SET k## V", "GET k##", nil},
+	{"get-tls-1m", 1e6, 1e6, "SET k## V", "GET k##", nil},
+	{"lrange-300k", 1000, 300e3, "RPUSH k##" + strings.Repeat(" V", 300), "LRANGE k## 0 -1", nil},
+	{"lrange-10m", 100e3, 10e6, "RPUSH k##" + strings.Repeat(" V", 100), "LRANGE k## 0 -1", nil},
+}
+
+const (
+	largeConns   = 4
+	largeKeys    = 8
+	largeTraffic = 400e6 // bytes in a round
+	hugeValue    = 200e6 // bytes
+	floodWriters = 200
+	floodLimit   = 100 << 20 // maxmemory
+)
+
+// peakLoad is what happens to one huge value while the resident size is watched.
+type peakLoad struct {
+	name     string
+	commands string
+	args     []string // of the server
+	restart  bool     // what counts is a second server that loads the files
+}
+
+var peakLoads = []peakLoad{
+	{"peak-set-get", "SET k V ; GET k", nil, false},
+	{"peak-multi", "MULTI ; SET k V ; GET k ; EXEC", nil, false},
+	{"peak-aof", "SET k V EX 1000", withAOF, false},
+	{"peak-save", "SET k V ; SAVE", nil, false},
+	{"peak-load", "SET k V ; SAVE", nil, true},
+	{"peak-load-aof", "SET k V", withAOF, true},
+}
+
+func init() {
+	for _, l := range largeLoads {
+		about := fmt.Sprintf("%.32s, where V has %d bytes", l.command, l.size)
+		cells = append(cells, cell{l.name, "large", "µs CPU/op", false, times(1), times(0.7), l.run, about})
+	}
+	for _, l := range peakLoads {
+		about := "peak resident growth ÷ a value of 200 MB: " + l.commands
+		if l.restart {
+			about += ", in a server that loads it"
+		}
+		cells = append(cells, cell{l.name, "peaks", "× value", false, flat(1.2), flat(1.1), l.run, about})
+	}
+	cells = append(cells,
+		cell{"peak-lrange", "peaks", "× reply", false, flat(1.2), flat(1.1), peakOfReply, "the same for LRANGE of 100 MB"},
+		cell{"peak-flood", "peaks", "× limit", false, flat(1.5), flat(1.25), flood, "peak resident size ÷ maxmemory of 100 MB while 200 clients set values of 1 MB"})
+}
+
+// withValue splits command into words and replaces V by size bytes of text that LZF
+// compresses to about two thirds.
+func withValue(command string, size int) []string {
+	src, text := rng.New(seed), make([]byte, min(size, 64<<10))
+	for i := range text {
+		text[i] = 'a' + byte(src.Uint64()%8)
+	}
+	value := strings.Repeat(string(text), size/len(text)+1)[:size]
+	words := strings.Fields(command)
+	for i, word := range words {
+		if word == "V" {
+			words[i] = value
+		}
+	}
+	return words
+}
+
+// repeated is a load in which conns clients send commands n times in all.
+func repeated(commands string, size, conns int, n int64) closedLoop {
+	each := 1 + strings.Count(commands, andThen)
+	return closedLoop{args: withValue(commands, size), conns: conns, pipeline: each, total: n * int64(each),
+		numbers: random(largeKeys)}
+}
+
+func (l largeLoad) run(r *rig) (outcome, error) {
+	if strings.Contains(l.name, "tls") {
+		return r.eachWithTLS(func(s *server, addr string) (float64, error) {
+			s.addr = addr
+			return l.measure(r, s, dialTLS)
+		})
+	}
+	return r.each(r.opts.rounds, l.args, func(s *server) (float64, error) {
+		listen, err := subscribe(s.addr, strings.Count(l.command, "PUBLISH"), readBuffer*16)
+		if err != nil {
+			return 0, err
+		}
+		defer listen.close()
+		return l.measure(r, s, nil)
+	})
+}
+
+// measure returns the CPU microseconds per request, once the server has the memory that it needs.
+func (l largeLoad) measure(r *rig, s *server, dial func(string) (net.Conn, error)) (float64, error) {
+	keys := min(largeKeys, r.scaled(100))
+	for i := int64(0); i < keys && l.fill != ""; i++ {
+		fill := strings.Replace(l.fill, "##", fmt.Sprintf("%02d", i), 1)
+		if _, err := s.control.do(withValue(fill, l.size)...); err != nil {
+			return 0, err
+		}
+	}
+	load := repeated(l.command, l.size, largeConns, r.scaled(largeTraffic/int64(l.bytes)))
+	load.dial, load.numbers = dial, random(keys)
+	warm := load
+	warm.total = 3 * keys * int64(load.pipeline)
+	if _, _, err := warm.run(s.addr, func() {}); err != nil {
+		return 0, err
+	}
+	micros, _, err := cpuPerOp(s, load)
+	return micros * float64(load.pipeline), err
+}
+
+func (l peakLoad) run(r *rig) (outcome, error) {
+	size := int(r.scaled(hugeValue))
+	return r.each(1, l.args, func(s *server) (float64, error) {
+		before, err := resident(s.pid)
+		if err != nil {
+			return 0, err
+		}
+		peak, err := peakUnder(s, repeated(l.commands, size, 1, 1))
+		if l.restart && err == nil {
+			peak, err = r.peakOfRestart(s, l.args)
+		}
+		return (peak - before) / float64(size), err
+	})
+}
+
+// peakOfRestart stops s and returns the peak resident size of a server that has loaded its files.
+func (r *rig) peakOfRestart(s *server, args []string) (float64, error) {
+	dir := s.dir + "-kept"
+	if err := os.Rename(s.dir, dir); err != nil {
+		return 0, err
+	}
+	defer os.RemoveAll(dir)
+	s.stop()
+	next, err := r.makers[whose(s)].start(slices.Concat(args, []string{"--dir", dir})...)
+	if err != nil {
+		return 0, err
+	}
+	defer next.stop()
+	return peakResident(next.pid)
+}
+
+// peakUnder puts load on s and returns the peak resident size of s.
+func peakUnder(s *server, load closedLoop) (float64, error) {
+	if _, _, err := load.run(s.addr, func() {}); err != nil {
+		return 0, err
+	}
+	return peakResident(s.pid)
+}
+
+func peakOfReply(r *rig) (outcome, error) {
+	const size = 1000
+	n := r.scaled(100_000)
+	return r.each(1, nil, func(s *server) (float64, error) {
+		if err := fillWith(s, "RPUSH k "+strings.Repeat("v", size), n); err != nil {
+			return 0, err
+		}
+		before, err := resident(s.pid)
+		if err != nil {
+			return 0, err
+		}
+		peak, err := peakUnder(s, repeated("LRANGE k 0 -1", 1, 1, 1))
+		return (peak - before) / float64(n*size), err
+	})
+}
+
+func flood(r *rig) (outcome, error) {
+	args := []string{"--maxmemory", strconv.Itoa(floodLimit), "--maxmemory-policy", "allkeys-lru"}
+	n := r.scaled(10 * floodWriters)
+	return r.each(1, args, func(s *server) (float64, error) {
+		load := repeated("SET k######## V", 1<<20, int(min(n, floodWriters)), n)
+		load.numbers, load.refusals = random(1e8), true
+		peak, err := peakUnder(s, load)
+		return peak / floodLimit, err
+	})
+}
