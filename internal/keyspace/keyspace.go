@@ -146,6 +146,9 @@ func (ks *Keyspace) Close() error {
 // Databases is the number of databases.
 func (ks *Keyspace) Databases() int { return ks.databases }
 
+// Space is the memory that all values lie in, for pinning and borrowing large blocks.
+func (ks *Keyspace) Space() *offheap.Space { return ks.space }
+
 // Shards is the number of shards.
 func (ks *Keyspace) Shards() int { return len(ks.shards) }
 

@@ -70,8 +70,7 @@ func (t *Txn) setBytes(k Key, b []byte, kind dict.Kind, expiry int64) (added boo
 	var l loc
 	found := t.find(k, &l)
 	if len(b) > value.MaxInline {
-		r := l.sh.heap.Alloc(len(b), offheap.Values)
-		copy(l.sh.heap.Space().Bytes(r, len(b)), b)
+		r := l.sh.heap.Clone(b)
 		value.PutBlob(t.put(&l, k, found, dict.Shape{Kind: dict.KindBlob, Expiry: expiry}), r, len(b))
 		return !found
 	}
@@ -178,7 +177,7 @@ func (t *Txn) Edit(k Key, n int) []byte {
 	var v []byte
 	if n > value.MaxInline {
 		// Room to grow: a string that is being appended to goes on growing.
-		r := l.sh.heap.Alloc(grownSize(n), offheap.Values)
+		r := l.sh.heap.AllocString(grownSize(n))
 		value.PutBlob(t.reshape(&l, k.B, dict.Shape{Kind: dict.KindBlob, Expiry: expiry}), r, n)
 		v = l.sh.heap.Space().Bytes(r, n)
 	} else {
@@ -191,7 +190,7 @@ func (t *Txn) Edit(k Key, n int) []byte {
 func (t *Txn) newString(l *loc, k Key, n int) []byte {
 	var v []byte
 	if n > value.MaxInline {
-		r := l.sh.heap.Alloc(n, offheap.Values)
+		r := l.sh.heap.AllocString(n)
 		value.PutBlob(t.insert(l, k, dict.Shape{Kind: dict.KindBlob, Expiry: NoExpiry}), r, n)
 		v = l.sh.heap.Space().Bytes(r, n)
 	} else {
@@ -209,10 +208,12 @@ func (t *Txn) editBlob(l *loc, o value.Object, n int) []byte {
 	h := l.sh.heap
 	r, old := o.Blob()
 	if n > h.Size(r) {
-		next := h.Alloc(grownSize(n), offheap.Values)
+		next := h.AllocString(grownSize(n))
 		copy(h.Space().Bytes(next, old), h.Space().Bytes(r, old))
 		h.Free(r, offheap.Values)
 		r = next
+	} else {
+		r = h.Writable(r, old)
 	}
 	value.PutBlob(o.Rec.Value(), r, n)
 	v := h.Space().Bytes(r, n)

@@ -54,9 +54,13 @@ func (m *Mutable) NoteDue(ms int64) { m.l.tb.d.NoteDue(m.Heap, &m.l.pos, ms) }
 
 // Text is the string that m holds, for the caller to change in place; its record
 // becomes one for strings that change, if it isn't, which is no change by itself.
+// Earlier views of the string are dead.
 func (m *Mutable) Text() []byte {
 	switch m.Rec.Kind() {
-	case dict.KindLoose, dict.KindBlob:
+	case dict.KindLoose:
+	case dict.KindBlob:
+		r, n := m.Blob()
+		value.PutBlob(m.Rec.Value(), m.Heap.Writable(r, n), n)
 	default:
 		t := m.t
 		t.buf = m.AppendString(t.buf[:0])

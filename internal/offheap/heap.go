@@ -135,6 +135,10 @@ func (h *Heap) allocLarge(n int, p Purpose) Ref {
 func (h *Heap) Free(r Ref, p Purpose) {
 	i := h.space.spanOf(r)
 	sp := h.space.span(i)
+	if sp.pinnable {
+		h.freePinnable(i, p)
+		return
+	}
 	if invariant.Enabled {
 		poison(h.space.Bytes(r, min(int(sp.blockSize()), poisoned)))
 	}
@@ -195,7 +199,7 @@ func (h *Heap) give(i uint32) {
 func (h *Heap) Size(r Ref) int {
 	sp := h.space.span(h.space.spanOf(r))
 	if sp.state == spanLarge {
-		return int(sp.pages) << pageShift
+		return int(Ref(sp.start+sp.pages)<<refsPage-r) << unitShift // a cloned block may begin inside its span
 	}
 	return int(classes[sp.class].size)
 }

@@ -1,6 +1,7 @@
 package offheap
 
 import (
+	"errors"
 	"fmt"
 	"math/bits"
 	"sync"
@@ -45,6 +46,7 @@ type Space struct {
 
 	heaps []*Heap // by id
 	ahead ahead
+	pins  pins
 
 	inUse atomic.Int64  // bytes of slab and large spans
 	limit atomic.Uint64 // refs below it may be read, whatever they are: see Readable
@@ -185,10 +187,16 @@ func (s *Space) Readable(r Ref) bool { return uint64(r) < s.limit.Load() }
 func (s *Space) takeSpan(n uint32, st state) uint32 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	i := s.fit(n)
-	if i == 0 {
-		i = s.extend(n)
+	i, err := s.find(n, s.size)
+	if err != nil {
+		panic("offheap: " + err.Error())
 	}
+	s.occupy(i, n, st)
+	return i
+}
+
+// occupy puts the first n pages of span i, which is on no list, in state st.
+func (s *Space) occupy(i, n uint32, st state) {
 	sp := s.span(i)
 	if sp.pages > n {
 		s.splitTail(i, n)
@@ -198,7 +206,6 @@ func (s *Space) takeSpan(n uint32, st state) uint32 {
 		*s.page(p) = i
 	}
 	s.inUse.Add(int64(n) << pageShift)
-	return i
 }
 
 // fit takes the best of the free spans of at least n pages off its list.
@@ -269,18 +276,31 @@ func (s *Space) removeFree(i uint32) {
 	}
 }
 
-// extend returns a new span of at least n pages at the top of the range.
-func (s *Space) extend(n uint32) uint32 {
-	need := (s.top + n + chunkPages - 1) / chunkPages * chunkPages
-	if uint64(need)<<pageShift > s.size {
-		panic("offheap: the reserved address range is used up; set maxmemory, or raise ulimit -v")
+// find takes a free span of at least n pages off its list. If there is none it raises the top,
+// but not beyond limit bytes.
+func (s *Space) find(n uint32, limit uint64) (uint32, error) {
+	if i := s.fit(n); i != 0 {
+		return i, nil
+	}
+	// The new pages join the free ones below the top. Otherwise blocks of a little more than half
+	// a chunk would take a whole one each.
+	from := s.top
+	if from > 1 {
+		if tail := s.span(*s.page(from - 1)); tail.state == spanFree {
+			from = tail.start
+		}
+	}
+	need := (from + n + chunkPages - 1) / chunkPages * chunkPages
+	if uint64(need)<<pageShift > limit {
+		return 0, errors.New("the reserved address range is used up; set maxmemory, or raise ulimit -v")
 	}
 	if need > s.committed {
 		if err := s.commitTo(need); err != nil {
-			panic("offheap: the system refuses memory: " + err.Error())
+			return 0, fmt.Errorf("the system refuses memory: %w", err)
 		}
 	}
-	return s.claim()
+	s.giveFree(s.claim())
+	return s.fit(n), nil
 }
 
 // claim makes the committed pages above the top one span.
@@ -301,7 +321,7 @@ func (s *Space) commitTo(pages uint32) error {
 	if err != nil {
 		return err
 	}
-	if from >= hugeFrom {
+	if from = max(from, hugeFrom); from < to {
 		adviseHuge(unsafe.Add(s.base, from), to-from)
 	}
 	s.committed = pages
@@ -342,7 +362,7 @@ func (s *Space) giveSpan(i uint32) {
 	sp := s.span(i)
 	s.inUse.Add(-int64(sp.pages) << pageShift)
 	sp.clean = false
-	if sp.pages >= 4*chunkPages { // too big to wait for the next scavenge
+	if sp.pages >= 16*chunkPages { // too big to wait for the next scavenge
 		s.advise(releasePages, sp.start, sp.pages)
 		sp.clean = true
 	}

@@ -148,7 +148,5 @@ func copyString(h *offheap.Heap, dst []byte, o Object) {
 		return
 	}
 	b := o.Bytes()
-	r := h.Alloc(len(b), offheap.Values)
-	copy(h.Space().Bytes(r, len(b)), b)
-	PutBlob(dst, r, len(b))
+	PutBlob(dst, h.Clone(b), len(b))
 }

@@ -87,7 +87,7 @@ func runBitOp(c *command.Ctx) error {
 // been read already.
 func combine(c *command.Ctx, op operation, dst keyspace.Key, sources []keyspace.Key, size int) offheap.Ref {
 	h := c.Tx.Heap(dst)
-	r := h.Alloc(size, offheap.Values)
+	r := h.AllocString(size)
 	out := h.Space().Bytes(r, size)
 	var bufA, bufB [num.MaxIntLen]byte
 	a := again(c, sources[0], bufA[:])

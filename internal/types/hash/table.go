@@ -58,9 +58,7 @@ func (t table) fill(v, b []byte) {
 		copy(v, b)
 		return
 	}
-	r := t.Heap.Alloc(len(b), offheap.Values)
-	copy(t.Heap.Space().Bytes(r, len(b)), b)
-	value.PutBlob(v, r, len(b))
+	value.PutBlob(v, t.Heap.Clone(b), len(b))
 	t.AddBytes(offheap.RoundUp(len(b)))
 }
 
