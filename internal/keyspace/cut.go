@@ -12,7 +12,7 @@ import (
 	"sigrun/internal/value"
 )
 
-// Saver turns records into bytes; its methods but Parts and Finish run inside a shard and must
+// Saver turns records into bytes; its methods but Parts, Text and Finish run inside a shard and must
 // be quick. They may be called concurrently for different shards.
 type Saver interface {
 	// Select appends what says that the following records belong to database db.
@@ -24,7 +24,7 @@ type Saver interface {
 	Contiguous() bool
 	// Ends is what comes before and behind the elements or parts of a record whose
 	// value is saved a little at a time, and the RDB type that Elements is to be
-	// told. n is the number of elements; negative for a value.Saving.
+	// told. n is the number of elements; negative for a value.Saving or a string.
 	Ends(o value.Object, n int) (head, tail []byte, typ byte)
 	// Elements appends elements refs, in h, of the value of key, of class e and type
 	// typ.
@@ -33,6 +33,9 @@ type Saver interface {
 	// whether that was the rest; Parts, which needs no shard, appends them.
 	Take(s value.Saving, key []byte, h *offheap.Heap, n int) (done bool)
 	Parts(dst []byte, s value.Saving, key []byte) []byte
+	// Text encodes s, the long string of key, which goes between the record's Ends. Each call
+	// of next returns a piece that is valid until the next call.
+	Text(key, s []byte) (next func() (p []byte, more bool))
 	// Finish does what Record and Elements have put off until the shard was left, and
 	// returns what becomes of p, all that they have appended to an empty slice. That is
 	// valid until the next call. Only the walker's is called.

@@ -15,7 +15,7 @@ import (
 // time. For values whose parts have an order it is value.FreezeFrom.
 const freezeFrom = 256
 
-// frozen is a large value that a cut saves a little at a time. It is one of two
+// frozen is a large value that a cut saves a little at a time. It is one of three
 // sorts.
 //
 // A table keeps apart which elements are still to be saved (see dict.Freeze). Who
@@ -25,7 +25,9 @@ const freezeFrom = 256
 // A row, such as a list, keeps what it was by itself, in order, while it changes
 // (see value.Saving); the walker alone saves it.
 //
-// A value that is deleted meanwhile becomes the walker's, who frees it when it is
+// A long string is pinned (see offheap.Pin), and the walker saves it without its shard.
+//
+// A table or row that is deleted meanwhile becomes the walker's, who frees it when it is
 // saved.
 //
 // In an RDB file nothing may come between the bytes of a value. So what is handed
@@ -48,11 +50,17 @@ type frozen struct {
 	row   value.Saving // nil for a table
 	table *dict.Dict   // nil for a row
 	buf   []byte       // elements that writers saved; as deserted
+
+	text []byte // nil unless it is a string
+	pin  offheap.Pin
 }
 
 // freeze makes o, which the cut needs, a value that is saved a little at a time,
 // if it is large enough. The caller has entered sh and set o's epoch bit.
 func (c *Cut) freeze(sh *shard, db int, o value.Object) bool {
+	if o.Rec.Kind() == dict.KindBlob {
+		return c.freezeText(db, o)
+	}
 	row, table, n := begin(o)
 	if n == 0 {
 		return false
@@ -62,10 +70,32 @@ func (c *Cut) freeze(sh *shard, db int, o value.Object) bool {
 	f.head, f.tail, f.typ = c.writers.Ends(o, n)
 	f.word, f.structure = o.Rec.Word(), structureOf(o)
 	sh.take(f)
-	c.mu.Lock()
-	c.frozen = append(c.frozen, f)
-	c.mu.Unlock()
+	c.enqueue(f)
 	return true
+}
+
+// pinFrom is the length in bytes from which a string is pinned rather than copied.
+const pinFrom = 256 << 10
+
+// freezeText is freeze for a string.
+func (c *Cut) freezeText(db int, o value.Object) bool {
+	text := o.Bytes()
+	if len(text) < pinFrom {
+		return false
+	}
+	pin, ok := c.ks.space.Pin(text)
+	if ok {
+		f := &frozen{db: db, key: bytes.Clone(o.Rec.Key()), text: text, pin: pin}
+		f.head, f.tail, _ = c.writers.Ends(o, -1)
+		c.enqueue(f)
+	}
+	return ok
+}
+
+func (c *Cut) enqueue(f *frozen) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.frozen = append(c.frozen, f)
 }
 
 // begin begins the saving of o and returns what is saved and the number of its
@@ -149,9 +179,12 @@ func (c *Cut) saveFrozen(put func(p []byte)) {
 		c.frozen = c.frozen[1:]
 		c.mu.Unlock()
 		put(append(c.walker.Select(nil, f.db), f.head...))
-		if f.row != nil {
+		switch {
+		case f.text != nil:
+			c.saveText(f, put)
+		case f.row != nil:
 			c.saveParts(f, put)
-		} else {
+		default:
 			c.saveElements(f, put)
 		}
 		put(f.tail)
@@ -159,6 +192,17 @@ func (c *Cut) saveFrozen(put func(p []byte)) {
 		c.saved.Add(1)
 		c.collectAll(put)
 	}
+}
+
+// saveText saves f, which is a string.
+func (c *Cut) saveText(f *frozen, put func(p []byte)) {
+	defer f.pin.Release()
+	next := c.walker.Text(f.key, f.text)
+	c.Pacer.Run(func() bool {
+		p, more := next()
+		put(p)
+		return more && !c.broken.Load()
+	})
 }
 
 // saveElements saves the elements of f.

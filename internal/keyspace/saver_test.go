@@ -59,6 +59,10 @@ func (*rawSaver) Parts(dst []byte, s value.Saving, key []byte) []byte {
 	return appendText(appendText(append(dst, 'P'), key), s.AppendRDB(nil, nil))
 }
 
+func (*rawSaver) Text(key, s []byte) func() ([]byte, bool) {
+	return func() ([]byte, bool) { return appendText(appendText([]byte{'P'}, key), s), false }
+}
+
 func (*rawSaver) Finish(p []byte) []byte { return p }
 
 // canonical is o's value, in the same bytes for all sets with the same members.

@@ -10,26 +10,42 @@ func Append(dst, src []byte, n int) ([]byte, error) {
 	}
 	start := len(dst)
 	dst = grow(dst, n)
-	out := dst[start : start+n]
-	to := 0
-	for at := 0; at < len(src); {
-		ctrl := int(src[at])
-		at++
+	Continue(dst[start:], 0, src)
+	return dst, nil
+}
+
+// MaxInstruction is the length of the longest instruction in bytes.
+const MaxInstruction = 1 + maxLiteral
+
+// Continue decompresses a stream that comes in pieces. out[:to] is the result so far, and src
+// begins with the next instruction. It returns how many bytes of src it used, and the new to. It
+// stops before an instruction that is cut off, or reaches beyond either end of out.
+func Continue(out []byte, to int, src []byte) (used, next int) {
+	for used < len(src) {
+		ctrl, at := int(src[used]), used+1
 		if ctrl < maxLiteral {
-			to += copy(out[to:], src[at:at+ctrl+1])
-			at += ctrl + 1
+			if ctrl >= min(len(src)-at, len(out)-to) {
+				break
+			}
+			used = at + ctrl + 1
+			to += copy(out[to:], src[at:used])
 			continue
 		}
-		length := ctrl >> 5
-		if length == 7 {
+		length := ctrl>>5 + 2
+		if ctrl>>5 == 7 && at < len(src) {
 			length += int(src[at])
 			at++
 		}
+		if at == len(src) {
+			break
+		}
 		distance := (ctrl&0x1f)<<8 + int(src[at]) + 1
-		at++
-		to = repeat(out, to, distance, length+2)
+		if distance > to || length > len(out)-to {
+			break
+		}
+		used, to = at+1, repeat(out, to, distance, length)
 	}
-	return dst, nil
+	return used, to
 }
 
 // repeat copies n bytes of out from distance bytes before to, and returns the

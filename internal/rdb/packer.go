@@ -14,6 +14,7 @@ type Packer struct {
 	lzf   lzf.Compressor
 	later bool
 	left  []leftString
+	long  []byte // scratch of LongString
 }
 
 // leftString is a string that was appended as it is: its length begins at head, its bytes

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"sigrun/internal/hash"
+	"sigrun/internal/offheap"
 )
 
 const (
@@ -39,6 +40,9 @@ type Reader struct {
 
 	long  []byte // a string that doesn't fit in buf
 	plain []byte // a string that was compressed or a number
+
+	space *offheap.Space // see Borrow
+	block offheap.Pin    // of the last string that was read into space
 
 	file *fileState // nil until there is something in it
 }
@@ -167,6 +171,12 @@ func (r *Reader) Bytes(n uint64) ([]byte, error) {
 	}
 	if r.src == nil || n > math.MaxInt {
 		return nil, r.short(r.Offset())
+	}
+	if b, offset := r.borrow(n), r.Offset(); b != nil {
+		if !r.full(b) {
+			return nil, r.short(offset)
+		}
+		return b, nil
 	}
 	var err error
 	r.long, err = r.appendBytes(scratch(r.long), int(n))

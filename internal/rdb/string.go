@@ -31,7 +31,11 @@ func (r *Reader) AppendString(dst []byte) ([]byte, error) {
 		p, err := r.Bytes(n)
 		return append(dst, p...), err
 	case n == encLZF:
-		return r.appendLZF(dst)
+		size, n, err := r.packedLens()
+		if err != nil {
+			return dst, err
+		}
+		return r.appendLZF(dst, size, n)
 	}
 	v, err := r.intString(n)
 	if err != nil {
@@ -51,8 +55,8 @@ func (r *Reader) StringOrInt() (p []byte, v int64, isInt bool, err error) {
 		p, err = r.Bytes(n)
 		return p, 0, false, err
 	case n == encLZF:
-		r.plain, err = r.appendLZF(scratch(r.plain))
-		return r.plain, 0, false, err
+		p, err = r.viewLZF()
+		return p, 0, false, err
 	}
 	v, err = r.intString(n)
 	return nil, v, err == nil, err
@@ -77,21 +81,30 @@ func (r *Reader) intString(enc uint64) (int64, error) {
 	return 0, r.Corruptf("Unknown RDB string encoding type %d", enc-encInt8)
 }
 
-// packed returns the bytes of an LZF string and the length that they claim.
-func (r *Reader) packed() (p []byte, n uint64, err error) {
-	size, err := r.Len()
-	if err != nil {
-		return nil, 0, err
+// packedLens reads the lengths before an LZF string: compressed, and as it claims to be.
+func (r *Reader) packedLens() (size, n uint64, err error) {
+	if size, err = r.Len(); err == nil {
+		n, err = r.Len()
 	}
-	if n, err = r.Len(); err != nil {
-		return nil, 0, err
-	}
-	p, err = r.Bytes(size)
-	return p, n, err
+	return size, n, err
 }
 
-func (r *Reader) appendLZF(dst []byte) ([]byte, error) {
-	p, n, err := r.packed()
+// viewLZF returns a view of an LZF string.
+func (r *Reader) viewLZF() ([]byte, error) {
+	size, n, err := r.packedLens()
+	if err != nil {
+		return nil, err
+	}
+	if b := r.borrow(n); b != nil {
+		return b, r.inflate(b, size)
+	}
+	r.plain, err = r.appendLZF(scratch(r.plain), size, n)
+	return r.plain, err
+}
+
+// appendLZF appends the n bytes that the next size bytes stand for.
+func (r *Reader) appendLZF(dst []byte, size, n uint64) ([]byte, error) {
+	p, err := r.Bytes(size)
 	if err != nil {
 		return dst, err
 	}
@@ -116,7 +129,11 @@ func (r *Reader) SkipString() error {
 		_, err := r.intString(n)
 		return err
 	}
-	p, n, err := r.packed()
+	size, n, err := r.packedLens()
+	if err != nil {
+		return err
+	}
+	p, err := r.Bytes(size)
 	if err != nil {
 		return err
 	}

@@ -52,6 +52,24 @@ func (Commands) Parts(dst []byte, s value.Saving, key []byte) []byte {
 	return s.AppendCommands(dst, key)
 }
 
+// Text implements keyspace.Saver.
+func (Commands) Text(key, s []byte) func() ([]byte, bool) {
+	var w resp.Writer
+	w.Array(3)
+	w.BulkString("SET")
+	w.Bulk(key)
+	w.BulkHeader(len(s))
+	return func() (p []byte, more bool) {
+		n := min(len(s), bufferSize)
+		w.RawBytes(s[:n])
+		if s = s[n:]; len(s) == 0 {
+			w.BulkEnd()
+		}
+		p, w.Buf = w.Buf, w.Buf[:0]
+		return p, len(s) > 0
+	}
+}
+
 // Finish implements keyspace.Saver.
 func (Commands) Finish(p []byte) []byte { return p }
 

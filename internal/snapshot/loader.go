@@ -127,7 +127,9 @@ func (l *Loader) KeyAhead(key []byte) {
 
 // store reads the value of l's key, whose shard has been entered.
 func (l *Loader) store(m rdb.Meta, typ byte, r *rdb.Reader) error {
+	r.Borrow(l.tx.Keyspace().Space())
 	ok, err := value.Load(typ, r, l)
+	r.Borrow(nil)
 	switch {
 	case err != nil:
 		return err

@@ -103,6 +103,9 @@ func (e *Encoder) Parts(dst []byte, s value.Saving, _ []byte) []byte {
 	return s.AppendRDB(dst, e.pack)
 }
 
+// Text implements keyspace.Saver.
+func (e *Encoder) Text(_, s []byte) func() ([]byte, bool) { return rdb.NewLongString(s, e.pack).Next }
+
 // Take implements keyspace.Saver.
 func (e *Encoder) Take(s value.Saving, _ []byte, h *offheap.Heap, n int) (done bool) {
 	return s.TakeRDB(h, n)
