@@ -5,50 +5,49 @@ import (
 	"testing"
 )
 
-// TestGrow has buffers on both sides of the size from which on they are mapped keep what
-// they hold.
-func TestGrow(t *testing.T) {
-	for _, size := range []int{100, 1 << 20, 5 << 20} {
-		b := append(Alloc(size), "abc"...)
-		if cap(b) < size {
-			t.Errorf("room for %d bytes of %d", cap(b), size)
+// noLeaks fails the test if it leaves a mapping in use.
+func noLeaks(t *testing.T) {
+	t.Cleanup(func() {
+		if n := InUse(); n != 0 {
+			t.Errorf("%d mappings are left", n)
 		}
-		grown, ok := Grow(b, 40<<20)
-		if ok && cap(grown) < 40<<20 {
-			t.Errorf("%d bytes grew to %d only", size, cap(grown))
-		}
-		if !ok {
-			grown = b
-		}
-		if string(grown) != "abc" {
-			t.Errorf("%d bytes grown hold %q", size, grown)
-		}
-		Free(grown)
-	}
+	})
 }
 
-// TestCopies: who asks again for what others still hold gets their copy.
-func TestCopies(t *testing.T) {
-	var c Copies
-	text := func(i int) []byte { return bytes.Repeat([]byte{byte(i)}, 2<<20) }
-	first, again := c.Of(text(0)), c.Of(text(0))
-	if first != again {
-		t.Error("the same bytes are copied twice")
-	}
-	first.Release()
-	if !again.Hold() || !bytes.Equal(again.Bytes(), text(0)) {
-		t.Error("the copy has gone with its first holder")
-	}
-	again.Release()
-	again.Release()
-	if again.Hold() {
-		t.Error("a copy that nobody holds can be held")
-	}
-	for i := range 10 {
-		s := c.Of(text(i))
-		if !bytes.Equal(s.Bytes(), text(i)) {
-			t.Errorf("copy %d is another's", i)
+func TestGrow(t *testing.T) {
+	noLeaks(t)
+	b := []byte("abc")
+	for _, size := range []int{100, Min + 1, 5 << 20, keptEach + 1, 3 * keptEach} {
+		if b = Grow(b, size); cap(b) < size || string(b) != "abc" {
+			t.Errorf("grown to %d bytes, it has room for %d and holds %q", size, cap(b), b)
 		}
-		s.Release()
 	}
+	Free(b)
+}
+
+func TestSharedLivesUntilTheLastRelease(t *testing.T) {
+	noLeaks(t)
+	text := bytes.Repeat([]byte("a"), Min)
+	s := Keep(nil, text)
+	s.Hold()
+	s.Release()
+	Keep(nil, make([]byte, Min)).Release() // would reuse the buffer
+	if !bytes.Equal(s.Bytes(), text) {
+		t.Error("the bytes went with their first holder")
+	}
+	s.Release()
+}
+
+func TestSharedArenaOutlivesItsRound(t *testing.T) {
+	noLeaks(t)
+	var a Arena
+	text := bytes.Repeat([]byte("a"), 3<<20)
+	first := append(a.Reset(nil), text...)
+	s := a.Share()
+	next := append(a.Reset(first), make([]byte, len(text))...)
+	a.Close(a.Shrink(a.Shrink(a.Reset(next))))
+	if !bytes.Equal(first, text) {
+		t.Error("a later round changed shared bytes")
+	}
+	s.Release()
 }

@@ -19,7 +19,7 @@ import (
 )
 
 // TestSlowReaders has many clients ask for a large string that changes meanwhile, and
-// read only afterwards. Each gets what it was; there is one copy of each version.
+// read only afterwards. Each gets what it was; nothing is copied.
 func TestSlowReaders(t *testing.T) {
 	const size, clients, versions = 16 << 20, 4, 3
 	r := newRig(t, 1, clock.Real)
@@ -37,15 +37,9 @@ func TestSlowReaders(t *testing.T) {
 		}
 		testkit.Eventually(t, "all replies that wait", func() bool { return r.unsent() >= len(conns) })
 	}
-	r.global(func() {
-		want := versions
-		if r.workers[0].loop.Load().Thread() == 0 { // this driver takes all at once, and nobody holds a copy any more
-			want *= clients
-		}
-		if n := r.workers[0].output.Copies.Made; n != want {
-			t.Errorf("%d copies were made of %d versions", n, versions)
-		}
-	})
+	if n := r.Keyspace.Space().Pins(); n != len(conns) {
+		t.Errorf("%d pins for %d readers", n, len(conns))
+	}
 	head := "$16777216\r\n"
 	reply := make([]byte, len(head)+size+len("\r\n:1\r\n"))
 	for i, conn := range conns {
@@ -56,13 +50,7 @@ func TestSlowReaders(t *testing.T) {
 			t.Fatalf("client %d got %.30q…%.30q", i, reply, reply[len(reply)-30:])
 		}
 	}
-	r.global(func() {
-		for _, s := range r.workers[0].output.Copies.Last {
-			if s != nil && s.Hold() {
-				t.Error("a copy is left that nobody waits for")
-			}
-		}
-	})
+	testkit.Eventually(t, "the release of all pins", func() bool { return r.Keyspace.Space().Pins() == 0 })
 }
 
 // unsent is how many clients have output that waits for them.

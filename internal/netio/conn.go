@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 	"unsafe"
+
+	"sigrun/internal/netio/outq"
 )
 
 // State bits of a Conn.
@@ -38,8 +40,9 @@ type Conn struct {
 
 	loop   atomic.Pointer[Loop]
 	mail   stack
-	carry  []byte // input kept between turns, from carryAt on
-	out    *outq  // nil when there is nothing but arena output
+	carry  []byte      // input kept between turns, from carryAt on
+	large  *largeInput // nil before the first large request
+	out    *outq.Queue // nil when there is nothing but arena output
 	net    *netLink
 	tls    *secure // TLS with the epoll driver, else nil
 	lst    *Listener
@@ -94,7 +97,7 @@ func (c *Conn) Closed() bool { return c.is(isClosing) }
 func (c *Conn) Pending() int {
 	n := 0
 	if c.out != nil {
-		n = c.out.n
+		n = c.out.Len()
 	}
 	if c.net != nil {
 		n += int(c.net.unsent.Load())
@@ -109,7 +112,7 @@ func (c *Conn) InputBytes() int { return len(c.carry) - c.carryAt }
 // output that others may hold, too.
 func (c *Conn) Memory() (own, shared int) {
 	if c.out != nil {
-		own, shared = c.out.size()
+		own, shared = c.out.Size()
 	}
 	own += int(unsafe.Sizeof(*c)) + min(cap(c.carry), max(len(c.carry), carrySlack))
 	if c.net != nil {
@@ -127,7 +130,7 @@ func (c *Conn) Write(b []byte) {
 	l := c.Loop()
 	l.touch(c)
 	l.spill(c, 0)
-	l.queueOf(c).append(b)
+	l.queueOf(c).Append(b)
 }
 
 // Post has Handler.Message called with m on the loop where c then lives, after

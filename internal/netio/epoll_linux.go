@@ -30,10 +30,14 @@ const (
 	// readMost bounds a read into a carry buffer, and writeMost a write: no thread
 	// may stop for the collector while it copies. turnMost bounds what one
 	// connection may send per turn.
-	readMost  = 256 << 10
-	writeMost = 256 << 10
-	turnMost  = 1 << 20
-	iovMax    = 64
+	readMost  = 512 << 10
+	writeMost = 2 << 20
+	turnMost  = 2 << 20
+	// drainMost bounds what is read from one connection per turn. Once the ready ones carry
+	// carriedMost, the turn runs before more is read, and frees their buffers for the next.
+	drainMost   = 2 << 20
+	carriedMost = 1 << 20
+	iovMax      = 64
 )
 
 // wakeKey names the eventfd among the events; listeners have keys below it, and
@@ -318,7 +322,7 @@ func (e *epollLoop) collect(n int) {
 
 // input handles an event that tells of input or of the end of c.
 func (e *epollLoop) input(c *Conn, events uint32) {
-	if room := arenaSize - e.inAt; room < readRoom || room < tlsRoom && c.tls != nil {
+	if room := arenaSize - e.inAt; room < readRoom || room < tlsRoom && c.tls != nil || e.l.carried >= carriedMost {
 		e.l.turn()
 		e.inAt = 0
 	}
@@ -354,47 +358,75 @@ func (e *epollLoop) read(c *Conn) {
 		c.seen = l.epoch
 		e.moderator.sent()
 	}
-	if c.tls != nil {
-		e.readTLS(c)
-		return
-	}
-	direct := c.want > 0 || len(c.carry)-c.carryAt >= carryDirect || c.is(isPaused)
-	var room []byte
-	if direct {
-		need := readRoom
-		if c.want > 0 {
-			need = min(max(c.want-c.InputBytes(), 1), readRoom)
-		}
-		room = l.reserve(c, need)
-		if c.want > c.InputBytes() {
-			room = room[:min(len(room), c.want-c.InputBytes())]
-		}
-		room = room[:min(len(room), readMost)]
-	} else {
-		room = e.in[e.inAt : e.inAt+readRoom]
-	}
-	k, err := readRaw(int(c.fd), room)
-	if k == 0 {
-		if err != nil {
-			l.hungUp(c, err)
-		}
-		return
-	}
-	l.counts.bytesIn.Store(l.counts.bytesIn.Load() + uint64(k))
 	switch {
-	case direct:
-		c.received(k)
-	case c.carry != nil:
-		copy(l.reserve(c, k), room[:k])
-		c.received(k)
+	case c.want >= intakeFrom && !l.intake.admits(l, c):
+	case c.tls != nil:
+		for n := 0; n < drainMost && e.readTLS(c); n += rawRoom {
+		}
+	case c.want > 0 || c.InputBytes() >= carryDirect || c.is(isPaused):
+		e.readCarried(c)
 	default:
+		e.readArena(c)
+	}
+}
+
+// readArena reads by way of the arena.
+func (e *epollLoop) readArena(c *Conn) {
+	room := e.in[e.inAt : e.inAt+readRoom]
+	switch k := e.receive(c, room); {
+	case k == 0:
+	case c.carry == nil:
 		c.In = room[:k:k]
 		e.inAt += k
 		e.makeReady(c)
-		return
+	default:
+		copy(e.l.reserve(c, k), room[:k])
+		c.received(k)
+		e.offer(c)
 	}
+}
+
+// readCarried reads straight into c's carry buffer. It goes on while the socket has more of what
+// the handler wants: finishing one large request before starting the next needs the fewest
+// buffers.
+func (e *epollLoop) readCarried(c *Conn) {
+	for got := 0; got < drainMost; {
+		need, most := readRoom, readMost
+		if missing := c.want - c.InputBytes(); missing > 0 {
+			need = min(missing, readRoom)
+			if c.want < carryDirect {
+				most = readRoom
+			}
+		}
+		room := e.l.reserve(c, need)
+		room = room[:min(len(room), most)]
+		k := e.receive(c, room)
+		if k == 0 {
+			return
+		}
+		c.received(k)
+		if got += k; k < len(room) || c.InputBytes() >= c.want {
+			break
+		}
+	}
+	e.offer(c)
+}
+
+// receive reads from c's socket into room, and ends c if the peer has.
+func (e *epollLoop) receive(c *Conn, room []byte) int {
+	k, err := readRaw(int(c.fd), room)
+	if err != nil {
+		e.l.hungUp(c, err)
+	}
+	count(&e.l.counts.bytesIn, k)
+	return k
+}
+
+// offer makes c ready if it carries all that the handler wants.
+func (e *epollLoop) offer(c *Conn) {
 	if c.offer() {
 		e.makeReady(c)
+		e.l.carried += len(c.In)
 	}
 }
 

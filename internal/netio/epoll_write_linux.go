@@ -95,7 +95,7 @@ func (e *epollLoop) flushQueue(c *Conn) {
 		budget -= k
 	}
 	l.spill(c, 0)
-	e.waitOrGoOn(c, c.out != nil && c.out.sendable(l.srv.passed()) > 0)
+	e.waitOrGoOn(c, c.out != nil && c.out.Sendable(l.srv.passed()) > 0)
 }
 
 // gather collects up to limit bytes that c may send now.
@@ -110,14 +110,14 @@ func (e *epollLoop) gather(c *Conn, limit int) (iovs, total int) {
 		total += len(b)
 		return iovs < iovMax && total < limit
 	}
-	if c.out != nil && c.out.n > 0 {
-		may := c.out.sendable(l.srv.passed())
+	if c.out != nil && c.out.Len() > 0 {
+		may := c.out.Sendable(l.srv.passed())
 		more := may > 0
-		c.out.each(may, func(b []byte) bool {
+		c.out.Each(may, func(b []byte) bool {
 			more = add(b)
 			return more
 		})
-		if !more || total < c.out.n {
+		if !more || total < c.out.Len() {
 			return iovs, total
 		}
 	}
@@ -132,8 +132,8 @@ func (e *epollLoop) gather(c *Conn, limit int) (iovs, total int) {
 // advance drops k sent bytes of c's queue and arena ranges.
 func (e *epollLoop) advance(c *Conn, k int) {
 	if c.out != nil {
-		q := min(k, c.out.n)
-		c.out.consume(q)
+		q := min(k, c.out.Len())
+		c.out.Consume(q)
 		k -= q
 	}
 	l := e.l

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sigrun/internal/clock"
+	"sigrun/internal/offheap"
 )
 
 // Handler is what loops drive. For one Loop its methods are never called
@@ -67,6 +68,13 @@ type Options struct {
 	Fixed bool
 	// CronEvery is the period of Handler.Cron, by default 100 ms.
 	CronEvery time.Duration
+	// Space, if set, lends the blocks that large values are read into; see Conn.Expect. It must
+	// outlive the server.
+	Space *offheap.Space
+	// Intake, if set, returns how many bytes the large requests that are still arriving should take
+	// together; 0 is no limit. The epoll driver lets further ones wait, for two seconds at most.
+	// Any loop may call it.
+	Intake func() int
 	// Clock is clock.Real by default. It paces Cron; it never decides about I/O.
 	Clock clock.Clock
 	// Handshakes bounds the TLS handshakes that compute at the same time, by default
@@ -88,6 +96,7 @@ var (
 	ErrServerClosed = errors.New("netio: server closed")
 	ErrNoEpoll      = errors.New("netio: this build has no epoll driver")
 	ErrStale        = errors.New("netio: the peer is not reading its remaining output")
+	ErrUnkept       = errors.New("netio: a reply waits for a write that the disk refuses")
 )
 
 func (o Options) withDefaults() Options {

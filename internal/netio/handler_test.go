@@ -222,7 +222,7 @@ func (h *lines) Cron(l *Loop) {
 	defer h.enter(l)()
 	h.crons.Add(1)
 	if h.news.Load() {
-		l.Out = slices.Grow(l.Out, 2*arenaSpare) // as if there were much more
+		l.Out = slices.Grow(l.Out, 1<<20) // as if there were much more
 		l.Conns(func(c *Conn) bool {
 			h.reply(l, c, "%s\n", news)
 			return true

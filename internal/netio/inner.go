@@ -33,7 +33,8 @@ func (l *Loop) BeginTurns(stay *Conn) (ready []*Conn) {
 		}
 	}
 	l.ready = ready
-	l.inner = &innerTurns{out: make([]byte, 0, arenaStart)}
+	l.inner = &innerTurns{}
+	l.inner.out = l.inner.arena.Reset(nil)
 	l.inner.again, l.again = l.again, nil
 	return ready
 }
@@ -68,6 +69,7 @@ func (l *Loop) EndTurns() {
 		return
 	}
 	l.inner = nil
+	n.arena.Close(n.out)
 	l.again = append(l.again, n.again...)
 	for _, c := range l.ready {
 		l.drv.poll(c) // who has input for it may wait

@@ -1,21 +1,23 @@
 package netio
 
-import "sigrun/internal/bigbuf"
+import (
+	"sigrun/internal/bigbuf"
+	"sigrun/internal/offheap"
+)
 
 // carrySlack is how much unused capacity of a carry buffer Conn.Memory counts.
 const carrySlack = 16 << 10
 
-// Sizes of the usual carry buffers, which loops keep for use again.
+// Sizes of the usual carry buffers, which each loop keeps for reuse. Larger ones come from
+// bigbuf.
 const (
 	carrySmall = 1 << 10
 	carryLarge = 16 << 10
-	carryBurst = 64 << 10 // of clients that send much at once
-	carryKept  = 64       // of each size
-	burstsKept = 8
+	carryKept  = 64 // of each size
 )
 
 // bufPool keeps carry buffers. It belongs to one loop.
-type bufPool struct{ small, large, burst [][]byte }
+type bufPool struct{ small, large [][]byte }
 
 // get returns an empty buffer that takes at least n bytes.
 func (p *bufPool) get(n int) []byte {
@@ -24,8 +26,6 @@ func (p *bufPool) get(n int) []byte {
 		return pop(&p.small, carrySmall)
 	case n <= carryLarge:
 		return pop(&p.large, carryLarge)
-	case n <= carryBurst:
-		return pop(&p.burst, carryBurst)
 	}
 	return bigbuf.Alloc(n)
 }
@@ -37,8 +37,6 @@ func (p *bufPool) put(b []byte) {
 		p.small = append(p.small, b[:0])
 	case cap(b) == carryLarge && len(p.large) < carryKept:
 		p.large = append(p.large, b[:0])
-	case cap(b) == carryBurst && len(p.burst) < burstsKept:
-		p.burst = append(p.burst, b[:0])
 	default:
 		bigbuf.Free(b)
 	}
@@ -58,32 +56,109 @@ func pop(list *[][]byte, size int) []byte {
 // hoard is how many bytes of input a paused connection keeps at most.
 const hoard = 64 << 20
 
+const (
+	// trust is how many bytes are set aside for each byte that has arrived, at most. A length
+	// that a client merely announces must not take memory.
+	trust = 64
+	// headMax is how many bytes may precede a value in a borrowed block, and tailRoom is the
+	// room for arguments that follow it.
+	headMax  = 2 << 10
+	tailRoom = 128
+	// usualMax bounds largeInput.usual.
+	usualMax = 16 << 20
+)
+
+// largeInput is the state of a connection that sends large requests.
+type largeInput struct {
+	from, to int         // see Conn.Expect; to is 0 if no value is expected
+	block    offheap.Pin // unless zero, the carry buffer is a block of Options.Space
+	intake   intakeState
+	usual    int // the last carry buffer's length: the next one need not grow step by step
+}
+
+// Expect announces that In[from:to], counted as for Want, will be a value that the handler may
+// store. If it is large and little precedes it, it is read into a block of Options.Space, which
+// offheap.Heap.Clone takes over without a copy. It holds until the next Tick for c, or
+// the next call.
+func (c *Conn) Expect(from, to int) {
+	if to-from >= offheap.PinMin && from <= headMax {
+		in := c.largeInput()
+		in.from, in.to = from, to
+	} else if c.large != nil {
+		c.large.to = 0
+	}
+}
+
+func (c *Conn) largeInput() *largeInput {
+	if c.large == nil {
+		c.large = &largeInput{}
+	}
+	return c.large
+}
+
+// borrowed reports whether c's carry buffer is a block of Options.Space. A key may own that
+// block too, so bytes that were received into it are never overwritten.
+func (c *Conn) borrowed() bool { return c.large != nil && c.large.block != offheap.Pin{} }
+
 // reserve makes room for n more bytes at the end of c's carry buffer and returns
 // that room, which may be larger. Consumed bytes at the front are dropped.
 func (l *Loop) reserve(c *Conn, n int) []byte {
-	if c.carryAt > 0 {
-		k := copy(c.carry, c.carry[c.carryAt:])
-		c.carry, c.carryAt = c.carry[:k], 0
-	}
-	have := len(c.carry)
+	unread := c.carry[c.carryAt:]
+	have := len(unread)
 	switch {
-	case c.carry == nil:
-		c.carry = l.bufs.get(max(n, bigbuf.Reservation(c.want, n)))
-	case cap(c.carry)-have >= n:
+	case l.borrow(c, n):
+	case cap(c.carry) >= have+n:
+		if c.carryAt > 0 { // never in a borrowed block: see keep
+			c.carry, c.carryAt = append(c.carry[:0], unread...), 0
+		}
+	case c.borrowed() || c.carryAt > 0 || cap(c.carry) < bigbuf.Min:
+		l.moveCarry(c, l.bufs.get(c.capacityFor(have+n)), unread)
 	default:
-		c.carry = l.regrow(c.carry, max(have+n, 2*have, bigbuf.Reservation(c.want, have+n)))
+		c.carry = bigbuf.Grow(c.carry, c.capacityFor(have+n))
 	}
 	return c.carry[have:cap(c.carry)]
 }
 
-// regrow moves b to a buffer that takes n bytes.
-func (l *Loop) regrow(b []byte, n int) []byte {
-	if grown, ok := bigbuf.Grow(b, n); ok {
-		return grown
+// capacityFor is the capacity of c's next carry buffer, which has to take n bytes.
+func (c *Conn) capacityFor(n int) int {
+	likely := c.want
+	switch in := c.large; {
+	case in == nil || c.want == 0:
+	case in.to > 0: // just enough to earn a block
+		likely = in.to/trust + 1
+	default:
+		likely = max(likely, in.usual)
 	}
-	grown := append(l.bufs.get(n), b...)
-	l.bufs.put(b)
-	return grown
+	return max(n, 2*c.InputBytes(), min(likely, trust*n))
+}
+
+// borrow moves c's input to a block for the expected value, with room for n more bytes, and
+// reports whether it did.
+func (l *Loop) borrow(c *Conn, n int) bool {
+	in := c.large
+	if in == nil || in.to == 0 || l.srv.opts.Space == nil || c.borrowed() || in.to/trust > c.InputBytes() {
+		return false
+	}
+	size := in.to + tailRoom
+	if c.tls != nil || c.net != nil {
+		// Their reads cannot stop where the block ends. What overflows costs a copy of it all.
+		size += min(in.to/128, bigbuf.Min)
+	}
+	pad := -in.from & (offheap.Align - 1)
+	in.to = 0
+	b, pin, ok := l.srv.opts.Space.Borrow(pad + max(size, c.InputBytes()+n))
+	if ok {
+		l.moveCarry(c, b[pad:pad], c.carry[c.carryAt:])
+		in.block = pin
+	}
+	return ok
+}
+
+// moveCarry makes the empty buffer b c's carry buffer, with a copy of unread in it.
+func (l *Loop) moveCarry(c *Conn, b, unread []byte) {
+	b = append(b, unread...)
+	l.dropCarry(c)
+	c.carry = b
 }
 
 // received adds k bytes that were written into what reserve returned.
@@ -98,7 +173,9 @@ func (c *Conn) offer() bool {
 	if len(in) < c.want {
 		return false
 	}
-	c.want = 0
+	if c.want = 0; c.large != nil {
+		c.large.to = 0
+	}
 	c.In = in
 	c.state |= inCarry
 	return len(in) > 0
@@ -113,19 +190,29 @@ func (l *Loop) keep(c *Conn) {
 	if c.is(isFlushing | isClosing) {
 		rest = nil // nobody will read it
 	}
+	if len(rest) == 0 && c.carry == nil {
+		return
+	}
+	consumed := len(c.carry) - len(rest)
+	if carried && consumed >= bigbuf.Min/2 {
+		c.largeInput().usual = min(len(c.carry), usualMax)
+		l.intake.leave(l, c)
+	}
 	switch {
-	case len(rest) == 0 && c.carry != nil:
-		l.dropCarry(c)
 	case len(rest) == 0:
-	case carried:
-		c.carryAt = len(c.carry) - len(rest)
+		l.dropCarry(c)
+	case !carried, consumed > 0 && c.borrowed(), consumed > bigbuf.Min+4*len(rest):
+		l.moveCarry(c, l.bufs.get(len(rest)), rest)
 	default:
-		c.carry = append(l.bufs.get(max(len(rest), bigbuf.Reservation(c.want, len(rest)))), rest...)
-		c.carryAt = 0
+		c.carryAt = consumed
 	}
 }
 
 func (l *Loop) dropCarry(c *Conn) {
-	l.bufs.put(c.carry)
+	if c.borrowed() {
+		c.large.block.Release()
+	} else {
+		l.bufs.put(c.carry)
+	}
 	c.carry, c.carryAt = nil, 0
 }

@@ -6,22 +6,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sigrun/internal/bigbuf"
 	"sigrun/internal/invariant"
+	"sigrun/internal/netio/outq"
 )
-
-// Sizes of a loop's output arena, in bytes: it starts small, grows as the handler
-// appends, and shrinks again at Cron when a lot of it lay idle. One that went to a
-// connection's queue is followed by one for as much output again, up to arenaAgain:
-// who did not take all of it at once will hardly take the next at once, and growing
-// from the start each time costs more than the output itself.
-const (
-	arenaStart = 16 << 10
-	arenaSpare = 256 << 10
-	arenaAgain = 1 << 20
-)
-
-// farewellTime is how long a peer may take nothing of a connection's last output.
-const farewellTime = 10 * time.Second
 
 // Loop runs the handler for its connections, one call at a time. Except for Index, Post
 // and the counters its fields and methods belong to the goroutine that runs it, that is
@@ -46,9 +34,10 @@ type Loop struct {
 	gathered
 	inner *innerTurns // while the handler serves others in the midst of a Tick
 
+	intake  intake
 	bufs    bufPool
 	epoch   uint32 // counts load samples
-	outPeak int    // largest Out since the last Cron
+	trimAt  int64  // when idle memory is given back next, by the clock's Mono
 	staleAt int64  // when farewells are looked at again, by the clock's Mono
 	rest    int64  // how much later than usual the next Cron may be, in nanoseconds
 	stopped bool
@@ -64,9 +53,10 @@ type gathered struct {
 	promising []*Conn
 	closing   []*Conn
 
+	carried int // bytes that the ready ones have in carry buffers
 	segs    []segment
-	barrier uint64 // 0 when this turn's output is not held
-	outGone bool   // Out's memory was given to a connection's queue
+	barrier uint64       // 0 when this turn's output is not held
+	arena   bigbuf.Arena // provides Out
 }
 
 // counters may be read by any goroutine.
@@ -109,7 +99,9 @@ type driver interface {
 }
 
 func newLoop(s *Server, index int) *Loop {
-	return &Loop{Index: index, srv: s, Out: make([]byte, 0, arenaStart)}
+	l := &Loop{Index: index, srv: s}
+	l.Out = l.arena.Reset(nil)
+	return l
 }
 
 // Post has Handler.Message called with m on l, after all that the same goroutine
@@ -201,6 +193,18 @@ func (l *Loop) Queue(c *Conn, from, to int) {
 	}
 }
 
+// QueueShared makes what s holds from off on the next output of c. It takes over
+// the caller's hold of s.
+func (l *Loop) QueueShared(c *Conn, s *bigbuf.Shared, off int) {
+	if c.is(isClosing) || off == len(s.Bytes()) {
+		s.Release()
+		return
+	}
+	l.touch(c)
+	l.spill(c, 0)
+	l.queueOf(c).Share(s, off)
+}
+
 func (l *Loop) addSegment(from, to int) int32 {
 	l.segs = append(l.segs, segment{from, to, -1})
 	return int32(len(l.segs) - 1)
@@ -257,14 +261,14 @@ func (l *Loop) touch(c *Conn) {
 	c.first = -1
 	c.outStart = 0
 	if c.out != nil {
-		c.outStart = c.out.end()
+		c.outStart = c.out.End()
 	}
 	l.dirty = append(l.dirty, c)
 }
 
-func (l *Loop) queueOf(c *Conn) *outq {
+func (l *Loop) queueOf(c *Conn) *outq.Queue {
 	if c.out == nil {
-		c.out = queues.Get().(*outq)
+		c.out = outq.New()
 	}
 	return c.out
 }
@@ -275,12 +279,8 @@ func (l *Loop) spill(c *Conn, skip int) {
 		b := l.Out[l.segs[i].from:l.segs[i].to]
 		k := min(skip, len(b))
 		skip -= k
-		switch b = b[k:]; {
-		case len(b) >= adoptMin:
-			l.queueOf(c).adopt(b)
-			l.outGone = true
-		case len(b) > 0:
-			l.queueOf(c).append(b)
+		if k < len(b) {
+			l.queueOf(c).Take(b[k:], &l.arena)
 		}
 	}
 	c.first = -1
@@ -289,13 +289,13 @@ func (l *Loop) spill(c *Conn, skip int) {
 // holdBack puts this turn's output of c behind the turn's barrier, if there is one,
 // and reports whether c has held output.
 func (l *Loop) holdBack(c *Conn) bool {
-	if acks := c.is(isAcking); !l.srv.passed().lets(l.barrier, acks) {
+	if acks := c.is(isAcking); !l.srv.passed().Lets(l.barrier, acks) {
 		l.spill(c, 0)
-		if c.out != nil && c.out.end() > c.outStart {
-			c.out.hold(c.outStart, l.barrier, acks)
+		if c.out != nil && c.out.End() > c.outStart {
+			c.out.Hold(c.outStart, l.barrier, acks)
 		}
 	}
-	return c.out != nil && len(c.out.marks) > 0
+	return c.out != nil && c.out.Held()
 }
 
 // turn runs the handler over the gathered input, sends, and buries the dead. An inner
@@ -309,7 +309,7 @@ func (l *Loop) turn() {
 			l.keep(c)
 		}
 		clear(l.ready)
-		l.ready = l.ready[:0]
+		l.ready, l.carried = l.ready[:0], 0
 	}
 	for len(l.dirty)+len(l.closing) > 0 {
 		l.flushDirty()
@@ -325,12 +325,10 @@ func (l *Loop) turn() {
 }
 
 func (l *Loop) emptyArena() {
-	l.outPeak = max(l.outPeak, len(l.Out))
-	if l.outGone {
-		l.outGone = false
-		l.Out = make([]byte, 0, min(max(arenaStart, len(l.Out)), arenaAgain))
+	l.Out = l.arena.Reset(l.Out)
+	if l.Index > 0 && len(l.free) == len(l.conns) { // without connections it has no Cron to do this
+		l.Out = l.arena.Shrink(l.arena.Shrink(l.Out))
 	}
-	l.Out = l.Out[:0]
 	l.segs = l.segs[:0]
 }
 
@@ -353,10 +351,10 @@ func (l *Loop) flushDirty() {
 // flushed follows a flush of c: it remembers held output and tells the handler.
 func (l *Loop) flushed(c *Conn) {
 	if c.out != nil {
-		if len(c.out.marks) > 0 && !c.is(isHeld) {
+		if c.out.Held() && !c.is(isHeld) {
 			l.remember(c)
 		}
-		if c.out.n == 0 {
+		if c.out.Len() == 0 {
 			l.freeQueue(c)
 		}
 	}
@@ -385,7 +383,7 @@ func (l *Loop) remember(c *Conn) {
 	if len(l.held) == 1 {
 		l.counts.held.Store(true)
 	}
-	if first := c.out.marks[0]; l.srv.passed().lets(first.barrier, first.acks) {
+	if !c.out.Blocked(l.srv.passed()) {
 		l.postCall((*Loop).unhold) // the release came before it could see the flag
 	}
 }
@@ -408,8 +406,7 @@ func (l *Loop) unhold() {
 }
 
 func (l *Loop) freeQueue(c *Conn) {
-	c.out.reset()
-	queues.Put(c.out)
+	c.out.Free()
 	c.out = nil
 }
 
@@ -453,6 +450,7 @@ func (l *Loop) insert(c *Conn) {
 
 // remove takes c off l.
 func (l *Loop) remove(c *Conn) {
+	l.intake.leave(l, c)
 	l.conns[c.slot] = nil
 	l.free = append(l.free, c.slot)
 	c.slot = -1
@@ -516,42 +514,6 @@ func (l *Loop) gatherAgain() {
 	}
 	clear(l.again)
 	l.again = l.again[:0]
-}
-
-// cron calls the handler's Cron and returns memory that a burst has left.
-func (l *Loop) cron() {
-	l.srv.handler.Cron(l)
-	// What has been queued before in this turn lies in Out until its end.
-	if len(l.segs) == 0 && len(l.Out) == 0 {
-		l.shrinkArena()
-	}
-	if now := l.srv.opts.Clock.Mono(); now >= l.staleAt {
-		l.staleAt = now + int64(farewellTime)
-		l.endStaleFarewells()
-	}
-}
-
-// shrinkArena replaces Out if no turn since the last call needed as much.
-func (l *Loop) shrinkArena() {
-	if cap(l.Out) > arenaSpare && l.outPeak < cap(l.Out)/4 {
-		l.Out = make([]byte, 0, max(arenaStart, 2*l.outPeak))
-	}
-	l.outPeak = 0
-}
-
-// endStaleFarewells closes connections whose peer has not taken any of their last
-// output since the last call: such a one could stay for ever.
-func (l *Loop) endStaleFarewells() {
-	l.Conns(func(c *Conn) bool {
-		if c.is(isFlushing) && !c.is(isHeld) {
-			if left := c.Pending(); left == c.want {
-				c.Close(ErrStale)
-			} else {
-				c.want = left
-			}
-		}
-		return true
-	})
 }
 
 // hungUp ends c because its peer did, err saying how. Replies to commands that came

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sigrun/internal/clock"
+	"sigrun/internal/netio/outq"
 )
 
 // Sizes of the net driver, in bytes. A reader starts with a small buffer, which most
@@ -146,7 +147,7 @@ type netLink struct {
 
 	mu     sync.Mutex // guards what follows
 	work   *sync.Cond // of mu: the writer has work, or c is gone
-	queue  outq       // waits for the writer
+	queue  outq.Queue // waits for the writer
 	gone   bool       // hung up
 	bye    bool       // hang up gracefully: what is queued was sent
 	unsent atomic.Int64
@@ -298,10 +299,10 @@ func (k *netLink) mayRead() bool {
 // write is the goroutine that sends output, and closes the connection in the end.
 func (k *netLink) write() {
 	defer k.n.l.srv.wg.Done()
-	var batch outq
+	var batch outq.Queue
 	for {
 		k.mu.Lock()
-		for k.queue.n == 0 && !k.gone {
+		for k.queue.Len() == 0 && !k.gone {
 			k.work.Wait()
 		}
 		batch, k.queue = k.queue, batch
@@ -318,17 +319,17 @@ func (k *netLink) write() {
 			break
 		}
 	}
-	batch.reset()
+	batch.Reset()
 	k.farewell()
 }
 
 // send writes all of q, and tells the loop when nothing is unsent any more.
-func (k *netLink) send(q *outq) (err error) {
-	for q.n > 0 && err == nil {
-		q.each(q.n, func(b []byte) bool {
+func (k *netLink) send(q *outq.Queue) (err error) {
+	for q.Len() > 0 && err == nil {
+		q.Each(q.Len(), func(b []byte) bool {
 			var sent int
 			sent, err = k.nc.Write(b)
-			q.consume(sent)
+			q.Consume(sent)
 			k.unsent.Add(-int64(sent))
 			k.n.l.counts.bytesOut.Add(uint64(sent))
 			return false
@@ -366,8 +367,8 @@ func (n *netLoop) flush(c *Conn) {
 	l.holdBack(c)
 	may := 0
 	if c.out != nil {
-		may = c.out.sendable(l.srv.passed())
-		if may < c.out.n {
+		may = c.out.Sendable(l.srv.passed())
+		if may < c.out.Len() {
 			l.spill(c, 0) // stays behind what is held
 		}
 	}
@@ -375,24 +376,15 @@ func (n *netLoop) flush(c *Conn) {
 		return
 	}
 	k.mu.Lock()
-	before := k.queue.n
+	before := k.queue.Len()
 	if may > 0 {
-		c.out.each(may, func(b []byte) bool {
-			k.queue.append(b)
-			return true
-		})
-		c.out.consume(may)
+		c.out.MoveTo(&k.queue, may)
 	}
 	for i := c.first; i >= 0; i = l.segs[i].next {
-		if b := l.Out[l.segs[i].from:l.segs[i].to]; len(b) >= adoptMin {
-			k.queue.adopt(b)
-			l.outGone = true
-		} else {
-			k.queue.append(b)
-		}
+		k.queue.Take(l.Out[l.segs[i].from:l.segs[i].to], &l.arena)
 	}
 	c.first = -1
-	k.unsent.Add(int64(k.queue.n - before))
+	k.unsent.Add(int64(k.queue.Len() - before))
 	k.mu.Unlock()
 	k.work.Broadcast()
 }
@@ -407,6 +399,7 @@ func (n *netLoop) hangUp(c *Conn) {
 	k.gone = true
 	k.bye = c.is(isFlushing) && k.unsent.Load() == 0
 	bye := k.bye
+	k.queue.Reset() // the writer may have ended already
 	k.mu.Unlock()
 	k.work.Broadcast()
 	k.resumed.Broadcast()

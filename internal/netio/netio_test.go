@@ -260,6 +260,7 @@ func TestBarrier(t *testing.T) {
 // TestReleaseReads: output that promises nothing may leave before what does.
 func TestReleaseReads(t *testing.T) {
 	drivers(t, func(t *testing.T, o Options) {
+		o.Clock = clock.NewManual(0) // the promise never times out
 		s, h, addr := start(t, o)
 		c, other := dial(t, addr), dial(t, addr)
 		c.send("promise 7\n")

@@ -1,94 +1,9 @@
 package netio
 
 import (
-	"bytes"
 	"slices"
 	"testing"
-
-	"sigrun/internal/bigbuf"
 )
-
-// FuzzOutq compares a queue with a slice of bytes, each with the marks before it.
-func FuzzOutq(f *testing.F) {
-	f.Add([]byte{0, 10, 0, 200, 2, 3, 0, 9, 3, 3, 1, 255})
-	f.Fuzz(func(t *testing.T, ops []byte) {
-		var (
-			q       outq
-			all     []*bigbuf.Shared
-			want    []byte
-			behind  []int // how many marks each byte of want is behind
-			marks   []mark
-			before  int // the first of them that still holds back, as last seen
-			next    byte
-			barrier uint64
-			p       passed
-		)
-		for len(ops) >= 2 {
-			op, arg := ops[0]%4, int(ops[1])
-			ops = ops[2:]
-			switch op {
-			case 0: // queue up to 64 KB
-				b := make([]byte, arg*arg)
-				for i := range b {
-					b[i] = next
-					next++
-					behind = append(behind, len(marks))
-				}
-				switch {
-				case arg%16 == 15:
-					q.adopt(bytes.Clone(b))
-				case arg%16 == 7:
-					held := bigbuf.Copy(append(make([]byte, arg), b...))
-					all = append(all, held)
-					q.share(held, arg)
-				default:
-					q.append(b)
-				}
-				want = append(want, b...)
-			case 1: // send what may go
-				k := 0
-				for len(marks) > before && p.lets(marks[before].barrier, marks[before].acks) {
-					before++
-				}
-				for k < len(want) && behind[k] <= before {
-					k++
-				}
-				if got := q.sendable(p); got != k {
-					t.Fatalf("%d bytes sendable, want %d", got, k)
-				}
-				k = min(k, arg*257)
-				var sent []byte
-				q.each(k, func(b []byte) bool { sent = append(sent, b...); return true })
-				if !bytes.Equal(sent, want[:k]) {
-					t.Fatalf("wrong bytes among the first %d", k)
-				}
-				q.consume(k)
-				want, behind = want[k:], behind[k:]
-			case 2:
-				barrier += uint64(arg % 8)
-				if acks := arg%16 > 8; !p.lets(barrier, acks) && arg%8 > 0 {
-					q.hold(q.end(), barrier, acks)
-					marks = append(marks, mark{0, barrier, acks})
-				}
-			case 3:
-				p.all += uint64(arg % 8)
-				p.reads += uint64(arg / 8 % 16)
-			}
-			if q.n != len(want) {
-				t.Fatalf("%d bytes, want %d", q.n, len(want))
-			}
-		}
-		q.reset()
-		if own, shared := q.size(); own+shared != 0 {
-			t.Errorf("%d and %d bytes left", own, shared)
-		}
-		for _, s := range all {
-			if s.Hold() {
-				t.Error("shared bytes are still held")
-			}
-		}
-	})
-}
 
 func TestStack(t *testing.T) {
 	var s stack

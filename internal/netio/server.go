@@ -7,6 +7,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"sigrun/internal/bigbuf"
+	"sigrun/internal/netio/outq"
 )
 
 // Server owns loops and listeners.
@@ -97,10 +100,13 @@ func (s *Server) Released() uint64 { return s.released.Load() }
 func (s *Server) Release(n uint64) { s.raise(&s.released, n) }
 
 // ReleaseReads is Release for the output of connections that have not called
-// Promise in the turn that it comes from.
+// Promise in the turn that it comes from. It means that Release may never come: a connection
+// whose promise still waits a second later is closed with ErrUnkept.
 func (s *Server) ReleaseReads(n uint64) { s.raise(&s.readable, n) }
 
-func (s *Server) passed() passed { return passed{s.released.Load(), s.readable.Load()} }
+func (s *Server) passed() outq.Passed {
+	return outq.Passed{All: s.released.Load(), Reads: s.readable.Load()}
+}
 
 // raise moves position at up to n and has loops look for what may leave now.
 func (s *Server) raise(at *atomic.Uint64, n uint64) {
@@ -172,7 +178,11 @@ func (s *Server) Close() error {
 			}
 		}
 		l.turn()
+		l.arena.Close(l.Out)
+		l.Out = nil
 	}
+	bigbuf.Trim()
+	bigbuf.Trim()
 	return nil
 }
 

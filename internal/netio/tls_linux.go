@@ -212,15 +212,19 @@ func (e *epollLoop) firstInput(c *Conn) {
 }
 
 // readTLS takes what c's socket has and decrypts it, into the arena or into c's
-// carry buffer.
-func (e *epollLoop) readTLS(c *Conn) {
+// carry buffer. It reports whether the socket may have more that the handler waits for.
+func (e *epollLoop) readTLS(c *Conn) (more bool) {
 	l, t, s := e.l, c.tls, e.scratchTLS()
 	k, end := readRaw(int(c.fd), s.raw)
 	if k == 0 && end == nil {
-		return
+		return false
 	}
 	t.in, t.end = s.raw[:k], end
 	room := e.in[e.inAt:]
+	direct := c.want-c.InputBytes() >= tlsRoom
+	if direct {
+		room = l.reserve(c, tlsRoom)
+	}
 	n, err := t.decrypt(room)
 	invariant.Assert(len(t.in) == 0 || err != nil, "netio: encrypted input was left over")
 	t.in = nil
@@ -231,15 +235,15 @@ func (e *epollLoop) readTLS(c *Conn) {
 	switch {
 	case n == 0 && err != nil:
 		l.hungUp(c, err)
-		return
+		return false
 	case n == 0:
-		return
+		return false
 	case c.want > 0 || c.carry != nil:
-		copy(l.reserve(c, n), room[:n])
-		c.received(n)
-		if c.offer() {
-			e.makeReady(c)
+		if !direct {
+			copy(l.reserve(c, n), room[:n])
 		}
+		c.received(n)
+		e.offer(c)
 	default:
 		c.In = room[:n:n]
 		e.inAt += n
@@ -248,6 +252,7 @@ func (e *epollLoop) readTLS(c *Conn) {
 	if err != nil {
 		e.endLater(c, err)
 	}
+	return err == nil && k == len(s.raw) && c.want > c.InputBytes()
 }
 
 // decrypt reads all that there is into room. The error is nil if there may be more
@@ -323,7 +328,7 @@ func (e *epollLoop) flushTLS(c *Conn) {
 		}
 	}
 	l.spill(c, 0)
-	e.waitOrGoOn(c, full || c.out != nil && c.out.sendable(l.srv.passed()) > 0)
+	e.waitOrGoOn(c, full || c.out != nil && c.out.Sendable(l.srv.passed()) > 0)
 }
 
 // encrypt turns up to limit bytes that c may send now into records.

@@ -72,6 +72,18 @@ func (p *Parser) Next(buf []byte, args [][]byte, lim Limits) (out [][]byte, n in
 // It is meaningful after a Next that found an incomplete request, and large only while a large argument arrives.
 func (p *Parser) Want() int { return p.want }
 
+// optionsMax is how many arguments may follow the value of a request: SET k v NX GET PX 100.
+const optionsMax = 4
+
+// Value tells where in the unconsumed bytes the argument that is arriving will lie, if no more than a few options
+// follow it; otherwise 0, 0. It is meaningful when Want is.
+func (p *Parser) Value() (from, to int) {
+	if p.want == 0 || p.left > 1+optionsMax {
+		return 0, 0
+	}
+	return p.data, p.want - len(crlf)
+}
+
 // Scanned is how many of the unconsumed bytes have been understood: those before the bytes of the argument that
 // arrives.
 func (p *Parser) Scanned() int {

@@ -39,7 +39,7 @@ func expect(t *testing.T, c *testkit.Client, text string) {
 func TestFullDisk(t *testing.T) {
 	var full atomic.Bool
 	mem := vfs.NewMem()
-	s := startOn(t, fullDisk(mem, &full), clock.Real, "appendonly", "yes")
+	s := startOn(t, fullDisk(mem, &full), clock.NewManual(clock.Real.Wall()), "appendonly", "yes")
 	c := client(t, s)
 	c.MustDo("SET", "k", "before")
 	for round := range 5 {
@@ -88,6 +88,26 @@ func TestFullDisk(t *testing.T) {
 	}
 	if got, want := digest(client(t, startOn(t, mem.Clone(), clock.Real, "appendonly", "yes"))), digest(c); got != want {
 		t.Errorf("a restart finds %s, not %s", got, want)
+	}
+}
+
+// TestFullDiskClosesWhoWaits: a client whose write cannot be acknowledged is closed after a
+// second, without a reply. Others stay.
+func TestFullDiskClosesWhoWaits(t *testing.T) {
+	var full atomic.Bool
+	clk := clock.NewManual(clock.Real.Wall())
+	s := startOn(t, fullDisk(vfs.NewMem(), &full), clk, "appendonly", "yes")
+	writer, reader := client(t, s), client(t, s)
+	full.Store(true)
+	defer full.Store(false)
+	writer.Send("SET", "k", "v")
+	testkit.Eventually(t, "the writer's end", func() bool {
+		clk.Advance(time.Second)
+		reader.MustDo("GET", "k")
+		return s.net.NumConns() == 1
+	})
+	if r, err := writer.Receive(); err == nil {
+		t.Errorf("what is not in the file was answered with %v", r)
 	}
 }
 

@@ -225,6 +225,8 @@ func (s *Server) build() (err error) {
 	}
 	creds := &credentials{Options: &s.Options}
 	s.net, err = netio.New(netio.Options{Handler: s.engine, Driver: s.Driver, Loops: loops, NetLoops: 1, Clock: s.Clock,
+		Space:           s.ks.Space(),
+		Intake:          func() int { return int(s.Config.Uint(config.MaxMemory) / intakeShare) },
 		Handshakes:      max(1, cpus/2),
 		HandshakeFailed: creds.handshakeFailed,
 		AcceptFailed:    func(err error) { s.Logf(logs.Warning, "Accepting client connection: %v", err) }})
@@ -403,3 +405,6 @@ func (s *Server) ListenAt(network, addr string) (string, error) {
 
 // Attach serves the other end of nc as a client. The server owns nc.
 func (s *Server) Attach(nc net.Conn) error { return s.net.Attach(nc) }
+
+// intakeShare is maxmemory divided by what large requests may take while they arrive.
+const intakeShare = 16

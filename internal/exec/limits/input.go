@@ -27,6 +27,7 @@ func (g *Guard) AwaitInput(s *session.Session) {
 	}
 	if !s.Is(session.Closing) {
 		s.Conn.Want(g.nextCheck(s, unread))
+		s.Conn.Expect(s.Input.Parser.Value())
 	}
 }
 

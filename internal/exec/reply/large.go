@@ -1,6 +1,7 @@
 package reply
 
 import (
+	"sigrun/internal/bigbuf"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/resp"
@@ -11,7 +12,7 @@ const ShareMin = 256 << 10
 
 // SendLarge implements resp.Writer.Large. It writes a string from its value straight to
 // the socket, while its shard is entered. If the socket leaves much of it, the connection
-// gets a copy that it may share with others.
+// pins the string and sends the rest later.
 func (o *Output) SendLarge(b []byte, end string) (sent int) {
 	s, c, l := o.Turn.Session, o.Turn.Command, o.Turn.Loop
 	if s == nil {
@@ -33,8 +34,8 @@ func (o *Output) SendLarge(b []byte, end string) (sent int) {
 		l.Queue(s.Conn, o.unqueued, to)
 	}
 	if len(b)-sent >= ShareMin {
-		l.QueueShared(s.Conn, o.Copies.Of(b), sent)
-		o.budgetEnd -= len(b) - sent // a copy is output too
+		l.QueueShared(s.Conn, bigbuf.Keep(c.Tx.Keyspace().Space(), b), sent)
+		o.budgetEnd -= len(b) - sent // that is output too
 		sent = len(b)
 	}
 	s.Usage.NetOut += uint64(to - o.unqueued + sent)

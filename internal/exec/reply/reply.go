@@ -7,7 +7,6 @@
 package reply
 
 import (
-	"sigrun/internal/bigbuf"
 	"sigrun/internal/exec/effects"
 	"sigrun/internal/exec/limits"
 	"sigrun/internal/exec/session"
@@ -25,7 +24,6 @@ type Output struct {
 	Turn       *turn.Turn
 	Guard      *limits.Guard
 	Durability *effects.Durability
-	Copies     bigbuf.Copies // of large strings that sockets did not take at once
 
 	unqueued   int  // offset in W.Buf of the first byte that the loop does not know of
 	replyStart int  // offset in W.Buf of the running command's reply

@@ -31,6 +31,7 @@ func (s *Session) Rewind(start int) {
 	s.Input.Parsed = start
 	s.Input.Parser.Reset()
 	s.Conn.Want(0)
+	s.Conn.Expect(0, 0)
 }
 
 // DiscardParsed drops the input that ran in this tick.

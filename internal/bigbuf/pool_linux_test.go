@@ -1,0 +1,36 @@
+package bigbuf
+
+import "testing"
+
+func TestPoolIsBoundedAndDrains(t *testing.T) {
+	noLeaks(t)
+	var all [][]byte
+	for range 2 * keptAll >> 20 {
+		all = append(all, append(Alloc(1<<20), 0))
+	}
+	for _, b := range all {
+		Free(b)
+	}
+	if Trim(); mappings.kept != keptAll {
+		t.Errorf("%d bytes are kept, want %d", mappings.kept, keptAll)
+	}
+	again := append(Alloc(1e6), 0)
+	if &again[0] != &all[len(all)-1][0] {
+		t.Error("the buffer freed last was not reused")
+	}
+	if Trim(); mappings.kept != 0 {
+		t.Errorf("%d idle bytes are kept", mappings.kept)
+	}
+	Free(again)
+}
+
+func TestFreeTwicePanics(t *testing.T) {
+	b := Alloc(Min)
+	Free(b)
+	defer func() {
+		if recover() == nil {
+			t.Error("no panic")
+		}
+	}()
+	Free(b)
+}
