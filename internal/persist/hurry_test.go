@@ -1,0 +1,25 @@
+package persist
+
+import (
+	"sync"
+	"testing"
+
+	"sigrun/internal/keyspace"
+	"sigrun/internal/testkit"
+)
+
+func TestAwaitedJobStopsGivingWay(t *testing.T) {
+	for _, await := range []func(*jobs){(*jobs).awaitIdle, func(j *jobs) { j.cancel(rewriting) }} {
+		var j jobs
+		var cut keyspace.Cut
+		testkit.NoError(t, j.begin(rewriting, false))
+		if j.attach(&cut); !cut.Pacer.GivesWay() {
+			t.Fatal("the job hurries although nobody waits")
+		}
+		var waiter sync.WaitGroup
+		waiter.Go(func() { await(&j) })
+		testkit.Eventually(t, "the job to hurry", func() bool { return !cut.Pacer.GivesWay() })
+		j.end()
+		waiter.Wait()
+	}
+}
