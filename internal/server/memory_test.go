@@ -101,3 +101,23 @@ func TestHashSeedLetsCursorsTravel(t *testing.T) {
 		}
 	}
 }
+
+func TestExpiredFieldsNotifyBothClasses(t *testing.T) {
+	s := testkit.StartSigrun(t)
+	c, listener := s.Dial(t), s.Dial(t)
+	const channel = "__keyevent@0__:hexpired"
+	listener.MustDo("SUBSCRIBE", channel)
+	for _, classes := range []string{"Ex", "Eh", "Exh"} {
+		c.MustDo("CONFIG", "SET", "notify-keyspace-events", classes)
+		c.MustDo("HSETEX", "k", "PX", "1", "FIELDS", "1", "f", "v")
+		testkit.Eventually(t, "the field to expire", func() bool { return c.MustDo("DBSIZE").Int() == 0 })
+		c.MustDo("PUBLISH", channel, "end")
+		for _, want := range []string{"k", "end"} {
+			message, err := listener.ReceiveAny()
+			testkit.NoError(t, err)
+			if message.Elems[2].Text != want {
+				t.Fatalf("with %s: got %s, want %s", classes, message, want)
+			}
+		}
+	}
+}

@@ -105,7 +105,7 @@ func (r *Rig) PartsVanished(_ *keyspace.Txn, key []byte, parts [][]byte, gone bo
 		words = append(words, string(p))
 	}
 	r.vanished = resp.AppendCommand(r.vanished, words...)
-	r.Ctx.Event(command.EventHash, "hexpired", key)
+	r.Ctx.Event(command.EventExpired|command.EventHash, "hexpired", key)
 	if gone {
 		r.Ctx.Event(command.EventGeneric, "del", key)
 	}
