@@ -42,7 +42,7 @@ func Same(src io.Reader, o rdb.LoadOptions, ks *keyspace.Keyspace) (same bool, e
 	keys := int64(0)
 	for _, db := range ks.InUse() {
 		t.Select(db)
-		keys += int64(t.Len())
+		keys += int64(t.Database().Len())
 	}
 	return err == nil && same && keys == stats.Loaded, err
 }

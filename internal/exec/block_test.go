@@ -428,7 +428,7 @@ func (h *hunt) consume(c *testkit.Client, seed uint64) {
 func (h *hunt) overlooked() (yes bool) {
 	h.r.within(func(tx *keyspace.Txn) {
 		for _, key := range h.keys {
-			tx.EachWaiter(keyspace.ReadyKey{Key: keyspace.KeyOf([]byte(key))}, func(*keyspace.Waiter) bool {
+			tx.Waits().EachWaiter(keyspace.ReadyKey{Key: keyspace.KeyOf([]byte(key))}, func(*keyspace.Waiter) bool {
 				yes = true
 				return false
 			})

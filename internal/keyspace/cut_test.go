@@ -20,7 +20,7 @@ func TestCutIsForgotten(t *testing.T) {
 	k := KeyOf([]byte("k"))
 	f.EnterAll()
 	f.Set(k, []byte("v"), NoExpiry)
-	c := f.StartCut(&rawSaver{}, &rawSaver{})
+	c := f.Global().StartCut(&rawSaver{}, &rawSaver{})
 	f.Set(k, []byte("w"), NoExpiry)
 	f.Leave()
 	f.gate.Leave()
@@ -135,13 +135,13 @@ func (f *fixture) cut(walker, writer Saver) (content, *Cut) {
 		f.Select(db)
 		f.eachRaw(func(o value.Object) { want[db][string(o.Rec.Key())] = canonical(o) })
 	}
-	return want, f.StartCut(walker, writer)
+	return want, f.Global().StartCut(walker, writer)
 }
 
 // eachRaw visits all records of the database, expired or not.
 func (f *fixture) eachRaw(visit func(o value.Object)) {
 	for c, first := uint64(0), true; first || c != 0; first = false {
-		c = f.Scan(c, 1, visit)
+		c = f.Database().Scan(c, 1, visit)
 	}
 }
 
@@ -153,9 +153,9 @@ func flushOrSwap(tx *Txn, r *rng.Source, odds uint64) bool {
 	tx.EnterAll()
 	defer tx.Leave()
 	if r.Uint64n(2) == 0 {
-		tx.Flush(int(r.Uint64n(4)), r.Uint64n(2) == 0)
+		tx.Global().Flush(int(r.Uint64n(4)), r.Uint64n(2) == 0)
 	} else {
-		tx.Swap(int(r.Uint64n(4)), int(r.Uint64n(4)))
+		tx.Global().Swap(int(r.Uint64n(4)), int(r.Uint64n(4)))
 	}
 	return true
 }

@@ -56,24 +56,24 @@ func TestManyDatabases(t *testing.T) {
 		}
 	}
 	tx.EnterAll()
-	if err := tx.Check(); err != nil {
+	if err := tx.Global().Check(); err != nil {
 		t.Error(err)
 	}
 	with := 0
 	for _, db := range ks.InUse() {
 		tx.Select(db)
-		if n := tx.Len(); n > 0 {
+		if n := tx.Database().Len(); n > 0 {
 			with++
 		}
 	}
 	if with != len(dbs) || !slices.IsSorted(ks.InUse()) {
 		t.Errorf("%d databases have keys, not %d", with, len(dbs))
 	}
-	tx.Swap(1_000_000, 2_000_000) // the latter is new
-	tx.Flush(1<<31-2, false)
-	tx.Flush(3_000_000, false) // was never used
-	tx.Select(4_000_000)       // is new while all shards are entered
-	if n := tx.Len(); n != 0 {
+	tx.Global().Swap(1_000_000, 2_000_000) // the latter is new
+	tx.Global().Flush(1<<31-2, false)
+	tx.Global().Flush(3_000_000, false) // was never used
+	tx.Select(4_000_000)                // is new while all shards are entered
+	if n := tx.Database().Len(); n != 0 {
 		t.Errorf("a new database has %d keys", n)
 	}
 	tx.Leave()
@@ -83,7 +83,7 @@ func TestManyDatabases(t *testing.T) {
 		}
 	}
 	tx.EnterAll()
-	tx.Flush(-1, false)
+	tx.Global().Flush(-1, false)
 	if n := ks.Used(); n != 0 {
 		t.Errorf("%d bytes are left", n)
 	}
@@ -101,23 +101,23 @@ func TestFarWatch(t *testing.T) {
 	}{
 		{"set", func() { tx.Set(k, []byte("v"), NoExpiry) }, true},
 		{"set elsewhere", func() { tx.Select(600); tx.Set(k, []byte("v"), NoExpiry) }, false},
-		{"swapped", func() { tx.Swap(500, 600) }, true},
-		{"others swapped", func() { tx.Swap(nearDatabases, nearDatabases+1) }, false},
-		{"flushed", func() { tx.Flush(500, false) }, true},
+		{"swapped", func() { tx.Global().Swap(500, 600) }, true},
+		{"others swapped", func() { tx.Global().Swap(nearDatabases, nearDatabases+1) }, false},
+		{"flushed", func() { tx.Global().Flush(500, false) }, true},
 	}
 	tx.EnterAll()
 	defer tx.Leave()
 	for _, s := range steps {
 		var w Watcher
 		tx.Select(500)
-		tx.Watch(&w, k)
+		w.Watch(tx, k)
 		s.do()
-		if got := tx.Changed(&w); got != s.want {
+		if got := w.Changed(tx); got != s.want {
 			t.Errorf("%s: changed is %v", s.name, got)
 		}
-		tx.Unwatch(&w)
+		w.Unwatch(tx)
 	}
-	tx.Flush(-1, false)
+	tx.Global().Flush(-1, false)
 }
 
 // TestNewDatabases has several select new databases, touch near ones and enter
@@ -160,10 +160,10 @@ func TestNewDatabases(t *testing.T) {
 	}
 	for _, db := range ks.InUse() {
 		tx.Select(db)
-		keys += tx.Len()
+		keys += tx.Database().Len()
 	}
 	if keys != len(want) {
 		t.Errorf("%d keys, not %d", keys, len(want))
 	}
-	tx.Flush(-1, false)
+	tx.Global().Flush(-1, false)
 }

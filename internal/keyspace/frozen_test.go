@@ -129,7 +129,7 @@ func TestHandOversAmongLargeValues(t *testing.T) {
 			f.Set(KeyOf(fmt.Append(nil, i)), make([]byte, size), NoExpiry)
 		}
 		saver := &rawSaver{apart: apart}
-		c := f.StartCut(saver, saver)
+		c := f.Global().StartCut(saver, saver)
 		for i := range values {
 			f.Mutate(KeyOf(fmt.Appendf(nil, "large:%d", i))) // is to be saved first now
 		}
@@ -199,7 +199,7 @@ func TestLargeValueLeavesEarly(t *testing.T) {
 	}
 	f.Store(k, s.Kind, s.Word, NoExpiry)
 	saver := &rawSaver{}
-	c := f.StartCut(saver, saver)
+	c := f.Global().StartCut(saver, saver)
 	f.Mutate(k) // is to be saved first now
 	f.Leave()
 	f.gate.Leave()

@@ -24,18 +24,10 @@ import (
 	"fmt"
 	"math/bits"
 	"sync/atomic"
-	"unsafe"
 
 	"sigrun/internal/clock"
-	"sigrun/internal/ds/dict"
-	"sigrun/internal/invariant"
 	"sigrun/internal/offheap"
-	"sigrun/internal/thread"
-	"sigrun/internal/value"
 )
-
-// MaxShards is the largest number of shards.
-const MaxShards = 256
 
 // Options of a Keyspace.
 type Options struct {
@@ -70,36 +62,6 @@ type Keyspace struct {
 	otherUsed   atomic.Int64 // and what they take, in bytes
 }
 
-// shard is a part of the keyspace. Its fields belong to whoever has entered it.
-type shard struct {
-	mu      thread.Mutex
-	heap    *offheap.Heap
-	tables  []*table // by slot, see databases.go
-	fresh   []*table // behind them
-	watched map[watchKey][]*watched
-	waiting map[watchKey]*queue
-	frozen  map[unsafe.Pointer]*frozen // values that are being saved, by their tables
-	holder  atomic.Pointer[Txn]        // in builds with invariants: who has entered
-	index   int                        // its place among the shards; never changes
-	_       [8]byte
-}
-
-// table is one database's part in a shard.
-type table struct {
-	d    dict.Dict
-	cut  *Cut // the current one, if the table is part of it
-	home int  // the database that it served then
-}
-
-// Key is a key with its hash. Its bytes belong to the caller.
-type Key struct {
-	B    []byte
-	Hash uint64
-}
-
-// KeyOf hashes b.
-func KeyOf(b []byte) Key { return Key{b, dict.Hash(b)} }
-
 // New returns an empty keyspace.
 func New(o Options) (*Keyspace, error) {
 	if o.Databases < 1 {
@@ -133,8 +95,6 @@ func New(o Options) (*Keyspace, error) {
 	ks.trash.init(ks)
 	return ks, nil
 }
-
-func (ks *Keyspace) newTable() *table { return &table{d: dict.New(uint8(ks.shardBits))} }
 
 // Close gives all memory back to the system. No Txn may be open.
 func (ks *Keyspace) Close() error {
@@ -203,33 +163,3 @@ func (ks *Keyspace) Idle() int64 { return ks.space.Idle() }
 
 // Scavenge returns some of them to the system: see offheap.Space.Scavenge.
 func (ks *Keyspace) Scavenge(pause func()) int64 { return ks.space.Scavenge(pause) }
-
-func (ks *Keyspace) shardOf(hash uint64) (int, *shard) {
-	i := int(hash >> 1 >> (63 - ks.shardBits))
-	return i, ks.shards[i]
-}
-
-// Lane assigns k to one of n goroutines. Keys in different lanes are in different
-// shards.
-func (ks *Keyspace) Lane(k Key, n int) int {
-	i, _ := ks.shardOf(k.Hash)
-	return i % n
-}
-
-// object is the value of record r in sh.
-func (sh *shard) object(r offheap.Ref) value.Object {
-	return value.Object{Heap: sh.heap, Rec: dict.At(sh.heap, r)}
-}
-
-// Check verifies the tables of all shards; the caller has entered all of them.
-func (t *Txn) Check() error {
-	invariant.Assert(t.all, "Check needs all shards")
-	for i, sh := range t.ks.shards {
-		for db, tb := range sh.tables {
-			if err := tb.d.Check(sh.heap); err != nil {
-				return fmt.Errorf("shard %d, database %d: %w", i, t.ks.Number(db), err)
-			}
-		}
-	}
-	return t.ks.space.Check()
-}

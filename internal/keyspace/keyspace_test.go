@@ -36,10 +36,10 @@ func newFixture(t testing.TB) *fixture {
 			return // maybe with shards entered
 		}
 		f.EnterAll()
-		if err := f.Check(); err != nil {
+		if err := f.Global().Check(); err != nil {
 			t.Error(err)
 		}
-		f.Flush(-1, false)
+		f.Global().Flush(-1, false)
 		f.Leave()
 		g.Leave()
 		for ks.PendingFrees() > 0 {
@@ -186,13 +186,13 @@ func TestModel(t *testing.T) {
 		f.Leave()
 	}
 	f.EnterAll()
-	if err := f.Check(); err != nil {
+	if err := f.Global().Check(); err != nil {
 		t.Fatal(err)
 	}
 	for db := range 4 {
 		f.Select(db)
 		n := 0
-		f.Each(func(o value.Object) {
+		f.Database().Each(func(o value.Object) {
 			if f.Hides(o) {
 				return // expired, but nobody has looked since
 			}
@@ -230,7 +230,7 @@ func TestScanVisitsAll(t *testing.T) {
 		if c >= 1<<53 {
 			t.Fatalf("cursor %d does not fit a double", c)
 		}
-		c = f.Scan(c, 10, func(o value.Object) { seen[string(o.Rec.Key())]++ })
+		c = f.Database().Scan(c, 10, func(o value.Object) { seen[string(o.Rec.Key())]++ })
 	}
 	if len(seen) != 5000 || calls > 600 {
 		t.Fatalf("visited %d keys in %d calls", len(seen), calls)
@@ -257,7 +257,7 @@ func TestSweep(t *testing.T) {
 	left := 0
 	for db := range 4 {
 		f.Select(db)
-		left += f.Len()
+		left += f.Database().Len()
 	}
 	if left != 10000 || f.Stats.Expired != 10000 {
 		t.Fatalf("%d keys are left, %d expired", left, f.Stats.Expired)
@@ -284,14 +284,16 @@ func TestWatch(t *testing.T) {
 	}
 	for _, s := range steps {
 		var w Watcher
-		f.Watch(&w, a)
+		w.Watch(f.Txn, a)
 		s.do()
-		if got := f.Changed(&w); got != s.want {
+		if got := w.Changed(f.Txn); got != s.want {
 			t.Errorf("%s: changed is %v", s.name, got)
 		}
-		f.Unwatch(&w)
+		w.Unwatch(f.Txn)
 	}
-	if n := f.WatchedKeys(); n != 0 {
+	f.Leave()
+	f.EnterAll()
+	if n := f.Global().WatchedKeys(); n != 0 {
 		t.Errorf("%d keys are still watched", n)
 	}
 }
@@ -321,14 +323,14 @@ func TestEvict(t *testing.T) {
 			}
 		}
 		f.EnterAll()
-		old, volatile := 0, f.Volatile()
-		f.Each(func(o value.Object) {
+		old, volatile := 0, f.Database().Volatile()
+		f.Database().Each(func(o value.Object) {
 			if i, _ := strconv.Atoi(string(o.Rec.Key())); i < 500 {
 				old++
 			}
 		})
-		if f.Len() != 1500 || p.volatile() && volatile != 500 {
-			t.Errorf("policy %d: %d keys are left, %d volatile", p, f.Len(), volatile)
+		if f.Database().Len() != 1500 || p.volatile() && volatile != 500 {
+			t.Errorf("policy %d: %d keys are left, %d volatile", p, f.Database().Len(), volatile)
 		}
 		if (p == AllKeysLRU && old > 150) || (p == VolatileTTL && old < 240) {
 			t.Errorf("policy %d: %d of the 500 oldest are left", p, old)
@@ -363,12 +365,12 @@ func TestWatchOverSwap(t *testing.T) {
 			}
 		}
 		f.Select(0)
-		f.Watch(&w, k)
-		f.Swap(0, 1)
-		if got := f.Changed(&w); got != c.changed {
+		w.Watch(f.Txn, k)
+		f.Global().Swap(0, 1)
+		if got := w.Changed(f.Txn); got != c.changed {
 			t.Errorf("%d becomes %d: changed %v, want %v", c.before, c.after, got, c.changed)
 		}
-		f.Unwatch(&w)
+		w.Unwatch(f.Txn)
 		f.Leave()
 	}
 }

@@ -1,8 +1,6 @@
 package keyspace
 
 import (
-	"unsafe"
-
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/num"
 	"sigrun/internal/offheap"
@@ -59,7 +57,7 @@ func (t *Txn) AddInt(k Key, o value.Object, n int64) bool {
 		return false
 	}
 	sh, tb := t.home(k)
-	t.preserve(sh, tb, o.Rec)
+	t.ks.preserve(sh, tb, o.Rec)
 	dict.PutInt(o.Rec.Value(), n)
 	t.changed(sh, k)
 	return true
@@ -89,8 +87,8 @@ func (t *Txn) put(l *loc, k Key, found bool, s dict.Shape) []byte {
 		return t.insert(l, k, s)
 	}
 	o := l.object()
-	t.preserve(l.sh, l.tb, o.Rec)
-	t.free(l.sh, o)
+	t.ks.preserve(l.sh, l.tb, o.Rec)
+	t.ks.free(l.sh, o)
 	if s.Expiry == KeepTTL {
 		s.Expiry = expiryOf(o.Rec)
 	}
@@ -164,10 +162,10 @@ func (t *Txn) Edit(k Key, n int) []byte {
 	}
 	o := l.object()
 	t.changed(l.sh, k)
-	t.preserve(l.sh, l.tb, o.Rec)
+	t.ks.preserve(l.sh, l.tb, o.Rec)
 	switch {
 	case o.Rec.Kind() == dict.KindBlob:
-		return t.editBlob(&l, o, n)
+		return editBlob(&l, o, n)
 	case o.Rec.Kind() == dict.KindLoose && len(o.Rec.Value()) == n:
 		t.access.touch(o.Rec)
 		return o.Rec.Value()
@@ -204,7 +202,7 @@ func (t *Txn) newString(l *loc, k Key, n int) []byte {
 // most a megabyte more, as Valkey's strings.
 func grownSize(n int) int { return n + min(n, 1<<20) }
 
-func (t *Txn) editBlob(l *loc, o value.Object, n int) []byte {
+func editBlob(l *loc, o value.Object, n int) []byte {
 	h := l.sh.heap
 	r, old := o.Blob()
 	if n > h.Size(r) {
@@ -262,23 +260,6 @@ func (t *Txn) Delete(k Key) bool {
 	return true
 }
 
-// remove deletes the record at l.
-func (t *Txn) remove(l *loc, k Key) {
-	o := l.object()
-	t.preserve(l.sh, l.tb, o.Rec)
-	t.free(l.sh, o)
-	t.detach(l, k)
-}
-
-// detach takes the record at l, which the cut needs no more, away from its
-// value.
-func (t *Txn) detach(l *loc, k Key) {
-	t.vanished(l.sh, k)
-	r := l.pos.Ref()
-	l.tb.d.Delete(l.sh.heap, &l.pos)
-	l.sh.heap.Free(r, offheap.Records)
-}
-
 // SetExpiry makes k expire at ms (Unix milliseconds), or never if ms is NoExpiry, and
 // reports whether k exists.
 func (t *Txn) SetExpiry(k Key, ms int64) bool {
@@ -288,7 +269,7 @@ func (t *Txn) SetExpiry(k Key, ms int64) bool {
 	}
 	t.changed(l.sh, k)
 	o := l.object()
-	t.preserve(l.sh, l.tb, o.Rec)
+	t.ks.preserve(l.sh, l.tb, o.Rec)
 	if o.Rec.HasExpiry() && ms >= 0 {
 		o.Rec.SetExpiry(ms)
 		l.tb.d.SetExpiry(l.sh.heap, &l.pos, true, ms)
@@ -330,7 +311,7 @@ func (t *Txn) move(src Key, slot int, dst Key) {
 	o := l.object()
 	s := shapeOf(o)
 	t.buf = append(t.buf[:0], o.Rec.Value()...)
-	t.preserve(l.sh, l.tb, o.Rec)
+	t.ks.preserve(l.sh, l.tb, o.Rec)
 	_, home := t.ks.shardOf(dst.Hash)
 	rehome(l.sh, home, o)
 	t.detach(&l, src)
@@ -372,39 +353,4 @@ func (t *Txn) CopyTo(src Key, db int, dst Key) {
 		o.Class().Copy(to.sh.heap, t.buf, o)
 	}
 	copy(t.put(&to, dst, found, s), t.buf)
-}
-
-// Place is where a key's record may be, found by Touch.
-type Place struct {
-	at  unsafe.Pointer // a bucket, then its child; nil if there is nothing to load
-	tag uint8
-}
-
-// Touch starts loading the bucket of a key in database db, and TouchRecord, some
-// time later, the record; TouchChild, later still, that of the few records that
-// need one look more. They are called for a whole batch before it is executed,
-// so that the cache misses overlap each other and other work. The caller holds
-// its gate but has not entered the shard: what is found may be stale and serves
-// for nothing else.
-func (ks *Keyspace) Touch(db int, hash uint64) Place {
-	if db >= nearDatabases {
-		return Place{}
-	}
-	_, sh := ks.shardOf(hash)
-	b, tag := sh.tables[db].d.Touch(sh.heap, hash)
-	return Place{at: b, tag: tag}
-}
-
-// TouchRecord starts loading the record at a place that Touch found.
-func (ks *Keyspace) TouchRecord(p *Place) {
-	if p.at != nil {
-		p.at = dict.TouchRecord(ks.space, p.at, p.tag)
-	}
-}
-
-// TouchChild starts loading the record at a place that TouchRecord has seen.
-func (ks *Keyspace) TouchChild(p *Place) {
-	if p.at != nil {
-		dict.TouchChild(ks.space, p.at, p.tag)
-	}
 }

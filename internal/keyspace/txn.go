@@ -1,10 +1,9 @@
 package keyspace
 
 import (
-	"math/bits"
-
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/invariant"
+	"sigrun/internal/offheap"
 	"sigrun/internal/rng"
 	"sigrun/internal/value"
 )
@@ -46,6 +45,9 @@ type Stats struct {
 
 // Txn is the way to keys. Its owner (a loop or a worker) opens it again and
 // again: Enter, some operations, Leave. It is not safe for concurrent use.
+//
+// Its own methods work on single keys. Other subjects have their own types: see Database,
+// Global, Access and Waits, and also Watcher, Evictor, Sweeper, Tour and Compaction.
 type Txn struct {
 	// Dirty counts the changes since the owner last set it to 0, except for keys that
 	// vanished.
@@ -62,17 +64,11 @@ type Txn struct {
 	// database and whether its value changed.
 	Used func(db int, key []byte, changed bool)
 
-	ks       *Keyspace
-	gate     *Gate
+	locks
 	observer Observer
 	db       int   // slot of the selected database
 	now      int64 // Unix milliseconds, frozen by the owner
-	all      bool
-	guest    bool // all, as Guest says
-	open     bool
-	vanishes bool // a key, that no command has asked to delete
-	one      int  // the only shard entered, or -1
-	set      [MaxShards / 64]uint64
+	vanishes bool  // a key, that no command has asked to delete
 	access   accessClock
 	ready    []ReadyKey // see NextReady,
 	served   int        // which took the first of them
@@ -83,7 +79,7 @@ type Txn struct {
 
 // NewTxn returns a Txn for the owner of gate. The observer may be nil.
 func (ks *Keyspace) NewTxn(gate *Gate, observer Observer) *Txn {
-	t := &Txn{ks: ks, gate: gate, observer: observer, one: -1, random: rng.NewRandom()}
+	t := &Txn{locks: locks{ks: ks, gate: gate, one: -1}, observer: observer, random: rng.NewRandom()}
 	t.SetNow(ks.clock.Wall() / 1000)
 	return t
 }
@@ -103,160 +99,6 @@ func (t *Txn) SetNow(ms int64) {
 // Now is the frozen time in Unix milliseconds.
 func (t *Txn) Now() int64 { return t.now }
 
-// Select makes t work on database db.
-func (t *Txn) Select(db int) {
-	if db >= nearDatabases {
-		t.selectFar(db)
-		return
-	}
-	t.db = db
-}
-
-func (t *Txn) selectFar(db int) {
-	t.db = t.ks.slot(db)
-	if t.all {
-		t.ks.settle()
-	}
-}
-
-// DB is the database that t works on.
-func (t *Txn) DB() int { return t.ks.Number(t.db) }
-
-// EnterOne enters the shard of the key with the given hash. The owner holds its gate.
-func (t *Txn) EnterOne(hash uint64) {
-	i, sh := t.ks.shardOf(hash)
-	sh.mu.Lock()
-	t.one, t.open = i, true
-	t.hold(sh)
-}
-
-// TryEnterOne is like EnterOne, but returns false if the shard is locked.
-func (t *Txn) TryEnterOne(hash uint64) bool {
-	i, sh := t.ks.shardOf(hash)
-	if !sh.mu.TryLock() {
-		return false
-	}
-	t.one, t.open = i, true
-	t.hold(sh)
-	return true
-}
-
-// enterShard is EnterOne for who goes from shard to shard; that one has it written
-// out, as it is on the way of nearly every command.
-func (t *Txn) enterShard(sh *shard) {
-	sh.mu.Lock()
-	t.one, t.open = sh.index, true
-	t.hold(sh)
-}
-
-// Enter enters the shards of all keys. The owner holds its gate.
-func (t *Txn) Enter(keys []Key) {
-	if len(keys) == 1 {
-		t.EnterOne(keys[0].Hash)
-		return
-	}
-	for _, k := range keys {
-		i, _ := t.ks.shardOf(k.Hash)
-		t.set[i/64] |= 1 << (i % 64)
-	}
-	for w, word := range t.set {
-		for ; word != 0; word &= word - 1 {
-			sh := t.ks.shards[w*64+bits.TrailingZeros64(word)]
-			sh.mu.Lock()
-			t.hold(sh)
-		}
-	}
-	t.open = true
-}
-
-// EnterAll enters every shard. The owner holds its gate; others may run between
-// the call and its effect, so nothing seen before in the same batch still holds.
-func (t *Txn) EnterAll() {
-	t.gate.Leave()
-	t.ks.gates.takeAll()
-	t.entered()
-}
-
-func (t *Txn) entered() {
-	t.ks.settle()
-	t.all, t.open = true, true
-	t.holdAll()
-}
-
-func (t *Txn) holdAll() {
-	if invariant.Enabled {
-		for _, sh := range t.ks.shards {
-			t.hold(sh)
-		}
-	}
-}
-
-func (t *Txn) dropAll() {
-	if invariant.Enabled {
-		for _, sh := range t.ks.shards {
-			t.drop(sh)
-		}
-	}
-}
-
-// Outside calls f, which may take long, without t's gate, so that global
-// transactions, even those that f itself opens, can run meanwhile. The owner
-// holds its gate and has no shard entered.
-func (t *Txn) Outside(f func()) {
-	invariant.Assert(!t.open, "a transaction is open")
-	t.gate.Leave()
-	defer t.gate.Enter()
-	f()
-}
-
-// All reports whether t has entered every shard.
-func (t *Txn) All() bool { return t.all }
-
-// Leave leaves the shards that t has entered.
-func (t *Txn) Leave() {
-	switch {
-	case t.one >= 0:
-		sh := t.ks.shards[t.one]
-		t.drop(sh)
-		sh.mu.Unlock()
-		t.one = -1
-	case t.all:
-		t.dropAll()
-		t.all = false
-		if t.guest {
-			t.guest = false
-			t.ks.gates.giveLent()
-		} else {
-			t.ks.gates.giveAll()
-		}
-		t.gate.Enter()
-	default:
-		for w, word := range t.set {
-			for ; word != 0; word &= word - 1 {
-				sh := t.ks.shards[w*64+bits.TrailingZeros64(word)]
-				t.drop(sh)
-				sh.mu.Unlock()
-			}
-			t.set[w] = 0
-		}
-	}
-	t.open = false
-}
-
-// hold and drop note who is in a shard; the race detector doesn't see memory
-// outside the Go heap, so builds with invariants check each access instead.
-func (t *Txn) hold(sh *shard) {
-	if invariant.Enabled {
-		invariant.Assert(sh.holder.CompareAndSwap(nil, t), "two transactions in one shard")
-	}
-}
-
-func (t *Txn) drop(sh *shard) {
-	if invariant.Enabled {
-		invariant.Assert(sh.holder.CompareAndSwap(t, nil), "a shard left by who is not in it")
-	}
-}
-
 // loc is where a record is.
 type loc struct {
 	sh  *shard
@@ -270,7 +112,7 @@ func (l *loc) object() value.Object { return l.sh.object(l.pos.Ref()) }
 func (t *Txn) home(k Key) (*shard, *table) {
 	_, sh := t.ks.shardOf(k.Hash)
 	if invariant.Enabled {
-		invariant.Assert(sh.holder.Load() == t, "a key used without entering its shard")
+		invariant.Assert(sh.holder.Load() == &t.locks, "a key used without entering its shard")
 		if t.Used != nil {
 			t.Used(t.DB(), k.B, false)
 		}
@@ -386,4 +228,21 @@ func (t *Txn) Lookup(k Key) (o value.Object, ok bool) {
 func (t *Txn) Exists(k Key) bool {
 	var l loc
 	return t.find(k, &l)
+}
+
+// remove deletes the record at l.
+func (t *Txn) remove(l *loc, k Key) {
+	o := l.object()
+	t.ks.preserve(l.sh, l.tb, o.Rec)
+	t.ks.free(l.sh, o)
+	t.detach(l, k)
+}
+
+// detach takes the record at l, which the cut needs no more, away from its
+// value.
+func (t *Txn) detach(l *loc, k Key) {
+	t.noteChange(l.sh, k, true)
+	r := l.pos.Ref()
+	l.tb.d.Delete(l.sh.heap, &l.pos)
+	l.sh.heap.Free(r, offheap.Records)
 }

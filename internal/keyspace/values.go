@@ -1,7 +1,6 @@
 package keyspace
 
 import (
-	"sigrun/internal/clock"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/offheap"
 	"sigrun/internal/value"
@@ -25,7 +24,7 @@ func (t *Txn) Mutate(k Key) (m Mutable, ok bool) {
 		return m, false
 	}
 	m.Object = m.l.object()
-	t.preserve(m.l.sh, m.l.tb, m.Rec)
+	t.ks.preserve(m.l.sh, m.l.tb, m.Rec)
 	if !t.NoTouch {
 		t.access.touch(m.Rec)
 	}
@@ -125,47 +124,3 @@ func (t *Txn) Store(k Key, kind dict.Kind, word uint64, expiry int64) (added boo
 	dict.PutWord(t.put(&l, k, found, dict.Shape{Kind: kind, Expiry: expiry}), word)
 	return !found
 }
-
-// lazyEffort is how many blocks a value may have that is freed at once; larger
-// ones are left to the keyspace's worker.
-const lazyEffort = 64
-
-// free gives back what o holds outside its record, at once or a little at a time.
-func (t *Txn) free(sh *shard, o value.Object) {
-	if o.Rec.Kind() < dict.KindBlob {
-		return
-	}
-	if !lazily(o) || sh.frozenAt(o) != nil {
-		sh.discard(o)
-		return
-	}
-	t.ks.lazyFreed.Add(1)
-	t.ks.trash.add(discarded{sh: sh, kind: o.Rec.Kind(), word: o.Rec.Word()})
-}
-
-// lazily reports whether o is better freed a little at a time.
-func lazily(o value.Object) bool {
-	effort := o.Class().Effort
-	return effort != nil && effort(o) > lazyEffort
-}
-
-// Tidy takes back some of the memory that was freed in the name of other shards
-// than those that it came from, and reports whether there is more. The owner of t holds
-// its gate.
-func (t *Txn) Tidy() (more bool) {
-	began := clock.Real.Mono()
-	for _, sh := range t.ks.shards {
-		for sh.heap.Strays() {
-			if clock.Real.Mono()-began > trashTurn {
-				return true
-			}
-			sh.mu.Lock()
-			sh.heap.TakeBack(tidyBlocks)
-			sh.mu.Unlock()
-		}
-	}
-	return false
-}
-
-// tidyBlocks is how many blocks are taken back while a shard is held.
-const tidyBlocks = 1024

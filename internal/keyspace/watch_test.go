@@ -27,7 +27,7 @@ func TestWatchers(t *testing.T) {
 		n, k := int(r.Uint64n(uint64(len(watchers)))), int(r.Uint64n(uint64(len(keys))))
 		switch r.Uint64n(20) {
 		case 0:
-			f.Unwatch(&watchers[n])
+			watchers[n].Unwatch(f.Txn)
 			clear(model[n])
 			touched[n] = false
 		case 1:
@@ -36,12 +36,12 @@ func TestWatchers(t *testing.T) {
 				touched[i] = touched[i] || model[i][k]
 			}
 		default:
-			f.Watch(&watchers[n], keys[k])
+			watchers[n].Watch(f.Txn, keys[k])
 			model[n][k] = true
 		}
 		watched := map[int]bool{}
 		for i := range model {
-			if got := f.Changed(&watchers[i]); got != touched[i] {
+			if got := watchers[i].Changed(f.Txn); got != touched[i] {
 				t.Fatalf("step %d: watcher %d: changed is %v", step, i, got)
 			}
 			if watchers[i].Len() != len(model[i]) {
@@ -51,8 +51,8 @@ func TestWatchers(t *testing.T) {
 				watched[k] = true
 			}
 		}
-		if f.WatchedKeys() != len(watched) {
-			t.Fatalf("step %d: %d keys are watched, not %d", step, f.WatchedKeys(), len(watched))
+		if f.Global().WatchedKeys() != len(watched) {
+			t.Fatalf("step %d: %d keys are watched, not %d", step, f.Global().WatchedKeys(), len(watched))
 		}
 	}
 }
@@ -66,17 +66,17 @@ func TestWatchMany(t *testing.T) {
 	defer f.Leave()
 	var w Watcher
 	for i := range many {
-		f.Watch(&w, KeyOf(fmt.Appendf(nil, "%d", i)))
+		w.Watch(f.Txn, KeyOf(fmt.Appendf(nil, "%d", i)))
 	}
-	f.Unwatch(&w)
+	w.Unwatch(f.Txn)
 	watchers := make([]Watcher, many)
 	for i := range watchers {
-		f.Watch(&watchers[i], KeyOf([]byte("k")))
+		watchers[i].Watch(f.Txn, KeyOf([]byte("k")))
 	}
 	for i := range watchers {
-		f.Unwatch(&watchers[i])
+		watchers[i].Unwatch(f.Txn)
 	}
-	if n := f.WatchedKeys(); n != 0 {
+	if n := f.Global().WatchedKeys(); n != 0 {
 		t.Errorf("%d keys are still watched", n)
 	}
 }
@@ -96,7 +96,7 @@ func TestWatchElsewhere(t *testing.T) {
 	f.EnterOne(gone.Hash)
 	f.Set(gone, []byte("v"), f.Now()-1)
 	var w Watcher
-	f.Watch(&w, gone)
+	w.Watch(f.Txn, gone)
 	f.Leave()
 
 	done := make(chan struct{})
@@ -113,13 +113,13 @@ func TestWatchElsewhere(t *testing.T) {
 		}
 	}()
 	f.EnterOne(other.Hash)
-	f.Watch(&w, other)
+	w.Watch(f.Txn, other)
 	f.Leave()
 	<-done
 	f.Enter([]Key{gone, other})
-	if f.Changed(&w) {
+	if w.Changed(f.Txn) {
 		t.Error("a key that was dead before has changed")
 	}
-	f.Unwatch(&w)
+	w.Unwatch(f.Txn)
 	f.Leave()
 }

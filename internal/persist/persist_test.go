@@ -96,7 +96,7 @@ func (r *rig) fill(n int) {
 }
 
 func (r *rig) len() (n int) {
-	r.do(func() { n = r.tx.Len() })
+	r.do(func() { n = r.tx.Database().Len() })
 	return n
 }
 

@@ -80,7 +80,7 @@ func (m *Manager) ReloadAOF(t *keyspace.Txn) error {
 
 func (m *Manager) dropData(t *keyspace.Txn) {
 	t.EnterAll()
-	t.Flush(-1, false)
+	t.Global().Flush(-1, false)
 	t.Leave()
 	m.Libraries.FlushLibraries()
 }

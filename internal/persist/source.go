@@ -49,9 +49,9 @@ func (s *source) capture(t *keyspace.Txn, f form) image {
 	img := image{form: f, options: s.snapshotOptions(t, f != snapshotFile)}
 	if f == commandBase {
 		commands := snapshot.Commands{Keyspace: s.Keyspace}
-		img.cut = t.StartCut(commands, commands)
+		img.cut = t.Global().StartCut(commands, commands)
 	} else {
-		img.cut = t.StartCut(snapshot.NewEncoders(img.options))
+		img.cut = t.Global().StartCut(snapshot.NewEncoders(img.options))
 	}
 	s.jobs.attach(img.cut)
 	return img
@@ -70,7 +70,7 @@ func (s *source) snapshotOptions(t *keyspace.Txn, base bool) snapshot.Options {
 		},
 		Compress: s.Config.Bool(config.RDBCompression),
 		Checksum: s.Config.Bool(config.RDBChecksum),
-		Access:   t.AccessReader(),
+		Access:   t.Access().Reader(),
 
 		Functions: s.libraries.Sources(),
 	}

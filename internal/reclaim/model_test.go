@@ -65,7 +65,7 @@ func (r *rig) withAll(f func()) {
 // check verifies the structures of all values.
 func (r *rig) check() {
 	r.withAll(func() {
-		r.tx.Each(func(o value.Object) {
+		r.tx.Database().Each(func(o value.Object) {
 			switch {
 			case o.Table() != nil:
 				testkit.NoError(r.t, o.Table().Check(o.Heap))
@@ -182,7 +182,7 @@ func (w *twins) saveAndLoad() *rig {
 	r := w.moving
 	o := snapshot.Options{Keyspace: r.Keyspace(), Header: rdb.Header{Version: rdb.Version}}
 	var cut *keyspace.Cut
-	r.withAll(func() { cut = r.tx.StartCut(snapshot.NewEncoders(o)) })
+	r.withAll(func() { cut = r.tx.Global().StartCut(snapshot.NewEncoders(o)) })
 	cut.Pacer.Hurry() // keeps the turns on this goroutine
 	for range 500 {
 		w.turn()

@@ -110,14 +110,14 @@ func (s *Server) stir() {
 	}
 }
 
-// tidyTurns is how often memory is taken back in a round, at most: see Txn.Tidy.
+// tidyTurns is how often memory is taken back in a round, at most: see Keyspace.Tidy.
 const tidyTurns = 20
 
 // tidy takes back memory that was freed in the name of others.
 func (k *keeper) tidy() {
 	k.untidy = true
 	for n := 0; k.untidy && n < tidyTurns; n++ {
-		k.worker.Do(func() { k.untidy = k.worker.Tx.Tidy() })
+		k.worker.Do(func() { k.untidy = k.worker.Tx.Keyspace().Tidy() })
 		k.pacer.Yield()
 	}
 }

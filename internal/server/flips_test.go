@@ -71,13 +71,13 @@ func (v *vault) load(file []byte, checksum bool, helpers int) error {
 // use reads all that was loaded, in each way in which a snapshot does.
 func (v *vault) use() {
 	for _, commands := range []bool{false, true} {
-		o := snapshot.Options{Header: rdb.Header{Version: rdb.Version}, Access: v.tx.AccessReader(), Keyspace: v.ks, Compress: true}
+		o := snapshot.Options{Header: rdb.Header{Version: rdb.Version}, Access: v.tx.Access().Reader(), Keyspace: v.ks, Compress: true}
 		var c *keyspace.Cut
 		v.all(func() {
 			if commands {
-				c = v.tx.StartCut(snapshot.Commands{Keyspace: v.ks}, snapshot.Commands{Keyspace: v.ks})
+				c = v.tx.Global().StartCut(snapshot.Commands{Keyspace: v.ks}, snapshot.Commands{Keyspace: v.ks})
 			} else {
-				c = v.tx.StartCut(snapshot.NewEncoders(o))
+				c = v.tx.Global().StartCut(snapshot.NewEncoders(o))
 			}
 		})
 		var err error
@@ -90,7 +90,7 @@ func (v *vault) use() {
 	}
 }
 
-func (v *vault) empty() { v.all(func() { v.tx.Flush(-1, false) }) }
+func (v *vault) empty() { v.all(func() { v.tx.Global().Flush(-1, false) }) }
 
 // TestFlips flips single bits in files that hold all types, of the newest version
 // of both families. With the checksum every flip is refused. Without it the file

@@ -18,10 +18,10 @@ import (
 func (v *vault) saved(version int) ([]byte, error) {
 	o := snapshot.Options{
 		Header: rdb.Header{Version: version, ValkeyVer: "9.1.2"}, Checksum: true, Compress: true,
-		Access: v.tx.AccessReader(), Keyspace: v.ks, Unfit: new(atomic.Bool),
+		Access: v.tx.Access().Reader(), Keyspace: v.ks, Unfit: new(atomic.Bool),
 	}
 	var c *keyspace.Cut
-	v.all(func() { c = v.tx.StartCut(snapshot.NewEncoders(o)) })
+	v.all(func() { c = v.tx.Global().StartCut(snapshot.NewEncoders(o)) })
 	var file bytes.Buffer
 	_, err := snapshot.Write(c, &file, o, nil)
 	return file.Bytes(), err

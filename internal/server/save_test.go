@@ -136,7 +136,7 @@ func content(s *Server) map[string]string {
 	defer tx.Leave()
 	for db := range s.ks.Databases() {
 		tx.Select(db)
-		tx.Each(func(o value.Object) { all[fmt.Sprintf("%d/%s", db, o.Rec.Key())] = string(o.AppendString(nil)) })
+		tx.Database().Each(func(o value.Object) { all[fmt.Sprintf("%d/%s", db, o.Rec.Key())] = string(o.AppendString(nil)) })
 	}
 	return all
 }

@@ -139,10 +139,10 @@ func (l *Loader) store(m rdb.Meta, typ byte, r *rdb.Reader) error {
 		return r.Corruptf("RDB has duplicated key in DB %d", l.tx.DB())
 	}
 	if m.LRUIdle != rdb.None {
-		l.tx.SetIdle(l.key, m.LRUIdle)
+		l.tx.Access().SetIdle(l.key, m.LRUIdle)
 	}
 	if m.LFUFreq != rdb.None {
-		l.tx.SetFrequency(l.key, uint8(m.LFUFreq))
+		l.tx.Access().SetFrequency(l.key, uint8(m.LFUFreq))
 	}
 	return nil
 }

@@ -140,7 +140,7 @@ func TestMeter(t *testing.T) {
 		tx.Set(keyspace.KeyOf(fmt.Appendf(nil, "%d", i)), value, keyspace.NoExpiry)
 	}
 	full := m.Read()
-	tx.Flush(-1, false)
+	tx.Global().Flush(-1, false)
 	tx.Leave()
 	gate.Leave()
 	if grown := full.Data - empty.Data; grown < 1_000_000 || grown > 1_200_000 {

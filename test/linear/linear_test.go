@@ -36,8 +36,8 @@ var spread = variants.Edit{
 // blindExec has EXEC go through whatever has happened to the watched keys.
 var blindExec = variants.Edit{
 	File: "internal/exec/multi/exec.go",
-	Old:  "changed = c.Tx.Changed(w)",
-	New:  "changed = c.Tx.Changed(w) && false",
+	Old:  "changed = w.Changed(c.Tx)",
+	New:  "changed = w.Changed(c.Tx) && false",
 }
 
 func start(t *testing.T, edits ...variants.Edit) *testkit.Server {

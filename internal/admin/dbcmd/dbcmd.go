@@ -24,7 +24,7 @@ func Handlers(emptying func(waits bool) func()) map[string]command.Handler {
 // DBSIZE
 
 func size(c *command.Ctx) error {
-	c.W.Int(int64(c.Tx.Len()))
+	c.W.Int(int64(c.Tx.Database().Len()))
 	return nil
 }
 
@@ -45,7 +45,7 @@ func flush(c *command.Ctx, db int, emptying func(waits bool) func()) error {
 		last = emptying(c.MayBlock())
 	}
 	host := exec.EngineOf(c).Host
-	removed := c.Tx.Flush(db, async)
+	removed := c.Tx.Global().Flush(db, async)
 	switch {
 	case removed == 0:
 		c.Tx.Dirty++
@@ -91,7 +91,7 @@ func swap(c *command.Ctx) error {
 	if a < 0 || b < 0 || a >= dbs || b >= dbs {
 		return command.ErrDBIndex
 	}
-	c.Tx.Swap(a, b)
+	c.Tx.Global().Swap(a, b)
 	c.W.OK()
 	return nil
 }

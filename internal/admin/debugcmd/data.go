@@ -51,7 +51,7 @@ func object(_ *debugger, c *command.Ctx) error {
 	}
 	// Where it lies is nobody's business; some number has to be there.
 	c.W.SimpleString(fmt.Sprintf("Value at:%#x refcount:1 encoding:%s%s lru:%d lru_seconds_idle:%d%s",
-		k.Hash>>16, o.Class().Encoding(o), length, o.Rec.Access(), c.Tx.IdleSeconds(o.Rec), nodesOf(o, fast)))
+		k.Hash>>16, o.Class().Encoding(o), length, o.Rec.Access(), c.Tx.Access().IdleSeconds(o.Rec), nodesOf(o, fast)))
 	return nil
 }
 
@@ -111,8 +111,8 @@ func tableStats(_ *debugger, c *command.Ctx) error {
 	here := c.Tx.DB()
 	c.Tx.Select(int(db))
 	b := append([]byte(nil), "[Dictionary HT]\n"...)
-	if n := c.Tx.Len(); n > 0 {
-		b = appendTableStats(b, c.Tx.TableStats(), n, full)
+	if n := c.Tx.Database().Len(); n > 0 {
+		b = appendTableStats(b, c.Tx.Database().TableStats(), n, full)
 	}
 	b = append(b, "[Expires HT]\n"...) // an expiry stands in the record of its key
 	c.Tx.Select(here)

@@ -71,11 +71,11 @@ func digestAll(t *keyspace.Txn) *digest {
 	here := t.DB()
 	for _, db := range t.Keyspace().InUse() {
 		t.Select(db)
-		if t.Len() == 0 {
+		if t.Database().Len() == 0 {
 			continue
 		}
 		all.mixInt(uint32(db))
-		t.Each(func(o value.Object) {
+		t.Database().Each(func(o value.Object) {
 			var key digest
 			key.mix(o.Rec.Key())
 			key.mixObject(o)

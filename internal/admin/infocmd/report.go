@@ -64,7 +64,7 @@ func gather(w *exec.Worker, tx *keyspace.Txn, s Server) *report {
 		r.in += in
 		r.out += out
 	}
-	r.clients.watchedKeys = tx.WatchedKeys()
+	r.clients.watchedKeys = tx.Global().WatchedKeys()
 	e.Sessions.Each(func(o *session.Session) {
 		u := w.Turn.View().Usage(o)
 		r.clients.memory += u.Memory

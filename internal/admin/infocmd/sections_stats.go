@@ -269,9 +269,9 @@ func databases(r *report) {
 	random := rng.NewRandom()
 	for _, db := range r.engine.Keyspace.InUse() {
 		r.tx.Select(db)
-		if keys := r.tx.Len(); keys > 0 {
+		if keys := r.tx.Database().Len(); keys > 0 {
 			r.line("db"+strconv.Itoa(db), fmt.Appendf(nil, "keys=%d,expires=%d,avg_ttl=%d,keys_with_volatile_items=%d",
-				keys, r.tx.Volatile(), r.tx.AverageTTL(random), r.tx.Timed()))
+				keys, r.tx.Database().Volatile(), r.tx.Database().AverageTTL(random), r.tx.Database().Timed()))
 		}
 	}
 	r.tx.Select(here)

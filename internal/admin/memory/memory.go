@@ -193,7 +193,7 @@ func gather(c *command.Ctx) figures {
 	here := c.Tx.DB()
 	for _, db := range c.Tx.Keyspace().InUse() {
 		c.Tx.Select(db)
-		n := int64(c.Tx.Len())
+		n := int64(c.Tx.Database().Len())
 		f.keysIn = append(f.keysIn, keysIn{db, n})
 		f.keys += n
 	}

@@ -185,7 +185,7 @@ func (j *job) start(c *command.Ctx) error {
 		Timeout: func(w *resp.Writer) { w.Error(errTimeout.Error()) },
 		Ready:   j.done.Load,
 		Job:     j,
-		Ended:    j.leave,
+		Ended:   j.leave,
 	})
 }
 

@@ -95,7 +95,7 @@ func (b *Clients) Block(f *call.Frame, nanos int64) {
 	if w.isPolled() {
 		b.startPolling(s)
 	} else {
-		c.Tx.Await(&w.waiter)
+		c.Tx.Waits().Await(&w.waiter)
 	}
 	s.Wait = w
 	s.Hold()
@@ -224,7 +224,7 @@ func (w *wait) end(tx *keyspace.Txn) {
 	if w.how.Ended != nil {
 		w.how.Ended()
 	}
-	tx.Forget(&w.waiter)
+	tx.Waits().Forget(&w.waiter)
 	w.blockedBy.Counts.Blocked.Add(-1)
 	if w.stopTimer != nil {
 		w.stopTimer()

@@ -11,7 +11,7 @@ import (
 // changed, oldest first. They may make further keys ready. If a command needs a shard
 // that is not entered, its key is left to ServeRest.
 func (b *Clients) Serve() {
-	if b.Turn.Tx.HasReady() {
+	if b.Turn.Tx.Waits().HasReady() {
 		b.serveReady()
 	}
 }
@@ -20,9 +20,9 @@ func (b *Clients) serveReady() {
 	tx := b.Turn.Tx
 	db, dirty := tx.DB(), tx.Dirty
 	tx.SetNow(b.Turn.Clock.Millis()) // the command that made them ready may have been slow
-	for k, ok := tx.NextReady(); ok; k, ok = tx.NextReady() {
+	for k, ok := tx.Waits().NextReady(); ok; k, ok = tx.Waits().NextReady() {
 		tx.Select(k.DB)
-		tx.EachWaiter(k, func(waiter *keyspace.Waiter) bool {
+		tx.Waits().EachWaiter(k, func(waiter *keyspace.Waiter) bool {
 			w := waiter.Owner.(*wait)
 			if !tx.HoldsAll(w.keys) {
 				b.unserved = append(b.unserved, k)
@@ -53,7 +53,7 @@ func (b *Clients) serveUnserved() {
 		for _, w := range b.waitsFor(k) {
 			tx.Enter(w.keys)
 			tx.Select(k.DB)
-			if !w.ended && tx.Useful(&w.waiter, k) {
+			if !w.ended && tx.Waits().Useful(&w.waiter, k) {
 				b.runAgain(w)
 				b.Serve()
 			}
@@ -66,7 +66,7 @@ func (b *Clients) serveUnserved() {
 // ServeVanished serves the clients that wait for keys which expired or were evicted
 // outside of a command. No shard is entered.
 func (b *Clients) ServeVanished() {
-	if tx := b.Turn.Tx; tx.HasReady() {
+	if tx := b.Turn.Tx; tx.Waits().HasReady() {
 		tx.EnterAll()
 		b.serveReady()
 		tx.Leave()
@@ -79,7 +79,7 @@ func (b *Clients) waitsFor(k keyspace.ReadyKey) (all []*wait) {
 	tx.EnterOne(k.Hash)
 	defer tx.Leave()
 	tx.Select(k.DB)
-	tx.EachWaiter(k, func(waiter *keyspace.Waiter) bool {
+	tx.Waits().EachWaiter(k, func(waiter *keyspace.Waiter) bool {
 		all = append(all, waiter.Owner.(*wait))
 		return true
 	})

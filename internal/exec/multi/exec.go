@@ -46,8 +46,8 @@ func (x *Executor) exec(c *command.Ctx, s *session.Session) error {
 	}
 	changed := false
 	if w := s.Multi.Watch; w != nil {
-		changed = c.Tx.Changed(w)
-		c.Tx.Unwatch(w)
+		changed = w.Changed(c.Tx)
+		w.Unwatch(c.Tx)
 		s.Multi.Watch = nil
 	}
 	if changed {

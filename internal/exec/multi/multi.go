@@ -114,7 +114,7 @@ func (x *Executor) watch(c *command.Ctx, s *session.Session) error {
 		s.Multi.Watch, s.Multi.Used = &keyspace.Watcher{}, true
 	}
 	for _, k := range c.Keys {
-		c.Tx.Watch(s.Multi.Watch, k)
+		s.Multi.Watch.Watch(c.Tx, k)
 	}
 	c.W.OK()
 	return nil
@@ -129,7 +129,7 @@ func (x *Executor) unwatch(c *command.Ctx, s *session.Session) error {
 func (x *Executor) forgetWatched(s *session.Session) {
 	if w, tx := s.Multi.Watch, x.Turn.Tx; w != nil && w.Len() > 0 {
 		tx.Enter(w.Keys(nil))
-		tx.Unwatch(w)
+		w.Unwatch(tx)
 		tx.Leave()
 	}
 	s.Multi.Watch = nil

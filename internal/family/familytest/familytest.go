@@ -73,7 +73,7 @@ func New(t testing.TB, handlers ...map[string]command.Handler) *Rig {
 func (r *Rig) close() {
 	r.gate.Enter()
 	r.Ctx.Tx.EnterAll()
-	if err := r.Ctx.Tx.Check(); err != nil {
+	if err := r.Ctx.Tx.Global().Check(); err != nil {
 		r.t.Errorf("the keyspace is damaged: %v", err)
 	}
 	r.Ctx.Tx.Leave()

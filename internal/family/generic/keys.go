@@ -15,7 +15,7 @@ var typeNames = []string{"string", "list", "set", "zset", "hash", "stream"}
 func runKeys(c *command.Ctx) error {
 	pattern := c.Arg(1)
 	mark, n := c.W.Mark(), 0
-	c.Tx.Each(func(o value.Object) {
+	c.Tx.Database().Each(func(o value.Object) {
 		if key := o.Rec.Key(); !c.Tx.Hides(o) && command.Matches(pattern, key) {
 			c.W.Bulk(key)
 			n++
@@ -27,7 +27,7 @@ func runKeys(c *command.Ctx) error {
 
 // runRandomKey answers RANDOMKEY: some key, or nil if there is none.
 func runRandomKey(c *command.Ctx) error {
-	if key, ok := c.Tx.Random(c.Tx.Rand()); ok {
+	if key, ok := c.Tx.Database().Random(c.Tx.Rand()); ok {
 		c.W.Bulk(key)
 	} else {
 		c.W.Null()
@@ -68,7 +68,7 @@ func runScan(c *command.Ctx) error {
 	}
 	var dead [][]byte
 	start, n := c.W.Mark(), 0
-	next := c.Tx.Scan(s.Cursor, s.Count, func(o value.Object) {
+	next := c.Tx.Database().Scan(s.Cursor, s.Count, func(o value.Object) {
 		key := o.Rec.Key()
 		switch {
 		case !s.Matches(key):

@@ -60,7 +60,7 @@ func runObjectIdleTime(c *command.Ctx) error {
 	if countsUse(c) {
 		return errLFU
 	}
-	c.W.Int(c.Tx.IdleSeconds(o.Rec))
+	c.W.Int(c.Tx.Access().IdleSeconds(o.Rec))
 	return nil
 }
 
@@ -72,7 +72,7 @@ func runObjectFreq(c *command.Ctx) error {
 	if !countsUse(c) {
 		return errNotLFU
 	}
-	c.W.Int(int64(c.Tx.Frequency(o.Rec)))
+	c.W.Int(int64(c.Tx.Access().Frequency(o.Rec)))
 	return nil
 }
 

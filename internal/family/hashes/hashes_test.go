@@ -101,7 +101,7 @@ func TestSweep(t *testing.T) {
 	}
 	gate.Enter()
 	tx.EnterAll()
-	timed := tx.Timed()
+	timed := tx.Database().Timed()
 	tx.Leave()
 	gate.Leave()
 	if tx.Stats.Parts == 0 || timed == 0 {

@@ -82,15 +82,6 @@ func (sh *shard) freshTable(ks *Keyspace, slot int) *table {
 	return sh.fresh[i]
 }
 
-// settleSlots is settle for who visits databases one shard at a time. The owner of t holds
-// its gate and has no shard entered.
-func (t *Txn) settleSlots() {
-	if int(t.ks.slots.count.Load()) != t.ks.dbs {
-		t.Visit()
-		t.Leave()
-	}
-}
-
 // settle gives all shards their tables for all slots; all shards are entered.
 func (ks *Keyspace) settle() {
 	n := int(ks.slots.count.Load())
@@ -105,4 +96,23 @@ func (ks *Keyspace) settle() {
 		sh.fresh = nil
 	}
 	ks.dbs = n
+}
+
+// DB is the database that t works on.
+func (t *Txn) DB() int { return t.ks.Number(t.db) }
+
+// Select makes t work on database db.
+func (t *Txn) Select(db int) {
+	if db >= nearDatabases {
+		t.selectFar(db)
+		return
+	}
+	t.db = db
+}
+
+func (t *Txn) selectFar(db int) {
+	t.db = t.ks.slot(db)
+	if t.all {
+		t.ks.settle()
+	}
 }

@@ -6,59 +6,10 @@ import (
 
 	"sigrun/internal/clock"
 	"sigrun/internal/ds/dict"
-	"sigrun/internal/invariant"
 	"sigrun/internal/offheap"
 	"sigrun/internal/thread"
 	"sigrun/internal/value"
 )
-
-// Flush empties database db, or all for a negative db, and returns how many
-// keys there were. If async, the memory is freed later, a little at a time, by
-// a worker of the keyspace. t has entered all shards.
-func (t *Txn) Flush(db int, async bool) (removed int) {
-	invariant.Assert(t.all, "a flush needs all shards")
-	for i := range t.ks.dbs {
-		if db >= 0 && t.ks.Number(i) != db {
-			continue
-		}
-		t.changedAll(i, i)
-		for _, sh := range t.ks.shards {
-			tb := sh.tables[i]
-			n := tb.d.Len()
-			if n == 0 {
-				continue
-			}
-			removed += n
-			sh.tables[i] = t.ks.newTable()
-			if async {
-				t.ks.trash.add(discarded{sh: sh, tb: tb})
-				continue
-			}
-			t.ks.drain(sh, tb, 0, math.MaxInt)
-			sh.heap.Trim()
-		}
-	}
-	t.Dirty += removed
-	if t.Tracker != nil {
-		t.Tracker.Flushed(t)
-	}
-	return removed
-}
-
-// Swap exchanges databases a and b. t has entered all shards.
-func (t *Txn) Swap(a, b int) {
-	invariant.Assert(t.all, "a swap needs all shards")
-	if a == b {
-		return
-	}
-	a, b = t.ks.slot(a), t.ks.slot(b)
-	t.ks.settle()
-	t.changedAll(a, b)
-	for _, sh := range t.ks.shards {
-		sh.tables[a], sh.tables[b] = sh.tables[b], sh.tables[a]
-	}
-	t.Dirty++
-}
 
 // drain frees about n records, from position pos on, of a table that no database
 // holds any more, handing those that the cut needs to it, and returns the
@@ -195,3 +146,47 @@ func (ks *Keyspace) PendingFrees() int {
 	defer ks.trash.mu.Unlock()
 	return len(ks.trash.list)
 }
+
+// lazyEffort is how many blocks a value may have that is freed at once; larger
+// ones are left to the keyspace's worker.
+const lazyEffort = 64
+
+// lazily reports whether o is better freed a little at a time.
+func lazily(o value.Object) bool {
+	effort := o.Class().Effort
+	return effort != nil && effort(o) > lazyEffort
+}
+
+// free gives back what o holds outside its record, at once or a little at a time.
+func (ks *Keyspace) free(sh *shard, o value.Object) {
+	if o.Rec.Kind() < dict.KindBlob {
+		return
+	}
+	if !lazily(o) || sh.frozenAt(o) != nil {
+		sh.discard(o)
+		return
+	}
+	ks.lazyFreed.Add(1)
+	ks.trash.add(discarded{sh: sh, kind: o.Rec.Kind(), word: o.Rec.Word()})
+}
+
+// Tidy takes back some of the memory that was freed in the name of other shards
+// than those that it came from, and reports whether there is more. The caller holds
+// its gate.
+func (ks *Keyspace) Tidy() (more bool) {
+	began := clock.Real.Mono()
+	for _, sh := range ks.shards {
+		for sh.heap.Strays() {
+			if clock.Real.Mono()-began > trashTurn {
+				return true
+			}
+			sh.mu.Lock()
+			sh.heap.TakeBack(tidyBlocks)
+			sh.mu.Unlock()
+		}
+	}
+	return false
+}
+
+// tidyBlocks is how many blocks are taken back while a shard is held.
+const tidyBlocks = 1024

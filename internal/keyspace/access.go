@@ -1,0 +1,56 @@
+package keyspace
+
+import "sigrun/internal/ds/dict"
+
+// Access reads and sets what the eviction policy knows about keys: how long ago, or how often,
+// they were used.
+type Access struct{ t *Txn }
+
+// Access is that view of t.
+func (t *Txn) Access() Access { return Access{t} }
+
+// IdleSeconds is how long ago r was accessed, under an LRU policy.
+func (a Access) IdleSeconds(r dict.Rec) int64 { return int64(a.t.access.idle(r)) }
+
+// Frequency is the decayed counter of r, under an LFU policy.
+func (a Access) Frequency(r dict.Rec) uint8 { return uint8(a.t.access.decayed(r.Access())) }
+
+// SetIdle makes k seem to have been accessed that many seconds ago, if an LRU policy rules.
+func (a Access) SetIdle(k Key, seconds int64) {
+	var l loc
+	if a.t.find(k, &l) && !a.t.access.lfu {
+		l.object().Rec.SetAccess((a.t.access.lru - uint32(min(seconds, accessMask))) & accessMask)
+	}
+}
+
+// SetFrequency sets the counter of k, if an LFU policy rules.
+func (a Access) SetFrequency(k Key, counter uint8) {
+	var l loc
+	if a.t.find(k, &l) && a.t.access.lfu {
+		l.object().Rec.SetAccess(a.t.access.minutes<<8 | uint32(counter))
+	}
+}
+
+// Reader returns an AccessReader for the Txn's time and the current policy.
+func (a Access) Reader() AccessReader { return AccessReader{a.t.access, a.t.ks.Policy()} }
+
+// AccessReader interprets the access bits of records as of one moment. It is safe for
+// concurrent use.
+type AccessReader struct {
+	clock accessClock
+	kind  Policy
+}
+
+// Idle is how many seconds ago r was accessed; ok is false unless an LRU policy
+// rules.
+func (a *AccessReader) Idle(r dict.Rec) (seconds int64, ok bool) {
+	return int64(a.clock.idle(r)), a.kind == VolatileLRU || a.kind == AllKeysLRU
+}
+
+// Frequency is the decayed counter of r; ok is false unless an LFU policy rules.
+func (a *AccessReader) Frequency(r dict.Rec) (counter uint8, ok bool) {
+	if !a.clock.lfu {
+		return 0, false
+	}
+	return uint8(a.clock.decayed(r.Access())), true
+}

@@ -1,0 +1,39 @@
+package keyspace
+
+import "sigrun/internal/invariant"
+
+// parked is what a Txn that has lent gates goes on with.
+type parked struct {
+	lends, noTouch, seeExpired bool
+	dirty, db, served          int
+	now                        int64
+	ready                      []ReadyKey
+}
+
+// Lend lets the owners of these gates, including t's own, proceed until Retake,
+// although t still has all shards entered. They may use shards, even all of them
+// through Visit. They must not read or change data, because t's work is unfinished.
+// Workers with other gates, and callers of EnterAll, keep waiting. Meanwhile t may be
+// used as if it had entered nothing.
+func (t *Txn) Lend(gates []*Gate) {
+	invariant.Assert(t.all && !t.guest, "lending gates that are not taken")
+	t.dropAll()
+	t.parked = parked{lends: true, noTouch: t.NoTouch, seeExpired: t.SeeExpired, dirty: t.Dirty, db: t.db,
+		served: t.served, now: t.now, ready: t.ready}
+	t.ready, t.served = nil, 0
+	t.all, t.open = false, false
+	t.ks.gates.lend(gates)
+}
+
+// Retake ends Lend: t has entered all shards again and is as it was.
+func (t *Txn) Retake() {
+	invariant.Assert(t.parked.lends && !t.open, "retaking gates that are not lent")
+	t.ks.gates.retake()
+	t.all, t.open = true, true
+	p := &t.parked
+	t.Dirty, t.NoTouch, t.SeeExpired = p.dirty, p.noTouch, p.seeExpired
+	t.db, t.ready, t.served = p.db, p.ready, p.served
+	t.SetNow(p.now)
+	t.parked = parked{}
+	t.holdAll()
+}

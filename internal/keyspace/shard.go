@@ -1,0 +1,63 @@
+package keyspace
+
+import (
+	"sync/atomic"
+	"unsafe"
+
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/offheap"
+	"sigrun/internal/thread"
+	"sigrun/internal/value"
+)
+
+// MaxShards is the largest number of shards.
+const MaxShards = 256
+
+// shard is a part of the keyspace. Its fields belong to whoever has entered it.
+type shard struct {
+	mu      thread.Mutex
+	heap    *offheap.Heap
+	tables  []*table // by slot, see slots.go
+	fresh   []*table // behind them
+	watched map[watchKey][]*watched
+	waiting map[watchKey]*queue
+	frozen  map[unsafe.Pointer]*frozen // values that are being saved, by their tables
+	holder  atomic.Pointer[locks]      // in builds with invariants: who has entered
+	index   int                        // its place among the shards; never changes
+	_       [8]byte
+}
+
+// table is one database's part in a shard.
+type table struct {
+	d    dict.Dict
+	cut  *Cut // the current one, if the table is part of it
+	home int  // the database that it served then
+}
+
+// Key is a key with its hash. Its bytes belong to the caller.
+type Key struct {
+	B    []byte
+	Hash uint64
+}
+
+// KeyOf hashes b.
+func KeyOf(b []byte) Key { return Key{b, dict.Hash(b)} }
+
+func (ks *Keyspace) newTable() *table { return &table{d: dict.New(uint8(ks.shardBits))} }
+
+func (ks *Keyspace) shardOf(hash uint64) (int, *shard) {
+	i := int(hash >> 1 >> (63 - ks.shardBits))
+	return i, ks.shards[i]
+}
+
+// Lane assigns k to one of n goroutines. Keys in different lanes are in different
+// shards.
+func (ks *Keyspace) Lane(k Key, n int) int {
+	i, _ := ks.shardOf(k.Hash)
+	return i % n
+}
+
+// object is the value of record r in sh.
+func (sh *shard) object(r offheap.Ref) value.Object {
+	return value.Object{Heap: sh.heap, Rec: dict.At(sh.heap, r)}
+}
