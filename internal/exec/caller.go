@@ -85,12 +85,12 @@ func (c *caller) Unsubscribe(k pubsub.Kind, name []byte) {
 	}
 }
 
-func (c *caller) UnsubscribeAny(k pubsub.Kind) (name []byte) {
+func (c *caller) UnsubscribeOldest(k pubsub.Kind) (name []byte) {
 	s := c.frame.Session
 	if s.Push.Listener == nil {
 		return nil
 	}
-	if name = s.Push.Listener.UnsubscribeAny(k); name != nil {
+	if name = s.Push.Listener.UnsubscribeOldest(k); name != nil {
 		c.worker.Messages.Mailbox.Unsubscribed(s)
 	}
 	return name

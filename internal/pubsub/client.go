@@ -58,9 +58,9 @@ func (c *Client) drop(k Kind, sub *subscription) {
 	}
 }
 
-// UnsubscribeAny ends the oldest subscription of a kind and returns its name; nil if
+// UnsubscribeOldest ends the oldest subscription of a kind and returns its name; nil if
 // there is none left.
-func (c *Client) UnsubscribeAny(k Kind) (name []byte) {
+func (c *Client) UnsubscribeOldest(k Kind) (name []byte) {
 	sub := c.subs[k].first
 	if sub == nil {
 		return nil

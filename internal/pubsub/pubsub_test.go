@@ -112,7 +112,7 @@ func TestModel(t *testing.T) {
 			},
 			"unsubscribe any": func(*rapid.T) {
 				c, kind := client(), topic().kind
-				name := c.UnsubscribeAny(kind)
+				name := c.UnsubscribeOldest(kind)
 				if had := len(ofKind(model[c], kind)) > 0; had != (name != nil) {
 					t.Fatalf("unsubscribing any gave %q", name)
 				}

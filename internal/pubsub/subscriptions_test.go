@@ -20,7 +20,7 @@ func TestUnsubscribeOldestFirst(t *testing.T) {
 			c.Subscribe(kind, []byte("1"))
 			want = append(slices.Delete(want, 1, 2), "1")
 			for c.Count(kind) > 0 {
-				got = append(got, string(c.UnsubscribeAny(kind)))
+				got = append(got, string(c.UnsubscribeOldest(kind)))
 			}
 			if !slices.Equal(got, want) {
 				t.Errorf("kind %d: got %v, want %v", kind, got, want)

@@ -30,3 +30,5 @@ func (a arena) list(r offheap.Ref) []byte {
 	n := listpack.Bytes(a.h.Space().Bytes(r, listpack.HeaderSize))
 	return a.h.Space().Bytes(r, n)
 }
+
+func (s Stream) arena() arena { return arena{s.h, &s.r.bytes} }

@@ -60,3 +60,5 @@ func (bs blocks) moved(slot *uint64, n offheap.Ref) {
 	}
 	*slot = uint64(n)
 }
+
+func (s Stream) blocks() blocks { return blocks{s.arena(), s.r} }

@@ -24,14 +24,6 @@ type consumer struct {
 	pending tree // no words
 }
 
-// Words of an entry that is pending in a group.
-const (
-	nackConsumer = iota // ref of the consumer's block; 0 while loading
-	nackTime            // of the last delivery, Unix milliseconds
-	nackCount           // of deliveries
-	nackWords
-)
-
 // Group is a view of a group.
 type Group struct {
 	s   Stream

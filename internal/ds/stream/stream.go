@@ -42,10 +42,6 @@ func Open(h *offheap.Heap, ref offheap.Ref) Stream {
 	return Stream{h, (*root)(h.Ptr(ref))}
 }
 
-func (s Stream) arena() arena { return arena{s.h, &s.r.bytes} }
-
-func (s Stream) blocks() blocks { return blocks{s.arena(), s.r} }
-
 // Len is the number of entries.
 func (s Stream) Len() uint64 { return s.r.length }
 

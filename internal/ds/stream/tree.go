@@ -39,6 +39,14 @@ const (
 // fanout is the number of entries of a node with this many words each.
 func fanout(words int) int { return (treeBlock - treeHead) / (idSize + words*wordSize) }
 
+// The words of an entry in a group's tree of pending entries.
+const (
+	nackConsumer = iota // ref of the consumer's block; 0 while loading
+	nackTime            // of the last delivery, Unix milliseconds
+	nackCount           // of deliveries
+	nackWords
+)
+
 // treeNode is the head of a node's block.
 type treeNode struct {
 	n, room, width uint16

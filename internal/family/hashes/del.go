@@ -13,7 +13,7 @@ func runHDel(c *command.Ctx) error {
 	gone := room[:0]
 	if ok {
 		for _, f := range c.Argv[2:] {
-			if t.Remove(f) {
+			if t.hash.Remove(f) {
 				gone = append(gone, f)
 			}
 		}
@@ -52,8 +52,8 @@ func runHGetDel(c *command.Ctx) error {
 	var room [16][]byte
 	gone := room[:0]
 	for _, f := range fields {
-		replyField(c, &t.Hash, ok, f)
-		if ok && t.Remove(f) {
+		replyField(c, &t.hash, ok, f)
+		if ok && t.hash.Remove(f) {
 			gone = append(gone, f)
 		}
 	}

@@ -96,17 +96,17 @@ func expire(c *command.Ctx, seconds, relative bool) error {
 
 // expireField does what p says to a field, or deletes it if that time has passed.
 func (t *target) expireField(field []byte, p *expireArgs, past bool) int {
-	old, there := t.Expiry(field)
+	old, there := t.hash.Expiry(field)
 	switch {
 	case !there:
 		return fieldAbsent
 	case !p.when.Holds(old != hash.NoExpiry, old, p.at):
 		return notMet
 	case past:
-		t.Remove(field)
+		t.hash.Remove(field)
 		return fieldExpired
 	}
-	t.SetExpiry(field, p.at)
+	t.hash.SetExpiry(field, p.at)
 	return changed
 }
 
@@ -124,7 +124,7 @@ func (t *target) expired(fields [][]byte) {
 // must then name only the fields that the command changed, because no field is dead
 // during replay.
 func (t *target) anyDead(fields [][]byte) bool {
-	return slices.ContainsFunc(fields, t.IsDead)
+	return slices.ContainsFunc(fields, t.hash.IsDead)
 }
 
 // logFields records an effect that consists of words followed by fields.
@@ -192,13 +192,13 @@ func runHPersist(c *command.Ctx) error {
 
 // persistField takes the expiry of a field away.
 func (t *target) persistField(field []byte) int {
-	old, there := t.Expiry(field)
+	old, there := t.hash.Expiry(field)
 	switch {
 	case !there:
 		return fieldAbsent
 	case old == hash.NoExpiry:
 		return fieldLasting
 	}
-	t.SetExpiry(field, hash.NoExpiry)
+	t.hash.SetExpiry(field, hash.NoExpiry)
 	return changed
 }

@@ -56,7 +56,7 @@ func runHGetEx(c *command.Ctx) error {
 	var room [16][]byte
 	done := room[:0]
 	for _, f := range fields {
-		replyField(c, &t.Hash, true, f)
+		replyField(c, &t.hash, true, f)
 		if t.touchField(f, at, past) {
 			done = append(done, f)
 		}

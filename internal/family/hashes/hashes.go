@@ -75,11 +75,11 @@ func read(c *command.Ctx, k keyspace.Key) (h hash.Hash, ok bool, err error) {
 // target is the hash that a command changes. It is made in place if the key was
 // absent.
 type target struct {
-	hash.Hash
-	c   *command.Ctx
-	key keyspace.Key
-	m   keyspace.Mutable
-	new bool
+	hash hash.Hash
+	c    *command.Ctx
+	key  keyspace.Key
+	m    keyspace.Mutable
+	new  bool
 }
 
 // open looks the command's key up for a command that changes its hash, as read
@@ -87,7 +87,7 @@ type target struct {
 func (t *target) open(c *command.Ctx) (ok bool, err error) {
 	t.c, t.key = c, c.Keys[0]
 	if ok, err = c.Mutate(&t.m, t.key, hash.Is); ok {
-		t.Hash = hash.Of(t.m.Object, c.Tx.Horizon())
+		t.hash = hash.Of(t.m.Object, c.Tx.Horizon())
 	}
 	return ok, err
 }
@@ -95,23 +95,23 @@ func (t *target) open(c *command.Ctx) (ok bool, err error) {
 // create makes an empty hash for a key that is absent, with room for fields and
 // values in pairs; done stores it.
 func (t *target) create(pairs [][]byte) {
-	t.Hash = hash.NewFor(t.c.Tx.Heap(t.key), t.c.Settings.Limits, pairs)
+	t.hash = hash.NewFor(t.c.Tx.Heap(t.key), t.c.Settings.Limits, pairs)
 	t.new = true
 }
 
 // done stores the hash, in which n things have changed.
 func (t *target) done(n int) {
 	if t.new {
-		t.c.Tx.Store(t.key, t.Kind, t.Word, keyspace.NoExpiry)
+		t.c.Tx.Store(t.key, t.hash.Kind, t.hash.Word, keyspace.NoExpiry)
 		t.c.Tx.Dirty += n - 1
 		t.c.Event(command.EventNew, "new", t.key.B)
 		return
 	}
-	if t.Kind != t.m.Kind() || t.Word != t.m.Word() {
-		t.m.Set(t.Kind, t.Word)
+	if t.hash.Kind != t.m.Kind() || t.hash.Word != t.m.Word() {
+		t.m.Set(t.hash.Kind, t.hash.Word)
 	}
-	if t.Timed() {
-		t.m.NoteDue(t.Due())
+	if t.hash.Timed() {
+		t.m.NoteDue(t.hash.Due())
 	}
 	t.m.Changed(n)
 }
@@ -130,7 +130,7 @@ func (t *target) revived(n int) {
 // dropIfEmpty deletes the key if its hash, which was stored by done, has no fields
 // left.
 func (t *target) dropIfEmpty() {
-	if t.Len() == 0 {
+	if t.hash.Len() == 0 {
 		t.m.Remove()
 		t.c.Event(command.EventGeneric, "del", t.key.B)
 	}

@@ -35,7 +35,7 @@ func runHIncrBy(c *command.Ctx) error {
 		return command.ErrOverflow
 	}
 	var buf [num.MaxIntLen]byte
-	t.store(num.AppendInt(buf[:0], old+by), "hincrby", t.Timed())
+	t.store(num.AppendInt(buf[:0], old+by), "hincrby", t.hash.Timed())
 	c.W.Int(old + by)
 	return nil
 }
@@ -84,7 +84,7 @@ func (t *target) openField(c *command.Ctx) (v hash.Value, found bool, err error)
 		t.new = true
 		return v, false, nil
 	}
-	v, found = t.Get(c.Arg(2))
+	v, found = t.hash.Get(c.Arg(2))
 	return v, found, nil
 }
 
@@ -96,10 +96,10 @@ func (t *target) store(b []byte, event string, absolute bool) {
 	switch {
 	case t.new:
 		t.create([][]byte{field, b})
-	case t.Timed():
-		expiry, _ = t.Expiry(field)
+	case t.hash.Timed():
+		expiry, _ = t.hash.Expiry(field)
 	}
-	out := t.Set(c.Settings.Limits, field, b, expiry)
+	out := t.hash.Set(c.Settings.Limits, field, b, expiry)
 	t.done(1)
 	if out == hash.Revived {
 		t.revived(1)

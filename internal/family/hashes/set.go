@@ -38,11 +38,11 @@ func set(c *command.Ctx) (added int, err error) {
 	case !ok:
 		t.create(pairs)
 	default:
-		t.Prepare(c.Settings.Limits, pairs)
+		t.hash.Prepare(c.Settings.Limits, pairs)
 	}
 	revived := 0
 	for i := 0; i < len(pairs); i += 2 {
-		switch t.Set(c.Settings.Limits, pairs[i], pairs[i+1], hash.NoExpiry) {
+		switch t.hash.Set(c.Settings.Limits, pairs[i], pairs[i+1], hash.NoExpiry) {
 		case hash.Revived:
 			revived++
 			added++
@@ -66,16 +66,16 @@ func runHSetNX(c *command.Ctx) error {
 		return err
 	case !ok:
 		t.create(pair)
-	case t.Has(pair[0]):
+	case t.hash.Has(pair[0]):
 		c.W.Int(0)
 		return nil
 	default:
-		t.Prepare(c.Settings.Limits, pair)
+		t.hash.Prepare(c.Settings.Limits, pair)
 	}
-	if t.Timed() { // whoever reads the feed may not know yet that the field is dead
+	if t.hash.Timed() { // whoever reads the feed may not know yet that the field is dead
 		c.Effect(wordHSet, t.key.B, pair[0], pair[1])
 	}
-	out := t.Set(c.Settings.Limits, pair[0], pair[1], hash.NoExpiry)
+	out := t.hash.Set(c.Settings.Limits, pair[0], pair[1], hash.NoExpiry)
 	t.done(1)
 	if out == hash.Revived {
 		t.revived(1)

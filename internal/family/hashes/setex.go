@@ -106,7 +106,7 @@ func (p *setExArgs) holds(t *target, there bool) bool {
 		return true
 	}
 	for i := 0; i < len(p.pairs); i += 2 {
-		if p.field.fails(there && t.Has(p.pairs[i])) {
+		if p.field.fails(there && t.hash.Has(p.pairs[i])) {
 			return false
 		}
 	}
@@ -128,7 +128,7 @@ func (p *setExArgs) set(t *target, there bool, at int64) {
 	}
 	var dead [][]byte
 	for i := 0; i < len(p.pairs); i += 2 {
-		if t.Set(c.Settings.Limits, p.pairs[i], p.pairs[i+1], expiry) == hash.Revived {
+		if t.hash.Set(c.Settings.Limits, p.pairs[i], p.pairs[i+1], expiry) == hash.Revived {
 			dead = append(dead, p.pairs[i])
 		}
 	}
@@ -175,7 +175,7 @@ func (p *setExArgs) expireNow(t *target, there bool) {
 	var gone [][]byte
 	if there {
 		for i := 0; i < len(p.pairs); i += 2 {
-			if t.Discard(p.pairs[i]) {
+			if t.hash.Discard(p.pairs[i]) {
 				gone = append(gone, p.pairs[i])
 			}
 		}

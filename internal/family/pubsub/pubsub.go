@@ -35,10 +35,10 @@ func Handlers() map[string]command.Handler {
 type Session interface {
 	Hub() *pubsub.Hub
 	Subscribe(k pubsub.Kind, name []byte)
-	// Unsubscribe and UnsubscribeAny see to it that what was published before
+	// Unsubscribe and UnsubscribeOldest see to it that what was published before
 	// reaches the client before anything else.
 	Unsubscribe(k pubsub.Kind, name []byte)
-	UnsubscribeAny(k pubsub.Kind) (name []byte)
+	UnsubscribeOldest(k pubsub.Kind) (name []byte)
 	Subscriptions(k pubsub.Kind) int
 	Publish(k pubsub.Kind, channel, message []byte) (receivers int)
 	// Confirm sends what f writes also to a client that wants no replies.
@@ -100,10 +100,10 @@ func unsubscribe(k pubsub.Kind) command.Handler {
 		if len(c.Argv) > 1 {
 			return nil
 		}
-		name := s.UnsubscribeAny(k)
+		name := s.UnsubscribeOldest(k)
 		confirm(c, k, name)
 		for name != nil {
-			if name = s.UnsubscribeAny(k); name != nil {
+			if name = s.UnsubscribeOldest(k); name != nil {
 				confirm(c, k, name)
 			}
 		}

@@ -25,35 +25,6 @@ import (
 	"sigrun/internal/value"
 )
 
-// Handlers returns the handlers of this family by the names of their rows.
-func Handlers() map[string]command.Handler {
-	return map[string]command.Handler{
-		"xack":                  runXAck,
-		"xadd":                  runXAdd,
-		"xautoclaim":            runXAutoClaim,
-		"xclaim":                runXClaim,
-		"xdel":                  runXDel,
-		"xgroup|create":         runGroupCreate,
-		"xgroup|createconsumer": runGroupCreateConsumer,
-		"xgroup|delconsumer":    runGroupDelConsumer,
-		"xgroup|destroy":        runGroupDestroy,
-		"xgroup|help":           runGroupHelp,
-		"xgroup|setid":          runGroupSetID,
-		"xinfo|consumers":       runInfoConsumers,
-		"xinfo|groups":          runInfoGroups,
-		"xinfo|help":            runInfoHelp,
-		"xinfo|stream":          runInfoStream,
-		"xlen":                  runXLen,
-		"xpending":              runXPending,
-		"xrange":                runXRange,
-		"xread":                 runXRead,
-		"xreadgroup":            runXReadGroup,
-		"xrevrange":             runXRevRange,
-		"xsetid":                runXSetID,
-		"xtrim":                 runXTrim,
-	}
-}
-
 // read looks k up for a reading command: ok is false if it is absent, and err
 // set if it holds no stream.
 func read(c *command.Ctx, k keyspace.Key) (s ds.Stream, ok bool, err error) {
@@ -78,6 +49,17 @@ func readToChange(c *command.Ctx, k keyspace.Key) (m keyspace.Mutable, s ds.Stre
 	m, s, ok, err = mutate(c, k)
 	lookedUp(c, k, ok || err != nil)
 	return m, s, ok, err
+}
+
+// lookedUp counts the look-up of a key, and tells if it is absent, as the real
+// server does that looks it up a second time.
+func lookedUp(c *command.Ctx, k keyspace.Key, ok bool) {
+	if ok {
+		c.Tx.Stats.Hits++
+		return
+	}
+	c.Tx.Stats.Misses++
+	c.Event(command.EventKeyMiss, "keymiss", k.B)
 }
 
 // store makes k, which is absent, hold a new stream.

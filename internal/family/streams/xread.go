@@ -5,7 +5,6 @@ import (
 
 	"sigrun/internal/command"
 	ds "sigrun/internal/ds/stream"
-	"sigrun/internal/keyspace"
 	"sigrun/internal/resp"
 	"sigrun/internal/types/stream"
 )
@@ -141,17 +140,6 @@ func (p *readArgs) look(c *command.Ctx, i int) (from source, err error) {
 // hasBehind reports whether s has entries behind id.
 func hasBehind(s ds.Stream, id ds.ID) bool {
 	return s.Len() > 0 && id.Less(s.LastID()) && id.Less(s.LastValidID())
-}
-
-// lookedUp counts the look-up of a key, and tells if it is absent, as the real
-// server does that looks it up a second time.
-func lookedUp(c *command.Ctx, k keyspace.Key, ok bool) {
-	if ok {
-		c.Tx.Stats.Hits++
-		return
-	}
-	c.Tx.Stats.Misses++
-	c.Event(command.EventKeyMiss, "keymiss", k.B)
 }
 
 // reading is a reply under way: a list of streams with entries of each.
