@@ -2,9 +2,7 @@ package num
 
 import (
 	"bytes"
-	"encoding/binary"
 	"math/bits"
-	"slices"
 )
 
 // MaxIntLen is the most bytes that AppendInt appends: 19 digits and a sign.
@@ -128,24 +126,21 @@ func AppendUint(dst []byte, v uint64) []byte {
 	if v < 10 {
 		return append(dst, byte('0'+v))
 	}
-	start := len(dst)
-	i := UintWidth(v)
-	dst = slices.Grow(dst, i)[:start+i]
-	text := dst[start:]
-	for ; i >= 4; i -= 4 { // four digits at a time: each division waits for the one before
-		four := uint32(v % 10000)
-		v /= 10000
-		binary.LittleEndian.PutUint32(text[i-4:], digitPair(four/100)|digitPair(four%100)<<16)
+	var buf [20]byte
+	i := len(buf)
+	for v >= 100 {
+		q := v / 100
+		r := (v - q*100) * 2
+		i -= 2
+		buf[i], buf[i+1] = digitPairs[r], digitPairs[r+1]
+		v = q
 	}
-	for ; i > 0; i-- {
-		text[i-1] = byte('0' + v%10)
-		v /= 10
+	if v >= 10 {
+		i -= 2
+		buf[i], buf[i+1] = digitPairs[v*2], digitPairs[v*2+1]
+	} else {
+		i--
+		buf[i] = byte('0' + v)
 	}
-	return dst
-}
-
-// digitPair returns the two digits of v < 100, the first in the low byte.
-func digitPair(v uint32) uint32 {
-	pair := digitPairs[2*v:][:2]
-	return uint32(pair[0]) | uint32(pair[1])<<8
+	return append(dst, buf[i:]...)
 }
