@@ -123,7 +123,7 @@ func (c *Ctx) Read(k keyspace.Key, is func(value.Object) bool) (o value.Object, 
 // Mutate is Read for a command that may change the value, which it fills m with: that is
 // too large to be handed on. An absent key is no miss then.
 func (c *Ctx) Mutate(m *keyspace.Mutable, k keyspace.Key, is func(value.Object) bool) (ok bool, err error) {
-	if *m, ok = c.Tx.Mutate(k); ok && !is(m.Object) {
+	if ok = m.Open(c.Tx, k); ok && !is(m.Object) {
 		return false, ErrWrongType
 	}
 	return ok, nil

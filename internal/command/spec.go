@@ -45,6 +45,7 @@ const (
 	AtOnce         // runs inside MULTI instead of being queued
 	WhileListening // may be used by who listens to channels and speaks RESP2
 	OfElement      // argument 2 is a field or member of the value at argument 1
+	OfValue        // reads the whole value at argument 1
 )
 
 // Category is a set of ACL categories.

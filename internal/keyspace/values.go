@@ -19,16 +19,23 @@ type Mutable struct {
 // the access. If there is a cut that needs the value it has got it when Mutate
 // returns.
 func (t *Txn) Mutate(k Key) (m Mutable, ok bool) {
+	ok = m.Open(t, k)
+	return m, ok
+}
+
+// Open is Txn.Mutate into m. Hot paths use it because a Mutable is costly to copy.
+func (m *Mutable) Open(t *Txn, k Key) bool {
 	m.t, m.k = t, k
 	if !t.find(k, &m.l) {
-		return m, false
+		m.Object = value.Object{}
+		return false
 	}
 	m.Object = m.l.object()
 	t.ks.preserve(m.l.sh, m.l.tb, m.Rec)
 	if !t.NoTouch {
 		t.access.touch(m.Rec)
 	}
-	return m, true
+	return true
 }
 
 // Kind and Word are what the record holds.

@@ -55,9 +55,11 @@ var heads, headLens = func() (h [smallHeads][8]byte, lens [smallHeads]uint8) {
 
 // head appends kind, n and the line end: an integer or the head of a string or aggregate.
 func (w *Writer) head(kind byte, n int64) {
-	if uint64(n) < smallHeads {
-		b := append(w.Buf, kind)
-		w.Buf = append(b, heads[n][:headLens[n]]...)
+	if at := len(w.Buf); uint64(n) < smallHeads && cap(w.Buf)-at > len(heads[0]) {
+		room := w.Buf[at : at+1+len(heads[0])] // a copy of fixed size needs no call
+		room[0] = kind
+		*(*[8]byte)(room[1:]) = heads[n]
+		w.Buf = w.Buf[:at+1+int(headLens[n])]
 		return
 	}
 	w.bigHead(kind, n)

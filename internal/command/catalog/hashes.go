@@ -66,7 +66,7 @@ var hashRows = rows{
 	},
 	{
 		Name: "hgetall", Arity: 2, Since: "2.0.0",
-		Flags: readOnly, Categories: catHash,
+		Flags: readOnly | ofValue, Categories: catHash,
 		Keys:       keys(at(1, ro|access)),
 		Tips:       tips("nondeterministic_output_order"),
 		Summary:    "Reads a whole hash.",
@@ -120,7 +120,7 @@ var hashRows = rows{
 	},
 	{
 		Name: "hkeys", Arity: 2, Since: "2.0.0",
-		Flags: readOnly, Categories: catHash,
+		Flags: readOnly | ofValue, Categories: catHash,
 		Keys:       keys(at(1, ro|access)),
 		Tips:       tips("nondeterministic_output_order"),
 		Summary:    "Lists the fields of a hash.",
@@ -295,7 +295,7 @@ var hashRows = rows{
 	},
 	{
 		Name: "hvals", Arity: 2, Since: "2.0.0",
-		Flags: readOnly, Categories: catHash,
+		Flags: readOnly | ofValue, Categories: catHash,
 		Keys:       keys(at(1, ro|access)),
 		Tips:       tips("nondeterministic_output_order"),
 		Summary:    "Lists the values of a hash.",

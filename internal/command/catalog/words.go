@@ -39,6 +39,7 @@ const (
 	atOnce               = command.AtOnce
 	whileListening       = command.WhileListening
 	ofElement            = command.OfElement
+	ofValue              = command.OfValue
 
 	catKeyspace    = command.CatKeyspace
 	catRead        = command.CatRead

@@ -19,14 +19,14 @@ type prefetcher struct {
 	places           []keyspace.Place // parallel to Window.keys
 	records, chained int              // indexes into places
 
-	hasElements                    bool // some request names a field or member
+	hasElements                    bool // some request looks into a value
 	elementBuckets, elementRecords int  // indexes into Window.Requests
 }
 
 func (p *prefetcher) reset() { *p = prefetcher{places: p.places[:0]} }
 
-func (r *Request) namesElement() bool {
-	return r.Spec != nil && r.Spec.Is(command.OfElement) && r.keyCount == 1 && r.argCount > 2
+func (r *Request) looksIntoValue() bool {
+	return r.Spec != nil && r.Spec.Flags&(command.OfElement|command.OfValue) != 0 && r.keyCount == 1
 }
 
 // prefetchBuckets starts loading the bucket of every key. The loop is short, so the
@@ -60,8 +60,12 @@ func (w *Window) prefetchElements(i int) {
 	p, ks := &w.prefetch, w.Keyspace
 	p.elementBuckets = max(p.elementBuckets, i) // skipped requests need nothing
 	for to := min(i+elementDistance, len(w.Requests)); p.elementBuckets < to; p.elementBuckets++ {
-		if r := &w.Requests[p.elementBuckets]; r.namesElement() {
-			r.element = ks.TouchPart(r.Session.DB, w.keys[r.firstKey], w.args[r.firstArg+2])
+		if r := &w.Requests[p.elementBuckets]; r.looksIntoValue() {
+			var element []byte
+			if r.argCount > 2 {
+				element = w.args[r.firstArg+2]
+			}
+			r.element = ks.TouchPart(r.Session.DB, w.keys[r.firstKey], element)
 		}
 	}
 	for to := min(i+elementDistance/2, len(w.Requests)); p.elementRecords < to; p.elementRecords++ {

@@ -137,7 +137,7 @@ func (w *Window) add(s *session.Session, firstArg, start int) {
 	w.keys, r.Hashed = r.Spec.AppendSimpleKeys(w.keys, argv)
 	r.Hashed = r.Hashed && len(r.Spec.Sub) == 0
 	r.keyCount = int32(len(w.keys)) - r.firstKey
-	if r.namesElement() {
+	if r.looksIntoValue() {
 		w.prefetch.hasElements = true
 	}
 }

@@ -21,7 +21,8 @@ func popOrWait(c *command.Ctx, where bool) error {
 		return err
 	}
 	for _, k := range c.Keys {
-		e, ok, err := mutate(c, k)
+		var e edit
+		ok, err := e.open(c, k)
 		if err != nil {
 			return err
 		}

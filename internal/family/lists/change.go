@@ -6,7 +6,8 @@ import "sigrun/internal/command"
 // element.
 func runLSet(c *command.Ctx) error {
 	k, b := c.Keys[0], c.Arg(3)
-	e, ok, err := mutate(c, k)
+	var e edit
+	ok, err := e.open(c, k)
 	switch {
 	case err != nil:
 		return err
@@ -37,7 +38,8 @@ func runLInsert(c *command.Ctx) error {
 		return command.ErrSyntax
 	}
 	k, b := c.Keys[0], c.Arg(4)
-	e, ok, err := mutate(c, k)
+	var e edit
+	ok, err := e.open(c, k)
 	if !ok {
 		return c.OrZero(err)
 	}
@@ -60,7 +62,8 @@ func runLRem(c *command.Ctx) error {
 		return err
 	}
 	k := c.Keys[0]
-	e, ok, err := mutate(c, k)
+	var e edit
+	ok, err := e.open(c, k)
 	if !ok {
 		return c.OrZero(err)
 	}
@@ -91,7 +94,8 @@ func runLTrim(c *command.Ctx) error {
 		return err
 	}
 	k := c.Keys[0]
-	e, ok, err := mutate(c, k)
+	var e edit
+	ok, err := e.open(c, k)
 	if err != nil {
 		return err
 	}

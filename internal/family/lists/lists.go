@@ -90,12 +90,12 @@ type edit struct {
 	m keyspace.Mutable
 }
 
-// mutate looks k up for a command that changes its list, as read does.
-func mutate(c *command.Ctx, k keyspace.Key) (e edit, ok bool, err error) {
+// open looks k up for a command that changes its list, as read does.
+func (e *edit) open(c *command.Ctx, k keyspace.Key) (ok bool, err error) {
 	if ok, err = c.Mutate(&e.m, k, list.Is); ok {
 		e.List = list.Of(e.m.Object)
 	}
-	return e, ok, err
+	return ok, err
 }
 
 // save puts the list into its record, after n changes.

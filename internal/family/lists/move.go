@@ -47,7 +47,8 @@ const longElement = 512
 // first key is there.
 func move(c *command.Ctx, from, to bool) (done bool, err error) {
 	src, dst := c.Keys[0], c.Keys[1]
-	s, ok, err := mutate(c, src)
+	var s edit
+	ok, err := s.open(c, src)
 	if !ok || err != nil {
 		return false, err
 	}
@@ -62,13 +63,14 @@ func move(c *command.Ctx, from, to bool) (done bool, err error) {
 		s.shrunk(c, src, 1, wordsOf(from).pop)
 		return true, nil
 	}
-	d, there, err := mutate(c, dst)
+	var d edit
+	there, err := d.open(c, dst)
 	if err != nil {
 		return false, err
 	}
 	pushTo(c, dst, &d, there, to, b)
 	c.W.Bulk(b)
-	s, _, _ = mutate(c, src) // the view of it was dead
+	_, _ = s.open(c, src) // the view of it was dead
 	s.Drop(1, from)
 	s.shrunk(c, src, 1, wordsOf(from).pop)
 	c.Tx.Dirty-- // it is one change

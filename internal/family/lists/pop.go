@@ -26,7 +26,8 @@ func pop(c *command.Ctx, where bool) error {
 		}
 	}
 	k := c.Keys[0]
-	e, ok, err := mutate(c, k)
+	var e edit
+	ok, err := e.open(c, k)
 	switch {
 	case err != nil:
 		return err
@@ -123,7 +124,8 @@ func runLMPop(c *command.Ctx) error {
 // run pops from the first key that holds a list and reports whether there is one.
 func (p *mpop) run(c *command.Ctx) (done bool, err error) {
 	for _, k := range c.Keys {
-		e, ok, err := mutate(c, k)
+		var e edit
+		ok, err := e.open(c, k)
 		if err != nil {
 			return false, err
 		}

@@ -21,7 +21,8 @@ func runRPushX(c *command.Ctx) error { return push(c, back, true) }
 
 func push(c *command.Ctx, where, ifThere bool) error {
 	k, elements := c.Keys[0], c.Argv[2:]
-	e, ok, err := mutate(c, k)
+	var e edit
+	ok, err := e.open(c, k)
 	switch {
 	case err != nil:
 		return err
