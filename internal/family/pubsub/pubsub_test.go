@@ -7,7 +7,6 @@ import (
 	"net"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -46,26 +45,16 @@ func TestSlowListener(t *testing.T) {
 	const messages, size = 48, 1 << 20
 	me := s.Dial(t)
 	slow, soft, quick := listener(t, s, 2, "all"), listener(t, s, 3, "some"), listener(t, s, 3, "all")
-	var heard int
-	var reading sync.WaitGroup
-	reading.Go(func() {
-		for heard < messages {
-			r, err := quick.ReceiveAny()
-			if err != nil || len(r.Elems[2].Text) != size {
-				t.Errorf("after %d messages: %v", heard, err)
-				return
-			}
-			heard++
-		}
-	})
 	text := strings.Repeat("x", size)
-	for range messages {
+	for heard := range messages { // in step, so that quick never falls behind
 		me.MustDo("PUBLISH", "all", text)
+		if r, err := quick.ReceiveAny(); err != nil || len(r.Elems[2].Text) != size {
+			t.Fatalf("after %d messages: %v", heard, err)
+		}
 	}
 	for range 14 { // of which the kernel takes up to ten
 		me.MustDo("PUBLISH", "some", text)
 	}
-	reading.Wait()
 	testkit.Eventually(t, "both are closed", func() bool { return info(t, me, "client_output_buffer_limit_disconnections") == "2" })
 	for _, c := range []*testkit.Client{slow, soft} {
 		if n := len(c.ReadAll()); n > 30<<20 {
