@@ -158,6 +158,9 @@ func (ks *Keyspace) LazyFreed() int64 { return ks.lazyFreed.Load() }
 // Relax is to be called some ten times a second: see offheap.Space.Relax.
 func (ks *Keyspace) Relax() { ks.space.Relax() }
 
+// Slack is the number of free bytes in slabs that are in use.
+func (ks *Keyspace) Slack() int64 { return max(ks.Claimed()-ks.space.Ownerless()-ks.Used(), 0) }
+
 // Idle is the number of bytes in free pages that may still be resident.
 func (ks *Keyspace) Idle() int64 { return ks.space.Idle() }
 

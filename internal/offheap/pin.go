@@ -26,8 +26,9 @@ const Align = 1 << unitShift
 
 // pins are the pinned spans of a Space.
 type pins struct {
-	spans map[uint32]pinned // guarded by Space.mu
-	count atomic.Int64      // of all pins; it spares writers the lock while there are none
+	spans     map[uint32]pinned // guarded by Space.mu
+	count     atomic.Int64      // of all pins; it spares writers the lock while there are none
+	ownerless atomic.Int64      // bytes
 }
 
 type pinned struct {
@@ -59,6 +60,7 @@ func (s *Space) Borrow(n int) (b []byte, pin Pin, ok bool) {
 	}
 	s.occupy(i, pages, spanLarge)
 	s.span(i).pinnable = true
+	s.pins.ownerless.Add(s.span(i).blockSize())
 	return s.spanBytes(i), s.addPin(i, pinned{ownerless: true}), true
 }
 
@@ -77,6 +79,9 @@ func (s *Space) Pin(b []byte) (pin Pin, ok bool) {
 
 // Pins is the number of pins that have not been released.
 func (s *Space) Pins() int { return int(s.pins.count.Load()) }
+
+// Ownerless is the number of bytes that only pins keep alive. They are InUse, but in no Heap.
+func (s *Space) Ownerless() int64 { return s.pins.ownerless.Load() }
 
 // addPin adds a pin to p, the state of span i. s is locked.
 func (s *Space) addPin(i uint32, p pinned) Pin {
@@ -110,7 +115,11 @@ func (s *Space) unpin(i uint32) bool {
 		return false
 	}
 	delete(s.pins.spans, i)
-	return p.ownerless && s.base != nil
+	if !p.ownerless || s.base == nil {
+		return false
+	}
+	s.pins.ownerless.Add(-s.span(i).blockSize())
+	return true
 }
 
 // setOwnerless changes whether span i lacks an owner. It reports false, and does nothing, if
@@ -124,6 +133,11 @@ func (s *Space) setOwnerless(i uint32, ownerless bool) bool {
 		return false
 	}
 	s.pins.spans[i] = pinned{p.pins, ownerless}
+	size := s.span(i).blockSize()
+	if !ownerless {
+		size = -size
+	}
+	s.pins.ownerless.Add(size)
 	return true
 }
 

@@ -258,7 +258,7 @@ func (r *rig) thin(typ dataType, values, elements int) (kept []string) {
 func (r *rig) mustCompact() {
 	const budget = 20
 	ks := r.Keyspace()
-	before := ks.Claimed() - ks.Used()
+	before := ks.Slack()
 	var pass keyspace.Compaction
 	for passes := 0; passes < 3; {
 		moved := pass.Mover.Moved
@@ -272,7 +272,7 @@ func (r *rig) mustCompact() {
 	r.withAll(func() { r.tx.Heap(keyspace.KeyOf([]byte(r.neighbours(1)[0]))).Trim() })
 	r.check()
 	// Each size class in use keeps a part of a page.
-	if after := ks.Claimed() - ks.Used(); after > before/8+64<<10 {
+	if after := ks.Slack(); after > before/8+64<<10 {
 		r.t.Errorf("%d of %d bytes of slack are left", after, before)
 	}
 }
@@ -305,4 +305,22 @@ func TestDefragFollowsRenamedValues(t *testing.T) {
 		r.Do("RENAME", key, to)
 	}
 	r.mustCompact()
+}
+
+func TestBuffersAreNoSlack(t *testing.T) {
+	r := newRig(t)
+	ks := r.Keyspace()
+	b, pin, _ := ks.Space().Borrow(1 << 20)
+	check := func(state string, ownerless int) {
+		if got := ks.Space().Ownerless(); got != int64(ownerless) || ks.Slack() > 64<<10 {
+			t.Errorf("%s: %d bytes are ownerless, want %d; %d are slack", state, got, ownerless, ks.Slack())
+		}
+	}
+	check("borrowed", 1<<20)
+	r.Run([][]byte{[]byte("SET"), []byte("k"), b})
+	check("stored", 0)
+	r.Do("DEL", "k")
+	check("deleted", 1<<20)
+	pin.Release()
+	check("released", 0)
 }

@@ -98,8 +98,7 @@ func (r *Reclaimer) run() {
 }
 
 func (r *Reclaimer) usage() usage {
-	used := r.ks.Used()
-	return usage{used: used, slack: r.ks.Claimed() - used, idle: r.ks.Idle(), cutting: r.ks.Cutting()}
+	return usage{used: r.ks.Used(), slack: r.ks.Slack(), idle: r.ks.Idle(), cutting: r.ks.Cutting()}
 }
 
 // reclaimDue does what the policies ask for.
