@@ -110,6 +110,7 @@ func TestWitnessSeesAbsence(t *testing.T) {
 	testkit.NoError(t, err)
 	defer w.dismiss()
 	testkit.NoError(t, w.cmd.Process.Signal(syscall.SIGSTOP))
+	testkit.NoError(t, unix.Waitid(unix.P_PID, w.cmd.Process.Pid, new(unix.Siginfo), unix.WSTOPPED, nil))
 	begin := w.clock.now()
 	time.Sleep(pause)
 	end := w.clock.now()

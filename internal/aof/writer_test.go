@@ -240,7 +240,7 @@ func onIncr(op vfs.Op, kind vfs.OpKind) bool {
 // until calls Cron until ok, as the server does.
 func (r *rig) until(what string, ok func() bool) {
 	r.t.Helper()
-	for range 2000 {
+	for began := time.Now(); time.Since(began) < time.Minute; {
 		if ok() {
 			return
 		}

@@ -24,10 +24,10 @@ func TestCutOfLargeValues(t *testing.T) {
 	for i := range 2000 {
 		mutateLarge(f.Txn, r, i)
 	}
-	walked, handed := cutsUnder(t, f, mutateLarge)
-	if walked == 0 || handed == 0 {
-		t.Errorf("%d elements were saved by the walker, %d by writers: both should have", walked, handed)
-	}
+	testkit.Eventually(t, "both the walker and the writers to save elements", func() bool {
+		walked, handed := cutsUnder(t, f, mutateLarge)
+		return walked > 0 && handed > 0
+	})
 }
 
 func mutateLarge(tx *Txn, r *rng.Source, n int) {

@@ -55,7 +55,7 @@ func FuzzRun(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		began = time.Now()
+		st.Interrupt = nil
 		if ret, failure := st.Run(again.Function()); failure != nil || len(ret) != 1 || ret[0] != lua.Number(4) {
 			t.Errorf("afterwards: %v, %v", ret, failure)
 		}

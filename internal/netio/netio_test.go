@@ -237,7 +237,7 @@ func TestBarrier(t *testing.T) {
 		if b, err := c.r.ReadByte(); err == nil {
 			t.Fatalf("%q left before its barrier", b)
 		}
-		_ = c.SetReadDeadline(time.Now().Add(10 * time.Second))
+		c.hurry()
 		s.Release(8)
 		c.expect("+held")
 		c.expect("+behind")

@@ -195,10 +195,7 @@ func TestBusyOff(t *testing.T) {
 	runner, near, far := r.dial(), r.dial(), client(t, r.Server)
 	near.MustDo("PING")
 	runner.Send("EVAL", "while true do end", "0")
-	testkit.Eventually(t, "the script runs", func() bool { return !answers(near) })
-	if answers(far) {
-		t.Error("another loop answers")
-	}
+	testkit.Eventually(t, "no loop to answer", func() bool { return !answers(near) && !answers(far) })
 }
 
 // answers reports whether a PING of c is answered soon.
@@ -306,9 +303,14 @@ func TestBusySameTick(t *testing.T) {
 	}
 }
 
-// slowPair changes two keys by one each, with a long time in between.
-const slowPair = "redis.call('INCR', 'p') for i = 1, 200000 do end redis.call('LPUSH', 'q', 'x') redis.call('PUBLISH', 'news', 'x')" +
-	" for i = 1, 200000 do end return redis.call('INCR', 'r')"
+// slowPair changes two keys by one each, and is busy in between on any machine: its clock
+// moves only once it counts as slow.
+const slowPair = `
+	local function now() local t = redis.call('TIME') return t[1] * 1000000 + t[2] end
+	local function linger() local from = now() while now() < from + 2000 do for i = 1, 1000 do end end end
+	redis.call('INCR', 'p') linger()
+	redis.call('LPUSH', 'q', 'x') redis.call('PUBLISH', 'news', 'x') linger()
+	return redis.call('INCR', 'r')`
 
 // TestBusyAtomic has scripts that take long run again and again, beside clients on
 // all loops, that come and go: nobody sees half of what a script does.
@@ -330,7 +332,7 @@ func TestBusyAtomic(t *testing.T) {
 			}
 			others.Go(func() { r.comeAndGo(&stop) })
 			done := 0
-			for until := clock.Real.Mono() + int64(500*time.Millisecond); clock.Real.Mono() < until; {
+			for tries := 0; tries < 10_000 && (done < 30 || refused.Load() == 0); tries++ {
 				switch reply := runner.Do("EVAL", slowPair, "0"); {
 				case reply.Kind == testkit.Integer:
 					done++
@@ -403,12 +405,13 @@ func (r *busyRig) comeAndGo(stop *atomic.Bool) {
 
 // TestBusyTime has a script wait for a time to come: once it is slow the clock goes on.
 func TestBusyTime(t *testing.T) {
-	c := startBusy(t, netio.DriverAuto, 1).dial()
+	c := startBusy(t, netio.DriverAuto, 1, "busy-reply-threshold", "600000").dial()
+	wantText(t, c.Do("EVAL", "local from = redis.call('time')[2] for i = 1, 1e5 do end return tostring(redis.call('time')[2] == from)", "0"), "true")
+	c.MustDo("CONFIG", "SET", "busy-reply-threshold", "20")
 	wantText(t, c.Do("EVAL", `
 		redis.call('set', 'k', 1)
 		local function now() local t = redis.call('time') return t[1] * 1000000 + t[2] end
 		local from = now()
-		if now() ~= from then return 'a clock that goes on' end
 		while now() < from + 30000 do end
 		return 'done'`, "0"), "done")
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"sigrun/internal/clock"
 	"sigrun/internal/vfs"
@@ -12,7 +13,9 @@ import (
 // TestSlowLogOfQuickCommands: what is quick for one element may take long for many. Then it
 // is logged, though most quick commands are not timed one by one.
 func TestSlowLogOfQuickCommands(t *testing.T) {
-	c := client(t, startOn(t, vfs.NewMem(), clock.Real, "slowlog-log-slower-than", "1000"))
+	clk := &steppingClock{Manual: clock.NewManual(1_700_000_000_000_000)}
+	c := client(t, startOn(t, vfs.NewMem(), clk, "slowlog-log-slower-than", "1000"))
+	clk.step.Store(int64(2 * time.Millisecond)) // whatever is timed is slow
 	members := make([]string, 100_000)
 	for i := range members {
 		members[i] = fmt.Sprint("member:", i)

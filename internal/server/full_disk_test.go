@@ -172,8 +172,7 @@ func TestReadsWaitForTheDisk(t *testing.T) {
 		readers = append(readers, c)
 		c.Send("GET", "k")
 	}
-	before := s.engine.Stats.RecentCalls()
-	testkit.Eventually(t, "the readers to have read", func() bool { return s.engine.Stats.RecentCalls() >= before+4 })
+	testkit.Eventually(t, "two writes and four reads", func() bool { return s.engine.Stats.RecentCalls() >= 6 })
 	if released := s.net.Released(); released > durable {
 		t.Fatalf("replies up to %d may leave, but only %d is durable", released, durable)
 	}

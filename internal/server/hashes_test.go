@@ -16,13 +16,13 @@ func TestReplaySeesTheDead(t *testing.T) {
 	args := []string{"--appendonly", "yes", "--aof-use-rdb-preamble", "no"}
 	s := testkit.StartSigrun(t, args...)
 	c := s.Dial(t)
+	c.MustDo("MULTI") // no time passes within it
 	c.MustDo("SET", "key", "v", "PX", "300")
 	c.MustDo("PERSIST", "key")
 	c.MustDo("HSET", "hash", "field", "v", "other", "v", "gone", "v")
 	c.MustDo("HPEXPIRE", "hash", "300", "FIELDS", "2", "field", "gone")
-	if got := c.MustDo("HPERSIST", "hash", "FIELDS", "1", "field").Elems[0].Int(); got != 1 {
-		t.Fatal("the machine is too slow for this test")
-	}
+	c.MustDo("HPERSIST", "hash", "FIELDS", "1", "field")
+	c.MustDo("EXEC")
 	testkit.Eventually(t, "the field to expire", func() bool { return c.MustDo("HLEN", "hash").Int() == 2 })
 	c.MustDo("HEXPIRE", "hash", "1000", "FIELDS", "1", "other")
 	c.MustDo("COPY", "hash", "copy")

@@ -73,7 +73,8 @@ func TestLoadingAsThePeer(t *testing.T) {
 		}()
 		c = dialSoon(t, s.Addr)
 		testkit.Eventually(t, "the first bytes", func() bool {
-			return strings.Contains(c.Do("INFO", "persistence").Text, "loading_loaded_perc:1.")
+			_, percent, loading := strings.Cut(c.Do("INFO", "persistence").Text, "loading_loaded_perc:")
+			return loading && !strings.HasPrefix(percent, "0.")
 		})
 		for n, w := range whileLoading {
 			replies[i][fmt.Sprintf("%d %s", n, w.command)] = w.same(c.Do(strings.Fields(w.command)...).String())

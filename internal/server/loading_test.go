@@ -76,7 +76,7 @@ func TestReplayIsLeftAlone(t *testing.T) {
 	fsys := vfs.NewMem()
 	log := testkit.AppendCommand(nil, "SET", "s", "v", "PXAT", "1000")
 	log = testkit.AppendCommand(log, "HSET", "h", "a", "1")
-	for i := range 50 {
+	for i := range 10_000 { // loading these lasts until the delay is taken away
 		log = testkit.AppendCommand(log, "SET", strconv.Itoa(i), "x")
 	}
 	log = testkit.AppendCommand(log, "HSET", "h", "b", "2")
@@ -106,8 +106,8 @@ func TestReplayIsLeftAlone(t *testing.T) {
 	s := <-started
 	defer s.Close()
 	c := client(t, s)
-	if fields, keys := c.MustDo("HLEN", "h").Int(), c.MustDo("DBSIZE").Int(); fields != 2 || keys != 52 {
-		t.Errorf("%d fields of 2, %d keys of 52", fields, keys)
+	if fields, keys := c.MustDo("HLEN", "h").Int(), c.MustDo("DBSIZE").Int(); fields != 2 || keys != 10_002 {
+		t.Errorf("%d fields of 2, %d keys of 10002", fields, keys)
 	}
 }
 

@@ -83,7 +83,11 @@ func TestReadiness(t *testing.T) {
 		t.Errorf("not ready: %d %s", status, body)
 	}
 	c.MustDo("DEBUG", "POPULATE", "2000")
-	c.MustDo("CONFIG", "SET", "key-load-delay", "1000")
+	c.MustDo("DEBUG", "RELOAD")
+	if status, body := scrape(t, port, "/readyz"); status != 200 {
+		t.Errorf("not ready after loading: %d %s", status, body)
+	}
+	c.MustDo("CONFIG", "SET", "key-load-delay", "100000") // it loads for the rest of the test
 	c.Send("DEBUG", "RELOAD")
 	testkit.Eventually(t, "to be told that it loads", func() bool {
 		status, body := scrape(t, port, "/readyz")
@@ -91,10 +95,6 @@ func TestReadiness(t *testing.T) {
 	})
 	if status, _ := scrape(t, port, "/healthz"); status != 200 {
 		t.Errorf("who loads is dead: %d", status)
-	}
-	c.Receive()
-	if status, body := scrape(t, port, "/readyz"); status != 200 {
-		t.Errorf("not ready after loading: %d %s", status, body)
 	}
 }
 

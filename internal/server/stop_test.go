@@ -277,12 +277,10 @@ func TestEditOfExpired(t *testing.T) {
 // before it.
 func TestTimeGoesOn(t *testing.T) {
 	c := client(t, startOn(t, vfs.NewMem(), clock.Real))
-	c.Send("DEBUG", "SLEEP", "0.3")
-	c.Send("SET", "k", "v", "PX", "280")
-	expect(t, c, "OK")
-	expect(t, c, "OK")
-	if r := c.Do("GET", "k"); r.Text != "v" {
-		t.Errorf("a new key is gone: %v", r)
+	began := clock.Millis(clock.Real)
+	c.Pipeline([]string{"DEBUG", "SLEEP", "0.3"}, []string{"SET", "k", "v", "PX", "1000000"})
+	if set := c.MustDo("PEXPIRETIME", "k").Int() - 1_000_000; set < began+280 {
+		t.Errorf("the key's time counts from %d ms into a sleep of 300", set-began)
 	}
 }
 

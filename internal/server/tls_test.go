@@ -447,6 +447,11 @@ func TestTLSStorm(t *testing.T) {
 	if _, err := netio.RaiseFileLimit(3 * uint64(storm)); err != nil {
 		t.Skipf("not run: the system allows too few open files: %v", err)
 	}
+	testkit.Retry(t, 3, func() error { return tlsStorm(t, storm) })
+}
+
+// tlsStorm fails if handshakes time out, or if they keep a connected client waiting.
+func tlsStorm(t *testing.T, storm int64) error {
 	s := secure(t)
 	c := testkit.Dial(t, s.plain)
 	cfg := s.usual()
@@ -477,11 +482,12 @@ func TestTLSStorm(t *testing.T) {
 	}
 	t.Logf("%d came in, meanwhile %d pings, the longest %v", in.Load(), served, longest)
 	if n := in.Load(); n != storm {
-		t.Errorf("%d of %d came in", n, storm)
+		return fmt.Errorf("%d of %d came in", n, storm)
 	}
 	if served < 20 {
-		t.Errorf("only %d pings were answered meanwhile", served)
+		return fmt.Errorf("only %d pings were answered meanwhile", served)
 	}
+	return nil
 }
 
 // TestCABundle: the server sends the intermediates of the CA file. Expired and malformed

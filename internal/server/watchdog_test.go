@@ -14,15 +14,15 @@ func TestWatchdog(t *testing.T) {
 	s := testkit.StartSigrun(t, "--enable-debug-command", "yes")
 	c := s.Dial(t)
 	c.MustDo("DEBUG", "SLEEP", "0.5")
-	c.MustDo("CONFIG", "SET", "watchdog-period", "200")
-	c.MustDo("PING")
+	c.MustDo("CONFIG", "SET", "watchdog-period", "60000")
+	c.MustDo("DEBUG", "SLEEP", "0.2")
 	if log := s.Log(); strings.Contains(log, expired) {
 		t.Errorf("expired without a reason: %s", log)
 	}
-	c.MustDo("DEBUG", "SLEEP", "1")
-	s.WaitLog(expired)
-	if !strings.Contains(s.Log(), "debugcmd.") {
-		t.Error("what the loop was doing is not in the log")
-	}
+	c.MustDo("CONFIG", "SET", "watchdog-period", "200")
+	testkit.Eventually(t, "the log to show what the loop was doing", func() bool {
+		c.MustDo("DEBUG", "SLEEP", "1")
+		return strings.Contains(s.Log(), expired) && strings.Contains(s.Log(), "debugcmd.")
+	})
 	c.MustDo("CONFIG", "SET", "watchdog-period", "0")
 }

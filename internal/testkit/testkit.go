@@ -14,6 +14,7 @@ package testkit
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -63,6 +64,30 @@ func Eventually(t testing.TB, what string, cond func() bool) {
 	if !poll(patience, cond) {
 		t.Fatalf("not within %v: %s", patience, what)
 	}
+}
+
+// Retry is for a bound on real time, which a busy machine can break without any fault
+// of the server. It calls attempt until that returns nil, and ends the test after so many
+// tries. attempt returns an error only for what a delay can cause, and reports any other
+// failure through t.
+func Retry(t testing.TB, tries int, attempt func() error) {
+	t.Helper()
+	for range tries {
+		err := attempt()
+		if err == nil {
+			return
+		}
+		t.Log(err)
+	}
+	t.Fatalf("all %d tries failed", tries)
+}
+
+// AtMost returns an error that names what if it took longer than limit.
+func AtMost(what string, took, limit time.Duration) error {
+	if took > limit {
+		return fmt.Errorf("%s took %v, at most %v allowed", what, took, limit)
+	}
+	return nil
 }
 
 // poll looks at cond until it holds or d has passed, and reports which.

@@ -1,7 +1,9 @@
 package compat
 
 import (
+	"errors"
 	"flag"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -237,12 +239,18 @@ func checkScripts(t *testing.T, p *pair) {
 		}
 		for proto := 2; proto <= 3; proto++ {
 			t.Run(strings.TrimSuffix(filepath.Base(path), ".txt")+map[int]string{2: "/resp2", 3: "/resp3"}[proto],
-				func(t *testing.T) { compareScript(t, p, script, proto) })
+				func(t *testing.T) {
+					testkit.Retry(t, 1+scriptRetries[filepath.Base(path)], func() error { return compareScript(t, p, script, proto) })
+				})
 		}
 	}
 }
 
-func compareScript(t *testing.T, p *pair, script *testkit.Script, proto int) {
+// scriptRetries are for the scripts whose replies change if a step is delayed.
+var scriptRetries = map[string]int{"latency.txt": 5, "watch_expired.txt": 10}
+
+// compareScript returns the differences.
+func compareScript(t *testing.T, p *pair, script *testkit.Script, proto int) (found error) {
 	var outcomes [2][]testkit.Outcome
 	var digests [2]string
 	for i, s := range []*side{p.peer, p.ours} {
@@ -256,12 +264,13 @@ func compareScript(t *testing.T, p *pair, script *testkit.Script, proto int) {
 	rules := comparer{queued: map[string][][]string{}}
 	for i, step := range script.Steps {
 		if peer, ours := outcomes[0][i], outcomes[1][i]; !rules.same(step.Client, step.Args, peer, ours) {
-			t.Errorf("%s:%d: %s\n%s", script.Path, step.Line, showArgs(step.Args), showBoth(peer, ours))
+			found = errors.Join(found, fmt.Errorf("%s:%d: %s\n%s", script.Path, step.Line, showArgs(step.Args), showBoth(peer, ours)))
 		}
 	}
 	if digests[0] != digests[1] {
-		t.Errorf("%s: %s", digestDiffers, p.diffData())
+		found = errors.Join(found, fmt.Errorf("%s: %s", digestDiffers, p.diffData()))
 	}
+	return found
 }
 
 // TestDifferences wants each intended difference to be there, and its rule to

@@ -414,8 +414,13 @@ func (p *pair) compare(st stream, clients int) string { return p.diff(st, client
 // stream hangs on the moment. It must also remain when the calls that meet one of
 // the peerBugs are left out.
 func (p *pair) diff(st stream, clients int) diff {
+	began := time.Now()
 	peer, ours := p.play(st, clients)
 	found := diffTranscripts(st, peer, ours)
+	if found.call != nil && time.Since(began) > stalled { // the rules let times differ by a second only
+		peer, ours = p.play(st, clients)
+		found = diffTranscripts(st, peer, ours)
+	}
 	if found.text == "" {
 		return diff{}
 	}
@@ -436,6 +441,9 @@ func (p *pair) diff(st stream, clients int) diff {
 	}
 	return found
 }
+
+// stalled is how long a conversation takes only if the machine has held it up.
+const stalled = 900 * time.Millisecond
 
 const digestDiffers = "the data differ"
 

@@ -423,7 +423,7 @@ func (r *replayer) lookAtPeer(h holdings) string {
 	testkit.NoError(r.t, os.CopyFS(folder, os.DirFS(filepath.Join(r.ours.server.Dir, "appendonlydir"))))
 	r.peer.Restart()
 	digest := ""
-	for end := time.Now().Add(time.Second); time.Now().Before(end); { // it sweeps, too
+	for end := time.Now().Add(replyTimeout); time.Now().Before(end); { // it sweeps, too
 		if digest = r.peer.Do("DEBUG", "DIGEST").Text; digest == h.digest {
 			return ""
 		}

@@ -157,7 +157,7 @@ var (
 // used is how many bytes our server has in blocks. It asks again until settled, if
 // there is one, says that it need not.
 func used(d *duo, settled func(d *duo, n int) bool) (n int) {
-	for range 500 {
+	for began := time.Now(); time.Since(began) < replyTimeout; {
 		n = 0
 		for _, m := range purpose.FindAllStringSubmatch(d.ours.server.Do("MEMORY", "MALLOC-STATS").Text, -1) {
 			bytes, _ := strconv.Atoi(m[2])

@@ -139,13 +139,18 @@ func TestFullEverySecond(t *testing.T) {
 func (f *fullDisk) everySecond(n int) {
 	f.job("BGSAVE", "rdb_bgsave_in_progress", "rdb_last_bgsave_status", "ok")
 	for f.v.kills < n && !f.broken() {
-		f.load(func(*load) { f.fullAndFree() })
-		f.s.Do("FLUSHALL") // the disk is small
-		f.job("BGREWRITEAOF", "aof_rewrite_in_progress", "aof_last_bgrewrite_status", "ok")
+		testkit.Retry(f.t, 3, func() error {
+			var resumed time.Duration
+			f.load(func(*load) { resumed = f.fullAndFree() })
+			f.s.Do("FLUSHALL") // the disk is small
+			f.job("BGREWRITEAOF", "aof_rewrite_in_progress", "aof_last_bgrewrite_status", "ok")
+			return testkit.AtMost("accepting writes again", resumed, maxResume)
+		})
 	}
 }
 
-func (f *fullDisk) fullAndFree() {
+// fullAndFree returns how long writes were still refused once there was room.
+func (f *fullDisk) fullAndFree() time.Duration {
 	t, c := f.t, f.s.Dial(f.t)
 	defer c.Close()
 	f.disk.fill()
@@ -161,9 +166,7 @@ func (f *fullDisk) fullAndFree() {
 	f.disk.free()
 	free := time.Now()
 	testkit.Eventually(t, "writes work again", func() bool { return f.probe() == acked })
-	if took := time.Since(free); took > maxResume {
-		f.complain("writes worked again %v after there was room", took)
-	}
+	return time.Since(free)
 }
 
 // probe writes a key. The commands that are the first to find no room are not

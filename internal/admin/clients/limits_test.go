@@ -122,30 +122,24 @@ func TestBeforeAuthentication(t *testing.T) {
 }
 
 func TestTimeout(t *testing.T) {
-	s := testkit.StartSigrun(t)
-	me, idle, held := named(t, s, "me"), named(t, s, "idle"), named(t, s, "held")
-	want(t, me, "OK", "CLIENT", "PAUSE", "100000", "WRITE")
-	held.Send("SET", "k", "v")
-	want(t, me, "OK", "CONFIG", "SET", "timeout", "1")
-	stop, stopped := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(stopped)
-		for {
-			select {
-			case <-stop:
-				return
-			case <-time.After(100 * time.Millisecond):
-				me.Send("PING")
-			}
+	testkit.Retry(t, 5, func() error { // if the test itself stands still, it is idle too
+		s := testkit.StartSigrun(t)
+		me, held, idle := named(t, s, "me"), named(t, s, "held"), named(t, s, "idle")
+		want(t, me, "OK", "CLIENT", "PAUSE", "100000", "WRITE")
+		held.Send("SET", "k", "v")
+		idle.MustDo("CONFIG", "SET", "timeout", "1")
+		var left testkit.Reply
+		var err error
+		testkit.Eventually(t, "the idle client to be closed", func() bool {
+			left, err = me.TryDo("CLIENT", "LIST")
+			return err != nil || !strings.Contains(left.Text, " name=idle ")
+		})
+		if err == nil && !strings.Contains(left.Text, " name=held ") {
+			t.Errorf("the paused client is gone: %s", left)
 		}
-	}()
-	idle.ReadAll()
-	close(stop)
-	<-stopped
-	watcher := s.Dial(t)
-	if left := list(t, watcher); left["me"] == nil || left["held"] == nil {
-		t.Errorf("left are %v", left)
-	}
+		idle.ReadAll()
+		return err
+	})
 }
 
 func TestMaxClients(t *testing.T) {

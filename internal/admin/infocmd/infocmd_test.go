@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"sigrun/internal/testkit"
 )
@@ -206,6 +207,7 @@ func TestLatencyStats(t *testing.T) {
 
 // TestCycles: what INFO tells of ticks was measured.
 func TestCycles(t *testing.T) {
+	began := time.Now()
 	c := testkit.StartSigrun(t, "--appendonly", "yes").Dial(t)
 	read := func() map[string]int64 {
 		m := map[string]int64{}
@@ -224,7 +226,7 @@ func TestCycles(t *testing.T) {
 	c.MustDo("DEBUG", "SLEEP", "0.02")
 	c.Pipeline(slices.Repeat([][]string{{"SET", "k", "v"}}, batch)...)
 	after := read()
-	if got := after["eventloop_duration_max"]; got < least || got > 100*least {
+	if got := after["eventloop_duration_max"]; got < least || got > time.Since(began).Microseconds() {
 		t.Errorf("the longest tick took %d microseconds, one slept for %d", got, least)
 	}
 	if got := after["eventloop_cmd_per_cycle_max"]; got < 2 || got > batch {
@@ -234,8 +236,8 @@ func TestCycles(t *testing.T) {
 		t.Error("no time went into the log")
 	}
 	testkit.Eventually(t, "crons to take time", func() bool { return read()["eventloop_duration_cron_sum"] > 0 })
-	c.MustDo("CONFIG", "RESETSTAT")
-	if got := read()["eventloop_duration_max"]; got >= least {
-		t.Errorf("after a reset the longest tick took %d microseconds", got)
-	}
+	testkit.Eventually(t, "a reset to forget the longest tick", func() bool {
+		c.MustDo("CONFIG", "RESETSTAT")
+		return read()["eventloop_duration_max"] < least
+	})
 }

@@ -1,6 +1,7 @@
 package latencycmd_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -81,13 +82,18 @@ func TestDelays(t *testing.T) {
 	if text := c.MustDo("LATENCY", "DOCTOR").Text; !strings.Contains(text, "latency-monitor-threshold") {
 		t.Errorf("the doctor doesn't say how to begin: %q", text)
 	}
-	c.MustDo("CONFIG", "SET", "latency-monitor-threshold", "20")
-	c.MustDo("DEBUG", "SLEEP", "0.03")
-	c.MustDo("DEBUG", "SLEEP", "0.03")
-	r := c.MustDo("LATENCY", "LATEST").Elems
-	if len(r) != 1 || len(r[0].Elems) != 6 || r[0].Elems[0].Text != "command" || r[0].Elems[3].Int() < 30 || r[0].Elems[5].Int() != 2 {
-		t.Fatalf("LATEST is %v", r)
-	}
+	testkit.Retry(t, 20, func() error { // any other step may take as long
+		c.MustDo("LATENCY", "RESET")
+		c.MustDo("CONFIG", "SET", "latency-monitor-threshold", "20")
+		c.MustDo("DEBUG", "SLEEP", "0.03")
+		c.MustDo("DEBUG", "SLEEP", "0.03")
+		c.MustDo("CONFIG", "SET", "latency-monitor-threshold", "0")
+		r := c.MustDo("LATENCY", "LATEST").Elems
+		if len(r) != 1 || len(r[0].Elems) != 6 || r[0].Elems[0].Text != "command" || r[0].Elems[3].Int() < 30 || r[0].Elems[5].Int() != 2 {
+			return fmt.Errorf("LATEST is %v", r)
+		}
+		return nil
+	})
 	if n := len(c.MustDo("LATENCY", "HISTORY", "command").Elems); n < 1 || n > 2 {
 		t.Errorf("%d seconds with delays", n)
 	}

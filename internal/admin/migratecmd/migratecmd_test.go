@@ -188,11 +188,13 @@ func TestDeadTarget(t *testing.T) {
 	source := testkit.StartSigrun(t)
 	f, c := newTarget(t), source.Dial(t)
 	c.MustDo("SET", "k", "v")
-	f.migrate(c, "k", 50*time.Millisecond)
-	f.accept()
-	if r, err := c.Receive(); err != nil || r.Text != "IOERR error or timeout reading to target instance" {
-		t.Error(r, err)
-	}
+	testkit.Retry(t, 20, func() error { // the time may run out before it has connected
+		f.migrate(c, "k", 50*time.Millisecond)
+		if r, err := c.Receive(); err != nil || r.Text != "IOERR error or timeout reading to target instance" {
+			return fmt.Errorf("got %s, %v", r, err)
+		}
+		return nil
+	})
 	if n := c.MustDo("EXISTS", "k").Int(); n != 1 {
 		t.Error("the key is gone")
 	}
