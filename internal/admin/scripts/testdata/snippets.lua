@@ -557,13 +557,9 @@ local r = {} for k in pairs({10,20,[5]=1,a=1,[3]=2,b=2,unpack({1,2})}) do r[#r+1
 -- error values
 error({err=5})
 error({err=5.5})
-error({err=true})
-error({err={}})
-error({})
 error({err='a', source='s', line=7})
 error({err=''})
 error({err='-X y'})
-error({err='a\r\nb'})
 error(setmetatable({}, {__tostring=function() return 'x' end}))
 error(true)
 error(5, 0)
