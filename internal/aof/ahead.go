@@ -1,6 +1,11 @@
 package aof
 
-import "sync"
+import (
+	"math"
+	"sync"
+
+	"sigrun/internal/offheap"
+)
 
 // reader reads a file ahead of whoever runs its commands, on a goroutine of its
 // own: to read and take apart is a third of the work of loading.
@@ -9,6 +14,7 @@ type reader struct {
 	spare   chan *batch // to be filled
 	quit    chan struct{}
 	done    sync.WaitGroup
+	blocks  blocks
 
 	now  *batch // whose commands are being run
 	next int    // of now
@@ -38,11 +44,12 @@ const (
 
 // readAhead starts to read what s has not read yet. Nobody else may use s until
 // the caller has called stop.
-func readAhead(s *scanner) *reader {
+func readAhead(s *scanner, space *offheap.Space) *reader {
 	r := &reader{
 		batches: make(chan *batch, batchesAhead),
 		spare:   make(chan *batch, batchesAhead+2),
 		quit:    make(chan struct{}),
+		blocks:  blocks{space: space},
 		now:     &batch{},
 	}
 	for range batchesAhead + 1 {
@@ -56,6 +63,7 @@ func readAhead(s *scanner) *reader {
 func (r *reader) stop() {
 	close(r.quit)
 	r.done.Wait()
+	r.blocks.release(math.MaxInt64)
 }
 
 // read cuts the file into batches until it ends or makes no sense.
@@ -73,12 +81,18 @@ func (r *reader) read(s *scanner) {
 		}
 		old := b.buf
 		*b = batch{args: b.args[:0], cmds: b.cmds[:0]}
+		// Being longer than maxSpare, a block is never used again.
+		if from, to := s.parser.Value(); to-from > maxSpare {
+			if block := r.blocks.borrow(s.off, from, to); block != nil {
+				return block
+			}
+		}
 		if len(old) < size || len(old) > maxSpare {
 			old = make([]byte, max(size, scanBuffer))
 		}
 		return old
 	}
-	defer func() { s.renew = nil }()
+	defer func() { s.renew, s.buf, s.start, s.end = nil, nil, 0, 0 }()
 	for alive {
 		args, raw, err := s.next()
 		if err != nil {
@@ -119,6 +133,9 @@ func (r *reader) command() (args [][]byte, raw []byte, off int64, err error) {
 		r.now, r.next = <-r.batches, 0
 	}
 	c := &r.now.cmds[r.next]
+	if r.next == 0 { // neither the caller nor the scanner needs an earlier buffer any more
+		r.blocks.release(c.off - int64(len(c.raw)))
+	}
 	r.next++
 	return r.now.args[c.first:c.end], c.raw, c.off, nil
 }

@@ -32,7 +32,7 @@ func TestReadAhead(t *testing.T) {
 		fsys := vfs.OS(t.TempDir())
 		testkit.NoError(t, vfs.WriteFileAtomic(fsys, "f", text, 0o644))
 		f, g := scan(t, fsys), scan(t, fsys)
-		r := readAhead(f)
+		r := readAhead(f, nil)
 		for n := 0; ; n++ {
 			args, raw, off, err := r.command()
 			wantArgs, wantRaw, wantErr := g.next()
@@ -77,7 +77,7 @@ func TestReadAheadLong(t *testing.T) {
 	if renewals > 6 {
 		t.Errorf("%d buffers for a command of %d bytes", renewals, len(text))
 	}
-	r := readAhead(scan(t, fsys))
+	r := readAhead(scan(t, fsys), nil)
 	defer r.stop()
 	for i := range 3 {
 		if got, _, _, err := r.command(); err != nil || i == 1 && len(got) != len(args) {
@@ -95,7 +95,7 @@ func TestReadAheadStop(t *testing.T) {
 	fsys := vfs.OS(t.TempDir())
 	testkit.NoError(t, vfs.WriteFileAtomic(fsys, "f", text, 0o644))
 	for commands := range 3 {
-		r := readAhead(scan(t, fsys))
+		r := readAhead(scan(t, fsys), nil)
 		for range commands {
 			if _, _, _, err := r.command(); err != nil {
 				t.Fatal(err)

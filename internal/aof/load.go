@@ -9,6 +9,7 @@ import (
 
 	"sigrun/internal/clock"
 	"sigrun/internal/logs"
+	"sigrun/internal/offheap"
 	"sigrun/internal/vfs"
 )
 
@@ -32,6 +33,8 @@ type LoadOptions struct {
 	// Flush, which is called from time to time and runs what was queued, has returned.
 	Queue func(args [][]byte) bool
 	Flush func()
+	// Space, unless nil, is where large values are read to, so that Apply need not copy them.
+	Space *offheap.Space
 	// NewFile is called before each file with its name: database 0 is selected.
 	NewFile func(name string)
 	// LoadRDB loads a snapshot from f, read from its start, and returns how many
@@ -238,7 +241,7 @@ func (l *loader) snapshot(f vfs.File, name string) (int64, error) {
 func (l *loader) run(s *scanner, name string) (good int64, err error) {
 	l.inTxn, l.txn = false, l.txn[:0]
 	good = s.off
-	r := readAhead(s)
+	r := readAhead(s, l.Space)
 	defer r.stop()
 	for {
 		if r.drained() && l.Flush != nil {

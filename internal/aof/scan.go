@@ -27,7 +27,7 @@ type scanner struct {
 	args       [][]byte
 	sums       *Sums // nil to believe all that can be read
 	// renew, unless nil, takes over what the buffer holds and returns another one of
-	// at least size bytes.
+	// size bytes, or at least of as many as the parser wants.
 	renew func(size int) []byte
 }
 

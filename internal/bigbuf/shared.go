@@ -38,7 +38,7 @@ func Keep(space *offheap.Space, b []byte) *Shared {
 	if !ok {
 		return Own(append(Alloc(len(b)), b...))
 	}
-	s := Share(b)
+	s := Share(pin.View(b))
 	s.pin = pin
 	return s
 }

@@ -37,7 +37,7 @@
 //	queue  |sent|unsent ………………|held by barrier 7 …|held by barrier 9 …|
 //
 // Many connections may have the same large output: their queues then hold one
-// [Shared] copy of it.
+// [bigbuf.Shared] copy of it.
 //
 // # TLS
 //

@@ -60,10 +60,6 @@ const (
 	// trust is how many bytes are set aside for each byte that has arrived, at most. A length
 	// that a client merely announces must not take memory.
 	trust = 64
-	// headMax is how many bytes may precede a value in a borrowed block, and tailRoom is the
-	// room for arguments that follow it.
-	headMax  = 2 << 10
-	tailRoom = 128
 	// usualMax bounds largeInput.usual.
 	usualMax = 16 << 20
 )
@@ -81,7 +77,7 @@ type largeInput struct {
 // offheap.Heap.Clone takes over without a copy. It holds until the next Tick for c, or
 // the next call.
 func (c *Conn) Expect(from, to int) {
-	if to-from >= offheap.PinMin && from <= headMax {
+	if to-from >= offheap.PinMin && from <= offheap.HeadMax {
 		in := c.largeInput()
 		in.from, in.to = from, to
 	} else if c.large != nil {
@@ -139,16 +135,15 @@ func (l *Loop) borrow(c *Conn, n int) bool {
 	if in == nil || in.to == 0 || l.srv.opts.Space == nil || c.borrowed() || in.to/trust > c.InputBytes() {
 		return false
 	}
-	size := in.to + tailRoom
+	size := in.to
 	if c.tls != nil || c.net != nil {
 		// Their reads cannot stop where the block ends. What overflows costs a copy of it all.
 		size += min(in.to/128, bigbuf.Min)
 	}
-	pad := -in.from & (offheap.Align - 1)
 	in.to = 0
-	b, pin, ok := l.srv.opts.Space.Borrow(pad + max(size, c.InputBytes()+n))
+	b, pin, ok := l.srv.opts.Space.BorrowFor(in.from, max(size, c.InputBytes()+n))
 	if ok {
-		l.moveCarry(c, b[pad:pad], c.carry[c.carryAt:])
+		l.moveCarry(c, b[:0], c.carry[c.carryAt:])
 		in.block = pin
 	}
 	return ok

@@ -21,8 +21,8 @@ import (
 // one costs less.
 const PinMin = 64 << 10
 
-// Align is what the address of every block is a multiple of.
-const Align = 1 << unitShift
+// align is what the address of every block is a multiple of.
+const align = 1 << unitShift
 
 // pins are the pinned spans of a Space.
 type pins struct {
@@ -64,6 +64,23 @@ func (s *Space) Borrow(n int) (b []byte, pin Pin, ok bool) {
 	return s.spanBytes(i), s.addPin(i, pinned{ownerless: true}), true
 }
 
+// HeadMax is how many bytes of a command may precede a value that Clone is to take over, and
+// tailRoom is the room for the arguments that follow it.
+const (
+	HeadMax  = 2 << 10
+	tailRoom = 128
+)
+
+// BorrowFor is Borrow for a command whose bytes from..to are a value. It places b so that the
+// value is aligned.
+func (s *Space) BorrowFor(from, to int) (b []byte, pin Pin, ok bool) {
+	pad := -from & (align - 1)
+	if b, pin, ok = s.Borrow(pad + to + tailRoom); ok {
+		b = b[pad:]
+	}
+	return b, pin, ok
+}
+
 // Pin pins the block that b lies in. The caller has a pin of that block already, or keeps its
 // owner from running. ok is false if b lies in no pinnable block, or is less than half of it:
 // a copy then takes less memory. A nil Space pins nothing.
@@ -75,6 +92,13 @@ func (s *Space) Pin(b []byte) (pin Pin, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.addPin(i, s.pins.spans[i]), true
+}
+
+// View returns b, which lies in the pinned block. Whoever keeps the result instead of b lets the
+// compiler leave its callers' small buffers on the stack.
+func (p Pin) View(b []byte) []byte {
+	_, offset := p.space.pinnable(b)
+	return unsafe.Slice((*byte)(unsafe.Add(p.space.base, offset)), len(b))
 }
 
 // Pins is the number of pins that have not been released.
@@ -185,7 +209,7 @@ func (h *Heap) AllocString(n int) Ref {
 // nearly fills a block without an owner, h takes over that block and copies nothing.
 func (h *Heap) Clone(b []byte) Ref {
 	s := h.space
-	if i, offset := s.pinnable(b); i != 0 && offset%Align == 0 {
+	if i, offset := s.pinnable(b); i != 0 && offset%align == 0 {
 		sp := s.span(i)
 		if waste := sp.blockSize() - int64(len(b)); waste <= int64(2*pageSize+len(b)/64) && s.setOwnerless(i, false) {
 			sp.heap = h.id

@@ -32,6 +32,7 @@ type loader struct {
 func (l *loader) loadAOF(manifest *aof.Manifest, cfg aof.Config, mend bool) (aof.LoadResult, error) {
 	l.progress.begin(l.now(), 0)
 	return aof.Load(manifest, &aof.LoadOptions{
+		Space:     l.Keyspace.Space(),
 		Config:    cfg,
 		Clock:     l.Clock,
 		Truncated: mend,

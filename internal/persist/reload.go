@@ -97,6 +97,7 @@ func (m *Manager) tryRDB(f vfs.File) (int64, error) {
 func (m *Manager) tryAOF(manifest *aof.Manifest, cfg aof.Config) error {
 	cfg.Logf = m.logWarnings
 	loaded, err := aof.Load(manifest, &aof.LoadOptions{
+		Space:  m.Keyspace.Space(),
 		Config: cfg, Clock: m.Clock, Apply: m.tryCommand, NewFile: func(string) {},
 		LoadRDB: func(f vfs.File, _ string) (int64, error) { return m.tryRDB(f) },
 	})
