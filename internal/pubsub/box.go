@@ -5,6 +5,8 @@ import (
 	"sort"
 	"sync"
 	"sync/atomic"
+
+	"sigrun/internal/bigbuf"
 )
 
 // Box holds the pending messages for one line's listeners.
@@ -37,6 +39,17 @@ const (
 	blockMax = 256 << 10
 )
 
+// Release drops the items once they are delivered.
+func (b *Batch) Release() {
+	for i := range b.Items {
+		if s := b.Items[i].Shared; s != nil {
+			s.Release()
+		}
+	}
+	clear(b.Items)
+	b.Items = b.Items[:0]
+}
+
 // copyOf returns a copy of p that lasts as long as the items do.
 func (b *Batch) copyOf(p []byte) []byte {
 	if cap(b.block)-len(b.block) < len(p) {
@@ -57,10 +70,10 @@ type Item struct {
 	Push bool
 	// Heads is the prefix to send before Bytes, or nil.
 	Heads *Heads
-	// Bytes is the output in RESP2. The reader must not change it. It is valid only as
-	// long as the batch, unless Lasting is set; then it never changes.
-	Bytes   []byte
-	Lasting bool
+	// Bytes is what to send, in RESP2. The reader must not change it. It dies with Batch.Release,
+	// unless the reader holds Shared, which is nil for small items.
+	Bytes  []byte
+	Shared *bigbuf.Shared
 
 	own bool // of the command that the line is executing
 	seq uint64
@@ -117,7 +130,9 @@ func (b *Box) put(i Item) {
 	b.mu.Lock()
 	b.seq++
 	i.seq = b.seq
-	if !i.Lasting {
+	if i.Shared != nil {
+		i.Shared.Hold()
+	} else {
 		i.Bytes = b.batch.copyOf(i.Bytes)
 	}
 	b.batch.Items = append(b.batch.Items, i)
@@ -133,8 +148,8 @@ func (b *Box) put(i Item) {
 // Take moves the box's items into batch, and reuses batch's memory for later items.
 // Only the box's line may call it.
 func (b *Box) Take(batch *Batch) {
-	clear(batch.Items)
-	batch.Items, batch.block, batch.copied = batch.Items[:0], batch.block[:0], 0
+	batch.Release()
+	batch.block, batch.copied = batch.block[:0], 0
 	if cap(batch.block) > blockMax {
 		batch.block = nil
 	}

@@ -1,8 +1,7 @@
 package pubsub
 
 import (
-	"slices"
-
+	"sigrun/internal/bigbuf"
 	"sigrun/internal/glob"
 	"sigrun/internal/resp"
 )
@@ -47,9 +46,6 @@ func (p *Publisher) Publish(k Kind, channel, message []byte) (n int) {
 		}
 		s.mu.Unlock()
 	}
-	if cap(p.frame) > keptFrame {
-		p.frame = nil
-	}
 	return n
 }
 
@@ -72,7 +68,7 @@ func (p *Publisher) begin(word string, parts ...[]byte) {
 	for _, part := range parts {
 		size += len(part) + 32 // with what is around it
 	}
-	w := resp.Writer{Buf: slices.Grow(p.frame[:0], size+32)}
+	w := resp.Writer{Buf: p.room(size + 32)}
 	w.Array(1 + len(parts))
 	w.BulkString(word)
 	for _, part := range parts {
@@ -81,11 +77,23 @@ func (p *Publisher) begin(word string, parts ...[]byte) {
 	p.frame = w.Buf
 }
 
+// room returns an empty frame for n bytes. A large one is freed by send.
+func (p *Publisher) room(n int) []byte {
+	switch {
+	case n > keptFrame:
+		return bigbuf.Alloc(n)
+	case n > cap(p.frame):
+		return make([]byte, 0, min(2*n, keptFrame))
+	}
+	return p.frame[:0]
+}
+
 // send puts the frame into the boxes of all listeners of t, whose stripe is locked.
 func (p *Publisher) send(t *topic, push bool) int {
-	i := Item{Push: push, Bytes: p.frame, Lasting: len(p.frame) > keptFrame}
-	if i.Lasting {
-		p.frame = nil
+	i := Item{Push: push, Bytes: p.frame}
+	if cap(p.frame) > keptFrame {
+		i.Shared, p.frame = bigbuf.Own(p.frame), nil
+		defer i.Shared.Release()
 	}
 	for n := range t.lists {
 		l := &t.lists[n]
@@ -113,10 +121,7 @@ func (p *Publisher) Feed(line []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if t := s.topics[""]; t != nil {
-		p.frame = append(p.frame[:0], line...)
+		p.frame = append(p.room(len(line)), line...)
 		p.send(t, false)
-		if cap(p.frame) > keptFrame {
-			p.frame = nil
-		}
 	}
 }

@@ -3,7 +3,6 @@ package messages
 import (
 	"slices"
 
-	"sigrun/internal/bigbuf"
 	"sigrun/internal/exec/reply"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/turn"
@@ -33,19 +32,15 @@ func (m *Mailbox) deliverAll() {
 	for i := range m.batch.Items {
 		m.deliver(&m.batch.Items[i])
 	}
+	m.batch.Release()
 	m.out.EndMessages()
 }
 
 // deliver appends an item to the loop's output once per protocol, and queues that place
-// for each receiver. A large item stays outside of the output, which moves as it grows.
+// for each receiver. A large item is not copied: the receivers share it.
 func (m *Mailbox) deliver(item *pubsub.Item) {
 	l := m.turn.Loop
 	offsets := [2]int{-1, -1} // for RESP2 and RESP3
-	var large *bigbuf.Shared
-	if item.Lasting && len(item.Bytes) >= reply.ShareMin {
-		large = bigbuf.Share(item.Bytes)
-		defer large.Release()
-	}
 	for _, to := range item.To {
 		s := to.Client.Owner.(*session.Session)
 		if s.Worker != m.turn.Worker || s.Is(session.Closing) || !item.For(to.Client) {
@@ -61,7 +56,7 @@ func (m *Mailbox) deliver(item *pubsub.Item) {
 		}
 		n := len(head) + len(item.Bytes)
 		s.Usage.NetOut += uint64(n)
-		if large != nil {
+		if large := item.Shared; large != nil && n >= reply.ShareMin {
 			l.Out = append(l.Out, item.Mark(item.Bytes[0], s.Proto3))
 			l.Queue(s.Conn, len(l.Out)-1, len(l.Out))
 			large.Hold()
