@@ -1,6 +1,8 @@
 package limits
 
 import (
+	"slices"
+
 	"sigrun/internal/exec/session"
 	"sigrun/internal/logs"
 )
@@ -10,15 +12,14 @@ import (
 const largeInput = 64 << 10
 
 // AwaitInput handles a session whose next request is incomplete. It closes s if the
-// request and its transaction exceed the query buffer limit. Otherwise it tells the
-// connection how much input to collect.
+// argument that is arriving and the queued transaction exceed the query buffer limit. As in
+// Valkey, the request's earlier arguments do not count. Otherwise it tells the connection
+// how much input to collect.
 func (g *Guard) AwaitInput(s *session.Session) {
 	unread := len(s.Conn.In) - s.Input.Parsed
 	_, queued := s.Multi.Queued()
-	if unread+queued > s.InputLimit() {
-		g.Sessions.Counts.InLimit.Add(1)
-		g.Logf(logs.Warning, "Closing client that reached max query buffer length: %s", g.Turn.View().ForLog(s))
-		s.Abort(errQueryLimit)
+	if unread-s.Input.Parser.Scanned()+queued > s.InputLimit() {
+		g.closeForInput(s)
 		return
 	}
 	if unread+queued > largeInput {
@@ -31,6 +32,12 @@ func (g *Guard) AwaitInput(s *session.Session) {
 	}
 }
 
+func (g *Guard) closeForInput(s *session.Session) {
+	g.Sessions.Counts.InLimit.Add(1)
+	g.Logf(logs.Warning, "Closing client that reached max query buffer length: %s", g.Turn.View().ForLog(s))
+	s.Abort(errQueryLimit)
+}
+
 // nextCheck is how many bytes of input s should have when it is parsed again. That may
 // be less than its request needs, so that a client that sends too much is stopped early.
 func (g *Guard) nextCheck(s *session.Session, unread int) int {
@@ -38,7 +45,9 @@ func (g *Guard) nextCheck(s *session.Session, unread int) int {
 	if want <= largeInput {
 		return want
 	}
-	want = min(want, s.InputLimit()+1)
+	if scanned, limit := s.Input.Parser.Scanned(), s.InputLimit(); want-scanned > limit {
+		want = scanned + limit + 1
+	}
 	if g.memoryLimit() > 0 {
 		want = min(want, unread+largeInput)
 	}
@@ -46,13 +55,18 @@ func (g *Guard) nextCheck(s *session.Session, unread int) int {
 }
 
 // CheckRequest may close s, or other clients, before a request of n bytes runs.
-func (g *Guard) CheckRequest(s *session.Session, n int) {
+func (g *Guard) CheckRequest(s *session.Session, argv [][]byte, n int) {
 	if n > largeInput {
-		g.checkLargeRequest(s)
+		g.checkLargeRequest(s, argv)
 	}
 }
 
-func (g *Guard) checkLargeRequest(s *session.Session) {
+func (g *Guard) checkLargeRequest(s *session.Session, argv [][]byte) {
+	limit := s.InputLimit()
+	if slices.ContainsFunc(argv, func(arg []byte) bool { return len(arg) > limit }) {
+		g.closeForInput(s) // one read brought both the excess and the end of the request
+		return
+	}
 	if g.memoryLimit() > 0 {
 		s.Measure()
 		g.EvictClients()

@@ -30,7 +30,7 @@ type Request struct {
 	Session    *session.Session
 	Spec       *command.Spec // the command or container that it names; nil if unknown
 	Err        error         // a protocol error in place of a command
-	Start, End int32         // its offsets in the connection's input
+	Start, End int           // its offsets in the connection's input
 	Hashed     bool          // Window.Keys has all of its keys
 
 	firstArg, argCount int32
@@ -98,7 +98,7 @@ func (w *Window) parse(s *session.Session, maxBulk int) (done bool) {
 			w.Guard.AwaitInput(s)
 			break
 		}
-		if w.Guard.CheckRequest(s, n); s.Is(session.Closing) {
+		if w.Guard.CheckRequest(s, args[firstArg:], n); s.Is(session.Closing) {
 			break
 		}
 		w.add(s, firstArg, start)
@@ -152,7 +152,7 @@ func (w *Window) grow(s *session.Session, start int) *Request {
 		w.Requests = append(w.Requests, Request{})
 	}
 	r := &w.Requests[n]
-	*r = Request{Session: s, Start: int32(start), End: int32(s.Input.Parsed)}
+	*r = Request{Session: s, Start: start, End: s.Input.Parsed}
 	return r
 }
 
@@ -177,7 +177,7 @@ func (w *Window) KeepOnly(s *session.Session) {
 	waiting := w.Requests[w.running+1:]
 	kept := slices.DeleteFunc(waiting, func(r Request) bool {
 		if r.Session != s {
-			r.Session.Rewind(int(r.Start))
+			r.Session.Rewind(r.Start)
 		}
 		return r.Session != s
 	})
