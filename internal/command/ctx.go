@@ -159,6 +159,6 @@ func (c *Ctx) ReadsAllKeys() bool { return c.Caller == nil || c.Caller.ReadsAllK
 func (c *Ctx) Begin(s *Spec, argv [][]byte) {
 	c.Spec, c.Argv = s, argv
 	o := &c.Outcome
-	o.Effects.encoded, o.Effects.count, o.Effects.replaced = o.Effects.encoded[:0], 0, false
+	o.Effects.Reset()
 	o.Block, o.Secrets = nil, 0
 }

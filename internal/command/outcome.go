@@ -3,7 +3,8 @@ package command
 import (
 	"slices"
 
-	"sigrun/internal/resp"
+	"sigrun/internal/feed"
+	"sigrun/internal/offheap"
 )
 
 // Outcome is what a handler leaves for the executor besides its reply. Handlers fill it
@@ -17,23 +18,20 @@ type Outcome struct {
 // Effects is what a command puts into the feed: its own command line, unless the handler
 // replaces that.
 type Effects struct {
-	Wanted bool // somebody reads the feed; otherwise nothing is encoded
+	Wanted bool           // somebody reads the feed; otherwise nothing is encoded
+	Space  *offheap.Space // if set, large arguments that lie there are pinned instead of copied
 
 	replaced bool
 	count    int
-	encoded  []byte
+	encoded  feed.Commands
 }
 
-// Add adds a command in place of the command line. It copies args.
-//
-// If the compiler inlines it, the generic call makes args escape to the heap.
-//
-//go:noinline
+// Add adds a command in place of the command line. It copies args, or pins them.
 func (e *Effects) Add(args ...[]byte) {
 	e.replaced = true
 	e.count++
 	if e.Wanted {
-		e.encoded = resp.AppendCommand(e.encoded, args...)
+		e.encoded.Add(e.Space, args...)
 	}
 }
 
@@ -42,27 +40,35 @@ func (e *Effects) Merge(part *Effects, argv [][]byte) {
 	e.replaced = true
 	if e.Wanted {
 		e.count += max(1, part.count)
-		e.encoded = part.AppendTo(e.encoded, argv)
+		part.AddTo(&e.encoded, argv)
 	}
 }
 
 // Count is the number of commands that replace the command line.
 func (e *Effects) Count() int { return e.count }
 
-// AppendTo appends the effects of the command line argv to dst, in RESP.
-func (e *Effects) AppendTo(dst []byte, argv [][]byte) []byte {
+// None reports whether the handler has replaced the command line by nothing.
+func (e *Effects) None() bool { return e.replaced && e.encoded.Empty() }
+
+// AddTo adds the effects of the command line argv to dst.
+func (e *Effects) AddTo(dst *feed.Commands, argv [][]byte) {
 	if e.replaced {
-		return append(dst, e.encoded...)
+		dst.AddAll(&e.encoded)
+	} else {
+		dst.Add(e.Space, argv...)
 	}
-	return resp.AppendCommand(dst, argv...)
 }
 
-// Trim frees the room that huge effects needed.
-func (e *Effects) Trim() {
-	const maxKept = 1 << 20
-	if cap(e.encoded) > maxKept {
-		e.encoded = nil
+// Reset forgets the effects and releases their memory.
+func (e *Effects) Reset() {
+	if e.replaced {
+		e.reset()
 	}
+}
+
+func (e *Effects) reset() {
+	e.encoded.Reset()
+	e.count, e.replaced = 0, false
 }
 
 // Secrets is the arguments that MONITOR, the command log and the audit file must not

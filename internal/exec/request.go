@@ -31,9 +31,9 @@ func (w *Worker) process(r *window.Request) {
 		multi.Enqueue(&w.frame.Ctx, s)
 		w.output.EndReply(s)
 	case err == nil:
-		w.complete(s, int(r.End-r.Start))
+		w.complete(s, r.End-r.Start)
 	case err == admission.ErrPostponed:
-		w.roster.Postpone(s, int(r.Start))
+		w.roster.Postpone(s, r.Start)
 		return
 	default:
 		w.reject(s, err)

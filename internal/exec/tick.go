@@ -40,7 +40,7 @@ func (w *Worker) runWindow() {
 		r := &w.window.Requests[i]
 		s := r.Session
 		if s.Is(session.Closing|session.Held) || w.output.Full() {
-			s.Rewind(int(r.Start)) // it is parsed again when s continues
+			s.Rewind(r.Start) // it is parsed again when s continues
 			continue
 		}
 		if s != w.Turn.Session {
@@ -73,7 +73,6 @@ func (w *Worker) endTick() {
 	w.Messages.EndTurn()
 	w.window.Trim()
 	w.frame.Trim()
-	w.effects.Trim()
 	w.gate.Leave()
 }
 

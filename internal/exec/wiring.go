@@ -58,6 +58,7 @@ func newWorker(e *Engine, index int) *Worker {
 
 func (w *Worker) initFrame(f *call.Frame, out *resp.Writer, origin command.Origin) *call.Frame {
 	f.Ctx = command.Ctx{Tx: w.Tx, W: out, Settings: &w.settings, Caller: &caller{w, f}, Origin: origin}
+	f.Ctx.Outcome.Effects.Space = w.engine.Keyspace.Space()
 	return f
 }
 

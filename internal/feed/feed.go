@@ -26,15 +26,15 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"sigrun/internal/bigbuf"
 	"sigrun/internal/invariant"
 )
 
-// chunkSize is the usual size of a chunk in bytes. A unit that is larger than
-// the rest of the last chunk gets a chunk of its own size for what is left.
+// chunkSize is the size of a chunk in bytes, unless it is a part of some Commands.
 const chunkSize = 256 << 10
 
 // spareChunks is how many chunks are kept for reuse.
-const spareChunks = 4
+const spareChunks = 8
 
 // noDB is the selected database when none is: the next effect must select.
 const noDB = -1
@@ -63,7 +63,8 @@ type Log struct {
 type chunk struct {
 	start uint64
 	buf   []byte
-	next  *chunk // guarded by Log.mu
+	held  *bigbuf.Shared // keeps buf alive; nil if it lies on the Go heap
+	next  *chunk         // guarded by Log.mu
 }
 
 func (c *chunk) end() uint64 { return c.start + uint64(len(c.buf)) }
@@ -95,22 +96,31 @@ func (l *Log) Append(db int, p []byte) (end uint64) {
 	if invariant.Enabled {
 		checkUnit(p)
 	}
+	p, multi := bytes.CutPrefix(p, []byte(Multi))
+	return l.append(db, multi, &Commands{text: p})
+}
+
+// append adds c as one unit, after a MULTI if multi is set.
+func (l *Log) append(db int, multi bool, c *Commands) (end uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.enabled.Load() {
 		return l.end.Load()
 	}
 	at := l.end.Load()
+	if multi {
+		at = l.put(at, []byte(Multi))
+	}
 	if db != l.db {
-		if rest, ok := bytes.CutPrefix(p, []byte(Multi)); ok {
-			at = l.put(at, p[:len(Multi)])
-			p = rest
-		}
 		var b [48]byte
 		at = l.put(at, AppendSelect(b[:0], db))
 		l.db = db
 	}
-	at = l.put(at, p)
+	done := 0
+	for _, p := range c.parts {
+		at, done = l.putShared(l.put(at, c.text[done:p.at]), p.bytes), p.at
+	}
+	at = l.put(at, c.text[done:])
 	l.publish(at)
 	return at
 }
@@ -168,10 +178,10 @@ func (l *Log) Reset(offset uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	invariant.Assert(len(l.readers) == 0, "feed: Reset while somebody reads")
-	l.head, l.tail, l.db = nil, nil, noDB
+	l.dropAll()
 	l.end.Store(offset)
 	if l.enabled.Load() {
-		l.grow(offset, chunkSize)
+		l.grow(offset)
 	}
 }
 
@@ -208,19 +218,34 @@ func (l *Log) put(at uint64, p []byte) uint64 {
 		if len(p) == 0 {
 			return at
 		}
-		l.grow(at, len(p))
+		l.grow(at)
 	}
 }
 
-// grow adds a chunk that begins at offset start and holds size bytes or more.
-// REQUIRES: l.mu.
-func (l *Log) grow(start uint64, size int) {
+// putShared is put for bytes that need no copy: what the last chunk has no room for becomes a
+// chunk itself. REQUIRES: l.mu.
+func (l *Log) putShared(at uint64, s *bigbuf.Shared) uint64 {
+	p := s.Bytes()
+	if n := copy(l.tail.buf[at-l.tail.start:], p); n < len(p) {
+		s.Hold()
+		l.link(&chunk{buf: p[n:], held: s}, at+uint64(n))
+	}
+	return at + uint64(len(p))
+}
+
+// grow adds an empty chunk that begins at offset start. REQUIRES: l.mu.
+func (l *Log) grow(start uint64) {
 	var c *chunk
-	if n := len(l.spare); n > 0 && size <= chunkSize {
+	if n := len(l.spare); n > 0 {
 		c, l.spare = l.spare[n-1], l.spare[:n-1]
 	} else {
-		c = &chunk{buf: make([]byte, max(size, chunkSize))}
+		c = &chunk{buf: make([]byte, chunkSize)}
 	}
+	l.link(c, start)
+}
+
+// link makes c the last chunk, at offset start. REQUIRES: l.mu.
+func (l *Log) link(c *chunk, start uint64) {
 	c.start, c.next = start, nil
 	if l.tail == nil {
 		l.head = c
@@ -237,19 +262,35 @@ func (l *Log) settle() {
 	on := len(l.readers) > 0 || l.backlog > 0
 	switch {
 	case !on:
-		l.head, l.tail, l.spare, l.db = nil, nil, nil, noDB
+		l.dropAll()
 	case l.head == nil:
-		l.grow(l.end.Load(), chunkSize)
+		l.grow(l.end.Load())
 	}
 	l.enabled.Store(on)
 	for on && l.head != l.tail && !l.needed(l.head) {
-		c := l.head
-		l.head = c.next
-		if len(c.buf) == chunkSize && len(l.spare) < spareChunks {
-			poison(c.buf)
-			l.spare = append(l.spare, c)
-		}
+		l.dropHead()
 	}
+}
+
+// dropHead frees the oldest chunk. REQUIRES: l.mu.
+func (l *Log) dropHead() {
+	c := l.head
+	l.head = c.next
+	switch {
+	case c.held != nil:
+		c.held.Release()
+	case len(l.spare) < spareChunks:
+		poison(c.buf)
+		c.next, l.spare = nil, append(l.spare, c)
+	}
+}
+
+// dropAll frees all chunks. REQUIRES: l.mu.
+func (l *Log) dropAll() {
+	for l.head != nil {
+		l.dropHead()
+	}
+	l.tail, l.spare, l.db = nil, nil, noDB
 }
 
 // needed tells whether a reader is in c or the backlog reaches into it; c is

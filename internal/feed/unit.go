@@ -1,62 +1,47 @@
 package feed
 
-import "sigrun/internal/resp"
+import "sigrun/internal/invariant"
 
-// Unit collects a transaction's effects for the feed. The zero value is empty.
+// Unit collects the effects of a command or a transaction, which enter the feed together. The
+// zero value is empty.
 type Unit struct {
-	buf     []byte
-	count   int // effects
-	db      int // of the first one, which is selected before and after the unit
-	current int
+	commands Commands
+	count    int // of commands
+	db       int // of the first one; it is selected before and after the unit
+	current  int
 }
 
-// Count is the number of effects so far.
+// Count is the number of commands so far.
 func (u *Unit) Count() int { return u.count }
 
-// DB is the database that has to be selected for Bytes.
-func (u *Unit) DB() int { return u.db }
-
-// Add adds n effects on database db, which appendTo encodes. If appendTo appends
-// nothing, nothing is counted.
-func (u *Unit) Add(db, n int, appendTo func(dst []byte) []byte) {
+// Extend returns where the caller has to add n commands, at least one, for database db.
+func (u *Unit) Extend(db, n int) *Commands {
 	if u.count == 0 {
-		u.buf = append(u.buf[:0], Multi...) // there may be one of a command that logged nothing
 		u.db, u.current = db, db
 	}
-	before := len(u.buf)
-	if db != u.current {
-		u.buf = AppendSelect(u.buf, db)
-	}
-	start := len(u.buf)
-	u.buf = appendTo(u.buf)
-	if len(u.buf) == start {
-		u.buf = u.buf[:before]
-		return
-	}
-	u.current = db
-	u.count += max(1, n)
+	u.selectDB(db)
+	u.count += n
+	return &u.commands
 }
 
-// AddDeletion adds the deletion of an expired or evicted key, using word as the command
-// name. The unit must already hold an effect.
-func (u *Unit) AddDeletion(db int, word, key []byte) {
+func (u *Unit) selectDB(db int) {
 	if db != u.current {
-		u.buf = AppendSelect(u.buf, db)
-		u.current = db
+		u.commands.text, u.current = AppendSelect(u.commands.text, db), db
 	}
-	u.buf = resp.AppendCommand(u.buf, word, key)
-	u.count++
 }
 
-// Bytes finishes the unit, which must not be empty, and returns it. A single command is
-// not wrapped in MULTI and EXEC.
-func (u *Unit) Bytes() []byte {
-	if u.current != u.db {
-		u.buf = AppendSelect(u.buf, u.db)
-		u.count++
+// AppendUnit is Append for the commands of u, which has some. Several go between MULTI and
+// EXEC. It empties u.
+func (l *Log) AppendUnit(u *Unit) (end uint64) {
+	u.selectDB(u.db)
+	if invariant.Enabled {
+		checkUnit(u.commands.AppendTo(nil))
 	}
-	if u.count == 1 {
-		return u.buf[len(Multi):]
+	if u.count > 1 {
+		u.commands.text = append(u.commands.text, Exec...)
 	}
-	return append(u.buf, Exec...)
+	end = l.append(u.db, u.count > 1, &u.commands)
+	u.commands.Reset()
+	u.count = 0
+	return end
 }

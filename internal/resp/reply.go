@@ -25,13 +25,14 @@ const (
 
 // AppendCommand appends a request with these arguments to dst.
 func AppendCommand[T string | []byte](dst []byte, args ...T) []byte {
-	dst = appendLine(dst, '*', int64(len(args)))
+	dst = AppendHead(dst, Array, len(args))
 	for _, a := range args {
-		dst = append(append(appendLine(dst, '$', int64(len(a))), a...), crlf...)
+		dst = append(append(AppendHead(dst, Bulk, len(a)), a...), crlf...)
 	}
 	return dst
 }
 
-func appendLine(dst []byte, kind byte, n int64) []byte {
-	return append(num.AppendInt(append(dst, kind), n), crlf...)
+// AppendHead appends the line that begins a string of n bytes, or an aggregate of n elements.
+func AppendHead(dst []byte, kind Kind, n int) []byte {
+	return append(num.AppendInt(append(dst, byte(kind)), int64(n)), crlf...)
 }

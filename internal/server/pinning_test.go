@@ -99,6 +99,9 @@ func TestPinnedValuesUnderLoad(t *testing.T) {
 			})
 			back := startOn(t, r.fs.(*vfs.Mem).Clone(), clock.Real, "appendonly", "yes")
 			defer back.Close()
+			if n := back.ks.Space().Pins(); n != 0 {
+				t.Errorf("loading has left %d pins", n)
+			}
 			if got, want := digest(client(t, back)), digest(c); got != want {
 				t.Errorf("a restart finds %s, not %s", got, want)
 			}
@@ -108,7 +111,7 @@ func TestPinnedValuesUnderLoad(t *testing.T) {
 }
 
 func exchangeLargeValues(t *testing.T, c *testkit.Client, id int) {
-	for round, size := range []int{1100e3, 65536, 40e3, 300e3} {
+	for round, size := range []int{1100e3, 65536, 40e3, 1200e3} {
 		k, v := fmt.Sprint(strings.Repeat("k", id), round), patterned(10*id+round, size+id)
 		replies := c.Pipeline(
 			[]string{"SETEX", k, "1000", v}, []string{"GET", k}, []string{"SETRANGE", k, "0", "x"},
@@ -122,4 +125,42 @@ func exchangeLargeValues(t *testing.T, c *testkit.Client, id int) {
 			c.MustDo("BGREWRITEAOF")
 		}
 	}
+}
+
+// TestPinnedValuesThatNobodyKeeps: every way to drop a large argument releases it.
+func TestPinnedValuesThatNobodyKeeps(t *testing.T) {
+	v := patterned(1, 600e3)
+	withLargeValues(t, func(t *testing.T, r *busyRig) {
+		for _, end := range []string{"DISCARD", "RESET", "NONSENSE", "PING", "QUIT"} {
+			c := r.dial()
+			c.Pipeline([]string{"MULTI"}, []string{"SET", "k", v}, []string{"MSET", "a", v, "b", v, "c", v, "d", v}, []string{end})
+			c.Close()
+		}
+		c, listener, deaf := r.dial(), r.dial(), r.dial()
+		c.MustDo("SET", "k", v, "XX", "EX", "100")
+		c.MustDo("EVAL", "redis.call('setex', 'k', 100, ARGV[1])", "0", v)
+		listener.MustDo("SUBSCRIBE", "news")
+		deaf.MustDo("PSUBSCRIBE", "*")
+		for i := range 12 {
+			c.MustDo("PUBLISH", "news", patterned(i, len(v)))
+		}
+		for i := range 12 {
+			if m, err := listener.ReceiveAny(); err != nil || m.Elems[2].Text != patterned(i, len(v)) {
+				t.Fatalf("message %d is wrong: %v", i, err)
+			}
+		}
+	}, "appendonly", "yes", "busy-reply-threshold", "0")
+}
+
+// TestQueryLimitCountsOneArgument: the arguments that have arrived whole do not count.
+func TestQueryLimitCountsOneArgument(t *testing.T) {
+	withLargeValues(t, func(t *testing.T, r *busyRig) {
+		v := patterned(1, 300e3)
+		r.dial().MustDo("RPUSH", "list", v, v, v, v, v, v, v, v)
+		for _, size := range []int{1<<20 + 1, 3 << 20} {
+			if reply, err := r.dial().TryDo("RPUSH", "list", v, patterned(2, size)); err == nil {
+				t.Errorf("an argument of %d bytes was answered with %v", size, reply)
+			}
+		}
+	}, "client-query-buffer-limit", "1mb")
 }

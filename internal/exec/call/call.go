@@ -42,7 +42,7 @@ func (f *Frame) Fresh() Frame {
 // Trim lets go of the last command, and frees the room that a huge one needed.
 func (f *Frame) Trim() {
 	f.Ctx.Argv, f.Ctx.Keys = nil, nil
-	f.Ctx.Outcome.Effects.Trim()
+	f.Ctx.Outcome.Effects.Reset()
 	f.keys.Trim()
 }
 

@@ -28,8 +28,8 @@ type Writer struct {
 	Muted  bool          // the worker replays commands, so it appends nothing
 
 	unpublished int64 // changes that Dirty does not include yet
-	buf         []byte
-	unit        *feed.Unit       // of the running transaction, or nil
+	unit        feed.Unit
+	collecting  bool             // a transaction is running
 	script      *command.Effects // of the running script, or nil
 	scriptDB    int              // the database of the script's last effect
 }
@@ -50,20 +50,14 @@ func (w *Writer) Commit(c *command.Ctx, s *session.Session) {
 
 func (w *Writer) append(c *command.Ctx, s *session.Session) {
 	e := &c.Outcome.Effects
-	if w.unit != nil {
-		w.unit.Add(c.Tx.DB(), e.Count(), func(dst []byte) []byte { return e.AppendTo(dst, c.Argv) })
+	if e.None() {
 		return
 	}
-	if e.Count() > 1 {
-		w.buf = append(e.AppendTo(append(w.buf[:0], feed.Multi...), c.Argv), feed.Exec...)
-	} else {
-		w.buf = e.AppendTo(w.buf[:0], c.Argv)
-	}
-	if len(w.buf) == 0 {
+	e.AddTo(w.unit.Extend(c.Tx.DB(), max(1, e.Count())), c.Argv)
+	if e.Reset(); w.collecting {
 		return
 	}
-	w.Feed.Append(c.Tx.DB(), w.buf)
-	s.Wrote = w.Feed.End()
+	s.Wrote = w.Feed.AppendUnit(&w.unit)
 	// A blocked client of another loop gets its promise there, with its reply.
 	if !c.Spec.Is(command.ReadOnly) && w.Turn.Owns(s) {
 		s.Conn.Promise()
@@ -71,16 +65,14 @@ func (w *Writer) append(c *command.Ctx, s *session.Session) {
 }
 
 // BeginTransaction collects all effects until EndTransaction.
-func (w *Writer) BeginTransaction() { w.unit = &feed.Unit{} }
+func (w *Writer) BeginTransaction() { w.collecting = true }
 
 // EndTransaction appends the collected effects of s as one unit.
 func (w *Writer) EndTransaction(s *session.Session) {
-	unit := w.unit
-	if w.unit = nil; unit.Count() == 0 {
+	if w.collecting = false; w.unit.Count() == 0 {
 		return
 	}
-	w.Feed.Append(unit.DB(), unit.Bytes())
-	s.Wrote = w.Feed.End()
+	s.Wrote = w.Feed.AppendUnit(&w.unit)
 	s.Conn.Promise()
 }
 
@@ -126,8 +118,8 @@ func (w *Writer) KeyVanished(db int, key []byte, why keyspace.Reason) {
 	case w.script != nil && w.script.Count() > 0:
 		w.selectInScript(db)
 		w.script.Add(word, key)
-	case w.unit != nil && w.unit.Count() > 0:
-		w.unit.AddDeletion(db, word, key)
+	case w.unit.Count() > 0:
+		w.unit.Extend(db, 1).Add(nil, word, key)
 	default:
 		w.Feed.Append(db, resp.AppendCommand(nil, word, key))
 	}
@@ -146,15 +138,5 @@ func (w *Writer) Publish() {
 	if w.unpublished != 0 {
 		w.Dirty.Add(w.unpublished)
 		w.unpublished = 0
-	}
-}
-
-// maxKept is the largest buffer that a Writer keeps between ticks, in bytes.
-const maxKept = 1 << 20
-
-// Trim frees the room that a huge effect needed.
-func (w *Writer) Trim() {
-	if cap(w.buf) > maxKept {
-		w.buf = nil
 	}
 }

@@ -65,7 +65,7 @@ func Queues(s *session.Session, spec *command.Spec) bool {
 // Enqueue adds the command to the transaction of s, and replies.
 func Enqueue(c *command.Ctx, s *session.Session) {
 	if q := s.Multi.Queue; !q.Aborted && !s.Multi.WatchChanged() { // or it will never run
-		q.Add(c.Spec, c.Argv)
+		q.Add(c.Tx.Keyspace().Space(), c.Spec, c.Argv)
 	}
 	c.W.Raw("+QUEUED\r\n")
 }
@@ -102,6 +102,9 @@ func (x *Executor) Reset(s *session.Session) {
 }
 
 func leaveMulti(s *session.Session) {
+	if q := s.Multi.Queue; q != nil {
+		q.Abort()
+	}
 	s.Multi.Queue = nil
 	s.Set(session.InMulti, false)
 }

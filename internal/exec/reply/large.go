@@ -7,7 +7,7 @@ import (
 	"sigrun/internal/resp"
 )
 
-// ShareMin is the size in bytes from which connections share one copy of their output.
+// ShareMin is the size in bytes from which connections share their output instead of copying it.
 const ShareMin = 256 << 10
 
 // SendLarge implements resp.Writer.Large. It writes a string from its value straight to
@@ -23,12 +23,12 @@ func (o *Output) SendLarge(b []byte, end string) (sent int) {
 	switch {
 	case s.Conn.Closed():
 		return len(b) + len(end) // nobody receives it
-	case c.Nested(), len(b) < resp.LargeMin, s.Is(session.Closing | session.Muted | session.ReplySkip):
+	case c.Nested() && !plainTransaction(s), len(b) < resp.LargeMin, s.Is(session.Closing | session.Muted | session.ReplySkip):
 		return 0 // the reply may still be taken back
 	}
 	l.Out = o.W.Buf
 	// A reply must not leave before the changes that it shows are durable.
-	if !c.Spec.Is(command.Write) && o.Durability.Reached() {
+	if !c.Spec.Is(command.Write) && !c.Nested() && o.Durability.Reached() {
 		sent = l.Send(s.Conn, o.unqueued, to, b, end)
 	} else {
 		l.Queue(s.Conn, o.unqueued, to)
@@ -42,4 +42,11 @@ func (o *Output) SendLarge(b []byte, end string) (sent int) {
 	o.unqueued = to
 	o.bypassed += sent
 	return sent
+}
+
+// plainTransaction reports whether s runs a transaction that only reads and writes its keys.
+// Others may mute the reply, put messages before it, or yield in a script.
+func plainTransaction(s *session.Session) bool {
+	q := s.Multi.Queue
+	return q != nil && !q.Control && !q.AllShards
 }

@@ -1,8 +1,10 @@
 package session
 
 import (
+	"sigrun/internal/bigbuf"
 	"sigrun/internal/command"
 	"sigrun/internal/keyspace"
+	"sigrun/internal/offheap"
 )
 
 // Transaction is what MULTI and WATCH have gathered. Package multi runs it.
@@ -58,9 +60,11 @@ type Queue struct {
 	Commands  []Queued
 	Flags     command.Flag // the flags that at least one of the commands has
 	AllShards bool         // one of the commands needs all shards
+	Control   bool         // one of the commands does something else than read or write keys
 	Aborted   bool         // a command was refused, so EXEC will fail
 
 	bytes, args int
+	held        []*bigbuf.Shared // large arguments
 }
 
 // Queued is a command in a Queue.
@@ -69,25 +73,40 @@ type Queued struct {
 	Argv [][]byte // owned by the queue
 }
 
-// Add appends a copy of a command line.
-func (q *Queue) Add(spec *command.Spec, argv [][]byte) {
+// largeArg is the size in bytes from which a queued argument stays off the Go heap.
+const largeArg = bigbuf.Min / 2
+
+// Add appends a copy of a command line. Large arguments that lie in space are pinned instead.
+func (q *Queue) Add(space *offheap.Space, spec *command.Spec, argv [][]byte) {
 	size := 0
 	for _, a := range argv {
-		size += len(a)
+		if q.bytes += len(a); len(a) < largeArg {
+			size += len(a)
+		}
 	}
 	buf := make([]byte, 0, size)
 	args := make([][]byte, len(argv))
 	for i, a := range argv {
+		if len(a) >= largeArg {
+			s := bigbuf.Keep(space, a)
+			args[i], q.held = s.Bytes()[:len(a):len(a)], append(q.held, s)
+			continue
+		}
 		from := len(buf)
 		buf = append(buf, a...)
 		args[i] = buf[from:len(buf):len(buf)]
 	}
 	q.Commands = append(q.Commands, Queued{spec, args})
-	q.bytes += size
 	q.args += len(argv)
 	q.Flags |= spec.Flags
+	q.Control = q.Control || !spec.Any(command.ReadOnly|command.Write)
 	q.AllShards = q.AllShards || spec.Everywhere(argv)
 }
 
-// Abort drops the commands and makes EXEC fail.
-func (q *Queue) Abort() { *q = Queue{Aborted: true} }
+// Abort drops the commands and makes EXEC fail. Every queue ends with it.
+func (q *Queue) Abort() {
+	for _, s := range q.held {
+		s.Release()
+	}
+	*q = Queue{Aborted: true}
+}

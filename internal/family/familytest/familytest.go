@@ -12,6 +12,7 @@ import (
 	"sigrun/internal/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/command/catalog"
+	"sigrun/internal/feed"
 	"sigrun/internal/keyspace"
 	"sigrun/internal/resp"
 	"sigrun/internal/testkit"
@@ -39,6 +40,7 @@ type Rig struct {
 	argv     [][]byte
 	pos      []command.KeyPos
 	vanished []byte
+	encoded  feed.Commands // scratch
 	effects  []byte
 	events   []string
 }
@@ -183,7 +185,9 @@ func (r *Rig) Run(argv [][]byte) {
 	}
 	r.effects = append(r.effects, r.vanished...)
 	if c.Tx.Dirty > 0 {
-		r.effects = c.Outcome.Effects.AppendTo(r.effects, argv)
+		c.Outcome.Effects.AddTo(&r.encoded, argv)
+		r.effects = r.encoded.AppendTo(r.effects)
+		r.encoded.Reset()
 	}
 }
 
