@@ -119,6 +119,26 @@ func (s *Store) rewritten(old string, all bool) string {
 	return d.text()
 }
 
+// includedUsers reads the included files again, since they may have changed, and returns
+// the users that they define. A file that it can't read counts as unchanged.
+func (s *Store) includedUsers() map[string]bool {
+	users := map[string]bool{}
+	for _, pattern := range s.includes {
+		for _, file := range s.expand(pattern) {
+			data, err := s.readFile(file)
+			if err != nil {
+				s.users.addIncluded(users)
+			}
+			for text := range strings.Lines(string(data)) {
+				if name, ok := userOf(text); ok {
+					users[name] = true
+				}
+			}
+		}
+	}
+	return users
+}
+
 // differsFromIncluded reports whether an included file gave a setting another value than it
 // has now. Then the main file must state even the default.
 func (s *Store) differsFromIncluded(id ID) bool {

@@ -94,26 +94,6 @@ func (u *userSources) forMainFile(all []RewriteLine, included map[string]bool) (
 	return lines
 }
 
-// includedUsers reads the included files again, since they may have changed, and returns
-// the users that they define. A file that it can't read counts as unchanged.
-func (s *Store) includedUsers() map[string]bool {
-	users := map[string]bool{}
-	for _, pattern := range s.includes {
-		for _, file := range s.expand(pattern) {
-			data, err := s.readFile(file)
-			if err != nil {
-				s.users.addIncluded(users)
-			}
-			for text := range strings.Lines(string(data)) {
-				if name, ok := userOf(text); ok {
-					users[name] = true
-				}
-			}
-		}
-	}
-	return users
-}
-
 // addIncluded adds the users that included files may have defined at the start.
 func (u *userSources) addIncluded(users map[string]bool) {
 	for name, def := range u.defined {
