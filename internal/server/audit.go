@@ -7,33 +7,39 @@ import (
 	"sigrun/internal/config"
 )
 
-// openAudit follows the settings about the audit file. The file is opened anew each
+// auditFile owns the file of audit events. Only the hooks of settings change it.
+type auditFile struct {
+	*core
+	current *audit.Log // nil without audit-file
+}
+
+// open follows the settings about the audit file. The file is opened anew each
 // time, so that one that was moved away is begun again. After an error all is as it
 // was.
-func (s *Server) openAudit() error {
+func (a *auditFile) open() error {
 	var log *audit.Log
-	if path := s.Config.String(config.AuditFile); path != "" {
+	if path := a.opt.Config.String(config.AuditFile); path != "" {
 		if !filepath.IsAbs(path) {
-			path = filepath.Join(s.Config.String(config.Dir), path)
+			path = filepath.Join(a.opt.Config.String(config.Dir), path)
 		}
 		var err error
-		if log, err = audit.Open(s.FS, path, int(s.Config.Int(config.AuditQueueBytes))); err != nil {
+		if log, err = audit.Open(a.opt.FS, path, int(a.opt.Config.Int(config.AuditQueueBytes))); err != nil {
 			return err
 		}
 	}
-	s.engine.Stats.SetAudit(log)
-	old := s.auditLog
-	s.auditLog = log
+	a.engine.Stats.SetAudit(log)
+	old := a.current
+	a.current = log
 	if old != nil { // its last line: from here on other events are told, or none
-		old.Add(&audit.Event{Time: s.Clock.Wall(), Kind: "admin", Result: "ok", Cmd: "audit settings changed"})
+		old.Add(&audit.Event{Time: a.opt.Clock.Wall(), Kind: "admin", Result: "ok", Cmd: "audit settings changed"})
 		return old.Close()
 	}
 	return nil
 }
 
-func (s *Server) closeAudit() error {
-	if s.auditLog == nil {
+func (a *auditFile) close() error {
+	if a.current == nil {
 		return nil
 	}
-	return s.auditLog.Close()
+	return a.current.Close()
 }

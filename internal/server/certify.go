@@ -11,8 +11,8 @@ import (
 // certify makes a client the user whom its certificate names (the setting
 // tls-auth-clients-user): its common name, or the first of its URIs that is a user's.
 // A client whose certificate names nobody is who it would have been without.
-func (s *Server) certify(w *exec.Worker, x *session.Session) {
-	field := s.Config.Int(config.TLSAuthClientsUser)
+func (c *credentials) certify(w *exec.Worker, x *session.Session) {
+	field := c.Config.Int(config.TLSAuthClientsUser)
 	if field == config.TLSUserOff {
 		return
 	}
@@ -26,9 +26,9 @@ func (s *Server) certify(w *exec.Worker, x *session.Session) {
 	}
 	name, ok := w.Access.LogInByCertificate(x, names)
 	switch {
-	case ok && s.Config.Bool(config.HideUserDataFromLog):
-		s.Logf(logs.Verbose, "TLS: Auto-authenticated client as *redacted*")
+	case ok && c.Config.Bool(config.HideUserDataFromLog):
+		c.Logf(logs.Verbose, "TLS: Auto-authenticated client as *redacted*")
 	case ok:
-		s.Logf(logs.Verbose, "TLS: Auto-authenticated client as %s", name)
+		c.Logf(logs.Verbose, "TLS: Auto-authenticated client as %s", name)
 	}
 }

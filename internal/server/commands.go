@@ -61,7 +61,7 @@ func (s *Server) handlers(scripted *scripts.Engine) map[string]command.Handler {
 		commandlog.Handlers(),
 		configcmd.Handlers(s.resetCounts),
 		dbcmd.Handlers(func(waits bool) func() { return s.persist.Saver.Emptying(waits) }),
-		debugcmd.Handlers(debugcmd.Options{Logf: s.Logf, Crash: s.crashOnRequest, Reload: s.reload, LoadAOF: s.reloadLog,
+		debugcmd.Handlers(debugcmd.Options{Logf: s.opt.Logf, Crash: s.opt.crashOnRequest, Reload: s.loader.reload, LoadAOF: s.loader.reloadAOF,
 			FlushSleep: s.flushSleep}),
 		infocmd.Handlers(s),
 		latencycmd.Handlers(),
@@ -69,7 +69,7 @@ func (s *Server) handlers(scripted *scripts.Engine) map[string]command.Handler {
 		migratecmd.Handlers(migratecmd.Options{Pool: &s.migrations, Wake: func() { s.engine.PollBlocked() }}),
 		misc.Handlers(),
 		savecmd.Handlers(s),
-		hotkeys.Handlers(func() *sampling.Largest { return s.largest }, memory.SizeOf),
+		hotkeys.Handlers(func() *sampling.Largest { return s.keeper.largest }, memory.SizeOf),
 		scripted.Handlers(),
 	} {
 		maps.Copy(all, h)
@@ -95,7 +95,7 @@ func (s *Server) renameCommands() error {
 	for _, row := range catalog.Specs() {
 		known[row.Name] = true
 	}
-	for _, r := range s.Config.Directives().Renames {
+	for _, r := range s.opt.Config.Directives().Renames {
 		from := strings.ToLower(r.From)
 		switch found, free := s.table.Rename(from, strings.ToLower(r.To)); {
 		case !found && !known[from]:

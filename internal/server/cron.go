@@ -1,14 +1,17 @@
 package server
 
 import (
+	"sync/atomic"
 	"time"
 
+	"sigrun/internal/admin/memory"
 	"sigrun/internal/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/keyspace"
 	"sigrun/internal/reclaim"
+	"sigrun/internal/sampling"
 	"sigrun/internal/thread"
 )
 
@@ -18,7 +21,15 @@ import (
 //
 // Its times are those of the machine, but for what keys are told of time.
 type keeper struct {
-	s         *Server
+	s       *core
+	evictor *evictor
+	largest *sampling.Largest
+	chores  func() // what other parts do in each round
+
+	resting    atomic.Bool   // rounds come once per restPeriod
+	woken      chan struct{} // asks for a round now
+	quit, done chan struct{}
+
 	worker    *exec.Worker
 	reclaimer *reclaim.Reclaimer
 	sweeper   keyspace.Sweeper
@@ -43,10 +54,35 @@ const (
 	restAfter  = 20
 )
 
-// cron runs the keeper until the server stops.
-func (s *Server) cron() {
-	defer close(s.cronDone)
-	k := s.keeper
+func newKeeper(s *core, chores func()) *keeper {
+	return &keeper{s: s, chores: chores, largest: sampling.NewLargest(memory.SizeOf),
+		woken: make(chan struct{}, 1), quit: make(chan struct{}), done: make(chan struct{})}
+}
+
+// stop ends run and waits for it.
+func (k *keeper) stop() {
+	close(k.quit)
+	<-k.done
+}
+
+// stir implements exec.Hooks.Active: it ends the keeper's rest.
+func (k *keeper) stir() {
+	if k.resting.CompareAndSwap(true, false) {
+		k.wake()
+	}
+}
+
+// wake asks for a round now.
+func (k *keeper) wake() {
+	select {
+	case k.woken <- struct{}{}:
+	default: // one is due already
+	}
+}
+
+// run does the rounds until stop.
+func (k *keeper) run() {
+	defer close(k.done)
 	var hz int64
 	period := restPeriod
 	ticker := clock.NewTicker(period)
@@ -54,18 +90,18 @@ func (s *Server) cron() {
 	for {
 		if now := k.hz(); now != hz {
 			hz = now
-			s.net.SetCronEvery(time.Second / time.Duration(hz))
+			k.s.net.SetCronEvery(time.Second / time.Duration(hz))
 		}
 		if now := k.period(); now != period {
 			period = now
 			ticker.Reset(period)
 		}
 		select {
-		case <-s.quit:
+		case <-k.quit:
 			return
-		case <-s.evictor.kick:
+		case <-k.evictor.kick:
 			k.evict()
-		case <-s.stirred:
+		case <-k.woken:
 			k.round()
 		case <-ticker.C:
 			k.round()
@@ -73,12 +109,12 @@ func (s *Server) cron() {
 	}
 }
 
-func (k *keeper) hz() int64 { return max(k.s.Config.Int(config.Hz), 1) }
+func (k *keeper) hz() int64 { return max(k.s.opt.Config.Int(config.Hz), 1) }
 
 // period is the time until the next round.
 func (k *keeper) period() time.Duration {
 	rests := k.rests()
-	k.s.resting.Store(rests)
+	k.resting.Store(rests)
 	if rests {
 		return restPeriod
 	}
@@ -97,17 +133,6 @@ func (k *keeper) rests() bool {
 		k.idle = 0
 	}
 	return k.idle > restAfter
-}
-
-// stir implements exec.Hooks.Active: a resting keeper goes on.
-func (s *Server) stir() {
-	if !s.resting.CompareAndSwap(true, false) {
-		return
-	}
-	select {
-	case s.stirred <- struct{}{}:
-	default: // it is about to
-	}
 }
 
 // tidyTurns is how often memory is taken back in a round, at most: see Keyspace.Tidy.
@@ -130,8 +155,7 @@ func (k *keeper) round() {
 	}
 	began := clock.Real.Mono()
 	defer func() { s.host.Cycle.RoundMicros.Add((clock.Real.Mono() - began) / 1000) }()
-	s.shutdownAsAsked()
-	s.listeners.credentials.reloadIfDue()
+	k.chores()
 	s.persist.Cron()
 	s.engine.State.Set(state.DiskError, s.persist.AOF.Err() != nil || s.persist.Saver.Broken())
 	k.expire()
@@ -162,7 +186,7 @@ func (k *keeper) sample(now int64) {
 		busy += l.BusyNanos()
 	}
 	calls := k.s.engine.Stats.RecentCalls()
-	if k.s.OwnProcess {
+	if k.s.opt.OwnProcess {
 		m := h.Meter.Read()
 		k.gc.tune(m.Live)
 		k.gc.giveBack(m, now)
@@ -173,12 +197,8 @@ func (k *keeper) sample(now int64) {
 	h.Rates.NetOut.Add(int64(out), now)
 	h.Rates.Turns.Add(int64(turns), now)
 	h.Rates.Busy.Add(busy, now)
-	k.s.evictor.watch()
+	k.evictor.watch()
 }
-
-// sliceNanos is how long the keeper works before it lets a command that needs
-// all shards pass.
-const sliceNanos = int64(500 * time.Microsecond)
 
 // expirePercent is the share of one CPU that the search for expired keys may
 // take: 25 % and two more for each step of active-expire-effort above the first.
@@ -192,7 +212,7 @@ func (k *keeper) expire() {
 		return
 	}
 	began := clock.Real.Mono()
-	budget := int64(time.Second) / k.hz() * expirePercent(s.Config.Int(config.ActiveExpireEffort)) / 100
+	budget := int64(time.Second) / k.hz() * expirePercent(s.opt.Config.Int(config.ActiveExpireEffort)) / 100
 	done, now, vanished := false, began, false
 	worked := int64(0) // without the time in which others held the shards
 	for !done && now-began < budget {
@@ -229,13 +249,13 @@ func (k *keeper) lookForLarge() {
 	}
 	began := clock.Real.Mono()
 	for clock.Real.Mono()-began < lookNanos {
-		before, _ := s.largest.Rounds()
+		before, _ := k.largest.Rounds()
 		calls := s.engine.Stats.RecentCalls()
 		if before > 0 && k.looked == calls && k.unchanged {
 			return
 		}
-		k.worker.Do(func() { s.largest.Step(k.worker.Tx, lookBuckets) })
-		if after, _ := s.largest.Rounds(); after != before {
+		k.worker.Do(func() { k.largest.Step(k.worker.Tx, lookBuckets) })
+		if after, _ := k.largest.Rounds(); after != before {
 			k.unchanged = k.looked == calls
 			k.looked = calls
 			return
@@ -247,7 +267,7 @@ func (k *keeper) lookForLarge() {
 func (k *keeper) evict() {
 	vanished := false
 	for more := true; more; {
-		vanished = k.do(func() { more = k.s.evictor.slice(k.worker) }) || vanished
+		vanished = k.do(func() { more = k.evictor.slice(k.worker) }) || vanished
 	}
 	if vanished {
 		k.worker.Engine().Durability.Flush()

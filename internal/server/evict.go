@@ -3,6 +3,7 @@ package server
 import (
 	"math"
 	"sync/atomic"
+	"time"
 
 	"sigrun/internal/clock"
 	"sigrun/internal/config"
@@ -15,7 +16,7 @@ import (
 // evictor keeps memory below maxmemory: before a command runs, and on the
 // keeper's goroutine when a command had no time to finish it.
 type evictor struct {
-	s     *Server
+	s     *core
 	limit atomic.Int64  // maxmemory in bytes; 0 for none
 	turn  atomic.Uint32 // changes with the settings, and makes all looks void
 	looks []look        // by worker
@@ -40,14 +41,14 @@ const (
 	roomCalls = 32
 )
 
-func newEvictor(s *Server, workers int) *evictor {
+func newEvictor(s *core, workers int) *evictor {
 	return &evictor{s: s, looks: make([]look, workers), kick: make(chan struct{}, 1)}
 }
 
 // configure takes over the settings. The caller has entered all shards, or
 // nobody is served yet.
 func (v *evictor) configure() {
-	cfg := v.s.Config
+	cfg := v.s.opt.Config
 	limit := int64(min(cfg.Uint(config.MaxMemory), math.MaxInt64))
 	v.s.ks.SetPolicy(policyOf(cfg.Int(config.MaxMemoryPolicy)), int(cfg.Int(config.MaxMemorySamples)),
 		int(cfg.Int(config.LFULogFactor)), int(cfg.Int(config.LFUDecayTime)))
@@ -56,7 +57,7 @@ func (v *evictor) configure() {
 	v.s.engine.State.Set(state.MemoryLimit, limit > 0)
 	if used := v.s.host.Meter.Limited(); limit > 0 && used > limit {
 		if changed {
-			v.s.Logf(logs.Warning, "WARNING: the new maxmemory value set via CONFIG SET (%d) is smaller than the current memory usage (%d). "+
+			v.s.opt.Logf(logs.Warning, "WARNING: the new maxmemory value set via CONFIG SET (%d) is smaller than the current memory usage (%d). "+
 				"This will result in key eviction and/or the inability to accept new write commands depending on the maxmemory-policy.", limit, used)
 		}
 		v.wake()
@@ -165,7 +166,7 @@ func (v *evictor) free(w *exec.Worker, limit, nanos int64) outcome {
 // microseconds as maxmemory-eviction-tenacity goes to 10, then 15 % more with
 // each step, and no end at 100.
 func (v *evictor) tenacity() int64 {
-	switch t := v.s.Config.Int(config.MaxMemoryEvictionTenacity); {
+	switch t := v.s.opt.Config.Int(config.MaxMemoryEvictionTenacity); {
 	case t <= 10:
 		return 50_000 * t
 	case t < 100:
@@ -176,13 +177,13 @@ func (v *evictor) tenacity() int64 {
 
 // beyond and within note since when, and until when, memory is over its limit.
 func (v *evictor) beyond() {
-	v.s.host.Cycle.EvictionSince.CompareAndSwap(0, v.s.Clock.Mono())
+	v.s.host.Cycle.EvictionSince.CompareAndSwap(0, v.s.opt.Clock.Mono())
 }
 
 func (v *evictor) within() {
 	since := &v.s.host.Cycle.EvictionSince
 	if from := since.Load(); from != 0 && since.CompareAndSwap(from, 0) {
-		v.s.host.Cycle.EvictionNanos.Add(max(v.s.Clock.Mono()-from, 0))
+		v.s.host.Cycle.EvictionNanos.Add(max(v.s.opt.Clock.Mono()-from, 0))
 	}
 }
 
@@ -196,3 +197,7 @@ func (v *evictor) watch() {
 		v.wake()
 	}
 }
+
+// sliceNanos is how long the keeper works before it lets a command that needs
+// all shards pass.
+const sliceNanos = int64(500 * time.Microsecond)

@@ -8,6 +8,7 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/logs"
 	"sigrun/internal/netio"
+	"sigrun/internal/persist"
 	"sigrun/internal/rng"
 	"sigrun/internal/stats"
 )
@@ -20,12 +21,12 @@ func (s *Server) newHost() *stats.Host {
 		RunID:      rng.Hex(40),
 		Executable: executable,
 		PID:        os.Getpid(),
-		Started:    clock.Millis(s.Clock),
+		Started:    clock.Millis(s.opt.Clock),
 		Machine:    m,
 		Supervisor: "no",
 	}
-	if s.OwnProcess {
-		h.Supervisor = Supervisor(s.Config)
+	if s.opt.OwnProcess {
+		h.Supervisor = Supervisor(s.opt.Config)
 	}
 	h.Meter = stats.NewMeter(s.ks, func() int64 { return h.Clients.Load() - h.Shared.Load() }, m.RSS)
 	return h
@@ -37,8 +38,8 @@ func Memory() int64 { return machine().TotalMemory }
 // tellMemory warns who runs in a container and has set no limit: the system kills a
 // process that wants more than there is.
 func (s *Server) tellMemory() {
-	if m := &s.host.Machine; m.Limited && s.Config.Uint(config.MaxMemory) == 0 {
-		s.Logf(logs.Warning, "This process is limited to %d MB of memory, and maxmemory is not set. It will be killed if "+
+	if m := &s.host.Machine; m.Limited && s.opt.Config.Uint(config.MaxMemory) == 0 {
+		s.opt.Logf(logs.Warning, "This process is limited to %d MB of memory, and maxmemory is not set. It will be killed if "+
 			"the data outgrows the limit. Set maxmemory to a share of it, such as 75%%.", m.TotalMemory>>20)
 	}
 }
@@ -50,3 +51,6 @@ func (s *Server) Network() *netio.Server { return s.net }
 func (s *Server) Certificates() (server, client, ca certs.Info) {
 	return s.listeners.credentials.inUse()
 }
+
+// Persist is what keeps the data on disk.
+func (s *Server) Persist() *persist.Manager { return s.persist }

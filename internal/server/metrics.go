@@ -21,33 +21,34 @@ import (
 
 // metricsSource is the server as those see it who ask by HTTP.
 type metricsSource struct {
-	s      *Server
+	s      *core
+	info   infocmd.Server
 	worker *exec.Worker
 	http   *metrics.Server
 }
 
-func newMetricsSource(s *Server) *metricsSource {
-	m := &metricsSource{s: s, worker: s.engine.NewBackground()}
+func newMetricsSource(s *core, info infocmd.Server) *metricsSource {
+	m := &metricsSource{s: s, info: info, worker: s.engine.NewBackground()}
 	m.http = metrics.NewServer(m)
 	return m
 }
 
-// listenMetrics opens the listeners of metrics-port. An address with a leading minus
+// listen opens the listeners of metrics-port. An address with a leading minus
 // may be missing on this machine.
-func (s *Server) listenMetrics() error {
-	if s.metrics == nil {
+func (m *metricsSource) listen() error {
+	if m == nil {
 		return nil
 	}
-	port := strconv.FormatInt(s.Config.Int(config.MetricsPort), 10)
-	for _, addr := range s.Config.Addresses(config.MetricsBind) {
+	port := strconv.FormatInt(m.s.opt.Config.Int(config.MetricsPort), 10)
+	for _, addr := range m.s.opt.Config.Addresses(config.MetricsBind) {
 		name, optional := strings.CutPrefix(addr, "-")
 		network, host := networkOf(name)
 		ln, err := net.Listen(network, net.JoinHostPort(host, port))
 		switch {
 		case err == nil:
-			s.metrics.http.Serve(ln)
+			m.http.Serve(ln)
 		case !optional:
-			s.Logf(logs.Warning, "Failed listening on port %s (metrics), aborting: %s", port, vfs.Reason(err))
+			m.s.opt.Logf(logs.Warning, "Failed listening on port %s (metrics), aborting: %s", port, vfs.Reason(err))
 			return err
 		}
 	}
@@ -62,7 +63,7 @@ func (m *metricsSource) close() error {
 }
 
 // Profiling implements metrics.Source.
-func (m *metricsSource) Profiling() bool { return m.s.Config.Bool(config.MetricsPprof) }
+func (m *metricsSource) Profiling() bool { return m.s.opt.Config.Bool(config.MetricsPprof) }
 
 // answerTime is how long a loop that works may take until it has a moment.
 const answerTime = time.Second
@@ -110,7 +111,7 @@ func (m *metricsSource) Report() *metrics.Report {
 	m.worker.Do(func() {
 		m.worker.Tx.EnterAll()
 		defer m.worker.Tx.Leave()
-		r.Info = infocmd.Text(m.worker, m.s, "everything")
+		r.Info = infocmd.Text(m.worker, m.info, "everything")
 		r.Latencies = m.latencies()
 	})
 	h := m.s.host
@@ -135,7 +136,7 @@ var logNames = [stats.LogKinds]string{
 }
 
 func (m *metricsSource) setting(name string) string {
-	if pairs := m.s.Config.Get(name); len(pairs) > 0 {
+	if pairs := m.s.opt.Config.Get(name); len(pairs) > 0 {
 		return pairs[0].Value
 	}
 	return ""

@@ -13,9 +13,9 @@ import (
 func TestRest(t *testing.T) {
 	s := startOn(t, vfs.NewMem(), clock.Real, "appendonly", "yes")
 	c := client(t, s)
-	testkit.Eventually(t, "rest", s.resting.Load)
+	testkit.Eventually(t, "rest", s.keeper.resting.Load)
 	c.MustDo("SET", "k", "v", "PX", "300")
-	testkit.Eventually(t, "an end of the rest", func() bool { return !s.resting.Load() })
+	testkit.Eventually(t, "an end of the rest", func() bool { return !s.keeper.resting.Load() })
 	testkit.Eventually(t, "the key's end", func() bool { return expired(s) == 1 })
 }
 

@@ -180,14 +180,14 @@ func logAtCut(t *testing.T, s *Server) []byte {
 	g.Leave()
 	testkit.NoError(t, err)
 	testkit.Eventually(t, "the log on disk", func() bool { s.persist.AOF.Flush(end); return logSize(s) >= int64(end) })
-	all, err := vfs.ReadFile(s.FS, "/appendonlydir/appendonly.aof.1.incr.aof")
+	all, err := vfs.ReadFile(s.opt.FS, "/appendonlydir/appendonly.aof.1.incr.aof")
 	testkit.NoError(t, err)
 	return all[:end]
 }
 
 // logSize is how long the first increment is.
 func logSize(s *Server) int64 {
-	i, err := s.FS.Stat("/appendonlydir/appendonly.aof.1.incr.aof")
+	i, err := s.opt.FS.Stat("/appendonlydir/appendonly.aof.1.incr.aof")
 	if err != nil {
 		return -1
 	}

@@ -3,6 +3,13 @@ package server
 import (
 	"fmt"
 	"math"
+	"runtime"
+
+	"sigrun/internal/cgroup"
+	"sigrun/internal/config"
+	"sigrun/internal/logs"
+	"sigrun/internal/thread"
+	"sigrun/internal/vfs"
 )
 
 // The Go runtime crashes when the system refuses it a thread, so the server leaves a
@@ -21,4 +28,41 @@ func LoopsFor(threads int64) (int, error) {
 			"Raise 'ulimit -u', or LimitNPROC and TasksMax of the service, or the container's limit of processes.", threads, need)
 	}
 	return int(min((threads-fixedThreads)/threadsPerLoop, math.MaxInt32)), nil
+}
+
+// planThreads decides how many CPUs and event loops the server uses, and sets up the runtime.
+func planThreads(o *Options) (cpus, loops int) {
+	cpus, loops = runtime.GOMAXPROCS(0), wantedLoops(o) // the former minds the cgroup's CPU limit
+	if o.MaxLoops > 0 && max(cpus, loops) > o.MaxLoops {
+		cpus, loops = min(cpus, o.MaxLoops), min(loops, o.MaxLoops)
+		o.Logf(logs.Warning, "The system limits the threads of this process. Event loops: %d.", loops)
+	}
+	if o.OwnProcess {
+		// Loops keep their threads. A snapshot takes all the time that it gets: those who
+		// write and sync the log, whom loops wait for, must not stand in line behind it.
+		runtime.GOMAXPROCS(max(cpus, loops+background))
+		thread.Spare.Store(true)
+	}
+	return cpus, loops
+}
+
+// background is how many goroutines can run at once besides the loops. More would also
+// collect garbage at once, and take the processors from the loops.
+const background = 2
+
+// wantedLoops is how many event loops the server may use.
+func wantedLoops(o *Options) int {
+	if o.Config.IsGiven(config.IOThreads) { // 1, Valkey's default, is one loop only if somebody said so
+		return int(o.Config.Int(config.IOThreads))
+	}
+	return usableCPUs()
+}
+
+// usableCPUs is how many CPUs there are for the process, a started one included.
+func usableCPUs() int {
+	n := runtime.GOMAXPROCS(0) // which minds the control group's limit, but takes less than 2 for 2
+	if limit := cgroup.CPULimit(vfs.OS("")); limit > 0 {
+		n = min(n, int(math.Ceil(limit)))
+	}
+	return n
 }

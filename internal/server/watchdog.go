@@ -10,29 +10,33 @@ import (
 	"sigrun/internal/logs"
 )
 
-// followWatchdog returns what is to be called when watchdog-period has changed.
-func (s *Server) followWatchdog() func() error {
-	var end chan struct{}
-	return func() error {
-		if end != nil {
-			close(end)
-			end = nil
-		}
-		if period := s.Config.Int(config.WatchdogPeriod); period > 0 {
-			end = make(chan struct{})
-			least := 2 * time.Second / time.Duration(max(s.Config.Int(config.Hz), 1))
-			go s.watchdog(max(time.Duration(period)*time.Millisecond, least), end)
-		}
-		return nil
-	}
+// watchdog logs stack traces when a loop is stuck.
+type watchdog struct {
+	*core
+	quit <-chan struct{} // closed when the server stops
+	end  chan struct{}   // ends the current watch; nil if there is none
 }
 
-// watchdog asks all loops for a sign of life, and logs what the server is doing if one
+// apply follows watchdog-period. It never fails.
+func (d *watchdog) apply() error {
+	if d.end != nil {
+		close(d.end)
+		d.end = nil
+	}
+	if period := d.opt.Config.Int(config.WatchdogPeriod); period > 0 {
+		d.end = make(chan struct{})
+		least := 2 * time.Second / time.Duration(max(d.opt.Config.Int(config.Hz), 1))
+		go d.watch(max(time.Duration(period)*time.Millisecond, least), d.end)
+	}
+	return nil
+}
+
+// watch asks all loops for a sign of life, and logs what the server is doing if one
 // has given none for a whole period.
-func (s *Server) watchdog(period time.Duration, end <-chan struct{}) {
+func (d *watchdog) watch(period time.Duration, end <-chan struct{}) {
 	ticker := clock.NewTicker(period)
 	defer ticker.Stop()
-	loops := s.net.Loops()
+	loops := d.net.Loops()
 	silent := make([]atomic.Bool, len(loops))
 	for {
 		stuck := false
@@ -44,14 +48,14 @@ func (s *Server) watchdog(period time.Duration, end <-chan struct{}) {
 			l.Post(func(*exec.Worker) { silent[i].Store(false) })
 		}
 		if stuck {
-			s.Logf(logs.Warning, "--- WATCHDOG TIMER EXPIRED ---")
-			s.logTrace()
-			s.Logf(logs.Warning, "--------")
+			d.opt.Logf(logs.Warning, "--- WATCHDOG TIMER EXPIRED ---")
+			d.opt.logTrace()
+			d.opt.Logf(logs.Warning, "--------")
 		}
 		select {
 		case <-end:
 			return
-		case <-s.quit:
+		case <-d.quit:
 			return
 		case <-ticker.C:
 		}

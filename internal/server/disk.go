@@ -2,6 +2,7 @@ package server
 
 import (
 	"sigrun/internal/command"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/vfs"
 )
 
@@ -11,4 +12,22 @@ const errMisconfRDB = command.ReplyError("MISCONF Valkey is configured to save R
 
 func misconfAOF(err error) error {
 	return command.ReplyError("MISCONF Errors writing to the AOF file: " + vfs.Reason(err))
+}
+
+// diskFailed has writes refused from now on, and lets go of replies to reads that
+// wait for what can't be written.
+func (s *Server) diskFailed(upTo uint64) {
+	s.engine.State.Set(state.DiskError, true)
+	s.net.ReleaseReads(upTo)
+}
+
+// diskError is the reply to writes while the disk can't be written.
+func (s *Server) diskError() error {
+	if err := s.persist.AOF.Err(); err != nil {
+		return misconfAOF(err)
+	}
+	if s.persist.Saver.Broken() {
+		return errMisconfRDB
+	}
+	return nil
 }

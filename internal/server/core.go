@@ -1,0 +1,79 @@
+package server
+
+import (
+	"syscall"
+
+	"sigrun/internal/clock"
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/exec"
+	"sigrun/internal/feed"
+	"sigrun/internal/keyspace"
+	"sigrun/internal/logs"
+	"sigrun/internal/netio"
+	"sigrun/internal/persist"
+	"sigrun/internal/stats"
+	"sigrun/internal/vfs"
+)
+
+// Options of a server.
+type Options struct {
+	Config *config.Store
+	Clock  clock.Clock // nil means clock.Real
+	FS     vfs.FS      // nil means the machine's files
+	// Logf writes a line of the server's log; nil drops it.
+	Logf func(level logs.Level, format string, args ...any)
+	// Logger is what settings about the log apply to; may be nil.
+	Logger *logs.Logger
+	// OwnProcess means that the server has the process to itself, so it may tune the
+	// garbage collector.
+	OwnProcess bool
+	// Title, unless empty, is the name of the program in the title of the process. The
+	// title is written over the memory of its arguments and of its environment: those
+	// of package os must have been copied.
+	Title string
+	// Driver is how sockets are served.
+	Driver netio.Driver
+	// Exit is called when the server can't go on: what was promised would not be
+	// kept. It should end the server, or the process; nil does neither.
+	Exit func(code int)
+	// Abort ends the process by a signal, after a crash report. With nil, Exit gets the status
+	// that shells show for that signal.
+	Abort func(sig syscall.Signal)
+	// MaxLoops, unless 0, bounds the number of event loops and of CPUs in use. See LoopsFor.
+	MaxLoops int
+	// Loading, unless nil, is called with the server when it begins to load its data.
+	Loading func(s *Server)
+}
+
+func (o *Options) setDefaults() {
+	if o.Clock == nil {
+		o.Clock = clock.Real
+	}
+	if o.FS == nil {
+		o.FS = vfs.OS("")
+	}
+	if o.Logf == nil {
+		o.Logf = func(logs.Level, string, ...any) {}
+	}
+	if o.Exit == nil {
+		o.Exit = func(int) {}
+	}
+	if exit := o.Exit; o.Abort == nil {
+		o.Abort = func(sig syscall.Signal) { exit(128 + int(sig)) }
+	}
+}
+
+// core holds the layers that every part of the server works on. Server.build fills it in,
+// and it never changes afterwards. Parts refer to the core, not to the Server, so their other
+// fields show what they need from each other.
+type core struct {
+	opt     *Options
+	ks      *keyspace.Keyspace
+	log     *feed.Log
+	table   *command.Table
+	engine  *exec.Engine
+	net     *netio.Server
+	persist *persist.Manager
+	host    *stats.Host
+}

@@ -1,0 +1,85 @@
+package server
+
+import (
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"sigrun/internal/aof"
+	"sigrun/internal/clock"
+	"sigrun/internal/exec"
+	"sigrun/internal/exec/state"
+	"sigrun/internal/keyspace"
+)
+
+// loader fills the keyspace from disk and keeps clients away meanwhile.
+type loader struct {
+	*core
+	loaded atomic.Bool // the load at the start has finished
+}
+
+// reloadPoll is how often a shutdown looks whether the data have been loaded again.
+const reloadPoll = 5 * time.Millisecond
+
+// replaying calls f, in which r runs the commands of an append-only file.
+func (l *loader) replaying(r *exec.Replayer, f func() error) error {
+	defer l.engine.State.Set(state.Replaying, false)
+	l.engine.State.Set(state.Replaying, true)
+	l.persist.Replay = replayer{r}
+	return f()
+}
+
+// replayer has the errors of persist.Replayer.
+type replayer struct{ *exec.Replayer }
+
+func (r replayer) Apply(argv [][]byte) error {
+	err := r.Replayer.Apply(argv)
+	if errors.Is(err, exec.ErrUnknown) {
+		return aof.UnknownCommandError("unknown command '" + string(argv[0]) + "'")
+	}
+	return err
+}
+
+// loading keeps everybody else from the data, of which half is there, until done is
+// called.
+func (l *loader) loading() (done func()) {
+	l.engine.State.Set(state.Loading, true)
+	return func() { l.engine.State.Set(state.Loading, false) }
+}
+
+// reload is DEBUG RELOAD.
+func (l *loader) reload(t *keyspace.Txn, noSave, noFlush bool) error {
+	defer l.loading()()
+	return l.persist.Reload(t, noSave, noFlush)
+}
+
+// reloadAOF is DEBUG LOADAOF. The replayer's gate comes and goes outside t: it
+// may have to wait for a global transaction, which waits for t's gate.
+func (l *loader) reloadAOF(t *keyspace.Txn) error {
+	defer l.loading()()
+	var r *exec.Replayer
+	t.Outside(func() { r = l.engine.NewReplayer(l.persist.CPUs) })
+	defer t.Outside(func() { r.Close() })
+	return l.replaying(r, func() error { return l.persist.ReloadAOF(t) })
+}
+
+// load loads the data from disk.
+func (l *loader) load() error {
+	r := l.engine.NewReplayer(l.persist.CPUs)
+	defer r.Close()
+	if err := l.replaying(r, l.persist.Open); err != nil {
+		return err
+	}
+	// INFO tells how many there are, unless rename-command has taken the command away.
+	_ = r.Apply([][]byte{[]byte("FUNCTION"), []byte("LIST")})
+	l.engine.Durability.SetStore(l.persist.AOF)
+	l.loaded.Store(true)
+	return nil
+}
+
+// awaitReload waits for the end of DEBUG RELOAD: only complete data may be saved.
+func (l *loader) awaitReload() {
+	for l.loaded.Load() && l.engine.State.Any(state.Loading) {
+		clock.Sleep(reloadPoll)
+	}
+}
