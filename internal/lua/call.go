@@ -118,20 +118,17 @@ func (t *Thread) callLua(fn *Function, base, n int) []Value {
 	for start := base; ; f.tails++ {
 		t.prepare(f, fn, base, n)
 		t.depth++
-		p := fn.proto
-		var sig signal
-		for _, s := range p.body {
-			if sig = s(f); sig != next {
-				break
-			}
-		}
+		sig := fn.proto.body.run(f)
 		t.depth--
 		if sig != tailCall {
 			if sig == next {
 				f.ret = nil
 			}
 			t.top = start
-			clear(f.regs) // what nobody can reach any more must not stay
+			// What nobody can reach any more must not stay. For a few registers a loop beats clear.
+			for i, regs := 0, f.regs; i < len(regs); i++ {
+				regs[i] = Nil
+			}
 			ret := f.ret
 			f.fn, f.cells, f.varargs, f.ret = nil, nil, nil, nil
 			return ret

@@ -19,8 +19,8 @@ func Compile(src, name string) (*Chunk, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := compiler{&source{name: "@" + name, short: name}}
-	return &Chunk{c.function(&tree.Function), chunkBytes + tree.Tokens*tokenBytes + tree.Text}, nil
+	p := compile(tree, &source{name: "@" + name, short: name})
+	return &Chunk{p, chunkBytes + tree.Tokens*tokenBytes + tree.Text}, nil
 }
 
 // Function makes a function of the chunk.
@@ -66,8 +66,8 @@ func (t *Thread) Load(read func() string, name string) (Value, error) {
 	if err != nil {
 		return Nil, err
 	}
-	c := compiler{&source{strings.Clone(name[:min(len(name), maxSourceName)]), shortName(name, nameInRuntimeErrors), bytes}}
-	return Value{o: &c.function(&tree.Function).function(t.env).self}, nil
+	p := compile(tree, &source{strings.Clone(name[:min(len(name), maxSourceName)]), shortName(name, nameInRuntimeErrors), bytes})
+	return Value{o: &p.function(t.env).self}, nil
 }
 
 // shortName fits the name of a chunk into room bytes. "=" starts a plain name and "@" a file

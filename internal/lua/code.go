@@ -12,7 +12,8 @@ const (
 	tailCall // f.tail is to be called with f.ret
 )
 
-// The forms of compiled code.
+// The forms of compiled code. The small gen functions that make them are marked go:noinline:
+// when Go inlines such a function it copies the closure, and inlines nothing into the copy.
 type (
 	exec   func(f *frame) signal   // a statement
 	eval   func(f *frame) Value    // an expression
@@ -20,6 +21,14 @@ type (
 	test   func(f *frame) bool     // a condition
 	setter func(f *frame, v Value) // stores into a variable
 )
+
+// run runs a block. One without statements, such as a missing "else", is nil.
+func (block exec) run(f *frame) signal {
+	if block == nil {
+		return next
+	}
+	return block(f)
+}
 
 // proto is the compiled code of a function, which all its closures share.
 type proto struct {
@@ -29,7 +38,7 @@ type proto struct {
 	slots   int // registers that it needs
 	cells   int // captured locals that it declares
 	ups     []syntax.Upvalue
-	body    []exec
+	body    exec
 	argCell []int // the cell of each parameter, or -1
 	cost    int   // ticks of a call
 }

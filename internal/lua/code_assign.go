@@ -23,6 +23,7 @@ func genSetLocal(l *syntax.Local) setter {
 	return func(f *frame, v Value) { f.regs[slot] = v }
 }
 
+//go:noinline
 func genSetRegister(slot int, val *operand) exec {
 	return func(f *frame) signal {
 		v := val.get(f) // may move the registers
@@ -31,6 +32,7 @@ func genSetRegister(slot int, val *operand) exec {
 	}
 }
 
+//go:noinline
 func genSet(set setter, val *operand) exec {
 	return func(f *frame) signal {
 		set(f, val.get(f))
@@ -39,6 +41,8 @@ func genSet(set setter, val *operand) exec {
 }
 
 // genSetField makes x.name = y.
+//
+//go:noinline
 func genSetField(b *binary, c *field) exec {
 	return func(f *frame) signal {
 		c.set(f, b.x.get(f), b.y.get(f))
@@ -47,6 +51,8 @@ func genSetField(b *binary, c *field) exec {
 }
 
 // genSetIndex makes x[y] = val. With keep, x and y count as reachable while val is computed.
+//
+//go:noinline
 func genSetIndex(b *binary, val *operand, keep bool) exec {
 	return func(f *frame) signal {
 		obj, k := b.x.get(f), b.y.get(f)

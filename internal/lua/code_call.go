@@ -44,13 +44,31 @@ func (c *call) push(f *frame) (fn Value, base, n int) {
 	return fn, base, f.t.top - base
 }
 
-func (c *call) results(f *frame) []Value { return f.t.invoke(c.push(f)) }
+func (c *call) results(f *frame) []Value {
+	if c.method != nil {
+		return f.t.invoke(c.push(f))
+	}
+	// The commonest call goes around push and invoke.
+	fn := c.target.get(f)
+	base, n := c.args.push(f)
+	f.site = c.at
+	if fn.IsFunction() && fn.o.fn.native == nil {
+		return f.t.callLua(fn.o.fn, base, n)
+	}
+	return f.t.invoke(fn, base, n)
+}
 
-func (c *call) value(f *frame) Value { return first(f.t.invoke(c.push(f))) }
+//go:noinline
+func genCallValue(c *call) eval {
+	return func(f *frame) Value { return first(c.results(f)) }
+}
 
-func (c *call) statement(f *frame) signal {
-	f.t.invoke(c.push(f))
-	return next
+//go:noinline
+func genCallStatement(c *call) exec {
+	return func(f *frame) signal {
+		c.results(f)
+		return next
+	}
 }
 
 // tail hands the call of a Lua function to callLua, which reuses the activation.
@@ -64,6 +82,7 @@ func (c *call) tail(f *frame) signal {
 	return tailCall
 }
 
+//go:noinline
 func genReturn(l *list) exec {
 	if len(l.fixed) == 1 && l.rest == nil {
 		val := &l.fixed[0]

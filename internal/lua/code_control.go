@@ -1,27 +1,50 @@
 package lua
 
-// block is a sequence of statements.
-type block []exec
-
-func (b block) run(f *frame) signal {
-	for _, s := range b {
-		if sig := s.run(f); sig != next {
-			return sig
+// sequence makes a block of statements; see exec.run.
+//
+//go:noinline
+func sequence(list ...exec) exec {
+	switch len(list) {
+	case 0:
+		return nil
+	case 1:
+		return list[0]
+	case 2:
+		a, b := list[0], list[1]
+		return func(f *frame) signal {
+			if sig := a(f); sig != next {
+				return sig
+			}
+			return b(f)
 		}
 	}
-	return next
+	return func(f *frame) signal {
+		for _, s := range list {
+			if sig := s(f); sig != next {
+				return sig
+			}
+		}
+		return next
+	}
 }
-
-// run lets Go inline block.run; see operand.read.
-func (s exec) run(f *frame) signal { return s(f) }
 
 // branch is the "if" or an "elseif" of a statement.
 type branch struct {
 	cond test
-	body block
+	body exec
 }
 
-func genIf(branches []branch, orElse block) exec {
+//go:noinline
+func genIf(branches []branch, orElse exec) exec {
+	if len(branches) == 1 {
+		b := &branches[0]
+		return func(f *frame) signal {
+			if b.cond(f) {
+				return b.body.run(f)
+			}
+			return orElse.run(f)
+		}
+	}
 	return func(f *frame) signal {
 		for i := range branches {
 			if b := &branches[i]; b.cond(f) {
@@ -34,7 +57,7 @@ func genIf(branches []branch, orElse block) exec {
 
 // loop is what all kinds of loops have.
 type loop struct {
-	body block
+	body exec
 	at   *site
 }
 
@@ -53,6 +76,7 @@ func afterLoop(sig signal) signal {
 	return sig
 }
 
+//go:noinline
 func genWhile(l *loop, cond test) exec {
 	return func(f *frame) signal {
 		for st := f.t.State; cond(f); {
@@ -65,6 +89,7 @@ func genWhile(l *loop, cond test) exec {
 	}
 }
 
+//go:noinline
 func genRepeat(l *loop, cond test) exec {
 	return func(f *frame) signal {
 		for st := f.t.State; ; {
@@ -81,7 +106,8 @@ type numericFor struct {
 	loop
 	from, limit, step operand
 	declare           setter
-	slot              int   // the register of v, or -1 if it is captured
+	slot              int   // the register of v, or -1 if the body does not use v
+	captured          bool  // v is in a cell instead
 	atStart           *site // where a bad bound is reported
 }
 
@@ -91,7 +117,7 @@ const maxCount = 1 << 52
 func (l *numericFor) run(f *frame) signal {
 	a, b, c := l.from.get(f), l.limit.get(f), l.step.get(f)
 	from, limit, step := l.number(f, a, "initial value"), l.number(f, b, "limit"), l.number(f, c, "step")
-	if l.slot >= 0 && step != 0 && countable(from) && countable(limit) && countable(step) {
+	if !l.captured && step != 0 && countable(from) && countable(limit) && countable(step) {
 		return l.count(f, int64(from), int64(limit), int64(step))
 	}
 	// C Lua takes a step back before it starts, which may round.
@@ -107,15 +133,26 @@ func (l *numericFor) run(f *frame) signal {
 
 func countable(n float64) bool { return n > -maxCount && n < maxCount && float64(int64(n)) == n }
 
-// count runs the loop on an integer. Go saves the counter to memory around each call, and
-// an integer comes back from there several times sooner than a float.
+// turnsPerCharge is how many turns a counted loop pays for at once.
+const turnsPerCharge = 64
+
+// count runs the loop on an integer, which takes one comparison a turn in either direction.
+// A turn only reads the budget, to notice at once when its body has used it up.
 func (l *numericFor) count(f *frame, i, limit, step int64) signal {
 	st := f.t.State
-	for turns := (limit - i + step) / step; turns > 0; turns, i = turns-1, i+step {
-		l.tick(st)
-		f.regs[l.slot] = Number(float64(i))
-		if sig := l.body.run(f); sig != next {
-			return afterLoop(sig)
+	for turns := (limit - i + step) / step; turns > 0; turns -= turnsPerCharge {
+		n := min(turns, turnsPerCharge)
+		st.Charge(int(n))
+		for end := i + n*step; i != end; i += step {
+			if st.budget < 0 {
+				st.checkAt(l.at)
+			}
+			if uint(l.slot) < uint(len(f.regs)) {
+				f.regs[l.slot] = Number(float64(i))
+			}
+			if sig := l.body.run(f); sig != next {
+				return afterLoop(sig)
+			}
 		}
 	}
 	return next

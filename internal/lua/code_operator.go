@@ -163,6 +163,8 @@ func (b *binary) rightFirst() {
 }
 
 // genLogical makes "and" or "or": the result is x if its truth is decisive, else y.
+//
+//go:noinline
 func genLogical(b *binary, decisive bool) eval {
 	return func(f *frame) Value {
 		if v := b.x.get(f); v.Truth() == decisive {
@@ -172,6 +174,7 @@ func genLogical(b *binary, decisive bool) eval {
 	}
 }
 
+//go:noinline
 func genConcat(parts *list, sites []*site) eval {
 	return func(f *frame) Value {
 		base, n := parts.push(f)

@@ -64,11 +64,14 @@ func (c *field) global(f *frame) Value { return c.get(f, f.t.envOf(f.fn).Value()
 
 func (c *field) setGlobal(f *frame, v Value) { c.set(f, f.t.envOf(f.fn).Value(), v) }
 
+//go:noinline
 func genField(obj *operand, c *field) eval {
 	return func(f *frame) Value { return c.get(f, obj.get(f)) }
 }
 
 // genIndex makes x[y].
+//
+//go:noinline
 func genIndex(b *binary) eval {
 	return func(f *frame) Value {
 		obj, k := b.x.get(f), b.y.get(f)

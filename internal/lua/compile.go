@@ -7,7 +7,27 @@ import (
 )
 
 // compiler walks the tree of a chunk and picks a closure of code_*.go for each node.
-type compiler struct{ source *source }
+type compiler struct {
+	source *source
+	sites  map[site]*site // equal sites share their memory
+}
+
+func compile(tree *syntax.Chunk, s *source) *proto {
+	return compiler{s, map[site]*site{}}.function(&tree.Function)
+}
+
+func (c compiler) share(s site) *site {
+	p := c.sites[s]
+	if p == nil {
+		p = new(s)
+		c.sites[s] = p
+	}
+	return p
+}
+
+func (c compiler) at(line int) *site { return c.share(site{line: int32(line)}) }
+
+func (c compiler) named(e syntax.Expr, line int) *site { return c.share(nameOf(e, line)) }
 
 // levelsPerTick is how deep a function may nest what it does for each tick that a call
 // of it costs: the stacks are looked at every so many ticks (see depth.go).
@@ -18,12 +38,14 @@ func (c compiler) function(fn *syntax.Function) *proto {
 		body: c.block(fn.Body), argCell: fn.ParamCells, cost: 1 + fn.Depth/levelsPerTick}
 }
 
-func (c compiler) block(tree []syntax.Stmt) block {
-	b := make(block, len(tree))
-	for i, s := range tree {
-		b[i] = c.statement(s)
+func (c compiler) block(tree []syntax.Stmt) exec {
+	b := make([]exec, 0, len(tree))
+	for _, s := range tree {
+		if code := c.statement(s); code != nil { // "do end" has none
+			b = append(b, code)
+		}
 	}
-	return b
+	return sequence(b...)
 }
 
 func (c compiler) statement(s syntax.Stmt) exec {
@@ -31,13 +53,13 @@ func (c compiler) statement(s syntax.Stmt) exec {
 	case *syntax.LocalStmt:
 		return c.local(s)
 	case *syntax.LocalFunctionStmt: // the function sees its own variable
-		return block{genSet(genDeclare(s.Var), &operand{slot: -1}), genSet(genSetLocal(s.Var), new(c.operand(s.Func)))}.run
+		return sequence(genSet(genDeclare(s.Var), &operand{slot: -1}), genSet(genSetLocal(s.Var), new(c.operand(s.Func))))
 	case *syntax.AssignStmt:
 		return c.assign(s)
 	case *syntax.CallStmt:
-		return c.call(s.Call).statement
+		return genCallStatement(c.call(s.Call))
 	case *syntax.DoStmt:
-		return c.block(s.Body).run
+		return c.block(s.Body)
 	case *syntax.IfStmt:
 		branches := make([]branch, len(s.Conds))
 		for i, cond := range s.Conds {
@@ -45,9 +67,9 @@ func (c compiler) statement(s syntax.Stmt) exec {
 		}
 		return genIf(branches, c.block(s.Else))
 	case *syntax.WhileStmt:
-		return genWhile(&loop{c.block(s.Body), atLine(s.Line)}, c.test(s.Cond))
+		return genWhile(&loop{c.block(s.Body), c.at(s.Line)}, c.test(s.Cond))
 	case *syntax.RepeatStmt:
-		return genRepeat(&loop{c.block(s.Body), atLine(s.Line)}, c.test(s.Cond))
+		return genRepeat(&loop{c.block(s.Body), c.at(s.Line)}, c.test(s.Cond))
 	case *syntax.NumForStmt:
 		return c.numericFor(s)
 	case *syntax.GenForStmt:
@@ -64,10 +86,10 @@ func (c compiler) statement(s syntax.Stmt) exec {
 }
 
 func (c compiler) numericFor(s *syntax.NumForStmt) exec {
-	l := &numericFor{loop: loop{c.block(s.Body), atLine(s.Line)}, atStart: atLine(s.DoLine),
+	l := &numericFor{loop: loop{c.block(s.Body), c.at(s.Line)}, atStart: c.at(s.DoLine),
 		from: c.operand(s.From), limit: c.operand(s.Limit), step: c.operand(s.Step),
-		declare: genDeclare(s.Var), slot: s.Var.Slot}
-	if s.Var.Captured {
+		declare: genDeclare(s.Var), captured: s.Var.Captured, slot: s.Var.Slot}
+	if !s.Var.Used {
 		l.slot = -1
 	}
 	return l.run
@@ -84,11 +106,11 @@ func (c compiler) genericFor(s *syntax.GenForStmt) exec {
 
 func (c compiler) local(s *syntax.LocalStmt) exec {
 	if len(s.Vars) == 1 && len(s.Values) == 1 {
-		v, val := s.Vars[0], c.operand(s.Values[0])
+		v, val := s.Vars[0], s.Values[0]
 		if v.Captured {
-			return genSet(genDeclare(v), &val)
+			return genSet(genDeclare(v), new(c.operand(val)))
 		}
-		return genSetRegister(v.Slot, &val)
+		return c.setRegister(v.Slot, val)
 	}
 	a := &assignment{values: c.list(s.Values)}
 	for _, v := range s.Vars {
@@ -115,10 +137,10 @@ func (c compiler) assign(s *syntax.AssignStmt) exec {
 		return genSetIndex(c.keptPair(to.Object, to.Key, s.Line), new(c.operand(val)), keep)
 	case *syntax.LocalExpr:
 		if !to.Local.Captured {
-			return genSetRegister(to.Local.Slot, new(c.operand(val)))
+			return c.setRegister(to.Local.Slot, val)
 		}
 	}
-	return genSet(setVariable(s.Targets[0], s.Line), new(c.operand(val)))
+	return genSet(c.setVariable(s.Targets[0], s.Line), new(c.operand(val)))
 }
 
 func (c compiler) assignment(s *syntax.AssignStmt) exec {
@@ -126,10 +148,10 @@ func (c compiler) assignment(s *syntax.AssignStmt) exec {
 	for _, to := range s.Targets {
 		ix, ok := to.(*syntax.IndexExpr)
 		if !ok {
-			a.targets = append(a.targets, target{set: setVariable(to, s.Line)})
+			a.targets = append(a.targets, target{set: c.setVariable(to, s.Line)})
 			continue
 		}
-		a.targets = append(a.targets, target{place: len(a.places.fixed), at: nameOf(ix.Object, s.Line)})
+		a.targets = append(a.targets, target{place: len(a.places.fixed), at: c.named(ix.Object, s.Line)})
 		for _, e := range []syntax.Expr{ix.Object, ix.Key} {
 			if readLate(e) {
 				a.late = append(a.late, len(a.places.fixed))
@@ -140,7 +162,15 @@ func (c compiler) assignment(s *syntax.AssignStmt) exec {
 	return a.run
 }
 
-func setVariable(e syntax.Expr, line int) setter {
+func (c compiler) setRegister(slot int, val syntax.Expr) exec {
+	general := genSetRegister(slot, new(c.operand(val)))
+	if l := asLeaf(val, leafArith); l != nil {
+		return genLeafSet(l, slot, general)
+	}
+	return general
+}
+
+func (c compiler) setVariable(e syntax.Expr, line int) setter {
 	switch e := e.(type) {
 	case *syntax.LocalExpr:
 		return genSetLocal(e.Local)
@@ -148,21 +178,15 @@ func setVariable(e syntax.Expr, line int) setter {
 		i := e.Index
 		return func(f *frame, v Value) { f.fn.up[i].v = v }
 	}
-	return newField(e.(*syntax.GlobalExpr).Name, atLine(line)).setGlobal
+	return newField(e.(*syntax.GlobalExpr).Name, c.at(line)).setGlobal
 }
 
 // operand compiles an expression for its first value.
 func (c compiler) operand(e syntax.Expr) operand {
-	e = plain(e)
-	switch e := e.(type) {
-	case syntax.ConstExpr:
-		return operand{slot: -1, constant: constant(e)}
-	case *syntax.LocalExpr:
-		if !e.Local.Captured {
-			return operand{slot: e.Local.Slot}
-		}
+	if o, ok := inPlace(e); ok {
+		return o
 	}
-	return computed(c.eval(e))
+	return computed(c.eval(plain(e)))
 }
 
 // eval compiles an expression that is neither a constant nor a register.
@@ -175,10 +199,10 @@ func (c compiler) eval(e syntax.Expr) eval {
 		i := e.Index
 		return func(f *frame) Value { return f.fn.up[i].v }
 	case *syntax.GlobalExpr:
-		return newField(e.Name, atLine(e.Line)).global
+		return newField(e.Name, c.at(e.Line)).global
 	case *syntax.IndexExpr:
 		if name, ok := constantString(e.Key); ok {
-			return genField(new(c.operand(e.Object)), newField(name, nameOf(e.Object, e.Line)))
+			return genField(new(c.operand(e.Object)), newField(name, c.named(e.Object, e.Line)))
 		}
 		return genIndex(c.keptPair(e.Object, e.Key, e.Line))
 	case *syntax.FunctionExpr:
@@ -188,7 +212,7 @@ func (c compiler) eval(e syntax.Expr) eval {
 	case syntax.ArgExpr:
 		return (*frame).argTable
 	case *syntax.CallExpr, *syntax.MethodExpr:
-		return c.call(e).value
+		return genCallValue(c.call(e))
 	case *syntax.TableExpr:
 		return c.table(e)
 	}
@@ -200,7 +224,7 @@ func (c compiler) operator(e syntax.Expr) eval {
 	case *syntax.ConcatExpr:
 		sites := make([]*site, len(e.Parts))
 		for i, p := range e.Parts {
-			sites[i] = nameOf(p, e.Line)
+			sites[i] = c.named(p, e.Line)
 		}
 		return genConcat(&list{fixed: c.operands(e.Parts)}, sites)
 	case *syntax.AndExpr:
@@ -208,15 +232,18 @@ func (c compiler) operator(e syntax.Expr) eval {
 	case *syntax.OrExpr:
 		return genLogical(&binary{x: c.operand(e.X), y: c.operand(e.Y)}, true)
 	case *syntax.NegExpr:
-		x, at := c.operand(e.X), nameOf(e.X, e.Line)
+		x, at := c.operand(e.X), c.named(e.X, e.Line)
 		return func(f *frame) Value { return f.negate(x.get(f), at) }
 	case *syntax.LenExpr:
-		x, at := c.operand(e.X), nameOf(e.X, e.Line)
+		x, at := c.operand(e.X), c.named(e.X, e.Line)
 		return func(f *frame) Value { return f.length(x.get(f), at) }
 	case *syntax.BinaryExpr:
 		if gen := arithmetic[e.Op]; gen != nil {
 			b := c.pair(e.X, e.Y, e.Line)
-			b.atY = nameOf(e.Y, e.Line)
+			b.atY = c.named(e.Y, e.Line)
+			if l := asLeaf(e, leafArith); l != nil {
+				return genLeafArith(l, gen(b))
+			}
 			return gen(b)
 		}
 	}
@@ -238,7 +265,11 @@ func (c compiler) test(e syntax.Expr) test {
 		return func(f *frame) bool { return x(f) || y(f) }
 	case *syntax.BinaryExpr:
 		if gen := comparisons[e.Op]; gen != nil {
-			return gen(c.keptPair(e.X, e.Y, e.Line))
+			general := gen(c.keptPair(e.X, e.Y, e.Line))
+			if l := asLeaf(e, leafOrder); l != nil {
+				return genLeafOrder(l, general)
+			}
+			return general
 		}
 	}
 	x := c.operand(e)
@@ -247,7 +278,7 @@ func (c compiler) test(e syntax.Expr) test {
 
 // pair compiles two operands, to be evaluated in the order of C Lua.
 func (c compiler) pair(x, y syntax.Expr, line int) *binary {
-	b := &binary{x: c.operand(x), y: c.operand(y), atX: nameOf(x, line)}
+	b := &binary{x: c.operand(x), y: c.operand(y), atX: c.named(x, line)}
 	if readLate(x) && calls(y) {
 		b.rightFirst()
 	}
@@ -288,17 +319,17 @@ func (c compiler) multi(e syntax.Expr) multi {
 
 func (c compiler) call(e syntax.Expr) *call {
 	if m, ok := e.(*syntax.MethodExpr); ok {
-		return &call{target: c.operand(m.Object), method: newField(m.Name, nameOf(m.Object, m.Line)), args: c.list(m.Args),
+		return &call{target: c.operand(m.Object), method: newField(m.Name, c.named(m.Object, m.Line)), args: c.list(m.Args),
 			at: &site{line: int32(m.Line), call: true, kind: "method", name: m.Name}}
 	}
 	fn := e.(*syntax.CallExpr)
 	at := nameOf(fn.Func, fn.Line)
 	at.call = true
-	return &call{target: c.operand(fn.Func), args: c.list(fn.Args), at: at}
+	return &call{target: c.operand(fn.Func), args: c.list(fn.Args), at: c.share(at)}
 }
 
 func (c compiler) table(e *syntax.TableExpr) eval {
-	t := &constructor{items: make([]item, 0, len(e.Items)), array: roundSize(e.Array), hash: roundSize(e.Hash), at: atLine(e.Line)}
+	t := &constructor{items: make([]item, 0, len(e.Items)), array: roundSize(e.Array), hash: roundSize(e.Hash), at: c.at(e.Line)}
 	for i, it := range e.Items {
 		switch {
 		case it.Key != nil:

@@ -1,6 +1,10 @@
 package lua
 
-import "sigrun/internal/lua/syntax"
+import (
+	"strings"
+
+	"sigrun/internal/lua/syntax"
+)
 
 func constant(c syntax.ConstExpr) Value {
 	switch v := c.Value.(type) {
@@ -37,11 +41,9 @@ func constantString(e syntax.Expr) (string, bool) {
 	return s, ok
 }
 
-func atLine(line int) *site { return &site{line: int32(line)} }
-
 // nameOf says what an expression is called in errors.
-func nameOf(e syntax.Expr, line int) *site {
-	s := atLine(line)
+func nameOf(e syntax.Expr, line int) site {
+	s := site{line: int32(line)}
 	switch e := plain(e).(type) {
 	case *syntax.LocalExpr:
 		s.kind, s.name = "local", e.Local.Name
@@ -92,4 +94,29 @@ func isCall(e syntax.Expr) bool {
 func isMulti(e syntax.Expr) bool {
 	_, dots := e.(*syntax.VarargExpr)
 	return dots || isCall(e)
+}
+
+// inPlace returns e as an operand if it is a constant or a register.
+func inPlace(e syntax.Expr) (o operand, ok bool) {
+	switch e := plain(e).(type) {
+	case syntax.ConstExpr:
+		return operand{slot: -1, constant: constant(e)}, true
+	case *syntax.LocalExpr:
+		return operand{slot: e.Local.Slot}, !e.Local.Captured
+	}
+	return o, false
+}
+
+// asLeaf returns e as a leaf if it is one and its operator is among ops, else nil.
+func asLeaf(e syntax.Expr, ops string) *leaf {
+	b, ok := plain(e).(*syntax.BinaryExpr)
+	if !ok || strings.IndexByte(ops, b.Op) < 0 {
+		return nil
+	}
+	x, okX := inPlace(b.X)
+	y, okY := inPlace(b.Y)
+	if !okX || !okY || x.slot < 0 || y.slot < 0 && !y.constant.IsNumber() {
+		return nil
+	}
+	return &leaf{b.Op, x.slot, y.slot, y.constant.n}
 }

@@ -18,6 +18,8 @@ var grammar = map[byte][]string{
 	// a statement
 	'C': {
 		"x = V", "y = V", "t.k = V", "t[#t+1] = V", "x, y = y, x", "t = T", "n = n + 1", "x, y = V, V, V", "t[1] = V", "u = {}",
+		"do local a, b = N, V a = a + 1 b = a * a b = b % 3 b = a - b x = a < b y = b / 2 end", "for i = I, I, A do x = i C end", "for k, v in pairs({k = 1, N, j = 2}) do x = k C end",
+		"x = n + (function() n = n + 1 return N end)()", "u = {N, [I] = S, N}",
 		"if B then C else C end", "if B then C elseif B then C end", "for i = 1, I do C end", "for i = 3, 1, -1 do x = i C end", "do local x = V C C end",
 		"while n < 5 do n = n + 1 C end", "repeat local z = V n = n + 1 C until n > 3 or z", "for i, v in ipairs(T) do x = v if i > 3 or B then break end C end",
 		"local function f(a, ...) C return a, ... end x, y = f(V, V)", "x = (function(...) return select('#', ...) end)(V, V)",
@@ -29,7 +31,7 @@ var grammar = map[byte][]string{
 		"u = setmetatable({}, {__index = function(_, k) return V end, __add = function(a, b) return V end, __call = function(self, a) return a end}) x = u[S] y = u + N x = u(V)",
 	},
 	// what may fail
-	'F': {"x.k", "x()", "y[V]", "x + V", "x .. V", "x < V", "#x", "-x", "t.k.k", "t.k()", "t:k()", "nope", "string.nope()", "string.rep()", "string.sub(V, V)", "tonumber(V, I)", "ipairs(x)",
+	'F': {"x.k", "(x).k", "(t.k) + V", "x()", "y[V]", "x + V", "x .. V", "x < V", "#x", "-x", "t.k.k", "t.k()", "t:k()", "nope", "string.nope()", "string.rep()", "string.sub(V, V)", "tonumber(V, I)", "ipairs(x)",
 		"table.concat({V or x, V or y})", "setmetatable(V, V)", "unpack(V)", "select(V, V)", "string.format('%d', V)", "math.floor(V)", "cjson.encode(V)", "redis.call(V, V)"},
 	// any value
 	'V': {"nil", "x", "y", "N", "S", "B", "T", "n", "(V and V)", "(V or V)", "t.k", "t[I]", "u[I]", "cjson.decode(cjson.encode(S))", "cmsgpack.unpack(cmsgpack.pack(V))", "type(V)"},

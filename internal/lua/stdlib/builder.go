@@ -26,6 +26,7 @@ type shape struct {
 }
 
 // maxPending is how many keys and values of a table wait on the stack before it is made.
+// A nil value ends the wait too, because it changes where later entries go.
 const maxPending = 64
 
 // draft is a table whose entries are still coming.
@@ -62,19 +63,23 @@ func (b *builder) keep(d *draft, v lua.Value) {
 	d.n++
 }
 
-// append adds an element to an array. v is not nil.
+// append adds an element to an array.
 func (b *builder) append(d *draft, v lua.Value) {
+	if d.table == nil && (d.n == maxPending || v.IsNil()) {
+		d.table = b.array(d).Table()
+		d.at = b.t.Keep(d.table.Value())
+	}
 	if d.table != nil {
 		d.n++
 		b.t.Alloc(d.table.SetInt(d.n, v))
-	} else if b.keep(d, v); d.n == maxPending {
-		b.t.Keep(b.array(d))
+	} else {
+		b.keep(d, v)
 	}
 }
 
 // array ends an array.
 func (b *builder) array(d *draft) lua.Value {
-	if d.n == 0 {
+	if d.n == 0 && d.table == nil {
 		return b.t.NewTable(0, 0).Value()
 	}
 	if d.table == nil {
@@ -87,23 +92,23 @@ func (b *builder) array(d *draft) lua.Value {
 	return d.table.Value()
 }
 
-// set adds an entry to an object. k is a string and v is not nil.
+// set adds an entry to an object. k is neither nil nor NaN.
 func (b *builder) set(d *draft, k, v lua.Value) {
+	if d.table == nil && (d.n == maxPending || v.IsNil()) {
+		d.table = b.t.CloneTable(b.object(d).Table()) // the original may serve as a shape
+		d.at = b.t.Keep(d.table.Value())
+	}
 	if d.table != nil {
 		b.t.Alloc(d.table.Set(k, v))
-		return
-	}
-	b.keep(d, k)
-	if b.keep(d, v); d.n == maxPending {
-		d.table = b.fill(b.t.NewTable(0, 0), b.t.Kept(d.at))
-		b.t.Drop(d.at)
-		b.t.Keep(d.table.Value())
+	} else {
+		b.keep(d, k)
+		b.keep(d, v)
 	}
 }
 
 // object ends an object.
 func (b *builder) object(d *draft) lua.Value {
-	if d.n == 0 {
+	if d.n == 0 && d.table == nil {
 		return b.t.NewTable(0, 0).Value()
 	}
 	if d.table == nil {
@@ -119,7 +124,7 @@ func (b *builder) record(entries []lua.Value) *lua.Table {
 	s := &b.shapes[(sketch(entries[0].Str())+uint(n))%uint(len(b.shapes))]
 	same := len(s.keys) == n
 	for i := 0; same && i < n; i++ {
-		same = lua.RawEqual(s.keys[i], entries[2*i])
+		same = s.keys[i].IsString() && lua.RawEqual(s.keys[i], entries[2*i])
 	}
 	if same {
 		return b.fill(b.t.CloneTable(s.table), entries)
@@ -128,7 +133,7 @@ func (b *builder) record(entries []lua.Value) *lua.Table {
 	for i := range n {
 		s.keys = append(s.keys, entries[2*i])
 	}
-	s.table = b.fill(b.t.NewTable(0, 1), entries)
+	s.table = b.fill(b.t.NewTable(0, 0), entries)
 	return s.table
 }
 

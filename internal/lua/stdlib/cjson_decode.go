@@ -3,6 +3,7 @@ package stdlib
 import (
 	"cmp"
 	"math"
+	"strconv"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -148,8 +149,14 @@ func (d *jsonDecoder) number() {
 		return
 	}
 	i := d.pos
-	for i < len(d.s) && (isDigit(d.s[i]) || isLetter(d.s[i]) || strings.IndexByte("+-.", d.s[i]) >= 0) {
+	for i < len(d.s) && (isDigit(d.s[i]) || isLetter(d.s[i]) || d.s[i] == '.' || d.s[i] == '-' || d.s[i] == '+') {
 		i++
+	}
+	if text := d.s[d.pos:i]; isDigit(text[len(text)-1]) {
+		if n, err := strconv.ParseFloat(text, 64); err == nil {
+			d.word(len(text), jsonNumber, lua.Number(n))
+			return
+		}
 	}
 	// The longest prefix that is a number, as strtod takes it. No number that anybody
 	// writes is as long as the most that is tried.

@@ -169,7 +169,7 @@ func unpackLimited(t *lua.Thread, args []lua.Value, offset, limit int) []lua.Val
 }
 
 func unpackMany(t *lua.Thread, s string, offset, limit int) ([]lua.Value, int) {
-	u := unpacker{t: t, s: s, pos: offset}
+	u := unpacker{t: t, s: s, pos: offset, build: builder{t: t}}
 	var out []lua.Value
 	for u.pos < len(s) && len(out) < limit {
 		if len(out) >= maxResults {
@@ -184,9 +184,10 @@ func unpackMany(t *lua.Thread, s string, offset, limit int) ([]lua.Value, int) {
 
 // unpacker reads MessagePack.
 type unpacker struct {
-	t   *lua.Thread
-	s   string
-	pos int
+	t     *lua.Thread
+	s     string
+	pos   int
+	build builder
 }
 
 // text takes a string of n bytes.
@@ -223,9 +224,9 @@ func (u *unpacker) value(depth int) lua.Value {
 	case c >= 0xe0:
 		return lua.Number(float64(int8(c)))
 	case c <= 0x8f:
-		return u.table(int(c&15), true, depth)
+		return u.object(int(c&15), depth)
 	case c <= 0x9f:
-		return u.table(int(c&15), false, depth)
+		return u.array(int(c&15), depth)
 	case c <= 0xbf:
 		return u.text(int(c & 31))
 	}
@@ -247,28 +248,39 @@ func (u *unpacker) value(depth int) lua.Value {
 	case 0xd9, 0xda, 0xdb:
 		return u.text(int(u.uint(1 << (c - 0xd9))))
 	case 0xdc, 0xdd:
-		return u.table(int(u.uint(2<<(c-0xdc))), false, depth)
+		return u.array(int(u.uint(2<<(c-0xdc))), depth)
 	case 0xde, 0xdf:
-		return u.table(int(u.uint(2<<(c-0xde))), true, depth)
+		return u.object(int(u.uint(2<<(c-0xde))), depth)
 	}
 	u.t.Errorf("Bad data format in input.")
 	return lua.Nil
 }
 
-func (u *unpacker) table(n int, pairs bool, depth int) lua.Value {
-	tb := u.t.NewTable(0, 0)
-	at := u.t.Keep(tb.Value())
-	for i := 1; i <= n; i++ {
-		k := lua.Number(float64(i))
-		if pairs {
-			k = u.value(depth + 1)
-		}
-		key := u.t.Keep(k)
-		v := u.value(depth + 1)
-		u.t.Drop(key)
-		checkKey(u.t, k)
-		u.t.Alloc(tb.Set(k, v))
+func (u *unpacker) array(n, depth int) lua.Value {
+	var tb draft
+	for range n {
+		u.build.append(&tb, u.value(depth+1))
 	}
-	u.t.Drop(at)
-	return tb.Value()
+	return u.build.array(&tb)
+}
+
+func (u *unpacker) object(n, depth int) lua.Value {
+	var tb draft
+	for range n {
+		k := u.key(depth + 1)
+		at := u.t.Keep(k)
+		v := u.value(depth + 1)
+		u.t.Drop(at)
+		checkKey(u.t, k)
+		u.build.set(&tb, k, v)
+	}
+	return u.build.object(&tb)
+}
+
+// key is value, but shares short strings with earlier keys.
+func (u *unpacker) key(depth int) lua.Value {
+	if u.pos < len(u.s) && u.s[u.pos]&0xe0 == 0xa0 {
+		return u.build.key(u.take(int(u.uint(1) & 31)))
+	}
+	return u.value(depth)
 }

@@ -38,7 +38,7 @@ type Local struct {
 	Captured     bool
 	Cell         int
 	SetByClosure bool // an inner function assigns to it
-	used         bool
+	Used         bool // the code mentions it after its declaration
 }
 
 // Expressions. Line is the line that a runtime error reports.

@@ -411,7 +411,7 @@ func (ps *parser) bodyWithArg() []Stmt {
 	l, line := ps.declare("arg"), ps.line
 	ps.activate(l)
 	body := ps.block()
-	if !l.used {
+	if !l.Used {
 		return body
 	}
 	var v Expr = ArgExpr{}
@@ -435,7 +435,7 @@ func (ps *parser) variable(name string) Expr {
 func (f *funcState) lookup(name string) *Local {
 	for i := len(f.active) - 1; i >= 0; i-- {
 		if f.active[i].Name == name {
-			f.active[i].used = true
+			f.active[i].Used = true
 			return f.active[i]
 		}
 	}

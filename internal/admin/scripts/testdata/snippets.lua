@@ -759,3 +759,29 @@ return struct.pack('=b', 1)
 return {struct.unpack('c1c0', '2abc')}
 return struct.size('z')
 return struct.pack('i16', -1)
+-- empty blocks, counted loops and quick arithmetic
+do end do do end end if true then else end if false then elseif true then end repeat until true for k in pairs({1}) do end return select('#', (function() do end end)())
+local r = {} for _, p in ipairs({{1,0,1},{1,0,2},{1,1,5},{1,10,3},{10,1,-3},{1,2,-3},{1,64,1},{1,65,1},{200,-200,-3},{2^52-2,2^52+1,1}}) do local n, last = 0, 0 for i = p[1], p[2], p[3] do n = n + 1 last = i end r[#r+1] = {n, last} end return r
+local function deep(n) if n > 0 then return 1 + deep(n - 1) end return 0 end local s = 0 for i = 1, 20 do s = s + deep(i * 100) + i end return s
+local a, b, c = '3', 4 c = a + b a = b * 2 b = a / 2 c = c % b return {a, b, c, a - b, a >= b, a <= 8, a > 8}
+local a = 0/0 return {a < 1, a > 1, a <= a, a >= a, a == a, a ~= a}
+local a, b = 1, {} a = a + b
+local a, b = 1, 'x' return a < b
+-- the cache of a field follows the table
+local function x(t) return t.x end local t = {x = 1} local r = {x(t)} for i = 1, 20 do t['k' .. i] = i r[#r+1] = x(t) end t.x = nil r[#r+1] = tostring(x(t)) r[#r+1] = x({y = 5, x = 2}) r[#r+1] = x(setmetatable(t, {__index = {x = 3}})) return r
+local n, t = 0, {x = 1} setmetatable(t, {__newindex = function() n = n + 1 end}) for i = 1, 3 do t.x = nil end return n
+for _, t in ipairs({{pi = 1}, math}) do t.pi = 3 end
+local t, r = {a=1, b=2, c=3, 4, 5}, {} for k in pairs(t) do t[k] = nil r[#r+1] = k end return r
+local t, n = {1}, 0 for i, v, w in ipairs(t) do n = n + v i = 50 if v < 9 then t[v + 1] = v + 1 end end return n
+local r = {} for i, v in ipairs({}), {5, 6, 7}, 1 do r[#r+1] = v end for k in pairs({}), {5, 6, 7}, 2 do r[#r+1] = k end return r
+for k in pairs({}), {}, 'x' do end
+local function f(...) return ... end local function g(a, ...) return a, ... end return {f(g(f(1, 2, 3)))}
+local t = {} for i = 1, 100 do t[i] = {['k' .. i % 3] = i, n = {i}} t[i].m = {} for j = 1, i do t[i].m['f' .. j] = j end end return {redis.sha1hex(cjson.encode(cjson.decode(cjson.encode(t)))), redis.sha1hex(cmsgpack.pack(cmsgpack.unpack(cmsgpack.pack(t))))}
+return cjson.encode({cmsgpack.unpack('\147\192\1\2\130\161a\192\161b\1\147\1\192\3')})
+return cjson.encode(cjson.decode('[0.12345678901234567, 1e-400, 0x1p4, 1e+2, 1.e1]'))
+return cjson.decode('[1-2]')
+return cjson.decode('[1_0]')
+return select(2, pcall(loadstring('local a\nreturn (a.x\n)\n+ 1', '=c')))
+return select(2, pcall(loadstring('local a\nreturn a.x\nor 1', '=c')))
+return select(2, pcall(loadstring('local a\nreturn a.x\n.. 1', '=c')))
+return select(2, pcall(loadstring('local a\nreturn a.x\n, 1', '=c')))
