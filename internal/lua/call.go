@@ -40,7 +40,7 @@ func (t *Thread) grow(n int) {
 	for size < need {
 		size *= 2
 	}
-	t.Alloc((size - len(t.stack)) * valueBytes)
+	t.State.Alloc((size - len(t.stack)) * valueBytes)
 	grown := make([]Value, size)
 	copy(grown, t.stack[:t.top])
 	t.stack = grown
@@ -92,7 +92,7 @@ func (t *Thread) invoke(fv Value, base, n int) []Value {
 		return t.callLua(fn, base, n)
 	}
 	t.bare = false
-	t.budget--
+	t.State.budget--
 	ret := fn.native(t, t.stack[base:base+n:base+n])
 	t.top = base
 	return ret
@@ -112,11 +112,11 @@ func (t *Thread) callLua(fn *Function, base, n int) []Value {
 	}
 	f := t.frameAt(t.depth + 1)
 	f.tails, f.outer, t.bare = 0, t.bare, false
-	if t.budget -= fn.proto.cost; t.budget < 0 {
-		t.check()
+	if t.State.budget -= fn.proto.cost; t.State.budget < 0 {
+		t.State.check()
 	}
 	for start := base; ; f.tails++ {
-		t.prepare(f, fn, base, n)
+		f.prepare(fn, base, n)
 		t.depth++
 		sig := fn.proto.body.run(f)
 		t.depth--
@@ -135,8 +135,8 @@ func (t *Thread) callLua(fn *Function, base, n int) []Value {
 		}
 		// A tail call: its arguments take the place of this activation.
 		fv, args := f.tail, f.ret
-		if t.budget -= fv.o.fn.proto.cost; t.budget < 0 {
-			t.check()
+		if t.State.budget -= fv.o.fn.proto.cost; t.State.budget < 0 {
+			t.State.check()
 		}
 		f.tail = Nil
 		t.top = start
@@ -147,8 +147,8 @@ func (t *Thread) callLua(fn *Function, base, n int) []Value {
 }
 
 // prepare lays out the registers of an activation whose n arguments lie at base.
-func (t *Thread) prepare(f *frame, fn *Function, base, n int) {
-	p := fn.proto
+func (f *frame) prepare(fn *Function, base, n int) {
+	t, p := f.t, fn.proto
 	f.varargs = nil
 	if p.vararg && n > p.params {
 		from := base
@@ -176,14 +176,14 @@ func (t *Thread) prepare(f *frame, fn *Function, base, n int) {
 				f.cells[c] = &cell{f.regs[i]}
 			}
 		}
-		t.Alloc(p.cells * 32)
+		t.State.Alloc(p.cells * 32)
 	}
 }
 
 // Call calls a function from native code. The results are valid until the next call.
 func (t *Thread) Call(fn Value, args ...Value) []Value {
-	if t.native++; t.native >= maxNative {
-		t.native--
+	if t.State.native++; t.State.native >= maxNative {
+		t.State.native--
 		t.Errorf("C stack overflow")
 	}
 	base := t.push(len(args))
@@ -192,39 +192,39 @@ func (t *Thread) Call(fn Value, args ...Value) []Value {
 		t.bare = true
 		ret := fn.o.fn.native(t, t.stack[base:base+len(args):base+len(args)])
 		t.top, t.bare = base, false
-		t.native--
+		t.State.native--
 		return ret
 	}
 	t.bare = true
 	ret := t.invoke(fn, base, len(args))
 	t.bare = false
-	t.native--
+	t.State.native--
 	return ret
 }
 
 // callMeta calls a metamethod: for errors it was called by Lua code.
 func (t *Thread) callMeta(fn Value, args ...Value) []Value {
-	if t.native++; t.native >= maxNative {
-		t.native--
+	if t.State.native++; t.State.native >= maxNative {
+		t.State.native--
 		t.Errorf("C stack overflow")
 	}
 	base := t.push(len(args))
 	copy(t.stack[base:], args)
 	ret := t.invoke(fn, base, len(args))
-	t.native--
+	t.State.native--
 	return ret
 }
 
 // PCall calls a function and catches what it raises. The results are valid until the next call.
 func (t *Thread) PCall(fn Value, args ...Value) (ret []Value, err *Error) {
-	depth, top, native, held := t.depth, t.top, t.native, t.held
+	depth, top, native, held := t.depth, t.top, t.State.native, t.held
 	defer func() {
 		if r := recover(); r != nil {
 			e, ok := r.(*Error)
 			if !ok {
 				panic(r)
 			}
-			t.depth, t.top, t.native, t.held, t.bare = depth, top, native, held, false
+			t.depth, t.top, t.State.native, t.held, t.bare = depth, top, native, held, false
 			if e.fatal && (native > 0 || depth > 0) {
 				panic(e)
 			}

@@ -52,7 +52,7 @@ func (t *Thread) Load(read func() string, name string) (Value, error) {
 	name = CString(name)
 	bytes := 0
 	count := func(n int) {
-		t.Alloc(n)
+		t.State.Alloc(n)
 		t.Hold(n)
 		bytes += n
 	}
@@ -67,7 +67,7 @@ func (t *Thread) Load(read func() string, name string) (Value, error) {
 		return Nil, err
 	}
 	p := compile(tree, &source{strings.Clone(name[:min(len(name), maxSourceName)]), shortName(name, nameInRuntimeErrors), bytes})
-	return Value{o: &p.function(t.env).self}, nil
+	return Value{o: &p.function(t.State.env).self}, nil
 }
 
 // shortName fits the name of a chunk into room bytes. "=" starts a plain name and "@" a file

@@ -9,7 +9,7 @@ func genDeclare(l *syntax.Local) setter {
 	}
 	c := l.Cell
 	return func(f *frame, v Value) {
-		f.t.Alloc(32)
+		f.t.State.Alloc(32)
 		f.cells[c] = &cell{v}
 	}
 }

@@ -112,7 +112,7 @@ func (p *proto) closure(f *frame) Value {
 			}
 		}
 	}
-	f.t.Alloc(functionBytes + 8*len(p.ups))
+	f.t.State.Alloc(functionBytes + 8*len(p.ups))
 	return Value{o: &fn.self}
 }
 

@@ -183,8 +183,8 @@ func (l *genericFor) run(f *frame) signal {
 	t.top = from
 	iterator, state, control := f.regs[l.base], f.regs[l.base+1], f.regs[l.base+2]
 	tb := state.Table()
-	pairs := tb != nil && iterator.IsFunction() && iterator == t.Pairs
-	ipairs := tb != nil && iterator.IsFunction() && iterator == t.Ipairs && control == Number(0)
+	pairs := tb != nil && iterator.IsFunction() && iterator == t.State.Pairs
+	ipairs := tb != nil && iterator.IsFunction() && iterator == t.State.Ipairs && control == Number(0)
 	var pair [2]Value
 	for at := 0; ; {
 		l.tick(t.State)

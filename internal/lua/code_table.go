@@ -60,9 +60,9 @@ func (c *field) set(f *frame, obj, v Value) {
 	f.setIndex(obj, c.name, v, c.at)
 }
 
-func (c *field) global(f *frame) Value { return c.get(f, f.t.envOf(f.fn).Value()) }
+func (c *field) global(f *frame) Value { return c.get(f, f.t.State.envOf(f.fn).Value()) }
 
-func (c *field) setGlobal(f *frame, v Value) { c.set(f, f.t.envOf(f.fn).Value(), v) }
+func (c *field) setGlobal(f *frame, v Value) { c.set(f, f.t.State.envOf(f.fn).Value(), v) }
 
 //go:noinline
 func genField(obj *operand, c *field) eval {
@@ -123,7 +123,7 @@ func (c *constructor) build(f *frame) Value {
 	if c.rest != nil {
 		more := c.rest(f)
 		if n+len(more) > len(tb.array) {
-			t.Alloc(len(more) * valueBytes)
+			t.State.Alloc(len(more) * valueBytes)
 			tb.resize(n+len(more), len(tb.nodes))
 		}
 		copy(tb.array[n:], more)

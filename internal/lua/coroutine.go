@@ -44,7 +44,7 @@ func (co *Coroutine) Status() string { return co.status }
 
 // NewCoroutine makes a suspended coroutine that will run the Lua function fn.
 func (t *Thread) NewCoroutine(fn Value) *Coroutine {
-	t.Alloc(coroutineBytes)
+	t.State.Alloc(coroutineBytes)
 	co := &Coroutine{status: "suspended", fn: fn}
 	co.self = object{kind: KindThread, co: co}
 	co.t = newThread(t.State, 32)
@@ -54,12 +54,11 @@ func (t *Thread) NewCoroutine(fn Value) *Coroutine {
 
 // begin has co run with the next resume. From now on it lives until it has ended or the
 // script has.
-func (t *Thread) begin(co *Coroutine) {
-	if len(t.coroutines) >= maxCoroutines {
+func (co *Coroutine) begin(t *Thread) {
+	if len(t.State.coroutines) >= maxCoroutines {
 		t.Errorf(errMemory)
 	}
-	t.coroutines = append(t.coroutines, co)
-	fn := co.fn
+	t.State.coroutines = append(t.State.coroutines, co)
 	co.resume, co.stop = iter.Pull(func(yield func(yielded) bool) {
 		defer func() {
 			if r := recover(); r != nil && r != errStopped {
@@ -67,7 +66,7 @@ func (t *Thread) begin(co *Coroutine) {
 			}
 		}()
 		co.t.yield = yield
-		ret, err := co.t.catch(fn, co.take())
+		ret, err := co.catch()
 		yield(yielded{vals: append([]Value(nil), ret...), err: err, done: true})
 	})
 }
@@ -76,7 +75,8 @@ func (t *Thread) begin(co *Coroutine) {
 var errStopped = new(int)
 
 // catch runs the body of a coroutine; even errors that cannot be caught end here, to be raised again by the resumer.
-func (t *Thread) catch(fn Value, args []Value) (ret []Value, err *Error) {
+func (co *Coroutine) catch() (ret []Value, err *Error) {
+	t, fn, args := co.t, co.fn, co.take()
 	defer func() {
 		if r := recover(); r != nil {
 			e, ok := r.(*Error)
@@ -108,28 +108,28 @@ func (t *Thread) Resume(co *Coroutine, args []Value) ([]Value, *Error) {
 		return nil, &Error{Value: String("cannot resume " + co.status + " coroutine")}
 	}
 	if co.resume == nil {
-		t.begin(co)
+		co.begin(t)
 	}
-	if t.native++; t.native >= maxNative {
-		t.native--
+	if t.State.native++; t.State.native >= maxNative {
+		t.State.native--
 		return nil, &Error{Value: String("C stack overflow")}
 	}
-	native := t.native
+	native := t.State.native
 	co.in = append([]Value(nil), args...)
-	co.status, co.parent = "running", t.running
+	co.status, co.parent = "running", t.State.running
 	if co.parent != nil {
 		co.parent.status = "normal"
 	}
-	t.running = co
+	t.State.running = co
 	y, ok := co.resume()
-	t.running, t.native = co.parent, native-1
+	t.State.running, t.State.native = co.parent, native-1
 	if co.parent != nil {
 		co.parent.status = "running"
 	}
 	co.status = "suspended"
 	if !ok || y.done {
 		co.status = "dead"
-		t.drop(co)
+		co.end()
 	}
 	if y.bug != nil {
 		panic(y.bug)
@@ -140,12 +140,13 @@ func (t *Thread) Resume(co *Coroutine, args []Value) ([]Value, *Error) {
 	return y.vals, y.err
 }
 
-func (t *Thread) drop(co *Coroutine) {
-	for i, c := range t.coroutines {
+func (co *Coroutine) end() {
+	t := co.t
+	for i, c := range t.State.coroutines {
 		if c == co {
-			last := len(t.coroutines) - 1
-			t.coroutines[i] = t.coroutines[last]
-			t.coroutines = t.coroutines[:last]
+			last := len(t.State.coroutines) - 1
+			t.State.coroutines[i] = t.State.coroutines[last]
+			t.State.coroutines = t.State.coroutines[:last]
 			break
 		}
 	}

@@ -100,12 +100,12 @@ func (t *Thread) AllocString(n int) {
 	if n > maxString {
 		t.Raise(String(errMemory))
 	}
-	t.Alloc(stringBytes + n)
+	t.State.Alloc(stringBytes + n)
 }
 
 // NewFunction makes a native function that counts; see NewNative.
 func (t *Thread) NewFunction(fn Native, captured ...Value) Value {
-	t.Alloc(2 * functionBytes)
+	t.State.Alloc(2 * functionBytes)
 	return NewNative(fn, captured...)
 }
 
@@ -117,7 +117,7 @@ func (t *Thread) NewString(s string) Value {
 
 // NewTable makes a table that counts.
 func (t *Thread) NewTable(array, hash int) *Table {
-	t.Alloc(tableBytes + array*valueBytes + hash*nodeBytes)
+	t.State.Alloc(tableBytes + array*valueBytes + hash*nodeBytes)
 	return NewTable(array, hash)
 }
 
@@ -132,6 +132,6 @@ func (t *Thread) CloneTable(tb *Table) *Table {
 
 // NewUserdata makes an empty userdata that counts. Its metatable may be nil.
 func (t *Thread) NewUserdata(meta *Table) Value {
-	t.Alloc(stringBytes)
+	t.State.Alloc(stringBytes)
 	return Value{o: &object{kind: KindUserdata, table: meta}}
 }

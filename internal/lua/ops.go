@@ -15,7 +15,7 @@ var indexEvent, newindexEvent = Constant("__index"), Constant("__newindex")
 // handler returns the __index or __newindex of obj, which is no table, or fails.
 // step is how many handlers have led to obj: only the first object has a name.
 func (f *frame) handler(obj, event Value, s *site, step int) (h Value) {
-	if m := f.t.Metatable(obj); m != nil {
+	if m := f.t.State.Metatable(obj); m != nil {
 		h = m.getStr(event.o)
 	}
 	if h.o == nil {
@@ -102,7 +102,7 @@ func (f *frame) rawSet(tb *Table, k, v Value, s *site) {
 	f.checkKey(k, s)
 	if grown := tb.Set(k, v); grown > 0 {
 		f.site = s
-		f.t.Alloc(grown)
+		f.t.State.Alloc(grown)
 	}
 }
 
@@ -208,7 +208,7 @@ func (f *frame) less(a, b Value, s *site) bool {
 		return a.n < b.n
 	}
 	if a.IsString() && b.IsString() {
-		f.t.budget -= len(a.o.s) >> 8
+		f.t.State.budget -= len(a.o.s) >> 8
 		return a.o.s < b.o.s
 	}
 	if a.Kind() == b.Kind() {
@@ -226,7 +226,7 @@ func (f *frame) lessEqual(a, b Value, s *site) bool {
 		return a.n <= b.n
 	}
 	if a.IsString() && b.IsString() {
-		f.t.budget -= len(a.o.s) >> 8
+		f.t.State.budget -= len(a.o.s) >> 8
 		return a.o.s <= b.o.s
 	}
 	if a.Kind() == b.Kind() {
@@ -270,7 +270,7 @@ func (f *frame) concat(n int, sites []*site) Value {
 			return f.concatSlow(vals, sites)
 		}
 	}
-	t.Alloc(stringBytes + total)
+	t.State.Alloc(stringBytes + total)
 	var b strings.Builder
 	b.Grow(total)
 	var buf [32]byte
@@ -291,7 +291,7 @@ func (f *frame) concatSlow(vals []Value, sites []*site) Value {
 		x, okA := a.ToText()
 		y, okB := acc.ToText()
 		if okA && okB {
-			f.t.Alloc(stringBytes + len(x) + len(y))
+			f.t.State.Alloc(stringBytes + len(x) + len(y))
 			acc = String(x + y)
 			continue
 		}

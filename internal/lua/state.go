@@ -44,7 +44,9 @@ type State struct {
 
 // Thread is a stack: that of a State's main program or of a coroutine.
 type Thread struct {
-	*State
+	// State is what all threads of a script share: its globals and its limits.
+	State *State
+
 	stack  []Value
 	top    int
 	frames []*frame
@@ -106,7 +108,7 @@ func (st *State) current() *Thread {
 
 // Metamethod returns the handler of an event, or nil.
 func (t *Thread) Metamethod(v Value, event string) Value {
-	m := t.Metatable(v)
+	m := t.State.Metatable(v)
 	if m == nil {
 		return Nil
 	}

@@ -32,7 +32,7 @@ func (b *argBuffer) fill(t *lua.Thread, args []lua.Value) bool {
 		total += len(v.Str())
 	}
 	if total > maxKept {
-		t.Alloc(total)
+		t.State.Alloc(total)
 	}
 	for _, v := range args {
 		switch {
@@ -64,14 +64,14 @@ func appendArg(dst []byte, n float64) []byte {
 }
 
 // newState makes a state with everything that scripts may use. eval is false for functions.
-func (e *Engine) newState(c *command.Ctx, eval bool) *lua.State {
+func (rn *runner) newState(c *command.Ctx, eval bool) *lua.State {
 	clock := exec.EngineOf(c).Clock
 	st := lua.New()
-	st.Random = e.random
+	st.Random = rn.random
 	stdlib.Open(st, func() float64 { return float64(clock.Mono()) / 1e9 })
 	g := st.Globals()
 	g.SetString("pcall", lua.NewNative(pcall))
-	api := e.api(eval)
+	api := rn.api(eval)
 	g.SetString("redis", api.Value())
 	g.SetString("server", api.Value())
 	for k, v, _ := g.Next(lua.Nil); !k.IsNil(); k, v, _ = g.Next(k) {
@@ -123,18 +123,18 @@ func pcall(t *lua.Thread, args []lua.Value) []lua.Value {
 }
 
 // api makes the table redis.
-func (e *Engine) api(eval bool) *lua.Table {
+func (rn *runner) api(eval bool) *lua.Table {
 	tb := lua.NewTable(0, 32)
 	fns := map[string]lua.Native{
-		"call":          func(t *lua.Thread, args []lua.Value) []lua.Value { return e.call(t, args, true) },
-		"pcall":         func(t *lua.Thread, args []lua.Value) []lua.Value { return e.call(t, args, false) },
+		"call":          func(t *lua.Thread, args []lua.Value) []lua.Value { return rn.call(t, args, true) },
+		"pcall":         func(t *lua.Thread, args []lua.Value) []lua.Value { return rn.call(t, args, false) },
 		"error_reply":   func(t *lua.Thread, args []lua.Value) []lua.Value { return singleField(t, args, "err") },
 		"status_reply":  func(t *lua.Thread, args []lua.Value) []lua.Value { return singleField(t, args, "ok") },
 		"sha1hex":       sha1hex,
-		"log":           e.log,
-		"setresp":       e.setResp,
-		"set_repl":      e.setRepl,
-		"acl_check_cmd": e.aclCheck,
+		"log":           rn.log,
+		"setresp":       rn.setResp,
+		"set_repl":      rn.setRepl,
+		"acl_check_cmd": rn.aclCheck,
 	}
 	if eval {
 		fns["replicate_commands"] = func(t *lua.Thread, _ []lua.Value) []lua.Value { return t.Return1(lua.Bool(true)) }
@@ -187,20 +187,20 @@ func pass(t *lua.Thread, tb *lua.Table, raising bool) []lua.Value {
 	return t.Return1(tb.Value())
 }
 
-func (e *Engine) call(t *lua.Thread, args []lua.Value, raising bool) []lua.Value {
-	sc := e.run.script
+func (rn *runner) call(t *lua.Thread, args []lua.Value, raising bool) []lua.Value {
+	sc := rn.run.script
 	switch {
 	case sc == nil:
 		t.Errorf("Script attempted to access nonexistent global variable 'call'")
 	case len(args) == 0:
 		return fail(t, "ERR Please specify at least one argument for this call", raising)
-	case !e.args.fill(t, args):
+	case !rn.args.fill(t, args):
 		return fail(t, "ERR Command arguments must be strings or integers", raising)
 	}
-	e.called()
-	b, err := sc.Call(e.args.argv)
-	if cap(e.args.text) > maxKept {
-		e.args = argBuffer{}
+	rn.called()
+	b, err := sc.Call(rn.args.argv)
+	if cap(rn.args.text) > maxKept {
+		rn.args = argBuffer{}
 	}
 	if err != nil {
 		tb := t.NewTable(0, 2)
@@ -258,7 +258,7 @@ func integer(v lua.Value) (int64, bool) {
 	return toInt64(n), ok
 }
 
-func (e *Engine) log(t *lua.Thread, args []lua.Value) []lua.Value {
+func (rn *runner) log(t *lua.Thread, args []lua.Value) []lua.Value {
 	if len(args) < 2 {
 		raise(t, "ERR server.log() requires two arguments or more.")
 	}
@@ -276,14 +276,14 @@ func (e *Engine) log(t *lua.Thread, args []lua.Value) []lua.Value {
 			words = append(words, s)
 		}
 	}
-	t.Alloc(total)
-	if e.run.c != nil {
-		exec.EngineOf(e.run.c).Logf(logs.Level(level), "<lua> %s", strings.Join(words, " "))
+	t.State.Alloc(total)
+	if rn.run.c != nil {
+		exec.EngineOf(rn.run.c).Logf(logs.Level(level), "<lua> %s", strings.Join(words, " "))
 	}
 	return nil
 }
 
-func (e *Engine) setResp(t *lua.Thread, args []lua.Value) []lua.Value {
+func (rn *runner) setResp(t *lua.Thread, args []lua.Value) []lua.Value {
 	if len(args) != 1 {
 		raise(t, "ERR server.setresp() requires one argument.")
 	}
@@ -291,13 +291,13 @@ func (e *Engine) setResp(t *lua.Thread, args []lua.Value) []lua.Value {
 	if v != 2 && v != 3 {
 		raise(t, "ERR RESP version must be 2 or 3.")
 	}
-	if e.run.script != nil {
-		e.run.script.SetProto3(v == 3)
+	if rn.run.script != nil {
+		rn.run.script.SetProto3(v == 3)
 	}
 	return nil
 }
 
-func (e *Engine) setRepl(t *lua.Thread, args []lua.Value) []lua.Value {
+func (rn *runner) setRepl(t *lua.Thread, args []lua.Value) []lua.Value {
 	if len(args) != 1 {
 		raise(t, "ERR server.set_repl() requires one argument.")
 	}
@@ -305,23 +305,23 @@ func (e *Engine) setRepl(t *lua.Thread, args []lua.Value) []lua.Value {
 	if v < 0 || v > 3 {
 		raise(t, "ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.")
 	}
-	if e.run.script != nil {
-		e.run.script.NoEffects = v&1 == 0
+	if rn.run.script != nil {
+		rn.run.script.NoEffects = v&1 == 0
 	}
 	return nil
 }
 
-func (e *Engine) aclCheck(t *lua.Thread, args []lua.Value) []lua.Value {
+func (rn *runner) aclCheck(t *lua.Thread, args []lua.Value) []lua.Value {
 	if len(args) == 0 {
 		raise(t, "ERR Please specify at least one argument for this call")
 	}
-	if !e.args.fill(t, args) {
+	if !rn.args.fill(t, args) {
 		raise(t, "ERR server.acl_check_cmd() command arguments must be strings or integers")
 	}
-	if e.run.script == nil {
+	if rn.run.script == nil {
 		raise(t, "ERR Invalid command passed to server.acl_check_cmd()")
 	}
-	allowed, known := e.run.script.Allowed(e.args.argv)
+	allowed, known := rn.run.script.Allowed(rn.args.argv)
 	if !known {
 		raise(t, "ERR Invalid command passed to server.acl_check_cmd()")
 	}

@@ -199,7 +199,7 @@ func (d *decoder) value() lua.Value {
 		at := d.t.Keep(tb.Value())
 		for range d.size() {
 			k := d.value()
-			d.t.Alloc(tb.Set(k, d.value()))
+			d.t.State.Alloc(tb.Set(k, d.value()))
 		}
 		d.t.Drop(at)
 		return d.record("map", tb.Value())
@@ -207,7 +207,7 @@ func (d *decoder) value() lua.Value {
 		tb := d.t.NewTable(0, 0)
 		at := d.t.Keep(tb.Value())
 		for range d.size() {
-			d.t.Alloc(tb.Set(d.value(), lua.Bool(true)))
+			d.t.State.Alloc(tb.Set(d.value(), lua.Bool(true)))
 		}
 		d.t.Drop(at)
 		return d.record("set", tb.Value())
@@ -235,3 +235,8 @@ func (d *decoder) value() lua.Value {
 	}
 	panic("BUG: a command replied with the unknown type " + string(rune(kind)))
 }
+
+var lineEnds = strings.NewReplacer("\r", " ", "\n", " ")
+
+// oneLine makes a text fit for a line of the protocol.
+func oneLine(s string) string { return lineEnds.Replace(lua.CString(s)) }

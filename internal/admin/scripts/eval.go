@@ -21,6 +21,16 @@ func (e *Engine) runEval(c *command.Ctx) error {
 	return e.runScript(c, s, n)
 }
 
+// find returns the compiled script of a text, compiling it if need be.
+func (e *Engine) find(c *command.Ctx, body []byte, eval bool) (*script, error) {
+	if s := e.cache.byBody[string(body)]; s != nil {
+		e.cache.used(s, eval)
+		return s, nil
+	}
+	defer e.count(c)
+	return e.cache.add(c, body, eval)
+}
+
 // EVALSHA sha1 numkeys [key ...] [arg ...]
 
 func (e *Engine) runEvalSHA(c *command.Ctx) error {
@@ -31,33 +41,15 @@ func (e *Engine) runEvalSHA(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	s := e.lookup(c.Arg(1))
+	s := e.cache.lookup(c.Arg(1))
 	if s == nil {
 		return errNoScript
 	}
-	e.used(s, true)
+	e.cache.used(s, true)
 	return e.runScript(c, s, n)
 }
 
 const errNoScript = command.ReplyError("NOSCRIPT No matching script.")
-
-// lookup finds a script by its SHA1, in any case.
-func (e *Engine) lookup(sha []byte) *script {
-	if s := e.cache[string(sha)]; s != nil {
-		return s
-	}
-	if len(sha) != 40 {
-		return nil
-	}
-	var low [40]byte
-	for i, b := range sha {
-		if b >= 'A' && b <= 'F' {
-			b += 'a' - 'A'
-		}
-		low[i] = b
-	}
-	return e.cache[string(low[:])]
-}
 
 var keysName, argvName = lua.Constant("KEYS"), lua.Constant("ARGV")
 
@@ -66,7 +58,7 @@ func (e *Engine) runScript(c *command.Ctx, s *script, keys int) error {
 	g := st.Globals()
 	g.Set(keysName, list(c.Argv[3:3+keys]))
 	g.Set(argvName, list(c.Argv[3+keys:]))
-	err := e.execute(c, st, s.flags, c.Spec.Is(command.ReadOnly), "", s.fn)
+	err := e.runner.execute(c, st, s.flags, c.Spec.Is(command.ReadOnly), "", s.fn)
 	// Nothing that the script has made outlives it.
 	g.Set(keysName, lua.Nil)
 	g.Set(argvName, lua.Nil)
@@ -101,7 +93,7 @@ func (e *Engine) scriptExists(c *command.Ctx) error {
 	c.W.Array(len(c.Argv) - 2)
 	for _, sha := range c.Argv[2:] {
 		n := int64(0)
-		if e.lookup(sha) != nil {
+		if e.cache.lookup(sha) != nil {
 			n = 1
 		}
 		c.W.Int(n)
@@ -116,7 +108,8 @@ func (e *Engine) scriptFlush(c *command.Ctx) error {
 	if len(c.Argv) > 3 || a.Left() == 1 && !a.Flag("async") && !a.Flag("sync") {
 		return command.ReplyError("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
 	}
-	e.flush(c)
+	e.eval, e.cache = vm{}, newCache()
+	e.count(c)
 	c.W.OK()
 	return nil
 }
@@ -124,7 +117,7 @@ func (e *Engine) scriptFlush(c *command.Ctx) error {
 // SCRIPT SHOW sha1
 
 func (e *Engine) scriptShow(c *command.Ctx) error {
-	s := e.lookup(c.Arg(2))
+	s := e.cache.lookup(c.Arg(2))
 	if s == nil {
 		return errNoScript
 	}
@@ -142,7 +135,7 @@ func (e *Engine) functionKill(c *command.Ctx) error { return e.killRunning(c, tr
 
 // killRunning asks the script that runs to stop.
 func (e *Engine) killRunning(c *command.Ctx, function bool) error {
-	r := e.running.Load()
+	r := e.runner.running.Load()
 	switch {
 	case r == nil:
 		return command.ReplyError("NOTBUSY No scripts in execution right now.")
@@ -157,11 +150,6 @@ func (e *Engine) killRunning(c *command.Ctx, function bool) error {
 	c.W.OK()
 	return nil
 }
-
-const (
-	errBusyScript   = command.ReplyError("BUSY Valkey is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.")
-	errBusyFunction = command.ReplyError("BUSY Valkey is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE.")
-)
 
 func scriptHelp(c *command.Ctx) error {
 	c.Help(

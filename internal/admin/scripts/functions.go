@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"maps"
 	"slices"
-	"strings"
 
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
@@ -12,18 +11,6 @@ import (
 	"sigrun/internal/logs"
 	"sigrun/internal/rdb"
 )
-
-// registry is the functions that can be called, as of a version of the libraries.
-type registry struct {
-	version   uint64
-	libraries map[string]*library
-	functions map[string]*function // by name, in lower case
-	bytes     int64                // of all libraries
-}
-
-func newRegistry(version uint64) registry {
-	return registry{version: version, libraries: map[string]*library{}, functions: map[string]*function{}}
-}
 
 // sync compiles the libraries anew if they have changed behind the engine's back: by loading a file.
 func (e *Engine) sync(c *command.Ctx) {
@@ -34,7 +21,7 @@ func (e *Engine) sync(c *command.Ctx) {
 	e.functions = vm{}
 	e.registry = newRegistry(version)
 	for _, code := range e.libraries().Sources() {
-		l, err := e.compile(c, code, nil, noTimeout)
+		l, err := e.runner.load(c, e.state(c, &e.functions), code, nil, noTimeout)
 		if err == nil {
 			err = e.registry.fits(l)
 		}
@@ -46,49 +33,6 @@ func (e *Engine) sync(c *command.Ctx) {
 	}
 	e.settle(c, &e.functions)
 	e.count(c)
-}
-
-// fits reports which function of l another library has already.
-func (r *registry) fits(l *library) error {
-	for _, f := range l.functions {
-		if o := r.functions[strings.ToLower(f.name)]; o != nil && o.library.name != l.name {
-			return command.ReplyError("ERR Function " + f.name + " already exists")
-		}
-	}
-	return nil
-}
-
-// find finds a function by its name, in any case; to Valkey a zero byte ends the name.
-func (r *registry) find(name []byte) *function {
-	if f := r.functions[string(name)]; f != nil {
-		return f
-	}
-	text, _, _ := strings.Cut(string(name), "\x00")
-	return r.functions[strings.ToLower(text)]
-}
-
-func (r *registry) add(l *library) {
-	r.remove(l.name)
-	r.libraries[l.name] = l
-	r.bytes += l.size()
-	for _, f := range l.functions {
-		r.functions[strings.ToLower(f.name)] = f
-	}
-}
-
-func (r *registry) remove(name string) {
-	if l := r.libraries[name]; l != nil {
-		delete(r.libraries, name)
-		r.bytes -= l.size()
-		for _, f := range l.functions {
-			delete(r.functions, strings.ToLower(f.name))
-		}
-	}
-}
-
-// clone copies the registry, for changes that may fail.
-func (r *registry) clone() registry {
-	return registry{r.version, maps.Clone(r.libraries), maps.Clone(r.functions), r.bytes}
 }
 
 // FCALL function numkeys [key ...] [arg ...]
@@ -104,7 +48,7 @@ func (e *Engine) runFcall(c *command.Ctx) error {
 		return err
 	}
 	defer e.settle(c, &e.functions)
-	return e.execute(c, e.state(c, &e.functions), f.flags, c.Spec.Is(command.ReadOnly), f.name, f.fn,
+	return e.runner.execute(c, e.state(c, &e.functions), f.flags, c.Spec.Is(command.ReadOnly), f.name, f.fn,
 		list(c.Argv[3:3+n]), list(c.Argv[3+n:]))
 }
 
@@ -124,7 +68,7 @@ func (e *Engine) functionLoad(c *command.Ctx) error {
 		taken = nil
 	}
 	code := c.Argv[len(c.Argv)-1]
-	l, err := e.compile(c, code, taken, loadTimeout)
+	l, err := e.runner.load(c, e.state(c, &e.functions), code, taken, loadTimeout)
 	if err != nil {
 		return err
 	}
@@ -252,7 +196,7 @@ func writeLibrary(c *command.Ctx, l *library, withCode bool) {
 
 func (e *Engine) functionStats(c *command.Ctx) error {
 	host := &exec.EngineOf(c).Host.Scripts
-	r := e.running.Load()
+	r := e.runner.running.Load()
 	if r != nil && r.function == "" {
 		return errBusyScript
 	}
@@ -352,7 +296,7 @@ func (e *Engine) functionRestore(c *command.Ctx) error {
 func (e *Engine) restored(c *command.Ctx, codes [][]byte) (list []*library, err error) {
 	among := newRegistry(0)
 	for _, code := range codes {
-		l, err := e.compile(c, code, among.libraries, loadTimeout)
+		l, err := e.runner.load(c, e.state(c, &e.functions), code, among.libraries, loadTimeout)
 		if err != nil {
 			return nil, err
 		}
@@ -363,24 +307,6 @@ func (e *Engine) restored(c *command.Ctx, codes [][]byte) (list []*library, err 
 		list = append(list, l)
 	}
 	return list, nil
-}
-
-// join adds libraries, in place of those of the same names if replace is set. r is of no use
-// after an error.
-func (r *registry) join(list []*library, replace bool) error {
-	for _, l := range list {
-		if r.libraries[l.name] != nil && !replace {
-			return command.ReplyError("ERR Library " + l.name + " already exists")
-		}
-		r.remove(l.name)
-	}
-	for _, l := range list {
-		if err := r.fits(l); err != nil {
-			return err
-		}
-		r.add(l)
-	}
-	return nil
 }
 
 // parseDump takes the sources out of what FUNCTION DUMP gave.

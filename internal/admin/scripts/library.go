@@ -80,9 +80,9 @@ func parseLibrary(code string) (name, source string, err error) {
 	return name, code[len(line):], nil
 }
 
-// compile runs a library's code, in which it registers its functions. That may take so many nanoseconds. It refuses a
+// load runs a library's code, in which it registers its functions. That may take so many nanoseconds. It refuses a
 // library whose name is among taken.
-func (e *Engine) compile(c *command.Ctx, code []byte, taken map[string]*library, timeout int64) (*library, error) {
+func (rn *runner) load(c *command.Ctx, st *lua.State, code []byte, taken map[string]*library, timeout int64) (*library, error) {
 	text, _, _ := strings.Cut(string(code), "\x00") // Valkey reads no further, but keeps it all
 	name, source, err := parseLibrary(text)
 	if err != nil {
@@ -96,12 +96,11 @@ func (e *Engine) compile(c *command.Ctx, code []byte, taken map[string]*library,
 		return nil, command.ReplyError("ERR Error compiling function: " + oneLine(err.Error()))
 	}
 	l := &library{name: strings.Clone(name), code: code, compiled: chunk.Bytes()}
-	st := e.state(c, &e.functions)
-	defer e.narrow(st.Globals())()
-	defer func(before run) { e.run = before }(e.run)
+	defer rn.narrow(st.Globals())()
+	defer func(before run) { rn.run = before }(rn.run)
 	engine := exec.EngineOf(c)
 	began := engine.Clock.Mono()
-	e.run = run{c: c, loading: l}
+	rn.run = run{c: c, loading: l}
 	st.Interrupt = func() error {
 		switch {
 		case engine.State.ScriptsMustEnd():
@@ -137,12 +136,12 @@ func (l *library) check() error {
 
 // narrow leaves a library that is being loaded nothing but the API, as Valkey does: one that needed more could not be
 // loaded there, and neither could the file that it is in. The result gives everything back.
-func (e *Engine) narrow(g *lua.Table) (widen func()) {
+func (rn *runner) narrow(g *lua.Table) (widen func()) {
 	all := map[string]lua.Value{}
 	for k, v, _ := g.Next(lua.Nil); !k.IsNil(); k, v, _ = g.Next(k) {
 		all[k.Str()] = v
 	}
-	loading := e.loadingAPI(g).Value()
+	loading := rn.loadingAPI(g).Value()
 	for name := range all {
 		g.SetString(name, lua.Nil)
 	}
@@ -164,7 +163,7 @@ const (
 )
 
 // loadingAPI is what libraries may call while they are loaded.
-func (e *Engine) loadingAPI(g *lua.Table) *lua.Table {
+func (rn *runner) loadingAPI(g *lua.Table) *lua.Table {
 	tb := lua.NewTable(0, 32)
 	api := g.GetString("redis").Table()
 	for k, v, _ := api.Next(lua.Nil); !k.IsNil(); k, v, _ = api.Next(k) {
@@ -172,7 +171,7 @@ func (e *Engine) loadingAPI(g *lua.Table) *lua.Table {
 			tb.Set(k, v)
 		}
 	}
-	tb.SetString("register_function", lua.NewNative(e.register))
+	tb.SetString("register_function", lua.NewNative(rn.register))
 	meta := lua.NewTable(0, 1)
 	meta.SetString("__index", g.Meta().GetString("__index"))
 	protect(meta, nil)
@@ -181,8 +180,8 @@ func (e *Engine) loadingAPI(g *lua.Table) *lua.Table {
 }
 
 // register is redis.register_function(name, callback), or the same with a table of names.
-func (e *Engine) register(t *lua.Thread, args []lua.Value) []lua.Value {
-	l := e.run.loading
+func (rn *runner) register(t *lua.Thread, args []lua.Value) []lua.Value {
+	l := rn.run.loading
 	f := &function{library: l, flags: flags{known: true}} // it can say what it is, so what it doesn't say is meant
 	switch {
 	case l == nil:

@@ -3,8 +3,8 @@ package scripts
 import (
 	"bytes"
 	"errors"
-	"slices"
 	"strings"
+	"sync/atomic"
 
 	"sigrun/internal/command"
 	"sigrun/internal/config"
@@ -12,84 +12,25 @@ import (
 	"sigrun/internal/exec/scripting"
 	"sigrun/internal/logs"
 	"sigrun/internal/lua"
+	"sigrun/internal/num"
 )
-
-// flags are what a script says of itself in its first line.
-type flags struct {
-	known    bool // there was such a line
-	noWrites bool
-	allowOOM bool
-}
 
 const errLongReply = command.ReplyError("ERR The reply of the script is longer than lua-memory-limit")
 
-// parseShebang reads "#!lua flags=a,b". The code begins with the end of that line, so that lines keep their numbers.
-func parseShebang(body string) (f flags, code string, err error) {
-	if !strings.HasPrefix(body, "#!") {
-		return f, body, nil
-	}
-	line, _, found := strings.Cut(body, "\n")
-	if !found {
-		return f, "", command.ReplyError("ERR Invalid script shebang")
-	}
-	f.known = true
-	words, ok := config.SplitWords(line)
-	switch {
-	case !ok:
-		return f, "", command.ReplyError("ERR Invalid engine in script shebang")
-	case !strings.EqualFold(words[0], "#!lua"):
-		return f, "", command.ReplyError("ERR Could not find scripting engine '" + words[0][2:] + "'")
-	}
-	for _, w := range words[1:] {
-		names, isFlags := strings.CutPrefix(w, "flags=")
-		if !isFlags {
-			return f, "", command.ReplyError("ERR Unknown lua shebang option: " + w)
-		}
-		if names == "" {
-			continue
-		}
-		for flag := range strings.SplitSeq(names, ",") {
-			if !f.set(flag) {
-				return f, "", command.ReplyError("ERR Unexpected flag in script shebang: " + flag)
-			}
-		}
-	}
-	return f, body[len(line):], nil
+// runner runs one script, function or library at a time, and is the server as they see it.
+type runner struct {
+	run     run
+	args    argBuffer
+	random  *num.Random             // of both states, and of those that come after a flush
+	running atomic.Pointer[running] // nil if none takes long
 }
 
-// flagNames are all flags, in the order of FUNCTION LIST. The last three concern replicas and clusters.
-var flagNames = []string{"no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"}
-
-// set sets a flag by its name and reports whether there is such a one.
-func (f *flags) set(name string) bool {
-	f.noWrites = f.noWrites || name == "no-writes"
-	f.allowOOM = f.allowOOM || name == "allow-oom"
-	return slices.Contains(flagNames, name)
-}
-
-// OnlyReads reports whether the script or function that a command line runs has
-// declared that it does not write. The caller has entered all shards.
-func (e *Engine) OnlyReads(spec *command.Spec, argv [][]byte) bool {
-	if len(argv) < 2 {
-		return false
-	}
-	var f flags
-	switch spec.Name {
-	case "eval":
-		var err error
-		if f, _, err = parseShebang(string(argv[1])); err != nil {
-			return false
-		}
-	case "evalsha":
-		if s := e.lookup(argv[1]); s != nil {
-			f = s.flags
-		}
-	case "fcall":
-		if fn := e.registry.find(argv[1]); fn != nil {
-			f = fn.flags
-		}
-	}
-	return f.noWrites
+// running tells others about the script that runs, once it takes long.
+type running struct {
+	function string // or "" for EVAL
+	argv     [][]byte
+	began    int64 // monotonic nanoseconds
+	script   *scripting.Script
 }
 
 // run is the script that is running.
@@ -149,7 +90,7 @@ func mayRun(c *command.Ctx, f flags, readOnly bool) error {
 }
 
 // execute runs a Lua function as the command of c, and replies.
-func (e *Engine) execute(c *command.Ctx, st *lua.State, f flags, readOnly bool, name string, fn lua.Value, args ...lua.Value) error {
+func (rn *runner) execute(c *command.Ctx, st *lua.State, f flags, readOnly bool, name string, fn lua.Value, args ...lua.Value) error {
 	if err := mayRun(c, f, readOnly); err != nil {
 		return err
 	}
@@ -157,14 +98,14 @@ func (e *Engine) execute(c *command.Ctx, st *lua.State, f flags, readOnly bool, 
 	sc := exec.WorkerOf(c).Scripts.Begin(c, s)
 	sc.ReadOnly = readOnly || f.noWrites
 	sc.OOMAllowed = f.allowOOM || f.known
-	e.run = run{c: c, script: sc, name: name}
-	st.Interrupt = e.interrupt
+	rn.run = run{c: c, script: sc, name: name}
+	st.Interrupt = rn.interrupt
 	ret, err := st.Run(fn, args...)
 	defer clear(ret) // or a large result would stay in memory until the next script
 	sc.End()
-	e.running.Store(nil)
-	killed := e.run.killed()
-	e.run = run{}
+	rn.running.Store(nil)
+	killed := rn.run.killed()
+	rn.run = run{}
 	if killed != nil {
 		exec.EngineOf(c).Logf(logs.Notice, "%s", killed)
 		return command.ReplyError("ERR " + killed.Error() + place(err))
@@ -189,8 +130,8 @@ func (e *Engine) execute(c *command.Ctx, st *lua.State, f flags, readOnly bool, 
 }
 
 // interrupt is asked every so often whether the script may go on.
-func (e *Engine) interrupt() error {
-	r := &e.run
+func (rn *runner) interrupt() error {
+	r := &rn.run
 	if r.c == nil || r.script == nil {
 		return nil
 	}
@@ -212,7 +153,7 @@ func (e *Engine) interrupt() error {
 		refusal = errBusyFunction
 	}
 	if r.yielded == 0 {
-		e.tooLong(r, engine, now)
+		rn.tooLong(r, engine, now)
 	}
 	r.script.Yield(refusal)
 	r.yielded = engine.Clock.Mono()
@@ -220,15 +161,15 @@ func (e *Engine) interrupt() error {
 }
 
 // called has others served if commands of a script take long. That it has to end it hears from interrupt.
-func (e *Engine) called() {
-	if r := &e.run; r.calls%callsPerLook == 0 || r.yielded != 0 {
-		_ = e.interrupt()
+func (rn *runner) called() {
+	if r := &rn.run; r.calls%callsPerLook == 0 || r.yielded != 0 {
+		_ = rn.interrupt()
 	}
-	e.run.calls++
+	rn.run.calls++
 }
 
 // tooLong tells others of the script.
-func (e *Engine) tooLong(r *run, engine *exec.Engine, now int64) {
+func (rn *runner) tooLong(r *run, engine *exec.Engine, now int64) {
 	t := &running{function: r.name, began: r.began, script: r.script}
 	for _, a := range r.c.Argv {
 		t.argv = append(t.argv, bytes.Clone(a))
@@ -240,7 +181,7 @@ func (e *Engine) tooLong(r *run, engine *exec.Engine, now int64) {
 			name = sha1Hex(r.c.Arg(1))
 		}
 	}
-	e.running.Store(t)
+	rn.running.Store(t)
 	engine.Logf(logs.Warning, "Slow script detected: still in execution after %d milliseconds. You can try killing the script using the %s KILL command. Script name is: %s.",
 		(now-r.began)/1e6, word, name)
 }
@@ -276,7 +217,7 @@ func errorText(v lua.Value) string {
 	return "ERR unknown error"
 }
 
-var lineEnds = strings.NewReplacer("\r", " ", "\n", " ")
-
-// oneLine makes a text fit for a line of the protocol.
-func oneLine(s string) string { return lineEnds.Replace(lua.CString(s)) }
+const (
+	errBusyScript   = command.ReplyError("BUSY Valkey is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.")
+	errBusyFunction = command.ReplyError("BUSY Valkey is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE.")
+)

@@ -8,13 +8,6 @@ import (
 	"sigrun/internal/lua/stdlib"
 )
 
-// limitName is the setting that limits the memory of a script.
-const limitName = "lua-memory-limit"
-
-func limit(c *command.Ctx) int {
-	return int(exec.EngineOf(c).Config.Int(config.LuaMemoryLimit))
-}
-
 // vm is the Lua state of EVAL or that of functions.
 type vm struct {
 	state      *lua.State // nil until it is needed
@@ -25,7 +18,7 @@ type vm struct {
 // state returns the Lua state of v, up to date with the settings.
 func (e *Engine) state(c *command.Ctx, v *vm) *lua.State {
 	if v.state == nil {
-		v.state = e.newState(c, v == &e.eval)
+		v.state = e.runner.newState(c, v == &e.eval)
 		v.state.LimitName = limitName
 		e.measure(c, v)
 	}
@@ -60,12 +53,12 @@ func (e *Engine) measure(c *command.Ctx, v *vm) {
 func (e *Engine) count(c *command.Ctx) {
 	host := exec.EngineOf(c).Host
 	st := &host.Scripts
-	st.Cached.Store(int64(len(e.cache)))
-	st.CachedBytes.Store(e.bytes)
-	st.EvalBytes.Store(int64(e.eval.bytes + e.compiled))
+	st.Cached.Store(int64(len(e.cache.bySHA)))
+	st.CachedBytes.Store(e.cache.bytes)
+	st.EvalBytes.Store(int64(e.eval.bytes + e.cache.compiled))
 	st.Libraries.Store(int64(len(e.registry.libraries)))
 	st.LibraryBytes.Store(e.registry.bytes)
 	st.Functions.Store(int64(len(e.registry.functions)))
 	st.FunctionBytes.Store(int64(e.functions.bytes))
-	host.Meter.SetScripts(e.bytes + e.registry.bytes)
+	host.Meter.SetScripts(e.cache.bytes + e.registry.bytes)
 }

@@ -34,9 +34,9 @@ func collectGarbage() lua.Native {
 		result := t.Return1(lua.Number(0)) // replaces an earlier result, which would count as reachable
 		switch what := optString(t, args, 0, "collect"); what {
 		case "collect":
-			t.Collect()
+			t.State.Collect()
 		case "count":
-			result[0] = lua.Number(float64(t.Used()) / 1024)
+			result[0] = lua.Number(float64(t.State.Used()) / 1024)
 		case "setpause", "setstepmul":
 			result[0] = lua.Number(float64(settings[what]))
 			settings[what] = optInt(t, args, 1, 0)
@@ -51,7 +51,7 @@ func collectGarbage() lua.Native {
 }
 
 func baseGCInfo(t *lua.Thread, _ []lua.Value) []lua.Value {
-	return t.Return1(lua.Number(float64(t.Used() / 1024)))
+	return t.Return1(lua.Number(float64(t.State.Used() / 1024)))
 }
 
 func baseError(t *lua.Thread, args []lua.Value) []lua.Value {
@@ -68,7 +68,7 @@ func raise(t *lua.Thread, v lua.Value, level int) {
 }
 
 func baseGetMeta(t *lua.Thread, args []lua.Value) []lua.Value {
-	m := t.Metatable(checkAny(t, args, 0))
+	m := t.State.Metatable(checkAny(t, args, 0))
 	if m == nil {
 		return t.Return1(lua.Nil)
 	}
@@ -199,7 +199,7 @@ func baseRawSet(t *lua.Thread, args []lua.Value) []lua.Value {
 		readonly(t)
 	}
 	checkKey(t, k)
-	t.Alloc(tb.Set(k, v))
+	t.State.Alloc(tb.Set(k, v))
 	return t.Return1(args[0])
 }
 

@@ -21,7 +21,7 @@ func (o *buffer) room(n int) {
 		return
 	}
 	n = max(n, cap(o.b)+cap(o.b)/4, 64)
-	o.t.Alloc(n)
+	o.t.State.Alloc(n)
 	o.b = append(make([]byte, 0, n), o.b...)
 	o.count()
 }

@@ -71,7 +71,7 @@ func (b *builder) append(d *draft, v lua.Value) {
 	}
 	if d.table != nil {
 		d.n++
-		b.t.Alloc(d.table.SetInt(d.n, v))
+		b.t.State.Alloc(d.table.SetInt(d.n, v))
 	} else {
 		b.keep(d, v)
 	}
@@ -99,7 +99,7 @@ func (b *builder) set(d *draft, k, v lua.Value) {
 		d.at = b.t.Keep(d.table.Value())
 	}
 	if d.table != nil {
-		b.t.Alloc(d.table.Set(k, v))
+		b.t.State.Alloc(d.table.Set(k, v))
 	} else {
 		b.keep(d, k)
 		b.keep(d, v)
@@ -142,6 +142,6 @@ func (b *builder) fill(tb *lua.Table, entries []lua.Value) *lua.Table {
 	for i := 0; i < len(entries); i += 2 {
 		grown += tb.Set(entries[i], entries[i+1])
 	}
-	b.t.Alloc(grown)
+	b.t.State.Alloc(grown)
 	return tb
 }

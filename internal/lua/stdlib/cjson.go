@@ -132,7 +132,7 @@ func (e *jsonEncoder) fail(v lua.Value, why string) {
 }
 
 func (e *jsonEncoder) any(v lua.Value, depth int) {
-	e.t.Tick()
+	e.t.State.Tick()
 	e.room(maxNumberText)
 	switch v.Kind() {
 	case lua.KindString:

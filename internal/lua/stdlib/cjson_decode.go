@@ -57,7 +57,7 @@ func decodeJSON(t *lua.Thread, c *jsonConfig, s string) lua.Value {
 		t.Errorf("JSON parser does not support UTF-16 or UTF-32")
 	}
 	d := jsonDecoder{t: t, c: c, build: builder{t: t}, s: lua.CString(s)}
-	t.Charge(len(s) >> 8)
+	t.State.Charge(len(s) >> 8)
 	d.next()
 	v := d.value()
 	d.next()
@@ -250,7 +250,7 @@ func hex4(s string) (rune, bool) {
 
 // value reads the value that the current token starts.
 func (d *jsonDecoder) value() lua.Value {
-	d.t.Tick()
+	d.t.State.Tick()
 	switch d.tok {
 	case jsonString:
 		return d.t.NewString(strings.Clone(d.text))

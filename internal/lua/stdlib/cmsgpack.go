@@ -40,7 +40,7 @@ func msgPack(t *lua.Thread, args []lua.Value) []lua.Value {
 type packer struct{ buffer }
 
 func (p *packer) any(v lua.Value, depth int) {
-	p.t.Tick()
+	p.t.State.Tick()
 	p.room(9)
 	switch v.Kind() {
 	case lua.KindString:
@@ -213,7 +213,7 @@ func (u *unpacker) uint(n int) (v uint64) {
 }
 
 func (u *unpacker) value(depth int) lua.Value {
-	u.t.Tick()
+	u.t.State.Tick()
 	if depth > maxUnpackNesting {
 		u.t.Errorf("Bad data format in input.")
 	}

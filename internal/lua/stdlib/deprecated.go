@@ -33,7 +33,7 @@ func getFenv(t *lua.Thread, args []lua.Value) []lua.Value {
 	if !fn.IsFunction() {
 		fn = functionAt(t, optInt(t, args, 0, 1))
 	}
-	return t.Return1(t.Env(fn).Value())
+	return t.Return1(t.State.Env(fn).Value())
 }
 
 func setFenv(t *lua.Thread, args []lua.Value) []lua.Value {
@@ -41,7 +41,7 @@ func setFenv(t *lua.Thread, args []lua.Value) []lua.Value {
 	if !fn.IsFunction() {
 		level := checkInt(t, args, 0)
 		if level == 0 {
-			t.SetDefaultEnv(env)
+			t.State.SetDefaultEnv(env)
 			return nil
 		}
 		fn = functionAt(t, level)
@@ -62,7 +62,7 @@ func newProxy(t *lua.Thread, args []lua.Value) []lua.Value {
 	case v.IsBool():
 		meta = t.NewTable(0, 0)
 	default:
-		if meta = t.Metatable(v); meta == nil || v.Kind() != lua.KindUserdata {
+		if meta = t.State.Metatable(v); meta == nil || v.Kind() != lua.KindUserdata {
 			t.ArgError(1, "boolean or proxy expected")
 		}
 	}

@@ -225,7 +225,7 @@ func quote(t *lua.Thread, s string) string {
 	for _, c := range []string{`"`, `\`, "\n", "\r"} {
 		size += strings.Count(s, c)
 	}
-	t.Alloc(size)
+	t.State.Alloc(size)
 	var b strings.Builder
 	b.Grow(size)
 	b.WriteByte('"')

@@ -38,7 +38,7 @@ func (m *matcher) match(s, p int) int {
 	}
 	defer func() { m.depth-- }()
 	for {
-		m.t.Tick()
+		m.t.State.Tick()
 		if p == len(m.pat) {
 			return s
 		}
@@ -160,7 +160,7 @@ func (m *matcher) single(c byte, p, end int) bool {
 // set matches "[...]" whose closing bracket is at end.
 func (m *matcher) set(c byte, p, end int) bool {
 	want := true
-	m.t.Charge((end - p) >> 5)
+	m.t.State.Charge((end - p) >> 5)
 	p++
 	if m.pat[p] == '^' {
 		want = false
@@ -217,7 +217,7 @@ func classMatch(c, class byte) bool {
 func (m *matcher) expand(s, p, end int) int {
 	i := 0
 	for s+i < len(m.src) && m.single(m.src[s+i], p, end) {
-		m.t.Tick()
+		m.t.State.Tick()
 		i++
 	}
 	for ; i >= 0; i-- {
@@ -280,14 +280,14 @@ func (m *matcher) balance(s, p int) int {
 		switch m.src[i] {
 		case closing:
 			if depth--; depth == 0 {
-				m.t.Charge((i - s) >> 8)
+				m.t.State.Charge((i - s) >> 8)
 				return i + 1
 			}
 		case open:
 			depth++
 		}
 	}
-	m.t.Charge((len(m.src) - s) >> 8)
+	m.t.State.Charge((len(m.src) - s) >> 8)
 	return -1
 }
 
@@ -318,7 +318,7 @@ func (m *matcher) back(s int, digit byte) int {
 		return -1 // it has no text
 	}
 	c := m.src[m.capture[l].at : m.capture[l].at+m.capture[l].n]
-	m.t.Charge(len(c) >> 8)
+	m.t.State.Charge(len(c) >> 8)
 	if strings.HasPrefix(m.src[s:], c) {
 		return s + len(c)
 	}
@@ -371,7 +371,7 @@ func find(t *lua.Thread, args []lua.Value, positions bool) []lua.Value {
 	}
 	special := strings.IndexAny(p, "\x00^$*+?.([%-")
 	if positions && (arg(args, 3).Truth() || special < 0 || p[special] == 0) {
-		t.Charge(len(s) >> 8)
+		t.State.Charge(len(s) >> 8)
 		if i := strings.Index(s[init:], p); i >= 0 {
 			return t.Return2(lua.Number(float64(init+i+1)), lua.Number(float64(init+i+len(p))))
 		}

@@ -75,7 +75,7 @@ func extreme(better func(a, b float64) bool) lua.Native {
 const randomMax = 1<<31 - 1
 
 func mathRandom(t *lua.Thread, args []lua.Value) []lua.Value {
-	r := math.Mod(float64(t.Random.Next()), randomMax) / randomMax
+	r := math.Mod(float64(t.State.Random.Next()), randomMax) / randomMax
 	switch len(args) {
 	case 0:
 		return t.Return1(lua.Number(r))
@@ -97,6 +97,6 @@ func mathRandom(t *lua.Thread, args []lua.Value) []lua.Value {
 }
 
 func mathRandomSeed(t *lua.Thread, args []lua.Value) []lua.Value {
-	t.Random.Seed(int32(checkInt(t, args, 0)))
+	t.State.Random.Seed(int32(checkInt(t, args, 0)))
 	return nil
 }

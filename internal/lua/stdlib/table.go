@@ -17,7 +17,7 @@ func tableConcat(t *lua.Thread, args []lua.Value) []lua.Value {
 	i, j := optInt(t, args, 2, 1), optInt(t, args, 3, tb.Len())
 	size := 0
 	for k := i; k <= j; k++ {
-		t.Tick()
+		t.State.Tick()
 		v := tb.GetInt(k)
 		switch v.Kind() {
 		case lua.KindString:
@@ -91,7 +91,7 @@ func setInt(t *lua.Thread, tb *lua.Table, i int, v lua.Value) {
 		readonly(t)
 	}
 	if g := tb.SetInt(i, v); g > 0 {
-		t.Alloc(g)
+		t.State.Alloc(g)
 	}
 }
 
@@ -105,7 +105,7 @@ func tableInsert(t *lua.Thread, args []lua.Value) []lua.Value {
 		pos := checkInt(t, args, 1)
 		e = max(e, pos)
 		for i := e; i > pos; i-- {
-			t.Tick()
+			t.State.Tick()
 			setInt(t, tb, i, tb.GetInt(i-1))
 		}
 		setInt(t, tb, pos, args[2])
@@ -124,7 +124,7 @@ func tableRemove(t *lua.Thread, args []lua.Value) []lua.Value {
 	}
 	v := tb.GetInt(pos)
 	for ; pos < e; pos++ {
-		t.Tick()
+		t.State.Tick()
 		setInt(t, tb, pos, tb.GetInt(pos+1))
 	}
 	setInt(t, tb, e, lua.Nil)
@@ -149,7 +149,7 @@ func tableSort(t *lua.Thread, args []lua.Value) []lua.Value {
 }
 
 func (s *sorter) less(a, b lua.Value) bool {
-	s.t.Tick()
+	s.t.State.Tick()
 	if !s.fn.IsNil() {
 		return first(s.t.Call(s.fn, a, b)).Truth()
 	}

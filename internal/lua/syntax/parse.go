@@ -12,7 +12,7 @@ const (
 
 // parser builds the tree of a chunk and resolves its names.
 type parser struct {
-	lexer
+	lex   lexer
 	fn    *funcState
 	depth int // of nested constructs
 	links int // of chains in the present statement, see link
@@ -43,19 +43,19 @@ func Parse(src string, more func() string, name string) (chunk *Chunk, err error
 		}
 	}()
 	chunk = &Chunk{Function: Function{Vararg: true}}
-	ps := &parser{lexer: lexer{src: src, more: more, name: name, line: 1, lastLine: 1}, fn: &funcState{p: &chunk.Function}}
-	ps.advance()
+	ps := &parser{lex: lexer{src: src, more: more, name: name, line: 1, lastLine: 1}, fn: &funcState{p: &chunk.Function}}
+	ps.lex.advance()
 	chunk.Body = ps.block()
-	if ps.tok != tokEOF {
-		ps.expected(tokEOF)
+	if ps.lex.tok != tokEOF {
+		ps.lex.expected(tokEOF)
 	}
-	chunk.Tokens, chunk.Text = ps.tokens, ps.text
+	chunk.Tokens, chunk.Text = ps.lex.tokens, ps.lex.text
 	return chunk, nil
 }
 
 func (ps *parser) enter() {
 	if ps.depth++; ps.depth > maxNesting {
-		ps.fail("chunk has too many syntax levels", "")
+		ps.lex.fail("chunk has too many syntax levels", "")
 	}
 	ps.fn.p.Depth = max(ps.fn.p.Depth, ps.depth+ps.links)
 }
@@ -76,7 +76,7 @@ func (ps *parser) link(n int) {
 // compiled on top of that.
 func (ps *parser) addLinks(n int) {
 	if ps.links += n; ps.links > maxLinks {
-		ps.fail("chunk has too many syntax levels", "")
+		ps.lex.fail("chunk has too many syntax levels", "")
 	}
 	ps.fn.most = max(ps.fn.most, ps.links)
 	ps.fn.p.Depth = max(ps.fn.p.Depth, ps.depth+ps.links)
@@ -103,7 +103,7 @@ func (ps *parser) declare(name string) *Local {
 	f.slots++
 	f.p.Slots = max(f.p.Slots, f.slots)
 	if f.slots > maxSlots {
-		ps.fail("function or expression too complex", ps.tokenText(ps.tok))
+		ps.lex.fail("function or expression too complex", ps.lex.tokenText(ps.lex.tok))
 	}
 	return l
 }
@@ -117,9 +117,9 @@ func (ps *parser) activate(ls ...*Local) {
 
 func (ps *parser) limit(n int, what string) {
 	if ps.fn.p.Line == 0 {
-		ps.fail(fmt.Sprintf("main function has more than %d %s", n, what), "")
+		ps.lex.fail(fmt.Sprintf("main function has more than %d %s", n, what), "")
 	}
-	ps.fail(fmt.Sprintf("function at line %d has more than %d %s", ps.fn.p.Line, n, what), "")
+	ps.lex.fail(fmt.Sprintf("function at line %d has more than %d %s", ps.fn.p.Line, n, what), "")
 }
 
 // scope parses with fn; locals that it declares end with it.
@@ -135,7 +135,7 @@ func (ps *parser) scopedBlock() (b []Stmt) {
 }
 
 func (ps *parser) blockEnds() bool {
-	switch ps.tok {
+	switch ps.lex.tok {
 	case tokElse, tokElseif, tokEnd, tokEOF, tokUntil:
 		return true
 	}
@@ -149,7 +149,7 @@ func (ps *parser) block() []Stmt {
 	for !ps.blockEnds() {
 		s, last := ps.statement()
 		out = append(out, s)
-		ps.accept(';')
+		ps.lex.accept(';')
 		if last {
 			break
 		}
@@ -158,22 +158,22 @@ func (ps *parser) block() []Stmt {
 }
 
 func (ps *parser) statement() (s Stmt, last bool) {
-	line := ps.line
+	line := ps.lex.line
 	ps.links = 0
-	switch ps.tok {
+	switch ps.lex.tok {
 	case tokIf:
 		return ps.ifStatement(line), false
 	case tokWhile:
-		ps.advance()
+		ps.lex.advance()
 		cond := ps.expr()
-		ps.expect(tokDo)
+		ps.lex.expect(tokDo)
 		body := ps.loopBody()
-		ps.close(tokEnd, tokWhile, line)
+		ps.lex.close(tokEnd, tokWhile, line)
 		return &WhileStmt{cond, body, line}, false
 	case tokDo:
-		ps.advance()
+		ps.lex.advance()
 		body := ps.scopedBlock()
-		ps.close(tokEnd, tokDo, line)
+		ps.lex.close(tokEnd, tokDo, line)
 		return &DoStmt{body}, false
 	case tokFor:
 		return ps.forStatement(line), false
@@ -182,24 +182,24 @@ func (ps *parser) statement() (s Stmt, last bool) {
 	case tokFunction:
 		return ps.functionStatement(line), false
 	case tokLocal:
-		ps.advance()
-		if ps.accept(tokFunction) {
-			v := ps.declare(ps.nameToken())
+		ps.lex.advance()
+		if ps.lex.accept(tokFunction) {
+			v := ps.declare(ps.lex.nameToken())
 			ps.activate(v)
-			return &LocalFunctionStmt{v, ps.functionBody(false, ps.line)}, false
+			return &LocalFunctionStmt{v, ps.functionBody(false, ps.lex.line)}, false
 		}
 		return ps.localStatement(line), false
 	case tokReturn:
-		ps.advance()
+		ps.lex.advance()
 		r := &ReturnStmt{Line: line}
-		if !ps.blockEnds() && ps.tok != ';' {
+		if !ps.blockEnds() && ps.lex.tok != ';' {
 			r.Values = ps.exprList()
 		}
 		return r, true
 	case tokBreak:
-		ps.advance()
+		ps.lex.advance()
 		if ps.fn.loops == 0 {
-			ps.fail("no loop to break", ps.tokenText(ps.tok))
+			ps.lex.fail("no loop to break", ps.lex.tokenText(ps.lex.tok))
 		}
 		return &BreakStmt{}, true
 	}
@@ -216,28 +216,28 @@ func (ps *parser) loopBody() []Stmt {
 func (ps *parser) ifStatement(line int) Stmt {
 	s := &IfStmt{}
 	for {
-		ps.advance()
+		ps.lex.advance()
 		s.Conds = append(s.Conds, ps.expr())
-		ps.expect(tokThen)
+		ps.lex.expect(tokThen)
 		s.Bodies = append(s.Bodies, ps.scopedBlock())
-		if ps.tok != tokElseif {
+		if ps.lex.tok != tokElseif {
 			break
 		}
 	}
-	if ps.accept(tokElse) {
+	if ps.lex.accept(tokElse) {
 		s.Else = ps.scopedBlock()
 	}
-	ps.close(tokEnd, tokIf, line)
+	ps.lex.close(tokEnd, tokIf, line)
 	return s
 }
 
 func (ps *parser) repeatStatement(line int) Stmt {
-	ps.advance()
+	ps.lex.advance()
 	s := &RepeatStmt{Line: line}
 	ps.fn.loops++
 	ps.scope(func() {
 		s.Body = ps.block()
-		ps.close(tokUntil, tokRepeat, line)
+		ps.lex.close(tokUntil, tokRepeat, line)
 		s.Cond = ps.expr()
 	})
 	ps.fn.loops--
@@ -245,70 +245,70 @@ func (ps *parser) repeatStatement(line int) Stmt {
 }
 
 func (ps *parser) forStatement(line int) (s Stmt) {
-	ps.advance()
-	name := ps.nameToken()
+	ps.lex.advance()
+	name := ps.lex.nameToken()
 	ps.scope(func() {
-		switch ps.tok {
+		switch ps.lex.tok {
 		case '=':
 			s = ps.numericFor(name, line)
 		case ',', tokIn:
 			s = ps.genericFor(name, line)
 		default:
-			ps.failHere("'=' or 'in' expected")
+			ps.lex.failHere("'=' or 'in' expected")
 		}
 	})
 	return s
 }
 
 func (ps *parser) numericFor(name string, line int) Stmt {
-	ps.advance()
+	ps.lex.advance()
 	s := &NumForStmt{Line: line, Step: ConstExpr{1.0}}
 	s.From = ps.expr()
-	ps.expect(',')
+	ps.lex.expect(',')
 	s.Limit = ps.expr()
-	if ps.accept(',') {
+	if ps.lex.accept(',') {
 		s.Step = ps.expr()
 	}
-	ps.expect(tokDo)
-	s.DoLine = ps.lastLine
+	ps.lex.expect(tokDo)
+	s.DoLine = ps.lex.lastLine
 	s.Var = ps.declare(name)
 	ps.activate(s.Var)
 	s.Body = ps.loopBody()
-	ps.close(tokEnd, tokFor, line)
+	ps.lex.close(tokEnd, tokFor, line)
 	return s
 }
 
 func (ps *parser) genericFor(name string, line int) Stmt {
 	s := &GenForStmt{}
 	names := []string{name}
-	for ps.accept(',') {
-		names = append(names, ps.nameToken())
+	for ps.lex.accept(',') {
+		names = append(names, ps.lex.nameToken())
 	}
-	ps.expect(tokIn)
-	s.Line = ps.line
+	ps.lex.expect(tokIn)
+	s.Line = ps.lex.line
 	s.Values = ps.exprList()
 	s.Base = ps.declare("(for generator)").Slot
 	ps.declare("(for state)")
 	ps.declare("(for control)")
-	ps.expect(tokDo)
+	ps.lex.expect(tokDo)
 	for _, n := range names {
 		s.Vars = append(s.Vars, ps.declare(n))
 	}
 	ps.activate(s.Vars...)
 	s.Body = ps.loopBody()
-	ps.close(tokEnd, tokFor, line)
+	ps.lex.close(tokEnd, tokFor, line)
 	return s
 }
 
 func (ps *parser) functionStatement(line int) Stmt {
-	ps.advance()
-	target := ps.variable(ps.nameToken())
+	ps.lex.advance()
+	target := ps.variable(ps.lex.nameToken())
 	method := false
-	for links := 0; ps.tok == '.' || ps.tok == ':'; links++ {
+	for links := 0; ps.lex.tok == '.' || ps.lex.tok == ':'; links++ {
 		ps.link(links)
-		method = ps.tok == ':'
-		ps.advance()
-		target = &IndexExpr{target, ConstExpr{ps.nameToken()}, ps.lastLine}
+		method = ps.lex.tok == ':'
+		ps.lex.advance()
+		target = &IndexExpr{target, ConstExpr{ps.lex.nameToken()}, ps.lex.lastLine}
 		if method {
 			break
 		}
@@ -320,12 +320,12 @@ func (ps *parser) localStatement(line int) Stmt {
 	s := &LocalStmt{Line: line}
 	var names []string
 	for {
-		names = append(names, ps.nameToken())
-		if !ps.accept(',') {
+		names = append(names, ps.lex.nameToken())
+		if !ps.lex.accept(',') {
 			break
 		}
 	}
-	if ps.accept('=') {
+	if ps.lex.accept('=') {
 		s.Values = ps.exprList()
 	}
 	for _, n := range names {
@@ -342,15 +342,15 @@ func (ps *parser) exprStatement() Stmt {
 		return &CallStmt{e}
 	}
 	targets := []Expr{ps.target(e)}
-	for ps.accept(',') {
+	for ps.lex.accept(',') {
 		targets = append(targets, ps.target(ps.suffixed()))
 		if len(targets) > maxNesting {
 			ps.limit(maxNesting, "variables in assignment")
 		}
 	}
-	ps.expect('=')
+	ps.lex.expect('=')
 	values := ps.exprList()
-	return &AssignStmt{targets, values, ps.lastLine}
+	return &AssignStmt{targets, values, ps.lex.lastLine}
 }
 
 // target checks that e can be assigned to, and notes that it is.
@@ -360,7 +360,7 @@ func (ps *parser) target(e Expr) Expr {
 		ps.fn.p.Upvalues[e.Index].Local.SetByClosure = true
 	case *LocalExpr, *GlobalExpr, *IndexExpr:
 	default:
-		ps.failHere("syntax error")
+		ps.lex.failHere("syntax error")
 	}
 	return e
 }
@@ -372,23 +372,23 @@ func (ps *parser) functionBody(method bool, line int) *FunctionExpr {
 	if method {
 		ps.activate(ps.declare("self"))
 	}
-	ps.expect('(')
-	if ps.tok != ')' {
+	ps.lex.expect('(')
+	if ps.lex.tok != ')' {
 		for {
-			if ps.accept(tokDots) {
+			if ps.lex.accept(tokDots) {
 				f.p.Vararg = true
 				break
 			}
-			if ps.tok != tokName {
-				ps.failHere("<name> or '...' expected")
+			if ps.lex.tok != tokName {
+				ps.lex.failHere("<name> or '...' expected")
 			}
-			ps.activate(ps.declare(ps.nameToken()))
-			if !ps.accept(',') {
+			ps.activate(ps.declare(ps.lex.nameToken()))
+			if !ps.lex.accept(',') {
 				break
 			}
 		}
 	}
-	ps.expect(')')
+	ps.lex.expect(')')
 	f.p.Params = len(f.active)
 	params := append([]*Local(nil), f.active...)
 	if f.p.Vararg {
@@ -396,7 +396,7 @@ func (ps *parser) functionBody(method bool, line int) *FunctionExpr {
 	} else {
 		f.p.Body = ps.block()
 	}
-	ps.close(tokEnd, tokFunction, line)
+	ps.lex.close(tokEnd, tokFunction, line)
 	for _, l := range params {
 		f.p.ParamCells = append(f.p.ParamCells, l.Cell)
 	}
@@ -408,7 +408,7 @@ func (ps *parser) functionBody(method bool, line int) *FunctionExpr {
 // bodyWithArg parses the body of a function with "...". As in Lua 5.0 it has the local
 // variable arg, a table of what came for the dots, unless it uses these.
 func (ps *parser) bodyWithArg() []Stmt {
-	l, line := ps.declare("arg"), ps.line
+	l, line := ps.declare("arg"), ps.lex.line
 	ps.activate(l)
 	body := ps.block()
 	if !l.Used {
@@ -429,7 +429,7 @@ func (ps *parser) variable(name string) Expr {
 	if i := ps.upvalue(ps.fn, name); i >= 0 {
 		return &UpvalueExpr{i, name}
 	}
-	return &GlobalExpr{name, ps.lastLine}
+	return &GlobalExpr{name, ps.lex.lastLine}
 }
 
 func (f *funcState) lookup(name string) *Local {

@@ -3,8 +3,8 @@ package syntax
 func (ps *parser) exprList() []Expr {
 	r := ps.beginRow()
 	out := []Expr{ps.expr()}
-	for ps.item(&r); ps.accept(','); ps.item(&r) {
-		readAt(out[len(out)-1], ps.lastLine)
+	for ps.item(&r); ps.lex.accept(','); ps.item(&r) {
+		readAt(out[len(out)-1], ps.lex.lastLine)
 		out = append(out, ps.expr())
 	}
 	ps.endRow(r)
@@ -25,28 +25,28 @@ func (ps *parser) binary(limit int) Expr {
 	ps.enter()
 	defer ps.leave()
 	var left Expr
-	switch ps.tok {
+	switch ps.lex.tok {
 	case tokNot, '-', '#':
-		left = ps.unary(ps.tok)
+		left = ps.unary(ps.lex.tok)
 	default:
 		left = ps.simple()
 	}
 	for links := 0; ; links++ {
-		op := ps.tok
+		op := ps.lex.tok
 		p, ok := priorities[op]
 		if !ok || p[0] <= limit {
 			return left
 		}
 		ps.link(links)
-		ps.advance()
-		readAt(left, ps.lastLine)
+		ps.lex.advance()
+		readAt(left, ps.lex.lastLine)
 		right := ps.binary(p[1])
-		left = makeBinary(op, left, right, ps.lastLine)
+		left = makeBinary(op, left, right, ps.lex.lastLine)
 	}
 }
 
 func (ps *parser) unary(op token) Expr {
-	ps.advance()
+	ps.lex.advance()
 	a := ps.binary(unaryPriority)
 	switch op {
 	case tokNot:
@@ -56,9 +56,9 @@ func (ps *parser) unary(op token) Expr {
 		if n, ok := c.Value.(float64); ok {
 			return ConstExpr{-n}
 		}
-		return &NegExpr{a, ps.lastLine}
+		return &NegExpr{a, ps.lex.lastLine}
 	}
-	return &LenExpr{a, ps.lastLine}
+	return &LenExpr{a, ps.lex.lastLine}
 }
 
 func makeBinary(op token, a, b Expr, line int) Expr {
@@ -86,11 +86,11 @@ func makeBinary(op token, a, b Expr, line int) Expr {
 
 func (ps *parser) simple() Expr {
 	var e Expr
-	switch ps.tok {
+	switch ps.lex.tok {
 	case tokNumber:
-		e = ConstExpr{ps.num}
+		e = ConstExpr{ps.lex.num}
 	case tokString:
-		e = ConstExpr{ps.str}
+		e = ConstExpr{ps.lex.str}
 	case tokNil:
 		e = ConstExpr{}
 	case tokTrue:
@@ -99,35 +99,35 @@ func (ps *parser) simple() Expr {
 		e = ConstExpr{false}
 	case tokDots:
 		if !ps.fn.p.Vararg {
-			ps.fail("cannot use '...' outside a vararg function", "...")
+			ps.lex.fail("cannot use '...' outside a vararg function", "...")
 		}
 		ps.fn.dots = true
-		e = &VarargExpr{ps.line}
+		e = &VarargExpr{ps.lex.line}
 	case '{':
 		return ps.table()
 	case tokFunction:
-		ps.advance()
-		return ps.functionBody(false, ps.line)
+		ps.lex.advance()
+		return ps.functionBody(false, ps.lex.line)
 	default:
 		return ps.suffixed()
 	}
-	ps.advance()
+	ps.lex.advance()
 	return e
 }
 
 func (ps *parser) primary() Expr {
-	switch ps.tok {
+	switch ps.lex.tok {
 	case '(':
-		line := ps.line
-		ps.advance()
+		line := ps.lex.line
+		ps.lex.advance()
 		e := ps.expr()
-		ps.close(')', '(', line)
-		readAt(e, ps.lastLine)
+		ps.lex.close(')', '(', line)
+		readAt(e, ps.lex.lastLine)
 		return &ParenExpr{e}
 	case tokName:
-		return ps.variable(ps.nameToken())
+		return ps.variable(ps.lex.nameToken())
 	}
-	ps.failHere("unexpected symbol")
+	ps.lex.failHere("unexpected symbol")
 	return nil
 }
 
@@ -135,26 +135,26 @@ func (ps *parser) suffixed() Expr {
 	ps.fn.p.Depth = max(ps.fn.p.Depth, ps.depth+ps.links+1)
 	e := ps.primary()
 	for links := 0; ; links++ {
-		switch ps.tok {
+		switch ps.lex.tok {
 		case '.', '[', ':', '(', tokString, '{':
 			ps.link(links)
 		}
-		switch ps.tok {
+		switch ps.lex.tok {
 		case '.':
-			ps.advance()
-			e = &IndexExpr{e, ConstExpr{ps.nameToken()}, ps.lastLine}
+			ps.lex.advance()
+			e = &IndexExpr{e, ConstExpr{ps.lex.nameToken()}, ps.lex.lastLine}
 		case '[':
-			ps.advance()
+			ps.lex.advance()
 			k := ps.expr()
-			ps.expect(']')
-			e = &IndexExpr{e, k, ps.lastLine}
+			ps.lex.expect(']')
+			e = &IndexExpr{e, k, ps.lex.lastLine}
 		case ':':
-			ps.advance()
-			name := ps.nameToken()
-			line := ps.line
+			ps.lex.advance()
+			name := ps.lex.nameToken()
+			line := ps.lex.line
 			e = &MethodExpr{e, name, ps.args(), line}
 		case '(', tokString, '{':
-			line := ps.line
+			line := ps.lex.line
 			e = &CallExpr{e, ps.args(), line}
 		default:
 			return e
@@ -163,65 +163,65 @@ func (ps *parser) suffixed() Expr {
 }
 
 func (ps *parser) args() []Expr {
-	switch ps.tok {
+	switch ps.lex.tok {
 	case tokString:
-		s := ps.str
-		ps.advance()
+		s := ps.lex.str
+		ps.lex.advance()
 		return []Expr{ConstExpr{s}}
 	case '{':
 		return []Expr{ps.table()}
 	case '(':
-		line := ps.line
-		if line != ps.lastLine {
-			ps.failHere("ambiguous syntax (function call x new statement)")
+		line := ps.lex.line
+		if line != ps.lex.lastLine {
+			ps.lex.failHere("ambiguous syntax (function call x new statement)")
 		}
-		ps.advance()
-		if ps.accept(')') {
+		ps.lex.advance()
+		if ps.lex.accept(')') {
 			return nil
 		}
 		list := ps.exprList()
-		ps.close(')', '(', line)
-		readAt(list[len(list)-1], ps.lastLine)
+		ps.lex.close(')', '(', line)
+		readAt(list[len(list)-1], ps.lex.lastLine)
 		return list
 	}
-	ps.failHere("function arguments expected")
+	ps.lex.failHere("function arguments expected")
 	return nil
 }
 
 func (ps *parser) table() Expr {
-	line := ps.line
-	ps.expect('{')
+	line := ps.lex.line
+	ps.lex.expect('{')
 	t := &TableExpr{Line: line}
 	r := ps.beginRow()
-	for ; ps.tok != '}'; ps.item(&r) {
+	for ; ps.lex.tok != '}'; ps.item(&r) {
 		switch {
-		case ps.tok == tokName && ps.peek() == '=':
-			k := ConstExpr{ps.nameToken()}
-			ps.expect('=')
+		case ps.lex.tok == tokName && ps.lex.peek() == '=':
+			k := ConstExpr{ps.lex.nameToken()}
+			ps.lex.expect('=')
 			v := ps.expr()
-			t.Items = append(t.Items, TableItem{k, v, ps.lastLine})
+			t.Items = append(t.Items, TableItem{k, v, ps.lex.lastLine})
 			t.Hash++
-		case ps.tok == '[':
-			ps.advance()
+		case ps.lex.tok == '[':
+			ps.lex.advance()
 			k := ps.expr()
-			ps.expect(']')
-			ps.expect('=')
+			ps.lex.expect(']')
+			ps.lex.expect('=')
 			v := ps.expr()
-			t.Items = append(t.Items, TableItem{k, v, ps.lastLine})
+			t.Items = append(t.Items, TableItem{k, v, ps.lex.lastLine})
 			t.Hash++
 		default:
 			t.Items = append(t.Items, TableItem{Value: ps.expr()})
 			t.Array++
 		}
-		if !ps.accept(',') && !ps.accept(';') {
+		if !ps.lex.accept(',') && !ps.lex.accept(';') {
 			ps.item(&r)
 			break
 		}
 	}
 	ps.endRow(r)
-	ps.close('}', '{', line)
+	ps.lex.close('}', '{', line)
 	if n := len(t.Items); n > 0 && t.Items[n-1].Key == nil {
-		readAt(t.Items[n-1].Value, ps.lastLine)
+		readAt(t.Items[n-1].Value, ps.lex.lastLine)
 	}
 	return t
 }

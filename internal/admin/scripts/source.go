@@ -1,0 +1,77 @@
+package scripts
+
+import (
+	"slices"
+	"strings"
+
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/exec"
+	"sigrun/internal/lua"
+)
+
+// flags are what a script says of itself in its first line.
+type flags struct {
+	known    bool // there was such a line
+	noWrites bool
+	allowOOM bool
+}
+
+// parseShebang reads "#!lua flags=a,b". The code begins with the end of that line, so that lines keep their numbers.
+func parseShebang(body string) (f flags, code string, err error) {
+	if !strings.HasPrefix(body, "#!") {
+		return f, body, nil
+	}
+	line, _, found := strings.Cut(body, "\n")
+	if !found {
+		return f, "", command.ReplyError("ERR Invalid script shebang")
+	}
+	f.known = true
+	words, ok := config.SplitWords(line)
+	switch {
+	case !ok:
+		return f, "", command.ReplyError("ERR Invalid engine in script shebang")
+	case !strings.EqualFold(words[0], "#!lua"):
+		return f, "", command.ReplyError("ERR Could not find scripting engine '" + words[0][2:] + "'")
+	}
+	for _, w := range words[1:] {
+		names, isFlags := strings.CutPrefix(w, "flags=")
+		if !isFlags {
+			return f, "", command.ReplyError("ERR Unknown lua shebang option: " + w)
+		}
+		if names == "" {
+			continue
+		}
+		for flag := range strings.SplitSeq(names, ",") {
+			if !f.set(flag) {
+				return f, "", command.ReplyError("ERR Unexpected flag in script shebang: " + flag)
+			}
+		}
+	}
+	return f, body[len(line):], nil
+}
+
+// flagNames are all flags, in the order of FUNCTION LIST. The last three concern replicas and clusters.
+var flagNames = []string{"no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"}
+
+// set sets a flag by its name and reports whether there is such a one.
+func (f *flags) set(name string) bool {
+	f.noWrites = f.noWrites || name == "no-writes"
+	f.allowOOM = f.allowOOM || name == "allow-oom"
+	return slices.Contains(flagNames, name)
+}
+
+// limitName is the setting that limits the memory of a script.
+const limitName = "lua-memory-limit"
+
+func limit(c *command.Ctx) int {
+	return int(exec.EngineOf(c).Config.Int(config.LuaMemoryLimit))
+}
+
+// compile compiles code, unless that would take more than a script may.
+func compile(c *command.Ctx, code, name string) (*lua.Chunk, error) {
+	if most := limit(c); most > 0 && lua.CodeBytes(len(code)) > most {
+		return nil, lua.MemoryError(limitName, most)
+	}
+	return lua.Compile(code, name)
+}
