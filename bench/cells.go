@@ -87,7 +87,7 @@ var cells = []cell{
 	{"lcs-p1", "speed", "µs CPU/op", false, times(1.00), times(0.25), speed("lcs-p1"), "LCS of two strings of 180 bytes"},
 	{"eval-incr-p16", "speed", "µs CPU/op", false, times(3), times(1), speed("eval-incr-p16"), "EVALSHA of one INCR"},
 	{"eval-limit-p16", "speed", "µs CPU/op", false, times(3), times(1), speed("eval-limit-p16"), "EVALSHA of a rate limiter with INCR and EXPIRE"},
-	{"eval-loop-p1", "speed", "µs CPU/op", false, times(3), times(1), speed("eval-loop-p1"), "EVALSHA of a loop of 10,000 steps"},
+	{"eval-loop-p1", "speed", "µs CPU/op", false, times(0.9), times(0.6), speed("eval-loop-p1"), "EVALSHA of a loop of 10,000 steps"},
 
 	{"lpush-p16", "types", "µs CPU/op", false, times(0.90), times(0.65), speed("lpush-p16"), "LPUSH to one list"},
 	{"rpop-p16", "types", "µs CPU/op", false, times(0.90), times(0.65), speed("rpop-p16"), "RPOP from it"},
