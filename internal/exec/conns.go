@@ -44,7 +44,7 @@ func (e *Engine) Moved(c *netio.Conn, from *netio.Loop) {
 	e.Sessions.Move(s, w.Turn.Worker)
 	w.Messages.Mailbox.Adopt(s, &old.Messages.Mailbox)
 	w.Blocking.Adopt(s, &old.Blocking)
-	old.effects.Publish() // a loop without connections has no cron
+	old.publish() // a loop without connections has no cron
 	w.Tx.Leave()
 	w.gate.Leave()
 	w.output.EndTurn()
@@ -67,7 +67,7 @@ func (e *Engine) Closed(c *netio.Conn, err error) {
 	w.multi.Reset(s)
 	s.Detach()
 	e.Sessions.Remove(s)
-	w.effects.Publish() // a loop without connections has no cron
+	w.publish() // a loop without connections has no cron
 	if !s.Is(session.Rejected) {
 		e.Sessions.Counts.Clients.Add(-1)
 	}

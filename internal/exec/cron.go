@@ -24,16 +24,13 @@ func (e *Engine) Cron(l *netio.Loop) {
 		w.Blocking.ServeVanished()
 	}
 	w.Messages.Tracker.Broadcast()
-	w.effects.Publish() // save points count the last quick commands too
 	w.Stats.CronRan(e.Clock.Mono() - w.Turn.Clock.LastRead)
-	w.idle.update(w.Stats.Calls)
+	w.idle.crons++
+	w.publish()
 	rest := w.mayRest()
 	w.gate.Leave()
 	if rest {
 		l.Rest(restPeriod)
-	}
-	if w.idle.crons == 0 && e.Hooks.Active != nil {
-		e.Hooks.Active()
 	}
 }
 
@@ -49,12 +46,19 @@ const (
 // idleness counts the crons since a worker last ran a command.
 type idleness struct {
 	crons int
-	calls uint64 // the worker's count at the last cron
+	calls uint64 // the worker's count at the last publish
 }
 
-func (i *idleness) update(calls uint64) {
-	if i.crons++; calls != i.calls {
-		*i = idleness{calls: calls}
+// publish shows the worker's latest commands to the save points and the periodic work.
+func (w *Worker) publish() {
+	w.effects.Publish()
+	if w.Stats.Calls == w.idle.calls {
+		return
+	}
+	w.idle = idleness{calls: w.Stats.Calls}
+	w.Stats.PublishCalls()
+	if active := w.engine.Hooks.Active; active != nil {
+		active()
 	}
 }
 

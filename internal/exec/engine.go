@@ -46,7 +46,7 @@ type Hooks struct {
 	DiskError func() error
 	// OnlyReads is admission.Checker.OnlyReads. It may be nil.
 	OnlyReads func(spec *command.Spec, argv [][]byte) bool
-	// Active, unless nil, is called at the cron of a loop that ran commands since the last one.
+	// Active, unless nil, is called within a cron period of any command. It must not block.
 	Active func()
 	// Opened, unless nil, sees each accepted session before its first command.
 	Opened func(w *Worker, s *session.Session)

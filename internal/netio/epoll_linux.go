@@ -257,6 +257,7 @@ func (e *epollLoop) untilCron() int {
 
 // keepHouse does what is due between turns.
 func (e *epollLoop) keepHouse() {
+	e.sleepTo = e.cronAt // whatever woke the loop has ended its rest
 	if e.move.pending {
 		e.carryOut()
 	}

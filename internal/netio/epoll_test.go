@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"sigrun/internal/clock"
 	"sigrun/internal/rng"
 	"sigrun/internal/testkit"
 )
@@ -426,5 +427,25 @@ func TestRest(t *testing.T) {
 		c.send("echo y\n")
 		c.expect("+y")
 		testkit.Eventually(t, "Cron", func() bool { return h.crons.Load() > resting })
+	}
+}
+
+// TestInputEndsRest sends input to a resting loop before its usual Cron is due. That Cron
+// must come on time.
+func TestInputEndsRest(t *testing.T) {
+	clk := clock.NewManual(1)
+	_, h, addr := start(t, Options{Loops: 1, CronEvery: time.Millisecond, Clock: clk})
+	c := dial(t, addr)
+	h.rest.Store(int64(time.Hour))
+	for range 20 {
+		for range 3 { // the loop has looked at the clock, and found nothing due
+			c.send("echo x\n")
+			c.expect("+x")
+		}
+		before := h.crons.Load()
+		testkit.Eventually(t, "Cron", func() bool {
+			clk.Advance(time.Millisecond)
+			return h.crons.Load() > before
+		})
 	}
 }

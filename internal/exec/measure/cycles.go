@@ -38,11 +38,11 @@ func (r *Recorder) Ticked(requests int, nanos, durableNanos int64) {
 	}
 }
 
-// CronRan records a cron that took nanos, and publishes the count for RecentCalls.
-func (r *Recorder) CronRan(nanos int64) {
-	r.cycles.crons.Add(nanos)
-	r.publishedCalls.Store(r.Calls)
-}
+// CronRan records a cron that took nanos.
+func (r *Recorder) CronRan(nanos int64) { r.cycles.crons.Add(nanos) }
+
+// PublishCalls makes the calls so far count in Server.RecentCalls.
+func (r *Recorder) PublishCalls() { r.publishedCalls.Store(r.Calls) }
 
 // Cycles combines the turns of all loops. Any goroutine may call it.
 func (m *Server) Cycles() (c Cycles) {
