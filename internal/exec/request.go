@@ -28,7 +28,7 @@ func (w *Worker) process(r *window.Request) {
 	}
 	switch {
 	case queued:
-		multi.Enqueue(&w.frame.Ctx, s)
+		multi.Enqueue(&w.frame.Ctx, s, w.engine.Keyspace.Databases())
 		w.output.EndReply(s)
 	case err == nil:
 		w.complete(s, r.End-r.Start)

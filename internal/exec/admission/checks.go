@@ -55,7 +55,11 @@ func checkPermission(c *Checker, r *Request) error {
 		}
 		return nil
 	}
-	if d, ok := c.Access.Authorize(s, r.Spec, r.Argv, s.DB, access.ContextOf(s)); !ok {
+	db := s.DB
+	if s.Is(session.InMulti) {
+		db = s.Multi.DB // EXEC checks again, in the database that is selected by then
+	}
+	if d, ok := c.Access.Authorize(s, r.Spec, r.Argv, db, access.ContextOf(s)); !ok {
 		return access.NoPermission(d.Message(s.User(), r.Spec))
 	}
 	return nil

@@ -15,6 +15,7 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/turn"
 	"sigrun/internal/keyspace"
+	"sigrun/internal/num"
 )
 
 // Executor runs the transactions of one worker's sessions.
@@ -51,7 +52,7 @@ func (x *Executor) multi(c *command.Ctx, s *session.Session) error {
 	if s.Is(session.InMulti) {
 		return command.ReplyError("ERR MULTI calls can not be nested")
 	}
-	s.Multi.Queue, s.Multi.Used = &session.Queue{}, true
+	s.Multi.Queue, s.Multi.DB, s.Multi.Used = &session.Queue{}, s.DB, true
 	s.Set(session.InMulti, true)
 	c.W.OK()
 	return nil
@@ -62,10 +63,16 @@ func Queues(s *session.Session, spec *command.Spec) bool {
 	return s.Is(session.InMulti) && !spec.Is(command.AtOnce)
 }
 
-// Enqueue adds the command to the transaction of s, and replies.
-func Enqueue(c *command.Ctx, s *session.Session) {
+// Enqueue adds the command to the transaction of s, and replies. databases is how many
+// the server has.
+func Enqueue(c *command.Ctx, s *session.Session, databases int) {
 	if q := s.Multi.Queue; !q.Aborted && !s.Multi.WatchChanged() { // or it will never run
 		q.Add(c.Tx.Keyspace().Space(), c.Spec, c.Argv)
+	}
+	if c.Spec.Name == "select" {
+		if db, ok := num.ParseInt(c.Arg(1)); ok && db >= 0 && db < int64(databases) {
+			s.Multi.DB = int(db)
+		}
 	}
 	c.W.Raw("+QUEUED\r\n")
 }

@@ -11,6 +11,7 @@ import (
 type Transaction struct {
 	Queue *Queue            // nil outside of MULTI
 	Watch *keyspace.Watcher // nil without WATCH
+	DB    int               // in MULTI: the database that the next queued command will run in
 	Used  bool              // the session has called MULTI or WATCH at least once
 }
 
