@@ -1,0 +1,51 @@
+package repl
+
+import (
+	"slices"
+	"time"
+)
+
+// drain is a shutdown that waits for the replicas.
+type drain struct {
+	active bool
+	fence  int64
+}
+
+// BeginDrain holds writes back so that the replicas can catch up before a shutdown. It
+// lasts until EndDrain.
+func (n *Node) BeginDrain() {
+	n.drain = drain{active: true, fence: n.c.at.End}
+	switch {
+	case n.Drained():
+		return
+	case n.failover.state == WaitingForSync: // the stream stands still already
+		n.drain.fence = n.failover.fence
+	default:
+		n.drain.fence = n.fence()
+	}
+	n.c.noticef("Waiting for replicas before shutting down.")
+}
+
+// Drained reports whether all replicas that follow the stream have caught up.
+func (n *Node) Drained() bool { return !slices.ContainsFunc(n.Primary.peers, n.drain.waitsFor) }
+
+func (d drain) waitsFor(r *peer) bool { return r.acknowledges() && r.acked < d.fence }
+
+// ReportDrain logs which replicas have not caught up.
+func (n *Node) ReportDrain() {
+	peers, inSync := n.Primary.peers, 0
+	for _, r := range peers {
+		if r.state == Online && !n.drain.waitsFor(r) {
+			inSync++
+			continue
+		}
+		n.c.noticef("Lagging replica %s reported offset %d behind master, lag=%d, state=%s.",
+			r.name(), n.c.at.End-r.acked, n.c.since(r.lastAlive)/time.Second, r.state)
+	}
+	if len(peers) > 0 {
+		n.c.noticef("%d of %d replicas are in sync when shutting down.", inSync, len(peers))
+	}
+}
+
+// EndDrain lets writes continue, because the server does not shut down after all.
+func (n *Node) EndDrain() { n.drain = drain{} }

@@ -1,0 +1,159 @@
+package repl
+
+import (
+	"slices"
+	"strings"
+	"time"
+)
+
+// FailoverState is how far a planned failover has come.
+type FailoverState uint8
+
+// The states of a failover.
+const (
+	NoFailover     FailoverState = iota
+	WaitingForSync               // writes wait until a replica has caught up
+	HandingOver                  // the node is a replica, and asks its target to take over
+)
+
+var failoverStateNames = [...]string{"no-failover", "waiting-for-sync", "failover-in-progress"}
+
+// String returns the name that INFO shows.
+func (s FailoverState) String() string { return failoverStateNames[s] }
+
+// FailoverRequest is a FAILOVER command.
+type FailoverRequest struct {
+	Target  *Addr         // nil for the first replica that catches up
+	Timeout time.Duration // 0 waits for ever
+	Force   bool          // hand over at the timeout, even if the target lags
+}
+
+type failover struct {
+	state   FailoverState
+	request FailoverRequest
+	began   time.Duration
+	fence   int64 // a replica that acknowledges this offset has caught up
+}
+
+// Failover starts to hand the role of the primary to a replica.
+func (n *Node) Failover(req FailoverRequest) error {
+	switch {
+	case n.failover.state != NoFailover:
+		return Error("ERR FAILOVER already in progress.")
+	case n.IsReplica():
+		return Error("ERR FAILOVER is not valid when server is a replica.")
+	case len(n.Primary.peers) == 0:
+		return Error("ERR FAILOVER requires connected replicas.")
+	case req.Force && (req.Timeout == 0 || req.Target == nil):
+		return Error("ERR FAILOVER with force option requires both a timeout and target HOST and IP.")
+	case req.Target == nil:
+		n.c.noticef("FAILOVER requested to any replica.")
+	case !slices.ContainsFunc(n.Primary.peers, req.targets):
+		return Error("ERR FAILOVER target HOST and PORT is not a replica.")
+	case n.successor(req, 0) == nil:
+		return Error("ERR FAILOVER target replica is not online.")
+	default:
+		n.c.noticef("FAILOVER requested to %s.", req.Target)
+	}
+	n.failover = failover{state: WaitingForSync, request: req, began: n.c.at.Now, fence: n.c.at.End}
+	if n.successor(req, n.c.at.End) == nil {
+		n.failover.fence = n.fence()
+	}
+	return nil
+}
+
+func (req FailoverRequest) targets(r *peer) bool {
+	return r.options.Addr.Port != 0 && (req.Target == nil || req.Target.equal(r.options.Addr))
+}
+
+// successor returns an online target that has acknowledged offset, or nil.
+func (n *Node) successor(req FailoverRequest, offset int64) *peer {
+	for _, r := range n.Primary.peers {
+		if req.targets(r) && r.acknowledges() && r.acked >= offset {
+			return r
+		}
+	}
+	return nil
+}
+
+// fence asks for acknowledgements one last time before the stream stands still. It returns
+// an offset that only a replica with the whole stream acknowledges.
+//
+// Valkey answers GETACK with the offset before that command, which a periodic
+// acknowledgement could report too. Its answer to a second GETACK is unambiguous.
+func (n *Node) fence() int64 {
+	if n.IsReplica() {
+		return n.c.at.End
+	}
+	n.c.append(getAckCommand + getAckCommand)
+	return n.c.at.End - int64(len(getAckCommand))
+}
+
+// advanceFailover hands over once a target has caught up, or the time is over.
+func (n *Node) advanceFailover() {
+	f := &n.failover
+	if f.state != WaitingForSync {
+		return
+	}
+	switch r := n.successor(f.request, f.fence); {
+	case r != nil && r.everAcked:
+		n.c.noticef("Failover target %s is synced, failing over.", r.name())
+		n.handOver(r.options.Addr)
+	case f.request.Timeout == 0 || n.c.since(f.began) < f.request.Timeout:
+	case f.request.Force:
+		n.c.noticef("FAILOVER to %s time out exceeded, failing over.", f.request.Target)
+		n.handOver(*f.request.Target)
+	default:
+		n.abortFailover("Replica never caught up before timeout")
+	}
+}
+
+func (n *Node) handOver(target Addr) {
+	n.failover.state, n.failover.request.Target = HandingOver, &target
+	n.Replica.follow(target)
+	n.Replica.handover = func(accepted bool) {
+		if !accepted {
+			n.abortFailover("Failover target rejected psync request")
+		}
+		n.failover = failover{}
+	}
+}
+
+// AbortFailover is FAILOVER ABORT.
+func (n *Node) AbortFailover() error {
+	if n.failover.state == NoFailover {
+		return Error("ERR No failover in progress.")
+	}
+	n.abortFailover("Failover manually aborted")
+	return nil
+}
+
+func (n *Node) abortFailover(reason string) {
+	target := "any replica"
+	if t := n.failover.request.Target; t != nil {
+		target = t.String()
+	}
+	n.c.noticef("FAILOVER to %s aborted: %s", target, reason)
+	if n.failover.state == HandingOver {
+		n.promote()
+	}
+	n.failover = failover{}
+}
+
+// takeOver is the target's side of a failover.
+func (n *Node) takeOver(id string) error {
+	h := &n.c.history
+	n.c.noticef("Failover request received for replid %s.", printable(id))
+	switch {
+	case !n.IsReplica() && h.PreviousID != "" && strings.EqualFold(id, h.PreviousID):
+		// Our first answer was lost. An error would now leave two primaries.
+	case !n.IsReplica():
+		return Error("ERR PSYNC FAILOVER can't be sent to a master.")
+	case !strings.EqualFold(id, h.ID):
+		return Error("ERR PSYNC FAILOVER replid must match my replid.")
+	default:
+		n.promote()
+		n.c.noticef("PRIMARY MODE enabled (failover request from the old primary)")
+	}
+	return nil
+}

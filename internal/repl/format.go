@@ -1,0 +1,81 @@
+package repl
+
+// The RDB versions that replicas read, by the oldest server that does.
+const (
+	rdbRedis5  = 9
+	rdbRedis70 = 10
+	rdbRedis72 = 11
+	rdbRedis74 = 12
+	rdbValkey9 = 80
+)
+
+// Format describes a snapshot. Peers that need the same format share one.
+type Format struct {
+	Version             int  // of the RDB format
+	Upgrade             bool // take the newest version if Version cannot hold the data
+	NoKeys, NoFunctions bool
+	ToDisk              bool // save it as the RDB file first, and send it with its length
+}
+
+// formats chooses formats, and learns from replicas that could not read one.
+type formats struct {
+	rejected map[Addr]bool   // hung up on a snapshot for Redis 7.0
+	refusals map[Addr]string // the last reason logged for refusing a replica
+}
+
+// maxRemembered bounds both maps, because clients choose the keys.
+const maxRemembered = 1024
+
+func remember[V any](m *map[Addr]V, addr Addr, v V) {
+	if *m == nil || len(*m) >= maxRemembered {
+		*m = map[Addr]V{}
+	}
+	(*m)[addr] = v
+}
+
+func (f *formats) choose(p *peer, s *PrimarySettings) Format {
+	o := &p.options
+	format := Format{NoKeys: o.NoKeys, NoFunctions: o.NoFunctions}
+	switch {
+	case s.RDBVersion != 0:
+		format.Version = s.RDBVersion
+	case o.Version >= 9:
+		format.Version = rdbValkey9
+	case !o.EOF: // a tool, which gets the file that SAVE would write
+		format.Version = s.FileVersion
+	case o.Version > 0:
+		format.Version = rdbRedis72
+	case o.SnapshotOnly || p.legacy: // a backup must not fail for the sake of old readers
+		format.Version, format.Upgrade = min(rdbRedis72, s.FileVersion), true
+	case o.Redis8:
+		format.Version = rdbRedis74
+	case f.rejected[o.Addr]:
+		format.Version = rdbRedis5
+	default: // Redis 5 to 7.4 all introduce themselves alike
+		format.Version = rdbRedis70
+	}
+	format.ToDisk = !o.EOF || !s.Diskless && !o.NoKeys && !o.SnapshotChannel && format.Version == s.FileVersion
+	return format
+}
+
+// hungUp learns from a peer that closed its connection. If it had been sent a snapshot and
+// never acknowledged it, it may be too old to read it.
+func (f *formats) hungUp(p *peer) {
+	if p.format.Version == rdbRedis70 && p.state != Waiting && !p.everAcked {
+		remember(&f.rejected, p.options.Addr, true)
+	}
+}
+
+// refused notes that the data does not fit the format of p, and reports whether that is news.
+func (f *formats) refused(p *peer, reason string) (news bool) {
+	delete(f.rejected, p.options.Addr) // it may have hung up for another reason
+	news = f.refusals[p.options.Addr] != reason
+	remember(&f.refusals, p.options.Addr, reason)
+	return news
+}
+
+// synced forgets the past of a replica that has loaded a snapshot.
+func (f *formats) synced(p *peer) {
+	delete(f.rejected, p.options.Addr)
+	delete(f.refusals, p.options.Addr)
+}

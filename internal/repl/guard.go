@@ -1,0 +1,47 @@
+package repl
+
+import "fmt"
+
+// emptyGuard keeps a replica from copying a primary that has restarted without its data.
+// The replica may hold the last copy.
+type emptyGuard struct {
+	armed     bool   // the data came from this primary, and no operator has spoken since
+	refusedID string // the history of the empty primary
+	reason    string // "" unless a snapshot was refused
+}
+
+// refuses judges a snapshot of the history id at offset.
+//
+// A primary that was flushed on purpose keeps its ID. One that has lost its data has a new
+// ID and starts again at offset 0. Clients may already have written to it, so it need not
+// be completely empty.
+func (g *emptyGuard) refuses(c *core, id string, offset, oldKeys, newKeys int64) bool {
+	if !g.armed || !c.settings.Replica.KeepData || id == c.history.ID || oldKeys == 0 || newKeys < 0 {
+		return false
+	}
+	if newKeys > 0 && (2*newKeys >= oldKeys || offset > c.at.End) {
+		return false
+	}
+	g.refusedID = id
+	g.reason = fmt.Sprintf("The primary seems to have restarted without its data: it has %d keys and this replica has %d. "+
+		"This replica keeps its data. Send REPLICAOF NO ONE to promote it. "+
+		"To copy the primary anyway repeat REPLICAOF or set replica-refuse-empty-primary to no.", newKeys, oldKeys)
+	return true
+}
+
+// stillRefuses reports whether id was refused before. New writes do not bring back what the
+// primary has lost.
+func (g *emptyGuard) stillRefuses(c *core, id string) bool {
+	return g.refusing() && id == g.refusedID && c.settings.Replica.KeepData
+}
+
+func (g *emptyGuard) refusing() bool { return g.reason != "" }
+
+// lifted reports, once, that the operator has turned the guard off after a refusal.
+func (g *emptyGuard) lifted(c *core) bool {
+	if !g.refusing() || c.settings.Replica.KeepData {
+		return false
+	}
+	*g = emptyGuard{}
+	return true
+}

@@ -1,0 +1,239 @@
+package repl
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Connected reports that a link is open.
+func (r *Replica) Connected(link LinkID) {
+	a := &r.attempt
+	switch r.channel(link) {
+	case &a.main:
+		r.state, a.lastHeard = Handshaking, r.c.at.Now
+		r.c.noticef("Non blocking connect for SYNC fired the event.")
+		r.ask(&a.main, r.onPong, "PING")
+	case &a.snapshot:
+		s := &r.c.settings.Replica
+		r.introduce(&a.snapshot)
+		r.ask(&a.snapshot, r.required("REPLCONF"), "REPLCONF", "capa", "eof", "rdb-only", "1", "rdb-channel", "1", "version", s.Version)
+		r.whenAnswered(&a.snapshot, func() { r.ask(&a.snapshot, r.onEndOffset, "SYNC") })
+	}
+}
+
+// Line reports a line from a link, without its line end.
+func (r *Replica) Line(link LinkID, line string) {
+	ch := r.channel(link)
+	if ch == nil {
+		return
+	}
+	r.attempt.lastHeard = r.c.at.Now
+	switch {
+	case line == "": // a sign of life
+	case len(ch.pending) == 0:
+		r.fail(cheap, "Unexpected line from the PRIMARY: "+printable(line))
+	default:
+		handle := ch.pending[0]
+		ch.pending = ch.pending[1:]
+		handle(line)
+	}
+}
+
+// ask sends a command. handle will get the first line of its reply.
+func (r *Replica) ask(ch *channel, handle func(line string), words ...string) {
+	r.c.do(Send{Link: ch.link, Text: encode(words...)})
+	ch.pending = append(ch.pending, handle)
+}
+
+// whenAnswered calls next once all commands so far have their replies. A primary refuses
+// PSYNC and SYNC while it has replies to send.
+func (r *Replica) whenAnswered(ch *channel, next func()) {
+	link, last := ch.link, &ch.pending[len(ch.pending)-1]
+	handle := *last
+	*last = func(line string) {
+		if handle(line); ch.link == link {
+			next()
+		}
+	}
+}
+
+// required handles the reply to a command that must succeed.
+func (r *Replica) required(name string) func(line string) {
+	return func(line string) {
+		if line[0] != '+' {
+			r.fail(cheap, "Unable to "+name+" to PRIMARY: "+printable(line))
+		}
+	}
+}
+
+// offer sends a REPLCONF that an older primary may not know.
+func (r *Replica) offer(ch *channel, words ...string) {
+	r.ask(ch, func(line string) {
+		if line[0] == '-' {
+			r.c.noticef("(Non critical) Primary does not understand REPLCONF %s: %s", words[0], printable(line))
+		}
+	}, append([]string{"REPLCONF"}, words...)...)
+}
+
+// introduce logs in and says where this server listens.
+func (r *Replica) introduce(ch *channel) {
+	s := &r.c.settings.Replica
+	switch {
+	case s.Password != "" && s.User != "":
+		r.ask(ch, r.required("AUTH"), "AUTH", s.User, s.Password)
+	case s.Password != "":
+		r.ask(ch, r.required("AUTH"), "AUTH", s.Password)
+	}
+	r.offer(ch, "listening-port", strconv.Itoa(s.AnnouncePort))
+	if s.AnnounceHost != "" {
+		r.offer(ch, "ip-address", s.AnnounceHost)
+	}
+}
+
+func hasAnyPrefix(line string, prefixes ...string) bool {
+	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(line, p) })
+}
+
+func (r *Replica) onPong(line string) {
+	if !hasAnyPrefix(line, "+", "-NOAUTH", "-NOPERM", "-ERR operation not permitted") {
+		r.fail(cheap, "Error reply to PING from primary: '"+printable(line)+"'")
+		return
+	}
+	r.c.noticef("Primary replied to PING, replication can continue...")
+	ch := &r.attempt.main
+	r.introduce(ch)
+	capabilities := []string{"capa", "eof", "capa", "psync2"}
+	if r.c.settings.DualChannel {
+		capabilities = append(capabilities, "capa", "dual-channel")
+	}
+	r.offer(ch, capabilities...)
+	r.offer(ch, "version", r.c.settings.Replica.Version)
+	r.whenAnswered(ch, r.askForStream)
+}
+
+func (r *Replica) askForStream() {
+	c := r.c
+	words := []string{"PSYNC", "?", "-1"}
+	if c.history.Shared {
+		words = []string{"PSYNC", c.history.ID, itoa(c.at.End + 1)}
+		c.noticef("Trying a partial resynchronization (request %s:%d).", c.history.ID, c.at.End+1)
+	} else {
+		c.noticef("Partial resynchronization not possible (no cached primary)")
+	}
+	if r.handover != nil {
+		words = append(words, "FAILOVER")
+	}
+	r.ask(&r.attempt.main, r.onPsyncReply, words...)
+}
+
+func (r *Replica) onPsyncReply(line string) {
+	a := &r.attempt
+	word, rest, _ := strings.Cut(line, " ")
+	if answered := r.handover; answered != nil {
+		r.handover = nil
+		if answered(line[0] == '+'); r.state == NoPrimary {
+			return
+		}
+	}
+	switch {
+	case word == "+CONTINUE" && r.c.history.Shared && (rest == "" || validID(rest)):
+		r.continueAs(rest)
+	case word == "+FULLRESYNC":
+		a.continued = true
+		id, offset, _ := strings.Cut(rest, " ")
+		r.expectSnapshot(&a.main, id, offset)
+	case word == "+DUALCHANNELSYNC":
+		r.c.noticef("PSYNC is not possible, initialize RDB channel.")
+		r.state = Syncing
+		r.dial(&a.snapshot)
+	case word == "-NOMASTERLINK" || word == "-LOADING":
+		r.fail(cheap, "Primary is currently unable to PSYNC but should be in the future: "+printable(line))
+	case word == "-ERR" || word == "-NOPERM":
+		r.c.noticef("Primary does not support PSYNC or is in error state (reply: %s). Retrying with SYNC...", printable(line))
+		r.state, a.continued = Syncing, true
+		r.ask(&a.main, r.onSnapshotHeader(a.main.link), "SYNC")
+	default:
+		r.fail(cheap, "Unexpected reply to PSYNC from primary: "+printable(line))
+	}
+}
+
+// continueAs completes a partial sync. id is the primary's, or "" if it does not tell.
+func (r *Replica) continueAs(id string) {
+	c := r.c
+	c.noticef("Successful partial resynchronization with primary.")
+	if id != "" && id != c.history.ID {
+		c.noticef("Primary replication ID changed to %s", id)
+		r.downstream.dropAll()
+		c.branchHistory(id)
+	}
+	c.noticef("PRIMARY <-> REPLICA sync: Primary accepted a Partial Resynchronization.")
+	r.goOnline()
+}
+
+// expectSnapshot notes the position of the snapshot that follows on ch. It returns false
+// if that has ended the attempt.
+func (r *Replica) expectSnapshot(ch *channel, id, offsetText string) bool {
+	offset, ok := parseOffset(offsetText)
+	switch {
+	case !ok || !validID(id):
+		r.fail(cheap, "Primary replied with wrong +FULLRESYNC syntax.")
+		return false
+	case r.guard.stillRefuses(r.c, id):
+		r.fail(costly, r.guard.reason)
+		return false
+	}
+	r.c.noticef("Full resync from primary: %s:%d", id, offset)
+	r.state, r.attempt.id, r.attempt.offset = Syncing, id, offset
+	ch.pending = append(ch.pending, r.onSnapshotHeader(ch.link))
+	return true
+}
+
+func (r *Replica) onSnapshotHeader(link LinkID) func(line string) {
+	return func(line string) {
+		mark, marked := strings.CutPrefix(line, "$EOF:")
+		size, sized := parseOffset(line[1:])
+		switch {
+		case marked && len(mark) == MarkLength:
+			r.c.noticef("PRIMARY <-> REPLICA sync: receiving streamed RDB from primary with EOF to parser")
+			r.c.do(Load{Link: link, Size: -1, Mark: mark})
+		case line[0] == '$' && sized:
+			r.c.noticef("PRIMARY <-> REPLICA sync: receiving %d bytes from primary to parser", size)
+			r.c.do(Load{Link: link, Size: size})
+		default:
+			r.fail(cheap, "PRIMARY aborted replication with an error: "+printable(line))
+			return
+		}
+		r.attempt.loading = link
+	}
+}
+
+// onEndOffset handles the line before the snapshot of a dual-channel sync:
+//
+//	$ENDOFF:offset id database client-id
+func (r *Replica) onEndOffset(line string) {
+	a := &r.attempt
+	rest, ok := strings.CutPrefix(line, "$ENDOFF:")
+	fields := strings.Fields(rest)
+	if !ok || len(fields) != 4 {
+		r.fail(cheap, "PRIMARY aborted replication with an error: "+printable(line))
+		return
+	}
+	if r.expectSnapshot(&a.snapshot, fields[1], fields[0]) {
+		r.ask(&a.main, r.required("REPLCONF"), "REPLCONF", "set-rdb-client-id", fields[3])
+		r.whenAnswered(&a.main, func() { r.ask(&a.main, r.onDualContinue, "PSYNC", a.id, itoa(a.offset+1)) })
+	}
+}
+
+func (r *Replica) onDualContinue(line string) {
+	a := &r.attempt
+	if line != "+CONTINUE "+a.id {
+		r.fail(cheap, "The PRIMARY does not continue after its snapshot: "+printable(line))
+		return
+	}
+	if a.continued = true; a.loaded {
+		r.goOnline()
+	} else {
+		r.c.do(Buffer{Link: a.main.link})
+	}
+}

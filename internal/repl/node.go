@@ -1,0 +1,164 @@
+package repl
+
+import "sigrun/internal/rng"
+
+// Node is the replication state of one server. It is not safe for concurrent use.
+type Node struct {
+	Primary Primary
+	Replica Replica
+
+	c        core
+	failover failover
+	drain    drain
+}
+
+// New returns a primary without replicas. newID returns a fresh replication ID, and random
+// spreads the reconnects.
+func New(newID func() string, random *rng.Source) *Node {
+	n := &Node{c: core{newID: newID, history: History{ID: newID()}}}
+	n.Primary = Primary{c: &n.c, askedAt: -1}
+	n.Replica = Replica{c: &n.c, downstream: &n.Primary, backoff: backoff{random: random}}
+	return n
+}
+
+// Configure replaces the settings.
+func (n *Node) Configure(s Settings) { n.c.settings = s }
+
+// At begins a step.
+func (n *Node) At(m Moment) { n.c.at = m }
+
+// Actions returns what the driver has to do since the last call. The caller owns the slice.
+func (n *Node) Actions() []Action {
+	actions := n.c.actions
+	n.c.actions = nil
+	return actions
+}
+
+// Position is a place in a history.
+type Position struct {
+	ID     string
+	Offset int64
+	DB     int // the database that the stream has selected there
+}
+
+// Start is the first event. restored is the position of the data on disk, if it has one.
+// primary is the configured primary, if there is one.
+func (n *Node) Start(restored *Position, primary *Addr) {
+	if restored != nil {
+		n.c.adoptHistory(restored.ID, restored.Offset, restored.DB)
+	} else {
+		n.c.forgetHistory()
+	}
+	switch {
+	case primary != nil:
+		n.Replica.follow(*primary)
+		n.Replica.guard.armed = true
+	case restored != nil: // the old history may have gone on beyond what was saved
+		n.promote()
+	}
+}
+
+// IsReplica reports whether the node follows a primary, or tries to.
+func (n *Node) IsReplica() bool { return n.Replica.state != NoPrimary }
+
+const errFailingOver = Error("ERR REPLICAOF not allowed while failing over.")
+
+// Follow is REPLICAOF host port. It reports whether that changes anything.
+func (n *Node) Follow(primary Addr) (changed bool, err error) {
+	if n.failover.state != NoFailover {
+		return false, errFailingOver
+	}
+	if r := &n.Replica; n.IsReplica() && r.primary.equal(primary) && !r.guard.refusing() {
+		n.c.noticef("REPLICAOF would result into synchronization with the primary we are already connected with. No operation performed.")
+		return false, nil
+	}
+	n.Replica.follow(primary)
+	return true, nil
+}
+
+// Promote is REPLICAOF NO ONE. It reports whether that changes anything.
+func (n *Node) Promote() (changed bool, err error) {
+	if n.failover.state != NoFailover {
+		return false, errFailingOver
+	}
+	if changed = n.IsReplica(); changed {
+		n.promote()
+	}
+	return changed, nil
+}
+
+func (n *Node) promote() {
+	c := &n.c
+	n.Replica.stop()
+	n.Primary.dropAll()
+	c.branchHistory(c.newID())
+	c.noticef("Setting secondary replication ID to %s, valid up to offset: %d. New replication ID is %s",
+		c.history.PreviousID, c.history.BranchedAt+1, c.history.ID)
+}
+
+// Abandon reports that the data has changed outside of the stream. The node's replicas need
+// a full sync, and so does the node if it is a replica itself.
+func (n *Node) Abandon() {
+	n.Primary.dropAll()
+	n.c.forgetHistory()
+	if n.IsReplica() {
+		n.Replica.fail(cheap, "The data no longer matches the stream of the PRIMARY, so this replica needs a full sync.")
+	}
+}
+
+// Sync is PSYNC or SYNC. Unless there is an error, the reply is among the actions. accepted
+// says that the connection has become a peer, and stays one until Drop.
+func (n *Node) Sync(req Request) (accepted bool, err error) {
+	if n.failover.state != NoFailover {
+		return false, Error("NOMASTERLINK Can't SYNC while failing over")
+	}
+	if req.Options.NoKeys && !req.Options.EOF {
+		return false, Error("ERR Filtered replica requires EOF capability")
+	}
+	if req.Failover {
+		if err := n.takeOver(req.ID); err != nil {
+			return false, err
+		}
+	}
+	if n.IsReplica() && n.Replica.state != Connected {
+		return false, Error("NOMASTERLINK Can't SYNC while not connected with my master")
+	}
+	return n.Primary.sync(req), nil
+}
+
+// RequestAcks makes the replicas acknowledge the stream up to offset soon. Writes may go on.
+func (n *Node) RequestAcks(offset int64) {
+	if p := &n.Primary; n.mayAppend() && len(p.peers) > 0 && p.askedAt < offset {
+		p.askedAt = n.c.at.End
+		n.c.append(getAckCommand)
+	}
+}
+
+func (n *Node) holdsWrites() bool { return n.failover.state != NoFailover || n.drain.active }
+
+func (n *Node) mayAppend() bool { return !n.IsReplica() && !n.holdsWrites() }
+
+// Tick lets time pass. The driver calls it about ten times a second unless the node is
+// Idle, and right after a step that leaves the node Impatient.
+func (n *Node) Tick() {
+	n.advanceFailover()
+	n.Replica.tick()
+	if n.mayAppend() {
+		n.Primary.lead()
+	}
+	n.Primary.tick()
+}
+
+// Idle reports whether Tick has nothing to do, however much time passes.
+func (n *Node) Idle() bool {
+	return !n.IsReplica() && !n.c.history.Shared && len(n.Primary.peers) == 0 && n.failover.state == NoFailover
+}
+
+// Impatient reports whether a failover can go on, and only waits for the next Tick.
+func (n *Node) Impatient() bool {
+	if n.failover.state != WaitingForSync {
+		return false
+	}
+	r := n.successor(n.failover.request, n.failover.fence)
+	return r != nil && r.everAcked
+}

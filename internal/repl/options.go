@@ -1,0 +1,118 @@
+package repl
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"sigrun/internal/num"
+)
+
+// Options is what a replica says about itself with REPLCONF before it asks for data.
+type Options struct {
+	Addr    Addr // where it listens; the driver presets Host to the connection's address
+	Version int  // the major version of Valkey; 0 for Redis, and for Valkey before 8
+
+	EOF         bool // it reads a snapshot of unknown length
+	PSync2      bool // it understands +CONTINUE with a new ID
+	DualChannel bool // it can fetch the snapshot on a second connection
+	Redis8      bool // it named a capability that only Redis 8 has
+
+	SnapshotOnly        bool // it wants no stream
+	NoKeys, NoFunctions bool // what it does not want in the snapshot
+
+	SnapshotChannel bool   // this is that second connection
+	SnapshotPeer    PeerID // on the first connection: the second one
+}
+
+// maxHostLength bounds an announced host name, in bytes.
+const maxHostLength = 256
+
+// ValidHost reports whether a host name can appear in INFO and in a config file without
+// changing how they parse.
+func ValidHost(host string) bool {
+	return len(host) < maxHostLength && !strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || strings.ContainsRune(`,"'`, r) })
+}
+
+// Set applies one option of REPLCONF other than ACK, GETACK and SET-RDB-CLIENT-ID.
+func (o *Options) Set(name, value string) error {
+	set, ok := optionSetters[strings.ToLower(name)]
+	if !ok {
+		return Error("ERR Unrecognized REPLCONF option: " + name)
+	}
+	return set(o, value)
+}
+
+var optionSetters = map[string]func(o *Options, value string) error{
+	"listening-port":      (*Options).setPort,
+	"ip-address":          (*Options).setHost,
+	"capa":                (*Options).addCapability,
+	"version":             (*Options).setVersion,
+	"rdb-filter-only":     (*Options).setFilter,
+	"rdb-only":            func(o *Options, v string) error { return setFlag(&o.SnapshotOnly, v) },
+	"rdb-channel":         func(o *Options, v string) error { return setFlag(&o.SnapshotChannel, v) },
+	"set-cluster-node-id": func(*Options, string) error { return Error("ERR This instance has cluster support disabled") },
+}
+
+const errNotInteger = Error("ERR value is not an integer or out of range")
+
+func setFlag(flag *bool, value string) error {
+	switch n, ok := num.ParseInt([]byte(value)); {
+	case !ok:
+		return errNotInteger
+	case n != 0 && n != 1:
+		return Error("ERR value is out of range, value must between 0 and 1")
+	}
+	*flag = value == "1"
+	return nil
+}
+
+func (o *Options) setPort(value string) error {
+	n, ok := num.ParseInt([]byte(value))
+	if !ok {
+		return errNotInteger
+	}
+	o.Addr.Port = int(int32(n))
+	return nil
+}
+
+func (o *Options) setHost(value string) error {
+	if len(value) >= maxHostLength {
+		return Error(fmt.Sprintf("ERR REPLCONF ip-address provided by replica instance is too long: %d bytes", len(value)))
+	}
+	if !ValidHost(value) {
+		return Error("ERR REPLCONF ip-address provided by replica instance is not a host name or address")
+	}
+	o.Addr.Host = value
+	return nil
+}
+
+func (o *Options) addCapability(name string) error {
+	known := map[string]*bool{"eof": &o.EOF, "psync2": &o.PSync2, "dual-channel": &o.DualChannel, "rdb-channel-repl": &o.Redis8}
+	if flag := known[strings.ToLower(name)]; flag != nil {
+		*flag = true
+	}
+	return nil
+}
+
+func (o *Options) setVersion(value string) error {
+	parts := strings.Split(value, ".")
+	invalid := func(part string) bool { _, err := strconv.ParseUint(part, 10, 8); return err != nil }
+	if len(parts) != 3 || slices.ContainsFunc(parts, invalid) {
+		return Error("ERR Unrecognized version format: " + value)
+	}
+	o.Version, _ = strconv.Atoi(parts[0])
+	return nil
+}
+
+func (o *Options) setFilter(value string) error {
+	wanted := strings.Fields(value)
+	for _, word := range wanted {
+		if !strings.EqualFold(word, "functions") {
+			return Error("ERR Unsupported rdb-filter-only option: " + word)
+		}
+	}
+	o.NoKeys, o.NoFunctions = true, len(wanted) == 0
+	return nil
+}

@@ -1,0 +1,87 @@
+package repl
+
+import "time"
+
+// PeerState is how far a peer has come.
+type PeerState uint8
+
+// The states of a peer.
+const (
+	Waiting      PeerState = iota // for its snapshot to be taken
+	Saving                        // its snapshot is being written to disk
+	SendingFile                   // that file is being sent
+	SendingLive                   // its snapshot is being sent while it is written
+	Buffering                     // it collects the stream, and loads the snapshot of its other connection
+	Online                        // it has its snapshot, or needed none
+	SnapshotDone                  // it wanted only the snapshot
+)
+
+var peerStateNames = [...]string{"wait_bgsave", "wait_bgsave", "send_bulk", "wait_bgsave", "bg_transfer", "online", "rdb_transmitted"}
+
+// String returns the name that INFO shows.
+func (s PeerState) String() string { return peerStateNames[s] }
+
+// Progress is what the driver observes about a peer.
+type Progress struct {
+	Received, Sent uint64 // bytes on the connection so far
+	Stalled        bool   // output waits for the socket
+	Retained       int64  // bytes at the end of the stream that stay in memory for this peer
+	Spilling       bool   // the driver moves these to disk, so they need no limit
+}
+
+// peer is a connection from a replica that has asked for data.
+type peer struct {
+	id      PeerID
+	options Options
+	state   PeerState
+	format  Format // of its snapshot; zero after a partial sync
+
+	legacy    bool // it used SYNC, so it sends no acknowledgements
+	streaming bool // SendStream was given
+	pinned    bool // it keeps the stream for its other connection
+	closed    bool // the connection is gone, and only the pin is left
+
+	acked, durable int64 // as it last reported them
+	everAcked      bool
+
+	progress  Progress
+	changed   time.Duration // when it entered its state
+	lastAlive time.Duration
+	underSoft time.Duration // when it was last seen below the soft limit
+}
+
+func (p *peer) name() string {
+	if p.options.Addr.Port == 0 {
+		return p.options.Addr.Host + ":<unknown-replica-port>"
+	}
+	return p.options.Addr.String()
+}
+
+func (p *peer) enter(state PeerState, now time.Duration) {
+	p.state, p.changed, p.lastAlive = state, now, now
+}
+
+// acknowledges reports whether p follows the stream and reports its offset.
+func (p *peer) acknowledges() bool { return p.state == Online && !p.legacy }
+
+// observe updates the signs of life. An online peer has to send something. Any other peer
+// only has to take what it is sent.
+func (p *peer) observe(seen Progress, now time.Duration) {
+	reading := !seen.Stalled || seen.Sent != p.progress.Sent
+	if seen.Received != p.progress.Received || p.state != Online && reading {
+		p.lastAlive = now
+	}
+	p.progress = seen
+}
+
+// overLimit reports whether p holds more of the stream in memory than it may. The backlog
+// is kept anyway, so no limit is lower than its size.
+func (p *peer) overLimit(s *PrimarySettings, now time.Duration) bool {
+	over := func(limit int64) bool {
+		return limit > 0 && !p.progress.Spilling && p.progress.Retained > max(limit, s.BacklogSize)
+	}
+	if !over(s.SoftLimit) {
+		p.underSoft = now
+	}
+	return over(s.HardLimit) || now-p.underSoft > s.SoftLimitFor
+}

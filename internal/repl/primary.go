@@ -1,0 +1,208 @@
+package repl
+
+import (
+	"slices"
+	"time"
+)
+
+// Primary is the side of a node that serves its replicas. Events about a peer that it has
+// dropped are ignored.
+type Primary struct {
+	c       *core
+	peers   []*peer // oldest first
+	formats formats
+	stats   Stats
+
+	lastPeer      time.Duration // when there last was a peer
+	lastPing      time.Duration
+	lastKeepAlive time.Duration
+	askedAt       int64 // the last GETACK covers the stream up to here
+}
+
+// Stats counts what has happened since the statistics were reset.
+type Stats struct {
+	Full, PartialOK, PartialFailed int64 // requests for data
+	OverLimit                      int64 // peers dropped for their output limit
+}
+
+func (p *Primary) find(id PeerID) *peer {
+	for _, r := range p.peers {
+		if r.id == id {
+			return r
+		}
+	}
+	return nil
+}
+
+// Ack reports a REPLCONF ACK. durable is -1 if it had no FACK. Writes may go on.
+func (p *Primary) Ack(id PeerID, applied, durable int64) {
+	r := p.find(id)
+	if r == nil || r.state != Online && r.state != Buffering && r.state != SendingLive && r.state != SendingFile {
+		return
+	}
+	r.acked, r.durable, r.lastAlive = max(r.acked, applied), max(r.durable, durable), p.c.at.Now
+	if !r.everAcked {
+		r.everAcked = true
+		p.formats.synced(r)
+	}
+	if r.state == Buffering {
+		p.putOnline(r)
+	}
+	if r.state == Online { // or else the acknowledgement has overtaken SnapshotSent
+		p.startStream(r)
+	}
+}
+
+func (p *Primary) putOnline(r *peer) {
+	r.enter(Online, p.c.at.Now)
+	p.c.noticef("Synchronization with replica %s succeeded", r.name())
+}
+
+func (p *Primary) startStream(r *peer) {
+	if !r.streaming {
+		r.streaming = true
+		p.c.do(SendStream{Peer: r.id})
+	}
+}
+
+// Acked counts the online replicas that have applied the stream up to offset, and those
+// that have it in their AOF on disk.
+func (p *Primary) Acked(offset int64) (applied, durable int) {
+	for _, r := range p.peers {
+		if r.state != Online || !r.everAcked { // it may still be loading
+			continue
+		}
+		if r.acked >= offset {
+			applied++
+		}
+		if r.durable >= offset {
+			durable++
+		}
+	}
+	return applied, durable
+}
+
+// Observe reports the progress of a peer. The driver calls it for each peer before Tick.
+func (p *Primary) Observe(id PeerID, seen Progress) {
+	if r := p.find(id); r != nil {
+		r.observe(seen, p.c.at.Now)
+	}
+}
+
+// Closed reports that a peer's connection is gone. Writes may go on.
+func (p *Primary) Closed(id PeerID) {
+	switch r := p.find(id); {
+	case r == nil || r.closed:
+	case r.pinned: // it may have loaded a small snapshot before its PSYNC arrives
+		r.closed = true
+		r.enter(SnapshotDone, p.c.at.Now)
+	default:
+		p.formats.hungUp(r)
+		p.drop(r, false)
+	}
+}
+
+// Failed reports that the driver cannot serve a peer. Writes may go on.
+func (p *Primary) Failed(id PeerID, reason string) {
+	if r := p.find(id); r != nil {
+		p.c.warnf("SYNC failed for replica %s: %s", r.name(), reason)
+		p.drop(r, false)
+	}
+}
+
+func (p *Primary) drop(r *peer, flush bool) {
+	p.c.noticef("Connection with replica %s lost.", r.name())
+	p.remove(r, flush)
+}
+
+// remove builds a new slice, so that callers may range over the old one.
+func (p *Primary) remove(r *peer, flush bool) {
+	p.peers = slices.DeleteFunc(slices.Clone(p.peers), func(o *peer) bool { return o == r })
+	p.lastPeer = p.c.at.Now
+	p.c.do(Drop{Peer: r.id, Flush: flush})
+}
+
+// dropAll goes with every change of the ID.
+func (p *Primary) dropAll() {
+	for _, r := range p.peers {
+		p.drop(r, false)
+	}
+	p.lastPeer, p.askedAt = p.c.at.Now, -1
+}
+
+// pinGrace is how long the stream is kept for a replica's first connection after its
+// second one has received the snapshot.
+const pinGrace = 5 * time.Second
+
+// supervise drops a peer that is dead or too far behind.
+func (p *Primary) supervise(r *peer) {
+	c := p.c
+	silent := c.since(r.lastAlive) > c.settings.Timeout
+	switch {
+	case r.overLimit(&c.settings.Primary, c.at.Now):
+		p.stats.OverLimit++
+		c.warnf("Client id=%d addr=%s flags=S omem=%d cmd=psync scheduled to be closed ASAP for overcoming of output buffer limits.",
+			r.id, r.name(), r.progress.Retained)
+	case r.state == SnapshotDone && c.since(r.changed) > pinGrace:
+		c.noticef("Replica main channel failed to establish PSYNC within the grace period (%d seconds). Freeing RDB client %d.",
+			pinGrace/time.Second, r.id)
+	case silent && r.acknowledges():
+		c.warnf("Disconnecting timedout replica (streaming sync): %s", r.name())
+	case silent && (r.state == SendingFile || r.state == SendingLive):
+		c.warnf("Disconnecting timedout replica (full sync): %s", r.name())
+	default:
+		return
+	}
+	p.drop(r, false)
+}
+
+func (p *Primary) tick() {
+	c := p.c
+	for _, r := range p.peers {
+		p.supervise(r)
+	}
+	if c.since(p.lastKeepAlive) >= time.Second {
+		p.lastKeepAlive = c.at.Now
+		for _, r := range p.peers {
+			if r.state == Waiting || r.state == Saving {
+				c.do(Reply{Peer: r.id, Text: keepAlive})
+			}
+		}
+	}
+	p.takeSnapshotIfDue()
+}
+
+// lead does the periodic work of the node that appends to the stream.
+func (p *Primary) lead() {
+	c, s := p.c, &p.c.settings.Primary
+	switch {
+	case len(p.peers) > 0 && c.since(p.lastPing) >= s.PingPeriod:
+		p.lastPing = c.at.Now
+		c.append(pingCommand)
+	case len(p.peers) == 0 && c.history.Shared && s.BacklogTTL > 0 && c.since(p.lastPeer) > s.BacklogTTL:
+		c.forgetHistory()
+		c.noticef("Replication backlog freed after %d seconds without connected replicas.", s.BacklogTTL/time.Second)
+	}
+}
+
+// good counts the replicas that min-replicas-to-write counts.
+func (p *Primary) good() (n int) {
+	for _, r := range p.peers {
+		if r.state == Online && p.c.since(r.lastAlive).Truncate(time.Second) <= p.c.settings.Primary.MaxLag {
+			n++
+		}
+	}
+	return n
+}
+
+// backlogStart is the lowest offset from which a replica can continue. The backlog reaches
+// further back than its size while a peer still needs that part.
+func (p *Primary) backlogStart() int64 {
+	length := p.c.settings.Primary.BacklogSize
+	for _, r := range p.peers {
+		if length = max(length, r.progress.Retained); r.pinned {
+			length = p.c.at.End
+		}
+	}
+	return max(p.c.at.End-length, p.c.at.Start, p.c.history.first)
+}

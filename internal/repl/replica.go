@@ -1,0 +1,242 @@
+package repl
+
+import (
+	"cmp"
+	"time"
+)
+
+// LinkState is how far a replica has come with its primary.
+type LinkState uint8
+
+// The states of a replica.
+const (
+	NoPrimary   LinkState = iota // the node is a primary
+	Retrying                     // it waits for its next attempt
+	Connecting                   // TCP and TLS
+	Handshaking                  // from PING to the reply to PSYNC
+	Syncing                      // it waits for the snapshot, or loads it
+	Connected                    // it applies the stream
+)
+
+var linkStateNames = [...]string{"none", "connect", "connecting", "handshake", "sync", "connected"}
+
+// String returns the name that ROLE shows.
+func (s LinkState) String() string { return linkStateNames[s] }
+
+// Replica is the side of a node that follows a primary.
+type Replica struct {
+	c          *core
+	downstream *Primary
+	primary    Addr
+	state      LinkState
+	attempt    attempt
+	lastLink   LinkID
+	backoff    backoff
+	guard      emptyGuard
+	lastError  string // why the last attempt failed; "" once the link is up
+
+	everUp  bool
+	changed time.Duration // when the link last went up or down
+	// handover, unless nil, makes PSYNC ask the primary to take over. It gets the answer.
+	handover func(accepted bool)
+}
+
+// attempt is one try to connect and synchronize, and then the life of that link.
+type attempt struct {
+	main, snapshot channel // the second is used only in a dual-channel sync
+
+	id     string // the position of the snapshot; "" if the primary does not tell
+	offset int64
+
+	loading   LinkID // the link whose snapshot is being loaded
+	loaded    bool
+	continued bool // the stream follows on the main channel
+
+	received  uint64
+	lastHeard time.Duration
+	lastSent  time.Duration
+}
+
+// channel is a link, and what to do with the next lines from it.
+type channel struct {
+	link    LinkID
+	pending []func(line string)
+}
+
+func (r *Replica) channel(link LinkID) *channel {
+	switch link {
+	case r.attempt.main.link:
+		return &r.attempt.main
+	case r.attempt.snapshot.link:
+		return &r.attempt.snapshot
+	}
+	return nil
+}
+
+// follow makes the node a replica of primary.
+func (r *Replica) follow(primary Addr) {
+	r.stop()
+	r.primary = primary
+	r.connect()
+}
+
+// stop makes the node a primary.
+func (r *Replica) stop() {
+	r.hangUp()
+	r.primary, r.state, r.lastError, r.everUp = Addr{}, NoPrimary, "", false
+	r.guard, r.handover = emptyGuard{}, nil
+	r.backoff.reset()
+}
+
+func (r *Replica) connect() {
+	r.state, r.attempt = Connecting, attempt{lastHeard: r.c.at.Now}
+	r.c.noticef("Connecting to PRIMARY %s", r.primary)
+	r.dial(&r.attempt.main)
+	r.c.noticef("PRIMARY <-> REPLICA sync started")
+}
+
+func (r *Replica) dial(ch *channel) {
+	r.lastLink++
+	ch.link = r.lastLink
+	r.c.do(Dial{Link: ch.link, Addr: r.primary})
+}
+
+func (r *Replica) close(ch *channel) {
+	if ch.link != 0 {
+		r.c.do(Hangup{Link: ch.link})
+	}
+	*ch = channel{}
+}
+
+func (r *Replica) hangUp() {
+	if r.state == Connected {
+		r.c.noticef("Connection with primary lost.")
+		r.backoff.wasUpFor(r.c.since(r.changed))
+		r.changed = r.c.at.Now
+	}
+	r.close(&r.attempt.main)
+	r.close(&r.attempt.snapshot)
+	r.attempt = attempt{}
+}
+
+// fail ends the attempt and schedules the next one.
+func (r *Replica) fail(kind failure, reason string) {
+	r.c.warnf("%s", reason)
+	r.hangUp()
+	r.state, r.lastError = Retrying, reason
+	if r.backoff.failed(kind, r.c.at.Now); r.backoff.due(r.c.at.Now) {
+		r.connect()
+	}
+}
+
+// Lost reports that a link could not be opened, or has ended.
+func (r *Replica) Lost(link LinkID, reason string) {
+	if r.channel(link) == nil {
+		return
+	}
+	what := "I/O error trying to sync with PRIMARY: "
+	switch r.state {
+	case Connecting:
+		what = "Error condition on socket for SYNC: "
+	case Connected:
+		what = "The link to the PRIMARY ended: "
+	}
+	r.fail(cheap, what+reason)
+}
+
+// Discard asks whether the old data may go, in favour of the snapshot from link. newKeys
+// is -1 if it is unknown. After a refusal the driver abandons the load.
+func (r *Replica) Discard(link LinkID, oldKeys, newKeys int64) bool {
+	a := &r.attempt
+	if a.loading != link {
+		return false
+	}
+	if r.guard.refuses(r.c, a.id, a.offset, oldKeys, newKeys) {
+		r.fail(costly, r.guard.reason)
+		return false
+	}
+	r.downstream.dropAll()
+	r.c.forgetHistory()
+	return true
+}
+
+// Loaded reports that the snapshot from link has replaced the data. db is the database
+// that the stream has selected.
+func (r *Replica) Loaded(link LinkID, db int) {
+	a := &r.attempt
+	if a.loading != link {
+		return // the data belongs to no history, and the next attempt replaces it
+	}
+	a.loading, a.loaded = 0, true
+	r.c.adoptHistory(cmp.Or(a.id, r.c.history.ID), a.offset, db)
+	r.c.noticef("PRIMARY <-> REPLICA sync: Finished with success")
+	r.close(&a.snapshot)
+	if a.continued {
+		r.goOnline()
+	}
+}
+
+// LoadFailed reports that the snapshot from link arrived, but could not be loaded.
+func (r *Replica) LoadFailed(link LinkID, reason string) {
+	if r.attempt.loading == link {
+		r.fail(costly, "Failed trying to load the PRIMARY synchronization DB: "+printable(reason))
+	}
+}
+
+// Diverged reports that a command of the stream failed. Part of a transaction may have run,
+// so the data no longer belongs to any history, even if the link has ended meanwhile.
+func (r *Replica) Diverged(reason string) {
+	r.downstream.dropAll()
+	r.c.forgetHistory()
+	if r.state != NoPrimary {
+		r.fail(costly, "== CRITICAL == This replica cannot apply the stream of its primary and needs a full sync: "+printable(reason))
+	}
+}
+
+func (r *Replica) goOnline() {
+	r.state, r.changed, r.everUp, r.lastError = Connected, r.c.at.Now, true, ""
+	r.attempt.lastHeard = r.c.at.Now
+	r.guard = emptyGuard{armed: true}
+	r.c.do(Apply{Link: r.attempt.main.link})
+	r.sendSignOfLife()
+}
+
+func (r *Replica) sendSignOfLife() {
+	a := &r.attempt
+	a.lastSent = r.c.at.Now
+	switch {
+	case r.state == Connected:
+		r.c.do(Send{Link: a.main.link, Text: Ack(r.c.at.End, r.c.at.Durable)})
+	case a.loading != 0:
+		r.c.do(Send{Link: a.main.link, Text: keepAlive})
+	}
+}
+
+// Observe reports how many bytes all links have received so far. busy says that the driver
+// is working on them instead of waiting for more. The driver calls it before Tick.
+func (r *Replica) Observe(received uint64, busy bool) {
+	if a := &r.attempt; busy || received != a.received {
+		a.received, a.lastHeard = received, r.c.at.Now
+	}
+}
+
+var timeoutReasons = map[LinkState]string{
+	Connecting:  "Timeout connecting to the PRIMARY...",
+	Handshaking: "Timeout connecting to the PRIMARY...",
+	Syncing:     "Timeout receiving bulk data from PRIMARY... If the problem persists try to set the 'repl-timeout' parameter to a larger value.",
+	Connected:   "PRIMARY timeout: no data nor PING received...",
+}
+
+func (r *Replica) tick() {
+	switch c := r.c; {
+	case r.state == NoPrimary:
+	case r.state == Retrying:
+		if r.backoff.due(c.at.Now) || r.guard.lifted(c) {
+			r.connect()
+		}
+	case c.since(r.attempt.lastHeard) > c.settings.Timeout:
+		r.fail(cheap, timeoutReasons[r.state])
+	case c.since(r.attempt.lastSent) >= time.Second:
+		r.sendSignOfLife()
+	}
+}

@@ -1,0 +1,196 @@
+package repl
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Request is a PSYNC or SYNC command.
+type Request struct {
+	Peer     PeerID
+	Options  Options
+	Legacy   bool   // SYNC, which has none of the following
+	ID       string // "?" asks for a full sync
+	Next     int64  // the offset of the first byte that it wants
+	Failover bool
+}
+
+// sync serves a request, and reports whether its connection has become a peer.
+func (p *Primary) sync(req Request) (accepted bool) {
+	c := p.c
+	r := &peer{id: req.Peer, options: req.Options, legacy: req.Legacy, durable: -1, underSoft: c.at.Now}
+	c.noticef("Replica %s asks for synchronization", r.name())
+	if !req.Legacy {
+		if p.canContinue(r, req.ID, req.Next-1) {
+			p.continueStream(r, req.Next-1)
+			return true
+		}
+		if req.ID != "?" {
+			p.stats.PartialFailed++
+		}
+		if r.options.DualChannel && c.settings.DualChannel && c.settings.Primary.Diskless {
+			c.noticef("Replica %s is capable of dual channel synchronization, and partial sync isn't possible. "+
+				"Full sync will continue with dedicated RDB channel.", r.name())
+			c.do(Reply{Peer: r.id, Text: "+DUALCHANNELSYNC\r\n"})
+			return false
+		}
+	}
+	p.stats.Full++
+	r.format = p.formats.choose(r, &c.settings.Primary)
+	p.add(r, Waiting)
+	if !c.history.Shared && (!r.options.SnapshotOnly || r.options.SnapshotChannel) {
+		c.startHistory(c.newID())
+		c.noticef("Replication backlog created, my new replication IDs are '%s' and '%s'", c.history.ID, NoID)
+	}
+	if !p.takeSnapshotIfDue() {
+		c.noticef("Delay next BGSAVE for diskless SYNC")
+	}
+	return true
+}
+
+// NoID is how INFO and the log show a missing replication ID.
+const NoID = "0000000000000000000000000000000000000000"
+
+func (p *Primary) add(r *peer, state PeerState) {
+	if len(p.peers) == 0 {
+		p.lastPing, p.lastKeepAlive = p.c.at.Now, p.c.at.Now
+	}
+	r.enter(state, p.c.at.Now)
+	p.peers = append(p.peers, r)
+}
+
+// canContinue reports whether a replica at this position can do without a snapshot.
+func (p *Primary) canContinue(r *peer, id string, offset int64) bool {
+	c, h := p.c, &p.c.history
+	switch {
+	case id == "?":
+		c.noticef("Full resync requested by replica %s", r.name())
+	case !h.contains(id, offset) && strings.EqualFold(id, h.PreviousID):
+		c.noticef("Partial resynchronization not accepted: Requested offset for second ID was %d, but I can reply up to %d", offset+1, h.BranchedAt+1)
+	case !h.contains(id, offset):
+		c.noticef("Partial resynchronization not accepted: Replication ID mismatch (Replica asked for '%s', my replication IDs are '%s' and '%s')",
+			printable(id), h.ID, cmp.Or(h.PreviousID, NoID))
+	case !h.Shared || offset < p.backlogStart() || offset > c.at.End:
+		c.noticef("Unable to partial resync with replica %s for lack of backlog (Replica request was: %d).", r.name(), offset+1)
+	default:
+		return true
+	}
+	return false
+}
+
+func (p *Primary) continueStream(r *peer, offset int64) {
+	c := p.c
+	p.stats.PartialOK++
+	p.add(r, Online)
+	text := "+CONTINUE\r\n"
+	if r.options.PSync2 {
+		text = "+CONTINUE " + c.history.ID + "\r\n"
+	}
+	c.do(Reply{Peer: r.id, Text: text})
+	c.do(Retain{Peer: r.id, From: offset})
+	p.startStream(r)
+	c.noticef("Partial resynchronization request from %s accepted. Sending %d bytes of backlog starting from offset %d.",
+		r.name(), c.at.End-offset, offset+1)
+	if second := p.find(r.options.SnapshotPeer); second != nil && second.pinned {
+		r.state, second.pinned = Buffering, false
+		c.do(Release{Peer: second.id})
+		if second.state == SnapshotDone {
+			p.remove(second, true)
+		}
+	}
+}
+
+// Pinned reports whether id is the second connection of a dual-channel sync, and still
+// waits for the first one.
+func (p *Primary) Pinned(id PeerID) bool {
+	r := p.find(id)
+	return r != nil && r.pinned
+}
+
+// waiting returns the peers that wait for a snapshot of this format.
+func (p *Primary) waiting(format Format) []*peer {
+	return slices.DeleteFunc(slices.Clone(p.peers), func(r *peer) bool { return r.state != Waiting || r.format != format })
+}
+
+// takeSnapshotIfDue asks for the snapshot of the oldest peer that has waited long enough.
+// The delay lets replicas that come together share one. A backup has nobody to wait for.
+func (p *Primary) takeSnapshotIfDue() bool {
+	s := &p.c.settings.Primary
+	waiting := slices.DeleteFunc(slices.Clone(p.peers), func(r *peer) bool { return r.state != Waiting })
+	for _, r := range waiting {
+		if r.format.ToDisk || !s.Diskless || r.options.SnapshotOnly && !r.options.SnapshotChannel ||
+			p.c.since(r.changed) >= s.DisklessDelay || s.DisklessBatch > 0 && len(waiting) >= s.DisklessBatch {
+			p.c.do(TakeSnapshot{Format: r.format})
+			return true
+		}
+	}
+	return false
+}
+
+// SnapshotTaken answers TakeSnapshot. db is the stream's selected database, or -1.
+func (p *Primary) SnapshotTaken(format Format, db int) {
+	c := p.c
+	state, target, method := SendingLive, "replicas sockets", "normal sync"
+	if format.ToDisk {
+		state, target = Saving, "disk"
+	}
+	var ids []PeerID
+	for _, r := range p.waiting(format) {
+		ids = append(ids, r.id)
+		r.enter(state, c.at.Now)
+		switch {
+		case r.options.SnapshotChannel:
+			r.pinned, method = true, "dual-channel"
+			c.do(Reply{Peer: r.id, Text: fmt.Sprintf("$ENDOFF:%d %s %d %d\r\n", c.at.End, c.history.ID, db, r.id)})
+		case !r.legacy:
+			c.do(Reply{Peer: r.id, Text: fmt.Sprintf("+FULLRESYNC %s %d\r\n", c.history.ID, c.at.End)})
+		}
+		if r.pinned || !r.options.SnapshotOnly {
+			c.do(Retain{Peer: r.id, From: c.at.End, Pin: r.pinned})
+		}
+	}
+	c.noticef("Starting BGSAVE for SYNC with target: %s using: %s", target, method)
+	c.do(SendSnapshot{Peers: ids})
+}
+
+// SnapshotImpossible answers TakeSnapshot if the format cannot hold the data.
+func (p *Primary) SnapshotImpossible(format Format, reason string) {
+	for _, r := range p.waiting(format) {
+		if p.formats.refused(r, reason) {
+			p.c.warnf("Refusing to synchronize replica %s: %s", r.name(), reason)
+		}
+		p.stats.Full = max(p.stats.Full-1, 0)
+		// With this code a replica logs the reason and asks again a second later. With any
+		// other it would fall back to SYNC, and then retry without a pause.
+		p.c.do(Reply{Peer: r.id, Text: "-NOMASTERLINK Can't SYNC: " + reason + "\r\n"})
+		p.remove(r, true)
+	}
+}
+
+// SnapshotSaved reports that the file for a peer is complete. The driver calls it before
+// it sends the file. Writes may go on.
+func (p *Primary) SnapshotSaved(id PeerID) {
+	if r := p.find(id); r != nil && r.state == Saving {
+		r.enter(SendingFile, p.c.at.Now)
+	}
+}
+
+// SnapshotSent reports that the last byte of a peer's snapshot is queued. Writes may go on.
+func (p *Primary) SnapshotSent(id PeerID) {
+	switch r := p.find(id); {
+	case r == nil:
+	case r.pinned:
+		r.enter(SnapshotDone, p.c.at.Now)
+	case r.options.SnapshotOnly || r.options.SnapshotChannel:
+		p.c.noticef("RDB transfer completed, rdb only replica (%s) should be disconnected asap", r.name())
+		p.remove(r, true)
+	case r.format.ToDisk || r.everAcked:
+		p.putOnline(r)
+		p.startStream(r)
+	default: // the replica finds the mark only if nothing follows it
+		p.c.noticef("Streamed RDB transfer with replica %s succeeded (socket). Waiting for REPLCONF ACK from replica to enable streaming", r.name())
+		p.putOnline(r)
+	}
+}

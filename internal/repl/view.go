@@ -1,0 +1,100 @@
+package repl
+
+import "time"
+
+// Conditions is what the node's state means for clients. The driver applies it at the end
+// of each step.
+type Conditions struct {
+	Replica        bool
+	Primary        Addr // of a replica
+	LinkDown       bool // a replica's data may be stale
+	FailingOver    bool // it is not yet known whether Primary takes over
+	TooFewReplicas bool // min-replicas-to-write refuses writes
+	HoldWrites     bool // nothing may enter the stream
+}
+
+// Conditions returns the present conditions.
+func (n *Node) Conditions() Conditions {
+	s := &n.c.settings.Primary
+	return Conditions{
+		Replica:        n.IsReplica(),
+		Primary:        n.Replica.primary,
+		LinkDown:       n.IsReplica() && n.Replica.state != Connected,
+		FailingOver:    n.failover.state == HandingOver,
+		TooFewReplicas: !n.IsReplica() && s.MaxLag > 0 && n.Primary.good() < s.MinReplicas,
+		HoldWrites:     n.holdsWrites(),
+	}
+}
+
+// View is what INFO and ROLE show.
+type View struct {
+	History      History
+	Offset       int64
+	BacklogStart int64 // the backlog holds the bytes after this offset
+	Failover     FailoverState
+	Link         LinkView
+	Peers        []PeerView
+	GoodPeers    int // those that min-replicas-to-write counts
+	PinnedPeers  int // dual-channel syncs whose first connection has yet to ask for the stream
+	Stats        Stats
+}
+
+// LinkView describes a replica's link to its primary.
+type LinkView struct {
+	State     LinkState
+	Primary   Addr
+	Silence   time.Duration // since the primary was last heard
+	DownFor   time.Duration // negative if the link was never up
+	LastError string        // one line; "" while the link is up
+	Refusing  bool          // the primary has come back empty
+}
+
+// PeerView describes a connection from a replica.
+type PeerView struct {
+	ID       PeerID
+	Addr     Addr
+	State    PeerState
+	Kind     string // replica, main-channel or rdb-channel
+	Acked    int64
+	Lag      time.Duration // since it was last heard; 0 unless it is online
+	Retained int64         // bytes of the stream that are in memory for it
+}
+
+// View describes the node as of the last At.
+func (n *Node) View() View {
+	c, r := &n.c, &n.Replica
+	v := View{
+		History: c.history, Offset: c.at.End, BacklogStart: n.Primary.backlogStart(), Failover: n.failover.state,
+		GoodPeers: n.Primary.good(), Stats: n.Primary.stats,
+		Link: LinkView{State: r.state, Primary: r.primary, Silence: c.since(r.attempt.lastHeard), DownFor: -time.Second,
+			LastError: r.lastError, Refusing: r.guard.refusing()},
+	}
+	if r.everUp {
+		v.Link.DownFor = c.since(r.changed)
+	}
+	for _, p := range n.Primary.peers {
+		if p.pinned {
+			v.PinnedPeers++
+		}
+		if !p.closed {
+			v.Peers = append(v.Peers, p.view(c.at.Now))
+		}
+	}
+	return v
+}
+
+func (p *peer) view(now time.Duration) PeerView {
+	v := PeerView{ID: p.id, Addr: p.options.Addr, State: p.state, Kind: "replica", Acked: p.acked, Retained: p.progress.Retained}
+	switch {
+	case p.options.SnapshotChannel:
+		v.Kind = "rdb-channel"
+	case p.state == Buffering:
+		v.Kind = "main-channel"
+	case p.state == Online:
+		v.Lag = now - p.lastAlive
+	}
+	return v
+}
+
+// ResetStats clears Stats.
+func (n *Node) ResetStats() { n.Primary.stats = Stats{} }
