@@ -158,6 +158,8 @@ const (
 	ReplDisklessSyncMaxReplicas       // repl-diskless-sync-max-replicas
 	ReplMPTCP                         // repl-mptcp
 	ReplPingReplicaPeriod             // repl-ping-replica-period
+	ReplRDBVersion                    // repl-rdb-version
+	ReplSpillLimit                    // repl-spill-limit
 	ReplTimeout                       // repl-timeout
 	ReplicaAnnounceIP                 // replica-announce-ip
 	ReplicaAnnouncePort               // replica-announce-port
@@ -166,6 +168,7 @@ const (
 	ReplicaLazyFlush                  // replica-lazy-flush
 	ReplicaPriority                   // replica-priority
 	ReplicaReadOnly                   // replica-read-only
+	ReplicaRefuseEmptyPrimary         // replica-refuse-empty-primary
 	ReplicaServeStaleData             // replica-serve-stale-data
 	ReplicaOf                         // replicaof
 	SlotMigrationMaxFailoverReplBytes // slot-migration-max-failover-repl-bytes

@@ -66,6 +66,9 @@ func (e *Engine) Closed(c *netio.Conn, err error) {
 	w.Blocking.Closed(s) // first, because another loop may be running its command
 	w.multi.Reset(s)
 	s.Detach()
+	if s.Link != nil {
+		s.Link.Closed()
+	}
 	e.Sessions.Remove(s)
 	w.publish() // a loop without connections has no cron
 	if !s.Is(session.Rejected) {
@@ -84,7 +87,11 @@ func (e *Engine) Backlog(c *netio.Conn) {
 func (e *Engine) Drained(c *netio.Conn) {
 	w := e.turnFor(c)
 	defer w.gate.Leave()
-	w.guard.Drained(session.Of(c))
+	s := session.Of(c)
+	w.guard.Drained(s)
+	if s.Link != nil {
+		s.Link.Drained()
+	}
 }
 
 // Message implements netio.Handler. m is a function, and runs in a turn of its own.

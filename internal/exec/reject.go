@@ -17,6 +17,10 @@ func (w *Worker) reject(s *session.Session, err error) {
 		return
 	}
 	c := &w.frame.Ctx
+	if s.Is(session.Replica) {
+		w.rejectReplica(s, c.Spec, err)
+		return
+	}
 	w.writeRejection(c.Spec, w.multi.Refused(s, c.Spec, err))
 	if multi.IsExec(c.Spec) { // monitors have seen its MULTI
 		w.Messages.Monitor.Ran(c, s)
@@ -25,6 +29,17 @@ func (w *Worker) reject(s *session.Session, err error) {
 		w.Stats.Audit(c, s, w.output.Written(), true)
 	}
 	w.output.EndReply(s)
+}
+
+// rejectReplica closes the connection of a replica, which cannot be sent a reply.
+func (w *Worker) rejectReplica(s *session.Session, spec *command.Spec, err error) {
+	name := "<unknown>"
+	if spec != nil {
+		name = spec.Name
+		w.engine.Logf(logs.Warning, "== CRITICAL == This primary is sending an error to its replica: '%v' after processing the command '%s'", err, name)
+	}
+	w.engine.Logf(logs.Warning, "Replica generated a reply to command '%s', disconnecting it: %s", name, w.Turn.View().ForLog(s))
+	s.Abort(err)
 }
 
 // rejectProtocol answers input that cannot be parsed, and closes the connection.

@@ -115,9 +115,22 @@ func checkMonitor(_ *Checker, r *Request) error {
 	return nil
 }
 
+// checkReplicaLink refuses all commands that have a reply, because the connection carries the
+// stream. Any refusal closes such a connection.
+func checkReplicaLink(_ *Checker, r *Request) error {
+	switch r.Spec.Name {
+	case "replconf", "psync", "sync":
+		return nil
+	}
+	return command.ReplyError("ERR Replica can't interact with the keyspace")
+}
+
 // checkPause postpones commands during CLIENT PAUSE. As in Valkey, a pause of all
 // commands includes CLIENT UNPAUSE.
 func checkPause(c *Checker, r *Request) error {
+	if r.Session.Is(session.Replica) {
+		return nil // a pause often waits for its acknowledgement
+	}
 	until, all := c.State.PausedUntil()
 	if c.Turn.Now < until && (all || requestMayWrite(c, r)) {
 		return ErrPostponed

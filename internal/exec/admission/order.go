@@ -36,6 +36,7 @@ const (
 	Loading                 // the data set is being loaded
 	Busy                    // a script is slow
 	Monitor                 // a monitor may not use keys
+	ReplicaLink             // a replica may only acknowledge
 	Pause                   // CLIENT PAUSE
 	steps
 )
@@ -64,6 +65,7 @@ var rows = [steps]row{
 	Loading:     {when: trigger{server: state.Loading}, check: checkLoading},
 	Busy:        {when: trigger{server: state.Busy}, check: checkBusy, afterWait: true},
 	Monitor:     {when: trigger{session: session.Monitoring}, check: checkMonitor},
+	ReplicaLink: {when: trigger{session: session.Replica}, check: checkReplicaLink},
 	Pause:       {when: trigger{server: state.Paused}, check: checkPause, afterWait: true},
 }
 

@@ -50,7 +50,7 @@ func (g *Guard) Patrol() {
 }
 
 // neverIdle are the states in which the setting timeout does not apply.
-const neverIdle = session.Held | session.Closing | session.Subscribed | session.Monitoring
+const neverIdle = session.Held | session.Closing | session.Subscribed | session.Monitoring | session.Replica
 
 func (g *Guard) inspect(s *session.Session) {
 	if s.Is(session.Closing) || !g.Turn.Owns(s) {

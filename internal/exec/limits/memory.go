@@ -41,7 +41,7 @@ func (g *Guard) EvictClients() {
 		if host.Clients.Load() <= limit {
 			return
 		}
-		if !s.Is(session.NoEvict) && s.Usage.Memory > 0 {
+		if !s.Is(session.NoEvict|session.Replica) && s.Usage.Memory > 0 {
 			host.Cycle.EvictedClients.Add(1)
 			g.Logf(logs.Notice, "Evicting client: %s", g.Turn.View().ForLog(s))
 			s.Kill(errEvicted)

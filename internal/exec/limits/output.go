@@ -14,6 +14,9 @@ const unauthenticatedOutput = 64 << 10
 const SmallReply = 16 << 10
 
 func (g *Guard) outputLimit(s *session.Session) config.OutputLimit {
+	if s.Is(session.Replica) {
+		return config.OutputLimit{} // its output waits in the feed, and replication limits that
+	}
 	limit := g.Config.OutputLimit(s.Class())
 	if !s.LoggedIn() && (limit.Hard == 0 || limit.Hard > unauthenticatedOutput) {
 		limit.Hard = unauthenticatedOutput

@@ -25,6 +25,9 @@ func (v View) Usage(s *Session) Usage {
 	}
 	u := s.Usage
 	u.NetIn += uint64(s.Input.Parsed + s.Input.Parser.Scanned() + u.Unread)
+	if s.Link != nil {
+		u.Unsent += s.Link.Unsent()
+	}
 	return u
 }
 
@@ -148,6 +151,7 @@ var sessionFlags = []struct {
 	is     func(s *Session) bool
 }{
 	{'O', is(Monitoring)},
+	{'S', is(Replica)},
 	{'P', is(Subscribed)},
 	{'x', is(InMulti)},
 	{'b', is(Held)},

@@ -34,6 +34,7 @@ const (
 	Subscribed                        // to a channel, a pattern or a shard channel
 	Monitoring                        // MONITOR
 	ExpectsDebugger                   // SCRIPT DEBUG was refused, and no script has come since
+	Replica                           // it receives the replication stream
 	Internal                          // it replays commands and has no connection
 	Rejected                          // turned away when it connected, so never counted as a client
 	AuditedNoAuth                     // the audit file already shows one NOAUTH for it
@@ -59,6 +60,7 @@ type Session struct {
 	Push    Push
 	Multi   Transaction
 	Wait    Wait // nil unless it is blocked, or its reply is still on the way
+	Link    Link // nil unless it has sent REPLCONF, PSYNC or SYNC
 	Usage   Usage
 	Backlog Backlog
 
@@ -82,6 +84,17 @@ type Wait interface {
 	Cancel()
 	// Memory is what the wait takes, in bytes.
 	Memory() int
+}
+
+// Link is the replication state of a connection from a replica. Package repl/link
+// implements it.
+type Link interface {
+	// Drained is called when the socket has taken a backlog of output.
+	Drained()
+	// Closed is called when the connection is gone.
+	Closed()
+	// Unsent is how many bytes of the stream wait in memory, besides the connection's queue.
+	Unsent() int
 }
 
 // Of returns the session of a connection.
@@ -115,7 +128,10 @@ func (s *Session) Blocked() bool { return s.Wait != nil && !s.Wait.Ended() }
 
 // Class is the class of s in client-output-buffer-limit.
 func (s *Session) Class() config.ClientClass {
-	if s.Is(Subscribed) {
+	switch {
+	case s.Is(Replica):
+		return config.ReplicaClient
+	case s.Is(Subscribed):
 		return config.PubSubClient
 	}
 	return config.NormalClient
