@@ -40,7 +40,8 @@ type Events interface {
 // DumpRules are the settings about DUMP payloads.
 type DumpRules struct {
 	rdb.DumpOptions
-	Plain bool // strings in them are not compressed (rdbcompression no)
+	Plain   bool // strings in them are not compressed (rdbcompression no)
+	Version int  // of the format that they are written in (rdb-version); 0: rdb.Version
 	// Damaged hears why a payload can't be decoded. May be nil.
 	Damaged func(reason *rdb.Error)
 }

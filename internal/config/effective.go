@@ -97,6 +97,7 @@ var effective = listed(
 	RDBKeySaveDelay,
 	RDBSaveIncrementalFsync,
 	RDBSkipModules,
+	RDBVersion,
 	RDBVersionCheck,
 	RequirePass,
 	SanitizeDumpPayload, // payloads are checked in depth, whatever it says

@@ -136,6 +136,7 @@ const (
 	RDBKeySaveDelay                   // rdb-key-save-delay
 	RDBSaveIncrementalFsync           // rdb-save-incremental-fsync
 	RDBSkipModules                    // rdb-skip-modules
+	RDBVersion                        // rdb-version
 	RDBVersionCheck                   // rdb-version-check
 	RDBChecksum                       // rdbchecksum
 	RDBCompression                    // rdbcompression

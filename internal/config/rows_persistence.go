@@ -27,9 +27,13 @@ var persistenceRows = []row{
 	{id: RDBKeySaveDelay, name: "rdb-key-save-delay", kind: integer(math.MinInt32, math.MaxInt32), def: "0", flags: Hidden},
 	{id: RDBSaveIncrementalFsync, name: "rdb-save-incremental-fsync", kind: boolKind{}, def: "yes"},
 	{id: RDBSkipModules, name: "rdb-skip-modules", kind: boolKind{}, def: "no", flags: Hidden},
+	{id: RDBVersion, name: "rdb-version", kind: rdbVersions, def: "80", flags: Hidden}, // Sigrun's own
 	{id: RDBVersionCheck, name: "rdb-version-check", kind: enum("strict", "relaxed"), def: "strict"},
 	{id: RDBChecksum, name: "rdbchecksum", kind: boolKind{}, def: "yes", flags: Immutable},
 	{id: RDBCompression, name: "rdbcompression", kind: boolKind{}, def: "yes"},
 	{id: Save, name: "save", kind: saveKind{}, def: "3600 1 300 100 60 10000", flags: MultiArg},
 	{id: StopWritesOnBGSaveError, name: "stop-writes-on-bgsave-error", kind: boolKind{}, def: "yes"},
 }
+
+// rdbVersions are the versions of the format that can be written. Each stands for its number.
+var rdbVersions = enumKind{names: []string{"80", "12", "11", "10", "9"}, numbers: []int64{80, 12, 11, 10, 9}}

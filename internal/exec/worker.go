@@ -79,6 +79,7 @@ func (w *Worker) Configure() {
 	s.Limits = e.valueLimits.Load()
 	s.Dump.Relaxed = e.Config.Int(config.RDBVersionCheck) == config.RDBVersionRelaxed
 	s.Dump.SkipChecksum = e.Host.Knobs.NoChecksum.Load()
+	s.Dump.Version = int(e.Config.Int(config.RDBVersion))
 	s.Dump.Plain = !e.Config.Bool(config.RDBCompression)
 	s.Events = w.Messages.Events.Configure(e.Config.Int(config.NotifyKeyspaceEvents))
 	w.Stats.Configure()

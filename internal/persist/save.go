@@ -126,7 +126,7 @@ func (s *Saver) write(img image) error {
 			w = &vfs.Steady{File: f}
 		}
 		err := s.source.write(img, w)
-		if err == nil && s.jobs.cancelled() {
+		if s.jobs.cancelled() { // an aborted cut may end inside of a value, which is no failure
 			return errCancelled
 		}
 		return err

@@ -1,6 +1,8 @@
 package persist
 
 import (
+	"errors"
+	"fmt"
 	"io"
 	"time"
 
@@ -8,6 +10,7 @@ import (
 	"sigrun/internal/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/keyspace"
+	"sigrun/internal/logs"
 	"sigrun/internal/rdb"
 	"sigrun/internal/snapshot"
 )
@@ -62,7 +65,7 @@ func (s *source) snapshotOptions(t *keyspace.Txn, base bool) snapshot.Options {
 	return snapshot.Options{
 		Keyspace: s.Keyspace,
 		Header: rdb.Header{
-			Version:   rdb.Version,
+			Version:   int(s.Config.Int(config.RDBVersion)),
 			ValkeyVer: s.Version,
 			CTime:     s.now(),
 			UsedMem:   s.Keyspace.Used(),
@@ -80,6 +83,9 @@ func (s *source) snapshotOptions(t *keyspace.Txn, base bool) snapshot.Options {
 func (s *source) write(img image, w io.Writer) error {
 	if img.form != commandBase {
 		_, err := snapshot.Write(img.cut, w, img.options, s.delay)
+		if unfit := (*rdb.UnfitError)(nil); errors.As(err, &unfit) {
+			s.logUnfit(unfit)
+		}
 		return err
 	}
 	var head []byte
@@ -90,6 +96,15 @@ func (s *source) write(img image, w io.Writer) error {
 		w = aof.NewSumWriter(w)
 	}
 	return snapshot.WriteCommands(img.cut, w, head, img.options.Functions, s.delay)
+}
+
+// logUnfit says what stands in the way of rdb-version, and what to do about it.
+func (s *source) logUnfit(e *rdb.UnfitError) {
+	where := ""
+	if e.Key != nil && !s.Config.Bool(config.HideUserDataFromLog) {
+		where = fmt.Sprintf(" (key %q)", e.Key)
+	}
+	s.Logf(logs.Warning, "Can't save: %v%s. Remove them, or raise rdb-version.", e, where)
 }
 
 // discard ends the cut without writing anything.

@@ -25,6 +25,7 @@
 //   - Load reads a whole file and passes its records to a Sink. Load handles the
 //     opcodes; the Sink decodes values by their type byte.
 //   - AppendDump and ParseDump frame one value for DUMP and RESTORE.
+//   - Downgrade and DowngradeDump convert what Sigrun writes to the versions of Redis.
 //
 // Types and opcodes 22 to 243 have different meanings in Valkey and in Redis 7.4 and
 // later. The magic string and the version decide which apply. foreign.go gives Redis's

@@ -39,8 +39,10 @@ func AppendDump(dst []byte, typ byte, body []byte) []byte {
 }
 
 // AppendDumpFooter ends a payload whose type byte and body are in dst[start:].
-func AppendDumpFooter(dst []byte, start int) []byte {
-	dst = binary.LittleEndian.AppendUint16(dst, Version)
+func AppendDumpFooter(dst []byte, start int) []byte { return appendDumpFooter(dst, start, Version) }
+
+func appendDumpFooter(dst []byte, start, version int) []byte {
+	dst = binary.LittleEndian.AppendUint16(dst, uint16(version))
 	return binary.LittleEndian.AppendUint64(dst, hash.CRC64(dst[start:]))
 }
 
@@ -61,6 +63,13 @@ func ParseDump(p []byte, o DumpOptions) (typ byte, body []byte, err error) {
 	value, ok := withoutKeyMeta(whole, version)
 	if !ok || len(value) == 0 {
 		return 0, nil, ErrDumpFormat
+	}
+	// Migration tools cut values out of files and give them a version that the target
+	// accepts. The types that only Redis has are unambiguous under any that Valkey 9.1 knows.
+	if version <= Version && !foreign(version) && value[0] > typePathHash {
+		if typ, ok := TypeOf(value[0], lastRedis); ok {
+			return typ, value[1:], nil
+		}
 	}
 	typ, ok = TypeOf(value[0], version)
 	switch {

@@ -85,12 +85,19 @@ const (
 	// NoteReleased: pending entries of streams that were given back with XNACK.
 	// They are pending still, for a consumer that is made for them.
 	NoteReleased
+	// NoteStreamLength: a stored length of a stream that is not the number of its entries.
+	// Redis once miscounted, and later versions carried the number on.
+	NoteStreamLength
+	// NoteStreamOrder: the order of groups or consumers, which was not that of their names.
+	NoteStreamOrder
 )
 
 // noteTexts is what is logged of each note, from the lowest bit up.
 var noteTexts = [...]string{
 	"Dropped the idempotency state of streams (XADD with IDMP, Redis 8.6). Entries that producers send again may be added twice.",
 	"Some pending stream entries were released with XNACK (Redis 8.8). They now belong to the consumer '" + ReleasedConsumer + "'.",
+	"The stored length of some streams was wrong. Their entries were counted instead.",
+	"The groups or consumers of some streams were out of order. They have been sorted.",
 }
 
 // ReleasedConsumer owns the pending entries that have no owner in Redis.
@@ -98,6 +105,7 @@ const ReleasedConsumer = "xnack"
 
 // fileState is what the Readers of one file share. Safe for concurrent use.
 type fileState struct {
+	hasHeader bool // set before the file is shared
 	notes     atomic.Uint32
 	mu        sync.RWMutex
 	templates map[uint64]Fields
@@ -114,6 +122,9 @@ func (r *Reader) state() *fileState {
 // SameFile makes r read values of the file that of reads: with its templates of
 // hashes, and what is noted of either is noted of both.
 func (r *Reader) SameFile(of *Reader) { r.file = of.state() }
+
+// InFile reports whether r reads a file, as opposed to a payload.
+func (r *Reader) InFile() bool { return r.file != nil && r.file.hasHeader }
 
 // Note remembers that something was dropped.
 func (r *Reader) Note(n Notes) { r.state().notes.Or(uint32(n)) }

@@ -53,3 +53,16 @@ func TestSameFile(t *testing.T) {
 		t.Error("what one reader notes the other doesn't know")
 	}
 }
+
+// TestBlankModuleRecords: a module's record is skipped if, and only if, it says nothing.
+func TestBlankModuleRecords(t *testing.T) {
+	for parts, blank := range map[string]bool{
+		"": true, "\x02\x00": true, "\x01\x00\x05\x00\x03\x00\x00\x00\x00": true,
+		"\x02\x01\x02\x00": false, "\x05\x01x": false, "\x04\x00\x00\x00\x00\x00\x00\xf0\x3f": false,
+	} {
+		file := summed("REDIS0012\xf7" + moduleID + "\x02\x01" + parts + "\x00\x00\x01k\x01v\xff")
+		if stats, err := Load(bytes.NewReader(file), LoadOptions{}, Discard{}); (err == nil && stats.Loaded == 1) != blank {
+			t.Errorf("%q: %v", parts, err)
+		}
+	}
+}

@@ -15,6 +15,7 @@ func (r *Reader) ReadVersion() (FileVersion, error) {
 	if err != nil {
 		return FileVersion{}, err
 	}
+	r.state().hasHeader = true
 	switch magic := string(p[:len(magicValkey)]); magic {
 	case magicValkey:
 		return FileVersion{int(leadingInt(p[len(magicValkey):])), true}, nil

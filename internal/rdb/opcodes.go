@@ -1,5 +1,7 @@
 package rdb
 
+import "sigrun/internal/logs"
+
 // clusterSlots is the number of hash slots of a cluster.
 const clusterSlots = 16384
 
@@ -142,16 +144,24 @@ func (r *Reader) ReadModuleAux() (id uint64, err error) {
 	return id, nil
 }
 
+// moduleAux refuses a module's own data, unless it is blank: the search module of Redis
+// Stack, for one, saves that it has no index.
 func (l *loader) moduleAux() error {
 	id, err := l.r.ReadModuleAux()
-	switch {
+	if err != nil {
+		return err
+	}
+	switch blank, err := readModuleParts(l.r); {
 	case err != nil:
 		return err
+	case blank:
+		l.o.Log(logs.Notice, "Skipped an empty record of the module '%s'", ModuleTypeName(id))
 	case !l.o.SkipModules:
 		return l.r.Refusef("The RDB file contains AUX module data I can't load: no matching module '%s'", ModuleTypeName(id))
+	default:
+		l.stats.ModuleData++
 	}
-	l.stats.ModuleData++
-	return SkipModuleParts(l.r)
+	return nil
 }
 
 // ReadSlotImport reads the record of a slot import: the job's name, a view, and

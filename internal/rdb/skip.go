@@ -139,26 +139,38 @@ func skipModule(r *Reader) error {
 // SkipModuleParts reads over the tagged parts of a module's value or auxiliary
 // data, the end mark included.
 func SkipModuleParts(r *Reader) error {
-	parts := [...]func(*Reader) error{
-		moduleSint:   skipLen,
-		moduleUint:   skipLen,
-		moduleFloat:  fixed(4),
-		moduleDouble: fixed(8),
-		moduleString: skipString,
-	}
-	for {
+	_, err := readModuleParts(r)
+	return err
+}
+
+// readModuleParts is SkipModuleParts, and reports whether all parts are 0 or empty.
+func readModuleParts(r *Reader) (blank bool, err error) {
+	for blank = true; ; {
 		code, err := r.Len()
-		switch {
-		case err != nil:
-			return err
-		case code == moduleEOF:
-			return nil
-		case code >= uint64(len(parts)):
-			return r.Corruptf("Unknown opcode %d in a module value", code)
+		if err != nil || code == moduleEOF {
+			return blank, err
 		}
-		if err := parts[code](r); err != nil {
-			return err
+		var n uint64 // 0 for a blank part
+		switch code {
+		case moduleSint, moduleUint:
+			n, err = r.Len()
+		case moduleFloat:
+			var bits uint32
+			bits, err = r.Uint32()
+			n = uint64(bits)
+		case moduleDouble:
+			n, err = r.Uint64()
+		case moduleString:
+			content := r.Offset() + 1 // an empty string is only its length
+			err = r.SkipString()
+			n = uint64(r.Offset() - content)
+		default:
+			err = r.Corruptf("Unknown opcode %d in a module value", code)
 		}
+		if err != nil {
+			return false, err
+		}
+		blank = blank && n == 0
 	}
 }
 

@@ -9,6 +9,12 @@ const (
 	// VersionRedis72 is what Redis 7.2 and Valkey up to 8.1 write. It has no
 	// hash with field expiry.
 	VersionRedis72 = 11
+	// VersionRedis74 is what Redis 7.4 to 8.4 write. Valkey does not read it.
+	VersionRedis74 = 12
+	// VersionRedis70 is what Redis 7.0 writes.
+	VersionRedis70 = 10
+	// VersionRedis5 is what Redis 5.0 to 6.2 write. It has no function libraries.
+	VersionRedis5 = 9
 
 	// FirstOwnType is the first of the types and opcodes, up to 243, that mean
 	// other things in files of Redis 7.4 and later, see foreign.go.
@@ -130,10 +136,6 @@ var types = [...]typeInfo{
 	TypeRedisTemplateArray: {"hash-tmpl-array", skipTemplateArray},
 	TypeRedisArrayRef:      {"hash-tmpl-array-ref", skipArrayRef},
 }
-
-// Fits reports whether files of version may hold values of typ, a type that this
-// program writes.
-func Fits(typ byte, version int) bool { return typ < FirstOwnType || version >= Version }
 
 // KnownType reports whether typ is a type, by the number that it has in this
 // program.

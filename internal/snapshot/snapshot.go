@@ -7,11 +7,9 @@
 package snapshot
 
 import (
-	"errors"
 	"io"
-	"sync/atomic"
+	"sync"
 
-	"sigrun/internal/invariant"
 	"sigrun/internal/keyspace"
 	"sigrun/internal/offheap"
 	"sigrun/internal/rdb"
@@ -29,14 +27,7 @@ type Options struct {
 	Keyspace *keyspace.Keyspace
 	// Functions are the sources of the libraries that are saved with it.
 	Functions [][]byte
-	// Unfit is set when a value has no form in a file of Header.Version, which
-	// Write fails for then. It may be nil if that is rdb.Version.
-	Unfit *atomic.Bool
 }
-
-// ErrUnfit is what Write returns for data that a reader of older files can't have:
-// hashes whose fields expire.
-var ErrUnfit = errors.New("the data needs a newer RDB version than the one requested")
 
 // Encoder is a Saver that appends records as an RDB file holds them. With a
 // Packer it belongs to one goroutine, without one it is safe for several.
@@ -45,15 +36,12 @@ type Encoder struct {
 	spare    []byte // for Finish
 	access   keyspace.AccessReader
 	keyspace *keyspace.Keyspace
-	version  int
-	unfit    *atomic.Bool
 }
 
 // NewEncoders returns one encoder for a cut's walker and one for the writers. The
 // second doesn't compress, because a client is waiting.
 func NewEncoders(o Options) (walker, writers *Encoder) {
-	invariant.Assert(o.Header.Version >= rdb.Version || o.Unfit != nil, "snapshot: an older version, and nobody to tell that it does not do")
-	walker = &Encoder{access: o.Access, keyspace: o.Keyspace, version: o.Header.Version, unfit: o.Unfit}
+	walker = &Encoder{access: o.Access, keyspace: o.Keyspace}
 	w := *walker
 	writers = &w
 	if o.Compress {
@@ -138,9 +126,7 @@ func (e *Encoder) key(dst []byte, o value.Object) (_ []byte, typ byte) {
 	if freq, ok := e.access.Frequency(o.Rec); ok {
 		m.LFUFreq = int(freq)
 	}
-	if typ = o.Class().RDBType(o); !rdb.Fits(typ, e.version) {
-		e.unfit.Store(true)
-	}
+	typ = o.Class().RDBType(o)
 	return rdb.AppendKey(dst, m, typ, o.Rec.Key(), e.pack), typ
 }
 
@@ -150,8 +136,11 @@ const bufferSize = 64 << 10
 
 // Write walks the cut into w as a whole file. It ends the cut in any case.
 // delay, unless nil, is called with a number of keys when these have been saved
-// (rdb-key-save-delay).
+// (rdb-key-save-delay). Data that o.Header.Version cannot hold is an *rdb.UnfitError.
 func Write(c *keyspace.Cut, w io.Writer, o Options, delay func(keys int64)) (size int64, err error) {
+	if o.Header.Version != rdb.Version {
+		return writeOlder(c, w, o, delay)
+	}
 	out, err := rdb.NewWriter(w, o.Header, o.Checksum)
 	if err != nil {
 		c.Abort()
@@ -173,9 +162,6 @@ func Write(c *keyspace.Cut, w io.Writer, o Options, delay func(keys int64)) (siz
 			delay(now - saved)
 			saved = now
 		}
-		if o.Unfit != nil && o.Unfit.Load() {
-			return ErrUnfit
-		}
 		if len(buf) < bufferSize {
 			return nil
 		}
@@ -191,8 +177,30 @@ func Write(c *keyspace.Cut, w io.Writer, o Options, delay func(keys int64)) (siz
 	if err := out.WriteChunk(buf); err != nil {
 		return out.Size(), err
 	}
-	if o.Unfit != nil && o.Unfit.Load() {
-		return out.Size(), ErrUnfit
-	}
 	return out.Size(), out.Finish()
+}
+
+// writeOlder is Write for a version of Redis: a second goroutine converts the usual bytes
+// while they are made.
+func writeOlder(c *keyspace.Cut, w io.Writer, o Options, delay func(keys int64)) (size int64, err error) {
+	var pack *rdb.Packer
+	if o.Compress {
+		pack = new(rdb.Packer)
+	}
+	from, to := io.Pipe()
+	var converter sync.WaitGroup
+	converter.Go(func() {
+		var out *rdb.Writer
+		if out, err = rdb.NewWriter(w, o.Header, o.Checksum); err == nil {
+			err = rdb.Downgrade(out, from, o.Header.Version, pack)
+		}
+		size = out.Size()
+		from.CloseWithError(err) // which ends the walk
+	})
+	usual := o
+	usual.Header.Version, usual.Checksum = rdb.Version, false
+	_, walkErr := Write(c, to, usual, delay)
+	to.CloseWithError(walkErr)
+	converter.Wait()
+	return size, err
 }

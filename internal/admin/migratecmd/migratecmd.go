@@ -169,6 +169,10 @@ func read(c *command.Ctx, k keyspace.Key) (v sent, ok bool) {
 	}
 	class := o.Class()
 	v.payload = rdb.AppendDumpFooter(class.AppendRDB([]byte{class.RDBType(o)}, o, pack), 0)
+	// A value that rdb-version can't hold goes as it is. An older target refuses it, and the key stays.
+	if older, err := rdb.DowngradeDump(v.payload, c.Settings.Dump.Version, pack); err == nil {
+		v.payload = older
+	}
 	return v, true
 }
 

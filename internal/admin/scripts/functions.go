@@ -240,7 +240,11 @@ func (e *Engine) functionDump(c *command.Ctx) error {
 	for _, code := range codes {
 		b = rdb.AppendFunction(b, code, pack)
 	}
-	c.W.Bulk(rdb.AppendDumpFooter(b, 0))
+	payload, err := rdb.DowngradeDump(rdb.AppendDumpFooter(b, 0), c.Settings.Dump.Version, pack)
+	if err != nil {
+		return command.ReplyError("ERR " + err.Error())
+	}
+	c.W.Bulk(payload)
 	return nil
 }
 

@@ -64,11 +64,15 @@ func (s Stream) AddGroup(name []byte, last ID, read int64) (g Group, ok bool) {
 	if there {
 		return g, false
 	}
+	return insertGroup(s, i, name, last, read), true
+}
+
+func insertGroup(s Stream, i int, name []byte, last ID, read int64) Group {
 	r := s.arena().newNamed(int(unsafe.Sizeof(group{})), name)
-	g = s.group(r)
+	g := s.group(r)
 	*g.p = group{label: g.p.label, last: last, read: read}
 	s.r.groups.insert(s.arena(), i, r)
-	return g, true
+	return g
 }
 
 // RemoveGroup removes a group with all its consumers and reports whether it was
@@ -173,11 +177,15 @@ func (g Group) AddConsumer(name []byte, now int64) (c Consumer, ok bool) {
 	if there {
 		return g.Consumer(i), false
 	}
+	return insertConsumer(g, i, name, now), true
+}
+
+func insertConsumer(g Group, i int, name []byte, now int64) Consumer {
 	r := g.s.arena().newNamed(int(unsafe.Sizeof(consumer{})), name)
-	c = g.s.consumer(r)
+	c := g.s.consumer(r)
 	*c.p = consumer{label: c.p.label, seen: now, active: Never}
 	g.p.consumers.insert(g.s.arena(), i, r)
-	return c, true
+	return c
 }
 
 // RemoveConsumer removes a consumer and with it its pending entries, whose number

@@ -117,6 +117,23 @@ func (c *checker) entry(key ID, width int64) (id ID, deleted bool) {
 	return id, flags&entryDeleted != 0
 }
 
+// AppendGroup adds a group behind the others, whatever its name. SortGroups has to follow
+// before any is looked up. Inserting each in its place could take quadratic time.
+func AppendGroup(s Stream, name []byte, last ID, read int64) Group {
+	return insertGroup(s, s.Groups(), name, last, read)
+}
+
+// SortGroups ends a series of AppendGroup.
+func SortGroups(s Stream) Order { return s.r.groups.sort(s.arena()) }
+
+// AppendConsumer is like AppendGroup. seen is in Unix milliseconds.
+func AppendConsumer(g Group, name []byte, seen int64) Consumer {
+	return insertConsumer(g, g.Consumers(), name, seen)
+}
+
+// SortConsumers ends a series of AppendConsumer.
+func SortConsumers(g Group) Order { return g.p.consumers.sort(g.s.arena()) }
+
 // AddLoose adds an entry, not pending yet, to those pending in g, for Take to give it
 // to a consumer. ok is false if it already exists.
 func (g Group) AddLoose(id ID, ms int64, count uint64) (ok bool) {

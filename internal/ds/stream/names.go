@@ -76,3 +76,29 @@ func (l *names) remove(a arena, i int) {
 		*l = names{}
 	}
 }
+
+// Order is what sorting found.
+type Order uint8
+
+// The results of sorting.
+const (
+	Ordered   Order = iota
+	Unordered       // but no longer
+	Duplicate       // a name occurs twice, so the stream must be freed
+)
+
+// sort puts the list into the order of its names.
+func (l *names) sort(a arena) (was Order) {
+	refs := l.refs(a)
+	byName := func(x, y offheap.Ref) int { return bytes.Compare(a.nameOf(x), a.nameOf(y)) }
+	if !slices.IsSortedFunc(refs, byName) {
+		slices.SortFunc(refs, byName)
+		was = Unordered
+	}
+	for i := 1; i < len(refs); i++ {
+		if byName(refs[i-1], refs[i]) == 0 {
+			return Duplicate
+		}
+	}
+	return was
+}

@@ -1,5 +1,6 @@
-// Package ziplist reads the format in which servers before Redis 7.0 stored small
-// collections. Sigrun never writes ziplists; it converts them to listpacks.
+// Package ziplist handles the sequence of strings and integers in which servers before
+// Redis 7.0 kept small collections. Sigrun converts it to a listpack when it loads one,
+// and writes one only into files for those servers.
 //
 //	+-----------+----------+-----------+-------+-----+-------+------+
 //	| total u32 | last u32 | count u16 | entry | ... | entry | 0xff |   little endian
@@ -15,6 +16,7 @@ package ziplist
 
 import (
 	"encoding/binary"
+	"iter"
 
 	"sigrun/internal/ds/listpack"
 )
@@ -124,4 +126,35 @@ func integer(p []byte, off int) (e Entry, size int, ok bool) {
 	copy(b[8-width:], rest[:width]) // the sign comes down from the top
 	n := int64(binary.LittleEndian.Uint64(b[:])) >> (64 - 8*width)
 	return Entry{Int: n, IsInt: true}, off + 1 + width, true
+}
+
+// Append appends a list of the given strings to dst. It must stay below 4 GB. Numbers stay
+// text, which every reader accepts.
+func Append(dst []byte, entries iter.Seq[[]byte]) []byte {
+	start := len(dst)
+	dst = append(dst, make([]byte, headerSize)...)
+	last, count := len(dst), 0
+	for e := range entries {
+		before := len(dst) - last
+		last, count = len(dst), count+1
+		if before < longBefore {
+			dst = append(dst, byte(before))
+		} else {
+			dst = binary.LittleEndian.AppendUint32(append(dst, longBefore), uint32(before))
+		}
+		switch n := len(e); {
+		case n < 1<<6:
+			dst = append(dst, byte(n))
+		case n < 1<<14:
+			dst = append(dst, 0x40|byte(n>>8), byte(n))
+		default:
+			dst = binary.BigEndian.AppendUint32(append(dst, 0x80), uint32(n))
+		}
+		dst = append(dst, e...)
+	}
+	dst = append(dst, terminator)
+	binary.LittleEndian.PutUint32(dst[start:], uint32(len(dst)-start))
+	binary.LittleEndian.PutUint32(dst[start+lastOffset:], uint32(last-start))
+	binary.LittleEndian.PutUint16(dst[start+8:], uint16(min(count, manyMark)))
+	return dst
 }

@@ -40,7 +40,11 @@ func runDump(c *command.Ctx) error {
 	b := append(d.buf[:0], class.RDBType(o))
 	b = class.AppendRDB(b, o, pack)
 	b = rdb.AppendDumpFooter(b, 0)
-	c.W.Bulk(b)
+	payload, err := rdb.DowngradeDump(b, c.Settings.Dump.Version, pack)
+	if err != nil {
+		return command.ReplyError("ERR " + err.Error())
+	}
+	c.W.Bulk(payload)
 	if cap(b) <= maxKeptDump {
 		d.buf = b
 		dumpers.Put(d)

@@ -74,7 +74,7 @@ func Check(r io.Reader, w io.Writer, o Options) Result {
 	if o.Values == nil {
 		o.Values = outerForm{}
 	}
-	c := &checker{r: in, w: w, o: &o, now: clock.Millis(o.Clock), meta: rdb.NoMeta, typ: noType}
+	c := &checker{r: in, w: w, o: &o, now: clock.Millis(o.Clock), meta: rdb.NoMeta, typ: noType, selected: map[uint64]bool{}}
 	fmt.Fprintf(w, "[offset 0] Checking RDB file %s\n", o.Name)
 	in.StartChecksum()
 	err := c.run()
@@ -102,18 +102,19 @@ const noType = -1
 // checker is the state of one Check.
 type checker struct {
 	Result
-	r      *rdb.Reader
-	w      io.Writer
-	o      *Options
-	now    int64 // milliseconds
-	file   rdb.FileVersion
-	doing  string // what is being read, for the report
-	db     uint64
-	meta   rdb.Meta // of the next key
-	typ    int      // type being read, or noType
-	key    []byte   // key being read
-	hasKey bool
-	end    bool
+	r        *rdb.Reader
+	w        io.Writer
+	o        *Options
+	now      int64 // milliseconds
+	file     rdb.FileVersion
+	doing    string // what is being read, for the report
+	db       uint64
+	selected map[uint64]bool // databases that have been reported
+	meta     rdb.Meta        // of the next key
+	typ      int             // type being read, or noType
+	key      []byte          // key being read
+	hasKey   bool
+	end      bool
 }
 
 // finding is damage that is reported in its own words.

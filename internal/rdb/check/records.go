@@ -103,7 +103,9 @@ func (c *checker) eof() error {
 func (c *checker) selectDB() error {
 	c.doing = "read-len"
 	var err error
-	if c.db, err = c.r.Len(); err == nil {
+	// Sigrun's files switch between databases all the time, so each is reported once.
+	if c.db, err = c.r.Len(); err == nil && !c.selected[c.db] {
+		c.selected[c.db] = true
 		c.info("Selecting DB ID %d", c.db)
 	}
 	return err

@@ -32,8 +32,6 @@ type loading struct {
 	version int
 	err     error
 	name    []byte
-
-	lastGroup, lastConsumer []byte // names, see inOrder
 }
 
 func (l *loading) len() (n uint64) {
@@ -92,6 +90,7 @@ func (l *loading) stream() error {
 	for n := l.len(); n > 0 && l.err == nil; n-- {
 		l.group()
 	}
+	l.sorted(ds.SortGroups(l.s), "Duplicated consumer group name loaded from RDB")
 	if l.err == nil && l.version >= 4 {
 		l.err = l.r.SkipProducers()
 	}
@@ -122,8 +121,12 @@ func (l *loading) node() {
 // head reads the numbers between blocks and groups. The first ID is known.
 func (l *loading) head() {
 	top := l.s.LastID()
-	if n := l.len(); l.err == nil && n != l.s.Len() {
+	miscounted := l.len() != l.s.Len()
+	switch {
+	case miscounted && l.s.Nodes() == 0 && !l.r.InFile(): // Valkey's RESTORE refuses it
 		l.fail("Stream length inconsistent with rax entries")
+	case miscounted:
+		l.r.Note(rdb.NoteStreamLength)
 	}
 	last := l.id()
 	if last.Less(top) {
@@ -135,6 +138,9 @@ func (l *loading) head() {
 		l.id()
 		l.s.SetMaxDeletedID(l.id())
 		l.s.SetAdded(l.len())
+	}
+	if miscounted { // Redis 7.0 began this counter with the wrong length
+		l.s.SetAdded(max(l.s.Added(), l.s.Len()))
 	}
 }
 
@@ -148,13 +154,7 @@ func (l *loading) group() {
 	if l.err != nil {
 		return
 	}
-	sorted := l.inOrder(&l.lastGroup, name)
-	l.lastConsumer = nil
-	g, ok := l.s.AddGroup(name, last, read)
-	if !ok || !sorted {
-		l.fail("Duplicated consumer group name loaded from RDB")
-		return
-	}
+	g := ds.AppendGroup(l.s, name, last, read)
 	for n := l.len(); n > 0 && l.err == nil; n-- {
 		id, ms, count := l.rawID(), l.millis(), l.len()
 		if l.err == nil && !g.AddLoose(id, ms, count) {
@@ -164,6 +164,7 @@ func (l *loading) group() {
 	for n := l.len(); n > 0 && l.err == nil; n-- {
 		l.consumer(g)
 	}
+	l.sorted(ds.SortConsumers(g), "Duplicate stream consumer detected")
 	if l.version >= 5 {
 		l.released(g)
 	}
@@ -172,12 +173,15 @@ func (l *loading) group() {
 	}
 }
 
-// inOrder reports whether a name comes behind the last one, as all servers write them:
-// putting many names into order would take too long.
-func (l *loading) inOrder(last *[]byte, name []byte) bool {
-	ok := *last == nil || bytes.Compare(*last, name) < 0
-	*last = append([]byte{}, name...)
-	return ok
+// sorted takes the result of sorting the groups or consumers. Servers write them in order,
+// but other programs need not.
+func (l *loading) sorted(o ds.Order, duplicate string) {
+	switch o {
+	case ds.Unordered:
+		l.r.Note(rdb.NoteStreamOrder)
+	case ds.Duplicate:
+		l.fail("%s", duplicate)
+	}
 }
 
 func (l *loading) consumer(g ds.Group) {
@@ -190,12 +194,7 @@ func (l *loading) consumer(g ds.Group) {
 	if l.err != nil {
 		return
 	}
-	sorted := l.inOrder(&l.lastConsumer, name)
-	c, ok := g.AddConsumer(name, seen)
-	if !ok || !sorted {
-		l.fail("Duplicate stream consumer detected")
-		return
-	}
+	c := ds.AppendConsumer(g, name, seen)
 	c.SetActive(active)
 	for n := l.len(); n > 0 && l.err == nil; n-- {
 		id := l.rawID()

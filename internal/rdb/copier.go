@@ -1,0 +1,97 @@
+package rdb
+
+// copier moves items from a Reader to a buffer without decoding them. After the first
+// error it reads nothing more, and the buffer is of no use.
+type copier struct {
+	r   *Reader
+	buf []byte
+	out *Writer // takes buf whenever it is full; nil: everything stays in buf
+	err error
+}
+
+// spill passes the buffer on if it is full.
+func (c *copier) spill() {
+	if c.out != nil && c.err == nil && len(c.buf) >= bufferSize {
+		c.err = c.out.WriteChunk(c.buf)
+		c.buf = c.buf[:0]
+	}
+}
+
+// readLen reads a length without copying it.
+func (c *copier) readLen() (n uint64) {
+	if c.err == nil {
+		n, c.err = c.r.Len()
+	}
+	return n
+}
+
+// readString returns a view of a string without copying it.
+func (c *copier) readString() (s []byte) {
+	if c.err == nil {
+		s, c.err = c.r.String()
+	}
+	return s
+}
+
+// readMillis reads a time without copying it.
+func (c *copier) readMillis() (ms int64) {
+	if c.err == nil {
+		ms, c.err = c.r.Millis()
+	}
+	return ms
+}
+
+// len copies a length and returns it.
+func (c *copier) len() uint64 {
+	n := c.readLen()
+	c.buf = AppendLen(c.buf, n)
+	return n
+}
+
+// lens reads n lengths, and copies them if keep is set.
+func (c *copier) lens(n int, keep bool) {
+	for range n {
+		if v := c.readLen(); keep {
+			c.buf = AppendLen(c.buf, v)
+		}
+	}
+}
+
+// bytes copies n bytes, a buffer at a time.
+func (c *copier) bytes(n uint64) {
+	for n > 0 && c.err == nil {
+		var p []byte
+		p, c.err = c.r.Bytes(min(n, bufferSize))
+		c.buf, n = append(c.buf, p...), n-uint64(len(p))
+		c.spill()
+	}
+}
+
+// string copies a string in the encoding that it has.
+func (c *copier) string() {
+	if c.err != nil {
+		return
+	}
+	n, special, err := c.r.length()
+	switch c.err = err; {
+	case !special:
+		c.buf = AppendLen(c.buf, n)
+		c.bytes(n)
+	case n == encLZF:
+		c.buf = append(c.buf, encLZF)
+		size := c.len()
+		c.len()
+		c.bytes(size)
+	default: // an integer of 1, 2 or 4 bytes
+		c.buf = append(c.buf, byte(n))
+		c.bytes(1 << (n - encInt8))
+	}
+}
+
+// each copies a count and calls item that many times.
+func (c *copier) each(item func()) {
+	for n := c.len(); n > 0 && c.err == nil; n-- {
+		item()
+		c.spill()
+	}
+}

@@ -1,0 +1,308 @@
+package rdb
+
+import (
+	"fmt"
+	"io"
+	"iter"
+	"math"
+	"slices"
+
+	"sigrun/internal/ds/listpack"
+	"sigrun/internal/ds/ziplist"
+)
+
+// The data types write one format, that of Version. Older ones are made by converting
+// those bytes, so neither the types nor the usual save know about them.
+
+// UnfitError says that the data has something which the wanted version can't hold.
+type UnfitError struct {
+	Version int
+	What    string // names no user data
+	Key     []byte // nil for a library and in a payload
+}
+
+// Error implements error. It does not name the key.
+func (e *UnfitError) Error() string {
+	return fmt.Sprintf("rdb-version %d can't hold %s", e.Version, e.What)
+}
+
+// Downgrade converts the file that Sigrun writes to src, and finishes out with it. out has
+// its own header, of a version from VersionRedis5 to VersionRedis74. p, unless nil,
+// compresses the strings that change. It holds one listpack, or one hash with expiring
+// fields, in memory. The error is an *UnfitError, or that of src or out.
+func Downgrade(out *Writer, src io.Reader, version int, p *Packer) error {
+	d := downgrader{copier: copier{r: NewReader(src), out: out}, version: version, pack: p}
+	if _, err := d.r.ReadVersion(); err != nil {
+		return err
+	}
+	for d.record() {
+		d.spill()
+	}
+	if d.err != nil {
+		return d.err
+	}
+	if err := out.WriteChunk(d.buf); err != nil {
+		return err
+	}
+	return out.Finish()
+}
+
+// DowngradeDump is Downgrade for a payload that Sigrun has made for DUMP or FUNCTION DUMP.
+// For Version, or 0, it returns payload itself.
+func DowngradeDump(payload []byte, version int, p *Packer) ([]byte, error) {
+	if version == 0 || version == Version {
+		return payload, nil
+	}
+	body := payload[:len(payload)-dumpFooterLen]
+	d := downgrader{copier: copier{r: NewBytesReader(body)}, version: version, pack: p}
+	for d.err == nil && d.r.Offset() < int64(len(body)) {
+		d.record()
+	}
+	if d.err != nil {
+		return nil, d.err
+	}
+	return appendDumpFooter(d.buf, 0, version), nil
+}
+
+// downgrader is the state of one conversion.
+type downgrader struct {
+	copier
+	version int
+	pack    *Packer
+	key     []byte // of the present record; a payload has none
+	text    []byte // scratch: one element
+	node    []byte // scratch: one ziplist
+}
+
+// valueForms convert the types that Sigrun writes.
+var valueForms = [256]func(d *downgrader, typ byte){
+	TypeString:          (*downgrader).blob,
+	TypeSetIntset:       (*downgrader).blob,
+	TypeSet:             copyTable(1, 0),
+	TypeHash:            copyTable(2, 0),
+	TypeZset2:           copyTable(1, 8),
+	TypeSetListpack:     (*downgrader).smallSet,
+	TypeHashListpack:    convertPairs(TypeHashZiplist),
+	TypeZsetListpack:    convertPairs(TypeZsetZiplist),
+	TypeListQuicklist2:  (*downgrader).list,
+	TypeStream3:         (*downgrader).stream,
+	TypeHashFieldExpiry: (*downgrader).timedHash,
+}
+
+// opcodeForms copy what follows the opcodes that stay as they are.
+var opcodeForms = [256]func(d *downgrader){
+	OpSelectDB: func(d *downgrader) { d.len() },
+	OpIdle:     func(d *downgrader) { d.len() },
+	OpResizeDB: func(d *downgrader) { d.lens(2, true) },
+	OpExpireMs: func(d *downgrader) { d.bytes(8) },
+	OpFreq:     func(d *downgrader) { d.bytes(1) },
+	OpFunction: (*downgrader).function,
+}
+
+// record converts one record and reports whether more may follow.
+func (d *downgrader) record() bool {
+	var code byte
+	if d.err == nil {
+		code, d.err = d.r.Byte()
+	}
+	switch {
+	case d.err != nil:
+	case code == OpEOF:
+		d.err = d.r.discard(checksumLen)
+		return false
+	case code == OpAux: // the new header has them
+		d.err = d.r.times(2, skipString)
+	case opcodeForms[code] != nil:
+		d.buf = append(d.buf, code)
+		opcodeForms[code](d)
+	case valueForms[code] != nil:
+		if d.out != nil {
+			d.key = append(d.key[:0], d.readString()...)
+		}
+		valueForms[code](d, code)
+	default:
+		d.err = &UnfitError{Version: d.version, What: fmt.Sprintf("records of type %d", code)}
+	}
+	return d.err == nil
+}
+
+// begin writes what precedes a value of type typ.
+func (d *downgrader) begin(typ byte) {
+	if d.buf = append(d.buf, typ); d.out != nil {
+		d.buf = AppendString(d.buf, d.key, d.pack)
+	}
+}
+
+func (d *downgrader) function() {
+	if d.version < VersionRedis70 {
+		d.err = &UnfitError{Version: d.version, What: "function libraries"}
+	}
+	d.string()
+}
+
+// blob copies a value that is one string.
+func (d *downgrader) blob(typ byte) {
+	d.begin(typ)
+	d.string()
+}
+
+// copyTable copies a value whose elements are some strings and then some bytes.
+func copyTable(strings int, bytes uint64) func(*downgrader, byte) {
+	return func(d *downgrader, typ byte) {
+		d.begin(typ)
+		d.each(func() {
+			for range strings {
+				d.string()
+			}
+			d.bytes(bytes)
+		})
+	}
+}
+
+// valid reports whether a whole listpack has been read. A cancelled save can end anywhere.
+func (d *downgrader) valid(lp []byte) bool {
+	if d.err == nil && !listpack.Valid(lp, true) {
+		d.err = d.r.Corruptf("Listpack integrity check failed.")
+	}
+	return d.err == nil
+}
+
+// elements goes through the listpack that has just been read, as text.
+func (d *downgrader) elements(lp []byte) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		if !d.valid(lp) {
+			return
+		}
+		for p := listpack.First(lp); p != listpack.End; {
+			var e listpack.Entry
+			e, p = listpack.GetNext(lp, p)
+			if d.text = listpack.AppendText(d.text[:0], e); !yield(d.text) {
+				return
+			}
+		}
+	}
+}
+
+func (d *downgrader) ziplist(entries iter.Seq[[]byte]) {
+	d.node = ziplist.Append(scratch(d.node), entries)
+	d.buf = AppendString(d.buf, d.node, d.pack)
+}
+
+func (d *downgrader) smallSet(typ byte) {
+	if d.version >= VersionRedis72 {
+		d.blob(typ)
+		return
+	}
+	d.begin(TypeSet)
+	if lp := d.readString(); d.valid(lp) {
+		d.buf = AppendLen(d.buf, uint64(listpack.Len(lp)))
+		for member := range d.elements(lp) {
+			d.buf = AppendString(d.buf, member, d.pack)
+		}
+	}
+}
+
+// convertPairs converts a small hash or sorted set, which had type old before listpacks.
+func convertPairs(old byte) func(*downgrader, byte) {
+	return func(d *downgrader, typ byte) {
+		if d.version >= VersionRedis70 {
+			d.blob(typ)
+			return
+		}
+		d.begin(old)
+		d.ziplist(d.elements(d.readString()))
+	}
+}
+
+func (d *downgrader) list(typ byte) {
+	const plainNode = 1 // it is one element, not a listpack
+	if d.version >= VersionRedis70 {
+		d.begin(typ)
+		d.each(func() { d.len(); d.string() })
+		return
+	}
+	d.begin(TypeListQuicklist)
+	d.each(func() {
+		if form, node := d.readLen(), d.readString(); form == plainNode {
+			d.ziplist(slices.Values([][]byte{node}))
+		} else {
+			d.ziplist(d.elements(node))
+		}
+	})
+}
+
+// stream leaves out the counters and times that the version lacks; skipStream shows where
+// they are.
+func (d *downgrader) stream(typ byte) {
+	const id, time = 16, 8 // bytes
+	counters, activeTime := d.version >= VersionRedis70, d.version >= VersionRedis72
+	switch {
+	case !counters:
+		typ = TypeStream
+	case !activeTime:
+		typ = TypeStream2
+	}
+	consumer := func() {
+		d.string()
+		d.bytes(time)
+		if active := d.readMillis(); activeTime {
+			d.buf = AppendMillis(d.buf, active)
+		}
+		d.each(func() { d.bytes(id) })
+	}
+	group := func() {
+		d.string()
+		d.lens(2, true)
+		d.lens(1, counters)
+		d.each(func() { d.bytes(id + time); d.len() })
+		d.each(consumer)
+	}
+	d.begin(typ)
+	d.each(func() { d.string(); d.string() })
+	d.lens(3, true)
+	d.lens(5, counters)
+	d.each(group)
+}
+
+// lastRedisExpiry is the latest time at which Redis lets a field expire, in Unix
+// milliseconds: in the year 4199.
+const lastRedisExpiry = 1<<46 - 1
+
+// timedHash converts a hash whose fields may expire. It has to read all of them first:
+// Redis counts the times from the earliest, and without any it is an ordinary hash.
+func (d *downgrader) timedHash(byte) {
+	type field struct {
+		from, to int // of name and value in all.buf
+		expiry   int64
+	}
+	var fields []field
+	all, earliest := copier{r: d.r, err: d.err}, int64(math.MaxInt64)
+	all.each(func() {
+		from := len(all.buf)
+		all.string()
+		all.string()
+		f := field{from, len(all.buf), min(all.readMillis(), lastRedisExpiry)}
+		if fields = append(fields, f); f.expiry != None {
+			earliest = min(earliest, f.expiry)
+		}
+	})
+	switch d.err = all.err; {
+	case d.err != nil:
+	case earliest == math.MaxInt64:
+		d.begin(TypeHash)
+		d.buf = append(d.buf, all.buf...)
+	case d.version < VersionRedis74:
+		d.err = &UnfitError{Version: d.version, What: "hash fields that expire", Key: d.key}
+	default:
+		d.begin(TypeRedisHash - firstRedisType + FirstOwnType)
+		d.buf = AppendLen(AppendMillis(d.buf, earliest), uint64(len(fields)))
+		for _, f := range fields {
+			after := uint64(0)
+			if f.expiry != None {
+				after = uint64(f.expiry-earliest) + 1
+			}
+			d.buf = append(AppendLen(d.buf, after), all.buf[f.from:f.to]...)
+			d.spill()
+		}
+	}
+}
