@@ -40,7 +40,8 @@ func New(o Options) *Manager {
 	}, &aof.Manifest{})
 	data := &source{Options: &m.Options, jobs: &m.jobs, libraries: m.Libraries}
 	m.loader = &loader{Options: &m.Options, libraries: m.Libraries}
-	m.Saver = &Saver{Options: &m.Options, jobs: &m.jobs, source: data, writer: m.AOF, lastSave: m.now(), lastOK: true, lastSeconds: -1}
+	m.Saver = &Saver{Options: &m.Options, jobs: &m.jobs, source: data, writer: m.AOF}
+	m.Saver.history = saveHistory{lastSave: m.now(), lastOK: true, lastSeconds: -1}
 	m.Rewriter = &Rewriter{Options: &m.Options, jobs: &m.jobs, source: data, writer: m.AOF}
 	return m
 }

@@ -21,9 +21,14 @@ type Saver struct {
 	source *source
 	writer *aof.Writer
 
-	// mu is held while a save begins and ends, so that the figures below agree with the
+	// mu is held while a save begins and ends, so that the history agrees with the
 	// state of the jobs. It is taken before their lock.
-	mu          sync.Mutex
+	mu      sync.Mutex
+	history saveHistory
+}
+
+// saveHistory is what INFO and the save points need to know about earlier saves.
+type saveHistory struct {
 	lastSave    int64 // Unix seconds
 	lastTry     int64 // when the latest save began, in Unix seconds
 	lastOK      bool
@@ -105,9 +110,9 @@ func (s *Saver) begin(t *keyspace.Txn, kind saveKind) (image, error) {
 		return image{}, err
 	}
 	s.Settle()
-	s.lastTry, s.dirtyAtSave = s.now(), s.Dirty.Load()
+	s.history.lastTry, s.history.dirtyAtSave = s.now(), s.Dirty.Load()
 	if kind.counted {
-		s.saves++
+		s.history.saves++
 	}
 	img := s.source.capture(t, snapshotFile)
 	if !kind.background {
@@ -178,7 +183,7 @@ func (s *Saver) end(err error, background bool) {
 	defer s.jobs.end()
 	now := s.now()
 	if background {
-		s.lastSeconds = now - s.lastTry
+		s.history.lastSeconds = now - s.history.lastTry
 	}
 	switch {
 	case errors.Is(err, errCancelled):
@@ -186,13 +191,13 @@ func (s *Saver) end(err error, background bool) {
 	case err != nil:
 		s.logFailure(err)
 		if background { // who saves in the foreground is told
-			s.lastOK = false
+			s.history.lastOK = false
 			s.Logf(logs.Warning, "Background saving error")
 		}
 	default:
-		s.lastOK = true
-		s.lastSave = now
-		s.Dirty.Add(-s.dirtyAtSave)
+		s.history.lastOK = true
+		s.history.lastSave = now
+		s.Dirty.Add(-s.history.dirtyAtSave)
 		s.Logf(logs.Notice, "DB saved on disk")
 		if background {
 			s.Logf(logs.Notice, "Background saving terminated with success")
@@ -261,7 +266,7 @@ func (s *Saver) Cancel() (scheduled bool, err error) {
 func (s *Saver) LastSave() int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.lastSave
+	return s.history.lastSave
 }
 
 // Broken reports whether the last save failed though there are save points,
@@ -272,7 +277,7 @@ func (s *Saver) Broken() bool {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return !s.lastOK
+	return !s.history.lastOK
 }
 
 // retryDelay is how long, in seconds, a save point waits after a failed save.
@@ -283,7 +288,7 @@ func (s *Saver) due() bool {
 	dirty := s.Dirty.Load()
 	now := s.now()
 	s.mu.Lock()
-	last, ok, try := s.lastSave, s.lastOK, s.lastTry
+	last, ok, try := s.history.lastSave, s.history.lastOK, s.history.lastTry
 	s.mu.Unlock()
 	for _, p := range s.Config.SavePoints() {
 		if dirty >= int64(p.Changes) && now-last > int64(p.Seconds) && (ok || now-try > retryDelay) {
@@ -355,12 +360,12 @@ func (s *Saver) info() Info {
 	defer s.mu.Unlock()
 	j := s.jobs.state()
 	i := Info{
-		Saving: j.running == backgroundSaving, Dirty: s.Dirty.Load(), LastSave: s.lastSave, LastOK: s.lastOK,
-		LastSeconds: s.lastSeconds, CurrentSeconds: -1, Saves: s.saves,
+		Saving: j.running == backgroundSaving, Dirty: s.Dirty.Load(), LastSave: s.history.lastSave, LastOK: s.history.lastOK,
+		LastSeconds: s.history.lastSeconds, CurrentSeconds: -1, Saves: s.history.saves,
 		RewriteWaits: j.scheduled[rewriting], RewriteRunning: j.running == rewriting, SnapshotRunning: j.cut != nil,
 	}
 	if i.Saving {
-		i.CurrentSeconds = s.now() - s.lastTry
+		i.CurrentSeconds = s.now() - s.history.lastTry
 	}
 	if j.cut != nil {
 		i.KeysSaved, i.KeysTotal = j.cut.Saved(), j.cut.Total()

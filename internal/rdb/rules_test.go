@@ -135,7 +135,7 @@ var typeCases = []loadCase{
 	{"opcode 244", summed(v80 + "\xf4\x01\x02\x03\xff"), false, done(0, 0)},
 	{"type 6", summed(v80 + "\xfe\x00\x06\x01k\x01v\xff"), false, internal(14, "Pre-release module format not supported")},
 	{"functions of a candidate", summed(v80 + "\xf6\x01\xff"), false, internal(10, "Pre-release function format not supported.")},
-	{"module data", summed(v80 + "\xf7\x81\x01\x02\x03\x04\x05\x06\x07\x08\x02\x01\x00\xff"), false,
+	{"module data", summed(v80 + "\xf7\x81\x01\x02\x03\x04\x05\x06\x07\x08\x02\x01\x02\x07\x00\xff"), false,
 		"The RDB file contains AUX module data I can't load: no matching module 'AQIDBAUGB'"},
 	{"damaged module data", summed(v80 + "\xf7\x81\x01\x02\x03\x04\x05\x06\x07\x08\x03\x01\x00\xff"), false,
 		internal(21, "bad when_opcode")},

@@ -287,6 +287,21 @@ func haltedLife(l *life) error {
 	return steps(func() error { return l.start() }, func() error { return l.set(2) }, l.heal)
 }
 
+// seededLife begins with a snapshot and no append-only file. Later somebody puts the
+// snapshot back.
+func seededLife(l *life) error {
+	const snapshot = "VALKEY080\x00\x05key:0\x07value:0\xff\x00\x00\x00\x00\x00\x00\x00\x00"
+	l.written, l.acked, l.promised, l.logged = 1, []int{0}, []int{0}, true
+	l.file("dump.rdb", snapshot)
+	start, set := func() error { return l.start() }, func() error { return l.set(2) }
+	putBack := func() error {
+		l.p.kill()
+		later := time.Now().Add(time.Hour)
+		return os.Chtimes(l.path("dump.rdb"), later, later)
+	}
+	return steps(start, set, l.heal, set, l.heal, putBack, start, set, l.heal)
+}
+
 // toolLife has the tools mend and look at files.
 func toolLife(l *life) error {
 	l.wrote("appendonlydir/appendonly.aof.1.incr.aof", 5, "#TS:4000000000\r\n"+setLine(5)+tornTail)
@@ -320,6 +335,7 @@ var lives = map[string]struct {
 	"snapshot": {snapshotLife, []string{"--save", "", "--oom-score-adj", "yes"}},
 	"adopt":    {adoptLife, []string{"--save", "", "--appendonly", "yes"}},
 	"big":      {bigLife, []string{"--save", "", "--rdbcompression", "no", "--appendonly", "yes"}},
+	"seeded":   {seededLife, []string{"--appendonly", "yes"}},
 	"torn":     {tornLife, []string{"--save", "", "--appendonly", "yes"}},
 	"zeros":    {zerosLife, []string{"--save", "", "--appendonly", "yes"}},
 	"tools":    {toolLife, []string{"--save", "", "--appendonly", "yes"}},
