@@ -27,7 +27,8 @@
 // carry buffer, and later input is appended there. These are a partial command, or the
 // commands of a blocked client. A connection without such bytes has no input buffer. A
 // handler that expects a large argument calls [Conn.Want]. The kernel then fills the
-// carry buffer directly, and the handler is not called until it is full.
+// carry buffer directly, and the handler is not called until it is full. After
+// [Conn.Expect] that buffer is a block that a key can take over.
 //
 // Output goes into another arena, [Loop.Out]. The handler appends to it and assigns
 // each range to a connection with [Loop.Queue]. Output is copied to the connection's

@@ -99,11 +99,11 @@ func TestPinnedValuesUnderLoad(t *testing.T) {
 			})
 			back := startOn(t, r.fs.(*vfs.Mem).Clone(), clock.Real, "appendonly", "yes")
 			defer back.Close()
-			if n := back.ks.Space().Pins(); n != 0 {
-				t.Errorf("loading has left %d pins", n)
-			}
 			if got, want := digest(client(t, back)), digest(c); got != want {
 				t.Errorf("a restart finds %s, not %s", got, want)
+			}
+			if n := back.ks.Space().Pins(); n != 0 {
+				t.Errorf("loading has left %d pins", n)
 			}
 		}, "appendonly", "yes", "appendfsync", "always", "aof-use-rdb-preamble", preamble,
 			"auto-aof-rewrite-percentage", "0", "maxmemory", "100mb", "busy-reply-threshold", "0")
