@@ -1,8 +1,6 @@
 package rdb
 
 import (
-	"slices"
-
 	"sigrun/internal/invariant"
 	"sigrun/internal/lzf"
 )
@@ -29,7 +27,10 @@ func (p *Packer) Later(on bool) { p.later = on }
 // Pack appends src to dst, and compresses what was left as it is in it. src and dst must
 // not overlap.
 func (p *Packer) Pack(dst, src []byte) []byte {
-	dst = slices.Grow(dst, len(src)+maxHead)
+	if need := len(dst) + len(src) + maxHead; need > cap(dst) {
+		// Unlike slices.Grow, make leaves fresh pages untouched, and compression needs few of them.
+		dst = append(make([]byte, 0, max(need, 2*cap(dst))), dst...)
+	}
 	done := 0
 	for _, s := range p.left {
 		invariant.Assert(done <= s.head && s.end <= len(src), "rdb: a string was left in another slice")

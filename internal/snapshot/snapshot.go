@@ -156,6 +156,13 @@ func Write(c *keyspace.Cut, w io.Writer, o Options, delay func(keys int64)) (siz
 	}
 	saved := int64(0)
 	werr := c.Walk(func(p []byte) error {
+		for len(p) > bufferSize { // a large element is not to be copied as a whole once more
+			buf, p = append(buf, p[:bufferSize]...), p[bufferSize:]
+			if err := out.WriteChunk(buf); err != nil {
+				return err
+			}
+			buf = buf[:0]
+		}
 		buf = append(buf, p...)
 		if delay != nil {
 			now := c.Saved()
