@@ -51,6 +51,7 @@ func New(clk clock.Clock, stats *Stats) (*Values, error) {
 	if err != nil {
 		return nil, fmt.Errorf("no memory for values: %w", err)
 	}
+	ks.KeepExpired(true)
 	v := &Values{Stats: stats, ks: ks, loader: snapshot.NewLoader(ks, &limits, true), gate: ks.NewGate()}
 	v.tx = ks.NewTxn(v.gate, nil)
 	v.tx.SeeExpired = true
