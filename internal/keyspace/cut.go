@@ -173,7 +173,7 @@ func (g Global) StartCut(walker, writers Saver) *Cut {
 
 // preserve saves the record before it changes, if the cut still needs it.
 func (ks *Keyspace) preserve(sh *shard, tb *table, rec dict.Rec) {
-	if c := ks.cut.Load(); c != nil {
+	if c := ks.cut.Load(); c != nil && tb.cut == c {
 		c.take(sh, tb, value.Object{Heap: sh.heap, Rec: rec})
 	}
 }

@@ -32,6 +32,8 @@ type table struct {
 	d    dict.Dict
 	cut  *Cut // the current one, if the table is part of it
 	home int  // the database that it served then
+
+	staged bool // it belongs to a Staging
 }
 
 // Key is a key with its hash. Its bytes belong to the caller.

@@ -57,6 +57,9 @@ func (ks *Keyspace) Number(slot int) int {
 	if slot < nearDatabases {
 		return slot
 	}
+	if slot == stagedSlot {
+		return -1
+	}
 	s := &ks.slots
 	s.mu.RLock()
 	defer s.mu.RUnlock()

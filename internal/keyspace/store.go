@@ -110,7 +110,11 @@ func (t *Txn) insert(l *loc, k Key, s dict.Shape) []byte {
 	v := s.Write(h.Ptr(r), k.B)
 	rec := dict.At(h, r)
 	rec.SetAccess(t.access.fresh())
-	rec.SetEpoch(uint8(t.ks.epoch.Load() & 1))
+	epoch := uint8(t.ks.epoch.Load() & 1)
+	if l.tb.staged {
+		epoch = 0 // see Global.Replace
+	}
+	rec.SetEpoch(epoch)
 	l.tb.d.Insert(h, k.Hash, r)
 	return v
 }
@@ -245,6 +249,8 @@ func (t *Txn) Reserve(n int) {
 		t.enterShard(sh)
 		if t.db < len(sh.tables) {
 			sh.tables[t.db].d.Reserve(sh.heap, each)
+		} else if t.db == stagedSlot {
+			t.staged[sh.index].d.Reserve(sh.heap, each)
 		}
 		t.Leave()
 	}

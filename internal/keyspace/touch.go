@@ -55,6 +55,12 @@ func (ks *Keyspace) Touch(db int, hash uint64) Place {
 	return Place{at: b, tag: tag}
 }
 
+// Touch is Keyspace.Touch for the database of s that t has selected.
+func (s *Staging) Touch(t *Txn, hash uint64) {
+	i, sh := s.ks.shardOf(hash)
+	t.staged[i].d.Touch(sh.heap, hash)
+}
+
 // TouchRecord starts loading the record at a place that Touch found.
 func (ks *Keyspace) TouchRecord(p *Place) {
 	if p.at != nil {

@@ -66,9 +66,10 @@ type Txn struct {
 
 	locks
 	observer Observer
-	db       int   // slot of the selected database
-	now      int64 // Unix milliseconds, frozen by the owner
-	vanishes bool  // a key, that no command has asked to delete
+	db       int      // slot of the selected database
+	staged   []*table // by shard, if that is stagedSlot
+	now      int64    // Unix milliseconds, frozen by the owner
+	vanishes bool     // a key, that no command has asked to delete
 	access   accessClock
 	ready    []ReadyKey // see NextReady,
 	served   int        // which took the first of them
@@ -119,6 +120,9 @@ func (t *Txn) home(k Key) (*shard, *table) {
 	}
 	if t.db < len(sh.tables) {
 		return sh, sh.tables[t.db]
+	}
+	if t.db == stagedSlot {
+		return sh, t.staged[sh.index]
 	}
 	return sh, sh.freshTable(t.ks, t.db)
 }

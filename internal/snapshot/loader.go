@@ -1,6 +1,8 @@
 package snapshot
 
 import (
+	"io"
+
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/keyspace"
 	"sigrun/internal/offheap"
@@ -18,6 +20,10 @@ type Loader struct {
 	key    keyspace.Key
 	expiry int64
 	limits *value.Limits
+
+	db      int
+	staging *keyspace.Staging // nil: keys go to the visible databases
+	inside  bool              // Key holds the gate and a shard
 
 	believed uint64 // keys for which room is still made if the file promises them
 }
@@ -43,12 +49,54 @@ func NewLoader(ks *keyspace.Keyspace, limits *value.Limits, keepExpired bool) *L
 	return l
 }
 
+// Stage makes l store its keys in s.
+func (l *Loader) Stage(s *keyspace.Staging) {
+	l.staging = s
+	s.Select(l.tx, l.db)
+}
+
+// Unlocked returns src for the rdb.Load whose first sink is l. Values are decoded inside
+// their shard; the returned reader leaves it while it waits for src, so that a slow
+// source holds up nobody. The half-built value is safe, as no table leads to it yet.
+func (l *Loader) Unlocked(src io.Reader) io.Reader { return unlocked{src, l} }
+
+type unlocked struct {
+	src io.Reader
+	of  *Loader
+}
+
+// Read implements io.Reader.
+func (u unlocked) Read(p []byte) (int, error) {
+	if u.of.inside {
+		u.of.leave()
+		defer u.of.enter()
+	}
+	return u.src.Read(p)
+}
+
+// enter enters the shard of l's key.
+func (l *Loader) enter() {
+	l.gate.Enter()
+	l.tx.EnterOne(l.key.Hash)
+	l.inside = true
+}
+
+func (l *Loader) leave() {
+	l.inside = false
+	l.tx.Leave()
+	l.gate.Leave()
+}
+
 // Close ends the use of the loader.
 func (l *Loader) Close() { l.tx.Keyspace().DropGate(l.gate) }
 
 // SelectDB implements rdb.Sink.
 func (l *Loader) SelectDB(db int) error {
-	l.tx.Select(db)
+	if l.db = db; l.staging != nil {
+		l.staging.Select(l.tx, db)
+	} else {
+		l.tx.Select(db)
+	}
 	return nil
 }
 
@@ -71,11 +119,9 @@ func (l *Loader) Key(key []byte, m rdb.Meta, typ byte, r *rdb.Reader) error {
 		return skipDead(typ, r)
 	}
 	l.setKey(key, m)
-	l.gate.Enter()
-	l.tx.EnterOne(l.key.Hash)
+	l.enter()
 	err := l.store(m, typ, r)
-	l.tx.Leave()
-	l.gate.Leave()
+	l.leave()
 	return err
 }
 
@@ -121,7 +167,11 @@ func (l *Loader) setKey(key []byte, m rdb.Meta) {
 func (l *Loader) KeyAhead(key []byte) {
 	hash := keyspace.KeyOf(key).Hash
 	l.gate.Enter()
-	l.tx.Keyspace().Touch(l.tx.DB(), hash)
+	if l.staging != nil {
+		l.staging.Touch(l.tx, hash)
+	} else {
+		l.tx.Keyspace().Touch(l.db, hash)
+	}
 	l.gate.Leave()
 }
 
@@ -136,7 +186,9 @@ func (l *Loader) store(m rdb.Meta, typ byte, r *rdb.Reader) error {
 	case !ok:
 		return r.Refusef("values of type %s are not supported yet", rdb.TypeName(typ))
 	case !l.added && !l.merge:
-		return r.Corruptf("RDB has duplicated key in DB %d", l.tx.DB())
+		return r.Corruptf("RDB has duplicated key in DB %d", l.db)
+	case l.expiry != keyspace.NoExpiry && l.expiry < l.tx.Now():
+		return nil // looking it up again could delete it
 	}
 	if m.LRUIdle != rdb.None {
 		l.tx.Access().SetIdle(l.key, m.LRUIdle)

@@ -1,7 +1,7 @@
 // Package snapshot writes a cut of the keyspace as an RDB file, and loads such a file
 // back into the keyspace.
 //
-// One mechanism serves SAVE, BGSAVE and AOF rewrites, and is meant for full syncs and
+// One mechanism serves SAVE, BGSAVE, AOF rewrites and full syncs, and is meant for
 // slot migration too. The caller starts a cut with an Encoder's two Savers, and walks
 // it into an rdb.Writer.
 package snapshot
@@ -128,6 +128,15 @@ func (e *Encoder) key(dst []byte, o value.Object) (_ []byte, typ byte) {
 	}
 	typ = o.Class().RDBType(o)
 	return rdb.AppendKey(dst, m, typ, o.Rec.Key(), e.pack), typ
+}
+
+// WriteFunctions writes a whole file that has o.Functions and no keys.
+func WriteFunctions(w io.Writer, o Options) error {
+	out, _ := rdb.NewWriter(w, o.Header, o.Checksum) // Finish repeats any error
+	for _, code := range o.Functions {
+		_ = out.WriteChunk(rdb.AppendFunction(nil, code, nil))
+	}
+	return out.Finish()
 }
 
 // bufferSize is how much is gathered before it is written, in bytes. Some kernels let

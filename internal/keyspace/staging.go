@@ -1,0 +1,99 @@
+package keyspace
+
+import (
+	"math"
+	"sync"
+)
+
+// Staging is a second set of databases that is filled out of sight and then replaces the
+// visible one in a single step. It shares the shards' locks and heaps, so its memory
+// counts as Used and nothing is copied in the end. Clients, cuts, expiry and eviction never
+// see its tables. Several Txns may fill it at once.
+type Staging struct {
+	ks  *Keyspace
+	mu  sync.Mutex
+	dbs map[int][]*table // by database number, then by shard
+}
+
+// stagedSlot is the slot of a Txn that works on a Staging.
+const stagedSlot = math.MaxInt
+
+// NewStaging returns an empty Staging. End it with Discard or Global.Replace.
+func (ks *Keyspace) NewStaging() *Staging { return &Staging{ks: ks, dbs: map[int][]*table{}} }
+
+// Select makes t work on database db of s, until t's own Select. Meanwhile t may only use
+// single keys, and its DB is -1.
+func (s *Staging) Select(t *Txn, db int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for len(s.dbs[db]) < len(s.ks.shards) {
+		tb := s.ks.newTable()
+		tb.staged = true
+		s.dbs[db] = append(s.dbs[db], tb)
+	}
+	t.db, t.staged = stagedSlot, s.dbs[db]
+}
+
+// Discard frees the keys of s in the background. No Txn may use s any more. After Replace
+// it does nothing.
+func (s *Staging) Discard() {
+	for _, column := range s.dbs {
+		for i, tb := range column {
+			s.ks.trash.add(discarded{sh: s.ks.shards[i], tb: tb})
+		}
+	}
+	clear(s.dbs)
+}
+
+// Replace makes the databases of s the visible ones, and frees the old keys in the
+// background. Every watched or awaited key counts as changed. A running cut goes on with the
+// old keys. No Txn may use s any more.
+func (g Global) Replace(s *Staging) {
+	ks := g.t.ks
+	for _, sh := range ks.shards {
+		for slot, tb := range sh.tables {
+			if tb.d != ks.newTable().d { // even without keys it may own memory
+				ks.trash.add(discarded{sh: sh, tb: tb})
+			}
+			sh.tables[slot] = ks.newTable()
+		}
+		g.changedEverything(sh)
+	}
+	for db, column := range s.dbs {
+		slot := ks.slot(db)
+		ks.settle()
+		for i, tb := range column {
+			tb.staged = false
+			ks.shards[i].tables[slot] = tb
+		}
+	}
+	clear(s.dbs)
+	ks.epoch.Store(0) // the bit of all staged records, however many cuts they have missed
+	if g.t.Tracker != nil {
+		g.t.Tracker.Flushed(g.t)
+	}
+}
+
+// changedEverything tells all who watch or wait for a key in sh that it has changed.
+func (g Global) changedEverything(sh *shard) {
+	for id := range sh.waiting {
+		g.t.noteReady(sh, id)
+	}
+	for _, list := range sh.watched {
+		for _, o := range list {
+			o.w.changed.Store(true)
+		}
+	}
+}
+
+// Count returns the number of keys in all visible databases, expired ones included, and how
+// many of them have parts that expire.
+func (g Global) Count() (keys, timed int64) {
+	for _, sh := range g.t.ks.shards {
+		for _, tb := range sh.tables {
+			keys += int64(tb.d.Len())
+			timed += int64(tb.d.Timed())
+		}
+	}
+	return keys, timed
+}

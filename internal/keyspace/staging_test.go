@@ -1,0 +1,41 @@
+package keyspace
+
+import "testing"
+
+// flushCounter is a Tracker that counts flushes.
+type flushCounter int
+
+func (*flushCounter) Changed(*Txn, Key, bool) {}
+func (c *flushCounter) Flushed(*Txn)          { *c++ }
+
+func TestStagingShowsOnlyAtReplace(t *testing.T) {
+	f := newFixture(t)
+	f.EnterAll()
+	defer f.Leave()
+	k := KeyOf([]byte("k"))
+	f.Set(KeyOf([]byte("old")), []byte("v"), NoExpiry)
+	var watcher Watcher
+	watcher.Watch(f.Txn, k)
+	f.Waits().Await(&Waiter{Keys: []Key{k}})
+	var flushes flushCounter
+	f.Tracker = &flushes
+	check := func(replaced bool) {
+		t.Helper()
+		for what, got := range map[string]bool{
+			"the new key is there": f.Exists(k), "the old key is gone": !f.Exists(KeyOf([]byte("old"))),
+			"WATCH is broken": watcher.Changed(f.Txn), "a waiter is ready": f.Waits().HasReady(), "tracking knows": flushes == 1,
+		} {
+			if got != replaced {
+				t.Errorf("%s: %v, want %v", what, got, replaced)
+			}
+		}
+	}
+	s := f.Keyspace().NewStaging()
+	s.Select(f.Txn, 0)
+	f.Set(k, []byte("v"), NoExpiry)
+	f.Select(0)
+	check(false)
+	f.Global().Replace(s)
+	s.Discard()
+	check(true)
+}
