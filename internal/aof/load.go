@@ -51,6 +51,8 @@ type LoadResult struct {
 	Truncated bool  // an unfinished end was cut off
 	Total     int64 // bytes of all files
 	Base      int64 // bytes of the base
+	// Position is the replication position of the loaded data, if the files prove one.
+	Position Position
 }
 
 // Load loads the files that m names, base first. An append-only file from
@@ -100,6 +102,7 @@ func Load(m *Manifest, o *LoadOptions) (LoadResult, error) {
 		l.Logf(logs.Notice, "DB loaded from %s file %s: %.3f seconds", what, f.Name, float64(o.Clock.Mono()-start)/1e9)
 	}
 	l.report(l.result.Total)
+	l.result.Position = l.follower.position()
 	return l.result, nil
 }
 
@@ -154,6 +157,7 @@ func adopt(m *Manifest, c *Config) error {
 type loader struct {
 	*LoadOptions
 	result     LoadResult
+	follower   follower
 	done       int64  // bytes of the files before the present one
 	commands   uint64 // read so far
 	txn        []byte // the commands since MULTI, as they stand in the file
@@ -197,7 +201,7 @@ func (l *loader) file(name string, last bool) error {
 		l.Logf(logs.Warning, "Unrecoverable error reading the append only file %s: %s", name, vfs.Reason(err))
 		return err
 	}
-	s.sums = &Sums{}
+	s.sums, s.follower = &Sums{}, &l.follower
 	good, err := l.run(s, name)
 	if err == nil {
 		l.done += s.size

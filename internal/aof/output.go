@@ -36,6 +36,8 @@ type output struct {
 	sums    blockState
 	torn    bool // cur ends inside of a command, for an undo has failed
 	views   [][]byte
+	joined  []byte // small views as one
+	repl    annotator
 	lastLog int64 // when an error was last logged, monotonic; 0 if never
 }
 
@@ -57,6 +59,8 @@ func (o *output) enter(cur *segment, db int) {
 // close releases the feed and the files.
 func (o *output) close() error {
 	o.reader.Close()
+	o.repl.queue.stop()
+	o.repl.current, o.repl.fresh = anchor{}, false
 	err := o.cur.file.Close()
 	if o.next != nil {
 		err = errors.Join(err, o.next.file.Close())
@@ -65,15 +69,46 @@ func (o *output) close() error {
 	return err
 }
 
-// writeOut writes the bytes before offset end, or none of them. An error has
-// been dealt with. REQUIRES: w.mu, and that end is the end of a unit.
+// writeOut writes the bytes and anchors up to offset end. An error has been dealt
+// with. REQUIRES: w.mu, and that end is the end of a unit.
 func (w *Writer) writeOut(end uint64) error {
 	o := &w.out
-	if o.cur == nil || w.written.Load() >= end {
+	if o.cur == nil {
 		return nil
 	}
+	for {
+		a, anchored := o.repl.queue.first(end)
+		var err error
+		switch written := w.written.Load(); {
+		case written < o.repl.runEnd: // a failed write has announced that much
+			err = w.writePiece(o.repl.runEnd)
+		case anchored && (written < a.at || len(o.head) > 0 || o.torn):
+			err = w.writePiece(a.at)
+		case anchored:
+			if o.repl.current, o.repl.fresh = a, true; a.ID != "" {
+				o.db = a.DB // a primary's stream may go on without a SELECT
+			}
+			if err = w.writePiece(a.at); err == nil {
+				w.synced.anchored.Store(true)
+				o.repl.queue.pop()
+			}
+		case written < end:
+			return w.writePiece(end)
+		default:
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// writePiece writes a head and the bytes before offset end, or none of them.
+// REQUIRES: w.mu.
+func (w *Writer) writePiece(end uint64) error {
+	o := &w.out
 	if !o.torn && len(o.head) == 0 {
-		w.makeHead()
+		w.makeHead(end)
 	}
 	o.views = o.views[:0]
 	if len(o.head) > 0 {
@@ -86,6 +121,7 @@ func (w *Writer) writeOut(end uint64) error {
 	if nap := w.nap.Load(); nap > 0 {
 		thread.Nap(time.Duration(nap))
 	}
+	o.join()
 	began := w.Clock.Mono()
 	n, err := o.cur.append(o.views)
 	w.took("aof-write", began)
@@ -106,6 +142,26 @@ func (w *Writer) writeOut(end uint64) error {
 	return nil
 }
 
+// maxJoined is up to how many bytes a copy is cheaper than a second system call.
+const maxJoined = 32 << 10
+
+// join makes one view of several small ones.
+func (o *output) join() {
+	size := 0
+	for _, v := range o.views {
+		size += len(v)
+	}
+	if len(o.views) < 2 || size > maxJoined {
+		return
+	}
+	o.joined = o.joined[:0]
+	for _, v := range o.views {
+		o.joined = append(o.joined, v...)
+	}
+	clear(o.views)
+	o.views = append(o.views[:0], o.joined)
+}
+
 // writeEvent is how LATENCY calls a write, by what else is done to the disk meanwhile.
 func (w *Writer) writeEvent() string {
 	switch {
@@ -118,9 +174,9 @@ func (w *Writer) writeEvent() string {
 }
 
 // makeHead builds the bytes that belong in the file but not in the feed: the beginning
-// of a block, a timestamp, and the SELECT that makes a file readable by itself.
-// REQUIRES: w.mu.
-func (w *Writer) makeHead() {
+// of a block, a timestamp, an anchor, the SELECT that makes a file readable by itself, and
+// the announcement of the run up to offset end. REQUIRES: w.mu.
+func (w *Writer) makeHead(end uint64) {
 	o, s := &w.out, w.settings.Load()
 	if s.Checksums && o.sums == uncovered {
 		o.head = append(o.head, sumStart...)
@@ -132,9 +188,17 @@ func (w *Writer) makeHead() {
 			o.head = AppendTimestamp(o.head, second)
 		}
 	}
+	o.head = o.repl.appendAnchor(o.head)
+	if end == o.reader.Offset() {
+		return
+	}
 	if o.db >= 0 {
 		o.head = feed.AppendSelect(o.head, o.db)
 		o.db = -1
+	}
+	if o.repl.current.ID != "" {
+		o.views = o.reader.Views(o.views[:0], end)
+		o.head = o.repl.appendRun(o.head, o.views, end)
 	}
 }
 

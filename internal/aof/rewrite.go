@@ -297,6 +297,9 @@ func (r *Rewrite) settleIncr() error {
 		}
 		return ErrAborted
 	}
+	if w.out.repl.queue.due.Load() || w.synced.anchored.Load() {
+		w.syncRound() // the old files must not go before the new one has the position
+	}
 	return nil
 }
 

@@ -25,7 +25,8 @@ type scanner struct {
 	start, end int
 	parser     resp.Parser
 	args       [][]byte
-	sums       *Sums // nil to believe all that can be read
+	sums       *Sums     // nil to believe all that can be read
+	follower   *follower // nil if the position is of no interest
 	// renew, unless nil, takes over what the buffer holds and returns another one of
 	// size bytes, or at least of as many as the parser wants.
 	renew func(size int) []byte
@@ -93,6 +94,9 @@ func (s *scanner) next() (args [][]byte, raw []byte, err error) {
 				if s.sums != nil {
 					s.sums.Add(b[:n])
 				}
+				if s.follower != nil {
+					s.follower.command(args, b[:n])
+				}
 				s.consume(n)
 				return args, b[:n], nil
 			}
@@ -110,6 +114,9 @@ func (s *scanner) annotation(line []byte) error {
 		if _, err := s.sums.Line(line); err != nil {
 			return err
 		}
+	}
+	if s.follower != nil {
+		s.follower.annotation(line)
 	}
 	s.consume(len(line))
 	return nil

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sigrun/internal/clock"
+	"sigrun/internal/feed"
 	"sigrun/internal/logs"
 	"sigrun/internal/vfs"
 )
@@ -30,6 +31,7 @@ type syncState struct {
 	started  atomic.Int64  // when the sync under way began, monotonic; 0 if there is none
 	asked    atomic.Int64  // when EverySecond last asked for a sync, monotonic
 	delayed  atomic.Uint64 // syncs that were due while another was still under way
+	anchored atomic.Bool   // an anchor has been written since the last sync; it does not move upTo
 	reported atomic.Bool   // the sync under way has been logged as too slow
 }
 
@@ -60,7 +62,7 @@ func (s *syncState) slow(clk clock.Clock) bool {
 // upTo. REQUIRES: w.syncMu.
 func (w *Writer) syncCurrent(f vfs.File, upTo uint64) error {
 	s := &w.synced
-	if s.upTo >= upTo || s.curBroken {
+	if anchored := s.anchored.Swap(false); s.upTo >= upTo && !anchored || s.curBroken {
 		return nil // of a broken file a later success would say nothing
 	}
 	began := max(w.Clock.Mono(), 1)
@@ -188,6 +190,7 @@ func (w *Writer) switchLocked() {
 	}
 	s.upTo = split
 	o.enter(o.next, o.next.db)
+	o.repl.queue.repeat(o.repl.current.movedTo(feed.Pos{Offset: split, DB: o.next.db}))
 	o.next = nil
 	w.split.Store(noSplit)
 }
@@ -272,7 +275,7 @@ func (w *Writer) Cron() {
 	if s.Policy == Always {
 		behind = w.durable.Load()
 	}
-	if behind < w.Log.End() && !w.dead.Load() {
+	if (behind < w.Log.End() || w.out.repl.queue.due.Load()) && !w.dead.Load() {
 		w.kick.commit()
 	}
 	if s.Policy == EverySecond && !w.syncless(s) {

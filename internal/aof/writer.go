@@ -309,7 +309,7 @@ func (w *Writer) push() {
 	for range pushRounds {
 		end := w.Log.End() // before split: whoever sees bytes after a cut must see the cut
 		limit := min(end, w.split.Load())
-		if w.written.Load() >= limit || !w.mu.TryLock() {
+		if w.written.Load() >= limit && !w.out.repl.queue.due.Load() || !w.mu.TryLock() {
 			break
 		}
 		err := w.writeOut(limit)
@@ -500,6 +500,7 @@ func (w *Writer) begin(seg *segment, s State) feed.Pos {
 	reader, pos := w.Log.Tail()
 	w.out.reader = reader
 	w.out.enter(seg, pos.DB)
+	w.out.repl.queue.start(pos)
 	w.written.Store(pos.Offset)
 	w.durable.Store(pos.Offset)
 	w.synced.reset(pos.Offset, w.Clock.Mono())
