@@ -94,11 +94,13 @@ var effective = listed(
 	ProtoMaxBulkLen,
 	RDBChecksum,
 	RDBCompression,
+	RDBDelSyncFiles,
 	RDBKeySaveDelay,
 	RDBSaveIncrementalFsync,
 	RDBSkipModules,
 	RDBVersion,
 	RDBVersionCheck,
+	ReplDisklessLoad,
 	RequirePass,
 	SanitizeDumpPayload, // payloads are checked in depth, whatever it says
 	Save,

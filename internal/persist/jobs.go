@@ -44,6 +44,7 @@ type jobState struct {
 	running   job
 	cut       *keyspace.Cut // of the running job; nil until it has made one
 	cancelled bool          // the running job has to end without a result
+	loadWaits bool          // a load takes over when the running job ends
 	stopped   bool          // the server shuts down
 	scheduled [loading]bool // by job: it starts at the next possible moment
 }
@@ -105,6 +106,18 @@ func (j *jobs) tryBeginLoad() bool {
 	return true
 }
 
+// loadNext is beginLoad for a caller that can't wait: the load begins as soon as the running
+// job ends, and no other job gets in between. That job must not be a load.
+func (j *jobs) loadNext() {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.now.running == idle {
+		j.now.running = loading
+	} else {
+		j.now.loadWaits = true
+	}
+}
+
 // attach notes the cut of the running job, so that cancel can abort it.
 func (j *jobs) attach(c *keyspace.Cut) {
 	j.mu.Lock()
@@ -123,6 +136,9 @@ func (j *jobs) end() {
 		j.pending.Done()
 	}
 	j.now.running, j.now.cut, j.now.cancelled = idle, nil, false
+	if j.now.loadWaits {
+		j.now.running, j.now.loadWaits = loading, false
+	}
 }
 
 // awaitIdle hurries the running job and returns when none runs. The next one may begin at once.

@@ -3,24 +3,32 @@ package persist
 import (
 	"bytes"
 	"errors"
+	"io"
 	"io/fs"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"sigrun/internal/aof"
 	"sigrun/internal/config"
+	"sigrun/internal/keyspace"
 	"sigrun/internal/logs"
 	"sigrun/internal/rdb"
 	"sigrun/internal/snapshot"
 	"sigrun/internal/vfs"
 )
 
-// loader reads snapshots and the AOF into the keyspace. One load runs at a time; its
-// figures may be read meanwhile.
+// loader reads snapshots and the AOF into the keyspace. The figures of a load may be
+// read while it runs.
 type loader struct {
 	*Options
 	libraries *Libraries
+	history   *history
+
+	// replacing keeps a reload and an import from replacing the data at the same time.
+	// Nobody waits for it while holding a gate.
+	replacing sync.Mutex
 
 	progress    progress
 	loadedKeys  atomic.Int64 // of the last RDB file
@@ -86,7 +94,9 @@ func (l *loader) loadRDB() error {
 		l.Logf(logs.Warning, "The RDB file %s is empty. Starting without data.", path)
 		return nil
 	}
-	return l.loadFile(f, false)
+	position, err := l.loadFile(f, false)
+	l.history.restore(position, l.Keyspace.Databases())
+	return err
 }
 
 func isDir(fsys vfs.FS, path string) bool {
@@ -94,17 +104,24 @@ func isDir(fsys vfs.FS, path string) bool {
 	return err == nil && info.IsDir()
 }
 
-// loadFile loads the open snapshot f. With merge its keys may replace others.
-func (l *loader) loadFile(f vfs.File, merge bool) error {
+// loadFile loads the open snapshot f. With merge its keys may replace others. It returns the
+// position that the file claims. Expired keys stay if there are replicas or a primary that
+// may still have them.
+func (l *loader) loadFile(f vfs.File, merge bool) (Position, error) {
 	path := l.rdbPath()
 	began := l.Clock.Mono()
 	l.progress.begin(l.now(), fileSize(f))
-	if _, err := l.read(f, false, merge); err != nil {
+	position := parseHead(io.NewSectionReader(f, 0, fileSize(f)), l.rdbRules()).position
+	stats, err := l.read(f, position.ID != "" || l.history.active(), merge)
+	if err != nil {
 		l.Logf(logs.Warning, "Fatal error loading the DB, check server logs. Exiting. %s: %v", path, err)
-		return &snapshot.LoadError{Path: path, Err: err}
+		return Position{}, &snapshot.LoadError{Path: path, Err: err}
 	}
 	l.Logf(logs.Notice, "DB loaded from disk: %.3f seconds", time.Duration(l.Clock.Mono()-began).Seconds())
-	return nil
+	if stats.ModuleKeys > 0 { // they were left out
+		return Position{}, nil
+	}
+	return position, nil
 }
 
 // fileSize is the size of f in bytes, 0 if that can't be told.
@@ -116,18 +133,36 @@ func fileSize(f vfs.File) int64 {
 	return size
 }
 
-// read loads an RDB file into the keyspace, on as many cores as there are.
+// read loads an RDB file into the keyspace.
 func (l *loader) read(f vfs.File, keepExpired, merge bool) (rdb.LoadStats, error) {
+	return l.readInto(f, target{size: fileSize(f), keepExpired: keepExpired, merge: merge, libraries: l.libraries})
+}
+
+// target says where the content of an RDB goes.
+type target struct {
+	size        int64 // of the RDB in bytes, or an estimate
+	keepExpired bool
+	merge       bool
+	staging     *keyspace.Staging // nil for the visible databases
+	libraries   *Libraries
+	watch       func() error // unless nil, it is called from time to time and may end the load
+}
+
+// readInto loads an RDB, on as many cores as there are.
+func (l *loader) readInto(src io.Reader, to target) (rdb.LoadStats, error) {
 	newSink := func() sink {
-		keys := snapshot.NewLoader(l.Keyspace, l.Config.Limits(), keepExpired)
-		if merge {
+		keys := snapshot.NewLoader(l.Keyspace, l.Config.Limits(), to.keepExpired)
+		if to.merge {
 			keys.Merge()
 		}
-		return sink{keys, l}
+		if to.staging != nil {
+			keys.Stage(to.staging)
+		}
+		return sink{keys, l, to.libraries}
 	}
 	first := newSink()
 	defer first.Close()
-	first.Expect(fileSize(f))
+	first.Expect(to.size)
 	var helpers []rdb.SharedSink
 	if l.Config.Int(config.KeyLoadDelay) == 0 {
 		for range l.CPUs {
@@ -139,7 +174,10 @@ func (l *loader) read(f vfs.File, keepExpired, merge bool) (rdb.LoadStats, error
 	o := l.rdbRules()
 	o.Helpers, o.Log = helpers, l.Logf
 	o.Progress, o.ProgressEvery = l.progress.at, l.Config.Int(config.LoadingProcessEventsIntervalBytes)
-	stats, err := rdb.Load(f, o, first)
+	if to.watch != nil {
+		o.Progress = func(offset int64) error { return errors.Join(l.progress.at(offset), to.watch()) }
+	}
+	stats, err := rdb.Load(first.Unlocked(src), o, first)
 	l.loadedKeys.Store(stats.Loaded)
 	l.expiredKeys.Store(stats.Expired)
 	return stats, err
@@ -149,7 +187,8 @@ func (l *loader) read(f vfs.File, keepExpired, merge bool) (rdb.LoadStats, error
 // loader.
 type sink struct {
 	*snapshot.Loader
-	of *loader
+	of        *loader
+	libraries *Libraries
 }
 
 // Key implements rdb.Sink. It waits after each key if key-load-delay says so.
@@ -170,6 +209,6 @@ func (s sink) Aux(name, value []byte) error {
 
 // Function implements rdb.FunctionSink.
 func (s sink) Function(code []byte) error {
-	s.of.libraries.KeepLibrary(code)
+	s.libraries.KeepLibrary(code)
 	return nil
 }

@@ -92,12 +92,14 @@ func (m *Manager) loadForAOF(found *survey) (aof.LoadResult, error) {
 		return loaded, err
 	}
 	m.Logf(logs.Notice, "DB loaded from append only file: %.3f seconds", time.Duration(m.Clock.Mono()-began).Seconds())
+	m.history.restore(loaded.Position, m.Keyspace.Databases())
 	return loaded, found.checkSnapshot()
 }
 
 // prepare cleans up after the last process and looks at what is on disk then.
 func (m *Manager) prepare() (*survey, error) {
-	m.Saver.sweepTemp()
+	m.Saver.sweepTemp(tempForm)
+	m.Saver.sweepTemp(downloadForm)
 	if err := errors.Join(m.Saver.CheckDir(), m.finishStaged()); err != nil {
 		return nil, err
 	}

@@ -53,6 +53,8 @@ type Options struct {
 	Took func(event string, nanos int64)
 	// Alive reports whether a process is running. It is nil if that cannot be known.
 	Alive func(pid int) bool
+	// FreeMemory returns how many more bytes the process can use. It is nil if that cannot be known.
+	FreeMemory func() int64
 	// CPUs is how many there are to load a file, besides the one that reads it.
 	CPUs int
 }
@@ -63,6 +65,11 @@ func (o *Options) now() int64 { return o.Clock.Wall() / 1e6 }
 // rdbPath is the file that snapshots are saved to.
 func (o *Options) rdbPath() string {
 	return filepath.Join(o.Config.String(config.Dir), o.Config.String(config.DBFilename))
+}
+
+// deletesSyncFiles reports whether the snapshots of a full sync must not stay on disk.
+func (o *Options) deletesSyncFiles() bool {
+	return o.Config.Bool(config.RDBDelSyncFiles) && len(o.Config.SavePoints()) == 0 && !o.Config.Bool(config.AppendOnly)
 }
 
 // aofConfig says where the AOF is, by the present settings.
@@ -130,5 +137,12 @@ func (o *Options) rdbRules() rdb.LoadOptions {
 		SkipChecksum: !o.Config.Bool(config.RDBChecksum),
 		ShowUserData: !o.Config.Bool(config.HideUserDataFromLog),
 		Clock:        o.Clock,
+	}
+}
+
+// logWarnings keeps a first pass from reporting that it has loaded anything.
+func (o *Options) logWarnings(level logs.Level, format string, args ...any) {
+	if level >= logs.Warning {
+		o.Logf(level, format, args...)
 	}
 }

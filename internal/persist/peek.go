@@ -3,6 +3,7 @@ package persist
 import (
 	"bytes"
 	"errors"
+	"io"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -17,22 +18,35 @@ import (
 // head is what the beginning of an RDB file says. It is the rdb.Sink that reads it.
 type head struct {
 	rdb.Discard
-	hasData bool      // a key or a function library follows, or the file can't be read
-	created time.Time // rounded down to seconds; zero if the file does not say
-	aofID   string
+	hasData  bool      // a key or a function library follows, or the file can't be read
+	created  time.Time // rounded down to seconds; zero if the file does not say
+	aofID    string
+	usedMem  int64    // bytes
+	position Position // what the file leaves out is empty or -1
+	err      error    // why it can't be read
 }
 
 // errFoundData ends the reading of a head.
 var errFoundData = errors.New("found data")
 
 // readHead reads the RDB file at path up to its first key.
-func readHead(fsys vfs.FS, path string) (h head) {
+func readHead(fsys vfs.FS, path string) head {
 	f, err := vfs.OpenData(fsys, path)
-	if err == nil {
-		defer f.Close()
-		_, err = rdb.Load(f, rdb.LoadOptions{}, &h)
+	if err != nil {
+		return head{hasData: true, err: err}
 	}
-	h.hasData = err != nil
+	defer f.Close()
+	return parseHead(f, rdb.LoadOptions{})
+}
+
+// parseHead reads an RDB up to its first key, and maybe a little further.
+func parseHead(src io.Reader, o rdb.LoadOptions) head {
+	h := head{position: Position{Offset: -1, DB: -1}}
+	o.Progress = func(int64) error { return errFoundData } // of modules, which no sink sees
+	_, err := rdb.Load(src, o, &h)
+	if h.hasData = err != nil; err != errFoundData {
+		h.err = err
+	}
 	return h
 }
 
@@ -42,6 +56,18 @@ func (h *head) Aux(name, value []byte) error {
 	case "ctime":
 		seconds, _ := num.ParseInt(value)
 		h.created = time.Unix(seconds, 0)
+	case "used-mem":
+		h.usedMem, _ = num.ParseInt(value)
+	case "repl-id":
+		h.position.ID = string(value)
+	case "repl-offset":
+		if n, ok := num.ParseInt(value); ok {
+			h.position.Offset = n
+		}
+	case "repl-stream-db":
+		if n, ok := num.ParseInt(value); ok {
+			h.position.DB = int(n)
+		}
 	case rdb.AuxAOFID:
 		h.aofID = string(value)
 	}

@@ -4,12 +4,15 @@
 //
 //	Libraries  the sources of the function libraries, which are saved with the keys
 //	jobs       lets one save, rewrite or load run at a time, as there is only one cut
+//	history    the replication position of the data
 //	source     turns a cut of the keyspace into the content of a file
 //	loader     reads files into the keyspace
 //	survey     checks at the start that no file with newer data is passed over
 //	aofLocks   keeps other servers away from the AOF
 //	Saver      snapshots: SAVE, BGSAVE, save points
 //	Rewriter   rewrites of the AOF, and switching it on and off
+//	Export     a snapshot for replicas
+//	importer   loads the snapshot of a primary; Replication offers both
 //	Manager    has all of these; what needs several: start, reload, cron, stop
 package persist
 
@@ -22,13 +25,15 @@ import (
 // Manager joins the parts. It is safe for concurrent use.
 type Manager struct {
 	Options
-	AOF       *aof.Writer
-	Saver     *Saver
-	Rewriter  *Rewriter
-	Libraries *Libraries
+	AOF         *aof.Writer
+	Saver       *Saver
+	Rewriter    *Rewriter
+	Libraries   *Libraries
+	Replication *Replication
 
-	jobs   jobs
-	loader *loader
+	jobs    jobs
+	history history
+	loader  *loader
 }
 
 // New returns a Manager that has loaded nothing.
@@ -38,11 +43,13 @@ func New(o Options) *Manager {
 		Config: m.aofConfig(), Settings: m.aofSettings(), Log: m.Log, Clock: m.Clock,
 		OnSafe: m.onSafe, OnDurable: m.Durable, Fatal: m.Fatal, Trouble: m.Trouble, Took: m.Took,
 	}, &aof.Manifest{})
-	data := &source{Options: &m.Options, jobs: &m.jobs, libraries: m.Libraries}
-	m.loader = &loader{Options: &m.Options, libraries: m.Libraries}
+	data := &source{Options: &m.Options, jobs: &m.jobs, libraries: m.Libraries, history: &m.history}
+	m.loader = &loader{Options: &m.Options, libraries: m.Libraries, history: &m.history}
 	m.Saver = &Saver{Options: &m.Options, jobs: &m.jobs, source: data, writer: m.AOF}
 	m.Saver.history = saveHistory{lastSave: m.now(), lastOK: true, lastSeconds: -1}
 	m.Rewriter = &Rewriter{Options: &m.Options, jobs: &m.jobs, source: data, writer: m.AOF}
+	m.Replication = &Replication{history: &m.history, saver: m.Saver}
+	m.Replication.importer = &importer{Options: &m.Options, loader: m.loader, rewriter: m.Rewriter, jobs: &m.jobs, setHistory: m.Replication.SetHistory}
 	return m
 }
 
@@ -82,7 +89,11 @@ func (m *Manager) Info() Info {
 }
 
 // Loading returns the progress of the load that is under way.
-func (m *Manager) Loading() LoadInfo { return m.loader.progress.info() }
+func (m *Manager) Loading() LoadInfo {
+	i := m.loader.progress.info()
+	i.Async = m.Replication.AsyncLoading()
+	return i
+}
 
 // StopJobs cancels the background job and waits until no save or rewrite runs. None
 // begins until AllowJobs is called. The caller holds no gate.

@@ -366,7 +366,7 @@ func TestSweepTemp(t *testing.T) {
 	}
 	r := newRig(t, fsys)
 	r.Alive = func(pid int) bool { return pid == 9 }
-	r.Saver.sweepTemp()
+	r.Saver.sweepTemp(tempForm)
 	for name, stays := range names {
 		if _, err := fsys.Stat("/" + name); (err == nil) != stays {
 			t.Errorf("%s: %v", name, err)

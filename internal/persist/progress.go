@@ -49,6 +49,7 @@ func (p *progress) waitABit(n int64) {
 
 // LoadInfo is what INFO reports while data is being loaded.
 type LoadInfo struct {
+	Async   bool  // a primary's snapshot is being loaded beside the old data
 	Began   int64 // Unix seconds
 	Total   int64 // bytes
 	Loaded  int64 // bytes

@@ -1,6 +1,7 @@
 package persist
 
 import (
+	"errors"
 	"fmt"
 	"io"
 
@@ -8,7 +9,6 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/examine"
 	"sigrun/internal/keyspace"
-	"sigrun/internal/logs"
 	"sigrun/internal/num"
 	"sigrun/internal/snapshot"
 	"sigrun/internal/vfs"
@@ -17,10 +17,15 @@ import (
 // A reload reads its files twice. The first pass decodes everything and keeps nothing, so
 // a file that can't be loaded costs no data, and no memory for a second data set.
 
+// errDiverges refuses a reload that would change the data without the feed knowing.
+var errDiverges = errors.New("the file may hold other data than this server's replicas or primary have")
+
 // Reload saves a snapshot, empties the keyspace and loads the snapshot again (DEBUG
 // RELOAD). noSave loads what is on disk; noFlush keeps the other keys. If the file is
 // missing or damaged the data stay as they are. t holds its gate and no shard.
 func (m *Manager) Reload(t *keyspace.Txn, noSave, noFlush bool) error {
+	t.Outside(m.loader.replacing.Lock)
+	defer m.loader.replacing.Unlock()
 	if !noSave {
 		if err := m.Saver.save(t, saveKind{patient: true}); err != nil {
 			return err
@@ -33,6 +38,9 @@ func (m *Manager) Reload(t *keyspace.Txn, noSave, noFlush bool) error {
 		return err
 	}
 	defer f.Close()
+	if now := m.history.at(m.Log.Cut(nil)); noSave && now.ID != "" && readHead(m.FS, m.rdbPath()).position != now {
+		return errDiverges
+	}
 	if noSave { // a file that was written a moment ago needs no trial
 		t.Outside(func() { _, err = m.tryRDB(f) })
 		if err == nil {
@@ -45,7 +53,7 @@ func (m *Manager) Reload(t *keyspace.Txn, noSave, noFlush bool) error {
 	if !noFlush {
 		m.dropData(t)
 	}
-	t.Outside(func() { err = m.loader.loadFile(f, noFlush) })
+	t.Outside(func() { _, err = m.loader.loadFile(f, noFlush) })
 	return err
 }
 
@@ -53,12 +61,16 @@ func (m *Manager) Reload(t *keyspace.Txn, noSave, noFlush bool) error {
 // job. If a file is missing or damaged the data stay as they are. t holds its gate and no
 // shard.
 func (m *Manager) ReloadAOF(t *keyspace.Txn) error {
+	t.Outside(m.loader.replacing.Lock)
+	defer m.loader.replacing.Unlock()
 	t.Outside(m.jobs.beginLoad)
 	defer m.jobs.end()
 	if m.AOF.State() == aof.On {
 		if err := m.AOF.WriteAll(); err != nil {
 			return err
 		}
+	} else if m.history.active() {
+		return errDiverges
 	}
 	cfg := m.aofConfig()
 	manifest, err := aof.ReadManifest(&cfg)
@@ -118,11 +130,4 @@ func (m *Manager) tryCommand(args [][]byte) error {
 		}
 	}
 	return nil
-}
-
-// logWarnings keeps a first pass from reporting that it has loaded anything.
-func (m *Manager) logWarnings(level logs.Level, format string, args ...any) {
-	if level >= logs.Warning {
-		m.Logf(level, format, args...)
-	}
 }

@@ -310,9 +310,9 @@ func (s *Saver) tempPath() string {
 // once.
 func (s *Saver) RemoveTemp() { _ = s.FS.Remove(s.tempPath()) }
 
-// sweepTemp removes what processes that have been killed left of their saves. One
-// that runs may be saving.
-func (s *Saver) sweepTemp() {
+// sweepTemp removes what processes that have been killed left under names of that form. One
+// that runs may still be writing.
+func (s *Saver) sweepTemp(form string) {
 	dir := s.Config.String(config.Dir)
 	files, err := s.FS.List(dir)
 	if err != nil {
@@ -320,7 +320,7 @@ func (s *Saver) sweepTemp() {
 	}
 	for _, f := range files {
 		pid := 0
-		if n, _ := fmt.Sscanf(f.Name(), tempForm, &pid); n == 0 || pid <= 0 || fmt.Sprintf(tempForm, pid) != f.Name() {
+		if n, _ := fmt.Sscanf(f.Name(), form, &pid); n == 0 || pid <= 0 || fmt.Sprintf(form, pid) != f.Name() {
 			continue
 		}
 		if f.Name() == s.Config.String(config.DBFilename) { // somebody is rescuing it

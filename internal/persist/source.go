@@ -21,6 +21,7 @@ type source struct {
 	*Options
 	jobs      *jobs
 	libraries *Libraries
+	history   *history
 }
 
 // form is the kind of file that an image becomes.
@@ -70,6 +71,7 @@ func (s *source) snapshotOptions(t *keyspace.Txn, base bool) snapshot.Options {
 			CTime:     s.now(),
 			UsedMem:   s.Keyspace.Used(),
 			AOFBase:   base,
+			Repl:      s.position(),
 		},
 		Compress: s.Config.Bool(config.RDBCompression),
 		Checksum: s.Config.Bool(config.RDBChecksum),
@@ -77,6 +79,15 @@ func (s *source) snapshotOptions(t *keyspace.Txn, base bool) snapshot.Options {
 
 		Functions: s.libraries.Sources(),
 	}
+}
+
+// position is that of the data now, or nil. The caller has entered all shards.
+func (s *source) position() *rdb.ReplPosition {
+	p := s.history.at(s.Log.Cut(nil))
+	if p.ID == "" {
+		return nil
+	}
+	return &rdb.ReplPosition{ID: p.ID, Offset: p.Offset, DB: p.DB}
 }
 
 // write writes img to w. It ends the cut in any case.

@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"math"
 	"os"
 	"strconv"
 
@@ -31,7 +32,20 @@ func machine() stats.Machine {
 	if addressRoom < m.TotalMemory {
 		m.TotalMemory, m.Limited = addressRoom, true
 	}
+	m.Free = func() int64 { return min(m.TotalMemory-residentBytes(), availableBytes()) }
 	return m
+}
+
+// availableBytes is how much memory the machine can still provide without swapping, or
+// math.MaxInt64 if it does not say.
+func availableBytes() int64 {
+	b, _ := vfs.ReadFile(vfs.OS(""), "/proc/meminfo") // without it there is no such line
+	_, b, _ = bytes.Cut(b, []byte("MemAvailable:"))
+	b, _, _ = bytes.Cut(b, []byte("kB"))
+	if kb, ok := num.ParseInt(bytes.TrimSpace(b)); ok {
+		return kb << 10
+	}
+	return math.MaxInt64
 }
 
 // addressRoom is how many bytes of data fit the address space. It is measured before any

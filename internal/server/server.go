@@ -177,7 +177,7 @@ func (s *Server) build() (err error) {
 		Keyspace: s.ks, Config: s.opt.Config, FS: s.opt.FS, Log: s.log, Clock: s.opt.Clock,
 		Version: version.Valkey, PID: os.Getpid(), Dirty: &s.engine.Dirty, Settle: s.engine.PublishChanges, Logf: s.opt.Logf,
 		Safe: s.net.Release, Durable: s.engine.PollBlocked, Fatal: func() { s.opt.Exit(1) },
-		Trouble: s.diskFailed, Took: s.engine.Stats.Delayed, Alive: alive, Commands: s.table, CPUs: cpus,
+		Trouble: s.diskFailed, Took: s.engine.Stats.Delayed, Alive: alive, FreeMemory: s.host.Machine.Free, Commands: s.table, CPUs: cpus,
 	})
 	s.keeper.reclaimer = reclaim.Start(s.ks, s.opt.Config, &s.host.Cycle.Reclaim)
 	return nil

@@ -54,6 +54,8 @@ type Machine struct {
 	RSS         func() int64  // bytes of the process that lie in memory
 	CPU         func() Usages // time that the process has run
 
+	// Free is how many more bytes of memory the process can use. Nil where that is unknown.
+	Free func() int64
 	// Thread is how long a thread has run, in microseconds, and whether that is
 	// known. Nil where the system tells nothing of threads.
 	Thread func(id int) (system, user int64, ok bool)

@@ -18,7 +18,7 @@ import (
 
 var persistenceRows = []row{
 	{"loading", flag(loading)},
-	{"async_loading", zero},
+	{"async_loading", flag(func(r *report) bool { return r.load.Async })},
 	{"current_cow_peak", zero},
 	{"current_cow_size", zero},
 	{"current_cow_size_age", zero},
@@ -54,16 +54,17 @@ var persistenceRows = []row{
 	{"aof_buffer_length", when(aofOn, num(func(r *report) int64 { return int64(r.aof.BufferLength) }))},
 	{"aof_pending_bio_fsync", when(aofOn, num(func(r *report) int64 { return int64(r.aof.PendingSyncs) }))},
 	{"aof_delayed_fsync", when(aofOn, num(func(r *report) int64 { return int64(r.aof.DelayedSyncs) }))},
-	{"loading_start_time", when(loading, num(func(r *report) int64 { return r.load.Began }))},
-	{"loading_total_bytes", when(loading, num(func(r *report) int64 { return r.load.Total }))},
-	{"loading_rdb_used_mem", when(loading, num(func(r *report) int64 { return r.load.UsedMem }))},
-	{"loading_loaded_bytes", when(loading, num(func(r *report) int64 { return r.load.Loaded }))},
-	{"loading_loaded_perc", when(loading, fixed(func(r *report) float64 { return 100 * ratio(r.load.Loaded, r.load.Expected()) }))},
-	{"loading_eta_seconds", when(loading, num(func(r *report) int64 { return r.load.Remaining(r.wall / 1e6) }))},
+	{"loading_start_time", when(anyLoading, num(func(r *report) int64 { return r.load.Began }))},
+	{"loading_total_bytes", when(anyLoading, num(func(r *report) int64 { return r.load.Total }))},
+	{"loading_rdb_used_mem", when(anyLoading, num(func(r *report) int64 { return r.load.UsedMem }))},
+	{"loading_loaded_bytes", when(anyLoading, num(func(r *report) int64 { return r.load.Loaded }))},
+	{"loading_loaded_perc", when(anyLoading, fixed(func(r *report) float64 { return 100 * ratio(r.load.Loaded, r.load.Expected()) }))},
+	{"loading_eta_seconds", when(anyLoading, num(func(r *report) int64 { return r.load.Remaining(r.wall / 1e6) }))},
 }
 
-func loading(r *report) bool { return r.engine.State.Any(state.Loading) }
-func aofOn(r *report) bool   { return r.aof.Enabled }
+func loading(r *report) bool    { return r.engine.State.Any(state.Loading) }
+func anyLoading(r *report) bool { return loading(r) || r.load.Async }
+func aofOn(r *report) bool      { return r.aof.Enabled }
 
 var statsRows = []row{
 	{"total_connections_received", num(func(r *report) int64 { return r.engine.Sessions.Counts.Accepted.Load() })},

@@ -1,0 +1,198 @@
+package persist
+
+import (
+	"fmt"
+	"io"
+	"sync"
+
+	"sigrun/internal/keyspace"
+	"sigrun/internal/logs"
+	"sigrun/internal/rdb"
+	"sigrun/internal/snapshot"
+	"sigrun/internal/vfs"
+)
+
+// ExportOptions describe a snapshot for replicas.
+type ExportOptions struct {
+	Version     int  // of the RDB format: 9, 10, 11, 12 or 80
+	Upgrade     bool // take the newest version if the data do not fit Version
+	NoKeys      bool
+	NoFunctions bool
+	ToDisk      bool // for Save instead of Stream; it excludes NoKeys and NoFunctions
+}
+
+// VersionError says why the data can't be written in the requested RDB version.
+type VersionError string
+
+// Error implements error.
+func (e VersionError) Error() string { return string(e) }
+
+// version returns the RDB version for data with that many hashes whose fields expire, and
+// that many function libraries.
+func (o ExportOptions) version(timed int64, libraries int) (int, error) {
+	var unfit string
+	switch {
+	case timed > 0 && !o.NoKeys && o.Version <= rdb.VersionRedis72:
+		unfit = "hash fields with an expiry"
+	case libraries > 0 && !o.NoFunctions && o.Version < rdb.VersionRedis70:
+		unfit = "function libraries"
+	default:
+		return o.Version, nil
+	}
+	if o.Upgrade {
+		return rdb.Version, nil
+	}
+	return 0, VersionError(fmt.Sprintf("RDB version %d cannot hold %s", o.Version, unfit))
+}
+
+// Export is one snapshot for replicas, from its cut until it is written.
+type Export struct {
+	saver *Saver
+	img   image // without a cut if it has no keys
+
+	mu        sync.Mutex
+	ended     bool // the running job is no longer this one
+	cancelled bool // final once ended
+}
+
+func newExport(s *Saver, t *keyspace.Txn, o ExportOptions) (*Export, error) {
+	_, timed := t.Global().Count()
+	version, err := o.version(timed, len(s.source.libraries.Sources()))
+	if err != nil {
+		return nil, err
+	}
+	if s.jobs.state().scheduled[rewriting] && !s.writer.RewriteLimited() {
+		return nil, ErrBusy // replicas that keep coming must not starve the AOF
+	}
+	x := &Export{saver: s}
+	if o.ToDisk {
+		x.img, err = s.begin(t, saveKind{background: true, counted: true})
+	} else {
+		x.img, err = s.beginStream(t, !o.NoKeys)
+	}
+	if err != nil {
+		return nil, err
+	}
+	x.img.options.Header.Version = version
+	if o.NoFunctions {
+		x.img.options.Functions = nil
+	}
+	return x, nil
+}
+
+// Stream writes the RDB to w and ends the export. The caller holds no gate. After an error
+// w has not got the end of the file, so nobody can take a part for the whole.
+func (x *Export) Stream(w io.Writer) (err error) {
+	s := x.saver
+	s.Logf(logs.Notice, "Background RDB transfer started by pid %d to replica sockets", s.PID)
+	w = untilCancelled{w, s.jobs}
+	if x.img.cut == nil {
+		err = snapshot.WriteFunctions(w, x.img.options)
+	} else {
+		err = s.source.write(x.img, w)
+	}
+	switch cancelled := x.end(); {
+	case err == nil:
+		s.Logf(logs.Notice, "Background RDB transfer terminated with success")
+	case cancelled:
+		s.Logf(logs.Warning, "Background transfer terminated by signal %d", 10)
+	default:
+		s.Logf(logs.Warning, "Background transfer error: %v", err)
+	}
+	s.endStream()
+	return err
+}
+
+// Save saves the RDB as dbfilename and ends the export. The caller holds no gate, and closes
+// f, which has size bytes whatever later saves do.
+func (x *Export) Save() (f vfs.File, size int64, err error) {
+	s := x.saver
+	s.Logf(logs.Notice, "Background saving started by pid %d", s.PID)
+	path := s.rdbPath()
+	s.writer.SetSaving(true)
+	err = s.write(x.img)
+	s.writer.SetSaving(false)
+	x.end()
+	defer s.end(err, true) // no other save may replace the file before it is open
+	if err != nil {
+		return nil, 0, err
+	}
+	if f, err = vfs.Open(s.FS, path); err != nil {
+		return nil, 0, err
+	}
+	if size, err = f.Size(); err != nil {
+		_ = f.Close() // nothing was written to it
+		return nil, 0, err
+	}
+	if s.deletesSyncFiles() && s.FS.Remove(path) == nil {
+		s.Logf(logs.Notice, "Removing the RDB file used to feed replicas in a persistence-less instance")
+	}
+	return f, size, nil
+}
+
+// Cancel makes Stream or Save fail soon. It never waits, and does nothing after their end.
+func (x *Export) Cancel() {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if !x.ended {
+		x.saver.jobs.cancel(backgroundSaving)
+	}
+}
+
+// Cancelled reports whether Cancel, the shutdown, FLUSHALL, BGSAVE CANCEL or an import has
+// cancelled the export. A writer that blocks Stream has to poll it.
+func (x *Export) Cancelled() bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.cancelled || !x.ended && x.saver.jobs.cancelled()
+}
+
+// end precedes the end of the job.
+func (x *Export) end() (cancelled bool) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.ended, x.cancelled = true, x.saver.jobs.cancelled()
+	return x.cancelled
+}
+
+// untilCancelled refuses writes once the running job is cancelled. An aborted cut leaves
+// keys out, and the file would still end with a valid checksum.
+type untilCancelled struct {
+	to   io.Writer
+	jobs *jobs
+}
+
+// Write implements io.Writer.
+func (w untilCancelled) Write(p []byte) (int, error) {
+	if w.jobs.cancelled() {
+		return 0, errCancelled
+	}
+	return w.to.Write(p)
+}
+
+// beginStream is begin for a snapshot that does not go to the disk. Such a one does not
+// count as a save, so it neither satisfies a scheduled one nor changes its status.
+func (s *Saver) beginStream(t *keyspace.Txn, withKeys bool) (image, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	scheduled := s.jobs.state().scheduled[backgroundSaving]
+	if err := s.jobs.begin(backgroundSaving, false); err != nil {
+		return image{}, err
+	}
+	if scheduled {
+		s.Schedule()
+	}
+	s.history.lastTry = s.now()
+	if !withKeys {
+		return image{options: s.source.snapshotOptions(t, false)}, nil
+	}
+	return s.source.capture(t, snapshotFile), nil
+}
+
+// endStream ends what beginStream has begun.
+func (s *Saver) endStream() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.history.lastSeconds = s.now() - s.history.lastTry
+	s.jobs.end()
+}

@@ -1,0 +1,65 @@
+package persist
+
+import (
+	"strings"
+	"sync"
+
+	"sigrun/internal/aof"
+	"sigrun/internal/feed"
+)
+
+// Position is a state of the data in a replication history: its ID, the number of bytes of
+// its stream that have been applied, and the database that the stream has selected.
+type Position = aof.Position
+
+// idLen is the number of hexadecimal digits in a replication ID.
+const idLen = 40
+
+// history knows which replication position the data have. It is ready for use when zero,
+// and safe for concurrent use.
+type history struct {
+	mu       sync.Mutex
+	id       string // empty if there is no history
+	shift    int64  // replication offset minus feed offset
+	restored Position
+}
+
+func (h *history) set(id string, shift int64) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.id, h.shift = id, shift
+}
+
+// active reports whether other servers may rely on the data being those of a position.
+func (h *history) active() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.id != ""
+}
+
+// at translates a place in the feed. The ID is empty if there is no history.
+func (h *history) at(pos feed.Pos) Position {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if pos.DB < 0 { // the stream is about to select one, or has not moved since the start
+		pos.DB = h.restored.DB
+	}
+	return Position{ID: h.id, Offset: int64(pos.Offset) + h.shift, DB: pos.DB}
+}
+
+// restore notes the position that a file claims for the data loaded at the start, unless it
+// is impossible for a server with that many databases.
+func (h *history) restore(p Position, databases int) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if len(p.ID) == idLen && strings.Trim(p.ID, "0123456789abcdefABCDEF") == "" && p.Offset >= 0 && p.DB >= 0 && p.DB < databases {
+		h.restored = p
+	}
+}
+
+// atStart returns what restore has accepted.
+func (h *history) atStart() (Position, bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.restored, h.restored.ID != ""
+}

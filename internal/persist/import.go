@@ -1,0 +1,327 @@
+package persist
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"sync/atomic"
+
+	"sigrun/internal/aof"
+	"sigrun/internal/clock"
+	"sigrun/internal/config"
+	"sigrun/internal/keyspace"
+	"sigrun/internal/logs"
+	"sigrun/internal/rdb"
+)
+
+// ImportOptions connect an import to the replica. Discard, Commit and Loading are called
+// inside of Worker.
+type ImportOptions struct {
+	// Size is that of the snapshot in bytes, or -1 if it is unknown.
+	Size int64
+	// Worker runs f with all shards entered, on a Txn that tracking and blocked clients observe.
+	Worker func(f func(t *keyspace.Txn))
+	// Discard is called just before the old data go. Its error ends the import, and nothing
+	// is lost. newKeys is -1 if it is unknown, which it never is for a snapshot below 1 MB.
+	Discard func(oldKeys, newKeys int64) error
+	// Commit is called when the new data are in place. It has to call SetHistory. Unless
+	// Loading is called, Discard and Commit share one call of Worker.
+	Commit func(streamDB int)
+	// Loading brackets the time in which the old data are gone and the new ones incomplete.
+	Loading func(on bool)
+}
+
+const (
+	// smallSnapshot is the size in bytes below which a snapshot always loads beside the old data.
+	smallSnapshot = 1 << 20
+	// memoryReserve is how many bytes a load beside the old data leaves free.
+	memoryReserve = 32 << 20
+	// roomInterval is how often that load asks for the free memory, in nanoseconds.
+	roomInterval = 10e6
+)
+
+var (
+	errNoRoom   = errors.New("not enough memory to load the snapshot beside the old data; the next attempt frees them first")
+	errTrailing = errors.New("the transfer goes on after the end of the snapshot")
+)
+
+// importer loads the snapshots of a primary. The keys always go to a keyspace.Staging,
+// which replaces the visible data only when the whole snapshot has proved sound. What
+// varies is when the old data go:
+//
+//	beside     with the swap. Reads go on, and a failure costs nothing
+//	in place   before the load, if both do not fit in memory. The snapshot is first stored
+//	           and checked, unless repl-diskless-load is flush-before-load
+type importer struct {
+	*Options
+	loader     *loader
+	rewriter   *Rewriter
+	jobs       *jobs
+	setHistory func(id string, shift int64)
+
+	async   atomic.Bool // a load beside the old data is under way
+	cramped bool        // the last load ran out of memory, although it seemed to fit
+}
+
+// transfer is the state of one import.
+type transfer struct {
+	*importer
+	ImportOptions
+	src       io.Reader
+	head      head
+	copy      *download // nil if there is none
+	staging   *keyspace.Staging
+	libraries Libraries
+	keys      int64 // in the snapshot; -1 while unknown
+}
+
+func (im *importer) run(src io.Reader, o ImportOptions) error {
+	t := &transfer{importer: im, ImportOptions: o, staging: im.Keyspace.NewStaging(), keys: -1}
+	defer t.staging.Discard()
+	var seen bytes.Buffer
+	t.head = parseHead(io.TeeReader(src, &seen), im.rdbRules())
+	t.src = io.MultiReader(&seen, src)
+	if err := t.checkHead(); err != nil {
+		im.Logf(logs.Warning, "Failed trying to load the PRIMARY synchronization DB: %v", err)
+		return err
+	}
+	switch {
+	case im.Config.Int(config.ReplDisklessLoad) == config.DisklessLoadSwapDB, t.oldKeys() == 0:
+		return t.beside(nil)
+	case t.fits():
+		return t.beside(im.watchRoom())
+	}
+	switch _, err := io.CopyN(&seen, src, smallSnapshot); {
+	case err == io.EOF:
+		t.src = &seen
+		return t.beside(nil)
+	case err != nil:
+		return err
+	}
+	im.Logf(logs.Notice, "PRIMARY <-> REPLICA sync: Not enough memory to keep the old data while loading")
+	return t.inPlace()
+}
+
+// checkHead refuses what can be refused before any work is done.
+func (t *transfer) checkHead() error {
+	if db, have := t.head.position.DB, t.Keyspace.Databases(); db >= have {
+		return fmt.Errorf("the primary uses database %d, but this server has only %d databases", db, have)
+	}
+	return t.head.err
+}
+
+func (t *transfer) oldKeys() (n int64) {
+	t.withAllShards(func(tx *keyspace.Txn) { n, _ = tx.Global().Count() })
+	return n
+}
+
+// room is how many bytes the data may still grow by.
+func (im *importer) room() int64 {
+	room := int64(math.MaxInt64)
+	if im.FreeMemory != nil {
+		room = im.FreeMemory() - memoryReserve + im.Keyspace.Idle()
+	}
+	if limit := int64(im.Config.Uint(config.MaxMemory)); limit > 0 && !im.Config.Bool(config.ReplicaIgnoreMaxMemory) {
+		room = min(room, limit-im.Keyspace.Used())
+	}
+	return room
+}
+
+// fits reports whether the snapshot is likely to fit beside the old data.
+func (t *transfer) fits() bool { return !t.cramped && max(t.head.usedMem, t.Size) < t.room() }
+
+// watchRoom returns a function that fails when memory runs out after all.
+func (im *importer) watchRoom() func() error {
+	next := im.Clock.Mono()
+	return func() error {
+		if now := im.Clock.Mono(); now >= next {
+			next, im.cramped = now+roomInterval, im.room() < 0
+		}
+		if im.cramped {
+			return errNoRoom
+		}
+		return nil
+	}
+}
+
+// keepsCopy reports whether the snapshot is to become dbfilename. With the AOF it is not: a
+// start would refuse a snapshot that is newer than the AOF.
+func (im *importer) keepsCopy() bool {
+	return im.Config.Int(config.ReplDisklessLoad) == config.DisklessLoadDisabled &&
+		im.rewriter.writer.State() == aof.Off && !im.deletesSyncFiles()
+}
+
+// beside loads the snapshot while the old data stay in use. An error of watch, which may be
+// nil, ends the load.
+func (t *transfer) beside(watch func() error) (err error) {
+	if t.keepsCopy() {
+		t.copy = newDownload(t.Options)
+		defer t.copy.close()
+		t.src = io.TeeReader(t.src, t.copy)
+	}
+	t.async.Store(true)
+	defer t.async.Store(false)
+	if err := t.load(watch); err != nil {
+		t.Logf(logs.Notice, "PRIMARY <-> REPLICA sync: Discarding temporary DB in background")
+		return err
+	}
+	t.loader.replacing.Lock()
+	defer t.loader.replacing.Unlock()
+	_ = t.rewriter.writer.WriteAll() // only so that retire has little left to sync
+	t.Worker(func(tx *keyspace.Txn) {
+		if err = t.retire(tx); err == nil {
+			t.Logf(logs.Notice, "PRIMARY <-> REPLICA sync: Swapping active DB with loaded DB")
+			t.Logf(logs.Notice, "PRIMARY <-> REPLICA sync: Discarding old DB in background")
+			t.commit(tx)
+		}
+	})
+	return err
+}
+
+// inPlace frees the old data and then loads the snapshot.
+func (t *transfer) inPlace() (err error) {
+	if t.Config.Int(config.ReplDisklessLoad) != config.DisklessLoadFlushBeforeLoad {
+		t.copy = newDownload(t.Options)
+		defer t.copy.close()
+		if err := t.store(); err != nil {
+			return err
+		}
+	}
+	t.loader.replacing.Lock()
+	defer t.loader.replacing.Unlock()
+	t.Worker(func(tx *keyspace.Txn) {
+		if err = t.retire(tx); err == nil {
+			t.Logf(logs.Notice, "PRIMARY <-> REPLICA sync: Flushing old data")
+			t.Loading(true)
+			t.jobs.loadNext()
+			t.jobs.cancel(rewriting) // one that has begun since retire would save an empty server
+			tx.Global().Replace(t.Keyspace.NewStaging())
+			t.loader.libraries.FlushLibraries()
+		}
+	})
+	if err != nil {
+		return err
+	}
+	for t.jobs.state().running != loading || t.Keyspace.PendingFrees() > 0 {
+		clock.Sleep(pollInterval)
+	}
+	err = t.load(nil)
+	t.Worker(func(tx *keyspace.Txn) {
+		t.jobs.end()
+		if err == nil {
+			t.commit(tx)
+		}
+		t.Loading(false)
+	})
+	return err
+}
+
+// store receives the whole snapshot into the copy, checks its structure and checksum on the
+// way, and makes the copy the source.
+func (t *transfer) store() error {
+	o := t.rdbRules()
+	o.SkipChecksum, o.Log = false, t.logWarnings
+	o.Progress = func(int64) error { return t.copy.err }
+	src := &counter{Reader: io.TeeReader(t.src, t.copy)}
+	stats, err := rdb.Load(src, o, rdb.Discard{})
+	if err == nil {
+		err = errors.Join(src.endsAt(stats.Bytes), t.copy.err)
+	}
+	if err == nil {
+		t.src, t.Size, t.keys = io.NewSectionReader(t.copy.file, 0, stats.Bytes), stats.Bytes, stats.Loaded
+	}
+	return err
+}
+
+// load reads the snapshot into the staging area.
+func (t *transfer) load(watch func() error) error {
+	t.Logf(logs.Notice, "PRIMARY <-> REPLICA sync: Loading DB in memory")
+	t.loader.progress.begin(t.now(), max(t.Size, 0))
+	size := t.Size
+	if size < 0 { // tables are sized in advance, but not beyond what memory could hold
+		size = min(t.head.usedMem, t.room()) / 4
+	}
+	src := &counter{Reader: t.src}
+	stats, err := t.loader.readInto(src, target{
+		size: size, keepExpired: true, staging: t.staging, libraries: &t.libraries, watch: watch,
+	})
+	if err == nil {
+		err = src.endsAt(stats.Bytes)
+	}
+	if err != nil {
+		t.Logf(logs.Warning, "Failed trying to load the PRIMARY synchronization DB: %v", err)
+		return err
+	}
+	t.keys = stats.Loaded
+	if t.copy != nil {
+		t.copy.prepare()
+	}
+	return nil
+}
+
+// retire asks whether the old data may go, and ends all that depends on them. The AOF on
+// disk keeps the old state until a rewrite has replaced it as a whole.
+func (t *transfer) retire(tx *keyspace.Txn) error {
+	if t.jobs.state().stopped {
+		return errStopped
+	}
+	old, _ := tx.Global().Count()
+	if err := t.Discard(old, t.keys); err != nil {
+		return err
+	}
+	t.jobs.cancel(backgroundSaving)
+	t.jobs.cancel(rewriting)
+	t.rewriter.writer.Restart()
+	t.setHistory("", 0)
+	return nil
+}
+
+// commit puts the new data in place.
+func (t *transfer) commit(tx *keyspace.Txn) {
+	tx.Global().Replace(t.staging)
+	t.loader.libraries.FlushLibraries()
+	for _, code := range t.libraries.Sources() {
+		t.loader.libraries.KeepLibrary(code)
+	}
+	saving := t.jobs.state().running.saves() // it may still put the old data on disk
+	if saved := t.copy != nil && t.keepsCopy() && t.copy.install(); !saved || saving {
+		t.Dirty.Add(max(t.keys, 1))
+	}
+	t.cramped = false
+	t.async.Store(false)
+	t.Commit(max(t.head.position.DB, 0))
+	if t.rewriter.writer.State() == aof.Waiting {
+		t.rewriter.Schedule()
+		t.rewriter.startAutomatic()
+	}
+}
+
+// counter counts the bytes that are read, and repeats the first error.
+type counter struct {
+	io.Reader
+	n   int64
+	err error
+}
+
+// Read implements io.Reader.
+func (c *counter) Read(p []byte) (n int, _ error) {
+	if c.err == nil {
+		n, c.err = c.Reader.Read(p)
+		c.n += int64(n)
+	}
+	return n, c.err
+}
+
+// endsAt returns nil if the source ends after size bytes, all of which have been read.
+func (c *counter) endsAt(size int64) error {
+	_, err := io.ReadFull(c, make([]byte, 1))
+	switch {
+	case c.n > size:
+		return errTrailing
+	case err == io.EOF:
+		return nil
+	}
+	return err
+}

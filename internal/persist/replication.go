@@ -1,0 +1,49 @@
+package persist
+
+import (
+	"io"
+
+	"sigrun/internal/invariant"
+	"sigrun/internal/keyspace"
+)
+
+// Replication is the storage side of replication: the position in the files, snapshots for
+// replicas, and loading a primary's snapshot. It is safe for concurrent use.
+type Replication struct {
+	history  *history
+	saver    *Saver
+	importer *importer
+}
+
+// SetHistory says that the feed belongs to the history id from its present end on, and that
+// replication offset = feed offset + shift. An empty id means that there is no history which
+// anybody could continue. Call it with all shards entered, once after Open and whenever
+// either changes. It does not wait for the disk.
+func (r *Replication) SetHistory(id string, shift int64) {
+	r.history.set(id, shift)
+	r.saver.writer.SetPosition(r.history.at(r.saver.Log.Cut(nil)))
+}
+
+// Restored returns the position of the data that Open has loaded, or false if there is any
+// doubt. Expired keys are part of that state, so nothing may delete them before the feed
+// records it.
+func (r *Replication) Restored() (Position, bool) { return r.history.atStart() }
+
+// Export makes the cut for a replica's snapshot at the end of the feed. t has entered all
+// shards. The caller must call Stream or Save once, even after Cancel; until then the export
+// counts as a background save. Any error but a VersionError means: busy, try again later.
+func (r *Replication) Export(t *keyspace.Txn, o ExportOptions) (*Export, error) {
+	invariant.Assert(!o.ToDisk || !o.NoKeys && !o.NoFunctions, "a filtered snapshot must not replace dbfilename")
+	return newExport(r.saver, t, o)
+}
+
+// Import replaces the data by a primary's snapshot. src yields exactly the RDB and then
+// io.EOF; any other error of it ends the import. The caller holds no gate, runs one import at
+// a time, and waits for its end before it closes the keyspace.
+//
+// Import returns nil if and only if it has called o.Commit. After an error the old data are
+// untouched, unless o.Discard has returned nil: then the server is empty and has no history.
+func (r *Replication) Import(src io.Reader, o ImportOptions) error { return r.importer.run(src, o) }
+
+// AsyncLoading reports whether a snapshot is being loaded beside the old data.
+func (r *Replication) AsyncLoading() bool { return r.importer.async.Load() }
