@@ -1,6 +1,7 @@
 package lua_test
 
 import (
+	"runtime"
 	"strings"
 	"testing"
 
@@ -77,6 +78,7 @@ func TestMemoryAfterwards(t *testing.T) {
 		"local t = {} for i = 1, 1e6 do t = {t, t} end",
 		"local function f(n) return n == 0 and 0 or string.rep('1', 1e6) + f(n-1) end return f(400)", // held only as operands
 	} {
+		runtime.GC() // operands show as growth of the heap, which earlier garbage would hide
 		if run(greedy) == nil {
 			t.Fatal("memory for everything")
 		}
