@@ -161,5 +161,5 @@ func (c *Ctx) Begin(s *Spec, argv [][]byte) {
 	c.Spec, c.Argv = s, argv
 	o := &c.Outcome
 	o.Effects.Reset()
-	o.Block, o.Secrets = nil, 0
+	o.Block, o.Secrets, o.Published = nil, 0, false
 }

@@ -56,3 +56,10 @@ func AsRedis(text string) string {
 	}
 	return text
 }
+
+// RouteError is the reply to a command that this server is the wrong one for, such as REDIRECT.
+// Clients act on its code, so EXEC does not wrap it in EXECABORT.
+type RouteError string
+
+// Error returns the reply.
+func (e RouteError) Error() string { return string(e) }

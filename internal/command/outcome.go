@@ -13,6 +13,8 @@ type Outcome struct {
 	Effects Effects
 	Block   *Block // nil unless the command waits
 	Secrets Secrets
+	// Published says that replicas need the effects even if no data has changed.
+	Published bool
 }
 
 // Effects is what a command puts into the feed: its own command line, unless the handler

@@ -221,6 +221,12 @@ func (s *Spec) Everywhere(argv [][]byte) bool {
 	return s.Is(AllShards) || s.Wide != nil && s.Wide(argv)
 }
 
+// Replayed reports whether s has to run when it comes from a primary. Redis before 7.0 also
+// replicates its script cache.
+func (s *Spec) Replayed() bool {
+	return s.Any(Write|MayReplicate) || s.Name == "script|load" || s.Name == "script|flush"
+}
+
 // Brief reports whether a command line of n words is too fast to be worth timing
 // individually.
 func (s *Spec) Brief(n int) bool { return n <= s.brief }

@@ -9,10 +9,11 @@ import (
 
 // Table finds commands by name. It never changes after it was built.
 type Table struct {
-	slots []slot // open addressing, a power of two of them
-	names map[string]*Spec
-	all   []*Spec // by id: commands and subcommands
-	top   []*Spec // commands, by name
+	slots   []slot // open addressing, a power of two of them
+	names   map[string]*Spec
+	renamed []*Spec // commands that no longer answer to their own names
+	all     []*Spec // by id: commands and subcommands
+	top     []*Spec // commands, by name
 }
 
 type slot struct {
@@ -126,6 +127,7 @@ func (t *Table) Rename(old, name string) (found, free bool) {
 		return true, false
 	}
 	delete(t.names, old)
+	t.renamed = append(t.renamed, s)
 	if name != "" {
 		t.names[name] = s
 	} else {
@@ -171,6 +173,20 @@ func (t *Table) Lookup(name []byte) *Spec {
 			return s.spec
 		}
 	}
+}
+
+// LookupReplayed is Lookup for a command from a primary or an AOF. It also knows the original
+// names of renamed and disabled commands.
+func (t *Table) LookupReplayed(name []byte) *Spec {
+	if s := t.Lookup(name); s != nil {
+		return s
+	}
+	for _, s := range t.renamed {
+		if foldsTo(name, s.Name) {
+			return s
+		}
+	}
+	return nil
 }
 
 // foldsTo reports whether b in lower case is s.

@@ -62,7 +62,7 @@ func ResetSession(c *command.Ctx) {
 	w.Messages.Mailbox.Unsubscribed(s)
 	s.StopTracking()
 	s.DB, s.Name = 0, ""
-	s.Set(session.ReplyOff|session.ReplySkip|session.NoEvict|session.NoTouch|session.ImportSource, false)
+	s.Set(session.ReplyOff|session.ReplySkip|session.NoEvict|session.NoTouch|session.ImportSource|session.ReadOnly, false)
 	SetProto(c, 2)
 	s.LogOut()
 }
@@ -97,6 +97,7 @@ func (c *caller) UnsubscribeOldest(k pubsub.Kind) (name []byte) {
 }
 
 func (c *caller) Publish(k pubsub.Kind, channel, message []byte) int {
+	c.frame.Ctx.Outcome.Published = c.worker.engine.Feed.HasBacklog()
 	return c.worker.Messages.Publisher.Publish(k, channel, message)
 }
 

@@ -44,6 +44,11 @@ type Hooks struct {
 	Evict func(w *Worker) bool
 	// DiskError returns the reply to a write. It is needed while the state has DiskError.
 	DiskError func() error
+	// AOFBroken reports whether the AOF cannot be written. A replica needs it while the state
+	// has DiskError.
+	AOFBroken func() bool
+	// RoleChanged, unless nil, follows a promotion or demotion. All shards are entered.
+	RoleChanged func(replica bool)
 	// OnlyReads is admission.Checker.OnlyReads. It may be nil.
 	OnlyReads func(spec *command.Spec, argv [][]byte) bool
 	// Active, unless nil, is called within a cron period of any command. It must not block.
@@ -60,9 +65,11 @@ type Engine struct {
 	Sessions   session.Registry
 	Stats      measure.Server
 	Durability effects.Durability
+	Local      effects.Local
 	Dirty      atomic.Int64 // changes since the last save; see PublishChanges
 
-	workers     []*Worker        // one per loop, then those without a loop
+	workers     []*Worker        // one per loop
+	allWorkers  []*Worker        // also those without a loop; it grows with all shards entered
 	loopGates   []*keyspace.Gate // of the workers with a loop
 	valueLimits atomic.Pointer[value.Limits]
 
@@ -97,7 +104,8 @@ func NewEngine(o Options) *Engine {
 	}
 	e.ConfigureValues()
 	for i := range o.Loops {
-		e.loopGates = append(e.loopGates, e.addWorker(i).gate)
+		w := e.addWorker(i, e.Keyspace.NewGate())
+		e.workers, e.loopGates = append(e.workers, w), append(e.loopGates, w.gate)
 	}
 	return e
 }
@@ -107,25 +115,25 @@ var deliverMessages = func() {}
 
 // NewBackground returns a worker without a loop, for work that no client asked for; see
 // Worker.Do. No client is served yet.
-func (e *Engine) NewBackground() *Worker { return e.addWorker(session.NoWorker) }
+func (e *Engine) NewBackground() *Worker { return e.addWorker(session.NoWorker, e.Keyspace.NewGate()) }
 
-func (e *Engine) addWorker(index int) *Worker {
-	w := newWorker(e, index)
-	e.workers = append(e.workers, w)
+func (e *Engine) addWorker(index int, gate *keyspace.Gate) *Worker {
+	w := newWorker(e, index, gate)
+	e.allWorkers = append(e.allWorkers, w)
 	e.Stats.Include(&w.Stats)
 	return w
 }
 
 // Workers returns the workers of the loops, by index. Only a caller that has entered all
 // shards may look into another worker than its own.
-func (e *Engine) Workers() []*Worker { return e.workers[:e.Loops] }
+func (e *Engine) Workers() []*Worker { return e.workers }
 
 // ConfigureValues applies the settings about the encodings of values.
 func (e *Engine) ConfigureValues() { e.valueLimits.Store(e.Config.Limits()) }
 
 // PublishChanges brings Dirty up to date. The caller has entered all shards.
 func (e *Engine) PublishChanges() {
-	for _, w := range e.workers {
+	for _, w := range e.allWorkers {
 		w.effects.Publish()
 	}
 }
@@ -139,6 +147,11 @@ func (e *Engine) ResetStats() {
 // Unpause ends a pause and resumes the postponed clients. The caller has entered all shards.
 func (e *Engine) Unpause() {
 	e.State.EndPause()
+	e.ResumePostponed()
+}
+
+// ResumePostponed makes the postponed clients try again. The caller has entered all shards.
+func (e *Engine) ResumePostponed() {
 	for _, w := range e.Workers() {
 		if len(w.roster.Postponed) > 0 {
 			w.post((*Worker).resumePostponed)
@@ -149,7 +162,7 @@ func (e *Engine) Unpause() {
 // Track is messages.Tracker.Enable for all workers. The caller has entered all shards.
 func (e *Engine) Track(s *session.Session, mode tracking.Mode, prefixes []string, target *session.Session) {
 	e.workers[s.Worker].Messages.Tracker.Enable(s, mode, prefixes, target)
-	for _, w := range e.workers {
+	for _, w := range e.allWorkers {
 		w.Messages.Tracker.Attach()
 	}
 }

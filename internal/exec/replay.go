@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"math"
 	"sync"
 
 	"sigrun/internal/command"
@@ -49,7 +48,7 @@ const mostLanes = 6
 func (e *Engine) NewReplayer(n int) *Replayer {
 	r := &Replayer{engine: e}
 	for range min(max(1, n), mostLanes) {
-		w := newWorker(e, session.NoWorker)
+		w := newWorker(e, session.NoWorker, e.Keyspace.NewGate())
 		w.effects.Muted, w.frame.Ctx.Origin = true, command.FromReplay
 		r.lanes = append(r.lanes, &lane{w: w, s: e.Sessions.NewInternal()})
 	}
@@ -73,12 +72,12 @@ var frames = map[string]bool{"select": true, "multi": true, "exec": true, "disca
 // Queue takes a command for the next Flush, and returns false if this is none of those
 // that can wait: then Apply has to run it. The arguments are in use until Flush returns.
 func (r *Replayer) Queue(argv [][]byte) bool {
-	spec, err := command.Resolve(r.engine.Table.Lookup(argv[0]), argv)
-	if err != nil || !spec.Is(command.Write) || spec.Everywhere(argv) {
+	spec, err := command.Resolve(r.engine.Table.LookupReplayed(argv[0]), argv)
+	if err != nil {
 		return false
 	}
-	first, last, step, ok := spec.Simple(len(argv))
-	if !ok || first == 0 || first+step <= min(last, len(argv)-1) {
+	first := onlyKey(spec, argv)
+	if first == 0 {
 		return false
 	}
 	key := keyspace.KeyOf(argv[first])
@@ -123,14 +122,14 @@ var ErrUnknown = errors.New("unknown command")
 // arguments may be used again afterwards.
 func (r *Replayer) Apply(argv [][]byte) error {
 	r.Flush()
-	spec, err := command.Resolve(r.engine.Table.Lookup(argv[0]), argv)
+	spec, err := command.Resolve(r.engine.Table.LookupReplayed(argv[0]), argv)
 	if spec == nil || err != nil && len(spec.Sub) == 0 && spec.ArityOK(len(argv)) {
 		return ErrUnknown
 	}
 	if err != nil {
 		return nil // a line that the server itself would have refused
 	}
-	if !spec.Any(command.Write|command.MayReplicate) && !frames[spec.Name] {
+	if !spec.Replayed() && !frames[spec.Name] || spec.Is(command.PubSub) {
 		return nil // it changes no data, and may want a connection
 	}
 	l := r.lanes[0]
@@ -147,8 +146,7 @@ func (r *Replayer) Apply(argv [][]byte) error {
 func (l *lane) begin() {
 	w := l.w
 	w.beginTurn(nil)
-	w.settings.MaxBulk = math.MaxInt64 // what was accepted once is not judged again
-	w.settings.Dump.Relaxed = true
+	w.trustInput()
 	w.settings.Events = w.Messages.Events.Configure(0)
 }
 

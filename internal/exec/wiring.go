@@ -22,8 +22,8 @@ import (
 )
 
 // newWorker builds the parts of a worker and gives each the others that it needs.
-func newWorker(e *Engine, index int) *Worker {
-	w := &Worker{engine: e, gate: e.Keyspace.NewGate(), Evictor: keyspace.NewEvictor()}
+func newWorker(e *Engine, index int, gate *keyspace.Gate) *Worker {
+	w := &Worker{engine: e, gate: gate, Evictor: keyspace.NewEvictor()}
 	w.Tx = e.Keyspace.NewTxn(w.gate, vanishing{&w.effects, &w.Messages.Events})
 	w.Turn = turn.Turn{Worker: index, Tx: w.Tx, Command: &w.frame.Ctx, Clock: turn.Clock{Source: e.Clock}}
 	t := &w.Turn
@@ -39,7 +39,7 @@ func newWorker(e *Engine, index int) *Worker {
 		MakeRoom: w.makeRoom, DiskError: e.Hooks.DiskError, OnlyReads: e.Hooks.OnlyReads}
 	w.initFrame(&w.frame, &w.output.W, 0)
 	w.runner = call.Runner{Effects: &w.effects, Stats: &w.Stats, Observer: &w.Messages.Tracker}
-	w.effects = effects.Writer{Turn: t, Feed: e.Feed, Config: e.Config, Dirty: &e.Dirty}
+	w.effects = effects.Writer{Turn: t, Feed: e.Feed, Config: e.Config, State: e.State, Local: &e.Local, Dirty: &e.Dirty}
 	w.output = reply.Output{Turn: t, Guard: &w.guard, Durability: &e.Durability}
 	w.output.W.Large = w.output.SendLarge
 	w.Messages.Init(&w.output, &e.Sessions)

@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"math"
 	"sync/atomic"
 
 	"sigrun/internal/command"
@@ -63,6 +64,11 @@ func (w *Worker) Engine() *Engine { return w.engine }
 // the gate.
 func (w *Worker) beginTurn(l *netio.Loop) {
 	w.gate.Enter()
+	w.prepareTurn(l)
+}
+
+// prepareTurn is beginTurn for a worker whose gate is held already.
+func (w *Worker) prepareTurn(l *netio.Loop) {
 	if w.Turn.Loop != l {
 		w.loop.Store(l)
 	}
@@ -84,6 +90,9 @@ func (w *Worker) Configure() {
 	s.Events = w.Messages.Events.Configure(e.Config.Int(config.NotifyKeyspaceEvents))
 	w.Stats.Configure()
 }
+
+// trustInput lifts the limits on input for this turn. What was accepted once is not judged again.
+func (w *Worker) trustInput() { w.settings.MaxBulk, w.settings.Dump.Relaxed = math.MaxInt64, true }
 
 // Do makes a turn of a worker without a loop, and calls f in it. Keys that expire or are
 // evicted meanwhile reach the feed and the clients as usual.

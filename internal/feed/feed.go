@@ -49,6 +49,7 @@ type Pos struct {
 type Log struct {
 	end     atomic.Uint64 // offset after the last published byte; written under mu
 	enabled atomic.Bool   // somebody reads: readers or a backlog; written under mu
+	keeps   atomic.Bool   // backlog > 0; written under mu
 
 	mu      sync.Mutex
 	head    *chunk // oldest, nil while nobody reads
@@ -190,8 +191,12 @@ func (l *Log) SetBacklog(n uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.backlog = n
+	l.keeps.Store(n > 0)
 	l.settle()
 }
+
+// HasBacklog reports whether the feed keeps a backlog, as it does for replicas.
+func (l *Log) HasBacklog() bool { return l.keeps.Load() }
 
 // Start is the offset of the oldest byte that a new reader can begin with.
 func (l *Log) Start() uint64 {

@@ -31,6 +31,9 @@ func (s *Sweeper) Volatile() bool { return s.volatile }
 // holds its gate.
 func (s *Sweeper) Sweep(t *Txn, more func() bool) (done bool) {
 	t.settleSlots()
+	if t.ks.keepDead.Load() {
+		return true
+	}
 	here, noTouch := t.db, t.NoTouch
 	t.NoTouch = true
 	defer func() { t.db, t.NoTouch = here, noTouch }()
@@ -46,6 +49,31 @@ func (s *Sweeper) Sweep(t *Txn, more func() bool) (done bool) {
 		}
 	}
 	return true
+}
+
+// Due returns when k or the first part of its value expires, in Unix milliseconds. ok is false
+// if nothing does. t has entered the shard of k.
+func Due(t *Txn, k Key) (ms int64, ok bool) {
+	ms = math.MaxInt64
+	o, found := t.Stored(k)
+	if found && o.Rec.HasExpiry() {
+		ms = o.Rec.Expiry()
+	}
+	if found && o.Rec.Kind() == dict.KindTimed {
+		ms = min(ms, o.Class().Due(o))
+	}
+	return ms, ms != math.MaxInt64
+}
+
+// Expire deletes k if it has expired, or else some expired parts of its value. It does so in
+// spite of KeepExpired. t has entered the shard of k.
+func (s *Sweeper) Expire(t *Txn, k Key) {
+	var l loc
+	if t.find(k, &l) {
+		s.parts.expire(t, k, sweepParts)
+	} else {
+		t.bury(&l, k)
+	}
 }
 
 func (s *Sweeper) advance(ks *Keyspace) {

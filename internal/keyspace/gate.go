@@ -51,6 +51,19 @@ func (ks *Keyspace) DropGate(g *Gate) {
 	ks.gates.remove(g)
 }
 
+// Exclude takes all gates for the holder of own, but enters no shard. Until Readmit, only Txns
+// of that gate run, and several may do so at once. Others may run before Exclude returns.
+func (ks *Keyspace) Exclude(own *Gate) {
+	own.Leave()
+	ks.gates.takeAll()
+}
+
+// Readmit ends Exclude. Others may run before the caller holds own again.
+func (ks *Keyspace) Readmit(own *Gate) {
+	ks.gates.giveAll()
+	own.Enter()
+}
+
 func (gs *gates) remove(g *Gate) {
 	if i := slices.Index(gs.all, g); i >= 0 {
 		gs.all = slices.Delete(gs.all, i, i+1)

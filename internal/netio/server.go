@@ -209,7 +209,7 @@ func (s *Server) errIfClosed() error {
 // newConn makes a connection that is not on a loop yet.
 func (s *Server) newConn(ln *Listener, fd int) *Conn {
 	s.conns.Add(1)
-	return &Conn{ID: s.lastID.Add(1), lst: ln, fd: int32(fd), slot: -1, first: -1}
+	return &Conn{ID: s.NewID(), lst: ln, fd: int32(fd), slot: -1, first: -1}
 }
 
 // choose picks the loop for a new connection among the loops from first on: the next
@@ -240,3 +240,6 @@ func (s *Server) acceptFailed(err error) {
 		f(err)
 	}
 }
+
+// NewID returns a connection ID that was never used. Any goroutine may call it.
+func (s *Server) NewID() uint64 { return s.lastID.Add(1) }

@@ -121,7 +121,7 @@ func (o *Options) knows(args [][]byte) bool {
 	if o.Commands == nil {
 		return true
 	}
-	spec := o.Commands.Lookup(args[0])
+	spec := o.Commands.LookupReplayed(args[0])
 	if spec != nil && len(spec.Sub) > 0 && len(args) > 1 {
 		spec = spec.LookupSub(args[1])
 	}

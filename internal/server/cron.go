@@ -127,7 +127,7 @@ func (k *keeper) rests() bool {
 	s := k.s
 	calls := s.engine.Stats.RecentCalls()
 	busy := calls != k.calls || k.untidy || k.sweeper.Volatile() || s.ks.PendingFrees() > 0 || !s.persist.Quiet() ||
-		s.engine.State.Load()&^state.MemoryLimit != 0 || s.host.Knobs.NoCron.Load()
+		s.engine.State.Load()&^(state.MemoryLimit|state.Replica) != 0 || s.engine.Local.Expiring() > 0 || s.host.Knobs.NoCron.Load()
 	k.calls = calls
 	if k.idle++; busy {
 		k.idle = 0
@@ -218,7 +218,7 @@ func (k *keeper) expire() {
 	for !done && now-began < budget {
 		vanished = k.do(func() {
 			entered := clock.Real.Mono()
-			done = k.sweeper.Sweep(k.worker.Tx, func() bool { return clock.Real.Mono() < entered+sliceNanos })
+			done = k.sweep(entered + sliceNanos)
 			worked += clock.Real.Mono() - entered
 		}) || vanished
 		now = clock.Real.Mono()
@@ -231,6 +231,14 @@ func (k *keeper) expire() {
 	if !done {
 		s.host.Cycle.ExpireCapped.Add(1)
 	}
+}
+
+// sweep deletes expired keys until a monotonic time, and reports whether it found them all.
+func (k *keeper) sweep(until int64) (done bool) {
+	if e := k.s.engine; e.State.Any(state.Replica) {
+		return e.Local.Expire(k.worker.Tx, &k.sweeper)
+	}
+	return k.sweeper.Sweep(k.worker.Tx, func() bool { return clock.Real.Mono() < until })
 }
 
 // The search for large keys takes about lookNanos of each round, in steps of so many

@@ -156,7 +156,8 @@ func (s *Server) build() (err error) {
 	s.engine = exec.NewEngine(exec.Options{
 		Keyspace: s.ks, Table: s.table, ACL: s.acls.Users, Config: s.opt.Config, Feed: s.log, Clock: s.opt.Clock, Host: s.host,
 		Loops: loops + 1, Logf: s.opt.Logf,
-		Hooks: exec.Hooks{DiskError: s.diskError, Evict: s.evictor.evict, OnlyReads: scripted.OnlyReads, Active: s.keeper.stir, Opened: creds.certify},
+		Hooks: exec.Hooks{DiskError: s.diskError, Evict: s.evictor.evict, OnlyReads: scripted.OnlyReads, Active: s.keeper.stir, Opened: creds.certify,
+			AOFBroken: func() bool { return s.persist.AOF.Err() != nil }, RoleChanged: s.evictor.roleChanged},
 	})
 	s.keeper.worker, s.keeper.evictor = s.engine.NewBackground(), s.evictor
 	s.evictor.configure()
@@ -172,6 +173,7 @@ func (s *Server) build() (err error) {
 	if err != nil {
 		return fmt.Errorf("network: %w", err)
 	}
+	s.engine.Sessions.NewID = s.net.NewID
 	s.listeners = &listeners{Options: s.opt, net: s.net, credentials: creds}
 	s.persist = persist.New(persist.Options{
 		Keyspace: s.ks, Config: s.opt.Config, FS: s.opt.FS, Log: s.log, Clock: s.opt.Clock,

@@ -2,6 +2,7 @@ package clients
 
 import (
 	"bytes"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -68,7 +69,7 @@ func (l label) filterName(word string) string {
 var options = []option{
 	{"type", true, byType},
 	{"user", true, byUser},
-	{"addr", true, byText(func(s *session.Session) string { return s.Conn.RemoteAddr() })},
+	{"addr", true, byText((*session.Session).Addr)},
 	{"laddr", true, byText(func(s *session.Session) string { return s.LocalAddr() })},
 	{"name", true, byWord(func(s *session.Session) string { return s.Name })},
 	{"lib-name", true, byWord(func(s *session.Session) string { return s.LibName })},
@@ -169,7 +170,7 @@ func parseYesNo(word []byte) (bool, error) {
 }
 
 // clientTypes are the types of connections: those of the classes that these have
-// for their output. There is none to a primary.
+// for their output. The link to a primary has no class.
 var clientTypes = map[string][]config.ClientClass{
 	"normal": {config.NormalClient}, "pubsub": {config.PubSubClient},
 	"replica": {config.ReplicaClient}, "slave": {config.ReplicaClient}, "primary": nil, "master": nil,
@@ -180,7 +181,12 @@ func byType(_ *command.Ctx, value []byte, _ label) (test, error) {
 	if !known {
 		return nil, command.ReplyError("ERR Unknown client type '" + string(value) + "'")
 	}
-	return func(s *session.Session) bool { return slices.Contains(classes, s.Class()) }, nil
+	return func(s *session.Session) bool {
+		if s.Is(session.Primary) {
+			return classes == nil
+		}
+		return slices.Contains(classes, s.Class())
+	}, nil
 }
 
 func byUser(c *command.Ctx, value []byte, _ label) (test, error) {
@@ -188,7 +194,7 @@ func byUser(c *command.Ctx, value []byte, _ label) (test, error) {
 	if u == nil {
 		return nil, command.ReplyError("ERR No such user '" + string(value) + "'")
 	}
-	return func(s *session.Session) bool { return s.User() == u }, nil
+	return func(s *session.Session) bool { return s.User() == u && !s.Is(session.Primary) }, nil
 }
 
 // byText wants a text to be just value.
@@ -210,7 +216,7 @@ func byWord(get func(s *session.Session) string) func(*command.Ctx, []byte, labe
 
 // ipOf is the address of the client without its port, if it has one.
 func ipOf(s *session.Session) string {
-	if a := s.Conn.Remote(); a.IsValid() {
+	if a, err := netip.ParseAddrPort(s.Addr()); err == nil {
 		return a.Addr().String()
 	}
 	return ""

@@ -7,6 +7,7 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/access"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/num"
 	"sigrun/internal/version"
 )
@@ -145,7 +146,11 @@ func writeHello(c *command.Ctx, s *session.Session) {
 	w.BulkString("mode")
 	w.BulkString("standalone")
 	w.BulkString("role")
-	w.BulkString("master")
+	if exec.EngineOf(c).State.Any(state.Replica) {
+		w.BulkString("replica")
+	} else {
+		w.BulkString("master")
+	}
 	w.BulkString("modules")
 	w.Array(0)
 	if zone != "" {

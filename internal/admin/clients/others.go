@@ -35,6 +35,9 @@ func (f *filter) find(c *command.Ctx) (found []*session.Session) {
 			found = append(found, s)
 		}
 	})
+	if s := exec.EngineOf(c).Sessions.Primary(); s != nil && f.matches(c, s) {
+		found = append(found, s)
+	}
 	slices.SortFunc(found, func(a, b *session.Session) int { return int(int64(a.ID) - int64(b.ID)) })
 	return found
 }
@@ -57,7 +60,7 @@ func kill(c *command.Ctx) error {
 
 // killByAddr is the older form, which also takes the asking connection.
 func killByAddr(c *command.Ctx) error {
-	fits, _ := byText(func(s *session.Session) string { return s.Conn.RemoteAddr() })(c, c.Argv[2], label{})
+	fits, _ := byText((*session.Session).Addr)(c, c.Argv[2], label{})
 	f := filter{tests: map[string]test{"addr": fits}}
 	found := f.find(c)
 	if len(found) == 0 {

@@ -2,6 +2,7 @@ package admission
 
 import (
 	"errors"
+	"slices"
 
 	"sigrun/internal/command"
 	"sigrun/internal/config"
@@ -37,6 +38,14 @@ func (r *Request) Any(flags command.Flag) bool {
 		return q.Flags&flags != 0
 	}
 	return r.Spec.Any(flags)
+}
+
+// All reports whether the command has all of the flags. For EXEC, every queued command must.
+func (r *Request) All(flags command.Flag) bool {
+	if q := r.Queue(); q != nil {
+		return !slices.ContainsFunc(q.Commands, func(q session.Queued) bool { return !q.Spec.Is(flags) })
+	}
+	return r.Spec.Is(flags)
 }
 
 // Check is the admission check of a service. It returns nil, ErrPostponed or the reply
@@ -78,6 +87,7 @@ type Checker struct {
 	OnlyReads func(spec *command.Spec, argv [][]byte) bool
 
 	request     Request
+	script      command.Spec // stands for the script in AdmitScript
 	outOfMemory bool
 	// Conditions rarely change between commands, so the steps that they fire are cached.
 	conditions trigger
@@ -98,6 +108,9 @@ func (c *Checker) Admit(s *session.Session, spec *command.Spec, argv [][]byte, l
 		if err := c.run(step, Request{Session: s, Spec: spec, Argv: argv}); err != nil {
 			return err
 		}
+		if step == Memory && c.outdated() { // eviction may have let others enter all shards
+			return c.Admit(s, spec, argv, nil)
+		}
 	}
 	return nil
 }
@@ -113,6 +126,24 @@ func (c *Checker) AdmitAfterWait(s *session.Session, spec *command.Spec, argv []
 			continue
 		}
 		if err := c.run(step, Request{Session: s, Spec: spec, Argv: argv}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// AdmitScript asks the services about a script that is about to start. It counts as a command
+// with the flags that it declares: Write, Stale, both or none.
+func (c *Checker) AdmitScript(s *session.Session, declared command.Flag) error {
+	if c.Services.installed == 0 || s.Is(session.Internal) {
+		return nil
+	}
+	c.script.Flags = declared
+	for _, step := range [...]Step{Redirect, MinReplicas, ReadOnly, Stale} {
+		if c.Services.checks[step] == nil {
+			continue
+		}
+		if err := c.run(step, Request{Session: s, Spec: &c.script}); err != nil && err != ErrPostponed {
 			return err
 		}
 	}
@@ -150,6 +181,11 @@ func (c *Checker) stepsFor(s *session.Session, spec *command.Spec) []Step {
 		c.selectSteps(now)
 	}
 	return c.firing
+}
+
+// outdated reports whether the server's conditions have changed since stepsFor.
+func (c *Checker) outdated() bool {
+	return c.conditions.services != c.Services.installed || c.conditions.server != c.State.Load()&anyTrigger.server
 }
 
 func (c *Checker) selectSteps(now trigger) {

@@ -125,14 +125,15 @@ func checkReplicaLink(_ *Checker, r *Request) error {
 	return command.ReplyError("ERR Replica can't interact with the keyspace")
 }
 
-// checkPause postpones commands during CLIENT PAUSE. As in Valkey, a pause of all
-// commands includes CLIENT UNPAUSE.
+// checkPause postpones commands during CLIENT PAUSE, and writes while replication holds them.
+// As in Valkey, a pause of all commands includes CLIENT UNPAUSE.
 func checkPause(c *Checker, r *Request) error {
 	if r.Session.Is(session.Replica) {
 		return nil // a pause often waits for its acknowledgement
 	}
 	until, all := c.State.PausedUntil()
-	if c.Turn.Now < until && (all || requestMayWrite(c, r)) {
+	paused := c.Turn.Now < until
+	if paused && all || (paused || c.State.Any(state.WritesHeld)) && requestMayWrite(c, r) {
 		return ErrPostponed
 	}
 	return nil
@@ -147,7 +148,7 @@ func requestMayWrite(c *Checker, r *Request) bool {
 
 // mayWrite reports whether a command line may change data, as far as it declares.
 func mayWrite(c *Checker, spec *command.Spec, argv [][]byte) bool {
-	if !spec.Is(command.MayReplicate) || c.OnlyReads == nil {
+	if !spec.Is(command.MayReplicate) || spec.Categories&command.CatScripting == 0 || c.OnlyReads == nil {
 		return spec.Any(command.Write | command.MayReplicate)
 	}
 	if tx := c.Turn.Tx; !tx.All() {

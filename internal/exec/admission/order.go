@@ -37,7 +37,7 @@ const (
 	Busy                    // a script is slow
 	Monitor                 // a monitor may not use keys
 	ReplicaLink             // a replica may only acknowledge
-	Pause                   // CLIENT PAUSE
+	Pause                   // CLIENT PAUSE, or replication holds writes
 	steps
 )
 
@@ -58,15 +58,15 @@ var rows = [steps]row{
 	Redirect:    {afterWait: true},
 	Memory:      {when: trigger{server: state.MemoryLimit}, check: checkMemory},
 	Disk:        {when: trigger{server: state.DiskError}, check: checkDisk, inScript: true},
-	MinReplicas: {inScript: true},
+	MinReplicas: {afterWait: true, inScript: true},
 	ReadOnly:    {afterWait: true, inScript: true},
 	Subscribed:  {when: trigger{session: session.Subscribed}, check: checkSubscribed},
-	Stale:       {inScript: true},
-	Loading:     {when: trigger{server: state.Loading}, check: checkLoading},
+	Stale:       {afterWait: true, inScript: true},
+	Loading:     {when: trigger{server: state.Loading}, check: checkLoading, afterWait: true},
 	Busy:        {when: trigger{server: state.Busy}, check: checkBusy, afterWait: true},
 	Monitor:     {when: trigger{session: session.Monitoring}, check: checkMonitor},
 	ReplicaLink: {when: trigger{session: session.Replica}, check: checkReplicaLink},
-	Pause:       {when: trigger{server: state.Paused}, check: checkPause, afterWait: true},
+	Pause:       {when: trigger{server: state.Paused | state.WritesHeld}, check: checkPause, afterWait: true},
 }
 
 // trigger is a set of conditions. A check runs if one of its conditions holds.

@@ -74,6 +74,7 @@ type result struct {
 	uncounted bool       // the handler did not finish, so the call has yet to be counted
 	rejection string     // the error reply, if the command counts as rejected
 	denial    acl.Denial // for ACL LOG
+	last      bool       // the connection closes after the reply
 }
 
 // Block makes the frame's session wait as its handler asked. The command's shards are
@@ -144,6 +145,14 @@ func (b *Clients) Unblock(s *session.Session, err error) bool {
 	return true
 }
 
+// Dismiss ends the wait of s, which is blocked, with err and then closes its connection. The
+// caller has entered all shards.
+func (b *Clients) Dismiss(s *session.Session, err error) {
+	r := rejection(err)
+	r.uncounted, r.last = true, true
+	b.finish(s.Wait.(*wait), r)
+}
+
 // Closed forgets a session of this worker whose connection is gone.
 func (b *Clients) Closed(s *session.Session) {
 	w, ok := s.Wait.(*wait)
@@ -194,6 +203,9 @@ func (b *Clients) answer(w *wait, r result) {
 	if !s.Is(session.Closing) && w.flags&session.Muted == 0 {
 		s.Conn.Promise()
 		b.Output.Push(s, r.reply)
+	}
+	if r.last {
+		s.Quit()
 	}
 }
 

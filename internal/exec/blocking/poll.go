@@ -23,7 +23,7 @@ func (b *Clients) Poll() {
 			if w.how.Done(&out) {
 				b.finish(w, result{reply: out.Buf})
 			}
-		case w.how.Ready != nil && !b.State.Any(state.Busy|state.Stopping|state.Paused) && w.how.Ready():
+		case w.how.Ready != nil && !b.State.Any(state.Busy|state.Stopping|state.Paused|state.WritesHeld) && w.how.Ready():
 			b.Turn.Tx.SetNow(b.Turn.Clock.Millis())
 			b.ifWaiting(w, func() {
 				b.runAgain(w)

@@ -13,6 +13,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/state"
 	"sigrun/internal/exec/turn"
 	"sigrun/internal/feed"
 	"sigrun/internal/keyspace"
@@ -24,27 +25,45 @@ type Writer struct {
 	Turn   *turn.Turn
 	Feed   *feed.Log
 	Config *config.Store
+	State  *state.State
+	Local  *Local
 	Dirty  *atomic.Int64 // the server's changes since the last save
 	Muted  bool          // the worker replays commands, so it appends nothing
 
 	unpublished int64 // changes that Dirty does not include yet
 	unit        feed.Unit
 	collecting  bool             // a transaction is running
+	asPrimary   bool             // it began on a primary
 	script      *command.Effects // of the running script, or nil
 	scriptDB    int              // the database of the script's last effect
 }
 
 // Enabled reports whether anybody reads the effects.
-func (w *Writer) Enabled() bool { return w.Feed.Enabled() && !w.Muted }
+func (w *Writer) Enabled() bool { return w.Feed.Enabled() && !w.Muted && !w.onReplica() }
+
+// onReplica reports whether the feed belongs to a primary's stream. A transaction that demotes
+// the server keeps the feed until it ends, so that its effects stay together.
+func (w *Writer) onReplica() bool {
+	return w.State.Any(state.Replica) && !w.asPrimary && w.unit.Count() == 0
+}
+
+// NoteLocal remembers the command that has just run for s, if it is a client's write to a replica.
+func (w *Writer) NoteLocal(c *command.Ctx, s *session.Session) {
+	if w.onReplica() && !s.Is(session.Internal) && c.Spec.Is(command.Write) {
+		w.Local.wrote(c)
+	}
+}
 
 // Commit records the changes of the command that has just run for s.
 func (w *Writer) Commit(c *command.Ctx, s *session.Session) {
-	if c.Tx.Dirty == 0 {
+	if c.Tx.Dirty == 0 && !c.Outcome.Published {
 		return
 	}
 	w.unpublished += int64(c.Tx.Dirty)
 	if c.Propagating() {
 		w.append(c, s)
+	} else if w.State.Any(state.Replica) {
+		w.NoteLocal(c, s)
 	}
 }
 
@@ -59,17 +78,17 @@ func (w *Writer) append(c *command.Ctx, s *session.Session) {
 	}
 	s.Wrote = w.Feed.AppendUnit(&w.unit)
 	// A blocked client of another loop gets its promise there, with its reply.
-	if !c.Spec.Is(command.ReadOnly) && w.Turn.Owns(s) {
+	if c.Tx.Dirty > 0 && !c.Spec.Is(command.ReadOnly) && w.Turn.Owns(s) {
 		s.Conn.Promise()
 	}
 }
 
 // BeginTransaction collects all effects until EndTransaction.
-func (w *Writer) BeginTransaction() { w.collecting = true }
+func (w *Writer) BeginTransaction() { w.collecting, w.asPrimary = true, !w.State.Any(state.Replica) }
 
 // EndTransaction appends the collected effects of s as one unit.
 func (w *Writer) EndTransaction(s *session.Session) {
-	if w.collecting = false; w.unit.Count() == 0 {
+	if w.collecting, w.asPrimary = false, false; w.unit.Count() == 0 {
 		return
 	}
 	s.Wrote = w.Feed.AppendUnit(&w.unit)
@@ -104,6 +123,9 @@ var wordDel, wordUnlink, wordHDel, wordSelect = []byte("DEL"), []byte("UNLINK"),
 // effect of the command that found the key. It goes after what the running script or
 // transaction has done so far, because that may have swapped databases.
 func (w *Writer) KeyVanished(db int, key []byte, why keyspace.Reason) {
+	if w.onReplica() {
+		w.Local.MarkChanged()
+	}
 	if !w.Enabled() {
 		return
 	}

@@ -27,9 +27,9 @@ func (r *Recorder) logIfOver(l *commandLog, c *command.Ctx, s *session.Session, 
 }
 
 func (r *Recorder) log(l *commandLog, c *command.Ctx, s *session.Session, amount int64) {
-	if c.Spec.Is(command.SkipCommandLog) || s.Conn == nil {
+	if c.Spec.Is(command.SkipCommandLog) || s.Conn == nil && !s.Is(session.Primary) {
 		return
 	}
-	e := stats.Entry{Time: r.turn.Now / 1000, Value: amount, Args: c.Outcome.Secrets.Redact(c.Argv), Client: s.Conn.RemoteAddr(), Name: s.Name}
+	e := stats.Entry{Time: r.turn.Now / 1000, Value: amount, Args: c.Outcome.Secrets.Redact(c.Argv), Client: s.Addr(), Name: s.Name}
 	r.server.CommandLog.Add(l.kind, e, int(r.config.Int(l.maxLen)))
 }

@@ -46,7 +46,7 @@ func (r *Recorder) PublishCalls() { r.publishedCalls.Store(r.Calls) }
 
 // Cycles combines the turns of all loops. Any goroutine may call it.
 func (m *Server) Cycles() (c Cycles) {
-	for _, r := range m.recorders {
+	for _, r := range m.recorders() {
 		c.Longest = max(c.Longest, r.cycles.longest.Load())
 		c.Requests = max(c.Requests, r.cycles.requests.Load())
 		c.Ticks += r.cycles.ticks.Load()

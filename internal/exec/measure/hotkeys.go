@@ -56,7 +56,7 @@ func (r *Recorder) chargeKeys(c *command.Ctx, s *session.Session, nanos int64) {
 // and the milliseconds that the samples cover. The caller has entered all shards.
 func (m *Server) HotKeys(byTime bool) (tops []sampling.Top, millis int64) {
 	var all []*sampling.Sketch
-	for _, r := range m.recorders {
+	for _, r := range m.recorders() {
 		if byTime {
 			all = append(all, &r.hotKeys.byTime)
 		} else {
@@ -68,7 +68,7 @@ func (m *Server) HotKeys(byTime bool) (tops []sampling.Top, millis int64) {
 
 // ForgetHotKeys drops all samples. The caller has entered all shards.
 func (m *Server) ForgetHotKeys() {
-	for _, r := range m.recorders {
+	for _, r := range m.recorders() {
 		r.hotKeys.byCalls.Reset()
 		r.hotKeys.byTime.Reset()
 	}

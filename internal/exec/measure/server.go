@@ -19,8 +19,8 @@ type Server struct {
 	Delays     *stats.LatencyMonitor
 	CommandLog stats.CommandLog
 
-	recorders []*Recorder
-	auditor   atomic.Pointer[auditor]
+	included atomic.Pointer[[]*Recorder]
+	auditor  atomic.Pointer[auditor]
 }
 
 // Init prepares r for the worker of t.
@@ -31,8 +31,19 @@ func (m *Server) Init(r *Recorder, t *turn.Turn) {
 	r.latencies.setTracking(m.Config.Bool(config.LatencyTracking), r.Commands)
 }
 
-// Include makes r count toward all sums. No client is served yet.
-func (m *Server) Include(r *Recorder) { m.recorders = append(m.recorders, r) }
+// Include makes r count toward all sums. The caller has entered all shards, or no client is
+// served yet.
+func (m *Server) Include(r *Recorder) {
+	all := append(m.recorders(), r)
+	m.included.Store(&all)
+}
+
+func (m *Server) recorders() []*Recorder {
+	if all := m.included.Load(); all != nil {
+		return *all
+	}
+	return nil
+}
 
 // Totals is the counts of all workers together.
 type Totals struct {
@@ -46,7 +57,7 @@ type Totals struct {
 // Totals adds up the counts. The caller has entered all shards.
 func (m *Server) Totals() Totals {
 	t := Totals{Commands: make([]stats.Command, m.Table.Len()), Errors: map[string]uint64{}}
-	for _, r := range m.recorders {
+	for _, r := range m.recorders() {
 		keys := &r.turn.Tx.Stats
 		t.Keys.Hits += keys.Hits
 		t.Keys.Misses += keys.Misses
@@ -66,7 +77,7 @@ func (m *Server) Totals() Totals {
 // RecentCalls is the number of commands that had run at the last cron of each loop. Any
 // goroutine may call it.
 func (m *Server) RecentCalls() (n uint64) {
-	for _, r := range m.recorders {
+	for _, r := range m.recorders() {
 		n += r.publishedCalls.Load()
 	}
 	return n
@@ -74,7 +85,7 @@ func (m *Server) RecentCalls() (n uint64) {
 
 // Reset clears what CONFIG RESETSTAT clears. The caller has entered all shards.
 func (m *Server) Reset() {
-	for _, r := range m.recorders {
+	for _, r := range m.recorders() {
 		clear(r.Commands)
 		r.latencies.reset()
 		r.cycles.reset()

@@ -35,6 +35,8 @@ func (m *Monitor) Show(c *command.Ctx, s *session.Session) {
 	switch {
 	case c.Origin == command.FromScript:
 		db = c.Tx.DB()
+	case s.Is(session.Primary):
+		source = s.Addr()
 	case s.Conn == nil:
 		return // a replayed command
 	case s.Conn.Unix():

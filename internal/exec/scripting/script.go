@@ -174,7 +174,11 @@ func (sc *Script) run(spec *command.Spec, argv [][]byte) {
 	} else {
 		h.Runner.Run(h.Frame)
 	}
-	if sc.changes += c.Tx.Dirty; c.Tx.Dirty > 0 && !sc.NoEffects {
+	if sc.changes += c.Tx.Dirty; c.Tx.Dirty > 0 {
+		h.Runner.Effects.NoteLocal(c, s)
+	}
+	if (c.Tx.Dirty > 0 || c.Outcome.Published) && !sc.NoEffects {
+		sc.outer.Outcome.Published = sc.outer.Outcome.Published || c.Outcome.Published
 		h.Runner.Effects.AddToScript(c)
 	}
 	h.Monitor.Ran(c, s)
@@ -216,7 +220,7 @@ func (sc *Script) End() {
 	h.Runner.Effects.EndScript(sc.outerDB)
 	sc.outer.NoEffect()
 	if tx.Dirty = sc.changes; h.State.ScriptsMustEnd() {
-		tx.Dirty = 0 // half a script must not reach the AOF
+		tx.Dirty, sc.outer.Outcome.Published = 0, false // half a script must not reach the AOF
 	}
 	if out := h.Frame.Ctx.W; cap(out.Buf) > maxKeptReply {
 		out.Buf = nil

@@ -16,6 +16,11 @@ func (s *Session) Abort(why error) {
 
 // Kill is Abort for any loop that has entered all shards. why may be nil.
 func (s *Session) Kill(why error) {
+	if s.Is(Primary) {
+		s.flags |= Closing
+		s.registry.peer.Kill()
+		return
+	}
 	if s.Blocked() {
 		s.Wait.Cancel() // or it could pop an element that nobody receives
 	}

@@ -20,7 +20,7 @@ type View struct {
 // Usage returns what s uses. For a session of another worker, the figures are up to a
 // second old.
 func (v View) Usage(s *Session) Usage {
-	if s.Worker == v.Worker {
+	if s.Worker == v.Worker && s.Conn != nil {
 		s.Measure()
 	}
 	u := s.Usage
@@ -43,9 +43,9 @@ func (v View) appendInfo(dst []byte, s *Session, hide bool) []byte {
 		queued, queuedBytes = 0, 0
 	}
 	l.text("id=", strconv.FormatUint(s.ID, 10))
-	l.text(" addr=", s.Conn.RemoteAddr())
+	l.text(" addr=", s.Addr())
 	l.text(" laddr=", s.localAddr)
-	l.int(" fd=", int64(s.Conn.Fd()))
+	l.int(" fd=", s.fd())
 	l.private(" name=", s.Name, hide)
 	l.int(" age=", max(v.Now-s.Created, 0)/1000)
 	l.int(" idle=", max(v.Now-s.Active, 0)/1000)
@@ -67,7 +67,7 @@ func (v View) appendInfo(dst []byte, s *Session, hide bool) []byte {
 	l.int(" tot-mem=", int64(use.Memory))
 	l.text(" events=", events(use))
 	l.text(" cmd=", lastCommand(s))
-	l.private(" user=", s.user.Name(), hide)
+	l.private(" user=", userName(s), hide)
 	l.int(" redir=", s.Push.RedirectsTo())
 	l.int(" resp=", int64(s.Proto()))
 	l.text(" lib-name=", s.LibName)
@@ -83,11 +83,11 @@ func (s *Session) Brief() string {
 	hide := s.registry.Config.Bool(config.HideUserDataFromLog)
 	l := line{}
 	l.text("id=", strconv.FormatUint(s.ID, 10))
-	l.text(" addr=", s.Conn.RemoteAddr())
+	l.text(" addr=", s.Addr())
 	l.text(" laddr=", s.localAddr)
-	l.int(" fd=", int64(s.Conn.Fd()))
+	l.int(" fd=", s.fd())
 	l.private(" name=", s.Name, hide)
-	l.private(" user=", s.user.Name(), hide)
+	l.private(" user=", userName(s), hide)
 	l.text(" lib-name=", s.LibName)
 	l.text(" lib-ver=", s.LibVer)
 	return string(l.b)
@@ -137,6 +137,13 @@ func events(use Usage) string {
 	return "r"
 }
 
+func userName(s *Session) string {
+	if s.Is(Primary) {
+		return "(superuser)"
+	}
+	return s.user.Name()
+}
+
 func lastCommand(s *Session) string {
 	if s.Last == nil {
 		return "NULL"
@@ -152,6 +159,7 @@ var sessionFlags = []struct {
 }{
 	{'O', is(Monitoring)},
 	{'S', is(Replica)},
+	{'M', is(Primary)},
 	{'P', is(Subscribed)},
 	{'x', is(InMulti)},
 	{'b', is(Held)},
@@ -160,7 +168,8 @@ var sessionFlags = []struct {
 	{'B', func(s *Session) bool { return s.Push.Tracker != nil && s.Push.Tracker.Is(tracking.Broadcast) }},
 	{'d', func(s *Session) bool { return s.Multi.WatchChanged() }},
 	{'c', is(Closing)},
-	{'U', func(s *Session) bool { return s.Conn.Unix() }},
+	{'U', func(s *Session) bool { return s.Conn != nil && s.Conn.Unix() }},
+	{'r', is(ReadOnly)},
 	{'e', is(NoEvict)},
 	{'T', is(NoTouch)},
 	{'I', is(ImportSource)},

@@ -21,6 +21,10 @@ type Registry struct {
 	Tracking *tracking.Table
 	Rosters  []Roster // by worker
 	Counts   Counts
+	NewID    func() uint64 // returns an ID that no connection has; may be nil
+
+	primary *Session // see OpenPrimary
+	peer    Peer
 }
 
 // Counts are the numbers that INFO reports about clients.

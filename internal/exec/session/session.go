@@ -35,6 +35,8 @@ const (
 	Monitoring                        // MONITOR
 	ExpectsDebugger                   // SCRIPT DEBUG was refused, and no script has come since
 	Replica                           // it receives the replication stream
+	Primary                           // it applies the replication stream, and is Internal too
+	ReadOnly                          // READONLY: a replica serves its reads instead of redirecting them
 	Internal                          // it replays commands and has no connection
 	Rejected                          // turned away when it connected, so never counted as a client
 	AuditedNoAuth                     // the audit file already shows one NOAUTH for it

@@ -23,10 +23,12 @@ const (
 	Stopping                     // the server is shutting down; see State.Stop
 	Busy                         // a script is slow; see State.SetBusy
 	Replaying                    // an AOF is being loaded: keys expire only when it says so
+	Replica                      // the server follows a primary: keys expire only when that says so
+	WritesHeld                   // replication keeps the feed still; unlike Paused, clients cannot end it
 )
 
 // keepsExpired are the conditions under which nobody deletes an expired key.
-const keepsExpired = Paused | Importing | Replaying
+const keepsExpired = Paused | Importing | Replaying | Replica | WritesHeld
 
 // State is the current conditions of one server. It is safe for concurrent use.
 type State struct {

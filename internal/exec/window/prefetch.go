@@ -29,9 +29,9 @@ func (r *Request) looksIntoValue() bool {
 	return r.Spec != nil && r.Spec.Flags&(command.OfElement|command.OfValue) != 0 && r.keyCount == 1
 }
 
-// prefetchBuckets starts loading the bucket of every key. The loop is short, so the
+// Prefetch starts loading the bucket of every key. The loop is short, so the
 // processor works on many directories at once.
-func (w *Window) prefetchBuckets() {
+func (w *Window) Prefetch() {
 	for i := range w.Requests {
 		r := &w.Requests[i]
 		for _, k := range w.Keys(r) {

@@ -69,13 +69,28 @@ func (w *Window) Keys(r *Request) []keyspace.Key { return w.keys[r.firstKey : r.
 // to prefetch their keys. maxBulk is the longest argument allowed, in bytes. Fill
 // returns the connections that may have more requests.
 func (w *Window) Fill(ready []*netio.Conn, maxBulk int) []*netio.Conn {
-	w.Requests, w.args, w.inline, w.keys = w.Requests[:0], w.args[:0], w.inline[:0], w.keys[:0]
-	w.prefetch.reset()
+	w.Clear()
 	for len(ready) > 0 && w.parse(session.Of(ready[0]), maxBulk) {
 		ready = ready[1:]
 	}
-	w.prefetchBuckets()
+	w.Prefetch()
 	return ready
+}
+
+// Clear empties the window.
+func (w *Window) Clear() {
+	w.Requests, w.args, w.inline, w.keys = w.Requests[:0], w.args[:0], w.inline[:0], w.keys[:0]
+	w.prefetch.reset()
+}
+
+// Full reports whether the window has to end.
+func (w *Window) Full() bool { return len(w.Requests) == maxRequests || len(w.keys) >= maxKeys }
+
+// Add appends a request that was parsed elsewhere. spec may be nil. Clear, Add and Prefetch
+// together take the place of Fill.
+func (w *Window) Add(s *session.Session, spec *command.Spec, argv [][]byte) {
+	w.args = append(w.args, argv...)
+	w.add(s, spec, len(w.args)-len(argv), 0)
 }
 
 // parse adds the requests of s. It returns false if the window has to end first.
@@ -101,9 +116,9 @@ func (w *Window) parse(s *session.Session, maxBulk int) (done bool) {
 		if w.Guard.CheckRequest(s, args[firstArg:], n); s.Is(session.Closing) {
 			break
 		}
-		w.add(s, firstArg, start)
+		w.add(s, w.lookup(args[firstArg]), firstArg, start)
 		// This request may log the client in, which changes the limits for the next one.
-		if len(w.Requests) == maxRequests || len(w.keys) >= maxKeys || lim.Unauthenticated {
+		if w.Full() || lim.Unauthenticated {
 			return false
 		}
 	}
@@ -126,11 +141,11 @@ func (w *Window) copyIfInline(in []byte) []byte {
 }
 
 // add appends the request that s has just parsed, and hashes its keys.
-func (w *Window) add(s *session.Session, firstArg, start int) {
+func (w *Window) add(s *session.Session, spec *command.Spec, firstArg, start int) {
 	argv := w.args[firstArg:]
 	r := w.grow(s, start)
 	r.firstArg, r.argCount = int32(firstArg), int32(len(argv))
-	if r.Spec = w.lookup(argv[0]); r.Spec == nil {
+	if r.Spec = spec; spec == nil {
 		return
 	}
 	r.firstKey = int32(len(w.keys))

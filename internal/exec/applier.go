@@ -1,0 +1,156 @@
+package exec
+
+import (
+	"errors"
+	"time"
+
+	"sigrun/internal/clock"
+	"sigrun/internal/config"
+	"sigrun/internal/exec/batch"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/state"
+	"sigrun/internal/keyspace"
+)
+
+// Applier runs the replication stream of a primary on a replica.
+//
+// It holds its gate from the first command of a batch until the batch's bytes are in the
+// feed. Whoever enters all shards therefore finds that the data and the feed agree.
+type Applier struct {
+	engine  *Engine
+	gate    *keyspace.Gate
+	cpus    int
+	crew    *crew   // nil until the first Attach
+	current *Stream // nil without a link; guarded by gate
+}
+
+// Stream is the commands that arrive over one link to the primary.
+type Stream struct {
+	applier *Applier
+	decoder batch.Decoder
+}
+
+// ErrStopped is the error of Apply after Stop.
+var ErrStopped = errors.New("the replication stream was stopped")
+
+// errHeld means that no data may change right now.
+var errHeld = errors.New("the replication stream has to wait")
+
+// heldPoll is how often a stream that has to wait tries again.
+const heldPoll = 2 * time.Millisecond
+
+// NewApplier returns the engine's Applier for a machine with so many CPUs. No client is
+// served yet.
+func (e *Engine) NewApplier(cpus int) *Applier {
+	return &Applier{engine: e, gate: e.Keyspace.NewGate(), cpus: cpus}
+}
+
+// Attach starts a stream from p in which database db is selected, and stops an earlier one.
+// The caller has entered all shards.
+func (a *Applier) Attach(p session.Peer, db int) *Stream {
+	e := a.engine
+	if a.crew == nil {
+		a.crew = newCrew(e, a.gate, a.cpus)
+	}
+	link := e.Sessions.OpenPrimary(p, clock.Millis(e.Clock))
+	link.DB, a.crew.lead.s = db, link
+	a.current = &Stream{a, batch.Decoder{Table: e.Table, Databases: e.Keyspace.Databases(), DB: db}}
+	return a.current
+}
+
+// Stop makes Apply change nothing more and return ErrStopped, even if it is waiting. The
+// caller has entered all shards.
+func (s *Stream) Stop() {
+	if a := s.applier; a.current == s {
+		a.current = nil
+		a.engine.Sessions.ClosePrimary()
+	}
+}
+
+// Apply runs the whole commands and transactions in input, relays their bytes to the feed,
+// and returns their length. The next call must start with the rest. ackWanted reports a
+// REPLCONF GETACK among them. Apply waits while the server may not change data. Only one
+// goroutine calls it, and holds no gate.
+//
+// After an error the stream is of no more use. The feed then ends before the command or
+// transaction that failed, but the data may hold changes from beyond that point.
+func (s *Stream) Apply(input []byte) (consumed int, ackWanted bool, err error) {
+	durability := &s.applier.engine.Durability
+	defer durability.Flush()
+	for {
+		b, err := s.decoder.Next(input[consumed:], s.applier.crew.batchSize())
+		if len(b.Commands) == 0 {
+			return consumed, ackWanted, s.unlessStopped(err)
+		}
+		n, err := s.turn(b, input[consumed:])
+		for err == errHeld {
+			durability.Flush()
+			clock.Sleep(heldPoll)
+			n, err = s.turn(b, input[consumed:])
+		}
+		if consumed += n; err != nil {
+			return consumed, false, err
+		}
+		ackWanted = ackWanted || b.AckWanted
+	}
+}
+
+// unlessStopped returns err, or ErrStopped after Stop.
+func (s *Stream) unlessStopped(err error) error {
+	s.applier.gate.Enter()
+	defer s.applier.gate.Leave()
+	if s.applier.current != s {
+		return ErrStopped
+	}
+	return err
+}
+
+// turn applies the batch that input begins with, and returns how many bytes it relayed.
+func (s *Stream) turn(b batch.Batch, input []byte) (relayed int, err error) {
+	a := s.applier
+	a.gate.Enter()
+	defer a.gate.Leave()
+	if err := s.admit(); err != nil {
+		return 0, err
+	}
+	run := a.crew.lead.run
+	switch tx := a.crew.lead.w.Tx; {
+	case b.AllShards:
+		tx.EnterAll()
+		defer tx.Leave()
+	case a.crew.pays(b.Commands):
+		a.engine.Keyspace.Exclude(a.gate)
+		defer a.engine.Keyspace.Readmit(a.gate)
+		run = a.crew.run
+	}
+	if err := s.admit(); err != nil { // others ran while it waited for their gates
+		return 0, err
+	}
+	done, err := run(b.Commands)
+	if done > 0 {
+		last, link := &b.Commands[done-1], a.crew.lead.s
+		relayed = last.End
+		a.engine.Feed.Relay(last.DB, input[:relayed])
+		link.DB, link.Active = last.DB, a.crew.lead.w.Turn.Now
+		link.Usage.NetIn += uint64(relayed)
+	}
+	if err != nil {
+		a.engine.Local.MarkChanged()
+	}
+	return relayed, err
+}
+
+// admit returns nil, ErrStopped or errHeld. The caller holds the gate.
+func (s *Stream) admit() error {
+	e := s.applier.engine
+	until, _ := e.State.PausedUntil()
+	switch {
+	case s.applier.current != s:
+		return ErrStopped
+	case e.State.Any(state.Stopping | state.Loading | state.WritesHeld),
+		until != 0 && clock.Millis(e.Clock) < until,
+		e.State.Any(state.DiskError) && !e.Config.Bool(config.ReplicaIgnoreDiskWriteErrors) && e.Hooks.AOFBroken():
+		return errHeld
+	}
+	return nil
+}

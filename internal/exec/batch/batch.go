@@ -1,0 +1,217 @@
+// Package batch cuts the replication stream of a primary into batches that a replica
+// applies in one turn. It parses and checks commands, but runs none.
+//
+// A unit is a single command, or a transaction from MULTI to EXEC. A batch holds whole
+// units only. Either all of them need all shards, or none does.
+package batch
+
+import (
+	"errors"
+	"fmt"
+	"math"
+
+	"sigrun/internal/command"
+	"sigrun/internal/num"
+	"sigrun/internal/resp"
+)
+
+// Kind says what a replica does with a command.
+type Kind uint8
+
+// The kinds of commands.
+const (
+	Change Kind = iota // its handler has to run
+	Inert              // it changes no data, like PING and SELECT
+	GetAck             // REPLCONF GETACK
+	Multi
+	Exec
+)
+
+// Command is one command of the stream.
+type Command struct {
+	Spec *command.Spec // nil for REPLCONF
+	Argv [][]byte      // views of the input
+	End  int           // the offset in the input after it
+	DB   int           // the database that is selected after it
+	Kind Kind
+}
+
+// Batch is a run of whole units.
+type Batch struct {
+	Commands  []Command
+	AllShards bool // the units need all shards
+	AckWanted bool // one of the commands is REPLCONF GETACK
+}
+
+// UnitLen returns the number of commands in the unit that commands begins with.
+func UnitLen(commands []Command) int {
+	n := 1
+	for commands[0].Kind == Multi && commands[n-1].Kind != Exec {
+		n++
+	}
+	return n
+}
+
+// Decoder cuts one stream into batches. Its work is linear in the length of the stream,
+// however that arrives.
+type Decoder struct {
+	Table     *command.Table
+	Databases int // how many the server has
+	DB        int // selected at the start of the next input
+
+	commands []Command
+	args     [][]byte
+	parser   resp.Parser
+	scanned  int // bytes of whole commands in the unfinished transaction that the input begins with
+}
+
+var (
+	errIncomplete = errors.New("the unit has not arrived in full")
+	errNotArray   = errors.New("protocol error: a command is not an array of strings")
+	errNesting    = errors.New("MULTI and EXEC do not match")
+)
+
+// Next returns the batch that input begins with. It ends with the unit that reaches limit
+// commands, and is empty if no unit is complete. The batch is valid until the next call,
+// whose input must start at the End of its last command. Next returns an error only once it
+// has returned all units before the bad one.
+func (d *Decoder) Next(input []byte, limit int) (Batch, error) {
+	d.reset()
+	if d.scanned > 0 && !d.scanToExec(input) {
+		return Batch{}, nil
+	}
+	var b Batch
+	for pos := 0; pos < len(input) && len(d.commands) < limit; {
+		allShards, ack, err := d.unit(input, pos)
+		switch {
+		case pos > 0 && (err != nil || allShards != b.AllShards):
+			d.parser.Reset() // the next call starts this unit again
+			return b, nil
+		case err == errIncomplete:
+			if n := len(d.commands); n > 0 {
+				d.scanned = d.commands[n-1].End
+			}
+			return b, nil
+		case err != nil:
+			return b, err
+		}
+		b = Batch{d.commands, allShards, b.AckWanted || ack}
+		last := &d.commands[len(d.commands)-1]
+		pos, d.DB = last.End, last.DB
+	}
+	return b, nil
+}
+
+// maxKept is how many arguments a decoder keeps room for between batches.
+const maxKept = 32 << 10
+
+// reset forgets the last batch. Its views must not keep a large input alive.
+func (d *Decoder) reset() {
+	clear(d.args)
+	if d.commands, d.args = d.commands[:0], d.args[:0]; cap(d.args) > maxKept {
+		d.commands, d.args = nil, nil
+	}
+}
+
+// scanToExec continues through an unfinished transaction. It reports whether it has met EXEC
+// or an error, so that decoding the transaction is worthwhile.
+func (d *Decoder) scanToExec(input []byte) bool {
+	for {
+		c := Command{End: d.scanned}
+		err := d.decode(input, &c)
+		d.reset()
+		switch {
+		case err == errIncomplete:
+			return false
+		case err != nil || c.Kind == Exec:
+			d.scanned = 0
+			d.parser.Reset()
+			return true
+		}
+		d.scanned = c.End
+	}
+}
+
+// unit appends the commands of the unit at input[pos:], as far as they are whole.
+func (d *Decoder) unit(input []byte, pos int) (allShards, ack bool, err error) {
+	for db, inMulti := d.DB, false; ; {
+		n := len(d.commands)
+		d.commands = append(d.commands, Command{})
+		c := &d.commands[n]
+		c.End, c.DB = pos, db
+		if err := d.decode(input, c); err != nil {
+			d.commands = d.commands[:n]
+			return false, false, err
+		}
+		switch c.Kind {
+		case Change:
+			allShards = allShards || c.Spec.Everywhere(c.Argv)
+		case GetAck:
+			ack = true
+		case Multi, Exec:
+			if inMulti != (c.Kind == Exec) {
+				return false, false, errNesting
+			}
+			inMulti = !inMulti
+		}
+		if pos, db = c.End, c.DB; !inMulti {
+			return allShards, ack, nil
+		}
+	}
+}
+
+// decode fills in c, whose End and DB are those of the command before it.
+func (d *Decoder) decode(input []byte, c *Command) error {
+	for c.End < len(input) && input[c.End] != '*' {
+		if b := input[c.End]; b != '\n' && b != '\r' { // a primary may send empty lines
+			return errNotArray
+		}
+		c.End++
+	}
+	first := len(d.args)
+	args, n, err := d.parser.Next(input[c.End:], d.args, resp.Limits{MaxBulk: math.MaxInt})
+	switch {
+	case err != nil:
+		return err
+	case n == 0:
+		return errIncomplete
+	case len(args) == first:
+		return errNotArray
+	}
+	d.args, c.Argv, c.End = args, args[first:], c.End+n
+	return d.classify(c)
+}
+
+// classify finds the row and the kind of c, and follows SELECT.
+func (d *Decoder) classify(c *Command) (err error) {
+	name := c.Argv[0]
+	if command.Is(name, "replconf") {
+		if c.Kind = Inert; len(c.Argv) > 1 && command.Is(c.Argv[1], "getack") {
+			c.Kind = GetAck
+		}
+		return nil
+	}
+	named := d.Table.LookupReplayed(name)
+	if named == nil {
+		return fmt.Errorf("unknown command %.64q", name) // its arguments are user data
+	}
+	if c.Spec, err = command.Resolve(named, c.Argv); err != nil || c.Spec.Replayed() {
+		return err
+	}
+	c.Kind = Inert
+	switch c.Spec.Name {
+	case "multi":
+		c.Kind = Multi
+	case "exec":
+		c.Kind = Exec
+	case "discard":
+		return errNesting
+	case "select":
+		db, ok := num.ParseInt(c.Argv[1])
+		if !ok || db < 0 || db >= int64(d.Databases) {
+			return fmt.Errorf("the primary selects database %.20s, but this server has only %d databases", c.Argv[1], d.Databases)
+		}
+		c.DB = int(db)
+	}
+	return nil
+}

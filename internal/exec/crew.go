@@ -1,0 +1,128 @@
+package exec
+
+import (
+	"cmp"
+	"sync"
+
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/exec/batch"
+	"sigrun/internal/keyspace"
+)
+
+// crew is the followers of an Applier. Usually the lead runs a batch alone.
+//
+// A replica that has fallen behind divides a batch among all followers, by the shards of
+// its keys. That keeps the order per key, but not between keys. Clients must not see the
+// difference, so all loops wait meanwhile. The crew therefore helps only while clients
+// leave the server mostly idle.
+type crew struct {
+	lead      *follower
+	followers []*follower       // the lead is the first
+	shares    [][]batch.Command // by follower
+	errs      []error           // by follower
+	busy      sync.WaitGroup
+
+	clientCalls uint64 // commands of all loops at the last divided batch
+	owed        uint64 // commands that the lead runs alone before the next one
+}
+
+// Sizes in commands.
+const (
+	soloBatch     = 256  // stays in the first-level cache
+	crewBatch     = 2048 // stops the loops for a fraction of a millisecond
+	minCrewBatch  = 1024 // repays waking the other threads
+	owedPerClient = 64   // run alone for each command of a client
+	maxOwed       = 64 * crewBatch
+)
+
+// maxFollowers is how many followers one decoder can keep busy.
+const maxFollowers = 4
+
+// newCrew takes up to half of the CPUs. The caller has entered all shards.
+func newCrew(e *Engine, gate *keyspace.Gate, cpus int) *crew {
+	n := min(max(cpus/2, 1), maxFollowers)
+	c := &crew{shares: make([][]batch.Command, n), errs: make([]error, n)}
+	for range n {
+		c.followers = append(c.followers, newFollower(e, gate))
+	}
+	c.lead = c.followers[0]
+	return c
+}
+
+func (c *crew) batchSize() int {
+	if len(c.followers) == 1 {
+		return soloBatch
+	}
+	return crewBatch
+}
+
+// pays reports whether to divide a batch.
+func (c *crew) pays(commands []batch.Command) bool {
+	c.owed -= min(c.owed, uint64(len(commands)))
+	if len(c.followers) == 1 || len(commands) < minCrewBatch || c.owed > 0 || c.orderShows() {
+		return false
+	}
+	for i := range commands {
+		if cmd := &commands[i]; cmd.Kind == batch.Multi || cmd.Kind == batch.Change && onlyKey(cmd.Spec, cmd.Argv) == 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// orderShows reports whether a client would be told of the commands one by one.
+func (c *crew) orderShows() bool {
+	e := c.lead.w.engine
+	return c.lead.w.Messages.Monitor.Active() || e.Sessions.Counts.Blocked.Load() > 0 ||
+		e.Config.Int(config.NotifyKeyspaceEvents) != 0 && !e.Sessions.Hub.Deaf()
+}
+
+// onlyKey returns the index of the key in a write that looks at nothing else, or 0.
+func onlyKey(spec *command.Spec, argv [][]byte) int {
+	first, last, step, ok := spec.Simple(len(argv))
+	if !ok || !spec.Is(command.Write) || spec.Everywhere(argv) || first+step <= min(last, len(argv)-1) {
+		return 0
+	}
+	return first
+}
+
+// run is follower.run for a batch that pays. The caller holds all gates.
+func (c *crew) run(commands []batch.Command) (done int, err error) {
+	if c.countClients(); c.orderShows() {
+		return c.lead.run(commands)
+	}
+	for _, cmd := range commands {
+		i := 0
+		if cmd.Kind == batch.Change {
+			i = c.lead.w.engine.Keyspace.Lane(keyspace.KeyOf(cmd.Argv[onlyKey(cmd.Spec, cmd.Argv)]), len(c.shares))
+		}
+		c.shares[i] = append(c.shares[i], cmd)
+	}
+	for i := 1; i < len(c.followers); i++ {
+		c.busy.Go(func() { c.runShare(i) })
+	}
+	c.runShare(0)
+	c.busy.Wait()
+	for _, f := range c.followers[1:] {
+		c.lead.s.Calls, f.s.Calls = c.lead.s.Calls+f.s.Calls, 0
+	}
+	if err := cmp.Or(c.errs...); err != nil {
+		return 0, err
+	}
+	return len(commands), nil
+}
+
+func (c *crew) runShare(i int) {
+	_, c.errs[i] = c.followers[i].run(c.shares[i])
+	c.shares[i] = c.shares[i][:0]
+}
+
+// countClients puts off the next divided batch, the longer the busier the clients were.
+func (c *crew) countClients() {
+	var calls uint64
+	for _, w := range c.lead.w.engine.Workers() {
+		calls += w.Stats.Calls
+	}
+	c.owed, c.clientCalls = min(calls-c.clientCalls, maxOwed/owedPerClient)*owedPerClient, calls
+}

@@ -1,0 +1,52 @@
+package session
+
+// Peer is a replica's connection to its primary. No loop serves it.
+type Peer struct {
+	Addr, LocalAddr string // ip:port
+	Kill            func() // closes the connection; it never blocks and takes no lock
+}
+
+// OpenPrimary returns the session that applies the stream from p, in place of an earlier one.
+// now is in Unix milliseconds. The caller has entered all shards.
+func (r *Registry) OpenPrimary(p Peer, now int64) *Session {
+	s := r.NewInternal()
+	s.flags |= Primary
+	s.Created, s.Active, s.localAddr = now, now, p.LocalAddr
+	if r.NewID != nil {
+		s.ID = r.NewID()
+	}
+	r.primary, r.peer = s, p
+	return s
+}
+
+// ClosePrimary forgets that session. The caller has entered all shards.
+func (r *Registry) ClosePrimary() { r.primary, r.peer = nil, Peer{} }
+
+// Primary returns that session, or nil if there is none or it is closing. The caller has
+// entered all shards.
+func (r *Registry) Primary() *Session {
+	if r.primary == nil || r.primary.Is(Closing) {
+		return nil
+	}
+	return r.primary
+}
+
+// Addr is the address of the other end, as CLIENT LIST shows it. It is empty for a session
+// that replays the AOF.
+func (s *Session) Addr() string {
+	switch {
+	case s.Conn != nil:
+		return s.Conn.RemoteAddr()
+	case s.Is(Primary):
+		return s.registry.peer.Addr
+	}
+	return ""
+}
+
+// fd is the descriptor of the connection, or -1 if no loop serves it.
+func (s *Session) fd() int64 {
+	if s.Conn == nil {
+		return -1
+	}
+	return int64(s.Conn.Fd())
+}

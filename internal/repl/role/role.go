@@ -1,0 +1,138 @@
+// Package role makes the engine behave as a primary or as a replica. Replication reports its
+// Conditions, and this package turns them into admission checks and states of the engine.
+package role
+
+import (
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/exec"
+	"sigrun/internal/exec/admission"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/state"
+)
+
+// Conditions is what clients notice of replication. The zero value is a primary that takes writes.
+type Conditions struct {
+	Primary        string // host:port, or empty on a primary
+	LinkDown       bool   // the replica does not follow its primary right now
+	FailingOver    bool   // FAILOVER is running, so a demotion may still be undone
+	TooFewReplicas bool   // min-replicas-to-write is not met
+	HoldWrites     bool   // nothing may enter the feed; writes wait
+}
+
+func (c Conditions) replica() bool { return c.Primary != "" }
+
+// settledPrimary is Primary, once clients may be sent there.
+func (c Conditions) settledPrimary() string {
+	if c.FailingOver && c.HoldWrites {
+		return ""
+	}
+	return c.Primary
+}
+
+// Role is the role of one engine.
+type Role struct {
+	engine *exec.Engine
+	now    Conditions // changes only with all shards entered
+}
+
+// New returns the role of e, which starts as a primary.
+func New(e *exec.Engine) *Role { return &Role{engine: e} }
+
+// Set puts c into effect. w has entered all shards.
+//
+// A transaction that demotes the server still ends as a transaction of the primary: all its
+// effects enter the feed before w leaves the shards.
+func (r *Role) Set(w *exec.Worker, c Conditions) {
+	before, e := r.now, r.engine
+	if c == before {
+		return
+	}
+	r.now = c
+	r.install(admission.Redirect, c.replica(), r.checkRedirect)
+	r.install(admission.MinReplicas, !c.replica() && c.TooFewReplicas, checkMinReplicas)
+	r.install(admission.ReadOnly, c.replica(), r.checkReadOnly)
+	r.install(admission.Stale, c.replica() && c.LinkDown, r.checkStale)
+	e.State.Set(state.WritesHeld, c.HoldWrites)
+	if c.replica() != before.replica() {
+		e.State.Set(state.Replica, c.replica())
+		e.Local.ForgetExpiring()
+		if e.Hooks.RoleChanged != nil {
+			e.Hooks.RoleChanged(c.replica())
+		}
+	}
+	if to := c.settledPrimary(); to != "" && to != before.settledPrimary() {
+		e.Sessions.Each(func(s *session.Session) { r.unblock(w, s) })
+	}
+	e.ResumePostponed()
+}
+
+// TakeLocalWrites reports whether the data has changed without the feed since the last call,
+// as it does when clients write to a replica. The AOF then lacks these changes.
+func (r *Role) TakeLocalWrites() bool { return r.engine.Local.TakeChanged() }
+
+func (r *Role) install(step admission.Step, on bool, check admission.Check) {
+	if !on {
+		check = nil
+	}
+	r.engine.Admission.Set(step, check)
+}
+
+const (
+	errReadOnly      = command.ReplyError("READONLY You can't write against a read only replica.")
+	errNoReplicas    = command.ReplyError("NOREPLICAS Not enough good replicas to write.")
+	errStale         = command.ReplyError("MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.")
+	errStaleInScript = command.ReplyError("ERR Can not execute the command on a stale replica")
+	errUnblocked     = command.ReplyError("UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)")
+)
+
+func (r *Role) redirection() error { return command.RouteError("REDIRECT " + r.now.Primary) }
+
+// unblock ends the wait of s, if it is blocked, because the server has a new primary.
+func (r *Role) unblock(w *exec.Worker, s *session.Session) {
+	switch {
+	case !s.Blocked():
+	case !s.Is(session.Redirects) || !s.Last.Any(command.Write|command.ReadOnly):
+		w.Blocking.Dismiss(s, errUnblocked)
+	case s.Last.Is(command.Write) || !s.Is(session.ReadOnly):
+		w.Blocking.Unblock(s, r.redirection())
+	}
+}
+
+func (r *Role) checkRedirect(q *admission.Request) error {
+	s := q.Session
+	if !s.Is(session.Redirects) || !q.Any(command.Write) && (s.Is(session.ReadOnly) || !q.Any(command.ReadOnly)) {
+		return nil
+	}
+	if r.now.settledPrimary() == "" {
+		return admission.ErrPostponed // the other server could still send the client back
+	}
+	return r.redirection()
+}
+
+func checkMinReplicas(q *admission.Request) error {
+	if q.Any(command.Write) {
+		return errNoReplicas
+	}
+	return nil
+}
+
+func (r *Role) checkReadOnly(q *admission.Request) error {
+	switch {
+	case !q.Any(command.Write) || !r.engine.Config.Bool(config.ReplicaReadOnly):
+		return nil
+	case r.now.settledPrimary() == "":
+		return nil // the write is held, and runs if the failover is undone
+	}
+	return errReadOnly
+}
+
+func (r *Role) checkStale(q *admission.Request) error {
+	switch {
+	case r.engine.Config.Bool(config.ReplicaServeStaleData) || q.All(command.Stale):
+		return nil
+	case q.InScript:
+		return errStaleInScript
+	}
+	return errStale
+}
