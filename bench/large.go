@@ -48,7 +48,7 @@ var largeLoads = []largeLoad{
 const (
 	largeConns   = 4
 	largeKeys    = 8
-	largeTraffic = 400e6 // bytes in a round
+	largeTraffic = 1.2e9 // bytes in a round; shorter ones are mostly noise
 	hugeValue    = 200e6 // bytes
 	floodWriters = 200
 	floodLimit   = 100 << 20 // maxmemory
