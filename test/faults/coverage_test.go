@@ -3,6 +3,7 @@ package faults
 import (
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -20,6 +21,11 @@ var unreached = []string{
 	"_ = w.out.next.file.Close()", "_ = r.next.file.Close()", "err = errors.Join(err, o.next.file.Close())",
 	"func (s *Saver) RemoveTemp() { _ = s.FS.Remove(s.tempPath()) }",
 }
+
+// needSpecialFiles are calls that take a file that is a mount point, or one that no manifest
+// lists. No life has these. The tests of packages vfs, persist and aof have.
+var needSpecialFiles = regexp.MustCompile(`^internal/vfs/inplace.go|^internal/vfs.FinishStaged|^internal/aof/directory.go.*kept|` +
+	`IsMountPoint|replaceWithin|replaceStaged|^internal/persist/open.go.*(OpenData|f.Close|FinishStaged)|^internal/persist/load.go.*fsys.Stat`)
 
 // target is a call to be made to fail, and how to get to it.
 type target struct {
@@ -90,7 +96,7 @@ func TestFailingCalls(t *testing.T) {
 	mayFail(t)
 	c := &coverage{t: t, sites: map[site]bool{}, found: map[string]bool{}}
 	for s, text := range allSites(t) {
-		if !strings.HasPrefix(s.place, "internal/vfs/faulty.go") && !slices.Contains(unreached, text) {
+		if !strings.HasPrefix(s.place, "internal/vfs/faulty.go") && !slices.Contains(unreached, text) && !needSpecialFiles.MatchString(s.place+text) {
 			c.sites[s] = false
 		}
 	}
