@@ -56,6 +56,7 @@ type Set struct {
 	Notes []string
 
 	configs [numAuths]*tls.Config
+	dialing *tls.Config
 	sum     [sha256.Size]byte // of all files
 }
 
@@ -106,12 +107,14 @@ func Load(fs vfs.FS, clk clock.Clock, o Options) (*Set, error) {
 	if err := l.dhParams(o.DHParamsFile); err != nil {
 		return nil, err
 	}
+	client := cert
 	if o.ClientCertFile != "" && o.ClientKeyFile != "" {
-		client, err := l.pair("Client", o.ClientCertFile, o.ClientKeyFile, o.ClientKeyPass)
+		client, err = l.pair("Client", o.ClientCertFile, o.ClientKeyFile, o.ClientKeyPass)
 		if err != nil {
 			return nil, err
 		}
 		l.set.Client = infoOf(client.Leaf)
+		l.completeChain(&client)
 	}
 	for a := range numAuths {
 		c := &tls.Config{
@@ -127,6 +130,7 @@ func Load(fs vfs.FS, clk clock.Clock, o Options) (*Set, error) {
 		resume(c, clk, o.Resume, o.ResumeSeconds)
 		l.set.configs[a] = c
 	}
+	l.set.dialing = dialingConfig(l.set.configs[AuthYes], client)
 	copy(l.set.sum[:], l.sum)
 	return l.set, nil
 }

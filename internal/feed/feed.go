@@ -1,7 +1,6 @@
 // Package feed is the single ordered stream of effects. It holds what write commands
-// did, as whole RESP commands, addressed by replication offset in bytes. Each reader
-// has its own offset. The AOF is one reader; replicas and slot migration are meant to
-// be others.
+// did, as whole RESP commands, addressed by offset in bytes. Each reader
+// has its own offset. The AOF is one reader, and each replica is another.
 //
 //	          start                                            End
 //	            |                                               |
@@ -173,16 +172,12 @@ func (l *Log) Reselect() {
 	l.db = noDB
 }
 
-// Reset empties the feed and sets its end to offset, as after a full sync from a
-// primary. There must be no readers.
-func (l *Log) Reset(offset uint64) {
+// AppendControl is Append for commands that work in any database, such as PING.
+func (l *Log) AppendControl(p []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	invariant.Assert(len(l.readers) == 0, "feed: Reset while somebody reads")
-	l.dropAll()
-	l.end.Store(offset)
 	if l.enabled.Load() {
-		l.grow(offset)
+		l.publish(l.put(l.end.Load(), p))
 	}
 }
 

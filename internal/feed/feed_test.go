@@ -170,10 +170,6 @@ func TestBacklog(t *testing.T) {
 		t.Fatalf("read %d bytes of the backlog's %d", n, kept)
 	}
 	r.Close()
-	l.Reset(5)
-	if l.Start() != 5 || l.End() != 5 || !l.Enabled() {
-		t.Fatalf("after Reset the log is %d to %d", l.Start(), l.End())
-	}
 	l.Append(1, unit)
 	l.SetBacklog(0)
 	if l.Enabled() || l.head != nil {

@@ -240,6 +240,15 @@ func (c *Conn) LocalAddr() string {
 // Unix reports whether c came in through a Unix socket.
 func (c *Conn) Unix() bool { return c.lst != nil && c.lst.network == "unix" }
 
+// Coalesce turns TCP_NODELAY off, so the kernel sends fewer and larger packets, later. It
+// does nothing for connections that are not TCP.
+func (c *Conn) Coalesce() error {
+	if c.Unix() {
+		return nil
+	}
+	return c.Loop().drv.coalesce(c)
+}
+
 // SetKeepAlive has the kernel probe a silent peer after interval (whole seconds)
 // and give it up after about twice that; 0 turns probing off. It does nothing for
 // connections that are not TCP.

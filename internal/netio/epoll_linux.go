@@ -503,6 +503,11 @@ func (e *epollLoop) keepAlive(c *Conn, interval time.Duration) error {
 	return setKeepAlive(int(c.fd), interval)
 }
 
+// coalesce implements driver.
+func (e *epollLoop) coalesce(c *Conn) error {
+	return unix.SetsockoptInt(int(c.fd), unix.IPPROTO_TCP, unix.TCP_NODELAY, 0)
+}
+
 // cpu implements driver.
 func (e *epollLoop) cpu() time.Duration {
 	tid := e.tid.Load()

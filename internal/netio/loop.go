@@ -90,6 +90,8 @@ type driver interface {
 	// hangUp lets go of c's transport.
 	hangUp(c *Conn)
 	keepAlive(c *Conn, interval time.Duration) error
+	// coalesce is Conn.Coalesce.
+	coalesce(c *Conn) error
 	// cpu is how long the loop's thread ran.
 	cpu() time.Duration
 	// thread is the system's number of the loop's thread, 0 if it has none of its own.

@@ -422,6 +422,14 @@ func (n *netLoop) keepAlive(c *Conn, interval time.Duration) error {
 	})
 }
 
+// coalesce implements driver.
+func (n *netLoop) coalesce(c *Conn) error {
+	if t, ok := beneath(c.net.nc).(*net.TCPConn); ok {
+		return t.SetNoDelay(false)
+	}
+	return nil
+}
+
 // acceptNet accepts from a net.Listener until it is closed.
 func (ln *Listener) acceptNet() {
 	s := ln.srv

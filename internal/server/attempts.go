@@ -10,10 +10,12 @@ import (
 // asked for by a signal begins with the next round of the keeper, and may be taken
 // back until then.
 type attempts struct {
-	mu      sync.Mutex
-	asked   *savecmd.ShutdownOptions // by a signal, and not begun
-	signal  bool                     // the attempt that runs was asked for by one
-	running bool
+	mu       sync.Mutex
+	asked    *savecmd.ShutdownOptions // by a signal, and not begun
+	signal   bool                     // the attempt that runs was asked for by one
+	running  bool
+	draining bool                     // the attempt waits for replicas, and can still be taken back
+	hurried  *savecmd.ShutdownOptions // a SHUTDOWN NOW that came meanwhile
 }
 
 // ask notes that a signal asked.
@@ -30,12 +32,12 @@ func (a *attempts) isAsked() bool {
 	return a.asked != nil || a.signal
 }
 
-// takeBack forgets what a signal asked for and reports whether it did.
+// takeBack cancels an attempt that has not begun or still drains, and reports whether it did.
 func (a *attempts) takeBack() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	asked := a.asked != nil
-	a.asked = nil
+	asked := a.asked != nil || a.draining
+	a.asked, a.draining = nil, false
 	return asked
 }
 
@@ -68,4 +70,43 @@ func (a *attempts) end() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.running, a.signal = false, false
+}
+
+// beginDrain notes that the running attempt waits for replicas.
+func (a *attempts) beginDrain() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.draining, a.hurried = true, nil
+}
+
+// hurry makes a draining attempt go on at once, with the options o.
+func (a *attempts) hurry(o savecmd.ShutdownOptions) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.hurried = &o
+}
+
+// drainInterrupted reports whether takeBack or hurry was called.
+func (a *attempts) drainInterrupted() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return !a.draining || a.hurried != nil
+}
+
+// endDrain applies the options of hurry to o, and reports whether the attempt goes on.
+func (a *attempts) endDrain(o *savecmd.ShutdownOptions) (goOn bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.hurried != nil {
+		*o = *a.hurried
+	}
+	goOn, a.draining = a.draining, false
+	return goOn
+}
+
+// isRunning reports whether an attempt is under way, and whether it waits for replicas.
+func (a *attempts) isRunning() (running, draining bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.running, a.draining
 }

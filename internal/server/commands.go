@@ -18,6 +18,7 @@ import (
 	"sigrun/internal/admin/memory"
 	"sigrun/internal/admin/migratecmd"
 	"sigrun/internal/admin/misc"
+	"sigrun/internal/admin/replcmd"
 	"sigrun/internal/admin/savecmd"
 	"sigrun/internal/admin/scripts"
 	"sigrun/internal/command"
@@ -35,6 +36,7 @@ import (
 	"sigrun/internal/family/streams"
 	strs "sigrun/internal/family/strings"
 	"sigrun/internal/family/zsets"
+	"sigrun/internal/repl"
 	"sigrun/internal/sampling"
 )
 
@@ -59,15 +61,16 @@ func (s *Server) handlers(scripted *scripts.Engine) map[string]command.Handler {
 		zsets.Handlers(),
 		commands.Handlers(func() *command.Table { return s.table }),
 		commandlog.Handlers(),
-		configcmd.Handlers(s.resetCounts),
+		configcmd.Handlers(s.resetCounts, func(w *exec.Worker) { s.repl.Configure(w) }),
 		dbcmd.Handlers(func(waits bool) func() { return s.persist.Saver.Emptying(waits) }),
 		debugcmd.Handlers(debugcmd.Options{Logf: s.opt.Logf, Crash: s.opt.crashOnRequest, Reload: s.loader.reload, LoadAOF: s.loader.reloadAOF,
-			FlushSleep: s.flushSleep}),
+			FlushSleep: s.flushSleep, Replication: func(c *command.Ctx, event func(*repl.Node)) { s.repl.Step(exec.WorkerOf(c), event) }}),
 		infocmd.Handlers(s),
 		latencycmd.Handlers(),
 		memory.Handlers(func(done func()) { s.keeper.reclaimer.Purge(done) }),
 		migratecmd.Handlers(migratecmd.Options{Pool: &s.migrations, Wake: func() { s.engine.PollBlocked() }}),
 		misc.Handlers(),
+		replcmd.Handlers(s),
 		savecmd.Handlers(s),
 		hotkeys.Handlers(func() *sampling.Largest { return s.keeper.largest }, memory.SizeOf),
 		scripted.Handlers(),
@@ -83,6 +86,7 @@ func (s *Server) resetCounts() {
 		l.ResetCounts()
 	}
 	s.persist.AOF.ResetCounts()
+	s.repl.ResetStats()
 }
 
 // flushSleep is DEBUG AOF-FLUSH-SLEEP.

@@ -12,6 +12,7 @@ import (
 	"sigrun/internal/logs"
 	"sigrun/internal/netio"
 	"sigrun/internal/persist"
+	"sigrun/internal/repl/link"
 	"sigrun/internal/stats"
 	"sigrun/internal/vfs"
 )
@@ -75,5 +76,6 @@ type core struct {
 	engine  *exec.Engine
 	net     *netio.Server
 	persist *persist.Manager
+	repl    *link.Service
 	host    *stats.Host
 }

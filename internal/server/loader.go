@@ -72,14 +72,14 @@ func (l *loader) load() error {
 	}
 	// INFO tells how many there are, unless rename-command has taken the command away.
 	_ = r.Apply([][]byte{[]byte("FUNCTION"), []byte("LIST")})
-	l.engine.Durability.SetStore(l.persist.AOF)
+	l.repl.Restore()
 	l.loaded.Store(true)
 	return nil
 }
 
 // awaitReload waits for the end of DEBUG RELOAD: only complete data may be saved.
 func (l *loader) awaitReload() {
-	for l.loaded.Load() && l.engine.State.Any(state.Loading) {
+	for l.loaded.Load() && l.engine.State.Any(state.Loading) && !l.repl.LoadingInPlace() {
 		clock.Sleep(reloadPoll)
 	}
 }

@@ -15,10 +15,13 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"sigrun/internal/admin/aclcmd"
@@ -37,6 +40,7 @@ import (
 	"sigrun/internal/netio"
 	"sigrun/internal/persist"
 	"sigrun/internal/reclaim"
+	"sigrun/internal/repl/link"
 	"sigrun/internal/version"
 )
 
@@ -45,6 +49,7 @@ type Server struct {
 	*core
 	acls       *aclcmd.Store
 	migrations migrate.Pool
+	extraPort  atomic.Int64 // of the last ListenAt
 
 	listeners  *listeners
 	loader     *loader
@@ -119,6 +124,7 @@ func Start(o Options) (*Server, error) {
 	}
 	s.engine.State.Set(state.Loading, false)
 	s.net.Start()
+	s.repl.Start()
 	go s.keeper.run()
 	s.listeners.logReady()
 	s.supervisor.notify("READY=1\n" + statusReady)
@@ -181,6 +187,8 @@ func (s *Server) build() (err error) {
 		Safe: s.net.Release, Durable: s.engine.PollBlocked, Fatal: func() { s.opt.Exit(1) },
 		Trouble: s.diskFailed, Took: s.engine.Stats.Delayed, Alive: alive, FreeMemory: s.host.Machine.Free, Commands: s.table, CPUs: cpus,
 	})
+	s.repl = link.New(link.Options{Engine: s.engine, Persist: s.persist, FS: s.opt.FS, CPUs: cpus, Port: s.replicationPort,
+		TLS: creds.dialing, Exit: s.opt.Exit})
 	s.keeper.reclaimer = reclaim.Start(s.ks, s.opt.Config, &s.host.Cycle.Reclaim)
 	return nil
 }
@@ -199,6 +207,7 @@ func (s *Server) Wait() { <-s.stopper.stopped }
 
 // release ends what build made, for a server that did not start.
 func (s *Server) release() {
+	s.repl.Close()
 	s.migrations.Close()
 	s.keeper.reclaimer.Close()
 	_ = s.metrics.close()
@@ -225,8 +234,8 @@ func (s *Server) ShutdownBySignal(name string, o savecmd.ShutdownOptions) {
 	s.stopper.schedule(name, o)
 }
 
-// AbortShutdown cancels a scheduled shutdown that has not begun, and reports whether there
-// was one.
+// AbortShutdown cancels a shutdown that has not begun or still waits for replicas, and
+// reports whether there was one.
 func (s *Server) AbortShutdown() bool { return s.stopper.abort() }
 
 // closeParts stops the parts of a running server, each before those that it uses.
@@ -235,6 +244,7 @@ func (s *Server) closeParts() error {
 	s.migrations.Close()
 	s.keeper.reclaimer.Close()
 	s.persist.StopJobs() // a loop may be waiting for one (DEBUG RELOAD)
+	s.repl.Close()
 	return errors.Join(s.metrics.close(), s.net.Close(), s.audit.close(), s.persist.Close(), s.ks.Close())
 }
 
@@ -245,7 +255,22 @@ func (s *Server) ListenAt(network, addr string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	if at, err := netip.ParseAddrPort(ln.Addr()); err == nil {
+		s.extraPort.Store(int64(at.Port()))
+	}
 	return ln.Addr(), nil
+}
+
+// Replication returns the server's replication.
+func (s *Server) Replication() *link.Service { return s.repl }
+
+// replicationPort is where other servers can replicate from this one.
+func (s *Server) replicationPort() int {
+	cfg := s.opt.Config
+	if port := cfg.Int(config.TLSPort); port != 0 && cfg.Bool(config.TLSReplication) {
+		return int(port)
+	}
+	return int(cmp.Or(cfg.Int(config.Port), s.extraPort.Load()))
 }
 
 // Attach serves the other end of nc as a client. The server owns nc.

@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"sync"
+	"time"
 
 	"sigrun/internal/admin/savecmd"
 	"sigrun/internal/aof"
@@ -65,12 +66,13 @@ func (s *stopper) abort() bool {
 // The reasons why a server does not stop.
 var (
 	errStopping   = errors.New("the server is already shutting down")
+	errAborted    = errors.New("the shutdown was aborted")
 	errFirstWrite = errors.New("the append-only file has not been written yet")
 )
 
 func (s *stopper) shutdown(o savecmd.ShutdownOptions) error {
 	if !s.attempts.begin() {
-		return errStopping
+		return s.join(o)
 	}
 	defer s.attempts.end()
 	return s.attempt(o)
@@ -97,11 +99,45 @@ func (s *stopper) attempt(o savecmd.ShutdownOptions) error {
 		s.endAtOnce()
 		return nil
 	}
+	if !s.drain(&o) {
+		s.repl.EndDrain()
+		return errAborted
+	}
 	if err := s.lastWords(o); err != nil {
+		s.repl.EndDrain()
 		s.opt.Logf(logs.Warning, "Errors trying to shut down the server. Check the logs for more information.")
 		return err
 	}
 	return s.end(s.farewell)
+}
+
+// drain waits for the replicas to catch up, and reports whether the shutdown goes on.
+func (s *stopper) drain(o *savecmd.ShutdownOptions) bool {
+	timeout := time.Duration(s.opt.Config.Int(config.ShutdownTimeout)) * time.Second
+	if o.Now {
+		timeout = 0
+	}
+	s.attempts.beginDrain()
+	s.repl.Drain(timeout, s.attempts.drainInterrupted)
+	return s.attempts.endDrain(o)
+}
+
+// join shares the result of a shutdown that waits for replicas. NOW ends that wait.
+func (s *stopper) join(o savecmd.ShutdownOptions) error {
+	running, draining := s.attempts.isRunning()
+	if !draining {
+		return errStopping
+	}
+	if o.Now {
+		s.attempts.hurry(o)
+	}
+	for ; running; running, _ = s.attempts.isRunning() {
+		clock.Sleep(reloadPoll)
+	}
+	if !s.hasStopped() {
+		return errAborted
+	}
+	return nil
 }
 
 func (s *stopper) hasStopped() bool {

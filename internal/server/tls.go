@@ -118,6 +118,15 @@ func (c *credentials) handshake() *tls.Config {
 	return c.set.Load().Config(auth)
 }
 
+// dialing returns the configuration for a connection to another server.
+func (c *credentials) dialing() (*tls.Config, error) {
+	set := c.set.Load()
+	if set == nil {
+		return nil, errors.New("no TLS certificate is loaded")
+	}
+	return set.Dialing(), nil
+}
+
 // handshakeFailed implements netio.Options.HandshakeFailed.
 func (c *credentials) handshakeFailed(err error, remote, local string) {
 	c.Logf(logs.Warning, "Error accepting a client connection: %v (addr=%s laddr=%s)", err, remote, local)

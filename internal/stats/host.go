@@ -1,10 +1,6 @@
 package stats
 
-import (
-	"sync/atomic"
-
-	"sigrun/internal/rng"
-)
+import "sync/atomic"
 
 // Host is what is known of a server beside its data and its clients: who it
 // is, what it takes of the machine, and what its periodic work has done.
@@ -23,26 +19,6 @@ type Host struct {
 	Knobs      Knobs
 	Delays     LatencyMonitor
 	Scripts    Scripts
-
-	replID atomic.Pointer[string]
-}
-
-// ReplID is the replication id: 40 hexadecimal digits that name the history of
-// the data.
-func (h *Host) ReplID() string {
-	if id := h.replID.Load(); id != nil {
-		return *id
-	}
-	h.replID.CompareAndSwap(nil, newID())
-	return *h.replID.Load()
-}
-
-// ChangeReplID begins another history.
-func (h *Host) ChangeReplID() { h.replID.Store(newID()) }
-
-func newID() *string {
-	id := rng.Hex(40)
-	return &id
 }
 
 // Machine answers questions about the system and about the process as the system sees

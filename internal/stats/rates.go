@@ -37,5 +37,6 @@ func (r *Rate) PerSecond() float64 { return float64(r.mean.Load()) / 1000 }
 // Rates are the rates that INFO reports.
 type Rates struct {
 	Calls, NetIn, NetOut Rate
+	ReplIn, ReplOut      Rate // bytes from the primary, and to replicas
 	Turns, Busy          Rate // of all event loops: turns, and nanoseconds on a CPU
 }

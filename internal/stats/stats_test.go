@@ -152,17 +152,6 @@ func TestMeter(t *testing.T) {
 	}
 }
 
-func TestReplID(t *testing.T) {
-	var h stats.Host
-	id := h.ReplID()
-	if len(id) != 40 || h.ReplID() != id {
-		t.Errorf("the replication id is %q, then %q", id, h.ReplID())
-	}
-	if h.ChangeReplID(); h.ReplID() == id {
-		t.Error("the replication id has not changed")
-	}
-}
-
 func TestFullCommandLogIsNotCopied(t *testing.T) {
 	const limit = 1000
 	var l stats.CommandLog

@@ -12,11 +12,12 @@ import (
 )
 
 // Handlers are the subcommands of CONFIG by full name. reset is called by CONFIG
-// RESETSTAT, for counts that the engine doesn't know.
-func Handlers(reset func()) map[string]command.Handler {
+// RESETSTAT, for counts that the engine doesn't know. changed is called after CONFIG SET,
+// with a worker that has entered all shards.
+func Handlers(reset func(), changed func(w *exec.Worker)) map[string]command.Handler {
 	return map[string]command.Handler{
 		"config|get": get,
-		"config|set": set,
+		"config|set": func(c *command.Ctx) error { return set(c, changed) },
 		"config|resetstat": func(c *command.Ctx) error {
 			reset()
 			return resetStat(c)
@@ -44,7 +45,7 @@ func get(c *command.Ctx) error {
 
 // CONFIG SET name value [name value ...]
 
-func set(c *command.Ctx) error {
+func set(c *command.Ctx, changed func(w *exec.Worker)) error {
 	words := c.Argv[2:]
 	if len(words)%2 != 0 {
 		return command.ErrSyntax
@@ -66,6 +67,7 @@ func set(c *command.Ctx) error {
 		return command.ReplyError("ERR " + err.Error())
 	}
 	exec.WorkerOf(c).Configure() // the next command of this very batch obeys already
+	changed(exec.WorkerOf(c))
 	c.W.OK()
 	return nil
 }

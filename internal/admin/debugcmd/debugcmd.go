@@ -9,6 +9,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/keyspace"
 	"sigrun/internal/logs"
+	"sigrun/internal/repl"
 )
 
 // Options are what DEBUG needs from the server.
@@ -20,6 +21,8 @@ type Options struct {
 	Reload func(t *keyspace.Txn, noSave, noFlush bool) error
 	// LoadAOF discards all data and loads the append-only file.
 	LoadAOF func(t *keyspace.Txn) error
+	// Replication reports an event to the replication of the server.
+	Replication func(c *command.Ctx, event func(n *repl.Node))
 	// FlushSleep delays each write to the AOF by d.
 	FlushSleep func(d time.Duration)
 	// Crash ends the process with a report, whose headline it is given.
@@ -67,6 +70,7 @@ func words() []word {
 		{"quicklist", 1, 2, quickList},
 		{"quicklist-packed-threshold", 1, 1, packedThreshold},
 		{"reload", 0, -1, reload},
+		{"replicate", 1, -1, replicate},
 		{"segfault", 0, 0, crash(segfault)},
 		{"set-active-expire", 1, 1, setActiveExpire},
 		{"set-disable-deny-scripts", 1, 1, setTrialScripts},

@@ -13,6 +13,7 @@ import (
 	"sigrun/internal/glob"
 	"sigrun/internal/logs"
 	"sigrun/internal/num"
+	"sigrun/internal/repl"
 	"sigrun/internal/rng"
 )
 
@@ -30,7 +31,7 @@ func crash(headline string) func(*debugger, *command.Ctx) error {
 
 func changeReplID(d *debugger, c *command.Ctx) error {
 	d.Logf(logs.Notice, "Changing replication IDs after receiving change-repl-id")
-	exec.EngineOf(c).Host.ChangeReplID()
+	d.Replication(c, (*repl.Node).Abandon)
 	c.W.OK()
 	return nil
 }
@@ -189,5 +190,17 @@ func matchTest(_ *debugger, c *command.Ctx) error {
 		glob.Match(line(), line())
 	}
 	c.W.SimpleString("Apparently the server did not crash: test passed")
+	return nil
+}
+
+// DEBUG REPLICATE command [argument ...]
+
+func replicate(_ *debugger, c *command.Ctx) error {
+	if exec.EngineOf(c).Config.Bool(config.AppendOnly) {
+		return command.ReplyError("ERR DEBUG REPLICATE would write the command to the append-only file too")
+	}
+	c.Effect(c.Argv[2:]...)
+	c.Tx.Dirty++
+	c.W.OK()
 	return nil
 }

@@ -14,11 +14,13 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/netio"
 	"sigrun/internal/persist"
+	"sigrun/internal/repl/link"
 )
 
 // Server is what INFO asks the server for.
 type Server interface {
 	Persist() *persist.Manager
+	Replication() *link.Service
 	Network() *netio.Server
 	Certificates() (server, client, ca certs.Info)
 }
@@ -117,7 +119,7 @@ var sections = [...]section{
 	{name: "memory", title: "Memory", rows: memoryRows},
 	{name: "persistence", title: "Persistence", rows: persistenceRows},
 	{name: "stats", title: "Stats", rows: statsRows},
-	{name: "replication", title: "Replication", rows: replicationRows},
+	{name: "replication", title: "Replication", rows: replicationRows, lines: replicaLines},
 	{name: "cpu", title: "CPU", rows: cpuRows, lines: loopTimes},
 	{name: "modules", alias: "module_list", title: "Modules"},
 	{name: "commandstats", title: "Commandstats", scope: inAll, lines: commandStats},

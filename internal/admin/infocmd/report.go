@@ -13,26 +13,29 @@ import (
 	"sigrun/internal/netio"
 	"sigrun/internal/persist"
 	"sigrun/internal/pubsub"
+	"sigrun/internal/repl/link"
 	"sigrun/internal/stats"
 )
 
 // report is what is known when the command runs, and the text that tells it.
 type report struct {
-	engine  *exec.Engine
-	cfg     *config.Store
-	host    *stats.Host
-	net     *netio.Server
-	tx      *keyspace.Txn
-	mem     stats.Memory
-	totals  measure.Totals
-	clients clientSums
-	rdb     persist.Info
-	load    persist.LoadInfo
-	aof     aof.Info
-	cpu     stats.Usages
-	certs   certInfos
-	in, out uint64 // bytes over the network
-	wall    int64  // Unix microseconds
+	engine          *exec.Engine
+	cfg             *config.Store
+	host            *stats.Host
+	net             *netio.Server
+	tx              *keyspace.Txn
+	mem             stats.Memory
+	totals          measure.Totals
+	clients         clientSums
+	rdb             persist.Info
+	load            persist.LoadInfo
+	aof             aof.Info
+	repl            link.Info
+	replIn, replOut uint64 // bytes from the primary, and to replicas
+	cpu             stats.Usages
+	certs           certInfos
+	in, out         uint64 // bytes over the network
+	wall            int64  // Unix microseconds
 
 	b []byte
 }
@@ -58,6 +61,9 @@ func gather(w *exec.Worker, tx *keyspace.Txn, s Server) *report {
 		mem: e.Host.Meter.Read(), totals: e.Stats.Totals(), rdb: s.Persist().Info(), load: s.Persist().Loading(),
 		cpu: e.Host.Machine.CPU(), wall: e.Clock.Wall(), aof: s.Persist().AOF.Info(),
 	}
+	r.repl = s.Replication().Info(w)
+	r.replIn, r.replOut = s.Replication().Traffic()
+	r.in = r.replIn // no loop counts these
 	r.certs.server, r.certs.client, r.certs.ca = s.Certificates()
 	for _, l := range r.net.Loops() {
 		in, out := l.Traffic()

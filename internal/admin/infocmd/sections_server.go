@@ -106,7 +106,7 @@ func expires(of func(r *report) certs.Info) func(r *report) []byte {
 }
 
 var clientRows = []row{
-	{"connected_clients", num(func(r *report) int64 { return r.engine.Sessions.Counts.Clients.Load() })},
+	{"connected_clients", num(func(r *report) int64 { return r.engine.Sessions.Counts.Clients.Load() - int64(len(r.repl.Peers)) })},
 	{"cluster_connections", zero},
 	{"maxclients", setting(config.MaxClients)},
 	{"client_recent_max_input_buffer", num(func(r *report) int64 { return int64(r.clients.maxIn) })},

@@ -72,18 +72,18 @@ var statsRows = []row{
 	{"instantaneous_ops_per_sec", num(func(r *report) int64 { return int64(r.host.Rates.Calls.PerSecond()) })},
 	{"total_net_input_bytes", num(func(r *report) int64 { return int64(r.in) })},
 	{"total_net_output_bytes", num(func(r *report) int64 { return int64(r.out) })},
-	{"total_net_repl_input_bytes", zero},
-	{"total_net_repl_output_bytes", zero},
+	{"total_net_repl_input_bytes", num(func(r *report) int64 { return int64(r.replIn) })},
+	{"total_net_repl_output_bytes", num(func(r *report) int64 { return int64(r.replOut) })},
 	{"total_net_cluster_slot_import_bytes", zero},
 	{"total_net_cluster_slot_export_bytes", zero},
 	{"instantaneous_input_kbps", fixed(func(r *report) float64 { return r.host.Rates.NetIn.PerSecond() / 1024 })},
 	{"instantaneous_output_kbps", fixed(func(r *report) float64 { return r.host.Rates.NetOut.PerSecond() / 1024 })},
-	{"instantaneous_input_repl_kbps", constant("0.00")},
-	{"instantaneous_output_repl_kbps", constant("0.00")},
+	{"instantaneous_input_repl_kbps", fixed(func(r *report) float64 { return r.host.Rates.ReplIn.PerSecond() / 1024 })},
+	{"instantaneous_output_repl_kbps", fixed(func(r *report) float64 { return r.host.Rates.ReplOut.PerSecond() / 1024 })},
 	{"rejected_connections", num(func(r *report) int64 { return r.engine.Sessions.Counts.Rejected.Load() })},
-	{"sync_full", zero},
-	{"sync_partial_ok", zero},
-	{"sync_partial_err", zero},
+	{"sync_full", num(func(r *report) int64 { return r.repl.Stats.Full })},
+	{"sync_partial_ok", num(func(r *report) int64 { return r.repl.Stats.PartialOK })},
+	{"sync_partial_err", num(func(r *report) int64 { return r.repl.Stats.PartialFailed })},
 	{"expired_keys", num(func(r *report) int64 { return int64(r.totals.Keys.Expired) })},
 	{"expired_fields", num(func(r *report) int64 { return int64(r.totals.Keys.Parts) })},
 	{"expired_stale_perc", fixed(func(r *report) float64 { return float64(r.host.Cycle.StalePerMille.Load()) / 10 })},
@@ -115,7 +115,7 @@ var statsRows = []row{
 	{"tracking_total_keys", num(func(r *report) int64 { return r.engine.Sessions.Tracking.Keys() })},
 	{"tracking_total_items", num(func(r *report) int64 { return r.engine.Sessions.Tracking.Items() })},
 	{"tracking_total_prefixes", num(func(r *report) int64 { return r.engine.Sessions.Tracking.Prefixes() })},
-	{"unexpected_error_replies", zero},
+	{"unexpected_error_replies", num(func(r *report) int64 { return r.repl.Failures })},
 	{"total_error_replies", num(func(r *report) int64 { return int64(r.totals.ErrorSum) })},
 	{"dump_payload_sanitizations", zero},
 	{"total_reads_processed", num(func(r *report) int64 { _, reads, _ := loopWork(r); return reads })},
@@ -128,7 +128,7 @@ var statsRows = []row{
 	{"io_threaded_total_prefetch_batches", zero},
 	{"io_threaded_total_prefetch_entries", zero},
 	{"client_query_buffer_limit_disconnections", num(func(r *report) int64 { return r.engine.Sessions.Counts.InLimit.Load() })},
-	{"client_output_buffer_limit_disconnections", num(func(r *report) int64 { return r.engine.Sessions.Counts.OutLimit.Load() })},
+	{"client_output_buffer_limit_disconnections", num(func(r *report) int64 { return r.engine.Sessions.Counts.OutLimit.Load() + r.repl.Stats.OverLimit })},
 	{"reply_buffer_shrinks", zero},
 	{"reply_buffer_expands", zero},
 	{"eventloop_cycles", num(func(r *report) int64 { turns, _, _ := loopWork(r); return turns })},
@@ -196,23 +196,6 @@ func commandMicros(r *report) int64 {
 	}
 	return int64(n / 1000)
 }
-
-var replicationRows = []row{
-	{"role", constant("master")},
-	{"connected_slaves", zero},
-	{"replicas_waiting_psync", zero},
-	{"master_failover_state", constant("no-failover")},
-	{"master_replid", text(func(r *report) string { return r.host.ReplID() })},
-	{"master_replid2", constant(noReplID)},
-	{"master_repl_offset", num(func(r *report) int64 { return int64(r.engine.Feed.End()) })},
-	{"second_repl_offset", constant("-1")},
-	{"repl_backlog_active", zero},
-	{"repl_backlog_size", setting(config.ReplBacklogSize)},
-	{"repl_backlog_first_byte_offset", zero},
-	{"repl_backlog_histlen", zero},
-}
-
-const noReplID = "0000000000000000000000000000000000000000"
 
 // commandStats are the lines about commands that were called or refused.
 func commandStats(r *report) {
@@ -301,6 +284,8 @@ var sigrunRows = []row{
 	{"sigrun_scavenged_bytes", num(func(r *report) int64 { return r.host.Cycle.Reclaim.Scavenged.Load() })},
 	{"sigrun_audit_written", num(func(r *report) int64 { n, _ := r.engine.Stats.AuditCounts(); return n })},
 	{"sigrun_audit_dropped", num(func(r *report) int64 { _, n := r.engine.Stats.AuditCounts(); return n })},
+	{"sigrun_repl_spill_bytes", num(func(r *report) int64 { return r.repl.Spilled })},
+	{"sigrun_repl_spill_limit", setting(config.ReplSpillLimit)},
 	{"sigrun_log_end", num(func(r *report) int64 { return int64(r.engine.Feed.End()) })},
 }
 

@@ -1,4 +1,4 @@
-// Package misc implements small commands that fit nowhere else: TIME, ROLE, LOLWUT and
+// Package misc implements small commands that fit nowhere else: TIME, LOLWUT and
 // MODULE.
 package misc
 
@@ -13,7 +13,6 @@ import (
 func Handlers() map[string]command.Handler {
 	return map[string]command.Handler{
 		"time":   now,
-		"role":   role,
 		"lolwut": lolwut,
 
 		"module|help":   moduleHelp,
@@ -31,15 +30,5 @@ func now(c *command.Ctx) error {
 	c.W.Array(2)
 	c.W.BulkString(strconv.FormatInt(wall/1e6, 10))
 	c.W.BulkString(strconv.FormatInt(wall%1e6, 10))
-	return nil
-}
-
-// ROLE
-
-func role(c *command.Ctx) error {
-	c.W.Array(3)
-	c.W.BulkString("master")
-	c.W.Int(int64(exec.EngineOf(c).Feed.End()))
-	c.W.Array(0) // replicas
 	return nil
 }

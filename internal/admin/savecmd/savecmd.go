@@ -36,8 +36,6 @@ func Handlers(s Server) map[string]command.Handler {
 		"bgrewriteaof": h.rewrite,
 		"lastsave":     h.lastSave,
 		"shutdown":     h.shutdown,
-		"wait":         wait,
-		"waitaof":      h.waitAOF,
 	}
 }
 

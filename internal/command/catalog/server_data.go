@@ -18,7 +18,7 @@ var dataRows = rows{
 	},
 	{
 		Name: "failover", Arity: -1, Since: "6.2.0",
-		Flags:      admin | noScript | stale,
+		Flags:      admin | noScript | stale | allShards,
 		Summary:    "Hands the role of the primary over to a replica.",
 		Complexity: "O(1)",
 		Args: args(
@@ -47,7 +47,7 @@ var dataRows = rows{
 	},
 	{
 		Name: "psync", Arity: -3, Since: "2.8.0",
-		Flags:   admin | noScript | noAsyncLoading | noMulti,
+		Flags:   admin | noScript | noAsyncLoading | noMulti | allShards,
 		Summary: "Requests the replication stream, from an offset if possible. Used by replicas.",
 		Args:    args(text("replicationid"), integer("offset")),
 	},
@@ -60,7 +60,7 @@ var dataRows = rows{
 	},
 	{
 		Name: "replicaof", Arity: 3, Since: "5.0.0",
-		Flags:      admin | noScript | stale | noAsyncLoading,
+		Flags:      admin | noScript | stale | noAsyncLoading | allShards,
 		Summary:    "Makes this server a replica of another, or a primary.",
 		Complexity: "O(1)",
 		Args: args(
@@ -115,7 +115,7 @@ var dataRows = rows{
 	},
 	{
 		Name: "slaveof", Arity: 3, Since: "1.0.0",
-		Flags:    admin | noScript | stale | noAsyncLoading,
+		Flags:    admin | noScript | stale | noAsyncLoading | allShards,
 		DocFlags: []string{"deprecated"}, Deprecated: "5.0.0", ReplacedBy: "`REPLICAOF`",
 		Summary:    "Makes this server a replica of another, or a primary; the older name of REPLICAOF.",
 		Complexity: "O(1)",
@@ -135,7 +135,7 @@ var dataRows = rows{
 	},
 	{
 		Name: "sync", Arity: 1, Since: "1.0.0",
-		Flags:   admin | noScript | noAsyncLoading | noMulti,
+		Flags:   admin | noScript | noAsyncLoading | noMulti | allShards,
 		Summary: "Requests all data, followed by the replication stream. Used by replicas.",
 	},
 }

@@ -1,0 +1,103 @@
+package link
+
+import (
+	"time"
+
+	"sigrun/internal/clock"
+	"sigrun/internal/config"
+	"sigrun/internal/logs"
+	"sigrun/internal/repl/spool"
+)
+
+// spillPeriod is how often the feed is moved to disk while a replica cannot take it.
+const spillPeriod = 5 * time.Millisecond
+
+// backlog is the part of the stream that a replica has yet to read, oldest first: the spool,
+// then one chunk that the spool had no room for, then the feed.
+type backlog struct {
+	stream   *stream
+	spool    *spool.Spool
+	reader   *spool.Reader
+	overflow []byte
+	ticker   *time.Ticker
+	warned   bool
+}
+
+// catchUp serves the replica until its loop can take over.
+func (s *stream) catchUp() {
+	queue, readers := spool.New(&s.peer.d.disk, 1)
+	b := &backlog{stream: s, spool: queue, reader: readers[0], ticker: clock.NewTicker(spillPeriod)}
+	defer b.reader.Close()
+	defer b.ticker.Stop()
+	s.spilling.Store(true)
+	defer s.spilling.Store(false)
+	buf := make([]byte, spool.ChunkSize)
+	for event := (<-chan struct{})(s.start); b.spillUntil(event); {
+		n, err := b.next(buf)
+		switch {
+		case err != nil:
+			s.peer.fail(err)
+			return
+		case n == 0:
+			s.rearm()
+			return
+		}
+		event = s.peer.send(buf[:n])
+	}
+}
+
+// next copies the oldest chunk into buf. It returns 0 when less than a chunk is left.
+func (b *backlog) next(buf []byte) (int, error) {
+	if n, err := b.reader.Next(buf); n > 0 || err != nil {
+		return n, err
+	}
+	b.fill(0)
+	n := copy(buf, b.overflow)
+	b.overflow = b.overflow[:0]
+	return n, nil
+}
+
+// fill moves a chunk from the feed to overflow, if that is empty and at least keep bytes
+// stay behind. It reports whether overflow has a chunk.
+func (b *backlog) fill(keep int64) bool {
+	if len(b.overflow) == 0 && b.stream.lag()-spool.ChunkSize >= keep {
+		b.stream.take(spool.ChunkSize, func(v []byte) { b.overflow = append(b.overflow, v...) })
+	}
+	return len(b.overflow) > 0
+}
+
+// spillUntil waits for event, and returns false if the connection ends first.
+func (b *backlog) spillUntil(event <-chan struct{}) bool {
+	for {
+		select {
+		case <-event:
+			return true
+		case <-b.stream.peer.ctx.Done():
+			return false
+		case <-b.ticker.C:
+			b.spill()
+		}
+	}
+}
+
+// spill moves to the spool what the feed would not keep anyway.
+func (b *backlog) spill() {
+	p := b.stream.peer
+	keep := p.d.Engine.Config.Int(config.ReplBacklogSize) / 2
+	for chunks := b.stream.lag() / spool.ChunkSize; chunks >= 0 && b.fill(keep); chunks-- {
+		err := b.spool.Push(b.overflow)
+		if b.stream.spilling.Store(err == nil); err != nil {
+			b.warn(err)
+			return
+		}
+		b.overflow = b.overflow[:0]
+	}
+}
+
+func (b *backlog) warn(err error) {
+	if p := b.stream.peer; !b.warned {
+		b.warned = true
+		p.d.Engine.Logf(logs.Warning, "Can't move the replication stream for client %d to disk: %v. "+
+			"It stays in memory, up to client-output-buffer-limit.", p.id, err)
+	}
+}

@@ -1,0 +1,144 @@
+package link
+
+import (
+	"errors"
+	"slices"
+	"sync/atomic"
+
+	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/persist"
+	"sigrun/internal/repl"
+)
+
+// downstream carries out the node's actions about its replicas.
+type downstream struct {
+	d    *driver
+	sent atomic.Uint64
+	// streams lets notify run without a lock. It is replaced under driver.mu.
+	streams atomic.Pointer[[]*stream]
+
+	peers map[repl.PeerID]*peer
+	taken *transfer // between TakeSnapshot and SendSnapshot
+}
+
+// peerOf returns the replication state of a session, and creates it if needed.
+func (ds *downstream) peerOf(s *session.Session) *peer {
+	if s.Link == nil {
+		s.Link = newPeer(ds.d, s, &ds.sent)
+	}
+	return s.Link.(*peer)
+}
+
+// perform carries out an action if it is about peers. REQUIRES: driver.mu.
+func (ds *downstream) perform(w *exec.Worker, a repl.Action) bool {
+	switch a := a.(type) {
+	case repl.Reply:
+		ds.peers[a.Peer].say(a.Text)
+	case repl.TakeSnapshot:
+		ds.takeSnapshot(w, a.Format)
+	case repl.SendSnapshot:
+		for _, id := range a.Peers {
+			ds.taken.peers = append(ds.taken.peers, ds.peers[id])
+		}
+		ds.d.running.Go(ds.taken.run)
+		ds.taken = nil
+	case repl.Retain:
+		ds.retain(ds.peers[a.Peer], a)
+	case repl.SendStream:
+		if s := ds.streamOf(a.Peer); s != nil { // or else retain has failed, and Drop follows
+			close(s.start)
+		}
+	case repl.Release:
+		ds.release(a.Peer)
+	case repl.Drop:
+		ds.release(a.Peer)
+		ds.peers[a.Peer].drop(a.Flush)
+		delete(ds.peers, a.Peer)
+	default:
+		return false
+	}
+	return true
+}
+
+func (ds *downstream) takeSnapshot(w *exec.Worker, format repl.Format) {
+	d := ds.d
+	export, err := d.Persist.Replication.Export(w.Tx, persist.ExportOptions(format))
+	var impossible persist.VersionError
+	switch {
+	case err == nil:
+		ds.taken = &transfer{d: d, export: export, toDisk: format.ToDisk}
+		d.reselect()
+		d.node.Primary.SnapshotTaken(format, d.Engine.Feed.Cut(nil).DB)
+	case errors.As(err, &impossible):
+		d.node.Primary.SnapshotImpossible(format, impossible.Error())
+	}
+}
+
+func (ds *downstream) retain(p *peer, a repl.Retain) {
+	reader, err := ds.d.Engine.Feed.NewReader(uint64(a.From - ds.d.shift.Load()))
+	if err != nil { // another replica has just moved past that part
+		ds.d.node.Primary.Failed(p.id, err.Error())
+		return
+	}
+	s := newStream(p, reader)
+	all := append(slices.Clone(ds.allStreams()), s)
+	ds.streams.Store(&all)
+	if !a.Pin {
+		ds.d.running.Go(s.catchUp)
+	}
+}
+
+func (ds *downstream) release(id repl.PeerID) {
+	if s := ds.streamOf(id); s != nil {
+		s.close()
+		rest := slices.DeleteFunc(slices.Clone(ds.allStreams()), func(o *stream) bool { return o == s })
+		ds.streams.Store(&rest)
+	}
+}
+
+func (ds *downstream) allStreams() []*stream {
+	if all := ds.streams.Load(); all != nil {
+		return *all
+	}
+	return nil
+}
+
+func (ds *downstream) streamOf(id repl.PeerID) *stream {
+	for _, s := range ds.allStreams() {
+		if s.peer.id == id {
+			return s
+		}
+	}
+	return nil
+}
+
+// notify has the feed sent up to offset end. Any goroutine may call it; it never blocks.
+func (ds *downstream) notify(end uint64) {
+	for _, s := range ds.allStreams() {
+		s.notify(end)
+	}
+}
+
+// observe tells the node about all peers. REQUIRES: all shards, driver.mu.
+func (ds *downstream) observe(n *repl.Node) {
+	for id, p := range ds.peers {
+		if p.session.Is(session.Closing) { // CLIENT KILL counts at once
+			n.Primary.Closed(id)
+			continue
+		}
+		seen := repl.Progress{Received: p.session.Usage.NetIn, Sent: p.session.Usage.NetOut, Stalled: p.session.Backlog.Present}
+		if s := ds.streamOf(id); s != nil {
+			seen.Retained, seen.Spilling = s.lag(), s.spilling.Load()
+		}
+		p.unsent = int(seen.Retained)
+		n.Primary.Observe(id, seen)
+	}
+}
+
+// close lets go of the feed. REQUIRES: driver.mu.
+func (ds *downstream) close() {
+	for id := range ds.peers {
+		ds.release(id)
+	}
+}

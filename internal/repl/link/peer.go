@@ -1,0 +1,122 @@
+package link
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+
+	"sigrun/internal/config"
+	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/repl"
+)
+
+// peer is a connection from a replica. It implements session.Link. All output goes through
+// the connection's mailbox, which keeps its order.
+type peer struct {
+	d       *driver
+	id      repl.PeerID
+	session *session.Session
+	sent    *atomic.Uint64 // counts for the whole server
+
+	ctx    context.Context // ends when the connection takes no more output
+	cancel context.CancelFunc
+
+	// These belong to the session's loop.
+	options   repl.Options
+	whenReady func() // to be called when the socket has taken all output
+	unsent    int
+}
+
+func newPeer(d *driver, s *session.Session, sent *atomic.Uint64) *peer {
+	p := &peer{d: d, id: repl.PeerID(s.ID), session: s, sent: sent}
+	p.ctx, p.cancel = context.WithCancel(d.ctx)
+	p.options.Addr.Host = "?"
+	if remote := s.Conn.Remote(); remote.IsValid() {
+		p.options.Addr.Host = remote.Addr().Unmap().String()
+	}
+	return p
+}
+
+// becomeReplica keeps replies and messages away from the connection. They would end up in
+// the middle of the snapshot or the stream.
+func (p *peer) becomeReplica(w *exec.Worker) {
+	s := p.session
+	s.StopListening()
+	s.StopTracking()
+	w.Messages.Mailbox.Unsubscribed(s)
+	s.Set(session.Replica|session.ReplyOff, true)
+	if p.d.Engine.Config.Bool(config.ReplDisableTCPNoDelay) {
+		_ = s.Conn.Coalesce() // it only saves bandwidth
+	}
+}
+
+// write queues a copy of b. It runs on the session's loop.
+func (p *peer) write(b []byte) {
+	p.session.Usage.NetOut += uint64(len(b))
+	p.sent.Add(uint64(len(b)))
+	p.session.Conn.Write(b)
+}
+
+// ifReady calls f now, or when the socket has taken all output. It runs on the session's loop.
+func (p *peer) ifReady(f func()) {
+	if p.session.Backlog.Present {
+		p.whenReady = f
+		return
+	}
+	f()
+}
+
+// say sends a short text. Any goroutine may call it; it never blocks.
+func (p *peer) say(text string) { p.session.Conn.Post(func() { p.write([]byte(text)) }) }
+
+// send sends b. The result is closed when the caller may reuse b and send more. It is never
+// closed if the connection ends first.
+func (p *peer) send(b []byte) <-chan struct{} {
+	done := make(chan struct{})
+	p.session.Conn.Post(func() {
+		p.write(b)
+		p.ifReady(func() { close(done) })
+	})
+	return done
+}
+
+// await waits for event, and returns false if the connection ends first.
+func (p *peer) await(event <-chan struct{}) bool {
+	select {
+	case <-event:
+		return true
+	case <-p.ctx.Done():
+		return false
+	}
+}
+
+// fail reports an error of a goroutine that serves p.
+func (p *peer) fail(err error) { p.d.note(func(n *repl.Node) { n.Primary.Failed(p.id, err.Error()) }) }
+
+var errDropped = errors.New("dropped by replication")
+
+func (p *peer) drop(flush bool) {
+	p.cancel()
+	p.session.Conn.Post(func() {
+		if flush {
+			p.ifReady(p.session.Quit)
+		} else {
+			p.session.Abort(errDropped)
+		}
+	})
+}
+
+func (p *peer) Drained() {
+	if f := p.whenReady; f != nil {
+		p.whenReady = nil
+		f()
+	}
+}
+
+func (p *peer) Closed() {
+	p.cancel()
+	p.d.note(func(n *repl.Node) { n.Primary.Closed(p.id) })
+}
+
+func (p *peer) Unsent() int { return p.unsent }

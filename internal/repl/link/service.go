@@ -1,0 +1,262 @@
+// Package link drives the state machine of package repl in a real server. It turns commands,
+// socket events and ticks into steps, and carries out the actions that they return. It makes
+// no decision about the protocol.
+//
+// A connection from a replica stays on its event loop, so CLIENT LIST, CLIENT KILL and TLS
+// treat it like any other (peer.go). Goroutines feed it the snapshot (transfer.go) and the
+// stream until it has caught up; from then on its loop does (stream.go). A connection to
+// the primary has a goroutine of its own (uplink.go).
+//
+// The offsets of the feed never go back, but a replica takes over those of its primary. A
+// replication offset is therefore a feed offset plus a shift, which each full sync sets.
+//
+// Locks are taken in this order: driver.workerMu, the keyspace's gates, driver.mu, stream.mu.
+package link
+
+import (
+	"crypto/tls"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"sigrun/internal/clock"
+	"sigrun/internal/exec"
+	"sigrun/internal/exec/effects"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/persist"
+	"sigrun/internal/repl"
+	"sigrun/internal/vfs"
+)
+
+// Options are what a Service needs.
+type Options struct {
+	Engine  *exec.Engine
+	Persist *persist.Manager
+	FS      vfs.FS
+	CPUs    int
+	// Port returns the port on which this server accepts replicas.
+	Port func() int
+	// TLS returns the configuration for connections to a primary under tls-replication.
+	TLS func() (*tls.Config, error)
+	// Exit ends the server, for propagation-error-behavior.
+	Exit func(code int)
+}
+
+// Service is the replication of one server. It is safe for concurrent use. A method that
+// takes a worker needs that worker to have entered all shards.
+type Service struct {
+	d        *driver
+	down     *downstream
+	up       *upstream
+	restored atomic.Bool
+}
+
+// New returns the replication of a server that serves no clients yet.
+func New(o Options) *Service {
+	d := newDriver(o)
+	s := &Service{d: d, down: &downstream{d: d, peers: map[repl.PeerID]*peer{}},
+		up: &upstream{d: d, applier: o.Engine.NewApplier(o.CPUs), links: map[repl.LinkID]*uplink{}}}
+	d.perform = func(w *exec.Worker, a repl.Action) {
+		if !d.performOwn(a) && !s.down.perform(w, a) && !s.up.perform(a) {
+			panic(fmt.Sprintf("BUG: nobody performs a %T", a))
+		}
+	}
+	return s
+}
+
+// Restore takes up the role that the settings and the loaded data describe. It must precede
+// the first write. The caller holds no gate.
+func (s *Service) Restore() {
+	var restored *repl.Position
+	if p, ok := s.d.Persist.Replication.Restored(); ok {
+		restored = (*repl.Position)(&p)
+	}
+	s.d.Engine.Durability.SetStore(notifyingStore{s.d.Persist.AOF, s.down})
+	s.d.exclusively(func(w *exec.Worker) {
+		s.d.step(w, func(n *repl.Node) { n.Start(restored, configuredPrimary(s.d.Engine.Config)) })
+		s.restored.Store(true)
+	})
+}
+
+// Start lets the node connect and tick. The server has finished loading.
+func (s *Service) Start() {
+	close(s.d.ready)
+	s.d.running.Go(s.run)
+}
+
+// notifyingStore passes new effects on to the replicas right after the AOF has them.
+type notifyingStore struct {
+	effects.Store
+	down *downstream
+}
+
+func (n notifyingStore) Flush(upTo uint64) bool {
+	done := n.Store.Flush(upTo)
+	n.down.notify(upTo)
+	return done
+}
+
+const tickPeriod = 100 * time.Millisecond
+
+// run ticks the node until Close. It sleeps while the node is idle.
+func (s *Service) run() {
+	timer := clock.NewTimer(tickPeriod)
+	defer timer.Stop()
+	for {
+		select {
+		case <-s.d.ctx.Done():
+			return
+		case <-s.d.wakeup:
+		case <-timer.C:
+		}
+		idle := false
+		s.d.event(func(n *repl.Node) {
+			s.down.observe(n)
+			s.up.observe(n)
+			n.Tick()
+			idle = n.Idle()
+			s.d.asleep = idle
+		})
+		s.d.Engine.Durability.Flush()
+		if !idle {
+			timer.Reset(tickPeriod)
+		}
+	}
+}
+
+// Close ends all links and transfers, and waits for them. The caller holds no gate.
+func (s *Service) Close() {
+	s.d.cancel()
+	if s.restored.Load() {
+		s.d.exclusively(func(*exec.Worker) {
+			s.d.mu.Lock()
+			defer s.d.mu.Unlock()
+			s.d.closed = true
+			s.up.close()
+			s.down.close()
+			s.d.Engine.Feed.SetBacklog(0)
+		})
+	}
+	s.d.running.Wait()
+}
+
+// Step reports an event to the node and carries out its actions.
+func (s *Service) Step(w *exec.Worker, event func(n *repl.Node)) { s.d.step(w, event) }
+
+// Configure applies changed settings.
+func (s *Service) Configure(w *exec.Worker) {
+	s.d.step(w, func(*repl.Node) { s.d.resizeBacklog() })
+}
+
+// Sync serves PSYNC or SYNC. Unless there is an error, the reply follows in a later turn.
+func (s *Service) Sync(w *exec.Worker, from *session.Session, req repl.Request) (err error) {
+	p := s.down.peerOf(from)
+	req.Peer, req.Options = p.id, p.options
+	accepted := false
+	s.d.step(w, func(n *repl.Node) {
+		s.down.peers[p.id] = p
+		s.down.observe(n)
+		accepted, err = n.Sync(req)
+	})
+	if accepted {
+		p.becomeReplica(w)
+	} else {
+		s.d.note(func(*repl.Node) { delete(s.down.peers, p.id) })
+	}
+	return err
+}
+
+// OptionsOf returns what a session has said with REPLCONF. It runs on the session's loop.
+func (s *Service) OptionsOf(from *session.Session) *repl.Options { return &s.down.peerOf(from).options }
+
+// Pinned is repl.Primary.Pinned.
+func (s *Service) Pinned(id repl.PeerID) (pinned bool) {
+	s.d.note(func(n *repl.Node) { pinned = n.Primary.Pinned(id) })
+	return pinned
+}
+
+// Ack serves REPLCONF ACK. durable is -1 without FACK.
+func (s *Service) Ack(from *session.Session, applied, durable int64) {
+	s.d.note(func(n *repl.Node) { n.Primary.Ack(repl.PeerID(from.ID), applied, durable) })
+	s.d.Engine.PollBlocked()
+}
+
+// Acked is repl.Primary.Acked for an offset of the feed.
+func (s *Service) Acked(wrote uint64) (applied, durable int) {
+	s.d.note(func(n *repl.Node) { applied, durable = n.Primary.Acked(s.d.offset(wrote)) })
+	return applied, durable
+}
+
+// RequestAcks is repl.Node.RequestAcks for an offset of the feed. The caller runs in a tick.
+func (s *Service) RequestAcks(wrote uint64) {
+	s.d.note(func(n *repl.Node) { n.RequestAcks(s.d.offset(wrote)) })
+}
+
+// LoadingInPlace reports whether a full sync has dropped the old data and is loading the new.
+func (s *Service) LoadingInPlace() bool { return s.up.inPlace.Load() }
+
+// drainPoll is how often a shutdown looks at the replicas.
+const drainPoll = 2 * time.Millisecond
+
+// Drain holds writes back and waits until the replicas have caught up, for at most timeout or
+// until giveUp returns true. Writes continue after EndDrain. The caller holds no gate.
+func (s *Service) Drain(timeout time.Duration, giveUp func() bool) {
+	idle := false
+	if s.d.note(func(n *repl.Node) { idle = n.Idle() }); idle {
+		return
+	}
+	s.d.event((*repl.Node).BeginDrain)
+	s.d.Engine.Durability.Flush()
+	drained := func() (done bool) {
+		s.d.note(func(n *repl.Node) { done = n.Drained() })
+		return done
+	}
+	for began := clock.Real.Mono(); !drained() && !giveUp() && time.Duration(clock.Real.Mono()-began) < timeout; {
+		clock.Sleep(drainPoll)
+	}
+	s.d.note((*repl.Node).ReportDrain)
+}
+
+// EndDrain follows Drain if the server does not stop. The caller holds no gate.
+func (s *Service) EndDrain() { s.d.event((*repl.Node).EndDrain) }
+
+// Info is what INFO and ROLE show. All sizes are in bytes.
+type Info struct {
+	repl.View
+	Unapplied              int64 // received from the primary
+	SyncSize, SyncReceived int64 // of the snapshot that is being loaded; the size is 0 if unknown
+	Buffered, BufferedPeak int64 // stream that waits for the end of a dual-channel sync
+	Spilled                int64 // in temporary files
+	Memory                 int64 // of the backlog and what replicas have yet to read
+	Failures               int64 // commands of the stream that failed
+}
+
+// Info returns the present state.
+func (s *Service) Info(w *exec.Worker) Info {
+	u := s.up
+	i := Info{Unapplied: u.unapplied.Load(), SyncSize: u.syncSize.Load(), SyncReceived: u.syncReceived.Load(),
+		Buffered: u.buffered.Load(), BufferedPeak: u.bufferedPeak.Load(), Spilled: s.d.disk.Used(), Failures: u.failures.Load()}
+	s.d.step(w, func(n *repl.Node) {
+		s.down.observe(n)
+		i.View = n.View()
+	})
+	if f := s.d.Engine.Feed; i.History.Shared {
+		i.Memory = int64(f.End() - f.Start())
+	}
+	// A replica must not pass for a primary while it loads its files.
+	if primary := configuredPrimary(s.d.Engine.Config); primary != nil && !s.restored.Load() {
+		i.Link.State, i.Link.Primary = repl.Retrying, *primary
+	}
+	return i
+}
+
+// Traffic returns the bytes received from primaries and sent to replicas.
+func (s *Service) Traffic() (in, out uint64) { return s.up.received.Load(), s.down.sent.Load() }
+
+// ResetStats clears what CONFIG RESETSTAT clears.
+func (s *Service) ResetStats() {
+	s.d.note((*repl.Node).ResetStats)
+	s.up.received.Store(0)
+	s.up.failures.Store(0)
+	s.down.sent.Store(0)
+}

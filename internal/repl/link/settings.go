@@ -1,0 +1,60 @@
+package link
+
+import (
+	"cmp"
+	"math"
+	"strconv"
+	"time"
+
+	"sigrun/internal/config"
+	"sigrun/internal/repl"
+	"sigrun/internal/version"
+)
+
+// settingsOf translates the configuration. port is where this server accepts replicas.
+func settingsOf(cfg *config.Store, port int) repl.Settings {
+	limit := cfg.OutputLimit(config.ReplicaClient)
+	return repl.Settings{
+		Timeout:     seconds(cfg.Int(config.ReplTimeout)),
+		DualChannel: cfg.Bool(config.DualChannelReplicationEnabled),
+		Primary: repl.PrimarySettings{
+			BacklogSize:   cfg.Int(config.ReplBacklogSize),
+			BacklogTTL:    seconds(cfg.Int(config.ReplBacklogTTL)),
+			PingPeriod:    seconds(cfg.Int(config.ReplPingReplicaPeriod)),
+			Diskless:      cfg.Bool(config.ReplDisklessSync),
+			DisklessDelay: seconds(cfg.Int(config.ReplDisklessSyncDelay)),
+			DisklessBatch: int(cfg.Int(config.ReplDisklessSyncMaxReplicas)),
+			RDBVersion:    rdbVersion(cfg, config.ReplRDBVersion),
+			FileVersion:   rdbVersion(cfg, config.RDBVersion),
+			MinReplicas:   int(cfg.Int(config.MinReplicasToWrite)),
+			MaxLag:        seconds(cfg.Int(config.MinReplicasMaxLag)),
+			HardLimit:     int64(min(limit.Hard, math.MaxInt64)),
+			SoftLimit:     int64(min(limit.Soft, math.MaxInt64)),
+			SoftLimitFor:  seconds(int64(limit.SoftSeconds)),
+		},
+		Replica: repl.ReplicaSettings{
+			User:         cfg.String(config.PrimaryUser),
+			Password:     cfg.String(config.PrimaryAuth),
+			AnnounceHost: cfg.String(config.ReplicaAnnounceIP),
+			AnnouncePort: cmp.Or(int(cfg.Int(config.ReplicaAnnouncePort)), port),
+			Version:      version.Valkey,
+			KeepData:     cfg.Bool(config.ReplicaRefuseEmptyPrimary),
+		},
+	}
+}
+
+func seconds(n int64) time.Duration { return time.Duration(min(n, math.MaxInt32)) * time.Second }
+
+// rdbVersion is the number that a setting names, or 0 for auto.
+func rdbVersion(cfg *config.Store, id config.ID) int {
+	n, _ := strconv.Atoi(cfg.Text(id))
+	return n
+}
+
+// configuredPrimary is the setting replicaof, or nil.
+func configuredPrimary(cfg *config.Store) *repl.Addr {
+	if p := cfg.Primary(); p != (config.Primary{}) {
+		return &repl.Addr{Host: p.Host, Port: p.Port}
+	}
+	return nil
+}

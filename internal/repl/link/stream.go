@@ -1,0 +1,93 @@
+package link
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"sigrun/internal/feed"
+)
+
+// stream is one replica's place in the feed.
+//
+// At first a goroutine owns it (catchUp). While the replica is busy with its snapshot, or
+// reads slowly, that goroutine moves the feed to disk. Once the replica is close to the end
+// of the feed, its event loop takes over and sends straight from memory (pump).
+type stream struct {
+	peer     *peer
+	start    chan struct{} // closed when sending may begin
+	offset   atomic.Uint64 // of reader
+	spilling atomic.Bool   // repl.Progress.Spilling
+	idle     atomic.Bool   // the loop has taken over, and waits for notify
+	pumpFunc func()        // pump, bound once
+
+	mu     sync.Mutex
+	reader *feed.Reader // nil after close
+	views  [][]byte
+}
+
+func newStream(p *peer, reader *feed.Reader) *stream {
+	s := &stream{peer: p, reader: reader, start: make(chan struct{})}
+	s.offset.Store(reader.Offset())
+	s.pumpFunc = s.pump
+	return s
+}
+
+// lag is how many bytes the feed keeps for this replica.
+func (s *stream) lag() int64 {
+	offset := s.offset.Load()
+	return int64(s.peer.d.Engine.Feed.End() - offset)
+}
+
+// take passes up to limit bytes of the feed to f, and consumes them.
+func (s *stream) take(limit int, f func(b []byte)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.reader == nil {
+		return
+	}
+	n := min(uint64(limit), s.reader.Lag())
+	s.views = s.reader.Views(s.views[:0], s.reader.Offset()+n)
+	for _, v := range s.views {
+		f(v)
+	}
+	clear(s.views)
+	s.reader.Advance(int(n))
+	s.offset.Store(s.reader.Offset())
+}
+
+// close ensures that no further byte of the feed reaches the replica.
+func (s *stream) close() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.reader.Close()
+	s.reader = nil
+}
+
+// notify schedules pump if the loop waits and the feed has grown to end.
+func (s *stream) notify(end uint64) {
+	if s.offset.Load() < end && s.idle.Load() && s.idle.CompareAndSwap(true, false) {
+		s.peer.session.Conn.Post(s.pumpFunc)
+	}
+}
+
+// pumpBytes is how much of the feed one turn of the loop sends to one replica. It is more
+// than a turn's commands usually add, or the replica could never catch up.
+const pumpBytes = 2 << 20
+
+// pump runs on the replica's loop.
+func (s *stream) pump() {
+	if s.peer.session.Backlog.Present {
+		s.peer.whenReady = s.rearm
+		return
+	}
+	s.take(pumpBytes, s.peer.write)
+	s.rearm()
+}
+
+// rearm looks at the feed after it has set idle, so no notify is lost.
+func (s *stream) rearm() {
+	if s.peer.ctx.Err() == nil {
+		s.idle.Store(true)
+		s.notify(s.peer.d.Engine.Feed.End())
+	}
+}

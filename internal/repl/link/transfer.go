@@ -1,0 +1,141 @@
+package link
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"sigrun/internal/clock"
+	"sigrun/internal/logs"
+	"sigrun/internal/persist"
+	"sigrun/internal/repl"
+	"sigrun/internal/repl/spool"
+	"sigrun/internal/rng"
+)
+
+// transfer sends one snapshot to some replicas, each at its own pace.
+type transfer struct {
+	d      *driver
+	export *persist.Export
+	toDisk bool
+	peers  []*peer
+	spool  *spool.Spool // unless toDisk
+}
+
+func (t *transfer) run() {
+	if t.toDisk {
+		t.sendFile()
+	} else {
+		t.sendLive()
+	}
+	t.d.wake() // other replicas may wait for their snapshot
+}
+
+// forEachPeer calls send for all peers at once, and returns when all are done. send returns
+// io.EOF if it has queued the whole snapshot, and nil if the connection ended first.
+func (t *transfer) forEachPeer(send func(i int, p *peer) error) {
+	var all sync.WaitGroup
+	for i, p := range t.peers {
+		all.Go(func() {
+			switch err := send(i, p); {
+			case err == io.EOF:
+				t.d.note(func(n *repl.Node) { n.Primary.SnapshotSent(p.id) })
+			case err != nil:
+				p.fail(err)
+			}
+		})
+	}
+	all.Wait()
+}
+
+// sendFile saves the snapshot as the RDB file, and then sends that with its length.
+func (t *transfer) sendFile() {
+	stop := context.AfterFunc(t.d.ctx, t.export.Cancel)
+	f, size, err := t.export.Save()
+	stop()
+	if err != nil {
+		t.forEachPeer(func(int, *peer) error { return fmt.Errorf("BGSAVE failed: %w", err) })
+		return
+	}
+	defer f.Close()
+	var mu sync.Mutex // a vfs.File has one user at a time
+	t.forEachPeer(func(_ int, p *peer) error {
+		t.d.note(func(n *repl.Node) { n.Primary.SnapshotSaved(p.id) })
+		p.say("$" + strconv.FormatInt(size, 10) + "\r\n")
+		buf := make([]byte, spool.ChunkSize)
+		for offset := int64(0); offset < size; offset += spool.ChunkSize {
+			chunk := buf[:min(size-offset, spool.ChunkSize)]
+			mu.Lock()
+			n, err := f.ReadAt(chunk, offset)
+			mu.Unlock()
+			if n < len(chunk) {
+				return fmt.Errorf("reading %s at offset %d: %w", f.Name(), offset, err)
+			}
+			if !p.await(p.send(chunk)) {
+				return nil
+			}
+		}
+		return io.EOF
+	})
+}
+
+// sendLive sends the snapshot while it is being written, between two copies of a random mark.
+func (t *transfer) sendLive() {
+	var readers []*spool.Reader
+	t.spool, readers = spool.New(&t.d.disk, len(t.peers))
+	mark := rng.Hex(repl.MarkLength)
+	t.d.running.Go(func() {
+		t.forEachPeer(func(i int, p *peer) error { return sendSpool(p, readers[i], mark) })
+		t.export.Cancel() // in case all replicas have left early
+	})
+	err := t.export.Stream(t)
+	if err != nil {
+		err = fmt.Errorf("BGSAVE failed: %w", err)
+	} else {
+		up := slices.DeleteFunc(slices.Clone(t.peers), func(p *peer) bool { return p.ctx.Err() != nil })
+		t.d.Engine.Logf(logs.Notice, "Diskless rdb transfer, done reading from pipe, %d replicas still up.", len(up))
+	}
+	t.spool.End(err)
+}
+
+func sendSpool(p *peer, r *spool.Reader, mark string) error {
+	defer r.Close()
+	p.say("$EOF:" + mark + "\r\n")
+	buf := make([]byte, spool.ChunkSize)
+	for {
+		n, err := r.Next(buf)
+		if err == io.EOF {
+			p.say(mark)
+		}
+		if err != nil {
+			return err
+		}
+		next := r.Ready()
+		if n > 0 {
+			next = p.send(buf[:n])
+		}
+		if !p.await(next) {
+			return nil
+		}
+	}
+}
+
+// roomPoll is how often a writer looks for room in a full spool.
+const roomPoll = 2 * time.Millisecond
+
+// Write takes the snapshot. Without room on disk it waits for the slowest replica.
+func (t *transfer) Write(b []byte) (int, error) {
+	for chunk := range slices.Chunk(b, spool.ChunkSize) {
+		for err := t.spool.Push(chunk); err != nil; err = t.spool.Push(chunk) {
+			if err == spool.ErrNoReaders || t.export.Cancelled() {
+				return 0, err
+			}
+			clock.Sleep(roomPoll)
+		}
+	}
+	return len(b), nil
+}

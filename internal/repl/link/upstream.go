@@ -1,0 +1,79 @@
+package link
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/repl"
+)
+
+// upstream carries out the node's actions about its primary.
+type upstream struct {
+	d       *driver
+	applier *exec.Applier
+	links   map[repl.LinkID]*uplink
+
+	loadMu  sync.Mutex // the load of a link that was hung up may still be ending
+	inPlace atomic.Bool
+
+	// See Info.
+	received               atomic.Uint64
+	unapplied, failures    atomic.Int64
+	syncSize, syncReceived atomic.Int64
+	buffered, bufferedPeak atomic.Int64
+}
+
+// perform carries out an action if it is about links. REQUIRES: all shards, driver.mu.
+func (u *upstream) perform(a repl.Action) bool {
+	switch a := a.(type) {
+	case repl.Dial:
+		l := newUplink(u, a.Link)
+		u.links[a.Link] = l
+		u.d.running.Go(func() { l.run(a.Addr) })
+	case repl.Send:
+		u.links[a.Link].send(a.Text)
+	case repl.Load:
+		l := u.links[a.Link]
+		l.jobs <- func() error { return l.load(a) }
+	case repl.Buffer:
+		l := u.links[a.Link]
+		l.jobs <- l.buffer
+	case repl.Apply:
+		l := u.links[a.Link]
+		who := session.Peer{Addr: l.conn.RemoteAddr().String(), LocalAddr: l.conn.LocalAddr().String(), Kill: l.cancel}
+		l.stream = u.applier.Attach(who, max(u.d.Engine.Feed.Cut(nil).DB, 0))
+		l.jobs <- l.apply
+	case repl.Hangup:
+		u.hangUp(a.Link)
+	default:
+		return false
+	}
+	return true
+}
+
+func (u *upstream) hangUp(id repl.LinkID) {
+	l := u.links[id]
+	if l.stream != nil {
+		l.stream.Stop()
+	}
+	l.cancel()
+	delete(u.links, id)
+}
+
+// observe tells the node whether the primary is alive. REQUIRES: driver.mu.
+func (u *upstream) observe(n *repl.Node) {
+	busy := false
+	for _, l := range u.links {
+		busy = busy || l.busy.Load()
+	}
+	n.Replica.Observe(u.received.Load(), busy)
+}
+
+// close ends all links. REQUIRES: all shards, driver.mu.
+func (u *upstream) close() {
+	for id := range u.links {
+		u.hangUp(id)
+	}
+}
