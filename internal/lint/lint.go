@@ -4,7 +4,9 @@
 //   - import direction, against the layers in deps.txt;
 //   - doors: time, randomness, files, system calls, unsafe and the like are used only
 //     where doors.go says, with the reason;
-//   - sizes: functions, files, structs and packages;
+//   - sizes: the lines of functions, files and packages, and the fields and methods
+//     of types;
+//   - the order of the files in a large package, against order.txt;
 //   - that packages and exported names have their comments, and that no comment
 //     holds a note to self.
 //
@@ -70,12 +72,13 @@ func (f *File) rig() bool {
 // Tree is the source of the project, or of a part of it in tests of the rules.
 type Tree struct {
 	Files []*File // by path
+	set   *token.FileSet
 }
 
 // ReadTree parses every Go file of fsys, whatever its build tags. Left out are other
 // modules, and folders that the go tool ignores.
 func ReadTree(fsys fs.FS) (*Tree, error) {
-	tree := &Tree{}
+	tree := &Tree{set: token.NewFileSet()}
 	err := fs.WalkDir(fsys, ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
@@ -85,7 +88,7 @@ func ReadTree(fsys fs.FS) (*Tree, error) {
 		case entry.IsDir() || path.Ext(name) != ".go":
 			return nil
 		}
-		file, err := readFile(fsys, name)
+		file, err := readFile(fsys, name, tree.set)
 		if err == nil {
 			tree.Files = append(tree.Files, file)
 		}
@@ -104,12 +107,11 @@ func isOtherModule(fsys fs.FS, folder string) bool {
 	return folder != "." && err == nil
 }
 
-func readFile(fsys fs.FS, name string) (*File, error) {
+func readFile(fsys fs.FS, name string, set *token.FileSet) (*File, error) {
 	text, err := fs.ReadFile(fsys, name)
 	if err != nil {
 		return nil, err
 	}
-	set := token.NewFileSet()
 	syntax, err := parser.ParseFile(set, filepath.ToSlash(name), text, parser.ParseComments|parser.SkipObjectResolution)
 	if err != nil {
 		return nil, err
@@ -129,7 +131,7 @@ func (t *Tree) Packages() map[string][]*File {
 	return packages
 }
 
-// Check applies every rule to the tree.
+// Check applies the rules that need only syntax. [Program.Check] applies the others.
 func (t *Tree) Check(deps *Deps) []Finding {
 	findings := deps.Check(t)
 	findings = append(findings, checkDoors(t)...)

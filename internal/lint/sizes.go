@@ -3,7 +3,6 @@ package lint
 import (
 	"fmt"
 	"go/ast"
-	"go/token"
 	"regexp"
 )
 
@@ -13,7 +12,6 @@ const (
 	maxFunction = 70   // lines
 	maxFile     = 600  // lines
 	hardFile    = 1000 // lines; no exception goes beyond it, tests included
-	maxStruct   = 25   // fields
 	maxPackage  = 5000 // lines without tests
 )
 
@@ -32,7 +30,9 @@ func checkSizes(t *Tree) []Finding {
 		}
 		lines[file.Folder] += file.Lines
 		for _, decl := range file.Syntax.Decls {
-			findings = append(findings, checkDeclSize(file, decl)...)
+			if function, ok := decl.(*ast.FuncDecl); ok {
+				findings = append(findings, checkFunctionSize(file, function)...)
+			}
 		}
 	}
 	for folder, n := range lines {
@@ -56,28 +56,13 @@ func checkFileSize(file *File) []Finding {
 		Text: fmt.Sprintf("%d lines, at most %d", file.Lines, limit)}}
 }
 
-func checkDeclSize(file *File, decl ast.Decl) []Finding {
-	if function, ok := decl.(*ast.FuncDecl); ok {
-		n := file.lineCount(function)
-		if n <= maxFunction {
-			return nil
-		}
-		return []Finding{{Rule: "function", Subject: file.Folder + "." + functionName(function), Size: n,
-			Where: file.where(function), Text: fmt.Sprintf("%d lines, at most %d", n, maxFunction)}}
-	}
-	var findings []Finding
-	general, ok := decl.(*ast.GenDecl)
-	if !ok || general.Tok != token.TYPE {
+func checkFunctionSize(file *File, function *ast.FuncDecl) []Finding {
+	n := file.lineCount(function)
+	if n <= maxFunction {
 		return nil
 	}
-	for _, spec := range general.Specs {
-		typeSpec := spec.(*ast.TypeSpec)
-		if n := fieldCount(typeSpec.Type); n > maxStruct {
-			findings = append(findings, Finding{Rule: "struct", Subject: file.Folder + "." + typeSpec.Name.Name, Size: n,
-				Where: file.where(typeSpec), Text: fmt.Sprintf("%d fields, at most %d", n, maxStruct)})
-		}
-	}
-	return findings
+	return []Finding{{Rule: "function", Subject: file.Folder + "." + functionName(function), Size: n,
+		Where: file.where(function), Text: fmt.Sprintf("%d lines, at most %d", n, maxFunction)}}
 }
 
 // functionName is "Name", or "Type.Name" of a method.
@@ -101,17 +86,4 @@ func receiverName(expr ast.Expr) string {
 		return e.Name
 	}
 	return "?"
-}
-
-// fieldCount is the number of fields that a struct type declares; 0 for others.
-func fieldCount(expr ast.Expr) int {
-	structType, ok := expr.(*ast.StructType)
-	if !ok {
-		return 0
-	}
-	n := 0
-	for _, field := range structType.Fields.List {
-		n += max(1, len(field.Names)) // an embedded field has no name
-	}
-	return n
 }
