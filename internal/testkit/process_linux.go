@@ -6,7 +6,8 @@ import (
 )
 
 // DieWithUs makes the kernel kill the process that cmd will start when this one exits,
-// so that an interrupted run leaves nothing behind.
+// so that an interrupted run leaves nothing behind. The kernel really watches the thread that
+// calls Start, and a server in this process ends threads after its background work.
 func DieWithUs(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -119,14 +120,17 @@ func (s *Server) run() error {
 	cmd := exec.Command(s.binary, s.argv()...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = s.Dir, log, log
 	DieWithUs(cmd)
-	if err := cmd.Start(); err != nil {
-		return err
-	}
-	exited := make(chan struct{})
+	launched, exited := make(chan error), make(chan struct{})
 	go func() {
+		runtime.LockOSThread() // so that nobody else ends it; see DieWithUs
+		defer runtime.UnlockOSThread()
+		launched <- cmd.Start()
 		_ = cmd.Wait() // its exit code is read from cmd.ProcessState
 		close(exited)
 	}()
+	if err := <-launched; err != nil {
+		return err
+	}
 	s.cmd, s.Pid, s.exited = cmd, cmd.Process.Pid, exited
 	if !poll(startTimeout, func() bool { return s.Exited() || s.serves(started) }) {
 		s.Kill9()
