@@ -55,7 +55,7 @@ var (
 //	in place   before the load, if both do not fit in memory. The snapshot is first stored
 //	           and checked, unless repl-diskless-load is flush-before-load
 type importer struct {
-	*Options
+	opt        *Options
 	loader     *loader
 	rewriter   *Rewriter
 	jobs       *jobs
@@ -67,8 +67,9 @@ type importer struct {
 
 // transfer is the state of one import.
 type transfer struct {
-	*importer
 	ImportOptions
+	opt       *Options
+	im        *importer
 	src       io.Reader
 	head      head
 	copy      *download // nil if there is none
@@ -78,17 +79,17 @@ type transfer struct {
 }
 
 func (im *importer) run(src io.Reader, o ImportOptions) error {
-	t := &transfer{importer: im, ImportOptions: o, staging: im.Keyspace.NewStaging(), keys: -1}
+	t := &transfer{opt: im.opt, im: im, ImportOptions: o, staging: im.opt.Keyspace.NewStaging(), keys: -1}
 	defer t.staging.Discard()
 	var seen bytes.Buffer
-	t.head = parseHead(io.TeeReader(src, &seen), im.rdbRules())
+	t.head = parseHead(io.TeeReader(src, &seen), im.opt.rdbRules())
 	t.src = io.MultiReader(&seen, src)
 	if err := t.checkHead(); err != nil {
-		im.Logf(logs.Warning, "Failed trying to load the PRIMARY synchronization DB: %v", err)
+		im.opt.Logf(logs.Warning, "Failed trying to load the PRIMARY synchronization DB: %v", err)
 		return err
 	}
 	switch {
-	case im.Config.Int(config.ReplDisklessLoad) == config.DisklessLoadSwapDB, t.oldKeys() == 0:
+	case im.opt.Config.Int(config.ReplDisklessLoad) == config.DisklessLoadSwapDB, t.oldKeys() == 0:
 		return t.beside(nil)
 	case t.fits():
 		return t.beside(im.watchRoom())
@@ -100,43 +101,43 @@ func (im *importer) run(src io.Reader, o ImportOptions) error {
 	case err != nil:
 		return err
 	}
-	im.Logf(logs.Notice, "PRIMARY <-> REPLICA sync: Not enough memory to keep the old data while loading")
+	im.opt.Logf(logs.Notice, "PRIMARY <-> REPLICA sync: Not enough memory to keep the old data while loading")
 	return t.inPlace()
 }
 
 // checkHead refuses what can be refused before any work is done.
 func (t *transfer) checkHead() error {
-	if db, have := t.head.position.DB, t.Keyspace.Databases(); db >= have {
+	if db, have := t.head.position.DB, t.opt.Keyspace.Databases(); db >= have {
 		return fmt.Errorf("the primary uses database %d, but this server has only %d databases", db, have)
 	}
 	return t.head.err
 }
 
 func (t *transfer) oldKeys() (n int64) {
-	t.withAllShards(func(tx *keyspace.Txn) { n, _ = tx.Global().Count() })
+	t.opt.withAllShards(func(tx *keyspace.Txn) { n, _ = tx.Global().Count() })
 	return n
 }
 
 // room is how many bytes the data may still grow by.
 func (im *importer) room() int64 {
 	room := int64(math.MaxInt64)
-	if im.FreeMemory != nil {
-		room = im.FreeMemory() - memoryReserve + im.Keyspace.Idle()
+	if im.opt.FreeMemory != nil {
+		room = im.opt.FreeMemory() - memoryReserve + im.opt.Keyspace.Idle()
 	}
-	if limit := int64(im.Config.Uint(config.MaxMemory)); limit > 0 && !im.Config.Bool(config.ReplicaIgnoreMaxMemory) {
-		room = min(room, limit-im.Keyspace.Used())
+	if limit := int64(im.opt.Config.Uint(config.MaxMemory)); limit > 0 && !im.opt.Config.Bool(config.ReplicaIgnoreMaxMemory) {
+		room = min(room, limit-im.opt.Keyspace.Used())
 	}
 	return room
 }
 
 // fits reports whether the snapshot is likely to fit beside the old data.
-func (t *transfer) fits() bool { return !t.cramped && max(t.head.usedMem, t.Size) < t.room() }
+func (t *transfer) fits() bool { return !t.im.cramped && max(t.head.usedMem, t.Size) < t.im.room() }
 
 // watchRoom returns a function that fails when memory runs out after all.
 func (im *importer) watchRoom() func() error {
-	next := im.Clock.Mono()
+	next := im.opt.Clock.Mono()
 	return func() error {
-		if now := im.Clock.Mono(); now >= next {
+		if now := im.opt.Clock.Mono(); now >= next {
 			next, im.cramped = now+roomInterval, im.room() < 0
 		}
 		if im.cramped {
@@ -149,31 +150,31 @@ func (im *importer) watchRoom() func() error {
 // keepsCopy reports whether the snapshot is to become dbfilename. With the AOF it is not: a
 // start would refuse a snapshot that is newer than the AOF.
 func (im *importer) keepsCopy() bool {
-	return im.Config.Int(config.ReplDisklessLoad) == config.DisklessLoadDisabled &&
-		im.rewriter.writer.State() == aof.Off && !im.deletesSyncFiles()
+	return im.opt.Config.Int(config.ReplDisklessLoad) == config.DisklessLoadDisabled &&
+		im.rewriter.writer.State() == aof.Off && !im.opt.deletesSyncFiles()
 }
 
 // beside loads the snapshot while the old data stay in use. An error of watch, which may be
 // nil, ends the load.
 func (t *transfer) beside(watch func() error) (err error) {
-	if t.keepsCopy() {
-		t.copy = newDownload(t.Options)
+	if t.im.keepsCopy() {
+		t.copy = newDownload(t.opt)
 		defer t.copy.close()
 		t.src = io.TeeReader(t.src, t.copy)
 	}
-	t.async.Store(true)
-	defer t.async.Store(false)
+	t.im.async.Store(true)
+	defer t.im.async.Store(false)
 	if err := t.load(watch); err != nil {
-		t.Logf(logs.Notice, "PRIMARY <-> REPLICA sync: Discarding temporary DB in background")
+		t.opt.Logf(logs.Notice, "PRIMARY <-> REPLICA sync: Discarding temporary DB in background")
 		return err
 	}
-	t.loader.replacing.Lock()
-	defer t.loader.replacing.Unlock()
-	_ = t.rewriter.writer.WriteAll() // only so that retire has little left to sync
+	t.im.loader.replacing.Lock()
+	defer t.im.loader.replacing.Unlock()
+	_ = t.im.rewriter.writer.WriteAll() // only so that retire has little left to sync
 	t.Worker(func(tx *keyspace.Txn) {
 		if err = t.retire(tx); err == nil {
-			t.Logf(logs.Notice, "PRIMARY <-> REPLICA sync: Swapping active DB with loaded DB")
-			t.Logf(logs.Notice, "PRIMARY <-> REPLICA sync: Discarding old DB in background")
+			t.opt.Logf(logs.Notice, "PRIMARY <-> REPLICA sync: Swapping active DB with loaded DB")
+			t.opt.Logf(logs.Notice, "PRIMARY <-> REPLICA sync: Discarding old DB in background")
 			t.commit(tx)
 		}
 	})
@@ -182,34 +183,34 @@ func (t *transfer) beside(watch func() error) (err error) {
 
 // inPlace frees the old data and then loads the snapshot.
 func (t *transfer) inPlace() (err error) {
-	if t.Config.Int(config.ReplDisklessLoad) != config.DisklessLoadFlushBeforeLoad {
-		t.copy = newDownload(t.Options)
+	if t.opt.Config.Int(config.ReplDisklessLoad) != config.DisklessLoadFlushBeforeLoad {
+		t.copy = newDownload(t.opt)
 		defer t.copy.close()
 		if err := t.store(); err != nil {
 			return err
 		}
 	}
-	t.loader.replacing.Lock()
-	defer t.loader.replacing.Unlock()
+	t.im.loader.replacing.Lock()
+	defer t.im.loader.replacing.Unlock()
 	t.Worker(func(tx *keyspace.Txn) {
 		if err = t.retire(tx); err == nil {
-			t.Logf(logs.Notice, "PRIMARY <-> REPLICA sync: Flushing old data")
+			t.opt.Logf(logs.Notice, "PRIMARY <-> REPLICA sync: Flushing old data")
 			t.Loading(true)
-			t.jobs.loadNext()
-			t.jobs.cancel(rewriting) // one that has begun since retire would save an empty server
-			tx.Global().Replace(t.Keyspace.NewStaging())
-			t.loader.libraries.FlushLibraries()
+			t.im.jobs.loadNext()
+			t.im.jobs.cancel(rewriting) // one that has begun since retire would save an empty server
+			tx.Global().Replace(t.opt.Keyspace.NewStaging())
+			t.im.loader.libraries.FlushLibraries()
 		}
 	})
 	if err != nil {
 		return err
 	}
-	for t.jobs.state().running != loading || t.Keyspace.PendingFrees() > 0 {
+	for t.im.jobs.state().running != loading || t.opt.Keyspace.PendingFrees() > 0 {
 		clock.Sleep(pollInterval)
 	}
 	err = t.load(nil)
 	t.Worker(func(tx *keyspace.Txn) {
-		t.jobs.end()
+		t.im.jobs.end()
 		if err == nil {
 			t.commit(tx)
 		}
@@ -221,8 +222,8 @@ func (t *transfer) inPlace() (err error) {
 // store receives the whole snapshot into the copy, checks its structure and checksum on the
 // way, and makes the copy the source.
 func (t *transfer) store() error {
-	o := t.rdbRules()
-	o.SkipChecksum, o.Log = false, t.logWarnings
+	o := t.opt.rdbRules()
+	o.SkipChecksum, o.Log = false, t.opt.logWarnings
 	o.Progress = func(int64) error { return t.copy.err }
 	src := &counter{Reader: io.TeeReader(t.src, t.copy)}
 	stats, err := rdb.Load(src, o, rdb.Discard{})
@@ -237,21 +238,21 @@ func (t *transfer) store() error {
 
 // load reads the snapshot into the staging area.
 func (t *transfer) load(watch func() error) error {
-	t.Logf(logs.Notice, "PRIMARY <-> REPLICA sync: Loading DB in memory")
-	t.loader.progress.begin(t.now(), max(t.Size, 0))
+	t.opt.Logf(logs.Notice, "PRIMARY <-> REPLICA sync: Loading DB in memory")
+	t.im.loader.progress.begin(t.opt.now(), max(t.Size, 0))
 	size := t.Size
 	if size < 0 { // tables are sized in advance, but not beyond what memory could hold
-		size = min(t.head.usedMem, t.room()) / 4
+		size = min(t.head.usedMem, t.im.room()) / 4
 	}
 	src := &counter{Reader: t.src}
-	stats, err := t.loader.readInto(src, target{
+	stats, err := t.im.loader.readInto(src, target{
 		size: size, keepExpired: true, staging: t.staging, libraries: &t.libraries, watch: watch,
 	})
 	if err == nil {
 		err = src.endsAt(stats.Bytes)
 	}
 	if err != nil {
-		t.Logf(logs.Warning, "Failed trying to load the PRIMARY synchronization DB: %v", err)
+		t.opt.Logf(logs.Warning, "Failed trying to load the PRIMARY synchronization DB: %v", err)
 		return err
 	}
 	t.keys = stats.Loaded
@@ -264,37 +265,37 @@ func (t *transfer) load(watch func() error) error {
 // retire asks whether the old data may go, and ends all that depends on them. The AOF on
 // disk keeps the old state until a rewrite has replaced it as a whole.
 func (t *transfer) retire(tx *keyspace.Txn) error {
-	if t.jobs.state().stopped {
+	if t.im.jobs.state().stopped {
 		return errStopped
 	}
 	old, _ := tx.Global().Count()
 	if err := t.Discard(old, t.keys); err != nil {
 		return err
 	}
-	t.jobs.cancel(backgroundSaving)
-	t.jobs.cancel(rewriting)
-	t.rewriter.writer.Restart()
-	t.setHistory("", 0)
+	t.im.jobs.cancel(backgroundSaving)
+	t.im.jobs.cancel(rewriting)
+	t.im.rewriter.writer.Restart()
+	t.im.setHistory("", 0)
 	return nil
 }
 
 // commit puts the new data in place.
 func (t *transfer) commit(tx *keyspace.Txn) {
 	tx.Global().Replace(t.staging)
-	t.loader.libraries.FlushLibraries()
+	t.im.loader.libraries.FlushLibraries()
 	for _, code := range t.libraries.Sources() {
-		t.loader.libraries.KeepLibrary(code)
+		t.im.loader.libraries.KeepLibrary(code)
 	}
-	saving := t.jobs.state().running.saves() // it may still put the old data on disk
-	if saved := t.copy != nil && t.keepsCopy() && t.copy.install(); !saved || saving {
-		t.Dirty.Add(max(t.keys, 1))
+	saving := t.im.jobs.state().running.saves() // it may still put the old data on disk
+	if saved := t.copy != nil && t.im.keepsCopy() && t.copy.install(); !saved || saving {
+		t.opt.Dirty.Add(max(t.keys, 1))
 	}
-	t.cramped = false
-	t.async.Store(false)
+	t.im.cramped = false
+	t.im.async.Store(false)
 	t.Commit(max(t.head.position.DB, 0))
-	if t.rewriter.writer.State() == aof.Waiting {
-		t.rewriter.Schedule()
-		t.rewriter.startAutomatic()
+	if t.im.rewriter.writer.State() == aof.Waiting {
+		t.im.rewriter.Schedule()
+		t.im.rewriter.startAutomatic()
 	}
 }
 
