@@ -30,6 +30,7 @@ import (
 	"errors"
 	"io/fs"
 	"path/filepath"
+	"strings"
 
 	"sigrun/internal/logs"
 	"sigrun/internal/vfs"
@@ -102,4 +103,9 @@ func (c *Config) MakeDir() error {
 		c.Logf(logs.Warning, "Can't open or create append-only dir %s: %s", c.shownDir(), vfs.Reason(err))
 	}
 	return err
+}
+
+// isWord reports whether args is the command word without arguments.
+func isWord(args [][]byte, word string) bool {
+	return len(args) == 1 && strings.EqualFold(string(args[0]), word)
 }

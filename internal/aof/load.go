@@ -307,10 +307,6 @@ func (l *loader) command(args [][]byte, raw []byte, name string) error {
 	return nil
 }
 
-func isWord(args [][]byte, word string) bool {
-	return len(args) == 1 && strings.EqualFold(string(args[0]), word)
-}
-
 // transaction applies the commands that were kept.
 func (l *loader) transaction(name string) error {
 	var s scanner

@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -15,6 +16,9 @@ import (
 // (shard.fresh), for others may look into shard.tables without being in the shard;
 // the next global transaction gives all shards their tables for all slots.
 const nearDatabases = 64
+
+// stagedSlot is the slot of a Txn that works on a Staging.
+const stagedSlot = math.MaxInt
 
 // slots tells which slot a database has that is not near.
 type slots struct {

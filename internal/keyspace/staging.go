@@ -1,9 +1,6 @@
 package keyspace
 
-import (
-	"math"
-	"sync"
-)
+import "sync"
 
 // Staging is a second set of databases that is filled out of sight and then replaces the
 // visible one in a single step. It shares the shards' locks and heaps, so its memory
@@ -14,9 +11,6 @@ type Staging struct {
 	mu  sync.Mutex
 	dbs map[int][]*table // by database number, then by shard
 }
-
-// stagedSlot is the slot of a Txn that works on a Staging.
-const stagedSlot = math.MaxInt
 
 // NewStaging returns an empty Staging. End it with Discard or Global.Replace.
 func (ks *Keyspace) NewStaging() *Staging { return &Staging{ks: ks, dbs: map[int][]*table{}} }
