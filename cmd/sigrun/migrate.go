@@ -1,0 +1,240 @@
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+
+	"sigrun/internal/move"
+	"sigrun/internal/move/remote"
+	"sigrun/internal/vfs"
+)
+
+const migrateUsage = `Usage: %[1]s [OPTION]... SOURCE TARGET          move a running server's data
+       %[1]s verify [OPTION]... SOURCE TARGET   only compare two servers
+
+SOURCE and TARGET are redis://[user:password@]host[:port], or rediss://... for TLS.
+Passwords can also come from SIGRUN_SOURCE_PASSWORD and SIGRUN_TARGET_PASSWORD.
+
+  --sample N              compare about N random keys instead of all
+  --json                  print one JSON object per line
+  --timeout 30s           how long a server may be silent or make no progress
+  --max-pause 3s          how long writes may be paused at a time
+  --source-cacert FILE    authorities to trust; likewise --target-cacert
+  --source-cert FILE      client certificate; likewise --target-cert
+  --source-key FILE       its key; likewise --target-key
+
+To move:
+  --check                 only print the report
+  --no-cut-over           copy and compare, but leave the source in charge
+  --yes                   cut over without asking
+  --replace               overwrite a target that has data
+  --scan                  copy with SCAN and DUMP even if replication is possible
+  --no-way-back           do not make the source a replica of the target
+  --writers-stopped       you stop all writers yourself before the cut-over
+  --source-address H:P    where the target reaches the source, if not as in the URL
+  --target-address H:P    where the source reaches the target
+
+To verify:
+  --pause                 pause writes briefly to compare keys that keep changing
+
+Exit status: 0 success, 1 the data differs, 2 failure, 3 not confirmed or keys too busy.
+`
+
+// The exit statuses of migrate. The first two are those of diff.
+const (
+	exitDifferent = 1
+	exitTrouble   = 2
+	exitUndecided = 3
+)
+
+// migrateFlags is the command line of migrate.
+type migrateFlags struct {
+	options                      move.Options
+	source, target               sideFlags
+	verify, json, yes, noCutOver bool
+}
+
+// sideFlags are the options that exist once for each server.
+type sideFlags struct{ name, address, caCert, cert, key string }
+
+func runMigrate(name string, args []string) int {
+	var f migrateFlags
+	if err := f.parse(args); errors.Is(err, flag.ErrHelp) {
+		fmt.Printf(migrateUsage, name)
+		return 0
+	} else if err != nil {
+		fmt.Fprintf(os.Stderr, "%[1]s: %[2]v\nTry '%[1]s --help'.\n", name, err)
+		return exitTrouble
+	}
+	// A closed terminal or pipe must not end the process in the middle of a cut-over.
+	signal.Ignore(syscall.SIGPIPE)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	defer stop()
+	f.options.Report = f.print
+	if !f.noCutOver {
+		f.options.Confirm = f.confirm
+	}
+	run := move.Run
+	if f.verify {
+		run = move.Verify
+	}
+	err := run(ctx, f.options)
+	if err == nil {
+		return 0
+	}
+	f.print(move.Event{Step: move.Failed, Message: err.Error()})
+	switch {
+	case errors.Is(err, move.ErrDifferent):
+		return exitDifferent
+	case errors.Is(err, move.ErrBusy), errors.Is(err, move.ErrDeclined):
+		return exitUndecided
+	}
+	return exitTrouble
+}
+
+func (f *migrateFlags) define() *flag.FlagSet {
+	o, set := &f.options, flag.NewFlagSet("", flag.ContinueOnError)
+	set.SetOutput(io.Discard)
+	set.IntVar(&o.Sample, "sample", 0, "")
+	set.BoolVar(&f.json, "json", false, "")
+	set.DurationVar(&o.Timeout, "timeout", 30*time.Second, "")
+	set.DurationVar(&o.MaxPause, "max-pause", 3*time.Second, "")
+	f.source.define(set, "source")
+	f.target.define(set, "target")
+	if f.verify {
+		set.BoolVar(&o.Pause, "pause", false, "")
+		return set
+	}
+	set.BoolVar(&o.CheckOnly, "check", false, "")
+	set.BoolVar(&f.noCutOver, "no-cut-over", false, "")
+	set.BoolVar(&f.yes, "yes", false, "")
+	set.BoolVar(&o.Replace, "replace", false, "")
+	set.BoolVar(&o.Scan, "scan", false, "")
+	set.BoolVar(&o.NoWayBack, "no-way-back", false, "")
+	set.BoolVar(&o.WritersStopped, "writers-stopped", false, "")
+	return set
+}
+
+func (f *migrateFlags) parse(args []string) (err error) {
+	if f.verify = len(args) > 0 && args[0] == "verify"; f.verify {
+		args = args[1:]
+	}
+	var urls []string
+	for set := f.define(); len(args) > 0; {
+		if err := set.Parse(args); err != nil {
+			if text := err.Error(); strings.Contains(text, "@") || strings.Contains(text, "://") {
+				return errors.New("an option before a URL lacks its value") // err would show the password
+			}
+			return err
+		}
+		if args = set.Args(); len(args) > 0 {
+			urls, args = append(urls, args[0]), args[1:]
+		}
+	}
+	o := &f.options
+	switch {
+	case len(urls) != 2:
+		return errors.New("expected two URLs, the source and the target")
+	case o.Sample < 0 || o.Timeout <= 0 || o.MaxPause < time.Millisecond:
+		return errors.New("--sample, --timeout and --max-pause must be positive")
+	}
+	if o.Source, err = f.source.side(urls[0]); err != nil {
+		return fmt.Errorf("source: %w", err)
+	}
+	if o.Target, err = f.target.side(urls[1]); err != nil {
+		return fmt.Errorf("target: %w", err)
+	}
+	return nil
+}
+
+func (f *migrateFlags) print(e move.Event) {
+	switch {
+	case f.json:
+		line, _ := json.Marshal(e) // an event holds only strings, integers and booleans
+		fmt.Printf("%s\n", line)
+	case e.Step == move.Failed:
+		fmt.Fprintln(os.Stderr, e)
+	default:
+		fmt.Println(e)
+	}
+}
+
+func (f *migrateFlags) confirm() <-chan bool {
+	answer := make(chan bool, 1)
+	if f.yes {
+		answer <- true
+		return answer
+	}
+	fmt.Fprintf(os.Stderr, "Cut over now? Applications must then write to %s. [y/N] ", f.options.Target.Addr)
+	go func() {
+		line, err := bufio.NewReader(os.Stdin).ReadString('\n')
+		if err != nil {
+			fmt.Fprintln(os.Stderr)
+		}
+		line = strings.ToLower(strings.TrimSpace(line))
+		answer <- line == "y" || line == "yes"
+	}()
+	return answer
+}
+
+func (s *sideFlags) define(set *flag.FlagSet, name string) {
+	s.name = name
+	set.StringVar(&s.address, name+"-address", "", "")
+	set.StringVar(&s.caCert, name+"-cacert", "", "")
+	set.StringVar(&s.cert, name+"-cert", "", "")
+	set.StringVar(&s.key, name+"-key", "", "")
+}
+
+func (s *sideFlags) side(url string) (move.Side, error) {
+	e, err := remote.ParseURL(url)
+	if err != nil {
+		return move.Side{}, err
+	}
+	e.Password = cmp.Or(e.Password, os.Getenv("SIGRUN_"+strings.ToUpper(s.name)+"_PASSWORD"))
+	switch host, port, _ := net.SplitHostPort(s.address); {
+	case s.address != "" && (host == "" || port == "" || strings.ContainsAny(s.address, "@/")):
+		err = errors.New("the address must be host:port")
+	case e.TLS != nil:
+		err = cmp.Or(s.loadAuthorities(e.TLS), s.loadCertificate(e.TLS))
+	case s.caCert != "" || s.cert != "" || s.key != "":
+		err = errors.New("certificates need a rediss:// URL")
+	}
+	return move.Side{Endpoint: e, PeerAddr: s.address}, err
+}
+
+func (s *sideFlags) loadAuthorities(config *tls.Config) error {
+	if s.caCert == "" {
+		return nil
+	}
+	pem, err := vfs.ReadFile(vfs.OS(""), s.caCert)
+	if config.RootCAs = x509.NewCertPool(); err == nil && !config.RootCAs.AppendCertsFromPEM(pem) {
+		return fmt.Errorf("%s holds no certificate", s.caCert)
+	}
+	return err
+}
+
+// loadCertificate also accepts one file that holds both the certificate and its key.
+func (s *sideFlags) loadCertificate(config *tls.Config) error {
+	if s.cert == "" && s.key == "" {
+		return nil
+	}
+	cert, certErr := vfs.ReadFile(vfs.OS(""), cmp.Or(s.cert, s.key))
+	key, keyErr := vfs.ReadFile(vfs.OS(""), cmp.Or(s.key, s.cert))
+	pair, err := tls.X509KeyPair(cert, key)
+	config.Certificates = []tls.Certificate{pair}
+	return cmp.Or(certErr, keyErr, err)
+}

@@ -1,0 +1,213 @@
+package move
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+
+	"sigrun/internal/move/remote"
+	"sigrun/internal/move/verify"
+)
+
+// The values of Report.Method.
+const (
+	byReplication = "replication"
+	byScan        = "scan"
+)
+
+// checker turns the surveys of both servers into a report.
+type checker struct {
+	Report
+	options  Options
+	src, dst *survey
+}
+
+func (j *job) check(ctx context.Context, src, dst *survey) (*Report, error) {
+	c := &checker{options: j.options, src: src, dst: dst}
+	c.Source, c.Target = src.summary(j.Source.Addr), dst.summary(j.Target.Addr)
+	missing, err := missingCommands(ctx, src.info, j.Target)
+	if err != nil {
+		return nil, err
+	}
+	if c.Types, err = sampleTypes(ctx, j.Source); err != nil {
+		return nil, err
+	}
+	for _, check := range []func(){c.method, c.wayBack, c.roles, c.targetData, c.addresses, c.capacity, c.modules, c.users, c.settings} {
+		check()
+	}
+	if len(missing) > 0 {
+		c.warn("The target lacks commands that clients have used: %s.", strings.Join(missing, ", "))
+	}
+	if apart := j.Source.Now() - j.Target.Now(); max(apart, -apart) > 1000 {
+		c.warn("The clocks are %d ms apart, so keys will expire that much earlier or later.", max(apart, -apart))
+	}
+	return &c.Report, nil
+}
+
+func (c *checker) warn(format string, args ...any) {
+	c.Warnings = append(c.Warnings, fmt.Sprintf(format, args...))
+}
+
+func (c *checker) refuse(format string, args ...any) {
+	c.Problems = append(c.Problems, fmt.Sprintf(format, args...))
+}
+
+func (c *checker) method() {
+	obstacle := cmp.Or(c.src.noPsync, c.dst.noReplicaOf, c.dst.noConfig)
+	if obstacle == nil && !c.options.Scan {
+		c.Method = byReplication
+		return
+	}
+	c.Method = byScan
+	if obstacle != nil {
+		c.warn("Replication is not possible (%v).", obstacle)
+	}
+	c.warn("A copy by SCAN is consistent only once writes have stopped, and they must stop for a whole pass over the data.")
+	if err := c.src.libraries.Err; err != nil && !remote.Unknown(err) {
+		c.warn("Function libraries will not be copied (%v).", err)
+	}
+}
+
+func (c *checker) wayBack() {
+	if c.Method == byReplication && !c.options.NoWayBack {
+		obstacle := cmp.Or(c.src.noFailover, c.src.noConfig, c.dst.noPsync)
+		if c.WayBack = obstacle == nil; !c.WayBack {
+			c.refuse("The source could not follow the target afterwards (%v). Pass --no-way-back to move anyway.", obstacle)
+		}
+		return
+	}
+	c.warn("The source will not receive the writes that follow the cut-over.")
+	if c.src.canFence() || c.options.WritersStopped {
+		return
+	}
+	tell := c.refuse
+	if c.options.Confirm == nil {
+		tell = c.warn
+	}
+	tell("This tool cannot stop writes to the source. Pass --writers-stopped, and stop them yourself before you confirm the cut-over.")
+}
+
+func (c *checker) roles() {
+	if sameServer(c.src.info, c.dst.info) {
+		c.refuse("The source and the target are the same server.")
+	}
+	if c.src.info.IsReplica() {
+		c.refuse("The source is a replica of %s. Migrate from the primary.", primaryOf(c.src.info))
+	}
+	if c.dst.info.IsReplica() && (c.Method == byScan || !attached(c.options.Source, c.src.info, c.dst.info)) {
+		c.refuse("The target is a replica of %s. Send it REPLICAOF NO ONE first.", primaryOf(c.dst.info))
+	}
+	c.standalone("source", c.src)
+	c.standalone("target", c.dst)
+}
+
+func (c *checker) standalone(name string, s *survey) {
+	if s.info["cluster_enabled"] == "1" {
+		c.refuse("The %s is part of a cluster. Only standalone servers can be migrated.", name)
+	}
+	if s.sentinels.At(1).Int() > 0 {
+		c.refuse("Sentinel watches the %s and would undo the change of roles. Use SENTINEL REMOVE first.", name)
+	}
+	if failingOver(s.info) {
+		c.refuse("The %s is in a failover. Wait for it, or send it FAILOVER ABORT.", name)
+	}
+	switch s.setting(fenceSetting) {
+	case fenceClosing:
+		c.refuse("The %s refuses writes because a cut-over did not finish. %s undoes that.", name, liftFence)
+	case fenceClosed:
+		c.refuse("The %s has already handed over to another server, so its data is stale. To use it again, send it %s.", name, liftFence)
+	}
+}
+
+func (c *checker) targetData() {
+	if c.Target.Keys == 0 && c.Target.Libraries == 0 && c.dst.info["loading"] != "1" || c.dst.info.IsReplica() {
+		return
+	}
+	if c.options.Replace {
+		c.warn("The data on the target will be replaced.")
+	} else {
+		c.refuse("The target is not empty. Pass --replace to overwrite all of its data.")
+	}
+}
+
+func (c *checker) addresses() {
+	if c.Method != byReplication {
+		return
+	}
+	src, dst := c.options.Source, c.options.Target
+	if src.PeerAddr == "" && isLoopback(src) && !isLoopback(dst) {
+		c.refuse("The target may not reach the source at %s. Pass --source-address.", src.Addr)
+	}
+	if dst.PeerAddr == "" && isLoopback(dst) && !isLoopback(src) && c.WayBack {
+		c.refuse("The source may not reach the target at %s. Pass --target-address.", dst.Addr)
+	}
+}
+
+func isLoopback(s Side) bool {
+	host, _ := s.hostPort()
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
+}
+
+func (c *checker) capacity() {
+	if limit := cmp.Or(c.dst.info.Int("maxmemory"), c.dst.info.Int("total_system_memory")); limit > 0 && c.Source.Memory > limit {
+		c.warn("The data may not fit: the source uses %s and the target has %s.", megabytes(c.Source.Memory), megabytes(limit))
+	}
+	highest := 0
+	for db := range c.src.info.Databases() {
+		highest = max(highest, db)
+	}
+	if n := c.dst.settings.Field("databases").Int(); n > 0 && int64(highest) >= n {
+		c.refuse("The source uses database %d, but the target has only %d databases.", highest, n)
+	}
+}
+
+func (c *checker) modules() {
+	for _, module := range c.src.modules.Elems {
+		name := module.Field("name").Text
+		loaded := slices.ContainsFunc(c.dst.modules.Elems, func(m remote.Reply) bool { return m.Field("name").Text == name })
+		if !loaded && name != "lua" { // Valkey 9.1 lists its script engine as a module
+			c.warn("The target lacks the module %s. The copy fails if the module holds data.", name)
+		}
+	}
+	for _, kind := range slices.Sorted(maps.Keys(c.Types)) {
+		if !verify.Comparable(kind) {
+			c.refuse("The source has keys of type %s, which cannot be migrated.", kind)
+		}
+	}
+}
+
+func (c *checker) users() {
+	if err := cmp.Or(c.src.users.Err, c.dst.users.Err); err != nil {
+		c.warn("Users were not compared (%v).", err)
+		return
+	}
+	src, dst := c.src.rules(), c.dst.rules()
+	for _, name := range slices.Sorted(maps.Keys(src)) {
+		if rules, ok := dst[name]; !ok {
+			c.warn("User %q is missing on the target. Users are not copied.", name)
+		} else if rules != src[name] {
+			c.warn("User %q has other passwords or rules on the target.", name)
+		}
+	}
+}
+
+// comparedSettings are those that applications notice, or that protect data. None is a secret.
+const comparedSettings = `appendfsync appendonly databases lua-time-limit maxclients maxmemory maxmemory-policy
+	min-replicas-to-write notify-keyspace-events proto-max-bulk-len client-query-buffer-limit save
+	stop-writes-on-bgsave-error timeout`
+
+func (c *checker) settings() {
+	if err := cmp.Or(c.src.settings.Err, c.dst.settings.Err); err != nil {
+		c.warn("Settings were not compared (%v).", err)
+		return
+	}
+	for name := range strings.FieldsSeq(comparedSettings) {
+		if src, dst := c.src.setting(name), c.dst.setting(name); src != dst {
+			c.warn("%s is %q on the source and %q on the target.", name, src, dst)
+		}
+	}
+}

@@ -1,0 +1,137 @@
+// Package move is "sigrun migrate". It moves the data of a running server, the source, to
+// another, the target, and then puts the target in charge. Either may be Redis, Valkey or Sigrun.
+//
+// The package is a client of both servers and keeps no state of its own. Each run finds out from
+// the servers how far the last one came. The source stays in charge until the last step succeeds.
+package move
+
+import (
+	"context"
+	"errors"
+
+	"sigrun/internal/move/remote"
+)
+
+// method is a way to move the data.
+type method interface {
+	copy(context.Context) error    // brings the data over and compares it
+	keepUp(context.Context) error  // is called over and over while the user decides
+	cutOver(context.Context) error // puts the target in charge, or leaves the source in charge
+	release(context.Context) error // cleans up, whatever the outcome
+}
+
+// Run checks both servers, copies and compares the data, and cuts over once that is confirmed.
+// If it fails or ctx ends, the source is still the primary and accepts writes, unless the error
+// says otherwise. It returns ErrDifferent or ErrDeclined, possibly wrapped, for those outcomes.
+func Run(ctx context.Context, o Options) error {
+	j := newJob(o)
+	defer j.close()
+	src, err := takeSurvey(ctx, j.Source)
+	if err != nil {
+		return err
+	}
+	dst, err := takeSurvey(ctx, j.Target)
+	if err != nil {
+		return err
+	}
+	if src.info.Follows(dst.info) && !dst.info.IsReplica() {
+		j.say(Done, "Nothing to do: %s is already the primary, and %s follows it.", o.Target.Addr, o.Source.Addr)
+		return nil
+	}
+	report, err := j.check(ctx, src, dst)
+	if err != nil {
+		return err
+	}
+	o.Report(Event{Step: Checking, Report: report})
+	switch {
+	case len(report.Problems) > 0:
+		return errors.New("the checks found problems; nothing was changed")
+	case o.CheckOnly:
+		j.say(Done, "The checks passed. Nothing was changed.")
+		return nil
+	}
+	if err := j.migrate(ctx, report); err != nil {
+		return err
+	}
+	j.conclude(report)
+	return nil
+}
+
+func (j *job) migrate(ctx context.Context, report *Report) error {
+	var m method = &replicator{job: j}
+	if report.Method == byScan {
+		m = &scanner{job: j, settings: changes{conn: j.Source}}
+	}
+	defer func() {
+		if err := m.release(ctx); err != nil { // it does not change who is in charge
+			j.say(Copying, "warning: %v", err)
+		}
+	}()
+	if err := m.copy(ctx); err != nil || j.options.Confirm == nil {
+		return err
+	}
+	answer := j.options.Confirm()
+	err := remote.Poll(ctx, func() (bool, error) {
+		select {
+		case yes := <-answer:
+			if !yes {
+				return false, ErrDeclined
+			}
+			return true, nil
+		default:
+			return false, m.keepUp(ctx)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	return m.cutOver(ctx)
+}
+
+// conclude tells the user where things stand and what to do next.
+func (j *job) conclude(report *Report) {
+	src, dst := j.Source.Addr, j.Target.Addr
+	switch {
+	case j.options.Confirm == nil && report.Method == byScan:
+		j.say(Done, "%s is still in charge, and the copy no longer follows it. Run again with --replace to cut over.", src)
+	case j.options.Confirm == nil:
+		j.say(Done, "%s is still in charge, and %s follows it. Run again to cut over.", src, dst)
+	case report.WayBack:
+		j.say(Done, "%s is the primary. Point your applications to it now.\n"+
+			"%s follows it until it restarts; CONFIG REWRITE on both makes the roles last.\n"+
+			"To go back, run this command with the two URLs swapped.", dst, src)
+	default:
+		j.say(Done, "%s is in charge. Point your applications to it now, and shut down %s.", dst, src)
+	}
+}
+
+// Verify compares the data of two servers. It returns nil if they are equal, and ErrDifferent or
+// ErrBusy if the comparison ran but could not show that.
+func Verify(ctx context.Context, o Options) error {
+	j := newJob(o)
+	defer j.close()
+	src, dst, err := j.Info(ctx, "default")
+	switch {
+	case err != nil:
+		return err
+	case sameServer(src, dst):
+		return errors.New("both URLs lead to the same server")
+	case src["cluster_enabled"] == "1" || dst["cluster_enabled"] == "1":
+		return errors.New("only standalone servers can be compared")
+	}
+	result, err := j.compare(ctx)
+	if err == nil && o.Pause {
+		err = j.Settle(ctx, result, o.MaxPause)
+	}
+	if err != nil {
+		return err
+	}
+	if err := j.judge(Verifying, *result); err != nil {
+		return err
+	}
+	if result.Busy > 0 {
+		return ErrBusy
+	}
+	j.say(Done, "No differences.")
+	return nil
+}

@@ -1,0 +1,50 @@
+package move
+
+import (
+	"cmp"
+	"errors"
+	"net"
+	"time"
+
+	"sigrun/internal/move/remote"
+)
+
+// Side is one of the two servers.
+type Side struct {
+	remote.Endpoint
+	PeerAddr string // host:port at which the other server reaches it; "" for Addr
+}
+
+func (s Side) hostPort() (host, port string) {
+	host, port, _ = net.SplitHostPort(cmp.Or(s.PeerAddr, s.Addr))
+	return host, port
+}
+
+// Options describe a migration or a comparison.
+type Options struct {
+	Source, Target Side
+
+	Sample   int           // compare about this many keys; 0 for all
+	Timeout  time.Duration // how long a server may be silent or make no progress; positive
+	MaxPause time.Duration // how long writes may wait at a time; at least 1 ms
+	Pause    bool          // Verify may pause writes to decide busy keys
+
+	CheckOnly      bool // stop after the report
+	Replace        bool // the target's data may go
+	Scan           bool // copy key by key even if replication is possible
+	NoWayBack      bool // do not make the source a replica of the target
+	WritersStopped bool // the user vouches that nobody writes to the source at the cut-over
+
+	// Confirm asks whether to cut over, and returns the channel for the answer. If it is nil,
+	// Run stops before the cut-over.
+	Confirm func() <-chan bool
+	// Report receives what happens, on the caller's goroutine.
+	Report func(Event)
+}
+
+// Outcomes that scripts tell apart from other failures.
+var (
+	ErrDifferent = errors.New("the servers hold different data")
+	ErrBusy      = errors.New("no difference found, but some keys changed too often to compare; see --pause and --max-pause")
+	ErrDeclined  = errors.New("the cut-over was not confirmed")
+)

@@ -1,0 +1,221 @@
+package verify
+
+import (
+	"context"
+	"crypto/sha256"
+	"crypto/subtle"
+	"strconv"
+
+	"sigrun/internal/move/remote"
+	"sigrun/internal/resp"
+)
+
+// Values are read in pages, so that a large one holds up neither its server nor our memory.
+const (
+	pageElements = 256
+	pageBytes    = 256 << 10
+)
+
+// digest sums up a value, whatever its encoding. DUMP payloads would not do: they differ
+// between versions, and even between two servers of one version.
+type digest [16]byte
+
+// A reader computes the digest of one key as the XOR of the hashes of its facts, such as
+// "element 3 is x". It queues its commands, so that many readers share a pipeline.
+type reader struct {
+	key   string
+	queue *queue
+	sum   digest
+	seen  map[digest]bool // only for values that are scanned, because a scan may repeat elements
+}
+
+func (r *reader) add(fact ...string) {
+	r.queue.scratch = resp.AppendCommand(r.queue.scratch[:0], fact...)
+	hash := sha256.Sum256(r.queue.scratch)
+	d := digest(hash[:])
+	if r.seen[d] {
+		return
+	}
+	if r.seen != nil {
+		r.seen[d] = true
+	}
+	subtle.XORBytes(r.sum[:], r.sum[:], d[:])
+}
+
+// Comparable reports whether values of a type, as TYPE names it, can be compared.
+func Comparable(kind string) bool { return readerOf(kind) != nil }
+
+func readerOf(kind string) func(*reader) {
+	switch kind {
+	case "none":
+		return func(*reader) {}
+	case "string":
+		return func(r *reader) { r.text(0) }
+	case "list":
+		return func(r *reader) { r.list(0) }
+	case "zset":
+		return func(r *reader) { r.sortedSet(0) }
+	case "set":
+		return func(r *reader) { r.scan("SSCAN", "0", r.members) }
+	case "hash":
+		return func(r *reader) { r.scan("HSCAN", "0", r.fields) }
+	case "stream":
+		return (*reader).stream
+	}
+	return nil
+}
+
+func (r *reader) text(from int) {
+	r.queue.ask(remote.Command{"GETRANGE", r.key, strconv.Itoa(from), strconv.Itoa(from + pageBytes - 1)}, func(page remote.Reply) {
+		if registers := hllRegisters(page.Text); from == 0 && registers != nil {
+			r.add("registers", string(registers))
+			return
+		}
+		r.add(strconv.Itoa(from), page.Text)
+		if len(page.Text) == pageBytes {
+			r.text(from + pageBytes)
+		}
+	})
+}
+
+func (r *reader) list(from int) {
+	r.queue.ask(remote.Command{"LRANGE", r.key, strconv.Itoa(from), strconv.Itoa(from + pageElements - 1)}, func(page remote.Reply) {
+		r.add(append(page.Texts(), strconv.Itoa(from))...)
+		if len(page.Elems) == pageElements {
+			r.list(from + pageElements)
+		}
+	})
+}
+
+func (r *reader) sortedSet(from int) {
+	r.queue.ask(remote.Command{"ZRANGE", r.key, strconv.Itoa(from), strconv.Itoa(from + pageElements - 1), "WITHSCORES"}, func(page remote.Reply) {
+		texts := page.Texts()
+		for i := 1; i < len(texts); i += 2 {
+			texts[i] = canonicalScore(texts[i])
+		}
+		r.add(append(texts, strconv.Itoa(from))...)
+		if len(texts) == 2*pageElements {
+			r.sortedSet(from + pageElements)
+		}
+	})
+}
+
+// canonicalScore undoes the differences in how versions print the same number.
+func canonicalScore(text string) string {
+	score, err := strconv.ParseFloat(text, 64)
+	switch {
+	case err != nil:
+		return text
+	case score == 0: // only some encodings keep the sign
+		return "0"
+	}
+	return strconv.FormatFloat(score, 'b', -1, 64)
+}
+
+func (r *reader) scan(command, cursor string, visit func([]string)) {
+	r.queue.ask(remote.Command{command, r.key, cursor, "COUNT", strconv.Itoa(pageElements)}, func(page remote.Reply) {
+		if r.seen == nil {
+			r.seen = map[digest]bool{}
+		}
+		visit(page.At(1).Texts())
+		if next := page.At(0).Text; next != "0" {
+			r.scan(command, next, visit)
+		}
+	})
+}
+
+func (r *reader) members(members []string) {
+	for _, member := range members {
+		r.add(member)
+	}
+}
+
+func (r *reader) fields(pairs []string) {
+	var names []string
+	for ; len(pairs) >= 2; pairs = pairs[2:] {
+		r.add(pairs[:2]...)
+		names = append(names, pairs[0])
+	}
+	if len(names) == 0 || r.queue.conn.Lacks(fieldExpiry) {
+		return
+	}
+	r.queue.ask(append(remote.Command{fieldExpiry, r.key, "FIELDS", strconv.Itoa(len(names))}, names...), func(times remote.Reply) {
+		for i, name := range names {
+			if at := times.At(i); at.Int() > 0 {
+				r.add("expires", name, at.Text)
+			}
+		}
+	})
+}
+
+// stream leaves out what replicas do not copy exactly: idle times, delivery counts, the
+// counters behind a group's lag, and consumers without pending entries.
+func (r *reader) stream() {
+	r.byID("-", func(start, count string) remote.Command {
+		return remote.Command{"XRANGE", r.key, start, "+", "COUNT", count}
+	}, func(id string, fields remote.Reply) { r.add(append([]string{"entry", id}, fields.Texts()...)...) })
+	r.queue.ask(remote.Command{"XINFO", "STREAM", r.key}, func(info remote.Reply) {
+		r.add("last", info.Field("last-generated-id").Text)
+	})
+	r.queue.ask(remote.Command{"XINFO", "GROUPS", r.key}, func(groups remote.Reply) {
+		for _, group := range groups.Elems {
+			name := group.Field("name").Text
+			r.add("group", name, group.Field("last-delivered-id").Text)
+			r.byID("-", func(start, count string) remote.Command {
+				return remote.Command{"XPENDING", r.key, name, start, "+", count}
+			}, func(id string, consumer remote.Reply) { r.add("pending", name, id, consumer.Text) })
+		}
+	})
+}
+
+// byID pages through rows that start with a stream ID. The pages overlap by one row, because
+// Redis 5 and 6.0 have no exclusive ranges.
+func (r *reader) byID(start string, command func(start, count string) remote.Command, visit func(id string, value remote.Reply)) {
+	r.queue.ask(command(start, strconv.Itoa(pageElements+1)), func(page remote.Reply) {
+		for i, row := range page.Elems {
+			if id := row.At(0).Text; i < pageElements {
+				visit(id, row.At(1))
+			} else {
+				r.byID(id, command, visit)
+			}
+		}
+	})
+}
+
+// fieldExpiry is the one command that a server may lack: its fields then never expire.
+const fieldExpiry = "HPEXPIRETIME"
+
+// queue collects the next pipeline for one server.
+type queue struct {
+	conn     *remote.Conn
+	commands []remote.Command
+	handlers []func(remote.Reply)
+	scratch  []byte
+}
+
+func (q *queue) ask(command remote.Command, handle func(remote.Reply)) {
+	q.commands, q.handlers = append(q.commands, command), append(q.handlers, handle)
+}
+
+// run sends pipelines until the handlers ask for no more.
+func (q *queue) run(ctx context.Context) error {
+	for len(q.commands) > 0 {
+		commands, handlers := q.commands, q.handlers
+		q.commands, q.handlers = nil, nil
+		replies, err := q.conn.Pipeline(ctx, commands...)
+		if err != nil {
+			return err
+		}
+		for i, r := range replies {
+			switch {
+			case r.Err == nil:
+				handlers[i](r)
+			case remote.Refused(r.Err, "WRONGTYPE", "NOGROUP", "no such key"): // a client has just replaced it
+			case commands[i][0] == fieldExpiry && remote.Unknown(r.Err):
+			default:
+				return r.Err
+			}
+		}
+	}
+	return nil
+}

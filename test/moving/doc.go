@@ -1,0 +1,2 @@
+// Package moving tests "sigrun migrate" between real Valkey and Sigrun processes, under writes.
+package moving

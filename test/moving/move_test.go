@@ -1,0 +1,199 @@
+package moving
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"sigrun/internal/move"
+	"sigrun/internal/testkit"
+)
+
+func sameDigest(t *testing.T, a, b *testkit.Server) {
+	t.Helper()
+	testkit.Eventually(t, "equal digests", func() bool { return do(t, a, "DEBUG DIGEST").Text == do(t, b, "DEBUG DIGEST").Text })
+}
+
+func TestInAndBackOut(t *testing.T) {
+	from, to := valkey(t), sigrun(t)
+	fill(t, from)
+	for _, direction := range []string{"in", "out"} {
+		w, m := write(t, from, direction), between(t, from, to)
+		m.onAsk = func() { w.advance(t) }
+		m.succeeds(t)
+		w.requireAll(t, to)
+		inCharge(t, to)
+		contains(t, from.Do("SET", "late", "1").Text, "READONLY")
+		do(t, to, "INCR afterwards")
+		sameDigest(t, from, to)
+
+		m.Replace = true
+		m.succeeds(t)
+		contains(t, m.output.String(), "Nothing to do")
+		from, to = to, from
+	}
+	contains(t, do(t, from, "INFO").Text, "sync_full:1\r")
+	contains(t, do(t, to, "INFO").Text, "sync_full:0\r")
+}
+
+// The control: without the fence, the same check must find lost writes.
+func TestControlLosesWrites(t *testing.T) {
+	from, to := valkey(t), sigrun(t)
+	w, m := write(t, from, "n"), between(t, from, to)
+	m.NoWayBack, m.WritersStopped = true, true
+	m.succeeds(t)
+	if w.advance(t); w.lost(to) <= 0 {
+		t.Fatal("the loss went unnoticed")
+	}
+}
+
+func TestOneWay(t *testing.T) {
+	for forbidden, method := range map[string]string{"FAILOVER": "replication", "PSYNC": "scan"} {
+		t.Run(method, func(t *testing.T) {
+			from, to := valkey(t), sigrun(t)
+			fill(t, from)
+			do(t, from, "ACL SETUSER default -"+forbidden)
+			do(t, to, "SET list stale; SELECT 9; SET stale 1")
+			w, m := write(t, from, "n"), between(t, from, to)
+			m.NoWayBack, m.Replace = true, true
+			m.onAsk = func() { do(t, from, "SWAPDB 5 6; XACK stream g 1; DEL set") } // the first two have no event
+			m.succeeds(t)
+			contains(t, m.output.String(), "method: "+method)
+			w.requireAll(t, to)
+			inCharge(t, to)
+			sameDigest(t, from, to)
+			testkit.NoError(t, move.Verify(t.Context(), m.Options))
+			contains(t, from.Do("SET", "late", "1").Text, "NOREPLICAS")
+			contains(t, do(t, from, "CONFIG GET notify-keyspace-events").String(), `""`)
+			m.fails(t, "already handed over")
+		})
+	}
+}
+
+func TestManagedSource(t *testing.T) {
+	from, to := valkey(t, "--notify-keyspace-events", "EA"), sigrun(t)
+	do(t, from, "ACL SETUSER default -@admin; SET k 1")
+	m := between(t, from, to)
+	m.fails(t, "--writers-stopped")
+
+	m.WritersStopped, m.Replace = true, true
+	m.onAsk = func() { do(t, from, "SET k 2") }
+	m.succeeds(t)
+	contains(t, to.Do("GET", "k").Text, "2")
+	if strings.Count(m.output.String(), "copied 1") != 1 {
+		t.Error("the second write was left to a pass, although it had an event")
+	}
+
+	m.Source.Addr = intercept(t, from, keepBusy(t, from))
+	m.fails(t, "a client still writes")
+}
+
+func TestChecks(t *testing.T) {
+	from, to := valkey(t, "--maxmemory-policy", "allkeys-lru"), sigrun(t, "--databases", "4", "--rename-command", "LOLWUT", "ART")
+	do(t, from, "ACL SETUSER app on >secret; ACL SETUSER default -failover; LOLWUT; SELECT 4; SET k v")
+	from.Dial(t).MustDo("SUBSCRIBE", "__sentinel__:hello")
+	do(t, to, "SET precious data")
+	m := between(t, from, to)
+	m.fails(t, "nothing was changed")
+	contains(t, m.output.String(), "Valkey 9", "Sigrun ", "1 string", "not empty", "only 4 databases", "--no-way-back",
+		"Sentinel", `User "app"`, `User "default"`, "LOLWUT", "allkeys-lru")
+	contains(t, to.Do("GET", "precious").Text, "data")
+	inCharge(t, to)
+	between(t, to, to).fails(t, "same server")
+}
+
+func TestUnreachableSource(t *testing.T) {
+	from, to := valkey(t), sigrun(t)
+	m := between(t, from, to)
+	m.Source.PeerAddr, m.Timeout = unusedAddr(t), 100*time.Millisecond
+	testkit.Eventually(t, "a run that the short timeout ends nowhere else", func() bool {
+		do(t, to, "REPLICAOF NO ONE")
+		m.Timeout *= 2
+		err := move.Run(t.Context(), m.Options)
+		return err != nil && strings.Contains(err.Error(), "cannot copy the source") && !strings.Contains(err.Error(), "\n")
+	})
+	inCharge(t, to)
+}
+
+func TestDifferenceStopsTheCutOver(t *testing.T) {
+	from, to := valkey(t), sigrun(t, "--replica-read-only", "no")
+	m := between(t, from, to)
+	m.onEvent = func(text string) {
+		if strings.Contains(text, "has the data") {
+			do(t, to, "SET stray 1")
+		}
+	}
+	m.fails(t, "only on the target")
+	inCharge(t, from)
+}
+
+func TestFailedCutOver(t *testing.T) {
+	lag := func(t *testing.T, to *testkit.Server) { do(t, to, "CLIENT PAUSE 600000 WRITE") }
+	for name, c := range map[string]struct {
+		oneWay bool
+		harm   func(t *testing.T, to *testkit.Server)
+	}{
+		"target dies":     {harm: func(_ *testing.T, to *testkit.Server) { to.Kill9() }},
+		"target lags":     {harm: lag},
+		"no way back":     {harm: func(t *testing.T, to *testkit.Server) { do(t, to, "ACL SETUSER default resetpass >changed") }},
+		"dies in a fence": {oneWay: true, harm: func(_ *testing.T, to *testkit.Server) { to.Kill9() }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			from, to := valkey(t, "--masterauth", "earlier"), sigrun(t)
+			m, harmed := between(t, from, to), false
+			m.NoWayBack, m.MaxPause = c.oneWay, 100*time.Millisecond
+			m.onEvent = func(text string) {
+				if strings.Contains(text, "swap the roles") || strings.Contains(text, "now refuses writes") {
+					c.harm(t, to)
+					from.Do("SET", "last", "write")
+					harmed = true
+				}
+			}
+			if m.fails(t, ""); !harmed {
+				t.Fatal("it failed too early")
+			}
+			inCharge(t, from)
+			contains(t, do(t, from, "CONFIG GET masterauth").String(), "earlier")
+		})
+	}
+}
+
+// Each run is stopped one request later than the one before, until one gets through.
+func TestStoppedAtEveryRequest(t *testing.T) {
+	for _, name := range []string{"interrupted", "disconnected", "interrupted scan", "disconnected scan"} {
+		t.Run(name, func(t *testing.T) {
+			from, to := valkey(t), sigrun(t)
+			var left atomic.Int64
+			var cancel atomic.Value
+			m := between(t, from, to)
+			m.Scan, m.Replace = strings.HasSuffix(name, "scan"), true
+			m.Source.Addr = intercept(t, from, func([]byte) bool {
+				if left.Add(-1) != 0 {
+					return true
+				}
+				if strings.HasPrefix(name, "disconnected") {
+					return false
+				}
+				cancel.Load().(context.CancelFunc)()
+				return true
+			})
+			for n := int64(1); ; n++ {
+				want := do(t, from, "INCR runs").Text
+				ctx, stop := context.WithCancel(t.Context())
+				cancel.Store(stop)
+				left.Store(n)
+				err := move.Run(ctx, m.Options)
+				if stop(); err == nil {
+					inCharge(t, to)
+					contains(t, to.Do("GET", "runs").Text, want)
+					return
+				}
+				if inCharge(t, from); n == 1000 {
+					t.Fatal(err)
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,92 @@
+package moving
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"testing"
+
+	"sigrun/internal/move"
+)
+
+func (m *migration) verifies(t *testing.T, want error, says ...string) {
+	t.Helper()
+	m.output.Reset()
+	if err := move.Verify(t.Context(), m.Options); !errors.Is(err, want) {
+		t.Fatalf("got %v, want %v", err, want)
+	}
+	contains(t, m.output.String(), says...)
+}
+
+func TestVerifyFindsEachDifference(t *testing.T) {
+	a, b := valkey(t, "--hll-sparse-max-bytes", "0", "--hash-max-listpack-entries", "1000", "--zset-max-listpack-entries", "1000"), sigrun(t)
+	fill(t, a)
+	fill(t, b)
+	do(t, b, "PFCOUNT hll")
+	m := between(t, a, b)
+	m.verifies(t, nil, "9 keys equal")
+	for _, c := range [][2]string{
+		{"SETRANGE text 599999 y", `"text": the value`},
+		{"LSET list 598 600; LSET list 599 599", `"list": the value`},
+		{"SREM set m7; SADD set m0", `"set": the value`},
+		{"HSET hash 1 2 2 1", `"hash": the value`},
+		{"HPEXPIREAT hash 9000000000001 FIELDS 1 600", `"hash": the value`},
+		{"ZADD zset 60.00000000000001 600", `"zset": the value`},
+		{"PFADD hll a b c", `"hll": the value`},
+		{"XDEL stream 257", `"stream": the value`},
+		{"XSETID stream 700", `"stream": the value`},
+		{"XACK stream g 589", `"stream": the value`},
+		{"XCLAIM stream g d 0 588", `"stream": the value`},
+		{"XGROUP SETID stream g 595", `"stream": the value`},
+		{`PEXPIREAT "\x00\r\n" 9000000000001`, `"\x00\r\n": the expiry`},
+		{`PERSIST "\x00\r\n"`, "the expiry"},
+		{"SET list 1", "the type"},
+		{"SELECT 5; DEL other", `db 5, key "other": missing`},
+		{"SELECT 7; SET extra 1 PXAT 9000000000000", `db 7, key "extra": only on`},
+		{"FUNCTION FLUSH", "libraries differ"},
+	} {
+		do(t, b, c[0])
+		m.verifies(t, move.ErrDifferent, c[1])
+		do(t, a, c[0])
+		m.verifies(t, nil)
+	}
+}
+
+func TestVerifySample(t *testing.T) {
+	a, b := valkey(t), sigrun(t)
+	do(t, a, "DEBUG POPULATE 1000; SELECT 1; SET lonely 1")
+	do(t, b, "DEBUG POPULATE 1000")
+	m := between(t, a, b)
+	m.verifies(t, move.ErrDifferent, "1000 keys equal, 1 different")
+	m.Sample = 1
+	m.verifies(t, move.ErrDifferent, " 1 keys equal, 1 different")
+}
+
+func TestVerifyBusyKeys(t *testing.T) {
+	a, b := valkey(t), sigrun(t)
+	do(t, b, "SET hot 0")
+	m := between(t, a, b)
+	busy := keepBusy(t, a)
+	m.Source.Addr = intercept(t, a, busy)
+	m.verifies(t, move.ErrBusy, "0 different, 1 too busy")
+	do(t, a, "SET neighbour 1")
+	m.verifies(t, move.ErrDifferent, "1 different, 1 too busy")
+
+	m.Pause = true
+	m.verifies(t, move.ErrDifferent, "2 different\n")
+	inCharge(t, a)
+
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	busy = keepBusy(t, a)
+	m.Source.Addr = intercept(t, a, func(request []byte) bool {
+		if bytes.Contains(request, []byte("PAUSE")) {
+			interrupt()
+		}
+		return busy(request)
+	})
+	if err := move.Verify(ctx, m.Options); !errors.Is(err, context.Canceled) {
+		t.Fatal(err)
+	}
+	inCharge(t, a)
+}
