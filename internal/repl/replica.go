@@ -201,6 +201,13 @@ func (r *Replica) goOnline() {
 	r.sendSignOfLife()
 }
 
+// Acknowledge tells the primary at once how far this replica has come, if the link is up.
+func (r *Replica) Acknowledge() {
+	if r.state == Connected {
+		r.sendSignOfLife()
+	}
+}
+
 func (r *Replica) sendSignOfLife() {
 	a := &r.attempt
 	a.lastSent = r.c.at.Now

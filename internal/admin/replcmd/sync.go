@@ -48,7 +48,8 @@ func (h handlers) replconf(c *command.Ctx) error {
 		case command.Is(args[0], "ack"):
 			h.ack(s, args)
 			return noReply(c)
-		case command.Is(args[0], "getack"): // only the primary's stream gets an answer
+		case command.Is(args[0], "getack"): // the answer goes to the primary, whoever asks
+			h.Replication().Acknowledge()
 			return noReply(c)
 		case command.Is(args[0], "set-rdb-client-id"):
 			err = h.setSnapshotPeer(s, args[1])

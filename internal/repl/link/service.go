@@ -181,6 +181,9 @@ func (s *Service) Ack(from *session.Session, applied, durable int64) {
 	s.d.Engine.PollBlocked()
 }
 
+// Acknowledge serves REPLCONF GETACK from a client.
+func (s *Service) Acknowledge() { s.d.note(func(n *repl.Node) { n.Replica.Acknowledge() }) }
+
 // Acked is repl.Primary.Acked for an offset of the feed.
 func (s *Service) Acked(wrote uint64) (applied, durable int) {
 	s.d.note(func(n *repl.Node) { applied, durable = n.Primary.Acked(s.d.offset(wrote)) })
