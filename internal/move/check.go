@@ -127,9 +127,12 @@ func (c *checker) targetData() {
 	if c.Target.Keys == 0 && c.Target.Libraries == 0 && c.dst.info["loading"] != "1" || c.dst.info.IsReplica() {
 		return
 	}
-	if c.options.Replace {
+	switch {
+	case c.Source.Keys == 0 && c.Target.Keys > 0:
+		c.refuse("The source is empty and the target is not. Are the URLs in the wrong order?")
+	case c.options.Replace:
 		c.warn("The data on the target will be replaced.")
-	} else {
+	default:
 		c.refuse("The target is not empty. Pass --replace to overwrite all of its data.")
 	}
 }

@@ -2,6 +2,7 @@ package move
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,6 +23,11 @@ func takeSurvey(ctx context.Context, c *remote.Conn) (*survey, error) {
 	if err != nil {
 		return nil, err
 	}
+	own, err := c.Info(ctx, "sigrun")
+	if err != nil && !remote.Refused(err) {
+		return nil, err
+	}
+	maps.Copy(info, own)
 	s := &survey{info: info}
 	for command, reply := range map[string]*remote.Reply{
 		"CONFIG GET *":                     &s.settings,

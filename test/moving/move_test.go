@@ -3,6 +3,7 @@ package moving
 import (
 	"context"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -102,6 +103,10 @@ func TestChecks(t *testing.T) {
 	contains(t, to.Do("GET", "precious").Text, "data")
 	inCharge(t, to)
 	between(t, to, to).fails(t, "same server")
+
+	do(t, from, "FLUSHALL")
+	m.Replace = true
+	m.fails(t, "wrong order")
 }
 
 func TestUnreachableSource(t *testing.T) {
@@ -188,7 +193,10 @@ func TestStoppedAtEveryRequest(t *testing.T) {
 				if stop(); err == nil {
 					inCharge(t, to)
 					contains(t, to.Do("GET", "runs").Text, want)
-					return
+					if !m.Scan || left.Load() > 0 {
+						return
+					}
+					do(t, from, "CONFIG SET min-replicas-to-write 0") // it could do without that request, so go on
 				}
 				if inCharge(t, from); n == 1000 {
 					t.Fatal(err)
@@ -196,4 +204,47 @@ func TestStoppedAtEveryRequest(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The cut-over relies on this. Without it, writes would wait for the next periodic acknowledgement.
+func TestClientCanRequestAnAcknowledgement(t *testing.T) {
+	for _, replica := range []*testkit.Server{valkey(t), sigrun(t)} {
+		primary := valkey(t)
+		m := between(t, primary, replica)
+		m.Confirm = nil
+		m.succeeds(t)
+		c := replica.Dial(t)
+		testkit.Eventually(t, "far more acknowledgements than one a second", func() bool {
+			for range 20 {
+				c.Send("REPLCONF", "GETACK", "*")
+				c.MustDo("PING")
+			}
+			_, stats, _ := strings.Cut(do(t, primary, "INFO commandstats").Text, "cmdstat_replconf:calls=")
+			calls, _, _ := strings.Cut(stats, ",")
+			return testkit.Reply{Text: calls}.Int() > 200
+		})
+	}
+}
+
+func TestFenceWaitsForTheLastWrite(t *testing.T) {
+	from, to := valkey(t), sigrun(t)
+	m, source, target := between(t, from, to), from.Dial(t), to.Dial(t)
+	m.NoWayBack, m.MaxPause = true, 100*time.Millisecond
+	var once sync.Once
+	m.Source.Addr = intercept(t, from, func(request []byte) bool {
+		if strings.Contains(string(request), "min-replicas-max-lag") { // the fence is about to close
+			once.Do(func() {
+				target.TryDo("CLIENT", "PAUSE", "600000", "WRITE")
+				source.TryDo("SET", "last", "write")
+			})
+		}
+		return true
+	})
+	m.fails(t, "did not catch up")
+	inCharge(t, from)
+
+	do(t, to, "CLIENT UNPAUSE")
+	m.MaxPause = patience
+	m.succeeds(t)
+	contains(t, to.Do("GET", "last").Text, "write")
 }
