@@ -69,6 +69,8 @@ const (
 type Caller interface {
 	// ReadsAllKeys reports whether ACL rules let the running command read every key.
 	ReadsAllKeys() bool
+	// Replicated reports whether replicas may read the feed.
+	Replicated() bool
 }
 
 // Ctx is one running command. A handler must not keep any part of it.
@@ -149,6 +151,10 @@ func (c *Ctx) NoEffect() { c.Outcome.Effects.replaced = true }
 // Propagating reports whether anybody reads the feed. A handler asks before it does work only
 // for Effect.
 func (c *Ctx) Propagating() bool { return c.Outcome.Effects.Wanted }
+
+// Replicated reports whether replicas may read the effects. They can be older servers, so a
+// recent command then states its change in commands that all versions know.
+func (c *Ctx) Replicated() bool { return c.Propagating() && c.Caller != nil && c.Caller.Replicated() }
 
 // Hide marks argument i as a secret. Argument 0 is the command's name.
 func (c *Ctx) Hide(i int) { c.Outcome.Secrets |= 1 << min(i, lastSecret) }

@@ -246,3 +246,14 @@ func isString(k kind) bool {
 	}
 	return false
 }
+
+// Mode is "standalone", "cluster" or "sentinel", as INFO and HELLO show it.
+func (s *Store) Mode() string {
+	switch {
+	case s.Sentinel():
+		return "sentinel"
+	case s.Bool(ClusterEnabled):
+		return "cluster"
+	}
+	return "standalone"
+}

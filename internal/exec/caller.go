@@ -71,6 +71,8 @@ func (c *caller) ReadsAllKeys() bool {
 	return c.worker.Access.ReadsAllKeys(c.frame.Session, c.frame.Ctx.Spec, c.frame.Ctx.Argv)
 }
 
+func (c *caller) Replicated() bool { return c.worker.engine.Feed.HasBacklog() }
+
 // The remaining methods implement the Session of the pub/sub commands.
 
 func (c *caller) Hub() *pubsub.Hub { return c.worker.engine.Sessions.Hub }
@@ -97,7 +99,7 @@ func (c *caller) UnsubscribeOldest(k pubsub.Kind) (name []byte) {
 }
 
 func (c *caller) Publish(k pubsub.Kind, channel, message []byte) int {
-	c.frame.Ctx.Outcome.Published = c.worker.engine.Feed.HasBacklog()
+	c.frame.Ctx.Outcome.Published = c.frame.Ctx.Replicated()
 	return c.worker.Messages.Publisher.Publish(k, channel, message)
 }
 

@@ -84,6 +84,8 @@ type Logger struct {
 	form  atomic.Uint32
 	stamp atomic.Uint32
 
+	replica atomic.Bool
+
 	mu  sync.Mutex // held while a line is put together and written
 	buf []byte
 
@@ -114,6 +116,13 @@ func (l *Logger) SetLevel(least Level) { l.level.Store(uint32(least)) }
 func (l *Logger) SetForm(f Form, s Stamp) {
 	l.form.Store(uint32(f))
 	l.stamp.Store(uint32(s))
+}
+
+// SetReplica changes the role that each line shows. A nil Logger ignores it.
+func (l *Logger) SetReplica(on bool) {
+	if l != nil {
+		l.replica.Store(on)
+	}
 }
 
 func (l *Logger) writes(level Level) bool { return uint32(level) >= l.level.Load() }
@@ -179,20 +188,24 @@ func (l *Logger) appendLine(b []byte, level Level, message string) []byte {
 	now := l.opt.Clock.Wall()
 	stamp := Stamp(l.stamp.Load())
 	name := levels[level].name
+	role, letter := "primary", ":M "
+	if l.replica.Load() {
+		role, letter = "replica", ":S "
+	}
 	switch Form(l.form.Load()) {
 	case Logfmt:
 		b = strconv.AppendInt(append(b, "pid="...), int64(l.opt.PID), 10)
-		b = append(appendTime(append(b, ` role=primary timestamp="`...), now, stamp), `" level=`...)
+		b = append(appendTime(append(b, ` role=`+role+` timestamp="`...), now, stamp), `" level=`...)
 		b = append(append(b, name...), ` message="`...)
 		return append(appendPlain(b, message), "\"\n"...)
 	case JSON:
 		b = strconv.AppendInt(append(b, `{"pid":`...), int64(l.opt.PID), 10)
-		b = append(appendTime(append(b, `,"role":"primary","timestamp":"`...), now, stamp), `","level":"`...)
+		b = append(appendTime(append(b, `,"role":"`+role+`","timestamp":"`...), now, stamp), `","level":"`...)
 		b = append(append(b, name...), `","message":"`...)
 		return append(AppendJSON(b, message), "\"}\n"...)
 	}
 	b = strconv.AppendInt(b, int64(l.opt.PID), 10)
-	b = append(appendTime(append(b, ":M "...), now, stamp), ' ', levels[level].mark, ' ')
+	b = append(appendTime(append(b, letter...), now, stamp), ' ', levels[level].mark, ' ')
 	return append(append(b, message...), '\n')
 }
 

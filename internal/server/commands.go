@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sigrun/internal/admin/clients"
+	"sigrun/internal/admin/clustercmd"
 	"sigrun/internal/admin/commandlog"
 	"sigrun/internal/admin/commands"
 	"sigrun/internal/admin/configcmd"
@@ -46,6 +47,7 @@ func (s *Server) handlers(scripted *scripts.Engine) map[string]command.Handler {
 	for _, h := range []map[string]command.Handler{
 		exec.Handlers(),
 		clients.Handlers(),
+		clustercmd.Handlers(),
 		s.acls.Handlers(),
 		bitmaps.Handlers(),
 		generic.Handlers(),

@@ -25,6 +25,7 @@ import (
 	"time"
 
 	"sigrun/internal/admin/aclcmd"
+	"sigrun/internal/admin/clustercmd"
 	"sigrun/internal/admin/savecmd"
 	"sigrun/internal/admin/scripts"
 	"sigrun/internal/clock"
@@ -163,10 +164,14 @@ func (s *Server) build() (err error) {
 		Keyspace: s.ks, Table: s.table, ACL: s.acls.Users, Config: s.opt.Config, Feed: s.log, Clock: s.opt.Clock, Host: s.host,
 		Loops: loops + 1, Logf: s.opt.Logf,
 		Hooks: exec.Hooks{DiskError: s.diskError, Evict: s.evictor.evict, OnlyReads: scripted.OnlyReads, Active: s.keeper.stir, Opened: creds.certify,
-			AOFBroken: func() bool { return s.persist.AOF.Err() != nil }, RoleChanged: s.evictor.roleChanged},
+			AOFBroken: func() bool { return s.persist.AOF.Err() != nil }, RoleChanged: func(replica bool) {
+				s.opt.Logger.SetReplica(replica)
+				s.evictor.roleChanged(replica)
+			}},
 	})
 	s.keeper.worker, s.keeper.evictor = s.engine.NewBackground(), s.evictor
 	s.evictor.configure()
+	clustercmd.Install(s.engine)
 	if s.opt.Config.Int(config.MetricsPort) != 0 {
 		s.metrics = newMetricsSource(s.core, s)
 	}

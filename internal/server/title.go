@@ -35,7 +35,10 @@ func (t title) text() string {
 		}
 		address += ":" + port
 	}
-	mode := "" // there is neither cluster nor Sentinel
+	mode := ""
+	if cfg.Bool(config.ClusterEnabled) {
+		mode = "[cluster]"
+	}
 	text := strings.NewReplacer(
 		"{title}", t.Title,
 		"{listen-addr}", address,

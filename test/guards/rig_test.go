@@ -86,7 +86,7 @@ func (r *rig) commands() (found []*command.Spec) {
 	for _, top := range catalog.Specs() {
 		for _, spec := range append([]*command.Spec{top}, top.Sub...) {
 			takes := slices.ContainsFunc(leaves(spec.Args), func(a *command.Arg) bool { return isNumber(a) || a.Type == command.ArgKey })
-			if takes && slices.Contains(served, spec.Name) && leftOut[spec.Name] == "" && top.Name != "cluster" {
+			if takes && slices.Contains(served, spec.Name) && leftOut[spec.Name] == "" && top.Group != "cluster" {
 				found = append(found, spec)
 			}
 		}

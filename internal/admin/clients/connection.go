@@ -50,7 +50,7 @@ func selectDB(c *command.Ctx) error {
 		return command.ErrNotInteger
 	case int64(int32(n)) != n:
 		return errNotInt32
-	case n < 0 || n >= exec.EngineOf(c).Config.Int(config.Databases):
+	case n < 0 || n >= selectable(c):
 		return command.ErrDBIndex
 	}
 	s.DB = int(n)
@@ -73,4 +73,13 @@ func reset(c *command.Ctx) error {
 	exec.ResetSession(c)
 	c.W.SimpleString("RESET")
 	return nil
+}
+
+// selectable is the number of databases that SELECT accepts.
+func selectable(c *command.Ctx) int64 {
+	cfg := exec.EngineOf(c).Config
+	if cfg.Bool(config.ClusterEnabled) && c.Origin != command.FromReplay {
+		return min(cfg.Int(config.ClusterDatabases), cfg.Int(config.Databases))
+	}
+	return cfg.Int(config.Databases)
 }

@@ -126,7 +126,7 @@ var sections = [...]section{
 	{name: "errorstats", title: "Errorstats", lines: errorStats},
 	{name: "latencystats", title: "Latencystats", scope: inAll, lines: latencyStats},
 	{name: "cluster", title: "Cluster", rows: clusterRows},
-	{name: "cluster_info", title: "Cluster Info", scope: inAll},
+	{name: "cluster_info", title: "Cluster Info", scope: inAll, lines: clusterInfo},
 	{name: "scriptingengines", title: "Scripting Engines", scope: inAll, rows: engineRows},
 	{name: "keyspace", title: "Keyspace", lines: databases},
 	{name: "debug", title: "Debug", scope: whenNamed, rows: debugRows},

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"sigrun/internal/admin/clustercmd"
 	"sigrun/internal/certs"
 	"sigrun/internal/config"
 	"sigrun/internal/version"
@@ -51,12 +52,7 @@ var serverRows = []row{
 // multiplexing is how sockets are waited for.
 var multiplexing = map[bool]string{true: "epoll", false: "net"}[runtime.GOOS == "linux"]
 
-var mode = text(func(r *report) string {
-	if r.cfg.Sentinel() {
-		return "sentinel"
-	}
-	return "standalone"
-})
+var mode = text(func(r *report) string { return r.cfg.Mode() })
 
 // listeners are the lines about where clients may connect.
 func listeners(r *report) {
@@ -173,7 +169,13 @@ func loopTimes(r *report) {
 }
 
 var clusterRows = []row{
-	{"cluster_enabled", zero},
+	{"cluster_enabled", flag(func(r *report) bool { return r.cfg.Bool(config.ClusterEnabled) })},
+}
+
+func clusterInfo(r *report) {
+	if r.cfg.Bool(config.ClusterEnabled) {
+		r.b = append(r.b, clustercmd.Info...)
+	}
 }
 
 var engineRows = []row{

@@ -105,7 +105,7 @@ var statsRows = []row{
 	{"latest_fork_usec", zero},
 	{"total_forks", zero},
 	{"migrate_cached_sockets", zero},
-	{"slave_expires_tracked_keys", zero},
+	{"slave_expires_tracked_keys", num(func(r *report) int64 { return int64(r.engine.Local.Expiring()) })},
 	{"active_defrag_hits", num(func(r *report) int64 { return r.host.Cycle.Reclaim.Hits.Load() })},
 	{"active_defrag_misses", num(func(r *report) int64 { return r.host.Cycle.Reclaim.Misses.Load() })},
 	{"active_defrag_key_hits", num(func(r *report) int64 { return r.host.Cycle.Reclaim.KeyHits.Load() })},

@@ -74,13 +74,15 @@ func parseKeys(c *command.Ctx, bad error) (n int, err error) {
 	return int(v), nil
 }
 
-// mayRun is what a script that says what it is must meet before it starts.
+// mayRun checks a script against its flags before it starts.
 func mayRun(c *command.Ctx, f flags, readOnly bool) error {
-	if !f.known {
-		return nil
-	}
 	w := exec.WorkerOf(c)
+	if err := w.Admission.AdmitScript(exec.SessionOf(c), f.declared()); err != nil || !f.known {
+		return err
+	}
 	switch {
+	case f.noCluster && w.Engine().Config.Bool(config.ClusterEnabled):
+		return command.ReplyError("ERR Can not run script on cluster, 'no-cluster' flag is set.")
 	case !f.noWrites && !f.allowOOM && w.Admission.OutOfMemory():
 		return command.ErrOOM
 	case readOnly && !f.noWrites:

@@ -12,9 +12,22 @@ import (
 
 // flags are what a script says of itself in its first line.
 type flags struct {
-	known    bool // there was such a line
-	noWrites bool
-	allowOOM bool
+	known      bool // there was such a line
+	noWrites   bool
+	allowOOM   bool
+	allowStale bool
+	noCluster  bool
+}
+
+// declared returns the flags of a command that does what the script declares.
+func (f flags) declared() (all command.Flag) {
+	if f.known && !f.noWrites {
+		all |= command.Write
+	}
+	if f.allowStale {
+		all |= command.Stale
+	}
+	return all
 }
 
 // parseShebang reads "#!lua flags=a,b". The code begins with the end of that line, so that lines keep their numbers.
@@ -58,6 +71,8 @@ var flagNames = []string{"no-writes", "allow-oom", "allow-stale", "no-cluster", 
 func (f *flags) set(name string) bool {
 	f.noWrites = f.noWrites || name == "no-writes"
 	f.allowOOM = f.allowOOM || name == "allow-oom"
+	f.allowStale = f.allowStale || name == "allow-stale"
+	f.noCluster = f.noCluster || name == "no-cluster"
 	return slices.Contains(flagNames, name)
 }
 

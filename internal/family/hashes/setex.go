@@ -146,6 +146,10 @@ func (p *setExArgs) set(t *target, there bool, at int64) {
 // expiry.
 func (p *setExArgs) log(t *target, at int64, dead [][]byte) {
 	c := t.c
+	if at == keyspace.NoExpiry && c.Replicated() {
+		t.logFields(p.pairs, wordHSet, t.key.B)
+		return
+	}
 	relative := p.expiry.Timed() && !p.expiry.Millis()
 	if !c.Propagating() || !relative && p.key == whatever && p.field == whatever && (len(dead) == 0 || !p.expiry.Keeps()) {
 		return

@@ -105,7 +105,12 @@ func runMSetEx(c *command.Ctx) error {
 	for i, k := range c.Keys {
 		store(c, k, c.Arg(3+2*i), at)
 	}
-	if c.Propagating() && m.expiry.Timed() && !m.expiry.Millis() {
+	switch {
+	case c.Replicated():
+		for i, k := range c.Keys {
+			logPlainSet(c, k.B, c.Arg(3+2*i), at)
+		}
+	case c.Propagating() && m.expiry.Timed() && !m.expiry.Millis():
 		var buf [num.MaxIntLen]byte
 		c.Effect(m.absolute(c.Argv, num.AppendInt(buf[:0], at))...)
 	}

@@ -140,6 +140,8 @@ func (s *setArgs) holds(old value.Object, found bool) bool {
 func (s *setArgs) log(c *command.Ctx, at int64) {
 	switch {
 	case !c.Propagating():
+	case s.when == ifEqual && c.Replicated():
+		logPlainSet(c, s.key.B, s.value, at)
 	case s.expiry.Millis():
 	case s.expiry.Timed():
 		name := wordSet
@@ -150,6 +152,19 @@ func (s *setArgs) log(c *command.Ctx, at int64) {
 		c.Effect(name, s.key.B, s.value, wordPXAt, num.AppendInt(buf[:0], at))
 	case s.get && len(c.Argv) > 3:
 		c.Effect(withoutGet(c.Argv)...)
+	}
+}
+
+// logPlainSet adds the effect of store as a SET without conditions.
+func logPlainSet(c *command.Ctx, key, value []byte, at int64) {
+	switch at {
+	case keyspace.NoExpiry:
+		c.Effect(wordSet, key, value)
+	case keyspace.KeepTTL:
+		c.Effect(wordSet, key, value, wordKeepTTL)
+	default:
+		var buf [num.MaxIntLen]byte
+		c.Effect(wordSet, key, value, wordPXAt, num.AppendInt(buf[:0], at))
 	}
 }
 
