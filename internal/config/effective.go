@@ -36,6 +36,8 @@ var effective = listed(
 	BusyReplyThreshold,
 	ClientOutputBufferLimit,
 	ClientQueryBufferLimit,
+	ClusterDatabases,
+	ClusterEnabled,
 	CommandLogExecutionSlowerThan,
 	CommandLogLargeReplyMaxLen,
 	CommandLogLargeRequestMaxLen,
@@ -122,9 +124,13 @@ var effective = listed(
 	ReplicaAnnounceIP,
 	ReplicaAnnouncePort,
 	ReplicaAnnounced,
+	ReplicaIgnoreDiskWriteErrors,
+	ReplicaIgnoreMaxMemory,
 	ReplicaOf,
 	ReplicaPriority,
+	ReplicaReadOnly,
 	ReplicaRefuseEmptyPrimary,
+	ReplicaServeStaleData,
 	RequirePass,
 	SanitizeDumpPayload, // payloads are checked in depth, whatever it says
 	Save,
@@ -190,9 +196,5 @@ func (s *Store) tellIneffective(id ID) {
 		return
 	}
 	s.told[id] = true
-	level := LevelNotice
-	if id == ReplicaOf || id == ClusterEnabled || id == MinReplicasToWrite { // who sets these relies on them
-		level = LevelWarning
-	}
-	s.log(level, "The setting '"+table[id].name+"' is accepted, but has no effect yet.")
+	s.log(LevelNotice, "The setting '"+table[id].name+"' is accepted, but has no effect yet.")
 }

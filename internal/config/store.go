@@ -248,7 +248,7 @@ func isString(k kind) bool {
 }
 
 // Mode is "standalone", "cluster" or "sentinel", as INFO and HELLO show it.
-func (s *Store) Mode() string {
+func Mode(s *Store) string {
 	switch {
 	case s.Sentinel():
 		return "sentinel"

@@ -8,6 +8,12 @@
 //	request.go  admit one request, then notify and reply
 //	execute.go  enter its shards, call its handler, commit its effects
 //
+// The commands of a primary take another way, without admission and replies:
+//
+//	applier.go   apply a batch of the stream, and relay it to the feed
+//	follower.go  run its commands
+//	crew.go      divide it among several CPUs
+//
 // To add something:
 //
 //	a reason to refuse a command   admission/order.go

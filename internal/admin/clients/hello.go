@@ -144,7 +144,7 @@ func writeHello(c *command.Ctx, s *session.Session) {
 	w.BulkString("id")
 	w.Int(int64(s.ID))
 	w.BulkString("mode")
-	w.BulkString(exec.EngineOf(c).Config.Mode())
+	w.BulkString(config.Mode(exec.EngineOf(c).Config))
 	w.BulkString("role")
 	if exec.EngineOf(c).State.Any(state.Replica) {
 		w.BulkString("replica")

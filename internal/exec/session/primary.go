@@ -15,12 +15,19 @@ func (r *Registry) OpenPrimary(p Peer, now int64) *Session {
 	if r.NewID != nil {
 		s.ID = r.NewID()
 	}
+	r.ClosePrimary()
+	r.Counts.Clients.Add(1)
 	r.primary, r.peer = s, p
 	return s
 }
 
 // ClosePrimary forgets that session. The caller has entered all shards.
-func (r *Registry) ClosePrimary() { r.primary, r.peer = nil, Peer{} }
+func (r *Registry) ClosePrimary() {
+	if r.primary != nil {
+		r.Counts.Clients.Add(-1)
+	}
+	r.primary, r.peer = nil, Peer{}
+}
 
 // Primary returns that session, or nil if there is none or it is closing. The caller has
 // entered all shards.

@@ -29,7 +29,7 @@ func (t *target) removed(gone, named [][]byte) {
 		return
 	}
 	t.done(len(gone))
-	if t.anyDead(named) {
+	if t.anyDead(named) || t.c.Spec.Name == "hgetdel" && t.c.Replicated() {
 		t.logFields(gone, wordHDel, t.key.B)
 	}
 	t.event("hdel")

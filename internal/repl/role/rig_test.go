@@ -1,0 +1,161 @@
+package role
+
+import (
+	"maps"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"sigrun/internal/admin/clients"
+	"sigrun/internal/admin/clustercmd"
+	"sigrun/internal/admin/configcmd"
+	"sigrun/internal/admin/dbcmd"
+	"sigrun/internal/admin/scripts"
+	"sigrun/internal/clock"
+	"sigrun/internal/command"
+	"sigrun/internal/command/catalog"
+	"sigrun/internal/config"
+	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/family/generic"
+	"sigrun/internal/family/hashes"
+	"sigrun/internal/family/lists"
+	"sigrun/internal/family/pubsub"
+	"sigrun/internal/family/streams"
+	strs "sigrun/internal/family/strings"
+	"sigrun/internal/feed"
+	"sigrun/internal/keyspace"
+	"sigrun/internal/netio"
+	"sigrun/internal/stats"
+	"sigrun/internal/testkit"
+)
+
+var replica = Conditions{Primary: "primary:1"}
+
+// rig is an engine with a backlog. The test plays the part of replication.
+type rig struct {
+	*exec.Engine
+	t       *testing.T
+	addr    string
+	role    *Role
+	worker  *exec.Worker
+	applier *exec.Applier
+	stream  *exec.Stream
+	killed  atomic.Bool
+}
+
+func newRig(t *testing.T, cpus int) *rig {
+	r := &rig{t: t}
+	lua := scripts.New(nil)
+	all := map[string]command.Handler{"replicaof": func(c *command.Ctx) error {
+		r.role.Set(exec.WorkerOf(c), replica)
+		c.W.OK()
+		return nil
+	}}
+	for _, h := range []map[string]command.Handler{exec.Handlers(), clients.Handlers(), clustercmd.Handlers(), configcmd.Handlers(nil, func(*exec.Worker) {}),
+		dbcmd.Handlers(nil), lua.Handlers(), generic.Handlers(), hashes.Handlers(), lists.Handlers(), pubsub.Handlers(), streams.Handlers(), strs.Handlers()} {
+		maps.Copy(all, h)
+	}
+	table, err := command.NewTable(catalog.Specs(), all)
+	testkit.NoError(t, err)
+	table.Rename("append", "renamed")
+	ks, err := keyspace.New(keyspace.Options{Databases: 16})
+	testkit.NoError(t, err)
+	r.Engine = exec.NewEngine(exec.Options{Keyspace: ks, Table: table, Config: config.New(config.Options{}), Feed: feed.New(0),
+		Clock: clock.Real, Loops: 3, Host: &stats.Host{Meter: new(stats.Meter)},
+		Hooks: exec.Hooks{OnlyReads: lua.OnlyReads, AOFBroken: func() bool { return true }}})
+	r.Feed.SetBacklog(1 << 20)
+	r.role, r.worker, r.applier = New(r.Engine), r.NewBackground(), r.NewApplier(cpus)
+	// Without crons, only the role can resume a postponed client.
+	srv, err := netio.New(netio.Options{Handler: r.Engine, Loops: 2, Fixed: true, CronEvery: time.Hour})
+	testkit.NoError(t, err)
+	ln, err := srv.Listen("tcp4", "127.0.0.1:0", netio.ListenOptions{})
+	testkit.NoError(t, err)
+	r.addr = ln.Addr()
+	srv.Start()
+	t.Cleanup(func() {
+		testkit.NoError(t, srv.Close())
+		testkit.NoError(t, ks.Close())
+	})
+	return r
+}
+
+// newReplica returns a rig with a stream.
+func newReplica(t *testing.T, cpus int) *rig {
+	r := newRig(t, cpus)
+	r.set(replica)
+	r.global(func() {
+		r.stream = r.applier.Attach(session.Peer{Addr: "10.0.0.1:1", LocalAddr: "10.0.0.2:2", Kill: func() { r.killed.Store(true) }}, 0)
+	})
+	return r
+}
+
+// global calls f with all shards entered.
+func (r *rig) global(f func()) {
+	r.worker.Do(func() {
+		r.worker.Tx.EnterAll()
+		defer r.worker.Tx.Leave()
+		f()
+	})
+}
+
+func (r *rig) set(c Conditions) { r.global(func() { r.role.Set(r.worker, c) }) }
+
+// waiting waits until n clients are blocked or postponed.
+func (r *rig) waiting(n int64) {
+	r.t.Helper()
+	testkit.Eventually(r.t, "clients wait", func() (ok bool) {
+		r.global(func() { ok = r.Sessions.Counts.Blocked.Load()+r.Sessions.Postponed() == n })
+		return ok
+	})
+}
+
+func (r *rig) apply(commands string) {
+	r.t.Helper()
+	input := encode(r.t, commands)
+	if n, _, err := r.stream.Apply(input); n != len(input) || err != nil {
+		r.t.Fatalf("applied %d of %d bytes: %v", n, len(input), err)
+	}
+}
+
+// wantFeed compares the whole feed with commands.
+func (r *rig) wantFeed(commands string) {
+	r.t.Helper()
+	reader, err := r.Feed.NewReader(0)
+	testkit.NoError(r.t, err)
+	defer reader.Close()
+	if got, want := string(reader.View(r.Feed.End())), string(encode(r.t, commands)); got != want {
+		r.t.Errorf("the feed is\n%q, want\n%q", got, want)
+	}
+}
+
+// encode turns commands that are separated by semicolons into RESP.
+func encode(t *testing.T, commands string) (b []byte) {
+	for line := range strings.SplitSeq(commands, ";") {
+		args, err := testkit.SplitArgs(strings.TrimSpace(line))
+		if testkit.NoError(t, err); len(args) > 0 {
+			b = testkit.AppendCommand(b, args...)
+		}
+	}
+	return b
+}
+
+type client struct {
+	*testkit.Client
+	t *testing.T
+}
+
+func (r *rig) dial() client { return client{testkit.Dial(r.t, r.addr), r.t} }
+
+// do sends commands, and reads one reply or message for each text, which it must contain.
+func (c client) do(commands string, texts ...string) client {
+	c.t.Helper()
+	testkit.NoError(c.t, c.SendRaw(encode(c.t, commands)))
+	for _, want := range texts {
+		if got, err := c.ReceiveAny(); err != nil || !strings.Contains(string(got.Raw), want) {
+			c.t.Fatalf("%s: got %q, %v, want %q", commands, got.Raw, err, want)
+		}
+	}
+	return c
+}

@@ -1,0 +1,161 @@
+package role
+
+import (
+	"bytes"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"sigrun/internal/exec"
+	"sigrun/internal/exec/state"
+	"sigrun/internal/keyspace"
+	"sigrun/internal/testkit"
+)
+
+func TestStreamIsRelayedUnchanged(t *testing.T) {
+	r := newReplica(t, 1)
+	c := r.dial().do("config set proto-max-bulk-len 1mb", "OK")
+	const stream = `set a 1 pxat 1; append a 2; persist a; set dead 1 pxat 1; setrange long 1100000 x; ping;
+		multi; select 1; xadd s maxlen = 1 limit 5 1-1 f v; blpop none 0; exec; swapdb 1 2; select 2;
+		script load "return 1"; evalsha e0e1f9fabfc9d4800c877a703b823ac0578ff8db 0; eval "redis.call('set','b',3)" 0;`
+	r.apply(stream)
+	if _, ack, err := r.stream.Apply(encode(t, "REPLCONF GETACK *; multi; select 3; del a")); !ack || err != nil {
+		t.Errorf("GETACK: %v, %v", ack, err)
+	}
+	c.do("get a; get dead; dbsize; publish x y; select 2; xlen s; get b", "12", "$-1", ":3", ":0", "OK", ":1", "3")
+	r.wantFeed(stream + "REPLCONF GETACK *")
+	if db := r.Feed.Cut(nil).DB; db != 2 || r.Dirty.Load() == 0 || r.role.TakeLocalWrites() {
+		t.Errorf("database %d, %d changes, or a local write", db, r.Dirty.Load())
+	}
+}
+
+func TestFailedUnitIsNotRelayed(t *testing.T) {
+	for _, bad := range []string{"lpush a 1", "multi; lpush a 1; exec", "select 16", "evalsha 0 0"} {
+		r := newReplica(t, 1)
+		if n, _, err := r.stream.Apply(encode(t, "set a 1;"+bad+"; set b 1")); err == nil || uint64(n) != r.Feed.End() {
+			t.Errorf("%s: %d bytes, %v", bad, n, err)
+		}
+		r.wantFeed("set a 1")
+		r.dial().do("exists b", ":0")
+	}
+}
+
+func TestClientsObserveTheStream(t *testing.T) {
+	r := newReplica(t, 1)
+	watcher := r.dial().do("config set notify-keyspace-events EA; watch a", "OK", "OK")
+	tracker := r.dial().do("hello 3; client tracking on; get a", "replica", "OK", "_")
+	subscriber := r.dial().do("psubscribe *", ":1")
+	reader := r.dial().do("xread block 0 streams s $")
+	r.waiting(1)
+	monitor := r.dial().do("monitor", "OK")
+	r.apply("set a 1; publish news hello; multi; xadd s 1-1 f v; xadd s 2-2 f v; exec")
+	monitor.do("", `[0 10.0.0.1:1] "set" "a" "1"`, "publish", "multi")
+	watcher.do("multi; exec", "OK", "*-1")
+	tracker.do("", "invalidate")
+	subscriber.do("", "__keyevent@0__:set", "hello")
+	reader.do("", "2-2")
+}
+
+func TestLinkIsAClient(t *testing.T) {
+	r := newReplica(t, 1)
+	c := r.dial().do("client list type master; client list ip 10.0.0.1", "flags=M", "laddr=10.0.0.2:2")
+	c.do("client kill type normal; client kill user default; client kill type primary; client list flags M", ":0", ":0", ":1", "$0")
+	if !r.killed.Load() {
+		t.Error("the link is still open")
+	}
+}
+
+func TestStreamWaits(t *testing.T) {
+	r := newReplica(t, 1)
+	input, result := encode(t, "incr n"), make(chan error, 1)
+	held := func(hold, release func(), want error) {
+		r.global(hold)
+		go func() {
+			_, _, err := r.stream.Apply(input)
+			result <- err
+		}()
+		select {
+		case err := <-result:
+			t.Fatalf("Apply did not wait: %v", err)
+		case <-time.After(10 * time.Millisecond):
+		}
+		r.global(release)
+		if err := <-result; err != want {
+			t.Fatalf("got %v, want %v", err, want)
+		}
+	}
+	for _, bit := range []state.Bits{state.Loading, state.Stopping, state.WritesHeld, state.DiskError} {
+		held(func() { r.State.Set(bit, true) }, func() { r.State.Set(bit, false) }, nil)
+	}
+	pause := func() { r.State.Pause(1<<60, false) }
+	held(pause, r.Unpause, nil)
+	held(pause, r.stream.Stop, exec.ErrStopped)
+	r.dial().do("get n", "5")
+}
+
+// Each unit adds one key and has the same length, so the feed's end gives the number of keys.
+func TestDataAndFeedAgreeInEveryCut(t *testing.T) {
+	const units = 10000
+	for _, unit := range []string{"set %05d 1", "multi; set x 1; rename x %05d; exec", `eval "redis.call('set',KEYS[1],1)" 1 %05d`} {
+		r := newReplica(t, 8)
+		var input []byte
+		for i := range units {
+			input = append(input, encode(t, fmt.Sprintf(unit, i))...)
+		}
+		var applying sync.WaitGroup
+		applying.Go(func() {
+			if _, _, err := r.stream.Apply(input); err != nil {
+				t.Error(err)
+			}
+		})
+		has := func(i int) bool { return r.worker.Tx.Exists(keyspace.KeyOf(fmt.Appendf(nil, "%05d", i))) }
+		for n := 0; n < units && !t.Failed(); {
+			r.global(func() {
+				if n = int(r.Feed.End()) * units / len(input); has(n) || n > 0 && !has(n-1) {
+					t.Errorf("%s: the data is not that after %d units", unit, n)
+				}
+			})
+		}
+		applying.Wait()
+	}
+}
+
+func TestDividedBatchKeepsTheOrderPerKey(t *testing.T) {
+	r := newReplica(t, 8)
+	var stream strings.Builder
+	var want [2][25]string
+	for i := range 3000 {
+		fmt.Fprintf(&stream, "select %d; append %d %d;", i%2, i%25, i)
+		want[i%2][i%25] += strconv.Itoa(i)
+	}
+	r.apply(stream.String())
+	c := r.dial()
+	for db := range want {
+		for key, value := range want[db] {
+			c.do(fmt.Sprintf("select %d; get %d", db, key), "OK", "\n"+value+"\r")
+		}
+	}
+	// Only a divided batch fails as a whole.
+	r = newReplica(t, 8)
+	if n, _, err := r.stream.Apply(encode(t, "set a 1; lpush a 1;"+stream.String())); n != 0 || err == nil || !r.role.TakeLocalWrites() {
+		t.Errorf("a failure in a divided batch: %d bytes, %v", n, err)
+	}
+}
+
+func TestAllocsOfApply(t *testing.T) {
+	r := newReplica(t, 1)
+	r.Feed.SetBacklog(0)
+	input := bytes.Repeat(encode(t, "SET a b; ping; MULTI; SELECT 0; INCR n; HSET h f v; EXEC"), 50)
+	apply := func() {
+		if _, _, err := r.stream.Apply(input); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for range 20 {
+		apply()
+	}
+	testkit.Allocs(t, 0, apply)
+}
