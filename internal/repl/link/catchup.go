@@ -29,11 +29,13 @@ func (s *stream) catchUp() {
 	b := &backlog{stream: s, spool: queue, reader: readers[0], ticker: clock.NewTicker(spillPeriod)}
 	defer b.reader.Close()
 	defer b.ticker.Stop()
-	s.spilling.Store(true)
 	defer s.spilling.Store(false)
 	buf := make([]byte, spool.ChunkSize)
 	for event := (<-chan struct{})(s.start); b.spillUntil(event); {
 		n, err := b.next(buf)
+		for n == 0 && err == nil && b.stillLoading() {
+			s.take(len(buf), func(v []byte) { n += copy(buf[n:], v) })
+		}
 		switch {
 		case err != nil:
 			s.peer.fail(err)
@@ -44,6 +46,18 @@ func (s *stream) catchUp() {
 		}
 		event = s.peer.send(buf[:n])
 	}
+}
+
+// stillLoading waits a moment for the replica's first acknowledgement. Until then it may stop
+// reading for as long as its snapshot takes, however little it lags now.
+func (b *backlog) stillLoading() bool {
+	select {
+	case <-b.stream.peer.loaded:
+	case <-b.stream.peer.ctx.Done():
+	case <-b.ticker.C:
+		return true
+	}
+	return false
 }
 
 // next copies the oldest chunk into buf. It returns 0 when less than a chunk is left.

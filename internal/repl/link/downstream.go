@@ -85,6 +85,7 @@ func (ds *downstream) retain(p *peer, a repl.Retain) {
 	all := append(slices.Clone(ds.allStreams()), s)
 	ds.streams.Store(&all)
 	if !a.Pin {
+		s.spilling.Store(true)
 		ds.d.running.Go(s.catchUp)
 	}
 }

@@ -3,6 +3,7 @@ package link
 import (
 	"context"
 	"errors"
+	"sync"
 	"sync/atomic"
 
 	"sigrun/internal/config"
@@ -22,6 +23,9 @@ type peer struct {
 	ctx    context.Context // ends when the connection takes no more output
 	cancel context.CancelFunc
 
+	loaded     chan struct{} // closed once the replica is known to be done with any snapshot
+	markLoaded func()        // may be called again
+
 	// These belong to the session's loop.
 	options   repl.Options
 	whenReady func() // to be called when the socket has taken all output
@@ -29,7 +33,8 @@ type peer struct {
 }
 
 func newPeer(d *driver, s *session.Session, sent *atomic.Uint64) *peer {
-	p := &peer{d: d, id: repl.PeerID(s.ID), session: s, sent: sent}
+	p := &peer{d: d, id: repl.PeerID(s.ID), session: s, sent: sent, loaded: make(chan struct{})}
+	p.markLoaded = sync.OnceFunc(func() { close(p.loaded) })
 	p.ctx, p.cancel = context.WithCancel(d.ctx)
 	p.options.Addr.Host = "?"
 	if remote := s.Conn.Remote(); remote.IsValid() {

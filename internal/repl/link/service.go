@@ -141,7 +141,12 @@ func (s *Service) Close() {
 }
 
 // Step reports an event to the node and carries out its actions.
-func (s *Service) Step(w *exec.Worker, event func(n *repl.Node)) { s.d.step(w, event) }
+func (s *Service) Step(w *exec.Worker, event func(n *repl.Node)) {
+	s.d.step(w, func(n *repl.Node) {
+		s.down.observe(n)
+		event(n)
+	})
+}
 
 // Configure applies changed settings.
 func (s *Service) Configure(w *exec.Worker) {
@@ -159,7 +164,9 @@ func (s *Service) Sync(w *exec.Worker, from *session.Session, req repl.Request) 
 		accepted, err = n.Sync(req)
 	})
 	if accepted {
-		p.becomeReplica(w)
+		if p.becomeReplica(w); req.Legacy { // it will never acknowledge
+			p.markLoaded()
+		}
 	} else {
 		s.d.note(func(*repl.Node) { delete(s.down.peers, p.id) })
 	}
@@ -177,6 +184,7 @@ func (s *Service) Pinned(id repl.PeerID) (pinned bool) {
 
 // Ack serves REPLCONF ACK. durable is -1 without FACK.
 func (s *Service) Ack(from *session.Session, applied, durable int64) {
+	s.down.peerOf(from).markLoaded()
 	s.d.note(func(n *repl.Node) { n.Primary.Ack(repl.PeerID(from.ID), applied, durable) })
 	s.d.Engine.PollBlocked()
 }

@@ -10,8 +10,8 @@ import (
 // stream is one replica's place in the feed.
 //
 // At first a goroutine owns it (catchUp). While the replica is busy with its snapshot, or
-// reads slowly, that goroutine moves the feed to disk. Once the replica is close to the end
-// of the feed, its event loop takes over and sends straight from memory (pump).
+// reads slowly, that goroutine moves the feed to disk. Once the replica has acknowledged and
+// is close to the end of the feed, its event loop takes over and sends from memory (pump).
 type stream struct {
 	peer     *peer
 	start    chan struct{} // closed when sending may begin
