@@ -16,6 +16,7 @@ type attempts struct {
 	running  bool
 	draining bool                     // the attempt waits for replicas, and can still be taken back
 	hurried  *savecmd.ShutdownOptions // a SHUTDOWN NOW that came meanwhile
+	closing  bool                     // Close was called, so nobody waits for replicas any more
 }
 
 // ask notes that a signal asked.
@@ -86,11 +87,18 @@ func (a *attempts) hurry(o savecmd.ShutdownOptions) {
 	a.hurried = &o
 }
 
-// drainInterrupted reports whether takeBack or hurry was called.
+// close ends the wait for replicas, now and in future. The attempt keeps its options.
+func (a *attempts) close() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.closing = true
+}
+
+// drainInterrupted reports whether takeBack, hurry or close was called.
 func (a *attempts) drainInterrupted() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return !a.draining || a.hurried != nil
+	return !a.draining || a.hurried != nil || a.closing
 }
 
 // endDrain applies the options of hurry to o, and reports whether the attempt goes on.

@@ -251,6 +251,7 @@ func (s *stopper) close(save bool) error {
 
 // closeInTurn waits for any shutdown under way, which may be saving the data.
 func (s *stopper) closeInTurn(save bool) (err error) {
+	s.attempts.close()
 	for !s.attempts.begin() {
 		clock.Sleep(reloadPoll)
 	}

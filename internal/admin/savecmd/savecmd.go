@@ -182,9 +182,11 @@ func (h handlers) shutdown(c *command.Ctx) error {
 		return err
 	}
 	o.By = exec.SessionOf(c).Brief()
-	answer := exec.Suspend(c)
+	answer, blocked := exec.Suspend(c), &exec.EngineOf(c).Sessions.Counts.Blocked
+	blocked.Add(1)
 	go func() {
 		if h.Shutdown(o) != nil {
+			blocked.Add(-1)
 			answer("-ERR Errors trying to SHUTDOWN. Check logs.\r\n")
 		}
 	}()
