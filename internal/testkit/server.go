@@ -32,7 +32,7 @@ type Server struct {
 	Pid  int
 
 	t       testing.TB
-	name    string // "peer" or "sigrun", for messages
+	name    string // for messages
 	binary  string
 	word    []string // what comes before the options: "server" for sigrun
 	args    []string
@@ -47,6 +47,21 @@ type Server struct {
 func StartPeer(t testing.TB, args ...string) *Server {
 	t.Helper()
 	return start(t, &Server{name: "peer", binary: PeerBinary(t)}, args)
+}
+
+// StartRedis starts a real Redis of the series "7.0" or "8.2", with args as in StartPeer.
+// If `make peers` could not install it, the test is NotRun, or fails if CI=true.
+func StartRedis(t testing.TB, series string, args ...string) *Server {
+	t.Helper()
+	binary := filepath.Join(Root(t), ".cache", "redis-"+series, "bin", "redis-server")
+	if _, err := os.Stat(binary); err != nil {
+		err = fmt.Errorf("`make peers` has not installed Redis %s: %w", series, err)
+		if os.Getenv("CI") == "true" {
+			t.Fatal(err)
+		}
+		NotRun(t, err)
+	}
+	return start(t, &Server{name: "Redis " + series, binary: binary}, args)
 }
 
 // StartSigrun starts a sigrun built from this tree, with args as in StartPeer.

@@ -45,7 +45,7 @@ func newDisk(t testing.TB, size int64) *disk {
 		err = d.mount()
 	}
 	if err != nil {
-		notRun(t, err)
+		testkit.NotRun(t, err)
 	}
 	t.Cleanup(func() {
 		_ = d.request(thawRequest, 0) // it seldom is frozen

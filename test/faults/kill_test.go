@@ -1,9 +1,7 @@
 package faults
 
 import (
-	"errors"
 	"flag"
-	"fmt"
 	"io"
 	"os"
 	"strings"
@@ -31,23 +29,6 @@ func count(some, all int) int {
 }
 
 func killCount() int { return max(*kills, count(0, 200)) }
-
-// notRun ends a test whose fault this machine has no means for. Where all faults
-// are required that is a failure. Of tests that are skipped `go test` shows nothing:
-// a line for each goes to the file SIGRUN_NOT_RUN, which make prints.
-func notRun(t testing.TB, why error) {
-	t.Helper()
-	if path := os.Getenv("SIGRUN_NOT_RUN"); path != "" {
-		f, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
-		testkit.NoError(t, err)
-		_, err = fmt.Fprintf(f, "%s: NOT RUN: %v\n", t.Name(), why)
-		testkit.NoError(t, errors.Join(err, f.Close()))
-	}
-	if os.Getenv("SIGRUN_FAULTS_REQUIRED") == "1" {
-		t.Fatalf("%s: NOT RUN, though all faults are required: %v", t.Name(), why)
-	}
-	t.Skipf("%s: NOT RUN: %v", t.Name(), why)
-}
 
 // source returns the chance of a test, and prints its seed.
 func source(t *testing.T) *rng.Source {

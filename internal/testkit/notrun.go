@@ -1,0 +1,25 @@
+package testkit
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"testing"
+)
+
+// NotRun skips a test that this machine lacks the means for, or fails it if
+// SIGRUN_FAULTS_REQUIRED=1. `go test` is silent about skipped tests, so NotRun also adds a
+// line to the file SIGRUN_NOT_RUN, which make prints.
+func NotRun(t testing.TB, why error) {
+	t.Helper()
+	if path := os.Getenv("SIGRUN_NOT_RUN"); path != "" {
+		f, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+		NoError(t, err)
+		_, err = fmt.Fprintf(f, "%s: NOT RUN: %v\n", t.Name(), why)
+		NoError(t, errors.Join(err, f.Close()))
+	}
+	if os.Getenv("SIGRUN_FAULTS_REQUIRED") == "1" {
+		t.Fatalf("%s: NOT RUN, though all faults are required: %v", t.Name(), why)
+	}
+	t.Skipf("%s: NOT RUN: %v", t.Name(), why)
+}
