@@ -16,7 +16,7 @@ RACE_PKGS = $(patsubst %,./%,$(wildcard $(addprefix internal/,$(RACE))))
 
 # Packages whose tests run again with the net.Conn driver, the only driver outside
 # Linux.
-PORTABLE_PKGS = $(patsubst %,./%,$(wildcard internal/netio internal/exec internal/server test/compat))
+PORTABLE_PKGS = $(patsubst %,./%,$(wildcard internal/netio internal/exec internal/server test/compat test/replication))
 
 # Long tests that do not depend on the driver: they either start no Sigrun or send
 # it one command at a time.
@@ -28,7 +28,7 @@ OF_FILES := '(GoBothWays|Flips)$$'
 CROSS := linux/arm64 darwin/arm64 windows/amd64
 
 .PHONY: build help run check fmt vet staticcheck lint cross \
-	peers test test-unit test-invariants test-portable race compat faults clients bench profile fuzz clean
+	peers test test-unit test-invariants test-portable race compat faults fleets clients bench profile fuzz clean
 
 build: ## build bin/sigrun
 	$(GO) build -trimpath -o bin/sigrun ./cmd/sigrun
@@ -70,13 +70,13 @@ cross: ## type-check for the other supported systems
 # changed, so every target passes -count=1.
 test: test-unit test-invariants test-portable race ## run every test that a change has to pass
 
-# Some machines cannot inject every fault, and `go test` is silent about skipped
-# tests. This macro runs a command and then lists the faults that were skipped.
+# Some machines cannot inject every fault or install every peer, and `go test` is
+# silent about skipped tests. This macro runs a command and then lists them.
 NOT_RUN := $(abspath .cache/faults-not-run)
 define with_faults
 @rm -f $(NOT_RUN); echo "$(1)"; status=0; \
 	env SIGRUN_NOT_RUN=$(NOT_RUN) $(1) || status=$$?; \
-	if [ -s $(NOT_RUN) ]; then echo "FAULTS NOT RUN on this machine:"; cat $(NOT_RUN); fi; \
+	if [ -s $(NOT_RUN) ]; then echo "TESTS NOT RUN on this machine:"; cat $(NOT_RUN); fi; \
 	exit $$status
 endef
 
@@ -84,16 +84,16 @@ test-unit: peers ## run all tests once
 	$(call with_faults,$(GO) test -count=1 -timeout 30m ./...)
 
 test-invariants: peers ## run tests with all invariants checked
-	$(GO) test -count=1 -timeout 30m -tags invariants ./internal/...
+	$(GO) test -count=1 -timeout 30m -tags invariants ./internal/... ./test/replication
 
 test-portable: peers ## run tests with the net.Conn driver
 	$(GO) test -count=1 -timeout 30m -tags portable -skip $(OF_NO_DRIVER) $(PORTABLE_PKGS)
 
 race: peers ## run tests under the race detector
-	CGO_ENABLED=1 $(GO) test -count=1 -timeout 30m -race -skip $(OF_FILES) . $(RACE_PKGS) ./test/clients
+	CGO_ENABLED=1 $(GO) test -count=1 -timeout 30m -race -skip $(OF_FILES) . $(RACE_PKGS) ./test/clients ./test/replication
 
 # Downloads go into .cache/.
-peers: ## download the Valkey server that tests compare against
+peers: ## download the Valkey and Redis servers that tests need
 	@test/peers/install
 
 # Compares replies with a real Valkey byte for byte, using new commands in every run.
@@ -105,6 +105,9 @@ compat: peers ## compare against Valkey; RAPID='-rapid.checks=5000' runs longer
 faults: peers ## run the whole fault matrix
 	$(call with_faults,SIGRUN_FAULTS=all $(GO) test -count=1 -timeout 120m -v ./test/faults ./test/linear)
 	SIGRUN_FAULTS=all $(GO) test -count=1 -timeout 60m -v -run 'Flips$$|^TestLongestStrings$$' ./internal/server
+
+fleets: peers ## run mixed fleets of Sigrun, Valkey and Redis through many faults
+	$(call with_faults,SIGRUN_FAULTS=all $(GO) test -count=1 -timeout 120m -v ./test/fleets)
 
 # Runs real client libraries against a real process, after downloading the non-Go
 # ones into .cache/. Needs python3 with pip, node with npm, and a JDK with mvn.

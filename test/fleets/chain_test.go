@@ -1,0 +1,188 @@
+package fleets
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// chain is a fleet in which each member replicates the one before it.
+type chain struct {
+	t       *testing.T
+	members []*member
+	load    *Load
+}
+
+func TestChains(t *testing.T) {
+	const dual, disk = "dual-channel-replication-enabled yes", "repl-diskless-sync no"
+	for _, c := range []struct {
+		kinds    []kind
+		settings []string
+	}{
+		{[]kind{valkey, sigrun, valkey}, nil},
+		{[]kind{sigrunAOF, valkey, sigrun}, []string{dual}},
+		{[]kind{redis70, sigrun}, []string{disk}},
+		{[]kind{sigrun, redis70, sigrunAOF}, nil},
+		{[]kind{sigrun, redis82, sigrun}, nil},
+		{[]kind{sigrunAOF, sigrunAOF, sigrunAOF}, []string{disk}},
+	} {
+		t.Run(strings.Trim(fmt.Sprint(c.kinds), "[]"), func(t *testing.T) {
+			t.Parallel()
+			fleet := newChain(t, c.kinds, c.settings)
+			for _, f := range faults {
+				fleet.suffer(f)
+			}
+			for range count(0, 200) {
+				fleet.suffer(faults[fleet.load.random.Uint64n(uint64(len(faults)))])
+			}
+		})
+	}
+}
+
+type fault struct {
+	name  string
+	cause func(c *chain)
+}
+
+var faults = []fault{
+	{"the links are cut", (*chain).cutLinks},
+	{"an idle replica is killed", (*chain).killIdleReplica},
+	{"a busy replica is killed", (*chain).killBusyReplica},
+	{"the primary restarts", (*chain).restartPrimary},
+	{"the primary hands over", (*chain).failOver},
+	{"the primary is killed", (*chain).killPrimary},
+}
+
+func newChain(t *testing.T, kinds []kind, settings []string) *chain {
+	c := &chain{t: t, load: NewLoad(t)}
+	if slices.Contains(kinds, redis70) || slices.Contains(kinds, redis82) {
+		c.load.patterns = commonWrites
+	}
+	for _, k := range kinds {
+		c.members = append(c.members, start(t, k, settings...))
+	}
+	primary := c.members[0]
+	// With these keys no primary looks as if it had lost its data.
+	primary.Do("EVAL", "for i = 1, 1000 do redis.call('SET', i, i) end", "0")
+	c.load.Write(primary.Node)
+	c.load.WriteLarge(primary.Node)
+	c.load.During(primary.Node, func() {
+		for i, m := range c.members[1:] {
+			m.Follow(c.members[i].proxy.Port)
+			m.Await("master_link_status", "up")
+		}
+	})
+	c.settle(len(kinds) - 1)
+	return c
+}
+
+func (c *chain) suffer(f fault) {
+	c.t.Log(f.name)
+	f.cause(c)
+}
+
+// settle writes some more and checks that all members end up equal. They may have made at
+// most so many full syncs since the last call.
+func (c *chain) settle(fullSyncs int) {
+	c.t.Helper()
+	primary := c.members[0].Node
+	c.load.Write(primary)
+	var replicas []*Node
+	for _, m := range c.members[1:] {
+		replicas = append(replicas, m.Node)
+	}
+	Converge(primary, replicas...)
+	for _, m := range c.members {
+		if fullSyncs -= m.Number("sync_full"); fullSyncs < 0 {
+			c.t.Fatalf("%s on port %s served a full sync where a partial one was due", m.kind, m.Port)
+		}
+		m.ExpectNumber("unexpected_error_replies", 0)
+		m.Do("CONFIG", "RESETSTAT")
+		m.AwaitFiles()
+	}
+}
+
+// anyReplica returns the index of a replica.
+func (c *chain) anyReplica() int { return 1 + int(c.load.random.Uint64n(uint64(len(c.members)-1))) }
+
+func (c *chain) cutLinks() {
+	primary := c.members[0].Node
+	c.load.During(primary, func() {
+		// From the end, because a replica without a link refuses its own replicas for a while.
+		for _, m := range slices.Backward(c.members[:len(c.members)-1]) {
+			c.load.WriteLarge(primary)
+			m.proxy.Cut()
+			m.await("a replica to return", func() bool { return m.Number("sync_partial_ok")+m.Number("sync_full") > 0 })
+		}
+	})
+	c.settle(0)
+}
+
+func (c *chain) killIdleReplica() {
+	i := c.anyReplica()
+	c.members[i].persist()
+	c.members[i].process.Kill9()
+	c.load.During(c.members[0].Node, func() { c.members[i].restart(c.members[i-1]) })
+	c.settle(0)
+}
+
+func (c *chain) killBusyReplica() {
+	i := c.anyReplica()
+	victim := c.members[i]
+	victim.persist()
+	c.load.During(c.members[0].Node, func() {
+		c.load.WriteLarge(c.members[0].Node)
+		victim.process.Kill9()
+		victim.restart(c.members[i-1])
+	})
+	fullSyncs := len(c.members) - 1 - i // its own replicas may be ahead of its files
+	if victim.kind == sigrunAOF {
+		fullSyncs++ // a torn write can cost the AOF its position
+	}
+	c.settle(fullSyncs)
+}
+
+func (c *chain) restartPrimary() {
+	primary := c.members[0]
+	primary.AwaitReplicas(1)
+	c.load.During(primary.Node, func() {
+		primary.client.Send("SHUTDOWN", "SAVE")
+		if code := primary.process.WaitExit(time.Minute); code != 0 {
+			c.t.Fatalf("exit code %d", code)
+		}
+	})
+	primary.restart(nil)
+	c.settle(0)
+}
+
+// failOver moves the primary to the end of the chain.
+func (c *chain) failOver() {
+	old, next := c.members[0], c.members[1]
+	old.AwaitReplicas(1)
+	lostBefore := c.load.Lost(old.Node)
+	c.load.During(old.Node, func() {
+		old.Do("FAILOVER", "TO", Host, next.Port)
+		old.Await("master_link_status", "up")
+	})
+	if lost := c.load.Lost(next.Node) - lostBefore; lost != 0 {
+		c.t.Fatalf("the failover lost %d acknowledged writes", lost)
+	}
+	c.members = append(c.members[1:], old)
+	c.settle(0)
+	old.Follow(c.members[len(c.members)-2].proxy.Port)
+	c.settle(0)
+}
+
+// killPrimary promotes the first replica. The old primary returns at the end of the chain.
+func (c *chain) killPrimary() {
+	old := c.members[0]
+	c.load.During(old.Node, old.process.Kill9)
+	c.members = c.members[1:]
+	c.members[0].Do("REPLICAOF", "NO", "ONE")
+	c.settle(0)
+	c.load.During(c.members[0].Node, func() { old.restart(c.members[len(c.members)-1]) })
+	c.members = append(c.members, old)
+	c.settle(1) // it may have writes that nobody else got
+}
