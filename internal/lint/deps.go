@@ -13,7 +13,7 @@ const modulePath = "sigrun"
 
 // rigFolders are the packages that only tests and measurements use, in the terms
 // of deps.txt. The server may not import them, and they may use what it may not.
-var rigFolders = []string{"testkit", "heaptest", "lint", "family/familytest", "./test/*", "./bench", "./bench/*"}
+var rigFolders = []string{"testkit", "heaptest", "lint", "family/familytest", "exec/exectest", "./test/*", "./bench", "./bench/*"}
 
 // Deps are the rules of deps.txt.
 type Deps struct {

@@ -1,0 +1,143 @@
+package admission_test
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/exec/admission"
+	"sigrun/internal/exec/exectest"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/state"
+	"sigrun/internal/testkit"
+)
+
+func admit(r *exectest.Rig, s *session.Session, line string) error {
+	spec, argv := r.Parse(line)
+	return r.Admission.Admit(s, spec, argv, nil)
+}
+
+func refuse(text string) admission.Check {
+	return func(*admission.Request) error { return command.ReplyError(text) }
+}
+
+// TestOrder gives one command every reason to be refused, and takes them away one by one.
+func TestOrder(t *testing.T) {
+	r := exectest.New(t)
+	s := r.Connect()
+	spec, argv := r.Parse("set k v")
+	spec.Flags |= command.Protected | command.NoMulti
+	s.LogIn(r.User("nobody", "on"))
+	r.Admission.MakeRoom = func() bool { return false }
+	r.Admission.DiskError = func() error { return command.ReplyError("MISCONF") }
+	r.State.SetBusy("BUSY")
+	r.State.Pause(exectest.Start+1, false)
+	server := func(b state.Bits) func() {
+		r.State.Set(b, true)
+		return func() { r.State.Set(b, false) }
+	}
+	client := func(f session.Flags) func() {
+		s.Set(f, true)
+		return func() { s.Set(f, false) }
+	}
+	service := func(step admission.Step, text string) func() {
+		r.Admission.Services.Set(step, refuse(text))
+		return func() { r.Admission.Services.Set(step, nil) }
+	}
+	reasons := []struct {
+		refusal string
+		remove  func()
+	}{
+		{"postponed", server(state.Stopping)},
+		{"enable-debug-command", func() { r.Set(config.EnableDebugCommand, "local") }},
+		{"inside a transaction", client(session.InMulti)},
+		{"NOPERM", client(session.Restricted)},
+		{"MOVED", service(admission.Cluster, "MOVED")},
+		{"REDIRECT", service(admission.Redirect, "REDIRECT")},
+		{"OOM", server(state.MemoryLimit)},
+		{"MISCONF", server(state.DiskError)},
+		{"NOREPLICAS", service(admission.MinReplicas, "NOREPLICAS")},
+		{"READONLY", service(admission.ReadOnly, "READONLY")},
+		{"only (P|S)SUBSCRIBE", client(session.Subscribed)},
+		{"MASTERDOWN", service(admission.Stale, "MASTERDOWN")},
+		{"LOADING", server(state.Loading)},
+		{"BUSY", server(state.Busy)},
+		{"can't interact", client(session.Monitoring)},
+		{"can't interact", client(session.Replica)},
+		{"postponed", server(state.Paused)},
+	}
+	exectest.Equal(t, "number of checks", len(reasons), int(admission.Pause)+1)
+	for i, reason := range reasons {
+		step := admission.Step(i)
+		r.State.Set(state.Busy, step > admission.Memory && step <= admission.Busy) // it would turn Memory off
+		exectest.Contains(t, fmt.Sprint("step ", i), r.Admission.Admit(s, spec, argv, nil), reason.refusal)
+		reason.remove()
+	}
+	exectest.Equal(t, "without a reason", r.Admission.Admit(s, spec, argv, nil), nil)
+}
+
+func TestStrangersLearnNothing(t *testing.T) {
+	r := exectest.New(t)
+	r.User("default", ">secret")
+	s := r.Connect()
+	exectest.Contains(t, "unknown command", r.Admission.Admit(s, nil, nil, errors.New("unknown")), "NOAUTH")
+	exectest.Contains(t, "GET", admit(r, s, "get k"), "NOAUTH")
+	exectest.Equal(t, "AUTH", admit(r, s, "auth secret"), nil)
+}
+
+func TestServiceCheckCostsNothingWhenOff(t *testing.T) {
+	r := exectest.New(t)
+	s := r.Connect()
+	spec, argv := r.Parse("get k")
+	calls := 0
+	once := func() { testkit.NoError(t, r.Admission.Admit(s, spec, argv, nil)) }
+	r.Admission.Services.Set(admission.Stale, func(*admission.Request) error { calls++; return nil })
+	once()
+	exectest.Equal(t, "calls while on", calls, 1)
+	testkit.Allocs(t, 0, once)
+	r.Admission.Services.Set(admission.Stale, nil)
+	calls = 0
+	testkit.Allocs(t, 0, once)
+	exectest.Equal(t, "calls while off", calls, 0)
+	exectest.Equal(t, "steps to walk", len(admission.StepsFor(&r.Admission, s, spec)), 0)
+}
+
+func TestCheckInstalledDuringEvictionApplies(t *testing.T) {
+	r := exectest.New(t)
+	s := r.Connect()
+	r.State.Set(state.MemoryLimit, true)
+	r.Admission.MakeRoom = func() bool {
+		r.Admission.Services.Set(admission.ReadOnly, refuse("READONLY"))
+		return true
+	}
+	exectest.Contains(t, "SET", admit(r, s, "set k v"), "READONLY")
+}
+
+func TestAfterWaitEvictsNothing(t *testing.T) {
+	r := exectest.New(t)
+	s := r.Connect()
+	spec, argv := r.Parse("flushall")
+	r.Admission.MakeRoom = func() bool { t.Error("eviction with all shards entered"); return true }
+	r.State.Set(state.MemoryLimit|state.WritesHeld, true)
+	exectest.Equal(t, "a client", r.Admission.AdmitAfterWait(s, spec, argv), admission.ErrPostponed)
+	exectest.Equal(t, "a replay", r.Admission.AdmitAfterWait(r.Sessions.NewInternal(), spec, argv), nil)
+}
+
+func TestPauseOfWritesLooksIntoTransactions(t *testing.T) {
+	r := exectest.New(t)
+	s := r.Connect()
+	r.State.Pause(exectest.Start+1000, false)
+	s.Multi.Queue = new(session.Queue)
+	execWith := func(line string) error {
+		spec, argv := r.Parse(line)
+		s.Multi.Queue.Add(nil, spec, argv)
+		return admit(r, s, "exec")
+	}
+	exectest.Equal(t, "a read", execWith("get k"), nil)
+	exectest.Equal(t, "a write", execWith("set k v"), admission.ErrPostponed)
+	r.NextTick(time.Second)
+	exectest.Equal(t, "when the time is up", admit(r, s, "exec"), nil)
+}

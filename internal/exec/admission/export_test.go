@@ -1,0 +1,4 @@
+package admission
+
+// StepsFor lets tests see how much work a command causes.
+var StepsFor = (*Checker).stepsFor

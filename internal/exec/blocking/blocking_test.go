@@ -1,0 +1,141 @@
+package blocking_test
+
+import (
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"sigrun/internal/command"
+	"sigrun/internal/exec/blocking"
+	"sigrun/internal/exec/exectest"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/keyspace"
+	"sigrun/internal/resp"
+)
+
+type rig struct {
+	*exectest.Rig
+	clients *blocking.Clients
+}
+
+func newRig(t *testing.T) rig {
+	r := exectest.New(t)
+	return rig{r, &blocking.Clients{Turn: &r.Turn, Runner: &r.Runner, Frame: r.NewFrame(new(resp.Writer), 0), Output: &r.Output,
+		Access: &r.Access, Tracker: &r.Messages.Tracker, State: r.State, Counts: &r.Sessions.Counts, AllPolled: new(atomic.Int64)}}
+}
+
+// start runs a command line for a new client, and then wipes the request like a reused buffer.
+func (r rig) start(line string) *session.Session {
+	s := r.Connect()
+	c := r.Load(s, line)
+	r.Tx.Enter(c.Keys)
+	r.Runner.Run(r.Frame)
+	r.Effects.Commit(c, s)
+	if c.Outcome.Block != nil {
+		r.clients.Block(r.Frame, 0)
+	}
+	r.clients.Serve()
+	r.Tx.Leave()
+	r.clients.ServeRest()
+	for _, arg := range c.Argv {
+		clear(arg)
+	}
+	return s
+}
+
+func (r rig) runPosted(posted []any) {
+	for _, f := range posted {
+		f.(func(*blocking.Clients))(r.clients)
+	}
+}
+
+func TestOldestIsServedFirst(t *testing.T) {
+	r := newRig(t)
+	first, second, third := r.start("blpop l 0"), r.start("blpop l 0"), r.start("blpop l 0")
+	r.start("rpush l a b")
+	exectest.Equal(t, "first", r.Received(first), "*2 $1 l $1 a")
+	exectest.Equal(t, "second", r.Received(second), "*2 $1 l $1 b")
+	exectest.Equal(t, "only the third is held", third.Is(session.Held) && !first.Is(session.Held), true)
+	exectest.Equal(t, "feed", r.Fed(), "SELECT 0, rpush l a b, LPOP l, LPOP l")
+	exectest.Equal(t, "calls", r.Counts("blpop").Calls, 2)
+}
+
+func TestElementTravelsAcrossShards(t *testing.T) {
+	r := newRig(t)
+	for i := range 8 {
+		r.start(fmt.Sprintf("brpoplpush %d %d 0", i, i+1))
+	}
+	last := r.start("blpop 8 0")
+	r.start("rpush 0 a")
+	exectest.Equal(t, "end of the chain", r.Received(last), "*2 $1 8 $1 a")
+	exectest.Equal(t, "blocked", r.Sessions.Counts.Blocked.Load(), 0)
+}
+
+func TestWaitEndsOnce(t *testing.T) {
+	r := newRig(t)
+	served, late := r.start("blpop l 1"), r.start("blpop l 1")
+	exectest.Equal(t, "early timers", len(r.NextTick(999*time.Millisecond)), 0)
+	timers := r.NextTick(time.Millisecond)
+	r.start("rpush l a")
+	r.runPosted(timers)
+	exectest.Equal(t, "served as its timer fired", r.Received(served), "*2 $1 l $1 a")
+	exectest.Equal(t, "timed out", r.Received(late), "*-1")
+	exectest.Equal(t, "timeouts left", r.Sessions.Counts.Timeouts.Load(), 0)
+}
+
+func TestEndedWaitTakesNoElement(t *testing.T) {
+	for name, c := range map[string]struct {
+		end    func(rig, *session.Session)
+		answer string
+	}{
+		"closed":  {func(r rig, s *session.Session) { r.clients.Closed(s) }, ""},
+		"closing": {func(_ rig, s *session.Session) { s.Abort(nil) }, ""},
+		"denied":  {func(r rig, _ *session.Session) { r.User("default", "resetkeys") }, "-NOPERM No permissions to access a key"},
+		"unblocked": {func(r rig, s *session.Session) {
+			r.Tx.EnterAll()
+			defer r.Tx.Leave()
+			r.clients.Unblock(s, command.ReplyError("UNBLOCKED"))
+		}, "-UNBLOCKED"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t)
+			s := r.start("blpop l 0")
+			c.end(r, s)
+			r.start("rpush l a")
+			exectest.Equal(t, "reply", r.Received(s), c.answer)
+			exectest.Equal(t, "feed", r.Fed(), "SELECT 0, rpush l a")
+			exectest.Equal(t, "blocked", r.Sessions.Counts.Blocked.Load(), 0)
+		})
+	}
+}
+
+func TestWaitOwnsItsKeys(t *testing.T) {
+	r := newRig(t)
+	s := r.start("blpop l 0")
+	r.Handlers["blpop"] = func(c *command.Ctx) error {
+		c.W.Bulk(c.Resumed.Keys[0].B)
+		return nil
+	}
+	r.Frame.Ctx.Keys[0] = keyspace.Key{}
+	*r.Frame = r.Frame.Fresh() // or the next request would put the same key in that place
+	r.start("rpush l a")
+	exectest.Equal(t, "awaited key", r.Received(s), "$1 l")
+}
+
+func TestPolledWaitCountsAsACall(t *testing.T) {
+	r := newRig(t)
+	done := false
+	r.Handlers["wait"] = func(c *command.Ctx) error {
+		c.Outcome.Block = &command.Block{Done: func(w *resp.Writer) bool { w.Int(1); return done }}
+		return nil
+	}
+	s := r.start("wait 1 0")
+	r.clients.Poll()
+	exectest.Equal(t, "too early", r.Received(s), "")
+	done = true
+	r.runPosted(r.NextTick(0))
+	exectest.Equal(t, "reply", r.Received(s), ":1")
+	exectest.Equal(t, "still polled", r.clients.AllPolled.Load(), 0)
+	exectest.Equal(t, "calls", r.Counts("wait").Calls, 1)
+}

@@ -1,0 +1,93 @@
+package multi_test
+
+import (
+	"maps"
+	"strings"
+	"testing"
+
+	"sigrun/internal/command"
+	"sigrun/internal/exec/exectest"
+	"sigrun/internal/exec/multi"
+	"sigrun/internal/exec/session"
+)
+
+type rig struct {
+	*exectest.Rig
+	executor *multi.Executor
+}
+
+func newRig(t *testing.T) rig {
+	r := exectest.New(t)
+	x := &multi.Executor{Turn: &r.Turn, Runner: &r.Runner, Frame: r.NewFrame(&r.Output.W, command.FromTransaction),
+		Output: &r.Output, Access: &r.Access, Monitor: &r.Messages.Monitor}
+	maps.Copy(r.Handlers, multi.Handlers(func(*command.Ctx) (*multi.Executor, *session.Session) { return x, r.Frame.Session }))
+	return rig{r, x}
+}
+
+// do queues or runs each line, and returns the replies.
+func (r rig) do(s *session.Session, lines ...string) string {
+	for _, line := range lines {
+		switch c := r.Load(s, line); {
+		case multi.Queues(s, c.Spec):
+			multi.Enqueue(c, s, 2)
+		case len(c.Keys) > 0:
+			r.Run(s, line)
+		case multi.IsExec(c.Spec) && s.Is(session.InMulti) && r.executor.Enter(s):
+			r.Runner.Run(r.Frame)
+			r.Effects.Commit(c, s)
+			r.Tx.Leave()
+		default:
+			r.Runner.Run(r.Frame)
+		}
+	}
+	return r.Received(s)
+}
+
+func TestExecGoesOnAfterErrorsAndNeverBlocks(t *testing.T) {
+	r := newRig(t)
+	s := r.Connect()
+	r.do(s, "multi", "incr a", "set a v bad", "blpop l 0", "incr b")
+	exectest.Equal(t, "EXEC", r.do(s, "exec"), "*4 :1 -ERR syntax error *-1 :1")
+	exectest.Equal(t, "feed", r.Fed(), "MULTI, SELECT 0, incr a, incr b, EXEC")
+	exectest.Equal(t, "second EXEC", r.do(s, "exec"), "-ERR EXEC without MULTI")
+}
+
+func TestWatch(t *testing.T) {
+	for between, want := range map[string]string{"get k": "*-1", "unwatch": "*0", "multi,discard": "*0", "multi,exec": "*0"} {
+		r := newRig(t)
+		s, other := r.Connect(), r.Connect()
+		r.do(s, strings.Split("watch k,"+between+",multi", ",")...)
+		r.do(other, "incr k")
+		exectest.Equal(t, "EXEC after "+between, r.do(s, "exec"), want)
+	}
+}
+
+func TestRefusalAbortsTheTransaction(t *testing.T) {
+	r := newRig(t)
+	s := r.Connect()
+	refusal := command.ReplyError("ERR no")
+	r.do(s, "multi", "incr a")
+	exectest.Contains(t, "refused command", r.executor.Refused(s, nil, refusal), "ERR no")
+	exectest.Contains(t, "its EXEC", r.do(s, "incr a", "exec"), "+QUEUED -EXECABORT")
+	r.do(s, "multi", "incr a")
+	spec, _ := r.Parse("exec")
+	exectest.Contains(t, "refused EXEC", r.executor.Refused(s, spec, refusal), "EXECABORT Transaction discarded because of: no")
+	exectest.Equal(t, "afterwards", r.do(s, "get a"), "$-1")
+}
+
+func TestExecChecksPermissionsAgain(t *testing.T) {
+	r := newRig(t)
+	s := r.Connect()
+	r.do(s, "multi", "incr a", "incr b")
+	s.SetUser(r.User("default", "resetkeys ~b"))
+	exectest.Contains(t, "EXEC", r.do(s, "exec"), "*2 -NOPERM")
+	exectest.Equal(t, "feed", r.Fed(), "SELECT 0, incr b")
+}
+
+func TestQueueFollowsValidSelects(t *testing.T) {
+	r := newRig(t)
+	s := r.Connect()
+	r.do(s, "multi", "select 1", "select 2", "select x")
+	exectest.Equal(t, "database of the queue", s.Multi.DB, 1)
+	exectest.Equal(t, "database of the session", s.DB, 0)
+}

@@ -1,0 +1,56 @@
+package state_test
+
+import (
+	"fmt"
+	"sync"
+	"testing"
+
+	"sigrun/internal/exec/exectest"
+	"sigrun/internal/exec/state"
+)
+
+func TestPauseOnlyGrows(t *testing.T) {
+	s := state.New(func(bool) {})
+	s.Pause(200, true)
+	s.Pause(100, false)
+	exectest.Equal(t, "after a weaker pause", fmt.Sprint(s.PausedUntil()), "200 true")
+	s.EndPause()
+	exectest.Equal(t, "after its end", fmt.Sprint(s.PausedUntil()), "0 false")
+	s.Pause(100, false)
+	exectest.Equal(t, "the next pause", fmt.Sprint(s.PausedUntil()), "100 false")
+}
+
+func TestEveryStopNeedsItsResume(t *testing.T) {
+	s := state.New(nil)
+	s.Stop()
+	s.Stop()
+	s.Resume()
+	exectest.Equal(t, "after one", s.Load(), state.Stopping)
+	s.Resume()
+	exectest.Equal(t, "after both", s.Load(), 0)
+}
+
+func TestBusyError(t *testing.T) {
+	s := state.New(nil)
+	s.SetBusy("BUSY now")
+	exectest.Contains(t, "while busy", s.BusyError(), "BUSY now")
+	s.Set(state.Busy, false)
+	exectest.Equal(t, "afterwards", s.BusyError(), nil)
+}
+
+func TestExpiredKeysStayUntilTheLastReasonEnds(t *testing.T) {
+	keep := false // the race detector checks that the calls take turns
+	s := state.New(func(k bool) { keep = k })
+	s.Set(state.Replica, true)
+	var all sync.WaitGroup
+	for _, reason := range []state.Bits{state.Paused, state.Importing, state.Replaying, state.WritesHeld} {
+		all.Go(func() {
+			s.Set(reason, true)
+			s.Set(reason, false)
+		})
+	}
+	all.Wait()
+	exectest.Equal(t, "with one reason left", keep, true)
+	s.Set(state.Replica, false)
+	exectest.Equal(t, "with none", keep, false)
+}
