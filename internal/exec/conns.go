@@ -56,6 +56,7 @@ func (e *Engine) Closed(c *netio.Conn, err error) {
 	w := e.workers[s.Worker]
 	w.beginTurn(c.Loop())
 	defer w.gate.Leave()
+	w.Blocking.Closed(s) // first, because another loop may be running its command
 	switch {
 	case err == nil || s.Is(session.Closing) || !w.verbose():
 	case err == io.EOF:
@@ -63,7 +64,6 @@ func (e *Engine) Closed(c *netio.Conn, err error) {
 	default:
 		e.Logf(logs.Verbose, "Reading from client: %v", err)
 	}
-	w.Blocking.Closed(s) // first, because another loop may be running its command
 	w.multi.Reset(s)
 	s.Detach()
 	if s.Link != nil {

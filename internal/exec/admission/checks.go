@@ -27,7 +27,7 @@ func checkProtected(c *Checker, r *Request) error {
 	if strings.HasPrefix(r.Spec.Name, "module") {
 		setting, name = config.EnableModuleCommand, "module"
 	}
-	if allow := c.Config.Int(setting); allow == config.AllowAll || allow == config.AllowLocal && r.Session.Local() {
+	if c.Config.Allows(setting, r.Session.Local()) {
 		return nil
 	}
 	return command.ReplyError("ERR " + strings.ToUpper(name) + " command not allowed. If the enable-" + name +

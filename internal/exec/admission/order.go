@@ -2,7 +2,8 @@
 // or postpone a command is an admission check. Clients can see which check wins,
 // so the order is Valkey's, and it is one list: see Step.
 //
-// To add a check, give it a Step and a row in the table below. A check that
+// To add a check, give it a Step and a row in the table below, and write its
+// function in checks.go. It runs only while its row's trigger is on. A check that
 // belongs to a service, such as replication, has no function in its row. The
 // service installs one with Services.Set for as long as the check applies.
 //

@@ -93,6 +93,7 @@ func (b *Clients) Block(f *call.Frame, nanos int64) {
 	for _, k := range w.how.Keys {
 		w.waiter.Keys = append(w.waiter.Keys, keyspace.Key{B: bytes.Clone(k.B), Hash: k.Hash})
 	}
+	w.how.Keys = w.waiter.Keys // the handler's keys are views of the input
 	if w.isPolled() {
 		b.startPolling(s)
 	} else {

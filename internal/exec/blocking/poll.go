@@ -21,7 +21,7 @@ func (b *Clients) Poll() {
 		case w.how.Done != nil:
 			out := resp.Writer{Proto3: w.proto3}
 			if w.how.Done(&out) {
-				b.finish(w, result{reply: out.Buf})
+				b.finish(w, result{reply: out.Buf, uncounted: true})
 			}
 		case w.how.Ready != nil && !b.State.Any(state.Busy|state.Stopping|state.Paused|state.WritesHeld) && w.how.Ready():
 			b.Turn.Tx.SetNow(b.Turn.Clock.Millis())

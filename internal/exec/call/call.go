@@ -36,7 +36,9 @@ func (f *Frame) FindKeys() { f.Ctx.Keys = f.keys.Find(f.Ctx.Spec, f.Ctx.Argv) }
 // Fresh returns an idle frame that can take the place of f.
 func (f *Frame) Fresh() Frame {
 	c := &f.Ctx
-	return Frame{Ctx: command.Ctx{Tx: c.Tx, W: c.W, Settings: c.Settings, Caller: c.Caller}}
+	fresh := Frame{Ctx: command.Ctx{Tx: c.Tx, W: c.W, Settings: c.Settings, Caller: c.Caller, Origin: c.Origin}}
+	fresh.Ctx.Outcome.Effects.Space = c.Outcome.Effects.Space
+	return fresh
 }
 
 // Trim lets go of the last command, and frees the room that a huge one needed.

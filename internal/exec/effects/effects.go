@@ -49,7 +49,8 @@ func (w *Writer) onReplica() bool {
 
 // NoteLocal remembers the command that has just run for s, if it is a client's write to a replica.
 func (w *Writer) NoteLocal(c *command.Ctx, s *session.Session) {
-	if w.onReplica() && !s.Is(session.Internal) && c.Spec.Is(command.Write) {
+	// s may be blocked on another loop, which is free to change its flags.
+	if w.onReplica() && s.Conn != nil && c.Spec.Is(command.Write) {
 		w.Local.wrote(c)
 	}
 }

@@ -55,7 +55,7 @@ func (r *Recorder) Audit(c *command.Ctx, s *session.Session, answer []byte, refu
 		s.Set(session.AuditedNoAuth, true)
 	}
 	e := audit.Event{Time: r.server.Clock.Wall(), Kind: kind, Result: result, User: s.User().Name(), Client: s.ID,
-		Addr: s.Conn.RemoteAddr(), Name: s.Name, DB: s.DB, Cmd: c.Spec.Name}
+		Addr: s.Addr(), Name: s.Name, DB: s.DB, Cmd: c.Spec.Name}
 	if kind == "auth" && result != "" && result != "ok" {
 		e.As = requestedUser(c)
 	}

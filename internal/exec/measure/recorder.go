@@ -5,8 +5,9 @@
 // up for a reader that has entered all shards.
 //
 // To add a measurement, give it a file and a field in Recorder, and feed it from one
-// of the hooks in this file: Called, Rejected, Took or Replied. Add it up and reset
-// it in server.go. A row in admin/infocmd then shows it in INFO.
+// of the hooks in this file. Called sees every command that ran, Took only the timed
+// ones. Add it up in Server.Totals and clear it in Server.Reset. A row in admin/infocmd
+// then shows it in INFO.
 package measure
 
 import (
@@ -64,7 +65,7 @@ func (r *Recorder) Rejected(spec *command.Spec, text string) {
 // Took records how many nanoseconds a command of s took. Most quick commands are not
 // timed one by one and never get here; see Timer.
 func (r *Recorder) Took(c *command.Ctx, s *session.Session, nanos int64) {
-	if c.Origin != command.FromScript { // the script's own command includes this time
+	if c.Origin != command.FromScript && c.Origin != command.FromTransaction { // EVAL and EXEC include this time
 		r.Timer.timedNanos += nanos
 	}
 	r.Commands[c.Spec.ID()].Nanos += uint64(nanos)

@@ -125,7 +125,8 @@ func (s *Session) Proto() int {
 	return 2
 }
 
-// Blocked reports whether s waits in a blocking command.
+// Blocked reports whether s waits in a blocking command. Any loop may end a wait for keys, so
+// the caller has entered their shards.
 func (s *Session) Blocked() bool { return s.Wait != nil && !s.Wait.Ended() }
 
 // Class is the class of s in client-output-buffer-limit.

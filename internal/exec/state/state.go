@@ -34,6 +34,7 @@ const keepsExpired = Paused | Importing | Replaying | Replica | WritesHeld
 type State struct {
 	bits        atomic.Uint32
 	keepExpired func(keep bool)
+	keepMu      sync.Mutex // or an outdated call of keepExpired could come last
 
 	pausedUntil atomic.Int64 // Unix milliseconds
 	pausedReads atomic.Bool
@@ -63,6 +64,8 @@ func (s *State) Set(bits Bits, on bool) {
 		s.bits.And(^uint32(bits))
 	}
 	if bits&keepsExpired != 0 {
+		s.keepMu.Lock()
+		defer s.keepMu.Unlock()
 		s.keepExpired(s.Any(keepsExpired))
 	}
 }
