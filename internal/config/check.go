@@ -145,11 +145,3 @@ func localeName(s string) error {
 	}
 	return errLocale
 }
-
-// saveAndNoSave refuses shutdown flags that contradict each other.
-func saveAndNoSave(bits int64) error {
-	if bits&ShutdownSave != 0 && bits&ShutdownNoSave != 0 {
-		return errSaveAndNoSave
-	}
-	return nil
-}

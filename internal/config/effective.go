@@ -189,12 +189,12 @@ func listed(ids ...ID) *[numIDs]bool {
 // Effective reports whether the server acts on the setting.
 func (id ID) Effective() bool { return effective[id] }
 
-// tellIneffective logs, once for each setting, that it was set in vain.
+// warnIneffective logs, once for each setting, that it was set in vain.
 // REQUIRES: mu.
-func (s *Store) tellIneffective(id ID) {
-	if effective[id] || s.told[id] {
+func (s *Store) warnIneffective(id ID) {
+	if effective[id] || s.warned[id] {
 		return
 	}
-	s.told[id] = true
+	s.warned[id] = true
 	s.log(LevelNotice, "The setting '"+table[id].name+"' is accepted, but has no effect yet.")
 }

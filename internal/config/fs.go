@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"path/filepath"
+	"strings"
 
 	"sigrun/internal/vfs"
 )
@@ -50,3 +51,29 @@ func (f files) ResolveDir(dir string) (string, error) {
 }
 
 var errNotDir = errors.New("not a directory")
+
+// absolute is name as seen from dir as it is now.
+func (s *Store) absolute(name string) string {
+	if filepath.IsAbs(name) {
+		return name
+	}
+	return filepath.Join(s.value(Dir).str, name)
+}
+
+var errNoFS = errors.New("no file system")
+
+func (s *Store) readFile(name string) ([]byte, error) {
+	if s.opt.FS == nil {
+		return nil, errNoFS
+	}
+	return s.opt.FS.ReadFile(name)
+}
+
+// expand lists the files that an include line names. A malformed pattern matches nothing.
+func (s *Store) expand(name string) []string {
+	if !strings.ContainsAny(name, "*?[") || s.opt.FS == nil {
+		return []string{name}
+	}
+	names, _ := s.opt.FS.Glob(s.absolute(name))
+	return names
+}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -92,7 +91,7 @@ func Load(args []string, opt Options) (*Store, error) {
 	}
 	if cmd.stdin {
 		s.log(LevelNotice, "Reading config from stdin")
-		data, err := s.readStdin()
+		data, err := opt.readStdin()
 		if err != nil {
 			return nil, &OpenError{"-", err}
 		}
@@ -113,28 +112,11 @@ func Load(args []string, opt Options) (*Store, error) {
 	return s, nil
 }
 
-// absolute is name as seen from dir as it is now.
-func (s *Store) absolute(name string) string {
-	if filepath.IsAbs(name) {
-		return name
-	}
-	return filepath.Join(s.value(Dir).str, name)
-}
-
-var errNoFS = errors.New("no file system")
-
-func (s *Store) readFile(name string) ([]byte, error) {
-	if s.opt.FS == nil {
-		return nil, errNoFS
-	}
-	return s.opt.FS.ReadFile(name)
-}
-
-func (s *Store) readStdin() ([]byte, error) {
-	if s.opt.Stdin == nil {
+func (o *Options) readStdin() ([]byte, error) {
+	if o.Stdin == nil {
 		return nil, nil
 	}
-	return io.ReadAll(s.opt.Stdin)
+	return io.ReadAll(o.Stdin)
 }
 
 // maxIncludeDepth ends a chain of files that include each other.
@@ -307,15 +289,6 @@ func (l *loader) include(ln *line) error {
 	return nil
 }
 
-// expand lists the files that an include line names. A malformed pattern matches nothing.
-func (s *Store) expand(name string) []string {
-	if !strings.ContainsAny(name, "*?[") || s.opt.FS == nil {
-		return []string{name}
-	}
-	names, _ := s.opt.FS.Glob(s.absolute(name))
-	return names
-}
-
 func (l *loader) renameCommand(ln *line) error {
 	r := Rename{ln.words[1], ln.words[2]}
 	if ask := l.s.opt.RenameCommand; ask != nil {
@@ -384,7 +357,7 @@ func (l *loader) finish() error {
 	}
 	for id := ID(1); id < numIDs; id++ {
 		if s.given[id] && !s.IsDefault(id) {
-			s.tellIneffective(id)
+			s.warnIneffective(id)
 		}
 	}
 	return nil

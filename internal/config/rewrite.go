@@ -66,7 +66,7 @@ func (s *Store) rewrite(all bool) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return s.rewriteFailed(err)
 	}
-	text := s.rewritten(string(old), all)
+	text := revision{s, all}.of(string(old))
 	if err := s.opt.FS.WriteFileAtomic(s.file, []byte(text), cmp.Or(s.opt.FS.Perm(s.file), configPerm)); err != nil {
 		return s.rewriteFailed(err)
 	}
@@ -88,29 +88,35 @@ func (s *Store) rewriteFailed(err error) error {
 	return &RewriteError{err}
 }
 
-// rewritten is the new content of a config file; all adds the defaults.
-func (s *Store) rewritten(old string, all bool) string {
-	d := readDraft(old, s.rewriters)
+// revision decides what one call of Rewrite writes. It holds the lock of its store.
+type revision struct {
+	store *Store
+	all   bool // also write the settings that have their default
+}
+
+// of returns the new content of a config file.
+func (v revision) of(old string) string {
+	d := readDraft(old, v.store.rewriters)
 	for id := ID(1); id < numIDs; id++ {
 		r := &table[id]
 		d.drop(r.name)
-		if s.leavesOut(id) {
+		if v.leavesOut(id) {
 			continue
 		}
-		if _, included := s.included[id]; id == Save && included && len(s.SavePoints()) > 0 {
+		if _, included := v.store.included[id]; id == Save && included && len(v.store.SavePoints()) > 0 {
 			d.put(r.name, `save ""`, true) // or the next lines would add to the included ones
 		}
-		for _, l := range r.kind.lines(s.value(id), s.defaults[id]) {
-			d.put(r.name, r.name+" "+l.text, s.adds(id, l.force || all || s.differsFromIncluded(id)))
+		for _, l := range r.kind.lines(v.store.value(id), v.store.defaults[id]) {
+			d.put(r.name, r.name+" "+l.text, v.adds(id, l.force || v.all || v.differsFromIncluded(id)))
 		}
 	}
-	for _, w := range s.rewriters {
+	for _, w := range v.store.rewriters {
 		for _, name := range w.names {
 			d.drop(name)
 		}
 		lines := w.lines()
 		if slices.Contains(w.names, "user") {
-			lines = s.users.forMainFile(lines, s.includedUsers())
+			lines = v.store.users.forMainFile(lines, v.includedUsers())
 		}
 		for _, l := range lines {
 			d.put(l.Name, l.Text, true)
@@ -121,13 +127,13 @@ func (s *Store) rewritten(old string, all bool) string {
 
 // includedUsers reads the included files again, since they may have changed, and returns
 // the users that they define. A file that it can't read counts as unchanged.
-func (s *Store) includedUsers() map[string]bool {
+func (v revision) includedUsers() map[string]bool {
 	users := map[string]bool{}
-	for _, pattern := range s.includes {
-		for _, file := range s.expand(pattern) {
-			data, err := s.readFile(file)
+	for _, pattern := range v.store.includes {
+		for _, file := range v.store.expand(pattern) {
+			data, err := v.store.readFile(file)
 			if err != nil {
-				s.users.addIncluded(users)
+				v.store.users.addIncluded(users)
 			}
 			for text := range strings.Lines(string(data)) {
 				if name, ok := userOf(text); ok {
@@ -141,22 +147,22 @@ func (s *Store) includedUsers() map[string]bool {
 
 // differsFromIncluded reports whether an included file gave a setting another value than it
 // has now. Then the main file must state even the default.
-func (s *Store) differsFromIncluded(id ID) bool {
-	text, included := s.included[id]
-	return included && text != s.Text(id)
+func (v revision) differsFromIncluded(id ID) bool {
+	text, included := v.store.included[id]
+	return included && text != v.store.Text(id)
 }
 
 // leavesOut reports whether the file must not mention a setting: a cluster
 // knows from its own file who replicates whom, and a Sentinel saves nothing.
-func (s *Store) leavesOut(id ID) bool {
-	return id == ReplicaOf && s.Bool(ClusterEnabled) || id == Save && s.opt.Sentinel
+func (v revision) leavesOut(id ID) bool {
+	return id == ReplicaOf && v.store.Bool(ClusterEnabled) || id == Save && v.store.opt.Sentinel
 }
 
 // adds reports whether a file that has no line of a setting gets one: usually if it must,
 // but for a few settings Valkey's default counts only if it is written down.
-func (s *Store) adds(id ID, must bool) bool {
+func (v revision) adds(id ID, must bool) bool {
 	if id == IOThreads || id == ActiveDefrag || id == ActiveDefragIgnoreBytes {
-		return s.given[id]
+		return v.store.given[id]
 	}
 	return must
 }

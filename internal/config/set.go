@@ -37,60 +37,65 @@ type change struct {
 	old, new value
 }
 
+// update is one call of Set. It holds the lock of its store.
+type update struct {
+	store   *Store
+	changes []change
+}
+
 // Set answers CONFIG SET: it sets all of pairs or none. The error is a
 // *SetError or ErrLoading.
 func (s *Store) Set(pairs []Pair, who Caller) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	changes, err := s.admit(pairs, who)
-	if err != nil {
+	u := update{store: s}
+	if err := u.admit(pairs, who); err != nil {
 		return err
 	}
-	if err := s.parseAll(pairs, changes); err != nil {
+	if err := u.parseAll(pairs); err != nil {
 		return err
 	}
-	return s.apply(changes)
+	return u.apply()
 }
 
 // admit finds the settings that pairs name and refuses those that the caller
-// may not set. The first that is wrong is the one that is told.
-func (s *Store) admit(pairs []Pair, who Caller) ([]change, error) {
-	changes := make([]change, 0, len(pairs))
+// may not set. It reports the first mistake.
+func (u *update) admit(pairs []Pair, who Caller) error {
 	for _, p := range pairs {
 		i, found := findEntry(strings.ToLower(p.Name))
 		if !found {
-			return nil, &SetError{Name: p.Name}
+			return &SetError{Name: p.Name}
 		}
 		e := entries[i]
 		switch r := &table[e.id]; {
 		case r.has(Immutable):
-			return nil, &SetError{p.Name, "can't set immutable config"}
-		case r.has(Protected) && !s.Allows(EnableProtectedConfigs, who.Local):
-			return nil, &SetError{p.Name, "can't set protected config"}
+			return &SetError{p.Name, "can't set immutable config"}
+		case r.has(Protected) && !u.store.Allows(EnableProtectedConfigs, who.Local):
+			return &SetError{p.Name, "can't set protected config"}
 		case r.has(DenyLoading) && who.Loading:
-			return nil, ErrLoading
+			return ErrLoading
 		}
-		if slices.ContainsFunc(changes, func(c change) bool { return c.name == e.name }) {
-			return nil, &SetError{p.Name, "duplicate parameter"}
+		if slices.ContainsFunc(u.changes, func(c change) bool { return c.name == e.name }) {
+			return &SetError{p.Name, "duplicate parameter"}
 		}
-		changes = append(changes, change{entry: e})
+		u.changes = append(u.changes, change{entry: e})
 	}
-	return changes, nil
+	return nil
 }
 
 // parseAll fills in the old and new values. A setting may be named twice, by
 // its name and by its older one: then the second builds upon the first.
-func (s *Store) parseAll(pairs []Pair, changes []change) error {
-	for i := range changes {
-		c := &changes[i]
-		c.old = s.value(c.id)
-		for _, earlier := range changes[:i] {
+func (u *update) parseAll(pairs []Pair) error {
+	for i := range u.changes {
+		c := &u.changes[i]
+		c.old = u.store.value(c.id)
+		for _, earlier := range u.changes[:i] {
 			if earlier.id == c.id {
 				c.old = earlier.new
 			}
 		}
 		var err error
-		c.new, err = table[c.id].parse(s.input([]string{pairs[i].Value}, c.old))
+		c.new, err = table[c.id].parse(u.store.input([]string{pairs[i].Value}, c.old))
 		if err != nil {
 			return &SetError{c.name, err.Error()}
 		}
@@ -98,27 +103,23 @@ func (s *Store) parseAll(pairs []Pair, changes []change) error {
 	return nil
 }
 
-func (s *Store) input(words []string, old value) input {
-	return input{words: words, old: old, fs: s.opt.FS, curDir: s.value(Dir).str, memory: s.opt.Memory}
-}
-
 // apply publishes the changes and runs the hooks, or takes all back.
-func (s *Store) apply(changes []change) error {
-	for _, c := range changes {
-		s.publish(c.id, c.new)
+func (u *update) apply() error {
+	for _, c := range u.changes {
+		u.store.publish(c.id, c.new)
 	}
-	ran, err := s.runHooks(changes)
+	ran, err := u.runHooks()
 	if err != nil {
 		name := ran[len(ran)-1].name
-		s.log(LevelWarning, "Failed applying new configuration. Possibly related to new "+name+
+		u.store.log(LevelWarning, "Failed applying new configuration. Possibly related to new "+name+
 			" setting. Restoring previous settings.")
-		s.takeBack(changes, ran)
+		u.takeBack(ran)
 		return &SetError{name, err.Error()}
 	}
-	for _, c := range changes {
-		s.given[c.id] = true
+	for _, c := range u.changes {
+		u.store.given[c.id] = true
 		if !c.new.same(c.old) {
-			s.tellIneffective(c.id)
+			u.store.warnIneffective(c.id)
 		}
 	}
 	return nil
@@ -132,12 +133,12 @@ type call struct {
 
 // runHooks calls each hook that one of the changes concerns once, in the order
 // of the changes, and stops at the first error. It returns its calls.
-func (s *Store) runHooks(changes []change) (ran []call, err error) {
-	for _, c := range changes {
+func (u *update) runHooks() (ran []call, err error) {
+	for _, c := range u.changes {
 		if c.new.same(c.old) && !table[c.id].has(Volatile) {
 			continue
 		}
-		for i, h := range s.hooks {
+		for i, h := range u.store.hooks {
 			if !slices.Contains(h.ids, c.id) || slices.ContainsFunc(ran, func(o call) bool { return o.hook == i }) {
 				continue
 			}
@@ -151,17 +152,21 @@ func (s *Store) runHooks(changes []change) (ran []call, err error) {
 }
 
 // takeBack publishes the old values and has the hooks that ran return to them.
-func (s *Store) takeBack(changes []change, ran []call) {
-	for _, c := range slices.Backward(changes) {
-		s.publish(c.id, c.old)
+func (u *update) takeBack(ran []call) {
+	for _, c := range slices.Backward(u.changes) {
+		u.store.publish(c.id, c.old)
 	}
-	s.takingBack = true
-	defer func() { s.takingBack = false }()
+	u.store.takingBack = true
+	defer func() { u.store.takingBack = false }()
 	for _, c := range ran {
-		if err := s.hooks[c.hook].apply(); err != nil {
-			s.log(LevelWarning, "Failed applying restored failed CONFIG SET command: "+c.name+": "+err.Error())
+		if err := u.store.hooks[c.hook].apply(); err != nil {
+			u.store.log(LevelWarning, "Failed applying restored failed CONFIG SET command: "+c.name+": "+err.Error())
 		}
 	}
+}
+
+func (s *Store) input(words []string, old value) input {
+	return input{words: words, old: old, fs: s.opt.FS, curDir: s.value(Dir).str, memory: s.opt.Memory}
 }
 
 // TakingBack reports whether the old values come back, because a Set has failed. It is

@@ -53,7 +53,7 @@ type Store struct {
 	rewriters  []rewriter
 	defaults   [numIDs]value
 	given      [numIDs]bool // set by anybody
-	told       [numIDs]bool // that setting it has no effect yet
+	warned     [numIDs]bool // that setting it has no effect yet
 	file       string       // absolute name of the config file, or ""
 	directives Directives
 	includes   []string      // the absolute names or patterns of all include lines

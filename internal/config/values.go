@@ -144,3 +144,11 @@ const (
 	TLSUserFromURI
 	TLSUserOff
 )
+
+// saveAndNoSave refuses shutdown flags that contradict each other.
+func saveAndNoSave(bits int64) error {
+	if bits&ShutdownSave != 0 && bits&ShutdownNoSave != 0 {
+		return errSaveAndNoSave
+	}
+	return nil
+}
