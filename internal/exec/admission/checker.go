@@ -1,9 +1,6 @@
 package admission
 
 import (
-	"errors"
-	"slices"
-
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/access"
@@ -11,42 +8,6 @@ import (
 	"sigrun/internal/exec/state"
 	"sigrun/internal/exec/turn"
 )
-
-// ErrPostponed means that the command has to wait. The worker tries it again later.
-var ErrPostponed = errors.New("postponed until a pause ends")
-
-// Request is a command line that wants to run. A check must not keep it.
-type Request struct {
-	Session  *session.Session
-	Spec     *command.Spec
-	Argv     [][]byte
-	InScript bool // a script calls it
-}
-
-// Queue returns the transaction that r runs, or nil if r is not an EXEC after MULTI.
-func (r *Request) Queue() *session.Queue {
-	if q := r.Session.Multi.Queue; q != nil && r.Spec.Name == "exec" {
-		return q
-	}
-	return nil
-}
-
-// Any reports whether the command has one of the flags. For EXEC it looks at the
-// queued commands.
-func (r *Request) Any(flags command.Flag) bool {
-	if q := r.Queue(); q != nil {
-		return q.Flags&flags != 0
-	}
-	return r.Spec.Any(flags)
-}
-
-// All reports whether the command has all of the flags. For EXEC, every queued command must.
-func (r *Request) All(flags command.Flag) bool {
-	if q := r.Queue(); q != nil {
-		return !slices.ContainsFunc(q.Commands, func(q session.Queued) bool { return !q.Spec.Is(flags) })
-	}
-	return r.Spec.Is(flags)
-}
 
 // Check is the admission check of a service. It returns nil, ErrPostponed or the reply
 // error. All loops call it concurrently, each with its gate held.

@@ -86,3 +86,11 @@ func (r *Recorder) Replied(c *command.Ctx, s *session.Session, size int) {
 
 // Configure applies the current audit settings.
 func (r *Recorder) Configure() { r.auditor = r.server.auditor.Load() }
+
+// Init prepares r for the worker of t.
+func (m *Server) Init(r *Recorder, t *turn.Turn) {
+	r.server, r.config, r.turn = m, m.Config, t
+	r.Commands = make([]stats.Command, m.Table.Len())
+	r.latencies = newLatencies(m.Table.Len())
+	r.latencies.setTracking(m.Config.Bool(config.LatencyTracking), r.Commands)
+}

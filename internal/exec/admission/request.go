@@ -1,0 +1,45 @@
+package admission
+
+import (
+	"errors"
+	"slices"
+
+	"sigrun/internal/command"
+	"sigrun/internal/exec/session"
+)
+
+// ErrPostponed means that the command has to wait. The worker tries it again later.
+var ErrPostponed = errors.New("postponed until a pause ends")
+
+// Request is a command line that wants to run. A check must not keep it.
+type Request struct {
+	Session  *session.Session
+	Spec     *command.Spec
+	Argv     [][]byte
+	InScript bool // a script calls it
+}
+
+// Queue returns the transaction that r runs, or nil if r is not an EXEC after MULTI.
+func (r *Request) Queue() *session.Queue {
+	if q := r.Session.Multi.Queue; q != nil && r.Spec.Name == "exec" {
+		return q
+	}
+	return nil
+}
+
+// Any reports whether the command has one of the flags. For EXEC it looks at the
+// queued commands.
+func (r *Request) Any(flags command.Flag) bool {
+	if q := r.Queue(); q != nil {
+		return q.Flags&flags != 0
+	}
+	return r.Spec.Any(flags)
+}
+
+// All reports whether the command has all of the flags. For EXEC, every queued command must.
+func (r *Request) All(flags command.Flag) bool {
+	if q := r.Queue(); q != nil {
+		return !slices.ContainsFunc(q.Commands, func(q session.Queued) bool { return !q.Spec.Is(flags) })
+	}
+	return r.Spec.Is(flags)
+}

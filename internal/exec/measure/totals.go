@@ -1,0 +1,56 @@
+package measure
+
+import (
+	"sigrun/internal/keyspace"
+	"sigrun/internal/stats"
+)
+
+// Totals is the counts of all workers together.
+type Totals struct {
+	Keys     keyspace.Stats
+	Commands []stats.Command // by Spec.ID
+	Errors   map[string]uint64
+	ErrorSum uint64
+	Calls    uint64
+}
+
+// Totals adds up the counts. The caller has entered all shards.
+func (m *Server) Totals() Totals {
+	t := Totals{Commands: make([]stats.Command, m.Table.Len()), Errors: map[string]uint64{}}
+	for _, r := range m.recorders() {
+		keys := &r.turn.Tx.Stats
+		t.Keys.Hits += keys.Hits
+		t.Keys.Misses += keys.Misses
+		t.Keys.Expired += keys.Expired
+		t.Keys.Parts += keys.Parts
+		t.Keys.Evicted += keys.Evicted
+		for i := range r.Commands {
+			t.Commands[i].Add(r.Commands[i])
+		}
+		r.Errors.AddTo(t.Errors)
+		t.ErrorSum += r.Errors.Total
+		t.Calls += r.Calls
+	}
+	return t
+}
+
+// RecentCalls is the number of commands that had run at the last cron of each loop. Any
+// goroutine may call it.
+func (m *Server) RecentCalls() (n uint64) {
+	for _, r := range m.recorders() {
+		n += r.publishedCalls.Load()
+	}
+	return n
+}
+
+// Reset clears what CONFIG RESETSTAT clears. The caller has entered all shards.
+func (m *Server) Reset() {
+	for _, r := range m.recorders() {
+		clear(r.Commands)
+		r.latencies.reset()
+		r.cycles.reset()
+		r.Errors.Reset()
+		r.turn.Tx.Stats = keyspace.Stats{}
+		r.Calls = 0
+	}
+}
