@@ -42,7 +42,7 @@ func TestLargeStringBypassesTheBuffer(t *testing.T) {
 	large := bytes.Repeat([]byte("v"), 1<<20)
 	r.Run(s, "incr n")
 	exectest.Equal(t, "tick ends before", r.Output.Full(), false)
-	r.Load(s, "getdel k").W.Bulk(large)
+	r.Load(s, "getdel k").W.View(large)
 	clear(large)
 	exectest.Equal(t, "size", r.Output.Size(), len("$1048576\r\n\r\n")+len(large))
 	exectest.Equal(t, "buffered", string(r.Output.Written()), "$1048576\r\n\r\n")
@@ -55,7 +55,7 @@ func TestMutedClientGetsNoLargeString(t *testing.T) {
 	r := exectest.New(t)
 	s := r.Connect()
 	s.Set(session.ReplyOff, true)
-	r.Load(s, "get k").W.Bulk(make([]byte, reply.ShareMin))
+	r.Load(s, "get k").W.View(make([]byte, reply.ShareMin))
 	r.Output.EndReply(s)
 	exectest.Equal(t, "bytes", len(r.Received(s)), 0)
 }
