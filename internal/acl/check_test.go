@@ -129,7 +129,7 @@ func TestDenialTexts(t *testing.T) {
 		r := request(t, table, 0, c.line)
 		d := us.Check(u, r)
 		if got := d.Object(r.Spec, r.Argv); got != c.object {
-			t.Errorf("%s: the log names %q", c.line, got)
+			t.Errorf("%s: the ACL log names %q", c.line, got)
 		}
 		if got := d.Message(u, r.Spec); got != c.message {
 			t.Errorf("%s: %q", c.line, got)

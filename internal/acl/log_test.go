@@ -60,14 +60,14 @@ func TestLogLimit(t *testing.T) {
 		l.Add(Entry{Object: strconv.Itoa(i)}, 5)
 	}
 	if got := l.Latest(100); len(got) != 5 || got[0].Object != "19" || got[4].Object != "15" {
-		t.Errorf("the log is %+v", got)
+		t.Errorf("the ACL log is %+v", got)
 	}
 	if got := l.Latest(0); len(got) != 0 {
-		t.Errorf("none of the log is %+v", got)
+		t.Errorf("none of the ACL log is %+v", got)
 	}
 	l.Add(Entry{Reason: DeniedAuth}, 0)
 	if len(l.Latest(100)) != 0 || l.Denied(DeniedAuth) != 1 {
-		t.Error("a log without room keeps something, or does not count")
+		t.Error("an ACL log without room keeps something, or does not count")
 	}
 }
 

@@ -145,7 +145,7 @@ func FuzzManifest(f *testing.F) {
 }
 
 // TestHighestNumbers: the highest number is followed by the lowest where no order has
-// to be kept, and by none in the middle of the log: a start would refuse the manifest.
+// to be kept, and by none in the middle of the AOF: a start would refuse the manifest.
 func TestHighestNumbers(t *testing.T) {
 	mem := vfs.NewMem()
 	must(t, mem.MkdirAll("appendonlydir", 0o755))

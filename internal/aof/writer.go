@@ -81,7 +81,7 @@ const (
 	On
 )
 
-// Writer appends the log of effects to the last increment.
+// Writer appends the feed to the last increment.
 //
 // Event loops call Flush at the end of a tick, before their replies leave. The
 // first to come writes, with one write(2), for all of them; those that come
@@ -276,7 +276,7 @@ func (w *Writer) WriteAll() error {
 	return nil
 }
 
-// errBehind tells that the file could not be brought up to the end of the log.
+// errBehind tells that the file could not be brought up to the end of the feed.
 var errBehind = errors.New("the append-only file is behind the feed")
 
 // mayBlock tells whether a write is better left to the committer.

@@ -590,7 +590,7 @@ func TestCompany(t *testing.T) {
 		w.company.await(w, all)
 	}
 	if w.Log.End() < all.expect || w.company.skip != 0 || w.company.expect.Load() != 0 {
-		t.Errorf("the log ends at %d, want %d at least; %+v", w.Log.End(), all.expect, &w.company)
+		t.Errorf("the feed ends at %d, want %d at least; %+v", w.Log.End(), all.expect, &w.company)
 	}
 
 	for want := 1; want <= 3; want = 2*want + 1 {

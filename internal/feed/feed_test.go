@@ -106,10 +106,10 @@ func TestViewLimit(t *testing.T) {
 		t.Fatalf("a view up to where the reader is holds %q", v)
 	}
 	if _, err := l.NewReader(99); err == nil {
-		t.Fatal("a reader began before the log")
+		t.Fatal("a reader began before the feed")
 	}
 	if _, err := l.NewReader(l.End() + 1); err == nil {
-		t.Fatal("a reader began after the log")
+		t.Fatal("a reader began after the feed")
 	}
 }
 
@@ -229,7 +229,7 @@ func TestManyWriters(t *testing.T) {
 	}
 }
 
-// joinAtEnd begins to read at the end of a log in use. The end may have gone out of
+// joinAtEnd begins to read at the end of a feed in use. The end may have gone out of
 // reach before the reader is there.
 func joinAtEnd(l *Log) *Reader {
 	for {
@@ -239,7 +239,7 @@ func joinAtEnd(l *Log) *Reader {
 	}
 }
 
-// checkHistory parses the log and checks every writer's units.
+// checkHistory parses the feed and checks every writer's units.
 func checkHistory(t *testing.T, log []byte, writers, units int) {
 	t.Helper()
 	next := make([]int, writers)
@@ -268,7 +268,7 @@ func checkHistory(t *testing.T, log []byte, writers, units int) {
 	}
 	for w, n := range next {
 		if n != units {
-			t.Errorf("writer %d has %d units in the log", w, n)
+			t.Errorf("writer %d has %d units in the feed", w, n)
 		}
 	}
 }

@@ -61,7 +61,7 @@ func (r *Reader) Views(dst [][]byte, limit uint64) [][]byte {
 func (r *Reader) Advance(n int) {
 	r.off += uint64(n)
 	if r.off > r.log.End() {
-		panic("BUG: feed: a reader went past the end of the log")
+		panic("BUG: feed: a reader went past the end of the feed")
 	}
 	if r.off >= r.at.end() {
 		r.step()

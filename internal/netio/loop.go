@@ -251,7 +251,7 @@ func (l *Loop) SendFirst(f func()) {
 func (l *Loop) Rest(d time.Duration) { l.rest = int64(d) }
 
 // SetBarrier holds back all output queued in this turn until Release(n) or more.
-// Barriers are positions in one log that all loops share and only grow.
+// Barriers are positions in one stream that all loops share and only grow.
 func (l *Loop) SetBarrier(n uint64) { l.barrier = max(l.barrier, n) }
 
 // touch notes that c needs flushing at the turn's end.

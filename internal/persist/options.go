@@ -40,9 +40,9 @@ type Options struct {
 	Replay Replayer
 	// Commands are those that Replay knows; nil: it takes any.
 	Commands *command.Table
-	// Safe is called, on any goroutine, when more of the log has become safe.
+	// Safe is called, on any goroutine, when more of the feed has become safe.
 	Safe func(upTo uint64)
-	// Durable is called, on any goroutine, when more of the log is on disk.
+	// Durable is called, on any goroutine, when more of the feed is on disk.
 	Durable func()
 	// Fatal ends the server: what was promised can't be kept.
 	Fatal func()

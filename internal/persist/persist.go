@@ -54,7 +54,7 @@ func New(o Options) *Manager {
 }
 
 // onSafe lets replies go. What is said to be safe must not lie beyond the end of
-// the log, even while nothing is promised: later promises begin there.
+// the feed, even while nothing is promised: later promises begin there.
 func (m *Manager) onSafe() {
 	end := m.Log.End()
 	m.Safe(min(m.AOF.Safe(), end))

@@ -84,7 +84,7 @@ func (v *evictor) wake() {
 	}
 }
 
-// keepsKeys are the states in which no key may go by itself: least of all while a log is
+// keepsKeys are the states in which no key may go by itself: least of all while an AOF is
 // replayed that goes on about it.
 const keepsKeys = state.Paused | state.WritesHeld | state.Importing | state.Loading
 

@@ -111,7 +111,7 @@ func TestFullDiskClosesWhoWaits(t *testing.T) {
 	}
 }
 
-// stuckSyncs is a file system on which syncs of the log wait for goOn while stuck, and
+// stuckSyncs is a file system on which syncs of the AOF wait for goOn while stuck, and
 // take so long before that no loop makes them itself.
 func stuckSyncs(stuck *atomic.Bool, goOn <-chan struct{}) vfs.FS {
 	return vfs.NewFaulty(vfs.NewMem(), func(op vfs.Op) (f vfs.Fault) {
@@ -138,7 +138,7 @@ func TestSkippedReplyHoldsThePromise(t *testing.T) {
 	durable := s.log.End()
 	c.Send("CLIENT", "REPLY", "SKIP")
 	c.Send("SET", "k", "2")
-	testkit.Eventually(t, "the write to be in the log", func() bool { return s.log.End() > durable })
+	testkit.Eventually(t, "the write to be in the feed", func() bool { return s.log.End() > durable })
 	before := s.engine.Stats.RecentCalls()
 	c.Send("GET", "k")
 	c.Send("CLIENT", "REPLY", "SKIP")
@@ -165,7 +165,7 @@ func TestReadsWaitForTheDisk(t *testing.T) {
 	stuck.Store(true)
 	durable := s.log.End()
 	writer.Send("SET", "k", "2")
-	testkit.Eventually(t, "the write to be in the log", func() bool { return s.log.End() > durable })
+	testkit.Eventually(t, "the write to be in the feed", func() bool { return s.log.End() > durable })
 	var readers []*testkit.Client
 	for range 4 { // on all loops
 		c := client(t, s)

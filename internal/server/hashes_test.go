@@ -11,7 +11,7 @@ import (
 )
 
 // TestReplaySeesTheDead wants what was kept alive just before its time to be there
-// after a restart beyond that time: the log is replayed as if it hadn't passed.
+// after a restart beyond that time: the AOF is replayed as if it hadn't passed.
 func TestReplaySeesTheDead(t *testing.T) {
 	args := []string{"--appendonly", "yes", "--aof-use-rdb-preamble", "no"}
 	s := testkit.StartSigrun(t, args...)
@@ -39,7 +39,7 @@ func TestReplaySeesTheDead(t *testing.T) {
 	}
 }
 
-// TestFieldsGoByThemselves wants fields deleted that nobody asks for, in the log
+// TestFieldsGoByThemselves wants fields deleted that nobody asks for, in the AOF
 // too, and the key with the last of them.
 func TestFieldsGoByThemselves(t *testing.T) {
 	args := []string{"--appendonly", "yes"}

@@ -173,7 +173,7 @@ func TestEvictionWithoutCommands(t *testing.T) {
 	}
 }
 
-// TestVanishedKeysAreLogged wants a server that loads its log to have the same
+// TestVanishedKeysAreLogged wants a server that loads its AOF to have the same
 // data as before: what expired or was evicted has to be in there.
 func TestVanishedKeysAreLogged(t *testing.T) {
 	args := []string{"--appendonly", "yes", "--appendfsync", "everysec"}

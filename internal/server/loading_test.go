@@ -69,7 +69,7 @@ func TestNothingIsSavedWhileLoading(t *testing.T) {
 	}
 }
 
-// TestReplayIsLeftAlone: while a log is being loaded no key may go by itself, for the log
+// TestReplayIsLeftAlone: while an AOF is being loaded no key may go by itself, for the AOF
 // goes on about it, whatever clients do and whatever maxmemory says. Settings that change
 // meanwhile count.
 func TestReplayIsLeftAlone(t *testing.T) {
@@ -111,12 +111,12 @@ func TestReplayIsLeftAlone(t *testing.T) {
 	}
 }
 
-// TestReplayTogether: a log is replayed on several goroutines, and comes to the same as
+// TestReplayTogether: an AOF is replayed on several goroutines, and comes to the same as
 // its commands one after the other, although they depend on each other.
 func TestReplayTogether(t *testing.T) {
 	first := client(t, startOn(t, vfs.NewMem(), clock.Real))
 	src, log := rng.New(1), []byte(nil)
-	long := strings.Repeat("x", 100) // for the log to be read in more than one go
+	long := strings.Repeat("x", 100) // for the AOF to be read in more than one go
 	lines := []string{"INCR {}", "APPEND {} " + long, "SET {} " + long, "RPUSH {} 1 2", "LPOP {}", "SADD {} a b", "HSET {} f " + long,
 		"PEXPIREAT {} 7000000000000", "PERSIST {}", "DEL {}", "RENAME {} {}", "COPY {} {} REPLACE", "MSET {} 1 {} 2", "LMOVE {} {} LEFT RIGHT",
 		"SELECT 0", "SELECT 1", "MULTI", "EXEC"}
@@ -148,7 +148,7 @@ func TestReplayTogether(t *testing.T) {
 	writeLog(t, fsys, log)
 	second := client(t, startOn(t, fsys, clock.Real, "appendonly", "yes"))
 	if got, want := digest(second), digest(first); got != want {
-		t.Errorf("the log of %d bytes comes to %s, its commands to %s", len(log), got, want)
+		t.Errorf("the AOF of %d bytes comes to %s, its commands to %s", len(log), got, want)
 	}
 }
 

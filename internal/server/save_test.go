@@ -142,7 +142,7 @@ func content(s *Server) map[string]string {
 }
 
 // TestSnapshotIsThePrefixOfTheLog saves snapshots while clients write on all
-// loops. Each has to hold what replaying the log up to the offset of its cut
+// loops. Each has to hold what replaying the AOF up to the offset of its cut
 // gives: no effect less, none more, none twice.
 func TestSnapshotIsThePrefixOfTheLog(t *testing.T) {
 	fsys := vfs.NewMem()
@@ -161,12 +161,12 @@ func TestSnapshotIsThePrefixOfTheLog(t *testing.T) {
 		writeLog(t, ofLog, log)
 		got, want := content(startOn(t, ofRDB, nil)), content(startOn(t, ofLog, nil, "appendonly", "yes", "aof-load-truncated", "no"))
 		if len(want) < 2000 || !maps.Equal(got, want) {
-			t.Fatalf("the snapshot has %d keys, the log gives %d, or they differ", len(got), len(want))
+			t.Fatalf("the snapshot has %d keys, the AOF gives %d, or they differ", len(got), len(want))
 		}
 	}
 }
 
-// logAtCut starts a snapshot and returns the log up to its cut.
+// logAtCut starts a snapshot and returns the AOF up to its cut.
 func logAtCut(t *testing.T, s *Server) []byte {
 	t.Helper()
 	g := s.ks.NewGate()
@@ -179,7 +179,7 @@ func logAtCut(t *testing.T, s *Server) []byte {
 	tx.Leave()
 	g.Leave()
 	testkit.NoError(t, err)
-	testkit.Eventually(t, "the log on disk", func() bool { s.persist.AOF.Flush(end); return logSize(s) >= int64(end) })
+	testkit.Eventually(t, "the AOF on disk", func() bool { s.persist.AOF.Flush(end); return logSize(s) >= int64(end) })
 	all, err := vfs.ReadFile(s.opt.FS, "/appendonlydir/appendonly.aof.1.incr.aof")
 	testkit.NoError(t, err)
 	return all[:end]
@@ -194,7 +194,7 @@ func logSize(s *Server) int64 {
 	return i.Size()
 }
 
-// TestRewritesUnderLoad rewrites the log while clients write on all loops. What
+// TestRewritesUnderLoad rewrites the AOF while clients write on all loops. What
 // the files then hold, base and increment, has to be the data.
 func TestRewritesUnderLoad(t *testing.T) {
 	for _, preamble := range []string{"yes", "no"} {

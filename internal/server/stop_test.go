@@ -54,12 +54,12 @@ func TestReload(t *testing.T) {
 	before := digest(c)
 	c.MustDo("DEBUG", "LOADAOF")
 	if after := digest(c); after != before {
-		t.Error("the log does not hold what the keyspace does")
+		t.Error("the AOF does not hold what the keyspace does")
 	}
 }
 
 // TestReloadDropsWhatHasExpired: a snapshot that is loaded again leaves out what has
-// expired, the log that is loaded again has it until it is asked for, as in Valkey.
+// expired, the AOF that is loaded again has it until it is asked for, as in Valkey.
 func TestReloadDropsWhatHasExpired(t *testing.T) {
 	clk := clock.NewManual(1_700_000_000_000_000)
 	c := client(t, startOn(t, vfs.NewMem(), clk, "appendonly", "yes"))
@@ -144,7 +144,7 @@ func TestShutdownDuringSave(t *testing.T) {
 	}
 }
 
-// TestBarrierAfterAppendOnlyWasOff: switching the log off and on again does not
+// TestBarrierAfterAppendOnlyWasOff: switching the AOF off and on again does not
 // end the promise of appendfsync always.
 func TestBarrierAfterAppendOnlyWasOff(t *testing.T) {
 	s := startOn(t, vfs.NewMem(), clock.Real, "appendonly", "yes", "appendfsync", "always")
@@ -166,11 +166,11 @@ func TestBarrierAfterAppendOnlyWasOff(t *testing.T) {
 	stop.Store(true)
 	busy.Wait()
 	if released := s.net.Released(); released > s.log.End() {
-		t.Errorf("replies up to %d may leave, though the log ends at %d", released, s.log.End())
+		t.Errorf("replies up to %d may leave, though the feed ends at %d", released, s.log.End())
 	}
 }
 
-// TestOddLogLoads: what a log holds beside changes does no harm.
+// TestOddLogLoads: what an AOF holds beside changes does no harm.
 func TestOddLogLoads(t *testing.T) {
 	fsys := vfs.NewMem()
 	log := ""
@@ -185,7 +185,7 @@ func TestOddLogLoads(t *testing.T) {
 	}
 }
 
-// TestReloadBesideRewrite: neither a reload of the log nor a rewrite, which wants
+// TestReloadBesideRewrite: neither a reload of the AOF nor a rewrite, which wants
 // all shards, waits for the other for good.
 func TestReloadBesideRewrite(t *testing.T) {
 	s := startOn(t, vfs.NewMem(), clock.Real, "appendonly", "yes")
@@ -209,7 +209,7 @@ func TestReloadBesideRewrite(t *testing.T) {
 	}
 }
 
-// TestLogRepeats: a log that is loaded makes the data that there were, whatever of
+// TestLogRepeats: an AOF that is loaded makes the data that there were, whatever of
 // a transaction changes nothing and whatever had expired but was there still.
 func TestLogRepeats(t *testing.T) {
 	for name, calls := range map[string][]string{

@@ -39,7 +39,7 @@ func planThreads(o *Options) (cpus, loops int) {
 	}
 	if o.OwnProcess {
 		// Loops keep their threads. A snapshot takes all the time that it gets: those who
-		// write and sync the log, whom loops wait for, must not stand in line behind it.
+		// write and sync the AOF, whom loops wait for, must not stand in line behind it.
 		runtime.GOMAXPROCS(max(cpus, loops+background))
 		thread.Spare.Store(true)
 	}

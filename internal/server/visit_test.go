@@ -70,7 +70,7 @@ func TestScriptsWhileLogStarts(t *testing.T) {
 		count := startCounters(t, s)
 		count.await(t)
 		c.MustDo("CONFIG", "SET", "appendonly", "yes")
-		testkit.Eventually(t, "the log", func() bool { return s.persist.AOF.State() == aof.On && idle(s)() })
+		testkit.Eventually(t, "the AOF", func() bool { return s.persist.AOF.State() == aof.On && idle(s)() })
 		count.stop.Store(true)
 		count.busy.Wait()
 		c.MustDo("DEBUG", "LOADAOF")

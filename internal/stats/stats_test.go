@@ -62,7 +62,7 @@ func TestCommandLogCuts(t *testing.T) {
 	}
 	long[0] = 'y'
 	if got[1][0] != 'x' {
-		t.Error("the log keeps a view of the argument")
+		t.Error("the command log keeps a view of the argument")
 	}
 }
 

@@ -44,7 +44,7 @@ var applications = map[string]application{
 	"Sidekiq":         {ruby("sidekiq_jobs.rb"), "jobs delayed retries"},
 }
 
-// faults are what a program can ask for. The server has s.Addr and a log, and goes on
+// faults are what a program can ask for. The server has s.Addr and an AOF, and goes on
 // under the same address.
 var faults = map[string]func(t *testing.T, s *testkit.Server){
 	"cut": func(t *testing.T, s *testkit.Server) {

@@ -15,7 +15,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// The tests of this file want what was acknowledged to be there again after the log
+// The tests of this file want what was acknowledged to be there again after the AOF
 // or a snapshot was loaded: random streams of all commands that change data, and
 // after some of their steps a look at all data, a load, and another look. Nothing
 // needs to be the same as on another server here, so chance and short times, which
@@ -26,7 +26,7 @@ const (
 	loadLog    = "LOADLOG"  // DEBUG LOADAOF
 	reload     = "RELOAD"   // DEBUG RELOAD
 	restart    = "RESTART"  // after a kill -9
-	peerLoads  = "PEER"     // the real server loads the log
+	peerLoads  = "PEER"     // the real server loads the AOF
 	rewriteLog = "REWRITE"  // BGREWRITEAOF, to its end
 	passTime   = "PASSTIME" // until what ends soon has ended
 )
@@ -177,7 +177,7 @@ func replayStream(looks []string) *rapid.Generator[stream] {
 // replayTime is how long each kind of log is tried, unless -commands asks for more.
 const replayTime = 8 * time.Second
 
-// TestReplay wants a log and a snapshot to hold what the server does.
+// TestReplay wants an AOF and a snapshot to hold what the server does.
 func TestReplay(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -255,7 +255,7 @@ func (r *replayer) play(st stream) string {
 	return ""
 }
 
-// begin empties the server and its log.
+// begin empties the server and its AOF.
 func (r *replayer) begin() {
 	if r.ours.server.Exited() {
 		testkit.NoError(r.t, os.RemoveAll(filepath.Join(r.ours.server.Dir, "appendonlydir")))
@@ -269,7 +269,7 @@ func (r *replayer) begin() {
 	r.rewrite()
 }
 
-// rewrite rewrites the log and waits for its end.
+// rewrite rewrites the AOF and waits for its end.
 func (r *replayer) rewrite() {
 	testkit.Eventually(r.t, "a rewrite starts", func() bool { return !r.ask("BGREWRITEAOF").IsError() })
 	testkit.Eventually(r.t, "a rewrite ends", func() bool {
@@ -387,7 +387,7 @@ func (r *replayer) look(how string) string {
 	return ""
 }
 
-// load has the server load its log or a snapshot, and says what went wrong.
+// load has the server load its AOF or a snapshot, and says what went wrong.
 func (r *replayer) load(how string) string {
 	switch how {
 	case restart:
@@ -408,7 +408,7 @@ func (r *replayer) load(how string) string {
 	return ""
 }
 
-// lookAtPeer has the real server load a copy of the log and compares the data.
+// lookAtPeer has the real server load a copy of the AOF and compares the data.
 func (r *replayer) lookAtPeer(h holdings) string {
 	if h.passing {
 		return ""
@@ -534,7 +534,7 @@ func withoutDeliveries(r testkit.Reply) testkit.Reply {
 	return r
 }
 
-// pendingWords are those that a log in command form does not tell: XCLAIM, which
+// pendingWords are those that an AOF in command form does not tell: XCLAIM, which
 // stands there for what is pending, passes over entries that are deleted, here as in
 // the real server.
 var pendingWords = []string{"pel-count", "pending"}

@@ -113,14 +113,14 @@ func TestStreamLog(t *testing.T) {
 			someStream(s, "k"+strconv.FormatUint(seed, 10), seed)
 		}
 		digest, before := s.Do("DEBUG", "DIGEST").Text, groups(s)
-		testkit.Eventually(t, "the log to be loaded", func() bool { // not while the log is being rewritten
+		testkit.Eventually(t, "the AOF to be loaded", func() bool { // not while the AOF is being rewritten
 			return s.Do("DEBUG", "LOADAOF").Text == "OK"
 		})
 		if after := s.Do("DEBUG", "DIGEST").Text; after != digest {
-			t.Errorf("digest %s after loading the log, %s before", after, digest)
+			t.Errorf("digest %s after loading the AOF, %s before", after, digest)
 		}
 		if after := groups(s); s == p.ours.server && after != before {
-			t.Errorf("groups after loading the log\n%s\nbefore\n%s", after, before)
+			t.Errorf("groups after loading the AOF\n%s\nbefore\n%s", after, before)
 		}
 	}
 	for seed := range uint64(streams) {

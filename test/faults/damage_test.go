@@ -118,7 +118,7 @@ func loadLog(disk vfs.FS, truncated bool) (keys int, wrong string, err error) {
 	return keys, wrong, err
 }
 
-// TestTailCut is P9: a log that is cut anywhere is loaded up to the last whole
+// TestTailCut is P9: an AOF that is cut anywhere is loaded up to the last whole
 // command or transaction, and shortened to it, or refused if that is wanted; and
 // if it is not the last file it is always refused.
 func TestTailCut(t *testing.T) {
@@ -151,7 +151,7 @@ func TestTailCut(t *testing.T) {
 	}
 }
 
-// someKeys is a log of keysBefore keys.
+// someKeys is an AOF of keysBefore keys.
 func someKeys(from int) *madeLog {
 	for size := 0; ; size++ {
 		if l := makeLog(size, from); l.sets[len(l.sets)-1] == keysBefore {
@@ -222,7 +222,7 @@ func tailCutStart(t *testing.T) error {
 		reply, err := l.p.do("DBSIZE")
 		l.p.kill()
 		if err != nil || reply.Int() != int64(sets) {
-			return fmt.Errorf("start %d on a log cut at %d: %s keys of %d: %w", start, off, reply, sets, err)
+			return fmt.Errorf("start %d on an AOF cut at %d: %s keys of %d: %w", start, off, reply, sets, err)
 		}
 	}
 	return nil

@@ -27,7 +27,7 @@ var defences = []variants.Edit{
 		Old:  "func syncData(f *os.File) error {\n",
 		New:  "func syncData(f *os.File) error {\n\tif Lacks(\"sync\") {\n\t\treturn nil\n\t}\n",
 	},
-	// log sync: the log is made durable.
+	// log sync: the AOF is made durable.
 	{
 		File: "internal/aof/sync.go",
 		Old:  "\terr := f.Sync()\n",

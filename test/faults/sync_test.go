@@ -11,7 +11,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// syncsOfLog are the syncs of what was appended to the log.
+// syncsOfLog are the syncs of what was appended to the AOF.
 const syncsOfLog = "internal/aof.(*Writer).syncCurrent"
 
 // TestFailingSyncAlways is P7 with appendfsync always: the server ends, and has

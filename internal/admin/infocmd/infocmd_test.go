@@ -233,7 +233,7 @@ func TestCycles(t *testing.T) {
 		t.Errorf("at most %d commands ran in a tick, %d came at once", got, batch)
 	}
 	if after["eventloop_duration_aof_sum"] == 0 {
-		t.Error("no time went into the log")
+		t.Error("no time went into the AOF")
 	}
 	testkit.Eventually(t, "crons to take time", func() bool { return read()["eventloop_duration_cron_sum"] > 0 })
 	testkit.Eventually(t, "a reset to forget the longest tick", func() bool {

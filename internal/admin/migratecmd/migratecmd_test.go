@@ -226,6 +226,6 @@ func TestConnectionIsKept(t *testing.T) {
 	}
 	c.MustDo("DEBUG", "LOADAOF")
 	if n := c.MustDo("EXISTS", "k").Int(); n != 0 {
-		t.Error("the log does not know that the key has gone")
+		t.Error("the AOF does not know that the key has gone")
 	}
 }

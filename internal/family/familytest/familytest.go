@@ -231,7 +231,7 @@ func (r *Rig) Effects() []string {
 	for b := r.effects; len(b) > 0; {
 		args, n, err := p.Next(b, nil, resp.Limits{MaxBulk: maxBulk})
 		if err != nil || n == 0 {
-			r.t.Fatalf("the log holds no commands: %q", b)
+			r.t.Fatalf("the feed holds no commands: %q", b)
 		}
 		words := make([]string, len(args))
 		for i, a := range args {

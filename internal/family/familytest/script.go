@@ -17,7 +17,7 @@ import (
 //	# A comment.
 //	> SET k v EX 10
 //	+"OK"                        the reply
-//	log SET k v PXAT now+10000   a command that went into the log
+//	log SET k v PXAT now+10000   a command that went into the feed
 //	event set:k expire:k         the keyspace events
 //	@wait 50                     milliseconds pass
 //	@select 1                    another database

@@ -64,7 +64,7 @@ func TestScanDeletesExpired(t *testing.T) {
 		t.Errorf("scan: %s", got)
 	}
 	if n := len(r.Effects()); n != 100 {
-		t.Errorf("%d deletions in the log", n)
+		t.Errorf("%d deletions in the feed", n)
 	}
 	if n := r.Ctx.Tx.Stats.Expired; n != 100 {
 		t.Errorf("%d keys counted as expired", n)

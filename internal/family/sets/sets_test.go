@@ -58,7 +58,7 @@ func sadd(t testing.TB, r *familytest.Rig, key string, members []string) {
 	}
 }
 
-// TestPopLog wants the pops of large sets in the log in commands of bounded size
+// TestPopLog wants the pops of large sets in the feed in commands of bounded size
 // that remove just what was popped.
 func TestPopLog(t *testing.T) {
 	r := newRig(t)

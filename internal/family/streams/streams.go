@@ -4,7 +4,7 @@
 // and its handler. Replies go straight from the blocks of a stream to the reply
 // buffer.
 //
-// What a command puts into the log are its effects: IDs that were chosen, limits
+// What a command puts into the feed are its effects: IDs that were chosen, limits
 // that a trimming reached, one XCLAIM for each entry that a consumer got.
 //
 // Consumer groups are part of the value: a change to them breaks a WATCH and

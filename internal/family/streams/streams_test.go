@@ -55,7 +55,7 @@ func TestAllocs(t *testing.T) {
 	)
 }
 
-// TestConsumersLogged wants a consumer that got nothing to be in the log, too.
+// TestConsumersLogged wants a consumer that got nothing to be in the AOF, too.
 // The real server forgets it there.
 func TestConsumersLogged(t *testing.T) {
 	r := newRig(t)
@@ -78,7 +78,7 @@ func TestConsumersLogged(t *testing.T) {
 	}
 }
 
-// TestReplayed takes what the real server has in its log: a limit beside an exact
+// TestReplayed takes what the real server has in its AOF: a limit beside an exact
 // threshold.
 func TestReplayed(t *testing.T) {
 	r := newRig(t)
@@ -91,7 +91,7 @@ func TestReplayed(t *testing.T) {
 	}
 	r.Ctx.Origin = command.FromReplay
 	if r.Line(line); r.Line("xlen s") != ":5\r\n" {
-		t.Errorf("from the log: %q", r.Line("xlen s"))
+		t.Errorf("from the AOF: %q", r.Line("xlen s"))
 	}
 }
 
