@@ -234,9 +234,9 @@ func (o *output) pass(n int64, end uint64) {
 	o.cur.size += n
 	o.total.Add(n)
 	head := min(int(n), len(o.head))
-	log := min(int(n)-head, int(end-o.reader.Offset()))
-	o.reader.Advance(log)
-	if tail := int(n) - head - log; tail > 0 {
+	fed := min(int(n)-head, int(end-o.reader.Offset()))
+	o.reader.Advance(fed)
+	if tail := int(n) - head - fed; tail > 0 {
 		o.head = append(o.head[:0], o.tail[tail:]...)
 	} else {
 		o.head = append(o.head[:0], o.head[head:]...)

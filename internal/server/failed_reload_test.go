@@ -37,11 +37,11 @@ func TestFailedReloadKeepsData(t *testing.T) {
 		testkit.NoError(t, vfs.WriteFileAtomic(fsys, "/dump.rdb", []byte(file), 0o600))
 		fails(name, "DEBUG", "RELOAD", "NOSAVE")
 		fails(name, "DEBUG", "RELOAD", "NOSAVE", "NOFLUSH")
-		writeLog(t, fsys, []byte(cmp.Or(file, "*")))
+		writeAOF(t, fsys, []byte(cmp.Or(file, "*")))
 		fails(name, "DEBUG", "LOADAOF")
 	}
 	for _, rest := range []string{"garbage", "*1\r\n$4\r\nNONE\r\n", "*2\r\n$6\r\nXGROUP\r\n$4\r\nNONE\r\n", "*2\r\n$6\r\nSELECT\r\n$2\r\n99\r\n"} {
-		writeLog(t, fsys, []byte(head+key+end+rest))
+		writeAOF(t, fsys, []byte(head+key+end+rest))
 		fails(rest, "DEBUG", "LOADAOF")
 	}
 	testkit.NoError(t, vfs.WriteFileAtomic(fsys, "/dump.rdb", []byte(head+key+"\xfe\x01"+key+end), 0o600))

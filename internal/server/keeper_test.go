@@ -173,9 +173,9 @@ func TestEvictionWithoutCommands(t *testing.T) {
 	}
 }
 
-// TestVanishedKeysAreLogged wants a server that loads its AOF to have the same
+// TestVanishedKeysArePropagated wants a server that loads its AOF to have the same
 // data as before: what expired or was evicted has to be in there.
-func TestVanishedKeysAreLogged(t *testing.T) {
+func TestVanishedKeysArePropagated(t *testing.T) {
 	args := []string{"--appendonly", "yes", "--appendfsync", "everysec"}
 	s := testkit.StartSigrun(t, args...)
 	c := s.Dial(t)

@@ -226,7 +226,7 @@ func TestRewritesOfLargeValues(t *testing.T) {
 	}
 }
 
-// TestSnapshotOfLargeValues is TestSnapshotIsThePrefixOfTheLog for values that are
+// TestSnapshotOfLargeValues is TestSnapshotIsThePrefixOfTheAOF for values that are
 // saved a little at a time.
 func TestSnapshotOfLargeValues(t *testing.T) {
 	fsys := vfs.NewMem()
@@ -238,15 +238,15 @@ func TestSnapshotOfLargeValues(t *testing.T) {
 		if round > 0 {
 			fillLarge(control) // what was shrunk and deleted is large again
 		}
-		log := logAtCut(t, s)
+		incr := aofAtCut(t, s)
 		testkit.Eventually(t, "the snapshot", idle(s))
 		rdb, err := vfs.ReadFile(fsys, "/dump.rdb")
 		testkit.NoError(t, err)
-		ofRDB, ofLog := vfs.NewMem(), vfs.NewMem()
+		ofRDB, ofAOF := vfs.NewMem(), vfs.NewMem()
 		testkit.NoError(t, vfs.WriteFileAtomic(ofRDB, "/dump.rdb", rdb, 0o600))
-		writeLog(t, ofLog, log)
+		writeAOF(t, ofAOF, incr)
 		got := client(t, startOn(t, ofRDB, nil))
-		want := client(t, startOn(t, ofLog, nil, "appendonly", "yes", "aof-load-truncated", "no"))
+		want := client(t, startOn(t, ofAOF, nil, "appendonly", "yes", "aof-load-truncated", "no"))
 		if n := want.MustDo("DBSIZE").Int(); n < int64(2*len(largeKinds)) {
 			t.Fatalf("only %d keys", n)
 		}

@@ -74,14 +74,14 @@ func TestNothingIsSavedWhileLoading(t *testing.T) {
 // meanwhile count.
 func TestReplayIsLeftAlone(t *testing.T) {
 	fsys := vfs.NewMem()
-	log := testkit.AppendCommand(nil, "SET", "s", "v", "PXAT", "1000")
-	log = testkit.AppendCommand(log, "HSET", "h", "a", "1")
+	incr := testkit.AppendCommand(nil, "SET", "s", "v", "PXAT", "1000")
+	incr = testkit.AppendCommand(incr, "HSET", "h", "a", "1")
 	for i := range 10_000 { // loading these lasts until the delay is taken away
-		log = testkit.AppendCommand(log, "SET", strconv.Itoa(i), "x")
+		incr = testkit.AppendCommand(incr, "SET", strconv.Itoa(i), "x")
 	}
-	log = testkit.AppendCommand(log, "HSET", "h", "b", "2")
-	log = testkit.AppendCommand(log, "PEXPIREAT", "s", "7000000000000")
-	writeLog(t, fsys, log)
+	incr = testkit.AppendCommand(incr, "HSET", "h", "b", "2")
+	incr = testkit.AppendCommand(incr, "PEXPIREAT", "s", "7000000000000")
+	writeAOF(t, fsys, incr)
 
 	port := testkit.FreePort(t)
 	cfg := config.New(config.Options{FS: config.Files(fsys), WorkDir: "/", Version: "9.1.2"})
@@ -115,7 +115,7 @@ func TestReplayIsLeftAlone(t *testing.T) {
 // its commands one after the other, although they depend on each other.
 func TestReplayTogether(t *testing.T) {
 	first := client(t, startOn(t, vfs.NewMem(), clock.Real))
-	src, log := rng.New(1), []byte(nil)
+	src, incr := rng.New(1), []byte(nil)
 	long := strings.Repeat("x", 100) // for the AOF to be read in more than one go
 	lines := []string{"INCR {}", "APPEND {} " + long, "SET {} " + long, "RPUSH {} 1 2", "LPOP {}", "SADD {} a b", "HSET {} f " + long,
 		"PEXPIREAT {} 7000000000000", "PERSIST {}", "DEL {}", "RENAME {} {}", "COPY {} {} REPLACE", "MSET {} 1 {} 2", "LMOVE {} {} LEFT RIGHT",
@@ -136,19 +136,19 @@ func TestReplayTogether(t *testing.T) {
 			}
 		}
 		if !first.Do(line...).IsError() {
-			log = testkit.AppendCommand(log, line...)
+			incr = testkit.AppendCommand(incr, line...)
 		}
 	}
 	if inTxn {
 		first.MustDo("EXEC")
-		log = testkit.AppendCommand(log, "EXEC")
+		incr = testkit.AppendCommand(incr, "EXEC")
 	}
 
 	fsys := vfs.NewMem()
-	writeLog(t, fsys, log)
+	writeAOF(t, fsys, incr)
 	second := client(t, startOn(t, fsys, clock.Real, "appendonly", "yes"))
 	if got, want := digest(second), digest(first); got != want {
-		t.Errorf("the AOF of %d bytes comes to %s, its commands to %s", len(log), got, want)
+		t.Errorf("the AOF of %d bytes comes to %s, its commands to %s", len(incr), got, want)
 	}
 }
 
@@ -217,9 +217,9 @@ func TestLostManifest(t *testing.T) {
 	}
 }
 
-// TestLogOfMoreDatabases: what belongs to a database that there is not any more is not put
+// TestAOFOfMoreDatabases: what belongs to a database that there is not any more is not put
 // into another one.
-func TestLogOfMoreDatabases(t *testing.T) {
+func TestAOFOfMoreDatabases(t *testing.T) {
 	fsys := vfs.NewMem()
 	s := startOn(t, fsys, clock.Real, "appendonly", "yes", "databases", "32")
 	c := client(t, s)

@@ -60,11 +60,11 @@ func client(t *testing.T, s *Server) *testkit.Client {
 	return c
 }
 
-// writeLog makes log the append-only file that a server on fsys finds.
-func writeLog(t *testing.T, fsys vfs.FS, log []byte) {
+// writeAOF makes incr the append-only file that a server on fsys finds.
+func writeAOF(t *testing.T, fsys vfs.FS, incr []byte) {
 	t.Helper()
 	testkit.NoError(t, fsys.MkdirAll("/appendonlydir", 0o700))
-	testkit.NoError(t, vfs.WriteFileAtomic(fsys, "/appendonlydir/a.1.incr.aof", log, 0o600))
+	testkit.NoError(t, vfs.WriteFileAtomic(fsys, "/appendonlydir/a.1.incr.aof", incr, 0o600))
 	testkit.NoError(t, vfs.WriteFileAtomic(fsys, "/appendonlydir/appendonly.aof.manifest", []byte("file a.1.incr.aof seq 1 type i\n"), 0o600))
 }
 
@@ -141,33 +141,33 @@ func content(s *Server) map[string]string {
 	return all
 }
 
-// TestSnapshotIsThePrefixOfTheLog saves snapshots while clients write on all
+// TestSnapshotIsThePrefixOfTheAOF saves snapshots while clients write on all
 // loops. Each has to hold what replaying the AOF up to the offset of its cut
 // gives: no effect less, none more, none twice.
-func TestSnapshotIsThePrefixOfTheLog(t *testing.T) {
+func TestSnapshotIsThePrefixOfTheAOF(t *testing.T) {
 	fsys := vfs.NewMem()
 	s := startOn(t, fsys, nil, "appendonly", "yes", "appendfsync", "no", "auto-aof-rewrite-percentage", "0", "rdbcompression", "no")
 	fillKeys(client(t, s), 2000)
 	stop := writers(t, s, 6)
 	defer stop()
 	for range 5 {
-		log := logAtCut(t, s)
+		incr := aofAtCut(t, s)
 		testkit.Eventually(t, "the snapshot", idle(s))
 		rdb, err := vfs.ReadFile(fsys, "/dump.rdb")
 		testkit.NoError(t, err)
 
-		ofRDB, ofLog := vfs.NewMem(), vfs.NewMem()
+		ofRDB, ofAOF := vfs.NewMem(), vfs.NewMem()
 		testkit.NoError(t, vfs.WriteFileAtomic(ofRDB, "/dump.rdb", rdb, 0o600))
-		writeLog(t, ofLog, log)
-		got, want := content(startOn(t, ofRDB, nil)), content(startOn(t, ofLog, nil, "appendonly", "yes", "aof-load-truncated", "no"))
+		writeAOF(t, ofAOF, incr)
+		got, want := content(startOn(t, ofRDB, nil)), content(startOn(t, ofAOF, nil, "appendonly", "yes", "aof-load-truncated", "no"))
 		if len(want) < 2000 || !maps.Equal(got, want) {
 			t.Fatalf("the snapshot has %d keys, the AOF gives %d, or they differ", len(got), len(want))
 		}
 	}
 }
 
-// logAtCut starts a snapshot and returns the AOF up to its cut.
-func logAtCut(t *testing.T, s *Server) []byte {
+// aofAtCut starts a snapshot and returns the AOF up to its cut.
+func aofAtCut(t *testing.T, s *Server) []byte {
 	t.Helper()
 	g := s.ks.NewGate()
 	defer s.ks.DropGate(g)
@@ -179,14 +179,14 @@ func logAtCut(t *testing.T, s *Server) []byte {
 	tx.Leave()
 	g.Leave()
 	testkit.NoError(t, err)
-	testkit.Eventually(t, "the AOF on disk", func() bool { s.persist.AOF.Flush(end); return logSize(s) >= int64(end) })
+	testkit.Eventually(t, "the AOF on disk", func() bool { s.persist.AOF.Flush(end); return aofSize(s) >= int64(end) })
 	all, err := vfs.ReadFile(s.opt.FS, "/appendonlydir/appendonly.aof.1.incr.aof")
 	testkit.NoError(t, err)
 	return all[:end]
 }
 
-// logSize is how long the first increment is.
-func logSize(s *Server) int64 {
+// aofSize is how long the first increment is.
+func aofSize(s *Server) int64 {
 	i, err := s.opt.FS.Stat("/appendonlydir/appendonly.aof.1.incr.aof")
 	if err != nil {
 		return -1

@@ -18,7 +18,7 @@ import (
 	"sigrun/internal/vfs"
 )
 
-// TestReload reloads snapshot and log again and again while clients write and
+// TestReload reloads snapshot and AOF again and again while clients write and
 // others want all shards. A client that has an answer finds its write.
 func TestReload(t *testing.T) {
 	s := startOn(t, vfs.NewMem(), clock.Real, "appendonly", "yes", "appendfsync", "always")
@@ -170,15 +170,15 @@ func TestBarrierAfterAppendOnlyWasOff(t *testing.T) {
 	}
 }
 
-// TestOddLogLoads: what an AOF holds beside changes does no harm.
-func TestOddLogLoads(t *testing.T) {
+// TestOddAOFLoads: what an AOF holds beside changes does no harm.
+func TestOddAOFLoads(t *testing.T) {
 	fsys := vfs.NewMem()
-	log := ""
+	incr := ""
 	for _, line := range []string{"SET a 1", "QUIT", "CLIENT LIST", "WAIT 1 0", "BLPOP nothing 0", "RESET", "SHUTDOWN NOSAVE", "SET b 2"} {
 		words := strings.Fields(line)
-		log += string(testkit.AppendCommand(nil, words...))
+		incr += string(testkit.AppendCommand(nil, words...))
 	}
-	writeLog(t, fsys, []byte(log))
+	writeAOF(t, fsys, []byte(incr))
 	c := client(t, startOn(t, fsys, clock.Real, "appendonly", "yes"))
 	if n := c.MustDo("DBSIZE").Int(); n != 2 {
 		t.Errorf("%d keys", n)
@@ -209,9 +209,9 @@ func TestReloadBesideRewrite(t *testing.T) {
 	}
 }
 
-// TestLogRepeats: an AOF that is loaded makes the data that there were, whatever of
+// TestAOFRepeats: an AOF that is loaded makes the data that there were, whatever of
 // a transaction changes nothing and whatever had expired but was there still.
-func TestLogRepeats(t *testing.T) {
+func TestAOFRepeats(t *testing.T) {
 	for name, calls := range map[string][]string{
 		"a command that logs nothing opens a transaction": {
 			"XGROUP CREATE s g 0 MKSTREAM", "XADD s 1-1 a b", "XREADGROUP GROUP g c STREAMS s >",

@@ -60,9 +60,9 @@ func (count *counters) check(t *testing.T, c *testkit.Client) {
 	}
 }
 
-// TestScriptsWhileLogStarts: a script that waited when the append-only file was switched
+// TestScriptsWhileAOFStarts: a script that waited when the append-only file was switched
 // on is in it.
-func TestScriptsWhileLogStarts(t *testing.T) {
+func TestScriptsWhileAOFStarts(t *testing.T) {
 	s := startOn(t, vfs.NewMem(), clock.Real, "appendonly", "yes")
 	c := client(t, s)
 	for range 15 {

@@ -23,11 +23,11 @@ import (
 
 // Calls that the test itself carries out, at one place of a stream.
 const (
-	loadLog    = "LOADLOG"  // DEBUG LOADAOF
+	loadAOF    = "LOADLOG"  // DEBUG LOADAOF
 	reload     = "RELOAD"   // DEBUG RELOAD
 	restart    = "RESTART"  // after a kill -9
 	peerLoads  = "PEER"     // the real server loads the AOF
-	rewriteLog = "REWRITE"  // BGREWRITEAOF, to its end
+	rewriteAOF = "REWRITE"  // BGREWRITEAOF, to its end
 	passTime   = "PASSTIME" // until what ends soon has ended
 )
 
@@ -151,7 +151,7 @@ func replayPart(t *rapid.T, g *group) []step {
 		wait.client = waiterClient
 		return []step{wait}
 	case 15:
-		return []step{call(rapid.SampledFrom([]string{loadLog, loadLog, reload, rewriteLog}).Draw(t, "look"))}
+		return []step{call(rapid.SampledFrom([]string{loadAOF, loadAOF, reload, rewriteAOF}).Draw(t, "look"))}
 	}
 }
 
@@ -184,8 +184,8 @@ func TestReplay(t *testing.T) {
 		sync, preamble string
 		looks          []string
 	}{
-		{"always", "no", []string{loadLog, loadLog, loadLog, reload, restart, peerLoads}},
-		{"no", "yes", []string{loadLog, loadLog, loadLog, reload, restart, peerLoads}},
+		{"always", "no", []string{loadAOF, loadAOF, loadAOF, reload, restart, peerLoads}},
+		{"no", "yes", []string{loadAOF, loadAOF, loadAOF, reload, restart, peerLoads}},
 	} {
 		t.Run("appendfsync "+c.sync+" preamble "+c.preamble, func(t *testing.T) {
 			r := startReplayer(t, "--appendfsync", c.sync, "--aof-use-rdb-preamble", c.preamble)
@@ -288,9 +288,9 @@ func (r *replayer) sweep(on bool) {
 func (r *replayer) step(s step, at int) string {
 	args := s.args(at)
 	switch args[0] {
-	case loadLog, reload, restart, peerLoads:
+	case loadAOF, reload, restart, peerLoads:
 		return r.look(args[0])
-	case rewriteLog:
+	case rewriteAOF:
 		r.rewrite()
 		r.unowned = r.worded
 		return ""
@@ -381,7 +381,7 @@ func (r *replayer) look(how string) string {
 		r.sweep(!r.kept)
 	}
 	after := r.holdings()
-	if diff := before.diff(&after, how == loadLog || !r.kept); diff != "" {
+	if diff := before.diff(&after, how == loadAOF || !r.kept); diff != "" {
 		return "after " + how + diff
 	}
 	return ""

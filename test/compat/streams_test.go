@@ -92,10 +92,10 @@ func TestStreamsRestart(t *testing.T) {
 	}
 }
 
-// TestStreamLog has each server load its own log again, and then wants both to
+// TestStreamAOF has each server load its own AOF again, and then wants both to
 // have the same entries pending. Ours also has the same groups as before; the real
 // server forgets consumers that got nothing.
-func TestStreamLog(t *testing.T) {
+func TestStreamAOF(t *testing.T) {
 	p := startPair(t, testkit.StartSigrun)
 	const streams = 10
 	groups := func(s *testkit.Server) (all string) {

@@ -16,8 +16,8 @@ func TestControlPower(t *testing.T) {
 		broken func(v *verdict) int
 		cutter func(t *testing.T) *cutter
 	}{
-		{"always without sync", "log sync", func(v *verdict) int { return v.lost }, alwaysCutter},
-		{"everysec without sync", "log sync", func(v *verdict) int { return v.lost }, everySecondCutter},
+		{"always without sync", "AOF sync", func(v *verdict) int { return v.lost }, alwaysCutter},
+		{"everysec without sync", "AOF sync", func(v *verdict) int { return v.lost }, everySecondCutter},
 		{"snapshots without sync", "sync", func(v *verdict) int { return v.damaged }, snapshotCutter},
 		{"snapshots without sync of the folder", "folder sync", func(v *verdict) int { return v.lost }, snapshotCutter},
 	} {

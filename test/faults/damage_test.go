@@ -14,16 +14,16 @@ import (
 )
 
 const (
-	logBytes   = 64 << 10
-	logDir     = "appendonlydir"
-	logName    = "appendonly.aof"
+	aofBytes   = 64 << 10
+	aofDir     = "appendonlydir"
+	aofName    = "appendonly.aof"
 	twoIncrs   = "file appendonly.aof.1.base.aof seq 1 type b\nfile appendonly.aof.1.incr.aof seq 1 type i\nfile appendonly.aof.2.incr.aof seq 2 type i\n"
 	keysBefore = 3 // in each of the files before the last
 )
 
-// madeLog is the bytes of an append-only file that sets key:from, key:from+1 and so
+// madeAOF is the bytes of an append-only file that sets key:from, key:from+1 and so
 // on: what it holds up to each byte.
-type madeLog struct {
+type madeAOF struct {
 	text string
 	// ends are the offsets at which commands or transactions end; sets[i] is how many
 	// keys have been set there.
@@ -33,9 +33,9 @@ type madeLog struct {
 	structure []bool
 }
 
-// makeLog makes a file of at least size bytes, whose first key is from.
-func makeLog(size, from int) *madeLog {
-	l, n := &madeLog{}, 0
+// makeAOF makes a file of at least size bytes, whose first key is from.
+func makeAOF(size, from int) *madeAOF {
+	l, n := &madeAOF{}, 0
 	add := func(words ...string) {
 		for i, w := range words {
 			head := fmt.Sprintf("$%d\r\n", len(w))
@@ -70,7 +70,7 @@ func makeLog(size, from int) *madeLog {
 }
 
 // at is the last end that is not after offset off.
-func (l *madeLog) at(off int) (end, sets int) {
+func (l *madeAOF) at(off int) (end, sets int) {
 	for i := len(l.ends) - 1; ; i-- {
 		if l.ends[i] <= off {
 			return l.ends[i], l.sets[i]
@@ -81,22 +81,22 @@ func (l *madeLog) at(off int) (end, sets int) {
 // onDisk is the disk with a manifest and the three files that it names.
 func onDisk(t *testing.T, manifest string, texts ...string) *vfs.Mem {
 	disk := vfs.NewMem()
-	testkit.NoError(t, disk.MkdirAll(logDir, 0o755))
-	names := []string{logName + ".1.base.aof", logName + ".1.incr.aof", logName + ".2.incr.aof"}
+	testkit.NoError(t, disk.MkdirAll(aofDir, 0o755))
+	names := []string{aofName + ".1.base.aof", aofName + ".1.incr.aof", aofName + ".2.incr.aof"}
 	for i, text := range append(texts, manifest) {
-		name := logName + ".manifest"
+		name := aofName + ".manifest"
 		if i < len(names) {
 			name = names[i]
 		}
-		testkit.NoError(t, vfs.WriteFileAtomic(disk, logDir+"/"+name, []byte(text), 0o644))
+		testkit.NoError(t, vfs.WriteFileAtomic(disk, aofDir+"/"+name, []byte(text), 0o644))
 	}
 	return disk
 }
 
-// loadLog loads what is on the disk and returns how many keys it has set, the first
+// loadAOF loads what is on the disk and returns how many keys it has set, the first
 // thing that is wrong with them, and the error of the loader.
-func loadLog(disk vfs.FS, truncated bool) (keys int, wrong string, err error) {
-	c := aof.Config{FS: disk, Dir: logDir, Name: logName, Logf: func(logs.Level, string, ...any) {}}
+func loadAOF(disk vfs.FS, truncated bool) (keys int, wrong string, err error) {
+	c := aof.Config{FS: disk, Dir: aofDir, Name: aofName, Logf: func(logs.Level, string, ...any) {}}
 	m, err := aof.ReadManifest(&c)
 	if err != nil {
 		return 0, "", err
@@ -122,21 +122,21 @@ func loadLog(disk vfs.FS, truncated bool) (keys int, wrong string, err error) {
 // command or transaction, and shortened to it, or refused if that is wanted; and
 // if it is not the last file it is always refused.
 func TestTailCut(t *testing.T) {
-	base, incr, last := someKeys(0), someKeys(keysBefore), makeLog(logBytes, 2*keysBefore)
+	base, incr, last := someKeys(0), someKeys(keysBefore), makeAOF(aofBytes, 2*keysBefore)
 	chance := source(t)
 	step := uint64(count(100, 1))
 	for off := int(chance.Uint64n(step)); off < len(last.text); off += 1 + int(chance.Uint64n(2*step-1)) {
 		end, sets := last.at(off)
 		disk := onDisk(t, twoIncrs, base.text, incr.text, last.text[:off])
-		_, wrong, err := loadLog(disk, false)
+		_, wrong, err := loadAOF(disk, false)
 		if refused := err != nil; refused != (off != end) || wrong != "" {
 			t.Fatalf("cut at %d of a whole %d, not to be shortened: %v %s", off, end, err, wrong)
 		}
-		keys, wrong, err := loadLog(disk, true)
+		keys, wrong, err := loadAOF(disk, true)
 		if err != nil || keys != 2*keysBefore+sets || wrong != "" {
 			t.Fatalf("cut at %d: %d keys of %d: %v %s", off, keys, 2*keysBefore+sets, err, wrong)
 		}
-		left, err := vfs.ReadFile(disk, logDir+"/"+logName+".2.incr.aof")
+		left, err := vfs.ReadFile(disk, aofDir+"/"+aofName+".2.incr.aof")
 		if err != nil || len(left) != end {
 			t.Fatalf("cut at %d: %d bytes are left of %d: %v", off, len(left), end, err)
 		}
@@ -145,16 +145,16 @@ func TestTailCut(t *testing.T) {
 		if end, _ := incr.at(off); off == end {
 			continue
 		}
-		if _, _, err := loadLog(onDisk(t, twoIncrs, base.text, incr.text[:off], last.text[:200]), true); err == nil {
+		if _, _, err := loadAOF(onDisk(t, twoIncrs, base.text, incr.text[:off], last.text[:200]), true); err == nil {
 			t.Fatalf("a file that is not the last one was cut at %d, and loaded", off)
 		}
 	}
 }
 
 // someKeys is an AOF of keysBefore keys.
-func someKeys(from int) *madeLog {
+func someKeys(from int) *madeAOF {
 	for size := 0; ; size++ {
-		if l := makeLog(size, from); l.sets[len(l.sets)-1] == keysBefore {
+		if l := makeAOF(size, from); l.sets[len(l.sets)-1] == keysBefore {
 			return l
 		}
 	}
@@ -163,7 +163,7 @@ func someKeys(from int) *madeLog {
 // TestFlips is P10: a bit that is not what it was is noticed wherever it changes
 // the form of a command; nothing panics.
 func TestFlips(t *testing.T) {
-	base, incr, last := someKeys(0), someKeys(keysBefore), makeLog(8<<10, 2*keysBefore)
+	base, incr, last := someKeys(0), someKeys(keysBefore), makeAOF(8<<10, 2*keysBefore)
 	whole := 2*keysBefore + last.sets[len(last.sets)-1]
 	chance := source(t)
 	loaded := 0
@@ -171,7 +171,7 @@ func TestFlips(t *testing.T) {
 		at, bit := int(chance.Uint64n(uint64(len(last.text)))), byte(1)<<chance.Uint64n(8)
 		text := []byte(last.text)
 		text[at] ^= bit
-		keys, _, err := loadLog(onDisk(t, twoIncrs, base.text, incr.text, string(text)), false)
+		keys, _, err := loadAOF(onDisk(t, twoIncrs, base.text, incr.text, string(text)), false)
 		if err == nil && (last.structure[at] || keys > whole) {
 			t.Errorf("byte %d was %q and is %q: %d keys of %d were loaded", at, last.text[at], text[at], keys, whole)
 		}
@@ -180,7 +180,7 @@ func TestFlips(t *testing.T) {
 		}
 		manifest := []byte(twoIncrs)
 		manifest[chance.Uint64n(uint64(len(manifest)))] ^= bit
-		if keys, _, err := loadLog(onDisk(t, string(manifest), base.text, incr.text, last.text), false); err == nil && keys > whole {
+		if keys, _, err := loadAOF(onDisk(t, string(manifest), base.text, incr.text, last.text), false); err == nil && keys > whole {
 			t.Errorf("manifest %q: %d keys of %d", manifest, keys, whole)
 		}
 	}
@@ -209,12 +209,12 @@ func TestControlTailCut(t *testing.T) {
 
 func tailCutStart(t *testing.T) error {
 	chance := source(t)
-	log := makeLog(8<<10, 0)
+	log := makeAOF(8<<10, 0)
 	off := 1 + int(chance.Uint64n(uint64(len(log.text)-1)))
 	_, sets := log.at(off)
 	l := &life{t: t, dir: quickDir(t, 64<<20), args: append(mode("always"), "--save", "")}
-	l.file(logDir+"/"+logName+".1.incr.aof", log.text[:off])
-	l.file(logDir+"/"+logName+".manifest", oneIncrement)
+	l.file(aofDir+"/"+aofName+".1.incr.aof", log.text[:off])
+	l.file(aofDir+"/"+aofName+".manifest", oneIncrement)
 	for start := range 2 {
 		if err := l.start(); err != nil {
 			return err

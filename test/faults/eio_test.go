@@ -141,8 +141,8 @@ func steps(all ...func() error) error {
 	return nil
 }
 
-// logLife goes through all that an append-only file goes through.
-func logLife(l *life) error {
+// aofLife goes through all that an append-only file goes through.
+func aofLife(l *life) error {
 	do := func(args ...string) func() error { return func() error { return l.do(args...) } }
 	set := func() error { return l.set(5) }
 	reload := func(word string) func() error {
@@ -328,8 +328,8 @@ var lives = map[string]struct {
 	run  func(l *life) error
 	args []string
 }{
-	"always":   {logLife, []string{"conf", "--save", "", "--appendonly", "yes", "--appendfsync", "always"}},
-	"everysec": {logLife, []string{"conf", "--save", "", "--appendonly", "yes", "--appendfsync", "everysec"}},
+	"always":   {aofLife, []string{"conf", "--save", "", "--appendonly", "yes", "--appendfsync", "always"}},
+	"everysec": {aofLife, []string{"conf", "--save", "", "--appendonly", "yes", "--appendfsync", "everysec"}},
 	"guarded":  {guardedLife, []string{"--save", "", "--appendonly", "yes", "--appendfsync", "always", "--aclfile", "users"}},
 	"halted":   {haltedLife, []string{"--save", "", "--appendonly", "yes"}},
 	"snapshot": {snapshotLife, []string{"--save", "", "--oom-score-adj", "yes"}},

@@ -27,11 +27,11 @@ var defences = []variants.Edit{
 		Old:  "func syncData(f *os.File) error {\n",
 		New:  "func syncData(f *os.File) error {\n\tif Lacks(\"sync\") {\n\t\treturn nil\n\t}\n",
 	},
-	// log sync: the AOF is made durable.
+	// AOF sync: the AOF is made durable.
 	{
 		File: "internal/aof/sync.go",
 		Old:  "\terr := f.Sync()\n",
-		New:  "\terr := error(nil)\n\tif !vfs.Lacks(\"log sync\") {\n\t\terr = f.Sync()\n\t}\n",
+		New:  "\terr := error(nil)\n\tif !vfs.Lacks(\"AOF sync\") {\n\t\terr = f.Sync()\n\t}\n",
 	},
 	// folder sync: the name of a file is made durable.
 	{
@@ -81,7 +81,7 @@ var defences = []variants.Edit{
 		Old:  "\tif err != nil {\n\t\tw.syncFailed(err)\n",
 		New:  "\tif err != nil && !vfs.Lacks(\"sync errors\") {\n\t\tw.syncFailed(err)\n",
 	},
-	// aim: what is cut off a damaged log is what cannot be read.
+	// aim: what is cut off a damaged AOF is what cannot be read.
 	{
 		File: "internal/aof/load.go",
 		Old:  "return l.truncate(name, good)",

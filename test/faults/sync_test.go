@@ -11,8 +11,8 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// syncsOfLog are the syncs of what was appended to the AOF.
-const syncsOfLog = "internal/aof.(*Writer).syncCurrent"
+// syncsOfAOF are the syncs of what was appended to the AOF.
+const syncsOfAOF = "internal/aof.(*Writer).syncCurrent"
 
 // TestFailingSyncAlways is P7 with appendfsync always: the server ends, and has
 // acknowledged nothing that was not synced.
@@ -29,7 +29,7 @@ func TestFailingSyncAlways(t *testing.T) {
 // failingSyncAlways has the nth sync fail, while one client writes: each write
 // takes one.
 func failingSyncAlways(t *testing.T, nth int) error {
-	inject(t, fault{kind: "fdatasync", place: syncsOfLog, nth: nth, errno: syscall.EIO})
+	inject(t, fault{kind: "fdatasync", place: syncsOfAOF, nth: nth, errno: syscall.EIO})
 	defer noInjection()
 	l := &life{t: t, dir: quickDir(t, 64<<20), args: append(mode("always"), "--save", "")}
 	if err := l.start(); err != nil {
@@ -67,7 +67,7 @@ func TestFailingSyncEverySecond(t *testing.T) {
 
 func failingSyncEverySecond(t *testing.T) error {
 	const rewriteWaits = time.Second
-	inject(t, fault{kind: "fdatasync", place: syncsOfLog, nth: 1, errno: syscall.EIO},
+	inject(t, fault{kind: "fdatasync", place: syncsOfAOF, nth: 1, errno: syscall.EIO},
 		fault{kind: "open", place: "internal/aof.(*Rewrite).open", delay: rewriteWaits})
 	defer noInjection()
 	l := &life{t: t, dir: quickDir(t, 64<<20), args: append(mode("everysec"), "--save", "")}
@@ -127,7 +127,7 @@ func TestSlowSync(t *testing.T) {
 // slowSyncs has every sync take long, kills the server during one, and returns how
 // long requests of an unhurried client took at most.
 func slowSyncs(t *testing.T) (longest time.Duration, v *verdict) {
-	in := inject(t, fault{kind: "fdatasync", place: syncsOfLog, delay: slowSync()})
+	in := inject(t, fault{kind: "fdatasync", place: syncsOfAOF, delay: slowSync()})
 	defer noInjection()
 	s := testkit.StartSigrun(t, mode("everysec")...)
 	l, ended := newLoad(s.Addr, 0), make(chan error, 1)

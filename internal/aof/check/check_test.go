@@ -73,7 +73,7 @@ func TestFile(t *testing.T) {
 		"huge length":        {"*1\r\n$99999999999\r\nab", "0x              12: Expected to read 100000000001 bytes, got 2 bytes\n", 0, 3},
 		"string too long":    {"*1\r\n$1\r\nabc", "0x               8: Expected \\r\\n, got: 6263\n", 0, 3},
 		"zeros":              {set + "\x00\x00", "AOF f format error\n", 27, 8},
-		"not an AOF":          {"hello", "AOF f format error\n", 0, 1},
+		"not an AOF":         {"hello", "AOF f format error\n", 0, 1},
 		"open transaction":   {set + multi + set, "0x              42: Reached EOF before reading EXEC for MULTI\n", 27, 18},
 		"two MULTI":          {multi + multi, "0x              17: Unexpected MULTI in AOF f\n", 0, 7},
 		"EXEC alone":         {exec, "0x               8: Unexpected EXEC in AOF f\n", 0, 4},

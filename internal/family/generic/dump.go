@@ -132,7 +132,7 @@ func runRestore(c *command.Ctx) error {
 	}
 	b.store(c, k, max(at, keyspace.NoExpiry))
 	p.noteAccess(c, k)
-	p.log(c, at)
+	p.propagate(c, at)
 	c.W.OK()
 	return nil
 }
@@ -155,8 +155,8 @@ func (p *restoreArgs) noteAccess(c *command.Ctx, k keyspace.Key) {
 	}
 }
 
-// log logs the command line with an absolute time.
-func (p *restoreArgs) log(c *command.Ctx, at int64) {
+// propagate records the command line with an absolute time.
+func (p *restoreArgs) propagate(c *command.Ctx, at int64) {
 	if at < 0 || p.absolute || !c.Propagating() {
 		return
 	}

@@ -39,7 +39,7 @@ func expire(c *command.Ctx, seconds, relative bool) error {
 	default:
 		c.Tx.SetExpiry(k, max(at, 0))
 		if seconds || relative {
-			logExpire(c, at)
+			propagateExpire(c, at)
 		}
 		c.Event(command.EventGeneric, "expire", k.B)
 	}
@@ -55,8 +55,8 @@ func holds(when command.ExpireWhen, o value.Object, at int64) bool {
 	return when.Holds(true, o.Rec.Expiry(), at)
 }
 
-// logExpire logs the command line as PEXPIREAT, with its conditions.
-func logExpire(c *command.Ctx, at int64) {
+// propagateExpire records the command line as PEXPIREAT, with its conditions.
+func propagateExpire(c *command.Ctx, at int64) {
 	if len(c.Argv) > 3 {
 		line := append([][]byte{wordPExpireAt, c.Arg(1), num.AppendInt(nil, at)}, c.Argv[3:]...)
 		c.Effect(line...)

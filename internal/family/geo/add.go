@@ -97,7 +97,7 @@ func runGeoAdd(c *command.Ctx) error {
 			m.Changed(added + updated)
 		}
 		c.Event(command.EventZSet, "zadd", k.B)
-		p.log(c)
+		p.propagate(c)
 	}
 	if p.changed {
 		added += updated
@@ -106,8 +106,8 @@ func runGeoAdd(c *command.Ctx) error {
 	return nil
 }
 
-// log records the effect as a ZADD, with scores in place of the coordinates.
-func (p *addArgs) log(c *command.Ctx) {
+// propagate records the effect as a ZADD, with scores in place of the coordinates.
+func (p *addArgs) propagate(c *command.Ctx) {
 	if !c.Propagating() {
 		return
 	}

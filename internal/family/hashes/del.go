@@ -30,7 +30,7 @@ func (t *target) removed(gone, named [][]byte) {
 	}
 	t.done(len(gone))
 	if t.anyDead(named) || t.c.Spec.Name == "hgetdel" && t.c.Replicated() {
-		t.logFields(gone, wordHDel, t.key.B)
+		t.propagateFields(gone, wordHDel, t.key.B)
 	}
 	t.event("hdel")
 	t.dropIfEmpty()

@@ -87,7 +87,7 @@ func expire(c *command.Ctx, seconds, relative bool) error {
 	default:
 		t.done(len(met))
 		if seconds || relative {
-			t.logExpire(p.at)
+			t.propagateExpire(p.at)
 		}
 		t.event("hexpire")
 	}
@@ -115,7 +115,7 @@ func (t *target) expireField(field []byte, p *expireArgs, past bool) int {
 func (t *target) expired(fields [][]byte) {
 	t.done(len(fields))
 	t.c.Tx.Stats.Parts += uint64(len(fields))
-	t.logFields(fields, wordHDel, t.key.B)
+	t.propagateFields(fields, wordHDel, t.key.B)
 	t.event("hexpired")
 	t.dropIfEmpty()
 }
@@ -127,8 +127,8 @@ func (t *target) anyDead(fields [][]byte) bool {
 	return slices.ContainsFunc(fields, t.hash.IsDead)
 }
 
-// logFields records an effect that consists of words followed by fields.
-func (t *target) logFields(fields [][]byte, words ...[]byte) {
+// propagateFields records an effect that consists of words followed by fields.
+func (t *target) propagateFields(fields [][]byte, words ...[]byte) {
 	if !t.c.Propagating() {
 		return
 	}
@@ -136,8 +136,8 @@ func (t *target) logFields(fields [][]byte, words ...[]byte) {
 	t.c.Effect(append(append(room[:0], words...), fields...)...)
 }
 
-// logExpire logs the command line as HPEXPIREAT, with its conditions.
-func (t *target) logExpire(at int64) {
+// propagateExpire records the command line as HPEXPIREAT, with its conditions.
+func (t *target) propagateExpire(at int64) {
 	argv := t.c.Argv
 	switch {
 	case !t.c.Propagating():

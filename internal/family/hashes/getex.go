@@ -86,14 +86,14 @@ func (t *target) touched(fields [][]byte, at int64) {
 	t.done(len(fields))
 	switch {
 	case at == hash.NoExpiry:
-		t.logFields(fields, wordHPersist, t.key.B, wordFields, count(fields))
+		t.propagateFields(fields, wordHPersist, t.key.B, wordFields, count(fields))
 		t.event("hpersist")
 		return
 	case len(fields) == 1:
 		var buf [num.MaxIntLen]byte
 		t.c.Effect(wordHPExpireAt, t.key.B, num.AppendInt(buf[:0], at), wordFields, wordOne, fields[0])
 	default:
-		t.logFields(fields, wordHPExpireAt, t.key.B, num.AppendInt(nil, at), wordFields, count(fields))
+		t.propagateFields(fields, wordHPExpireAt, t.key.B, num.AppendInt(nil, at), wordFields, count(fields))
 	}
 	t.event("hexpire")
 }

@@ -134,20 +134,20 @@ func (p *setExArgs) set(t *target, there bool, at int64) {
 	}
 	t.done(len(p.pairs) / 2)
 	t.revived(len(dead))
-	p.log(t, at, dead)
+	p.propagate(t, at, dead)
 	t.event("hset")
 	if p.expiry.Timed() {
 		t.event("hexpire")
 	}
 }
 
-// log records the effect, without conditions and with an absolute time. The effect
+// propagate records the effect, without conditions and with an absolute time. The effect
 // first deletes the dead fields; otherwise a replay with KEEPTTL would keep their old
 // expiry.
-func (p *setExArgs) log(t *target, at int64, dead [][]byte) {
+func (p *setExArgs) propagate(t *target, at int64, dead [][]byte) {
 	c := t.c
 	if at == keyspace.NoExpiry && c.Replicated() {
-		t.logFields(p.pairs, wordHSet, t.key.B)
+		t.propagateFields(p.pairs, wordHSet, t.key.B)
 		return
 	}
 	relative := p.expiry.Timed() && !p.expiry.Millis()
@@ -166,7 +166,7 @@ func (p *setExArgs) log(t *target, at int64, dead [][]byte) {
 	case p.expiry.Keeps():
 		line = append(line, wordKeepTTL)
 		if len(dead) > 0 {
-			t.logFields(dead, wordHDel, t.key.B)
+			t.propagateFields(dead, wordHDel, t.key.B)
 		}
 	}
 	line = append(line, wordFields, num.AppendInt(nil, int64(len(p.pairs)/2)))
@@ -188,7 +188,7 @@ func (p *setExArgs) expireNow(t *target, there bool) {
 	}
 	if len(gone) > 0 {
 		t.done(len(gone))
-		t.logFields(gone, wordHDel, t.key.B)
+		t.propagateFields(gone, wordHDel, t.key.B)
 	}
 	c.Tx.Stats.Parts += uint64(len(p.pairs) / 2)
 	t.event("hset")

@@ -58,9 +58,9 @@ func sadd(t testing.TB, r *familytest.Rig, key string, members []string) {
 	}
 }
 
-// TestPopLog wants the pops of large sets in the feed in commands of bounded size
+// TestPopEffects wants the pops of large sets in the feed in commands of bounded size
 // that remove just what was popped.
-func TestPopLog(t *testing.T) {
+func TestPopEffects(t *testing.T) {
 	r := newRig(t)
 	for _, n := range []int{1, 100, 1023, 1024, 1025, 2100, 2999} {
 		r.Do("del", "s")
@@ -70,16 +70,16 @@ func TestPopLog(t *testing.T) {
 		if r.Ctx.Tx.Dirty != n {
 			t.Errorf("spop %d counts %d changes", n, r.Ctx.Tx.Dirty)
 		}
-		var logged []string
+		var propagated []string
 		for _, line := range r.Effects() {
 			words := strings.Fields(line)
 			if words[0] != "SREM" || words[1] != "s" || len(words) > 2+1024 {
 				t.Fatalf("spop %d: %.60s", n, line)
 			}
-			logged = append(logged, words[2:]...)
+			propagated = append(propagated, words[2:]...)
 		}
-		if !slices.Equal(popped, logged) || len(popped) != n {
-			t.Errorf("spop %d: %d popped, %d logged", n, len(popped), len(logged))
+		if !slices.Equal(popped, propagated) || len(popped) != n {
+			t.Errorf("spop %d: %d popped, %d propagated", n, len(popped), len(propagated))
 		}
 		left := append(texts(t, r, "smembers", "s"), popped...)
 		slices.Sort(left)

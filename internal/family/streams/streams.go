@@ -113,7 +113,7 @@ type line struct {
 
 var lines = sync.Pool{New: func() any { return &line{text: make([]byte, 0, 8*ds.MaxIDLen)} }}
 
-// newLine begins a line with words, which live until the line is logged.
+// newLine begins a line with words, which live until the line is propagated.
 func newLine(words ...[]byte) *line {
 	l := lines.Get().(*line)
 	l.words, l.text = append(l.words[:0], words...), l.text[:0]
@@ -147,8 +147,8 @@ func (l *line) idText(id ds.ID) []byte {
 // since is the text that was added; it stays as it is when more is.
 func (l *line) since(start int) []byte { return l.text[start:len(l.text):len(l.text)] }
 
-// log records the line as an effect.
-func (l *line) log(c *command.Ctx) {
+// propagate records the line as an effect.
+func (l *line) propagate(c *command.Ctx) {
 	c.Effect(l.words...)
 	clear(l.words)
 	lines.Put(l)

@@ -55,9 +55,9 @@ func TestAllocs(t *testing.T) {
 	)
 }
 
-// TestConsumersLogged wants a consumer that got nothing to be in the AOF, too.
+// TestConsumersPropagated wants a consumer that got nothing to be in the AOF, too.
 // The real server forgets it there.
-func TestConsumersLogged(t *testing.T) {
+func TestConsumersPropagated(t *testing.T) {
 	r := newRig(t)
 	r.Line("xgroup create s g 0 mkstream")
 	for _, line := range []string{

@@ -121,7 +121,7 @@ func runXAdd(c *command.Ctx) error {
 	if p.trim.given && s.Trim(p.trim.Trim) > 0 {
 		c.Event(command.EventStream, "xtrim", k.B)
 	}
-	p.log(c, s, id)
+	p.propagate(c, s, id)
 	return nil
 }
 
@@ -133,8 +133,8 @@ func tooLarge(pairs [][]byte) bool {
 	return n > ds.MaxEntry
 }
 
-// log logs the command with the ID and the limit that it came to.
-func (p *addArgs) log(c *command.Ctx, s ds.Stream, id ds.ID) {
+// propagate records the command with the ID and the limit that it came to.
+func (p *addArgs) propagate(c *command.Ctx, s ds.Stream, id ds.ID) {
 	chosen := p.auto || p.id.auto
 	if !c.Propagating() || !chosen && !p.trim.approximate() {
 		return
@@ -144,5 +144,5 @@ func (p *addArgs) log(c *command.Ctx, s ds.Stream, id ds.ID) {
 	if chosen {
 		l.words[p.at] = l.idText(id)
 	}
-	l.log(c)
+	l.propagate(c)
 }

@@ -20,18 +20,18 @@ const (
 
 // claim is an XCLAIM or XAUTOCLAIM under way.
 type claim struct {
-	c       *command.Ctx
-	m       keyspace.Mutable
-	s       ds.Stream
-	g       ds.Group
-	to      ds.Consumer
-	created bool // the consumer is new
-	idle    int64
-	at      int64 // the time of delivery to be noted
-	retry   int64 // negative: count one more
-	force   bool
-	justID  bool
-	logged  bool
+	c          *command.Ctx
+	m          keyspace.Mutable
+	s          ds.Stream
+	g          ds.Group
+	to         ds.Consumer
+	created    bool // the consumer is new
+	idle       int64
+	at         int64 // the time of delivery to be noted
+	retry      int64 // negative: count one more
+	force      bool
+	justID     bool
+	propagated bool
 }
 
 // open looks up stream and group, for changes.
@@ -57,10 +57,10 @@ func (p *claim) begin() {
 	p.to.SetSeen(p.c.Now())
 }
 
-// end logs the new consumer if nothing that was logged says that it is there.
+// end propagates the new consumer if nothing that was propagated says that it is there.
 func (p *claim) end() {
-	if p.created && !p.logged {
-		logConsumer(p.c, p.c.Arg(1), p.g, p.c.Arg(3))
+	if p.created && !p.propagated {
+		propagateConsumer(p.c, p.c.Arg(1), p.g, p.c.Arg(3))
 	}
 }
 
@@ -69,7 +69,7 @@ func (p *claim) end() {
 func (p *claim) drop(id ds.ID, text []byte, n ds.Nack) {
 	p.m.Amended(1)
 	if p.c.Propagating() {
-		logClaim(p.c, p.c.Arg(1), p.g, id, text, n)
+		propagateClaim(p.c, p.c.Arg(1), p.g, id, text, n)
 	}
 	p.g.Ack(id)
 }
@@ -93,9 +93,9 @@ func (p *claim) take(it *ds.Iter, text []byte, n ds.Nack) {
 	}
 	p.to.SetActive(p.c.Now())
 	p.m.Amended(1)
-	p.logged = true
+	p.propagated = true
 	if p.c.Propagating() {
-		logClaim(p.c, p.c.Arg(1), p.g, id, text, n)
+		propagateClaim(p.c, p.c.Arg(1), p.g, id, text, n)
 	}
 }
 
@@ -193,7 +193,7 @@ func runXClaim(c *command.Ctx) error {
 	p.end()
 	if moved && c.Tx.Dirty == effects {
 		p.m.Amended(1)
-		logGroupID(c, c.Arg(1), p.g)
+		propagateGroupID(c, c.Arg(1), p.g)
 	}
 	return nil
 }

@@ -60,7 +60,7 @@ func (p *groupArgs) entriesRead(c *command.Ctx, s ds.Stream) int64 {
 	l := newLine(c.Argv[:p.readAt]...)
 	l.uint(s.Added())
 	l.word(c.Argv[p.readAt+1:]...)
-	l.log(c)
+	l.propagate(c)
 	return int64(s.Added())
 }
 

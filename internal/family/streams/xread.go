@@ -226,23 +226,23 @@ func (p *readArgs) wait(c *command.Ctx) error {
 	})
 }
 
-// logGroupID logs how far g has read.
-func logGroupID(c *command.Ctx, key []byte, g ds.Group) {
+// propagateGroupID records how far g has read.
+func propagateGroupID(c *command.Ctx, key []byte, g ds.Group) {
 	l := newLine(wordXGroup, wordSetID, key, g.Name())
 	l.id(g.LastID())
 	l.word(wordEntriesRead)
 	l.int(g.EntriesRead())
-	l.log(c)
+	l.propagate(c)
 }
 
-// logConsumer logs that g got a consumer.
-func logConsumer(c *command.Ctx, key []byte, g ds.Group, name []byte) {
-	newLine(wordXGroup, wordCreateConsumer, key, g.Name(), name).log(c)
+// propagateConsumer records that g got a consumer.
+func propagateConsumer(c *command.Ctx, key []byte, g ds.Group, name []byte) {
+	newLine(wordXGroup, wordCreateConsumer, key, g.Name(), name).propagate(c)
 }
 
-// logClaim logs that n, the pending entry with this ID, is its consumer's. text is
+// propagateClaim records that n, the pending entry with this ID, is its consumer's. text is
 // the ID as the client wrote it, nil if it didn't.
-func logClaim(c *command.Ctx, key []byte, g ds.Group, id ds.ID, text []byte, n ds.Nack) {
+func propagateClaim(c *command.Ctx, key []byte, g ds.Group, id ds.ID, text []byte, n ds.Nack) {
 	l := newLine(wordXClaim, key, g.Name(), n.Consumer().Name(), wordZero)
 	if text == nil {
 		text = l.idText(id)
@@ -253,7 +253,7 @@ func logClaim(c *command.Ctx, key []byte, g ds.Group, id ds.ID, text []byte, n d
 	l.uint(n.Count())
 	l.word(wordForce, wordJustID, wordLastID)
 	l.id(g.LastID())
-	l.log(c)
+	l.propagate(c)
 }
 
 // Command names and keywords used in effects.

@@ -52,7 +52,7 @@ func (p *readArgs) serve(c *command.Ctx, r *reading, k keyspace.Key, after ds.ID
 	o, created := addConsumer(c, &m, k.B, g, p.consumer)
 	o.SetSeen(c.Now())
 	if created && p.noAck {
-		logConsumer(c, k.B, g, p.consumer)
+		propagateConsumer(c, k.B, g, p.consumer)
 	}
 	claimed := false
 	switch {
@@ -69,7 +69,7 @@ func (p *readArgs) serve(c *command.Ctx, r *reading, k keyspace.Key, after ds.ID
 		m.Amended(1)
 	}
 	if created && !p.noAck && !claimed {
-		logConsumer(c, k.B, g, p.consumer)
+		propagateConsumer(c, k.B, g, p.consumer)
 	}
 }
 
@@ -83,7 +83,7 @@ func addConsumer(c *command.Ctx, m *keyspace.Mutable, key []byte, g ds.Group, na
 }
 
 // giveNew gives o the entries behind the last one that the group has got, and
-// reports whether it logged that o has them.
+// reports whether it propagated that o has them.
 func (p *readArgs) giveNew(c *command.Ctx, key []byte, s ds.Stream, g ds.Group, o ds.Consumer) (claimed bool) {
 	mark, n := c.W.Mark(), 0
 	for it := rangeFrom(s, g.LastID()); it.Next(); {
@@ -94,7 +94,7 @@ func (p *readArgs) giveNew(c *command.Ctx, key []byte, s ds.Stream, g ds.Group, 
 			nack := give(g, id, o, c.Now())
 			o.SetActive(c.Now())
 			if c.Propagating() {
-				logClaim(c, key, g, id, nil, nack)
+				propagateClaim(c, key, g, id, nil, nack)
 			}
 			claimed = true
 		}
@@ -104,7 +104,7 @@ func (p *readArgs) giveNew(c *command.Ctx, key []byte, s ds.Stream, g ds.Group, 
 	}
 	c.W.PatchArray(mark, n)
 	if c.Propagating() {
-		logGroupID(c, key, g)
+		propagateGroupID(c, key, g)
 	}
 	return claimed
 }

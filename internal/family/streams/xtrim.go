@@ -157,7 +157,7 @@ func runXTrim(c *command.Ctx) error {
 		if c.Propagating() && t.Whole {
 			l := newLine(c.Argv...)
 			t.rewrite(l, s)
-			l.log(c)
+			l.propagate(c)
 		}
 	}
 	c.W.Int(n)

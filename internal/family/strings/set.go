@@ -104,7 +104,7 @@ func (s *setArgs) run(c *command.Ctx) error {
 		c.ExpireNow(s.key)
 	default:
 		store(c, s.key, s.value, at)
-		s.log(c, at)
+		s.propagate(c, at)
 	}
 	return nil
 }
@@ -135,9 +135,9 @@ func (s *setArgs) holds(old value.Object, found bool) bool {
 	return true
 }
 
-// log records the effect: a SET with an absolute time and without GET. A command line
+// propagate records the effect: a SET with an absolute time and without GET. A command line
 // that already has this form is used unchanged.
-func (s *setArgs) log(c *command.Ctx, at int64) {
+func (s *setArgs) propagate(c *command.Ctx, at int64) {
 	switch {
 	case !c.Propagating():
 	case s.when == ifEqual && c.Replicated():
