@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"testing"
+	"time"
 
 	"sigrun/internal/netio"
 	"sigrun/internal/testkit"
@@ -24,7 +25,7 @@ type loop struct {
 func newLoop(t testing.TB) *loop {
 	l := &loop{t: t, baton: make(chan struct{})}
 	var err error
-	l.server, err = netio.New(netio.Options{Handler: l, Driver: netio.DriverNet, Loops: 1})
+	l.server, err = netio.New(netio.Options{Handler: l, Driver: netio.DriverNet, Loops: 1, CronEvery: time.Hour})
 	testkit.NoError(t, err)
 	l.server.Start()
 	_, l.bell = l.connect("127.0.0.1")
