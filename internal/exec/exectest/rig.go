@@ -144,6 +144,7 @@ func (r *Rig) NewFrame(w *resp.Writer, origin command.Origin) *call.Frame {
 type caller struct{}
 
 func (caller) ReadsAllKeys() bool { return true }
+func (caller) Replicated() bool   { return false }
 
 func (r *Rig) beginTick() {
 	r.Turn.Begin(r.loop.server.Loops()[0])
