@@ -97,11 +97,11 @@ func (l *Log) Append(db int, p []byte) (end uint64) {
 		checkUnit(p)
 	}
 	p, multi := bytes.CutPrefix(p, []byte(Multi))
-	return l.append(db, multi, &Commands{text: p})
+	return l.append(db, db, multi, &Commands{text: p})
 }
 
-// append adds c as one unit, after a MULTI if multi is set.
-func (l *Log) append(db int, multi bool, c *Commands) (end uint64) {
+// append adds c as one unit, after a MULTI if multi is set. It begins in db and ends in lastDB.
+func (l *Log) append(db, lastDB int, multi bool, c *Commands) (end uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.enabled.Load() {
@@ -114,8 +114,8 @@ func (l *Log) append(db int, multi bool, c *Commands) (end uint64) {
 	if db != l.db {
 		var b [48]byte
 		at = l.put(at, AppendSelect(b[:0], db))
-		l.db = db
 	}
+	l.db = lastDB
 	done := 0
 	for _, p := range c.parts {
 		at, done = l.putShared(l.put(at, c.text[done:p.at]), p.bytes), p.at

@@ -7,8 +7,8 @@ import "sigrun/internal/invariant"
 type Unit struct {
 	commands Commands
 	count    int // of commands
-	db       int // of the first one; it is selected before and after the unit
-	current  int
+	db       int // of the first one
+	current  int // of the last one
 }
 
 // Count is the number of commands so far.
@@ -19,28 +19,23 @@ func (u *Unit) Extend(db, n int) *Commands {
 	if u.count == 0 {
 		u.db, u.current = db, db
 	}
-	u.selectDB(db)
-	u.count += n
-	return &u.commands
-}
-
-func (u *Unit) selectDB(db int) {
 	if db != u.current {
 		u.commands.text, u.current = AppendSelect(u.commands.text, db), db
 	}
+	u.count += n
+	return &u.commands
 }
 
 // AppendUnit is Append for the commands of u, which has some. Several go between MULTI and
 // EXEC. It empties u.
 func (l *Log) AppendUnit(u *Unit) (end uint64) {
-	u.selectDB(u.db)
 	if invariant.Enabled {
 		checkUnit(u.commands.AppendTo(nil))
 	}
 	if u.count > 1 {
 		u.commands.text = append(u.commands.text, Exec...)
 	}
-	end = l.append(u.db, u.count > 1, &u.commands)
+	end = l.append(u.db, u.current, u.count > 1, &u.commands)
 	u.commands.Reset()
 	u.count = 0
 	return end

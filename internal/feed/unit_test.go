@@ -44,3 +44,21 @@ func TestUnitsOfAllSizes(t *testing.T) {
 		t.Errorf("%d buffers are left", bigbuf.InUse()-before)
 	}
 }
+
+func TestUnitLeavesItsLastDatabaseSelected(t *testing.T) {
+	l := New(0)
+	r, _ := l.Tail()
+	defer r.Close()
+	var u Unit
+	for _, dbs := range [][]int{{1, 2}, {2}, {2, 1}, {2}} {
+		for _, db := range dbs {
+			u.Extend(db, 1).Add(nil, []byte("FLUSHDB"))
+		}
+		l.AppendUnit(&u)
+	}
+	one, two, flush := string(AppendSelect(nil, 1)), string(AppendSelect(nil, 2)), "*1\r\n$7\r\nFLUSHDB\r\n"
+	want := Multi + one + flush + two + flush + Exec + flush + Multi + flush + one + flush + Exec + two + flush
+	if got := string(slices.Concat(r.Views(nil, l.End())...)); got != want {
+		t.Errorf("got  %q\nwant %q", got, want)
+	}
+}
