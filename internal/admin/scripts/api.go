@@ -306,7 +306,7 @@ func (rn *runner) setRepl(t *lua.Thread, args []lua.Value) []lua.Value {
 		raise(t, "ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.")
 	}
 	if rn.run.script != nil {
-		rn.run.script.NoEffects = v&1 == 0
+		rn.run.script.Propagate(v&1 != 0, v&2 != 0)
 	}
 	return nil
 }

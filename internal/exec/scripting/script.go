@@ -40,7 +40,6 @@ type Host struct {
 type Script struct {
 	ReadOnly   bool // it may not write
 	OOMAllowed bool // it may use memory beyond maxmemory
-	NoEffects  bool // its changes stay out of the feed
 	// Wrote says that it has called a write command. Other loops may read this only while
 	// the script yields.
 	Wrote bool
@@ -50,6 +49,7 @@ type Script struct {
 	outer        *command.Ctx
 	outerDB      int
 	changes      int
+	noEffects    bool
 	replyTooLong bool
 	yielding     bool
 	killed       atomic.Bool
@@ -177,12 +177,23 @@ func (sc *Script) run(spec *command.Spec, argv [][]byte) {
 	if sc.changes += c.Tx.Dirty; c.Tx.Dirty > 0 {
 		h.Runner.Effects.NoteLocal(c, s)
 	}
-	if (c.Tx.Dirty > 0 || c.Outcome.Published) && !sc.NoEffects {
+	if (c.Tx.Dirty > 0 || c.Outcome.Published) && !sc.noEffects {
 		sc.outer.Outcome.Published = sc.outer.Outcome.Published || c.Outcome.Published
 		h.Runner.Effects.AddToScript(c)
 	}
 	h.Monitor.Ran(c, s)
 	recorder.Replied(c, s, len(c.W.Buf))
+}
+
+// Propagate says who needs the script's changes from now on. The AOF and the replicas read
+// the same feed, so both get a change if one of them is in use and needs it.
+func (sc *Script) Propagate(toAOF, toReplicas bool) {
+	h := sc.host
+	if h.Runner.Effects.Feed.HasBacklog() {
+		sc.noEffects = !toReplicas && (!toAOF || !h.Config.Bool(config.AppendOnly))
+	} else {
+		sc.noEffects = !toAOF
+	}
 }
 
 // limitReply implements resp.Writer.Large. It drops what a script could not hold anyway.
