@@ -95,9 +95,9 @@ func (x *Export) Stream(w io.Writer) (err error) {
 	case err == nil:
 		s.Logf(logs.Notice, "Background RDB transfer terminated with success")
 	case cancelled:
-		s.Logf(logs.Warning, "Background transfer terminated by signal %d", 10)
+		s.Logf(logs.Warning, "Background RDB transfer terminated by signal %d", 10)
 	default:
-		s.Logf(logs.Warning, "Background transfer error: %v", err)
+		s.Logf(logs.Warning, "Background RDB transfer error: %v", err)
 	}
 	s.endStream()
 	return err

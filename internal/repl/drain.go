@@ -31,11 +31,15 @@ func (n *Node) Drained() bool { return !slices.ContainsFunc(n.Primary.peers, n.d
 
 func (d drain) waitsFor(r *peer) bool { return r.acknowledges() && r.acked < d.fence }
 
-// ReportDrain logs which replicas have not caught up.
+// ReportDrain logs which replicas have not caught up. A shutdown that does not wait calls it
+// without BeginDrain.
 func (n *Node) ReportDrain() {
-	peers, inSync := n.Primary.peers, 0
+	peers, inSync, d := n.Primary.peers, 0, n.drain
+	if !d.active {
+		d.fence = n.c.at.End
+	}
 	for _, r := range peers {
-		if r.state == Online && !n.drain.waitsFor(r) {
+		if r.state == Online && !d.waitsFor(r) {
 			inSync++
 			continue
 		}

@@ -145,7 +145,6 @@ func (r *Replica) onPsyncReply(line string) {
 		r.expectSnapshot(&a.main, id, offset)
 	case word == "+DUALCHANNELSYNC":
 		r.c.noticef("PSYNC is not possible, initialize RDB channel.")
-		r.state = Syncing
 		r.dial(&a.snapshot)
 	case word == "-NOMASTERLINK" || word == "-LOADING":
 		r.fail(cheap, "Primary is currently unable to PSYNC but should be in the future: "+printable(line))

@@ -47,6 +47,7 @@ var serverRows = []row{
 	{"config_file", text(func(r *report) string { return r.cfg.File() })},
 	{"io_threads_active", flag(func(r *report) bool { return r.net.Active() > 1 })},
 	{"availability_zone", setting(config.AvailabilityZone)},
+	{"shutdown_in_milliseconds", when(func(r *report) bool { return r.repl.DrainLeft > 0 }, num(func(r *report) int64 { return r.repl.DrainLeft.Milliseconds() }))},
 }
 
 // multiplexing is how sockets are waited for.

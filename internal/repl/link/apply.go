@@ -118,7 +118,8 @@ func (l *uplink) applyFailed(err error) error {
 	l.u.failures.Add(1)
 	d.event(func(n *repl.Node) { n.Replica.Diverged(err.Error()) })
 	cfg := d.Engine.Config
-	if how := cfg.Text(config.PropagationErrorBehavior); how == "panic" || how == "panic-on-replicas" && cfg.Bool(config.ReplicaReadOnly) {
+	// On a writable replica any client can cause such a failure.
+	if how := cfg.Text(config.PropagationErrorBehavior); how != "ignore" && cfg.Bool(config.ReplicaReadOnly) {
 		d.Engine.Logf(logs.Warning, "Exiting because propagation-error-behavior is %s.", how)
 		d.Exit(1)
 	}

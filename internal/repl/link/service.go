@@ -45,10 +45,11 @@ type Options struct {
 // Service is the replication of one server. It is safe for concurrent use. A method that
 // takes a worker needs that worker to have entered all shards.
 type Service struct {
-	d        *driver
-	down     *downstream
-	up       *upstream
-	restored atomic.Bool
+	d         *driver
+	down      *downstream
+	up        *upstream
+	restored  atomic.Bool
+	drainEnds atomic.Int64 // monotonic nanoseconds; 0 outside of Drain
 }
 
 // New returns the replication of a server that serves no clients yet.
@@ -216,16 +217,28 @@ func (s *Service) Drain(timeout time.Duration, giveUp func() bool) {
 	if s.d.note(func(n *repl.Node) { idle = n.Idle() }); idle {
 		return
 	}
+	defer s.d.note((*repl.Node).ReportDrain)
+	if timeout == 0 {
+		// BeginDrain lengthens the stream. A replica that missed those bytes would need a
+		// full sync after the restart.
+		return
+	}
+	s.drainEnds.Store(clock.Real.Mono() + int64(timeout))
+	defer s.drainEnds.Store(0)
 	s.d.event((*repl.Node).BeginDrain)
 	s.d.Engine.Durability.Flush()
 	drained := func() (done bool) {
 		s.d.note(func(n *repl.Node) { done = n.Drained() })
 		return done
 	}
-	for began := clock.Real.Mono(); !drained() && !giveUp() && time.Duration(clock.Real.Mono()-began) < timeout; {
+	for !drained() && !giveUp() && s.drainLeft() > 0 {
 		clock.Sleep(drainPoll)
 	}
-	s.d.note((*repl.Node).ReportDrain)
+}
+
+// drainLeft returns how much longer Drain may wait, or 0 if it is not running.
+func (s *Service) drainLeft() time.Duration {
+	return time.Duration(max(s.drainEnds.Load()-clock.Real.Mono(), 0))
 }
 
 // EndDrain follows Drain if the server does not stop. The caller holds no gate.
@@ -240,19 +253,21 @@ type Info struct {
 	Spilled                int64 // in temporary files
 	Memory                 int64 // of the backlog and what replicas have yet to read
 	Failures               int64 // commands of the stream that failed
+
+	DrainLeft time.Duration // how much longer a shutdown waits for the replicas; 0 if none does
 }
 
 // Info returns the present state.
 func (s *Service) Info(w *exec.Worker) Info {
 	u := s.up
-	i := Info{Unapplied: u.unapplied.Load(), SyncSize: u.syncSize.Load(), SyncReceived: u.syncReceived.Load(),
+	i := Info{Unapplied: u.unapplied.Load(), SyncSize: u.syncSize.Load(), SyncReceived: u.syncReceived.Load(), DrainLeft: s.drainLeft(),
 		Buffered: u.buffered.Load(), BufferedPeak: u.bufferedPeak.Load(), Spilled: s.d.disk.Used(), Failures: u.failures.Load()}
 	s.d.step(w, func(n *repl.Node) {
 		s.down.observe(n)
 		i.View = n.View()
 	})
 	if f := s.d.Engine.Feed; i.History.Shared {
-		i.Memory = int64(f.End() - f.Start())
+		i.Memory = int64(f.End()-f.Start()) + s.d.disk.Memory()
 	}
 	// A replica must not pass for a primary while it loads its files.
 	if primary := configuredPrimary(s.d.Engine.Config); primary != nil && !s.restored.Load() {

@@ -15,6 +15,7 @@ import (
 	"sigrun/internal/repl"
 	"sigrun/internal/repl/spool"
 	"sigrun/internal/rng"
+	"sigrun/internal/vfs"
 )
 
 // transfer sends one snapshot to some replicas, each at its own pace.
@@ -52,11 +53,24 @@ func (t *transfer) forEachPeer(send func(i int, p *peer) error) {
 	all.Wait()
 }
 
+// save writes the RDB file. It gives up when nobody needs the file any more, because other
+// replicas and the AOF would have to wait for it.
+func (t *transfer) save() (vfs.File, int64, error) {
+	defer context.AfterFunc(t.d.ctx, t.export.Cancel)()
+	saved := make(chan struct{})
+	defer close(saved)
+	t.d.running.Go(func() {
+		wanted := slices.ContainsFunc(t.peers, func(p *peer) bool { return p.await(saved) })
+		if !wanted && len(t.d.Engine.Config.SavePoints()) == 0 {
+			t.export.Cancel()
+		}
+	})
+	return t.export.Save()
+}
+
 // sendFile saves the snapshot as the RDB file, and then sends that with its length.
 func (t *transfer) sendFile() {
-	stop := context.AfterFunc(t.d.ctx, t.export.Cancel)
-	f, size, err := t.export.Save()
-	stop()
+	f, size, err := t.save()
 	if err != nil {
 		t.forEachPeer(func(int, *peer) error { return fmt.Errorf("BGSAVE failed: %w", err) })
 		return

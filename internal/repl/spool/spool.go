@@ -36,11 +36,14 @@ type Disk struct {
 	Dir   func() string
 	Limit func() int64 // bytes
 
-	used atomic.Int64
+	used, memory atomic.Int64
 }
 
 // Used is the size of all files, in bytes.
 func (d *Disk) Used() int64 { return d.used.Load() }
+
+// Memory is what all spools hold in memory instead, in bytes.
+func (d *Disk) Memory() int64 { return d.memory.Load() }
 
 // Spool is one queue. It is safe for concurrent use. Its methods may wait for the disk, so
 // an event loop must not call them.
@@ -86,6 +89,7 @@ func (s *Spool) Push(b []byte) (err error) {
 		c.data, s.spare = append(s.spare[n-1][:0], b...), s.spare[:n-1]
 	case s.buffers < memoryChunks:
 		s.buffers++
+		s.file.disk.memory.Add(ChunkSize)
 		c.data = append(make([]byte, 0, ChunkSize), b...)
 	default:
 		if c.offset, err = s.file.write(b); err != nil {
@@ -169,7 +173,8 @@ func (r *Reader) Close() {
 	defer s.mu.Unlock()
 	s.readers = slices.DeleteFunc(s.readers, func(o *Reader) bool { return o == r })
 	if s.release(); len(s.readers) == 0 {
-		s.chunks, s.spare = nil, nil
+		s.file.disk.memory.Add(-int64(s.buffers) * ChunkSize)
+		s.chunks, s.spare, s.buffers = nil, nil, 0
 		s.file.close()
 	}
 }
