@@ -16,8 +16,9 @@ import (
 // oom-score-adj.
 type oomScore struct {
 	*Options
-	ours bool // the system goes by our setting
-	base int  // what it went by before
+	replica bool
+	ours    bool // the system goes by our setting
+	base    int  // what it went by before
 }
 
 const oomScoreFile = "/proc/self/oom_score_adj"
@@ -26,6 +27,13 @@ const oomScoreFile = "/proc/self/oom_score_adj"
 const mostOOMScore = 1000
 
 var errOOMScore = errors.New("Failed to set current oom_score_adj. Check server logs.")
+
+// roleChanged is called with all shards entered, like apply after CONFIG SET.
+func (o *oomScore) roleChanged(replica bool) {
+	if o.replica = replica; o.OwnProcess {
+		_ = o.apply() // it logs the reason, and the role changes anyway
+	}
+}
 
 // apply follows the settings. What was there before them comes back when they are off.
 func (o *oomScore) apply() error {
@@ -45,7 +53,10 @@ func (o *oomScore) apply() error {
 		}
 		o.base = int(base)
 	}
-	score := o.Config.OOMScores()[0] // there are no replicas yet
+	score := o.Config.OOMScores()[0]
+	if o.replica {
+		score = o.Config.OOMScores()[1]
+	}
 	switch mode {
 	case config.OOMScoreNo:
 		score = o.base

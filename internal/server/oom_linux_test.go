@@ -28,8 +28,16 @@ func TestOOMScore(t *testing.T) {
 	if with != base+7 {
 		t.Errorf("%d with 7 more than %d", with, base)
 	}
-	c.MustDo("CONFIG", "SET", "oom-score-adj", "absolute", "oom-score-adj-values", "500 0 0")
+	c.MustDo("CONFIG", "SET", "oom-score-adj", "absolute", "oom-score-adj-values", "500 600 0")
 	if got := score(); got != 500 {
 		t.Errorf("%d, want 500", got)
+	}
+	c.MustDo("REPLICAOF", "127.0.0.1", "0")
+	if got := score(); got != 600 {
+		t.Errorf("%d as a replica, want 600", got)
+	}
+	c.MustDo("REPLICAOF", "NO", "ONE")
+	if got := score(); got != 500 {
+		t.Errorf("%d after the promotion, want 500", got)
 	}
 }

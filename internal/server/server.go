@@ -59,6 +59,7 @@ type Server struct {
 	stopper    *stopper
 	supervisor *supervisor
 	watchdog   *watchdog
+	oom        *oomScore
 	audit      *auditFile
 	metrics    *metricsSource // nil without metrics-port
 }
@@ -71,6 +72,7 @@ func newServer(o *Options) *Server {
 		s.stopper.runScheduled()
 		s.listeners.credentials.reloadIfDue()
 	})
+	s.oom = &oomScore{Options: s.opt}
 	s.watchdog = &watchdog{core: c, quit: s.keeper.quit}
 	s.stopper = &stopper{core: c, loader: s.loader, supervisor: s.supervisor,
 		wakeKeeper: s.keeper.wake, closeParts: s.closeParts, stopped: make(chan struct{})}
@@ -167,6 +169,7 @@ func (s *Server) build() (err error) {
 			AOFBroken: func() bool { return s.persist.AOF.Err() != nil }, RoleChanged: func(replica bool) {
 				s.opt.Logger.SetReplica(replica)
 				s.evictor.roleChanged(replica)
+				s.oom.roleChanged(replica)
 			}},
 	})
 	s.keeper.worker, s.keeper.evictor = s.engine.NewBackground(), s.evictor

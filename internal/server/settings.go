@@ -41,9 +41,8 @@ func (s *Server) hookSettings() {
 		return nil
 	}, config.LogLevel, config.LogFormat, config.LogTimestampFormat)
 	if s.opt.OwnProcess {
-		oom := &oomScore{Options: s.opt}
-		_ = oom.apply() // why it doesn't is in the log, and the server can do without
-		s.opt.Config.OnApply(oom.apply, config.OOMScoreAdj, config.OOMScoreAdjValues)
+		_ = s.oom.apply() // why it doesn't is in the log, and the server can do without
+		s.opt.Config.OnApply(s.oom.apply, config.OOMScoreAdj, config.OOMScoreAdjValues)
 	}
 	_ = s.watchdog.apply()
 	s.opt.Config.OnApply(s.watchdog.apply, config.WatchdogPeriod)

@@ -76,7 +76,7 @@ const (
 // apply applies the stream until the link ends.
 func (l *uplink) apply() error {
 	d := l.u.d
-	defer l.u.unapplied.Store(0)
+	defer l.u.readEnd.Store(0)
 	buf := make([]byte, 0, minStreamBuffer)
 	for {
 		buf = slices.Grow(buf, spool.ChunkSize)
@@ -85,6 +85,7 @@ func (l *uplink) apply() error {
 			return err
 		}
 		buf = buf[:len(buf)+n]
+		l.u.readEnd.Store(int64(d.Engine.Feed.End()) + int64(len(buf)))
 		consumed, ackWanted, err := l.stream.Apply(buf)
 		if err != nil {
 			return l.applyFailed(err)
@@ -98,7 +99,6 @@ func (l *uplink) apply() error {
 		case consumed > 0:
 			buf = buf[:copy(buf, rest)]
 		}
-		l.u.unapplied.Store(int64(len(buf)))
 	}
 }
 

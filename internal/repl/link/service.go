@@ -260,8 +260,9 @@ type Info struct {
 // Info returns the present state.
 func (s *Service) Info(w *exec.Worker) Info {
 	u := s.up
-	i := Info{Unapplied: u.unapplied.Load(), SyncSize: u.syncSize.Load(), SyncReceived: u.syncReceived.Load(), DrainLeft: s.drainLeft(),
+	i := Info{SyncSize: u.syncSize.Load(), SyncReceived: u.syncReceived.Load(), DrainLeft: s.drainLeft(),
 		Buffered: u.buffered.Load(), BufferedPeak: u.bufferedPeak.Load(), Spilled: s.d.disk.Used(), Failures: u.failures.Load()}
+	i.Unapplied = max(u.readEnd.Load()-int64(s.d.Engine.Feed.End()), 0)
 	s.d.step(w, func(n *repl.Node) {
 		s.down.observe(n)
 		i.View = n.View()

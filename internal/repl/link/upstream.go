@@ -20,7 +20,8 @@ type upstream struct {
 
 	// See Info.
 	received               atomic.Uint64
-	unapplied, failures    atomic.Int64
+	readEnd                atomic.Int64 // where the feed will end once all that was read is applied
+	failures               atomic.Int64
 	syncSize, syncReceived atomic.Int64
 	buffered, bufferedPeak atomic.Int64
 }
