@@ -216,13 +216,14 @@ func TestClientCanRequestAnAcknowledgement(t *testing.T) {
 		c := replica.Dial(t)
 		testkit.Eventually(t, "far more acknowledgements than one a second", func() bool {
 			for range 20 {
-				c.Send("REPLCONF", "GETACK", "*")
+				testkit.NoError(t, c.SendRaw([]byte(strings.Repeat("REPLCONF GETACK *\r\n", 100))))
 				c.MustDo("PING")
 			}
 			_, stats, _ := strings.Cut(do(t, primary, "INFO commandstats").Text, "cmdstat_replconf:calls=")
 			calls, _, _ := strings.Cut(stats, ",")
 			return testkit.Reply{Text: calls}.Int() > 200
 		})
+		contains(t, do(t, primary, "INFO").Text, "connected_slaves:1\r", "sync_partial_ok:0\r")
 	}
 }
 

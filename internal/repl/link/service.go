@@ -191,7 +191,16 @@ func (s *Service) Ack(from *session.Session, applied, durable int64) {
 }
 
 // Acknowledge serves REPLCONF GETACK from a client.
-func (s *Service) Acknowledge() { s.d.note(func(n *repl.Node) { n.Replica.Acknowledge() }) }
+func (s *Service) Acknowledge() {
+	s.d.note(func(n *repl.Node) {
+		for _, l := range s.up.links {
+			if len(l.outbox) > 0 { // a burst of requests must not fill it, which would end the link
+				return
+			}
+		}
+		n.Replica.Acknowledge()
+	})
+}
 
 // Acked is repl.Primary.Acked for an offset of the feed.
 func (s *Service) Acked(wrote uint64) (applied, durable int) {
