@@ -76,10 +76,12 @@ func (s *survey) summary(addr string) Summary {
 }
 
 // canFence reports whether we can stop all writes. Before Redis 7.0 that is not assured.
-func (s *survey) canFence() bool {
+func (s *survey) canFence() bool { return s.noConfig == nil && !s.beforeRedis7() }
+
+func (s *survey) beforeRedis7() bool {
 	text, _, _ := strings.Cut(s.info["redis_version"], ".")
 	major, _ := strconv.Atoi(text)
-	return s.noConfig == nil && major >= 7
+	return major < 7
 }
 
 // rules returns the ACL rules by user, without those that only some versions list.
