@@ -77,10 +77,12 @@ func (n *Node) successor(req FailoverRequest, offset int64) *peer {
 }
 
 // fence asks for acknowledgements one last time before the stream stands still. It returns
-// an offset that only a replica with the whole stream acknowledges.
+// an offset that only a replica with all writes acknowledges.
 //
 // Valkey answers GETACK with the offset before that command, which a periodic
-// acknowledgement could report too. Its answer to a second GETACK is unambiguous.
+// acknowledgement could report too. A target that took over then would lack the GETACK,
+// and the old primary would need a full sync. So the answer to a second GETACK counts.
+// That leaves only the rare case that the link stalls between the two.
 func (n *Node) fence() int64 {
 	if n.IsReplica() {
 		return n.c.at.End
@@ -140,19 +142,27 @@ func (n *Node) abortFailover(reason string) {
 	n.failover = failover{}
 }
 
-// takeOver is the target's side of a failover.
-func (n *Node) takeOver(id string) error {
+// takeOver is the target's side of a failover. id and offset are the old primary's position.
+//
+// The request does not say whether the failover is forced, so a target that merely lags
+// has to accept. But one that has restarted may have lost writes that it had acknowledged.
+// If it took over, the old primary would copy it and lose them too.
+func (n *Node) takeOver(id string, offset int64) error {
 	h := &n.c.history
 	n.c.noticef("Failover request received for replid %s.", printable(id))
 	switch {
-	case !n.IsReplica() && h.PreviousID != "" && strings.EqualFold(id, h.PreviousID):
+	case !n.IsReplica() && h.PreviousID != "" && strings.EqualFold(id, h.PreviousID) && (offset <= h.BranchedAt || n.tookOverAs == h.ID):
 		// Our first answer was lost. An error would now leave two primaries.
 	case !n.IsReplica():
 		return Error("ERR PSYNC FAILOVER can't be sent to a master.")
 	case !strings.EqualFold(id, h.ID):
 		return Error("ERR PSYNC FAILOVER replid must match my replid.")
+	case offset > n.c.at.End && !n.Replica.everUp:
+		n.c.warnf("Refusing the failover: this replica lacks %d bytes of the stream and has not been connected to its primary.", offset-n.c.at.End)
+		return Error("ERR PSYNC FAILOVER can't be sent to a replica that has lost part of the stream.")
 	default:
 		n.promote()
+		n.tookOverAs = h.ID
 		n.c.noticef("PRIMARY MODE enabled (failover request from the old primary)")
 	}
 	return nil

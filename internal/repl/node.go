@@ -10,6 +10,8 @@ type Node struct {
 	c        core
 	failover failover
 	drain    drain
+
+	tookOverAs string // the ID that the node took as the target of a failover
 }
 
 // New returns a primary without replicas. newID returns a fresh replication ID, and random
@@ -112,16 +114,16 @@ func (n *Node) Sync(req Request) (accepted bool, err error) {
 	if n.failover.state != NoFailover {
 		return false, Error("NOMASTERLINK Can't SYNC while failing over")
 	}
+	if n.IsReplica() && n.Replica.state != Connected && !req.Failover {
+		return false, Error("NOMASTERLINK Can't SYNC while not connected with my master")
+	}
 	if req.Options.NoKeys && !req.Options.EOF {
 		return false, Error("ERR Filtered replica requires EOF capability")
 	}
 	if req.Failover {
-		if err := n.takeOver(req.ID); err != nil {
+		if err := n.takeOver(req.ID, req.Next-1); err != nil {
 			return false, err
 		}
-	}
-	if n.IsReplica() && n.Replica.state != Connected {
-		return false, Error("NOMASTERLINK Can't SYNC while not connected with my master")
 	}
 	return n.Primary.sync(req), nil
 }
