@@ -106,7 +106,17 @@ func (p *Primary) Closed(id PeerID) {
 func (p *Primary) Failed(id PeerID, reason string) {
 	if r := p.find(id); r != nil {
 		p.c.warnf("SYNC failed for replica %s: %s", r.name(), reason)
-		p.drop(r, false)
+		p.giveUp(r)
+	}
+}
+
+// giveUp drops r. If r carries the snapshot of a dual-channel sync, the other connection
+// goes too: it has no timeout, and would collect the stream for a replica that hangs.
+func (p *Primary) giveUp(r *peer) {
+	for _, o := range p.peers {
+		if o == r || o.state == Buffering && o.options.SnapshotPeer == r.id {
+			p.drop(o, false)
+		}
 	}
 }
 
@@ -153,7 +163,7 @@ func (p *Primary) supervise(r *peer) {
 	default:
 		return
 	}
-	p.drop(r, false)
+	p.giveUp(r)
 }
 
 func (p *Primary) tick() {
