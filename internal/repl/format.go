@@ -19,9 +19,21 @@ type Format struct {
 
 // formats chooses formats, and learns from replicas that could not read one.
 type formats struct {
-	rejected map[Addr]bool   // hung up on a snapshot for Redis 7.0
-	refusals map[Addr]string // the last reason logged for refusing a replica
+	rejected map[Addr]rejection // hung up on a snapshot for Redis 7.0
+	refusals map[Addr]string    // the last reason logged for refusing a replica
 }
+
+// rejection is the guess that a replica is older than Redis 7.0. It may have hung up for
+// another reason, so the guess ends if the data does not fit the older format. Each wrong
+// retry costs a snapshot, so each time the guess outlasts twice as many refusals.
+type rejection struct {
+	patience, refusals int
+}
+
+// maxPatience is about a minute, because a refused replica asks once a second.
+const maxPatience = 64
+
+func (r rejection) holds() bool { return r.refusals < r.patience }
 
 // maxRemembered bounds both maps, because clients choose the keys.
 const maxRemembered = 1024
@@ -49,7 +61,7 @@ func (f *formats) choose(p *peer, s *PrimarySettings) Format {
 		format.Version, format.Upgrade = min(rdbRedis72, s.FileVersion), true
 	case o.Redis8:
 		format.Version = rdbRedis74
-	case f.rejected[o.Addr]:
+	case f.rejected[o.Addr].holds():
 		format.Version = rdbRedis5
 	default: // Redis 5 to 7.4 all introduce themselves alike
 		format.Version = rdbRedis70
@@ -62,13 +74,17 @@ func (f *formats) choose(p *peer, s *PrimarySettings) Format {
 // never acknowledged it, it may be too old to read it.
 func (f *formats) hungUp(p *peer) {
 	if p.format.Version == rdbRedis70 && p.state != Waiting && !p.everAcked {
-		remember(&f.rejected, p.options.Addr, true)
+		patience := min(max(2*f.rejected[p.options.Addr].patience, 1), maxPatience)
+		remember(&f.rejected, p.options.Addr, rejection{patience: patience})
 	}
 }
 
 // refused notes that the data does not fit the format of p, and reports whether that is news.
 func (f *formats) refused(p *peer, reason string) (news bool) {
-	delete(f.rejected, p.options.Addr) // it may have hung up for another reason
+	if r := f.rejected[p.options.Addr]; r.holds() {
+		r.refusals++
+		f.rejected[p.options.Addr] = r
+	}
 	news = f.refusals[p.options.Addr] != reason
 	remember(&f.refusals, p.options.Addr, reason)
 	return news

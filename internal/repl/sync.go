@@ -157,6 +157,7 @@ func (p *Primary) SnapshotTaken(format Format, db int) {
 
 // SnapshotImpossible answers TakeSnapshot if the format cannot hold the data.
 func (p *Primary) SnapshotImpossible(format Format, reason string) {
+	reason = printable(reason)
 	for _, r := range p.waiting(format) {
 		if p.formats.refused(r, reason) {
 			p.c.warnf("Refusing to synchronize replica %s: %s", r.name(), reason)
