@@ -168,6 +168,7 @@ func (r *Replica) Loaded(link LinkID, db int) {
 		return // the data belongs to no history, and the next attempt replaces it
 	}
 	a.loading, a.loaded = 0, true
+	r.guard = emptyGuard{armed: true}
 	r.c.adoptHistory(cmp.Or(a.id, r.c.history.ID), a.offset, db)
 	r.c.noticef("PRIMARY <-> REPLICA sync: Finished with success")
 	r.close(&a.snapshot)
