@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"sigrun/internal/num"
+	"sigrun/internal/resp"
 )
 
 // Options is what a replica says about itself with REPLCONF before it asks for data.
@@ -107,10 +108,13 @@ func (o *Options) setVersion(value string) error {
 }
 
 func (o *Options) setFilter(value string) error {
-	wanted := strings.Fields(value)
+	wanted, ok := resp.AppendWords(nil, []byte(value))
+	if !ok {
+		return Error("ERR Missing rdb-filter-only values")
+	}
 	for _, word := range wanted {
-		if !strings.EqualFold(word, "functions") {
-			return Error("ERR Unsupported rdb-filter-only option: " + word)
+		if !strings.EqualFold(string(word), "functions") {
+			return Error("ERR Unsupported rdb-filter-only option: " + string(word))
 		}
 	}
 	o.NoKeys, o.NoFunctions = true, len(wanted) == 0
