@@ -1,0 +1,57 @@
+package repl
+
+import (
+	"testing"
+	"time"
+)
+
+// offerSnapshot reports whether the replica gives up oldKeys for the snapshot.
+func (r *rig) offerSnapshot(id string, offset, oldKeys, newKeys int64) bool {
+	return r.Replica.Discard(r.shakeHands("+FULLRESYNC "+id+" "+itoa(offset), "$10"), oldKeys, newKeys)
+}
+
+func TestGuardJudgesSnapshots(t *testing.T) {
+	for _, c := range []struct {
+		name                     string
+		id                       string
+		offset, oldKeys, newKeys int64
+		accepted                 bool
+	}{
+		{"restarted empty", idB, 0, 100, 0, false},
+		{"restarted, with a few new keys", idB, 500, 100, 49, false},
+		{"restarted from an older file", idB, 500, 100, 50, true},
+		{"flushed on purpose", idA, 5000, 100, 0, true},
+		{"promoted, and has deleted keys since", idB, 5000, 100, 1, true},
+		{"too large to count", idB, 0, 100, -1, true},
+		{"nothing to lose", idB, 0, 0, 0, true},
+	} {
+		r := newReplica(t)
+		equal(t, c.name, r.offerSnapshot(c.id, c.offset, c.oldKeys, c.newKeys), c.accepted)
+		equal(t, c.name+": refusing", r.View().Link.Refusing, !c.accepted)
+		equal(t, c.name+": keeps its history", r.View().History.ID == idA, !c.accepted)
+	}
+}
+
+func TestRefusalLastsUntilOperatorActs(t *testing.T) {
+	for name, confirm := range map[string]func(r *rig){
+		"REPLICAOF":  func(r *rig) { _, _ = r.Follow(primaryAddr) },
+		"CONFIG SET": func(r *rig) { r.c.settings.Replica.KeepData = false },
+	} {
+		r := newReplica(t)
+		equal(t, "empty", r.offerSnapshot(idB, 0, 100, 0), false)
+		equal(t, "filled with other keys", r.offerSnapshot(idB, 9000, 100, 200), false)
+		confirm(r)
+		r.tickAfter(time.Millisecond)
+		equal(t, name, r.offerSnapshot(idB, 0, 100, 0), true)
+	}
+}
+
+func TestGuardProtectsSnapshotBeforeStreamArrives(t *testing.T) {
+	r := newRig(t, nil, nil)
+	_, _ = r.Follow(primaryAddr)
+	r.beginDualSync()
+	r.Replica.Discard(2, 0, 100)
+	r.Replica.Loaded(2, 0)
+	r.Replica.Lost(1, "the primary has died")
+	equal(t, "accepted", r.offerSnapshot(idA, 0, 100, 0), false)
+}
