@@ -4,6 +4,7 @@ GO      ?= go
 FUZZTIME ?= 20s
 PORT    ?= 6379
 ARGS    ?=
+SEEDS   ?= 10000
 
 export CGO_ENABLED = 0
 
@@ -28,7 +29,7 @@ OF_FILES := '(GoBothWays|Flips)$$'
 CROSS := linux/arm64 darwin/arm64 windows/amd64
 
 .PHONY: build help run check fmt vet staticcheck lint cross \
-	peers test test-unit test-invariants test-portable race compat faults fleets clients bench profile fuzz clean
+	peers test test-unit test-invariants test-portable race compat faults fleets sim clients bench profile fuzz clean
 
 build: ## build bin/sigrun
 	$(GO) build -trimpath -o bin/sigrun ./cmd/sigrun
@@ -108,6 +109,10 @@ faults: peers ## run the whole fault matrix
 
 fleets: peers ## run mixed fleets of Sigrun, Valkey and Redis through many faults
 	$(call with_faults,SIGRUN_FAULTS=all $(GO) test -count=1 -timeout 120m -v ./test/fleets)
+
+# `make test` plays the first 200 seeds.
+sim: ## simulate fleets with SEEDS (10000) seeds; SEED=n prints the trace of one
+	$(GO) test -count=1 -timeout 120m -v -run '^TestFleets$$' ./test/sim/*/ -seeds $(SEEDS) $(if $(SEED),-seed $(SEED))
 
 # Runs real client libraries against a real process, after downloading the non-Go
 # ones into .cache/. Needs python3 with pip, node with npm, and a JDK with mvn.

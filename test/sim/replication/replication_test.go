@@ -1,0 +1,152 @@
+package replication
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"sigrun/internal/repl"
+	"sigrun/test/sim"
+)
+
+func randomFleet(w *sim.World) *fleet { return newFleet(w, 2+w.Intn(4)) }
+
+// situations are what the default seeds must reach, or they prove too little.
+var situations = []string{
+	"full sync", "partial sync", "partial sync to a new ID", "backlog too short", "dual channel", "shared snapshot",
+	"snapshot from disk", "no room for the snapshot", "failed load", "restart with a position", "unforced failover",
+	"empty primary refused", "drained replica", "replica counted by WAIT", "replica counted by WAITAOF",
+}
+
+func TestFleets(t *testing.T) {
+	reached := map[string]int{}
+	seeds := sim.Explore(t, func(w *sim.World) {
+		f := randomFleet(w)
+		f.reached = reached
+		f.play()
+	})
+	for _, name := range situations {
+		if t.Logf("%8d %s", reached[name], name); reached[name] == 0 && seeds >= sim.DefaultSeeds {
+			t.Errorf("no seed has reached %q", name)
+		}
+	}
+}
+
+func TestSeedRepeatsRun(t *testing.T) {
+	trace := func(seed uint64) string {
+		var b strings.Builder
+		sim.Run(seed, &b, func(w *sim.World) { randomFleet(w).play() })
+		return b.String()
+	}
+	for seed := range uint64(5) {
+		if first := trace(seed); first != trace(seed) || first == trace(seed+1) {
+			t.Errorf("seed %d does not decide its trace", seed)
+		}
+	}
+}
+
+// TestRoutineNeedsNoFullSync disturbs a chain of three that has converged.
+func TestRoutineNeedsNoFullSync(t *testing.T) {
+	for name, disturb := range map[string]func(top, middle *server){
+		"links are cut":        func(_, middle *server) { cutAll(middle) },
+		"a replica hangs":      func(_, middle *server) { middle.Pause(longestFault) },
+		"the primary restarts": func(top, _ *server) { shutDown(top) },
+		"a replica restarts":   func(_, middle *server) { shutDown(middle) },
+		"FAILOVER":             func(top, _ *server) { failover(top, repl.FailoverRequest{}) },
+		"FAILOVER under load":  func(top, _ *server) { write(top); failover(top, repl.FailoverRequest{}) },
+		"roles are swapped":    func(top, middle *server) { promote(middle); follow(top, middle.addr) },
+	} {
+		for seed := range uint64(20) {
+			if v := sim.Run(seed, nil, func(w *sim.World) { playRoutine(w, disturb) }); v != nil {
+				t.Errorf("%s, seed %d: %v", name, seed, v)
+			}
+		}
+	}
+}
+
+func playRoutine(w *sim.World, disturb func(top, middle *server)) {
+	f := newFleet(w, 3)
+	f.machines[2].replicaOf = &f.machines[1].addr
+	for _, m := range f.machines {
+		m.settings.Primary.BacklogSize, m.settings.Primary.BacklogTTL = 1<<20, 0
+	}
+	f.startAll()
+	run := func() {
+		f.work(3 * time.Second)
+		f.settle(func(*server) {})
+	}
+	run()
+	f.loads = 0
+	disturb(f.machines[0].server, f.machines[1].server)
+	if run(); f.loads > 0 {
+		w.Failf(partialIfDue, "%d full syncs", f.loads)
+	}
+}
+
+type tamperFunc = func(s *server, a repl.Action) repl.Action
+
+// onAction is a fault that changes all actions of one type.
+func onAction[A repl.Action](change func(s *server, a A) repl.Action) tamperFunc {
+	return func(s *server, action repl.Action) repl.Action {
+		if a, ok := action.(A); ok {
+			return change(s, a)
+		}
+		return action
+	}
+}
+
+// onCommand is a fault that changes the commands to the primary that contain word.
+func onCommand(word string, change func(s *server, words []string)) tamperFunc {
+	return onAction(func(s *server, a repl.Send) repl.Action {
+		if strings.Contains(a.Text, word) {
+			words, _ := parseCommand([]byte(a.Text))
+			change(s, words)
+			a.Text = string(encode(words...))
+		}
+		return a
+	})
+}
+
+func TestControls(t *testing.T) {
+	ackTooMuch := onCommand("ACK", func(_ *server, words []string) { words[2] = itoa(atoi(words[2]) + 1000) })
+	for _, c := range []struct {
+		name   string
+		breaks sim.Invariant
+		tamper tamperFunc
+	}{
+		{"a replica forgets the selected database", equalData, onAction(func(_ *server, a repl.Rebase) repl.Action {
+			return repl.Rebase{Offset: a.Offset}
+		})},
+		{"a partial sync skips the backlog", exactlyOnce, onAction(func(s *server, a repl.Retain) repl.Action {
+			a.From = s.store.offset
+			return a
+		})},
+		{"a partial sync repeats the backlog", exactlyOnce, onAction(func(s *server, a repl.Retain) repl.Action {
+			a.From = s.down.oldest()
+			return a
+		})},
+		{"every ID matches", historiesAgree, onCommand("PSYNC", func(s *server, words []string) {
+			words[1] = s.f.at(s.conditions.Primary).server.store.id
+		})},
+		{"a replica never names its history", partialIfDue, onCommand("PSYNC", func(_ *server, words []string) { words[1] = "?" })},
+		{"FAILOVER gets early acknowledgements", safeFailover, ackTooMuch},
+		{"WAIT gets early acknowledgements", honestWait, ackTooMuch},
+		{"SHUTDOWN gets early acknowledgements", fullDrain, ackTooMuch},
+		{"WAITAOF does not wait for the disk", honestWait, onCommand("FACK", func(_ *server, words []string) { words[4] = words[2] })},
+		{"the guard is off", keepsData, func(s *server, a repl.Action) repl.Action {
+			s.settings.Replica.KeepData = false
+			return a
+		}},
+		{"a snapshot is never taken", converges, onAction(func(*server, repl.TakeSnapshot) repl.Action { return repl.Log{} })},
+		{"an unknown peer is dropped", contracts, onAction(func(*server, repl.Drop) repl.Action { return repl.Drop{} })},
+		{"links are never closed", contracts, onAction(func(*server, repl.Hangup) repl.Action { return repl.Log{} })},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			sim.Control(t, c.breaks, func(w *sim.World) {
+				f := randomFleet(w)
+				f.tamper = c.tamper
+				f.play()
+			})
+		})
+	}
+}
