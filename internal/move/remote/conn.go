@@ -138,7 +138,10 @@ func (c *Conn) exchange(ctx context.Context, commands []Command, read func() err
 		written <- err
 	}()
 	err := read()
-	if !stop() || err != nil {
+	if !stop() { // success must mean that the connection is still open
+		err = context.Cause(ctx)
+	}
+	if err != nil {
 		c.Close()
 	}
 	if err = cmp.Or(err, <-written); err != nil {
