@@ -181,7 +181,7 @@ func TestFaultEverywhere(t *testing.T) {
 		}
 		whole := func() {
 			t.Helper()
-			if r.await(); r.w.Written() != r.log.End() {
+			if r.await(); r.w.Written() != r.feed.End() {
 				return // the failed write has not been repeated yet
 			}
 			if back, err := recoverFrom(mem.Clone(), false); err != nil || back.next != r.next {
@@ -201,7 +201,7 @@ func TestFaultEverywhere(t *testing.T) {
 		whole()
 		r.push(3)
 		r.w.Cron()
-		r.until("writes work", func() bool { return r.w.Written() == r.log.End() })
+		r.until("writes work", func() bool { return r.w.Written() == r.feed.End() })
 		if r.w.NeedsRewrite() {
 			must(t, r.rewrite())
 		}

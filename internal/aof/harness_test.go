@@ -139,7 +139,7 @@ func recoverFrom(fsys vfs.FS, truncated bool) (*recovered, error) {
 type rig struct {
 	t     *testing.T
 	w     *Writer
-	log   *feed.Log
+	feed  *feed.Feed
 	clk   *clock.Manual
 	j     journal
 	next  int      // effects appended
@@ -155,14 +155,14 @@ type rig struct {
 // newRig starts a writer on what recovered has found; nil for an empty place.
 func newRig(t *testing.T, fsys vfs.FS, s Settings, from *recovered) *rig {
 	t.Helper()
-	r := &rig{t: t, log: feed.New(1000), clk: clock.NewManual(1e12), safe: make(chan struct{}, 1)}
+	r := &rig{t: t, feed: feed.New(1000), clk: clock.NewManual(1e12), safe: make(chan struct{}, 1)}
 	m, loaded := &Manifest{}, LoadResult{}
 	if from != nil {
 		m, loaded, r.next = from.manifest, from.result, from.next
 		r.ends = make([]uint64, r.next)
 	}
 	r.w = NewWriter(Options{
-		Config: config(fsys, &r.j), Settings: s, Log: r.log, Clock: r.clk,
+		Config: config(fsys, &r.j), Settings: s, Feed: r.feed, Clock: r.clk,
 		OnSafe: func() {
 			select {
 			case r.safe <- struct{}{}:
@@ -191,25 +191,25 @@ func newRig(t *testing.T, fsys vfs.FS, s Settings, from *recovered) *rig {
 // may leave at once.
 func (r *rig) push(effects int) bool {
 	for range effects {
-		end := r.log.Append(dbOf(r.next), command("PUSH", strconv.Itoa(r.next)))
+		end := r.feed.Append(dbOf(r.next), command("PUSH", strconv.Itoa(r.next)))
 		r.next++
 		r.ends = append(r.ends, end)
 	}
-	return r.w.Flush(r.log.End())
+	return r.w.Flush(r.feed.End())
 }
 
 // await waits until all replies may leave, as a loop with parked replies does. A
 // failed write is repeated.
 func (r *rig) await() {
 	r.t.Helper()
-	for !r.w.Flush(r.log.End()) {
+	for !r.w.Flush(r.feed.End()) {
 		if r.w.writeErr.Load() != nil {
 			r.w.Cron()
 		}
 		select {
 		case <-r.safe:
 		case <-time.After(10 * time.Second):
-			r.t.Fatalf("nobody was told of Safe = %d, End = %d\n%s", r.w.Safe(), r.log.End(), r.j.String())
+			r.t.Fatalf("nobody was told of Safe = %d, End = %d\n%s", r.w.Safe(), r.feed.End(), r.j.String())
 		}
 	}
 }

@@ -32,7 +32,7 @@ func (w *Writer) Info() Info {
 		DelayedSyncs: w.synced.delayed.Load(),
 	}
 	if w.active.Load() {
-		end, written := w.Log.End(), w.written.Load()
+		end, written := w.Feed.End(), w.written.Load()
 		info.BufferLength = max(end, written) - written
 	}
 	if w.synced.started.Load() != 0 {

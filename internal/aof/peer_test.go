@@ -170,7 +170,7 @@ func ourStart(fsys vfs.FS, truncated bool) (up bool, log []string) {
 		if err != nil {
 			return err
 		}
-		w := NewWriter(Options{Config: c, Clock: clock.NewManual(0), Log: newLog()}, m)
+		w := NewWriter(Options{Config: c, Clock: clock.NewManual(0), Feed: newFeed()}, m)
 		err = w.Start(loaded, true, func(io.Writer) error { return nil })
 		w.RemoveHistory()
 		return errors.Join(err, w.Close())
@@ -195,26 +195,26 @@ func applyKnown(args [][]byte) error {
 	return UnknownCommandError(text)
 }
 
-// newLog returns an empty log.
-func newLog() *feed.Log { return feed.New(0) }
+// newFeed returns an empty feed.
+func newFeed() *feed.Feed { return feed.New(0) }
 
 // TestPeerReadsOurs has the real server load what our writer leaves at every stage.
 func TestPeerReadsOurs(t *testing.T) {
 	fsys := vfs.OS(t.TempDir())
 	var j journal
-	log, n := newLog(), 0
+	f, n := newFeed(), 0
 	safe := make(chan struct{}, 1)
 	w := NewWriter(Options{
-		Config: config(fsys, &j), Settings: Settings{Timestamps: true, Checksums: true}, Log: log, Clock: clock.Real,
+		Config: config(fsys, &j), Settings: Settings{Timestamps: true, Checksums: true}, Feed: f, Clock: clock.Real,
 		OnSafe: func() { request(safe) },
 	}, &Manifest{})
 	must(t, w.Start(LoadResult{}, false, func(io.Writer) error { return nil }))
 	add := func(times int) {
 		for range times {
 			n++
-			log.Append(n%3, command("INCRBY", "sum", strconv.Itoa(n)))
+			f.Append(n%3, command("INCRBY", "sum", strconv.Itoa(n)))
 		}
-		for !w.Flush(log.End()) {
+		for !w.Flush(f.End()) {
 			<-safe
 		}
 	}

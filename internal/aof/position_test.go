@@ -18,7 +18,7 @@ var idA, idB = strings.Repeat("a", 40), strings.Repeat("b", 40)
 
 // at is the present position in the history id, whose offsets are those of the feed.
 func (r *rig) at(id string) Position {
-	return Position{ID: id, Offset: int64(r.log.End()), DB: max(r.log.Cut(nil).DB, 0)}
+	return Position{ID: id, Offset: int64(r.feed.End()), DB: max(r.feed.Cut(nil).DB, 0)}
 }
 
 func wantPosition(t *testing.T, fsys vfs.FS, want Position) *recovered {
@@ -36,7 +36,7 @@ func TestPositionFollowsTheFeed(t *testing.T) {
 		mem := vfs.NewMem()
 		r := newRig(t, mem, s, nil)
 		for _, id := range []string{"", idA, idB, "", idB} {
-			r.log.Append(dbOf(r.next), command("PUSH", strconv.Itoa(r.next))) // unwritten at the change
+			r.feed.Append(dbOf(r.next), command("PUSH", strconv.Itoa(r.next))) // unwritten at the change
 			r.next++
 			r.w.SetPosition(r.at(id))
 			for _, step := range []func(){func() {}, func() { r.push(4) }, func() { must(t, r.rewrite()) }} {
@@ -58,12 +58,12 @@ func TestPositionOfTornFile(t *testing.T) {
 	mem := vfs.NewMem()
 	r := newRig(t, mem, Settings{}, nil)
 	r.w.SetPosition(r.at(idA))
-	r.log.Relay(0, command("SELECT", "0"))
+	r.feed.Relay(0, command("SELECT", "0"))
 	must(t, r.w.WriteAll())
 	start, whole := r.at(idA), len(readFile(t, mem, firstIncr))
 	first := string(command("PUSH", "0"))
 	txn := string(command("MULTI")) + string(command("PUSH", "1")) + string(command("EXEC"))
-	r.log.Relay(0, []byte(first+txn))
+	r.feed.Relay(0, []byte(first+txn))
 	must(t, r.w.WriteAll())
 	text := readFile(t, mem, firstIncr)
 	for size := whole; size <= len(text); size++ {
@@ -83,7 +83,7 @@ func TestPositionOfTornFile(t *testing.T) {
 
 		again := newRig(t, disk, Settings{}, found)
 		again.w.SetPosition(want)
-		again.log.Relay(0, next)
+		again.feed.Relay(0, next)
 		must(t, again.w.Close())
 		want.Offset += int64(len(next))
 		wantPosition(t, disk, want)
@@ -109,7 +109,7 @@ func annotated(t *testing.T) (string, Position) {
 	r := newRig(t, mem, Settings{Timestamps: true}, nil)
 	r.w.SetPosition(r.at(idA))
 	for _, words := range []string{"SET a 1", "ping", "REPLCONF GETACK *", "SET b 2"} {
-		r.log.Append(0, command(strings.Fields(words)...))
+		r.feed.Append(0, command(strings.Fields(words)...))
 		must(t, r.w.WriteAll())
 	}
 	return readFile(t, mem, firstIncr), r.at(idA)

@@ -4,7 +4,7 @@ package aof
 // that the bytes from there on belong to its history. An empty ID ends the history. The
 // caller keeps others from appending. It does not wait for the disk.
 func (w *Writer) SetPosition(p Position) {
-	w.out.repl.queue.add(anchor{w.Log.End(), p})
+	w.out.repl.queue.add(anchor{w.Feed.End(), p})
 	w.kick.commit()
 }
 

@@ -152,7 +152,7 @@ func (r *Rewrite) Cut() (offset uint64) {
 	r.cut = true
 	switch r.state {
 	case On:
-		r.split = w.Log.Cut(func(pos feed.Pos) {
+		r.split = w.Feed.Cut(func(pos feed.Pos) {
 			r.next.db = pos.DB
 			w.split.Store(pos.Offset)
 		}).Offset
@@ -160,7 +160,7 @@ func (r *Rewrite) Cut() (offset uint64) {
 	case Waiting:
 		r.split = w.begin(r.next, Waiting).Offset
 	default:
-		r.split = w.Log.Cut(nil).Offset
+		r.split = w.Feed.Cut(nil).Offset
 	}
 	return r.split
 }
@@ -334,7 +334,7 @@ func (r *Rewrite) adopted(size int64, err error) {
 // firstDone switches the writer On after its first rewrite. REQUIRES: w.admin.
 func (w *Writer) firstDone() {
 	w.mu.Lock()
-	if w.writeOut(w.Log.End()) == nil {
+	if w.writeOut(w.Feed.End()) == nil {
 		w.writeWorked() // of attempts before this one
 	}
 	w.mu.Unlock()

@@ -130,7 +130,7 @@ func (w *Writer) trySyncRound() bool {
 	if s.Policy != Always || w.State() != On || w.syncless(s) || w.split.Load() != noSplit {
 		return false
 	}
-	brief := w.synced.took.Load() < syncBrief && w.Log.End()-w.durable.Load() <= syncSmall
+	brief := w.synced.took.Load() < syncBrief && w.Feed.End()-w.durable.Load() <= syncSmall
 	if !brief || !w.syncMu.TryLock() {
 		return false
 	}
@@ -144,7 +144,7 @@ func (w *Writer) trySyncRound() bool {
 func (w *Writer) commitLocked() {
 	began, before := w.Clock.Mono(), w.synced.upTo
 	w.mu.Lock()
-	end := w.Log.End() // before split, see push
+	end := w.Feed.End() // before split, see push
 	err := w.writeOut(min(end, w.split.Load()))
 	cur, upTo := w.out.cur, w.written.Load()
 	w.mu.Unlock()
@@ -153,7 +153,7 @@ func (w *Writer) commitLocked() {
 	}
 	if n := w.synced.upTo - before; n > 0 { // else it tells nothing about the disk
 		now := w.Clock.Mono()
-		w.synced.last = commit{ended: now, took: now - began, expect: w.Log.End() + n}
+		w.synced.last = commit{ended: now, took: now - began, expect: w.Feed.End() + n}
 		w.synced.took.Store(now - began)
 	}
 }
@@ -247,7 +247,7 @@ func (c *company) await(w *Writer, last commit) {
 	c.expect.Store(last.expect)
 	late := clock.NewTimer(time.Duration(left))
 	c.penalty = min(2*c.penalty+1, penaltyMost)
-	for waiting := true; w.Log.End() < last.expect && waiting; {
+	for waiting := true; w.Feed.End() < last.expect && waiting; {
 		select {
 		case <-w.kick.toCommit:
 		case <-late.C:
@@ -256,7 +256,7 @@ func (c *company) await(w *Writer, last commit) {
 			waiting = false
 		}
 	}
-	if w.Log.End() >= last.expect {
+	if w.Feed.End() >= last.expect {
 		c.penalty = 0
 	}
 	late.Stop()
@@ -275,7 +275,7 @@ func (w *Writer) Cron() {
 	if s.Policy == Always {
 		behind = w.durable.Load()
 	}
-	if (behind < w.Log.End() || w.out.repl.queue.due.Load()) && !w.dead.Load() {
+	if (behind < w.Feed.End() || w.out.repl.queue.due.Load()) && !w.dead.Load() {
 		w.kick.commit()
 	}
 	if s.Policy == EverySecond && !w.syncless(s) {

@@ -40,7 +40,7 @@ type Settings struct {
 type Options struct {
 	Config
 	Settings Settings
-	Log      *feed.Log
+	Feed     *feed.Feed
 	Clock    clock.Clock
 	// OnSafe, unless nil, is called when Safe has moved and a Flush has returned false
 	// since it last did: replies that are parked up to Safe may leave. It is called on any
@@ -90,7 +90,7 @@ const (
 // while a sync is slow, and where a rewrite changes files; the syncer syncs once
 // a second.
 //
-//	Log.End >= written >= durable
+//	Feed.End >= written >= durable
 //	    |         |          |
 //	    |         |          bytes before it survive a power cut
 //	    |         bytes before it survive the death of the process
@@ -193,7 +193,7 @@ func (w *Writer) Quiet() bool {
 	if !w.active.Load() {
 		return true
 	}
-	end, s := w.Log.End(), w.settings.Load()
+	end, s := w.Feed.End(), w.settings.Load()
 	return w.Err() == nil && w.written.Load() >= end && (w.syncless(s) || w.durable.Load() >= end)
 }
 
@@ -236,7 +236,7 @@ func (w *Writer) Safe() uint64 {
 func (w *Writer) Flush(upTo uint64) bool {
 	if written := w.written.Load(); written < upTo && w.active.Load() && w.writeErr.Load() == nil {
 		switch {
-		case w.Log.End()-written > maxBehind:
+		case w.Feed.End()-written > maxBehind:
 			w.catchUp()
 		case w.trySyncRound():
 		case w.mayBlock():
@@ -267,7 +267,7 @@ func (w *Writer) Flush(upTo uint64) bool {
 // appending.
 func (w *Writer) WriteAll() error {
 	w.syncRound()
-	if w.written.Load() < w.Log.End() {
+	if w.written.Load() < w.Feed.End() {
 		if err := w.Err(); err != nil {
 			return err
 		}
@@ -294,7 +294,7 @@ const maxBehind = 256 << 20
 // catchUp writes what the feed holds, however long that takes.
 func (w *Writer) catchUp() {
 	w.mu.Lock()
-	_ = w.writeOut(min(w.Log.End(), w.split.Load())) // has been dealt with
+	_ = w.writeOut(min(w.Feed.End(), w.split.Load())) // has been dealt with
 	w.mu.Unlock()
 	w.afterWrite()
 }
@@ -307,7 +307,7 @@ const pushRounds = 3
 // writes these bytes too.
 func (w *Writer) push() {
 	for range pushRounds {
-		end := w.Log.End() // before split: whoever sees bytes after a cut must see the cut
+		end := w.Feed.End() // before split: whoever sees bytes after a cut must see the cut
 		limit := min(end, w.split.Load())
 		if w.written.Load() >= limit && !w.out.repl.queue.due.Load() || !w.mu.TryLock() {
 			break
@@ -324,7 +324,7 @@ func (w *Writer) push() {
 // afterWrite hands what others have appended while mu was held to the committer,
 // and wakes those whose replies are safe now.
 func (w *Writer) afterWrite() {
-	if w.active.Load() && w.written.Load() < w.Log.End() && w.writeErr.Load() == nil && !w.dead.Load() {
+	if w.active.Load() && w.written.Load() < w.Feed.End() && w.writeErr.Load() == nil && !w.dead.Load() {
 		w.kick.commit()
 	}
 	w.wake()
@@ -497,7 +497,7 @@ func (w *Writer) openSegment(name string, flag vfs.Flag) (*segment, error) {
 func (w *Writer) begin(seg *segment, s State) feed.Pos {
 	w.syncMu.Lock()
 	w.mu.Lock()
-	reader, pos := w.Log.Tail()
+	reader, pos := w.Feed.Tail()
 	w.out.reader = reader
 	w.out.enter(seg, pos.DB)
 	w.out.repl.queue.start(pos)
@@ -565,7 +565,7 @@ func (w *Writer) finish() error {
 	if w.out.cur == nil {
 		return nil
 	}
-	err := w.writeOut(w.Log.End())
+	err := w.writeOut(w.Feed.End())
 	if serr := w.out.cur.file.Sync(); serr != nil {
 		w.syncFailed(serr)
 		err = errors.Join(err, serr)

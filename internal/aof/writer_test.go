@@ -27,8 +27,8 @@ func TestWriteRewriteLoad(t *testing.T) {
 			r := newRig(t, mem, s, nil)
 			r.push(20)
 			r.await()
-			if got := r.w.Written(); got != r.log.End() {
-				t.Fatalf("written up to %d of %d", got, r.log.End())
+			if got := r.w.Written(); got != r.feed.End() {
+				t.Fatalf("written up to %d of %d", got, r.feed.End())
 			}
 			must(t, r.rewrite())
 			r.await()
@@ -82,7 +82,7 @@ func TestEnableDisable(t *testing.T) {
 	r := newRig(t, mem, Settings{}, nil)
 	r.push(4)
 	must(t, r.w.Disable())
-	if r.log.Enabled() || r.w.State() != Off {
+	if r.feed.Enabled() || r.w.State() != Off {
 		t.Fatal("still on")
 	}
 	r.next += 10 // effects that no file gets
@@ -266,7 +266,7 @@ func TestDiskFull(t *testing.T) {
 		if r.push(3) {
 			t.Fatal("what could not be written was acknowledged")
 		}
-		if r.readable.Load() < r.log.End() {
+		if r.readable.Load() < r.feed.End() {
 			t.Fatal("replies to reads wait for the disk")
 		}
 		safe := r.w.Safe()
@@ -281,7 +281,7 @@ func TestDiskFull(t *testing.T) {
 		if said != 2 {
 			t.Errorf("reported %d times in 40 s", said)
 		}
-		if r.w.Flush(r.log.End()) || r.w.Safe() != safe || safe >= r.log.End() {
+		if r.w.Flush(r.feed.End()) || r.w.Safe() != safe || safe >= r.feed.End() {
 			t.Fatal("what could not be written is said to be safe")
 		}
 		x.set(nil)
@@ -333,7 +333,7 @@ func TestFailedSync(t *testing.T) {
 	mem, x := vfs.NewMem(), &faults{}
 	r := newRig(t, vfs.NewFaulty(mem, x.inject), Settings{}, nil)
 	r.push(4)
-	r.until("first sync", func() bool { return r.w.Durable() == r.log.End() })
+	r.until("first sync", func() bool { return r.w.Durable() == r.feed.End() })
 	durable := r.w.Durable()
 	x.set(func(op vfs.Op) vfs.Fault {
 		if onIncr(op, vfs.OpSync) {
@@ -363,7 +363,7 @@ func TestFailedSync(t *testing.T) {
 	if r.w.Err() != nil || r.w.NeedsRewrite() {
 		t.Fatalf("a rewrite did not heal: %v", r.w.Err())
 	}
-	r.until("sync", func() bool { return r.w.Durable() == r.log.End() })
+	r.until("sync", func() bool { return r.w.Durable() == r.feed.End() })
 }
 
 func TestAlwaysIsFatal(t *testing.T) {
@@ -426,7 +426,7 @@ func TestStalledSync(t *testing.T) {
 		t.Errorf("info %+v\n%s", info, r.j.String())
 	}
 	close(stall)
-	r.until("sync", func() bool { return r.w.Durable() == r.log.End() })
+	r.until("sync", func() bool { return r.w.Durable() == r.feed.End() })
 }
 
 // TestManyLoops has loops append and flush at once, with all that can happen between, and
@@ -436,14 +436,14 @@ func TestManyLoops(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			const loops, ticks = 6, 400
 			mem := vfs.NewMem()
-			log := feed.New(0)
+			f := feed.New(0)
 			var j journal
 			wakeUp := make([]chan struct{}, loops)
 			for i := range wakeUp {
 				wakeUp[i] = make(chan struct{}, 1)
 			}
 			w := NewWriter(Options{
-				Config: config(mem, &j), Settings: Settings{Policy: policy}, Log: log, Clock: clock.NewManual(1e12),
+				Config: config(mem, &j), Settings: Settings{Policy: policy}, Feed: f, Clock: clock.NewManual(1e12),
 				OnSafe: func() {
 					for _, c := range wakeUp {
 						request(c)
@@ -455,7 +455,7 @@ func TestManyLoops(t *testing.T) {
 			for i := range loops {
 				wg.Go(func() {
 					for range ticks {
-						end := log.Append(i, command("SET", "key", strings.Repeat("v", 50)))
+						end := f.Append(i, command("SET", "key", strings.Repeat("v", 50)))
 						for !w.Flush(end) {
 							<-wakeUp[i]
 						}
@@ -526,11 +526,11 @@ func TestFlushDoesNotAllocate(t *testing.T) {
 	}
 	r := newRig(t, vfs.OS(t.TempDir()), Settings{}, nil)
 	unit := command("SET", "k", strings.Repeat("v", 100))
-	r.log.Append(0, unit)
-	r.w.Flush(r.log.End())
+	r.feed.Append(0, unit)
+	r.w.Flush(r.feed.End())
 	if n := testing.AllocsPerRun(1000, func() {
-		r.log.Append(0, unit)
-		r.w.Flush(r.log.End())
+		r.feed.Append(0, unit)
+		r.w.Flush(r.feed.End())
 	}); n != 0 {
 		t.Fatalf("%v allocations per flush", n)
 	}
@@ -541,13 +541,13 @@ func BenchmarkFlush(b *testing.B) {
 	unit := command("SET", "key:000000000001", strings.Repeat("v", 64))
 	b.Run("flush", func(b *testing.B) {
 		var j journal
-		log := feed.New(0)
-		w := NewWriter(Options{Config: config(vfs.OS(b.TempDir()), &j), Log: log, Clock: clock.Real}, &Manifest{})
+		f := feed.New(0)
+		w := NewWriter(Options{Config: config(vfs.OS(b.TempDir()), &j), Feed: f, Clock: clock.Real}, &Manifest{})
 		if err := w.Start(LoadResult{}, false, func(io.Writer) error { return nil }); err != nil {
 			b.Fatal(err)
 		}
 		for b.Loop() {
-			w.Flush(log.Append(0, unit))
+			w.Flush(f.Append(0, unit))
 		}
 		_ = w.Close()
 	})
@@ -568,19 +568,19 @@ func BenchmarkFlush(b *testing.B) {
 // TestCompany: a commit waits for those whom the last one answered, though not for
 // ever, and not again and again in vain.
 func TestCompany(t *testing.T) {
-	w := &Writer{Options: Options{Log: feed.New(0), Clock: clock.NewManual(0)}}
+	w := &Writer{Options: Options{Feed: feed.New(0), Clock: clock.NewManual(0)}}
 	w.kick.init()
-	reader, _ := w.Log.Tail()
+	reader, _ := w.Feed.Tail()
 	defer reader.Close()
 	size := uint64(len(command("PUSH", "0")))
 	last := func(took time.Duration) commit {
-		return commit{ended: w.Clock.Mono(), took: int64(took), expect: w.Log.End() + 2*size}
+		return commit{ended: w.Clock.Mono(), took: int64(took), expect: w.Feed.End() + 2*size}
 	}
 
 	all := last(longSync)
 	go func() {
 		for range 2 {
-			w.Log.Append(0, command("PUSH", "0"))
+			w.Feed.Append(0, command("PUSH", "0"))
 			w.kick.commit()
 		}
 	}()
@@ -589,8 +589,8 @@ func TestCompany(t *testing.T) {
 		w.company.skip = 0
 		w.company.await(w, all)
 	}
-	if w.Log.End() < all.expect || w.company.skip != 0 || w.company.expect.Load() != 0 {
-		t.Errorf("the feed ends at %d, want %d at least; %+v", w.Log.End(), all.expect, &w.company)
+	if w.Feed.End() < all.expect || w.company.skip != 0 || w.company.expect.Load() != 0 {
+		t.Errorf("the feed ends at %d, want %d at least; %+v", w.Feed.End(), all.expect, &w.company)
 	}
 
 	for want := 1; want <= 3; want = 2*want + 1 {

@@ -28,7 +28,7 @@ type Options struct {
 	Keyspace *keyspace.Keyspace
 	Table    *command.Table
 	Config   *config.Store
-	Feed     *feed.Log
+	Feed     *feed.Feed
 	Clock    clock.Clock
 	ACL      *acl.Users  // nil for the default user alone
 	Host     *stats.Host // may be nil

@@ -44,8 +44,8 @@ type Pos struct {
 	DB     int    // database selected there, -1 if the bytes that follow select one
 }
 
-// Log stores the feed. It is safe for concurrent use.
-type Log struct {
+// Feed is the ordered stream of all effects. It is safe for concurrent use.
+type Feed struct {
 	end     atomic.Uint64 // offset after the last published byte; written under mu
 	enabled atomic.Bool   // somebody reads: readers or a backlog; written under mu
 	keeps   atomic.Bool   // backlog > 0; written under mu
@@ -64,25 +64,25 @@ type chunk struct {
 	start uint64
 	buf   []byte
 	held  *bigbuf.Shared // keeps buf alive; nil if it lies on the Go heap
-	next  *chunk         // guarded by Log.mu
+	next  *chunk         // guarded by Feed.mu
 }
 
 func (c *chunk) end() uint64 { return c.start + uint64(len(c.buf)) }
 
 // New returns an empty feed that begins at offset start.
-func New(start uint64) *Log {
-	l := &Log{db: noDB, readers: map[*Reader]struct{}{}}
-	l.end.Store(start)
-	return l
+func New(start uint64) *Feed {
+	f := &Feed{db: noDB, readers: map[*Reader]struct{}{}}
+	f.end.Store(start)
+	return f
 }
 
 // Enabled reports whether the feed has a reader. While it is false, effects need not
 // even be encoded. NewReader, Tail and SetBacklog enable the feed. Call them inside a
 // cut of the keyspace, so that no command is halfway done.
-func (l *Log) Enabled() bool { return l.enabled.Load() }
+func (f *Feed) Enabled() bool { return f.enabled.Load() }
 
 // End is the offset after the last byte.
-func (l *Log) End() uint64 { return l.end.Load() }
+func (f *Feed) End() uint64 { return f.end.Load() }
 
 // Append copies p into the feed and returns the offset after it. p is one unit of whole
 // RESP commands for database db, and must leave db selected. If the previous unit left
@@ -92,72 +92,72 @@ func (l *Log) End() uint64 { return l.end.Load() }
 //
 // Call it while the affected keys are locked, so that the effects of commands that
 // share a key appear in execution order.
-func (l *Log) Append(db int, p []byte) (end uint64) {
+func (f *Feed) Append(db int, p []byte) (end uint64) {
 	if invariant.Enabled {
 		checkUnit(p)
 	}
 	p, multi := bytes.CutPrefix(p, []byte(Multi))
-	return l.append(db, db, multi, &Commands{text: p})
+	return f.append(db, db, multi, &Commands{text: p})
 }
 
 // append adds c as one unit, after a MULTI if multi is set. It begins in db and ends in lastDB.
-func (l *Log) append(db, lastDB int, multi bool, c *Commands) (end uint64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if !l.enabled.Load() {
-		return l.end.Load()
+func (f *Feed) append(db, lastDB int, multi bool, c *Commands) (end uint64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if !f.enabled.Load() {
+		return f.end.Load()
 	}
-	at := l.end.Load()
+	at := f.end.Load()
 	if multi {
-		at = l.put(at, []byte(Multi))
+		at = f.put(at, []byte(Multi))
 	}
-	if db != l.db {
+	if db != f.db {
 		var b [48]byte
-		at = l.put(at, AppendSelect(b[:0], db))
+		at = f.put(at, AppendSelect(b[:0], db))
 	}
-	l.db = lastDB
+	f.db = lastDB
 	done := 0
 	for _, p := range c.parts {
-		at, done = l.putShared(l.put(at, c.text[done:p.at]), p.bytes), p.at
+		at, done = f.putShared(f.put(at, c.text[done:p.at]), p.bytes), p.at
 	}
-	at = l.put(at, c.text[done:])
-	l.publish(at)
+	at = f.put(at, c.text[done:])
+	f.publish(at)
 	return at
 }
 
-// publish shows readers the bytes before offset at. REQUIRES: l.mu.
-func (l *Log) publish(at uint64) {
-	l.end.Store(at)
-	if l.head != l.tail {
-		l.settle()
+// publish shows readers the bytes before offset at. REQUIRES: f.mu.
+func (f *Feed) publish(at uint64) {
+	f.end.Store(at)
+	if f.head != f.tail {
+		f.settle()
 	}
 }
 
 // Relay adds bytes of the primary's stream unchanged. p ends with a whole command after
 // which database db is selected. Unlike Append it never adds a SELECT, so that the
 // offsets here are those of the primary.
-func (l *Log) Relay(db int, p []byte) (end uint64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.db = db
-	at := l.end.Load()
-	if !l.enabled.Load() {
+func (f *Feed) Relay(db int, p []byte) (end uint64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.db = db
+	at := f.end.Load()
+	if !f.enabled.Load() {
 		at += uint64(len(p))
-		l.end.Store(at)
+		f.end.Store(at)
 		return at
 	}
-	at = l.put(at, p)
-	l.publish(at)
+	at = f.put(at, p)
+	f.publish(at)
 	return at
 }
 
 // Cut returns the current end of the feed. Inside a cut of the keyspace, this is the
 // snapshot's position. If mark is not nil, it is called with that position before
 // anything more can be appended. It must not use the feed.
-func (l *Log) Cut(mark func(Pos)) Pos {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	pos := Pos{Offset: l.end.Load(), DB: l.db}
+func (f *Feed) Cut(mark func(Pos)) Pos {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	pos := Pos{Offset: f.end.Load(), DB: f.db}
 	if mark != nil {
 		mark(pos)
 	}
@@ -166,140 +166,140 @@ func (l *Log) Cut(mark func(Pos)) Pos {
 
 // Reselect makes the next Append select its database again, for a reader that starts
 // here and has seen no SELECT.
-func (l *Log) Reselect() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.db = noDB
+func (f *Feed) Reselect() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.db = noDB
 }
 
 // AppendControl is Append for commands that work in any database, such as PING.
-func (l *Log) AppendControl(p []byte) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.enabled.Load() {
-		l.publish(l.put(l.end.Load(), p))
+func (f *Feed) AppendControl(p []byte) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.enabled.Load() {
+		f.publish(f.put(f.end.Load(), p))
 	}
 }
 
 // SetBacklog keeps the last n bytes readable even without a reader; 0 keeps none.
-func (l *Log) SetBacklog(n uint64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.backlog = n
-	l.keeps.Store(n > 0)
-	l.settle()
+func (f *Feed) SetBacklog(n uint64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.backlog = n
+	f.keeps.Store(n > 0)
+	f.settle()
 }
 
 // HasBacklog reports whether the feed keeps a backlog, as it does for replicas.
-func (l *Log) HasBacklog() bool { return l.keeps.Load() }
+func (f *Feed) HasBacklog() bool { return f.keeps.Load() }
 
 // Start is the offset of the oldest byte that a new reader can begin with.
-func (l *Log) Start() uint64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.start()
+func (f *Feed) Start() uint64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.start()
 }
 
-// start is Start. REQUIRES: l.mu.
-func (l *Log) start() uint64 {
-	if l.head == nil {
-		return l.end.Load()
+// start is Start. REQUIRES: f.mu.
+func (f *Feed) start() uint64 {
+	if f.head == nil {
+		return f.end.Load()
 	}
-	return l.head.start
+	return f.head.start
 }
 
 // put copies p into the chunks from offset at on, and returns the offset after
-// it. REQUIRES: l.mu.
-func (l *Log) put(at uint64, p []byte) uint64 {
+// it. REQUIRES: f.mu.
+func (f *Feed) put(at uint64, p []byte) uint64 {
 	for {
-		n := copy(l.tail.buf[at-l.tail.start:], p)
+		n := copy(f.tail.buf[at-f.tail.start:], p)
 		at += uint64(n)
 		p = p[n:]
 		if len(p) == 0 {
 			return at
 		}
-		l.grow(at)
+		f.grow(at)
 	}
 }
 
 // putShared is put for bytes that need no copy: what the last chunk has no room for becomes a
-// chunk itself. REQUIRES: l.mu.
-func (l *Log) putShared(at uint64, s *bigbuf.Shared) uint64 {
+// chunk itself. REQUIRES: f.mu.
+func (f *Feed) putShared(at uint64, s *bigbuf.Shared) uint64 {
 	p := s.Bytes()
-	if n := copy(l.tail.buf[at-l.tail.start:], p); n < len(p) {
+	if n := copy(f.tail.buf[at-f.tail.start:], p); n < len(p) {
 		s.Hold()
-		l.link(&chunk{buf: p[n:], held: s}, at+uint64(n))
+		f.link(&chunk{buf: p[n:], held: s}, at+uint64(n))
 	}
 	return at + uint64(len(p))
 }
 
-// grow adds an empty chunk that begins at offset start. REQUIRES: l.mu.
-func (l *Log) grow(start uint64) {
+// grow adds an empty chunk that begins at offset start. REQUIRES: f.mu.
+func (f *Feed) grow(start uint64) {
 	var c *chunk
-	if n := len(l.spare); n > 0 {
-		c, l.spare = l.spare[n-1], l.spare[:n-1]
+	if n := len(f.spare); n > 0 {
+		c, f.spare = f.spare[n-1], f.spare[:n-1]
 	} else {
 		c = &chunk{buf: make([]byte, chunkSize)}
 	}
-	l.link(c, start)
+	f.link(c, start)
 }
 
-// link makes c the last chunk, at offset start. REQUIRES: l.mu.
-func (l *Log) link(c *chunk, start uint64) {
+// link makes c the last chunk, at offset start. REQUIRES: f.mu.
+func (f *Feed) link(c *chunk, start uint64) {
 	c.start, c.next = start, nil
-	if l.tail == nil {
-		l.head = c
+	if f.tail == nil {
+		f.head = c
 	} else {
-		invariant.Assert(l.tail.end() == start, "feed: a gap between two chunks")
-		l.tail.next = c
+		invariant.Assert(f.tail.end() == start, "feed: a gap between two chunks")
+		f.tail.next = c
 	}
-	l.tail = c
+	f.tail = c
 }
 
 // settle releases the chunks that are no longer needed, and enables or disables the
-// feed. REQUIRES: l.mu.
-func (l *Log) settle() {
-	on := len(l.readers) > 0 || l.backlog > 0
+// feed. REQUIRES: f.mu.
+func (f *Feed) settle() {
+	on := len(f.readers) > 0 || f.backlog > 0
 	switch {
 	case !on:
-		l.dropAll()
-	case l.head == nil:
-		l.grow(l.end.Load())
+		f.dropAll()
+	case f.head == nil:
+		f.grow(f.end.Load())
 	}
-	l.enabled.Store(on)
-	for on && l.head != l.tail && !l.needed(l.head) {
-		l.dropHead()
+	f.enabled.Store(on)
+	for on && f.head != f.tail && !f.needed(f.head) {
+		f.dropHead()
 	}
 }
 
-// dropHead frees the oldest chunk. REQUIRES: l.mu.
-func (l *Log) dropHead() {
-	c := l.head
-	l.head = c.next
+// dropHead frees the oldest chunk. REQUIRES: f.mu.
+func (f *Feed) dropHead() {
+	c := f.head
+	f.head = c.next
 	switch {
 	case c.held != nil:
 		c.held.Release()
-	case len(l.spare) < spareChunks:
+	case len(f.spare) < spareChunks:
 		poison(c.buf)
-		c.next, l.spare = nil, append(l.spare, c)
+		c.next, f.spare = nil, append(f.spare, c)
 	}
 }
 
-// dropAll frees all chunks. REQUIRES: l.mu.
-func (l *Log) dropAll() {
-	for l.head != nil {
-		l.dropHead()
+// dropAll frees all chunks. REQUIRES: f.mu.
+func (f *Feed) dropAll() {
+	for f.head != nil {
+		f.dropHead()
 	}
-	l.tail, l.spare, l.db = nil, nil, noDB
+	f.tail, f.spare, f.db = nil, nil, noDB
 }
 
 // needed tells whether a reader is in c or the backlog reaches into it; c is
-// the oldest chunk. REQUIRES: l.mu.
-func (l *Log) needed(c *chunk) bool {
-	if c.end()+l.backlog > l.end.Load() {
+// the oldest chunk. REQUIRES: f.mu.
+func (f *Feed) needed(c *chunk) bool {
+	if c.end()+f.backlog > f.end.Load() {
 		return true
 	}
-	for r := range l.readers {
+	for r := range f.readers {
 		if r.at == c {
 			return true
 		}
@@ -310,31 +310,31 @@ func (l *Log) needed(c *chunk) bool {
 // NewReader returns a reader whose first byte is the one at offset from, which
 // must be between Start and End. Called inside a cut of the keyspace with
 // End(), it misses nothing and reads nothing twice.
-func (l *Log) NewReader(from uint64) (*Reader, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if first, end := l.start(), l.end.Load(); from < first || from > end {
+func (f *Feed) NewReader(from uint64) (*Reader, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if first, end := f.start(), f.end.Load(); from < first || from > end {
 		return nil, fmt.Errorf("feed: offset %d is outside the available range %d to %d", from, first, end)
 	}
-	return l.open(from), nil
+	return f.open(from), nil
 }
 
 // Tail returns a reader that starts at the end of the feed, and that position.
-func (l *Log) Tail() (*Reader, Pos) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	pos := Pos{Offset: l.end.Load(), DB: l.db}
-	return l.open(pos.Offset), pos
+func (f *Feed) Tail() (*Reader, Pos) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	pos := Pos{Offset: f.end.Load(), DB: f.db}
+	return f.open(pos.Offset), pos
 }
 
-// open registers a new reader at offset from, which the feed holds. REQUIRES: l.mu.
-func (l *Log) open(from uint64) *Reader {
-	r := &Reader{log: l, off: from}
-	l.readers[r] = struct{}{}
-	if l.head == nil {
-		l.settle()
+// open registers a new reader at offset from, which the feed holds. REQUIRES: f.mu.
+func (f *Feed) open(from uint64) *Reader {
+	r := &Reader{feed: f, off: from}
+	f.readers[r] = struct{}{}
+	if f.head == nil {
+		f.settle()
 	}
-	r.at = l.head
+	r.at = f.head
 	r.walk()
 	return r
 }

@@ -26,7 +26,7 @@ func command(words ...string) []byte {
 func drain(r *Reader, bite int) []byte {
 	var out []byte
 	for {
-		v := r.View(r.log.End())
+		v := r.View(r.feed.End())
 		if len(v) == 0 {
 			return out
 		}
@@ -36,9 +36,9 @@ func drain(r *Reader, bite int) []byte {
 	}
 }
 
-func reader(t *testing.T, l *Log, from uint64) *Reader {
+func reader(t *testing.T, f *Feed, from uint64) *Reader {
 	t.Helper()
-	r, err := l.NewReader(from)
+	r, err := f.NewReader(from)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,40 +46,40 @@ func reader(t *testing.T, l *Log, from uint64) *Reader {
 }
 
 func TestNobodyReads(t *testing.T) {
-	l := New(7)
-	if l.Enabled() {
+	f := New(7)
+	if f.Enabled() {
 		t.Fatal("enabled without a reader")
 	}
-	if end := l.Append(0, command("SET", "a", "b")); end != 7 || l.End() != 7 {
+	if end := f.Append(0, command("SET", "a", "b")); end != 7 || f.End() != 7 {
 		t.Fatalf("an effect that nobody reads moved the offset to %d", end)
 	}
-	r := reader(t, l, 7)
-	if !l.Enabled() {
+	r := reader(t, f, 7)
+	if !f.Enabled() {
 		t.Fatal("not enabled with a reader")
 	}
 	r.Close()
-	if l.Enabled() || l.head != nil {
+	if f.Enabled() || f.head != nil {
 		t.Fatal("the last reader left something behind")
 	}
 }
 
 func TestSelect(t *testing.T) {
-	l := New(0)
-	r := reader(t, l, 0)
+	f := New(0)
+	r := reader(t, f, 0)
 	set, del := command("SET", "a", "b"), command("DEL", "a")
-	l.Append(0, set)
-	l.Append(0, del)
-	l.Append(12, set)
-	if pos := l.Cut(nil); pos.DB != 12 || pos.Offset != l.End() {
+	f.Append(0, set)
+	f.Append(0, del)
+	f.Append(12, set)
+	if pos := f.Cut(nil); pos.DB != 12 || pos.Offset != f.End() {
 		t.Fatalf("Cut = %+v", pos)
 	}
-	l.Reselect()
-	l.Append(12, del)
-	l.Relay(3, append(command("SELECT", "3"), set...))
-	l.Append(3, del)
+	f.Reselect()
+	f.Append(12, del)
+	f.Relay(3, append(command("SELECT", "3"), set...))
+	f.Append(3, del)
 	txn := append(append(append([]byte(Multi), set...), del...), Exec...)
-	l.Append(3, txn)
-	end := l.Append(4, txn)
+	f.Append(3, txn)
+	end := f.Append(4, txn)
 	var want []byte
 	for _, p := range [][]byte{
 		command("SELECT", "0"), set, del, command("SELECT", "12"), set, command("SELECT", "12"), del,
@@ -94,85 +94,85 @@ func TestSelect(t *testing.T) {
 }
 
 func TestViewLimit(t *testing.T) {
-	l := New(100)
-	r := reader(t, l, 100)
-	cut := l.Append(0, command("DEL", "a"))
-	l.Append(0, command("DEL", "b"))
-	if v := r.View(cut); uint64(len(v)) != cut-100 || r.Lag() != l.End()-100 {
+	f := New(100)
+	r := reader(t, f, 100)
+	cut := f.Append(0, command("DEL", "a"))
+	f.Append(0, command("DEL", "b"))
+	if v := r.View(cut); uint64(len(v)) != cut-100 || r.Lag() != f.End()-100 {
 		t.Fatalf("a view up to %d holds %d bytes", cut, len(v))
 	}
 	r.Advance(int(cut - 100))
 	if v := r.View(cut); v != nil {
 		t.Fatalf("a view up to where the reader is holds %q", v)
 	}
-	if _, err := l.NewReader(99); err == nil {
+	if _, err := f.NewReader(99); err == nil {
 		t.Fatal("a reader began before the feed")
 	}
-	if _, err := l.NewReader(l.End() + 1); err == nil {
+	if _, err := f.NewReader(f.End() + 1); err == nil {
 		t.Fatal("a reader began after the feed")
 	}
 }
 
 // TestMemoryFollowsSlowestReader also covers units that are larger than a chunk.
 func TestMemoryFollowsSlowestReader(t *testing.T) {
-	l := New(0)
-	slow, fast := reader(t, l, 0), reader(t, l, 0)
+	f := New(0)
+	slow, fast := reader(t, f, 0), reader(t, f, 0)
 	unit := command("SET", "k", strings.Repeat("v", chunkSize/3))
 	var want []byte
 	for i := range 40 {
 		if i%10 == 9 {
 			unit = command("SET", "k", strings.Repeat("w", 3*chunkSize))
 		}
-		l.Append(0, unit)
+		f.Append(0, unit)
 		want = append(want, unit...)
 		drain(fast, chunkSize)
 	}
 	want = append(command("SELECT", "0"), want...)
-	if got := chunks(l); got < 10 {
+	if got := chunks(f); got < 10 {
 		t.Fatalf("only %d chunks are kept for the slow reader", got)
 	}
-	all := slow.Views(nil, l.End())
-	if !bytes.Equal(bytes.Join(all, nil), want) || len(all) != chunks(l) {
+	all := slow.Views(nil, f.End())
+	if !bytes.Equal(bytes.Join(all, nil), want) || len(all) != chunks(f) {
 		t.Fatalf("the slow reader sees something else in its %d views", len(all))
 	}
 	slow.Advance(len(want) / 2) // over several chunks
 	if !bytes.Equal(drain(slow, 1<<30), want[len(want)/2:]) {
 		t.Fatal("the slow reader saw something else")
 	}
-	l.Append(0, unit)
+	f.Append(0, unit)
 	drain(slow, 1<<30)
 	drain(fast, 1<<30)
-	if got := chunks(l); got > 2 {
+	if got := chunks(f); got > 2 {
 		t.Fatalf("%d chunks are kept though all has been read", got)
 	}
 }
 
-func chunks(l *Log) (n int) {
-	for c := l.head; c != nil; c = c.next {
+func chunks(f *Feed) (n int) {
+	for c := f.head; c != nil; c = c.next {
 		n++
 	}
 	return n
 }
 
 func TestBacklog(t *testing.T) {
-	l := New(0)
-	l.SetBacklog(2 * chunkSize)
+	f := New(0)
+	f.SetBacklog(2 * chunkSize)
 	unit := command("SET", "k", strings.Repeat("v", 1000))
 	for range 4 * chunkSize / 1000 {
-		l.Append(0, unit)
+		f.Append(0, unit)
 	}
-	kept := l.End() - l.Start()
+	kept := f.End() - f.Start()
 	if kept < 2*chunkSize || kept > 4*chunkSize {
 		t.Fatalf("the backlog keeps %d bytes", kept)
 	}
-	r := reader(t, l, l.Start())
+	r := reader(t, f, f.Start())
 	if n := len(drain(r, 1<<20)); uint64(n) != kept {
 		t.Fatalf("read %d bytes of the backlog's %d", n, kept)
 	}
 	r.Close()
-	l.Append(1, unit)
-	l.SetBacklog(0)
-	if l.Enabled() || l.head != nil {
+	f.Append(1, unit)
+	f.SetBacklog(0)
+	if f.Enabled() || f.head != nil {
 		t.Fatal("without a backlog something is left")
 	}
 }
@@ -182,8 +182,8 @@ func TestBacklog(t *testing.T) {
 // where it began, with no unit torn apart and each writer's units in order.
 func TestManyWriters(t *testing.T) {
 	const writers, units = 8, 3000
-	l := New(0)
-	first := reader(t, l, 0)
+	f := New(0)
+	first := reader(t, f, 0)
 	var done atomic.Int32
 	var wg sync.WaitGroup
 	for w := range writers {
@@ -193,7 +193,7 @@ func TestManyWriters(t *testing.T) {
 			last := uint64(0)
 			for i := range units {
 				text := fmt.Sprintf("%d:%d:%s", w, i, strings.Repeat("x", int(chance.Uint64n(200))))
-				end := l.Append(int(chance.Uint64n(3)), append(command("A", text), command("B", text)...))
+				end := f.Append(int(chance.Uint64n(3)), append(command("A", text), command("B", text)...))
 				if end <= last {
 					t.Errorf("offset %d came after %d", end, last)
 				}
@@ -207,7 +207,7 @@ func TestManyWriters(t *testing.T) {
 		wg.Go(func() {
 			r := first
 			if i > 0 { // joins late, at some boundary, pinned by the first reader
-				r = joinAtEnd(l)
+				r = joinAtEnd(f)
 				defer r.Close()
 			}
 			from[i] = r.Offset()
@@ -231,19 +231,19 @@ func TestManyWriters(t *testing.T) {
 
 // joinAtEnd begins to read at the end of a feed in use. The end may have gone out of
 // reach before the reader is there.
-func joinAtEnd(l *Log) *Reader {
+func joinAtEnd(f *Feed) *Reader {
 	for {
-		if r, err := l.NewReader(l.End()); err == nil {
+		if r, err := f.NewReader(f.End()); err == nil {
 			return r
 		}
 	}
 }
 
 // checkHistory parses the feed and checks every writer's units.
-func checkHistory(t *testing.T, log []byte, writers, units int) {
+func checkHistory(t *testing.T, feed []byte, writers, units int) {
 	t.Helper()
 	next := make([]int, writers)
-	words := strings.Split(string(log), "\r\n")
+	words := strings.Split(string(feed), "\r\n")
 	pending := ""
 	for i := 0; i+4 < len(words); {
 		switch words[i+2] {
@@ -277,14 +277,14 @@ func TestNoAllocation(t *testing.T) {
 	if invariant.Enabled {
 		t.Skip("the checks of this build allocate")
 	}
-	l := New(0)
-	r := reader(t, l, 0)
+	f := New(0)
+	r := reader(t, f, 0)
 	unit := command("SET", "k", strings.Repeat("v", 100))
 	db := 0
 	allocs := testing.AllocsPerRun(20000, func() {
-		l.Append(db&1, unit)
+		f.Append(db&1, unit)
 		db++
-		r.Advance(len(r.View(l.End())))
+		r.Advance(len(r.View(f.End())))
 	})
 	if allocs != 0 {
 		t.Fatalf("%v allocations per effect", allocs)
@@ -292,14 +292,14 @@ func TestNoAllocation(t *testing.T) {
 }
 
 func BenchmarkAppend(b *testing.B) {
-	l := New(0)
-	r, err := l.NewReader(0)
+	f := New(0)
+	r, err := f.NewReader(0)
 	if err != nil {
 		b.Fatal(err)
 	}
 	unit := command("SET", "key:000000000001", strings.Repeat("v", 64))
 	for b.Loop() {
-		l.Append(0, unit)
-		r.Advance(len(r.View(l.End())))
+		f.Append(0, unit)
+		r.Advance(len(r.View(f.End())))
 	}
 }

@@ -7,22 +7,22 @@ package feed
 // The feed retains every chunk that its slowest reader has not passed. To bound memory,
 // the owner must close readers that fall too far behind.
 type Reader struct {
-	log *Log
-	off uint64
-	at  *chunk // the chunk that holds off; written under log.mu
+	feed *Feed
+	off  uint64
+	at   *chunk // the chunk that holds off; written under feed.mu
 }
 
 // Offset is the offset of the next byte to read.
 func (r *Reader) Offset() uint64 { return r.off }
 
 // Lag returns the number of unread bytes.
-func (r *Reader) Lag() uint64 { return r.log.End() - r.off }
+func (r *Reader) Lag() uint64 { return r.feed.End() - r.off }
 
 // View returns the next contiguous bytes before offset limit, or nothing if there are
 // none yet. They stay valid and unchanged until Advance passes them. A view may end in
 // the middle of a command; only the end of the feed is a guaranteed boundary.
 func (r *Reader) View(limit uint64) []byte {
-	limit = min(limit, r.log.End())
+	limit = min(limit, r.feed.End())
 	if limit <= r.off {
 		return nil
 	}
@@ -46,8 +46,8 @@ func (r *Reader) Views(dst [][]byte, limit uint64) [][]byte {
 	if off == limit {
 		return dst
 	}
-	r.log.mu.Lock()
-	defer r.log.mu.Unlock()
+	r.feed.mu.Lock()
+	defer r.feed.mu.Unlock()
 	for c := r.at.next; off < limit; c = c.next {
 		v = c.buf[:min(c.end(), limit)-c.start]
 		dst = append(dst, v)
@@ -60,7 +60,7 @@ func (r *Reader) Views(dst [][]byte, limit uint64) [][]byte {
 // them become invalid.
 func (r *Reader) Advance(n int) {
 	r.off += uint64(n)
-	if r.off > r.log.End() {
+	if r.off > r.feed.End() {
 		panic("BUG: feed: a reader went past the end of the feed")
 	}
 	if r.off >= r.at.end() {
@@ -71,14 +71,14 @@ func (r *Reader) Advance(n int) {
 // step moves to the next chunk, if there is one, and lets the feed free the chunks that
 // all readers have passed.
 func (r *Reader) step() {
-	r.log.mu.Lock()
-	defer r.log.mu.Unlock()
+	r.feed.mu.Lock()
+	defer r.feed.mu.Unlock()
 	r.walk()
-	r.log.settle()
+	r.feed.settle()
 }
 
 // walk moves r.at on to the chunk that holds r.off, or to the last.
-// REQUIRES: r.log.mu.
+// REQUIRES: r.feed.mu.
 func (r *Reader) walk() {
 	for r.off >= r.at.end() && r.at.next != nil {
 		r.at = r.at.next
@@ -87,8 +87,8 @@ func (r *Reader) walk() {
 
 // Close detaches the reader from the feed. The reader must not be used again.
 func (r *Reader) Close() {
-	r.log.mu.Lock()
-	defer r.log.mu.Unlock()
-	delete(r.log.readers, r)
-	r.log.settle()
+	r.feed.mu.Lock()
+	defer r.feed.mu.Unlock()
+	delete(r.feed.readers, r)
+	r.feed.settle()
 }

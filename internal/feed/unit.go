@@ -28,14 +28,14 @@ func (u *Unit) Extend(db, n int) *Commands {
 
 // AppendUnit is Append for the commands of u, which has some. Several go between MULTI and
 // EXEC. It empties u.
-func (l *Log) AppendUnit(u *Unit) (end uint64) {
+func (f *Feed) AppendUnit(u *Unit) (end uint64) {
 	if invariant.Enabled {
 		checkUnit(u.commands.AppendTo(nil))
 	}
 	if u.count > 1 {
 		u.commands.text = append(u.commands.text, Exec...)
 	}
-	end = l.append(u.db, u.current, u.count > 1, &u.commands)
+	end = f.append(u.db, u.current, u.count > 1, &u.commands)
 	u.commands.Reset()
 	u.count = 0
 	return end

@@ -14,8 +14,8 @@ import (
 // and no buffer is left.
 func TestUnitsOfAllSizes(t *testing.T) {
 	sizes := []int{0, 5, 100e3, partMin - 1, partMin, 600e3}
-	l, src, before := New(0), rng.New(1), bigbuf.InUse()
-	r, _ := l.Tail()
+	f, src, before := New(0), rng.New(1), bigbuf.InUse()
+	r, _ := f.Tail()
 	var u Unit
 	for db := range 40 {
 		want := AppendSelect(nil, db)
@@ -33,32 +33,32 @@ func TestUnitsOfAllSizes(t *testing.T) {
 		if u.Count() > 1 {
 			want = slices.Concat([]byte(Multi), want, []byte(Exec))
 		}
-		if got := slices.Concat(r.Views(nil, l.AppendUnit(&u))...); !bytes.Equal(got, want) {
+		if got := slices.Concat(r.Views(nil, f.AppendUnit(&u))...); !bytes.Equal(got, want) {
 			t.Fatalf("unit %d differs: %d bytes, want %d", db, len(got), len(want))
 		}
 		r.Advance(len(want))
 	}
 	u.Extend(0, 1).Add(nil, make([]byte, 3*partMin))
-	l.AppendUnit(&u) // and is never read
+	f.AppendUnit(&u) // and is never read
 	if r.Close(); bigbuf.InUse() != before {
 		t.Errorf("%d buffers are left", bigbuf.InUse()-before)
 	}
 }
 
 func TestUnitLeavesItsLastDatabaseSelected(t *testing.T) {
-	l := New(0)
-	r, _ := l.Tail()
+	f := New(0)
+	r, _ := f.Tail()
 	defer r.Close()
 	var u Unit
 	for _, dbs := range [][]int{{1, 2}, {2}, {2, 1}, {2}} {
 		for _, db := range dbs {
 			u.Extend(db, 1).Add(nil, []byte("FLUSHDB"))
 		}
-		l.AppendUnit(&u)
+		f.AppendUnit(&u)
 	}
 	one, two, flush := string(AppendSelect(nil, 1)), string(AppendSelect(nil, 2)), "*1\r\n$7\r\nFLUSHDB\r\n"
 	want := Multi + one + flush + two + flush + Exec + flush + Multi + flush + one + flush + Exec + two + flush
-	if got := string(slices.Concat(r.Views(nil, l.End())...)); got != want {
+	if got := string(slices.Concat(r.Views(nil, f.End())...)); got != want {
 		t.Errorf("got  %q\nwant %q", got, want)
 	}
 }

@@ -29,7 +29,7 @@ type Options struct {
 	Keyspace *keyspace.Keyspace
 	Config   *config.Store
 	FS       vfs.FS
-	Log      *feed.Log
+	Feed     *feed.Feed
 	Clock    clock.Clock
 	Version  string        // of the server that files name
 	PID      int           // for the names of temporary files

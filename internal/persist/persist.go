@@ -40,7 +40,7 @@ type Manager struct {
 func New(o Options) *Manager {
 	m := &Manager{Options: o, Libraries: &Libraries{}}
 	m.AOF = aof.NewWriter(aof.Options{
-		Config: m.aofConfig(), Settings: m.aofSettings(), Log: m.Log, Clock: m.Clock,
+		Config: m.aofConfig(), Settings: m.aofSettings(), Feed: m.Feed, Clock: m.Clock,
 		OnSafe: m.onSafe, OnDurable: m.Durable, Fatal: m.Fatal, Trouble: m.Trouble, Took: m.Took,
 	}, &aof.Manifest{})
 	data := &source{Options: &m.Options, jobs: &m.jobs, libraries: m.Libraries, history: &m.history}
@@ -56,7 +56,7 @@ func New(o Options) *Manager {
 // onSafe lets replies go. What is said to be safe must not lie beyond the end of
 // the feed, even while nothing is promised: later promises begin there.
 func (m *Manager) onSafe() {
-	end := m.Log.End()
+	end := m.Feed.End()
 	m.Safe(min(m.AOF.Safe(), end))
 }
 

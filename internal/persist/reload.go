@@ -38,7 +38,7 @@ func (m *Manager) Reload(t *keyspace.Txn, noSave, noFlush bool) error {
 		return err
 	}
 	defer f.Close()
-	if now := m.history.at(m.Log.Cut(nil)); noSave && now.ID != "" && readHead(m.FS, m.rdbPath()).position != now {
+	if now := m.history.at(m.Feed.Cut(nil)); noSave && now.ID != "" && readHead(m.FS, m.rdbPath()).position != now {
 		return errDiverges
 	}
 	if noSave { // a file that was written a moment ago needs no trial

@@ -21,7 +21,7 @@ type Replication struct {
 // either changes. It does not wait for the disk.
 func (r *Replication) SetHistory(id string, shift int64) {
 	r.history.set(id, shift)
-	r.saver.writer.SetPosition(r.history.at(r.saver.Log.Cut(nil)))
+	r.saver.writer.SetPosition(r.history.at(r.saver.Feed.Cut(nil)))
 }
 
 // Restored returns the position of the data that Open has loaded, or false if there is any

@@ -55,11 +55,11 @@ func node(t *testing.T, fsys vfs.FS, settings ...string) *rig {
 
 // follow makes p the position of r's data.
 func (r *rig) follow(p Position) {
-	r.Log.Relay(p.DB, nil)
-	r.Replication.SetHistory(p.ID, p.Offset-int64(r.Log.End()))
+	r.Feed.Relay(p.DB, nil)
+	r.Replication.SetHistory(p.ID, p.Offset-int64(r.Feed.End()))
 }
 
-func (r *rig) position() Position { return r.history.at(r.Log.Cut(nil)) }
+func (r *rig) position() Position { return r.history.at(r.Feed.Cut(nil)) }
 
 // put stores a string without an effect.
 func (r *rig) put(db int, key, text string, expiry int64) {
@@ -72,7 +72,7 @@ func (r *rig) put(db int, key, text string, expiry int64) {
 // relay applies a SET of a primary's stream, which has selected db before.
 func (r *rig) relay(db int, key string) {
 	r.put(db, key, "v", keyspace.NoExpiry)
-	r.Log.Relay(db, resp.AppendCommand(nil, []byte("SET"), []byte(key), []byte("v")))
+	r.Feed.Relay(db, resp.AppendCommand(nil, []byte("SET"), []byte(key), []byte("v")))
 }
 
 // content lists libraries and keys, expired ones included, with the sizes of their values.

@@ -83,7 +83,7 @@ func (s *source) snapshotOptions(t *keyspace.Txn, base bool) snapshot.Options {
 
 // position is that of the data now, or nil. The caller has entered all shards.
 func (s *source) position() *rdb.ReplPosition {
-	p := s.history.at(s.Log.Cut(nil))
+	p := s.history.at(s.Feed.Cut(nil))
 	if p.ID == "" {
 		return nil
 	}

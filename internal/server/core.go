@@ -71,7 +71,7 @@ func (o *Options) setDefaults() {
 type core struct {
 	opt     *Options
 	ks      *keyspace.Keyspace
-	log     *feed.Log
+	feed    *feed.Feed
 	table   *command.Table
 	engine  *exec.Engine
 	net     *netio.Server

@@ -67,7 +67,7 @@ func TestFullDisk(t *testing.T) {
 		if r := c.Do("GET", "k"); r.Text != "before" {
 			t.Fatalf("a read was answered with %v", r)
 		}
-		if s.net.Released() >= s.log.End() {
+		if s.net.Released() >= s.feed.End() {
 			t.Fatalf("round %d: what is not in the file was acknowledged", round)
 		}
 		writer.Timeout = 20 * time.Millisecond
@@ -135,10 +135,10 @@ func TestSkippedReplyHoldsThePromise(t *testing.T) {
 	c := client(t, s)
 	c.MustDo("SET", "k", "1")
 	stuck.Store(true)
-	durable := s.log.End()
+	durable := s.feed.End()
 	c.Send("CLIENT", "REPLY", "SKIP")
 	c.Send("SET", "k", "2")
-	testkit.Eventually(t, "the write to be in the feed", func() bool { return s.log.End() > durable })
+	testkit.Eventually(t, "the write to be in the feed", func() bool { return s.feed.End() > durable })
 	before := s.engine.Stats.RecentCalls()
 	c.Send("GET", "k")
 	c.Send("CLIENT", "REPLY", "SKIP")
@@ -163,9 +163,9 @@ func TestReadsWaitForTheDisk(t *testing.T) {
 	writer := client(t, s)
 	writer.MustDo("SET", "k", "1")
 	stuck.Store(true)
-	durable := s.log.End()
+	durable := s.feed.End()
 	writer.Send("SET", "k", "2")
-	testkit.Eventually(t, "the write to be in the feed", func() bool { return s.log.End() > durable })
+	testkit.Eventually(t, "the write to be in the feed", func() bool { return s.feed.End() > durable })
 	var readers []*testkit.Client
 	for range 4 { // on all loops
 		c := client(t, s)

@@ -175,7 +175,7 @@ func aofAtCut(t *testing.T, s *Server) []byte {
 	tx := s.ks.NewTxn(g, nil)
 	tx.EnterAll()
 	err := s.persist.Saver.Start(tx)
-	end := s.log.End()
+	end := s.feed.End()
 	tx.Leave()
 	g.Leave()
 	testkit.NoError(t, err)

@@ -66,7 +66,7 @@ type Server struct {
 
 // newServer connects the parts around an empty core.
 func newServer(o *Options) *Server {
-	c := &core{opt: o, log: feed.New(0)}
+	c := &core{opt: o, feed: feed.New(0)}
 	s := &Server{core: c, loader: &loader{core: c}, supervisor: newSupervisor(o), audit: &auditFile{core: c}}
 	s.keeper = newKeeper(c, func() {
 		s.stopper.runScheduled()
@@ -163,7 +163,7 @@ func (s *Server) build() (err error) {
 	s.evictor = newEvictor(s.core, loops+1)
 	creds := &credentials{Options: s.opt}
 	s.engine = exec.NewEngine(exec.Options{
-		Keyspace: s.ks, Table: s.table, ACL: s.acls.Users, Config: s.opt.Config, Feed: s.log, Clock: s.opt.Clock, Host: s.host,
+		Keyspace: s.ks, Table: s.table, ACL: s.acls.Users, Config: s.opt.Config, Feed: s.feed, Clock: s.opt.Clock, Host: s.host,
 		Loops: loops + 1, Logf: s.opt.Logf,
 		Hooks: exec.Hooks{DiskError: s.diskError, Evict: s.evictor.evict, OnlyReads: scripted.OnlyReads, Active: s.keeper.stir, Opened: creds.certify,
 			AOFBroken: func() bool { return s.persist.AOF.Err() != nil }, RoleChanged: func(replica bool) {
@@ -190,7 +190,7 @@ func (s *Server) build() (err error) {
 	s.engine.Sessions.NewID = s.net.NewID
 	s.listeners = &listeners{Options: s.opt, net: s.net, credentials: creds}
 	s.persist = persist.New(persist.Options{
-		Keyspace: s.ks, Config: s.opt.Config, FS: s.opt.FS, Log: s.log, Clock: s.opt.Clock,
+		Keyspace: s.ks, Config: s.opt.Config, FS: s.opt.FS, Feed: s.feed, Clock: s.opt.Clock,
 		Version: version.Valkey, PID: os.Getpid(), Dirty: &s.engine.Dirty, Settle: s.engine.PublishChanges, Logf: s.opt.Logf,
 		Safe: s.net.Release, Durable: s.engine.PollBlocked, Fatal: func() { s.opt.Exit(1) },
 		Trouble: s.diskFailed, Took: s.engine.Stats.Delayed, Alive: alive, FreeMemory: s.host.Machine.Free, Commands: s.table, CPUs: cpus,

@@ -165,8 +165,8 @@ func TestBarrierAfterAppendOnlyWasOff(t *testing.T) {
 	}
 	stop.Store(true)
 	busy.Wait()
-	if released := s.net.Released(); released > s.log.End() {
-		t.Errorf("replies up to %d may leave, though the feed ends at %d", released, s.log.End())
+	if released := s.net.Released(); released > s.feed.End() {
+		t.Errorf("replies up to %d may leave, though the feed ends at %d", released, s.feed.End())
 	}
 }
 

@@ -17,7 +17,7 @@ type Store interface {
 
 // Durability ties the feed to its Store, if it has one. It is safe for concurrent use.
 type Durability struct {
-	Feed  *feed.Log
+	Feed  *feed.Feed
 	store atomic.Pointer[Store]
 }
 

@@ -23,7 +23,7 @@ import (
 // Writer appends the effects of one worker.
 type Writer struct {
 	Turn   *turn.Turn
-	Feed   *feed.Log
+	Feed   *feed.Feed
 	Config *config.Store
 	State  *state.State
 	Local  *Local
