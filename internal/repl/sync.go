@@ -44,6 +44,9 @@ func (p *Primary) sync(req Request) (accepted bool) {
 		c.startHistory(c.newID())
 		c.noticef("Replication backlog created, my new replication IDs are '%s' and '%s'", c.history.ID, NoID)
 	}
+	if slices.ContainsFunc(p.peers, func(o *peer) bool { return o.state == SendingLive }) {
+		c.noticef("Current BGSAVE has socket target. Waiting for next BGSAVE for SYNC")
+	}
 	if !p.takeSnapshotIfDue() {
 		c.noticef("Delay next BGSAVE for diskless SYNC")
 	}

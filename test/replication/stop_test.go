@@ -145,3 +145,29 @@ func TestCloseInEveryPhase(t *testing.T) {
 		}
 	}
 }
+
+// A replica would miss whatever such a shutdown appends, and could not continue afterwards.
+func TestShutdownNowLeavesStreamAlone(t *testing.T) {
+	t.Parallel()
+	p := syncedPair(t)
+	p.lag()
+	offset := p.primary.Number("master_repl_offset")
+	p.primary.Dial().Send("SHUTDOWN", "SAVE", "NOW")
+	p.primary.awaitLog(farewell)
+	p.primary.close()
+	p.primary.run().ExpectNumber("master_repl_offset", offset)
+}
+
+func TestSnapshotEndsWithItsLastReplica(t *testing.T) {
+	each(t, map[string]string{"diskless": "yes", "to disk": "no"}, func(t *testing.T, diskless string) {
+		p := newPair(t, "repl-diskless-sync "+diskless, "rdb-key-save-delay 100000")
+		p.primary.Do("DEBUG", "POPULATE", "20000")
+		p.follow()
+		p.primary.Await("rdb_bgsave_in_progress", "1")
+		p.replica.Do("REPLICAOF", "NO", "ONE")
+		p.primary.Await("rdb_bgsave_in_progress", "0")
+		if diskless == "yes" {
+			p.primary.awaitLog("the last replica has disconnected")
+		}
+	})
+}

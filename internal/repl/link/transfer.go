@@ -107,10 +107,13 @@ func (t *transfer) sendLive() {
 		t.export.Cancel() // in case all replicas have left early
 	})
 	err := t.export.Stream(t)
+	up := slices.DeleteFunc(slices.Clone(t.peers), func(p *peer) bool { return p.ctx.Err() != nil })
 	if err != nil {
+		if len(up) == 0 {
+			t.d.Engine.Logf(logs.Warning, "Background RDB transfer error: the last replica has disconnected")
+		}
 		err = fmt.Errorf("BGSAVE failed: %w", err)
 	} else {
-		up := slices.DeleteFunc(slices.Clone(t.peers), func(p *peer) bool { return p.ctx.Err() != nil })
 		t.d.Engine.Logf(logs.Notice, "Diskless rdb transfer, done reading from pipe, %d replicas still up.", len(up))
 	}
 	t.spool.End(err)

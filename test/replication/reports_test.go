@@ -1,0 +1,48 @@
+package replication
+
+import (
+	"strings"
+	"testing"
+
+	"sigrun/internal/testkit"
+)
+
+func TestDualChannelHandshakeLastsUntilSnapshot(t *testing.T) {
+	t.Parallel()
+	p := newPair(t, "dual-channel-replication-enabled yes", "repl-diskless-sync-delay 1000")
+	p.follow()
+	p.primary.Await("connected_slaves", "1")
+	if state := p.replica.Do("ROLE").Elems[3].Text; state != "handshake" {
+		t.Errorf("the link is in state %q", state)
+	}
+	p.primary.set("repl-diskless-sync-delay", "0")
+	p.converge(1)
+}
+
+func TestPausedReplicaShowsWhatItHasRead(t *testing.T) {
+	t.Parallel()
+	p := syncedPair(t)
+	applied := p.replica.Number("slave_repl_offset")
+	p.replica.Do("CLIENT", "PAUSE", "600000", "WRITE")
+	p.primary.Do("SET", "k", "v")
+	testkit.Eventually(t, "the replica to read", func() bool { return p.replica.Number("slave_read_repl_offset") > applied })
+	p.replica.ExpectNumber("slave_repl_offset", applied)
+	p.replica.Do("CLIENT", "UNPAUSE")
+	p.converge(1)
+	p.replica.ExpectNumber("slave_read_repl_offset", p.primary.Number("master_repl_offset"))
+}
+
+func TestInfoShowsWaitingShutdown(t *testing.T) {
+	t.Parallel()
+	p := syncedPair(t)
+	shown := func() bool { return strings.Contains(p.primary.Do("INFO", "server").Text, "shutdown_in_milliseconds:") }
+	waiting := p.beginShutdown()
+	if !shown() {
+		t.Error("INFO does not show the shutdown")
+	}
+	p.primary.Do("SHUTDOWN", "ABORT")
+	expectReply(t, waiting, "-ERR")
+	if shown() {
+		t.Error("INFO shows an aborted shutdown")
+	}
+}
