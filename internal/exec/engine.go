@@ -49,8 +49,8 @@ type Hooks struct {
 	AOFBroken func() bool
 	// RoleChanged, unless nil, follows a promotion or demotion. All shards are entered.
 	RoleChanged func(replica bool)
-	// OnlyReads is admission.Checker.OnlyReads. It may be nil.
-	OnlyReads func(spec *command.Spec, argv [][]byte) bool
+	// ScriptAccess is admission.Checker.ScriptAccess. It may be nil.
+	ScriptAccess func(spec *command.Spec, argv [][]byte) command.Flag
 	// Active, unless nil, is called within a cron period of any command. It must not block.
 	Active func()
 	// Opened, unless nil, sees each accepted session before its first command.

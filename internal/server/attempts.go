@@ -14,7 +14,7 @@ type attempts struct {
 	asked    *savecmd.ShutdownOptions // by a signal, and not begun
 	signal   bool                     // the attempt that runs was asked for by one
 	running  bool
-	draining bool                     // the attempt waits for replicas, and can still be taken back
+	draining bool                     // the attempt is not yet past its wait for replicas, and can be taken back
 	hurried  *savecmd.ShutdownOptions // a SHUTDOWN NOW that came meanwhile
 	closing  bool                     // Close was called, so nobody waits for replicas any more
 }
@@ -42,14 +42,14 @@ func (a *attempts) takeBack() bool {
 	return asked
 }
 
-// begin begins an attempt, unless one runs.
-func (a *attempts) begin() bool {
+// begin begins an attempt, unless one runs. If it drains, it can be taken back from now on.
+func (a *attempts) begin(drains bool) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.running {
 		return false
 	}
-	a.running = true
+	a.running, a.draining = true, drains
 	return true
 }
 
@@ -62,7 +62,7 @@ func (a *attempts) beginAsked() *savecmd.ShutdownOptions {
 		return nil
 	}
 	o := a.asked
-	a.running, a.signal, a.asked = true, true, nil
+	a.running, a.draining, a.signal, a.asked = true, true, true, nil
 	return o
 }
 
@@ -70,21 +70,16 @@ func (a *attempts) beginAsked() *savecmd.ShutdownOptions {
 func (a *attempts) end() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.running, a.signal = false, false
-}
-
-// beginDrain notes that the running attempt waits for replicas.
-func (a *attempts) beginDrain() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.draining, a.hurried = true, nil
+	a.running, a.draining, a.signal, a.hurried = false, false, false, nil
 }
 
 // hurry makes a draining attempt go on at once, with the options o.
 func (a *attempts) hurry(o savecmd.ShutdownOptions) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.hurried = &o
+	if a.draining {
+		a.hurried = &o
+	}
 }
 
 // close ends the wait for replicas, now and in future. The attempt keeps its options.

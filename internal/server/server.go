@@ -165,7 +165,7 @@ func (s *Server) build() (err error) {
 	s.engine = exec.NewEngine(exec.Options{
 		Keyspace: s.ks, Table: s.table, ACL: s.acls.Users, Config: s.opt.Config, Feed: s.feed, Clock: s.opt.Clock, Host: s.host,
 		Loops: loops + 1, Logf: s.opt.Logf,
-		Hooks: exec.Hooks{DiskError: s.diskError, Evict: s.evictor.evict, OnlyReads: scripted.OnlyReads, Active: s.keeper.stir, Opened: creds.certify,
+		Hooks: exec.Hooks{DiskError: s.diskError, Evict: s.evictor.evict, ScriptAccess: scripted.ScriptAccess, Active: s.keeper.stir, Opened: creds.certify,
 			AOFBroken: func() bool { return s.persist.AOF.Err() != nil }, RoleChanged: func(replica bool) {
 				s.opt.Logger.SetReplica(replica)
 				s.evictor.roleChanged(replica)
@@ -232,9 +232,11 @@ func (s *Server) Close() error { return s.stopper.close(false) }
 // stops even if that fails.
 func (s *Server) SaveAndClose() error { return s.stopper.close(len(s.opt.Config.SavePoints()) > 0) }
 
-// Shutdown saves what o and the settings ask for and stops the server. If saving fails the
-// server goes on, unless o.Force.
-func (s *Server) Shutdown(o savecmd.ShutdownOptions) error { return s.stopper.shutdown(o) }
+// BeginShutdown never blocks, and the caller must call finish. That saves what o and the
+// settings ask for and stops the server. If saving fails the server goes on, unless o.Force.
+func (s *Server) BeginShutdown(o savecmd.ShutdownOptions) (finish func() error) {
+	return s.stopper.begin(o)
+}
 
 // ShutdownBySignal schedules a shutdown for the signal of that name. A second SIGINT ends
 // the process at once, without waiting for the save.

@@ -70,12 +70,14 @@ var (
 	errFirstWrite = errors.New("the append-only file has not been written yet")
 )
 
-func (s *stopper) shutdown(o savecmd.ShutdownOptions) error {
-	if !s.attempts.begin() {
+func (s *stopper) begin(o savecmd.ShutdownOptions) (finish func() error) {
+	if !s.attempts.begin(true) {
 		return s.join(o)
 	}
-	defer s.attempts.end()
-	return s.attempt(o)
+	return func() error {
+		defer s.attempts.end()
+		return s.attempt(o)
+	}
 }
 
 // attempt is a shutdown whose turn has come.
@@ -117,21 +119,23 @@ func (s *stopper) drain(o *savecmd.ShutdownOptions) bool {
 	if o.Now {
 		timeout = 0
 	}
-	s.attempts.beginDrain()
 	s.repl.Drain(timeout, s.attempts.drainInterrupted)
 	return s.attempts.endDrain(o)
 }
 
 // join shares the result of a shutdown that waits for replicas. NOW ends that wait.
-func (s *stopper) join(o savecmd.ShutdownOptions) error {
-	running, draining := s.attempts.isRunning()
-	if !draining {
-		return errStopping
+func (s *stopper) join(o savecmd.ShutdownOptions) (finish func() error) {
+	if _, draining := s.attempts.isRunning(); !draining {
+		return func() error { return errStopping }
 	}
 	if o.Now {
 		s.attempts.hurry(o)
 	}
-	for ; running; running, _ = s.attempts.isRunning() {
+	return s.awaitAttempt
+}
+
+func (s *stopper) awaitAttempt() error {
+	for running := true; running; running, _ = s.attempts.isRunning() {
 		clock.Sleep(reloadPoll)
 	}
 	if !s.hasStopped() {
@@ -252,7 +256,7 @@ func (s *stopper) close(save bool) error {
 // closeInTurn waits for any shutdown under way, which may be saving the data.
 func (s *stopper) closeInTurn(save bool) (err error) {
 	s.attempts.close()
-	for !s.attempts.begin() {
+	for !s.attempts.begin(false) {
 		clock.Sleep(reloadPoll)
 	}
 	defer s.attempts.end()

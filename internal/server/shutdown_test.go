@@ -37,6 +37,17 @@ func TestAbortShutdown(t *testing.T) {
 	s.Wait()
 }
 
+// SHUTDOWN finishes on a goroutine, which may start after the ABORT of another client.
+func TestAbortOvertakesShutdown(t *testing.T) {
+	s := startOn(t, vfs.NewMem(), clock.Real)
+	first, second := s.BeginShutdown(savecmd.ShutdownOptions{}), s.BeginShutdown(savecmd.ShutdownOptions{})
+	found := s.AbortShutdown()
+	if err1, err2 := first(), second(); !found || err1 != errAborted || err2 != errAborted {
+		t.Fatalf("found: %v, results: %v and %v", found, err1, err2)
+	}
+	client(t, s).MustDo("SET", "k", "v")
+}
+
 // TestFailedShutdown: a server whose data can't be saved goes on, and stops when it
 // is forced to.
 func TestFailedShutdown(t *testing.T) {
@@ -79,7 +90,7 @@ func TestSignalsDuringShutdown(t *testing.T) {
 	testkit.NoError(t, err)
 	defer s.Close()
 	first := make(chan error)
-	go func() { first <- s.Shutdown(savecmd.ShutdownOptions{}) }()
+	go func() { first <- s.BeginShutdown(savecmd.ShutdownOptions{})() }()
 	<-waits
 	s.ShutdownBySignal("SIGTERM", savecmd.ShutdownOptions{})
 	goOn <- struct{}{}
@@ -87,7 +98,7 @@ func TestSignalsDuringShutdown(t *testing.T) {
 		t.Error("an attempt that could not save has succeeded")
 	}
 	<-waits // the attempt that the signal asked for
-	if err := s.Shutdown(savecmd.ShutdownOptions{}); err != errStopping {
+	if err := s.BeginShutdown(savecmd.ShutdownOptions{})(); err != errStopping {
 		t.Errorf("an attempt beside another: %v", err)
 	}
 	s.ShutdownBySignal("SIGTERM", savecmd.ShutdownOptions{}) // no reason to hurry

@@ -110,7 +110,7 @@ func TestShutdownTwice(t *testing.T) {
 	var both sync.WaitGroup
 	for range 2 {
 		both.Go(func() {
-			if s.Shutdown(savecmd.ShutdownOptions{}) == nil {
+			if s.BeginShutdown(savecmd.ShutdownOptions{})() == nil {
 				ended.Add(1)
 			}
 		})
@@ -137,7 +137,7 @@ func TestShutdownDuringSave(t *testing.T) {
 		saver.Send(command)
 		testkit.Eventually(t, command+" runs", func() bool { return s.persist.Info().Saves > 0 })
 		c.MustDo("SET", "last", "one")
-		testkit.NoError(t, s.Shutdown(savecmd.ShutdownOptions{}))
+		testkit.NoError(t, s.BeginShutdown(savecmd.ShutdownOptions{})())
 		if n := client(t, startOn(t, fsys, clock.Real)).MustDo("DBSIZE").Int(); n != 20_001 {
 			t.Errorf("%s: %d keys were saved", command, n)
 		}

@@ -87,7 +87,7 @@ func TestScriptsWhileStopping(t *testing.T) {
 		fillKeys(client(t, s), 5_000)
 		count := startCounters(t, s)
 		count.await(t)
-		testkit.NoError(t, s.Shutdown(savecmd.ShutdownOptions{}))
+		testkit.NoError(t, s.BeginShutdown(savecmd.ShutdownOptions{})())
 		s.Wait()
 		count.check(t, client(t, startOn(t, fsys, clock.Real)))
 	}

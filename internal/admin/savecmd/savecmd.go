@@ -13,8 +13,9 @@ import (
 // Server is what the commands need from the server.
 type Server interface {
 	Persist() *persist.Manager
-	// Shutdown stops the server, unless it returns an error. It may take long.
-	Shutdown(o ShutdownOptions) error
+	// BeginShutdown registers a shutdown at once, so that a later ABORT finds it. finish stops
+	// the server, unless it returns an error. It may take long.
+	BeginShutdown(o ShutdownOptions) (finish func() error)
 	// AbortShutdown cancels a signal's shutdown that has not begun yet, and reports
 	// whether there was one.
 	AbortShutdown() bool
@@ -184,8 +185,9 @@ func (h handlers) shutdown(c *command.Ctx) error {
 	o.By = exec.SessionOf(c).Brief()
 	answer, blocked := exec.Suspend(c), &exec.EngineOf(c).Sessions.Counts.Blocked
 	blocked.Add(1)
+	finish := h.BeginShutdown(o)
 	go func() {
-		if h.Shutdown(o) != nil {
+		if finish() != nil {
 			blocked.Add(-1)
 			answer("-ERR Errors trying to SHUTDOWN. Check logs.\r\n")
 		}

@@ -97,18 +97,18 @@ func announced(h command.Handler) command.Handler {
 	}
 }
 
-// OnlyReads reports whether the script or function that a command line runs has
-// declared that it does not write. The caller has entered all shards.
-func (e *Engine) OnlyReads(spec *command.Spec, argv [][]byte) bool {
+// ScriptAccess returns what the script or function of a command line declares: ReadOnly, Write,
+// or 0 if it has no flags or there is none. The caller has entered all shards.
+func (e *Engine) ScriptAccess(spec *command.Spec, argv [][]byte) command.Flag {
 	if len(argv) < 2 {
-		return false
+		return 0
 	}
 	var f flags
 	switch spec.Name {
 	case "eval":
 		var err error
 		if f, _, err = parseShebang(string(argv[1])); err != nil {
-			return false
+			return 0
 		}
 	case "evalsha":
 		if s := e.cache.lookup(argv[1]); s != nil {
@@ -119,5 +119,8 @@ func (e *Engine) OnlyReads(spec *command.Spec, argv [][]byte) bool {
 			f = fn.flags
 		}
 	}
-	return f.noWrites
+	if f.noWrites {
+		return command.ReadOnly
+	}
+	return f.declared() & command.Write
 }

@@ -43,9 +43,9 @@ type Checker struct {
 	MakeRoom func() bool
 	// DiskError returns the reply to a write while the state has DiskError.
 	DiskError func() error
-	// OnlyReads, unless nil, reports whether a command line runs a script that declares
-	// no writes. It is called with all shards entered.
-	OnlyReads func(spec *command.Spec, argv [][]byte) bool
+	// ScriptAccess, unless nil, returns what the script of a command line declares: ReadOnly,
+	// Write or 0. It is called with all shards entered.
+	ScriptAccess func(spec *command.Spec, argv [][]byte) command.Flag
 
 	request     Request
 	script      command.Spec // stands for the script in AdmitScript
@@ -90,6 +90,20 @@ func (c *Checker) AdmitAfterWait(s *session.Session, spec *command.Spec, argv []
 			return err
 		}
 	}
+	return c.admitQueuedScripts(Request{Session: s, Spec: spec})
+}
+
+// admitQueuedScripts refuses an EXEC as a whole if it would be refused a write, and one of its
+// scripts declares writes.
+func (c *Checker) admitQueuedScripts(r Request) error {
+	if c.Services.installed == 0 || c.ScriptAccess == nil || r.Queue() == nil {
+		return nil
+	}
+	for _, q := range r.Queue().Commands {
+		if c.ScriptAccess(q.Spec, q.Argv) == command.Write {
+			return c.AdmitScript(r.Session, command.Write|command.Stale)
+		}
+	}
 	return nil
 }
 
@@ -113,12 +127,13 @@ func (c *Checker) AdmitScript(s *session.Session, declared command.Flag) error {
 
 // AdmitInScript checks a command that a script calls. A script has its own rules about
 // memory and writes. Their verdict, scriptErr, takes the place of the Memory check.
-func (c *Checker) AdmitInScript(s *session.Session, spec *command.Spec, argv [][]byte, scriptErr error) error {
+// A script that already wrote may go on writing, or it would be left half done.
+func (c *Checker) AdmitInScript(s *session.Session, spec *command.Spec, argv [][]byte, wrote bool, scriptErr error) error {
 	for _, step := range c.stepsFor(s, spec) {
 		if step >= Memory && scriptErr != nil {
 			break
 		}
-		if !rows[step].inScript || s.Is(session.Internal) {
+		if !rows[step].inScript || s.Is(session.Internal) || wrote && (step == Disk || step == MinReplicas) {
 			continue
 		}
 		if err := c.run(step, Request{Session: s, Spec: spec, Argv: argv, InScript: true}); err != nil {

@@ -148,12 +148,12 @@ func requestMayWrite(c *Checker, r *Request) bool {
 
 // mayWrite reports whether a command line may change data, as far as it declares.
 func mayWrite(c *Checker, spec *command.Spec, argv [][]byte) bool {
-	if !spec.Is(command.MayReplicate) || spec.Categories&command.CatScripting == 0 || c.OnlyReads == nil {
+	if !spec.Is(command.MayReplicate) || spec.Categories&command.CatScripting == 0 || c.ScriptAccess == nil {
 		return spec.Any(command.Write | command.MayReplicate)
 	}
 	if tx := c.Turn.Tx; !tx.All() {
 		tx.Visit()
 		defer tx.Leave()
 	}
-	return !c.OnlyReads(spec, argv)
+	return c.ScriptAccess(spec, argv) != command.ReadOnly
 }

@@ -147,7 +147,7 @@ func (sc *Script) admit(argv [][]byte) (*command.Spec, error) {
 	case spec.Any(command.Write|command.MayReplicate) && sc.ReadOnly:
 		err = errReadOnly
 	}
-	return spec, h.Admission.AdmitInScript(sc.session, spec, argv, err)
+	return spec, h.Admission.AdmitInScript(sc.session, spec, argv, sc.Wrote, err)
 }
 
 // allowedByDebug reports whether DEBUG SET-DISABLE-DENY-SCRIPTS opens this command to

@@ -64,7 +64,7 @@ func newRig(t *testing.T, cpus int) *rig {
 	testkit.NoError(t, err)
 	r.Engine = exec.NewEngine(exec.Options{Keyspace: ks, Table: table, Config: config.New(config.Options{}), Feed: feed.New(0),
 		Clock: clock.Real, Loops: 3, Host: &stats.Host{Meter: new(stats.Meter)},
-		Hooks: exec.Hooks{OnlyReads: lua.OnlyReads, AOFBroken: func() bool { return true }}})
+		Hooks: exec.Hooks{ScriptAccess: lua.ScriptAccess, AOFBroken: func() bool { return true }}})
 	r.Feed.SetBacklog(1 << 20)
 	r.role, r.worker, r.applier = New(r.Engine), r.NewBackground(), r.NewApplier(cpus)
 	// Without crons, only the role can resume a postponed client.
