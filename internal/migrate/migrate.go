@@ -153,6 +153,13 @@ func (p *Pool) drop(to target, c *conn) {
 	}
 }
 
+// Idle returns the number of connections that wait for the next request.
+func (p *Pool) Idle() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.idle)
+}
+
 // Close closes the idle connections; those in use are closed when their requests end.
 func (p *Pool) Close() {
 	p.mu.Lock()

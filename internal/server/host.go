@@ -47,6 +47,9 @@ func (s *Server) tellMemory() {
 // Network is the server's connections; it implements infocmd.Server.
 func (s *Server) Network() *netio.Server { return s.net }
 
+// MigrateSockets implements infocmd.Server.
+func (s *Server) MigrateSockets() int { return s.migrations.Idle() }
+
 // Certificates implements infocmd.Server.
 func (s *Server) Certificates() (server, client, ca certs.Info) {
 	return s.listeners.credentials.inUse()

@@ -22,6 +22,7 @@ type Server interface {
 	Persist() *persist.Manager
 	Replication() *link.Service
 	Network() *netio.Server
+	MigrateSockets() int // connections that MIGRATE keeps open
 	Certificates() (server, client, ca certs.Info)
 }
 

@@ -34,6 +34,7 @@ type report struct {
 	replIn, replOut uint64 // bytes from the primary, and to replicas
 	cpu             stats.Usages
 	certs           certInfos
+	migrateSockets  int
 	in, out         uint64 // bytes over the network
 	wall            int64  // Unix microseconds
 
@@ -59,7 +60,7 @@ func gather(w *exec.Worker, tx *keyspace.Txn, s Server) *report {
 	r := &report{
 		engine: e, cfg: e.Config, host: e.Host, net: s.Network(), tx: tx,
 		mem: e.Host.Meter.Read(), totals: e.Stats.Totals(), rdb: s.Persist().Info(), load: s.Persist().Loading(),
-		cpu: e.Host.Machine.CPU(), wall: e.Clock.Wall(), aof: s.Persist().AOF.Info(),
+		cpu: e.Host.Machine.CPU(), wall: e.Clock.Wall(), aof: s.Persist().AOF.Info(), migrateSockets: s.MigrateSockets(),
 	}
 	r.repl = s.Replication().Info(w)
 	r.replIn, r.replOut = s.Replication().Traffic()

@@ -104,7 +104,7 @@ var statsRows = []row{
 	{"pubsubshard_channels", num(func(r *report) int64 { return int64(r.hub().Topics(pubsub.Shard)) })},
 	{"latest_fork_usec", zero},
 	{"total_forks", zero},
-	{"migrate_cached_sockets", zero},
+	{"migrate_cached_sockets", num(func(r *report) int64 { return int64(r.migrateSockets) })},
 	{"slave_expires_tracked_keys", num(func(r *report) int64 { return int64(r.engine.Local.Expiring()) })},
 	{"active_defrag_hits", num(func(r *report) int64 { return r.host.Cycle.Reclaim.Hits.Load() })},
 	{"active_defrag_misses", num(func(r *report) int64 { return r.host.Cycle.Reclaim.Misses.Load() })},

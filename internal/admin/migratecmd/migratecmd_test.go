@@ -229,3 +229,14 @@ func TestConnectionIsKept(t *testing.T) {
 		t.Error("the AOF does not know that the key has gone")
 	}
 }
+
+func TestInfoCountsKeptConnection(t *testing.T) {
+	c := testkit.StartSigrun(t).Dial(t)
+	host, port, err := net.SplitHostPort(testkit.StartSigrun(t).Addr)
+	testkit.NoError(t, err)
+	c.MustDo("SET", "k", "v")
+	testkit.Eventually(t, "INFO to show the connection before it times out", func() bool {
+		c.MustDo("MIGRATE", host, port, "k", "0", "60000", "COPY", "REPLACE")
+		return strings.Contains(c.MustDo("INFO", "stats").Text, "migrate_cached_sockets:1\r")
+	})
+}
