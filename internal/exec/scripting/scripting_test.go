@@ -63,7 +63,7 @@ func TestEffectsReplaceTheScript(t *testing.T) {
 		do(sc, "incr a")
 		s.DB = 1
 		exectest.Equal(t, "in another database", do(sc, "incr a"), ":1")
-		sc.NoEffects = true
+		sc.Propagate(false, false)
 		do(sc, "incr hidden")
 	})
 	exectest.Equal(t, "feed", r.Fed(), "MULTI, SELECT 0, incr a, SELECT 1, incr a, SELECT 0, EXEC")
