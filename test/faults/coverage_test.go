@@ -27,6 +27,10 @@ var unreached = []string{
 var needSpecialFiles = regexp.MustCompile(`^internal/vfs/inplace.go|^internal/vfs.FinishStaged|^internal/aof/directory.go.*kept|` +
 	`IsMountPoint|replaceWithin|replaceStaged|^internal/persist/open.go.*(OpenData|f.Close|FinishStaged)|^internal/persist/load.go.*fsys.Stat`)
 
+// needReplication are calls that only a full sync makes, and no life has a second server.
+// Package persist and test/replication inject faults into full syncs.
+var needReplication = regexp.MustCompile(`^internal/repl/|^internal/persist(/(download|export|import)\.go|\..*(download|importer))`)
+
 // target is a call to be made to fail, and how to get to it.
 type target struct {
 	fault fault
@@ -96,7 +100,8 @@ func TestFailingCalls(t *testing.T) {
 	mayFail(t)
 	c := &coverage{t: t, sites: map[site]bool{}, found: map[string]bool{}}
 	for s, text := range allSites(t) {
-		if !strings.HasPrefix(s.place, "internal/vfs/faulty.go") && !slices.Contains(unreached, text) && !needSpecialFiles.MatchString(s.place+text) {
+		if !strings.HasPrefix(s.place, "internal/vfs/faulty.go") && !slices.Contains(unreached, text) &&
+			!needSpecialFiles.MatchString(s.place+text) && !needReplication.MatchString(s.place) {
 			c.sites[s] = false
 		}
 	}

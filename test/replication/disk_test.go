@@ -33,6 +33,35 @@ func TestFullDiskOnPrimaryDelaysDiskBasedSync(t *testing.T) {
 	p.primary.expectNoTemporaryFiles()
 }
 
+// A failed call may cost another full sync, but it must not damage the copy.
+func TestFailingCallsOnPrimary(t *testing.T) {
+	each(t, map[string]vfs.Op{
+		"create the spill file": {Kind: vfs.OpOpen, Path: "temp-spill"},
+		"unlink the spill file": {Kind: vfs.OpRemove, Path: "temp-spill"},
+		"read the spill file":   {Kind: vfs.OpRead, Path: "temp-spill"},
+		"read the snapshot":     {Kind: vfs.OpRead, Path: ".rdb"},
+	}, func(t *testing.T, op vfs.Op) {
+		p := newPair(t, smallBacklog)
+		p.primary.failNext.Store(&op)
+		if op.Path == ".rdb" {
+			p.primary.set("repl-diskless-sync", "no")
+			p.follow()
+		} else {
+			p.stallInSnapshot(1)
+			p.primary.pourUntil("the stream to spill", func() bool {
+				return p.primary.Number(spilled) > 256<<10 || p.primary.failNext.Load() == nil // the snapshot may spill first
+			})
+			p.proxy.Release()
+		}
+		fleets.Converge(p.primary.Node, p.replica.Node)
+		if p.primary.failNext.Load() != nil {
+			t.Error("the call was never made")
+		}
+		p.primary.Await(spilled, "0")
+		p.primary.expectNoTemporaryFiles()
+	})
+}
+
 func TestDisklessSyncNeedsNeitherDisk(t *testing.T) {
 	t.Parallel()
 	p := newPair(t)

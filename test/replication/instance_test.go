@@ -30,6 +30,7 @@ type instance struct {
 	files    *vfs.Mem
 	settings []string
 	diskFull atomic.Bool
+	failNext atomic.Pointer[vfs.Op] // fails once; Path is a part of the name
 
 	mu  sync.Mutex
 	log []string
@@ -50,6 +51,7 @@ func prepare(t *testing.T, settings ...string) *instance {
 		if in.server != nil {
 			_ = in.server.Close() // the test may have left its disk full
 		}
+		in.server, in.files = nil, nil // package testing keeps parallel tests alive until all have ended
 		if lines := in.lines(); t.Failed() {
 			t.Logf("end of the log of port %s:\n%s", in.Port, strings.Join(lines[max(0, len(lines)-30):], "\n"))
 		}
@@ -80,6 +82,9 @@ func (in *instance) run(settings ...string) *instance {
 func (in *instance) inject(op vfs.Op) vfs.Fault {
 	if op.Kind == vfs.OpWrite && in.diskFull.Load() {
 		return vfs.Fault{Err: syscall.ENOSPC, Short: op.Size / 2}
+	}
+	if f := in.failNext.Load(); f != nil && f.Kind == op.Kind && strings.Contains(op.Path, f.Path) && in.failNext.CompareAndSwap(f, nil) {
+		return vfs.Fault{Err: syscall.EIO}
 	}
 	return vfs.Fault{}
 }
