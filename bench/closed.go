@@ -24,6 +24,7 @@ type closedLoop struct {
 	dial     func(addr string) (net.Conn, error) // nil: over TCP
 	noNils   bool                                // a nil reply is a mistake of the cell: the keys are there
 	refusals bool                                // error replies count as replies
+	done     func() bool                         // if set, each connection asks it after each pipeline whether to stop
 }
 
 // run sends load.total commands to addr, rounded up to whole pipelines, and
@@ -89,6 +90,9 @@ func (load closedLoop) drive(conn net.Conn, src numbers, left *atomic.Int64) (in
 			if err != nil {
 				return 0, err
 			}
+		}
+		if load.done != nil && load.done() {
+			break
 		}
 	}
 	if load.noNils && replies.nils > 0 {

@@ -24,6 +24,15 @@ var mixture = []struct {
 	{"SADD ints:############ 1 20 300 4000 50000 %%%%%%%", 1},
 }
 
+func (r *rig) fillMixture(s *server) error {
+	for _, part := range mixture {
+		if err := fillWith(s, part.command, r.scaled(loadedKeys*part.share/20)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // loading measures how long a server takes from its start to PONG with files that
 // the peer has written: an RDB file, or an append-only file of commands.
 func loading(aof bool) func(r *rig) (outcome, error) {
@@ -65,10 +74,8 @@ func (r *rig) writeFiles(args []string, aof bool) error {
 		return err
 	}
 	defer s.stop()
-	for _, part := range mixture {
-		if err := fillWith(s, part.command, r.scaled(loadedKeys*part.share/20)); err != nil {
-			return err
-		}
+	if err := r.fillMixture(s); err != nil {
+		return err
 	}
 	if !aof {
 		_, err = s.control.do("SAVE")

@@ -24,6 +24,9 @@
 //     counts for every request that it delayed. Time in which the hypervisor took
 //     either core away is excluded. Requests that spent most of their time that way are
 //     only counted, in the notes.
+//   - Replicas are of their primary's kind and run on the generator's cores, with
+//     dual-channel syncs. Where a cell measures how a full sync affects the primary, the
+//     generator plays the replica and discards the data.
 //
 // The servers keep their files under TMPDIR. On a virtual machine, disk writes often
 // stall the cores too. Set TMPDIR=/dev/shm to see only the servers' own latency during

@@ -234,10 +234,8 @@ func (v saver) wrote() error {
 func mixedSave(cpu bool) func(r *rig) (outcome, error) {
 	return func(r *rig) (outcome, error) {
 		return r.each(1, nil, func(s *server) (float64, error) {
-			for _, part := range mixture {
-				if err := fillWith(s, part.command, r.scaled(loadedKeys*part.share/20)); err != nil {
-					return 0, err
-				}
+			if err := r.fillMixture(s); err != nil {
+				return 0, err
 			}
 			best := float64(none)
 			for range r.opts.rounds {
