@@ -95,6 +95,9 @@ func (s *Stream) Apply(input []byte) (consumed int, ackWanted bool, err error) {
 	}
 }
 
+// Arriving is batch.Decoder.Arriving for the input that Apply has left over.
+func (s *Stream) Arriving() (from, to int) { return s.decoder.Arriving() }
+
 // unlessStopped returns err, or ErrStopped after Stop.
 func (s *Stream) unlessStopped(err error) error {
 	s.applier.gate.Enter()
@@ -130,7 +133,7 @@ func (s *Stream) turn(b batch.Batch, input []byte) (relayed int, err error) {
 	if done > 0 {
 		last, link := &b.Commands[done-1], a.crew.lead.s
 		relayed = last.End
-		a.engine.Feed.Relay(last.DB, input[:relayed])
+		a.engine.Feed.RelayFrom(a.engine.Keyspace.Space(), last.DB, input[:relayed])
 		link.DB, link.Active = last.DB, a.crew.lead.w.Turn.Now
 		link.Usage.NetIn += uint64(relayed)
 	}

@@ -27,6 +27,7 @@ import (
 
 	"sigrun/internal/bigbuf"
 	"sigrun/internal/invariant"
+	"sigrun/internal/offheap"
 )
 
 // chunkSize is the size of a chunk in bytes, unless it is a part of some Commands.
@@ -136,7 +137,15 @@ func (f *Feed) publish(at uint64) {
 // Relay adds bytes of the primary's stream unchanged. p ends with a whole command after
 // which database db is selected. Unlike Append it never adds a SELECT, so that the
 // offsets here are those of the primary.
-func (f *Feed) Relay(db int, p []byte) (end uint64) {
+func (f *Feed) Relay(db int, p []byte) (end uint64) { return f.RelayFrom(nil, db, p) }
+
+// RelayFrom is Relay, but pins a large p that lies in space instead of copying it.
+func (f *Feed) RelayFrom(space *offheap.Space, db int, p []byte) (end uint64) {
+	var large *bigbuf.Shared
+	if len(p) > partMin {
+		large = bigbuf.Keep(space, p)
+		defer large.Release()
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.db = db
@@ -146,7 +155,11 @@ func (f *Feed) Relay(db int, p []byte) (end uint64) {
 		f.end.Store(at)
 		return at
 	}
-	at = f.put(at, p)
+	if large != nil {
+		at = f.putShared(at, large)
+	} else {
+		at = f.put(at, p)
+	}
 	f.publish(at)
 	return at
 }

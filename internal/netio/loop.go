@@ -214,8 +214,8 @@ func (l *Loop) addSegment(from, to int) int32 {
 
 // Send makes Out[from:to] the next output of c, sends it together with all that
 // was queued for c, if nothing has to wait, and then as much of b and end as the
-// socket takes. It returns how much of these was sent; b is not kept. Only Tick may
-// call it.
+// socket takes. It returns how much of these was sent; b is not kept. Only Tick and
+// Message may call it.
 func (l *Loop) Send(c *Conn, from, to int, b []byte, end string) int {
 	l.Queue(c, from, to)
 	if c.is(isClosing|isFlushing|isWaiting) || c.out != nil || l.barrier > l.srv.released.Load() {

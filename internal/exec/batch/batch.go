@@ -102,6 +102,15 @@ func (d *Decoder) Next(input []byte, limit int) (Batch, error) {
 	return b, nil
 }
 
+// Arriving tells where in the input the value of an unfinished command will lie, after Next
+// has returned an empty batch. It returns 0, 0 in a transaction, or if no value is arriving.
+func (d *Decoder) Arriving() (from, to int) {
+	if d.scanned > 0 || !d.parser.Pending() {
+		return 0, 0
+	}
+	return d.parser.Value()
+}
+
 // maxKept is how many arguments a decoder keeps room for between batches.
 const maxKept = 32 << 10
 

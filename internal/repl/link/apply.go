@@ -3,7 +3,6 @@ package link
 import (
 	"errors"
 	"os"
-	"slices"
 	"time"
 
 	"sigrun/internal/clock"
@@ -19,6 +18,8 @@ import (
 type earlyStream struct {
 	reader *spool.Reader
 	rest   []byte
+	chunk  []byte // room for one of the spool
+	unread []byte // of chunk or rest
 }
 
 // bufferPoll is how often buffer looks for its next job.
@@ -28,7 +29,7 @@ const bufferPoll = 10 * time.Millisecond
 // the primary keeps the rest.
 func (l *uplink) buffer() error {
 	queue, readers := spool.New(&l.u.d.disk, 1)
-	e := &earlyStream{reader: readers[0], rest: make([]byte, 0, spool.ChunkSize)}
+	e := &earlyStream{reader: readers[0], rest: make([]byte, 0, spool.ChunkSize), chunk: make([]byte, spool.ChunkSize)}
 	l.early = e
 	for len(l.jobs) == 0 && l.ctx.Err() == nil {
 		if len(e.rest) == spool.ChunkSize {
@@ -51,54 +52,66 @@ func (l *uplink) buffer() error {
 	return l.conn.SetReadDeadline(time.Time{})
 }
 
-// readStream reads the next bytes of the stream into b, which holds at least a chunk.
+// read returns 0 and no error at the end.
+func (e *earlyStream) read(b []byte) (int, error) {
+	if len(e.unread) == 0 {
+		n, err := e.reader.Next(e.chunk)
+		if err != nil {
+			return 0, err
+		}
+		if e.unread = e.chunk[:n]; n == 0 {
+			e.unread, e.rest = e.rest, nil
+		}
+	}
+	n := copy(b, e.unread)
+	e.unread = e.unread[n:]
+	return n, nil
+}
+
+// readStream reads the next bytes of the stream into b, which is not empty.
 func (l *uplink) readStream(b []byte) (int, error) {
 	e := l.early
 	if e == nil {
 		return l.in.Read(b)
 	}
-	n, err := e.reader.Next(b)
+	n, err := e.read(b)
 	if n == 0 && err == nil {
-		n, l.early = copy(b, e.rest), nil
+		l.early = nil
 		e.reader.Close()
 	}
 	l.u.buffered.Add(-int64(n))
 	return n, err
 }
 
-// The size of the buffer for the stream, in bytes. It grows for a larger command or
-// transaction, and keeps that room up to maxStreamBuffer.
-const (
-	minStreamBuffer = 2 * spool.ChunkSize
-	maxStreamBuffer = 8 << 20
-)
+// eagerAcks is how many reads a replica acknowledges from each GETACK on. Clients that used
+// WAIT tend to use it again, and the answer is then under way before they ask.
+const eagerAcks = 16
 
 // apply applies the stream until the link ends.
 func (l *uplink) apply() error {
 	d := l.u.d
 	defer l.u.readEnd.Store(0)
-	buf := make([]byte, 0, minStreamBuffer)
-	for {
-		buf = slices.Grow(buf, spool.ChunkSize)
-		n, err := l.readStream(buf[len(buf):cap(buf)])
-		if n == 0 && err != nil {
+	in := newInput()
+	defer in.free()
+	for acks := 0; ; {
+		if n, err := in.fill(l.readStream); n == 0 && err != nil {
 			return err
 		}
-		buf = buf[:len(buf)+n]
-		l.u.readEnd.Store(int64(d.Engine.Feed.End()) + int64(len(buf)))
-		consumed, ackWanted, err := l.stream.Apply(buf)
+		l.u.readEnd.Store(int64(d.Engine.Feed.End()) + int64(len(in.bytes)))
+		consumed, ackWanted, err := l.stream.Apply(in.bytes)
 		if err != nil {
 			return l.applyFailed(err)
 		}
 		if ackWanted {
+			acks = eagerAcks
+		}
+		if acks > 0 && consumed > 0 {
+			acks--
 			l.acknowledge(d.offset(d.Engine.Feed.End()), d.durable())
 		}
-		switch rest := buf[consumed:]; {
-		case cap(buf) > maxStreamBuffer && len(rest) < minStreamBuffer:
-			buf = append(make([]byte, 0, minStreamBuffer), rest...)
-		case consumed > 0:
-			buf = buf[:copy(buf, rest)]
-		}
+		in.consume(consumed)
+		from, to := l.stream.Arriving()
+		in.expect(d.Engine.Keyspace.Space(), from, to)
 	}
 }
 

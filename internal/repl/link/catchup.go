@@ -34,7 +34,10 @@ func (s *stream) catchUp() {
 	for event := (<-chan struct{})(s.start); b.spillUntil(event); {
 		n, err := b.next(buf)
 		for n == 0 && err == nil && b.stillLoading() {
-			s.take(len(buf), func(v []byte) { n += copy(buf[n:], v) })
+			s.take(len(buf), func(v []byte) int {
+				n += copy(buf[n:], v)
+				return len(v)
+			})
 		}
 		switch {
 		case err != nil:
@@ -75,7 +78,10 @@ func (b *backlog) next(buf []byte) (int, error) {
 // stay behind. It reports whether overflow has a chunk.
 func (b *backlog) fill(keep int64) bool {
 	if len(b.overflow) == 0 && b.stream.lag()-spool.ChunkSize >= keep {
-		b.stream.take(spool.ChunkSize, func(v []byte) { b.overflow = append(b.overflow, v...) })
+		b.stream.take(spool.ChunkSize, func(v []byte) int {
+			b.overflow = append(b.overflow, v...)
+			return len(v)
+		})
 	}
 	return len(b.overflow) > 0
 }

@@ -58,9 +58,37 @@ func (p *peer) becomeReplica(w *exec.Worker) {
 
 // write queues a copy of b. It runs on the session's loop.
 func (p *peer) write(b []byte) {
-	p.session.Usage.NetOut += uint64(len(b))
-	p.sent.Add(uint64(len(b)))
+	p.count(len(b))
 	p.session.Conn.Write(b)
+}
+
+// How many bytes offer lets wait in the connection's queue: if the socket has just filled
+// up, and if nothing can be sent directly, as with TLS.
+const (
+	queuedWhenFull = 4 << 10
+	queuedAtMost   = 2 << 20
+)
+
+// offer is write for a caller who can keep what is not taken. Where it can, it sends at once
+// and without a copy. If the socket fills up, it queues a little more, so that Drained follows.
+func (p *peer) offer(b []byte) (taken int) {
+	c, room := p.session.Conn, queuedAtMost
+	for taken < len(b) {
+		n := c.Loop().Send(c, 0, 0, b[taken:], "")
+		if n == 0 {
+			break
+		}
+		taken, room = taken+n, queuedWhenFull
+	}
+	p.count(taken)
+	queued := min(len(b)-taken, max(room-c.Pending(), 0))
+	p.write(b[taken : taken+queued])
+	return taken + queued
+}
+
+func (p *peer) count(sent int) {
+	p.session.Usage.NetOut += uint64(sent)
+	p.sent.Add(uint64(sent))
 }
 
 // ifReady calls f now, or when the socket has taken all output. It runs on the session's loop.

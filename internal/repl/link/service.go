@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"sigrun/internal/clock"
+	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/effects"
 	"sigrun/internal/exec/session"
@@ -261,6 +262,8 @@ type Info struct {
 	Buffered, BufferedPeak int64 // stream that waits for the end of a dual-channel sync
 	Spilled                int64 // in temporary files
 	Memory                 int64 // of the backlog and what replicas have yet to read
+	BacklogMemory          int64 // of that, what the feed would keep without replicas
+	ReplicaMemory          int64 // and the rest
 	Failures               int64 // commands of the stream that failed
 
 	DrainLeft time.Duration // how much longer a shutdown waits for the replicas; 0 if none does
@@ -278,6 +281,10 @@ func (s *Service) Info(w *exec.Worker) Info {
 	})
 	if f := s.d.Engine.Feed; i.History.Shared {
 		i.Memory = int64(f.End()-f.Start()) + s.d.disk.Memory()
+	}
+	i.BacklogMemory = min(i.Memory, s.d.Engine.Config.Int(config.ReplBacklogSize))
+	if len(i.Peers) > 0 {
+		i.ReplicaMemory = i.Memory - i.BacklogMemory
 	}
 	// A replica must not pass for a primary while it loads its files.
 	if primary := configuredPrimary(s.d.Engine.Config); primary != nil && !s.restored.Load() {

@@ -22,7 +22,6 @@ type stream struct {
 
 	mu     sync.Mutex
 	reader *feed.Reader // nil after close
-	views  [][]byte
 }
 
 func newStream(p *peer, reader *feed.Reader) *stream {
@@ -38,20 +37,20 @@ func (s *stream) lag() int64 {
 	return int64(s.peer.d.Engine.Feed.End() - offset)
 }
 
-// take passes up to limit bytes of the feed to f, and consumes them.
-func (s *stream) take(limit int, f func(b []byte)) {
+// take passes up to limit bytes of the feed to f, and consumes as many as f takes.
+func (s *stream) take(limit int, f func(b []byte) (taken int)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.reader == nil {
 		return
 	}
-	n := min(uint64(limit), s.reader.Lag())
-	s.views = s.reader.Views(s.views[:0], s.reader.Offset()+n)
-	for _, v := range s.views {
-		f(v)
+	for end := s.reader.Offset() + min(uint64(limit), s.reader.Lag()); s.reader.Offset() < end; {
+		view := s.reader.View(end)
+		taken := f(view)
+		if s.reader.Advance(taken); taken < len(view) {
+			break
+		}
 	}
-	clear(s.views)
-	s.reader.Advance(int(n))
 	s.offset.Store(s.reader.Offset())
 }
 
@@ -72,7 +71,7 @@ func (s *stream) notify(end uint64) {
 
 // pumpBytes is how much of the feed one turn of the loop sends to one replica. It is more
 // than a turn's commands usually add, or the replica could never catch up.
-const pumpBytes = 2 << 20
+const pumpBytes = 8 << 20
 
 // pump runs on the replica's loop.
 func (s *stream) pump() {
@@ -80,7 +79,7 @@ func (s *stream) pump() {
 		s.peer.whenReady = s.rearm
 		return
 	}
-	s.take(pumpBytes, s.peer.write)
+	s.take(pumpBytes, s.peer.offer)
 	s.rearm()
 }
 

@@ -1,0 +1,79 @@
+package link
+
+import (
+	"sigrun/internal/bigbuf"
+	"sigrun/internal/offheap"
+)
+
+// streamRead is the most that one read takes, in bytes, unless it reads a large value. The
+// buffer grows for a larger command or transaction, and keeps that room up to maxStreamBuffer.
+const (
+	streamRead      = 256 << 10
+	maxStreamBuffer = 8 << 20
+)
+
+// input holds the bytes of the stream that are not applied yet, off the Go heap. A command
+// with a large value goes into a block of the keys' memory. The key and the feed then share
+// that block, and nobody copies the value.
+type input struct {
+	bytes []byte      // at the start of own or of the block
+	own   []byte      // set aside while there is a block
+	block offheap.Pin // zero without one
+}
+
+func newInput() *input { return &input{bytes: bigbuf.Alloc(streamRead)} }
+
+func (in *input) borrowed() bool { return in.block != offheap.Pin{} }
+
+// fill calls read once, and appends what it has read.
+func (in *input) fill(read func(b []byte) (int, error)) (int, error) {
+	have := len(in.bytes)
+	if have == cap(in.bytes) {
+		in.leaveBlock(in.bytes)
+		in.bytes = bigbuf.Grow(in.bytes, 2*have)
+	}
+	room := in.bytes[have:cap(in.bytes)]
+	if !in.borrowed() {
+		room = room[:min(len(room), streamRead)]
+	}
+	n, err := read(room)
+	in.bytes = in.bytes[:have+n]
+	return n, err
+}
+
+// consume drops the first n bytes.
+func (in *input) consume(n int) {
+	switch old, rest := in.bytes, in.bytes[n:]; {
+	case n == 0:
+	case in.borrowed(): // a key may own the block now
+		in.leaveBlock(rest)
+	case cap(old) > maxStreamBuffer:
+		in.bytes = append(bigbuf.Alloc(max(len(rest), streamRead)), rest...)
+		bigbuf.Free(old)
+	default:
+		in.bytes = old[:copy(old, rest)]
+	}
+}
+
+// expect says that bytes from..to will be a value. If it is large, the input moves to a block.
+func (in *input) expect(space *offheap.Space, from, to int) {
+	if in.borrowed() || from > offheap.HeadMax || to < streamRead || to < len(in.bytes) {
+		return
+	}
+	if b, pin, ok := space.BorrowFor(from, to); ok {
+		in.own, in.bytes, in.block = in.bytes[:0], append(b[:0], in.bytes...), pin
+	}
+}
+
+// leaveBlock releases the block, if there is one, and keeps a copy of rest.
+func (in *input) leaveBlock(rest []byte) {
+	if in.borrowed() {
+		in.bytes, in.own = append(bigbuf.Grow(in.own, len(rest)), rest...), nil
+		in.block.Release()
+	}
+}
+
+func (in *input) free() {
+	in.leaveBlock(nil)
+	bigbuf.Free(in.bytes)
+}
