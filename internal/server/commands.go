@@ -38,6 +38,7 @@ import (
 	strs "sigrun/internal/family/strings"
 	"sigrun/internal/family/zsets"
 	"sigrun/internal/repl"
+	"sigrun/internal/repl/link"
 	"sigrun/internal/sampling"
 )
 
@@ -69,7 +70,7 @@ func (s *Server) handlers(scripted *scripts.Engine) map[string]command.Handler {
 			FlushSleep: s.flushSleep, Replication: func(c *command.Ctx, event func(*repl.Node)) { s.repl.Step(exec.WorkerOf(c), event) }}),
 		infocmd.Handlers(s),
 		latencycmd.Handlers(),
-		memory.Handlers(func(done func()) { s.keeper.reclaimer.Purge(done) }),
+		memory.Handlers(func(done func()) { s.keeper.reclaimer.Purge(done) }, func() *link.Service { return s.repl }),
 		migratecmd.Handlers(migratecmd.Options{Pool: &s.migrations, Wake: func() { s.engine.PollBlocked() }}),
 		misc.Handlers(),
 		replcmd.Handlers(s),

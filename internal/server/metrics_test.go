@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -106,4 +107,32 @@ func TestInfoSigrunIsDocumented(t *testing.T) {
 			t.Errorf("docs/looking-inside.md does not explain %s", field)
 		}
 	}
+}
+
+func TestReplicationMetrics(t *testing.T) {
+	ports := [2]int{testkit.FreePort(t), testkit.FreePort(t)}
+	primary := testkit.StartSigrun(t, "--metrics-port", strconv.Itoa(ports[0]))
+	replica := testkit.StartSigrun(t, "--metrics-port", strconv.Itoa(ports[1]))
+	c := primary.Dial(t)
+	c.MustDo("CONFIG", "SET", "repl-diskless-sync-delay", "0", "repl-ping-replica-period", "3600")
+	replica.Do("REPLICAOF", "127.0.0.1", strconv.Itoa(primary.Port))
+	c.MustDo("WAIT", "1", "0")
+	c.MustDo("SET", "k", "v")
+	c.MustDo("WAIT", "1", "0")
+	offset := c.MustDo("ROLE").Elems[1].Int()
+	down := fmt.Sprintf(`{slave_ip="127.0.0.1",slave_port="%d",slave_state="online"} `, replica.Port)
+	up := fmt.Sprintf(`{master_host="127.0.0.1",master_port="%d"} `, primary.Port)
+	shows := func(port int, samples ...string) {
+		for _, sample := range samples {
+			testkit.Eventually(t, sample, func() bool {
+				_, page := scrape(t, port, "/metrics")
+				return strings.Contains(page, "\nredis_"+sample)
+			})
+		}
+	}
+	shows(ports[0], "connected_slaves 1\n", "replica_resyncs_full 1\n", fmt.Sprint("master_repl_offset ", offset, "\n"),
+		fmt.Sprint("connected_slave_offset_bytes", down, offset, "\n"), "connected_slave_lag_seconds"+down)
+	shows(ports[1], "master_link_up"+up+"1", "master_sync_in_progress"+up+"0", fmt.Sprint("slave_repl_offset", up, offset, "\n"))
+	primary.Kill9()
+	shows(ports[1], "master_link_up"+up+"0", "master_last_io_seconds_ago"+up+"-1")
 }

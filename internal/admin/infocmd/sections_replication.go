@@ -39,9 +39,6 @@ func backlogLength(r *report) int64 {
 	return either(r.repl.History.Shared, r.repl.Offset-r.repl.BacklogStart, 0)
 }
 
-// backlogMemory is the part of the stream in memory that would be there without replicas.
-func backlogMemory(r *report) int64 { return min(r.repl.Memory, r.cfg.Int(config.ReplBacklogSize)) }
-
 var replicationRows = []row{
 	{"role", text(func(r *report) string { return either(isReplica(r), "slave", "master") })},
 	{"master_host", only(isReplica, text(func(r *report) string { return r.repl.Link.Primary.Host }))},

@@ -12,16 +12,17 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/keyspace"
 	"sigrun/internal/offheap"
+	"sigrun/internal/repl/link"
 	"sigrun/internal/stats"
 	"sigrun/internal/value"
 )
 
 // Handlers are the subcommands of MEMORY by full name. reclaim starts returning the unused
 // memory of the keyspace to the system, and calls done on another goroutine when it has.
-func Handlers(reclaim func(done func())) map[string]command.Handler {
+func Handlers(reclaim func(done func()), replication func() *link.Service) map[string]command.Handler {
 	return map[string]command.Handler{
 		"memory|usage":        usage,
-		"memory|stats":        showStats,
+		"memory|stats":        func(c *command.Ctx) error { return showStats(c, replication()) },
 		"memory|doctor":       doctor,
 		"memory|malloc-stats": mallocStats,
 		"memory|purge":        func(c *command.Ctx) error { return purge(c, reclaim) },
@@ -176,6 +177,7 @@ type keysIn struct {
 // figures are what MEMORY STATS tells.
 type figures struct {
 	stats.Memory
+	repl      link.Info
 	clients   int64
 	evals     int64 // cached scripts
 	functions int64

@@ -4,6 +4,8 @@ import (
 	"strconv"
 
 	"sigrun/internal/command"
+	"sigrun/internal/exec"
+	"sigrun/internal/repl/link"
 	"sigrun/internal/resp"
 )
 
@@ -21,9 +23,9 @@ var before = []stat{
 	{name: "peak.allocated", count: func(f *figures) int64 { return f.Peak }},
 	{name: "total.allocated", count: func(f *figures) int64 { return f.Used() }},
 	{name: "startup.allocated", count: func(f *figures) int64 { return f.Startup }},
-	{name: "replication.backlog", count: none},
-	{name: "replicas.repl.buffer", count: none},
-	{name: "clients.slaves", count: none},
+	{name: "replication.backlog", count: func(f *figures) int64 { return f.repl.BacklogMemory }},
+	{name: "replicas.repl.buffer", count: func(f *figures) int64 { return f.repl.Buffered }},
+	{name: "clients.slaves", count: func(f *figures) int64 { return f.repl.ReplicaMemory }},
 	{name: "clients.normal", count: func(f *figures) int64 { return f.clients }},
 	{name: "cluster.links", count: none},
 	{name: "cluster.slot_import", count: none},
@@ -68,8 +70,9 @@ func ratio(a, b int64) float64 {
 
 // MEMORY STATS
 
-func showStats(c *command.Ctx) error {
+func showStats(c *command.Ctx, replication *link.Service) error {
 	f := gather(c)
+	f.repl = replication.Info(exec.WorkerOf(c))
 	dbs := 0
 	for _, x := range f.keysIn {
 		if x.keys > 0 {

@@ -5,7 +5,7 @@ type Usage struct {
 	Unread int // input that waits to be parsed
 	Unsent int // output that waits to be sent
 	Memory int // everything, including buffers and the transaction
-	Shared int // the part of Memory that other connections may hold too
+	Shared int // the part of Memory that other connections may hold too; maxmemory does not count it
 	NetIn  uint64
 	NetOut uint64
 }
@@ -32,6 +32,10 @@ func (s *Session) Measure() {
 		return // its memory is about to be free
 	}
 	own, shared := c.Memory()
+	if s.Is(Replica) {
+		// Its output is a part of the feed. To evict keys for that would only add to it.
+		own, shared = 0, own+shared
+	}
 	n := sessionBytes + own + shared + len(s.Name) + len(s.LibName) + len(s.LibVer)
 	n += max(len(c.In)-c.InputBytes(), 0) // the connection keeps this when the turn ends
 	n += s.Multi.memory() + s.Push.memory()
