@@ -20,8 +20,8 @@ var replicationRows = []row{
 	{id: ReplDisklessSyncMaxReplicas, name: "repl-diskless-sync-max-replicas", kind: integer(0, math.MaxInt32), def: "0"},
 	{id: ReplMPTCP, name: "repl-mptcp", kind: boolKind{}, def: "no", flags: Immutable},
 	{id: ReplPingReplicaPeriod, name: "repl-ping-replica-period", alias: "repl-ping-slave-period", kind: integer(1, math.MaxInt32), def: "10"},
-	{id: ReplRDBVersion, name: "repl-rdb-version", kind: enum("auto", "80", "11", "10", "9"), def: "auto", flags: Hidden}, // Sigrun's own
-	{id: ReplSpillLimit, name: "repl-spill-limit", kind: offset(0, math.MaxInt64), def: "17179869184", flags: Hidden},     // Sigrun's own
+	{id: ReplRDBVersion, name: "repl-rdb-version", kind: enum("auto", "80", "12", "11", "10", "9"), def: "auto", flags: Hidden}, // Sigrun's own
+	{id: ReplSpillLimit, name: "repl-spill-limit", kind: offset(0, math.MaxInt64), def: "17179869184", flags: Hidden},           // Sigrun's own
 	{id: ReplTimeout, name: "repl-timeout", kind: integer(1, math.MaxInt32), def: "60"},
 	{id: ReplicaAnnounceIP, name: "replica-announce-ip", alias: "slave-announce-ip", kind: optional},
 	{id: ReplicaAnnouncePort, name: "replica-announce-port", alias: "slave-announce-port", kind: integer(0, 65535), def: "0"},

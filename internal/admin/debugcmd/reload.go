@@ -5,7 +5,6 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/logs"
-	"sigrun/internal/repl"
 )
 
 // DEBUG RELOAD [NOSAVE] [NOFLUSH] [MERGE]
@@ -22,9 +21,6 @@ func reload(d *debugger, c *command.Ctx) error {
 		default:
 			return command.ReplyError("ERR DEBUG RELOAD only supports the MERGE, NOFLUSH and NOSAVE options.")
 		}
-	}
-	if noSave && !exec.EngineOf(c).State.Any(state.Loading) { // the file may hold anything
-		d.Replication(c, (*repl.Node).Abandon)
 	}
 	return alone(c, func() error {
 		if err := d.Reload(c.Tx, noSave, noFlush); err != nil {
