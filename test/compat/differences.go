@@ -27,6 +27,9 @@ type difference struct {
 // Two more have no example, because Valkey's answer to them is a fault of its own, and the
 // grammars stay clear of them: Sigrun checks the range of every list index, and it searches
 // polygons anywhere on the globe.
+//
+// Differences that need a second server are listed in docs/replication.md. The main one: a
+// replica does not copy a primary that has come back empty (replica-refuse-empty-primary).
 var differences = slices.Concat(
 	helpDifferences("ACL", "CLIENT", "COMMAND", "COMMANDLOG", "CONFIG", "DEBUG", "FUNCTION", "LATENCY", "MEMORY", "MODULE", "OBJECT", "PUBSUB", "SCRIPT", "SLOWLOG", "XGROUP", "XINFO"),
 	zeroDifferences(
