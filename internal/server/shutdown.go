@@ -141,7 +141,7 @@ func (s *stopper) awaitAttempt() error {
 	if !s.hasStopped() {
 		return errAborted
 	}
-	return nil
+	return errStopping // no client is left to hear it
 }
 
 func (s *stopper) hasStopped() bool {
