@@ -22,7 +22,7 @@ func (w *Worker) reject(s *session.Session, err error) {
 		return
 	}
 	w.writeRejection(c.Spec, w.multi.Refused(s, c.Spec, err))
-	if multi.IsExec(c.Spec) { // monitors have seen its MULTI
+	if multi.IsExec(c.Spec) && s.LoggedIn() { // monitors have seen its MULTI
 		w.Messages.Monitor.Ran(c, s)
 	}
 	if w.Stats.Auditing() {

@@ -48,6 +48,9 @@ func get(c *command.Ctx) error {
 func set(c *command.Ctx, changed func(w *exec.Worker)) error {
 	words := c.Argv[2:]
 	if len(words)%2 != 0 {
+		for i := 3; i < len(c.Argv); i++ {
+			c.Hide(i) // any of them may be a part of a password
+		}
 		return command.ErrSyntax
 	}
 	s := exec.SessionOf(c)

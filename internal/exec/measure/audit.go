@@ -59,8 +59,10 @@ func (r *Recorder) Audit(c *command.Ctx, s *session.Session, answer []byte, refu
 	if kind == "auth" && result != "" && result != "ok" {
 		e.As = requestedUser(c)
 	}
-	for _, k := range r.auditKeys.Find(c.Spec, c.Argv) {
-		e.Keys = append(e.Keys, k.B)
+	if c.Spec.ArityOK(len(c.Argv)) { // a refused command may lack its keys
+		for _, k := range r.auditKeys.Find(c.Spec, c.Argv) {
+			e.Keys = append(e.Keys, k.B)
+		}
 	}
 	r.auditKeys.Trim()
 	if kind == "admin" && !refused { // only a command that ran has marked its secrets

@@ -1,0 +1,30 @@
+package server
+
+import (
+	"strings"
+	"testing"
+
+	"sigrun/internal/clock"
+	"sigrun/internal/vfs"
+)
+
+// TestAuditTakesCommandsWithoutArguments refuses every command that needs arguments, and has
+// none, while an audit file records the refusals.
+func TestAuditTakesCommandsWithoutArguments(t *testing.T) {
+	s := startOn(t, vfs.NewMem(), clock.Real, "audit-file", "/audit.log", "audit-events", "write")
+	c := client(t, s)
+	for _, spec := range s.table.Commands() {
+		if !spec.ArityOK(1) && !c.Do(spec.Name).IsError() {
+			t.Errorf("%s ran without arguments", spec.Name)
+		}
+	}
+}
+
+func TestMalformedConfigSetHidesValues(t *testing.T) {
+	c := client(t, startOn(t, vfs.NewMem(), clock.Real))
+	c.MustDo("CONFIG", "SET", "slowlog-log-slower-than", "0")
+	c.Do("CONFIG", "SET", "requirepass", "open", "sesame")
+	if got := string(c.MustDo("SLOWLOG", "GET").Raw); !strings.Contains(got, "requirepass") || strings.Contains(got, "sesame") {
+		t.Errorf("the slow log has %q", got)
+	}
+}
