@@ -134,19 +134,16 @@ func (s *Server) Close() error {
 // through.
 func (s *Server) welcome(c net.Conn) {
 	s.mu.Lock()
-	full := s.conns >= maxConns
-	if first := s.slow.Front(); full && first != nil {
-		_ = s.slow.Remove(first).(net.Conn).Close() // whose goroutine ends soon
-		full = false
+	for s.conns >= maxConns && s.slow.Len() == 0 { // each is about to begin an exchange, or to end
+		s.mu.Unlock()
+		clock.Sleep(time.Millisecond)
+		s.mu.Lock()
 	}
-	if !full {
-		s.conns++
+	if s.conns >= maxConns {
+		_ = s.slow.Remove(s.slow.Front()).(net.Conn).Close() // whose goroutine ends soon
 	}
+	s.conns++
 	s.mu.Unlock()
-	if full {
-		_ = c.Close()
-		return
-	}
 	gone := func() {
 		s.mu.Lock()
 		s.conns--
