@@ -1,0 +1,85 @@
+package topology
+
+import (
+	"encoding/binary"
+	"iter"
+	"math/bits"
+
+	"sigrun/internal/hash"
+)
+
+// SlotSet is a set of hash slots, in the layout of the cluster bus: slot s is bit s%8 of
+// byte s/8. The zero value is empty. Slots range from 0 to hash.Slots-1.
+type SlotSet [hash.Slots / 8]byte
+
+// Has reports whether slot is in the set.
+func (s *SlotSet) Has(slot int) bool { return s[slot>>3]&(1<<(slot&7)) != 0 }
+
+// Add puts slot into the set.
+func (s *SlotSet) Add(slot int) { s[slot>>3] |= 1 << (slot & 7) }
+
+// Remove takes slot out of the set.
+func (s *SlotSet) Remove(slot int) { s[slot>>3] &^= 1 << (slot & 7) }
+
+// AddRange adds the slots from first to last, both included.
+func (s *SlotSet) AddRange(first, last int) {
+	for slot := first; slot <= last; slot++ {
+		s.Add(slot)
+	}
+}
+
+// word returns the 64 slots that begin at byte i.
+func (s *SlotSet) word(i int) uint64 { return binary.LittleEndian.Uint64(s[i:]) }
+
+// Len counts the slots.
+func (s *SlotSet) Len() (n int) {
+	for i := 0; i < len(s); i += 8 {
+		n += bits.OnesCount64(s.word(i))
+	}
+	return n
+}
+
+// Without returns the slots of s that are not in other.
+func (s *SlotSet) Without(other *SlotSet) *SlotSet {
+	var rest SlotSet
+	for i := 0; i < len(s); i += 8 {
+		binary.LittleEndian.PutUint64(rest[i:], s.word(i)&^other.word(i))
+	}
+	return &rest
+}
+
+// All yields the slots in ascending order. The loop may remove the current one.
+func (s *SlotSet) All() iter.Seq[int] {
+	return func(yield func(int) bool) {
+		for i := 0; i < len(s); i += 8 {
+			for w := s.word(i); w != 0; w &= w - 1 {
+				if !yield(8*i + bits.TrailingZeros64(w)) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Ranges yields the first and last slot of each run, in ascending order.
+func (s *SlotSet) Ranges() iter.Seq2[int, int] {
+	return func(yield func(first, last int) bool) {
+		for first := s.next(0, 0); first < hash.Slots; {
+			end := s.next(first, ^uint64(0))
+			if !yield(first, end-1) {
+				return
+			}
+			first = s.next(end, 0)
+		}
+	}
+}
+
+// next returns the first slot at or after from whose bit differs from those of skip, or hash.Slots.
+func (s *SlotSet) next(from int, skip uint64) int {
+	for ; from < hash.Slots; from = from | 63 + 1 {
+		if w := (s.word(from/64*8) ^ skip) >> (from % 64); w != 0 {
+			return from + bits.TrailingZeros64(w)
+		}
+	}
+	return hash.Slots
+}

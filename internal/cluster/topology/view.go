@@ -1,0 +1,55 @@
+// Package topology describes a cluster as routing sees it: the nodes, their addresses, and
+// who serves which slot. Package cluster decides all that, and publishes it as a [View].
+package topology
+
+import "sigrun/internal/hash"
+
+// Node is a member of the cluster. It belongs to one View; across views, compare the IDs.
+type Node struct {
+	ID, ShardID string // 40 characters each
+	Address
+	Replica bool
+	Primary *Node // of a replica, if it is known
+	Slots   SlotSet
+}
+
+// View is the cluster at one instant. It never changes once it is published, so readers
+// need no lock.
+type View struct {
+	Myself *Node
+	Nodes  map[string]*Node // by ID, including Myself
+	Down   bool             // cluster_state is fail
+
+	// The slots that CLUSTER SETSLOT has opened in this shard, and the node at the other end.
+	Migrating, Importing map[int]*Node
+
+	owners [hash.Slots]uint16 // indexes into owning
+	owning []*Node            // nil first
+}
+
+// NewView returns a view of nodes, of which myself is one. No two have a slot in common.
+func NewView(myself *Node, nodes ...*Node) *View {
+	v := &View{Myself: myself, Nodes: make(map[string]*Node, len(nodes)), owning: []*Node{nil},
+		Migrating: map[int]*Node{}, Importing: map[int]*Node{}}
+	for _, n := range nodes {
+		if v.Nodes[n.ID] = n; n.Slots == (SlotSet{}) {
+			continue
+		}
+		for slot := range n.Slots.All() {
+			v.owners[slot] = uint16(len(v.owning))
+		}
+		v.owning = append(v.owning, n)
+	}
+	return v
+}
+
+// Owner returns the primary that serves slot, or nil.
+func (v *View) Owner(slot int) *Node { return v.owning[v.owners[slot]] }
+
+// ShardSlots returns the slots of this node, or of its primary if it has one.
+func (v *View) ShardSlots() *SlotSet {
+	if p := v.Myself.Primary; p != nil {
+		return &p.Slots
+	}
+	return &v.Myself.Slots
+}
