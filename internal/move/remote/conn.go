@@ -4,13 +4,13 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"crypto/tls"
 	"fmt"
 	"net"
 	"slices"
 	"strconv"
 	"time"
 
+	"sigrun/internal/client"
 	"sigrun/internal/clock"
 	"sigrun/internal/resp"
 )
@@ -106,7 +106,8 @@ func (c *Conn) Select(ctx context.Context, db int) error {
 }
 
 func (c *Conn) receive(command string) (Reply, error) {
-	r, err := readReply(c.in, Refusal{addr: c.Addr, command: command}, 0)
+	r, err := client.ReadReply(c.in)
+	blame(&r, c.Addr, command)
 	if Unknown(r.Err) && !c.Lacks(command) {
 		c.lacks = append(c.lacks, command)
 	}
@@ -151,25 +152,16 @@ func (c *Conn) exchange(ctx context.Context, commands []Command, read func() err
 }
 
 func (c *Conn) connect(ctx context.Context) error {
-	socket, err := (&net.Dialer{Timeout: c.Timeout}).DialContext(ctx, "tcp", c.Addr)
+	c.DialTimeout = c.Timeout
+	socket, err := c.Dial(ctx)
 	if err != nil {
 		return cmp.Or(context.Cause(ctx), fmt.Errorf("cannot connect to %s: %w", c.Addr, err))
 	}
 	c.socket = idleConn{socket, c.Timeout}
-	if c.TLS != nil {
-		c.socket = tls.Client(c.socket, c.TLS)
-	}
 	c.in = bufio.NewReaderSize(c.socket, 64<<10)
-	var login []Command
-	if c.User != "" {
-		login = append(login, Command{"AUTH", c.User, c.Password})
-	} else if c.Password != "" {
-		login = append(login, Command{"AUTH", c.Password})
-	}
-	if c.db != 0 {
-		login = append(login, Command{"SELECT", strconv.Itoa(c.db)})
-	}
-	if _, err := c.All(ctx, append(login, Command{"PING"})...); err != nil {
+	login := c.Endpoint
+	login.DB = c.db
+	if _, err := c.All(ctx, append(login.Login(), Command{"PING"})...); err != nil {
 		return fmt.Errorf("cannot log in: %v", err) // not wrapped: it is no refusal of the caller's command
 	}
 	// These may be refused. NO-TOUCH keeps our reads from changing which keys get evicted.

@@ -1,0 +1,127 @@
+// Package client is the RESP client that Sigrun's tools share: addresses and URLs, the
+// connection options of Valkey's tools, logging in, and replies in RESP2 and RESP3.
+//
+// A general client library would add to the memory of every idle server, because the server and
+// its tools are one binary. It would also hide what the tools must show: the exact type of each
+// reply. This client never reconnects or repeats a command by itself.
+package client
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Endpoint says how to reach a server and log in.
+type Endpoint struct {
+	Addr           string      // host:port, or a path if Unix is set
+	Unix           bool        // Addr names a Unix socket
+	User, Password string      // "" for the default user, and for no password
+	DB             int         // the database to select
+	RESP3          bool        // switch to RESP3 after logging in
+	TLS            *tls.Config // nil for no TLS
+
+	DialTimeout time.Duration // for connecting and the TLS handshake; 0 for none
+	Prefer      string        // "tcp4" or "tcp6" to try that family first
+	Multipath   bool          // ask for Multipath TCP
+}
+
+// String returns the address alone.
+func (e Endpoint) String() string { return e.Addr }
+
+// At returns e with another TCP address. It accepts IPv6 addresses without brackets, and an
+// empty host for "the same host", as in the redirections of a cluster.
+func (e Endpoint) At(addr string) Endpoint {
+	host, port := splitAddr(addr)
+	if host == "" && !e.Unix {
+		host, _ = splitAddr(e.Addr)
+	}
+	e.Addr, e.Unix = net.JoinHostPort(cmp.Or(host, defaultHost), port), false
+	return e
+}
+
+func splitAddr(addr string) (host, port string) {
+	i := strings.LastIndexByte(addr, ':')
+	return strings.Trim(addr[:max(i, 0)], "[]"), addr[i+1:]
+}
+
+// Dial opens a socket and completes the TLS handshake, if any. It sends no command.
+func (e Endpoint) Dial(ctx context.Context) (net.Conn, error) {
+	if e.DialTimeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, e.DialTimeout)
+		defer cancel()
+	}
+	var d net.Dialer
+	d.SetMultipathTCP(e.Multipath)
+	network := cmp.Or(e.Prefer, "tcp")
+	if e.Unix {
+		network = "unix"
+	}
+	socket, err := d.DialContext(ctx, network, e.Addr)
+	if err != nil && network == e.Prefer {
+		socket, err = d.DialContext(ctx, "tcp", e.Addr)
+	}
+	if err != nil || e.TLS == nil {
+		return socket, err
+	}
+	secure := tls.Client(socket, e.TLS)
+	if err := secure.HandshakeContext(ctx); err != nil {
+		socket.Close()
+		return nil, err
+	}
+	return secure, nil
+}
+
+// Login returns the commands that prepare a new connection: AUTH, SELECT and HELLO, as needed.
+func (e Endpoint) Login() (commands [][]string) {
+	if e.User != "" {
+		commands = append(commands, []string{"AUTH", e.User, e.Password})
+	} else if e.Password != "" {
+		commands = append(commands, []string{"AUTH", e.Password})
+	}
+	if e.DB != 0 {
+		commands = append(commands, []string{"SELECT", strconv.Itoa(e.DB)})
+	}
+	if e.RESP3 {
+		commands = append(commands, []string{"HELLO", "3"})
+	}
+	return commands
+}
+
+// secureSchemes lists the schemes of URLs, and whether each means TLS.
+var secureSchemes = map[string]bool{"redis": false, "valkey": false, "rediss": true, "valkeys": true}
+
+// ParseURL parses [scheme://][[user]:password@]host[:port][/db]. The schemes are redis and valkey,
+// or rediss and valkeys for TLS. As in redis-cli, a single word before the @ is a password.
+// Errors never quote the URL.
+func ParseURL(text string) (Endpoint, error) {
+	if !strings.Contains(text, "://") {
+		text = "redis://" + text
+	}
+	u, err := url.Parse(text)
+	if err != nil || u.Hostname() == "" || strings.ContainsAny(text, "?#") || strings.Contains(u.Path, "@") {
+		return Endpoint{}, errors.New("expected redis://[user:password@]host[:port], with special characters percent-encoded")
+	}
+	e := Endpoint{Addr: net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), defaultPort)), Password: u.User.Username()}
+	if e.DB, err = strconv.Atoi(cmp.Or(strings.TrimPrefix(u.Path, "/"), "0")); err != nil {
+		return Endpoint{}, errors.New("the path must be the number of a database")
+	}
+	if password, ok := u.User.Password(); ok {
+		e.User, e.Password = u.User.Username(), password
+	}
+	secure, known := secureSchemes[u.Scheme]
+	if !known {
+		return Endpoint{}, errors.New("the scheme must be redis, rediss, valkey or valkeys")
+	}
+	if secure {
+		e.TLS = &tls.Config{ServerName: u.Hostname()}
+	}
+	return e, nil
+}
