@@ -55,6 +55,14 @@ var CategoryNames = []struct {
 	{CatConnection, "connection"},
 	{CatTransaction, "transaction"},
 	{CatScripting, "scripting"},
+	{CatJSON, "json"},
+	{CatSearch, "search"},
+	{CatTimeSeries, "timeseries"},
+	{CatBloom, "bloom"},
+	{CatCuckoo, "cuckoo"},
+	{CatCMS, "cms"},
+	{CatTopK, "topk"},
+	{CatTDigest, "tdigest"},
 }
 
 // KeyFlagNames are the key flags in the order of COMMAND INFO.

@@ -74,6 +74,17 @@ const (
 	CatConnection
 	CatTransaction
 	CatScripting
+
+	// What follows is not in Valkey without modules.
+
+	CatJSON
+	CatSearch
+	CatTimeSeries
+	CatBloom
+	CatCuckoo
+	CatCMS
+	CatTopK
+	CatTDigest
 )
 
 // KeyFlag says what a command does with a key.
@@ -188,6 +199,7 @@ type Spec struct {
 	Keys       []KeySpec
 	Tips       []string
 	Group      Group
+	Module     *ModuleInfo // nil unless Flags has Module
 	Since      string
 	Summary    string
 	Complexity string

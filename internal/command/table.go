@@ -14,6 +14,7 @@ type Table struct {
 	renamed []*Spec // commands that no longer answer to their own names
 	all     []*Spec // by id: commands and subcommands
 	top     []*Spec // commands, by name
+	modules []*ModuleInfo
 }
 
 type slot struct {
@@ -44,6 +45,9 @@ func NewTable(rows []*Spec, handlers map[string]Handler) (*Table, error) {
 	sort.Slice(t.top, func(i, j int) bool { return t.top[i].Name < t.top[j].Name })
 	for _, s := range t.top {
 		t.number(s)
+		if s.Module != nil && !slices.Contains(t.modules, s.Module) {
+			t.modules = append(t.modules, s.Module)
+		}
 	}
 	t.index()
 	return t, nil

@@ -318,7 +318,28 @@ func (l *loader) defineUser(ln *line) error {
 func (l *loader) loadModule(ln *line) error {
 	d := &l.s.directives
 	d.Modules = append(d.Modules, ln.words[1:])
-	l.s.log(LevelWarning, "Modules can't be loaded: "+ln.text+" has no effect.")
+	prefix, builtIn := builtInModule(ln.words[1])
+	if !builtIn {
+		l.s.log(LevelWarning, "Modules can't be loaded: "+ln.text+" has no effect.")
+		return nil
+	}
+	l.s.log(LevelNotice, "The module "+ln.words[1]+" is built in, so its file is not needed.")
+	var skipped []string
+	for args := ln.words[2:]; len(args) > 0; {
+		id, ok := ModuleSetting(prefix, args[0])
+		if !ok || len(args) == 1 {
+			skipped, args = append(skipped, args[0]), args[1:]
+			continue
+		}
+		setting := *ln
+		setting.words, args = args[:2], args[2:]
+		if err := l.set(id, &setting); err != nil {
+			return err
+		}
+	}
+	if len(skipped) > 0 {
+		l.s.log(LevelWarning, "These arguments of "+ln.words[1]+" have no effect here: "+strings.Join(skipped, " "))
+	}
 	return nil
 }
 

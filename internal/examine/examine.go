@@ -69,7 +69,7 @@ func (v *Values) Close() error {
 func (v *Values) Value(db uint64, key []byte, m rdb.Meta, typ byte, r *rdb.Reader) error {
 	began := r.Offset()
 	v.key = append(v.key[:0], key...)
-	if typ == rdb.TypeModule2 || typ == rdb.TypeModulePreGA { // of which only a module could tell more
+	if typ == rdb.TypeModule2 && !rdb.AtKnownModule(r) || typ == rdb.TypeModulePreGA { // of which only a module could tell more
 		if err := rdb.Skip(r, typ); err != nil {
 			return err
 		}
@@ -77,7 +77,7 @@ func (v *Values) Value(db uint64, key []byte, m rdb.Meta, typ byte, r *rdb.Reade
 		return nil
 	}
 	return v.look(v.key, rdb.NoMeta, typ, r, func(o value.Object) {
-		v.count(entry{db, v.key, m.ExpireMs, o.Class().Name, r.Offset() - began}, &o)
+		v.count(entry{db, v.key, m.ExpireMs, o.CoreTypeName(), r.Offset() - began}, &o)
 	})
 }
 
@@ -108,7 +108,7 @@ func (v *Values) count(e entry, o *value.Object) {
 	}
 	g := v.Stats.group(e.db, e.typ)
 	n := int64(1)
-	if o != nil {
+	if o != nil && !o.IsModule() {
 		v.text = o.Class().AppendCommands(v.text[:0], e.key, *o)
 		n = v.elements(g)
 	}

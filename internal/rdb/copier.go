@@ -95,3 +95,21 @@ func (c *copier) each(item func()) {
 		c.spill()
 	}
 }
+
+// module copies a module's id and the parts behind it.
+func (c *copier) module() {
+	c.len()
+	for code := c.len(); code != moduleEOF && c.err == nil; code = c.len() {
+		switch code {
+		case moduleFloat:
+			c.bytes(4)
+		case moduleDouble:
+			c.bytes(8)
+		case moduleString:
+			c.string()
+		default:
+			c.len()
+		}
+		c.spill()
+	}
+}

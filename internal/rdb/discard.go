@@ -18,3 +18,6 @@ func (Discard) Key(_ []byte, _ Meta, typ byte, r *Reader) error { return Skip(r,
 
 // Function implements FunctionSink.
 func (Discard) Function([]byte) error { return nil }
+
+// ModuleAux implements ModuleAuxSink.
+func (Discard) ModuleAux(r *ModuleReader, _ ModuleWhen) error { return r.Skip() }

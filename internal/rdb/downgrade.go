@@ -87,16 +87,18 @@ var valueForms = [256]func(d *downgrader, typ byte){
 	TypeListQuicklist2:  (*downgrader).list,
 	TypeStream3:         (*downgrader).stream,
 	TypeHashFieldExpiry: (*downgrader).timedHash,
+	TypeModule2:         func(d *downgrader, typ byte) { d.begin(typ); d.module() },
 }
 
 // opcodeForms copy what follows the opcodes that stay as they are.
 var opcodeForms = [256]func(d *downgrader){
-	OpSelectDB: func(d *downgrader) { d.len() },
-	OpIdle:     func(d *downgrader) { d.len() },
-	OpResizeDB: func(d *downgrader) { d.lens(2, true) },
-	OpExpireMs: func(d *downgrader) { d.bytes(8) },
-	OpFreq:     func(d *downgrader) { d.bytes(1) },
-	OpFunction: (*downgrader).function,
+	OpSelectDB:  func(d *downgrader) { d.len() },
+	OpIdle:      func(d *downgrader) { d.len() },
+	OpResizeDB:  func(d *downgrader) { d.lens(2, true) },
+	OpExpireMs:  func(d *downgrader) { d.bytes(8) },
+	OpFreq:      func(d *downgrader) { d.bytes(1) },
+	OpFunction:  (*downgrader).function,
+	OpModuleAux: (*downgrader).module,
 }
 
 // record converts one record and reports whether more may follow.

@@ -63,7 +63,7 @@ type LoadOptions struct {
 	Databases    int         // a file with more of them is refused; 0: 16
 	Relaxed      bool        // rdb-version-check relaxed: try foreign and newer files
 	SkipChecksum bool        // don't compute, don't compare
-	SkipModules  bool        // leave out what belongs to modules instead of refusing the file
+	SkipModules  bool        // leave out what belongs to unknown modules instead of refusing the file
 	ShowUserData bool        // hide-user-data-from-log no
 	Clock        clock.Clock // for the file's age; nil: the real one
 	Log          LogFunc     // nil: no logging
@@ -273,6 +273,9 @@ func (l *loader) readKey(typ byte) (err error) {
 	}
 	m := l.meta
 	l.meta = NoMeta
+	if typ == TypeModule2 && !AtKnownModule(l.r) {
+		return l.unknownModule()
+	}
 	switch err := l.deliver(l.key, m, typ, l.r); err {
 	case nil:
 		l.stats.Loaded++

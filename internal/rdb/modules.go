@@ -1,18 +1,51 @@
 package rdb
 
-// module refuses a key whose value belongs to a module, or reads over it.
-func (l *loader) module() (err error) {
-	if l.key, err = l.r.AppendString(l.key[:0]); err != nil {
-		return err
-	}
-	l.meta = NoMeta
-	id, err := l.r.Len()
+import "encoding/binary"
+
+// moduleVersions holds the latest version that the program reads, by ModuleID.Type.
+type moduleVersions map[ModuleID]int
+
+var moduleValues, moduleRecords = moduleVersions{}, moduleVersions{}
+
+func (m moduleVersions) knows(id ModuleID) bool {
+	latest, ok := m[id.Type()]
+	return ok && id.Version() <= latest
+}
+
+// RegisterModule makes Load deliver the keys of a module type, up to a version of its
+// encoding. It is for init functions.
+func RegisterModule(name string, latest int) { moduleValues[NewModuleID(name, 0)] = latest }
+
+// RegisterModuleAux is RegisterModule for auxiliary records.
+func RegisterModuleAux(name string, latest int) { moduleRecords[NewModuleID(name, 0)] = latest }
+
+// ModuleAuxSink is a Sink that takes the registered auxiliary records too. Without it, a
+// file is refused unless they are blank.
+type ModuleAuxSink interface {
+	Sink
+	// ModuleAux must read r to its end.
+	ModuleAux(r *ModuleReader, when ModuleWhen) error
+}
+
+// AtKnownModule reports whether the value of TypeModule2 that comes next has a registered
+// type and version. It consumes nothing.
+func AtKnownModule(r *Reader) bool {
+	return r.fill(1) == nil && r.buf[r.pos] == len64 && r.fill(9) == nil &&
+		moduleValues.knows(ModuleID(binary.BigEndian.Uint64(r.buf[r.pos+1:])))
+}
+
+// unknownModule refuses a value of a module that is not built in, or reads over it.
+func (l *loader) unknownModule() error {
+	m := ReadModule(l.r)
+	name := ModuleTypeName(uint64(m.ID))
 	switch {
-	case err != nil:
-		return err
-	case !l.o.SkipModules:
-		return l.r.Refusef("The RDB file contains module data I can't load: no matching module type '%s'", ModuleTypeName(id))
+	case m.err != nil:
+		return m.err
+	case l.o.SkipModules:
+		l.stats.ModuleKeys++
+		return m.Skip()
+	case moduleValues.knows(m.ID.Type()):
+		return l.r.Refusef("The RDB file contains module data I can't load: version %d of the type '%s' is too new", m.ID.Version(), name)
 	}
-	l.stats.ModuleKeys++
-	return SkipModuleParts(l.r)
+	return l.r.Refusef("The RDB file contains module data I can't load: no matching module type '%s'", name)
 }

@@ -5,10 +5,8 @@ import "sigrun/internal/logs"
 // clusterSlots is the number of hash slots of a cluster.
 const clusterSlots = 16384
 
-// opcodes holds what to do at each opcode, and at the one type that no Sink
-// reads.
+// opcodes holds what to do at each opcode.
 var opcodes = [256]func(*loader) error{
-	TypeModule2:     (*loader).module,
 	OpUpdate:        (*loader).update,
 	OpSlotImport:    (*loader).slotImport,
 	OpSlotInfo:      (*loader).slotInfo,
@@ -127,29 +125,27 @@ func (l *loader) function() error {
 
 // ReadModuleAux reads what precedes the parts of a module's auxiliary data and returns
 // the module type's id.
-func (r *Reader) ReadModuleAux() (id uint64, err error) {
-	if id, err = r.Len(); err != nil {
-		return 0, err
+func (r *Reader) ReadModuleAux() (id uint64, when ModuleWhen, err error) {
+	var head [3]uint64 // the id, then the code and the value of a part
+	for i := range head {
+		if head[i], err = r.Len(); err != nil {
+			return 0, 0, err
+		}
 	}
-	whenCode, err := r.Len()
-	if err != nil {
-		return 0, err
+	if head[1] != moduleUint {
+		return 0, 0, r.Corruptf("bad when_opcode")
 	}
-	if _, err = r.Len(); err != nil { // before or after the keys: of no use here
-		return 0, err
-	}
-	if whenCode != moduleUint {
-		return 0, r.Corruptf("bad when_opcode")
-	}
-	return id, nil
+	return head[0], ModuleWhen(head[2]), nil
 }
 
-// moduleAux refuses a module's own data, unless it is blank: the search module of Redis
-// Stack, for one, saves that it has no index.
+// moduleAux delivers a module's own data. It refuses what nobody takes, unless it is blank.
 func (l *loader) moduleAux() error {
-	id, err := l.r.ReadModuleAux()
+	id, when, err := l.r.ReadModuleAux()
 	if err != nil {
 		return err
+	}
+	if sink, ok := l.sink.(ModuleAuxSink); ok && moduleRecords.knows(ModuleID(id)) {
+		return sink.ModuleAux(&ModuleReader{ID: ModuleID(id), r: l.r}, when)
 	}
 	switch blank, err := readModuleParts(l.r); {
 	case err != nil:

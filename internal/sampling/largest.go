@@ -30,7 +30,7 @@ type Largest struct {
 const kept = 32
 
 // names are those of the classes of values.
-var names = [...]string{"string", "list", "set", "zset", "hash", "stream"}
+var names = [...]string{"string", "list", "set", "zset", "hash", "stream", "module"}
 
 const kinds = len(names)
 
@@ -76,11 +76,11 @@ func (l *Largest) Rounds() (n, keys uint64) { return l.rounds, l.lastSeen }
 
 func (l *Largest) note(db int, o value.Object) {
 	l.seen++
-	kind := slices.Index(names[:], o.Class().Name)
+	kind := slices.Index(names[:], o.CoreTypeName())
 	if kind < 0 {
 		return
 	}
-	f := Found{DB: db, Type: names[kind], Size: l.size(o), Len: Len(o)}
+	f := Found{DB: db, Type: o.TypeName(), Size: l.size(o), Len: Len(o)}
 	k := &l.now[kind]
 	f.offer(&k.bySize, o, Found.size)
 	f.offer(&k.byLen, o, Found.len)
@@ -88,7 +88,12 @@ func (l *Largest) note(db int, o value.Object) {
 
 // Len returns the number of o's elements, or a string's length in bytes.
 func Len(o value.Object) int {
-	switch o.Class().Name {
+	switch o.CoreTypeName() {
+	case "module":
+		if count := o.Class().Len; count != nil {
+			return count(o)
+		}
+		return 1
 	case "list":
 		l := list.Of(o)
 		return l.Len()

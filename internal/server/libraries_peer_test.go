@@ -83,12 +83,12 @@ func libraries(c *testkit.Client) string {
 // TestModulesAreSkipped starts with a file that holds a module's value, which it
 // does only if it is told to leave that out.
 func TestModulesAreSkipped(t *testing.T) {
-	const json = "\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03" // ReJSON-RL, version 3
-	file := []byte("REDIS0012\xf7" + json + "\x02\x01\x02\x01\x00\xfe\x00\x07\x04json" + json + "\x05\x02{}\x00\x00\x01k\x01v\xff")
+	const id = "\x81\x01\x02\x03\x04\x05\x06\x07\x08" // of no module that is built in
+	file := []byte("REDIS0012\xf7" + id + "\x02\x01\x02\x01\x00\xfe\x00\x07\x04data" + id + "\x05\x02{}\x00\x00\x01k\x01v\xff")
 	file = binary.LittleEndian.AppendUint64(file, hash.CRC64(file))
 	dir := t.TempDir()
 	testkit.NoError(t, os.WriteFile(filepath.Join(dir, "dump.rdb"), file, 0o600))
-	const refusal = "The RDB file contains AUX module data I can't load: no matching module 'ReJSON-RL'"
+	const refusal = "The RDB file contains AUX module data I can't load: no matching module 'AQIDBAUGB'"
 	log, err := exec.Command(testkit.SigrunBinary(t), "server", "--port", "0", "--unixsocket", "s", "--dir", dir).CombinedOutput()
 	var exit *exec.ExitError
 	if !errors.As(err, &exit) || exit.ExitCode() != 1 || !strings.Contains(string(log), refusal) {

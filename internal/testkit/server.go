@@ -53,15 +53,28 @@ func StartPeer(t testing.TB, args ...string) *Server {
 // If `make peers` could not install it, the test is NotRun, or fails if CI=true.
 func StartRedis(t testing.TB, series string, args ...string) *Server {
 	t.Helper()
-	binary := filepath.Join(Root(t), ".cache", "redis-"+series, "bin", "redis-server")
+	return startInstalled(t, "Redis "+series, "redis-"+series+"/bin/redis-server", args)
+}
+
+// StartModulePeer is StartPeer with the JSON, search, time series and Bloom modules of Redis
+// Stack loaded. If they are missing, it behaves like StartRedis.
+func StartModulePeer(t testing.TB, args ...string) *Server {
+	t.Helper()
+	return startInstalled(t, "the peer with modules", "redis-stack/bin/valkey-server", args)
+}
+
+// startInstalled starts the server at a path below .cache.
+func startInstalled(t testing.TB, name, path string, args []string) *Server {
+	t.Helper()
+	binary := filepath.Join(Root(t), ".cache", path)
 	if _, err := os.Stat(binary); err != nil {
-		err = fmt.Errorf("`make peers` has not installed Redis %s: %w", series, err)
+		err = fmt.Errorf("`make peers` has not installed %s: %w", name, err)
 		if os.Getenv("CI") == "true" {
 			t.Fatal(err)
 		}
 		NotRun(t, err)
 	}
-	return start(t, &Server{name: "Redis " + series, binary: binary}, args)
+	return start(t, &Server{name: name, binary: binary}, args)
 }
 
 // StartSigrun starts a sigrun built from this tree, with args as in StartPeer.

@@ -32,6 +32,10 @@ type Digester interface {
 // Class holds the operations of one data type.
 type Class struct {
 	Name string // as TYPE answers
+	// NameOf replaces Name if several types share the class.
+	NameOf func(o Object) string
+	// Len is the number of elements of a module type's value, in constant time. It may be nil.
+	Len func(o Object) int
 
 	// Encoding is the name that OBJECT ENCODING answers.
 	Encoding func(o Object) string
@@ -144,6 +148,12 @@ const (
 	KindZSetPack
 	KindZSet
 	KindStream
+
+	KindJSON // the first module type
+	KindSeries
+	KindSketch // all probabilistic types; their blocks say which
+	KindVectorSet
+	KindSuggestions // the last module type
 
 	KindHashTimed = dict.KindTimed // a KindHash with fields that expire
 )

@@ -152,7 +152,7 @@ func writeHello(c *command.Ctx, s *session.Session) {
 		w.BulkString("master")
 	}
 	w.BulkString("modules")
-	w.Array(0)
+	exec.EngineOf(c).Table.WriteModules(w)
 	if zone != "" {
 		w.BulkString("availability_zone")
 		w.BulkString(zone)

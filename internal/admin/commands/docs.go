@@ -16,6 +16,9 @@ func writeDocs(w *resp.Writer, s *command.Spec) {
 	m.text("since", s.Since)
 	m.text("group", string(s.Group))
 	m.text("complexity", s.Complexity)
+	if s.Module != nil {
+		m.text("module", s.Module.Name)
+	}
 	if m.when(len(s.DocFlags) > 0, "doc_flags") {
 		w.Set(len(s.DocFlags))
 		for _, f := range s.DocFlags {

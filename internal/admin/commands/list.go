@@ -1,6 +1,8 @@
 package commands
 
 import (
+	"strings"
+
 	"sigrun/internal/command"
 	"sigrun/internal/glob"
 )
@@ -52,10 +54,9 @@ func parseFilter(c *command.Ctx) (filter, error) {
 	return nil, command.ErrSyntax
 }
 
-// byModule keeps the commands of a module. What modules bring elsewhere is part
-// of the server here, so there is none.
-func byModule([]byte) filter {
-	return func(*command.Spec) bool { return false }
+// byModule keeps the commands of a built-in module.
+func byModule(name []byte) filter {
+	return func(s *command.Spec) bool { return s.Module != nil && strings.EqualFold(s.Module.Name, string(name)) }
 }
 
 // byCategory keeps the commands of an ACL category, none if there is no such.

@@ -50,7 +50,7 @@ func (d *digest) Unordered(parts ...[]byte) {
 }
 
 // typeNumbers are Valkey's numbers of the types, by the names that TYPE answers.
-var typeNumbers = map[string]uint32{"string": 0, "list": 1, "set": 2, "zset": 3, "hash": 4, "stream": 6}
+var typeNumbers = map[string]uint32{"string": 0, "list": 1, "set": 2, "zset": 3, "hash": 4, "module": 5, "stream": 6}
 
 // expiryMark is mixed into the digest of a key that has an expiry, whichever.
 var expiryMark = []byte("!!expire!!")
@@ -58,7 +58,7 @@ var expiryMark = []byte("!!expire!!")
 // mixObject mixes in the value of a key.
 func (d *digest) mixObject(o value.Object) {
 	class := o.Class()
-	d.mixInt(typeNumbers[class.Name])
+	d.mixInt(typeNumbers[o.CoreTypeName()])
 	class.Digest(d, o)
 	if o.Rec.HasExpiry() {
 		d.add(expiryMark)

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"strings"
 
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
@@ -96,7 +97,7 @@ func hotKeys(c *command.Ctx, size func(o value.Object) int) error {
 		kind, bytes := "none", 0
 		c.Tx.Select(t.DB)
 		if v, ok := c.Tx.Stored(keyspace.KeyOf(t.Key)); ok && !t.Cut && !c.Tx.Hides(v) {
-			kind, bytes = v.Class().Name, size(v)
+			kind, bytes = v.TypeName(), size(v)
 		}
 		c.W.BulkString("type")
 		c.W.BulkString(kind)
@@ -136,9 +137,9 @@ func bigKeys(c *command.Ctx, l *sampling.Largest, size func(o value.Object) int)
 			if !ok || c.Tx.Hides(v) {
 				continue
 			}
-			f.Type, f.Size, f.Len = v.Class().Name, size(v), sampling.Len(v)
+			f.Type, f.Size, f.Len = v.TypeName(), size(v), sampling.Len(v)
 		}
-		if (o.kind == "" || o.kind == f.Type) && !(o.second && o.kind == "" && f.Type == "string") { // bytes are no elements
+		if (o.kind == "" || strings.EqualFold(o.kind, f.Type)) && !(o.second && o.kind == "" && f.Type == "string") { // bytes are no elements
 			all = append(all, f)
 		}
 	}

@@ -122,7 +122,7 @@ var sections = [...]section{
 	{name: "stats", title: "Stats", rows: statsRows},
 	{name: "replication", title: "Replication", rows: replicationRows, lines: replicaLines},
 	{name: "cpu", title: "CPU", rows: cpuRows, lines: loopTimes},
-	{name: "modules", alias: "module_list", title: "Modules"},
+	{name: "modules", alias: "module_list", title: "Modules", lines: moduleLines},
 	{name: "commandstats", title: "Commandstats", scope: inAll, lines: commandStats},
 	{name: "errorstats", title: "Errorstats", lines: errorStats},
 	{name: "latencystats", title: "Latencystats", scope: inAll, lines: latencyStats},

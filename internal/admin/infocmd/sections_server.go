@@ -187,3 +187,9 @@ var engineRows = []row{
 		return fmt.Sprintf("name=LUA,module=lua,abi_version=4,used_memory=%d,memory_overhead=0", vmBytes(r))
 	})},
 }
+
+func moduleLines(r *report) {
+	for _, m := range r.engine.Table.Modules() {
+		r.line("module", fmt.Appendf(nil, "name=%s,ver=%d,api=1,filters=0,usedby=[],using=[],options=[]", m.Name, m.Version))
+	}
+}

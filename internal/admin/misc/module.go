@@ -1,14 +1,18 @@
 package misc
 
-import "sigrun/internal/command"
+import (
+	"strings"
 
-// Modules in C can't be loaded: what the usual ones do is to be built in. So the
-// list is empty, and loading fails as it does for a file that is no module.
+	"sigrun/internal/command"
+	"sigrun/internal/exec"
+)
+
+// The usual modules are built in. Loading any other fails as it does for a file that is no module.
 
 // MODULE LIST
 
 func moduleList(c *command.Ctx) error {
-	c.W.Array(0)
+	exec.EngineOf(c).Table.WriteModules(c.W)
 	return nil
 }
 
@@ -20,14 +24,19 @@ func moduleLoad(*command.Ctx) error {
 
 // MODULE UNLOAD name
 
-func moduleUnload(*command.Ctx) error {
+func moduleUnload(c *command.Ctx) error {
+	for _, m := range exec.EngineOf(c).Table.Modules() {
+		if strings.EqualFold(m.Name, string(c.Arg(2))) {
+			return command.ReplyError("ERR Error unloading module: the module exports one or more module-side data types, can't unload")
+		}
+	}
 	return command.ReplyError("ERR Error unloading module: no such module with that name")
 }
 
 func moduleHelp(c *command.Ctx) error {
 	c.Help(
 		"LIST",
-		"    List the loaded modules. The list is always empty.",
+		"    List the built-in modules.",
 		"LOAD <path> [<argument> ...]",
 		"LOADEX <path> [CONFIG <name> <value> ...] [ARGS <argument> ...]",
 		"    Always fails: Sigrun can't load modules.",

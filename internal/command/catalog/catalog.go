@@ -49,6 +49,11 @@ var specs = sync.OnceValue(func() []*command.Spec {
 		complete(g.name, g.rows)
 		all = append(all, g.rows...)
 	}
+	for _, m := range modules {
+		complete("module", m.rows)
+		assign(&m.info, m.rows)
+		all = append(all, m.rows...)
+	}
 	return all
 })
 
@@ -56,6 +61,25 @@ var specs = sync.OnceValue(func() []*command.Spec {
 // everybody's and must not be changed: a command.Table copies those that it
 // serves.
 func Specs() []*command.Spec { return specs() }
+
+// Own are the names of the commands and subcommands that Valkey does not have without modules.
+// The caller must not change them.
+func Own() []string { return ownNames() }
+
+var ownNames = sync.OnceValue(func() []string {
+	names := appendNames(nil, ownRows)
+	for _, m := range modules {
+		names = appendNames(names, m.rows)
+	}
+	return names
+})
+
+func appendNames(names []string, list rows) []string {
+	for _, s := range list {
+		names = appendNames(append(names, s.Name), s.Sub)
+	}
+	return names
+}
 
 // complete gives the rows of list, and those of their subcommands, the group
 // and the categories that they don't state themselves.

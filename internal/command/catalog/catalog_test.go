@@ -26,7 +26,7 @@ func eachRow(t *testing.T, f func(t *testing.T, s *command.Spec)) {
 // container's, and a list stands in the order of the alphabet.
 func TestNames(t *testing.T) {
 	seen := map[string]bool{}
-	name := regexp.MustCompile(`^[a-z_-]+(\|[a-z-]+)?$`)
+	name := regexp.MustCompile(`^[a-z._-]+(\|[a-z-]+)?$`)
 	eachRow(t, func(t *testing.T, s *command.Spec) {
 		if seen[s.Name] {
 			t.Error("stands twice")

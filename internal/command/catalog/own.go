@@ -21,11 +21,3 @@ var ownRows = rows{
 			token("RESET").opt()),
 	},
 }
-
-// Own are the names of the commands that Valkey does not have.
-func Own() (names []string) {
-	for _, s := range ownRows {
-		names = append(names, s.Name)
-	}
-	return names
-}

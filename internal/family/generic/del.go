@@ -48,7 +48,7 @@ func runTouch(c *command.Ctx) error {
 // runType answers TYPE key: the name of the type, "none" of what is absent.
 func runType(c *command.Ctx) error {
 	if o, ok := peek(c, c.Keys[0]); ok {
-		c.W.SimpleString(o.Class().Name)
+		c.W.SimpleString(o.TypeName())
 	} else {
 		c.W.SimpleString("none")
 	}

@@ -1,15 +1,13 @@
 package generic
 
 import (
+	"strings"
+
 	"sigrun/internal/command"
 	"sigrun/internal/keyspace"
 	"sigrun/internal/num"
 	"sigrun/internal/value"
 )
-
-// typeNames are the types that SCAN may ask for, whether there is such a value
-// or not.
-var typeNames = []string{"string", "list", "set", "zset", "hash", "stream"}
 
 // runKeys answers KEYS pattern: the keys that match.
 func runKeys(c *command.Ctx) error {
@@ -51,8 +49,8 @@ func parseScan(c *command.Ctx) (s command.Scan, typ string, err error) {
 }
 
 func typeName(b []byte) (string, error) {
-	for _, name := range typeNames {
-		if command.Is(b, name) {
+	for _, name := range value.TypeNames() {
+		if command.Is(b, strings.ToLower(name)) {
 			return name, nil
 		}
 	}
@@ -72,7 +70,7 @@ func runScan(c *command.Ctx) error {
 		key := o.Rec.Key()
 		switch {
 		case !s.Matches(key):
-		case typ != "" && o.Class().Name != typ:
+		case typ != "" && o.TypeName() != typ:
 		case c.Tx.Hides(o):
 			dead = append(dead, append([]byte(nil), key...))
 		default:

@@ -182,7 +182,7 @@ func (c *checker) function() error {
 
 func (c *checker) moduleAux() error {
 	c.doing = "read-module-aux"
-	id, err := c.r.ReadModuleAux()
+	id, _, err := c.r.ReadModuleAux()
 	if err != nil {
 		return plainly(err)
 	}

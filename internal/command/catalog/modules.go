@@ -1,0 +1,30 @@
+package catalog
+
+import "sigrun/internal/command"
+
+// modules are the rows of commands that other servers get from modules. The versions are
+// those that the tests compare with.
+var modules = []struct {
+	info command.ModuleInfo
+	rows rows
+}{
+	// JSON.*
+	{command.ModuleInfo{Name: "ReJSON", Version: 20803}, nil},
+	// FT.*
+	{command.ModuleInfo{Name: "search", Version: 21005}, nil},
+	// TS.*
+	{command.ModuleInfo{Name: "timeseries", Version: 11202}, nil},
+	// BF.*, CF.*, CMS.*, TOPK.*, TDIGEST.*
+	{command.ModuleInfo{Name: "bf", Version: 20802}, nil},
+	// V*
+	{command.ModuleInfo{Name: "vectorset", Version: 1}, nil},
+}
+
+// assign marks the rows of list, and those of their subcommands, as commands of m.
+func assign(m *command.ModuleInfo, list rows) {
+	for _, s := range list {
+		s.Flags |= command.Module
+		s.Module = m
+		assign(m, s.Sub)
+	}
+}

@@ -1,0 +1,176 @@
+package rdb
+
+import (
+	"encoding/binary"
+	"math"
+	"strings"
+)
+
+// A module's value, and its auxiliary record, is an id, any number of parts and an end
+// mark. Each part is a code followed by an integer, a float or a string.
+
+// ModuleID names a module type and the version of its encoding.
+type ModuleID uint64
+
+const moduleVersionBits = 10
+
+// NewModuleID returns the id of a type whose name has nine letters, digits, '-' or '_'.
+// The version is 0 to 1023.
+func NewModuleID(name string, version int) (id ModuleID) {
+	for i := range len(name) {
+		id = id<<6 | ModuleID(strings.IndexByte(moduleChars, name[i]))
+	}
+	return id<<moduleVersionBits | ModuleID(version)
+}
+
+// Version is the version of the encoding.
+func (id ModuleID) Version() int { return int(id & (1<<moduleVersionBits - 1)) }
+
+// Type is id with version 0.
+func (id ModuleID) Type() ModuleID { return id - ModuleID(id.Version()) }
+
+// ModuleWhen says where in a file an auxiliary record stands.
+type ModuleWhen uint64
+
+// The places of auxiliary records.
+const (
+	BeforeKeys ModuleWhen = 1
+	AfterKeys  ModuleWhen = 2
+)
+
+// ModuleWriter appends parts to Buf. It compresses strings unless Packer is nil.
+type ModuleWriter struct {
+	Buf    []byte
+	Packer *Packer
+}
+
+// BeginModule starts a value of TypeModule2 at the end of dst.
+func BeginModule(dst []byte, id ModuleID, p *Packer) ModuleWriter {
+	return ModuleWriter{AppendLen(dst, uint64(id)), p}
+}
+
+// BeginModuleAux starts an auxiliary record at the end of dst.
+func BeginModuleAux(dst []byte, id ModuleID, when ModuleWhen, p *Packer) ModuleWriter {
+	w := BeginModule(append(dst, OpModuleAux), id, p)
+	w.Uint(uint64(when))
+	return w
+}
+
+// Uint appends an unsigned integer.
+func (w *ModuleWriter) Uint(n uint64) { w.Buf = AppendLen(append(w.Buf, moduleUint), n) }
+
+// Int appends a signed integer. Like all servers, it uses the code of unsigned ones.
+func (w *ModuleWriter) Int(n int64) { w.Uint(uint64(n)) }
+
+// Float appends a float of 32 bits.
+func (w *ModuleWriter) Float(f float32) {
+	w.Buf = binary.LittleEndian.AppendUint32(append(w.Buf, moduleFloat), math.Float32bits(f))
+}
+
+// Double appends a float of 64 bits.
+func (w *ModuleWriter) Double(f float64) { w.Buf = AppendBinaryDouble(append(w.Buf, moduleDouble), f) }
+
+// String appends a string.
+func (w *ModuleWriter) String(s []byte) {
+	w.Buf = AppendString(append(w.Buf, moduleString), s, w.Packer)
+}
+
+// StringHead starts an uncompressed string of n bytes, which the caller appends to Buf.
+func (w *ModuleWriter) StringHead(n int) { w.Buf = AppendLen(append(w.Buf, moduleString), uint64(n)) }
+
+// CString appends s and a NUL as one string.
+func (w *ModuleWriter) CString(s []byte) {
+	w.StringHead(len(s) + 1)
+	w.Buf = append(append(w.Buf, s...), 0)
+}
+
+// End appends the end mark and returns the buffer.
+func (w *ModuleWriter) End() []byte { return append(w.Buf, moduleEOF) }
+
+// ModuleReader reads parts. After its first error it returns only zeros, so a loop over a
+// count from the input must check Err.
+type ModuleReader struct {
+	ID  ModuleID
+	r   *Reader
+	err error
+}
+
+// ReadModule starts reading a value of TypeModule2.
+func ReadModule(r *Reader) *ModuleReader {
+	id, err := r.Len()
+	return &ModuleReader{ModuleID(id), r, err}
+}
+
+// Err is the first error.
+func (m *ModuleReader) Err() error { return m.err }
+
+// Corruptf reports content that no server writes, unless there is an error already.
+func (m *ModuleReader) Corruptf(format string, args ...any) {
+	if m.err == nil {
+		m.err = m.r.Corruptf(format, args...)
+	}
+}
+
+// expect reads the code of the next part.
+func (m *ModuleReader) expect(want uint64) bool {
+	if m.err != nil {
+		return false
+	}
+	var code uint64
+	if code, m.err = m.r.Len(); code != want && (code != moduleSint || want != moduleUint) {
+		m.Corruptf("Expected opcode %d in data of the module type '%s', found %d", want, ModuleTypeName(uint64(m.ID)), code)
+	}
+	return m.err == nil
+}
+
+func readPart[T any](m *ModuleReader, code uint64, read func(*Reader) (T, error)) (zero T) {
+	if !m.expect(code) {
+		return zero
+	}
+	v, err := read(m.r)
+	if m.err = err; err != nil {
+		return zero
+	}
+	return v
+}
+
+// Uint reads an unsigned integer.
+func (m *ModuleReader) Uint() uint64 { return readPart(m, moduleUint, (*Reader).Len) }
+
+// Int reads a signed integer.
+func (m *ModuleReader) Int() int64 { return int64(m.Uint()) }
+
+// Float reads a float of 32 bits.
+func (m *ModuleReader) Float() float32 {
+	return math.Float32frombits(readPart(m, moduleFloat, (*Reader).Uint32))
+}
+
+// Double reads a float of 64 bits.
+func (m *ModuleReader) Double() float64 { return readPart(m, moduleDouble, (*Reader).BinaryDouble) }
+
+// String reads a string. The view is valid until the next call, End included.
+func (m *ModuleReader) String() []byte { return readPart(m, moduleString, (*Reader).String) }
+
+// CString is String without the NUL that must end it.
+func (m *ModuleReader) CString() []byte {
+	s := m.String()
+	if len(s) == 0 || s[len(s)-1] != 0 {
+		m.Corruptf("Unterminated string in data of the module type '%s'", ModuleTypeName(uint64(m.ID)))
+		return nil
+	}
+	return s[:len(s)-1]
+}
+
+// End reads the end mark and returns the first error.
+func (m *ModuleReader) End() error {
+	m.expect(moduleEOF)
+	return m.err
+}
+
+// Skip is End for a reader that ignores the remaining parts.
+func (m *ModuleReader) Skip() error {
+	if m.err == nil {
+		m.err = SkipModuleParts(m.r)
+	}
+	return m.err
+}
