@@ -41,7 +41,7 @@ var differences = slices.Concat(
 	[]difference{
 		{
 			command: "HELLO", example: []string{"HELLO"}, same: pairsExcept("id", "modules"),
-			why: "Valkey lists its Lua engine as a module; Sigrun's is built in",
+			why: "Valkey lists its Lua engine as a module; Sigrun lists its built-in module types",
 		},
 		{
 			command: "COMMAND DOCS", example: []string{"COMMAND", "DOCS", "get"}, same: sameDocsButProse,
@@ -94,7 +94,7 @@ var differences = slices.Concat(
 		},
 		{
 			command: "MODULE LIST", example: []string{"MODULE", "LIST"}, same: bothArrays,
-			why: "Valkey lists its Lua engine as a module; Sigrun's is built in",
+			why: "Valkey lists its Lua engine as a module; Sigrun lists its built-in module types",
 		},
 	},
 )

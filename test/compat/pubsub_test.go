@@ -247,7 +247,7 @@ func (s *side) chat(conversation []remark, proto string) (heard [][][]byte, err 
 
 // What of the bytes hangs on the moment, and on who else has connected.
 var moments = regexp.MustCompile(`\+\d+\.\d{6} \[(\d+) 127\.0\.0\.1:\d+\]|(\bid|\bredirect|\btracking-redir-broken)\r\n:[1-9]\d*|[$=]\d+\r\n(txt:)?(id=[^\r]*\r\n)|` +
-	`modules\r\n\*(0|1\r\n[*%]\d\r\n\$4\r\nname\r\n\$3\r\nlua\r\n\$3\r\nver\r\n:1\r\n\$4\r\npath\r\n\$3\r\nlua\r\n\$4\r\nargs\r\n\*0)\r\n`)
+	`modules\r\n\*\d\r\n([*%]\d\r\n\$4\r\nname\r\n\$\d+\r\n\w+\r\n\$3\r\nver\r\n:\d+\r\n\$4\r\npath\r\n\$\d\r\n\w*\r\n\$4\r\nargs\r\n\*0\r\n)*`)
 
 const closedMark = "<closed>"
 
@@ -288,7 +288,7 @@ func maskMoment(b []byte) []byte {
 		word, _, _ := bytes.Cut(b, []byte("\r"))
 		return append(word, "\r\n:9999"...)
 	case 'm':
-		return []byte("modules\r\n*0\r\n") // of which ours has none
+		return []byte("modules\r\n*0\r\n") // each server lists its own
 	}
 	clients := clientFields.ReplaceAll(b[bytes.Index(b, []byte("id=")):], []byte("$1=*"))
 	return fmt.Appendf(nil, "+%d clients: %s", bytes.Count(clients, []byte("id=")), bytes.ReplaceAll(clients, []byte("\n"), nil))

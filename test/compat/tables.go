@@ -46,14 +46,17 @@ func sortCommands(r testkit.Reply) testkit.Reply {
 	return r
 }
 
-// withoutOwn leaves out commands that Valkey does not have: rows of COMMAND INFO, or
+// moduleCategories are the ACL categories that Valkey does not have without modules.
+var moduleCategories = []string{"json", "search", "timeseries", "bloom", "cuckoo", "cms", "topk", "tdigest"}
+
+// withoutOwn leaves out commands and categories that Valkey does not have: rows of COMMAND INFO, or
 // names.
 func withoutOwn(r testkit.Reply) testkit.Reply {
 	r.Elems = slices.DeleteFunc(slices.Clone(r.Elems), func(e testkit.Reply) bool {
 		if len(e.Elems) > 0 {
 			e = e.Elems[0]
 		}
-		return slices.Contains(catalog.Own(), e.Text)
+		return slices.Contains(catalog.Own(), e.Text) || slices.Contains(moduleCategories, e.Text)
 	})
 	return r
 }
