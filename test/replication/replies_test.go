@@ -2,7 +2,9 @@ package replication
 
 import (
 	"fmt"
+	"net"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -70,10 +72,14 @@ func TestRepliesOfLonePrimary(t *testing.T) {
 }
 
 func TestRepliesOfReplicaWithoutLink(t *testing.T) {
-	silent := fleets.NewProxy(t, start(t).Port)
-	silent.Hold()
+	// The kernel accepts connections, and nobody answers. This runs before the test becomes
+	// parallel, so it must start no goroutine: TestCloseInEveryPhase would count it.
+	port := strconv.Itoa(testkit.FreePort(t))
+	silent, err := net.Listen("tcp", net.JoinHostPort(fleets.Host, port))
+	testkit.NoError(t, err)
+	t.Cleanup(func() { testkit.NoError(t, silent.Close()) })
 	likeValkey(t, func(tr *transcript) {
-		follow := "REPLICAOF " + fleets.Host + " " + silent.Port
+		follow := "REPLICAOF " + fleets.Host + " " + port
 		tr.ask("SET k v;" + follow + ";" + follow)
 		testkit.Eventually(tr.t, "the handshake", func() bool { return tr.Do("ROLE").Elems[3].Text == "handshake" })
 		tr.ask(`ROLE; CONFIG GET replicaof; GET k; SET k w; FLUSHALL; FUNCTION FLUSH; PUBLISH c m; MULTI; SET k w; EXEC
