@@ -2,6 +2,7 @@ package persist
 
 import (
 	"errors"
+	"fmt"
 	"time"
 
 	"sigrun/internal/aof"
@@ -117,6 +118,12 @@ func (m *Manager) finishStaged() error {
 	if err == nil {
 		_, err = examine.Try(f, m.rdbRules())
 		_ = f.Close() // it was only read
+	}
+	// Without a checksum, a mixture of two files may look sound.
+	if err == nil && !m.Config.Bool(config.RDBChecksum) {
+		err = fmt.Errorf("an interrupted save may have damaged %s, and rdbchecksum is off: copy %s over it, or remove that file", path, vfs.StagedName(path))
+		m.Logf(logs.Warning, "Fatal error: %v", err)
+		return err
 	}
 	if !errors.As(err, new(*rdb.Error)) {
 		m.Logf(logs.Warning, "An interrupted save has left %s. It is not loaded.", vfs.StagedName(path))

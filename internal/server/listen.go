@@ -74,9 +74,9 @@ func (l *listeners) listenUnix(path string) error {
 // name, in case the path is a mistake. If it fails, bind reports that.
 func (l *listeners) clearSocketPath(path string) {
 	switch info, err := l.FS.Stat(path); {
-	case err != nil, info.Mode().IsRegular() && info.Size() == 0: // the error may be a dangling link
+	case errors.Is(err, vfs.ErrNotExist), err == nil && info.Mode().IsRegular() && info.Size() == 0: // the first may be a dangling link
 		_ = l.FS.Remove(path)
-	case info.Mode().IsRegular():
+	case err == nil && info.Mode().IsRegular():
 		kept := path + ".replaced-" + strconv.FormatInt(clock.Millis(l.Clock), 10)
 		if l.FS.Rename(path, kept) == nil {
 			l.Logf(logs.Warning, "A regular file was in the place of the Unix socket. It is now %s.", kept)

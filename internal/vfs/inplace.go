@@ -110,6 +110,9 @@ func overwrite(f, src File, off, n, size int64) error {
 	if err := copyRange(f, src, off, n); err != nil {
 		return err
 	}
+	if err := f.Sync(); err != nil { // the part that is cut off may be the only durable copy
+		return err
+	}
 	if err := f.Truncate(size); err != nil {
 		return err
 	}

@@ -461,3 +461,6 @@ func (f *memFile) Close() error {
 	f.closed = true
 	return nil
 }
+
+// Available implements FS.
+func (m *Mem) Available(string) int64 { return Unlimited }

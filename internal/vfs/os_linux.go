@@ -52,3 +52,11 @@ func control(f *os.File, name string, call func(fd int) error) error {
 	}
 	return nil
 }
+
+func (o osFS) Available(dir string) int64 {
+	var st unix.Statfs_t
+	if unix.Statfs(o.resolve(dir), &st) != nil || st.Blocks == 0 {
+		return Unlimited
+	}
+	return int64(min(st.Bavail*uint64(st.Frsize), Unlimited))
+}

@@ -9,3 +9,5 @@ func (f osFile) Flush(int64, int64) error { return f.Sync() }
 
 // syncData flushes f as thoroughly as the system can.
 func syncData(f *os.File) error { return f.Sync() }
+
+func (osFS) Available(string) int64 { return Unlimited }

@@ -64,11 +64,17 @@ type FS interface {
 	// SyncDir makes the entries of dir durable: files created, renamed and
 	// removed in it. It does nothing where the system offers no such call.
 	SyncDir(dir string) error
+	// Available is how many more bytes fit on the file system of dir, or Unlimited if that
+	// is unknown.
+	Available(dir string) int64
 	// Lock takes the advisory lock called path, until unlock is called or the process
 	// ends. A file of that name may exist meanwhile. It does not wait: if anybody holds
 	// the lock, in this process or another, the error is ErrLocked.
 	Lock(path string) (unlock func(), err error)
 }
+
+// Unlimited is more bytes than any disk has. Sizes can be added to it without overflow.
+const Unlimited = 1 << 60
 
 // File is an open file. One goroutine may Sync while another writes; otherwise
 // a File has one user at a time. After an error of Write the bytes it says it

@@ -125,6 +125,7 @@ options:
 			}
 			break options
 		default:
+			hideNext(c, &a, a.Left()) // a password may follow
 			return command.ErrSyntax
 		}
 	}
