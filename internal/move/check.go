@@ -125,13 +125,22 @@ func (c *checker) standalone(name string, s *survey) {
 	}
 }
 
+// fewKeys is how many keys a trial may leave on a new server.
+const fewKeys = 100
+
 func (c *checker) targetData() {
-	if c.Target.Keys == 0 && c.Target.Libraries == 0 && c.dst.info["loading"] != "1" || c.dst.info.IsReplica() {
+	if c.Target.Keys == 0 && c.Target.Libraries == 0 && c.dst.info["loading"] != "1" {
 		return
 	}
+	const ifSure = "If you are sure that its data may go, send it FLUSHALL first."
 	switch {
+	case copying(c.src.info, c.dst.info):
 	case c.Source.Keys == 0 && c.Target.Keys > 0:
 		c.refuse("The source is empty and the target is not. Are the URLs in the wrong order?")
+	case c.Target.Keys > 2*c.Source.Keys+fewKeys:
+		c.refuse("The target has far more keys than the source. Are the URLs in the wrong order? " + ifSure)
+	case c.Target.Keys > 0 && succeeded(c.src.info, c.dst.info):
+		c.refuse("The target has taken over from the source before, and has had writes since. " + ifSure)
 	case c.options.Replace:
 		c.warn("The data on the target will be replaced.")
 	default:

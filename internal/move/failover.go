@@ -29,6 +29,9 @@ func (j *job) swapRoles(ctx context.Context) error {
 	if err != nil {
 		return errors.Join(err, errInDoubt)
 	}
+	if err := j.checkPromotion(context.WithoutCancel(ctx), swapped); err != nil {
+		return err
+	}
 	if !swapped {
 		host, port := j.options.Target.hostPort()
 		late := fmt.Errorf("the failover did not finish within %v: the target lags, or the source cannot log in to it at %s:%s (see the source's log)",
@@ -36,6 +39,21 @@ func (j *job) swapRoles(ctx context.Context) error {
 		return errors.Join(cmp.Or(cause, late), login.undo(ctx))
 	}
 	j.say(CuttingOver, "The roles were swapped in %d ms.", time.Duration(clock.Real.Mono()-began).Milliseconds())
+	return nil
+}
+
+// checkPromotion makes sure that the target is a primary exactly if the source has stepped down.
+func (j *job) checkPromotion(ctx context.Context, swapped bool) error {
+	switch info, err := j.Target.Info(ctx, "replication"); {
+	case err != nil, swapped != info.IsReplica(): // without an answer, the source's word counts
+		return nil
+	case swapped:
+		return errors.New("the source has handed over to another replica than the target; check --target-address, and send the source ROLE")
+	}
+	host, port := j.options.Source.hostPort()
+	if _, err := j.Target.Do(ctx, "REPLICAOF", host, port); err != nil { // the abort came too late for it
+		return fmt.Errorf("the source is still in charge, but the target is a primary too: %w", err)
+	}
 	return nil
 }
 

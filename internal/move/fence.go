@@ -3,6 +3,7 @@ package move
 import (
 	"context"
 	"errors"
+	"fmt"
 )
 
 // A source that cannot become a replica is fenced instead: it refuses writes because it wants
@@ -17,7 +18,7 @@ const (
 
 // fenced stops writes to the source and calls finish. If that fails, writes resume.
 func (j *job) fenced(ctx context.Context, finish func() error) error {
-	if j.options.WritersStopped {
+	if !j.canFence { // the user has stopped the writers
 		return finish()
 	}
 	fence := changes{conn: j.Source}
@@ -27,7 +28,9 @@ func (j *job) fenced(ctx context.Context, finish func() error) error {
 		err = finish()
 	}
 	if err == nil {
-		err = j.closeFence(context.WithoutCancel(ctx))
+		if err = j.closeFence(context.WithoutCancel(ctx)); err != nil {
+			err = fmt.Errorf("%w; the target no longer follows the source and may lack writes", err)
+		}
 	}
 	if err != nil {
 		return errors.Join(err, fence.undo(ctx))

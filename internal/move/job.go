@@ -15,7 +15,8 @@ import (
 // job is what all steps share: the options, and a connection to each server.
 type job struct {
 	verify.Pair
-	options Options
+	options  Options
+	canFence bool // the source allows it
 }
 
 func newJob(o Options) *job {

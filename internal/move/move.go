@@ -50,6 +50,7 @@ func Run(ctx context.Context, o Options) error {
 		j.say(Done, "The checks passed. Nothing was changed.")
 		return nil
 	}
+	j.canFence = src.canFence()
 	if err := j.migrate(ctx, report); err != nil {
 		return err
 	}
@@ -58,7 +59,7 @@ func Run(ctx context.Context, o Options) error {
 }
 
 func (j *job) migrate(ctx context.Context, report *Report) error {
-	var m method = &replicator{job: j}
+	var m method = &replicator{job: j, settings: changes{conn: j.Target}}
 	if report.Method == byScan {
 		m = &scanner{job: j, settings: changes{conn: j.Source}}
 	}

@@ -15,7 +15,9 @@ import (
 // replicator moves data by making the target a replica of the source.
 type replicator struct {
 	*job
-	result *verify.Result
+	settings changes // of the target
+	result   *verify.Result
+	detached bool // the target will not follow the source again
 }
 
 // maxFullSyncs is how often the copy may start over. Each try makes the source take a snapshot.
@@ -28,15 +30,15 @@ func (r *replicator) copy(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	settings := changes{conn: r.Target}
-	if err := r.attach(ctx, &settings, src, dst); err != nil {
+	if err := r.attach(ctx, src, dst); err != nil {
 		return err
 	}
 	r.say(Copying, "The target is a replica of the source. Waiting for the data.")
 	err = r.awaitSync(ctx, src, dst)
-	if errors.Is(err, errNoSync) && !dst.IsReplica() {
-		_, failed := r.Target.Do(ctx, "REPLICAOF", "NO", "ONE")
-		return errors.Join(err, failed, settings.undo(ctx))
+	// A user who interrupts may have noticed that the target's data is about to go.
+	if !dst.IsReplica() && (errors.Is(err, errNoSync) || err != nil && dst.Keys() > 0) {
+		_, failed := r.Target.Do(context.WithoutCancel(ctx), "REPLICAOF", "NO", "ONE")
+		return errors.Join(err, failed, r.settings.undo(ctx))
 	}
 	if err != nil {
 		return err
@@ -49,16 +51,16 @@ func (r *replicator) copy(ctx context.Context) error {
 }
 
 // attach makes the target follow the source, under the address that FAILOVER will name.
-func (r *replicator) attach(ctx context.Context, settings *changes, src, dst remote.Info) error {
+func (r *replicator) attach(ctx context.Context, src, dst remote.Info) error {
 	host, port := r.options.Target.hostPort()
 	wanted := []setting{{"replica-announce-ip", host}, {"replica-announce-port", port}}
 	if !dst.Follows(src) {
 		wanted = append(wanted, loginTo(r.options.Source)...)
 	}
-	err := settings.set(ctx, wanted...)
+	err := r.settings.set(ctx, wanted...)
 	switch {
 	case err != nil:
-		return errors.Join(err, settings.undo(ctx))
+		return errors.Join(err, r.settings.undo(ctx))
 	case !dst.IsReplica():
 		host, port := r.options.Source.hostPort()
 		_, err = r.Target.Do(ctx, "REPLICAOF", host, port)
@@ -140,8 +142,7 @@ func (r *replicator) cutOver(ctx context.Context) error {
 		return fmt.Errorf("the target uses %s, and would evict keys or refuse writes; raise its maxmemory", megabytes(used))
 	}
 	if r.result.Busy > 0 {
-		r.say(CuttingOver, "Pausing writes to compare the busy keys.")
-		if err := r.Settle(ctx, r.result, r.options.MaxPause); err != nil {
+		if err := r.settle(ctx); err != nil {
 			return err
 		}
 		if err := r.judge(CuttingOver, *r.result); err != nil {
@@ -161,8 +162,24 @@ func (r *replicator) cutOver(ctx context.Context) error {
 		if err == nil {
 			_, err = r.Target.Do(context.WithoutCancel(ctx), "REPLICAOF", "NO", "ONE")
 		}
+		r.detached = err == nil
 		return err
 	})
 }
 
-func (r *replicator) release(context.Context) error { return nil }
+// settle decides the keys that were too busy to compare.
+func (r *replicator) settle(ctx context.Context) error {
+	if r.options.WritersStopped { // perhaps by CLIENT PAUSE, which the end of our own pause would lift
+		return r.DecideBusy(ctx, r.result)
+	}
+	r.say(CuttingOver, "Pausing writes to compare the busy keys.")
+	return r.Settle(ctx, r.result, r.options.MaxPause)
+}
+
+// release takes the source's password off a target that no longer needs it.
+func (r *replicator) release(ctx context.Context) error {
+	if !r.detached {
+		return nil
+	}
+	return r.settings.undo(ctx)
+}

@@ -33,3 +33,15 @@ func replicaState(primary remote.Info, side Side) string {
 	}
 	return ""
 }
+
+// copying reports whether replica has its data from primary, or is just receiving it.
+func copying(primary, replica remote.Info) bool {
+	return replica.IsReplica() && (replica["master_replid"] == primary["master_replid"] || replica["master_sync_in_progress"] == "1")
+}
+
+// succeeded reports whether later was promoted as a replica of earlier, and has gone on since.
+// earlier may have restarted meanwhile.
+func succeeded(earlier, later remote.Info) bool {
+	id, branch := later["master_replid2"], later.Int("second_repl_offset")
+	return branch > 0 && later.Offset() >= branch && (id == earlier["master_replid"] || id == earlier["master_replid2"])
+}

@@ -43,6 +43,7 @@ func TestInAndBackOut(t *testing.T) {
 func TestControlLosesWrites(t *testing.T) {
 	from, to := valkey(t), sigrun(t)
 	w, m := write(t, from, "n"), between(t, from, to)
+	do(t, from, "ACL SETUSER default -config|set")
 	m.NoWayBack, m.WritersStopped = true, true
 	m.succeeds(t)
 	if w.advance(t); w.lost(to) <= 0 {
@@ -107,6 +108,25 @@ func TestChecks(t *testing.T) {
 	do(t, from, "FLUSHALL")
 	m.Replace = true
 	m.fails(t, "wrong order")
+}
+
+func TestReplaceSparesWhatLooksLive(t *testing.T) {
+	from, to := valkey(t), sigrun(t)
+	do(t, from, "SET k old")
+	m := between(t, from, to)
+	m.NoWayBack, m.Replace = true, true
+	m.succeeds(t)
+	do(t, from, "CONFIG SET min-replicas-to-write 0")
+	do(t, to, "SET k new")
+	m.fails(t, "has had writes since")
+
+	do(t, to, "DEBUG POPULATE 1000")
+	m.fails(t, "far more keys")
+
+	do(t, from, "FLUSHALL; DEBUG CHANGE-REPL-ID")
+	do(t, to, "CONFIG SET masterauth wrong; REPLICAOF "+strings.Replace(m.Source.Addr, ":", " ", 1))
+	m.fails(t, "source is empty")
+	contains(t, to.Do("GET", "k").Text, "new")
 }
 
 func TestUnreachableSource(t *testing.T) {

@@ -144,16 +144,20 @@ func (p Pair) read(ctx context.Context, keys []string) (mismatches, error) {
 	}
 	found := mismatches{}
 	for i, s := range states {
-		if s[source].differs(s[target]) != "" && !expired(s[source], s[target], p.Target) && !expired(s[target], s[source], p.Source) {
+		if s[source].differs(s[target]) != "" && !expired(s[source], s[target], p.Source, p.Target) && !expired(s[target], s[source], p.Target, p.Source) {
 			found[keys[i]] = s
 		}
 	}
 	return found, nil
 }
 
-// expired reports whether c lacks a key because its time has come by the clock of c.
-func expired(present, absent state, c *remote.Conn) bool {
-	return absent.kind == "none" && present.expiry >= 0 && present.expiry <= c.Now()+1
+// maxSkew is how many milliseconds earlier a key may expire on one server than on the other.
+const maxSkew = 10_000
+
+// expired reports whether c lacks a key because its time has come by the clock of c. If that
+// clock is far ahead of the holder's, the key is lost rather than expired.
+func expired(present, absent state, holder, c *remote.Conn) bool {
+	return absent.kind == "none" && present.expiry >= 0 && present.expiry <= min(c.Now()+1, holder.Now()+maxSkew)
 }
 
 // readValues fills in one side's digests, for keys that have the same type on both sides.

@@ -177,7 +177,7 @@ func (p Pair) Settle(ctx context.Context, r *Result, limit time.Duration) (err e
 	if err == nil {
 		paused, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
-		if err = p.decideBusy(paused, r); paused.Err() != nil {
+		if err = p.DecideBusy(paused, r); paused.Err() != nil {
 			err = context.Cause(ctx)
 		}
 	}
@@ -187,7 +187,8 @@ func (p Pair) Settle(ctx context.Context, r *Result, limit time.Duration) (err e
 	return err
 }
 
-func (p Pair) decideBusy(ctx context.Context, r *Result) error {
+// DecideBusy compares the busy keys of r again. Keys that still change stay busy.
+func (p Pair) DecideBusy(ctx context.Context, r *Result) error {
 	err := p.CatchUp(ctx)
 	for db, keys := range r.busy {
 		if err == nil {
