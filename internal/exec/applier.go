@@ -17,6 +17,10 @@ import (
 // It holds its gate from the first command of a batch until the batch's bytes are in the
 // feed. Whoever enters all shards therefore finds that the data and the feed agree.
 type Applier struct {
+	// Failed is called when a command has failed and the data may be ahead of the feed, before
+	// anybody can take a snapshot of it. Set it before the first Attach.
+	Failed func()
+
 	engine  *Engine
 	gate    *keyspace.Gate
 	cpus    int
@@ -42,7 +46,7 @@ const heldPoll = 2 * time.Millisecond
 // NewApplier returns the engine's Applier for a machine with so many CPUs. No client is
 // served yet.
 func (e *Engine) NewApplier(cpus int) *Applier {
-	return &Applier{engine: e, gate: e.Keyspace.NewGate(), cpus: cpus}
+	return &Applier{Failed: func() {}, engine: e, gate: e.Keyspace.NewGate(), cpus: cpus}
 }
 
 // Attach starts a stream from p in which database db is selected, and stops an earlier one.
@@ -139,6 +143,7 @@ func (s *Stream) turn(b batch.Batch, input []byte) (relayed int, err error) {
 	}
 	if err != nil {
 		a.engine.Local.MarkChanged()
+		a.Failed()
 	}
 	return relayed, err
 }
@@ -152,8 +157,14 @@ func (s *Stream) admit() error {
 		return ErrStopped
 	case e.State.Any(state.Stopping | state.Loading | state.WritesHeld),
 		until != 0 && clock.Millis(e.Clock) < until,
-		e.State.Any(state.DiskError) && !e.Config.Bool(config.ReplicaIgnoreDiskWriteErrors) && e.Hooks.AOFBroken():
+		s.applier.HeldByDisk():
 		return errHeld
 	}
 	return nil
+}
+
+// HeldByDisk reports whether streams wait because the AOF cannot be written.
+func (a *Applier) HeldByDisk() bool {
+	e := a.engine
+	return e.State.Any(state.DiskError) && !e.Config.Bool(config.ReplicaIgnoreDiskWriteErrors) && e.Hooks.AOFBroken()
 }

@@ -21,6 +21,8 @@ import (
 type ImportOptions struct {
 	// Size is that of the snapshot in bytes, or -1 if it is unknown.
 	Size int64
+	// CountKeys makes sure that Discard learns newKeys, even if that takes a copy on disk.
+	CountKeys bool
 	// Worker runs f with all shards entered, on a Txn that tracking and blocked clients observe.
 	Worker func(f func(t *keyspace.Txn))
 	// Discard is called just before the old data go. Its error ends the import, and nothing
@@ -62,6 +64,7 @@ type importer struct {
 	setHistory func(id string, shift int64)
 
 	async   atomic.Bool // a load beside the old data is under way
+	emptied atomic.Bool // see Replication.Emptied
 	cramped bool        // the last load ran out of memory, although it seemed to fit
 }
 
@@ -183,7 +186,7 @@ func (t *transfer) beside(watch func() error) (err error) {
 
 // inPlace frees the old data and then loads the snapshot.
 func (t *transfer) inPlace() (err error) {
-	if t.opt.Config.Int(config.ReplDisklessLoad) != config.DisklessLoadFlushBeforeLoad {
+	if t.CountKeys || t.opt.Config.Int(config.ReplDisklessLoad) != config.DisklessLoadFlushBeforeLoad {
 		t.copy = newDownload(t.opt)
 		defer t.copy.close()
 		if err := t.store(); err != nil {
@@ -196,6 +199,7 @@ func (t *transfer) inPlace() (err error) {
 		if err = t.retire(tx); err == nil {
 			t.opt.Logf(logs.Notice, "PRIMARY <-> REPLICA sync: Flushing old data")
 			t.Loading(true)
+			t.im.emptied.Store(true)
 			t.im.jobs.loadNext()
 			t.im.jobs.cancel(rewriting) // one that has begun since retire would save an empty server
 			tx.Global().Replace(t.opt.Keyspace.NewStaging())
@@ -291,6 +295,7 @@ func (t *transfer) commit(tx *keyspace.Txn) {
 		t.opt.Dirty.Add(max(t.keys, 1))
 	}
 	t.im.cramped = false
+	t.im.emptied.Store(false)
 	t.im.async.Store(false)
 	t.Commit(max(t.head.position.DB, 0))
 	if t.im.rewriter.writer.State() == aof.Waiting {

@@ -140,6 +140,13 @@ func TestFailedImportInPlaceLeavesNothing(t *testing.T) {
 	same(t, "calls", calls, "[discard(1,-1)loading(true)][loading(false)]")
 	same(t, "data", r.content(), "[] []")
 	same(t, "history", r.position().ID, "")
+
+	r.jobs.schedule(backgroundSaving)
+	r.Cron()
+	same(t, "the files are left alone", r.jobs.state().scheduled[backgroundSaving], true)
+	r.Replication.AcceptEmptiness()
+	r.Cron()
+	same(t, "also after a promotion", r.jobs.state().scheduled[backgroundSaving], false)
 }
 
 // TestImportHoldsUpNobody stalls the link in the middle of a value. The saves meanwhile flip

@@ -64,7 +64,7 @@ func (m *Manager) onSafe() {
 func (m *Manager) Cron() {
 	m.AOF.Cron()
 	switch j := m.jobs.state(); {
-	case j.running != idle || j.stopped:
+	case j.running != idle || j.stopped || m.Replication.Emptied():
 	case j.scheduled[rewriting] && !m.AOF.RewriteLimited():
 		m.Rewriter.startAutomatic()
 	case j.scheduled[backgroundSaving], m.Saver.due():

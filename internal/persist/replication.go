@@ -24,6 +24,10 @@ func (r *Replication) SetHistory(id string, shift int64) {
 	r.saver.writer.SetPosition(r.history.at(r.saver.Feed.Cut(nil)))
 }
 
+// ForgetPosition keeps the position out of snapshots until the next SetHistory. Unlike that,
+// it needs no shards.
+func (r *Replication) ForgetPosition() { r.history.set("", 0) }
+
 // Restored returns the position of the data that Open has loaded, or false if there is any
 // doubt. Expired keys are part of that state, so nothing may delete them before the feed
 // records it.
@@ -47,3 +51,10 @@ func (r *Replication) Import(src io.Reader, o ImportOptions) error { return r.im
 
 // AsyncLoading reports whether a snapshot is being loaded beside the old data.
 func (r *Replication) AsyncLoading() bool { return r.importer.async.Load() }
+
+// Emptied reports whether an import has dropped the old data and not replaced them. The
+// files may then hold the last copy, so only an explicit command overwrites them.
+func (r *Replication) Emptied() bool { return r.importer.emptied.Load() }
+
+// AcceptEmptiness ends that state. A promoted server has to save what it has.
+func (r *Replication) AcceptEmptiness() { r.importer.emptied.Store(false) }

@@ -33,6 +33,7 @@ type failover struct {
 	request FailoverRequest
 	began   time.Duration
 	fence   int64 // a replica that acknowledges this offset has caught up
+	end     int64 // where the stream ended when the fence was set
 }
 
 // Failover starts to hand the role of the primary to a replica.
@@ -59,6 +60,7 @@ func (n *Node) Failover(req FailoverRequest) error {
 	if n.successor(req, n.c.at.End) == nil {
 		n.failover.fence = n.fence()
 	}
+	n.failover.end = n.c.at.End
 	return nil
 }
 
@@ -96,6 +98,10 @@ func (n *Node) advanceFailover() {
 	f := &n.failover
 	if f.state != WaitingForSync {
 		return
+	}
+	if n.c.at.End > f.end { // FAILOVER was part of a transaction, whose writes came after it
+		f.fence = n.fence()
+		f.end = n.c.at.End
 	}
 	switch r := n.successor(f.request, f.fence); {
 	case r != nil && r.everAcked:

@@ -87,3 +87,21 @@ func TestTakeOver(t *testing.T) {
 		}
 	}
 }
+
+func TestFailoverWaitsForItsOwnTransaction(t *testing.T) {
+	r := failingOver(t, FailoverRequest{})
+	r.Primary.Ack(1, r.c.at.End, -1)
+	r.write(100)
+	r.Tick()
+	equal(t, "without the transaction", r.View().Failover, WaitingForSync)
+	r.Primary.Ack(1, r.c.at.End, -1)
+	r.Tick()
+	equal(t, "with it", r.View().Failover, HandingOver)
+}
+
+func TestFailoverIgnoresImpossibleAcknowledgement(t *testing.T) {
+	r := failingOver(t, FailoverRequest{})
+	r.Primary.Ack(1, r.c.at.End+1, -1)
+	r.Tick()
+	equal(t, "state", r.View().Failover, WaitingForSync)
+}

@@ -6,8 +6,17 @@ import "fmt"
 // The replica may hold the last copy.
 type emptyGuard struct {
 	armed     bool   // the data came from this primary, and no operator has spoken since
+	followed  string // the history in which it last did
 	refusedID string // the history of the empty primary
 	reason    string // "" unless a snapshot was refused
+}
+
+// arm protects the present data.
+func (g *emptyGuard) arm(c *core) { *g = emptyGuard{armed: true, followed: c.history.ID} }
+
+// suspects reports whether a primary with the history id may have lost its data.
+func (g *emptyGuard) suspects(c *core, id string) bool {
+	return g.armed && c.settings.Replica.KeepData && id != g.followed
 }
 
 // refuses judges a snapshot of the history id at offset.
@@ -16,7 +25,7 @@ type emptyGuard struct {
 // ID and starts again at offset 0. Clients may already have written to it, so it need not
 // be completely empty.
 func (g *emptyGuard) refuses(c *core, id string, offset, oldKeys, newKeys int64) bool {
-	if !g.armed || !c.settings.Replica.KeepData || id == c.history.ID || oldKeys == 0 || newKeys < 0 {
+	if !g.suspects(c, id) || oldKeys == 0 || newKeys < 0 {
 		return false
 	}
 	if newKeys > 0 && (2*newKeys >= oldKeys || offset > c.at.End) {

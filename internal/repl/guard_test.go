@@ -55,3 +55,19 @@ func TestGuardProtectsSnapshotBeforeStreamArrives(t *testing.T) {
 	r.Replica.Lost(1, "the primary has died")
 	equal(t, "accepted", r.offerSnapshot(idA, 0, 100, 0), false)
 }
+
+func TestGuardKnowsItsPrimaryAfterDiverging(t *testing.T) {
+	r := newReplica(t)
+	r.shakeHands("+CONTINUE")
+	r.Replica.Diverged("a command failed")
+	r.tickAfter(30 * time.Second)
+	equal(t, "accepted", r.offerSnapshot(idA, 5000, 100, 0), true)
+}
+
+func TestGuardAsksForKeyCount(t *testing.T) {
+	for position, want := range map[string]bool{idB + " 0": true, idB + " 5000": false, idA + " 0": false} {
+		r := newReplica(t)
+		r.shakeHands("+FULLRESYNC "+position, "$10")
+		equal(t, position, r.Replica.NeedsKeyCount(), want)
+	}
+}

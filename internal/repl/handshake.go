@@ -62,6 +62,7 @@ func (r *Replica) whenAnswered(ch *channel, next func()) {
 func (r *Replica) required(name string) func(line string) {
 	return func(line string) {
 		if line[0] != '+' {
+			line, _, _ = strings.Cut(line, ", with args") // they may hold the password
 			r.fail(cheap, "Unable to "+name+" to PRIMARY: "+printable(line))
 		}
 	}

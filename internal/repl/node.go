@@ -54,7 +54,7 @@ func (n *Node) Start(restored *Position, primary *Addr) {
 	switch {
 	case primary != nil:
 		n.Replica.follow(*primary)
-		n.Replica.guard.armed = true
+		n.Replica.guard.arm(&n.c)
 	case restored != nil: // the old history may have gone on beyond what was saved
 		n.promote()
 	}
@@ -94,6 +94,10 @@ func (n *Node) promote() {
 	n.Replica.stop()
 	n.Primary.dropAll()
 	c.branchHistory(c.newID())
+	if c.at.LocalWrites {
+		c.history.BranchedAt = -1
+		c.noticef("Clients have written to this server while it was a replica, so its replicas need a full sync.")
+	}
 	c.noticef("Setting secondary replication ID to %s, valid up to offset: %d. New replication ID is %s",
 		c.history.PreviousID, c.history.BranchedAt+1, c.history.ID)
 }

@@ -176,3 +176,29 @@ func TestWaitersShareOneGetAck(t *testing.T) {
 	r.RequestAcks(r.c.at.End)
 	r.expect(Append{RESP: getAckCommand})
 }
+
+func TestNobodyContinuesAfterLocalWrites(t *testing.T) {
+	for local, want := range map[bool]int64{false: 0, true: 1} {
+		r := newReplica(t)
+		r.c.at.LocalWrites = local
+		_, _ = r.Promote()
+		r.sync(Request{Peer: 1, Options: valkey9, ID: idA, Next: 1001})
+		equal(t, "full syncs", r.Primary.stats.Full, want)
+	}
+}
+
+func TestEmptyStreamGetsPing(t *testing.T) {
+	r := newRig(t, &Position{ID: idA}, nil)
+	r.attach(1)
+	r.Tick()
+	r.Tick()
+	r.expect(Append{RESP: pingCommand})
+}
+
+func TestEchoedPasswordIsNotLogged(t *testing.T) {
+	r := newReplica(t)
+	r.c.settings.Replica.Password = "secret"
+	r.Replica.Connected(1)
+	r.hear(1, "+PONG", "-ERR unknown command 'AUTH', with args beginning with: 'secret' ")
+	r.expectLog("unknown command 'AUTH'\n")
+}

@@ -26,7 +26,7 @@ type Progress struct {
 	Received, Sent uint64 // bytes on the connection so far
 	Stalled        bool   // output waits for the socket
 	Retained       int64  // bytes at the end of the stream that stay in memory for this peer
-	Spilling       bool   // the driver moves these to disk, so they need no limit
+	Spilling       bool   // the driver moves these to disk, as fast as that takes them
 }
 
 // peer is a connection from a replica that has asked for data.
@@ -74,11 +74,19 @@ func (p *peer) observe(seen Progress, now time.Duration) {
 	p.progress = seen
 }
 
+// spillAllowance is how many bytes may wait for the disk without counting against a limit.
+// It is room for the largest values, and bounds the memory if the disk hangs.
+const spillAllowance = 1 << 30
+
 // overLimit reports whether p holds more of the stream in memory than it may. The backlog
 // is kept anyway, so no limit is lower than its size.
 func (p *peer) overLimit(s *PrimarySettings, now time.Duration) bool {
+	held := p.progress.Retained
+	if p.progress.Spilling {
+		held -= spillAllowance
+	}
 	over := func(limit int64) bool {
-		return limit > 0 && !p.progress.Spilling && p.progress.Retained > max(limit, s.BacklogSize)
+		return limit > 0 && held > max(limit, s.BacklogSize)
 	}
 	if !over(s.SoftLimit) {
 		p.underSoft = now

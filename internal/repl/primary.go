@@ -40,7 +40,13 @@ func (p *Primary) Ack(id PeerID, applied, durable int64) {
 	if r == nil || r.state != Online && r.state != Buffering && r.state != SendingLive && r.state != SendingFile {
 		return
 	}
-	r.acked, r.durable, r.lastAlive = max(r.acked, applied), max(r.durable, durable), p.c.at.Now
+	r.lastAlive = p.c.at.Now
+	if applied <= p.c.at.End { // or it would count for writes that are yet to come
+		r.acked = max(r.acked, applied)
+	}
+	if durable <= p.c.at.End {
+		r.durable = max(r.durable, durable)
+	}
 	if !r.everAcked {
 		r.everAcked = true
 		p.formats.synced(r)
@@ -111,7 +117,7 @@ func (p *Primary) Failed(id PeerID, reason string) {
 }
 
 // giveUp drops r. If r carries the snapshot of a dual-channel sync, the other connection
-// goes too: it has no timeout, and would collect the stream for a replica that hangs.
+// goes too: it would collect the stream for a replica that hangs.
 func (p *Primary) giveUp(r *peer) {
 	for _, o := range p.peers {
 		if o == r || o.state == Buffering && o.options.SnapshotPeer == r.id {
@@ -158,7 +164,7 @@ func (p *Primary) supervise(r *peer) {
 			pinGrace/time.Second, r.id)
 	case silent && r.acknowledges():
 		c.warnf("Disconnecting timedout replica (streaming sync): %s", r.name())
-	case silent && (r.state == SendingFile || r.state == SendingLive):
+	case silent && (r.state == SendingFile || r.state == SendingLive || r.state == Buffering && p.find(r.options.SnapshotPeer) == nil):
 		c.warnf("Disconnecting timedout replica (full sync): %s", r.name())
 	default:
 		return
@@ -186,7 +192,8 @@ func (p *Primary) tick() {
 func (p *Primary) lead() {
 	c, s := p.c, &p.c.settings.Primary
 	switch {
-	case len(p.peers) > 0 && c.since(p.lastPing) >= s.PingPeriod:
+	case len(p.peers) > 0 && c.since(p.lastPing) >= s.PingPeriod,
+		c.at.End == 0 && slices.ContainsFunc(p.peers, (*peer).acknowledges): // to a cluster, offset 0 means never synced
 		p.lastPing = c.at.Now
 		c.append(pingCommand)
 	case len(p.peers) == 0 && c.history.Shared && s.BacklogTTL > 0 && c.since(p.lastPeer) > s.BacklogTTL:

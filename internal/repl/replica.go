@@ -144,6 +144,12 @@ func (r *Replica) Lost(link LinkID, reason string) {
 	r.fail(cheap, what+reason)
 }
 
+// NeedsKeyCount reports whether Discard may refuse the snapshot that is being loaded even
+// if it has some keys. The driver then has to count them first.
+func (r *Replica) NeedsKeyCount() bool {
+	return r.guard.suspects(r.c, r.attempt.id) && r.attempt.offset <= r.c.at.End
+}
+
 // Discard asks whether the old data may go, in favour of the snapshot from link. newKeys
 // is -1 if it is unknown. After a refusal the driver abandons the load.
 func (r *Replica) Discard(link LinkID, oldKeys, newKeys int64) bool {
@@ -168,8 +174,8 @@ func (r *Replica) Loaded(link LinkID, db int) {
 		return // the data belongs to no history, and the next attempt replaces it
 	}
 	a.loading, a.loaded = 0, true
-	r.guard = emptyGuard{armed: true}
 	r.c.adoptHistory(cmp.Or(a.id, r.c.history.ID), a.offset, db)
+	r.guard.arm(r.c)
 	r.c.noticef("PRIMARY <-> REPLICA sync: Finished with success")
 	r.close(&a.snapshot)
 	if a.continued {
@@ -197,7 +203,7 @@ func (r *Replica) Diverged(reason string) {
 func (r *Replica) goOnline() {
 	r.state, r.changed, r.everUp, r.lastError = Connected, r.c.at.Now, true, ""
 	r.attempt.lastHeard = r.c.at.Now
-	r.guard = emptyGuard{armed: true}
+	r.guard.arm(r.c)
 	r.c.do(Apply{Link: r.attempt.main.link})
 	r.sendSignOfLife()
 }

@@ -12,6 +12,8 @@ type Moment struct {
 	Start   int64         // the driver can send the stream after this offset
 	End     int64         // the offset of the stream's last byte
 	Durable int64         // how far the AOF is synced; -1 without a complete AOF
+	// LocalWrites says that the data holds changes which the stream lacks.
+	LocalWrites bool
 }
 
 // Settings is the configuration of a node. It may change between steps.

@@ -170,6 +170,7 @@ func (s *stopper) endAtOnce() {
 // lastWords brings what is in memory only to disk. An error stands against the
 // shutdown.
 func (s *stopper) lastWords(o savecmd.ShutdownOptions) error {
+	o.NoSave = o.NoSave || s.persist.Replication.Emptied()
 	save := o.Save || !o.NoSave && len(s.opt.Config.SavePoints()) > 0
 	unsaved := !save && !o.NoSave && s.persist.AOF.State() == aof.Waiting // for its first rewrite to begin
 	if s.persist.Rewriter.First() || unsaved {

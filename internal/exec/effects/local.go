@@ -30,6 +30,9 @@ func (l *Local) MarkChanged() {
 	}
 }
 
+// Changed reports whether there was such a change since the last call of TakeChanged.
+func (l *Local) Changed() bool { return l.changed.Load() }
+
 // TakeChanged reports whether there was such a change since the last call.
 func (l *Local) TakeChanged() bool { return l.changed.Swap(false) }
 

@@ -16,10 +16,13 @@ import (
 // earlyStream is what arrived on the main link of a dual-channel sync while the snapshot was
 // loading: whole chunks in a spool, and then the rest.
 type earlyStream struct {
+	queue  *spool.Spool
 	reader *spool.Reader
 	rest   []byte
 	chunk  []byte // room for one of the spool
 	unread []byte // of chunk or rest
+
+	collected int64 // when the socket was last read, in monotonic nanoseconds
 }
 
 // bufferPoll is how often buffer looks for its next job.
@@ -29,27 +32,42 @@ const bufferPoll = 10 * time.Millisecond
 // the primary keeps the rest.
 func (l *uplink) buffer() error {
 	queue, readers := spool.New(&l.u.d.disk, 1)
-	e := &earlyStream{reader: readers[0], rest: make([]byte, 0, spool.ChunkSize), chunk: make([]byte, spool.ChunkSize)}
-	l.early = e
+	l.early = &earlyStream{queue: queue, reader: readers[0], rest: make([]byte, 0, spool.ChunkSize), chunk: make([]byte, spool.ChunkSize)}
 	for len(l.jobs) == 0 && l.ctx.Err() == nil {
-		if len(e.rest) == spool.ChunkSize {
-			if queue.Push(e.rest) != nil {
-				l.busy.Store(false)
-				clock.Sleep(bufferPoll)
-				continue
-			}
-			e.rest = e.rest[:0]
-		}
-		_ = l.conn.SetReadDeadline(clock.Deadline(bufferPoll)) // if this fails, so does the read
-		n, err := l.in.Read(e.rest[len(e.rest):spool.ChunkSize])
-		e.rest = e.rest[:len(e.rest)+n]
-		l.u.bufferedPeak.Store(max(l.u.bufferedPeak.Load(), l.u.buffered.Add(int64(n))))
-		if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
+		full, err := l.collect(bufferPoll)
+		if err != nil {
 			return err
+		}
+		if full {
+			l.busy.Store(false)
+			clock.Sleep(bufferPoll)
 		}
 	}
 	l.busy.Store(true)
-	return l.conn.SetReadDeadline(time.Time{})
+	return nil
+}
+
+// collect adds to the early stream what arrives within d, unless that is full.
+func (l *uplink) collect(d time.Duration) (full bool, err error) {
+	e := l.early
+	err = l.conn.SetReadDeadline(clock.Deadline(d))
+	for err == nil {
+		if len(e.rest) == spool.ChunkSize {
+			if full = e.queue.Push(e.rest) != nil; full {
+				break
+			}
+			e.rest = e.rest[:0]
+		}
+		var n int
+		n, err = l.in.Read(e.rest[len(e.rest):spool.ChunkSize])
+		e.rest = e.rest[:len(e.rest)+n]
+		l.u.bufferedPeak.Store(max(l.u.bufferedPeak.Load(), l.u.buffered.Add(int64(n))))
+	}
+	e.collected = clock.Real.Mono()
+	if full || errors.Is(err, os.ErrDeadlineExceeded) {
+		err = l.conn.SetReadDeadline(time.Time{})
+	}
+	return full, err
 }
 
 // read returns 0 and no error at the end.
@@ -73,6 +91,11 @@ func (l *uplink) readStream(b []byte) (int, error) {
 	e := l.early
 	if e == nil {
 		return l.in.Read(b)
+	}
+	// A primary drops a replica that stops reading, and a long buffer takes long to apply.
+	if e.rest != nil && clock.Real.Mono()-e.collected > int64(bufferPoll) {
+		_, _ = l.collect(bufferPoll / 5) // a broken link shows again after the buffer
+		l.busy.Store(true)
 	}
 	n, err := e.read(b)
 	if n == 0 && err == nil {

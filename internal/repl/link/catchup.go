@@ -51,8 +51,8 @@ func (s *stream) catchUp() {
 	}
 }
 
-// stillLoading waits a moment for the replica's first acknowledgement. Until then it may stop
-// reading for as long as its snapshot takes, however little it lags now.
+// stillLoading waits a moment for the replica to acknowledge that it has caught up. Until then
+// it may stop reading for as long as its snapshot takes, however little it lags now.
 func (b *backlog) stillLoading() bool {
 	select {
 	case <-b.stream.peer.loaded:

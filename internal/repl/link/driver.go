@@ -93,7 +93,8 @@ func (d *driver) note(event func(n *repl.Node)) {
 // advance runs an event and its actions. REQUIRES: d.mu.
 func (d *driver) advance(w *exec.Worker, event func(n *repl.Node)) {
 	f := d.Engine.Feed
-	d.node.At(repl.Moment{Now: time.Duration(clock.Real.Mono()), Start: d.offset(f.Start()), End: d.offset(f.End()), Durable: d.durable()})
+	d.node.At(repl.Moment{Now: time.Duration(clock.Real.Mono()), Start: d.offset(f.Start()), End: d.offset(f.End()),
+		Durable: d.durable(), LocalWrites: d.Engine.Local.Changed()})
 	event(d.node)
 	for actions := d.node.Actions(); len(actions) > 0 && !d.closed; actions = d.node.Actions() {
 		for _, a := range actions {
@@ -165,8 +166,12 @@ func (d *driver) apply(w *exec.Worker, before, now repl.Conditions) {
 			d.Engine.Logf(logs.Warning, "CONFIG REWRITE will not record the primary %s: %v", now.Primary, err)
 		}
 	}
+	if !before.Replica || now.Replica {
+		return
+	}
+	d.Persist.Replication.AcceptEmptiness()
 	// What clients wrote to a replica never went through the feed.
-	if before.Replica && !now.Replica && d.role.TakeLocalWrites() && d.Persist.AOF.State() != aof.Off {
+	if d.role.TakeLocalWrites() && d.Persist.AOF.State() != aof.Off {
 		d.Persist.Rewriter.Schedule()
 	}
 }

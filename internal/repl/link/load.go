@@ -28,11 +28,17 @@ func (l *uplink) load(a repl.Load) error {
 	if a.Size >= 0 {
 		src = io.LimitReader(l.in, a.Size)
 	}
+	countKeys := false
+	d.note(func(n *repl.Node) { countKeys = n.Replica.NeedsKeyCount() })
 	err := d.Persist.Replication.Import(countingReader{src, &u.syncReceived}, persist.ImportOptions{
-		Size:    a.Size,
-		Worker:  func(f func(t *keyspace.Txn)) { d.whenRunning(func(w *exec.Worker) { f(w.Tx) }) },
-		Discard: l.discard,
-		Commit:  func(db int) { d.step(d.worker, func(n *repl.Node) { n.Replica.Loaded(l.id, db) }) },
+		Size:      a.Size,
+		CountKeys: countKeys,
+		Worker:    func(f func(t *keyspace.Txn)) { d.whenRunning(func(w *exec.Worker) { f(w.Tx) }) },
+		Discard:   l.discard,
+		Commit: func(db int) {
+			d.role.TakeLocalWrites() // they are gone
+			d.step(d.worker, func(n *repl.Node) { n.Replica.Loaded(l.id, db) })
+		},
 		Loading: func(on bool) {
 			u.inPlace.Store(on)
 			d.Engine.State.Set(state.Loading, on)

@@ -58,6 +58,7 @@ func New(o Options) *Service {
 	d := newDriver(o)
 	s := &Service{d: d, down: &downstream{d: d, peers: map[repl.PeerID]*peer{}},
 		up: &upstream{d: d, applier: o.Engine.NewApplier(o.CPUs), links: map[repl.LinkID]*uplink{}}}
+	s.up.applier.Failed = o.Persist.Replication.ForgetPosition
 	d.perform = func(w *exec.Worker, a repl.Action) {
 		if !d.performOwn(a) && !s.down.perform(w, a) && !s.up.perform(a) {
 			panic(fmt.Sprintf("BUG: nobody performs a %T", a))
@@ -184,9 +185,15 @@ func (s *Service) Pinned(id repl.PeerID) (pinned bool) {
 	return pinned
 }
 
+// caughtUpLag is how many bytes a replica may lag when its sync counts as over. After a
+// dual-channel sync it first works through its own buffer, and may read nothing meanwhile.
+const caughtUpLag = 8 << 20
+
 // Ack serves REPLCONF ACK. durable is -1 without FACK.
 func (s *Service) Ack(from *session.Session, applied, durable int64) {
-	s.down.peerOf(from).markLoaded()
+	if s.d.offset(s.d.Engine.Feed.End())-applied <= caughtUpLag {
+		s.down.peerOf(from).markLoaded()
+	}
 	s.d.note(func(n *repl.Node) { n.Primary.Ack(repl.PeerID(from.ID), applied, durable) })
 	s.d.Engine.PollBlocked()
 }

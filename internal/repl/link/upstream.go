@@ -69,7 +69,8 @@ func (u *upstream) observe(n *repl.Node) {
 	for _, l := range u.links {
 		busy = busy || l.busy.Load()
 	}
-	n.Replica.Observe(u.received.Load(), busy)
+	// A broken disk may hold the stream up for ever. The link must not look healthy all that time.
+	n.Replica.Observe(u.received.Load(), busy && !u.applier.HeldByDisk())
 }
 
 // close ends all links. REQUIRES: all shards, driver.mu.

@@ -39,8 +39,13 @@ func (f *file) write(b []byte) (offset int64, err error) {
 }
 
 func (f *file) grow() error {
-	err := ErrFull
-	if f.disk.used.Add(ChunkSize) <= f.disk.Limit() {
+	var err error
+	switch used := f.disk.used.Add(ChunkSize); {
+	case used > f.disk.Limit():
+		err = ErrFull
+	case used > f.disk.FS.Available(f.disk.Dir()): // the AOF and snapshots need the same disk
+		err = ErrDiskShare
+	default:
 		err = f.open()
 	}
 	if err != nil {

@@ -27,6 +27,7 @@ const memoryChunks = 16
 // Errors of Push.
 var (
 	ErrFull      = errors.New("repl-spill-limit is reached")
+	ErrDiskShare = errors.New("spill files already take half of the free disk space")
 	ErrNoReaders = errors.New("all replicas have disconnected")
 )
 
@@ -77,7 +78,7 @@ func New(disk *Disk, readers int) (*Spool, []*Reader) {
 }
 
 // Push appends a copy of b, which has 1 to ChunkSize bytes. If there is no room it returns
-// ErrFull or the disk's error, and changes nothing. It may succeed once readers have advanced.
+// ErrFull, ErrDiskShare or the disk's error, and changes nothing. It may succeed once readers have advanced.
 func (s *Spool) Push(b []byte) (err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

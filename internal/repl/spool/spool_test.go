@@ -206,3 +206,21 @@ func TestReadersWaitForWriter(t *testing.T) {
 	all.Wait()
 	expectUnused(t, disk)
 }
+
+// smallFS has room for ten chunks.
+type smallFS struct {
+	vfs.FS
+	disk *Disk
+}
+
+func (s smallFS) Available(string) int64 { return 10*ChunkSize - s.disk.Used() }
+
+func TestHalfOfTheDiskStaysFree(t *testing.T) {
+	disk, _ := newDisk(100)
+	disk.FS = smallFS{disk.FS, disk}
+	s, readers := New(disk, 1)
+	fill(t, s, memoryChunks+5)
+	expectError(t, s.Push(content(0)), ErrDiskShare)
+	readers[0].Close()
+	expectUnused(t, disk)
+}

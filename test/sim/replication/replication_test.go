@@ -108,7 +108,14 @@ func onCommand(word string, change func(s *server, words []string)) tamperFunc {
 }
 
 func TestControls(t *testing.T) {
-	ackTooMuch := onCommand("ACK", func(_ *server, words []string) { words[2] = itoa(atoi(words[2]) + 1000) })
+	ackTooMuch := onAction(func(s *server, a repl.Append) repl.Action {
+		for _, p := range s.down.peers {
+			if p.streaming {
+				s.node.Primary.Ack(p.id, s.store.state.offset+int64(len(a.RESP)), -1)
+			}
+		}
+		return a
+	})
 	for _, c := range []struct {
 		name   string
 		breaks sim.Invariant
