@@ -1,0 +1,226 @@
+// Package hnsw stores vectors off the Go heap and finds the nearest ones through a
+// hierarchical navigable small world (Malkov and Yashunin, 2016).
+//
+//	table: ID ─► ref, level, flags        node ┌──────┬───────┬──────────┬─────────┬───
+//	chunk k has the IDs from 2^k on            │ code │ words │ 2M links │ M links │ …
+//	                                           └──────┴───────┴─ level 0 ┴ level 1 ┴───
+//
+// A link is an ID of 4 bytes. A list of links ends with a zero unless it is full. The
+// words belong to the graph's owner.
+//
+// Unlike in the paper, every link goes both ways. So a node knows who refers to it, and can
+// leave without a tombstone or a sweep. The RDB format of vector sets demands that too.
+//
+// Invariants: (1) a links to b on a level exactly if b links to a there; (2) no list has an
+// ID twice, or its own; (3) links join linked nodes only; (4) there is an entry node
+// exactly if some node is linked.
+//
+// # Concurrency
+//
+// Three roles share a graph without a lock of its own. The owner adds and removes nodes,
+// and alone uses the heap. One builder links and unlinks them. Any number of readers
+// search. The owner and the readers must exclude each other, but the builder runs beside
+// both: nodes never move, and links and table entries change atomically. A reader may miss
+// a link that is changing, or meet a node that has just been unlinked.
+package hnsw
+
+import (
+	"iter"
+	"math"
+	"math/bits"
+	"sync/atomic"
+	"unsafe"
+
+	"sigrun/internal/ds/vec"
+	"sigrun/internal/offheap"
+)
+
+// Limits of a graph.
+const (
+	MaxM     = 4096
+	MaxLevel = 16
+)
+
+// ID names a node until it is removed. No node has the ID 0.
+type ID uint32
+
+// An entry of the table is a ref, a level and flags. That of a free ID is the next free ID.
+const (
+	refMask    = 1<<offheap.RefBits - 1
+	levelShift = offheap.RefBits
+	isNode     = 1 << 48
+	isLinked   = 1 << 49
+)
+
+// Header is the state of a graph, which is empty when zero. It holds no Go pointer.
+type Header struct {
+	chunks [32]offheap.Ref
+	bytes  int64
+	draws  uint64 // how many levels were drawn
+	top    atomic.Uint32
+	entry  atomic.Uint32
+	free   ID
+	nodes  uint32
+}
+
+// Graph is a view of a Header. All views of one header must have the same Space, M and
+// Words.
+type Graph struct {
+	Header *Header
+	Heap   *offheap.Heap
+	Space  vec.Space
+	M      int // 2 to MaxM, or 0 if nodes are only stored and never linked
+	Words  int // how many words the owner has in each node
+	// Changing, if set, is called before the links of a node change.
+	Changing func(ID)
+}
+
+// Len is the number of nodes.
+func (g *Graph) Len() int { return int(g.Header.nodes) }
+
+// Top is the highest ID that was ever used.
+func (g *Graph) Top() ID { return ID(g.Header.top.Load()) }
+
+// Entry is the node where searches begin, or 0 if none is linked.
+func (g *Graph) Entry() ID { return ID(g.Header.entry.Load()) }
+
+// Bytes is the size of all blocks.
+func (g *Graph) Bytes() int64 { return g.Header.bytes }
+
+func (g *Graph) slot(id ID) *atomic.Uint64 {
+	k := (bits.Len32(uint32(id)) - 1) & 31
+	return (*atomic.Uint64)(g.Heap.Ptr(g.Header.chunks[k] + offheap.Ref(id-1<<k)))
+}
+
+func (g *Graph) ref(id ID) offheap.Ref { return offheap.Ref(g.slot(id).Load() & refMask) }
+
+// Has reports whether any number is the ID of a node.
+func (g *Graph) Has(id ID) bool { return id-1 < g.Top() && g.slot(id).Load()&isNode != 0 }
+
+// Linked reports whether searches can find a node.
+func (g *Graph) Linked(id ID) bool { return g.slot(id).Load()&isLinked != 0 }
+
+// Level is the highest level of a node.
+func (g *Graph) Level(id ID) int { return int(uint8(g.slot(id).Load() >> levelShift)) }
+
+// Code is a view of a node's vector.
+func (g *Graph) Code(id ID) vec.Code { return vec.Code(g.Heap.Ptr(g.ref(id))) }
+
+// Word is the owner's word i in a node. It is zero at first.
+func (g *Graph) Word(id ID, i int) *uint64 {
+	return (*uint64)(unsafe.Add(unsafe.Pointer(g.Code(id)), g.Space.CodeSize()+8*i))
+}
+
+// All yields the nodes by ascending ID.
+func (g *Graph) All() iter.Seq[ID] {
+	return func(yield func(ID) bool) {
+		for i := range g.Top() {
+			if g.Has(i+1) && !yield(i+1) {
+				return
+			}
+		}
+	}
+}
+
+// NodeSize is the number of bytes of a node of some level.
+func (g *Graph) NodeSize(level int) int { return g.Space.CodeSize() + 8*g.Words + 4*g.M*(2+level) }
+
+// Block is a view of all bytes of a node.
+func (g *Graph) Block(id ID) []byte {
+	return unsafe.Slice((*byte)(g.Code(id)), g.NodeSize(g.Level(id)))
+}
+
+func (g *Graph) alloc(n int) offheap.Ref {
+	g.Header.bytes += int64(offheap.RoundUp(n))
+	return g.Heap.Alloc(n, offheap.Values)
+}
+
+// mix is the finalizer of SplitMix64.
+func mix(x uint64) uint64 {
+	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
+	x = (x ^ x>>27) * 0x94d049bb133111eb
+	return x ^ x>>31
+}
+
+// Add stores a copy of c in a new node, which is not linked yet. Its level is
+// pseudo-random, so the same calls build the same graph.
+func (g *Graph) Add(c vec.Code) ID {
+	level := 0
+	if m := uint64(g.M); m > 0 {
+		g.Header.draws++
+		for x := mix(g.Header.draws); x < math.MaxUint64/m && level < MaxLevel; x *= m {
+			level++
+		}
+	}
+	return g.AddAt(c, level)
+}
+
+// AddAt is Add for a given level, up to MaxLevel.
+func (g *Graph) AddAt(c vec.Code, level int) ID {
+	id := g.Header.free
+	if id != 0 {
+		g.Header.free = ID(g.slot(id).Load())
+	} else {
+		id = g.extend()
+	}
+	block := g.place(id, level)
+	clear(block[copy(block, g.Space.Bytes(c)):])
+	return id
+}
+
+// extend adds an ID to the table.
+func (g *Graph) extend() ID {
+	id := g.Top() + 1
+	if id&(id-1) == 0 {
+		g.Header.chunks[bits.Len32(uint32(id))-1] = g.alloc(8 * int(id))
+	}
+	g.slot(id).Store(0)
+	g.Header.top.Store(uint32(id))
+	return id
+}
+
+// place gives an ID a block with undefined contents.
+func (g *Graph) place(id ID, level int) []byte {
+	g.slot(id).Store(uint64(g.alloc(g.NodeSize(level))) | uint64(level)<<levelShift | isNode)
+	g.Header.nodes++
+	return g.Block(id)
+}
+
+// Remove frees a node that is not linked.
+func (g *Graph) Remove(id ID) {
+	g.Header.bytes -= int64(offheap.RoundUp(g.NodeSize(g.Level(id))))
+	g.Header.nodes--
+	g.Heap.Free(g.ref(id), offheap.Values)
+	g.release(id)
+}
+
+func (g *Graph) release(id ID) {
+	g.slot(id).Store(uint64(g.Header.free))
+	g.Header.free = id
+}
+
+// FreeSome frees up to n nodes, and reports whether the graph is empty then. Until it is,
+// the graph is good for nothing else.
+func (g *Graph) FreeSome(n int) (done bool) {
+	id := g.Top()
+	for ; id > 0 && n > 0; id, n = id-1, n-1 {
+		if g.Has(id) {
+			g.Remove(id)
+		}
+	}
+	if g.Header.top.Store(uint32(id)); id > 0 {
+		return false
+	}
+	for _, chunk := range g.Header.chunks {
+		if chunk != 0 {
+			g.Heap.Free(chunk, offheap.Values)
+		}
+	}
+	*g.Header = Header{}
+	return true
+}
+
+// Defrag offers the block of a node to m. No builder may be running.
+func (g *Graph) Defrag(m *offheap.Mover, id ID) {
+	g.slot(id).Store(g.slot(id).Load()&^refMask | uint64(m.Move(g.ref(id), offheap.Values)))
+}

@@ -1,0 +1,126 @@
+package hnsw
+
+import "slices"
+
+// Link makes a new node searchable. It chooses the neighbours among the ef nearest nodes,
+// and at least among M.
+func (g *Graph) Link(s *Scratch, id ID, ef int) {
+	if entry := g.Entry(); entry != 0 {
+		q := Query{Code: g.Code(id), EF: max(ef, g.M), linking: true}
+		top := min(g.Level(id), g.Level(entry))
+		s.descend(g, &q, entry, top)
+		for level := top; level >= 0; level-- {
+			s.explore(g, &q, level)
+			s.candidates[level] = append(s.candidates[level][:0], s.best...)
+		}
+		// Bottom up, so that a reader who descends through the node finds links below.
+		for level, candidates := range s.candidates[:top+1] {
+			slices.Sort(candidates)
+			editor{g, s, level}.attach(id, slices.DeleteFunc(candidates, func(m Match) bool { return m.ID() == id }))
+		}
+	}
+	g.Adopt(id)
+}
+
+// between is node b as seen from node a.
+func (e editor) between(a, b ID) Match {
+	return match(b, e.g.Space.Separation(e.g.Code(a), e.g.Code(b)))
+}
+
+// floor is the number of links that a node does not give up for the sake of others.
+func (e editor) floor() int { return max(e.g.Room(e.level)/4, 1) }
+
+// attach gives a node up to M links. It prefers candidates in different directions, as in
+// the paper's algorithm 4. The candidates are sorted.
+func (e editor) attach(id ID, candidates []Match) {
+	own := e.g.list(id, e.level)
+	for _, c := range candidates {
+		if own.degree() >= e.g.M {
+			return
+		}
+		if !e.covered(own, c) && e.makeRoom(c) {
+			e.g.Join(id, c.ID(), e.level)
+		}
+	}
+	for _, c := range candidates {
+		if own.degree() >= e.floor() {
+			return
+		}
+		if !own.has(c.ID()) && !e.g.Join(id, c.ID(), e.level) {
+			e.splice(id, c.ID())
+		}
+	}
+}
+
+// covered reports whether one of a node's neighbours is nearer to candidate c than the
+// node, or has the same vector as c.
+func (e editor) covered(own list, c Match) bool {
+	code := e.g.Code(c.ID())
+	same := match(0, e.g.Space.Separation(code, code))
+	for other := range own.each {
+		if m := match(0, e.g.Space.Separation(code, e.g.Code(other))); m.nearer(c) || m == same {
+			return true
+		}
+	}
+	return false
+}
+
+// neighbours returns those of a node, sorted by how far they are from another. It leaves
+// them in s.seen too.
+func (e editor) neighbours(id, from ID) []Match {
+	e.s.seen.reset(e.g.Top())
+	found := e.s.measure(e.g, &Query{Code: e.g.Code(from), linking: true}, e.s.seen.addAll(e.g.list(id, e.level)))
+	slices.Sort(found)
+	return found
+}
+
+// makeRoom reports whether candidate c has room for a link, if need be in place of another.
+// The best to give up is the longest side of a triangle, because searches still get across
+// by the other two. The next best is the longest link, if the new one is shorter.
+func (e editor) makeRoom(c Match) bool {
+	if !e.g.list(c.ID(), e.level).full() {
+		return true
+	}
+	var victim ID
+	for _, m := range slices.Backward(e.neighbours(c.ID(), c.ID())) {
+		theirs := e.g.list(m.ID(), e.level)
+		if theirs[e.floor()].Load() == 0 {
+			continue
+		}
+		if e.bypassed(c.ID(), m, theirs) {
+			victim = m.ID()
+			break
+		}
+		if victim == 0 && c.nearer(m) {
+			victim = m.ID()
+		}
+	}
+	if victim != 0 {
+		e.part(c.ID(), victim)
+	}
+	return victim != 0
+}
+
+// bypassed reports whether two links that are no longer also lead from a node to its
+// neighbour m. The node's neighbours are in s.seen.
+func (e editor) bypassed(id ID, m Match, theirs list) bool {
+	for via := range theirs.each {
+		if e.s.seen.has(via) && !m.nearer(e.between(m.ID(), via)) && !m.nearer(e.between(id, via)) {
+			return true
+		}
+	}
+	return false
+}
+
+// splice puts a node, which has room for two links, into the middle of a link of a full
+// node. That takes no room from anybody and cuts no path.
+func (e editor) splice(id, full ID) {
+	for _, m := range e.neighbours(full, id) {
+		if !e.g.list(id, e.level).has(m.ID()) {
+			e.part(full, m.ID())
+			e.g.Join(id, full, e.level)
+			e.g.Join(id, m.ID(), e.level)
+			return
+		}
+	}
+}

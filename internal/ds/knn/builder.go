@@ -1,0 +1,130 @@
+package knn
+
+import (
+	"sync"
+
+	"sigrun/internal/ds/hnsw"
+	"sigrun/internal/thread"
+)
+
+const (
+	// wakeFrom is how many tasks are worth a goroutine. Fewer add little to a search.
+	wakeFrom = 32
+	// reclaimInPassing and reclaimSlice are how many nodes a write and Reclaim free.
+	reclaimInPassing = 16
+	reclaimSlice     = 16 << 10
+)
+
+// builder is what the writers and the goroutine that changes the graph tell each other.
+type builder struct {
+	done sync.WaitGroup
+	step sync.Mutex // held during a task
+
+	mu       thread.Mutex // guards the rest; never held during a task
+	toLink   []hnsw.ID    // oldest first; elements are never overwritten, so readers keep views
+	linking  hnsw.ID      // toLink[0], while that is the task
+	toUnlink []hnsw.ID
+	unlinked []hnsw.ID // readers may still stand on these, so only a writer can free them
+	snapshot *Snapshot // while there is one, no link changes and no node is freed
+	running  bool
+	closed   bool
+}
+
+// enqueue counts a new node, and has it linked.
+func (x *Index) enqueue(id hnsw.ID) {
+	if x.live++; x.graph.M > 0 {
+		x.builder.toLink = append(x.builder.toLink, id)
+	}
+}
+
+// queued returns the nodes that the graph may lack. It has all others.
+func (x *Index) queued() []hnsw.ID {
+	x.builder.mu.Lock()
+	defer x.builder.mu.Unlock()
+	return x.builder.toLink
+}
+
+// Backlog is the number of vectors that wait for the graph. A few may wait for ever. It
+// needs no lock.
+func (x *Index) Backlog() int { return len(x.queued()) }
+
+func (b *builder) halted() bool { return b.closed || b.snapshot != nil }
+
+// wake starts the builder if it has at least so many tasks.
+func (x *Index) wake(tasks int) {
+	b := &x.builder
+	if b.running || b.halted() || len(b.toLink)+len(b.toUnlink) < tasks {
+		return
+	}
+	b.running = true
+	b.done.Go(func() {
+		s := searches.Get().(*search)
+		defer searches.Put(s)
+		var pacer thread.Pacer
+		for x.build(&s.scratch) {
+			pacer.Yield()
+		}
+	})
+}
+
+// build does one task, and reports whether there was one. Deletions go first, because they
+// are quick and free memory.
+func (x *Index) build(s *hnsw.Scratch) bool {
+	b := &x.builder
+	b.step.Lock()
+	defer b.step.Unlock()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	switch {
+	case b.halted() || len(b.toLink)+len(b.toUnlink) == 0:
+		b.running = false
+		return false
+	case len(b.toUnlink) > 0:
+		id := shift(&b.toUnlink)
+		b.mu.Unlock()
+		x.graph.Unlink(s, id)
+		b.mu.Lock()
+		b.unlinked = append(b.unlinked, id)
+	case x.doc(b.toLink[0]) == deleted:
+		b.unlinked = append(b.unlinked, shift(&b.toLink))
+	default:
+		b.linking = b.toLink[0]
+		b.mu.Unlock()
+		x.graph.Link(s, b.linking, x.options.EFConstruction)
+		b.mu.Lock()
+		b.linking = 0
+		if id := shift(&b.toLink); x.doc(id) == deleted {
+			b.toUnlink = append(b.toUnlink, id)
+		}
+	}
+	return true
+}
+
+// shift takes the first of a queue. An empty queue keeps no memory.
+func shift(queue *[]hnsw.ID) hnsw.ID {
+	id := (*queue)[0]
+	if *queue = (*queue)[1:]; len(*queue) == 0 {
+		*queue = nil
+	}
+	return id
+}
+
+// Reclaimable reports whether Reclaim has work. It needs no lock.
+func (x *Index) Reclaimable() bool {
+	x.builder.mu.Lock()
+	defer x.builder.mu.Unlock()
+	return len(x.builder.unlinked) > 0 && !x.builder.halted()
+}
+
+// Reclaim frees deleted vectors that have left the graph, for about a millisecond at most.
+func (x *Index) Reclaim() {
+	x.builder.mu.Lock()
+	defer x.builder.mu.Unlock()
+	x.reclaim(reclaimSlice)
+}
+
+func (x *Index) reclaim(n int) {
+	for b := &x.builder; n > 0 && len(b.unlinked) > 0 && !b.halted(); n-- {
+		x.graph.Remove(shift(&b.unlinked))
+	}
+}

@@ -1,0 +1,181 @@
+package knn
+
+import (
+	"iter"
+	"math"
+	"slices"
+	"sync"
+
+	"sigrun/internal/ds/hnsw"
+	"sigrun/internal/ds/vec"
+)
+
+// Hit is a document, and the distance of its nearest vector.
+type Hit struct {
+	Doc      uint64
+	Distance float64
+}
+
+// Query says what to search for. All its functions are optional.
+type Query struct {
+	Vector []byte // one vector of the index's type and dimension
+	// K is how many documents to find. A graph is searched for at least EF vectors.
+	K, EF int
+	// Range asks for all documents within Radius instead. A graph is searched as far as
+	// Radius × (1 + Epsilon).
+	Range           bool
+	Radius, Epsilon float64
+	// Accept filters documents during the search, in no order.
+	Accept func(doc uint64) bool
+	// Among restricts the search to some documents, and makes it exact.
+	Among iter.Seq[Handle]
+	// Original returns a document's vectors as Add got them, or nil to drop it. The view
+	// must last until the next call.
+	Original func(doc uint64) []byte
+	// Stop is asked now and then whether to give up with the hits so far.
+	Stop func() bool
+}
+
+// search is the memory of one running query.
+type search struct {
+	scratch      hnsw.Scratch
+	ranking      ranking
+	query, other vec.Buffer
+	code         vec.Code
+	codes        []vec.Code
+}
+
+var searches = sync.Pool{New: func() any { return new(search) }}
+
+// visitsPerEF is about how many vectors a graph search measures for each that it keeps.
+const visitsPerEF = 24
+
+// PreferAmong reports whether Query.Among is the better way to apply a filter that so many
+// documents pass. The cost of Query.Accept is inverse to the share that passes.
+func (x *Index) PreferAmong(passing, k, ef int) bool {
+	p := float64(passing)
+	return x.graph.M == 0 || p*p <= visitsPerEF*float64(max(k, ef))*float64(x.live)
+}
+
+// Search appends the documents nearest to q.Vector, by distance and then by number. NaN
+// comes last. It finds K documents if so many pass the filters.
+//
+// Without q.Original, the hits may be a few too many and their distances a little too low,
+// until the caller passes them to Refine.
+func (x *Index) Search(dst []Hit, q *Query) []Hit {
+	if !q.Range && q.K <= 0 {
+		return dst
+	}
+	s := searches.Get().(*search)
+	s.code = x.graph.Space.Encode(&s.query, q.Vector)
+	s.ranking.reset(q)
+	if q.Among != nil {
+		x.scan(s, q, x.nodesOf(q.Among))
+	} else if x.graph.M == 0 || !x.walk(s, q) {
+		x.scan(s, q, x.graph.All())
+	}
+	old := len(dst)
+	dst = s.ranking.appendHits(dst)
+	searches.Put(s)
+	if q.Original == nil {
+		return dst
+	}
+	return dst[:old+len(x.Refine(dst[old:], q))]
+}
+
+func (x *Index) nodesOf(handles iter.Seq[Handle]) iter.Seq[hnsw.ID] {
+	return func(yield func(hnsw.ID) bool) {
+		for h := range handles {
+			for id := hnsw.ID(h); id != 0; id = x.next(id) {
+				if !yield(id) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (q *Query) accepts(doc uint64) bool { return doc != deleted && (q.Accept == nil || q.Accept(doc)) }
+
+func (q *Query) stopped() bool { return q.Stop != nil && q.Stop() }
+
+func (x *Index) rank(s *search, q *Query, id hnsw.ID, code vec.Code) {
+	if low, high := x.graph.Space.Bounds(s.code, code); s.ranking.wants(low) && q.accepts(x.doc(id)) {
+		s.ranking.add(candidate{x.doc(id), low, high})
+	}
+}
+
+// scan adds nodes to the ranking, and settles it.
+func (x *Index) scan(s *search, q *Query, nodes iter.Seq[hnsw.ID]) {
+	batches := 0
+	for ids := range s.scratch.Batches(nodes) {
+		s.codes = x.graph.Codes(s.codes[:0], ids)
+		for i, code := range s.codes {
+			x.rank(s, q, ids[i], code)
+		}
+		if batches++; batches%256 == 0 && q.stopped() {
+			break
+		}
+	}
+	s.ranking.settle()
+}
+
+// rangeEF is the EF at which a search for a range begins.
+const rangeEF = 64
+
+// walk ranks what the graph finds, and searches more widely until that is enough. It returns
+// false if a scan is cheaper, or if the graph does not lead to enough nodes.
+func (x *Index) walk(s *search, q *Query) bool {
+	queued := x.queued() // first, or a node that is linked meanwhile could be missed
+	ask := hnsw.Query{Code: s.code, EF: max(q.K, q.EF), Stop: q.Stop, Effort: x.graph.Len() / 2}
+	ask.Accept = func(id hnsw.ID) bool { return q.accepts(x.doc(id)) }
+	if q.Range {
+		ask.EF = max(q.EF, rangeEF)
+	}
+	for ; ask.EF < (x.live-len(queued))/visitsPerEF; ask.EF *= 4 {
+		found, complete := x.graph.Search(&s.scratch, &ask)
+		for i, m := range found {
+			if i == q.K {
+				s.ranking.settle() // the bound now turns most of the others away
+			}
+			x.rank(s, q, m.ID(), x.graph.Code(m.ID()))
+		}
+		s.ranking.settle()
+		if !complete || len(found) < ask.EF {
+			return q.stopped()
+		}
+		enough := len(s.ranking.candidates) >= q.K
+		if q.Range { // only the nearer half of what a search finds is reliable
+			enough = float64(found[len(found)/2].Distance()) > q.Radius+math.Abs(q.Radius)*q.Epsilon
+		}
+		if enough {
+			if len(queued) > 0 {
+				x.scan(s, q, slices.Values(queued))
+			}
+			return true
+		}
+	}
+	return false
+}
+
+// Refine ranks the hits of Search by q.Original, in place. It needs no lock.
+func (x *Index) Refine(hits []Hit, q *Query) []Hit {
+	if !x.compact {
+		return hits
+	}
+	s := searches.Get().(*search)
+	defer searches.Put(s)
+	code, size := x.exact.Encode(&s.query, q.Vector), x.vectorSize()
+	s.ranking.reset(q)
+	for _, hit := range hits {
+		for v := q.Original(hit.Doc); len(v) >= size; v = v[size:] {
+			if d := x.exact.Distance(code, x.exact.Encode(&s.other, v[:size])); s.ranking.wants(d) {
+				s.ranking.add(candidate{hit.Doc, d, d})
+			}
+		}
+	}
+	if len(hits) > 0 {
+		s.ranking.settle()
+	}
+	return s.ranking.appendHits(hits[:0])
+}

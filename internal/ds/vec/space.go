@@ -1,0 +1,170 @@
+package vec
+
+import (
+	"math"
+	"slices"
+	"unsafe"
+)
+
+// Code is the address of a code, a multiple of 8. Only its Space knows how long it is.
+type Code *byte
+
+// form says how a space stores vectors, and what its trailer holds.
+type form uint8
+
+const (
+	exact   form = iota // as given, or of length 1; the squared length as a float64
+	compact             // see Compact; a scaled
+	unit                // see Unit; a Scale
+	unitQ8
+	unitBits
+)
+
+const trailerSize = 8
+
+// Space is a way to store and compare vectors of one dimension. It never changes, so all
+// goroutines may share it.
+type Space struct {
+	sum, dot kernel // sum is the one that the metric needs
+	size     int    // bytes of a code without its trailer
+	dim      int
+	form     form
+	typ      Type // of a code's components
+	metric   Metric
+}
+
+func newSpace(f form, t Type, m Metric, dim int) Space {
+	size := (dim*t.Size() + padding - 1) &^ (padding - 1)
+	k := kernelsFor(dim, size)
+	s := Space{sum: k.dot[t], dot: k.dot[t], size: size, dim: dim, form: f, typ: t, metric: m}
+	if m == L2 && !t.integer() {
+		s.sum = k.l2[t]
+	}
+	return s
+}
+
+// Exact is the space of vectors with 1 to MaxDim components of type t, stored in full.
+func Exact(t Type, m Metric, dim int) Space { return newSpace(exact, t, m, dim) }
+
+// Dim is the number of components.
+func (s *Space) Dim() int { return s.dim }
+
+// CodeSize is the number of bytes of a code, a multiple of 8.
+func (s *Space) CodeSize() int { return s.size + trailerSize }
+
+// Bytes is a view of code c.
+func (s *Space) Bytes(c Code) []byte { return unsafe.Slice((*byte)(c), s.CodeSize()) }
+
+func trailer[T any](s *Space, c Code) *T { return (*T)(unsafe.Add(unsafe.Pointer(c), s.size)) }
+
+// Buffer holds one code at a time. The zero value is ready.
+type Buffer struct{ words []uint64 }
+
+// blank makes room for a code of zeros.
+func (b *Buffer) blank(s *Space) Code {
+	b.words = slices.Grow(b.words[:0], s.CodeSize()/8)[:s.CodeSize()/8]
+	clear(b.words)
+	return Code(unsafe.Pointer(&b.words[0]))
+}
+
+// Encode returns the code of v, which has Dim components. It lies in b.
+func (s *Space) Encode(b *Buffer, v []byte) Code {
+	c := b.blank(s)
+	switch s.form {
+	case exact:
+		s.encodeExact(c, v)
+	case compact:
+		s.encodeCompact(c, v)
+	default:
+		s.encodeUnit(c, v)
+	}
+	return c
+}
+
+// lengthOf is the length of a vector of Float32.
+func lengthOf(v []byte) float64 {
+	sum := 0.0
+	for i := range len(v) / 4 {
+		x := float64(float32At(v, i))
+		sum += x * x
+	}
+	return math.Sqrt(sum)
+}
+
+func (s *Space) encodeExact(c Code, v []byte) {
+	dst := s.Bytes(c)
+	copy(dst, v)
+	switch {
+	case s.metric != Cosine || s.typ.integer():
+	case s.typ == Float32:
+		xs, length := view[float32](c, len(v)), float32(lengthOf(v))
+		for i := range xs {
+			xs[i] /= length
+		}
+	default:
+		length := math.Sqrt(s.dot(c, c, s.size))
+		dst = dst[:0]
+		for i := range s.dim {
+			dst = s.typ.Append(dst, s.typ.At(v, i)/length)
+		}
+	}
+	*trailer[float64](s, c) = s.dot(c, c, s.size)
+}
+
+// Distance is the distance between two codes by the space's metric. Components that are
+// not finite can make it NaN.
+func (s *Space) Distance(a, b Code) float64 {
+	sum := s.sum(a, b, s.size)
+	switch {
+	case s.form == compact:
+		x, y := trailer[scaled](s, a), trailer[scaled](s, b)
+		dot := float64(x.step) * float64(y.step) * sum
+		if s.metric == L2 {
+			return x.square() + y.square() - 2*dot
+		}
+		return 1 - dot
+	case s.form == unitQ8:
+		step := (trailer[Scale](s, a).Range / math.MaxInt8) * (trailer[Scale](s, b).Range / math.MaxInt8)
+		return float64(1 - float32(float32(sum)*step))
+	case s.form == unitBits:
+		return float64(float32(sum) * 2 / float32(s.dim))
+	case s.typ.integer():
+		return float64(s.integerDistance(sum, *trailer[float64](s, a), *trailer[float64](s, b)))
+	case s.metric == L2:
+		return sum
+	case s.typ == Float64:
+		return 1 - sum
+	}
+	return float64(1 - float32(sum))
+}
+
+// integerDistance takes the three dot products of two vectors.
+func (s *Space) integerDistance(ab, aa, bb float64) float32 {
+	switch s.metric {
+	case L2:
+		return float32(aa + bb - 2*ab)
+	case IP:
+		return float32(1 - ab)
+	}
+	return 1 - float32(ab/math.Sqrt(aa*bb))
+}
+
+// square is the squared length of a code that is exact or compact.
+func (s *Space) square(c Code) float64 {
+	if s.form == compact {
+		return trailer[scaled](s, c).square()
+	}
+	return *trailer[float64](s, c)
+}
+
+// Separation is the distance by which a graph should choose its links. That is Distance,
+// except for IP, by which all vectors are nearest to the few longest ones. Then it is the
+// squared distance after inversion in the unit sphere (Zhou et al., "Möbius Transformation
+// for Fast Inner Product Search on Graph", 2019).
+func (s *Space) Separation(a, b Code) float64 {
+	if s.metric != IP {
+		return s.Distance(a, b)
+	}
+	aa, bb := s.square(a), s.square(b)
+	return (aa + bb - 2*(1-s.Distance(a, b))) / (aa * bb)
+}

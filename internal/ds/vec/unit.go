@@ -1,0 +1,116 @@
+package vec
+
+import "math"
+
+// Quantization is how a Unit space stores a component.
+type Quantization uint8
+
+// The quantizations, numbered as in RDB files.
+const (
+	NoQuant Quantization = iota // a float32
+	Q8                          // an int8, in units of Range/127
+	Binary                      // a bit: whether it is positive
+)
+
+// MaxUnitDim is the most components of a vector in a Unit space.
+const MaxUnitDim = 65536
+
+// Scale is the trailer of a code in a Unit space.
+type Scale struct {
+	Length float32 // of the vector as it was given; 1 for a zero vector and for Binary
+	Range  float32 // the largest magnitude of a normalised component; 0 unless Q8
+}
+
+// Unit is the space of Redis's vector sets: vectors of Float32 are normalised, quantised
+// and compared by Cosine. A zero vector is at distance 1 from all, unless q is Binary.
+func Unit(q Quantization, dim int) Space {
+	switch q {
+	case NoQuant:
+		return newSpace(unit, Float32, Cosine, dim)
+	case Q8:
+		return newSpace(unitQ8, Int8, Cosine, dim)
+	}
+	return Space{sum: hamming, size: (dim + 63) / 64 * 8, dim: dim, form: unitBits, metric: Cosine}
+}
+
+// unitLength is the length by which Redis divides v, to the last bit.
+func unitLength(v []byte) float32 {
+	square := func(i int) float32 { return float32(float32At(v, i) * float32At(v, i)) }
+	var sum float32
+	for i := range len(v) / 4 {
+		sum += square(i)
+	}
+	if sum == 0 {
+		return 1
+	}
+	return float32(math.Sqrt(float64(sum)))
+}
+
+func (s *Space) encodeUnit(c Code, v []byte) {
+	dst, t := s.Bytes(c), trailer[Scale](s, c)
+	t.Length = unitLength(v)
+	switch s.form {
+	case unit:
+		for i := range s.dim {
+			le.PutUint32(dst[4*i:], math.Float32bits(float32At(v, i)/t.Length))
+		}
+	case unitQ8:
+		for i := range s.dim {
+			if x := float32(math.Abs(float64(float32At(v, i) / t.Length))); x > t.Range {
+				t.Range = x
+			}
+		}
+		factor := math.MaxInt8 / t.Range
+		for i := range s.dim {
+			if x := float32At(v, i) / t.Length * factor; x == x {
+				dst[i] = byte(int8(math.Round(float64(x))))
+			}
+		}
+	default:
+		for i := range s.dim {
+			if float32At(v, i) > 0 {
+				dst[i/8] |= 1 << (i % 8)
+			}
+		}
+	}
+}
+
+// RawSize is the number of bytes that Split returns.
+func (s *Space) RawSize() int {
+	if s.form == unitBits {
+		return s.size
+	}
+	return s.dim * s.typ.Size()
+}
+
+// Split returns a view of the components of a code in a Unit space, and its scale.
+func (s *Space) Split(c Code) (raw []byte, scale Scale) {
+	return s.Bytes(c)[:s.RawSize()], *trailer[Scale](s, c)
+}
+
+// Join is the inverse of Split. The code lies in b.
+func (s *Space) Join(b *Buffer, raw []byte, scale Scale) Code {
+	c := b.blank(s)
+	copy(s.Bytes(c), raw)
+	*trailer[Scale](s, c) = scale
+	return c
+}
+
+// Decode appends what a code in a Unit space has kept of its vector, as Float32. The
+// components of a Binary code are 1 and -1.
+func (s *Space) Decode(dst []byte, c Code) []byte {
+	raw, scale := s.Split(c)
+	for i := range s.dim {
+		var x float32
+		switch s.form {
+		case unit:
+			x = float32At(raw, i) * scale.Length
+		case unitQ8:
+			x = float32(int8(raw[i])) * scale.Range / math.MaxInt8 * scale.Length
+		default:
+			x = float32(raw[i/8]>>(i%8)&1)*2 - 1
+		}
+		dst = le.AppendUint32(dst, math.Float32bits(x))
+	}
+	return dst
+}

@@ -1,0 +1,137 @@
+package vec
+
+import (
+	"bytes"
+	"math"
+	"testing"
+
+	"sigrun/internal/rng"
+)
+
+func random(src *rng.Source, t Type, dim int, scale float64) (v []byte) {
+	for range dim {
+		if t.integer() {
+			v = le.AppendUint64(v, src.Uint64())[:len(v)+t.Size()]
+		} else {
+			v = t.Append(v, (2*src.Float64()-1)*scale)
+		}
+	}
+	return v
+}
+
+func TestAssemblyAgainstPlainGo(t *testing.T) {
+	src := rng.New(1)
+	for _, k := range assembly {
+		t.Run(k.name, func(t *testing.T) {
+			if !k.usable {
+				t.Skip("this processor lacks the instructions")
+			}
+			for typ := range types {
+				for n := k.block; n <= 20*k.block; n += k.block {
+					// A kernel that reads too far finds more numbers, and gets another sum.
+					a, b := &random(src, typ, n+256, 1)[8], &random(src, typ, n+256, 1)[0]
+					within := map[Type]float64{Float32: 1e-6, Float64: 1e-15, BFloat16: 1e-6, Float16: 1e-6}[typ]
+					check := func(name string, got, want kernel) {
+						if g, w := got(a, b, n), want(a, b, n); !(math.Abs(g-w) <= within*float64(n)) {
+							t.Errorf("%s of type %d, %d bytes: got %v, want %v", name, typ, n, g, w)
+						}
+					}
+					check("dot", k.dot[typ], plain.dot[typ])
+					if !typ.integer() {
+						check("l2", k.l2[typ], plain.l2[typ])
+					}
+				}
+			}
+		})
+	}
+}
+
+func distance(s Space, a, b []byte) float64 {
+	return s.Distance(s.Encode(new(Buffer), a), s.Encode(new(Buffer), b))
+}
+
+func TestDistancesAgainstDefinitions(t *testing.T) {
+	src := rng.New(2)
+	for typ := range int16Type {
+		for _, dim := range []int{1, 3, 16, 17, 100, 128, 769} {
+			a, b := random(src, typ, dim, 2), random(src, typ, dim, 2)
+			var ab, aa, bb float64
+			for i := range dim {
+				x, y := typ.At(a, i), typ.At(b, i)
+				ab, aa, bb = ab+x*y, aa+x*x, bb+y*y
+			}
+			for m, want := range map[Metric]float64{L2: aa + bb - 2*ab, IP: 1 - ab, Cosine: 1 - ab/math.Sqrt(aa*bb)} {
+				within := 1e-5 * (1 + math.Abs(want))
+				if m == Cosine && typ.Size() == 2 {
+					within = 0x1p-7 // normalising rounds again
+				}
+				if got := distance(Exact(typ, m, dim), a, b); !(math.Abs(got-want) <= within) {
+					t.Errorf("%v %v %d: got %v, want %v", typ, m, dim, got, want)
+				}
+			}
+		}
+	}
+}
+
+func TestLargestIntegersFit(t *testing.T) {
+	for typ, x := range map[Type]float64{Int8: -128, Uint8: 255} {
+		v := bytes.Repeat(typ.Append(nil, x), MaxDim)
+		if got, want := distance(Exact(typ, IP, MaxDim), v, v), float32(1-x*x*MaxDim); got != float64(want) {
+			t.Errorf("%v: got %v, want %v", typ, got, want)
+		}
+	}
+}
+
+func TestEveryHalfFloat(t *testing.T) {
+	for _, typ := range []Type{Float16, BFloat16} {
+		at := func(h int) float64 { return typ.At(le.AppendUint16(nil, uint16(h)), 0) }
+		code := func(x float64) int { return int(le.Uint16(typ.Append(nil, x))) }
+		for h := range 1 << 16 {
+			x, tie := at(h), (at(h)+at(h+1))/2
+			if math.IsNaN(x) != math.IsNaN(at(code(x))) || !math.IsNaN(x) && code(x) != h {
+				t.Fatalf("%v %#x: %v becomes %#x", typ, h, x, code(x))
+			}
+			if !math.IsNaN(tie) && !math.IsInf(tie, 0) && code(tie) != h+h&1 {
+				t.Fatalf("%v %#x: the tie rounds to %#x", typ, h, code(tie))
+			}
+		}
+	}
+	if fromFloat16(0x3c00) != 1 || fromFloat16(0xfbff) != -65504 || fromFloat16(1) != 0x1p-24 {
+		t.Error("Float16 has the wrong bias")
+	}
+}
+
+func TestBoundsEncloseExactDistances(t *testing.T) {
+	src := rng.New(3)
+	for i := range 3000 {
+		m, dim := Metric(i%3), 32+int(src.Uint64n(300))
+		a := random(src, Float32, dim, math.Pow(10, 12*src.Float64()-6))
+		b := random(src, Float32, dim, math.Pow(10, 12*src.Float64()-6))
+		switch i % 4 {
+		case 0: // nearly the same
+			copy(b, a[:len(a)-4])
+		case 1: // all rounding errors point the same way
+			a, b = bytes.Repeat(a[:4], dim), bytes.Repeat(b[:4], dim)
+		}
+		s := Compact(m, dim)
+		low, high := s.Bounds(s.Encode(new(Buffer), a), s.Encode(new(Buffer), b))
+		if want := distance(Exact(Float32, m, dim), a, b); !(low <= want && want <= high) {
+			t.Fatalf("case %d, %v: %v is not within %v and %v", i, m, want, low, high)
+		}
+		if m == Cosine && high-low > 0.002 {
+			t.Fatalf("case %d: the bounds %v and %v are loose", i, low, high)
+		}
+	}
+}
+
+func BenchmarkDistance(b *testing.B) {
+	for typ := range int16Type {
+		s := Exact(typ, L2, 128)
+		c := s.Encode(new(Buffer), random(rng.New(1), typ, 128, 1))
+		b.Run(typ.String(), func(b *testing.B) {
+			for b.Loop() {
+				s.Distance(c, c)
+			}
+		})
+	}
+}
