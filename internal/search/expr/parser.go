@@ -1,0 +1,147 @@
+package expr
+
+import (
+	"errors"
+	"strconv"
+	"strings"
+)
+
+// Limits of an expression. They bound the stack.
+const (
+	maxDepth    = 256
+	maxOperands = 16 << 10
+)
+
+// Terms is the property that matched_terms() reads: a list of the query's terms that the
+// row's document has.
+const Terms = "\x00terms"
+
+// parser works by precedence climbing. After its first error it sees no more tokens.
+type parser struct {
+	lexer
+	properties      []*Expr
+	depth, operands int
+	err             error
+}
+
+// Compile parses an expression. It calls slot for each property, from left to right and
+// without the "@", to learn where that lies in a row. It passes the errors of slot on.
+func Compile(src string, slot func(name string) (int, error)) (*Expr, error) {
+	p := parser{lexer: lexer{src: src}}
+	p.next()
+	e := p.expression(bindsOr)
+	p.expect("")
+	for _, prop := range p.properties {
+		if p.err == nil {
+			prop.slot, p.err = slot(prop.name)
+		}
+	}
+	if p.err != nil {
+		return nil, p.err
+	}
+	return e, nil
+}
+
+func (p *parser) failf(format string, a ...any) *Expr {
+	if p.err == nil {
+		p.err = errorf(format, a...)
+	}
+	p.token, p.end = "", len(p.src)
+	return &Expr{}
+}
+
+func (p *parser) unexpected() *Expr {
+	return p.failf("Syntax error at offset %d near '%s'", p.offset, p.word)
+}
+
+func (p *parser) take(token string) bool {
+	if p.token != token {
+		return false
+	}
+	p.next()
+	return true
+}
+
+func (p *parser) expect(token string) {
+	if !p.take(token) {
+		p.unexpected()
+	}
+}
+
+// expression parses operands joined by operators that bind at least so tightly.
+func (p *parser) expression(binds int) *Expr {
+	if p.depth, p.operands = p.depth+1, p.operands+1; p.depth > maxDepth || p.operands > maxOperands {
+		return p.failf("The expression is too complex")
+	}
+	left := p.operand()
+	for op := operators[p.token]; op.binds >= binds; op = operators[p.token] {
+		p.next()
+		right := p.expression(min(op.binds+1, bindsPower)) // only powers group from the right
+		left = &Expr{eval: op.eval, args: []*Expr{left, right}}
+	}
+	p.depth--
+	return left
+}
+
+func constant(v Value) *Expr { return &Expr{eval: literal, value: v} }
+
+func (p *parser) property(name string, eval func(*Expr, *frame) Value) *Expr {
+	e := &Expr{eval: eval, name: name}
+	p.properties = append(p.properties, e)
+	return e
+}
+
+func (p *parser) operand() *Expr {
+	switch t := p.token; {
+	case p.take("("):
+		defer p.expect(")")
+		return p.expression(bindsOr)
+	case p.take("!"):
+		return &Expr{eval: not, args: []*Expr{p.expression(bindsComparison)}}
+	case p.take("-") || p.take("+"):
+		return &Expr{eval: operators[t].eval, args: []*Expr{constant(Number(0)), p.expression(bindsPower + 1)}}
+	case p.take("NULL"):
+		return constant(Null())
+	case len(t) > 1 && t[0] == '@':
+		p.next()
+		return p.property(unescape(t[1:]), property)
+	case len(t) > 1 && isQuote(t[0]):
+		p.next()
+		return constant(String(unescape(t[1 : len(t)-1])))
+	case t != "" && t != "inf" && (isLetter(t[0]) || t[0] == '$'):
+		return p.call(p.word)
+	}
+	f, err := strconv.ParseFloat(p.token, 64)
+	if errors.Is(err, strconv.ErrSyntax) {
+		return p.unexpected()
+	}
+	p.next()
+	return constant(Number(f))
+}
+
+func (p *parser) call(name string) *Expr {
+	if p.next(); !p.take("(") {
+		return p.failf("Unknown symbol '%s'", name)
+	}
+	e := &Expr{name: strings.ToLower(name)}
+	for more := p.token != ")"; more; more = p.take(",") {
+		e.args = append(e.args, p.expression(bindsOr))
+	}
+	p.expect(")")
+	fn, known := functions[e.name]
+	e.eval = fn.call
+	switch {
+	case !known:
+		return p.failf("Unknown function name '%s'", name)
+	case len(e.args) < fn.least || len(e.args) > fn.most:
+		return p.failf("Invalid arguments for function '%s'", e.name)
+	case e.name == "case":
+		e.eval = choose
+	case e.name == "exists" && len(p.properties) > 0 && e.args[0] == p.properties[len(p.properties)-1]:
+		e.args[0].eval = present
+		return &Expr{eval: and, args: []*Expr{e.args[0], constant(Number(1))}}
+	case e.name == "matched_terms":
+		e.args = append(e.args, p.property(Terms, func(e *Expr, f *frame) Value { return f.row[e.slot] }))
+	}
+	return e
+}

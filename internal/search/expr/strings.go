@@ -1,0 +1,100 @@
+package expr
+
+import (
+	"math"
+	"strings"
+	"unicode/utf8"
+)
+
+// recase leaves bytes that are no UTF-8 as they are.
+func recase(convert func(string) string) body {
+	return func(_ *frame, a []Value) Value {
+		switch {
+		case a[0].kind != KindString:
+			return Null()
+		case !utf8.ValidString(a[0].text):
+			return a[0]
+		}
+		return String(convert(a[0].text))
+	}
+}
+
+// contains counts occurrences, overlapping ones too.
+func contains(f *frame, a []Value) Value {
+	n, text, part := 0, a[0].text, a[1].text
+	if part == "" {
+		return Number(float64(len(text) + 1))
+	}
+	for i := strings.Index(text, part); i >= 0; i = strings.Index(text, part) {
+		if n, text = n+1, text[i+1:]; n*len(part) > 16*maxMade { // the work can be quadratic
+			return f.fail(errTooLarge)
+		}
+	}
+	return Number(float64(n))
+}
+
+// place turns x into an offset from 0 to n. A negative x counts from n.
+func place(x float64, n int) int {
+	if x = math.Trunc(x); x < 0 {
+		x += float64(n)
+	}
+	if x > 0 {
+		return int(min(x, float64(n)))
+	}
+	return 0
+}
+
+func substr(f *frame, a []Value) Value {
+	if a[0].kind != KindString {
+		return f.fail(errorf("Invalid type for substr. Expected string"))
+	}
+	rest := a[0].text[place(a[1].number, len(a[0].text)):]
+	return String(strings.Clone(rest[:place(a[2].number, len(rest))])) // so that Size is true
+}
+
+// split takes a text, the separators, and the characters to trim.
+func split(f *frame, a []Value) Value {
+	sets := [...]string{",", " "}
+	for i, set := range a[1:] {
+		sets[i] = set.text
+	}
+	if len(a[0].text)*(len(sets[0])+len(sets[1])) > 16*maxMade {
+		return f.fail(errTooLarge)
+	}
+	var items []Value
+	for part := range strings.FieldsFuncSeq(a[0].text, func(r rune) bool { return strings.ContainsRune(sets[0], r) }) {
+		if part = strings.Trim(part, sets[1]); part != "" {
+			items = append(items, String(strings.Clone(part)))
+		}
+		if len(items)*Size(Value{}) > maxMade {
+			return f.fail(errTooLarge)
+		}
+	}
+	return List(items)
+}
+
+func format(f *frame, a []Value) Value {
+	var out strings.Builder
+	for layout, args := a[0].text, a[1:]; out.Len() <= maxMade; {
+		plain, verb, found := strings.Cut(layout, "%")
+		switch out.WriteString(plain); {
+		case !found:
+			return String(out.String())
+		case verb == "":
+			return f.fail(errorf("Bad format string!"))
+		case verb[0] == '%':
+			out.WriteByte('%')
+		case len(args) == 0:
+			return f.fail(errorf("Not enough arguments for format"))
+		case verb[0] != 's':
+			return f.fail(errorf("Unknown format specifier passed"))
+		default:
+			if out.WriteString(args[0].Text()); args[0].kind == KindNull {
+				out.WriteString("(null)")
+			}
+			args = args[1:]
+		}
+		layout = verb[1:]
+	}
+	return f.fail(errTooLarge)
+}

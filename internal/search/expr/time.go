@@ -1,0 +1,67 @@
+package expr
+
+import (
+	"math"
+	"strings"
+	"time"
+
+	"github.com/itchyny/timefmt-go"
+)
+
+// maxTimeText bounds the layouts and the texts of times, in bytes.
+const maxTimeText = 1023
+
+// timeOf reads Unix seconds. All times are in UTC.
+func timeOf(v Value) (t time.Time, ok bool) {
+	seconds := floatOrNaN(v)
+	return time.Unix(int64(seconds), 0).UTC(), math.Abs(seconds) < 1<<55
+}
+
+// calendar makes a function of a time from 1970 on. It gives NULL for anything else.
+func calendar[T ~int | ~int64](part func(time.Time) T) body {
+	return func(_ *frame, a []Value) Value {
+		if t, ok := timeOf(a[0]); ok && floatOrNaN(a[0]) >= 0 {
+			return Number(float64(part(t)))
+		}
+		return Null()
+	}
+}
+
+func startOf(unit time.Duration) body {
+	return calendar(func(t time.Time) int64 { return t.Truncate(unit).Unix() })
+}
+
+func startOfMonth(t time.Time) int64 {
+	return time.Date(t.Year(), t.Month(), 1, 0, 0, 0, 0, time.UTC).Unix()
+}
+
+func formatTime(_ *frame, a []Value) Value {
+	layout := "%FT%TZ"
+	if len(a) > 1 {
+		layout = a[1].text
+	}
+	if t, ok := timeOf(a[0]); ok && len(layout) <= maxTimeText {
+		if text := timefmt.Format(t.In(gmt), layout); text != "" && len(text) <= maxTimeText {
+			return String(text)
+		}
+	}
+	return Null()
+}
+
+// gmt is UTC under the name that C gives it.
+var gmt = time.FixedZone("GMT", 0)
+
+// parseTime ignores what follows the time, as strptime does. The library refuses that, so
+// it gets ever shorter texts.
+func parseTime(_ *frame, a []Value) Value {
+	text, layout := strings.TrimLeft(a[0].text, " "), a[1].text
+	for n := min(len(text), len(layout)+64); n > 0 && len(layout) <= maxTimeText; n-- {
+		if n < len(text) && isDigit(text[n-1]) && isDigit(text[n]) {
+			continue
+		}
+		if t, err := timefmt.Parse(text[:n], layout); err == nil {
+			return Number(float64(t.Unix()))
+		}
+	}
+	return Null()
+}

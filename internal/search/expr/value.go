@@ -1,0 +1,175 @@
+// Package expr is the expression language of Redis Search, for the steps APPLY and FILTER
+// of an aggregation and for the FILTER of an index. An expression is compiled once, and then
+// evaluated over rows of values. Errors have the words of Redis Search.
+package expr
+
+import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+
+	"sigrun/internal/command"
+	"sigrun/internal/num"
+)
+
+// Kind is the type of a value.
+type Kind uint8
+
+// The kinds, with the numbers that errors show.
+const (
+	KindMissing Kind = 0 // a row lacks the property
+	KindNumber  Kind = 1
+	KindString  Kind = 3
+	KindNull    Kind = 4
+	KindList    Kind = 6
+)
+
+// Value is immutable. The zero Value is of KindMissing.
+type Value struct {
+	kind   Kind
+	number float64
+	text   string
+	rare   *rare
+}
+
+// rare is what few values have.
+type rare struct {
+	items []Value
+	json  string
+	size  int
+}
+
+// Number makes a number.
+func Number(f float64) Value { return Value{kind: KindNumber, number: f} }
+
+// String makes a string of any bytes.
+func String(s string) Value { return Value{kind: KindString, text: s} }
+
+// Null makes the value NULL.
+func Null() Value { return Value{kind: KindNull} }
+
+// List makes a list, which keeps items.
+func List(items []Value) Value {
+	return Value{kind: KindList, rare: &rare{items: items, size: Size(items...)}}
+}
+
+func boolean(b bool) Value {
+	if b {
+		return Number(1)
+	}
+	return Number(0)
+}
+
+// WithJSON returns a value that computes like v, which is no list, but that replies show as
+// the given JSON text.
+func (v Value) WithJSON(text string) Value {
+	v.rare = &rare{json: text, size: len(text)}
+	return v
+}
+
+// JSON is what WithJSON got, or "".
+func (v Value) JSON() string {
+	if v.rare == nil {
+		return ""
+	}
+	return v.rare.json
+}
+
+// Kind is the type of v.
+func (v Value) Kind() Kind { return v.kind }
+
+// Items are those of a list, and nil for other values. The caller must not change them.
+func (v Value) Items() []Value {
+	if v.rare == nil {
+		return nil
+	}
+	return v.rare.items
+}
+
+// OrNull turns a missing value into NULL.
+func (v Value) OrNull() Value {
+	v.kind = cmp.Or(v.kind, KindNull)
+	return v
+}
+
+// True reports whether v is a number other than 0, or a string or list that is not empty.
+func (v Value) True() bool { return v.number != 0 || v.text != "" || len(v.Items()) > 0 }
+
+// Float returns a number, or the one that a string spells.
+func (v Value) Float() (f float64, ok bool) {
+	if v.kind == KindString {
+		return num.ParseBound([]byte(v.text))
+	}
+	return v.number, v.kind == KindNumber
+}
+
+// Text is a string, or a number as replies show it. It is "" for other values.
+func (v Value) Text() string {
+	if v.kind == KindNumber {
+		return string(AppendNumber(make([]byte, 0, 24), v.number))
+	}
+	return v.text
+}
+
+// AppendNumber appends an integer in full, and any other number like C's %.12g.
+func AppendNumber(dst []byte, f float64) []byte {
+	switch {
+	case math.IsNaN(f):
+		return append(dst, "nan"...)
+	case math.IsInf(f, 0):
+		return num.AppendDouble(dst, f)
+	case f == math.Trunc(f) && math.Abs(f) < 1<<63:
+		return num.AppendInt(dst, int64(f))
+	}
+	return strconv.AppendFloat(dst, f, 'g', 12, 64)
+}
+
+// Size is about how many bytes some values take.
+func Size(values ...Value) (n int) {
+	for i := range values {
+		if n += 40 + len(values[i].text); values[i].rare != nil {
+			n += values[i].rare.size
+		}
+	}
+	return n
+}
+
+// AppendKey appends bytes that tell v from all other values, whatever follows them.
+func (v Value) AppendKey(dst []byte) []byte {
+	dst = append(dst, byte(v.kind))
+	if v.kind == KindNumber {
+		return binary.LittleEndian.AppendUint64(dst, math.Float64bits(v.number+0)) // -0 becomes 0
+	}
+	dst = append(binary.AppendUvarint(dst, uint64(len(v.text)+len(v.Items()))), v.text...)
+	for _, item := range v.Items() {
+		dst = item.AppendKey(dst)
+	}
+	return dst
+}
+
+// Compare orders two values. NULL is the least, and lists go by their first items. Beside a
+// number, a string counts as a number. If it spells none, it is the greater and ok is false.
+func Compare(a, b Value) (order int, ok bool) {
+	switch {
+	case a.kind == KindNull || b.kind == KindNull:
+		return cmp.Compare(boolean(b.kind == KindNull).number, boolean(a.kind == KindNull).number), true
+	case a.kind == KindNumber || b.kind == KindNumber:
+		x, okA := a.Float()
+		y, okB := b.Float()
+		if !okA || !okB {
+			return cmp.Compare(a.kind, b.kind), false
+		}
+		return cmp.Compare(x, y), true
+	case a.kind == KindList && b.kind == KindList:
+		if len(a.Items()) == 0 || len(b.Items()) == 0 {
+			return cmp.Compare(len(a.Items()), len(b.Items())), true
+		}
+		return Compare(a.Items()[0], b.Items()[0])
+	}
+	return strings.Compare(a.text, b.text), true
+}
+
+func errorf(format string, a ...any) error { return command.ReplyError(fmt.Sprintf(format, a...)) }
