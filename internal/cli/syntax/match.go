@@ -1,0 +1,157 @@
+package syntax
+
+import (
+	"slices"
+	"strings"
+
+	"sigrun/internal/command"
+)
+
+// maxReadings bounds the work for an ambiguous line.
+const maxReadings = 32
+
+// Role is what a word means in a command.
+type Role uint8
+
+// The roles.
+const (
+	Value Role = iota
+	Name       // of a command or a subcommand
+	Token
+	Key
+	Mistake
+)
+
+// Match is what the docs make of the words typed so far.
+type Match struct {
+	Command *command.Spec // nil if the words name none
+	Roles   []Role        // of the words, up to the first mistake
+	Problem string        // describes that mistake
+
+	names    Docs       // the commands or subcommands that may follow
+	readings []sequence // the arguments that may follow; the likeliest reading comes first
+}
+
+// Match reads the start of a command.
+func (d Docs) Match(words []string) Match {
+	m := Match{names: d}
+	for _, word := range words {
+		role := m.take(word)
+		if m.Roles = append(m.Roles, role); role == Mistake {
+			m.Problem = m.complaint()
+			m.names, m.readings = nil, nil
+			break
+		}
+	}
+	return m
+}
+
+func (m *Match) take(word string) Role {
+	if s := m.names.find(word); s != nil {
+		m.Command, m.names, m.readings = s, s.Sub, []sequence{sequenceOf(s.Args, nil)}
+		return Name
+	}
+	if len(m.names) == 0 && len(m.Command.Args) == 0 { // DEBUG and many modules document no arguments
+		return Value
+	}
+	var tokens, values []move
+	for _, move := range m.moves() {
+		switch {
+		case !move.accepts(word):
+		case move.item.tokenDue():
+			tokens = append(tokens, move)
+		default:
+			values = append(values, move)
+		}
+	}
+	if len(tokens)+len(values) == 0 {
+		return Mistake
+	}
+	m.names, m.readings = nil, nil
+	for _, move := range append(tokens, values...) {
+		known := slices.ContainsFunc(m.readings, func(s sequence) bool { return slices.Equal(s, move.rest) })
+		if !known && len(m.readings) < maxReadings {
+			m.readings = append(m.readings, move.rest)
+		}
+	}
+	switch {
+	case len(tokens) > 0:
+		return Token
+	case values[0].item.Type == command.ArgKey:
+		return Key
+	}
+	return Value
+}
+
+func (m Match) moves() (moves []move) {
+	for _, reading := range m.readings {
+		moves = append(moves, reading.moves()...)
+	}
+	return moves
+}
+
+// complaint says why the next word does not fit.
+func (m Match) complaint() string {
+	switch moves := m.moves(); {
+	case m.Command == nil:
+		return "unknown command"
+	case len(m.names) > 0:
+		return "unknown subcommand"
+	case len(moves) == 0:
+		return "too many arguments"
+	case len(moves) > 1 || moves[0].item.tokenDue():
+		return "expected " + m.Hint()
+	case moves[0].item.Type == command.ArgDouble:
+		return moves[0].item.Name + " must be a number"
+	default:
+		return moves[0].item.Name + " must be an integer"
+	}
+}
+
+// Hint returns the synopsis of the arguments that may follow.
+func (m Match) Hint() string {
+	if len(m.readings) == 0 {
+		return ""
+	}
+	return m.readings[0].join(" ")
+}
+
+// Keyword is a command, a subcommand or an option.
+type Keyword struct{ Text, Summary string }
+
+// Keywords returns the keywords that may follow and start with prefix, in upper case.
+func (m Match) Keywords(prefix string) (found []Keyword) {
+	add := func(text, summary string) {
+		k := Keyword{strings.ToUpper(text), summary}
+		if text != "" && strings.HasPrefix(k.Text, strings.ToUpper(prefix)) && !slices.Contains(found, k) {
+			found = append(found, k)
+		}
+	}
+	for _, s := range m.names {
+		add(lastWord(s), s.Summary)
+	}
+	for _, move := range m.moves() {
+		if move.item.tokenDue() {
+			add(move.item.token(), "")
+		}
+	}
+	return found
+}
+
+// Values returns the arguments whose values may follow.
+func (m Match) Values() (args []*command.Arg) {
+	for _, move := range m.moves() {
+		if !move.item.tokenDue() {
+			args = append(args, move.item.Arg)
+		}
+	}
+	return args
+}
+
+// Viable reports whether a word that starts with prefix may follow.
+func (m Match) Viable(prefix string) bool {
+	number := strings.HasPrefix("inf", strings.TrimLeft(prefix, "(+-"))
+	return len(m.Keywords(prefix)) > 0 || slices.ContainsFunc(m.moves(), func(v move) bool {
+		return v.accepts(prefix+"0") || number && v.accepts("inf")
+	})
+}
