@@ -48,6 +48,31 @@ func (s *SlotSet) Without(other *SlotSet) *SlotSet {
 	return &rest
 }
 
+// Union returns the slots that are in s or in other.
+func (s *SlotSet) Union(other *SlotSet) *SlotSet {
+	var both SlotSet
+	for i := 0; i < len(s); i += 8 {
+		binary.LittleEndian.PutUint64(both[i:], s.word(i)|other.word(i))
+	}
+	return &both
+}
+
+// Intersect returns the slots that are in both s and other.
+func (s *SlotSet) Intersect(other *SlotSet) *SlotSet { return s.Without(s.Without(other)) }
+
+// Overlaps reports whether s and other have a slot in common.
+func (s *SlotSet) Overlaps(other *SlotSet) bool {
+	for i := 0; i < len(s); i += 8 {
+		if s.word(i)&other.word(i) != 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// Empty reports whether the set has no slot.
+func (s *SlotSet) Empty() bool { return *s == SlotSet{} }
+
 // All yields the slots in ascending order. The loop may remove the current one.
 func (s *SlotSet) All() iter.Seq[int] {
 	return func(yield func(int) bool) {

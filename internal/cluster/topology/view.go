@@ -32,7 +32,7 @@ func NewView(myself *Node, nodes ...*Node) *View {
 	v := &View{Myself: myself, Nodes: make(map[string]*Node, len(nodes)), owning: []*Node{nil},
 		Migrating: map[int]*Node{}, Importing: map[int]*Node{}}
 	for _, n := range nodes {
-		if v.Nodes[n.ID] = n; n.Slots == (SlotSet{}) {
+		if v.Nodes[n.ID] = n; n.Slots.Empty() {
 			continue
 		}
 		for slot := range n.Slots.All() {

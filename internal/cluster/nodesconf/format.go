@@ -1,0 +1,136 @@
+// Package nodesconf formats and parses nodes.conf, and formats the lines of CLUSTER NODES. It
+// does no I/O. The file has a line for each node, and a last one for the epochs:
+//
+//	id ip:port@bus,hostname,name=value... flags primary ping pong epoch link slots...
+//	vars currentEpoch 7 lastVoteEpoch 5
+//
+// Valkey refuses a file with a name or flag that it does not know, so Sigrun adds none.
+package nodesconf
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"sigrun/internal/cluster/topology"
+	"sigrun/internal/cluster/wire"
+)
+
+// File is the content of nodes.conf.
+type File struct {
+	Nodes                       []Node
+	CurrentEpoch, LastVoteEpoch uint64
+}
+
+// Node is one line.
+type Node struct {
+	ID, ShardID            string // files from before Redis 7.2 have no ShardID
+	Address                topology.Address
+	Flags                  wire.Flags
+	Primary                string // its ID, or ""
+	PingSent, PongReceived int64  // Unix milliseconds, or 0
+	Epoch                  uint64
+	Connected              bool
+	Slots                  *topology.SlotSet // never nil; read-only
+	Open                   []OpenSlot        // only in the line of the node itself
+}
+
+// OpenSlot is a slot that is being moved key by key.
+type OpenSlot struct {
+	Slot      int
+	Importing bool   // or else migrating
+	Peer      string // the ID of the node at the other end
+}
+
+const migratingArrow, importingArrow = "->-", "-<-"
+
+type namedFlag struct {
+	flag wire.Flags
+	name string
+}
+
+var flagNames = []namedFlag{
+	{wire.Myself, "myself"}, {wire.Primary, "master"}, {wire.Replica, "slave"}, {wire.Suspected, "fail?"}, {wire.Failed, "fail"},
+	{wire.Handshake, "handshake"}, {wire.NoAddress, "noaddr"}, {wire.NoFailover, "nofailover"}, {0, "noflags"},
+}
+
+// field is a name=value after the address. It is a port, or else a text.
+type field struct {
+	name  string
+	port  *int
+	text  *string
+	valid func(string) bool
+}
+
+// fields are in the order in which Valkey writes them.
+func (n *Node) fields() []field {
+	a := &n.Address
+	return []field{
+		{name: "availability-zone", text: &a.Zone, valid: wire.ValidText},
+		{name: "client-tls-port", port: &a.ClientTLSPort},
+		{name: "client-tcp-port", port: &a.ClientPort},
+		{name: "client-ipv6", text: &a.ClientIPv6, valid: wire.IsIP},
+		{name: "client-ipv4", text: &a.ClientIPv4, valid: wire.IsIP},
+		{name: "tls-port", port: &a.TLSPort},
+		{name: "tcp-port", port: &a.Port},
+		{name: "nodename", text: &a.Name, valid: wire.ValidText},
+		{name: "shard-id", text: &n.ShardID, valid: wire.ValidID},
+	}
+}
+
+// Format returns the bytes of the file.
+func (f *File) Format() (b []byte) {
+	for i := range f.Nodes {
+		n, a := &f.Nodes[i], &f.Nodes[i].Address
+		b = fmt.Appendf(b, "%s %s:%d@%d,%s", n.ID, a.IP, a.Port, a.BusPort, a.Hostname)
+		for _, f := range n.fields() {
+			switch {
+			case f.port == &a.Port: // it stands in the address
+			case f.port == &a.TLSPort, f.port != nil && *f.port != 0:
+				b = fmt.Appendf(b, ",%s=%d", f.name, *f.port)
+			case f.text != nil && *f.text != "" && f.valid(*f.text):
+				b = fmt.Appendf(b, ",%s=%s", f.name, *f.text)
+			}
+		}
+		b = append(n.appendState(b), '\n')
+	}
+	return fmt.Appendf(b, "vars currentEpoch %d lastVoteEpoch %d\n", f.CurrentEpoch, f.LastVoteEpoch)
+}
+
+// AppendFor appends the line that CLUSTER NODES shows to c, without a line end.
+func (n *Node) AppendFor(dst []byte, c topology.Client) []byte {
+	a := &n.Address
+	dst = fmt.Appendf(dst, "%s %s:%d@%d", n.ID, a.IPFor(c), a.PortFor(c), a.BusPort)
+	if a.Hostname != "" {
+		dst = append(append(dst, ','), a.Hostname...)
+	}
+	return n.appendState(dst)
+}
+
+func (n *Node) appendState(b []byte) []byte {
+	var flags []string
+	for _, f := range flagNames {
+		if n.Flags.Any(f.flag) {
+			flags = append(flags, f.name)
+		}
+	}
+	link := "disconnected"
+	if n.Connected {
+		link = "connected"
+	}
+	b = fmt.Appendf(b, " %s %s %d %d %d %s", cmp.Or(strings.Join(flags, ","), "noflags"), cmp.Or(n.Primary, "-"),
+		n.PingSent, n.PongReceived, n.Epoch, link)
+	for first, last := range n.Slots.Ranges() {
+		if b = fmt.Appendf(b, " %d", first); last > first {
+			b = fmt.Appendf(b, "-%d", last)
+		}
+	}
+	for _, o := range n.Open {
+		arrow := migratingArrow
+		if o.Importing {
+			arrow = importingArrow
+		}
+		b = fmt.Appendf(b, " [%d%s%s]", o.Slot, arrow, o.Peer)
+	}
+	return b
+}

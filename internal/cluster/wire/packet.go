@@ -1,0 +1,177 @@
+// Package wire encodes and parses the packets of the cluster bus, as Valkey 9.1 and Redis 6.2
+// to 8 exchange them. It does no I/O. All integers are big endian.
+//
+//	 0  "RCmb"               32  replication offset u64   2246  second port u16
+//	 4  total length u32     40  sender [40]              2248  bus port u16
+//	 8  version u16          80  slots [2048]             2250  node flags u16
+//	10  port u16           2128  its primary [40]         2252  cluster is down u8
+//	12  type u16           2168  announced IP [46]        2253  packet flags [3]
+//	14  gossip count u16   2214  extension count u16      2256  body
+//	16  current epoch u64
+//	24  config epoch u64
+//
+// A light packet has the top bit of its type set, and its body begins at byte 16.
+//
+// Text from the bus ends up in replies, logs and nodes.conf, so [Parse] checks all of it.
+package wire
+
+import "sigrun/internal/cluster/topology"
+
+// Type is the kind of a packet.
+type Type uint16
+
+// The types of packets.
+const (
+	Ping Type = iota
+	Pong
+	Meet
+	Fail
+	Publish
+	AuthRequest
+	AuthAck
+	Update
+	ManualStart
+	Module
+	PublishShard
+	Types // how many there are
+)
+
+var typeNames = [Types]string{"ping", "pong", "meet", "fail", "publish", "auth-req", "auth-ack", "update", "mfstart", "module", "publishshard"}
+
+// String returns the name in CLUSTER INFO. t is below Types.
+func (t Type) String() string { return typeNames[t] }
+
+// Heartbeat reports whether packets of this type carry gossip and extensions.
+func (t Type) Heartbeat() bool { return t <= Meet }
+
+// Publishes reports whether packets of this type carry a message for subscribers.
+func (t Type) Publishes() bool { return t == Publish || t == PublishShard }
+
+// Flags describe a node.
+type Flags uint16
+
+// The flags of a node.
+const (
+	Primary Flags = 1 << iota
+	Replica
+	Suspected // PFAIL: one node cannot reach it
+	Failed    // FAIL: a majority cannot
+	Myself
+	Handshake
+	NoAddress
+	MustMeet
+	HadReplicas // replicas may migrate to it
+	NoFailover
+	ReadsExtensions
+	ReadsLight    // Valkey 8.0 and later; no Redis
+	MeetsAgain    // it accepts a repeated MEET, and light MODULE packets
+	PrimaryFailed // it regards its primary as Failed
+)
+
+// Any reports whether f has at least one of the flags.
+func (f Flags) Any(flags Flags) bool { return f&flags != 0 }
+
+// Marks are the flags of a packet.
+type Marks uint8
+
+// The flags of a packet.
+const (
+	Paused   Marks = 1 << iota // the sender holds writes back for a manual failover
+	ForceAck                   // vote although the sender's primary seems well
+	Extended                   // the sender knows extensions
+)
+
+// Endpoint is where a node listens. Port is the TLS port under tls-cluster and the plain one
+// otherwise. SecondPort is the other one.
+type Endpoint struct {
+	IP                        string
+	Port, SecondPort, BusPort uint16
+}
+
+// Header is what every full packet says about its sender. A replica gives the Slots and
+// ConfigEpoch of its primary.
+type Header struct {
+	Sender                    string
+	Primary                   string   // "" if the sender is one
+	Endpoint                  Endpoint // without an IP, that of the socket counts
+	CurrentEpoch, ConfigEpoch uint64
+	Offset                    int64
+	Slots                     *topology.SlotSet
+	Flags                     Flags
+	Marks                     Marks
+	Down                      bool
+}
+
+// Gossip is what the sender knows about a third node.
+type Gossip struct {
+	ID                     string
+	Endpoint               Endpoint
+	PingSent, PongReceived uint32 // Unix seconds
+	Flags                  Flags
+}
+
+// Ban asks the receiver to forget a node.
+type Ban struct {
+	ID      string
+	Seconds uint64 // for how long it must not come back
+}
+
+// Extensions are the optional parts of a heartbeat. Zero values are not sent.
+type Extensions struct {
+	Labels  topology.Labels
+	ShardID string
+	Bans    []Ban
+}
+
+// Claim says that a primary serves slots as of an epoch.
+type Claim struct {
+	ID    string
+	Epoch uint64
+	Slots *topology.SlotSet
+}
+
+// Packet is one message. Its type says which of the last fields count. Nobody changes a packet
+// once it is built, so packets may share memory with each other and with their sender.
+type Packet struct {
+	Type  Type
+	Light bool // there is no Header
+	Header
+
+	Gossip           []Gossip   // Ping, Pong, Meet
+	Extensions       Extensions // the same
+	Failing          string     // Fail: the node's ID
+	Claim            Claim      // Update
+	Channel, Message []byte     // Publish, PublishShard
+}
+
+// Sizes in bytes.
+const (
+	IDLength     = 40
+	PrefixLength = 16 // what Length needs; also the header of a light packet
+	HeaderLength = 2256
+	GossipLength = 104
+
+	ipLength        = 46
+	slotsLength     = len(topology.SlotSet{})
+	reservedLength  = 30
+	extensionHeader = 8 // also their alignment
+)
+
+const (
+	signature = "RCmb"
+	version   = 1
+	lightBit  = 0x8000
+)
+
+// The types of extensions.
+const (
+	extHostname = iota
+	extName
+	extBan
+	extShardID
+	extClientIPv4 // Redis 8 sends a secret under this number
+	extClientIPv6
+	extClientPort
+	extClientTLSPort
+	extZone
+)
