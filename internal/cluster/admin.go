@@ -1,0 +1,241 @@
+package cluster
+
+import (
+	"fmt"
+	"maps"
+
+	"sigrun/internal/cluster/topology"
+	"sigrun/internal/cluster/wire"
+)
+
+// Admin holds the events that operators and slot migrations cause. A method that returns an
+// [Error] has changed nothing. The machine keeps the slot sets that it is given.
+type Admin struct {
+	c        *core
+	members  *membership
+	slots    *ownership
+	election *election
+	handover *handover
+}
+
+func errorf(format string, args ...any) error { return Error("ERR " + fmt.Sprintf(format, args...)) }
+
+// UnknownNode returns the error for an ID that is not in the table.
+func UnknownNode(id string) error { return errorf("Unknown node %s", id) }
+
+// Meet is CLUSTER MEET.
+func (a *Admin) Meet(ip string, port, busPort uint16) {
+	a.members.beginHandshake(wire.Endpoint{IP: ip, Port: port, BusPort: busPort}, wire.MustMeet)
+}
+
+// Forget is CLUSTER FORGET.
+func (a *Admin) Forget(id string) error {
+	switch c, n := a.c, a.c.byID[id]; {
+	case n == nil && c.banned(id): // gossip was faster than the operator
+	case n == nil:
+		return UnknownNode(id)
+	case n == c.myself:
+		return errorf("I tried hard but I can't forget myself...")
+	case n == c.myself.primary:
+		return errorf("Can't forget my master!")
+	default:
+		a.members.forget(n, c.now+c.settings.BanFor)
+		c.announce(nextTick)
+	}
+	return nil
+}
+
+// Replicate is CLUSTER REPLICATE id.
+func (a *Admin) Replicate(id string, hasKeys bool) error {
+	switch me, n := a.c.myself, a.c.member(id); {
+	case n == nil:
+		return UnknownNode(id)
+	case n == me:
+		return errorf("Can't replicate myself")
+	case n.is(wire.Replica):
+		return errorf("I can only replicate a master, not a replica.")
+	case me.is(wire.Primary) && (me.votes() || hasKeys):
+		return errorf("To set a master the node must be empty and without assigned slots.")
+	case n != me.primary:
+		a.slots.follow(n)
+	}
+	return nil
+}
+
+// Detach is CLUSTER REPLICATE NO ONE: a replica becomes the primary of a new shard. The caller
+// deletes its data.
+func (a *Admin) Detach() (wasReplica bool) {
+	c := a.c
+	if wasReplica = c.myself.is(wire.Replica); wasReplica {
+		a.slots.lead()
+		c.myself.flags &^= wire.HadReplicas
+		c.myself.shard = c.newID()
+		clear(c.migrating)
+		clear(c.importing)
+		c.noticef("Moving myself to a new shard %s.", c.myself.shard)
+	}
+	return wasReplica
+}
+
+// Reset is CLUSTER RESET. The caller deletes the data of a replica.
+func (a *Admin) Reset(hard, hasKeys bool) (wasReplica bool, err error) {
+	c, me := a.c, a.c.myself
+	if me.is(wire.Primary) && hasKeys {
+		return false, errorf("CLUSTER RESET can't be called with master nodes containing keys")
+	}
+	wasReplica = a.Detach()
+	for _, n := range c.nodes {
+		if n != me {
+			a.members.remove(n)
+		}
+	}
+	c.move(me.slots, me, nil)
+	clear(c.bans)
+	if c.paused = false; hard {
+		c.currentEpoch, c.lastVoteEpoch, me.epoch, me.shard = 0, 0, 0, c.newID()
+		c.rename(me, c.newID())
+		c.noticef("Node hard reset, now I'm %s", me.id)
+	}
+	c.promise()
+	return wasReplica, nil
+}
+
+// Assigned returns the slots that have an owner.
+func (a *Admin) Assigned() *topology.SlotSet {
+	all := noSlots
+	for _, n := range a.c.nodes {
+		if n.votes() {
+			all = all.Union(n.slots)
+		}
+	}
+	return all
+}
+
+// AddSlots is CLUSTER ADDSLOTS, for slots that are not Assigned.
+func (a *Admin) AddSlots(slots *topology.SlotSet) error {
+	c := a.c
+	if c.myself.is(wire.Replica) {
+		return errorf("Please use ADDSLOTS only with masters.")
+	}
+	maps.DeleteFunc(c.importing, func(slot int, _ *node) bool { return slots.Has(slot) })
+	c.assign(slots, c.myself)
+	return nil
+}
+
+// DeleteSlots is CLUSTER DELSLOTS.
+func (a *Admin) DeleteSlots(slots *topology.SlotSet) {
+	maps.DeleteFunc(a.c.importing, func(slot int, _ *node) bool { return slots.Has(slot) })
+	a.c.assign(slots, nil)
+}
+
+// FlushSlots is CLUSTER FLUSHSLOTS.
+func (a *Admin) FlushSlots(hasKeys bool) error {
+	if hasKeys {
+		return errorf("DB must be empty to perform CLUSTER FLUSHSLOTS.")
+	}
+	a.DeleteSlots(a.c.myself.slots)
+	return nil
+}
+
+// BumpEpoch is CLUSTER BUMPEPOCH. It does nothing if this node has the highest epoch already.
+func (a *Admin) BumpEpoch() (epoch uint64, bumped bool) {
+	c := a.c
+	if bumped = c.myself.epoch == 0 || c.myself.epoch != c.currentEpoch; bumped {
+		c.bumpEpoch()
+		c.noticef("New configEpoch set to %d", c.myself.epoch)
+	}
+	return c.myself.epoch, bumped
+}
+
+// SetEpoch is CLUSTER SET-CONFIG-EPOCH.
+func (a *Admin) SetEpoch(epoch int64) error {
+	switch {
+	case epoch < 0:
+		return errorf("Invalid config epoch specified: %d", epoch)
+	case len(a.c.nodes) > 1:
+		return errorf("The user can assign a config epoch only when the node does not know any other node.")
+	case a.c.myself.epoch != 0:
+		return errorf("Node config epoch is already non-zero")
+	}
+	a.c.raiseEpoch(a.c.myself, uint64(epoch))
+	a.c.noticef("configEpoch set to %d via CLUSTER SET-CONFIG-EPOCH", epoch)
+	return nil
+}
+
+// FailoverMode says whose consent a manual failover needs.
+type FailoverMode uint8
+
+// The modes of CLUSTER FAILOVER.
+const (
+	Graceful FailoverMode = iota // that of the primary and of a majority
+	Force                        // that of a majority
+	Takeover                     // nobody's
+)
+
+// Failover is CLUSTER FAILOVER. Success means that it has begun.
+func (a *Admin) Failover(mode FailoverMode) error {
+	switch primary := a.c.myself.primary; {
+	case primary == nil:
+		return errorf("You should send CLUSTER FAILOVER to a replica")
+	case mode == Takeover:
+		a.slots.succeed(a.c.currentEpoch + 1)
+	case mode == Graceful && (primary.is(wire.Failed) || !primary.connected()):
+		return errorf("Master is down or failed, please use CLUSTER FAILOVER FORCE")
+	case mode == Graceful && a.handover.standing():
+		return errorf("A manual failover is already in progress")
+	default:
+		a.election.campaign = campaign{}
+		a.handover.request(mode == Force)
+	}
+	return nil
+}
+
+// Grant lets the claim of a migration's target win these slots, whatever its epoch.
+func (a *Admin) Grant(target string, slots *topology.SlotSet) {
+	if earlier := a.slots.granted[target]; earlier != nil {
+		slots = slots.Union(earlier)
+	}
+	a.slots.granted[target] = slots
+}
+
+// Revoke undoes Grant.
+func (a *Admin) Revoke(slots *topology.SlotSet) {
+	granted := a.slots.granted
+	for target := range granted {
+		if granted[target] = granted[target].Without(slots); granted[target].Empty() {
+			delete(granted, target)
+		}
+	}
+}
+
+// Claim takes slots that a migration's source has granted. It does nothing on a replica.
+func (a *Admin) Claim(slots *topology.SlotSet) {
+	c := a.c
+	if c.myself.is(wire.Replica) {
+		return
+	}
+	for _, s := range c.shares(slots) {
+		if s.owner != nil {
+			a.slots.received[s.owner.id] = receipt{s.slots, c.now + c.settings.ManualTimeout}
+		}
+	}
+	a.slots.take(slots)
+}
+
+// KillLinks is DEBUG CLUSTERLINK KILL.
+func (a *Admin) KillLinks(id string, outbound, inbound bool) error {
+	n := a.c.byID[id]
+	switch n {
+	case nil:
+		return UnknownNode(id)
+	case a.c.myself:
+		return errorf("Cannot free cluster link(s) to myself")
+	}
+	if outbound {
+		a.members.net.close(n.out)
+	}
+	if inbound {
+		a.members.net.close(n.in)
+	}
+	return nil
+}

@@ -1,0 +1,268 @@
+package cluster
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"sigrun/internal/cluster/wire"
+	"sigrun/internal/logs"
+	"sigrun/internal/rng"
+)
+
+// core is the state that all parts of a machine share.
+type core struct {
+	settings Settings
+	random   *rng.Source
+	newID    func() string
+	now      instant
+	toWall   time.Duration // Unix time minus now
+	data     dataset
+
+	myself *node
+	nodes  []*node // in a repeatable order
+	byID   map[string]*node
+	bans   map[string]ban
+
+	currentEpoch, lastVoteEpoch uint64
+
+	migrating, importing map[int]*node
+	disowned             slotSet // their owners no longer claim them, so anybody may
+	down                 bool
+	paused               bool // this primary waits for a replica to take over
+
+	actions   []Action
+	revisions Revisions
+	news      urgency // of telling all nodes about this one
+}
+
+// dataset is how good the server's data is.
+type dataset struct {
+	Replication
+	currentAt instant // when it was last known to be up to date
+	foreign   bool    // it does not come from this shard
+	diverged  bool    // its offset counts another history than that of the shard
+	lost      bool    // this primary has started without it, and a replica may still have it
+}
+
+// ban keeps a forgotten node out.
+type ban struct {
+	until  instant
+	lifted bool // an operator has brought the node back, but gossip may still repeat the ban
+}
+
+type urgency uint8
+
+const (
+	noNews urgency = iota
+	nextTick
+	atOnce
+)
+
+func (c *core) do(a Action) { c.actions = append(c.actions, a) }
+
+func (c *core) noticef(format string, args ...any) {
+	c.do(Log{logs.Notice, fmt.Sprintf(format, args...)})
+}
+
+func (c *core) warnf(format string, args ...any) {
+	c.do(Log{logs.Warning, fmt.Sprintf(format, args...)})
+}
+
+func (c *core) since(t instant) time.Duration { return c.now - t }
+
+// wall converts t to the time since 1970. Never stays 0.
+func (c *core) wall(t instant) time.Duration {
+	if t == 0 {
+		return 0
+	}
+	return max(t+c.toWall, 0)
+}
+
+func (c *core) intn(n int) int { return int(c.random.Uint64n(uint64(n))) }
+
+// changed records a change of the table.
+func (c *core) changed() {
+	c.revisions.File++
+	c.revisions.View++
+}
+
+// promise records a change that must be durable before the next packet leaves.
+func (c *core) promise() {
+	c.revisions.File++
+	c.revisions.Promised = c.revisions.File
+}
+
+func (c *core) announce(u urgency) { c.news = max(c.news, u) }
+
+// member returns the node with this ID, or nil. A node in a handshake has no real ID yet.
+func (c *core) member(id string) *node {
+	if n := c.byID[id]; n != nil && !n.is(wire.Handshake) {
+		return n
+	}
+	return nil
+}
+
+func (c *core) add(id string, flags wire.Flags) *node {
+	// Until the node names its shard, its own ID is as good as a random one.
+	n := &node{id: id, shard: id, flags: flags, slots: noSlots, addedAt: c.now, greetedAt: c.now}
+	c.nodes, c.byID[id] = append(c.nodes, n), n
+	c.changed()
+	return n
+}
+
+func (c *core) rename(n *node, id string) {
+	delete(c.byID, n.id)
+	n.id, c.byID[id] = id, n
+	c.changed()
+}
+
+// remove takes n out of the table. Its links are closed.
+func (c *core) remove(n *node) {
+	c.move(n.slots, n, nil)
+	c.setRole(n, wire.Primary, nil)
+	for _, r := range n.replicas {
+		r.primary = nil
+	}
+	for _, open := range []map[int]*node{c.migrating, c.importing} {
+		maps.DeleteFunc(open, func(_ int, peer *node) bool { return peer == n })
+	}
+	// The copy lets a loop over the nodes go on.
+	c.nodes = slices.DeleteFunc(slices.Clone(c.nodes), func(o *node) bool { return o == n })
+	delete(c.byID, n.id)
+}
+
+// setRole makes n a Primary, or a Replica of primary, which is nil if it is unknown.
+func (c *core) setRole(n *node, role wire.Flags, primary *node) {
+	if old := n.primary; old != nil {
+		if old.replicas = slices.DeleteFunc(old.replicas, func(r *node) bool { return r == n }); len(old.replicas) == 0 {
+			old.flags &^= wire.HadReplicas
+		}
+		n.flags |= wire.HadReplicas // a promoted replica stands for a shard that had one
+	}
+	n.flags, n.primary = n.flags&^(wire.Primary|wire.Replica)|role, primary
+	if primary != nil {
+		n.flags &^= wire.HadReplicas
+		primary.flags |= wire.HadReplicas
+		primary.replicas = append(primary.replicas, n)
+		n.shard = primary.shard
+	}
+	c.changed()
+}
+
+// setShard puts a primary and its replicas into a shard.
+func (c *core) setShard(n *node, shard string) {
+	if n.shard == shard {
+		return
+	}
+	n.shard = shard
+	for _, r := range n.replicas {
+		r.shard = shard
+	}
+	c.changed()
+}
+
+// move passes on slots, which all belong to from. nil stands for nobody.
+func (c *core) move(slots slotSet, from, to *node) {
+	if from == to || slots.Empty() {
+		return
+	}
+	if from != nil {
+		from.setSlots(from.slots.Without(slots))
+	}
+	switch {
+	case to == nil:
+	case to.slotCount == 0:
+		to.setSlots(slots)
+	default:
+		to.setSlots(to.slots.Union(slots))
+	}
+	if c.disowned != noSlots {
+		c.setDisowned(c.disowned.Without(slots))
+	}
+	if c.changed(); from == c.myself || to == c.myself {
+		c.promise()
+		c.announce(nextTick)
+	}
+}
+
+func (c *core) setDisowned(slots slotSet) {
+	if c.disowned = slots; slots.Empty() {
+		c.disowned = noSlots
+	}
+}
+
+// share is the part of some slots that one node owns, or that nobody owns.
+type share struct {
+	owner *node
+	slots slotSet
+}
+
+// shares divides slots by their owners.
+func (c *core) shares(slots slotSet) (all []share) {
+	for _, n := range c.nodes {
+		if n.votes() && *n.slots == *slots { // as in every failover
+			return []share{{n, n.slots}}
+		}
+	}
+	for _, n := range c.nodes {
+		if n.votes() && n.slots.Overlaps(slots) {
+			all, slots = append(all, share{n, slots.Intersect(n.slots)}), slots.Without(n.slots)
+		}
+	}
+	if !slots.Empty() {
+		all = append(all, share{nil, slots})
+	}
+	return all
+}
+
+// assign gives slots to a primary or to nobody, whoever has them now.
+func (c *core) assign(slots slotSet, to *node) {
+	for _, s := range c.shares(slots) {
+		c.move(s.slots, s.owner, to)
+	}
+}
+
+func (c *core) raiseCurrentEpoch(epoch uint64) {
+	if epoch > c.currentEpoch {
+		c.currentEpoch = epoch
+		c.promise()
+	}
+}
+
+// raiseEpoch raises the configEpoch of n.
+func (c *core) raiseEpoch(n *node, epoch uint64) {
+	if c.raiseCurrentEpoch(epoch); epoch > n.epoch {
+		n.epoch = epoch
+		c.promise()
+	}
+}
+
+// bumpEpoch gives this node the highest epoch, without asking anybody.
+func (c *core) bumpEpoch() {
+	c.raiseEpoch(c.myself, c.currentEpoch+1)
+	c.announce(atOnce)
+}
+
+// offset is the replication offset that this node announces. Replicas are ranked by it, so it is
+// 0 unless it counts the shard's own history.
+func (c *core) offset() int64 {
+	if c.myself.is(wire.Replica) && (c.data.diverged || !c.data.HasHistory) {
+		return 0
+	}
+	return c.data.Offset
+}
+
+func (c *core) banned(id string) bool {
+	b := c.bans[id]
+	return b.until > c.now && !b.lifted
+}
+
+// pingInterval is how old the last answer of a node may get before it is pinged.
+func (c *core) pingInterval() time.Duration {
+	if c.settings.PingInterval > 0 {
+		return c.settings.PingInterval
+	}
+	return c.settings.NodeTimeout / 2
+}

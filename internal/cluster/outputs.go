@@ -1,0 +1,56 @@
+package cluster
+
+import (
+	"sigrun/internal/cluster/wire"
+	"sigrun/internal/logs"
+)
+
+// Action is something that the driver has to do: Dial, Send, Hangup or Log.
+type Action interface{ action() }
+
+// Dial opens a link. The driver answers with Connected or Lost.
+type Dial struct {
+	Link *Link
+	Host string
+	Port int
+}
+
+// Send queues a packet. It must not leave before nodes.conf is durable up to Revisions.Promised.
+type Send struct {
+	Link   *Link
+	Packet *wire.Packet
+}
+
+// Hangup closes a link. The machine ignores later events about it.
+type Hangup struct{ Link *Link }
+
+// Log writes a line to the server's log.
+type Log struct {
+	Level logs.Level
+	Text  string
+}
+
+func (Dial) action()   {}
+func (Send) action()   {}
+func (Hangup) action() {}
+func (Log) action()    {}
+
+// Revisions count the changes of a machine's state.
+type Revisions struct {
+	File     uint64 // of Machine.File
+	Promised uint64 // the last revision of the file that others will rely on
+	View     uint64 // of Machine.View
+}
+
+// Role is what replication has to do.
+type Role struct {
+	Primary    string // the ID of the node to follow; "" on a primary
+	HoldWrites bool   // nothing may enter the replication stream
+	RefuseSync bool   // replicas must not copy this node, because it has lost its data
+}
+
+// Error is the reply to a command that was refused.
+type Error string
+
+// Error returns the reply, starting with its code.
+func (e Error) Error() string { return string(e) }

@@ -1,0 +1,92 @@
+package cluster
+
+import (
+	"sigrun/internal/cluster/topology"
+	"sigrun/internal/cluster/wire"
+)
+
+// SlotAction is what CLUSTER SETSLOT does.
+type SlotAction uint8
+
+// The actions of CLUSTER SETSLOT.
+const (
+	Stable SlotAction = iota
+	Migrating
+	Importing
+	Assign // NODE
+)
+
+// SlotChange is a CLUSTER SETSLOT, from an operator or from this node's primary.
+type SlotChange struct {
+	Slot    int
+	Action  SlotAction
+	Node    string // an ID, except for Stable
+	HasKeys bool   // this node has keys in the slot
+}
+
+// CheckSlot returns the error that SetSlot would return.
+func (a *Admin) CheckSlot(s SlotChange) error {
+	me, n := a.c.myself, a.c.member(s.Node)
+	switch mine := me.slots.Has(s.Slot); {
+	case s.Action == Stable:
+	case s.Action == Migrating && !mine && me.is(wire.Primary):
+		return errorf("I'm not the owner of hash slot %d", s.Slot)
+	case s.Action == Importing && mine:
+		return errorf("I'm already the owner of hash slot %d", s.Slot)
+	case n == nil && s.Action == Assign:
+		return UnknownNode(s.Node)
+	case n == nil:
+		return errorf("I don't know about node %s", s.Node)
+	case !n.is(wire.Primary):
+		return errorf("Target node is not a master")
+	case n == me && s.Action != Assign:
+		return errorf("Target node is myself")
+	case s.Action == Assign && mine && n != me && s.HasKeys:
+		return errorf("Can't assign hashslot %d to a different node while I still hold keys for this hash slot.", s.Slot)
+	}
+	return nil
+}
+
+// SetSlot is CLUSTER SETSLOT.
+func (a *Admin) SetSlot(s SlotChange) error {
+	if err := a.CheckSlot(s); err != nil {
+		return err
+	}
+	c, n := a.c, a.c.member(s.Node)
+	switch s.Action {
+	case Stable:
+		delete(c.migrating, s.Slot)
+		delete(c.importing, s.Slot)
+	case Migrating:
+		c.noticef("Migrating slot %d to node %s", s.Slot, n)
+		c.migrating[s.Slot] = n
+	case Importing:
+		c.noticef("Importing slot %d from node %s", s.Slot, n)
+		c.importing[s.Slot] = n
+	case Assign:
+		c.noticef("Assigning slot %d to node %s in shard %s", s.Slot, n, n.shard)
+		a.assignSlot(s, n)
+	}
+	c.changed()
+	return nil
+}
+
+func (a *Admin) assignSlot(s SlotChange, to *node) {
+	c, me := a.c, a.c.myself
+	if !s.HasKeys {
+		delete(c.migrating, s.Slot)
+	}
+	var slot topology.SlotSet
+	slot.Add(s.Slot)
+	hadSlots := me.votes()
+	if c.assign(&slot, to); hadSlots && !me.votes() {
+		a.slots.replacedBy(to)
+	}
+	if to != me.leader() || c.importing[s.Slot] == nil {
+		return
+	}
+	if delete(c.importing, s.Slot); to == me {
+		a.BumpEpoch()
+		c.announce(atOnce)
+	}
+}
