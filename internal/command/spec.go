@@ -234,9 +234,9 @@ func (s *Spec) Everywhere(argv [][]byte) bool {
 }
 
 // Replayed reports whether s has to run when it comes from a primary. Redis before 7.0 also
-// replicates its script cache.
+// replicates its script cache, and a cluster node that shuts down may name its successor.
 func (s *Spec) Replayed() bool {
-	return s.Any(Write|MayReplicate) || s.Name == "script|load" || s.Name == "script|flush"
+	return s.Any(Write|MayReplicate) || s.Name == "script|load" || s.Name == "script|flush" || s.Name == "cluster|failover"
 }
 
 // Brief reports whether a command line of n words is too fast to be worth timing

@@ -191,6 +191,7 @@ const (
 	ClusterConfigFile               // cluster-config-file
 	ClusterConfigSaveBehavior       // cluster-config-save-behavior
 	ClusterDatabases                // cluster-databases
+	ClusterEmptyReplicaFailover     // cluster-empty-replica-failover
 	ClusterEnabled                  // cluster-enabled
 	ClusterLinkSendBufLimit         // cluster-link-sendbuf-limit
 	ClusterManualFailoverTimeout    // cluster-manual-failover-timeout

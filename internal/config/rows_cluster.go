@@ -21,6 +21,7 @@ var clusterRows = []row{
 	{id: ClusterConfigFile, name: "cluster-config-file", kind: checked(clusterConfigFile), def: "nodes.conf", flags: Immutable},
 	{id: ClusterConfigSaveBehavior, name: "cluster-config-save-behavior", kind: enum("sync", "best-effort"), def: "sync"},
 	{id: ClusterDatabases, name: "cluster-databases", kind: integer(1, math.MaxInt32), def: "1", flags: Immutable},
+	{id: ClusterEmptyReplicaFailover, name: "cluster-empty-replica-failover", kind: boolKind{}, def: "no", flags: Hidden}, // Sigrun's own
 	{id: ClusterEnabled, name: "cluster-enabled", kind: boolKind{}, def: "no", flags: Immutable},
 	{id: ClusterLinkSendBufLimit, name: "cluster-link-sendbuf-limit", kind: size(0, math.MaxUint64), def: "0"},
 	{id: ClusterManualFailoverTimeout, name: "cluster-manual-failover-timeout", kind: integer(1, math.MaxInt32), def: "5000"},

@@ -99,7 +99,11 @@ func (c *caller) UnsubscribeOldest(k pubsub.Kind) (name []byte) {
 }
 
 func (c *caller) Publish(k pubsub.Kind, channel, message []byte) int {
-	c.frame.Ctx.Outcome.Published = c.frame.Ctx.Replicated()
+	if forward := c.worker.engine.Hooks.Published; forward != nil {
+		forward(k, channel, message)
+	} else {
+		c.frame.Ctx.Outcome.Published = c.frame.Ctx.Replicated()
+	}
 	return c.worker.Messages.Publisher.Publish(k, channel, message)
 }
 

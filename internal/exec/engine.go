@@ -53,6 +53,9 @@ type Hooks struct {
 	ScriptAccess func(spec *command.Spec, argv [][]byte) command.Flag
 	// Active, unless nil, is called within a cron period of any command. It must not block.
 	Active func()
+	// Published, unless nil, takes each published message to other servers, in place of the
+	// replication stream. It must not block or keep the slices.
+	Published func(k pubsub.Kind, channel, message []byte)
 	// Opened, unless nil, sees each accepted session before its first command.
 	Opened func(w *Worker, s *session.Session)
 }

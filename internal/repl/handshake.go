@@ -110,6 +110,9 @@ func (r *Replica) onPong(line string) {
 	}
 	r.offer(ch, capabilities...)
 	r.offer(ch, "version", r.c.settings.Replica.Version)
+	if r.NodeID != "" {
+		r.offer(ch, "set-cluster-node-id", r.NodeID)
+	}
 	r.whenAnswered(ch, r.askForStream)
 }
 

@@ -7,9 +7,10 @@ type Node struct {
 	Primary Primary
 	Replica Replica
 
-	c        core
-	failover failover
-	drain    drain
+	c          core
+	failover   failover
+	drain      drain
+	restraints Restraints
 
 	tookOverAs string // the ID that the node took as the target of a failover
 }
@@ -115,7 +116,7 @@ func (n *Node) Abandon() {
 // Sync is PSYNC or SYNC. Unless there is an error, the reply is among the actions. accepted
 // says that the connection has become a peer, and stays one until Drop.
 func (n *Node) Sync(req Request) (accepted bool, err error) {
-	if n.failover.state != NoFailover {
+	if n.failover.state != NoFailover || n.restraints.RefuseSync {
 		return false, Error("NOMASTERLINK Can't SYNC while failing over")
 	}
 	if n.IsReplica() && n.Replica.state != Connected && !req.Failover {
@@ -140,7 +141,9 @@ func (n *Node) RequestAcks(offset int64) {
 	}
 }
 
-func (n *Node) holdsWrites() bool { return n.failover.state != NoFailover || n.drain.active }
+func (n *Node) holdsWrites() bool {
+	return n.failover.state != NoFailover || n.drain.active || n.restraints.HoldWrites
+}
 
 func (n *Node) mayAppend() bool { return !n.IsReplica() && !n.holdsWrites() }
 

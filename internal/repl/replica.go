@@ -25,6 +25,8 @@ func (s LinkState) String() string { return linkStateNames[s] }
 
 // Replica is the side of a node that follows a primary.
 type Replica struct {
+	NodeID string // of this server in a cluster, for its primary to know; the driver sets it
+
 	c          *core
 	downstream *Primary
 	primary    Addr

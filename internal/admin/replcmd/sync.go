@@ -1,6 +1,8 @@
 package replcmd
 
 import (
+	"sigrun/internal/cluster"
+	"sigrun/internal/cluster/wire"
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
@@ -53,6 +55,8 @@ func (h handlers) replconf(c *command.Ctx) error {
 			return noReply(c)
 		case command.Is(args[0], "set-rdb-client-id"):
 			err = h.setSnapshotPeer(s, args[1])
+		case command.Is(args[0], "set-cluster-node-id") && clustered(c):
+			err = h.setNodeID(s, command.Text(args[1]))
 		default:
 			err = h.Replication().OptionsOf(s).Set(string(args[0]), string(args[1]))
 		}
@@ -93,5 +97,14 @@ func (h handlers) setSnapshotPeer(s *session.Session, arg []byte) error {
 		return command.ReplyError("ERR Unrecognized RDB client id " + string(arg))
 	}
 	h.Replication().OptionsOf(s).SnapshotPeer = repl.PeerID(id)
+	return nil
+}
+
+// setNodeID takes any valid ID, because a new replica may connect before the bus has told of it.
+func (h handlers) setNodeID(s *session.Session, id string) error {
+	if !wire.ValidID(id) {
+		return cluster.UnknownNode(id)
+	}
+	h.Replication().OptionsOf(s).NodeID = id
 	return nil
 }

@@ -216,6 +216,12 @@ func (s *Service) Acked(wrote uint64) (applied, durable int) {
 	return applied, durable
 }
 
+// Listeners is repl.Node.Listeners.
+func (s *Service) Listeners(version int) (count int) {
+	s.d.note(func(n *repl.Node) { count = n.Listeners(version) })
+	return count
+}
+
 // RequestAcks is repl.Node.RequestAcks for an offset of the feed. The caller runs in a tick.
 func (s *Service) RequestAcks(wrote uint64) {
 	s.d.note(func(n *repl.Node) { n.RequestAcks(s.d.offset(wrote)) })

@@ -1,0 +1,233 @@
+package bus
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"sigrun/internal/clock"
+	"sigrun/internal/cluster"
+	"sigrun/internal/cluster/wire"
+	"sigrun/internal/config"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/logs"
+	"sigrun/internal/pubsub"
+)
+
+const (
+	// strangerLimit bounds a packet from an unknown node, and the answers that wait for one, in bytes.
+	strangerLimit = 1 << 20
+	// strangerPatience is how long an unknown node may stay silent.
+	strangerPatience = time.Minute
+	// readChunk is how many bytes a packet may take before they have arrived.
+	readChunk = 64 << 10
+	// acceptPause follows a failed accept, which usually means that files have run out.
+	acceptPause = 100 * time.Millisecond
+)
+
+// conn is the socket of a link. One goroutine reads it, and one writes.
+type conn struct {
+	link  *cluster.Link
+	peer  string // its address
+	ctx   context.Context
+	close context.CancelFunc
+
+	queue  net.Buffers // guarded by driver.mu
+	ready  signal
+	unsent atomic.Int64 // bytes
+
+	trusted   bool              // the reader's copy of link.Trusted
+	publisher *pubsub.Publisher // the reader's; nil until the first message
+}
+
+func connOf(l *cluster.Link) *conn { return l.Conn.(*conn) }
+
+// Unsent returns how many bytes wait to be sent over a link of a Service.
+func Unsent(l *cluster.Link) int64 { return connOf(l).unsent.Load() }
+
+// sockets opens and serves the connections.
+type sockets struct {
+	d           *driver
+	awaitEngine func()
+}
+
+// attach gives l its conn. REQUIRES: d.mu.
+func (s sockets) attach(l *cluster.Link, peer string) *conn {
+	c := &conn{link: l, peer: peer, ready: newSignal()}
+	c.ctx, c.close = context.WithCancel(s.d.ctx)
+	l.Conn = c
+	return c
+}
+
+func (s sockets) dial(a cluster.Dial) {
+	c := s.attach(a.Link, net.JoinHostPort(a.Host, strconv.Itoa(a.Port)))
+	if c.ctx.Err() != nil {
+		return
+	}
+	s.d.running.Go(func() {
+		nc, err := s.connect(c, a.Host)
+		if err == nil {
+			s.d.step(func(m *cluster.Machine) { m.Connected(c.link) })
+			err = s.serve(c, nc)
+		}
+		s.end(c, err)
+	})
+}
+
+func (s sockets) connect(c *conn, host string) (net.Conn, error) {
+	cfg := s.d.Engine.Config
+	var dialer net.Dialer
+	if source := net.ParseIP(cfg.String(config.BindSourceAddr)); source != nil {
+		dialer.LocalAddr = &net.TCPAddr{IP: source}
+	}
+	nc, err := dialer.DialContext(c.ctx, "tcp", c.peer)
+	if err != nil {
+		return nil, err
+	}
+	if context.AfterFunc(c.ctx, func() { _ = nc.Close() }); !cfg.Bool(config.TLSCluster) {
+		return nc, nil
+	}
+	settings, err := s.d.DialTLS()
+	if err != nil {
+		return nil, err
+	}
+	settings.ServerName = host
+	secure := tls.Client(nc, settings)
+	return secure, secure.Handshake()
+}
+
+// accept serves ln until it is closed.
+func (s sockets) accept(ln net.Listener) {
+	for {
+		switch nc, err := ln.Accept(); {
+		case err == nil:
+			s.d.running.Go(func() { s.welcome(nc) })
+		case errors.Is(err, net.ErrClosed):
+			return
+		default:
+			s.d.Engine.Logf(logs.Verbose, "Error accepting cluster node: %v", err)
+			clock.Sleep(acceptPause)
+		}
+	}
+}
+
+func ipOf(a net.Addr) string { return a.(*net.TCPAddr).IP.String() }
+
+func (s sockets) welcome(nc net.Conn) {
+	var c *conn
+	s.d.step(func(m *cluster.Machine) {
+		c = s.attach(m.Accept(ipOf(nc.RemoteAddr()), ipOf(nc.LocalAddr())), nc.RemoteAddr().String())
+	})
+	context.AfterFunc(c.ctx, func() { _ = nc.Close() })
+	if !s.d.Engine.Config.Bool(config.TLSCluster) {
+		s.end(c, s.serve(c, nc))
+		return
+	}
+	settings, err := s.d.AcceptTLS()
+	if err == nil {
+		err = s.serve(c, tls.Server(nc, settings))
+	}
+	s.end(c, err)
+}
+
+func (s sockets) end(c *conn, err error) {
+	level := logs.Verbose
+	if errors.Is(err, wire.ErrFraming) {
+		level = logs.Warning
+	}
+	if c.ctx.Err() == nil {
+		s.d.Engine.Logf(level, "The cluster bus link with %s has ended: %v", c.peer, err)
+	}
+	s.d.step(func(m *cluster.Machine) { m.Lost(c.link) })
+}
+
+// serve returns why the connection has ended.
+func (s sockets) serve(c *conn, nc net.Conn) error {
+	s.d.running.Go(func() { s.write(c, nc) })
+	in := bufio.NewReader(nc)
+	for {
+		var deadline time.Time
+		if !c.trusted {
+			deadline = clock.Deadline(strangerPatience)
+		}
+		_ = nc.SetReadDeadline(deadline) // if this fails, so does the read
+		b, err := s.read(c, in)
+		if err != nil {
+			return err
+		}
+		if p, err := wire.Parse(b); err != nil {
+			s.d.Engine.Logf(logs.Verbose, "Dropping a cluster bus packet from %s: %v", c.peer, err)
+		} else {
+			s.deliver(c, p, len(b))
+		}
+	}
+}
+
+var errTooLong = errors.New("an unknown node has sent a long packet")
+
+// read returns the next packet in memory of its own.
+func (s sockets) read(c *conn, in *bufio.Reader) ([]byte, error) {
+	prefix, err := in.Peek(wire.PrefixLength)
+	if err != nil {
+		return nil, err
+	}
+	length, err := wire.Length([wire.PrefixLength]byte(prefix))
+	switch {
+	case err != nil:
+		return nil, err
+	case length <= readChunk:
+		b := make([]byte, length)
+		_, err := io.ReadFull(in, b)
+		return b, err
+	case length > strangerLimit && !c.trusted:
+		return nil, errTooLong
+	}
+	var long bytes.Buffer
+	for ; length > 0 && err == nil; length -= readChunk {
+		s.d.step(func(m *cluster.Machine) { m.Arriving(c.link) })
+		_, err = io.CopyN(&long, in, min(length, readChunk))
+	}
+	return long.Bytes(), err
+}
+
+func (s sockets) deliver(c *conn, p *wire.Packet, length int) {
+	s.awaitEngine()
+	fromMember := false
+	s.d.step(func(m *cluster.Machine) {
+		s.d.stats.received.count(p.Type, length)
+		fromMember = m.Receive(c.link, p)
+		c.trusted = c.link.Trusted()
+	})
+	if !fromMember || !p.Type.Publishes() {
+		return
+	}
+	if c.publisher == nil {
+		c.publisher = s.d.Engine.Sessions.Hub.NewPublisher(session.NoWorker)
+	}
+	kind := pubsub.Channel
+	if p.Type == wire.PublishShard {
+		kind = pubsub.Shard
+	}
+	c.publisher.Publish(kind, p.Channel, p.Message)
+}
+
+func (s sockets) write(c *conn, nc net.Conn) {
+	defer c.close()
+	for c.ready.wait(c.ctx) {
+		s.d.mu.Lock()
+		batch := c.queue
+		c.queue = nil
+		s.d.mu.Unlock()
+		n, err := batch.WriteTo(nc)
+		if c.unsent.Add(-n); err != nil {
+			return
+		}
+	}
+}

@@ -1,0 +1,178 @@
+package bus
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"sigrun/internal/clock"
+	"sigrun/internal/cluster"
+	"sigrun/internal/cluster/wire"
+	"sigrun/internal/config"
+	"sigrun/internal/logs"
+	"sigrun/internal/vfs"
+)
+
+// signal wakes a goroutine. Signals that it has yet to see count as one.
+type signal chan struct{}
+
+func newSignal() signal { return make(signal, 1) }
+
+func (s signal) raise() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
+}
+
+// wait returns false if ctx has ended.
+func (s signal) wait(ctx context.Context) bool {
+	select {
+	case <-s:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
+
+// driver owns the machine, makes its steps, and keeps nodes.conf ahead of the packets.
+type driver struct {
+	Options
+	dial func(a cluster.Dial) // called with mu held
+
+	ctx       context.Context // ends with Close
+	cancel    context.CancelFunc
+	running   sync.WaitGroup // all goroutines
+	mustSave  signal
+	mustApply signal
+
+	saveMu     sync.Mutex // guards what follows, and is held during a save
+	file       configFile
+	saveFailed bool
+
+	mu      sync.Mutex // guards what follows, and the queues of all connections
+	machine *cluster.Machine
+	saved   uint64     // the revision on disk
+	waiting []outgoing // for a save, in order
+	applied applied
+	stats   stats
+}
+
+// applied is what the rest of the server has been told.
+type applied struct {
+	view uint64 // its revision
+	role cluster.Role
+}
+
+// outgoing is a packet that may leave once a revision of nodes.conf is durable.
+type outgoing struct {
+	to       *conn
+	bytes    []byte
+	revision uint64
+}
+
+// step runs an event and its actions. It never blocks.
+func (d *driver) step(event func(m *cluster.Machine)) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	m := d.machine
+	m.At(time.Duration(clock.Real.Mono()), time.Duration(clock.Real.Wall())*time.Microsecond)
+	event(m)
+	actions := m.Actions()
+	revisions := m.Revisions()
+	d.perform(actions, revisions.Promised)
+	if revisions.Promised > d.saved && len(d.waiting) > 0 { // anything else can wait for the tick
+		d.mustSave.raise()
+	}
+	if (applied{revisions.View, m.Role()}) != d.applied || m.Impatient() {
+		d.mustApply.raise()
+	}
+}
+
+// perform carries out actions. REQUIRES: d.mu.
+func (d *driver) perform(actions []cluster.Action, promised uint64) {
+	var last *wire.Packet
+	var bytes []byte // of last, which a broadcast repeats
+	for _, action := range actions {
+		switch a := action.(type) {
+		case cluster.Log:
+			d.Engine.Logf(a.Level, "%s", a.Text)
+		case cluster.Dial:
+			d.dial(a)
+		case cluster.Hangup:
+			connOf(a.Link).close()
+		case cluster.Send:
+			if a.Packet != last {
+				last, bytes = a.Packet, wire.Append(nil, a.Packet)
+			}
+			d.stats.sent.count(last.Type, len(bytes))
+			connOf(a.Link).unsent.Add(int64(len(bytes)))
+			d.waiting = append(d.waiting, outgoing{connOf(a.Link), bytes, promised})
+		}
+	}
+	d.release()
+}
+
+// release hands packets to their connections, as far as the saved file allows. REQUIRES: d.mu.
+func (d *driver) release() {
+	limit := d.Engine.Config.Uint(config.ClusterLinkSendBufLimit)
+	for len(d.waiting) > 0 && d.waiting[0].revision <= d.saved {
+		c, bytes := d.waiting[0].to, d.waiting[0].bytes
+		d.waiting[0], d.waiting = outgoing{}, d.waiting[1:]
+		switch unsent := uint64(c.unsent.Load()); {
+		case c.ctx.Err() != nil:
+		case limit > 0 && unsent > limit, !c.link.Trusted() && unsent > strangerLimit:
+			d.Engine.Logf(logs.Warning, "Freeing cluster link (%s, used memory: %d) due to exceeding send buffer memory limit.", c.peer, unsent)
+			d.stats.overflows++
+			c.close()
+		default:
+			c.queue = append(c.queue, bytes)
+			c.ready.raise()
+		}
+	}
+}
+
+// save writes nodes.conf if it has changed, or if an operator has asked.
+func (d *driver) save(asked bool) error {
+	d.saveMu.Lock()
+	defer d.saveMu.Unlock()
+	d.mu.Lock()
+	revision := d.machine.Revisions().File
+	if revision == d.saved && !asked && !d.saveFailed {
+		d.mu.Unlock()
+		return nil
+	}
+	content := d.machine.File()
+	d.mu.Unlock()
+	err := d.file.save(content)
+	if err != nil && (asked || !d.tolerate(err)) {
+		return err
+	}
+	d.saveFailed = err != nil
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.saved = revision
+	d.release()
+	return nil
+}
+
+// tolerate reports whether the server goes on after a failed save, and otherwise ends it.
+// REQUIRES: d.saveMu.
+func (d *driver) tolerate(err error) bool {
+	if !d.saveFailed {
+		d.Engine.Logf(logs.Warning, "Could not save the cluster config file %s: %s", d.file.path, vfs.Reason(err))
+	}
+	if d.Engine.Config.Text(config.ClusterConfigSaveBehavior) == "best-effort" || d.ctx.Err() != nil {
+		return true
+	}
+	d.Engine.Logf(logs.Warning, "Fatal: can't update cluster config file.")
+	d.Exit(1)
+	return false
+}
+
+func (d *driver) keepSaving() {
+	for d.mustSave.wait(d.ctx) {
+		if d.save(false) != nil {
+			return
+		}
+	}
+}

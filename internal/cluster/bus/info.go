@@ -1,0 +1,87 @@
+package bus
+
+import (
+	"fmt"
+
+	"sigrun/internal/cluster"
+	"sigrun/internal/cluster/wire"
+)
+
+// stats counts the traffic since the last CONFIG RESETSTAT.
+type stats struct {
+	sent, received traffic
+	overflows      int64 // links closed because too much waited to be sent
+}
+
+type traffic struct{ packets, bytes [wire.Types]int64 }
+
+func (t *traffic) count(kind wire.Type, bytes int) {
+	t.packets[kind]++
+	t.bytes[kind] += int64(bytes)
+}
+
+func sum(counts [wire.Types]int64) (total int64) {
+	for _, n := range counts {
+		total += n
+	}
+	return total
+}
+
+// ResetStats clears what CONFIG RESETSTAT clears.
+func (s *Service) ResetStats() { s.d.step(func(*cluster.Machine) { s.d.stats = stats{} }) }
+
+// Usage returns how many links there are, and how many bytes wait to be sent over them. A nil
+// Service has none.
+func (s *Service) Usage() (links, bytes int64) {
+	if s != nil {
+		s.d.step(func(m *cluster.Machine) {
+			for _, l := range m.Links() {
+				links, bytes = links+1, bytes+Unsent(l.Link)
+			}
+		})
+	}
+	return links, bytes
+}
+
+// AppendInfo appends the text of CLUSTER INFO.
+func (s *Service) AppendInfo(b []byte) []byte {
+	var nodes cluster.Summary
+	var t stats
+	s.d.step(func(m *cluster.Machine) { nodes, t = m.Summary(), s.d.stats })
+	state := "ok"
+	if s.applier.down.Load() { // what clients get, which the machine may be a moment ahead of
+		state = "fail"
+	}
+	line := func(name string, value any) { b = fmt.Appendf(b, "cluster_%s:%v\r\n", name, value) }
+	line("state", state)
+	line("slots_assigned", nodes.All.Slots)
+	line("slots_ok", nodes.All.Slots-nodes.Suspected.Slots-nodes.Failed.Slots)
+	line("slots_pfail", nodes.Suspected.Slots)
+	line("slots_fail", nodes.Failed.Slots)
+	line("nodes_pfail", nodes.Suspected.Nodes)
+	line("nodes_fail", nodes.Failed.Nodes)
+	line("voting_nodes_pfail", nodes.Suspected.Voters)
+	line("voting_nodes_fail", nodes.Failed.Voters)
+	line("known_nodes", nodes.All.Nodes)
+	line("size", nodes.All.Voters)
+	line("current_epoch", nodes.CurrentEpoch)
+	line("my_epoch", nodes.MyEpoch)
+	packets := func(direction string, counts [wire.Types]int64) {
+		for kind, n := range counts {
+			if n > 0 {
+				line("stats_messages_"+wire.Type(kind).String()+"_"+direction, n)
+			}
+		}
+		line("stats_messages_"+direction, sum(counts))
+	}
+	packets("sent", t.sent.packets)
+	packets("received", t.received.packets)
+	sent, received := t.sent.bytes, t.received.bytes
+	line("stats_bytes_sent", sum(sent))
+	line("stats_bytes_received", sum(received))
+	line("stats_pubsub_bytes_sent", sent[wire.Publish]+sent[wire.PublishShard])
+	line("stats_pubsub_bytes_received", received[wire.Publish]+received[wire.PublishShard])
+	line("stats_module_bytes_sent", sent[wire.Module])
+	line("stats_module_bytes_received", received[wire.Module])
+	return fmt.Appendf(b, "total_cluster_links_buffer_limit_exceeded:%d\r\n", t.overflows)
+}

@@ -1,0 +1,240 @@
+// Package bus drives the state machine of package cluster in a real server. It turns packets,
+// commands and ticks into steps, and makes no decision about the protocol.
+//
+// Any goroutine can make a step, and a step never blocks (driver.go). What takes time has its own
+// goroutines: two for each connection (conn.go), one that saves nodes.conf, and one that enters
+// all shards to update routing and replication (apply.go).
+//
+// Locks are taken in this order: applier.workerMu, the keyspace's gates, driver.saveMu, driver.mu.
+package bus
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"fmt"
+	"net"
+	"strconv"
+	"time"
+
+	"sigrun/internal/clock"
+	"sigrun/internal/cluster"
+	"sigrun/internal/cluster/topology"
+	"sigrun/internal/cluster/wire"
+	"sigrun/internal/config"
+	"sigrun/internal/exec"
+	"sigrun/internal/hash"
+	"sigrun/internal/logs"
+	"sigrun/internal/pubsub"
+	"sigrun/internal/repl"
+	"sigrun/internal/repl/link"
+	"sigrun/internal/rng"
+	"sigrun/internal/vfs"
+)
+
+// Keys is the part of a cluster node that routes commands and holds the slots' keys. Its methods
+// run while all shards are entered, and may call the Service.
+type Keys interface {
+	// SetView installs a view. The first comes before the data is loaded, and the next right after.
+	SetView(w *exec.Worker, v *topology.View)
+	// CountKeys counts the keys of a slot in all databases.
+	CountKeys(w *exec.Worker, slot int) int64
+	// Migrations reports whether atomic slot migrations are under way.
+	Migrations() (importing, exporting bool)
+}
+
+// Options are what a Service needs.
+type Options struct {
+	Engine      *exec.Engine
+	Replication *link.Service
+	Keys        Keys
+	FS          vfs.FS
+	// DialTLS and AcceptTLS return the configuration of a connection under tls-cluster.
+	DialTLS, AcceptTLS func() (*tls.Config, error)
+	// Exit ends the server if nodes.conf cannot be saved.
+	Exit func(code int)
+}
+
+// Service is the cluster membership of one server. It is safe for concurrent use. A method that
+// takes a worker needs that worker to have entered all shards.
+type Service struct {
+	d         *driver
+	applier   *applier
+	sockets   sockets
+	port      int
+	listeners []net.Listener
+}
+
+// Open locks nodes.conf, and loads or creates it. The server serves no clients yet.
+func Open(o Options) (*Service, error) {
+	cfg := o.Engine.Config
+	file, err := lockConfigFile(o.FS, cfg)
+	if err != nil {
+		return nil, err
+	}
+	saved, err := file.load(cfg.Bool(config.TLSCluster))
+	if err != nil {
+		file.unlock()
+		return nil, err
+	}
+	d := &driver{Options: o, file: file, mustSave: newSignal(), mustApply: newSignal()}
+	s := &Service{d: d, applier: &applier{d: d, worker: o.Engine.NewBackground()}, port: Port(cfg)}
+	s.sockets = sockets{d, s.applier.awaitEngine}
+	d.dial = s.sockets.dial
+	d.ctx, d.cancel = context.WithCancel(context.Background())
+	d.machine = cluster.New(saved, settingsOf(cfg, s.port), func() string { return rng.Hex(wire.IDLength) }, rng.NewRandom())
+	d.step(func(*cluster.Machine) {})
+	return s, nil
+}
+
+// Prepare installs the first view, and tells replication whom to follow once the data is loaded.
+// The Service owns the listeners, which are TCP. The caller holds no gate.
+func (s *Service) Prepare(listeners []net.Listener) error {
+	s.listeners = listeners
+	if err := s.Save(); err != nil {
+		return fmt.Errorf("Fatal: can't update cluster config file: %w", err)
+	}
+	if s.applier.exclusively(s.applier.apply); !s.applier.view.Myself.Replica {
+		return nil
+	}
+	addr := s.applier.primaryAddr()
+	return s.d.Engine.Config.Assign(config.ReplicaOf, cmp.Or(addr.Host, "?"), strconv.Itoa(addr.Port))
+}
+
+// Start joins the cluster. The data is loaded, and the caller holds no gate.
+func (s *Service) Start() {
+	d, cfg := s.d, s.d.Engine.Config
+	s.applier.exclusively(func(w *exec.Worker) {
+		keys, _ := w.Tx.Global().Count()
+		lost := keys == 0 && !d.Replication.Info(w).History.Shared && cfg.Bool(config.ReplicaRefuseEmptyPrimary)
+		orphans := s.unassignedWithKeys(w)
+		s.applier.view, s.applier.started = nil, true
+		s.Change(w, func(m *cluster.Machine) {
+			_ = m.Admin.AddSlots(orphans) // a replica has none
+			m.Start(lost)
+		})
+	})
+	for _, ln := range s.listeners {
+		d.running.Go(func() { s.sockets.accept(ln) })
+	}
+	d.running.Go(d.keepSaving)
+	d.running.Go(s.applier.run)
+	d.running.Go(s.keepTicking)
+}
+
+func (s *Service) unassignedWithKeys(w *exec.Worker) *topology.SlotSet {
+	var slots topology.SlotSet
+	for v, slot := s.applier.view, 0; slot < hash.Slots && !v.Myself.Replica; slot++ {
+		if v.Owner(slot) == nil && v.Importing[slot] == nil && s.d.Keys.CountKeys(w, slot) > 0 {
+			s.d.Engine.Logf(logs.Notice, "I have keys for unassigned slot %d. Taking responsibility for it.", slot)
+			slots.Add(slot)
+		}
+	}
+	return &slots
+}
+
+func (s *Service) keepTicking() {
+	ticker := clock.NewTicker(cluster.TickPeriod)
+	defer ticker.Stop()
+	for {
+		s.applier.awaitEngine()
+		s.d.step((*cluster.Machine).Tick)
+		s.d.mustApply.raise()
+		s.d.mustSave.raise()
+		select {
+		case <-s.d.ctx.Done():
+			return
+		case <-ticker.C:
+		}
+	}
+}
+
+// Close ends all links, saves nodes.conf and unlocks it. The caller holds no gate.
+func (s *Service) Close() {
+	s.d.step(func(*cluster.Machine) { s.d.cancel() }) // no later step starts a goroutine
+	for _, ln := range s.listeners {
+		_ = ln.Close()
+	}
+	if s.d.running.Wait(); s.applier.started {
+		_ = s.d.save(false) // it logs a failure
+	}
+	s.d.file.unlock()
+}
+
+// Step reports an event to the machine, or reads from it. Routing, replication and nodes.conf
+// follow a moment later. event must not block.
+func (s *Service) Step(event func(m *cluster.Machine)) { s.d.step(event) }
+
+// Change is Step, but routing, replication and nodes.conf have followed when it returns.
+func (s *Service) Change(w *exec.Worker, event func(m *cluster.Machine)) {
+	if s.d.step(event); s.d.save(false) == nil {
+		s.applier.apply(w)
+	}
+}
+
+// Configure applies changed settings.
+func (s *Service) Configure(w *exec.Worker) {
+	settings := settingsOf(s.d.Engine.Config, s.port)
+	s.Change(w, func(m *cluster.Machine) { m.Configure(settings) })
+}
+
+// Save is CLUSTER SAVECONFIG.
+func (s *Service) Save() error { return s.d.save(true) }
+
+// Keys returns Options.Keys.
+func (s *Service) Keys() Keys { return s.d.Keys }
+
+// Publish sends a message to the subscribers on other nodes. It copies channel and message.
+func (s *Service) Publish(k pubsub.Kind, channel, message []byte) {
+	kind := wire.Publish
+	if k == pubsub.Shard {
+		kind = wire.PublishShard
+	}
+	s.d.step(func(m *cluster.Machine) { m.Publish(kind, channel, message) })
+}
+
+// Claim is cluster.Admin.Claim as a Change.
+func (s *Service) Claim(w *exec.Worker, slots *topology.SlotSet) {
+	s.Change(w, func(m *cluster.Machine) { m.Admin.Claim(new(*slots)) })
+}
+
+// Grant is cluster.Admin.Grant.
+func (s *Service) Grant(target string, slots *topology.SlotSet) {
+	s.d.step(func(m *cluster.Machine) { m.Admin.Grant(target, new(*slots)) })
+}
+
+// Revoke is cluster.Admin.Revoke.
+func (s *Service) Revoke(slots *topology.SlotSet) {
+	s.d.step(func(m *cluster.Machine) { m.Admin.Revoke(slots) })
+}
+
+// Reachable reports whether a node is known, and neither PFAIL nor FAIL.
+func (s *Service) Reachable(id string) (reachable bool) {
+	s.d.step(func(m *cluster.Machine) {
+		n, known := m.Member(id)
+		reachable = known && !n.Flags.Any(wire.Suspected|wire.Failed)
+	})
+	return reachable
+}
+
+// Myself describes this node.
+func (s *Service) Myself() (me cluster.Member) {
+	s.d.step(func(m *cluster.Machine) { me = m.Myself() })
+	return me
+}
+
+// abdicationPoll is how often a shutdown looks whether a replica has taken over.
+const abdicationPoll = 2 * time.Millisecond
+
+// Abdicate is the FAILOVER of SHUTDOWN. It waits for a replica to take over, so that this node
+// can vote for it and redirect the waiting clients. The caller holds no gate.
+func (s *Service) Abdicate() {
+	waiting := false
+	s.applier.exclusively(func(w *exec.Worker) { s.d.Replication.Step(w, func(n *repl.Node) { waiting = n.Abdicate() }) })
+	s.d.Engine.Durability.Flush()
+	deadline := clock.Real.Mono() + int64(settingsOf(s.d.Engine.Config, s.port).ManualTimeout)
+	for waiting && clock.Real.Mono() < deadline {
+		clock.Sleep(abdicationPoll)
+		s.applier.exclusively(func(*exec.Worker) { waiting = !s.applier.view.Myself.Replica })
+	}
+}

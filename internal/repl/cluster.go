@@ -1,0 +1,61 @@
+package repl
+
+import "slices"
+
+// Restraints are what a cluster node demands of its replication.
+type Restraints struct {
+	HoldWrites bool // a replica is about to take over
+	RefuseSync bool // the node has lost its data, so no replica may copy it
+}
+
+// Restrain replaces the restraints.
+func (n *Node) Restrain(r Restraints) { n.restraints = r }
+
+// Listeners counts the replicas that acknowledge the stream. It returns 0 if any replica is older
+// than this major version of Valkey, because all get the same stream.
+func (n *Node) Listeners(version int) (count int) {
+	for _, r := range n.Primary.peers {
+		if r.options.Version < version && !r.options.SnapshotOnly {
+			return 0
+		}
+		if r.acknowledges() {
+			count++
+		}
+	}
+	return count
+}
+
+// Instruct appends a command that changes no data, and reports whether the stream could take it.
+func (n *Node) Instruct(words ...string) bool {
+	if n.mayAppend() {
+		n.c.append(encode(words...))
+	}
+	return n.mayAppend()
+}
+
+// failoverOnShutdownSince is the major version of Valkey that introduced REPLICAID.
+const failoverOnShutdownSince = 9
+
+// Abdicate tells a replica that has all writes to take over in the cluster, and reports whether
+// there is one. Writes are then held back until EndDrain.
+func (n *Node) Abdicate() bool {
+	d := n.drain
+	if !d.active {
+		d = drain{active: true, fence: n.c.at.End}
+	}
+	i := slices.IndexFunc(n.Primary.peers, func(r *peer) bool { return r.acknowledges() && !d.waitsFor(r) && r.options.NodeID != "" })
+	switch {
+	case n.IsReplica():
+	case i < 0:
+		n.c.noticef("Unable to find a replica to perform the auto failover on shutdown.")
+	case n.Listeners(failoverOnShutdownSince) == 0:
+		n.c.noticef("Unable to perform auto failover on shutdown since there are legacy replicas.")
+	default:
+		id := n.Primary.peers[i].options.NodeID
+		n.drain = d
+		n.c.append(encode("CLUSTER", "FAILOVER", "FORCE", "REPLICAID", id))
+		n.c.noticef("Perform auto failover to replica %s on shutdown.", id)
+		return true
+	}
+	return false
+}
