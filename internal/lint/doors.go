@@ -79,7 +79,7 @@ var doors = []door{
 		why: "only a command writes to standard output",
 	},
 	{
-		imports: "regexp", folders: nowhere,
+		imports: "regexp", folders: []string{"ds/jsonpath"}, // JSONPath has regular expressions
 		why: "what clients send is parsed by hand, in linear time and without allocations",
 	},
 	{

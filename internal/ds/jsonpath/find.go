@@ -1,0 +1,140 @@
+package jsonpath
+
+import (
+	"regexp"
+
+	"sigrun/internal/ds/jsondoc"
+)
+
+// A short path can have exponentially many matches, so an evaluation has a budget. Its unit
+// is a visit to one value. Most evaluations end before the document has to be measured.
+const (
+	baseBudget    = 1 << 24
+	budgetPerByte = 64
+	matchCost     = 32 // and the depth, since callers keep matches and their places
+	bytesPerVisit = 4  // of values that are compared
+)
+
+// Finder evaluates paths and knows where each match is. The zero value is ready for use.
+type Finder struct {
+	root      jsondoc.Value
+	place     jsondoc.Place
+	placeless bool
+	budget    int64
+	measured  bool // the budget includes the document's share
+	patterns  map[string]*regexp.Regexp
+}
+
+type visitor = func(jsondoc.Value) bool
+
+// Each is Path.Each for a visit that may call Place.
+func (f *Finder) Each(p *Path, root jsondoc.Value, visit func(jsondoc.Value) bool) error {
+	f.root, f.budget, f.measured = root, baseBudget, false
+	f.walk(root, p.steps, func(v jsondoc.Value) bool { return f.spend(matchCost+len(f.place)) && visit(v) })
+	if f.patterns = nil; f.budget < 0 {
+		return ErrTooComplex
+	}
+	return nil
+}
+
+// Place is where the current match is. The view is valid during the visit.
+func (f *Finder) Place() jsondoc.Place { return f.place }
+
+func (f *Finder) spend(n int) bool {
+	f.budget -= int64(n)
+	return f.budget >= 0 || f.extend()
+}
+
+func (f *Finder) extend() bool {
+	if !f.measured {
+		f.budget, f.measured = f.budget+budgetPerByte*int64(f.root.Size()), true
+	}
+	return f.budget >= 0
+}
+
+// walk visits what steps select from v. Like the methods below, it reports whether to go on.
+func (f *Finder) walk(v jsondoc.Value, steps []step, visit visitor) bool {
+	if len(steps) == 0 {
+		return visit(v)
+	}
+	if !f.spend(1) {
+		return false
+	}
+	switch s, rest := &steps[0], steps[1:]; s.kind {
+	case union:
+		for i := range s.choices {
+			if !f.spend(1) || !f.choose(v, &s.choices[i], rest, visit) {
+				return false
+			}
+		}
+		return true
+	case wildcard:
+		return f.children(v, nil, rest, visit)
+	case descent:
+		return f.walk(v, rest, visit) && f.children(v, nil, steps, visit)
+	case slice:
+		return v.Kind() != jsondoc.Array || f.slice(v, s, rest, visit)
+	case filter:
+		if !v.Kind().IsContainer() { // a scalar is tested itself
+			return !f.holds(s.test, v) || f.walk(v, rest, visit)
+		}
+		return f.children(v, s.test, rest, visit)
+	default:
+		return f.choose(v, s, rest, visit)
+	}
+}
+
+// enter is walk for child i of the current value.
+func (f *Finder) enter(child jsondoc.Value, i int, steps []step, visit visitor) bool {
+	if f.placeless {
+		return f.walk(child, steps, visit)
+	}
+	f.place = append(f.place, int32(i))
+	more := f.walk(child, steps, visit)
+	f.place = f.place[:len(f.place)-1]
+	return more
+}
+
+// choose follows a name or an index.
+func (f *Finder) choose(v jsondoc.Value, s *step, rest []step, visit visitor) bool {
+	if s.kind == byName {
+		member, i := v.Find(s.name)
+		return i < 0 || f.enter(member, i, rest, visit)
+	}
+	if v.Kind() != jsondoc.Array {
+		return true
+	}
+	i := clamp(s.index, v.Len())
+	return i == v.Len() || f.enter(v.Child(i), i, rest, visit)
+}
+
+// clamp turns an index that may count from the end into one from 0 to n.
+func clamp(i, n int) int {
+	if i < 0 {
+		return max(0, n+i)
+	}
+	return min(i, n)
+}
+
+// children follows the children of v that pass t, or all if t is nil.
+func (f *Finder) children(v jsondoc.Value, t *test, rest []step, visit visitor) bool {
+	i := 0
+	for child := range v.Elements() {
+		if f.budget < 0 || (t == nil || f.holds(t, child)) && !f.enter(child, i, rest, visit) {
+			return false
+		}
+		i++
+	}
+	return true
+}
+
+func (f *Finder) slice(array jsondoc.Value, s *step, rest []step, visit visitor) bool {
+	start, end := clamp(s.index, array.Len()), clamp(s.end, array.Len())
+	c := array.Cursor(start)
+	for i := start; i < end; i++ {
+		if child := c.Next(); !f.spend(1) || (i-start)%s.stride == 0 && !f.enter(child, i, rest, visit) {
+			return false
+		}
+	}
+	return true
+}
