@@ -133,6 +133,7 @@ var effective = listed(
 	RDBKeySaveDelay,
 	RDBSaveIncrementalFsync,
 	RDBSkipModules,
+	JSONMaxDocumentSize,
 	RDBVersion,
 	RDBVersionCheck,
 	ReplDisklessLoad,

@@ -102,6 +102,7 @@ const (
 	HashMaxListpackEntries // hash-max-listpack-entries
 	HashMaxListpackValue   // hash-max-listpack-value
 	HLLSparseMaxBytes      // hll-sparse-max-bytes
+	JSONMaxDocumentSize    // json.max-document-size
 	ListCompressDepth      // list-compress-depth
 	ListMaxListpackSize    // list-max-listpack-size
 	SanitizeDumpPayload    // sanitize-dump-payload

@@ -7,6 +7,7 @@ var encodingRows = []row{
 	{id: HashMaxListpackEntries, name: "hash-max-listpack-entries", alias: "hash-max-ziplist-entries", kind: unsigned(0, math.MaxInt64), def: "512"},
 	{id: HashMaxListpackValue, name: "hash-max-listpack-value", alias: "hash-max-ziplist-value", kind: size(0, math.MaxInt64), def: "64"},
 	{id: HLLSparseMaxBytes, name: "hll-sparse-max-bytes", kind: size(0, math.MaxInt64), def: "3000"},
+	{id: JSONMaxDocumentSize, name: "json.max-document-size", kind: size(0, math.MaxInt64), def: "0", flags: Hidden},
 	{id: ListCompressDepth, name: "list-compress-depth", kind: integer(0, math.MaxInt32), def: "0", flags: Debug},
 	{id: ListMaxListpackSize, name: "list-max-listpack-size", alias: "list-max-ziplist-size", kind: integer(math.MinInt32, math.MaxInt32), def: "-2"},
 	{id: SanitizeDumpPayload, name: "sanitize-dump-payload", kind: enum("no", "yes", "clients"), def: "no", flags: Hidden | Debug},

@@ -78,6 +78,25 @@ func (w *ModuleWriter) String(s []byte) {
 // StringHead starts an uncompressed string of n bytes, which the caller appends to Buf.
 func (w *ModuleWriter) StringHead(n int) { w.Buf = AppendLen(append(w.Buf, moduleString), uint64(n)) }
 
+// PiecesHead starts a string of n bytes that the caller appends with Piece. A trial run of
+// the same calls must have shown that they take packed bytes.
+func (w *ModuleWriter) PiecesHead(n, packed int) {
+	if w.Packer == nil {
+		w.StringHead(n)
+		return
+	}
+	w.Buf = AppendLen(AppendLen(append(w.Buf, moduleString, encLZF), uint64(packed)), uint64(n))
+}
+
+// Piece appends a part of a string.
+func (w *ModuleWriter) Piece(s []byte) {
+	if w.Packer == nil {
+		w.Buf = append(w.Buf, s...)
+		return
+	}
+	w.Buf = w.Packer.appendPiece(w.Buf, s)
+}
+
 // CString appends s and a NUL as one string.
 func (w *ModuleWriter) CString(s []byte) {
 	w.StringHead(len(s) + 1)

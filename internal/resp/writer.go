@@ -240,6 +240,12 @@ func (w *Writer) Mark() int { return len(w.Buf) }
 // PatchArray makes what was appended since mark an array of n elements.
 func (w *Writer) PatchArray(mark, n int) { w.patch(mark, '*', n) }
 
+// PatchBulk turns the bytes that were appended to Buf since mark into a string.
+func (w *Writer) PatchBulk(mark int) {
+	w.patch(mark, '$', len(w.Buf)-mark)
+	w.BulkEnd()
+}
+
 // PatchMap makes what was appended since mark a map of n pairs.
 func (w *Writer) PatchMap(mark, n int) {
 	if w.Proto3 {

@@ -24,12 +24,14 @@ import (
 	"sigrun/internal/admin/scripts"
 	"sigrun/internal/command"
 	"sigrun/internal/command/catalog"
+	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/family/bitmaps"
 	"sigrun/internal/family/generic"
 	"sigrun/internal/family/geo"
 	"sigrun/internal/family/hashes"
 	"sigrun/internal/family/hyperloglogs"
+	"sigrun/internal/family/jsons"
 	"sigrun/internal/family/lists"
 	"sigrun/internal/family/pubsub"
 	"sigrun/internal/family/sets"
@@ -54,6 +56,7 @@ func (s *Server) handlers(scripted *scripts.Engine) map[string]command.Handler {
 		generic.Handlers(),
 		geo.Handlers(),
 		hashes.Handlers(),
+		jsons.Handlers(func() int64 { return s.opt.Config.Int(config.JSONMaxDocumentSize) }),
 		lists.Handlers(),
 		pubsub.Handlers(),
 		hyperloglogs.Handlers(),

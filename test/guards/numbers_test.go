@@ -100,7 +100,7 @@ func TestExtremeNumbersDoNoHarm(t *testing.T) {
 		r.try("", calls)
 		for _, limit := range encodingLimits {
 			r.setEncodingLimits(limit)
-			r.try(samples[spec.Group], calls)
+			r.try(sampleFor(spec), calls)
 		}
 		sent += len(calls)
 	}

@@ -1,6 +1,7 @@
 package guards
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -31,9 +32,20 @@ var samples = map[command.Group]string{
 	"hash":        "HSET k 1 1 a b",
 	"sorted-set":  "ZADD k 1 1 2 a 3.5 b",
 	"geo":         "GEOADD k 1 1 1 1.1 1.1 a",
+	"json":        `JSON.SET k $ {"1":[1,2,3],"0":5,"9":"s","-":true}`,
 	"generic":     "RPUSH k 3 1 2",
 	"stream": "XADD k 0-1 f v; XADD k 1 f v; XADD k 2 f v; XGROUP CREATE k 1 0;" +
 		"XREADGROUP GROUP 1 1 COUNT 2 STREAMS k >; XDEL k 0-1",
+}
+
+// sampleFor picks the sample of a module's command by the part of its name before the dot, or
+// else by the module's name.
+func sampleFor(spec *command.Spec) string {
+	if spec.Module == nil {
+		return samples[spec.Group]
+	}
+	prefix, _, _ := strings.Cut(spec.Name, ".")
+	return cmp.Or(samples[command.Group(prefix)], samples[command.Group(spec.Module.Name)])
 }
 
 // leftOut are the commands with keys or numbers that cannot run in a generated series.
@@ -101,7 +113,7 @@ func (r *rig) commands() (found []*command.Spec) {
 // have every argument. A call that fails anyway would say little about its numbers.
 func (r *rig) validCalls(spec *command.Spec) (calls []call) {
 	missing := leaves(spec.Args)
-	setup := lines("RESET; DEL k;" + samples[spec.Group])
+	setup := lines("RESET; DEL k;" + sampleFor(spec))
 	for try := 0; try < 5000 && len(missing) > 0; try++ {
 		r.gen.repeats = 1 + try%3
 		c := r.gen.call(spec)

@@ -42,7 +42,7 @@ func TestUsersChangeOnlyWhatTheyMay(t *testing.T) {
 		for _, c := range r.validCalls(spec) {
 			calls = append(calls, nearCalls(c)...)
 		}
-		sample := lines(samples[spec.Group])
+		sample := lines(sampleFor(spec))
 		r.Pipeline(slices.Concat(lines("RESET; FLUSHALL"), sample, lines("RENAME k "+forbiddenKey))...)
 		before := r.MustDo("DEBUG", "DIGEST").Text
 		var batch [][]string

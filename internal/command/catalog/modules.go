@@ -9,7 +9,7 @@ var modules = []struct {
 	rows rows
 }{
 	// JSON.*
-	{command.ModuleInfo{Name: "ReJSON", Version: 20803}, nil},
+	{command.ModuleInfo{Name: "ReJSON", Version: 20803}, jsonRows},
 	// FT.*
 	{command.ModuleInfo{Name: "search", Version: 21005}, nil},
 	// TS.*

@@ -1,0 +1,274 @@
+package jsons
+
+import (
+	"cmp"
+	"strconv"
+
+	"sigrun/internal/ds/jsondoc"
+	"sigrun/internal/ds/jsonpath"
+	"sigrun/internal/resp"
+	"sigrun/internal/types/json"
+)
+
+// kinds is a set of kinds.
+type kinds uint8
+
+const (
+	strings  kinds = 1 << jsondoc.String
+	booleans kinds = 1 << jsondoc.Bool
+	numbers  kinds = 1<<jsondoc.Int | 1<<jsondoc.Float
+	arrays   kinds = 1 << jsondoc.Array
+	objects  kinds = 1 << jsondoc.Object
+	anyKind        = ^kinds(0)
+)
+
+func (k kinds) has(v jsondoc.Value) bool { return k>>v.Kind()&1 != 0 }
+
+// orNot ends the error about a legacy path that has no match of these kinds.
+var orNot = map[kinds]string{
+	strings: " or not a string", booleans: " or not a bool", numbers: " or does not contains a number",
+	arrays: " or not an array", objects: " or not an object",
+}
+
+// writeMatches replies with an array that has null for matches of other kinds.
+func (c *call) writeMatches(k kinds, write form) error {
+	c.w.Array(len(c.matches))
+	for i := range c.matches {
+		if v := c.matches[i].value; k.has(v) {
+			write(c.w, v)
+		} else {
+			c.w.Null()
+		}
+		if err := c.checkReply(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// miss is a reason why a reader has no value to describe. Each command has its own replies to them.
+type miss uint8
+
+const (
+	hit         miss = iota // or an error
+	noKey                   // with a JSONPath
+	noKeyLegacy             // this and the others with a legacy path
+	noMatch
+	wrongKind // of the first match
+)
+
+// inspect describes the matches of a path, unless it returns a miss.
+func (c *call) inspect(path []byte, k kinds, describe form) (miss, error) {
+	switch found, err := c.read(0); {
+	case err != nil:
+		return hit, err
+	case !found && jsonpath.IsLegacy(path):
+		return noKeyLegacy, nil
+	case !found:
+		return noKey, nil
+	}
+	switch err := c.find(path, true); {
+	case err != nil:
+		return hit, err
+	case !c.path.Legacy():
+		return hit, c.writeMatches(k, describe)
+	case len(c.matches) == 0:
+		return noMatch, nil
+	case !k.has(c.matches[0].value):
+		return wrongKind, nil
+	}
+	describe(c.w, c.matches[0].value)
+	return hit, nil
+}
+
+// missed gives the most common reply to a result of inspect.
+func (c *call) missed(m miss, err error, want jsondoc.Kind) error {
+	switch m {
+	case noKey:
+		return errNoKey
+	case noKeyLegacy:
+		return c.orNull(nil)
+	case noMatch:
+		return errNoPath(c.path.String(), "")
+	case wrongKind:
+		return errWrongKind(want, c.matches[0].value.TypeName())
+	}
+	return err
+}
+
+func writeLen(w *resp.Writer, v jsondoc.Value) { w.Int(int64(v.Len())) }
+
+// JSON.TYPE key [path]
+
+func typeOf(c *call) error {
+	if c.w.Proto3 {
+		c.w.Array(1)
+	}
+	m, err := c.inspect(c.pathArg(2), anyKind, func(w *resp.Writer, v jsondoc.Value) { w.BulkString(v.TypeName()) })
+	if m != hit {
+		c.w.Null()
+	}
+	return err
+}
+
+// JSON.STRLEN key [path]
+
+func strLen(c *call) error {
+	m, err := c.inspect(c.pathArg(2), strings, writeLen)
+	return c.missed(m, err, jsondoc.String)
+}
+
+// JSON.ARRLEN key [path]
+
+func arrLen(c *call) error {
+	m, err := c.inspect(c.pathArg(2), arrays, writeLen)
+	switch m {
+	case noMatch:
+		return errNoPath(string(c.pathArg(2)), "")
+	case wrongKind:
+		return errNoPath(string(c.pathArg(2)), orNot[arrays])
+	}
+	return c.missed(m, err, jsondoc.Array)
+}
+
+// JSON.OBJLEN key [path]
+
+func objLen(c *call) error {
+	m, err := c.inspect(c.pathArg(2), objects, writeLen)
+	switch m {
+	case noKey:
+		return errNoPath(string(c.pathArg(2)), orNot[objects])
+	case noMatch:
+		return c.orNull(nil)
+	}
+	return c.missed(m, err, jsondoc.Object)
+}
+
+// JSON.OBJKEYS key [path]
+
+func objKeys(c *call) error {
+	m, err := c.inspect(c.pathArg(2), objects, func(w *resp.Writer, v jsondoc.Value) {
+		w.Array(v.Len())
+		for name := range v.Members() {
+			w.Bulk(name)
+		}
+	})
+	switch m {
+	case noMatch:
+		return c.orNull(nil)
+	case wrongKind:
+		return errNoPath(c.path.String(), orNot[objects])
+	}
+	return c.missed(m, err, jsondoc.Object)
+}
+
+// JSON.ARRINDEX key path value [start [stop]]
+
+func arrIndex(c *call) error {
+	var start, stop int64
+	wanted, err := c.parse(c.ctx.Arg(3), "ERR ")
+	if err = cmp.Or(err, c.intArgs(4, &start, &stop)); err != nil {
+		return err
+	}
+	if len(c.ctx.Argv) > 6 {
+		return c.errArity()
+	}
+	m, err := c.inspect(c.ctx.Arg(2), arrays, func(w *resp.Writer, v jsondoc.Value) { w.Int(indexOf(v, wanted, start, stop)) })
+	if m == noKey || m == noKeyLegacy {
+		return errNoPath(string(c.ctx.Arg(2)), "")
+	}
+	return c.missed(m, err, jsondoc.Array)
+}
+
+// clamp turns an index into n elements, which may count from the end, into one from 0 to highest.
+func clamp(i int64, n, highest int) int {
+	if i < 0 {
+		i += int64(n)
+	}
+	return int(max(0, min(i, int64(highest))))
+}
+
+func indexOf(array, wanted jsondoc.Value, start, stop int64) int64 {
+	n := array.Len()
+	i, end := clamp(start, n, n-1), clamp(cmp.Or(stop, int64(n)), n, n)
+	for c := array.Cursor(i); i < end; i++ {
+		if c.Next().Equal(wanted) {
+			return int64(i)
+		}
+	}
+	return -1
+}
+
+// JSON.RESP key [path]
+
+func respForm(c *call) error {
+	m, err := c.inspect(c.pathArg(2), anyKind, writeBracketed)
+	if m == noKey {
+		m = noKeyLegacy
+	}
+	return c.missed(m, err, jsondoc.Null)
+}
+
+func writeBracketed(w *resp.Writer, v jsondoc.Value) {
+	switch v.Kind() {
+	case jsondoc.Bool:
+		w.SimpleString(strconv.FormatBool(v.Bool()))
+	case jsondoc.Array:
+		w.Array(1 + v.Len())
+		w.SimpleString("[")
+	case jsondoc.Object:
+		w.Array(1 + 2*v.Len())
+		w.SimpleString("{")
+	default:
+		json.WriteExpanded(w, v)
+	}
+	for c := v.Cursor(0); c.More(); {
+		writeBracketed(w, c.Next())
+	}
+}
+
+// JSON.DEBUG MEMORY key [path] | FIELDS key [path] | DEPTH key | HELP
+
+func debugMemory(c *call) error { return measure(c, jsondoc.Value.Size) }
+
+func debugFields(c *call) error {
+	return measure(c, func(v jsondoc.Value) int {
+		if v.Kind().IsContainer() {
+			return descendants(v)
+		}
+		return 1
+	})
+}
+
+func debugDepth(c *call) error { return measure(c, jsondoc.Value.Depth) }
+
+func descendants(v jsondoc.Value) (n int) {
+	for child := range v.Elements() {
+		n += 1 + descendants(child)
+	}
+	return n
+}
+
+func measure(c *call, of func(jsondoc.Value) int) error {
+	switch m, err := c.inspect(c.pathArg(3), anyKind, func(w *resp.Writer, v jsondoc.Value) { w.Int(int64(of(v))) }); m {
+	case noKey:
+		c.w.Array(0)
+	case noKeyLegacy:
+		c.w.Int(0)
+	default:
+		return c.missed(m, err, jsondoc.Null)
+	}
+	return nil
+}
+
+func debugHelp(c *call) error {
+	c.ctx.Help(
+		"MEMORY <key> [<path>]",
+		"    Return the size of a value in bytes.",
+		"FIELDS <key> [<path>]",
+		"    Return how many values a value contains, at any depth.",
+		"DEPTH <key>",
+		"    Return how deeply a document is nested.",
+	)
+	return nil
+}

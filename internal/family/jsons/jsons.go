@@ -1,0 +1,202 @@
+// Package jsons has the commands of JSON documents. Replies and errors are those of RedisJSON
+// 2.8; docs/json.md lists the differences.
+//
+// Each command takes a path. To a JSONPath it replies with an array that has an entry for
+// each match, and null for a match of the wrong kind. To a legacy path it replies with one
+// value or an error.
+package jsons
+
+import (
+	"errors"
+	"sync"
+
+	"sigrun/internal/command"
+	"sigrun/internal/ds/jsondoc"
+	"sigrun/internal/ds/jsonpath"
+	"sigrun/internal/keyspace"
+	"sigrun/internal/num"
+	"sigrun/internal/resp"
+	"sigrun/internal/types/json"
+)
+
+var commands = map[string]func(*call) error{
+	"json.arrappend": arrAppend, "json.arrindex": arrIndex, "json.arrinsert": arrInsert, "json.arrlen": arrLen,
+	"json.arrpop": arrPop, "json.arrtrim": arrTrim, "json.clear": clearValues, "json.del": del, "json.forget": del,
+	"json.debug|depth": debugDepth, "json.debug|fields": debugFields, "json.debug|help": debugHelp, "json.debug|memory": debugMemory,
+	"json.get": get, "json.merge": merge, "json.mget": mget, "json.mset": mset,
+	"json.numincrby": addition.run, "json.nummultby": multiplication.run, "json.numpowby": power.run,
+	"json.objkeys": objKeys, "json.objlen": objLen, "json.resp": respForm, "json.set": set,
+	"json.strappend": strAppend, "json.strlen": strLen, "json.toggle": toggle, "json.type": typeOf,
+}
+
+// Handlers are the commands of this package. maxSize returns json.max-document-size.
+func Handlers(maxSize func() int64) map[string]command.Handler {
+	calls := &sync.Pool{New: func() any { return &call{maxSize: maxSize} }}
+	handlers := map[string]command.Handler{}
+	for name, run := range commands {
+		handlers[name] = func(ctx *command.Ctx) error {
+			c, mark := calls.Get().(*call), ctx.W.Mark()
+			c.ctx, c.w = ctx, ctx.W
+			c.parser.Lenient = c.replayed()
+			err := run(c)
+			if err != nil {
+				ctx.W.Buf = ctx.W.Buf[:mark]
+			}
+			if c.parser.Reset(); cap(c.matches)+cap(c.values) <= maxKeptValues && cap(c.replies.Buf) <= maxKeptBytes {
+				calls.Put(c)
+			}
+			return err
+		}
+	}
+	return handlers
+}
+
+// A call whose buffers have grown beyond these is not used again.
+const (
+	maxKeptValues = 4 << 10
+	maxKeptBytes  = 256 << 10
+)
+
+const (
+	errWrongType  = command.ReplyError("Existing key has wrong Redis type")
+	errNoKey      = command.ReplyError("ERR could not perform this operation on a key that doesn't exist")
+	errNotInteger = command.ReplyError("Couldn't parse as integer")
+	errNotUTF8    = command.ReplyError("Couldn't parse as UTF-8 string")
+	errLongReply  = command.ReplyError("ERR reply exceeds maximum allowed size (proto-max-bulk-len)")
+)
+
+func errNoPath(path, or string) error {
+	return command.ReplyError("ERR Path '" + path + "' does not exist" + or)
+}
+
+func errWrongKind(want jsondoc.Kind, found string) error {
+	return command.ReplyError("WRONGTYPE wrong type of path value - expected " + want.String() + " but found " + found)
+}
+
+// call is a running command with the memory that it needs.
+type call struct {
+	ctx     *command.Ctx
+	w       *resp.Writer
+	maxSize func() int64
+
+	doc        jsondoc.Doc
+	replyStart int // in w.Buf, when doc was looked up
+	path       jsonpath.Path
+	finder     jsonpath.Finder
+	matches    []match
+	places     jsondoc.Place // of all matches
+	printer    jsondoc.Printer
+
+	parser  jsondoc.Parser
+	values  []jsondoc.Value
+	record  keyspace.Mutable
+	editor  jsondoc.Editor
+	targets []*match    // the matches to change
+	replies resp.Writer // of the targets
+}
+
+type match struct {
+	value jsondoc.Value // valid until the first edit
+	place jsondoc.Place
+	reply []byte // of a writer; nil unless the match is a target
+}
+
+// replayed reports whether another server, perhaps with fewer limits, has accepted the command.
+func (c *call) replayed() bool { return c.ctx.Origin == command.FromReplay }
+
+func (c *call) errArity() error {
+	return command.ReplyError("ERR wrong number of arguments for '" + c.ctx.Spec.Name + "' command")
+}
+
+var legacyRoot = []byte(".")
+
+// pathArg is argument i, or the default path if there is none.
+func (c *call) pathArg(i int) []byte {
+	if i < len(c.ctx.Argv) {
+		return c.ctx.Arg(i)
+	}
+	return legacyRoot
+}
+
+// intArgs parses the arguments from number i on, as far as there are any.
+func (c *call) intArgs(i int, into ...*int64) error {
+	for j := 0; j < len(into) && i+j < len(c.ctx.Argv); j++ {
+		n, ok := num.ParseInt(c.ctx.Arg(i + j))
+		if !ok {
+			return errNotInteger
+		}
+		*into[j] = n
+	}
+	return nil
+}
+
+// parse parses a value. Only some commands put a code before its syntax errors.
+func (c *call) parse(text []byte, code string) (jsondoc.Value, error) {
+	v, err := c.parser.Add(text)
+	switch {
+	case err == nil:
+		return v, nil
+	case errors.Is(err, jsondoc.ErrEncoding):
+		return v, errNotUTF8
+	}
+	return v, command.ReplyError(code + err.Error())
+}
+
+func pathError(err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, jsonpath.ErrTooComplex):
+		return command.ReplyError("ERR " + err.Error())
+	}
+	return command.ReplyError(err.Error())
+}
+
+// read looks up the document of key number i.
+func (c *call) read(i int) (found bool, err error) {
+	o, found, err := c.ctx.Read(c.ctx.Keys[i], json.Is)
+	if err != nil {
+		return false, errWrongType
+	}
+	if found {
+		c.doc, c.replyStart = json.Of(o), c.w.Mark()
+	}
+	return found, nil
+}
+
+// find parses a path and collects its matches in doc. With one set, a legacy path stops at the first.
+func (c *call) find(path []byte, one bool) error {
+	if err := c.path.Reset(path); err != nil {
+		c.matches = c.matches[:0]
+		return pathError(err)
+	}
+	return c.collect(&c.path, one && c.path.Legacy())
+}
+
+func (c *call) collect(p *jsonpath.Path, one bool) error {
+	c.matches, c.places = c.matches[:0], c.places[:0]
+	return pathError(c.finder.Each(p, c.doc.Root(), func(v jsondoc.Value) bool {
+		start := len(c.places)
+		c.places = append(c.places, c.finder.Place()...)
+		c.matches = append(c.matches, match{value: v, place: c.places[start:len(c.places):len(c.places)]})
+		return !one
+	}))
+}
+
+// checkReply stops a reply that repeats parts of doc far too often. Any one form of the
+// whole document passes.
+func (c *call) checkReply() error {
+	const widestForm = 8 // bytes of a reply for a byte of a document
+	if over := int64(c.w.Mark()-c.replyStart) - c.ctx.Settings.MaxBulk; over > 0 && over/widestForm > int64(c.doc.Size()) {
+		return errLongReply
+	}
+	return nil
+}
+
+// orNull replies with null unless there is an error.
+func (c *call) orNull(err error) error {
+	if err == nil {
+		c.w.Null()
+	}
+	return err
+}
