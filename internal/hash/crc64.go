@@ -1,5 +1,5 @@
-// Package hash computes the CRC-64 at the end of RDB files and DUMP payloads. The
-// checksum is part of the format, so it must match Valkey's exactly.
+// Package hash computes the CRC-64 at the end of RDB files and DUMP payloads, and the
+// hash slots of keys. Both are part of a format, so they must match Valkey's exactly.
 package hash
 
 import "encoding/binary"

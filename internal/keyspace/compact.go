@@ -97,7 +97,7 @@ func (c *Compaction) resumeValue(s *shardCompaction) {
 	last := len(s.large) - 1
 	v := &s.large[last]
 	var p dict.Pos
-	if s.sh.tables[v.slot].d.Find(s.sh.heap, v.key.Hash, v.key.B, &p) {
+	if s.sh.tables[v.slot].d.For(v.key.Hash).Find(s.sh.heap, v.key.Hash, v.key.B, &p) {
 		if v.cursor = c.value(s.sh, s.sh.object(p.Ref()), v.cursor); v.cursor != nil {
 			return
 		}

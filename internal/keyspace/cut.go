@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/ds/dict"
+	"sigrun/internal/hash"
 	"sigrun/internal/invariant"
 	"sigrun/internal/offheap"
 	"sigrun/internal/thread"
@@ -56,23 +57,25 @@ type Cut struct {
 	// Pacer makes Walk give way to the event loops. Whoever waits for the walk calls its Hurry.
 	Pacer thread.Pacer
 
-	ks      *Keyspace
-	bit     uint8
-	walker  Saver
-	writers Saver
-	tables  [][]*table    // by database, then shard, as they were at the cut
-	handed  []handed      // by shard
-	taken   [][]byte      // the walker's: what was handed over and is to be emitted
-	spare   [][]byte      // the walker's: empty blocks for writers
-	slices  int           // the walker's: how many it has saved
-	refs    []offheap.Ref // the walker's: records that it is about to look at
-	ends    []bucketEnd   // the walker's: of their buckets
-	chosen  []offheap.Ref // the walker's: elements that it is about to save
-	broken  atomic.Bool
-	saved   atomic.Int64 // records saved so far
-	sizes   [][2]int     // by database: records, and those with an expiry
-	total   int64
-	gate    *Gate
+	ks       *Keyspace
+	bit      uint8
+	inverted *hash.SlotSet // the hash slots that have the other bit; may be nil
+	only     *hash.SlotSet // the hash slots to save; nil for all
+	walker   Saver
+	writers  Saver
+	tables   [][]*table    // by database, then shard, as they were at the cut
+	handed   []handed      // by shard
+	taken    [][]byte      // the walker's: what was handed over and is to be emitted
+	spare    [][]byte      // the walker's: empty blocks for writers
+	slices   int           // the walker's: how many it has saved
+	refs     []offheap.Ref // the walker's: records that it is about to look at
+	ends     []bucketEnd   // the walker's: of their buckets
+	chosen   []offheap.Ref // the walker's: elements that it is about to save
+	broken   atomic.Bool
+	saved    atomic.Int64 // records saved so far
+	sizes    [][2]int     // by database: records, and those with an expiry
+	total    int64
+	gate     *Gate
 
 	mu     sync.Mutex
 	frozen []*frozen // values to be saved a little at a time
@@ -114,13 +117,22 @@ func (c *Cut) Abort() {
 	c.Pacer.Hurry() // the next cut, or the exit, waits
 }
 
+// claim gives r the epoch bit of saved records, and reports whether it had the other.
+func (c *Cut) claim(r dict.Rec) bool {
+	bit := c.bit
+	if c.inverted != nil && c.inverted.Has(hash.Slot(r.Key())) {
+		bit ^= 1
+	}
+	if r.Epoch() == bit {
+		return false
+	}
+	r.SetEpoch(bit)
+	return true
+}
+
 // take saves o into the shard's buffer unless the cut has it already.
 func (c *Cut) take(sh *shard, tb *table, o value.Object) {
-	if o.Rec.Epoch() == c.bit {
-		return
-	}
-	o.Rec.SetEpoch(c.bit)
-	if c.broken.Load() {
+	if !c.claim(o.Rec) || c.broken.Load() {
 		return
 	}
 	if c.freeze(sh, tb.home, o) {
@@ -142,10 +154,16 @@ func (c *Cut) take(sh *shard, tb *table, o value.Object) {
 // must Walk it. The walk saves records with walker; transactions that change or delete
 // records save them with writers.
 func (g Global) StartCut(walker, writers Saver) *Cut {
+	g.t.ks.epoch.Add(1)
+	return g.startCut(nil, walker, writers)
+}
+
+// startCut makes a cut of the hash slots whose epoch bit the caller has flipped; nil means all.
+func (g Global) startCut(only *hash.SlotSet, walker, writers Saver) *Cut {
 	invariant.Assert(!g.t.ks.Cutting(), "one cut at a time")
 	ks := g.t.ks
 	c := &Cut{ks: ks, walker: walker, writers: writers, handed: make([]handed, len(ks.shards)), gate: &Gate{}}
-	c.bit = uint8(ks.epoch.Add(1) & 1)
+	c.bit, c.inverted, c.only = uint8(ks.epoch.Load()&1), ks.inverted, only
 	for db := range ks.dbs {
 		column := make([]*table, len(ks.shards))
 		var size [2]int

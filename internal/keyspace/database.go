@@ -13,6 +13,7 @@ import (
 const cursorShift = 64 - dict.CursorBits - 8
 
 // Database is the selected database of a Txn as a whole: its counts, and ways through its keys.
+// It leaves out hidden hash slots.
 type Database struct{ t *Txn }
 
 // Database is that view of t, which has entered all shards. It follows Select.
@@ -26,6 +27,9 @@ func (t *Txn) Database() Database {
 // that exist from the first call (cursor 0) to the last are visited; some may be
 // visited twice. visit must not change anything; expired keys are visited too.
 func (db Database) Scan(cursor uint64, count int, visit func(o value.Object)) uint64 {
+	if db.t.ks.slotted {
+		return HashSlots(db).scanAll(cursor, count, visit)
+	}
 	bits := db.t.ks.shardBits
 	line := cursor << cursorShift
 	i := int(line >> 1 >> (63 - bits))
@@ -61,7 +65,7 @@ func (db Database) Each(visit func(o value.Object)) {
 		d := &sh.tables[db.t.db].d
 		for pos, first := uint64(0), true; first || pos != 0; first = false {
 			var refs []offheap.Ref
-			refs, pos = d.Scan(sh.heap, pos, room[:0])
+			refs, pos = d.ScanSome(sh.heap, pos, sh.partitionsOf(db.t.ks, db.t.ks.hidden, false), room[:0])
 			for _, r := range refs {
 				visit(sh.object(r))
 			}
@@ -75,7 +79,7 @@ func (db Database) Len() (n int) {
 	for _, sh := range db.t.ks.shards {
 		n += sh.tables[db.t.db].d.Len()
 	}
-	return n
+	return n - HashSlots(db).sumHidden((*dict.Dict).Len)
 }
 
 // Volatile is the number of keys of the database that have an expiry.
@@ -83,7 +87,7 @@ func (db Database) Volatile() (n int) {
 	for _, sh := range db.t.ks.shards {
 		n += sh.tables[db.t.db].d.Expires()
 	}
-	return n
+	return n - HashSlots(db).sumHidden((*dict.Dict).Expires)
 }
 
 // Timed is the number of keys of the database parts of whose values expire.
@@ -91,7 +95,7 @@ func (db Database) Timed() (n int) {
 	for _, sh := range db.t.ks.shards {
 		n += sh.tables[db.t.db].d.Timed()
 	}
-	return n
+	return n - HashSlots(db).sumHidden((*dict.Dict).Timed)
 }
 
 // Random is some key of the database that has not expired; ok is false if there
@@ -117,11 +121,11 @@ func (db Database) Random(r *rng.Source) (key []byte, ok bool) {
 func (db Database) randomRecord(r *rng.Source, n int) dict.Rec {
 	skip := int(r.Uint64n(uint64(n)))
 	for _, sh := range db.t.ks.shards {
-		d := &sh.tables[db.t.db].d
-		if skip >= d.Len() {
-			skip -= d.Len()
+		all, visible := &sh.tables[db.t.db].d, sh.partitionsOf(db.t.ks, db.t.ks.hidden, false)
+		if skip -= all.Count(false, visible); skip >= 0 {
 			continue
 		}
+		d := all.Pick(r, false, visible)
 		var room [64]offheap.Ref
 		refs, pos := d.Scan(sh.heap, r.Uint64(), room[:0])
 		for len(refs) == 0 {
@@ -162,11 +166,7 @@ func (db Database) AverageTTL(r *rng.Source) int64 {
 // TableStats adds up the shape of the database.
 func (db Database) TableStats() (s dict.Stats) {
 	for _, sh := range db.t.ks.shards {
-		x := sh.tables[db.t.db].d.Stats(sh.heap)
-		s.Segments += x.Segments
-		s.Buckets += x.Buckets
-		s.Children += x.Children
-		s.LongestChain = max(s.LongestChain, x.LongestChain)
+		sh.tables[db.t.db].d.AddStats(sh.heap, &s)
 	}
 	return s
 }

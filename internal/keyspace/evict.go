@@ -71,7 +71,7 @@ func (e *Evictor) take(t *Txn, p Policy, c candidate) int64 {
 	defer t.Leave()
 	k := Key{c.key, c.hash}
 	var l loc
-	if !t.find(k, &l) || p.volatile() && !l.object().Rec.HasExpiry() {
+	if Hidden(t, k.B) || !t.find(k, &l) || p.volatile() && !l.object().Rec.HasExpiry() {
 		return 0
 	}
 	before := l.sh.heap.Used()
@@ -103,7 +103,7 @@ func (e *Evictor) sample(t *Txn, p Policy) (any bool) {
 			e.quiet[t.db]--
 			continue
 		}
-		start := int(e.random.Uint64n(uint64(len(ks.shards))))
+		start := e.pickShard(ks)
 		got := 0
 		for i := 0; i < len(ks.shards) && got == 0; i++ {
 			got = e.sampleShard(t, p, (start+i)%len(ks.shards), want)
@@ -119,13 +119,28 @@ func (e *Evictor) sample(t *Txn, p Policy) (any bool) {
 	return any
 }
 
+// pickShard returns a random shard. Hash tags can fill shards unevenly, and then the keys of a
+// small one must not be sampled more often than others.
+func (e *Evictor) pickShard(ks *Keyspace) int {
+	if !ks.slotted {
+		return int(e.random.Uint64n(uint64(len(ks.shards))))
+	}
+	n := int64(e.random.Uint64n(uint64(max(ks.UsedFor(offheap.Records), 1))))
+	for i, sh := range ks.shards {
+		if n -= sh.heap.UsedFor(offheap.Records); n < 0 {
+			return i
+		}
+	}
+	return 0
+}
+
 // sampleShard offers some keys of one shard to the pool and returns how many.
 func (e *Evictor) sampleShard(t *Txn, p Policy, shard, want int) (got int) {
 	sh := t.ks.shards[shard]
-	d := &sh.tables[t.db].d
 	t.enterShard(sh)
 	defer t.Leave()
-	if d.Len() == 0 || p.volatile() && d.Expires() == 0 {
+	d := sh.tables[t.db].d.Pick(e.random, p.volatile(), sh.partitionsOf(t.ks, t.ks.hidden, false))
+	if d == nil {
 		return 0
 	}
 	pos := e.random.Uint64()
@@ -168,7 +183,7 @@ func (e *Evictor) offer(t *Txn, p Policy, r dict.Rec) {
 		e.spare = append(e.spare, e.pool[0].key)
 		e.pool = append(e.pool[:0], e.pool[1:]...)
 	}
-	hash := dict.Hash(r.Key())
+	hash := KeyOf(r.Key()).Hash
 	for _, c := range e.pool {
 		if c.hash == hash && c.db == t.db {
 			return

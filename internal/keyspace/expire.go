@@ -100,6 +100,9 @@ func (s *Sweeper) segment(t *Txn) (last bool) {
 	left := sweepParts
 	for _, r := range s.refs {
 		s.key = append(s.key[:0], dict.At(sh.heap, r).Key()...)
+		if Hidden(t, s.key) {
+			break // so is the whole segment
+		}
 		k := KeyOf(s.key)
 		if !t.Exists(k) { // deletes it, if it has expired itself
 			continue
@@ -167,12 +170,12 @@ func (p *parts) expire(t *Txn, k Key, n int) int {
 // Past reports whether a key that is given this expiry (Unix milliseconds, may
 // be negative) is to be deleted at once: the time has come, and this server
 // deletes such keys.
-func (t *Txn) Past(ms int64) bool { return ms <= t.now && !t.ks.keepDead.Load() }
+func (t *Txn) Past(ms int64) bool { return ms <= t.now && !t.Timeless && !t.ks.keepDead.Load() }
 
 // Horizon is the time before which parts of values expire that are not there for
 // t any more, in Unix milliseconds.
 func (t *Txn) Horizon() int64 {
-	if t.SeeExpired && t.ks.keepDead.Load() {
+	if t.Timeless || t.SeeExpired && t.ks.keepDead.Load() {
 		return math.MinInt64
 	}
 	return t.now

@@ -97,7 +97,7 @@ func (g Global) changedAll(a, b int) {
 // holds reports whether k is in the table of a slot, and whether it is past its expiry.
 func (sh *shard) holds(slot int, k Key, now int64) (ok, dead bool) {
 	var p dict.Pos
-	if !sh.tables[slot].d.Find(sh.heap, k.Hash, k.B, &p) {
+	if !sh.tables[slot].d.For(k.Hash).Find(sh.heap, k.Hash, k.B, &p) {
 		return false, false
 	}
 	rec := dict.At(sh.heap, p.Ref())

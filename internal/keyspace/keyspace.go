@@ -12,6 +12,7 @@
 // commands, so it pays for one uncontended lock per batch.
 //
 // Snapshots don't fork: see cut.go. Expiry and eviction: expire.go, evict.go.
+// In a cluster, the hash slot selects the shard: see hashslots.go.
 //
 // Invariants: (1) only a Txn that has entered a record's shard reads or changes the
 // record; (2) a record older than the current cut is handed to the cut before it is
@@ -26,6 +27,7 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/clock"
+	"sigrun/internal/hash"
 	"sigrun/internal/offheap"
 )
 
@@ -37,23 +39,31 @@ type Options struct {
 	// HashSeed, unless empty, makes scan cursors valid in all processes that have the same one.
 	// New fails if a keyspace with another seed is open in this process.
 	HashSeed string
+	// Slotted keeps the keys of each hash slot together, for a cluster: see HashSlots.
+	Slotted bool
 }
 
 // Keyspace is all databases. Its methods may be called from any goroutine.
 type Keyspace struct {
-	space     *offheap.Space
-	shards    []*shard
-	shardBits uint
-	databases int
-	slots     slots
-	dbs       int // slots for which all shards have tables; changes with all shards entered
-	clock     clock.Clock
-	gates     gates
-	policy    policy
-	cut       atomic.Pointer[Cut]
-	epoch     atomic.Uint32 // its lowest bit is the epoch bit of records that the current cut needs no more
-	trash     trash
-	keepDead  atomic.Bool // expired keys are hidden, not deleted (a replica, or writes are paused)
+	space      *offheap.Space
+	shards     []*shard
+	shardBits  uint
+	shardShift uint // where those bits are in a hash
+	databases  int
+	slots      slots
+	dbs        int // slots for which all shards have tables; changes with all shards entered
+	clock      clock.Clock
+	gates      gates
+	policy     policy
+	cut        atomic.Pointer[Cut]
+	epoch      atomic.Uint32 // its lowest bit is the epoch bit of records that the current cut needs no more
+	trash      trash
+	keepDead   atomic.Bool // expired keys are hidden, not deleted (a replica, or writes are paused)
+
+	slotted bool
+	// These sets are nil at first. They are replaced, never changed, with all shards entered.
+	hidden   *hash.SlotSet // see HashSlots
+	inverted *hash.SlotSet // hash slots whose epoch bit is the opposite of the keyspace's
 
 	waitingKeys atomic.Int64 // for which somebody waits
 	waitingGone atomic.Int64 // of them those with a Waiter that is Gone
@@ -84,6 +94,11 @@ func New(o Options) (*Keyspace, error) {
 	ks.gates.over.L = &ks.gates.mu
 	ks.slots.count.Store(int32(ks.dbs))
 	ks.shardBits = uint(bits.Len(uint(min(o.Shards, MaxShards) - 1)))
+	if ks.slotted = o.Slotted; ks.slotted {
+		slottedOpen.Add(1)
+	} else {
+		ks.shardShift = 64 - ks.shardBits
+	}
 	for i := range 1 << ks.shardBits {
 		sh := &shard{index: i, heap: offheap.NewHeap(space, uint16(i)), tables: make([]*table, ks.dbs)}
 		for db := range sh.tables {
@@ -100,6 +115,9 @@ func New(o Options) (*Keyspace, error) {
 func (ks *Keyspace) Close() error {
 	ks.trash.close()
 	releaseSeed()
+	if ks.slotted {
+		slottedOpen.Add(-1)
+	}
 	return ks.space.Close()
 }
 

@@ -5,6 +5,8 @@ import (
 	"unsafe"
 
 	"sigrun/internal/ds/dict"
+	"sigrun/internal/ds/partition"
+	"sigrun/internal/hash"
 	"sigrun/internal/offheap"
 	"sigrun/internal/thread"
 	"sigrun/internal/value"
@@ -29,7 +31,7 @@ type shard struct {
 
 // table is one database's part in a shard.
 type table struct {
-	d    dict.Dict
+	d    partition.Table
 	cut  *Cut // the current one, if the table is part of it
 	home int  // the database that it served then
 
@@ -42,13 +44,31 @@ type Key struct {
 	Hash uint64
 }
 
-// KeyOf hashes b.
-func KeyOf(b []byte) Key { return Key{b, dict.Hash(b)} }
+// slottedOpen counts the open keyspaces of this process that are Slotted. Other keyspaces
+// ignore the bits that KeyOf changes for them.
+var slottedOpen atomic.Int32
 
-func (ks *Keyspace) newTable() *table { return &table{d: dict.New(uint8(ks.shardBits))} }
+// KeyOf hashes b.
+func KeyOf(b []byte) Key {
+	h := dict.Hash(b)
+	if slottedOpen.Load() != 0 {
+		h = h>>dict.SpareBits<<dict.SpareBits | uint64(hash.Slot(b))
+	}
+	return Key{b, h}
+}
+
+// Slot returns the hash slot of a key of a Slotted keyspace.
+func (k Key) Slot() int { return int(k.Hash % hash.Slots) }
+
+func (ks *Keyspace) newTable() *table {
+	if ks.slotted {
+		return &table{d: partition.Divided(uint8(hash.SlotBits - ks.shardBits))}
+	}
+	return &table{d: partition.Undivided(uint8(ks.shardBits))}
+}
 
 func (ks *Keyspace) shardOf(hash uint64) (int, *shard) {
-	i := int(hash >> 1 >> (63 - ks.shardBits))
+	i := int(hash>>(ks.shardShift&63)) & (len(ks.shards) - 1)
 	return i, ks.shards[i]
 }
 

@@ -46,7 +46,7 @@ func (g Global) Replace(s *Staging) {
 	ks := g.t.ks
 	for _, sh := range ks.shards {
 		for slot, tb := range sh.tables {
-			if tb.d != ks.newTable().d { // even without keys it may own memory
+			if !tb.d.Unused(sh.heap) { // even without keys it may own memory
 				ks.trash.add(discarded{sh: sh, tb: tb})
 			}
 			sh.tables[slot] = ks.newTable()
@@ -63,6 +63,7 @@ func (g Global) Replace(s *Staging) {
 	}
 	clear(s.dbs)
 	ks.epoch.Store(0) // the bit of all staged records, however many cuts they have missed
+	ks.inverted = nil
 	if g.t.Tracker != nil {
 		g.t.Tracker.Flushed(g.t)
 	}

@@ -46,6 +46,7 @@ func (t *Txn) SetInt(k Key, n int64, expiry int64) (added bool) {
 func (t *Txn) NewInt(k Key, n int64) {
 	var l loc
 	l.sh, l.tb = t.home(k)
+	l.d = l.tb.d.For(k.Hash)
 	dict.PutInt(t.put(&l, k, false, dict.Shape{Kind: dict.IntKind(n), Expiry: NoExpiry}), n)
 }
 
@@ -111,11 +112,14 @@ func (t *Txn) insert(l *loc, k Key, s dict.Shape) []byte {
 	rec := dict.At(h, r)
 	rec.SetAccess(t.access.fresh())
 	epoch := uint8(t.ks.epoch.Load() & 1)
+	if t.ks.inverted != nil && t.ks.inverted.Has(k.Slot()) {
+		epoch ^= 1
+	}
 	if l.tb.staged {
 		epoch = 0 // see Global.Replace
 	}
 	rec.SetEpoch(epoch)
-	l.tb.d.Insert(h, k.Hash, r)
+	l.tb.d.Insert(l.d, h, k.Hash, r)
 	return v
 }
 
@@ -143,13 +147,13 @@ func (t *Txn) reshape(l *loc, key []byte, s dict.Shape) []byte {
 	}
 	t.access.touch(rec)
 	if had || s.Expiry >= 0 {
-		l.tb.d.SetExpiry(h, &l.pos, had, s.Expiry)
+		l.tb.d.SetExpiry(l.d, h, &l.pos, had, s.Expiry)
 	}
 	switch is := s.Kind == dict.KindTimed; {
 	case is != timed:
-		l.tb.d.SetTimed(h, &l.pos, is)
+		l.tb.d.SetTimed(l.d, h, &l.pos, is)
 	case is: // it may be another value, other parts of which expire
-		l.tb.d.NoteDue(h, &l.pos, 0)
+		l.d.NoteDue(h, &l.pos, 0)
 	}
 	return v
 }
@@ -278,7 +282,7 @@ func (t *Txn) SetExpiry(k Key, ms int64) bool {
 	t.ks.preserve(l.sh, l.tb, o.Rec)
 	if o.Rec.HasExpiry() && ms >= 0 {
 		o.Rec.SetExpiry(ms)
-		l.tb.d.SetExpiry(l.sh.heap, &l.pos, true, ms)
+		l.tb.d.SetExpiry(l.d, l.sh.heap, &l.pos, true, ms)
 		return true
 	}
 	if o.Rec.HasExpiry() == (ms >= 0) {

@@ -19,7 +19,7 @@ func (ks *Keyspace) TouchPart(db int, k Key, part []byte) (p Place) {
 	}
 	defer sh.mu.Unlock()
 	var pos dict.Pos
-	if db >= nearDatabases || !sh.tables[db].d.Find(sh.heap, k.Hash, k.B, &pos) {
+	if db >= nearDatabases || !sh.tables[db].d.For(k.Hash).Find(sh.heap, k.Hash, k.B, &pos) {
 		return p
 	}
 	o := sh.object(pos.Ref())
@@ -51,14 +51,14 @@ func (ks *Keyspace) Touch(db int, hash uint64) Place {
 		return Place{}
 	}
 	_, sh := ks.shardOf(hash)
-	b, tag := sh.tables[db].d.Touch(sh.heap, hash)
+	b, tag := sh.tables[db].d.For(hash).Touch(sh.heap, hash)
 	return Place{at: b, tag: tag}
 }
 
 // Touch is Keyspace.Touch for the database of s that t has selected.
 func (s *Staging) Touch(t *Txn, hash uint64) {
 	i, sh := s.ks.shardOf(hash)
-	t.staged[i].d.Touch(sh.heap, hash)
+	t.staged[i].d.For(hash).Touch(sh.heap, hash)
 }
 
 // TouchRecord starts loading the record at a place that Touch found.

@@ -56,6 +56,8 @@ type Txn struct {
 	NoTouch bool
 	// SeeExpired makes expired keys be there that KeepExpired keeps.
 	SeeExpired bool
+	// Timeless makes nothing count as expired. It is for the keys of hidden hash slots.
+	Timeless bool
 	// Tracker is notified of changes, unless it is nil.
 	Tracker Tracker
 	// Stats of this Txn's owner.
@@ -104,6 +106,7 @@ func (t *Txn) Now() int64 { return t.now }
 type loc struct {
 	sh  *shard
 	tb  *table
+	d   *dict.Dict // the partition of tb
 	pos dict.Pos
 }
 
@@ -132,13 +135,13 @@ func (t *Txn) home(k Key) (*shard, *table) {
 // server keeps such keys.
 func (t *Txn) find(k Key, l *loc) bool {
 	sh, tb := t.home(k)
-	l.sh, l.tb = sh, tb
-	if !tb.d.Find(sh.heap, k.Hash, k.B, &l.pos) {
+	l.sh, l.tb, l.d = sh, tb, tb.d.For(k.Hash)
+	if !l.d.Find(sh.heap, k.Hash, k.B, &l.pos) {
 		return false
 	}
 	if rec := dict.At(sh.heap, l.pos.Ref()); rec.HasExpiry() && rec.Expiry() < t.now {
-		if t.ks.keepDead.Load() {
-			return t.SeeExpired
+		if t.Timeless || t.ks.keepDead.Load() {
+			return t.Timeless || t.SeeExpired
 		}
 		t.vanish(l, k, Expired)
 		return false
@@ -154,7 +157,7 @@ func (t *Txn) Hides(o value.Object) bool {
 // bury deletes the expired record of k that find has kept and hidden, for a new
 // one takes its place.
 func (t *Txn) bury(l *loc, k Key) {
-	if t.ks.keepDead.Load() && !t.SeeExpired && l.tb.d.Find(l.sh.heap, k.Hash, k.B, &l.pos) {
+	if t.ks.keepDead.Load() && !t.SeeExpired && l.d.Find(l.sh.heap, k.Hash, k.B, &l.pos) {
 		t.vanish(l, k, Expired)
 	}
 }
@@ -208,7 +211,7 @@ func (t *Txn) Peek(k Key) (o value.Object, ok bool) {
 func (t *Txn) Stored(k Key) (o value.Object, ok bool) {
 	var pos dict.Pos
 	sh, tb := t.home(k)
-	if !tb.d.Find(sh.heap, k.Hash, k.B, &pos) {
+	if !tb.d.For(k.Hash).Find(sh.heap, k.Hash, k.B, &pos) {
 		return o, false
 	}
 	return sh.object(pos.Ref()), true
@@ -247,6 +250,6 @@ func (t *Txn) remove(l *loc, k Key) {
 func (t *Txn) detach(l *loc, k Key) {
 	t.noteChange(l.sh, k, true)
 	r := l.pos.Ref()
-	l.tb.d.Delete(l.sh.heap, &l.pos)
+	l.tb.d.Delete(l.d, l.sh.heap, &l.pos)
 	l.sh.heap.Free(r, offheap.Records)
 }

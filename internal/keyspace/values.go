@@ -50,13 +50,13 @@ func (m *Mutable) Set(kind dict.Kind, word uint64) {
 	was := m.Rec.Kind()
 	m.Rec.SetWord(kind, word)
 	if timed := kind == dict.KindTimed; timed != (was == dict.KindTimed) {
-		m.l.tb.d.SetTimed(m.Heap, &m.l.pos, timed)
+		m.l.tb.d.SetTimed(m.l.d, m.Heap, &m.l.pos, timed)
 	}
 }
 
 // NoteDue notes that a part of a value of dict.KindTimed expires at ms (Unix
 // milliseconds).
-func (m *Mutable) NoteDue(ms int64) { m.l.tb.d.NoteDue(m.Heap, &m.l.pos, ms) }
+func (m *Mutable) NoteDue(ms int64) { m.l.d.NoteDue(m.Heap, &m.l.pos, ms) }
 
 // Text is the string that m holds, for the caller to change in place; its record
 // becomes one for strings that change, if it isn't, which is no change by itself.

@@ -35,6 +35,9 @@ type tablePosition struct {
 	pos   uint64
 }
 
+// scanner is the Scan method of a table.
+type scanner func(h *offheap.Heap, pos uint64, dst []offheap.Ref) ([]offheap.Ref, uint64)
+
 // bucketEnd is where a bucket ends: in Cut.refs, and in its table.
 type bucketEnd struct {
 	refs int
@@ -101,7 +104,11 @@ func (c *Cut) slice(db, i int, tb *table, pos uint64, own []byte) (_ []byte, nex
 		sh.mu.Unlock()
 		c.gate.Leave()
 	}()
-	next = c.buckets(sh, &tb.d, pos, func(refs []offheap.Ref) int {
+	want := sh.partitionsOf(c.ks, c.only, true)
+	scan := func(h *offheap.Heap, pos uint64, dst []offheap.Ref) ([]offheap.Ref, uint64) {
+		return tb.d.ScanSome(h, pos, want, dst)
+	}
+	next = c.buckets(sh, scan, pos, func(refs []offheap.Ref) int {
 		own = c.save(db, sh, refs, own)
 		return len(own)
 	})
@@ -109,13 +116,13 @@ func (c *Cut) slice(db, i int, tb *table, pos uint64, own []byte) (_ []byte, nex
 	return own, next
 }
 
-// buckets calls save for the records of one bucket of d after the other, from position
+// buckets calls save for the records of one bucket after the other, from position
 // pos on, until the walker has been in sh for long enough or somebody wants it, and returns the
 // position to go on from; 0 after the last bucket. save returns how many bytes it has
 // made of all these records.
-func (c *Cut) buckets(sh *shard, d *dict.Dict, pos uint64, save func(refs []offheap.Ref) (size int)) (next uint64) {
+func (c *Cut) buckets(sh *shard, scan scanner, pos uint64, save func(refs []offheap.Ref) (size int)) (next uint64) {
 	for n := 0; ; {
-		c.gather(sh.heap, d, pos)
+		c.gather(sh.heap, scan, pos)
 		from := 0
 		for _, end := range c.ends {
 			size := save(c.refs[from:end.refs])
@@ -132,11 +139,7 @@ func (c *Cut) buckets(sh *shard, d *dict.Dict, pos uint64, save func(refs []offh
 func (c *Cut) save(db int, sh *shard, refs []offheap.Ref, own []byte) []byte {
 	for _, r := range refs {
 		o := sh.object(r)
-		if o.Rec.Epoch() == c.bit {
-			continue
-		}
-		o.Rec.SetEpoch(c.bit)
-		if c.broken.Load() || c.freeze(sh, db, o) {
+		if !c.claim(o.Rec) || c.broken.Load() || c.freeze(sh, db, o) {
 			continue
 		}
 		if len(own) == 0 {
@@ -150,11 +153,11 @@ func (c *Cut) save(db int, sh *shard, refs []offheap.Ref, own []byte) []byte {
 
 // gather finds the records of the next buckets from pos on. The memory of all is being
 // loaded when it returns: one after the other that would take most of the walk.
-func (c *Cut) gather(h *offheap.Heap, d *dict.Dict, pos uint64) {
+func (c *Cut) gather(h *offheap.Heap, scan scanner, pos uint64) {
 	c.refs, c.ends = c.refs[:0], c.ends[:0]
 	for len(c.refs) < together && len(c.ends) < together {
 		from := len(c.refs)
-		c.refs, pos = d.Scan(h, pos, c.refs)
+		c.refs, pos = scan(h, pos, c.refs)
 		for _, r := range c.refs[from:] {
 			offheap.PrefetchPair(h.Ptr(r))
 		}
@@ -365,7 +368,7 @@ func (c *Cut) leaveHome(sh *shard) {
 func (c *Cut) elements(f *frozen, sh *shard, pos uint64, own []byte) (_ []byte, next uint64) {
 	size := 0
 	c.chosen = c.chosen[:0]
-	next = c.buckets(sh, f.table, pos, func(refs []offheap.Ref) int {
+	next = c.buckets(sh, f.table.Scan, pos, func(refs []offheap.Ref) int {
 		for _, r := range refs {
 			if f.table.Take(sh.heap, r) {
 				c.chosen = append(c.chosen, r)

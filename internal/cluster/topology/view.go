@@ -4,6 +4,9 @@ package topology
 
 import "sigrun/internal/hash"
 
+// SlotSet is a set of hash slots.
+type SlotSet = hash.SlotSet
+
 // Node is a member of the cluster. It belongs to one View; across views, compare the IDs.
 type Node struct {
 	ID, ShardID string // 40 characters each

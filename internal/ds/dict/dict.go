@@ -65,6 +65,10 @@ const (
 // position of a table whose hashes are not shifted fits in as many bits.
 const CursorBits = maxDepth + 16
 
+// SpareBits is how many low bits of a hash no Dict looks at, if its shift is at most 8. The
+// caller may put something else there.
+const SpareBits = 14
+
 // Dict is an empty table when zero. It holds no Go pointer: its blocks belong
 // to the Heap that each method is given, always the same one.
 type Dict struct {
@@ -101,7 +105,7 @@ func bucketIn(h *offheap.Heap, e *entry, x uint64) unsafe.Pointer {
 // tagOf is the tag of a hash: never 0, that of an empty slot, and never 1, for which
 // matches may take the empty slot behind one that does match.
 func tagOf(x uint64) uint8 {
-	t := uint8(x >> 16)
+	t := uint8(x >> (SpareBits + 8))
 	if t < 2 {
 		t |= 2
 	}

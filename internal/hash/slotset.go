@@ -1,16 +1,17 @@
-package topology
+package hash
 
 import (
 	"encoding/binary"
 	"iter"
 	"math/bits"
-
-	"sigrun/internal/hash"
 )
 
+// SlotRange is the slots from First to Last, both included.
+type SlotRange struct{ First, Last int }
+
 // SlotSet is a set of hash slots, in the layout of the cluster bus: slot s is bit s%8 of
-// byte s/8. The zero value is empty. Slots range from 0 to hash.Slots-1.
-type SlotSet [hash.Slots / 8]byte
+// byte s/8. The zero value is empty. Slots range from 0 to Slots-1.
+type SlotSet [Slots / 8]byte
 
 // Has reports whether slot is in the set.
 func (s *SlotSet) Has(slot int) bool { return s[slot>>3]&(1<<(slot&7)) != 0 }
@@ -73,6 +74,12 @@ func (s *SlotSet) Overlaps(other *SlotSet) bool {
 // Empty reports whether the set has no slot.
 func (s *SlotSet) Empty() bool { return *s == SlotSet{} }
 
+// First returns the lowest slot, or false if the set is empty.
+func (s *SlotSet) First() (slot int, ok bool) {
+	slot = s.next(0, 0)
+	return slot, slot < Slots
+}
+
 // All yields the slots in ascending order. The loop may remove the current one.
 func (s *SlotSet) All() iter.Seq[int] {
 	return func(yield func(int) bool) {
@@ -89,7 +96,7 @@ func (s *SlotSet) All() iter.Seq[int] {
 // Ranges yields the first and last slot of each run, in ascending order.
 func (s *SlotSet) Ranges() iter.Seq2[int, int] {
 	return func(yield func(first, last int) bool) {
-		for first := s.next(0, 0); first < hash.Slots; {
+		for first := s.next(0, 0); first < Slots; {
 			end := s.next(first, ^uint64(0))
 			if !yield(first, end-1) {
 				return
@@ -99,12 +106,12 @@ func (s *SlotSet) Ranges() iter.Seq2[int, int] {
 	}
 }
 
-// next returns the first slot at or after from whose bit differs from those of skip, or hash.Slots.
+// next returns the first slot at or after from whose bit differs from those of skip, or Slots.
 func (s *SlotSet) next(from int, skip uint64) int {
-	for ; from < hash.Slots; from = from | 63 + 1 {
+	for ; from < Slots; from = from | 63 + 1 {
 		if w := (s.word(from/64*8) ^ skip) >> (from % 64); w != 0 {
 			return from + bits.TrailingZeros64(w)
 		}
 	}
-	return hash.Slots
+	return Slots
 }

@@ -1,0 +1,237 @@
+// Package partition divides a hash table by the spare bits of its hashes, where a cluster puts
+// the hash slot. Each partition grows by itself, so they may differ in size by any factor. An
+// empty one costs only its header.
+package partition
+
+import (
+	"fmt"
+	"unsafe"
+
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/offheap"
+	"sigrun/internal/rng"
+)
+
+// Table is one Dict or several. Methods that Dict has too mean the same here. A position has
+// the partition in its top bits, followed by the position within it.
+type Table struct {
+	whole dict.Dict   // the only partition if parts is nil
+	parts []dict.Dict // the slice never changes, so For needs no lock
+	bits  uint8       // len(parts) is 1<<bits
+	sum   tally       // of all partitions
+}
+
+// tally is the counts of some Dicts.
+type tally struct{ records, expires, timed int }
+
+func (t *tally) add(d *dict.Dict, sign int) {
+	t.records += sign * d.Len()
+	t.expires += sign * d.Expires()
+	t.timed += sign * d.Timed()
+}
+
+// Undivided returns a table with one partition, dict.New(shift).
+func Undivided(shift uint8) Table { return Table{whole: dict.New(shift)} }
+
+// Divided returns a table in which the upper bits of the spare bits choose the partition.
+func Divided(bits uint8) Table { return Table{parts: make([]dict.Dict, 1<<bits), bits: bits} }
+
+// For returns the partition of a hash. Records enter and leave it only through t.
+func (t *Table) For(hash uint64) *dict.Dict {
+	if t.parts == nil {
+		return &t.whole
+	}
+	return &t.parts[hash%(1<<dict.SpareBits)<<(t.bits&63)>>dict.SpareBits]
+}
+
+// Len is the number of records.
+func (t *Table) Len() int { return t.sum.records }
+
+// Expires is the number of records that have an expiry.
+func (t *Table) Expires() int { return t.sum.expires }
+
+// Timed is the number of records of KindTimed.
+func (t *Table) Timed() int { return t.sum.timed }
+
+// Unused reports whether the table owns no block.
+func (t *Table) Unused(h *offheap.Heap) bool { return t.Len() == 0 && t.whole.TableBytes(h) == 0 }
+
+// Insert adds record r to partition d.
+func (t *Table) Insert(d *dict.Dict, h *offheap.Heap, hash uint64, r offheap.Ref) {
+	t.sum.add(d, -1)
+	d.Insert(h, hash, r)
+	t.sum.add(d, 1)
+}
+
+// Delete takes the record at p out of partition d.
+func (t *Table) Delete(d *dict.Dict, h *offheap.Heap, p *dict.Pos) {
+	t.sum.add(d, -1)
+	d.Delete(h, p)
+	t.sum.add(d, 1)
+}
+
+// SetExpiry is Dict.SetExpiry for partition d.
+func (t *Table) SetExpiry(d *dict.Dict, h *offheap.Heap, p *dict.Pos, had bool, ms int64) {
+	t.sum.add(d, -1)
+	d.SetExpiry(h, p, had, ms)
+	t.sum.add(d, 1)
+}
+
+// SetTimed is Dict.SetTimed for partition d.
+func (t *Table) SetTimed(d *dict.Dict, h *offheap.Heap, p *dict.Pos, timed bool) {
+	t.sum.add(d, -1)
+	d.SetTimed(h, p, timed)
+	t.sum.add(d, 1)
+}
+
+// Reserve makes room for n records, unless the table is divided: they could go anywhere.
+func (t *Table) Reserve(h *offheap.Heap, n int) {
+	if t.parts == nil {
+		t.whole.Reserve(h, n)
+	}
+}
+
+// all returns the partitions.
+func (t *Table) all() []dict.Dict {
+	if t.parts == nil {
+		return unsafe.Slice(&t.whole, 1)
+	}
+	return t.parts
+}
+
+// step calls f for the first partition from position pos on that has records. It passes over
+// those that want refuses, unless want is nil or pos lies in their middle. f takes and returns
+// a position within the partition. step returns the position to go on from, or 0 at the end.
+func (t *Table) step(pos uint64, want func(part int) bool, f func(d *dict.Dict, pos uint64) uint64) uint64 {
+	if t.parts == nil {
+		return f(&t.whole, pos)
+	}
+	i, within := pos>>(64-t.bits), pos<<t.bits
+	for ; t.Len() > 0 && i < uint64(len(t.parts)); i, within = i+1, 0 {
+		if t.parts[i].Len() == 0 || within == 0 && want != nil && !want(int(i)) {
+			continue
+		}
+		if within = f(&t.parts[i], within); within == 0 {
+			i++
+		}
+		return i<<(64-t.bits) | within>>t.bits
+	}
+	return 0
+}
+
+// Scan appends the records of the next bucket from position pos on.
+func (t *Table) Scan(h *offheap.Heap, pos uint64, dst []offheap.Ref) ([]offheap.Ref, uint64) {
+	return t.ScanSome(h, pos, nil, dst)
+}
+
+// ScanSome is Scan for the partitions that want accepts. nil accepts all.
+func (t *Table) ScanSome(h *offheap.Heap, pos uint64, want func(part int) bool, dst []offheap.Ref) ([]offheap.Ref, uint64) {
+	pos = t.step(pos, want, func(d *dict.Dict, pos uint64) uint64 {
+		dst, pos = d.Scan(h, pos, dst)
+		return pos
+	})
+	return dst, pos
+}
+
+// Drain takes out the records of the next bucket from position pos on.
+func (t *Table) Drain(h *offheap.Heap, pos uint64, dst []offheap.Ref) ([]offheap.Ref, uint64) {
+	pos = t.step(pos, nil, func(d *dict.Dict, pos uint64) uint64 {
+		t.sum.add(d, -1)
+		dst, pos = d.Drain(h, pos, dst)
+		t.sum.add(d, 1)
+		return pos
+	})
+	return dst, pos
+}
+
+// Expired appends the expired records of one segment, so they are all of one partition.
+func (t *Table) Expired(h *offheap.Heap, pos uint64, now int64, due func(dict.Rec) int64, dst []offheap.Ref) ([]offheap.Ref, uint64) {
+	if t.Expires()+t.Timed() == 0 {
+		return dst, 0
+	}
+	pos = t.step(pos, func(part int) bool { return t.parts[part].Earliest(h) <= now }, func(d *dict.Dict, pos uint64) uint64 {
+		dst, pos = d.Expired(h, pos, now, due, dst)
+		return pos
+	})
+	return dst, pos
+}
+
+// Defrag offers blocks of one partition to m, from position pos on.
+func (t *Table) Defrag(m *offheap.Mover, pos uint64, move func(offheap.Ref) offheap.Ref) uint64 {
+	return t.step(pos, nil, func(d *dict.Dict, pos uint64) uint64 { return d.Defrag(m, pos, move) })
+}
+
+// weight is the number of records, or of those with an expiry.
+func weight(d *dict.Dict, volatile bool) int {
+	if volatile {
+		return d.Expires()
+	}
+	return d.Len()
+}
+
+// Count returns the number of records in the partitions that want accepts; nil accepts all.
+// With volatile it counts only those that have an expiry.
+func (t *Table) Count(volatile bool, want func(part int) bool) int {
+	n := t.Len()
+	if volatile {
+		n = t.Expires()
+	}
+	for i := 0; want != nil && i < len(t.parts); i++ {
+		if !want(i) {
+			n -= weight(&t.parts[i], volatile)
+		}
+	}
+	return n
+}
+
+// Pick returns the partition of a random one of the records that Count counts, or nil.
+func (t *Table) Pick(src *rng.Source, volatile bool, want func(part int) bool) *dict.Dict {
+	parts, total := t.all(), t.Count(volatile, want)
+	if total == 0 {
+		return nil
+	}
+	for i, n := 0, int(src.Uint64n(uint64(total))); ; i++ {
+		switch w := weight(&parts[i], volatile); {
+		case want != nil && !want(i):
+		case n < w:
+			return &parts[i]
+		default:
+			n -= w
+		}
+	}
+}
+
+// Clear frees the table's own blocks and leaves it empty. Records are not freed.
+func (t *Table) Clear(h *offheap.Heap) {
+	for i := range t.all() {
+		d := &t.all()[i]
+		t.sum.add(d, -1)
+		d.Clear(h)
+	}
+}
+
+// AddStats adds the shape of all partitions to s.
+func (t *Table) AddStats(h *offheap.Heap, s *dict.Stats) {
+	for _, d := range t.all() {
+		x := d.Stats(h)
+		s.Segments += x.Segments
+		s.Buckets += x.Buckets
+		s.Children += x.Children
+		s.LongestChain = max(s.LongestChain, x.LongestChain)
+	}
+}
+
+// Check walks the table and reports the first broken invariant.
+func (t *Table) Check(h *offheap.Heap) error {
+	var sum tally
+	for i, d := range t.all() {
+		if err := d.Check(h); err != nil {
+			return fmt.Errorf("partition %d: %w", i, err)
+		}
+		sum.add(&d, 1)
+	}
+	if sum != t.sum {
+		return fmt.Errorf("the partitions hold %+v, the table counts %+v", sum, t.sum)
+	}
+	return nil
+}
