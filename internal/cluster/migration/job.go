@@ -1,0 +1,137 @@
+// Package migration is Valkey's atomic slot migration, both roles, as a pure state machine.
+// Events go in through the methods of [Machine], and [Action]s come out.
+//
+// The source connects to the target as a client. All messages are CLUSTER SYNCSLOTS commands:
+//
+//	source                                        target
+//	ESTABLISH ...                          ---->  hides the slots, replies +OK
+//	ACK, the keys, SNAPSHOT-EOF            ---->
+//	the writes since the snapshot          <----  REQUEST-PAUSE
+//	holds writes back, PAUSED              ---->  waits for its replicas
+//	                                       <----  REQUEST-FAILOVER
+//	FAILOVER-GRANTED                       ---->  claims the slots on the cluster bus
+//	sees the claim, redirects the writers
+//
+// Until the claim, no client has seen the target's copy, so either side may give up. The
+// target's replicas learn of the job by ESTABLISH and FINISH in their stream.
+package migration
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"sigrun/internal/hash"
+)
+
+// NameLength is the length of a job's name, and of a node's ID.
+const NameLength = 40
+
+// State is how far a job has come, as CLUSTER GETSLOTMIGRATIONS shows it.
+type State string
+
+// The states of an export, in order. FailoverGranted is a state of imports too.
+const (
+	Connecting        State = "connecting"
+	Authenticating    State = "reading-auth-response"
+	Establishing      State = "reading-establish-response"
+	WaitingToSnapshot State = "waiting-to-snapshot"
+	Snapshotting      State = "snapshotting"
+	Replicating       State = "replicating"
+	WaitingToPause    State = "waiting-to-pause"
+	FailoverPaused    State = "failover-paused"
+	FailoverGranted   State = "failover-granted"
+)
+
+// The states of an import.
+const (
+	WaitingForAck     State = "waiting-for-ack"
+	ReceivingSnapshot State = "receiving-snapshot"
+	WaitingForPaused  State = "waiting-for-paused"
+	FailoverRequested State = "failover-requested"
+	CleaningUp        State = "cleaning-up"          // it has failed, and its keys are being deleted
+	OnPrimary         State = "occurring-on-primary" // a stream or a file has told of it
+)
+
+// The final states.
+const (
+	Success   State = "success"
+	Cancelled State = "cancelled"
+	Failed    State = "failed"
+)
+
+// Ranges are disjoint ranges of slots, in the order in which they were given.
+type Ranges []hash.SlotRange
+
+// Set returns the slots.
+func (rs Ranges) Set() *hash.SlotSet {
+	var set hash.SlotSet
+	for _, r := range rs {
+		set.AddRange(r.First, r.Last)
+	}
+	return &set
+}
+
+// String returns text like "0-5 9-9".
+func (rs Ranges) String() string {
+	words := make([]string, len(rs))
+	for i, r := range rs {
+		words[i] = fmt.Sprintf("%d-%d", r.First, r.Last)
+	}
+	return strings.Join(words, " ")
+}
+
+// Job is one side of one migration. Only the Machine changes it.
+type Job struct {
+	Name           string
+	Export         bool
+	Source, Target string // node IDs; empty if the job belongs to this node's primary
+	Ranges         Ranges
+	Slots          *hash.SlotSet
+	State          State
+	Message        string // why it failed
+	Backlog        int64  // bytes of writes that an export has yet to send
+
+	// Times on the clock of Conditions.Now.
+	Created, Updated, Acked time.Duration
+
+	heard, ackSent time.Duration
+	deadline       time.Duration // of the present state; 0 if it has none
+	lowest         int64         // the smallest Backlog while waiting to pause
+	hungUp         bool
+}
+
+// Finished reports whether j is in a final state.
+func (j *Job) Finished() bool { return j.State == Success || j.State == Cancelled || j.State == Failed }
+
+// Running reports whether this node still tries to complete j.
+func (j *Job) Running() bool { return !j.Finished() && j.State != CleaningUp && j.State != OnPrimary }
+
+// String describes j for the log.
+func (j *Job) String() string {
+	operation, role, other := "import", "source", j.Source
+	if j.Export {
+		operation, role, other = "export", "target", j.Target
+	}
+	if other == "" {
+		other = "unknown"
+	}
+	return fmt.Sprintf("{name: %s, operation: %s, %s_node_id: %s, slots: %s}", j.Name, operation, role, other, j.Ranges)
+}
+
+// message returns a command of the protocol.
+func message(words ...string) []string { return append([]string{"CLUSTER", "SYNCSLOTS"}, words...) }
+
+// Establish returns the command that announces j.
+func (j *Job) Establish() []string {
+	words := message("ESTABLISH")
+	if j.Source != "" {
+		words = append(words, "SOURCE", j.Source)
+	}
+	words = append(words, "NAME", j.Name, "SLOTSRANGE")
+	for _, r := range j.Ranges {
+		words = append(words, strconv.Itoa(r.First), strconv.Itoa(r.Last))
+	}
+	return words
+}

@@ -1,0 +1,242 @@
+package migration
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"sigrun/internal/cluster/topology"
+	"sigrun/internal/hash"
+	"sigrun/internal/logs"
+)
+
+// Kind says what the driver has to do.
+type Kind int
+
+// The kinds of actions.
+const (
+	Dial          Kind = iota // connect to the target, and report Connected or Fail
+	Send                      // send Command to the other side, behind all writes so far
+	Snapshot                  // if a cut can be made now, queue its keys and then all later writes, and report SnapshotBegan
+	AwaitReplicas             // report Replicated when the replicas have the stream so far
+	Grant                     // let the target's claim on the slots win
+	Claim                     // take the slots over; SetView tells the result
+	Close                     // end the connection, and take back a Grant
+	Propagate                 // put Command into the replication stream
+)
+
+// Action is one thing to do for a job.
+type Action struct {
+	Kind    Kind
+	Job     *Job
+	Command []string
+}
+
+// Conditions are the time, the settings and the state of the server.
+type Conditions struct {
+	Now             time.Duration // monotonic
+	Timeout         time.Duration // repl-timeout
+	HandoverTimeout time.Duration // cluster-manual-failover-timeout
+	MaxBacklog      int64         // bytes with which an export may pause; negative for any
+	MaxJobs         int           // finished jobs are forgotten beyond this number
+	Auth            []string      // the arguments of AUTH, if any
+	Loading         bool
+	WritesHeld      bool // a failover or a shutdown is under way
+
+	PreventPause, PreventFailover bool // DEBUG SLOTMIGRATION
+}
+
+// Machine is the migrations of one node. Before each event the driver updates the Conditions.
+// Afterwards it takes all actions, and applies Hidden and Paused. No write may run in between.
+// The first event is SetView.
+type Machine struct {
+	Conditions
+	Logf func(level logs.Level, format string, args ...any)
+	// Reachable reports whether the cluster bus takes a node to be alive.
+	Reachable func(id string) bool
+
+	view    *topology.View
+	jobs    []*Job // oldest first
+	actions []Action
+}
+
+// Next takes the next action. Performing it may cause further events.
+func (m *Machine) Next() (a Action, ok bool) {
+	if len(m.actions) == 0 {
+		return a, false
+	}
+	a, m.actions = m.actions[0], m.actions[1:]
+	return a, true
+}
+
+// Jobs returns the jobs, oldest first. The slice is valid until the next event.
+func (m *Machine) Jobs() []*Job { return m.jobs }
+
+// Slots returns the slots of the unfinished jobs that match.
+func (m *Machine) Slots(match func(j *Job) bool) *hash.SlotSet {
+	set := new(hash.SlotSet)
+	for _, j := range m.jobs {
+		if !j.Finished() && match(j) {
+			set = set.Union(j.Slots)
+		}
+	}
+	return set
+}
+
+// Exported matches the jobs whose slots are leaving.
+func Exported(j *Job) bool { return j.Export }
+
+// Hidden matches the jobs whose keys no client may see.
+func Hidden(j *Job) bool { return !j.Export }
+
+// Paused matches the jobs whose slots take no writes.
+func Paused(j *Job) bool {
+	return j.Export && (j.State == FailoverPaused || j.State == FailoverGranted)
+}
+
+// SetView reports the present owners of the slots, and this node's role.
+func (m *Machine) SetView(v *topology.View) {
+	promoted := m.view != nil && m.view.Myself.Replica && !v.Myself.Replica
+	m.view = v
+	for _, j := range m.jobs {
+		switch {
+		case j.Finished():
+		case j.Export:
+			source{m, j}.checkOwner()
+		default:
+			target{m, j}.checkOwner(promoted)
+		}
+	}
+}
+
+// ackPeriod is how often each side shows that it is alive.
+const ackPeriod = time.Second
+
+// Tick reports that time has passed. Call it ten times a second while a job is unfinished.
+func (m *Machine) Tick() {
+	for _, j := range m.jobs {
+		switch {
+		case j.Finished():
+			continue
+		case j.Running() && j.State != FailoverGranted && m.Now-j.heard > m.Timeout:
+			m.Fail(j, "Timed out after too long with no interaction")
+		case j.Export:
+			source{m, j}.proceed()
+		default:
+			target{m, j}.proceed()
+		}
+		if j.Running() && !slices.Contains(silentStates, j.State) && m.Now-j.ackSent >= ackPeriod {
+			j.ackSent = m.Now
+			m.send(j, "ACK")
+		}
+	}
+	excess := len(m.jobs) - m.MaxJobs
+	m.jobs = slices.DeleteFunc(m.jobs, func(j *Job) bool {
+		if !j.Finished() {
+			return false
+		}
+		excess--
+		return excess >= 0
+	})
+}
+
+// silentStates are those in which a job sends no ACK.
+var silentStates = []State{Connecting, Authenticating, Establishing, Snapshotting, FailoverGranted, WaitingForAck}
+
+// Heard reports that data has arrived from the other side.
+func (m *Machine) Heard(j *Job) { j.heard = m.Now }
+
+// Received reports the message CLUSTER SYNCSLOTS word from the other side.
+func (m *Machine) Received(j *Job, word string) {
+	if !j.Running() {
+		return
+	}
+	m.Heard(j)
+	switch word = strings.ToUpper(word); {
+	case word == "CAPA": // there are none yet
+	case word == "ACK":
+		if j.Acked = m.Now; j.State == WaitingForAck {
+			m.enter(j, ReceivingSnapshot, 0)
+		}
+	case !IsMessage(word):
+		m.Fail(j, "Unknown SYNCSLOTS subcommand used")
+	case j.Export && source{m, j}.receive(word), !j.Export && target{m, j}.receive(word):
+	default:
+		m.Fail(j, "Unexpected state machine transition")
+	}
+}
+
+// IsMessage reports whether word, in upper case, is for the connection of a migration only.
+func IsMessage(word string) bool {
+	return slices.Contains([]string{"ACK", "SNAPSHOT-EOF", "REQUEST-PAUSE", "PAUSED", "REQUEST-FAILOVER", "FAILOVER-GRANTED"}, word)
+}
+
+// Disconnected reports that the connection of j is gone.
+func (m *Machine) Disconnected(j *Job) {
+	other := "source"
+	if j.hungUp = true; j.Export {
+		other = "target"
+	}
+	m.Fail(j, fmt.Sprintf("Connection lost to %s. Check CLUSTER GETSLOTMIGRATIONS on the %[1]s node for more information.", other))
+}
+
+// Flushed reports that the keys of these slots are about to be deleted; nil means all.
+func (m *Machine) Flushed(slots *hash.SlotSet) {
+	for _, j := range m.jobs {
+		if slots == nil || slots.Overlaps(j.Slots) {
+			m.Fail(j, "Data was flushed")
+		}
+	}
+}
+
+// Fail gives up a running job. A grant cannot be taken back, so such an export goes on.
+func (m *Machine) Fail(j *Job, why string) {
+	switch {
+	case !j.Running():
+	case !j.Export:
+		target{m, j}.abandon(why)
+	case j.State != FailoverGranted:
+		m.finish(j, Failed, why)
+	}
+}
+
+func (m *Machine) add(j Job) *Job {
+	j.Slots = j.Ranges.Set()
+	j.Created, j.Updated, j.Acked, j.heard, j.ackSent = m.Now, m.Now, m.Now, m.Now, m.Now
+	m.jobs = append(m.jobs, &j)
+	return &j
+}
+
+func (m *Machine) do(kind Kind, j *Job, command ...string) {
+	m.actions = append(m.actions, Action{kind, j, command})
+}
+
+func (m *Machine) send(j *Job, word string) { m.do(Send, j, message(word)...) }
+
+// enter moves j to a state that may last for limit, or for any time if that is 0.
+func (m *Machine) enter(j *Job, state State, limit time.Duration) {
+	m.Logf(logs.Notice, "Slot migration %s state transition: %s -> %s", j, j.State, state)
+	if j.State, j.Updated, j.deadline = state, m.Now, 0; limit > 0 {
+		j.deadline = m.Now + limit
+	}
+}
+
+func (m *Machine) overdue(j *Job) bool { return j.deadline != 0 && m.Now >= j.deadline }
+
+func (m *Machine) finish(j *Job, state State, why string) {
+	m.enter(j, state, 0)
+	m.do(Close, j)
+	j.Message, j.Backlog = why, 0
+	level := logs.Warning
+	if why == "" {
+		level, why = logs.Notice, "none"
+	}
+	m.Logf(level, "Slot migration %s finished. State: %s, Message: %s", j, state, why)
+}
+
+// owns reports whether a node owns all slots of j.
+func (m *Machine) owns(id string, j *Job) bool {
+	n := m.view.Nodes[id]
+	return n != nil && j.Slots.Without(&n.Slots).Empty()
+}

@@ -1,0 +1,156 @@
+package migration
+
+import (
+	"math"
+	"strings"
+	"time"
+
+	"sigrun/internal/logs"
+)
+
+// Export starts to move slots of this node to the node with the ID to. No other job has them.
+func (m *Machine) Export(name, to string, ranges Ranges) *Job {
+	j := m.add(Job{Name: name, Export: true, Source: m.view.Myself.ID, Target: to, Ranges: ranges, State: Connecting})
+	m.do(Dial, j)
+	return j
+}
+
+// Cancel ends all exports that have not been granted yet.
+func (m *Machine) Cancel() {
+	for _, j := range m.jobs {
+		if j.Export && j.Running() && j.State != FailoverGranted {
+			m.finish(j, Cancelled, "")
+		}
+	}
+}
+
+// Connected reports that Dial has succeeded.
+func (m *Machine) Connected(j *Job) {
+	switch {
+	case j.State != Connecting:
+	case len(m.Auth) > 0:
+		m.do(Send, j, append([]string{"AUTH"}, m.Auth...)...)
+		m.enter(j, Authenticating, 0)
+	default:
+		source{m, j}.establish()
+	}
+}
+
+// Replied reports a status or error reply of the target, with its sign and without its line end.
+func (m *Machine) Replied(j *Job, line string) {
+	refused := !strings.HasPrefix(line, "+")
+	switch {
+	case j.State == Authenticating && refused:
+		m.Fail(j, "Failed to AUTH to target node: "+line)
+	case j.State == Authenticating:
+		source{m, j}.establish()
+	case j.State != Establishing:
+		m.Fail(j, CommandFailed)
+	case refused:
+		m.Fail(j, "Received error during handshake to target: "+line+"\r\n")
+	default:
+		m.Heard(j)
+		m.send(j, "ACK")
+		m.enter(j, WaitingToSnapshot, 0)
+		m.do(Snapshot, j)
+	}
+}
+
+// CommandFailed is the message of a job in which a command got an error reply.
+const CommandFailed = "Failed to process command during slot migration. Check logs for more information"
+
+// SnapshotBegan reports that the action Snapshot has made its cut.
+func (m *Machine) SnapshotBegan(j *Job) {
+	m.enter(j, Snapshotting, 0)
+	m.send(j, "SNAPSHOT-EOF")
+}
+
+// SnapshotSent reports that all keys of the cut are on their way.
+func (m *Machine) SnapshotSent(j *Job) {
+	if j.State == Snapshotting {
+		m.enter(j, Replicating, 0)
+	}
+}
+
+// SetBacklog reports how many bytes of writes an export has yet to send.
+func (m *Machine) SetBacklog(j *Job, bytes int64) { j.Backlog = bytes }
+
+// source is the rules for an export.
+type source struct {
+	m *Machine
+	j *Job
+}
+
+func (s source) establish() {
+	s.m.do(Send, s.j, s.j.Establish()...)
+	s.m.enter(s.j, Establishing, 0)
+}
+
+// pauseLimit is how long writes wait for each half of the handover.
+func (s source) pauseLimit() time.Duration { return 2 * s.m.HandoverTimeout }
+
+// receive handles a message, and reports whether it fits the state.
+func (s source) receive(word string) bool {
+	m, j := s.m, s.j
+	switch {
+	case word == "REQUEST-PAUSE" && (j.State == Snapshotting || j.State == Replicating):
+		j.lowest = math.MaxInt64
+		m.enter(j, WaitingToPause, 0)
+		s.tryPause()
+	case word != "REQUEST-FAILOVER" || j.State != FailoverPaused:
+		return false
+	case m.WritesHeld: // a replica that is about to take over would claim the slots too
+		m.Fail(j, "A failover or shutdown began during the handover")
+	default:
+		m.do(Grant, j)
+		m.send(j, "FAILOVER-GRANTED")
+		m.enter(j, FailoverGranted, s.pauseLimit())
+	}
+	return true
+}
+
+// patience is how long a backlog gets to shrink by an eighth. If it does not, clients write
+// about as fast as the target reads, and only a pause lets the migration end.
+const patience = 500 * time.Millisecond
+
+func (s source) tryPause() {
+	m, j := s.m, s.j
+	if j.Backlog < j.lowest-j.lowest/8 {
+		j.lowest, j.deadline = j.Backlog, m.Now+patience
+	}
+	caughtUp := m.MaxBacklog < 0 || j.Backlog <= m.MaxBacklog
+	if m.PreventPause || m.WritesHeld || !caughtUp && !m.overdue(j) {
+		return
+	}
+	m.Logf(logs.Notice, "Pausing writes (remaining_repl_size is %d) to allow slot migration %s to finalize failover.", j.Backlog, j)
+	m.send(j, "PAUSED")
+	m.enter(j, FailoverPaused, s.pauseLimit())
+}
+
+func (s source) proceed() {
+	m, j := s.m, s.j
+	switch {
+	case j.State == WaitingToSnapshot:
+		m.do(Snapshot, j)
+	case j.State == WaitingToPause:
+		s.tryPause()
+	case !m.overdue(j):
+	case j.State == FailoverPaused:
+		m.Fail(j, "Timed out before streaming completed")
+	case !j.hungUp && m.Reachable(j.Target) && m.Now-j.Updated < m.Timeout: // it may still claim the slots
+	default:
+		m.Logf(logs.Warning, "Write loss risk! The target of slot migration %s has not claimed the slots in time. "+
+			"This node takes writes again, and loses them if that claim still arrives.", j)
+		m.finish(j, Failed, "Unpaused before migration completed (migration may have succeeded with lost writes)")
+	}
+}
+
+func (s source) checkOwner() {
+	switch m, j := s.m, s.j; {
+	case m.owns(j.Source, j):
+	case m.owns(j.Target, j):
+		m.finish(j, Success, "")
+	default:
+		m.finish(j, Failed, "Slots are no longer owned by myself")
+	}
+}

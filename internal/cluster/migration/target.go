@@ -1,0 +1,120 @@
+package migration
+
+import (
+	"slices"
+
+	"sigrun/internal/logs"
+)
+
+// Import accepts the ESTABLISH of the node with the ID from, which owns the slots. No other
+// job has them, and they hold no keys here.
+func (m *Machine) Import(name, from string, ranges Ranges) *Job {
+	j := m.add(Job{Name: name, Source: from, Target: m.view.Myself.ID, Ranges: ranges, State: WaitingForAck})
+	m.Logf(logs.Notice, "New slot import job created: %s.", j)
+	m.do(Propagate, j, j.Establish()...)
+	return j
+}
+
+// Track reports an import that the primary's stream or a file tells of.
+func (m *Machine) Track(name string, ranges Ranges) {
+	if !slices.ContainsFunc(m.jobs, func(j *Job) bool { return j.Name == name && !j.Finished() }) {
+		m.add(Job{Name: name, Ranges: ranges, State: OnPrimary})
+	}
+}
+
+// Untrack reports the end of such an import. The name "" stands for all.
+func (m *Machine) Untrack(name string, result State, why string) {
+	for _, j := range m.jobs {
+		if j.State == OnPrimary && (name == "" || j.Name == name) {
+			m.finish(j, result, why)
+		}
+	}
+}
+
+// Replicated answers AwaitReplicas.
+func (m *Machine) Replicated(j *Job) {
+	if j.State == WaitingForPaused {
+		m.send(j, "REQUEST-FAILOVER")
+		m.enter(j, FailoverRequested, m.HandoverTimeout)
+	}
+}
+
+// CleanedUp reports that a job in the state CleaningUp has no keys left, except in slots that
+// this node owns.
+func (m *Machine) CleanedUp(j *Job) { target{m, j}.finish(Failed, j.Message) }
+
+// target is the rules for an import.
+type target struct {
+	m *Machine
+	j *Job
+}
+
+// receive handles a message, and reports whether it fits the state.
+func (t target) receive(word string) bool {
+	switch m, j := t.m, t.j; {
+	case word == "SNAPSHOT-EOF" && j.State == ReceivingSnapshot:
+		m.send(j, "REQUEST-PAUSE")
+		m.enter(j, WaitingForPaused, 0)
+	case word == "PAUSED" && j.State == WaitingForPaused && j.deadline == 0:
+		// The source will delete its keys. A failover here must then not lose them.
+		j.deadline = m.Now + m.HandoverTimeout/2
+		m.do(AwaitReplicas, j)
+	case word == "FAILOVER-GRANTED" && j.State == FailoverRequested:
+		deadline := j.deadline
+		m.enter(j, FailoverGranted, 0)
+		j.deadline = deadline
+		t.proceed()
+	default:
+		return false
+	}
+	return true
+}
+
+func (t target) proceed() {
+	switch m, j := t.m, t.j; {
+	case j.State == OnPrimary && !m.view.Myself.Replica && !m.Loading:
+		t.abandon("Process restarted")
+	case j.State == WaitingForPaused && m.overdue(j):
+		m.Logf(logs.Warning, "Slot migration %s goes on although not all replicas have its keys yet.", j)
+		m.Replicated(j)
+	case m.overdue(j): // a claim might now arrive after the end of the source's pause
+		t.abandon("Timed out during the handover")
+	case j.State == FailoverGranted && !m.PreventFailover && !m.WritesHeld:
+		m.do(Claim, j)
+	}
+}
+
+func (t target) checkOwner(promoted bool) {
+	m, j, me := t.m, t.j, t.m.view.Myself
+	switch {
+	case me.Replica && j.State != OnPrimary: // only the new primary may delete the keys
+		m.enter(j, OnPrimary, 0)
+		m.do(Close, j)
+		j.Source, j.Target = "", ""
+	case promoted:
+		t.abandon("A failover occurred during slot import")
+	case !j.Running() || m.owns(j.Source, j):
+	case !m.owns(me.ID, j):
+		t.abandon("Slots are no longer owned by source node")
+	case j.State == FailoverGranted:
+		t.finish(Success, "")
+	default:
+		t.abandon("Slots were unexpectedly assigned to myself during import")
+	}
+}
+
+func (t target) abandon(why string) {
+	t.j.Message = why
+	t.m.enter(t.j, CleaningUp, 0)
+	t.m.do(Close, t.j)
+}
+
+// finish ends the job here and on the replicas.
+func (t target) finish(result State, why string) {
+	t.m.finish(t.j, result, why)
+	words := message("FINISH", "STATE", string(result), "NAME", t.j.Name)
+	if why != "" {
+		words = append(words, "MESSAGE", why)
+	}
+	t.m.do(Propagate, t.j, words...)
+}
