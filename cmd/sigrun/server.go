@@ -303,6 +303,7 @@ func (p *process) stopOnSignal(s *server.Server) {
 		s.ShutdownBySignal(name, savecmd.ShutdownOptions{
 			Save: bits&config.ShutdownSave != 0, NoSave: bits&config.ShutdownNoSave != 0,
 			Now: bits&config.ShutdownNow != 0, Force: bits&config.ShutdownForce != 0,
+			Safe: bits&config.ShutdownSafe != 0, Failover: bits&config.ShutdownFailover != 0,
 		})
 	}
 }

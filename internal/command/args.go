@@ -3,6 +3,7 @@ package command
 import (
 	"bytes"
 
+	"sigrun/internal/hash"
 	"sigrun/internal/num"
 )
 
@@ -91,6 +92,16 @@ func Text(b []byte) string {
 		b = b[:i]
 	}
 	return string(b)
+}
+
+// Slot reads the number of a hash slot. It returns 0 after an error.
+func (a *Args) Slot() int {
+	n, ok := num.ParseInt(a.Next())
+	if !ok || n < 0 || n >= hash.Slots {
+		a.Fail(ReplyError("ERR Invalid or out of range slot"))
+		return 0
+	}
+	return int(n)
 }
 
 // Fail remembers err, unless something failed before.

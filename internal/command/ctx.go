@@ -51,7 +51,8 @@ type Settings struct {
 	MaxBulk int64         // the longest string allowed (proto-max-bulk-len), in bytes
 	Limits  *value.Limits // the sizes at which values change their encoding
 	Dump    DumpRules
-	Events  Events // nil while notify-keyspace-events is off
+	OneSlot func() bool // reports whether a command must stay within one hash slot; nil outside of a cluster
+	Events  Events      // nil while notify-keyspace-events is off
 }
 
 // Origin says what a command is a part of. It is 0 for a plain request of a client.

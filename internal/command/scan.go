@@ -1,8 +1,11 @@
 package command
 
 import (
+	"strings"
+
 	"sigrun/internal/glob"
 	"sigrun/internal/num"
+	"sigrun/internal/value"
 )
 
 const (
@@ -57,4 +60,16 @@ func (c *Ctx) ReplyCursor(next uint64) {
 	c.W.Array(2)
 	var buf [num.MaxIntLen]byte
 	c.W.Bulk(num.AppendUint(buf[:0], next))
+}
+
+// TypeName reads the argument of the option TYPE, and returns it as the command TYPE spells it.
+func (a *Args) TypeName() string {
+	b := a.Next()
+	for _, name := range value.TypeNames() {
+		if Is(b, strings.ToLower(name)) {
+			return name
+		}
+	}
+	a.Fail(ReplyError("ERR unknown type name '" + Text(b) + "'"))
+	return ""
 }

@@ -191,8 +191,10 @@ const (
 	ClusterBlacklistTTL             // cluster-blacklist-ttl
 	ClusterConfigFile               // cluster-config-file
 	ClusterConfigSaveBehavior       // cluster-config-save-behavior
+	ClusterCrossSlot                // cluster-cross-slot
 	ClusterDatabases                // cluster-databases
 	ClusterEmptyReplicaFailover     // cluster-empty-replica-failover
+	ClusterDirtySlotTTL             // cluster-dirty-slot-ttl
 	ClusterEnabled                  // cluster-enabled
 	ClusterLinkSendBufLimit         // cluster-link-sendbuf-limit
 	ClusterManualFailoverTimeout    // cluster-manual-failover-timeout

@@ -20,8 +20,10 @@ var clusterRows = []row{
 	{id: ClusterBlacklistTTL, name: "cluster-blacklist-ttl", kind: unsigned(0, math.MaxUint64), def: "60"},
 	{id: ClusterConfigFile, name: "cluster-config-file", kind: checked(clusterConfigFile), def: "nodes.conf", flags: Immutable},
 	{id: ClusterConfigSaveBehavior, name: "cluster-config-save-behavior", kind: enum("sync", "best-effort"), def: "sync"},
+	{id: ClusterCrossSlot, name: "cluster-cross-slot", kind: boolKind{}, def: "no", flags: Hidden}, // Sigrun's own
 	{id: ClusterDatabases, name: "cluster-databases", kind: integer(1, math.MaxInt32), def: "1", flags: Immutable},
 	{id: ClusterEmptyReplicaFailover, name: "cluster-empty-replica-failover", kind: boolKind{}, def: "no", flags: Hidden}, // Sigrun's own
+	{id: ClusterDirtySlotTTL, name: "cluster-dirty-slot-ttl", kind: integer(0, math.MaxInt32), def: "600", flags: Hidden}, // Sigrun's own
 	{id: ClusterEnabled, name: "cluster-enabled", kind: boolKind{}, def: "no", flags: Immutable},
 	{id: ClusterLinkSendBufLimit, name: "cluster-link-sendbuf-limit", kind: size(0, math.MaxUint64), def: "0"},
 	{id: ClusterManualFailoverTimeout, name: "cluster-manual-failover-timeout", kind: integer(1, math.MaxInt32), def: "5000"},

@@ -257,3 +257,11 @@ func Mode(s *Store) string {
 	}
 	return "standalone"
 }
+
+// DatabaseCount is the number of databases: cluster-databases in a cluster, or else databases.
+func (s *Store) DatabaseCount() int {
+	if s.Bool(ClusterEnabled) {
+		return int(s.Int(ClusterDatabases))
+	}
+	return int(s.Int(Databases))
+}

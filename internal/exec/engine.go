@@ -56,6 +56,10 @@ type Hooks struct {
 	// Published, unless nil, takes each published message to other servers, in place of the
 	// replication stream. It must not block or keep the slices.
 	Published func(k pubsub.Kind, channel, message []byte)
+	// Flushing, unless nil, precedes FLUSHALL and FLUSHDB. All shards are entered.
+	Flushing func(w *Worker)
+	// OneSlot is command.Settings.OneSlot.
+	OneSlot func() bool
 	// Opened, unless nil, sees each accepted session before its first command.
 	Opened func(w *Worker, s *session.Session)
 }
@@ -91,7 +95,7 @@ func NewEngine(o Options) *Engine {
 		o.Host = &stats.Host{}
 	}
 	if o.ACL == nil {
-		o.ACL = acl.New(acl.Options{Rows: o.Table.Commands(), Databases: int(o.Config.Int(config.Databases))})
+		o.ACL = acl.New(acl.Options{Rows: o.Table.Commands(), Databases: o.Config.DatabaseCount()})
 	}
 	o.ACL.Commands().Bind(o.Table)
 	e := &Engine{
@@ -159,6 +163,13 @@ func (e *Engine) ResumePostponed() {
 		if len(w.roster.Postponed) > 0 {
 			w.post((*Worker).resumePostponed)
 		}
+	}
+}
+
+// WakePostponed is ResumePostponed for any goroutine. It never blocks.
+func (e *Engine) WakePostponed() {
+	for _, w := range e.Workers() {
+		w.post((*Worker).resumePostponed)
 	}
 }
 

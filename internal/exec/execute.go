@@ -31,7 +31,11 @@ func (w *Worker) execute() error {
 		w.Tx.Leave()
 		w.Blocking.ServeRest()
 	}
-	if began != 0 && w.Stats.Finished(c, s, w.Stats.Since(began)) {
+	if began == 0 {
+		return nil
+	}
+	nanos := w.Stats.Since(began)
+	if w.Stats.ChargeSlot(w.Admission.Slot, nanos, 0, 0); w.Stats.Finished(c, s, nanos) {
 		w.Turn.SetNow(w.engine.Clock.Wall() / 1000) // later commands must not count from before it
 	}
 	return nil
@@ -53,8 +57,9 @@ func (w *Worker) enter(c *command.Ctx, s *session.Session) (entered bool, err er
 		entered = s.Is(session.InMulti) && multi.IsExec(c.Spec) && w.multi.Enter(s)
 	}
 	w.Messages.Entered(s)
-	if tx.All() {
-		if err = w.Admission.AdmitAfterWait(s, c.Spec, c.Argv); err != nil {
+	if tx.All() || w.Admission.Recheck {
+		err = w.Admission.AdmitAfterWait(s, c.Spec, c.Argv)
+		if w.Admission.Recheck = false; err != nil {
 			tx.Leave()
 			return false, err
 		}

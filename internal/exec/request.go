@@ -18,17 +18,18 @@ func (w *Worker) process(r *window.Request) {
 	s.Active, s.Last = w.Turn.Now, spec
 	w.frame.Begin(s, spec, argv)
 
+	if w.frame.Ctx.Keys = w.window.Keys(r); !r.Hashed && err == nil {
+		w.frame.FindKeys()
+	}
 	err = w.Admission.Admit(s, spec, argv, err)
 	queued := err == nil && multi.Queues(s, spec)
 	if err == nil && !queued {
-		if w.frame.Ctx.Keys = w.window.Keys(r); !r.Hashed {
-			w.frame.FindKeys()
-		}
 		err = w.execute()
 	}
 	switch {
 	case queued:
 		multi.Enqueue(&w.frame.Ctx, s, w.engine.Keyspace.Databases())
+		w.Stats.ChargeSlot(w.Admission.Slot, 0, r.End-r.Start, w.output.Size())
 		w.output.EndReply(s)
 	case err == nil:
 		w.complete(s, r.End-r.Start)
@@ -51,4 +52,5 @@ func (w *Worker) complete(s *session.Session, size int) {
 	w.output.EndReply(s)
 	w.Stats.Received(c, s, size)
 	w.Stats.Replied(c, s, w.output.Size())
+	w.Stats.ChargeSlot(w.Admission.Slot, 0, size, w.output.Size())
 }

@@ -51,7 +51,14 @@ func (w *Worker) runWindow() {
 			continue
 		}
 		w.window.Advance(i)
-		w.process(r)
+		switch {
+		case !s.Is(session.Asking | session.SlotImport):
+			w.process(r)
+		case s.Is(session.SlotImport):
+			w.processImported(r)
+		default:
+			w.processAsking(r)
+		}
 	}
 	w.Stats.EndWindow()
 }

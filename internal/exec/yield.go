@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"sigrun/internal/exec/admission"
 	"sigrun/internal/exec/call"
 	"sigrun/internal/exec/measure"
 	"sigrun/internal/exec/messages"
@@ -28,6 +29,7 @@ type turnState struct {
 	output  reply.Output
 	timer   measure.Timer
 	actor   messages.Actor
+	routing admission.Routing
 	ownLoop bool // pubsub.Publisher.Own
 }
 
@@ -68,6 +70,7 @@ func (y *yielder) swap() {
 	exchange(&w.Turn, &o.turn)
 	exchange(&w.tick, &o.tick)
 	exchange(&w.window, &o.window)
+	exchange(&w.Admission.Routing, &o.routing)
 	exchange(&w.frame, &o.frame)
 	exchange(&w.output, &o.output)
 	exchange(&w.Stats.Timer, &o.timer)

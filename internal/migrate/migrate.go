@@ -8,6 +8,7 @@ package migrate
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -46,6 +47,7 @@ type Request struct {
 	DB      int64
 	Auth    [][]byte // the arguments of AUTH: none, a password, or a user and a password
 	Replace bool
+	Asking  bool          // send RESTORE-ASKING, for a node that imports the slot
 	Timeout time.Duration // for each connect, write and read
 	Items   []Item
 }
@@ -66,6 +68,9 @@ func (e TargetError) Error() string { return string(e) }
 
 // Pool holds idle connections. The zero Pool is ready to use.
 type Pool struct {
+	// TLS, unless nil, returns the settings for a new connection, or nil for plain TCP.
+	TLS func() (*tls.Config, error)
+
 	mu     sync.Mutex
 	idle   map[target]*conn
 	closed bool
@@ -118,7 +123,7 @@ func (p *Pool) take(ctx context.Context, to target, timeout time.Duration) (c *c
 		c.stop()
 		return c, true, nil
 	}
-	nc, err := (&net.Dialer{Timeout: timeout}).DialContext(ctx, "tcp", to.addr)
+	nc, err := p.dial(ctx, to.addr, timeout)
 	if dns := (*net.DNSError)(nil); errors.As(err, &dns) {
 		return nil, false, fmt.Errorf("%w: %w", ErrConnect, err)
 	}
@@ -126,6 +131,19 @@ func (p *Pool) take(ctx context.Context, to target, timeout time.Duration) (c *c
 		return nil, false, fmt.Errorf("%w: %w", ErrWrite, err)
 	}
 	return &conn{Conn: nc, r: bufio.NewReaderSize(nc, maxReplyLine), db: noDB}, false, nil
+}
+
+func (p *Pool) dial(ctx context.Context, addr string, timeout time.Duration) (c net.Conn, err error) {
+	d := tls.Dialer{NetDialer: &net.Dialer{Timeout: timeout}}
+	if p.TLS != nil {
+		if d.Config, err = p.TLS(); err != nil {
+			return nil, err
+		}
+	}
+	if d.Config == nil {
+		return d.NetDialer.DialContext(ctx, "tcp", addr)
+	}
+	return d.DialContext(ctx, "tcp", addr)
 }
 
 // put keeps c for the next request.
@@ -221,7 +239,7 @@ func (c *conn) send(r *Request) error {
 		b = resp.AppendCommand(b, "SELECT", strconv.FormatInt(r.DB, 10))
 	}
 	for i := range r.Items {
-		b = r.Items[i].append(b, r.Replace)
+		b = r.Items[i].append(b, r)
 		if len(b) >= writeSize || i == len(r.Items)-1 {
 			if err := c.write(b, r.Timeout); err != nil {
 				return err
@@ -232,9 +250,12 @@ func (c *conn) send(r *Request) error {
 	return nil
 }
 
-func (it *Item) append(b []byte, replace bool) []byte {
+func (it *Item) append(b []byte, r *Request) []byte {
 	args := [][]byte{[]byte("RESTORE"), it.Key, strconv.AppendInt(nil, it.TTL, 10), it.Payload, []byte("REPLACE")}
-	if !replace {
+	if r.Asking {
+		args[0] = []byte("RESTORE-ASKING")
+	}
+	if !r.Replace {
 		args = args[:4]
 	}
 	return resp.AppendCommand(b, args...)

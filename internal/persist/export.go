@@ -103,6 +103,15 @@ func (x *Export) Stream(w io.Writer) (err error) {
 	return err
 }
 
+// StreamSlots writes the keys of ExportSlots to w as commands, and ends the export. The caller
+// holds no gate.
+func (x *Export) StreamSlots(w io.Writer) error {
+	s := x.saver
+	defer s.endStream()
+	defer x.end()
+	return snapshot.WriteCommands(x.img.cut, untilCancelled{w, s.jobs}, nil, nil, s.source.delay)
+}
+
 // Save saves the RDB as dbfilename and ends the export. The caller holds no gate, and closes
 // f, which has size bytes whatever later saves do.
 func (x *Export) Save() (f vfs.File, size int64, err error) {

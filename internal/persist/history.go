@@ -18,6 +18,8 @@ const idLen = 40
 // history knows which replication position the data have. It is ready for use when zero,
 // and safe for concurrent use.
 type history struct {
+	imports SlotImports // those that the stream has begun and not finished
+
 	mu       sync.Mutex
 	id       string // empty if there is no history
 	shift    int64  // replication offset minus feed offset

@@ -78,6 +78,7 @@ type transfer struct {
 	copy      *download // nil if there is none
 	staging   *keyspace.Staging
 	libraries Libraries
+	imports   []rdb.SlotImport
 	keys      int64 // in the snapshot; -1 while unknown
 }
 
@@ -250,7 +251,7 @@ func (t *transfer) load(watch func() error) error {
 	}
 	src := &counter{Reader: t.src}
 	stats, err := t.im.loader.readInto(src, target{
-		size: size, keepExpired: true, staging: t.staging, libraries: &t.libraries, watch: watch,
+		size: size, keepExpired: true, staging: t.staging, libraries: &t.libraries, imports: &t.imports, watch: watch,
 	})
 	if err == nil {
 		err = src.endsAt(stats.Bytes)
@@ -286,6 +287,7 @@ func (t *transfer) retire(tx *keyspace.Txn) error {
 // commit puts the new data in place.
 func (t *transfer) commit(tx *keyspace.Txn) {
 	tx.Global().Replace(t.staging)
+	t.im.loader.history.imports.Loaded(t.imports)
 	t.im.loader.libraries.FlushLibraries()
 	for _, code := range t.libraries.Sources() {
 		t.im.loader.libraries.KeepLibrary(code)

@@ -135,7 +135,9 @@ func fileSize(f vfs.File) int64 {
 
 // read loads an RDB file into the keyspace.
 func (l *loader) read(f vfs.File, keepExpired, merge bool) (rdb.LoadStats, error) {
-	return l.readInto(f, target{size: fileSize(f), keepExpired: keepExpired, merge: merge, libraries: l.libraries})
+	var imports []rdb.SlotImport
+	defer func() { l.history.imports.Loaded(imports) }()
+	return l.readInto(f, target{imports: &imports, size: fileSize(f), keepExpired: keepExpired, merge: merge, libraries: l.libraries})
 }
 
 // target says where the content of an RDB goes.
@@ -145,6 +147,7 @@ type target struct {
 	merge       bool
 	staging     *keyspace.Staging // nil for the visible databases
 	libraries   *Libraries
+	imports     *[]rdb.SlotImport
 	watch       func() error // unless nil, it is called from time to time and may end the load
 }
 
@@ -177,7 +180,11 @@ func (l *loader) readInto(src io.Reader, to target) (rdb.LoadStats, error) {
 	if to.watch != nil {
 		o.Progress = func(offset int64) error { return errors.Join(l.progress.at(offset), to.watch()) }
 	}
-	stats, err := rdb.Load(first.Unlocked(src), o, first)
+	var into rdb.Sink = first
+	if l.Config.Bool(config.ClusterEnabled) {
+		into = clusterSink{first, to.imports}
+	}
+	stats, err := rdb.Load(first.Unlocked(src), o, into)
 	l.loadedKeys.Store(stats.Loaded)
 	l.expiredKeys.Store(stats.Expired)
 	return stats, err
@@ -210,5 +217,17 @@ func (s sink) Aux(name, value []byte) error {
 // Function implements rdb.FunctionSink.
 func (s sink) Function(code []byte) error {
 	s.libraries.KeepLibrary(code)
+	return nil
+}
+
+// clusterSink also takes slot imports. Any other server refuses a file that has them.
+type clusterSink struct {
+	sink
+	imports *[]rdb.SlotImport
+}
+
+// SlotImport implements rdb.SlotImportSink.
+func (s clusterSink) SlotImport(name []byte, ranges []rdb.SlotRange) error {
+	*s.imports = append(*s.imports, rdb.SlotImport{Name: string(name), Ranges: ranges})
 	return nil
 }

@@ -39,6 +39,7 @@ type Manager struct {
 // New returns a Manager that has loaded nothing.
 func New(o Options) *Manager {
 	m := &Manager{Options: o, Libraries: &Libraries{}}
+	m.history.imports = noImports{}
 	m.AOF = aof.NewWriter(aof.Options{
 		Config: m.aofConfig(), Settings: m.aofSettings(), Feed: m.Feed, Clock: m.Clock,
 		OnSafe: m.onSafe, OnDurable: m.Durable, Fatal: m.Fatal, Trouble: m.Trouble, Took: m.Took,

@@ -3,8 +3,10 @@ package persist
 import (
 	"io"
 
+	"sigrun/internal/hash"
 	"sigrun/internal/invariant"
 	"sigrun/internal/keyspace"
+	"sigrun/internal/snapshot"
 )
 
 // Replication is the storage side of replication: the position in the files, snapshots for
@@ -58,3 +60,18 @@ func (r *Replication) Emptied() bool { return r.importer.emptied.Load() }
 
 // AcceptEmptiness ends that state. A promoted server has to save what it has.
 func (r *Replication) AcceptEmptiness() { r.importer.emptied.Store(false) }
+
+// ExportSlots is Export for the keys of some hash slots. The caller must call StreamSlots once.
+func (r *Replication) ExportSlots(t *keyspace.Txn, slots *hash.SlotSet) (*Export, error) {
+	s := r.saver
+	if _, err := s.beginStream(t, false); err != nil {
+		return nil, err
+	}
+	commands := snapshot.Commands{Keyspace: s.Keyspace}
+	cut := keyspace.HashSlotsOf(t).StartCut(*slots, commands, commands)
+	s.jobs.attach(cut)
+	return &Export{saver: s, img: image{cut: cut}}, nil
+}
+
+// SetSlotImports makes files record the imports of a cluster node. Call it before Open.
+func (r *Replication) SetSlotImports(imports SlotImports) { r.history.imports = imports }

@@ -72,6 +72,7 @@ func (s *source) snapshotOptions(t *keyspace.Txn, base bool) snapshot.Options {
 			UsedMem:   s.Keyspace.Used(),
 			AOFBase:   base,
 			Repl:      s.position(),
+			Imports:   s.history.imports.Unfinished(),
 		},
 		Compress: s.Config.Bool(config.RDBCompression),
 		Checksum: s.Config.Bool(config.RDBChecksum),
@@ -103,6 +104,7 @@ func (s *source) write(img image, w io.Writer) error {
 	if s.Config.Bool(config.AOFTimestampEnabled) {
 		head = aof.AppendTimestamp(nil, img.options.Header.CTime)
 	}
+	head = appendSlotImports(head, img.options.Header.Imports)
 	if s.Config.Bool(config.AOFChecksum) {
 		w = aof.NewSumWriter(w)
 	}

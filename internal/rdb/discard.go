@@ -21,3 +21,6 @@ func (Discard) Function([]byte) error { return nil }
 
 // ModuleAux implements ModuleAuxSink.
 func (Discard) ModuleAux(r *ModuleReader, _ ModuleWhen) error { return r.Skip() }
+
+// SlotImport implements SlotImportSink.
+func (Discard) SlotImport([]byte, []SlotRange) error { return nil }

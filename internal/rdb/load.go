@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/clock"
+	"sigrun/internal/hash"
 	"sigrun/internal/logs"
 )
 
@@ -49,7 +50,13 @@ type FunctionSink interface {
 }
 
 // SlotRange is the slots from First to Last.
-type SlotRange struct{ First, Last uint16 }
+type SlotRange = hash.SlotRange
+
+// SlotImport is a slot migration to this server that is not finished.
+type SlotImport struct {
+	Name   string // 40 characters
+	Ranges []SlotRange
+}
 
 // SlotImportSink is a Sink that takes slot imports under way too. Without it a
 // file that holds one is refused: its keys aren't owned yet.

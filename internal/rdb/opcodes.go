@@ -192,7 +192,7 @@ func (r *Reader) slotRange() (SlotRange, error) {
 	if first > last || last >= clusterSlots {
 		return SlotRange{}, r.Corruptf("Invalid slot import range in RDB: start=%d end=%d", first, last)
 	}
-	return SlotRange{uint16(first), uint16(last)}, nil
+	return SlotRange{First: int(first), Last: int(last)}, nil
 }
 
 func (l *loader) slotImport() error {

@@ -19,6 +19,8 @@ type Header struct {
 	AOFBase   bool // the file is the base of an append-only file
 	// AOFID, unless empty, names the append-only file that recorded the same data.
 	AOFID string
+	// Imports are left out of the versions of Redis, which cannot hold them.
+	Imports []SlotImport
 }
 
 // AuxAOFID is the AUX record of Header.AOFID. Only Sigrun knows it.
@@ -54,7 +56,20 @@ func AppendHeader(dst []byte, h Header) []byte {
 	if h.AOFBase {
 		base = 1
 	}
-	return AppendAuxInt(dst, "aof-base", base)
+	dst = AppendAuxInt(dst, "aof-base", base)
+	for i := 0; h.Version >= Version && i < len(h.Imports); i++ {
+		dst = appendSlotImport(dst, h.Imports[i])
+	}
+	return dst
+}
+
+func appendSlotImport(dst []byte, im SlotImport) []byte {
+	dst = AppendString(append(dst, OpSlotImport), []byte(im.Name), nil)
+	dst = AppendLen(dst, uint64(len(im.Ranges)))
+	for _, r := range im.Ranges {
+		dst = AppendLen(AppendLen(dst, uint64(r.First)), uint64(r.Last))
+	}
+	return dst
 }
 
 // Writer frames chunks of records into a file. It neither buffers nor closes

@@ -22,6 +22,7 @@ import (
 	"sigrun/internal/admin/replcmd"
 	"sigrun/internal/admin/savecmd"
 	"sigrun/internal/admin/scripts"
+	"sigrun/internal/admin/slotcmd"
 	"sigrun/internal/command"
 	"sigrun/internal/command/catalog"
 	"sigrun/internal/config"
@@ -50,7 +51,8 @@ func (s *Server) handlers(scripted *scripts.Engine) map[string]command.Handler {
 	for _, h := range []map[string]command.Handler{
 		exec.Handlers(),
 		clients.Handlers(),
-		clustercmd.Handlers(),
+		clustercmd.Handlers(s),
+		slotcmd.Handlers(s.Slots),
 		s.acls.Handlers(),
 		bitmaps.Handlers(),
 		generic.Handlers(),
@@ -67,14 +69,14 @@ func (s *Server) handlers(scripted *scripts.Engine) map[string]command.Handler {
 		zsets.Handlers(),
 		commands.Handlers(func() *command.Table { return s.table }),
 		commandlog.Handlers(),
-		configcmd.Handlers(s.resetCounts, func(w *exec.Worker) { s.repl.Configure(w) }),
+		configcmd.Handlers(s.resetCounts, s.configureLinks),
 		dbcmd.Handlers(func(waits bool) func() { return s.persist.Saver.Emptying(waits) }),
 		debugcmd.Handlers(debugcmd.Options{Logf: s.opt.Logf, Crash: s.opt.crashOnRequest, Reload: s.loader.reload, LoadAOF: s.loader.reloadAOF,
-			FlushSleep: s.flushSleep, Replication: func(c *command.Ctx, event func(*repl.Node)) { s.repl.Step(exec.WorkerOf(c), event) }}),
+			Cluster: s.Cluster, FlushSleep: s.flushSleep, Replication: func(c *command.Ctx, event func(*repl.Node)) { s.repl.Step(exec.WorkerOf(c), event) }}),
 		infocmd.Handlers(s),
 		latencycmd.Handlers(),
 		memory.Handlers(func(done func()) { s.keeper.reclaimer.Purge(done) }, func() *link.Service { return s.repl }),
-		migratecmd.Handlers(migratecmd.Options{Pool: &s.migrations, Wake: func() { s.engine.PollBlocked() }}),
+		migratecmd.Handlers(s.migrateOptions()),
 		misc.Handlers(),
 		replcmd.Handlers(s),
 		savecmd.Handlers(s),
@@ -93,6 +95,9 @@ func (s *Server) resetCounts() {
 	}
 	s.persist.AOF.ResetCounts()
 	s.repl.ResetStats()
+	if s.cluster != nil {
+		s.cluster.ResetStats()
+	}
 }
 
 // flushSleep is DEBUG AOF-FLUSH-SLEEP.

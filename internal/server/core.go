@@ -4,6 +4,8 @@ import (
 	"syscall"
 
 	"sigrun/internal/clock"
+	"sigrun/internal/cluster/bus"
+	"sigrun/internal/cluster/slots"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
@@ -77,5 +79,7 @@ type core struct {
 	net     *netio.Server
 	persist *persist.Manager
 	repl    *link.Service
+	cluster *bus.Service   // nil without cluster-enabled
+	slots   *slots.Service // likewise
 	host    *stats.Host
 }

@@ -2,6 +2,7 @@ package server
 
 import (
 	"errors"
+	"io"
 	"net"
 	"os/user"
 	"strconv"
@@ -123,22 +124,26 @@ func (l *listeners) listenTLS() (err error) {
 	return err
 }
 
-// listenOn listens on all addresses of the setting bind. An address with a
+func (l *listeners) listenOn(port int64, o netio.ListenOptions) ([]*netio.Listener, error) {
+	return listenOnAll(l.Options, port, func(network, addr string) (*netio.Listener, error) { return l.net.Listen(network, addr, o) })
+}
+
+// listenOnAll listens on all addresses of the setting bind. An address with a
 // leading minus may be missing on this machine. After an error it listens on
 // none.
-func (l *listeners) listenOn(port int64, o netio.ListenOptions) (all []*netio.Listener, err error) {
+func listenOnAll[L io.Closer](o *Options, port int64, listen func(network, addr string) (L, error)) (all []L, err error) {
 	if port == 0 {
 		return nil, nil
 	}
-	for _, addr := range l.Config.Addresses(config.Bind) {
+	for _, addr := range o.Config.Addresses(config.Bind) {
 		name, optional := strings.CutPrefix(addr, "-")
 		network, host := networkOf(name)
-		ln, err := l.net.Listen(network, net.JoinHostPort(host, strconv.FormatInt(port, 10)), o)
+		ln, err := listen(network, net.JoinHostPort(host, strconv.FormatInt(port, 10)))
 		if err == nil {
 			all = append(all, ln)
 			continue
 		}
-		l.Logf(logs.Warning, "Warning: Could not create server TCP listening socket %s:%d: bind: %s", name, port, vfs.Reason(err))
+		o.Logf(logs.Warning, "Warning: Could not create server TCP listening socket %s:%d: bind: %s", name, port, vfs.Reason(err))
 		if !isMissing(err, optional) {
 			unlisten(all)
 			return nil, err
@@ -166,7 +171,7 @@ func networkOf(name string) (network, host string) {
 	return "tcp4", name
 }
 
-func unlisten(all []*netio.Listener) {
+func unlisten[L io.Closer](all []L) {
 	for _, ln := range all {
 		_ = ln.Close() // fails only if the server has closed it already
 	}

@@ -25,7 +25,6 @@ import (
 	"time"
 
 	"sigrun/internal/admin/aclcmd"
-	"sigrun/internal/admin/clustercmd"
 	"sigrun/internal/admin/savecmd"
 	"sigrun/internal/admin/scripts"
 	"sigrun/internal/clock"
@@ -102,7 +101,7 @@ func Start(o Options) (*Server, error) {
 		s.release()
 		return nil, err
 	}
-	if err := s.audit.open(); err != nil {
+	if err := errors.Join(s.audit.open(), s.openCluster()); err != nil {
 		s.opt.Logf(logs.Warning, "%v", err)
 		s.release()
 		return nil, err
@@ -126,6 +125,9 @@ func Start(o Options) (*Server, error) {
 		return nil, err
 	}
 	s.engine.State.Set(state.Loading, false)
+	if s.cluster != nil {
+		s.cluster.Start()
+	}
 	s.net.Start()
 	s.repl.Start()
 	go s.keeper.run()
@@ -150,7 +152,8 @@ func (s *Server) build() (err error) {
 		return err
 	}
 	s.ks, err = keyspace.New(keyspace.Options{
-		Databases: int(s.opt.Config.Int(config.Databases)),
+		Databases: s.opt.Config.DatabaseCount(),
+		Slotted:   s.opt.Config.Bool(config.ClusterEnabled),
 		HashSeed:  s.opt.Config.String(config.HashSeed),
 		Shards:    max(leastShards, 4*loops),
 		Clock:     s.opt.Clock,
@@ -174,7 +177,6 @@ func (s *Server) build() (err error) {
 	})
 	s.keeper.worker, s.keeper.evictor = s.engine.NewBackground(), s.evictor
 	s.evictor.configure()
-	clustercmd.Install(s.engine)
 	if s.opt.Config.Int(config.MetricsPort) != 0 {
 		s.metrics = newMetricsSource(s.core, s)
 	}
@@ -215,7 +217,7 @@ func (s *Server) Wait() { <-s.stopper.stopped }
 
 // release ends what build made, for a server that did not start.
 func (s *Server) release() {
-	s.repl.Close()
+	s.closeLinks()
 	s.migrations.Close()
 	s.keeper.reclaimer.Close()
 	_ = s.metrics.close()
@@ -254,7 +256,7 @@ func (s *Server) closeParts() error {
 	s.migrations.Close()
 	s.keeper.reclaimer.Close()
 	s.persist.StopJobs() // a loop may be waiting for one (DEBUG RELOAD)
-	s.repl.Close()
+	s.closeLinks()
 	return errors.Join(s.metrics.close(), s.net.Close(), s.audit.close(), s.persist.Close(), s.ks.Close())
 }
 

@@ -66,6 +66,7 @@ func (s *stopper) abort() bool {
 // The reasons why a server does not stop.
 var (
 	errStopping   = errors.New("the server is already shutting down")
+	errOwnsSlots  = errors.New("the node still serves slots")
 	errAborted    = errors.New("the shutdown was aborted")
 	errFirstWrite = errors.New("the append-only file has not been written yet")
 )
@@ -105,12 +106,36 @@ func (s *stopper) attempt(o savecmd.ShutdownOptions) error {
 		s.repl.EndDrain()
 		return errAborted
 	}
-	if err := s.lastWords(o); err != nil {
+	err := s.leaveCluster(o)
+	if err == nil {
+		err = s.lastWords(o)
+	}
+	if err != nil {
 		s.repl.EndDrain()
 		s.opt.Logf(logs.Warning, "Errors trying to shut down the server. Check the logs for more information.")
 		return err
 	}
 	return s.end(s.farewell)
+}
+
+// leaveCluster does what the options FAILOVER and SAFE ask for.
+func (s *stopper) leaveCluster(o savecmd.ShutdownOptions) error {
+	if s.cluster == nil {
+		return nil
+	}
+	if o.Failover {
+		s.cluster.Abdicate()
+	}
+	const warning = "This is a voting primary. Shutting down may cause the cluster to go down. "
+	switch {
+	case !o.Safe || s.cluster.Myself().Slots.Empty():
+	case o.Force:
+		s.opt.Logf(logs.Warning, warning+"Exit anyway.")
+	default:
+		s.opt.Logf(logs.Warning, warning+"Can't exit.")
+		return errOwnsSlots
+	}
+	return nil
 }
 
 // drain waits for the replicas to catch up, and reports whether the shutdown goes on.

@@ -118,11 +118,23 @@ func (c *credentials) handshake() *tls.Config {
 	return c.set.Load().Config(auth)
 }
 
+var errNoCertificate = errors.New("no TLS certificate is loaded")
+
+// acceptingNodes returns the configuration for a connection from a cluster node, which always
+// needs a certificate.
+func (c *credentials) acceptingNodes() (*tls.Config, error) {
+	set := c.set.Load()
+	if set == nil {
+		return nil, errNoCertificate
+	}
+	return set.Config(certs.AuthYes), nil
+}
+
 // dialing returns the configuration for a connection to another server.
 func (c *credentials) dialing() (*tls.Config, error) {
 	set := c.set.Load()
 	if set == nil {
-		return nil, errors.New("no TLS certificate is loaded")
+		return nil, errNoCertificate
 	}
 	return set.Dialing(), nil
 }

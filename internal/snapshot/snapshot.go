@@ -1,8 +1,8 @@
 // Package snapshot writes a cut of the keyspace as an RDB file, and loads such a file
 // back into the keyspace.
 //
-// One mechanism serves SAVE, BGSAVE, AOF rewrites and full syncs, and is meant for
-// slot migration too. The caller starts a cut with an Encoder's two Savers, and walks
+// One mechanism serves SAVE, BGSAVE, AOF rewrites, full syncs and
+// slot migrations. The caller starts a cut with an Encoder's two Savers, and walks
 // it into an rdb.Writer.
 package snapshot
 
@@ -214,7 +214,7 @@ func writeOlder(c *keyspace.Cut, w io.Writer, o Options, delay func(keys int64))
 		from.CloseWithError(err) // which ends the walk
 	})
 	usual := o
-	usual.Header.Version, usual.Checksum = rdb.Version, false
+	usual.Header.Version, usual.Header.Imports, usual.Checksum = rdb.Version, nil, false
 	_, walkErr := Write(c, to, usual, delay)
 	to.CloseWithError(walkErr)
 	converter.Wait()

@@ -70,4 +70,6 @@ type Knobs struct {
 	NoCron         atomic.Bool // no periodic work at all
 	NoChecksum     atomic.Bool // RDB files and payloads are read without checking their sums
 	TrialScripts   atomic.Bool // scripts may run some commands that are not for them
+	NoSlotPause    atomic.Bool // the source of a slot migration does not begin the handover
+	NoSlotFailover atomic.Bool // the target does not complete it
 }

@@ -33,7 +33,7 @@ func NewStore(cfg *config.Store, fsys vfs.FS, logf func(level logs.Level, format
 	st := &Store{config: cfg, fs: fsys, logf: logf}
 	st.Users = acl.New(acl.Options{
 		Rows:         catalog.Specs(),
-		Databases:    int(cfg.Int(config.Databases)),
+		Databases:    cfg.DatabaseCount(),
 		OpenChannels: func() bool { return cfg.Int(config.ACLPubSubDefault) == config.PubSubAllChannels },
 		Warn:         func(line string) { logf(logs.Warning, "%s", line) },
 	})

@@ -4,7 +4,6 @@ import (
 	"bytes"
 
 	"sigrun/internal/command"
-	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/num"
@@ -50,7 +49,7 @@ func selectDB(c *command.Ctx) error {
 		return command.ErrNotInteger
 	case int64(int32(n)) != n:
 		return errNotInt32
-	case n < 0 || n >= selectable(c):
+	case n < 0 || n >= int64(c.Tx.Keyspace().Databases()):
 		return command.ErrDBIndex
 	}
 	s.DB = int(n)
@@ -73,13 +72,4 @@ func reset(c *command.Ctx) error {
 	exec.ResetSession(c)
 	c.W.SimpleString("RESET")
 	return nil
-}
-
-// selectable is the number of databases that SELECT accepts.
-func selectable(c *command.Ctx) int64 {
-	cfg := exec.EngineOf(c).Config
-	if cfg.Bool(config.ClusterEnabled) && c.Origin != command.FromReplay {
-		return min(cfg.Int(config.ClusterDatabases), cfg.Int(config.Databases))
-	}
-	return cfg.Int(config.Databases)
 }

@@ -255,7 +255,7 @@ func byCapa(_ *command.Ctx, value []byte, l label) (test, error) {
 
 func byDB(c *command.Ctx, value []byte, l label) (test, error) {
 	db, ok := num.ParseInt(value)
-	last := exec.EngineOf(c).Config.Int(config.Databases) - 1
+	last := int64(c.Tx.Keyspace().Databases()) - 1
 	switch {
 	case !ok || int64(int32(db)) != db:
 		return nil, command.ReplyError("ERR " + l.of("DB") + " is not an integer or out of range")

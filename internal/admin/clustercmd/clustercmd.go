@@ -1,123 +1,129 @@
-// Package clustercmd has the commands of the cluster group: CLUSTER, ASKING, READONLY and
-// READWRITE.
-//
-// Sigrun cannot join a cluster yet. With cluster-enabled it answers like a Valkey node that
-// has no slots and knows no other node, so nobody mistakes it for a working primary.
+// Package clustercmd implements the subcommands of CLUSTER that are about nodes and about who
+// owns which slot. They parse and reply; package cluster decides.
 package clustercmd
 
 import (
-	"strings"
-
+	"sigrun/internal/cluster"
+	"sigrun/internal/cluster/bus"
 	"sigrun/internal/command"
-	"sigrun/internal/command/catalog"
-	"sigrun/internal/config"
 	"sigrun/internal/exec"
-	"sigrun/internal/exec/admission"
-	"sigrun/internal/exec/session"
-	"sigrun/internal/hash"
 	"sigrun/internal/logs"
+	"sigrun/internal/repl/link"
 )
 
-const (
-	errDisabled  = command.ReplyError("ERR This instance has cluster support disabled")
-	errNotLocal  = command.ReplyError("ERR Attempted to access a non local key in a cluster node")
-	errUnserved  = command.RouteError("CLUSTERDOWN Hash slot not served")
-	errCrossSlot = command.RouteError("CROSSSLOT Keys in request don't hash to the same slot")
-)
+// Server is what the commands need. They call it only once the server runs.
+type Server interface {
+	Cluster() *bus.Service // nil without cluster-enabled
+	Replication() *link.Service
+}
+
+type handlers struct{ Server }
+
+const errDisabled = command.ReplyError("ERR This instance has cluster support disabled")
 
 // Handlers returns the commands of this package.
-func Handlers() map[string]command.Handler {
-	all := map[string]command.Handler{}
-	for _, row := range catalog.Specs() {
-		if row.Name == "cluster" {
-			for _, sub := range row.Sub {
-				all[sub.Name] = inCluster(unsupported)
+func Handlers(s Server) map[string]command.Handler {
+	h, all := handlers{s}, map[string]command.Handler{}
+	for name, run := range map[string]command.Handler{
+		"addslots":              h.changeSlots(true, 1),
+		"addslotsrange":         h.changeSlots(true, 2),
+		"bumpepoch":             h.bumpEpoch,
+		"count-failure-reports": h.countFailureReports,
+		"delslots":              h.changeSlots(false, 1),
+		"delslotsrange":         h.changeSlots(false, 2),
+		"failover":              h.failover,
+		"flushslots":            h.flushSlots,
+		"forget":                h.forget,
+		"help":                  help,
+		"info":                  h.info,
+		"links":                 h.links,
+		"meet":                  h.meet,
+		"myid":                  h.myID,
+		"myshardid":             h.myShardID,
+		"nodes":                 h.nodes,
+		"replicas":              h.replicas,
+		"replicate":             h.replicate,
+		"reset":                 h.reset,
+		"saveconfig":            h.saveConfig,
+		"set-config-epoch":      h.setConfigEpoch,
+		"setslot":               h.setSlot,
+		"shards":                h.shards,
+		"slaves":                h.replicas,
+		"slots":                 h.slots,
+	} {
+		all["cluster|"+name] = func(c *command.Ctx) error {
+			switch {
+			case s.Cluster() != nil:
+				return run(c)
+			case c.Origin == command.FromReplay: // a standalone server may follow a cluster node
+				return nil
 			}
+			return errDisabled
 		}
 	}
-	for name, h := range newNode().subcommands() {
-		all["cluster|"+name] = inCluster(h)
-	}
-	all["cluster|keyslot"] = keySlot
-	all["clusterscan"] = inCluster(unsupported)
-	all["asking"] = inCluster(asking)
-	all["readonly"], all["readwrite"] = setReadOnly(true), setReadOnly(false)
 	return all
 }
 
-// Install makes e refuse all keys if cluster-enabled is set. No client is served yet.
-func Install(e *exec.Engine) {
-	if e.Config.Bool(config.ClusterEnabled) {
-		e.Admission.Set(admission.Cluster, checkSlots)
-		e.Logf(logs.Warning, "Sigrun cannot join a cluster yet. With 'cluster-enabled yes' it serves no slots, and commands with keys get CLUSTERDOWN.")
-	}
-}
-
-func checkSlots(r *admission.Request) error {
-	keys := slotted(r.Spec, r.Argv)
-	switch {
-	case r.Spec.Name == "swapdb":
-		return command.ReplyError("ERR SWAPDB is not allowed in cluster mode")
-	case len(keys) == 0:
-		return nil
-	case r.InScript:
-		return errNotLocal
-	}
-	slot := hash.Slot(keys[0])
-	for _, k := range keys[1:] {
-		if hash.Slot(k) != slot {
-			return errCrossSlot
-		}
-	}
-	return errUnserved
-}
-
-// slotted returns the keys or shard channels of a command line.
-func slotted(spec *command.Spec, argv [][]byte) (names [][]byte) {
-	switch spec.Name {
-	case "spublish":
-		return argv[1:2]
-	case "ssubscribe", "sunsubscribe":
-		return argv[1:]
-	}
-	for _, k := range new(command.KeyFinder).Find(spec, argv) {
-		names = append(names, k.B)
-	}
-	return names
-}
-
-// inCluster returns h for a server with cluster-enabled, and a refusal for any other.
-func inCluster(h command.Handler) command.Handler {
-	return func(c *command.Ctx) error {
-		if !exec.EngineOf(c).Config.Bool(config.ClusterEnabled) {
-			return errDisabled
-		}
-		return h(c)
-	}
-}
-
-func unsupported(c *command.Ctx) error {
-	name := strings.ToUpper(strings.ReplaceAll(c.Spec.Name, "|", " "))
-	return command.ReplyError("ERR " + name + " is not supported: Sigrun cannot join a cluster yet")
-}
-
-// keySlot is CLUSTER KEYSLOT key.
-func keySlot(c *command.Ctx) error {
-	c.W.Int(int64(hash.Slot(c.Arg(2))))
-	return nil
-}
-
-// asking is ASKING. It changes nothing, because no slot is being imported.
-func asking(c *command.Ctx) error {
-	c.W.OK()
-	return nil
-}
-
-// setReadOnly returns READONLY or READWRITE.
-func setReadOnly(on bool) command.Handler {
-	return func(c *command.Ctx) error {
-		exec.SessionOf(c).Set(session.ReadOnly, on)
+// change runs an event of a command that has entered all shards, and replies OK unless it fails.
+func (h handlers) change(c *command.Ctx, event func(a *cluster.Admin) error) (err error) {
+	if h.Cluster().Change(exec.WorkerOf(c), func(m *cluster.Machine) { err = event(&m.Admin) }); err == nil {
 		c.W.OK()
-		return nil
 	}
+	return err
+}
+
+// request is change, and logs who has asked for what.
+func (h handlers) request(c *command.Ctx, what string, event func(a *cluster.Admin) error) error {
+	return h.change(c, func(a *cluster.Admin) error {
+		err := event(a)
+		if err == nil {
+			exec.EngineOf(c).Logf(logs.Notice, "%s (user request from '%s').", what, exec.SessionOf(c).Brief())
+		}
+		return err
+	})
+}
+
+func hasKeys(c *command.Ctx) bool {
+	keys, _ := c.Tx.Global().Count()
+	return keys > 0
+}
+
+func help(c *command.Ctx) error {
+	c.Help(
+		"INFO | MYID | MYSHARDID | LINKS",
+		"    Show the cluster's state, this node's IDs, or its connections to other nodes.",
+		"NODES | SHARDS | SLOTS",
+		"    List the nodes and the slots that they serve.",
+		"REPLICAS <node-id> | COUNT-FAILURE-REPORTS <node-id>",
+		"    List a node's replicas, or count the primaries that cannot reach it.",
+		"MEET <ip> <port> [<bus-port>] | FORGET <node-id>",
+		"    Add a node to the cluster, or remove one.",
+		"REPLICATE <node-id> | REPLICATE NO ONE",
+		"    Become a replica, or delete the data and become a primary without slots.",
+		"FAILOVER [FORCE | TAKEOVER]",
+		"    Promote this replica. FORCE does not ask its primary, and TAKEOVER asks nobody.",
+		"RESET [HARD | SOFT]",
+		"    Forget all nodes and slots. HARD also takes a new ID.",
+		"ADDSLOTS <slot> [<slot> ...] | ADDSLOTSRANGE <first> <last> [<first> <last> ...]",
+		"    Serve slots that have no owner.",
+		"DELSLOTS <slot> [<slot> ...] | DELSLOTSRANGE <first> <last> [<first> <last> ...] | FLUSHSLOTS",
+		"    Forget who serves some slots, or give up all of this node's.",
+		"MIGRATESLOTS SLOTSRANGE <first> <last> [<first> <last> ...] NODE <node-id> [SLOTSRANGE ...]",
+		"    Move slots and their keys to other nodes, atomically.",
+		"GETSLOTMIGRATIONS | CANCELSLOTMIGRATIONS",
+		"    List such migrations, or cancel those that this node has begun.",
+		"SETSLOT <slot> (IMPORTING <node-id> | MIGRATING <node-id> | STABLE | NODE <node-id>) [TIMEOUT <ms>]",
+		"    Open, close or assign a slot whose keys move with MIGRATE.",
+		"KEYSLOT <key>",
+		"    Compute the hash slot of a key.",
+		"COUNTKEYSINSLOT <slot> | GETKEYSINSLOT <slot> <count> | FLUSHSLOT <slot> [ASYNC | SYNC]",
+		"    Count, list or delete this node's keys in a slot.",
+		"SLOT-STATS (SLOTSRANGE <first> <last> | ORDERBY <metric> [LIMIT <count>] [ASC | DESC])",
+		"    Show the size and load of slots.",
+		"BUMPEPOCH | SET-CONFIG-EPOCH <epoch>",
+		"    Give this node the highest epoch, or a new node its first one.",
+		"SAVECONFIG",
+		"    Write the cluster config file.",
+	)
+	return nil
 }

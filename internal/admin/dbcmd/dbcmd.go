@@ -40,6 +40,9 @@ func flush(c *command.Ctx, db int, emptying func(waits bool) func()) error {
 	if err != nil {
 		return err
 	}
+	if flushing := exec.EngineOf(c).Hooks.Flushing; flushing != nil {
+		flushing(exec.WorkerOf(c))
+	}
 	var last func()
 	if emptying != nil {
 		last = emptying(c.MayBlock())
@@ -79,6 +82,9 @@ func parseFlush(c *command.Ctx) (async bool, err error) {
 // SWAPDB index1 index2
 
 func swap(c *command.Ctx) error {
+	if exec.EngineOf(c).Config.Bool(config.ClusterEnabled) {
+		return command.ReplyError("ERR SWAPDB is not allowed in cluster mode")
+	}
 	dbs := c.Tx.Keyspace().Databases()
 	a, ok := parseIndex(c.Arg(1))
 	if !ok {

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"sigrun/internal/cluster"
+	"sigrun/internal/cluster/bus"
 	"sigrun/internal/command"
 	"sigrun/internal/keyspace"
 	"sigrun/internal/logs"
@@ -23,6 +25,8 @@ type Options struct {
 	LoadAOF func(t *keyspace.Txn) error
 	// Replication reports an event to the replication of the server.
 	Replication func(c *command.Ctx, event func(n *repl.Node))
+	// Cluster returns the server's membership in a cluster, or nil.
+	Cluster func() *bus.Service
 	// FlushSleep delays each write to the AOF by d.
 	FlushSleep func(d time.Duration)
 	// Crash ends the process with a report, whose headline it is given.
@@ -51,9 +55,14 @@ func words() []word {
 		{"aof-flush-sleep", 1, 1, flushSleep},
 		{"assert", 0, 0, crash("ASSERTION FAILED")},
 		{"change-repl-id", 0, 0, changeReplID},
+		{"close-cluster-link-on-packet-drop", 1, 1, clusterSwitch(func(s *cluster.Debug, n int64) { s.CloseOnDrop = n != 0 })},
+		{"clusterlink", 3, 3, killClusterLink},
 		{"config-rewrite-force-all", 0, 0, rewriteAll},
 		{"digest", 0, 0, digestOfAll},
 		{"digest-value", 0, -1, digestOfKeys},
+		{"disable-cluster-random-ping", 1, 1, clusterSwitch(func(s *cluster.Debug, n int64) { s.NoRandomPing = n != 0 })},
+		{"disable-cluster-reconnection", 1, 1, clusterSwitch(func(s *cluster.Debug, n int64) { s.NoReconnect = n != 0 })},
+		{"drop-cluster-packet-filter", 1, 1, clusterSwitch(dropPackets)},
 		{"error", 1, 1, replyWith},
 		{"help", 0, 0, help},
 		{"htstats", 1, 2, tableStats},
@@ -76,6 +85,7 @@ func words() []word {
 		{"set-disable-deny-scripts", 1, 1, setTrialScripts},
 		{"set-skip-checksum-validation", 1, 1, setSkipChecksum},
 		{"sleep", 1, 1, sleep},
+		{"slotmigration", 2, 2, holdSlotMigration},
 		{"stringmatch-test", 0, 0, matchTest},
 
 		// What these switch in Valkey is not there in Sigrun, so that either
@@ -116,12 +126,18 @@ func help(_ *debugger, c *command.Ctx) error {
 		"    Crash the process with a report, simulating that kind of failure.",
 		"CHANGE-REPL-ID",
 		"    Start a new replication history.",
+		"CLUSTERLINK KILL <to|from|all> <node-id>",
+		"    Close the cluster bus links with a node.",
 		"CONFIG-REWRITE-FORCE-ALL",
 		"    Write all settings to the config file, including those at their defaults.",
 		"DIGEST",
 		"    Show a digest of all data. Servers with equal data have equal digests.",
 		"DIGEST-VALUE <key> [<key> ...]",
 		"    Show a digest of each key's value.",
+		"DISABLE-CLUSTER-RANDOM-PING <0|1> | DISABLE-CLUSTER-RECONNECTION <0|1>",
+		"    Stop pinging random nodes, or opening links.",
+		"DROP-CLUSTER-PACKET-FILTER <type> | CLOSE-CLUSTER-LINK-ON-PACKET-DROP <0|1>",
+		"    Drop incoming bus packets of a type (-2: all, -1: none), and close their links.",
 		"ERROR <text>",
 		"    Reply with this error.",
 		"HTSTATS <dbid> [full]",
@@ -154,6 +170,8 @@ func help(_ *debugger, c *command.Ctx) error {
 		"    Let scripts run DEBUG PROTOCOL, DEBUG SLEEP and CLIENT LIST, or don't.",
 		"SET-SKIP-CHECKSUM-VALIDATION <0|1>",
 		"    Choose whether to skip the checksums of RDB files and payloads.",
+		"SLOTMIGRATION PREVENT-PAUSE|PREVENT-FAILOVER <0|1>",
+		"    Stop slot migrations before the source pauses, or before the target takes over.",
 		"SLEEP <seconds>",
 		"    Block the whole server for this long.",
 		"STRINGMATCH-TEST",

@@ -134,6 +134,21 @@ func setSkipChecksum(_ *debugger, c *command.Ctx) error {
 	return nil
 }
 
+// DEBUG SLOTMIGRATION PREVENT-PAUSE | PREVENT-FAILOVER 0 | 1
+
+func holdSlotMigration(_ *debugger, c *command.Ctx) error {
+	switch knobs := &exec.EngineOf(c).Host.Knobs; {
+	case command.Is(c.Arg(2), "prevent-pause"):
+		knobs.NoSlotPause.Store(isOn(c.Arg(3)))
+	case command.Is(c.Arg(2), "prevent-failover"):
+		knobs.NoSlotFailover.Store(isOn(c.Arg(3)))
+	default:
+		return c.ErrUsage()
+	}
+	c.W.OK()
+	return nil
+}
+
 // DEBUG SLEEP seconds
 
 // sleep makes everybody wait: it has entered all shards.

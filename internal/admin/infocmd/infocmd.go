@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"sigrun/internal/certs"
+	"sigrun/internal/cluster/bus"
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
 	"sigrun/internal/netio"
@@ -21,6 +22,7 @@ import (
 type Server interface {
 	Persist() *persist.Manager
 	Replication() *link.Service
+	Cluster() *bus.Service // nil without cluster-enabled
 	Network() *netio.Server
 	MigrateSockets() int // connections that MIGRATE keeps open
 	Certificates() (server, client, ca certs.Info)

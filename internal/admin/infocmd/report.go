@@ -5,6 +5,7 @@ import (
 
 	"sigrun/internal/aof"
 	"sigrun/internal/certs"
+	"sigrun/internal/cluster/bus"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/measure"
@@ -31,7 +32,8 @@ type report struct {
 	load            persist.LoadInfo
 	aof             aof.Info
 	repl            link.Info
-	replIn, replOut uint64 // bytes from the primary, and to replicas
+	cluster         *bus.Service // may be nil
+	replIn, replOut uint64       // bytes from the primary, and to replicas
 	cpu             stats.Usages
 	certs           certInfos
 	migrateSockets  int
@@ -58,7 +60,7 @@ type clientSums struct {
 func gather(w *exec.Worker, tx *keyspace.Txn, s Server) *report {
 	e := w.Engine()
 	r := &report{
-		engine: e, cfg: e.Config, host: e.Host, net: s.Network(), tx: tx,
+		engine: e, cfg: e.Config, host: e.Host, net: s.Network(), tx: tx, cluster: s.Cluster(),
 		mem: e.Host.Meter.Read(), totals: e.Stats.Totals(), rdb: s.Persist().Info(), load: s.Persist().Loading(),
 		cpu: e.Host.Machine.CPU(), wall: e.Clock.Wall(), aof: s.Persist().AOF.Info(), migrateSockets: s.MigrateSockets(),
 	}

@@ -57,7 +57,7 @@ var memoryRows = []row{
 	{"mem_replicas_repl_buffer", num(func(r *report) int64 { return r.repl.Buffered })},
 	{"mem_clients_slaves", num(func(r *report) int64 { return r.repl.ReplicaMemory })},
 	{"mem_clients_normal", num(func(r *report) int64 { return int64(r.clients.memory) })},
-	{"mem_cluster_links", zero},
+	{"mem_cluster_links", num(func(r *report) int64 { _, bytes := r.cluster.Usage(); return bytes })},
 	{"mem_cluster_slot_import", zero},
 	{"mem_cluster_slot_export", zero},
 	{"mem_aof_buffer", num(func(r *report) int64 { return int64(r.aof.BufferLength) })},

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"sigrun/internal/admin/clustercmd"
 	"sigrun/internal/certs"
 	"sigrun/internal/config"
 	"sigrun/internal/version"
@@ -104,7 +103,7 @@ func expires(of func(r *report) certs.Info) func(r *report) []byte {
 
 var clientRows = []row{
 	{"connected_clients", num(func(r *report) int64 { return r.engine.Sessions.Counts.Clients.Load() - int64(len(r.repl.Peers)) })},
-	{"cluster_connections", zero},
+	{"cluster_connections", num(func(r *report) int64 { links, _ := r.cluster.Usage(); return links })},
 	{"maxclients", setting(config.MaxClients)},
 	{"client_recent_max_input_buffer", num(func(r *report) int64 { return int64(r.clients.maxIn) })},
 	{"client_recent_max_output_buffer", num(func(r *report) int64 { return int64(r.clients.maxOut) })},
@@ -174,8 +173,8 @@ var clusterRows = []row{
 }
 
 func clusterInfo(r *report) {
-	if r.cfg.Bool(config.ClusterEnabled) {
-		r.b = append(r.b, clustercmd.Info...)
+	if r.cluster != nil {
+		r.b = r.cluster.AppendInfo(r.b)
 	}
 }
 

@@ -40,6 +40,8 @@ const (
 type Options struct {
 	Pool *migrate.Pool
 	Wake func() // has clients looked at that wait for something else than keys
+	// HoldWrites is route.Router.HoldWrites, or nil outside of a cluster.
+	HoldWrites func(slot int) (release func())
 }
 
 // Handlers are the commands by their names.
@@ -75,7 +77,7 @@ func (o Options) run(c *command.Ctx) error {
 	if c.Resumed != nil {
 		return c.Resumed.Job.(*job).goOn(c)
 	}
-	j := &job{options: o}
+	j := &job{options: o, request: migrate.Request{Asking: o.HoldWrites != nil}}
 	if err := j.parse(c); err != nil {
 		return err
 	}
@@ -93,6 +95,10 @@ func (o Options) run(c *command.Ctx) error {
 	}
 	if c.MayBlock() {
 		j.alive, j.leave = context.WithCancel(context.Background())
+		if o.HoldWrites != nil {
+			cancel, release := j.leave, o.HoldWrites(c.Keys[0].Slot())
+			j.leave = func() { cancel(); release() }
+		}
 		return j.start(c)
 	}
 	j.alive = context.Background()

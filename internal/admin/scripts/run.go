@@ -99,6 +99,7 @@ func (rn *runner) execute(c *command.Ctx, st *lua.State, f flags, readOnly bool,
 	s := exec.SessionOf(c)
 	sc := exec.WorkerOf(c).Scripts.Begin(c, s)
 	sc.ReadOnly = readOnly || f.noWrites
+	exec.WorkerOf(c).Admission.SingleSlotScript = f.known && !f.crossSlot
 	sc.OOMAllowed = f.allowOOM || f.known
 	rn.run = run{c: c, script: sc, name: name}
 	st.Interrupt = rn.interrupt

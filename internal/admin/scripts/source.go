@@ -17,6 +17,7 @@ type flags struct {
 	allowOOM   bool
 	allowStale bool
 	noCluster  bool
+	crossSlot  bool
 }
 
 // declared returns the flags of a command that does what the script declares.
@@ -73,6 +74,7 @@ func (f *flags) set(name string) bool {
 	f.allowOOM = f.allowOOM || name == "allow-oom"
 	f.allowStale = f.allowStale || name == "allow-stale"
 	f.noCluster = f.noCluster || name == "no-cluster"
+	f.crossSlot = f.crossSlot || name == "allow-cross-slot-keys"
 	return slices.Contains(flagNames, name)
 }
 

@@ -36,7 +36,7 @@ var clusterRows = rows{
 			},
 			{
 				Name: "cluster|cancelslotmigrations", Arity: 2, Since: "9.0.0",
-				Flags:      admin | stale | noAsyncLoading | allDBs,
+				Flags:      admin | stale | noAsyncLoading | allDBs | allShards,
 				Summary:    "Cancels all slot migrations on this node.",
 				Complexity: "O(N) for N migrations",
 			},
@@ -51,7 +51,7 @@ var clusterRows = rows{
 			},
 			{
 				Name: "cluster|countkeysinslot", Arity: 3, Since: "3.0.0",
-				Flags:      stale,
+				Flags:      stale | allShards,
 				Summary:    "Counts the keys of a slot.",
 				Complexity: "O(1)",
 				Args:       args(integer("slot")),
@@ -79,7 +79,7 @@ var clusterRows = rows{
 			},
 			{
 				Name: "cluster|flushslot", Arity: -3, Since: "9.0.0",
-				Flags: write | admin | noAsyncLoading, Categories: catKeyspace,
+				Flags: write | admin | noAsyncLoading | allShards, Categories: catKeyspace,
 				Summary:    "Removes all keys of a slot.",
 				Complexity: "O(N) for N keys in the slot",
 				Args:       args(integer("slot"), oneOf("flush-type", token("ASYNC"), token("SYNC")).opt()),
@@ -99,7 +99,7 @@ var clusterRows = rows{
 			},
 			{
 				Name: "cluster|getkeysinslot", Arity: 4, Since: "3.0.0",
-				Flags:      stale,
+				Flags:      stale | allShards,
 				Tips:       tips("nondeterministic_output"),
 				Summary:    "Lists some keys of a slot.",
 				Complexity: "O(N) for N keys requested",
@@ -148,7 +148,7 @@ var clusterRows = rows{
 			},
 			{
 				Name: "cluster|migrateslots", Arity: -4, Since: "9.0.0",
-				Flags:      admin | stale | noAsyncLoading | allDBs,
+				Flags:      admin | stale | noAsyncLoading | allDBs | allShards,
 				Summary:    "Starts migrating ranges of slots to other nodes.",
 				Complexity: "O(N) for N slots in the ranges",
 				Args: args(
@@ -257,7 +257,7 @@ var clusterRows = rows{
 			},
 			{
 				Name: "cluster|slot-stats", Arity: -4, Since: "8.0.0",
-				Flags:      loading | stale,
+				Flags:      loading | stale | allShards,
 				Tips:       tips("nondeterministic_output", "request_policy:all_shards"),
 				Summary:    "Reports the size and usage of slots.",
 				Complexity: "O(N) for N slots; O(N*log(N)) with ORDERBY",
@@ -286,7 +286,7 @@ var clusterRows = rows{
 			},
 			{
 				Name: "cluster|syncslots", Arity: -3, Since: "9.0.0",
-				Flags:      admin | stale | mayReplicate | noAsyncLoading,
+				Flags:      admin | stale | mayReplicate | noAsyncLoading | allShards,
 				DocFlags:   []string{"syscmd"},
 				Summary:    "Coordinates a slot migration between nodes. For internal use.",
 				Complexity: "Depends on the subcommand",
@@ -295,7 +295,7 @@ var clusterRows = rows{
 	},
 	{
 		Name: "clusterscan", Arity: -2, Since: "9.1.0",
-		Flags: readOnly | touchesArbitraryKeys, Categories: catKeyspace,
+		Flags: readOnly | touchesArbitraryKeys | allShards, Categories: catKeyspace,
 		Keys:       keys(at(1, notKey)),
 		Tips:       tips("nondeterministic_output", "request_policy:special", "response_policy:special"),
 		Summary:    "Iterates over the keys of a cluster, a few with each call.",

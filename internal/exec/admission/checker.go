@@ -7,6 +7,7 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/exec/turn"
+	"sigrun/internal/hash"
 )
 
 // Check is the admission check of a service. It returns nil, ErrPostponed or the reply
@@ -17,6 +18,8 @@ type Check func(r *Request) error
 type Services struct {
 	installed uint32 // bit i: checks[i] is not nil
 	checks    [steps]Check
+	changes   uint32        // calls of Set
+	plain     *hash.SlotSet // see SetRouting
 }
 
 // Set installs a check at its place in the order, or removes it if check is nil. The
@@ -26,6 +29,7 @@ func (s *Services) Set(step Step, check Check) {
 		panic("BUG: a service replaces a built-in admission check")
 	}
 	s.checks[step] = check
+	s.changes++
 	s.installed &^= 1 << step
 	if check != nil {
 		s.installed |= 1 << step
@@ -47,6 +51,8 @@ type Checker struct {
 	// Write or 0. It is called with all shards entered.
 	ScriptAccess func(spec *command.Spec, argv [][]byte) command.Flag
 
+	Routing
+
 	request     Request
 	script      command.Spec // stands for the script in AdmitScript
 	outOfMemory bool
@@ -66,10 +72,14 @@ func (c *Checker) Admit(s *session.Session, spec *command.Spec, argv [][]byte, l
 		return lineErr
 	}
 	for _, step := range c.stepsFor(s, spec) {
+		if step == Cluster && c.servesPlainly(s) {
+			continue
+		}
+		changes := c.Services.changes
 		if err := c.run(step, Request{Session: s, Spec: spec, Argv: argv}); err != nil {
 			return err
 		}
-		if step == Memory && c.outdated() { // eviction may have let others enter all shards
+		if step == Memory && (changes != c.Services.changes || c.outdated()) { // eviction may have let others enter all shards
 			return c.Admit(s, spec, argv, nil)
 		}
 	}
@@ -161,7 +171,7 @@ func (c *Checker) stepsFor(s *session.Session, spec *command.Spec) []Step {
 
 // outdated reports whether the server's conditions have changed since stepsFor.
 func (c *Checker) outdated() bool {
-	return c.conditions.services != c.Services.installed || c.conditions.server != c.State.Load()&anyTrigger.server
+	return c.conditions.server != c.State.Load()&anyTrigger.server
 }
 
 func (c *Checker) selectSteps(now trigger) {
@@ -175,6 +185,7 @@ func (c *Checker) selectSteps(now trigger) {
 
 func (c *Checker) run(step Step, r Request) error {
 	c.request = r // a local would escape to the heap
+	c.request.Checker = c
 	if check := rows[step].check; check != nil {
 		return check(c, &c.request)
 	}

@@ -55,7 +55,7 @@ var rows = [steps]row{
 	Protected:   {when: trigger{command: command.Protected}, check: checkProtected, inScript: true},
 	NoMulti:     {when: trigger{session: session.InMulti}, check: checkNoMulti},
 	Permission:  {when: trigger{session: session.Restricted}, check: checkPermission, inScript: true},
-	Cluster:     {inScript: true},
+	Cluster:     {afterWait: true, inScript: true},
 	Redirect:    {afterWait: true},
 	Memory:      {when: trigger{server: state.MemoryLimit}, check: checkMemory},
 	Disk:        {when: trigger{server: state.DiskError}, check: checkDisk, inScript: true},

@@ -17,6 +17,7 @@ type Request struct {
 	Spec     *command.Spec
 	Argv     [][]byte
 	InScript bool // a script calls it
+	Checker  *Checker
 }
 
 // Queue returns the transaction that r runs, or nil if r is not an EXEC after MULTI.

@@ -129,6 +129,15 @@ func (b *Clients) ifWaiting(w *wait, f func()) {
 	}
 }
 
+// KeysOf returns all keys of the command in which s waits for keys, or nil. The caller has entered
+// all shards.
+func KeysOf(s *session.Session) []keyspace.Key {
+	if w, ok := s.Wait.(*wait); ok && !w.ended && !w.isPolled() {
+		return w.keys
+	}
+	return nil
+}
+
 // Unblock ends the wait of s with err, or like a timeout if err is nil. It reports whether
 // s was blocked. The caller has entered all shards.
 func (b *Clients) Unblock(s *session.Session, err error) bool {

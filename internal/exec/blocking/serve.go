@@ -106,7 +106,10 @@ func (b *Clients) runAgain(w *wait) {
 	b.Runner.Run(b.Frame)
 	withheld := b.Tracker.TakeWithheld()
 	if c.Outcome.Block == nil {
-		b.Runner.Stats.Took(c, s, b.Turn.Clock.Source.Mono()-began)
+		nanos := b.Turn.Clock.Source.Mono() - began
+		if b.Runner.Stats.Took(c, s, nanos); len(w.keys) > 0 {
+			b.Runner.Stats.ChargeSlot(w.keys[0].Slot(), nanos, 0, len(c.W.Buf))
+		}
 		b.Runner.Effects.Commit(c, s)
 		b.finish(w, result{reply: c.W.Buf})
 	}

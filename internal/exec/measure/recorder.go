@@ -18,6 +18,7 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/turn"
+	"sigrun/internal/hash"
 	"sigrun/internal/stats"
 )
 
@@ -34,7 +35,8 @@ type Recorder struct {
 	latencies      latencies
 	hotKeys        hotKeys
 	cycles         cycles
-	auditor        *auditor // nil without an audit file
+	auditor        *auditor             // nil without an audit file
+	slots          *[hash.Slots]SlotUse // nil unless they are counted
 	auditKeys      command.KeyFinder
 	publishedCalls atomic.Uint64
 }
@@ -84,8 +86,8 @@ func (r *Recorder) Replied(c *command.Ctx, s *session.Session, size int) {
 	r.logIfOver(&largeReplyLog, c, s, int64(size))
 }
 
-// Configure applies the current audit settings.
-func (r *Recorder) Configure() { r.auditor = r.server.auditor.Load() }
+// Configure applies the current settings.
+func (r *Recorder) Configure() { r.auditor, r.slots = r.server.auditor.Load(), r.server.Slots() }
 
 // Init prepares r for the worker of t.
 func (m *Server) Init(r *Recorder, t *turn.Turn) {

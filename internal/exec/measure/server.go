@@ -6,6 +6,7 @@ import (
 	"sigrun/internal/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
+	"sigrun/internal/hash"
 	"sigrun/internal/stats"
 )
 
@@ -19,6 +20,7 @@ type Server struct {
 
 	included atomic.Pointer[[]*Recorder]
 	auditor  atomic.Pointer[auditor]
+	slots    atomic.Pointer[[hash.Slots]SlotUse] // nil until it is needed
 }
 
 // Include makes r count toward all sums. The caller has entered all shards, or no client is

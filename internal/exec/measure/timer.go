@@ -36,7 +36,7 @@ func (r *Recorder) BeginWindow(w *window.Window) {
 		t.began = r.server.Clock.Mono()
 	}
 	limit := r.config.Int(config.CommandLogExecutionSlowerThan)
-	t.timedNanos, t.timeAll = 0, limit >= 0 && limit < quickMicros
+	t.timedNanos, t.timeAll = 0, limit >= 0 && limit < quickMicros || r.slots != nil
 }
 
 // EndWindow is called when they have run.

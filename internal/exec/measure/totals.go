@@ -45,6 +45,9 @@ func (m *Server) RecentCalls() (n uint64) {
 
 // Reset clears what CONFIG RESETSTAT clears. The caller has entered all shards.
 func (m *Server) Reset() {
+	if all := m.slots.Load(); all != nil {
+		clear(all[:])
+	}
 	for _, r := range m.recorders() {
 		clear(r.Commands)
 		r.latencies.reset()

@@ -80,6 +80,9 @@ func (o *Output) EndReply(s *session.Session) {
 }
 
 func (o *Output) mute(s *session.Session) {
+	if text := o.Written(); s.Is(session.SlotImport) && len(text) > 0 && text[0] == '-' {
+		s.Link.(session.Import).Failed(text)
+	}
 	if s.Is(session.Muted) {
 		o.W.Buf = o.W.Buf[:o.replyStart]
 	}

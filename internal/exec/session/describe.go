@@ -173,6 +173,7 @@ var sessionFlags = []struct {
 	{'e', is(NoEvict)},
 	{'T', is(NoTouch)},
 	{'I', is(ImportSource)},
+	{'i', is(SlotImport)},
 }
 
 func is(flags Flags) func(s *Session) bool {

@@ -40,6 +40,8 @@ const (
 	Internal                          // it replays commands and has no connection
 	Rejected                          // turned away when it connected, so never counted as a client
 	AuditedNoAuth                     // the audit file already shows one NOAUTH for it
+	Asking                            // ASKING: its next command may use a slot that is being imported
+	SlotImport                        // it is the source of a slot migration, has ReplyOff, and its Link is an Import
 
 	// Muted are the states in which the client does not want the current reply.
 	Muted = ReplyOff | ReplySkipping
@@ -97,6 +99,13 @@ type Link interface {
 	Closed()
 	// Unsent is how many bytes of the stream wait in memory, besides the connection's queue.
 	Unsent() int
+}
+
+// Import is the Link of a connection over which slots arrive.
+type Import interface {
+	Link
+	// Failed is called with an error reply, which the source does not get.
+	Failed(reply []byte)
 }
 
 // Of returns the session of a connection.

@@ -1,8 +1,6 @@
 package generic
 
 import (
-	"strings"
-
 	"sigrun/internal/command"
 	"sigrun/internal/keyspace"
 	"sigrun/internal/num"
@@ -41,20 +39,11 @@ func parseScan(c *command.Ctx) (s command.Scan, typ string, err error) {
 	for a.More() {
 		if !a.Option("type") {
 			a.ScanOption(&s)
-		} else if typ, err = typeName(a.Next()); err != nil {
-			a.Fail(err)
+		} else {
+			typ = a.TypeName()
 		}
 	}
 	return s, typ, a.Err()
-}
-
-func typeName(b []byte) (string, error) {
-	for _, name := range value.TypeNames() {
-		if command.Is(b, strings.ToLower(name)) {
-			return name, nil
-		}
-	}
-	return "", command.ReplyError("ERR unknown type name '" + command.Text(b) + "'")
 }
 
 // runScan answers SCAN: the next cursor and some keys. Keys that have expired

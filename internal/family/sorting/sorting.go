@@ -13,6 +13,7 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/ds/listpack"
+	"sigrun/internal/hash"
 )
 
 // Handlers returns the handlers of this family by the names of their rows.
@@ -93,14 +94,21 @@ func (s *sorter) parse(c *command.Ctx, readOnly bool) error {
 			a.Next()
 			s.store = true
 		case a.Option("by"):
-			s.byRoom = parsePattern(a.Next())
+			text := a.Next()
+			s.byRoom = parsePattern(text)
 			s.by = &s.byRoom
 			s.asIs = s.asIs || !s.by.star
+			if s.by.star {
+				a.Fail(checkSlot(c, "BY", text))
+			}
 			if s.by.star && !c.ReadsAllKeys() {
 				a.Fail(errBy)
 			}
 		case a.Option("get"):
-			s.gets = append(s.gets, parsePattern(a.Next()))
+			text := a.Next()
+			if s.gets = append(s.gets, parsePattern(text)); string(text) != "#" {
+				a.Fail(checkSlot(c, "GET", text))
+			}
 			if !c.ReadsAllKeys() {
 				a.Fail(errGet)
 			}
@@ -150,4 +158,15 @@ func (s *sorter) limit(n int) {
 		count = most
 	}
 	s.lo, s.hi = int(start), int(start+min(count, most-start))
+}
+
+// checkSlot refuses a pattern that may name keys on another node of a cluster.
+func checkSlot(c *command.Ctx, option string, pattern []byte) error {
+	if c.Settings.OneSlot == nil || c.Origin == command.FromReplay || !c.Settings.OneSlot() {
+		return nil
+	}
+	if slot, ok := hash.PatternSlot(pattern); ok && slot == hash.Slot(c.Arg(1)) {
+		return nil
+	}
+	return command.ReplyError("ERR " + option + " option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots.")
 }

@@ -14,8 +14,10 @@
 package link
 
 import (
+	"context"
 	"crypto/tls"
 	"fmt"
+	"net"
 	"sync/atomic"
 	"time"
 
@@ -178,6 +180,11 @@ func (s *Service) Sync(w *exec.Worker, from *session.Session, req repl.Request) 
 
 // OptionsOf returns what a session has said with REPLCONF. It runs on the session's loop.
 func (s *Service) OptionsOf(from *session.Session) *repl.Options { return &s.down.peerOf(from).options }
+
+// Dial connects to a server as a replica does. The connection ends with ctx.
+func (s *Service) Dial(ctx context.Context, addr repl.Addr) (net.Conn, error) {
+	return s.d.dial(ctx, addr)
+}
 
 // Pinned is repl.Primary.Pinned.
 func (s *Service) Pinned(id repl.PeerID) (pinned bool) {

@@ -79,29 +79,33 @@ func (l *uplink) run(addr repl.Addr) {
 	d.event(func(n *repl.Node) { n.Replica.Lost(l.id, err.Error()) })
 }
 
-func (l *uplink) dial(addr repl.Addr) error {
-	cfg := l.u.d.Engine.Config
+func (l *uplink) dial(addr repl.Addr) (err error) {
+	l.conn, err = l.u.d.dial(l.ctx, addr)
+	return err
+}
+
+func (d *driver) dial(ctx context.Context, addr repl.Addr) (net.Conn, error) {
+	cfg := d.Engine.Config
 	var dialer net.Dialer
 	if source := net.ParseIP(cfg.String(config.BindSourceAddr)); source != nil {
 		dialer.LocalAddr = &net.TCPAddr{IP: source}
 	}
 	dialer.SetMultipathTCP(cfg.Bool(config.ReplMPTCP))
-	conn, err := dialer.DialContext(l.ctx, "tcp", net.JoinHostPort(addr.Host, strconv.Itoa(addr.Port)))
+	conn, err := dialer.DialContext(ctx, "tcp", net.JoinHostPort(addr.Host, strconv.Itoa(addr.Port)))
 	if err != nil {
-		return err
+		return nil, err
 	}
-	context.AfterFunc(l.ctx, func() { _ = conn.Close() })
-	if l.conn = conn; !cfg.Bool(config.TLSReplication) {
-		return nil
+	context.AfterFunc(ctx, func() { _ = conn.Close() })
+	if !cfg.Bool(config.TLSReplication) {
+		return conn, nil
 	}
-	settings, err := l.u.d.TLS()
+	settings, err := d.TLS()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	settings.ServerName = addr.Host
 	secure := tls.Client(conn, settings)
-	l.conn = secure
-	return secure.HandshakeContext(l.ctx)
+	return secure, secure.HandshakeContext(ctx)
 }
 
 var errHungUp = errors.New("the primary closed the connection")

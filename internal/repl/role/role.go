@@ -49,7 +49,7 @@ func (r *Role) Set(w *exec.Worker, c Conditions) {
 		return
 	}
 	r.now = c
-	r.install(admission.Redirect, c.replica(), r.checkRedirect)
+	r.install(admission.Redirect, c.replica() && !e.Config.Bool(config.ClusterEnabled), r.checkRedirect)
 	r.install(admission.MinReplicas, !c.replica() && c.TooFewReplicas, checkMinReplicas)
 	r.install(admission.ReadOnly, c.replica(), r.checkReadOnly)
 	r.install(admission.Stale, c.replica() && c.LinkDown, r.checkStale)

@@ -1,0 +1,120 @@
+// Package slotcmd has the commands about the keys in hash slots: counting, listing and deleting
+// them, moving them to another node, and the flags of a connection that change its routing.
+package slotcmd
+
+import (
+	"sigrun/internal/cluster/migration"
+	"sigrun/internal/cluster/slots"
+	"sigrun/internal/command"
+	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/hash"
+	"sigrun/internal/keyspace"
+	"sigrun/internal/value"
+)
+
+// Handlers returns the commands of this package. service returns nil without cluster-enabled.
+func Handlers(service func() *slots.Service) map[string]command.Handler {
+	all := map[string]command.Handler{
+		"cluster|keyslot": keySlot,
+		"readonly":        func(c *command.Ctx) error { return setFlag(c, session.ReadOnly, true) },
+		"readwrite":       func(c *command.Ctx) error { return setFlag(c, session.ReadOnly, false) },
+	}
+	for name, h := range map[string]func(*slots.Service, *command.Ctx) error{
+		"asking":                       func(_ *slots.Service, c *command.Ctx) error { return setFlag(c, session.Asking, true) },
+		"cluster|cancelslotmigrations": cancelMigrations,
+		"cluster|countkeysinslot":      countKeys,
+		"cluster|flushslot":            flushSlot,
+		"cluster|getkeysinslot":        getKeys,
+		"cluster|getslotmigrations":    listMigrations,
+		"cluster|migrateslots":         migrateSlots,
+		"cluster|slot-stats":           slotStats,
+		"cluster|syncslots":            syncSlots,
+		"clusterscan":                  newScanner().scan,
+	} {
+		all[name] = func(c *command.Ctx) error {
+			if s := service(); s != nil {
+				return h(s, c)
+			}
+			return command.ReplyError("ERR This instance has cluster support disabled")
+		}
+	}
+	return all
+}
+
+func setFlag(c *command.Ctx, flag session.Flags, on bool) error {
+	exec.SessionOf(c).Set(flag, on)
+	c.W.OK()
+	return nil
+}
+
+// keySlot is CLUSTER KEYSLOT key.
+func keySlot(c *command.Ctx) error {
+	c.W.Int(int64(hash.Slot(c.Arg(2))))
+	return nil
+}
+
+// keysIn returns the number of keys that a slot has in the selected database.
+func keysIn(s *slots.Service, c *command.Ctx, slot int) int {
+	if s.Deleted(slot) {
+		return 0
+	}
+	return keyspace.HashSlotsOf(c.Tx).Len(slot)
+}
+
+// countKeys is CLUSTER COUNTKEYSINSLOT slot.
+func countKeys(s *slots.Service, c *command.Ctx) error {
+	a := c.Args(2)
+	slot := a.Int()
+	if slot < 0 || slot >= hash.Slots {
+		a.Fail(command.ReplyError("ERR Invalid slot"))
+	}
+	if a.Err() == nil {
+		c.W.Int(int64(keysIn(s, c, int(slot))))
+	}
+	return a.Err()
+}
+
+// getKeys is CLUSTER GETKEYSINSLOT slot count.
+func getKeys(s *slots.Service, c *command.Ctx) error {
+	a := c.Args(2)
+	slot, count := a.Int(), a.Int()
+	if slot < 0 || slot >= hash.Slots || count < 0 {
+		a.Fail(command.ReplyError("ERR Invalid slot or number of keys"))
+	}
+	if a.Err() != nil {
+		return a.Err()
+	}
+	left := min(int(count), keysIn(s, c, int(slot)))
+	c.W.Array(left)
+	keyspace.HashSlotsOf(c.Tx).Scan(int(slot), 0, left, func(o value.Object) {
+		if left--; left >= 0 {
+			c.W.Bulk(o.Rec.Key())
+		}
+	})
+	return nil
+}
+
+// flushSlot is CLUSTER FLUSHSLOT slot [ASYNC | SYNC]. Large values are always freed in the background.
+func flushSlot(s *slots.Service, c *command.Ctx) error {
+	if len(c.Argv) > 4 {
+		return c.ErrUsage()
+	}
+	a := c.Args(2)
+	slot := a.Slot()
+	if a.More() && !a.Flag("async") && !a.Flag("sync") {
+		a.Fail(command.ErrSyntax)
+	}
+	if a.Err() != nil {
+		return a.Err()
+	}
+	s.Step(exec.WorkerOf(c), func(m *migration.Machine) { m.Flushed(migration.Ranges{{First: slot, Last: slot}}.Set()) })
+	var eraser keyspace.Eraser
+	for db, keys := eraser.Erase(c.Tx, slot); len(keys) > 0; db, keys = eraser.Erase(c.Tx, slot) {
+		for i := 0; c.Notifying() && i < len(keys); i++ {
+			c.Settings.Events.KeyEvent(command.EventGeneric, "del", keys[i], db)
+		}
+	}
+	c.W.OK()
+	return nil
+}

@@ -1,0 +1,165 @@
+package route
+
+import (
+	"bytes"
+
+	"sigrun/internal/command"
+	"sigrun/internal/exec/admission"
+	"sigrun/internal/exec/multi"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/state"
+	"sigrun/internal/hash"
+	"sigrun/internal/keyspace"
+	"sigrun/internal/num"
+)
+
+// request is a command, or an EXEC with all of its commands.
+type request struct{ *admission.Request }
+
+// commands yields them.
+func (q request) commands(yield func(*command.Spec, [][]byte) bool) {
+	queue := q.Queue()
+	if queue == nil {
+		yield(q.Spec, q.Argv)
+		return
+	}
+	for _, c := range queue.Commands {
+		if !yield(c.Spec, c.Argv) {
+			return
+		}
+	}
+}
+
+// keys returns the keys of one of the commands. They are valid until the next call.
+func (q request) keys(spec *command.Spec, argv [][]byte) []keyspace.Key {
+	if spec == q.Spec && !q.InScript {
+		return q.Checker.Turn.Command.Keys
+	}
+	return q.Checker.Keys.Find(spec, argv)
+}
+
+// queues reports whether the command only joins a transaction now.
+func (q request) queues() bool { return !q.InScript && multi.Queues(q.Session, q.Spec) }
+
+// slot returns the slot of the first key or admission.NoSlot, and whether all keys are in it.
+func (q request) slot() (first int, single bool) {
+	first, single = admission.NoSlot, true
+	if q.Queue() != nil && q.Session.Multi.WatchChanged() { // it will run nothing
+		return first, single
+	}
+	note := func(slot int) {
+		if first == admission.NoSlot {
+			first = slot
+		}
+		single = single && slot == first
+	}
+	for spec, argv := range q.commands {
+		for _, k := range q.keys(spec, argv) {
+			note(k.Slot())
+		}
+		for _, name := range routedNames(spec, argv) {
+			note(hash.Slot(name))
+		}
+	}
+	return first, single
+}
+
+// routedNames returns the arguments that are routed like keys: shard channels, or a cursor.
+func routedNames(spec *command.Spec, argv [][]byte) [][]byte {
+	switch {
+	case len(spec.Keys) == 0 || spec.Keys[0].Flags&command.KeyNotKey == 0:
+		return nil
+	case spec.Keys[0].Last < 0:
+		return argv[1:]
+	}
+	return argv[1:2]
+}
+
+// writes reports whether a command writes, or runs a script that declares writes. Scripts can be
+// looked up only with all shards entered, and are checked again then.
+func (q request) writes() bool {
+	c := q.Checker
+	for spec, argv := range q.commands {
+		if spec.Is(command.Write) || c.Turn.Tx.All() && c.ScriptAccess != nil && c.ScriptAccess(spec, argv) == command.Write {
+			return true
+		}
+	}
+	return false
+}
+
+// writesAnywhere reports whether a command may change keys that it does not name.
+func (q request) writesAnywhere() bool {
+	for spec := range q.commands {
+		if spec.Is(command.MayReplicate) && spec.Categories&command.CatScripting != 0 || spec.Is(command.Write) && len(spec.Keys) == 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// census is what matters about the keys of a request while their slot moves key by key.
+type census struct {
+	present, missing bool // at least one is
+	several          bool // they are not all the same
+	changesDB        bool // the other database may have its key on either node
+}
+
+func (q request) census() (c census) {
+	tx, db := q.Checker.Turn.Tx, q.Session.DB
+	defer tx.Select(tx.DB())
+	// EXEC looks for the keys of a queued command. A slow script owns all data.
+	lookUp := q.InScript || !q.queues() && !q.Checker.State.Any(state.Busy)
+	if q.queues() {
+		db = q.Session.Multi.DB
+	}
+	var first []byte
+	for spec, argv := range q.commands {
+		if spec.Name == "select" {
+			if n, ok := num.ParseInt(argv[1]); ok && n >= 0 && n < int64(tx.Keyspace().Databases()) {
+				db = int(n)
+			}
+		}
+		tx.Select(db)
+		c.changesDB = c.changesDB || spec.Name == "move" || spec.Name == "copy" && copiesElsewhere(argv, db)
+		keys := q.keys(spec, argv)
+		for _, k := range keys {
+			if first == nil {
+				first = k.B
+			}
+			c.several = c.several || !bytes.Equal(k.B, first)
+		}
+		if lookUp {
+			c.lookUp(tx, keys)
+		}
+	}
+	return c
+}
+
+func (c *census) lookUp(tx *keyspace.Txn, keys []keyspace.Key) {
+	if !tx.HoldsAll(keys) {
+		tx.Enter(keys)
+		defer tx.Leave()
+	}
+	for _, k := range keys {
+		if o, ok := tx.Stored(k); ok && !tx.Hides(o) {
+			c.present = true
+		} else {
+			c.missing = true
+		}
+	}
+}
+
+// copiesElsewhere reports whether COPY names another database than db.
+func copiesElsewhere(argv [][]byte, db int) bool {
+	for i := 3; i+1 < len(argv); i++ {
+		if n, ok := num.ParseInt(argv[i+1]); command.Is(argv[i], "db") && (!ok || n != int64(db)) {
+			return true
+		}
+	}
+	return false
+}
+
+// readsReplica reports whether a replica may go on with the command that s is blocked in.
+func readsReplica(s *session.Session) bool {
+	return s.Is(session.ReadOnly) && !s.Last.Is(command.Write)
+}

@@ -1,0 +1,228 @@
+// Package route decides whether this node of a cluster serves a request, and where the client
+// has to go if not. It is the admission check admission.Cluster. Clients can see which of several
+// reasons wins, so the order is Valkey's.
+package route
+
+import (
+	"fmt"
+	"sync/atomic"
+
+	"sigrun/internal/cluster/topology"
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/exec"
+	"sigrun/internal/exec/admission"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/hash"
+)
+
+const (
+	errCrossSlot    = command.RouteError("CROSSSLOT Keys in request don't hash to the same slot")
+	errUnserved     = command.RouteError("CLUSTERDOWN Hash slot not served")
+	errDown         = command.RouteError("CLUSTERDOWN The cluster is down")
+	errDownReadOnly = command.RouteError("CLUSTERDOWN The cluster is down and only accepts read commands")
+	errTryAgain     = command.RouteError("TRYAGAIN Multiple keys request during rehashing of slot")
+
+	errScriptNotLocal  = command.ReplyError("ERR Attempted to access a non local key in a cluster node")
+	errScriptCrossSlot = command.ReplyError("ERR Script attempted to access keys that do not hash to the same slot")
+)
+
+// State is what routing depends on.
+type State struct {
+	View     *topology.View
+	Exported hash.SlotSet // they are being migrated atomically
+	Paused   hash.SlotSet // their writers wait for the end of that
+}
+
+// Router routes the requests of one server. Its state changes only while all shards are entered,
+// so a request that was admitted runs under the same state.
+type Router struct {
+	engine *exec.Engine
+	now    State
+	plain  hash.SlotSet // served here without any further condition
+	alone  bool         // this shard has all slots, and none is moving
+	paused bool
+
+	sending    [hash.Slots]atomic.Bool // see HoldWrites
+	sendingAny atomic.Int32
+}
+
+// New returns the router of e. It takes effect with the first Set.
+func New(e *exec.Engine) *Router { return &Router{engine: e} }
+
+// Set puts a state into effect, also for the clients that are waiting. w has entered all shards.
+func (r *Router) Set(w *exec.Worker, now State) {
+	if now == r.now {
+		return
+	}
+	before, v := r.now.View, now.View
+	r.now, r.paused, r.plain = now, !now.Paused.Empty(), hash.SlotSet{}
+	if !v.Down {
+		r.plain = *v.Myself.Slots.Without(&now.Paused)
+	}
+	for slot := range v.Migrating {
+		r.plain.Remove(slot)
+	}
+	r.alone = v.ShardSlots().Len() == hash.Slots && len(v.Migrating) == 0 && now.Exported.Empty()
+	r.engine.Admission.SetRouting(r.check, &r.plain)
+	if before != nil {
+		r.redirectWaiting(w, before)
+	}
+	r.engine.ResumePostponed()
+}
+
+// HoldWrites keeps writers out of a slot while MIGRATE sends some of its keys. Otherwise a key
+// that is deleted meanwhile would live on at the target. It matters only if SETSLOT has opened the
+// slot. The caller has entered the slot's shard, and any goroutine calls release once.
+func (r *Router) HoldWrites(slot int) (release func()) {
+	if r.sending[slot].Swap(true) {
+		return func() {}
+	}
+	r.sendingAny.Add(1)
+	return func() {
+		r.sending[slot].Store(false)
+		r.sendingAny.Add(-1)
+		r.engine.WakePostponed()
+	}
+}
+
+// CrossSlot reports whether a command may use keys of several slots. The caller holds a gate.
+func (r *Router) CrossSlot() bool { return r.alone && r.engine.Config.Bool(config.ClusterCrossSlot) }
+
+// Import is the session.Link of a connection over which slots arrive.
+type Import interface {
+	// Admit takes the place of routing. slot is admission.NoSlot for a command without keys.
+	Admit(r *admission.Request, slot int) error
+}
+
+func (r *Router) check(a *admission.Request) error {
+	q := request{a}
+	slot, single := q.slot()
+	if !a.InScript {
+		a.Checker.Slot = slot
+	}
+	var err error
+	switch {
+	case !single && !r.CrossSlot():
+		err = errCrossSlot
+	case a.Session.Is(session.SlotImport):
+		return a.Session.Link.(Import).Admit(a, slot)
+	case slot != admission.NoSlot && !r.plain.Has(slot):
+		err = r.locate(q, slot)
+	}
+	switch {
+	case a.InScript:
+		return r.inScript(q, slot, err)
+	case err == nil && r.mustWait(q, slot):
+		return admission.ErrPostponed
+	}
+	return err
+}
+
+// locate returns nil if the request is served here.
+func (r *Router) locate(q request, slot int) error {
+	v, s := r.now.View, q.Session
+	me, owner := v.Myself, v.Owner(slot)
+	if owner == nil {
+		return errUnserved
+	}
+	if v.Down {
+		if err := r.whileDown(q); err != nil {
+			return err
+		}
+	}
+	ours := owner == me || owner == me.Primary
+	to, from := v.Migrating[slot], v.Importing[slot]
+	if !ours {
+		to = nil
+	}
+	if (to != nil || from != nil) && (!me.Replica || s.Is(session.ReadOnly)) {
+		if decided, err := r.inOpenSlot(q, slot, to); decided {
+			return err
+		}
+	}
+	if owner == me || ours && (s.Is(session.ReadOnly) || q.Any(command.PubSub)) && !q.writes() {
+		return nil
+	}
+	return r.redirection("MOVED", slot, owner, s)
+}
+
+func (r *Router) whileDown(q request) error {
+	allowed := config.ClusterAllowReadsWhenDown
+	if q.Any(command.PubSub) {
+		allowed = config.ClusterAllowPubSubShardWhenDown
+	}
+	switch {
+	case !r.engine.Config.Bool(allowed):
+		return errDown
+	case q.writes():
+		return errDownReadOnly
+	}
+	return nil
+}
+
+// inOpenSlot applies the rules for a slot that is migrating to a node, or importing if to is nil.
+func (r *Router) inOpenSlot(q request, slot int, to *topology.Node) (decided bool, err error) {
+	q.Checker.Recheck = true // until the shard is entered, another loop may move the keys
+	if q.Spec.Name == "migrate" && !r.now.View.Myself.Replica {
+		return true, nil
+	}
+	switch c := q.census(); {
+	case c.changesDB, to != nil && c.missing && c.present:
+		return true, errTryAgain
+	case to != nil && c.missing:
+		return true, r.redirection("ASK", slot, to, q.Session)
+	case to != nil || !q.Session.Is(session.Asking) && !q.Spec.Is(command.Asking):
+		return false, nil
+	case c.several && c.missing:
+		return true, errTryAgain
+	}
+	return true, nil
+}
+
+// mustWait reports whether the request might change a slot that takes no writes right now. A
+// script or a write without keys might change any.
+func (r *Router) mustWait(q request, slot int) bool {
+	v := r.now.View
+	sending := len(v.Migrating)+len(v.Importing) > 0 && r.sendingAny.Load() > 0
+	if !r.paused && !sending || !q.Any(command.Write|command.MayReplicate) || q.queues() {
+		return false
+	}
+	if q.writesAnywhere() {
+		return true
+	}
+	return slot != admission.NoSlot && (r.now.Paused.Has(slot) || r.sending[slot].Load())
+}
+
+// inScript turns the verdict on a command of a script into the script's error.
+func (r *Router) inScript(q request, slot int, verdict error) error {
+	c := q.Checker
+	switch {
+	case verdict == errDown:
+		return command.ReplyError("ERR Can not execute a command '" + q.Spec.Name + "' while the cluster is down")
+	case verdict == errDownReadOnly:
+		return command.ReplyError("ERR Can not execute a write command '" + q.Spec.Name + "' while the cluster is down and readonly")
+	case verdict != nil:
+		return errScriptNotLocal
+	case slot == admission.NoSlot || !c.SingleSlotScript || r.CrossSlot():
+	case c.Slot == admission.NoSlot:
+		c.Slot = slot
+	case c.Slot != slot:
+		return errScriptCrossSlot
+	}
+	return nil
+}
+
+func (r *Router) redirection(word string, slot int, to *topology.Node, s *session.Session) error {
+	client := ClientOf(s, r.engine.Config)
+	return command.RouteError(fmt.Sprintf("%s %d %s:%d", word, slot, to.HostFor(client), to.PortFor(client)))
+}
+
+// ClientOf says which of a node's addresses a session is told.
+func ClientOf(s *session.Session, cfg *config.Store) topology.Client {
+	c := topology.Client{Prefers: topology.EndpointType(cfg.Int(config.ClusterPreferredEndpointType))}
+	if s.Conn != nil {
+		c.TLS, c.IPv6 = s.Conn.TLS() != nil, s.Conn.Remote().Addr().Unmap().Is6()
+	}
+	return c
+}

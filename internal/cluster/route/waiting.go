@@ -1,0 +1,80 @@
+package route
+
+import (
+	"bytes"
+	"slices"
+
+	"sigrun/internal/cluster/topology"
+	"sigrun/internal/exec"
+	"sigrun/internal/exec/blocking"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/hash"
+	"sigrun/internal/keyspace"
+	"sigrun/internal/pubsub"
+	"sigrun/internal/resp"
+)
+
+// redirectWaiting sends away the clients that wait for keys or shard messages which will no
+// longer come here.
+func (r *Router) redirectWaiting(w *exec.Worker, before *topology.View) {
+	v := r.now.View
+	lost := before.ShardSlots()
+	if demoted := v.Myself.Replica && !before.Myself.Replica; !demoted {
+		lost = lost.Without(v.ShardSlots())
+	}
+	anyLost := !lost.Empty()
+	if !anyLost && r.engine.Sessions.Counts.Blocked.Load() == 0 {
+		return
+	}
+	r.engine.Sessions.Each(func(s *session.Session) {
+		if err := r.checkBlocked(s); err != nil {
+			w.Blocking.Unblock(s, err)
+		}
+		if anyLost && s.Push.Subscriptions(pubsub.Shard) > 0 {
+			s.Conn.Post(func(home *exec.Worker) { unsubscribe(home, s, lost) })
+		}
+	})
+}
+
+func (r *Router) checkBlocked(s *session.Session) error {
+	v, keys := r.now.View, blocking.KeysOf(s)
+	if len(keys) == 0 {
+		return nil
+	}
+	slot := keys[0].Slot()
+	switch owner := v.Owner(slot); {
+	case v.Down:
+		return errDown
+	case owner == nil:
+		return errUnserved
+	case !r.alone && slices.ContainsFunc(keys, func(k keyspace.Key) bool { return k.Slot() != slot }):
+		return errCrossSlot
+	case owner == v.Myself, v.Importing[slot] != nil && !v.Myself.Replica, owner == v.Myself.Primary && readsReplica(s):
+		return nil
+	default:
+		return r.redirection("MOVED", slot, owner, s)
+	}
+}
+
+// unsubscribe ends the subscriptions of s to the shard channels of some slots. It runs on the
+// loop of s.
+func unsubscribe(w *exec.Worker, s *session.Session, slots *hash.SlotSet) {
+	var names [][]byte
+	l := s.Push.Listener
+	l.Any(pubsub.Shard, func(name []byte) bool {
+		if slots.Has(hash.Slot(name)) {
+			names = append(names, bytes.Clone(name))
+		}
+		return false
+	})
+	for _, name := range names {
+		l.Unsubscribe(pubsub.Shard, name)
+		w.Messages.Mailbox.Unsubscribed(s)
+		out := resp.Writer{Proto3: s.Proto3}
+		out.Push(3)
+		out.BulkString("sunsubscribe")
+		out.Bulk(name)
+		out.Int(int64(l.Count(pubsub.Shard)))
+		s.Conn.Write(out.Buf)
+	}
+}

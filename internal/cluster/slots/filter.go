@@ -1,0 +1,76 @@
+package slots
+
+import (
+	"fmt"
+	"math"
+
+	"sigrun/internal/command"
+	"sigrun/internal/feed"
+	"sigrun/internal/hash"
+	"sigrun/internal/num"
+	"sigrun/internal/resp"
+)
+
+// filter picks the commands for some slots out of the feed. It drops MULTI and EXEC, because the
+// target shows all or nothing anyway.
+type filter struct {
+	table  *command.Table
+	slots  *hash.SlotSet
+	db     int // selected in the feed
+	sentDB int // selected at the target; -1 if unknown
+
+	parser resp.Parser
+	rest   []byte // the beginning of a command
+	argv   [][]byte
+	keys   command.KeyFinder
+}
+
+// pass takes the next bytes of the feed, which may end anywhere. The result is the caller's.
+func (f *filter) pass(in []byte) (out []byte, err error) {
+	carried := len(f.rest) > 0
+	if carried {
+		f.rest = append(f.rest, in...)
+		in = f.rest
+	}
+	for len(in) > 0 {
+		var n int
+		if f.argv, n, err = f.parser.Next(in, f.argv[:0], resp.Limits{MaxBulk: math.MaxInt}); n == 0 || err != nil {
+			break
+		}
+		if out, err = f.appendIfWanted(out, in[:n]); err != nil {
+			break
+		}
+		in, carried = in[n:], false
+	}
+	if !carried {
+		f.rest = append([]byte(nil), in...)
+	}
+	return out, err
+}
+
+// appendIfWanted looks at the command in f.argv, whose bytes are text.
+func (f *filter) appendIfWanted(out, text []byte) ([]byte, error) {
+	spec, err := command.Resolve(f.table.LookupReplayed(f.argv[0]), f.argv)
+	if err != nil {
+		return out, fmt.Errorf("the command %.64q is not valid", f.argv[0])
+	}
+	if spec.Name == "select" {
+		db, _ := num.ParseInt(f.argv[1])
+		f.db = int(db)
+	}
+	keys, wanted := f.keys.Find(spec, f.argv), 0
+	for _, k := range keys {
+		if f.slots.Has(k.Slot()) {
+			wanted++
+		}
+	}
+	switch {
+	case wanted == 0:
+		return out, nil
+	case wanted < len(keys):
+		return out, fmt.Errorf("%s also has keys in other slots", spec.Name)
+	case f.sentDB != f.db:
+		out, f.sentDB = feed.AppendSelect(out, f.db), f.db
+	}
+	return append(out, text...), nil
+}

@@ -1,0 +1,37 @@
+package admission
+
+import (
+	"sigrun/internal/command"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/hash"
+)
+
+// NoSlot is the hash slot of a request without keys.
+const NoSlot = -1
+
+// Routing is what the check Cluster remembers about a worker's running request.
+type Routing struct {
+	Slot int // or NoSlot
+	// Recheck asks for AdmitAfterWait once the request has entered its shards, however few.
+	Recheck bool
+	// SingleSlotScript says that the running script has promised to use only one slot.
+	SingleSlotScript bool
+	Keys             command.KeyFinder // for the commands of a transaction or script
+}
+
+// SetRouting is Set for the check Cluster. Admit does not call it for a client's command whose
+// only key is in one of the plain slots. Call it again whenever the verdicts may have changed.
+func (s *Services) SetRouting(check Check, plain *hash.SlotSet) {
+	s.Set(Cluster, check)
+	s.plain = plain
+}
+
+// servesPlainly reports whether the running request needs no routing.
+func (c *Checker) servesPlainly(s *session.Session) bool {
+	plain := c.Services.plain
+	if plain == nil || len(c.Turn.Command.Keys) != 1 || s.Is(session.SlotImport) {
+		return false
+	}
+	c.Slot = c.Turn.Command.Keys[0].Slot()
+	return plain.Has(c.Slot)
+}

@@ -1,0 +1,44 @@
+package measure
+
+import (
+	"sync/atomic"
+
+	"sigrun/internal/config"
+	"sigrun/internal/hash"
+)
+
+// SlotUse is what the requests for one hash slot have cost. All workers add to it.
+type SlotUse struct{ Nanos, BytesIn, BytesOut atomic.Int64 }
+
+// Slots returns the use of all slots, or nil without cluster-slot-stats-enabled.
+func (m *Server) Slots() *[hash.Slots]SlotUse {
+	if !m.Config.Bool(config.ClusterSlotStatsEnabled) || !m.Config.Bool(config.ClusterEnabled) {
+		return nil
+	}
+	if m.slots.Load() == nil {
+		m.slots.CompareAndSwap(nil, new([hash.Slots]SlotUse))
+	}
+	return m.slots.Load()
+}
+
+// ResetSlots clears the use of some slots. The caller has entered all shards.
+func (m *Server) ResetSlots(slots *hash.SlotSet) {
+	if all := m.slots.Load(); all != nil {
+		for slot := range slots.All() {
+			all[slot] = SlotUse{}
+		}
+	}
+}
+
+// ChargeSlot adds to the use of a slot, unless that is negative. in and out are bytes.
+func (r *Recorder) ChargeSlot(slot int, nanos int64, in, out int) {
+	if r.slots != nil && slot >= 0 {
+		r.slots[slot].add(nanos, in, out)
+	}
+}
+
+func (u *SlotUse) add(nanos int64, in, out int) {
+	u.Nanos.Add(nanos)
+	u.BytesIn.Add(int64(in))
+	u.BytesOut.Add(int64(out))
+}

@@ -1,0 +1,79 @@
+package server
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"math"
+	"net"
+
+	"sigrun/internal/admin/migratecmd"
+	"sigrun/internal/cluster/bus"
+	"sigrun/internal/cluster/slots"
+	"sigrun/internal/config"
+	"sigrun/internal/exec"
+)
+
+var errBusPort = errors.New("Valkey port number too high. Cluster communication port is 10,000 port numbers higher than your Valkey port. " +
+	"Your Valkey port number must be 55535 or less.")
+
+// openCluster reads nodes.conf and listens on the bus, if cluster-enabled is set.
+func (s *Server) openCluster() (err error) {
+	if !s.opt.Config.Bool(config.ClusterEnabled) {
+		return nil
+	}
+	port, creds := bus.Port(s.opt.Config), s.listeners.credentials
+	if port > math.MaxUint16 {
+		return errBusPort
+	}
+	s.slots = slots.New(slots.Options{Engine: s.engine, Persist: s.persist, Replication: s.repl})
+	s.cluster, err = bus.Open(bus.Options{Engine: s.engine, Replication: s.repl, Keys: s.slots, FS: s.opt.FS,
+		DialTLS: creds.dialing, AcceptTLS: creds.acceptingNodes, Exit: s.opt.Exit})
+	if err != nil {
+		return err
+	}
+	s.slots.Attach(s.cluster)
+	s.engine.Hooks.Published = s.cluster.Publish
+	sockets, err := listenOnAll(s.opt, int64(port), net.Listen)
+	if err != nil {
+		return fmt.Errorf("Failed listening on port %d (cluster), aborting.", port)
+	}
+	return s.cluster.Prepare(sockets)
+}
+
+// Cluster returns the server's membership in a cluster, or nil without cluster-enabled.
+func (s *Server) Cluster() *bus.Service { return s.cluster }
+
+// Slots returns what the server does with its slots, or nil without cluster-enabled.
+func (s *Server) Slots() *slots.Service { return s.slots }
+
+// migrateOptions prepares the command MIGRATE. As in Valkey, it obeys tls-cluster even outside of a cluster.
+func (s *Server) migrateOptions() migratecmd.Options {
+	s.migrations.TLS = func() (*tls.Config, error) {
+		if !s.opt.Config.Bool(config.TLSCluster) {
+			return nil, nil
+		}
+		return s.listeners.credentials.dialing()
+	}
+	o := migratecmd.Options{Pool: &s.migrations, Wake: func() { s.engine.PollBlocked() }}
+	if s.opt.Config.Bool(config.ClusterEnabled) {
+		o.HoldWrites = func(slot int) func() { return s.slots.Router.HoldWrites(slot) }
+	}
+	return o
+}
+
+// closeLinks ends the connections to other servers.
+func (s *Server) closeLinks() {
+	if s.cluster != nil {
+		s.slots.Close()
+		s.cluster.Close()
+	}
+	s.repl.Close()
+}
+
+// configureLinks applies changed settings to them. w has entered all shards.
+func (s *Server) configureLinks(w *exec.Worker) {
+	if s.repl.Configure(w); s.cluster != nil {
+		s.cluster.Configure(w)
+	}
+}
