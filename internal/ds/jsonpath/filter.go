@@ -121,7 +121,7 @@ func (f *Finder) matches(s, pattern []byte) bool {
 		if bytes.IndexByte(pattern, '{') >= 0 {
 			size *= 1000 // the most repetitions that regexp allows
 		}
-		if size > maxProgramSize {
+		if size > maxProgramSize && !f.Unlimited {
 			f.budget, f.measured = -1, true
 		}
 		if !f.spend(8 * size) {

@@ -1,6 +1,7 @@
 package jsonpath
 
 import (
+	"math"
 	"regexp"
 
 	"sigrun/internal/ds/jsondoc"
@@ -17,6 +18,9 @@ const (
 
 // Finder evaluates paths and knows where each match is. The zero value is ready for use.
 type Finder struct {
+	// Unlimited lifts the budget, for a path that another server has already evaluated.
+	Unlimited bool
+
 	root      jsondoc.Value
 	place     jsondoc.Place
 	placeless bool
@@ -30,6 +34,9 @@ type visitor = func(jsondoc.Value) bool
 // Each is Path.Each for a visit that may call Place.
 func (f *Finder) Each(p *Path, root jsondoc.Value, visit func(jsondoc.Value) bool) error {
 	f.root, f.budget, f.measured = root, baseBudget, false
+	if f.Unlimited {
+		f.budget = math.MaxInt64
+	}
 	f.walk(root, p.steps, func(v jsondoc.Value) bool { return f.spend(matchCost+len(f.place)) && visit(v) })
 	if f.patterns = nil; f.budget < 0 {
 		return ErrTooComplex

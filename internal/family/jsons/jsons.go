@@ -37,7 +37,7 @@ func Handlers(maxSize func() int64) map[string]command.Handler {
 		handlers[name] = func(ctx *command.Ctx) error {
 			c, mark := calls.Get().(*call), ctx.W.Mark()
 			c.ctx, c.w = ctx, ctx.W
-			c.parser.Lenient = c.replayed()
+			c.parser.Lenient, c.finder.Unlimited = c.replayed(), c.replayed()
 			err := run(c)
 			if err != nil {
 				ctx.W.Buf = ctx.W.Buf[:mark]
