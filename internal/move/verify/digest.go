@@ -61,8 +61,14 @@ func readerOf(kind string) func(*reader) {
 		return func(r *reader) { r.scan("HSCAN", "0", r.fields) }
 	case "stream":
 		return (*reader).stream
+	case "ReJSON-RL":
+		return (*reader).document
 	}
 	return nil
+}
+
+func (r *reader) document() {
+	r.queue.ask(remote.Command{"JSON.GET", r.key}, func(text remote.Reply) { r.add(text.Text) })
 }
 
 func (r *reader) text(from int) {
