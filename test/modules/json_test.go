@@ -48,7 +48,7 @@ func withSortedMembers(r testkit.Reply) testkit.Reply {
 }
 
 func TestJSONExchanges(t *testing.T) {
-	for _, name := range []string{"json", "json-edges", "json-differences"} {
+	for _, name := range []string{"json", "json-edges", "json-keys", "json-differences"} {
 		t.Run(name, func(t *testing.T) { jsonSuite.Replay(t, "testdata/"+name+".txt") })
 	}
 }
