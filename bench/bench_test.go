@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"math"
 	"os"
 	"os/exec"
@@ -186,7 +187,9 @@ func TestEveryCell(t *testing.T) {
 		alone = append(alone, "tls-get-p1", "tls-get-p16", "set-tls-1m", "get-tls-1m")
 	}
 	for _, got := range figures.Cells {
-		if got.Ours == nil || got.Peer == nil && !slices.Contains(alone, got.Cell) {
+		if got.Ours != nil && got.More[noModules] != 0 && os.Getenv("CI") != "true" {
+			t.Run(got.Cell, func(t *testing.T) { testkit.NotRun(t, errors.New("`make peers` has not installed the modules")) })
+		} else if got.Ours == nil || got.Peer == nil && !slices.Contains(alone, got.Cell) {
 			t.Errorf("%s lacks a figure: %+v", got.Cell, got)
 		}
 	}
