@@ -1,0 +1,85 @@
+package sentinel
+
+import (
+	"sigrun/internal/logs"
+	"sigrun/internal/sentinel/conf"
+	"sigrun/internal/sentinel/wire"
+)
+
+// Action is something that the driver has to do. The driver owns its slices.
+type Action interface{ action() }
+
+// LinkID names one connection. It is never 0 and never used again.
+type LinkID uint64
+
+// Dial opens a link. The driver answers with Node.Connected or, within a few seconds, Node.Lost.
+type Dial struct {
+	Link LinkID
+	Addr wire.Addr // with an IP address
+	Name string    // the host as it was given, for TLS
+}
+
+// Send writes a command to a link.
+type Send struct {
+	Link    LinkID
+	Command []string
+}
+
+// Hangup closes a link. Each Dial gets one, also after Node.Lost.
+type Hangup struct{ Link LinkID }
+
+// Resolve looks up a name. The driver answers with Node.Resolved.
+type Resolve struct{ Host string }
+
+// Save replaces the file durably. The driver answers with Node.Saved before it gets the next.
+type Save struct{ File conf.File }
+
+// Event goes to the log, and to the subscribers of the channel Type.
+type Event struct {
+	Level      logs.Level
+	Type, Text string
+}
+
+// Log is a line for the log only.
+type Log struct {
+	Level logs.Level
+	Text  string
+}
+
+// Run queues a script. Argv starts with its path.
+type Run struct{ Argv []string }
+
+// Crash ends the process, for SENTINEL SIMULATE-FAILURE.
+type Crash struct{}
+
+func (Dial) action()    {}
+func (Send) action()    {}
+func (Hangup) action()  {}
+func (Resolve) action() {}
+func (Save) action()    {}
+func (Event) action()   {}
+func (Log) action()     {}
+func (Run) action()     {}
+func (Crash) action()   {}
+
+// Reply is a RESP2 reply or message from a link.
+type Reply struct {
+	Text   string // of a string, an integer or an error
+	Failed bool   // it is an error
+	Elems  []Reply
+}
+
+// Error is an error reply, with its code.
+type Error string
+
+// Error implements error.
+func (e Error) Error() string { return string(e) }
+
+// CrashPoints says where a failover ends the process.
+type CrashPoints int
+
+// The bits of CrashPoints.
+const (
+	AfterElection CrashPoints = 1 << iota
+	AfterPromotion
+)

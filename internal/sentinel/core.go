@@ -1,0 +1,133 @@
+package sentinel
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"sigrun/internal/logs"
+	"sigrun/internal/rng"
+	"sigrun/internal/sentinel/conf"
+	"sigrun/internal/sentinel/wire"
+)
+
+// never is the time of what has not happened. It is longer ago than any period.
+const never = -150 * 365 * 24 * time.Hour
+
+// Options are what a Node needs beside its file.
+type Options struct {
+	Port     int    // where other Sentinels reach this one
+	Password string // requirepass, which is also tried on other Sentinels
+	Random   *rng.Source
+	Resolved map[string]string // the IP addresses of names that have been looked up
+}
+
+// core is what all groups share.
+type core struct {
+	opt      Options
+	id       string
+	epoch    int64
+	settings conf.Settings
+	periods  conf.Periods
+	crashes  CrashPoints
+
+	now, nextTick time.Duration
+	wall          time.Time
+	tilted        bool
+
+	groups   []*Group
+	touched  []*Group // those that have news in this step
+	links    map[LinkID]*link
+	lastLink LinkID
+	names    map[string]*lookup
+	store    store
+	actions  []Action
+}
+
+func (c *core) do(a Action) { c.actions = append(c.actions, a) }
+
+func (c *core) logf(level logs.Level, format string, args ...any) {
+	c.do(Log{level, fmt.Sprintf(format, args...)})
+}
+
+func (c *core) since(t time.Duration) time.Duration { return c.now - t }
+
+// reached reports whether t has come. If not, there will be a tick when it does.
+func (c *core) reached(t time.Duration) bool {
+	if c.now < t {
+		c.nextTick = min(c.nextTick, t)
+	}
+	return c.now >= t
+}
+
+func (c *core) jitter(limit time.Duration) time.Duration {
+	return time.Duration(c.opt.Random.Uint64() % uint64(limit))
+}
+
+// eagerly returns how often to ask for news that has been expected since t: very often at
+// first, and then less and less until the usual period is reached.
+func (c *core) eagerly(t, usual time.Duration) time.Duration {
+	return min(5*time.Millisecond+c.since(t)/4, usual)
+}
+
+func (c *core) group(name string) *Group {
+	for _, g := range c.groups {
+		if g.name == name {
+			return g
+		}
+	}
+	return nil
+}
+
+func itoa[T ~int | ~int64](n T) string { return strconv.FormatInt(int64(n), 10) }
+
+// lookup is what is known about a host name.
+type lookup struct {
+	ip      string // the last good answer
+	running bool
+}
+
+// resolve returns the last known IP address of host, or "". It also starts a new lookup.
+func (c *core) resolve(host string) string {
+	if wire.IsIP(host) {
+		return host
+	}
+	l := c.names[host]
+	if !c.settings.ResolveHostnames && l == nil {
+		return ""
+	}
+	if l == nil {
+		l = &lookup{}
+		c.names[host] = l
+	}
+	if !l.running {
+		l.running = true
+		c.do(Resolve{host})
+	}
+	return l.ip
+}
+
+// knows reports whether a can be compared with other addresses. If not, it may be next time.
+func (c *core) knows(a wire.Addr) bool { return c.numeric(a) != a || c.resolve(a.Host) != "" }
+
+// numeric returns a with an IP address, if one is known.
+func (c *core) numeric(a wire.Addr) wire.Addr {
+	if l := c.names[a.Host]; l != nil {
+		a.Host = cmp.Or(l.ip, a.Host)
+	}
+	return a
+}
+
+func (c *core) same(a, b wire.Addr) bool {
+	return a.Port == b.Port && (strings.EqualFold(a.Host, b.Host) || c.numeric(a) == c.numeric(b))
+}
+
+// shown returns a as others get to see it.
+func (c *core) shown(a wire.Addr) wire.Addr {
+	if c.settings.AnnounceHostnames {
+		return a
+	}
+	return c.numeric(a)
+}

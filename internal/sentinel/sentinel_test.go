@@ -1,0 +1,214 @@
+package sentinel
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"sigrun/internal/sentinel/conf"
+	"sigrun/internal/sentinel/wire"
+)
+
+func refusing(command, text string) map[string]Reply {
+	return map[string]Reply{command: {Text: text, Failed: true}}
+}
+
+func TestEventsOfAFailover(t *testing.T) {
+	r := newRig(t)
+	r.kill("::1")
+	r.pass(time.Second)
+	r.expectPrimary("")
+	r.pass(200 * time.Millisecond)
+	want := strings.Fields(`+sdown +odown +new-epoch +try-failover +vote-for-leader +elected-leader +failover-state-select-slave
+		+selected-slave +failover-state-send-slaveof-noone +failover-state-wait-promotion -role-change +promoted-slave
+		+failover-state-reconf-slaves +slave-reconf-sent +slave-reconf-inprog +slave-reconf-done -odown +failover-end
+		+switch-master +slave +slave +sdown`)
+	if !slices.Equal(r.events, want) {
+		t.Errorf("got %q", r.events)
+	}
+	r.expectHeard(r.b, "MULTI;SLAVEOF NO ONE;CONFIG REWRITE;CLIENT KILL TYPE normal;CLIENT KILL TYPE pubsub;EXEC", 1)
+}
+
+func TestChoice(t *testing.T) {
+	for _, c := range []struct{ b, c, want string }{
+		{"", "", "::2"},
+		{"", "slave_repl_offset:1", "::3"},
+		{"slave_repl_offset:1", "slave_priority:99\nreplica_announced:0", "::3"},
+		{"slave_priority:0", "", "::3"},
+		{"master_link_down_since_seconds:10", "", "::2"},
+		{"master_link_down_since_seconds:11", "", "::3"},
+		{"slave_priority:0", "slave_priority:0", ""},
+	} {
+		r := newRig(t)
+		r.b.info, r.c.info = c.b, c.c
+		r.kill("::1")
+		r.pass(2 * time.Second)
+		r.expectPrimary(c.want)
+	}
+}
+
+func TestRepliesToPing(t *testing.T) {
+	for reply, want := range map[string]string{"LOADING": "", "MASTERDOWN": "", "BUSY": "::2", "NOAUTH": "::2", "MISCONF": "::2"} {
+		r := newRig(t)
+		r.a.replies = refusing("PING", reply+" and so on")
+		r.pass(5 * time.Second)
+		r.expectPrimary(want)
+		r.expectHeard(r.a, "SCRIPT KILL", strings.Count(reply, "BUSY"))
+	}
+}
+
+func TestTilt(t *testing.T) {
+	for _, jump := range []time.Duration{3 * time.Second, -time.Second} {
+		r := newRig(t)
+		r.at.Wall = r.at.Wall.Add(jump)
+		r.kill("::1")
+		r.pass(29 * time.Second)
+		r.expectPrimary("")
+		r.pass(2 * time.Second)
+		r.expect("+tilt -tilt +sdown +switch-master")
+	}
+}
+
+func TestReplicasThatDoNotObey(t *testing.T) {
+	r := newRig(t)
+	r.b.replies, r.c.replies = refusing("SLAVEOF", "ERR"), refusing("SLAVEOF", "ERR")
+	r.kill("::1")
+	r.pass(62 * time.Second)
+	r.expect("-failover-abort-slave-timeout")
+	r.b.replies = nil
+	r.pass(58 * time.Second)
+	r.expectPrimary("")
+	r.pass(5 * time.Second)
+	if g := r.file.Groups[0]; g.Primary != at("::2") || !slices.Contains(g.Replicas, at("::1")) {
+		t.Errorf("after the promotion the file has %+v", g)
+	}
+	r.pass(75 * time.Second)
+	r.expect("+promoted-slave -slave-reconf-sent-timeout +switch-master +fix-slave-config")
+}
+
+func TestParallelSyncs(t *testing.T) {
+	r := newRig(t)
+	d := &puppet{id: "d", follows: "::1 1"}
+	r.hosts["::4"], r.a.info, r.c.info = d, "slave0:::4,1,online", "master_link_status:down"
+	r.pass(10 * time.Second)
+	r.kill("::1")
+	r.pass(time.Minute)
+	r.expectHeard(d, "SLAVEOF", 0)
+	r.pass(2 * time.Second)
+	r.expect("+slave-reconf-inprog +failover-end-for-timeout +slave-reconf-sent-be +switch-master")
+}
+
+func TestHandoversThatFail(t *testing.T) {
+	for _, c := range []struct {
+		mode Mode
+		exec Reply
+		want string
+	}{
+		{Planned, Reply{Failed: true, Text: "EXECABORT"}, "::2"},
+		{Coordinated, Reply{Failed: true, Text: "EXECABORT"}, ""},
+		{Planned, Reply{Elems: []Reply{{}, {Failed: true}}}, ""},
+		{Planned, Reply{Elems: []Reply{{}, {}}}, ""}, // the replica never catches up
+	} {
+		r := newRig(t)
+		r.a.replies = map[string]Reply{"EXEC": c.exec}
+		r.failover(c.mode)
+		r.pass(maxHandover)
+		r.expectHeard(r.a, "MULTI;CLIENT PAUSE 10000 WRITE;FAILOVER TO ::2 1 TIMEOUT 10000;EXEC", 1)
+		if r.expectPrimary(c.want); c.want == "" {
+			r.expectHeard(r.a, "FAILOVER ABORT;CLIENT UNPAUSE", 1)
+		}
+	}
+}
+
+func TestOnlyAnOperatorOverridesTheMajority(t *testing.T) {
+	r := newRig(t)
+	r.Hello("::7,1,absent,0,m,::1,1,0")
+	r.pass(2 * time.Second)
+	r.failover(Coordinated)
+	r.expect("-failover-abort-not-elected")
+	r.kill("::1")
+	r.pass(time.Minute)
+	r.expectPrimary("")
+	r.failover(Planned)
+	r.expectPrimary("::2")
+}
+
+func TestStrayPrimaryGetsEightSeconds(t *testing.T) {
+	r := newRig(t)
+	r.b.follows = ""
+	r.pass(17 * time.Second) // INFO shows it after nine
+	r.expectHeard(r.b, "SLAVEOF", 0)
+	r.pass(time.Second)
+	r.expectHeard(r.b, "SLAVEOF ::1 1", 1)
+}
+
+func TestPrimaryThatBecameAReplica(t *testing.T) {
+	r := newRig(t)
+	r.a.follows, r.c.follows = "::3 1", ""
+	r.pass(32 * time.Second)
+	r.expectPrimary("::3")
+
+	r = newRig(t)
+	r.a.follows, r.c.follows = "::3 1", ""
+	r.pass(10 * time.Second)
+	r.Hello("::7,1,other,0,m,::3,1,0")
+	r.expectPrimary("::3")
+
+	r = newRig(t)
+	r.a.follows, r.b.info, r.c.info = "::3 1", "slave_priority:0", "slave_priority:0"
+	r.pass(32 * time.Second)
+	r.expect("-failover-abort-no-good-slave +role-change -sdown")
+}
+
+func TestLongLoadAfterReboot(t *testing.T) {
+	for limit, want := range map[conf.Millis]string{0: "", 3000: "::2"} {
+		r := newRig(t)
+		r.Group("m").policy.RebootDownAfter = limit
+		r.a.id, r.a.info = "again", "loading:1"
+		r.pass(15 * time.Second)
+		r.expectPrimary(want)
+	}
+}
+
+func TestAddressesThatChange(t *testing.T) {
+	r := newRig(t)
+	r.kill("::1")
+	r.kill("::2")
+	r.names["first"], r.hosts["::5"], r.hosts["::6"], r.a.info = "::5", r.a, r.b, "slave0:::6,1,online"
+	r.pass(15 * time.Second)
+	if g := r.file.Groups[0]; g.Primary != at("::5") || !slices.Equal(g.Replicas, []wire.Addr{at("::3"), at("::6")}) {
+		t.Errorf("the file has %+v", g)
+	}
+	clear(r.names) // the last good answer stays
+	r.Group("m").Reset()
+	r.pass(5 * time.Second)
+	r.expectPrimary("::5")
+}
+
+func TestGroupsShareTheLinkToAPeer(t *testing.T) {
+	r, peer := newRig(t), &puppet{}
+	r.hosts["::8"] = peer
+	if err := r.Monitor(conf.Group{Name: "n", Primary: at("::4"), Policy: conf.NewPolicy(conf.DefaultPeriods(), 2)}); err != nil {
+		t.Fatal(err)
+	}
+	r.Hello("::7,1,other,0,m,::1,1,0")
+	r.Hello("::7,1,other,0,n,::4,1,0")
+	r.Hello("::8,1,other,0,n,::4,1,0")
+	r.pass(time.Second)
+	r.Group("n").Remove()
+	r.pass(5 * time.Second)
+	r.expect("+sentinel +sentinel +sentinel-address-switch +sentinel-address-update -monitor")
+	r.expectHeard(peer, "CLIENT SETNAME sentinel-myself-0-cmd", 1)
+	r.expectHeard(peer, ",n,", 1)
+}
+
+func TestHandoverCompletesWhileTheLeaderStalls(t *testing.T) {
+	r := newRig(t)
+	r.a.replies, r.Periods().TiltTrigger = map[string]Reply{"EXEC": {Elems: []Reply{{}, {}}}}, 60_000
+	r.failover(Planned)
+	r.a.follows, r.b.follows = "::2 1", ""
+	r.at.Now += maxHandover
+	r.pass(time.Second)
+	r.expectPrimary("::2")
+}
