@@ -163,6 +163,8 @@ var effective = listed(
 	ReplicaPriority,
 	ReplicaReadOnly,
 	ReplicaRefuseEmptyPrimary,
+	StopWritesWhenReplaced,
+	SaveUnreplicatedWrites,
 	ReplicaServeStaleData,
 	RequirePass,
 	SanitizeDumpPayload, // payloads are checked in depth, whatever it says

@@ -171,6 +171,8 @@ const (
 	ReplicaPriority                   // replica-priority
 	ReplicaReadOnly                   // replica-read-only
 	ReplicaRefuseEmptyPrimary         // replica-refuse-empty-primary
+	StopWritesWhenReplaced            // stop-writes-when-replaced
+	SaveUnreplicatedWrites            // save-unreplicated-writes
 	ReplicaServeStaleData             // replica-serve-stale-data
 	ReplicaOf                         // replicaof
 	SlotMigrationMaxFailoverReplBytes // slot-migration-max-failover-repl-bytes

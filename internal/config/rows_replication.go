@@ -31,6 +31,8 @@ var replicationRows = []row{
 	{id: ReplicaPriority, name: "replica-priority", alias: "slave-priority", kind: integer(0, math.MaxInt32), def: "100"},
 	{id: ReplicaReadOnly, name: "replica-read-only", alias: "slave-read-only", kind: boolKind{}, def: "yes", flags: Debug},
 	{id: ReplicaRefuseEmptyPrimary, name: "replica-refuse-empty-primary", kind: boolKind{}, def: "yes", flags: Hidden}, // Sigrun's own
+	{id: StopWritesWhenReplaced, name: "stop-writes-when-replaced", kind: boolKind{}, def: "yes", flags: Hidden},       // Sigrun's own
+	{id: SaveUnreplicatedWrites, name: "save-unreplicated-writes", kind: boolKind{}, def: "yes", flags: Hidden},        // Sigrun's own
 	{id: ReplicaServeStaleData, name: "replica-serve-stale-data", alias: "slave-serve-stale-data", kind: boolKind{}, def: "yes"},
 	{id: ReplicaOf, name: "replicaof", alias: "slaveof", kind: replicaOfKind{}, flags: Immutable | MultiArg},
 	{id: SlotMigrationMaxFailoverReplBytes, name: "slot-migration-max-failover-repl-bytes", kind: sizeOrMinus(-1, math.MaxInt64), def: "0"},

@@ -11,6 +11,7 @@ type Node struct {
 	failover   failover
 	drain      drain
 	restraints Restraints
+	verdict    verdict
 
 	tookOverAs string // the ID that the node took as the target of a failover
 }

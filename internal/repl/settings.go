@@ -40,6 +40,8 @@ type PrimarySettings struct {
 	// client-output-buffer-limit replica. The sizes are in bytes, and 0 is no limit.
 	HardLimit, SoftLimit int64
 	SoftLimitFor         time.Duration
+
+	StopWhenReplaced bool // stop-writes-when-replaced
 }
 
 // ReplicaSettings concern a node's link to its primary.

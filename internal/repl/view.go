@@ -11,6 +11,7 @@ type Conditions struct {
 	FailingOver    bool // it is not yet known whether Primary takes over
 	TooFewReplicas bool // min-replicas-to-write refuses writes
 	HoldWrites     bool // nothing may enter the stream
+	Replaced       bool // Sentinels have promoted a replica in place of this primary
 }
 
 // Conditions returns the present conditions.
@@ -23,6 +24,7 @@ func (n *Node) Conditions() Conditions {
 		FailingOver:    n.failover.state == HandingOver,
 		TooFewReplicas: !n.IsReplica() && s.MaxLag > 0 && n.Primary.good() < s.MinReplicas,
 		HoldWrites:     n.holdsWrites(),
+		Replaced:       n.replaced(),
 	}
 }
 

@@ -39,6 +39,7 @@ type driver struct {
 	mu         sync.Mutex // guards what follows, and the maps of both sides
 	node       *repl.Node
 	conditions repl.Conditions // as clients see them
+	tenure     tenure
 	backlog    bool
 	asleep     bool // no tick is scheduled
 	closed     bool
@@ -156,6 +157,9 @@ func (d *driver) event(event func(n *repl.Node)) {
 // apply makes clients and the setting replicaof follow the node.
 func (d *driver) apply(w *exec.Worker, before, now repl.Conditions) {
 	c := role.Conditions{LinkDown: now.LinkDown, FailingOver: now.FailingOver, TooFewReplicas: now.TooFewReplicas, HoldWrites: now.HoldWrites}
+	if c.Replaced = now.Replaced; now.Replaced && !before.Replaced {
+		d.Engine.Logf(logs.Warning, "Sentinels have promoted a replica in place of this server. It refuses writes until they reconfigure it.")
+	}
 	words := []string{"no", "one"}
 	if now.Replica {
 		c.Primary, words = now.Primary.String(), []string{now.Primary.Host, strconv.Itoa(now.Primary.Port)}
@@ -190,6 +194,7 @@ func (d *driver) performOwn(a repl.Action) bool {
 		d.backlog = a.ID != ""
 		d.resizeBacklog()
 		d.reselect()
+		d.newTenure()
 		d.Persist.Replication.SetHistory(a.ID, d.shift.Load())
 	default:
 		return false

@@ -21,6 +21,10 @@ func (l *uplink) load(a repl.Load) error {
 	u, d := l.u, l.u.d
 	u.loadMu.Lock()
 	defer u.loadMu.Unlock()
+	if err := l.saveUnreplicated(); err != nil {
+		d.event(func(n *repl.Node) { n.Replica.LoadFailed(l.id, err.Error()) })
+		return err
+	}
 	u.syncSize.Store(max(a.Size, 0))
 	defer u.syncSize.Store(0)
 	defer u.syncReceived.Store(0)

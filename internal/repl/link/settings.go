@@ -31,6 +31,8 @@ func settingsOf(cfg *config.Store, port int) repl.Settings {
 			HardLimit:     int64(min(limit.Hard, math.MaxInt64)),
 			SoftLimit:     int64(min(limit.Soft, math.MaxInt64)),
 			SoftLimitFor:  seconds(int64(limit.SoftSeconds)),
+
+			StopWhenReplaced: cfg.Bool(config.StopWritesWhenReplaced),
 		},
 		Replica: repl.ReplicaSettings{
 			User:         cfg.String(config.PrimaryUser),

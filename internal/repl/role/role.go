@@ -18,6 +18,7 @@ type Conditions struct {
 	FailingOver    bool   // FAILOVER is running, so a demotion may still be undone
 	TooFewReplicas bool   // min-replicas-to-write is not met
 	HoldWrites     bool   // nothing may enter the feed; writes wait
+	Replaced       bool   // Sentinels have chosen another primary
 }
 
 func (c Conditions) replica() bool { return c.Primary != "" }
@@ -51,7 +52,7 @@ func (r *Role) Set(w *exec.Worker, c Conditions) {
 	r.now = c
 	r.install(admission.Redirect, c.replica() && !e.Config.Bool(config.ClusterEnabled), r.checkRedirect)
 	r.install(admission.MinReplicas, !c.replica() && c.TooFewReplicas, checkMinReplicas)
-	r.install(admission.ReadOnly, c.replica(), r.checkReadOnly)
+	r.install(admission.ReadOnly, c.replica() || c.Replaced, r.checkReadOnly)
 	r.install(admission.Stale, c.replica() && c.LinkDown, r.checkStale)
 	e.State.Set(state.WritesHeld, c.HoldWrites)
 	if c.replica() != before.replica() {
@@ -119,6 +120,8 @@ func checkMinReplicas(q *admission.Request) error {
 
 func (r *Role) checkReadOnly(q *admission.Request) error {
 	switch {
+	case q.Any(command.Write) && r.now.Replaced:
+		return errReadOnly // which makes clients ask a Sentinel again
 	case !q.Any(command.Write) || !r.engine.Config.Bool(config.ReplicaReadOnly):
 		return nil
 	case r.now.settledPrimary() == "":

@@ -1,0 +1,212 @@
+package link
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"time"
+
+	"sigrun/internal/client"
+	"sigrun/internal/clock"
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/exec"
+	"sigrun/internal/feed"
+	"sigrun/internal/logs"
+	"sigrun/internal/persist"
+	"sigrun/internal/rdb"
+	"sigrun/internal/repl"
+	"sigrun/internal/resp"
+	"sigrun/internal/sentinel/wire"
+	"sigrun/internal/vfs"
+)
+
+const (
+	marksPerBacklog = 64
+	askTimeout      = 5 * time.Second
+	busyPoll        = 100 * time.Millisecond // while another snapshot is being written
+)
+
+// Overhear takes a message that was published on wire.HelloChannel. The caller runs in a tick.
+func (s *Service) Overhear(message []byte) {
+	h, ok := wire.ParseHello(string(message))
+	if !ok {
+		return
+	}
+	s.d.note(func(n *repl.Node) {
+		n.Announced(repl.Addr(h.Primary), h.ConfigEpoch)
+		t, f := &s.d.tenure, s.d.Engine.Feed
+		t.watched = true
+		t.marks = slices.DeleteFunc(t.marks, func(p feed.Pos) bool { return p.Offset < f.Start() })
+		spacing := s.d.Engine.Config.Uint(config.ReplBacklogSize) / marksPerBacklog
+		if at := f.Cut(nil); len(t.marks) == 0 || at.Offset > t.marks[len(t.marks)-1].Offset+spacing {
+			t.marks = append(t.marks, at)
+		}
+	})
+}
+
+// saveUnreplicated runs before a full sync. If Sentinels have replaced this server, it saves
+// the writes that the sync would erase: as commands if the backlog still has them, or else as
+// a snapshot of all data.
+func (l *uplink) saveUnreplicated() error {
+	d := l.u.d
+	var t tenure
+	var v repl.View
+	d.note(func(n *repl.Node) {
+		t, v = d.tenure, n.View()
+		t.marks = slices.Clone(t.marks)
+	})
+	if !t.held || !t.watched || !d.Engine.Config.Bool(config.SaveUnreplicatedWrites) {
+		return nil
+	}
+	from, caveat := t.start, " It may have some of them, because it did not tell where the two histories parted."
+	switch successor := l.askInfo(v.Link.Primary); {
+	case successor.PreviousHistory == v.History.ID:
+		from, caveat = uint64(max(successor.BranchedAt-d.shift.Load(), int64(t.start))), ""
+	case successor.Role != "" && successor.PreviousHistory == v.History.PreviousID:
+		caveat = ""
+	}
+	err := errNotInBacklog
+	if v.History.Shared {
+		err = d.saveCommands(t.marks, from, caveat)
+	}
+	if errors.Is(err, errNotInBacklog) {
+		err = d.saveSnapshot()
+	}
+	if err != nil && !errors.Is(err, errNothingToSave) {
+		return fmt.Errorf("can't save unreplicated writes (%s); set save-unreplicated-writes no to drop them", vfs.Reason(err))
+	}
+	d.note(func(n *repl.Node) { d.tenure.held = !n.IsReplica() })
+	return nil
+}
+
+var (
+	errNotInBacklog  = errors.New("the backlog does not reach back that far")
+	errNothingToSave = errors.New("there is nothing to save")
+)
+
+// askInfo returns the primary's INFO, or the zero value.
+func (l *uplink) askInfo(primary repl.Addr) wire.Info {
+	ctx, cancel := context.WithTimeout(l.ctx, askTimeout)
+	defer cancel()
+	cfg, side := l.u.d.Engine.Config, &uplink{u: l.u, ctx: ctx}
+	if side.dial(primary) != nil {
+		return wire.Info{}
+	}
+	login := client.Endpoint{User: cfg.String(config.PrimaryUser), Password: cfg.String(config.PrimaryAuth)}.Login()
+	replies, err := client.NewConn(side.conn).Pipeline(append(login, []string{"INFO", "replication"})...)
+	if err != nil {
+		return wire.Info{}
+	}
+	return wire.ParseInfo(replies[len(login)].Text)
+}
+
+// saveFile writes a new file in dir, durably or not at all.
+func (d *driver) saveFile(extension string, write func(w io.Writer) error) (path string, err error) {
+	stamp := time.UnixMicro(d.Engine.Clock.Wall()).UTC().Format("20060102-150405.000")
+	path = filepath.Join(d.Engine.Config.String(config.Dir), "unreplicated-"+stamp+extension)
+	return path, vfs.ReplaceFile(d.FS, path, path+".tmp", 0o600, write)
+}
+
+func (d *driver) saveCommands(marks []feed.Pos, from uint64, caveat string) error {
+	marks = slices.DeleteFunc(marks, func(p feed.Pos) bool { return p.Offset > from })
+	if len(marks) == 0 {
+		return errNotInBacklog
+	}
+	mark, end := marks[len(marks)-1], d.Engine.Feed.End()
+	r, err := d.Engine.Feed.NewReader(mark.Offset)
+	if err != nil {
+		return errNotInBacklog
+	}
+	defer r.Close()
+	writes := 0
+	path, err := d.saveFile(".aof", func(w io.Writer) (err error) {
+		if writes, err = copyWrites(w, r, mark.DB, from, end); err == nil && writes == 0 {
+			return errNothingToSave
+		}
+		return err
+	})
+	if err == nil {
+		d.Engine.Logf(logs.Warning, "Saved %d writes to %s. This server accepted them as a primary, and the new primary lacks them.%s", writes, path, caveat)
+	}
+	return err
+}
+
+// copyWrites copies the commands between two offsets, except those that change no data. r is at
+// the start of a command, at or before from, and db is selected there.
+func copyWrites(w io.Writer, r *feed.Reader, db int, from, end uint64) (writes int, err error) {
+	in, out := bufio.NewReader(feedUpTo{r, end}), bufio.NewWriter(w)
+	selected := -1
+	for at := r.Offset(); at < end; at = r.Offset() - uint64(in.Buffered()) {
+		parsed, err := client.ReadReply(in)
+		if err != nil {
+			return 0, err
+		}
+		is := func(name string) bool { return command.Is([]byte(parsed.At(0).Text), name) }
+		switch {
+		case is("select"):
+			db, _ = strconv.Atoi(parsed.At(1).Text)
+		case at < from, is("ping"), is("replconf"), is("publish"), is("spublish"):
+		default:
+			b := out.AvailableBuffer()
+			if db != selected {
+				b, selected = feed.AppendSelect(b, db), db
+			}
+			_, _ = out.Write(resp.AppendCommand(b, parsed.Texts()...)) // Flush reports the error
+			if !is("multi") && !is("exec") {
+				writes++
+			}
+		}
+	}
+	return writes, out.Flush()
+}
+
+// feedUpTo reads the feed up to an offset.
+type feedUpTo struct {
+	r   *feed.Reader
+	end uint64
+}
+
+func (f feedUpTo) Read(b []byte) (int, error) {
+	n := copy(b, f.r.View(f.end))
+	if f.r.Advance(n); n == 0 {
+		return 0, io.EOF
+	}
+	return n, nil
+}
+
+func (d *driver) saveSnapshot() error {
+	path, err := d.saveFile(".rdb", func(w io.Writer) error {
+		for {
+			x, err := d.exportAll()
+			switch {
+			case err == nil:
+				return x.Stream(w)
+			case !errors.Is(err, persist.ErrBusy) || d.ctx.Err() != nil:
+				return err
+			}
+			clock.Sleep(busyPoll)
+		}
+	})
+	if err == nil {
+		d.Engine.Logf(logs.Warning, "Saved all data to %s. This server may have accepted writes as a primary that the new primary lacks, "+
+			"and its backlog does not have them all.", path)
+	}
+	return err
+}
+
+func (d *driver) exportAll() (x *persist.Export, err error) {
+	d.whenRunning(func(w *exec.Worker) {
+		if keys, _ := w.Tx.Global().Count(); keys == 0 {
+			err = errNothingToSave
+		} else {
+			x, err = d.Persist.Replication.Export(w.Tx, persist.ExportOptions{Version: rdb.Version})
+		}
+	})
+	return x, err
+}
