@@ -26,6 +26,7 @@ type applet struct {
 var applets = []applet{
 	{"server", "serve clients: sigrun server [FILE] [--name value]...", runServer},
 	{"cli", "talk to a server: sigrun cli [OPTION]... [COMMAND [ARG]...]", cli.Main},
+	{"sentinel", "monitor servers and fail over: sigrun sentinel FILE", runSentinel},
 	{"check-rdb", "check an RDB file: sigrun check-rdb FILE", runCheckRDB},
 	{"check-aof", "check an append-only file: sigrun check-aof [--fix] FILE", runCheckAOF},
 	{"migrate", "move data from a running server: sigrun migrate [verify] SOURCE TARGET", runMigrate},

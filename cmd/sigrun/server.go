@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -56,6 +57,12 @@ func runServer(name string, args []string) int {
 	return p.serve()
 }
 
+const sentinelFlag = "--sentinel"
+
+func runSentinel(name string, args []string) int {
+	return runServer(name, append(slices.Clone(args), sentinelFlag))
+}
+
 // ownStrings copies all arguments and the environment: the title of the process will
 // be written over their memory.
 func ownStrings(args []string) {
@@ -75,6 +82,7 @@ func serverUsage(w *os.File, name string) {
 	fmt.Fprintf(w, "Usage: %s [FILE] [--name value]... [-]\n"+
 		"  FILE           a valkey.conf or redis.conf; - reads one from standard input\n"+
 		"  --name value   same as the line \"name value\" in the file\n"+
+		"  --sentinel     run as a Sentinel, which needs a writable FILE\n"+
 		"  -v, --version  -h, --help\n", name)
 }
 
@@ -110,14 +118,11 @@ func newProcess(args []string) (*process, error) {
 		FS: config.Files(p.fs), WorkDir: dir, Stdin: io.TeeReader(os.Stdin, &p.input), Version: version.Valkey,
 		Environ: os.Environ(), Memory: server.Memory,
 		Log:           func(level int64, line string) { p.logLater(level, line) },
-		DefineUser:    acl.New(acl.Options{Rows: catalog.Specs()}).CheckLine,
+		DefineUser:    acl.New(acl.Options{Rows: catalog.Specs(), Sentinel: slices.Contains(args, sentinelFlag)}).CheckLine,
 		RenameCommand: checkRenames(),
 	})
 	if err != nil {
 		return nil, err
-	}
-	if p.cfg.Sentinel() {
-		return nil, errors.New("Sentinel is not implemented yet: use Valkey's")
 	}
 	p.cfg.OnApply(p.enterDir, config.Dir)
 	return p, errors.Join(p.enterDir(), p.openLog())
@@ -144,7 +149,7 @@ func (p *process) openLog() error {
 	if o.File != "" && !filepath.IsAbs(o.File) {
 		o.File = filepath.Join(p.cfg.String(config.Dir), o.File)
 	}
-	o.MayBlock = p.mayBlock(o.File)
+	o.MayBlock, o.Sentinel = p.mayBlock(o.File), p.cfg.Sentinel()
 	if o.File != "" && !o.MayBlock { // opening a pipe waits for a reader
 		f, err := vfs.OpenAppend(p.fs, o.File, 0o644)
 		if err != nil {
@@ -248,11 +253,11 @@ func (p *process) announce() {
 	}
 	port := p.cfg.Int(config.Port)
 	if p.cfg.Bool(config.AlwaysShowLogo) {
-		p.log.Raw(fmt.Sprintf("\n    Sigrun %s (Valkey %s) %d bit\n    Running in standalone mode\n    Port: %d\n    PID: %d\n\n",
-			version.Sigrun, version.Valkey, strconv.IntSize, port, os.Getpid()))
+		p.log.Raw(fmt.Sprintf("\n    Sigrun %s (Valkey %s) %d bit\n    Running in %s mode\n    Port: %d\n    PID: %d\n\n",
+			version.Sigrun, version.Valkey, strconv.IntSize, config.Mode(p.cfg), port, os.Getpid()))
 		return
 	}
-	p.log.Logf(logs.Notice, "Running mode=standalone, port=%d.", port)
+	p.log.Logf(logs.Notice, "Running mode=%s, port=%d.", config.Mode(p.cfg), port)
 }
 
 func (p *process) writePID() error {

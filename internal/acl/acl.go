@@ -32,6 +32,8 @@ const DefaultName = "default"
 
 // Options configure a set of users.
 type Options struct {
+	// Sentinel selects the rows that a Sentinel has, instead of those of a server.
+	Sentinel bool
 	// Rows are the commands that rules can name.
 	Rows []*command.Spec
 	// Databases is the number of databases.
@@ -57,7 +59,7 @@ type Users struct {
 // New returns a set that holds only the default user, who may do everything without a
 // password.
 func New(o Options) *Users {
-	us := &Users{opt: o, commands: NewCommands(o.Rows)}
+	us := &Users{opt: o, commands: NewCommands(o.Rows, o.Sentinel)}
 	us.standard = &User{name: DefaultName, profile: us.open()}
 	us.byName = map[string]*User{DefaultName: us.standard}
 	return us

@@ -17,17 +17,16 @@ type Commands struct {
 	ofTable []int32        // by Spec.ID of the table that serves
 }
 
-// NewCommands numbers rows and their subcommands, except those that only a Sentinel
-// has.
-func NewCommands(rows []*command.Spec) *Commands {
+// NewCommands numbers rows and their subcommands: those of a Sentinel, or those of a server.
+func NewCommands(rows []*command.Spec, sentinel bool) *Commands {
 	c := &Commands{numbers: map[string]int{}}
-	c.add(rows)
+	c.add(rows, sentinel)
 	return c
 }
 
-func (c *Commands) add(rows []*command.Spec) {
+func (c *Commands) add(rows []*command.Spec, sentinel bool) {
 	for _, row := range rows {
-		if row.Is(command.OnlySentinel) {
+		if sentinel && !row.Is(command.Sentinel) || !sentinel && row.Is(command.OnlySentinel) {
 			continue
 		}
 		n := len(c.rows)
@@ -35,7 +34,7 @@ func (c *Commands) add(rows []*command.Spec) {
 		c.rows = append(c.rows, row)
 		c.scopes = append(c.scopes, scopeOf(row))
 		c.subs = append(c.subs, 0)
-		c.add(row.Sub)
+		c.add(row.Sub, sentinel)
 		c.subs[n] = len(c.rows) - n - 1
 	}
 }

@@ -70,8 +70,15 @@ func (s *Store) rewrite(all bool) error {
 	if err := s.opt.FS.WriteFileAtomic(s.file, []byte(text), cmp.Or(s.opt.FS.Perm(s.file), configPerm)); err != nil {
 		return s.rewriteFailed(err)
 	}
-	s.log(LevelNotice, "CONFIG REWRITE executed with success.")
+	s.logRewrite(LevelNotice, "executed with success.")
 	return nil
+}
+
+// logRewrite is silent in a Sentinel, which reports its saves in other words.
+func (s *Store) logRewrite(level int64, outcome string) {
+	if !s.opt.Sentinel {
+		s.log(level, "CONFIG REWRITE "+outcome)
+	}
 }
 
 // RewriteError is why the system kept Rewrite from its work.
@@ -84,7 +91,7 @@ func (e *RewriteError) Error() string { return "Rewriting config file: " + vfs.R
 func (e *RewriteError) Unwrap() error { return e.Err }
 
 func (s *Store) rewriteFailed(err error) error {
-	s.log(LevelWarning, "CONFIG REWRITE failed: "+vfs.Reason(err))
+	s.logRewrite(LevelWarning, "failed: "+vfs.Reason(err))
 	return &RewriteError{err}
 }
 
@@ -219,7 +226,7 @@ func directiveName(text string, known map[string]bool) (name string, ok bool) {
 		return table[id].name, true
 	}
 	if name == "sentinel" && len(words) > 1 {
-		return name + " " + words[1], true
+		return name + " " + strings.ToLower(words[1]), true
 	}
 	return name, known[name] || relativeWith(name) != ""
 }

@@ -75,6 +75,8 @@ type Options struct {
 	MayBlock bool
 	// Syslog gets each message without pid and time; nil for none.
 	Syslog func(l Level, message string)
+	// Sentinel makes each line show that role.
+	Sentinel bool
 }
 
 // Logger writes the log. It is safe for concurrent use.
@@ -191,6 +193,9 @@ func (l *Logger) appendLine(b []byte, level Level, message string) []byte {
 	role, letter := "primary", ":M "
 	if l.replica.Load() {
 		role, letter = "replica", ":S "
+	}
+	if l.opt.Sentinel {
+		role, letter = "sentinel", ":X "
 	}
 	switch Form(l.form.Load()) {
 	case Logfmt:

@@ -85,6 +85,10 @@ func (s *Server) handlers(scripted *scripts.Engine) map[string]command.Handler {
 	} {
 		maps.Copy(all, h)
 	}
+	if s.opt.Config.Sentinel() {
+		return s.sentinelHandlers(all)
+	}
+	all["publish"] = replcmd.Overhearing(s, all["publish"])
 	return all
 }
 

@@ -41,6 +41,7 @@ import (
 	"sigrun/internal/persist"
 	"sigrun/internal/reclaim"
 	"sigrun/internal/repl/link"
+	"sigrun/internal/sentinel/daemon"
 	"sigrun/internal/version"
 )
 
@@ -61,6 +62,7 @@ type Server struct {
 	oom        *oomScore
 	audit      *auditFile
 	metrics    *metricsSource // nil without metrics-port
+	sentinel   *daemon.Daemon // nil in a server with data
 }
 
 // newServer connects the parts around an empty core.
@@ -117,10 +119,7 @@ func Start(o Options) (*Server, error) {
 	if s.opt.Loading != nil {
 		s.opt.Loading(s)
 	}
-	stop := clock.AfterFunc(s.opt.Clock, loadsUnnoticed, s.net.Start)
-	err := s.load()
-	stop()
-	if err != nil {
+	if err := s.load(); err != nil {
 		s.release()
 		return nil, err
 	}
@@ -205,6 +204,10 @@ func (s *Server) build() (err error) {
 
 // load loads the data, and from then on lets settings change how it is stored.
 func (s *Server) load() error {
+	if s.opt.Config.Sentinel() {
+		return s.startSentinel(s.replicationPort())
+	}
+	defer clock.AfterFunc(s.opt.Clock, loadsUnnoticed, s.net.Start)()
 	defer s.supervisor.working("Loading the data")()
 	if err := s.loader.load(); err != nil {
 		return err
@@ -253,6 +256,7 @@ func (s *Server) AbortShutdown() bool { return s.stopper.abort() }
 // closeParts stops the parts of a running server, each before those that it uses.
 func (s *Server) closeParts() error {
 	s.keeper.stop()
+	s.sentinel.Close()
 	s.migrations.Close()
 	s.keeper.reclaimer.Close()
 	s.persist.StopJobs() // a loop may be waiting for one (DEBUG RELOAD)

@@ -253,7 +253,7 @@ func (s *stopper) saveLast(save bool) (err error) {
 			s.opt.Logf(logs.Warning, "Fail to fsync the AOF file: %s.", vfs.Reason(err))
 		}
 	}
-	if !save || s.engine.State.ScriptsMustEnd() { // half a script must not be saved
+	if !save || s.opt.Config.Sentinel() || s.engine.State.ScriptsMustEnd() { // half a script must not be saved
 		return nil
 	}
 	s.opt.Logf(logs.Notice, "Saving the final RDB snapshot before exiting.")

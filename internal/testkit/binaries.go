@@ -96,3 +96,9 @@ func exeSuffix() string {
 	}
 	return ""
 }
+
+// RedisBinary is the path of the server that StartRedis starts, on the same terms.
+func RedisBinary(t testing.TB, series string) string {
+	t.Helper()
+	return installed(t, "redis-"+series, "redis-server")
+}

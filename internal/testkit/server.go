@@ -2,6 +2,7 @@ package testkit
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"net"
 	"os"
@@ -27,6 +28,7 @@ const (
 // folder.
 type Server struct {
 	Addr string // host:port
+	Host string
 	Port int
 	Dir  string // its working directory, removed with the test
 	Pid  int
@@ -91,9 +93,16 @@ func StartSigrunUnder(t testing.TB, wrapper []string, args ...string) *Server {
 	return start(t, &Server{name: "sigrun", binary: wrapper[0], word: word}, args)
 }
 
+// StartAt starts the server that command names, with args as in StartPeer. It listens on host.
+func StartAt(t testing.TB, name, host string, command []string, args ...string) *Server {
+	t.Helper()
+	return start(t, &Server{name: name, Host: host, binary: command[0], word: command[1:]}, args)
+}
+
 func start(t testing.TB, s *Server, args []string) *Server {
 	t.Helper()
 	s.t, s.args, s.Dir = t, args, t.TempDir()
+	s.Host = cmp.Or(s.Host, loopback)
 	s.logPath = filepath.Join(s.Dir, "stdout.log")
 	t.Cleanup(func() {
 		s.Kill9()
@@ -103,7 +112,7 @@ func start(t testing.TB, s *Server, args []string) *Server {
 	})
 	for range 5 {
 		s.Port = FreePort(t)
-		s.Addr = net.JoinHostPort(loopback, strconv.Itoa(s.Port))
+		s.Addr = net.JoinHostPort(s.Host, strconv.Itoa(s.Port))
 		if err := s.run(); err == nil {
 			return s
 		} else if !strings.Contains(s.LogTail(), "Failed listening on port") {
@@ -132,7 +141,7 @@ func (s *Server) argv() []string {
 	if len(rest) > 0 && !strings.HasPrefix(rest[0], "--") {
 		argv, rest = append(argv, rest[0]), rest[1:]
 	}
-	argv = append(argv, "--port", strconv.Itoa(s.Port), "--bind", loopback, "--dir", s.Dir,
+	argv = append(argv, "--port", strconv.Itoa(s.Port), "--bind", s.Host, "--dir", s.Dir,
 		"--save", "", "--enable-debug-command", "yes")
 	return append(argv, rest...)
 }

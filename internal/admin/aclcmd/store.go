@@ -25,6 +25,7 @@ type Store struct {
 	config *config.Store
 	fs     vfs.FS
 	logf   func(level logs.Level, format string, args ...any)
+	copied []string // see CopyForRewrite
 }
 
 // NewStore returns a Store that holds only the default user. That user's password
@@ -33,6 +34,7 @@ func NewStore(cfg *config.Store, fsys vfs.FS, logf func(level logs.Level, format
 	st := &Store{config: cfg, fs: fsys, logf: logf}
 	st.Users = acl.New(acl.Options{
 		Rows:         catalog.Specs(),
+		Sentinel:     cfg.Sentinel(),
 		Databases:    cfg.DatabaseCount(),
 		OpenChannels: func() bool { return cfg.Int(config.ACLPubSubDefault) == config.PubSubAllChannels },
 		Warn:         func(line string) { logf(logs.Warning, "%s", line) },
@@ -89,13 +91,21 @@ func (st *Store) Start() error {
 	return nil
 }
 
+// CopyForRewrite makes later rewrites of the config file use the users as they are now. Those
+// rewrites may then run while clients change users. The caller has entered all shards.
+func (st *Store) CopyForRewrite() { st.copied = st.Users.Lines() }
+
 // configLines are the users as lines of the config file: none if they have a file
 // of their own.
 func (st *Store) configLines() (lines []config.RewriteLine) {
 	if st.file() != "" {
 		return nil
 	}
-	for _, text := range st.Users.Lines() {
+	users := st.copied
+	if users == nil {
+		users = st.Users.Lines()
+	}
+	for _, text := range users {
 		words := strings.Split(text, " ")
 		for i := range words {
 			words[i] = config.Word(words[i])

@@ -133,6 +133,10 @@ func writeHello(c *command.Ctx, s *session.Session) {
 	if zone != "" {
 		pairs++
 	}
+	hasRole := !exec.EngineOf(c).Config.Sentinel()
+	if !hasRole {
+		pairs--
+	}
 	w.Map(pairs)
 	name, number := version.Of(exec.EngineOf(c).Config.Bool(config.ExtendedRedisCompatibility))
 	w.BulkString("server")
@@ -145,11 +149,13 @@ func writeHello(c *command.Ctx, s *session.Session) {
 	w.Int(int64(s.ID))
 	w.BulkString("mode")
 	w.BulkString(config.Mode(exec.EngineOf(c).Config))
-	w.BulkString("role")
-	if exec.EngineOf(c).State.Any(state.Replica) {
-		w.BulkString("replica")
-	} else {
-		w.BulkString("master")
+	if hasRole {
+		w.BulkString("role")
+		if exec.EngineOf(c).State.Any(state.Replica) {
+			w.BulkString("replica")
+		} else {
+			w.BulkString("master")
+		}
 	}
 	w.BulkString("modules")
 	exec.EngineOf(c).Table.WriteModules(w)

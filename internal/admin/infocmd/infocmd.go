@@ -7,6 +7,7 @@
 package infocmd
 
 import (
+	"slices"
 	"strings"
 
 	"sigrun/internal/certs"
@@ -16,13 +17,15 @@ import (
 	"sigrun/internal/netio"
 	"sigrun/internal/persist"
 	"sigrun/internal/repl/link"
+	"sigrun/internal/sentinel/daemon"
 )
 
 // Server is what INFO asks the server for.
 type Server interface {
 	Persist() *persist.Manager
 	Replication() *link.Service
-	Cluster() *bus.Service // nil without cluster-enabled
+	Cluster() *bus.Service    // nil without cluster-enabled
+	Sentinel() *daemon.Daemon // nil in a server with data
 	Network() *netio.Server
 	MigrateSockets() int // connections that MIGRATE keeps open
 	Certificates() (server, client, ca certs.Info)
@@ -74,9 +77,23 @@ func Text(w *exec.Worker, s Server, words ...string) string {
 func (r *report) tell(words [][]byte) {
 	wanted := choose(words)
 	for i := range sections {
-		if wanted[i] {
+		if wanted[i] && r.has(&sections[i]) {
 			r.section(&sections[i])
 		}
+	}
+}
+
+// has reports whether this kind of server has a section.
+func (r *report) has(s *section) bool {
+	if r.sentinel == nil {
+		return s.name != "sentinel"
+	}
+	return slices.Contains([]string{"server", "clients", "stats", "cpu", "sentinel"}, s.name)
+}
+
+func sentinelLines(r *report) {
+	for field := range slices.Chunk(r.sentinel.Info(), 2) {
+		r.line(field[0], []byte(field[1]))
 	}
 }
 
@@ -132,6 +149,7 @@ var sections = [...]section{
 	{name: "cluster_info", title: "Cluster Info", scope: inAll, lines: clusterInfo},
 	{name: "scriptingengines", title: "Scripting Engines", scope: inAll, rows: engineRows},
 	{name: "keyspace", title: "Keyspace", lines: databases},
+	{name: "sentinel", title: "Sentinel", lines: sentinelLines},
 	{name: "debug", title: "Debug", scope: whenNamed, rows: debugRows},
 	{name: "sigrun", title: "Sigrun", scope: inEverything, rows: sigrunRows, lines: purposes},
 }

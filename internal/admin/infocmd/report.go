@@ -15,6 +15,7 @@ import (
 	"sigrun/internal/persist"
 	"sigrun/internal/pubsub"
 	"sigrun/internal/repl/link"
+	"sigrun/internal/sentinel/daemon"
 	"sigrun/internal/stats"
 )
 
@@ -24,6 +25,7 @@ type report struct {
 	cfg             *config.Store
 	host            *stats.Host
 	net             *netio.Server
+	sentinel        *daemon.Daemon
 	tx              *keyspace.Txn
 	mem             stats.Memory
 	totals          measure.Totals
@@ -60,7 +62,7 @@ type clientSums struct {
 func gather(w *exec.Worker, tx *keyspace.Txn, s Server) *report {
 	e := w.Engine()
 	r := &report{
-		engine: e, cfg: e.Config, host: e.Host, net: s.Network(), tx: tx, cluster: s.Cluster(),
+		engine: e, cfg: e.Config, host: e.Host, net: s.Network(), tx: tx, cluster: s.Cluster(), sentinel: s.Sentinel(),
 		mem: e.Host.Meter.Read(), totals: e.Stats.Totals(), rdb: s.Persist().Info(), load: s.Persist().Loading(),
 		cpu: e.Host.Machine.CPU(), wall: e.Clock.Wall(), aof: s.Persist().AOF.Info(), migrateSockets: s.MigrateSockets(),
 	}

@@ -1,0 +1,127 @@
+package daemon
+
+import (
+	"bufio"
+	"context"
+	"crypto/tls"
+	"io"
+	"net"
+	"time"
+
+	"sigrun/internal/client"
+	"sigrun/internal/config"
+	"sigrun/internal/logs"
+	"sigrun/internal/resp"
+	"sigrun/internal/sentinel"
+)
+
+const (
+	// dialTimeout is short because TCP repeats its first packet less and less often. A new dial
+	// finds a server within a second of its return.
+	dialTimeout      = 2 * time.Second
+	handshakeTimeout = 10 * time.Second
+	maxReply         = 4 << 20 // bytes; INFO has a few thousand
+)
+
+// link is one connection, with a goroutine for each direction.
+type link struct {
+	d      *Daemon
+	ctx    context.Context // ending it closes the connection
+	cancel context.CancelFunc
+	unsent []byte // guarded by Daemon.mu; sentinel.MaxPending bounds it
+	wakeup chan struct{}
+}
+
+func (d *Daemon) open(to sentinel.Dial) *link {
+	l := &link{d: d, wakeup: make(chan struct{}, 1)}
+	l.ctx, l.cancel = context.WithCancel(d.ctx)
+	d.running.Go(func() {
+		if err := l.run(to); l.ctx.Err() == nil {
+			d.opt.Logf(logs.Verbose, "The link to %s failed: %v", to.Addr, err)
+		}
+		d.Step(func(n *sentinel.Node) { n.Lost(to.Link) })
+	})
+	return l
+}
+
+func (l *link) run(to sentinel.Dial) error {
+	conn, err := l.dial(to)
+	if err != nil {
+		return err
+	}
+	l.d.running.Go(func() { l.write(conn) })
+	l.d.Step(func(n *sentinel.Node) { n.Connected(to.Link, conn.LocalAddr().(*net.TCPAddr).IP.String()) })
+	limited := &io.LimitedReader{R: conn}
+	for in := bufio.NewReader(limited); ; {
+		limited.N = maxReply
+		r, err := client.ReadReply(in)
+		if err != nil {
+			return err
+		}
+		l.d.Step(func(n *sentinel.Node) { n.Received(to.Link, plain(r)) })
+	}
+}
+
+func plain(r client.Reply) sentinel.Reply {
+	if r.Err != nil {
+		return sentinel.Reply{Text: r.Err.Error(), Failed: true}
+	}
+	out := sentinel.Reply{Text: r.Text}
+	for _, e := range r.Elems {
+		out.Elems = append(out.Elems, plain(e))
+	}
+	return out
+}
+
+func (l *link) dial(to sentinel.Dial) (net.Conn, error) {
+	cfg, dialer := l.d.opt.Config, net.Dialer{Timeout: dialTimeout}
+	if source := net.ParseIP(cfg.String(config.BindSourceAddr)); source != nil {
+		dialer.LocalAddr = &net.TCPAddr{IP: source}
+	}
+	conn, err := dialer.DialContext(l.ctx, "tcp", to.Addr.String())
+	if err != nil {
+		return nil, err
+	}
+	// An order that is stuck in a partition must not arrive long after the link was given up.
+	_ = conn.(*net.TCPConn).SetLinger(0)
+	context.AfterFunc(l.ctx, func() { _ = conn.Close() })
+	if !cfg.Bool(config.TLSReplication) {
+		return conn, nil
+	}
+	settings, err := l.d.opt.TLS()
+	if err != nil {
+		return nil, err
+	}
+	settings.ServerName = to.Name
+	secure := tls.Client(conn, settings)
+	ctx, cancel := context.WithTimeout(l.ctx, handshakeTimeout)
+	defer cancel()
+	return secure, secure.HandshakeContext(ctx)
+}
+
+// send never blocks. REQUIRES: Daemon.mu.
+func (l *link) send(command []string) {
+	l.unsent = resp.AppendCommand(l.unsent, command...)
+	select {
+	case l.wakeup <- struct{}{}:
+	default:
+	}
+}
+
+// write sends the commands of each step together. It leaves errors to the reader.
+func (l *link) write(conn net.Conn) {
+	var out []byte
+	for {
+		select {
+		case <-l.ctx.Done():
+			return
+		case <-l.wakeup:
+		}
+		l.d.mu.Lock()
+		out, l.unsent = l.unsent, out[:0]
+		l.d.mu.Unlock()
+		if len(out) > 0 {
+			_, _ = conn.Write(out)
+		}
+	}
+}

@@ -1,0 +1,50 @@
+package server
+
+import (
+	"maps"
+
+	"sigrun/internal/admin/sentinelcmd"
+	"sigrun/internal/command"
+	"sigrun/internal/command/catalog"
+	"sigrun/internal/logs"
+	"sigrun/internal/sentinel/daemon"
+)
+
+// Sentinel returns the Sentinel that this server is, or nil.
+func (s *Server) Sentinel() *daemon.Daemon { return s.sentinel }
+
+// sentinelHandlers returns those of all that a Sentinel has, and its own.
+func (s *Server) sentinelHandlers(all map[string]command.Handler) map[string]command.Handler {
+	kept := map[string]command.Handler{}
+	for _, top := range catalog.Specs() {
+		for _, row := range append([]*command.Spec{top}, top.Sub...) {
+			if h := all[row.Name]; h != nil && row.Is(command.Sentinel) {
+				kept[row.Name] = h
+			}
+		}
+	}
+	maps.Copy(kept, sentinelcmd.Handlers(s.Sentinel))
+	return kept
+}
+
+// startSentinel takes the place of loading the data. A Sentinel has none, and never opens a
+// snapshot or an AOF, so it can share a folder with a server.
+func (s *Server) startSentinel(port int) (err error) {
+	w := s.engine.NewBackground()
+	s.sentinel, err = daemon.Start(daemon.Options{
+		Config: s.opt.Config, Clock: s.opt.Clock, Events: s.engine.Sessions.Hub.NewPublisher(-1), Logf: s.opt.Logf,
+		Port: port, TLS: s.listeners.credentials.dialing, Exit: s.opt.Exit,
+		BeforeSave: func() {
+			w.Do(func() {
+				w.Tx.EnterAll()
+				defer w.Tx.Leave()
+				s.acls.CopyForRewrite()
+			})
+		},
+	})
+	if err != nil {
+		s.opt.Logf(logs.Warning, "%v", err)
+	}
+	s.loader.loaded.Store(err == nil)
+	return err
+}
