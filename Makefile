@@ -12,7 +12,7 @@ export CGO_ENABLED = 0
 # the root package, which joins them all. The list may name packages that do not
 # exist yet. The client tests also run against a server built with the detector.
 RACE := clock thread vfs offheap bigbuf netio keyspace feed rdb aof stats pubsub tracking config acl audit metrics \
-	snapshot persist exec exec/state exec/blocking exec/messages exec/reply exec/scripting server testkit
+	snapshot persist exec exec/state exec/blocking exec/messages exec/reply exec/scripting sentinel/scripts server testkit
 RACE_PKGS = $(patsubst %,./%,$(wildcard $(addprefix internal/,$(RACE))))
 
 # Packages whose tests run again with the net.Conn driver, the only driver outside
@@ -29,7 +29,7 @@ OF_FILES := '(GoBothWays|Flips)$$'
 CROSS := linux/arm64 darwin/arm64 windows/amd64
 
 .PHONY: build help run check fmt vet staticcheck lint cross \
-	peers test test-unit test-invariants test-portable race compat faults fleets sim clients bench profile fuzz clean
+	peers test test-unit test-invariants test-portable race compat faults fleets sentinels sim clients bench profile fuzz clean
 
 build: ## build bin/sigrun
 	$(GO) build -trimpath -o bin/sigrun ./cmd/sigrun
@@ -91,7 +91,7 @@ test-portable: peers ## run tests with the net.Conn driver
 	$(GO) test -count=1 -timeout 30m -tags portable -skip $(OF_NO_DRIVER) $(PORTABLE_PKGS)
 
 race: peers ## run tests under the race detector
-	CGO_ENABLED=1 $(GO) test -count=1 -timeout 30m -race -skip $(OF_FILES) . $(RACE_PKGS) ./test/clients ./test/replication
+	CGO_ENABLED=1 $(GO) test -count=1 -timeout 30m -race -skip $(OF_FILES) . $(RACE_PKGS) ./test/clients ./test/replication ./test/sentinels
 
 # Downloads go into .cache/.
 peers: ## download the Valkey and Redis servers that tests need
@@ -110,6 +110,10 @@ faults: peers ## run the whole fault matrix
 fleets: peers ## run mixed fleets of Sigrun, Valkey and Redis through many faults
 	$(call with_faults,SIGRUN_FAULTS=all $(GO) test -count=1 -timeout 120m -v ./test/fleets)
 
+# Needs root and iproute2, for network namespaces.
+sentinels: peers ## kill, pause and cut off primaries under mixed Sentinels
+	$(call with_faults,SIGRUN_FAULTS=all $(GO) test -count=1 -timeout 60m -v ./test/sentinels)
+
 # `make test` plays the first 200 seeds.
 sim: ## simulate fleets with SEEDS (10000) seeds; SEED=n prints the trace of one
 	$(GO) test -count=1 -timeout 120m -v -run '^TestFleets$$' ./test/sim/*/ -seeds $(SEEDS) $(if $(SEED),-seed $(SEED))
@@ -117,7 +121,7 @@ sim: ## simulate fleets with SEEDS (10000) seeds; SEED=n prints the trace of one
 # Runs real client libraries against a real process, after downloading the non-Go
 # ones into .cache/. Needs python3 with pip, node with npm, and a JDK with mvn.
 clients: peers ## test client libraries, applications and redis_exporter; CLIENTS='-run TestClients/sigrun/Jedis' selects some
-	$(GO) test -count=1 -timeout 60m -v -tags clients -run 'TestClients|TestApplications|TestExporter' ./test/clients $(CLIENTS)
+	$(GO) test -count=1 -timeout 60m -v -tags clients -run 'TestClients|TestApplications|TestSentinel|TestExporter' ./test/clients $(CLIENTS)
 
 # BENCH='-scale 0.05 -rounds 2' gives a quick first look. BENCH=-check fails if a
 # bar is missed.

@@ -149,7 +149,12 @@ func (t trial) median(r *rig) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
+	return medians(figures), nil
+}
+
+// medians takes figures in ascending order.
+func medians(figures [2][]float64) outcome {
 	p, o, n := figures[peer], figures[ours], len(figures[ours])
 	return outcome{peer: p[n/2], ours: o[n/2],
-		note: fmt.Sprintf("rounds %s–%s, %s–%s", number(p[0]), number(p[n-1]), number(o[0]), number(o[n-1]))}, nil
+		note: fmt.Sprintf("rounds %s–%s, %s–%s", number(p[0]), number(p[n-1]), number(o[0]), number(o[n-1]))}
 }

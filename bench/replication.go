@@ -25,6 +25,8 @@ func init() {
 		{"sync-time", group, "s", false, times(0.7), times(0.4), syncTime, "full sync of 5 M mixed keys, both ends on all cores"},
 		{"wait-1", group, "µs", false, times(1), times(0.8), waitTime, "median time of a SET and then WAIT 1"},
 		{"failover-gap", group, "ms", false, flat(100), flat(20), failoverGap, "longest time without an acknowledged SET around FAILOVER, 8 clients with pipelines of 16"},
+		{"sentinel-crash", "sentinel", "ms", false, times(1), times(0.5), sentinelCrash, "from the primary's death until three Sentinels name a new one that takes a write; down-after is 1 s"},
+		{"sentinel-planned", "sentinel", "ms", false, times(1), times(0.5), sentinelPlanned, "the same from SENTINEL FAILOVER COORDINATED"},
 	}...)
 }
 

@@ -36,6 +36,9 @@
 //
 // To request a fault, a program prints "ask FAULT" and waits for a line of input.
 //
+// TestSentinel has five libraries find their primary through Sentinels. Each program takes the
+// Sentinels' ports, and goes on writing after the faults "planned" and "killed".
+//
 // TestExporter runs redis_exporter against both servers. Sigrun must yield every metric
 // that Valkey does, and must also serve them under /metrics.
 package clients
