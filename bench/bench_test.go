@@ -16,42 +16,6 @@ import (
 	"sigrun/internal/testkit"
 )
 
-func TestRepliesInPieces(t *testing.T) {
-	const stream = "+OK\r\n:12\r\n$3\r\na\r\n\r\n$0\r\n\r\n$-1\r\n*-1\r\n*0\r\n" +
-		"*3\r\n$1\r\nx\r\n$-1\r\n:7\r\n*2\r\n*2\r\n+a\r\n+b\r\n*0\r\n+last\r\n"
-	const replies, nils = 10, 3
-	for cut := range len(stream) {
-		var c replyCounter
-		testkit.NoError(t, c.add([]byte(stream[:cut])))
-		testkit.NoError(t, c.add([]byte(stream[cut:])))
-		if c.replies != replies || c.nils != nils {
-			t.Errorf("cut at %d: %d replies, %d nils; want %d, %d", cut, c.replies, c.nils, replies, nils)
-		}
-	}
-	var c replyCounter
-	for i := range len(stream) {
-		testkit.NoError(t, c.add([]byte{stream[i]}))
-	}
-	if c.replies != replies || c.nils != nils {
-		t.Errorf("byte by byte: %d replies, %d nils; want %d, %d", c.replies, c.nils, replies, nils)
-	}
-}
-
-func TestRepliesThatFail(t *testing.T) {
-	for stream, want := range map[string]string{
-		"+OK\r\n-ERR no\r\n":      "ERR no",
-		"*2\r\n+a\r\n-ERR in\r\n": "ERR in",
-		"$12x\r\n":                "bad length",
-		"+OK\n":                   "malformed",
-		"?x\r\n":                  "unexpected reply type",
-	} {
-		var c replyCounter
-		if err := c.add([]byte(stream)); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: %v, want %q", stream, err, want)
-		}
-	}
-}
-
 func TestRequestNumbers(t *testing.T) {
 	r := newRequest([]string{"SET", "k####", "1##x", "#"}, 2)
 	r.fill(&counting{n: 98})

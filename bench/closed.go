@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"sigrun/bench/replies"
 )
 
 const (
@@ -75,17 +77,17 @@ func (load closedLoop) run(addr string, ready func()) (int64, time.Duration, err
 func (load closedLoop) drive(conn net.Conn, src numbers, left *atomic.Int64) (int64, error) {
 	req := newRequest(load.args, load.pipeline)
 	in := make([]byte, readBuffer)
-	replies := replyCounter{refusals: load.refusals}
+	got := replies.Counter{Refusals: load.refusals}
 	sent := int64(0)
 	for left.Add(-int64(load.pipeline)) > -int64(load.pipeline) {
 		req.fill(src)
 		if _, err := conn.Write(req.bytes); err != nil {
 			return 0, err
 		}
-		for sent += int64(load.pipeline); replies.replies < sent; {
+		for sent += int64(load.pipeline); got.Whole < sent; {
 			n, err := conn.Read(in)
 			if err == nil {
-				err = replies.add(in[:n])
+				err = got.Add(in[:n])
 			}
 			if err != nil {
 				return 0, err
@@ -95,8 +97,8 @@ func (load closedLoop) drive(conn net.Conn, src numbers, left *atomic.Int64) (in
 			break
 		}
 	}
-	if load.noNils && replies.nils > 0 {
-		return 0, fmt.Errorf("%d of %d keys were missing", replies.nils, replies.replies)
+	if load.noNils && got.Nils > 0 {
+		return 0, fmt.Errorf("%d of %d keys were missing", got.Nils, got.Whole)
 	}
-	return replies.replies, nil
+	return got.Whole, nil
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"sigrun/bench/replies"
 	"sigrun/internal/rng"
 	"sigrun/internal/testkit"
 )
@@ -117,7 +118,7 @@ func (c *cache) lookUp() (missed int, err error) {
 func (c *cache) reply() (testkit.Reply, error) {
 	reply, err := testkit.ReadReply(c.in)
 	if err == nil && reply.IsError() {
-		err = errReply(reply.Text)
+		err = replies.Error(reply.Text)
 	}
 	return reply, err
 }

@@ -6,6 +6,7 @@ import (
 	"net"
 	"time"
 
+	"sigrun/bench/replies"
 	"sigrun/internal/testkit"
 )
 
@@ -16,7 +17,7 @@ type player struct {
 	conn    net.Conn
 	pass    []byte // LPUSH to the other one's list, and BLPOP of its own
 	in      []byte
-	replies replyCounter
+	replies replies.Counter
 }
 
 func newPlayer(addr, own, other string) (*player, error) {
@@ -30,10 +31,10 @@ func newPlayer(addr, own, other string) (*player, error) {
 
 // await reads until the server has answered n requests in all.
 func (p *player) await(n int64) error {
-	for p.replies.replies < n {
+	for p.replies.Whole < n {
 		read, err := p.conn.Read(p.in)
 		if err == nil {
-			err = p.replies.add(p.in[:read])
+			err = p.replies.Add(p.in[:read])
 		}
 		if err != nil {
 			return err

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
+
+	"sigrun/bench/replies"
 )
 
 // openLoop is load at a fixed rate: request i is due at i/rate after the start,
@@ -85,7 +87,7 @@ type openLine struct {
 	fd      int
 	out     []byte    // due, but not taken by the socket yet
 	waiting []pending // sent, oldest first
-	replies replyCounter
+	replies replies.Counter
 	taken   int64 // replies that were matched with waiting
 }
 
@@ -256,7 +258,7 @@ func (g *openLoop) move(line *openLine) (bool, error) {
 	if n == 0 {
 		return written > 0, nil
 	}
-	if err := line.replies.add(g.in[:n]); err != nil {
+	if err := line.replies.Add(g.in[:n]); err != nil {
 		return false, err
 	}
 	return true, g.record(line, g.now())
@@ -264,7 +266,7 @@ func (g *openLoop) move(line *openLine) (bool, error) {
 
 // record books the replies that came at now.
 func (g *openLoop) record(line *openLine, now time.Duration) error {
-	n := int(line.replies.replies - line.taken)
+	n := int(line.replies.Whole - line.taken)
 	for _, p := range line.waiting[:n] {
 		took := now - p.due // without p.away
 		switch {
@@ -280,7 +282,7 @@ func (g *openLoop) record(line *openLine, now time.Duration) error {
 			}
 		}
 	}
-	line.taken = line.replies.replies
+	line.taken = line.replies.Whole
 	line.waiting = line.waiting[:copy(line.waiting, line.waiting[n:])]
 	return nil
 }

@@ -84,7 +84,7 @@ func TestOpenLoopForgivesItself(t *testing.T) {
 			t.Errorf("sharing %v: it is %v after the start", sharing, now)
 		}
 		line.waiting = append(line.waiting, pending{due: now})
-		line.replies.replies = 4
+		line.replies.Whole = 4
 		testkit.NoError(t, load.record(line, now))
 		want := int64(3)
 		if sharing {
@@ -118,7 +118,7 @@ func TestClosedLoopCounts(t *testing.T) {
 func TestOpenLoopChargesStalls(t *testing.T) {
 	times := newTimes()
 	line := &openLine{waiting: []pending{{away: time.Millisecond}}}
-	line.replies.replies = 1
+	line.replies.Whole = 1
 	load := openLoop{lines: []*openLine{line}, kinds: []openKind{{times: times}}}
 	testkit.NoError(t, load.record(line, 8*time.Millisecond))
 	if longest := times.Max(); longest/100 != 80 || load.stops.lost != 0 {

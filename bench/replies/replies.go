@@ -1,4 +1,5 @@
-package main
+// Package replies counts the replies that the load generators get.
+package replies
 
 import (
 	"bytes"
@@ -6,27 +7,28 @@ import (
 	"fmt"
 )
 
-// replyCounter counts the replies in a stream of RESP2 bytes that comes in
+// Counter counts the replies in a stream of RESP2 bytes that comes in
 // pieces. It looks at no more of a reply than it must: the generator has to be
 // cheaper than the server. Zero is ready for use.
-type replyCounter struct {
-	refusals bool // an error reply counts like any other
+type Counter struct {
+	Refusals bool // an error reply counts like any other
 
-	replies int64 // whole ones
-	nils    int64 // "$-1" among them, and inside arrays
+	Whole int64 // replies
+	Nils  int64 // "$-1" among them, and inside arrays
 
 	skip    int    // bytes of a bulk string still to come, with its CRLF
 	pending int64  // elements of the current array still to come
 	line    []byte // the beginning of a line that the last piece cut
 }
 
-// errReply is an error reply of the server: few cells expect one.
-type errReply string
+// Error is an error reply of the server: few cells expect one.
+type Error string
 
-func (e errReply) Error() string { return "the server replied " + string(e) }
+// Error implements error.
+func (e Error) Error() string { return "the server replied " + string(e) }
 
-// add takes the next piece of the stream.
-func (c *replyCounter) add(b []byte) error {
+// Add takes the next piece of the stream.
+func (c *Counter) Add(b []byte) error {
 	for len(b) > 0 {
 		if c.skip > 0 {
 			n := min(c.skip, len(b))
@@ -57,7 +59,7 @@ func (c *replyCounter) add(b []byte) error {
 }
 
 // head takes the first line of a reply or of an array's element.
-func (c *replyCounter) head(line []byte) error {
+func (c *Counter) head(line []byte) error {
 	if len(line) < 3 || line[len(line)-2] != '\r' {
 		return fmt.Errorf("malformed reply %q", line)
 	}
@@ -73,20 +75,20 @@ func (c *replyCounter) head(line []byte) error {
 		c.body(line[0], n)
 		return nil
 	case '-':
-		if c.refusals {
+		if c.Refusals {
 			c.done()
 			return nil
 		}
-		return errReply(bytes.TrimSpace(line))
+		return Error(bytes.TrimSpace(line))
 	}
 	return fmt.Errorf("unexpected reply type: %q", line)
 }
 
 // body takes a bulk string of n bytes or an array of n elements; -1 is nil.
-func (c *replyCounter) body(kind byte, n int) {
+func (c *Counter) body(kind byte, n int) {
 	switch {
 	case n < 0:
-		c.nils++
+		c.Nils++
 		c.done()
 	case kind == '$':
 		c.skip = n + 2
@@ -100,12 +102,12 @@ func (c *replyCounter) body(kind byte, n int) {
 }
 
 // done counts an element, or a reply when it was the last or no array's.
-func (c *replyCounter) done() {
+func (c *Counter) done() {
 	if c.pending > 0 {
 		c.pending--
 	}
 	if c.pending == 0 {
-		c.replies++
+		c.Whole++
 	}
 }
 
