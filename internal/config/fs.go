@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"sigrun/internal/vfs"
@@ -33,7 +34,22 @@ func (f files) ReadFile(name string) ([]byte, error) { return vfs.ReadFile(f.fsy
 
 func (f files) Perm(name string) fs.FileMode { return vfs.Perm(f.fsys, name) }
 
-func (f files) Glob(pattern string) ([]string, error) { return vfs.Glob(f.fsys, pattern) }
+// Glob allows wildcards in the names of folders too, as glob(3) does.
+func (f files) Glob(pattern string) (names []string, err error) {
+	dir := filepath.Dir(pattern)
+	if !strings.ContainsAny(dir, wildcards) || vfs.Exists(f.fsys, dir) {
+		return vfs.Glob(f.fsys, pattern)
+	}
+	dirs, err := f.Glob(dir)
+	for _, dir := range dirs {
+		found, _ := vfs.Glob(f.fsys, filepath.Join(dir, filepath.Base(pattern))) // it may be a file
+		names = append(names, found...)
+	}
+	slices.Sort(names)
+	return names, err
+}
+
+const wildcards = "*?["
 
 func (f files) WriteFileAtomic(name string, data []byte, perm fs.FileMode) error {
 	return vfs.WriteFileAtomic(f.fsys, name, data, perm)
@@ -71,7 +87,7 @@ func (s *Store) readFile(name string) ([]byte, error) {
 
 // expand lists the files that an include line names. A malformed pattern matches nothing.
 func (s *Store) expand(name string) []string {
-	if !strings.ContainsAny(name, "*?[") || s.opt.FS == nil {
+	if !strings.ContainsAny(name, wildcards) || s.opt.FS == nil {
 		return []string{name}
 	}
 	names, _ := s.opt.FS.Glob(s.absolute(name))

@@ -159,18 +159,19 @@ func TestLoadIncludes(t *testing.T) {
 		t.Skip("the paths of this test are Unix paths")
 	}
 	fsys := tree(t, map[string]string{
-		"/data/main.conf":  "hz 11\ninclude inc/*.conf\ninclude none/*.conf\ndir /other\ninclude last.conf",
+		"/data/main.conf":  "hz 11\ninclude inc/*.conf\ninclude none/*.conf\ndir /other\ninclude /o*/last.conf\ninclude own.conf",
+		"/other/own.conf":  "databases 8",
 		"/data/inc/a.conf": "hz 12\ntimeout 1\ninclude sub",
 		"/data/inc/b.conf": "timeout 2\n",
-		"/data/sub":        "databases 7",
+		"/data/sub":        "maxclients 7",
 		"/other/last.conf": "dbfilename last.rdb",
 	})
 	s, err := Load([]string{"main.conf", "--port", "7"}, Options{FS: Files(fsys), WorkDir: "/data"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	const want = "databases 7 dbfilename last.rdb dir /other hz 12 port 7 timeout 2"
-	if got := flat(s.Get("databases", "dbfilename", "dir", "hz", "port", "timeout")); got != want {
+	const want = "databases 8 dbfilename last.rdb dir /other hz 12 maxclients 7 port 7 timeout 2"
+	if got := flat(s.Get("databases", "dbfilename", "dir", "hz", "maxclients", "port", "timeout")); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 	if s.File() != "/data/main.conf" {
