@@ -17,21 +17,18 @@ import (
 )
 
 func TestRequestNumbers(t *testing.T) {
-	r := newRequest([]string{"SET", "k####", "1##x", "#"}, 2)
-	r.fill(&counting{n: 98})
+	r := newRequest([]string{"SET", "k####", "1##x", "#"}, 2, &counting{n: 98})
 	want := "*4\r\n$3\r\nSET\r\n$5\r\nk0098\r\n$4\r\n199x\r\n$1\r\n0\r\n" +
 		"*4\r\n$3\r\nSET\r\n$5\r\nk0101\r\n$4\r\n102x\r\n$1\r\n3\r\n"
-	if got := string(r.bytes); got != want {
+	if got := string(r()); got != want {
 		t.Errorf("got  %q\nwant %q", got, want)
 	}
-	turns := newRequest([]string{"ZADD", "##", "m%%", ";", "GET", "##"}, 3)
-	turns.fill(&counting{n: 5})
-	if got, want := string(turns.bytes), "*3\r\n$4\r\nZADD\r\n$2\r\n05\r\n$3\r\nm05\r\n*2\r\n$3\r\nGET\r\n$2\r\n06\r\n"+
+	turns := newRequest([]string{"ZADD", "##", "m%%", ";", "GET", "##"}, 3, &counting{n: 5})
+	if got, want := string(turns()), "*3\r\n$4\r\nZADD\r\n$2\r\n05\r\n$3\r\nm05\r\n*2\r\n$3\r\nGET\r\n$2\r\n06\r\n"+
 		"*3\r\n$4\r\nZADD\r\n$2\r\n07\r\n$3\r\nm07\r\n"; got != want {
 		t.Errorf("got  %q\nwant %q", got, want)
 	}
-	src := &counting{}
-	testkit.Allocs(t, 0, func() { r.fill(src) })
+	testkit.Allocs(t, 0, func() { r() })
 }
 
 func TestUniformStaysBelow(t *testing.T) {
@@ -149,6 +146,9 @@ func TestEveryCell(t *testing.T) {
 	alone := []string{"heap-10m", "insight-p16"}
 	if _, err := exec.LookPath("redis-server"); err != nil && !hasTLS(testkit.PeerBinary(t)) {
 		alone = append(alone, "tls-get-p1", "tls-get-p16", "set-tls-1m", "get-tls-1m")
+	}
+	if peerGenerator() == "" {
+		alone = append(alone, "generator-p1", "generator-p16")
 	}
 	for _, got := range figures.Cells {
 		if got.Ours != nil && got.More[noModules] != 0 && os.Getenv("CI") != "true" {

@@ -111,6 +111,9 @@ var cells = []cell{
 	{"threads-get-p16", "threads", "× op/s", true, flat(0.95), flat(1), threads("get-p16"), "the same in pipelines of 16"},
 	{"threads-sort-p1", "threads", "× op/s", true, flat(1.3), flat(1.6), threads("sort-p1"), "the same for SORT of 600 numbers, which costs the server more than the client"},
 
+	{"generator-p1", "generator", "µs CPU/op", false, times(1.00), times(0.70), generatorCPU(1, 300_000), "sigrun benchmark against valkey-benchmark, one request at a time"},
+	{"generator-p16", "generator", "µs CPU/op", false, times(1.00), times(0.70), generatorCPU(16, 2_000_000), "the same in pipelines of 16"},
+
 	{"mem-16+16", "memory", "B/key", false, flat(54), flat(48), bytesPerKey("16+16"), "resident growth per key: 16-byte keys and values"},
 	{"mem-16+16-ttl", "memory", "B/key", false, flat(62), flat(56), bytesPerKey("16+16-ttl"), "the same with a TTL"},
 	{"mem-16+int", "memory", "B/key", false, flat(44), flat(36), bytesPerKey("16+int"), "16-byte keys, integers"},

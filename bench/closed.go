@@ -3,11 +3,10 @@ package main
 import (
 	"fmt"
 	"net"
-	"sync"
-	"sync/atomic"
+	"runtime"
 	"time"
 
-	"sigrun/bench/replies"
+	"sigrun/internal/loadgen"
 )
 
 const (
@@ -26,7 +25,7 @@ type closedLoop struct {
 	dial     func(addr string) (net.Conn, error) // nil: over TCP
 	noNils   bool                                // a nil reply is a mistake of the cell: the keys are there
 	refusals bool                                // error replies count as replies
-	done     func() bool                         // if set, each connection asks it after each pipeline whether to stop
+	done     func() bool                         // if set, it says after replies whether to stop
 }
 
 // run sends load.total commands to addr, rounded up to whole pipelines, and
@@ -37,68 +36,49 @@ func (load closedLoop) run(addr string, ready func()) (int64, time.Duration, err
 	if dial == nil {
 		dial = func(addr string) (net.Conn, error) { return net.Dial("tcp", addr) }
 	}
-	conns := make([]net.Conn, load.conns)
-	for i := range conns {
-		conn, err := dial(addr)
-		if err != nil {
-			return 0, 0, err
-		}
-		defer conn.Close()
-		if err := conn.SetDeadline(time.Now().Add(loadTimeout)); err != nil {
-			return 0, 0, err
-		}
-		conns[i] = conn
+	var g *loadgen.Generator
+	plan := loadgen.Plan{
+		Conns: load.conns, Threads: min(load.conns, runtime.GOMAXPROCS(0)), Batch: load.pipeline,
+		Connect: func(int) (net.Conn, error) { return dial(addr) },
+		Source:  func(conn int) loadgen.Source { return newRequest(load.args, load.pipeline, load.numbers(conn)) },
+		Check:   failAfter(loadTimeout),
 	}
+	if load.refusals {
+		plan.Refused = func(int, loadgen.ReplyError) error { return nil }
+	}
+	if load.done != nil {
+		plan.Replied = func(_, _ int, _, _ time.Duration) {
+			if load.done() {
+				g.Stop()
+			}
+		}
+	}
+	g, err := loadgen.Connect(plan)
+	if err != nil {
+		return 0, 0, err
+	}
+	defer g.Close()
 	ready()
-	begin := time.Now()
-	var left, answered atomic.Int64
-	left.Store(load.total)
-	errs := make([]error, load.conns)
-	var all sync.WaitGroup
-	for i, conn := range conns {
-		all.Go(func() {
-			n, err := load.drive(conn, load.numbers(i), &left)
-			answered.Add(n)
-			errs[i] = err
-		})
+	if load.total == 0 { // to the generator that would mean no limit
+		return 0, 0, nil
 	}
-	all.Wait()
-	took := time.Since(begin)
-	for _, err := range errs {
-		if err != nil {
-			return 0, 0, fmt.Errorf("%s: %w", load.args[0], err)
-		}
+	got, err := g.Run(loadgen.Limit{Requests: load.total})
+	if err == nil && load.noNils && got.Nils > 0 {
+		err = fmt.Errorf("%d of %d keys were missing", got.Nils, got.Replies)
 	}
-	return answered.Load(), took, nil
+	if err != nil {
+		return 0, 0, fmt.Errorf("%s: %w", load.args[0], err)
+	}
+	return got.Replies, got.Elapsed, nil
 }
 
-// drive runs one connection until the connections together have sent what was
-// left, and returns the number of replies it got. The last pipeline is a whole one.
-func (load closedLoop) drive(conn net.Conn, src numbers, left *atomic.Int64) (int64, error) {
-	req := newRequest(load.args, load.pipeline)
-	in := make([]byte, readBuffer)
-	got := replies.Counter{Refusals: load.refusals}
-	sent := int64(0)
-	for left.Add(-int64(load.pipeline)) > -int64(load.pipeline) {
-		req.fill(src)
-		if _, err := conn.Write(req.bytes); err != nil {
-			return 0, err
+// failAfter returns a check that fails once the time is up.
+func failAfter(limit time.Duration) func() error {
+	begin := time.Now()
+	return func() error {
+		if time.Since(begin) > limit {
+			return fmt.Errorf("the load did not end within %v", limit)
 		}
-		for sent += int64(load.pipeline); got.Whole < sent; {
-			n, err := conn.Read(in)
-			if err == nil {
-				err = got.Add(in[:n])
-			}
-			if err != nil {
-				return 0, err
-			}
-		}
-		if load.done != nil && load.done() {
-			break
-		}
+		return nil
 	}
-	if load.noNils && got.Nils > 0 {
-		return 0, fmt.Errorf("%d of %d keys were missing", got.Nils, got.Whole)
-	}
-	return got.Whole, nil
 }

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"sigrun/bench/replies"
+	"sigrun/internal/loadgen"
 	"sigrun/internal/rng"
 	"sigrun/internal/testkit"
 )
@@ -118,7 +118,7 @@ func (c *cache) lookUp() (missed int, err error) {
 func (c *cache) reply() (testkit.Reply, error) {
 	reply, err := testkit.ReadReply(c.in)
 	if err == nil && reply.IsError() {
-		err = replies.Error(reply.Text)
+		err = loadgen.ReplyError{Text: reply.Text}
 	}
 	return reply, err
 }

@@ -6,7 +6,7 @@ import (
 	"net"
 	"time"
 
-	"sigrun/bench/replies"
+	"sigrun/internal/loadgen"
 	"sigrun/internal/testkit"
 )
 
@@ -17,7 +17,7 @@ type player struct {
 	conn    net.Conn
 	pass    []byte // LPUSH to the other one's list, and BLPOP of its own
 	in      []byte
-	replies replies.Counter
+	replies loadgen.Counter
 }
 
 func newPlayer(addr, own, other string) (*player, error) {
@@ -31,7 +31,7 @@ func newPlayer(addr, own, other string) (*player, error) {
 
 // await reads until the server has answered n requests in all.
 func (p *player) await(n int64) error {
-	for p.replies.Whole < n {
+	for p.replies.Replies < n {
 		read, err := p.conn.Read(p.in)
 		if err == nil {
 			err = p.replies.Add(p.in[:read])

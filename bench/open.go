@@ -1,15 +1,14 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"net"
-	"runtime"
-	"syscall"
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
 
-	"sigrun/bench/replies"
+	"sigrun/internal/loadgen"
 )
 
 // openLoop is load at a fixed rate: request i is due at i/rate after the start,
@@ -17,7 +16,7 @@ import (
 //
 // One thread drives all connections without ever sleeping: a generator that
 // sleeps measures the timers of the machine, too. With a core of its own it is
-// late by a few microseconds at most; on a shared core it gives way whenever
+// late by a few microseconds at most. Only on a shared core does it give way while
 // nothing is due.
 //
 // A virtual machine stops even that core now and then. What the server did meanwhile
@@ -25,18 +24,21 @@ import (
 // only with the rest of their time, or, if that is the smaller part, not timed but counted.
 // The same holds for the time in which the server had no core, if there is a witness of it.
 type openLoop struct {
-	kinds   []openKind // request i is of kind i modulo their number
+	kinds   []openKind // each connection sends them in turns
 	conns   int
 	rate    float64 // requests a second, of all kinds together
 	sharing bool    // the server runs on the same cores
 
-	lines   []*openLine
-	in      []byte
-	begin   time.Time     // of the load, later by all absences
-	last    time.Duration // when now was last called
-	stops   stops
-	witness *witness     // of the server's core; nil without
-	replies []timedReply // that the witness has not judged yet
+	generator *loadgen.Generator
+	check     func() error // of the current run
+	answered  []int        // replies on each connection
+
+	absences []absent      // oldest first
+	begin    time.Time     // of the load, later by all absences
+	last     time.Duration // when now was last called
+	stops    stops
+	witness  *witness     // of the server's core; nil without
+	replies  []timedReply // that the witness has not judged yet
 }
 
 // stops are the times at which the machine took a core away.
@@ -77,26 +79,10 @@ type openKind struct {
 	args    []string // the command; runs of '#' are numbers
 	numbers numbers
 	times   *hdrhistogram.Histogram // microseconds; nil if nobody wants them
-
-	req *request
 }
 
-// openLine is one connection of an open loop.
-type openLine struct {
-	conn    net.Conn
-	fd      int
-	out     []byte    // due, but not taken by the socket yet
-	waiting []pending // sent, oldest first
-	replies replies.Counter
-	taken   int64 // replies that were matched with waiting
-}
-
-// pending is a request whose reply is to come.
-type pending struct {
-	due  time.Duration // after the start of the loop
-	kind int
-	away time.Duration // that the generator was since
-}
+// absent is a time in which the generator had no core, and its clock stood still.
+type absent struct{ at, length time.Duration }
 
 // newTimes returns a histogram from 1 µs to 10 minutes, true to 0.1 %.
 func newTimes() *hdrhistogram.Histogram { return hdrhistogram.New(1, 600_000_000, 3) }
@@ -117,35 +103,40 @@ func (r *rig) open(addr string, rate float64, kinds ...openKind) (*openLoop, err
 }
 
 // connect opens the connections. The caller closes them with close.
-func (g *openLoop) connect(addr string) error {
-	g.in = make([]byte, readBuffer)
-	for i := range g.kinds {
-		g.kinds[i].req = newRequest(g.kinds[i].args, 1)
+func (g *openLoop) connect(addr string) (err error) {
+	g.answered = make([]int, g.conns)
+	g.generator, err = loadgen.Connect(loadgen.Plan{
+		Conns: g.conns, Threads: 1, Batch: 1, Rate: g.rate, Open: true, OwnCore: !g.sharing,
+		Connect: func(int) (net.Conn, error) { return net.Dial("tcp", addr) },
+		Source:  g.source, Clock: g.now, Replied: g.replied, Check: func() error { return g.check() },
+	})
+	return err
+}
+
+// source starts each connection with another kind, so that the kinds alternate in time too.
+func (g *openLoop) source(conn int) loadgen.Source {
+	var kinds []loadgen.Source
+	for _, kind := range g.kinds {
+		kinds = append(kinds, newRequest(kind.args, 1, kind.numbers))
 	}
-	for range g.conns {
-		conn, err := net.Dial("tcp", addr)
-		if err != nil {
-			return err
-		}
-		line := &openLine{conn: conn}
-		g.lines = append(g.lines, line)
-		raw, err := conn.(syscall.Conn).SyscallConn()
-		if err != nil {
-			return err
-		}
-		if err := raw.Control(func(fd uintptr) { line.fd = int(fd) }); err != nil {
-			return err
-		}
+	turn := conn - 1
+	return func() []byte {
+		turn++
+		return kinds[turn%len(kinds)]()
 	}
-	return nil
+}
+
+func (g *openLoop) replied(conn, _ int, due, now time.Duration) {
+	g.record((conn+g.answered[conn])%len(g.kinds), due, now)
+	g.answered[conn]++
 }
 
 func (g *openLoop) close() {
 	if g.witness != nil {
 		g.witness.dismiss()
 	}
-	for _, line := range g.lines {
-		line.conn.Close()
+	if g.generator != nil {
+		g.generator.Close()
 	}
 }
 
@@ -153,45 +144,27 @@ func (g *openLoop) close() {
 // until done says so, which it is asked every few milliseconds, and returns when all were
 // answered.
 func (g *openLoop) run(total int64, done func() bool) error {
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
 	const askEvery = 5 * time.Millisecond
-	gap := float64(time.Second) / g.rate
-	g.begin, g.last = time.Now(), 0
-	sent, open, ask := int64(0), true, askEvery
-	for {
-		now := g.now()
-		if now >= ask {
-			ask = now + askEvery
-			open = open && !done()
-			if err := g.settle(); err != nil {
-				return err
-			}
-		}
-		idle := true
-		for open && time.Duration(float64(sent)*gap) <= now {
-			g.issue(sent, time.Duration(float64(sent)*gap))
-			sent++
-			idle = false
-			open = total == 0 || sent < total || g.timed() == 0
-		}
-		left := 0
-		for _, line := range g.lines {
-			moved, err := g.move(line)
-			if err != nil {
-				return err
-			}
-			idle = idle && !moved
-			left += len(line.waiting)
-		}
-		if !open && left == 0 && len(g.replies) == 0 {
+	g.begin, g.last, g.absences = time.Now(), 0, nil
+	ask, stopped := askEvery, false
+	overdue := failAfter(loadTimeout + time.Duration(float64(total)/g.rate)*time.Second)
+	g.check = func() error {
+		if g.last < ask {
 			return nil
 		}
-		if now > loadTimeout && left > 0 && !open {
-			return fmt.Errorf("%d requests were never answered", left)
+		ask = g.last + askEvery
+		if stopped = stopped || done(); stopped {
+			g.generator.Stop()
 		}
-		if idle && g.sharing {
-			giveWay()
+		return errors.Join(g.settle(), overdue())
+	}
+	for {
+		_, err := g.generator.Run(loadgen.Limit{Requests: total})
+		for err == nil && len(g.replies) > 0 {
+			err = g.settle()
+		}
+		if err != nil || stopped || g.timed() > 0 {
+			return err
 		}
 	}
 }
@@ -218,73 +191,26 @@ func (g *openLoop) now() time.Duration {
 		return now
 	}
 	g.begin = g.begin.Add(gap)
-	for _, line := range g.lines {
-		for i := range line.waiting {
-			line.waiting[i].away += gap
-		}
-	}
+	g.absences = append(g.absences, absent{g.last, gap})
 	return g.last
 }
 
-// issue queues request i, which was due at that time.
-func (g *openLoop) issue(i int64, due time.Duration) {
-	kind := int(i % int64(len(g.kinds)))
-	k := &g.kinds[kind]
-	k.req.fill(k.numbers)
-	line := g.lines[int(i/int64(len(g.kinds)))%len(g.lines)]
-	line.out = append(line.out, k.req.bytes...)
-	line.waiting = append(line.waiting, pending{due: due, kind: kind})
-}
-
-// move writes and reads what line's socket takes and holds, and reports whether
-// that was anything.
-func (g *openLoop) move(line *openLine) (bool, error) {
-	if len(line.waiting) == 0 {
-		return false, nil
+// record books a reply.
+func (g *openLoop) record(kind int, due, now time.Duration) {
+	took, away := now-due, time.Duration(0)
+	for i := len(g.absences) - 1; i >= 0 && g.absences[i].at >= due && away <= took; i-- {
+		away += g.absences[i].length
 	}
-	written := 0
-	if len(line.out) > 0 {
-		n, err := tryWrite(line.fd, line.out)
-		if err != nil {
-			return false, err
-		}
-		written = n
-		line.out = line.out[:copy(line.out, line.out[n:])]
+	switch {
+	case g.kinds[kind].times == nil:
+	case away > 0 && took <= away:
+		g.stops.lost++
+	case g.witness != nil:
+		done := g.witness.clock.now()
+		g.replies = append(g.replies, timedReply{kind, done - int64(took), done})
+	default:
+		g.book(kind, took)
 	}
-	n, err := tryRead(line.fd, g.in)
-	if err != nil {
-		return false, err
-	}
-	if n == 0 {
-		return written > 0, nil
-	}
-	if err := line.replies.Add(g.in[:n]); err != nil {
-		return false, err
-	}
-	return true, g.record(line, g.now())
-}
-
-// record books the replies that came at now.
-func (g *openLoop) record(line *openLine, now time.Duration) error {
-	n := int(line.replies.Whole - line.taken)
-	for _, p := range line.waiting[:n] {
-		took := now - p.due // without p.away
-		switch {
-		case g.kinds[p.kind].times == nil:
-		case p.away > 0 && took <= p.away:
-			g.stops.lost++
-		case g.witness != nil:
-			done := g.witness.clock.now()
-			g.replies = append(g.replies, timedReply{p.kind, done - int64(took), done})
-		default:
-			if err := g.book(p.kind, took); err != nil {
-				return err
-			}
-		}
-	}
-	line.taken = line.replies.Whole
-	line.waiting = line.waiting[:copy(line.waiting, line.waiting[n:])]
-	return nil
 }
 
 // settle books the answers of which the witness knows whether the server had its core.
@@ -304,15 +230,14 @@ func (g *openLoop) settle() error {
 			g.stops.lost++
 			continue
 		}
-		if err := g.book(r.kind, time.Duration(took)); err != nil {
-			return err
-		}
+		g.book(r.kind, time.Duration(took))
 	}
 	g.replies = g.replies[:copy(g.replies, g.replies[known:])]
 	g.stops.server = time.Duration(g.witness.longest)
 	return nil
 }
 
-func (g *openLoop) book(kind int, took time.Duration) error {
-	return g.kinds[kind].times.RecordValue(max(1, took.Microseconds()))
+func (g *openLoop) book(kind int, took time.Duration) {
+	times := g.kinds[kind].times
+	_ = times.RecordValue(min(max(1, took.Microseconds()), times.HighestTrackableValue())) // within the range
 }

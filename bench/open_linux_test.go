@@ -77,15 +77,14 @@ func TestOpenLoopForgivesItself(t *testing.T) {
 	const pause = time.Minute
 	for _, sharing := range []bool{false, true} {
 		times := newTimes()
-		line := &openLine{waiting: make([]pending, 3)}
-		load := openLoop{sharing: sharing, lines: []*openLine{line}, kinds: []openKind{{times: times}}, begin: time.Now().Add(-pause)}
+		load := openLoop{sharing: sharing, kinds: []openKind{{times: times}}, begin: time.Now().Add(-pause)}
 		now := load.now()
 		if away := now >= pause; away != sharing {
 			t.Errorf("sharing %v: it is %v after the start", sharing, now)
 		}
-		line.waiting = append(line.waiting, pending{due: now})
-		line.replies.Whole = 4
-		testkit.NoError(t, load.record(line, now))
+		for _, due := range []time.Duration{0, 0, 0, now + 1} {
+			load.record(0, due, now+1)
+		}
 		want := int64(3)
 		if sharing {
 			want = 0
@@ -117,10 +116,8 @@ func TestClosedLoopCounts(t *testing.T) {
 // part of it.
 func TestOpenLoopChargesStalls(t *testing.T) {
 	times := newTimes()
-	line := &openLine{waiting: []pending{{away: time.Millisecond}}}
-	line.replies.Whole = 1
-	load := openLoop{lines: []*openLine{line}, kinds: []openKind{{times: times}}}
-	testkit.NoError(t, load.record(line, 8*time.Millisecond))
+	load := openLoop{absences: []absent{{length: time.Millisecond}}, kinds: []openKind{{times: times}}}
+	load.record(0, 0, 8*time.Millisecond)
 	if longest := times.Max(); longest/100 != 80 || load.stops.lost != 0 {
 		t.Errorf("longest %d µs, %d lost; want the 8 ms without the absence", longest, load.stops.lost)
 	}

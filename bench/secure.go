@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"sigrun/internal/loadgen"
 	"sigrun/internal/testkit"
 )
 
@@ -96,7 +97,11 @@ func hasTLS(path string) bool {
 
 // dialTLS connects to whatever certificate there is: only speed matters.
 func dialTLS(addr string) (net.Conn, error) {
-	return tls.Dial("tcp", addr, &tls.Config{InsecureSkipVerify: true})
+	socket, err := net.Dial("tcp", addr)
+	if err != nil {
+		return nil, err
+	}
+	return loadgen.Secure(socket, &tls.Config{InsecureSkipVerify: true})
 }
 
 // certificate writes a server's certificate and its key into dir.

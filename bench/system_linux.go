@@ -156,21 +156,12 @@ func tryRead(fd int, b []byte) (n int, err error) {
 	return max(n, 0), notNow(err)
 }
 
-// tryWrite writes what the socket takes at once.
-func tryWrite(fd int, b []byte) (n int, err error) {
-	n, err = unix.Write(fd, b)
-	return max(n, 0), notNow(err)
-}
-
 func notNow(err error) error {
 	if errors.Is(err, unix.EAGAIN) || errors.Is(err, unix.EINTR) {
 		return nil
 	}
 	return err
 }
-
-// giveWay lets others run on this core for a moment.
-func giveWay() { _, _, _ = unix.RawSyscall(unix.SYS_SCHED_YIELD, 0, 0, 0) }
 
 // systemFacts describes the machine.
 func systemFacts() map[string]string {

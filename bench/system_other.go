@@ -5,7 +5,6 @@ package main
 import (
 	"errors"
 	"os/exec"
-	"runtime"
 )
 
 // What the figures are made of (affinity, the scheduler's accounts, resident
@@ -20,9 +19,7 @@ func resident(int) (float64, error)          { return 0, errNotLinux }
 func peakResident(int) (float64, error)      { return 0, errNotLinux }
 func footprint(int) (float64, error)         { return 0, errNotLinux }
 func tryRead(int, []byte) (n int, err error) { return 0, errNotLinux }
-func tryWrite(int, []byte) (int, error)      { return 0, errNotLinux }
 func sendReclaimers([]int) func()            { return func() {} }
-func giveWay()                               { runtime.Gosched() }
 func systemFacts() map[string]string         { return nil }
 func loadAverage() string                    { return "unknown" }
 

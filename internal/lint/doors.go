@@ -59,11 +59,11 @@ var doors = []door{
 		why: "memory outside the type system is handled in few packages that are fuzzed for it",
 	},
 	{
-		imports: "syscall", folders: []string{"vfs", "offheap", "netio", "server", "thread", "seccomp", "proc", "./cmd/*"},
+		imports: "syscall", folders: []string{"vfs", "offheap", "netio", "loadgen", "server", "thread", "seccomp", "proc", "./cmd/*"},
 		why: "system calls differ between systems: they stay in the packages that hide that",
 	},
 	{
-		imports: "golang.org/x/sys/unix", folders: []string{"vfs", "offheap", "bigbuf", "netio", "server", "thread", "seccomp"},
+		imports: "golang.org/x/sys/unix", folders: []string{"vfs", "offheap", "bigbuf", "netio", "loadgen", "server", "thread", "seccomp"},
 		why: "system calls differ between systems: they stay in the packages that hide that",
 	},
 	{

@@ -1,0 +1,11 @@
+package main
+
+import (
+	"os"
+
+	"sigrun/internal/benchmark"
+)
+
+func runBenchmark(name string, args []string) int {
+	return benchmark.Run(name, args, os.Stdin, os.Stdout, os.Stderr)
+}
