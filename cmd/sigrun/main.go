@@ -27,9 +27,11 @@ var applets = []applet{
 	{"server", "serve clients: sigrun server [FILE] [--name value]...", runServer},
 	{"cli", "talk to a server: sigrun cli [OPTION]... [COMMAND [ARG]...]", cli.Main},
 	{"sentinel", "monitor servers and fail over: sigrun sentinel FILE", runSentinel},
+	{"benchmark", "measure a server: sigrun benchmark [OPTIONS] [COMMAND ARGS...]", runBenchmark},
 	{"check-rdb", "check an RDB file: sigrun check-rdb FILE", runCheckRDB},
 	{"check-aof", "check an append-only file: sigrun check-aof [--fix] FILE", runCheckAOF},
 	{"migrate", "move data from a running server: sigrun migrate [verify] SOURCE TARGET", runMigrate},
+	{"entrypoint", "start a container as Valkey's image does: sigrun entrypoint [ARGS...]", runEntrypoint},
 }
 
 func main() {

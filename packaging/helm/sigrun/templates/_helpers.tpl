@@ -1,0 +1,50 @@
+{{- define "sigrun.name" -}}
+{{ .Values.nameOverride | default .Chart.Name }}
+{{- end }}
+
+{{/* A StatefulSet's name may have 52 characters, and "-replica" takes 8. */}}
+{{- define "sigrun.fullname" -}}
+{{- $name := include "sigrun.name" . }}
+{{- $joined := contains $name .Release.Name | ternary .Release.Name (printf "%s-%s" .Release.Name $name) }}
+{{- .Values.fullnameOverride | default $joined | trunc 44 | trimSuffix "-" }}
+{{- end }}
+
+{{- define "sigrun.selector" -}}
+app.kubernetes.io/name: {{ include "sigrun.name" . | quote }}
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{- define "sigrun.labels" -}}
+{{ include "sigrun.selector" . }}
+app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{- with .Values.commonLabels }}
+{{ toYaml . }}
+{{- end }}
+{{- end }}
+
+{{/* The metadata of an object. It takes a list: the root context and a suffix for the name. */}}
+{{- define "sigrun.metadata" -}}
+{{- $root := first . -}}
+metadata:
+  name: {{ include "sigrun.fullname" $root }}{{ last . }}
+  namespace: {{ $root.Release.Namespace | quote }}
+  labels: {{- include "sigrun.labels" $root | nindent 4 }}
+{{- end }}
+
+{{- define "sigrun.serviceAccount" -}}
+{{ .Values.serviceAccount.name | default (.Values.serviceAccount.create | ternary (include "sigrun.fullname" .) "default") }}
+{{- end }}
+
+{{/* The file with a user's password. It takes a list: the auth values and the user's name. */}}
+{{- define "sigrun.passwordFile" -}}
+{{- $auth := first . }}
+{{- $user := get $auth.aclUsers (last .) | default dict }}
+{{- if and $auth.usersExistingSecret (or (eq (last .) "default") (not $user.password)) -}}
+/secrets/existing/{{ $user.passwordKey | default (last .) }}
+{{- else if $user.password -}}
+/secrets/users/replication-password
+{{- else }}
+{{- fail (printf "auth.aclUsers has no password for the user %s" (last .)) }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,67 @@
+apiVersion: v1
+kind: ConfigMap
+{{ include "sigrun.metadata" (list . "") }}
+data:
+  sigrun.conf: |
+    dir /data
+    protected-mode no
+    loglevel {{ .Values.valkeyLogLevel }}
+    maxmemory {{ .Values.maxmemory }}
+    metrics-port {{ .Values.metrics.port }}
+    metrics-bind * -::*
+    {{- if .Values.auth.enabled }}
+    include /secrets/users/users.conf
+    # A pattern, because the file is optional.
+    include /secrets/existing/users.con[f]
+    {{- end }}
+    {{- if .Values.tls.enabled }}
+    port 0
+    tls-port 6379
+    tls-cert-file /secrets/tls/{{ .Values.tls.serverPublicKey }}
+    tls-key-file /secrets/tls/{{ .Values.tls.serverKey }}
+    tls-ca-cert-file /secrets/tls/{{ .Values.tls.caPublicKey }}
+    tls-auth-clients {{ .Values.tls.requireClientCertificate | ternary "yes" "no" }}
+    tls-auto-reload-interval 60
+    tls-replication yes
+    {{- end }}
+    {{- .Values.valkeyConfig | nindent 4 }}
+  primary.conf: |
+    appendonly {{ .Values.dataStorage.enabled | ternary "yes" "no" }}
+    {{- if .Values.replica.enabled }}
+    min-replicas-to-write {{ .Values.replica.minReplicasToWrite }}
+    min-replicas-max-lag {{ .Values.replica.minReplicasMaxLag }}
+    {{- end }}
+    include /config/sigrun.conf
+  replica.conf: |
+    replicaof {{ include "sigrun.fullname" . }}-0.{{ include "sigrun.fullname" . }}-headless 6379
+    # Until its first sync, a replica would answer that no key exists.
+    replica-serve-stale-data no
+    {{- if .Values.auth.enabled }}
+    primaryuser {{ .Values.replica.replicationUser }}
+    {{- end }}
+    include /config/sigrun.conf
+{{- if .Values.auth.enabled }}
+{{- $auth := .Values.auth }}
+{{- $all := "~* &* +@all" }}
+{{- if not (or $auth.usersExistingSecret (hasKey $auth.aclUsers "default") (regexMatch `(?m)^\s*user default ` $auth.aclConfig)) }}
+{{- fail "auth needs the user default, or the server would be open to all" }}
+{{- end }}
+---
+apiVersion: v1
+kind: Secret
+{{ include "sigrun.metadata" (list . "-auth") }}
+stringData:
+  users.conf: |
+    {{- range $name, $user := $auth.aclUsers }}
+    {{- if not (and $auth.usersExistingSecret (eq $name "default")) }}
+    {{- $password := required (printf "give the user %s a password, or define it in users.conf of usersExistingSecret" $name) $user.password }}
+    user {{ $name }} on #{{ sha256sum $password }} {{ required (printf "the user %s needs permissions" $name) $user.permissions }}
+    {{- else if ne ($user.permissions | default $all) $all }}
+    {{- fail (printf "with usersExistingSecret, the permissions of the user default are %s" $all) }}
+    {{- end }}
+    {{- end }}
+    {{- $auth.aclConfig | nindent 4 }}
+  {{- if .Values.replica.enabled }}
+  replication-password: {{ dig .Values.replica.replicationUser "password" "" $auth.aclUsers | quote }}
+  {{- end }}
+{{- end }}

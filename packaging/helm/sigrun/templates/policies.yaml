@@ -1,0 +1,30 @@
+{{- if .Values.serviceAccount.create }}
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ include "sigrun.serviceAccount" . }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "sigrun.labels" . | nindent 4 }}
+  annotations: {{ toJson .Values.serviceAccount.annotations }}
+{{- end }}
+{{- if .Values.podDisruptionBudget.enabled }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+{{ include "sigrun.metadata" (list . "") }}
+spec:
+  maxUnavailable: {{ .Values.podDisruptionBudget.maxUnavailable }}
+  selector:
+    matchLabels: {{- include "sigrun.selector" . | nindent 6 }}
+{{- end }}
+{{- with .Values.networkPolicy }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+{{ include "sigrun.metadata" (list $ "") }}
+spec:
+  podSelector:
+    matchLabels: {{- include "sigrun.selector" $ | nindent 6 }}
+  policyTypes: [{{ keys . | sortAlpha | join ", " | title }}]
+  {{- toYaml . | nindent 2 }}
+{{- end }}

@@ -1,0 +1,128 @@
+{{- $v := .Values }}
+{{- $name := include "sigrun.fullname" . }}
+{{- $primary := dict "role" "primary" "suffix" "" "count" 1 }}
+{{- if $v.dataStorage.enabled }}
+{{- $primary = merge $primary (dict "claim" $v.dataStorage.persistentVolumeClaimName "size" $v.dataStorage.requestedSize
+      "storageClass" $v.dataStorage.className "accessModes" $v.dataStorage.accessModes) }}
+{{- $_ := required "dataStorage needs requestedSize or persistentVolumeClaimName" (or $primary.claim $primary.size) }}
+{{- else if or $v.replica.enabled $v.dataStorage.persistentVolumeClaimName }}
+{{- fail "set dataStorage.enabled, or the primary comes back empty after a restart" }}
+{{- end }}
+{{- $sets := list $primary }}
+{{- if $v.replica.enabled }}
+{{- $sets = append $sets (merge (dict "role" "replica" "suffix" "-replica" "count" $v.replica.replicas) $v.replica.persistence) }}
+{{- end }}
+
+{{- $secrets := dict }}
+{{- if $v.auth.enabled }}
+{{- $_ := set $secrets "users" (print $name "-auth") }}
+{{- with $v.auth.usersExistingSecret }}{{ $_ := set $secrets "existing" (tpl . $) }}{{ end }}
+{{- end }}
+{{- if $v.tls.enabled }}
+{{- $_ := set $secrets "tls" (required "tls needs existingSecret" $v.tls.existingSecret) }}
+{{- end }}
+
+{{- range $sets }}
+{{- $env := deepCopy $v.env }}
+{{- if $secrets.existing }}
+{{- $_ := set $env "SIGRUN_REQUIREPASS_FILE" (include "sigrun.passwordFile" (list $v.auth "default")) }}
+{{- end }}
+{{- if and $v.auth.enabled (eq .role "replica") }}
+{{- $_ := set $env "SIGRUN_PRIMARYAUTH_FILE" (include "sigrun.passwordFile" (list $v.auth $v.replica.replicationUser)) }}
+{{- end }}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+{{ include "sigrun.metadata" (list $ .suffix) }}
+spec:
+  replicas: {{ .count }}
+  serviceName: {{ $name }}-headless
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: {{- include "sigrun.selector" $ | nindent 6 }}
+      app.kubernetes.io/component: {{ .role }}
+  template:
+    metadata:
+      labels: {{- include "sigrun.labels" $ | nindent 8 }}
+        app.kubernetes.io/component: {{ .role }}
+        {{- with $v.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
+      annotations:
+        checksum/config: {{ include (print $.Template.BasePath "/config.yaml") $ | sha256sum | quote }}
+        {{- with $v.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
+    spec:
+      serviceAccountName: {{ include "sigrun.serviceAccount" $ }}
+      automountServiceAccountToken: {{ $v.serviceAccount.automount }}
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: {{ $v.terminationGracePeriodSeconds }}
+      securityContext: {{ toJson $v.podSecurityContext }}
+      {{- range $field := list "priorityClassName" "runtimeClassName" "nodeSelector" "tolerations" "affinity" "topologySpreadConstraints" }}
+      {{- with get $v $field }}
+      {{ $field }}: {{ toJson . }}
+      {{- end }}
+      {{- end }}
+      {{- with $v.imagePullSecrets }}
+      imagePullSecrets:
+        {{- range . }}
+        - name: {{ . }}
+        {{- end }}
+      {{- end }}
+      {{- with $v.extraInitContainers }}
+      initContainers: {{ toJson . }}
+      {{- end }}
+      containers:
+        - name: sigrun
+          image: {{ list $v.image.registry $v.image.repository | compact | join "/" }}:{{ $v.image.tag | default $.Chart.AppVersion }}
+          imagePullPolicy: {{ $v.image.pullPolicy }}
+          args: [/config/{{ .role }}.conf]
+          {{- with $env }}
+          env:
+            {{- range $variable, $value := . }}
+            - {name: {{ $variable }}, value: {{ quote $value }}}
+            {{- end }}
+          {{- end }}
+          ports:
+            - {name: tcp, containerPort: 6379}
+            - {name: metrics, containerPort: {{ $v.metrics.port }}}
+          {{- range $field, $path := dict "startupProbe" "/livez" "livenessProbe" "/livez" "readinessProbe" "/readyz" }}
+          {{- $probe := get $v $field }}
+          {{- if $probe.enabled }}
+          {{- $standard := set (omit $probe "enabled" "customProbe") "httpGet" (dict "path" $path "port" "metrics") }}
+          {{ $field }}: {{- $probe.customProbe | default $standard | toYaml | nindent 12 }}
+          {{- end }}
+          {{- end }}
+          {{- with $v.preStopSeconds }}
+          lifecycle:
+            preStop:
+              sleep: {seconds: {{ . }}}
+          {{- end }}
+          resources: {{ toJson $v.resources }}
+          securityContext: {{ toJson $v.securityContext }}
+          volumeMounts:
+            - {name: data, mountPath: /data}
+            - {name: config, mountPath: /config, readOnly: true}
+            {{- range $volume, $_ := $secrets }}
+            - {name: {{ $volume }}, mountPath: /secrets/{{ $volume }}, readOnly: true}
+            {{- end }}
+            {{- with $v.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
+        {{- with $v.extraContainers }}{{ toYaml . | nindent 8 }}{{ end }}
+      volumes:
+        - {name: config, configMap: {name: {{ $name }}}}
+        {{- range $volume, $secret := $secrets }}
+        - {name: {{ $volume }}, secret: {secretName: {{ $secret }}, defaultMode: 0440}}
+        {{- end }}
+        {{- with $v.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
+  {{- if .claim }}
+        - {name: data, persistentVolumeClaim: {claimName: {{ .claim }}}}
+  {{- else if not .size }}
+        - {name: data, emptyDir: {}}
+  {{- else }}
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec:
+        accessModes: {{ toJson .accessModes }}
+        resources: {requests: {storage: {{ .size }}}}
+        {{- with .storageClass }}
+        storageClassName: {{ . }}
+        {{- end }}
+  {{- end }}
+{{- end }}

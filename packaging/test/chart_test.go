@@ -1,0 +1,172 @@
+package test
+
+import (
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+)
+
+const (
+	chart     = "../helm/sigrun"
+	helm      = "../../.cache/helm/bin/helm"
+	validator = "../../.cache/kubernetes-validate"
+	password  = `open "sesame"`
+)
+
+func render(args ...string) *exec.Cmd {
+	return exec.Command(helm, append([]string{"template", "cache", chart}, args...)...)
+}
+
+func validation(t *testing.T, manifests string) *exec.Cmd {
+	file := filepath.Join(t.TempDir(), "manifests.yaml")
+	check(t, os.WriteFile(file, []byte(manifests), 0o600))
+	cmd := exec.Command("python3", validator+"/bin/kubernetes-validate", "--strict", file)
+	cmd.Env = append(os.Environ(), "PYTHONPATH="+validator)
+	return cmd
+}
+
+func TestChartIsValid(t *testing.T) {
+	t.Parallel()
+	output(t, exec.Command(helm, "lint", "--strict", chart, "--set=metrics.enabled=true,metrics.serviceMonitor.enabled=true"))
+	for _, values := range []string{chart + "/values.yaml", "testdata/replicated.yaml", "testdata/existing.yaml"} {
+		output(t, validation(t, output(t, render("-f", values))))
+	}
+	plain := output(t, render("--show-only=templates/servers.yaml"))
+	if validation(t, strings.Replace(plain, "preStop:", "beforeStop:", 1)).Run() == nil {
+		t.Error("the validator accepts an unknown field, or the pod has no preStop")
+	}
+	if version := newContainer(t, "").Labels["org.opencontainers.image.version"]; !strings.Contains(plain, "image: sigrun:"+version+"\n") {
+		t.Errorf("the chart's appVersion is not %s", version)
+	}
+}
+
+func TestChartRefusesUnsafeValues(t *testing.T) {
+	for values, want := range map[string]string{
+		"auth.enabled=true":             "open to all",
+		"auth.enable=true":              "'enable'",
+		"tls.enabled=true":              "existingSecret",
+		"replica.enabled=true":          "comes back empty",
+		"replica.sentinel.enabled=true": "'sentinel'",
+		"auth.enabled=true,auth.aclUsers.default.permissions=+get":                            "a password",
+		"auth.enabled=true,auth.aclUsers.default.permissions=+get,auth.usersExistingSecret=s": "+@all",
+	} {
+		if out, err := render("--set", values).CombinedOutput(); err == nil || !strings.Contains(string(out), want) {
+			t.Errorf("%s: want an error with %q, got:\n%s", values, want, out)
+		}
+	}
+}
+
+// object has what the test needs of a Kubernetes object.
+type object struct {
+	Kind       string
+	Metadata   struct{ Name string }
+	Data       files
+	StringData files `yaml:"stringData"`
+	Spec       struct{ Template struct{ Spec pod } }
+}
+
+type files map[string]string
+
+type pod struct {
+	Containers []struct {
+		Args   []string
+		Env    []struct{ Name, Value string }
+		Mounts []struct {
+			Name string
+			Path string `yaml:"mountPath"`
+		} `yaml:"volumeMounts"`
+		Startup   probe `yaml:"startupProbe"`
+		Liveness  probe `yaml:"livenessProbe"`
+		Readiness probe `yaml:"readinessProbe"`
+	}
+	Volumes []struct {
+		Name      string
+		ConfigMap struct{ Name string } `yaml:"configMap"`
+		Secret    struct {
+			Name string `yaml:"secretName"`
+		}
+	}
+}
+
+type probe struct {
+	HTTP struct{ Path string } `yaml:"httpGet"`
+}
+
+// start does the kubelet's part: it provides the volumes, starts the image and waits for the
+// probes. The pods share one network, so each listens on its own address.
+func (p pod) start(t *testing.T, net network, ip string, sources map[string]files) *container {
+	c, spec := newContainer(t, net), p.Containers[0]
+	c.write("/etc/hosts", "127.0.0.1 cache-sigrun-0.cache-sigrun-headless\n")
+	volumes := map[string]files{}
+	for _, v := range p.Volumes {
+		volumes[v.Name] = sources[v.ConfigMap.Name+v.Secret.Name]
+	}
+	for _, mount := range spec.Mounts {
+		for name, content := range volumes[mount.Name] {
+			c.write(mount.Path+"/"+name, strings.Replace(content, "metrics-bind * -::*", "metrics-bind "+ip+"\nbind "+ip, 1))
+		}
+	}
+	for _, variable := range spec.Env {
+		c.Env = append(c.Env, variable.Name+"="+variable.Value)
+	}
+	c.start(spec.Args...)
+	for _, probe := range []probe{spec.Startup, spec.Liveness, spec.Readiness} {
+		await(t, "200 OK", func() string {
+			out, _ := net.command("curl", "-siS", "--noproxy", "*", ip+":9121"+probe.HTTP.Path).CombinedOutput()
+			return string(out)
+		})
+	}
+	return c
+}
+
+// podsOf returns the pods of the chart by name, and adds its ConfigMaps and Secrets to sources.
+func podsOf(t *testing.T, values string, sources map[string]files) map[string]pod {
+	pods := map[string]pod{}
+	for document := range strings.SplitSeq(output(t, render("-f", values)), "\n---") {
+		var o object
+		check(t, yaml.Unmarshal([]byte(document), &o))
+		switch o.Kind {
+		case "Secret":
+			sources[o.Metadata.Name] = o.StringData
+			continue
+		case "ConfigMap":
+			sources[o.Metadata.Name] = o.Data
+		case "StatefulSet":
+			pods[o.Metadata.Name] = o.Spec.Template.Spec
+		}
+		if strings.Contains(document, "sesame") {
+			t.Errorf("a password stands in a %s", o.Kind)
+		}
+	}
+	return pods
+}
+
+func TestChartRuns(t *testing.T) {
+	cert := shell(t, "openssl req -x509 -newkey ed25519 -nodes -subj /CN=sigrun -keyout key.pem")
+	existing := map[string]files{
+		"certificates": {"ca.crt": cert, "server.crt": cert, "server.key": shell(t, "cat key.pem")},
+		"passwords":    {"default": password, "users.conf": "user copier off"},
+	}
+	for name, flags := range map[string][]string{"replicated": {"--tls", "--cacert", "/secrets/tls/ca.crt"}, "existing": nil} {
+		t.Run(name, func(t *testing.T) {
+			net, sources := newNetwork(t), maps.Clone(existing)
+			pods := podsOf(t, "testdata/"+name+".yaml", sources)
+			cli := func(args ...string) []string { return slices.Concat([]string{"sigrun", "cli"}, flags, args) }
+
+			primary := pods["cache-sigrun"].start(t, net, "127.0.0.1", sources)
+			primary.await("NOAUTH", cli("ping")...)
+			primary.await("OK", cli("-a", password, "set", "greeting", "hello")...)
+			primary.await("75%", cli("-a", password, "config", "get", "maxmemory")...)
+			primary.await("copier", cli("-a", password, "acl", "users")...)
+
+			replica := pods["cache-sigrun-replica"].start(t, net, "127.0.0.2", sources)
+			replica.await("hello", cli("-h", "127.0.0.2", "-a", password, "get", "greeting")...)
+		})
+	}
+}

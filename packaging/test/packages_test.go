@@ -1,0 +1,93 @@
+// Package test installs and runs what the packaging command builds for this machine.
+// It needs Linux, root and the tools of install-tools: use `make test-packages`.
+package test
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+)
+
+// work holds the folder old, with the release under test.
+var work string
+
+func TestMain(m *testing.M) {
+	var err error
+	if work, err = os.MkdirTemp("", "sigrun-packages-"); err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(work)
+	if out, err := release("old").CombinedOutput(); err != nil {
+		panic(fmt.Sprintf("%v\n%s", err, out))
+	}
+	m.Run()
+}
+
+func release(folder string, flags ...string) *exec.Cmd {
+	args := append([]string{"run", "-C", "..", "-buildvcs=false", ".", "-out", filepath.Join(work, folder)}, flags...)
+	return exec.Command("go", append(args, "linux/"+runtime.GOARCH)...)
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func output(t *testing.T, cmd *exec.Cmd) string {
+	t.Helper()
+	var stderr strings.Builder
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s%s", cmd, err, out, &stderr)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+// shell runs a script in the folder work. $tests is the folder of this file.
+func shell(t *testing.T, script string) string {
+	t.Helper()
+	return output(t, exec.Command("sh", "-ec", `tests=$PWD; cd "$0"; `+script, work))
+}
+
+// await repeats try until its result contains want.
+func await(t *testing.T, want string, try func() string) {
+	t.Helper()
+	for end := time.Now().Add(2 * time.Minute); ; time.Sleep(50 * time.Millisecond) {
+		if got := try(); strings.Contains(got, want) {
+			return
+		} else if time.Now().After(end) {
+			t.Fatalf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestLifecycle(t *testing.T) {
+	t.Parallel()
+	output(t, release("new", "-version", "999.0.0"))
+	t.Log(shell(t, `cp "$tests/lifecycle" .; chmod a+rx .; "$tests/fresh-root" ./lifecycle 2>&1`))
+}
+
+func TestReproducible(t *testing.T) {
+	t.Parallel()
+	again := release("again")
+	again.Env = append(os.Environ(), "TZ=Asia/Tokyo")
+	output(t, again)
+	shell(t, "diff -r old again; cd old; sha256sum --check SHA256SUMS")
+}
+
+func TestArchive(t *testing.T) {
+	shell(t, `mkdir archive; cd archive; tar -xzf ../old/*.tar.gz --strip-components 1
+		bin/redis-server --version | grep sigrun=
+		grep "$(sha256sum bin/sigrun | cut -c -64)" ../old/*.cdx.json
+		grep pkg:golang/golang.org/x/sys@ ../old/*.cdx.json
+		grep 'The Go Authors' LICENSES
+		test "$(stat -c %s bin/sigrun)" -le 30000000`)
+}
