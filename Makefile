@@ -11,13 +11,13 @@ export CGO_ENABLED = 0
 # Packages whose tests run again under the race detector: the concurrent ones, and
 # the root package, which joins them all. The list may name packages that do not
 # exist yet. The client tests also run against a server built with the detector.
-RACE := clock thread vfs offheap bigbuf netio keyspace feed rdb aof stats pubsub tracking config acl audit metrics \
+RACE := loadgen benchmark clock thread vfs offheap bigbuf netio keyspace feed rdb aof stats pubsub tracking config acl audit metrics \
 	snapshot persist exec exec/state exec/blocking exec/messages exec/reply exec/scripting sentinel/scripts server testkit
 RACE_PKGS = $(patsubst %,./%,$(wildcard $(addprefix internal/,$(RACE))))
 
 # Packages whose tests run again with the net.Conn driver, the only driver outside
 # Linux.
-PORTABLE_PKGS = $(patsubst %,./%,$(wildcard internal/netio internal/exec internal/server test/compat test/replication))
+PORTABLE_PKGS = $(patsubst %,./%,$(wildcard internal/netio internal/loadgen internal/exec internal/server test/compat test/replication))
 
 # Long tests that do not depend on the driver: they either start no Sigrun or send
 # it one command at a time.
@@ -28,7 +28,7 @@ OF_FILES := '(GoBothWays|Flips)$$'
 
 CROSS := linux/arm64 darwin/arm64 windows/amd64
 
-.PHONY: build help run check fmt vet staticcheck lint cross \
+.PHONY: build help run packages test-packages readme check fmt vet staticcheck lint cross \
 	peers test test-unit test-invariants test-portable race compat faults fleets sentinels sim clients bench profile fuzz clean
 
 build: ## build bin/sigrun
@@ -37,15 +37,26 @@ build: ## build bin/sigrun
 help: ## show this list
 	@sed -nE 's/^([a-z-]+):.* ## (.*)/  \1\t\2/p' $(MAKEFILE_LIST) | expand -t 20
 
+# The loop copies the log, and adds a hint once the server is ready. It outlasts Ctrl-C, to show
+# how the server saves and stops.
+run: SHELL := bash
 run: build ## build, then serve on PORT (6379) with ARGS
-	bin/sigrun server --port $(PORT) $(ARGS)
+	@exec bin/sigrun server --port $(PORT) $(ARGS) > >(trap '' INT; while IFS= read -r line; do \
+		printf '%s\n' "$$line"; \
+		[[ $$line != *'Ready to accept connections tcp'* ]] || printf '\n%s\n\n    %s\n\n' \
+			'Sigrun is serving at localhost:$(PORT) until you press Ctrl-C. Talk to it from another terminal:' \
+			'bin/sigrun cli$(if $(filter 6379,$(PORT)),, -p $(PORT))'; \
+	done)
+
+packages: ## build packages, images and archives into dist/; TARGETS=linux/amd64 selects some
+	$(GO) run -C packaging . $(TARGETS)
 
 # --- static checks ------------------------------------------------------------
 
 check: fmt vet staticcheck lint cross ## run all static checks
 
 fmt: ## check formatting with gofmt
-	@out=$$(gofmt -l $(wildcard *.go bench cmd internal test)); \
+	@out=$$(gofmt -l $(wildcard *.go bench cmd internal packaging test)); \
 	if [ -n "$$out" ]; then echo "not gofmt-ed:"; echo "$$out"; exit 1; fi
 
 vet: ## run go vet, also on code behind build tags
@@ -123,6 +134,16 @@ sim: ## simulate fleets with SEEDS (10000) seeds; SEED=n prints the trace of one
 clients: peers ## test client libraries, applications and redis_exporter; CLIENTS='-run TestClients/sigrun/Jedis' selects some
 	$(GO) test -count=1 -timeout 60m -v -tags clients -run 'TestClients|TestApplications|TestSentinel|TestExporter' ./test/clients $(CLIENTS)
 
+# Needs root, mmdebstrap and bubblewrap. It changes nothing outside temporary folders and .cache/.
+# Building without the compiler's profile saves minutes, and gives packages of the same form.
+test-packages: ## install and run the packages, the image and the Helm chart
+	@packaging/test/install-tools
+	GOFLAGS='-trimpath -pgo=off' $(GO) test -C packaging -count=1 -timeout 30m ./...
+
+# Needs the languages of `make clients`, and the ports that the README uses.
+readme: ## run the README's commands as they are printed
+	$(call with_faults,$(GO) test -count=1 -timeout 30m -v -tags clients ./test/readme)
+
 # BENCH='-scale 0.05 -rounds 2' gives a quick first look. BENCH=-check fails if a
 # bar is missed.
 bench: peers ## benchmark against Valkey; BENCH=-list describes the measurements
@@ -144,4 +165,4 @@ fuzz: ## run every fuzz target in turn, for FUZZTIME (20s) each
 	done
 
 clean: ## remove builds and downloads
-	rm -rf bin .cache
+	rm -rf bin dist .cache
