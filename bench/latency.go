@@ -5,8 +5,6 @@ import (
 )
 
 const (
-	openConns = 8
-
 	growKeys = 10_000_000
 	growRate = 20_000 // SET/s
 )

@@ -11,6 +11,8 @@ import (
 	"sigrun/internal/loadgen"
 )
 
+const openConns = 8
+
 // openLoop is load at a fixed rate: request i is due at i/rate after the start,
 // whether or not earlier ones were answered, and its latency counts from then.
 //

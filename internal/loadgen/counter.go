@@ -16,6 +16,7 @@ type ReplyError struct {
 	Nested bool   // it is an element of a reply, such as that of EXEC
 }
 
+// Error quotes the reply.
 func (e ReplyError) Error() string { return "the server replied " + e.Text }
 
 // Counter counts the replies in a stream of RESP2 or RESP3 that arrives in pieces. It skips
