@@ -3,6 +3,7 @@ package acl
 import (
 	"bytes"
 	"slices"
+	"strings"
 
 	"sigrun/internal/command"
 	"sigrun/internal/glob"
@@ -164,13 +165,34 @@ func (s *selector) permitsKey(key []byte, a access) bool {
 // ReadsAllKeys reports whether u may run r and, with the same selector, read every key.
 // SORT needs this, because it reads keys that its arguments do not name.
 func (us *Users) ReadsAllKeys(u *User, r *Request) bool {
+	return us.grantedBy(u, r, (*selector).readsAll)
+}
+
+// MayUsePrefixes is ReadsAllKeys for the keys with these prefixes, and for writing too if asked.
+func (us *Users) MayUsePrefixes(u *User, r *Request, prefixes []string, write bool) bool {
+	return us.grantedBy(u, r, func(s *selector) bool {
+		return s.allKeys || !slices.ContainsFunc(prefixes, func(prefix string) bool {
+			return !slices.ContainsFunc(s.keys, func(k keyPattern) bool { return k.covers(prefix, write) })
+		})
+	})
+}
+
+// covers reports whether k matches the prefix and ends in a star that is sure to be a wildcard.
+func (k keyPattern) covers(prefix string, write bool) bool {
+	text := string(k.text)
+	open := strings.HasSuffix(text, "*") && !strings.HasSuffix(text, `\*`) && !strings.Contains(text, "[")
+	return open && k.access&reads != 0 && (!write || k.access&writes != 0) && (text == "*" || glob.Match(k.text, []byte(prefix)))
+}
+
+// grantedBy reports whether a selector that suits permits r.
+func (us *Users) grantedBy(u *User, r *Request, suits func(*selector) bool) bool {
 	if u.free {
 		return true
 	}
 	r.located = false
 	n := us.commands.ofTable[r.Spec.ID()]
 	return slices.ContainsFunc(u.selectors, func(s *selector) bool {
-		return s.readsAll() && us.checkSelector(s, n, r).Reason == Granted
+		return suits(s) && us.checkSelector(s, n, r).Reason == Granted
 	})
 }
 

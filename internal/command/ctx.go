@@ -70,6 +70,8 @@ const (
 type Caller interface {
 	// ReadsAllKeys reports whether ACL rules let the running command read every key.
 	ReadsAllKeys() bool
+	// MayUsePrefixes is the same for all keys with these prefixes, and for writing too if asked.
+	MayUsePrefixes(prefixes []string, write bool) bool
 	// Replicated reports whether replicas may read the feed.
 	Replicated() bool
 }
@@ -162,6 +164,12 @@ func (c *Ctx) Hide(i int) { c.Outcome.Secrets |= 1 << min(i, lastSecret) }
 
 // ReadsAllKeys reports whether the command may read keys that its arguments do not name.
 func (c *Ctx) ReadsAllKeys() bool { return c.Caller == nil || c.Caller.ReadsAllKeys() }
+
+// MayUsePrefixes reports whether the command may read, and with write also change, all keys
+// that have one of the prefixes.
+func (c *Ctx) MayUsePrefixes(prefixes []string, write bool) bool {
+	return c.Caller == nil || c.Caller.MayUsePrefixes(prefixes, write)
+}
 
 // Begin prepares c for the next command line. The executor calls it, and then sets Keys.
 func (c *Ctx) Begin(s *Spec, argv [][]byte) {

@@ -233,6 +233,10 @@ func (s *Spec) Everywhere(argv [][]byte) bool {
 	return s.Is(AllShards) || s.Wide != nil && s.Wide(argv)
 }
 
+// Searches reports whether s may read keys that an index leads it to. On its own it enters their
+// shards itself, but a transaction needs all shards for it.
+func (s *Spec) Searches() bool { return s.Categories&CatSearch != 0 && len(s.Keys) == 0 }
+
 // Replayed reports whether s has to run when it comes from a primary. Redis before 7.0 also
 // replicates its script cache, and a cluster node that shuts down may name its successor.
 func (s *Spec) Replayed() bool {

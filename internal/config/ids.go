@@ -255,6 +255,42 @@ const (
 	ShutdownTimeout            // shutdown-timeout
 	Supervised                 // supervised
 
+	SearchTimeout                // search-timeout
+	SearchOnTimeout              // search-on-timeout
+	SearchDefaultDialect         // search-default-dialect
+	SearchDefaultScorer          // search-default-scorer
+	SearchMaxSearchResults       // search-max-search-results
+	SearchMaxAggregateResults    // search-max-aggregate-results
+	SearchMaxAggregateGroups     // search-max-aggregate-groups
+	SearchMaxPrefixExpansions    // search-max-prefix-expansions
+	SearchMinPrefix              // search-min-prefix
+	SearchMinStemLen             // search-min-stem-len
+	SearchMinPhoneticTermLen     // search-min-phonetic-term-len
+	SearchMultiTextSlop          // search-multi-text-slop
+	SearchCursorMaxIdle          // search-cursor-max-idle
+	SearchIndexCursorLimit       // search-index-cursor-limit
+	SearchBM25StdTanhFactor      // search-bm25std-tanh-factor
+	SearchSaveContent            // search-save-content
+	SearchWorkers                // search-workers
+	SearchMinOperationWorkers    // search-min-operation-workers
+	SearchThreads                // search-threads
+	SearchTieredHNSWBufferLimit  // search-tiered-hnsw-buffer-limit
+	SearchVSSMaxResize           // search-vss-max-resize
+	SearchUnionIteratorHeap      // search-union-iterator-heap
+	SearchMaxDoctablesize        // search-max-doctablesize
+	SearchGCScanSize             // search-gc-scan-size
+	SearchForkGCRunInterval      // search-fork-gc-run-interval
+	SearchForkGCCleanThreshold   // search-fork-gc-clean-threshold
+	SearchForkGCRetryInterval    // search-fork-gc-retry-interval
+	SearchForkGCSleepBeforeExit  // search-fork-gc-sleep-before-exit
+	SearchNoGC                   // search-no-gc
+	SearchNoMemPools             // search-no-mem-pools
+	SearchBGIndexSleepGap        // search-bg-index-sleep-gap
+	SearchOnOOM                  // search-on-oom
+	SearchPartialIndexedDocs     // search-partial-indexed-docs
+	SearchRawDocidEncoding       // search-raw-docid-encoding
+	SearchEnableUnstableFeatures // search-enable-unstable-features
+
 	AuditEvents     // audit-events
 	AuditFile       // audit-file
 	AuditQueueBytes // audit-queue-bytes

@@ -269,7 +269,7 @@ func TestIsGiven(t *testing.T) {
 
 func TestSettingsOfRelatives(t *testing.T) {
 	for line, server := range map[string]string{
-		"vm-enabled no": "older versions", "server-threads 2": "KeyDB", "replica-full-sync-buffer-limit 0": "Redis 8", "search-timeout 500": "modules",
+		"vm-enabled no": "older versions", "server-threads 2": "KeyDB", "replica-full-sync-buffer-limit 0": "Redis 8", "search-ext-load x": "modules",
 	} {
 		s, logged, err := environ(t, line+"\nhz 20", nil)
 		if err != nil || s.Int(Hz) != 20 || len(logged) != 1 || !strings.Contains(logged[0], server) {

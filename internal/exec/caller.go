@@ -71,6 +71,10 @@ func (c *caller) ReadsAllKeys() bool {
 	return c.worker.Access.ReadsAllKeys(c.frame.Session, c.frame.Ctx.Spec, c.frame.Ctx.Argv)
 }
 
+func (c *caller) MayUsePrefixes(prefixes []string, write bool) bool {
+	return c.worker.Access.MayUsePrefixes(c.frame.Session, &c.frame.Ctx, prefixes, write)
+}
+
 func (c *caller) Replicated() bool { return c.worker.engine.Feed.HasBacklog() }
 
 // The remaining methods implement the Session of the pub/sub commands.

@@ -14,6 +14,9 @@ func (t *Txn) noteChange(sh *shard, k Key, gone bool) {
 	if t.Tracker != nil {
 		t.Tracker.Changed(t, k, !t.vanishes)
 	}
+	if t.ks.follower != nil {
+		t.journal.note(t, k)
+	}
 	if len(sh.watched) == 0 && len(sh.waiting) == 0 {
 		return
 	}
@@ -28,7 +31,7 @@ func (t *Txn) noteChange(sh *shard, k Key, gone bool) {
 func (t *Txn) noteReady(sh *shard, id watchKey) {
 	if q := sh.waiting[id]; q != nil && q.ready != t {
 		q.ready = t
-		t.ready = append(t.ready, q.key)
+		t.ready.keys = append(t.ready.keys, q.key)
 	}
 }
 

@@ -21,6 +21,9 @@ func (t *Txn) Global() Global {
 // keys there were. If async, the memory is freed later, a little at a time, by
 // a worker of the keyspace.
 func (g Global) Flush(db int, async bool) (removed int) {
+	if f := g.t.ks.follower; f != nil {
+		f.Flushed(g, db)
+	}
 	for i := range g.t.ks.dbs {
 		if db >= 0 && g.t.ks.Number(i) != db {
 			continue
@@ -53,6 +56,10 @@ func (g Global) Flush(db int, async bool) (removed int) {
 func (g Global) Swap(a, b int) {
 	if a == b {
 		return
+	}
+	if f := g.t.ks.follower; f != nil {
+		CatchUp(g.t)
+		f.Swapped(g, a, b)
 	}
 	a, b = g.t.ks.slot(a), g.t.ks.slot(b)
 	g.t.ks.settle()

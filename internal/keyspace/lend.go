@@ -5,9 +5,9 @@ import "sigrun/internal/invariant"
 // parked is what a Txn that has lent gates goes on with.
 type parked struct {
 	lends, noTouch, seeExpired bool
-	dirty, db, served          int
+	dirty, db                  int
 	now                        int64
-	ready                      []ReadyKey
+	ready                      readyKeys
 }
 
 // Lend lets the owners of these gates, including t's own, proceed until Retake,
@@ -19,8 +19,8 @@ func (t *Txn) Lend(gates []*Gate) {
 	invariant.Assert(t.all && !t.guest, "lending gates that are not taken")
 	t.dropAll()
 	t.parked = parked{lends: true, noTouch: t.NoTouch, seeExpired: t.SeeExpired, dirty: t.Dirty, db: t.db,
-		served: t.served, now: t.now, ready: t.ready}
-	t.ready, t.served = nil, 0
+		now: t.now, ready: t.ready}
+	t.ready = readyKeys{}
 	t.all, t.open = false, false
 	t.ks.gates.lend(gates)
 }
@@ -32,7 +32,7 @@ func (t *Txn) Retake() {
 	t.all, t.open = true, true
 	p := &t.parked
 	t.Dirty, t.NoTouch, t.SeeExpired = p.dirty, p.noTouch, p.seeExpired
-	t.db, t.ready, t.served = p.db, p.ready, p.served
+	t.db, t.ready = p.db, p.ready
 	t.SetNow(p.now)
 	t.parked = parked{}
 	t.holdAll()

@@ -113,8 +113,12 @@ func (l *locks) holds(hash uint64) bool {
 	return l.all || i == l.one || l.set[i/64]>>(i%64)&1 != 0
 }
 
-// Leave leaves the shards that l has entered.
-func (l *locks) Leave() {
+// Leave leaves the shards that t has entered.
+func (t *Txn) Leave() {
+	if len(t.journal.entries) > 0 {
+		CatchUp(t)
+	}
+	l := &t.locks
 	switch {
 	case l.one >= 0:
 		sh := l.ks.shards[l.one]
@@ -144,12 +148,12 @@ func (l *locks) Leave() {
 	l.open = false
 }
 
-// settleSlots is settle for who visits databases one shard at a time. The owner of l holds
+// settleSlots is settle for who visits databases one shard at a time. The owner of t holds
 // its gate and has no shard entered.
-func (l *locks) settleSlots() {
-	if int(l.ks.slots.count.Load()) != l.ks.dbs {
-		l.Visit()
-		l.Leave()
+func (t *Txn) settleSlots() {
+	if int(t.ks.slots.count.Load()) != t.ks.dbs {
+		t.Visit()
+		t.Leave()
 	}
 }
 

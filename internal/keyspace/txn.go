@@ -73,11 +73,17 @@ type Txn struct {
 	now      int64    // Unix milliseconds, frozen by the owner
 	vanishes bool     // a key, that no command has asked to delete
 	access   accessClock
-	ready    []ReadyKey // see NextReady,
-	served   int        // which took the first of them
-	buf      []byte     // scratch
+	ready    readyKeys
+	buf      []byte // scratch
 	random   *rng.Source
 	parked   parked
+	journal  journal
+}
+
+// readyKeys are the changed keys that somebody waits for.
+type readyKeys struct {
+	keys   []ReadyKey
+	served int // how many NextReady has taken
 }
 
 // NewTxn returns a Txn for the owner of gate. The observer may be nil.
@@ -124,10 +130,18 @@ func (t *Txn) home(k Key) (*shard, *table) {
 	if t.db < len(sh.tables) {
 		return sh, sh.tables[t.db]
 	}
-	if t.db == stagedSlot {
-		return sh, t.staged[sh.index]
+	return sh, sh.selected(t)
+}
+
+// selected is the shard's table of t's database.
+func (sh *shard) selected(t *Txn) *table {
+	switch {
+	case t.db < len(sh.tables):
+		return sh.tables[t.db]
+	case t.db == stagedSlot:
+		return t.staged[sh.index]
 	}
-	return sh, sh.freshTable(t.ks, t.db)
+	return sh.freshTable(t.ks, t.db)
 }
 
 // find looks for k and fills l: its shard and table in any case, its place if it

@@ -125,21 +125,21 @@ func (w Waits) Forget(b *Waiter) {
 }
 
 // HasReady reports whether any key with waiters has changed.
-func (w Waits) HasReady() bool { return len(w.t.ready) > w.t.served }
+func (w Waits) HasReady() bool { return len(w.t.ready.keys) > w.t.ready.served }
 
 // NextReady takes the first ready key among the shards that the Txn has entered. Ready keys
 // in other shards, which were evicted, are left for a transaction that enters those.
 func (w Waits) NextReady() (k ReadyKey, ok bool) {
-	i := slices.IndexFunc(w.t.ready[w.t.served:], func(k ReadyKey) bool { return w.t.holds(k.Hash) })
+	i := slices.IndexFunc(w.t.ready.keys[w.t.ready.served:], func(k ReadyKey) bool { return w.t.holds(k.Hash) })
 	if i < 0 {
 		return k, false
 	}
-	i += w.t.served
-	k = w.t.ready[i]
-	copy(w.t.ready[w.t.served+1:i+1], w.t.ready[w.t.served:i])
-	w.t.ready[w.t.served] = ReadyKey{}
-	if w.t.served++; w.t.served == len(w.t.ready) {
-		w.t.ready, w.t.served = w.t.ready[:0], 0
+	i += w.t.ready.served
+	k = w.t.ready.keys[i]
+	copy(w.t.ready.keys[w.t.ready.served+1:i+1], w.t.ready.keys[w.t.ready.served:i])
+	w.t.ready.keys[w.t.ready.served] = ReadyKey{}
+	if w.t.ready.served++; w.t.ready.served == len(w.t.ready.keys) {
+		w.t.ready.keys, w.t.ready.served = w.t.ready.keys[:0], 0
 	}
 	_, sh := w.t.ks.shardOf(k.Hash)
 	if q := sh.waiting[watchKey{k.DB, string(k.B)}]; q != nil {

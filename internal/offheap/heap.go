@@ -36,6 +36,10 @@ func NewHeap(s *Space, id uint16) *Heap {
 	return h
 }
 
+// NewPrivateHeap returns a heap whose blocks no other heap frees, and that frees none of
+// theirs. Any number of them may be made at any time.
+func NewPrivateHeap(s *Space) *Heap { return &Heap{space: s, id: math.MaxUint16} }
+
 // Space is the range that h allocates from.
 func (h *Heap) Space() *Space { return h.space }
 

@@ -14,6 +14,7 @@ import (
 	"sigrun/internal/keyspace"
 	"sigrun/internal/logs"
 	"sigrun/internal/rdb"
+	"sigrun/internal/search"
 )
 
 // ImportOptions connect an import to the replica. Discard, Commit and Loading are called
@@ -79,12 +80,14 @@ type transfer struct {
 	staging   *keyspace.Staging
 	libraries Libraries
 	imports   []rdb.SlotImport
+	indexes   search.Definitions
 	keys      int64 // in the snapshot; -1 while unknown
 }
 
 func (im *importer) run(src io.Reader, o ImportOptions) error {
 	t := &transfer{opt: im.opt, im: im, ImportOptions: o, staging: im.opt.Keyspace.NewStaging(), keys: -1}
 	defer t.staging.Discard()
+	defer im.opt.Search.Discard(&t.indexes)
 	var seen bytes.Buffer
 	t.head = parseHead(io.TeeReader(src, &seen), im.opt.rdbRules())
 	t.src = io.MultiReader(&seen, src)
@@ -204,6 +207,7 @@ func (t *transfer) inPlace() (err error) {
 			t.im.jobs.loadNext()
 			t.im.jobs.cancel(rewriting) // one that has begun since retire would save an empty server
 			tx.Global().Replace(t.opt.Keyspace.NewStaging())
+			t.opt.Search.Install(tx.Global(), &search.Definitions{}, true)
 			t.im.loader.libraries.FlushLibraries()
 		}
 	})
@@ -251,7 +255,7 @@ func (t *transfer) load(watch func() error) error {
 	}
 	src := &counter{Reader: t.src}
 	stats, err := t.im.loader.readInto(src, target{
-		size: size, keepExpired: true, staging: t.staging, libraries: &t.libraries, imports: &t.imports, watch: watch,
+		size: size, keepExpired: true, staging: t.staging, libraries: &t.libraries, imports: &t.imports, indexes: &t.indexes, watch: watch,
 	})
 	if err == nil {
 		err = src.endsAt(stats.Bytes)
@@ -261,6 +265,7 @@ func (t *transfer) load(watch func() error) error {
 		return err
 	}
 	t.keys = stats.Loaded
+	t.opt.Search.Stage(&t.indexes, t.staging)
 	if t.copy != nil {
 		t.copy.prepare()
 	}
@@ -288,6 +293,7 @@ func (t *transfer) retire(tx *keyspace.Txn) error {
 func (t *transfer) commit(tx *keyspace.Txn) {
 	tx.Global().Replace(t.staging)
 	t.im.loader.history.imports.Loaded(t.imports)
+	t.opt.Search.Install(tx.Global(), &t.indexes, true)
 	t.im.loader.libraries.FlushLibraries()
 	for _, code := range t.libraries.Sources() {
 		t.im.loader.libraries.KeepLibrary(code)

@@ -15,6 +15,7 @@ import (
 	"sigrun/internal/keyspace"
 	"sigrun/internal/logs"
 	"sigrun/internal/rdb"
+	"sigrun/internal/search"
 	"sigrun/internal/snapshot"
 	"sigrun/internal/vfs"
 )
@@ -38,6 +39,7 @@ type loader struct {
 // loadAOF loads the append-only file; mend lets it cut off a command that is
 // not complete at its end.
 func (l *loader) loadAOF(manifest *aof.Manifest, cfg aof.Config, mend bool) (aof.LoadResult, error) {
+	defer l.Search.Suspend()()
 	l.progress.begin(l.now(), 0)
 	return aof.Load(manifest, &aof.LoadOptions{
 		Space:     l.Keyspace.Space(),
@@ -109,6 +111,7 @@ func isDir(fsys vfs.FS, path string) bool {
 // may still have them.
 func (l *loader) loadFile(f vfs.File, merge bool) (Position, error) {
 	path := l.rdbPath()
+	defer l.Search.Suspend()()
 	began := l.Clock.Mono()
 	l.progress.begin(l.now(), fileSize(f))
 	position := parseHead(io.NewSectionReader(f, 0, fileSize(f)), l.rdbRules()).position
@@ -137,7 +140,12 @@ func fileSize(f vfs.File) int64 {
 func (l *loader) read(f vfs.File, keepExpired, merge bool) (rdb.LoadStats, error) {
 	var imports []rdb.SlotImport
 	defer func() { l.history.imports.Loaded(imports) }()
-	return l.readInto(f, target{imports: &imports, size: fileSize(f), keepExpired: keepExpired, merge: merge, libraries: l.libraries})
+	var indexes search.Definitions
+	stats, err := l.readInto(f, target{imports: &imports, size: fileSize(f), keepExpired: keepExpired, merge: merge, libraries: l.libraries, indexes: &indexes})
+	if err == nil {
+		l.withAllShards(func(t *keyspace.Txn) { l.Search.Install(t.Global(), &indexes, false) })
+	}
+	return stats, err
 }
 
 // target says where the content of an RDB goes.
@@ -148,6 +156,7 @@ type target struct {
 	staging     *keyspace.Staging // nil for the visible databases
 	libraries   *Libraries
 	imports     *[]rdb.SlotImport
+	indexes     *search.Definitions
 	watch       func() error // unless nil, it is called from time to time and may end the load
 }
 
@@ -161,7 +170,7 @@ func (l *loader) readInto(src io.Reader, to target) (rdb.LoadStats, error) {
 		if to.staging != nil {
 			keys.Stage(to.staging)
 		}
-		return sink{keys, l, to.libraries}
+		return sink{keys, l, to.libraries, to.indexes}
 	}
 	first := newSink()
 	defer first.Close()
@@ -196,6 +205,7 @@ type sink struct {
 	*snapshot.Loader
 	of        *loader
 	libraries *Libraries
+	indexes   *search.Definitions
 }
 
 // Key implements rdb.Sink. It waits after each key if key-load-delay says so.
@@ -218,6 +228,11 @@ func (s sink) Aux(name, value []byte) error {
 func (s sink) Function(code []byte) error {
 	s.libraries.KeepLibrary(code)
 	return nil
+}
+
+// ModuleAux implements rdb.ModuleAuxSink.
+func (s sink) ModuleAux(r *rdb.ModuleReader, when rdb.ModuleWhen) error {
+	return s.indexes.Read(r, when, s.DB())
 }
 
 // clusterSink also takes slot imports. Any other server refuses a file that has them.

@@ -12,6 +12,7 @@ import (
 	"sigrun/internal/keyspace"
 	"sigrun/internal/logs"
 	"sigrun/internal/rdb"
+	"sigrun/internal/search"
 	"sigrun/internal/vfs"
 )
 
@@ -31,11 +32,12 @@ type Options struct {
 	FS       vfs.FS
 	Feed     *feed.Feed
 	Clock    clock.Clock
-	Version  string        // of the server that files name
 	PID      int           // for the names of temporary files
 	Dirty    *atomic.Int64 // changes since the last save
 	Settle   func()        // brings Dirty up to date, with all shards entered
 	Logf     func(level logs.Level, format string, args ...any)
+	// Search has the indexes that are saved and loaded with the keys. It may be nil.
+	Search *search.Service
 	// Replay runs the commands of the append-only file being loaded.
 	Replay Replayer
 	// Commands are those that Replay knows; nil: it takes any.

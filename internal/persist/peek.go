@@ -12,6 +12,7 @@ import (
 	"sigrun/internal/aof"
 	"sigrun/internal/num"
 	"sigrun/internal/rdb"
+	"sigrun/internal/search"
 	"sigrun/internal/vfs"
 )
 
@@ -79,6 +80,15 @@ func (*head) Key([]byte, rdb.Meta, byte, *rdb.Reader) error { return errFoundDat
 
 // Function implements rdb.FunctionSink.
 func (*head) Function([]byte) error { return errFoundData }
+
+// ModuleAux implements rdb.ModuleAuxSink.
+func (*head) ModuleAux(r *rdb.ModuleReader, when rdb.ModuleWhen) error {
+	var d search.Definitions
+	if err := d.Read(r, when, 0); err != nil || d.Empty() {
+		return err
+	}
+	return errFoundData
+}
 
 // emptyPartSize is more bytes than a file of the AOF has without data.
 const emptyPartSize = 4096

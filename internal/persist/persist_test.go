@@ -51,7 +51,7 @@ func newRig(t *testing.T, fsys vfs.FS, settings ...string) *rig {
 	r.tx = ks.NewTxn(r.gate, nil)
 	none := func() {}
 	r.Manager = New(Options{
-		Keyspace: ks, Config: cfg, FS: fsys, Feed: feed.New(0), Clock: clk, Version: "9.1.2", PID: 7,
+		Keyspace: ks, Config: cfg, FS: fsys, Feed: feed.New(0), Clock: clk, PID: 7,
 		Dirty: &r.dirty, Settle: none, Logf: r.logf, Replay: noReplay{},
 		Safe: func(uint64) {}, Durable: none, Fatal: none, Trouble: func(uint64) {}, CPUs: 2,
 	})

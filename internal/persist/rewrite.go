@@ -101,7 +101,10 @@ func (r *Rewriter) rewrite(files *aof.Rewrite) error {
 		files.Abort(true)
 		return err
 	}
-	return files.Commit()
+	if err = files.Commit(); err == nil {
+		r.Search.SaveContent(r.jobs.cancelled)
+	}
+	return err
 }
 
 // writeFirstBase writes the present data to w, as the base of a new AOF at the start.

@@ -139,6 +139,9 @@ func (s *Saver) write(img image) error {
 	if !walked {
 		img.discard()
 	}
+	if err == nil && !s.deletesSyncFiles() {
+		s.Search.SaveContent(s.jobs.cancelled)
+	}
 	return err
 }
 

@@ -13,6 +13,7 @@ import (
 	"sigrun/internal/logs"
 	"sigrun/internal/rdb"
 	"sigrun/internal/snapshot"
+	"sigrun/internal/version"
 )
 
 // source turns the server's data into the content of a file: a snapshot, or the base of
@@ -52,9 +53,11 @@ type image struct {
 func (s *source) capture(t *keyspace.Txn, f form) image {
 	img := image{form: f, options: s.snapshotOptions(t, f != snapshotFile)}
 	if f == commandBase {
+		img.options.Definitions = s.Search.Commands()
 		commands := snapshot.Commands{Keyspace: s.Keyspace}
 		img.cut = t.Global().StartCut(commands, commands)
 	} else {
+		img.options.Definitions = s.Search.Records()
 		img.cut = t.Global().StartCut(snapshot.NewEncoders(img.options))
 	}
 	s.jobs.attach(img.cut)
@@ -67,7 +70,7 @@ func (s *source) snapshotOptions(t *keyspace.Txn, base bool) snapshot.Options {
 		Keyspace: s.Keyspace,
 		Header: rdb.Header{
 			Version:   int(s.Config.Int(config.RDBVersion)),
-			ValkeyVer: s.Version,
+			ValkeyVer: version.Valkey,
 			CTime:     s.now(),
 			UsedMem:   s.Keyspace.Used(),
 			AOFBase:   base,
@@ -108,7 +111,7 @@ func (s *source) write(img image, w io.Writer) error {
 	if s.Config.Bool(config.AOFChecksum) {
 		w = aof.NewSumWriter(w)
 	}
-	return snapshot.WriteCommands(img.cut, w, head, img.options.Functions, s.delay)
+	return snapshot.WriteCommands(img.cut, w, append(head, img.options.Definitions...), img.options.Functions, s.delay)
 }
 
 // logUnfit says what stands in the way of rdb-version, and what to do about it.

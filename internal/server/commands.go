@@ -35,6 +35,7 @@ import (
 	"sigrun/internal/family/jsons"
 	"sigrun/internal/family/lists"
 	"sigrun/internal/family/pubsub"
+	"sigrun/internal/family/searches"
 	"sigrun/internal/family/sets"
 	"sigrun/internal/family/sorting"
 	"sigrun/internal/family/streams"
@@ -43,10 +44,11 @@ import (
 	"sigrun/internal/repl"
 	"sigrun/internal/repl/link"
 	"sigrun/internal/sampling"
+	"sigrun/internal/search"
 )
 
 // handlers are the handlers of all commands that the server has.
-func (s *Server) handlers(scripted *scripts.Engine) map[string]command.Handler {
+func (s *Server) handlers(scripted *scripts.Engine, indexes *search.Service) map[string]command.Handler {
 	all := map[string]command.Handler{}
 	for _, h := range []map[string]command.Handler{
 		exec.Handlers(),
@@ -62,6 +64,7 @@ func (s *Server) handlers(scripted *scripts.Engine) map[string]command.Handler {
 		lists.Handlers(),
 		pubsub.Handlers(),
 		hyperloglogs.Handlers(),
+		searches.Handlers(indexes, nil),
 		sets.Handlers(),
 		sorting.Handlers(),
 		streams.Handlers(),

@@ -10,6 +10,7 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/keyspace"
+	"sigrun/internal/logs"
 	"sigrun/internal/reclaim"
 	"sigrun/internal/sampling"
 	"sigrun/internal/thread"
@@ -159,6 +160,7 @@ func (k *keeper) round() {
 	s.persist.Cron()
 	s.engine.State.Set(state.DiskError, s.persist.AOF.Err() != nil || s.persist.Saver.Broken())
 	k.expire()
+	k.dropIdleIndex()
 	k.tidy()
 	for s.engine.Sessions.Tracking.Tidy() {
 		k.pacer.Yield()
@@ -171,6 +173,22 @@ func (k *keeper) round() {
 		k.reclaimer.Check()
 		k.sample(now)
 	}
+}
+
+// dropIdleIndex drops a temporary search index whose time is over, with its documents.
+func (k *keeper) dropIdleIndex() {
+	s := k.s
+	if !s.persist.Search.Used() {
+		return
+	}
+	k.worker.Do(func() {
+		db, name, ok := s.persist.Search.Overdue(k.worker.Tx.Now())
+		if ok && !s.engine.State.Any(state.Replica|state.Loading|state.Paused|state.WritesHeld|state.Stopping) {
+			s.opt.Logf(logs.Notice, "Dropping the temporary search index %q and its documents", name)
+			k.worker.Run(db, []byte("FT._DROPINDEXIFX"), []byte(name))
+			s.engine.Durability.Flush()
+		}
+	})
 }
 
 // sample measures memory and rates.

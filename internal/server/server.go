@@ -41,8 +41,8 @@ import (
 	"sigrun/internal/persist"
 	"sigrun/internal/reclaim"
 	"sigrun/internal/repl/link"
+	"sigrun/internal/search"
 	"sigrun/internal/sentinel/daemon"
-	"sigrun/internal/version"
 )
 
 // Server is a running server.
@@ -143,8 +143,9 @@ const leastShards = 32
 func (s *Server) build() (err error) {
 	cpus, loops := planThreads(s.opt)
 	s.acls = aclcmd.NewStore(s.opt.Config, s.opt.FS, s.opt.Logf)
+	indexes := search.New(search.Options{Config: s.opt.Config, FS: s.opt.FS, Clock: s.opt.Clock, Logf: s.opt.Logf, Scanned: func() { s.engine.PollBlocked() }})
 	scripted := scripts.New(func() scripts.Libraries { return s.persist.Libraries })
-	if s.table, err = command.NewTable(catalog.Specs(), s.handlers(scripted)); err != nil {
+	if s.table, err = command.NewTable(catalog.Specs(), s.handlers(scripted, indexes)); err != nil {
 		return err
 	}
 	if err := errors.Join(s.renameCommands(), s.acls.Start()); err != nil {
@@ -160,7 +161,7 @@ func (s *Server) build() (err error) {
 	if err != nil {
 		return err
 	}
-	s.host = s.newHost()
+	s.host, indexes.Keyspace = s.newHost(), s.ks
 	s.tellMemory()
 	s.evictor = newEvictor(s.core, loops+1)
 	creds := &credentials{Options: s.opt}
@@ -191,8 +192,8 @@ func (s *Server) build() (err error) {
 	s.engine.Sessions.NewID = s.net.NewID
 	s.listeners = &listeners{Options: s.opt, net: s.net, credentials: creds}
 	s.persist = persist.New(persist.Options{
-		Keyspace: s.ks, Config: s.opt.Config, FS: s.opt.FS, Feed: s.feed, Clock: s.opt.Clock,
-		Version: version.Valkey, PID: os.Getpid(), Dirty: &s.engine.Dirty, Settle: s.engine.PublishChanges, Logf: s.opt.Logf,
+		Keyspace: s.ks, Config: s.opt.Config, FS: s.opt.FS, Feed: s.feed, Clock: s.opt.Clock, Search: indexes,
+		PID: os.Getpid(), Dirty: &s.engine.Dirty, Settle: s.engine.PublishChanges, Logf: s.opt.Logf,
 		Safe: s.net.Release, Durable: s.engine.PollBlocked, Fatal: func() { s.opt.Exit(1) },
 		Trouble: s.diskFailed, Took: s.engine.Stats.Delayed, Alive: alive, FreeMemory: s.host.Machine.Free, Commands: s.table, CPUs: cpus,
 	})
@@ -226,6 +227,7 @@ func (s *Server) release() {
 	_ = s.metrics.close()
 	_ = s.audit.close()
 	_ = s.net.Close()
+	s.persist.Search.Close()
 	_ = s.ks.Close()
 }
 
@@ -261,7 +263,9 @@ func (s *Server) closeParts() error {
 	s.keeper.reclaimer.Close()
 	s.persist.StopJobs() // a loop may be waiting for one (DEBUG RELOAD)
 	s.closeLinks()
-	return errors.Join(s.metrics.close(), s.net.Close(), s.audit.close(), s.persist.Close(), s.ks.Close())
+	err := errors.Join(s.metrics.close(), s.net.Close(), s.audit.close(), s.persist.Close())
+	s.persist.Search.Close()
+	return errors.Join(err, s.ks.Close())
 }
 
 // ListenAt lets clients in at another address than those of the settings: a

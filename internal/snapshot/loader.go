@@ -100,6 +100,9 @@ func (l *Loader) SelectDB(db int) error {
 	return nil
 }
 
+// DB is the selected database.
+func (l *Loader) DB() int { return l.db }
+
 // ResizeDB implements rdb.Sink.
 func (l *Loader) ResizeDB(keys, _ uint64) error {
 	keys = min(keys, l.believed)

@@ -27,6 +27,8 @@ type Options struct {
 	Keyspace *keyspace.Keyspace
 	// Functions are the sources of the libraries that are saved with it.
 	Functions [][]byte
+	// Definitions precede the keys. They are encoded already.
+	Definitions []byte
 }
 
 // Encoder is a Saver that appends records as an RDB file holds them. With a
@@ -158,6 +160,7 @@ func Write(c *keyspace.Cut, w io.Writer, o Options, delay func(keys int64)) (siz
 	for _, code := range o.Functions {
 		buf = rdb.AppendFunction(buf, code, nil)
 	}
+	buf = append(buf, o.Definitions...)
 	for db := range c.Databases() {
 		if n, expires := c.Len(db); n > 0 {
 			buf = rdb.AppendResizeDB(rdb.AppendSelectDB(buf, o.Keyspace.Number(db)), uint64(n), uint64(expires))

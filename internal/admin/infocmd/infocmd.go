@@ -152,4 +152,5 @@ var sections = [...]section{
 	{name: "sentinel", title: "Sentinel", lines: sentinelLines},
 	{name: "debug", title: "Debug", scope: whenNamed, rows: debugRows},
 	{name: "sigrun", title: "Sigrun", scope: inEverything, rows: sigrunRows, lines: purposes},
+	{name: "search", title: "search_version", scope: inEverything, lines: searchLines},
 }

@@ -15,12 +15,14 @@ import (
 	"sigrun/internal/persist"
 	"sigrun/internal/pubsub"
 	"sigrun/internal/repl/link"
+	"sigrun/internal/search"
 	"sigrun/internal/sentinel/daemon"
 	"sigrun/internal/stats"
 )
 
 // report is what is known when the command runs, and the text that tells it.
 type report struct {
+	search          *search.Service
 	engine          *exec.Engine
 	cfg             *config.Store
 	host            *stats.Host
@@ -62,7 +64,7 @@ type clientSums struct {
 func gather(w *exec.Worker, tx *keyspace.Txn, s Server) *report {
 	e := w.Engine()
 	r := &report{
-		engine: e, cfg: e.Config, host: e.Host, net: s.Network(), tx: tx, cluster: s.Cluster(), sentinel: s.Sentinel(),
+		engine: e, cfg: e.Config, host: e.Host, net: s.Network(), tx: tx, cluster: s.Cluster(), search: s.Persist().Search, sentinel: s.Sentinel(),
 		mem: e.Host.Meter.Read(), totals: e.Stats.Totals(), rdb: s.Persist().Info(), load: s.Persist().Loading(),
 		cpu: e.Host.Machine.CPU(), wall: e.Clock.Wall(), aof: s.Persist().AOF.Info(), migrateSockets: s.MigrateSockets(),
 	}

@@ -1,6 +1,9 @@
 package catalog
 
-import "sigrun/internal/command"
+import (
+	"sigrun/internal/command"
+	"sigrun/internal/command/modulerows"
+)
 
 // modules are the rows of commands that other servers get from modules. The versions are
 // those that the tests compare with.
@@ -11,7 +14,7 @@ var modules = []struct {
 	// JSON.*
 	{command.ModuleInfo{Name: "ReJSON", Version: 20803}, jsonRows},
 	// FT.*
-	{command.ModuleInfo{Name: "search", Version: 21005}, nil},
+	{command.ModuleInfo{Name: "search", Version: 21005}, modulerows.Search()},
 	// TS.*
 	{command.ModuleInfo{Name: "timeseries", Version: 11202}, nil},
 	// BF.*, CF.*, CMS.*, TOPK.*, TDIGEST.*

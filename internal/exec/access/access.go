@@ -44,6 +44,15 @@ func (c *Checker) ReadsAllKeys(s *session.Session, spec *command.Spec, argv [][]
 	return c.Users.ReadsAllKeys(s.User(), &c.request)
 }
 
+// MayUsePrefixes is ReadsAllKeys for the keys with these prefixes, and for writing too if asked.
+func (c *Checker) MayUsePrefixes(s *session.Session, cmd *command.Ctx, prefixes []string, write bool) bool {
+	if !s.Is(session.Restricted) {
+		return true
+	}
+	c.request.Spec, c.request.Argv, c.request.DB = cmd.Spec, cmd.Argv, cmd.Tx.DB()
+	return c.Users.MayUsePrefixes(s.User(), &c.request, prefixes, write)
+}
+
 // NoPermission returns the reply to a denied command.
 func NoPermission(why string) error { return command.ReplyError("NOPERM " + why) }
 

@@ -143,8 +143,9 @@ func (r *Rig) NewFrame(w *resp.Writer, origin command.Origin) *call.Frame {
 // caller lets handlers block, which they do only for a client.
 type caller struct{}
 
-func (caller) ReadsAllKeys() bool { return true }
-func (caller) Replicated() bool   { return false }
+func (caller) ReadsAllKeys() bool                 { return true }
+func (caller) MayUsePrefixes([]string, bool) bool { return true }
+func (caller) Replicated() bool                   { return false }
 
 func (r *Rig) beginTick() {
 	r.Turn.Begin(r.loop.server.Loops()[0])

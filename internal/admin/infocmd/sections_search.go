@@ -1,0 +1,66 @@
+package infocmd
+
+import (
+	"fmt"
+	"strings"
+
+	"sigrun/internal/config"
+	"sigrun/internal/search"
+	"sigrun/internal/search/schema"
+)
+
+// searchLines prints the sections of the search module that follow its version.
+func searchLines(r *report) {
+	indexes := r.search.Indexes(-1)
+	sum := func(of func(ix *search.Index) int64) (n int64) {
+		for _, ix := range indexes {
+			n += of(ix)
+		}
+		return n
+	}
+	section := func(title string, pairs ...any) {
+		if title != "" {
+			r.b = fmt.Appendf(r.b, "\r\n# search_%s\r\n", title)
+		}
+		for ; len(pairs) > 0; pairs = pairs[2:] {
+			r.line(fmt.Sprint("search_", pairs[0]), fmt.Append(nil, pairs[1]))
+		}
+	}
+	memory, cursors := sum(func(ix *search.Index) int64 { return ix.Heap.Used() }), sum(func(ix *search.Index) int64 { return ix.Cursors.Load() })
+	section("", "version", "2.10.5")
+	section("index", "number_of_indexes", len(indexes),
+		"number_of_active_indexes_indexing", sum(func(ix *search.Index) int64 { return 1 - int64(ix.Progress()) }),
+		"incomplete_queries", sum(func(ix *search.Index) int64 { return ix.Usage.Incomplete.Load() }))
+	section("fields_statistics", fieldCounts(indexes)...)
+	section("memory", "used_memory_indexes", memory, "used_memory_indexes_human", fmt.Sprintf("%f", float64(memory)/(1<<20)),
+		"total_indexing_time", sum(func(ix *search.Index) int64 { return ix.Usage.Nanos.Load() })/1e6)
+	section("cursors", "global_idle", cursors, "global_total", cursors)
+	section("gc", "bytes_collected", sum(func(ix *search.Index) int64 { return ix.ReadStats().SweptBytes }),
+		"total_cycles", sum(func(ix *search.Index) int64 { return ix.ReadStats().Sweeps }), "total_ms_run", 0)
+	section("dialect_statistics")
+	for n := 1; n <= 4; n++ {
+		section("", fmt.Sprint("dialect_", n), min(1, sum(func(ix *search.Index) int64 { return int64(ix.Usage.Dialects.Load() >> n & 1) })))
+	}
+	setting := r.cfg.Text
+	section("runtime_configurations", "enableGC", "ON", "minimal_term_prefix", setting(config.SearchMinPrefix),
+		"minimal_stem_length", setting(config.SearchMinStemLen), "maximal_prefix_expansions", setting(config.SearchMaxPrefixExpansions),
+		"query_timeout_ms", setting(config.SearchTimeout), "timeout_policy", setting(config.SearchOnTimeout), "cursor_read_size", 1000,
+		"cursor_max_idle_time", setting(config.SearchCursorMaxIdle), "max_doc_table_size", setting(config.SearchMaxDoctablesize),
+		"max_search_results", setting(config.SearchMaxSearchResults), "max_aggregate_results", setting(config.SearchMaxAggregateResults),
+		"gc_scan_size", setting(config.SearchGCScanSize), "min_phonetic_term_length", setting(config.SearchMinPhoneticTermLen))
+}
+
+func fieldCounts(indexes []*search.Index) (pairs []any) {
+	counts := map[schema.Type]int{}
+	for _, ix := range indexes {
+		for _, f := range ix.Schema().Fields {
+			counts[f.Type]++
+		}
+	}
+	for t := schema.Text; t <= schema.Shape; t <<= 1 {
+		if name := strings.ToLower(t.String()); counts[t] > 0 {
+			pairs = append(pairs, "fields_"+name, fmt.Sprintf("%.1s%s=%d", t, name[1:], counts[t]))
+		}
+	}
+	return pairs
+}

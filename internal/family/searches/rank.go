@@ -1,0 +1,65 @@
+package searches
+
+import (
+	"bytes"
+	"cmp"
+	"math"
+	"slices"
+
+	"sigrun/internal/search/document"
+)
+
+// hit is a document and what it is sorted by.
+type hit struct {
+	id  uint64
+	key document.Value
+}
+
+// ranking keeps the first hits of an order. It collects twice as many as it needs and then drops
+// the worse half, so most hits cost one comparison with the last that was kept.
+type ranking struct {
+	want       int
+	descending bool
+	hits       []hit
+	cut        bool // the first want hits are sorted
+}
+
+func (r *ranking) compare(a, b hit) int {
+	lacks := func(v *document.Value) bool { return v.Kind == document.Missing || math.IsNaN(v.Number) }
+	if x, y := lacks(&a.key), lacks(&b.key); x && !y {
+		return 1
+	} else if y && !x {
+		return -1
+	}
+	order := cmp.Compare(a.key.Number, b.key.Number)
+	if order == 0 {
+		order = cmp.Or(bytes.Compare(a.key.Bytes, b.key.Bytes), cmp.Compare(a.id, b.id))
+	}
+	if r.descending {
+		return -order
+	}
+	return order
+}
+
+// offer copies the key if it keeps the hit.
+func (r *ranking) offer(h hit) {
+	if r.cut && r.compare(h, r.hits[r.want-1]) > 0 {
+		return
+	}
+	h.key.Bytes = bytes.Clone(h.key.Bytes)
+	if r.hits = append(r.hits, h); len(r.hits) == 2*r.want {
+		r.hits, r.cut = r.sorted(), true
+	}
+}
+
+// offerScore is offer for the highest scores, with ids that increase.
+func (r *ranking) offerScore(id uint64, score float64) {
+	if !r.cut || -score < r.hits[r.want-1].key.Number {
+		r.offer(hit{id, document.Value{Kind: document.Number, Number: -score}})
+	}
+}
+
+func (r *ranking) sorted() []hit {
+	slices.SortFunc(r.hits, r.compare)
+	return r.hits[:min(r.want, len(r.hits))]
+}

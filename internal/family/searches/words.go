@@ -1,0 +1,226 @@
+package searches
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"sigrun/internal/command"
+	"sigrun/internal/ds/postings"
+	"sigrun/internal/search"
+	"sigrun/internal/search/args"
+	"sigrun/internal/search/index"
+	"sigrun/internal/search/query"
+	"sigrun/internal/search/schema"
+	"sigrun/internal/search/text"
+)
+
+// FT.SYNUPDATE index group [SKIPINITIALSCAN] term ...
+
+func (f *family) synUpdate(c *command.Ctx) error {
+	ix, err := f.open(c, errUnknownName)
+	if err != nil {
+		return err
+	}
+	ix.Lock()
+	defer ix.Unlock()
+	a := args.New(c.Argv[3:])
+	for a.Flag("SKIPINITIALSCAN"); a.More(); {
+		ix.Schema().AddSynonym(string(c.Arg(2)), string(a.Next("")))
+	}
+	return changed(c, "FT.SYNUPDATE", c.Argv[1:]...)
+}
+
+// FT.SYNDUMP index
+
+func (f *family) synDump(c *command.Ctx) error {
+	ix, err := f.open(c, errUnknownName)
+	if err != nil {
+		return err
+	}
+	var reply pairs
+	for _, word := range slices.Sorted(maps.Keys(ix.Schema().Synonyms)) {
+		reply = append(reply, bulk(word), bulks(ix.Schema().Synonyms[word]))
+	}
+	write(c.W, reply)
+	return nil
+}
+
+// FT.DICTADD dict term ...
+
+func (f *family) dictAdd(c *command.Ctx) error {
+	dict := f.svc.Dictionary(c.Tx, string(c.Arg(1)))
+	before := len(dict)
+	for _, word := range c.Argv[2:] {
+		dict[string(word)] = true
+	}
+	return counted(c, len(dict)-before)
+}
+
+func counted(c *command.Ctx, changes int) error {
+	c.Tx.Dirty += changes
+	c.W.Int(int64(changes))
+	return nil
+}
+
+// FT.DICTDEL dict term ...
+
+func (f *family) dictDel(c *command.Ctx) error {
+	dict := f.svc.Dictionaries[string(c.Arg(1))]
+	before := len(dict)
+	for _, word := range c.Argv[2:] {
+		delete(dict, string(word))
+	}
+	return counted(c, before-len(dict))
+}
+
+// FT.DICTDUMP dict
+
+func (f *family) dictDump(c *command.Ctx) error {
+	dict := f.svc.Dictionaries[string(c.Arg(1))]
+	if dict == nil {
+		return command.ReplyError("could not open dict key")
+	}
+	write(c.W, set(bulks(slices.Sorted(maps.Keys(dict)))))
+	return nil
+}
+
+// occurs reports whether a live document has a term, which may be nil, in one of the fields.
+func occurs(ix *search.Index, t *postings.Term, in schema.Mask) bool {
+	if t == nil {
+		return false
+	}
+	for c := t.Cursor(ix.Heap); c.Seek(c.ID+1) != postings.End; {
+		fields, _ := index.Occurrence(c.Payload).Fields()
+		if fields.Meets(in) && ix.Doc(c.ID).Exists() {
+			return true
+		}
+	}
+	return false
+}
+
+// FT.TAGVALS index field
+
+func (f *family) tagVals(c *command.Ctx) error {
+	ix, err := f.open(c, errUnknownIndex)
+	if err != nil {
+		return err
+	}
+	field := ix.Schema().Field(string(c.Arg(2)))
+	if field == nil {
+		return command.ReplyError("No such field")
+	} else if field.Type != schema.Tag {
+		return command.ReplyError("Not a tag field")
+	}
+	ix.RLock()
+	defer ix.RUnlock()
+	mark, n := c.W.Mark(), 0
+	for tag, t := range ix.Parts[field.Number].Tags.From(ix.Heap, nil) {
+		if occurs(ix, t, schema.AllFields) {
+			c.W.Bulk(tag)
+			n++
+		}
+	}
+	c.W.PatchSet(mark, n)
+	return nil
+}
+
+// FT.SPELLCHECK index query [DISTANCE n] [TERMS INCLUDE|EXCLUDE dict]... [DIALECT n]
+
+type spelling struct {
+	index            *search.Index
+	view             *search.View
+	distance         int
+	include, exclude []map[string]bool
+
+	rows   list  // the reply in RESP2
+	byTerm pairs // and in RESP3
+}
+
+func (f *family) spellCheck(c *command.Ctx) error {
+	ix, err := f.open(c, errUnknownIndex)
+	if err != nil {
+		return err
+	}
+	s, r := spelling{index: ix, distance: 1}, f.svc.NewRequest(c.Arg(2))
+	a := args.New(c.Argv[3:])
+	for r.Verbatim = true; a.More(); {
+		if !r.Option(a) {
+			s.parseOption(a, f.svc.Dictionaries)
+		}
+	}
+	root, err := r.Parse(ix.Schema())
+	if err = cmp.Or(a.Err(), err); err != nil {
+		return err
+	}
+	return f.svc.Read(c, ix, r, func(v *search.View) error {
+		s.view = v
+		if s.check(root); v.Late() {
+			return search.ErrTimeout
+		}
+		write(c.W, byProtocol(c, s.rows, pairs{"results", s.byTerm}))
+		return nil
+	})
+}
+
+func (s *spelling) parseOption(a *args.Reader, dictionaries map[string]map[string]bool) {
+	switch {
+	case a.Flag("DISTANCE"):
+		s.distance = int(a.IntOr(1, 4, "DISTANCE arg is given but no DISTANCE comes after", "bad distance given, distance must be a natural number between 1 to 4"))
+	case a.Flag("TERMS"):
+		to := &s.include
+		if a.Left() < 2 {
+			a.Failf("TERM arg is given but no TERM params comes after")
+		} else if a.Flag("EXCLUDE") {
+			to = &s.exclude
+		} else if !a.Flag("INCLUDE") {
+			a.Failf("bad format, exlude/include operation was not given")
+		}
+		name := string(a.Next(""))
+		if *to = append(*to, dictionaries[name]); dictionaries[name] == nil {
+			a.Failf("Dict does not exist: %s", name)
+		}
+	default:
+		a.Next("")
+	}
+}
+
+func (s *spelling) check(n *query.Node) {
+	for _, c := range n.Children {
+		s.check(c)
+	}
+	excluded := func(dict map[string]bool) bool { return s.view.Late() || dict[n.Text] }
+	if ix := s.index; n.Kind != query.Word || slices.ContainsFunc(s.exclude, excluded) || occurs(ix, ix.Terms.Find(ix.Heap, []byte(n.Text)), schema.AllFields) {
+		return
+	}
+	shares := s.suggest(n)
+	var rows, byWord list
+	for _, word := range slices.SortedFunc(maps.Keys(shares), func(a, b string) int { return cmp.Or(cmp.Compare(shares[b], shares[a]), cmp.Compare(a, b)) }) {
+		rows, byWord = append(rows, list{shares[word], bulk(word)}), append(byWord, pairs{bulk(word), shares[word]})
+	}
+	s.rows, s.byTerm = append(s.rows, list{"TERM", bulk(n.Text), rows}), append(s.byTerm, bulk(n.Text), byWord)
+}
+
+// suggest returns the words near n, each with the share of the documents that have it.
+func (s *spelling) suggest(n *query.Node) map[string]float64 {
+	ix, speller, shares := s.index, text.NewSpeller(n.Text, s.distance), map[string]float64{}
+	for _, dict := range s.include {
+		for word := range dict {
+			if s.view.Late() {
+				return nil
+			}
+			if speller.Near([]byte(text.Fold(word))) {
+				shares[word] = 0
+			}
+		}
+	}
+	for word, t := range ix.Terms.From(ix.Heap, nil) {
+		if s.view.Late() {
+			return nil
+		}
+		if !text.Derived(word) && speller.Near(word) && occurs(ix, t, n.Mask) {
+			shares[string(word)] = min(1, float64(t.Len())/float64(ix.Len()))
+		}
+	}
+	return shares
+}

@@ -1,0 +1,233 @@
+package index
+
+import (
+	"bufio"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"sigrun/internal/ds/knn"
+	"sigrun/internal/ds/postings"
+	"sigrun/internal/search/schema"
+)
+
+// Saved content is, in uvarints and strings with their lengths:
+//
+//	last id | vector fields | for each lexicon: (block, term)…, "" | (record, key)…, "" | orphans, 0
+//
+// Save locks the index for one slice at a time, and still needs no copy. It writes the documents
+// last, and only those that are older than its start. Such a document was there all the time, so
+// all its postings and vectors are in the file. Postings of other documents count as deleted.
+
+// saving is the state of a running Save.
+type saving struct {
+	x       *Index
+	w       io.Writer
+	lastID  uint64
+	buf     []byte
+	orphans []byte // id, field and handle of saved vectors whose documents have gone since
+}
+
+var errFreed = errors.New("the index was dropped")
+
+// release returns the handle that d, which may be zero, is about to give up. s may be nil.
+func (s *saving) release(d Doc, f *schema.Field) knn.Handle {
+	if !d.Exists() {
+		return 0
+	}
+	h := d.Handle(f)
+	if s != nil && h != 0 && d.ID() <= s.lastID {
+		for _, n := range []uint64{d.ID(), uint64(f.Number), uint64(h)} {
+			s.orphans = binary.AppendUvarint(s.orphans, n)
+		}
+	}
+	return h
+}
+
+// Signature is equal for indexes that make the same content of the same keys.
+func (x *Index) Signature() string {
+	s := x.schema.Clone()
+	for i, f := range s.Fields {
+		plain := *f
+		plain.Vector.Epsilon = 0 // it only concerns queries, and RDB files may lack it
+		s.Fields[i] = &plain
+	}
+	return fmt.Sprintf("%q %v %q", s.Name, x.tuning, s.Words())
+}
+
+// Version grows whenever Save has something new to write.
+func (x *Index) Version() uint64 { return x.Stats.Changes<<24 - uint64(x.Backlog()) }
+
+// Save writes the content while the index stays in use, and returns its signature. The caller
+// holds no lock. Only one Save may run at a time.
+func (x *Index) Save(w io.Writer) (signature string, err error) {
+	x.Lock()
+	s, fields := &saving{x: x, w: w, lastID: x.Stats.LastID}, len(x.Parts)
+	x.saving, signature = s, x.Signature()
+	var frozen []*knn.Snapshot
+	for _, p := range x.Parts {
+		if p.Vectors != nil {
+			frozen = append(frozen, p.Vectors.Freeze())
+		}
+	}
+	x.Unlock()
+	_, err = w.Write(binary.AppendUvarint(nil, s.lastID))
+	for _, f := range frozen {
+		if err == nil {
+			err = f.Save(w)
+		}
+		f.Release()
+	}
+	for i := 0; i < fields+2 && err == nil; i++ {
+		err = s.lexicon(i)
+	}
+	if err == nil {
+		err = s.documents()
+	}
+	x.Lock()
+	x.saving = nil
+	x.Unlock()
+	if err == nil {
+		_, err = w.Write(append(s.orphans, 0))
+	}
+	return signature, err
+}
+
+// pair appends two strings and reports whether the slice is full.
+func (s *saving) pair(a, b []byte) (full bool) {
+	s.buf = append(binary.AppendUvarint(s.buf, uint64(len(a))), a...)
+	s.buf = append(binary.AppendUvarint(s.buf, uint64(len(b))), b...)
+	return len(s.buf) >= 64<<10
+}
+
+// section calls fill under the lock until it is done, and writes its pairs without the lock.
+func (s *saving) section(fill func() (done bool)) (err error) {
+	for done := false; !done && err == nil; s.buf = s.buf[:0] {
+		s.x.RLock()
+		freed := s.x.freeing
+		done = freed || fill()
+		s.x.RUnlock()
+		if freed {
+			return errFreed
+		}
+		if done {
+			s.buf = append(s.buf, 0)
+		}
+		_, err = s.w.Write(s.buf)
+	}
+	return err
+}
+
+func (s *saving) lexicon(i int) error {
+	var term []byte
+	var saved uint64 // the last id of term that is written
+	return s.section(func() bool {
+		for text, t := range s.x.lexicon(i).From(s.x.Heap, term) {
+			if !slices.Equal(text, term) {
+				term, saved = append(term[:0], text...), 0
+			}
+			for saved < s.lastID {
+				block, last := t.Block(s.x.Heap, saved+1)
+				if block == nil {
+					break
+				}
+				if saved = last; s.pair(block, text) {
+					return false
+				}
+			}
+		}
+		return true
+	})
+}
+
+func (s *saving) documents() error {
+	id := uint64(0)
+	return s.section(func() bool {
+		for id = s.x.Next(id + 1); id <= s.lastID; id = s.x.Next(id + 1) {
+			if d := s.x.Doc(id); s.pair(d.b, d.Key()) {
+				return false
+			}
+		}
+		return true
+	})
+}
+
+// loading reads saved content and keeps its first error.
+type loading struct {
+	r    *bufio.Reader
+	a, b []byte
+	err  error
+}
+
+func (l *loading) uint() (n uint64) {
+	if l.err == nil {
+		n, l.err = binary.ReadUvarint(l.r)
+	}
+	return n
+}
+
+func (l *loading) bytes(dst []byte) []byte {
+	if n := int(l.uint()); l.err == nil {
+		dst = slices.Grow(dst[:0], n)[:n]
+		_, l.err = io.ReadFull(l.r, dst)
+	}
+	return dst
+}
+
+// pair reads the next strings into a and b, unless the section ends.
+func (l *loading) pair() bool {
+	if l.a = l.bytes(l.a); len(l.a) == 0 {
+		return false
+	}
+	l.b = l.bytes(l.b)
+	return l.err == nil
+}
+
+// Load fills a new index with what Save wrote for the same signature. It trusts the bytes, so
+// the caller verifies a checksum first. After an error the index is empty. The caller holds no lock.
+func (x *Index) Load(r *bufio.Reader) error {
+	x.Lock()
+	defer x.Unlock()
+	err := x.load(r)
+	if err != nil {
+		for !x.Free() {
+		}
+		x.Parts, x.Stats, x.freeing = nil, Stats{}, false
+		x.SetSchema(x.schema)
+	}
+	return err
+}
+
+func (x *Index) load(r *bufio.Reader) error {
+	l := loading{r: r}
+	x.Stats.LastID = l.uint()
+	for i, p := range x.Parts {
+		if p.Vectors != nil && l.err == nil {
+			p.Vectors.Free()
+			p.Vectors, l.err = knn.Load(x.Heap, vectorOptions(x.schema, x.schema.Fields[i]), r)
+		}
+	}
+	for i := 0; x.lexicon(i) != nil; i++ {
+		for l.pair() {
+			x.loadBlock(x.lexicon(i).Intern(x.Heap, l.b), l.a)
+		}
+	}
+	for l.pair() {
+		x.insert(l.b, l.a)
+	}
+	for id := l.uint(); id != 0 && l.err == nil; id = l.uint() {
+		if field, handle := l.uint(), l.uint(); l.err == nil && !x.Doc(id).Exists() {
+			x.Parts[field].Vectors.Delete(knn.Handle(handle))
+		}
+	}
+	x.sweeper.dead = int(min(x.Stats.LastID-uint64(x.Len()), uint64(x.Len())+1)) // an upper bound
+	return l.err
+}
+
+func (x *Index) loadBlock(t *postings.Term, block []byte) {
+	before := t.Len()
+	t.AppendBlock(x.Heap, block, x.Stats.LastID)
+	x.Stats.Records += int64(t.Len() - before)
+}

@@ -1,0 +1,192 @@
+package index
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math"
+
+	"sigrun/internal/ds/postings"
+	"sigrun/internal/search/schema"
+	"sigrun/internal/search/text"
+)
+
+// Occurrence is the payload of a posting: how a term occurs in a document. That of a tag is
+// empty. All parts are uvarints:
+//
+//	| frequency<<2 + words of the mask | the mask, unless it is the first field | gaps between positions |
+type Occurrence []byte
+
+// Freq is the weighted number of times.
+func (o Occurrence) Freq() uint64 {
+	if len(o) == 0 {
+		return 1
+	}
+	head, _ := binary.Uvarint(o)
+	return head >> 2
+}
+
+// Fields returns the text fields, and the bytes of the positions.
+func (o Occurrence) Fields() (m schema.Mask, positions []byte) {
+	head, n := binary.Uvarint(o)
+	m[0] = 1
+	for i := range head % 4 {
+		o = o[n:]
+		m[i], n = binary.Uvarint(o)
+	}
+	return m, o[n:]
+}
+
+// AppendPositions appends the positions in ascending order. They count words from 1, through
+// all fields.
+func (o Occurrence) AppendPositions(dst []int) []int {
+	_, b := o.Fields()
+	for at := 0; len(b) > 0; {
+		gap, n := binary.Uvarint(b)
+		at, b = at+int(gap), b[n:]
+		dst = append(dst, at)
+	}
+	return dst
+}
+
+// tally is one term of the document that is being analyzed. The term's Slot leads to it.
+type tally struct {
+	term      *postings.Term
+	freq      uint64
+	mask      schema.Mask
+	last      int
+	positions []byte
+}
+
+// analyzer collects the terms of a document.
+type analyzer struct {
+	x         *Index
+	language  text.Language
+	tallies   []tally
+	position  int
+	length    uint64
+	maxFreq   uint64
+	tokenizer text.Tokenizer
+	buf       []byte
+}
+
+func (a *analyzer) begin(x *Index, l text.Language) {
+	a.x, a.language, a.tallies, a.position, a.length, a.maxFreq = x, l, a.tallies[:0], 0, 0, 0
+}
+
+// weigh is what one occurrence counts for.
+func weigh(weight float64) uint64 { return uint64(min(max(weight, 1), 1<<24)) }
+
+// stemWeight is the share of a word's weight that its stem gets.
+const stemWeight = 0.2
+
+func (a *analyzer) addText(f *schema.Field, s []byte) {
+	x, t, weight := a.x, &a.tokenizer, weigh(f.Weight)
+	if len(s) == 0 && f.Is(schema.IndexEmpty) {
+		a.position, a.length = a.position+1, a.length+weight
+		a.count(nil, f, weight)
+	}
+	for t.Reset(s, a.language); t.Next(); {
+		if x.schema.StopWords.Has(t.Word) {
+			continue
+		}
+		a.position, a.length = a.position+1, a.length+weight
+		term := a.count(t.Word, f, weight)
+		if !f.Is(schema.NoStem) && len(t.Word) >= x.tuning.MinStem && a.stem(term, t.Word) {
+			a.count(a.buf, f, weigh(f.Weight*stemWeight))
+		}
+		if f.Is(schema.Phonetic) && len(t.Word) >= x.tuning.MinPhonetic {
+			if a.buf = append(append(a.buf[:0], text.SoundMark), text.Sound(string(t.Word))...); len(a.buf) > 1 {
+				a.count(a.buf, f, weight)
+			}
+		}
+	}
+}
+
+// stem puts the term for the stem of word into buf, and reports whether it differs from word.
+// Stemming costs more than all the rest, so the word's Memo keeps the usual result. Its bytes
+// are: the language plus 1, how many bytes to drop, and one byte to append, or 0.
+func (a *analyzer) stem(term *postings.Term, word []byte) bool {
+	a.buf = append(a.buf[:0], text.StemMark)
+	if m := term.Memo; byte(m) == byte(a.language)+1 {
+		if a.buf = append(a.buf, word[:len(word)-int(byte(m>>8))]...); m>>16 != 0 {
+			a.buf = append(a.buf, byte(m>>16))
+		}
+		return m>>8 != 0
+	}
+	a.buf = append(a.buf, a.language.Stem(string(word))...)
+	kept, added := a.buf[1:], byte(0)
+	if !bytes.HasPrefix(word, kept) {
+		kept, added = kept[:len(kept)-1], kept[len(kept)-1]
+	}
+	if bytes.HasPrefix(word, kept) {
+		term.Memo = uint32(a.language+1) | uint32(len(word)-len(kept))<<8 | uint32(added)<<16
+	}
+	return !bytes.Equal(word, a.buf[1:])
+}
+
+func (a *analyzer) count(word []byte, f *schema.Field, weight uint64) *postings.Term {
+	term := a.x.Terms.Intern(a.x.Heap, word)
+	if n := len(a.tallies); int(term.Slot) >= n || a.tallies[term.Slot].term != term {
+		if n == cap(a.tallies) {
+			a.tallies = append(a.tallies, tally{})
+		}
+		a.tallies, term.Slot = a.tallies[:n+1], uint32(n)
+		a.tallies[n] = tally{term: term, positions: a.tallies[n].positions[:0]}
+		term.Prefetch(a.x.Heap)
+	}
+	t := &a.tallies[term.Slot]
+	t.freq, t.mask = t.freq+weight, t.mask.Or(f.Mask)
+	a.maxFreq = max(a.maxFreq, t.freq)
+	if a.x.schema.Has(schema.Offsets) {
+		t.positions, t.last = binary.AppendUvarint(t.positions, uint64(a.position-t.last)), a.position
+	}
+	return term
+}
+
+// finish writes the postings of the text fields. It returns the figures that scorers need.
+func (a *analyzer) finish(id uint64) (length, maxFreq uint32) {
+	s := a.x.schema
+	for i := range a.tallies {
+		t := &a.tallies[i]
+		if !s.Has(schema.Freqs) {
+			t.freq = 1
+		}
+		mask := t.mask[:]
+		if t.mask == (schema.Mask{1}) || !s.Has(schema.FieldMasks) {
+			mask = nil
+		} else if mask[1] == 0 {
+			mask = mask[:1]
+		}
+		b := binary.AppendUvarint(a.buf[:0], t.freq<<2|uint64(len(mask)))
+		for _, word := range mask {
+			b = binary.AppendUvarint(b, word)
+		}
+		a.buf = append(b, t.positions...)
+		a.x.post(t.term, id, a.buf)
+	}
+	return uint32(min(a.length, math.MaxUint32)), uint32(min(a.maxFreq, math.MaxUint32))
+}
+
+// addTags writes the postings of one value of a tag field.
+func (a *analyzer) addTags(f *schema.Field, s []byte, id uint64) {
+	for more := true; more; {
+		tag := s
+		if more = false; f.Separator != "" {
+			tag, s, more = bytes.Cut(s, []byte(f.Separator))
+			tag = bytes.Trim(tag, " \t\r\n\v\f")
+		}
+		if !f.Is(schema.CaseSensitive) {
+			a.buf = text.AppendFold(a.buf[:0], tag)
+			tag = a.buf
+		}
+		if len(tag) > 0 || f.Is(schema.IndexEmpty) {
+			a.x.post(a.x.Parts[f.Number].Tags.Intern(a.x.Heap, tag), id, nil)
+		}
+	}
+}
+
+func (x *Index) post(t *postings.Term, id uint64, payload []byte) {
+	if t.Append(x.Heap, id, payload) {
+		x.Stats.Records++
+	}
+}

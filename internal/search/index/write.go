@@ -1,0 +1,226 @@
+package index
+
+import (
+	"math"
+
+	"sigrun/internal/ds/btree"
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/ds/postings"
+	"sigrun/internal/offheap"
+	"sigrun/internal/search/document"
+	"sigrun/internal/search/schema"
+	"sigrun/internal/value"
+)
+
+// Put makes the index agree with o, whose key it covers, as of now in Unix milliseconds. The
+// document is left out if it has another type, fails the filter, or has a value that does not fit.
+func (x *Index) Put(o value.Object, now int64) {
+	d, key := &x.draft, o.Rec.Key()
+	defer x.trimScratch()
+	if !d.source.Open(o, x.schema.JSON, now) || !d.admits(x.schema, key) {
+		x.Delete(key)
+		return
+	}
+	doc, f, err := x.update(key)
+	if err != nil {
+		for _, to := range []*Failures{&x.Stats.Failures, &x.Parts[f.Number].Failures} {
+			*to = Failures{to.Count + 1, err.Error(), string(key)}
+		}
+		x.Delete(key)
+		return
+	}
+	expiry := int64(document.Never)
+	if o.Rec.HasExpiry() {
+		expiry = o.Rec.Expiry()
+	}
+	le.PutUint64(doc.b[atExpiry:], uint64(expiry))
+	doc.rec.SetEpoch(x.epoch)
+}
+
+// trimScratch lets go of the room that a huge document needed.
+func (x *Index) trimScratch() {
+	const many = 1 << 16
+	if d, a := &x.draft, &x.words; max(len(d.values), len(d.record), a.position, cap(a.buf)) > many {
+		*d, *a = draft{}, analyzer{}
+	}
+}
+
+// update indexes the draft's source, unless its values are indexed already.
+func (x *Index) update(key []byte) (_ Doc, atFault *schema.Field, err error) {
+	d := &x.draft
+	if atFault, err = d.gather(x.schema); err != nil {
+		return Doc{}, atFault, err
+	}
+	old, fingerprint := x.Find(key), d.fingerprint(x.schema)
+	if old.Exists() && le.Uint64(old.b[atFingerprint:]) == fingerprint {
+		return old, nil, nil
+	}
+	if atFault, err = d.encode(x.schema); err != nil {
+		return Doc{}, atFault, err
+	}
+	x.Stats.LastID++
+	id := x.Stats.LastID
+	x.moveVectors(old, id)
+	if old.Exists() {
+		x.retire(old)
+	}
+	length, maxFreq := x.addTerms(id)
+	le.PutUint64(d.record, id)
+	le.PutUint64(d.record[atFingerprint:], fingerprint)
+	le.PutUint32(d.record[atScore:], math.Float32bits(float32(d.score)))
+	le.PutUint32(d.record[atLength:], length)
+	le.PutUint32(d.record[atMaxFreq:], maxFreq)
+	return x.insert(key, d.record), nil, nil
+}
+
+func (x *Index) addTerms(id uint64) (length, maxFreq uint32) {
+	d, a := &x.draft, &x.words
+	a.begin(x, d.language)
+	for _, f := range x.schema.Fields {
+		for i, v := range d.valuesOf(f) {
+			switch {
+			case f.Is(schema.NoIndex):
+			case f.Type == schema.Vector:
+				a.maxFreq++ // as in Redis Search, so that scores agree
+			case f.Type == schema.Tag:
+				a.addTags(f, v.Bytes, id)
+			case f.Type == schema.Text:
+				a.position += min(i, 1) * max(x.tuning.Gap-1, 0)
+				a.addText(f, v.Bytes)
+			}
+		}
+	}
+	for _, f := range d.missing {
+		x.post(x.Missing.Intern(x.Heap, []byte(f.Name)), id, nil)
+	}
+	return a.finish(id)
+}
+
+// moveVectors replaces the vectors of old, which may be zero, by those of the draft under id.
+// With an id of 0 it only removes them.
+func (x *Index) moveVectors(old Doc, id uint64) {
+	d := &x.draft
+	for _, f := range x.schema.Fields {
+		vectors := x.Parts[f.Number].Vectors
+		if vectors == nil {
+			continue
+		}
+		handle := x.saving.release(old, f)
+		switch none := id == 0 || len(d.valuesOf(f)) == 0; {
+		case none && handle != 0:
+			vectors.Delete(handle)
+			continue
+		case none:
+			continue
+		case handle != 0:
+			handle = vectors.Update(handle, id, d.valuesOf(f)[0].Bytes)
+		default:
+			handle = vectors.Add(id, d.valuesOf(f)[0].Bytes)
+		}
+		d.record = appendCell(d.record, f.Number, cellHandle, le.AppendUint32(d.scratch[:0], uint32(handle)))
+	}
+}
+
+// insert copies a record into the tables and trees.
+func (x *Index) insert(key, record []byte) Doc {
+	r, b := dict.NewRecord(x.Heap, offheap.Records, dict.Shape{Kind: dict.KindRaw, Len: len(record), Expiry: -1}, key)
+	copy(b, record)
+	d := x.doc(r)
+	x.byKey.Insert(x.Heap, dict.Hash(key), r)
+	x.byID.Set(x.Heap, d.ID(), r)
+	d.rec.SetEpoch(x.epoch)
+	x.link(r, 1, (*btree.Tree).Insert)
+	return d
+}
+
+// remove takes back insert.
+func (x *Index) remove(d Doc) {
+	var p dict.Pos
+	x.byKey.Find(x.Heap, dict.Hash(d.Key()), d.Key(), &p)
+	r := p.Ref()
+	x.link(r, -1, (*btree.Tree).Delete)
+	x.byKey.Delete(x.Heap, &p)
+	x.byID.Set(x.Heap, d.ID(), 0)
+	x.Heap.Free(r, offheap.Records)
+}
+
+// link applies change to each tree entry of document r, and counts r with the given sign.
+func (x *Index) link(r offheap.Ref, sign int64, change func(*btree.Tree, *offheap.Heap, uint64, offheap.Ref)) {
+	d, s := x.doc(r), &x.Stats
+	s.Changes++
+	s.Length += uint64(sign * int64(d.Length()))
+	s.DocBytes += sign * int64(d.rec.Size())
+	for b := d.b[atCells:]; len(b) > 0; {
+		field, kind, body, rest := nextCell(b)
+		switch p, numbers := x.Parts[field], Numbers(body); {
+		case kind == cellNumbers && !x.schema.Fields[field].Is(schema.NoIndex):
+			s.Records += sign * int64(numbers.Len())
+			for i := range numbers.Len() {
+				change(&p.tree, x.Heap, btree.Key(numbers.At(i)), r)
+			}
+		case kind == cellDue:
+			change(&x.due, x.Heap, btree.Key(numbers.At(0)), r)
+		case kind == cellColumn:
+			s.ColumnBytes += sign * int64(len(body))
+		case kind == cellShape:
+			s.ShapeBytes += sign * int64(len(body))
+			p.Widest = max(p.Widest, numbers.At(1)-numbers.At(0))
+		}
+		b = rest
+	}
+}
+
+// retire removes a document whose postings stay, and pays for their sweeping.
+func (x *Index) retire(d Doc) {
+	work := sweepRate * (int(d.Length()) + len(x.Parts))
+	x.remove(d)
+	x.sweeper.dead++
+	x.Sweep(min(work, SliceWork))
+}
+
+// Delete removes the document of a key, if there is one.
+func (x *Index) Delete(key []byte) {
+	if d := x.Find(key); d.Exists() {
+		x.moveVectors(d, 0)
+		x.retire(d)
+	}
+}
+
+// Doubt begins a check against the keyspace. Call Put for every key, and then Prune.
+func (x *Index) Doubt() { x.epoch ^= 1 }
+
+// Prune removes the documents that Put has not seen since Doubt.
+func (x *Index) Prune() {
+	for id := x.Next(1); id != postings.End; id = x.Next(id + 1) {
+		if d := x.Doc(id); d.rec.Epoch() != x.epoch {
+			x.Delete(d.Key())
+		}
+	}
+}
+
+// Free frees the vectors and a slice of the rest, and reports whether nothing is left. After
+// the first call, the index may only be freed further.
+func (x *Index) Free() (done bool) {
+	x.freeing = true
+	for _, p := range x.Parts {
+		if p.Vectors != nil {
+			p.Vectors.Free()
+			p.Vectors = nil
+		}
+	}
+	left := 1024
+	for id := x.Next(1); id != postings.End && left > 0; id, left = x.Next(id), left-1 {
+		x.remove(x.Doc(id))
+	}
+	for i := 0; x.lexicon(i) != nil; i++ {
+		for l := x.lexicon(i); l.Len() > 0 && left > 0; left-- {
+			text, _ := l.First(x.Heap, nil)
+			l.Delete(x.Heap, text)
+		}
+	}
+	if left > 0 {
+		x.byKey.Clear(x.Heap)
+		x.Heap.Trim()
+	}
+	return left > 0
+}

@@ -1,0 +1,146 @@
+package search
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"sigrun/internal/clock"
+	"sigrun/internal/config"
+	"sigrun/internal/keyspace"
+	"sigrun/internal/logs"
+	"sigrun/internal/search/index"
+	"sigrun/internal/thread"
+)
+
+// janitor is the goroutine for background work. It starts with the first index.
+type janitor struct {
+	*Service
+	started atomic.Bool
+	running sync.WaitGroup
+	wake    chan struct{}
+	closed  atomic.Bool
+	freeing []*Index // taken from trash
+
+	mu    sync.Mutex
+	trash []*Index
+}
+
+// sliceNanos is how long a scan keeps the gate.
+const sliceNanos = 200_000
+
+func (j *janitor) stir() {
+	if !j.started.Swap(true) {
+		j.running.Go(j.run)
+	}
+	select {
+	case j.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (j *janitor) discard(ix *Index) {
+	if ix.dropped.Store(true); ix.scan.Swap(nil) != nil {
+		j.Scanned()
+	}
+	j.mu.Lock()
+	j.trash = append(j.trash, ix)
+	j.mu.Unlock()
+	j.stir()
+}
+
+func (j *janitor) run() {
+	gate := j.Keyspace.NewGate()
+	defer j.Keyspace.DropGate(gate)
+	t := j.Keyspace.NewTxn(gate, nil)
+	ticker := clock.NewTicker(time.Second)
+	defer ticker.Stop()
+	var pacer thread.Pacer
+	for !j.closed.Load() {
+		busy := j.free()
+		for i, more := 0, true; more; i++ {
+			gate.Enter()
+			if more = i < len(j.indexes) && !j.suspended; more {
+				busy = j.tend(t, j.indexes[i]) || busy
+			}
+			gate.Leave()
+		}
+		if busy {
+			pacer.Yield()
+			continue
+		}
+		select {
+		case <-j.wake:
+		case <-ticker.C:
+		}
+	}
+}
+
+// free frees a slice of a dropped index and reports whether more is left.
+func (j *janitor) free() bool {
+	j.mu.Lock()
+	j.freeing, j.trash = append(j.freeing, j.trash...), nil
+	j.mu.Unlock()
+	if len(j.freeing) > 0 && j.freeing[0].freeSome() {
+		j.freeing[0], j.freeing = nil, j.freeing[1:]
+	}
+	return len(j.freeing) > 0
+}
+
+func (ix *Index) freeSome() (done bool) {
+	ix.Lock()
+	defer ix.Unlock()
+	return ix.Free()
+}
+
+// tend does a slice of work on ix and reports whether more is waiting.
+func (j *janitor) tend(t *keyspace.Txn, ix *Index) (more bool) {
+	t.SetNow(clock.Millis(j.Clock))
+	t.Select(ix.db)
+	for until := clock.Real.Mono() + sliceNanos; j.advance(t, ix); {
+		if clock.Real.Mono() > until {
+			return true
+		}
+	}
+	if !ix.TryLock() { // waiting for one long query would hold up all further ones
+		return false
+	}
+	more, failures := ix.Sweep(index.SliceWork), ix.Stats.Failures
+	for _, p := range ix.Parts {
+		if p.Vectors != nil && p.Vectors.Reclaimable() {
+			p.Vectors.Reclaim()
+		}
+	}
+	ix.Unlock()
+	j.logFailures(ix, failures, t.Now())
+	return more
+}
+
+// logged is what the log has said about an index's failures.
+type logged struct{ count, at int64 }
+
+func (j *janitor) logFailures(ix *Index, f index.Failures, now int64) {
+	if f.Count == ix.failures.count || now-ix.failures.at < time.Minute.Milliseconds() {
+		return
+	}
+	const line = "Search index %q has left out %d documents whose values do not fit its schema."
+	if n := f.Count - ix.failures.count; j.Config.Bool(config.HideUserDataFromLog) {
+		j.Logf(logs.Warning, line+" See FT.INFO.", ix.Schema().Name, n)
+	} else {
+		j.Logf(logs.Warning, line+" The last one is %q: %q", ix.Schema().Name, n, f.Key, f.Reason)
+	}
+	ix.failures = logged{f.Count, now}
+}
+
+// Close stops all goroutines. Nobody uses the service any more, and the keyspace is still open.
+func (s *Service) Close() {
+	j := &s.janitor
+	j.closed.Store(true)
+	j.started.Store(true)
+	j.stir()
+	j.running.Wait()
+	for _, ix := range slices.Concat(j.freeing, j.trash, s.indexes) {
+		ix.freeSome() // this stops the builders of graphs; the memory goes with the keyspace
+	}
+}

@@ -1,0 +1,188 @@
+// Package match runs a query on an index and scores what it finds.
+//
+// The query becomes a tree of sets of ids, which is evaluated one document at a time. An
+// intersection goes through its smallest part and only asks the others about membership. The
+// graph search of a KNN query asks its filter in the same way, so a filter is never listed
+// just to be looked up.
+package match
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"sigrun/internal/ds/knn"
+	"sigrun/internal/search/index"
+	"sigrun/internal/search/query"
+	"sigrun/internal/search/schema"
+)
+
+// Keyspace is what a query needs from the keys themselves.
+type Keyspace interface {
+	// Vectors returns the vectors of a document at full precision, valid until the next call.
+	Vectors(d index.Doc, f *schema.Field) []byte
+}
+
+// Options are the context of a query.
+type Options struct {
+	Index    *index.Index // locked for as long as the matches are in use
+	Keyspace Keyspace
+	Budget   *Budget
+	Now      int64                 // Unix milliseconds; documents that expired before are left out
+	Hidden   func(key []byte) bool // leaves out further ones; may be nil
+
+	Fields  schema.Mask // where words may stand
+	Keys    [][]byte    // unless nil, the only keys that may match
+	Slop    int         // -1 for any
+	InOrder bool
+
+	Scorer        Scorer
+	Payload       []byte // for Hamming
+	TanhFactor    float64
+	MinPrefix     int // bytes
+	MaxExpansions int // terms for all patterns together
+}
+
+func (o *Options) visible(d index.Doc) bool {
+	return d.Exists() && d.Expiry() >= o.Now && (o.Hidden == nil || !o.Hidden(d.Key()))
+}
+
+// Matches goes through the documents that a query finds.
+type Matches struct {
+	*Options
+	Yields     []string // the names of the distances
+	ByDistance bool     // the nearest comes first; otherwise the oldest does
+	Truncated  bool     // patterns matched more than MaxExpansions
+	Warnings   []string
+
+	root      *node
+	next      uint64      // an id minus 1, or a place in ranked
+	ranked    []knn.Hit   // if ByDistance
+	distances [][]knn.Hit // for each of Yields, by id
+	policy    string
+	cutShort  bool
+	scoring   scoring
+}
+
+// Run plans a query and does its vector searches. Errors are replies.
+func Run(q *query.Node, o *Options) (*Matches, error) {
+	m := &Matches{Options: o}
+	m.scoring = scoring{Options: o, best: 1, averageLength: float64(o.Index.Stats.Length) / float64(max(o.Index.Len(), 1))}
+	p := planner{Options: o, out: m, schema: o.Index.Schema()}
+	if q.Kind == query.Nearest {
+		m.root = p.nearest(q)
+	} else {
+		m.root = p.planRoot(q)
+	}
+	if o.Scorer == BM25StdNorm && p.err == nil {
+		best := 0.0
+		for m.Next() {
+			best = max(best, m.Score())
+		}
+		m.next, m.scoring.best = 0, best
+	}
+	return m, p.err
+}
+
+func (p *planner) planRoot(q *query.Node) *node {
+	if p.Keys != nil {
+		return p.restrict(p.plan(q))
+	}
+	return p.plan(q)
+}
+
+// Next moves to the next document. It returns false after the last, and when the time is over.
+func (m *Matches) Next() bool {
+	if m.root == nil {
+		return false
+	}
+	if m.ByDistance {
+		if m.next++; m.next > uint64(len(m.ranked)) {
+			return false
+		}
+		m.Revisit(m.ranked[m.next-1].Doc, true)
+		return !m.Budget.Step()
+	}
+	for {
+		id := m.root.seek(m.next + 1)
+		if id == end || m.Budget.Step() {
+			m.cutShort = m.Budget.Spent()
+			return false
+		}
+		if m.next, m.scoring.doc = id, m.Index.Doc(id); m.visible(m.scoring.doc) {
+			return true
+		}
+	}
+}
+
+// Revisit returns to a document that Next has found. Its score and terms need rematch.
+func (m *Matches) Revisit(id uint64, rematch bool) {
+	if m.scoring.doc = m.Index.Doc(id); rematch {
+		if m.cutShort {
+			m.root.forget()
+			m.cutShort = false
+		}
+		m.root.has(id)
+	}
+}
+
+// forget drops what the nodes have concluded while the time was over.
+func (n *node) forget() {
+	if u, ok := n.set.(*union); ok {
+		u.heap = nil
+	}
+	n.from, n.id = 0, 0
+	for _, k := range n.kids {
+		k.forget()
+	}
+}
+
+// Doc is the current document.
+func (m *Matches) Doc() index.Doc { return m.scoring.doc }
+
+// Score is the relevance of the current document. It may be infinite, but is never NaN.
+func (m *Matches) Score() float64 {
+	if score := m.scoring.total(m.root); !math.IsNaN(score) {
+		return score
+	}
+	return 0
+}
+
+// Explain says how Score comes about.
+func (m *Matches) Explain() Explanation { return m.scoring.explainTotal(m.root) }
+
+// Distance returns Yields[i] of the current document, if its clause has matched.
+func (m *Matches) Distance(i int) (float64, bool) {
+	hits := m.distances[i]
+	at, ok := slices.BinarySearchFunc(hits, m.Doc().ID(), func(h knn.Hit, id uint64) int { return cmp.Compare(h.Doc, id) })
+	if !ok {
+		return 0, false
+	}
+	return hits[at].Distance, true
+}
+
+func (n *node) eachTerm(visit func(*term)) {
+	if n.term != nil {
+		visit(n.term)
+	}
+	for _, k := range n.active {
+		k.eachTerm(visit)
+	}
+}
+
+// Terms returns the words, stems and tags by which the current document was found.
+func (m *Matches) Terms() (terms []string) {
+	m.root.eachTerm(func(t *term) { terms = append(terms, string(t.text)) })
+	return terms
+}
+
+// Rarities returns the inverse document frequencies of the terms that were found in text fields.
+func (m *Matches) Rarities() map[string]float64 {
+	terms := map[string]float64{}
+	m.root.eachTerm(func(t *term) {
+		if !t.tag {
+			terms[string(t.text)] = t.idf
+		}
+	})
+	return terms
+}

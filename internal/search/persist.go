@@ -1,0 +1,233 @@
+package search
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+
+	"sigrun/internal/keyspace"
+	"sigrun/internal/logs"
+	"sigrun/internal/rdb"
+	"sigrun/internal/resp"
+	"sigrun/internal/search/schema"
+	"sigrun/internal/value"
+)
+
+// The auxiliary records of Redis Search. A record of indexes belongs to the selected database.
+const (
+	indexRecord      = "ft_index0"
+	dictionaryRecord = "scdtype00"
+)
+
+func init() {
+	rdb.RegisterModuleAux(indexRecord, schema.LatestVersion)
+	rdb.RegisterModuleAux(dictionaryRecord, 1)
+}
+
+// Records returns all definitions as parts of an RDB file, or nil. The caller holds a gate. Like
+// the other methods for persistence, it accepts a nil service.
+func (s *Service) Records() (b []byte) {
+	if s == nil {
+		return nil
+	}
+	byDB := map[int][]*schema.Schema{}
+	version := 0
+	for _, ix := range s.indexes {
+		byDB[ix.db], version = append(byDB[ix.db], ix.Schema()), max(version, ix.Schema().Version())
+	}
+	for _, db := range slices.Sorted(maps.Keys(byDB)) {
+		w := rdb.BeginModuleAux(rdb.AppendSelectDB(b, db), rdb.NewModuleID(indexRecord, version), rdb.BeforeKeys, nil)
+		w.Uint(uint64(len(byDB[db])))
+		for _, def := range byDB[db] {
+			def.Write(&w, version)
+		}
+		b = w.End()
+	}
+	if len(s.Dictionaries) == 0 {
+		return b
+	}
+	w := rdb.BeginModuleAux(b, rdb.NewModuleID(dictionaryRecord, 1), rdb.AfterKeys, nil)
+	w.Uint(uint64(len(s.Dictionaries)))
+	for name, words := range s.Dictionaries {
+		w.CString([]byte(name))
+		w.Uint(uint64(len(words)))
+		for word := range words {
+			w.CString([]byte(word))
+			w.Double(1)
+		}
+	}
+	return w.End()
+}
+
+// Commands is Records for an AOF.
+func (s *Service) Commands() (b []byte) {
+	if s == nil {
+		return nil
+	}
+	for _, ix := range s.indexes {
+		b = resp.AppendCommand(b, "SELECT", strconv.Itoa(ix.db))
+		for _, words := range ix.Schema().Commands() {
+			b = resp.AppendCommand(b, words...)
+		}
+	}
+	for name, words := range s.Dictionaries {
+		for word := range words {
+			b = resp.AppendCommand(b, "FT.DICTADD", name, word)
+		}
+	}
+	return b
+}
+
+// Definitions are those of one RDB file. The zero value has none.
+type Definitions struct {
+	schemas      []*schema.Schema
+	dbs          []int // of each
+	dictionaries map[string]map[string]bool
+	built        []*Index
+}
+
+// Empty reports whether nothing has been read.
+func (d *Definitions) Empty() bool { return len(d.schemas)+len(d.dictionaries) == 0 }
+
+// Read reads an auxiliary record, which stands where db is selected.
+func (d *Definitions) Read(r *rdb.ModuleReader, when rdb.ModuleWhen, db int) error {
+	indexes := r.ID.Type() == rdb.NewModuleID(indexRecord, 0)
+	if !indexes && when == rdb.BeforeKeys {
+		return r.Skip()
+	}
+	for n := r.Uint(); n > 0 && r.Err() == nil; n-- {
+		if indexes {
+			d.schemas, d.dbs = append(d.schemas, schema.Read(r)), append(d.dbs, db)
+		} else {
+			d.readDictionary(r)
+		}
+	}
+	return r.End()
+}
+
+func (d *Definitions) readDictionary(r *rdb.ModuleReader) {
+	if d.dictionaries == nil {
+		d.dictionaries = map[string]map[string]bool{}
+	}
+	words := map[string]bool{}
+	d.dictionaries[string(r.CString())] = words
+	for n := r.Uint(); n > 0 && r.Err() == nil; n-- {
+		words[string(r.CString())] = true
+		r.Double()
+	}
+}
+
+func (d *Definitions) indexes(s *Service) []*Index {
+	for i, def := range d.schemas {
+		d.built = append(d.built, s.newIndex(d.dbs[i], def))
+	}
+	d.schemas = nil
+	return d.built
+}
+
+// Install adds the indexes of d whose names are free, and its dictionaries. With replace, all
+// others go first. Either the service is suspended or d has been staged.
+func (s *Service) Install(g keyspace.Global, d *Definitions, replace bool) {
+	if s == nil {
+		return
+	}
+	if replace {
+		clear(s.Dictionaries)
+	}
+	s.dropIf(g, func(*Index) bool { return replace })
+	for _, ix := range d.indexes(s) {
+		if n := (name{ix.db, ix.Schema().Name, false}); s.names[n] == nil {
+			s.names[n], s.indexes = ix, append(s.indexes, ix)
+		} else {
+			s.janitor.discard(ix)
+		}
+	}
+	maps.Copy(s.Dictionaries, d.dictionaries)
+	*d = Definitions{}
+	s.publish(g)
+}
+
+// Stage builds the indexes of d for keys that are not visible yet. Install or Discard follows.
+// The caller holds no gate.
+func (s *Service) Stage(d *Definitions, keys *keyspace.Staging) {
+	if s != nil {
+		s.build(d.indexes(s), keys.Select)
+	}
+}
+
+// Discard frees what Stage has built, unless it is installed.
+func (s *Service) Discard(d *Definitions) {
+	for _, ix := range d.built {
+		s.janitor.discard(ix)
+	}
+}
+
+// Suspend stops indexing for a load, in which no client has access. resume brings all indexes up
+// to date. Neither's caller holds a gate.
+func (s *Service) Suspend() (resume func()) {
+	if s == nil {
+		return func() {}
+	}
+	s.exclusively(func() { s.suspended = true })
+	return func() {
+		s.build(s.indexes, (*keyspace.Txn).Select)
+		s.exclusively(func() { s.suspended = false })
+	}
+}
+
+func (s *Service) exclusively(f func()) {
+	gate := s.Keyspace.NewGate()
+	defer s.Keyspace.DropGate(gate)
+	gate.Enter()
+	defer gate.Leave()
+	s.Keyspace.Exclude(gate)
+	defer s.Keyspace.Readmit(gate)
+	f()
+}
+
+// build starts from saved content where there is some, and corrects it by the keys.
+func (s *Service) build(indexes []*Index, selectDB func(t *keyspace.Txn, db int)) {
+	if len(indexes) == 0 {
+		return
+	}
+	began := s.Clock.Mono()
+	s.content.load(indexes)
+	dbs := map[int]bool{}
+	var documents, indexed uint64
+	for _, ix := range indexes {
+		ix.Doubt()
+		dbs[ix.db], indexed = true, indexed-ix.Stats.LastID
+	}
+	prefixes := newFollower(s, indexes)
+	for db := range dbs {
+		s.offerAll(prefixes, db, selectDB)
+	}
+	for _, ix := range indexes {
+		ix.Lock()
+		ix.Prune()
+		documents, indexed = documents+uint64(ix.Len()), indexed+ix.Stats.LastID
+		ix.Unlock()
+	}
+	s.Logf(logs.Notice, "Search indexes are ready: %d documents, %d of them indexed again, %.3f seconds",
+		documents, indexed, float64(s.Clock.Mono()-began)/1e9)
+}
+
+// offerAll shows each key of a database to the indexes that cover it.
+func (s *Service) offerAll(prefixes *follower, db int, selectDB func(t *keyspace.Txn, db int)) {
+	gate := s.Keyspace.NewGate()
+	defer s.Keyspace.DropGate(gate)
+	t := s.Keyspace.NewTxn(gate, nil)
+	var pass keyspace.Pass
+	var covering []*Index
+	for done := 0.0; done < 1; {
+		gate.Enter()
+		selectDB(t, db)
+		done = pass.Next(t, func(o value.Object) {
+			covering = prefixes.covering(covering[:0], db, o.Rec.Key())
+			for _, ix := range covering {
+				ix.offer(o, t.Now())
+			}
+		})
+		gate.Leave()
+	}
+}

@@ -1,0 +1,134 @@
+package search
+
+import (
+	"math"
+
+	"sigrun/internal/config"
+	"sigrun/internal/search/args"
+	"sigrun/internal/search/query"
+	"sigrun/internal/search/schema"
+	"sigrun/internal/search/text"
+)
+
+// Request is a query with the options that all searching commands share. It holds views of the
+// command's arguments.
+type Request struct {
+	query.Options
+	Query   []byte
+	Scorer  string
+	Expand  bool          // FORMAT EXPAND
+	Timeout int64         // milliseconds; 0 for none
+	Filters []*query.Node // further conditions
+
+	keys, fields [][]byte
+	payload      []byte
+	slop         int
+	inOrder      bool
+	hasLanguage  bool
+	hasDialect   bool
+}
+
+// NewRequest returns a request with the configured defaults.
+func (s *Service) NewRequest(q []byte) *Request {
+	return &Request{
+		Options: query.Options{Dialect: int(s.Config.Int(config.SearchDefaultDialect))},
+		Query:   q, Scorer: s.Config.Text(config.SearchDefaultScorer), Timeout: s.Config.Int(config.SearchTimeout), slop: -1,
+	}
+}
+
+// Option takes the next option if it is one of the shared ones.
+func (r *Request) Option(a *args.Reader) bool {
+	switch {
+	case a.Flag("DIALECT"):
+		r.Dialect, r.hasDialect = int(a.IntOr(1, 4, "Need an argument for DIALECT", "DIALECT requires a non negative integer >=1 and <= 4")), true
+	case a.Flag("PARAMS"):
+		r.parseParams(a)
+	case a.Flag("VERBATIM"):
+		r.Verbatim = true
+	case a.Flag("NOSTOPWORDS"):
+		r.NoStopWords = true
+	case a.Flag("TIMEOUT"):
+		r.Timeout = a.IntOr(0, math.MaxInt64, "Need argument for TIMEOUT", "TIMEOUT requires a non negative integer")
+	case a.Flag("SCORER"):
+		r.Scorer = string(a.Next("SCORER"))
+	case a.Flag("LANGUAGE"):
+		if r.Language, r.hasLanguage = text.ParseLanguage(a.Next("LANGUAGE")); !r.hasLanguage {
+			a.Failf("No such language")
+		}
+	case a.Flag("SLOP"):
+		r.slop = int(a.Int("SLOP", math.MinInt32, math.MaxInt32))
+	case a.Flag("INORDER"):
+		r.inOrder = true
+	case a.Flag("INKEYS"):
+		r.keys = a.List("INKEYS")
+	case a.Flag("INFIELDS"):
+		r.fields = a.List("INFIELDS")
+	case a.Flag("PAYLOAD"):
+		r.payload = a.Next("PAYLOAD")
+	case a.Flag("EXPANDER"):
+		r.Expander = string(a.Next("EXPANDER"))
+	case a.Flag("FORMAT"):
+		if !a.More() {
+			a.Failf("Need an argument for FORMAT")
+		} else if r.Expand = a.Flag("EXPAND"); !r.Expand && !a.Flag("STRING") {
+			a.Failf("FORMAT %s is not supported", a.Peek())
+		}
+	default:
+		return a.Flag("WITHCOUNT") || a.Flag("WITHOUTCOUNT") // totals are always exact
+	}
+	return true
+}
+
+func (r *Request) parseParams(a *args.Reader) {
+	list := a.List("PARAMS")
+	if r.Params != nil {
+		a.Failf("Multiple PARAMS are not allowed. Parameters can be defined only once")
+	} else if len(list) == 0 || len(list)%2 != 0 {
+		a.Failf("Parameters must be specified in PARAM VALUE pairs")
+	}
+	for r.Params = map[string][]byte{}; len(list) > 1; list = list[2:] {
+		if _, twice := r.Params[string(list[0])]; twice {
+			a.Failf("Duplicate parameter `%s`", list[0])
+		}
+		r.Params[string(list[0])] = list[1]
+	}
+}
+
+// allMatches reports whether a JSON path gives all its matches, not only the first.
+func (r *Request) allMatches() bool { return r.Dialect >= 3 || r.Expand }
+
+func (r *Request) checkFormat(json, resp3 bool) error {
+	switch {
+	case !r.Expand:
+	case r.hasDialect && r.Dialect < 3:
+		return args.Errorf("EXPAND format requires dialect 3 or greater")
+	case !resp3:
+		return args.Errorf("EXPAND format is only supported with RESP3")
+	case !json:
+		return args.Errorf("EXPAND format is only supported with JSON")
+	}
+	return nil
+}
+
+// Parse returns the tree of the query and its filters.
+func (r *Request) Parse(s *schema.Schema) (*query.Node, error) {
+	if !r.hasLanguage {
+		r.Language = s.Language
+	}
+	root, err := query.Parse(string(r.Query), s, &r.Options)
+	if err != nil || len(r.Filters) == 0 {
+		return root, err
+	}
+	return root.Narrow(r.Filters), nil
+}
+
+// mask is the fields in which words may stand.
+func (r *Request) mask(s *schema.Schema) (m schema.Mask) {
+	if len(r.fields) == 0 {
+		return schema.AllFields
+	}
+	for _, name := range r.fields {
+		m = m.Or(s.MaskOf(string(name)))
+	}
+	return m
+}

@@ -1,0 +1,111 @@
+// Package search keeps the search indexes of a server in step with its keys, and gives queries a
+// consistent view of both.
+//
+//	catalog.go  which indexes there are; following keys, flushes and swaps
+//	view.go     how a query locks an index and reads keys
+//	janitor.go  background work: scans, sweeps, freeing
+//	persist.go  definitions in snapshots; building indexes after a load
+//	content.go  the file that spares most of that work
+//
+// The catalog and the schemas change only with all shards entered, so holding a gate is enough to
+// read them. Locks are taken in this order: gate, shards, one index. Without an index, the
+// keyspace has no follower and no goroutine runs.
+package search
+
+import (
+	"sync/atomic"
+
+	"sigrun/internal/clock"
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/keyspace"
+	"sigrun/internal/logs"
+	"sigrun/internal/search/args"
+	"sigrun/internal/search/index"
+	"sigrun/internal/search/schema"
+	"sigrun/internal/vfs"
+)
+
+// Options are what a Service needs. They are complete before its first command.
+type Options struct {
+	Keyspace *keyspace.Keyspace
+	Config   *config.Store
+	FS       vfs.FS
+	Clock    clock.Clock
+	Logf     func(level logs.Level, format string, args ...any)
+	// Scanned is called, on any goroutine, when blocked queries may go on.
+	Scanned func()
+}
+
+// Usage says how an index has been used.
+type Usage struct {
+	Uses       atomic.Int64
+	Incomplete atomic.Int64  // queries that ended without their whole result
+	Dialects   atomic.Uint32 // bit n is set once dialect n was used
+	Nanos      atomic.Int64  // spent on indexing
+	last       atomic.Int64  // Unix milliseconds
+}
+
+// Index is an index of one database.
+type Index struct {
+	*index.Index
+	Cursors atomic.Int64 // open ones, counted by their owner
+	Usage   Usage
+
+	db       int
+	dropped  atomic.Bool
+	scan     atomic.Pointer[scan] // nil unless keys are being scanned
+	failures logged
+}
+
+// Dropped reports whether the index is gone.
+func (ix *Index) Dropped() bool { return ix.dropped.Load() }
+
+// Service is the search of one server.
+type Service struct {
+	Options
+	// Dictionaries are the word lists for spelling. They change with all shards entered.
+	Dictionaries map[string]map[string]bool
+
+	indexes   []*Index // in the order of creation
+	names     map[name]*Index
+	suspended bool // data are being loaded, and indexes do not follow
+	janitor   janitor
+	content   contentFile
+}
+
+// New returns a service without indexes.
+func New(o Options) *Service {
+	s := &Service{Options: o, Dictionaries: map[string]map[string]bool{}}
+	s.janitor.Service, s.janitor.wake, s.content.Service = s, make(chan struct{}, 1), s
+	return s
+}
+
+func (s *Service) newIndex(db int, def *schema.Schema) *Index {
+	tuning := index.Tuning{
+		MinStem:     int(s.Config.Int(config.SearchMinStemLen)),
+		MinPhonetic: int(s.Config.Int(config.SearchMinPhoneticTermLen)),
+		Gap:         int(s.Config.Int(config.SearchMultiTextSlop)),
+	}
+	ix := &Index{Index: index.New(s.Keyspace.Space(), def, tuning, s.Keyspace.AddUsed), db: db}
+	ix.Usage.last.Store(clock.Millis(s.Clock))
+	return ix
+}
+
+// ErrNoPermission refuses a user whose key patterns do not cover the prefixes of an index.
+const ErrNoPermission = command.ReplyError("NOPERM User does not have the required permissions to query the index")
+
+// Open returns the index with that name or alias for a query. Errors are replies.
+func (s *Service) Open(c *command.Ctx, name []byte) (*Index, error) {
+	ix := s.Find(c.Tx.DB(), name)
+	if ix == nil {
+		return nil, args.Errorf("%s: no such index", name)
+	}
+	if !c.MayUsePrefixes(ix.Schema().Prefixes, false) {
+		return nil, ErrNoPermission
+	}
+	ix.Usage.Uses.Add(1)
+	ix.Usage.last.Store(c.Now())
+	keyspace.CatchUp(c.Tx)
+	return ix, nil
+}

@@ -1,0 +1,79 @@
+package text
+
+import (
+	"strings"
+	"unicode/utf8"
+
+	"github.com/blevesearch/snowballstem"
+	"github.com/blevesearch/snowballstem/arabic"
+	"github.com/blevesearch/snowballstem/danish"
+	"github.com/blevesearch/snowballstem/dutch"
+	"github.com/blevesearch/snowballstem/english"
+	"github.com/blevesearch/snowballstem/finnish"
+	"github.com/blevesearch/snowballstem/french"
+	"github.com/blevesearch/snowballstem/german"
+	"github.com/blevesearch/snowballstem/hungarian"
+	"github.com/blevesearch/snowballstem/irish"
+	"github.com/blevesearch/snowballstem/italian"
+	"github.com/blevesearch/snowballstem/norwegian"
+	"github.com/blevesearch/snowballstem/portuguese"
+	"github.com/blevesearch/snowballstem/romanian"
+	"github.com/blevesearch/snowballstem/russian"
+	"github.com/blevesearch/snowballstem/spanish"
+	"github.com/blevesearch/snowballstem/swedish"
+	"github.com/blevesearch/snowballstem/tamil"
+	"github.com/blevesearch/snowballstem/turkish"
+)
+
+// Language is a language, with the number that RDB files use.
+type Language uint8
+
+// The languages that the code names.
+const (
+	English Language = 0
+	Chinese Language = 4
+)
+
+var languages = [...]struct {
+	name string
+	stem func(*snowballstem.Env) bool // nil: words stay as they are
+}{
+	{"english", english.Stem}, {"arabic", arabic.Stem}, {"basque", nil}, {"catalan", nil},
+	{"chinese", nil}, {"danish", danish.Stem}, {"dutch", dutch.Stem}, {"finnish", finnish.Stem},
+	{"french", french.Stem}, {"german", german.Stem}, {"greek", nil}, {"hindi", nil},
+	{"hungarian", hungarian.Stem}, {"italian", italian.Stem}, {"indonesian", nil}, {"irish", irish.Stem},
+	{"lithuanian", nil}, {"nepali", nil}, {"norwegian", norwegian.Stem}, {"portuguese", portuguese.Stem},
+	{"romanian", romanian.Stem}, {"russian", russian.Stem}, {"spanish", spanish.Stem}, {"swedish", swedish.Stem},
+	{"tamil", tamil.Stem}, {"turkish", turkish.Stem}, {"armenian", nil}, {"serbian", nil},
+	{"yiddish", nil},
+}
+
+// Languages is the number of languages.
+const Languages = len(languages)
+
+// ParseLanguage reads the name of a language in any case.
+func ParseLanguage(name []byte) (Language, bool) {
+	for i, l := range languages {
+		if strings.EqualFold(l.name, string(name)) {
+			return Language(i), true
+		}
+	}
+	return English, false
+}
+
+// String is the English name in lower case.
+func (l Language) String() string { return languages[l].name }
+
+// longestWord is the number of bytes above which a token is not taken for a word of a language.
+const longestWord = 128
+
+// Stem returns the Snowball stem of a folded word.
+func (l Language) Stem(word string) string {
+	stem := languages[l].stem
+	if stem == nil || len(word) > longestWord || !utf8.ValidString(word) {
+		return word
+	}
+	env := snowballstem.NewEnv(word)
+	stem(env)
+	return env.Current()
+}

@@ -1,0 +1,206 @@
+package modules
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"sigrun/internal/testkit"
+)
+
+// outline shows a reply without the values that follow the names for which varies holds.
+func outline(r testkit.Reply, varies func(name string) bool) string {
+	out := string(r.Kind) + r.Text + "["
+	for i, e := range r.Elems {
+		if i > 0 && varies(r.Elems[i-1].Text) {
+			e.Text = ""
+		}
+		out += outline(e, varies)
+	}
+	return out + "]"
+}
+
+func sameExcept(parts string) func([]string, testkit.Reply, testkit.Reply) bool {
+	varies := func(name string) bool {
+		return slices.ContainsFunc(strings.Fields(parts), func(part string) bool { return strings.Contains(strings.ToLower(name)+"$", part) })
+	}
+	return func(_ []string, peer, ours testkit.Reply) bool { return outline(peer, varies) == outline(ours, varies) }
+}
+
+// sameFields compares replies whose documents may list their fields in any order, and whose
+// scores may differ by rounding.
+func sameFields(_ []string, peer, ours testkit.Reply) bool {
+	var show func(r testkit.Reply, depth int) string
+	show = func(r testkit.Reply, depth int) string {
+		if f, err := strconv.ParseFloat(r.Text, 64); err == nil && (depth == 1 || r.Kind == testkit.Double) {
+			r.Text = fmt.Sprintf("%.11g", f)
+		}
+		var parts []string
+		for pair := range slices.Chunk(r.Elems, 2) {
+			parts = append(parts, show(pair[0], depth+1)+show(pair[len(pair)-1], depth+1))
+		}
+		if depth > 0 && len(r.Elems) > 0 && r.Elems[0].Kind == testkit.Bulk {
+			slices.Sort(parts)
+		}
+		return fmt.Sprint(r.Kind, r.Text, parts)
+	}
+	return show(peer, 0) == show(ours, 0)
+}
+
+// patient keeps a stalled machine from timing a query out.
+var patient = []string{"FT.CONFIG", "SET", "TIMEOUT", "0"}
+
+var searchSuite = Suite{Rules: []Rule{
+	{"FT.INFO", "Sizes, times and counters describe each server's own structures.",
+		sameExcept("_mb _avg time blocks num_records num_terms max_doc_id uses indexing$ percent total_ collected dialect_")},
+	{"FT.PROFILE", "Times vary, and so does the peer's background scan.", sameExcept("time size")},
+	{"FT.SEARCH", "The peer lists fields in the order of the first result, and adds scores in another order.", sameFields},
+	{"FT.SYNDUMP", "The peer's order is that of a hash table.", func(_ []string, peer, ours testkit.Reply) bool {
+		return sameFields(nil, testkit.Reply{Elems: []testkit.Reply{peer}}, testkit.Reply{Elems: []testkit.Reply{ours}})
+	}},
+	{"FT.CREATE", "Errors name commands in lower case.", func(_ []string, peer, ours testkit.Reply) bool {
+		return strings.HasPrefix(peer.Text, "ERR wrong number") && strings.EqualFold(peer.Text, ours.Text)
+	}},
+}}
+
+func TestSearchScript(t *testing.T) { searchSuite.Replay(t, "testdata/search.txt") }
+
+// corpus makes a random schema, documents and queries.
+type corpus struct {
+	Rand
+	json    bool
+	dialect int
+}
+
+var vocabulary = strings.Fields("run runs running runner walk walked walking house houses mouse hello help world word city cities blue x9")
+
+func (c corpus) word() string { return Pick(c.Rand, vocabulary...) }
+func (c corpus) tag() string  { return Pick(c.Rand, "red", "Red", "green", "grey", "blue", "t1") }
+
+// twoWords are different, also in their stems.
+func (c corpus) twoWords() string {
+	i := c.IntN(len(vocabulary))
+	return vocabulary[i] + " " + vocabulary[(i+4+c.IntN(8))%len(vocabulary)]
+}
+
+func (c corpus) some(most int, one func() string) []string {
+	list := make([]string, 1+c.IntN(most))
+	for i := range list {
+		list[i] = one()
+	}
+	return list
+}
+
+func (c corpus) sentence() string {
+	return c.word() + strings.Join(c.some(7, func() string { return Pick(c.Rand, " ", " ", ", ", " the ", "-") + c.word() }), "")
+}
+
+func (c corpus) create() []string {
+	line := "FT.CREATE i ON HASH SKIPINITIALSCAN SCHEMA"
+	for _, field := range []string{
+		"t TEXT" + Pick(c.Rand, "", " WEIGHT 3", " SORTABLE"), "u TEXT" + Pick(c.Rand, "", " NOSTEM"),
+		"g TAG INDEXMISSING" + Pick(c.Rand, "", " CASESENSITIVE", " SORTABLE"), "n NUMERIC" + Pick(c.Rand, "", " SORTABLE"), "l GEO",
+		"k NUMERIC", "v VECTOR " + Pick(c.Rand, "FLAT 6", "HNSW 8 EF_RUNTIME 100") + " TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2",
+	} {
+		if c.json {
+			line = strings.Replace(line, "HASH", "JSON", 1) + " $." + field[:1] + " AS"
+		}
+		line += " " + field
+	}
+	return strings.Fields(line)
+}
+
+func floats(v ...float32) string {
+	var b []byte
+	for _, x := range v {
+		b = binary.LittleEndian.AppendUint32(b, math.Float32bits(x))
+	}
+	return string(b)
+}
+
+// put writes document k. No two vectors are equally far from the origin.
+func (c corpus) put(k int) []string {
+	key, tags, x := fmt.Sprint("d", k), c.some(3, c.tag), float32(k*7%31)
+	doc := map[string]any{"t": c.sentence(), "u": c.sentence(), "g": strings.Join(tags, ", "), "n": float64(c.IntN(20)-5) / 2,
+		"l": fmt.Sprintf("%d,%d", c.IntN(4), c.IntN(4)), "k": k, "v": floats(x, 1)}
+	if c.json {
+		doc["g"], doc["u"], doc["v"] = tags, c.some(2, c.sentence), []float32{x, 1}
+	}
+	delete(doc, Pick(c.Rand, "u", "g", "n", "l", "v", "", ""))
+	if text, _ := json.Marshal(doc); c.json {
+		return []string{"JSON.SET", key, "$", string(text)}
+	}
+	args := []string{"HSET", key}
+	for name := range strings.SplitSeq("tugnlkv", "") {
+		if v, ok := doc[name]; ok {
+			args = append(args, name, fmt.Sprint(v))
+		}
+	}
+	return args
+}
+
+func (c corpus) text() string {
+	w := c.word()
+	return Pick(c.Rand, w, w, w, c.twoWords(), "("+w+"|"+c.word()+")", `"`+w+`"`, `"`+c.twoWords()+`"`, w[:2]+"*", "*"+Pick(c.Rand, "ing", "orl*"),
+		"%"+Pick(c.Rand, "helo", "wold", "blu")+"%", fmt.Sprintf("@t:(%s)=>{$slop:%d;$inorder:%d}", Pick(c.Rand, "hello world", "blue help", "word runner x9"), c.IntN(3), c.IntN(2)))
+}
+
+func (c corpus) clause() string {
+	lo := c.IntN(8) - 3
+	all := []string{c.text(), c.text(), Pick(c.Rand, "@t:", "@u:", "@t|u:") + c.text(), "(@g:{" + strings.Join(c.some(3, c.tag), " | ") + "})", "(@g:{gr*})",
+		fmt.Sprintf("@n:[%s%d %s]", Pick(c.Rand, "", "("), lo, Pick(c.Rand, "+inf", fmt.Sprint(lo+1), fmt.Sprint("(", lo+3))),
+		fmt.Sprintf("@l:[%d 1 %d km]", c.IntN(4), 50+90*c.IntN(3))}
+	if c.dialect > 1 {
+		all = append(all, "(@k:[0 99] ismissing(@g))", "w'h?l*'", fmt.Sprint("@n", Pick(c.Rand, "==", "!=", "<", ">="), lo), "$w", "@v:[VECTOR_RANGE 99 $b]")
+	}
+	return Pick(c.Rand, all...)
+}
+
+// query combines clauses. wrap is the format of each operand.
+func (c corpus) query(depth int, wrap string) string {
+	if depth == 0 {
+		return c.clause()
+	}
+	a, b := fmt.Sprintf(wrap, c.query(c.IntN(depth), wrap)), fmt.Sprintf(wrap, c.query(depth-1, wrap))
+	return Pick(c.Rand, a+" "+b, a+" | "+b, a+" -"+b, "("+a+") "+b)
+}
+
+func (c corpus) ask(p *Pair, command, query, options string) {
+	p.T.Helper()
+	p.Do(append([]string{command, "i", query, "DIALECT", strconv.Itoa(c.dialect), "PARAMS", "4", "w", c.word(), "b", floats(0, 0)}, strings.Fields(options)...)...)
+}
+
+func TestSearchStream(t *testing.T) {
+	searchSuite.Stream(t, 6, func(p *Pair, r Rand) {
+		c := corpus{Rand: r, json: r.IntN(2) == 0}
+		p.Do(patient...)
+		p.Do(c.create()...)
+		for k := range 30 {
+			p.Do(c.put(k)...)
+		}
+		for range 20 {
+			c.dialect = 1 + c.IntN(3)
+			c.ask(p, "FT.EXPLAIN", Pick(r, "", "-", "~")+c.query(1, "%s")+Pick(r, "", " "+c.word()), "")
+			scored := "NOCONTENT WITHSCORES SCORER " + Pick(r, "TFIDF", "TFIDF.DOCNORM", "BM25 SORTBY k", "BM25STD SORTBY k", "DISMAX")
+			c.ask(p, "FT.SEARCH", c.word(), scored)
+			// In an intersection, the peer overlooks some forms of a word. Hence VERBATIM.
+			c.ask(p, "FT.SEARCH", Pick(r, "*", c.twoWords(), `"`+c.twoWords()+`"`, c.word()+" ~"+c.word(), "@g:{red} "+c.word(), "help|mouse"),
+				"VERBATIM "+scored)
+		}
+		for range 40 {
+			c.dialect = 1 + c.IntN(3)
+			k := c.IntN(30)
+			p.Do(Pick(r, c.put(k), c.put(k), []string{"DEL", fmt.Sprint("d", k)})...)
+			c.ask(p, "FT.SEARCH", c.query(2, "(%s)"), "SORTBY k NOCONTENT LIMIT 0 99")
+			c.ask(p, "FT.SEARCH", c.query(1, "(%s)"), "SORTBY k NOCONTENT LIMIT 0 99 "+Pick(r, "VERBATIM", "INFIELDS 1 u", "FILTER n 0 (4", "INKEYS 3 d1 d2 d3"))
+			c.ask(p, "FT.SEARCH", c.clause(), "SORTBY "+Pick(r, "n", "t DESC", "n DESC", "k")+" LIMIT 1 3 "+Pick(r, "", "RETURN 3 g n t", "WITHSORTKEYS NOCONTENT"))
+			c.dialect = 2
+			c.ask(p, "FT.SEARCH", "("+c.clause()+")=>[KNN 3 @v $b AS d]", "SORTBY d RETURN 1 d")
+		}
+	})
+}
