@@ -66,6 +66,9 @@ func (e *Engine) Closed(c *netio.Conn, err error) {
 	}
 	w.multi.Reset(s)
 	s.Detach()
+	if d := s.Input.Debugger; d != nil {
+		d.Close(s)
+	}
 	if s.Link != nil {
 		s.Link.Closed()
 	}

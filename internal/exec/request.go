@@ -42,6 +42,31 @@ func (w *Worker) process(r *window.Request) {
 	w.Messages.AfterRequest(s, spec)
 }
 
+// debug is process for a request to the Lua debugger. Each one runs as the script's EVAL, and
+// has to pass the same checks.
+func (w *Worker) debug(r *window.Request) {
+	s, d := r.Session, r.Session.Input.Debugger
+	spec, argv := d.Take(w.window.Argv(r))
+	w.Messages.Tracker.BeforeRequest()
+	w.output.BeginReply()
+	s.Active = w.Turn.Now
+	w.frame.Begin(s, spec, argv)
+	w.frame.FindKeys()
+	err := w.Admission.Admit(s, spec, argv, nil)
+	if err == nil {
+		err = w.execute()
+	}
+	switch {
+	case err == admission.ErrPostponed, err == nil && d.Unfinished():
+		w.roster.Postpone(s, r.Start)
+	case err == nil:
+		w.output.EndReply(s)
+	default:
+		w.reject(s, err)
+	}
+	w.Messages.AfterRequest(s, spec)
+}
+
 // complete reports a request of size bytes that has run, and ends its reply.
 func (w *Worker) complete(s *session.Session, size int) {
 	c := &w.frame.Ctx

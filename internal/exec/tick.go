@@ -52,6 +52,8 @@ func (w *Worker) runWindow() {
 		}
 		w.window.Advance(i)
 		switch {
+		case s.Input.Debugger != nil:
+			w.debug(r)
 		case !s.Is(session.Asking | session.SlotImport):
 			w.process(r)
 		case s.Is(session.SlotImport):

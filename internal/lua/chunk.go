@@ -19,8 +19,21 @@ func Compile(src, name string) (*Chunk, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := compile(tree, &source{name: "@" + name, short: name})
-	return &Chunk{p, chunkBytes + tree.Tokens*tokenBytes + tree.Text}, nil
+	return newChunk(tree, name, nil), nil
+}
+
+// CompileHooked is Compile for a debugger. Other chunks pay nothing for hooks.
+func CompileHooked(src, name string, hook Hook) (*Chunk, error) {
+	tree, err := syntax.ParseMarked(src, name)
+	if err != nil {
+		return nil, err
+	}
+	return newChunk(tree, name, hook), nil
+}
+
+func newChunk(tree *syntax.Chunk, name string, hook Hook) *Chunk {
+	p := compile(tree, &source{name: "@" + name, short: name, hook: hook})
+	return &Chunk{p, chunkBytes + tree.Tokens*tokenBytes + tree.Text}
 }
 
 // Function makes a function of the chunk.
@@ -66,7 +79,7 @@ func (t *Thread) Load(read func() string, name string) (Value, error) {
 	if err != nil {
 		return Nil, err
 	}
-	p := compile(tree, &source{strings.Clone(name[:min(len(name), maxSourceName)]), shortName(name, nameInRuntimeErrors), bytes})
+	p := compile(tree, &source{strings.Clone(name[:min(len(name), maxSourceName)]), shortName(name, nameInRuntimeErrors), bytes, nil})
 	return Value{o: &p.function(t.State.env).self}, nil
 }
 

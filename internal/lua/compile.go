@@ -79,6 +79,9 @@ func (c compiler) statement(s syntax.Stmt) exec {
 			return c.call(s.Values[0]).tail
 		}
 		return genReturn(new(c.list(s.Values)))
+	case *syntax.Mark:
+		hook := c.eval(s)
+		return func(f *frame) signal { hook(f); return next }
 	case *syntax.BreakStmt:
 		return func(*frame) signal { return broke }
 	}
@@ -213,6 +216,8 @@ func (c compiler) eval(e syntax.Expr) eval {
 		return (*frame).argTable
 	case *syntax.CallExpr, *syntax.MethodExpr:
 		return genCallValue(c.call(e))
+	case *syntax.Mark:
+		return genHook(c.source.hook, e, c.at(e.Line))
 	case *syntax.TableExpr:
 		return c.table(e)
 	}

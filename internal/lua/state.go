@@ -1,6 +1,9 @@
 package lua
 
-import "sigrun/internal/num"
+import (
+	"sigrun/internal/lua/syntax"
+	"sigrun/internal/num"
+)
 
 const (
 	maxDepth      = 20000 // nested Lua calls
@@ -73,6 +76,8 @@ type frame struct {
 	tail    Value // the function to go on with, its arguments in ret
 	tails   int   // how many functions ended by calling the next one, the last of which is this
 	outer   bool  // called by a native function
+
+	mark *syntax.Mark // the last one that it passed, if its source has a hook
 }
 
 // New makes a state without any globals.

@@ -89,10 +89,6 @@ var differences = slices.Concat(
 			same: textAndNumber, scripted: true, why: "as OBJECT ENCODING",
 		},
 		{
-			command: "SCRIPT DEBUG", example: []string{"SCRIPT", "DEBUG", "YES"}, same: fineAndRefused,
-			why: "Sigrun has no Lua debugger",
-		},
-		{
 			command: "MODULE LIST", example: []string{"MODULE", "LIST"}, same: bothArrays,
 			why: "Valkey lists its Lua engine as a module; Sigrun lists its built-in module types",
 		},
@@ -138,8 +134,6 @@ func textAndNumber(peer, ours testkit.Reply) bool {
 	number := strings.Replace(peer.Text, "embstr", "int", 1)
 	return number != peer.Text && debugObject.ReplaceAllString(number, "") == debugObject.ReplaceAllString(ours.Text, "")
 }
-
-func fineAndRefused(peer, ours testkit.Reply) bool { return peer.IsOK() && ours.IsError() }
 
 func noneAndSome(peer, ours testkit.Reply) bool {
 	return bothArrays(peer, ours) && len(peer.Elems) == 0 && len(ours.Elems) > 0

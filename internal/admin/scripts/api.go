@@ -141,6 +141,9 @@ func (rn *runner) api(eval bool) *lua.Table {
 		fns["breakpoint"] = func(t *lua.Thread, _ []lua.Value) []lua.Value { return t.Return1(lua.Bool(false)) }
 		fns["debug"] = func(*lua.Thread, []lua.Value) []lua.Value { return nil }
 	}
+	if d := rn.debugger; d != nil {
+		fns["breakpoint"], fns["debug"] = d.Breakpoint, d.Debug
+	}
 	for name, fn := range fns {
 		tb.SetString(name, lua.NewNative(fn))
 	}
@@ -188,17 +191,15 @@ func pass(t *lua.Thread, tb *lua.Table, raising bool) []lua.Value {
 }
 
 func (rn *runner) call(t *lua.Thread, args []lua.Value, raising bool) []lua.Value {
-	sc := rn.run.script
 	switch {
-	case sc == nil:
+	case rn.run.script == nil:
 		t.Errorf("Script attempted to access nonexistent global variable 'call'")
 	case len(args) == 0:
 		return fail(t, "ERR Please specify at least one argument for this call", raising)
 	case !rn.args.fill(t, args):
 		return fail(t, "ERR Command arguments must be strings or integers", raising)
 	}
-	rn.called()
-	b, err := sc.Call(rn.args.argv)
+	b, err := rn.send(t)
 	if cap(rn.args.text) > maxKept {
 		rn.args = argBuffer{}
 	}

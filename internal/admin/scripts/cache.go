@@ -72,7 +72,7 @@ func (ca *cache) add(c *command.Ctx, body []byte, eval bool) (*script, error) {
 	}
 	chunk, err := compile(c, code, "user_script")
 	if err != nil {
-		return nil, command.ReplyError("ERR Error compiling script (new function): " + oneLine(err.Error()))
+		return nil, compileError(err)
 	}
 	s := &script{sha: sha1Hex(body), body: string(body), flags: f, chunk: chunk, fn: chunk.Function(), eval: eval}
 	ca.bySHA[s.sha] = s

@@ -1,11 +1,15 @@
 package scripts_test
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 
+	"sigrun/internal/rng"
 	"sigrun/internal/testkit"
 )
+
+// test/cli compares the debugger's output with Valkey's. These tests are about its isolation.
 
 func wantReply(t *testing.T, got testkit.Reply, part string) {
 	t.Helper()
@@ -14,31 +18,137 @@ func wantReply(t *testing.T, got testkit.Reply, part string) {
 	}
 }
 
-// TestScriptMeantForDebugger sends what valkey-cli --ldb sends: the script must not run.
-func TestScriptMeantForDebugger(t *testing.T) {
-	const del, refused = "return redis.call('del', 'k')", "The script was not run"
-	s := testkit.StartSigrun(t)
-	c, other := s.Dial(t), s.Dial(t)
-	c.MustDo("SET", "k", "safe")
-	sha := c.MustDo("SCRIPT", "LOAD", del).Text
-	multi, exec := []string{"MULTI"}, []string{"EXEC"}
-	for _, mode := range []string{"yes", "SYNC"} {
-		debug := []string{"SCRIPT", "DEBUG", mode}
-		for _, eval := range [][]string{{"EVAL", del, "0"}, {"EVAL_RO", del, "0"}, {"EVALSHA", sha, "0"}, {"EVALSHA_RO", sha, "0"}} {
-			for _, commands := range [][][]string{
-				{debug, eval},
-				{debug, {"PING"}, {"SCRIPT", "DEBUG", "maybe"}, eval},
-				{debug, multi, eval, exec},
-				{multi, debug, eval, exec},
-				{debug, multi, eval, {"DISCARD"}, eval},
-			} {
-				wantReply(t, c.Pipeline(commands...)[len(commands)-1], refused)
-				wantReply(t, c.Do("EVAL", "return redis.call('get', 'k')", "0"), "safe")
-			}
+func startForDebugging(t *testing.T, args ...string) *testkit.Server {
+	return testkit.StartSigrun(t, append(args, "--enable-debug-command", "yes", "--busy-reply-threshold", "600000")...)
+}
+
+func debugging(t *testing.T, s *testkit.Server, mode, script string) *testkit.Client {
+	t.Helper()
+	c := s.Dial(t)
+	c.MustDo("SCRIPT", "DEBUG", mode)
+	wantReply(t, c.Do("EVAL", script, "0"), "Stopped at")
+	return c
+}
+
+// finish continues a script to its end and returns its reply.
+func finish(t *testing.T, c *testkit.Client) testkit.Reply {
+	t.Helper()
+	defer c.Close()
+	wantReply(t, c.Do("continue"), "<endsession>")
+	r, err := c.Receive()
+	testkit.NoError(t, err)
+	return r
+}
+
+// randomScript calls commands on a few keys and databases, and returns all their replies.
+func randomScript(r *rng.Source) string {
+	commands := strings.Split("set @ #;append @ x;get @;incr @;del @;type @;rpush @ # #;lrange @ 0 -1;blpop @ @ 0;sadd @ #;"+
+		"sunionstore @ @ @;hset @ # v;hgetall @;hpexpireat @ 9000000000000 fields 1 #;hpexpiretime @ fields 1 #;zadd @ # #;zpopmin @;"+
+		"xadd @ 1-* f v;xrange @ - +;setrange @ 70000 x;pexpireat @ 9000000000000;pexpiretime @;rename @ @;copy @ @ db # replace;"+
+		"move @ #;select #;swapdb # #;sort @ by k* get k*;keys @;dbsize;flushdb;flushall", ";")
+	script := "return {"
+	for range 12 {
+		words := strings.Fields(commands[r.Uint64n(uint64(len(commands)))])
+		for i, word := range words {
+			n := strconv.Itoa(int(r.Uint64n(3)))
+			words[i] = strings.NewReplacer("@", "k"+n, "#", n).Replace(word)
+		}
+		script += "server.pcall('" + strings.Join(words, "','") + "'),"
+	}
+	return script + "}"
+}
+
+// TestSandbox expects the replies of a real run, and no trace in the data, the AOF or events.
+func TestSandbox(t *testing.T) {
+	s := startForDebugging(t, "--appendonly", "yes", "--appendfsync", "no", "--notify-keyspace-events", "EA")
+	c, r := s.Dial(t), rng.New(1)
+	traces := func() string {
+		_, changes, _ := strings.Cut(c.MustDo("INFO", "persistence").Text, "rdb_changes_since_last_save:")
+		return c.MustDo("DEBUG", "DIGEST").Text + strings.Fields(changes)[0]
+	}
+	for range 150 {
+		script, before := randomScript(r), traces()
+		got := finish(t, debugging(t, s, "YES", script))
+		if traces() != before {
+			t.Fatalf("%s changed the data", script)
+		}
+		if want := c.Do("EVAL", script, "0"); string(got.Raw) != string(want.Raw) {
+			t.Fatalf("%s\n got %.500s\nwant %.500s", script, got, want)
 		}
 	}
-	wantReply(t, c.Do("SCRIPT", "DEBUG", "YES"), "no Lua debugger")
-	other.MustDo("EVAL", "return 1", "0")
-	c.MustDo("SCRIPT", "DEBUG", "NO")
-	c.MustDo("EVAL", "return 1", "0")
+	listener, digest := s.Dial(t), c.MustDo("DEBUG", "DIGEST").Text
+	listener.MustDo("PSUBSCRIBE", "*")
+	d := debugging(t, s, "YES", "server.call('SET', 'new', 1) server.call('PUBLISH', 'a', 'b')")
+	wantReply(t, d.Do("valkey", "MIGRATE", "127.0.0.1", "1", "k1", "0", "1"), "cannot undo")
+	finish(t, d)
+	wantReply(t, listener.Do("PING"), "pong")
+	c.MustDo("DEBUG", "LOADAOF")
+	wantReply(t, c.Do("DEBUG", "DIGEST"), digest)
+}
+
+func TestSandboxLimits(t *testing.T) {
+	s := startForDebugging(t, "--lua-memory-limit", "2mb")
+	s.Do("SETRANGE", "large", "3000000", "x")
+	s.Do("ACL", "SETUSER", "default", "-get")
+	c := debugging(t, s, "YES", "return 1")
+	wantReply(t, c.Do("v", "STRLEN", "large"), "too much data")
+	wantReply(t, c.Do("v", "GET", "k"), "ACL failure")
+	for range 7 {
+		debugging(t, s, "YES", "return 1")
+	}
+	starts := func() bool {
+		extra := s.Dial(t)
+		defer extra.Close()
+		extra.MustDo("SCRIPT", "DEBUG", "YES")
+		return strings.Contains(extra.Do("EVAL", "return 1", "0").String(), "Stopped")
+	}
+	if starts() {
+		t.Error("a ninth session has started")
+	}
+	c.Close()
+	testkit.Eventually(t, "a closed session makes room", starts)
+	if status := s.Stop(); status != 0 {
+		t.Errorf("with open sessions, the server exits with status %d", status)
+	}
+}
+
+func TestDebuggedLoopLetsOthersRun(t *testing.T) {
+	s := startForDebugging(t)
+	c := debugging(t, s, "YES", "server.log(3, 'looping') while true do end")
+	c.Send("continue")
+	s.WaitLog("looping")
+	s.Do("CONFIG", "SET", "busy-reply-threshold", "1")
+	r, err := c.Receive()
+	testkit.NoError(t, err)
+	wantReply(t, r, "timeout reached")
+	wantReply(t, c.Do("eval", "while true do end"), "<endsession>")
+}
+
+func TestDebuggerInCoroutine(t *testing.T) {
+	s := startForDebugging(t)
+	c := debugging(t, s, "SYNC", "local a = 1\nlocal a = 2\npcall(coroutine.wrap(function()\nreturn a\nend))\nserver.call('SET', 'k', 1)")
+	c.Do("break", "4")
+	wantReply(t, c.Do("continue"), "Stopped at 4")
+	wantReply(t, c.Do("print", "a"), "<value> 2")
+	c.Close()
+	wantReply(t, s.Do("DBSIZE"), "0")
+}
+
+func TestSyncDebuggingHoldsOthers(t *testing.T) {
+	s := startForDebugging(t, "--appendonly", "yes")
+	other := s.Dial(t)
+	other.MustDo("SELECT", "1")
+	c := debugging(t, s, "SYNC", "server.call('SELECT', 1) server.call('SET', 'k', 'half')\nserver.call('SET', 'k', 'whole')")
+	c.Do("step")
+	other.Send("GET", "k")
+	testkit.Eventually(t, "the GET has arrived", func() bool { return strings.Contains(s.Do("CLIENT", "LIST").Text, "cmd=get") })
+	finish(t, c)
+	r, err := other.Receive()
+	testkit.NoError(t, err)
+	wantReply(t, r, "whole")
+	other.MustDo("DEBUG", "LOADAOF")
+
+	debugging(t, s, "SYNC", "return 1")
+	other.MustDo("CLIENT", "KILL", "TYPE", "normal")
+	wantReply(t, other.Do("GET", "k"), "whole")
 }

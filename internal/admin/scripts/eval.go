@@ -55,16 +55,20 @@ var keysName, argvName = lua.Constant("KEYS"), lua.Constant("ARGV")
 
 func (e *Engine) runScript(c *command.Ctx, s *script, keys int) error {
 	st := e.state(c, &e.eval)
-	g := st.Globals()
-	g.Set(keysName, list(c.Argv[3:3+keys]))
-	g.Set(argvName, list(c.Argv[3+keys:]))
+	setArguments(st, c, keys)
 	err := e.runner.execute(c, st, s.flags, c.Spec.Is(command.ReadOnly), "", s.fn)
 	// Nothing that the script has made outlives it.
-	g.Set(keysName, lua.Nil)
-	g.Set(argvName, lua.Nil)
+	st.Globals().Set(keysName, lua.Nil)
+	st.Globals().Set(argvName, lua.Nil)
 	s.fn.SetEnv(nil)
 	e.settle(c, &e.eval)
 	return err
+}
+
+func setArguments(st *lua.State, c *command.Ctx, keys int) {
+	g := st.Globals()
+	g.Set(keysName, list(c.Argv[3:3+keys]))
+	g.Set(argvName, list(c.Argv[3+keys:]))
 }
 
 // list makes a table of strings.
@@ -153,6 +157,8 @@ func (e *Engine) killRunning(c *command.Ctx, function bool) error {
 
 func scriptHelp(c *command.Ctx) error {
 	c.Help(
+		"DEBUG (YES|SYNC|NO) [<engine>]",
+		"    Debug the next script. YES discards its changes; SYNC keeps them and blocks other clients.",
 		"EXISTS <sha1> [<sha1> ...]",
 		"    Check for each digest whether its script is cached.",
 		"FLUSH [ASYNC|SYNC]",

@@ -12,6 +12,7 @@ import (
 	"sigrun/internal/exec/scripting"
 	"sigrun/internal/logs"
 	"sigrun/internal/lua"
+	"sigrun/internal/lua/ldb"
 	"sigrun/internal/num"
 )
 
@@ -23,6 +24,8 @@ type runner struct {
 	args    argBuffer
 	random  *num.Random             // of both states, and of those that come after a flush
 	running atomic.Pointer[running] // nil if none takes long
+
+	debugger *ldb.Debugger // nil, except in a stepper
 }
 
 // running tells others about the script that runs, once it takes long.
@@ -46,6 +49,9 @@ type run struct {
 
 // callsPerLook is after how many commands the clock is looked at: they may take much longer than what else a script does.
 const callsPerLook = 16
+
+// stepsPerCall has the same effect under the debugger, where only Lua's ticks look at the clock.
+const stepsPerCall = 64
 
 // yieldEvery is how long, in nanoseconds, a script that takes long goes on before others
 // on its loop are served.
@@ -91,16 +97,21 @@ func mayRun(c *command.Ctx, f flags, readOnly bool) error {
 	return nil
 }
 
-// execute runs a Lua function as the command of c, and replies.
-func (rn *runner) execute(c *command.Ctx, st *lua.State, f flags, readOnly bool, name string, fn lua.Value, args ...lua.Value) error {
-	if err := mayRun(c, f, readOnly); err != nil {
-		return err
-	}
+func beginScript(c *command.Ctx, f flags, readOnly bool) *scripting.Script {
 	s := exec.SessionOf(c)
 	sc := exec.WorkerOf(c).Scripts.Begin(c, s)
 	sc.ReadOnly = readOnly || f.noWrites
 	exec.WorkerOf(c).Admission.SingleSlotScript = f.known && !f.crossSlot
 	sc.OOMAllowed = f.allowOOM || f.known
+	return sc
+}
+
+// execute runs a Lua function as the command of c, and replies.
+func (rn *runner) execute(c *command.Ctx, st *lua.State, f flags, readOnly bool, name string, fn lua.Value, args ...lua.Value) error {
+	if err := mayRun(c, f, readOnly); err != nil {
+		return err
+	}
+	sc := beginScript(c, f, readOnly)
 	rn.run = run{c: c, script: sc, name: name}
 	st.Interrupt = rn.interrupt
 	ret, err := st.Run(fn, args...)
@@ -113,7 +124,12 @@ func (rn *runner) execute(c *command.Ctx, st *lua.State, f flags, readOnly bool,
 		exec.EngineOf(c).Logf(logs.Notice, "%s", killed)
 		return command.ReplyError("ERR " + killed.Error() + place(err))
 	}
-	r := replier{w: c.W, bools: sc.Proto3(), errors: &exec.WorkerOf(c).Stats.Errors, start: len(c.W.Buf), limit: st.MemoryLimit}
+	return replyWith(c, sc, ret, err)
+}
+
+// replyWith replies with the results of a script that has ended, or with its error.
+func replyWith(c *command.Ctx, sc *scripting.Script, ret []lua.Value, err *lua.Error) error {
+	r := replier{w: c.W, bools: sc.Proto3(), errors: &exec.WorkerOf(c).Stats.Errors, start: len(c.W.Buf), limit: limit(c)}
 	switch {
 	case err != nil:
 		r.error(err.Value.Table(), errorText(err.Value)+place(err))
@@ -169,6 +185,18 @@ func (rn *runner) called() {
 		_ = rn.interrupt()
 	}
 	rn.run.calls++
+}
+
+// send runs the command in rn.args.
+func (rn *runner) send(t *lua.Thread) (reply []byte, err error) {
+	if rn.debugger == nil {
+		rn.called()
+		return rn.run.script.Call(rn.args.argv)
+	}
+	reply, err = rn.run.script.Call(rn.args.argv)
+	rn.debugger.Called(rn.args.argv, reply, err)
+	t.State.Charge(stepsPerCall)
+	return reply, err
 }
 
 // tooLong tells others of the script.

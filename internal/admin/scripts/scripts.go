@@ -12,6 +12,7 @@
 //	run.go        one run, from its checks to the reply
 //	vm.go         the two Lua states, their settings and their memory
 //	debug.go      SCRIPT DEBUG
+//	stepper.go    one run under the debugger
 //	api.go        what scripts call: the table redis, also called server
 //	convert.go    replies into values and values into replies
 //
@@ -23,6 +24,8 @@
 package scripts
 
 import (
+	"sync/atomic"
+
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
 	"sigrun/internal/num"
@@ -51,6 +54,8 @@ type Engine struct {
 	functions vm
 	registry  registry
 	libraries func() Libraries
+
+	sandboxes atomic.Int32 // of debugged scripts; any loop may close one
 }
 
 // New returns an Engine. It does not call libraries until a command runs.
@@ -63,10 +68,10 @@ func New(libraries func() Libraries) *Engine {
 // Handlers are the commands by full name.
 func (e *Engine) Handlers() map[string]command.Handler {
 	return map[string]command.Handler{
-		"eval":             announced(unlessDebugging(e.runEval)),
-		"eval_ro":          announced(unlessDebugging(e.runEval)),
-		"evalsha":          announced(unlessDebugging(e.runEvalSHA)),
-		"evalsha_ro":       announced(unlessDebugging(e.runEvalSHA)),
+		"eval":             e.debuggable(announced(e.runEval)),
+		"eval_ro":          e.debuggable(announced(e.runEval)),
+		"evalsha":          e.debuggable(announced(e.runEvalSHA)),
+		"evalsha_ro":       e.debuggable(announced(e.runEvalSHA)),
 		"script|debug":     scriptDebug,
 		"script|exists":    e.scriptExists,
 		"script|flush":     e.scriptFlush,

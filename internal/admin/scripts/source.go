@@ -87,8 +87,19 @@ func limit(c *command.Ctx) int {
 
 // compile compiles code, unless that would take more than a script may.
 func compile(c *command.Ctx, code, name string) (*lua.Chunk, error) {
-	if most := limit(c); most > 0 && lua.CodeBytes(len(code)) > most {
-		return nil, lua.MemoryError(limitName, most)
+	if err := mayCompile(c, code); err != nil {
+		return nil, err
 	}
 	return lua.Compile(code, name)
+}
+
+func mayCompile(c *command.Ctx, code string) error {
+	if most := limit(c); most > 0 && lua.CodeBytes(len(code)) > most {
+		return lua.MemoryError(limitName, most)
+	}
+	return nil
+}
+
+func compileError(err error) error {
+	return command.ReplyError("ERR Error compiling script (new function): " + oneLine(err.Error()))
 }

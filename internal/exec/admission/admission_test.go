@@ -67,6 +67,7 @@ func TestOrder(t *testing.T) {
 		{"BUSY", server(state.Busy)},
 		{"can't interact", client(session.Monitoring)},
 		{"can't interact", client(session.Replica)},
+		{"postponed", server(state.Debugging)},
 		{"postponed", server(state.Paused)},
 	}
 	exectest.Equal(t, "number of checks", len(reasons), int(admission.Pause)+1)

@@ -125,6 +125,20 @@ func checkReplicaLink(_ *Checker, r *Request) error {
 	return command.ReplyError("ERR Replica can't interact with the keyspace")
 }
 
+// checkDebugging postpones the commands of other clients, who must not see half of a script's
+// changes. An operator can still log in and end a forgotten session.
+func checkDebugging(_ *Checker, r *Request) error {
+	s := r.Session
+	if s.Is(session.DebugSync) && s.Input.Debugger != nil || s.Is(session.Replica) {
+		return nil
+	}
+	switch r.Spec.Name {
+	case "auth", "hello", "client|list", "client|kill", "shutdown":
+		return nil
+	}
+	return ErrPostponed
+}
+
 // checkPause postpones commands during CLIENT PAUSE, and writes while replication holds them.
 // As in Valkey, a pause of all commands includes CLIENT UNPAUSE.
 func checkPause(c *Checker, r *Request) error {

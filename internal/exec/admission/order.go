@@ -38,6 +38,7 @@ const (
 	Busy                    // a script is slow
 	Monitor                 // a monitor may not use keys
 	ReplicaLink             // a replica may only acknowledge
+	Debugging               // another client steps through a script on the real data
 	Pause                   // CLIENT PAUSE, or replication holds writes
 	steps
 )
@@ -67,6 +68,7 @@ var rows = [steps]row{
 	Busy:        {when: trigger{server: state.Busy}, check: checkBusy, afterWait: true},
 	Monitor:     {when: trigger{session: session.Monitoring}, check: checkMonitor},
 	ReplicaLink: {when: trigger{session: session.Replica}, check: checkReplicaLink},
+	Debugging:   {when: trigger{server: state.Debugging}, check: checkDebugging, afterWait: true},
 	Pause:       {when: trigger{server: state.Paused | state.WritesHeld}, check: checkPause, afterWait: true},
 }
 

@@ -14,6 +14,7 @@ import (
 	"sigrun/internal/exec/admission"
 	"sigrun/internal/exec/call"
 	"sigrun/internal/exec/messages"
+	"sigrun/internal/exec/sandbox"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/exec/turn"
@@ -43,6 +44,8 @@ type Script struct {
 	// Wrote says that it has called a write command. Other loops may read this only while
 	// the script yields.
 	Wrote bool
+	// Sandbox runs its commands instead of the server, unless it is nil.
+	Sandbox *sandbox.Sandbox
 
 	host         *Host
 	session      *session.Session
@@ -167,6 +170,10 @@ func (sc *Script) run(spec *command.Spec, argv [][]byte) {
 	h.Frame.Begin(s, spec, argv)
 	h.Frame.FindKeys()
 	c.Tx.Select(s.DB)
+	if sc.Sandbox != nil {
+		sc.Sandbox.Run(c)
+		return
+	}
 	if recorder.MayBeSlow(spec, len(argv)) {
 		began := h.Turn.Clock.Source.Mono()
 		h.Runner.Run(h.Frame)

@@ -9,6 +9,8 @@ import (
 type Input struct {
 	Parser resp.Parser
 	Parsed int // bytes at the front of Conn.In that became requests in this tick
+
+	Debugger Debugger // takes all requests, unless it is nil
 }
 
 // unauthenticatedInput is the input limit of a client that has not logged in, in bytes.

@@ -19,29 +19,30 @@ type Flags uint32
 
 // The states of a session.
 const (
-	Closing         Flags = 1 << iota // no more of its input runs
-	Held                              // its input waits: it is paused, blocked or suspended
-	InMulti                           // between MULTI and EXEC
-	Authenticated                     // it gave a password, or needed none when it connected
-	Restricted                        // its user may not do everything
-	ReplyOff                          // CLIENT REPLY OFF
-	ReplySkip                         // CLIENT REPLY SKIP: drop the next reply
-	ReplySkipping                     // drop the current reply
-	NoEvict                           // CLIENT NO-EVICT
-	NoTouch                           // CLIENT NO-TOUCH
-	ImportSource                      // CLIENT IMPORT-SOURCE
-	Redirects                         // CLIENT CAPA redirect
-	Subscribed                        // to a channel, a pattern or a shard channel
-	Monitoring                        // MONITOR
-	ExpectsDebugger                   // SCRIPT DEBUG was refused, and no script has come since
-	Replica                           // it receives the replication stream
-	Primary                           // it applies the replication stream, and is Internal too
-	ReadOnly                          // READONLY: a replica serves its reads instead of redirecting them
-	Internal                          // it replays commands and has no connection
-	Rejected                          // turned away when it connected, so never counted as a client
-	AuditedNoAuth                     // the audit file already shows one NOAUTH for it
-	Asking                            // ASKING: its next command may use a slot that is being imported
-	SlotImport                        // it is the source of a slot migration, has ReplyOff, and its Link is an Import
+	Closing        Flags = 1 << iota // no more of its input runs
+	Held                             // its input waits: it is paused, blocked or suspended
+	InMulti                          // between MULTI and EXEC
+	Authenticated                    // it gave a password, or needed none when it connected
+	Restricted                       // its user may not do everything
+	ReplyOff                         // CLIENT REPLY OFF
+	ReplySkip                        // CLIENT REPLY SKIP: drop the next reply
+	ReplySkipping                    // drop the current reply
+	NoEvict                          // CLIENT NO-EVICT
+	NoTouch                          // CLIENT NO-TOUCH
+	ImportSource                     // CLIENT IMPORT-SOURCE
+	Redirects                        // CLIENT CAPA redirect
+	Subscribed                       // to a channel, a pattern or a shard channel
+	Monitoring                       // MONITOR
+	DebugSandboxed                   // SCRIPT DEBUG YES
+	DebugSync                        // SCRIPT DEBUG SYNC
+	Replica                          // it receives the replication stream
+	Primary                          // it applies the replication stream, and is Internal too
+	ReadOnly                         // READONLY: a replica serves its reads instead of redirecting them
+	Internal                         // it replays commands and has no connection
+	Rejected                         // turned away when it connected, so never counted as a client
+	AuditedNoAuth                    // the audit file already shows one NOAUTH for it
+	Asking                           // ASKING: its next command may use a slot that is being imported
+	SlotImport                       // it is the source of a slot migration, has ReplyOff, and its Link is an Import
 
 	// Muted are the states in which the client does not want the current reply.
 	Muted = ReplyOff | ReplySkipping
@@ -106,6 +107,16 @@ type Import interface {
 	Link
 	// Failed is called with an error reply, which the source does not get.
 	Failed(reply []byte)
+}
+
+// Debugger is a script that the session steps through. Package admin/scripts implements it.
+type Debugger interface {
+	// Take copies a request to the debugger, and returns the command that acts on it.
+	Take(request [][]byte) (spec *command.Spec, argv [][]byte)
+	// Unfinished reports whether that command has not replied yet, and must run again.
+	Unfinished() bool
+	// Close ends the script of s wherever it stands.
+	Close(s *Session)
 }
 
 // Of returns the session of a connection.

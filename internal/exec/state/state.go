@@ -25,6 +25,7 @@ const (
 	Replaying                    // an AOF is being loaded: keys expire only when it says so
 	Replica                      // the server follows a primary: keys expire only when that says so
 	WritesHeld                   // replication keeps the feed still; unlike Paused, clients cannot end it
+	Debugging                    // SCRIPT DEBUG SYNC has stopped a script halfway
 )
 
 // keepsExpired are the conditions under which nobody deletes an expired key.

@@ -16,6 +16,8 @@ type parser struct {
 	fn    *funcState
 	depth int // of nested constructs
 	links int // of chains in the present statement, see link
+
+	marking bool // for a debugger
 }
 
 // funcState is a function that is being parsed.
@@ -28,11 +30,16 @@ type funcState struct {
 	upAt   map[*Local]int
 	dots   bool // it has "..." in its body
 	most   int  // links of its longest statement, with those of the functions in it
+	marked Mark // the last one
 }
 
 // Parse parses a chunk. If more is not nil, src must be empty and more returns the source
 // in parts, the last one empty. An error is an *Error whose text begins with name.
-func Parse(src string, more func() string, name string) (chunk *Chunk, err error) {
+func Parse(src string, more func() string, name string) (*Chunk, error) {
+	return parse(src, more, name, false)
+}
+
+func parse(src string, more func() string, name string, marking bool) (chunk *Chunk, err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			e, ok := r.(*Error)
@@ -43,9 +50,12 @@ func Parse(src string, more func() string, name string) (chunk *Chunk, err error
 		}
 	}()
 	chunk = &Chunk{Function: Function{Vararg: true}}
-	ps := &parser{lex: lexer{src: src, more: more, name: name, line: 1, lastLine: 1}, fn: &funcState{p: &chunk.Function}}
+	ps := &parser{lex: lexer{src: src, more: more, name: name, line: 1, lastLine: 1}, fn: &funcState{p: &chunk.Function}, marking: marking}
 	ps.lex.advance()
 	chunk.Body = ps.block()
+	if len(chunk.Body) == 0 {
+		chunk.Body = appendMark(nil, ps.mark(1, false))
+	}
 	if ps.lex.tok != tokEOF {
 		ps.lex.expected(tokEOF)
 	}
@@ -147,8 +157,8 @@ func (ps *parser) block() []Stmt {
 	ps.enter()
 	defer ps.leave()
 	for !ps.blockEnds() {
-		s, last := ps.statement()
-		out = append(out, s)
+		var last bool
+		out, last = markedStatement(ps, out)
 		ps.lex.accept(';')
 		if last {
 			break
@@ -165,7 +175,7 @@ func (ps *parser) statement() (s Stmt, last bool) {
 		return ps.ifStatement(line), false
 	case tokWhile:
 		ps.lex.advance()
-		cond := ps.expr()
+		cond := markedCondition(ps, true)
 		ps.lex.expect(tokDo)
 		body := ps.loopBody()
 		ps.lex.close(tokEnd, tokWhile, line)
@@ -217,7 +227,7 @@ func (ps *parser) ifStatement(line int) Stmt {
 	s := &IfStmt{}
 	for {
 		ps.lex.advance()
-		s.Conds = append(s.Conds, ps.expr())
+		s.Conds = append(s.Conds, markedCondition(ps, false))
 		ps.lex.expect(tokThen)
 		s.Bodies = append(s.Bodies, ps.scopedBlock())
 		if ps.lex.tok != tokElseif {
@@ -238,7 +248,7 @@ func (ps *parser) repeatStatement(line int) Stmt {
 	ps.scope(func() {
 		s.Body = ps.block()
 		ps.lex.close(tokUntil, tokRepeat, line)
-		s.Cond = ps.expr()
+		s.Cond = markedCondition(ps, ps.lex.line == line)
 	})
 	ps.fn.loops--
 	return s
@@ -274,6 +284,7 @@ func (ps *parser) numericFor(name string, line int) Stmt {
 	s.Var = ps.declare(name)
 	ps.activate(s.Var)
 	s.Body = ps.loopBody()
+	s.Body = appendMark(s.Body, ps.mark(line, true))
 	ps.lex.close(tokEnd, tokFor, line)
 	return s
 }
@@ -296,6 +307,7 @@ func (ps *parser) genericFor(name string, line int) Stmt {
 	}
 	ps.activate(s.Vars...)
 	s.Body = ps.loopBody()
+	s.Body = appendMark(s.Body, ps.mark(line, true))
 	ps.lex.close(tokEnd, tokFor, line)
 	return s
 }
@@ -396,6 +408,7 @@ func (ps *parser) functionBody(method bool, line int) *FunctionExpr {
 	} else {
 		f.p.Body = ps.block()
 	}
+	f.p.Body = appendMark(f.p.Body, ps.mark(ps.lex.line, false))
 	ps.lex.close(tokEnd, tokFunction, line)
 	for _, l := range params {
 		f.p.ParamCells = append(f.p.ParamCells, l.Cell)

@@ -1,0 +1,126 @@
+package sandbox
+
+import (
+	"bytes"
+
+	"sigrun/internal/command"
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/keyspace"
+	"sigrun/internal/num"
+	"sigrun/internal/offheap"
+	"sigrun/internal/rdb"
+	"sigrun/internal/value"
+)
+
+const (
+	maxDatabase  = 100_000 // keys that one command may copy, while all other clients wait
+	nameOverhead = 48      // bytes for an entry of view.copied, besides the name
+)
+
+func (b *Sandbox) database(arg []byte) (db int, ok bool) {
+	n, ok := num.ParseInt(arg)
+	return int(n), ok && n >= 0 && n < int64(b.tx.Keyspace().Databases())
+}
+
+// prepare copies all keys that the command in c may use.
+func (b *Sandbox) prepare(c *command.Ctx) error {
+	here := c.Tx.DB()
+	defer c.Tx.Select(here)
+	defer b.tx.Select(here)
+	databases := []int{here}
+	if c.Spec.Name == "move" || c.Spec.Name == "copy" {
+		for _, arg := range c.Argv[1+len(c.Keys):] {
+			if db, ok := b.database(arg); ok {
+				databases = append(databases, db)
+			}
+		}
+	}
+	for _, db := range databases {
+		if err := b.prepareDatabase(c, db); err != nil {
+			return err
+		}
+	}
+	return b.reserve(0)
+}
+
+func (b *Sandbox) prepareDatabase(c *command.Ctx, db int) error {
+	v, keys := b.view(db), c.Keys
+	if v.changed = v.changed || c.Spec.Is(command.Write); v.complete {
+		return nil
+	}
+	c.Tx.Select(v.origin)
+	b.tx.Select(db)
+	whole := c.Spec.Everywhere(c.Argv) || listsKeys(c.Spec)
+	if whole {
+		if c.Tx.Database().Len() > maxDatabase {
+			return errTooMuch
+		}
+		keys = nil
+		c.Tx.Database().Each(func(o value.Object) { keys = append(keys, keyspace.KeyOf(bytes.Clone(o.Rec.Key()))) })
+	}
+	for _, k := range keys {
+		if v.copied[string(k.B)] {
+			continue
+		}
+		if err := b.copyKey(c, k); err != nil {
+			return err
+		}
+		v.copied[string(k.B)] = true
+		b.names += int64(len(k.B)) + nameOverhead
+	}
+	v.complete = whole
+	return nil
+}
+
+func (b *Sandbox) reserve(bytes int) error {
+	if b.limit > 0 && b.tx.Keyspace().Used()+b.names+int64(bytes) > b.limit {
+		return errTooMuch
+	}
+	return nil
+}
+
+// copyKey goes through the RDB format, because the two keyspaces share no memory.
+func (b *Sandbox) copyKey(c *command.Ctx, k keyspace.Key) error {
+	o, ok := c.Tx.Peek(k)
+	if !ok {
+		return nil
+	}
+	class := o.Class()
+	if err := b.reserve(class.Outside(o)); err != nil {
+		return err
+	}
+	to := builder{b.tx, k, keyspace.NoExpiry, c.Settings.Limits}
+	if o.Rec.HasExpiry() {
+		to.expiry = o.Rec.Expiry()
+	}
+	if _, err := value.Load(class.RDBType(o), rdb.NewBytesReader(class.AppendRDB(nil, o, nil)), to); err != nil {
+		return command.ReplyError("ERR The debugger cannot copy a value: " + err.Error())
+	}
+	return nil
+}
+
+// builder stores a loaded value.
+type builder struct {
+	tx     *keyspace.Txn
+	key    keyspace.Key
+	expiry int64
+	limits *value.Limits
+}
+
+// String implements value.Builder.
+func (b builder) String(text []byte) { b.tx.Set(b.key, text, b.expiry) }
+
+// Int implements value.Builder.
+func (b builder) Int(n int64) { b.tx.SetInt(b.key, n, b.expiry) }
+
+// Value implements value.Builder.
+func (b builder) Value(kind dict.Kind, word uint64) { b.tx.Store(b.key, kind, word, b.expiry) }
+
+// Heap implements value.Builder.
+func (b builder) Heap() *offheap.Heap { return b.tx.Heap(b.key) }
+
+// Limits implements value.Builder.
+func (b builder) Limits() *value.Limits { return b.limits }
+
+// Deadline implements value.Builder.
+func (b builder) Deadline() int64 { return 0 }

@@ -1,0 +1,140 @@
+// Package sandbox gives a script that is being debugged its own view of the data.
+//
+// Valkey forks for this. A sandbox is instead a second keyspace, which gets a copy of each key
+// when the script first uses it. The usual handlers run on the copies. So there is nothing to
+// undo: no client, replica or file ever sees the script's changes.
+package sandbox
+
+import (
+	"errors"
+	"strings"
+
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/keyspace"
+)
+
+const (
+	errEscapes = command.ReplyError("ERR The debugger cannot undo this command. Use SCRIPT DEBUG SYNC to run it.")
+	errTooMuch = command.ReplyError("ERR The debugger would have to copy too much data for this command. Use SCRIPT DEBUG SYNC to run it.")
+)
+
+// Sandbox is not safe for concurrent use.
+type Sandbox struct {
+	gate    *keyspace.Gate
+	tx      *keyspace.Txn
+	limit   int64 // of its memory, in bytes; 0 for none
+	names   int64 // bytes in the views' sets of names
+	views   map[int]*view
+	flushed bool // no real key shows any more
+}
+
+// view says how a database of the sandbox relates to the real data.
+type view struct {
+	origin   int             // the real database; SWAPDB changes it
+	copied   map[string]bool // the keys that no longer come from there, absent ones included
+	complete bool            // none does
+	changed  bool
+}
+
+// New returns a sandbox for the data of live. Its clock stands still. The caller must close it.
+func New(live *keyspace.Txn, cfg *config.Store) (*Sandbox, error) {
+	// With the same shards and seed, a cursor of SCAN means the same in both keyspaces.
+	ks, err := keyspace.New(keyspace.Options{
+		Databases: live.Keyspace().Databases(), Shards: live.Keyspace().Shards(), HashSeed: cfg.String(config.HashSeed),
+	})
+	if err != nil {
+		return nil, err
+	}
+	b := &Sandbox{gate: ks.NewGate(), limit: cfg.Int(config.LuaMemoryLimit), views: map[int]*view{}}
+	b.tx = ks.NewTxn(b.gate, nil)
+	b.tx.SetNow(live.Now())
+	return b, nil
+}
+
+// Close frees the copies.
+func (b *Sandbox) Close() error { return b.tx.Keyspace().Close() }
+
+func (b *Sandbox) view(db int) *view {
+	if b.views[db] == nil {
+		b.views[db] = &view{origin: db, copied: map[string]bool{}, complete: b.flushed, changed: b.flushed}
+	}
+	return b.views[db]
+}
+
+// Run runs the command in c, which has entered all shards of the real data, and writes its reply.
+func (b *Sandbox) Run(c *command.Ctx) {
+	live, settings := c.Tx, c.Settings
+	c.Settings = new(*settings)
+	c.Settings.Events, c.Outcome.Effects.Wanted = nil, false
+	b.gate.Enter()
+	b.tx.EnterAll()
+	b.tx.Select(live.DB())
+	err := b.dispatch(c)
+	b.tx.Leave()
+	b.gate.Leave()
+	c.Tx, c.Settings = live, settings
+	if err != nil && !errors.Is(err, command.ErrNoReply) {
+		c.W.Error(err.Error())
+	}
+}
+
+func (b *Sandbox) dispatch(c *command.Ctx) error {
+	name := c.Spec.Name
+	switch name {
+	case "flushdb", "flushall":
+		return b.flush(c)
+	case "swapdb":
+		return b.swap(c)
+	case "publish", "spublish":
+		c.W.Int(0)
+		return nil
+	}
+	// MIGRATE changes another server, and the search indexes cover only the real keys.
+	usesKeys := len(c.Keys) > 0 && name != "migrate" && !strings.HasPrefix(name, "ft.")
+	switch {
+	case usesKeys, listsKeys(c.Spec) && b.view(c.Tx.DB()).changed:
+		if err := b.prepare(c); err != nil {
+			return err
+		}
+		c.Tx = b.tx
+	case c.Spec.Any(command.Write | command.MayReplicate | command.Admin):
+		return errEscapes
+	}
+	return c.Spec.Run(c)
+}
+
+// listsKeys reports whether a command reads a whole database, as KEYS and DBSIZE do.
+func listsKeys(s *command.Spec) bool {
+	return len(s.Keys) == 0 && s.Is(command.ReadOnly) && s.Categories&command.CatKeyspace != 0
+}
+
+// flush stands in for the real handlers, which also save to disk and notify clients.
+func (b *Sandbox) flush(c *command.Ctx) error {
+	if a := c.Args(1); a.Left() > 1 || a.More() && !a.Flag("sync") && !a.Flag("async") {
+		return command.ErrSyntax
+	}
+	all, current := c.Spec.Name == "flushall", b.view(c.Tx.DB())
+	b.flushed = b.flushed || all
+	for db, v := range b.views {
+		if all || v == current {
+			v.complete, v.changed = true, true
+			b.tx.Global().Flush(db, false)
+		}
+	}
+	c.W.OK()
+	return nil
+}
+
+func (b *Sandbox) swap(c *command.Ctx) error {
+	x, okX := b.database(c.Arg(1))
+	y, okY := b.database(c.Arg(2))
+	if !okX || !okY {
+		return command.ReplyError("ERR DB index is out of range")
+	}
+	b.view(x).changed, b.view(y).changed = true, true
+	b.views[x], b.views[y] = b.views[y], b.views[x]
+	b.tx.Global().Swap(x, y)
+	c.W.OK()
+	return nil
+}
