@@ -11,6 +11,7 @@ import (
 
 	"sigrun/internal/cli/session"
 	"sigrun/internal/cli/shell"
+	"sigrun/internal/cli/terminal"
 	"sigrun/internal/vfs"
 )
 
@@ -25,6 +26,9 @@ func (p *program) newShell() *shell.Shell {
 		sh.Preferences.Production = []string{"*"}
 	}
 	p.plain.ShowPrompt = true
+	if isTerminal(os.Stdout) && os.Getenv("TERM") != "dumb" {
+		sh.Console = terminal.New(p.session, sh.Preferences)
+	}
 	return sh
 }
 

@@ -68,14 +68,7 @@ func StartModulePeer(t testing.TB, args ...string) *Server {
 // startInstalled starts the server at a path below .cache.
 func startInstalled(t testing.TB, name, path string, args []string) *Server {
 	t.Helper()
-	binary := filepath.Join(Root(t), ".cache", path)
-	if _, err := os.Stat(binary); err != nil {
-		err = fmt.Errorf("`make peers` has not installed %s: %w", name, err)
-		if os.Getenv("CI") == "true" {
-			t.Fatal(err)
-		}
-		NotRun(t, err)
-	}
+	binary := installed(t, name, path)
 	return start(t, &Server{name: name, binary: binary}, args)
 }
 

@@ -11,15 +11,15 @@ import (
 // the test is listed as not run, or fails in CI.
 func Tool(t testing.TB, name string) string {
 	t.Helper()
-	return installed(t, "valkey-tools", name)
+	return installed(t, name, "valkey-tools/bin/"+name)
 }
 
-// installed returns the path of a program in one of the folders that `make peers` fills.
-func installed(t testing.TB, folder, name string) string {
+// installed returns the full path of a program below .cache.
+func installed(t testing.TB, name, path string) string {
 	t.Helper()
-	binary := filepath.Join(Root(t), ".cache", folder, "bin", name)
+	binary := filepath.Join(Root(t), ".cache", path)
 	if _, err := os.Stat(binary); err != nil {
-		err = fmt.Errorf("`make peers` has not installed %s: %w", folder, err)
+		err = fmt.Errorf("`make peers` has not installed %s: %w", name, err)
 		if os.Getenv("CI") == "true" {
 			t.Fatal(err)
 		}

@@ -135,13 +135,8 @@ func (s *Session) lost(err error) error {
 // revive reconnects if the server has hung up since the last command. It fails if a transaction
 // was open, because the next command would run outside it.
 func (s *Session) revive(ctx context.Context) error {
-	if s.Conn != nil {
-		_ = s.Conn.Socket.SetReadDeadline(clock.Deadline(2 * time.Millisecond)) // Peek reports a closed socket
-		_, err := s.Conn.In.Peek(1)
-		_ = s.Conn.Socket.SetReadDeadline(time.Time{})
-		if err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
-			return nil
-		}
+	if s.Conn != nil && !hungUp(s.Conn) {
+		return nil
 	}
 	if s.State.transacting() {
 		s.Close()
@@ -152,6 +147,18 @@ func (s *Session) revive(ctx context.Context) error {
 		s.Logf("-> Reconnected to %s", s.Endpoint)
 	}
 	return err
+}
+
+// hungUp looks several times, because a read whose deadline has already passed does not look at all.
+func hungUp(c *client.Conn) bool {
+	defer c.Socket.SetReadDeadline(time.Time{})
+	for range 4 {
+		_ = c.Socket.SetReadDeadline(clock.Deadline(time.Millisecond)) // Peek reports a closed socket
+		if _, err := c.In.Peek(1); !errors.Is(err, os.ErrDeadlineExceeded) {
+			return err != nil
+		}
+	}
+	return false
 }
 
 // Failure words an error of a connection.
