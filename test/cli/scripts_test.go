@@ -23,9 +23,9 @@ func compare(t *testing.T, port int, calls ...call) {
 	}
 }
 
-// steady also sorts the summary of --bigkeys, whose types valkey-cli lists in a random order.
+// steady also sorts the summary of --bigkeys for no keys, where valkey-cli has another order.
 func steady(output string) string {
-	before, summary, _ := strings.Cut(untimed(output), "(avg len")
+	before, summary, _ := strings.Cut(untimed(output), "(avg len 0.00)")
 	return before + strings.Join(slices.Sorted(strings.Lines(summary)), "")
 }
 
