@@ -147,7 +147,7 @@ func TestEveryCell(t *testing.T) {
 	if _, err := exec.LookPath("redis-server"); err != nil && !hasTLS(testkit.PeerBinary(t)) {
 		alone = append(alone, "tls-get-p1", "tls-get-p16", "set-tls-1m", "get-tls-1m")
 	}
-	if peerGenerator() == "" {
+	if peerTool("valkey-benchmark") == "" {
 		alone = append(alone, "generator-p1", "generator-p16")
 	}
 	for _, got := range figures.Cells {

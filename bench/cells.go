@@ -125,6 +125,7 @@ var cells = []cell{
 	{"mem-stream", "memory", "B/entry", false, flat(36), flat(36), bytesPerKey("stream"), "entries of one field in one stream"},
 	{"idle", "memory", "MB", false, flat(14), flat(10), idleResident, "resident size of an empty server"},
 	{"start", "start", "ms", false, flat(30), flat(15), startToPong, "from the start of the process to PONG"},
+	{"cli-ping", "start", "ms", false, flat(15), flat(5), cliPing, "sigrun cli PING from start to exit, median (peer: valkey-cli)"},
 
 	{"thin-50", "thin", "× live", false, flat(1.4), flat(1.15), thinResident("50"), "resident growth ÷ live data 10 s after 9 of 10 keys of 50 bytes were deleted (peer: activedefrag yes)"},
 	{"thin-700", "thin", "× live", false, flat(1.4), flat(1.15), thinResident("700"), "the same with 700 bytes"},

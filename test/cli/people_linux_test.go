@@ -21,7 +21,7 @@ func TestHintsAndMistakes(t *testing.T) {
 	s := open(t, testkit.StartPeer(t).Port, call{})
 	s.press("hscan ", prompt+" hscan", "key cursor [MATCH pattern] [COUNT count] [NOVALUES]")
 	s.press("h 0 count ", prompt+" hscan h 0 count", "count [MATCH pattern] [NOVALUES]")
-	s.press("many", prompt+" hscan h 0 count many", "many: count must be an integer")
+	s.press("many", prompt+" hscan h 0 count many", "many: count must be a number")
 	s.coloured("many", vt10x.Red)
 	s.press(ctrlU+"gett", prompt+" gett", "gett: unknown command")
 	s.press(ctrlU+"2 get a b", prompt+" 2 get a b", "b: too many arguments")
@@ -44,6 +44,18 @@ func TestCompletion(t *testing.T) {
 	s.press("get c\t", "HOST(TX) primary> get cart:", "cart:a  cart:b")
 	s.press("b\r", "get cart:b", "QUEUED", "HOST(TX) primary>")
 	s.enter("exec", `1) "x"`, prompt)
+}
+
+func TestEditing(t *testing.T) {
+	server := testkit.StartSigrun(t)
+	s := open(t, server.Port, call{})
+	s.press("set k ab\x1b[D日本e\u0301\r", "OK", prompt)
+	s.press("del k"+ctrlC+"echo å\r", prompt+" del k", prompt+" echo å", `"å"`, prompt)
+	same(t, "value", server.Do("GET", "k").Text, "a日本e\u0301b")
+	s.press("\t")
+	s.await("a long menu below the prompt", func() bool {
+		return strings.Contains(mask(s.text(), `\d+`, "N"), prompt+"\nN of N: type more to narrow them\n")
+	})
 }
 
 func TestCommandsOfAnyServer(t *testing.T) {

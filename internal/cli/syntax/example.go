@@ -85,6 +85,14 @@ GETEX session:1 EX 3600
 HELLO 3
 HSET user:1 name Ada born 1815
 INFO memory
+JSON.ARRAPPEND user:1 $.tags '"new"'
+JSON.ARRINDEX user:1 $.tags '"new"'
+JSON.ARRINSERT user:1 $.tags 0 '"new"'
+JSON.GET user:1 $.name
+JSON.MERGE user:1 $ '{"born":1815}'
+JSON.MSET user:1 $.born 1815
+JSON.SET user:1 $ '{"name":"Ada","tags":[]}'
+JSON.STRAPPEND user:1 $.name '" L."'
 MSET a 1 b 2
 SCAN 0 MATCH user:* COUNT 100
 SCRIPT LOAD "return 1"

@@ -75,16 +75,15 @@ type move struct {
 }
 
 func (m move) accepts(word string) bool {
-	var err error
-	switch {
-	case m.item.tokenDue():
+	if m.item.tokenDue() {
 		return strings.EqualFold(word, m.item.token())
-	case m.item.Type == command.ArgInteger, m.item.Type == command.ArgUnixTime:
-		_, err = strconv.ParseUint(strings.TrimLeft(word, "-#"), 10, 64) // BITFIELD's offsets may start with #
-	case m.item.Type == command.ArgDouble:
-		_, err = strconv.ParseFloat(strings.TrimPrefix(word, "("), 64) // an exclusive bound
 	}
-	return err == nil
+	switch m.item.Type {
+	case command.ArgInteger, command.ArgUnixTime, command.ArgDouble: // ZINCRBY documents an integer, but takes any number
+		_, err := strconv.ParseFloat(strings.TrimLeft(word, "(#"), 64) // exclusive bounds; BITFIELD's offsets
+		return err == nil
+	}
+	return true
 }
 
 func (it item) moves() (moves []move) {

@@ -101,10 +101,8 @@ func (m Match) complaint() string {
 		return "too many arguments"
 	case len(moves) > 1 || moves[0].item.tokenDue():
 		return "expected " + m.Hint()
-	case moves[0].item.Type == command.ArgDouble:
-		return moves[0].item.Name + " must be a number"
 	default:
-		return moves[0].item.Name + " must be an integer"
+		return moves[0].item.Name + " must be a number"
 	}
 }
 

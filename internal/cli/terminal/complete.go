@@ -1,6 +1,7 @@
 package terminal
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -53,11 +54,31 @@ func (e *editor) complete(line []rune, cursor int) readline.Completions {
 	for _, name := range names {
 		offer(name, "")
 	}
-	completions := readline.CompleteRaw(found)
-	if completions.PREFIX = typed; !complete {
-		return completions.Usage("there may be more: only a part was scanned")
+	width, height := screenSize()
+	menu := fitMenu(found, width, max(2, height/2))
+	completions := readline.CompleteRaw(menu)
+	switch completions.PREFIX = typed; {
+	case !complete:
+		e.note = "there may be more: only a part was scanned"
+	case len(menu) < len(found):
+		e.note = fmt.Sprintf("%d of %d: type more to narrow them", len(menu), len(found))
 	}
 	return completions
+}
+
+// fitMenu drops the descriptions, and then candidates, until the menu has no more than so many
+// rows. It keeps the first and the last candidate, and with them the common prefix of all.
+func fitMenu(all []readline.Completion, width, rows int) []readline.Completion {
+	if len(all) <= rows {
+		return all
+	}
+	slices.SortFunc(all, func(a, b readline.Completion) int { return strings.Compare(a.Value, b.Value) })
+	widest := 0
+	for i := range all {
+		all[i].Description, widest = "", max(widest, len(all[i].Display))
+	}
+	room := min(len(all), rows*max(1, width/(widest+3)))
+	return append(all[:room-1], all[len(all)-1])
 }
 
 // extend appends text to a word as it was typed, and closes its quote.

@@ -32,7 +32,8 @@ type editor struct {
 	history  *history
 	prompt   string
 	kind     inputKind
-	reserved int // rows of the screen that the current input may use
+	note     string // about a completion; it replaces the next hint
+	reserved int    // rows of the screen that the current input may use
 }
 
 func newEditor(sc *scout, prefs *shell.Preferences, h *history) *editor {
@@ -40,6 +41,7 @@ func newEditor(sc *scout, prefs *shell.Preferences, h *history) *editor {
 	e := &editor{line: line, scout: sc, prefs: prefs, history: h}
 	for name, value := range map[string]any{
 		"cursor-position-probe":        false, // it waits for ever if the terminal does not answer
+		"echo-control-characters":      false,
 		"enable-bracketed-paste":       true,
 		"menu-complete-display-prefix": true,
 		"comment-begin":                "\x00", // commands have no comments
@@ -57,9 +59,28 @@ func newEditor(sc *scout, prefs *shell.Preferences, h *history) *editor {
 	})
 	line.SyntaxHighlighter = e.highlight
 	line.Completer = e.complete
-	line.PasteTransformer = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace
 	line.AcceptMultiline = func(text []rune) bool { return e.kind != commandInput || !syntax.Parse(lastCommand(string(text))).Open }
+	abort := line.Keymap.Commands()["abort"]
+	line.Keymap.Register(map[string]func(){
+		// The library's version misplaces the cursor after a wide character, and drops combining marks.
+		"self-insert": func() {
+			line.History.SkipSave()
+			line.Cursor().InsertAt(line.Keys.Caller()...)
+		},
+		"abort": func() { e.withoutTypeahead(abort) },
+	})
 	return e
+}
+
+// withoutTypeahead hides the waiting keys from an action. The library ignores a Ctrl-C that
+// other keys follow, and the dropped line would then be sent.
+func (e *editor) withoutTypeahead(action func()) {
+	var waiting []byte
+	for key, empty := e.line.Keys.Pop(); !empty; key, empty = e.line.Keys.Pop() {
+		waiting = append(waiting, key)
+	}
+	action()
+	e.line.Keys.Feed(false, []rune(string(waiting))...)
 }
 
 func (e *editor) read(prompt string, kind inputKind) (string, error) {
@@ -115,6 +136,10 @@ func (e *editor) analyse(text string) analysis {
 
 // hint returns the line below the input: a mistake, or else what may follow.
 func (e *editor) hint(text string) string {
+	if note := e.note; note != "" {
+		e.note = ""
+		return printer().Paint(pretty.Grey, note)
+	}
 	if e.kind != commandInput || e.prefs.NoHints {
 		return ""
 	}

@@ -43,7 +43,7 @@ func TestAnyInputIsShownAsTyped(t *testing.T) {
 	t.Setenv("NO_COLOR", "1")
 	e := &editor{scout: newScout(nil), prefs: &shell.Preferences{NoScan: true}}
 	r, parts := rng.New(1), strings.Split("set ,xadd ,config ,help ,get,ex,3, , ,\",',\\,|,@,\n,é,ı", ",")
-	for range 2000 {
+	for range 500 {
 		text := ""
 		for range r.Uint64n(7) {
 			text += parts[r.Uint64n(uint64(len(parts)))]

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"sigrun/internal/testkit"
 )
@@ -20,7 +21,7 @@ func generatorCPU(pipeline int, requests int64) func(r *rig) (outcome, error) {
 		}
 		defer s.stop()
 		tools := [2][]string{
-			peer: {peerGenerator()},
+			peer: {peerTool("valkey-benchmark")},
 			ours: {r.makers[ours].command[0], "benchmark"},
 		}
 		n := r.scaled(requests)
@@ -44,9 +45,39 @@ func generatorCPU(pipeline int, requests int64) func(r *rig) (outcome, error) {
 	}
 }
 
-// peerGenerator returns the path of valkey-benchmark, or "" if `make peers` could not install it.
-func peerGenerator() string {
+// cliPing times whole runs of each cli against the same server.
+func cliPing(r *rig) (outcome, error) {
+	const runs = 101
+	s, err := r.makers[ours].start()
+	if err != nil {
+		return outcome{}, err
+	}
+	defer s.stop()
+	tools := [2][]string{peer: {peerTool("valkey-cli")}, ours: {r.makers[ours].command[0], "cli"}}
+	var samples [2][]float64
+	err = inTurns(runs, func(who int) error {
+		took := float64(none)
+		if tools[who][0] != "" {
+			cmd := exec.Command(tools[who][0], append(tools[who][1:], "-u", "valkey://"+s.addr, "PING")...)
+			start := time.Now()
+			if out, err := cmd.CombinedOutput(); err != nil {
+				return fmt.Errorf("%s: %w\n%s", cmd, err, out)
+			}
+			took = time.Since(start).Seconds() * 1000
+		}
+		samples[who] = append(samples[who], took)
+		slices.Sort(samples[who])
+		return nil
+	})
+	if err != nil {
+		return outcome{}, err
+	}
+	return outcome{peer: samples[peer][runs/2], ours: samples[ours][runs/2]}, nil
+}
+
+// peerTool returns the path of one of Valkey's tools, or "" if `make peers` could not install it.
+func peerTool(name string) string {
 	root, _ := testkit.FindRoot() // the rig has found it before
-	path, _ := exec.LookPath(filepath.Join(root, ".cache", "valkey-tools", "bin", "valkey-benchmark"))
+	path, _ := exec.LookPath(filepath.Join(root, ".cache", "valkey-tools", "bin", name))
 	return path
 }
