@@ -199,14 +199,7 @@ func (a *Admin) Grant(target string, slots *topology.SlotSet) {
 }
 
 // Revoke undoes Grant.
-func (a *Admin) Revoke(slots *topology.SlotSet) {
-	granted := a.slots.granted
-	for target := range granted {
-		if granted[target] = granted[target].Without(slots); granted[target].Empty() {
-			delete(granted, target)
-		}
-	}
-}
+func (a *Admin) Revoke(slots *topology.SlotSet) { a.slots.revoke(slots) }
 
 // Claim takes slots that a migration's source has granted. It does nothing on a replica.
 func (a *Admin) Claim(slots *topology.SlotSet) {

@@ -153,7 +153,7 @@ func (c *core) setRole(n *node, role wire.Flags, primary *node) {
 
 // setShard puts a primary and its replicas into a shard.
 func (c *core) setShard(n *node, shard string) {
-	if n.shard == shard {
+	if n.shard == shard && !slices.ContainsFunc(n.replicas, func(r *node) bool { return r.shard != shard }) {
 		return
 	}
 	n.shard = shard

@@ -16,6 +16,8 @@ type membership struct {
 	c      *core
 	net    *network
 	health *detector
+
+	knowsOwnIP bool // it was confirmed since the start; a container may come back with another
 }
 
 const (
@@ -80,6 +82,15 @@ func (m *membership) remove(n *node) {
 	m.c.remove(n)
 }
 
+func (m *membership) learnOwnIP(ip string) {
+	c := m.c
+	if m.knowsOwnIP = true; c.settings.Address.IP == "" && c.myself.addr.IP != ip {
+		c.myself.addr.IP = ip
+		c.changed()
+		c.noticef("IP address for this node updated to %s", ip)
+	}
+}
+
 // onGreeting handles a PING or MEET on an inbound link. sender is nil for a stranger.
 func (m *membership) onGreeting(l *Link, sender *node, p *wire.Packet) {
 	c, me, e := m.c, m.c.myself, p.Endpoint
@@ -89,10 +100,8 @@ func (m *membership) onGreeting(l *Link, sender *node, p *wire.Packet) {
 	if wasReset := len(p.Gossip) == 0 && p.Primary == "" && p.Slots.Empty(); c.banned(p.Sender) && !wasReset {
 		return
 	}
-	if (meets || me.addr.IP == "" && len(c.nodes) > 1) && c.settings.Address.IP == "" && me.addr.IP != l.localIP {
-		me.addr.IP = l.localIP
-		c.changed()
-		c.noticef("IP address for this node updated to %s", l.localIP)
+	if meets || !m.knowsOwnIP && sender != nil || me.addr.IP == "" && len(c.nodes) > 1 {
+		m.learnOwnIP(l.localIP)
 	}
 	switch {
 	case sender != nil:

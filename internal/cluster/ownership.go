@@ -48,6 +48,7 @@ func (o *ownership) follow(primary *node) {
 func (o *ownership) lead() {
 	c := o.c
 	c.setRole(c.myself, wire.Primary, nil)
+	c.setShard(c.myself, c.myself.shard) // it may have replicas from an earlier time
 	c.data.foreign, c.data.diverged = false, false
 	c.promise()
 	c.announce(atOnce)
@@ -195,8 +196,17 @@ func (o *ownership) claim(n *node, epoch uint64, slots slotSet) {
 func (o *ownership) transfer(slots slotSet, from, to *node) {
 	c := o.c
 	c.move(slots, from, to)
+	o.revoke(slots) // a grant is good once: the slots may come back to this node
 	maps.DeleteFunc(c.migrating, func(slot int, _ *node) bool { return slots.Has(slot) && to.shard != c.myself.shard })
 	maps.DeleteFunc(c.importing, func(slot int, source *node) bool { return slots.Has(slot) && to.shard != source.shard })
+}
+
+func (o *ownership) revoke(slots slotSet) {
+	for target, granted := range o.granted {
+		if o.granted[target] = granted.Without(slots); o.granted[target].Empty() {
+			delete(o.granted, target)
+		}
+	}
 }
 
 // redirectOpenSlots lets migrations go on with the new primary of the other shard.
