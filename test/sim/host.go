@@ -65,6 +65,9 @@ func (h *Host) Partition(other *Host, d time.Duration) {
 	h.apartUntil[other], other.apartUntil[h] = until, until
 }
 
+// ApartFor returns how much longer h and other are partitioned, or 0.
+func (h *Host) ApartFor(other *Host) time.Duration { return max(h.apartUntil[other]-h.w.now, 0) }
+
 // Conns returns the open connections, oldest first. The caller owns the slice.
 func (h *Host) Conns() []*Conn { return slices.Clone(h.conns) }
 

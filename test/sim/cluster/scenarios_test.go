@@ -1,0 +1,225 @@
+package cluster
+
+import (
+	"testing"
+	"time"
+
+	"sigrun/internal/cluster"
+	"sigrun/internal/cluster/wire"
+	"sigrun/test/sim"
+)
+
+func TestScenarios(t *testing.T) {
+	for name, c := range map[string]struct {
+		hosts int
+		play  func(f *fleet)
+	}{
+		"a crash is repaired right after the timeout":       {6, promptFailover},
+		"the replica with the most data wins":               {9, bestReplicaWins},
+		"a minority stops at the timeout":                   {6, minorityStops},
+		"a planned failover loses nothing":                  {6, plannedFailover},
+		"a planned failover times out":                      {6, plannedFailoverTimesOut},
+		"an empty primary makes way":                        {6, emptyRestart},
+		"an empty replica is not elected":                   {6, emptyReplica},
+		"an epoch collision does not undo a takeover":       {6, collisionAfterTakeover},
+		"a forgotten node stays out until it is met":        {6, forgottenNode},
+		"a spare replica moves to an orphan":                {7, replicaMigration},
+		"an open slot follows a failover and is taken over": {6, openSlot},
+		"a node comes back at another address":              {6, newAddress},
+		"many primaries fail at once":                       {22, massFailure},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for seed := range uint64(10) {
+				if v := sim.Run(seed, nil, func(w *sim.World) { c.play(newFleet(w, c.hosts)) }); v != nil {
+					t.Fatalf("seed %d: %v", seed, v)
+				}
+			}
+		})
+	}
+}
+
+// threeShards starts a cluster, and returns the first primary and its replica.
+func (f *fleet) threeShards() (primary, replica *server) {
+	f.restore(3, cluster.TickPeriod)
+	f.settle()
+	f.run(nodeTimeout + f.w.UpTo(nodeTimeout))
+	return f.hosts[0].server, f.hosts[3].server
+}
+
+func (s *server) serves() bool { return !s.writable().Empty() }
+
+func (s *server) knows(other *host) bool {
+	_, known := s.m.Member(other.id)
+	return known
+}
+
+func (f *fleet) checkWrites() {
+	f.settle()
+	kept := int64(0)
+	for _, h := range f.hosts {
+		if h.server.serves() {
+			kept += h.offset - 1
+		}
+	}
+	if kept != f.acknowledged {
+		f.w.Failf(losesNothing, "%d of %d are left", kept, f.acknowledged)
+	}
+}
+
+func promptFailover(f *fleet) {
+	primary, replica := f.threeShards()
+	primary.kill(false)
+	took := f.await(nodeTimeout+2*cluster.TickPeriod, "the failover", replica.serves)
+	f.expect(took > nodeTimeout*9/10, "the failover came after only %v", took)
+	primary.start(0)
+	f.settle()
+	f.expect(primary.server.role.Primary == replica.id, "the old primary does not follow")
+	f.flaws.drop = func(_ *server, p *wire.Packet) bool {
+		f.expect(!p.Flags.Any(wire.PrimaryFailed), "%s still says that its primary has failed", p.Sender)
+		return false
+	}
+	f.run(nodeTimeout)
+}
+
+func bestReplicaWins(f *fleet) {
+	primary, replica := f.threeShards()
+	replica.lagUntil = time.Hour
+	f.run(time.Second)
+	primary.kill(true)
+	f.await(2*nodeTimeout, "the better replica", f.hosts[6].server.serves)
+}
+
+func minorityStops(f *fleet) {
+	primary, replica := f.threeShards()
+	f.isolate(3*nodeTimeout, primary.host)
+	f.await(nodeTimeout+2*cluster.TickPeriod, "the primary to stop", primary.m.Down)
+	f.await(4*nodeTimeout, "its demotion", func() bool {
+		f.expect(!primary.serves(), "the old primary serves again")
+		return primary.role.Primary == replica.id
+	})
+}
+
+func plannedFailover(f *fleet) {
+	_, replica := f.threeShards()
+	replica.slowUntil = time.Hour
+	f.must(replica.failover(cluster.Graceful))
+	f.expect(replica.failover(cluster.Graceful) != nil, "a second request was accepted")
+	f.await(nodeTimeout, "the failover", replica.serves)
+	f.checkWrites()
+}
+
+func plannedFailoverTimesOut(f *fleet) {
+	primary, replica := f.threeShards()
+	replica.lagUntil = time.Hour
+	f.run(time.Second)
+	f.must(replica.failover(cluster.Graceful))
+	f.run(primary.settings.ManualTimeout)
+	f.expect(!primary.serves() && !replica.serves(), "somebody takes writes")
+	f.checkWrites()
+	f.expect(primary.serves(), "the primary does not go on")
+}
+
+func emptyRestart(f *fleet) {
+	primary, replica := f.threeShards()
+	replica.observe()
+	primary.kill(false)
+	primary.offset = 0
+	primary.start(0)
+	f.checkWrites()
+}
+
+func emptyReplica(f *fleet) {
+	primary, replica := f.threeShards()
+	primary.kill(false)
+	replica.kill(false)
+	replica.offset, replica.settings.ValidityFactor = 0, 0
+	replica.start(0)
+	f.run(5 * nodeTimeout)
+	replica = replica.server
+	f.expect(replica.role.Primary != "", "the empty replica was elected")
+	if f.w.OneIn(2) {
+		f.must(replica.failover(cluster.Force))
+	} else {
+		replica.settings.EmptyFailover = true
+		replica.m.Configure(replica.settings)
+	}
+	f.await(2*nodeTimeout, "the failover", replica.serves)
+}
+
+func collisionAfterTakeover(f *fleet) {
+	primary, replica := f.threeShards()
+	f.isolate(2*nodeTimeout, primary.host)
+	primary.Partition(replica.Host, 4*nodeTimeout)
+	for _, s := range []*server{primary, f.hosts[1].server} {
+		s.step(func() { s.m.Admin.BumpEpoch() })
+	}
+	f.run(time.Second)
+	f.must(replica.failover(cluster.Takeover))
+	f.settle()
+	f.expect(replica.serves(), "the old primary has taken its slots back")
+}
+
+func forgottenNode(f *fleet) {
+	primary, replica := f.threeShards()
+	f.must(primary.admin("FORGET", func(a *cluster.Admin) error { return a.Forget(replica.id) }))
+	for range 50 {
+		f.run(nodeTimeout / 10)
+		for _, h := range f.hosts {
+			f.expect(h == replica.host || !h.server.knows(replica.host), "%s knows the forgotten node", h.Name)
+		}
+	}
+	if f.w.OneIn(2) {
+		primary.meet(replica.host)
+	} else {
+		replica.step(func() { _, _ = replica.m.Admin.Reset(false, false) })
+		replica.meet(primary.host)
+	}
+	for range 20 {
+		f.run(nodeTimeout / 10)
+		f.expect(primary.knows(replica.host), "MEET has not lifted the ban")
+	}
+	f.settle()
+}
+
+func replicaMigration(f *fleet) {
+	f.threeShards()
+	f.hosts[4].server.kill(false)
+	f.run(5 * nodeTimeout)
+	moved := func(i int) bool { return f.hosts[i].server.role.Primary == f.hosts[1].id }
+	f.expect(moved(3) != moved(6) && !moved(5), "not exactly one of the two spare replicas has moved")
+}
+
+func openSlot(f *fleet) {
+	source, heir := f.threeShards()
+	target := f.hosts[1].server
+	f.must(target.setSlot(7, cluster.Importing, source.host))
+	f.must(heir.setSlot(7, cluster.Migrating, target.host))
+	f.must(source.setSlot(7, cluster.Migrating, target.host))
+	source.kill(false)
+	f.await(2*nodeTimeout, "the failover", heir.serves)
+	f.settle()
+	f.expect(target.m.View().Importing[7].ID == heir.id && heir.m.View().Migrating[7].ID == target.id, "the slot is no longer open")
+	f.must(heir.setSlot(7, cluster.Assign, target.host)) // and nobody tells the target
+	f.settle()
+	f.expect(target.writable().Has(7) && len(target.m.Myself().Open) == 0, "the target has not taken the slot")
+}
+
+func newAddress(f *fleet) {
+	primary, _ := f.threeShards()
+	primary.kill(false)
+	f.byIP[primary.Name] = &host{Host: sim.NewHost(f.w, primary.Name)}
+	primary.Name = "10.9.9.9"
+	f.byIP[primary.Name] = primary.host
+	primary.start(0)
+	f.settle()
+	f.expect(primary.server.m.Myself().Address.IP == primary.Name, "the node still tells clients its old address")
+}
+
+func massFailure(f *fleet) {
+	f.restore(11, cluster.TickPeriod)
+	f.settle()
+	for _, h := range f.hosts[:5] {
+		h.server.kill(false)
+	}
+	f.await(nodeTimeout*3/2, "five failovers", func() bool { return f.replaced(f.hosts[:5]) })
+}
