@@ -221,6 +221,9 @@ func (s sink) Aux(name, value []byte) error {
 		n, _ := strconv.ParseInt(string(value), 10, 64)
 		s.of.progress.usedMem.Store(n)
 	}
+	if string(name) == "cluster-slot-states" && s.of.OpenSlots != nil {
+		s.of.OpenSlots(string(value))
+	}
 	return nil
 }
 

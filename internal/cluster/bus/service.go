@@ -15,6 +15,7 @@ import (
 	"fmt"
 	"net"
 	"strconv"
+	"strings"
 	"time"
 
 	"sigrun/internal/clock"
@@ -108,7 +109,8 @@ func (s *Service) Start() {
 		keys, _ := w.Tx.Global().Count()
 		lost := keys == 0 && !d.Replication.Info(w).History.Shared && cfg.Bool(config.ReplicaRefuseEmptyPrimary)
 		orphans := s.unassignedWithKeys(w)
-		s.applier.view, s.applier.started = nil, true
+		s.applier.view = nil // Keys gets it again, now with the data
+		s.applier.started.Store(true)
 		s.Change(w, func(m *cluster.Machine) {
 			_ = m.Admin.AddSlots(orphans) // a replica has none
 			m.Start(lost)
@@ -155,7 +157,7 @@ func (s *Service) Close() {
 	for _, ln := range s.listeners {
 		_ = ln.Close()
 	}
-	if s.d.running.Wait(); s.applier.started {
+	if s.d.running.Wait(); s.applier.started.Load() {
 		_ = s.d.save(false) // it logs a failure
 	}
 	s.d.file.unlock()
@@ -237,4 +239,36 @@ func (s *Service) Abdicate() {
 		clock.Sleep(abdicationPoll)
 		s.applier.exclusively(func(*exec.Worker) { waiting = !s.applier.view.Myself.Replica })
 	}
+}
+
+// InheritOpenSlots takes over the open slots that the snapshot of a Valkey primary lists, as
+// "slot>target,slot<source,". It ignores a snapshot that is loaded at the start, because nodes.conf
+// is newer. A nil Service ignores all.
+func (s *Service) InheritOpenSlots(list string) {
+	if s == nil || !s.applier.started.Load() {
+		return
+	}
+	for entry := range strings.SplitSeq(list, ",") {
+		for arrow, action := range map[string]cluster.SlotAction{">": cluster.Migrating, "<": cluster.Importing} {
+			number, peer, _ := strings.Cut(entry, arrow)
+			if slot, err := strconv.Atoi(number); err == nil && slot >= 0 && slot < hash.Slots {
+				s.Obey(func(a *cluster.Admin) error {
+					return a.SetSlot(cluster.SlotChange{Slot: slot, Action: action, Node: peer})
+				})
+			}
+		}
+	}
+}
+
+// Obey is Step for an event that this replica's primary has sent. A refusal is only logged: it says
+// nothing about the data, so it must not end replication.
+func (s *Service) Obey(event func(a *cluster.Admin) error) {
+	s.d.step(func(m *cluster.Machine) {
+		if m.Role().Primary == "" {
+			return // it has just been elected
+		}
+		if err := event(&m.Admin); err != nil {
+			s.d.Engine.Logf(logs.Warning, "Ignoring a cluster command of the primary: %v", err)
+		}
+	})
 }

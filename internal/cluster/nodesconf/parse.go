@@ -23,7 +23,7 @@ func Parse(text string, tls bool) (*File, error) {
 	f, myself := &File{}, 0
 	for i, line := range strings.Split(text, "\n") {
 		p := parser{tls: tls}
-		switch words := strings.Fields(line); {
+		switch words := strings.FieldsFunc(line, isBlank); {
 		case len(words) == 0:
 		case words[0] == "vars":
 			p.vars(f, words[1:])
@@ -44,6 +44,9 @@ func Parse(text string, tls bool) (*File, error) {
 	}
 	return f, nil
 }
+
+// isBlank leaves out the spaces beyond ASCII, which a name may contain.
+func isBlank(r rune) bool { return r <= ' ' }
 
 // fixedWords is how many words precede the slots of a line.
 const fixedWords = 8
