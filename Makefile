@@ -29,7 +29,7 @@ OF_FILES := '(GoBothWays|Flips)$$'
 CROSS := linux/arm64 darwin/arm64 windows/amd64
 
 .PHONY: build help run packages test-packages readme check fmt vet staticcheck lint cross \
-	peers test test-unit test-invariants test-portable race compat faults fleets sentinels sim clients bench profile fuzz clean
+	peers test test-unit test-invariants test-portable race compat faults fleets clusters sentinels sim clients bench profile fuzz clean
 
 build: ## build bin/sigrun
 	$(GO) build -trimpath -o bin/sigrun ./cmd/sigrun
@@ -124,6 +124,10 @@ fleets: peers ## run mixed fleets of Sigrun, Valkey and Redis through many fault
 # Needs root and iproute2, for network namespaces.
 sentinels: peers ## kill, pause and cut off primaries under mixed Sentinels
 	$(call with_faults,SIGRUN_FAULTS=all $(GO) test -count=1 -timeout 60m -v ./test/sentinels)
+
+clusters: peers ## run all mixed clusters, and send 10 million hostile bus packets
+	$(call with_faults,SIGRUN_FAULTS=all $(GO) test -count=1 -v ./test/clusters)
+	$(GO) test -count=1 -v ./internal/cluster -packets 10000000
 
 # `make test` plays the first 200 seeds.
 sim: ## simulate fleets with SEEDS (10000) seeds; SEED=n prints the trace of one

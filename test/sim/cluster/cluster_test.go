@@ -30,7 +30,7 @@ func (f *fleet) play() {
 	f.settle()
 }
 
-func TestClusters(t *testing.T) {
+func TestFleets(t *testing.T) {
 	// The default seeds must reach these lines of the log, or they prove too little.
 	reached := map[string]int{"election won": 0, "best ranked": 0, "rank #1,": 0, "already voted": 0, "minority partition": 0,
 		"collision": 0, "sub-replica": 0, "orphaned primary": 0, "paused primary": 0, "failover timed out": 0, "without data": 0}

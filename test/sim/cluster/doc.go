@@ -3,6 +3,6 @@
 // A server's data is only a history and an offset, and links carry whole packets. A sample of the
 // packets goes through the wire format, and every restart goes through the text of nodes.conf.
 //
-// TestClusters plays random faults and checks invariants. The scenarios each pin down one rule of
+// TestFleets plays random faults and checks invariants. The scenarios each pin down one rule of
 // the protocol. TestScale measures a large cluster.
 package cluster

@@ -1,0 +1,147 @@
+package clusters
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"sigrun/internal/hash"
+	"sigrun/internal/testkit"
+)
+
+// kind starts a server.
+type kind func(t testing.TB, args ...string) *testkit.Server
+
+var sigrun, valkey kind = testkit.StartSigrun, testkit.StartPeer
+
+type node struct {
+	*testkit.Server
+	t       *testing.T
+	client  *testkit.Client
+	id, bus string
+}
+
+func start(t *testing.T, k kind, args ...string) *node {
+	n := &node{t: t, bus: strconv.Itoa(testkit.FreePort(t))}
+	n.Server = k(t, append([]string{"--cluster-enabled", "yes", "--cluster-port", n.bus, "--cluster-node-timeout", "30000",
+		"--cluster-allow-replica-migration", "no", "--repl-diskless-sync-delay", "0", "--repl-ping-replica-period", "1"}, args...)...)
+	n.client = n.Dial(t)
+	n.id = n.do("CLUSTER MYID").Text
+	// Redis has neither setting.
+	n.client.Do("CONFIG", "SET", "cluster-ping-interval", "200", "cluster-manual-failover-timeout", "60000")
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("log of %s:\n%s", n.id, n.LogTail())
+		}
+	})
+	return n
+}
+
+func (n *node) do(format string, args ...any) testkit.Reply {
+	n.t.Helper()
+	return n.client.MustDo(strings.Fields(fmt.Sprintf(format, args...))...)
+}
+
+// await waits until the reply to command contains text.
+func (n *node) await(command, text string) {
+	n.t.Helper()
+	testkit.Eventually(n.t, fmt.Sprintf("%q in %s of %s", text, command, n.id), func() bool {
+		return strings.Contains(string(n.client.Do(strings.Fields(command)...).Raw), text)
+	})
+}
+
+// table is CLUSTER NODES without what depends on who is asked and when.
+func (n *node) table() (lines []string) {
+	for line := range strings.Lines(n.do("CLUSTER NODES").Text) {
+		words := strings.Fields(strings.Replace(line, "myself,", "", 1))
+		lines = append(lines, strings.Join(slices.Delete(words, 4, 6), " "))
+	}
+	return slices.Sorted(slices.Values(lines))
+}
+
+// cluster has its primaries first. Node i belongs to shard i%shards.
+type cluster struct {
+	t      *testing.T
+	nodes  []*node
+	shards int
+}
+
+func create(t *testing.T, shards int, kinds ...kind) *cluster {
+	c := &cluster{t: t, shards: shards}
+	for i, k := range kinds {
+		n := start(t, k)
+		if n.do("CLUSTER SET-CONFIG-EPOCH %d", i+1); i < shards {
+			n.do("CLUSTER ADDSLOTSRANGE %d %d", i*hash.Slots/shards, (i+1)*hash.Slots/shards-1)
+		}
+		if c.nodes = append(c.nodes, n); i > 0 {
+			n.do("CLUSTER MEET 127.0.0.1 %d %s", c.nodes[0].Port, c.nodes[0].bus)
+		}
+	}
+	c.agree()
+	for i, n := range c.nodes[shards:] {
+		n.do("CLUSTER REPLICATE %s", c.nodes[i%shards].id)
+	}
+	c.settle()
+	return c
+}
+
+// agree waits until all nodes are up and have the same table.
+func (c *cluster) agree() {
+	c.t.Helper()
+	testkit.Eventually(c.t, "equal tables", func() bool {
+		want := c.nodes[0].table()
+		return !slices.ContainsFunc(c.nodes, func(n *node) bool { return !slices.Equal(n.table(), want) })
+	})
+	for _, n := range c.nodes {
+		n.await("CLUSTER INFO", "cluster_state:ok")
+	}
+}
+
+// settle also waits for the replicas, and until all nodes are old enough to vote.
+func (c *cluster) settle() {
+	c.t.Helper()
+	for i, n := range c.nodes {
+		if i >= c.shards {
+			n.await("INFO replication", "master_link_status:up")
+		}
+		testkit.Eventually(c.t, "three seconds of uptime", func() bool {
+			var seconds int
+			_, rest, _ := strings.Cut(n.do("INFO server").Text, "uptime_in_seconds:")
+			_, err := fmt.Sscan(rest, &seconds)
+			return err == nil && seconds >= 3
+		})
+	}
+	c.agree()
+}
+
+// promoted waits until the first replica of a shard has become its primary.
+func (c *cluster) promoted(shard int) {
+	c.t.Helper()
+	c.nodes[shard], c.nodes[shard+c.shards] = c.nodes[shard+c.shards], c.nodes[shard]
+	c.nodes[shard].await("ROLE", "master")
+}
+
+func (c *cluster) failOverAll() {
+	c.t.Helper()
+	for shard := range c.shards {
+		c.nodes[shard+c.shards].do("CLUSTER FAILOVER")
+		c.promoted(shard)
+		c.settle()
+	}
+}
+
+// replace starts a server in the directory of node i, which has ended. It gets other ports.
+func (c *cluster) replace(i int, k kind) {
+	old := c.nodes[i]
+	n := start(c.t, k, "--dir", old.Dir)
+	if c.nodes[i], n.Dir = n, old.Dir; n.id != old.id {
+		c.t.Fatalf("node %s has come back as %s", old.id, n.id)
+	}
+}
+
+func (n *node) shutDown(options ...string) {
+	n.client.Send(append([]string{"SHUTDOWN"}, options...)...)
+	n.WaitExit(testkit.DefaultTimeout)
+}
