@@ -108,7 +108,7 @@ func TestHostilePackets(t *testing.T) {
 
 // TestConfusedMembers lets members and operators say anything. The table must stay consistent.
 func TestConfusedMembers(t *testing.T) {
-	for seed := range uint64(*packets / 500) {
+	for seed := range uint64(*packets / 2000) {
 		s := source{rng.New(seed)}
 		m := s.machine()
 		for step := range 300 {

@@ -31,7 +31,7 @@ func TestScale(t *testing.T) {
 }
 
 func measureScale(t *testing.T, f *fleet) {
-	const timeout = 15 * time.Second
+	const timeout, calm = 15 * time.Second, 14 * time.Second
 	n := len(f.hosts)
 	f.diskless = true
 	for _, h := range f.hosts {
@@ -44,22 +44,29 @@ func measureScale(t *testing.T, f *fleet) {
 	}
 	f.w.Advance(timeout / 2)
 	f.packets, f.bytes = 0, 0
-	f.w.Advance(timeout)
+	// Nobody reacts to a death before the timeout, so the traffic until then is the usual one.
+	waves, began := [][]*host{f.hosts[:1], f.hosts[1 : 1+n/20]}, f.w.Now()
+	const apart = 2 * time.Second
+	for _, dead := range waves {
+		for _, h := range dead {
+			h.server.kill(false)
+		}
+		f.w.Advance(apart)
+	}
+	f.w.Advance(calm - 2*apart)
 
 	// A ping and a pong for each other node per half timeout, and for a random one each second.
 	packetLimit := 2 * (float64(n-1)/(timeout/2).Seconds() + 1)
-	perNode := func(total int) float64 { return float64(total) / float64(n) / timeout.Seconds() }
+	perNode := func(total int) float64 { return float64(total) / float64(n-1-n/20) / calm.Seconds() }
 	t.Logf("%d nodes each send %.1f packets/s and %.0f KB/s; the formula gives %.1f and %.0f", n, perNode(f.packets), perNode(f.bytes)/1000,
 		packetLimit, packetLimit*float64(wire.HeaderLength+n/10*wire.GossipLength)/1000)
 	f.expect(perNode(f.packets) <= packetLimit, "too many packets")
 
-	for _, dead := range [][]*host{f.hosts[:1], f.hosts[1 : 1+n/20]} {
-		for _, h := range dead {
-			h.server.kill(false)
-		}
+	for i, dead := range waves {
 		// The timeout, half of it for the reports, and the election delay of the last shard.
 		limit := timeout + timeout/2 + time.Duration(1+len(dead))*500*time.Millisecond
-		took := f.await(limit, "agreement", func() bool { return f.replaced(dead) })
+		took := f.w.Now() - began - time.Duration(i)*apart
+		took += f.await(limit-took, "agreement", func() bool { return f.replaced(dead) })
 		t.Logf("%d primaries die: all agree on the successors after %v; the formula gives %v", len(dead), took, limit)
 	}
 }
