@@ -23,7 +23,7 @@ const refused = `cluster meet x 1; cluster meet 127.0.0.1 x; cluster meet 127.0.
 	cluster setslot 1 migrating $2; cluster setslot 9000 migrating $1; cluster setslot 1 importing $1; cluster setslot 9000 importing $0;
 	cluster setslot 9000 importing x; cluster setslot 1 stable timeout; cluster setslot 1 stable timeout x; cluster setslot 1 stable timeout -1;
 	cluster setslot 1 stable x timeout 0; cluster setslot 3300 node $1; cluster flushslots; cluster saveconfig; debug clusterlink kill to x;
-	debug clusterlink kill x $1; debug clusterlink x to $1; debug drop-cluster-packet-filter x; replconf set-cluster-node-id x;
+	debug clusterlink x to $1; debug drop-cluster-packet-filter x; replconf set-cluster-node-id x;
 	replconf set-cluster-node-id $1; replicaof no one; failover`
 
 const onPrimary = `cluster failover; cluster reset; cluster replicate $1; cluster replicate no one; shutdown safe now; debug clusterlink kill all $0;

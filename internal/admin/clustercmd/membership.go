@@ -11,7 +11,6 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/logs"
 	"sigrun/internal/num"
 	"sigrun/internal/vfs"
 )
@@ -60,10 +59,8 @@ func (h handlers) replicate(c *command.Ctx) error {
 	switch id := command.Text(c.Arg(2)); {
 	case len(c.Argv) == 3:
 		return h.request(c, "Cluster replicate "+id, func(a *cluster.Admin) error { return a.Replicate(id, hasKeys(c)) })
-	case len(c.Argv) > 4:
+	case len(c.Argv) > 4 || !command.Is(c.Arg(2), "no") || !command.Is(c.Arg(3), "one"):
 		return c.ErrUsage()
-	case !command.Is(c.Arg(2), "no") || !command.Is(c.Arg(3), "one"):
-		return command.ErrSyntax
 	}
 	return h.leaveShard(c, "Cluster replicate no one", func(a *cluster.Admin) (bool, error) { return a.Detach(), nil })
 }
@@ -131,22 +128,12 @@ func (h handlers) failover(c *command.Ctx) error {
 	return nil
 }
 
-// obey runs an event that this node's primary has sent. A refusal is only logged: it says nothing
-// about the data, so it must not end replication. The same command in the AOF is ignored, because
-// nodes.conf is newer.
+// obey runs an event that this node's primary has sent. The same command in the AOF is ignored,
+// because nodes.conf is newer.
 func (h handlers) obey(c *command.Ctx, event func(a *cluster.Admin) error) {
-	e := exec.EngineOf(c)
-	if e.State.Any(state.Replaying) {
-		return
+	if !exec.EngineOf(c).State.Any(state.Replaying) {
+		h.Cluster().Obey(event)
 	}
-	h.Cluster().Step(func(m *cluster.Machine) {
-		if m.Role().Primary == "" {
-			return // it has just been elected
-		}
-		if err := event(&m.Admin); err != nil {
-			e.Logf(logs.Warning, "Ignoring the primary's %s: %v", c.Spec.Name, err)
-		}
-	})
 }
 
 // CLUSTER BUMPEPOCH
