@@ -218,7 +218,7 @@ func (e *election) onRequest(l *Link, candidate *node, p *wire.Packet) {
 // object returns why candidate gets no vote, or "". It corrects an outdated candidate over l.
 func (e *election) object(l *Link, candidate *node, p *wire.Packet) string {
 	switch c := e.c; {
-	case c.since(e.health.startedAt) < startDelay && candidate.primary != c.myself:
+	case c.down && c.since(e.health.startedAt) < startDelay && candidate.primary != c.myself:
 		return "it is not safe to vote so soon after the start"
 	case p.CurrentEpoch < c.currentEpoch:
 		return "that epoch is over"

@@ -50,6 +50,7 @@ func (m *membership) relocate(n *node, e wire.Endpoint) {
 	m.locate(n, e)
 	n.flags &^= wire.NoAddress
 	m.net.close(n.out)
+	n.dialedAt = 0
 	m.c.changed()
 	m.c.noticef("Address updated for node %s, now %s:%d", n, e.IP, e.Port)
 }
@@ -173,7 +174,8 @@ func (m *membership) compare(sender, n *node, g *wire.Gossip) {
 	}
 	switch {
 	case failing || g.Flags.Any(wire.NoAddress):
-	case n.failing():
+	case n.failing(), n.heardAt == 0 && !n.connected() && g.PingSent == 0 && g.PongReceived != 0:
+		// Two nodes that have both moved can find each other only through a third.
 		m.relocate(n, g.Endpoint)
 	case n.pingSent == 0 && m.health.countReports(n) == 0 && c.since(n.heardAt) < m.hearsayLimit():
 		if at := time.Duration(g.PongReceived)*time.Second - c.toWall; at <= c.now+clockTolerance {

@@ -59,3 +59,13 @@ func (n *Node) Abdicate() bool {
 	}
 	return false
 }
+
+// Relocate makes a replica look for the same primary at another address. Unlike Follow, it keeps
+// the guard against a primary that has come back empty.
+func (n *Node) Relocate(primary Addr) {
+	if r := &n.Replica; !r.primary.equal(primary) {
+		guard := r.guard
+		r.follow(primary)
+		r.guard = guard
+	}
+}

@@ -99,19 +99,11 @@ func (c *cluster) agree() {
 	}
 }
 
-// settle also waits for the replicas, and until all nodes are old enough to vote.
+// settle also waits for the replicas.
 func (c *cluster) settle() {
 	c.t.Helper()
-	for i, n := range c.nodes {
-		if i >= c.shards {
-			n.await("INFO replication", "master_link_status:up")
-		}
-		testkit.Eventually(c.t, "three seconds of uptime", func() bool {
-			var seconds int
-			_, rest, _ := strings.Cut(n.do("INFO server").Text, "uptime_in_seconds:")
-			_, err := fmt.Sscan(rest, &seconds)
-			return err == nil && seconds >= 3
-		})
+	for _, n := range c.nodes[c.shards:] {
+		n.await("INFO replication", "master_link_status:up")
 	}
 	c.agree()
 }

@@ -84,8 +84,8 @@ func (a *applier) run() {
 func (a *applier) apply(w *exec.Worker) {
 	d, old, view := a.d, a.view, a.view
 	d.mu.Lock()
-	now := applied{d.machine.Revisions().View, d.machine.Role()}
-	if old == nil || now.view != d.applied.view {
+	before, now := d.applied, applied{d.machine.Revisions().View, d.machine.Role()}
+	if old == nil || now.view != before.view {
 		view = d.machine.View()
 	}
 	d.applied = now
@@ -100,7 +100,7 @@ func (a *applier) apply(w *exec.Worker) {
 		d.Keys.SetView(w, view)
 	}
 	if a.started.Load() {
-		a.replicate(w, now.role)
+		a.replicate(w, before.role, now.role)
 	}
 	if view != old && !view.Myself.Replica {
 		d.Keys.SetView(w, view)
@@ -112,16 +112,19 @@ func (a *applier) primaryAddr() repl.Addr {
 	return repl.Addr{Host: p.IP, Port: p.NodePort(a.d.Engine.Config.Bool(config.TLSReplication))}
 }
 
-func (a *applier) replicate(w *exec.Worker, role cluster.Role) {
+func (a *applier) replicate(w *exec.Worker, before, role cluster.Role) {
 	var v repl.View
 	a.d.Replication.Step(w, func(n *repl.Node) {
 		n.Restrain(repl.Restraints{HoldWrites: role.HoldWrites, RefuseSync: role.RefuseSync})
 		n.Replica.NodeID = a.view.Myself.ID
 		// These fail only during the command FAILOVER, which a cluster refuses.
-		if role.Primary == "" {
+		switch {
+		case role.Primary == "":
 			_, _ = n.Promote()
-		} else if addr := a.primaryAddr(); !n.IsReplica() || addr != n.Conditions().Primary {
-			_, _ = n.Follow(addr)
+		case role.Primary == before.Primary:
+			n.Relocate(a.primaryAddr())
+		default:
+			_, _ = n.Follow(a.primaryAddr())
 		}
 		v = n.View()
 		a.shareOpenSlots(n, v.Peers)

@@ -25,7 +25,7 @@ func TestScenarios(t *testing.T) {
 		"a forgotten node stays out until it is met":        {6, forgottenNode},
 		"a spare replica moves to an orphan":                {7, replicaMigration},
 		"an open slot follows a failover and is taken over": {6, openSlot},
-		"a node comes back at another address":              {6, newAddress},
+		"two nodes come back at other addresses":            {6, newAddress},
 		"many primaries fail at once":                       {22, massFailure},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -205,12 +205,15 @@ func openSlot(f *fleet) {
 }
 
 func newAddress(f *fleet) {
-	primary, _ := f.threeShards()
-	primary.kill(false)
-	f.byIP[primary.Name] = &host{Host: sim.NewHost(f.w, primary.Name)}
-	primary.Name = "10.9.9.9"
-	f.byIP[primary.Name] = primary.host
-	primary.start(0)
+	primary, replica := f.threeShards()
+	for _, s := range []*server{primary, replica} {
+		s.kill(false)
+		f.byIP[s.Name] = &host{Host: sim.NewHost(f.w, s.Name)}
+		s.Name = "1" + s.Name
+		f.byIP[s.Name] = s.host
+		s.settings.NodeTimeout, s.settings.PingInterval = time.Hour, time.Second // they must not need a suspicion
+		s.start(0)
+	}
 	f.settle()
 	f.expect(primary.server.m.Myself().Address.IP == primary.Name, "the node still tells clients its old address")
 }
