@@ -78,8 +78,8 @@ func (a *Admin) assignSlot(s SlotChange, to *node) {
 	}
 	var slot topology.SlotSet
 	slot.Add(s.Slot)
-	hadSlots := me.votes()
-	if c.assign(&slot, to); hadSlots && !me.votes() {
+	hadSlots := me.leader().votes()
+	if c.assign(&slot, to); hadSlots && !me.leader().votes() {
 		a.slots.replacedBy(to)
 	}
 	if to != me.leader() || c.importing[s.Slot] == nil {

@@ -9,19 +9,9 @@ import (
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
-	"sigrun/internal/hash"
-	"sigrun/internal/num"
 	"sigrun/internal/repl"
 	"sigrun/internal/resp"
 )
-
-func parseSlot(arg []byte) (int, error) {
-	slot, ok := num.ParseInt(arg)
-	if !ok || slot < 0 || slot >= hash.Slots {
-		return 0, command.ReplyError("ERR Invalid or out of range slot")
-	}
-	return int(slot), nil
-}
 
 // CLUSTER ADDSLOTS slot [slot ...], CLUSTER ADDSLOTSRANGE first last [first last ...], and the same with DEL
 
@@ -31,15 +21,15 @@ func (h handlers) changeSlots(add bool, width int) command.Handler {
 		if len(c.Argv)%width != 0 {
 			return command.ReplyError("ERR wrong number of arguments for '" + c.Spec.Name + "' command")
 		}
-		for i := 2; i < len(c.Argv) && width == 1; i++ { // here a bad number is reported before a busy slot
-			if _, err := parseSlot(c.Arg(i)); err != nil {
-				return err
+		for args := c.Args(2); args.More() && width == 1; { // here a bad number is reported before a busy slot
+			if args.Slot(); args.Err() != nil {
+				return args.Err()
 			}
 		}
 		return h.change(c, func(a *cluster.Admin) error {
 			named, assigned := new(topology.SlotSet), a.Assigned()
-			for ends := range slices.Chunk(c.Argv[2:], width) {
-				if err := addRange(named, ends[0], ends[width-1], assigned, add); err != nil {
+			for i := 2; i < len(c.Argv); i += width {
+				if err := addRange(named, c.ArgsTo(i, i+width), assigned, add); err != nil {
 					return err
 				}
 			}
@@ -53,14 +43,14 @@ func (h handlers) changeSlots(add bool, width int) command.Handler {
 }
 
 // addRange adds a range to named. Its slots must all be free, or else all be assigned.
-func addRange(named *topology.SlotSet, from, to []byte, assigned *topology.SlotSet, free bool) error {
-	first, err := parseSlot(from)
-	if err != nil {
-		return err
+func addRange(named *topology.SlotSet, ends command.Args, assigned *topology.SlotSet, free bool) error {
+	first := ends.Slot()
+	last := first
+	if ends.More() {
+		last = ends.Slot()
 	}
-	last, err := parseSlot(to)
-	if err != nil {
-		return err
+	if ends.Err() != nil {
+		return ends.Err()
 	}
 	if first > last {
 		return command.ReplyError(fmt.Sprintf("ERR start slot number %d is greater than end slot number %d", first, last))
@@ -97,11 +87,11 @@ var slotActions = []string{cluster.Stable: "stable", cluster.Migrating: "migrati
 
 // parseSetSlot also returns until when to wait for replicas, in Unix milliseconds; 0 for ever.
 func parseSetSlot(c *command.Ctx) (s cluster.SlotChange, until int64, err error) {
-	if s.Slot, err = parseSlot(c.Arg(2)); err != nil {
-		return s, 0, err
+	args := c.Args(2)
+	if s.Slot = args.Slot(); args.Err() != nil {
+		return s, 0, args.Err()
 	}
-	action := slices.IndexFunc(slotActions, func(name string) bool { return command.Is(c.Arg(3), name) })
-	args := c.Args(4)
+	action := slices.IndexFunc(slotActions, args.Flag)
 	if s.Action = cluster.SlotAction(action); action < 0 || s.Action != cluster.Stable && !args.More() {
 		return s, 0, errSetSlotAction
 	}
@@ -174,7 +164,7 @@ func (h handlers) tellReplicas(c *command.Ctx) (acknowledged func() bool) {
 	replication.Step(w, func(n *repl.Node) { n.Instruct(words...) })
 	wrote := w.Engine().Feed.End()
 	replication.RequestAcks(wrote)
-	return func() bool { // a replica of Valkey leaves at once if the shard gives away its last slot
+	return func() bool { // a replica leaves at once if the shard gives away its last slot
 		applied, _ := replication.Acked(wrote)
 		return applied >= replication.Listeners(bus.SetSlotSince)
 	}

@@ -93,6 +93,7 @@ func (r *Role) redirection() error { return command.RouteError("REDIRECT " + r.n
 func (r *Role) unblock(w *exec.Worker, s *session.Session) {
 	switch {
 	case !s.Blocked():
+	case s.Last.Name == "cluster|setslot": // it runs again, and gives an error that resharding tools expect
 	case !s.Is(session.Redirects) || !s.Last.Any(command.Write|command.ReadOnly):
 		w.Blocking.Dismiss(s, errUnblocked)
 	case s.Last.Is(command.Write) || !s.Is(session.ReadOnly):

@@ -26,6 +26,7 @@ func TestScenarios(t *testing.T) {
 		"a spare replica moves to an orphan":                {7, replicaMigration},
 		"an open slot follows a failover and is taken over": {6, openSlot},
 		"two nodes come back at other addresses":            {6, newAddress},
+		"a replica follows the last slot of its shard":      {6, lastSlot},
 		"many primaries fail at once":                       {22, massFailure},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -202,6 +203,13 @@ func openSlot(f *fleet) {
 	f.must(heir.setSlot(7, cluster.Assign, target.host)) // and nobody tells the target
 	f.settle()
 	f.expect(target.writable().Has(7) && len(target.m.Myself().Open) == 0, "the target has not taken the slot")
+}
+
+func lastSlot(f *fleet) {
+	primary, replica := f.threeShards()
+	replica.step(func() { replica.m.Admin.DeleteSlots(primary.writable().Without(slotRange(0, 0))) })
+	f.must(replica.setSlot(0, cluster.Assign, f.hosts[1]))
+	f.expect(replica.role.Primary == f.hosts[1].id, "the replica stays with an empty primary")
 }
 
 func newAddress(f *fleet) {
