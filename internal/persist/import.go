@@ -34,6 +34,9 @@ type ImportOptions struct {
 	Commit func(streamDB int)
 	// Loading brackets the time in which the old data are gone and the new ones incomplete.
 	Loading func(on bool)
+	// OpenSlots, unless nil, gets the AUX field in which a cluster node of Valkey lists the slots
+	// that it migrates or imports. It must not block.
+	OpenSlots func(list string)
 }
 
 const (
@@ -256,6 +259,7 @@ func (t *transfer) load(watch func() error) error {
 	src := &counter{Reader: t.src}
 	stats, err := t.im.loader.readInto(src, target{
 		size: size, keepExpired: true, staging: t.staging, libraries: &t.libraries, imports: &t.imports, indexes: &t.indexes, watch: watch,
+		openSlots: t.OpenSlots,
 	})
 	if err == nil {
 		err = src.endsAt(stats.Bytes)

@@ -157,7 +157,8 @@ type target struct {
 	libraries   *Libraries
 	imports     *[]rdb.SlotImport
 	indexes     *search.Definitions
-	watch       func() error // unless nil, it is called from time to time and may end the load
+	openSlots   func(list string) // may be nil
+	watch       func() error      // unless nil, it is called from time to time and may end the load
 }
 
 // readInto loads an RDB, on as many cores as there are.
@@ -170,7 +171,7 @@ func (l *loader) readInto(src io.Reader, to target) (rdb.LoadStats, error) {
 		if to.staging != nil {
 			keys.Stage(to.staging)
 		}
-		return sink{keys, l, to.libraries, to.indexes}
+		return sink{keys, l, to.libraries, to.indexes, to.openSlots}
 	}
 	first := newSink()
 	defer first.Close()
@@ -206,6 +207,7 @@ type sink struct {
 	of        *loader
 	libraries *Libraries
 	indexes   *search.Definitions
+	openSlots func(list string) // may be nil
 }
 
 // Key implements rdb.Sink. It waits after each key if key-load-delay says so.
@@ -221,8 +223,8 @@ func (s sink) Aux(name, value []byte) error {
 		n, _ := strconv.ParseInt(string(value), 10, 64)
 		s.of.progress.usedMem.Store(n)
 	}
-	if string(name) == "cluster-slot-states" && s.of.OpenSlots != nil {
-		s.of.OpenSlots(string(value))
+	if string(name) == "cluster-slot-states" && s.openSlots != nil {
+		s.openSlots(string(value))
 	}
 	return nil
 }

@@ -51,9 +51,6 @@ type Options struct {
 	// Trouble is called, on any goroutine, when the append-only file can't be written.
 	// Replies to mere reads, held up to upTo, need not wait for it.
 	Trouble func(upTo uint64)
-	// OpenSlots, unless nil, gets the AUX field in which a cluster node of Valkey lists the slots
-	// that it migrates or imports. It must not block.
-	OpenSlots func(list string)
 	// Took receives the duration of AOF disk operations in nanoseconds, on any goroutine.
 	Took func(event string, nanos int64)
 	// Alive reports whether a process is running. It is nil if that cannot be known.

@@ -33,6 +33,7 @@ func (s *Server) openCluster() (err error) {
 		return err
 	}
 	s.slots.Attach(s.cluster)
+	s.repl.OnOpenSlots(s.cluster.InheritOpenSlots)
 	s.engine.Hooks.Published = s.cluster.Publish
 	sockets, err := listenOnAll(s.opt, int64(port), net.Listen)
 	if err != nil {

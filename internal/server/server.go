@@ -195,8 +195,7 @@ func (s *Server) build() (err error) {
 		Keyspace: s.ks, Config: s.opt.Config, FS: s.opt.FS, Feed: s.feed, Clock: s.opt.Clock, Search: indexes,
 		PID: os.Getpid(), Dirty: &s.engine.Dirty, Settle: s.engine.PublishChanges, Logf: s.opt.Logf,
 		Safe: s.net.Release, Durable: s.engine.PollBlocked, Fatal: func() { s.opt.Exit(1) },
-		OpenSlots: func(list string) { s.cluster.InheritOpenSlots(list) },
-		Trouble:   s.diskFailed, Took: s.engine.Stats.Delayed, Alive: alive, FreeMemory: s.host.Machine.Free, Commands: s.table, CPUs: cpus,
+		Trouble: s.diskFailed, Took: s.engine.Stats.Delayed, Alive: alive, FreeMemory: s.host.Machine.Free, Commands: s.table, CPUs: cpus,
 	})
 	s.repl = link.New(link.Options{Engine: s.engine, Persist: s.persist, FS: s.opt.FS, CPUs: cpus, Port: s.replicationPort,
 		TLS: creds.dialing, Exit: s.opt.Exit})

@@ -38,7 +38,7 @@ type applier struct {
 	// These change only while all shards are entered.
 	view     *topology.View
 	down     atomic.Bool   // view.Down, for readers that hold no gate
-	started  atomic.Bool   // the data is loaded, and replication has its first role
+	started  bool          // the data is loaded, and replication has its first role
 	informed []repl.PeerID // the replicas that know the open slots
 }
 
@@ -99,7 +99,7 @@ func (a *applier) apply(w *exec.Worker) {
 	if a.view = view; view != old && view.Myself.Replica {
 		d.Keys.SetView(w, view)
 	}
-	if a.started.Load() {
+	if a.started {
 		a.replicate(w, before.role, now.role)
 	}
 	if view != old && !view.Myself.Replica {

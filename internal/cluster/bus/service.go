@@ -110,7 +110,7 @@ func (s *Service) Start() {
 		lost := keys == 0 && !d.Replication.Info(w).History.Shared && cfg.Bool(config.ReplicaRefuseEmptyPrimary)
 		orphans := s.unassignedWithKeys(w)
 		s.applier.view = nil // Keys gets it again, now with the data
-		s.applier.started.Store(true)
+		s.applier.started = true
 		s.Change(w, func(m *cluster.Machine) {
 			_ = m.Admin.AddSlots(orphans) // a replica has none
 			m.Start(lost)
@@ -157,7 +157,7 @@ func (s *Service) Close() {
 	for _, ln := range s.listeners {
 		_ = ln.Close()
 	}
-	if s.d.running.Wait(); s.applier.started.Load() {
+	if s.d.running.Wait(); s.applier.started {
 		_ = s.d.save(false) // it logs a failure
 	}
 	s.d.file.unlock()
@@ -242,12 +242,8 @@ func (s *Service) Abdicate() {
 }
 
 // InheritOpenSlots takes over the open slots that the snapshot of a Valkey primary lists, as
-// "slot>target,slot<source,". It ignores a snapshot that is loaded at the start, because nodes.conf
-// is newer. A nil Service ignores all.
+// "slot>target,slot<source,".
 func (s *Service) InheritOpenSlots(list string) {
-	if s == nil || !s.applier.started.Load() {
-		return
-	}
 	for entry := range strings.SplitSeq(list, ",") {
 		for arrow, action := range map[string]cluster.SlotAction{">": cluster.Migrating, "<": cluster.Importing} {
 			number, peer, _ := strings.Cut(entry, arrow)

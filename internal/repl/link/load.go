@@ -38,6 +38,7 @@ func (l *uplink) load(a repl.Load) error {
 		Size:      a.Size,
 		CountKeys: countKeys,
 		Worker:    func(f func(t *keyspace.Txn)) { d.whenRunning(func(w *exec.Worker) { f(w.Tx) }) },
+		OpenSlots: u.openSlots,
 		Discard:   l.discard,
 		Commit: func(db int) {
 			d.role.TakeLocalWrites() // they are gone

@@ -83,6 +83,9 @@ func (s *Service) Restore() {
 	})
 }
 
+// OnOpenSlots sets persist.ImportOptions.OpenSlots for all full syncs. It must precede Restore.
+func (s *Service) OnOpenSlots(f func(list string)) { s.up.openSlots = f }
+
 // Start lets the node connect and tick. The server has finished loading.
 func (s *Service) Start() {
 	close(s.d.ready)

@@ -11,9 +11,10 @@ import (
 
 // upstream carries out the node's actions about its primary.
 type upstream struct {
-	d       *driver
-	applier *exec.Applier
-	links   map[repl.LinkID]*uplink
+	d         *driver
+	applier   *exec.Applier
+	openSlots func(list string) // may be nil
+	links     map[repl.LinkID]*uplink
 
 	loadMu  sync.Mutex // the load of a link that was hung up may still be ending
 	inPlace atomic.Bool
