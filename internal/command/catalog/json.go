@@ -7,8 +7,7 @@ const (
 	jsonTransfer = "O(M + log N) per match for values of size M in a document of size N"
 )
 
-// jsonRows are the rows of the module ReJSON. RedisJSON 2.8 ignores extra arguments and
-// replicates them, so most arities are open. Writers need read access too, because a filter
+// jsonRows are the rows of the module ReJSON. Writers need read access too, because a filter
 // in their path tests the content.
 var jsonRows = rows{
 	{
@@ -53,7 +52,7 @@ var jsonRows = rows{
 			block("place", text("path"), integer("index").opt()).opt()),
 	},
 	{
-		Name: "json.arrtrim", Arity: -5, Since: "1.0.0",
+		Name: "json.arrtrim", Arity: 5, Since: "1.0.0",
 		Flags: write | ofValue, Categories: command.CatJSON,
 		Keys:       keys(at(1, rw|access|remove)),
 		Summary:    "Keeps only a range of the elements of arrays.",
@@ -155,7 +154,7 @@ var jsonRows = rows{
 		Args:       args(block("triplet", key("key"), text("path"), text("value")).many()),
 	},
 	{
-		Name: "json.numincrby", Arity: -4, Since: "1.0.0",
+		Name: "json.numincrby", Arity: 4, Since: "1.0.0",
 		Flags: write | ofValue, Categories: command.CatJSON,
 		Keys:       keys(at(1, rw|access|update)),
 		Summary:    "Adds to numbers.",
@@ -163,7 +162,7 @@ var jsonRows = rows{
 		Args:       args(key("key"), text("path"), double("value")),
 	},
 	{
-		Name: "json.nummultby", Arity: -4, Since: "1.0.0",
+		Name: "json.nummultby", Arity: 4, Since: "1.0.0",
 		Flags: write | ofValue, Categories: command.CatJSON,
 		Keys:       keys(at(1, rw|access|update)),
 		Summary:    "Multiplies numbers.",
@@ -171,7 +170,7 @@ var jsonRows = rows{
 		Args:       args(key("key"), text("path"), double("value")),
 	},
 	{
-		Name: "json.numpowby", Arity: -4, Since: "1.0.0",
+		Name: "json.numpowby", Arity: 4, Since: "1.0.0",
 		Flags: write | ofValue, Categories: command.CatJSON,
 		Keys:       keys(at(1, rw|access|update)),
 		Summary:    "Raises numbers to a power.",
@@ -229,7 +228,7 @@ var jsonRows = rows{
 		Args:       args(key("key"), text("path").opt()),
 	},
 	{
-		Name: "json.toggle", Arity: -3, Since: "2.0.0",
+		Name: "json.toggle", Arity: 3, Since: "2.0.0",
 		Flags: write | ofValue, Categories: command.CatJSON,
 		Keys:       keys(at(1, rw|access|update)),
 		Summary:    "Negates booleans.",

@@ -25,7 +25,10 @@ const (
 // all counts within 32 bits.
 const MaxSize = 1<<31 - 1
 
-// header is nil for a document of one block.
+// Packed reports whether the document is one block.
+func (d Doc) Packed() bool { return d.header() == nil }
+
+// header is nil for a packed document.
 func (d Doc) header() []byte {
 	if s := d.Heap.Space(); s.Bytes(d.Ref, 1)[0] == tagHeader {
 		return s.Bytes(d.Ref, headerSize)

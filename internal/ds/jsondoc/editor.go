@@ -57,7 +57,7 @@ func (e *Editor) commit(root Value) {
 	switch d := &e.Doc; {
 	case e.outside == 0:
 		e.setFirstBlock(root.item)
-	case d.Ref == 0 || d.header() == nil:
+	case d.Ref == 0 || d.Packed():
 		e.setFirstBlock(e.concat([]byte{0: tagHeader, atTree - 1: 0}, e.newTree(root.item, 1)))
 	case !bytes.Equal(root.item, d.Root().item):
 		copy(d.top(), e.spliceTree(d.top(), change{0, 1, root.item, 1}))
@@ -141,6 +141,9 @@ func (e *Editor) newString(s, more []byte) Value {
 
 // drop frees everything that a run links to.
 func (e *Editor) drop(run []byte) {
+	if e.outside == 0 {
+		return
+	}
 	for l := range linksIn(run) {
 		e.drop(l.run(e.space))
 		e.free(l.ref())

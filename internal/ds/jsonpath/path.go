@@ -21,6 +21,7 @@ import (
 
 // Path is a parsed path. Any number of goroutines may evaluate it at once.
 type Path struct {
+	source []byte // as it was written; empty after an error
 	text   []byte // as a JSONPath
 	legacy bool
 	steps  []step
@@ -63,6 +64,10 @@ func Parse(text []byte) (*Path, error) {
 
 // Reset is Parse into p, whose memory it reuses. After an error, only Legacy and String work.
 func (p *Path) Reset(text []byte) error {
+	if len(text) > 0 && bytes.Equal(text, p.source) {
+		return nil // clients tend to repeat their paths
+	}
+	p.source = append(p.source[:0], text...)
 	p.legacy, p.text = IsLegacy(text), p.text[:0]
 	if string(text) == "." {
 		p.text, text = append(p.text, '$'), nil
@@ -73,6 +78,9 @@ func (p *Path) Reset(text []byte) error {
 	in := parser{text: p.text, pos: 1}
 	if p.steps = in.steps(p.steps[:0]); in.pos < len(in.text) {
 		in.fail(wantEnd)
+	}
+	if in.err != nil {
+		p.source = p.source[:0]
 	}
 	return in.err
 }

@@ -52,8 +52,12 @@ func removeSiblings(e *jsondoc.Editor, children []*match) {
 	case parent.Len() == len(children):
 		e.Clear(place)
 	case parent.Kind() == jsondoc.Array:
-		for _, m := range slices.Backward(children) {
-			e.Delete(place, m.position(), m.position()+1)
+		last := len(children) - 1 // of the neighbours that go together
+		for i, m := range slices.Backward(children) {
+			if i == 0 || children[i-1].position()+1 < m.position() {
+				e.Delete(place, m.position(), children[last].position()+1)
+				last = i - 1
+			}
 		}
 	case len(children) == 1:
 		e.RemoveMember(place, children[0].position())

@@ -21,7 +21,7 @@ func TestAllocs(t *testing.T) {
 	r.Do("json.set", "large", "$", "["+strings.Repeat(user+",", 1000)+"0]")
 	familytest.Allocs(t, r, "json.set k $ '"+user+"'", "json.get k", "json.get k $.address.city", "json.get k $..city", "json.mget k k name",
 		`json.set k $.name '"Bob"'`, "json.numincrby k $.id 1", "json.toggle k active", "json.arrappend k $.tags 1", "json.arrpop k $.tags",
-		"json.type k $.*", "json.objkeys k", "json.get large $[500].name", "json.arrappend large $[500].tags 1", "json.del large $[3]")
+		"json.type k $.*", "json.get k $[?(@>1)]", "json.objkeys k", "json.get large $[500].name", "json.arrappend large $[500].tags 1", "json.del large $[3]")
 }
 
 func nested(depth int) string { return strings.Repeat("[", depth) + strings.Repeat("]", depth) }

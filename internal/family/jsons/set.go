@@ -28,8 +28,9 @@ type assignment struct {
 type action uint8
 
 const (
-	doNothing action = iota
-	storeDocument
+	doNothing     action = iota
+	storeDocument        // and leave freeing the old one to the keyspace
+	replaceRoot
 	changeTargets
 	addMember // to the one target
 )
@@ -98,6 +99,9 @@ func (a *assignment) plan(c *call) (action, error) {
 		if int64(a.value.Size()) > c.sizeLimit() {
 			return doNothing, errTooLarge
 		}
+		if found && c.doc.Packed() {
+			return replaceRoot, nil
+		}
 		return storeDocument, nil
 	}
 	if err := c.find(a.path, false); err != nil {
@@ -144,6 +148,9 @@ func (a *assignment) apply(c *call, what action) {
 			c.ctx.Event(command.EventNew, "new", k.B)
 		}
 		c.ctx.Event(command.EventModule, c.ctx.Spec.Name, k.B)
+	case replaceRoot:
+		c.editor.Replace(nil, a.value)
+		c.commit(a.key, c.ctx.Spec.Name)
 	case changeTargets:
 		for _, m := range c.targets {
 			if a.merge {
