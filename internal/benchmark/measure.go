@@ -80,7 +80,11 @@ func (p *program) connect(m *measurement) (*loadgen.Generator, recorders, error)
 	if err := m.target.setUp(m.test.setup); err != nil {
 		return nil, nil, err
 	}
-	threads := make(recorders, min(max(load.threadsFor(m.target), 1), load.clients))
+	workers := max(load.threadsFor(m.target), 1)
+	if load.keepAlive == 0 { // connecting blocks a worker, and must not delay other clients
+		workers = maxThreads
+	}
+	threads := make(recorders, min(workers, load.clients))
 	batches := &workload{opts: work, target: m.target, sequence: sequence}
 	g, err := loadgen.Connect(loadgen.Plan{
 		Conns: load.clients, Threads: len(threads), Connect: m.target.dial, Reconnect: load.keepAlive == 0,
