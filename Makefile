@@ -142,7 +142,7 @@ clients: peers ## test client libraries, applications and redis_exporter; CLIENT
 # Building without the compiler's profile saves minutes, and gives packages of the same form.
 test-packages: ## install and run the packages, the image and the Helm chart
 	@packaging/test/install-tools
-	GOFLAGS='-trimpath -pgo=off' $(GO) test -C packaging -count=1 -timeout 30m ./...
+	$(call with_faults,GOFLAGS='-trimpath -pgo=off' $(GO) test -C packaging -count=1 -timeout 30m ./...)
 
 # Needs the languages of `make clients`, and the ports that the README uses.
 readme: ## run the README's commands as they are printed

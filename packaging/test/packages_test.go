@@ -3,6 +3,7 @@
 package test
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -12,6 +13,9 @@ import (
 	"testing"
 	"time"
 )
+
+// unsupported is the status of fresh-root on a machine where it cannot work.
+const unsupported = 77
 
 // work holds the folder old, with the release under test.
 var work string
@@ -51,10 +55,21 @@ func output(t *testing.T, cmd *exec.Cmd) string {
 	return strings.TrimSpace(string(out))
 }
 
-// shell runs a script in the folder work. $tests is the folder of this file.
-func shell(t *testing.T, script string) string {
+// script runs in the folder work. $tests is the folder of this file.
+func script(text string) *exec.Cmd {
+	return exec.Command("sh", "-ec", `tests=$PWD; cd "$0"; `+text, work)
+}
+
+func shell(t *testing.T, text string) string {
 	t.Helper()
-	return output(t, exec.Command("sh", "-ec", `tests=$PWD; cd "$0"; `+script, work))
+	return output(t, script(text))
+}
+
+// notRun skips a test and adds it to the list that make prints at the end. Without make it fails.
+func notRun(t *testing.T, why string) {
+	t.Log(why)
+	check(t, os.WriteFile(os.Getenv("SIGRUN_NOT_RUN"), []byte(t.Name()+": "+why), 0o600))
+	t.SkipNow()
 }
 
 // await repeats try until its result contains want.
@@ -72,7 +87,12 @@ func await(t *testing.T, want string, try func() string) {
 func TestLifecycle(t *testing.T) {
 	t.Parallel()
 	output(t, release("new", "-version", "999.0.0"))
-	t.Log(shell(t, `cp "$tests/lifecycle" .; chmod a+rx .; "$tests/fresh-root" ./lifecycle 2>&1`))
+	out, err := script(`cp "$tests/lifecycle" .; chmod -R a+rX old new; chmod a+rx .; "$tests/fresh-root" ./lifecycle`).CombinedOutput()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == unsupported {
+		notRun(t, "this machine cannot boot a system in namespaces: "+string(out))
+	}
+	t.Logf("%s", out)
+	check(t, err)
 }
 
 func TestReproducible(t *testing.T) {
