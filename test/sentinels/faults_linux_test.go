@@ -126,12 +126,19 @@ func (o outage) play(t *testing.T, f *Fleet, savesWrites bool) {
 	time.Sleep(8 * time.Second) // TCP backs off meanwhile
 	end()
 	returned := time.Now()
-	await(t, "the old primary to refuse writes", func() bool { return old.shows("DEL nothing", "READONLY") })
-	refused := time.Since(returned)
+	var accepted time.Duration // when the last write was sent that it did not refuse
+	await(t, "the old primary to refuse writes", func() bool {
+		sent := time.Since(returned)
+		refuses := old.shows("DEL nothing", "READONLY")
+		if !refuses {
+			accepted = sent
+		}
+		return refuses
+	})
 	late.stop()
-	t.Logf("%s: replaced after %d ms; refused writes %d ms after its return; took %d late writes",
-		o.name, replaced.Milliseconds(), refused.Milliseconds(), late.acknowledged.Load())
-	if o.prompt && refused > 2*time.Second {
+	t.Logf("%s: replaced after %d ms; accepted writes for %d ms after its return; took %d late writes",
+		o.name, replaced.Milliseconds(), accepted.Milliseconds(), late.acknowledged.Load())
+	if o.prompt && accepted > 2*time.Second {
 		t.Errorf("%s: the old primary took writes for too long", o.name)
 	}
 
