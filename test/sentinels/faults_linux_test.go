@@ -116,6 +116,9 @@ func (o outage) play(t *testing.T, f *Fleet, savesWrites bool) {
 	witness := f.Sentinels[(slices.Index(f.servers, old)+1)%len(f.servers)]
 	count := old.Ask("INCR replicated").Text
 	f.awaitSameData(old)
+	for _, s := range f.Sentinels { // or one that gets cut off may later act on what it saw of the last outage
+		await(t, "news of the last demotion", func() bool { return !s.shows("SENTINEL SLAVES main", "role-reported\r\n$6\r\nmaster") })
+	}
 	time.Sleep(2500 * time.Millisecond) // a round of hellos
 	end, began := o.begin(old), time.Now()
 	await(t, "a new primary", func() bool { return f.named(witness) != old })
