@@ -148,7 +148,7 @@ func TestEveryCell(t *testing.T) {
 		alone = append(alone, "tls-get-p1", "tls-get-p16", "set-tls-1m", "get-tls-1m")
 	}
 	if peerTool("valkey-benchmark") == "" {
-		alone = append(alone, "generator-p1", "generator-p16")
+		alone = append(alone, "generator-p1", "generator-p16", "cli-ping")
 	}
 	for _, got := range figures.Cells {
 		if got.Ours != nil && got.More[noModules] != 0 && os.Getenv("CI") != "true" {
