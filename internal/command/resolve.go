@@ -26,7 +26,7 @@ func Resolve(named *Spec, argv [][]byte) (*Spec, error) {
 		}
 	}
 	if !spec.ArityOK(len(argv)) || spec.Run == nil {
-		return spec, ReplyError("ERR wrong number of arguments for '" + spec.Name + "' command")
+		return spec, ErrArity(spec)
 	}
 	return spec, nil
 }
@@ -49,4 +49,9 @@ func unknownCommand(argv [][]byte) error {
 func excerpt(b []byte, n int) string {
 	b, _, _ = bytes.Cut(b[:min(len(b), n)], []byte{0})
 	return string(b)
+}
+
+// ErrArity is the error for a call of s with too few or too many arguments.
+func ErrArity(s *Spec) ReplyError {
+	return ReplyError("ERR wrong number of arguments for '" + s.Name + "' command")
 }

@@ -40,6 +40,7 @@ import (
 	"sigrun/internal/family/sorting"
 	"sigrun/internal/family/streams"
 	strs "sigrun/internal/family/strings"
+	"sigrun/internal/family/vectorsets"
 	"sigrun/internal/family/zsets"
 	"sigrun/internal/repl"
 	"sigrun/internal/repl/link"
@@ -69,6 +70,7 @@ func (s *Server) handlers(scripted *scripts.Engine, indexes *search.Service) map
 		sorting.Handlers(),
 		streams.Handlers(),
 		strs.Handlers(),
+		vectorsets.Handlers(),
 		zsets.Handlers(),
 		commands.Handlers(func() *command.Table { return s.table }),
 		commandlog.Handlers(),

@@ -51,7 +51,7 @@ func StartPeer(t testing.TB, args ...string) *Server {
 	return start(t, &Server{name: "peer", binary: PeerBinary(t)}, args)
 }
 
-// StartRedis starts a real Redis of the series "7.0" or "8.2", with args as in StartPeer.
+// StartRedis starts a real Redis of the series "7.0", "8.2" or "8.8", with args as in StartPeer.
 // If `make peers` could not install it, the test is NotRun, or fails if CI=true.
 func StartRedis(t testing.TB, series string, args ...string) *Server {
 	t.Helper()

@@ -187,7 +187,7 @@ func dryRun(c *command.Ctx) error {
 	case spec == nil:
 		return command.ReplyError("ERR Command '" + command.Text(argv[0]) + "' not found")
 	case !spec.ArityOK(len(argv)):
-		return command.ReplyError("ERR wrong number of arguments for '" + spec.Name + "' command")
+		return command.ErrArity(spec)
 	}
 	d := us.Check(u, &acl.Request{Spec: spec, Argv: argv, DB: s.DB})
 	if d.Reason == acl.Granted {

@@ -20,7 +20,7 @@ var modules = []struct {
 	// BF.*, CF.*, CMS.*, TOPK.*, TDIGEST.*
 	{command.ModuleInfo{Name: "bf", Version: 20802}, nil},
 	// V*
-	{command.ModuleInfo{Name: "vectorset", Version: 1}, nil},
+	{command.ModuleInfo{Name: "vectorset", Version: 1}, modulerows.VectorSets()},
 }
 
 // assign marks the rows of list, and those of their subcommands, as commands of m.

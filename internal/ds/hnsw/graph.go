@@ -56,7 +56,7 @@ const (
 type Header struct {
 	chunks [32]offheap.Ref
 	bytes  int64
-	draws  uint64 // how many levels were drawn
+	added  uint64 // nodes, ever
 	top    atomic.Uint32
 	entry  atomic.Uint32
 	free   ID
@@ -77,6 +77,9 @@ type Graph struct {
 
 // Len is the number of nodes.
 func (g *Graph) Len() int { return int(g.Header.nodes) }
+
+// Added is the number of nodes that were ever added.
+func (g *Graph) Added() uint64 { return g.Header.added }
 
 // Top is the highest ID that was ever used.
 func (g *Graph) Top() ID { return ID(g.Header.top.Load()) }
@@ -147,8 +150,7 @@ func mix(x uint64) uint64 {
 func (g *Graph) Add(c vec.Code) ID {
 	level := 0
 	if m := uint64(g.M); m > 0 {
-		g.Header.draws++
-		for x := mix(g.Header.draws); x < math.MaxUint64/m && level < MaxLevel; x *= m {
+		for x := mix(g.Header.added + 1); x < math.MaxUint64/m && level < MaxLevel; x *= m {
 			level++
 		}
 	}
@@ -183,6 +185,7 @@ func (g *Graph) extend() ID {
 func (g *Graph) place(id ID, level int) []byte {
 	g.slot(id).Store(uint64(g.alloc(g.NodeSize(level))) | uint64(level)<<levelShift | isNode)
 	g.Header.nodes++
+	g.Header.added++
 	return g.Block(id)
 }
 

@@ -12,7 +12,6 @@ func (g *Graph) Restore(id ID, level int) []byte {
 	for next := g.extend(); next < id; next = g.extend() {
 		g.release(next)
 	}
-	g.Header.draws++
 	return g.place(id, level)
 }
 
@@ -24,7 +23,7 @@ func (g *Graph) CopyTo(dst *Graph) {
 			dst.Adopt(id)
 		}
 	}
-	dst.Header.draws = g.Header.draws
+	dst.Header.added = g.Header.added
 	dst.Header.entry.Store(uint32(g.Entry()))
 }
 

@@ -17,7 +17,7 @@ const MaxUnitDim = 65536
 
 // Scale is the trailer of a code in a Unit space.
 type Scale struct {
-	Length float32 // of the vector as it was given; 1 for a zero vector and for Binary
+	Length float32 // of the vector as it was given; 1 for a zero vector
 	Range  float32 // the largest magnitude of a normalised component; 0 unless Q8
 }
 
@@ -37,7 +37,11 @@ func Unit(q Quantization, dim int) Space {
 func unitLength(v []byte) float32 {
 	square := func(i int) float32 { return float32(float32At(v, i) * float32At(v, i)) }
 	var sum float32
-	for i := range len(v) / 4 {
+	i := 0
+	for ; i+4 <= len(v)/4; i += 4 {
+		sum += square(i) + square(i+1) + square(i+2) + square(i+3)
+	}
+	for ; i < len(v)/4; i++ {
 		sum += square(i)
 	}
 	if sum == 0 {

@@ -28,7 +28,7 @@ func runHMSet(c *command.Ctx) error {
 func set(c *command.Ctx) (added int, err error) {
 	pairs := c.Argv[2:]
 	if len(pairs)%2 != 0 {
-		return 0, command.ReplyError("ERR wrong number of arguments for '" + c.Spec.Name + "' command")
+		return 0, command.ErrArity(c.Spec)
 	}
 	var t target
 	ok, err := t.open(c)

@@ -105,7 +105,7 @@ type match struct {
 func (c *call) replayed() bool { return c.ctx.Origin == command.FromReplay }
 
 func (c *call) errArity() error {
-	return command.ReplyError("ERR wrong number of arguments for '" + c.ctx.Spec.Name + "' command")
+	return command.ErrArity(c.ctx.Spec)
 }
 
 var legacyRoot = []byte(".")

@@ -15,7 +15,7 @@ func runRPop(c *command.Ctx) error { return pop(c, back) }
 
 func pop(c *command.Ctx, where bool) error {
 	if len(c.Argv) > 3 {
-		return command.ReplyError("ERR wrong number of arguments for '" + c.Spec.Name + "' command")
+		return command.ErrArity(c.Spec)
 	}
 	many := len(c.Argv) == 3
 	count := int64(1)

@@ -60,7 +60,7 @@ func rank(c *command.Ctx, reverse bool) error {
 	withScore := len(c.Argv) == 4
 	switch {
 	case len(c.Argv) > 4:
-		return command.ReplyError("ERR wrong number of arguments for '" + c.Spec.Name + "' command")
+		return command.ErrArity(c.Spec)
 	case withScore && !command.Is(c.Arg(3), "withscore"):
 		return command.ErrSyntax
 	}

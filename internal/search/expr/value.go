@@ -25,6 +25,7 @@ const (
 	KindString  Kind = 3
 	KindNull    Kind = 4
 	KindList    Kind = 6
+	KindMap     Kind = 9
 )
 
 // Value is immutable. The zero Value is of KindMissing.
@@ -56,6 +57,9 @@ func List(items []Value) Value {
 	return Value{kind: KindList, rare: &rare{items: items, size: Size(items...)}}
 }
 
+// Map makes a map, which keeps pairs: names and values in turn.
+func Map(pairs []Value) Value { return Value{kind: KindMap, rare: List(pairs).rare} }
+
 func boolean(b bool) Value {
 	if b {
 		return Number(1)
@@ -81,7 +85,7 @@ func (v Value) JSON() string {
 // Kind is the type of v.
 func (v Value) Kind() Kind { return v.kind }
 
-// Items are those of a list, and nil for other values. The caller must not change them.
+// Items are those of a list or map, and nil for other values. The caller must not change them.
 func (v Value) Items() []Value {
 	if v.rare == nil {
 		return nil
