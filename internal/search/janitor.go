@@ -73,6 +73,7 @@ func (j *janitor) run() {
 		select {
 		case <-j.wake:
 		case <-ticker.C:
+			j.Cursors.Expire(clock.Millis(j.Clock))
 		}
 	}
 }

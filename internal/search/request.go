@@ -18,6 +18,7 @@ type Request struct {
 	Scorer  string
 	Expand  bool          // FORMAT EXPAND
 	Timeout int64         // milliseconds; 0 for none
+	Once    bool          // Read must not start over, so it enters all shards first
 	Filters []*query.Node // further conditions
 
 	keys, fields [][]byte

@@ -66,6 +66,7 @@ type Service struct {
 	Options
 	// Dictionaries are the word lists for spelling. They change with all shards entered.
 	Dictionaries map[string]map[string]bool
+	Cursors      Cursors
 
 	indexes   []*Index // in the order of creation
 	names     map[name]*Index

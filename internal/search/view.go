@@ -60,8 +60,12 @@ func (s *Service) Read(c *command.Ctx, ix *Index, r *Request, f func(*View) erro
 	ix.Usage.Dialects.Or(1 << r.Dialect)
 	mark, used := c.W.Mark(), c.Tx.Used
 	c.Tx.Used = nil // the keys are permitted by their prefixes
-	v, err := s.attempt(c, ix, r, c.Tx.All(), f)
-	if v.conflict {
+	var v *View
+	var err error
+	if !r.Once || c.Tx.All() {
+		v, err = s.attempt(c, ix, r, c.Tx.All(), f)
+	}
+	if v == nil || v.conflict {
 		c.W.Buf = c.W.Buf[:mark]
 		keyspace.EnterEach(c.Tx)
 		v, err = s.attempt(c, ix, r, true, f)

@@ -27,6 +27,7 @@ import (
 	"sigrun/internal/command/catalog"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
+	"sigrun/internal/family/aggregates"
 	"sigrun/internal/family/bitmaps"
 	"sigrun/internal/family/generic"
 	"sigrun/internal/family/geo"
@@ -40,6 +41,7 @@ import (
 	"sigrun/internal/family/sorting"
 	"sigrun/internal/family/streams"
 	strs "sigrun/internal/family/strings"
+	"sigrun/internal/family/suggestions"
 	"sigrun/internal/family/vectorsets"
 	"sigrun/internal/family/zsets"
 	"sigrun/internal/repl"
@@ -65,7 +67,8 @@ func (s *Server) handlers(scripted *scripts.Engine, indexes *search.Service) map
 		lists.Handlers(),
 		pubsub.Handlers(),
 		hyperloglogs.Handlers(),
-		searches.Handlers(indexes, nil),
+		searches.Handlers(indexes, aggregates.Handlers(indexes)),
+		suggestions.Handlers(),
 		sets.Handlers(),
 		sorting.Handlers(),
 		streams.Handlers(),

@@ -14,7 +14,7 @@ var modules = []struct {
 	// JSON.*
 	{command.ModuleInfo{Name: "ReJSON", Version: 20803}, jsonRows},
 	// FT.*
-	{command.ModuleInfo{Name: "search", Version: 21005}, modulerows.Search()},
+	{command.ModuleInfo{Name: "search", Version: 21005}, append(modulerows.Search(), modulerows.Suggestions()...)},
 	// TS.*
 	{command.ModuleInfo{Name: "timeseries", Version: 11202}, nil},
 	// BF.*, CF.*, CMS.*, TOPK.*, TDIGEST.*

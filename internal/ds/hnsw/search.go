@@ -29,11 +29,12 @@ type Query struct {
 // Scratch is the memory that one goroutine needs to search or change any graph. The zero
 // value is ready.
 type Scratch struct {
-	seen     set
-	frontier queue // complements of the nodes whose links are still to follow
-	best     queue
-	codes    []vec.Code
-	measured []Match
+	seen      set
+	frontier  queue // complements of the nodes whose links are still to follow
+	best      queue
+	codes     []vec.Code
+	distances []float64
+	measured  []Match
 
 	candidates [MaxLevel + 1][]Match
 	ids        []ID
@@ -52,7 +53,7 @@ func prefetch(p unsafe.Pointer, n int) {
 func (g *Graph) Codes(dst []vec.Code, ids []ID) []vec.Code {
 	old := len(dst)
 	for _, id := range ids {
-		dst = append(dst, vec.Code(g.Heap.Ptr(offheap.Ref(g.slot(id).Load()&refMask))))
+		dst = append(dst, vec.Code(g.Heap.Ptr(offheap.Ref(g.slot(id).Load()&refMask)))) // Code, inlined
 	}
 	for _, c := range dst[old:] {
 		prefetch(unsafe.Pointer(c), g.Space.CodeSize())
@@ -63,13 +64,14 @@ func (g *Graph) Codes(dst []vec.Code, ids []ID) []vec.Code {
 // measure returns how far some nodes are from q, in s.measured.
 func (s *Scratch) measure(g *Graph, q *Query, ids []ID) []Match {
 	s.codes = g.Codes(s.codes[:0], ids)
+	if q.linking {
+		s.distances = g.Space.Separations(s.distances[:0], q.Code, s.codes)
+	} else {
+		s.distances = g.Space.Distances(s.distances[:0], q.Code, s.codes)
+	}
 	measured := s.measured[:0]
-	for i, c := range s.codes {
-		if q.linking {
-			measured = append(measured, match(ids[i], g.Space.Separation(q.Code, c)))
-		} else {
-			measured = append(measured, match(ids[i], g.Space.Distance(q.Code, c)))
-		}
+	for i, d := range s.distances {
+		measured = append(measured, match(ids[i], d))
 	}
 	s.measured = measured
 	return measured

@@ -14,6 +14,23 @@ type scaled struct {
 
 func (t *scaled) square() float64 { return float64(t.step) * float64(t.step) * float64(t.squares) }
 
+// origin is the share of one code in its distances to others, for any metric.
+type origin struct{ constant, perSquare, perDot float64 }
+
+func (s *Space) origin(c Code) origin {
+	t := trailer[scaled](s, c)
+	if s.metric == L2 {
+		return origin{t.square(), 1, 2 * float64(t.step)}
+	}
+	return origin{1, 0, float64(t.step)}
+}
+
+// distance takes the dot product of the two codes' integers. The conversions forbid fused
+// operations, so that equal codes are at distance 0.
+func (o origin) distance(dot float64, to *scaled) float64 {
+	return o.constant + float64(o.perSquare*to.square()) - float64(o.perDot*float64(to.step)*dot)
+}
+
 // Compact is the space of vectors with 1 to MaxDim components of Float32, stored in half
 // the memory: as 16-bit integers with a common factor. Its distances have about four
 // correct digits; see Bounds.

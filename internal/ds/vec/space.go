@@ -113,19 +113,41 @@ func (s *Space) encodeExact(c Code, v []byte) {
 
 // Distance is the distance between two codes by the space's metric. Components that are
 // not finite can make it NaN.
-func (s *Space) Distance(a, b Code) float64 {
-	sum := s.sum(a, b, s.size)
+func (s *Space) Distance(a, b Code) float64 { return s.finish(s.sum(a, b, s.size), a, b) }
+
+// Distances appends the Distance of each code from a. Its loops are short, so the processor
+// works on several codes at once.
+func (s *Space) Distances(dst []float64, a Code, codes []Code) []float64 {
+	old := len(dst)
+	for _, b := range codes {
+		dst = append(dst, s.sum(a, b, s.size))
+	}
+	switch sums := dst[old:]; s.form {
+	case compact:
+		from := s.origin(a)
+		for i, b := range codes {
+			sums[i] = from.distance(sums[i], trailer[scaled](s, b))
+		}
+	case unitQ8:
+		from := trailer[Scale](s, a).step()
+		for i, b := range codes {
+			sums[i] = q8Distance(sums[i], from, trailer[Scale](s, b).step())
+		}
+	default:
+		for i, b := range codes {
+			sums[i] = s.finish(sums[i], a, b)
+		}
+	}
+	return dst
+}
+
+// finish turns the result of the kernel into a distance.
+func (s *Space) finish(sum float64, a, b Code) float64 {
 	switch {
 	case s.form == compact:
-		x, y := trailer[scaled](s, a), trailer[scaled](s, b)
-		dot := float64(x.step) * float64(y.step) * sum
-		if s.metric == L2 {
-			return x.square() + y.square() - 2*dot
-		}
-		return 1 - dot
+		return s.origin(a).distance(sum, trailer[scaled](s, b))
 	case s.form == unitQ8:
-		step := (trailer[Scale](s, a).Range / math.MaxInt8) * (trailer[Scale](s, b).Range / math.MaxInt8)
-		return float64(1 - float32(float32(sum)*step))
+		return q8Distance(sum, trailer[Scale](s, a).step(), trailer[Scale](s, b).step())
 	case s.form == unitBits:
 		return float64(float32(sum) * 2 / float32(s.dim))
 	case s.typ.integer():
@@ -167,4 +189,15 @@ func (s *Space) Separation(a, b Code) float64 {
 	}
 	aa, bb := s.square(a), s.square(b)
 	return (aa + bb - 2*(1-s.Distance(a, b))) / (aa * bb)
+}
+
+// Separations is Distances for Separation.
+func (s *Space) Separations(dst []float64, a Code, codes []Code) []float64 {
+	if s.metric != IP {
+		return s.Distances(dst, a, codes)
+	}
+	for _, b := range codes {
+		dst = append(dst, s.Separation(a, b))
+	}
+	return dst
 }

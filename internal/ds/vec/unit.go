@@ -21,6 +21,12 @@ type Scale struct {
 	Range  float32 // the largest magnitude of a normalised component; 0 unless Q8
 }
 
+func (s *Scale) step() float32 { return s.Range / math.MaxInt8 }
+
+func q8Distance(dot float64, stepA, stepB float32) float64 {
+	return float64(1 - float32(float32(dot)*(stepA*stepB)))
+}
+
 // Unit is the space of Redis's vector sets: vectors of Float32 are normalised, quantised
 // and compared by Cosine. A zero vector is at distance 1 from all, unless q is Binary.
 func Unit(q Quantization, dim int) Space {

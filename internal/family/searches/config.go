@@ -103,7 +103,7 @@ func (f *family) setOption(c *command.Ctx) error {
 	case id.Flags()&config.Immutable != 0:
 		return command.ReplyError("Not modifiable at runtime")
 	case len(c.Argv) != 4:
-		return errArity(c)
+		return command.ErrArity(c.Spec)
 	}
 	value := string(c.Arg(3))
 	if value == "-1" && isResultLimit(id) {

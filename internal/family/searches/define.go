@@ -74,7 +74,7 @@ func (f *family) alter(c *command.Ctx) error {
 
 func (f *family) drop(c *command.Ctx) error {
 	if len(c.Argv) > 3 {
-		return errArity(c)
+		return command.ErrArity(c.Spec)
 	}
 	ix, err := f.open(c, errUnknownIndex)
 	if err != nil {

@@ -64,7 +64,3 @@ func (f *family) open(c *command.Ctx, unknown error) (*search.Index, error) {
 	}
 	return f.svc.Open(c, c.Arg(1))
 }
-
-func errArity(c *command.Ctx) error {
-	return command.ReplyError("ERR wrong number of arguments for '" + c.Spec.Name + "' command")
-}

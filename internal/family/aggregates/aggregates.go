@@ -1,0 +1,86 @@
+// Package aggregates has the search commands that run a pipeline (search/aggregate):
+// FT.AGGREGATE with its cursors, and FT.HYBRID.
+package aggregates
+
+import (
+	"math"
+
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/search"
+	"sigrun/internal/search/aggregate"
+	"sigrun/internal/search/args"
+)
+
+type family struct{ svc *search.Service }
+
+// Handlers returns the family's handlers by command name.
+func Handlers(s *search.Service) map[string]command.Handler {
+	f := family{s}
+	return map[string]command.Handler{"ft.aggregate": f.runAggregate, "ft.cursor": f.runCursor, "ft.hybrid": f.runHybrid}
+}
+
+func (f family) newPlan() aggregate.Plan {
+	limit := func(id config.ID) int { return int(f.svc.Config.Int(id)) }
+	return aggregate.Plan{Limits: aggregate.Limits{
+		Rows:   limit(config.SearchMaxAggregateResults),
+		Offset: limit(config.SearchMaxSearchResults),
+		Groups: limit(config.SearchMaxAggregateGroups),
+	}}
+}
+
+// aggregation is FT.AGGREGATE parsed.
+type aggregation struct {
+	request *search.Request
+	plan    aggregate.Plan
+	scores  bool
+	cursor  *cursor // nil without WITHCURSOR
+}
+
+func (f family) parseAggregate(c *command.Ctx) (*aggregation, error) {
+	q, a := &aggregation{request: f.svc.NewRequest(c.Arg(2)), plan: f.newPlan()}, args.New(c.Argv[3:])
+	for a.More() {
+		switch {
+		case q.plan.Step(a) || q.request.Option(a):
+		case a.Flag("addscores"):
+			q.scores = true
+		case a.Flag("withcursor"):
+			q.cursor = f.parseCursor(a)
+		default:
+			a.Unknown()
+		}
+	}
+	return q, a.Err()
+}
+
+// runAggregate answers FT.AGGREGATE index query [step | option…].
+func (f family) runAggregate(c *command.Ctx) error {
+	q, err := f.parseAggregate(c)
+	if err != nil {
+		return err
+	}
+	ix, err := f.svc.Open(c, c.Arg(1))
+	if err != nil {
+		return err
+	}
+	mark := c.W.Mark()
+	err = f.svc.Read(c, ix, q.request, func(v *search.View) error {
+		m, err := v.Match(q.request)
+		if err != nil {
+			return err
+		}
+		found := newMatched(ix, v, m, q.scores, q.plan.Terms)
+		if q.cursor != nil {
+			return q.cursor.start(c, q, found)
+		}
+		p, err := q.plan.Start(found)
+		if err == nil {
+			_, err = replier{c.W, v, q.request.Expand}.chunk(p, math.MaxInt)
+		}
+		return err
+	})
+	if err != nil || q.cursor == nil {
+		return err
+	}
+	return f.park(c, q.cursor, mark)
+}

@@ -1,0 +1,171 @@
+package aggregates
+
+import (
+	"slices"
+
+	"sigrun/internal/search"
+	"sigrun/internal/search/aggregate"
+	"sigrun/internal/search/document"
+	"sigrun/internal/search/expr"
+	"sigrun/internal/search/index"
+	"sigrun/internal/search/match"
+	"sigrun/internal/search/schema"
+)
+
+// Properties that no key holds.
+const (
+	keyName   = "__key"
+	scoreName = "__score"
+)
+
+// documents is the part of an aggregate.Source that reads fields.
+type documents struct {
+	index      *search.Index
+	view       *search.View
+	properties []string
+	find       func(doc uint64) index.Doc
+}
+
+func valueOf(v document.Value) expr.Value {
+	switch v.Kind {
+	case document.Missing:
+		if v.Null {
+			return expr.Null()
+		}
+		return expr.Value{}
+	case document.Number:
+		return expr.Number(v.Number)
+	case document.JSON:
+		text := string(v.Bytes)
+		return expr.String(text).WithJSON(text)
+	}
+	return expr.String(string(v.Bytes))
+}
+
+// Properties implements aggregate.Source.
+func (s *documents) Properties() []string { return s.properties }
+
+// Has implements aggregate.Source.
+func (s *documents) Has(doc uint64) bool { return s.find(doc).Exists() }
+
+// Late implements aggregate.Source.
+func (s *documents) Late() bool { return s.view.Late() }
+
+// Field implements aggregate.Source.
+func (s *documents) Field(name string) (known, sortable bool) {
+	f := s.index.Schema().Field(name)
+	return f != nil, f != nil && f.Is(schema.Sortable)
+}
+
+// Reader implements aggregate.Source. All matches of a JSON path compute like the first.
+func (s *documents) Reader(path string, original bool) func(uint64) expr.Value {
+	first := s.view.Column(path)
+	column := first
+	column.Original = original
+	return func(doc uint64) expr.Value {
+		d := s.find(doc)
+		if !d.Exists() {
+			return expr.Value{}
+		}
+		v := valueOf(s.view.Value(d, &column))
+		if v.JSON() != "" {
+			return valueOf(s.view.Value(d, &first)).OrNull().WithJSON(v.JSON())
+		}
+		return v
+	}
+}
+
+// Each implements aggregate.Source.
+func (s *documents) Each(doc uint64, visit func(aggregate.Field)) {
+	s.view.Each(s.find(doc), func(name []byte, v document.Value) {
+		visit(aggregate.Field{Name: string(name), Value: valueOf(v)})
+	})
+}
+
+// matched is the documents of a running query, by their ids.
+type matched struct {
+	documents
+	matches       *match.Matches
+	scores, terms bool
+}
+
+func newMatched(ix *search.Index, v *search.View, m *match.Matches, scores, terms bool) *matched {
+	find := func(id uint64) index.Doc {
+		if d := m.Doc(); d.Exists() && d.ID() == id {
+			return d
+		}
+		return ix.Doc(id)
+	}
+	s := &matched{documents{ix, v, slices.Clone(m.Yields), find}, m, scores, terms}
+	if scores {
+		s.properties = append(s.properties, scoreName)
+	}
+	if terms {
+		s.properties = append(s.properties, expr.Terms)
+	}
+	return s
+}
+
+// Next implements aggregate.Source.
+func (s *matched) Next(values []expr.Value) (doc uint64, ok bool) {
+	m := s.matches
+	if !m.Next() {
+		return 0, false
+	}
+	for i := range m.Yields {
+		if d, ok := m.Distance(i); ok {
+			values[i] = expr.Number(d)
+		}
+	}
+	if s.scores {
+		values[len(m.Yields)] = expr.Number(m.Score())
+	}
+	if s.terms {
+		var terms []expr.Value
+		for _, term := range m.Terms() {
+			terms = append(terms, expr.String(term))
+		}
+		values[len(s.properties)-1] = expr.List(terms)
+	}
+	return m.Doc().ID(), true
+}
+
+// listed is a list of keys with their properties. It can go on in a later view, where it
+// skips the keys that have left the index.
+type listed struct {
+	documents
+	keys   []byte
+	ends   []int // key i lies between ends[i] and ends[i+1]
+	values []expr.Value
+	bytes  int
+	next   uint64
+	now    int64 // Unix milliseconds of the view
+}
+
+func newListed(ix *search.Index, v *search.View, properties []string) *listed {
+	s := &listed{ends: []int{0}}
+	s.documents = documents{ix, v, properties, func(i uint64) index.Doc {
+		if d := ix.Find(s.keys[s.ends[i]:s.ends[i+1]]); d.Exists() && d.Expiry() >= s.now {
+			return d
+		}
+		return index.Doc{}
+	}}
+	return s
+}
+
+func (s *listed) add(key []byte, values []expr.Value) {
+	s.keys, s.values = append(s.keys, key...), append(s.values, values...)
+	s.ends = append(s.ends, len(s.keys))
+	s.bytes += 8 + len(key) + expr.Size(values...)
+}
+
+// Next implements aggregate.Source.
+func (s *listed) Next(values []expr.Value) (doc uint64, ok bool) {
+	for width := len(s.properties); int(s.next) < len(s.ends)-1 && !s.Late(); {
+		if doc, s.next = s.next, s.next+1; s.Has(doc) {
+			copy(values[:width], s.values[int(doc)*width:])
+			return doc, true
+		}
+	}
+	return 0, false
+}

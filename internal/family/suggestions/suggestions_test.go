@@ -1,0 +1,34 @@
+package suggestions
+
+import (
+	"fmt"
+	"testing"
+
+	"sigrun/internal/family/familytest"
+	"sigrun/internal/family/generic"
+	"sigrun/internal/rng"
+)
+
+func TestLifeOfALargeDictionary(t *testing.T) {
+	r, src := familytest.New(t, Handlers(), generic.Handlers()), rng.New(1)
+	for i := range 4000 {
+		r.Line(fmt.Sprintf("FT.SUGADD s Word%d 1 PAYLOAD %[1]d", i))
+	}
+	for range 5000 {
+		r.Line(fmt.Sprint("FT.SUGDEL s Word", src.Uint64n(4000)))
+	}
+	familytest.CopiesAndMoves(t, r, "s")
+	familytest.SavesInParts(t, r, "s", func() {
+		for range 5 {
+			r.Line(fmt.Sprintf("FT.SUGADD s Word%d 1 INCR", src.Uint64n(4000)))
+			r.Line(fmt.Sprint("FT.SUGDEL s Word", src.Uint64n(4000)))
+		}
+	})
+}
+
+func TestDamagedPayloads(t *testing.T) {
+	r := familytest.New(t, Handlers(), generic.Handlers())
+	r.Line("FT.SUGADD s Über 1 PAYLOAD p")
+	r.Line("FT.SUGADD s übel inf")
+	familytest.SurvivesDamage(t, r, "s", func() { r.Line("FT.SUGGET s üb FUZZY WITHSCORES") })
+}

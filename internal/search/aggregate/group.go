@@ -1,0 +1,145 @@
+package aggregate
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"sigrun/internal/search/args"
+	"sigrun/internal/search/expr"
+)
+
+// maxFanOut is to how many groups the lists of one row may lead.
+const maxFanOut = 1 << 16
+
+// reduction is a REDUCE as written.
+type reduction struct {
+	function, name string
+	args           [][]byte
+}
+
+func parseReduction(a *args.Reader) (r reduction) {
+	r.function = string(a.Next("REDUCE"))
+	if r.args = a.List(r.function); a.Flag("as") {
+		r.name = string(a.Next("AS"))
+		return r
+	}
+	var words []string
+	for _, arg := range r.args {
+		words = append(words, propertyName(arg))
+	}
+	r.name = strings.ToLower("__generated_alias" + r.function + strings.Join(words, ","))
+	return r
+}
+
+func (plan *Plan) parseGroup(a *args.Reader) {
+	by := a.List("GROUPBY")
+	for _, name := range by {
+		if !bytes.HasPrefix(name, []byte("@")) {
+			a.Failf("Bad arguments for GROUPBY: Unknown property `%s`. Did you mean `@%s`?", name, name)
+		}
+	}
+	var reductions []reduction
+	for a.Flag("reduce") {
+		reductions = append(reductions, parseReduction(a))
+	}
+	plan.arrangement = nil
+	plan.add(func(p *Pipeline) {
+		g := &grouper{p: p, scope: new(scope), index: map[string]int{}, current: make([]expr.Value, len(by))}
+		for _, name := range by {
+			g.slots = append(g.slots, p.use(propertyName(name), true, "No such property `%s`"))
+		}
+		for _, r := range reductions {
+			g.makers = append(g.makers, r.bind(p))
+		}
+		p.scope = g.scope
+		for _, name := range by {
+			p.declare(propertyName(name))
+		}
+		for _, r := range reductions {
+			p.declare(r.name)
+		}
+		p.gather(func(r *row) { g.spread(r, 0, 1) }, g.finish, g.result)
+	})
+}
+
+type group struct {
+	values   []expr.Value
+	reducers []reducer
+}
+
+// grouper makes groups in the order of their first rows.
+type grouper struct {
+	p      *Pipeline
+	scope  *scope
+	slots  []int
+	makers []maker
+	index  map[string]int
+	groups []group
+
+	current []expr.Value
+	key     []byte
+	out     row
+}
+
+// spread adds r to the group of each combination of its values from slot i on. A list
+// stands for each of its items.
+func (g *grouper) spread(r *row, i, fanOut int) {
+	if fanOut > maxFanOut {
+		g.p.failf("A row belongs to more than %d groups", maxFanOut)
+	}
+	if g.p.err != nil {
+		return
+	}
+	if i == len(g.slots) {
+		for _, reducer := range g.find().reducers {
+			reducer.add(r)
+		}
+		return
+	}
+	items := r.values[g.slots[i]:][:1]
+	if items[0].Kind() == expr.KindList {
+		if items = items[0].Items(); len(items) == 0 {
+			items = []expr.Value{{}}
+		}
+	}
+	for _, item := range items {
+		g.current[i] = item.OrNull()
+		g.spread(r, i+1, fanOut*len(items))
+	}
+}
+
+// find returns the group of g.current.
+func (g *grouper) find() *group {
+	g.key = g.key[:0]
+	for _, v := range g.current {
+		g.key = v.AppendKey(g.key)
+	}
+	i, known := g.index[string(g.key)]
+	if known {
+		return &g.groups[i]
+	}
+	if i = len(g.groups); i >= g.p.limits.Groups {
+		g.p.failf("Aggregate GROUPBY exceeded MAX_AGGREGATE_GROUPS limit of %d groups", g.p.limits.Groups)
+	}
+	fresh := group{slices.Clone(g.current), make([]reducer, len(g.makers))}
+	for j, make := range g.makers {
+		fresh.reducers[j] = make()
+	}
+	g.p.charge(96*(1+len(g.makers)) + len(g.key) + expr.Size(g.current...))
+	g.index[string(g.key)], g.groups = i, append(g.groups, fresh)
+	return &g.groups[i]
+}
+
+func (g *grouper) finish() int {
+	g.index, g.p.total = nil, len(g.groups)
+	return len(g.groups)
+}
+
+func (g *grouper) result(i int) *row {
+	n := copy(g.scope.blank(&g.out).values, g.groups[i].values)
+	for j, reducer := range g.groups[i].reducers {
+		g.out.values[n+j] = reducer.result()
+	}
+	return &g.out
+}
