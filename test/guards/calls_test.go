@@ -102,6 +102,8 @@ func (g *generator) appendValue(c call, a *command.Arg) call {
 		text = sampleKey
 	case a.Type == command.ArgPattern:
 		text = g.pick("*", "1", "#", "*->1", "[0-9]?")
+	case a.Name == "links":
+		text = "4"
 	case a.Name == "path":
 		text = g.pick("1", "$", "$.*")
 	case strings.HasPrefix(a.Name, "num"):

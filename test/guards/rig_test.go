@@ -53,6 +53,7 @@ func sampleFor(spec *command.Spec) string {
 // leftOut are the commands with keys or numbers that cannot run in a generated series.
 var leftOut = map[string]string{
 	"migrate": "connects to another server", "replicaof": "connects to another server", "slaveof": "connects to another server",
+	"ft.aggregate": "its steps must fit each other", "ft.hybrid": "its steps must fit each other",
 	"failover": "needs a replica", "psync": "takes over the connection", "waitaof": "needs an AOF",
 	"client|kill": "closes the connection", "client|pause": "holds the connection",
 	"client|tracking": "needs the ID of a client", "watch": "is not allowed in a transaction", "object|freq": "needs an LFU policy",
