@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"sigrun/internal/hash"
 	"sigrun/internal/rng"
 	"sigrun/internal/value"
 )
@@ -76,7 +77,7 @@ func cutsUnder(t *testing.T, f *fixture, mutate func(tx *Txn, r *rng.Source, n i
 		time.Sleep(5 * time.Millisecond)
 		apart := round%2 == 1
 		walker, writer := &rawSaver{apart: apart}, &rawSaver{apart: apart}
-		want, c := f.cut(walker, writer)
+		want, c := f.cut(f.slotsToCut(round), walker, writer)
 		got := &rawReader{t: t, apart: apart, values: newContent()}
 		pieces, most := 0, 1<<30
 		if round%4 >= 2 {
@@ -97,7 +98,7 @@ func cutsUnder(t *testing.T, f *fixture, mutate func(tx *Txn, r *rng.Source, n i
 			}
 			continue
 		}
-		if err != nil || c.Saved() != c.Total() || got.open != "" {
+		if err != nil || c.only == nil && c.Saved() != c.Total() || got.open != "" {
 			t.Fatalf("round %d: saved %d of %d, %q is not complete: %v", round, c.Saved(), c.Total(), got.open, err)
 		}
 		for db := range want {
@@ -124,8 +125,20 @@ type content []map[string]string
 
 func newContent() content { return content{{}, {}, {}, {}} }
 
-// cut makes a cut, and returns what there is at it.
-func (f *fixture) cut(walker, writer Saver) (content, *Cut) {
+// slotsToCut returns some random hash slots in two of three rounds, if f has such.
+func (f *fixture) slotsToCut(round int) *hash.SlotSet {
+	if !f.ks.slotted || round%3 == 2 {
+		return nil
+	}
+	slots, r := new(hash.SlotSet), rng.New(uint64(round))
+	for i := range slots {
+		slots[i] = byte(r.Uint64())
+	}
+	return slots
+}
+
+// cut makes a cut of some hash slots, or of all if slots is nil, and returns what there is at it.
+func (f *fixture) cut(slots *hash.SlotSet, walker, writer Saver) (content, *Cut) {
 	f.gate.Enter()
 	defer f.gate.Leave()
 	f.EnterAll()
@@ -134,6 +147,10 @@ func (f *fixture) cut(walker, writer Saver) (content, *Cut) {
 	for db := range want {
 		f.Select(db)
 		f.eachRaw(func(o value.Object) { want[db][string(o.Rec.Key())] = canonical(o) })
+		maps.DeleteFunc(want[db], func(key, _ string) bool { return slots != nil && !slots.Has(hash.Slot([]byte(key))) })
+	}
+	if slots != nil {
+		return want, HashSlotsOf(f.Txn).StartCut(*slots, walker, writer)
 	}
 	return want, f.Global().StartCut(walker, writer)
 }

@@ -1,7 +1,10 @@
 package keyspace
 
 import (
+	"math"
+
 	"sigrun/internal/ds/dict"
+	"sigrun/internal/hash"
 	"sigrun/internal/invariant"
 	"sigrun/internal/offheap"
 	"sigrun/internal/rng"
@@ -28,7 +31,7 @@ func (t *Txn) Database() Database {
 // visited twice. visit must not change anything; expired keys are visited too.
 func (db Database) Scan(cursor uint64, count int, visit func(o value.Object)) uint64 {
 	if db.t.ks.slotted {
-		return HashSlots(db).scanAll(cursor, count, visit)
+		return HashSlots(db).scanBetween(0, hash.Slots-1, cursor, count, visit)
 	}
 	bits := db.t.ks.shardBits
 	line := cursor << cursorShift
@@ -55,6 +58,31 @@ func (db Database) Scan(cursor uint64, count int, visit func(o value.Object)) ui
 		return 0
 	}
 	return (uint64(i)<<1<<(63-bits) | pos>>bits) >> cursorShift
+}
+
+// ScanFor is Scan for a caller that wants only the keys which match a glob pattern, or all if that
+// is nil. It passes over the hash slots that cannot have any.
+func (db Database) ScanFor(pattern []byte, cursor uint64, count int, visit func(o value.Object)) uint64 {
+	if slot, ok := db.slotOf(pattern); ok {
+		return HashSlots(db).scanBetween(slot, slot, cursor, count, visit)
+	}
+	return db.Scan(cursor, count, visit)
+}
+
+// EachFor is to Each what ScanFor is to Scan.
+func (db Database) EachFor(pattern []byte, visit func(o value.Object)) {
+	if slot, ok := db.slotOf(pattern); ok {
+		HashSlots(db).ScanRange(slot, slot, 0, math.MaxInt, visit)
+	} else {
+		db.Each(visit)
+	}
+}
+
+func (db Database) slotOf(pattern []byte) (slot int, ok bool) {
+	if !db.t.ks.slotted || pattern == nil {
+		return 0, false
+	}
+	return hash.PatternSlot(pattern)
 }
 
 // Each visits every key of the database, also one that has expired and is not

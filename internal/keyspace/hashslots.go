@@ -108,13 +108,17 @@ func (hs HashSlots) ScanRange(slot, last int, cursor uint64, count int, visit fu
 	return slot, next
 }
 
-// scanAll is Database.Scan.
-func (hs HashSlots) scanAll(cursor uint64, count int, visit func(o value.Object)) uint64 {
-	slot, next := hs.ScanRange(int(cursor>>slotCursorBits), hash.Slots-1, cursor%(1<<slotCursorBits), count, visit)
-	if slot >= hash.Slots {
+// scanBetween is Database.Scan for the slots from first to last. As in Valkey, the slot is in the
+// low bits of the cursor.
+func (hs HashSlots) scanBetween(first, last int, cursor uint64, count int, visit func(o value.Object)) uint64 {
+	if int(cursor%hash.Slots) < first {
+		cursor = uint64(first)
+	}
+	slot, next := hs.ScanRange(int(cursor%hash.Slots), last, cursor/hash.Slots, count, visit)
+	if slot > last {
 		return 0
 	}
-	return uint64(slot)<<slotCursorBits | next
+	return next*hash.Slots + uint64(slot)
 }
 
 // sumHidden adds up a count over the hidden slots, if there are any.

@@ -21,10 +21,12 @@ type fixture struct {
 	clock *clock.Manual
 }
 
-func newFixture(t testing.TB) *fixture {
+func newFixture(t testing.TB) *fixture { return openFixture(t, false) }
+
+func openFixture(t testing.TB, slotted bool) *fixture {
 	t.Helper()
 	c := clock.NewManual(1_000_000_000_000_000)
-	ks, err := New(Options{Databases: 4, Shards: 8, Clock: c})
+	ks, err := New(Options{Databases: 4, Shards: 8, Clock: c, Slotted: slotted})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,10 +79,11 @@ type modelEntry struct {
 }
 
 // TestModel compares random operations on strings with a map per database.
-func TestModel(t *testing.T) {
+func TestModel(t *testing.T) { testModel(t, newFixture(t)) }
+
+func testModel(t *testing.T, f *fixture) {
 	const seed = 11
 	r := rng.New(seed)
-	f := newFixture(t)
 	want := [4]map[string]modelEntry{{}, {}, {}, {}}
 	randomValue := func() string {
 		switch r.Uint64n(6) {

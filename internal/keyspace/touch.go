@@ -74,3 +74,42 @@ func (ks *Keyspace) TouchChild(p *Place) {
 		dict.TouchChild(ks.space, p.at, p.tag)
 	}
 }
+
+// Approach does what a Slotted keyspace needs before Touch. Its partitions are too many to stay in
+// the cache, so a key's header and directory are misses too. The zero value does nothing.
+type Approach struct {
+	ks     *Keyspace
+	next   uint
+	recent [4]struct { // their headers are on the way
+		d    *dict.Dict
+		hash uint64
+	}
+}
+
+// NewApproach returns the Approach for ks.
+func NewApproach(ks *Keyspace) (a Approach) {
+	if ks.slotted {
+		a.ks = ks
+	}
+	return a
+}
+
+// Add starts loading the headers for keys of database db, and the directories for some earlier
+// ones. The caller holds its gate.
+func (a *Approach) Add(db int, keys []Key) {
+	if a.ks != nil && db < nearDatabases {
+		a.add(db, keys)
+	}
+}
+
+func (a *Approach) add(db int, keys []Key) {
+	for i := range keys {
+		_, sh := a.ks.shardOf(keys[i].Hash)
+		r := &a.recent[a.next%uint(len(a.recent))]
+		if a.next++; r.d != nil {
+			r.d.TouchDirectory(sh.heap, r.hash) // all heaps have the same addresses
+		}
+		r.d, r.hash = sh.tables[db].d.For(keys[i].Hash), keys[i].Hash
+		offheap.Prefetch(unsafe.Pointer(r.d))
+	}
+}

@@ -382,6 +382,13 @@ func (d *Dict) Touch(h *offheap.Heap, hash uint64) (bucket unsafe.Pointer, tag u
 	return bucket, tagOf(x)
 }
 
+// TouchDirectory starts loading the directory entry that Touch will read.
+func (d *Dict) TouchDirectory(h *offheap.Heap, hash uint64) {
+	if dir := (directory{atomic.LoadUint64(&d.dir.root)}); dir.root != 0 {
+		offheap.Prefetch(unsafe.Pointer(dir.entryAt(h, dir.index(hash<<d.shift))))
+	}
+}
+
 // TouchRecord starts loading the record in bucket that has the tag, or else the
 // bucket's first child, which it returns for TouchChild.
 func TouchRecord(s *offheap.Space, bucket unsafe.Pointer, tag uint8) (child unsafe.Pointer) {

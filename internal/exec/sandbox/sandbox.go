@@ -42,6 +42,7 @@ func New(live *keyspace.Txn, cfg *config.Store) (*Sandbox, error) {
 	// With the same shards and seed, a cursor of SCAN means the same in both keyspaces.
 	ks, err := keyspace.New(keyspace.Options{
 		Databases: live.Keyspace().Databases(), Shards: live.Keyspace().Shards(), HashSeed: cfg.String(config.HashSeed),
+		Slotted: cfg.Bool(config.ClusterEnabled),
 	})
 	if err != nil {
 		return nil, err

@@ -42,6 +42,7 @@ type Request struct {
 // connections' input, valid until the next Fill.
 type Window struct {
 	Keyspace *keyspace.Keyspace
+	Approach keyspace.Approach
 	Table    *command.Table
 	Guard    *limits.Guard
 	Requests []Request
@@ -57,7 +58,9 @@ type Window struct {
 }
 
 // Fresh returns an empty window of the same worker.
-func (w *Window) Fresh() Window { return Window{Keyspace: w.Keyspace, Table: w.Table, Guard: w.Guard} }
+func (w *Window) Fresh() Window {
+	return Window{Keyspace: w.Keyspace, Approach: w.Approach, Table: w.Table, Guard: w.Guard}
+}
 
 // Argv returns the command line of r.
 func (w *Window) Argv(r *Request) [][]byte { return w.args[r.firstArg : r.firstArg+r.argCount] }
@@ -152,6 +155,7 @@ func (w *Window) add(s *session.Session, spec *command.Spec, firstArg, start int
 	w.keys, r.Hashed = r.Spec.AppendSimpleKeys(w.keys, argv)
 	r.Hashed = r.Hashed && len(r.Spec.Sub) == 0
 	r.keyCount = int32(len(w.keys)) - r.firstKey
+	w.Approach.Add(s.DB, w.keys[r.firstKey:])
 	if r.looksIntoValue() {
 		w.prefetch.hasElements = true
 	}

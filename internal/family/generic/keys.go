@@ -11,7 +11,7 @@ import (
 func runKeys(c *command.Ctx) error {
 	pattern := c.Arg(1)
 	mark, n := c.W.Mark(), 0
-	c.Tx.Database().Each(func(o value.Object) {
+	c.Tx.Database().EachFor(pattern, func(o value.Object) {
 		if key := o.Rec.Key(); !c.Tx.Hides(o) && command.Matches(pattern, key) {
 			c.W.Bulk(key)
 			n++
@@ -55,7 +55,7 @@ func runScan(c *command.Ctx) error {
 	}
 	var dead [][]byte
 	start, n := c.W.Mark(), 0
-	next := c.Tx.Database().Scan(s.Cursor, s.Count, func(o value.Object) {
+	next := c.Tx.Database().ScanFor(s.Pattern, s.Cursor, s.Count, func(o value.Object) {
 		key := o.Rec.Key()
 		switch {
 		case !s.Matches(key):
