@@ -5,9 +5,9 @@
 //
 //	source                                        target
 //	ESTABLISH ...                          ---->  hides the slots, replies +OK
-//	ACK, the keys, SNAPSHOT-EOF            ---->
+//	ACK, the keys, SNAPSHOT-EOF            ---->  waits for its replicas
 //	the writes since the snapshot          <----  REQUEST-PAUSE
-//	holds writes back, PAUSED              ---->  waits for its replicas
+//	holds writes back, PAUSED              ---->  waits for them again
 //	                                       <----  REQUEST-FAILOVER
 //	FAILOVER-GRANTED                       ---->  claims the slots on the cluster bus
 //	sees the claim, redirects the writers

@@ -38,6 +38,7 @@ type Conditions struct {
 	Now             time.Duration // monotonic
 	Timeout         time.Duration // repl-timeout
 	HandoverTimeout time.Duration // cluster-manual-failover-timeout
+	NodeTimeout     time.Duration // cluster-node-timeout
 	MaxBacklog      int64         // bytes with which an export may pause; negative for any
 	MaxJobs         int           // finished jobs are forgotten beyond this number
 	Auth            []string      // the arguments of AUTH, if any

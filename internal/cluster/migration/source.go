@@ -101,12 +101,28 @@ func (s source) receive(word string) bool {
 		return false
 	case m.WritesHeld: // a replica that is about to take over would claim the slots too
 		m.Fail(j, "A failover or shutdown began during the handover")
+	case s.targetReplaced(): // its claim would have a new epoch, and undo that
+		m.Fail(j, "The target has failed during the handover")
 	default:
 		m.do(Grant, j)
 		m.send(j, "FAILOVER-GRANTED")
 		m.enter(j, FailoverGranted, s.pauseLimit())
 	}
 	return true
+}
+
+// targetReplaced reports whether a replica of the target has taken over, or may be about to.
+func (s source) targetReplaced() bool {
+	target := s.m.view.Nodes[s.j.Target]
+	if target == nil || target.Replica || !s.m.Reachable(target.ID) {
+		return true
+	}
+	for _, n := range s.m.view.Nodes {
+		if n.ShardID == target.ShardID && target.Slots.Empty() && !n.Slots.Empty() && n != s.m.view.Myself {
+			return true
+		}
+	}
+	return false
 }
 
 // patience is how long a backlog gets to shrink by an eighth. If it does not, clients write

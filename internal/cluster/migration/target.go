@@ -2,6 +2,7 @@ package migration
 
 import (
 	"slices"
+	"time"
 
 	"sigrun/internal/logs"
 )
@@ -33,9 +34,14 @@ func (m *Machine) Untrack(name string, result State, why string) {
 
 // Replicated answers AwaitReplicas.
 func (m *Machine) Replicated(j *Job) {
-	if j.State == WaitingForPaused {
+	switch j.State {
+	case ReceivingSnapshot:
+		m.send(j, "REQUEST-PAUSE")
+		m.enter(j, WaitingForPaused, 0)
+	case WaitingForPaused:
 		m.send(j, "REQUEST-FAILOVER")
-		m.enter(j, FailoverRequested, m.HandoverTimeout)
+		// A later claim might come after the source's pause, or after a replica has replaced this node.
+		m.enter(j, FailoverRequested, min(m.HandoverTimeout, m.NodeTimeout/2))
 	}
 }
 
@@ -52,13 +58,10 @@ type target struct {
 // receive handles a message, and reports whether it fits the state.
 func (t target) receive(word string) bool {
 	switch m, j := t.m, t.j; {
-	case word == "SNAPSHOT-EOF" && j.State == ReceivingSnapshot:
-		m.send(j, "REQUEST-PAUSE")
-		m.enter(j, WaitingForPaused, 0)
+	case word == "SNAPSHOT-EOF" && j.State == ReceivingSnapshot && j.deadline == 0:
+		t.awaitReplicas(m.Timeout) // most of the waiting, while writers still go on
 	case word == "PAUSED" && j.State == WaitingForPaused && j.deadline == 0:
-		// The source will delete its keys. A failover here must then not lose them.
-		j.deadline = m.Now + m.HandoverTimeout/2
-		m.do(AwaitReplicas, j)
+		t.awaitReplicas(m.HandoverTimeout)
 	case word == "FAILOVER-GRANTED" && j.State == FailoverRequested:
 		deadline := j.deadline
 		m.enter(j, FailoverGranted, 0)
@@ -70,14 +73,19 @@ func (t target) receive(word string) bool {
 	return true
 }
 
+// awaitReplicas keeps a failover here from losing the keys that the source is going to delete.
+func (t target) awaitReplicas(limit time.Duration) {
+	t.j.deadline = t.m.Now + limit
+	t.m.do(AwaitReplicas, t.j)
+}
+
 func (t target) proceed() {
 	switch m, j := t.m, t.j; {
 	case j.State == OnPrimary && !m.view.Myself.Replica && !m.Loading:
 		t.abandon("Process restarted")
-	case j.State == WaitingForPaused && m.overdue(j):
-		m.Logf(logs.Warning, "Slot migration %s goes on although not all replicas have its keys yet.", j)
-		m.Replicated(j)
-	case m.overdue(j): // a claim might now arrive after the end of the source's pause
+	case m.overdue(j) && (j.State == ReceivingSnapshot || j.State == WaitingForPaused):
+		t.abandon("A replica of the target has not acknowledged the keys in time")
+	case m.overdue(j):
 		t.abandon("Timed out during the handover")
 	case j.State == FailoverGranted && !m.PreventFailover && !m.WritesHeld:
 		m.do(Claim, j)

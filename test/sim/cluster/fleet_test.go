@@ -40,8 +40,9 @@ type fleet struct {
 	hosts      []*host
 	byIP, byID map[string]*host
 	flaws      flaws
-	stormy     bool // faults are being injected
-	diskless   bool // nobody restarts, so nodes.conf need not be kept
+	afterStep  func(s *server) // may be nil
+	stormy     bool            // faults are being injected
+	diskless   bool            // nobody restarts, so nodes.conf need not be kept
 
 	reached        map[string]int // how often the log had each of these texts
 	packets, bytes int

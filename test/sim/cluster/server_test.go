@@ -141,6 +141,9 @@ func (s *server) step(event func()) {
 	if s.m.Role() != s.role {
 		s.observe()
 	}
+	if s.fleet.afterStep != nil {
+		s.fleet.afterStep(s)
+	}
 }
 
 // admin runs an operator's command.
