@@ -29,7 +29,7 @@ func (w *Worker) process(r *window.Request) {
 	switch {
 	case queued:
 		multi.Enqueue(&w.frame.Ctx, s, w.engine.Keyspace.Databases())
-		w.Stats.ChargeSlot(w.Admission.Slot, 0, r.End-r.Start, w.output.Size())
+		w.Stats.ChargeRequest(w.Admission.Slot, spec, r.End-r.Start, w.output.Size())
 		w.output.EndReply(s)
 	case err == nil:
 		w.complete(s, r.End-r.Start)
@@ -77,5 +77,5 @@ func (w *Worker) complete(s *session.Session, size int) {
 	w.output.EndReply(s)
 	w.Stats.Received(c, s, size)
 	w.Stats.Replied(c, s, w.output.Size())
-	w.Stats.ChargeSlot(w.Admission.Slot, 0, size, w.output.Size())
+	w.Stats.ChargeRequest(w.Admission.Slot, c.Spec, size, w.output.Size())
 }

@@ -109,6 +109,7 @@ func (s *Server) resetCounts() {
 	s.repl.ResetStats()
 	if s.cluster != nil {
 		s.cluster.ResetStats()
+		s.slots.ResetStats()
 	}
 }
 

@@ -22,6 +22,8 @@ func Handlers() map[string]command.Handler {
 		"monitor":              monitor,
 		"ping":                 ping,
 		"quit":                 quit,
+		"readonly":             setReadOnly(true),
+		"readwrite":            setReadOnly(false),
 		"reset":                reset,
 		"select":               selectDB,
 		"client|caching":       caching,

@@ -73,3 +73,13 @@ func reset(c *command.Ctx) error {
 	c.W.SimpleString("RESET")
 	return nil
 }
+
+// READONLY, READWRITE
+
+func setReadOnly(on bool) command.Handler {
+	return func(c *command.Ctx) error {
+		exec.SessionOf(c).Set(session.ReadOnly, on)
+		c.W.OK()
+		return nil
+	}
+}

@@ -12,6 +12,7 @@ import (
 
 	"sigrun/internal/certs"
 	"sigrun/internal/cluster/bus"
+	"sigrun/internal/cluster/slots"
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
 	"sigrun/internal/netio"
@@ -26,6 +27,7 @@ type Server interface {
 	Replication() *link.Service
 	Cluster() *bus.Service    // nil without cluster-enabled
 	Sentinel() *daemon.Daemon // nil in a server with data
+	Slots() *slots.Service    // likewise
 	Network() *netio.Server
 	MigrateSockets() int // connections that MIGRATE keeps open
 	Certificates() (server, client, ca certs.Info)

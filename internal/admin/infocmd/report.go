@@ -6,6 +6,7 @@ import (
 	"sigrun/internal/aof"
 	"sigrun/internal/certs"
 	"sigrun/internal/cluster/bus"
+	"sigrun/internal/cluster/slots"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/measure"
@@ -37,7 +38,8 @@ type report struct {
 	aof             aof.Info
 	repl            link.Info
 	cluster         *bus.Service // may be nil
-	replIn, replOut uint64       // bytes from the primary, and to replicas
+	slots           slots.Info
+	replIn, replOut uint64 // bytes from the primary, and to replicas
 	cpu             stats.Usages
 	certs           certInfos
 	migrateSockets  int
@@ -68,7 +70,7 @@ func gather(w *exec.Worker, tx *keyspace.Txn, s Server) *report {
 		mem: e.Host.Meter.Read(), totals: e.Stats.Totals(), rdb: s.Persist().Info(), load: s.Persist().Loading(),
 		cpu: e.Host.Machine.CPU(), wall: e.Clock.Wall(), aof: s.Persist().AOF.Info(), migrateSockets: s.MigrateSockets(),
 	}
-	r.repl = s.Replication().Info(w)
+	r.repl, r.slots = s.Replication().Info(w), s.Slots().Info(w)
 	r.replIn, r.replOut = s.Replication().Traffic()
 	r.in = r.replIn // no loop counts these
 	r.certs.server, r.certs.client, r.certs.ca = s.Certificates()

@@ -1,5 +1,5 @@
 // Package slotcmd has the commands about the keys in hash slots: counting, listing and deleting
-// them, moving them to another node, and the flags of a connection that change its routing.
+// them, and moving them to another node.
 package slotcmd
 
 import (
@@ -15,13 +15,9 @@ import (
 
 // Handlers returns the commands of this package. service returns nil without cluster-enabled.
 func Handlers(service func() *slots.Service) map[string]command.Handler {
-	all := map[string]command.Handler{
-		"cluster|keyslot": keySlot,
-		"readonly":        func(c *command.Ctx) error { return setFlag(c, session.ReadOnly, true) },
-		"readwrite":       func(c *command.Ctx) error { return setFlag(c, session.ReadOnly, false) },
-	}
+	all := map[string]command.Handler{"cluster|keyslot": keySlot}
 	for name, h := range map[string]func(*slots.Service, *command.Ctx) error{
-		"asking":                       func(_ *slots.Service, c *command.Ctx) error { return setFlag(c, session.Asking, true) },
+		"asking":                       asking,
 		"cluster|cancelslotmigrations": cancelMigrations,
 		"cluster|countkeysinslot":      countKeys,
 		"cluster|flushslot":            flushSlot,
@@ -42,8 +38,9 @@ func Handlers(service func() *slots.Service) map[string]command.Handler {
 	return all
 }
 
-func setFlag(c *command.Ctx, flag session.Flags, on bool) error {
-	exec.SessionOf(c).Set(flag, on)
+// asking is ASKING.
+func asking(_ *slots.Service, c *command.Ctx) error {
+	exec.SessionOf(c).Set(session.Asking, true)
 	c.W.OK()
 	return nil
 }

@@ -22,7 +22,7 @@ func metricsOf(s *slots.Service, c *command.Ctx) []metric {
 	all := []metric{{"key-count", func(slot int) int64 { return int64(keyspace.HashSlotsOf(c.Tx).Total(slot)) }}}
 	if use := s.Engine.Stats.Slots(); use != nil {
 		all = append(all,
-			metric{"cpu-usec", func(slot int) int64 { return (use[slot].Nanos.Load() + 500) / 1000 }},
+			metric{"cpu-usec", func(slot int) int64 { return use[slot].Nanos.Load() / 1000 }},
 			metric{"network-bytes-in", func(slot int) int64 { return use[slot].BytesIn.Load() }},
 			metric{"network-bytes-out", func(slot int) int64 { return use[slot].BytesOut.Load() }})
 	}
@@ -70,15 +70,12 @@ func inRange(a *command.Args, own *hash.SlotSet) (chosen []int) {
 	return chosen
 }
 
-// defaultLimit is how many slots ORDERBY lists without LIMIT.
-const defaultLimit = hash.Slots
-
 func inOrder(a *command.Args, own *hash.SlotSet, metrics []metric) []int {
 	by := slices.IndexFunc(metrics, func(m metric) bool { return a.Flag(m.name) })
 	if by < 0 {
 		a.Fail(errorf("Unrecognized sort metric for ORDERBY."))
 	}
-	limit, sign := int64(defaultLimit), -1
+	limit, sign := int64(hash.Slots), -1
 	for limits, orders := 0, 0; a.More(); {
 		switch {
 		case a.Option("limit"):

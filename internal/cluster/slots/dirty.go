@@ -17,9 +17,10 @@ import (
 // dirty is the slots in which a primary has keys although another node owns them. Such keys are
 // hidden at once, and deleted in the background. Replicas get the deletions from their primary.
 type dirty struct {
-	engine *exec.Engine
-	doomed hash.SlotSet
-	kept   map[int]time.Duration // slots that are doomed from a time on
+	engine  *exec.Engine
+	doomed  hash.SlotSet
+	kept    map[int]time.Duration // slots that are doomed from a time on
+	checked bool                  // all slots were looked at, after the start or the last promotion
 
 	// These belong to the background worker.
 	next   int // no doomed slot below it has keys
@@ -50,7 +51,7 @@ func (d *dirty) doom(slots *hash.SlotSet) { d.doomed = *d.doomed.Union(slots) }
 func (d *dirty) follow(w *exec.Worker, before, v *topology.View, arriving *hash.SlotSet) {
 	me := v.Myself
 	if me.Replica {
-		d.doomed = hash.SlotSet{}
+		d.doomed, d.checked = hash.SlotSet{}, false
 		clear(d.kept)
 		return
 	}
@@ -65,7 +66,8 @@ func (d *dirty) follow(w *exec.Worker, before, v *topology.View, arriving *hash.
 	}
 	d.purge(w, &used)
 	suspect := before.Myself.Slots
-	if before.Myself.Replica || d.engine.State.Any(state.Loading) {
+	if !d.checked {
+		d.checked = !d.engine.State.Any(state.Loading)
 		suspect.AddRange(0, hash.Slots-1)
 	}
 	var found hash.SlotSet

@@ -6,6 +6,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"sigrun/internal/clock"
@@ -56,7 +57,7 @@ func newExport(s *Service, j *migration.Job) *export {
 			s.event(func(m *migration.Machine) { m.Fail(j, "Unable to connect to target node: "+err.Error()) })
 			return
 		}
-		s.running.Go(func() { x.write(conn) })
+		s.running.Go(func() { x.write(countedConn{conn, &s.exported}) })
 		s.event(func(m *migration.Machine) { m.Connected(j) })
 		x.read(bufio.NewReader(conn))
 		x.end()
@@ -109,6 +110,18 @@ func (x *export) write(conn net.Conn) {
 			_ = conn.Close() // at once, so that nothing follows the gap
 		}
 	}
+}
+
+// countedConn counts the bytes that are written to it.
+type countedConn struct {
+	net.Conn
+	total *atomic.Int64
+}
+
+func (c countedConn) Write(p []byte) (int, error) {
+	n, err := c.Conn.Write(p)
+	c.total.Add(int64(n))
+	return n, err
 }
 
 // take waits for the next parcel.

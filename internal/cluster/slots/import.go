@@ -7,6 +7,7 @@ import (
 
 	"sigrun/internal/clock"
 	"sigrun/internal/cluster/migration"
+	"sigrun/internal/cluster/topology"
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/admission"
@@ -20,10 +21,10 @@ import (
 // importer is the connection from a source. It stays an ordinary session on its loop, so its
 // writes reach the AOF and the replicas like any others. It implements session.Import.
 type importer struct {
-	s       *Service
-	job     *migration.Job
-	session *session.Session
-	calls   uint64 // of the session at the last look
+	s        *Service
+	job      *migration.Job
+	session  *session.Session
+	received uint64 // bytes at the last look
 
 	// Its loop writes these while it holds its gate.
 	failure string
@@ -44,8 +45,11 @@ func (s *Service) Import(w *exec.Worker, from *session.Session, name, source str
 	})
 }
 
-// Received passes on a message from a session that has the flag SlotImport.
+// Received passes on a message, in upper case, from a session that has the flag SlotImport.
 func (s *Service) Received(w *exec.Worker, from *session.Session, word string) {
+	if word == "SNAPSHOT-EOF" {
+		from.DB = 0 // Valkey assumes that: findings/valkey-slot-migration-changes-database.sh
+	}
 	s.Step(w, func(m *migration.Machine) { m.Received(from.Link.(*importer).job, word) })
 }
 
@@ -88,13 +92,14 @@ func (*importer) Drained() {}
 func (*importer) Unsent() int { return 0 }
 
 func (im *importer) observe(m *migration.Machine) {
-	switch {
+	switch received := im.session.Usage.NetIn + uint64(im.session.Usage.Unread); {
 	case im.failure != "":
 		m.Fail(im.job, im.failure)
 	case im.hungUp:
 		m.Disconnected(im.job)
-	case im.calls != im.session.Calls:
-		im.calls = im.session.Calls
+	case received > im.received:
+		im.s.imported.Add(int64(received - im.received))
+		im.received = received
 		m.Heard(im.job)
 	}
 }
@@ -111,7 +116,7 @@ func (im *importer) close() {
 }
 
 // ackPoll is how often the handover looks whether the replicas have caught up.
-const ackPoll = 250 * time.Microsecond
+const ackPoll = time.Millisecond
 
 func (im *importer) awaitReplicas(w *exec.Worker) {
 	s, online := im.s, 0
@@ -124,16 +129,26 @@ func (im *importer) awaitReplicas(w *exec.Worker) {
 		s.machine.Replicated(im.job)
 		return
 	}
-	end := s.Engine.Feed.End()
+	end, view := s.Engine.Feed.End(), s.view
 	s.Replication.RequestAcks(end)
 	s.running.Go(func() {
 		for ; !im.ended.Load() && s.ctx.Err() == nil; clock.Sleep(ackPoll) {
-			if applied, _ := s.Replication.Acked(end); applied >= online {
+			if applied, _ := s.Replication.Acked(end); applied >= min(online, s.reachableReplicas(view)) {
 				s.event(func(m *migration.Machine) { m.Replicated(im.job) })
 				return
 			}
 		}
 	})
+}
+
+// reachableReplicas counts the replicas of this node that the bus takes to be alive.
+func (s *Service) reachableReplicas(v *topology.View) (n int) {
+	for _, node := range v.Nodes {
+		if node.Primary == v.Myself && s.bus.Reachable(node.ID) {
+			n++
+		}
+	}
+	return n
 }
 
 // Unfinished implements persist.SlotImports.

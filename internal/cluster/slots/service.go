@@ -8,6 +8,7 @@ package slots
 
 import (
 	"context"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -55,6 +56,8 @@ type Service struct {
 	links   map[*migration.Job]connection
 	dirty   dirty
 	loaded  atomic.Pointer[[]rdb.SlotImport] // of a new data set, until the next step
+
+	imported, exported atomic.Int64 // bytes
 
 	workerMu sync.Mutex // guards worker; it comes before the gates
 	worker   *exec.Worker
@@ -124,8 +127,33 @@ func (s *Service) CountKeys(w *exec.Worker, slot int) int64 {
 // Deleted reports whether the keys of a slot are as good as deleted. The caller holds a gate.
 func (s *Service) Deleted(slot int) bool { return s.dirty.doomed.Has(slot) }
 
-// DirtyKeys returns the number of keys in slots that this node has lost.
-func (s *Service) DirtyKeys(w *exec.Worker) int64 { return int64(countKeys(w, s.dirty.all())) }
+// Info is what INFO shows.
+type Info struct {
+	DirtyKeys                  int64 // in slots that this node has lost
+	Imported, Exported         int64 // bytes
+	ImportMemory, ExportMemory int64 // bytes that wait to be applied or sent
+}
+
+// Info returns the present figures. They are zero if s is nil.
+func (s *Service) Info(w *exec.Worker) (i Info) {
+	if s == nil {
+		return i
+	}
+	i = Info{DirtyKeys: int64(countKeys(w, s.dirty.all())), Imported: s.imported.Load(), Exported: s.exported.Load()}
+	for j, c := range s.links {
+		i.ExportMemory += j.Backlog
+		if im, ok := c.(*importer); ok {
+			i.ImportMemory += int64(im.session.Usage.Unread)
+		}
+	}
+	return i
+}
+
+// ResetStats clears what CONFIG RESETSTAT clears.
+func (s *Service) ResetStats() {
+	s.imported.Store(0)
+	s.exported.Store(0)
+}
 
 // Migrations reports whether atomic migrations are under way. The caller holds a gate.
 func (s *Service) Migrations() (importing, exporting bool) {
@@ -173,6 +201,7 @@ func conditionsOf(e *exec.Engine) migration.Conditions {
 		Now:             monotonic(),
 		Timeout:         time.Duration(e.Config.Int(config.ReplTimeout)) * time.Second,
 		HandoverTimeout: time.Duration(e.Config.Int(config.ClusterManualFailoverTimeout)) * time.Millisecond,
+		NodeTimeout:     time.Duration(min(e.Config.Int(config.ClusterNodeTimeout), math.MaxInt32)) * time.Millisecond,
 		MaxBacklog:      e.Config.Int(config.SlotMigrationMaxFailoverReplBytes),
 		MaxJobs:         int(e.Config.Int(config.ClusterSlotMigrationLogMaxLen)),
 		Loading:         e.State.Any(state.Loading),

@@ -18,7 +18,7 @@ type Check func(r *Request) error
 type Services struct {
 	installed uint32 // bit i: checks[i] is not nil
 	checks    [steps]Check
-	changes   uint32        // calls of Set
+	changes   uint32        // calls of SetRouting
 	plain     *hash.SlotSet // see SetRouting
 }
 
@@ -29,7 +29,6 @@ func (s *Services) Set(step Step, check Check) {
 		panic("BUG: a service replaces a built-in admission check")
 	}
 	s.checks[step] = check
-	s.changes++
 	s.installed &^= 1 << step
 	if check != nil {
 		s.installed |= 1 << step
@@ -171,7 +170,7 @@ func (c *Checker) stepsFor(s *session.Session, spec *command.Spec) []Step {
 
 // outdated reports whether the server's conditions have changed since stepsFor.
 func (c *Checker) outdated() bool {
-	return c.conditions.server != c.State.Load()&anyTrigger.server
+	return c.conditions.services != c.Services.installed || c.conditions.server != c.State.Load()&anyTrigger.server
 }
 
 func (c *Checker) selectSteps(now trigger) {

@@ -24,6 +24,7 @@ type Routing struct {
 func (s *Services) SetRouting(check Check, plain *hash.SlotSet) {
 	s.Set(Cluster, check)
 	s.plain = plain
+	s.changes++
 }
 
 // servesPlainly reports whether the running request needs no routing.

@@ -20,6 +20,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec/access"
 	"sigrun/internal/exec/call"
+	"sigrun/internal/exec/measure"
 	"sigrun/internal/exec/messages"
 	"sigrun/internal/exec/reply"
 	"sigrun/internal/exec/session"
@@ -203,6 +204,7 @@ func (b *Clients) answer(w *wait, r result) {
 	if r.uncounted {
 		recorder.Called(s, w.spec)
 		recorder.Took(b.load(w), s, w.firstNanos)
+		w.chargeSlot(recorder, w.firstNanos, r.reply)
 	}
 	if r.rejection != "" {
 		recorder.Rejected(w.spec, r.rejection)
@@ -226,6 +228,13 @@ func (b *Clients) load(w *wait) *command.Ctx {
 	c.Keys, c.Resumed, c.Outcome.Secrets = w.keys, &w.how, w.secrets
 	c.W.Buf, c.W.Proto3 = nil, w.proto3
 	return c
+}
+
+// chargeSlot adds the end of the command to the use of its hash slot.
+func (w *wait) chargeSlot(r *measure.Recorder, nanos int64, reply []byte) {
+	if len(w.keys) > 0 {
+		r.ChargeSlot(w.keys[0].Slot(), nanos, 0, len(reply))
+	}
 }
 
 func (w *wait) timeout() result {

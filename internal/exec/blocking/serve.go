@@ -107,9 +107,8 @@ func (b *Clients) runAgain(w *wait) {
 	withheld := b.Tracker.TakeWithheld()
 	if c.Outcome.Block == nil {
 		nanos := b.Turn.Clock.Source.Mono() - began
-		if b.Runner.Stats.Took(c, s, nanos); len(w.keys) > 0 {
-			b.Runner.Stats.ChargeSlot(w.keys[0].Slot(), nanos, 0, len(c.W.Buf))
-		}
+		b.Runner.Stats.Took(c, s, nanos)
+		w.chargeSlot(b.Runner.Stats, nanos, c.W.Buf)
 		b.Runner.Effects.Commit(c, s)
 		b.finish(w, result{reply: c.W.Buf})
 	}

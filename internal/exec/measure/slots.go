@@ -3,7 +3,9 @@ package measure
 import (
 	"sync/atomic"
 
+	"sigrun/internal/command"
 	"sigrun/internal/config"
+	"sigrun/internal/feed"
 	"sigrun/internal/hash"
 )
 
@@ -35,6 +37,21 @@ func (r *Recorder) ChargeSlot(slot int, nanos int64, in, out int) {
 	if r.slots != nil && slot >= 0 {
 		r.slots[slot].add(nanos, in, out)
 	}
+}
+
+// ChargeRequest is ChargeSlot for the bytes of a request and its reply. EXEC also pays for its
+// MULTI, which had no slot.
+func (r *Recorder) ChargeRequest(slot int, spec *command.Spec, in, out int) {
+	if r.slots != nil {
+		r.chargeRequest(slot, spec, in, out)
+	}
+}
+
+func (r *Recorder) chargeRequest(slot int, spec *command.Spec, in, out int) {
+	if spec.Name == "exec" {
+		in += len(feed.Multi)
+	}
+	r.ChargeSlot(slot, 0, in, out)
 }
 
 func (u *SlotUse) add(nanos int64, in, out int) {

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"sigrun/internal/admin/clients"
-	"sigrun/internal/admin/clustercmd"
 	"sigrun/internal/admin/configcmd"
 	"sigrun/internal/admin/dbcmd"
 	"sigrun/internal/admin/scripts"
@@ -53,7 +52,7 @@ func newRig(t *testing.T, cpus int) *rig {
 		c.W.OK()
 		return nil
 	}}
-	for _, h := range []map[string]command.Handler{exec.Handlers(), clients.Handlers(), clustercmd.Handlers(), configcmd.Handlers(nil, func(*exec.Worker) {}),
+	for _, h := range []map[string]command.Handler{exec.Handlers(), clients.Handlers(), configcmd.Handlers(nil, func(*exec.Worker) {}),
 		dbcmd.Handlers(nil), lua.Handlers(), generic.Handlers(), hashes.Handlers(), lists.Handlers(), pubsub.Handlers(), streams.Handlers(), strs.Handlers()} {
 		maps.Copy(all, h)
 	}

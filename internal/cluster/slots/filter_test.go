@@ -1,0 +1,54 @@
+package slots
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"sigrun/internal/command"
+	"sigrun/internal/command/catalog"
+	"sigrun/internal/hash"
+	"sigrun/internal/keyspace"
+	"sigrun/internal/resp"
+	"sigrun/internal/testkit"
+)
+
+func encode(commands string) (wire []byte) {
+	for line := range strings.SplitSeq(commands, ";") {
+		wire = resp.AppendCommand(wire, strings.Fields(line)...)
+	}
+	return wire
+}
+
+func TestFilter(t *testing.T) {
+	ks, err := keyspace.New(keyspace.Options{Databases: 1, Slotted: true})
+	testkit.NoError(t, err)
+	defer ks.Close()
+	handlers := map[string]command.Handler{}
+	for _, name := range strings.Fields("set del select multi exec ping") {
+		handlers[name] = func(*command.Ctx) error { return nil }
+	}
+	table, err := command.NewTable(catalog.Specs(), handlers)
+	testkit.NoError(t, err)
+	var slots hash.SlotSet
+	slots.Add(hash.Slot([]byte("b")))
+
+	in := encode("SET b 1; PING; MULTI; SELECT 1; SET a b; SELECT 2; DEL b {b}c; EXEC; SELECT 1; SELECT 2; SET b 2")
+	want := encode("SELECT 0; SET b 1; SELECT 2; DEL b {b}c; SET b 2")
+	for size := 1; size <= len(in); size++ {
+		f := filter{table: table, slots: &slots, sentDB: -1}
+		var got []byte
+		for chunk := range slices.Chunk(slices.Clone(in), size) {
+			out, err := f.pass(chunk)
+			testkit.NoError(t, err)
+			clear(chunk) // the feed reuses it
+			got = append(got, out...)
+		}
+		if !slices.Equal(got, want) {
+			t.Fatalf("in chunks of %d bytes: got %q", size, got)
+		}
+		if _, err := f.pass(encode("DEL a b")); err == nil {
+			t.Fatal("a command that is only partly in the slots has passed")
+		}
+	}
+}
