@@ -3,6 +3,7 @@ package fleets
 import (
 	"flag"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -22,6 +23,7 @@ type Load struct {
 	t        testing.TB
 	random   *rng.Source
 	patterns []string
+	tag      string       // before each key
 	acked    atomic.Int64 // increments of counterKey
 }
 
@@ -43,6 +45,17 @@ func NewLoad(t testing.TB) *Load {
 	t.Logf("-seed %d", s)
 	return &Load{t: t, random: rng.New(s), patterns: slices.Concat(commonWrites, valkeyWrites)}
 }
+
+// NewSlotLoad is NewLoad for a cluster with 16 databases. All keys begin with a hash tag.
+func NewSlotLoad(t testing.TB, tag string) *Load {
+	l := NewLoad(t)
+	l.tag = tag
+	l.patterns = slices.DeleteFunc(l.patterns, func(p string) bool { return strings.Contains(p, "SWAPDB") || strings.Contains(p, "FLUSHDB") })
+	return l
+}
+
+// keyNames matches the beginning of each key in a pattern.
+var keyNames = regexp.MustCompile(`\b([a-z]+:|moving|` + counterKey + `)`)
 
 // Write sends every kind of small write once, in a random order.
 func (l *Load) Write(n *Node) {
@@ -100,7 +113,7 @@ func (l *Load) sendRandom(c *testkit.Client, g generator) error {
 func (l *Load) send(c *testkit.Client, g generator, patterns ...string) (refused error) {
 	var commands [][]string
 	for _, pattern := range slices.Concat([]string{"SELECT $db"}, patterns, []string{"SELECT 0; INCR " + counterKey}) {
-		commands = append(commands, g.expand(pattern)...)
+		commands = append(commands, g.expand(keyNames.ReplaceAllString(pattern, l.tag+"$1"))...)
 	}
 	var wire []byte
 	for _, args := range commands {
@@ -116,7 +129,7 @@ func (l *Load) send(c *testkit.Client, g generator, patterns ...string) (refused
 		case !reply.IsError() && i == len(commands)-1:
 			l.acked.Add(1)
 		case !reply.IsError() || refused != nil || strings.HasPrefix(reply.Text, "BUSYGROUP"):
-		case strings.Contains(reply.Text, "READONLY") || strings.HasPrefix(reply.Text, "UNBLOCKED"):
+		case strings.Contains(reply.Text, "READONLY") || strings.HasPrefix(reply.Text, "UNBLOCKED") || strings.HasPrefix(reply.Text, "MOVED"):
 			refused = fmt.Errorf("%s: %s", args[0], reply.Text)
 		default:
 			l.t.Errorf("%.40q: %s", args, reply.Text)
@@ -128,5 +141,5 @@ func (l *Load) send(c *testkit.Client, g generator, patterns ...string) (refused
 // Lost returns how many acknowledged batches n lacks. It is negative if n has more.
 func (l *Load) Lost(n *Node) int {
 	l.t.Helper()
-	return int(l.acked.Load() - n.Do("GET", counterKey).Int())
+	return int(l.acked.Load() - n.Do("GET", l.tag+counterKey).Int())
 }
