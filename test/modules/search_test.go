@@ -147,13 +147,14 @@ func (c corpus) put(k int) []string {
 func (c corpus) text() string {
 	w := c.word()
 	return Pick(c.Rand, w, w, w, c.twoWords(), "("+w+"|"+c.word()+")", `"`+w+`"`, `"`+c.twoWords()+`"`, w[:2]+"*", "*"+Pick(c.Rand, "ing", "orl*"),
-		"%"+Pick(c.Rand, "helo", "wold", "blu")+"%", fmt.Sprintf("@t:(%s)=>{$slop:%d;$inorder:%d}", Pick(c.Rand, "hello world", "blue help", "word runner x9"), c.IntN(3), c.IntN(2)))
+		"%"+Pick(c.Rand, "helo", "wold", "blu")+"%")
 }
 
 func (c corpus) clause() string {
 	lo := c.IntN(8) - 3
 	all := []string{c.text(), c.text(), Pick(c.Rand, "@t:", "@u:", "@t|u:") + c.text(), "(@g:{" + strings.Join(c.some(3, c.tag), " | ") + "})", "(@g:{gr*})",
 		fmt.Sprintf("@n:[%s%d %s]", Pick(c.Rand, "", "("), lo, Pick(c.Rand, "+inf", fmt.Sprint(lo+1), fmt.Sprint("(", lo+3))),
+		fmt.Sprintf("@t:(%s)=>{$slop:%d;$inorder:%d}", Pick(c.Rand, "hello world", "blue help", "word runner x9"), c.IntN(3), c.IntN(2)),
 		fmt.Sprintf("@l:[%d 1 %d km]", c.IntN(4), 50+90*c.IntN(3))}
 	if c.dialect > 1 {
 		all = append(all, "(@k:[0 99] ismissing(@g))", "w'h?l*'", fmt.Sprint("@n", Pick(c.Rand, "==", "!=", "<", ">="), lo), "$w", "@v:[VECTOR_RANGE 99 $b]")
@@ -161,18 +162,41 @@ func (c corpus) clause() string {
 	return Pick(c.Rand, all...)
 }
 
-// query combines clauses. wrap is the format of each operand.
-func (c corpus) query(depth int, wrap string) string {
-	if depth == 0 {
-		return c.clause()
-	}
-	a, b := fmt.Sprintf(wrap, c.query(c.IntN(depth), wrap)), fmt.Sprintf(wrap, c.query(depth-1, wrap))
-	return Pick(c.Rand, a+" "+b, a+" | "+b, a+" -"+b, "("+a+") "+b)
+func (c corpus) args(command, query, options string) []string {
+	return append([]string{command, "i", query, "DIALECT", strconv.Itoa(c.dialect), "PARAMS", "4", "w", "Houses", "b", floats(0, 0)}, strings.Fields(options)...)
 }
 
 func (c corpus) ask(p *Pair, command, query, options string) {
 	p.T.Helper()
-	p.Do(append([]string{command, "i", query, "DIALECT", strconv.Itoa(c.dialect), "PARAMS", "4", "w", c.word(), "b", floats(0, 0)}, strings.Fields(options)...)...)
+	p.Do(c.args(command, query, options)...)
+}
+
+// found is the set of the documents in a reply.
+func found(r testkit.Reply) (set uint32) {
+	for k := range 32 {
+		if strings.Contains(string(r.Raw), fmt.Sprintf("\nd%d\r", k)) {
+			set |= 1 << k
+		}
+	}
+	return set
+}
+
+// combine checks a nested query against the peer's answers to its single clauses. The peer's own
+// answer to the whole sometimes contradicts those.
+func (c corpus) combine(p *Pair, depth int) (query string, want uint32) {
+	const options = "VERBATIM SORTBY k NOCONTENT LIMIT 0 99"
+	if depth == 0 {
+		query = c.clause()
+		return query, found(p.Do(c.args("FT.SEARCH", query, options)...))
+	}
+	a, inA := c.combine(p, c.IntN(depth))
+	b, inB := c.combine(p, depth-1)
+	op := c.IntN(3)
+	query, want = fmt.Sprintf("(%s) %s(%s)", a, []string{"", "| ", "-"}[op], b), []uint32{inA & inB, inA | inB, inA &^ inB}[op]
+	if got := found(p.Ours.MustDo(c.args("FT.SEARCH", query, options)...)); got != want {
+		p.T.Fatalf("%s in dialect %d finds %b, want %b", query, c.dialect, got, want)
+	}
+	return query, want
 }
 
 func TestSearchStream(t *testing.T) {
@@ -185,7 +209,7 @@ func TestSearchStream(t *testing.T) {
 		}
 		for range 20 {
 			c.dialect = 1 + c.IntN(3)
-			c.ask(p, "FT.EXPLAIN", Pick(r, "", "-", "~")+c.query(1, "%s")+Pick(r, "", " "+c.word()), "")
+			c.ask(p, "FT.EXPLAIN", Pick(r, "", "-", "~")+c.clause()+Pick(r, " ", " | ", " -")+c.clause()+Pick(r, "", " "+c.word()), "")
 			scored := "NOCONTENT WITHSCORES SCORER " + Pick(r, "TFIDF", "TFIDF.DOCNORM", "BM25 SORTBY k", "BM25STD SORTBY k", "DISMAX")
 			c.ask(p, "FT.SEARCH", c.word(), scored)
 			// In an intersection, the peer overlooks some forms of a word. Hence VERBATIM.
@@ -196,8 +220,9 @@ func TestSearchStream(t *testing.T) {
 			c.dialect = 1 + c.IntN(3)
 			k := c.IntN(30)
 			p.Do(Pick(r, c.put(k), c.put(k), []string{"DEL", fmt.Sprint("d", k)})...)
-			c.ask(p, "FT.SEARCH", c.query(2, "(%s)"), "SORTBY k NOCONTENT LIMIT 0 99")
-			c.ask(p, "FT.SEARCH", c.query(1, "(%s)"), "SORTBY k NOCONTENT LIMIT 0 99 "+Pick(r, "VERBATIM", "INFIELDS 1 u", "FILTER n 0 (4", "INKEYS 3 d1 d2 d3"))
+			c.combine(p, 2)
+			c.ask(p, "FT.SEARCH", c.word(), "SORTBY k NOCONTENT "+Pick(r, "FILTER n 0 (4", "GEOFILTER l 1 1 90 mi"))
+			c.ask(p, "FT.SEARCH", c.clause(), "SORTBY k NOCONTENT LIMIT 0 99 "+Pick(r, "", "INFIELDS 1 u", "INKEYS 3 d1 d2 d3"))
 			c.ask(p, "FT.SEARCH", c.clause(), "SORTBY "+Pick(r, "n", "t DESC", "n DESC", "k")+" LIMIT 1 3 "+Pick(r, "", "RETURN 3 g n t", "WITHSORTKEYS NOCONTENT"))
 			c.dialect = 2
 			c.ask(p, "FT.SEARCH", "("+c.clause()+")=>[KNN 3 @v $b AS d]", "SORTBY d RETURN 1 d")
