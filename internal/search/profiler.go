@@ -16,6 +16,11 @@ type Profiler struct {
 	last int64 // when the previous lap ended
 }
 
+// MayUsePrefixes allows for a command without a Caller.
+func (p *Profiler) MayUsePrefixes(prefixes []string, write bool) bool {
+	return p.Caller == nil || p.Caller.MayUsePrefixes(prefixes, write)
+}
+
 // Stage is a step from matches to the reply.
 type Stage struct {
 	Name   string

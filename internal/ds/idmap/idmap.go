@@ -1,4 +1,4 @@
-// Package idmap maps increasing, sparse integers to off-heap blocks.
+// Package idmap maps increasing, sparse integers to words other than 0.
 //
 // It is a radix tree of three levels. The top is a Go slice with 8 bytes for every 32,768
 // identifiers ever used. Branches and leaves lie off the heap and go when they are empty,
@@ -14,15 +14,15 @@ const (
 )
 
 type (
-	leaf   [leafLen]offheap.Ref
+	leaf   [leafLen]uint64
 	branch [branchLen]offheap.Ref
 )
 
 // Map is empty when zero, and owns no block when it is empty. Readers may share it.
 type Map struct{ top []offheap.Ref }
 
-// Get returns the block of id, or 0.
-func (m *Map) Get(h *offheap.Heap, id uint64) offheap.Ref {
+// Get returns the word of id, or 0.
+func (m *Map) Get(h *offheap.Heap, id uint64) uint64 {
 	if id>>topShift >= uint64(len(m.top)) || m.top[id>>topShift] == 0 {
 		return 0
 	}
@@ -33,23 +33,23 @@ func (m *Map) Get(h *offheap.Heap, id uint64) offheap.Ref {
 	return (*leaf)(h.Ptr(r))[id%leafLen]
 }
 
-// Next returns the first identifier from id on and its block. The block is 0 if there is none.
-func (m *Map) Next(h *offheap.Heap, id uint64) (uint64, offheap.Ref) {
+// Next returns the first identifier from id on and its word. The word is 0 if there is none.
+func (m *Map) Next(h *offheap.Heap, id uint64) (next, word uint64) {
 	for id>>topShift < uint64(len(m.top)) {
 		if b := m.top[id>>topShift]; b == 0 {
 			id |= 1<<topShift - 1
 		} else if l := (*branch)(h.Ptr(b))[id>>leafBits%branchLen]; l == 0 {
 			id |= leafLen - 1
-		} else if r := (*leaf)(h.Ptr(l))[id%leafLen]; r != 0 {
-			return id, r
+		} else if word := (*leaf)(h.Ptr(l))[id%leafLen]; word != 0 {
+			return id, word
 		}
 		id++
 	}
 	return 0, 0
 }
 
-// Set maps id to r, which stays the caller's. An r of 0 removes id.
-func (m *Map) Set(h *offheap.Heap, id uint64, r offheap.Ref) {
+// Set maps id to word. A word of 0 removes id.
+func (m *Map) Set(h *offheap.Heap, id, word uint64) {
 	for id>>topShift >= uint64(len(m.top)) {
 		m.top = append(m.top, 0)
 	}
@@ -57,7 +57,7 @@ func (m *Map) Set(h *offheap.Heap, id uint64, r offheap.Ref) {
 	b := (*branch)(h.Ptr(ensure(h, toBranch, branchLen)))
 	toLeaf := &b[id>>leafBits%branchLen]
 	l := (*leaf)(h.Ptr(ensure(h, toLeaf, leafLen)))
-	if l[id%leafLen] = r; r != 0 || *l != (leaf{}) {
+	if l[id%leafLen] = word; word != 0 || *l != (leaf{}) {
 		return
 	}
 	h.Free(*toLeaf, offheap.Tables)

@@ -3,12 +3,12 @@
 //
 //	List ─► directory: (last id, block, bytes) for each full block
 //	     └► tail: the block that still grows
-//	block: entries of | id - previous id, uvarint | length, uvarint | payload |
+//	block: entries of | (id - previous id)<<2 + min(length, 3), uvarint | length if 3 or more, uvarint | payload |
 //
 // The first id of a block counts from 0, so blocks can be skipped, rewritten and saved one
 // by one. Documents are only appended. Deleted ones stay until Sweep removes them.
 //
-// Invariants: (1) ids are positive and increase; (2) no block is empty; (3) a list with a
+// Invariants: (1) ids lie in [1, 2^62) and increase; (2) no block is empty; (3) a list with a
 // directory has a tail.
 //
 // Any number of readers may share a lexicon while nobody changes it.
@@ -26,8 +26,14 @@ import (
 // End is the id behind all documents.
 const End = math.MaxUint64
 
-// blockBytes bounds a block, unless one entry is larger. A seek decodes half a block.
-const blockBytes = 512
+// A seek decodes half a block, so blocks are small. Only a single entry can exceed these sizes.
+const (
+	blockBytes = 256
+	bareBytes  = 64 // where entries have no payload, and mostly take one byte
+)
+
+// long is the length from which a payload's length is written apart.
+const long = 3
 
 type block struct {
 	last uint64
@@ -99,6 +105,13 @@ func (l *List) Prefetch(h *offheap.Heap) {
 	offheap.Prefetch(unsafe.Add(h.Ptr(l.tail.ref), l.tail.size))
 }
 
+func appendHead(dst []byte, delta uint64, size int) []byte {
+	if dst = binary.AppendUvarint(dst, delta<<2|uint64(min(size, long))); size >= long {
+		dst = binary.AppendUvarint(dst, uint64(size))
+	}
+	return dst
+}
+
 // Append adds a document with a copy of payload. If id is not above all others, it does nothing
 // and returns false.
 func (l *List) Append(h *offheap.Heap, id uint64, payload []byte) bool {
@@ -107,10 +120,11 @@ func (l *List) Append(h *offheap.Heap, id uint64, payload []byte) bool {
 		return false
 	}
 	var buf [2 * binary.MaxVarintLen64]byte
-	if t.size > 0 && int(t.size)+len(payload)+len(buf)/2 > blockBytes {
+	head := appendHead(buf[:0], id-t.last, len(payload))
+	if n := int(t.size) + len(head) + len(payload); t.size > 0 && (n > blockBytes || n > bareBytes && len(payload) == 0) {
 		l.seal(h)
+		head = appendHead(buf[:0], id, len(payload))
 	}
-	head := binary.AppendUvarint(binary.AppendUvarint(buf[:0], id-t.last), uint64(len(payload)))
 	used := int(t.size)
 	n := used + len(head) + len(payload)
 	if n > room(used) {
@@ -136,20 +150,20 @@ func (l *List) Block(h *offheap.Heap, id uint64) (data []byte, last uint64) {
 // AppendBlock adds a copy of what Block returned, without the ids above limit and those that l
 // has passed.
 func (l *List) AppendBlock(h *offheap.Heap, data []byte, limit uint64) {
-	if first, _ := binary.Uvarint(data); first <= l.tail.last { // a sweep has moved the borders between blocks
-		for c := (Cursor{rest: data}); len(c.rest) > 0; {
-			if c.step(); c.ID <= limit {
-				l.Append(h, c.ID, c.Payload)
+	if first, _ := binary.Uvarint(data); first>>2 <= l.tail.last { // a sweep has moved the borders between blocks
+		for c := (Cursor{data: data}); c.end < len(c.data); {
+			if c.skip(c.ID + 1); c.ID <= limit {
+				l.Append(h, c.ID, c.Payload())
 			}
 		}
 		return
 	}
 	var b block
-	for c := (Cursor{rest: data}); len(c.rest) > 0; l.count++ {
-		if c.step(); c.ID > limit {
+	for c := (Cursor{data: data}); c.end < len(c.data); l.count++ {
+		if c.skip(c.ID + 1); c.ID > limit {
 			break
 		}
-		b.last, b.size = c.ID, uint64(len(data)-len(c.rest))
+		b.last, b.size = c.ID, uint64(c.end)
 	}
 	if b.size == 0 {
 		return
@@ -179,9 +193,9 @@ func (l *List) Sweep(h *offheap.Heap, id uint64, alive func(id uint64) bool) (ne
 	var kept List
 	for i := from; i < to; i++ {
 		b := l.at(h, i)
-		for c := (Cursor{rest: b.bytes(h)}); len(c.rest) > 0; seen++ {
-			if c.step(); alive(c.ID) {
-				kept.Append(h, c.ID, c.Payload)
+		for c := (Cursor{data: b.bytes(h)}); c.end < len(c.data); seen++ {
+			if c.skip(c.ID + 1); alive(c.ID) {
+				kept.Append(h, c.ID, c.Payload())
 			}
 		}
 		h.Free(b.ref, offheap.Values)
@@ -228,13 +242,13 @@ func (l *List) Free(h *offheap.Heap) {
 
 // Cursor reads a list forwards. A change of the list ends its life.
 type Cursor struct {
-	ID      uint64 // 0 before the first entry, End behind the last
-	Payload []byte // a view
+	ID uint64 // 0 before the first entry, End behind the last
 
-	rest []byte // of the current block
-	last uint64 // its last id
-	list *List
-	heap *offheap.Heap
+	data       []byte // the current block
+	last       uint64 // its last id
+	start, end int    // of the payload
+	list       *List
+	heap       *offheap.Heap
 }
 
 // Cursor returns a cursor before the first entry.
@@ -246,26 +260,39 @@ func (c *Cursor) Rewind() { c.ID, c.last = 0, 0 }
 // Seek moves on to the first entry from id on, and returns its id.
 func (c *Cursor) Seek(id uint64) uint64 {
 	if id > c.last {
-		c.ID = 0
-		if c.rest, c.last = c.list.Block(c.heap, id); len(c.rest) == 0 {
+		c.ID, c.start, c.end = 0, 0, 0
+		if c.data, c.last = c.list.Block(c.heap, id); len(c.data) == 0 {
 			c.ID, c.last = End, End
 		}
 	}
-	for c.ID < id {
-		c.step()
-	}
+	c.skip(id)
 	return c.ID
 }
 
-func (c *Cursor) step() {
-	b := c.rest
-	delta, size, n := uint64(b[0]), uint64(b[1]), 2
-	if delta|size >= 0x80 {
-		var m int
-		delta, n = binary.Uvarint(b)
-		size, m = binary.Uvarint(b[n:])
-		n += m
+// Payload is a view of the current entry's.
+func (c *Cursor) Payload() []byte { return c.data[c.start:c.end] }
+
+// skip is Seek within the block.
+func (c *Cursor) skip(to uint64) {
+	b, id, start, end := c.data, c.ID, c.start, c.end
+	for id < to {
+		var head uint64
+		head, start = uvarint(b, end)
+		size := head & long
+		if size == long {
+			size, start = uvarint(b, start)
+		}
+		id, end = id+head>>2, start+int(size)
 	}
-	c.ID += delta
-	c.Payload, c.rest = b[n:n+int(size)], b[n+int(size):]
+	c.ID, c.start, c.end = id, start, end
+}
+
+// uvarint is binary.Uvarint at b[i:] without the checks for damage. It returns where it ends.
+func uvarint(b []byte, i int) (v uint64, end int) {
+	v = uint64(b[i] & 0x7f)
+	for shift := uint(7); b[i] >= 0x80; shift += 7 {
+		i++
+		v |= uint64(b[i]&0x7f) << (shift % 64)
+	}
+	return v, i + 1
 }

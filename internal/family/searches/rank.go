@@ -25,6 +25,12 @@ type ranking struct {
 }
 
 func (r *ranking) compare(a, b hit) int {
+	if x, y := a.key.Number, b.key.Number; a.key.Kind == b.key.Kind && (x < y || x > y) {
+		if x < y != r.descending {
+			return -1
+		}
+		return 1
+	}
 	lacks := func(v *document.Value) bool { return v.Kind == document.Missing || math.IsNaN(v.Number) }
 	if x, y := lacks(&a.key), lacks(&b.key); x && !y {
 		return 1
@@ -41,23 +47,33 @@ func (r *ranking) compare(a, b hit) int {
 	return order
 }
 
+// fewHits are simply kept in order.
+const fewHits = 32
+
 // offer copies the key if it keeps the hit.
 func (r *ranking) offer(h hit) {
 	if r.cut && r.compare(h, r.hits[r.want-1]) > 0 {
 		return
 	}
 	h.key.Bytes = bytes.Clone(h.key.Bytes)
-	if r.hits = append(r.hits, h); len(r.hits) == 2*r.want {
+	if r.want <= fewHits {
+		i, _ := slices.BinarySearchFunc(r.hits, h, r.compare)
+		r.hits = slices.Insert(r.hits[:min(len(r.hits), r.want-1)], i, h)
+		r.cut = len(r.hits) == r.want
+	} else if r.hits = append(r.hits, h); len(r.hits) == 2*r.want {
 		r.hits, r.cut = r.sorted(), true
 	}
 }
 
 // offerScore is offer for the highest scores, with ids that increase.
 func (r *ranking) offerScore(id uint64, score float64) {
-	if !r.cut || -score < r.hits[r.want-1].key.Number {
+	if !r.cut || score > r.lowestScore() {
 		r.offer(hit{id, document.Value{Kind: document.Number, Number: -score}})
 	}
 }
+
+// lowestScore is what a hit has to exceed after a cut.
+func (r *ranking) lowestScore() float64 { return -r.hits[r.want-1].key.Number }
 
 func (r *ranking) sorted() []hit {
 	slices.SortFunc(r.hits, r.compare)

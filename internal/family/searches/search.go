@@ -122,16 +122,18 @@ func (r *results) treated() bool { return len(r.highlights)+len(r.summaries) > 0
 // rank counts all matches and returns the page that LIMIT asks for.
 func (r *results) rank() (total int, page []hit) {
 	m, best := r.matches, ranking{want: r.offset + r.count, descending: r.descending}
-	best.hits = make([]hit, 0, min(2*best.want, 32))
+	best.hits = make([]hit, 0, min(best.want, fewHits))
 	for ; m.Next(); total++ {
-		switch id := m.Doc().ID(); {
+		switch id := m.ID(); {
 		case r.count == 0:
 		case r.sortBy != nil:
 			best.offer(hit{id, r.value(&r.order)})
 		case m.ByDistance:
 			best.offerScore(id, -float64(total))
 		default:
-			best.offerScore(id, m.Score())
+			if best.offerScore(id, m.Score()); best.cut {
+				total += m.SkipUpTo(best.lowestScore())
+			}
 		}
 	}
 	if r.sortBy == nil && !m.ByDistance {

@@ -91,7 +91,7 @@ func occurs(ix *search.Index, t *postings.Term, in schema.Mask) bool {
 		return false
 	}
 	for c := t.Cursor(ix.Heap); c.Seek(c.ID+1) != postings.End; {
-		fields, _ := index.Occurrence(c.Payload).Fields()
+		fields, _ := index.Occurrence(c.Payload()).Fields()
 		if fields.Meets(in) && ix.Doc(c.ID).Exists() {
 			return true
 		}

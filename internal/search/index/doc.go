@@ -77,18 +77,6 @@ func (d Doc) Key() []byte { return d.rec.Key() }
 // ID is positive, and larger for documents that were indexed later.
 func (d Doc) ID() uint64 { return le.Uint64(d.b) }
 
-// Expiry is when the key expires, in Unix milliseconds, or document.Never.
-func (d Doc) Expiry() int64 { return int64(le.Uint64(d.b[atExpiry:])) }
-
-// Score is the document's own weight.
-func (d Doc) Score() float64 { return float64(math.Float32frombits(le.Uint32(d.b[atScore:]))) }
-
-// Length is the weighted number of words.
-func (d Doc) Length() uint32 { return le.Uint32(d.b[atLength:]) }
-
-// MaxFreq is the weighted count of the most frequent term.
-func (d Doc) MaxFreq() uint32 { return le.Uint32(d.b[atMaxFreq:]) }
-
 // Payload is nil if there is none.
 func (d Doc) Payload() []byte { return d.cell(0, cellPayload) }
 

@@ -77,7 +77,7 @@ type Index struct {
 	schema  *schema.Schema
 	tuning  Tuning
 	byKey   dict.Dict
-	byID    idmap.Map
+	byID    idmap.Map  // see Figures
 	due     btree.Tree // documents by their cellDue
 	epoch   uint8      // of the documents that Put has seen since Doubt
 	draft   draft
@@ -155,7 +155,7 @@ func (x *Index) doc(r offheap.Ref) Doc {
 }
 
 // Doc returns the document with that id, or the zero Doc.
-func (x *Index) Doc(id uint64) Doc { return x.doc(x.byID.Get(x.Heap, id)) }
+func (x *Index) Doc(id uint64) Doc { return x.doc(x.ref(id)) }
 
 // Next returns the id of the first document from id on, or postings.End.
 func (x *Index) Next(id uint64) uint64 {

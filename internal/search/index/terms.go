@@ -14,21 +14,29 @@ import (
 // empty. All parts are uvarints:
 //
 //	| frequency<<2 + words of the mask | the mask, unless it is the first field | gaps between positions |
+//
+// A single occurrence in the first field is just its position, if that takes one byte. Without
+// positions it is empty, and other payloads end in a 0.
 type Occurrence []byte
 
 // Freq is the weighted number of times.
 func (o Occurrence) Freq() uint64 {
-	if len(o) == 0 {
+	if len(o) < 2 {
 		return 1
 	}
-	head, _ := binary.Uvarint(o)
+	head := uint64(o[0] & 0x7f)
+	for i := 1; o[i-1] >= 0x80; i++ { // binary.Uvarint would keep this from being inlined
+		head |= uint64(o[i]&0x7f) << (7 * i)
+	}
 	return head >> 2
 }
 
 // Fields returns the text fields, and the bytes of the positions.
 func (o Occurrence) Fields() (m schema.Mask, positions []byte) {
+	if m[0] = 1; len(o) < 2 {
+		return m, o
+	}
 	head, n := binary.Uvarint(o)
-	m[0] = 1
 	for i := range head % 4 {
 		o = o[n:]
 		m[i], n = binary.Uvarint(o)
@@ -40,7 +48,7 @@ func (o Occurrence) Fields() (m schema.Mask, positions []byte) {
 // all fields.
 func (o Occurrence) AppendPositions(dst []int) []int {
 	_, b := o.Fields()
-	for at := 0; len(b) > 0; {
+	for at := 0; len(b) > 0 && (at > 0 || b[0] != 0); {
 		gap, n := binary.Uvarint(b)
 		at, b = at+int(gap), b[n:]
 		dst = append(dst, at)
@@ -160,6 +168,11 @@ func (a *analyzer) finish(id uint64) (length, maxFreq uint32) {
 		b := binary.AppendUvarint(a.buf[:0], t.freq<<2|uint64(len(mask)))
 		for _, word := range mask {
 			b = binary.AppendUvarint(b, word)
+		}
+		if t.freq == 1 && mask == nil && len(t.positions) < 2 {
+			b = b[:0]
+		} else if len(t.positions) == 0 {
+			b = append(b, 0)
 		}
 		a.buf = append(b, t.positions...)
 		a.x.post(t.term, id, a.buf)

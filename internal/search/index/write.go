@@ -33,7 +33,10 @@ func (x *Index) Put(o value.Object, now int64) {
 	if o.Rec.HasExpiry() {
 		expiry = o.Rec.Expiry()
 	}
-	le.PutUint64(doc.b[atExpiry:], uint64(expiry))
+	if doc.figures().Expiry != expiry {
+		le.PutUint64(doc.b[atExpiry:], uint64(expiry))
+		x.enlist(x.ref(doc.ID()))
+	}
 	doc.rec.SetEpoch(x.epoch)
 }
 
@@ -127,7 +130,7 @@ func (x *Index) insert(key, record []byte) Doc {
 	copy(b, record)
 	d := x.doc(r)
 	x.byKey.Insert(x.Heap, dict.Hash(key), r)
-	x.byID.Set(x.Heap, d.ID(), r)
+	x.enlist(r)
 	d.rec.SetEpoch(x.epoch)
 	x.link(r, 1, (*btree.Tree).Insert)
 	return d
@@ -148,7 +151,7 @@ func (x *Index) remove(d Doc) {
 func (x *Index) link(r offheap.Ref, sign int64, change func(*btree.Tree, *offheap.Heap, uint64, offheap.Ref)) {
 	d, s := x.doc(r), &x.Stats
 	s.Changes++
-	s.Length += uint64(sign * int64(d.Length()))
+	s.Length += uint64(sign * int64(d.figures().Length))
 	s.DocBytes += sign * int64(d.rec.Size())
 	for b := d.b[atCells:]; len(b) > 0; {
 		field, kind, body, rest := nextCell(b)
@@ -172,7 +175,7 @@ func (x *Index) link(r offheap.Ref, sign int64, change func(*btree.Tree, *offhea
 
 // retire removes a document whose postings stay, and pays for their sweeping.
 func (x *Index) retire(d Doc) {
-	work := sweepRate * (int(d.Length()) + len(x.Parts))
+	work := sweepRate * (int(d.figures().Length) + len(x.Parts))
 	x.remove(d)
 	x.sweeper.dead++
 	x.Sweep(min(work, SliceWork))

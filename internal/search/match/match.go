@@ -43,9 +43,10 @@ type Options struct {
 	MaxExpansions int // terms for all patterns together
 }
 
-func (o *Options) visible(d index.Doc) bool {
-	return d.Exists() && d.Expiry() >= o.Now && (o.Hidden == nil || !o.Hidden(d.Key()))
+func (o *Options) visible(id uint64) bool {
+	return o.Index.Figures(id).Expiry >= o.Now && (o.Hidden == nil || o.shown(id))
 }
+func (o *Options) shown(id uint64) bool { return !o.Hidden(o.Index.Doc(id).Key()) }
 
 // Matches goes through the documents that a query finds.
 type Matches struct {
@@ -59,8 +60,9 @@ type Matches struct {
 	next      uint64      // an id minus 1, or a place in ranked
 	ranked    []knn.Hit   // if ByDistance
 	distances [][]knn.Hit // for each of Yields, by id
+	plain     []*node     // see plainTerms
 	policy    string
-	cutShort  bool
+	moved     bool
 	scoring   scoring
 }
 
@@ -73,6 +75,7 @@ func Run(q *query.Node, o *Options) (*Matches, error) {
 		m.root = p.nearest(q)
 	} else {
 		m.root = p.planRoot(q)
+		m.plain = m.plainTerms()
 	}
 	if o.Scorer == BM25StdNorm && p.err == nil {
 		best := 0.0
@@ -106,10 +109,11 @@ func (m *Matches) Next() bool {
 	for {
 		id := m.root.seek(m.next + 1)
 		if id == end || m.Budget.Step() {
-			m.cutShort = m.Budget.Spent()
+			m.moved = m.moved || m.Budget.Spent()
 			return false
 		}
-		if m.next, m.scoring.doc = id, m.Index.Doc(id); m.visible(m.scoring.doc) {
+		m.next, m.scoring.id, m.scoring.doc = id, id, m.Index.Figures(id)
+		if m.scoring.doc.Expiry >= m.Now && (m.Hidden == nil || m.shown(id)) {
 			return true
 		}
 	}
@@ -117,16 +121,16 @@ func (m *Matches) Next() bool {
 
 // Revisit returns to a document that Next has found. Its score and terms need rematch.
 func (m *Matches) Revisit(id uint64, rematch bool) {
-	if m.scoring.doc = m.Index.Doc(id); rematch {
-		if m.cutShort {
+	if m.scoring.id, m.scoring.doc = id, m.Index.Figures(id); rematch {
+		if m.moved {
 			m.root.forget()
-			m.cutShort = false
+			m.moved = false
 		}
 		m.root.has(id)
 	}
 }
 
-// forget drops what the nodes have concluded while the time was over.
+// forget drops what the nodes know. SkipUpTo and the end of the time make it unreliable.
 func (n *node) forget() {
 	if u, ok := n.set.(*union); ok {
 		u.heap = nil
@@ -138,7 +142,10 @@ func (n *node) forget() {
 }
 
 // Doc is the current document.
-func (m *Matches) Doc() index.Doc { return m.scoring.doc }
+func (m *Matches) Doc() index.Doc { return m.Index.Doc(m.ID()) }
+
+// ID is that of Doc, but costs no look at its record.
+func (m *Matches) ID() uint64 { return m.scoring.id }
 
 // Score is the relevance of the current document. It may be infinite, but is never NaN.
 func (m *Matches) Score() float64 {
@@ -154,7 +161,7 @@ func (m *Matches) Explain() Explanation { return m.scoring.explainTotal(m.root) 
 // Distance returns Yields[i] of the current document, if its clause has matched.
 func (m *Matches) Distance(i int) (float64, bool) {
 	hits := m.distances[i]
-	at, ok := slices.BinarySearchFunc(hits, m.Doc().ID(), func(h knn.Hit, id uint64) int { return cmp.Compare(h.Doc, id) })
+	at, ok := slices.BinarySearchFunc(hits, m.ID(), func(h knn.Hit, id uint64) int { return cmp.Compare(h.Doc, id) })
 	if !ok {
 		return 0, false
 	}

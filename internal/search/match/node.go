@@ -89,7 +89,7 @@ type term struct {
 	idf         float64 // for the scorer in use
 }
 
-func (t *term) occurrence() index.Occurrence { return t.cursor.Payload }
+func (t *term) occurrence() index.Occurrence { return t.cursor.Payload() }
 
 func (t *term) move(id uint64) uint64 {
 	if id < t.target {

@@ -46,7 +46,8 @@ type Explanation struct {
 
 type scoring struct {
 	*Options
-	doc           index.Doc
+	id            uint64
+	doc           index.Figures
 	averageLength float64
 	best          float64
 	places        places
@@ -133,7 +134,7 @@ func (s *scoring) leaf(n *node) float64 {
 	case n.term == nil && n.source.Kind != query.Everything:
 		return 0
 	}
-	relative := 0.5 * float64(s.doc.Length()) / max(s.averageLength, math.SmallestNonzeroFloat32)
+	relative := 0.5 * float64(s.doc.Length) / max(s.averageLength, math.SmallestNonzeroFloat32)
 	return weight * idf * f * k1PlusOne / (f + float64(k1*(0.5+relative)))
 }
 
@@ -156,14 +157,14 @@ func (s *scoring) slop(root *node) float64 {
 
 func (s *scoring) norm() uint32 {
 	if s.Scorer == TFIDF {
-		return s.doc.MaxFreq()
+		return s.doc.MaxFreq
 	}
-	return s.doc.Length()
+	return s.doc.Length
 }
 
 // differingBits compares the payloads. It is -1 if their lengths differ.
 func (s *scoring) differingBits() (n int) {
-	own := s.doc.Payload()
+	own := s.Index.Doc(s.id).Payload()
 	if len(own) == 0 || len(own) != len(s.Payload) {
 		return -1
 	}
@@ -176,22 +177,22 @@ func (s *scoring) differingBits() (n int) {
 func (s *scoring) total(root *node) float64 {
 	switch s.Scorer {
 	case TFIDF, TFIDFDocNorm:
-		return s.doc.Score() * s.words(root) / float64(s.norm()) / s.slop(root)
+		return s.doc.Score * s.words(root) / float64(s.norm()) / s.slop(root)
 	case BM25:
-		return s.doc.Score() * s.words(root) / s.slop(root)
+		return s.doc.Score * s.words(root) / s.slop(root)
 	case DisMax:
 		return s.words(root)
 	case DocScore:
-		return s.doc.Score()
+		return s.doc.Score
 	case Hamming:
 		if n := s.differingBits(); n >= 0 {
 			return 1 / float64(n+1)
 		}
 		return 0
 	case BM25StdTanh:
-		return math.Tanh(s.doc.Score() * s.words(root) / s.TanhFactor)
+		return math.Tanh(s.doc.Score * s.words(root) / s.TanhFactor)
 	}
-	return s.doc.Score() * s.words(root) / s.best
+	return s.doc.Score * s.words(root) / s.best
 }
 
 func because(parts []Explanation, format string, a ...any) Explanation {
@@ -199,7 +200,7 @@ func because(parts []Explanation, format string, a ...any) Explanation {
 }
 
 func (s *scoring) explainTotal(root *node) Explanation {
-	parts, words, own := []Explanation{s.explain(root)}, s.words(root), s.doc.Score()
+	parts, words, own := []Explanation{s.explain(root)}, s.words(root), s.doc.Score
 	switch {
 	case s.Scorer <= TFIDFDocNorm && own == 0:
 		return because(nil, "Document score is 0")
@@ -259,5 +260,5 @@ func (s *scoring) explainLeaf(n *node) Explanation {
 		return because(nil, "Irrelevant token -> score is 0")
 	}
 	return because(nil, "%s: (%.2f = IDF %.2f * (F %.2f * (k1 1.2 + 1)) / (F %.2f + k1 1.2 * (1 - b 0.5 + b 0.5 * Doc Len %d / Average Doc Len %.2f)))",
-		t.text, score, t.idf, f, f, s.doc.Length(), s.averageLength)
+		t.text, score, t.idf, f, f, s.doc.Length, s.averageLength)
 }

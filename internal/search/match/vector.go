@@ -153,10 +153,10 @@ func (p *planner) nearest(q *query.Node) *node {
 func (p *planner) searchVisible(s *vectorSearch, accept func(id uint64) bool) []knn.Hit {
 	s.Accept = accept
 	hits := s.vectors.Search(nil, &s.Query)
-	if !slices.ContainsFunc(hits, func(h knn.Hit) bool { return !p.visible(p.Index.Doc(h.Doc)) }) {
+	if !slices.ContainsFunc(hits, func(h knn.Hit) bool { return !p.visible(h.Doc) }) {
 		return hits
 	}
-	s.Accept = func(id uint64) bool { return p.visible(p.Index.Doc(id)) && (accept == nil || accept(id)) }
+	s.Accept = func(id uint64) bool { return p.visible(id) && (accept == nil || accept(id)) }
 	return s.vectors.Search(hits[:0], &s.Query)
 }
 
@@ -169,7 +169,7 @@ func (p *planner) filtered(s *vectorSearch, filter *node) []knn.Hit {
 	p.out.policy = "HYBRID_ADHOC_BF"
 	s.Among = func(yield func(knn.Handle) bool) {
 		for id := filter.seek(1); id != end && !p.Budget.Step(); id = filter.seek(id + 1) {
-			if d := p.Index.Doc(id); p.visible(d) && !yield(d.Handle(s.field)) {
+			if p.visible(id) && !yield(p.Index.Doc(id).Handle(s.field)) {
 				return
 			}
 		}
