@@ -17,6 +17,7 @@ type parked struct {
 // used as if it had entered nothing.
 func (t *Txn) Lend(gates []*Gate) {
 	invariant.Assert(t.all && !t.guest, "lending gates that are not taken")
+	CatchUp(t)
 	t.dropAll()
 	t.parked = parked{lends: true, noTouch: t.NoTouch, seeExpired: t.SeeExpired, dirty: t.Dirty, db: t.db,
 		now: t.now, ready: t.ready}

@@ -101,10 +101,13 @@ func (s *Service) Dictionary(t *keyspace.Txn, name string) map[string]bool {
 // Used reports whether there ever was an index. It needs no gate.
 func (s *Service) Used() bool { return s.janitor.started.Load() }
 
-// Overdue returns a temporary index that has been idle for too long. The caller holds a gate.
-func (s *Service) Overdue(now int64) (db int, name string, ok bool) {
+// Overdue returns a temporary index that has been idle for too long. While not counting, idle
+// times start again: a replica does not see the queries of its primary. The caller holds a gate.
+func (s *Service) Overdue(now int64, counting bool) (db int, name string, ok bool) {
 	for _, ix := range s.indexes {
-		if def := ix.Schema(); def.Has(schema.Temporary) && now-ix.Usage.last.Load() > def.Idle {
+		if def := ix.Schema(); !counting {
+			ix.Usage.last.Store(now)
+		} else if def.Has(schema.Temporary) && now-ix.Usage.last.Load() > def.Idle {
 			return ix.db, def.Name, true
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"sigrun/internal/clock"
 	"sigrun/internal/keyspace"
 	"sigrun/internal/logs"
 	"sigrun/internal/rdb"
@@ -205,6 +206,7 @@ func (s *Service) build(indexes []*Index, selectDB func(t *keyspace.Txn, db int)
 	for _, ix := range indexes {
 		ix.Lock()
 		ix.Prune()
+		ix.Usage.last.Store(clock.Millis(s.Clock))
 		documents, indexed = documents+uint64(ix.Len()), indexed+ix.Stats.LastID
 		ix.Unlock()
 	}

@@ -116,6 +116,9 @@ func (r *Request) Parse(s *schema.Schema) (*query.Node, error) {
 	if !r.hasLanguage {
 		r.Language = s.Language
 	}
+	if len(r.Query) > query.MaxBytes {
+		return nil, args.Errorf("The query is too long")
+	}
 	root, err := query.Parse(string(r.Query), s, &r.Options)
 	if err != nil || len(r.Filters) == 0 {
 		return root, err

@@ -182,8 +182,9 @@ func (k *keeper) dropIdleIndex() {
 		return
 	}
 	k.worker.Do(func() {
-		db, name, ok := s.persist.Search.Overdue(k.worker.Tx.Now())
-		if ok && !s.engine.State.Any(state.Replica|state.Loading|state.Paused|state.WritesHeld|state.Stopping) {
+		counting := !s.engine.State.Any(state.Replica | state.Loading | state.Paused | state.WritesHeld | state.Stopping)
+		db, name, ok := s.persist.Search.Overdue(k.worker.Tx.Now(), counting)
+		if ok {
 			s.opt.Logf(logs.Notice, "Dropping the temporary search index %q and its documents", name)
 			k.worker.Run(db, []byte("FT._DROPINDEXIFX"), []byte(name))
 			s.engine.Durability.Flush()

@@ -139,6 +139,7 @@ func TestSearchIsCompleteOrSaysSo(t *testing.T) {
 	c.expect(slow, "+warning *[+Timeout limit was reached]")
 	c.expect("FT.SEARCH i w1*", "+warning *[+Max prefix expansions")
 	c.expect("FT.CONFIG SET ON_TIMEOUT FAIL; "+slow, "-Timeout limit was reached")
+	c.expect("SETRANGE big 1100000 x; CONFIG SET proto-max-bulk-len 1mb; EVAL \"server.call('HSET', 'd7', 'big', server.call('GET', 'big'))\" 0; FT.SEARCH i w7", "-The reply would exceed")
 	c.expect("INFO search", "search_incomplete_queries:5")
 }
 
@@ -225,5 +226,19 @@ func TestSearchContentSurvivesRestart(t *testing.T) {
 	c.run("FLUSHALL; SAVE")
 	if _, err := os.Stat(path); err == nil {
 		t.Error("the content outlives its index")
+	}
+}
+
+func TestSearchExamplesInTheDocs(t *testing.T) {
+	page, err := os.ReadFile("../../docs/search.md")
+	testkit.NoError(t, err)
+	c := dialSearch(t, testkit.StartSigrun(t, searchArgs()...))
+	for line := range strings.Lines(string(page)) {
+		if !strings.HasPrefix(line, "    ") {
+			continue
+		}
+		if got := c.run("%s", line); got.IsError() || Show(got) == "*[:0]" {
+			t.Errorf("%s%s", line, got)
+		}
 	}
 }

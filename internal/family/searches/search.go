@@ -1,6 +1,7 @@
 package searches
 
 import (
+	"math"
 	"slices"
 
 	"sigrun/internal/command"
@@ -22,12 +23,15 @@ func (f *family) search(c *command.Ctx) error {
 		return err
 	}
 	return f.svc.Read(c, ix, s.request, func(v *search.View) (err error) {
-		r := results{searchArgs: s, schema: ix.Schema(), view: v, w: c.W}
+		r := results{searchArgs: s, schema: ix.Schema(), view: v, w: c.W, limit: c.W.Mark() + int(min(c.Settings.MaxBulk, math.MaxInt32))}
 		if r.matches, err = v.Match(s.request); err != nil {
 			return err
 		}
 		if err = r.resolve(); err == nil {
 			r.reply(r.rank())
+		}
+		if c.W.Mark() > r.limit {
+			return command.ReplyError("The reply would exceed proto-max-bulk-len. Use LIMIT or RETURN to ask for less")
 		}
 		return err
 	})
@@ -49,6 +53,7 @@ type results struct {
 	view    *search.View
 	matches *match.Matches
 	w       *resp.Writer
+	limit   int // where in w the reply has to end
 
 	order   output   // what SORTBY names
 	outputs []output // all of RETURN, or what precedes the whole document
@@ -160,7 +165,10 @@ func (r *results) reply(total int, page []hit) {
 		w.Array(1 + len(page)*r.parts())
 		w.Int(int64(total))
 	}
-	for i := 0; i < len(page) && !r.view.Late(); i++ {
+	for i := 0; i < len(page) && !r.stopped(); i++ {
+		if i%search.PrefetchBatch == 0 && r.loadsKeys() {
+			r.prefetch(page[i:])
+		}
 		r.result(&page[i])
 	}
 	if !r.noContent {
@@ -169,6 +177,21 @@ func (r *results) reply(total int, page []hit) {
 	if w.Proto3 {
 		write(w, "warning", words(r.view.Warnings()))
 	}
+}
+
+// stopped reports whether the reply is going to be thrown away.
+func (r *results) stopped() bool { return r.view.Late() || r.w.Mark() > r.limit }
+
+func (r *results) loadsKeys() bool {
+	return !r.noContent && (r.returned == nil || r.outputs[len(r.outputs)-1].yield < 0)
+}
+
+func (r *results) prefetch(page []hit) {
+	ids := make([]uint64, 0, search.PrefetchBatch)
+	for _, h := range page[:min(len(page), cap(ids))] {
+		ids = append(ids, h.id)
+	}
+	r.view.Prefetch(ids)
 }
 
 // parts is the number of things that the reply says about each document.
@@ -247,7 +270,7 @@ func explanation(e match.Explanation) any {
 func (r *results) content() {
 	mark := r.w.Mark()
 	r.written = 0
-	for i := 0; i < len(r.outputs) && !r.view.Late(); i++ {
+	for i := 0; i < len(r.outputs) && !r.stopped(); i++ {
 		r.attribute(r.outputs[i].name, r.value(&r.outputs[i]))
 	}
 	if r.returned == nil {

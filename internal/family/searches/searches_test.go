@@ -46,7 +46,7 @@ func newRig(t testing.TB) *rig {
 // loop returns a function that runs its lines as one transaction, and returns their replies.
 func (r *rig) loop() func(lines ...string) string {
 	gate := r.Keyspace.NewGate()
-	c := &command.Ctx{Tx: r.Keyspace.NewTxn(gate, nil), W: &resp.Writer{}, Settings: &command.Settings{Limits: r.Config.Limits()}}
+	c := &command.Ctx{Tx: r.Keyspace.NewTxn(gate, nil), W: &resp.Writer{}, Settings: &command.Settings{MaxBulk: 1 << 20, Limits: r.Config.Limits()}}
 	begin := func(line string) {
 		argv := bytes.Fields([]byte(line))
 		c.Begin(r.table.LookupReplayed(argv[0]), argv)

@@ -145,14 +145,17 @@ func (s *Source) scalar(v jsondoc.Value) Value {
 	return Value{Kind: Text, Bytes: s.keep(v.AppendText(s.buf))}
 }
 
-// All returns the matches of a path in a JSON document as one array.
+// maxText bounds the bytes of matches, which may contain each other.
+const maxText = 512 << 20
+
+// All returns the matches of a path in a JSON document as one array, unless they are too many.
 func (s *Source) All(p *Path) Value {
 	out, sep := s.buf, byte('[')
-	s.Matches(p, func(v jsondoc.Value) bool {
+	err := s.Matches(p, func(v jsondoc.Value) bool {
 		out, sep = v.AppendText(append(out, sep)), ','
-		return true
+		return len(out) <= maxText
 	})
-	if sep == '[' {
+	if sep == '[' || err != nil || len(out) > maxText {
 		return Value{}
 	}
 	return Value{Kind: JSON, Bytes: s.keep(append(out, ']'))}
@@ -166,11 +169,13 @@ func (s *Source) Whole(asArray bool) Value {
 	return Value{Kind: Text, Bytes: s.keep(s.root.AppendText(s.buf))}
 }
 
-// Matches visits the matches of a path in a JSON document until visit returns false.
-func (s *Source) Matches(p *Path, visit func(jsondoc.Value) bool) {
-	if p.Valid() {
-		p.json.Each(s.root, visit)
+// Matches visits the matches of a path in a JSON document until visit returns false. It fails
+// if the path takes too much work.
+func (s *Source) Matches(p *Path, visit func(jsondoc.Value) bool) error {
+	if !p.Valid() {
+		return nil
 	}
+	return p.json.Each(s.root, visit)
 }
 
 // Fields visits all fields of a hash.

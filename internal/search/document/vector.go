@@ -1,6 +1,7 @@
 package document
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -19,14 +20,14 @@ func (s *Source) Vectors(p *Path, t vec.Type, dim int) (blob []byte, err error) 
 		return v.Bytes, nil
 	}
 	out := s.buf
-	s.Matches(p, func(v jsondoc.Value) bool {
+	tooComplex := s.Matches(p, func(v jsondoc.Value) bool {
 		if v.Kind() != jsondoc.Null {
 			out, err = appendVector(out, v, t, dim)
 		}
 		return true
 	})
-	if len(out) == len(s.buf) {
-		return nil, err
+	if len(out) == len(s.buf) || tooComplex != nil {
+		return nil, cmp.Or(tooComplex, err)
 	}
 	return s.keep(out), nil
 }

@@ -2,6 +2,7 @@ package index
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -123,7 +124,7 @@ func (d *draft) gatherField(f *schema.Field, json bool) (found bool, err error) 
 }
 
 func (d *draft) gatherMatches(f *schema.Field) (found bool, err error) {
-	d.source.Matches(f.Path, func(v jsondoc.Value) bool {
+	tooComplex := d.source.Matches(f.Path, func(v jsondoc.Value) bool {
 		found = true
 		if v.Kind() == jsondoc.Array && f.Type != schema.Shape {
 			err = d.gatherElements(f, v)
@@ -132,7 +133,7 @@ func (d *draft) gatherMatches(f *schema.Field) (found bool, err error) {
 		}
 		return err == nil
 	})
-	return found, err
+	return found, cmp.Or(err, tooComplex)
 }
 
 func (d *draft) gatherElements(f *schema.Field, array jsondoc.Value) error {

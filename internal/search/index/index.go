@@ -157,6 +157,9 @@ func (x *Index) doc(r offheap.Ref) Doc {
 // Doc returns the document with that id, or the zero Doc.
 func (x *Index) Doc(id uint64) Doc { return x.doc(x.ref(id)) }
 
+// Prefetch starts loading the record of a document.
+func (x *Index) Prefetch(id uint64) { dict.TouchRef(x.Heap, x.ref(id)) }
+
 // Next returns the id of the first document from id on, or postings.End.
 func (x *Index) Next(id uint64) uint64 {
 	if id, r := x.byID.Next(x.Heap, id); r != 0 {

@@ -12,7 +12,8 @@ import (
 const (
 	maxDepth  = 1000
 	maxTokens = 1 << 18
-	maxCopied = 16 << 20 // bytes of parameters, counted at each use
+	// MaxBytes bounds the text, and also the parameters, which count at each use.
+	MaxBytes = 16 << 20
 )
 
 // Options say how a query is read.
@@ -227,7 +228,7 @@ func (p *parser) param(name string) []byte {
 	if !ok && p.paramErr == nil {
 		p.paramErr = args.Errorf("No such parameter `%s`", name)
 	}
-	if p.copied += len(v); p.copied > maxCopied {
+	if p.copied += len(v); p.copied > MaxBytes {
 		p.failf("The query is too long")
 		return nil
 	}
