@@ -50,10 +50,14 @@ func sampleFor(spec *command.Spec) string {
 	return cmp.Or(samples[command.Group(prefix)], samples[command.Group(spec.Module.Name)])
 }
 
+const needsIndex = "its options must fit a schema; TestDamagedCommands in family/searches tries its numbers"
+
 // leftOut are the commands with keys or numbers that cannot run in a generated series.
 var leftOut = map[string]string{
 	"migrate": "connects to another server", "replicaof": "connects to another server", "slaveof": "connects to another server",
-	"ft.aggregate": "its steps must fit each other", "ft.hybrid": "its steps must fit each other",
+	"ft.create": needsIndex, "ft._createifnx": needsIndex, "ft.search": needsIndex, "ft.explain": needsIndex, "ft.explaincli": needsIndex,
+	"ft.spellcheck": needsIndex,
+	"ft.aggregate":  "its steps must fit each other", "ft.hybrid": "its steps must fit each other",
 	"failover": "needs a replica", "psync": "takes over the connection", "waitaof": "needs an AOF",
 	"client|kill": "closes the connection", "client|pause": "holds the connection",
 	"client|tracking": "needs the ID of a client", "watch": "is not allowed in a transaction", "object|freq": "needs an LFU policy",

@@ -145,7 +145,7 @@ type listed struct {
 func newListed(ix *search.Index, v *search.View, properties []string) *listed {
 	s := &listed{ends: []int{0}}
 	s.documents = documents{ix, v, properties, func(i uint64) index.Doc {
-		if d := ix.Find(s.keys[s.ends[i]:s.ends[i+1]]); d.Exists() && d.Expiry() >= s.now {
+		if d := ix.Find(s.keys[s.ends[i]:s.ends[i+1]]); d.Exists() && ix.Figures(d.ID()).Expiry >= s.now {
 			return d
 		}
 		return index.Doc{}
