@@ -83,13 +83,13 @@ func (j *janitor) free() bool {
 	j.mu.Lock()
 	j.freeing, j.trash = append(j.freeing, j.trash...), nil
 	j.mu.Unlock()
-	if len(j.freeing) > 0 && j.freeing[0].freeSome() {
+	if len(j.freeing) > 0 && freeSome(j.freeing[0]) {
 		j.freeing[0], j.freeing = nil, j.freeing[1:]
 	}
 	return len(j.freeing) > 0
 }
 
-func (ix *Index) freeSome() (done bool) {
+func freeSome(ix *Index) (done bool) {
 	ix.Lock()
 	defer ix.Unlock()
 	return ix.Free()
@@ -142,6 +142,6 @@ func (s *Service) Close() {
 	j.stir()
 	j.running.Wait()
 	for _, ix := range slices.Concat(j.freeing, j.trash, s.indexes) {
-		ix.freeSome() // this stops the builders of graphs; the memory goes with the keyspace
+		freeSome(ix) // this stops the builders of graphs; the memory goes with the keyspace
 	}
 }

@@ -227,7 +227,7 @@ func (s *Service) offerAll(prefixes *follower, db int, selectDB func(t *keyspace
 		done = pass.Next(t, func(o value.Object) {
 			covering = prefixes.covering(covering[:0], db, o.Rec.Key())
 			for _, ix := range covering {
-				ix.offer(o, t.Now())
+				offer(ix, o, t.Now())
 			}
 		})
 		gate.Leave()

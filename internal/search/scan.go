@@ -48,7 +48,7 @@ func (s *Service) advance(t *keyspace.Txn, ix *Index) bool {
 	if sc == nil {
 		return false
 	}
-	done := sc.pass.Next(t, func(o value.Object) { ix.offer(o, t.Now()) })
+	done := sc.pass.Next(t, func(o value.Object) { offer(ix, o, t.Now()) })
 	if sc.done.Store(math.Float64bits(done)); done == 1 {
 		ix.scan.Store(nil)
 		s.Scanned()
@@ -56,7 +56,7 @@ func (s *Service) advance(t *keyspace.Txn, ix *Index) bool {
 	return done < 1
 }
 
-func (ix *Index) offer(o value.Object, now int64) {
+func offer(ix *Index, o value.Object, now int64) {
 	if ix.Schema().Covers(o.Rec.Key()) {
 		ix.Lock()
 		ix.Put(o, now)
@@ -73,7 +73,7 @@ func (ix *Index) Progress() float64 {
 }
 
 // lacks reports whether a running scan has yet to deliver something that the arguments ask for.
-func (ix *Index) lacks(argv [][]byte) bool {
+func lacks(ix *Index, argv [][]byte) bool {
 	sc := ix.scan.Load()
 	return sc != nil && (sc.known == 0 || slices.ContainsFunc(ix.Schema().Fields[sc.known:], func(f *schema.Field) bool {
 		return slices.ContainsFunc(argv, func(arg []byte) bool { return string(arg) == f.Name || bytes.Contains(arg, []byte("@"+f.Name)) })
@@ -85,7 +85,7 @@ func (ix *Index) lacks(argv [][]byte) bool {
 func (s *Service) Patient(run command.Handler) command.Handler {
 	return func(c *command.Ctx) error {
 		switch ix := s.Find(c.Tx.DB(), c.Arg(1)); {
-		case ix == nil || !ix.lacks(c.Argv[2:]):
+		case ix == nil || !lacks(ix, c.Argv[2:]):
 		case c.Tx.All():
 			s.FinishScan(c.Tx, ix)
 		case c.MayBlock():

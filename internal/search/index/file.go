@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"sigrun/internal/ds/knn"
-	"sigrun/internal/ds/postings"
 	"sigrun/internal/search/schema"
 )
 
@@ -190,7 +189,7 @@ func (l *loading) pair() bool {
 func (x *Index) Load(r *bufio.Reader) error {
 	x.Lock()
 	defer x.Unlock()
-	err := x.load(r)
+	err := (&loading{r: r}).fill(x)
 	if err != nil {
 		for !x.Free() {
 		}
@@ -200,18 +199,20 @@ func (x *Index) Load(r *bufio.Reader) error {
 	return err
 }
 
-func (x *Index) load(r *bufio.Reader) error {
-	l := loading{r: r}
+func (l *loading) fill(x *Index) error {
 	x.Stats.LastID = l.uint()
 	for i, p := range x.Parts {
 		if p.Vectors != nil && l.err == nil {
 			p.Vectors.Free()
-			p.Vectors, l.err = knn.Load(x.Heap, vectorOptions(x.schema, x.schema.Fields[i]), r)
+			p.Vectors, l.err = knn.Load(x.Heap, vectorOptions(x.schema, x.schema.Fields[i]), l.r)
 		}
 	}
 	for i := 0; x.lexicon(i) != nil; i++ {
 		for l.pair() {
-			x.loadBlock(x.lexicon(i).Intern(x.Heap, l.b), l.a)
+			t := x.lexicon(i).Intern(x.Heap, l.b)
+			x.Stats.Records -= int64(t.Len())
+			t.AppendBlock(x.Heap, l.a, x.Stats.LastID)
+			x.Stats.Records += int64(t.Len())
 		}
 	}
 	for l.pair() {
@@ -224,10 +225,4 @@ func (x *Index) load(r *bufio.Reader) error {
 	}
 	x.sweeper.dead = int(min(x.Stats.LastID-uint64(x.Len()), uint64(x.Len())+1)) // an upper bound
 	return l.err
-}
-
-func (x *Index) loadBlock(t *postings.Term, block []byte) {
-	before := t.Len()
-	t.AppendBlock(x.Heap, block, x.Stats.LastID)
-	x.Stats.Records += int64(t.Len() - before)
 }

@@ -62,7 +62,6 @@ type Matches struct {
 	distances [][]knn.Hit // for each of Yields, by id
 	plain     []*node     // see plainTerms
 	policy    string
-	moved     bool
 	scoring   scoring
 }
 
@@ -109,7 +108,7 @@ func (m *Matches) Next() bool {
 	for {
 		id := m.root.seek(m.next + 1)
 		if id == end || m.Budget.Step() {
-			m.moved = m.moved || m.Budget.Spent()
+			m.root.forget()
 			return false
 		}
 		m.next, m.scoring.id, m.scoring.doc = id, id, m.Index.Figures(id)
@@ -122,10 +121,6 @@ func (m *Matches) Next() bool {
 // Revisit returns to a document that Next has found. Its score and terms need rematch.
 func (m *Matches) Revisit(id uint64, rematch bool) {
 	if m.scoring.id, m.scoring.doc = id, m.Index.Figures(id); rematch {
-		if m.moved {
-			m.root.forget()
-			m.moved = false
-		}
 		m.root.has(id)
 	}
 }

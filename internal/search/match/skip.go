@@ -51,7 +51,7 @@ func (m *Matches) SkipUpTo(bound float64) (skipped int) {
 			first = min(first, n.term.cursor.ID)
 		}
 	}
-	if m.moved = true; m.root.term == nil {
+	if m.root.term == nil {
 		m.root.visits += skipped
 	}
 	return skipped
