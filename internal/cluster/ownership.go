@@ -39,6 +39,8 @@ func (o *ownership) follow(primary *node) {
 	c.data.foreign = c.data.foreign || c.data.lost
 	c.data.diverged = c.data.diverged || c.data.foreign || me.is(wire.Primary)
 	c.paused, c.data.lost, c.data.LinkUp, c.data.Refusing = false, false, false, false
+	// An old FAIL would make this node stand before it has synchronized. A true one comes back soon.
+	primary.flags &^= wire.Failed
 	c.setRole(me, wire.Replica, primary)
 	c.promise()
 	c.announce(atOnce)

@@ -27,6 +27,7 @@ func TestScenarios(t *testing.T) {
 		"an open slot follows a failover and is taken over": {6, openSlot},
 		"two nodes come back at other addresses":            {6, newAddress},
 		"a replica follows the last slot of its shard":      {6, lastSlot},
+		"a demoted primary ignores an old FAIL":             {6, staleFailure},
 		"many primaries fail at once":                       {22, massFailure},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -210,6 +211,15 @@ func lastSlot(f *fleet) {
 	replica.step(func() { replica.m.Admin.DeleteSlots(primary.writable().Without(slotRange(0, 0))) })
 	f.must(replica.setSlot(0, cluster.Assign, f.hosts[1]))
 	f.expect(replica.role.Primary == f.hosts[1].id, "the replica stays with an empty primary")
+}
+
+func staleFailure(f *fleet) {
+	primary, replica := f.threeShards()
+	f.isolate(2*nodeTimeout, replica.host)
+	f.run(nodeTimeout * 7 / 4)
+	f.must(replica.failover(cluster.Takeover))
+	f.settle()
+	f.expect(replica.serves() && !primary.serves(), "the old primary was elected again")
 }
 
 func newAddress(f *fleet) {
