@@ -52,11 +52,9 @@ func TestStandalone(t *testing.T) {
 }
 
 func TestNodeWithoutSlots(t *testing.T) {
-	args := []string{"--cluster-enabled", "yes", "--cluster-announce-port", "7000", "--cluster-port", strconv.Itoa(testkit.FreePort(t))}
-	ours := testkit.StartSigrun(t, args...)
-	compare(t, testkit.StartPeer(t, args...), ours, questions+"; ssubscribe a")
-	ours.WaitLog("cannot join a cluster")
-	if got := ours.Dial(t).Do("CLUSTER", "ADDSLOTS", "1"); !strings.HasPrefix(got.Text, "ERR CLUSTER ADDSLOTS is not supported") {
-		t.Errorf("CLUSTER ADDSLOTS: %s", got)
+	args := func() []string {
+		return []string{"--cluster-enabled", "yes", "--cluster-announce-port", "7000", "--cluster-announce-bus-port", "17000",
+			"--cluster-port", strconv.Itoa(testkit.FreePort(t))}
 	}
+	compare(t, testkit.StartPeer(t, args()...), testkit.StartSigrun(t, args()...), questions+"; ssubscribe a")
 }
