@@ -6,6 +6,7 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/config"
+	"sigrun/internal/ds/knn"
 	"sigrun/internal/keyspace"
 	"sigrun/internal/search/args"
 	"sigrun/internal/search/document"
@@ -219,6 +220,32 @@ func (v *View) open(d index.Doc) bool {
 	return v.opened != 0
 }
 
+// Prefetch implements match.Keyspace. It takes each step for all hits before the next.
+func (v *View) Prefetch(hits []knn.Hit, f *schema.Field) {
+	var keys [knn.PrefetchMax]keyspace.Key
+	var places [knn.PrefetchMax]keyspace.Place
+	ks, db := v.service.Keyspace, v.tx.DB()
+	for i, h := range hits {
+		keys[i].B = v.index.Doc(h.Doc).Key()
+	}
+	for i := range hits {
+		keys[i] = keyspace.KeyOf(keys[i].B)
+		places[i] = ks.Touch(db, keys[i].Hash)
+	}
+	for i := range hits {
+		ks.TouchRecord(&places[i])
+	}
+	if v.leave(); v.hasAll {
+		return
+	}
+	for i := range hits {
+		places[i] = ks.TouchPart(db, keys[i], []byte(f.Path.Text))
+	}
+	for i := range hits {
+		ks.TouchRecord(&places[i])
+	}
+}
+
 // Vectors implements match.Keyspace.
 func (v *View) Vectors(d index.Doc, f *schema.Field) (blob []byte) {
 	if v.open(d) {
@@ -256,11 +283,13 @@ func (v *View) Untyped(c Column) Column {
 	return c
 }
 
-// kept reports whether the index has the values of c.
-func (v *View) kept(c *Column) bool {
+// Kept reports whether the index has the values of c.
+func (v *View) Kept(c *Column) bool {
 	switch f := c.field; {
 	case f == nil || c.Original && v.index.Schema().JSON:
 		return false
+	case f.Type == schema.Tag && !f.Is(schema.Sortable):
+		return true // if it is short
 	case f.Is(schema.Sortable):
 		return !c.Original || f.Is(schema.Unnormalized)
 	default:
@@ -270,7 +299,7 @@ func (v *View) kept(c *Column) bool {
 
 // Value returns a value of d. Its bytes are valid until the view turns to another document.
 func (v *View) Value(d index.Doc, c *Column) document.Value {
-	if v.kept(c) {
+	if v.Kept(c) {
 		if value := d.Column(c.field); value.Kind != document.Missing {
 			return value
 		}

@@ -70,7 +70,7 @@ func (e editor) mend(group []ID) {
 	for i := range parts {
 		parts[i] = uint8(i)
 	}
-	e.s.pairs, e.s.codes = e.s.pairs[:0], e.g.Codes(e.s.codes[:0], group)
+	e.s.spare, e.s.codes = e.s.spare[:0], e.g.Codes(e.s.codes[:0], group)
 	for i, a := range group {
 		e.s.seen.reset(e.g.Top())
 		e.s.seen.addAll(e.g.list(a, e.level))
@@ -78,14 +78,14 @@ func (e editor) mend(group []ID) {
 			if e.s.seen.has(b) {
 				parts.merge(i, j)
 			} else {
-				e.s.pairs = append(e.s.pairs, match(ID(i*mendGroup+j), e.g.Space.Separation(e.s.codes[i], e.s.codes[j])))
+				e.s.spare = append(e.s.spare, match(ID(i*mendGroup+j), e.g.Space.Separation(e.s.codes[i], e.s.codes[j])))
 			}
 		}
 	}
-	slices.Sort(e.s.pairs)
+	slices.Sort(e.s.spare)
 	var served [mendGroup]bool
 	for _, pairing := range []bool{false, true} {
-		for _, pair := range e.s.pairs {
+		for _, pair := range e.s.spare {
 			i, j := int(pair.ID()/mendGroup), int(pair.ID()%mendGroup)
 			if (parts[i] != parts[j] || pairing && !served[i] && !served[j]) && e.g.Join(group[i], group[j], e.level) {
 				parts.merge(i, j)

@@ -15,7 +15,6 @@ func (g *Graph) Link(s *Scratch, id ID, ef int) {
 		}
 		// Bottom up, so that a reader who descends through the node finds links below.
 		for level, candidates := range s.candidates[:top+1] {
-			slices.Sort(candidates)
 			editor{g, s, level}.attach(id, slices.DeleteFunc(candidates, func(m Match) bool { return m.ID() == id }))
 		}
 	}
@@ -34,12 +33,10 @@ func (e editor) floor() int { return max(e.g.Room(e.level)/4, 1) }
 // the paper's algorithm 4. The candidates are sorted.
 func (e editor) attach(id ID, candidates []Match) {
 	own := e.g.list(id, e.level)
-	for _, c := range candidates {
-		if own.degree() >= e.g.M {
-			return
-		}
-		if !e.covered(own, c) && e.makeRoom(c) {
-			e.g.Join(id, c.ID(), e.level)
+	e.s.spare = append(e.s.spare[:0], candidates...)
+	for rest := e.s.spare; len(rest) > 0 && own.degree() < e.g.M; rest = rest[1:] {
+		if c := rest[0]; own.has(c.ID()) || e.makeRoom(c) && e.g.Join(id, c.ID(), e.level) {
+			rest = e.uncovered(rest)
 		}
 	}
 	for _, c := range candidates {
@@ -52,17 +49,21 @@ func (e editor) attach(id ID, candidates []Match) {
 	}
 }
 
-// covered reports whether one of a node's neighbours is nearer to candidate c than the
-// node, or has the same vector as c.
-func (e editor) covered(own list, c Match) bool {
-	code := e.g.Code(c.ID())
-	same := match(0, e.g.Space.Separation(code, code))
-	for other := range own.each {
-		if m := match(0, e.g.Space.Separation(code, e.g.Code(other))); m.nearer(c) || m == same {
-			return true
+// uncovered keeps the first candidate, a new neighbour, and drops those that it covers. They
+// are nearer to it than to the node, or have the same vector as it.
+func (e editor) uncovered(candidates []Match) []Match {
+	e.s.ids = e.s.ids[:0]
+	for _, c := range candidates {
+		e.s.ids = append(e.s.ids, c.ID())
+	}
+	fromFirst := e.s.measure(e.g, &Query{Code: e.g.Code(e.s.ids[0]), linking: true}, e.s.ids)
+	kept := candidates[:1]
+	for i, c := range candidates {
+		if !fromFirst[i].nearer(c) && fromFirst[i].Distance() != fromFirst[0].Distance() {
+			kept = append(kept, c)
 		}
 	}
-	return false
+	return kept
 }
 
 // neighbours returns those of a node, sorted by how far they are from another. It leaves

@@ -29,34 +29,26 @@ type Query struct {
 // Scratch is the memory that one goroutine needs to search or change any graph. The zero
 // value is ready.
 type Scratch struct {
-	seen      set
-	frontier  queue // complements of the nodes whose links are still to follow
-	best      queue
+	best     []Match // sorted; the last one is accepted if there are EF such
+	accepted int     // of best
+	open     int     // all of best before it have been followed
+
+	seen, followed, rejected set
+
+	lists     []list
 	codes     []vec.Code
 	distances []float64
 	measured  []Match
 
 	candidates [MaxLevel + 1][]Match
 	ids        []ID
-	pairs      []Match
+	spare      []Match
 }
 
-// prefetch starts loading the first lines of n bytes. The processor guesses the rest.
-func prefetch(p unsafe.Pointer, n int) {
-	for off := 0; off < min(n, 512); off += 128 {
-		offheap.PrefetchPair(unsafe.Add(p, off))
-	}
-}
-
-// Codes appends the codes of some nodes, and starts loading them so that their cache
-// misses overlap.
+// Codes appends the codes of some nodes.
 func (g *Graph) Codes(dst []vec.Code, ids []ID) []vec.Code {
-	old := len(dst)
 	for _, id := range ids {
 		dst = append(dst, vec.Code(g.Heap.Ptr(offheap.Ref(g.slot(id).Load()&refMask)))) // Code, inlined
-	}
-	for _, c := range dst[old:] {
-		prefetch(unsafe.Pointer(c), g.Space.CodeSize())
 	}
 	return dst
 }
@@ -77,59 +69,77 @@ func (s *Scratch) measure(g *Graph, q *Query, ids []ID) []Match {
 	return measured
 }
 
-// bound is what a node must be nearer than, to be among the best.
-func (s *Scratch) bound(q *Query) Match {
-	if len(s.best) < q.EF {
-		return math.MaxUint64
+// keep merges the matches that are near enough into s.best. It overwrites found.
+func (s *Scratch) keep(q *Query, found []Match) {
+	if n := 0; s.accepted == q.EF {
+		bound := uint64(s.best[len(s.best)-1]) >> 32
+		for _, m := range found {
+			found[n] = m
+			n += int((uint64(m)>>32 - bound) >> 63)
+		}
+		found = found[:n]
 	}
-	return s.best[0]
+	for _, m := range found {
+		if q.Accept == nil || q.Accept(m.ID()) {
+			s.accepted++
+		} else {
+			s.rejected.add(m.ID())
+		}
+	}
+	all, first := merge(s.best, found)
+	for s.best, s.open = all, min(s.open, first); s.accepted >= q.EF; s.best = s.best[:len(s.best)-1] {
+		if !s.rejected.has(s.best[len(s.best)-1].ID()) {
+			if s.accepted == q.EF {
+				return
+			}
+			s.accepted--
+		}
+	}
 }
 
-// keep adds a match that is within the bound to the best, if q accepts it.
-func (s *Scratch) keep(q *Query, m Match) {
-	switch {
-	case q.Accept != nil && !q.Accept(m.ID()):
-	case len(s.best) < q.EF:
-		s.best.push(m)
-	default:
-		s.best.replaceFirst(m)
+// follow returns the unseen neighbours of the best nodes that it has not followed yet. It
+// takes several nodes at once, so that their cache misses overlap (Subramanya et al.,
+// "DiskANN", 2019). A search follows nearly all of its best nodes anyway.
+func (s *Scratch) follow(g *Graph, level int) (fresh []ID, more bool) {
+	width := 1 + min(len(s.followed.members)/2, len(s.best)/8)
+	for s.lists = s.lists[:0]; s.open < len(s.best) && len(s.lists) < width; s.open++ {
+		if id := s.best[s.open].ID(); !s.followed.has(id) {
+			l := g.list(id, level)
+			offheap.PrefetchPair(unsafe.Pointer(&l[0]))
+			s.followed.add(id)
+			s.lists = append(s.lists, l)
+		}
 	}
+	old := len(s.seen.members)
+	for _, l := range s.lists {
+		s.seen.addAll(l)
+	}
+	return s.seen.members[old:], len(s.lists) > 0
 }
 
 // explore searches one level. It starts from s.best and leaves the result there. It
 // returns false if q ended it early.
 func (s *Scratch) explore(g *Graph, q *Query, level int) bool {
 	s.seen.reset(g.Top())
-	found := append(s.measured[:0], s.best...)
-	for _, m := range found {
+	s.followed.reset(g.Top())
+	s.rejected.reset(g.Top())
+	s.measured, s.best, s.accepted, s.open = s.best, s.measured[:0], 0, 0
+	for _, m := range s.measured {
 		s.seen.add(m.ID())
 	}
-	s.measured, s.best, s.frontier = found, s.best[:0], s.frontier[:0]
-	for step := 1; ; step++ {
-		for _, m := range found {
-			if m.nearer(s.bound(q)) {
-				s.frontier.push(^m)
-				s.keep(q, m)
-			}
+	for s.keep(q, s.measured); ; {
+		fresh, more := s.follow(g, level)
+		if n := len(s.seen.members); !more || q.Effort > 0 && n > q.Effort || n > 2048 && q.Stop != nil && q.Stop() {
+			return !more
 		}
-		if len(s.frontier) == 0 || s.bound(q) < ^s.frontier[0] {
-			return true
-		}
-		if q.Effort > 0 && len(s.seen.members) > q.Effort || step%256 == 0 && q.Stop != nil && q.Stop() {
-			return false
-		}
-		next := g.list((^s.frontier.pop()).ID(), level)
-		if len(s.frontier) > 0 {
-			offheap.PrefetchPair(unsafe.Pointer(&g.list((^s.frontier[0]).ID(), level)[0]))
-		}
-		found = s.measure(g, q, s.seen.addAll(next))
+		s.keep(q, s.measure(g, q, fresh))
 	}
 }
 
 // descend leaves in s.best where to start on a level. It follows a few paths, because a
 // single one often ends in the wrong cluster.
 func (s *Scratch) descend(g *Graph, q *Query, entry ID, level int) {
-	wide := Query{Code: q.Code, EF: min(2+q.EF/12, 8), linking: q.linking}
+	wide := Query{Code: q.Code, EF: min(2+q.EF/25, 8), linking: q.linking}
 	s.best = append(s.best[:0], s.measure(g, q, []ID{entry})...)
 	for l := g.Level(entry); l > level; l-- {
 		s.explore(g, &wide, l)
@@ -145,16 +155,15 @@ func (g *Graph) Search(s *Scratch, q *Query) (found []Match, complete bool) {
 	}
 	s.descend(g, q, entry, 0)
 	complete = s.explore(g, q, 0)
-	slices.Sort(s.best)
-	return s.best, complete
+	return slices.DeleteFunc(s.best, func(m Match) bool { return s.rejected.has(m.ID()) }), complete
 }
 
-// Batches yields ids in groups of a good size for Codes, in memory of s.
+// Batches yields ids in groups of a good size for vec.Space.Distances, in memory of s.
 func (s *Scratch) Batches(ids iter.Seq[ID]) iter.Seq[[]ID] {
 	return func(yield func([]ID) bool) {
 		s.ids = s.ids[:0]
 		for id := range ids {
-			if s.ids = append(s.ids, id); len(s.ids) == 16 {
+			if s.ids = append(s.ids, id); len(s.ids) == 128 {
 				if !yield(s.ids) {
 					return
 				}
@@ -167,14 +176,19 @@ func (s *Scratch) Batches(ids iter.Seq[ID]) iter.Seq[[]ID] {
 
 // Scan is an exact Search. It measures every node, and ignores q.Stop and q.Effort.
 func (g *Graph) Scan(s *Scratch, q *Query) []Match {
-	s.best = s.best[:0]
+	best, bound := s.best[:0], Match(math.MaxUint64)
 	for ids := range s.Batches(g.All()) {
 		for _, m := range s.measure(g, q, ids) {
-			if m.nearer(s.bound(q)) {
-				s.keep(q, m)
+			if m.nearer(bound) && (q.Accept == nil || q.Accept(m.ID())) {
+				best = append(best, m)
 			}
 		}
+		if len(best)/2 >= q.EF {
+			slices.Sort(best)
+			best, bound = best[:q.EF], best[q.EF-1]
+		}
 	}
-	slices.Sort(s.best)
-	return s.best
+	slices.Sort(best)
+	s.best = best
+	return best[:min(len(best), q.EF)]
 }

@@ -17,12 +17,13 @@ type ranking struct {
 	candidates []candidate
 	k          int
 	ranged     bool    // NaN is out
+	multi      bool    // a document may come with different distances
 	bound      float64 // no farther document is wanted
 	settleAt   int
 }
 
-func (r *ranking) reset(q *Query) {
-	*r = ranking{candidates: r.candidates[:0], k: q.K, bound: math.Inf(1), settleAt: 32}
+func (r *ranking) reset(q *Query, multi bool) {
+	*r = ranking{candidates: r.candidates[:0], k: q.K, bound: math.Inf(1), multi: multi}
 	if q.Range {
 		r.k, r.ranged, r.bound = math.MaxInt, true, q.Radius
 	}
@@ -44,16 +45,13 @@ func byDistance(a, b float64) int { return cmp.Compare(-b, -a) }
 
 // settle leaves each wanted document once, nearest first.
 func (r *ranking) settle() {
-	slices.SortFunc(r.candidates, func(a, b candidate) int {
-		if a.doc != b.doc {
-			return cmp.Compare(a.doc, b.doc)
-		}
-		return byDistance(a.low, b.low)
-	})
-	all := slices.CompactFunc(r.candidates, func(a, b candidate) bool { return a.doc == b.doc })
-	slices.SortFunc(all, func(a, b candidate) int {
-		return cmp.Or(byDistance(a.high, b.high), cmp.Compare(a.doc, b.doc))
-	})
+	all, sameDoc := r.candidates, func(a, b candidate) bool { return a.doc == b.doc }
+	if r.multi {
+		slices.SortFunc(all, func(a, b candidate) int { return cmp.Or(cmp.Compare(a.doc, b.doc), byDistance(a.low, b.low)) })
+		all = slices.CompactFunc(all, sameDoc)
+	}
+	slices.SortFunc(all, func(a, b candidate) int { return cmp.Or(byDistance(a.high, b.high), cmp.Compare(a.doc, b.doc)) })
+	all = slices.CompactFunc(all, sameDoc)
 	if len(all) >= r.k {
 		last := all[r.k-1].high
 		if last < r.bound {

@@ -32,9 +32,14 @@ type Query struct {
 	// Original returns a document's vectors as Add got them, or nil to drop it. The view
 	// must last until the next call.
 	Original func(doc uint64) []byte
+	// Prefetch announces the next calls of Original, up to PrefetchMax.
+	Prefetch func([]Hit)
 	// Stop is asked now and then whether to give up with the hits so far.
 	Stop func() bool
 }
+
+// PrefetchMax is the most hits that Query.Prefetch gets.
+const PrefetchMax = 16
 
 // search is the memory of one running query.
 type search struct {
@@ -43,6 +48,8 @@ type search struct {
 	query, other vec.Buffer
 	code         vec.Code
 	codes        []vec.Code
+	ids          []hnsw.ID
+	distances    []float64
 }
 
 var searches = sync.Pool{New: func() any { return new(search) }}
@@ -68,7 +75,7 @@ func (x *Index) Search(dst []Hit, q *Query) []Hit {
 	}
 	s := searches.Get().(*search)
 	s.code = x.graph.Space.Encode(&s.query, q.Vector)
-	s.ranking.reset(q)
+	s.ranking.reset(q, x.options.Multi)
 	if q.Among != nil {
 		x.scan(s, q, x.nodesOf(q.Among))
 	} else if x.graph.M == 0 || !x.walk(s, q) {
@@ -99,21 +106,18 @@ func (q *Query) accepts(doc uint64) bool { return doc != deleted && (q.Accept ==
 
 func (q *Query) stopped() bool { return q.Stop != nil && q.Stop() }
 
-func (x *Index) rank(s *search, q *Query, id hnsw.ID, code vec.Code) {
-	if low, high := x.graph.Space.Bounds(s.code, code); s.ranking.wants(low) && q.accepts(x.doc(id)) {
-		s.ranking.add(candidate{x.doc(id), low, high})
-	}
-}
-
 // scan adds nodes to the ranking, and settles it.
 func (x *Index) scan(s *search, q *Query, nodes iter.Seq[hnsw.ID]) {
-	batches := 0
+	space, batches := &x.graph.Space, 0
 	for ids := range s.scratch.Batches(nodes) {
 		s.codes = x.graph.Codes(s.codes[:0], ids)
-		for i, code := range s.codes {
-			x.rank(s, q, ids[i], code)
+		s.distances = space.Distances(s.distances[:0], s.code, s.codes)
+		for i, id := range ids {
+			if low, high := space.Bounds(s.distances[i], s.code, s.codes[i]); s.ranking.wants(low) && q.accepts(x.doc(id)) {
+				s.ranking.add(candidate{x.doc(id), low, high})
+			}
 		}
-		if batches++; batches%256 == 0 && q.stopped() {
+		if batches++; batches%32 == 0 && q.stopped() {
 			break
 		}
 	}
@@ -128,19 +132,19 @@ const rangeEF = 64
 func (x *Index) walk(s *search, q *Query) bool {
 	queued := x.queued() // first, or a node that is linked meanwhile could be missed
 	ask := hnsw.Query{Code: s.code, EF: max(q.K, q.EF), Stop: q.Stop, Effort: x.graph.Len() / 2}
-	ask.Accept = func(id hnsw.ID) bool { return q.accepts(x.doc(id)) }
+	if q.Accept != nil || x.live < x.graph.Len() {
+		ask.Accept = func(id hnsw.ID) bool { return q.accepts(x.doc(id)) }
+	}
 	if q.Range {
 		ask.EF = max(q.EF, rangeEF)
 	}
 	for ; ask.EF < (x.live-len(queued))/visitsPerEF; ask.EF *= 4 {
 		found, complete := x.graph.Search(&s.scratch, &ask)
-		for i, m := range found {
-			if i == q.K {
-				s.ranking.settle() // the bound now turns most of the others away
-			}
-			x.rank(s, q, m.ID(), x.graph.Code(m.ID()))
+		s.ids = s.ids[:0]
+		for _, m := range found {
+			s.ids = append(s.ids, m.ID())
 		}
-		s.ranking.settle()
+		x.scan(s, q, slices.Values(s.ids))
 		if !complete || len(found) < ask.EF {
 			return q.stopped()
 		}
@@ -160,22 +164,23 @@ func (x *Index) walk(s *search, q *Query) bool {
 
 // Refine ranks the hits of Search by q.Original, in place. It needs no lock.
 func (x *Index) Refine(hits []Hit, q *Query) []Hit {
-	if !x.compact {
+	if !x.compact || len(hits) == 0 {
 		return hits
 	}
 	s := searches.Get().(*search)
 	defer searches.Put(s)
 	code, size := x.exact.Encode(&s.query, q.Vector), x.vectorSize()
-	s.ranking.reset(q)
-	for _, hit := range hits {
+	s.ranking.reset(q, x.options.Multi)
+	for i, hit := range hits {
+		if i%PrefetchMax == 0 && q.Prefetch != nil {
+			q.Prefetch(hits[i:min(i+PrefetchMax, len(hits))])
+		}
 		for v := q.Original(hit.Doc); len(v) >= size; v = v[size:] {
 			if d := x.exact.Distance(code, x.exact.Encode(&s.other, v[:size])); s.ranking.wants(d) {
 				s.ranking.add(candidate{hit.Doc, d, d})
 			}
 		}
 	}
-	if len(hits) > 0 {
-		s.ranking.settle()
-	}
+	s.ranking.settle()
 	return s.ranking.appendHits(hits[:0])
 }

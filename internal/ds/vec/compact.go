@@ -55,9 +55,8 @@ func (s *Space) encodeCompact(c Code, v []byte) {
 }
 
 // Bounds encloses the distance that the Exact space gives for the vectors behind two
-// codes. Unless s is Compact, both bounds are Distance.
-func (s *Space) Bounds(a, b Code) (low, high float64) {
-	d := s.Distance(a, b)
+// codes, whose Distance is d. Unless s is Compact, both bounds are d.
+func (s *Space) Bounds(d float64, a, b Code) (low, high float64) {
 	if s.form != compact {
 		return d, d
 	}

@@ -8,6 +8,13 @@ import (
 // kernel sums over the components in the n bytes at a and at b.
 type kernel func(a, b *byte, n int) float64
 
+// batch is a kernel for a and each of some codes. It loads
+// the codes ahead of time, and is spared the cost of many calls.
+type batch func(sums []float64, a *byte, codes []Code, n int)
+
+// ahead is how many codes are being loaded while one is measured. The assembly knows it too.
+const ahead = 8
+
 // kernels are those of one instruction set.
 type kernels struct {
 	name   string
@@ -15,6 +22,7 @@ type kernels struct {
 	block  int // n must be a positive multiple of it
 	dot    [types]kernel
 	l2     [Int8]kernel // for integers, it follows exactly from dot products
+	dots   [types]batch // optional
 }
 
 // padding is what the size of a code's components is a multiple of.

@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 	"unsafe"
+
+	"sigrun/internal/offheap"
 )
 
 // Code is the address of a code, a multiple of 8. Only its Space knows how long it is.
@@ -26,6 +28,7 @@ const trailerSize = 8
 // goroutines may share it.
 type Space struct {
 	sum, dot kernel // sum is the one that the metric needs
+	batch    batch  // of sum, or nil
 	size     int    // bytes of a code without its trailer
 	dim      int
 	form     form
@@ -36,7 +39,7 @@ type Space struct {
 func newSpace(f form, t Type, m Metric, dim int) Space {
 	size := (dim*t.Size() + padding - 1) &^ (padding - 1)
 	k := kernelsFor(dim, size)
-	s := Space{sum: k.dot[t], dot: k.dot[t], size: size, dim: dim, form: f, typ: t, metric: m}
+	s := Space{sum: k.dot[t], dot: k.dot[t], batch: k.dots[t], size: size, dim: dim, form: f, typ: t, metric: m}
 	if m == L2 && !t.integer() {
 		s.sum = k.l2[t]
 	}
@@ -115,13 +118,28 @@ func (s *Space) encodeExact(c Code, v []byte) {
 // not finite can make it NaN.
 func (s *Space) Distance(a, b Code) float64 { return s.finish(s.sum(a, b, s.size), a, b) }
 
+// sums runs the kernel on a and each code.
+func (s *Space) sums(sums []float64, a Code, codes []Code) {
+	if s.batch != nil {
+		s.batch(sums, a, codes, s.size)
+		return
+	}
+	for i := -ahead; i < len(codes); i++ {
+		for off := 0; off <= min(s.size, 512) && i+ahead < len(codes); off += 128 {
+			offheap.PrefetchPair(unsafe.Add(unsafe.Pointer(codes[i+ahead]), off))
+		}
+		if i >= 0 {
+			sums[i] = s.sum(a, codes[i], s.size)
+		}
+	}
+}
+
 // Distances appends the Distance of each code from a. Its loops are short, so the processor
 // works on several codes at once.
 func (s *Space) Distances(dst []float64, a Code, codes []Code) []float64 {
 	old := len(dst)
-	for _, b := range codes {
-		dst = append(dst, s.sum(a, b, s.size))
-	}
+	dst = slices.Grow(dst, len(codes))[:old+len(codes)]
+	s.sums(dst[old:], a, codes)
 	switch sums := dst[old:]; s.form {
 	case compact:
 		from := s.origin(a)
@@ -184,20 +202,25 @@ func (s *Space) square(c Code) float64 {
 // squared distance after inversion in the unit sphere (Zhou et al., "Möbius Transformation
 // for Fast Inner Product Search on Graph", 2019).
 func (s *Space) Separation(a, b Code) float64 {
-	if s.metric != IP {
-		return s.Distance(a, b)
+	d := s.Distance(a, b)
+	if s.metric == IP {
+		return s.inverted(d, a, b)
 	}
+	return d
+}
+
+func (s *Space) inverted(distance float64, a, b Code) float64 {
 	aa, bb := s.square(a), s.square(b)
-	return (aa + bb - 2*(1-s.Distance(a, b))) / (aa * bb)
+	return (aa + bb - 2*(1-distance)) / (aa * bb)
 }
 
 // Separations is Distances for Separation.
 func (s *Space) Separations(dst []float64, a Code, codes []Code) []float64 {
-	if s.metric != IP {
-		return s.Distances(dst, a, codes)
-	}
-	for _, b := range codes {
-		dst = append(dst, s.Separation(a, b))
+	old := len(dst)
+	if dst = s.Distances(dst, a, codes); s.metric == IP {
+		for i, b := range codes {
+			dst[old+i] = s.inverted(dst[old+i], a, b)
+		}
 	}
 	return dst
 }

@@ -3,6 +3,7 @@ package vec
 import (
 	"bytes"
 	"math"
+	"slices"
 	"testing"
 
 	"sigrun/internal/rng"
@@ -37,6 +38,15 @@ func TestAssemblyAgainstPlainGo(t *testing.T) {
 						}
 					}
 					check("dot", k.dot[typ], plain.dot[typ])
+					if batch := k.dots[typ]; batch != nil {
+						codes, sums := slices.Repeat([]Code{a, b, b}, n%7), make([]float64, 20)
+						batch(sums, a, codes, n)
+						for i, sum := range sums {
+							if i < len(codes) && sum != plain.dot[typ](a, codes[i], n) || i >= len(codes) && sum != 0 {
+								t.Errorf("a batch of type %d, %d bytes: sum %d is %v", typ, n, i, sum)
+							}
+						}
+					}
 					if !typ.integer() {
 						check("l2", k.l2[typ], plain.l2[typ])
 					}
@@ -114,7 +124,7 @@ func TestBoundsEncloseExactDistances(t *testing.T) {
 			a, b = bytes.Repeat(a[:4], dim), bytes.Repeat(b[:4], dim)
 		}
 		s := Compact(m, dim)
-		low, high := s.Bounds(s.Encode(new(Buffer), a), s.Encode(new(Buffer), b))
+		low, high := s.Bounds(distance(s, a, b), s.Encode(new(Buffer), a), s.Encode(new(Buffer), b))
 		if want := distance(Exact(Float32, m, dim), a, b); !(low <= want && want <= high) {
 			t.Fatalf("case %d, %v: %v is not within %v and %v", i, m, want, low, high)
 		}

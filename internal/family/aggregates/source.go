@@ -26,7 +26,7 @@ type documents struct {
 	find       func(doc uint64) index.Doc
 }
 
-func valueOf(v document.Value) expr.Value {
+func valueOf(v *document.Value) expr.Value {
 	switch v.Kind {
 	case document.Missing:
 		if v.Null {
@@ -62,23 +62,35 @@ func (s *documents) Reader(path string, original bool) func(uint64) expr.Value {
 	first := s.view.Column(path)
 	column := first
 	column.Original = original
+	field, kept := s.index.Schema().Field(path), s.view.Kept(&column)
 	return func(doc uint64) expr.Value {
 		d := s.find(doc)
-		if !d.Exists() {
+		switch { // these shortcuts take a fifth off a GROUPBY
+		case !d.Exists():
 			return expr.Value{}
+		case kept && field.Type == schema.Numeric:
+			if n := d.Numbers(field); n != nil {
+				return expr.Number(n.At(0))
+			}
+		case kept:
+			if text := d.Text(field); text != nil {
+				return expr.String(string(text))
+			}
 		}
-		v := valueOf(s.view.Value(d, &column))
-		if v.JSON() != "" {
-			return valueOf(s.view.Value(d, &first)).OrNull().WithJSON(v.JSON())
+		v := s.view.Value(d, &column)
+		if v.Kind != document.JSON {
+			return valueOf(&v)
 		}
-		return v
+		all := string(v.Bytes)
+		v = s.view.Value(d, &first)
+		return valueOf(&v).OrNull().WithJSON(all)
 	}
 }
 
 // Each implements aggregate.Source.
 func (s *documents) Each(doc uint64, visit func(aggregate.Field)) {
 	s.view.Each(s.find(doc), func(name []byte, v document.Value) {
-		visit(aggregate.Field{Name: string(name), Value: valueOf(v)})
+		visit(aggregate.Field{Name: string(name), Value: valueOf(&v)})
 	})
 }
 

@@ -54,13 +54,13 @@ func (e *Expr) Eval(row []Value) (Value, error) {
 func literal(e *Expr, _ *frame) Value { return e.value }
 
 func property(e *Expr, f *frame) Value {
-	if v := f.row[e.slot]; v.kind != KindMissing {
+	if v := f.row[e.slot]; v.Kind() != KindMissing {
 		return v
 	}
 	return f.fail(errorf("%s: has no value, consider using EXISTS if applicable", e.name))
 }
 
-func present(e *Expr, f *frame) Value { return boolean(f.row[e.slot].kind != KindMissing) }
+func present(e *Expr, f *frame) Value { return boolean(f.row[e.slot].Kind() != KindMissing) }
 
 func not(e *Expr, f *frame) Value { return boolean(!f.value(e.args[0]).True()) }
 

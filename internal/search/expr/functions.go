@@ -69,10 +69,10 @@ func (fn function) call(e *Expr, f *frame) Value {
 	args := f.stack[base:]
 	f.stack = f.stack[:base]
 	for i, arg := range args[:min(len(args), len(fn.kinds))] {
-		if fn.kinds[i] == 's' && arg.kind != KindString {
-			f.fail(errorf(badKind, arg.kind, i, e.name, "STRING(v, 0)"))
-		} else if fn.kinds[i] == 'n' && arg.kind != KindNumber {
-			f.fail(errorf(badKind, arg.kind, i, e.name, "TYPE(v, RSValue_Number)"))
+		if fn.kinds[i] == 's' && arg.Kind() != KindString {
+			f.fail(errorf(badKind, arg.Kind(), i, e.name, "STRING(v, 0)"))
+		} else if fn.kinds[i] == 'n' && arg.Kind() != KindNumber {
+			f.fail(errorf(badKind, arg.Kind(), i, e.name, "TYPE(v, RSValue_Number)"))
 		}
 	}
 	if f.err != nil {

@@ -10,7 +10,7 @@ import (
 func recase(convert func(string) string) body {
 	return func(_ *frame, a []Value) Value {
 		switch {
-		case a[0].kind != KindString:
+		case a[0].Kind() != KindString:
 			return Null()
 		case !utf8.ValidString(a[0].text):
 			return a[0]
@@ -45,7 +45,7 @@ func place(x float64, n int) int {
 }
 
 func substr(f *frame, a []Value) Value {
-	if a[0].kind != KindString {
+	if a[0].Kind() != KindString {
 		return f.fail(errorf("Invalid type for substr. Expected string"))
 	}
 	rest := a[0].text[place(a[1].number, len(a[0].text)):]
@@ -89,7 +89,7 @@ func format(f *frame, a []Value) Value {
 		case verb[0] != 's':
 			return f.fail(errorf("Unknown format specifier passed"))
 		default:
-			if out.WriteString(args[0].Text()); args[0].kind == KindNull {
+			if out.WriteString(args[0].Text()); args[0].Kind() == KindNull {
 				out.WriteString("(null)")
 			}
 			args = args[1:]

@@ -28,37 +28,42 @@ const (
 	KindMap     Kind = 9
 )
 
-// Value is immutable. The zero Value is of KindMissing.
+// Value is immutable. The zero Value is of KindMissing. It has four words, which is the most
+// that the compiler keeps in registers.
 type Value struct {
-	kind   Kind
 	number float64
 	text   string
 	rare   *rare
 }
 
-// rare is what few values have.
+// rare is the kind of a value, and what few values have. Plain values share theirs.
 type rare struct {
+	kind  Kind
 	items []Value
 	json  string
 	size  int
 }
 
+var plainNumber, plainString, plainNull = rare{kind: KindNumber}, rare{kind: KindString}, rare{kind: KindNull}
+
 // Number makes a number.
-func Number(f float64) Value { return Value{kind: KindNumber, number: f} }
+func Number(f float64) Value { return Value{number: f, rare: &plainNumber} }
 
 // String makes a string of any bytes.
-func String(s string) Value { return Value{kind: KindString, text: s} }
+func String(s string) Value { return Value{text: s, rare: &plainString} }
 
 // Null makes the value NULL.
-func Null() Value { return Value{kind: KindNull} }
+func Null() Value { return Value{rare: &plainNull} }
 
 // List makes a list, which keeps items.
 func List(items []Value) Value {
-	return Value{kind: KindList, rare: &rare{items: items, size: Size(items...)}}
+	return Value{rare: &rare{kind: KindList, items: items, size: Size(items...)}}
 }
 
 // Map makes a map, which keeps pairs: names and values in turn.
-func Map(pairs []Value) Value { return Value{kind: KindMap, rare: List(pairs).rare} }
+func Map(pairs []Value) Value {
+	return Value{rare: &rare{kind: KindMap, items: pairs, size: Size(pairs...)}}
+}
 
 func boolean(b bool) Value {
 	if b {
@@ -70,7 +75,7 @@ func boolean(b bool) Value {
 // WithJSON returns a value that computes like v, which is no list, but that replies show as
 // the given JSON text.
 func (v Value) WithJSON(text string) Value {
-	v.rare = &rare{json: text, size: len(text)}
+	v.rare = &rare{kind: v.Kind(), json: text, size: len(text)}
 	return v
 }
 
@@ -83,7 +88,12 @@ func (v Value) JSON() string {
 }
 
 // Kind is the type of v.
-func (v Value) Kind() Kind { return v.kind }
+func (v Value) Kind() Kind {
+	if v.rare == nil {
+		return KindMissing
+	}
+	return v.rare.kind
+}
 
 // Items are those of a list or map, and nil for other values. The caller must not change them.
 func (v Value) Items() []Value {
@@ -95,7 +105,9 @@ func (v Value) Items() []Value {
 
 // OrNull turns a missing value into NULL.
 func (v Value) OrNull() Value {
-	v.kind = cmp.Or(v.kind, KindNull)
+	if v.rare == nil {
+		return Null()
+	}
 	return v
 }
 
@@ -104,15 +116,15 @@ func (v Value) True() bool { return v.number != 0 || v.text != "" || len(v.Items
 
 // Float returns a number, or the one that a string spells.
 func (v Value) Float() (f float64, ok bool) {
-	if v.kind == KindString {
+	if v.Kind() == KindString {
 		return num.ParseBound([]byte(v.text))
 	}
-	return v.number, v.kind == KindNumber
+	return v.number, v.Kind() == KindNumber
 }
 
 // Text is a string, or a number as replies show it. It is "" for other values.
 func (v Value) Text() string {
-	if v.kind == KindNumber {
+	if v.Kind() == KindNumber {
 		return string(AppendNumber(make([]byte, 0, 24), v.number))
 	}
 	return v.text
@@ -134,7 +146,7 @@ func AppendNumber(dst []byte, f float64) []byte {
 // Size is about how many bytes some values take.
 func Size(values ...Value) (n int) {
 	for i := range values {
-		if n += 40 + len(values[i].text); values[i].rare != nil {
+		if n += 32 + len(values[i].text); values[i].rare != nil {
 			n += values[i].rare.size
 		}
 	}
@@ -143,8 +155,8 @@ func Size(values ...Value) (n int) {
 
 // AppendKey appends bytes that tell v from all other values, whatever follows them.
 func (v Value) AppendKey(dst []byte) []byte {
-	dst = append(dst, byte(v.kind))
-	if v.kind == KindNumber {
+	dst = append(dst, byte(v.Kind()))
+	if v.Kind() == KindNumber {
 		return binary.LittleEndian.AppendUint64(dst, math.Float64bits(v.number+0)) // -0 becomes 0
 	}
 	dst = append(binary.AppendUvarint(dst, uint64(len(v.text)+len(v.Items()))), v.text...)
@@ -158,16 +170,16 @@ func (v Value) AppendKey(dst []byte) []byte {
 // number, a string counts as a number. If it spells none, it is the greater and ok is false.
 func Compare(a, b Value) (order int, ok bool) {
 	switch {
-	case a.kind == KindNull || b.kind == KindNull:
-		return cmp.Compare(boolean(b.kind == KindNull).number, boolean(a.kind == KindNull).number), true
-	case a.kind == KindNumber || b.kind == KindNumber:
+	case a.Kind() == KindNull || b.Kind() == KindNull:
+		return cmp.Compare(boolean(b.Kind() == KindNull).number, boolean(a.Kind() == KindNull).number), true
+	case a.Kind() == KindNumber || b.Kind() == KindNumber:
 		x, okA := a.Float()
 		y, okB := b.Float()
 		if !okA || !okB {
-			return cmp.Compare(a.kind, b.kind), false
+			return cmp.Compare(a.Kind(), b.Kind()), false
 		}
 		return cmp.Compare(x, y), true
-	case a.kind == KindList && b.kind == KindList:
+	case a.Kind() == KindList && b.Kind() == KindList:
 		if len(a.Items()) == 0 || len(b.Items()) == 0 {
 			return cmp.Compare(len(a.Items()), len(b.Items())), true
 		}

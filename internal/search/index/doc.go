@@ -36,7 +36,7 @@ type cellKind uint64
 
 const (
 	cellNumbers cellKind = iota // the document's distinct keys in the field's tree, as f64
-	cellColumn                  // the text of a sortable field
+	cellColumn                  // the text of a sortable field or a short tag
 	cellShape                   // a box of four f64, and the shape
 	cellHandle                  // of the vectors, u32
 	cellPayload                 // of field 0
@@ -94,13 +94,16 @@ func (n Numbers) At(i int) float64 { return math.Float64frombits(le.Uint64(n[8*i
 // Numbers returns the values of a numeric field, or the geohashes of a geo field.
 func (d Doc) Numbers(f *schema.Field) Numbers { return d.cell(f.Number, cellNumbers) }
 
-// Column returns the first value of a numeric or sortable field.
+// Text returns what Column does for a field that is not numeric, or nil.
+func (d Doc) Text(f *schema.Field) []byte { return d.cell(f.Number, cellColumn) }
+
+// Column returns the first value of a numeric or sortable field, or a short tag.
 func (d Doc) Column(f *schema.Field) document.Value {
 	if f.Type == schema.Numeric {
 		if n := d.Numbers(f); n != nil {
 			return document.Value{Kind: document.Number, Number: n.At(0)}
 		}
-	} else if b := d.cell(f.Number, cellColumn); b != nil {
+	} else if b := d.Text(f); b != nil {
 		return document.Value{Kind: document.Text, Bytes: b}
 	}
 	return document.Value{}

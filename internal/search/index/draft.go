@@ -185,7 +185,7 @@ func (d *draft) encode(s *schema.Schema) (*schema.Field, error) {
 	d.record = append(d.record[:0], make([]byte, atCells)...)
 	for _, f := range s.Fields {
 		if values := d.valuesOf(f); len(values) > 0 {
-			if err := d.encodeField(f, values); err != nil {
+			if err := d.encodeField(f, values, s.JSON); err != nil {
 				return f, err
 			}
 		}
@@ -199,12 +199,18 @@ func (d *draft) encode(s *schema.Schema) (*schema.Field, error) {
 	return nil, nil
 }
 
-func (d *draft) encodeField(f *schema.Field, values []document.Value) error {
+// shortTag is the most bytes of a tag in a hash that the index keeps as if it were sortable.
+// People group by such tags, and reading each key would take most of the time.
+const shortTag = 24
+
+func (d *draft) encodeField(f *schema.Field, values []document.Value, json bool) error {
 	if column := values[0].Bytes; f.Is(schema.Sortable) && f.Type != schema.Numeric {
 		if !f.Is(schema.Unnormalized) {
 			d.scratch = text.AppendFold(d.scratch[:0], column)
 			column = d.scratch
 		}
+		d.record = appendCell(d.record, f.Number, cellColumn, column)
+	} else if f.Type == schema.Tag && !json && len(column) <= shortTag {
 		d.record = appendCell(d.record, f.Number, cellColumn, column)
 	}
 	switch f.Type {

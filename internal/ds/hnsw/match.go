@@ -29,43 +29,17 @@ func (m Match) Distance() float32 {
 // nearer compares distances alone.
 func (m Match) nearer(than Match) bool { return m>>32 < than>>32 }
 
-// queue is a binary heap with the greatest match first. For the least one first, store
-// complements. With container/heap, each match would be allocated.
-type queue []Match
-
-func (q *queue) push(m Match) {
-	*q = append(*q, m)
-	q.rise(len(*q)-1, m)
-}
-
-// rise puts m into the hole at i, or above it.
-func (q queue) rise(i int, m Match) {
-	for ; i > 0 && q[(i-1)/2] < m; i = (i - 1) / 2 {
-		q[i] = q[(i-1)/2]
-	}
-	q[i] = m
-}
-
-// replaceFirst moves the hole to the bottom before it looks at m. That loop has no branch
-// that depends on the data.
-func (q queue) replaceFirst(m Match) {
-	i := 0
-	for child := 1; child < len(q); child = 2*i + 1 {
-		right := 0
-		if q[min(child+1, len(q)-1)] > q[child] {
-			right = 1
+// merge adds matches to a sorted list. It also returns the first place that has changed.
+func merge(sorted, matches []Match) (all []Match, first int) {
+	slices.Sort(matches)
+	all, first = append(sorted, matches...), len(sorted)
+	for i := len(matches) - 1; i >= 0; i-- {
+		for ; first > 0 && all[first-1] > matches[i]; first-- {
+			all[first+i] = all[first-1]
 		}
-		q[i], i = q[child+right], child+right
+		all[first+i] = matches[i]
 	}
-	q.rise(i, m)
-}
-
-func (q *queue) pop() Match {
-	first, last := (*q)[0], (*q)[len(*q)-1]
-	if *q = (*q)[:len(*q)-1]; len(*q) > 0 {
-		q.replaceFirst(last)
-	}
-	return first
+	return all, first
 }
 
 // set is a set of IDs that is cleared in time proportional to its members.
@@ -96,11 +70,11 @@ func (s *set) add(id ID) {
 // unpredictable, so it does not branch on that.
 func (s *set) addAll(l list) []ID {
 	old := len(s.members)
-	n, bits := old, s.bits
+	n, words := old, s.bits
 	members := slices.Grow(s.members, len(l))[:old+len(l)]
 	for id := range l.each {
-		word := bits[id/64]
-		bits[id/64], members[n] = word|1<<(id%64), id
+		word := words[id/64]
+		words[id/64], members[n] = word|1<<(id%64), id
 		n += int(^word >> (id % 64) & 1)
 	}
 	s.members = members[:n]
