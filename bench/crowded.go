@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"sigrun/bench/host"
 	"sigrun/internal/testkit"
 )
 
@@ -23,7 +24,7 @@ func crowdedSave(r *rig) (outcome, error) {
 		for range 2 {
 			busy := exec.Command("sh", "-c", "while :; do :; done")
 			testkit.DieWithUs(busy)
-			if err := startPinned(busy, r.makers[whose(s)].cores); err != nil {
+			if err := host.StartPinned(busy, r.makers[whose(s)].cores); err != nil {
 				return 0, err
 			}
 			defer func() { _, _ = busy.Process.Kill(), busy.Wait() }()

@@ -6,6 +6,7 @@ import (
 	"net"
 	"time"
 
+	"sigrun/bench/host"
 	"sigrun/internal/loadgen"
 	"sigrun/internal/testkit"
 )
@@ -82,10 +83,10 @@ func rally(addr string, n int64) (median, p99 float64, err error) {
 // loops; the peer is as it comes, for one that has I/O threads keeps a core busy
 // looking for work.
 func handOver(r *rig) (outcome, error) {
-	if err := pinSelf(r.all); err != nil {
+	if err := host.PinSelf(r.all); err != nil {
 		return outcome{}, err
 	}
-	defer pinSelf(r.client)
+	defer host.PinSelf(r.client)
 	var best, tails [2]float64
 	err := inTurns(r.opts.rounds, func(who int) error {
 		m := *r.makers[who]

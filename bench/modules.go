@@ -10,9 +10,15 @@ import (
 // noModules marks the figures of a cell that had no peer.
 const noModules = "peer_lacks_modules"
 
-// withModules runs a cell beside the peer that has the modules of Redis Stack loaded. If they
-// are missing, Sigrun takes the peer's turns, and the peer gets no figure.
-func withModules(run func(r *rig) (outcome, error)) func(r *rig) (outcome, error) {
+// runner measures a cell.
+type runner = func(r *rig) (outcome, error)
+
+// withModules runs a cell beside the peer that has the modules of Redis Stack loaded, and
+// withRedis beside Redis 8. If that is missing, Sigrun takes its turns, and it gets no figure.
+func withModules(run runner) runner { return withInstalled("redis-stack/bin/valkey-server", run) }
+func withRedis(run runner) runner   { return withInstalled("redis-8.8/bin/redis-server", run) }
+
+func withInstalled(path string, run runner) runner {
 	return func(r *rig) (outcome, error) {
 		root, err := testkit.FindRoot()
 		if err != nil {
@@ -20,7 +26,7 @@ func withModules(run func(r *rig) (outcome, error)) func(r *rig) (outcome, error
 		}
 		loaded := *r.makers[peer]
 		loaded.env = append([]string{"SIGRUN_PEER=" + loaded.command[0]}, loaded.env...)
-		loaded.command = []string{filepath.Join(root, ".cache", "redis-stack", "bin", "valkey-server")}
+		loaded.command = []string{filepath.Join(root, ".cache", path)}
 		own := *r
 		own.makers[peer], own.pair, own.loaded = &loaded, [2]*server{}, map[string]bool{}
 		defer own.dropPair()

@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"sigrun/bench/host"
 )
 
 // report prints the table line by line, as the figures come in.
@@ -39,7 +41,7 @@ type row struct {
 }
 
 func newReport(r *rig, out io.Writer) *report {
-	facts := systemFacts()
+	facts := host.SystemFacts()
 	maps.Copy(facts, r.versions)
 	facts["cores"] = strconv.Itoa(runtime.NumCPU())
 	facts["server on cores"], facts["generator on cores"] = coreList(r.server), coreList(r.client)
@@ -49,7 +51,7 @@ func newReport(r *rig, out io.Writer) *report {
 	facts["rounds"] = strconv.Itoa(r.opts.rounds)
 	facts["scale"] = strconv.FormatFloat(r.opts.scale, 'g', -1, 64)
 	facts["began"] = time.Now().UTC().Format(time.RFC3339)
-	facts["load average before"] = loadAverage()
+	facts["load average before"] = host.LoadAverage()
 	return &report{out: out, facts: facts}
 }
 
@@ -109,7 +111,7 @@ func (p *report) add(c *cell, res result) {
 }
 
 func (p *report) foot() {
-	p.facts["load average after"] = loadAverage()
+	p.facts["load average after"] = host.LoadAverage()
 	fmt.Fprintf(p.out, "\n%d cells, %d bars missed, %d failed; load average after: %s\n",
 		len(p.rows), p.missed, p.failed, p.facts["load average after"])
 }

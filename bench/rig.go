@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"sigrun/bench/host"
 	"sigrun/internal/rng"
 	"sigrun/internal/testkit"
 )
@@ -80,14 +81,14 @@ func (r *rig) prepare() error {
 		return err
 	}
 	if !r.sharing() {
-		r.back = sendReclaimers(r.client)
+		r.back = host.SendReclaimers(r.client)
 	}
-	return pinSelf(r.client)
+	return host.PinSelf(r.client)
 }
 
 // placeCores settles who runs where.
 func (r *rig) placeCores() error {
-	allowed, err := allowedCores()
+	allowed, err := host.AllowedCores()
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"sigrun/bench/host"
 	"sigrun/internal/rng"
 )
 
@@ -311,10 +312,10 @@ func logged(policy, name string) func(r *rig) (outcome, error) {
 // the note tells what the same clients reach when nothing is synced.
 func durable(nap time.Duration) func(r *rig) (outcome, error) {
 	return func(r *rig) (outcome, error) {
-		if err := pinSelf(r.all); err != nil {
+		if err := host.PinSelf(r.all); err != nil {
 			return outcome{}, err
 		}
-		defer pinSelf(r.client)
+		defer host.PinSelf(r.client)
 		var synced, free [2]float64
 		err := inTurns(r.opts.rounds, func(who int) error {
 			rate, err := r.setRate(who, "always", nap)

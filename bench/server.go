@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"sigrun/bench/host"
 	"sigrun/internal/testkit"
 )
 
@@ -43,6 +44,9 @@ type server struct {
 	release func() error // gives its port back
 }
 
+// Short names for what most cells read.
+var cpuNanos, resident, peakResident, footprint = host.CPUNanos, host.Resident, host.PeakResident, host.Footprint
+
 // start runs the server with an empty folder of its own, with no save points,
 // without AOF, and with args in addition. It returns when PING was answered.
 func (m *maker) start(args ...string) (*server, error) {
@@ -64,7 +68,7 @@ func (m *maker) start(args ...string) (*server, error) {
 	s.cmd.Env = append(os.Environ(), m.env...)
 	testkit.DieWithUs(s.cmd)
 	begin := time.Now()
-	if err := startPinned(s.cmd, m.cores); err != nil {
+	if err := host.StartPinned(s.cmd, m.cores); err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: %w", m.name, err), release())
 	}
 	s.pid = s.cmd.Process.Pid

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"sigrun/bench/host"
 )
 
 const (
@@ -214,10 +216,10 @@ func threads(name string) func(r *rig) (outcome, error) {
 		if len(r.all) < 2 {
 			return outcome{}, fmt.Errorf("needs two cores")
 		}
-		if err := pinSelf(r.all); err != nil {
+		if err := host.PinSelf(r.all); err != nil {
 			return outcome{}, err
 		}
-		defer pinSelf(r.client)
+		defer host.PinSelf(r.client)
 		out := outcome{}
 		for who, many := range [2][]string{peer: {"--io-threads", "2"}, ours: nil} {
 			ratio, err := r.speedup(who, many, loads[name])

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"time"
 
+	"sigrun/bench/host"
 	"sigrun/internal/testkit"
 	"sigrun/internal/thread"
 )
@@ -97,7 +98,7 @@ func callWitness(core int) (*witness, error) {
 	cmd.Env = append(os.Environ(), witnessEnv+"=1")
 	cmd.Stdout = out
 	testkit.DieWithUs(cmd)
-	if err := startPinned(cmd, []int{core}); err != nil {
+	if err := host.StartPinned(cmd, []int{core}); err != nil {
 		in.Close()
 		return nil, err
 	}
@@ -120,7 +121,7 @@ func (w *witness) dismiss() {
 func (w *witness) listen() error {
 	buf := make([]byte, 64*spanSize)
 	for {
-		n, err := tryRead(w.fd, buf)
+		n, err := host.TryRead(w.fd, buf)
 		if err != nil || n == 0 {
 			return err
 		}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"sigrun/bench/host"
 	"sigrun/internal/testkit"
 
 	"golang.org/x/sys/unix"
@@ -97,7 +98,7 @@ func TestWitnessSeesAbsence(t *testing.T) {
 		_, err := outrank()
 		allowed <- err
 	}()
-	cores, err := allowedCores()
+	cores, err := host.AllowedCores()
 	testkit.NoError(t, err)
 	forbidden := <-allowed
 	w, err := callWitness(cores[0])

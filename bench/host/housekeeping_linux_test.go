@@ -1,4 +1,4 @@
-package main
+package host
 
 import (
 	"testing"
@@ -16,7 +16,7 @@ func TestKernelThreads(t *testing.T) {
 	for _, pid := range kernelThreads(reclaimers) {
 		before[pid] = affinity(t, pid)
 	}
-	back := sendReclaimers([]int{0})
+	back := SendReclaimers([]int{0})
 	back()
 	for pid, home := range before {
 		if affinity(t, pid) != home {

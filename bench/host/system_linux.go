@@ -1,4 +1,4 @@
-package main
+package host
 
 import (
 	"bytes"
@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// allowedCores returns the cores that this process may run on.
-func allowedCores() ([]int, error) {
+// AllowedCores returns the cores that this process may run on.
+func AllowedCores() ([]int, error) {
 	var set unix.CPUSet
 	if err := unix.SchedGetaffinity(0, &set); err != nil {
 		return nil, err
@@ -38,8 +38,8 @@ func coreSet(cores []int) *unix.CPUSet {
 	return &set
 }
 
-// pinSelf keeps every thread of this process, also those to come, on cores.
-func pinSelf(cores []int) error {
+// PinSelf keeps every thread of this process, also those to come, on cores.
+func PinSelf(cores []int) error {
 	threads, err := filepath.Glob("/proc/self/task/*")
 	if err != nil {
 		return err
@@ -58,9 +58,9 @@ func pinSelf(cores []int) error {
 	return nil
 }
 
-// startPinned starts cmd on cores. It begins there: what a process sees of the
+// StartPinned starts cmd on cores. It begins there: what a process sees of the
 // machine when it starts decides how many threads it makes.
-func startPinned(cmd *exec.Cmd, cores []int) error {
+func StartPinned(cmd *exec.Cmd, cores []int) error {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	var before unix.CPUSet
@@ -74,9 +74,9 @@ func startPinned(cmd *exec.Cmd, cores []int) error {
 	return errors.Join(err, unix.SchedSetaffinity(0, &before))
 }
 
-// cpuNanos is the CPU time of all threads of a process, in nanoseconds. It is
+// CPUNanos is the CPU time of all threads of a process, in nanoseconds. It is
 // exact for threads that sleep, as those of an idle server do.
-func cpuNanos(pid int) (int64, error) {
+func CPUNanos(pid int) (int64, error) {
 	files, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", pid))
 	if err != nil || len(files) == 0 {
 		return 0, fmt.Errorf("no CPU time accounting for process %d", pid)
@@ -99,19 +99,19 @@ func cpuNanos(pid int) (int64, error) {
 	return total, nil
 }
 
-// resident is the resident size of a process in bytes.
-func resident(pid int) (float64, error) {
+// Resident is the resident size of a process in bytes.
+func Resident(pid int) (float64, error) {
 	return kilobytes(fmt.Sprintf("/proc/%d/status", pid), "VmRSS:")
 }
 
-// peakResident is the largest resident size that a process has had, in bytes.
-func peakResident(pid int) (float64, error) {
+// PeakResident is the largest resident size that a process has had, in bytes.
+func PeakResident(pid int) (float64, error) {
 	return kilobytes(fmt.Sprintf("/proc/%d/status", pid), "VmHWM:")
 }
 
-// footprint is the memory in bytes that a process and its children hold, what
+// Footprint is the memory in bytes that a process and its children hold, what
 // they share counted once.
-func footprint(pid int) (float64, error) {
+func Footprint(pid int) (float64, error) {
 	total, err := kilobytes(fmt.Sprintf("/proc/%d/smaps_rollup", pid), "Pss:")
 	if err != nil {
 		return 0, err
@@ -147,8 +147,8 @@ func kilobytes(file, name string) (float64, error) {
 	return n * 1024, err
 }
 
-// tryRead reads what the socket holds; 0 bytes without an error is nothing yet.
-func tryRead(fd int, b []byte) (n int, err error) {
+// TryRead reads what the socket holds; 0 bytes without an error is nothing yet.
+func TryRead(fd int, b []byte) (n int, err error) {
 	n, err = unix.Read(fd, b)
 	if n == 0 && err == nil && len(b) > 0 {
 		return 0, io.ErrUnexpectedEOF
@@ -163,8 +163,8 @@ func notNow(err error) error {
 	return err
 }
 
-// systemFacts describes the machine.
-func systemFacts() map[string]string {
+// SystemFacts describes the machine.
+func SystemFacts() map[string]string {
 	facts := map[string]string{}
 	if text, err := os.ReadFile("/proc/cpuinfo"); err == nil {
 		for line := range strings.Lines(string(text)) {
@@ -189,8 +189,8 @@ func systemFacts() map[string]string {
 	return facts
 }
 
-// loadAverage is that of the last minute.
-func loadAverage() string {
+// LoadAverage is that of the last minute.
+func LoadAverage() string {
 	text, err := os.ReadFile("/proc/loadavg")
 	if err != nil {
 		return "unknown"

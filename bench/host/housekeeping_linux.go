@@ -1,4 +1,4 @@
-package main
+package host
 
 import (
 	"bytes"
@@ -14,10 +14,10 @@ import (
 // machine and whatever the servers do. They may hold a core for 10 ms at a stretch.
 var reclaimers = []string{"kdamond", "kswapd"}
 
-// sendReclaimers has them work on the cores of the generator, who sees for how long he was away,
+// SendReclaimers has them work on the cores of the generator, who sees for how long he was away,
 // and returns what sends them back. Without the right to move them they stay, and so they do
 // when they are bound to where they are.
-func sendReclaimers(cores []int) (back func()) {
+func SendReclaimers(cores []int) (back func()) {
 	homes := map[int]unix.CPUSet{}
 	for _, pid := range kernelThreads(reclaimers) {
 		var home unix.CPUSet

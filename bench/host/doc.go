@@ -1,0 +1,2 @@
+// Package host pins processes to cores, and reads their CPU time and memory from Linux.
+package host
