@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"slices"
 	"unsafe"
 
 	"sigrun/internal/ds/dict"
@@ -111,5 +112,65 @@ func (a *Approach) add(db int, keys []Key) {
 		}
 		r.d, r.hash = sh.tables[db].d.For(keys[i].Hash), keys[i].Hash
 		offheap.Prefetch(unsafe.Pointer(r.d))
+	}
+}
+
+// TouchAll starts loading the values of a few keys, and in those that are tables about size
+// bytes of one part. It takes each step for all keys before the next. It skips the shards
+// that are locked, and holds the others for a microsecond or two.
+func TouchAll(t *Txn, keys []Key, part []byte, size int) {
+	ks, places := t.ks, make([]Place, 0, 16)
+	for _, k := range keys {
+		places = append(places, ks.Touch(t.DB(), k.Hash))
+	}
+	for i := range places {
+		ks.TouchRecord(&places[i])
+	}
+	held, tables := make([]*shard, 0, 16), make([]*dict.Dict, 0, 16)
+	var pos dict.Pos
+	for _, k := range keys {
+		_, sh := ks.shardOf(k.Hash)
+		if sh.mu.TryLock() {
+			held = append(held, sh)
+		}
+		if t.DB() >= nearDatabases || !slices.Contains(held, sh) || !sh.tables[t.DB()].d.For(k.Hash).Find(sh.heap, k.Hash, k.B, &pos) {
+			continue
+		}
+		if o := sh.object(pos.Ref()); o.Rec.Kind() > dict.KindBlob {
+			offheap.PrefetchPair(sh.heap.Ptr(offheap.Ref(o.Rec.Word())))
+			if d := o.Table(); d != nil {
+				tables = append(tables, d)
+			}
+		}
+	}
+	if len(tables) > 0 {
+		touchParts(held[0].heap, tables, part, size)
+	}
+	for _, sh := range held {
+		sh.mu.Unlock()
+	}
+}
+
+// touchParts only reads, so any heap of the space will do.
+func touchParts(h *offheap.Heap, tables []*dict.Dict, part []byte, size int) {
+	hash, places := dict.Hash(part), make([]Place, 0, 16)
+	for _, d := range tables {
+		d.TouchDirectory(h, hash)
+	}
+	for _, d := range tables {
+		if bucket, tag := d.Touch(h, hash); bucket != nil && size > 0 {
+			places = append(places, Place{at: bucket, tag: tag})
+		}
+	}
+	for _, p := range places {
+		dict.TouchRecord(h.Space(), p.at, p.tag)
+	}
+	var pos dict.Pos
+	for _, d := range tables {
+		if size > 0 && d.Find(h, hash, part, &pos) {
+			for off := 128; off < size+64; off += 128 {
+				offheap.PrefetchPair(unsafe.Add(h.Ptr(pos.Ref()), off))
+			}
+		}
 	}
 }

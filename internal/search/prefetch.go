@@ -1,28 +1,35 @@
 package search
 
-import "sigrun/internal/keyspace"
+import (
+	"sigrun/internal/ds/knn"
+	"sigrun/internal/keyspace"
+	"sigrun/internal/search/schema"
+)
 
 // PrefetchBatch is the most documents that Prefetch takes.
-const PrefetchBatch = 16
+const PrefetchBatch = knn.PrefetchMax
 
 // Prefetch starts loading the keys of documents. Each is several cache misses away, and taking
 // one step for all of them at a time lets those overlap.
-func (v *View) Prefetch(ids []uint64) {
+func (v *View) Prefetch(ids []uint64) { v.prefetch(ids, nil, 0) }
+
+// PrefetchVectors implements match.Keyspace.
+func (v *View) PrefetchVectors(hits []knn.Hit, f *schema.Field) {
+	var ids [PrefetchBatch]uint64
+	for i, h := range hits {
+		ids[i] = h.Doc
+	}
+	v.prefetch(ids[:len(hits)], []byte(f.Path.Text), min(f.Vector.Bytes(), 1024))
+}
+
+func (v *View) prefetch(ids []uint64, field []byte, size int) {
 	var keys [PrefetchBatch]keyspace.Key
-	var places [PrefetchBatch]keyspace.Place
-	ks, db := v.service.Keyspace, v.tx.DB()
 	v.leave()
 	for _, id := range ids {
 		v.index.Prefetch(id)
 	}
 	for i, id := range ids {
 		keys[i] = keyspace.KeyOf(v.index.Doc(id).Key())
-		places[i] = ks.Touch(db, keys[i].Hash)
 	}
-	for i := range ids {
-		ks.TouchRecord(&places[i])
-	}
-	for i := range ids {
-		ks.TouchPart(db, keys[i], nil)
-	}
+	keyspace.TouchAll(v.tx, keys[:len(ids)], field, size)
 }

@@ -6,7 +6,6 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/config"
-	"sigrun/internal/ds/knn"
 	"sigrun/internal/keyspace"
 	"sigrun/internal/search/args"
 	"sigrun/internal/search/document"
@@ -218,32 +217,6 @@ func (v *View) open(d index.Doc) bool {
 		v.opened = d.ID()
 	}
 	return v.opened != 0
-}
-
-// Prefetch implements match.Keyspace. It takes each step for all hits before the next.
-func (v *View) Prefetch(hits []knn.Hit, f *schema.Field) {
-	var keys [knn.PrefetchMax]keyspace.Key
-	var places [knn.PrefetchMax]keyspace.Place
-	ks, db := v.service.Keyspace, v.tx.DB()
-	for i, h := range hits {
-		keys[i].B = v.index.Doc(h.Doc).Key()
-	}
-	for i := range hits {
-		keys[i] = keyspace.KeyOf(keys[i].B)
-		places[i] = ks.Touch(db, keys[i].Hash)
-	}
-	for i := range hits {
-		ks.TouchRecord(&places[i])
-	}
-	if v.leave(); v.hasAll {
-		return
-	}
-	for i := range hits {
-		places[i] = ks.TouchPart(db, keys[i], []byte(f.Path.Text))
-	}
-	for i := range hits {
-		ks.TouchRecord(&places[i])
-	}
 }
 
 // Vectors implements match.Keyspace.

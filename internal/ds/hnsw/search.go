@@ -139,9 +139,10 @@ func (s *Scratch) explore(g *Graph, q *Query, level int) bool {
 // descend leaves in s.best where to start on a level. It follows a few paths, because a
 // single one often ends in the wrong cluster.
 func (s *Scratch) descend(g *Graph, q *Query, entry ID, level int) {
-	wide := Query{Code: q.Code, EF: min(2+q.EF/25, 8), linking: q.linking}
+	wide := Query{Code: q.Code, linking: q.linking}
 	s.best = append(s.best[:0], s.measure(g, q, []ID{entry})...)
 	for l := g.Level(entry); l > level; l-- {
+		wide.EF = max(min(2+q.EF/25, 8)/(l-level), 2)
 		s.explore(g, &wide, l)
 	}
 }

@@ -21,8 +21,8 @@ import (
 type Keyspace interface {
 	// Vectors returns the vectors of a document at full precision, valid until the next call.
 	Vectors(d index.Doc, f *schema.Field) []byte
-	// Prefetch starts loading what Vectors will read for up to knn.PrefetchMax hits.
-	Prefetch(hits []knn.Hit, f *schema.Field)
+	// PrefetchVectors starts loading what Vectors will read for up to knn.PrefetchMax hits.
+	PrefetchVectors(hits []knn.Hit, f *schema.Field)
 }
 
 // Options are the context of a query.

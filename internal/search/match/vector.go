@@ -33,7 +33,7 @@ func (p *planner) vectorSearch(q *query.Node) *vectorSearch {
 	s := &vectorSearch{field: f, vectors: p.Index.Parts[f.Number].Vectors, Query: knn.Query{
 		Vector: v.Blob, K: v.K, EF: f.Vector.EFRuntime, Range: q.Kind == query.Within, Radius: v.Radius, Epsilon: f.Vector.Epsilon,
 		Stop: p.Budget.Check, Original: func(id uint64) []byte { return p.Keyspace.Vectors(p.Index.Doc(id), f) },
-		Prefetch: func(hits []knn.Hit) { p.Keyspace.Prefetch(hits, f) },
+		Prefetch: func(hits []knn.Hit) { p.Keyspace.PrefetchVectors(hits, f) },
 	}}
 	switch why := s.setOptions(v.Options, len(q.Children) > 0); {
 	case len(v.Blob) != f.Vector.Bytes():
