@@ -151,7 +151,8 @@ func (l *List) Block(h *offheap.Heap, id uint64) (data []byte, last uint64) {
 // has passed.
 func (l *List) AppendBlock(h *offheap.Heap, data []byte, limit uint64) {
 	if first, _ := binary.Uvarint(data); first>>2 <= l.tail.last { // a sweep has moved the borders between blocks
-		for c := (Cursor{data: data}); c.end < len(c.data); {
+		c := Cursor{data: data}
+		for c.end < len(c.data) {
 			if c.skip(c.ID + 1); c.ID <= limit {
 				l.Append(h, c.ID, c.Payload())
 			}
@@ -159,7 +160,8 @@ func (l *List) AppendBlock(h *offheap.Heap, data []byte, limit uint64) {
 		return
 	}
 	var b block
-	for c := (Cursor{data: data}); c.end < len(c.data); l.count++ {
+	c := Cursor{data: data}
+	for ; c.end < len(c.data); l.count++ {
 		if c.skip(c.ID + 1); c.ID > limit {
 			break
 		}
@@ -193,7 +195,8 @@ func (l *List) Sweep(h *offheap.Heap, id uint64, alive func(id uint64) bool) (ne
 	var kept List
 	for i := from; i < to; i++ {
 		b := l.at(h, i)
-		for c := (Cursor{data: b.bytes(h)}); c.end < len(c.data); seen++ {
+		c := Cursor{data: b.bytes(h)}
+		for ; c.end < len(c.data); seen++ {
 			if c.skip(c.ID + 1); alive(c.ID) {
 				kept.Append(h, c.ID, c.Payload())
 			}

@@ -2,6 +2,7 @@ package match
 
 import (
 	"math"
+	"math/bits"
 	"slices"
 
 	"sigrun/internal/ds/postings"
@@ -120,8 +121,28 @@ type listed struct {
 }
 
 func newListed(ids []uint64) *listed {
+	if len(ids) > 16 {
+		if lo, hi := slices.Min(ids), slices.Max(ids); (hi-lo)/64 < 4*uint64(len(ids)) {
+			return &listed{ids: sortDense(ids, lo, hi)}
+		}
+	}
 	slices.Sort(ids)
 	return &listed{ids: slices.Compact(ids)}
+}
+
+// sortDense sorts ids from [lo, hi] in place by way of a bitmap, and drops repetitions.
+func sortDense(ids []uint64, lo, hi uint64) []uint64 {
+	bitmap := append(make([]uint64, 0, 512), make([]uint64, (hi-lo)/64+1)...)
+	for _, id := range ids {
+		bitmap[(id-lo)/64] |= 1 << ((id - lo) % 64)
+	}
+	ids = ids[:0]
+	for i, word := range bitmap {
+		for ; word != 0; word &= word - 1 {
+			ids = append(ids, lo+uint64(64*i+bits.TrailingZeros64(word)))
+		}
+	}
+	return ids
 }
 
 func (l *listed) seek(id uint64) uint64 {
