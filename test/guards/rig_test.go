@@ -56,8 +56,8 @@ const needsIndex = "its options must fit a schema; TestDamagedCommands in family
 var leftOut = map[string]string{
 	"migrate": "connects to another server", "replicaof": "connects to another server", "slaveof": "connects to another server",
 	"ft.create": needsIndex, "ft._createifnx": needsIndex, "ft.search": needsIndex, "ft.explain": needsIndex, "ft.explaincli": needsIndex,
-	"ft.spellcheck": needsIndex,
-	"ft.aggregate":  "its steps must fit each other", "ft.hybrid": "its steps must fit each other",
+	"ft.spellcheck": needsIndex, "ft.cursor": "needs an open cursor",
+	"ft.aggregate": "its steps must fit each other", "ft.hybrid": "its steps must fit each other",
 	"failover": "needs a replica", "psync": "takes over the connection", "waitaof": "needs an AOF",
 	"client|kill": "closes the connection", "client|pause": "holds the connection",
 	"client|tracking": "needs the ID of a client", "watch": "is not allowed in a transaction", "object|freq": "needs an LFU policy",

@@ -10,6 +10,7 @@ import (
 	"sigrun/internal/search"
 	"sigrun/internal/search/args"
 	"sigrun/internal/search/query"
+	"sigrun/internal/search/schema"
 	"sigrun/internal/search/text"
 )
 
@@ -43,6 +44,17 @@ func treatmentOf[T any](all []treatment[T], field []byte) (how T, ok bool) {
 		}
 	}
 	return how, ok
+}
+
+func checkFields[T any](all []treatment[T], s *schema.Schema) error {
+	for _, t := range all {
+		for _, name := range t.fields {
+			if s.Field(string(name)) == nil {
+				return args.Errorf("No such property `%s`", name)
+			}
+		}
+	}
+	return nil
 }
 
 func (s *searchArgs) parse(a *args.Reader, maxResults int) {

@@ -1,6 +1,7 @@
 package searches
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -109,7 +110,7 @@ func (r *results) resolve() error {
 	if r.treated() && !r.schema.Has(schema.Highlights) {
 		return command.ReplyError("Cannot use highlight/summarize because NOOFSETS was specified at index level")
 	}
-	return nil
+	return cmp.Or(checkFields(r.highlights, r.schema), checkFields(r.summaries, r.schema))
 }
 
 func (r *results) place(o *output) int {
