@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"sigrun/internal/testkit"
 	"sigrun/test/fleets"
@@ -105,7 +106,7 @@ func TestAtomicMigration(t *testing.T) {
 // keep none.
 func TestFailedMigrations(t *testing.T) {
 	t.Parallel()
-	k := withSlotSettings(sigrun, "--appendonly", "yes")
+	k := withSlotSettings(sigrun, "--appendonly", "yes", "--replica-refuse-empty-primary", "no")
 	c := create(t, 2, k, k, k, k)
 	from, to, replica := c.nodes[0], c.nodes[1], c.nodes[3]
 	from.do("DEBUG POPULATE 499 {b}")
@@ -174,6 +175,7 @@ func TestFullSyncDuringImport(t *testing.T) {
 		replica.awaitKeysInSlot(2)
 		from.do("DEBUG SLOTMIGRATION PREVENT-PAUSE 0")
 		replica.await("DBSIZE", ":2")
+		from.awaitJob("success", "")
 		c.agree()
 	}
 }
@@ -214,11 +216,11 @@ func TestKeyByKey(t *testing.T) {
 	t.Parallel()
 	c := create(t, 2, withSlotSettings(sigrun), withSlotSettings(valkey))
 	var stop atomic.Bool
-	var counted atomic.Int64
+	var counted [4]atomic.Int64
 	var writers sync.WaitGroup
 	defer writers.Wait()
 	defer stop.Store(true)
-	for i := range 4 {
+	for i := range counted {
 		clients, key := [2]*testkit.Client{c.nodes[0].Dial(t), c.nodes[1].Dial(t)}, fmt.Sprint("{b}", i)
 		writers.Go(func() {
 			for n := 0; !stop.Load(); n++ {
@@ -229,13 +231,18 @@ func TestKeyByKey(t *testing.T) {
 				if got := followRedirects(clients, args, &stop); got != strconv.Itoa(want) && !stop.Swap(true) {
 					t.Errorf("%q gives %s, want %d", args, got, want)
 				}
-				counted.Add(1)
+				if counted[i].Add(1)%64 == 0 {
+					time.Sleep(time.Millisecond) // a long wait need not burn the CPU
+				}
 			}
 		})
 	}
 	for round := 0; round < 12 && !stop.Load(); round++ {
-		from, to, enough := c.nodes[round%2], c.nodes[1-round%2], counted.Load()+20
-		testkit.Eventually(t, "writes", func() bool { return counted.Load() > enough || stop.Load() })
+		from, to := c.nodes[round%2], c.nodes[1-round%2]
+		for i := range counted { // nobody may carry an ASK over to a later round
+			before := counted[i].Load()
+			testkit.Eventually(t, "a write", func() bool { return counted[i].Load() > before || stop.Load() })
+		}
 		to.do("CLUSTER SETSLOT %d IMPORTING %s", movedSlot, from.id)
 		from.client.Pipeline(strings.Fields(fmt.Sprintf("CLUSTER SETSLOT %d MIGRATING %s", movedSlot, to.id)),
 			strings.Fields(fmt.Sprintf("MIGRATE 127.0.0.1 %d {b}0 0 60000", to.Port)))
