@@ -55,13 +55,30 @@ func (n *node) awaitKeysInSlot(count int) {
 	n.await(fmt.Sprint("CLUSTER COUNTKEYSINSLOT ", movedSlot), fmt.Sprintf(":%d\r", count))
 }
 
-// digest is DEBUG DIGEST, once the short-lived keys of a fleets.Load are gone.
-func (n *node) digest() string {
+// contents returns the digest of each key.
+func (n *node) contents() map[string]string {
+	all := map[string]string{}
 	for db := 15; db >= 0; db-- {
 		n.do("SELECT %d", db)
-		n.do("DEL {b}brief:a {b}brief:b")
+		keys := n.do("KEYS *").Texts()
+		for i, digest := range n.do("DEBUG DIGEST-VALUE %s", strings.Join(keys, " ")).Texts() {
+			all[fmt.Sprint(keys[i], " in database ", db)] = digest
+		}
 	}
-	return n.do("DEBUG DIGEST").Text
+	return all
+}
+
+func (n *node) expectContents(want map[string]string) {
+	n.t.Helper()
+	got := n.contents()
+	for key := range want {
+		if got[key] != want[key] {
+			n.t.Errorf("%s has the digest %q, want %q", key, got[key], want[key])
+		}
+	}
+	if len(got) != len(want) {
+		n.t.Errorf("got %d keys, want %d", len(got), len(want))
+	}
 }
 
 // TestAtomicMigration moves a slot with all types of values back and forth under writes. Each
@@ -75,7 +92,6 @@ func TestAtomicMigration(t *testing.T) {
 		i, j := round%2, 1-round%2
 		from, to, source := c.nodes[i], c.nodes[j], c.nodes[i].data()
 		load.Write(source)
-		var want string
 		if round < 2 { // the writers end first, so that the result is known
 			load.WriteLarge(source)
 			load.During(source, func() { from.holdExport(to) })
@@ -83,19 +99,21 @@ func TestAtomicMigration(t *testing.T) {
 			load.WriteLarge(source)
 			to.expect(":0", "DBSIZE")
 			c.nodes[j+2].expect("*0", "KEYS", "*")
-			want = from.digest()
+			want := from.contents()
 			from.do("DEBUG SLOTMIGRATION PREVENT-PAUSE 0")
 			from.awaitJob("success", "")
+			to.expectContents(want)
 		} else {
 			load.During(source, func() { from.startExport(to); from.awaitJob("success", "") })
-			want = to.digest()
 		}
+		// A write to a new database: findings/valkey-slot-import-misleads-replica.sh
+		to.client.Pipeline([]string{"SELECT", strconv.Itoa(4 + round)}, []string{"SET", "b", "x"}, []string{"DEL", "b"}, []string{"SELECT", "0"})
 		if lost := load.Lost(to.data()); lost != 0 {
 			t.Fatalf("round %d: %d acknowledged batches are lost", round, lost)
 		}
 		for _, offset := range []int{0, 2} {
 			c.nodes[j+offset].awaitJob("success", "")
-			c.nodes[j+offset].await("DEBUG DIGEST", want)
+			c.nodes[j+offset].await("DEBUG DIGEST", to.do("DEBUG DIGEST").Text)
 			c.nodes[i+offset].await("DEBUG DIGEST", strings.Repeat("0", 40))
 		}
 		c.agree()
@@ -314,4 +332,20 @@ func TestDirtySlots(t *testing.T) {
 	a.client = a.Dial(t)
 	a.await("DBSIZE", ":1\r")
 	a.await("INFO sigrun", "cluster_dirty_keys:0")
+}
+
+// TestOnlyTheSourceExpiresKeys plays a source whose PERSIST arrives after the key's time.
+func TestOnlyTheSourceExpiresKeys(t *testing.T) {
+	t.Parallel()
+	k := withSlotSettings(sigrun)
+	c := create(t, 2, k, k)
+	to, source := c.nodes[1], c.nodes[1].Dial(t)
+	source.MustDo("CLUSTER", "SYNCSLOTS", "ESTABLISH", "SOURCE", c.nodes[0].id, "NAME", to.id, "SLOTSRANGE", "3300", "3300")
+	for _, line := range []string{"SET b x PXAT 1", "HSET {b}h f x", "HPEXPIREAT {b}h 1 FIELDS 1 f", "PERSIST b", "HPERSIST {b}h FIELDS 1 f",
+		"CLUSTER SYNCSLOTS ACK", "CLUSTER SYNCSLOTS SNAPSHOT-EOF", "CLUSTER SYNCSLOTS PAUSED", "CLUSTER SYNCSLOTS FAILOVER-GRANTED"} {
+		source.Send(strings.Fields(line)...)
+	}
+	to.awaitJob("success", "")
+	to.expect("$1\r\nx", "GET", "b")
+	to.expect("$1\r\nx", "HGET", "{b}h", "f")
 }

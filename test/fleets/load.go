@@ -46,11 +46,12 @@ func NewLoad(t testing.TB) *Load {
 	return &Load{t: t, random: rng.New(s), patterns: slices.Concat(commonWrites, valkeyWrites)}
 }
 
-// NewSlotLoad is NewLoad for a cluster with 16 databases. All keys begin with a hash tag.
+// NewSlotLoad is NewLoad for a cluster with 16 databases. All keys begin with a hash tag, and
+// none expires soon.
 func NewSlotLoad(t testing.TB, tag string) *Load {
 	l := NewLoad(t)
 	l.tag = tag
-	l.patterns = slices.DeleteFunc(l.patterns, func(p string) bool { return strings.Contains(p, "SWAPDB") || strings.Contains(p, "FLUSHDB") })
+	l.patterns = slices.DeleteFunc(l.patterns, regexp.MustCompile("SWAPDB|FLUSHDB|brief").MatchString)
 	return l
 }
 
