@@ -57,7 +57,7 @@ var patient = []string{"FT.CONFIG", "SET", "TIMEOUT", "0"}
 
 var searchSuite = Suite{Rules: []Rule{
 	{"FT.INFO", "Sizes, times and counters describe each server's own structures.",
-		sameExcept("_mb _avg time blocks num_records num_terms max_doc_id uses indexing$ percent total_ collected dialect_")},
+		sameExcept("_mb _avg time blocks num_records num_terms max_doc_id uses indexing$ percent total_ collected cleaning dialect_")},
 	{"FT.PROFILE", "Times vary, and so does the peer's background scan.", sameExcept("time size")},
 	{"FT.SEARCH", "The peer lists fields in the order of the first result, and adds scores in another order.", sameFields},
 	{"FT.SYNDUMP", "The peer's order is that of a hash table.", func(_ []string, peer, ours testkit.Reply) bool {
