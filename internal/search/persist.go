@@ -52,7 +52,7 @@ func (s *Service) Records() (b []byte) {
 	for name, words := range s.Dictionaries {
 		w.CString([]byte(name))
 		w.Uint(uint64(len(words)))
-		for word := range words {
+		for _, word := range slices.Sorted(maps.Keys(words)) {
 			w.CString([]byte(word))
 			w.Double(1)
 		}

@@ -174,7 +174,8 @@ func (c searcher) definitions() (all string) {
 	for _, name := range []string{"alias", "json"} {
 		all += Show(testkit.Reply{Kind: testkit.Array, Elems: c.MustDo("FT.INFO", name).Elems[:10]})
 	}
-	return all + Show(c.run("FT.DICTDUMP dict")) + Show(c.run("FT.SEARCH all 'le minou @g:{B}' TIMEOUT 0")) + Show(c.run("FT.TAGVALS json g"))
+	all += fmt.Sprint(slices.Sorted(slices.Values(c.run("FT.DICTDUMP dict").Texts())))
+	return all + Show(c.run("FT.SEARCH all 'le minou @g:{B}' TIMEOUT 0")) + Show(c.run("FT.TAGVALS json g"))
 }
 
 func TestSearchDefinitionsTravel(t *testing.T) {
