@@ -5,6 +5,7 @@ import (
 
 	"sigrun/internal/config"
 	"sigrun/internal/search/args"
+	"sigrun/internal/search/match"
 	"sigrun/internal/search/query"
 	"sigrun/internal/search/schema"
 	"sigrun/internal/search/text"
@@ -23,6 +24,7 @@ type Request struct {
 
 	keys, fields [][]byte
 	payload      []byte
+	corpus       *match.Corpus // nil outside a cluster
 	slop         int
 	inOrder      bool
 	hasLanguage  bool
@@ -66,6 +68,8 @@ func (r *Request) Option(a *args.Reader) bool {
 		r.fields = a.List("INFIELDS")
 	case a.Flag("PAYLOAD"):
 		r.payload = a.Next("PAYLOAD")
+	case a.Flag(corpusOption):
+		r.addCorpus(a)
 	case a.Flag("EXPANDER"):
 		r.Expander = string(a.Next("EXPANDER"))
 	case a.Flag("FORMAT"):

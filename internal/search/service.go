@@ -3,6 +3,7 @@
 //
 //	catalog.go  which indexes there are; following keys, flushes and swaps
 //	view.go     how a query locks an index and reads keys
+//	cluster.go  what the parts of all queries in a cluster have in common
 //	janitor.go  background work: scans, sweeps, freeing
 //	persist.go  definitions in snapshots; building indexes after a load
 //	content.go  the file that spares most of that work

@@ -2,6 +2,7 @@ package search
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 
 	"sigrun/internal/command"
@@ -32,12 +33,13 @@ const ErrTimeout = command.ReplyError(timedOut)
 // only tries, since the shard's holder may be waiting for the index. If that fails, the query
 // starts again and enters all shards first.
 type View struct {
-	service *Service
-	index   *Index
-	request *Request
-	tx      *keyspace.Txn
-	budget  match.Budget
-	matches []*match.Matches
+	service  *Service
+	index    *Index
+	request  *Request
+	tx       *keyspace.Txn
+	budget   match.Budget
+	matches  []*match.Matches
+	reported []string // the warnings of all shards, while their parts are merged
 
 	source   document.Source
 	opened   uint64 // the id of the document in source
@@ -150,7 +152,7 @@ func (v *View) Match(r *Request) (*match.Matches, error) {
 		hidden = func(key []byte) bool { return keyspace.Hidden(v.tx, key) }
 	}
 	m, err := match.Run(root, &match.Options{
-		Index: v.index.Index, Keyspace: v, Budget: &v.budget, Now: v.tx.Now(), Hidden: hidden,
+		Index: v.index.Index, Keyspace: v, Budget: &v.budget, Now: v.tx.Now(), Hidden: hidden, Corpus: r.corpus,
 		Fields: r.mask(v.index.Schema()), Keys: r.keys, Slop: r.slop, InOrder: r.inOrder, Scorer: scorer, Payload: r.payload,
 		TanhFactor: float64(cfg.Int(config.SearchBM25StdTanhFactor)), MinPrefix: int(cfg.Int(config.SearchMinPrefix)),
 		MaxExpansions: int(cfg.Int(config.SearchMaxPrefixExpansions)),
@@ -179,7 +181,8 @@ func (v *View) incomplete() (why string) {
 
 // Warnings returns what a reply should say about the work so far.
 func (v *View) Warnings() (all []string) {
-	if why := v.incomplete(); why != "" {
+	all = slices.Clone(v.reported)
+	if why := v.incomplete(); why != "" && !slices.Contains(all, why) {
 		all = append(all, why)
 	}
 	for _, m := range v.matches {

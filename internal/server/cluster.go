@@ -9,9 +9,16 @@ import (
 
 	"sigrun/internal/admin/migratecmd"
 	"sigrun/internal/cluster/bus"
+	"sigrun/internal/cluster/fanout"
+	"sigrun/internal/cluster/gather"
 	"sigrun/internal/cluster/slots"
+	"sigrun/internal/cluster/topology"
+	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
+	"sigrun/internal/family/aggregates"
+	"sigrun/internal/family/searches"
+	"sigrun/internal/search"
 )
 
 var errBusPort = errors.New("Valkey port number too high. Cluster communication port is 10,000 port numbers higher than your Valkey port. " +
@@ -27,7 +34,9 @@ func (s *Server) openCluster() (err error) {
 		return errBusPort
 	}
 	s.slots = slots.New(slots.Options{Engine: s.engine, Persist: s.persist, Replication: s.repl})
-	s.cluster, err = bus.Open(bus.Options{Engine: s.engine, Replication: s.repl, Keys: s.slots, FS: s.opt.FS,
+	s.fanout = fanout.New(fanout.Options{Engine: s.engine, Replication: s.repl, Router: s.slots.Router,
+		Definitions: s.persist.Search.Commands, Reachable: func(id string) bool { return s.cluster.Reachable(id) }})
+	s.cluster, err = bus.Open(bus.Options{Engine: s.engine, Replication: s.repl, Keys: viewers{s.slots, s.fanout}, FS: s.opt.FS,
 		DialTLS: creds.dialing, AcceptTLS: creds.acceptingNodes, Exit: s.opt.Exit})
 	if err != nil {
 		return err
@@ -40,6 +49,33 @@ func (s *Server) openCluster() (err error) {
 		return fmt.Errorf("Failed listening on port %d (cluster), aborting.", port)
 	}
 	return s.cluster.Prepare(sockets)
+}
+
+// viewers are the services that follow the view of the cluster.
+type viewers struct {
+	*slots.Service
+	fanout *fanout.Service
+}
+
+// SetView implements bus.Keys.
+func (all viewers) SetView(w *exec.Worker, v *topology.View) {
+	all.fanout.SetView(v)
+	all.Service.SetView(w, v)
+}
+
+// spread makes the handlers that concern all shards of a cluster ask the other nodes.
+func (s *Server) spread(handlers map[string]command.Handler, indexes *search.Service) {
+	if !s.opt.Config.Bool(config.ClusterEnabled) {
+		return
+	}
+	for _, rules := range []map[string]gather.Rule{
+		searches.Rules(indexes, aggregates.Rules(indexes)),
+	} {
+		for name, rule := range rules {
+			local := handlers[name]
+			handlers[name] = func(c *command.Ctx) error { return s.fanout.Run(c, rule, local) }
+		}
+	}
 }
 
 // Cluster returns the server's membership in a cluster, or nil without cluster-enabled.
@@ -66,6 +102,7 @@ func (s *Server) migrateOptions() migratecmd.Options {
 // closeLinks ends the connections to other servers.
 func (s *Server) closeLinks() {
 	if s.cluster != nil {
+		s.fanout.Close()
 		s.slots.Close()
 		s.cluster.Close()
 	}

@@ -23,6 +23,7 @@ import (
 	"sigrun/internal/admin/savecmd"
 	"sigrun/internal/admin/scripts"
 	"sigrun/internal/admin/slotcmd"
+	"sigrun/internal/cluster/fanout"
 	"sigrun/internal/command"
 	"sigrun/internal/command/catalog"
 	"sigrun/internal/config"
@@ -57,6 +58,7 @@ func (s *Server) handlers(scripted *scripts.Engine, indexes *search.Service) map
 		exec.Handlers(),
 		clients.Handlers(),
 		clustercmd.Handlers(s),
+		fanout.Handlers(),
 		slotcmd.Handlers(s.Slots),
 		s.acls.Handlers(),
 		bitmaps.Handlers(),
@@ -96,6 +98,7 @@ func (s *Server) handlers(scripted *scripts.Engine, indexes *search.Service) map
 	if s.opt.Config.Sentinel() {
 		return s.sentinelHandlers(all)
 	}
+	s.spread(all, indexes)
 	all["publish"] = replcmd.Overhearing(s, all["publish"])
 	return all
 }

@@ -5,6 +5,7 @@ import (
 
 	"sigrun/internal/clock"
 	"sigrun/internal/cluster/bus"
+	"sigrun/internal/cluster/fanout"
 	"sigrun/internal/cluster/slots"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
@@ -79,7 +80,8 @@ type core struct {
 	net     *netio.Server
 	persist *persist.Manager
 	repl    *link.Service
-	cluster *bus.Service   // nil without cluster-enabled
-	slots   *slots.Service // likewise
+	cluster *bus.Service    // nil without cluster-enabled
+	slots   *slots.Service  // likewise
+	fanout  *fanout.Service // likewise
 	host    *stats.Host
 }

@@ -214,8 +214,8 @@ func (c *cluster) checkCrashes() {
 	}
 }
 
-func TestTLS(t *testing.T) {
-	t.Parallel()
+// withTLS returns a kind of node that talks to the others through TLS.
+func withTLS(t *testing.T) (kind, *testkit.Authority) {
 	authority, dir := testkit.NewAuthority(t, testkit.Cert{Name: "cluster"}), t.TempDir()
 	cert, key := authority.Issue(testkit.Cert{Name: "node"})
 	settings := []string{"--tls-cluster", "yes", "--tls-replication", "yes", "--tls-auth-clients", "no"}
@@ -226,6 +226,12 @@ func TestTLS(t *testing.T) {
 	secure := func(t testing.TB, args ...string) *testkit.Server {
 		return sigrun(t, slices.Concat(args, settings, []string{"--tls-port", strconv.Itoa(testkit.FreePort(t))})...)
 	}
+	return secure, authority
+}
+
+func TestTLS(t *testing.T) {
+	t.Parallel()
+	secure, authority := withTLS(t)
 	c := create(t, 1, secure, secure)
 	c.checkMessages()
 	c.failOverAll()

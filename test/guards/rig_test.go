@@ -61,6 +61,7 @@ var leftOut = map[string]string{
 	"failover": "needs a replica", "psync": "takes over the connection", "waitaof": "needs an AOF",
 	"client|kill": "closes the connection", "client|pause": "holds the connection",
 	"client|tracking": "needs the ID of a client", "watch": "is not allowed in a transaction", "object|freq": "needs an LFU policy",
+	"ft._fanout": "needs a cluster",
 }
 
 // lines splits text into commands at semicolons, and those into words.

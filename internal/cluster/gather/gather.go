@@ -27,6 +27,13 @@ type Rule struct {
 	Already string
 }
 
+// Again is what Merge may return, once, instead of writing a reply. The parts are then computed
+// anew, with these words after the client's arguments.
+type Again [][]byte
+
+// Error implements error.
+func (Again) Error() string { return "ERR The nodes did not agree on the query" }
+
 // Write encodes a part, or a piece of one, again.
 func Write(w *resp.Writer, r client.Reply) {
 	switch r.Kind {

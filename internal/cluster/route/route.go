@@ -45,6 +45,7 @@ type Router struct {
 
 	sending    [hash.Slots]atomic.Bool // see HoldWrites
 	sendingAny atomic.Int32
+	lull       lull
 }
 
 // New returns the router of e. It takes effect with the first Set.
@@ -75,10 +76,10 @@ func (r *Router) Set(w *exec.Worker, now State) {
 // that is deleted meanwhile would live on at the target. It matters only if SETSLOT has opened the
 // slot. The caller has entered the slot's shard, and any goroutine calls release once.
 func (r *Router) HoldWrites(slot int) (release func()) {
-	if r.sending[slot].Swap(true) {
-		return func() {}
-	}
 	r.sendingAny.Add(1)
+	if r.lull.moves.Add(1); r.sending[slot].Swap(true) {
+		return func() { r.sendingAny.Add(-1) }
+	}
 	return func() {
 		r.sending[slot].Store(false)
 		r.sendingAny.Add(-1)
@@ -184,6 +185,9 @@ func (r *Router) inOpenSlot(q request, slot int, to *topology.Node) (decided boo
 // script or a write without keys might change any.
 func (r *Router) mustWait(q request, slot int) bool {
 	v := r.now.View
+	if len(v.Migrating) > 0 && r.lull.holding.Load() && q.Spec.Name == "migrate" && !q.queues() {
+		return true
+	}
 	sending := len(v.Migrating)+len(v.Importing) > 0 && r.sendingAny.Load() > 0
 	if !r.paused && !sending || !q.Any(command.Write|command.MayReplicate) || q.queues() {
 		return false

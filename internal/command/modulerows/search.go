@@ -65,6 +65,8 @@ func Search() []*command.Spec {
 		row("ft.dictdel", "1.4.0", removes, search, perWord, "Removes words from a dictionary.", "dictionary term ..."),
 		row("ft.dictdump", "1.4.0", reads, search, inReply, "Lists the words of a dictionary.", "dictionary"),
 
+		row("ft._fanout", "1.0.0", command.NoScript|command.NoMulti, dangerous|command.CatAdmin, constant,
+			"Lets another node of the cluster ask this one on behalf of a user.", "user"),
 		row("ft._createifnx", "1.0.0", adds, search, scans, "Replicates FT.CREATE.", createSyntax),
 		row("ft._alterifnx", "1.0.0", adds, search, scans, "Replicates FT.ALTER.", alterSyntax),
 		row("ft._dropindexifx", "2.0.0", removes, dangerous, drops, "Replicates FT.DROPINDEX.", "index [DD]"),

@@ -3,6 +3,7 @@ package blocking
 import (
 	"slices"
 
+	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/resp"
@@ -23,7 +24,7 @@ func (b *Clients) Poll() {
 			if w.how.Done(&out) {
 				b.finish(w, result{reply: out.Buf, uncounted: true})
 			}
-		case w.how.Ready != nil && !b.State.Any(state.Busy|state.Stopping|state.Paused|state.WritesHeld) && w.how.Ready():
+		case w.how.Ready != nil && b.mayResume(w) && w.how.Ready():
 			b.Turn.Tx.SetNow(b.Turn.Clock.Millis())
 			b.ifWaiting(w, func() {
 				b.runAgain(w)
@@ -32,6 +33,11 @@ func (b *Clients) Poll() {
 			b.ServeRest()
 		}
 	}
+}
+
+// mayResume lets a read finish during a pause, since it was admitted.
+func (b *Clients) mayResume(w *wait) bool {
+	return !b.State.Any(state.Busy|state.Stopping) && (w.spec.Is(command.ReadOnly) || !b.State.Any(state.Paused|state.WritesHeld))
 }
 
 // Adopt takes over a session that comes from another worker. The caller has entered all

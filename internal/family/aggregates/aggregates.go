@@ -37,7 +37,7 @@ type aggregation struct {
 	cursor  *cursor // nil without WITHCURSOR
 }
 
-func (f family) parseAggregate(c *command.Ctx) (*aggregation, error) {
+func (f family) openAggregate(c *command.Ctx) (*search.Index, *aggregation, error) {
 	q, a := &aggregation{request: f.svc.NewRequest(c.Arg(2)), plan: f.newPlan()}, args.New(c.Argv[3:])
 	for a.More() {
 		switch {
@@ -50,16 +50,16 @@ func (f family) parseAggregate(c *command.Ctx) (*aggregation, error) {
 			a.Unknown()
 		}
 	}
-	return q, a.Err()
+	if a.Err() != nil {
+		return nil, nil, a.Err()
+	}
+	ix, err := f.svc.Open(c, c.Arg(1))
+	return ix, q, err
 }
 
 // runAggregate answers FT.AGGREGATE index query [step | option…].
 func (f family) runAggregate(c *command.Ctx) error {
-	q, err := f.parseAggregate(c)
-	if err != nil {
-		return err
-	}
-	ix, err := f.svc.Open(c, c.Arg(1))
+	ix, q, err := f.openAggregate(c)
 	if err != nil {
 		return err
 	}

@@ -38,11 +38,15 @@ func (f family) parseCursor(a *args.Reader) *cursor {
 	}
 }
 
-// start lists the matches and writes the first chunk.
-func (k *cursor) start(c *command.Ctx, q *aggregation, found *matched) (err error) {
+func (k *cursor) prepare(q *aggregation, source *listed) {
 	r := k.request
 	r.Dialect, r.Expand, r.Timeout, r.Once = q.request.Dialect, q.request.Expand, q.request.Timeout, true
-	k.slot.Index, k.source = found.index, newListed(found.index, found.view, found.properties)
+	k.slot.Index, k.source = source.index, source
+}
+
+// start lists the matches and writes the first chunk.
+func (k *cursor) start(c *command.Ctx, q *aggregation, found *matched) (err error) {
+	k.prepare(q, newListed(found.index, found.view, found.properties))
 	if k.pipeline, err = q.plan.Start(k.source); err != nil {
 		return err
 	}

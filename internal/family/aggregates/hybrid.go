@@ -23,11 +23,7 @@ import (
 // fuses the best documents of a text query and of a vector query, and runs the steps on them.
 func (f family) runHybrid(c *command.Ctx) error {
 	began := f.svc.Clock.Mono()
-	ix, err := f.svc.Open(c, c.Arg(1))
-	if err != nil {
-		return err
-	}
-	h, err := f.parseHybrid(c)
+	ix, h, err := f.openHybrid(c)
 	if err != nil {
 		return err
 	}
@@ -36,14 +32,24 @@ func (f family) runHybrid(c *command.Ctx) error {
 		if err != nil {
 			return err
 		}
-		source := h.source(ix, v, h.fuse(rankings))
-		p, err := h.plan.Start(source)
-		if err == nil {
-			err = replier{c.W, v, h.request.Expand}.hybrid(p, len(source.docs))
-			c.W.Double(float64(f.svc.Clock.Mono()-began) / 1e6)
-		}
-		return err
+		return f.replyHybrid(c, v, h, h.source(ix, v, h.fuse(rankings)), began)
 	})
+}
+
+func (f family) openHybrid(c *command.Ctx) (ix *search.Index, h *hybrid, err error) {
+	if ix, err = f.svc.Open(c, c.Arg(1)); err == nil {
+		h, err = f.parseHybrid(c)
+	}
+	return ix, h, err
+}
+
+func (f family) replyHybrid(c *command.Ctx, v *search.View, h *hybrid, source fused, began int64) error {
+	p, err := h.plan.Start(source)
+	if err == nil {
+		err = replier{c.W, v, h.request.Expand}.hybrid(p, len(source.docs))
+		c.W.Double(float64(f.svc.Clock.Mono()-began) / 1e6)
+	}
+	return err
 }
 
 // hybrid writes a reply of FT.HYBRID, but for the milliseconds at its end.
@@ -191,26 +197,34 @@ func (h *hybrid) fuse(rankings [fusedScore][]ranked) []*fusedDoc {
 
 // fused is the source of a hybrid query. Steps may use __key and __score like fields.
 type fused struct {
-	*listed
+	aggregate.Source
 	docs []*fusedDoc
 }
 
-// source shows the scores that have a name. Without a LOAD it shows __key and __score too.
-func (h *hybrid) source(ix *search.Index, v *search.View, docs []*fusedDoc) fused {
+// shown returns the properties of the results: the scores that have a name, and without a LOAD
+// __key and __score too.
+func (h *hybrid) shown() (properties []string, values func(key string, d *fusedDoc) []expr.Value) {
 	names := append([]string{""}, h.names[:]...)
 	if !h.plan.Loads {
 		names[0], names[1+fusedScore] = keyName, cmp.Or(h.names[fusedScore], scoreName)
 	}
-	s := newListed(ix, v, slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "" }))
-	for _, d := range docs {
-		var shown []expr.Value
-		key := ix.Doc(d.id).Key()
-		for i, value := range append([]expr.Value{expr.String(string(key))}, d.scores[:]...) {
+	properties = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "" })
+	return properties, func(key string, d *fusedDoc) (shown []expr.Value) {
+		for i, value := range append([]expr.Value{expr.String(key)}, d.scores[:]...) {
 			if names[i] != "" {
 				shown = append(shown, value)
 			}
 		}
-		s.add(key, shown)
+		return shown
+	}
+}
+
+func (h *hybrid) source(ix *search.Index, v *search.View, docs []*fusedDoc) fused {
+	properties, values := h.shown()
+	s := newListed(ix, v, properties)
+	for _, d := range docs {
+		key := ix.Doc(d.id).Key()
+		s.add(key, values(string(key), d))
 	}
 	return fused{s, docs}
 }
@@ -220,7 +234,7 @@ func (s fused) Field(name string) (known, sortable bool) {
 	if name == keyName || name == scoreName {
 		return true, true
 	}
-	return s.listed.Field(name)
+	return s.Source.Field(name)
 }
 
 // Reader implements aggregate.Source.
@@ -228,5 +242,5 @@ func (s fused) Reader(path string, original bool) func(uint64) expr.Value {
 	if path == scoreName {
 		return func(doc uint64) expr.Value { return s.docs[doc].scores[fusedScore] }
 	}
-	return s.listed.Reader(path, original)
+	return s.Source.Reader(path, original)
 }

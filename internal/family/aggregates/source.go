@@ -124,6 +124,13 @@ func (s *matched) Next(values []expr.Value) (doc uint64, ok bool) {
 	if !m.Next() {
 		return 0, false
 	}
+	s.describe(values)
+	return m.Doc().ID(), true
+}
+
+// describe stores the properties of the current document.
+func (s *matched) describe(values []expr.Value) {
+	m := s.matches
 	for i := range m.Yields {
 		if d, ok := m.Distance(i); ok {
 			values[i] = expr.Number(d)
@@ -139,7 +146,6 @@ func (s *matched) Next(values []expr.Value) (doc uint64, ok bool) {
 		}
 		values[len(s.properties)-1] = expr.List(terms)
 	}
-	return m.Doc().ID(), true
 }
 
 // listed is a list of keys with their properties. It can go on in a later view, where it

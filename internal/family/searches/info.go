@@ -8,6 +8,9 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/config"
+	"sigrun/internal/ds/postings"
+	"sigrun/internal/hash"
+	"sigrun/internal/keyspace"
 	"sigrun/internal/search"
 	"sigrun/internal/search/document"
 	"sigrun/internal/search/index"
@@ -39,7 +42,7 @@ func (f *family) info(c *command.Ctx) error {
 	}
 	reply := slices.Concat(pairs{
 		"index_name", s.Name, "index_options", words(s.Flags.Words()), "index_definition", definition(s), "attributes", attributes,
-		"num_docs", ix.Len(), "max_doc_id", int64(stats.LastID), "num_terms", ix.Terms.Len(), "num_records", stats.Records,
+		"num_docs", ix.Len() - f.hiddenDocs(c.Tx, ix), "max_doc_id", int64(stats.LastID), "num_terms", ix.Terms.Len(), "num_records", stats.Records,
 	}, sizes(ix), pairs{
 		"hash_indexing_failures", stats.Failures.Count, "total_indexing_time", float64(ix.Usage.Nanos.Load()) / 1e6,
 		"indexing", indexing, "percent_indexed", progress, "number_of_uses", ix.Usage.Uses.Load(), "cleaning", 0,
@@ -62,6 +65,23 @@ func (f *family) info(c *command.Ctx) error {
 	}
 	write(c.W, reply)
 	return nil
+}
+
+// hiddenDocs counts the documents in slots that are arriving or have left.
+func (f *family) hiddenDocs(t *keyspace.Txn, ix *search.Index) (n int) {
+	if !f.svc.Config.Bool(config.ClusterEnabled) {
+		return 0
+	}
+	slot := 0
+	for slot < hash.Slots && !keyspace.HashSlotsOf(t).Hidden(slot) {
+		slot++
+	}
+	for id := ix.Next(1); slot < hash.Slots && id != postings.End; id = ix.Next(id + 1) {
+		if keyspace.Hidden(t, ix.Doc(id).Key()) {
+			n++
+		}
+	}
+	return n
 }
 
 func (f *family) cursors(ix *search.Index) pairs {

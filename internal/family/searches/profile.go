@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"sigrun/internal/command"
+	"sigrun/internal/resp"
 	"sigrun/internal/search"
 	"sigrun/internal/search/args"
 	"sigrun/internal/search/match"
@@ -51,14 +52,19 @@ func (f *family) profile(c *command.Ctx) error {
 		return err
 	}
 	report := p.report(profiler, float64(f.svc.Clock.Mono()-began)/1e6)
-	if bytes.HasPrefix(c.W.Buf[mark:], []byte("%")) { // a map of less than nine pairs gets one more
-		c.W.Buf[mark+1]++
-		write(c.W, "profile", report)
-	} else {
-		write(c.W, report)
-		c.W.PatchArray(mark, 2)
-	}
+	attach(c.W, mark, report)
 	return nil
+}
+
+// attach adds a profile to the reply that begins at mark.
+func attach(w *resp.Writer, mark int, report any) {
+	if bytes.HasPrefix(w.Buf[mark:], []byte("%")) { // a map of less than nine pairs gets one more
+		w.Buf[mark+1]++
+		write(w, "profile", report)
+	} else {
+		write(w, report)
+		w.PatchArray(mark, 2)
+	}
 }
 
 type profile struct{ limited, resp3 bool }

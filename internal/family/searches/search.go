@@ -151,6 +151,11 @@ func (r *results) rank() (total int, page []hit) {
 }
 
 func (r *results) reply(total int, page []hit) {
+	r.frame(total, len(page), func(i int) { r.result(&page[i]) })
+}
+
+// frame writes a reply around n results.
+func (r *results) frame(total, n int, result func(i int)) {
 	w := r.w
 	r.view.Conclude()
 	if w.Proto3 {
@@ -161,19 +166,19 @@ func (r *results) reply(total int, page []hit) {
 		} else {
 			w.Raw("+format\r\n+STRING\r\n+results\r\n")
 		}
-		w.Array(len(page))
+		w.Array(n)
 	} else {
-		w.Array(1 + len(page)*r.parts())
+		w.Array(1 + n*r.parts())
 		w.Int(int64(total))
 	}
-	for i := 0; i < len(page) && !r.stopped(); i++ {
+	for i := 0; i < n && !r.stopped(); i++ {
 		if i%search.PrefetchBatch == 0 && r.loadsKeys() {
 			r.prefetch(page[i:])
 		}
-		r.result(&page[i])
+		result(i)
 	}
 	if !r.noContent {
-		r.view.Stage("Loader", len(page))
+		r.view.Stage("Loader", n)
 	}
 	if w.Proto3 {
 		write(w, "warning", words(r.view.Warnings()))

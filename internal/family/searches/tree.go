@@ -3,6 +3,8 @@ package searches
 import (
 	"strings"
 
+	"sigrun/internal/client"
+	"sigrun/internal/cluster/gather"
 	"sigrun/internal/invariant"
 	"sigrun/internal/resp"
 )
@@ -49,6 +51,8 @@ func write(w *resp.Writer, nodes ...any) {
 			w.Int(v)
 		case float64:
 			w.Double(v)
+		case client.Reply:
+			gather.Write(w, v)
 		case list:
 			w.Array(len(v))
 			write(w, v...)

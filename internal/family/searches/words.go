@@ -193,12 +193,16 @@ func (s *spelling) check(n *query.Node) {
 	if ix := s.index; n.Kind != query.Word || slices.ContainsFunc(s.exclude, excluded) || occurs(ix, ix.Terms.Find(ix.Heap, []byte(n.Text)), schema.AllFields) {
 		return
 	}
-	shares := s.suggest(n)
+	s.add(n.Text, s.suggest(n))
+}
+
+// add puts the suggestions for a term into the reply.
+func (s *spelling) add(term string, shares map[string]float64) {
 	var rows, byWord list
 	for _, word := range slices.SortedFunc(maps.Keys(shares), func(a, b string) int { return cmp.Or(cmp.Compare(shares[b], shares[a]), cmp.Compare(a, b)) }) {
 		rows, byWord = append(rows, list{shares[word], bulk(word)}), append(byWord, pairs{bulk(word), shares[word]})
 	}
-	s.rows, s.byTerm = append(s.rows, list{"TERM", bulk(n.Text), rows}), append(s.byTerm, bulk(n.Text), byWord)
+	s.rows, s.byTerm = append(s.rows, list{"TERM", bulk(term), rows}), append(s.byTerm, bulk(term), byWord)
 }
 
 // suggest returns the words near n, each with the share of the documents that have it.

@@ -31,6 +31,9 @@ type arrangement struct {
 func (plan *Plan) Arrange() {
 	if plan.arrangement == nil {
 		plan.arrangement = &arrangement{count: defaultRows}
+		if plan.first == nil && !plan.grouped {
+			plan.first, plan.firstAt = plan.arrangement, len(plan.steps)
+		}
 		plan.add(plan.arrangement.build)
 	}
 }

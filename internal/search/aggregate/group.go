@@ -43,7 +43,7 @@ func (plan *Plan) parseGroup(a *args.Reader) {
 	for a.Flag("reduce") {
 		reductions = append(reductions, parseReduction(a))
 	}
-	plan.arrangement = nil
+	plan.arrangement, plan.grouped = nil, true
 	plan.add(func(p *Pipeline) {
 		g := &grouper{p: p, scope: new(scope), index: map[string]int{}, current: make([]expr.Value, len(by))}
 		for _, name := range by {

@@ -24,6 +24,9 @@ type Plan struct {
 
 	steps       []func(*Pipeline)
 	arrangement *arrangement // the last one since a GROUPBY
+	first       *arrangement // nil if a GROUPBY precedes it
+	firstAt     int          // its place among the steps
+	grouped     bool
 }
 
 // Step takes a step if one is next, and reports whether it did. Errors go to a.

@@ -39,7 +39,8 @@ type Options struct {
 	InOrder bool
 
 	Scorer        Scorer
-	Payload       []byte // for Hamming
+	Corpus        *Corpus // nil outside a cluster
+	Payload       []byte  // for Hamming
 	TanhFactor    float64
 	MinPrefix     int // bytes
 	MaxExpansions int // terms for all patterns together
@@ -55,22 +56,25 @@ type Matches struct {
 	*Options
 	Yields     []string // the names of the distances
 	ByDistance bool     // the nearest comes first; otherwise the oldest does
+	K          int      // how many were asked for, if ByDistance
 	Truncated  bool     // patterns matched more than MaxExpansions
 	Warnings   []string
 
-	root      *node
-	next      uint64      // an id minus 1, or a place in ranked
-	ranked    []knn.Hit   // if ByDistance
-	distances [][]knn.Hit // for each of Yields, by id
-	plain     []*node     // see plainTerms
-	policy    string
-	scoring   scoring
+	root       *node
+	next       uint64             // an id minus 1, or a place in ranked
+	ranked     []knn.Hit          // if ByDistance
+	distances  [][]knn.Hit        // for each of Yields, by id
+	plain      []*node            // see plainTerms
+	remoteness map[uint64]float64 // ranked by id, once it is needed
+	policy     string
+	scoring    scoring
 }
 
 // Run plans a query and does its vector searches. Errors are replies.
 func Run(q *query.Node, o *Options) (*Matches, error) {
 	m := &Matches{Options: o}
-	m.scoring = scoring{Options: o, best: 1, averageLength: float64(o.Index.Stats.Length) / float64(max(o.Index.Len(), 1))}
+	documents, length := o.size()
+	m.scoring = scoring{Options: o, best: 1, averageLength: float64(length) / float64(max(documents, 1))}
 	p := planner{Options: o, out: m, schema: o.Index.Schema()}
 	if q.Kind == query.Nearest {
 		m.root = p.nearest(q)
@@ -163,6 +167,21 @@ func (m *Matches) Distance(i int) (float64, bool) {
 		return 0, false
 	}
 	return hits[at].Distance, true
+}
+
+// Remoteness is the distance by which a KNN query ranks the current document. It is 0 for other
+// queries, and never NaN.
+func (m *Matches) Remoteness() float64 {
+	if m.remoteness == nil && m.ByDistance {
+		m.remoteness = make(map[uint64]float64, len(m.ranked))
+		for _, h := range m.ranked {
+			m.remoteness[h.Doc] = h.Distance
+		}
+	}
+	if d := m.remoteness[m.Doc().ID()]; !math.IsNaN(d) {
+		return d
+	}
+	return math.Inf(1)
 }
 
 func (n *node) eachTerm(visit func(*term)) {

@@ -88,6 +88,7 @@ type term struct {
 	masked, tag bool
 	budget      *Budget
 	idf         float64 // for the scorer in use
+	documents   int     // that have it, in all shards
 }
 
 func (t *term) occurrence() index.Occurrence { return t.cursor.Payload() }

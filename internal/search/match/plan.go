@@ -141,7 +141,7 @@ func (p *planner) intersect(q *query.Node, kids []*node) *node {
 			if _, nested := n.set.(*intersection); nested {
 				return 0
 			}
-			return n.size
+			return p.extent(n)
 		}
 		slices.SortStableFunc(kids, func(a, b *node) int { return cmp.Compare(rank(a), rank(b)) })
 	}
@@ -179,8 +179,9 @@ func (p *planner) list(q *query.Node, in *postings.Lexicon, word []byte, t *post
 		n node
 		t term
 	}{}
-	both.t = term{cursor: t.Cursor(p.Index.Heap), text: word, mask: mask, tag: tag, budget: p.Budget, idf: p.out.scoring.idf(t.Len()),
+	both.t = term{cursor: t.Cursor(p.Index.Heap), text: word, mask: mask, tag: tag, budget: p.Budget, documents: p.frequency(in, word, t.Len()),
 		masked: !tag && mask != schema.AllFields && p.schema.Has(schema.FieldMasks)}
+	both.t.idf = p.out.scoring.idf(both.t.documents)
 	both.n = node{set: &both.t, term: &both.t, source: q, size: t.Len(), weight: 1}
 	return &both.n
 }
@@ -255,7 +256,7 @@ func (p *planner) synonyms(q *query.Node) *node {
 		}
 	}
 	for _, k := range kids {
-		k.term.idf = p.out.scoring.idf(documents)
+		k.term.idf = p.out.scoring.idf(p.frequency(nil, []byte(q.Text), documents))
 	}
 	return p.either(q, kids)
 }

@@ -55,7 +55,7 @@ type scoring struct {
 
 // idf is the inverse document frequency of a term in n documents.
 func (s *scoring) idf(n int) float64 {
-	all := s.Index.Len()
+	all, _ := s.size()
 	if n = max(1, min(n, all)); s.Scorer >= BM25Std {
 		return math.Log(float64(1 + (float32(all-n)+0.5)/(float32(n)+0.5)))
 	}

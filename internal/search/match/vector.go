@@ -136,7 +136,7 @@ func (p *planner) nearest(q *query.Node) *node {
 	if s == nil {
 		return nil
 	}
-	if p.out.ByDistance = true; s.K > 0 && filter != nil {
+	if p.out.ByDistance, p.out.K = true, s.K; s.K > 0 && filter != nil {
 		p.out.ranked = p.filtered(s, filter)
 	} else if s.K > 0 && !filtered {
 		p.out.ranked = p.searchVisible(s, nil)

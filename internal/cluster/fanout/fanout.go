@@ -1,0 +1,126 @@
+// Package fanout runs commands on all primaries of a cluster, by the rules of package gather.
+//
+//	links.go   connections to the other nodes
+//	round.go   asking each node once, while the client is blocked and its loop is free
+//	query.go   repeating rounds until their parts hold each key exactly once
+//	change.go  changes for all primaries, also for those that join later
+//
+// A node is an ordinary client of the others. It connects as a replica would, and then sends
+// FT._FANOUT with the name of its own client's user. From then on the connection has that user's
+// rights, and its commands concern only the node that gets them.
+package fanout
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"sigrun/internal/acl"
+	"sigrun/internal/cluster/gather"
+	"sigrun/internal/cluster/route"
+	"sigrun/internal/cluster/topology"
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/exec"
+	"sigrun/internal/exec/access"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/hash"
+	"sigrun/internal/repl/link"
+)
+
+// Options are what a Service needs.
+type Options struct {
+	Engine      *exec.Engine
+	Replication *link.Service
+	Router      *route.Router
+	Reachable   func(id string) bool
+	// Definitions returns the commands, in RESP, that a new primary needs to answer queries.
+	// Repeating them does no harm. The caller holds a gate.
+	Definitions func() []byte
+}
+
+// Service asks the other nodes for one server.
+type Service struct {
+	Options
+	view  *topology.View // changes with all shards entered
+	links links
+
+	workerMu sync.Mutex // guards worker; it comes before the gates
+	worker   *exec.Worker
+	ctx      context.Context // ends with Close
+	cancel   context.CancelFunc
+}
+
+// New returns a service that needs SetView before its first command.
+func New(o Options) *Service {
+	s := &Service{Options: o, worker: o.Engine.NewBackground()}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.links = links{ctx: s.ctx, dial: o.Replication.Dial, config: o.Engine.Config, pools: map[destination]*pool{}}
+	return s
+}
+
+// Close ends all connections. The caller holds no gate.
+func (s *Service) Close() {
+	s.workerMu.Lock()
+	defer s.workerMu.Unlock()
+	s.cancel()
+}
+
+// timeout bounds the wait of a client.
+func (s *Service) timeout() time.Duration {
+	return time.Duration(s.Engine.Config.Int(config.ClusterNodeTimeout)) * time.Millisecond
+}
+
+// Run runs a command by its rule. local is its ordinary handler.
+func (s *Service) Run(c *command.Ctx, rule gather.Rule, local command.Handler) error {
+	if rule.Part == nil {
+		rule.Part = local
+	}
+	if c.Resumed != nil {
+		if r, ok := c.Resumed.Job.(*round); ok {
+			return r.then(c)
+		}
+	}
+	switch from := exec.SessionOf(c); {
+	case !c.MayBlock() || from.Is(session.Internal), from.Is(session.Node) && rule.Merge == nil:
+		return local(c)
+	case from.Is(session.Node):
+		return s.writePart(c, rule.Part)
+	case rule.Merge == nil:
+		return s.change(c, rule)
+	case len(s.view.Migrating) == 0 && s.view.ShardSlots().Len() == hash.Slots:
+		return local(c)
+	}
+	return s.newQuery(rule).ask(c)
+}
+
+// Handlers returns the handler of FT._FANOUT user.
+func Handlers() map[string]command.Handler {
+	return map[string]command.Handler{"ft._fanout": actFor}
+}
+
+// actFor needs no password of the user. So it is only for those who could set one anyway.
+func actFor(c *command.Ctx) error {
+	e, from := exec.EngineOf(c), exec.SessionOf(c)
+	if !e.Config.Bool(config.ClusterEnabled) {
+		return command.ReplyError("ERR This instance has cluster support disabled")
+	}
+	if from.User().Name() != string(c.Arg(1)) {
+		argv := [][]byte{[]byte("acl"), []byte("setuser"), c.Arg(1)}
+		setUser := e.Table.Find([]byte("acl|setuser"))
+		if setUser == nil {
+			return access.NoPermission("Acting for another user needs ACL SETUSER, which is renamed")
+		}
+		if d, ok := exec.WorkerOf(c).Access.Authorize(from, setUser, argv, from.DB, acl.TopLevel); !ok {
+			return access.NoPermission(d.Message(from.User(), setUser))
+		}
+		u := e.ACL.Get(string(c.Arg(1)))
+		if u == nil || !u.On() {
+			return access.NoPermission("The user does not exist or is disabled")
+		}
+		from.LogIn(u)
+	}
+	from.Set(session.Node, true)
+	c.W.OK()
+	return nil
+}

@@ -1,0 +1,158 @@
+package fanout
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"sigrun/internal/client"
+	"sigrun/internal/clock"
+	"sigrun/internal/config"
+	"sigrun/internal/repl"
+)
+
+const (
+	maxConns = 16 // for one destination; further requests wait for their turn
+	maxIdle  = time.Minute
+)
+
+// destination is a node, and the state that a connection to it needs.
+type destination struct {
+	addr  repl.Addr
+	user  string
+	db    int
+	resp3 bool
+}
+
+// links keeps connections for reuse. Each carries one request at a time.
+type links struct {
+	ctx    context.Context
+	dial   func(context.Context, repl.Addr) (net.Conn, error) // the socket closes with its context
+	config *config.Store
+
+	mu    sync.Mutex // guards the pools
+	pools map[destination]*pool
+}
+
+type pool struct {
+	turns chan struct{}
+	idle  []*conn
+	users int // requests and idle connections; the pool goes with the last
+}
+
+type conn struct {
+	*client.Conn
+	hangUp    context.CancelFunc
+	stopTimer func()
+}
+
+// do sends one command, maybe twice, and returns its reply. That may be an error reply.
+func (l *links) do(ctx context.Context, to destination, request []byte) (client.Reply, error) {
+	p := l.enter(to)
+	defer l.update(to, p, func() { p.users-- })
+	select {
+	case p.turns <- struct{}{}:
+		defer func() { <-p.turns }()
+	case <-ctx.Done():
+		return client.Reply{}, ctx.Err()
+	}
+	if c := l.take(to, p); c != nil { // the node may have closed it meanwhile
+		if reply, err := c.exchange(ctx, request); err == nil {
+			l.keep(to, p, c)
+			return reply, nil
+		}
+	}
+	c, err := l.connect(ctx, to)
+	if err != nil {
+		return client.Reply{}, cmp.Or(ctx.Err(), err)
+	}
+	reply, err := c.exchange(ctx, request)
+	if err == nil {
+		l.keep(to, p, c)
+	}
+	return reply, err
+}
+
+func (l *links) enter(to destination) *pool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.pools[to] == nil {
+		l.pools[to] = &pool{turns: make(chan struct{}, maxConns)}
+	}
+	l.pools[to].users++
+	return l.pools[to]
+}
+
+func (l *links) update(to destination, p *pool, change func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if change(); p.users == 0 && l.pools[to] == p {
+		delete(l.pools, to)
+	}
+}
+
+// take returns the connection that was used last, or nil.
+func (l *links) take(to destination, p *pool) (c *conn) {
+	l.update(to, p, func() {
+		if last := len(p.idle) - 1; last >= 0 {
+			c, p.idle, p.users = p.idle[last], p.idle[:last], p.users-1
+			c.stopTimer()
+		}
+	})
+	return c
+}
+
+func (l *links) keep(to destination, p *pool, c *conn) {
+	expire := func() {
+		if i := slices.Index(p.idle, c); i >= 0 {
+			p.idle, p.users = slices.Delete(p.idle, i, i+1), p.users-1
+			c.hangUp()
+		}
+	}
+	l.update(to, p, func() {
+		p.idle, p.users = append(p.idle, c), p.users+1
+		c.stopTimer = clock.AfterFunc(clock.Real, maxIdle, func() { l.update(to, p, expire) })
+	})
+}
+
+// connect opens a connection and logs in. ctx only limits these steps.
+func (l *links) connect(ctx context.Context, to destination) (*conn, error) {
+	life, hangUp := context.WithCancel(l.ctx)
+	defer context.AfterFunc(ctx, hangUp)()
+	socket, err := l.dial(life, to.addr)
+	if err != nil {
+		hangUp()
+		return nil, err
+	}
+	login := client.Endpoint{Password: l.config.String(config.PrimaryAuth), DB: to.db, RESP3: to.resp3}
+	if login.Password != "" {
+		login.User = l.config.String(config.PrimaryUser)
+	}
+	c := &conn{Conn: client.NewConn(socket), hangUp: hangUp}
+	for _, words := range append(login.Login(), []string{"FT._FANOUT", cmp.Or(to.user, login.User, "default")}) {
+		if _, err := c.Do(words...); err != nil {
+			hangUp()
+			return nil, fmt.Errorf("logging in with primaryuser and primaryauth: %w", err)
+		}
+	}
+	return c, nil
+}
+
+// exchange hangs up if it fails.
+func (c *conn) exchange(ctx context.Context, request []byte) (reply client.Reply, err error) {
+	stop := context.AfterFunc(ctx, c.hangUp)
+	if _, err = c.Socket.Write(request); err == nil {
+		reply, err = c.Receive()
+	}
+	if !stop() {
+		err = ctx.Err()
+	}
+	if err != nil {
+		c.hangUp()
+	}
+	return reply, err
+}

@@ -1,0 +1,115 @@
+package fanout
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"sigrun/internal/client"
+	"sigrun/internal/cluster/topology"
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/exec"
+	"sigrun/internal/repl"
+	"sigrun/internal/resp"
+)
+
+// answer is what a node has said, or why it has not.
+type answer struct {
+	node  *topology.Node
+	own   bool // this server gives it
+	reply client.Reply
+	err   error
+}
+
+// failure returns the error for the client, or nil.
+func (a *answer) failure() error {
+	switch {
+	case errors.Is(a.err, context.DeadlineExceeded):
+		return command.ReplyError(fmt.Sprintf("CLUSTERDOWN Node %s did not answer within cluster-node-timeout", a.node.ID))
+	case a.err != nil:
+		return command.ReplyError(fmt.Sprintf("CLUSTERDOWN Node %s did not answer: %v", a.node.ID, a.err))
+	case a.reply.Err == nil:
+		return nil
+	case a.own:
+		return command.ReplyError(a.reply.Err.Error())
+	}
+	return command.ReplyError(fmt.Sprintf("%v (on node %s)", a.reply.Err, a.node.ID))
+}
+
+// record runs a handler here, and keeps its reply from the client.
+func (a *answer) record(c *command.Ctx, run command.Handler) {
+	out, scratch := c.W, resp.Writer{Proto3: c.W.Proto3}
+	c.W = &scratch
+	err := run(c)
+	if c.W, a.reply.Err = out, err; err == nil {
+		a.reply, a.err = client.ReadReply(bufio.NewReaderSize(bytes.NewReader(scratch.Buf), min(len(scratch.Buf), 64<<10)))
+	}
+}
+
+// round is what a blocked client waits for.
+type round struct {
+	pending atomic.Int32
+	cancel  func()
+	then    command.Handler // runs on the client's loop when nothing is pending
+}
+
+// primaries returns an empty answer for each primary that is wanted, in the order of their IDs.
+func (s *Service) primaries(wanted func(*topology.Node) bool) (all []*answer) {
+	for _, id := range slices.Sorted(maps.Keys(s.view.Nodes)) {
+		if n := s.view.Nodes[id]; !n.Replica && wanted(n) {
+			all = append(all, &answer{node: n})
+		}
+	}
+	return all
+}
+
+func (s *Service) addrOf(n *topology.Node) repl.Addr {
+	return repl.Addr{Host: n.IP, Port: n.NodePort(s.Engine.Config.Bool(config.TLSReplication))}
+}
+
+// send sends the command line to the other nodes, and does not wait.
+func (s *Service) send(c *command.Ctx, answers []*answer, timeout time.Duration) *round {
+	ctx, cancel := context.WithTimeout(s.ctx, timeout)
+	r, request, from := &round{cancel: cancel}, resp.AppendCommand(nil, c.Argv...), exec.SessionOf(c)
+	r.pending.Store(1)
+	defer s.arrived(r)
+	for _, a := range answers {
+		if a.own {
+			continue
+		}
+		to := destination{s.addrOf(a.node), from.User().Name(), from.DB, c.W.Proto3}
+		r.pending.Add(1)
+		go func() {
+			a.reply, a.err = s.links.do(ctx, to, request)
+			s.arrived(r)
+		}()
+	}
+	return r
+}
+
+func (s *Service) arrived(r *round) {
+	if r.pending.Add(-1) == 0 {
+		r.cancel()
+		s.Engine.PollBlocked()
+	}
+}
+
+// await blocks the client. gone, unless nil, is called if the client stops waiting.
+func (r *round) await(c *command.Ctx, gone func(), then command.Handler) error {
+	r.then = then
+	b := command.Block{
+		Job: r, Ready: func() bool { return r.pending.Load() == 0 }, Ended: gone,
+		Timeout: func(w *resp.Writer) { w.Error("UNBLOCKED Not all nodes have answered") },
+	}
+	if c.Resumed != nil { // the wait goes on, for something else
+		*c.Resumed = b
+	}
+	return c.Block(b)
+}

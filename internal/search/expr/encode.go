@@ -1,0 +1,66 @@
+package expr
+
+import (
+	"encoding/binary"
+	"math"
+)
+
+// An encoded value is its kind and then a number, a string, or a count and that many values.
+// Lengths and counts are varints. A JSON text comes first, as a string of kind withJSON.
+const withJSON Kind = 0xff
+
+// maxNesting is more than any source of rows needs.
+const maxNesting = 8
+
+// Encode appends v in a form that only Decode reads.
+func (v Value) Encode(dst []byte) []byte {
+	if json := v.JSON(); json != "" {
+		dst = append(binary.AppendUvarint(append(dst, byte(withJSON)), uint64(len(json))), json...)
+	}
+	if dst = append(dst, byte(v.Kind())); v.Kind() == KindNumber {
+		return binary.LittleEndian.AppendUint64(dst, math.Float64bits(v.number))
+	}
+	dst = append(binary.AppendUvarint(dst, uint64(len(v.text)+len(v.Items()))), v.text...)
+	for _, item := range v.Items() {
+		dst = item.Encode(dst)
+	}
+	return dst
+}
+
+// Decode reads the value with which src begins. Its strings are parts of src.
+func Decode(src string) (v Value, rest string, ok bool) { return decode(src, 0) }
+
+func decode(src string, depth int) (v Value, rest string, ok bool) {
+	if src == "" || depth > maxNesting {
+		return v, "", false
+	}
+	kind, head := Kind(src[0]), []byte(src[1:min(len(src), 9)])
+	if kind == KindNumber && len(head) == 8 {
+		return Number(math.Float64frombits(binary.LittleEndian.Uint64(head))), src[9:], true
+	}
+	n, size := binary.Uvarint(head)
+	if size <= 0 || n > uint64(len(src)-1-size) {
+		return v, "", false
+	}
+	switch src = src[1+size:]; kind {
+	case KindNull:
+		return Null(), src, true
+	case KindString:
+		return String(src[:n]), src[n:], true
+	case withJSON:
+		v, rest, ok = decode(src[n:], depth+1)
+		return v.WithJSON(src[:n]), rest, ok
+	case KindList, KindMap:
+		items := make([]Value, n)
+		for i := range items {
+			if items[i], src, ok = decode(src, depth+1); !ok {
+				return v, "", false
+			}
+		}
+		if kind == KindMap {
+			return Map(items), src, n%2 == 0
+		}
+		return List(items), src, true
+	}
+	return v, src, kind == KindMissing
+}
