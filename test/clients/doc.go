@@ -36,6 +36,10 @@
 //
 // To request a fault, a program prints "ask FAULT" and waits for a line of input.
 //
+// TestSearch runs the libraries for JSON and search, and the example of an agent's memory. The
+// programs in search/ download a small embedding model. They store notes, filter them, find them by
+// meaning and by words, and must get the same answers after a restart.
+//
 // TestSentinel has five libraries find their primary through Sentinels. Each program takes the
 // Sentinels' ports, and goes on writing after the faults "planned" and "killed".
 //
