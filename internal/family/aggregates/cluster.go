@@ -9,12 +9,13 @@ import (
 	"sigrun/internal/cluster/gather"
 	"sigrun/internal/command"
 	"sigrun/internal/search"
+	"sigrun/internal/search/aggregate"
 	"sigrun/internal/search/expr"
 )
 
-// Rules says how the family's queries work across the shards of a cluster. Each shard sends the
-// fields that the steps read, and the client's node runs the steps. So all reducers stay exact, and
-// a cursor needs no other node.
+// Rules says how the family's queries work across the shards of a cluster. Each shard sends its
+// groups, or else the fields that the steps read, and the client's node does the rest. So all
+// reducers stay exact, and a cursor needs no other node.
 func Rules(s *search.Service) map[string]gather.Rule {
 	f := family{s}
 	return map[string]gather.Rule{
@@ -42,6 +43,8 @@ func (f family) aggregatePart(c *command.Ctx) error {
 		names := found.properties
 		if m.ByDistance {
 			names = append(slices.Clip(names), "")
+		} else if head, _ := q.plan.Split(); head != nil {
+			return sendGroups(c, head, found)
 		}
 		out, err := newSender(c.W, &q.plan, found, names)
 		if err != nil {
@@ -49,6 +52,17 @@ func (f family) aggregatePart(c *command.Ctx) error {
 		}
 		return q.send(out, found, make([]expr.Value, len(names)))
 	})
+}
+
+func sendGroups(c *command.Ctx, head *aggregate.Plan, found *matched) error {
+	p, err := head.Start(found)
+	if err != nil {
+		return err
+	}
+	out := sender{w: c.W}
+	out.begin(p.Columns())
+	p.Rows(func(values []expr.Value) bool { return out.send(0, values...) })
+	return cmp.Or(p.Err(), out.finish(-1, 0))
 }
 
 func (q *aggregation) send(out *sender, found *matched, values []expr.Value) error {
@@ -91,10 +105,13 @@ func (f family) mergeAggregate(c *command.Ctx, parts []client.Reply) error {
 		if err != nil {
 			return err
 		}
+		plan := &q.plan
 		if k := int(tables[0].At(atExtra).At(0).Int()); k >= 0 && source.sent > 0 {
 			source.keepNearest(k)
+		} else if _, tail := q.plan.Split(); tail != nil {
+			plan = tail
 		}
-		p, err := q.plan.Start(source)
+		p, err := plan.Start(source)
 		if err != nil {
 			return err
 		}

@@ -43,6 +43,13 @@ func newSender(w *resp.Writer, plan *aggregate.Plan, source aggregate.Source, pr
 	if err != nil {
 		return nil, err
 	}
+	s.all = p.ReadsAll()
+	s.begin(properties)
+	return s, nil
+}
+
+func (s *sender) begin(properties []string) {
+	w := s.w
 	w.Array(tableElements)
 	for _, names := range [][]string{properties, s.columns} {
 		w.Array(len(names))
@@ -50,8 +57,7 @@ func newSender(w *resp.Writer, plan *aggregate.Plan, source aggregate.Source, pr
 			w.BulkString(name)
 		}
 	}
-	s.all, s.mark = p.ReadsAll(), w.Mark()
-	return s, nil
+	s.mark = w.Mark()
 }
 
 // Reader implements aggregate.Source.

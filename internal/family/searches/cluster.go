@@ -65,7 +65,8 @@ func (f *family) searchPart(c *command.Ctx) error {
 		if err != nil {
 			return err
 		}
-		r, k := results{searchArgs: s, schema: ix.Schema(), view: v, matches: m, w: c.W}, -1
+		r, k := s.results(c, ix, v), -1
+		r.matches = m
 		if err = r.resolve(); err == nil && s.count > 0 && (s.scores || s.sortBy == nil && !m.ByDistance) {
 			err = v.NeedScores()
 		}
@@ -82,13 +83,13 @@ func (f *family) searchPart(c *command.Ctx) error {
 		c.W.Array(3)
 		write(c.W, total, k)
 		r.writeHits(hits)
-		return nil
+		return r.overflow()
 	})
 }
 
 func (r *results) writeHits(hits []hit) {
 	r.w.Array(len(hits))
-	for i := 0; i < len(hits) && !r.view.Late(); i++ {
+	for i := 0; i < len(hits) && !r.stopped(); i++ {
 		r.w.Array(hitElements)
 		h, mark := &hits[i], r.w.Mark()
 		r.result(h)
@@ -131,9 +132,9 @@ func (f *family) mergeSearch(c *command.Ctx, parts []client.Reply) error {
 			slices.SortFunc(hits, func(a, b sentHit) int { return order.compare(a.hit, b.hit) })
 		}
 		hits = hits[min(s.offset, len(hits)):]
-		r := results{searchArgs: s, view: v, w: c.W}
+		r := s.results(c, ix, v)
 		r.frame(total, min(s.count, len(hits)), func(i int) { c.W.Raw(hits[i].result) })
-		return nil
+		return r.overflow()
 	})
 }
 

@@ -24,17 +24,14 @@ func (f *family) search(c *command.Ctx) error {
 		return err
 	}
 	return f.svc.Read(c, ix, s.request, func(v *search.View) (err error) {
-		r := results{searchArgs: s, schema: ix.Schema(), view: v, w: c.W, limit: c.W.Mark() + int(min(c.Settings.MaxBulk, math.MaxInt32))}
+		r := s.results(c, ix, v)
 		if r.matches, err = v.Match(s.request); err != nil {
 			return err
 		}
 		if err = r.resolve(); err == nil {
 			r.reply(r.rank())
 		}
-		if c.W.Mark() > r.limit {
-			return command.ReplyError("The reply would exceed proto-max-bulk-len. Use LIMIT or RETURN to ask for less")
-		}
-		return err
+		return cmp.Or(err, r.overflow())
 	})
 }
 
@@ -59,6 +56,17 @@ type results struct {
 	order   output   // what SORTBY names
 	outputs []output // all of RETURN, or what precedes the whole document
 	written int      // attributes of the current document
+}
+
+func (s *searchArgs) results(c *command.Ctx, ix *search.Index, v *search.View) results {
+	return results{searchArgs: s, schema: ix.Schema(), view: v, w: c.W, limit: c.W.Mark() + int(min(c.Settings.MaxBulk, math.MaxInt32))}
+}
+
+func (r *results) overflow() error {
+	if r.w.Mark() > r.limit {
+		return command.ReplyError("The reply would exceed proto-max-bulk-len. Use LIMIT or RETURN to ask for less")
+	}
+	return nil
 }
 
 // output is a value of each document.
@@ -151,7 +159,12 @@ func (r *results) rank() (total int, page []hit) {
 }
 
 func (r *results) reply(total int, page []hit) {
-	r.frame(total, len(page), func(i int) { r.result(&page[i]) })
+	r.frame(total, len(page), func(i int) {
+		if i%search.PrefetchBatch == 0 && r.loadsKeys() {
+			r.prefetch(page[i:])
+		}
+		r.result(&page[i])
+	})
 }
 
 // frame writes a reply around n results.
@@ -172,9 +185,6 @@ func (r *results) frame(total, n int, result func(i int)) {
 		w.Int(int64(total))
 	}
 	for i := 0; i < n && !r.stopped(); i++ {
-		if i%search.PrefetchBatch == 0 && r.loadsKeys() {
-			r.prefetch(page[i:])
-		}
 		result(i)
 	}
 	if !r.noContent {

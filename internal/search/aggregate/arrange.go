@@ -31,7 +31,7 @@ type arrangement struct {
 func (plan *Plan) Arrange() {
 	if plan.arrangement == nil {
 		plan.arrangement = &arrangement{count: defaultRows}
-		if plan.first == nil && !plan.grouped {
+		if plan.first == nil {
 			plan.first, plan.firstAt = plan.arrangement, len(plan.steps)
 		}
 		plan.add(plan.arrangement.build)

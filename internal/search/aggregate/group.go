@@ -16,6 +16,7 @@ const maxFanOut = 1 << 16
 type reduction struct {
 	function, name string
 	args           [][]byte
+	half           func(call) maker // unless nil, it stands for the function in a cluster
 }
 
 func parseReduction(a *args.Reader) (r reduction) {
@@ -43,24 +44,36 @@ func (plan *Plan) parseGroup(a *args.Reader) {
 	for a.Flag("reduce") {
 		reductions = append(reductions, parseReduction(a))
 	}
-	plan.arrangement, plan.grouped = nil, true
-	plan.add(func(p *Pipeline) {
-		g := &grouper{p: p, scope: new(scope), index: map[string]int{}, current: make([]expr.Value, len(by))}
-		for _, name := range by {
-			g.slots = append(g.slots, p.use(propertyName(name), true, "No such property `%s`"))
-		}
-		for _, r := range reductions {
-			g.makers = append(g.makers, r.bind(p))
-		}
-		p.scope = g.scope
-		for _, name := range by {
-			p.declare(propertyName(name))
-		}
-		for _, r := range reductions {
-			p.declare(r.name)
-		}
-		p.gather(func(r *row) { g.spread(r, 0, 1) }, g.finish, g.result)
-	})
+	step := &grouping{by, reductions}
+	if plan.arrangement = nil; plan.first == nil {
+		plan.first, plan.firstAt = step, len(plan.steps)
+	}
+	plan.add(step.build)
+}
+
+// grouping is a GROUPBY as written.
+type grouping struct {
+	by         [][]byte
+	reductions []reduction
+}
+
+func (step *grouping) build(p *Pipeline) {
+	by, reductions := step.by, step.reductions
+	g := &grouper{p: p, scope: new(scope), index: map[string]int{}, current: make([]expr.Value, len(by))}
+	for _, name := range by {
+		g.slots = append(g.slots, p.use(propertyName(name), true, "No such property `%s`"))
+	}
+	for _, r := range reductions {
+		g.makers = append(g.makers, r.bind(p))
+	}
+	p.scope = g.scope
+	for _, name := range by {
+		p.declare(propertyName(name))
+	}
+	for _, r := range reductions {
+		p.declare(r.name)
+	}
+	p.gather(func(r *row) { g.spread(r, 0, 1) }, g.finish, g.result)
 }
 
 type group struct {

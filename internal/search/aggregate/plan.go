@@ -24,9 +24,8 @@ type Plan struct {
 
 	steps       []func(*Pipeline)
 	arrangement *arrangement // the last one since a GROUPBY
-	first       *arrangement // nil if a GROUPBY precedes it
+	first       any          // the first *arrangement or *grouping, where the work of shards ends
 	firstAt     int          // its place among the steps
-	grouped     bool
 }
 
 // Step takes a step if one is next, and reports whether it did. Errors go to a.

@@ -51,7 +51,9 @@ const maxSample = 1000
 // bind reads the arguments of r. Errors go to p.
 func (r reduction) bind(p *Pipeline) maker {
 	parse := reducers[strings.ToUpper(r.function)]
-	if parse == nil {
+	if r.half != nil {
+		parse = r.half
+	} else if parse == nil {
 		p.failf("No such reducer: %s", r.function)
 		return nil
 	}

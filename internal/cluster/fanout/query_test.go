@@ -1,0 +1,64 @@
+package fanout
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+
+	"sigrun/internal/client"
+	"sigrun/internal/cluster/topology"
+)
+
+func listOf(words string) (r client.Reply) {
+	for word := range strings.FieldsSeq(words) {
+		r.Elems = append(r.Elems, client.Reply{Text: word})
+	}
+	return r
+}
+
+func answerOf(id int, slots, targets, moves string) *answer {
+	return &answer{node: &topology.Node{ID: strconv.Itoa(id)}, reply: client.Reply{Elems: []client.Reply{
+		atSlots: listOf(slots), atTargets: listOf(targets), atMoves: {Text: moves, Nil: moves == "closed"},
+	}}}
+}
+
+func TestCovers(t *testing.T) {
+	owner := new(topology.Node)
+	owner.Slots.AddRange(10, 16383)
+	for _, c := range []struct {
+		first, second, targets string
+		want                   bool
+	}{
+		{"10 99 200 16383", "100 199", "", true},
+		{"0 16383", "", "1", true},
+		{"0 16383", "", "2", false},
+		{"10 100", "100 16383", "", false},
+		{"10 98", "100 16383", "", false},
+		{"11 99", "100 16383", "", false},
+		{"10 99", "100 16382", "", false},
+		{"10 99", "100 16384", "", false},
+		{"-1 99", "100 16383", "", false},
+	} {
+		answers := []*answer{answerOf(0, c.first, c.targets, ""), answerOf(1, c.second, "", "")}
+		if covers(answers, topology.NewView(owner, owner)) != c.want {
+			t.Errorf("%+v", c)
+		}
+	}
+}
+
+func TestOnlyARoundBetweenCalmOnesCounts(t *testing.T) {
+	for moves, want := range map[string]int{"closed": 0, "5 5 5": 1, "5 5 6 6 6": 3, "-1 -1 -1 7 7 7": 4, "5 5 closed": 2} {
+		var c calm
+		var rounds, got []*answer
+		for n := range strings.FieldsSeq(moves) {
+			if got != nil {
+				t.Errorf("%s: settled after %d rounds", moves, len(rounds))
+			}
+			rounds = append(rounds, answerOf(0, "", "", n))
+			got = c.confirm(rounds[len(rounds)-1:])
+		}
+		if got == nil || got[0] != rounds[want] {
+			t.Errorf("%s: did not take round %d", moves, want)
+		}
+	}
+}
