@@ -12,7 +12,6 @@ import (
 	"sigrun/internal/cluster/fanout"
 	"sigrun/internal/cluster/gather"
 	"sigrun/internal/cluster/slots"
-	"sigrun/internal/cluster/topology"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
@@ -33,10 +32,10 @@ func (s *Server) openCluster() (err error) {
 	if port > math.MaxUint16 {
 		return errBusPort
 	}
-	s.slots = slots.New(slots.Options{Engine: s.engine, Persist: s.persist, Replication: s.repl})
-	s.fanout = fanout.New(fanout.Options{Engine: s.engine, Replication: s.repl, Router: s.slots.Router,
+	s.slots.Service = slots.New(slots.Options{Engine: s.engine, Persist: s.persist, Replication: s.repl})
+	s.slots.fanout = fanout.New(fanout.Options{Engine: s.engine, Replication: s.repl, Router: s.slots.Router,
 		Definitions: s.persist.Search.Commands, Reachable: func(id string) bool { return s.cluster.Reachable(id) }})
-	s.cluster, err = bus.Open(bus.Options{Engine: s.engine, Replication: s.repl, Keys: viewers{s.slots, s.fanout}, FS: s.opt.FS,
+	s.cluster, err = bus.Open(bus.Options{Engine: s.engine, Replication: s.repl, Keys: s.slots, FS: s.opt.FS,
 		DialTLS: creds.dialing, AcceptTLS: creds.acceptingNodes, Exit: s.opt.Exit})
 	if err != nil {
 		return err
@@ -51,20 +50,8 @@ func (s *Server) openCluster() (err error) {
 	return s.cluster.Prepare(sockets)
 }
 
-// viewers are the services that follow the view of the cluster.
-type viewers struct {
-	*slots.Service
-	fanout *fanout.Service
-}
-
-// SetView implements bus.Keys.
-func (all viewers) SetView(w *exec.Worker, v *topology.View) {
-	all.fanout.SetView(v)
-	all.Service.SetView(w, v)
-}
-
 // spread makes the handlers that concern all shards of a cluster ask the other nodes.
-func (s *Server) spread(handlers map[string]command.Handler, indexes *search.Service) {
+func spread(s *core, handlers map[string]command.Handler, indexes *search.Service) {
 	if !s.opt.Config.Bool(config.ClusterEnabled) {
 		return
 	}
@@ -73,7 +60,7 @@ func (s *Server) spread(handlers map[string]command.Handler, indexes *search.Ser
 	} {
 		for name, rule := range rules {
 			local := handlers[name]
-			handlers[name] = func(c *command.Ctx) error { return s.fanout.Run(c, rule, local) }
+			handlers[name] = func(c *command.Ctx) error { return s.slots.fanout.Run(c, rule, local) }
 		}
 	}
 }
@@ -82,7 +69,7 @@ func (s *Server) spread(handlers map[string]command.Handler, indexes *search.Ser
 func (s *Server) Cluster() *bus.Service { return s.cluster }
 
 // Slots returns what the server does with its slots, or nil without cluster-enabled.
-func (s *Server) Slots() *slots.Service { return s.slots }
+func (s *Server) Slots() *slots.Service { return s.slots.Service }
 
 // migrateOptions prepares the command MIGRATE. As in Valkey, it obeys tls-cluster even outside of a cluster.
 func (s *Server) migrateOptions() migratecmd.Options {
@@ -102,7 +89,7 @@ func (s *Server) migrateOptions() migratecmd.Options {
 // closeLinks ends the connections to other servers.
 func (s *Server) closeLinks() {
 	if s.cluster != nil {
-		s.fanout.Close()
+		s.slots.fanout.Close()
 		s.slots.Close()
 		s.cluster.Close()
 	}

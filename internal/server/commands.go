@@ -98,7 +98,7 @@ func (s *Server) handlers(scripted *scripts.Engine, indexes *search.Service) map
 	if s.opt.Config.Sentinel() {
 		return s.sentinelHandlers(all)
 	}
-	s.spread(all, indexes)
+	spread(s.core, all, indexes)
 	all["publish"] = replcmd.Overhearing(s, all["publish"])
 	return all
 }

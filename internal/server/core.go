@@ -7,6 +7,7 @@ import (
 	"sigrun/internal/cluster/bus"
 	"sigrun/internal/cluster/fanout"
 	"sigrun/internal/cluster/slots"
+	"sigrun/internal/cluster/topology"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
@@ -80,8 +81,19 @@ type core struct {
 	net     *netio.Server
 	persist *persist.Manager
 	repl    *link.Service
-	cluster *bus.Service    // nil without cluster-enabled
-	slots   *slots.Service  // likewise
-	fanout  *fanout.Service // likewise
+	cluster *bus.Service // nil without cluster-enabled
+	slots   shard        // empty without it
 	host    *stats.Host
+}
+
+// shard is the services that follow the owners of the slots.
+type shard struct {
+	*slots.Service
+	fanout *fanout.Service
+}
+
+// SetView implements bus.Keys.
+func (sh shard) SetView(w *exec.Worker, v *topology.View) {
+	sh.fanout.SetView(v)
+	sh.Service.SetView(w, v)
 }

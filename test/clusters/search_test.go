@@ -124,7 +124,7 @@ func (w twins) compare(n *node, queries string) {
 		ours.Hello(proto)
 		single.Hello(proto)
 		for line := range strings.Lines(queries) {
-			words, err := testkit.SplitArgs(line)
+			words, err := testkit.SplitArgs(strings.TrimSpace(line))
 			if testkit.NoError(w.t, err); strings.Contains(line, "$v") {
 				words = append(words, "PARAMS", "2", "v", point(0.5, 0.5))
 			}

@@ -77,7 +77,7 @@ func (q *aggregation) send(out *sender, found *matched, values []expr.Value) err
 	if m.ByDistance {
 		for m.Next() && send() {
 		}
-		return out.finish(m.K, 0)
+		return out.finish(m.K(), 0)
 	}
 	docs, dropped, limited, err := q.plan.Candidates(found)
 	if err != nil {

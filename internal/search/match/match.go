@@ -56,19 +56,27 @@ type Matches struct {
 	*Options
 	Yields     []string // the names of the distances
 	ByDistance bool     // the nearest comes first; otherwise the oldest does
-	K          int      // how many were asked for, if ByDistance
 	Truncated  bool     // patterns matched more than MaxExpansions
 	Warnings   []string
 
-	root       *node
-	next       uint64             // an id minus 1, or a place in ranked
-	ranked     []knn.Hit          // if ByDistance
-	distances  [][]knn.Hit        // for each of Yields, by id
-	plain      []*node            // see plainTerms
-	remoteness map[uint64]float64 // ranked by id, once it is needed
-	policy     string
-	scoring    scoring
+	root      *node
+	next      uint64      // an id minus 1, or a place in ranked
+	knn       neighbours  // if ByDistance
+	distances [][]knn.Hit // for each of Yields, by id
+	plain     []*node     // see plainTerms
+	scoring   scoring
 }
+
+// neighbours is the result of a KNN query.
+type neighbours struct {
+	k          int
+	ranked     []knn.Hit
+	remoteness map[uint64]float64 // by id, once it is needed
+	policy     string
+}
+
+// K is how many neighbours a KNN query asks for.
+func (m *Matches) K() int { return m.knn.k }
 
 // Run plans a query and does its vector searches. Errors are replies.
 func Run(q *query.Node, o *Options) (*Matches, error) {
@@ -105,10 +113,10 @@ func (m *Matches) Next() bool {
 		return false
 	}
 	if m.ByDistance {
-		if m.next++; m.next > uint64(len(m.ranked)) {
+		if m.next++; m.next > uint64(len(m.knn.ranked)) {
 			return false
 		}
-		m.Revisit(m.ranked[m.next-1].Doc, true)
+		m.Revisit(m.knn.ranked[m.next-1].Doc, true)
 		return !m.Budget.Step()
 	}
 	for {
@@ -172,13 +180,13 @@ func (m *Matches) Distance(i int) (float64, bool) {
 // Remoteness is the distance by which a KNN query ranks the current document. It is 0 for other
 // queries, and never NaN.
 func (m *Matches) Remoteness() float64 {
-	if m.remoteness == nil && m.ByDistance {
-		m.remoteness = make(map[uint64]float64, len(m.ranked))
-		for _, h := range m.ranked {
-			m.remoteness[h.Doc] = h.Distance
+	if m.knn.remoteness == nil && m.ByDistance {
+		m.knn.remoteness = make(map[uint64]float64, len(m.knn.ranked))
+		for _, h := range m.knn.ranked {
+			m.knn.remoteness[h.Doc] = h.Distance
 		}
 	}
-	if d := m.remoteness[m.Doc().ID()]; !math.IsNaN(d) {
+	if d := m.knn.remoteness[m.Doc().ID()]; !math.IsNaN(d) {
 		return d
 	}
 	return math.Inf(1)

@@ -26,8 +26,8 @@ var profileTypes = [...]string{
 // Profile describes the work so far.
 func (m *Matches) Profile() Profile {
 	p := m.root.profile()
-	if m.policy != "" {
-		p.Label, p.Detail = "Vector search mode", m.policy
+	if m.knn.policy != "" {
+		p.Label, p.Detail = "Vector search mode", m.knn.policy
 	}
 	return p
 }

@@ -136,12 +136,12 @@ func (p *planner) nearest(q *query.Node) *node {
 	if s == nil {
 		return nil
 	}
-	if p.out.ByDistance, p.out.K = true, s.K; s.K > 0 && filter != nil {
-		p.out.ranked = p.filtered(s, filter)
+	if p.out.ByDistance, p.out.knn.k = true, s.K; s.K > 0 && filter != nil {
+		p.out.knn.ranked = p.filtered(s, filter)
 	} else if s.K > 0 && !filtered {
-		p.out.ranked = p.searchVisible(s, nil)
+		p.out.knn.ranked = p.searchVisible(s, nil)
 	}
-	n := p.found(q, slices.Clone(p.out.ranked))
+	n := p.found(q, slices.Clone(p.out.knn.ranked))
 	if filter == nil || n == nil {
 		return n
 	}
@@ -164,10 +164,10 @@ func (p *planner) searchVisible(s *vectorSearch, accept func(id uint64) bool) []
 // filtered either measures all documents that pass, or filters inside the graph search.
 func (p *planner) filtered(s *vectorSearch, filter *node) []knn.Hit {
 	if s.field.Vector.Graph && (s.policy == policyBatches || s.policy == "" && !s.vectors.PreferAmong(p.estimate(filter), s.K, s.EF)) {
-		p.out.policy = "HYBRID_BATCHES"
+		p.out.knn.policy = "HYBRID_BATCHES"
 		return p.searchVisible(s, filter.has)
 	}
-	p.out.policy = "HYBRID_ADHOC_BF"
+	p.out.knn.policy = "HYBRID_ADHOC_BF"
 	s.Among = func(yield func(knn.Handle) bool) {
 		for id := filter.seek(1); id != end && !p.Budget.Step(); id = filter.seek(id + 1) {
 			if p.visible(id) && !yield(p.Index.Doc(id).Handle(s.field)) {
