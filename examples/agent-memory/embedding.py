@@ -17,7 +17,7 @@ def model_file(name):
 
 @functools.cache
 def load():
-    tokenizer = Tokenizer.from_file(model_file("tokenizer.json"))
+    tokenizer = Tokenizer.from_file(model_file("tokenizer.json")).compile()
     return tokenizer, onnxruntime.InferenceSession(model_file("onnx/model_quantized.onnx"))
 
 
