@@ -101,6 +101,39 @@ func TestReplacedPrimarySavesAllBeyondItsBacklog(t *testing.T) {
 	for i := range 100 {
 		s.run(fmt.Sprint("SET key", i, " ", strings.Repeat("x", 30_000)))
 	}
+	s.demoteWithSnapshot(t)
+}
+
+func TestReplacedPrimarySavesAllAfterARestart(t *testing.T) {
+	s := newSuccession(t, "appendonly yes")
+	s.run("INCR n")
+	s.restart(t)
+	s.demoteWithSnapshot(t)
+}
+
+func TestReplacedPrimarySavesAllForAStranger(t *testing.T) {
+	s := newSuccession(t, "")
+	s.next.expect("DEBUG CHANGE-REPL-ID", "OK")
+	s.demoteWithSnapshot(t)
+}
+
+func TestRestartedPrimarySavesOnlyNewWrites(t *testing.T) {
+	s := newSuccession(t, "appendonly yes\nrepl-ping-replica-period 3600")
+	s.restart(t)
+	s.run("SET late 1")
+	if s.demote(t); !strings.Contains(savedWrites(t, s.old), "late") || len(savedFiles(t, s.old, "")) != 1 {
+		t.Errorf("files: %q", savedFiles(t, s.old, ""))
+	}
+}
+
+func (s *succession) restart(t *testing.T) {
+	s.old.Stop()
+	s.old.Restart()
+	s.client = s.old.Dial(t)
+	s.announce(s.next, 1)
+}
+
+func (s succession) demoteWithSnapshot(t *testing.T) {
 	digest := s.old.Ask("DEBUG DIGEST").Text
 	s.demote(t)
 	files := savedFiles(t, s.old, ".rdb")

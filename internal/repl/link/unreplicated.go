@@ -28,7 +28,6 @@ import (
 
 const (
 	marksPerBacklog = 64
-	askTimeout      = 5 * time.Second
 	busyPoll        = 100 * time.Millisecond // while another snapshot is being written
 )
 
@@ -64,25 +63,30 @@ func (l *uplink) saveUnreplicated() error {
 	if !t.held || !t.watched || !d.Engine.Config.Bool(config.SaveUnreplicatedWrites) {
 		return nil
 	}
-	from, caveat := t.start, " It may have some of them, because it did not tell where the two histories parted."
-	switch successor := l.askInfo(v.Link.Primary); {
-	case successor.PreviousHistory == v.History.ID:
-		from, caveat = uint64(max(successor.BranchedAt-d.shift.Load(), int64(t.start))), ""
-	case successor.Role != "" && successor.PreviousHistory == v.History.PreviousID:
-		caveat = ""
-	}
-	err := errNotInBacklog
-	if v.History.Shared {
-		err = d.saveCommands(t.marks, from, caveat)
-	}
-	if errors.Is(err, errNotInBacklog) {
-		err = d.saveSnapshot()
-	}
-	if err != nil && !errors.Is(err, errNothingToSave) {
+	if err := d.saveFor(l.askInfo(v.Link.Primary), v.History, t); err != nil && !errors.Is(err, errNothingToSave) {
 		return fmt.Errorf("can't save unreplicated writes (%s); set save-unreplicated-writes no to drop them", vfs.Reason(err))
 	}
 	d.note(func(n *repl.Node) { d.tenure.held = !n.IsReplica() })
 	return nil
+}
+
+// saveFor saves what the new primary lacks of the history h.
+func (d *driver) saveFor(successor wire.Info, h repl.History, t tenure) error {
+	from, caveat := t.start, ""
+	switch {
+	case !h.Shared:
+		return d.saveSnapshot()
+	case successor.Role == "":
+		caveat = " It may have some of them, because it did not tell where the two histories parted."
+	case successor.PreviousHistory == h.ID:
+		from = uint64(max(successor.BranchedAt-d.shift.Load(), int64(t.start)))
+	case !successor.Has(h.PreviousID, h.BranchedAt): // it lacks writes from before the tenure
+		return d.saveSnapshot()
+	}
+	if err := d.saveCommands(t.marks, from, caveat); !errors.Is(err, errNotInBacklog) {
+		return err
+	}
+	return d.saveSnapshot()
 }
 
 var (
@@ -92,9 +96,10 @@ var (
 
 // askInfo returns the primary's INFO, or the zero value.
 func (l *uplink) askInfo(primary repl.Addr) wire.Info {
-	ctx, cancel := context.WithTimeout(l.ctx, askTimeout)
+	cfg := l.u.d.Engine.Config
+	ctx, cancel := context.WithTimeout(l.ctx, seconds(cfg.Int(config.ReplTimeout))/4) // the sync waits meanwhile
 	defer cancel()
-	cfg, side := l.u.d.Engine.Config, &uplink{u: l.u, ctx: ctx}
+	side := &uplink{u: l.u, ctx: ctx}
 	if side.dial(primary) != nil {
 		return wire.Info{}
 	}
@@ -195,7 +200,7 @@ func (d *driver) saveSnapshot() error {
 	})
 	if err == nil {
 		d.Engine.Logf(logs.Warning, "Saved all data to %s. This server may have accepted writes as a primary that the new primary lacks, "+
-			"and its backlog does not have them all.", path)
+			"and it cannot list them from its backlog.", path)
 	}
 	return err
 }

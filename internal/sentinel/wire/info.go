@@ -57,6 +57,11 @@ func (i *Info) Succeeds(other *Info) bool {
 	return other.History != "" && i.PreviousHistory == other.History
 }
 
+// Has reports whether this server is known to have a history up to an offset.
+func (i *Info) Has(history string, offset int64) bool {
+	return history != "" && (i.History == history && i.Offset >= offset || i.PreviousHistory == history && i.BranchedAt >= offset)
+}
+
 // ParseInfo reads the reply to INFO. It skips what it does not understand.
 func ParseInfo(text string) Info {
 	i := Info{Priority: DefaultPriority}
