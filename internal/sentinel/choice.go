@@ -9,6 +9,9 @@ import (
 	"sigrun/internal/sentinel/wire"
 )
 
+// redialWait is how long a handover waits for a new link to the primary. It covers two dials.
+const redialWait = 2 * time.Second
+
 // eligible reports whether a replica may become the primary.
 func (s *server) eligible() bool {
 	c, primary := s.c, s.g.primary
@@ -70,7 +73,9 @@ func (s *server) online() (addr wire.Addr, ok bool) {
 	return addr, false
 }
 
-// canHandOver reports whether the primary can take part in a coordinated failover.
+// canHandOver reports whether the primary may take part in a coordinated failover. The other
+// kind loses writes, so a link that has only just ended or begun is no reason to say no.
 func (s *server) canHandOver() bool {
-	return s.reachable() && s.role == wire.Primary && s.info.FailoverState != ""
+	gone := s.down() || !s.cmd.greeted && s.cmd.silentFor(redialWait)
+	return !gone && s.role == wire.Primary && (s.info.FailoverState != "" || s.info.at == never)
 }

@@ -68,7 +68,7 @@ func (g *Group) considerFailover() {
 func (g *Group) stand(mode Mode) {
 	c := g.c
 	f := &failover{c: c, g: g, mode: mode, epoch: c.epoch + 1, stageSince: c.now,
-		handover: mode == Coordinated || mode == Planned && c.settings.CoordinatedFailover && g.primary.canHandOver()}
+		handover: mode == Coordinated || mode == Planned && c.settings.CoordinatedFailover}
 	g.failover = f
 	g.adoptEpoch(f.epoch)
 	g.primary.warn("+try-failover")

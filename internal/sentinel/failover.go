@@ -2,6 +2,7 @@ package sentinel
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"sigrun/internal/logs"
@@ -111,8 +112,12 @@ func (f *failover) choose() {
 	if slices.ContainsFunc(g.servers(), unheard) && !f.lasted(stragglerWait) {
 		return
 	}
-	if f.mode == Planned && g.primary.down() {
+	if f.mode == Planned && f.handover && !g.primary.canHandOver() {
+		f.c.logf(logs.Warning, "%s cannot hand its role over, so this failover may lose writes.", g.primary.addr)
 		f.handover = false
+	}
+	if f.mode == Planned && f.handover && !g.primary.cmd.greeted {
+		return // until it is back, or gone
 	}
 	f.chosen = g.bestReplica(func(s *server) bool {
 		_, online := s.online()
@@ -169,7 +174,7 @@ func (f *failover) handOver() {
 	primary.cmd.transact(func(r Reply) {
 		switch {
 		case f.g.failover != f || !f.pausing():
-		case f.mode == Planned && r.Failed && primary.cmd.status == "PONG":
+		case f.mode == Planned && forbids(r):
 			f.c.logf(logs.Warning, "%s does not allow FAILOVER or CLIENT PAUSE, so this failover may lose writes: %s", primary.addr, r.Text)
 			f.handover = false
 			f.enter(promoting)
@@ -181,6 +186,12 @@ func (f *failover) handOver() {
 			f.abort("no-good-slave")
 		}
 	}, []string{"CLIENT", "PAUSE", millis, "WRITE"}, []string{"FAILOVER", "TO", to.Host, itoa(to.Port), "TIMEOUT", millis})
+}
+
+// forbids reports whether an error comes from the server's configuration. Others, such as
+// BUSY, will pass.
+func forbids(r Reply) bool {
+	return r.Failed && (strings.HasPrefix(r.Text, "NOPERM") || strings.HasPrefix(r.Text, "ERR unknown"))
 }
 
 func (f *failover) awaitPromotion() {

@@ -89,13 +89,25 @@ func (l *link) send(answered func(Reply), command ...string) {
 	l.c.do(Send{l.id, command})
 }
 
-// transact sends a transaction. answered gets the reply to EXEC.
+// transact sends a transaction. answered gets the reply to EXEC, or the error that has
+// aborted the transaction.
 func (l *link) transact(answered func(Reply), commands ...[]string) {
-	l.send(nil, "MULTI")
-	for _, command := range commands {
-		l.send(nil, command...)
+	var cause Reply
+	queued := func(r Reply) {
+		if !cause.Failed {
+			cause = r
+		}
 	}
-	l.send(answered, "EXEC")
+	l.send(queued, "MULTI")
+	for _, command := range commands {
+		l.send(queued, command...)
+	}
+	l.send(func(r Reply) {
+		if r.Failed && cause.Failed {
+			r = cause
+		}
+		answered(r)
+	}, "EXEC")
 }
 
 func (l *link) receive(r Reply) {

@@ -29,6 +29,7 @@ type rig struct {
 	at      Moment
 	a, b, c *puppet
 	hosts   map[string]*puppet // by IP address
+	refused string             // an IP address that takes no connections
 	names   map[string]string
 	links   map[LinkID]string
 	events  []string
@@ -66,8 +67,11 @@ func (r *rig) pass(d time.Duration) {
 func (r *rig) perform(a Action) {
 	switch a := a.(type) {
 	case Dial:
-		r.links[a.Link] = a.Addr.Host
-		r.Connected(a.Link, "::9")
+		if r.links[a.Link] = a.Addr.Host; a.Addr.Host == r.refused {
+			r.Lost(a.Link)
+		} else {
+			r.Connected(a.Link, "::9")
+		}
 	case Send:
 		if p := r.hosts[r.links[a.Link]]; p != nil {
 			r.Received(a.Link, p.answer(a.Command))

@@ -99,19 +99,42 @@ func TestParallelSyncs(t *testing.T) {
 	r.expect("+slave-reconf-inprog +failover-end-for-timeout +slave-reconf-sent-be +switch-master")
 }
 
+func TestHandoverWaitsForALostLink(t *testing.T) {
+	for away, handovers := range map[time.Duration]int{100 * time.Millisecond: 1, 5 * time.Second: 0} {
+		r := newRig(t)
+		g := r.Group("m")
+		g.policy.DownAfter = 30_000
+		r.refused = "::1"
+		g.primary.disconnect()
+		if err := g.Failover(Planned); err != nil {
+			t.Fatal(err)
+		}
+		r.pass(away)
+		r.refused = ""
+		r.pass(2 * time.Second)
+		r.expectHeard(r.a, "FAILOVER TO", handovers)
+		r.expectHeard(r.b, "SLAVEOF NO ONE", 1-handovers)
+	}
+}
+
 func TestHandoversThatFail(t *testing.T) {
+	aborted := Reply{Failed: true, Text: "EXECABORT"}
 	for _, c := range []struct {
-		mode Mode
-		exec Reply
-		want string
+		mode    Mode
+		refusal string // to queue FAILOVER
+		exec    Reply
+		want    string
 	}{
-		{Planned, Reply{Failed: true, Text: "EXECABORT"}, "::2"},
-		{Coordinated, Reply{Failed: true, Text: "EXECABORT"}, ""},
-		{Planned, Reply{Elems: []Reply{{}, {Failed: true}}}, ""},
-		{Planned, Reply{Elems: []Reply{{}, {}}}, ""}, // the replica never catches up
+		{Planned, "NOPERM", aborted, "::2"},
+		{Planned, "ERR unknown command", aborted, "::2"},
+		{Planned, "BUSY", aborted, ""},
+		{Planned, "LOADING", aborted, ""},
+		{Coordinated, "NOPERM", aborted, ""},
+		{Planned, "", Reply{Elems: []Reply{{}, {Failed: true}}}, ""},
+		{Planned, "", Reply{Elems: []Reply{{}, {}}}, ""}, // the replica never catches up
 	} {
 		r := newRig(t)
-		r.a.replies = map[string]Reply{"EXEC": c.exec}
+		r.a.replies = map[string]Reply{"FAILOVER": {Text: c.refusal, Failed: c.refusal != ""}, "EXEC": c.exec}
 		r.failover(c.mode)
 		r.pass(maxHandover)
 		r.expectHeard(r.a, "MULTI;CLIENT PAUSE 10000 WRITE;FAILOVER TO ::2 1 TIMEOUT 10000;EXEC", 1)
