@@ -17,11 +17,12 @@ const (
 )
 
 func sentinelCrash(r *rig) (outcome, error) {
-	return sentinelTrial(r, func(f *fleet, _ *server) error { return f.primary.cmd.Process.Kill() })
+	return sentinelTrial(r, time.Second, func(f *fleet, _ *server) error { return f.primary.cmd.Process.Kill() })
 }
 
+// sentinelPlanned leaves the primary the default time to answer, because the handover pauses it.
 func sentinelPlanned(r *rig) (outcome, error) {
-	return sentinelTrial(r, func(_ *fleet, sentinel *server) error {
+	return sentinelTrial(r, 30*time.Second, func(_ *fleet, sentinel *server) error {
 		_, err := sentinel.control.do("SENTINEL", "FAILOVER", "main", "COORDINATED")
 		return err
 	})
@@ -29,12 +30,12 @@ func sentinelPlanned(r *rig) (outcome, error) {
 
 // sentinelTrial measures the milliseconds from cause to the first write on the new primary.
 // Each round has new servers and Sentinels, all of one kind.
-func sentinelTrial(r *rig, cause func(f *fleet, sentinel *server) error) (outcome, error) {
+func sentinelTrial(r *rig, downAfter time.Duration, cause func(f *fleet, sentinel *server) error) (outcome, error) {
 	var figures [2][]float64
 	err := inTurns(r.opts.rounds, func(who int) (err error) {
 		for range sentinelTries {
 			var took time.Duration
-			if took, err = r.underSentinels(who, cause); err == nil {
+			if took, err = r.underSentinels(who, downAfter, cause); err == nil {
 				figures[who] = append(figures[who], took.Seconds()*1000)
 				slices.Sort(figures[who])
 				break
@@ -49,7 +50,7 @@ func sentinelTrial(r *rig, cause func(f *fleet, sentinel *server) error) (outcom
 	return medians(figures), nil
 }
 
-func (r *rig) underSentinels(who int, cause func(f *fleet, sentinel *server) error) (time.Duration, error) {
+func (r *rig) underSentinels(who int, downAfter time.Duration, cause func(f *fleet, sentinel *server) error) (time.Duration, error) {
 	f, err := r.startFleet(who, r.all, r.all, 1)
 	if err != nil {
 		return 0, err
@@ -57,7 +58,7 @@ func (r *rig) underSentinels(who int, cause func(f *fleet, sentinel *server) err
 	defer f.stop()
 	var sentinels []*server
 	for i := range sentinelCount {
-		s, err := f.startSentinel(i)
+		s, err := f.startSentinel(i, downAfter)
 		if err != nil {
 			return 0, err
 		}
@@ -66,6 +67,9 @@ func (r *rig) underSentinels(who int, cause func(f *fleet, sentinel *server) err
 	}
 	complete := fmt.Sprintf("status=ok,address=%s,slaves=1,sentinels=%d", f.primary.addr, sentinelCount)
 	if err := awaitReplies(sentinels, complete, "INFO", "sentinel"); err != nil {
+		return 0, err
+	}
+	if err := awaitReplies(sentinels, "master-link-status\r\n$2\r\nok", "SENTINEL", "REPLICAS", "main"); err != nil {
 		return 0, err
 	}
 	time.Sleep(time.Second / 2) // until they have connected to each other
@@ -81,10 +85,11 @@ func (r *rig) underSentinels(who int, cause func(f *fleet, sentinel *server) err
 	return time.Since(begin), err
 }
 
-func (f *fleet) startSentinel(i int) (*server, error) {
+func (f *fleet) startSentinel(i int, downAfter time.Duration) (*server, error) {
 	host, port, _ := net.SplitHostPort(f.primary.addr)
 	file := filepath.Join(f.primary.dir, fmt.Sprint("sentinel", i, ".conf"))
-	text := "sentinel monitor main " + host + " " + port + " 2\nsentinel down-after-milliseconds main 1000\nsentinel failover-timeout main 5000\n"
+	text := fmt.Sprintf("sentinel monitor main %s %s 2\nsentinel down-after-milliseconds main %d\nsentinel failover-timeout main 5000\n",
+		host, port, downAfter.Milliseconds())
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		return nil, err
 	}

@@ -189,21 +189,29 @@ func (p *Process) flagged(list, flag string) (n int) {
 	return n
 }
 
-// Failover asks the first Sentinel for failovers until one has happened.
+// Failover has the first Sentinel replace the primary.
 func (f *Fleet) Failover(option string) (primary *Process) {
 	f.t.Helper()
-	old, leader := f.Settle(), f.Sentinels[0]
-	await(f.t, "a planned failover", func() bool {
-		idle := leader.flagged("MASTERS", "master") == 1
-		if f.named(leader) != old {
+	f.Settle()
+	f.Sentinels[0].lead(option)
+	return f.Settle()
+}
+
+// lead asks a Sentinel for failovers until one has happened. A stall can abort any of them.
+func (p *Process) lead(option string) {
+	p.t.Helper()
+	const ask = "SENTINEL GET-MASTER-ADDR-BY-NAME main"
+	old := string(p.Ask(ask).Raw)
+	await(p.t, "a planned failover", func() bool {
+		idle := p.flagged("MASTERS", "master") == 1
+		if !p.shows(ask, old) {
 			return true
 		}
 		if idle {
-			leader.Ask("SENTINEL FAILOVER main " + option)
+			p.Ask("SENTINEL FAILOVER main " + option)
 		}
 		return false
 	})
-	return f.Settle()
 }
 
 // KillPrimary waits until the replicas have all data, kills the primary, and waits for its successor.

@@ -29,6 +29,10 @@ var mixes = []struct {
 
 const noHandover = "none"
 
+// rareHellos gives a stalled leader time. After four periods, the other Sentinels take the
+// replica that it promotes for a stray one.
+const rareHellos = "SENTINEL DEBUG publish-period 10000"
+
 // writer increments a counter on every server that lets it.
 type writer struct {
 	acknowledged atomic.Int64
@@ -71,11 +75,14 @@ func (w *writer) awaitMore(t *testing.T) {
 	await(t, "more writes", func() bool { return w.acknowledged.Load() > before+10 })
 }
 
+// check needs a stopped writer. It waits, because after a stall the server may be syncing
+// with yet another primary.
 func (w *writer) check(t *testing.T, primary *Process) {
 	t.Helper()
-	if got, _ := strconv.ParseInt(primary.Ask("GET counter").Text, 10, 64); got < w.acknowledged.Load() {
-		t.Errorf("the primary has %d of %d acknowledged writes", got, w.acknowledged.Load())
-	}
+	await(t, "all acknowledged writes on the primary", func() bool {
+		got, _ := strconv.ParseInt(primary.Ask("GET counter").Text, 10, 64)
+		return got >= w.acknowledged.Load()
+	})
 }
 
 func failOverUnderWrites(t *testing.T, f *Fleet, option string) *writer {
@@ -97,8 +104,7 @@ func TestPlannedFailoverAndCrash(t *testing.T) {
 		t.Run(mix.name, func(t *testing.T) {
 			t.Parallel()
 			f := Start(t, mix.servers, mix.sentinels)
-			// A Sentinel takes a replica that is being promoted for a stray one after four periods.
-			f.tellAll("SENTINEL DEBUG publish-period 10000")
+			f.tellAll(rareHellos)
 			w := failOverUnderWrites(t, f, mix.planned)
 			f.tellAll("SENTINEL DEBUG publish-period 1000")
 			w.check(t, f.KillPrimary())

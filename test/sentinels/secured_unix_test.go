@@ -43,15 +43,16 @@ func TestTLSUsersHostNamesAndScripts(t *testing.T) {
 			sentinel resolve-hostnames yes
 			sentinel announce-hostnames yes
 			sentinel announce-ip localhost
+			sentinel down-after-milliseconds main `+patient+`
 			sentinel auth-user main watcher
 			sentinel auth-pass main secret
 			sentinel rename-command main config settings
 			sentinel notification-script main %s/script
 			sentinel client-reconfig-script main %[2]s/script`, first, dir))
 	}
-	await(t, "the start of a failover", func() bool {
-		return sentinels[0].flagged("SENTINELS main", "sentinel") == 1 && sentinels[0].Ask("SENTINEL FAILOVER main COORDINATED").IsOK()
-	})
+	await(t, "the other Sentinel", func() bool { return sentinels[0].flagged("SENTINELS main", "sentinel") == 1 })
+	sentinels[1].expect(rareHellos, "OK")
+	sentinels[0].lead("COORDINATED")
 	for _, call := range []string{"main leader start", "main observer start", "+switch-master main"} {
 		call += fmt.Sprintf(" localhost %d localhost %d\n", first, second)
 		await(t, call, func() bool { return strings.Contains(readFile(t, calls), call) })
@@ -59,4 +60,7 @@ func TestTLSUsersHostNamesAndScripts(t *testing.T) {
 	await(t, "the new role in the file", func() bool {
 		return strings.Contains(readFile(t, old.file), fmt.Sprint("replicaof localhost ", second))
 	})
+	for _, s := range sentinels {
+		s.Stop() // and its scripts, which would write to dir while it is removed
+	}
 }
