@@ -45,6 +45,8 @@ import (
 	"os"
 	"os/signal"
 	"strings"
+
+	"sigrun/bench/witness"
 )
 
 // options are the command line.
@@ -89,8 +91,8 @@ func main() {
 		}
 		return
 	}
-	if os.Getenv(witnessEnv) != "" {
-		fmt.Fprintln(os.Stderr, "bench:", testify(os.Stdout))
+	if os.Getenv(witness.Env) != "" {
+		fmt.Fprintln(os.Stderr, "bench:", witness.Testify(os.Stdout))
 		os.Exit(1)
 	}
 	if err := run(parseFlags()); err != nil {

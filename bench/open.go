@@ -8,6 +8,7 @@ import (
 
 	"github.com/HdrHistogram/hdrhistogram-go"
 
+	"sigrun/bench/witness"
 	"sigrun/internal/loadgen"
 )
 
@@ -39,8 +40,8 @@ type openLoop struct {
 	begin    time.Time     // of the load, later by all absences
 	last     time.Duration // when now was last called
 	stops    stops
-	witness  *witness     // of the server's core; nil without
-	replies  []timedReply // that the witness has not judged yet
+	witness  *witness.Witness // of the server's core; nil without
+	replies  []timedReply     // that the witness has not judged yet
 }
 
 // stops are the times at which the machine took a core away.
@@ -94,7 +95,7 @@ func (r *rig) open(addr string, rate float64, kinds ...openKind) (*openLoop, err
 	g := &openLoop{conns: openConns, rate: rate, sharing: r.sharing(), kinds: kinds}
 	if !g.sharing && len(r.server) == 1 {
 		// Without the right to have one it goes without, and says so.
-		g.witness, _ = callWitness(r.server[0])
+		g.witness, _ = witness.Call(r.server[0])
 	}
 	g.stops.unwatched = g.witness == nil
 	if err := g.connect(addr); err != nil {
@@ -135,7 +136,7 @@ func (g *openLoop) replied(conn, _ int, due, now time.Duration) {
 
 func (g *openLoop) close() {
 	if g.witness != nil {
-		g.witness.dismiss()
+		g.witness.Dismiss()
 	}
 	if g.generator != nil {
 		g.generator.Close()
@@ -208,7 +209,7 @@ func (g *openLoop) record(kind int, due, now time.Duration) {
 	case away > 0 && took <= away:
 		g.stops.lost++
 	case g.witness != nil:
-		done := g.witness.clock.now()
+		done := g.witness.Now()
 		g.replies = append(g.replies, timedReply{kind, done - int64(took), done})
 	default:
 		g.book(kind, took)
@@ -220,13 +221,13 @@ func (g *openLoop) settle() error {
 	if g.witness == nil {
 		return nil
 	}
-	if err := g.witness.listen(); err != nil {
+	if err := g.witness.Listen(); err != nil {
 		return err
 	}
 	known := 0
-	for ; known < len(g.replies) && g.replies[known].done <= g.witness.seen; known++ {
+	for ; known < len(g.replies) && g.replies[known].done <= g.witness.Seen; known++ {
 		r := g.replies[known]
-		excused := g.witness.excuses(r.due, r.done)
+		excused := g.witness.Excuses(r.due, r.done)
 		took := r.done - r.due - excused
 		if excused > 0 && took <= excused {
 			g.stops.lost++
@@ -235,7 +236,7 @@ func (g *openLoop) settle() error {
 		g.book(r.kind, time.Duration(took))
 	}
 	g.replies = g.replies[:copy(g.replies, g.replies[known:])]
-	g.stops.server = time.Duration(g.witness.longest)
+	g.stops.server = time.Duration(g.witness.Longest)
 	return nil
 }
 
