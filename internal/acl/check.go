@@ -177,6 +177,13 @@ func (us *Users) MayUsePrefixes(u *User, r *Request, prefixes []string, write bo
 	})
 }
 
+// MayRead reports whether a selector of u permits r and also lets it read key.
+func (us *Users) MayRead(u *User, r *Request, key []byte) bool {
+	return us.grantedBy(u, r, func(s *selector) bool {
+		return s.allKeys || slices.ContainsFunc(s.keys, func(k keyPattern) bool { return k.access&reads != 0 && glob.Match(k.text, key) })
+	})
+}
+
 // covers reports whether k matches the prefix and ends in a star that is sure to be a wildcard.
 func (k keyPattern) covers(prefix string, write bool) bool {
 	text := string(k.text)

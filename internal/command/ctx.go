@@ -72,6 +72,8 @@ type Caller interface {
 	ReadsAllKeys() bool
 	// MayUsePrefixes is the same for all keys with these prefixes, and for writing too if asked.
 	MayUsePrefixes(prefixes []string, write bool) bool
+	// MayRead is the same for one key.
+	MayRead(key []byte) bool
 	// Replicated reports whether replicas may read the feed.
 	Replicated() bool
 }

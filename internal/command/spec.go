@@ -237,6 +237,12 @@ func (s *Spec) Everywhere(argv [][]byte) bool {
 // shards itself, but a transaction needs all shards for it.
 func (s *Spec) Searches() bool { return s.Categories&CatSearch != 0 && len(s.Keys) == 0 }
 
+// Roams reports whether s may use keys that labels or compaction rules of time series lead it to.
+// On its own it enters their shards itself, but a transaction needs all shards for it.
+func (s *Spec) Roams() bool {
+	return s.Categories&CatTimeSeries != 0 || s.Name == "rename" || s.Name == "renamenx"
+}
+
 // Replayed reports whether s has to run when it comes from a primary. Redis before 7.0 also
 // replicates its script cache, and a cluster node that shuts down may name its successor.
 func (s *Spec) Replayed() bool {

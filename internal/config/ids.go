@@ -102,6 +102,14 @@ const (
 	HashMaxListpackEntries // hash-max-listpack-entries
 	HashMaxListpackValue   // hash-max-listpack-value
 	HLLSparseMaxBytes      // hll-sparse-max-bytes
+	TSChunkSizeBytes       // ts-chunk-size-bytes
+	TSRetentionPolicy      // ts-retention-policy
+	TSDuplicatePolicy      // ts-duplicate-policy
+	TSEncoding             // ts-encoding
+	TSCompactionPolicy     // ts-compaction-policy
+	TSIgnoreMaxTimeDiff    // ts-ignore-max-time-diff
+	TSIgnoreMaxValDiff     // ts-ignore-max-val-diff
+	TSNumThreads           // ts-num-threads
 	JSONMaxDocumentSize    // json.max-document-size
 	ListCompressDepth      // list-compress-depth
 	ListMaxListpackSize    // list-max-listpack-size

@@ -75,6 +75,10 @@ func (c *caller) MayUsePrefixes(prefixes []string, write bool) bool {
 	return c.worker.Access.MayUsePrefixes(c.frame.Session, &c.frame.Ctx, prefixes, write)
 }
 
+func (c *caller) MayRead(key []byte) bool {
+	return c.worker.Access.MayRead(c.frame.Session, &c.frame.Ctx, key)
+}
+
 func (c *caller) Replicated() bool { return c.worker.engine.Feed.HasBacklog() }
 
 // The remaining methods implement the Session of the pub/sub commands.

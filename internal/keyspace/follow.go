@@ -54,6 +54,30 @@ func EnterEach(t *Txn) {
 	t.Enter(nil)
 }
 
+// Widen is EnterEach for a command that finds it needs more than the shards of its keys. It leaves
+// those first, so the command must not have changed anything, and must look at its keys again.
+func Widen(t *Txn) {
+	if !t.all {
+		t.Leave()
+		EnterEach(t)
+	}
+}
+
+// Tagged visits the keys of the selected database that tagindex.Index.Candidates finds, unless
+// they are expired or hidden. t has entered each shard. visit must not change keys.
+func Tagged(t *Txn, clauses [][]uint64, visit func(value.Object)) {
+	for _, sh := range t.ks.shards {
+		if index := sh.selected(t).tags; index != nil {
+			index.Candidates(clauses, func(key string) {
+				t.buf = append(t.buf[:0], key...)
+				if o, _ := t.Stored(KeyOf(t.buf)); !t.Hides(o) && !Hidden(t, t.buf) {
+					visit(o)
+				}
+			})
+		}
+	}
+}
+
 // Pass goes once through the selected database of a Txn, which may be a staged one. It visits
 // every key that is there all the time.
 type Pass struct {

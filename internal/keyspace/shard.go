@@ -6,6 +6,7 @@ import (
 
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/ds/partition"
+	"sigrun/internal/ds/tagindex"
 	"sigrun/internal/hash"
 	"sigrun/internal/offheap"
 	"sigrun/internal/thread"
@@ -35,7 +36,8 @@ type table struct {
 	cut  *Cut // the current one, if the table is part of it
 	home int  // the database that it served then
 
-	staged bool // it belongs to a Staging
+	tags   *tagindex.Index // nil until a value has tags
+	staged bool            // it belongs to a Staging
 }
 
 // Key is a key with its hash. Its bytes belong to the caller.

@@ -89,11 +89,22 @@ func (t *Txn) put(l *loc, k Key, found bool, s dict.Shape) []byte {
 	}
 	o := l.object()
 	t.ks.preserve(l.sh, l.tb, o.Rec)
+	if l.tb.tags != nil {
+		t.ks.untag(l.tb, o)
+	}
 	t.ks.free(l.sh, o)
 	if s.Expiry == KeepTTL {
 		s.Expiry = expiryOf(o.Rec)
 	}
 	return t.reshape(l, k.B, s)
+}
+
+// filled follows put, once the record of k holds its value.
+func (l *loc) filled(t *Txn, k Key, kind dict.Kind) {
+	if value.HasTags(kind) {
+		o, _ := t.Stored(k)
+		t.ks.tag(l.tb, o)
+	}
 }
 
 func expiryOf(r dict.Rec) int64 {
@@ -331,6 +342,7 @@ func (t *Txn) move(src Key, slot int, dst Key) {
 	var to loc
 	found := t.find(dst, &to)
 	copy(t.put(&to, dst, found, s), t.buf)
+	to.filled(t, dst, s.Kind)
 }
 
 // shapeOf is the shape of a record that holds o's value under another key. A
@@ -363,4 +375,5 @@ func (t *Txn) CopyTo(src Key, db int, dst Key) {
 		o.Class().Copy(to.sh.heap, t.buf, o)
 	}
 	copy(t.put(&to, dst, found, s), t.buf)
+	to.filled(t, dst, s.Kind)
 }

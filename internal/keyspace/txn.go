@@ -263,6 +263,9 @@ func (t *Txn) remove(l *loc, k Key) {
 // value.
 func (t *Txn) detach(l *loc, k Key) {
 	t.noteChange(l.sh, k, true)
+	if l.tb.tags != nil {
+		t.ks.untag(l.tb, l.object())
+	}
 	r := l.pos.Ref()
 	l.tb.d.Delete(l.d, l.sh.heap, &l.pos)
 	l.sh.heap.Free(r, offheap.Records)

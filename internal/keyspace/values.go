@@ -82,6 +82,9 @@ func (m *Mutable) Changed(n int) {
 	m.t.Dirty += n - 1
 }
 
+// Retag notes that the tags of the value have changed.
+func (m *Mutable) Retag() { m.t.ks.tag(m.l.tb, m.Object) }
+
 // Amended is Changed for a change that cannot help a client blocked on the key,
 // such as an acknowledgement in a stream. It wakes nobody.
 func (m *Mutable) Amended(n int) {
@@ -129,5 +132,6 @@ func (t *Txn) Store(k Key, kind dict.Kind, word uint64, expiry int64) (added boo
 	var l loc
 	found := t.find(k, &l)
 	dict.PutWord(t.put(&l, k, found, dict.Shape{Kind: kind, Expiry: expiry}), word)
+	l.filled(t, k, kind)
 	return !found
 }

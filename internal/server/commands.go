@@ -43,6 +43,7 @@ import (
 	"sigrun/internal/family/streams"
 	strs "sigrun/internal/family/strings"
 	"sigrun/internal/family/suggestions"
+	"sigrun/internal/family/timeseries"
 	"sigrun/internal/family/vectorsets"
 	"sigrun/internal/family/zsets"
 	"sigrun/internal/repl"
@@ -76,6 +77,7 @@ func (s *Server) handlers(scripted *scripts.Engine, indexes *search.Service) map
 		streams.Handlers(),
 		strs.Handlers(),
 		vectorsets.Handlers(),
+		timeseries.Handlers(s.opt.Config),
 		zsets.Handlers(),
 		commands.Handlers(func() *command.Table { return s.table }),
 		commandlog.Handlers(),
@@ -99,6 +101,7 @@ func (s *Server) handlers(scripted *scripts.Engine, indexes *search.Service) map
 		return s.sentinelHandlers(all)
 	}
 	spread(s.core, all, indexes)
+	all["rename"], all["renamenx"] = timeseries.Renaming(all["rename"]), timeseries.Renaming(all["renamenx"])
 	all["publish"] = replcmd.Overhearing(s, all["publish"])
 	return all
 }

@@ -60,11 +60,15 @@ type Class struct {
 	// AppendRDB appends the value as such a file holds it after its key. Strings
 	// in it are compressed unless p is nil.
 	AppendRDB func(dst []byte, o Object, p *rdb.Packer) []byte
+	// AppendDump, unless nil, replaces AppendRDB in DUMP. It leaves out references to other keys.
+	AppendDump func(dst []byte, o Object, p *rdb.Packer) []byte
 	// AppendCommands appends the commands that make key hold the value, for an
 	// append-only file without an RDB base.
 	AppendCommands func(dst []byte, key []byte, o Object) []byte
 	// Digest passes the value's parts to d.
 	Digest func(d Digester, o Object)
+	// Tags returns the hashes by which the keyspace can find the key. See HasTags.
+	Tags func(o Object) []uint64
 	// Elements is set for types whose large values are saved incrementally, in any order.
 	Elements *Elements
 	// Freeze is set for types whose values are saved incrementally and in order. The word
@@ -157,6 +161,9 @@ const (
 
 	KindHashTimed = dict.KindTimed // a KindHash with fields that expire
 )
+
+// HasTags reports whether the class of a kind has Tags.
+func HasTags(kind dict.Kind) bool { return kind == KindSeries }
 
 // Register names the class of kinds; it is for init functions of types.
 func Register(c *Class, kinds ...dict.Kind) {

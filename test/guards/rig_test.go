@@ -35,6 +35,7 @@ var samples = map[command.Group]string{
 	"json":        `JSON.SET k $ {"1":[1,2,3],"0":5,"9":"s","-":true}`,
 	"vectorset":   "VADD k VALUES 1 1 1 SETATTR {}; VADD k VALUES 1 2 a",
 	"vadd":        "DEL k", // a set accepts only the options that it was made with
+	"ts":          "TS.ADD k 0 1 DUPLICATE_POLICY SUM LABELS 1 1; TS.MADD k 1 2.5 k 9 3",
 	"generic":     "RPUSH k 3 1 2",
 	"stream": "XADD k 0-1 f v; XADD k 1 f v; XADD k 2 f v; XGROUP CREATE k 1 0;" +
 		"XREADGROUP GROUP 1 1 COUNT 2 STREAMS k >; XDEL k 0-1",

@@ -16,7 +16,7 @@ var modules = []struct {
 	// FT.*
 	{command.ModuleInfo{Name: "search", Version: 21005}, append(modulerows.Search(), modulerows.Suggestions()...)},
 	// TS.*
-	{command.ModuleInfo{Name: "timeseries", Version: 11202}, nil},
+	{command.ModuleInfo{Name: "timeseries", Version: 11202}, modulerows.TimeSeries()},
 	// BF.*, CF.*, CMS.*, TOPK.*, TDIGEST.*
 	{command.ModuleInfo{Name: "bf", Version: 20802}, nil},
 	// V*

@@ -53,6 +53,15 @@ func (c *Checker) MayUsePrefixes(s *session.Session, cmd *command.Ctx, prefixes 
 	return c.Users.MayUsePrefixes(s.User(), &c.request, prefixes, write)
 }
 
+// MayRead reports whether the running command of s may read a key that it does not name.
+func (c *Checker) MayRead(s *session.Session, cmd *command.Ctx, key []byte) bool {
+	if !s.Is(session.Restricted) {
+		return true
+	}
+	c.request.Spec, c.request.Argv, c.request.DB = cmd.Spec, cmd.Argv, cmd.Tx.DB()
+	return c.Users.MayRead(s.User(), &c.request, key)
+}
+
 // NoPermission returns the reply to a denied command.
 func NoPermission(why string) error { return command.ReplyError("NOPERM " + why) }
 

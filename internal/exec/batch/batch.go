@@ -154,7 +154,7 @@ func (d *Decoder) unit(input []byte, pos int) (allShards, ack bool, err error) {
 		}
 		switch c.Kind {
 		case Change:
-			allShards = allShards || c.Spec.Everywhere(c.Argv)
+			allShards = allShards || c.Spec.Everywhere(c.Argv) || inMulti && c.Spec.Roams()
 		case GetAck:
 			ack = true
 		case Multi, Exec:

@@ -50,7 +50,7 @@ func (b *Sandbox) prepareDatabase(c *command.Ctx, db int) error {
 	}
 	c.Tx.Select(v.origin)
 	b.tx.Select(db)
-	whole := c.Spec.Everywhere(c.Argv) || listsKeys(c.Spec)
+	whole := c.Spec.Everywhere(c.Argv) || listsKeys(c.Spec) || c.Spec.Categories&command.CatTimeSeries != 0
 	if whole {
 		if c.Tx.Database().Len() > maxDatabase {
 			return errTooMuch

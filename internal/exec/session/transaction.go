@@ -101,7 +101,7 @@ func (q *Queue) Add(space *offheap.Space, spec *command.Spec, argv [][]byte) {
 	q.args += len(argv)
 	q.Flags |= spec.Flags
 	q.Control = q.Control || !spec.Any(command.ReadOnly|command.Write)
-	q.AllShards = q.AllShards || spec.Everywhere(argv) || spec.Searches()
+	q.AllShards = q.AllShards || spec.Everywhere(argv) || spec.Searches() || spec.Roams()
 }
 
 // Abort drops the commands and makes EXEC fail. Every queue ends with it.

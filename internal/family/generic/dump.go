@@ -38,7 +38,11 @@ func runDump(c *command.Ctx) error {
 	}
 	class := o.Class()
 	b := append(d.buf[:0], class.RDBType(o))
-	b = class.AppendRDB(b, o, pack)
+	if class.AppendDump != nil {
+		b = class.AppendDump(b, o, pack)
+	} else {
+		b = class.AppendRDB(b, o, pack)
+	}
 	b = rdb.AppendDumpFooter(b, 0)
 	payload, err := rdb.DowngradeDump(b, c.Settings.Dump.Version, pack)
 	if err != nil {

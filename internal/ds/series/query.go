@@ -1,0 +1,200 @@
+package series
+
+import (
+	"math"
+	"slices"
+	"sort"
+)
+
+// Query selects samples and may aggregate them.
+type Query struct {
+	From, To int64 // both included
+	Reverse  bool
+	Count    int     // the most rows; at least 1
+	Times    []int64 // sorted; nil for any
+	ByValue  bool
+	Min, Max float64
+
+	Buckets Buckets
+	Offset  int64 // from the start of a bucket to the time of its row
+	Empty   bool  // empty buckets between samples get rows too
+	// Fill is how many such rows may still be made. Run lowers it. Below 0, results are incomplete.
+	Fill int
+}
+
+// Run appends the rows for v to dst: its samples if kind is 0, or else one row per bucket.
+// latest is empty, or one more sample that is newer than all of v.
+func (q *Query) Run(dst []Sample, v View, latest []Sample, kind Aggregator) []Sample {
+	r := runner{Query: q, view: v, rows: dst, limit: len(dst) + min(q.Count, math.MaxInt-len(dst)), state: Accumulator{Kind: kind}}
+	if q.From > q.To {
+		return dst
+	}
+	latest = slices.Clone(latest[before(latest, q.From):upTo(latest, q.To)])
+	from, to := q.From, q.To
+	if q.Times != nil {
+		from, to = max(from, q.Times[0]), min(to, q.Times[len(q.Times)-1])
+	}
+	if q.Reverse {
+		r.take(latest)
+	}
+	if v.Scan(from, to, q.Reverse, r.take); !q.Reverse {
+		r.take(latest)
+	}
+	if kind != 0 && r.wanted() {
+		r.finish()
+	}
+	return r.rows[:min(len(r.rows), r.limit)]
+}
+
+func (q *Query) rejects(s Sample) bool {
+	_, listed := slices.BinarySearch(q.Times, s.Time)
+	return q.Times != nil && !listed || q.ByValue && !(q.Min <= s.Value && s.Value <= q.Max)
+}
+
+// runner is one run of a query. "Next" and "previous" follow the query's direction.
+type runner struct {
+	*Query
+	view  View
+	rows  []Sample
+	limit int
+
+	state       Accumulator
+	started     bool
+	first, last int64   // the times of the current bucket
+	carried     float64 // the value of the last row
+}
+
+func (r *runner) wanted() bool { return len(r.rows) < r.limit && r.Fill >= 0 }
+
+func (r *runner) take(run []Sample) (more bool) {
+	if r.Times != nil || r.ByValue {
+		run = slices.DeleteFunc(run, r.rejects)
+	}
+	switch r.state.Kind {
+	case 0:
+		r.rows = append(r.rows, run...)
+		return r.wanted()
+	case TWA:
+		run = slices.DeleteFunc(run, func(s Sample) bool { return math.IsNaN(s.Value) })
+	}
+	for len(run) > 0 && r.wanted() {
+		if !r.started || r.outside(run[0]) {
+			r.advance(run[0])
+		}
+		n := r.inBucket(run)
+		r.state.Add(run[:n])
+		run = run[n:]
+	}
+	return r.wanted()
+}
+
+func (r *runner) outside(s Sample) bool { return s.Time > r.last || s.Time < r.first }
+
+// inBucket counts the samples that are in the current bucket, by a galloping search.
+func (r *runner) inBucket(run []Sample) int {
+	n := 1
+	for n < len(run) && !r.outside(run[n]) {
+		n *= 4
+	}
+	return sort.Search(min(n, len(run)), func(i int) bool { return r.outside(run[i]) })
+}
+
+// edges returns the times at which the query enters and leaves a bucket.
+func (r *runner) edges(first, last int64) (in, out int64) {
+	in, out = max(first, r.From), min(later(last, 1), r.To)
+	if r.Reverse {
+		return out, in
+	}
+	return in, out
+}
+
+// advance ends the current bucket and begins that of s.
+func (r *runner) advance(s Sample) {
+	first, last := r.Buckets.Around(s.Time)
+	in, _ := r.edges(first, last)
+	if r.started {
+		_, out := r.edges(r.first, r.last)
+		r.state.succeed(s, out)
+		r.emit()
+		r.fill(min(r.last, last), max(r.first, first)-1)
+		r.state.restart(in)
+	} else if r.carried = math.NaN(); r.state.Kind == TWA {
+		r.fillBeyond(first, last, r.Reverse)
+		if previous, ok := r.view.neighbor(s.Time, r.Reverse); ok {
+			r.state.precede(previous, in)
+		}
+	}
+	r.started, r.first, r.last = true, first, last
+}
+
+// finish ends the last bucket. Only a TWA knows values beyond the samples in the range.
+func (r *runner) finish() {
+	switch weighted := r.state.Kind == TWA; {
+	case weighted && r.started:
+		if next, ok := r.view.neighbor(r.state.Previous.Time, !r.Reverse); ok {
+			_, out := r.edges(r.first, r.last)
+			r.state.succeed(next, out)
+		}
+		r.emit()
+		r.fillBeyond(r.first, r.last, !r.Reverse)
+	case weighted:
+		r.fill(r.From-1, r.To)
+	case r.started:
+		r.emit()
+	}
+}
+
+func (r *runner) emit() {
+	if r.state.N == 0 {
+		r.fill(r.first-1, r.last)
+		return
+	}
+	r.carried = r.state.Value()
+	r.rows = append(r.rows, Sample{Time: later(r.first, r.Offset), Value: r.carried})
+}
+
+// fillBeyond fills the part of the range that lies after or before a bucket.
+func (r *runner) fillBeyond(first, last int64, after bool) {
+	if after {
+		r.fill(last, r.To)
+	} else {
+		r.fill(r.From-1, first-1)
+	}
+}
+
+// fill adds the rows of the empty buckets that cover the times (after, to].
+func (r *runner) fill(after, to int64) {
+	if !r.Empty || after >= to {
+		return
+	}
+	v := r.state.Kind.OfNothing()
+	var left, right Sample
+	switch r.state.Kind {
+	case Last:
+		v = r.carried
+	case TWA:
+		var hasLeft, hasRight bool
+		left, hasLeft = r.view.neighbor(after+1, false)
+		if right, hasRight = r.view.neighbor(after, true); !hasLeft || !hasRight {
+			return
+		}
+	}
+	if min((to-after-1)/r.Buckets.Duration, int64(r.limit-len(r.rows))) > int64(r.Fill) {
+		r.Fill = -1
+	}
+	for ; after < to && r.wanted(); r.Fill-- {
+		var first, last int64
+		if r.Reverse {
+			first, last = r.Buckets.Around(to)
+			to = first - 1
+		} else {
+			first, last = r.Buckets.Around(after + 1)
+			after = last
+		}
+		if r.state.Kind == TWA {
+			in, out := r.edges(first, last)
+			v = (interpolate(left, right, in).Value + interpolate(left, right, out).Value) / 2
+		}
+		r.rows = append(r.rows, Sample{Time: later(first, r.Offset), Value: v})
+	}
+}

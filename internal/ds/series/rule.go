@@ -1,0 +1,130 @@
+package series
+
+import "bytes"
+
+// Rule is a compaction: it aggregates the samples of its series for another one.
+type Rule struct {
+	Buckets
+	Open  int64 // the start of the bucket that is being filled, or NoBucket
+	State Accumulator
+}
+
+// NoBucket is Rule.Open before the first sample.
+const NoBucket = -1
+
+// NewRule returns a rule that has seen no sample.
+func NewRule(kind Aggregator, b Buckets) Rule { return Rule{b, NoBucket, Accumulator{Kind: kind}} }
+
+// Holds reports whether time t is in the open bucket.
+func (r *Rule) Holds(t int64) bool {
+	start, _ := r.Around(t)
+	return start == r.Open
+}
+
+// Latest returns the open bucket as it is so far, unless it is empty.
+func (r *Rule) Latest() (s Sample, ok bool) {
+	if r.Open == NoBucket || r.State.N == 0 {
+		return s, false
+	}
+	return Sample{Time: r.Open, Value: r.State.Value()}, true
+}
+
+// Feed takes the series' newest sample, and returns the bucket that it has closed, if any.
+func (r *Rule) Feed(s Sample) (closed Sample, ok bool) {
+	if start, _ := r.Around(s.Time); start > r.Open {
+		if r.Open != NoBucket {
+			_, last := r.Around(r.Open)
+			r.State.succeed(s, last+1)
+			closed, ok = r.Latest()
+			r.State.restart(start)
+		}
+		r.Open = start
+	}
+	r.State.Add([]Sample{s})
+	return closed, ok
+}
+
+// Recomputed returns r with the bucket of time t open, and filled from v.
+func (r *Rule) Recomputed(v View, t int64) Rule {
+	first, last := r.Around(t)
+	a := Accumulator{Kind: r.State.Kind}
+	if a.Kind == TWA {
+		if s, ok := v.neighbor(first, false); ok {
+			a.precede(s, first)
+		}
+	}
+	v.Scan(first, last, false, func(run []Sample) bool {
+		a.Add(run)
+		return true
+	})
+	if a.Kind == TWA {
+		if s, ok := v.neighbor(last, true); ok {
+			a.succeed(s, last+1)
+		}
+	}
+	return Rule{r.Buckets, first, a}
+}
+
+// Link is a rule with the key of its destination.
+type Link struct {
+	Rule
+	Key []byte
+}
+
+// Rules returns a view of the rules, which the caller may change.
+func (s Series) Rules() []Rule { return s.rules.all(s.heap) }
+
+// EachRule yields views of the rules and of the keys of their destinations.
+func (s Series) EachRule(yield func(r *Rule, key []byte) bool) {
+	rules, keys := s.Rules(), s.destinations.all(s.heap)
+	for i := range rules {
+		var key []byte
+		if key, keys = cutText(keys); !yield(&rules[i], key) {
+			return
+		}
+	}
+}
+
+// RuleFor returns a view of the rule with that destination, or nil.
+func (s Series) RuleFor(key []byte) *Rule {
+	for r, k := range s.EachRule {
+		if bytes.Equal(k, key) {
+			return r
+		}
+	}
+	return nil
+}
+
+// Links returns copies of the rules.
+func (s Series) Links() (links []Link) {
+	for r, key := range s.EachRule {
+		links = append(links, Link{*r, bytes.Clone(key)})
+	}
+	return links
+}
+
+// SetLinks replaces the rules.
+func (s Series) SetLinks(links []Link) {
+	var rules []Rule
+	var keys []byte
+	for _, l := range links {
+		rules, keys = append(rules, l.Rule), appendText(keys, l.Key)
+	}
+	s.rules.set(s.heap, rules)
+	s.destinations.set(s.heap, keys)
+}
+
+// Source returns a view of the key whose rule writes to s, if there is one.
+func (s Series) Source() (key []byte, ok bool) {
+	if s.source.len == 0 {
+		return nil, false
+	}
+	key, _ = cutText(s.source.all(s.heap))
+	return key, true
+}
+
+// SetSource copies key.
+func (s Series) SetSource(key []byte) { s.source.set(s.heap, appendText(nil, key)) }
+
+// ClearSource undoes SetSource.
+func (s Series) ClearSource() { s.source.set(s.heap, nil) }

@@ -1,0 +1,107 @@
+package series
+
+import (
+	"math"
+	"slices"
+	"testing"
+	"unsafe"
+
+	"sigrun/internal/heaptest"
+	"sigrun/internal/rng"
+)
+
+// modeled is a series beside a slice that must hold the same.
+type modeled struct {
+	Series
+	want []Sample
+}
+
+func (m *modeled) forget(from, to int64) {
+	m.want = slices.DeleteFunc(m.want, func(s Sample) bool { return from <= s.Time && s.Time <= to })
+}
+
+func (m *modeled) step(r *rng.Source, scale float64) {
+	var now int64
+	if len(m.want) > 0 {
+		now = m.want[len(m.want)-1].Time
+	}
+	at := int64(r.Uint64n(uint64(now + 1)))
+	switch r.Uint64n(8) {
+	case 0:
+		to := at + int64(r.Uint64n(1<<r.Uint64n(15)))
+		m.Delete(at, to)
+		m.forget(at, to)
+	case 1:
+		m.SetOptions(Options{Retention: int64(r.Uint64n(3) * 9000)})
+	default:
+		gap := int64(1)
+		if r.Uint64n(6) > 0 {
+			at, gap = now, 9
+		}
+		for i := range int64(r.Uint64n(400)) {
+			x := Sample{Time: at + i*gap, Value: float64(r.Uint64n(999)) / scale}
+			m.Put(x, KeepLast)
+			m.want = slices.Replace(m.want, before(m.want, x.Time), upTo(m.want, x.Time), x)
+		}
+	}
+	if kept := m.Options().Retention; kept > 0 && len(m.want) > 0 {
+		m.forget(0, m.want[len(m.want)-1].Time-kept-1)
+	}
+}
+
+func expect(t *testing.T, v View, want []Sample) {
+	t.Helper()
+	q := Query{To: math.MaxInt64, Count: math.MaxInt, Reverse: true}
+	back := q.Run(nil, v, nil, 0)
+	if slices.Reverse(back); v.Len() != len(want) || !slices.Equal(back, want) || !slices.Equal(v.Append(nil, 0, math.MaxInt), want) {
+		t.Fatalf("%d samples (%d counted) differ from the model's %d", len(back), v.Len(), len(want))
+	}
+}
+
+func FuzzSeries(f *testing.F) {
+	for seed := range uint64(12) {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, seed uint64) {
+		h, r := heaptest.New(t), rng.New(seed)
+		m := modeled{Series: New(h, Options{}, Labels{}.With([]byte("a"), []byte("b")))}
+		for range 6 {
+			frozen, then := m.Freeze(), slices.Clone(m.want)
+			h.Saving = func(unsafe.Pointer) any { return frozen }
+			for range 10 {
+				m.step(r, []float64{10, math.Pi}[seed%2])
+				expect(t, m.View(), m.want)
+			}
+			expect(t, frozen.View, then)
+			frozen.Release(h, math.MaxInt)
+			copied := m.Copy(h)
+			for !m.FreeSome(2) {
+			}
+			if m.Series = copied; int64(m.Size()) != h.Used() {
+				t.Fatalf("size %d in a heap of %d", m.Size(), h.Used())
+			}
+		}
+		m.FreeSome(math.MaxInt)
+	})
+}
+
+func TestRetentionFreesMemory(t *testing.T) {
+	s := New(heaptest.New(t), Options{Retention: 1000}, nil)
+	defer s.FreeSome(math.MaxInt)
+	for i := range int64(50_000) {
+		s.Put(Sample{Time: i}, Block)
+	}
+	if s.Stored() > 2000 {
+		t.Errorf("%d samples in memory", s.Stored())
+	}
+}
+
+func TestEmptyBucketsAreLimited(t *testing.T) {
+	v := View{tail: []Sample{{Time: 0}, {Time: 1000}}}
+	for count, fits := range map[int]bool{50: true, 500: false} {
+		q := Query{To: math.MaxInt64, Count: count, Buckets: Buckets{Duration: 1}, Empty: true, Fill: 100}
+		if rows := q.Run(nil, v, nil, Sum); q.Fill >= 0 != fits || len(rows) == count != fits {
+			t.Errorf("COUNT %d: %d rows, %d left", count, len(rows), q.Fill)
+		}
+	}
+}

@@ -1,0 +1,109 @@
+// Package tagindex finds keys by their tags, which are hashes of whatever describes them.
+//
+// Each key gets a number, and each tag has a list of numbers. Removing a key only marks its
+// number. Once half of the lists' content is dead, all lists are compacted, so every operation
+// costs O(1) per tag on average.
+package tagindex
+
+import "slices"
+
+// Estimates of the memory that a key, a tag and an element of a list take, in bytes.
+const keyBytes, tagBytes, postingBytes = 72, 56, 6
+
+type entry struct {
+	key  string
+	tags int // 0 if the key was removed
+}
+
+// Index is not safe for concurrent use.
+type Index struct {
+	entries    []entry
+	numbers    map[string]int32
+	lists      map[uint64][]int32
+	live, dead int // elements of the lists
+	text       int // bytes in keys
+}
+
+// New returns an empty index.
+func New() *Index { return &Index{numbers: map[string]int32{}, lists: map[uint64][]int32{}} }
+
+// Size estimates the memory in bytes. It is 0 if there are no keys.
+func (x *Index) Size() int {
+	return x.text + keyBytes*len(x.numbers) + tagBytes*len(x.lists) + postingBytes*(x.live+x.dead)
+}
+
+// Set replaces the tags of key. Without tags it removes the key. It copies key and reorders tags.
+func (x *Index) Set(key []byte, tags []uint64) {
+	if n, ok := x.numbers[string(key)]; ok {
+		e := x.entries[n]
+		delete(x.numbers, e.key)
+		x.entries[n], x.live, x.dead, x.text = entry{}, x.live-e.tags, x.dead+e.tags, x.text-len(key)
+		if x.dead > x.live {
+			x.compact()
+		}
+	}
+	if len(tags) == 0 {
+		return
+	}
+	slices.Sort(tags)
+	tags = slices.Compact(tags)
+	n := x.add(entry{string(key), len(tags)})
+	for _, tag := range tags {
+		x.lists[tag] = append(x.lists[tag], n)
+	}
+}
+
+func (x *Index) add(e entry) (n int32) {
+	n = int32(len(x.entries))
+	x.entries, x.numbers[e.key], x.live, x.text = append(x.entries, e), n, x.live+e.tags, x.text+len(e.key)
+	return n
+}
+
+func (x *Index) compact() {
+	next, renumbered := New(), make([]int32, len(x.entries))
+	for n, e := range x.entries {
+		if e.tags > 0 {
+			renumbered[n] = next.add(e)
+		}
+	}
+	for tag, list := range x.lists {
+		var kept []int32
+		for _, n := range list {
+			if x.entries[n].tags > 0 {
+				kept = append(kept, renumbered[n])
+			}
+		}
+		if kept != nil {
+			next.lists[tag] = kept
+		}
+	}
+	*x = *next
+}
+
+// Candidates visits at least the keys that have a tag of each clause, and without clauses all keys.
+// It follows the clause with the fewest keys, and visits a key once for each of its tags there.
+func (x *Index) Candidates(clauses [][]uint64, visit func(key string)) {
+	if len(clauses) == 0 {
+		for key := range x.numbers {
+			visit(key)
+		}
+		return
+	}
+	best, least := 0, 0
+	for i, clause := range clauses {
+		n := 0
+		for _, tag := range clause {
+			n += len(x.lists[tag])
+		}
+		if i == 0 || n < least {
+			best, least = i, n
+		}
+	}
+	for _, tag := range clauses[best] {
+		for _, n := range x.lists[tag] {
+			if e := x.entries[n]; e.tags > 0 {
+				visit(e.key)
+			}
+		}
+	}
+}

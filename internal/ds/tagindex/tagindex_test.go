@@ -1,0 +1,34 @@
+package tagindex
+
+import (
+	"slices"
+	"testing"
+
+	"sigrun/internal/rng"
+)
+
+func TestAgainstModel(t *testing.T) {
+	var model [40][]uint64
+	x, r := New(), rng.New(1)
+	for range 3000 {
+		key, tag := r.Uint64n(40), r.Uint64n(9)
+		model[key] = []uint64{r.Uint64n(9), r.Uint64n(9)}[r.Uint64n(3):]
+		x.Set([]byte{byte(key)}, slices.Clone(model[key]))
+		var got, want [40]int
+		x.Candidates([][]uint64{{tag}}, func(key string) { got[key[0]]++ })
+		for key, tags := range model {
+			if slices.Contains(tags, tag) {
+				want[key] = 1
+			}
+		}
+		if got != want {
+			t.Fatalf("got %v, want %v", got, want)
+		}
+	}
+	for key := range model {
+		x.Set([]byte{byte(key)}, nil)
+	}
+	if x.Size() != 0 {
+		t.Errorf("%d bytes without keys", x.Size())
+	}
+}

@@ -1,0 +1,219 @@
+package timeseries
+
+import (
+	"cmp"
+	"math"
+
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/ds/series"
+	"sigrun/internal/keyspace"
+	"sigrun/internal/num"
+)
+
+const (
+	errValue        = tsErr + "invalid value"
+	errTime         = tsErr + "invalid timestamp"
+	errNegativeTime = tsErr + "invalid timestamp, must be a nonnegative integer"
+	errNotSeries    = tsErr + "the key is not a TSDB key"
+	errTooOld       = tsErr + "Timestamp is older than retention"
+	errDuplicate    = tsErr + "Error at upsert, update is not supported when DUPLICATE_POLICY is set to BLOCK mode"
+	errAmount       = tsErr + "invalid increase/decrease value"
+	errIncrNaN      = tsErr + "cannot increment/decrement NaN value"
+	errIncrLate     = bareErr + "timestamp must be equal to or higher than the maximum existing timestamp"
+)
+
+// timeOrNow reads a time, or * for the present.
+func timeOrNow(c *command.Ctx, b []byte) (int64, error) {
+	switch t, ok := num.ParseInt(b); {
+	case string(b) == "*":
+		return c.Now(), nil
+	case !ok:
+		return 0, errTime
+	case t < 0:
+		return 0, errNegativeTime
+	default:
+		return t, nil
+	}
+}
+
+// addition is one sample on its way into a series.
+type addition struct {
+	series.Sample
+	args    words         // key, time and value
+	policy  series.Policy // 0 for that of the series
+	outcome series.Outcome
+}
+
+func (a *addition) parse(c *command.Ctx, args words) (err error) {
+	var ok bool
+	a.args, a.outcome = args, series.Refused
+	if a.Value, ok = parseValue(args[2], c.Origin == command.FromReplay); !ok {
+		return errValue
+	}
+	a.Time, err = timeOrNow(c, args[1])
+	return err
+}
+
+// verbatim reports whether the arguments do the same anywhere and at any time.
+func (a *addition) verbatim() bool { return a.outcome == series.Appended && string(a.args[1]) != "*" }
+
+func (a *addition) addEffect(c *command.Ctx) {
+	if a.outcome <= series.Amended {
+		c.Effect([]byte("TS.ADD"), a.args[0], decimal(a.Time), a.args[2], []byte("ON_DUPLICATE"), []byte(a.policy.String()))
+	}
+}
+
+// add puts a into s, which is open in m, and replies unless it fails.
+func (f family) add(c *command.Ctx, m *keyspace.Mutable, s named, a *addition) error {
+	a.policy = cmp.Or(a.policy, s.Options().Policy, series.Block+series.Policy(f.config.Int(config.TSDuplicatePolicy)))
+	if a.policy == series.KeepLast && s.Ignores(a.Sample) {
+		last, _ := s.Last()
+		a.outcome = series.Unchanged
+		c.W.Int(last.Time)
+		return nil
+	}
+	switch a.outcome = (cascade{c: c, origin: s.Ref}).put(m, s, a.Sample, a.policy); a.outcome {
+	case series.Expired:
+		return errTooOld
+	case series.Refused:
+		return errDuplicate
+	}
+	c.W.Int(a.Time)
+	return nil
+}
+
+// openOrCreate opens the command's series for a sample at time t, and enters the shards that this needs.
+func (f family) openOrCreate(c *command.Ctx, m *keyspace.Mutable, t int64, options words) (s named, created bool, err error) {
+	k, policy := c.Keys[0], f.config.String(config.TSCompactionPolicy)
+	if policy != "" {
+		if o, ok := c.Tx.Stored(k); !ok || c.Tx.Hides(o) {
+			widen(c)
+		}
+	}
+	if s, err = mutate(c, m, k); err == nil && !staysInSource(s.Series, t) {
+		widen(c)
+		s, err = mutate(c, m, k)
+	}
+	if err != errNoKey {
+		return s, false, err
+	}
+	d := f.defaults()
+	if err := d.parse(c, options); err != nil {
+		return s, false, err
+	}
+	f.compact(c, d.store(c, k), policy)
+	s, err = mutate(c, m, k)
+	return s, true, err
+}
+
+// runAdd answers TS.ADD key time value [option ...]: the time.
+func (f family) runAdd(c *command.Ctx) error {
+	var a addition
+	if err := a.parse(c, c.Argv[1:]); err != nil {
+		return err
+	}
+	var m keyspace.Mutable
+	s, created, err := f.openOrCreate(c, &m, a.Time, c.Argv[4:])
+	if err == errWrongType {
+		return errNotSeries
+	} else if err == nil && !created {
+		err = parsePolicy(c.Argv[4:], "on_duplicate", &a.policy)
+	}
+	if err != nil {
+		return err
+	}
+	if err := f.add(c, &m, s, &a); err != nil || a.outcome == series.Unchanged {
+		return err
+	}
+	if c.Propagating() && (created || !a.verbatim()) {
+		a.addEffect(c)
+	}
+	c.Event(command.EventModule, "ts.add", s.key.B)
+	return nil
+}
+
+// runMAdd answers TS.MADD (key time value) ...: for each its time or its error.
+func (f family) runMAdd(c *command.Ctx) error {
+	if len(c.Argv)%3 != 1 {
+		return command.ErrArity(c.Spec)
+	}
+	for i, k := range c.Keys {
+		if s, ok := peek(c, k); ok && len(s.Rules()) > 0 {
+			if t, _ := timeOrNow(c, c.Arg(3*i+2)); !staysInSource(s.Series, t) {
+				widen(c)
+				break
+			}
+		}
+	}
+	c.W.Array(len(c.Keys))
+	done, verbatim := make([]addition, 0, 16), true
+	for i, k := range c.Keys {
+		var a addition
+		if err := f.addToExisting(c, k, c.Argv[3*i+1:], &a); err != nil {
+			c.W.Error(err.Error())
+		} else if a.outcome != series.Unchanged {
+			c.Event(command.EventModule, "ts.add", k.B)
+		}
+		if c.Propagating() {
+			done, verbatim = append(done, a), verbatim && a.verbatim()
+		}
+	}
+	for i := 0; i < len(done) && !verbatim; i++ {
+		done[i].addEffect(c)
+	}
+	return nil
+}
+
+func (f family) addToExisting(c *command.Ctx, k keyspace.Key, args words, a *addition) error {
+	if err := a.parse(c, args); err != nil {
+		return err
+	}
+	var m keyspace.Mutable
+	s, err := mutate(c, &m, k)
+	if err != nil {
+		return errNotSeries
+	}
+	return f.add(c, &m, s, a)
+}
+
+// runIncrBy answers TS.INCRBY and TS.DECRBY key amount [TIMESTAMP time] [option ...]: the time.
+func (f family) runIncrBy(c *command.Ctx) (err error) {
+	amount, ok := num.ParseFloat(c.Arg(2))
+	if !ok {
+		return errAmount
+	} else if c.Spec.Name == "ts.decrby" {
+		amount = -amount
+	}
+	t := c.Now()
+	if rest, ok := words(c.Argv[3:]).after("timestamp"); ok {
+		if t, err = timeOrNow(c, rest.at(0)); err != nil {
+			return err
+		}
+	}
+	if s, ok := peek(c, c.Keys[0]); ok && c.Origin == command.FromReplay {
+		last, _ := s.Last()
+		t = max(t, last.Time) // an older primary sends no time, and its clock may be ahead
+	}
+	var m keyspace.Mutable
+	s, _, err := f.openOrCreate(c, &m, t, c.Argv[3:])
+	if err != nil {
+		return err
+	}
+	last, _ := s.Last()
+	switch {
+	case t < last.Time:
+		return errIncrLate
+	case math.IsNaN(last.Value):
+		return errIncrNaN
+	}
+	a := addition{Sample: series.Sample{Time: t, Value: last.Value + amount}, policy: series.KeepLast}
+	if err := f.add(c, &m, s, &a); err != nil || a.outcome == series.Unchanged {
+		return err
+	}
+	if c.Propagating() {
+		c.Effect([]byte(c.Spec.Name), s.key.B, c.Arg(2), []byte("TIMESTAMP"), decimal(t))
+	}
+	c.Event(command.EventGeneric, c.Spec.Name, s.key.B)
+	return nil
+}

@@ -1,0 +1,37 @@
+package keyspace
+
+import (
+	"sigrun/internal/ds/tagindex"
+	"sigrun/internal/value"
+)
+
+// Each table indexes its own keys by their tags (value.Class.Tags). The index therefore needs no
+// lock of its own, and goes with its table through flushes, swaps and full syncs.
+
+// tag brings the index up to date with o, which is in tb.
+func (ks *Keyspace) tag(tb *table, o value.Object) {
+	if tb.tags == nil {
+		tb.tags = tagindex.New()
+	}
+	ks.setTags(tb, o.Rec.Key(), o.Class().Tags(o))
+}
+
+// untag is called before o leaves tb, which has an index.
+func (ks *Keyspace) untag(tb *table, o value.Object) {
+	if value.HasTags(o.Rec.Kind()) {
+		ks.setTags(tb, o.Rec.Key(), nil)
+	}
+}
+
+func (ks *Keyspace) setTags(tb *table, key []byte, tags []uint64) {
+	before := tb.tags.Size()
+	tb.tags.Set(key, tags)
+	ks.otherUsed.Add(int64(tb.tags.Size() - before))
+}
+
+func (ks *Keyspace) dropTags(tb *table) {
+	if tb.tags != nil {
+		ks.otherUsed.Add(-int64(tb.tags.Size()))
+		tb.tags = nil
+	}
+}

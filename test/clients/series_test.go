@@ -1,0 +1,17 @@
+package clients
+
+import (
+	"testing"
+
+	"sigrun/internal/testkit"
+)
+
+func TestTimeSeries(t *testing.T) {
+	checks := []string{"samples", "rules", "labels"}
+	for name, start := range map[string]func(testing.TB, ...string) *testkit.Server{"peer": testkit.StartModulePeer, "sigrun": testkit.StartSigrun} {
+		t.Run(name, func(t *testing.T) {
+			said := python("time_series.py").run(t, nil, "redis://"+start(t).Addr)
+			t.Log(verdict(t, len(checks), judge(t, checks, said)))
+		})
+	}
+}
