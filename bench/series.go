@@ -10,17 +10,23 @@ import (
 
 const longSeries, manySeries = 100_000, 10_000
 
-// signal gives the value that follows last.
-type signal func(chance *rng.Source, last float64) float64
+// waveform gives the value that follows last.
+type waveform func(chance *rng.Source, last float64) float64
 
-func decimalGauge(chance *rng.Source, _ float64) float64 { return float64(150+chance.Uint64n(200)) / 10 }
+func decimalGauge(chance *rng.Source, _ float64) float64 {
+	return float64(150+chance.Uint64n(200)) / 10
+}
 
-func risingCounter(chance *rng.Source, last float64) float64 { return last + float64(chance.Uint64n(100)) }
+func risingCounter(chance *rng.Source, last float64) float64 {
+	return last + float64(chance.Uint64n(100))
+}
 
-func randomGauge(chance *rng.Source, _ float64) float64 { return float64(chance.Uint64()) / (1 << 64) * 100 }
+func randomGauge(chance *rng.Source, _ float64) float64 {
+	return float64(chance.Uint64()) / (1 << 64) * 100
+}
 
 // addSeries creates a series with one sample a second.
-func addSeries(s *server, key, labels string, samples int, next signal) error {
+func addSeries(s *server, key, labels string, samples int, next waveform) error {
 	_, err := s.control.do(strings.Fields("TS.CREATE " + key + " LABELS " + labels)...)
 	chance, args, v := rng.New(1), []string{"TS.MADD"}, 0.0
 	for i := 1; i <= samples && err == nil; i++ {
@@ -33,7 +39,7 @@ func addSeries(s *server, key, labels string, samples int, next signal) error {
 	return err
 }
 
-func bytesPerSample(next signal) func(r *rig) (outcome, error) {
+func bytesPerSample(next waveform) func(r *rig) (outcome, error) {
 	return withModules(func(r *rig) (outcome, error) {
 		return r.each(1, nil, func(s *server) (float64, error) {
 			if err := addSeries(s, "k", "", longSeries, next); err != nil {

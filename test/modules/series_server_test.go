@@ -27,13 +27,13 @@ func converse(t *testing.T, c *testkit.Client, script string) {
 
 func TestSeriesIndexFollowsKeys(t *testing.T) {
 	converse(t, testkit.StartSigrun(t).Dial(t), `TS.CREATE a LABELS l 1; COPY a b; COPY a c; COPY a d; COPY a e
-		EXPIRE a 100000; SET b x; MOVE c 1; RENAME b d; PEXPIREAT e 1; TS.QUERYINDEX l=1 => *[a]
-		SWAPDB 0 1; TS.QUERYINDEX l=1 => *[c]; DEBUG RELOAD; TS.QUERYINDEX l=1 => *[c]
+		EXPIRE a 100000; SET b x; MOVE c 1; RENAME b d; PEXPIREAT e 1; TS.QUERYINDEX l=1 => *["a"]
+		SWAPDB 0 1; TS.QUERYINDEX l=1 => *["c"]; DEBUG RELOAD; TS.QUERYINDEX l=1 => *["c"]
 		FLUSHDB ASYNC; TS.QUERYINDEX l=1 => *[]; SELECT 1
-		MULTI; TS.CREATE f LABELS l 1; TS.QUERYINDEX l=1; EXEC => *[+OK *[a f]]
-		EVAL return(redis.call('TS.QUERYINDEX','l=1')) 0 => *[a f]
+		MULTI; TS.CREATE f LABELS l 1; TS.QUERYINDEX l=1; EXEC => *[+OK *["a" "f"]]
+		EVAL return(redis.call('TS.QUERYINDEX','l=1')) 0 => *["a" "f"]
 		ACL SETUSER u on nopass %R~a +@timeseries; AUTH u x
-		TS.QUERYINDEX l=1 => *[a]; TS.MGET FILTER l=1 => -NOPERM; TS.MRANGE - + FILTER l=1 => -NOPERM
+		TS.QUERYINDEX l=1 => *["a"]; TS.MGET FILTER l=1 => -NOPERM; TS.MRANGE - + FILTER l=1 => -NOPERM
 		TS.GET a => *[]; TS.ADD a 1 1 => -NOPERM; TS.NRANGE 2 a f - + => -NOPERM`)
 }
 
@@ -116,7 +116,9 @@ func addLongSeries(t *testing.T, c *testkit.Client) {
 	c.MustDo(args...)
 }
 
-func allSeries(c *testkit.Client) string { return Show(c.MustDo(seriesLine("TS.MRANGE - + LATEST WITHLABELS FILTER all=1")...)) }
+func allSeries(c *testkit.Client) string {
+	return Show(c.MustDo(seriesLine("TS.MRANGE - + LATEST WITHLABELS FILTER all=1")...))
+}
 
 func TestSeriesFilesGoBothWays(t *testing.T) {
 	from := testkit.StartModulePeer(t)

@@ -18,7 +18,9 @@ var shapes = []struct {
 	{"counter", 0.65, func(r *rng.Source, v float64) float64 { return v + float64(r.Uint64n(10)) }},
 	{"one decimal", 1.45, func(r *rng.Source, _ float64) float64 { return float64(r.Uint64n(1000)) / 10 }},
 	{"inexact decimal", 1.7, func(r *rng.Source, _ float64) float64 { return float64(r.Uint64n(1000)) * 0.1 }},
-	{"with NaN", 2, func(r *rng.Source, _ float64) float64 { return []float64{math.NaN(), float64(r.Uint64n(99))}[min(1, r.Uint64n(30))] }},
+	{"with NaN", 2, func(r *rng.Source, _ float64) float64 {
+		return []float64{math.NaN(), float64(r.Uint64n(99))}[min(1, r.Uint64n(30))]
+	}},
 	{"float32", 3.8, func(r *rng.Source, _ float64) float64 { return float64(float32(r.Uint64())/1e19 - 0.9) }},
 	{"random", 7.2, func(r *rng.Source, _ float64) float64 { return float64(r.Uint64()) / 1e17 }},
 	{"any bits", 8.2, func(r *rng.Source, _ float64) float64 { return math.Float64frombits(r.Uint64()) }},
@@ -27,7 +29,9 @@ var shapes = []struct {
 	}},
 }
 
-func same(a, b Sample) bool { return a.Time == b.Time && math.Float64bits(a.Value) == math.Float64bits(b.Value) }
+func same(a, b Sample) bool {
+	return a.Time == b.Time && math.Float64bits(a.Value) == math.Float64bits(b.Value)
+}
 
 func TestSizes(t *testing.T) {
 	for _, shape := range shapes {

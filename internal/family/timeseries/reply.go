@@ -32,7 +32,8 @@ func appendShort(dst []byte, v float64) (_ []byte, ok bool) {
 	return dst, true
 }
 
-// appendValue prints the shortest digits that read back, with an exponent below 1 and from 1e16 on.
+// appendValue prints the shortest digits that read back. An exponent stands for the zeros in
+// front of numbers below 1, and for those at the end of numbers from 2^52 on.
 func appendValue(dst []byte, v float64) []byte {
 	if dst, ok := appendShort(dst, v); ok {
 		return dst
@@ -42,8 +43,12 @@ func appendValue(dst []byte, v float64) []byte {
 		return append(dst, "Infinity"...)
 	case math.IsInf(v, -1):
 		return append(dst, "-Infinity"...)
-	case size >= 1 && size < 1e16, size == 0, math.IsNaN(v):
+	case size >= 1 && size < 1<<52, size == 0, math.IsNaN(v):
 		return strconv.AppendFloat(dst, v, 'f', -1, 64)
+	case size >= 1 && size < 1e17:
+		if plain := strconv.AppendFloat(dst, v, 'f', -1, 64); plain[len(plain)-1] != '0' {
+			return plain
+		}
 	}
 	dst = strconv.AppendFloat(dst, v, 'E', -1, 64)
 	i := bytes.LastIndexByte(dst, 'E') + 1

@@ -30,7 +30,9 @@ type reencoder struct {
 
 func (b *reencoder) Heap() *offheap.Heap { return b.heap }
 
-func (b *reencoder) Value(_ dict.Kind, word uint64) { b.encoded = encodeAndFree(series.At(b.heap, offheap.Ref(word))) }
+func (b *reencoder) Value(_ dict.Kind, word uint64) {
+	b.encoded = encodeAndFree(series.At(b.heap, offheap.Ref(word)))
+}
 
 func reencode(h *offheap.Heap, encoded []byte) ([]byte, error) {
 	b := &reencoder{heap: h}
