@@ -90,7 +90,7 @@ func (t *Txn) put(l *loc, k Key, found bool, s dict.Shape) []byte {
 	o := l.object()
 	t.ks.preserve(l.sh, l.tb, o.Rec)
 	if l.tb.tags != nil {
-		t.ks.untag(l.tb, o)
+		l.tb.untag(t.ks, o)
 	}
 	t.ks.free(l.sh, o)
 	if s.Expiry == KeepTTL {
@@ -103,7 +103,7 @@ func (t *Txn) put(l *loc, k Key, found bool, s dict.Shape) []byte {
 func (l *loc) filled(t *Txn, k Key, kind dict.Kind) {
 	if value.HasTags(kind) {
 		o, _ := t.Stored(k)
-		t.ks.tag(l.tb, o)
+		l.tb.tag(t.ks, o)
 	}
 }
 

@@ -9,27 +9,27 @@ import (
 // lock of its own, and goes with its table through flushes, swaps and full syncs.
 
 // tag brings the index up to date with o, which is in tb.
-func (ks *Keyspace) tag(tb *table, o value.Object) {
+func (tb *table) tag(ks *Keyspace, o value.Object) {
 	if tb.tags == nil {
 		tb.tags = tagindex.New()
 	}
-	ks.setTags(tb, o.Rec.Key(), o.Class().Tags(o))
+	tb.setTags(ks, o.Rec.Key(), o.Class().Tags(o))
 }
 
 // untag is called before o leaves tb, which has an index.
-func (ks *Keyspace) untag(tb *table, o value.Object) {
+func (tb *table) untag(ks *Keyspace, o value.Object) {
 	if value.HasTags(o.Rec.Kind()) {
-		ks.setTags(tb, o.Rec.Key(), nil)
+		tb.setTags(ks, o.Rec.Key(), nil)
 	}
 }
 
-func (ks *Keyspace) setTags(tb *table, key []byte, tags []uint64) {
+func (tb *table) setTags(ks *Keyspace, key []byte, tags []uint64) {
 	before := tb.tags.Size()
 	tb.tags.Set(key, tags)
 	ks.otherUsed.Add(int64(tb.tags.Size() - before))
 }
 
-func (ks *Keyspace) dropTags(tb *table) {
+func (tb *table) dropTags(ks *Keyspace) {
 	if tb.tags != nil {
 		ks.otherUsed.Add(-int64(tb.tags.Size()))
 		tb.tags = nil

@@ -18,7 +18,7 @@ func (ks *Keyspace) drain(sh *shard, tb *table, pos uint64, n int) uint64 {
 	var room [64]offheap.Ref
 	c := ks.cut.Load()
 	inSlices := n != math.MaxInt
-	ks.dropTags(tb)
+	tb.dropTags(ks)
 	for {
 		var refs []offheap.Ref
 		refs, pos = tb.d.Drain(sh.heap, pos, room[:0])

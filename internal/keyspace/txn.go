@@ -264,7 +264,7 @@ func (t *Txn) remove(l *loc, k Key) {
 func (t *Txn) detach(l *loc, k Key) {
 	t.noteChange(l.sh, k, true)
 	if l.tb.tags != nil {
-		t.ks.untag(l.tb, l.object())
+		l.tb.untag(t.ks, l.object())
 	}
 	r := l.pos.Ref()
 	l.tb.d.Delete(l.d, l.sh.heap, &l.pos)

@@ -83,7 +83,7 @@ func (m *Mutable) Changed(n int) {
 }
 
 // Retag notes that the tags of the value have changed.
-func (m *Mutable) Retag() { m.t.ks.tag(m.l.tb, m.Object) }
+func (m *Mutable) Retag() { m.l.tb.tag(m.t.ks, m.Object) }
 
 // Amended is Changed for a change that cannot help a client blocked on the key,
 // such as an acknowledgement in a stream. It wakes nobody.

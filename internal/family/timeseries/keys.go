@@ -89,7 +89,7 @@ func mayLink(c *command.Ctx, a, b keyspace.Key) bool {
 
 // follow looks up another series that s refers to. A write deletes it if it has expired, so that
 // replicas miss it too.
-func (s named) follow(c *command.Ctx, key []byte) (other named, ok bool) {
+func follow(c *command.Ctx, s named, key []byte) (other named, ok bool) {
 	k := keyspace.KeyOf(key)
 	if bytes.Equal(key, s.key.B) || !mayLink(c, s.key, k) {
 		return other, false
@@ -106,7 +106,7 @@ func (s named) follow(c *command.Ctx, key []byte) (other named, ok bool) {
 
 // destination returns the series under key if s has a live rule for it.
 func (s named) destination(c *command.Ctx, key []byte) (d named, ok bool) {
-	if d, ok = s.follow(c, key); !ok {
+	if d, ok = follow(c, s, key); !ok {
 		return d, false
 	}
 	source, ok := d.Source()
@@ -116,7 +116,7 @@ func (s named) destination(c *command.Ctx, key []byte) (d named, ok bool) {
 // source returns the series that is compacted into s, and its rule. The rule is nil if there is none.
 func (s named) source(c *command.Ctx) (from named, r *series.Rule) {
 	if key, ok := s.Source(); ok {
-		if from, ok = s.follow(c, key); ok {
+		if from, ok = follow(c, s, key); ok {
 			r = from.RuleFor(s.key.B)
 		}
 	}
@@ -145,7 +145,7 @@ func (s named) openBucket(c *command.Ctx) []series.Sample {
 }
 
 // newest appends the newest sample to dst, if there is one.
-func (s named) newest(c *command.Ctx, dst []series.Sample, latest bool) []series.Sample {
+func newest(c *command.Ctx, s named, dst []series.Sample, latest bool) []series.Sample {
 	if latest {
 		if open := s.openBucket(c); open != nil {
 			return append(dst, open...)

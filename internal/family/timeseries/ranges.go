@@ -200,6 +200,6 @@ func runGet(c *command.Ctx) error {
 	} else if latest && !is(c.Arg(2), "latest") {
 		return errGetWord
 	}
-	writeNewest(c.W, s.newest(c, make([]series.Sample, 0, 1), latest))
+	writeNewest(c.W, newest(c, s, make([]series.Sample, 0, 1), latest))
 	return nil
 }

@@ -84,16 +84,16 @@ func checkChain(c *command.Ctx, from, to named) error {
 	if _, r := to.source(c); r != nil {
 		return errTargetTaken
 	}
-	if to.chainsBeyond(c, room) {
+	if chainsBeyond(c, to, room) {
 		return errTargetRules
 	}
 	return nil
 }
 
 // chainsBeyond reports whether a chain of more than n rules starts at s.
-func (s named) chainsBeyond(c *command.Ctx, n int) bool {
+func chainsBeyond(c *command.Ctx, s named, n int) bool {
 	for _, key := range s.EachRule {
-		if d, ok := s.destination(c, key); ok && (n == 0 || d.chainsBeyond(c, n-1)) {
+		if d, ok := s.destination(c, key); ok && (n == 0 || chainsBeyond(c, d, n-1)) {
 			return true
 		}
 	}

@@ -115,7 +115,7 @@ func (s *selection) each(c *command.Ctx, visit func(key []byte, labels series.La
 		for _, m := range found {
 			one := m.series()
 			if t.reset(); s.newestOnly {
-				t.samples = one.newest(c, t.samples, s.latest)
+				t.samples = newest(c, one, t.samples, s.latest)
 				t.endColumn(0, 0)
 			} else if err := r.run(c, t, one, 0); err != nil {
 				c.W.Buf = c.W.Buf[:mark]
