@@ -17,6 +17,7 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/family/aggregates"
 	"sigrun/internal/family/searches"
+	"sigrun/internal/family/timeseries"
 	"sigrun/internal/search"
 )
 
@@ -57,6 +58,7 @@ func spread(s *core, handlers map[string]command.Handler, indexes *search.Servic
 	}
 	for _, rules := range []map[string]gather.Rule{
 		searches.Rules(indexes, aggregates.Rules(indexes)),
+		timeseries.Rules(),
 	} {
 		for name, rule := range rules {
 			local := handlers[name]
