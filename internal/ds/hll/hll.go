@@ -28,6 +28,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"math/bits"
+
+	"sigrun/internal/hash/murmur"
 )
 
 // Sizes in bytes, but for the number of registers.
@@ -93,28 +95,8 @@ const hashSeed = 0xadc83b19
 
 // place is the register of an element and the rank that its hash has.
 func place(elem []byte) (index int, rank uint8) {
-	h := hash(elem, hashSeed)
+	h := murmur.Sum64(elem, hashSeed)
 	return int(h & (Registers - 1)), uint8(bits.TrailingZeros64(h>>indexBits|1<<(maxRank-1))) + 1
-}
-
-// hash is the 64-bit variant A of MurmurHash2.
-func hash(b []byte, seed uint64) uint64 {
-	const m, r = 0xc6a4a7935bd1e995, 47
-	h := seed ^ uint64(len(b))*m
-	for ; len(b) >= 8; b = b[8:] {
-		k := binary.LittleEndian.Uint64(b) * m
-		k = (k ^ k>>r) * m
-		h = (h ^ k) * m
-	}
-	if len(b) > 0 {
-		var tail uint64
-		for i := len(b) - 1; i >= 0; i-- {
-			tail = tail<<8 | uint64(b[i])
-		}
-		h = (h ^ tail) * m
-	}
-	h = (h ^ h>>r) * m
-	return h ^ h>>r
 }
 
 // Check reports what is wrong with b, which is valid.
