@@ -1,0 +1,158 @@
+package sketch
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"sigrun/internal/num"
+	"sigrun/internal/offheap"
+)
+
+// TDigest is a merging t-digest (Dunning and Ertl, 2019). The main list has the centroids and
+// the values that came after them. It is compressed when it reaches its capacity.
+//
+// Compressing loses information, so reads and saves must not do it: a replica would drift from
+// its primary. They only sort the list, stably, which changes no later result. Reads answer
+// from a compressed copy in the extra list.
+type TDigest struct{ Sketch }
+
+// Centroid stands for Weight values. A weight is a whole number, at least 1.
+type Centroid struct{ Mean, Weight float64 }
+
+// TDigestState describes a digest.
+type TDigestState struct {
+	Compression  int64 // 1 to MaxCompression
+	Min, Max     float64
+	Weight       float64 // of all centroids, up to MaxWeight
+	Compressions int64   // of the main list
+
+	// These are statistics of this copy. They count a read after a write as a compression.
+	Merged, Unmerged, Summaries int64
+	UnmergedWeight              float64
+
+	sorted bool
+}
+
+// Limits of a digest.
+const (
+	MaxCompression = (math.MaxInt32 - 10) / 6
+	MaxWeight      = 1 << 62
+)
+
+// NewTDigest returns an empty digest. It allocates as it fills.
+func NewTDigest(h *offheap.Heap, compression int64) TDigest {
+	t := TDigest{create(h, TypeTDigest, TDigestState{Compression: compression})}
+	t.Reset()
+	return t
+}
+
+// RestoreTDigest returns a digest with a copy of centroids. The input may be hostile.
+func RestoreTDigest(h *offheap.Heap, s TDigestState, centroids []Centroid) (TDigest, error) {
+	invalid := func(c Centroid) bool { return !(c.Weight >= 1 && c.Weight <= MaxWeight) }
+	sum := 0.0
+	for _, c := range centroids {
+		sum += c.Weight
+	}
+	const rounding = 1e-6
+	if s.Compression < 1 || s.Compression > MaxCompression || slices.ContainsFunc(centroids, invalid) ||
+		!(math.Abs(sum-s.Weight) <= sum*rounding && s.Weight <= MaxWeight) {
+		return TDigest{}, ErrInvalid
+	}
+	s.Merged = int64(len(centroids))
+	t := TDigest{create(h, TypeTDigest, s)}
+	copy(resize[Centroid](t.Sketch, &t.header().main, len(centroids)), centroids)
+	return t, nil
+}
+
+// State is a read-only view of the state.
+func (t TDigest) State() *TDigestState { return stateOf[TDigestState](t.Sketch) }
+
+// Capacity bounds the length of the main list.
+func (s *TDigestState) Capacity() int64 { return 6*s.Compression + 10 }
+
+// Reset removes all values.
+func (t TDigest) Reset() {
+	t.eachBlock(t.release)
+	*t.State() = TDigestState{Compression: t.State().Compression, Min: math.MaxFloat64, Max: -math.MaxFloat64}
+}
+
+// Add adds a finite value. The caller keeps the total within MaxWeight.
+func (t TDigest) Add(c Centroid) {
+	s, h := t.State(), t.header()
+	if int64(h.main.len) >= s.Capacity()-1 {
+		t.compress()
+	}
+	push(t.Sketch, &h.main, c)
+	s.Min, s.Max, s.Weight = min(s.Min, c.Mean), max(s.Max, c.Mean), s.Weight+c.Weight
+	s.Unmerged, s.UnmergedWeight = s.Unmerged+1, s.UnmergedWeight+c.Weight
+	s.sorted, h.extra.len = false, 0
+}
+
+// Merge adds the values of another digest to t, which has not been read yet. The caller keeps
+// the total within MaxWeight.
+func (t TDigest) Merge(from TDigest) {
+	s, summary := t.State(), from.Summary()
+	if s.Unmerged > 0 {
+		t.compress()
+	}
+	for _, c := range summary.centroids {
+		t.Add(c)
+	}
+	s.Min, s.Max = min(s.Min, summary.min), max(s.Max, summary.max)
+}
+
+// Centroids is a read-only view of the main list, by ascending means.
+func (t TDigest) Centroids() []Centroid {
+	all := view[Centroid](t.Sketch, t.header().main)
+	if s := t.State(); !s.sorted {
+		slices.SortStableFunc(all, func(a, b Centroid) int { return cmp.Compare(a.Mean, b.Mean) })
+		s.sorted = true
+	}
+	return all
+}
+
+func (t TDigest) compress() {
+	all, n := t.Centroids(), 0
+	t.State().cluster(all, func(c Centroid) { all[n], n = c, n+1 })
+	t.header().main.len = n
+	t.State().Compressions++
+}
+
+// cluster joins neighbours as far as the scale function k₂ allows, and emits the results in order.
+func (s *TDigestState) cluster(sorted []Centroid, emit func(Centroid)) {
+	scale := float64(s.Compression) / (2 * math.Pi * s.Weight * num.Log(s.Weight))
+	open, before := sorted[0], 0.0
+	s.Merged, s.Unmerged, s.UnmergedWeight = 1, 0, 0
+	for _, c := range sorted[1:] {
+		weight := open.Weight + c.Weight
+		from, to := before/s.Weight, (before+weight)/s.Weight
+		if size := weight * scale; size <= from*(1-from) && size <= to*(1-to) {
+			open = open.join(c)
+			continue
+		}
+		emit(open)
+		open, before, s.Merged = c, before+open.Weight, s.Merged+1
+	}
+	emit(open)
+}
+
+func (c Centroid) join(next Centroid) Centroid {
+	weight := c.Weight + next.Weight
+	mean := c.Mean + (next.Mean-c.Mean)*next.Weight/weight
+	if math.IsInf(mean, 0) {
+		// The conversions forbid fused operations, which round differently.
+		mean = float64(c.Weight/weight*c.Mean) + float64(next.Weight/weight*next.Mean)
+	}
+	return Centroid{max(c.Mean, min(mean, next.Mean)), weight}
+}
+
+// Summary returns the distribution of the values. It is valid until the next change.
+func (t TDigest) Summary() Summary {
+	s, h := t.State(), t.header()
+	if h.extra.len == 0 && h.main.len > 0 {
+		s.Summaries += min(s.Unmerged, 1)
+		s.cluster(t.Centroids(), func(c Centroid) { push(t.Sketch, &h.extra, c) })
+	}
+	return Summary{view[Centroid](t.Sketch, h.extra), s.Min, s.Max, s.Weight}
+}
