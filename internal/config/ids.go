@@ -263,6 +263,15 @@ const (
 	ShutdownTimeout            // shutdown-timeout
 	Supervised                 // supervised
 
+	SketchMaxAllocation          // sketch-max-allocation
+	BFErrorRate                  // bf-error-rate
+	BFInitialSize                // bf-initial-size
+	BFExpansionFactor            // bf-expansion-factor
+	CFInitialSize                // cf-initial-size
+	CFBucketSize                 // cf-bucket-size
+	CFMaxIterations              // cf-max-iterations
+	CFExpansionFactor            // cf-expansion-factor
+	CFMaxExpansions              // cf-max-expansions
 	SearchTimeout                // search-timeout
 	SearchOnTimeout              // search-on-timeout
 	SearchDefaultDialect         // search-default-dialect

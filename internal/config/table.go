@@ -7,7 +7,7 @@ import (
 
 // table holds every row at its ID; the row of ID 0 is empty.
 var table = buildTable(
-	networkRows, tlsRows, securityRows, memoryRows, searchRows, seriesRows, encodingRows,
+	networkRows, tlsRows, securityRows, memoryRows, sketchRows, searchRows, seriesRows, encodingRows,
 	persistenceRows, replicationRows, clusterRows, loggingRows, processRows,
 	insideRows,
 )

@@ -36,6 +36,7 @@ import (
 	"sigrun/internal/family/hyperloglogs"
 	"sigrun/internal/family/jsons"
 	"sigrun/internal/family/lists"
+	"sigrun/internal/family/probabilistic"
 	"sigrun/internal/family/pubsub"
 	"sigrun/internal/family/searches"
 	"sigrun/internal/family/sets"
@@ -68,6 +69,7 @@ func (s *Server) handlers(scripted *scripts.Engine, indexes *search.Service) map
 		hashes.Handlers(),
 		jsons.Handlers(func() int64 { return s.opt.Config.Int(config.JSONMaxDocumentSize) }),
 		lists.Handlers(),
+		probabilistic.Handlers(s.opt.Config),
 		pubsub.Handlers(),
 		hyperloglogs.Handlers(),
 		searches.Handlers(indexes, aggregates.Handlers(indexes)),

@@ -104,6 +104,10 @@ func (g *generator) appendValue(c call, a *command.Arg) call {
 		text = g.pick("*", "1", "#", "*->1", "[0-9]?")
 	case a.Name == "links":
 		text = "4"
+	case a.Type == command.ArgDouble && slices.Contains([]string{"error", "error_rate", "probability", "rate", "ratio"}, a.Name):
+		text = "0.5"
+	case a.Name == "capacity":
+		text = "8"
 	case a.Name == "path":
 		text = g.pick("1", "$", "$.*")
 	case strings.HasPrefix(a.Name, "num"):

@@ -28,6 +28,11 @@ var samples = map[command.Group]string{
 	"bitmap":      "SET k abcdefghi",
 	"hyperloglog": "PFADD k 1 a b",
 	"list":        "RPUSH k 1 a 1 b",
+	"bf":          "BF.INSERT k CAPACITY 1 ITEMS 1 a",
+	"cf":          "CF.INSERT k CAPACITY 4 ITEMS 1 1 1 1 1",
+	"cms":         "CMS.INITBYDIM k 3 2; CMS.INCRBY k 1 1",
+	"topk":        "TOPK.RESERVE k 1 2 2 0.5; TOPK.ADD k 1",
+	"tdigest":     "TDIGEST.CREATE k; TDIGEST.ADD k 1 2",
 	"set":         "SADD k 1 2 3",
 	"hash":        "HSET k 1 1 a b",
 	"sorted-set":  "ZADD k 1 1 2 a 3.5 b",
@@ -41,11 +46,17 @@ var samples = map[command.Group]string{
 		"XREADGROUP GROUP 1 1 COUNT 2 STREAMS k >; XDEL k 0-1",
 }
 
+// needNoKey are the commands that refuse a key that exists.
+var needNoKey = []string{"bf.reserve", "cf.reserve", "cms.initbydim", "cms.initbyprob", "topk.reserve", "tdigest.create"}
+
 // sampleFor picks the sample of a module's command by the part of its name before the dot, or
 // else by the module's name.
 func sampleFor(spec *command.Spec) string {
 	if spec.Module == nil {
 		return samples[spec.Group]
+	}
+	if slices.Contains(needNoKey, spec.Name) {
+		return ""
 	}
 	prefix, _, _ := strings.Cut(spec.Name, ".")
 	return cmp.Or(samples[command.Group(prefix)], samples[command.Group(spec.Module.Name)])
@@ -60,6 +71,7 @@ var leftOut = map[string]string{
 	"ft.spellcheck": needsIndex, "ft.cursor": "needs an open cursor",
 	"ft.aggregate": "its steps must fit each other", "ft.hybrid": "its steps must fit each other",
 	"failover": "needs a replica", "psync": "takes over the connection", "waitaof": "needs an AOF",
+	"bf.load":     "needs a dump; FuzzDecode in types/sketches damages one",
 	"client|kill": "closes the connection", "client|pause": "holds the connection",
 	"client|tracking": "needs the ID of a client", "watch": "is not allowed in a transaction", "object|freq": "needs an LFU policy",
 	"ft._fanout": "needs a cluster",
@@ -91,7 +103,7 @@ type rig struct {
 func start(t *testing.T, args ...string) *rig {
 	t.Logf("seed %d", *seed)
 	// With short strings, no valid call needs much memory.
-	s := testkit.StartSigrun(t, append([]string{"--proto-max-bulk-len", "1mb"}, args...)...)
+	s := testkit.StartSigrun(t, append([]string{"--proto-max-bulk-len", "1mb", "--sketch-max-allocation", "1mb"}, args...)...)
 	r := &rig{Client: s.Dial(t), t: t, server: s, gen: generator{chance: rng.New(*seed)}}
 	r.MustDo("FUNCTION", "LOAD", "#!lua name=l\nserver.register_function{function_name='1', callback=function() end, flags={'no-writes'}}")
 	r.MustDo("SET", sampleKey, "1")

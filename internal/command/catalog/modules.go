@@ -18,7 +18,7 @@ var modules = []struct {
 	// TS.*
 	{command.ModuleInfo{Name: "timeseries", Version: 11202}, modulerows.TimeSeries()},
 	// BF.*, CF.*, CMS.*, TOPK.*, TDIGEST.*
-	{command.ModuleInfo{Name: "bf", Version: 20802}, nil},
+	{command.ModuleInfo{Name: "bf", Version: 20802}, modulerows.Sketches()},
 	// V*
 	{command.ModuleInfo{Name: "vectorset", Version: 1}, modulerows.VectorSets()},
 }

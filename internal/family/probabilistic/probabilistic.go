@@ -1,0 +1,208 @@
+// Package probabilistic has the commands of sketches: BF.*, CF.*, CMS.*, TOPK.* and TDIGEST.*.
+// Replies and errors are those of RedisBloom 2.8; docs/sketches.md lists the differences.
+//
+// A replica may have other settings. So the feed gets all parameters of a new filter, and
+// only the items that no limit has refused.
+package probabilistic
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/ds/sketch"
+	"sigrun/internal/keyspace"
+	"sigrun/internal/num"
+	"sigrun/internal/offheap"
+	"sigrun/internal/types/sketches"
+	"sigrun/internal/value"
+)
+
+// family has the handlers that depend on settings.
+type family struct {
+	config  *config.Store
+	ceiling int64 // bytes that one command may allocate, whatever the settings say
+}
+
+// Handlers are the commands of this package.
+func Handlers(settings *config.Store) map[string]command.Handler {
+	f := &family{settings, int64(sketch.MaxBudget)}
+	if memory := settings.Memory(); memory > 0 {
+		f.ceiling = min(f.ceiling, memory/2)
+	}
+	return map[string]command.Handler{
+		"bf.add": f.bloomAdd, "bf.madd": f.bloomAdd, "bf.insert": f.bloomInsert, "bf.reserve": f.bloomReserve,
+		"bf.exists": bloomExists, "bf.mexists": bloomExists, "bf.card": bloomCard, "bf.info": f.bloomInfo, "bf.debug": bloomDebug,
+		"bf.scandump": bloomScanDump, "bf.loadchunk": f.bloomLoadChunk, "bf.load": bloomLoad,
+
+		"cf.add": f.cuckooAdd(false), "cf.addnx": f.cuckooAdd(true), "cf.insert": f.cuckooInsert(false), "cf.insertnx": f.cuckooInsert(true),
+		"cf.reserve": f.cuckooReserve, "cf.exists": cuckooExists, "cf.mexists": cuckooExists, "cf.count": cuckooCount,
+		"cf.del": cuckooDel, "cf.compact": cuckooCompact, "cf.info": cuckooInfo, "cf.debug": cuckooDebug,
+		"cf.scandump": cuckooScanDump, "cf.loadchunk": f.cuckooLoadChunk,
+
+		"cms.initbydim": f.countMinInit(gridBySize), "cms.initbyprob": f.countMinInit(gridByError),
+		"cms.incrby": countMinIncrBy, "cms.query": countMinQuery, "cms.merge": countMinMerge, "cms.info": countMinInfo,
+
+		"topk.reserve": f.topKReserve, "topk.add": topKAdd, "topk.incrby": topKIncrBy, "topk.query": topKQuery,
+		"topk.count": topKCount, "topk.list": topKList, "topk.info": topKInfo,
+
+		"tdigest.create": digestCreate, "tdigest.reset": digestReset, "tdigest.add": digestAdd, "tdigest.merge": digestMerge,
+		"tdigest.min": digestEnd(false), "tdigest.max": digestEnd(true), "tdigest.info": digestInfo,
+		"tdigest.quantile": digestQuery(parseQuantile, quantile), "tdigest.cdf": digestQuery(parseValue("cdf"), cdf),
+		"tdigest.rank": digestQuery(parseValue("value"), rank), "tdigest.revrank": digestQuery(parseValue("value"), reverseRank),
+		"tdigest.byrank": digestQuery(parseRank, byRank(false)), "tdigest.byrevrank": digestQuery(parseRank, byRank(true)),
+		"tdigest.trimmed_mean": digestTrimmedMean,
+	}
+}
+
+const (
+	errNotFound    = command.ReplyError("ERR not found")
+	errExists      = command.ReplyError("ERR item exists")
+	errUnknownArg  = command.ReplyError("Unknown argument received")
+	errBadCapacity = command.ReplyError("Bad capacity")
+	errTooLarge    = command.ReplyError("ERR Insufficient memory: the sketch exceeds sketch-max-allocation or the server's memory")
+)
+
+func errArity(c *command.Ctx) error {
+	return command.ReplyError("ERR wrong number of arguments for '" + c.Spec.Name + "' command")
+}
+
+// tooLargeOr words an error of package sketch.
+func tooLargeOr(err error, otherwise command.ReplyError) command.ReplyError {
+	if errors.Is(err, sketch.ErrTooLarge) {
+		return errTooLarge
+	}
+	return otherwise
+}
+
+// replayed reports whether another server, perhaps with other limits, has accepted the command.
+func replayed(c *command.Ctx) bool { return c.Origin == command.FromReplay }
+
+// budget is what the command may allocate.
+func (f *family) budget(c *command.Ctx) sketch.Budget {
+	if replayed(c) {
+		return sketch.MaxBudget
+	}
+	limit := min(f.ceiling, f.config.Int(config.SketchMaxAllocation))
+	if all := f.config.Int(config.MaxMemory); all > 0 {
+		limit = min(limit, all)
+	}
+	return sketch.Budget(limit)
+}
+
+// kind finds the sketches of one type. For an absent key, its methods return the zero T and
+// the error missing, which may be nil.
+type kind[T ~struct{ sketch.Sketch }] sketch.Type
+
+const (
+	blooms    = kind[sketch.Bloom](sketch.TypeBloom)
+	cuckoos   = kind[sketch.Cuckoo](sketch.TypeCuckoo)
+	countMins = kind[sketch.CountMin](sketch.TypeCountMin)
+	topKs     = kind[sketch.TopK](sketch.TypeTopK)
+	digests   = kind[sketch.TDigest](sketch.TypeTDigest)
+)
+
+func (k kind[T]) of(o value.Object) (T, error) {
+	if !sketches.Is(o, sketch.Type(k)) {
+		return T{}, command.ErrWrongType
+	}
+	return T{sketches.Of(o)}, nil
+}
+
+// read looks up key number i.
+func (k kind[T]) read(c *command.Ctx, i int, missing error) (T, error) {
+	o, ok := c.Tx.Read(c.Keys[i])
+	if !ok {
+		c.Event(command.EventKeyMiss, "keymiss", c.Keys[i].B)
+		return T{}, missing
+	}
+	return k.of(o)
+}
+
+// mutate looks up the first key for a change.
+func (k kind[T]) mutate(c *command.Ctx, m *keyspace.Mutable, missing error) (T, error) {
+	if !m.Open(c.Tx, c.Keys[0]) {
+		return T{}, missing
+	}
+	return k.of(m.Object)
+}
+
+// vacant returns an error if the first key is taken.
+func (k kind[T]) vacant(c *command.Ctx, taken error) error {
+	o, ok := c.Tx.Lookup(c.Keys[0])
+	if !ok {
+		return nil
+	}
+	if _, err := k.of(o); err != nil {
+		return err
+	}
+	return taken
+}
+
+func heap(c *command.Ctx) *offheap.Heap { return c.Tx.Heap(c.Keys[0]) }
+
+// store gives s to the first key.
+func store(c *command.Ctx, s sketch.Sketch) {
+	if c.Tx.Store(c.Keys[0], value.KindSketch, uint64(s.Ref), keyspace.NoExpiry) {
+		c.Event(command.EventNew, "new", c.Arg(1))
+	}
+}
+
+func replyOK(c *command.Ctx) error {
+	c.W.OK()
+	return nil
+}
+
+// variadic reports whether the command takes many items, and so replies with an array.
+func variadic(c *command.Ctx) bool { return c.Spec.Arity < 0 }
+
+// items returns the arguments after the key, and starts a reply with an entry for each.
+func items(c *command.Ctx) [][]byte {
+	if variadic(c) {
+		c.W.Array(len(c.Argv) - 2)
+	}
+	return c.Argv[2:]
+}
+
+// field writes an entry of a map.
+func field[N int | int64 | uint64 | float64](c *command.Ctx, name string, n N) {
+	c.W.SimpleString(name)
+	c.W.Int(int64(n))
+}
+
+// keyword is the position of a word among the arguments from number from on, or 0.
+func keyword(c *command.Ctx, from int, word string) int {
+	if i := slices.IndexFunc(c.Argv[from:], func(arg []byte) bool { return command.Is(arg, word) }); i >= 0 {
+		return from + i
+	}
+	return 0
+}
+
+// operand reads the value of an option.
+func operand[T any](c *command.Ctx, a *command.Args, parse func([]byte) (T, bool), bad command.ReplyError) T {
+	if !a.More() {
+		a.Fail(errArity(c))
+	}
+	v, ok := parse(a.Next())
+	if !ok {
+		a.Fail(bad)
+	}
+	return v
+}
+
+func parsePositive(b []byte) (uint64, bool) {
+	n, ok := num.ParseInt(b)
+	return uint64(n), ok && n > 0
+}
+
+func parseRate(b []byte) (float64, bool) {
+	f, ok := num.ParseFloat(b)
+	return f, ok && sketch.IsRate(f)
+}
+
+// effect feeds a command on the first key. Words are separated by blanks, and raw follows them.
+func effect(c *command.Ctx, name, words string, raw ...[]byte) {
+	c.Effect(slices.Concat([][]byte{[]byte(name), c.Arg(1)}, bytes.Fields([]byte(words)), raw)...)
+}

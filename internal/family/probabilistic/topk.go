@@ -1,0 +1,160 @@
+package probabilistic
+
+import (
+	"sigrun/internal/command"
+	"sigrun/internal/ds/sketch"
+	"sigrun/internal/keyspace"
+	"sigrun/internal/num"
+)
+
+const (
+	errNoTopK = command.ReplyError("TopK: key does not exist")
+
+	maxIncrement    = 100_000
+	errBadIncrement = "TopK: increment must be an integer greater or equal to 0                            and smaller or equal to 100,000"
+)
+
+func parseDecay(b []byte) (float64, bool) {
+	f, ok := num.ParseFloat(b)
+	return f, ok && f > 0 && f <= 1
+}
+
+// TOPK.RESERVE key k [width depth decay]
+func (f *family) topKReserve(c *command.Ctx) error {
+	if len(c.Argv) != 3 && len(c.Argv) != 6 {
+		return errArity(c)
+	}
+	if c.Tx.Exists(c.Keys[0]) {
+		return command.ReplyError("TopK: key already exists")
+	}
+	a := c.Args(2)
+	s := sketch.TopKState{K: operand(c, &a, parsePositive, "TopK: invalid k"), Grid: sketch.Grid{Width: 8, Depth: 7}, Decay: 0.9}
+	if a.More() {
+		s.Width = operand(c, &a, parsePositive, "TopK: invalid width")
+		s.Depth = operand(c, &a, parsePositive, "TopK: invalid depth")
+		s.Decay = operand(c, &a, parseDecay, "TopK: invalid decay value. must be '<= 1' & '> 0'")
+	}
+	if a.Err() != nil {
+		return a.Err()
+	}
+	t, err := sketch.NewTopK(heap(c), s, new(f.budget(c)))
+	if err != nil {
+		return errTooLarge
+	}
+	store(c, t.Sketch)
+	return replyOK(c)
+}
+
+// TOPK.ADD key item ...
+func topKAdd(c *command.Ctx) error {
+	var m keyspace.Mutable
+	t, err := topKs.mutate(c, &m, errNoTopK)
+	if err != nil {
+		return err
+	}
+	for _, item := range items(c) {
+		if !t.Add(item, 1, c.W.Bulk) {
+			c.W.Null()
+		}
+	}
+	m.Changed(1)
+	return nil
+}
+
+// TOPK.INCRBY key item increment [item increment ...]
+//
+// The error of a bad increment ends the reply. The items before it count.
+func topKIncrBy(c *command.Ctx) error {
+	if len(c.Argv)%2 != 0 {
+		return errArity(c)
+	}
+	var m keyspace.Mutable
+	t, err := topKs.mutate(c, &m, errNoTopK)
+	if err != nil {
+		return err
+	}
+	mark, end := c.W.Mark(), 2
+	for ; end < len(c.Argv); end += 2 {
+		n, ok := num.ParseInt(c.Arg(end + 1))
+		if !ok || n < 0 || n > maxIncrement {
+			c.W.Error(errBadIncrement)
+			break
+		}
+		if !t.Add(c.Arg(end), uint32(n), c.W.Bulk) {
+			c.W.Null()
+		}
+	}
+	c.W.PatchArray(mark, min(end, len(c.Argv)-2)/2)
+	if end > 2 {
+		m.Changed(1)
+		c.Effect(c.Argv[:end]...)
+	}
+	return nil
+}
+
+// TOPK.QUERY key item ...
+func topKQuery(c *command.Ctx) error {
+	t, err := topKs.read(c, 0, errNoTopK)
+	if err != nil {
+		return err
+	}
+	for _, item := range items(c) {
+		c.W.Bool(t.Has(item))
+	}
+	return nil
+}
+
+// TOPK.COUNT key item ...
+func topKCount(c *command.Ctx) error {
+	t, err := topKs.read(c, 0, errNoTopK)
+	if err != nil {
+		return err
+	}
+	for _, item := range items(c) {
+		c.W.Int(int64(t.Count(item)))
+	}
+	return nil
+}
+
+// TOPK.LIST key [WITHCOUNT]
+func topKList(c *command.Ctx) error {
+	withCount := len(c.Argv) == 3
+	if len(c.Argv) > 3 {
+		return errArity(c)
+	}
+	if withCount && !command.Is(c.Arg(2), "withcount") {
+		return command.ReplyError("WITHCOUNT keyword expected")
+	}
+	t, err := topKs.read(c, 0, errNoTopK)
+	if err != nil {
+		return err
+	}
+	ranking := t.Ranking()
+	if withCount {
+		c.W.Array(2 * len(ranking))
+	} else {
+		c.W.Array(len(ranking))
+	}
+	for _, l := range ranking {
+		if c.W.Bulk(t.Name(l)); withCount {
+			c.W.Int(int64(l.Count))
+		}
+	}
+	return nil
+}
+
+// TOPK.INFO key
+func topKInfo(c *command.Ctx) error {
+	t, err := topKs.read(c, 0, errNoTopK)
+	if err != nil {
+		return err
+	}
+	s := t.State()
+	c.W.Map(4)
+	field(c, "k", s.K)
+	field(c, "width", s.Width)
+	field(c, "depth", s.Depth)
+	c.W.SimpleString("decay")
+	c.W.Double(s.Decay)
+	return nil
+}
