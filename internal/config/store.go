@@ -265,11 +265,3 @@ func (s *Store) DatabaseCount() int {
 	}
 	return int(s.Int(Databases))
 }
-
-// Memory is how much memory the process can have, in bytes; 0 if that is not known.
-func (s *Store) Memory() int64 {
-	if s.opt.Memory == nil {
-		return 0
-	}
-	return s.opt.Memory()
-}

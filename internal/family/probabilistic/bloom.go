@@ -104,6 +104,14 @@ func bloomEvent(c *command.Ctx, b sketch.Bloom, event string) {
 	}
 }
 
+// minExpansion lets a primary with Redis 8 say 0 for NONSCALING.
+func minExpansion(c *command.Ctx) int64 {
+	if replayed(c) {
+		return 0
+	}
+	return 1
+}
+
 func parseExpansion(b []byte) (int64, bool) {
 	n, ok := num.ParseInt(b)
 	return n, ok && n <= math.MaxUint32
@@ -130,7 +138,7 @@ func (f *family) bloomReserve(c *command.Ctx) error {
 		return command.ReplyError("Nonscaling filters cannot expand")
 	default:
 		a = c.Args(at + 1)
-		if o.expansion = operand(c, &a, parseExpansion, "ERR bad expansion"); o.expansion < 1 {
+		if o.expansion = operand(c, &a, parseExpansion, "ERR bad expansion"); o.expansion < minExpansion(c) {
 			a.Fail(command.ReplyError("ERR expansion should be greater or equal to 1"))
 		}
 	}
@@ -148,18 +156,18 @@ func parseSeed(b []byte) ([]byte, bool) { return b, len(b) == len(sketch.BloomCo
 // BF.INSERT key [option ...] ITEMS item ...
 func (f *family) bloomInsert(c *command.Ctx) error {
 	o, a, shrinks := f.bloomDefaults(), c.Args(2), false
-	for a.More() && !a.Flag("items") {
+	for a.More() && !abbreviated(c, &a, "items", 1) {
 		switch {
-		case a.Flag("error"):
+		case abbreviated(c, &a, "error", 2):
 			o.rate = operand(c, &a, num.ParseFloat, "Bad error rate")
-		case a.Flag("capacity"):
+		case abbreviated(c, &a, "capacity", 1):
 			o.capacity = operand(c, &a, num.ParseInt, errBadCapacity)
-		case a.Flag("expansion"):
+		case abbreviated(c, &a, "expansion", 1):
 			o.expansion = operand(c, &a, parseExpansion, "Bad expansion")
-			shrinks = o.expansion < 1
-		case a.Flag("nocreate"):
+			shrinks = o.expansion < minExpansion(c)
+		case abbreviated(c, &a, "nocreate", 3):
 			o.noCreate = true
-		case a.Flag("nonscaling"):
+		case abbreviated(c, &a, "nonscaling", 1):
 			o.nonScaling = true
 		case a.Flag("tightening"):
 			if o.tightening = operand(c, &a, num.ParseFloat, "ERR bad tightening ratio"); !sketch.IsRate(o.tightening) {
@@ -197,9 +205,11 @@ func (f *family) addToBloom(c *command.Ctx, items [][]byte, describe func() bloo
 	}
 	budget, created := f.budget(c), b.Ref == 0
 	if created {
-		if o := describe(); o.noCreate {
+		o := describe()
+		if o.noCreate {
 			return errNotFound
-		} else if err := o.create(c, &budget); err != nil {
+		}
+		if err := o.create(c, &budget); err != nil {
 			return err
 		}
 		b, _ = blooms.mutate(c, &m, nil)

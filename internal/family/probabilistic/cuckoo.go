@@ -122,13 +122,13 @@ func (f *family) cuckooAdd(unique bool) command.Handler {
 
 func (f *family) parseCuckooInsert(c *command.Ctx) (_ cuckooArgs, items [][]byte, _ error) {
 	o, a := f.cuckooDefaults(), c.Args(2)
-	for a.More() && !a.Flag("items") {
+	for a.More() && !abbreviated(c, &a, "items", 1) {
 		switch {
-		case a.Flag("capacity"):
+		case abbreviated(c, &a, "capacity", 1):
 			if o.capacity = operand(c, &a, num.ParseInt, errBadCapacity); o.capacity < 2*o.bucketSize && !replayed(c) {
 				a.Fail(errSmallCapacity)
 			}
-		case a.Flag("nocreate"):
+		case abbreviated(c, &a, "nocreate", 1):
 			o.noCreate = true
 		default:
 			a.Fail(errUnknownArg)

@@ -180,6 +180,17 @@ func keyword(c *command.Ctx, from int, word string) int {
 	return 0
 }
 
+// abbreviated is Args.Flag for the options of INSERT. RedisBloom looks only at their first
+// letters, and sends them to replicas as they came.
+func abbreviated(c *command.Ctx, a *command.Args, word string, letters int) bool {
+	next := c.Arg(len(c.Argv) - a.Left())
+	if !command.Is(next[:min(letters, len(next))], word[:letters]) {
+		return false
+	}
+	a.Next()
+	return true
+}
+
 // operand reads the value of an option.
 func operand[T any](c *command.Ctx, a *command.Args, parse func([]byte) (T, bool), bad command.ReplyError) T {
 	if !a.More() {

@@ -1,6 +1,8 @@
 package probabilistic
 
 import (
+	"strings"
+
 	"sigrun/internal/command"
 	"sigrun/internal/ds/sketch"
 	"sigrun/internal/keyspace"
@@ -122,7 +124,7 @@ func topKList(c *command.Ctx) error {
 	if len(c.Argv) > 3 {
 		return errArity(c)
 	}
-	if withCount && !command.Is(c.Arg(2), "withcount") {
+	if withCount && !strings.HasPrefix("withcount", strings.ToLower(string(c.Arg(2)))) {
 		return command.ReplyError("WITHCOUNT keyword expected")
 	}
 	t, err := topKs.read(c, 0, errNoTopK)

@@ -35,6 +35,7 @@ var formats = [...]format{
 
 func init() {
 	value.RegisterModule(&value.Class{
+		Name:      "sketch",
 		NameOf:    func(o value.Object) string { return formats[Of(o).Type()].name },
 		Effort:    func(o value.Object) int { return 1 + Of(o).Arrays() },
 		FreeSome:  freeSome,
