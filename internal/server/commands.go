@@ -69,7 +69,7 @@ func (s *Server) handlers(scripted *scripts.Engine, indexes *search.Service) map
 		hashes.Handlers(),
 		jsons.Handlers(func() int64 { return s.opt.Config.Int(config.JSONMaxDocumentSize) }),
 		lists.Handlers(),
-		probabilistic.Handlers(s.opt.Config),
+		probabilistic.Handlers(s.opt.Config, Memory()),
 		pubsub.Handlers(),
 		hyperloglogs.Handlers(),
 		searches.Handlers(indexes, aggregates.Handlers(indexes)),

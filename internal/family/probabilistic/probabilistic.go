@@ -26,10 +26,10 @@ type family struct {
 	ceiling int64 // bytes that one command may allocate, whatever the settings say
 }
 
-// Handlers are the commands of this package.
-func Handlers(settings *config.Store) map[string]command.Handler {
+// Handlers are the commands of this package. memory is how many bytes the process can have, or 0.
+func Handlers(settings *config.Store, memory int64) map[string]command.Handler {
 	f := &family{settings, int64(sketch.MaxBudget)}
-	if memory := settings.Memory(); memory > 0 {
+	if memory > 0 {
 		f.ceiling = min(f.ceiling, memory/2)
 	}
 	return map[string]command.Handler{

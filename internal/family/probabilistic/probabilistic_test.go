@@ -13,7 +13,7 @@ import (
 // test/modules compares replies and data with RedisBloom.
 
 func newRig(t *testing.T) *familytest.Rig {
-	return familytest.New(t, probabilistic.Handlers(config.New(config.Options{Memory: func() int64 { return 2 << 20 }})))
+	return familytest.New(t, probabilistic.Handlers(config.New(config.Options{}), 2<<20))
 }
 
 func TestAllocs(t *testing.T) {
