@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"sigrun/bench/pipelines"
 	"sigrun/internal/rng"
 )
 
@@ -44,7 +45,7 @@ func (t thinning) fill(r *rig, s *server) error {
 	var args []string
 	for _, size := range t.sizes {
 		for range 10 {
-			args = append(args, "SET", thinKey+"#", strings.Repeat("v", size), andThen)
+			args = append(args, "SET", thinKey+"#", strings.Repeat("v", size), pipelines.AndThen)
 		}
 	}
 	src := &counting{}
