@@ -30,7 +30,7 @@ func (g *Graph) Unlink(s *Scratch, id ID) {
 // Rescue finds new neighbours for a linked node if it has hardly any.
 func (g *Graph) Rescue(s *Scratch, id ID) {
 	if g.list(id, 0).degree() < min(max(g.M/4, 1), 4) {
-		g.Link(s, id, 4*g.M)
+		g.Link(s, id, 4*minEF)
 	}
 }
 

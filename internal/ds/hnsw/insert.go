@@ -2,11 +2,13 @@ package hnsw
 
 import "slices"
 
+const minEF = 16
+
 // Link makes a new node searchable. It chooses the neighbours among the ef nearest nodes,
-// and at least among M.
+// and at least among 16.
 func (g *Graph) Link(s *Scratch, id ID, ef int) {
 	if entry := g.Entry(); entry != 0 {
-		q := Query{Code: g.Code(id), EF: max(ef, g.M), linking: true}
+		q := Query{Code: g.Code(id), EF: max(ef, minEF), linking: true}
 		top := min(g.Level(id), g.Level(entry))
 		s.descend(g, &q, entry, top)
 		for level := top; level >= 0; level-- {
@@ -27,7 +29,7 @@ func (e editor) between(a, b ID) Match {
 }
 
 // floor is the number of links that a node does not give up for the sake of others.
-func (e editor) floor() int { return max(e.g.Room(e.level)/4, 1) }
+func (e editor) floor() int { return min(max(e.g.Room(e.level)/4, 1), 32) }
 
 // attach gives a node up to M links. It prefers candidates in different directions, as in
 // the paper's algorithm 4. The candidates are sorted.

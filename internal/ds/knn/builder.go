@@ -2,7 +2,9 @@ package knn
 
 import (
 	"sync"
+	"time"
 
+	"sigrun/internal/clock"
 	"sigrun/internal/ds/hnsw"
 	"sigrun/internal/thread"
 )
@@ -57,14 +59,21 @@ func (x *Index) wake(tasks int) {
 		return
 	}
 	b.running = true
-	b.done.Go(func() {
-		s := searches.Get().(*search)
-		defer searches.Put(s)
-		var pacer thread.Pacer
-		for x.build(&s.scratch) {
-			pacer.Yield()
+	b.done.Go(x.run)
+}
+
+// run builds until nothing is left. Even when it insists on its share of a core, it takes
+// that in short turns, because an event loop may be waiting there.
+func (x *Index) run() {
+	s := searches.Get().(*search)
+	defer searches.Put(s)
+	var pacer thread.Pacer
+	for turn := clock.Real.Mono(); x.build(&s.scratch); pacer.Yield() {
+		if !pacer.GivesWay() && clock.Real.Mono()-turn > int64(time.Millisecond) {
+			thread.Yield()
+			turn = clock.Real.Mono()
 		}
-	})
+	}
 }
 
 // build does one task, and reports whether there was one. Deletions go first, because they
