@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"sigrun/internal/move"
+	"sigrun/internal/testkit"
 )
 
 func (m *migration) verifies(t *testing.T, want error, says ...string) {
@@ -89,4 +90,17 @@ func TestVerifyBusyKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	inCharge(t, a)
+}
+
+func TestVerifyVectorSets(t *testing.T) {
+	source, target := testkit.StartRedis(t, "8.2"), sigrun(t) // only the target has VRANGE
+	for _, s := range []*testkit.Server{source, target} {
+		s.Dial(t).MustDo("EVAL", "for i = 1, 600 do redis.call('VADD', 'v', 'VALUES', 2, i, 300, i, 'EF', 10) end", "0")
+	}
+	for _, change := range []string{"VADD v VALUES 2 -1 0 99", "VSETATTR v 1 {}", "VREM v 400"} {
+		between(t, source, target).verifies(t, nil)
+		do(t, source, change)
+		between(t, source, target).verifies(t, move.ErrDifferent)
+		do(t, target, change)
+	}
 }

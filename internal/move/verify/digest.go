@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"crypto/subtle"
+	"math"
 	"strconv"
 
 	"sigrun/internal/move/remote"
@@ -63,12 +64,36 @@ func readerOf(kind string) func(*reader) {
 		return (*reader).stream
 	case "ReJSON-RL":
 		return (*reader).document
+	case "vectorset":
+		return func(r *reader) { r.vectorSet("-") }
 	}
 	return nil
 }
 
 func (r *reader) document() {
 	r.queue.ask(remote.Command{"JSON.GET", r.key}, func(text remote.Reply) { r.add(text.Text) })
+}
+
+// vectorSet leaves out the graph, which each server builds in its own way.
+func (r *reader) vectorSet(from string) {
+	r.queue.ask(remote.Command{vectorRange, r.key, from, "+", strconv.Itoa(pageElements)}, func(page remote.Reply) {
+		if page.Err != nil {
+			r.queue.ask(remote.Command{"VRANDMEMBER", r.key, strconv.Itoa(math.MaxInt32)}, func(all remote.Reply) { r.vectors(all.Elems) })
+		} else if r.vectors(page.Elems); len(page.Elems) == pageElements {
+			r.vectorSet("(" + page.At(pageElements-1).Text)
+		}
+	})
+}
+
+func (r *reader) vectors(names []remote.Reply) {
+	for i, name := range names[:min(len(names), pageElements)] {
+		r.queue.ask(remote.Command{"VEMB", r.key, name.Text, "RAW"}, func(raw remote.Reply) { r.add("vector", name.Text, raw.At(1).Text) })
+		r.queue.ask(remote.Command{"VGETATTR", r.key, name.Text}, func(text remote.Reply) {
+			if r.add("attributes", name.Text, text.Text); i == pageElements-1 {
+				r.vectors(names[pageElements:])
+			}
+		})
+	}
 }
 
 func (r *reader) text(from int) {
@@ -188,8 +213,11 @@ func (r *reader) byID(start string, command func(start, count string) remote.Com
 	})
 }
 
-// fieldExpiry is the one command that a server may lack: its fields then never expire.
-const fieldExpiry = "HPEXPIRETIME"
+// The commands that a server may lack.
+const (
+	fieldExpiry = "HPEXPIRETIME" // its fields then never expire
+	vectorRange = "VRANGE"       // the handler gets the error
+)
 
 // queue collects the next pipeline for one server.
 type queue struct {
@@ -214,7 +242,7 @@ func (q *queue) run(ctx context.Context) error {
 		}
 		for i, r := range replies {
 			switch {
-			case r.Err == nil:
+			case r.Err == nil || commands[i][0] == vectorRange && remote.Unknown(r.Err):
 				handlers[i](r)
 			case remote.Refused(r.Err, "WRONGTYPE", "NOGROUP", "no such key"): // a client has just replaced it
 			case commands[i][0] == fieldExpiry && remote.Unknown(r.Err):
