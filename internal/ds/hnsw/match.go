@@ -29,9 +29,23 @@ func (m Match) Distance() float32 {
 // nearer compares distances alone.
 func (m Match) nearer(than Match) bool { return m>>32 < than>>32 }
 
+// sortMatches sorts a short list without a branch that depends on the data.
+func sortMatches(matches []Match) {
+	if len(matches) > 48 {
+		slices.Sort(matches)
+		return
+	}
+	for i, m := range matches {
+		for j, other := range matches[:i] {
+			matches[j], m = min(m, other), max(m, other)
+		}
+		matches[i] = m
+	}
+}
+
 // merge adds matches to a sorted list. It also returns the first place that has changed.
 func merge(sorted, matches []Match) (all []Match, first int) {
-	slices.Sort(matches)
+	sortMatches(matches)
 	all, first = append(sorted, matches...), len(sorted)
 	for i := len(matches) - 1; i >= 0; i-- {
 		for ; first > 0 && all[first-1] > matches[i]; first-- {

@@ -59,7 +59,7 @@ type grouping struct {
 
 func (step *grouping) build(p *Pipeline) {
 	by, reductions := step.by, step.reductions
-	g := &grouper{p: p, scope: new(scope), index: map[string]int{}, current: make([]expr.Value, len(by))}
+	g := &grouper{p: p, scope: new(scope), byKey: map[string]int{}, byText: map[string]int{}, current: make([]expr.Value, len(by))}
 	for _, name := range by {
 		g.slots = append(g.slots, p.use(propertyName(name), true, "No such property `%s`"))
 	}
@@ -87,7 +87,8 @@ type grouper struct {
 	scope  *scope
 	slots  []int
 	makers []maker
-	index  map[string]int
+	byKey  map[string]int
+	byText map[string]int
 	groups []group
 
 	current []expr.Value
@@ -124,28 +125,39 @@ func (g *grouper) spread(r *row, i, fanOut int) {
 
 // find returns the group of g.current.
 func (g *grouper) find() *group {
+	if len(g.current) == 1 && g.current[0].Kind() == expr.KindString { // the usual case needs no key
+		if i, known := g.byText[g.current[0].Text()]; known {
+			return &g.groups[i]
+		}
+		return g.add(g.byText, g.current[0].Text())
+	}
 	g.key = g.key[:0]
 	for _, v := range g.current {
 		g.key = v.AppendKey(g.key)
 	}
-	i, known := g.index[string(g.key)]
-	if known {
+	if i, known := g.byKey[string(g.key)]; known {
 		return &g.groups[i]
 	}
-	if i = len(g.groups); i >= g.p.limits.Groups {
+	return g.add(g.byKey, string(g.key))
+}
+
+// add makes the group of g.current.
+func (g *grouper) add(index map[string]int, key string) *group {
+	i := len(g.groups)
+	if i >= g.p.limits.Groups {
 		g.p.failf("Aggregate GROUPBY exceeded MAX_AGGREGATE_GROUPS limit of %d groups", g.p.limits.Groups)
 	}
 	fresh := group{slices.Clone(g.current), make([]reducer, len(g.makers))}
-	for j, make := range g.makers {
-		fresh.reducers[j] = make()
+	for j, maker := range g.makers {
+		fresh.reducers[j] = maker()
 	}
-	g.p.charge(96*(1+len(g.makers)) + len(g.key) + expr.Size(g.current...))
-	g.index[string(g.key)], g.groups = i, append(g.groups, fresh)
+	g.p.charge(96*(1+len(g.makers)) + len(key) + expr.Size(g.current...))
+	index[key], g.groups = i, append(g.groups, fresh)
 	return &g.groups[i]
 }
 
 func (g *grouper) finish() int {
-	g.index, g.p.total = nil, len(g.groups)
+	g.byKey, g.byText, g.p.total = nil, nil, len(g.groups)
 	return len(g.groups)
 }
 

@@ -83,7 +83,9 @@ func (s *scope) find(name string) int {
 
 // blank clears r, and makes it as wide as s has become.
 func (s *scope) blank(r *row) *row {
-	r.values = slices.Grow(r.values[:0], len(s.columns))[:len(s.columns)]
+	if len(r.values) != len(s.columns) {
+		r.values = make([]expr.Value, len(s.columns))
+	}
 	clear(r.values)
 	return r
 }
