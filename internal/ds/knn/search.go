@@ -127,10 +127,42 @@ func (x *Index) scan(s *search, q *Query, nodes iter.Seq[hnsw.ID]) {
 // rangeEF is the EF at which a search for a range begins.
 const rangeEF = 64
 
-// walk ranks what the graph finds, and searches more widely until that is enough. It returns
-// false if a scan is cheaper, or if the graph does not lead to enough nodes.
+// rank adds what the graph has found to the ranking.
+func (x *Index) rank(s *search, q *Query, found []hnsw.Match) {
+	s.ids = s.ids[:0]
+	for _, m := range found {
+		s.ids = append(s.ids, m.ID())
+	}
+	x.scan(s, q, slices.Values(s.ids))
+}
+
+// walk ranks what the graph finds, and the vectors that wait for it. It returns false if a
+// scan is cheaper, or if the graph does not lead to enough nodes.
 func (x *Index) walk(s *search, q *Query) bool {
 	queued := x.queued() // first, or a node that is linked meanwhile could be missed
+	maxEF := (x.live - len(queued)) / visitsPerEF
+	if !x.probe(s, q, maxEF) && !x.widen(s, q, maxEF) {
+		return false
+	}
+	if len(queued) > 0 {
+		x.scan(s, q, slices.Values(queued))
+	}
+	return true
+}
+
+// probe searches without the filter, which costs less. It reports whether K documents pass
+// among the nearer two thirds of what it finds. The rest is less reliable.
+func (x *Index) probe(s *search, q *Query, maxEF int) bool {
+	if q.Accept == nil || q.Range || q.EF/3 < q.K || q.EF >= maxEF {
+		return false
+	}
+	found, _ := x.graph.Search(&s.scratch, &hnsw.Query{Code: s.code, EF: q.EF, Stop: q.Stop})
+	x.rank(s, q, found[:len(found)*2/3])
+	return len(s.ranking.candidates) >= q.K
+}
+
+// widen filters inside the graph, with a growing EF until it has found enough.
+func (x *Index) widen(s *search, q *Query, maxEF int) (enough bool) {
 	ask := hnsw.Query{Code: s.code, EF: max(q.K, q.EF), Stop: q.Stop, Effort: x.graph.Len() / 2}
 	if q.Accept != nil || x.live < x.graph.Len() {
 		ask.Accept = func(id hnsw.ID) bool { return q.accepts(x.doc(id)) }
@@ -138,28 +170,18 @@ func (x *Index) walk(s *search, q *Query) bool {
 	if q.Range {
 		ask.EF = max(q.EF, rangeEF)
 	}
-	for ; ask.EF < (x.live-len(queued))/visitsPerEF; ask.EF *= 4 {
+	for ; !enough && ask.EF < maxEF; ask.EF *= 4 {
 		found, complete := x.graph.Search(&s.scratch, &ask)
-		s.ids = s.ids[:0]
-		for _, m := range found {
-			s.ids = append(s.ids, m.ID())
-		}
-		x.scan(s, q, slices.Values(s.ids))
-		if !complete || len(found) < ask.EF {
+		switch x.rank(s, q, found); {
+		case !complete || len(found) < ask.EF:
 			return q.stopped()
-		}
-		enough := len(s.ranking.candidates) >= q.K
-		if q.Range { // only the nearer half of what a search finds is reliable
+		case q.Range:
 			enough = float64(found[len(found)/2].Distance()) > q.Radius+math.Abs(q.Radius)*q.Epsilon
-		}
-		if enough {
-			if len(queued) > 0 {
-				x.scan(s, q, slices.Values(queued))
-			}
-			return true
+		default:
+			enough = len(s.ranking.candidates) >= q.K
 		}
 	}
-	return false
+	return enough
 }
 
 // Refine ranks the hits of Search by q.Original, in place. It needs no lock.
