@@ -26,18 +26,19 @@ var searchers = map[string]application{
 	"RedisVL hash": {searching("use_redisvl.py", "hash"), "hybrid fusion cache history router delete"},
 	"RedisVL JSON": {searching("use_redisvl.py", "json"), "hybrid fusion cache history router delete"},
 	"LangChain":    {searching("use_langchain.py"), "hybrid cache history delete"},
-	"LangGraph":    {searching("use_langgraph.py"), "hybrid checkpoints delete"},
+	"LangGraph":    {searching("use_langgraph.py"), "hybrid lookup checkpoints delete"},
 	"redis-om":     {searching("use_redis_om.py"), "hybrid delete"},
 	"example":      {searching("use_example.py"), "delete"},
 }
 
 // TestSearch runs the libraries for JSON and search against the peer with modules, and against ours.
 func TestSearch(t *testing.T) {
+	// The peer has no FT.HYBRID. It also misses "a\.b", with which LangGraph looks up a nested namespace.
+	forPeer := strings.NewReplacer("fusion", "", "lookup", "")
 	for _, name := range slices.Sorted(maps.Keys(searchers)) {
 		a := searchers[name]
-		// The peer is older than FT.HYBRID.
 		t.Run("peer/"+name, func(t *testing.T) {
-			search(t, testkit.StartModulePeer, a.program, strings.Replace(a.checks, "fusion", "", 1))
+			search(t, testkit.StartModulePeer, a.program, forPeer.Replace(a.checks))
 		})
 		t.Run("sigrun/"+name, func(t *testing.T) { search(t, testkit.StartSigrun, a.program, a.checks) })
 	}

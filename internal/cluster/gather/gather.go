@@ -17,6 +17,7 @@ import (
 type Rule struct {
 	// Part writes one shard's share of a query as one reply, and leaves out hidden keys. It has the
 	// client's arguments, database, protocol and user. nil stands for the ordinary handler.
+	// It may run several times, and enters the shards of the keyspace by itself.
 	Part command.Handler
 	// Merge writes the reply. Each key is in exactly one of the parts, and all nodes get the parts
 	// in the same order. There is at least one. No shard of the keyspace is entered.

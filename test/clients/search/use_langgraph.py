@@ -43,8 +43,11 @@ def check_ingest():
     store.setup()
     for note in NOTES:
         store.put(SPACE, note["name"], note)
-    equal(store.get(SPACE, "soup").value, NOTES[1])
     equal(store.list_namespaces(), [SPACE])
+
+
+def check_lookup():
+    equal(store.get(SPACE, "soup").value, NOTES[1])
 
 
 def check_filter():
