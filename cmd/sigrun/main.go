@@ -27,6 +27,7 @@ var applets = []applet{
 	{"server", "serve clients: sigrun server [FILE] [--name value]...", runServer},
 	{"cli", "talk to a server: sigrun cli [OPTION]... [COMMAND [ARG]...]", cli.Main},
 	{"sentinel", "monitor servers and fail over: sigrun sentinel FILE", runSentinel},
+	{"cluster", "run a local cluster for development: sigrun cluster up", runCluster},
 	{"benchmark", "measure a server: sigrun benchmark [OPTIONS] [COMMAND ARGS...]", runBenchmark},
 	{"check-rdb", "check an RDB file: sigrun check-rdb FILE", runCheckRDB},
 	{"check-aof", "check an append-only file: sigrun check-aof [--fix] FILE", runCheckAOF},

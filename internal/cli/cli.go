@@ -5,6 +5,7 @@
 //	syntax    COMMAND DOCS as a grammar: hints, completions, mistakes, examples
 //	session   the connection: commands, redirections, subscriptions, the debugger, SYNC
 //	modes     --scan, --bigkeys, --stat, --latency, --pipe and their like
+//	manager   --cluster
 //	shell     commands from standard input
 //	pretty    replies for people
 //	terminal  the line editor and all else that only a person gets
@@ -45,6 +46,7 @@ func modeTable() []mode {
 		return connected(func(p *program) error { return run(p.session, p.modes) })
 	}
 	return []mode{
+		{"--cluster", (*program).manageCluster},
 		{"--latency-history", simple(modes.LatencyHistory)},
 		{"--latency", simple(modes.Latency)},
 		{"--latency-dist", simple(modes.LatencyDist)},

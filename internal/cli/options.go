@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sigrun/internal/cli/format"
+	"sigrun/internal/cli/manager"
 	"sigrun/internal/cli/modes"
 	"sigrun/internal/cli/syntax"
 	"sigrun/internal/client"
@@ -22,6 +23,7 @@ type options struct {
 	server            client.Flags
 	format            format.Format
 	modes             modes.Options
+	cluster           manager.Options
 	repeat            int64
 	interval, timeout time.Duration
 	showPushes        bool
@@ -68,6 +70,7 @@ func (o *options) table() map[string]option {
 	for name := range strings.FieldsSeq(switches) {
 		table[name] = option{}
 	}
+	addClusterOptions(table, &o.cluster)
 	return table
 }
 
@@ -145,7 +148,7 @@ func (o *options) has(names ...string) bool {
 // parseOptions reads the command line. Some defaults depend on whether the output is a terminal.
 func parseOptions(args []string, terminal bool) (*options, error) {
 	o := &options{
-		given: map[string]string{}, repeat: 1, showPushes: terminal,
+		given: map[string]string{}, repeat: 1, showPushes: terminal, cluster: manager.Defaults(),
 		format: format.Format{Style: format.Raw, Between: "\n", After: "\n"},
 		modes:  modes.Options{Pattern: "*", Count: 10, HotKeysCount: 16, PipeTimeout: 30},
 	}
@@ -163,12 +166,13 @@ func parseOptions(args []string, terminal bool) (*options, error) {
 		if err != nil {
 			return nil, err
 		}
-		o.given[args[0]], args = args[used-1], args[used:]
+		o.given[args[0]] = args[used-1]
+		args = o.takeClusterWords(args[0], args[used:])
 		if o.has("--help", "--version", "-v") {
 			return o, nil
 		}
 	}
-	o.command, o.modes.Mono = args, o.has("--mono")
+	o.command, o.modes.Mono = append(o.command, args...), o.has("--mono")
 	return o, o.checkConflicts()
 }
 

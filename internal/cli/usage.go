@@ -77,5 +77,8 @@ Replication:
   --functions-rdb FILE     the same with only the functions
   --replica                print the commands that a replica receives
 
+Cluster:
+  --cluster COMMAND ...    create, check, repair or reshape one; see --cluster help
+
   --help, --version
 `
