@@ -136,7 +136,7 @@ sim: ## simulate fleets with SEEDS (10000) seeds; SEED=n prints the trace of one
 # Runs real client libraries against a real process, after downloading the non-Go
 # ones into .cache/. Needs python3 with pip, node with npm, and a JDK with mvn.
 clients: peers ## test client libraries, applications and redis_exporter; CLIENTS='-run TestClients/sigrun/Jedis' selects some
-	$(GO) test -count=1 -timeout 60m -v -tags clients -run 'TestClients|TestApplications|TestTimeSeries|TestSearch|TestSentinel|TestExporter' ./test/clients $(CLIENTS)
+	$(GO) test -count=1 -timeout 60m -v -tags clients -run 'TestClients|TestApplications|TestTimeSeries|TestSearch|TestSentinel|TestCluster|TestExporter' ./test/clients $(CLIENTS)
 
 # Needs root, mmdebstrap and bubblewrap. It changes nothing outside temporary folders and .cache/.
 # Building without the compiler's profile saves minutes, and gives packages of the same form.

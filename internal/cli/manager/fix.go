@@ -225,22 +225,26 @@ func (r repair) assign(slots []int, holders map[int][]*node, action string) erro
 		shares[owner] = append(shares[owner], slot)
 		r.say(step, ">>> Covering slot %d %s %s", slot, action, owner)
 	}
-	return each(primaries, func(n *node) error { return claim(n, setOf(shares[n]...)) })
-}
-
-// claim makes n take slots without asking the other nodes.
-func claim(n *node, slots *hash.SlotSet) error {
-	if err := n.refresh(); err != nil || slots.Empty() {
+	// A node that remembered the old owner could correct the new one, which would then drop the keys.
+	if err := each(r.nodes, func(n *node) error { return unassign(n, setOf(slots...)) }); err != nil {
 		return err
 	}
-	for _, line := range n.table {
-		if err := n.orderSlots("DELSLOTS", slots.Intersect(line.Slots)); err != nil {
+	return each(filter(primaries, func(n *node) bool { return len(shares[n]) > 0 }), func(n *node) error {
+		if err := n.order("BUMPEPOCH"); err != nil {
 			return err
 		}
-	}
-	// The epoch goes first, or a node that remembers the old owner would correct the claim.
-	if err := n.order("BUMPEPOCH"); err != nil {
+		return n.orderSlots("ADDSLOTS", setOf(shares[n]...))
+	})
+}
+
+// unassign makes n forget who owns the slots.
+func unassign(n *node, slots *hash.SlotSet) error {
+	if err := n.refresh(); err != nil {
 		return err
 	}
-	return n.orderSlots("ADDSLOTS", slots)
+	assigned := setOf()
+	for _, line := range n.table {
+		assigned = assigned.Union(line.Slots)
+	}
+	return n.orderSlots("DELSLOTS", slots.Intersect(assigned))
 }

@@ -2,7 +2,6 @@ package manager
 
 import (
 	"errors"
-	"fmt"
 
 	"sigrun/internal/cli/session"
 	"sigrun/internal/hash"
@@ -62,7 +61,7 @@ func importFrom(c *cluster, source *node) error {
 			m := &mover{cluster: c, source: source, target: c.owners(hash.Slot([]byte(key)))[0]}
 			m.progress("Migrating %s to %s: ", key, m.target)
 			if err := m.migrate([]string{key}, flags...); refusal(err) != "" {
-				return fmt.Errorf("Source %s replied with error:\n%s", source, refusal(err))
+				return failf("Source %s replied with error:\n%s", source, refusal(err))
 			} else if err != nil {
 				return err
 			}
