@@ -89,7 +89,7 @@ func migrateSlots(s *slots.Service, c *command.Ctx) error {
 	var moves []move
 	a, v, busy, named := c.Args(2), s.View(), s.Moving(migration.Exported), new(hash.SlotSet)
 	for a.Fail(mayMigrate(v)); a.More(); {
-		if !a.Flag("slotsrange") {
+		if !a.Flag("slotsrange") && !a.Flag("slotsrange\x00") { // valkey-cli 9.1.0 sends the end of its C string too
 			return command.ErrSyntax
 		}
 		ranges, owner := parseRanges(c, &a, v)
