@@ -65,3 +65,26 @@ func TestRepairWithoutAPrimary(t *testing.T) {
 	o.expect("--cluster del-node @0 $2", 0, "unable to send CLUSTER RESET")
 	o.expect("--cluster check @1", 0)
 }
+
+// TestLeaveAndReturn uses an ACL user, and lets a primary without slots turn into a replica.
+func TestLeaveAndReturn(t *testing.T) {
+	long(t)
+	nodes := create(t, 3, sigrun, valkey, sigrun).nodes
+	o := operate(t, append(nodes, start(t, sigrun))...)
+	o.tell("0 SET {06S} kept")
+	for _, n := range o.nodes {
+		n.do("CONFIG SET cluster-allow-replica-migration yes")
+		n.do("ACL SETUSER admin on >secret +@all ~*")
+		n.do("ACL SETUSER default -restore-asking")
+	}
+	o.nodes[0].client.MustDo("FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('f', function() return 7 end)")
+	const manage = "--user admin --pass secret --cluster "
+	o.expect(manage+"add-node @3 @0", 0)
+	o.expect(manage+"call @0 FCALL f 0", 0, "@3: 7")
+	o.expect(manage+"reshard @0 --cluster-slots 2 --cluster-to $3 --cluster-from $0 --cluster-yes", 0)
+	o.expect(manage+"reshard @0 --cluster-slots 2 --cluster-to $0 --cluster-from $3 --cluster-yes", 0)
+	o.nodes[3].await("INFO replication", "master_link_status:up")
+	o.expect(manage+"del-node @0 $3", 0)
+	o.expect(manage+"add-node @3 @0 --cluster-replica", 0, "Automatically selected primary @0", "join\n\n")
+	o.expect(manage+"check @2", 0, "[OK] 1 keys", "S: $3")
+}

@@ -8,41 +8,11 @@ package manager
 import (
 	"bufio"
 	"errors"
-	"fmt"
 	"math"
 	"strings"
 
 	"sigrun/internal/cli/session"
 )
-
-// Options are the --cluster-* options. Start from [Defaults].
-type Options struct {
-	Yes, Verbose bool
-
-	Replicas  int    // create: for each primary
-	AsReplica bool   // add-node
-	PrimaryID string // add-node: whose replica; "" to choose
-
-	From, To               string // reshard: node IDs. import: From is an address
-	FromUser, FromPassword string // import
-	Copy                   bool   // import: leave the keys at the source
-	Slots                  int    // reshard: how many
-
-	Weights            []string // rebalance: ID=weight, where a unique prefix of an ID will do
-	Threshold          float64  // rebalance: the imbalance to tolerate, in percent
-	UseEmpty, Simulate bool     // rebalance
-
-	Atomic   bool // move slots with CLUSTER MIGRATESLOTS
-	Replace  bool // overwrite keys that the target already has
-	Timeout  int  // of one MIGRATE, in milliseconds
-	Pipeline int  // keys in one MIGRATE
-
-	SearchOwners, FixUnreachable bool // check and fix
-	OnlyPrimaries, OnlyReplicas  bool // call
-}
-
-// Defaults returns the options of a command line that gives none.
-func Defaults() Options { return Options{Threshold: 2, Timeout: 60000, Pipeline: 10} }
 
 // subcommand takes from least to most arguments.
 type subcommand struct {
@@ -103,10 +73,3 @@ func Run(s *session.Session, in *bufio.Reader, o Options, name string, args []st
 	}
 	return err
 }
-
-// failure is an error that belongs on standard output, with the report that led to it.
-type failure struct{ error }
-
-func (f failure) Unwrap() error { return f.error }
-
-func failf(format string, args ...any) error { return failure{fmt.Errorf(format, args...)} }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"slices"
+	"time"
 
 	"sigrun/internal/cli/session"
 )
@@ -120,6 +121,9 @@ func join(c *cluster, n, primary *node) error {
 	if err := meet(n, c.nodes[0]); err != nil {
 		return err
 	}
+	if err := introduce(c, n); err != nil {
+		return err
+	}
 	if primary != nil {
 		if err := awaitJoin(c); err != nil {
 			return err
@@ -133,6 +137,25 @@ func join(c *cluster, n, primary *node) error {
 		return err
 	}
 	return awaitService(n)
+}
+
+// introduce has the members meet n if gossip does not spread it soon. They ignore gossip
+// about a node that they have just been told to forget.
+func introduce(c *cluster, n *node) error {
+	var waited time.Duration
+	_, err := poll(func() (bool, error) {
+		if err := c.refresh(); err != nil || len(c.unaware(n)) == 0 {
+			return true, err
+		}
+		seen, known := c.nodes[0].viewOf(n)
+		if waited += pollInterval; !known || waited < 3*time.Second {
+			return false, nil
+		}
+		return true, each(c.unaware(n), func(member *node) error {
+			return member.order("MEET %s %d %d", seen.Address.IP, seen.Address.Port, seen.Address.BusPort)
+		})
+	})
+	return err
 }
 
 func copyFunctions(c *cluster, n *node) error {

@@ -27,6 +27,9 @@ func (m *mover) progress(format string, args ...any) {
 }
 
 func (m *mover) move(slots *hash.SlotSet) error {
+	if err := m.settle(); err != nil { // all nodes must know the target, and the target the latest epoch
+		return err
+	}
 	if m.options.Atomic {
 		return m.moveAtomically(slots)
 	}
@@ -60,7 +63,7 @@ func (m *mover) moveAtomically(slots *hash.SlotSet) error {
 		switch state := job.Field("state").Text; state {
 		case "success":
 			m.write(plain, strings.Repeat("#", slots.Len()))
-			return m.settle() // the next target must know this epoch, to pick a higher one
+			return nil
 		case "failed", "cancelled", "":
 			return failf("Atomic slot migration failed: %s", cmp.Or(job.Field("message").Text, state, "the source no longer lists it"))
 		}
