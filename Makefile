@@ -55,6 +55,9 @@ packages: ## build packages, images and archives into dist/; TARGETS=linux/amd64
 
 check: fmt vet staticcheck lint cross ## run all static checks
 
+# With the compiler's profile, these checks would compile every package twice.
+vet staticcheck cross: export GOFLAGS += -pgo=off
+
 fmt: ## check formatting with gofmt
 	@out=$$(gofmt -l $(wildcard *.go bench cmd internal packaging test)); \
 	if [ -n "$$out" ]; then echo "not gofmt-ed:"; echo "$$out"; exit 1; fi

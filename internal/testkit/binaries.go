@@ -74,6 +74,9 @@ var buildSigrun = sync.OnceValues(func() (string, error) {
 		name += "-race"
 		args = append(args, "-race")
 	}
+	if name != "sigrun" { // only the build that people run is worth compiling everything again
+		args = append(args, "-pgo=off")
+	}
 	dir := filepath.Join(root, ".cache", "build")
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", err

@@ -65,7 +65,7 @@ func Build(t testing.TB, dir string, edits ...Edit) (binary string) {
 	overlayFile := filepath.Join(dir, "overlay.json")
 	binary = filepath.Join(dir, "sigrun")
 	testkit.NoError(t, os.WriteFile(overlayFile, overlay, 0o644))
-	build := exec.Command("go", "build", "-overlay", overlayFile, "-o", binary, "./cmd/sigrun")
+	build := exec.Command("go", "build", "-pgo=off", "-overlay", overlayFile, "-o", binary, "./cmd/sigrun")
 	build.Dir = root
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("building a server with edits: %v\n%s", err, out)
