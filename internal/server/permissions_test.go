@@ -70,6 +70,7 @@ type rightsRig struct {
 	admin, user *testkit.Client
 	chance      *rng.Source
 	touched     map[string]bool // commands that have used a key
+	ruled       bool            // the user has made a compaction rule since seed, and commands may follow it
 
 	mu   sync.Mutex
 	on   bool
@@ -112,6 +113,7 @@ func (r *rightsRig) note(db int, key []byte, changed bool) {
 // seed makes the data anew: for each letter a value of each type.
 func (r *rightsRig) seed() {
 	r.admin.MustDo("FLUSHALL")
+	r.ruled = false
 	for _, letter := range []string{"k", "r", "w", "z"} {
 		v := "v"
 		if letter == "w" || letter == "z" {
@@ -200,8 +202,11 @@ func (r *rightsRig) judge(spec *command.Spec, line []string) {
 	}
 	for _, u := range r.uses {
 		r.touched[spec.Name] = true
+		if spec.Name == "ts.createrule" && u.changed {
+			r.ruled = true
+		}
 		switch {
-		case !checked[u.key]:
+		case !checked[u.key] && !(r.ruled && spec.Roams()):
 			r.t.Errorf("%q uses the key %q, which nobody checks", line, u.key)
 		case u.db > 1:
 			r.t.Errorf("%q uses database %d", line, u.db)

@@ -106,6 +106,10 @@ func (g *generator) appendValue(c call, a *command.Arg) call {
 		text = "4"
 	case a.Type == command.ArgDouble && slices.Contains([]string{"error", "error_rate", "probability", "rate", "ratio"}, a.Name):
 		text = "0.5"
+	case a.Name == "chunk-bytes":
+		text = "48"
+	case a.Name == "matcher":
+		text = "1=1"
 	case a.Name == "capacity":
 		text = "8"
 	case a.Name == "path":

@@ -40,14 +40,14 @@ var samples = map[command.Group]string{
 	"json":        `JSON.SET k $ {"1":[1,2,3],"0":5,"9":"s","-":true}`,
 	"vectorset":   "VADD k VALUES 1 1 1 SETATTR {}; VADD k VALUES 1 2 a",
 	"vadd":        "DEL k", // a set accepts only the options that it was made with
-	"ts":          "TS.ADD k 0 1 DUPLICATE_POLICY SUM LABELS 1 1; TS.MADD k 1 2.5 k 9 3",
+	"ts":          "TS.ADD k 0 1 DUPLICATE_POLICY SUM LABELS 1 1; TS.MADD k 1 2.5 k 3 3",
 	"generic":     "RPUSH k 3 1 2",
 	"stream": "XADD k 0-1 f v; XADD k 1 f v; XADD k 2 f v; XGROUP CREATE k 1 0;" +
 		"XREADGROUP GROUP 1 1 COUNT 2 STREAMS k >; XDEL k 0-1",
 }
 
 // needNoKey are the commands that refuse a key that exists.
-var needNoKey = []string{"bf.reserve", "cf.reserve", "cms.initbydim", "cms.initbyprob", "topk.reserve", "tdigest.create"}
+var needNoKey = []string{"bf.reserve", "cf.reserve", "cms.initbydim", "cms.initbyprob", "topk.reserve", "tdigest.create", "ts.create"}
 
 // sampleFor picks the sample of a module's command by the part of its name before the dot, or
 // else by the module's name.
@@ -74,6 +74,7 @@ var leftOut = map[string]string{
 	"bf.load":     "needs a dump; FuzzDecode in types/sketches damages one",
 	"client|kill": "closes the connection", "client|pause": "holds the connection",
 	"client|tracking": "needs the ID of a client", "watch": "is not allowed in a transaction", "object|freq": "needs an LFU policy",
+	"ts.createrule": "needs two keys; TestSeriesExtremeRules in test/modules tries its numbers", "ts.deleterule": "needs two keys",
 	"ft._fanout": "needs a cluster",
 }
 

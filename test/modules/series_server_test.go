@@ -188,3 +188,12 @@ func TestSeriesRewriteUnderWrites(t *testing.T) {
 		testkit.Eventually(t, "all values to be freed", func() bool { return strings.Contains(c.Do("MEMORY", "MALLOC-STATS").Text, "values: 0\n") })
 	}
 }
+
+func TestSeriesExtremeRules(t *testing.T) {
+	c, r := testkit.StartSigrun(t).Dial(t), Rand{rng.New(1)}
+	n := func() int64 { return Pick[int64](r, 1, 2, 1<<62, 1<<63-2, 1<<63-1) }
+	for range 100 {
+		converse(t, c, fmt.Sprintf(`DEL s d; TS.CREATE s; TS.CREATE d; TS.CREATERULE s d AGGREGATION twa %d %d
+			TS.MADD s %d 1 s %d 2 s %d nan s 0 4; TS.DEL s %d %d; TS.RANGE d - + LATEST; TS.DEL s - +; TS.GET d LATEST => *[]`, n(), n(), n(), n(), n(), n(), n()))
+	}
+}

@@ -122,6 +122,9 @@ var oddArity = map[string]string{
 	"quit":                      "takes whatever it is given",
 	"replconf":                  "its arguments aren't told",
 	"sentinel|simulate-failure": "the mode is optional, but must be there",
+	"ts.createrule":             "the handler counts",
+	"ts.mrange":                 "the handler says what is missing",
+	"ts.mrevrange":              "as ts.mrange",
 }
 
 // TestArity: the arity is the least number of words that the arguments need,

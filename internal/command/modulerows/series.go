@@ -4,11 +4,11 @@ import "sigrun/internal/command"
 
 const (
 	duplicates   = " (BLOCK | FIRST | LAST | MIN | MAX | SUM)]"
-	seriesEdits  = " [RETENTION milliseconds:int] [CHUNK_SIZE bytes:int] [DUPLICATE_POLICY" + duplicates + " [IGNORE time:int difference:double] [LABELS (label value) ...]"
+	seriesEdits  = " [RETENTION milliseconds:int] [CHUNK_SIZE chunk-bytes:int] [DUPLICATE_POLICY" + duplicates + " [IGNORE time:int difference:double] [LABELS (label value) ...]"
 	newSeries    = " [ENCODING (COMPRESSED | UNCOMPRESSED)]" + seriesEdits
 	increment    = "key:key amount:double [TIMESTAMP time:int]" + newSeries
 	aggregator   = " (AVG | SUM | MIN | MAX | RANGE | COUNT | FIRST | LAST | STD.P | STD.S | VAR.P | VAR.S | TWA | COUNTNAN | COUNTALL)"
-	labelFilters = " [WITHLABELS | SELECTED_LABELS label ...] FILTER expression ..."
+	labelFilters = " [WITHLABELS | SELECTED_LABELS label ...] FILTER matcher ..."
 	timeRange    = ` from:int to:int [LATEST] [FILTER_BY_TS time:int ...] [FILTER_BY_VALUE min:double max:double] [COUNT rows:int]
 		[[ALIGN origin:int] AGGREGATION` + aggregator + " bucket:int [BUCKETTIMESTAMP (START | MID | END)] [EMPTY]]"
 	labelRange = timeRange + " [EXCLUDEEMPTY]" + labelFilters + " [GROUPBY label REDUCE reducer]"
@@ -49,14 +49,14 @@ func TimeSeries() []*command.Spec {
 		ts("info", -2, "1.0.0", reads|fast, source, constant, "Describes a series.", "key:key [DEBUG]"),
 		ts("range", -4, "1.0.0", reads, source, samples, "Returns or aggregates a range of samples.", "key:key"+timeRange),
 		ts("revrange", -4, "1.4.0", reads, source, samples, "Returns or aggregates a range of samples, newest first.", "key:key"+timeRange),
-		ts("nrange", -5, "8.10.0", reads, counted, samples, "Returns several series side by side.", keysRange),
-		ts("nrevrange", -5, "8.10.0", reads, counted, samples, "Returns several series side by side, newest first.", keysRange),
-		ts("read", -3, "8.10.0", reads, source, samples, "Returns the samples from a time on, and may wait for them.",
+		ts("nrange", -5, "8.10.0", reads|command.MovableKeys, counted, samples, "Returns several series side by side.", keysRange),
+		ts("nrevrange", -5, "8.10.0", reads|command.MovableKeys, counted, samples, "Returns several series side by side, newest first.", keysRange),
+		ts("read", -3, "8.10.0", reads|command.Blocking, source, samples, "Returns the samples from a time on, and may wait for them.",
 			"key:key timestamp:int [BLOCK milliseconds:int least:int] [MAX_COUNT most:int]"),
 		ts("mget", -3, "1.0.0", reads, nil, matches, "Returns the newest samples of the series with certain labels.", "[LATEST]"+labelFilters),
 		ts("mrange", -4, "1.0.0", reads, nil, samples, "Returns ranges of the series with certain labels.", labelRange),
 		ts("mrevrange", -4, "1.4.0", reads, nil, samples, "Returns ranges of the series with certain labels, newest first.", labelRange),
-		ts("queryindex", -2, "1.0.0", reads, nil, matches, "Lists the series with certain labels.", "expression ..."),
-		ts("querylabels", -2, "8.10.0", reads, nil, matches, "Lists the names of labels, or the values of one.", "(LABELS | VALUES label) [FILTER expression ...]"),
+		ts("queryindex", -2, "1.0.0", reads, nil, matches, "Lists the series with certain labels.", "matcher ..."),
+		ts("querylabels", -2, "8.10.0", reads, nil, matches, "Lists the names of labels, or the values of one.", "(LABELS | VALUES label) [FILTER matcher ...]"),
 	}
 }

@@ -136,6 +136,9 @@ func (f *filter) with(c *command.Ctx, use func(found []match, denied bool) error
 		keyspace.EnterEach(c.Tx)
 		defer c.Tx.Leave()
 	}
+	used := c.Tx.Used
+	c.Tx.Used = nil // the keys are checked here
+	defer func() { c.Tx.Used = used }()
 	var found []match
 	readsAll, denied := c.ReadsAllKeys(), false
 	keyspace.Tagged(c.Tx, f.clauses, func(o value.Object) {
