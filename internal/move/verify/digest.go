@@ -64,6 +64,8 @@ func readerOf(kind string) func(*reader) {
 		return (*reader).stream
 	case "ReJSON-RL":
 		return (*reader).document
+	case "TSDB-TYPE":
+		return (*reader).series
 	case "vectorset":
 		return func(r *reader) { r.vectorSet("-") }
 	}
@@ -72,6 +74,28 @@ func readerOf(kind string) func(*reader) {
 
 func (r *reader) document() {
 	r.queue.ask(remote.Command{"JSON.GET", r.key}, func(text remote.Reply) { r.add(text.Text) })
+}
+
+func (r *reader) series() {
+	r.queue.ask(remote.Command{"TS.INFO", r.key}, func(info remote.Reply) {
+		r.add("retention", info.Field("retentionTime").Text)
+		for i, label := range info.Field("labels").Elems {
+			r.add("label", strconv.Itoa(i), label.At(0).Text, label.At(1).Text)
+		}
+	})
+	r.samples(0)
+}
+
+func (r *reader) samples(from int64) {
+	r.queue.ask(remote.Command{"TS.RANGE", r.key, strconv.FormatInt(from, 10), "+", "COUNT", strconv.Itoa(pageElements)}, func(page remote.Reply) {
+		for _, sample := range page.Elems {
+			v, _ := strconv.ParseFloat(sample.At(1).Text, 64) // versions print it differently
+			r.add(sample.At(0).Text, strconv.FormatFloat(v, 'x', -1, 64))
+		}
+		if last := page.At(pageElements - 1).At(0).Int(); len(page.Elems) == pageElements && last < math.MaxInt64 {
+			r.samples(last + 1)
+		}
+	})
 }
 
 // vectorSet leaves out the graph, which each server builds in its own way.
