@@ -65,7 +65,7 @@ func readerOf(kind string) func(*reader) {
 	case "ReJSON-RL":
 		return (*reader).document
 	case "TSDB-TYPE":
-		return (*reader).series
+		return func(r *reader) { r.samples(0) }
 	case "vectorset":
 		return func(r *reader) { r.vectorSet("-") }
 	}
@@ -76,16 +76,8 @@ func (r *reader) document() {
 	r.queue.ask(remote.Command{"JSON.GET", r.key}, func(text remote.Reply) { r.add(text.Text) })
 }
 
-func (r *reader) series() {
-	r.queue.ask(remote.Command{"TS.INFO", r.key}, func(info remote.Reply) {
-		r.add("retention", info.Field("retentionTime").Text)
-		for i, label := range info.Field("labels").Elems {
-			r.add("label", strconv.Itoa(i), label.At(0).Text, label.At(1).Text)
-		}
-	})
-	r.samples(0)
-}
-
+// samples leaves out the labels and settings of a series. RedisTimeSeries counts TS.INFO as a write,
+// so asking would abort the transactions of clients that watch the key.
 func (r *reader) samples(from int64) {
 	r.queue.ask(remote.Command{"TS.RANGE", r.key, strconv.FormatInt(from, 10), "+", "COUNT", strconv.Itoa(pageElements)}, func(page remote.Reply) {
 		for _, sample := range page.Elems {
