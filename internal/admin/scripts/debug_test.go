@@ -19,7 +19,7 @@ func wantReply(t *testing.T, got testkit.Reply, part string) {
 }
 
 func startForDebugging(t *testing.T, args ...string) *testkit.Server {
-	return testkit.StartSigrun(t, append(args, "--enable-debug-command", "yes", "--busy-reply-threshold", "600000")...)
+	return testkit.StartSigrun(t, append(args, "--save", "", "--enable-debug-command", "yes", "--busy-reply-threshold", "600000")...)
 }
 
 func debugging(t *testing.T, s *testkit.Server, mode, script string) *testkit.Client {
@@ -40,12 +40,22 @@ func finish(t *testing.T, c *testkit.Client) testkit.Reply {
 	return r
 }
 
-// randomScript calls commands on a few keys and databases, and returns all their replies.
-func randomScript(r *rng.Source) string {
-	commands := strings.Split("set @ #;append @ x;get @;incr @;del @;type @;rpush @ # #;lrange @ 0 -1;blpop @ @ 0;sadd @ #;"+
-		"sunionstore @ @ @;hset @ # v;hgetall @;hpexpireat @ 9000000000000 fields 1 #;hpexpiretime @ fields 1 #;zadd @ # #;zpopmin @;"+
-		"xadd @ 1-* f v;xrange @ - +;setrange @ 70000 x;pexpireat @ 9000000000000;pexpiretime @;rename @ @;copy @ @ db # replace;"+
-		"move @ #;select #;swapdb # #;sort @ by k* get k*;keys @;dbsize;flushdb;flushall", ";")
+// In these commands, @ stands for a key and # for a small number.
+const (
+	coreCommands = "set @ #;append @ x;get @;incr @;del @;type @;rpush @ # #;lrange @ 0 -1;blpop @ @ 0;sadd @ #;" +
+		"sunionstore @ @ @;hset @ # v;hgetall @;hpexpireat @ 9000000000000 fields 1 #;hpexpiretime @ fields 1 #;zadd @ # #;zpopmin @;" +
+		"xadd @ 1-* f v;xrange @ - +;setrange @ 70000 x;pexpireat @ 9000000000000;pexpiretime @;rename @ @;copy @ @ db # replace;" +
+		"move @ #;select #;swapdb # #;sort @ by k* get k*;keys @;dbsize;flushdb;flushall"
+	seriesCommands = "ts.add @ #0 # on_duplicate sum labels a #;ts.create @ labels a #;ts.createrule @ @ aggregation sum 10;" +
+		"ts.deleterule @ @;ts.range @ - + latest;ts.mget filter a=#;ts.queryindex a=#;rename @ @;renamenx @ @;del @;swapdb 0 #"
+	moduleCommands = "json.set @ $ [#];json.arrappend @ $ #;json.mget @ @ $;vadd @ values 2 1 # e#;vrem @ e#;vrange @ - +;vemb @ e#;" +
+		"ft.sugadd @ a# 1 incr;ft.suglen @;ft.sugdel @ a#;bf.add @ #;cf.add @ #;cf.count @ #;tdigest.create @;tdigest.add @ #;" +
+		"tdigest.max @;cms.initbydim @ 8 2;cms.incrby @ # 1;copy @ @ replace;rename @ @;del @;unlink @ @;flushdb"
+)
+
+// randomScript calls some of a list of commands, and returns all their replies.
+func randomScript(r *rng.Source, list string) string {
+	commands := strings.Split(list, ";")
 	script := "return {"
 	for range 12 {
 		words := strings.Fields(commands[r.Uint64n(uint64(len(commands)))])
@@ -58,16 +68,16 @@ func randomScript(r *rng.Source) string {
 	return script + "}"
 }
 
-// TestSandbox expects the replies of a real run, and no trace in the data, the AOF or events.
-func TestSandbox(t *testing.T) {
-	s := startForDebugging(t, "--appendonly", "yes", "--appendfsync", "no", "--notify-keyspace-events", "EA")
+// compareWithRealRuns expects the same replies in a sandbox, and no trace in the data.
+func compareWithRealRuns(t *testing.T, s *testkit.Server, commands string, scripts int) {
 	c, r := s.Dial(t), rng.New(1)
+	c.MustDo("FLUSHALL")
 	traces := func() string {
 		_, changes, _ := strings.Cut(c.MustDo("INFO", "persistence").Text, "rdb_changes_since_last_save:")
 		return c.MustDo("DEBUG", "DIGEST").Text + strings.Fields(changes)[0]
 	}
-	for range 150 {
-		script, before := randomScript(r), traces()
+	for range scripts {
+		script, before := randomScript(r, commands), traces()
 		got := finish(t, debugging(t, s, "YES", script))
 		if traces() != before {
 			t.Fatalf("%s changed the data", script)
@@ -76,6 +86,50 @@ func TestSandbox(t *testing.T) {
 			t.Fatalf("%s\n got %.500s\nwant %.500s", script, got, want)
 		}
 	}
+}
+
+func TestSandboxInCluster(t *testing.T) {
+	s := startForDebugging(t, "--cluster-enabled", "yes", "--cluster-port", strconv.Itoa(testkit.FreePort(t)))
+	s.Do("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+	testkit.Eventually(t, "the cluster", func() bool { return strings.Contains(s.Do("CLUSTER", "INFO").Text, "state:ok") })
+	for _, commands := range []string{coreCommands, seriesCommands, moduleCommands} {
+		compareWithRealRuns(t, s, strings.ReplaceAll(commands, "@", "{a}@"), 20)
+	}
+}
+
+func TestSandboxOnReplica(t *testing.T) {
+	primary := startForDebugging(t, "--repl-diskless-sync-delay", "0")
+	primary.Do("JSON.SET", "k", "$", "11")
+	replica := startForDebugging(t, "--replicaof", "127.0.0.1", strconv.Itoa(primary.Port))
+	testkit.Eventually(t, "the key", func() bool { return replica.Do("JSON.GET", "k").Text == "11" })
+	c := debugging(t, replica, "YES", "return server.call('JSON.GET', 'k')")
+	wantReply(t, c.Do("v", "JSON.GET", "k"), "11")
+	wantReply(t, c.Do("v", "DEL", "k"), "READONLY")
+	primary.Do("FLUSHALL")
+	testkit.Eventually(t, "the flush", func() bool { return replica.Do("DBSIZE").Text == "0" })
+	wantReply(t, finish(t, c), "11")
+}
+
+func TestSandboxLeavesSearchAlone(t *testing.T) {
+	s := startForDebugging(t)
+	s.Dial(t).MustDo("FT.CREATE", "i", "SCHEMA", "f", "TEXT")
+	c := debugging(t, s, "YES", "return server.call('HSET', 'k', 'f', 'word')")
+	for _, line := range []string{"FT.CONFIG SET DEFAULT_DIALECT 2", "FT.CURSOR DEL i 1", "FT.DROPINDEX i", "FT.DICTADD d a"} {
+		wantReply(t, c.Do(strings.Fields("v "+line)...), "cannot undo")
+	}
+	finish(t, c)
+	if got := s.Do("FT.SEARCH", "i", "word"); string(got.Raw) != "*1\r\n:0\r\n" {
+		t.Errorf("the index has %s", got)
+	}
+}
+
+// TestSandbox also expects no trace in the AOF or in events.
+func TestSandbox(t *testing.T) {
+	s := startForDebugging(t, "--appendonly", "yes", "--appendfsync", "no", "--notify-keyspace-events", "EA")
+	for _, commands := range []string{seriesCommands, moduleCommands, coreCommands} {
+		compareWithRealRuns(t, s, commands, 150)
+	}
+	c := s.Dial(t)
 	listener, digest := s.Dial(t), c.MustDo("DEBUG", "DIGEST").Text
 	listener.MustDo("PSUBSCRIBE", "*")
 	d := debugging(t, s, "YES", "server.call('SET', 'new', 1) server.call('PUBLISH', 'a', 'b')")

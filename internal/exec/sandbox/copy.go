@@ -2,6 +2,7 @@ package sandbox
 
 import (
 	"bytes"
+	"slices"
 
 	"sigrun/internal/command"
 	"sigrun/internal/ds/dict"
@@ -9,6 +10,7 @@ import (
 	"sigrun/internal/num"
 	"sigrun/internal/offheap"
 	"sigrun/internal/rdb"
+	"sigrun/internal/types/tsdb"
 	"sigrun/internal/value"
 )
 
@@ -44,20 +46,38 @@ func (b *Sandbox) prepare(c *command.Ctx) error {
 }
 
 func (b *Sandbox) prepareDatabase(c *command.Ctx, db int) error {
-	v, keys := b.view(db), c.Keys
+	v := b.view(db)
 	if v.changed = v.changed || c.Spec.Is(command.Write); v.complete {
 		return nil
 	}
 	c.Tx.Select(v.origin)
 	b.tx.Select(db)
-	whole := c.Spec.Everywhere(c.Argv) || listsKeys(c.Spec) || c.Spec.Categories&command.CatTimeSeries != 0
-	if whole {
-		if c.Tx.Database().Len() > maxDatabase {
-			return errTooMuch
-		}
-		keys = nil
-		c.Tx.Database().Each(func(o value.Object) { keys = append(keys, keyspace.KeyOf(bytes.Clone(o.Rec.Key()))) })
+	if err := b.copyKeys(c, v, c.Keys); err != nil || !b.needsDatabase(c) {
+		return err
 	}
+	if c.Tx.Database().Len() > maxDatabase {
+		return errTooMuch
+	}
+	var all []keyspace.Key
+	c.Tx.Database().Each(func(o value.Object) { all = append(all, keyspace.KeyOf(bytes.Clone(o.Rec.Key()))) })
+	err := b.copyKeys(c, v, all)
+	v.complete = err == nil
+	return err
+}
+
+// needsDatabase reports whether a command may use keys that it does not name. Those that it
+// names have been copied.
+func (b *Sandbox) needsDatabase(c *command.Ctx) bool {
+	if c.Spec.Everywhere(c.Argv) || listsKeys(c.Spec) || c.Spec.Categories&command.CatTimeSeries != 0 {
+		return true
+	}
+	return c.Spec.Roams() && slices.ContainsFunc(c.Keys, func(k keyspace.Key) bool {
+		o, ok := b.tx.Stored(k)
+		return ok && tsdb.Is(o) // a renamed series keeps its rules
+	})
+}
+
+func (b *Sandbox) copyKeys(c *command.Ctx, v *view, keys []keyspace.Key) error {
 	for _, k := range keys {
 		if v.copied[string(k.B)] {
 			continue
@@ -68,7 +88,6 @@ func (b *Sandbox) prepareDatabase(c *command.Ctx, db int) error {
 		v.copied[string(k.B)] = true
 		b.names += int64(len(k.B)) + nameOverhead
 	}
-	v.complete = whole
 	return nil
 }
 

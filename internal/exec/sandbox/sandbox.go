@@ -7,7 +7,6 @@ package sandbox
 
 import (
 	"errors"
-	"strings"
 
 	"sigrun/internal/command"
 	"sigrun/internal/config"
@@ -81,8 +80,7 @@ func (b *Sandbox) Run(c *command.Ctx) {
 }
 
 func (b *Sandbox) dispatch(c *command.Ctx) error {
-	name := c.Spec.Name
-	switch name {
+	switch c.Spec.Name {
 	case "flushdb", "flushall":
 		return b.flush(c)
 	case "swapdb":
@@ -90,24 +88,24 @@ func (b *Sandbox) dispatch(c *command.Ctx) error {
 	case "publish", "spublish":
 		c.W.Int(0)
 		return nil
+	case "migrate", "ft.config", "ft.cursor": // they change something besides keys
+		return errEscapes
 	}
-	// MIGRATE changes another server, and the search indexes cover only the real keys.
-	usesKeys := len(c.Keys) > 0 && name != "migrate" && !strings.HasPrefix(name, "ft.")
 	switch {
-	case usesKeys, listsKeys(c.Spec) && b.view(c.Tx.DB()).changed:
+	case len(c.Keys) > 0, listsKeys(c.Spec) && b.view(c.Tx.DB()).changed:
 		if err := b.prepare(c); err != nil {
 			return err
 		}
-		c.Tx = b.tx
+		c.Tx, b.tx.Dirty = b.tx, 0
 	case c.Spec.Any(command.Write | command.MayReplicate | command.Admin):
 		return errEscapes
 	}
 	return c.Spec.Run(c)
 }
 
-// listsKeys reports whether a command reads a whole database, as KEYS and DBSIZE do.
+// listsKeys reports whether a command reads a whole database, as KEYS and TS.MGET do.
 func listsKeys(s *command.Spec) bool {
-	return len(s.Keys) == 0 && s.Is(command.ReadOnly) && s.Categories&command.CatKeyspace != 0
+	return len(s.Keys) == 0 && s.Is(command.ReadOnly) && s.Categories&(command.CatKeyspace|command.CatTimeSeries) != 0
 }
 
 // flush stands in for the real handlers, which also save to disk and notify clients.
@@ -128,10 +126,13 @@ func (b *Sandbox) flush(c *command.Ctx) error {
 }
 
 func (b *Sandbox) swap(c *command.Ctx) error {
+	if c.Settings.OneSlot != nil {
+		return command.ReplyError("ERR SWAPDB is not allowed in cluster mode")
+	}
 	x, okX := b.database(c.Arg(1))
 	y, okY := b.database(c.Arg(2))
 	if !okX || !okY {
-		return command.ReplyError("ERR DB index is out of range")
+		return command.ErrDBIndex
 	}
 	b.view(x).changed, b.view(y).changed = true, true
 	b.views[x], b.views[y] = b.views[y], b.views[x]
