@@ -14,7 +14,7 @@ func mask(text, pattern, with string) string {
 }
 
 func TestKeyModes(t *testing.T) {
-	s := testkit.StartPeer(t, "--lfu-decay-time", "0", "--lfu-log-factor", "0", "--activerehashing", "no")
+	s := testkit.StartPeer(t, "--lfu-decay-time", "0", "--lfu-log-factor", "0", "--activerehashing", "no", "--hash-seed", "fixed")
 	compare(t, s.Port, lines("--bigkeys\n--scan")...)
 	prepare(t, s, "CONFIG SET maxmemory-policy allkeys-lfu", "RPUSH l a b", "SADD s a", "HSET h a b", "ZADD z 1 a", "XADD x 1 a b", `SET "a\nb" ""`,
 		`EVAL "for i = 1, 60 do for j = 0, i % 23 do server.call('APPEND', 'k' .. i, 'x') end end" 0`)
@@ -63,6 +63,14 @@ func TestSnapshotAndReplica(t *testing.T) {
 		replica.through(`"SET","k","v"` + "\n")
 		replica.stop()
 	}
+}
+
+func TestReplicaOutlastsASlowPrimary(t *testing.T) {
+	mark := strings.Repeat("m", 40)
+	// Two options, SYNC, and three acknowledgements.
+	replies := []string{"+OK\r\n", "+OK\r\n", "$EOF:" + mark + "\r\nREDIS" + mark, "", "", "*1\r\n" + bulk("PING")}
+	port := fake(t, func(requests [][]string) string { return replies[min(len(requests), len(replies))-1] })
+	ours(t).start(t, port, call{args: "--replica"}).through(`"PING"`)
 }
 
 func TestFailedSnapshotKeepsTheOldFile(t *testing.T) {

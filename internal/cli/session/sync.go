@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -180,18 +181,20 @@ func (s *Session) followPrimary() error {
 		s.Logf("%s. Logging commands from primary.", done)
 	} else {
 		s.Logf("%s after %d bytes. Logging commands from primary.\nsending REPLCONF ACK 0", done, t.size+markSize)
-		defer s.acknowledge()()
+		s.acknowledge()
 	}
 	defer func(style format.Style) { s.Format.Style = style }(s.Format.Style)
 	s.Format.Style = format.CSV
 	return s.stream()
 }
 
-// acknowledge makes the primary start its stream. It does so twice, because a primary ignores an
+// acknowledge asks the primary each second to start its stream, until it does. A primary ignores an
 // acknowledgement that comes before it has noticed the end of the transfer.
-func (s *Session) acknowledge() (stop func()) {
-	conn := s.Conn
-	send := func() { _ = conn.Send([]string{"REPLCONF", "ACK", "0"}) } // the next read reports a failure
-	send()
-	return clock.AfterFunc(clock.Real, time.Second, send)
+func (s *Session) acknowledge() {
+	defer s.Conn.Socket.SetReadDeadline(time.Time{})
+	for err := os.ErrDeadlineExceeded; errors.Is(err, os.ErrDeadlineExceeded); {
+		_ = s.Conn.Send([]string{"REPLCONF", "ACK", "0"}) // the next read reports a failure
+		_ = s.Conn.Socket.SetReadDeadline(clock.Deadline(time.Second))
+		_, err = s.Conn.In.Peek(1)
+	}
 }
