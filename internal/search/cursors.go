@@ -37,9 +37,10 @@ type Cursors struct {
 func (t *Cursors) Park(k *Cursor, now, limit int64) (id int64, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	switch {
-	case t.idle == nil:
+	if t.idle == nil {
 		t.idle = map[int64]*Cursor{}
+	}
+	switch {
 	case k.id != 0:
 	case k.Index.Cursors.Load() >= limit:
 		return 0, command.ReplyError("Too many cursors allocated for index")

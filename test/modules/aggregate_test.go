@@ -160,6 +160,9 @@ func TestCursorLife(t *testing.T) {
 	c := newTalk(t, "FT.CREATE i PREFIX 1 d SCHEMA n NUMERIC", "FT.CREATE open PREFIX 1 o SCHEMA n NUMERIC",
 		"HSET d1 n 1", "HSET d2 n 2", "HSET d3 n 3", "HSET d4 n 4", "ACL SETUSER guest on nopass ~o* +@all")
 	const start = "FT.AGGREGATE i * LOAD 1 n WITHCURSOR COUNT 1"
+	c.say("FT.CONFIG SET INDEX_CURSOR_LIMIT 0")
+	c.expect(start, "-Too many cursors")
+	c.say("FT.CONFIG SET INDEX_CURSOR_LIMIT 128")
 	id := c.say(start).Elems[1].Text
 	c.say("DEL d2")
 	c.say("HSET d3 n 30")
