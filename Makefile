@@ -12,7 +12,7 @@ export CGO_ENABLED = 0
 # the root package, which joins them all. The list may name packages that do not
 # exist yet. The client tests also run against a server built with the detector.
 RACE := loadgen benchmark clock thread vfs offheap bigbuf netio keyspace feed rdb aof stats pubsub tracking config acl audit metrics \
-	snapshot persist exec exec/state exec/blocking exec/messages exec/reply exec/scripting ds/knn sentinel/scripts server testkit
+	family/searches snapshot persist exec exec/state exec/blocking exec/messages exec/reply exec/scripting ds/knn sentinel/scripts server testkit
 RACE_PKGS = $(patsubst %,./%,$(wildcard $(addprefix internal/,$(RACE))))
 
 # Packages whose tests run again with the net.Conn driver, the only driver outside

@@ -9,6 +9,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/keyspace"
 	"sigrun/internal/resp"
+	"sigrun/internal/search/query"
 	"sigrun/internal/search/schema"
 	"sigrun/internal/value"
 )
@@ -27,6 +28,9 @@ const inlineKeys = 256
 func (s *Service) startScan(t *keyspace.Txn, ix *Index, known int) {
 	if s.suspended {
 		return
+	}
+	if slices.ContainsFunc(ix.Schema().Filter.Inputs, func(f *schema.Field) bool { return f != nil && f.Number >= known }) {
+		known = 0 // the filter reads a new field, so it may admit other documents
 	}
 	if running := ix.scan.Load(); running != nil {
 		known = min(known, running.known)
@@ -72,28 +76,65 @@ func (ix *Index) Progress() float64 {
 	return 1
 }
 
-// lacks reports whether a running scan has yet to deliver something that the arguments ask for.
-func lacks(ix *Index, argv [][]byte) bool {
-	sc := ix.scan.Load()
-	return sc != nil && (sc.known == 0 || slices.ContainsFunc(ix.Schema().Fields[sc.known:], func(f *schema.Field) bool {
+// errScanning says that a query needs what a scan has yet to deliver. Patient waits instead.
+const errScanning = command.ReplyError("The index is still scanning existing keys. Try again later")
+
+// pending returns the fields that a running scan has not completed.
+func (ix *Index) pending() []*schema.Field {
+	if sc := ix.scan.Load(); sc != nil {
+		return ix.Schema().Fields[sc.known:]
+	}
+	return nil
+}
+
+// Ready returns an error for Patient if the query depends on a running scan.
+func (v *View) Ready(root *query.Node) error {
+	for _, f := range v.index.pending() {
+		if root.Reads(f) {
+			return errScanning
+		}
+	}
+	return nil
+}
+
+// mentions reports whether the arguments name one of the fields, as SORTBY or GROUPBY would.
+func mentions(argv [][]byte, fields []*schema.Field) bool {
+	return slices.ContainsFunc(fields, func(f *schema.Field) bool {
 		return slices.ContainsFunc(argv, func(arg []byte) bool { return string(arg) == f.Name || bytes.Contains(arg, []byte("@"+f.Name)) })
-	}))
+	})
 }
 
 // Patient makes a query, whose first argument is an index, wait for a scan that it depends on. In a
 // transaction or a script it does the rest of the scan itself.
 func (s *Service) Patient(run command.Handler) command.Handler {
 	return func(c *command.Ctx) error {
-		switch ix := s.Find(c.Tx.DB(), c.Arg(1)); {
-		case ix == nil || !lacks(ix, c.Argv[2:]):
+		if s.suspended { // a load began while the query waited
+			return command.ErrLoading
+		}
+		ix := s.Find(c.Tx.DB(), c.Arg(1))
+		if ix == nil || ix.scan.Load() == nil {
+			return run(c)
+		}
+		if !c.MayUsePrefixes(ix.Schema().Prefixes, false) {
+			return ErrNoPermission
+		}
+		if pending := ix.pending(); len(pending) < len(ix.Schema().Fields) && !mentions(c.Argv[2:], pending) {
+			mark := c.W.Mark()
+			if err := run(c); err != errScanning {
+				return err
+			}
+			c.W.Buf = c.W.Buf[:mark]
+		}
+		switch {
 		case c.Tx.All():
 			s.FinishScan(c.Tx, ix)
+			return run(c)
 		case c.MayBlock():
 			return c.Block(command.Block{
 				Ready:   func() bool { return ix.scan.Load() == nil },
 				Timeout: func(w *resp.Writer) { w.Error(timedOut) },
 			})
 		}
-		return run(c)
+		return errScanning
 	}
 }

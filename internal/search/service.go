@@ -84,6 +84,9 @@ func New(o Options) *Service {
 }
 
 func (s *Service) newIndex(db int, def *schema.Schema) *Index {
+	if def.Language.LacksStemmer() {
+		s.Logf(logs.Warning, "Search index %q finds words only as they are written: there is no stemmer for %v", def.Name, def.Language)
+	}
 	tuning := index.Tuning{
 		MinStem:     int(s.Config.Int(config.SearchMinStemLen)),
 		MinPhonetic: int(s.Config.Int(config.SearchMinPhoneticTermLen)),

@@ -20,7 +20,6 @@ import (
 const (
 	timedOut  = "Timeout limit was reached"
 	truncated = "Max prefix expansions limit was reached"
-	scanning  = "Index contains partial data because new fields are still being indexed"
 )
 
 // ErrTimeout ends a query whose reply cannot carry a warning.
@@ -76,7 +75,7 @@ func (s *Service) Read(c *command.Ctx, ix *Index, r *Request, f func(*View) erro
 	c.Tx.Used = used
 	if why := v.incomplete(); why != "" {
 		ix.Usage.Incomplete.Add(1)
-		if why != scanning && (err != nil || v.concluded && v.budget.Spent() || !c.W.Proto3 || s.Config.Text(config.SearchOnTimeout) == "fail") {
+		if err != nil || v.concluded && v.budget.Spent() || !c.W.Proto3 || s.Config.Text(config.SearchOnTimeout) == "fail" {
 			err = command.ReplyError(why)
 		}
 	}
@@ -93,7 +92,7 @@ func (s *Service) attempt(c *command.Ctx, ix *Index, r *Request, hasAll bool, f 
 	}
 	ix.RLock()
 	defer ix.RUnlock()
-	if v.conflict = ix.Stale(c.Now()).Len > 0; v.conflict {
+	if v.conflict = !hasAll && ix.Stale(c.Now()).Len > 0; v.conflict {
 		return v, nil
 	}
 	defer v.leave()
@@ -139,6 +138,9 @@ func (v *View) Match(r *Request) (*match.Matches, error) {
 		return nil, args.Errorf("No such scorer %s", r.Scorer)
 	}
 	root, err := r.Parse(v.index.Schema())
+	if err == nil {
+		err = v.Ready(root)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -172,9 +174,6 @@ func (v *View) incomplete() (why string) {
 		if m.Truncated {
 			return truncated
 		}
-	}
-	if v.index.scan.Load() != nil {
-		return scanning
 	}
 	return ""
 }

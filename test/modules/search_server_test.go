@@ -143,6 +143,42 @@ func TestSearchIsCompleteOrSaysSo(t *testing.T) {
 	c.expect("INFO search", "search_incomplete_queries:5")
 }
 
+// No scan advances during a transaction, unless a query finishes it.
+func TestSearchWaitsForNewFields(t *testing.T) {
+	c := dialSearch(t, testkit.StartSigrun(t, searchArgs()...))
+	c.fill(1000)
+	for _, test := range []struct{ rule, field, query, want string }{
+		{"", "t TEXT", "FT.SEARCH i words LIMIT 0 0", "*[:1000]"},
+		{"", "t TEXT", "FT.SEARCH i -w1* LIMIT 0 0", "*[:888]"},
+		{"", "t TEXT", "FT.AGGREGATE i words GROUPBY 0 REDUCE COUNT 0", `"1000"`},
+		{"", "t TEXT", "FT.SPELLCHECK i wordz", `*["1" "words"]`},
+		{"", "n AS a-b NUMERIC", `FT.SEARCH i '@a\-b:[1 inf]' LIMIT 0 0`, "*[:1000]"},
+		{"FILTER @m>0", "n AS m NUMERIC", "FT.SEARCH i * LIMIT 0 0", "*[:1000]"},
+	} {
+		create := "FT._DROPINDEXIFX i; FT.CREATE i " + test.rule + " SCHEMA old TEXT g TAG; FT.SEARCH i *"
+		alter := "FT.ALTER i SCHEMA ADD " + test.field + ";" + test.query
+		c.expect(create+"; MULTI;"+alter+"; EXEC", test.want)
+		c.expect(create+";"+alter, test.want)
+	}
+	c.expect("MULTI; FT.ALTER i SCHEMA ADD t TEXT; FT.SEARCH i '@old:x @g:{x}'; FT.INFO i; EXEC", "+indexing :1")
+	c.expect("INFO search", "search_incomplete_queries:0")
+}
+
+func TestSearchForgetsExpiredValuesBeforeTheyAreDeleted(t *testing.T) {
+	c := dialSearch(t, testkit.StartSigrun(t, searchArgs()...))
+	c.run("DEBUG SET-ACTIVE-EXPIRE 0; FT.CREATE i FILTER exists(@shown) SCHEMA g TAG; HSET a g x shown 1; HSET b g y shown 1")
+	c.run("PEXPIRE a 1")
+	c.await("FT.TAGVALS i g", `*["y"]`)
+	c.run("HPEXPIRE b 1 FIELDS 1 shown")
+	c.await("FT.SEARCH i *", "*[:0]")
+}
+
+func TestSearchWarnsOfAMissingStemmer(t *testing.T) {
+	s := testkit.StartSigrun(t)
+	dialSearch(t, s).run("FT.CREATE i LANGUAGE greek SCHEMA t TEXT")
+	s.WaitLog("no stemmer for greek")
+}
+
 func TestSearchPermissions(t *testing.T) {
 	c := dialSearch(t, testkit.StartSigrun(t, searchArgs()...))
 	c.run("FT.CREATE i PREFIX 2 a: b: SCHEMA g TAG; FT.ALIASADD alias i; HSET a:1 g x")

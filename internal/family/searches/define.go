@@ -64,10 +64,19 @@ func (f *family) alter(c *command.Ctx) error {
 	def, err := ix.Schema().Alter(c.Argv[2+a.Pos():])
 	if err == nil {
 		f.svc.Redefine(c.Tx, ix, def, !skipScan)
-	} else if c.Spec.Name == "ft.alter" || ix.Schema().Field(string(a.Peek())) == nil {
+	} else if c.Spec.Name == "ft.alter" || ix.Schema().Field(fieldName(a)) == nil {
 		return err
 	}
 	return changed(c, "FT._ALTERIFNX", c.Argv[1:]...)
+}
+
+// fieldName reads the name from the start of a field's definition.
+func fieldName(a *args.Reader) string {
+	name := a.Next("")
+	if a.Flag("AS") {
+		name = a.Next("")
+	}
+	return string(name)
 }
 
 // FT.DROPINDEX index [DD]

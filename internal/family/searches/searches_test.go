@@ -16,6 +16,7 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/family/hashes"
 	"sigrun/internal/keyspace"
+	"sigrun/internal/logs"
 	"sigrun/internal/offheap"
 	"sigrun/internal/resp"
 	"sigrun/internal/search"
@@ -31,7 +32,8 @@ type rig struct {
 func newRig(t testing.TB) *rig {
 	ks, err := keyspace.New(keyspace.Options{Databases: 1, Shards: 4})
 	testkit.NoError(t, err)
-	s := search.New(search.Options{Keyspace: ks, Config: config.New(config.Options{}), Clock: clock.NewManual(0), Scanned: func() {}})
+	s := search.New(search.Options{Keyspace: ks, Config: config.New(config.Options{}), Clock: clock.NewManual(0), Scanned: func() {},
+		Logf: func(logs.Level, string, ...any) {}})
 	t.Cleanup(func() {
 		s.Close()
 		testkit.NoError(t, ks.Close())
@@ -131,5 +133,31 @@ func TestDamagedCommands(t *testing.T) {
 		if got := do(line); got[0] == '-' {
 			t.Fatalf("%s: %s", line, got)
 		}
+	}
+}
+
+func TestFilterReadsEachFieldOnce(t *testing.T) {
+	r := newRig(t)
+	r.loop()("FT.CREATE i FILTER @a==@b||@a==@a||@b SCHEMA a TEXT")
+	if n := len(r.Named(0, []byte("i")).Schema().Filter.Inputs); n != 2 {
+		t.Errorf("%d inputs", n)
+	}
+}
+
+func TestReplicatedAlterCanBeRepeated(t *testing.T) {
+	const alter = "FT._ALTERIFNX i SCHEMA ADD path AS name TAG"
+	if got := newRig(t).loop()("FT.CREATE i SCHEMA a TEXT", alter, alter); got != strings.Repeat("+OK\r\n", 3) {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestNoAnswerDuringALoad(t *testing.T) {
+	r := newRig(t)
+	r.Suspend()
+	do := r.loop()
+	do("FT.CREATE i SCHEMA t TEXT")
+	do("HSET k t word")
+	if got := do("FT.SEARCH i word"); got[0] != '-' {
+		t.Errorf("got %q", got)
 	}
 }

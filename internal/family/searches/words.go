@@ -7,6 +7,7 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/ds/postings"
+	"sigrun/internal/keyspace"
 	"sigrun/internal/search"
 	"sigrun/internal/search/args"
 	"sigrun/internal/search/index"
@@ -85,14 +86,14 @@ func (f *family) dictDump(c *command.Ctx) error {
 	return nil
 }
 
-// occurs reports whether a live document has a term, which may be nil, in one of the fields.
-func occurs(ix *search.Index, t *postings.Term, in schema.Mask) bool {
+// occurs reports whether a document that tx can see has a term, which may be nil, in one of the fields.
+func occurs(tx *keyspace.Txn, ix *search.Index, t *postings.Term, in schema.Mask) bool {
 	if t == nil {
 		return false
 	}
 	for c := t.Cursor(ix.Heap); c.Seek(c.ID+1) != postings.End; {
 		fields, _ := index.Occurrence(c.Payload()).Fields()
-		if fields.Meets(in) && ix.Doc(c.ID).Exists() {
+		if d := ix.Doc(c.ID); fields.Meets(in) && d.Exists() && ix.Figures(c.ID).Expiry >= tx.Now() && !keyspace.Hidden(tx, d.Key()) {
 			return true
 		}
 	}
@@ -116,7 +117,7 @@ func (f *family) tagVals(c *command.Ctx) error {
 	defer ix.RUnlock()
 	mark, n := c.W.Mark(), 0
 	for tag, t := range ix.Parts[field.Number].Tags.From(ix.Heap, nil) {
-		if occurs(ix, t, schema.AllFields) {
+		if occurs(c.Tx, ix, t, schema.AllFields) {
 			c.W.Bulk(tag)
 			n++
 		}
@@ -128,6 +129,7 @@ func (f *family) tagVals(c *command.Ctx) error {
 // FT.SPELLCHECK index query [DISTANCE n] [TERMS INCLUDE|EXCLUDE dict]... [DIALECT n]
 
 type spelling struct {
+	tx               *keyspace.Txn
 	index            *search.Index
 	view             *search.View
 	distance         int
@@ -142,7 +144,7 @@ func (f *family) spellCheck(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	s, r := spelling{index: ix, distance: 1}, f.svc.NewRequest(c.Arg(2))
+	s, r := spelling{tx: c.Tx, index: ix, distance: 1}, f.svc.NewRequest(c.Arg(2))
 	a := args.New(c.Argv[3:])
 	for r.Verbatim = true; a.More(); {
 		if !r.Option(a) {
@@ -154,6 +156,9 @@ func (f *family) spellCheck(c *command.Ctx) error {
 		return err
 	}
 	return f.svc.Read(c, ix, r, func(v *search.View) error {
+		if err := v.Ready(root); err != nil {
+			return err
+		}
 		s.view = v
 		if s.check(root); v.Late() {
 			return search.ErrTimeout
@@ -190,7 +195,7 @@ func (s *spelling) check(n *query.Node) {
 		s.check(c)
 	}
 	excluded := func(dict map[string]bool) bool { return s.view.Late() || dict[n.Text] }
-	if ix := s.index; n.Kind != query.Word || slices.ContainsFunc(s.exclude, excluded) || occurs(ix, ix.Terms.Find(ix.Heap, []byte(n.Text)), schema.AllFields) {
+	if ix := s.index; n.Kind != query.Word || slices.ContainsFunc(s.exclude, excluded) || occurs(s.tx, ix, ix.Terms.Find(ix.Heap, []byte(n.Text)), schema.AllFields) {
 		return
 	}
 	s.add(n.Text, s.suggest(n))
@@ -222,7 +227,7 @@ func (s *spelling) suggest(n *query.Node) map[string]float64 {
 		if s.view.Late() {
 			return nil
 		}
-		if !text.Derived(word) && speller.Near(word) && occurs(ix, t, n.Mask) {
+		if !text.Derived(word) && speller.Near(word) && occurs(s.tx, ix, t, n.Mask) {
 			shares[string(word)] = min(1, float64(t.Len())/float64(ix.Len()))
 		}
 	}

@@ -189,9 +189,9 @@ func (s *Source) Fields(visit func(name, text []byte)) {
 // Never is the expiry of what does not expire.
 const Never = math.MaxInt64
 
-// Expiry is when the field at p expires, in Unix milliseconds.
+// Expiry is when the field at p expires, in Unix milliseconds. p may be nil.
 func (s *Source) Expiry(p *Path) int64 {
-	if !s.json && s.hash.Timed() {
+	if p != nil && !s.json && s.hash.Timed() {
 		if ms, ok := s.hash.Expiry(p.name); ok && ms >= 0 {
 			return ms
 		}

@@ -54,6 +54,7 @@ func (d *draft) admits(s *schema.Schema, key []byte) bool {
 		}[v.Kind])
 	}
 	result, err := s.Filter.Expr.Eval(d.row)
+	clear(d.row) // the copies may be large
 	return err == nil && result.True()
 }
 
@@ -86,6 +87,12 @@ func (d *draft) gather(s *schema.Schema) (*schema.Field, error) {
 			d.missing = append(d.missing, f)
 		}
 		d.ends, d.due = append(d.ends, len(d.values)), min(d.due, d.source.Expiry(f.Path))
+	}
+	d.due = min(d.due, d.source.Expiry(s.ScoreField), d.source.Expiry(s.LanguageField), d.source.Expiry(s.PayloadField))
+	for _, f := range s.Filter.Inputs {
+		if f != nil {
+			d.due = min(d.due, d.source.Expiry(f.Path))
+		}
 	}
 	d.score, d.language, d.payload = s.Score, s.Language, d.source.First(s.PayloadField)
 	if v := Typed(&schema.Field{Type: schema.Numeric}, d.source.First(s.ScoreField)); v.Kind == document.Number {

@@ -80,6 +80,19 @@ func (n *Node) restrict(m schema.Mask) {
 	}
 }
 
+// Reads reports whether the matches of n depend on a field.
+func (n *Node) Reads(f *schema.Field) bool {
+	switch {
+	case n.Kind >= Tags && n.Field == f.Name:
+		return true
+	case n.Kind == Tags:
+		return false
+	case Word <= n.Kind && n.Kind <= Fuzzy:
+		return n.Mask.Meets(f.Mask)
+	}
+	return slices.ContainsFunc(n.Children, func(c *Node) bool { return c.Reads(f) })
+}
+
 // join combines two nodes with And or Or. Nil stands for a stop word and drops out.
 func join(k Kind, left, right *Node) *Node {
 	switch {

@@ -164,13 +164,18 @@ func (s *Schema) compileFilter() (err error) {
 		return nil
 	}
 	s.Filter.Inputs = nil
+	slots := map[string]int{} // each input costs a copy of its value
 	s.Filter.Expr, err = expr.Compile(s.Filter.Source, func(name string) (int, error) {
+		if slot, seen := slots[name]; seen {
+			return slot, nil
+		}
+		slots[name] = len(s.Filter.Inputs)
 		f := s.Field(name)
 		if f == nil && name != "__key" {
 			f = &Field{Name: name, Path: document.NewPath(name)}
 		}
 		s.Filter.Inputs = append(s.Filter.Inputs, f)
-		return len(s.Filter.Inputs) - 1, nil
+		return slots[name], nil
 	})
 	if err != nil {
 		return args.Errorf("%v", err)

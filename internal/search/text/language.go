@@ -64,6 +64,9 @@ func ParseLanguage(name []byte) (Language, bool) {
 // String is the English name in lower case.
 func (l Language) String() string { return languages[l].name }
 
+// LacksStemmer reports whether the language inflects its words, but Stem does not know how.
+func (l Language) LacksStemmer() bool { return languages[l].stem == nil && l != Chinese }
+
 // longestWord is the number of bytes above which a token is not taken for a word of a language.
 const longestWord = 128
 
