@@ -1,6 +1,8 @@
 package value
 
 import (
+	"math"
+
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/rdb"
 	"sigrun/internal/resp"
@@ -53,6 +55,20 @@ func TypeNames() []string { return typeNames }
 // ModuleLoader decodes a module's value, which may be damaged or hostile. It hands the value
 // to b if r.End returns nil. Otherwise it frees what it has built, and r holds the error.
 type ModuleLoader func(r *rdb.ModuleReader, b Builder)
+
+// Rationed is a Builder for a client's payload.
+type Rationed interface {
+	// Spare is how many bytes a value may take beyond what the size of its encoding explains.
+	Spare() int64
+}
+
+// Spare is b's Spare. Other builders have no limit, because what was saved must load again.
+func Spare(b Builder) int64 {
+	if r, ok := b.(Rationed); ok {
+		return r.Spare()
+	}
+	return math.MaxInt64
+}
 
 var moduleLoaders = map[rdb.ModuleID]ModuleLoader{}
 

@@ -200,6 +200,9 @@ func (r *restored) Limits() *value.Limits { return r.c.Settings.Limits }
 // Deadline implements value.Builder.
 func (r *restored) Deadline() int64 { return 0 }
 
+// Spare implements value.Rationed. The setting is unlimited for the AOF and the primary.
+func (r *restored) Spare() int64 { return r.c.Settings.MaxBulk }
+
 // decode takes the payload of the command apart.
 func (r *restored) decode(c *command.Ctx) error {
 	typ, body, err := rdb.ParseDump(c.Arg(3), c.Settings.Dump.DumpOptions)

@@ -3,16 +3,21 @@ package vectorsets
 import (
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"testing"
 
+	"sigrun/internal/ds/dict"
 	"sigrun/internal/ds/vset"
 	"sigrun/internal/family/familytest"
 	"sigrun/internal/family/generic"
+	"sigrun/internal/offheap"
+	"sigrun/internal/rdb"
 	"sigrun/internal/rng"
 	"sigrun/internal/testkit"
 	"sigrun/internal/types/vectorset"
+	"sigrun/internal/value"
 )
 
 // modelled is the set "v", and the attributes that its elements should have.
@@ -167,4 +172,30 @@ func TestOnlyChangesHaveEffects(t *testing.T) {
 			t.Errorf("%.40s: events %v, %d effects", step[0], r.Events(), len(r.Effects()))
 		}
 	}
+}
+
+// unrationed is a builder like that of a file.
+type unrationed struct {
+	value.Builder
+	heap *offheap.Heap
+}
+
+func (b unrationed) Heap() *offheap.Heap { return b.heap }
+
+func (b unrationed) Value(kind dict.Kind, word uint64) { value.Discard(b.heap, kind, word) }
+
+func TestOnlyRestoreRefusesASparseGraph(t *testing.T) {
+	m := newModelled(t, 0)
+	for i := range 100 {
+		m.Line(fmt.Sprint("VADD v ", m.vector(), " e", i, " M 4096 EF 16"))
+	}
+	payload := m.Ask(t, "DUMP", "v").Text
+	for limit, refused := range map[int64]bool{1 << 20: true, math.MaxInt64: false} {
+		m.Ctx.Settings.MaxBulk = limit
+		if reply := m.Ask(t, "RESTORE", "w", "0", payload, "REPLACE"); reply.IsError() != refused {
+			t.Errorf("limit %d: %s", limit, reply.Text)
+		}
+	}
+	_, err := value.Load(payload[0], rdb.NewBytesReader([]byte(payload[1:])), unrationed{heap: m.Object("v").Heap})
+	testkit.NoError(t, err)
 }

@@ -26,18 +26,21 @@ const (
 
 // cborReader turns CBOR into text. After an error it has no input left.
 type cborReader struct {
-	in, out []byte
-	bad     bool
+	in, out     []byte
+	bad         bool
+	size, spare int64 // out may have so many bytes together
 }
 
-func cborToText(in []byte) (text []byte, ok bool) {
-	r := cborReader{in: in}
+// cborToText fails if the text would be about spare bytes longer than in.
+func cborToText(in []byte, spare int64) (text []byte, ok bool) {
+	r := cborReader{in: in, size: int64(len(in)), spare: spare}
 	r.value(0)
 	return r.out, !r.bad && len(r.in) == 0
 }
 
+// require fails unless ok holds and out has room left.
 func (r *cborReader) require(ok bool) bool {
-	if !ok {
+	if !ok || int64(len(r.out))-r.size > r.spare {
 		r.in, r.bad = nil, true
 	}
 	return !r.bad
@@ -156,6 +159,9 @@ func (r *cborReader) typedArray(tag uint64) {
 	}
 	r.out = append(r.out, '[')
 	for element := range slices.Chunk(data, elementTypes[i].size) {
+		if !r.require(true) {
+			return
+		}
 		var wide [8]byte
 		copy(wide[:], element)
 		r.out = append(elementTypes[i].append(r.out, binary.LittleEndian.Uint64(wide[:]), len(element)), ',')

@@ -42,8 +42,8 @@ func load(r *rdb.ModuleReader, b value.Builder) {
 		text = appendNode(nil, r, 0)
 	case version == encodingCBOR:
 		var ok bool
-		if text, ok = cborToText(r.String()); !ok {
-			r.Corruptf("Invalid CBOR in a JSON document")
+		if text, ok = cborToText(r.String(), value.Spare(b)); !ok {
+			r.Corruptf("Invalid or oversized CBOR in a JSON document")
 		}
 	default:
 		text = r.String()

@@ -93,3 +93,13 @@ func FuzzLoad(f *testing.F) {
 		}
 	})
 }
+
+func TestCBORGrowthIsLimited(t *testing.T) {
+	for _, in := range []string{"\x84\xf4\xf4\xf4\xf4", "\xd8\x54\x44\x01\x00\x01\x00"} {
+		for spare, want := range map[int64]bool{5: false, 50: true} {
+			if text, ok := cborToText([]byte(in), spare); ok != want {
+				t.Errorf("%q with %d spare bytes: %s, %v", in, spare, text, ok)
+			}
+		}
+	}
+}

@@ -14,20 +14,17 @@ import (
 // DefaultM is the M of a set that was given none.
 const DefaultM = 16
 
-// A set may take spareBytes of memory, and maxGrowth for each byte or number of its RDB
-// form. Real sets stay far below that. It refuses a large M with many unlinked elements.
-const (
-	spareBytes = 256 << 20
-	maxGrowth  = 256
-)
+// maxGrowth is the memory in bytes that each byte or number of a set's RDB form explains.
+// Only a set with a large M and few links takes more.
+const maxGrowth = 256
 
 // loader trusts no link. It joins two nodes when it reads the later one, so the graph keeps
 // its invariants whatever the input says.
 type loader struct {
-	r         *rdb.ModuleReader
-	set       vset.Set
-	ids       map[uint64]hnsw.ID
-	allowance int64
+	r                *rdb.ModuleReader
+	set              vset.Set
+	ids              map[uint64]hnsw.ID
+	explained, spare int64 // bytes
 
 	name, attributes, raw []byte
 	numbers               []uint64
@@ -48,12 +45,15 @@ func load(r *rdb.ModuleReader, b value.Builder) {
 	if r.Err() != nil {
 		return
 	}
-	l := loader{r: r, ids: map[uint64]hnsw.ID{}, allowance: spareBytes}
+	l := loader{r: r, ids: map[uint64]hnsw.ID{}, spare: value.Spare(b)}
 	l.set.Create(b.Heap(), o)
 	copy(l.set.Matrix(), matrix)
 	for ; count > 0 && r.Err() == nil; count-- {
 		if l.read(flags); r.Err() == nil && !l.add() {
 			r.Corruptf("Invalid element of a vector set")
+		}
+		if l.set.Graph.Bytes()-l.explained > l.spare {
+			r.Corruptf("Vector set takes far more memory than its payload (proto-max-bulk-len)")
 		}
 	}
 	if r.End() != nil {
@@ -77,13 +77,13 @@ func (l *loader) read(flags uint64) {
 	for n := l.r.Uint(); n > 0 && l.r.Err() == nil; n-- {
 		l.numbers = append(l.numbers, l.r.Uint())
 	}
-	l.allowance += maxGrowth * int64(len(l.raw)+len(l.numbers))
+	l.explained += maxGrowth * int64(len(l.raw)+len(l.numbers))
 }
 
 // add adds the element that was read, and reports whether it is valid.
 func (l *loader) add() bool {
 	g, n := &l.set.Graph, l.numbers
-	if len(n) < 3 || len(l.raw) != g.Space.RawSize() || l.set.Find(l.name) != 0 || g.Bytes() > l.allowance {
+	if len(n) < 3 || len(l.raw) != g.Space.RawSize() || l.set.Find(l.name) != 0 {
 		return false
 	}
 	top, version, last := int(uint8(n[1])), int(n[1]>>24), n[len(n)-1]
