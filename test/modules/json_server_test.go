@@ -49,6 +49,10 @@ func TestJSONTracking(t *testing.T) {
 	c.MustDo("JSON.GET", "k")
 	for want, line := range []string{"JSON.ARRPOP k", "JSON.ARRAPPEND k $ 1"} {
 		s.Do(strings.Fields(line)...)
+		testkit.Eventually(t, "the invalidation", func() bool {
+			c.MustDo("PING")
+			return len(c.Pushes) >= want
+		})
 		if c.MustDo("JSON.GET", "k"); len(c.Pushes) != want {
 			t.Errorf("%d invalidations after %s", len(c.Pushes), line)
 		}

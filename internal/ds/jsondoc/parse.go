@@ -207,7 +207,11 @@ func (p *Parser) container(s *containerSyntax, depth int) bool {
 	run := p.out[start+longHead:]
 	if s.kind == Object {
 		if items *= 2; repeats(p.hashes[names:]) {
-			run, items = withoutRepeats(run)
+			// Each level copies all below it. No dump has repeats, and no command is this deep.
+			all := items
+			if run, items = withoutRepeats(run); items < all && p.DepthLimit()-depth > MaxDepth {
+				return p.fail("recursion limit exceeded")
+			}
 		}
 		p.hashes = p.hashes[:names]
 	}

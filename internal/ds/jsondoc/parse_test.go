@@ -65,3 +65,12 @@ func TestDepthIsLimited(t *testing.T) {
 		}
 	}
 }
+
+func TestNamesRepeatOnlyAtTheDepthOfCommands(t *testing.T) {
+	p := Parser{Lenient: true}
+	for depth, want := range map[int]bool{MaxDepth: true, MaxDepth + 1: false} {
+		if _, err := p.Parse([]byte(strings.Repeat("[", depth) + `{"a":1,"a":2}` + strings.Repeat("]", depth))); (err == nil) != want {
+			t.Errorf("depth %d: %v", depth, err)
+		}
+	}
+}

@@ -255,6 +255,14 @@ func (v Value) Depth() (depth int) {
 	return depth + 1
 }
 
+// Descendants is how many values v contains, at any depth.
+func (v Value) Descendants() (n int) {
+	for child := range v.Elements() {
+		n += 1 + child.Descendants()
+	}
+	return n
+}
+
 // Size is the number of bytes that v takes, with everything that it links to.
 func (v Value) Size() int {
 	if v.space == nil {

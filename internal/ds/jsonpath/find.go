@@ -2,7 +2,6 @@ package jsonpath
 
 import (
 	"math"
-	"regexp"
 
 	"sigrun/internal/ds/jsondoc"
 )
@@ -10,10 +9,18 @@ import (
 // A short path can have exponentially many matches, so an evaluation has a budget. Its unit
 // is a visit to one value. Most evaluations end before the document has to be measured.
 const (
-	baseBudget    = 1 << 24
-	budgetPerByte = 64
-	matchCost     = 32 // and the depth, since callers keep matches and their places
-	bytesPerVisit = 4  // of values that are compared
+	baseBudget     = 1 << 24
+	budgetPerByte  = 64
+	matchCost      = 32 // and the depth, since callers keep matches and their places
+	bytesPerVisit  = 4  // of values that are compared
+	bytesPerLookup = 64 // of names and patterns that are hashed
+)
+
+// Memory has limits of its own, because one long string buys a large budget.
+const (
+	baseMatches     = baseBudget / matchCost
+	matchesPerValue = 4
+	maxLevels       = 1 << 15 // on the stack: each nested filter can descend from the root again
 )
 
 // Finder evaluates paths and knows where each match is. The zero value is ready for use.
@@ -21,12 +28,14 @@ type Finder struct {
 	// Unlimited lifts the budget, for a path that another server has already evaluated.
 	Unlimited bool
 
-	root      jsondoc.Value
-	place     jsondoc.Place
-	placeless bool
-	budget    int64
-	measured  bool // the budget includes the document's share
-	patterns  map[string]*regexp.Regexp
+	root            jsondoc.Value
+	place           jsondoc.Place
+	placeless       bool
+	budget          int64
+	measured        bool // the budget includes the document's share
+	patterns        map[string]pattern
+	found, maxFound int // matches
+	levels          int
 }
 
 type visitor = func(jsondoc.Value) bool
@@ -34,10 +43,11 @@ type visitor = func(jsondoc.Value) bool
 // Each is Path.Each for a visit that may call Place.
 func (f *Finder) Each(p *Path, root jsondoc.Value, visit func(jsondoc.Value) bool) error {
 	f.root, f.budget, f.measured = root, baseBudget, false
+	f.found, f.maxFound = 0, baseMatches
 	if f.Unlimited {
 		f.budget = math.MaxInt64
 	}
-	f.walk(root, p.steps, func(v jsondoc.Value) bool { return f.spend(matchCost+len(f.place)) && visit(v) })
+	f.walk(root, p.steps, func(v jsondoc.Value) bool { return f.countMatch() && visit(v) })
 	if f.patterns = nil; f.budget < 0 {
 		return ErrTooComplex
 	}
@@ -57,6 +67,21 @@ func (f *Finder) extend() bool {
 		f.budget, f.measured = f.budget+budgetPerByte*int64(f.root.Size()), true
 	}
 	return f.budget >= 0
+}
+
+// within ends the evaluation if n is above its limit.
+func (f *Finder) within(n, limit int) bool {
+	if n > limit && !f.Unlimited {
+		f.budget, f.measured = -1, true
+	}
+	return f.budget >= 0
+}
+
+func (f *Finder) countMatch() bool {
+	if f.found++; f.found == baseMatches {
+		f.maxFound += matchesPerValue * f.root.Descendants()
+	}
+	return f.within(f.found, f.maxFound) && f.spend(matchCost+len(f.place))
 }
 
 // walk visits what steps select from v. Like the methods below, it reports whether to go on.
@@ -93,12 +118,14 @@ func (f *Finder) walk(v jsondoc.Value, steps []step, visit visitor) bool {
 
 // enter is walk for child i of the current value.
 func (f *Finder) enter(child jsondoc.Value, i int, steps []step, visit visitor) bool {
-	if f.placeless {
-		return f.walk(child, steps, visit)
+	if !f.placeless {
+		f.place = append(f.place, int32(i))
 	}
-	f.place = append(f.place, int32(i))
-	more := f.walk(child, steps, visit)
-	f.place = f.place[:len(f.place)-1]
+	f.levels++
+	more := f.within(f.levels, maxLevels) && f.walk(child, steps, visit)
+	if f.levels--; !f.placeless {
+		f.place = f.place[:len(f.place)-1]
+	}
 	return more
 }
 
@@ -106,7 +133,7 @@ func (f *Finder) enter(child jsondoc.Value, i int, steps []step, visit visitor) 
 func (f *Finder) choose(v jsondoc.Value, s *step, rest []step, visit visitor) bool {
 	if s.kind == byName {
 		member, i := v.Find(s.name)
-		return i < 0 || f.enter(member, i, rest, visit)
+		return f.spend(len(s.name)/bytesPerLookup) && (i < 0 || f.enter(member, i, rest, visit))
 	}
 	if v.Kind() != jsondoc.Array {
 		return true

@@ -94,3 +94,33 @@ func TestEveryKindOfStepIsCharged(t *testing.T) {
 		}
 	}
 }
+
+func TestLongNamesAndRepetitionsAreCharged(t *testing.T) {
+	f := Finder{budget: 4, measured: true}
+	if f.choose(document(t), &step{name: make([]byte, 5*bytesPerLookup)}, nil, nil) {
+		t.Error("a long name is free")
+	}
+	f = Finder{budget: 20, measured: true, patterns: map[string]pattern{"a{2}": compile("a{2}"), "a{99}": compile("a{99}")}}
+	if !f.matches([]byte("aaaa"), []byte("a{2}")) || f.matches([]byte("aaaa"), []byte("a{99}")) || f.budget >= 0 {
+		t.Errorf("the patterns leave a budget of %d", f.budget)
+	}
+}
+
+func TestMemoryIsLimitedWhateverTheBudget(t *testing.T) {
+	root := document(t)
+	f := Finder{root: root, budget: baseBudget, found: baseMatches - 1, maxFound: baseMatches}
+	further := 0
+	for f.countMatch() {
+		further++
+	}
+	if want := 1 + matchesPerValue*root.Descendants(); further != want {
+		t.Errorf("%d further matches, want %d", further, want)
+	}
+	p, err := Parse([]byte("$.items[0]"))
+	testkit.NoError(t, err)
+	for _, f := range []Finder{{levels: maxLevels - 1}, {levels: maxLevels - 1, Unlimited: true}} {
+		if err := f.Each(p, root, func(jsondoc.Value) bool { return true }); (err == nil) != f.Unlimited {
+			t.Errorf("unlimited %v: %v", f.Unlimited, err)
+		}
+	}
+}

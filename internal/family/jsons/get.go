@@ -197,10 +197,11 @@ func mget(c *call) error {
 			c.w.Null()
 			continue
 		}
+		mark := c.w.Mark()
 		if err := printMatches(c, c.path.Legacy(), 0); err != nil {
 			return err
 		}
-		c.w.PatchBulk(c.replyStart)
+		c.w.PatchBulk(mark)
 	}
 	return nil
 }

@@ -234,20 +234,13 @@ func debugMemory(c *call) error { return measure(c, jsondoc.Value.Size) }
 func debugFields(c *call) error {
 	return measure(c, func(v jsondoc.Value) int {
 		if v.Kind().IsContainer() {
-			return descendants(v)
+			return v.Descendants()
 		}
 		return 1
 	})
 }
 
 func debugDepth(c *call) error { return measure(c, jsondoc.Value.Depth) }
-
-func descendants(v jsondoc.Value) (n int) {
-	for child := range v.Elements() {
-		n += 1 + descendants(child)
-	}
-	return n
-}
 
 func measure(c *call, of func(jsondoc.Value) int) error {
 	switch m, err := c.inspect(c.pathArg(3), anyKind, func(w *resp.Writer, v jsondoc.Value) { w.Int(int64(of(v))) }); m {

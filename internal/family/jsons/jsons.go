@@ -36,7 +36,7 @@ func Handlers(maxSize func() int64) map[string]command.Handler {
 	for name, run := range commands {
 		handlers[name] = func(ctx *command.Ctx) error {
 			c, mark := calls.Get().(*call), ctx.W.Mark()
-			c.ctx, c.w = ctx, ctx.W
+			c.ctx, c.w, c.replyStart, c.readBytes = ctx, ctx.W, mark, 0
 			c.parser.Lenient, c.finder.Unlimited = c.replayed(), c.replayed()
 			err := run(c)
 			if err != nil {
@@ -80,7 +80,8 @@ type call struct {
 	maxSize func() int64
 
 	doc        jsondoc.Doc
-	replyStart int // in w.Buf, when doc was looked up
+	replyStart int   // in w.Buf
+	readBytes  int64 // of all documents that the command has read
 	path       jsonpath.Path
 	finder     jsonpath.Finder
 	matches    []match
@@ -159,7 +160,8 @@ func (c *call) read(i int) (found bool, err error) {
 		return false, errWrongType
 	}
 	if found {
-		c.doc, c.replyStart = json.Of(o), c.w.Mark()
+		c.doc = json.Of(o)
+		c.readBytes += int64(c.doc.Size())
 	}
 	return found, nil
 }
@@ -183,11 +185,11 @@ func (c *call) collect(p *jsonpath.Path, one bool) error {
 	}))
 }
 
-// checkReply stops a reply that repeats parts of doc far too often. Any one form of the
-// whole document passes.
+// checkReply stops a reply that repeats parts of its documents far too often. Any one form
+// of the whole documents passes.
 func (c *call) checkReply() error {
 	const widestForm = 8 // bytes of a reply for a byte of a document
-	if over := int64(c.w.Mark()-c.replyStart) - c.ctx.Settings.MaxBulk; over > 0 && over/widestForm > int64(c.doc.Size()) {
+	if over := int64(c.w.Mark()-c.replyStart) - c.ctx.Settings.MaxBulk; over > 0 && over/widestForm > c.readBytes {
 		return errLongReply
 	}
 	return nil
