@@ -53,6 +53,27 @@ func TestVerifyFindsEachDifference(t *testing.T) {
 	}
 }
 
+func TestVerifyModuleTypes(t *testing.T) {
+	a, b := testkit.StartModulePeer(t), sigrun(t)
+	m := between(t, a, b)
+	for _, c := range [][2]string{
+		{"JSON.SET json $ [1]", "JSON.ARRAPPEND json $ 2"},
+		{"TS.ADD series 1 0.5", "TS.ADD series 2 0.25"},
+		{"BF.ADD bloom a", "BF.ADD bloom b"},
+		{"CF.ADD cuckoo a", "CF.ADD cuckoo b"},
+		{"CMS.INITBYDIM cms 10 2", "CMS.INCRBY cms a 1"},
+		{"TOPK.RESERVE top 3", "DEL top; TOPK.RESERVE top 4"},
+		{"TDIGEST.CREATE digest; TDIGEST.ADD digest 0.1", "TDIGEST.ADD digest 2"},
+		{"FT.SUGADD words a 1", "FT.SUGADD words b 1"},
+	} {
+		do(t, a, c[0])
+		do(t, b, c[0]+";"+c[1])
+		m.verifies(t, move.ErrDifferent, "the value")
+		do(t, a, c[1])
+		m.verifies(t, nil)
+	}
+}
+
 func TestVerifySample(t *testing.T) {
 	a, b := valkey(t), sigrun(t)
 	do(t, a, "DEBUG POPULATE 1000; SELECT 1; SET lonely 1")

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"crypto/subtle"
-	"math"
 	"strconv"
 
 	"sigrun/internal/move/remote"
@@ -44,72 +43,27 @@ func (r *reader) add(fact ...string) {
 }
 
 // Comparable reports whether values of a type, as TYPE names it, can be compared.
-func Comparable(kind string) bool { return readerOf(kind) != nil }
+func Comparable(kind string) bool { return starts[kind] != nil }
 
-func readerOf(kind string) func(*reader) {
-	switch kind {
-	case "none":
-		return func(*reader) {}
-	case "string":
-		return func(r *reader) { r.text(0) }
-	case "list":
-		return func(r *reader) { r.list(0) }
-	case "zset":
-		return func(r *reader) { r.sortedSet(0) }
-	case "set":
-		return func(r *reader) { r.scan("SSCAN", "0", r.members) }
-	case "hash":
-		return func(r *reader) { r.scan("HSCAN", "0", r.fields) }
-	case "stream":
-		return (*reader).stream
-	case "ReJSON-RL":
-		return (*reader).document
-	case "TSDB-TYPE":
-		return func(r *reader) { r.samples(0) }
-	case "vectorset":
-		return func(r *reader) { r.vectorSet("-") }
-	}
-	return nil
-}
-
-func (r *reader) document() {
-	r.queue.ask(remote.Command{"JSON.GET", r.key}, func(text remote.Reply) { r.add(text.Text) })
-}
-
-// samples leaves out the labels and settings of a series. RedisTimeSeries counts TS.INFO as a write,
-// so asking would abort the transactions of clients that watch the key.
-func (r *reader) samples(from int64) {
-	r.queue.ask(remote.Command{"TS.RANGE", r.key, strconv.FormatInt(from, 10), "+", "COUNT", strconv.Itoa(pageElements)}, func(page remote.Reply) {
-		for _, sample := range page.Elems {
-			v, _ := strconv.ParseFloat(sample.At(1).Text, 64) // versions print it differently
-			r.add(sample.At(0).Text, strconv.FormatFloat(v, 'x', -1, 64))
-		}
-		if last := page.At(pageElements - 1).At(0).Int(); len(page.Elems) == pageElements && last < math.MaxInt64 {
-			r.samples(last + 1)
-		}
-	})
-}
-
-// vectorSet leaves out the graph, which each server builds in its own way.
-func (r *reader) vectorSet(from string) {
-	r.queue.ask(remote.Command{vectorRange, r.key, from, "+", strconv.Itoa(pageElements)}, func(page remote.Reply) {
-		if page.Err != nil {
-			r.queue.ask(remote.Command{"VRANDMEMBER", r.key, strconv.Itoa(math.MaxInt32)}, func(all remote.Reply) { r.vectors(all.Elems) })
-		} else if r.vectors(page.Elems); len(page.Elems) == pageElements {
-			r.vectorSet("(" + page.At(pageElements-1).Text)
-		}
-	})
-}
-
-func (r *reader) vectors(names []remote.Reply) {
-	for i, name := range names[:min(len(names), pageElements)] {
-		r.queue.ask(remote.Command{"VEMB", r.key, name.Text, "RAW"}, func(raw remote.Reply) { r.add("vector", name.Text, raw.At(1).Text) })
-		r.queue.ask(remote.Command{"VGETATTR", r.key, name.Text}, func(text remote.Reply) {
-			if r.add("attributes", name.Text, text.Text); i == pageElements-1 {
-				r.vectors(names[pageElements:])
-			}
-		})
-	}
+// starts has, for each type, the function that begins to read a value.
+var starts = map[string]func(*reader){
+	"none":      func(*reader) {},
+	"string":    func(r *reader) { r.text(0) },
+	"list":      func(r *reader) { r.list(0) },
+	"zset":      func(r *reader) { r.sortedSet(0) },
+	"set":       func(r *reader) { r.scan("SSCAN", "0", r.members) },
+	"hash":      func(r *reader) { r.scan("HSCAN", "0", r.fields) },
+	"stream":    (*reader).stream,
+	"ReJSON-RL": (*reader).document,
+	"TSDB-TYPE": func(r *reader) { r.samples(0) },
+	"vectorset": func(r *reader) { r.vectorSet("-") },
+	"MBbloom--": func(r *reader) { r.filter("BF.SCANDUMP", "0", sha256.New()) },
+	"MBbloomCF": func(r *reader) { r.filter("CF.SCANDUMP", "0", sha256.New()) },
+	"bloomfltr": summary("BF.CARD"),
+	"CMSk-TYPE": summary("CMS.INFO"),
+	"TopK-TYPE": summary("TOPK.INFO"),
+	"TDIS-TYPE": summary("TDIGEST.MIN", "TDIGEST.MAX"),
+	"trietype0": summary("FT.SUGLEN"),
 }
 
 func (r *reader) text(from int) {

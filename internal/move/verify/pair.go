@@ -169,7 +169,7 @@ func readValues(ctx context.Context, c *remote.Conn, side int, keys []string, st
 		if kind != states[i][target].kind {
 			continue
 		}
-		start := readerOf(kind)
+		start := starts[kind]
 		if start == nil {
 			return fmt.Errorf("cannot compare key %q of type %s", key, kind)
 		}
