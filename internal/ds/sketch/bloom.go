@@ -2,6 +2,7 @@ package sketch
 
 import (
 	"math"
+	"unsafe"
 
 	"sigrun/internal/hash/murmur"
 	"sigrun/internal/num"
@@ -232,6 +233,16 @@ func (l *Layer) modulus() uint64 {
 	return l.Bits
 }
 
+// prefetch starts to load all bits of an item, unless the layer probably is in a cache.
+func (l *Layer) prefetch(bits []byte, p probe) {
+	const cached = 1 << 20
+	if len(bits) > cached {
+		for k := range l.Hashes {
+			offheap.Prefetch(unsafe.Pointer(&bits[p.hash(k)%l.modulus()/8]))
+		}
+	}
+}
+
 func (l *Layer) has(bits []byte, p probe) bool {
 	modulus, all := l.modulus(), byte(1)
 	for k := range l.Hashes {
@@ -260,11 +271,11 @@ func (b Bloom) Has(item []byte) bool { return b.has(b.Config().probe(item)) }
 
 // Add adds item unless the filter seems to have it. It fails if the filter cannot grow.
 func (b Bloom) Add(item []byte, budget *Budget) (added bool, err error) {
-	p := b.Config().probe(item)
+	p, last := b.Config().probe(item), b.Arrays()-1
+	b.Layers()[last].prefetch(b.Array(last), p)
 	if b.has(p) {
 		return false, nil
 	}
-	last := b.Arrays() - 1
 	if layers := b.Layers(); layers[last].Items >= layers[last].Capacity {
 		next, err := b.Config().following(&layers[0], &layers[last], len(layers))
 		if err != nil {
