@@ -206,13 +206,13 @@ func (w *Writer) commitRound() {
 	}
 }
 
-// commitTogether is commitRound as the committer does it.
-func (w *Writer) commitTogether() {
+// commit is Writer.commitRound as the committer does it.
+func (c *company) commit(w *Writer) {
 	if s := w.settings.Load(); s.Policy == Always && !w.syncless(s) {
 		w.syncMu.Lock()
 		last := w.synced.last
 		w.syncMu.Unlock()
-		w.company.await(w, last)
+		c.await(w, last)
 	}
 	w.commitRound()
 }
@@ -283,6 +283,22 @@ func (w *Writer) Cron() {
 	}
 }
 
+// Hasten asks for a sync ahead of its time, unless the bytes before offset upTo are durable. It
+// reports whether they are as safe as the settings will ever make them. It never blocks.
+func (w *Writer) Hasten(upTo uint64) bool {
+	switch state := w.State(); {
+	case state != On:
+		return state == Off
+	case w.syncless(w.settings.Load()):
+		return w.Written() >= upTo
+	case w.Durable() >= upTo:
+		return true
+	case w.Err() == nil:
+		w.kick.sync()
+	}
+	return false
+}
+
 // syncEverySecond asks for a sync if one is due.
 func (w *Writer) syncEverySecond() {
 	s, now := &w.synced, w.Clock.Mono()
@@ -319,7 +335,7 @@ func (k *workers) init() {
 // start starts the goroutines, the first time that it is called.
 func (k *workers) start(w *Writer) {
 	k.started.Do(func() {
-		k.wait.Go(func() { k.run(k.toCommit, w.commitTogether) })
+		k.wait.Go(func() { k.run(k.toCommit, func() { w.company.commit(w) }) })
 		k.wait.Go(func() { k.run(k.toSync, w.syncRound) })
 	})
 }

@@ -19,7 +19,7 @@ const (
 	Dial          Kind = iota // connect to the target, and report Connected or Fail
 	Send                      // send Command to the other side, behind all writes so far
 	Snapshot                  // if a cut can be made now, queue its keys and then all later writes, and report SnapshotBegan
-	AwaitReplicas             // report Replicated when the replicas have the stream so far
+	AwaitReplicas             // report Replicated when the replicas and the AOF have the stream so far
 	Grant                     // let the target's claim on the slots win
 	Claim                     // take the slots over; SetView tells the result
 	Close                     // end the connection, and take back a Grant

@@ -73,7 +73,7 @@ func (t target) receive(word string) bool {
 	return true
 }
 
-// awaitReplicas keeps a failover here from losing the keys that the source is going to delete.
+// awaitReplicas keeps a failover or power cut here from losing the keys that the source is going to delete.
 func (t target) awaitReplicas(limit time.Duration) {
 	t.j.deadline = t.m.Now + limit
 	t.m.do(AwaitReplicas, t.j)
@@ -84,7 +84,7 @@ func (t target) proceed() {
 	case j.State == OnPrimary && !m.view.Myself.Replica && !m.Loading:
 		t.abandon("Process restarted")
 	case m.overdue(j) && (j.State == ReceivingSnapshot || j.State == WaitingForPaused):
-		t.abandon("A replica of the target has not acknowledged the keys in time")
+		t.abandon("The target's AOF or one of its replicas has not stored the keys in time")
 	case m.overdue(j):
 		t.abandon("Timed out during the handover")
 	case j.State == FailoverGranted && !m.PreventFailover && !m.WritesHeld:

@@ -118,6 +118,8 @@ func (im *importer) close() {
 // ackPoll is how often the handover looks whether the replicas have caught up.
 const ackPoll = time.Millisecond
 
+// awaitReplicas also waits for the AOF. The claim goes to disk at once, so under everysec a power
+// cut could otherwise leave this node with the slots but without their keys, however old these are.
 func (im *importer) awaitReplicas(w *exec.Worker) {
 	s, online := im.s, 0
 	for _, p := range s.Replication.Info(w).Peers {
@@ -125,15 +127,17 @@ func (im *importer) awaitReplicas(w *exec.Worker) {
 			online++
 		}
 	}
-	if online == 0 {
+	end, view, file := s.Engine.Feed.End(), s.view, s.Persist.AOF
+	if stored := file.Hasten(end); stored && online == 0 {
 		s.machine.Replicated(im.job)
 		return
 	}
-	end, view := s.Engine.Feed.End(), s.view
-	s.Replication.RequestAcks(end)
+	if online > 0 {
+		s.Replication.RequestAcks(end)
+	}
 	s.running.Go(func() {
 		for ; !im.ended.Load() && s.ctx.Err() == nil; clock.Sleep(ackPoll) {
-			if applied, _ := s.Replication.Acked(end); applied >= min(online, s.reachableReplicas(view)) {
+			if applied, _ := s.Replication.Acked(end); applied >= min(online, s.reachableReplicas(view)) && file.Hasten(end) {
 				s.event(func(m *migration.Machine) { m.Replicated(im.job) })
 				return
 			}
