@@ -48,7 +48,6 @@ import (
 	"sigrun/internal/family/vectorsets"
 	"sigrun/internal/family/zsets"
 	"sigrun/internal/repl"
-	"sigrun/internal/repl/link"
 	"sigrun/internal/sampling"
 	"sigrun/internal/search"
 )
@@ -89,7 +88,7 @@ func (s *Server) handlers(scripted *scripts.Engine, indexes *search.Service) map
 			Cluster: s.Cluster, FlushSleep: s.flushSleep, Replication: func(c *command.Ctx, event func(*repl.Node)) { s.repl.Step(exec.WorkerOf(c), event) }}),
 		infocmd.Handlers(s),
 		latencycmd.Handlers(),
-		memory.Handlers(func(done func()) { s.keeper.reclaimer.Purge(done) }, func() *link.Service { return s.repl }),
+		memory.Handlers(func(done func()) { s.keeper.reclaimer.Purge(done) }, s),
 		migratecmd.Handlers(s.migrateOptions()),
 		misc.Handlers(),
 		replcmd.Handlers(s),

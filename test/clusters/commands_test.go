@@ -90,6 +90,16 @@ func TestConfigFileTrouble(t *testing.T) {
 	refusesToStart("line 1: too few fields")
 }
 
+func TestMemoryOfAnImport(t *testing.T) {
+	t.Parallel()
+	k := withSlotSettings(sigrun)
+	c := create(t, 2, k, k)
+	to, source := c.nodes[1], c.nodes[1].Dial(t)
+	source.MustDo("CLUSTER", "SYNCSLOTS", "ESTABLISH", "SOURCE", c.nodes[0].id, "NAME", to.id, "SLOTSRANGE", "0", "0")
+	testkit.NoError(t, source.SendRaw([]byte("*3\r\n$3\r\nSE")))
+	to.await("MEMORY STATS", "cluster.slot_import\r\n:10\r")
+}
+
 func TestBusClosesOnGarbage(t *testing.T) {
 	t.Parallel()
 	n := start(t, sigrun)

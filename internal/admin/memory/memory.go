@@ -6,6 +6,8 @@ import (
 	"runtime/debug"
 	"strconv"
 
+	"sigrun/internal/cluster/bus"
+	"sigrun/internal/cluster/slots"
 	"sigrun/internal/command"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/exec"
@@ -17,12 +19,19 @@ import (
 	"sigrun/internal/value"
 )
 
+// Server has the services whose buffers MEMORY STATS shows.
+type Server interface {
+	Replication() *link.Service
+	Cluster() *bus.Service // nil without cluster-enabled
+	Slots() *slots.Service // the same
+}
+
 // Handlers are the subcommands of MEMORY by full name. reclaim starts returning the unused
 // memory of the keyspace to the system, and calls done on another goroutine when it has.
-func Handlers(reclaim func(done func()), replication func() *link.Service) map[string]command.Handler {
+func Handlers(reclaim func(done func()), s Server) map[string]command.Handler {
 	return map[string]command.Handler{
 		"memory|usage":        usage,
-		"memory|stats":        func(c *command.Ctx) error { return showStats(c, replication()) },
+		"memory|stats":        func(c *command.Ctx) error { return showStats(c, s) },
 		"memory|doctor":       doctor,
 		"memory|malloc-stats": mallocStats,
 		"memory|purge":        func(c *command.Ctx) error { return purge(c, reclaim) },
@@ -178,6 +187,8 @@ type keysIn struct {
 type figures struct {
 	stats.Memory
 	repl      link.Info
+	slots     slots.Info
+	busLinks  int64
 	clients   int64
 	evals     int64 // cached scripts
 	functions int64

@@ -5,7 +5,6 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
-	"sigrun/internal/repl/link"
 	"sigrun/internal/resp"
 )
 
@@ -27,9 +26,9 @@ var before = []stat{
 	{name: "replicas.repl.buffer", count: func(f *figures) int64 { return f.repl.Buffered }},
 	{name: "clients.slaves", count: func(f *figures) int64 { return f.repl.ReplicaMemory }},
 	{name: "clients.normal", count: func(f *figures) int64 { return f.clients }},
-	{name: "cluster.links", count: none},
-	{name: "cluster.slot_import", count: none},
-	{name: "cluster.slot_export", count: none},
+	{name: "cluster.links", count: func(f *figures) int64 { return f.busLinks }},
+	{name: "cluster.slot_import", count: func(f *figures) int64 { return f.slots.ImportMemory }},
+	{name: "cluster.slot_export", count: func(f *figures) int64 { return f.slots.ExportMemory }},
 	{name: "aof.buffer", count: none},
 	{name: "lua.caches", count: func(f *figures) int64 { return f.evals }},
 	{name: "functions.caches", count: func(f *figures) int64 { return f.functions }},
@@ -70,9 +69,10 @@ func ratio(a, b int64) float64 {
 
 // MEMORY STATS
 
-func showStats(c *command.Ctx, replication *link.Service) error {
+func showStats(c *command.Ctx, s Server) error {
 	f := gather(c)
-	f.repl = replication.Info(exec.WorkerOf(c))
+	f.repl, f.slots = s.Replication().Info(exec.WorkerOf(c)), s.Slots().Info(exec.WorkerOf(c))
+	_, f.busLinks = s.Cluster().Usage()
 	dbs := 0
 	for _, x := range f.keysIn {
 		if x.keys > 0 {
