@@ -31,7 +31,16 @@ func (s source) id() string     { return idOf(s.intn(members + 1)) }
 func (s source) idOrNone() string {
 	return []string{"", s.id()}[s.intn(2)]
 }
-func (s source) slots() slotSet { return &topology.SlotSet{byte(s.Uint64() & s.Uint64() & s.Uint64())} }
+func (s source) slots() slotSet { return &topology.SlotSet{byte(s.sparse(3))} }
+
+// sparse returns bits of which one in 2^n is set.
+func (s source) sparse(n int) uint64 {
+	bits := ^uint64(0)
+	for range n {
+		bits &= s.Uint64()
+	}
+	return bits
+}
 
 func (s source) packet(sender string, epoch uint64) *wire.Packet {
 	at := wire.Endpoint{IP: "10.0.0.1", BusPort: uint16(s.intn(20) / 19)}
@@ -39,7 +48,7 @@ func (s source) packet(sender string, epoch uint64) *wire.Packet {
 		Header: wire.Header{Sender: sender, Primary: s.idOrNone(), Endpoint: at, CurrentEpoch: epoch, ConfigEpoch: s.Uint64n(epoch + 2),
 			Offset: int64(s.intn(2)), Slots: s.slots(), Flags: wire.Flags(s.Uint64()), Marks: wire.Marks(s.Uint64()) | wire.Extended}}
 	if p.Type.Heartbeat() {
-		p.Gossip = []wire.Gossip{{ID: s.id(), Endpoint: at, PongReceived: uint32(s.Uint64()), Flags: wire.Flags(s.Uint64() & s.Uint64())}}
+		p.Gossip = []wire.Gossip{{ID: s.id(), Endpoint: at, PongReceived: uint32(s.Uint64()), Flags: wire.Flags(s.sparse(2))}}
 		p.Extensions = wire.Extensions{ShardID: s.idOrNone(), Labels: topology.Labels{Hostname: string(rune(0x80 + s.intn(64)))}}
 		if s.intn(30) == 0 {
 			p.Extensions.Bans = []wire.Ban{{ID: s.id(), Seconds: s.Uint64() >> s.intn(64)}}

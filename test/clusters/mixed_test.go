@@ -171,7 +171,7 @@ func (c *cluster) checkOpenSlots() {
 		replica.do("CLUSTER REPLICATE NO ONE")
 		replica.do("CLUSTER REPLICATE %s", c.nodes[shard].id)
 		replica.await("CLUSTER NODES", open)
-		replica.await("INFO replication", "master_link_status:up")
+		c.awaitOnline(replica)
 	}
 	target.do("CLUSTER SETSLOT 0 NODE %s TIMEOUT 0", target.id)
 	source.do("CLUSTER SETSLOT 0 NODE %s TIMEOUT 0", target.id)

@@ -32,8 +32,11 @@ func start(t *testing.T, k kind, args ...string) *node {
 	// Redis has neither setting.
 	n.client.Do("CONFIG", "SET", "cluster-ping-interval", "200", "cluster-manual-failover-timeout", "60000")
 	t.Cleanup(func() {
+		if _, report, found := strings.Cut(n.Log(), "WARNING: DATA RACE"); found { // a killed server has no exit code
+			t.Errorf("a data race in %s:%.8000s", n.id, report)
+		}
 		if t.Failed() {
-			t.Logf("log of %s:\n%s", n.id, n.LogTail())
+			t.Logf("node %s has port %d", n.id, n.Port)
 		}
 	})
 	return n
@@ -99,11 +102,43 @@ func (c *cluster) agree() {
 	}
 }
 
+// drain waits until each node has a new pong from each other. Two nodes have two links, so even
+// after they agree, one of these can still hold a packet with the old state.
+func (c *cluster) drain() {
+	c.t.Helper()
+	pongs := func() (all []string) {
+		for _, n := range c.nodes {
+			for line := range strings.Lines(n.do("CLUSTER NODES").Text) {
+				if words := strings.Fields(line); words[0] != n.id {
+					all = append(all, n.id+words[0]+words[5])
+				}
+			}
+		}
+		return all
+	}
+	old := pongs()
+	testkit.Eventually(c.t, "new pongs", func() bool {
+		return !slices.ContainsFunc(pongs(), func(pong string) bool { return slices.Contains(old, pong) })
+	})
+}
+
+// awaitOnline waits until a replica has synchronized, and its primary knows that.
+func (c *cluster) awaitOnline(replica *node) {
+	c.t.Helper()
+	replica.await("INFO replication", "master_link_status:up")
+	testkit.Eventually(c.t, "the end of all full syncs", func() bool {
+		return !slices.ContainsFunc(c.nodes, func(n *node) bool {
+			info := n.do("INFO replication").Text
+			return strings.Count(info, ",state=") != strings.Count(info, ",state=online")
+		})
+	})
+}
+
 // settle also waits for the replicas.
 func (c *cluster) settle() {
 	c.t.Helper()
 	for _, n := range c.nodes[c.shards:] {
-		n.await("INFO replication", "master_link_status:up")
+		c.awaitOnline(n)
 	}
 	c.agree()
 }
@@ -130,6 +165,10 @@ func (c *cluster) replace(i int, k kind) {
 	n := start(c.t, k, "--dir", old.Dir)
 	if c.nodes[i], n.Dir = n, old.Dir; n.id != old.id {
 		c.t.Fatalf("node %s has come back as %s", old.id, n.id)
+	}
+	// Two Valkey nodes that have both moved unnoticed find each other only after the node timeout.
+	for _, other := range c.nodes {
+		other.await("CLUSTER NODES", fmt.Sprintf(":%d@%s", n.Port, n.bus))
 	}
 }
 

@@ -10,11 +10,12 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// withSlotSettings returns k with the settings that the tests of slots need, and more.
+// withSlotSettings returns k with the settings that the tests of slots need, and more. They outlast a restart.
 func withSlotSettings(k kind, more ...string) kind {
 	return func(t testing.TB, args ...string) *testkit.Server {
 		return k(t, append(append(args, "--cluster-databases", "16", "--enable-debug-command", "yes", "--save", "",
-			"--cluster-node-timeout", "600000", "--repl-timeout", "3600"), more...)...)
+			"--cluster-node-timeout", "600000", "--repl-timeout", "3600",
+			"--cluster-ping-interval", "200", "--cluster-manual-failover-timeout", "60000"), more...)...)
 	}
 }
 

@@ -170,13 +170,28 @@ func TestFailedMigrations(t *testing.T) {
 		from.await("CLUSTER CANCELSLOTMIGRATIONS", "No migrations ongoing")
 	}
 	c.agree()
-	to.do("CONFIG SET requirepass secret cluster-manual-failover-timeout 60000")
+	to.do("CONFIG SET requirepass secret")
 	from.startExport(to)
 	from.awaitJob("failed", "Received error during handshake to target")
 	from.do("CONFIG SET primaryauth secret")
 	from.do("DEBUG SLOTMIGRATION PREVENT-PAUSE 0")
 	from.startExport(to)
 	to.await("DEBUG DIGEST", want)
+}
+
+// TestImportWaitsForTheAOF has a target whose first AOF is never complete.
+func TestImportWaitsForTheAOF(t *testing.T) {
+	t.Parallel()
+	k := withSlotSettings(sigrun)
+	c := create(t, 2, k, k)
+	from, to := c.nodes[0], c.nodes[1]
+	from.do("SET b old")
+	to.do("DEBUG POPULATE 10000 {a}")
+	to.do("CONFIG SET rdb-key-save-delay 100000 repl-timeout 2")
+	to.do("CONFIG SET appendonly yes")
+	from.startExport(to)
+	from.awaitJob("failed", "")
+	from.expect("$3\r\nold", "GET", "b")
 }
 
 // TestFullSyncDuringImport needs the import's record in the snapshot, written and read by each kind.
@@ -268,6 +283,7 @@ func TestKeyByKey(t *testing.T) {
 		from.client.MustDo("MIGRATE", "127.0.0.1", strconv.Itoa(to.Port), "", "0", "60000", "KEYS", "{b}1", "{b}2", "{b}3")
 		to.do("CLUSTER SETSLOT %d NODE %s", movedSlot, to.id)
 		c.agree()
+		c.drain()
 	}
 }
 
@@ -295,6 +311,7 @@ func TestKeysLeftBehind(t *testing.T) {
 		from.do("CLUSTER SETSLOT %d MIGRATING %s", movedSlot, to.id)
 		to.do("CLUSTER SETSLOT %d NODE %s", movedSlot, to.id)
 		c.agree()
+		c.drain()
 		from.await("DBSIZE", ":0")
 	}
 	a, b := c.nodes[0], c.nodes[1]

@@ -1,6 +1,7 @@
 package fleets
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"regexp"
@@ -37,19 +38,18 @@ const (
 )
 
 // NewLoad returns a load for Sigrun and Valkey, and logs its seed.
-func NewLoad(t testing.TB) *Load {
-	s := *seed
-	if s == 0 {
-		s = rng.NewRandom().Uint64()
-	}
+func NewLoad(t testing.TB) *Load { return newLoad(t, rng.NewRandom().Uint64()) }
+
+func newLoad(t testing.TB, defaultSeed uint64) *Load {
+	s := cmp.Or(*seed, defaultSeed)
 	t.Logf("-seed %d", s)
 	return &Load{t: t, random: rng.New(s), patterns: slices.Concat(commonWrites, valkeyWrites)}
 }
 
 // NewSlotLoad is NewLoad for a cluster with 16 databases. All keys begin with a hash tag, and
-// none expires soon.
+// none expires soon. Its seed is fixed.
 func NewSlotLoad(t testing.TB, tag string) *Load {
-	l := NewLoad(t)
+	l := newLoad(t, 1)
 	l.tag = tag
 	l.patterns = slices.DeleteFunc(l.patterns, regexp.MustCompile("SWAPDB|FLUSHDB|brief").MatchString)
 	return l
