@@ -37,6 +37,7 @@ func newWorker(e *Engine, index int, gate *keyspace.Gate) *Worker {
 	w.window = window.Window{Keyspace: e.Keyspace, Approach: keyspace.NewApproach(e.Keyspace), Table: e.Table, Guard: &w.guard}
 	w.Admission = admission.Checker{Turn: t, State: e.State, Services: &e.Admission, Config: e.Config, Access: &w.Access,
 		MakeRoom: w.makeRoom, DiskError: e.Hooks.DiskError, ScriptAccess: e.Hooks.ScriptAccess}
+	w.Admission.Slot = admission.NoSlot // replayed commands are never routed
 	w.initFrame(&w.frame, &w.output.W, 0)
 	w.runner = call.Runner{Effects: &w.effects, Stats: &w.Stats, Observer: &w.Messages.Tracker}
 	w.effects = effects.Writer{Turn: t, Feed: e.Feed, Config: e.Config, State: e.State, Local: &e.Local, Dirty: &e.Dirty}

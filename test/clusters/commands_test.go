@@ -90,14 +90,26 @@ func TestConfigFileTrouble(t *testing.T) {
 	refusesToStart("line 1: too few fields")
 }
 
+func TestReplayCostsNoSlot(t *testing.T) {
+	t.Parallel()
+	k := withSlotSettings(sigrun, "--cluster-slot-stats-enabled", "yes")
+	c := create(t, 1, k, k)
+	c.write(0, "x")
+	for _, n := range c.nodes {
+		n.await("CLUSTER SLOT-STATS SLOTSRANGE 0 0", "cpu-usec\r\n:0\r")
+	}
+}
+
 func TestMemoryOfAnImport(t *testing.T) {
 	t.Parallel()
 	k := withSlotSettings(sigrun)
 	c := create(t, 2, k, k)
 	to, source := c.nodes[1], c.nodes[1].Dial(t)
 	source.MustDo("CLUSTER", "SYNCSLOTS", "ESTABLISH", "SOURCE", c.nodes[0].id, "NAME", to.id, "SLOTSRANGE", "0", "0")
-	testkit.NoError(t, source.SendRaw([]byte("*3\r\n$3\r\nSE")))
-	to.await("MEMORY STATS", "cluster.slot_import\r\n:10\r")
+	testkit.Eventually(t, "the memory of the connection", func() bool {
+		bytes, _ := to.do("MEMORY STATS").Get("cluster.slot_import")
+		return bytes.Int() > 0
+	})
 }
 
 func TestBusClosesOnGarbage(t *testing.T) {

@@ -127,7 +127,10 @@ func TestFailedMigrations(t *testing.T) {
 	k := withSlotSettings(sigrun, "--appendonly", "yes", "--replica-refuse-empty-primary", "no")
 	c := create(t, 2, k, k, k, k)
 	from, to, replica := c.nodes[0], c.nodes[1], c.nodes[3]
-	from.do("DEBUG POPULATE 498 {b}")
+	from.do("DEBUG POPULATE 492 {b}")
+	for _, line := range []string{"TS.ADD {b}ts 1 2", "BF.ADD {b}bf x", "CF.ADD {b}cf x", "CMS.INITBYDIM {b}cms 4 4", "TOPK.RESERVE {b}top 2", "TDIGEST.CREATE {b}td"} {
+		from.do("%s", line)
+	}
 	from.do("VADD {b}vectors VALUES 2 1 0.5 element")
 	from.do(`JSON.SET {b}doc $ {"a":[1,2]}`)
 	want := from.do("DEBUG DIGEST").Text
