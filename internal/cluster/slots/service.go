@@ -131,7 +131,7 @@ func (s *Service) Deleted(slot int) bool { return s.dirty.doomed.Has(slot) }
 type Info struct {
 	DirtyKeys                  int64 // in slots that this node has lost
 	Imported, Exported         int64 // bytes
-	ImportMemory, ExportMemory int64 // bytes that wait to be applied or sent
+	ImportMemory, ExportMemory int64 // bytes that the connections hold
 }
 
 // Info returns the present figures. They are zero if s is nil.
@@ -143,7 +143,7 @@ func (s *Service) Info(w *exec.Worker) (i Info) {
 	for j, c := range s.links {
 		i.ExportMemory += j.Backlog
 		if im, ok := c.(*importer); ok {
-			i.ImportMemory += int64(im.session.Usage.Unread)
+			i.ImportMemory += int64(im.session.Usage.Memory)
 		}
 	}
 	return i
