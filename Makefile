@@ -14,6 +14,8 @@ export CGO_ENABLED = 0
 RACE := loadgen benchmark clock thread vfs offheap bigbuf netio keyspace feed rdb aof stats pubsub tracking config acl audit metrics \
 	family/searches snapshot persist exec exec/state exec/blocking exec/messages exec/reply exec/scripting ds/knn sentinel/scripts server testkit
 RACE_PKGS = $(patsubst %,./%,$(wildcard $(addprefix internal/,$(RACE))))
+# Clusters of Sigrun alone, which cover the bus, failover, migration and searches.
+RACE_CLUSTERS := '^Test(TLS|FailedMigrations|Handover|KeysLeftBehind|DirtySlots|SearchAnswersLikeOneServer)$$'
 
 # Packages whose tests run again with the net.Conn driver, the only driver outside
 # Linux.
@@ -106,6 +108,7 @@ test-portable: peers ## run tests with the net.Conn driver
 
 race: peers ## run tests under the race detector
 	CGO_ENABLED=1 $(GO) test -count=1 -timeout 30m -race -skip $(OF_FILES) . $(RACE_PKGS) ./test/clients ./test/replication ./test/sentinels
+	CGO_ENABLED=1 $(GO) test -count=1 -timeout 30m -race -run $(RACE_CLUSTERS) ./test/clusters
 
 # Downloads go into .cache/.
 peers: ## download the Valkey and Redis servers that tests need
