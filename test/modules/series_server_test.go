@@ -197,3 +197,14 @@ func TestSeriesExtremeRules(t *testing.T) {
 			TS.MADD s %d 1 s %d 2 s %d nan s 0 4; TS.DEL s %d %d; TS.RANGE d - + LATEST; TS.DEL s - +; TS.GET d LATEST => *[]`, n(), n(), n(), n(), n(), n(), n()))
 	}
 }
+
+func TestSeriesReplayIgnoresTheDefaultPolicy(t *testing.T) {
+	c := testkit.StartSigrun(t, "--appendonly", "yes", "--appendfsync", "no").Dial(t)
+	converse(t, c, `TS.CREATE k IGNORE 9 9; TS.ADD k 1 1; TS.ADD k 2 2; TS.MADD k 3 3
+		CONFIG SET ts-duplicate-policy last; DEBUG LOADAOF; TS.RANGE k - + => *[*[:1 +1] *[:2 +2] *[:3 +3]]`)
+}
+
+func TestSeriesRulesSurviveIdleRenames(t *testing.T) {
+	converse(t, testkit.StartSigrun(t).Dial(t), `TS.CREATE s; TS.CREATE d; TS.CREATERULE s d AGGREGATION sum 10
+		MULTI; TS.ADD s 1 1; RENAME d d; RENAMENX s d; RENAMENX d s; EXEC; TS.ADD s 10 1; TS.GET d => *[:0 +1]`)
+}

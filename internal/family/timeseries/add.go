@@ -43,6 +43,7 @@ type addition struct {
 	args    words         // key, time and value
 	policy  series.Policy // 0 for that of the series
 	outcome series.Outcome
+	near    bool // to the newest sample, so that the policy LAST ignores it
 }
 
 func (a *addition) parse(c *command.Ctx, args words) (err error) {
@@ -56,7 +57,9 @@ func (a *addition) parse(c *command.Ctx, args words) (err error) {
 }
 
 // verbatim reports whether the arguments do the same anywhere and at any time.
-func (a *addition) verbatim() bool { return a.outcome == series.Appended && string(a.args[1]) != "*" }
+func (a *addition) verbatim() bool {
+	return a.outcome == series.Appended && !a.near && string(a.args[1]) != "*"
+}
 
 func (a *addition) addEffect(c *command.Ctx) {
 	if a.outcome <= series.Amended {
@@ -67,7 +70,7 @@ func (a *addition) addEffect(c *command.Ctx) {
 // add puts a into s, which is open in m, and replies unless it fails.
 func (f family) add(c *command.Ctx, m *keyspace.Mutable, s named, a *addition) error {
 	a.policy = cmp.Or(a.policy, s.Options().Policy, series.Block+series.Policy(f.config.Int(config.TSDuplicatePolicy)))
-	if a.policy == series.KeepLast && s.Ignores(a.Sample) {
+	if a.near = s.Ignores(a.Sample); a.near && a.policy == series.KeepLast {
 		last, _ := s.Last()
 		a.outcome = series.Unchanged
 		c.W.Int(last.Time)
