@@ -250,3 +250,10 @@ func TestSketchKeysInACLAndCluster(t *testing.T) {
 		}
 	}
 }
+
+func TestSketchMergeOfDigestsHasABudget(t *testing.T) {
+	c := testkit.StartSigrun(t, "--sketch-max-allocation", "1kb").Dial(t)
+	converse(t, c, `TDIGEST.CREATE a; TDIGEST.ADD a 1 2 3 4 5 6 7 8 9
+		TDIGEST.MERGE m 8 a a a a a a a a => -ERR Insufficient; EXISTS m => :0
+		TDIGEST.MERGE m 8 a a a a a a a a COMPRESSION 5; TDIGEST.MERGE n 2 a a`)
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"unsafe"
 
 	"sigrun/internal/num"
 	"sigrun/internal/offheap"
@@ -24,7 +25,7 @@ type Centroid struct{ Mean, Weight float64 }
 type TDigestState struct {
 	Compression  int64 // 1 to MaxCompression
 	Min, Max     float64
-	Weight       float64 // of all centroids, up to MaxWeight
+	Weight       float64 // of all centroids; nothing is added beyond MaxWeight
 	Compressions int64   // of the main list
 
 	// These are statistics of this copy. They count a read after a write as a compression.
@@ -48,16 +49,21 @@ func NewTDigest(h *offheap.Heap, compression int64) TDigest {
 }
 
 // RestoreTDigest returns a digest with a copy of centroids. The input may be hostile.
+//
+// Large weights round, so the total drifts from their sum. A wrong total is therefore corrected,
+// not refused: any digest that was accepted once must load again after further writes.
 func RestoreTDigest(h *offheap.Heap, s TDigestState, centroids []Centroid) (TDigest, error) {
-	invalid := func(c Centroid) bool { return !(c.Weight >= 1 && c.Weight <= MaxWeight) }
+	invalid := func(c Centroid) bool { return !(c.Weight >= 1 && c.Weight <= 2*MaxWeight) }
 	sum := 0.0
 	for _, c := range centroids {
 		sum += c.Weight
 	}
-	const rounding = 1e-6
-	if s.Compression < 1 || s.Compression > MaxCompression || slices.ContainsFunc(centroids, invalid) ||
-		!(math.Abs(sum-s.Weight) <= sum*rounding && s.Weight <= MaxWeight) {
+	if s.Compression < 1 || s.Compression > MaxCompression || slices.ContainsFunc(centroids, invalid) {
 		return TDigest{}, ErrInvalid
+	}
+	const rounding = 1e-6
+	if !(math.Abs(sum-s.Weight) <= sum*rounding) {
+		s.Weight = sum
 	}
 	s.Merged = int64(len(centroids))
 	t := TDigest{create(h, TypeTDigest, s)}
@@ -87,6 +93,16 @@ func (t TDigest) Add(c Centroid) {
 	s.Min, s.Max, s.Weight = min(s.Min, c.Mean), max(s.Max, c.Mean), s.Weight+c.Weight
 	s.Unmerged, s.UnmergedWeight = s.Unmerged+1, s.UnmergedWeight+c.Weight
 	s.sorted, h.extra.len = false, 0
+}
+
+// CheckMerge returns ErrTooLarge if merging sources into a new digest could exceed the budget.
+func CheckMerge(compression int64, sources []TDigest, budget Budget) error {
+	merged, centroids := TDigestState{Compression: compression}, int64(0)
+	for _, t := range sources {
+		centroids += int64(t.header().main.len)
+	}
+	_, err := budget.take(uint64(min(centroids, merged.Capacity())), uint64(unsafe.Sizeof(Centroid{})))
+	return err
 }
 
 // Merge adds the values of another digest to t, which has not been read yet. The caller keeps

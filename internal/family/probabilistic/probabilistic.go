@@ -48,7 +48,7 @@ func Handlers(settings *config.Store, memory int64) map[string]command.Handler {
 		"topk.reserve": f.topKReserve, "topk.add": topKAdd, "topk.incrby": topKIncrBy, "topk.query": topKQuery,
 		"topk.count": topKCount, "topk.list": topKList, "topk.info": topKInfo,
 
-		"tdigest.create": digestCreate, "tdigest.reset": digestReset, "tdigest.add": digestAdd, "tdigest.merge": digestMerge,
+		"tdigest.create": digestCreate, "tdigest.reset": digestReset, "tdigest.add": digestAdd, "tdigest.merge": f.digestMerge,
 		"tdigest.min": digestEnd(false), "tdigest.max": digestEnd(true), "tdigest.info": digestInfo,
 		"tdigest.quantile": digestQuery(parseQuantile, quantile), "tdigest.cdf": digestQuery(parseValue("cdf"), cdf),
 		"tdigest.rank": digestQuery(parseValue("value"), rank), "tdigest.revrank": digestQuery(parseValue("value"), reverseRank),

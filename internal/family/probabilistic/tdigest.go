@@ -143,7 +143,7 @@ func parseDigestMerge(c *command.Ctx) (o mergeArgs, err error) {
 }
 
 // TDIGEST.MERGE destination numkeys source ... [COMPRESSION compression] [OVERRIDE]
-func digestMerge(c *command.Ctx) error {
+func (f *family) digestMerge(c *command.Ctx) error {
 	o, err := parseDigestMerge(c)
 	if err != nil {
 		return err
@@ -167,7 +167,11 @@ func digestMerge(c *command.Ctx) error {
 	if weight > sketch.MaxWeight {
 		return errDigestOverflow
 	}
-	merged := sketch.NewTDigest(heap(c), cmp.Or(o.compression, finest))
+	compression := cmp.Or(o.compression, finest)
+	if sketch.CheckMerge(compression, sources, f.budget(c)) != nil { // a source may be named many times
+		return errTooLarge
+	}
+	merged := sketch.NewTDigest(heap(c), compression)
 	for _, t := range sources {
 		merged.Merge(t)
 	}

@@ -37,10 +37,10 @@ func load(r *rdb.ModuleReader, b value.Builder) {
 func readHead(r *rdb.ModuleReader, s series.Series) {
 	version := r.ID.Version()
 	_ = r.String() // the key
-	o := series.Options{Retention: nonNegative(r), ChunkSize: int32(atMost(r, math.MaxInt32/sampleBytes))}
+	o := series.Options{Retention: nonNegative(r), ChunkSize: int32(atMost(r, math.MaxInt32))}
 	o.Uncompressed = version < withOptions || r.Uint()&optionUncompressed != 0
 	if version < withChunks {
-		o.ChunkSize *= sampleBytes
+		o.ChunkSize = min(o.ChunkSize, math.MaxInt32/sampleBytes) * sampleBytes
 	} else {
 		_, _, _ = r.Uint(), r.Double(), r.Uint() // the last sample and the count follow from the chunks
 		if version >= withPolicy {
