@@ -53,8 +53,8 @@ func (c tool) run(t *testing.T, port int, with call) string {
 	var stdout, stderr strings.Builder
 	cmd := c.command(t, port, with)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(with.stdin), &stdout, &stderr
-	if err := cmd.Run(); cmd.ProcessState == nil {
-		t.Fatal(err)
+	if err := cmd.Run(); cmd.ProcessState == nil || !cmd.ProcessState.Exited() {
+		t.Fatalf("%s: %v\n%s", cmd, err, &stderr)
 	}
 	return fmt.Sprintf("%s<stderr>%s<status %d>", &stdout, &stderr, cmd.ProcessState.ExitCode())
 }
