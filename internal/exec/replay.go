@@ -175,12 +175,15 @@ func (l *lane) end() {
 }
 
 // Run runs a command of the server's own in database db, on a worker without a loop and inside
-// its Do. The effects reach the feed, and the reply is dropped.
+// its Do, with all shards entered. The effects reach the feed, and the reply is dropped.
 func (w *Worker) Run(db int, argv ...[]byte) {
 	s := w.engine.Sessions.NewInternal()
 	s.DB = db
 	w.frame.Begin(s, w.engine.Table.LookupReplayed(argv[0]), argv)
 	w.frame.FindKeys()
-	_ = w.execute() // admission never refuses an internal session
+	w.Tx.Select(db)
+	w.runner.Run(&w.frame)
+	w.effects.Commit(&w.frame.Ctx, s)
+	w.Blocking.Serve()
 	w.output.W.Buf = w.output.W.Buf[:0]
 }

@@ -181,14 +181,22 @@ func (k *keeper) dropIdleIndex() {
 	if !s.persist.Search.Used() {
 		return
 	}
+	tx := k.worker.Tx
+	overdue := func() (db int, name string, ok bool) {
+		const still = state.Replica | state.Loading | state.Paused | state.WritesHeld | state.Stopping | state.Debugging
+		return s.persist.Search.Overdue(tx.Now(), !s.engine.State.Any(still))
+	}
 	k.worker.Do(func() {
-		counting := !s.engine.State.Any(state.Replica | state.Loading | state.Paused | state.WritesHeld | state.Stopping)
-		db, name, ok := s.persist.Search.Overdue(k.worker.Tx.Now(), counting)
-		if ok {
+		if _, _, ok := overdue(); !ok {
+			return
+		}
+		tx.EnterAll() // meanwhile others may replace the index, or make this server a replica
+		if db, name, ok := overdue(); ok {
 			s.opt.Logf(logs.Notice, "Dropping the temporary search index %q and its documents", name)
 			k.worker.Run(db, []byte("FT._DROPINDEXIFX"), []byte(name))
-			s.engine.Durability.Flush()
 		}
+		tx.Leave()
+		s.engine.Durability.Flush()
 	})
 }
 
