@@ -6,6 +6,7 @@ import (
 	"sigrun/internal/exec/access"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/keyspace"
+	"sigrun/internal/value"
 )
 
 // Enter enters the shards that the EXEC of s needs. It returns false, and enters nothing,
@@ -18,8 +19,29 @@ func (x *Executor) Enter(s *session.Session) bool {
 		x.Turn.Tx.Visit()
 	default:
 		x.Turn.Tx.Enter(x.allKeys(&s.Multi))
+		if q.Roams && x.mayMeetSeries(q) {
+			x.Turn.Tx.Leave()
+			x.Turn.Tx.Visit()
+		}
 	}
 	return true
+}
+
+// mayMeetSeries reports whether a transaction may use a time series. If not, its RENAME needs
+// only the shards of the queued keys, which are entered.
+func (x *Executor) mayMeetSeries(q *session.Queue) bool {
+	defer x.keys.Trim()
+	for _, c := range q.Commands {
+		if c.Spec.Categories&command.CatTimeSeries != 0 || c.Spec.Name == "restore" || c.Spec.Name == "restore-asking" {
+			return true
+		}
+		for _, k := range x.keys.Find(c.Spec, c.Argv) {
+			if o, ok := x.Turn.Tx.Stored(k); ok && o.Rec.Kind() == value.KindSeries {
+				return true
+			}
+		}
+	}
+	return q.Control // SELECT leads to other keys
 }
 
 // allKeys returns the queued and the watched keys.

@@ -9,6 +9,7 @@ import (
 	"sigrun/internal/exec/exectest"
 	"sigrun/internal/exec/multi"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/family/timeseries"
 )
 
 type rig struct {
@@ -50,6 +51,30 @@ func TestExecGoesOnAfterErrorsAndNeverBlocks(t *testing.T) {
 	exectest.Equal(t, "EXEC", r.do(s, "exec"), "*4 :1 -ERR syntax error *-1 :1")
 	exectest.Equal(t, "feed", r.Fed(), "MULTI, SELECT 0, incr a, incr b, EXEC")
 	exectest.Equal(t, "second EXEC", r.do(s, "exec"), "-ERR EXEC without MULTI")
+}
+
+func TestRenameEntersAllShardsOnlyForSeries(t *testing.T) {
+	for queued, want := range map[string]bool{
+		"set a v,rename a b":       false,
+		"renamenx text b":          false,
+		"del series":               false,
+		"rename series b":          true,
+		"rename text series":       true,
+		"copy series a,rename a b": true,
+		"restore a 0 x,rename a b": true,
+		"select 1,rename a b":      true,
+		"ts.add a 1 1":             true,
+		"ts.mget filter a=b":       true,
+	} {
+		r := newRig(t)
+		maps.Copy(r.Handlers, timeseries.Handlers(r.Config))
+		s := r.Connect()
+		r.do(s, strings.Split("set text v,ts.create series,multi,"+queued, ",")...)
+		if !r.executor.Enter(s) || r.Tx.All() != want {
+			t.Errorf("%s: all shards entered: %v, want %v", queued, r.Tx.All(), want)
+		}
+		r.Tx.Leave()
+	}
 }
 
 func TestWatch(t *testing.T) {
