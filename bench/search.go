@@ -50,7 +50,7 @@ func sendAll(s *server, n int, command func(i int) []string) (float64, error) {
 }
 
 // indexArticles writes texts whose words follow Zipf's law. The first word is in most of them.
-func indexArticles(s *server, n int) (micros float64, err error) {
+func indexArticles(s *server, n int64) (micros float64, err error) {
 	if _, err := s.control.do(strings.Fields("FT.CREATE articles SKIPINITIALSCAN SCHEMA body TEXT tag TAG n NUMERIC")...); err != nil {
 		return 0, err
 	}
@@ -58,7 +58,7 @@ func indexArticles(s *server, n int) (micros float64, err error) {
 	for rank := range known {
 		known[rank] = articleWord(rank)
 	}
-	return sendAll(s, n, func(i int) []string {
+	return sendAll(s, int(n), func(i int) []string {
 		for j := range body {
 			body[j] = known[int(math.Pow(vocabulary, r.Float64()))]
 		}
@@ -66,22 +66,22 @@ func indexArticles(s *server, n int) (micros float64, err error) {
 	})
 }
 
-func articleBytes(s *server) (float64, error) {
-	const n = 5 * articles
+func articleBytes(r *rig, s *server) (float64, error) {
+	n := r.scaled(5 * articles)
 	idle, err := settled(s)
 	if err == nil {
 		_, err = indexArticles(s, n)
 	}
 	full, fullErr := settled(s)
-	return (full - idle) / n, errors.Join(err, fullErr)
+	return (full - idle) / float64(n), errors.Join(err, fullErr)
 }
 
-func searching(n int, query func(i int) string) func(*server) (float64, error) {
-	return func(s *server) (float64, error) {
-		if _, err := indexArticles(s, articles); err != nil {
+func searching(n int64, query func(i int) string) func(*rig, *server) (float64, error) {
+	return func(r *rig, s *server) (float64, error) {
+		if _, err := indexArticles(s, r.scaled(articles)); err != nil {
 			return 0, err
 		}
-		return sendAll(s, n, func(i int) []string { return []string{"FT.SEARCH", "articles", query(i), "DIALECT", "2"} })
+		return sendAll(s, int(r.scaled(n)), func(i int) []string { return []string{"FT.SEARCH", "articles", query(i), "DIALECT", "2"} })
 	}
 }
 
@@ -97,14 +97,14 @@ func searchRestart(r *rig) (outcome, error) {
 		return outcome{}, err
 	}
 	n := r.scaled(1_000_000)
-	if _, err = indexArticles(s, int(n)); err == nil {
+	if _, err = indexArticles(s, n); err == nil {
 		_, err = s.control.do("SAVE")
 	}
 	if s.stop(); err != nil {
 		return outcome{}, err
 	}
 	return r.each(1, []string{"--dir", dir}, func(s *server) (float64, error) {
-		reply, err := s.control.do("FT.SEARCH", "articles", "@tag:{t0}", "LIMIT", "0", "0")
+		reply, err := s.control.do("FT.SEARCH", "articles", "@tag:{t0}", "LIMIT", "0", "0", "TIMEOUT", "0")
 		if err == nil && reply.Elems[0].Int() != (n+99)/100 {
 			err = fmt.Errorf("the first search found %s", reply)
 		}
@@ -113,13 +113,15 @@ func searchRestart(r *rig) (outcome, error) {
 }
 
 func init() {
-	add := func(name, unit string, bar, goal float64, about string, f func(*server) (float64, error)) {
-		run := func(r *rig) (outcome, error) { return r.each(r.opts.rounds, nil, f) }
+	add := func(name, unit string, bar, goal float64, about string, f func(*rig, *server) (float64, error)) {
+		run := func(r *rig) (outcome, error) {
+			return r.each(r.opts.rounds, nil, func(s *server) (float64, error) { return f(r, s) })
+		}
 		cells = append(cells, cell{name, "search", unit, false, times(bar), times(goal), withModules(run), about})
 	}
 	const cpu = "µs CPU/op"
 	add("search-hset", cpu, 0.5, 0.3, "HSET of an indexed text of 40 words, a tag and a number",
-		func(s *server) (float64, error) { return indexArticles(s, articles) })
+		func(r *rig, s *server) (float64, error) { return indexArticles(s, r.scaled(articles)) })
 	add("search-mem", "B/key", 0.7, 0.6, "resident growth per such hash", articleBytes)
 	add("search-rare", cpu, 0.6, 0.4, "FT.SEARCH for a word that about 10 of 20,000 have",
 		searching(10_000, func(i int) string { return articleWord(5000 + i%5000) }))
