@@ -122,11 +122,15 @@ func form(ctx context.Context, nodes []*node, o Options) error {
 		return fmt.Errorf("%s holds a cluster with other nodes. Repeat the options that made it, remove it, or choose another --dir.", o.dir)
 	}
 	for _, n := range nodes {
-		if err := n.await(ctx, func() bool { return n.info["cluster_state"] == "ok" && n.info["master_link_status"] != "down" }); err != nil {
+		if err := n.await(ctx, n.serves); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (n *node) serves() bool {
+	return n.info["cluster_state"] == "ok" && n.info["loading"] != "1" && n.info["master_link_status"] != "down"
 }
 
 func (n *node) await(ctx context.Context, ready func() bool) error {
@@ -149,7 +153,7 @@ func (n *node) look(ctx context.Context) error {
 	}
 	defer c.Close()
 	defer context.AfterFunc(ctx, c.Close)()
-	server, errServer := c.Do("INFO", "server", "replication")
+	server, errServer := c.Do("INFO", "server", "persistence", "replication")
 	cluster, errCluster := c.Do("CLUSTER", "INFO")
 	n.info = client.ParseInfo(server.Text + cluster.Text)
 	return errors.Join(errServer, errCluster)
