@@ -118,7 +118,10 @@ func playManager(t *testing.T, tool []string, compare bool) (transcript []string
 			}
 			transcript = append(transcript, line+strings.Join(slices.Sorted(strings.SplitSeq(output, "\n")), "\n"))
 		case "members":
-			(&cluster{t: t, nodes: nodes[:rest[0]-'0']}).agree()
+			c := &cluster{t: t, nodes: nodes[:rest[0]-'0']}
+			c.agree()
+			c.drain() // slots move straight back
+			c.agree()
 		case "await":
 			command, text, _ := strings.Cut(rest[1:], " -> ")
 			o.nodes[rest[0]-'0'].await(command, text)
@@ -142,4 +145,17 @@ func TestManager(t *testing.T) {
 			t.Errorf("with the lines sorted:\n got %q\nwant %q", got[i], want[i])
 		}
 	}
+}
+
+func TestManagerKeepsAnImportingNode(t *testing.T) {
+	t.Parallel()
+	c := create(t, 1, sigrun)
+	owner, empty := c.nodes[0], start(t, sigrun)
+	empty.do("CLUSTER MEET 127.0.0.1 %d %s", owner.Port, owner.bus)
+	c.nodes = append(c.nodes, empty)
+	c.agree()
+	o := operate(t, c.nodes...)
+	o.tell("1 CLUSTER SETSLOT 0 IMPORTING $0; 0 CLUSTER SETSLOT 0 MIGRATING $1; 1 ASKING; 1 SET {06S} moved")
+	o.expect("--cluster del-node @0 $1", 1, "is importing a slot")
+	o.expect(fmt.Sprintf("-c -p %d GET {06S}", owner.Port), 0, "moved")
 }

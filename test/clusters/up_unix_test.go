@@ -6,7 +6,6 @@ import (
 	"bufio"
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"strings"
@@ -64,9 +63,7 @@ func TestClusterUp(t *testing.T) {
 	o.expect(login+"GET {06S}", 0, "MOVED")
 	says(up+"/other --shards 1 --port "+ports[0], "has ended", 1)
 	testkit.NoError(t, stop())
-	l, err := net.Listen("tcp", "127.0.0.1:"+first)
-	testkit.NoError(t, err)
-	l.Close()
+	o.expect(login+"PING", 1, "Could not connect")
 
 	says(up+" --shards 1 --port "+ports[0], "holds a cluster with other nodes", 1)
 	says(up+" --shards 0", "must give 1 to 100 nodes", 1)

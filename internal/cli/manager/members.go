@@ -194,6 +194,8 @@ func deleteNode(c *cluster, args []string) error {
 		return failf("[ERR] No such node ID %s", id)
 	case !leaver.Slots.Empty():
 		return failf("[ERR] Node %s is not empty! Reshard data away and try again.", leaver)
+	case leaver.isPrimary() && len(leaver.openSlots(importing)) > 0: // it may have the only copy of some keys
+		return failf("[ERR] Node %s is importing a slot. Run --cluster fix and try again.", leaver)
 	}
 	c.say(step, ">>> Sending CLUSTER FORGET messages to the cluster...")
 	if err := forget(c, leaver); err != nil {
