@@ -172,6 +172,9 @@ func (r *Reader) ReadSlotImport() (job []byte, ranges []SlotRange, err error) {
 	}
 	job = append(job, view...)
 	n, err := r.Len()
+	if err == nil && n > clusterSlots {
+		err = r.Corruptf("Invalid number of slot import ranges in RDB: %d", n)
+	}
 	for ; err == nil && n > 0; n-- {
 		var s SlotRange
 		s, err = r.slotRange()
