@@ -33,8 +33,9 @@ CROSS := linux/arm64 darwin/arm64 windows/amd64
 .PHONY: build help run packages test-packages readme check fmt vet staticcheck lint cross \
 	peers test test-unit test-invariants test-portable race compat faults fleets clusters sentinels sim clients bench profile fuzz clean
 
+# -w leaves out what only a debugger needs, a fifth of the file. Stack traces and profiles still work.
 build: ## build bin/sigrun
-	$(GO) build -trimpath -o bin/sigrun ./cmd/sigrun
+	$(GO) build -trimpath -ldflags=-w -o bin/sigrun ./cmd/sigrun
 
 help: ## show this list
 	@sed -nE 's/^([a-z-]+):.* ## (.*)/  \1\t\2/p' $(MAKEFILE_LIST) | expand -t 20
