@@ -79,7 +79,7 @@ const (
 	settleAfter = int64(200e6)
 	settleCalls = 100
 	settleTries = 4
-	settleEmpty = 2 << 20 // more than is alive in an empty server; a first look may come late
+	settleEmpty = 3 << 20 // more than is alive in an empty server; a first look may come late
 )
 
 // settle is to be called some ten times a second, with the commands executed so
