@@ -1,7 +1,7 @@
 // Command bench measures Sigrun against a real Valkey, the peer, and prints one table:
 // both results, their ratio, the bar that must hold, and the goal.
 //
-//	go run ./bench                          everything, about an hour
+//	go run ./bench                          everything, about two hours
 //	go run ./bench -cells speed,types       some groups of cells; -list shows all
 //	go run ./bench -scale 0.05 -rounds 2    a quick first look
 //	go run ./bench -cells get-p16,mem-16+16 -json figures.json
