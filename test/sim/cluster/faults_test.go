@@ -45,7 +45,7 @@ var faults = []func(s *server){
 	func(s *server) { s.Pause(faultTime(s.w)) },
 	func(s *server) { s.slowUntil = s.w.Now() + faultTime(s.w) },
 	func(s *server) { s.lagUntil = s.w.Now() + faultTime(s.w) },
-	func(s *server) { _ = s.failover(sim.Pick(s.w, cluster.Graceful, cluster.Force, cluster.Takeover)) },
+	manualFailover,
 	func(s *server) { _ = s.failover(cluster.Graceful) },
 	cutLinks,
 }
@@ -96,6 +96,13 @@ func cutLinks(s *server) {
 	}
 }
 
+func manualFailover(s *server) {
+	mode, primary := sim.Pick(s.w, cluster.Graceful, cluster.Force, cluster.Takeover), s.fleet.byID[s.role.Primary]
+	if s.failover(mode) == nil && mode == cluster.Takeover && primary != nil && s.ApartFor(primary.Host) > 0 {
+		primary.deposedUnheard = true
+	}
+}
+
 // migrate plays the end of an atomic slot migration from the shard of s, often with a failure of
 // either side at the worst moment.
 func migrate(s *server) {
@@ -117,7 +124,7 @@ func migrate(s *server) {
 		return // the target refuses
 	}
 	w.Logf("%s migrates %d slots to %s", source.Name, slots.Len(), target.Name)
-	source.frozen = slots
+	source.frozen, source.migrated, target.migrated = slots, true, true
 	source.step(func() { source.m.Admin.Grant(target.id, slots) })
 	source.After(2*source.settings.ManualTimeout, func() {
 		source.frozen = nil

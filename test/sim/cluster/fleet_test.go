@@ -140,6 +140,12 @@ func (f *fleet) await(limit time.Duration, what string, done func() bool) time.D
 	return f.w.Now() - began
 }
 
+// mayFork reports whether both sides of a partition can count a majority. TAKEOVER changes the
+// voters without a vote, and so does a migration by the primary that has not heard of it.
+func (f *fleet) mayFork() bool {
+	return slices.ContainsFunc(f.hosts, func(h *host) bool { return h.deposedUnheard && h.migrated })
+}
+
 // run lets time pass, and watches for two writers of a slot. An old owner stops when it has heard
 // no majority for the node timeout, or when a ping brings it the news.
 func (f *fleet) run(d time.Duration) {
@@ -154,7 +160,7 @@ func (f *fleet) run(d time.Duration) {
 			}
 			for j := 0; j < i && slots.Overlaps(taken); j++ {
 				pair := [2]*host{a, f.hosts[j]}
-				if !slots.Overlaps(pair[1].server.writable()) {
+				if !slots.Overlaps(pair[1].server.writable()) || a.ApartFor(pair[1].Host) > 0 && f.mayFork() {
 					continue
 				}
 				if rivals[pair] = f.rivalsSince[pair]; rivals[pair] == 0 {

@@ -29,6 +29,8 @@ type host struct {
 
 	slowUntil, lagUntil time.Duration // for its packets, and for its replication
 	told, voted         uint64        // the highest epochs in its packets and in its votes
+
+	deposedUnheard, migrated bool // see fleet.mayFork
 }
 
 // server is a process. It does what package bus does.
