@@ -206,6 +206,11 @@ func blockedClients(t testing.TB, addr string) int {
 	c := Dial(t, addr)
 	defer c.Close()
 	info := c.MustDo("INFO", "clients").Text
+	// The server has to be done with this connection before the script counts or kills clients.
+	c.MustDo("QUIT")
+	if _, err := c.Receive(); !IsClosed(err) {
+		t.Fatalf("the connection did not end after QUIT: %v", err)
+	}
 	_, count, _ := strings.Cut(info, "blocked_clients:")
 	n, err := strconv.Atoi(count[:strings.IndexAny(count+"\r", "\r")])
 	NoError(t, err)
