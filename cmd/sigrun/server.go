@@ -210,7 +210,6 @@ func (p *process) serve() int {
 			clock.AfterFunc(clock.Real, daemonLoadWait, detach)
 		}
 		go p.stopOnSignal(s)
-		proc.ReleaseStartupPages()
 	}
 	traceOnSignal(o)
 	s, err := server.Start(o)
@@ -221,6 +220,7 @@ func (p *process) serve() int {
 		}
 		return 1
 	}
+	proc.ReleaseStartupPages()
 	detach()
 	s.Wait()
 	return 0
