@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -31,11 +32,12 @@ type server struct {
 	down  downstream
 	up    upstream
 
-	conditions repl.Conditions
-	ticking    bool
-	draining   bool
-	forced     bool // the last FAILOVER had FORCE
-	mayForget  bool // the present step has a reason to give up the history
+	lastHistory string // the ID stays here when the node gives that history up
+	conditions  repl.Conditions
+	ticking     bool
+	draining    bool
+	forced      bool // the last FAILOVER had FORCE
+	mayForget   bool // the present step has a reason to give up the history
 }
 
 func (f *fleet) start(m *machine) {
@@ -157,6 +159,7 @@ func (s *server) perform(action repl.Action) bool {
 		s.require(len(s.down.peers) == 0, action, "it has peers")
 		s.store.rebase(a.Offset, a.DB)
 	case repl.SetHistory:
+		s.lastHistory = cmp.Or(a.ID, s.lastHistory)
 		for _, p := range s.down.peers {
 			s.require(!p.retained, action, "a peer follows the old history")
 		}

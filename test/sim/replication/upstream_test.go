@@ -225,7 +225,7 @@ func (u *upstream) discard(l *link, snapshot state) (allowed bool) {
 		return false
 	}
 	s.require(l.job != hungUp && s.store.id == "", l.frame, "the data still belongs to a history")
-	if u.protected && old.data.keys() > 0 && snapshot.data.Last == 0 && snapshot.id != old.id {
+	if u.protected && old.data.keys() > 0 && snapshot.data.Last == 0 && snapshot.id != s.lastHistory {
 		s.f.w.Failf(keepsData, "%s drops %d keys for a primary that has never seen a write", s.Name, old.data.keys())
 	}
 	s.store.replace(dataset{})
