@@ -343,19 +343,16 @@ func TestTLSLimits(t *testing.T) {
 	c.MustDo("CLIENT", "KILL", "ID", fmt.Sprint(id))
 	ends("CLIENT KILL", x)
 
+	gets := []byte(strings.Repeat("GET big\r\n", 20)) // in one write, because the server hangs up after a few
 	c.MustDo("CONFIG", "SET", "client-output-buffer-limit", "normal 20mb 0 0")
 	x = s.dial(usual)
-	for range 20 {
-		x.Send("GET", "big")
-	}
+	testkit.NoError(t, x.SendRaw(gets))
 	testkit.Eventually(t, "the end of who does not read", func() bool { return info(c, "client_output_buffer_limit_disconnections") == "1" })
 	ends("client-output-buffer-limit", x)
 
 	c.MustDo("CONFIG", "SET", "client-output-buffer-limit", "normal 0 0 0", "maxmemory-clients", "20mb")
 	x = s.dial(usual)
-	for range 20 {
-		x.Send("GET", "big")
-	}
+	testkit.NoError(t, x.SendRaw(gets))
 	evicted := func(want string) {
 		testkit.Eventually(t, "the eviction of the largest client", func() bool { return info(c, "evicted_clients") == want })
 		ends("maxmemory-clients", x)

@@ -203,9 +203,7 @@ func TestEvictionSparesOthers(t *testing.T) {
 	me := named(t, s, "me")
 	me.MustDo("SETRANGE", "big", "5000000", "x")
 	greedy := named(t, s, "greedy")
-	for range 10 {
-		greedy.Send("GET", "big")
-	}
+	testkit.NoError(t, greedy.SendRaw([]byte(strings.Repeat("GET big\r\n", 10)))) // a second write could find the connection closed
 	greedy.ReadAll()
 	testkit.Eventually(t, "the end of the greedy", func() bool { return list(t, me)["greedy"] == nil })
 
