@@ -2,11 +2,13 @@ package vec
 
 import (
 	"bytes"
+	"errors"
 	"math"
 	"slices"
 	"testing"
 
 	"sigrun/internal/rng"
+	"sigrun/internal/testkit"
 )
 
 func random(src *rng.Source, t Type, dim int, scale float64) (v []byte) {
@@ -25,7 +27,7 @@ func TestAssemblyAgainstPlainGo(t *testing.T) {
 	for _, k := range assembly {
 		t.Run(k.name, func(t *testing.T) {
 			if !k.usable {
-				t.Skip("this processor lacks the instructions")
+				testkit.NotRun(t, errors.New("this processor lacks the instructions"))
 			}
 			for typ := range types {
 				for n := k.block; n <= 20*k.block; n += k.block {
