@@ -1,14 +1,29 @@
 package repl
 
-import "fmt"
+import (
+	"fmt"
+	"time"
+)
+
+// refusalLimit is how long a refusal may endanger the service. A failover that saves the data has
+// to begin within this time.
+const refusalLimit = 10 * time.Second
 
 // emptyGuard keeps a replica from copying a primary that has restarted without its data.
 // The replica may hold the last copy.
+//
+// A replica that refuses soon stops being a candidate for Sentinels, and it does not count for
+// min-replicas-to-write. Where either matters, the guard yields after refusalLimit. The replica
+// then saves its data to a file and copies the primary.
 type emptyGuard struct {
 	armed     bool   // the data came from this primary, and no operator has spoken since
 	followed  string // the history in which it last did
 	refusedID string // the history of the empty primary
 	reason    string // "" unless a snapshot was refused
+
+	refusedAt time.Duration // the first time
+	needed    bool          // the primary takes no writes without replicas
+	yielding  bool
 }
 
 // arm protects the present data.
@@ -19,6 +34,8 @@ type Origin struct {
 	Replica    bool   // it follows another server
 	PreviousID string // as in History
 	BranchedAt int64
+
+	NeedsReplicas bool // it has min-replicas-to-write
 }
 
 // explains reports whether a primary of this origin may well have fewer keys than the replica.
@@ -36,17 +53,20 @@ func (g *emptyGuard) suspects(c *core, id string) bool {
 	return g.armed && c.settings.Replica.KeepData && id != g.followed
 }
 
-// refuses judges a snapshot of the history id at offset.
+// refuses judges a snapshot of the suspected history id at offset.
 //
 // A primary that was flushed on purpose keeps its ID. One that has lost its data has a new
 // ID and starts again at offset 0. Clients may already have written to it, so it need not
 // be completely empty.
 func (g *emptyGuard) refuses(c *core, id string, offset, oldKeys, newKeys int64) bool {
-	if !g.suspects(c, id) || oldKeys == 0 || newKeys < 0 {
+	if oldKeys == 0 || newKeys < 0 {
 		return false
 	}
 	if newKeys > 0 && (2*newKeys >= oldKeys || offset > c.at.End) {
 		return false
+	}
+	if !g.refusing() {
+		g.refusedAt = c.at.Now
 	}
 	g.refusedID = id
 	g.reason = fmt.Sprintf("The primary seems to have restarted without its data: it has %d keys and this replica has %d. "+
@@ -58,7 +78,21 @@ func (g *emptyGuard) refuses(c *core, id string, offset, oldKeys, newKeys int64)
 // stillRefuses reports whether id was refused before. New writes do not bring back what the
 // primary has lost.
 func (g *emptyGuard) stillRefuses(c *core, id string) bool {
-	return g.refusing() && id == g.refusedID && c.settings.Replica.KeepData
+	return g.refusing() && !g.yielding && id == g.refusedID && c.settings.Replica.KeepData
+}
+
+// startsYielding reports, once, that a refusal has endangered the service for too long. watched says
+// that Sentinels monitor this server.
+func (g *emptyGuard) startsYielding(c *core, watched bool) bool {
+	// The primary may not tell its setting, but the servers of a group usually have the same.
+	endangers := watched || g.needed || c.settings.Primary.MinReplicas > 0
+	if !g.refusing() || g.yielding || !endangers || c.since(g.refusedAt) < refusalLimit {
+		return false
+	}
+	g.yielding = true
+	c.warnf("Nobody has replaced the primary that lost its data, and writes or failovers depend on this replica. " +
+		"So it gives up its data and copies the primary.")
+	return true
 }
 
 func (g *emptyGuard) refusing() bool { return g.reason != "" }

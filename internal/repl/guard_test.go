@@ -101,3 +101,46 @@ func TestOriginCountsForOneAttempt(t *testing.T) {
 	r.Replica.Explain(link, Origin{Replica: true})
 	equal(t, "accepted", r.Replica.Discard(next, 100, 0), false)
 }
+
+func TestRefusalEndsWhereItEndangersService(t *testing.T) {
+	for name, c := range map[string]struct {
+		origin      Origin
+		minReplicas int
+		watched     bool
+		yields      bool
+	}{
+		"nothing depends on the replica": {},
+		"the primary needs replicas":     {origin: Origin{NeedsReplicas: true}, yields: true},
+		"its own setting suggests that":  {minReplicas: 1, yields: true},
+		"Sentinels need a candidate":     {watched: true, yields: true},
+	} {
+		r := newReplica(t)
+		r.c.settings.Primary.MinReplicas = c.minReplicas
+		link := r.shakeHands("+FULLRESYNC "+idB+" 0", "$10")
+		r.Replica.Explain(link, c.origin)
+		equal(t, name+": at first", r.Replica.Discard(link, 100, 0), false)
+
+		r.tickAfter(refusalLimit - time.Second)
+		if c.watched {
+			r.Announced(primaryAddr, 0)
+		}
+		r.tickAfter(0)
+		equal(t, name+": before the limit", r.offerSnapshot(idB, 0, 100, 0), false)
+
+		r.tickAfter(time.Second)
+		link = r.shakeHands("+FULLRESYNC "+idB+" 0", "$10")
+		equal(t, name+": saves", r.Replica.GivesUpData(), c.yields)
+		equal(t, name+": at the limit", r.Replica.Discard(link, 100, 0), c.yields)
+	}
+}
+
+// The driver has not saved the data for a snapshot that began before the limit.
+func TestRefusalDoesNotEndDuringLoad(t *testing.T) {
+	r := newReplica(t)
+	r.c.settings.Primary.MinReplicas = 1
+	r.offerSnapshot(idB, 0, 100, 0)
+	link := r.shakeHands("+FULLRESYNC "+NoID+" 0", "$10")
+	r.tickAfter(refusalLimit)
+	equal(t, "accepted", r.Replica.Discard(link, 100, 0), false)
+	equal(t, "accepted next time", r.offerSnapshot(NoID, 0, 100, 0), true)
+}

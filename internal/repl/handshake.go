@@ -208,6 +208,7 @@ func (r *Replica) onSnapshotHeader(link LinkID) func(line string) {
 			return
 		}
 		r.attempt.loading = link
+		r.attempt.yielding = r.guard.yielding
 	}
 }
 

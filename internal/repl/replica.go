@@ -39,6 +39,8 @@ type Replica struct {
 	guard      emptyGuard
 	lastError  string // why the last attempt failed; "" once the link is up
 
+	watchedUntil time.Duration // when the last hello of a Sentinel stops counting
+
 	hasCopy bool // see Node.AwaitsFirstSync
 	everUp  bool
 	changed time.Duration // when the link last went up or down
@@ -55,6 +57,7 @@ type attempt struct {
 
 	loading   LinkID // the link whose snapshot is being loaded
 	explained bool   // the primary has not lost its data, however few keys it has
+	yielding  bool   // it may have, but the replica copies it anyway
 	loaded    bool
 	continued bool // the stream follows on the main channel
 
@@ -165,13 +168,19 @@ func (r *Replica) Lost(link LinkID, reason string) {
 // NeedsOrigin reports whether Discard may refuse the snapshot that is about to be loaded. The
 // driver then asks the primary for its Origin, and calls Explain.
 func (r *Replica) NeedsOrigin() bool {
-	return !r.attempt.explained && r.guard.suspects(r.c, r.attempt.id)
+	a := &r.attempt
+	return !a.explained && !a.yielding && r.guard.suspects(r.c, a.id)
 }
+
+// GivesUpData reports whether the snapshot that is about to be loaded replaces what may be the last
+// copy of the data. The driver then saves that first.
+func (r *Replica) GivesUpData() bool { return r.attempt.yielding }
 
 // Explain reports the origin of the snapshot from link. Writes may go on.
 func (r *Replica) Explain(link LinkID, o Origin) {
 	if r.attempt.loading == link {
 		r.attempt.explained = r.guard.explains(r.c, o)
+		r.guard.needed = o.NeedsReplicas
 	}
 }
 
@@ -186,7 +195,7 @@ func (r *Replica) Discard(link LinkID, oldKeys, newKeys int64) bool {
 	if a.loading != link {
 		return false
 	}
-	if !a.explained && r.guard.refuses(r.c, a.id, a.offset, oldKeys, newKeys) {
+	if r.NeedsOrigin() && r.guard.refuses(r.c, a.id, a.offset, oldKeys, newKeys) {
 		r.fail(costly, r.guard.reason)
 		return false
 	}
@@ -281,6 +290,10 @@ var timeoutReasons = map[LinkState]string{
 }
 
 func (r *Replica) tick() {
+	watched := r.c.at.Now < r.watchedUntil
+	if r.guard.startsYielding(r.c, watched) {
+		r.backoff.reset()
+	}
 	if r.state == Connected && r.c.since(r.changed) >= firstRelapseDelay {
 		r.diverged = divergences{}
 	}

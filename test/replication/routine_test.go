@@ -65,6 +65,54 @@ func TestSmallerPrimaryIsCopied(t *testing.T) {
 	})
 }
 
+// The replica keeps the expired keys while its link is down. The primary has dropped them.
+func TestExpiredKeysAreNotMissed(t *testing.T) {
+	const write = "for i = 1, 999 do redis.call('SELECT', i % 3) redis.call('SET', i, 1, 'PX', 1) end"
+	t.Parallel()
+	p := syncedPair(t)
+	p.primary.Do("FLUSHALL")
+	p.primary.Do("DEBUG", "SET-ACTIVE-EXPIRE", "0")
+	p.primary.Do("EVAL", write, "0")
+	testkit.Eventually(t, "the last write", func() bool { return p.replica.Do("DBSIZE").Int() == 333 })
+	testkit.Eventually(t, "the expiry", func() bool { return p.replica.Do("EXISTS", "999").Int() == 0 })
+	p.primary.close()
+	p.primary.run()
+	p.expectCopy()
+}
+
+func TestRefusalEndsWhereItEndangersService(t *testing.T) {
+	const hello = "127.0.0.1,1,id,0,main,127.0.0.1,2,0"
+	each(t, map[string]func(p *pair){
+		"min-replicas-to-write": func(p *pair) { p.primary.set("min-replicas-to-write", "1") },
+		"Sentinels":             func(p *pair) { p.replica.Do("PUBLISH", "__sentinel__:hello", hello) },
+	}, func(t *testing.T, depend func(p *pair)) {
+		p := syncedPair(t)
+		before := p.replica.Digest()
+		p.proxy.Hold()
+		p.proxy.Cut()
+		p.primary.close()
+		p.primary.run()
+		depend(p)
+		p.proxy.Cut()
+		p.proxy.Release()
+		p.replica.awaitLog("restarted without its data")
+		testkit.Eventually(t, "a copy", func() bool {
+			depend(p)
+			return p.replica.Info("master_link_status") == "up"
+		})
+
+		files := p.replica.unreplicatedFiles()
+		if len(files) != 1 || p.replica.logged(files[0]) != 1 {
+			t.Fatalf("want one file that the log names, got %q", files)
+		}
+		p.replica.close()
+		p.replica.run("dbfilename " + files[0])
+		if got := p.replica.Digest(); got != before {
+			t.Errorf("the file has the digest %s, want %s", got, before)
+		}
+	})
+}
+
 // A replica cannot tell these from a loss, so it waits for the operator's word.
 func TestSmallerPrimaryNeedsConfirmation(t *testing.T) {
 	restartWithOneKey := func(p *pair, source *instance) {
@@ -189,5 +237,21 @@ func TestOnlyOwnOldFilesOfUnreplicatedWritesGo(t *testing.T) {
 	slices.Sort(want)
 	if got := p.primary.unreplicatedFiles(); len(got) != len(want)+1 || !slices.Equal(got[:len(want)], want) {
 		t.Errorf("got %q, want %q and the new file", got, want)
+	}
+}
+
+func TestLargestSnapshotOfUnreplicatedWritesStays(t *testing.T) {
+	t.Parallel()
+	p := syncedPair(t)
+	p.primary.populate(1)
+	p.replace(false)
+	p.restore()
+	largest := p.primary.unreplicatedFiles()[0]
+	for range 2 {
+		p.replace(false)
+		p.restore()
+	}
+	if got := p.primary.unreplicatedFiles(); len(got) != 2 || got[0] != largest {
+		t.Errorf("got %q, want %q and the newest file", got, largest)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -68,22 +69,41 @@ func (w *limitedWriter) Write(b []byte) (int, error) {
 	return w.to.Write(b)
 }
 
-// removeOldFiles applies keptFiles to this server's files.
-// What it cannot remove now goes with the next file.
-func (d *driver) removeOldFiles() {
-	dir := d.Engine.Config.String(config.Dir)
+// ownFiles returns this server's files of unreplicated writes, the newest first.
+func (d *driver) ownFiles(dir string) []fs.FileInfo {
 	files, _ := d.FS.List(dir)
 	owner := d.owner()
+	files = slices.DeleteFunc(files, func(file fs.FileInfo) bool {
+		return !strings.HasPrefix(file.Name(), unreplicatedPrefix) || !strings.Contains(file.Name(), owner+".")
+	})
+	slices.Reverse(files) // the names sort by time
+	return files
+}
+
+// largestSnapshot returns the name of the first of the largest snapshots, or "".
+func largestSnapshot(files []fs.FileInfo) (name string) {
+	var size int64
+	for _, file := range files {
+		if filepath.Ext(file.Name()) == snapshotFile && file.Size() > size {
+			name, size = file.Name(), file.Size()
+		}
+	}
+	return name
+}
+
+// removeOldFiles applies keptFiles to this server's files. The largest snapshot stays as well. If a
+// primary loses its data twice in a row, the second snapshot holds next to nothing.
+// What cannot be removed now goes with the next file.
+func (d *driver) removeOldFiles() {
+	dir := d.Engine.Config.String(config.Dir)
+	files := d.ownFiles(dir)
+	largest := largestSnapshot(files)
 	seen := map[string]int{}
-	for _, file := range slices.Backward(files) { // the names sort by time
+	for _, file := range files {
 		extension := filepath.Ext(file.Name())
 		limit, known := keptFiles[extension]
-		isOwn := strings.HasPrefix(file.Name(), unreplicatedPrefix) && strings.Contains(file.Name(), owner+".")
-		if !known || !isOwn {
-			continue
-		}
 		seen[extension]++
-		if seen[extension] <= limit {
+		if !known || seen[extension] <= limit || file.Name() == largest {
 			continue
 		}
 		path := filepath.Join(dir, file.Name())

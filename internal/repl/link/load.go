@@ -22,7 +22,8 @@ func (l *uplink) load(a repl.Load) error {
 	u.loadMu.Lock()
 	defer u.loadMu.Unlock()
 	l.saveUnreplicated()
-	l.explain()
+	l.saveLastCopy()
+	expired := l.explain()
 	u.syncSize.Store(max(a.Size, 0))
 	defer u.syncSize.Store(0)
 	defer u.syncReceived.Store(0)
@@ -37,7 +38,7 @@ func (l *uplink) load(a repl.Load) error {
 		CountKeys: countKeys,
 		Worker:    func(f func(t *keyspace.Txn)) { d.whenRunning(func(w *exec.Worker) { f(w.Tx) }) },
 		OpenSlots: u.openSlots,
-		Discard:   l.discard,
+		Discard:   func(oldKeys, newKeys int64) error { return l.discard(max(oldKeys-expired, 0), newKeys) },
 		Commit: func(db int) {
 			d.role.TakeLocalWrites() // they are gone
 			d.step(d.worker, func(n *repl.Node) { n.Replica.Loaded(l.id, db) })
@@ -58,7 +59,7 @@ func (l *uplink) load(a repl.Load) error {
 	return err
 }
 
-// discard is persist.ImportOptions.Discard.
+// discard is persist.ImportOptions.Discard. oldKeys leaves out keys that have expired.
 func (l *uplink) discard(oldKeys, newKeys int64) error {
 	d, allowed := l.u.d, false
 	if d.ctx.Err() == nil {

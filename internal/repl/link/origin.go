@@ -7,8 +7,10 @@ import (
 	"sigrun/internal/client"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
+	"sigrun/internal/keyspace"
 	"sigrun/internal/repl"
 	"sigrun/internal/sentinel/wire"
+	"sigrun/internal/value"
 )
 
 // askTimeout is how long a sync may wait for the answer to a question on another connection.
@@ -30,19 +32,57 @@ func (l *uplink) askPrimary(primary repl.Addr) (info wire.Info, isReplica bool) 
 	return info, info.Role == wire.Replica || hello.Field("role").Text == "replica"
 }
 
-// explain tells the node where the snapshot comes from, if the node might refuse it.
-func (l *uplink) explain() {
+// explain tells the node where the snapshot comes from, if the node might refuse it. It returns how
+// many of this server's keys have expired, or 0 if that cannot change the node's answer. A replica
+// keeps such keys while its link is down, and a primary that restarts drops them.
+func (l *uplink) explain() (expired int64) {
 	d := l.u.d
 	var primary repl.Addr
+	var keys int64
 	needed := false
 	d.whenRunning(func(w *exec.Worker) {
-		keys, _ := w.Tx.Global().Count()
+		keys, _ = w.Tx.Global().Count()
 		d.note(func(n *repl.Node) { needed, primary = keys > 0 && n.Replica.NeedsOrigin(), n.Conditions().Primary })
 	})
 	if !needed {
-		return
+		return 0
 	}
 	info, isReplica := l.askPrimary(primary)
-	origin := repl.Origin{Replica: isReplica, PreviousID: info.PreviousHistory, BranchedAt: info.BranchedAt}
-	d.note(func(n *repl.Node) { n.Replica.Explain(l.id, origin) })
+	origin := repl.Origin{
+		Replica:       isReplica,
+		PreviousID:    info.PreviousHistory,
+		BranchedAt:    info.BranchedAt,
+		NeedsReplicas: info.NeedsReplicas,
+	}
+	d.note(func(n *repl.Node) {
+		n.Replica.Explain(l.id, origin)
+		needed = n.Replica.NeedsOrigin()
+	})
+	if !needed || 2*info.Keys >= keys {
+		return 0
+	}
+	return countExpired(d.Engine.Keyspace)
+}
+
+// countExpired returns how many keys of all databases have expired but are still stored. It visits
+// every key, and holds a shard only for one bucket. The caller holds no gate.
+func countExpired(ks *keyspace.Keyspace) (expired int64) {
+	gate := ks.NewGate()
+	defer ks.DropGate(gate)
+	t := ks.NewTxn(gate, nil)
+	count := func(o value.Object) {
+		if t.Hides(o) {
+			expired++
+		}
+	}
+	for _, db := range ks.InUse() {
+		var pass keyspace.Pass
+		for done := 0.0; done < 1; {
+			gate.Enter()
+			t.Select(db)
+			done = pass.Next(t, count)
+			gate.Leave()
+		}
+	}
+	return expired
 }

@@ -57,9 +57,7 @@ func (l *uplink) saveUnreplicated() {
 		t, v = d.tenure, n.View()
 		t.marks = slices.Clone(t.marks)
 	})
-	cfg := d.Engine.Config
-	wanted := cfg.Bool(config.SaveUnreplicatedWrites) && !cfg.Bool(config.RDBDelSyncFiles)
-	if !t.held || !t.watched || !wanted {
+	if !t.held || !t.watched || !d.savesUnreplicated() {
 		return
 	}
 	successor, _ := l.askPrimary(v.Link.Primary)
@@ -73,23 +71,47 @@ func (l *uplink) saveUnreplicated() {
 	d.note(func(n *repl.Node) { d.tenure.held = !n.IsReplica() })
 }
 
+// saveLastCopy runs before a full sync. If the replica has stopped refusing a primary that has lost
+// its data, it saves all data. A failure does not stop the sync.
+func (l *uplink) saveLastCopy() {
+	d := l.u.d
+	givesUp := false
+	d.note(func(n *repl.Node) { givesUp = n.Replica.GivesUpData() })
+	if !givesUp || !d.savesUnreplicated() {
+		return
+	}
+	err := d.saveSnapshot("The primary has lost it. To get it back, restart the primary with this file.")
+	switch {
+	case err == nil:
+		d.removeOldFiles()
+	case !errors.Is(err, errNothingToSave):
+		d.Engine.Logf(logs.Warning, "Can't save the data that the primary has lost: %s. "+
+			"This server copies the primary anyway.", vfs.Reason(err))
+	}
+}
+
+func (d *driver) savesUnreplicated() bool {
+	cfg := d.Engine.Config
+	return cfg.Bool(config.SaveUnreplicatedWrites) && !cfg.Bool(config.RDBDelSyncFiles)
+}
+
 // saveFor saves what the new primary lacks of the history h.
 func (d *driver) saveFor(successor wire.Info, h repl.History, t tenure) error {
 	from, caveat := t.start, ""
 	switch {
 	case !h.Shared:
-		return d.saveSnapshot()
+		return d.saveSnapshot(writesNotListed)
 	case successor.Role == "":
 		caveat = " It may have some of them, because it did not tell where the two histories parted."
 	case successor.PreviousHistory == h.ID:
 		from = uint64(max(successor.BranchedAt-d.shift.Load(), int64(t.start)))
 	case !successor.Has(h.PreviousID, h.BranchedAt): // it lacks writes from before the tenure
-		return d.saveSnapshot()
+		return d.saveSnapshot(writesNotListed)
 	}
 	if err := d.saveCommands(t.marks, from, caveat); !errors.Is(err, errNotInBacklog) {
 		return err
 	}
-	return d.saveSnapshot()
+	return d.saveSnapshot(writesNotListed)
 }
 
 var (
@@ -164,7 +186,11 @@ func (f feedUpTo) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-func (d *driver) saveSnapshot() error {
+const writesNotListed = "This server may have accepted writes as a primary that the new primary lacks, " +
+	"and it cannot list them from its backlog."
+
+// saveSnapshot saves all data to a new file. The log names the file, and then says why.
+func (d *driver) saveSnapshot(why string) error {
 	path, err := d.saveFile(snapshotFile, func(w io.Writer) error {
 		for {
 			x, err := d.exportAll()
@@ -178,8 +204,7 @@ func (d *driver) saveSnapshot() error {
 		}
 	})
 	if err == nil {
-		d.Engine.Logf(logs.Warning, "Saved all data to %s. This server may have accepted writes as a primary that the new primary lacks, "+
-			"and it cannot list them from its backlog.", path)
+		d.Engine.Logf(logs.Warning, "Saved all data to %s. %s", path, why)
 	}
 	return err
 }

@@ -28,6 +28,8 @@ type Info struct {
 	Keys     int64
 	Replicas []Listed
 
+	NeedsReplicas bool // it has min-replicas-to-write
+
 	History         string // the replication ID
 	PreviousHistory string
 	BranchedAt      int64 // the last offset that the two histories share
@@ -80,6 +82,8 @@ func (i *Info) set(name, value string) {
 		i.Role = Role(value)
 	case "loading":
 		i.Loading = value == "1"
+	case "min_slaves_good_slaves":
+		i.NeedsReplicas = true
 	case "master_replid":
 		i.History = value
 	case "master_replid2":
