@@ -24,6 +24,7 @@ type emptyGuard struct {
 	refusedAt time.Duration // the first time
 	needed    bool          // the primary takes no writes without replicas
 	yielding  bool
+	saved     bool // the driver has been told to save the data
 }
 
 // arm protects the present data.
@@ -34,8 +35,6 @@ type Origin struct {
 	Replica    bool   // it follows another server
 	PreviousID string // as in History
 	BranchedAt int64
-
-	NeedsReplicas bool // it has min-replicas-to-write
 }
 
 // explains reports whether a primary of this origin may well have fewer keys than the replica.

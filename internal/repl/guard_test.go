@@ -104,21 +104,20 @@ func TestOriginCountsForOneAttempt(t *testing.T) {
 
 func TestRefusalEndsWhereItEndangersService(t *testing.T) {
 	for name, c := range map[string]struct {
-		origin      Origin
+		needed      bool
 		minReplicas int
 		watched     bool
 		yields      bool
 	}{
 		"nothing depends on the replica": {},
-		"the primary needs replicas":     {origin: Origin{NeedsReplicas: true}, yields: true},
+		"the primary needs replicas":     {needed: true, yields: true},
 		"its own setting suggests that":  {minReplicas: 1, yields: true},
 		"Sentinels need a candidate":     {watched: true, yields: true},
 	} {
 		r := newReplica(t)
 		r.c.settings.Primary.MinReplicas = c.minReplicas
-		link := r.shakeHands("+FULLRESYNC "+idB+" 0", "$10")
-		r.Replica.Explain(link, c.origin)
-		equal(t, name+": at first", r.Replica.Discard(link, 100, 0), false)
+		equal(t, name+": at first", r.offerSnapshot(idB, 0, 100, 0), false)
+		r.Replica.PrimaryNeedsReplicas(c.needed)
 
 		r.tickAfter(refusalLimit - time.Second)
 		if c.watched {
@@ -128,10 +127,23 @@ func TestRefusalEndsWhereItEndangersService(t *testing.T) {
 		equal(t, name+": before the limit", r.offerSnapshot(idB, 0, 100, 0), false)
 
 		r.tickAfter(time.Second)
-		link = r.shakeHands("+FULLRESYNC "+idB+" 0", "$10")
+		link := r.shakeHands("+FULLRESYNC "+idB+" 0", "$10")
 		equal(t, name+": saves", r.Replica.GivesUpData(), c.yields)
 		equal(t, name+": at the limit", r.Replica.Discard(link, 100, 0), c.yields)
 	}
+}
+
+func TestLastCopyIsSavedOnce(t *testing.T) {
+	r := newReplica(t)
+	r.c.settings.Primary.MinReplicas = 1
+	r.offerSnapshot(idB, 0, 100, 0)
+	r.tickAfter(refusalLimit)
+	link := r.shakeHands("+FULLRESYNC "+idB+" 0", "$10")
+	equal(t, "saves", r.Replica.GivesUpData(), true)
+	r.Replica.Lost(link, "the primary has lost patience")
+	link = r.shakeHands("+FULLRESYNC "+idB+" 0", "$10")
+	equal(t, "saves again", r.Replica.GivesUpData(), false)
+	equal(t, "accepted", r.Replica.Discard(link, 100, 0), true)
 }
 
 // The driver has not saved the data for a snapshot that began before the limit.

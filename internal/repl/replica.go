@@ -172,15 +172,25 @@ func (r *Replica) NeedsOrigin() bool {
 	return !a.explained && !a.yielding && r.guard.suspects(r.c, a.id)
 }
 
+// PrimaryNeedsReplicas reports whether a primary that this replica refuses has min-replicas-to-write.
+// The driver asks it before each attempt. Writes may go on.
+func (r *Replica) PrimaryNeedsReplicas(needs bool) { r.guard.needed = needs }
+
 // GivesUpData reports whether the snapshot that is about to be loaded replaces what may be the last
-// copy of the data. The driver then saves that first.
-func (r *Replica) GivesUpData() bool { return r.attempt.yielding }
+// copy of the data. The driver then saves that first. It is true only once for each refusal, because
+// the primary may lose patience during the save, and would do so at every attempt.
+func (r *Replica) GivesUpData() bool {
+	if !r.attempt.yielding || r.guard.saved {
+		return false
+	}
+	r.guard.saved = true
+	return true
+}
 
 // Explain reports the origin of the snapshot from link. Writes may go on.
 func (r *Replica) Explain(link LinkID, o Origin) {
 	if r.attempt.loading == link {
 		r.attempt.explained = r.guard.explains(r.c, o)
-		r.guard.needed = o.NeedsReplicas
 	}
 }
 

@@ -88,13 +88,8 @@ func TestRefusalEndsWhereItEndangersService(t *testing.T) {
 	}, func(t *testing.T, depend func(p *pair)) {
 		p := syncedPair(t)
 		before := p.replica.Digest()
-		p.proxy.Hold()
-		p.proxy.Cut()
 		p.primary.close()
 		p.primary.run()
-		depend(p)
-		p.proxy.Cut()
-		p.proxy.Release()
 		p.replica.awaitLog("restarted without its data")
 		testkit.Eventually(t, "a copy", func() bool {
 			depend(p)
@@ -240,18 +235,17 @@ func TestOnlyOwnOldFilesOfUnreplicatedWritesGo(t *testing.T) {
 	}
 }
 
-func TestLargestSnapshotOfUnreplicatedWritesStays(t *testing.T) {
+func TestSmallSnapshotDisplacesNoLargeOne(t *testing.T) {
 	t.Parallel()
 	p := syncedPair(t)
-	p.primary.populate(1)
-	p.replace(false)
-	p.restore()
-	largest := p.primary.unreplicatedFiles()[0]
-	for range 2 {
+	var saved []string
+	for _, megabytes := range []int{3, 2, 0} {
+		p.primary.populate(megabytes)
 		p.replace(false)
 		p.restore()
+		saved = append(saved, slices.Max(p.primary.unreplicatedFiles()))
 	}
-	if got := p.primary.unreplicatedFiles(); len(got) != 2 || got[0] != largest {
-		t.Errorf("got %q, want %q and the newest file", got, largest)
+	if got := p.primary.unreplicatedFiles(); !slices.Equal(got, saved[1:]) {
+		t.Errorf("got %q, want the last two of %q", got, saved)
 	}
 }

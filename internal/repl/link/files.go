@@ -80,30 +80,26 @@ func (d *driver) ownFiles(dir string) []fs.FileInfo {
 	return files
 }
 
-// largestSnapshot returns the name of the first of the largest snapshots, or "".
-func largestSnapshot(files []fs.FileInfo) (name string) {
-	var size int64
-	for _, file := range files {
-		if filepath.Ext(file.Name()) == snapshotFile && file.Size() > size {
-			name, size = file.Name(), file.Size()
-		}
-	}
-	return name
-}
-
-// removeOldFiles applies keptFiles to this server's files. The largest snapshot stays as well. If a
-// primary loses its data twice in a row, the second snapshot holds next to nothing.
-// What cannot be removed now goes with the next file.
+// removeOldFiles applies keptFiles to this server's files. What it cannot remove now goes with the
+// next file.
+//
+// A snapshot also stays while it is more than twice as large as every newer one, so all of them take
+// less than twice the space of the largest. If a primary loses its data twice in a row, the second
+// snapshot holds next to nothing.
 func (d *driver) removeOldFiles() {
 	dir := d.Engine.Config.String(config.Dir)
-	files := d.ownFiles(dir)
-	largest := largestSnapshot(files)
 	seen := map[string]int{}
-	for _, file := range files {
+	var largestNewer int64
+	for _, file := range d.ownFiles(dir) {
 		extension := filepath.Ext(file.Name())
 		limit, known := keptFiles[extension]
 		seen[extension]++
-		if !known || seen[extension] <= limit || file.Name() == largest {
+		stays := !known || seen[extension] <= limit
+		if extension == snapshotFile {
+			stays = stays || file.Size() > 2*largestNewer
+			largestNewer = max(largestNewer, file.Size())
+		}
+		if stays {
 			continue
 		}
 		path := filepath.Join(dir, file.Name())

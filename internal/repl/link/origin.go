@@ -32,6 +32,20 @@ func (l *uplink) askPrimary(primary repl.Addr) (info wire.Info, isReplica bool) 
 	return info, info.Role == wire.Replica || hello.Field("role").Text == "replica"
 }
 
+// askRefusedPrimary tells a node that refuses its primary whether that stops the primary's writes.
+func (l *uplink) askRefusedPrimary(primary repl.Addr) {
+	d := l.u.d
+	refusing := false
+	d.note(func(n *repl.Node) { refusing = n.View().Link.Refusing })
+	if !refusing {
+		return
+	}
+	info, _ := l.askPrimary(primary)
+	if info.Role != "" {
+		d.note(func(n *repl.Node) { n.Replica.PrimaryNeedsReplicas(info.NeedsReplicas) })
+	}
+}
+
 // explain tells the node where the snapshot comes from, if the node might refuse it. It returns how
 // many of this server's keys have expired, or 0 if that cannot change the node's answer. A replica
 // keeps such keys while its link is down, and a primary that restarts drops them.
@@ -48,12 +62,7 @@ func (l *uplink) explain() (expired int64) {
 		return 0
 	}
 	info, isReplica := l.askPrimary(primary)
-	origin := repl.Origin{
-		Replica:       isReplica,
-		PreviousID:    info.PreviousHistory,
-		BranchedAt:    info.BranchedAt,
-		NeedsReplicas: info.NeedsReplicas,
-	}
+	origin := repl.Origin{Replica: isReplica, PreviousID: info.PreviousHistory, BranchedAt: info.BranchedAt}
 	d.note(func(n *repl.Node) {
 		n.Replica.Explain(l.id, origin)
 		needed = n.Replica.NeedsOrigin()

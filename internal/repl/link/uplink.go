@@ -52,6 +52,7 @@ func (l *uplink) run(addr repl.Addr) {
 	case <-d.ready:
 	case <-l.ctx.Done():
 	}
+	l.askRefusedPrimary(addr)
 	err := l.dial(addr)
 	if err == nil {
 		d.running.Go(l.writeOutbox)
