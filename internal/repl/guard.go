@@ -13,8 +13,8 @@ const refusalLimit = 10 * time.Second
 // The replica may hold the last copy.
 //
 // A replica that refuses soon stops being a candidate for Sentinels, and it does not count for
-// min-replicas-to-write. Where either matters, the guard yields after refusalLimit. The replica
-// then saves its data to a file and copies the primary.
+// min-replicas-to-write. Where either matters, and in a cluster, the guard yields after refusalLimit.
+// The replica then saves its data to a file and copies the primary.
 type emptyGuard struct {
 	armed     bool   // the data came from this primary, and no operator has spoken since
 	followed  string // the history in which it last did
@@ -22,7 +22,7 @@ type emptyGuard struct {
 	reason    string // "" unless a snapshot was refused
 
 	refusedAt time.Duration // the first time
-	needed    bool          // the primary takes no writes without replicas
+	needed    bool          // writes or failovers may depend on this replica
 	yielding  bool
 	saved     bool // the driver has been told to save the data
 }
@@ -80,16 +80,14 @@ func (g *emptyGuard) stillRefuses(c *core, id string) bool {
 	return g.refusing() && !g.yielding && id == g.refusedID && c.settings.Replica.KeepData
 }
 
-// startsYielding reports, once, that a refusal has endangered the service for too long. watched says
-// that Sentinels monitor this server.
-func (g *emptyGuard) startsYielding(c *core, watched bool) bool {
-	// The primary may not tell its setting, but the servers of a group usually have the same.
-	endangers := watched || g.needed || c.settings.Primary.MinReplicas > 0
+// startsYielding reports, once, that a refusal has endangered the service for too long.
+func (g *emptyGuard) startsYielding(c *core, clustered bool) bool {
+	endangers := g.needed || clustered
 	if !g.refusing() || g.yielding || !endangers || c.since(g.refusedAt) < refusalLimit {
 		return false
 	}
 	g.yielding = true
-	c.warnf("Nobody has replaced the primary that lost its data, and writes or failovers depend on this replica. " +
+	c.warnf("Nobody has replaced the primary that lost its data, and writes or failovers may depend on this replica. " +
 		"So it gives up its data and copies the primary.")
 	return true
 }

@@ -104,29 +104,24 @@ func TestOriginCountsForOneAttempt(t *testing.T) {
 
 func TestRefusalEndsWhereItEndangersService(t *testing.T) {
 	for name, c := range map[string]struct {
-		needed      bool
-		minReplicas int
-		watched     bool
-		yields      bool
+		needed bool
+		nodeID string
+		yields bool
 	}{
 		"nothing depends on the replica": {},
-		"the primary needs replicas":     {needed: true, yields: true},
-		"its own setting suggests that":  {minReplicas: 1, yields: true},
-		"Sentinels need a candidate":     {watched: true, yields: true},
+		"the primary needs it":           {needed: true, yields: true},
+		"it is a node of a cluster":      {nodeID: idA, yields: true},
 	} {
 		r := newReplica(t)
-		r.c.settings.Primary.MinReplicas = c.minReplicas
 		equal(t, name+": at first", r.offerSnapshot(idB, 0, 100, 0), false)
-		r.Replica.PrimaryNeedsReplicas(c.needed)
+		r.Replica.Needed(c.needed)
 
 		r.tickAfter(refusalLimit - time.Second)
-		if c.watched {
-			r.Announced(primaryAddr, 0)
-		}
-		r.tickAfter(0)
 		equal(t, name+": before the limit", r.offerSnapshot(idB, 0, 100, 0), false)
 
+		r.Replica.NodeID = c.nodeID
 		r.tickAfter(time.Second)
+		r.Replica.NodeID = "" // shakeHands does not know the handshake of a cluster
 		link := r.shakeHands("+FULLRESYNC "+idB+" 0", "$10")
 		equal(t, name+": saves", r.Replica.GivesUpData(), c.yields)
 		equal(t, name+": at the limit", r.Replica.Discard(link, 100, 0), c.yields)
@@ -135,7 +130,7 @@ func TestRefusalEndsWhereItEndangersService(t *testing.T) {
 
 func TestLastCopyIsSavedOnce(t *testing.T) {
 	r := newReplica(t)
-	r.c.settings.Primary.MinReplicas = 1
+	r.Replica.Needed(true)
 	r.offerSnapshot(idB, 0, 100, 0)
 	r.tickAfter(refusalLimit)
 	link := r.shakeHands("+FULLRESYNC "+idB+" 0", "$10")
@@ -149,7 +144,7 @@ func TestLastCopyIsSavedOnce(t *testing.T) {
 // The driver has not saved the data for a snapshot that began before the limit.
 func TestRefusalDoesNotEndDuringLoad(t *testing.T) {
 	r := newReplica(t)
-	r.c.settings.Primary.MinReplicas = 1
+	r.Replica.Needed(true)
 	r.offerSnapshot(idB, 0, 100, 0)
 	link := r.shakeHands("+FULLRESYNC "+NoID+" 0", "$10")
 	r.tickAfter(refusalLimit)

@@ -36,7 +36,6 @@ type verdict struct {
 // Announced reports a Sentinel's hello, with its primary and config epoch. Writes may go on.
 func (n *Node) Announced(primary Addr, epoch int64) {
 	c, v := &n.c, &n.verdict
-	n.Replica.watchedUntil = c.at.Now + verdictLife
 	if v.history != c.history.ID || n.IsReplica() {
 		v.history, v.former, v.against = c.history.ID, nil, false
 	}

@@ -39,8 +39,6 @@ type Replica struct {
 	guard      emptyGuard
 	lastError  string // why the last attempt failed; "" once the link is up
 
-	watchedUntil time.Duration // when the last hello of a Sentinel stops counting
-
 	hasCopy bool // see Node.AwaitsFirstSync
 	everUp  bool
 	changed time.Duration // when the link last went up or down
@@ -172,9 +170,9 @@ func (r *Replica) NeedsOrigin() bool {
 	return !a.explained && !a.yielding && r.guard.suspects(r.c, a.id)
 }
 
-// PrimaryNeedsReplicas reports whether a primary that this replica refuses has min-replicas-to-write.
-// The driver asks it before each attempt. Writes may go on.
-func (r *Replica) PrimaryNeedsReplicas(needs bool) { r.guard.needed = needs }
+// Needed reports whether writes or failovers may depend on a replica that refuses its primary. The
+// driver asks the primary before each attempt. Writes may go on.
+func (r *Replica) Needed(needed bool) { r.guard.needed = needed }
 
 // GivesUpData reports whether the snapshot that is about to be loaded replaces what may be the last
 // copy of the data. The driver then saves that first. It is true only once for each refusal, because
@@ -300,8 +298,7 @@ var timeoutReasons = map[LinkState]string{
 }
 
 func (r *Replica) tick() {
-	watched := r.c.at.Now < r.watchedUntil
-	if r.guard.startsYielding(r.c, watched) {
+	if r.guard.startsYielding(r.c, r.NodeID != "") {
 		r.backoff.reset()
 	}
 	if r.state == Connected && r.c.since(r.changed) >= firstRelapseDelay {

@@ -81,20 +81,18 @@ func TestExpiredKeysAreNotMissed(t *testing.T) {
 }
 
 func TestRefusalEndsWhereItEndangersService(t *testing.T) {
-	const hello = "127.0.0.1,1,id,0,main,127.0.0.1,2,0"
 	each(t, map[string]func(p *pair){
-		"min-replicas-to-write": func(p *pair) { p.primary.set("min-replicas-to-write", "1") },
-		"Sentinels":             func(p *pair) { p.replica.Do("PUBLISH", "__sentinel__:hello", hello) },
+		"min-replicas-to-write":        func(p *pair) { p.primary.set("min-replicas-to-write", "1") },
+		"Sentinels":                    func(p *pair) { p.primary.Dial().Do("SUBSCRIBE", "__sentinel__:hello") },
+		"a primary that does not tell": func(p *pair) { p.primary.Do("ACL", "SETUSER", "default", "-pubsub") },
 	}, func(t *testing.T, depend func(p *pair)) {
 		p := syncedPair(t)
 		before := p.replica.Digest()
 		p.primary.close()
 		p.primary.run()
 		p.replica.awaitLog("restarted without its data")
-		testkit.Eventually(t, "a copy", func() bool {
-			depend(p)
-			return p.replica.Info("master_link_status") == "up"
-		})
+		depend(p)
+		testkit.Eventually(t, "a copy", func() bool { return p.replica.Info("master_link_status") == "up" })
 
 		files := p.replica.unreplicatedFiles()
 		if len(files) != 1 || p.replica.logged(files[0]) != 1 {

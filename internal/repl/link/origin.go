@@ -16,23 +16,33 @@ import (
 // askTimeout is how long a sync may wait for the answer to a question on another connection.
 const askTimeout = 15 * time.Second
 
-// askPrimary returns the primary's INFO, or the zero value, and whether that server is a replica
-// itself. HELLO tells the latter even to a user who may not run INFO.
-func (l *uplink) askPrimary(primary repl.Addr) (info wire.Info, isReplica bool) {
+// question returns the primary's replies to the commands, or nil if it does not answer in time.
+func (l *uplink) question(primary repl.Addr, commands ...[]string) []client.Reply {
 	cfg := l.u.d.Engine.Config
 	ctx, cancel := context.WithTimeout(l.ctx, min(askTimeout, seconds(cfg.Int(config.ReplTimeout))/4))
 	defer cancel()
 	login := client.Endpoint{User: cfg.String(config.PrimaryUser), Password: cfg.String(config.PrimaryAuth)}.Login()
-	replies := l.u.d.ask(ctx, primary, append(login, []string{"INFO"}, []string{"HELLO", "2"}))
+	replies := l.u.d.ask(ctx, primary, append(login, commands...))
+	if replies == nil {
+		return nil
+	}
+	return replies[len(login):]
+}
+
+// askPrimary returns the primary's INFO, or the zero value, and whether that server is a replica
+// itself. HELLO tells the latter even to a user who may not run INFO.
+func (l *uplink) askPrimary(primary repl.Addr) (info wire.Info, isReplica bool) {
+	replies := l.question(primary, []string{"INFO"}, []string{"HELLO", "2"})
 	if replies == nil {
 		return wire.Info{}, false
 	}
-	info = wire.ParseInfo(replies[len(login)].Text)
-	hello := replies[len(login)+1]
-	return info, info.Role == wire.Replica || hello.Field("role").Text == "replica"
+	info = wire.ParseInfo(replies[0].Text)
+	return info, info.Role == wire.Replica || replies[1].Field("role").Text == "replica"
 }
 
-// askRefusedPrimary tells a node that refuses its primary whether that stops the primary's writes.
+// askRefusedPrimary tells a node that refuses its primary whether anything depends on it. Sentinels
+// find replicas through the primary, so they may not know one that refuses. But they all listen to
+// the primary's hello channel. A primary that does not tell may have Sentinels too.
 func (l *uplink) askRefusedPrimary(primary repl.Addr) {
 	d := l.u.d
 	refusing := false
@@ -40,10 +50,14 @@ func (l *uplink) askRefusedPrimary(primary repl.Addr) {
 	if !refusing {
 		return
 	}
-	info, _ := l.askPrimary(primary)
-	if info.Role != "" {
-		d.note(func(n *repl.Node) { n.Replica.PrimaryNeedsReplicas(info.NeedsReplicas) })
+	replies := l.question(primary, []string{"INFO"}, []string{"PUBSUB", "NUMSUB", wire.HelloChannel})
+	if replies == nil {
+		return
 	}
+	info := wire.ParseInfo(replies[0].Text)
+	mayNeedReplicas := info.NeedsReplicas || info.Role == ""
+	mayHaveSentinels := replies[1].At(1).Text != "0"
+	d.note(func(n *repl.Node) { n.Replica.Needed(mayNeedReplicas || mayHaveSentinels) })
 }
 
 // explain tells the node where the snapshot comes from, if the node might refuse it. It returns how

@@ -85,9 +85,8 @@ func playRoutine(w *sim.World, disturb func(top, middle *server)) {
 }
 
 // playStaleRestart restarts a primary from a snapshot that has only the first of its writes.
-func playStaleRestart(w *sim.World, tamper tamperFunc) {
-	f := newFleet(w, 2)
-	f.tamper = tamper
+func playStaleRestart(f *fleet, minReplicas int) {
+	f.machines[0].settings.Primary.MinReplicas = minReplicas
 	f.machines[0].useAOF = false
 	f.startAll()
 	f.settle(func(*server) {})
@@ -97,12 +96,42 @@ func playStaleRestart(w *sim.World, tamper tamperFunc) {
 	f.work(3 * time.Second)
 	f.settle(func(*server) {})
 	kill(primary)
-	w.Advance(2 * longestFault)
+	f.w.Advance(2 * longestFault)
+}
+
+func tamperedPair(w *sim.World, tamper tamperFunc) *fleet {
+	f := newFleet(w, 2)
+	f.tamper = tamper
+	return f
+}
+
+// No operator helps here.
+func TestNeededReplicaSavesAndFollows(t *testing.T) {
+	play := func(w *sim.World, tamper tamperFunc) {
+		f := tamperedPair(w, tamper)
+		playStaleRestart(f, 1)
+		f.settle(func(*server) {})
+	}
+	for seed := range uint64(50) {
+		if v := sim.Run(seed, nil, func(w *sim.World) { play(w, nil) }); v != nil {
+			t.Errorf("seed %d: %v", seed, v)
+		}
+	}
+	neverSave := onAction(func(s *server, a repl.Load) repl.Action {
+		s.node.Replica.GivesUpData()
+		return a
+	})
+	sim.Control(t, keepsData, func(w *sim.World) { play(w, neverSave) })
+	neverNeeded := func(s *server, a repl.Action) repl.Action {
+		s.soon(func() { s.node.Replica.Needed(false) })
+		return a
+	}
+	sim.Control(t, converges, func(w *sim.World) { play(w, neverNeeded) })
 }
 
 func TestStaleSnapshotDoesNotEmptyReplica(t *testing.T) {
 	for seed := range uint64(50) {
-		if v := sim.Run(seed, nil, func(w *sim.World) { playStaleRestart(w, nil) }); v != nil {
+		if v := sim.Run(seed, nil, func(w *sim.World) { playStaleRestart(newFleet(w, 2), 0) }); v != nil {
 			t.Errorf("seed %d: %v", seed, v)
 		}
 	}
@@ -112,7 +141,7 @@ func TestStaleSnapshotDoesNotEmptyReplica(t *testing.T) {
 		}
 		return a
 	})
-	sim.Control(t, keepsData, func(w *sim.World) { playStaleRestart(w, trustAnyKeys) })
+	sim.Control(t, keepsData, func(w *sim.World) { playStaleRestart(tamperedPair(w, trustAnyKeys), 0) })
 }
 
 type tamperFunc = func(s *server, a repl.Action) repl.Action

@@ -19,6 +19,8 @@ type upstream struct {
 	loader    *link // one load runs at a time, and may outlast its link
 	inPlace   bool  // that load has dropped the old data
 	protected bool  // the data came from the present primary
+
+	saved writeID // the last write of the copy that it saved for a primary that needs replicas
 }
 
 // job is what a link does with its input.
@@ -61,6 +63,7 @@ func (u *upstream) perform(action repl.Action) bool {
 	switch a := action.(type) {
 	case repl.Dial:
 		s.require(a.Link > u.lastLink && len(u.links) < 2, action, "it reuses an ID or has leaked a link")
+		u.askRefusedPrimary(a.Addr)
 		u.dial(a)
 	case repl.Send:
 		l := u.find(action, a.Link)
@@ -71,6 +74,7 @@ func (u *upstream) perform(action repl.Action) bool {
 	case repl.Load:
 		l := u.assign(action, a.Link, receiveSnapshot)
 		l.frame = a
+		u.saveLastCopy()
 		u.explain(l)
 	case repl.Buffer:
 		s.f.reached["dual channel"]++
@@ -94,6 +98,21 @@ func (u *upstream) assign(a repl.Action, id repl.LinkID, next job) *link {
 	l.job = next
 	u.s.soon(l.conn.Ready)
 	return l
+}
+
+// askRefusedPrimary stands for a question on another connection. These fleets have no Sentinels.
+func (u *upstream) askRefusedPrimary(addr repl.Addr) {
+	primary := u.s.f.at(addr)
+	if u.s.node.View().Link.Refusing && primary.server.Up() {
+		u.s.node.Replica.Needed(primary.settings.Primary.MinReplicas > 0)
+	}
+}
+
+func (u *upstream) saveLastCopy() {
+	needed := u.s.f.at(u.s.conditions.Primary).settings.Primary.MinReplicas > 0
+	if u.s.node.Replica.GivesUpData() && needed {
+		u.saved = u.s.store.data.Last
+	}
 }
 
 // explain stands for the question on another connection, which a server that is down leaves open.
@@ -245,6 +264,7 @@ func (u *upstream) discard(l *link, snapshot state) (allowed bool) {
 	}
 	s.require(l.job != hungUp && s.store.id == "", l.frame, "the data still belongs to a history")
 	protected := u.protected && !l.fromReplica // the replica next to the primary has to refuse
+	protected = protected && u.saved != old.data.Last && !u.receivedNoWrite(old)
 	if protected && old.data.keys() > 0 && snapshot.data.Last == 0 && snapshot.id != s.lastHistory {
 		s.f.w.Failf(keepsData, "%s drops %d keys for a primary that has never seen a write", s.Name, old.data.keys())
 	}
@@ -254,6 +274,13 @@ func (u *upstream) discard(l *link, snapshot state) (allowed bool) {
 	}
 	s.store.replace(dataset{})
 	return true
+}
+
+// receivedNoWrite reports whether the replica's position lies before the first write of its history.
+// Any keys then come from an injected failure, and no client has written them.
+func (u *upstream) receivedNoWrite(old state) bool {
+	received, known := u.s.f.seen[repl.Position{ID: u.s.lastHistory, Offset: old.offset}]
+	return known && received.Last == 0
 }
 
 // isStaleRemnant reports whether a snapshot of a new history would take the replica back to an
