@@ -40,7 +40,7 @@ type Finder struct {
 	allowance       *Allowance // pays for the work instead of a budget, unless nil
 	err             error
 	patternBytes    int // taken from the budget
-	patterns        map[string]pattern
+	patterns        map[string]*automaton
 	found, maxFound int // matches
 	levels          int
 }

@@ -102,9 +102,10 @@ func TestLongNamesAndRepetitionsAreCharged(t *testing.T) {
 		t.Error("a long name is free")
 	}
 	f = Finder{}
-	f.patterns = map[string]pattern{"a{2}": f.compile([]byte("a{2}")), "a{99}": f.compile([]byte("a{99}"))}
+	f.patterns = map[string]*automaton{"a{2}": f.compile([]byte("a{2}")), "a{99}": f.compile([]byte("a{99}"))}
 	f.Budget = budget.Steps(20)
-	if !f.matches([]byte("aaaa"), []byte("a{2}")) || f.matches([]byte("aaaa"), []byte("a{99}")) || f.err == nil {
+	text := []byte(strings.Repeat("a", 99))
+	if !f.matches(text, []byte("a{2}")) || f.matches(text, []byte("a{99}")) || f.err == nil {
 		t.Errorf("the patterns end with %v", f.err)
 	}
 }

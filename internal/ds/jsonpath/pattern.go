@@ -2,28 +2,18 @@ package jsonpath
 
 import (
 	"bytes"
-	"regexp"
 	"regexp/syntax"
 )
 
 const (
 	maxPatterns    = 16      // compiled ones that an evaluation keeps
 	maxProgramSize = 1 << 20 // in instructions
-	// Few instructions of a usual program run for each byte. Those of a longer one all count.
-	usualProgram         = 32
-	instructionsPerVisit = 4
 
 	// What compiling takes for an instruction or a byte of the source, and for a Unicode class.
 	compileSteps = 32
 	compileBytes = 256
 	classBytes   = 16 << 10
 )
-
-// pattern is a compiled regular expression.
-type pattern struct {
-	re   *regexp.Regexp // nil if it is invalid
-	cost int            // for each byte of a string, on which every instruction may run
-}
 
 // programSize is about how many instructions a parsed expression has.
 func programSize(re *syntax.Regexp) int {
@@ -48,21 +38,24 @@ func (f *Finder) afford(instructions, more int) bool {
 		f.check(f.Budget.Take(size))
 }
 
-func (f *Finder) compile(source []byte) pattern {
+// compile returns nil if the expression is invalid or too large.
+func (f *Finder) compile(source []byte) *automaton {
 	classes := bytes.Count(source, []byte(`\p`)) + bytes.Count(source, []byte(`\P`))
 	if !f.afford(len(source), classes*classBytes) {
-		return pattern{}
+		return nil
 	}
 	tree, err := syntax.Parse(string(source), syntax.Perl)
 	if err != nil {
-		return pattern{}
+		return nil
 	}
-	size := programSize(tree)
-	if !f.afford(size, 0) {
-		return pattern{}
+	if !f.afford(programSize(tree), 0) {
+		return nil
 	}
-	re, _ := regexp.Compile(string(source)) // parses again, for it takes no tree
-	return pattern{re, 1 + size/instructionsPerVisit + max(size-usualProgram, 0)}
+	program, err := syntax.Compile(tree.Simplify())
+	if err != nil {
+		return nil
+	}
+	return newAutomaton(program)
 }
 
 func (f *Finder) dropPatterns() {
@@ -76,10 +69,10 @@ func (f *Finder) matches(s, source []byte) bool {
 	if !known {
 		if f.patterns == nil || len(f.patterns) == maxPatterns {
 			f.dropPatterns()
-			f.patterns = map[string]pattern{}
+			f.patterns = map[string]*automaton{}
 		}
 		p = f.compile(source)
 		f.patterns[string(source)] = p
 	}
-	return f.spend(len(source)/bytesPerLookup+(len(s)+1)*p.cost) && p.re != nil && p.re.Match(s)
+	return f.spend(1+len(source)/bytesPerLookup) && p != nil && p.match(s, f.spend)
 }

@@ -1,0 +1,145 @@
+package jsonpath
+
+import (
+	"bytes"
+	"regexp/syntax"
+	"unicode/utf8"
+)
+
+const (
+	instructionsPerStep = 4
+	skippedPerStep      = 8    // bytes that the search for a prefix passes over
+	instructionsPerBill = 4096 // between two calls that pay for them
+)
+
+// automaton matches a regular expression by Thompson's simulation (CACM 11(6), 1968).
+//
+// Package regexp would do the same, but it cannot count its work or stop halfway. Nor does the size
+// of a program predict the work: ^.{1,255}$ runs 3 of its 512 instructions for each character.
+type automaton struct {
+	program  *syntax.Prog
+	prefix   []byte // with which every match begins
+	anchored bool   // every match begins at the start of the text
+
+	waiting []uint32 // the instructions that take the next character
+	todo    []uint32 // those that have been reached at this position
+	visited []uint64 // the round in which each instruction last ran
+	round   uint64   // one for each position in each text
+	ran     int      // instructions that are not paid for yet
+}
+
+func newAutomaton(program *syntax.Prog) *automaton {
+	prefix, _ := program.Prefix()
+	return &automaton{
+		program:  program,
+		prefix:   []byte(prefix),
+		anchored: program.StartCond()&syntax.EmptyBeginText != 0,
+		visited:  make([]uint64, len(program.Inst)),
+	}
+}
+
+// match reports whether text contains a match. It calls pay with the steps of work that it has done,
+// and returns false as soon as pay does.
+func (a *automaton) match(text []byte, pay func(steps int) bool) bool {
+	a.todo = a.todo[:0]
+	for at := 0; ; {
+		if len(a.todo) == 0 {
+			at = a.nextStart(text, at)
+		}
+		if at < 0 {
+			a.settle(pay)
+			return false
+		}
+		next, width := firstRune(text[at:])
+		a.todo = append(a.todo, uint32(a.program.Start))
+		matched := a.follow(lastRune(text[:at]), next)
+		if matched || width == 0 {
+			return a.settle(pay) && matched
+		}
+		if a.ran >= instructionsPerBill && !a.settle(pay) {
+			return false
+		}
+		a.consume(next)
+		at += width
+	}
+}
+
+func (a *automaton) settle(pay func(steps int) bool) bool {
+	steps := a.ran / instructionsPerStep
+	a.ran %= instructionsPerStep
+	return pay(steps)
+}
+
+// nextStart returns the first offset from at on where a match can begin, or -1.
+func (a *automaton) nextStart(text []byte, at int) int {
+	if a.anchored && at > 0 {
+		return -1
+	}
+	skipped := bytes.Index(text[at:], a.prefix)
+	if skipped < 0 {
+		a.ran += (len(text) - at) * instructionsPerStep / skippedPerStep
+		return -1
+	}
+	a.ran += skipped * instructionsPerStep / skippedPerStep
+	return at + skipped
+}
+
+// follow runs the instructions that take no character, between the characters previous and next.
+// It reports whether that completes a match.
+func (a *automaton) follow(previous, next rune) (matched bool) {
+	a.round++
+	a.waiting = a.waiting[:0]
+	for len(a.todo) > 0 {
+		pc := a.todo[len(a.todo)-1]
+		a.todo = a.todo[:len(a.todo)-1]
+		if a.visited[pc] == a.round {
+			continue
+		}
+		a.visited[pc] = a.round
+		a.ran++
+		switch inst := &a.program.Inst[pc]; inst.Op {
+		case syntax.InstMatch:
+			return true
+		case syntax.InstFail:
+		case syntax.InstAlt, syntax.InstAltMatch:
+			a.todo = append(a.todo, inst.Out, inst.Arg)
+		case syntax.InstNop, syntax.InstCapture:
+			a.todo = append(a.todo, inst.Out)
+		case syntax.InstEmptyWidth:
+			if inst.MatchEmptyWidth(previous, next) {
+				a.todo = append(a.todo, inst.Out)
+			}
+		default:
+			a.waiting = append(a.waiting, pc)
+		}
+	}
+	return false
+}
+
+// consume advances the instructions that accept the character r.
+func (a *automaton) consume(r rune) {
+	a.ran += len(a.waiting)
+	for _, pc := range a.waiting {
+		if inst := &a.program.Inst[pc]; inst.MatchRune(r) {
+			a.todo = append(a.todo, inst.Out)
+		}
+	}
+}
+
+// noRune stands for the edge of the text, as in package syntax.
+const noRune = -1
+
+func firstRune(text []byte) (r rune, width int) {
+	if len(text) == 0 {
+		return noRune, 0
+	}
+	return utf8.DecodeRune(text)
+}
+
+func lastRune(text []byte) rune {
+	if len(text) == 0 {
+		return noRune
+	}
+	r, _ := utf8.DecodeLastRune(text)
+	return r
+}
