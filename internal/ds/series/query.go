@@ -42,6 +42,10 @@ func (q *Query) Run(dst []Sample, v View, latest []Sample, kind Aggregator) []Sa
 		return dst
 	}
 	latest = slices.Clone(latest[before(latest, q.From):upTo(latest, q.To)])
+	r.viewEnd = math.MaxInt64
+	if len(latest) > 0 {
+		r.viewEnd = latest[0].Time - 1
+	}
 	from, to := q.From, q.To
 	if q.Times != nil {
 		from, to = max(from, q.Times[0]), min(to, q.Times[len(q.Times)-1])
@@ -64,6 +68,11 @@ func (q *Query) rejects(s Sample) bool {
 	return q.Times != nil && !listed || q.ByValue && !(q.Min <= s.Value && s.Value <= q.Max)
 }
 
+// gap is two samples with only NaN between them. The zero value covers no time.
+type gap struct{ left, right Sample }
+
+func (g gap) at(t int64) float64 { return interpolate(g.left, g.right, t).Value }
+
 // runner is one run of a query. "Next" and "previous" follow the query's direction.
 type runner struct {
 	*Query
@@ -75,6 +84,9 @@ type runner struct {
 	started     bool
 	first, last int64   // the times of the current bucket
 	carried     float64 // the value of the last row
+
+	gap     gap   // the last one that the scan has crossed
+	viewEnd int64 // later samples are not in the view
 }
 
 func (r *runner) wanted() bool { return r.left > 0 && !r.Budget.Spent() }
@@ -149,6 +161,7 @@ func (r *runner) advance(s Sample) {
 		_, out := r.edges(r.first, r.last)
 		r.state.succeed(s, out)
 		r.emit()
+		r.noteGap(s)
 		r.fill(min(r.last, last), max(r.first, first)-1)
 		r.state.restart(in)
 	} else if r.carried = math.NaN(); r.state.Kind == TWA {
@@ -195,21 +208,46 @@ func (r *runner) fillBeyond(first, last int64, after bool) {
 	}
 }
 
+// noteGap remembers the gap of a TWA between the current bucket and next, which saves a search. A
+// filter may hide samples in it, and the latest sample of a compaction is not in the view.
+func (r *runner) noteGap(next Sample) {
+	if r.state.Kind != TWA || r.Times != nil || r.ByValue {
+		return
+	}
+	g := gap{r.state.Previous, next}
+	if r.Reverse {
+		g.left, g.right = g.right, g.left
+	}
+	if g.right.Time <= r.viewEnd {
+		r.gap = g
+	}
+}
+
+// gapAfter returns the last sample up to t and the first after it.
+func (r *runner) gapAfter(t int64) (g gap, found bool) {
+	if r.gap.left.Time <= t && t < r.gap.right.Time {
+		return r.gap, true
+	}
+	r.Budget.Work(stepsPerGap)
+	left, hasLeft := r.view.neighbor(t+1, false)
+	right, hasRight := r.view.neighbor(t, true)
+	return gap{left, right}, hasLeft && hasRight
+}
+
 // fill adds the rows of the empty buckets that cover the times (after, to].
 func (r *runner) fill(after, to int64) {
 	if !r.Empty || after >= to {
 		return
 	}
 	v := r.state.Kind.OfNothing()
-	var left, right Sample
+	var around gap
 	switch r.state.Kind {
 	case Last:
 		v = r.carried
 	case TWA:
-		r.Budget.Work(stepsPerGap)
-		var hasLeft, hasRight bool
-		left, hasLeft = r.view.neighbor(after+1, false)
-		if right, hasRight = r.view.neighbor(after, true); !hasLeft || !hasRight {
+		var found bool
+		around, found = r.gapAfter(after)
+		if !found {
 			return
 		}
 	}
@@ -226,7 +264,7 @@ func (r *runner) fill(after, to int64) {
 		}
 		if r.state.Kind == TWA {
 			in, out := r.edges(first, last)
-			v = (interpolate(left, right, in).Value + interpolate(left, right, out).Value) / 2
+			v = (around.at(in) + around.at(out)) / 2
 		}
 		r.add(Sample{Time: later(first, r.Offset), Value: v})
 	}
