@@ -45,10 +45,13 @@ const (
 func budgeted(handler Handler) Handler {
 	return func(c *Ctx) error {
 		c.meter = meter{replyStart: c.W.Mark()}
-		if c.Origin != FromReplay {
+		if !c.Replayed() {
 			c.openBudget()
 		}
 		defer c.meter.budget.Close()
+		if !c.chargeScriptArguments() {
+			return c.meter.budget.Err()
+		}
 		err := handler(c)
 		if err != nil && err == c.meter.budget.Err() {
 			c.W.Buf = c.W.Buf[:c.meter.replyStart]
@@ -72,6 +75,19 @@ func (c *Ctx) openBudget() {
 	if c.readsForClient() && c.Caller.Unsent() > largeBacklog {
 		m.backlogged, m.backlogRoom = true, c.Settings.Memory.BacklogRoom()
 	}
+}
+
+// chargeScriptArguments charges the arguments of a script's write as new data, and reports whether it
+// may run. A client's request is in memory already, but a script can store one value again and again.
+func (c *Ctx) chargeScriptArguments() bool {
+	if c.Origin != FromScript || !c.Spec.Is(DenyOOM) {
+		return true
+	}
+	size := 0
+	for _, arg := range c.Argv {
+		size += len(arg)
+	}
+	return c.meter.budget.Keep(size)
 }
 
 // readsForClient reports whether the command changes nothing, and its reply goes to a connection.

@@ -60,6 +60,8 @@ type Settings struct {
 
 	Memory   *budget.Pool // what budgets draw on; nil for no limit
 	MaxSteps int64        // the work of one command (command-work-limit); 0 for no limit
+
+	Replaying bool // all commands come from an AOF or a primary
 }
 
 // Origin says what a command is a part of. It is 0 for a plain request of a client.
@@ -111,6 +113,10 @@ type Ctx struct {
 
 // Nested reports whether the command is part of a transaction, a script or a replay.
 func (c *Ctx) Nested() bool { return c.Origin != 0 }
+
+// Replayed reports whether the command, or the script that calls it, has run on another server or
+// before a restart. Sigrun's own limits do not apply then.
+func (c *Ctx) Replayed() bool { return c.Origin == FromReplay || c.Settings.Replaying }
 
 // Notifying reports whether keyspace events are on. A handler asks before it does work
 // only for Event.

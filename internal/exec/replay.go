@@ -11,6 +11,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/keyspace"
+	"sigrun/internal/logs"
 )
 
 // Replayer runs commands that were accepted before: those of an append-only
@@ -61,7 +62,20 @@ func (e *Engine) NewReplayer(n int) *Replayer {
 // becomeReplayer makes w run only commands that are in a feed already.
 func (w *Worker) becomeReplayer() {
 	w.effects.Muted, w.frame.Ctx.Origin = true, command.FromReplay
-	w.runner.Reconcile = w.engine.Hooks.Reconcile
+	w.settings.Replaying = true
+	if w.engine.Hooks.Reconcile != nil {
+		w.runner.Reconcile = w.engine.reconcile
+	}
+}
+
+// reconcile is Hooks.Reconcile with a line in the log, because it changes keys by inference.
+func (e *Engine) reconcile(c *command.Ctx, err error) (again bool) {
+	again = e.Hooks.Reconcile(c, err)
+	if again {
+		e.ClientLog.Logf(logs.Notice, "A replayed %s shows that its writer has treated an emptied JSON document "+
+			"differently. Adjusting the key to that.", c.Spec.Name)
+	}
+	return again
 }
 
 // Close ends the use of r.

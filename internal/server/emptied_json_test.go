@@ -3,6 +3,7 @@ package server
 import (
 	"bufio"
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -11,6 +12,7 @@ import (
 
 	"sigrun/internal/aof"
 	"sigrun/internal/clock"
+	"sigrun/internal/config"
 	"sigrun/internal/rdb"
 	"sigrun/internal/testkit"
 	"sigrun/internal/vfs"
@@ -76,6 +78,20 @@ func TestReplayOfEmptiedJSON(t *testing.T) {
 			t.Errorf("%q of version %q: got %s, want %s", c.then, c.writer, got, c.want)
 		}
 		testkit.NoError(t, s.Close())
+	}
+}
+
+func TestInferenceAboutEmptiedJSONIsLogged(t *testing.T) {
+	fsys := vfs.NewMem()
+	writeAOF(t, fsys, commandsOf(emptyTheRoot+"RPUSH k a"))
+	cfg := config.New(config.Options{FS: config.Files(fsys), WorkDir: "/", Version: "9.1.2"})
+	testkit.NoError(t, errors.Join(cfg.Assign(config.Port, "0"), cfg.Assign(config.AppendOnly, "yes")))
+	var log logged
+	s, err := Start(Options{Config: cfg, FS: fsys, Logf: log.add})
+	testkit.NoError(t, err)
+	testkit.NoError(t, s.Close())
+	if !strings.Contains(log.text(), "A replayed rpush shows") {
+		t.Errorf("the log is silent:\n%s", log.text())
 	}
 }
 

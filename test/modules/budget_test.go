@@ -3,6 +3,7 @@ package modules
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"runtime"
 	"strconv"
 	"strings"
@@ -76,7 +77,7 @@ var greedyForWork = []greedy{
 	{"JSON.SET k $ [0]", "JSON.NUMINCRBY k " + sameElement(5000) + " 1"},
 	{"JSON.SET k $ [" + jsonArray("0", 5000) + "]", "JSON.ARRINDEX k " + sameElement(200) + " 1"},
 	{"JSON.SET k $ [" + jsonArray("0", 5000) + "]", "JSON.DEBUG FIELDS k " + sameElement(200)},
-	{oneLongText, `JSON.GET k $[?(@=~"x{99}y")]`},
+	{oneLongText, `JSON.GET k $[?(@=~"[xz]{99}y")]`},
 	{twoSamples, "TS.RANGE k - + AGGREGATION sum 100 EMPTY"},
 	{"TS.CREATE k; TS.MADD" + counting(" k %d 1", 5000), "TS.NRANGE 100" + repeat(" k", 100) + " - + COUNT 1"},
 	{counting("TS.CREATE k%d LABELS a 1;", 500), "TS.QUERYINDEX a=1" + counting(" b!=%d", 500)},
@@ -165,10 +166,29 @@ func TestBudgetAllowsWhatIsInProportion(t *testing.T) {
 		JSON.GET j; JSON.GET j $..*; JSON.GET j $[?(@.a>0)].b; JSON.RESP j; JSON.NUMINCRBY j $..a 1
 		JSON.SET j $[*].b "other"; JSON.MSET j $[0].a 1 j $[1].a 2; JSON.DEL j $..b
 		TS.CREATE s LABELS a 1; TS.CREATE d; TS.CREATERULE s d AGGREGATION sum 10; TS.MADD`+counting(" s %d 1", 50_000)+`
+		JSON.SET r $ `+jsonArray(`"first.last@example.org"`, 3000)+`; JSON.GET r $[?(@=~"^[a-z.]{1,64}@.{1,255}$")]
 		TS.RANGE s - +; TS.MRANGE - + FILTER a=1; TS.NRANGE 2 s d - +; TS.READ s -
 		BF.RESERVE b 0.01 3000000; BF.MADD b`+counting(" %d", 20_000)+`
 		CMS.INITBYDIM m 20000 5; CMS.INITBYDIM n 20000 5; CMS.MERGE m 2 m n;`+someVectors+`
 		VSIM k VALUES 2 1 1 FILTER (.a)in[7`+counting(",-%d1", 20_000)+`] => *["e7"]`)
+}
+
+// A gap between two samples costs its rows, and no search for these samples.
+func TestBudgetAllowsManyGaps(t *testing.T) {
+	c := testkit.StartSigrun(t, "--command-work-limit", "100000").Dial(t)
+	converse(t, c, "TS.CREATE s; TS.MADD"+counting(" s %d0 1", 2000)+`
+		TS.RANGE s - + AGGREGATION twa 5 EMPTY; TS.REVRANGE s - + AGGREGATION twa 5 EMPTY`)
+}
+
+// Redis before 7 writes scripts to its AOF as they are.
+func TestReplayedScriptHasNoBudget(t *testing.T) {
+	const script = "redis.call('CMS.INITBYDIM', 'm', 1, 50000) redis.call('CMS.INCRBY', 'm', 'a', 1) " +
+		"redis.call('SET', 'after', 1)"
+	dir := t.TempDir()
+	log := testkit.AppendCommand(nil, "EVAL", script, "0")
+	testkit.NoError(t, os.WriteFile(filepath.Join(dir, "appendonly.aof"), log, 0o600))
+	c := testkit.StartSigrun(t, "--dir", dir, "--appendonly", "yes", "--command-work-limit", "1000").Dial(t)
+	converse(t, c, "GET after => \"1\"")
 }
 
 // TestBudgetCoversTransactions: what the commands of a transaction or a script take adds up.
@@ -181,6 +201,11 @@ func TestBudgetCoversTransactions(t *testing.T) {
 	got := c.Do("EVAL", "for i = 1, 500 do server.call('CMS.INITBYDIM', i, 5000, 5) end", "0")
 	if !strings.HasPrefix(got.Text, "OOM ") {
 		t.Errorf("EVAL: got %s", got)
+	}
+	c.MustDo("FLUSHALL", "SYNC")
+	got = c.Do("EVAL", "for i = 1, 5000 do server.call('JSON.SET', i, '$', ARGV[1]) end", "0", jsonText(10_000))
+	if !strings.HasPrefix(got.Text, "OOM ") {
+		t.Errorf("EVAL with one value for many keys: got %s", got)
 	}
 }
 

@@ -207,7 +207,7 @@ func (r *restored) Spare() int64 {
 		return math.MaxInt64
 	}
 	settings := r.c.Settings
-	if r.c.Origin == command.FromReplay {
+	if r.c.Replayed() {
 		return settings.MaxBulk
 	}
 	const copies = 4 // that decoding may hold at once

@@ -125,7 +125,7 @@ func (c *call) end() (reusable bool) {
 }
 
 // replayed reports whether another server, perhaps with fewer limits, has accepted the command.
-func (c *call) replayed() bool { return c.ctx.Origin == command.FromReplay }
+func (c *call) replayed() bool { return c.ctx.Replayed() }
 
 func (c *call) errArity() error {
 	return command.ErrArity(c.ctx.Spec)

@@ -106,7 +106,7 @@ func bloomEvent(c *command.Ctx, b sketch.Bloom, event string) {
 
 // minExpansion lets a primary with Redis 8 say 0 for NONSCALING.
 func minExpansion(c *command.Ctx) int64 {
-	if replayed(c) {
+	if c.Replayed() {
 		return 0
 	}
 	return 1
@@ -247,8 +247,9 @@ func (f *family) addToBloom(c *command.Ctx, items [][]byte, describe func() bloo
 
 // replayedRefusal reports whether the command's writer has had the same error. RedisBloom passes an
 // item on even if its filter was full, and that is no reason for a replica to give up its stream.
+// A replayed script has to get the error, as it did on its writer.
 func replayedRefusal(c *command.Ctx, err error) bool {
-	return replayed(c) && errors.Is(err, sketch.ErrFull)
+	return c.Origin == command.FromReplay && errors.Is(err, sketch.ErrFull)
 }
 
 func bloomRefusal(err error) error {

@@ -70,7 +70,7 @@ func countMinIncrBy(c *command.Ctx) error {
 		return err
 	}
 	// No counter exceeds the total. A primary with RedisBloom saturates its counters.
-	mayOverflow, changed := sum >= sketch.MaxCount && !replayed(c), false
+	mayOverflow, changed := sum >= sketch.MaxCount && !c.Replayed(), false
 	c.W.Array(len(c.Argv)/2 - 1)
 	for i := 2; i < len(c.Argv); i += 2 {
 		n, _ := num.ParseUint(c.Arg(i + 1))

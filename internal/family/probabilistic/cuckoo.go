@@ -82,7 +82,7 @@ func (f *family) openCuckoo(c *command.Ctx, m *keyspace.Mutable, o cuckooArgs, q
 	switch {
 	case err != nil:
 	case filter.Ref != 0:
-		if int64(filter.Arrays()) >= f.config.Int(config.CFMaxExpansions) && !replayed(c) {
+		if int64(filter.Arrays()) >= f.config.Int(config.CFMaxExpansions) && !c.Replayed() {
 			err = command.ReplyError("Maximum expansions reached")
 		}
 	case o.noCreate:
@@ -126,7 +126,7 @@ func (f *family) parseCuckooInsert(c *command.Ctx) (_ cuckooArgs, items [][]byte
 	for a.More() && !abbreviated(c, &a, "items", 1) {
 		switch {
 		case abbreviated(c, &a, "capacity", 1):
-			if o.capacity = operand(c, &a, num.ParseInt, errBadCapacity); o.capacity < 2*o.bucketSize && !replayed(c) {
+			if o.capacity = operand(c, &a, num.ParseInt, errBadCapacity); o.capacity < 2*o.bucketSize && !c.Replayed() {
 				a.Fail(errSmallCapacity)
 			}
 		case abbreviated(c, &a, "nocreate", 1):

@@ -79,12 +79,9 @@ func overBudget(err error) bool {
 	return errors.Is(err, budget.ErrMemory) || errors.Is(err, budget.ErrWork)
 }
 
-// replayed reports whether another server, perhaps with other limits, has accepted the command.
-func replayed(c *command.Ctx) bool { return c.Origin == command.FromReplay }
-
 // quota is what the command may use.
 func (f *family) quota(c *command.Ctx) sketch.Quota {
-	if replayed(c) {
+	if c.Replayed() {
 		return sketch.Quota{Bytes: sketch.MaxQuota}
 	}
 	return sketch.Quota{Bytes: uint64(f.config.Int(config.SketchMaxAllocation)), Budget: c.Budget()}
