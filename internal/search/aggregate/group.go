@@ -2,7 +2,6 @@ package aggregate
 
 import (
 	"bytes"
-	"slices"
 	"strings"
 
 	"sigrun/internal/search/args"
@@ -12,8 +11,8 @@ import (
 // maxFanOut is to how many groups the lists of one row may lead.
 const maxFanOut = 1 << 16
 
-// groupBytes is about what a group takes, and also each of its reducers.
-const groupBytes = 128
+// groupBytes is the most that a group takes in the map that finds it, besides the bytes of its key.
+const groupBytes = 72
 
 // reduction is a REDUCE as written.
 type reduction struct {
@@ -68,6 +67,7 @@ func (step *grouping) build(p *Pipeline) {
 	}
 	for _, r := range reductions {
 		g.makers = append(g.makers, r.bind(p))
+		g.reducerBytes += r.bytes()
 	}
 	p.scope = g.scope
 	for _, name := range by {
@@ -79,7 +79,12 @@ func (step *grouping) build(p *Pipeline) {
 	p.gather(func(r *row) { g.spread(r, 0, 1) }, g.finish, g.result)
 }
 
-type group struct {
+// blockGroups is how many groups share a block.
+const blockGroups = 256
+
+// block has the values and the reducers of consecutive groups. One slice for all groups would be
+// copied whenever it grows, and two for each group would take half as much again.
+type block struct {
 	values   []expr.Value
 	reducers []reducer
 }
@@ -92,7 +97,10 @@ type grouper struct {
 	makers []maker
 	byKey  map[string]int
 	byText map[string]int
-	groups []group
+	blocks []block
+	count  int // of groups
+
+	reducerBytes int // of one new group
 
 	current []expr.Value
 	key     []byte
@@ -112,7 +120,7 @@ func (g *grouper) spread(r *row, i, fanOut int) {
 		if b := g.p.source.Budget(); !b.Work(1 + len(g.makers)) {
 			g.p.fail(b.Err())
 		}
-		for _, reducer := range g.find().reducers {
+		for _, reducer := range g.reducersOf(g.find()) {
 			reducer.add(r)
 		}
 		return
@@ -129,11 +137,11 @@ func (g *grouper) spread(r *row, i, fanOut int) {
 	}
 }
 
-// find returns the group of g.current.
-func (g *grouper) find() *group {
+// find returns the number of the group of g.current.
+func (g *grouper) find() int {
 	if len(g.current) == 1 && g.current[0].Kind() == expr.KindString { // the usual case needs no key
 		if i, known := g.byText[g.current[0].Text()]; known {
-			return &g.groups[i]
+			return i
 		}
 		return g.add(g.byText, g.current[0].Text())
 	}
@@ -142,34 +150,51 @@ func (g *grouper) find() *group {
 		g.key = v.AppendKey(g.key)
 	}
 	if i, known := g.byKey[string(g.key)]; known {
-		return &g.groups[i]
+		return i
 	}
 	return g.add(g.byKey, string(g.key))
 }
 
-// add makes the group of g.current.
-func (g *grouper) add(index map[string]int, key string) *group {
-	i := len(g.groups)
+// add makes the group of g.current, and returns its number.
+func (g *grouper) add(index map[string]int, key string) int {
+	i := g.count
 	if i >= g.p.limits.Groups {
 		g.p.failf("Aggregate GROUPBY exceeded MAX_AGGREGATE_GROUPS limit of %d groups", g.p.limits.Groups)
 	}
-	fresh := group{slices.Clone(g.current), make([]reducer, len(g.makers))}
-	for j, maker := range g.makers {
-		fresh.reducers[j] = maker()
+	if i%blockGroups == 0 {
+		room := min(i, blockGroups) // the first block grows, for most queries have few groups
+		values, reducers := make([]expr.Value, 0, room*len(g.slots)), make([]reducer, 0, room*len(g.makers))
+		g.blocks = append(g.blocks, block{values, reducers})
 	}
-	g.p.charge(groupBytes*(1+len(g.makers)) + len(key) + expr.Size(g.current...))
-	index[key], g.groups = i, append(g.groups, fresh)
-	return &g.groups[i]
+	b := &g.blocks[i/blockGroups]
+	b.values = append(b.values, g.current...)
+	for _, maker := range g.makers {
+		b.reducers = append(b.reducers, maker())
+	}
+	g.p.chargeUnpadded(groupBytes + g.reducerBytes + len(key) + expr.Size(g.current...))
+	index[key] = i
+	g.count++
+	return i
+}
+
+func (g *grouper) valuesOf(i int) []expr.Value {
+	n := len(g.slots)
+	return g.blocks[i/blockGroups].values[i%blockGroups*n:][:n]
+}
+
+func (g *grouper) reducersOf(i int) []reducer {
+	n := len(g.makers)
+	return g.blocks[i/blockGroups].reducers[i%blockGroups*n:][:n]
 }
 
 func (g *grouper) finish() int {
-	g.byKey, g.byText, g.p.total = nil, nil, len(g.groups)
-	return len(g.groups)
+	g.byKey, g.byText, g.p.total = nil, nil, g.count
+	return g.count
 }
 
 func (g *grouper) result(i int) *row {
-	n := copy(g.scope.blank(&g.out).values, g.groups[i].values)
-	for j, reducer := range g.groups[i].reducers {
+	n := copy(g.scope.blank(&g.out).values, g.valuesOf(i))
+	for j, reducer := range g.reducersOf(i) {
 		g.out.values[n+j] = reducer.result()
 	}
 	return &g.out

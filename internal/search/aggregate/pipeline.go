@@ -193,19 +193,30 @@ func (p *Pipeline) fail(err error) {
 
 func (p *Pipeline) failf(format string, a ...any) { p.fail(args.Errorf(format, a...)) }
 
-// padded is what n bytes of rows or groups cost a budget. Their lists and maps leave more garbage
-// than other data while they grow.
+// padded is what n bytes of rows or collected values cost a budget. Their lists and maps leave more
+// garbage than other data while they grow.
 func padded(n int) int { return n + n/2 }
 
 // charge counts memory that a stage keeps, or gives up.
 func (p *Pipeline) charge(n int) {
+	if n < 0 {
+		p.bytes += n
+		p.source.Budget().Release(padded(-n))
+		return
+	}
+	p.take(n, padded(n))
+}
+
+// chargeUnpadded counts memory that a stage keeps to its end, and never copies.
+func (p *Pipeline) chargeUnpadded(n int) { p.take(n, n) }
+
+// take counts n more bytes, for which the budget has to grant cost bytes.
+func (p *Pipeline) take(n, cost int) {
 	p.bytes += n
 	switch b := p.source.Budget(); {
-	case n < 0:
-		b.Release(padded(-n))
 	case p.bytes > MaxBytes:
 		p.fail(ErrTooLarge)
-	case !b.Take(padded(n)):
+	case !b.Take(cost):
 		p.fail(b.Err())
 	}
 }

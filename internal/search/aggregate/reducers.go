@@ -45,6 +45,20 @@ var reducers = map[string]func(call) maker{
 	"TOLIST":            toList,
 }
 
+// otherReducerBytes is the most that a new reducer takes, unless smallReducerBytes has less. Each
+// charges by itself for what it collects.
+const otherReducerBytes = 208
+
+var smallReducerBytes = map[string]int{"COUNT": 56, "AVG": 112, "MAX": 112, "MIN": 112, "SUM": 112}
+
+// bytes is what the reducer of a new group takes.
+func (r reduction) bytes() int {
+	if r.half != nil {
+		return otherReducerBytes
+	}
+	return cmp.Or(smallReducerBytes[strings.ToUpper(r.function)], otherReducerBytes)
+}
+
 // maxSample bounds RANDOM_SAMPLE, and the resolution of QUANTILE.
 const maxSample = 1000
 
