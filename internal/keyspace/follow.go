@@ -31,10 +31,12 @@ func (c Changes) Now() int64 { return c.t.now }
 
 // Keys yields the keys with their databases.
 func (c Changes) Keys(yield func(db int, k Key) bool) {
+	names := c.t.journal.names
 	for _, e := range c.t.journal.entries {
-		if !yield(c.t.ks.Number(e.slot), e.key) {
+		if !yield(c.t.ks.Number(e.slot), Key{names[:e.size], e.hash}) {
 			return
 		}
+		names = names[e.size:]
 	}
 }
 

@@ -7,18 +7,30 @@ type journal struct {
 	names   []byte
 }
 
+// journalEntry is small, because a script may change any number of keys. Its key's name follows
+// that of the entry before it in journal.names.
 type journalEntry struct {
-	key  Key
+	hash uint64
+	size int // of the name, in bytes
 	slot int
 }
 
+// endsWith reports whether k is the key of the last entry.
+func (j *journal) endsWith(slot int, k Key) bool {
+	if len(j.entries) == 0 {
+		return false
+	}
+	last := j.entries[len(j.entries)-1]
+	return last.slot == slot && string(j.names[len(j.names)-last.size:]) == string(k.B)
+}
+
 func (j *journal) note(t *Txn, k Key) {
-	if n := len(j.entries); n > 0 && j.entries[n-1].slot == t.db && string(j.entries[n-1].key.B) == string(k.B) {
+	if j.endsWith(t.db, k) {
 		return
 	}
 	if t.db != stagedSlot && t.ks.follower.Follows(t.DB(), k.B) {
 		j.names = append(j.names, k.B...)
-		j.entries = append(j.entries, journalEntry{Key{j.names[len(j.names)-len(k.B):], k.Hash}, t.db})
+		j.entries = append(j.entries, journalEntry{k.Hash, len(k.B), t.db})
 	}
 }
 
