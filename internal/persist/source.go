@@ -113,7 +113,7 @@ func (s *source) write(img image, w io.Writer) error {
 	if s.Config.Bool(config.AOFChecksum) {
 		w = aof.NewSumWriter(w)
 	}
-	return snapshot.WriteCommands(img.cut, w, append(head, img.options.Definitions...), img.options.Functions, s.delay)
+	return snapshot.WriteCommands(img.cut, w, [][]byte{head, img.options.Definitions}, img.options.Functions, s.delay)
 }
 
 // logUnfit says what stands in the way of rdb-version, and what to do about it.

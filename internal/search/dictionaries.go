@@ -3,6 +3,7 @@ package search
 import (
 	"iter"
 	"maps"
+	"slices"
 )
 
 // About how many bytes a dictionary takes besides its name, and a word besides its text.
@@ -24,6 +25,12 @@ func (d *Dictionary) Has(word string) bool { return d != nil && d.words[word] }
 
 // Words yields the words in no order.
 func (d *Dictionary) Words() iter.Seq[string] { return maps.Keys(d.words) }
+
+func (d *Dictionary) sorted() []string {
+	words := slices.AppendSeq(make([]string, 0, d.Len()), d.Words())
+	slices.Sort(words)
+	return words
+}
 
 // Len is the number of words.
 func (d *Dictionary) Len() int { return len(d.words) }
@@ -50,6 +57,16 @@ type Dictionaries struct {
 
 // Named returns a dictionary, or nil.
 func (ds *Dictionaries) Named(name []byte) *Dictionary { return ds.byName[string(name)] }
+
+// encodedBytes is about the most that all dictionaries take in an RDB file or as commands. A buffer that
+// grew to this size step by step would leave four times as much garbage.
+func (ds *Dictionaries) encodedBytes() (n int) {
+	const perDictionary, perWord = 64, 18
+	for name, d := range ds.byName {
+		n += perDictionary + len(name) + d.text + perWord*d.Len()
+	}
+	return n
+}
 
 func (ds *Dictionaries) count(bytes int) {
 	ds.counted += bytes

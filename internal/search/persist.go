@@ -47,12 +47,13 @@ func records(s *Service, version int) (b []byte) {
 	if len(s.Dictionaries.byName) == 0 {
 		return b
 	}
+	b = slices.Grow(b, s.Dictionaries.encodedBytes())
 	w := rdb.BeginModuleAux(b, rdb.NewModuleID(dictionaryRecord, 1), rdb.AfterKeys, nil)
 	w.Uint(uint64(len(s.Dictionaries.byName)))
 	for name, d := range s.Dictionaries.byName {
 		w.CString([]byte(name))
 		w.Uint(uint64(d.Len()))
-		for _, word := range slices.Sorted(d.Words()) {
+		for _, word := range d.sorted() {
 			w.CString([]byte(word))
 			w.Double(1)
 		}
@@ -71,9 +72,10 @@ func (s *Service) Commands() (b []byte) {
 			b = resp.AppendCommand(b, words...)
 		}
 	}
+	b = slices.Grow(b, s.Dictionaries.encodedBytes())
 	for name, d := range s.Dictionaries.byName {
 		perCommand := 64 + len(name) // so that a long name is not repeated much
-		for words := range slices.Chunk(slices.Collect(d.Words()), perCommand) {
+		for words := range slices.Chunk(d.sorted(), perCommand) {
 			b = resp.AppendCommand(b, append([]string{"FT.DICTADD", name}, words...)...)
 		}
 	}

@@ -86,12 +86,17 @@ var (
 // WriteCommands walks a cut that was made with Commands into w, behind head and
 // commands that load the libraries. It ends the cut in any case. delay is called
 // with a number of keys when these have been saved (rdb-key-save-delay).
-func WriteCommands(c *keyspace.Cut, w io.Writer, head []byte, libraries [][]byte, delay func(keys int64)) error {
-	buf := append(make([]byte, 0, bufferSize), head...)
+func WriteCommands(c *keyspace.Cut, w io.Writer, head, libraries [][]byte, delay func(keys int64)) error {
+	buf := make([]byte, 0, bufferSize)
 	for _, code := range libraries {
 		buf = resp.AppendCommand(buf, append(functionLoad[:2:2], code)...)
 	}
 	flush := func() error {
+		for ; len(head) > 0; head = head[1:] { // it can be too large to copy
+			if _, err := w.Write(head[0]); err != nil {
+				return err
+			}
+		}
 		_, err := w.Write(buf)
 		buf = buf[:0]
 		return err

@@ -160,7 +160,11 @@ func Write(c *keyspace.Cut, w io.Writer, o Options, delay func(keys int64)) (siz
 	for _, code := range o.Functions {
 		buf = rdb.AppendFunction(buf, code, nil)
 	}
-	buf = append(buf, o.Definitions...)
+	if len(o.Definitions) > 0 { // they can be too large to copy; out keeps an error for its next call
+		_ = out.WriteChunk(buf)
+		_ = out.WriteChunk(o.Definitions)
+		buf = buf[:0]
+	}
 	for db := range c.Databases() {
 		if n, expires := c.Len(db); n > 0 {
 			buf = rdb.AppendResizeDB(rdb.AppendSelectDB(buf, o.Keyspace.Number(db)), uint64(n), uint64(expires))

@@ -87,11 +87,27 @@ func TestBudgetAllowsDeletesAboveMaxMemory(t *testing.T) {
 }
 
 func TestBudgetTakesExtraMemory(t *testing.T) {
-	_, c := startFullCache(t, "volatile-lru")
+	_, c := startFullCache(t, "noeviction")
 	reserve := []string{"CMS.INITBYDIM", "k", "6000000", "1"}
 	if got := c.Do(reserve...); !strings.HasPrefix(got.Text, "OOM ") {
 		t.Fatalf("got %s", got)
 	}
 	c.MustDo("CONFIG", "SET", "command-extra-memory", "20mb")
 	c.MustDo(reserve...)
+}
+
+func TestSavingFullDictionariesStaysBounded(t *testing.T) {
+	if runtime.GOOS != "linux" || testkit.Race || invariant.Enabled {
+		t.Skip("the peak is read from /proc, and holds for a plain build")
+	}
+	c := testkit.StartSigrun(t, "--maxmemory", "100mb").Dial(t)
+	for i := range 750 {
+		c.MustDo("FT.DICTADD", "d", strconv.Itoa(i)+repeat("x", 33_000))
+	}
+	before := residentPeak(t, c.Info("process_id"))
+	c.MustDo("SAVE")
+	// The words are a quarter of what they count for, and a snapshot needs one copy of them.
+	if grown := residentPeak(t, c.Info("process_id")) - before; grown > 50<<20 {
+		t.Errorf("SAVE has taken %d MB", grown>>20)
+	}
 }
