@@ -282,7 +282,7 @@ func (l *Loop) spill(c *Conn, skip int) {
 		k := min(skip, len(b))
 		skip -= k
 		if k < len(b) {
-			l.queueOf(c).Take(b[k:], &l.arena)
+			l.queueOf(c).Take(b, k, &l.arena)
 		}
 	}
 	c.first = -1

@@ -381,7 +381,7 @@ func (n *netLoop) flush(c *Conn) {
 		c.out.MoveTo(&k.queue, may)
 	}
 	for i := c.first; i >= 0; i = l.segs[i].next {
-		k.queue.Take(l.Out[l.segs[i].from:l.segs[i].to], &l.arena)
+		k.queue.Take(l.Out[l.segs[i].from:l.segs[i].to], 0, &l.arena)
 	}
 	c.first = -1
 	k.unsent.Add(int64(k.queue.Len() - before))

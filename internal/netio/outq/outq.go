@@ -41,6 +41,7 @@ type chunk struct {
 	b      []byte
 	held   *bigbuf.Shared // keeps b alive; nil if b is the queue's buffer
 	shared bool           // other queues, or a key, may have the same bytes
+	before int            // bytes in front of b that were sent at once, but that held keeps in memory too
 }
 
 // mark holds back all bytes at and after pos until barrier is released.
@@ -110,13 +111,13 @@ func (q *Queue) push(c chunk) {
 	}
 }
 
-// Take puts b, a range of arena a, at the end of the queue.
-func (q *Queue) Take(b []byte, a *bigbuf.Arena) {
-	if len(b) < adoptMin {
-		q.Append(b)
+// Take puts b, a range of arena a, at the end of the queue. It leaves out the first sent bytes.
+func (q *Queue) Take(b []byte, sent int, a *bigbuf.Arena) {
+	if len(b)-sent < adoptMin {
+		q.Append(b[sent:])
 		return
 	}
-	q.push(chunk{b: b, held: a.Share()})
+	q.push(chunk{b: b[sent:], held: a.Share(), before: sent})
 }
 
 // Share puts what s holds from off on at the end of the queue, which holds s until
@@ -133,7 +134,7 @@ func (q *Queue) MoveTo(to *Queue, n int) {
 			to.Append(b)
 		} else {
 			c.held.Hold()
-			to.push(chunk{b, c.held, c.shared})
+			to.push(chunk{b: b, held: c.held, shared: c.shared})
 		}
 		i++
 		return true
@@ -267,7 +268,7 @@ func (q *Queue) Size() (own, shared int) {
 		if c.shared {
 			shared += cap(c.b)
 		} else {
-			own += max(len(c.b), chunkSize) // the rest of a large buffer is untouched
+			own += c.before + max(len(c.b), chunkSize) // the rest of a large buffer is untouched
 		}
 	}
 	return own, shared

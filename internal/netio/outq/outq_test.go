@@ -88,3 +88,17 @@ func FuzzQueue(f *testing.F) {
 		}
 	})
 }
+
+func TestSizeCountsTheSentFrontOfAnArena(t *testing.T) {
+	var (
+		q     Queue
+		arena bigbuf.Arena
+	)
+	reply := append(arena.Reset(nil), make([]byte, 4*adoptMin)...)
+	defer arena.Close(reply)
+	defer q.Reset()
+	q.Take(reply, adoptMin, &arena)
+	if own, _ := q.Size(); own != len(reply) || q.Len() != 3*adoptMin {
+		t.Errorf("%d unsent bytes take %d", q.Len(), own)
+	}
+}
