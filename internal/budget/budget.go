@@ -54,6 +54,7 @@ type Budget struct {
 	pool *Pool // nil if memory has no limit
 	used int64 // resident bytes that were charged
 	held int64 // bytes reserved in the pool
+	need int64 // see Need
 
 	batch   *Tally // the data of the transaction or script, or nil for a single command
 	shrinks bool   // the command is a write that adds no data
@@ -115,6 +116,10 @@ func (b *Budget) Err() error {
 // Spent reports whether a charge was refused.
 func (b *Budget) Spent() bool { return b != nil && b.err != nil }
 
+// Need is how many bytes the command would have had in all, if the refused charge was one for
+// stored data. Otherwise it is 0.
+func (b *Budget) Need() int64 { return b.need }
+
 func (b *Budget) refuse(why error) bool {
 	b.err, b.stepsDue = why, 0
 	return false
@@ -152,6 +157,9 @@ func (b *Budget) charge(n int64, lasting bool) bool {
 	if missing := b.used + n - b.held - free; missing > 0 {
 		missing = max(missing, freeBytes)
 		if !b.pool.reserve(missing, b.room(lasting)) {
+			if lasting {
+				b.need = b.used + n
+			}
 			return b.refuse(ErrMemory)
 		}
 		b.held += missing

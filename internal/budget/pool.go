@@ -84,6 +84,20 @@ func (p *Pool) release(n int64) { p.held.Add(-n) }
 // Spare is by how many bytes one command may make the stored data grow. It may be negative.
 func (u Usage) Spare() int64 { return u.room(true) }
 
+// FitsAfterEviction reports whether n bytes of new data need keys to be evicted first, and then fit
+// below maxmemory. kept is the part of Used that has to stay.
+func (u Usage) FitsAfterEviction(n, kept int64) bool {
+	if !u.Cache || kept+n > u.MaxMemory {
+		return false
+	}
+	u.Used = max(u.Used, u.MaxMemory)
+	if n <= u.Spare() {
+		return false // the margin takes it as soon as other commands have ended
+	}
+	u.Used = u.MaxMemory - n
+	return n <= u.Spare() // the machine may be smaller than maxmemory
+}
+
 // room is how many bytes the running commands may hold together.
 func (u Usage) room(lasting bool) int64 {
 	machine := u.Machine

@@ -53,6 +53,9 @@ func budgeted(handler Handler) Handler {
 			return c.meter.budget.Err()
 		}
 		err := handler(c)
+		if c.postponeForEviction() {
+			return nil
+		}
 		if err != nil && err == c.meter.budget.Err() {
 			c.W.Buf = c.W.Buf[:c.meter.replyStart]
 		}
@@ -88,6 +91,18 @@ func (c *Ctx) chargeScriptArguments() bool {
 		size += len(arg)
 	}
 	return c.meter.budget.Keep(size)
+}
+
+// postponeForEviction takes back the refusal of a write for which a cache can make room, and reports
+// whether it did. Keys must not vanish in the middle of a transaction or a script.
+func (c *Ctx) postponeForEviction() bool {
+	need, await := c.meter.budget.Need(), c.Settings.AwaitEviction
+	if need == 0 || await == nil || c.Nested() || c.Tx.Dirty > 0 || !await(c, need) {
+		return false
+	}
+	c.W.Buf = c.W.Buf[:c.meter.replyStart]
+	c.Outcome.Postponed = true
+	return true
 }
 
 // readsForClient reports whether the command changes nothing, and its reply goes to a connection.

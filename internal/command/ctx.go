@@ -60,6 +60,9 @@ type Settings struct {
 
 	Memory   *budget.Pool // what budgets draw on; nil for no limit
 	MaxSteps int64        // the work of one command (command-work-limit); 0 for no limit
+	// AwaitEviction, unless nil, takes a request whose budget has refused it n bytes for new data. It
+	// reports whether the client now waits until a cache has evicted that much.
+	AwaitEviction func(c *Ctx, n int64) bool
 
 	Replaying bool // all commands come from an AOF or a primary
 }
@@ -211,5 +214,5 @@ func (c *Ctx) Begin(s *Spec, argv [][]byte) {
 	c.Spec, c.Argv = s, argv
 	o := &c.Outcome
 	o.Effects.Reset()
-	o.Block, o.Secrets, o.Published = nil, 0, false
+	o.Block, o.Secrets, o.Published, o.Postponed = nil, 0, false, false
 }

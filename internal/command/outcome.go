@@ -15,6 +15,8 @@ type Outcome struct {
 	Secrets Secrets
 	// Published says that replicas need the effects even if no data has changed.
 	Published bool
+	// Postponed says that the command has done nothing, and runs again when keys have been evicted.
+	Postponed bool
 }
 
 // Effects is what a command puts into the feed: its own command line, unless the handler

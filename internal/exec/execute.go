@@ -9,7 +9,7 @@ import (
 
 // execute runs the admitted command in the frame: it enters the shards, calls the handler,
 // commits the effects, serves the clients that were blocked on the changed keys, and leaves.
-// An error means that admission changed its mind, and that nothing has happened.
+// An error means that nothing has happened: admission changed its mind, or keys are evicted first.
 func (w *Worker) execute() error {
 	c, s := &w.frame.Ctx, w.frame.Session
 	began := w.Stats.Start(c.Spec, len(c.Argv))
@@ -30,6 +30,9 @@ func (w *Worker) execute() error {
 		w.Blocking.Serve()
 		w.Tx.Leave()
 		w.Blocking.ServeRest()
+	}
+	if c.Outcome.Postponed {
+		return errEvicting
 	}
 	if began == 0 {
 		return nil

@@ -36,6 +36,10 @@ func (w *Worker) process(r *window.Request) {
 	case err == admission.ErrPostponed:
 		w.roster.Postpone(s, r.Start)
 		return
+	case err == errEvicting:
+		s.Rewind(r.Start)
+		s.Hold()
+		return
 	default:
 		w.reject(s, err)
 	}

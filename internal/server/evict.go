@@ -24,6 +24,8 @@ type evictor struct {
 	turn  atomic.Uint32 // changes with the settings, and makes all looks void
 	looks []look        // by worker
 	kick  chan struct{} // wakes the keeper
+
+	claims claims
 }
 
 // look is what a worker found when it looked at the memory in use. While there
@@ -138,7 +140,8 @@ func (v *evictor) evict(w *exec.Worker) bool {
 	if limit == 0 || v.s.engine.State.Any(state.Paused|state.WritesHeld|state.Loading) || v.ignored() {
 		return true
 	}
-	room := limit - v.s.host.Meter.Limited()
+	target := limit - v.claims.bytes.Load()
+	room := target - v.s.host.Meter.Limited()
 	if room >= 0 {
 		l.turn, l.next = v.turn.Load(), w.Stats.Calls
 		if room > max(limit/roomPart, roomBytes) {
@@ -149,26 +152,49 @@ func (v *evictor) evict(w *exec.Worker) bool {
 		return true
 	}
 	v.beyond()
-	switch v.free(w, limit, v.tenacity()) {
+	switch v.free(w, target, v.tenacity()) {
 	case freedEnough:
 		v.within()
 	case freedNothing:
-		// Memory that is being freed in the background will do soon.
-		return v.s.ks.PendingFrees() > 0
+		// Memory that is being freed in the background will do soon. A claim refuses nobody.
+		return v.s.ks.PendingFrees() > 0 || v.s.host.Meter.Limited() <= limit
 	case outOfTime:
 		v.wake()
 	}
 	return true
 }
 
+// evictFirst implements exec.Hooks.EvictFirst.
+func (v *evictor) evictFirst(n, own int64, done func(fits bool)) bool {
+	usage := v.s.engine.Memory.Usage()
+	besideKeys := usage.Used - v.s.ks.Used()
+	if !usage.FitsAfterEviction(n, besideKeys+own) {
+		return false
+	}
+	v.claims.add(claim{n, done})
+	v.turn.Add(1)
+	v.wake()
+	return true
+}
+
+// spare is how many bytes of new data a command can get. While evicted values are being freed in the
+// background that is not known yet, and it assumes the best.
+func (v *evictor) spare() int64 {
+	if v.s.ks.PendingFrees() > 0 {
+		return math.MaxInt64
+	}
+	return v.s.engine.Memory.Usage().Spare()
+}
+
 // slice evicts for as long as a command would and reports whether there is more
 // to do.
 func (v *evictor) slice(w *exec.Worker) (more bool) {
 	limit := v.limit.Load()
-	if limit == 0 || v.s.engine.State.Any(keepsKeys) || v.ignored() || v.s.host.Meter.Limited() <= limit {
+	target := limit - v.claims.bytes.Load()
+	if limit == 0 || v.s.engine.State.Any(keepsKeys) || v.ignored() || v.s.host.Meter.Limited() <= target {
 		return false
 	}
-	return v.free(w, limit, sliceNanos) == outOfTime
+	return v.free(w, target, sliceNanos) == outOfTime
 }
 
 // outcome is how an attempt to free memory ended.

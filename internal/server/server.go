@@ -177,7 +177,8 @@ func (s *Server) build() (err error) {
 		Loops: loops + 1, Logf: s.opt.Logf, Memory: pool, Panics: panics,
 		Hooks: exec.Hooks{DiskError: s.diskError, Evict: s.evictor.evict, ScriptAccess: scripted.ScriptAccess, Active: s.keeper.stir, Opened: creds.certify,
 			Reconcile: jsons.Reconcile, DropsEmptyJSON: func() bool { return s.persist.Replication.DropsEmptyJSON() },
-			AOFBroken: func() bool { return s.persist.AOF.Err() != nil }, RoleChanged: func(replica bool) {
+			EvictFirst: s.evictor.evictFirst,
+			AOFBroken:  func() bool { return s.persist.AOF.Err() != nil }, RoleChanged: func(replica bool) {
 				s.opt.Logger.SetReplica(replica)
 				s.evictor.roleChanged()
 				s.oom.roleChanged(replica)

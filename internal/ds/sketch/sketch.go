@@ -13,6 +13,7 @@
 package sketch
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"unsafe"
@@ -61,11 +62,12 @@ const MaxArrays = 1<<16 - 1
 // take spends the product of factors, and returns it.
 func (q *Quota) take(factors ...uint64) (size int, err error) {
 	size = budget.Product(factors...)
+	if uint64(size) > q.Bytes {
+		q.Budget.TakeMapped(size) // its error comes first, but Keep would make a cache evict in vain
+		return 0, cmp.Or(q.Budget.Err(), ErrTooLarge)
+	}
 	if !q.Budget.Keep(size) {
 		return 0, q.Budget.Err()
-	}
-	if uint64(size) > q.Bytes {
-		return 0, ErrTooLarge
 	}
 	q.Bytes -= uint64(size)
 	return size, nil

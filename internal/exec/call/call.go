@@ -96,7 +96,7 @@ func (r *Runner) Run(f *Frame) {
 	if observed {
 		r.Observer.AfterHandler(c, s)
 	}
-	if c.Outcome.Block != nil {
+	if c.Outcome.Block != nil || c.Outcome.Postponed {
 		return
 	}
 	r.Stats.Called(s, c.Spec)

@@ -13,6 +13,9 @@ type Input struct {
 	Parsed int // bytes at the front of Conn.In that became requests in this tick
 
 	Debugger Debugger // takes all requests, unless it is nil
+
+	// LastTry is the command, as Session.Calls counts them, for which eviction has made too little room.
+	LastTry uint64
 }
 
 // unauthenticatedInput is the input limit of a client that has not logged in, in bytes.

@@ -1,0 +1,115 @@
+package modules
+
+import (
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"sigrun/internal/testkit"
+)
+
+// startEvictingCache starts a server with a maxmemory of 40 MB, and nearly fills it with volatile
+// keys. It takes about 23 MB of new data without evicting first.
+func startEvictingCache(t *testing.T, policy string, args ...string) (*testkit.Server, *testkit.Client) {
+	s := testkit.StartSigrun(t, append(args, "--maxmemory", "40mb", "--maxmemory-policy", policy)...)
+	c := s.Dial(t)
+	c.MustDo("EVAL", "for i = 1, 3000 do server.call('SETEX', 'f' .. i, 9999, ARGV[1]) end", "0", repeat("x", 10_000))
+	return s, c
+}
+
+// largeSketch is the shape of a count-min sketch of 30 MB.
+const largeSketch = " 7500000 1"
+
+func wantOOM(t *testing.T, got testkit.Reply) {
+	t.Helper()
+	if !got.IsError() || !strings.Contains(got.Text, "OOM ") {
+		t.Errorf("got %.80q, want OOM", got.Raw)
+	}
+}
+
+func TestCacheEvictsForALargeWrite(t *testing.T) {
+	for _, g := range []greedy{
+		{"", "BF.RESERVE k 0.001 15000000"},
+		{"", "CMS.INITBYDIM k" + largeSketch},
+		{"BF.RESERVE k 0.001 1 EXPANSION 14000000; BF.ADD k a", "BF.MADD k b c"},
+		{"JSON.SET k $ " + jsonArray("0", 5000), "JSON.SET k $[*] " + jsonText(5000)},
+	} {
+		_, c := startEvictingCache(t, "volatile-lru")
+		converse(t, c, g.prepare+"; CONFIG RESETSTAT")
+		got := c.Do(strings.Fields(g.command)...)
+		if strings.Contains(string(got.Raw), "OOM") || c.MustDo("MEMORY", "USAGE", "k").Int() < 24<<20 {
+			t.Fatalf("%.40s: got %.80q", g.command, got.Raw)
+		}
+		if keys := c.MustDo("DBSIZE").Int(); keys < 100 {
+			t.Errorf("%.40s has left %d keys", g.command, keys)
+		}
+		name := strings.ToLower(strings.Fields(g.command)[0])
+		stats := strings.ToLower(c.MustDo("INFO", "commandstats", "errorstats").Text)
+		if !strings.Contains(stats, name+":calls=1,") || strings.Contains(stats, "errorstat_") {
+			t.Errorf("the first try was counted:\n%s", stats)
+		}
+	}
+}
+
+func TestCacheEvictsNothingInVain(t *testing.T) {
+	_, c := startEvictingCache(t, "allkeys-lru")
+	converse(t, c, "BF.RESERVE grown 0.001 1 EXPANSION 90000000; BF.ADD grown a; "+oneLongText)
+	before := c.MustDo("DEBUG", "DIGEST").Text
+	wantOOM(t, c.Do("CMS.INITBYDIM", "c", "11000000", "1"))
+	wantOOM(t, c.Do("BF.ADD", "grown", "b"))
+	wantOOM(t, c.Do("JSON.GET", "k", sameElement(350)))
+	wantOOM(t, c.Do("EVAL", "return server.call('CMS.INITBYDIM', 'c', 7500000, 1)", "0"))
+	converse(t, c, "MULTI; CMS.INITBYDIM c"+largeSketch)
+	wantOOM(t, c.MustDo("EXEC").Elems[0])
+	converse(t, c, "CONFIG SET sketch-max-allocation 1mb; CMS.INITBYDIM c"+largeSketch+" => -")
+	if c.MustDo("DEBUG", "DIGEST").Text != before {
+		t.Errorf("the data has changed, and %s keys were evicted", c.Info("evicted_keys"))
+	}
+}
+
+func TestCacheRefusesWhenNothingMayBeEvicted(t *testing.T) {
+	_, c := startEvictingCache(t, "volatile-lru")
+	c.MustDo("EVAL", "for i = 1, 3000 do server.call('PERSIST', 'f' .. i) end", "0")
+	create := strings.Fields("CMS.INITBYDIM k" + largeSketch)
+	wantOOM(t, c.Do(create...))
+	c.MustDo("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+	c.MustDo(create...)
+}
+
+// TestCacheEvictsForSeveralClients also checks that the replies of a pipeline keep their order, and
+// that a replica gets each write once.
+func TestCacheEvictsForSeveralClients(t *testing.T) {
+	s, c := startEvictingCache(t, "allkeys-lru",
+		"--io-threads", "4", "--io-threads-always-active", "yes", "--repl-diskless-sync-delay", "0")
+	replica := testkit.StartSigrun(t, "--replicaof", "127.0.0.1", strconv.Itoa(s.Port)).Dial(t)
+	awaitInfo(t, replica, "master_link_status:up")
+	var clients sync.WaitGroup
+	for i := range 4 {
+		client := s.Dial(t)
+		requests := "ECHO before\r\nCMS.INITBYDIM k" + strconv.Itoa(i) + largeSketch + "\r\nECHO after\r\n"
+		testkit.NoError(t, client.SendRaw([]byte(requests)))
+		clients.Go(func() {
+			for _, want := range []string{"before", "OK", "after"} {
+				if got, err := client.Receive(); err != nil || got.Text != want {
+					t.Errorf("got %q and %v, want %s", got.Raw, err, want)
+				}
+			}
+		})
+	}
+	clients.Wait()
+	testkit.Eventually(t, "the same data on the replica", func() bool {
+		return c.MustDo("DEBUG", "DIGEST").Text == replica.MustDo("DEBUG", "DIGEST").Text
+	})
+}
+
+func TestFullCacheGroupsManyRows(t *testing.T) {
+	_, c := startEvictingCache(t, "volatile-lru")
+	converse(t, c, "FT.CREATE i PREFIX 1 h SCHEMA n NUMERIC SORTABLE")
+	c.MustDo("EVAL", "for i = 1, 60000 do server.call('HSET', 'h' .. i, 'n', i) end", "0")
+	testkit.Eventually(t, "the end of the eviction", func() bool {
+		used, _ := strconv.Atoi(c.Info("used_memory"))
+		return used < 42<<20
+	})
+	converse(t, c, "FT.AGGREGATE i * GROUPBY 1 @n REDUCE COUNT 0 AS c SORTBY 1 @n MAX 1 TIMEOUT 0 => *[:60000")
+}
