@@ -1,7 +1,6 @@
 package aof
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -9,7 +8,6 @@ import (
 	"strings"
 
 	"sigrun/internal/clock"
-	"sigrun/internal/feed"
 	"sigrun/internal/logs"
 	"sigrun/internal/offheap"
 	"sigrun/internal/vfs"
@@ -412,7 +410,7 @@ func (l *loader) diagnose(s *scanner, good int64, last bool, err error) error {
 		return err
 	case l.inTxn && l.txnUnknown:
 		return &formatError{good, errNoExec}
-	case l.inTxn && bytes.Contains(l.txn, []byte("\r\n"+feed.Exec)):
+	case l.inTxn && hidesExec(l.txn):
 		return &formatError{good, errHiddenExec}
 	}
 	return errShort

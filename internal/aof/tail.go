@@ -10,6 +10,7 @@ import (
 	"math"
 	"strconv"
 
+	"sigrun/internal/feed"
 	"sigrun/internal/vfs"
 )
 
@@ -70,7 +71,7 @@ type argument struct {
 }
 
 // newTail returns a tail for the bytes of f from offset off to end.
-func newTail(f vfs.File, off, end int64) *tail {
+func newTail(f io.ReaderAt, off, end int64) *tail {
 	n := max(end-off, 0)
 	return &tail{r: bufio.NewReader(io.NewSectionReader(f, off, n)), left: n}
 }
@@ -270,6 +271,24 @@ func (t *tail) swallowsCommands(unread int64) bool {
 		}
 		if whole, toEnd := t.commands(); whole > 0 && toEnd {
 			return true
+		}
+	}
+	return false
+}
+
+// hidesExec reports whether txn, the whole commands of an unfinished transaction, can also be read
+// as an EXEC and whole commands behind it. A wrong length has then covered that EXEC. Commands in a
+// value do not read like that: they break off at the line end that follows the value.
+func hidesExec(txn []byte) bool {
+	t := newTail(bytes.NewReader(txn), 0, int64(len(txn)))
+	for t.left > 0 {
+		if t.restOfLine() != nil || !t.startsWith(feed.Exec) {
+			continue
+		}
+		for t.entry() == nil {
+			if t.left == 0 {
+				return true
+			}
 		}
 	}
 	return false

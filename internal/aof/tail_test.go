@@ -110,6 +110,41 @@ func TestTornValueWithCommands(t *testing.T) {
 	}
 }
 
+// queuedCommands are values that hold an EXEC, as a queue of commands does.
+func queuedCommands() []string {
+	set, exec := string(command("SET", "k", "v")), string(command("EXEC"))
+	txn := string(command("MULTI")) + set + exec
+	return []string{exec, txn, txn + txn, txn + set, txn + set[:9], txn + "*1\r\n$999\r\nbegun", "job\r\n" + txn + "end"}
+}
+
+func TestTornTransactionWithExecInAValue(t *testing.T) {
+	for _, value := range queuedCommands() {
+		begun := string(command("MULTI")) + string(command("RPUSH", "queue", value))
+		rest := string(command("INCR", "jobs")) + string(command("EXEC"))
+		for cut := range len(rest) {
+			if !loadAnything(t, begun+rest[:cut]).Truncated {
+				t.Errorf("%q is not cut", begun+rest[:cut])
+			}
+		}
+	}
+}
+
+// An EXEC in a value must not distract from the real one, which a wrong length covers.
+func TestWrongLengthCoversExecBehindAnother(t *testing.T) {
+	set, exec := string(command("SET", "k", "v")), string(command("EXEC"))
+	for _, value := range queuedCommands() {
+		for _, covered := range []string{exec, exec + set, exec + "#TS:1\r\n", exec + string(command("MULTI"))} {
+			tooLong := value + "\r\n" + strings.TrimSuffix(covered, "\r\n")
+			begun := string(command("MULTI")) + string(command("RPUSH", "queue", tooLong))
+			for _, rest := range []string{"", set, set[:9]} {
+				if loadAnything(t, begun+rest).Truncated {
+					t.Errorf("%q passes for a torn end", begun+rest)
+				}
+			}
+		}
+	}
+}
+
 func TestShortBaseIsDamage(t *testing.T) {
 	for name, text := range map[string]string{"a.1.base.aof": pushes(0, 9)[:50], "a.1.base.rdb": "", "a.2.base.rdb": "\x00\x00\x00"} {
 		mem := disk(t, "file "+name+" seq 1 type b\n"+oneIncr, map[string]string{name: text, "i": ""})
