@@ -34,7 +34,7 @@ func TestAddresses(t *testing.T) {
 
 		ln, err := s.Listen("tcp6", "[::1]:0", ListenOptions{})
 		if err != nil {
-			t.Skip(err)
+			testkit.NotRun(t, err)
 		}
 		c = dial(t, ln.Addr())
 		conn = h.only()
@@ -56,7 +56,7 @@ func TestBothFamilies(t *testing.T) {
 		s, _, _ := start(t, o)
 		ln, err := s.Listen("tcp6", ":0", ListenOptions{})
 		if err != nil {
-			t.Skip(err)
+			testkit.NotRun(t, err)
 		}
 		four, err := s.Listen("tcp4", ":"+port(ln), ListenOptions{})
 		if err != nil {

@@ -347,7 +347,7 @@ func TestManyConnections(t *testing.T) {
 		n = 500 // each handshake takes ten times as long
 	}
 	if got, err := RaiseFileLimit(uint64(3*n + 100)); got < uint64(2*n+100) {
-		t.Skipf("only %d files: %v", got, err)
+		testkit.NotRun(t, errors.Join(fmt.Errorf("the system allows only %d open files", got), err))
 	}
 	drivers(t, func(t *testing.T, o Options) {
 		s, _, addr := start(t, o)

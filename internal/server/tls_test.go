@@ -373,7 +373,7 @@ func TestTLSLimits(t *testing.T) {
 	ends("timeout", x)
 }
 
-// TestTLSClients: go-redis, and redis-cli where it is installed.
+// TestTLSClients: pipelines, subscriptions and blocking calls of go-redis.
 func TestTLSClients(t *testing.T) {
 	s := secure(t)
 	cfg := s.ca.Client(&testkit.Cert{Name: "go"})
@@ -412,11 +412,15 @@ func TestTLSClients(t *testing.T) {
 		testkit.NoError(t, rdb.RPush(ctx, "list", "x").Err())
 		wg.Wait()
 	}
-	cli, err := exec.LookPath("redis-cli")
-	if err != nil {
-		t.Log("not run: redis-cli is not installed")
-		return
+	if got := testkit.Dial(t, s.plain).MustDo("GET", "n").String(); !strings.Contains(got, "3200") {
+		t.Errorf("the pipelines have counted to %s", got)
 	}
+}
+
+func TestTLSWithValkeyCLI(t *testing.T) {
+	cli := testkit.Tool(t, "valkey-cli")
+	s := secure(t)
+	testkit.Dial(t, s.plain).MustDo("SET", "n", "3200")
 	dir := t.TempDir()
 	cert, key := s.ca.Issue(testkit.Cert{Name: "cli"})
 	for name, b := range map[string][]byte{"ca": s.ca.PEM, "cert": cert, "key": key} {
@@ -426,7 +430,7 @@ func TestTLSClients(t *testing.T) {
 	run := exec.Command(cli, "--tls", "-p", port, "--cacert", "ca", "--cert", "cert", "--key", "key", "GET", "n")
 	run.Dir = dir
 	if out, err := run.CombinedOutput(); err != nil || strings.TrimSpace(string(out)) != "3200" {
-		t.Errorf("redis-cli: %q, %v", out, err)
+		t.Errorf("valkey-cli: %q, %v", out, err)
 	}
 }
 
@@ -442,7 +446,7 @@ func TestTLSStorm(t *testing.T) {
 		storm = 500
 	}
 	if _, err := netio.RaiseFileLimit(3 * uint64(storm)); err != nil {
-		t.Skipf("not run: the system allows too few open files: %v", err)
+		testkit.NotRun(t, fmt.Errorf("the system allows too few open files: %w", err))
 	}
 	testkit.Retry(t, 3, func() error { return tlsStorm(t, storm) })
 }
