@@ -177,10 +177,10 @@ func (v *evictor) evictFirst(n, own int64, done func(fits bool)) bool {
 	return true
 }
 
-// spare is how many bytes of new data a command can get. While evicted values are being freed in the
-// background that is not known yet, and it assumes the best.
+// spare is how many bytes of new data a command can get. That is not known yet while evicted values
+// are being freed in the background, or while a pause stops eviction. Then it assumes the best.
 func (v *evictor) spare() int64 {
-	if v.s.ks.PendingFrees() > 0 {
+	if v.s.ks.PendingFrees() > 0 || v.s.engine.State.Any(state.Paused|state.WritesHeld) {
 		return math.MaxInt64
 	}
 	return v.s.engine.Memory.Usage().Spare()

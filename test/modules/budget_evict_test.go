@@ -113,3 +113,19 @@ func TestFullCacheGroupsManyRows(t *testing.T) {
 	})
 	converse(t, c, "FT.AGGREGATE i * GROUPBY 1 @n REDUCE COUNT 0 AS c SORTBY 1 @n MAX 1 TIMEOUT 0 => *[:60000")
 }
+
+// TestCacheEvictsAfterAPause mostly begins the pause while keys are being evicted.
+func TestCacheEvictsAfterAPause(t *testing.T) {
+	s, c := startEvictingCache(t, "volatile-lru")
+	c.MustDo("FLUSHALL", "SYNC") // small keys take longer to evict
+	c.MustDo("EVAL", "for i = 1, 120000 do server.call('SETEX', i, 9999, ARGV[1]) end", "0", repeat("x", 280))
+	writer := s.Dial(t)
+	// The echo leaves with the tick in which the write begins to wait.
+	testkit.NoError(t, writer.SendRaw([]byte("ECHO sent\r\nCMS.INITBYDIM k"+largeSketch+"\r\n")))
+	_, err := writer.Receive()
+	testkit.NoError(t, err)
+	c.MustDo("CLIENT", "PAUSE", "200", "WRITE")
+	if got, err := writer.Receive(); err != nil || got.Text != "OK" {
+		t.Errorf("got %q and %v", got.Raw, err)
+	}
+}
