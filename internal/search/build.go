@@ -50,7 +50,7 @@ func (s *Service) build(indexes []*Index, selectDB func(t *keyspace.Txn, db int)
 	for _, ix := range indexes {
 		ix.Lock()
 		ix.Prune()
-		ix.Usage.last.Store(clock.Millis(s.Clock))
+		ix.Usage.use(clock.Millis(s.Clock))
 		documents += uint64(ix.Len())
 		indexed += ix.Stats.LastID - min(ix.Stats.LastID, lastIDs[ix])
 		ix.Unlock()

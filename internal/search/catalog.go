@@ -43,7 +43,7 @@ func (s *Service) Open(c *command.Ctx, name []byte) (*Index, error) {
 		return nil, ErrNoPermission
 	}
 	ix.Usage.Uses.Add(1)
-	ix.Usage.last.Store(c.Now())
+	ix.Usage.use(c.Now())
 	keyspace.CatchUp(c.Tx)
 	return ix, nil
 }
@@ -93,7 +93,7 @@ func (s *Service) Redefine(t *keyspace.Txn, ix *Index, def *schema.Schema, resca
 	ix.Lock()
 	ix.SetSchema(def)
 	ix.Unlock()
-	ix.Usage.last.Store(t.Now())
+	ix.Usage.use(t.Now())
 	if s.publish(t.Global()); rescan {
 		s.startScan(t, ix, known)
 	}

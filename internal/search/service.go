@@ -64,6 +64,24 @@ type Usage struct {
 	Nanos      atomic.Int64  // spent on indexing
 	last       atomic.Int64  // Unix milliseconds
 	elsewhere  atomic.Int64  // Unix milliseconds; see UsedElsewhere
+	expiry     atomic.Int32  // an Expiry
+}
+
+// Expiry is how far the nodes of a cluster have come with dropping a temporary index.
+type Expiry int32
+
+// The stages of an expiry on one node.
+const (
+	Unmarked Expiry = iota // no expiry is under way
+	Marked                 // another node may drop the index at any time
+	Disputed               // the index has been used since it was marked
+)
+
+// use records a use at a time, in Unix milliseconds. The time is stored first, so whoever marks the
+// index and then reads the time misses no use.
+func (u *Usage) use(now int64) {
+	u.last.Store(now)
+	u.expiry.CompareAndSwap(int32(Marked), int32(Disputed))
 }
 
 // Index is an index of one database.
@@ -117,7 +135,7 @@ func (s *Service) newIndex(db int, def *schema.Schema) *Index {
 		s.Logf(logs.Warning, "Search index %q finds words only as they are written: there is no stemmer for %v", def.Name, def.Language)
 	}
 	ix := &Index{Index: newContent(s, def), db: db}
-	ix.Usage.last.Store(clock.Millis(s.Clock))
+	ix.Usage.use(clock.Millis(s.Clock))
 	return ix
 }
 

@@ -38,7 +38,7 @@ func (w *writer) apply(ix *Index, changes keyspace.Changes) {
 	if w.memory.tight() {
 		index.Shed(ix.Index)
 	}
-	ix.Usage.last.Store(changes.Now())
+	ix.Usage.use(changes.Now())
 	ix.Usage.Nanos.Add(w.service.Clock.Mono() - began)
 }
 

@@ -36,7 +36,9 @@ func (s *Server) openCluster() (err error) {
 	s.slots.Service = slots.New(slots.Options{Engine: s.engine, Persist: s.persist, Replication: s.repl})
 	s.slots.fanout = fanout.New(fanout.Options{Engine: s.engine, Replication: s.repl, Router: s.slots.Router,
 		Definitions: s.persist.Search.Commands, Rules: searches.Rules(s.persist.Search, nil),
-		DropIdle:  func(w *exec.Worker, ix *search.Index) bool { return dropIfIdle(s.core, w, ix) },
+		Drop: func(w *exec.Worker, ix *search.Index, stage search.Expiry) bool {
+			return dropTemporary(s.core, w, ix, stage)
+		},
 		Reachable: func(id string) bool { return s.cluster.Reachable(id) }})
 	s.cluster, err = bus.Open(bus.Options{Engine: s.engine, Net: s.net, Replication: s.repl, Keys: s.slots, FS: s.opt.FS,
 		DialTLS: creds.dialing, AcceptTLS: creds.acceptingNodes, Exit: s.opt.Exit})

@@ -10,6 +10,7 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
+	"sigrun/internal/family/searches"
 	"sigrun/internal/keyspace"
 	"sigrun/internal/logs"
 	"sigrun/internal/reclaim"
@@ -188,30 +189,44 @@ func (k *keeper) dropIdleIndex() {
 		switch {
 		case s.cluster != nil:
 			s.slots.fanout.Expire(overdue)
+			s.slots.fanout.Settle(search.DisputedIndexes(s.persist.Search))
 		case len(overdue) > 0:
-			dropIfIdle(s, k.worker, overdue[0])
+			dropTemporary(s, k.worker, overdue[0], search.Unmarked)
 		}
 	})
 }
 
+// keepsIndexes are the conditions in which no temporary search index expires.
+const keepsIndexes = state.Replica | state.Loading | state.Paused | state.WritesHeld | state.Stopping | state.Debugging
+
 // overdueIndexes returns the temporary search indexes whose time is over. w holds its gate.
 func overdueIndexes(s *core, w *exec.Worker) []*search.Index {
-	const still = state.Replica | state.Loading | state.Paused | state.WritesHeld | state.Stopping | state.Debugging
-	return s.persist.Search.Overdue(w.Tx.Now(), !s.engine.State.Any(still))
+	return s.persist.Search.Overdue(w.Tx.Now(), !s.engine.State.Any(keepsIndexes))
 }
 
-// dropIfIdle drops ix with its documents, and reports whether it was still overdue. w holds its gate.
-func dropIfIdle(s *core, w *exec.Worker, ix *search.Index) bool {
+// dropTemporary drops ix if its expiry is still at that stage, and reports that. A disputed index
+// leaves its documents behind. Any other must still be overdue. w holds its gate.
+func dropTemporary(s *core, w *exec.Worker, ix *search.Index, stage search.Expiry) bool {
 	w.Tx.EnterAll() // meanwhile others may use or replace the index, or make this server a replica
-	overdue := slices.Contains(overdueIndexes(s, w), ix)
-	if overdue {
-		name := ix.Schema().Name
-		s.opt.Logf(logs.Notice, "Dropping the temporary search index %q and its documents", name)
-		w.Run(search.DatabaseOf(ix), []byte("FT._DROPINDEXIFX"), []byte(name))
+	defer s.engine.Durability.Flush()
+	defer w.Tx.Leave()
+	if ix.Dropped() || ix.Usage.Expiry() != stage || s.engine.State.Any(keepsIndexes) {
+		return false
 	}
-	w.Tx.Leave()
-	s.engine.Durability.Flush()
-	return overdue
+	name := ix.Schema().Name
+	argv := [][]byte{[]byte("FT._DROPINDEXIFX"), []byte(name)}
+	switch {
+	case stage == search.Disputed:
+		s.opt.Logf(logs.Warning, "The temporary search index %q was used while it expired on other nodes. "+
+			"Dropping it, but keeping its documents on this node", name)
+		argv = append(argv, []byte(searches.KeepDocuments))
+	case slices.Contains(overdueIndexes(s, w), ix):
+		s.opt.Logf(logs.Notice, "Dropping the temporary search index %q and its documents", name)
+	default:
+		return false
+	}
+	w.Run(search.DatabaseOf(ix), argv...)
+	return true
 }
 
 // sample measures memory and rates.

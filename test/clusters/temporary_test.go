@@ -53,3 +53,66 @@ func TestTemporaryIndexLivesWhileAnyNodeUsesIt(t *testing.T) {
 		n.await("FT._LIST", "*0")
 	}
 }
+
+// markedIndex returns three primaries with the index i and a document each, which are all marked. The
+// test goes on in the role of the node that has found the index idle.
+func markedIndex(t *testing.T) (first, second, third *node) {
+	c := create(t, 3, searchNode, searchNode, searchNode)
+	c.nodes[0].do(longLivedIndex)
+	for i, n := range c.nodes {
+		n.do("HSET %s n 1", shardKeys[i])
+	}
+	for _, n := range c.nodes {
+		n.do("FT._IDLE i MARK")
+	}
+	return c.nodes[0], c.nodes[1], c.nodes[2]
+}
+
+const longLivedIndex = "FT.CREATE i TEMPORARY 100000 SKIPINITIALSCAN SCHEMA n NUMERIC"
+
+// shardKeys has a key for each of three shards.
+var shardKeys = []string{"b", "c", "a"}
+
+func TestUseBeforeTheFirstDropKeepsTheIndex(t *testing.T) {
+	t.Parallel()
+	first, second, third := markedIndex(t)
+	second.do("HSET c n 2")
+	for _, n := range []*node{first, third} {
+		testkit.Eventually(t, "the news of the use", func() bool { return n.idleCalls() > 1 })
+	}
+	for _, n := range []*node{first, second, third} {
+		n.expect("$-1", "FT.DROPMARKED", "i")
+	}
+	first.expect("*1\r\n:3", "FT.SEARCH", "i", "*", "LIMIT", "0", "0")
+}
+
+func TestUseAfterTheFirstDropKeepsItsDocuments(t *testing.T) {
+	t.Parallel()
+	first, second, third := markedIndex(t)
+	first.expect("+OK", "FT.DROPMARKED", "i")
+	first.expect(":0", "DBSIZE")
+	second.do("HSET c n 2")
+	second.expect("$-1", "FT.DROPMARKED", "i")
+	for _, n := range []*node{second, third} { // the third has missed its FT.DROPMARKED
+		n.await("FT._LIST", "*0")
+	}
+	second.expect("$1\r\n2", "HGET", "c", "n")
+}
+
+func TestIndexCreatedDuringItsExpiryStays(t *testing.T) {
+	t.Parallel()
+	first, second, third := markedIndex(t)
+	first.expect("+OK", "FT.DROPMARKED", "i")
+	first.do(longLivedIndex)
+	for _, n := range []*node{first, second, third} {
+		n.expect("$-1", "FT.DROPMARKED", "i")
+	}
+	first.expect("*1\r\n:2", "FT.SEARCH", "i", "*", "LIMIT", "0", "0")
+}
+
+// idleCalls returns how often n has run FT._IDLE.
+func (n *node) idleCalls() (calls int) {
+	_, rest, _ := strings.Cut(n.do("INFO commandstats").Text, "cmdstat_ft._idle:calls=")
+	_, _ = fmt.Sscanf(rest, "%d", &calls) // no line means no calls
+	return calls
+}

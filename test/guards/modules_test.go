@@ -86,6 +86,8 @@ var moduleExamples = examplesOf(`
 	FT._LIST
 	FT._DEFINITIONS
 	FT._IDLE i
+	FT._IDLE i MARK
+	FT.DROPMARKED i
 	FT.TAGVALS i g
 	FT.SYNUPDATE i 1 SKIPINITIALSCAN two second
 	FT.SYNDUMP i

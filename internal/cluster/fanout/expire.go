@@ -17,7 +17,15 @@ import (
 // A temporary index is in use as long as any node uses it, replicas included. Queries reach all
 // primaries, but writes to its documents, cursors and scripts reach only one node. So a primary
 // whose own time is over asks all nodes for theirs. If all are over, the primary with the smallest
-// ID drops the index everywhere.
+// ID drops the index everywhere. Clients go on meanwhile, so that takes two more steps:
+//
+//  1. It marks the index, here and then on all nodes, and asks for their times again.
+//  2. It drops the index here, which decides the matter, and then on the other primaries. Each of them
+//     drops it only if it has not been used since the mark.
+//
+// A node that sees a use after the mark settles the dispute itself, so a lost message does no harm. It
+// passes the use on to all primaries. If they all still have the index, none can drop it any more.
+// Otherwise the use has come too late: the node drops the index too, but deletes no document.
 
 // expiryPause is the time until the next attempt, if an index is neither used nor dropped.
 const expiryPause = time.Second
@@ -48,28 +56,92 @@ func (s *Service) expire(ix *search.Index) (decided bool) {
 		me, db = s.view.Myself.ID, search.DatabaseOf(ix)
 		answers = s.nodes(func(n *topology.Node) bool { return n.ID != me && s.counts(n) })
 	})
-	def := ix.Schema()
-	s.askAll(answers, db, "FT._IDLE", def.Name)
+	name := ix.Schema().Name
+	s.askAll(answers, db, "FT._IDLE", name)
 	holders, err := holdersOf(answers)
 	if err != nil {
-		s.warnOfExpiry(def.Name, err)
+		s.warnOfExpiry(name, err)
 		return false
 	}
+	if s.noteUse(ix, holders) {
+		return true
+	}
+	precedes := func(a *answer) bool { return !a.node.Replica && a.node.ID < me }
+	if slices.ContainsFunc(holders, precedes) {
+		return false
+	}
+	return s.markAndDrop(ix, db, holders)
+}
+
+// markAndDrop is the rest of expire, for an index that all its holders have found idle.
+func (s *Service) markAndDrop(ix *search.Index, db int, holders []*answer) (decided bool) {
+	if !ix.Usage.Mark() {
+		return false
+	}
+	name := ix.Schema().Name
+	s.askAll(holders, db, "FT._IDLE", name, "MARK")
+	holders, err := holdersOf(holders)
+	if err != nil {
+		s.warnOfExpiry(name, err)
+		return false
+	}
+	if s.noteUse(ix, holders) {
+		return true
+	}
+	s.withWorker(func() { decided = s.Drop(s.worker, ix, search.Marked) })
+	if decided {
+		primaries := slices.DeleteFunc(holders, func(a *answer) bool { return a.node.Replica })
+		s.askAll(primaries, db, "FT.DROPMARKED", name) // a node that misses this finds the index idle itself
+	}
+	return decided
+}
+
+// noteUse reports whether one of the answers to FT._IDLE says that ix is in use, and records that use.
+func (s *Service) noteUse(ix *search.Index, holders []*answer) bool {
 	for _, a := range holders {
-		if idle := a.reply.Int(); idle <= def.Idle {
+		if idle := a.reply.Int(); idle <= ix.Schema().Idle {
 			ix.Usage.UsedElsewhere(clock.Millis(s.Engine.Clock) - max(idle, 0))
 			return true
 		}
 	}
-	holders = slices.DeleteFunc(holders, func(a *answer) bool { return a.node.Replica })
-	if len(holders) > 0 && holders[0].node.ID < me {
-		return false
+	return false
+}
+
+// Settle finds out, in the background, whether these indexes were used in time to keep them. The
+// caller calls it again for as long as any is disputed. It does not wait for Expire, which a slow
+// node may hold up.
+func (s *Service) Settle(disputed []*search.Index) {
+	for _, ix := range disputed {
+		_, running := s.settling.LoadOrStore(ix, nil)
+		if running {
+			continue
+		}
+		go func() {
+			s.settle(ix)
+			clock.AfterFunc(clock.Real, expiryPause, func() { s.settling.Delete(ix) })
+		}()
 	}
-	s.withWorker(func() { decided = s.DropIdle(s.worker, ix) })
-	if decided {
-		s.askAll(holders, db, "FT.DROPINDEX", def.Name) // a node that misses this finds the index idle itself
+}
+
+// settle leaves ix disputed if a primary does not answer. A replica waits for its primary to drop ix.
+func (s *Service) settle(ix *search.Index) {
+	var db int
+	var answers []*answer
+	s.withWorker(func() {
+		db = search.DatabaseOf(ix)
+		answers = s.primaries(func(n *topology.Node) bool { return n != s.view.Myself && s.counts(n) })
+	})
+	s.askAll(answers, db, "FT._IDLE", ix.Schema().Name, "RESET")
+	hasDropped := func(a *answer) bool {
+		return a.failure() == nil && a.reply.Nil && !a.node.Slots.Empty() // one without slots may never have had it
 	}
-	return decided
+	if slices.ContainsFunc(answers, hasDropped) {
+		s.withWorker(func() { s.Drop(s.worker, ix, search.Disputed) })
+		return
+	}
+	if _, err := holdersOf(answers); err == nil {
+		ix.Usage.Unmark()
+	}
 }
 
 // holdersOf returns the answers to FT._IDLE of the nodes that have the index.

@@ -43,8 +43,9 @@ type Options struct {
 	Definitions func() []byte
 	// Rules has those of these commands, by their names in lower case.
 	Rules map[string]gather.Rule
-	// DropIdle drops a temporary index if it is still overdue, and reports that. w holds its gate.
-	DropIdle func(w *exec.Worker, ix *search.Index) bool
+	// Drop drops a temporary index if its expiry is still at that stage, and reports that. The
+	// documents stay if the stage is Disputed. w holds its gate.
+	Drop func(w *exec.Worker, ix *search.Index, stage search.Expiry) bool
 }
 
 // Service asks the other nodes for one server.
@@ -56,6 +57,7 @@ type Service struct {
 
 	expiring   atomic.Bool // Expire is at work
 	quietUntil int64       // its next warning waits for this time on the monotonic clock
+	settling   sync.Map    // its keys are the indexes that Settle is at work for
 
 	workerMu sync.Mutex // guards worker; it comes before the gates
 	worker   *exec.Worker

@@ -14,7 +14,6 @@ import (
 	"sigrun/internal/resp"
 	"sigrun/internal/search"
 	"sigrun/internal/search/document"
-	"sigrun/internal/search/schema"
 )
 
 // Rules says how the commands of Handlers work across the shards of a cluster. others are the
@@ -40,21 +39,6 @@ func Rules(s *search.Service, others map[string]gather.Rule) map[string]gather.R
 		return mergeProfile(c, parts, all["ft."+strings.ToLower(string(c.Arg(2)))])
 	}}
 	return all
-}
-
-// idle is FT._IDLE index. It replies with the milliseconds since this node has used a temporary
-// index, or with nil if there is none of that name. It is no use itself.
-func (f *family) idle(c *command.Ctx) error {
-	ix := f.svc.Named(c.Tx.DB(), c.Arg(1))
-	switch {
-	case ix != nil && !c.MayUsePrefixes(ix.Schema().Prefixes, false):
-		return search.ErrNoPermission
-	case ix == nil || !ix.Schema().Has(schema.Temporary):
-		c.W.Null()
-	default:
-		c.W.Int(max(c.Now()-ix.Usage.Last(), 0))
-	}
-	return nil
 }
 
 // The elements of a hit in a shard's part.

@@ -79,7 +79,8 @@ func (f *family) dispensable(run command.Handler) command.Handler {
 // FT.CREATE index [options] SCHEMA field ...
 
 func (f *family) create(c *command.Ctx) error {
-	if f.svc.Named(c.Tx.DB(), c.Arg(1)) != nil {
+	if ix := f.svc.Named(c.Tx.DB(), c.Arg(1)); ix != nil {
+		f.keepForCreator(c, ix)
 		return errExists
 	}
 	if f.svc.Aliased(c.Tx.DB(), c.Arg(1)) != nil && !replayed(c) {
@@ -100,6 +101,19 @@ func (f *family) create(c *command.Ctx) error {
 	}
 	f.svc.Create(c.Tx, def)
 	return changed(c, "FT.CREATE", c.Argv[1:]...)
+}
+
+// keepForCreator saves an expiring index that FT.CREATE has found under its name. Other primaries may
+// have dropped it already. The command then creates it there and succeeds, so it has to stay here.
+func (f *family) keepForCreator(c *command.Ctx, ix *search.Index) {
+	if ix.Usage.Expiry() == search.Unmarked {
+		return
+	}
+	_, err := f.svc.Open(c, c.Arg(1))
+	reachesAllPrimaries := c.MayBlock()
+	if err == nil && reachesAllPrimaries {
+		ix.Usage.Unmark()
+	}
 }
 
 // FT.ALTER index [SKIPINITIALSCAN] SCHEMA ADD field ...
@@ -157,7 +171,7 @@ func (f *family) drop(c *command.Ctx) error {
 		return err
 	}
 	def, a := ix.Schema(), args.New(c.Argv[2:])
-	keep := a.Flag(keepDocuments)
+	keep := a.Flag(KeepDocuments)
 	asked := !keep && a.Flag("DD")
 	if err := ix.Health.Err(); err != nil && asked && !replayed(c) {
 		return err // it does not know its documents
@@ -175,15 +189,15 @@ func (f *family) drop(c *command.Ctx) error {
 		f.svc.Logf(logs.Notice, "Search index %q was dropped through its alias %q", def.Name, c.Arg(1))
 	}
 	if def.Has(schema.Temporary) {
-		return changed(c, "FT.DROPINDEX", []byte(def.Name), []byte(keepDocuments))
+		return changed(c, "FT.DROPINDEX", []byte(def.Name), []byte(KeepDocuments))
 	}
 	return changed(c, "FT.DROPINDEX", []byte(def.Name))
 }
 
-// keepDocuments tells a replica to leave the documents of a temporary index alone. The primary names
+// KeepDocuments tells a replica to leave the documents of a temporary index alone. The primary names
 // those that it has deleted. Clients may send it too: it only deletes less, and an AOF can be piped
 // into a server.
-const keepDocuments = "_FORCEKEEPDOCS"
+const KeepDocuments = "_FORCEKEEPDOCS"
 
 // deleteDocuments deletes the keys that are in ix, and those that it has yet to scan.
 func deleteDocuments(c *command.Ctx, ix *search.Index, unscanned [][]byte) {

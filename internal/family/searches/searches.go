@@ -26,7 +26,7 @@ func Handlers(s *search.Service, others map[string]command.Handler) map[string]c
 		"ft.aliasadd": f.aliasAdd, "ft._aliasaddifnx": unless(errAliasExists, f.aliasAdd), "ft.aliasupdate": f.aliasAdd,
 		"ft.aliasdel": f.aliasDel, "ft._aliasdelifx": unless(errNoAlias, f.aliasDel), "ft.aliaslist": f.aliasList,
 		"ft._list": f.list, "ft.info": f.info, "ft.config": f.config,
-		"ft._definitions": f.definitions, "ft._idle": f.idle,
+		"ft._definitions": f.definitions, "ft._idle": f.idle, "ft.dropmarked": f.dropMarked,
 		"ft.explain": f.explain, "ft.explaincli": f.explain, "ft.profile": s.Patient(f.profile),
 		"ft.synupdate": f.synUpdate, "ft.syndump": f.synDump,
 		"ft.dictadd": f.dictAdd, "ft.dictdel": f.dictDel, "ft.dictdump": f.dictDump,
