@@ -50,6 +50,7 @@ func TestMetrics(t *testing.T) {
 	report := metrics.Report{Info: peer.MustDo("INFO", "everything").Text, Setting: func(name string) string {
 		return peer.MustDo("CONFIG", "GET", name).Elems[1].Text
 	}}
+	testkit.Eventually(t, "a single client", func() bool { return ours.Info("connected_clients") == "1" })
 	status, text := scrape(t, port, "/metrics")
 	got := names(text)
 	if strings.Contains(text, "_cert_expires_") || strings.Contains(text, " \n# TYPE") {

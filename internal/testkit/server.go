@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"os/exec"
@@ -198,7 +199,7 @@ func (s *Server) serves(started int) bool {
 	if err != nil {
 		return false
 	}
-	defer conn.Close()
+	defer hangUp(conn.(*net.TCPConn))
 	_ = conn.SetDeadline(time.Now().Add(time.Second))
 	if _, err := conn.Write([]byte("PING\r\n")); err != nil {
 		return false
@@ -212,6 +213,14 @@ func (s *Server) serves(started int) bool {
 		return strings.Contains(s.Log()[started:], "Ready to accept connections")
 	}
 	return true
+}
+
+// hangUp closes a connection, and waits until its deadline for the server to do the same. Otherwise
+// a test that counts clients could still see this one, for another event loop may serve it.
+func hangUp(conn *net.TCPConn) {
+	_ = conn.CloseWrite()
+	_, _ = io.Copy(io.Discard, conn)
+	_ = conn.Close()
 }
 
 // Exited reports whether the process has ended.

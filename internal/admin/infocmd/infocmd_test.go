@@ -99,6 +99,7 @@ func TestCounts(t *testing.T) {
 	calls := []string{"info", "set", "get", "incr", "nothing", "config|get", "client|no-evict"}
 	read := func(s *testkit.Server) map[string]string {
 		c := s.Dial(t)
+		testkit.Eventually(t, "a single client", func() bool { return c.Info("connected_clients") == "1" })
 		c.MustDo("CONFIG", "RESETSTAT")
 		c.MustDo("DEBUG", "SET-ACTIVE-EXPIRE", "0")
 		for _, l := range []string{
