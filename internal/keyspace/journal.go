@@ -5,6 +5,7 @@ package keyspace
 type journal struct {
 	entries []journalEntry
 	names   []byte
+	after   []func() // see AfterCatchUp
 }
 
 // journalEntry is small, because a script may change any number of keys. Its key's name follows
@@ -44,7 +45,22 @@ func CatchUp(t *Txn) {
 	t.Used = nil
 	t.ks.follower.Changed(Changes{t})
 	t.Used, j.entries, j.names = used, j.entries[:0], j.names[:0]
+	after := j.after
+	j.after = nil
 	if cap(j.names) > 64<<10 {
 		*j = journal{}
 	}
+	for _, f := range after {
+		f()
+	}
+}
+
+// AfterCatchUp calls f as soon as the follower knows of t's changes so far: at once, or before t
+// leaves its shards. Queries read an index without entering a shard, so only then do they see the changes.
+func AfterCatchUp(t *Txn, f func()) {
+	if len(t.journal.entries) == 0 {
+		f()
+		return
+	}
+	t.journal.after = append(t.journal.after, f)
 }

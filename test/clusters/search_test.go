@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -240,6 +241,31 @@ func TestSearchFollowsSlots(t *testing.T) {
 	if strings.Contains(from.Log(), "already exists") {
 		t.Error("a node that has the indexes seems to refuse them")
 	}
+}
+
+// A transaction moves its keys without blocking, and its changes reach the index only at its end.
+func TestSearchDuringMigrateInATransaction(t *testing.T) {
+	t.Parallel()
+	w := newTwins(t, 2, 2)
+	from, to, slot := w.nodes[0], w.nodes[1], hash.Slot([]byte("b"))
+	to.do("CLUSTER SETSLOT %d IMPORTING %s", slot, from.id)
+	from.do("CLUSTER SETSLOT %d MIGRATING %s", slot, to.id)
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	testkit.NoError(t, err)
+	defer silent.Close()
+
+	keys := from.do("CLUSTER GETKEYSINSLOT %d 5", slot).Texts()
+	stays, moved := keys[0], keys[1:]
+	counting(to, func() {
+		for _, key := range moved {
+			mover := from.Dial(t) // on each loop in turn, so not always on the one that answers queries
+			move := fmt.Sprintf("MIGRATE 127.0.0.1 %d %s 0 60000", to.Port, key)
+			linger := fmt.Sprintf("MIGRATE 127.0.0.1 %d %s 0 100", silent.Addr().(*net.TCPAddr).Port, stays)
+			replies := mover.Pipeline([]string{"MULTI"}, strings.Fields(move), strings.Fields(linger), []string{"EXEC"})
+			expect(t, replies[3], "+OK\r\n-IOERR")
+		}
+	})
+	expect(t, to.client.Do(countAll...), fmt.Sprintf(":%d\r\n", documents))
 }
 
 func TestSearchIsCompleteOrFails(t *testing.T) {

@@ -63,7 +63,8 @@ type job struct {
 	pending  []int // the values that request.Items holds, by index
 	rounds   int
 	alive    context.Context // until the client waits no more
-	leave    func()          // ends that
+	cancel   func()          // ends that
+	release  func()          // from Options.HoldWrites; nil once it is taken care of
 	done     atomic.Bool
 	err      error // the first one
 }
@@ -98,17 +99,24 @@ func (o Options) run(c *command.Ctx) error {
 		c.W.SimpleString("NOKEY")
 		return nil
 	}
+	if o.HoldWrites != nil {
+		j.release = o.HoldWrites(c.Keys[0].Slot())
+	}
+	j.alive, j.cancel = context.WithCancel(context.Background())
 	if c.MayBlock() {
-		j.alive, j.leave = context.WithCancel(context.Background())
-		if o.HoldWrites != nil {
-			cancel, release := j.leave, o.HoldWrites(c.Keys[0].Slot())
-			j.leave = func() { cancel(); release() }
-		}
 		return j.start(c)
 	}
-	j.alive = context.Background()
+	defer j.leave()
 	j.send(c.Now())
 	return j.end(c)
+}
+
+// leave gives up whatever is still under way. The shards of the keys are entered.
+func (j *job) leave() {
+	j.cancel()
+	if j.release != nil {
+		j.release()
+	}
 }
 
 // parse reads MIGRATE host port key|"" db timeout [COPY] [REPLACE] [AUTH password |
@@ -259,6 +267,11 @@ func (j *job) end(c *command.Ctx) error {
 	}
 	if len(effect) > 1 {
 		c.Effect(effect...)
+	}
+	if j.release != nil {
+		// Until the search indexes have dropped the keys, a query would find them on both nodes.
+		keyspace.AfterCatchUp(c.Tx, j.release)
+		j.release = nil
 	}
 	if j.err != nil {
 		return replyOf(j.err)

@@ -74,7 +74,9 @@ func (r *Router) Set(w *exec.Worker, now State) {
 
 // HoldWrites keeps writers out of a slot while MIGRATE sends some of its keys. Otherwise a key
 // that is deleted meanwhile would live on at the target. It matters only if SETSLOT has opened the
-// slot. The caller has entered the slot's shard, and any goroutine calls release once.
+// slot. For Lull, the keys are on their way until release.
+//
+// The caller has entered the slot's shard, and any goroutine calls release once.
 func (r *Router) HoldWrites(slot int) (release func()) {
 	r.sendingAny.Add(1)
 	if r.lull.moves.Add(1); r.sending[slot].Swap(true) {
