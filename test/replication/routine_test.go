@@ -106,6 +106,25 @@ func TestRefusalEndsWhereItEndangersService(t *testing.T) {
 	})
 }
 
+func TestLastCopyIsSavedAfterARunningSave(t *testing.T) {
+	t.Parallel()
+	p := syncedPair(t)
+	p.primary.Do("EVAL", "for i = 1, 9999 do redis.call('SET', i, 1) end", "0")
+	fleets.Converge(p.primary.Node, p.replica.Node)
+	p.replica.set("rdb-key-save-delay", "100000")
+	p.replica.Do("BGSAVE")
+	p.primary.close()
+	p.primary.run("min-replicas-to-write 1")
+	testkit.Eventually(t, "an attempt to save", func() bool {
+		return p.replica.logged("Waiting for a running save")+p.replica.logged("Can't save") > 0
+	})
+	p.replica.set("rdb-key-save-delay", "0")
+	testkit.Eventually(t, "a copy", func() bool { return p.replica.Info("master_link_status") == "up" })
+	if files := p.replica.unreplicatedFiles(); len(files) != 1 {
+		t.Errorf("want one file, got %q", files)
+	}
+}
+
 // A replica cannot tell these from a loss, so it waits for the operator's word.
 func TestSmallerPrimaryNeedsConfirmation(t *testing.T) {
 	restartWithOneKey := func(p *pair, source *instance) {

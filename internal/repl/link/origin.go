@@ -2,6 +2,7 @@ package link
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"sigrun/internal/client"
@@ -54,10 +55,30 @@ func (l *uplink) askRefusedPrimary(primary repl.Addr) {
 	if replies == nil {
 		return
 	}
-	info := wire.ParseInfo(replies[0].Text)
-	mayNeedReplicas := info.NeedsReplicas || info.Role == ""
-	mayHaveSentinels := replies[1].At(1).Text != "0"
-	d.note(func(n *repl.Node) { n.Replica.Needed(mayNeedReplicas || mayHaveSentinels) })
+	if needed, known := needsReplica(replies[0], replies[1]); known {
+		d.note(func(n *repl.Node) { n.Replica.Needed(needed) })
+	}
+}
+
+// needsReplica interprets a primary's replies to INFO and PUBSUB NUMSUB.
+func needsReplica(info, listeners client.Reply) (needed, known bool) {
+	if failedForNow(info) || failedForNow(listeners) {
+		return false, false
+	}
+	parsed := wire.ParseInfo(info.Text)
+	mayNeedReplicas := parsed.NeedsReplicas || parsed.Role == ""
+	mayHaveSentinels := listeners.At(1).Text != "0"
+	return mayNeedReplicas || mayHaveSentinels, true
+}
+
+// failedForNow reports whether r is an error that may pass, such as BUSY or LOADING. That says nothing
+// about the primary, unlike a command that is forbidden or renamed.
+func failedForNow(r client.Reply) bool {
+	if r.Err == nil {
+		return false
+	}
+	text := r.Err.Error()
+	return !strings.HasPrefix(text, "NOPERM") && !strings.HasPrefix(text, "ERR unknown command")
 }
 
 // explain tells the node where the snapshot comes from, if the node might refuse it. It returns how

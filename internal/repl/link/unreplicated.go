@@ -192,13 +192,16 @@ const writesNotListed = "This server may have accepted writes as a primary that 
 // saveSnapshot saves all data to a new file. The log names the file, and then says why.
 func (d *driver) saveSnapshot(why string) error {
 	path, err := d.saveFile(snapshotFile, func(w io.Writer) error {
-		for {
+		for tries := 0; ; tries++ {
 			x, err := d.exportAll()
+			busy := errors.Is(err, persist.ErrBusy) || errors.Is(err, persist.ErrSaving)
 			switch {
 			case err == nil:
 				return x.Stream(w)
-			case !errors.Is(err, persist.ErrBusy) || d.ctx.Err() != nil:
+			case !busy || d.ctx.Err() != nil:
 				return err
+			case tries == 0:
+				d.Engine.Logf(logs.Notice, "Waiting for a running save or rewrite, to save all data before the sync")
 			}
 			clock.Sleep(busyPoll)
 		}
