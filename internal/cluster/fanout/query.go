@@ -218,8 +218,11 @@ func (c *calm) confirm(answers []*answer) []*answer {
 	switch {
 	case len(moves) == 0:
 		return answers
-	case moving || !maps.Equal(moves, c.moves):
-		*c = calm{moves: moves, disturbed: moving || c.moves != nil}
+	case moving, c.moves != nil && !maps.Equal(moves, c.moves):
+		*c = calm{disturbed: true} // a pause follows, and what moves in that must not cause another
+		return nil
+	case c.moves == nil:
+		*c = calm{moves: moves}
 		return nil
 	}
 	answers, c.candidate, c.disturbed = c.candidate, answers, false

@@ -47,7 +47,7 @@ func TestCovers(t *testing.T) {
 }
 
 func TestOnlyARoundBetweenCalmOnesCounts(t *testing.T) {
-	for moves, want := range map[string]int{"closed": 0, "5 5 5": 1, "5 5 6 6 6": 3, "-1 -1 -1 7 7 7": 4, "5 5 closed": 2} {
+	for moves, want := range map[string]int{"closed": 0, "5 5 5": 1, "5 5 6 6 6 6": 4, "-1 -1 -1 7 7 7": 4, "5 5 closed": 2} {
 		var c calm
 		var rounds, got []*answer
 		for n := range strings.FieldsSeq(moves) {
@@ -59,6 +59,16 @@ func TestOnlyARoundBetweenCalmOnesCounts(t *testing.T) {
 		}
 		if got == nil || got[0] != rounds[want] {
 			t.Errorf("%s: did not take round %d", moves, want)
+		}
+	}
+}
+
+// Otherwise a steady trickle of moves would keep a query pausing for ever.
+func TestMovesDuringAPauseCauseNoOther(t *testing.T) {
+	var c calm
+	for i, pauses := range []bool{false, true, false, true} {
+		if c.confirm([]*answer{answerOf(0, "", "", strconv.Itoa(i))}); c.disturbed != pauses {
+			t.Errorf("after round %d, disturbed is %t", i, c.disturbed)
 		}
 	}
 }
