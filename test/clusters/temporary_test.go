@@ -110,6 +110,41 @@ func TestIndexCreatedDuringItsExpiryStays(t *testing.T) {
 	first.expect("*1\r\n:2", "FT.SEARCH", "i", "*", "LIMIT", "0", "0")
 }
 
+// The command may reach one node just before its mark, and another after its drop.
+func TestCreatingAnIndexAgainIsAUse(t *testing.T) {
+	t.Parallel()
+	c := create(t, 2, searchNode, searchNode)
+	first, second := c.nodes[0], c.nodes[1]
+	first.do(longLivedIndex)
+	const aWhile = 500 // milliseconds
+	testkit.Retry(t, 5, func() error {
+		testkit.Eventually(t, "an idle index", func() bool { return second.do("FT._IDLE i").Int() > aWhile })
+		expect(t, first.client.Do(strings.Fields(longLivedIndex)...), "already exists")
+		if idle := second.do("FT._IDLE i").Int(); idle > aWhile {
+			return fmt.Errorf("the index has been idle for %d ms", idle)
+		}
+		return nil
+	})
+}
+
+// A primary that has restarted has lost its mark. Its replica must not report the same use for ever.
+func TestReplicaLeavesADisputeToItsPrimary(t *testing.T) {
+	t.Parallel()
+	c := create(t, 2, searchNode, searchNode, searchNode)
+	primary, other, replica := c.nodes[0], c.nodes[1], c.nodes[2]
+	primary.do(longLivedIndex)
+	replica.await("FT._LIST", "*1")
+	replica.do("FT._IDLE i MARK")
+	other.do("FT._IDLE i MARK")
+	other.expect("+OK", "FT.DROPMARKED", "i")
+	replica.do("READONLY")
+	replica.do("FT.EXPLAIN i *")
+	testkit.Eventually(t, "an idle index", func() bool { return replica.do("FT._IDLE i").Int() > 0 })
+	if primary.idleCalls() == 0 {
+		t.Error("the primary has not heard of the use")
+	}
+}
+
 // idleCalls returns how often n has run FT._IDLE.
 func (n *node) idleCalls() (calls int) {
 	_, rest, _ := strings.Cut(n.do("INFO commandstats").Text, "cmdstat_ft._idle:calls=")

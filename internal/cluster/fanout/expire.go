@@ -123,19 +123,21 @@ func (s *Service) Settle(disputed []*search.Index) {
 	}
 }
 
-// settle leaves ix disputed if a primary does not answer. A replica waits for its primary to drop ix.
+// settle leaves ix disputed if a primary does not answer. A replica only passes the use on, because
+// its primary decides for both.
 func (s *Service) settle(ix *search.Index) {
 	var db int
 	var answers []*answer
+	isReplica := false
 	s.withWorker(func() {
-		db = search.DatabaseOf(ix)
+		db, isReplica = search.DatabaseOf(ix), s.view.Myself.Replica
 		answers = s.primaries(func(n *topology.Node) bool { return n != s.view.Myself && s.counts(n) })
 	})
 	s.askAll(answers, db, "FT._IDLE", ix.Schema().Name, "RESET")
 	hasDropped := func(a *answer) bool {
 		return a.failure() == nil && a.reply.Nil && !a.node.Slots.Empty() // one without slots may never have had it
 	}
-	if slices.ContainsFunc(answers, hasDropped) {
+	if !isReplica && slices.ContainsFunc(answers, hasDropped) {
 		s.withWorker(func() { s.Drop(s.worker, ix, search.Disputed) })
 		return
 	}

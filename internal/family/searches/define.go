@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"sigrun/internal/command"
+	"sigrun/internal/config"
 	"sigrun/internal/ds/postings"
 	"sigrun/internal/keyspace"
 	"sigrun/internal/logs"
@@ -104,9 +105,10 @@ func (f *family) create(c *command.Ctx) error {
 }
 
 // keepForCreator saves an expiring index that FT.CREATE has found under its name. Other primaries may
-// have dropped it already. The command then creates it there and succeeds, so it has to stay here.
+// have dropped it already, or do so before the command reaches them. It then creates the index there
+// and succeeds, so that has to stay here. This holds even if the mark is still on its way.
 func (f *family) keepForCreator(c *command.Ctx, ix *search.Index) {
-	if ix.Usage.Expiry() == search.Unmarked {
+	if !ix.Schema().Has(schema.Temporary) || !f.svc.Config.Bool(config.ClusterEnabled) {
 		return
 	}
 	_, err := f.svc.Open(c, c.Arg(1))
