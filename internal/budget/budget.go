@@ -179,6 +179,9 @@ func (b *Budget) room(lasting bool) int64 {
 	if b.shrinks && !lasting {
 		return usage.roomToShrink()
 	}
+	if lasting && b.pool.Claimed != nil && b.pool.Claimed() {
+		usage.Used = max(usage.Used, usage.MaxMemory)
+	}
 	return usage.room(lasting)
 }
 

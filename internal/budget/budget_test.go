@@ -61,6 +61,18 @@ func TestCommandsShareThePool(t *testing.T) {
 	}
 }
 
+func TestClaimedRoomIsLeftAlone(t *testing.T) {
+	pool := poolOf(Usage{MaxMemory: 100 * mb, Used: 20 * mb, Cache: true})
+	for _, claimed := range []bool{false, true} {
+		pool.Claimed = func() bool { return claimed }
+		b := pool.Open(0)
+		if !b.Keep(40*mb) || b.Keep(40*mb) == claimed {
+			t.Errorf("if claimed is %t, the error is %v", claimed, b.Err())
+		}
+		b.Close()
+	}
+}
+
 func TestWork(t *testing.T) {
 	b := Steps(100)
 	b.Allow(50)

@@ -46,9 +46,9 @@ type Hooks struct {
 	// Evict makes room before a command and reports whether there is enough. No shard is
 	// entered. It is needed while the state has MemoryLimit.
 	Evict func(w *Worker) bool
-	// EvictFirst, unless nil, starts to make room for n bytes of new data, and reports whether it has.
-	// own is the bytes of the command's keys. Later, another goroutine tells done whether the data fits.
-	EvictFirst func(n, own int64, done func(fits bool)) bool
+	// EvictFirst, unless nil, starts to make room for a write, and reports whether it has. If so,
+	// another goroutine calls the claim's Done later.
+	EvictFirst func(*Claim) bool
 	// DiskError returns the reply to a write. It is needed while the state has DiskError.
 	DiskError func() error
 	// AOFBroken reports whether the AOF cannot be written. A replica needs it while the state

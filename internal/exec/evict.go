@@ -4,7 +4,18 @@ import (
 	"errors"
 
 	"sigrun/internal/command"
+	"sigrun/internal/keyspace"
 )
+
+// Claim is a write that waits for a cache to make room.
+type Claim struct {
+	Bytes int64           // of new data
+	Keys  keyspace.Hashes // of the command; they must not be evicted for it
+	Own   int64           // about how many bytes their values take
+	// Done lets the write try again. If it is the last try, the write makes no further claim. Any
+	// goroutine may call it, once.
+	Done func(lastTry bool)
+}
 
 // errEvicting means that the request has to be held until awaitEviction releases it.
 var errEvicting = errors.New("postponed until keys are evicted")
@@ -20,22 +31,20 @@ func (w *Worker) awaitEviction(c *command.Ctx, n int64) bool {
 	if s.Input.LastTry == call {
 		return false
 	}
-	return evictFirst(n, bytesOfKeys(c), func(fits bool) {
+	claim := &Claim{Bytes: n, Keys: keyspace.Hashes{}}
+	for _, k := range c.Keys {
+		if o, ok := c.Tx.Peek(k); ok && !claim.Keys[k.Hash] {
+			claim.Own += int64(o.Class().Outside(o))
+		}
+		claim.Keys[k.Hash] = true
+	}
+	claim.Done = func(lastTry bool) {
 		s.Conn.Post(func(home *Worker) {
-			if !fits {
+			if lastTry {
 				s.Input.LastTry = call
 			}
 			s.Release(home.Turn.Now)
 		})
-	})
-}
-
-// bytesOfKeys is about how much memory the values of the command's keys take.
-func bytesOfKeys(c *command.Ctx) (bytes int64) {
-	for _, k := range c.Keys {
-		if o, ok := c.Tx.Peek(k); ok {
-			bytes += int64(o.Class().Outside(o))
-		}
 	}
-	return bytes
+	return evictFirst(claim)
 }

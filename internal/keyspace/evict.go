@@ -34,10 +34,13 @@ const quietSamples = 64
 // NewEvictor returns an evictor for one owner.
 func NewEvictor() *Evictor { return &Evictor{random: rng.NewRandom()} }
 
+// Hashes is a set of keys by their Key.Hash, in all databases.
+type Hashes map[uint64]bool
+
 // Evict deletes one key as the policy says and returns its size in bytes, with what
-// indexes have given back for it; 0 if there is none that may go. The owner of t holds
-// its gate and has no shard entered.
-func (e *Evictor) Evict(t *Txn) int64 {
+// indexes have given back for it; 0 if there is none that may go. It spares the keys in
+// except, which may be nil. The owner of t holds its gate and has no shard entered.
+func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
 	p := t.ks.Policy()
 	here := t.db
 	defer func() { t.db = here }()
@@ -52,7 +55,10 @@ func (e *Evictor) Evict(t *Txn) int64 {
 			c := e.pool[n-1]
 			e.pool = e.pool[:n-1]
 			indexed := t.ks.otherUsed.Load()
-			size := e.take(t, p, c)
+			size := int64(0)
+			if !except[c.hash] {
+				size = e.take(t, p, c)
+			}
 			e.spare = append(e.spare, c.key)
 			if size > 0 {
 				return size + max(0, indexed-t.ks.otherUsed.Load())

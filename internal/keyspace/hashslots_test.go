@@ -66,7 +66,7 @@ func TestEvictionIsFairToSmallSlots(t *testing.T) {
 	f.ks.SetPolicy(AllKeysRandom, 5, 10, 1)
 	e := Evictor{random: rng.New(1)}
 	for range 1000 {
-		e.Evict(f.Txn)
+		e.Evict(f.Txn, nil)
 	}
 	f.EnterAll()
 	defer f.Leave()
@@ -105,7 +105,7 @@ func TestHiddenSlots(t *testing.T) {
 	sweep()
 	expect(hidden, 20, 2000)
 	f.ks.SetPolicy(AllKeysLRU, 5, 10, 1)
-	for e := NewEvictor(); e.Evict(f.Txn) > 0; {
+	for e := NewEvictor(); e.Evict(f.Txn, nil) > 0; {
 	}
 	expect(hidden, 0, 2000)
 	expect(hash.SlotSet{}, 2000, 2000)

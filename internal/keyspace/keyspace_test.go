@@ -321,7 +321,7 @@ func TestEvict(t *testing.T) {
 		}
 		e := NewEvictor()
 		for range 500 {
-			if e.Evict(f.Txn) == 0 {
+			if e.Evict(f.Txn, nil) == 0 {
 				t.Fatalf("policy %d: nothing to evict", p)
 			}
 		}

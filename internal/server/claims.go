@@ -3,43 +3,72 @@ package server
 import (
 	"sync"
 	"sync/atomic"
+
+	"sigrun/internal/exec"
+	"sigrun/internal/keyspace"
 )
 
-// claim is a write that is too large for the margin above maxmemory. It waits until the cache has
-// evicted as much as it adds. Valkey evicts the same keys afterwards, and holds both for a while.
-type claim struct {
-	bytes int64
-	done  func(fits bool)
-}
-
-// claims are the writes that wait for eviction. It is safe for concurrent use.
+// claims are the writes that are too large for the margin above maxmemory. They wait until the cache
+// has evicted as much as they add. Valkey evicts the same keys afterwards, and holds both for a while.
+//
+// Eviction serves one claim at a time. The others only wait for its end, and then try again. By then
+// they may need nothing: several clients often ask for the same filter, or its same next layer.
+//
+// It is safe for concurrent use.
 type claims struct {
-	bytes atomic.Int64 // their sum; eviction aims that far below maxmemory, so that nobody refills the room
+	active atomic.Pointer[exec.Claim] // nil for none; changes under mu
 
-	mu    sync.Mutex
-	fresh []claim // the keeper has not seen them yet
+	mu     sync.Mutex
+	taken  bool // the keeper has seen the active claim
+	others []*exec.Claim
 }
 
-func (cs *claims) add(c claim) {
+// goal is what eviction aims at.
+type goal struct {
+	bytes  int64           // that may stay in use
+	except keyspace.Hashes // keys that have to stay
+}
+
+// goal is below limit while a claim is active, so that nobody refills the room.
+func (cs *claims) goal(limit int64) goal {
+	if c := cs.active.Load(); c != nil {
+		return goal{limit - c.Bytes, c.Keys}
+	}
+	return goal{bytes: limit}
+}
+
+func (cs *claims) any() bool { return cs.active.Load() != nil }
+
+func (cs *claims) add(c *exec.Claim) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	cs.bytes.Add(c.bytes)
-	cs.fresh = append(cs.fresh, c)
+	if !cs.any() {
+		cs.active.Store(c)
+		return
+	}
+	cs.others = append(cs.others, c)
 }
 
-// takeFresh returns the claims that were added since the last call. The caller has to end them.
-func (cs *claims) takeFresh() []claim {
+// take reports whether a claim has become active since the last call. If so, the caller has to call end.
+func (cs *claims) take() bool {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	taken := cs.fresh
-	cs.fresh = nil
-	return taken
+	if cs.taken || !cs.any() {
+		return false
+	}
+	cs.taken = true
+	return true
 }
 
-// end lets the writes try again. spare is how many bytes of new data eviction has made room for.
-func (cs *claims) end(taken []claim, spare int64) {
-	for _, c := range taken {
-		cs.bytes.Add(-c.bytes)
-		c.done(c.bytes <= spare)
+// end lets all writes try again. spare is how many bytes of new data eviction has made room for.
+func (cs *claims) end(spare int64) {
+	cs.mu.Lock()
+	served, others := cs.active.Swap(nil), cs.others
+	cs.taken, cs.others = false, nil
+	cs.mu.Unlock()
+
+	served.Done(served.Bytes > spare)
+	for _, c := range others {
+		c.Done(false)
 	}
 }

@@ -332,7 +332,7 @@ func (k *keeper) lookForLarge() {
 
 // evict goes on with what a command had no time for, and makes room for the writes that wait.
 func (k *keeper) evict() {
-	waiting := k.evictor.claims.takeFresh()
+	claimed := k.evictor.claims.take()
 	vanished := false
 	for more := true; more; {
 		vanished = k.do(func() { more = k.evictor.slice(k.worker) }) || vanished
@@ -340,10 +340,10 @@ func (k *keeper) evict() {
 	if vanished {
 		k.worker.Engine().Durability.Flush()
 	}
-	if len(waiting) > 0 {
+	if claimed {
 		spare := k.evictor.spare()
 		// The evicted keys leave gaps that are still resident, and too small for a large value.
-		k.reclaimer.Purge(func() { k.evictor.claims.end(waiting, spare) })
+		k.reclaimer.Purge(func() { k.evictor.claims.end(spare) })
 	}
 }
 

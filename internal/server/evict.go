@@ -140,8 +140,7 @@ func (v *evictor) evict(w *exec.Worker) bool {
 	if limit == 0 || v.s.engine.State.Any(state.Paused|state.WritesHeld|state.Loading) || v.ignored() {
 		return true
 	}
-	target := limit - v.claims.bytes.Load()
-	room := target - v.s.host.Meter.Limited()
+	room := v.claims.goal(limit).bytes - v.s.host.Meter.Limited()
 	if room >= 0 {
 		l.turn, l.next = v.turn.Load(), w.Stats.Calls
 		if room > max(limit/roomPart, roomBytes) {
@@ -152,7 +151,7 @@ func (v *evictor) evict(w *exec.Worker) bool {
 		return true
 	}
 	v.beyond()
-	switch v.free(w, target, v.tenacity()) {
+	switch v.free(w, limit, v.tenacity()) {
 	case freedEnough:
 		v.within()
 	case freedNothing:
@@ -165,13 +164,13 @@ func (v *evictor) evict(w *exec.Worker) bool {
 }
 
 // evictFirst implements exec.Hooks.EvictFirst.
-func (v *evictor) evictFirst(n, own int64, done func(fits bool)) bool {
+func (v *evictor) evictFirst(c *exec.Claim) bool {
 	usage := v.s.engine.Memory.Usage()
 	besideKeys := usage.Used - v.s.ks.Used()
-	if !usage.FitsAfterEviction(n, besideKeys+own) {
+	if !usage.FitsAfterEviction(c.Bytes, besideKeys+c.Own) {
 		return false
 	}
-	v.claims.add(claim{n, done})
+	v.claims.add(c)
 	v.turn.Add(1)
 	v.wake()
 	return true
@@ -190,11 +189,11 @@ func (v *evictor) spare() int64 {
 // to do.
 func (v *evictor) slice(w *exec.Worker) (more bool) {
 	limit := v.limit.Load()
-	target := limit - v.claims.bytes.Load()
-	if limit == 0 || v.s.engine.State.Any(keepsKeys) || v.ignored() || v.s.host.Meter.Limited() <= target {
+	target := v.claims.goal(limit)
+	if limit == 0 || v.s.engine.State.Any(keepsKeys) || v.ignored() || v.s.host.Meter.Limited() <= target.bytes {
 		return false
 	}
-	return v.free(w, target, sliceNanos) == outOfTime
+	return v.free(w, limit, sliceNanos) == outOfTime
 }
 
 // outcome is how an attempt to free memory ended.
@@ -209,25 +208,29 @@ const (
 // keysPerLook is how many keys are evicted between looks at the clock.
 const keysPerLook = 16
 
-// free evicts keys until less than limit is in use, for at most nanos.
+// free evicts keys until no more than limit is in use, less what is claimed, for at most nanos.
 func (v *evictor) free(w *exec.Worker, limit, nanos int64) outcome {
 	if v.s.ks.Policy() == keyspace.NoEviction || v.s.engine.State.Any(state.Importing) {
 		return freedNothing
 	}
 	began := clock.Real.Mono()
 	defer func() { v.s.engine.Stats.Delayed("eviction-cycle", clock.Real.Mono()-began) }()
-	over := v.s.host.Meter.Limited() - limit
+	used := v.s.host.Meter.Limited() // before the goal: a write whose claim has ended must not count twice
+	target := v.claims.goal(limit)
+	over := used - target.bytes
 	for n := 1; over > 0; n++ {
-		freed := w.Evictor.Evict(w.Tx)
+		freed := w.Evictor.Evict(w.Tx, target.except)
 		if freed == 0 {
-			if v.s.host.Meter.Limited() <= limit { // others have taken the last keys
+			if v.s.host.Meter.Limited() <= target.bytes { // others have taken the last keys
 				return freedEnough
 			}
 			return freedNothing
 		}
 		over -= freed
 		if n%keysPerLook == 0 {
-			over = v.s.host.Meter.Limited() - limit // others may be evicting too
+			used = v.s.host.Meter.Limited() // others may be evicting too
+			target = v.claims.goal(limit)
+			over = used - target.bytes
 			if over > 0 && clock.Real.Mono()-began > nanos {
 				return outOfTime
 			}

@@ -32,7 +32,7 @@ func TestCacheEvictsForALargeWrite(t *testing.T) {
 	for _, g := range []greedy{
 		{"", "BF.RESERVE k 0.001 15000000"},
 		{"", "CMS.INITBYDIM k" + largeSketch},
-		{"BF.RESERVE k 0.001 1 EXPANSION 14000000; BF.ADD k a", "BF.MADD k b c"},
+		{growingFilter, "BF.MADD k b c"},
 		{"JSON.SET k $ " + jsonArray("0", 5000), "JSON.SET k $[*] " + jsonText(5000)},
 	} {
 		_, c := startEvictingCache(t, "volatile-lru")
@@ -101,6 +101,40 @@ func TestCacheEvictsForSeveralClients(t *testing.T) {
 	testkit.Eventually(t, "the same data on the replica", func() bool {
 		return c.MustDo("DEBUG", "DIGEST").Text == replica.MustDo("DEBUG", "DIGEST").Text
 	})
+}
+
+// Only the first of these writes needs the room.
+func TestCacheEvictsOnceForTheSameWrite(t *testing.T) {
+	for _, loops := range []string{"1", "4"} {
+		s, c := startEvictingCache(t, "volatile-lru", "--io-threads", loops)
+		converse(t, c, growingFilter+"; CLIENT PAUSE 600000 WRITE")
+		var writers []*testkit.Client
+		for i := range 4 {
+			writer := s.Dial(t)
+			writer.Send("BF.ADD", "k", strconv.Itoa(i))
+			writers = append(writers, writer)
+		}
+		awaitInfo(t, c, "blocked_clients:4")
+		c.MustDo("CLIENT", "UNPAUSE")
+		for _, writer := range writers {
+			if got, err := writer.Receive(); err != nil || got.Int() != 1 {
+				t.Errorf("got %q and %v", got.Raw, err)
+			}
+		}
+		converse(t, c, "BF.CARD k => :5")
+		if keys := c.MustDo("DBSIZE").Int(); keys < 100 {
+			t.Errorf("%d keys are left with %s loops", keys, loops)
+		}
+	}
+}
+
+// growingFilter makes a Bloom filter that takes 30 MB for its next item.
+const growingFilter = "BF.RESERVE k 0.001 1 EXPANSION 14000000; BF.ADD k a"
+
+func TestCacheSparesTheKeyOfTheWrite(t *testing.T) {
+	_, c := startEvictingCache(t, "volatile-ttl")
+	converse(t, c, growingFilter+"; EXPIRE k 1000") // so it is the first to go
+	converse(t, c, "BF.INSERT k NOCREATE ITEMS b => *[:1")
 }
 
 func TestFullCacheGroupsManyRows(t *testing.T) {
