@@ -69,7 +69,8 @@ func TestLoadingAsThePeer(t *testing.T) {
 		loaded := make(chan struct{})
 		go func() {
 			defer close(loaded)
-			s.Restart("--dir", maker.Dir, "--key-load-delay", "1000", "--loading-process-events-interval-bytes", "1024")
+			s.Restart("--dir", maker.Dir, "--key-load-delay", "1000", "--loading-process-events-interval-bytes", "1024",
+				"--slowlog-log-slower-than", "-1") // on a busy machine any command can be slow
 		}()
 		c = dialSoon(t, s.Addr)
 		testkit.Eventually(t, "the first bytes", func() bool {
