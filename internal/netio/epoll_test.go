@@ -439,11 +439,12 @@ func TestInputEndsRest(t *testing.T) {
 	c := dial(t, addr)
 	h.rest.Store(int64(time.Hour))
 	for range 20 {
-		for range 3 { // the loop has looked at the clock, and found nothing due
+		var before int64
+		for range 3 { // by the last time, the loop has usually looked at the clock and found nothing due
+			before = h.crons.Load() // a Cron after the last input begins a new rest, so it has to count
 			c.send("echo x\n")
 			c.expect("+x")
 		}
-		before := h.crons.Load()
 		testkit.Eventually(t, "Cron", func() bool {
 			clk.Advance(time.Millisecond)
 			return h.crons.Load() > before
