@@ -1,0 +1,91 @@
+package keyspace
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"testing"
+)
+
+// recorder follows the keys that start with "doc", and lists what it hears as "database name".
+type recorder struct {
+	t     *testing.T
+	heard []string
+}
+
+func (*recorder) Follows(_ int, key []byte) bool { return bytes.HasPrefix(key, []byte("doc")) }
+func (*recorder) Flushed(Global, int)            {}
+func (*recorder) Swapped(Global, int, int)       {}
+
+func (r *recorder) Changed(changes Changes) {
+	for db, k := range changes.Keys {
+		if _, found := changes.Stored(db, k); !found {
+			r.t.Errorf("the journal's key %q does not lead to its value", k.B)
+		}
+		r.heard = append(r.heard, fmt.Sprintf("%d %s", db, k.B))
+	}
+}
+
+// followed returns a fixture that has entered all shards, and its follower.
+func followed(t *testing.T) (*fixture, *recorder) {
+	f := newFixture(t)
+	r := &recorder{t: t}
+	f.EnterAll()
+	f.Global().Follow(r)
+	return f, r
+}
+
+func (f *fixture) write(db int, name string) {
+	f.Select(db)
+	f.Set(KeyOf([]byte(name)), []byte("v"), NoExpiry)
+}
+
+// The names lie end to end in one array, so a wrong length would garble all that follow.
+func TestJournalKeepsNamesApart(t *testing.T) {
+	f, r := followed(t)
+	f.write(0, "doc")
+	f.write(0, "doc") // a repetition is left out
+	f.write(1, "doc")
+	f.write(1, "other")
+	f.write(1, "doc:doc:1")
+	f.write(1, "doc:1") // the end of the name before it
+	f.write(1, "doc")
+	f.Leave()
+
+	want := []string{"0 doc", "1 doc", "1 doc:doc:1", "1 doc:1", "1 doc"}
+	if !slices.Equal(r.heard, want) {
+		t.Errorf("the follower heard %q, want %q", r.heard, want)
+	}
+}
+
+func TestJournalReleasesLargeArrays(t *testing.T) {
+	const keys = 20_000
+	f, r := followed(t)
+	for i := range keys {
+		f.write(0, fmt.Sprint("doc:", i))
+	}
+	f.Leave()
+
+	if len(r.heard) != keys {
+		t.Errorf("the follower heard of %d keys, want %d", len(r.heard), keys)
+	}
+	if kept := cap(f.journal.entries) + cap(f.journal.names); kept > 0 {
+		t.Errorf("the journal keeps arrays of %d elements", kept)
+	}
+}
+
+func TestAfterCatchUpWaitsForTheFollower(t *testing.T) {
+	f, r := followed(t)
+	call := func(name string) { AfterCatchUp(f.Txn, func() { r.heard = append(r.heard, name) }) }
+	call("at once")
+	f.write(0, "doc:1")
+	call("later")
+	CatchUp(f.Txn)
+	f.write(0, "doc:2")
+	f.Leave()
+
+	want := []string{"at once", "0 doc:1", "later", "0 doc:2"}
+	if !slices.Equal(r.heard, want) {
+		t.Errorf("the order was %q, want %q", r.heard, want)
+	}
+}
