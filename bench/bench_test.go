@@ -145,11 +145,17 @@ func TestEveryCell(t *testing.T) {
 		t.Fatalf("%d of %d cells", len(figures.Cells), len(cells))
 	}
 	alone := []string{"heap-10m", "insight-p16"}
+	withoutPeer := func(why string, names ...string) {
+		alone = append(alone, names...)
+		for _, name := range names {
+			t.Run(name, func(t *testing.T) { testkit.NotRun(t, errors.New("the peer's figure needs "+why)) })
+		}
+	}
 	if _, err := exec.LookPath("redis-server"); err != nil && !hasTLS(testkit.PeerBinary(t)) {
-		alone = append(alone, "tls-get-p1", "tls-get-p16", "set-tls-1m", "get-tls-1m")
+		withoutPeer("a server that was built with TLS", "tls-get-p1", "tls-get-p16", "set-tls-1m", "get-tls-1m")
 	}
 	if peerTool("valkey-benchmark") == "" {
-		alone = append(alone, "generator-p1", "generator-p16", "cli-ping")
+		withoutPeer("Valkey's own tools", "generator-p1", "generator-p16", "cli-ping")
 	}
 	for _, got := range figures.Cells {
 		if got.Ours != nil && got.More[noModules] != 0 && os.Getenv("CI") != "true" {
