@@ -176,10 +176,12 @@ func (b *Budget) charge(n int64, lasting bool) bool {
 // room is how many bytes the running commands may hold together after a charge of this one.
 func (b *Budget) room(lasting bool) int64 {
 	usage := b.pool.Usage()
-	if b.shrinks && !lasting {
+	onlyToFreeMemory := b.shrinks && !lasting
+	if onlyToFreeMemory {
 		return usage.roomToShrink()
 	}
-	if lasting && b.pool.Claimed != nil && b.pool.Claimed() {
+	freeRoomIsClaimed := lasting && b.pool.Claimed != nil && b.pool.Claimed()
+	if freeRoomIsClaimed {
 		usage.Used = max(usage.Used, usage.MaxMemory)
 	}
 	return usage.room(lasting)

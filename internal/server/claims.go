@@ -37,12 +37,13 @@ func (cs *claims) goal(limit int64) goal {
 	return goal{bytes: limit}
 }
 
-func (cs *claims) any() bool { return cs.active.Load() != nil }
+// pending reports whether a write waits for eviction.
+func (cs *claims) pending() bool { return cs.active.Load() != nil }
 
 func (cs *claims) add(c *exec.Claim) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	if !cs.any() {
+	if !cs.pending() {
 		cs.active.Store(c)
 		return
 	}
@@ -53,7 +54,7 @@ func (cs *claims) add(c *exec.Claim) {
 func (cs *claims) take() bool {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	if cs.taken || !cs.any() {
+	if cs.taken || !cs.pending() {
 		return false
 	}
 	cs.taken = true

@@ -209,22 +209,35 @@ type calm struct {
 
 // confirm takes the answers of a round. It returns those that count, or nil.
 func (c *calm) confirm(answers []*answer) []*answer {
-	moves, moving := map[string]int64{}, false
-	for _, a := range answers {
-		if n := a.reply.At(atMoves); !n.Nil {
-			moves[a.node.ID], moving = n.Int(), moving || n.Int() < 0
-		}
-	}
+	moves, moving := movesOf(answers)
+	firstRound := c.moves == nil
+	moved := !firstRound && !maps.Equal(moves, c.moves)
 	switch {
 	case len(moves) == 0:
 		return answers
-	case moving, c.moves != nil && !maps.Equal(moves, c.moves):
+	case moving, moved:
 		*c = calm{disturbed: true} // a pause follows, and what moves in that must not cause another
 		return nil
-	case c.moves == nil:
+	case firstRound:
 		*c = calm{moves: moves}
 		return nil
 	}
-	answers, c.candidate, c.disturbed = c.candidate, answers, false
-	return answers
+	confirmed := c.candidate // no key has moved from the round before it to this one
+	c.candidate = answers
+	c.disturbed = false
+	return confirmed
+}
+
+// movesOf returns the count of moves of each node with open slots, and whether keys are on their way.
+func movesOf(answers []*answer) (moves map[string]int64, moving bool) {
+	moves = map[string]int64{}
+	for _, a := range answers {
+		n := a.reply.At(atMoves)
+		if n.Nil {
+			continue
+		}
+		moves[a.node.ID] = n.Int()
+		moving = moving || n.Int() < 0
+	}
+	return moves, moving
 }
