@@ -26,12 +26,13 @@ func (r *recorder) Changed(changes Changes) {
 	}
 }
 
-// followed returns a fixture that has entered all shards, and its follower.
+// followed returns a fixture and its follower.
 func followed(t *testing.T) (*fixture, *recorder) {
 	f := newFixture(t)
 	r := &recorder{t: t}
 	f.EnterAll()
 	f.Global().Follow(r)
+	f.Leave()
 	return f, r
 }
 
@@ -43,6 +44,7 @@ func (f *fixture) write(db int, name string) {
 // The names lie end to end in one array, so a wrong length would garble all that follow.
 func TestJournalKeepsNamesApart(t *testing.T) {
 	f, r := followed(t)
+	f.EnterAll()
 	f.write(0, "doc")
 	f.write(0, "doc") // a repetition is left out
 	f.write(1, "doc")
@@ -61,10 +63,7 @@ func TestJournalKeepsNamesApart(t *testing.T) {
 func TestJournalReleasesLargeArrays(t *testing.T) {
 	const keys = 20_000
 	f, r := followed(t)
-	for i := range keys {
-		f.write(0, fmt.Sprint("doc:", i))
-	}
-	f.Leave()
+	f.setMany("doc:%d", keys, NoExpiry)
 
 	if len(r.heard) != keys {
 		t.Errorf("the follower heard of %d keys, want %d", len(r.heard), keys)
@@ -77,6 +76,7 @@ func TestJournalReleasesLargeArrays(t *testing.T) {
 func TestAfterCatchUpWaitsForTheFollower(t *testing.T) {
 	f, r := followed(t)
 	call := func(name string) { AfterCatchUp(f.Txn, func() { r.heard = append(r.heard, name) }) }
+	f.EnterAll()
 	call("at once")
 	f.write(0, "doc:1")
 	call("later")

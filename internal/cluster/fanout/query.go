@@ -149,12 +149,15 @@ func (q *query) conclude(c *command.Ctx, answers []*answer) error {
 		}
 	}
 	if !covers(answers, q.view) {
-		if q.calm = (calm{}); len(q.targets) > known {
+		q.calm = calm{}
+		foundNewTargets := len(q.targets) > known
+		if foundNewTargets {
 			return q.ask(c)
 		}
 		return q.retry(c, errMoving)
 	}
-	switch answers = q.calm.confirm(answers); {
+	answers = q.calm.confirm(answers)
+	switch {
 	case answers == nil && q.calm.disturbed:
 		return q.retry(c, errMoving)
 	case answers == nil:
