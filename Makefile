@@ -19,7 +19,7 @@ RACE_CLUSTERS := '^Test(TLS|FailedMigrations|Handover|KeysLeftBehind|DirtySlots|
 
 # Packages whose tests run again with the net.Conn driver, the only driver outside
 # Linux.
-PORTABLE_PKGS = $(patsubst %,./%,$(wildcard internal/netio internal/loadgen internal/exec internal/server test/compat test/replication))
+PORTABLE_PKGS = $(patsubst %,./%,$(wildcard internal/net/netio internal/tools/loadgen internal/exec internal/server test/compat test/e2e/replication))
 
 # Long tests that do not depend on the driver: they either start no Sigrun or send
 # it one command at a time.
@@ -73,7 +73,7 @@ staticcheck: ## find bugs and dead code that vet misses
 	$(GO) tool staticcheck ./...
 
 lint: ## check the project's style rules: layers, doors, sizes, comments
-	$(GO) test -count=1 ./internal/lint
+	$(GO) test -count=1 ./internal/testkit/lint
 
 # go vet type-checks the tests too, so that they stay portable.
 cross: ## type-check for the other supported systems
@@ -107,14 +107,14 @@ test-unit: peers ## run all tests once
 	$(call with_faults,$(GO) test -count=1 -timeout 30m ./...)
 
 test-invariants: peers ## run tests with all invariants checked
-	$(GO) test -count=1 -timeout 30m -tags invariants ./internal/... ./test/replication
+	$(GO) test -count=1 -timeout 30m -tags invariants ./internal/... ./test/e2e/replication
 
 test-portable: peers ## run tests with the net.Conn driver
 	$(GO) test -count=1 -timeout 30m -tags portable -skip $(OF_NO_DRIVER) $(PORTABLE_PKGS)
 
 race: peers ## run tests under the race detector
-	CGO_ENABLED=1 $(GO) test -count=1 -timeout 30m -race -skip $(OF_FILES) . $(RACE_PKGS) ./test/clients ./test/replication ./test/sentinels
-	CGO_ENABLED=1 $(GO) test -count=1 -timeout 30m -race -run $(RACE_CLUSTERS) ./test/clusters
+	CGO_ENABLED=1 $(GO) test -count=1 -timeout 30m -race -skip $(OF_FILES) . $(RACE_PKGS) ./test/e2e/clients ./test/e2e/replication ./test/e2e/sentinel
+	CGO_ENABLED=1 $(GO) test -count=1 -timeout 30m -race -run $(RACE_CLUSTERS) ./test/e2e/cluster
 
 # Downloads go into .cache/.
 peers: ## download the Valkey and Redis servers that tests need
@@ -127,18 +127,18 @@ compat: peers ## compare against Valkey; RAPID='-rapid.checks=5000' runs longer
 
 # The whole fault matrix; `make test-all` runs a sample of it.
 faults: peers ## run the whole fault matrix
-	$(call with_faults,SIGRUN_FAULTS=all $(GO) test -count=1 -timeout 120m -v ./test/faults ./test/linear)
+	$(call with_faults,SIGRUN_FAULTS=all $(GO) test -count=1 -timeout 120m -v ./test/robustness/faults ./test/robustness/linearizability)
 	SIGRUN_FAULTS=all $(GO) test -count=1 -timeout 60m -v -run 'Flips$$|^TestLongestStrings$$' ./internal/server
 
 fleets: peers ## run mixed fleets of Sigrun, Valkey and Redis through many faults
-	$(call with_faults,SIGRUN_FAULTS=all $(GO) test -count=1 -timeout 120m -v ./test/fleets)
+	$(call with_faults,SIGRUN_FAULTS=all $(GO) test -count=1 -timeout 120m -v ./test/e2e/fleets)
 
 # Needs root and iproute2, for network namespaces.
 sentinels: peers ## kill, pause and cut off primaries under mixed Sentinels
-	$(call with_faults,SIGRUN_FAULTS=all $(GO) test -count=1 -timeout 60m -v ./test/sentinels)
+	$(call with_faults,SIGRUN_FAULTS=all $(GO) test -count=1 -timeout 60m -v ./test/e2e/sentinel)
 
 clusters: peers ## run all mixed clusters, and send 10 million hostile bus packets
-	$(call with_faults,SIGRUN_FAULTS=all $(GO) test -count=1 -v ./test/clusters)
+	$(call with_faults,SIGRUN_FAULTS=all $(GO) test -count=1 -v ./test/e2e/cluster)
 	$(GO) test -count=1 -v ./internal/cluster -packets 10000000
 
 # `make test-all` plays the first 200 seeds.
@@ -148,7 +148,7 @@ sim: ## simulate fleets with SEEDS (10000) seeds; SEED=n prints the trace of one
 # Runs real client libraries against a real process, after downloading the non-Go
 # ones into .cache/. Needs python3 with pip, node with npm, and a JDK with mvn.
 clients: peers ## test client libraries, applications and redis_exporter; CLIENTS='-run TestClients/sigrun/Jedis' selects some
-	$(GO) test -count=1 -timeout 60m -v -tags clients -run 'TestClients|TestApplications|TestTimeSeries|TestSearch|TestSentinel|TestCluster|TestExporter' ./test/clients $(CLIENTS)
+	$(GO) test -count=1 -timeout 60m -v -tags clients -run 'TestClients|TestApplications|TestTimeSeries|TestSearch|TestSentinel|TestCluster|TestExporter' ./test/e2e/clients $(CLIENTS)
 
 # Needs root, mmdebstrap and bubblewrap. It changes nothing outside temporary folders and .cache/.
 # Building without the compiler's profile saves minutes, and gives packages of the same form.
@@ -158,7 +158,7 @@ test-packages: ## install and run the packages, the image and the Helm chart
 
 # Needs the languages of `make clients`, and the ports that the README uses.
 readme: ## run the README's commands as they are printed
-	$(call with_faults,$(GO) test -count=1 -timeout 30m -v -tags clients ./test/readme)
+	$(call with_faults,$(GO) test -count=1 -timeout 30m -v -tags clients ./test/e2e/readme)
 
 # BENCH='-scale 0.05 -rounds 2' gives a quick first look. BENCH=-check fails if a
 # bar is missed.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"sigrun"
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
 )
 

@@ -9,13 +9,13 @@ import (
 	"slices"
 	"time"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/version"
 	"sigrun/internal/config"
-	"sigrun/internal/logs"
-	"sigrun/internal/netio"
+	"sigrun/internal/net/netio"
 	"sigrun/internal/server"
-	"sigrun/internal/version"
-	"sigrun/internal/vfs"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/vfs"
 )
 
 // Options configure a server. The zero value gives an in-memory server without a

@@ -6,7 +6,7 @@ import (
 	"runtime"
 	"time"
 
-	"sigrun/internal/loadgen"
+	"sigrun/internal/tools/loadgen"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"sigrun/internal/hash"
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/testkit"
 )
 
@@ -112,7 +112,7 @@ func (c *sixNodes) assignRoles() (err error) {
 			return err
 		}
 		ids = append(ids, id.Text)
-		insist(s, "OK", "CLUSTER", "ADDSLOTSRANGE", strconv.Itoa(i*hash.Slots/shards), strconv.Itoa((i+1)*hash.Slots/shards-1))
+		insist(s, "OK", "CLUSTER", "ADDSLOTSRANGE", strconv.Itoa(i*hashslot.Slots/shards), strconv.Itoa((i+1)*hashslot.Slots/shards-1))
 		insist(c.nodes[shards+i], "OK", "CLUSTER", "REPLICATE", id.Text)
 	}
 	for i, id := range ids {

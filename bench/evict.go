@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"time"
 
-	"sigrun/internal/loadgen"
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
+	"sigrun/internal/tools/loadgen"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"sigrun/bench/host"
-	"sigrun/internal/loadgen"
 	"sigrun/internal/testkit"
+	"sigrun/internal/tools/loadgen"
 )
 
 const handOvers = 40_000 // there and back

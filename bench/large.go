@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"sigrun/bench/pipelines"
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
 )
 
 // largeLoad is a load whose requests or replies are large. In its commands the word V stands

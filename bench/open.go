@@ -9,7 +9,7 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 
 	"sigrun/bench/witness"
-	"sigrun/internal/loadgen"
+	"sigrun/internal/tools/loadgen"
 )
 
 const openConns = 8

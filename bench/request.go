@@ -4,8 +4,8 @@ import (
 	"math/bits"
 
 	"sigrun/bench/pipelines"
-	"sigrun/internal/loadgen"
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
+	"sigrun/internal/tools/loadgen"
 )
 
 // newRequest returns pipelines of n commands, whose numbers come from src.

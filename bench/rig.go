@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"sigrun/bench/host"
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"sigrun/bench/host"
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
 )
 

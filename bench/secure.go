@@ -11,8 +11,8 @@ import (
 	"strconv"
 	"strings"
 
-	"sigrun/internal/loadgen"
 	"sigrun/internal/testkit"
+	"sigrun/internal/tools/loadgen"
 )
 
 // secured measures the CPU time of a load per operation over TLS.

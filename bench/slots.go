@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sigrun/internal/hash"
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/testkit"
 )
 
@@ -107,7 +107,7 @@ func slotMove(latency bool) func(r *rig) (outcome, error) {
 	return func(r *rig) (outcome, error) {
 		var keys []string
 		for i := 0; int64(len(keys)) < r.scaled(memoryKeys); i++ {
-			if key := strconv.AppendInt([]byte("key:"), 1e11+int64(i), 10); hash.Slot(key) < movedSlots {
+			if key := strconv.AppendInt([]byte("key:"), 1e11+int64(i), 10); hashslot.Slot(key) < movedSlots {
 				keys = append(keys, string(key))
 			}
 		}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"sigrun/bench/pipelines"
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
 )
 
 const (

@@ -160,7 +160,7 @@ func (b *build) goTool(args ...string) (string, error) {
 
 // sourceVersion reads the constant instead of importing it, which would tie the two go.mod files together.
 func sourceVersion() (string, error) {
-	source, err := os.ReadFile("../internal/version/version.go")
+	source, err := os.ReadFile("../internal/base/version/version.go")
 	match := regexp.MustCompile(`Sigrun\s+= "(.+)"`).FindSubmatch(source)
 	if match == nil {
 		return "", cmp.Or(err, errors.New("package version has no constant Sigrun"))

@@ -4,8 +4,8 @@ package pipelines
 import (
 	"slices"
 
-	"sigrun/internal/loadgen"
 	"sigrun/internal/testkit"
+	"sigrun/internal/tools/loadgen"
 )
 
 // A digit in a request's template is written as this byte; a run of them is one

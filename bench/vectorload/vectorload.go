@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"sigrun/internal/client"
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
+	"sigrun/internal/net/client"
 )
 
 // Load is what to send. In its commands "~" is a blank within a word, and BLOB a new vector.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
 )
 

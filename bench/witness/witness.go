@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"sigrun/bench/host"
+	"sigrun/internal/sys/thread"
 	"sigrun/internal/testkit"
-	"sigrun/internal/thread"
 )
 
 const (

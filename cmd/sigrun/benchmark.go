@@ -3,7 +3,7 @@ package main
 import (
 	"os"
 
-	"sigrun/internal/benchmark"
+	"sigrun/internal/tools/benchmark"
 )
 
 func runBenchmark(name string, args []string) int {

@@ -8,25 +8,25 @@ import (
 	"strconv"
 	"strings"
 
-	"sigrun/internal/aof/check"
-	"sigrun/internal/clock"
-	"sigrun/internal/examine"
-	"sigrun/internal/logs"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/persist"
+	"sigrun/internal/persist/rdbstat"
 	"sigrun/internal/server"
+	"sigrun/internal/storage/aof/aofcheck"
+	"sigrun/internal/sys/logs"
 )
 
 // runCheckAOF examines an append-only file or all those of a manifest, mends the
 // end if it is told to, and exits with 0 if they are sound then.
 func runCheckAOF(name string, args []string) int {
 	l := logs.New(logs.Options{PID: os.Getpid(), Clock: clock.Real, Stdout: os.Stdout})
-	values, err := examine.New(clock.Real, nil)
+	values, err := rdbstat.New(clock.Real, nil)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
 	defer values.Close()
-	o := check.Options{FS: watched(), Values: values, Out: os.Stdout, Clock: clock.Real, Tool: filepath.Base(name), Confirm: confirm, Logf: l.Logf}
+	o := aofcheck.Options{FS: watched(), Values: values, Out: os.Stdout, Clock: clock.Real, Tool: filepath.Base(name), Confirm: confirm, Logf: l.Logf}
 	switch {
 	case len(args) == 1 && isVersion(args[0]):
 		printVersion("valkey-check-aof")
@@ -53,10 +53,10 @@ func runCheckAOF(name string, args []string) int {
 }
 
 // checkAndLoad is check.Check with a server that tries the commands.
-func checkAndLoad(o *check.Options) (valid bool) {
+func checkAndLoad(o *aofcheck.Options) (valid bool) {
 	err := server.Rehearse(func(r *persist.Rehearsal) {
 		o.Load = r.Load
-		valid = check.Check(o)
+		valid = aofcheck.Check(o)
 		if r.Partial {
 			fmt.Fprintln(os.Stderr, "Note: not all keys were loaded, to save memory. "+
 				"The options of some commands can only be checked if their key exists.")

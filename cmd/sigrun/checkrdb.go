@@ -7,17 +7,17 @@ import (
 	"os"
 	"strconv"
 
-	"sigrun/internal/clock"
-	"sigrun/internal/examine"
-	"sigrun/internal/rdb/check"
-	"sigrun/internal/vfs"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/persist/rdbstat"
+	"sigrun/internal/storage/rdb/rdbcheck"
+	"sigrun/internal/sys/vfs"
 )
 
 // rdbOptions are those of check-rdb.
 type rdbOptions struct {
 	path    string
 	stats   bool
-	format  examine.Format
+	format  rdbstat.Format
 	output  string // file for the figures; "" for the standard output
 	biggest int    // keys to name
 }
@@ -47,7 +47,7 @@ func parseRDBOptions(args []string) (o rdbOptions, err error) {
 		case "--output":
 			o.output = args[0]
 		case "--format":
-			o.format, known = examine.Formats[args[0]]
+			o.format, known = rdbstat.Formats[args[0]]
 		case "--biggest":
 			o.biggest, err = strconv.Atoi(args[0])
 			known = err == nil && o.biggest >= 0
@@ -61,7 +61,7 @@ func parseRDBOptions(args []string) (o rdbOptions, err error) {
 	}
 	if o.biggest < 0 {
 		o.biggest = 0
-		if o.format == examine.JSON {
+		if o.format == rdbstat.JSON {
 			o.biggest = biggestInJSON
 		}
 	}
@@ -79,14 +79,14 @@ func runCheckRDB(name string, args []string) int {
 		fmt.Fprintf(os.Stderr, "Usage: %s <rdb-file-name> [--format table|info|csv|json] [--stats] [--biggest <n>] [--output <file>]\n", name)
 		return 1
 	}
-	stats := examine.NewStats(clock.Millis(clock.Real), o.biggest)
-	values, err := examine.New(clock.Real, nil)
+	stats := rdbstat.NewStats(clock.Millis(clock.Real), o.biggest)
+	values, err := rdbstat.New(clock.Real, nil)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
 	defer values.Close()
-	if o.stats || o.format == examine.JSON {
+	if o.stats || o.format == rdbstat.JSON {
 		values.Stats = stats
 	}
 	ok, err := o.check(values, stats)
@@ -100,9 +100,9 @@ func runCheckRDB(name string, args []string) int {
 }
 
 // check examines the file and prints what it found.
-func (o *rdbOptions) check(values *examine.Values, stats *examine.Stats) (ok bool, err error) {
+func (o *rdbOptions) check(values *rdbstat.Values, stats *rdbstat.Stats) (ok bool, err error) {
 	report := io.Writer(os.Stdout)
-	if o.format == examine.JSON && o.output == "" {
+	if o.format == rdbstat.JSON && o.output == "" {
 		report = io.Discard // the document has it all
 	}
 	f, err := vfs.Open(watched(), o.path)
@@ -111,12 +111,12 @@ func (o *rdbOptions) check(values *examine.Values, stats *examine.Stats) (ok boo
 		return false, fmt.Errorf("Cannot open file %s: %s", o.path, vfs.Reason(err))
 	}
 	defer f.Close()
-	found := check.Check(f, report, check.Options{Name: o.path, Values: values, Counted: func() {
-		if o.stats && o.format != examine.JSON {
+	found := rdbcheck.Check(f, report, rdbcheck.Options{Name: o.path, Values: values, Counted: func() {
+		if o.stats && o.format != rdbstat.JSON {
 			err = o.print(func(w io.Writer) error { stats.Print(w, o.format); return nil })
 		}
 	}})
-	if o.format == examine.JSON {
+	if o.format == rdbstat.JSON {
 		err = o.print(func(w io.Writer) error { return stats.PrintJSON(w, o.path, found) })
 	}
 	return found.OK, err

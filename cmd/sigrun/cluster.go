@@ -11,7 +11,7 @@ import (
 	"runtime"
 	"syscall"
 
-	"sigrun/internal/devcluster"
+	"sigrun/internal/tools/devcluster"
 )
 
 func runCluster(name string, args []string) int {

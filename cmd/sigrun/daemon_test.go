@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"testing"
 
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/internal/vfs"
 )
 
 // TestDaemonize: with daemonize yes the program returns, and the server goes on in the

@@ -11,10 +11,10 @@ import (
 	"strconv"
 	"strings"
 
-	"sigrun/internal/cli"
-	"sigrun/internal/proc"
-	"sigrun/internal/seccomp"
-	"sigrun/internal/version"
+	"sigrun/internal/base/version"
+	"sigrun/internal/sys/proc"
+	"sigrun/internal/sys/seccomp"
+	"sigrun/internal/tools/cli"
 )
 
 // applet is one of the programs in the binary.

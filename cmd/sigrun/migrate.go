@@ -19,9 +19,9 @@ import (
 	"syscall"
 	"time"
 
-	"sigrun/internal/move"
-	"sigrun/internal/move/remote"
-	"sigrun/internal/vfs"
+	"sigrun/internal/sys/vfs"
+	"sigrun/internal/tools/migrate"
+	"sigrun/internal/tools/migrate/remote"
 )
 
 const migrateUsage = `Usage: %[1]s [OPTION]... SOURCE TARGET          move a running server's data
@@ -65,7 +65,7 @@ const (
 
 // migrateFlags is the command line of migrate.
 type migrateFlags struct {
-	options                      move.Options
+	options                      migrate.Options
 	source, target               sideFlags
 	verify, json, yes, noCutOver bool
 }
@@ -91,19 +91,19 @@ func runMigrate(name string, args []string) int {
 	if !f.noCutOver {
 		f.options.Confirm = f.confirm
 	}
-	run := move.Run
+	run := migrate.Run
 	if f.verify {
-		run = move.Verify
+		run = migrate.Verify
 	}
 	err := run(ctx, f.options)
 	if err == nil {
 		return 0
 	}
-	f.print(move.Event{Step: move.Failed, Message: err.Error()})
+	f.print(migrate.Event{Step: migrate.Failed, Message: err.Error()})
 	switch {
-	case errors.Is(err, move.ErrDifferent):
+	case errors.Is(err, migrate.ErrDifferent):
 		return exitDifferent
-	case errors.Is(err, move.ErrBusy), errors.Is(err, move.ErrIncomplete), errors.Is(err, move.ErrDeclined):
+	case errors.Is(err, migrate.ErrBusy), errors.Is(err, migrate.ErrIncomplete), errors.Is(err, migrate.ErrDeclined):
 		return exitUndecided
 	}
 	return exitTrouble
@@ -181,12 +181,12 @@ func (f *migrateFlags) parse(args []string) (err error) {
 	return nil
 }
 
-func (f *migrateFlags) print(e move.Event) {
+func (f *migrateFlags) print(e migrate.Event) {
 	switch {
 	case f.json:
 		line, _ := json.Marshal(e) // an event holds only strings, integers and booleans
 		fmt.Printf("%s\n", line)
-	case e.Step == move.Failed:
+	case e.Step == migrate.Failed:
 		fmt.Fprintln(os.Stderr, e)
 	default:
 		fmt.Println(e)
@@ -219,10 +219,10 @@ func (s *sideFlags) define(set *flag.FlagSet, name string) {
 	set.StringVar(&s.key, name+"-key", "", "")
 }
 
-func (s *sideFlags) side(url string) (move.Side, error) {
+func (s *sideFlags) side(url string) (migrate.Side, error) {
 	e, err := remote.ParseURL(url)
 	if err != nil {
-		return move.Side{}, err
+		return migrate.Side{}, err
 	}
 	e.Password = cmp.Or(e.Password, os.Getenv("SIGRUN_"+strings.ToUpper(s.name)+"_PASSWORD"))
 	switch host, port, _ := net.SplitHostPort(s.address); {
@@ -233,7 +233,7 @@ func (s *sideFlags) side(url string) (move.Side, error) {
 	case s.caCert != "" || s.cert != "" || s.key != "":
 		err = errors.New("certificates need a rediss:// URL")
 	}
-	return move.Side{Endpoint: e, PeerAddr: s.address}, err
+	return migrate.Side{Endpoint: e, PeerAddr: s.address}, err
 }
 
 func (s *sideFlags) loadAuthorities(config *tls.Config) error {

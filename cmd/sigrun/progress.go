@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"sigrun/internal/clock"
-	"sigrun/internal/vfs"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/sys/vfs"
 )
 
 // The times after which a tool says how far it has come with a file, at first and

@@ -20,14 +20,14 @@ import (
 
 	"sigrun/internal/acl"
 	"sigrun/internal/admin/savecmd"
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/version"
 	"sigrun/internal/command/catalog"
 	"sigrun/internal/config"
-	"sigrun/internal/logs"
-	"sigrun/internal/proc"
 	"sigrun/internal/server"
-	"sigrun/internal/version"
-	"sigrun/internal/vfs"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/proc"
+	"sigrun/internal/sys/vfs"
 )
 
 // runServer serves until it is told to stop.

@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"sigrun/internal/command/catalog"
-	"sigrun/internal/logs"
+	"sigrun/internal/sys/logs"
 )
 
 // startReport keeps the last warnings of the start. If the start fails they go to the

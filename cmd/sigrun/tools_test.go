@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/internal/vfs"
 )
 
 // tool is a binary under the name of one of its tools.

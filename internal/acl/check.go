@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"sigrun/internal/base/glob"
+	"sigrun/internal/base/num"
 	"sigrun/internal/command"
-	"sigrun/internal/glob"
-	"sigrun/internal/num"
 )
 
 // Reason is why something was denied. If a user's selectors give different reasons, the

@@ -4,8 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"sigrun/internal/base/ring"
 	"sigrun/internal/command"
-	"sigrun/internal/ring"
 )
 
 // Context is where something was denied.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sigrun/internal/resp"
+	"sigrun/internal/net/resp"
 )
 
 // Reasons why a rule is invalid, as reported to clients and in the log.

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sigrun/internal/glob"
+	"sigrun/internal/base/glob"
 )
 
 // access is what a command does with a key.

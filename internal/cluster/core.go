@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"sigrun/internal/base/rng"
 	"sigrun/internal/cluster/wire"
-	"sigrun/internal/logs"
-	"sigrun/internal/rng"
+	"sigrun/internal/sys/logs"
 )
 
 // core is the state that all parts of a machine share.

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"time"
 
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/cluster/wire"
-	"sigrun/internal/hash"
 )
 
 // detector decides which nodes have failed, and whether this node may serve clients.
@@ -146,7 +146,7 @@ func (d *detector) assess() {
 	switch {
 	case s.voters > 0 && s.reachable < d.quorum:
 		reason, delay = "I am part of a minority partition.", min(max(c.settings.NodeTimeout, minRejoinDelay), maxRejoinDelay)
-	case s.voters == 0 || c.settings.FullCoverage && s.served < hash.Slots:
+	case s.voters == 0 || c.settings.FullCoverage && s.served < hashslot.Slots:
 		reason = "At least one hash slot is not served by any available node. Please check the 'cluster-require-full-coverage' configuration."
 	}
 	if delay > 0 {

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/cluster/wire"
-	"sigrun/internal/invariant"
 )
 
 // election lets a replica stand for its primary, and a primary vote.

@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
+	"sigrun/internal/base/rng"
 	"sigrun/internal/cluster/nodesconf"
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/cluster/wire"
-	"sigrun/internal/rng"
 	"sigrun/internal/testkit"
 )
 

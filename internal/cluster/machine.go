@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"time"
 
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/cluster/nodesconf"
 	"sigrun/internal/cluster/wire"
-	"sigrun/internal/invariant"
-	"sigrun/internal/rng"
 )
 
 // Machine is the cluster state of one server. It is not safe for concurrent use.

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"sigrun/internal/cluster/wire"
-	"sigrun/internal/logs"
+	"sigrun/internal/sys/logs"
 )
 
 // Action is something that the driver has to do: Dial, Send, Hangup or Log.

@@ -1,8 +1,8 @@
 package cluster
 
 import (
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/cluster/wire"
-	"sigrun/internal/invariant"
 )
 
 // Receive handles a packet, and may keep parts of it. It reports whether the packet came from a

@@ -3,8 +3,8 @@ package cluster
 import (
 	"slices"
 
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/cluster/wire"
-	"sigrun/internal/invariant"
 )
 
 // promises is what other nodes rely on, as of the end of a step.

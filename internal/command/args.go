@@ -3,8 +3,8 @@ package command
 import (
 	"bytes"
 
-	"sigrun/internal/hash"
-	"sigrun/internal/num"
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/base/num"
 )
 
 // Args reads the arguments of a command from left to right and remembers the
@@ -97,7 +97,7 @@ func Text(b []byte) string {
 // Slot reads the number of a hash slot. It returns 0 after an error.
 func (a *Args) Slot() int {
 	n, ok := num.ParseInt(a.Next())
-	if !ok || n < 0 || n >= hash.Slots {
+	if !ok || n < 0 || n >= hashslot.Slots {
 		a.Fail(ReplyError("ERR Invalid or out of range slot"))
 		return 0
 	}

@@ -3,9 +3,9 @@ package command
 import (
 	"math"
 
-	"sigrun/internal/keyspace"
-	"sigrun/internal/num"
-	"sigrun/internal/resp"
+	"sigrun/internal/base/num"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/keyspace"
 )
 
 // Block is how a command waits that found nothing to do.

@@ -1,8 +1,8 @@
 package command
 
 import (
-	"sigrun/internal/bigbuf"
-	"sigrun/internal/budget"
+	"sigrun/internal/sys/bigbuf"
+	"sigrun/internal/sys/budget"
 )
 
 // meter is the state behind Ctx.Budget.

@@ -1,11 +1,11 @@
 package command
 
 import (
-	"sigrun/internal/budget"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/rdb"
-	"sigrun/internal/resp"
-	"sigrun/internal/value"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/budget"
 )
 
 // Handler runs a command inside an open transaction. It parses all of its

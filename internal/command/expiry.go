@@ -3,8 +3,8 @@ package command
 import (
 	"math"
 
-	"sigrun/internal/keyspace"
-	"sigrun/internal/num"
+	"sigrun/internal/base/num"
+	"sigrun/internal/storage/keyspace"
 )
 
 // Expiry is what the options of a command say about when its keys expire. The

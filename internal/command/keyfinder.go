@@ -1,6 +1,6 @@
 package command
 
-import "sigrun/internal/keyspace"
+import "sigrun/internal/storage/keyspace"
 
 // KeyFinder finds and hashes the keys of command lines, and reuses its memory. The zero
 // value is ready. The keys are views of the command line.

@@ -3,7 +3,7 @@ package command
 import (
 	"errors"
 
-	"sigrun/internal/num"
+	"sigrun/internal/base/num"
 )
 
 // KeyPos is where a key is among the arguments and what the command does to it.

@@ -1,6 +1,6 @@
 package command
 
-import "sigrun/internal/resp"
+import "sigrun/internal/net/resp"
 
 // ModuleInfo names a set of built-in commands that other servers get from a module.
 // Clients look for the name and the version before they use the commands.

@@ -3,8 +3,8 @@ package command
 import (
 	"slices"
 
-	"sigrun/internal/feed"
-	"sigrun/internal/offheap"
+	"sigrun/internal/storage/feed"
+	"sigrun/internal/sys/offheap"
 )
 
 // Outcome is what a handler leaves for the executor besides its reply. Handlers fill it

@@ -3,9 +3,9 @@ package command
 import (
 	"strings"
 
-	"sigrun/internal/glob"
-	"sigrun/internal/num"
-	"sigrun/internal/value"
+	"sigrun/internal/base/glob"
+	"sigrun/internal/base/num"
+	"sigrun/internal/storage/value"
 )
 
 const (

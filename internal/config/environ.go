@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"sigrun/internal/vfs"
+	"sigrun/internal/sys/vfs"
 )
 
 // The name of a variable that is a setting: SIGRUN_ and the setting's name in capitals,

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"sigrun/internal/vfs"
+	"sigrun/internal/sys/vfs"
 )
 
 // FS is what config needs of the file system. Names given to it are absolute.

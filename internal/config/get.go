@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"sigrun/internal/glob"
+	"sigrun/internal/base/glob"
 )
 
 // A Pair is a setting's name and its value as text.

@@ -2,21 +2,21 @@ package config
 
 import "strings"
 
-// A value is what a setting is set to. It is never changed once it is in a
+// stored is the value of a setting. It is never changed once it is in a
 // Store.
-type value struct {
+type stored struct {
 	num  int64  // a number, a bool as 0 or 1, an enum's number, a set of flags
 	str  string // a string, or the CONFIG GET text of a setting made of several parts
 	list any    // the parts of such a setting, of the type that its accessor returns
 }
 
 // same reports whether two values of one setting mean the same.
-func (v value) same(w value) bool { return v.num == w.num && v.str == w.str }
+func (v stored) same(w stored) bool { return v.num == w.num && v.str == w.str }
 
 // input is what a kind parses a value from.
 type input struct {
 	words  []string
-	old    value
+	old    stored
 	more   bool         // an earlier line of the file has set it: a list that may be spread over lines goes on
 	fs     FS           // nil if there is none
 	curDir string       // what a relative directory is relative to
@@ -27,12 +27,12 @@ type input struct {
 type kind interface {
 	// parse turns words into a value. The error's text is the reason that a
 	// client is given.
-	parse(in input) (value, error)
+	parse(in input) (stored, error)
 	// text is what CONFIG GET answers.
-	text(v value) string
+	text(v stored) string
 	// lines are what a rewritten file says; none means that the setting must
 	// not be in the file at all.
-	lines(v, def value) []fileLine
+	lines(v, def stored) []fileLine
 }
 
 // fileLine is the part of a config file's line that follows the name.
@@ -54,24 +54,24 @@ type boolKind struct{}
 
 const errNotBool = reason("argument must be 'yes' or 'no'")
 
-func (boolKind) parse(in input) (value, error) {
+func (boolKind) parse(in input) (stored, error) {
 	switch {
 	case strings.EqualFold(in.words[0], "yes"):
-		return value{num: 1}, nil
+		return stored{num: 1}, nil
 	case strings.EqualFold(in.words[0], "no"):
-		return value{}, nil
+		return stored{}, nil
 	}
-	return value{}, errNotBool
+	return stored{}, errNotBool
 }
 
-func (boolKind) text(v value) string {
+func (boolKind) text(v stored) string {
 	if v.num != 0 {
 		return "yes"
 	}
 	return "no"
 }
 
-func (k boolKind) lines(v, def value) []fileLine {
+func (k boolKind) lines(v, def stored) []fileLine {
 	return []fileLine{{k.text(v), v.num != def.num}}
 }
 
@@ -95,19 +95,19 @@ func optionalChecked(check func(string) error) stringKind {
 	return stringKind{optional: true, check: check}
 }
 
-func (k stringKind) parse(in input) (value, error) {
+func (k stringKind) parse(in input) (stored, error) {
 	s := in.words[0]
 	if k.check != nil && (s != "" || !k.optional) {
 		if err := k.check(s); err != nil {
-			return value{}, err
+			return stored{}, err
 		}
 	}
-	return value{str: s}, nil
+	return stored{str: s}, nil
 }
 
-func (stringKind) text(v value) string { return v.str }
+func (stringKind) text(v stored) string { return v.str }
 
-func (k stringKind) lines(v, def value) []fileLine {
+func (k stringKind) lines(v, def stored) []fileLine {
 	if k.optional && v.str == "" {
 		return nil
 	}
@@ -142,24 +142,24 @@ func flagEnum(conflict func(int64) error, none string, names ...string) enumKind
 	return k
 }
 
-func (k enumKind) parse(in input) (value, error) {
+func (k enumKind) parse(in input) (stored, error) {
 	if len(in.words) == 0 {
-		return value{}, k.errUnknown()
+		return stored{}, k.errUnknown()
 	}
 	var num int64
 	for _, word := range in.words {
 		i := k.find(word)
 		if i < 0 {
-			return value{}, k.errUnknown()
+			return stored{}, k.errUnknown()
 		}
 		num |= k.numbers[i]
 	}
 	if k.conflict != nil {
 		if err := k.conflict(num); err != nil {
-			return value{}, err
+			return stored{}, err
 		}
 	}
-	return value{num: num}, nil
+	return stored{num: num}, nil
 }
 
 // find is the index of name in any case, or -1.
@@ -176,7 +176,7 @@ func (k enumKind) errUnknown() error {
 	return reason("argument(s) must be one of the following: " + strings.Join(k.names, ", "))
 }
 
-func (k enumKind) text(v value) string {
+func (k enumKind) text(v stored) string {
 	if !k.flags || v.num == 0 {
 		for i, n := range k.numbers {
 			if n == v.num {
@@ -194,6 +194,6 @@ func (k enumKind) text(v value) string {
 	return strings.Join(names, " ")
 }
 
-func (k enumKind) lines(v, def value) []fileLine {
+func (k enumKind) lines(v, def stored) []fileLine {
 	return []fileLine{{k.text(v), v.num != def.num}}
 }

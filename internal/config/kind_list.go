@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sigrun/internal/num"
+	"sigrun/internal/base/num"
 )
 
 // maxBindAddresses is how many addresses one listener binds.
@@ -23,18 +23,18 @@ const (
 // bound is found out by who binds them.
 type bindKind struct{}
 
-func (bindKind) parse(in input) (value, error) {
+func (bindKind) parse(in input) (stored, error) {
 	if len(in.words) > maxBindAddresses {
-		return value{}, errTooManyBinds
+		return stored{}, errTooManyBinds
 	}
-	return value{str: strings.Join(in.words, " "), list: append([]string(nil), in.words...)}, nil
+	return stored{str: strings.Join(in.words, " "), list: append([]string(nil), in.words...)}, nil
 }
 
-func (bindKind) text(v value) string { return v.str }
+func (bindKind) text(v stored) string { return v.str }
 
 // lines leave the default out even of a file that says it: the addresses that
 // it stands for may change with the system.
-func (bindKind) lines(v, def value) []fileLine {
+func (bindKind) lines(v, def stored) []fileLine {
 	if v.same(def) {
 		return nil
 	}
@@ -60,9 +60,9 @@ type SavePoint struct {
 // to it; an empty list empties it.
 type saveKind struct{}
 
-func (saveKind) parse(in input) (value, error) {
+func (saveKind) parse(in input) (stored, error) {
 	if len(in.words)%2 != 0 {
-		return value{}, errSave
+		return stored{}, errSave
 	}
 	var points []SavePoint
 	if in.more && len(in.words) > 0 {
@@ -72,7 +72,7 @@ func (saveKind) parse(in input) (value, error) {
 		seconds, ok1 := readLong(in.words[i])
 		changes, ok2 := readLong(in.words[i+1])
 		if !ok1 || !ok2 || seconds < 1 || changes < 0 {
-			return value{}, errSave
+			return stored{}, errSave
 		}
 		points = append(points, SavePoint{seconds, changes})
 	}
@@ -81,19 +81,19 @@ func (saveKind) parse(in input) (value, error) {
 		b = appendWord(b, strconv.FormatInt(p.Seconds, 10))
 		b = appendWord(b, strconv.FormatInt(p.Changes, 10))
 	}
-	return value{str: string(b), list: points}, nil
+	return stored{str: string(b), list: points}, nil
 }
 
-func savePoints(v value) []SavePoint {
+func savePoints(v stored) []SavePoint {
 	points, _ := v.list.([]SavePoint)
 	return points
 }
 
-func (saveKind) text(v value) string { return v.str }
+func (saveKind) text(v stored) string { return v.str }
 
 // lines always mention the save points: a file without them means the default,
 // which may be another one in the next version.
-func (saveKind) lines(v, _ value) []fileLine { return []fileLine{{orEmpty(v.str), true}} }
+func (saveKind) lines(v, _ stored) []fileLine { return []fileLine{{orEmpty(v.str), true}} }
 
 // readLong reads an integer with an optional sign and leading zeros. The empty
 // string is 0, and what does not fit is cut to the largest or smallest int64.
@@ -116,21 +116,21 @@ func appendWord(b []byte, word string) []byte {
 // percentilesKind is a list of percentiles: []float64.
 type percentilesKind struct{}
 
-func (percentilesKind) parse(in input) (value, error) {
+func (percentilesKind) parse(in input) (stored, error) {
 	percentiles := make([]float64, 0, len(in.words))
 	var b []byte
 	for _, word := range in.words {
 		p, ok := num.ParseFloat([]byte(word))
 		if !ok {
-			return value{}, errPercentile
+			return stored{}, errPercentile
 		}
 		if p < 0 || p > 100 {
-			return value{}, errPercentileBounds
+			return stored{}, errPercentileBounds
 		}
 		percentiles = append(percentiles, p)
 		b = appendWord(b, percentileText(p))
 	}
-	return value{str: string(b), list: percentiles}, nil
+	return stored{str: string(b), list: percentiles}, nil
 }
 
 // percentileText is p with up to six decimals.
@@ -139,9 +139,9 @@ func percentileText(p float64) string {
 	return strings.TrimSuffix(strings.TrimRight(s, "0"), ".")
 }
 
-func (percentilesKind) text(v value) string { return v.str }
+func (percentilesKind) text(v stored) string { return v.str }
 
-func (percentilesKind) lines(v, _ value) []fileLine { return []fileLine{{orEmpty(v.str), true}} }
+func (percentilesKind) lines(v, _ stored) []fileLine { return []fileLine{{orEmpty(v.str), true}} }
 
 // oomValuesKind is what is added to the kernel's out-of-memory score of a
 // primary, a replica and a background child: [3]int.
@@ -151,15 +151,15 @@ type oomValuesKind struct{}
 // a relative one can make up for any start.
 const maxOOMScore = 2000
 
-func (oomValuesKind) parse(in input) (value, error) {
+func (oomValuesKind) parse(in input) (stored, error) {
 	var values [3]int
 	if len(in.words) != len(values) {
-		return value{}, errWordCount
+		return stored{}, errWordCount
 	}
 	for i, word := range in.words {
 		n, ok := readLong(word)
 		if !ok || n < -maxOOMScore || n > maxOOMScore {
-			return value{}, errOOMValues
+			return stored{}, errOOMValues
 		}
 		values[i] = int(n)
 	}
@@ -167,11 +167,11 @@ func (oomValuesKind) parse(in input) (value, error) {
 	for _, n := range values {
 		b = appendWord(b, strconv.Itoa(n))
 	}
-	return value{str: string(b), list: values}, nil
+	return stored{str: string(b), list: values}, nil
 }
 
-func (oomValuesKind) text(v value) string { return v.str }
+func (oomValuesKind) text(v stored) string { return v.str }
 
-func (oomValuesKind) lines(v, def value) []fileLine {
+func (oomValuesKind) lines(v, def stored) []fileLine {
 	return []fileLine{{v.str, v.str != def.str}}
 }

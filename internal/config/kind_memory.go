@@ -3,7 +3,7 @@ package config
 import (
 	"strings"
 
-	"sigrun/internal/num"
+	"sigrun/internal/base/num"
 )
 
 // memoryKind is a number of bytes. It may be said as a part of the memory that the
@@ -13,7 +13,7 @@ type memoryKind struct{ numberKind }
 
 const errPercent = reason("percentage argument must be between 1 and 100 inclusive")
 
-func (k memoryKind) parse(in input) (value, error) {
+func (k memoryKind) parse(in input) (stored, error) {
 	digits, isPercent := strings.CutSuffix(in.words[0], "%")
 	if !isPercent {
 		return k.numberKind.parse(in)
@@ -21,21 +21,21 @@ func (k memoryKind) parse(in input) (value, error) {
 	n, ok := num.ParseInt([]byte(digits))
 	switch {
 	case !ok || in.memory == nil || in.memory() <= 0:
-		return value{}, errNotSize
+		return stored{}, errNotSize
 	case n < 1 || n > 100:
-		return value{}, errPercent
+		return stored{}, errPercent
 	}
-	return value{num: in.memory() / 100 * n, str: in.words[0]}, nil
+	return stored{num: in.memory() / 100 * n, str: in.words[0]}, nil
 }
 
-func (k memoryKind) text(v value) string {
+func (k memoryKind) text(v stored) string {
 	if v.str != "" {
 		return v.str
 	}
 	return k.numberKind.text(v)
 }
 
-func (k memoryKind) lines(v, def value) []fileLine {
+func (k memoryKind) lines(v, def stored) []fileLine {
 	if v.str != "" {
 		return []fileLine{{text: v.str, force: true}}
 	}

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sigrun/internal/num"
+	"sigrun/internal/base/num"
 )
 
 // numberForm is how a number is spelled.
@@ -63,18 +63,18 @@ func (k numberKind) clampedTo(floor, ceil int64) numberKind {
 	return k
 }
 
-func (k numberKind) parse(in input) (value, error) {
+func (k numberKind) parse(in input) (stored, error) {
 	n, err := k.read(in.words[0])
 	if err != nil {
-		return value{}, err
+		return stored{}, err
 	}
 	if err := k.checkBounds(n); err != nil {
-		return value{}, err
+		return stored{}, err
 	}
 	if k.floor != 0 || k.ceil != 0 {
 		n = min(max(n, k.floor), k.ceil)
 	}
-	return value{num: n}, nil
+	return stored{num: n}, nil
 }
 
 // read parses s in the kind's form, without a look at the bounds.
@@ -187,7 +187,7 @@ func (k numberKind) checkBounds(n int64) error {
 	return fmt.Errorf("argument must be between %d and %d inclusive", k.lo, k.hi)
 }
 
-func (k numberKind) text(v value) string {
+func (k numberKind) text(v stored) string {
 	switch {
 	case k.form == octalForm:
 		return strconv.FormatUint(uint64(v.num), 8)
@@ -199,7 +199,7 @@ func (k numberKind) text(v value) string {
 	return strconv.FormatInt(v.num, 10)
 }
 
-func (k numberKind) lines(v, def value) []fileLine {
+func (k numberKind) lines(v, def stored) []fileLine {
 	text := k.text(v)
 	if k.form != plainForm && k.form != octalForm && (v.num > 0 || k.form == sizeForm) {
 		text = sizeText(uint64(v.num))

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sigrun/internal/vfs"
+	"sigrun/internal/sys/vfs"
 )
 
 const (
@@ -49,26 +49,26 @@ var clientClasses = [numClientClasses]string{"normal", "replica", "pubsub"}
 // outputLimitsKind is OutputLimits. What is not mentioned keeps its limits.
 type outputLimitsKind struct{}
 
-func (outputLimitsKind) parse(in input) (value, error) {
+func (outputLimitsKind) parse(in input) (stored, error) {
 	if len(in.words)%4 != 0 {
-		return value{}, errLimitWords
+		return stored{}, errLimitWords
 	}
 	limits, _ := in.old.list.(OutputLimits)
 	for w := in.words; len(w) > 0; w = w[4:] {
 		class := classOf(w[0])
 		if class < 0 {
-			return value{}, errLimitClass
+			return stored{}, errLimitClass
 		}
 		hard, ok1 := ParseSize(w[1])
 		soft, ok2 := ParseSize(w[2])
 		seconds, ok3 := readLong(w[3])
 		tooLong := seconds == math.MaxInt64 // what does not fit, too
 		if !ok1 || !ok2 || !ok3 || seconds < 0 || tooLong {
-			return value{}, errLimitValue
+			return stored{}, errLimitValue
 		}
 		limits[class] = OutputLimit{hard, soft, seconds}
 	}
-	return value{str: limits.text(), list: limits}, nil
+	return stored{str: limits.text(), list: limits}, nil
 }
 
 // classOf is the class that name in any case means, or -1.
@@ -99,9 +99,9 @@ func (l OutputLimits) text() string {
 	return string(b)
 }
 
-func (outputLimitsKind) text(v value) string { return v.str }
+func (outputLimitsKind) text(v stored) string { return v.str }
 
-func (outputLimitsKind) lines(v, def value) []fileLine {
+func (outputLimitsKind) lines(v, def stored) []fileLine {
 	limits, defaults := v.list.(OutputLimits), def.list.(OutputLimits)
 	lines := make([]fileLine, 0, numClientClasses)
 	for i, l := range limits {
@@ -150,7 +150,7 @@ var eventLetters = []struct {
 // notifyKind is a set of event classes, each a letter.
 type notifyKind struct{}
 
-func (notifyKind) parse(in input) (value, error) {
+func (notifyKind) parse(in input) (stored, error) {
 	var bits int64
 next:
 	for i := 0; i < len(in.words[0]); i++ {
@@ -160,13 +160,13 @@ next:
 				continue next
 			}
 		}
-		return value{}, errEventClass
+		return stored{}, errEventClass
 	}
-	return value{num: bits}, nil
+	return stored{num: bits}, nil
 }
 
 // text leaves out n beside A: the servers whose clients read this do so too.
-func (notifyKind) text(v value) string {
+func (notifyKind) text(v stored) string {
 	var b []byte
 	all := v.num&NotifyAll == NotifyAll
 	for _, e := range eventLetters {
@@ -177,7 +177,7 @@ func (notifyKind) text(v value) string {
 	return string(b)
 }
 
-func (k notifyKind) lines(v, def value) []fileLine {
+func (k notifyKind) lines(v, def stored) []fileLine {
 	return []fileLine{{quote(k.text(v)), v.num != def.num}}
 }
 
@@ -185,27 +185,27 @@ func (k notifyKind) lines(v, def value) []fileLine {
 // path.
 type dirKind struct{}
 
-func (dirKind) parse(in input) (value, error) {
+func (dirKind) parse(in input) (stored, error) {
 	dir := in.words[0]
 	if dir == "" {
-		return value{}, errEmptyDir
+		return stored{}, errEmptyDir
 	}
 	if !filepath.IsAbs(dir) {
 		dir = filepath.Join(in.curDir, dir)
 	}
 	if in.fs == nil {
-		return value{str: filepath.Clean(dir)}, nil
+		return stored{str: filepath.Clean(dir)}, nil
 	}
 	dir, err := in.fs.ResolveDir(dir)
 	if err != nil {
-		return value{}, reason(vfs.Reason(err))
+		return stored{}, reason(vfs.Reason(err))
 	}
-	return value{str: dir}, nil
+	return stored{str: dir}, nil
 }
 
-func (dirKind) text(v value) string { return v.str }
+func (dirKind) text(v stored) string { return v.str }
 
-func (dirKind) lines(v, _ value) []fileLine { return []fileLine{{quote(v.str), true}} }
+func (dirKind) lines(v, _ stored) []fileLine { return []fileLine{{quote(v.str), true}} }
 
 // Primary is where a replica replicates from. The zero Primary is none.
 type Primary struct {
@@ -216,24 +216,24 @@ type Primary struct {
 // replicaOfKind is a Primary, or "no one".
 type replicaOfKind struct{}
 
-func (replicaOfKind) parse(in input) (value, error) {
+func (replicaOfKind) parse(in input) (stored, error) {
 	if len(in.words) != 2 {
-		return value{}, errWordCount
+		return stored{}, errWordCount
 	}
 	if strings.EqualFold(in.words[0], "no") && strings.EqualFold(in.words[1], "one") {
-		return value{list: Primary{}}, nil
+		return stored{list: Primary{}}, nil
 	}
 	port, ok := readLong(in.words[1])
 	if !ok || port < 0 || port > math.MaxUint16 {
-		return value{}, errPrimaryPort
+		return stored{}, errPrimaryPort
 	}
 	p := Primary{in.words[0], int(port)}
-	return value{str: p.Host + " " + strconv.Itoa(p.Port), list: p}, nil
+	return stored{str: p.Host + " " + strconv.Itoa(p.Port), list: p}, nil
 }
 
-func (replicaOfKind) text(v value) string { return v.str }
+func (replicaOfKind) text(v stored) string { return v.str }
 
-func (replicaOfKind) lines(v, _ value) []fileLine {
+func (replicaOfKind) lines(v, _ stored) []fileLine {
 	if v.str == "" {
 		return nil
 	}

@@ -3,13 +3,13 @@ package config
 import (
 	"math"
 
-	values "sigrun/internal/value"
+	"sigrun/internal/storage/value"
 )
 
 // Limits are the settings about the forms of values.
-func (s *Store) Limits() *values.Limits {
+func (s *Store) Limits() *value.Limits {
 	n := func(id ID) int { return int(min(s.Int(id), math.MaxInt)) }
-	return &values.Limits{
+	return &value.Limits{
 		ListSize:     n(ListMaxListpackSize),
 		ListCompress: n(ListCompressDepth),
 		HashEntries:  n(HashMaxListpackEntries),

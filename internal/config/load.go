@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"sigrun/internal/vfs"
+	"sigrun/internal/sys/vfs"
 )
 
 // A FileError is a line of a config file that makes no sense.

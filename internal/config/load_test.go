@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/vfs"
+	"sigrun/internal/sys/vfs"
 )
 
 // tree is a file system in memory with some files in it.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"sigrun/internal/vfs"
+	"sigrun/internal/sys/vfs"
 )
 
 // ErrNoFile is Rewrite's answer to a server that was started without a file.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/vfs"
+	"sigrun/internal/sys/vfs"
 )
 
 // always are the lines that every rewritten file has.

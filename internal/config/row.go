@@ -34,10 +34,10 @@ func (r *row) has(f Flags) bool { return r.flags&f == f }
 // parse turns the words that follow the name into a value. One word that holds
 // the whole list of a MultiArg setting is taken apart: CONFIG SET gives no
 // other, and a file may quote the list.
-func (r *row) parse(in input) (value, error) {
+func (r *row) parse(in input) (stored, error) {
 	if !r.has(MultiArg) {
 		if len(in.words) != 1 {
-			return value{}, errWordCount
+			return stored{}, errWordCount
 		}
 	} else if len(in.words) == 1 {
 		in.words = splitList(in.words[0])

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sigrun/internal/ds/series"
+	"sigrun/internal/module/timeseries/series"
 )
 
 // seriesRows are the settings of time series, with the names that Redis 8 gives them.

@@ -1,6 +1,6 @@
 package config
 
-import "sigrun/internal/num"
+import "sigrun/internal/base/num"
 
 // sketchRows are the settings of sketches. All but the first have the names that Redis 8 gives them.
 var sketchRows = []row{

@@ -34,7 +34,7 @@ func (e *SetError) Error() string {
 // change is one setting on its way through Set.
 type change struct {
 	entry
-	old, new value
+	old, new stored
 }
 
 // update is one call of Set. It holds the lock of its store.
@@ -165,7 +165,7 @@ func (u *update) takeBack(ran []call) {
 	}
 }
 
-func (s *Store) input(words []string, old value) input {
+func (s *Store) input(words []string, old stored) input {
 	return input{words: words, old: old, fs: s.opt.FS, curDir: s.value(Dir).str, memory: s.opt.Memory}
 }
 

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"sigrun/internal/invariant"
+	"sigrun/internal/base/invariant"
 )
 
 // Options are what a Store needs from the world. All of it may be left out.
@@ -43,7 +43,7 @@ type Options struct {
 // costs one atomic load; the writers take turns.
 type Store struct {
 	nums [numIDs]atomic.Int64
-	vals [numIDs]atomic.Pointer[value]
+	vals [numIDs]atomic.Pointer[stored]
 
 	opt Options
 
@@ -51,7 +51,7 @@ type Store struct {
 	hooks      []hook
 	takingBack bool // see TakingBack
 	rewriters  []rewriter
-	defaults   [numIDs]value
+	defaults   [numIDs]stored
 	given      [numIDs]bool // set by anybody
 	warned     [numIDs]bool // that setting it has no effect yet
 	file       string       // absolute name of the config file, or ""
@@ -77,8 +77,8 @@ func New(opt Options) *Store {
 		s.publish(r.id, v)
 	}
 	if opt.Sentinel {
-		s.publish(Port, value{num: sentinelPort})
-		s.publish(ProtectedMode, value{num: 0})
+		s.publish(Port, stored{num: sentinelPort})
+		s.publish(ProtectedMode, stored{num: 0})
 	}
 	return s
 }
@@ -88,12 +88,12 @@ func New(opt Options) *Store {
 const sentinelPort = 26379
 
 // parseDefault is the default of r, which no check may refuse.
-func (s *Store) parseDefault(r *row) value {
+func (s *Store) parseDefault(r *row) stored {
 	switch {
 	case r.id == Dir:
-		return value{str: s.opt.WorkDir}
+		return stored{str: s.opt.WorkDir}
 	case r.id == ReplicaOf:
-		return value{list: Primary{}}
+		return stored{list: Primary{}}
 	}
 	v, err := r.parse(input{words: []string{r.def}})
 	if err != nil {
@@ -116,12 +116,12 @@ func scriptShare(total, usual int64) int64 {
 }
 
 // publish makes v the value of a setting. REQUIRES: mu, but in New and Load.
-func (s *Store) publish(id ID, v value) {
+func (s *Store) publish(id ID, v stored) {
 	s.vals[id].Store(&v)
 	s.nums[id].Store(v.num)
 }
 
-func (s *Store) value(id ID) value { return *s.vals[id].Load() }
+func (s *Store) value(id ID) stored { return *s.vals[id].Load() }
 
 // Int is a number, the number of an enum, or a set of bits.
 func (s *Store) Int(id ID) int64 {

@@ -3,7 +3,7 @@ package config
 import (
 	"strings"
 
-	"sigrun/internal/resp"
+	"sigrun/internal/net/resp"
 )
 
 // blanks are the bytes that C calls white space.

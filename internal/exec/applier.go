@@ -4,12 +4,12 @@ import (
 	"errors"
 	"time"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/batch"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/keyspace"
+	"sigrun/internal/storage/keyspace"
 )
 
 // Applier runs the replication stream of a primary on a replica.

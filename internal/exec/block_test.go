@@ -8,12 +8,12 @@ import (
 	"testing"
 	"time"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/rng"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/testkit"
 )
 

@@ -6,8 +6,8 @@ import (
 	"sigrun/internal/exec/call"
 	"sigrun/internal/exec/multi"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/pubsub"
-	"sigrun/internal/resp"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/notify/pubsub"
 )
 
 // caller is the command.Caller of a frame. It is how a handler reaches back to its session

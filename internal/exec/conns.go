@@ -8,8 +8,8 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec/blocking"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/logs"
-	"sigrun/internal/netio"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/sys/logs"
 )
 
 // Open implements netio.Handler.

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"sigrun/internal/exec/state"
-	"sigrun/internal/netio"
+	"sigrun/internal/net/netio"
 )
 
 // Cron implements netio.Handler. It does a loop's periodic work, hz times a second.

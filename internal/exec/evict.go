@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"sigrun/internal/command"
-	"sigrun/internal/keyspace"
+	"sigrun/internal/storage/keyspace"
 )
 
 // Claim is a write that waits for a cache to make room.

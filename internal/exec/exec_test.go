@@ -12,19 +12,19 @@ import (
 	"testing"
 	"time"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/command"
 	"sigrun/internal/command/catalog"
 	"sigrun/internal/config"
+	"sigrun/internal/datatype/keycmd"
+	"sigrun/internal/datatype/list/listcmd"
+	"sigrun/internal/datatype/stringcmd"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/family/generic"
-	"sigrun/internal/family/lists"
-	"sigrun/internal/family/pubsub"
-	str "sigrun/internal/family/strings"
-	"sigrun/internal/feed"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/netio"
-	"sigrun/internal/rng"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/notify/pubsubcmd"
+	"sigrun/internal/storage/feed"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/testkit"
 )
 
@@ -52,7 +52,7 @@ func (r *rig) gathered() (n uint64) {
 func newRig(t *testing.T, loops int, clk clock.Clock) *rig {
 	t.Helper()
 	all := map[string]command.Handler{}
-	for _, h := range []map[string]command.Handler{Handlers(), str.Handlers(), lists.Handlers(), generic.Handlers(), pubsub.Handlers()} {
+	for _, h := range []map[string]command.Handler{Handlers(), stringcmd.Handlers(), listcmd.Handlers(), keycmd.Handlers(), pubsubcmd.Handlers()} {
 		maps.Copy(all, h)
 	}
 	table, err := command.NewTable(catalog.Specs(), all)

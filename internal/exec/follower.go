@@ -7,7 +7,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec/batch"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/keyspace"
+	"sigrun/internal/storage/keyspace"
 )
 
 // follower runs commands of the primary in their order, without admission and without replies.

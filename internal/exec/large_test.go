@@ -11,10 +11,10 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/keyspace"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/testkit"
 )
 

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/notify/tracking"
 	"sigrun/internal/testkit"
-	"sigrun/internal/tracking"
 )
 
 // TestListenersMove has listeners and publishers move between loops all the time:

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/testkit"
 )

@@ -7,7 +7,7 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec/multi"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/logs"
+	"sigrun/internal/sys/logs"
 )
 
 // reject answers the request in the frame, which does not run.

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"sync"
 
-	"sigrun/internal/aof"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/logs"
+	"sigrun/internal/storage/aof"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/logs"
 )
 
 // Replayer runs commands that were accepted before: those of an append-only

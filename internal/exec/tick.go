@@ -2,7 +2,7 @@ package exec
 
 import (
 	"sigrun/internal/exec/session"
-	"sigrun/internal/netio"
+	"sigrun/internal/net/netio"
 )
 
 // tick is the connections of the running tick.

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/keyspace"
+	"sigrun/internal/storage/keyspace"
 )
 
 // TestWaitingTakesMemory has the commands count that a client has waiting: those of a

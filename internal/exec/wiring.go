@@ -15,10 +15,10 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/turn"
 	"sigrun/internal/exec/window"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/logs"
-	"sigrun/internal/rdb"
-	"sigrun/internal/resp"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/sys/logs"
 )
 
 // newWorker builds the parts of a worker and gives each the others that it needs.

@@ -21,8 +21,8 @@ import (
 	"sigrun/internal/exec/state"
 	"sigrun/internal/exec/turn"
 	"sigrun/internal/exec/window"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/netio"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/storage/keyspace"
 )
 
 // Worker executes commands for one loop. It owns one of each part, and connects them.

@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/turn"
 	"sigrun/internal/exec/window"
-	"sigrun/internal/keyspace"
+	"sigrun/internal/storage/keyspace"
 )
 
 // yielder implements scripting.Yielder. While a script is slow, its loop makes inner turns

@@ -18,8 +18,8 @@ import (
 	"sync"
 	"time"
 
-	"sigrun/internal/clock"
-	"sigrun/internal/resp"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/net/resp"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sigrun/internal/resp"
+	"sigrun/internal/net/resp"
 )
 
 // noDB is the database of a connection of which it is not known.

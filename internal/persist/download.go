@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 
 	"sigrun/internal/config"
-	"sigrun/internal/logs"
-	"sigrun/internal/vfs"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/vfs"
 )
 
 // downloadForm is the name of the file that a process copies its primary's snapshot to.

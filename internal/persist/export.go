@@ -5,11 +5,11 @@ import (
 	"io"
 	"sync"
 
-	"sigrun/internal/keyspace"
-	"sigrun/internal/logs"
-	"sigrun/internal/rdb"
-	"sigrun/internal/snapshot"
-	"sigrun/internal/vfs"
+	"sigrun/internal/persist/snapshot"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/vfs"
 )
 
 // ExportOptions describe a snapshot for replicas.

@@ -5,10 +5,10 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"sigrun/internal/aof"
-	"sigrun/internal/feed"
-	"sigrun/internal/num"
-	"sigrun/internal/rdb"
+	"sigrun/internal/base/num"
+	"sigrun/internal/storage/aof"
+	"sigrun/internal/storage/feed"
+	"sigrun/internal/storage/rdb"
 )
 
 // Position is a state of the data in a replication history: its ID, the number of bytes of

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"testing"
 
-	"sigrun/internal/keyspace"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/testkit"
 )
 

@@ -8,13 +8,13 @@ import (
 	"math"
 	"sync/atomic"
 
-	"sigrun/internal/aof"
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/logs"
-	"sigrun/internal/rdb"
-	"sigrun/internal/search"
+	"sigrun/internal/module/search"
+	"sigrun/internal/storage/aof"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/sys/logs"
 )
 
 // ImportOptions connect an import to the replica. Discard, Commit and Loading are called

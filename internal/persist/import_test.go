@@ -11,12 +11,12 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"sigrun/internal/aof"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/rdb"
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
+	"sigrun/internal/storage/aof"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/internal/vfs"
 )
 
 // notSmall is the size of a value that makes a snapshot subject to the memory limit.

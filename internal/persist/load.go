@@ -10,14 +10,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sigrun/internal/aof"
 	"sigrun/internal/config"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/logs"
-	"sigrun/internal/rdb"
-	"sigrun/internal/search"
-	"sigrun/internal/snapshot"
-	"sigrun/internal/vfs"
+	"sigrun/internal/module/search"
+	"sigrun/internal/persist/snapshot"
+	"sigrun/internal/storage/aof"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/vfs"
 )
 
 // loader reads snapshots and the AOF into the keyspace. The figures of a load may be

@@ -5,10 +5,10 @@ import (
 	"sync"
 	"time"
 
-	"sigrun/internal/aof"
-	"sigrun/internal/clock"
-	"sigrun/internal/logs"
-	"sigrun/internal/vfs"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/storage/aof"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/vfs"
 )
 
 // lockPatience is how long a start waits for the lock of the AOF. The previous server may

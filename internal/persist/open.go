@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"time"
 
-	"sigrun/internal/aof"
 	"sigrun/internal/config"
-	"sigrun/internal/examine"
-	"sigrun/internal/logs"
-	"sigrun/internal/rdb"
-	"sigrun/internal/vfs"
+	"sigrun/internal/persist/rdbstat"
+	"sigrun/internal/storage/aof"
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/vfs"
 )
 
 // Open loads the data and starts the AOF, if it is on. It logs its error, after which the
@@ -120,7 +120,7 @@ func (m *Manager) finishStaged() error {
 	}
 	f, err := vfs.OpenData(m.FS, path)
 	if err == nil {
-		_, err = examine.Try(f, m.rdbRules())
+		_, err = rdbstat.Try(f, m.rdbRules())
 		_ = f.Close() // it was only read
 	}
 	// Without a checksum, a mixture of two files may look sound.

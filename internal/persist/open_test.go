@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"sigrun/internal/keyspace"
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/internal/vfs"
 )
 
 var withAOF = []string{"appendonly", "yes"}

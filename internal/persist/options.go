@@ -4,16 +4,16 @@ import (
 	"path/filepath"
 	"sync/atomic"
 
-	"sigrun/internal/aof"
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
-	"sigrun/internal/feed"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/logs"
-	"sigrun/internal/rdb"
-	"sigrun/internal/search"
-	"sigrun/internal/vfs"
+	"sigrun/internal/module/search"
+	"sigrun/internal/storage/aof"
+	"sigrun/internal/storage/feed"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/vfs"
 )
 
 // Replayer runs the commands of an append-only file: those that Queue takes when Flush is

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"sigrun/internal/aof"
-	"sigrun/internal/num"
-	"sigrun/internal/rdb"
-	"sigrun/internal/vfs"
+	"sigrun/internal/base/num"
+	"sigrun/internal/storage/aof"
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/sys/vfs"
 )
 
 // head is what the beginning of an RDB file says. It is the rdb.Sink that reads it.

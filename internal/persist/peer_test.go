@@ -7,9 +7,9 @@ import (
 	"slices"
 	"testing"
 
-	"sigrun/internal/rdb"
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/internal/vfs"
 )
 
 // allTypes is a script that makes a small and a large value of each type.

@@ -18,9 +18,9 @@
 package persist
 
 import (
-	"sigrun/internal/aof"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/logs"
+	"sigrun/internal/storage/aof"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/logs"
 )
 
 // Manager joins the parts. It is safe for concurrent use.

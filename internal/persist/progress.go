@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sigrun/internal/thread"
+	"sigrun/internal/sys/thread"
 )
 
 // progress is how far loading is. Safe for concurrent use.

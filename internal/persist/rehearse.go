@@ -4,10 +4,10 @@ import (
 	"io"
 	"slices"
 
-	"sigrun/internal/aof"
 	"sigrun/internal/command"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/vfs"
+	"sigrun/internal/storage/aof"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/vfs"
 )
 
 // Rehearsal loads the files of an AOF into a server that nobody uses, to learn what a start would

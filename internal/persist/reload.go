@@ -5,14 +5,14 @@ import (
 	"fmt"
 	"io"
 
-	"sigrun/internal/aof"
+	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
-	"sigrun/internal/examine"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/num"
-	"sigrun/internal/snapshot"
-	"sigrun/internal/vfs"
+	"sigrun/internal/persist/rdbstat"
+	"sigrun/internal/persist/snapshot"
+	"sigrun/internal/storage/aof"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/vfs"
 )
 
 // A reload reads its files twice. The first pass decodes everything and keeps nothing, so
@@ -103,7 +103,7 @@ func (m *Manager) dropData(t *keyspace.Txn) {
 func (m *Manager) tryRDB(f vfs.File) (int64, error) {
 	o := m.rdbRules()
 	o.Log = m.logWarnings
-	stats, err := examine.Try(f, o)
+	stats, err := rdbstat.Try(f, o)
 	return stats.Bytes, err
 }
 

@@ -3,10 +3,10 @@ package persist
 import (
 	"io"
 
-	"sigrun/internal/hash"
-	"sigrun/internal/invariant"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/snapshot"
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/persist/snapshot"
+	"sigrun/internal/storage/keyspace"
 )
 
 // Replication is the storage side of replication: the position in the files, snapshots for
@@ -66,7 +66,7 @@ func (r *Replication) Emptied() bool { return r.importer.emptied.Load() }
 func (r *Replication) AcceptEmptiness() { r.importer.emptied.Store(false) }
 
 // ExportSlots is Export for the keys of some hash slots. The caller must call StreamSlots once.
-func (r *Replication) ExportSlots(t *keyspace.Txn, slots *hash.SlotSet) (*Export, error) {
+func (r *Replication) ExportSlots(t *keyspace.Txn, slots *hashslot.SlotSet) (*Export, error) {
 	s := r.saver
 	if _, err := s.beginStream(t, false); err != nil {
 		return nil, err

@@ -10,13 +10,13 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/clock"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/rdb"
-	"sigrun/internal/resp"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/internal/value"
-	"sigrun/internal/vfs"
 )
 
 var idA, idB = strings.Repeat("a", idLen), strings.Repeat("b", idLen)

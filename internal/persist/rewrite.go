@@ -6,10 +6,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sigrun/internal/aof"
 	"sigrun/internal/config"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/logs"
+	"sigrun/internal/storage/aof"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/logs"
 )
 
 // Rewriter rewrites the AOF, and switches it on and off while the server runs. It is safe

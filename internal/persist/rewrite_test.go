@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"sigrun/internal/aof"
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/storage/aof"
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/internal/vfs"
 )
 
 // badDisk is a file system on which operations of a kind fail whose path holds

@@ -7,11 +7,11 @@ import (
 	"path/filepath"
 	"sync"
 
-	"sigrun/internal/aof"
 	"sigrun/internal/config"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/logs"
-	"sigrun/internal/vfs"
+	"sigrun/internal/storage/aof"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/vfs"
 )
 
 // Saver saves snapshots and remembers how that went. It is safe for concurrent use.

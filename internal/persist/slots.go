@@ -2,8 +2,8 @@ package persist
 
 import (
 	"sigrun/internal/cluster/migration"
-	"sigrun/internal/rdb"
-	"sigrun/internal/resp"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/rdb"
 )
 
 // SlotImports knows which slots are arriving from other nodes of a cluster. Their keys are saved

@@ -6,14 +6,14 @@ import (
 	"io"
 	"time"
 
-	"sigrun/internal/aof"
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/version"
 	"sigrun/internal/config"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/logs"
-	"sigrun/internal/rdb"
-	"sigrun/internal/snapshot"
-	"sigrun/internal/version"
+	"sigrun/internal/persist/snapshot"
+	"sigrun/internal/storage/aof"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/sys/logs"
 )
 
 // source turns the server's data into the content of a file: a snapshot, or the base of

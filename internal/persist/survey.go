@@ -10,11 +10,11 @@ import (
 	"strings"
 	"time"
 
-	"sigrun/internal/aof"
 	"sigrun/internal/config"
-	"sigrun/internal/examine"
-	"sigrun/internal/logs"
-	"sigrun/internal/vfs"
+	"sigrun/internal/persist/rdbstat"
+	"sigrun/internal/storage/aof"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/vfs"
 )
 
 // errOrphans refuses a start that would begin a new AOF in the place of the only copy of the data.
@@ -188,7 +188,7 @@ func (s *survey) snapshotIsLoaded() (same bool, err error) {
 	f, err := vfs.OpenData(s.FS, s.rdbPath())
 	if err == nil {
 		defer f.Close()
-		same, err = examine.Same(f, s.rdbRules(), s.Keyspace)
+		same, err = rdbstat.Same(f, s.rdbRules(), s.Keyspace)
 	}
 	if err != nil {
 		s.Logf(logs.Warning, "Can't read the snapshot: %v", err)

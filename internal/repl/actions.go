@@ -1,6 +1,6 @@
 package repl
 
-import "sigrun/internal/logs"
+import "sigrun/internal/sys/logs"
 
 // PeerID names a connection from a replica. It is the connection's client ID.
 type PeerID uint64

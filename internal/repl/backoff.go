@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
 )
 
 // failure says what a failed attempt has cost the primary.

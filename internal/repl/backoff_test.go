@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
 )
 
 func TestBackoffDoublesWithJitter(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"sigrun/internal/logs"
+	"sigrun/internal/sys/logs"
 )
 
 var oldRedis = Options{Addr: replicaAddr, EOF: true, PSync2: true}

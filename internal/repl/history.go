@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"sigrun/internal/invariant"
-	"sigrun/internal/logs"
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/sys/logs"
 )
 
 // IDLength is the number of hexadecimal digits in a replication ID.

@@ -1,6 +1,6 @@
 package repl
 
-import "sigrun/internal/rng"
+import "sigrun/internal/base/rng"
 
 // Node is the replication state of one server. It is not safe for concurrent use.
 type Node struct {

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
 )
 
 var (

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"sigrun/internal/num"
-	"sigrun/internal/resp"
+	"sigrun/internal/base/num"
+	"sigrun/internal/net/resp"
 )
 
 // Options is what a replica says about itself with REPLCONF before it asks for data.

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sigrun/internal/resp"
+	"sigrun/internal/net/resp"
 )
 
 // The commands that a primary adds to the stream by itself.

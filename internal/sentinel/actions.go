@@ -1,9 +1,9 @@
 package sentinel
 
 import (
-	"sigrun/internal/logs"
+	"sigrun/internal/repl/wire"
 	"sigrun/internal/sentinel/conf"
-	"sigrun/internal/sentinel/wire"
+	"sigrun/internal/sys/logs"
 )
 
 // Action is something that the driver has to do. The driver owns its slices.

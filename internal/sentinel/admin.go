@@ -3,9 +3,9 @@ package sentinel
 import (
 	"slices"
 
-	"sigrun/internal/logs"
+	"sigrun/internal/repl/wire"
 	"sigrun/internal/sentinel/conf"
-	"sigrun/internal/sentinel/wire"
+	"sigrun/internal/sys/logs"
 )
 
 // Groups returns all groups, oldest first. The caller must not change the slice.

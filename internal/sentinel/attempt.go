@@ -3,7 +3,7 @@ package sentinel
 import (
 	"time"
 
-	"sigrun/internal/logs"
+	"sigrun/internal/sys/logs"
 )
 
 // Mode is the kind of a failover.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"sigrun/internal/sentinel/wire"
+	"sigrun/internal/repl/wire"
 )
 
 // eligible reports whether a replica may become the primary.

@@ -5,9 +5,9 @@ import (
 	"strconv"
 	"time"
 
-	"sigrun/internal/logs"
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/sentinel/conf"
+	"sigrun/internal/sys/logs"
 )
 
 // never is the time of what has not happened. It is longer ago than any period.

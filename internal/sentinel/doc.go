@@ -1,5 +1,5 @@
 // Package sentinel is Valkey's Sentinel protocol as a state machine. It has no clock, socket,
-// file or goroutine. Package sentinel/daemon drives it in a process, and test/sim/sentinels
+// file or goroutine. Package sentinel/daemon drives it in a process, and test/sim/sentinel
 // drives whole fleets of it from one seed.
 //
 // A driver makes a step in three parts: it calls Node.At with the time, reports one event by

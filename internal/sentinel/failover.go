@@ -3,8 +3,8 @@ package sentinel
 import (
 	"slices"
 
-	"sigrun/internal/logs"
-	"sigrun/internal/sentinel/wire"
+	"sigrun/internal/repl/wire"
+	"sigrun/internal/sys/logs"
 )
 
 func (f *failover) lead() {

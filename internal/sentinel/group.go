@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"sigrun/internal/logs"
+	"sigrun/internal/repl/wire"
 	"sigrun/internal/sentinel/conf"
-	"sigrun/internal/sentinel/wire"
+	"sigrun/internal/sys/logs"
 )
 
 // Group is one monitored primary with its replicas and peers. A driver may use it only during

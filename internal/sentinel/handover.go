@@ -3,8 +3,8 @@ package sentinel
 import (
 	"time"
 
-	"sigrun/internal/logs"
-	"sigrun/internal/sentinel/wire"
+	"sigrun/internal/repl/wire"
+	"sigrun/internal/sys/logs"
 )
 
 const (

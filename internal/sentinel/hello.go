@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"sigrun/internal/sentinel/wire"
+	"sigrun/internal/repl/wire"
 )
 
 // maxOverheardEpoch keeps the clients of a server from using up the epochs. No fleet counts that far.

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"sigrun/internal/repl/wire"
 	"sigrun/internal/sentinel/conf"
-	"sigrun/internal/sentinel/wire"
 )
 
 const (

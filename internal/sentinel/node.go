@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"time"
 
-	"sigrun/internal/logs"
+	"sigrun/internal/repl/wire"
 	"sigrun/internal/sentinel/conf"
-	"sigrun/internal/sentinel/wire"
+	"sigrun/internal/sys/logs"
 )
 
 // minTick is the least time between regular ticks. Chance adds as much again, so that

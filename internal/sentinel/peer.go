@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"sigrun/internal/logs"
-	"sigrun/internal/sentinel/wire"
+	"sigrun/internal/repl/wire"
+	"sigrun/internal/sys/logs"
 )
 
 // Nobody stands for the candidate in a question that asks for no vote, and in an answer

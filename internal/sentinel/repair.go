@@ -3,7 +3,7 @@ package sentinel
 import (
 	"time"
 
-	"sigrun/internal/sentinel/wire"
+	"sigrun/internal/repl/wire"
 )
 
 // repair corrects a replica that claims to be a primary, or follows the wrong one. This

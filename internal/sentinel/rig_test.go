@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
+	"sigrun/internal/repl/wire"
 	"sigrun/internal/sentinel/conf"
-	"sigrun/internal/sentinel/wire"
 )
 
 // puppet is a server or a peer that answers at once.

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"sigrun/internal/repl/wire"
 	"sigrun/internal/sentinel/conf"
-	"sigrun/internal/sentinel/wire"
 )
 
 func refusing(command, text string) map[string]Reply {

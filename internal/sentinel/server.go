@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"sigrun/internal/logs"
-	"sigrun/internal/sentinel/wire"
+	"sigrun/internal/repl/wire"
+	"sigrun/internal/sys/logs"
 )
 
 // server is a primary or a replica.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"sigrun/internal/sentinel/wire"
+	"sigrun/internal/repl/wire"
 )
 
 // Fields describe an instance to clients: names and values in turn.

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"sigrun/internal/logs"
-	"sigrun/internal/sentinel/wire"
+	"sigrun/internal/repl/wire"
+	"sigrun/internal/sys/logs"
 )
 
 // advance draws all conclusions from what the group knows, and sends what is due.

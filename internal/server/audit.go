@@ -3,8 +3,8 @@ package server
 import (
 	"path/filepath"
 
-	"sigrun/internal/audit"
 	"sigrun/internal/config"
+	"sigrun/internal/telemetry/audit"
 )
 
 // auditFile owns the file of audit events. Only the hooks of settings change it.

@@ -4,10 +4,10 @@ import (
 	"runtime/debug"
 	"sync"
 
-	"sigrun/internal/budget"
 	"sigrun/internal/config"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/stats"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/budget"
+	"sigrun/internal/telemetry/stats"
 )
 
 // newMemoryPool returns the memory that the budgets of commands share.

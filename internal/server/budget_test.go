@@ -3,9 +3,9 @@ package server
 import (
 	"testing"
 
-	"sigrun/internal/clock"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/offheap"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/offheap"
 	"sigrun/internal/testkit"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
 )
 

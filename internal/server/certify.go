@@ -1,11 +1,11 @@
 package server
 
 import (
-	"sigrun/internal/certs"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/logs"
+	"sigrun/internal/net/tlsconfig"
+	"sigrun/internal/sys/logs"
 )
 
 // certify makes a client the user whom its certificate names (the setting
@@ -20,9 +20,9 @@ func (c *credentials) certify(w *exec.Worker, x *session.Session) {
 	if state == nil {
 		return
 	}
-	names := certs.URIs(state)
+	names := tlsconfig.URIs(state)
 	if field == config.TLSUserFromCN {
-		names = certs.CommonName(state)
+		names = tlsconfig.CommonName(state)
 	}
 	name, ok := w.Access.LogInByCertificate(x, names)
 	switch {

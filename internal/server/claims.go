@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/exec"
-	"sigrun/internal/keyspace"
+	"sigrun/internal/storage/keyspace"
 )
 
 // claims are the writes that are too large for the margin above maxmemory. They wait until the cache

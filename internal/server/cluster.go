@@ -7,18 +7,18 @@ import (
 	"math"
 	"net"
 
-	"sigrun/internal/admin/migratecmd"
 	"sigrun/internal/cluster/bus"
 	"sigrun/internal/cluster/fanout"
-	"sigrun/internal/cluster/gather"
+	"sigrun/internal/cluster/migratecmd"
 	"sigrun/internal/cluster/slots"
 	"sigrun/internal/command"
+	"sigrun/internal/command/gather"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/family/aggregates"
-	"sigrun/internal/family/searches"
-	"sigrun/internal/family/timeseries"
-	"sigrun/internal/search"
+	"sigrun/internal/module/search"
+	"sigrun/internal/module/search/searchcmd"
+	"sigrun/internal/module/timeseries/tscmd"
 )
 
 var errBusPort = errors.New("Valkey port number too high. Cluster communication port is 10,000 port numbers higher than your Valkey port. " +
@@ -35,7 +35,7 @@ func (s *Server) openCluster() (err error) {
 	}
 	s.slots.Service = slots.New(slots.Options{Engine: s.engine, Persist: s.persist, Replication: s.repl})
 	s.slots.fanout = fanout.New(fanout.Options{Engine: s.engine, Replication: s.repl, Router: s.slots.Router,
-		Definitions: s.persist.Search.Commands, Rules: searches.Rules(s.persist.Search, nil),
+		Definitions: s.persist.Search.Commands, Rules: searchcmd.Rules(s.persist.Search, nil),
 		Drop: func(w *exec.Worker, ix *search.Index, stage search.Expiry) bool {
 			return dropTemporary(s.core, w, ix, stage)
 		},
@@ -61,8 +61,8 @@ func spread(s *core, handlers map[string]command.Handler, indexes *search.Servic
 		return
 	}
 	for _, rules := range []map[string]gather.Rule{
-		searches.Rules(indexes, aggregates.Rules(indexes)),
-		timeseries.Rules(),
+		searchcmd.Rules(indexes, aggregates.Rules(indexes)),
+		tscmd.Rules(),
 	} {
 		for name, rule := range rules {
 			local := handlers[name]

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"sigrun/internal/clock"
-	"sigrun/internal/vfs"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/sys/vfs"
 )
 
 // TestSlowLogOfQuickCommands: what is quick for one element may take long for many. Then it

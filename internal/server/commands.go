@@ -6,80 +6,80 @@ import (
 	"strings"
 	"time"
 
-	"sigrun/internal/admin/clients"
-	"sigrun/internal/admin/clustercmd"
+	"sigrun/internal/admin/clientcmd"
 	"sigrun/internal/admin/commandlog"
 	"sigrun/internal/admin/commands"
 	"sigrun/internal/admin/configcmd"
 	"sigrun/internal/admin/dbcmd"
 	"sigrun/internal/admin/debugcmd"
-	"sigrun/internal/admin/hotkeys"
+	hotkeyscmd "sigrun/internal/admin/hotkeys"
 	"sigrun/internal/admin/infocmd"
 	"sigrun/internal/admin/latencycmd"
 	"sigrun/internal/admin/memory"
-	"sigrun/internal/admin/migratecmd"
 	"sigrun/internal/admin/misc"
-	"sigrun/internal/admin/replcmd"
 	"sigrun/internal/admin/savecmd"
-	"sigrun/internal/admin/scripts"
 	"sigrun/internal/admin/slotcmd"
+	"sigrun/internal/cluster/clustercmd"
 	"sigrun/internal/cluster/fanout"
+	"sigrun/internal/cluster/migratecmd"
 	"sigrun/internal/command"
 	"sigrun/internal/command/catalog"
 	"sigrun/internal/config"
+	"sigrun/internal/datatype/bitmap/bitmapcmd"
+	"sigrun/internal/datatype/geo/geocmd"
+	"sigrun/internal/datatype/hash/hashcmd"
+	"sigrun/internal/datatype/hll/hllcmd"
+	"sigrun/internal/datatype/keycmd"
+	"sigrun/internal/datatype/list/listcmd"
+	"sigrun/internal/datatype/set/setcmd"
+	"sigrun/internal/datatype/stream/streamcmd"
+	"sigrun/internal/datatype/stringcmd"
+	"sigrun/internal/datatype/zset/zsetcmd"
 	"sigrun/internal/exec"
 	"sigrun/internal/family/aggregates"
-	"sigrun/internal/family/bitmaps"
-	"sigrun/internal/family/generic"
-	"sigrun/internal/family/geo"
-	"sigrun/internal/family/hashes"
-	"sigrun/internal/family/hyperloglogs"
-	"sigrun/internal/family/jsons"
-	"sigrun/internal/family/lists"
-	"sigrun/internal/family/probabilistic"
-	"sigrun/internal/family/pubsub"
-	"sigrun/internal/family/searches"
-	"sigrun/internal/family/sets"
 	"sigrun/internal/family/sorting"
-	"sigrun/internal/family/streams"
-	strs "sigrun/internal/family/strings"
 	"sigrun/internal/family/suggestions"
-	"sigrun/internal/family/timeseries"
-	"sigrun/internal/family/vectorsets"
-	"sigrun/internal/family/zsets"
+	"sigrun/internal/module/bloom/bloomcmd"
+	"sigrun/internal/module/json/jsoncmd"
+	"sigrun/internal/module/search"
+	"sigrun/internal/module/search/searchcmd"
+	"sigrun/internal/module/timeseries/tscmd"
+	"sigrun/internal/module/vectorset/vsetcmd"
+	"sigrun/internal/notify/pubsubcmd"
 	"sigrun/internal/repl"
-	"sigrun/internal/sampling"
-	"sigrun/internal/search"
+	"sigrun/internal/repl/replcmd"
+	"sigrun/internal/script"
+	"sigrun/internal/telemetry/hotkeys"
 )
 
 // handlers are the handlers of all commands that the server has.
-func (s *Server) handlers(scripted *scripts.Engine, indexes *search.Service) map[string]command.Handler {
+func (s *Server) handlers(scripted *script.Engine, indexes *search.Service) map[string]command.Handler {
 	all := map[string]command.Handler{}
 	for _, h := range []map[string]command.Handler{
 		exec.Handlers(),
-		clients.Handlers(),
+		clientcmd.Handlers(),
 		clustercmd.Handlers(s),
 		fanout.Handlers(),
 		slotcmd.Handlers(s.Slots),
 		s.acls.Handlers(),
-		bitmaps.Handlers(),
-		generic.Handlers(),
-		geo.Handlers(),
-		hashes.Handlers(),
-		jsons.Handlers(func() int64 { return s.opt.Config.Int(config.JSONMaxDocumentSize) }),
-		lists.Handlers(),
-		probabilistic.Handlers(s.opt.Config),
-		pubsub.Handlers(),
-		hyperloglogs.Handlers(),
-		searches.Handlers(indexes, aggregates.Handlers(indexes)),
+		bitmapcmd.Handlers(),
+		keycmd.Handlers(),
+		geocmd.Handlers(),
+		hashcmd.Handlers(),
+		jsoncmd.Handlers(func() int64 { return s.opt.Config.Int(config.JSONMaxDocumentSize) }),
+		listcmd.Handlers(),
+		bloomcmd.Handlers(s.opt.Config),
+		pubsubcmd.Handlers(),
+		hllcmd.Handlers(),
+		searchcmd.Handlers(indexes, aggregates.Handlers(indexes)),
 		suggestions.Handlers(),
-		sets.Handlers(),
+		setcmd.Handlers(),
 		sorting.Handlers(),
-		streams.Handlers(),
-		strs.Handlers(),
-		vectorsets.Handlers(),
-		timeseries.Handlers(s.opt.Config),
-		zsets.Handlers(),
+		streamcmd.Handlers(),
+		stringcmd.Handlers(),
+		vsetcmd.Handlers(),
+		tscmd.Handlers(s.opt.Config),
+		zsetcmd.Handlers(),
 		commands.Handlers(func() *command.Table { return s.table }),
 		commandlog.Handlers(),
 		configcmd.Handlers(s.resetCounts, s.configureLinks),
@@ -93,7 +93,7 @@ func (s *Server) handlers(scripted *scripts.Engine, indexes *search.Service) map
 		misc.Handlers(),
 		replcmd.Handlers(s),
 		savecmd.Handlers(s),
-		hotkeys.Handlers(func() *sampling.Largest { return s.keeper.largest }, memory.SizeOf),
+		hotkeyscmd.Handlers(func() *hotkeys.Largest { return s.keeper.largest }, memory.SizeOf),
 		scripted.Handlers(),
 	} {
 		maps.Copy(all, h)
@@ -102,7 +102,7 @@ func (s *Server) handlers(scripted *scripts.Engine, indexes *search.Service) map
 		return s.sentinelHandlers(all)
 	}
 	spread(s.core, all, indexes)
-	all["rename"], all["renamenx"] = timeseries.Renaming(all["rename"]), timeseries.Renaming(all["renamenx"])
+	all["rename"], all["renamenx"] = tscmd.Renaming(all["rename"]), tscmd.Renaming(all["renamenx"])
 	all["publish"] = replcmd.Overhearing(s, all["publish"])
 	return all
 }

@@ -3,7 +3,7 @@ package server
 import (
 	"syscall"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/cluster/bus"
 	"sigrun/internal/cluster/fanout"
 	"sigrun/internal/cluster/slots"
@@ -11,14 +11,14 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
-	"sigrun/internal/feed"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/logs"
-	"sigrun/internal/netio"
+	"sigrun/internal/net/netio"
 	"sigrun/internal/persist"
 	"sigrun/internal/repl/link"
-	"sigrun/internal/stats"
-	"sigrun/internal/vfs"
+	"sigrun/internal/storage/feed"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/vfs"
+	"sigrun/internal/telemetry/stats"
 )
 
 // Options of a server.

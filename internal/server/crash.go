@@ -5,11 +5,11 @@ import (
 	"runtime"
 	"syscall"
 
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/base/version"
 	"sigrun/internal/config"
-	"sigrun/internal/contain"
-	"sigrun/internal/invariant"
-	"sigrun/internal/logs"
-	"sigrun/internal/version"
+	"sigrun/internal/sys/contain"
+	"sigrun/internal/sys/logs"
 )
 
 // CrashBy handles a fatal signal sent from outside: it logs a report and ends the

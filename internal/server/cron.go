@@ -6,17 +6,17 @@ import (
 	"time"
 
 	"sigrun/internal/admin/memory"
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/family/searches"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/logs"
-	"sigrun/internal/reclaim"
-	"sigrun/internal/sampling"
-	"sigrun/internal/search"
-	"sigrun/internal/thread"
+	"sigrun/internal/module/search"
+	"sigrun/internal/module/search/searchcmd"
+	"sigrun/internal/server/defrag"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/thread"
+	"sigrun/internal/telemetry/hotkeys"
 )
 
 // keeper does what is due from time to time, on a goroutine of its own: it
@@ -27,7 +27,7 @@ import (
 type keeper struct {
 	s       *core
 	evictor *evictor
-	largest *sampling.Largest
+	largest *hotkeys.Largest
 	chores  func() // what other parts do in each round
 
 	resting    atomic.Bool   // rounds come once per restPeriod
@@ -35,7 +35,7 @@ type keeper struct {
 	quit, done chan struct{}
 
 	worker    *exec.Worker
-	reclaimer *reclaim.Reclaimer
+	reclaimer *defrag.Reclaimer
 	sweeper   keyspace.Sweeper
 	sampled   int64 // monotonic nanoseconds
 	pacer     thread.Pacer
@@ -59,7 +59,7 @@ const (
 )
 
 func newKeeper(s *core, chores func()) *keeper {
-	return &keeper{s: s, chores: chores, largest: sampling.NewLargest(memory.SizeOf),
+	return &keeper{s: s, chores: chores, largest: hotkeys.NewLargest(memory.SizeOf),
 		woken: make(chan struct{}, 1), quit: make(chan struct{}), done: make(chan struct{})}
 }
 
@@ -219,7 +219,7 @@ func dropTemporary(s *core, w *exec.Worker, ix *search.Index, stage search.Expir
 	case stage == search.Disputed:
 		s.opt.Logf(logs.Warning, "The temporary search index %q was used while it expired on other nodes. "+
 			"Dropping it, but keeping its documents on this node", name)
-		argv = append(argv, []byte(searches.KeepDocuments))
+		argv = append(argv, []byte(searchcmd.KeepDocuments))
 	case slices.Contains(overdueIndexes(s, w), ix):
 		s.opt.Logf(logs.Notice, "Dropping the temporary search index %q and its documents", name)
 	default:

@@ -3,7 +3,7 @@ package server
 import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/vfs"
+	"sigrun/internal/sys/vfs"
 )
 
 const errMisconfRDB = command.ReplyError("MISCONF Valkey is configured to save RDB snapshots, but it's currently unable to persist to disk. " +

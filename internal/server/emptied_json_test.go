@@ -10,12 +10,12 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/aof"
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
-	"sigrun/internal/rdb"
+	"sigrun/internal/storage/aof"
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/internal/vfs"
 )
 
 const emptyTheRoot = `JSON.SET k $ {"a":1}; PEXPIREAT k 7000000000000; JSON.DEL k $.a;`

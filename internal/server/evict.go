@@ -5,15 +5,15 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sigrun/internal/bigbuf"
-	"sigrun/internal/budget"
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/logs"
-	"sigrun/internal/search"
+	"sigrun/internal/module/search"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/bigbuf"
+	"sigrun/internal/sys/budget"
+	"sigrun/internal/sys/logs"
 )
 
 // evictor keeps memory below maxmemory: before a command runs, and on the

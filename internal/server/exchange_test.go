@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
 )
 

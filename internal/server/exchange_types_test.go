@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
 )
 

@@ -5,11 +5,11 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/aof/check"
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/persist"
+	"sigrun/internal/storage/aof/aofcheck"
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/internal/vfs"
 )
 
 // commandsOf encodes command lines that are separated by semicolons.
@@ -34,7 +34,7 @@ func checkAOF(t *testing.T, fsys vfs.FS) (report string, valid bool) {
 	var out strings.Builder
 	testkit.NoError(t, Rehearse(func(r *persist.Rehearsal) {
 		const manifest = "/appendonlydir/appendonly.aof.manifest"
-		valid = check.Check(&check.Options{Path: manifest, FS: fsys, Out: &out, Clock: clock.Real, Load: r.Load})
+		valid = aofcheck.Check(&aofcheck.Options{Path: manifest, FS: fsys, Out: &out, Clock: clock.Real, Load: r.Load})
 	}))
 	return out.String(), valid
 }

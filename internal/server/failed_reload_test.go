@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"testing"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/internal/vfs"
 )
 
 // TestFailedReloadKeepsData: whatever is wrong with a file, and wherever, the data stay.

@@ -9,14 +9,14 @@ import (
 	"runtime"
 	"testing"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/config"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/rdb"
-	"sigrun/internal/rng"
-	"sigrun/internal/snapshot"
+	"sigrun/internal/persist/snapshot"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/storage/value"
 	"sigrun/internal/testkit"
-	"sigrun/internal/value"
 )
 
 // vault loads files into a keyspace of its own, again and again.

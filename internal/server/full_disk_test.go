@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/internal/vfs"
 )
 
 // fullDisk is a file system whose increments of the append-only file take no

@@ -4,7 +4,7 @@ import (
 	"runtime"
 	"runtime/debug"
 
-	"sigrun/internal/stats"
+	"sigrun/internal/telemetry/stats"
 )
 
 // The Go heap holds connections and control state only. It may grow to its

@@ -3,14 +3,14 @@ package server
 import (
 	"os"
 
-	"sigrun/internal/certs"
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/config"
-	"sigrun/internal/logs"
-	"sigrun/internal/netio"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/net/tlsconfig"
 	"sigrun/internal/persist"
-	"sigrun/internal/rng"
-	"sigrun/internal/stats"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/telemetry/stats"
 )
 
 // newHost is what the server tells about itself. The keyspace is still empty.
@@ -51,7 +51,7 @@ func (s *Server) Network() *netio.Server { return s.net }
 func (s *Server) MigrateSockets() int { return s.migrations.Idle() }
 
 // Certificates implements infocmd.Server.
-func (s *Server) Certificates() (server, client, ca certs.Info) {
+func (s *Server) Certificates() (server, client, ca tlsconfig.Info) {
 	return s.listeners.credentials.inUse()
 }
 

@@ -3,8 +3,8 @@ package server
 import (
 	"testing"
 
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/internal/vfs"
 )
 
 // TestSavesOfLargeValuesGivenUp cancels saves and flushes what is being saved, while

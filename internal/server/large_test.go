@@ -10,12 +10,12 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
-	"sigrun/internal/netio"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/sys/thread"
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/internal/thread"
-	"sigrun/internal/vfs"
 )
 
 // TestLargeReplies reads strings that are sent from where they lie, in pipelines

@@ -7,9 +7,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/internal/vfs"
 )
 
 // largeMembers is how many elements the large values of this test have.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/hash"
+	"sigrun/internal/base/crc64"
 	"sigrun/internal/testkit"
 )
 
@@ -85,7 +85,7 @@ func libraries(c *testkit.Client) string {
 func TestModulesAreSkipped(t *testing.T) {
 	const id = "\x81\x01\x02\x03\x04\x05\x06\x07\x08" // of no module that is built in
 	file := []byte("REDIS0012\xf7" + id + "\x02\x01\x02\x01\x00\xfe\x00\x07\x04data" + id + "\x05\x02{}\x00\x00\x01k\x01v\xff")
-	file = binary.LittleEndian.AppendUint64(file, hash.CRC64(file))
+	file = binary.LittleEndian.AppendUint64(file, crc64.Checksum(file))
 	dir := t.TempDir()
 	testkit.NoError(t, os.WriteFile(filepath.Join(dir, "dump.rdb"), file, 0o600))
 	const refusal = "The RDB file contains AUX module data I can't load: no matching module 'AQIDBAUGB'"

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"sigrun/internal/clock"
-	"sigrun/internal/vfs"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/sys/vfs"
 )
 
 // steppingClock advances by step each time it is read, so that work takes as long as

@@ -10,11 +10,11 @@ import (
 	"syscall"
 	"time"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
-	"sigrun/internal/logs"
-	"sigrun/internal/netio"
-	"sigrun/internal/vfs"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/vfs"
 )
 
 // listeners are the sockets that the settings ask for. Only the hooks of settings change them.

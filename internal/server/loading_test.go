@@ -7,12 +7,12 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/config"
-	"sigrun/internal/netio"
-	"sigrun/internal/rng"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/internal/vfs"
 )
 
 // TestNothingIsSavedWhileLoading: who is connected while the data are being loaded

@@ -8,11 +8,11 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"sigrun/internal/cgroup"
-	"sigrun/internal/num"
-	"sigrun/internal/offheap"
-	"sigrun/internal/stats"
-	"sigrun/internal/vfs"
+	"sigrun/internal/base/num"
+	"sigrun/internal/sys/cgroup"
+	"sigrun/internal/sys/offheap"
+	"sigrun/internal/sys/vfs"
+	"sigrun/internal/telemetry/stats"
 )
 
 // machine tells about the system.

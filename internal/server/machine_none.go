@@ -2,7 +2,7 @@
 
 package server
 
-import "sigrun/internal/stats"
+import "sigrun/internal/telemetry/stats"
 
 // cpuUsages is unknown here.
 func cpuUsages() stats.Usages { return stats.Usages{} }

@@ -5,7 +5,7 @@ package server
 import (
 	"runtime"
 
-	"sigrun/internal/stats"
+	"sigrun/internal/telemetry/stats"
 )
 
 // machine tells about the system what Go knows of it.

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"sigrun/internal/stats"
+	"sigrun/internal/telemetry/stats"
 )
 
 // cpuUsages is how long the process has been running.

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/clock"
-	"sigrun/internal/vfs"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/sys/vfs"
 )
 
 // TestAuditTakesCommandsWithoutArguments refuses every command that needs arguments, and has

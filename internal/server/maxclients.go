@@ -5,9 +5,9 @@ import (
 	"strconv"
 
 	"sigrun/internal/config"
-	"sigrun/internal/logs"
-	"sigrun/internal/netio"
-	"sigrun/internal/vfs"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/vfs"
 )
 
 // ownFiles is how many open files the server needs beside those of its clients.

@@ -9,10 +9,10 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
-	"sigrun/internal/logs"
-	"sigrun/internal/metrics"
-	"sigrun/internal/stats"
-	"sigrun/internal/vfs"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/vfs"
+	"sigrun/internal/telemetry/metrics"
+	"sigrun/internal/telemetry/stats"
 )
 
 // metricsSource is the server as those see it who ask by HTTP.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/metrics"
+	"sigrun/internal/telemetry/metrics"
 	"sigrun/internal/testkit"
 )
 

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"strconv"
 
+	"sigrun/internal/base/num"
 	"sigrun/internal/config"
-	"sigrun/internal/logs"
-	"sigrun/internal/num"
-	"sigrun/internal/vfs"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/vfs"
 )
 
 // oomScore is how willingly the system kills this process when memory is short, see

@@ -7,12 +7,12 @@ import (
 	"sync"
 	"testing"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/command"
-	"sigrun/internal/invariant"
-	"sigrun/internal/rng"
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/internal/vfs"
 )
 
 // The keys of TestKeysAreThoseChecked begin with a letter that says what the user

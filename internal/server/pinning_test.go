@@ -6,11 +6,11 @@ import (
 	"sync"
 	"testing"
 
-	"sigrun/internal/bigbuf"
-	"sigrun/internal/clock"
-	"sigrun/internal/netio"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/sys/bigbuf"
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/internal/vfs"
 )
 
 // patterned is size bytes that differ for each tag.

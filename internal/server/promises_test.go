@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"sigrun/internal/netio"
+	"sigrun/internal/net/netio"
 	"sigrun/internal/testkit"
 )
 

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/clock"
-	"sigrun/internal/vfs"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/sys/vfs"
 )
 
 // TestPermissionsFollowQueuedSelect checks each queued command in the database that it will

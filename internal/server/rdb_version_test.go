@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/clock"
-	"sigrun/internal/rdb"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/internal/vfs"
 )
 
 // fillEveryForm stores each type in each form that is saved differently, and returns the keys.

@@ -3,12 +3,12 @@ package server
 import (
 	"errors"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/version"
 	"sigrun/internal/config"
-	"sigrun/internal/netio"
+	"sigrun/internal/net/netio"
 	"sigrun/internal/persist"
-	"sigrun/internal/version"
-	"sigrun/internal/vfs"
+	"sigrun/internal/sys/vfs"
 )
 
 // rehearsalMemory is the most bytes of data that a rehearsal keeps. It may run beside a busy server.

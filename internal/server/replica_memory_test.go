@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/netio"
+	"sigrun/internal/net/netio"
 	"sigrun/internal/testkit"
 )
 

@@ -3,9 +3,9 @@ package server
 import (
 	"testing"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/internal/vfs"
 )
 
 // TestRest: the keeper of a server that nobody uses has less to do, until somebody

@@ -12,14 +12,14 @@ import (
 	"testing"
 	"time"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/netio"
-	"sigrun/internal/rng"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/internal/value"
-	"sigrun/internal/vfs"
 )
 
 // startOn starts a server without sockets whose files are in fsys. Settings are

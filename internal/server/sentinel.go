@@ -3,13 +3,13 @@ package server
 import (
 	"maps"
 
-	"sigrun/internal/admin/sentinelcmd"
 	"sigrun/internal/command"
 	"sigrun/internal/command/catalog"
-	"sigrun/internal/logs"
-	"sigrun/internal/metrics"
 	"sigrun/internal/sentinel"
 	"sigrun/internal/sentinel/daemon"
+	"sigrun/internal/sentinel/sentinelcmd"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/telemetry/metrics"
 )
 
 // Sentinel returns the Sentinel that this server is, or nil.

@@ -26,24 +26,24 @@ import (
 
 	"sigrun/internal/admin/aclcmd"
 	"sigrun/internal/admin/savecmd"
-	"sigrun/internal/admin/scripts"
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/command/catalog"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/family/jsons"
-	"sigrun/internal/feed"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/logs"
 	"sigrun/internal/migrate"
-	"sigrun/internal/netio"
+	"sigrun/internal/module/json/jsoncmd"
+	"sigrun/internal/module/search"
+	"sigrun/internal/net/netio"
 	"sigrun/internal/persist"
-	"sigrun/internal/reclaim"
 	"sigrun/internal/repl/link"
-	"sigrun/internal/search"
+	"sigrun/internal/script"
 	"sigrun/internal/sentinel/daemon"
+	"sigrun/internal/server/defrag"
+	"sigrun/internal/storage/feed"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/logs"
 )
 
 // Server is a running server.
@@ -148,7 +148,7 @@ func (s *Server) build() (err error) {
 	panics := s.opt.newPanics()
 	indexes := search.New(search.Options{Config: s.opt.Config, FS: s.opt.FS, Clock: s.opt.Clock, Logf: s.opt.Logf,
 		Panics: panics, Scanned: func() { s.engine.PollBlocked() }})
-	scripted := scripts.New(func() scripts.Libraries { return s.persist.Libraries })
+	scripted := script.New(func() script.Libraries { return s.persist.Libraries })
 	if s.table, err = command.NewTable(catalog.Specs(), s.handlers(scripted, indexes)); err != nil {
 		return err
 	}
@@ -176,7 +176,7 @@ func (s *Server) build() (err error) {
 		Keyspace: s.ks, Table: s.table, ACL: s.acls.Users, Config: s.opt.Config, Feed: s.feed, Clock: s.opt.Clock, Host: s.host,
 		Loops: loops + 1, Logf: s.opt.Logf, Memory: pool, Panics: panics,
 		Hooks: exec.Hooks{DiskError: s.diskError, Evict: s.evictor.evict, ScriptAccess: scripted.ScriptAccess, Active: s.keeper.stir, Opened: creds.certify,
-			Reconcile: jsons.Reconcile, DropsEmptyJSON: func() bool { return s.persist.Replication.DropsEmptyJSON() },
+			Reconcile: jsoncmd.Reconcile, DropsEmptyJSON: func() bool { return s.persist.Replication.DropsEmptyJSON() },
 			EvictFirst: s.evictor.evictFirst,
 			AOFBroken:  func() bool { return s.persist.AOF.Err() != nil }, RoleChanged: func(replica bool) {
 				s.opt.Logger.SetReplica(replica)
@@ -204,7 +204,7 @@ func (s *Server) build() (err error) {
 	})
 	s.repl = link.New(link.Options{Engine: s.engine, Persist: s.persist, FS: s.opt.FS, CPUs: cpus, Port: s.replicationPort,
 		TLS: creds.dialing, Exit: s.opt.Exit})
-	s.keeper.reclaimer = reclaim.Start(s.ks, s.opt.Config, &s.host.Cycle.Reclaim)
+	s.keeper.reclaimer = defrag.Start(s.ks, s.opt.Config, &s.host.Cycle.Reclaim)
 	return nil
 }
 

@@ -5,7 +5,7 @@ import (
 
 	"sigrun/internal/config"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/logs"
+	"sigrun/internal/sys/logs"
 )
 
 // hookSettings makes what the server itself does follow its settings.

@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"sigrun/internal/admin/savecmd"
-	"sigrun/internal/aof"
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/logs"
-	"sigrun/internal/vfs"
+	"sigrun/internal/storage/aof"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/vfs"
 )
 
 // stopper ends the server for SHUTDOWN, signals and Close. It secures the data first.

@@ -8,12 +8,12 @@ import (
 	"testing"
 
 	"sigrun/internal/admin/savecmd"
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
-	"sigrun/internal/logs"
-	"sigrun/internal/netio"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/internal/vfs"
 )
 
 // TestAbortShutdown takes back what a signal asked for before the keeper got to it.

@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"sigrun/internal/admin/savecmd"
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
-	"sigrun/internal/netio"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/internal/vfs"
 )
 
 // TestReload reloads snapshot and AOF again and again while clients write and

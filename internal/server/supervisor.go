@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
-	"sigrun/internal/logs"
+	"sigrun/internal/sys/logs"
 )
 
 // Supervisor names the service manager that expects notifications: "systemd" or "no".

@@ -5,11 +5,11 @@ import (
 	"math"
 	"runtime"
 
-	"sigrun/internal/cgroup"
 	"sigrun/internal/config"
-	"sigrun/internal/logs"
-	"sigrun/internal/thread"
-	"sigrun/internal/vfs"
+	"sigrun/internal/sys/cgroup"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/thread"
+	"sigrun/internal/sys/vfs"
 )
 
 // The Go runtime crashes when the system refuses it a thread, so the server leaves a

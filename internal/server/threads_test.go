@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"sigrun/internal/config"
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/internal/vfs"
 )
 
 func TestFewThreads(t *testing.T) {

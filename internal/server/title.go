@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"sigrun/internal/config"
-	"sigrun/internal/logs"
+	"sigrun/internal/sys/logs"
 )
 
 // title is what ps shows as the command line.

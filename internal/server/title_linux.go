@@ -6,8 +6,8 @@ import (
 	"io"
 	"sync"
 
-	"sigrun/internal/num"
-	"sigrun/internal/vfs"
+	"sigrun/internal/base/num"
+	"sigrun/internal/sys/vfs"
 )
 
 // titleMu guards the memory that shows the title.

@@ -7,23 +7,23 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sigrun/internal/certs"
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
-	"sigrun/internal/logs"
+	"sigrun/internal/net/tlsconfig"
+	"sigrun/internal/sys/logs"
 )
 
 // credentials are the certificates and keys of TLS. They follow the settings and the files.
 type credentials struct {
 	*Options
 	clientLog *logs.Limited
-	set       atomic.Pointer[certs.Set] // in force; nil before TLS was first asked for
-	checking  atomic.Bool               // files are being looked at in the background
+	set       atomic.Pointer[tlsconfig.Set] // in force; nil before TLS was first asked for
+	checking  atomic.Bool                   // files are being looked at in the background
 
 	mu     sync.Mutex // guards what follows, and is held while files are read
-	now    certs.Options
-	before *certs.Set // in force before the last change,
-	was    certs.Options
+	now    tlsconfig.Options
+	before *tlsconfig.Set // in force before the last change,
+	was    tlsconfig.Options
 	looked int64 // when files were last read, by clock.Real.Mono
 }
 
@@ -39,9 +39,9 @@ var tlsSettings = []config.ID{
 var errTLS = errors.New("Unable to update TLS configuration. Check server logs.")
 
 // settings are the settings for certs.Load.
-func (c *credentials) settings() certs.Options {
+func (c *credentials) settings() tlsconfig.Options {
 	str, on := c.Config.String, c.Config.Bool
-	return certs.Options{
+	return tlsconfig.Options{
 		CertFile: str(config.TLSCertFile), KeyFile: str(config.TLSKeyFile), KeyPass: str(config.TLSKeyFilePass),
 		ClientCertFile: str(config.TLSClientCertFile), ClientKeyFile: str(config.TLSClientKeyFile), ClientKeyPass: str(config.TLSClientKeyFilePass),
 		CACertFile: str(config.TLSCACertFile), CACertDir: str(config.TLSCACertDir), DHParamsFile: str(config.TLSDHParamsFile),
@@ -83,7 +83,7 @@ func (c *credentials) load() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	o := c.settings()
-	set, err := certs.Load(c.FS, c.Clock, o)
+	set, err := tlsconfig.Load(c.FS, c.Clock, o)
 	switch {
 	case err == nil:
 		c.logNotes(set)
@@ -101,7 +101,7 @@ func (c *credentials) load() error {
 }
 
 // logNotes logs what set can't do as it is asked.
-func (c *credentials) logNotes(set *certs.Set) {
+func (c *credentials) logNotes(set *tlsconfig.Set) {
 	for _, note := range set.Notes {
 		c.Logf(logs.Notice, "%s", note)
 	}
@@ -109,12 +109,12 @@ func (c *credentials) logNotes(set *certs.Set) {
 
 // handshake is what the next handshake goes by.
 func (c *credentials) handshake() *tls.Config {
-	auth := certs.AuthYes
+	auth := tlsconfig.AuthYes
 	switch c.Config.Int(config.TLSAuthClients) {
 	case config.TLSAuthNo:
-		auth = certs.AuthNo
+		auth = tlsconfig.AuthNo
 	case config.TLSAuthOptional:
-		auth = certs.AuthOptional
+		auth = tlsconfig.AuthOptional
 	}
 	return c.set.Load().Config(auth)
 }
@@ -128,7 +128,7 @@ func (c *credentials) acceptingNodes() (*tls.Config, error) {
 	if set == nil {
 		return nil, errNoCertificate
 	}
-	return set.Config(certs.AuthYes), nil
+	return set.Config(tlsconfig.AuthYes), nil
 }
 
 // dialing returns the configuration for a connection to another server.
@@ -172,7 +172,7 @@ func (c *credentials) check() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.looked = clock.Real.Mono()
-	set, err := certs.Load(c.FS, c.Clock, c.now)
+	set, err := tlsconfig.Load(c.FS, c.Clock, c.now)
 	switch {
 	case err != nil:
 		c.Logf(logs.Warning, "%v", err)
@@ -188,7 +188,7 @@ func (c *credentials) check() {
 }
 
 // inUse describes the certificates in use; all are empty without TLS.
-func (c *credentials) inUse() (server, client, ca certs.Info) {
+func (c *credentials) inUse() (server, client, ca tlsconfig.Info) {
 	if set := c.set.Load(); set != nil && c.wanted() {
 		return set.Server, set.Client, set.CA
 	}

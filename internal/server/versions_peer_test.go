@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/base/crc64"
 	"sigrun/internal/ds/listpack"
-	"sigrun/internal/hash"
-	"sigrun/internal/rdb"
+	"sigrun/internal/storage/rdb"
 	"sigrun/internal/testkit"
 )
 
@@ -241,7 +241,7 @@ func fileOf(family string, version int) (file []byte, commands [][]string) {
 		file = cat(file, attributes, string(f.typ), str(key), f.body)
 	}
 	if file = append(file, 0xff); version >= 5 {
-		file = binary.LittleEndian.AppendUint64(file, hash.CRC64(file))
+		file = binary.LittleEndian.AppendUint64(file, crc64.Checksum(file))
 	}
 	return file, commands
 }

@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"sigrun/internal/admin/savecmd"
-	"sigrun/internal/aof"
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/storage/aof"
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/internal/vfs"
 )
 
 // Commands that need all shards, scripts above all, wait for them outside of any

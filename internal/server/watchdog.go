@@ -4,10 +4,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
-	"sigrun/internal/logs"
+	"sigrun/internal/sys/logs"
 )
 
 // watchdog logs stack traces when a loop is stuck.

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"sigrun/internal/invariant"
+	"sigrun/internal/base/invariant"
 )
 
 // archNames are the folder names that the peer's package gives to machines.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"testing"
 
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
 )
 
 // The default ports lie below the range from which kernels take the ports of

@@ -72,7 +72,7 @@ var unfair = []struct {
 	why               string
 }{
 	{"setbit|bitfield|getbit", "offset", []string{"2147483647", "2147483648", "4294967295"}, "makes a value of up to 512 MB"},
-	{".*randmember|hrandfield|xautoclaim|lset|msetex|hsetex", "count|index|num.*", without(extremes, modest(extremes)...), "left to test/guards"},
+	{".*randmember|hrandfield|xautoclaim|lset|msetex|hsetex", "count|index|num.*", without(extremes, modest(extremes)...), "left to test/robustness/badinput"},
 	{"scan", "cursor", []string{"1", "-1", "01", "2147483647", "-2147483647", "2147483648", "-2147483648", "-2147483649", "4294967295",
 		"4294967296", "-4294967296", "9223372036854775807", "-9223372036854775807", "-9223372036854775808", "9223372036854775808",
 		"18446744073709551615", strings.Repeat("0", 300) + "1"},

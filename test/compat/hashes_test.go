@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"testing"
 
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
 )
 
 // randomPairs are some fields with values: a run of numbers, or a few texts.

@@ -39,7 +39,7 @@ var (
 
 	hlls = []string{hllEmpty, hllAlternate, hllValues, hllDense, hllCached}
 	// These have a wrong header or size, or too few registers. Other damage is tried in
-	// test/guards.
+	// test/robustness/badinput.
 	notHLLs = []string{
 		"", "HYLL", hllEmpty[:15], hllSparseHead + "\x7f\xfe", hllDense[:len(hllDense)-1], hllDense + "\x00",
 		"HYLX" + hllEmpty[4:], "HYLL\x02" + hllEmpty[5:], hllSparseHead + "\x00", hllSparseHead + "\x80",

@@ -66,7 +66,7 @@ func without(list []string, texts ...string) []string {
 	return left
 }
 
-// modest returns list without its large integers. For some arguments only test/guards
+// modest returns list without its large integers. For some arguments only test/robustness/badinput
 // tries those, on Sigrun alone.
 func modest(list []string) []string {
 	return slices.DeleteFunc(slices.Clone(list), func(text string) bool {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"sigrun/internal/rdb"
+	"sigrun/internal/storage/rdb"
 	"sigrun/internal/testkit"
 )
 

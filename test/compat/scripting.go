@@ -8,12 +8,12 @@ import (
 	"slices"
 	"strings"
 
-	"sigrun/internal/rdb"
+	"sigrun/internal/storage/rdb"
 	"sigrun/internal/testkit"
 )
 
 // someScripts do what may go wrong between a script and the server. What Lua itself does
-// is compared in internal/admin/scripts.
+// is compared in internal/script.
 var someScripts = []string{
 	"return 1",
 	"return {1, 'a', true, {3.7, redis.status_reply('FINE')}, nil, 2}",
@@ -97,7 +97,7 @@ var scriptKinds = map[string]*kind{
 	"afresh":  {plain: "REPLACE", usual: []string{"FLUSH"}, fixed: true},
 }
 
-// scriptingGroup is scripts and functions, but for SCRIPT DEBUG, which test/cli compares.
+// scriptingGroup is scripts and functions, but for SCRIPT DEBUG, which test/compat/cli compares.
 var scriptingGroup = func() *group {
 	maps.Copy(kinds, scriptKinds)
 	g := &group{name: "scripting", clients: 2, opening: [][]string{{"FUNCTION", "FLUSH"}, {"SCRIPT", "FLUSH"}}}

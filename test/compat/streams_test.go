@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"testing"
 
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
 )
 

@@ -13,7 +13,7 @@ import (
 	"runtime/debug"
 	"time"
 
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
 )
 
 // Invariant names a property that must always hold.

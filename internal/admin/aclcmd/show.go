@@ -4,10 +4,10 @@ import (
 	"strconv"
 
 	"sigrun/internal/acl"
+	"sigrun/internal/base/num"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
-	"sigrun/internal/num"
-	"sigrun/internal/rng"
 )
 
 // ACL WHOAMI

@@ -13,8 +13,8 @@ import (
 	"sigrun/internal/command/catalog"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
-	"sigrun/internal/logs"
-	"sigrun/internal/vfs"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/vfs"
 )
 
 // Store keeps users: in the file that aclfile names, or as lines of the config

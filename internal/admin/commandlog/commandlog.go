@@ -3,10 +3,10 @@
 package commandlog
 
 import (
+	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
-	"sigrun/internal/num"
-	"sigrun/internal/stats"
+	"sigrun/internal/telemetry/stats"
 )
 
 // Handlers returns the subcommands of COMMANDLOG and SLOWLOG by full name.

@@ -8,7 +8,7 @@ package commands
 
 import (
 	"sigrun/internal/command"
-	"sigrun/internal/resp"
+	"sigrun/internal/net/resp"
 )
 
 // about answers questions about a table, which there is not yet when the

@@ -9,7 +9,7 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/command/catalog"
-	"sigrun/internal/resp"
+	"sigrun/internal/net/resp"
 	"sigrun/internal/testkit"
 )
 

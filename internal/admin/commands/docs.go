@@ -4,7 +4,7 @@ import (
 	"math/bits"
 
 	"sigrun/internal/command"
-	"sigrun/internal/resp"
+	"sigrun/internal/net/resp"
 )
 
 // writeDocs appends name and description of s, a pair of a map, as COMMAND

@@ -5,7 +5,7 @@ import (
 	"math/bits"
 
 	"sigrun/internal/command"
-	"sigrun/internal/resp"
+	"sigrun/internal/net/resp"
 )
 
 // writeInfo appends the row of s as COMMAND INFO tells it.

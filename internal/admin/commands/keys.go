@@ -1,8 +1,8 @@
 package commands
 
 import (
+	"sigrun/internal/base/num"
 	"sigrun/internal/command"
-	"sigrun/internal/num"
 )
 
 // COMMAND GETKEYS command [arg ...]

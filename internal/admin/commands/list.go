@@ -3,8 +3,8 @@ package commands
 import (
 	"strings"
 
+	"sigrun/internal/base/glob"
 	"sigrun/internal/command"
-	"sigrun/internal/glob"
 )
 
 // COMMAND LIST [FILTERBY (MODULE name | ACLCAT category | PATTERN pattern)]

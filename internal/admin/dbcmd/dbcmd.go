@@ -3,10 +3,10 @@
 package dbcmd
 
 import (
+	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
-	"sigrun/internal/num"
 )
 
 // Handlers returns the commands of this package. emptying is called before each

@@ -1,10 +1,10 @@
 package debugcmd
 
 import (
+	"sigrun/internal/base/num"
 	"sigrun/internal/cluster"
 	"sigrun/internal/cluster/wire"
 	"sigrun/internal/command"
-	"sigrun/internal/num"
 )
 
 // clusterSwitch returns a subcommand that sets a switch of the cluster bus from a number.

@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"strconv"
 
+	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/exec"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/num"
-	"sigrun/internal/rdb"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/rdb"
 )
 
 // DEBUG DIGEST

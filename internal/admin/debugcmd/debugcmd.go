@@ -9,9 +9,9 @@ import (
 	"sigrun/internal/cluster"
 	"sigrun/internal/cluster/bus"
 	"sigrun/internal/command"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/logs"
 	"sigrun/internal/repl"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/logs"
 )
 
 // Options are what DEBUG needs from the server.

@@ -5,8 +5,8 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 
-	"sigrun/internal/keyspace"
-	"sigrun/internal/value"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/value"
 )
 
 // digest is the signature of data that DEBUG DIGEST answers, the same bytes as

@@ -5,11 +5,11 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/config"
-	"sigrun/internal/ds/quicklist"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/logs"
-	"sigrun/internal/types/list"
-	"sigrun/internal/value"
+	"sigrun/internal/datatype/list"
+	"sigrun/internal/datatype/list/quicklist"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/logs"
 )
 
 // nodesOf is what DEBUG OBJECT says of a list's nodes, empty for other values. That

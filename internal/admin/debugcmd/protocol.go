@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"sigrun/internal/command"
-	"sigrun/internal/resp"
+	"sigrun/internal/net/resp"
 )
 
 // examples are replies of each type, for who tests a client.

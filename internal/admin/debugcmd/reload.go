@@ -4,7 +4,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/logs"
+	"sigrun/internal/sys/logs"
 )
 
 // DEBUG RELOAD [NOSAVE] [NOFLUSH] [MERGE]

@@ -6,15 +6,15 @@ import (
 	"slices"
 	"time"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/glob"
+	"sigrun/internal/base/num"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
-	"sigrun/internal/glob"
-	"sigrun/internal/logs"
-	"sigrun/internal/num"
 	"sigrun/internal/repl"
-	"sigrun/internal/rng"
+	"sigrun/internal/sys/logs"
 )
 
 const segfault = "crashed by signal: 11, si_code: 1"

@@ -10,13 +10,13 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/sampling"
-	"sigrun/internal/value"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/telemetry/hotkeys"
 )
 
 // Handlers are the commands of this package. largest knows the large keys.
-func Handlers(largest func() *sampling.Largest, size func(o value.Object) int) map[string]command.Handler {
+func Handlers(largest func() *hotkeys.Largest, size func(o value.Object) int) map[string]command.Handler {
 	return map[string]command.Handler{
 		"bigkeys": func(c *command.Ctx) error { return bigKeys(c, largest(), size) },
 		"hotkeys": func(c *command.Ctx) error { return hotKeys(c, size) },
@@ -83,7 +83,7 @@ func hotKeys(c *command.Ctx, size func(o value.Object) int) error {
 	if o.second {
 		unit, per = 1e3, "usec-per-second"
 	}
-	tops = slices.DeleteFunc(tops, func(t sampling.Top) bool { return !maySee(c, t.Key, t.Cut) })
+	tops = slices.DeleteFunc(tops, func(t hotkeys.Top) bool { return !maySee(c, t.Key, t.Cut) })
 	tops = tops[:min(len(tops), o.count)]
 	here := c.Tx.DB()
 	defer c.Tx.Select(here)
@@ -135,14 +135,14 @@ func round(f float64) float64 { return math.Round(f*100) / 100 }
 
 // bigKeys replies with keys that are still there, as large as they are now. Those whose names
 // were too long to keep can't be looked up: they are told as they were met.
-func bigKeys(c *command.Ctx, l *sampling.Largest, size func(o value.Object) int) error {
+func bigKeys(c *command.Ctx, l *hotkeys.Largest, size func(o value.Object) int) error {
 	o, err := parse(c, "memory", "elements", true)
 	if err != nil {
 		return err
 	}
 	here := c.Tx.DB()
 	defer c.Tx.Select(here)
-	var all []sampling.Found
+	var all []hotkeys.Found
 	for _, f := range l.All() {
 		if !maySee(c, f.Key, f.Cut()) {
 			continue
@@ -153,19 +153,19 @@ func bigKeys(c *command.Ctx, l *sampling.Largest, size func(o value.Object) int)
 			if !ok || c.Tx.Hides(v) {
 				continue
 			}
-			f.Type, f.Size, f.Len = v.TypeName(), size(v), sampling.Len(v)
+			f.Type, f.Size, f.Len = v.TypeName(), size(v), hotkeys.Len(v)
 		}
 		if (o.kind == "" || strings.EqualFold(o.kind, f.Type)) && !(o.second && o.kind == "" && f.Type == "string") { // bytes are no elements
 			all = append(all, f)
 		}
 	}
-	by := func(f *sampling.Found) int {
+	by := func(f *hotkeys.Found) int {
 		if o.second {
 			return f.Len
 		}
 		return f.Size
 	}
-	slices.SortFunc(all, func(a, b sampling.Found) int {
+	slices.SortFunc(all, func(a, b hotkeys.Found) int {
 		return cmp.Or(cmp.Compare(by(&b), by(&a)), cmp.Compare(a.DB, b.DB), slices.Compare(a.Key, b.Key))
 	})
 	all = all[:min(len(all), o.count)]

@@ -10,12 +10,12 @@ import (
 	"slices"
 	"strings"
 
-	"sigrun/internal/certs"
 	"sigrun/internal/cluster/bus"
 	"sigrun/internal/cluster/slots"
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
-	"sigrun/internal/netio"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/net/tlsconfig"
 	"sigrun/internal/persist"
 	"sigrun/internal/repl/link"
 	"sigrun/internal/sentinel/daemon"
@@ -30,7 +30,7 @@ type Server interface {
 	Slots() *slots.Service    // likewise
 	Network() *netio.Server
 	MigrateSockets() int // connections that MIGRATE keeps open
-	Certificates() (server, client, ca certs.Info)
+	Certificates() (server, client, ca tlsconfig.Info)
 }
 
 // Handlers are the commands of this package.

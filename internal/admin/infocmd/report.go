@@ -3,22 +3,22 @@ package infocmd
 import (
 	"strconv"
 
-	"sigrun/internal/aof"
-	"sigrun/internal/certs"
 	"sigrun/internal/cluster/bus"
 	"sigrun/internal/cluster/slots"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/measure"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/netio"
+	"sigrun/internal/module/search"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/net/tlsconfig"
+	"sigrun/internal/notify/pubsub"
 	"sigrun/internal/persist"
-	"sigrun/internal/pubsub"
 	"sigrun/internal/repl/link"
-	"sigrun/internal/search"
 	"sigrun/internal/sentinel/daemon"
-	"sigrun/internal/stats"
+	"sigrun/internal/storage/aof"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/telemetry/stats"
 )
 
 // report is what is known when the command runs, and the text that tells it.
@@ -50,7 +50,7 @@ type report struct {
 }
 
 // certInfos are the certificates in use.
-type certInfos struct{ server, client, ca certs.Info }
+type certInfos struct{ server, client, ca tlsconfig.Info }
 
 // clientSums are sums over all clients, and maxima.
 type clientSums struct {

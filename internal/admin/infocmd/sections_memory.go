@@ -3,8 +3,8 @@ package infocmd
 import (
 	"strconv"
 
+	"sigrun/internal/base/version"
 	"sigrun/internal/config"
-	"sigrun/internal/version"
 )
 
 var memoryRows = []row{

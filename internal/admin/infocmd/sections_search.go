@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"sigrun/internal/config"
-	"sigrun/internal/search"
-	"sigrun/internal/search/schema"
+	"sigrun/internal/module/search"
+	"sigrun/internal/module/search/schema"
 )
 
 // searchLines prints the sections of the search module that follow its version.

@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"strings"
 
-	"sigrun/internal/certs"
+	"sigrun/internal/base/version"
 	"sigrun/internal/config"
-	"sigrun/internal/version"
+	"sigrun/internal/net/tlsconfig"
 )
 
 var serverRows = []row{
@@ -74,15 +74,15 @@ func listeners(r *report) {
 }
 
 var tlsRows = []row{
-	{"tls_server_cert_serial", serial(func(r *report) certs.Info { return r.certs.server })},
-	{"tls_server_cert_expires_in_seconds", expires(func(r *report) certs.Info { return r.certs.server })},
-	{"tls_client_cert_serial", serial(func(r *report) certs.Info { return r.certs.client })},
-	{"tls_client_cert_expires_in_seconds", expires(func(r *report) certs.Info { return r.certs.client })},
-	{"tls_ca_cert_serial", serial(func(r *report) certs.Info { return r.certs.ca })},
-	{"tls_ca_cert_expires_in_seconds", expires(func(r *report) certs.Info { return r.certs.ca })},
+	{"tls_server_cert_serial", serial(func(r *report) tlsconfig.Info { return r.certs.server })},
+	{"tls_server_cert_expires_in_seconds", expires(func(r *report) tlsconfig.Info { return r.certs.server })},
+	{"tls_client_cert_serial", serial(func(r *report) tlsconfig.Info { return r.certs.client })},
+	{"tls_client_cert_expires_in_seconds", expires(func(r *report) tlsconfig.Info { return r.certs.client })},
+	{"tls_ca_cert_serial", serial(func(r *report) tlsconfig.Info { return r.certs.ca })},
+	{"tls_ca_cert_expires_in_seconds", expires(func(r *report) tlsconfig.Info { return r.certs.ca })},
 }
 
-func serial(of func(r *report) certs.Info) func(r *report) []byte {
+func serial(of func(r *report) tlsconfig.Info) func(r *report) []byte {
 	return text(func(r *report) string {
 		if c := of(r); c.Serial != "" {
 			return c.Serial
@@ -92,7 +92,7 @@ func serial(of func(r *report) certs.Info) func(r *report) []byte {
 }
 
 // expires is the time that is left, below zero afterwards, and 0 without certificate.
-func expires(of func(r *report) certs.Info) func(r *report) []byte {
+func expires(of func(r *report) tlsconfig.Info) func(r *report) []byte {
 	return num(func(r *report) int64 {
 		if c := of(r); c.Serial != "" {
 			return c.Expires - r.wall/1e6

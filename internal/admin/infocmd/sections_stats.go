@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"sigrun/internal/acl"
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/rng"
+	"sigrun/internal/base/version"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/offheap"
-	"sigrun/internal/pubsub"
-	"sigrun/internal/rng"
-	"sigrun/internal/version"
+	"sigrun/internal/notify/pubsub"
+	"sigrun/internal/sys/offheap"
 )
 
 var persistenceRows = []row{

@@ -6,7 +6,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
-	"sigrun/internal/stats"
+	"sigrun/internal/telemetry/stats"
 )
 
 // advice is what may help against delays of some events.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"sigrun/internal/stats"
+	"sigrun/internal/telemetry/stats"
 )
 
 // The graph has a column for each delay, of graphRows characters. The topmost mark of

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/stats"
+	"sigrun/internal/telemetry/stats"
 )
 
 // TestGraph has what a real server drew.

@@ -9,7 +9,7 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
-	"sigrun/internal/stats"
+	"sigrun/internal/telemetry/stats"
 )
 
 // Handlers are the subcommands by full name.

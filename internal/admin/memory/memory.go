@@ -12,11 +12,11 @@ import (
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/offheap"
 	"sigrun/internal/repl/link"
-	"sigrun/internal/stats"
-	"sigrun/internal/value"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/offheap"
+	"sigrun/internal/telemetry/stats"
 )
 
 // Server has the services whose buffers MEMORY STATS shows.

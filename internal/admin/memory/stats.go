@@ -5,7 +5,7 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
-	"sigrun/internal/resp"
+	"sigrun/internal/net/resp"
 )
 
 // stat is a pair in the reply of MEMORY STATS: a count or a ratio.

@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"math"
 
+	"sigrun/internal/base/num"
+	"sigrun/internal/base/rng"
+	"sigrun/internal/base/version"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
-	"sigrun/internal/num"
-	"sigrun/internal/rng"
-	"sigrun/internal/version"
 )
 
 // The sizes of a picture.

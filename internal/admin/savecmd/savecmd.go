@@ -6,8 +6,8 @@ package savecmd
 import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
-	"sigrun/internal/logs"
 	"sigrun/internal/persist"
+	"sigrun/internal/sys/logs"
 )
 
 // Server is what the commands need from the server.

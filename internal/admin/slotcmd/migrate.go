@@ -4,15 +4,15 @@ import (
 	"slices"
 	"time"
 
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/base/num"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/cluster/migration"
 	"sigrun/internal/cluster/slots"
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
-	"sigrun/internal/hash"
-	"sigrun/internal/logs"
-	"sigrun/internal/num"
-	"sigrun/internal/rng"
+	"sigrun/internal/sys/logs"
 )
 
 // mayMigrate says why this node cannot take part in an atomic migration, if so.
@@ -35,7 +35,7 @@ func parseRanges(c *command.Ctx, a *command.Args, v *topology.View) (ranges migr
 		if _, ok := num.ParseInt(c.Arg(len(c.Argv) - a.Left())); !ok {
 			break
 		}
-		r := hash.SlotRange{First: a.Slot()}
+		r := hashslot.SlotRange{First: a.Slot()}
 		if !a.More() {
 			a.Fail(errorf("No end slot for final slot range"))
 		}
@@ -52,7 +52,7 @@ func parseRanges(c *command.Ctx, a *command.Args, v *topology.View) (ranges migr
 				owner = n
 			}
 		}
-		if i := slices.IndexFunc(ranges, func(p hash.SlotRange) bool { return p.First <= r.Last && r.First <= p.Last }); i >= 0 {
+		if i := slices.IndexFunc(ranges, func(p hashslot.SlotRange) bool { return p.First <= r.Last && r.First <= p.Last }); i >= 0 {
 			a.Fail(errorf("Slot range %s overlaps with previous range %s.", migration.Ranges{r}, ranges[i:i+1]))
 		}
 		ranges = append(ranges, r)
@@ -87,7 +87,7 @@ func migrateSlots(s *slots.Service, c *command.Ctx) error {
 		to     string
 	}
 	var moves []move
-	a, v, busy, named := c.Args(2), s.View(), s.Moving(migration.Exported), new(hash.SlotSet)
+	a, v, busy, named := c.Args(2), s.View(), s.Moving(migration.Exported), new(hashslot.SlotSet)
 	for a.Fail(mayMigrate(v)); a.More(); {
 		if !a.Flag("slotsrange") && !a.Flag("slotsrange\x00") { // valkey-cli 9.1.0 sends the end of its C string too
 			return command.ErrSyntax

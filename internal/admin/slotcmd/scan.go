@@ -6,12 +6,12 @@ import (
 	"strings"
 	"sync"
 
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/cluster/slots"
 	"sigrun/internal/command"
 	"sigrun/internal/ds/dict"
-	"sigrun/internal/hash"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/value"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/value"
 )
 
 // A cursor of CLUSTERSCAN is "fingerprint-{tag}-position". The tag hashes to the slot, so clients
@@ -29,7 +29,7 @@ func newScanner() scanner { return scanner{sync.OnceValue(shortestTags)} }
 // shortestTags returns the first of the shortest alphanumeric strings that hash to each slot.
 func shortestTags() []string {
 	const digits = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-	tags := make([]string, hash.Slots)
+	tags := make([]string, hashslot.Slots)
 	var buf [3]byte
 	for n, missing := 1, len(tags); missing > 0; n++ {
 		i := len(buf)
@@ -37,7 +37,7 @@ func shortestTags() []string {
 			i--
 			buf[i] = digits[(rest-1)%len(digits)]
 		}
-		if slot := hash.Slot(buf[i:]); tags[slot] == "" {
+		if slot := hashslot.Slot(buf[i:]); tags[slot] == "" {
 			tags[slot], missing = string(buf[i:]), missing-1
 		}
 	}
@@ -57,7 +57,7 @@ func fingerprint() string {
 // cursor returns the cursor for a position in a slot, or "0" beyond the last slot.
 func (sc scanner) cursor(slot int, position uint64) string {
 	switch {
-	case slot == hash.Slots:
+	case slot == hashslot.Slots:
 		return "0"
 	case position == 0:
 		return "0-{" + sc.tags()[slot] + "}-0"
@@ -88,7 +88,7 @@ func parseScan(c *command.Ctx) (r scanRequest, err error) {
 			r.only = a.Slot()
 		}
 	}
-	if slot, ok := hash.PatternSlot(r.Pattern); ok && r.Pattern != nil {
+	if slot, ok := hashslot.PatternSlot(r.Pattern); ok && r.Pattern != nil {
 		r.matching = slot
 	}
 	if a.Err() != nil || string(c.Arg(1)) == "0" {
@@ -99,7 +99,7 @@ func parseScan(c *command.Ctx) (r scanRequest, err error) {
 	if r.Cursor, err = strconv.ParseUint(position, 10, 64); err != nil {
 		return r, errorf("Invalid cursor")
 	}
-	if r.slot = hash.Slot([]byte(tag)); r.only != anySlot && r.only != r.slot {
+	if r.slot = hashslot.Slot([]byte(tag)); r.only != anySlot && r.only != r.slot {
 		return r, errorf("Cursor slot mismatch with SLOT argument")
 	}
 	if from != fingerprint() {
@@ -115,14 +115,14 @@ func (sc scanner) scan(s *slots.Service, c *command.Ctx) error {
 		return err
 	}
 	var keys [][]byte
-	next, position := hash.Slots, uint64(0)
+	next, position := hashslot.Slots, uint64(0)
 	switch wanted := max(r.only, r.matching); {
 	case r.only != r.matching && min(r.only, r.matching) != anySlot: // no key is in both
 	case r.slot == anySlot || r.slot < wanted:
 		next = max(wanted, 0)
 	case wanted == anySlot || wanted == r.slot:
 		last, v := r.slot, s.View()
-		for wanted == anySlot && last+1 < hash.Slots && v.Owner(last+1) == v.Owner(r.slot) {
+		for wanted == anySlot && last+1 < hashslot.Slots && v.Owner(last+1) == v.Owner(r.slot) {
 			last++
 		}
 		next, position = keyspace.HashSlotsOf(c.Tx).ScanRange(r.slot, last, r.Cursor, r.Count, func(o value.Object) {
@@ -131,7 +131,7 @@ func (sc scanner) scan(s *slots.Service, c *command.Ctx) error {
 			}
 		})
 		if wanted != anySlot && next > last {
-			next = hash.Slots
+			next = hashslot.Slots
 		}
 	}
 	c.W.Array(2)

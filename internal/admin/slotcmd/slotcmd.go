@@ -3,14 +3,14 @@
 package slotcmd
 
 import (
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/cluster/migration"
 	"sigrun/internal/cluster/slots"
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/hash"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/value"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/value"
 )
 
 // Handlers returns the commands of this package. service returns nil without cluster-enabled.
@@ -47,7 +47,7 @@ func asking(_ *slots.Service, c *command.Ctx) error {
 
 // keySlot is CLUSTER KEYSLOT key.
 func keySlot(c *command.Ctx) error {
-	c.W.Int(int64(hash.Slot(c.Arg(2))))
+	c.W.Int(int64(hashslot.Slot(c.Arg(2))))
 	return nil
 }
 
@@ -63,7 +63,7 @@ func keysIn(s *slots.Service, c *command.Ctx, slot int) int {
 func countKeys(s *slots.Service, c *command.Ctx) error {
 	a := c.Args(2)
 	slot := a.Int()
-	if slot < 0 || slot >= hash.Slots {
+	if slot < 0 || slot >= hashslot.Slots {
 		a.Fail(command.ReplyError("ERR Invalid slot"))
 	}
 	if a.Err() == nil {
@@ -76,7 +76,7 @@ func countKeys(s *slots.Service, c *command.Ctx) error {
 func getKeys(s *slots.Service, c *command.Ctx) error {
 	a := c.Args(2)
 	slot, count := a.Int(), a.Int()
-	if slot < 0 || slot >= hash.Slots || count < 0 {
+	if slot < 0 || slot >= hashslot.Slots || count < 0 {
 		a.Fail(command.ReplyError("ERR Invalid slot or number of keys"))
 	}
 	if a.Err() != nil {

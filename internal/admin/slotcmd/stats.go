@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"slices"
 
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/base/num"
 	"sigrun/internal/cluster/slots"
 	"sigrun/internal/command"
-	"sigrun/internal/hash"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/num"
+	"sigrun/internal/storage/keyspace"
 )
 
 // metric is a figure about a slot.
@@ -57,7 +57,7 @@ func slotStats(s *slots.Service, c *command.Ctx) error {
 	return nil
 }
 
-func inRange(a *command.Args, own *hash.SlotSet) (chosen []int) {
+func inRange(a *command.Args, own *hashslot.SlotSet) (chosen []int) {
 	first, last := a.Slot(), a.Slot()
 	if first > last {
 		a.Fail(errorf("Start slot number %d is greater than end slot number %d", first, last))
@@ -70,17 +70,17 @@ func inRange(a *command.Args, own *hash.SlotSet) (chosen []int) {
 	return chosen
 }
 
-func inOrder(a *command.Args, own *hash.SlotSet, metrics []metric) []int {
+func inOrder(a *command.Args, own *hashslot.SlotSet, metrics []metric) []int {
 	by := slices.IndexFunc(metrics, func(m metric) bool { return a.Flag(m.name) })
 	if by < 0 {
 		a.Fail(errorf("Unrecognized sort metric for ORDERBY."))
 	}
-	limit, sign := int64(hash.Slots), -1
+	limit, sign := int64(hashslot.Slots), -1
 	for limits, orders := 0, 0; a.More(); {
 		switch {
 		case a.Option("limit"):
 			var ok bool
-			if limit, ok = num.ParseInt(a.Next()); !ok || limit < 1 || limit > hash.Slots {
+			if limit, ok = num.ParseInt(a.Next()); !ok || limit < 1 || limit > hashslot.Slots {
 				a.Fail(errorf("Limit has to lie in between 1 and 16384 (maximum number of slots)."))
 			}
 			limits++
@@ -98,7 +98,7 @@ func inOrder(a *command.Args, own *hash.SlotSet, metrics []metric) []int {
 	if a.Err() != nil {
 		return nil
 	}
-	chosen, values := slices.Collect(own.All()), make([]int64, hash.Slots)
+	chosen, values := slices.Collect(own.All()), make([]int64, hashslot.Slots)
 	for _, slot := range chosen {
 		values[slot] = metrics[by].of(slot)
 	}

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/cluster"
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/config"

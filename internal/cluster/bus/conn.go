@@ -12,13 +12,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/cluster"
 	"sigrun/internal/cluster/wire"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/logs"
-	"sigrun/internal/pubsub"
+	"sigrun/internal/notify/pubsub"
+	"sigrun/internal/sys/logs"
 )
 
 const (

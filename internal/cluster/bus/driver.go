@@ -5,14 +5,14 @@ import (
 	"sync"
 	"time"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/cluster"
 	"sigrun/internal/cluster/nodesconf"
 	"sigrun/internal/cluster/wire"
 	"sigrun/internal/config"
-	"sigrun/internal/logs"
-	"sigrun/internal/netio"
-	"sigrun/internal/vfs"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/vfs"
 )
 
 // signal wakes a goroutine. Signals that it has yet to see count as one.

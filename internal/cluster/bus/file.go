@@ -10,8 +10,8 @@ import (
 	"sigrun/internal/cluster/nodesconf"
 	"sigrun/internal/cluster/wire"
 	"sigrun/internal/config"
-	"sigrun/internal/logs"
-	"sigrun/internal/vfs"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/vfs"
 )
 
 // configFile is nodes.conf. Every save replaces it, so the lock is on a file beside it.

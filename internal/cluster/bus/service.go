@@ -18,20 +18,20 @@ import (
 	"strings"
 	"time"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/cluster"
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/cluster/wire"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
-	"sigrun/internal/hash"
-	"sigrun/internal/logs"
-	"sigrun/internal/netio"
-	"sigrun/internal/pubsub"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/notify/pubsub"
 	"sigrun/internal/repl"
 	"sigrun/internal/repl/link"
-	"sigrun/internal/rng"
-	"sigrun/internal/vfs"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/vfs"
 )
 
 // Keys is the part of a cluster node that routes commands and holds the slots' keys. Its methods
@@ -128,7 +128,7 @@ func (s *Service) Start() {
 
 func (s *Service) unassignedWithKeys(w *exec.Worker) *topology.SlotSet {
 	var slots topology.SlotSet
-	for v, slot := s.applier.view, 0; slot < hash.Slots && !v.Myself.Replica; slot++ {
+	for v, slot := s.applier.view, 0; slot < hashslot.Slots && !v.Myself.Replica; slot++ {
 		if v.Owner(slot) == nil && v.Importing[slot] == nil && s.d.Keys.CountKeys(w, slot) > 0 {
 			s.d.Engine.Logf(logs.Notice, "I have keys for unassigned slot %d. Taking responsibility for it.", slot)
 			slots.Add(slot)
@@ -260,7 +260,7 @@ func (s *Service) InheritOpenSlots(list string) {
 	for entry := range strings.SplitSeq(list, ",") {
 		for arrow, action := range map[string]cluster.SlotAction{">": cluster.Migrating, "<": cluster.Importing} {
 			number, peer, _ := strings.Cut(entry, arrow)
-			if slot, err := strconv.Atoi(number); err == nil && slot >= 0 && slot < hash.Slots {
+			if slot, err := strconv.Atoi(number); err == nil && slot >= 0 && slot < hashslot.Slots {
 				s.Obey(func(a *cluster.Admin) error {
 					return a.SetSlot(cluster.SlotChange{Slot: slot, Action: action, Node: peer})
 				})

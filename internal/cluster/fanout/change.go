@@ -8,13 +8,13 @@ import (
 	"strings"
 	"time"
 
-	"sigrun/internal/client"
-	"sigrun/internal/clock"
-	"sigrun/internal/cluster/gather"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/command"
-	"sigrun/internal/logs"
-	"sigrun/internal/resp"
+	"sigrun/internal/command/gather"
+	"sigrun/internal/net/client"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/sys/logs"
 )
 
 // change makes a change here and, unless it is wrong, on the other primaries. It goes on even

@@ -7,11 +7,11 @@ import (
 	"sync"
 	"time"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/cluster/topology"
-	"sigrun/internal/logs"
-	"sigrun/internal/resp"
-	"sigrun/internal/search"
+	"sigrun/internal/module/search"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/sys/logs"
 )
 
 // A temporary index is in use as long as any node uses it, replicas included. Queries reach all

@@ -19,17 +19,17 @@ import (
 	"time"
 
 	"sigrun/internal/acl"
-	"sigrun/internal/cluster/gather"
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/cluster/route"
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/command"
+	"sigrun/internal/command/gather"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/access"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/hash"
+	"sigrun/internal/module/search"
 	"sigrun/internal/repl/link"
-	"sigrun/internal/search"
 )
 
 // Options are what a Service needs.
@@ -120,7 +120,7 @@ func (s *Service) Run(c *command.Ctx, rule gather.Rule, local command.Handler) e
 		return s.writePart(c, rule.Part)
 	case rule.Merge == nil:
 		return s.change(c, rule)
-	case len(s.view.Migrating) == 0 && s.view.ShardSlots().Len() == hash.Slots:
+	case len(s.view.Migrating) == 0 && s.view.ShardSlots().Len() == hashslot.Slots:
 		return local(c)
 	}
 	return s.newQuery(rule).ask(c)

@@ -11,9 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"sigrun/internal/client"
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
+	"sigrun/internal/net/client"
 	"sigrun/internal/repl"
 )
 

@@ -7,14 +7,14 @@ import (
 	"slices"
 	"time"
 
-	"sigrun/internal/client"
-	"sigrun/internal/clock"
-	"sigrun/internal/cluster/gather"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/command"
+	"sigrun/internal/command/gather"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/hash"
+	"sigrun/internal/net/client"
 )
 
 // The elements of a node's reply to a query.
@@ -191,11 +191,11 @@ func covers(answers []*answer, v *topology.View) bool {
 	}
 	slices.SortFunc(ranges, func(a, b [2]int64) int { return cmp.Compare(a[0], b[0]) })
 	next := int64(0)
-	for _, r := range append(ranges, [2]int64{hash.Slots, hash.Slots}) {
-		for next < min(r[0], hash.Slots) && v.Owner(int(next)) == nil {
+	for _, r := range append(ranges, [2]int64{hashslot.Slots, hashslot.Slots}) {
+		for next < min(r[0], hashslot.Slots) && v.Owner(int(next)) == nil {
 			next++
 		}
-		if r[0] != next || r[1] < r[0] || r[1] > hash.Slots {
+		if r[0] != next || r[1] < r[0] || r[1] > hashslot.Slots {
 			return false
 		}
 		next = r[1] + 1

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/client"
 	"sigrun/internal/cluster/topology"
+	"sigrun/internal/net/client"
 )
 
 func listOf(words string) (r client.Reply) {

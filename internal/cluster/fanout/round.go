@@ -11,13 +11,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sigrun/internal/client"
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
+	"sigrun/internal/net/client"
+	"sigrun/internal/net/resp"
 	"sigrun/internal/repl"
-	"sigrun/internal/resp"
 )
 
 // answer is what a node has said, or why it has not.

@@ -29,7 +29,7 @@ import (
 	"strings"
 	"time"
 
-	"sigrun/internal/hash"
+	"sigrun/internal/base/hashslot"
 )
 
 // NameLength is the length of a job's name, and of a node's ID.
@@ -69,11 +69,11 @@ const (
 )
 
 // Ranges are disjoint ranges of slots, in the order in which they were given.
-type Ranges []hash.SlotRange
+type Ranges []hashslot.SlotRange
 
 // Set returns the slots.
-func (rs Ranges) Set() *hash.SlotSet {
-	var set hash.SlotSet
+func (rs Ranges) Set() *hashslot.SlotSet {
+	var set hashslot.SlotSet
 	for _, r := range rs {
 		set.AddRange(r.First, r.Last)
 	}
@@ -95,7 +95,7 @@ type Job struct {
 	Export         bool
 	Source, Target string // node IDs; empty if the job belongs to this node's primary
 	Ranges         Ranges
-	Slots          *hash.SlotSet
+	Slots          *hashslot.SlotSet
 	State          State
 	Message        string // why it failed
 	Backlog        int64  // bytes of writes that an export has yet to send

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/cluster/topology"
-	"sigrun/internal/hash"
-	"sigrun/internal/invariant"
-	"sigrun/internal/logs"
+	"sigrun/internal/sys/logs"
 )
 
 // Kind says what the driver has to do.
@@ -81,8 +81,8 @@ func (m *Machine) Next() (a Action, ok bool) {
 func (m *Machine) Jobs() []*Job { return m.jobs }
 
 // Slots returns the slots of the unfinished jobs that match.
-func (m *Machine) Slots(match func(j *Job) bool) *hash.SlotSet {
-	set := new(hash.SlotSet)
+func (m *Machine) Slots(match func(j *Job) bool) *hashslot.SlotSet {
+	set := new(hashslot.SlotSet)
 	for _, j := range m.jobs {
 		if !j.Finished() && match(j) {
 			set = set.Union(j.Slots)
@@ -189,7 +189,7 @@ func (m *Machine) Disconnected(j *Job) {
 }
 
 // Flushed reports that the keys of these slots are about to be deleted; nil means all.
-func (m *Machine) Flushed(slots *hash.SlotSet) {
+func (m *Machine) Flushed(slots *hashslot.SlotSet) {
 	for _, j := range m.jobs {
 		if slots == nil || slots.Overlaps(j.Slots) {
 			m.Fail(j, "Data was flushed")

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"sigrun/internal/cluster/topology"
-	"sigrun/internal/logs"
+	"sigrun/internal/sys/logs"
 )
 
-// The protocol as a whole is tested in test/sim/cluster, and against Valkey in test/clusters.
+// The protocol as a whole is tested in test/sim/cluster, and against Valkey in test/e2e/cluster.
 
 var oneSlot = Ranges{{First: 5, Last: 5}}
 

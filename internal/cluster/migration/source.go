@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"sigrun/internal/logs"
+	"sigrun/internal/sys/logs"
 )
 
 // Export starts to move slots of this node to the node with the ID to. No other job has them.

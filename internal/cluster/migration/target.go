@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"sigrun/internal/logs"
+	"sigrun/internal/sys/logs"
 )
 
 // Import accepts the ESTABLISH of the node with the ID from, which owns the slots. No other

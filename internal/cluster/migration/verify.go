@@ -3,8 +3,8 @@ package migration
 import (
 	"slices"
 
-	"sigrun/internal/hash"
-	"sigrun/internal/invariant"
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/base/invariant"
 )
 
 // The states that a job passes before its end, in order.
@@ -44,7 +44,7 @@ func (m *Machine) expect(holds bool, otherwise string) {
 // where Next calls it by itself in builds with invariants.
 func (m *Machine) Verify() {
 	invariant.Assert(m.broken == "", "migration: "+m.broken)
-	var moving hash.SlotSet
+	var moving hashslot.SlotSet
 	for _, j := range m.jobs {
 		if !j.Running() {
 			continue

@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"strings"
 
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/cluster/wire"
-	"sigrun/internal/hash"
 )
 
 // BusPortOffset is how far the bus port lies above the clients' port, unless it is given.
@@ -72,7 +72,7 @@ func (p *parser) number(what, word string, limit uint64) uint64 {
 }
 
 func (p *parser) port(word string) int     { return int(p.number("port", word, math.MaxUint16)) }
-func (p *parser) slot(word string) int     { return int(p.number("slot", word, hash.Slots-1)) }
+func (p *parser) slot(word string) int     { return int(p.number("slot", word, hashslot.Slots-1)) }
 func (p *parser) time(word string) int64   { return int64(p.number("time", word, math.MaxInt64)) }
 func (p *parser) epoch(word string) uint64 { return p.number("epoch", word, math.MaxUint64) }
 

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 )
 
 // Queries across shards and MIGRATE take turns, so that neither can starve the other.

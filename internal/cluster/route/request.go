@@ -3,14 +3,14 @@ package route
 import (
 	"bytes"
 
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/admission"
 	"sigrun/internal/exec/multi"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/hash"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/num"
+	"sigrun/internal/storage/keyspace"
 )
 
 // request is a command, or an EXEC with all of its commands.
@@ -58,7 +58,7 @@ func (q request) slot() (first int, single bool) {
 			note(k.Slot())
 		}
 		for _, name := range routedNames(spec, argv) {
-			note(hash.Slot(name))
+			note(hashslot.Slot(name))
 		}
 	}
 	return first, single

@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/admission"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/hash"
 )
 
 const (
@@ -30,8 +30,8 @@ const (
 // State is what routing depends on.
 type State struct {
 	View     *topology.View
-	Exported hash.SlotSet // they are being migrated atomically
-	Paused   hash.SlotSet // their writers wait for the end of that
+	Exported hashslot.SlotSet // they are being migrated atomically
+	Paused   hashslot.SlotSet // their writers wait for the end of that
 }
 
 // Router routes the requests of one server. Its state changes only while all shards are entered,
@@ -39,11 +39,11 @@ type State struct {
 type Router struct {
 	engine *exec.Engine
 	now    State
-	plain  hash.SlotSet // served here without any further condition
-	alone  bool         // this shard has all slots, and none is moving
+	plain  hashslot.SlotSet // served here without any further condition
+	alone  bool             // this shard has all slots, and none is moving
 	paused bool
 
-	sending    [hash.Slots]atomic.Bool // see HoldWrites
+	sending    [hashslot.Slots]atomic.Bool // see HoldWrites
 	sendingAny atomic.Int32
 	lull       lull
 }
@@ -57,14 +57,14 @@ func (r *Router) Set(w *exec.Worker, now State) {
 		return
 	}
 	before, v := r.now.View, now.View
-	r.now, r.paused, r.plain = now, !now.Paused.Empty(), hash.SlotSet{}
+	r.now, r.paused, r.plain = now, !now.Paused.Empty(), hashslot.SlotSet{}
 	if !v.Down {
 		r.plain = *v.Myself.Slots.Without(&now.Paused)
 	}
 	for slot := range v.Migrating {
 		r.plain.Remove(slot)
 	}
-	r.alone = v.ShardSlots().Len() == hash.Slots && len(v.Migrating) == 0 && now.Exported.Empty()
+	r.alone = v.ShardSlots().Len() == hashslot.Slots && len(v.Migrating) == 0 && now.Exported.Empty()
 	r.engine.Admission.SetRouting(r.check, &r.plain)
 	if before != nil {
 		r.redirectWaiting(w, before)

@@ -4,14 +4,14 @@ import (
 	"bytes"
 	"slices"
 
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/blocking"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/hash"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/pubsub"
-	"sigrun/internal/resp"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/notify/pubsub"
+	"sigrun/internal/storage/keyspace"
 )
 
 // redirectWaiting sends away the clients that wait for keys or shard messages which will no
@@ -58,11 +58,11 @@ func (r *Router) checkBlocked(s *session.Session) error {
 
 // unsubscribe ends the subscriptions of s to the shard channels of some slots. It runs on the
 // loop of s.
-func unsubscribe(w *exec.Worker, s *session.Session, slots *hash.SlotSet) {
+func unsubscribe(w *exec.Worker, s *session.Session, slots *hashslot.SlotSet) {
 	var names [][]byte
 	l := s.Push.Listener
 	l.Any(pubsub.Shard, func(name []byte) bool {
-		if slots.Has(hash.Slot(name)) {
+		if slots.Has(hashslot.Slot(name)) {
 			names = append(names, bytes.Clone(name))
 		}
 		return false

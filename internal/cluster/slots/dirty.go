@@ -3,24 +3,24 @@ package slots
 import (
 	"time"
 
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/hash"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/logs"
-	"sigrun/internal/resp"
-	"sigrun/internal/thread"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/thread"
 )
 
 // dirty is the slots in which a primary has keys although another node owns them. Such keys are
 // hidden at once, and deleted in the background. Replicas get the deletions from their primary.
 type dirty struct {
 	engine  *exec.Engine
-	doomed  hash.SlotSet
+	doomed  hashslot.SlotSet
 	kept    map[int]time.Duration // slots that are doomed from a time on
-	spared  hash.SlotSet          // doomed or not, these may yet come back to the shard
+	spared  hashslot.SlotSet      // doomed or not, these may yet come back to the shard
 	checked bool                  // all slots were looked at, after the start or the last promotion
 
 	// These belong to the background worker.
@@ -30,14 +30,14 @@ type dirty struct {
 	pacer  thread.Pacer
 }
 
-func countKeys(w *exec.Worker, slots *hash.SlotSet) (n int) {
+func countKeys(w *exec.Worker, slots *hashslot.SlotSet) (n int) {
 	for slot := range slots.All() {
 		n += keyspace.HashSlotsOf(w.Tx).Total(slot)
 	}
 	return n
 }
 
-func (d *dirty) all() *hash.SlotSet {
+func (d *dirty) all() *hashslot.SlotSet {
 	all := d.doomed
 	for slot := range d.kept {
 		all.Add(slot)
@@ -45,15 +45,15 @@ func (d *dirty) all() *hash.SlotSet {
 	return &all
 }
 
-func (d *dirty) doom(slots *hash.SlotSet) { d.doomed = *d.doomed.Union(slots) }
+func (d *dirty) doom(slots *hashslot.SlotSet) { d.doomed = *d.doomed.Union(slots) }
 
 // follow finds the slots that a new view makes dirty or clean. Those that are arriving belong to
 // their imports.
-func (d *dirty) follow(w *exec.Worker, before, v *topology.View, arriving *hash.SlotSet) {
+func (d *dirty) follow(w *exec.Worker, before, v *topology.View, arriving *hashslot.SlotSet) {
 	me := v.Myself
 	d.spared = v.Unsettled
 	if me.Replica {
-		d.doomed, d.checked = hash.SlotSet{}, false
+		d.doomed, d.checked = hashslot.SlotSet{}, false
 		clear(d.kept)
 		return
 	}
@@ -70,9 +70,9 @@ func (d *dirty) follow(w *exec.Worker, before, v *topology.View, arriving *hash.
 	suspect := before.Myself.Slots
 	if !d.checked {
 		d.checked = !d.engine.State.Any(state.Loading)
-		suspect.AddRange(0, hash.Slots-1)
+		suspect.AddRange(0, hashslot.Slots-1)
 	}
-	var found hash.SlotSet
+	var found hashslot.SlotSet
 	for slot := range suspect.Without(&used).Without(arriving).Without(d.all()).All() {
 		if n := keyspace.HashSlotsOf(w.Tx).Total(slot); n > 0 && v.Owner(slot) != nil && (before.Migrating[slot] == nil || !d.keep(slot, n)) {
 			found.Add(slot)
@@ -114,7 +114,7 @@ func (d *dirty) review(w *exec.Worker) {
 }
 
 // purge deletes the doomed keys of slots that are needed again, so that they do not come back to life.
-func (d *dirty) purge(w *exec.Worker, slots *hash.SlotSet) {
+func (d *dirty) purge(w *exec.Worker, slots *hashslot.SlotSet) {
 	for slot := range d.doomed.Intersect(slots).All() {
 		for d.erase(w, slot) {
 		}
@@ -132,7 +132,7 @@ func (d *dirty) deleteSome(w *exec.Worker) bool {
 	if !d.mayDelete() || d.doomed.Empty() {
 		return false
 	}
-	for ; d.next < hash.Slots; d.next++ {
+	for ; d.next < hashslot.Slots; d.next++ {
 		if !d.doomed.Has(d.next) || d.spared.Has(d.next) {
 			continue
 		}

@@ -9,16 +9,16 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/num"
 	"sigrun/internal/cluster/migration"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/feed"
-	"sigrun/internal/logs"
-	"sigrun/internal/num"
 	"sigrun/internal/persist"
 	"sigrun/internal/repl"
+	"sigrun/internal/storage/feed"
+	"sigrun/internal/sys/logs"
 )
 
 // export is the connection to a target. One goroutine reads it, one writes it, and one copies the

@@ -4,18 +4,18 @@ import (
 	"fmt"
 	"math"
 
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/base/num"
 	"sigrun/internal/command"
-	"sigrun/internal/feed"
-	"sigrun/internal/hash"
-	"sigrun/internal/num"
-	"sigrun/internal/resp"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/feed"
 )
 
 // filter picks the commands for some slots out of the feed. It drops MULTI and EXEC, because the
 // target shows all or nothing anyway.
 type filter struct {
 	table  *command.Table
-	slots  *hash.SlotSet
+	slots  *hashslot.SlotSet
 	db     int // selected in the feed
 	sentDB int // selected at the target; -1 if unknown
 

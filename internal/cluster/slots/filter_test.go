@@ -5,11 +5,11 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/command"
 	"sigrun/internal/command/catalog"
-	"sigrun/internal/hash"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/resp"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/testkit"
 )
 
@@ -30,8 +30,8 @@ func TestFilter(t *testing.T) {
 	}
 	table, err := command.NewTable(catalog.Specs(), handlers)
 	testkit.NoError(t, err)
-	var slots hash.SlotSet
-	slots.Add(hash.Slot([]byte("b")))
+	var slots hashslot.SlotSet
+	slots.Add(hashslot.Slot([]byte("b")))
 
 	in := encode("SET b 1; PING; MULTI; SELECT 1; SET a b; SELECT 2; DEL b {b}c; EXEC; SELECT 1; SELECT 2; SET b 2")
 	want := encode("SELECT 0; SET b 1; SELECT 2; DEL b {b}c; SET b 2")

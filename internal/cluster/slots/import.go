@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/cluster/migration"
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/command"
@@ -13,9 +13,9 @@ import (
 	"sigrun/internal/exec/admission"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/logs"
-	"sigrun/internal/rdb"
 	"sigrun/internal/repl"
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/sys/logs"
 )
 
 // importer is the connection from a source. It stays an ordinary session on its loop, so its

@@ -13,31 +13,31 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/cluster/migration"
 	"sigrun/internal/cluster/route"
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/hash"
-	"sigrun/internal/keyspace"
+	"sigrun/internal/net/resp"
 	"sigrun/internal/persist"
-	"sigrun/internal/rdb"
 	"sigrun/internal/repl/link"
-	"sigrun/internal/resp"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/rdb"
 )
 
 // Bus is the node's membership in the cluster.
 type Bus interface {
 	// Reserve prepares Claim, which takes as long as Reserving says.
-	Reserve(source string, slots *hash.SlotSet)
-	Reserving(slots *hash.SlotSet) bool
+	Reserve(source string, slots *hashslot.SlotSet)
+	Reserving(slots *hashslot.SlotSet) bool
 	// Claim takes slots over, and Grant offers them. Both save that and call SetView before they return.
-	Claim(w *exec.Worker, slots *hash.SlotSet)
-	Grant(w *exec.Worker, target string, slots *hash.SlotSet)
+	Claim(w *exec.Worker, slots *hashslot.SlotSet)
+	Grant(w *exec.Worker, target string, slots *hashslot.SlotSet)
 	// EndMigration undoes Reserve or Grant, unless the slots were claimed.
-	EndMigration(slots *hash.SlotSet)
+	EndMigration(slots *hashslot.SlotSet)
 	Reachable(id string) bool
 }
 
@@ -164,7 +164,7 @@ func (s *Service) Migrations() (importing, exporting bool) {
 }
 
 // Moving is migration.Machine.Slots. The caller holds a gate.
-func (s *Service) Moving(match func(*migration.Job) bool) *hash.SlotSet {
+func (s *Service) Moving(match func(*migration.Job) bool) *hashslot.SlotSet {
 	return s.machine.Slots(match)
 }
 

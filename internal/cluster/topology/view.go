@@ -2,10 +2,10 @@
 // who serves which slot. Package cluster decides all that, and publishes it as a [View].
 package topology
 
-import "sigrun/internal/hash"
+import "sigrun/internal/base/hashslot"
 
 // SlotSet is a set of hash slots.
-type SlotSet = hash.SlotSet
+type SlotSet = hashslot.SlotSet
 
 // Node is a member of the cluster. It belongs to one View; across views, compare the IDs.
 type Node struct {
@@ -30,8 +30,8 @@ type View struct {
 	// The slots that CLUSTER SETSLOT has opened in this shard, and the node at the other end.
 	Migrating, Importing map[int]*Node
 
-	owners [hash.Slots]uint16 // indexes into owning
-	owning []*Node            // nil first
+	owners [hashslot.Slots]uint16 // indexes into owning
+	owning []*Node                // nil first
 }
 
 // NewView returns a view of nodes, of which myself is one. No two have a slot in common.

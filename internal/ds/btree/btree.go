@@ -33,7 +33,7 @@ import (
 	"unsafe"
 
 	"sigrun/internal/ds/dict"
-	"sigrun/internal/offheap"
+	"sigrun/internal/sys/offheap"
 )
 
 const (

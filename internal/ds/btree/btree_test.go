@@ -10,10 +10,10 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/base/rng"
 	"sigrun/internal/ds/dict"
-	"sigrun/internal/heaptest"
-	"sigrun/internal/offheap"
-	"sigrun/internal/rng"
+	"sigrun/internal/sys/offheap"
+	"sigrun/internal/testkit/heaptest"
 )
 
 func newRecord(h *offheap.Heap, member string) offheap.Ref {

@@ -1,8 +1,8 @@
 package btree
 
 import (
-	"sigrun/internal/invariant"
-	"sigrun/internal/offheap"
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/sys/offheap"
 )
 
 const (

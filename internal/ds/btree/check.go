@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"fmt"
 
-	"sigrun/internal/offheap"
+	"sigrun/internal/sys/offheap"
 )
 
 // Check walks the tree and reports the first broken invariant. visit, which may

@@ -1,6 +1,6 @@
 package btree
 
-import "sigrun/internal/offheap"
+import "sigrun/internal/sys/offheap"
 
 // Cursor reads elements in order. Any change of the tree ends its life.
 type Cursor struct {

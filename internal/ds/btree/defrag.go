@@ -1,6 +1,6 @@
 package btree
 
-import "sigrun/internal/offheap"
+import "sigrun/internal/sys/offheap"
 
 // Defrag offers the tree's nodes to m, from the element of the given rank on, until m is
 // spent. It replaces each record by what move returns for it, which must be the record or a

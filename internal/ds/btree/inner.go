@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"unsafe"
 
-	"sigrun/internal/offheap"
+	"sigrun/internal/sys/offheap"
 )
 
 const (

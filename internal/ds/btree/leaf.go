@@ -5,7 +5,7 @@ import (
 	"math/bits"
 	"unsafe"
 
-	"sigrun/internal/offheap"
+	"sigrun/internal/sys/offheap"
 )
 
 const (

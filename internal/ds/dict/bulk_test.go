@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"sigrun/internal/heaptest"
-	"sigrun/internal/offheap"
+	"sigrun/internal/sys/offheap"
+	"sigrun/internal/testkit/heaptest"
 )
 
 func TestReserve(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"unsafe"
 
-	"sigrun/internal/offheap"
+	"sigrun/internal/sys/offheap"
 )
 
 // Defrag offers the table's own blocks to m, from position pos on, until m is spent. It

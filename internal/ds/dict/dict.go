@@ -41,7 +41,7 @@ import (
 	"sync/atomic"
 	"unsafe"
 
-	"sigrun/internal/offheap"
+	"sigrun/internal/sys/offheap"
 )
 
 const (

@@ -5,9 +5,9 @@ import (
 	"math"
 	"testing"
 
-	"sigrun/internal/heaptest"
-	"sigrun/internal/offheap"
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
+	"sigrun/internal/sys/offheap"
+	"sigrun/internal/testkit/heaptest"
 )
 
 func newRecord(h *offheap.Heap, key, value string, expiry int64) offheap.Ref {

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"unsafe"
 
-	"sigrun/internal/offheap"
+	"sigrun/internal/sys/offheap"
 )
 
 // directory maps the top bits of a hash to a segment. It builds segments and doubles

@@ -3,7 +3,7 @@ package dict
 import (
 	"unsafe"
 
-	"sigrun/internal/offheap"
+	"sigrun/internal/sys/offheap"
 )
 
 // A table that is a value can be saved as it was at one moment while it goes on

@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"math/bits"
 
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
 )
 
 // seed holds the secret of this process's hashes; without it nobody can choose

@@ -1,8 +1,8 @@
 package dict
 
 import (
-	"sigrun/internal/invariant"
-	"sigrun/internal/offheap"
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/sys/offheap"
 )
 
 // scratch gathers the records of one or two segments.

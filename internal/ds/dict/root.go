@@ -3,8 +3,8 @@ package dict
 import (
 	"unsafe"
 
-	"sigrun/internal/invariant"
-	"sigrun/internal/offheap"
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/sys/offheap"
 )
 
 // Root is the block of a value whose elements are the records of a Dict:

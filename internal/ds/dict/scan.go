@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"unsafe"
 
-	"sigrun/internal/offheap"
+	"sigrun/internal/sys/offheap"
 )
 
 func addBucket(base unsafe.Pointer, b int) unsafe.Pointer { return unsafe.Add(base, b*bucketSize) }

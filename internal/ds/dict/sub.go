@@ -4,8 +4,8 @@ import (
 	"math/bits"
 	"unsafe"
 
-	"sigrun/internal/offheap"
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
+	"sigrun/internal/sys/offheap"
 )
 
 // A table may be a value itself: of the members of a set, the fields of a hash.

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"testing"
 
-	"sigrun/internal/heaptest"
-	"sigrun/internal/offheap"
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
+	"sigrun/internal/sys/offheap"
+	"sigrun/internal/testkit/heaptest"
 )
 
 // subTable is a table in a block, with n records of nothing but keys.

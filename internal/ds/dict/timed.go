@@ -1,6 +1,6 @@
 package dict
 
-import "sigrun/internal/offheap"
+import "sigrun/internal/sys/offheap"
 
 // Expiry of records, and of what lies within records of KindTimed: fields of a
 // hash. When the first of those expires is known to the caller; a segment's

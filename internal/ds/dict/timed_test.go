@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"testing"
 
-	"sigrun/internal/heaptest"
-	"sigrun/internal/offheap"
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
+	"sigrun/internal/sys/offheap"
+	"sigrun/internal/testkit/heaptest"
 )
 
 // timedModel drives a table of records of KindTimed, whose words are the times at

@@ -32,7 +32,7 @@ import (
 	"unsafe"
 
 	"sigrun/internal/ds/vec"
-	"sigrun/internal/offheap"
+	"sigrun/internal/sys/offheap"
 )
 
 // Limits of a graph.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"testing"
 
+	"sigrun/internal/base/rng"
 	"sigrun/internal/ds/vec"
-	"sigrun/internal/heaptest"
-	"sigrun/internal/rng"
+	"sigrun/internal/testkit/heaptest"
 )
 
 func newGraph(t testing.TB, m int) *Graph {

@@ -7,7 +7,7 @@ import (
 	"unsafe"
 
 	"sigrun/internal/ds/vec"
-	"sigrun/internal/offheap"
+	"sigrun/internal/sys/offheap"
 )
 
 // Query says what to search for.

@@ -5,7 +5,7 @@
 // so memory follows the live identifiers. Get costs three loads.
 package idmap
 
-import "sigrun/internal/offheap"
+import "sigrun/internal/sys/offheap"
 
 const (
 	leafBits, branchBits = 6, 9

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"sigrun/internal/heaptest"
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
+	"sigrun/internal/testkit/heaptest"
 )
 
 func TestAgainstMap(t *testing.T) {

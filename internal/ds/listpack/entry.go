@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 
-	"sigrun/internal/num"
+	"sigrun/internal/base/num"
 )
 
 // Entry is what an entry holds: an integer, or a view of a string that is valid until

@@ -3,7 +3,7 @@ package listpack
 import (
 	"encoding/binary"
 
-	"sigrun/internal/num"
+	"sigrun/internal/base/num"
 )
 
 // Item is what is to become an entry: it is known whether it is a number and how

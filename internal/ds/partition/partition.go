@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"unsafe"
 
+	"sigrun/internal/base/rng"
 	"sigrun/internal/ds/dict"
-	"sigrun/internal/offheap"
-	"sigrun/internal/rng"
+	"sigrun/internal/sys/offheap"
 )
 
 // Table is one Dict or several. Methods that Dict has too mean the same here. A position has

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
 )
 
 func TestAgainstModel(t *testing.T) {

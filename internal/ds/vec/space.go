@@ -5,7 +5,7 @@ import (
 	"slices"
 	"unsafe"
 
-	"sigrun/internal/offheap"
+	"sigrun/internal/sys/offheap"
 )
 
 // Code is the address of a code, a multiple of 8. Only its Space knows how long it is.

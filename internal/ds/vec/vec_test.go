@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
 )
 

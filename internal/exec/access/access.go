@@ -10,7 +10,7 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/turn"
-	"sigrun/internal/pubsub"
+	"sigrun/internal/notify/pubsub"
 )
 
 // Checker checks permissions for one worker.

@@ -7,7 +7,7 @@ import (
 	"sigrun/internal/acl"
 	"sigrun/internal/exec/exectest"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/pubsub"
+	"sigrun/internal/notify/pubsub"
 )
 
 func TestOnlyAuthorizeRecordsDenials(t *testing.T) {

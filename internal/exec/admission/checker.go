@@ -1,13 +1,13 @@
 package admission
 
 import (
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/access"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/exec/turn"
-	"sigrun/internal/hash"
 )
 
 // Check is the admission check of a service. It returns nil, ErrPostponed or the reply
@@ -18,8 +18,8 @@ type Check func(r *Request) error
 type Services struct {
 	installed uint32 // bit i: checks[i] is not nil
 	checks    [steps]Check
-	changes   uint32        // calls of SetRouting
-	plain     *hash.SlotSet // see SetRouting
+	changes   uint32            // calls of SetRouting
+	plain     *hashslot.SlotSet // see SetRouting
 }
 
 // Set installs a check at its place in the order, or removes it if check is nil. The

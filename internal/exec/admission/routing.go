@@ -1,9 +1,9 @@
 package admission
 
 import (
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/hash"
 )
 
 // NoSlot is the hash slot of a request without keys.
@@ -21,7 +21,7 @@ type Routing struct {
 
 // SetRouting is Set for the check Cluster. Admit does not call it for a client's command whose
 // only key is in one of the plain slots. Call it again whenever the verdicts may have changed.
-func (s *Services) SetRouting(check Check, plain *hash.SlotSet) {
+func (s *Services) SetRouting(check Check, plain *hashslot.SlotSet) {
 	s.Set(Cluster, check)
 	s.plain = plain
 	s.changes++

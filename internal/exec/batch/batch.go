@@ -11,9 +11,9 @@ import (
 	"math"
 	"strings"
 
+	"sigrun/internal/base/num"
 	"sigrun/internal/command"
-	"sigrun/internal/num"
-	"sigrun/internal/resp"
+	"sigrun/internal/net/resp"
 )
 
 // Kind says what a replica does with a command.

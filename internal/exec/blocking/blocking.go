@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"sigrun/internal/acl"
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/access"
 	"sigrun/internal/exec/call"
@@ -26,9 +26,9 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/exec/turn"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/netio"
-	"sigrun/internal/resp"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/keyspace"
 )
 
 // Clients blocks and serves clients on behalf of one worker. A func(*Clients) that is

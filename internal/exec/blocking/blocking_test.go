@@ -10,7 +10,7 @@ import (
 	"sigrun/internal/exec/blocking"
 	"sigrun/internal/exec/exectest"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/resp"
+	"sigrun/internal/net/resp"
 	"sigrun/internal/testkit"
 )
 

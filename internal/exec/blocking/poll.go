@@ -6,7 +6,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/resp"
+	"sigrun/internal/net/resp"
 )
 
 // Polling reports whether a session of this worker waits for something other than keys.

@@ -5,7 +5,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec/access"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/keyspace"
+	"sigrun/internal/storage/keyspace"
 )
 
 // Serve runs the commands that wait for keys which the worker's open transaction has

@@ -11,11 +11,11 @@ import (
 	"errors"
 
 	"sigrun/internal/command"
-	"sigrun/internal/contain"
 	"sigrun/internal/exec/effects"
 	"sigrun/internal/exec/measure"
 	"sigrun/internal/exec/reply"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/sys/contain"
 )
 
 // Frame is one running command and its session. A worker has a frame for each level at

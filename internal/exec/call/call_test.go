@@ -6,8 +6,8 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec/exectest"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/stats"
-	"sigrun/internal/tracking"
+	"sigrun/internal/notify/tracking"
+	"sigrun/internal/telemetry/stats"
 )
 
 func TestRunRepliesAndCounts(t *testing.T) {

@@ -2,7 +2,7 @@ package call
 
 import (
 	"sigrun/internal/command"
-	"sigrun/internal/keyspace"
+	"sigrun/internal/storage/keyspace"
 )
 
 // containable reports whether a panic in the command's handler can leave nothing half changed.

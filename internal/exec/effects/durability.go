@@ -3,7 +3,7 @@ package effects
 import (
 	"sync/atomic"
 
-	"sigrun/internal/feed"
+	"sigrun/internal/storage/feed"
 )
 
 // Store makes the feed durable. *aof.Writer is one.

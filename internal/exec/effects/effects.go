@@ -15,9 +15,9 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/exec/turn"
-	"sigrun/internal/feed"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/resp"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/feed"
+	"sigrun/internal/storage/keyspace"
 )
 
 // Writer appends the effects of one worker.

@@ -8,8 +8,8 @@ import (
 	"sigrun/internal/exec/effects"
 	"sigrun/internal/exec/exectest"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/feed"
-	"sigrun/internal/keyspace"
+	"sigrun/internal/storage/feed"
+	"sigrun/internal/storage/keyspace"
 )
 
 func TestOnlyChangesEnterTheFeed(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"sigrun/internal/command"
-	"sigrun/internal/keyspace"
+	"sigrun/internal/storage/keyspace"
 )
 
 // Local remembers the changes of a replica that did not come from its primary. They are not

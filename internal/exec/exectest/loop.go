@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"sigrun/internal/netio"
+	"sigrun/internal/net/netio"
 	"sigrun/internal/testkit"
 )
 

@@ -15,10 +15,12 @@ import (
 	"time"
 
 	"sigrun/internal/acl"
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/command/catalog"
 	"sigrun/internal/config"
+	"sigrun/internal/datatype/list/listcmd"
+	"sigrun/internal/datatype/stringcmd"
 	"sigrun/internal/exec/access"
 	"sigrun/internal/exec/admission"
 	"sigrun/internal/exec/call"
@@ -30,17 +32,15 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/exec/turn"
-	"sigrun/internal/family/lists"
-	str "sigrun/internal/family/strings"
-	"sigrun/internal/feed"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/logs"
-	"sigrun/internal/netio"
-	"sigrun/internal/pubsub"
-	"sigrun/internal/resp"
-	"sigrun/internal/stats"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/notify/pubsub"
+	"sigrun/internal/notify/tracking"
+	"sigrun/internal/storage/feed"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/telemetry/stats"
 	"sigrun/internal/testkit"
-	"sigrun/internal/tracking"
 )
 
 // Start is the time at which every Rig begins, in Unix milliseconds.
@@ -99,8 +99,8 @@ func New(t testing.TB) *Rig {
 }
 
 func (r *Rig) buildTable() {
-	r.Handlers = str.Handlers()
-	maps.Copy(r.Handlers, lists.Handlers())
+	r.Handlers = stringcmd.Handlers()
+	maps.Copy(r.Handlers, listcmd.Handlers())
 	all := map[string]command.Handler{}
 	for _, row := range catalog.Specs() {
 		if row.Name == "sentinel" { // ACL rules do not know it

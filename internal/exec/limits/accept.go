@@ -4,7 +4,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/logs"
+	"sigrun/internal/sys/logs"
 )
 
 // Accept counts a new session as a client, or sends it a refusal and closes it. It

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"sigrun/internal/exec/session"
-	"sigrun/internal/logs"
+	"sigrun/internal/sys/logs"
 )
 
 // largeInput is the amount of input, in bytes, that is measured at once instead of

@@ -10,7 +10,7 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/turn"
-	"sigrun/internal/logs"
+	"sigrun/internal/sys/logs"
 )
 
 // Guard enforces the limits on the sessions of one worker.

@@ -9,8 +9,8 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec/exectest"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/logs"
-	"sigrun/internal/pubsub"
+	"sigrun/internal/notify/pubsub"
+	"sigrun/internal/sys/logs"
 )
 
 func TestAccept(t *testing.T) {

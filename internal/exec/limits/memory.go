@@ -5,7 +5,7 @@ import (
 
 	"sigrun/internal/config"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/logs"
+	"sigrun/internal/sys/logs"
 )
 
 // minMemoryLimit is the lowest effective value of maxmemory-clients, in bytes.

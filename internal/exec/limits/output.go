@@ -3,7 +3,7 @@ package limits
 import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/logs"
+	"sigrun/internal/sys/logs"
 )
 
 // unauthenticatedOutput is the hard output limit of a client that has not logged in,

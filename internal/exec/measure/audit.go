@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"slices"
 
-	"sigrun/internal/audit"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/telemetry/audit"
 )
 
 // auditor is an audit file and the events that it wants.

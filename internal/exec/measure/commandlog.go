@@ -4,7 +4,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/stats"
+	"sigrun/internal/telemetry/stats"
 )
 
 // commandLog names one of the command logs and its settings.

@@ -4,14 +4,14 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/window"
-	"sigrun/internal/sampling"
+	"sigrun/internal/telemetry/hotkeys"
 )
 
 // hotKeys is the keys that stand out in samples of a worker's commands.
 type hotKeys struct {
 	untilSample int // windows
-	byCalls     sampling.Sketch
-	byTime      sampling.Sketch // in nanoseconds
+	byCalls     hotkeys.Sketch
+	byTime      hotkeys.Sketch // in nanoseconds
 }
 
 // sampleEvery is the average number of windows per sample. A sample costs as much as two
@@ -33,7 +33,7 @@ func (r *Recorder) sampleKey(w *window.Window) {
 		return
 	}
 	k := keys[random.Uint64n(uint64(len(keys)))]
-	u := sampling.Sample{DB: req.Session.DB, Hash: k.Hash, Key: k.B, Weight: n * uint64(len(keys)) * sampleEvery, Write: req.Spec.Is(command.Write)}
+	u := hotkeys.Sample{DB: req.Session.DB, Hash: k.Hash, Key: k.B, Weight: n * uint64(len(keys)) * sampleEvery, Write: req.Spec.Is(command.Write)}
 	r.hotKeys.byCalls.Add(&u, r.turn.Now)
 	if c := &r.Commands[req.Spec.ID()]; req.Spec.Brief(len(w.Argv(req))) && c.Calls > 0 {
 		u.Weight *= max(c.Nanos/c.Calls, 1)
@@ -47,15 +47,15 @@ const maxChargedKeys = 128
 // chargeKeys divides the time of a long command among its keys.
 func (r *Recorder) chargeKeys(c *command.Ctx, s *session.Session, nanos int64) {
 	for _, k := range c.Keys[:min(len(c.Keys), maxChargedKeys)] {
-		u := sampling.Sample{DB: s.DB, Hash: k.Hash, Key: k.B, Weight: uint64(nanos) / uint64(len(c.Keys)), Write: c.Spec.Is(command.Write)}
+		u := hotkeys.Sample{DB: s.DB, Hash: k.Hash, Key: k.B, Weight: uint64(nanos) / uint64(len(c.Keys)), Write: c.Spec.Is(command.Write)}
 		r.hotKeys.byTime.Add(&u, r.turn.Now)
 	}
 }
 
 // HotKeys returns the keys that lead the samples of all loops, by calls or by nanoseconds,
 // and the milliseconds that the samples cover. The caller has entered all shards.
-func (m *Server) HotKeys(byTime bool) (tops []sampling.Top, millis int64) {
-	var all []*sampling.Sketch
+func (m *Server) HotKeys(byTime bool) (tops []hotkeys.Top, millis int64) {
+	var all []*hotkeys.Sketch
 	for _, r := range m.recorders() {
 		if byTime {
 			all = append(all, &r.hotKeys.byTime)
@@ -63,7 +63,7 @@ func (m *Server) HotKeys(byTime bool) (tops []sampling.Top, millis int64) {
 			all = append(all, &r.hotKeys.byCalls)
 		}
 	}
-	return sampling.Merge(m.Clock.Wall()/1000, all...)
+	return hotkeys.Merge(m.Clock.Wall()/1000, all...)
 }
 
 // ForgetHotKeys drops all samples. The caller has entered all shards.

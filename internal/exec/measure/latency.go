@@ -3,7 +3,7 @@ package measure
 import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
-	"sigrun/internal/stats"
+	"sigrun/internal/telemetry/stats"
 )
 
 // latencies is one histogram per command. All slices are indexed by Spec.ID.

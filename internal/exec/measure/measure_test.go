@@ -4,15 +4,15 @@ import (
 	"fmt"
 	"testing"
 
-	"sigrun/internal/audit"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/exectest"
 	"sigrun/internal/exec/measure"
 	"sigrun/internal/exec/window"
-	"sigrun/internal/stats"
+	"sigrun/internal/sys/vfs"
+	"sigrun/internal/telemetry/audit"
+	"sigrun/internal/telemetry/stats"
 	"sigrun/internal/testkit"
-	"sigrun/internal/vfs"
 )
 
 func TestTotalsCoverAllWorkers(t *testing.T) {

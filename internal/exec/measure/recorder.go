@@ -14,12 +14,12 @@ import (
 	"errors"
 	"sync/atomic"
 
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/turn"
-	"sigrun/internal/hash"
-	"sigrun/internal/stats"
+	"sigrun/internal/telemetry/stats"
 )
 
 // Recorder holds the measurements of one worker.
@@ -35,8 +35,8 @@ type Recorder struct {
 	latencies      latencies
 	hotKeys        hotKeys
 	cycles         cycles
-	auditor        *auditor             // nil without an audit file
-	slots          *[hash.Slots]SlotUse // nil unless they are counted
+	auditor        *auditor                 // nil without an audit file
+	slots          *[hashslot.Slots]SlotUse // nil unless they are counted
 	auditKeys      command.KeyFinder
 	publishedCalls atomic.Uint64
 }

@@ -3,11 +3,11 @@ package measure
 import (
 	"sync/atomic"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
-	"sigrun/internal/hash"
-	"sigrun/internal/stats"
+	"sigrun/internal/telemetry/stats"
 )
 
 // Server is the measurements of all workers.
@@ -20,7 +20,7 @@ type Server struct {
 
 	included atomic.Pointer[[]*Recorder]
 	auditor  atomic.Pointer[auditor]
-	slots    atomic.Pointer[[hash.Slots]SlotUse] // nil until it is needed
+	slots    atomic.Pointer[[hashslot.Slots]SlotUse] // nil until it is needed
 }
 
 // Include makes r count toward all sums. The caller has entered all shards, or no client is

@@ -3,28 +3,28 @@ package measure
 import (
 	"sync/atomic"
 
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
-	"sigrun/internal/feed"
-	"sigrun/internal/hash"
+	"sigrun/internal/storage/feed"
 )
 
 // SlotUse is what the requests for one hash slot have cost. All workers add to it.
 type SlotUse struct{ Nanos, BytesIn, BytesOut atomic.Int64 }
 
 // Slots returns the use of all slots, or nil without cluster-slot-stats-enabled.
-func (m *Server) Slots() *[hash.Slots]SlotUse {
+func (m *Server) Slots() *[hashslot.Slots]SlotUse {
 	if !m.Config.Bool(config.ClusterSlotStatsEnabled) || !m.Config.Bool(config.ClusterEnabled) {
 		return nil
 	}
 	if m.slots.Load() == nil {
-		m.slots.CompareAndSwap(nil, new([hash.Slots]SlotUse))
+		m.slots.CompareAndSwap(nil, new([hashslot.Slots]SlotUse))
 	}
 	return m.slots.Load()
 }
 
 // ResetSlots clears the use of some slots. The caller has entered all shards.
-func (m *Server) ResetSlots(slots *hash.SlotSet) {
+func (m *Server) ResetSlots(slots *hashslot.SlotSet) {
 	if all := m.slots.Load(); all != nil {
 		for slot := range slots.All() {
 			all[slot] = SlotUse{}

@@ -1,8 +1,8 @@
 package measure
 
 import (
-	"sigrun/internal/keyspace"
-	"sigrun/internal/stats"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/telemetry/stats"
 )
 
 // Totals is the counts of all workers together.

@@ -5,7 +5,7 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/config"
-	"sigrun/internal/pubsub"
+	"sigrun/internal/notify/pubsub"
 )
 
 // Events publishes keyspace events.

@@ -6,7 +6,7 @@ import (
 	"sigrun/internal/exec/reply"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/turn"
-	"sigrun/internal/pubsub"
+	"sigrun/internal/notify/pubsub"
 )
 
 // Mailbox delivers messages to the sessions of one loop.

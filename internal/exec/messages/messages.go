@@ -15,7 +15,7 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec/reply"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/pubsub"
+	"sigrun/internal/notify/pubsub"
 )
 
 // Parts is the mailbox and the senders of one worker.

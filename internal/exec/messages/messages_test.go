@@ -11,8 +11,8 @@ import (
 	"sigrun/internal/exec/exectest"
 	"sigrun/internal/exec/reply"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/pubsub"
-	"sigrun/internal/tracking"
+	"sigrun/internal/notify/pubsub"
+	"sigrun/internal/notify/tracking"
 )
 
 func publish(r *exectest.Rig, text string) {

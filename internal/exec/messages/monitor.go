@@ -3,11 +3,11 @@ package messages
 import (
 	"strconv"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/pubsub"
-	"sigrun/internal/resp"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/notify/pubsub"
 )
 
 // Monitor shows commands to the clients that called MONITOR.

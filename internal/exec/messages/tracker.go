@@ -8,10 +8,10 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/turn"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/pubsub"
-	"sigrun/internal/resp"
-	"sigrun/internal/tracking"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/notify/pubsub"
+	"sigrun/internal/notify/tracking"
+	"sigrun/internal/storage/keyspace"
 )
 
 // Tracker sends the invalidations of CLIENT TRACKING for one worker.

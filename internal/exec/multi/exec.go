@@ -5,8 +5,8 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec/access"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/value"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/value"
 )
 
 // Enter enters the shards that the EXEC of s needs. It returns false, and enters nothing,

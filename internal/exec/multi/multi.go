@@ -7,6 +7,7 @@ package multi
 import (
 	"strings"
 
+	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/access"
 	"sigrun/internal/exec/call"
@@ -14,8 +15,7 @@ import (
 	"sigrun/internal/exec/reply"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/turn"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/num"
+	"sigrun/internal/storage/keyspace"
 )
 
 // Executor runs the transactions of one worker's sessions.

@@ -9,7 +9,7 @@ import (
 	"sigrun/internal/exec/exectest"
 	"sigrun/internal/exec/multi"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/family/timeseries"
+	"sigrun/internal/module/timeseries/tscmd"
 )
 
 type rig struct {
@@ -67,7 +67,7 @@ func TestRenameEntersAllShardsOnlyForSeries(t *testing.T) {
 		"ts.mget filter a=b":       true,
 	} {
 		r := newRig(t)
-		maps.Copy(r.Handlers, timeseries.Handlers(r.Config))
+		maps.Copy(r.Handlers, tscmd.Handlers(r.Config))
 		s := r.Connect()
 		r.do(s, strings.Split("set text v,ts.create series,multi,"+queued, ",")...)
 		if !r.executor.Enter(s) || r.Tx.All() != want {

@@ -1,10 +1,10 @@
 package reply
 
 import (
-	"sigrun/internal/bigbuf"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/resp"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/sys/bigbuf"
 )
 
 // ShareMin is the size in bytes from which connections share their output instead of copying it.

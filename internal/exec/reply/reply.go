@@ -11,7 +11,7 @@ import (
 	"sigrun/internal/exec/limits"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/turn"
-	"sigrun/internal/resp"
+	"sigrun/internal/net/resp"
 )
 
 // tickBudget is how much output ends a tick, in bytes. The loop then sends it and checks

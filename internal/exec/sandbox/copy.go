@@ -4,14 +4,14 @@ import (
 	"bytes"
 	"slices"
 
+	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/ds/dict"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/num"
-	"sigrun/internal/offheap"
-	"sigrun/internal/rdb"
-	"sigrun/internal/types/tsdb"
-	"sigrun/internal/value"
+	"sigrun/internal/module/timeseries"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/offheap"
 )
 
 const (
@@ -73,7 +73,7 @@ func (b *Sandbox) needsDatabase(c *command.Ctx) bool {
 	}
 	return c.Spec.Roams() && slices.ContainsFunc(c.Keys, func(k keyspace.Key) bool {
 		o, ok := b.tx.Stored(k)
-		return ok && tsdb.Is(o) // a renamed series keeps its rules
+		return ok && timeseries.Is(o) // a renamed series keeps its rules
 	})
 }
 

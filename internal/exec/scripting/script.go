@@ -18,7 +18,7 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/exec/turn"
-	"sigrun/internal/stats"
+	"sigrun/internal/telemetry/stats"
 )
 
 // Host is what the scripts of one worker run on.

@@ -10,9 +10,9 @@ import (
 	"sigrun/internal/exec/scripting"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/resp"
-	"sigrun/internal/stats"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/telemetry/stats"
 	"sigrun/internal/testkit"
 )
 

@@ -3,7 +3,7 @@ package scripting
 import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/keyspace"
+	"sigrun/internal/storage/keyspace"
 )
 
 // A slow script must not leave all other clients without an answer. When it first yields,

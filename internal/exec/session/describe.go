@@ -4,8 +4,8 @@ import (
 	"strconv"
 
 	"sigrun/internal/config"
-	"sigrun/internal/pubsub"
-	"sigrun/internal/tracking"
+	"sigrun/internal/notify/pubsub"
+	"sigrun/internal/notify/tracking"
 )
 
 // View is the point from which a worker looks at sessions. To look at a session of

@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"sigrun/internal/config"
-	"sigrun/internal/resp"
+	"sigrun/internal/net/resp"
 )
 
 // Input is how far a session has read the input of its connection.

@@ -1,8 +1,8 @@
 package session
 
 import (
-	"sigrun/internal/pubsub"
-	"sigrun/internal/tracking"
+	"sigrun/internal/notify/pubsub"
+	"sigrun/internal/notify/tracking"
 )
 
 // Push is how a session receives what it did not just ask for: pub/sub messages,

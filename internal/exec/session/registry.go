@@ -6,10 +6,10 @@ import (
 
 	"sigrun/internal/acl"
 	"sigrun/internal/config"
-	"sigrun/internal/netio"
-	"sigrun/internal/pubsub"
-	"sigrun/internal/stats"
-	"sigrun/internal/tracking"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/notify/pubsub"
+	"sigrun/internal/notify/tracking"
+	"sigrun/internal/telemetry/stats"
 )
 
 // Registry is all sessions of a server, and what they share.

@@ -11,7 +11,7 @@ import (
 	"sigrun/internal/acl"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
-	"sigrun/internal/netio"
+	"sigrun/internal/net/netio"
 )
 
 // Flags is a set of states of a session.

@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"sigrun/internal/bigbuf"
 	"sigrun/internal/exec/exectest"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/netio"
-	"sigrun/internal/pubsub"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/notify/pubsub"
+	"sigrun/internal/sys/bigbuf"
 )
 
 func TestRegistryListsOpenSessions(t *testing.T) {

@@ -1,10 +1,10 @@
 package session
 
 import (
-	"sigrun/internal/bigbuf"
 	"sigrun/internal/command"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/offheap"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/bigbuf"
+	"sigrun/internal/sys/offheap"
 )
 
 // Transaction is what MULTI and WATCH have gathered. Package multi runs it.

@@ -1,6 +1,6 @@
 package turn
 
-import "sigrun/internal/clock"
+import "sigrun/internal/base/clock"
 
 // Clock derives the wall clock from the monotonic clock, which is cheaper to read.
 type Clock struct {

@@ -9,8 +9,8 @@ package turn
 import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/netio"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/storage/keyspace"
 )
 
 // Turn is the place and time of one worker. Only that worker uses it.

@@ -4,12 +4,12 @@ import (
 	"testing"
 	"time"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/exectest"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/turn"
-	"sigrun/internal/netio"
+	"sigrun/internal/net/netio"
 )
 
 // shifted is a clock whose wall time was set.

@@ -2,7 +2,7 @@ package window
 
 import (
 	"sigrun/internal/command"
-	"sigrun/internal/keyspace"
+	"sigrun/internal/storage/keyspace"
 )
 
 // recordDistance is how many keys ahead a record is prefetched: about as many loads as a

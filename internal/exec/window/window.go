@@ -13,9 +13,9 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/exec/limits"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/netio"
-	"sigrun/internal/resp"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/keyspace"
 )
 
 // A window ends at maxRequests or maxKeys. That is enough for cache misses to overlap,

@@ -8,8 +8,8 @@ import (
 	"sigrun/internal/exec/exectest"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/window"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/netio"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/testkit"
 )
 

@@ -5,12 +5,12 @@ import (
 	"math"
 	"slices"
 
-	"sigrun/internal/client"
-	"sigrun/internal/cluster/gather"
 	"sigrun/internal/command"
-	"sigrun/internal/search"
-	"sigrun/internal/search/aggregate"
-	"sigrun/internal/search/expr"
+	"sigrun/internal/command/gather"
+	"sigrun/internal/module/search"
+	"sigrun/internal/module/search/aggregate"
+	"sigrun/internal/module/search/expr"
+	"sigrun/internal/net/client"
 )
 
 // Rules says how the family's queries work across the shards of a cluster. Each shard sends its

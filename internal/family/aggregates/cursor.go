@@ -6,10 +6,10 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/config"
-	"sigrun/internal/search"
-	"sigrun/internal/search/aggregate"
-	"sigrun/internal/search/args"
-	"sigrun/internal/search/index"
+	"sigrun/internal/module/search"
+	"sigrun/internal/module/search/aggregate"
+	"sigrun/internal/module/search/args"
+	"sigrun/internal/module/search/index"
 )
 
 // cursor is an aggregation between two chunks. It holds no lock.

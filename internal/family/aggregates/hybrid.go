@@ -11,12 +11,12 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/ds/vec"
-	"sigrun/internal/search"
-	"sigrun/internal/search/aggregate"
-	"sigrun/internal/search/args"
-	"sigrun/internal/search/expr"
-	"sigrun/internal/search/match"
-	"sigrun/internal/search/schema"
+	"sigrun/internal/module/search"
+	"sigrun/internal/module/search/aggregate"
+	"sigrun/internal/module/search/args"
+	"sigrun/internal/module/search/expr"
+	"sigrun/internal/module/search/match"
+	"sigrun/internal/module/search/schema"
 )
 
 // runHybrid answers FT.HYBRID index SEARCH query VSIM @field vector [COMBINE …] [step…]. It

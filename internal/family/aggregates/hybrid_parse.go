@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"sigrun/internal/command"
-	"sigrun/internal/search"
-	"sigrun/internal/search/aggregate"
-	"sigrun/internal/search/args"
+	"sigrun/internal/module/search"
+	"sigrun/internal/module/search/aggregate"
+	"sigrun/internal/module/search/args"
 )
 
 // The scores of a hybrid query.

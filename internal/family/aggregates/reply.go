@@ -1,11 +1,11 @@
 package aggregates
 
 import (
-	"sigrun/internal/resp"
-	"sigrun/internal/search"
-	"sigrun/internal/search/aggregate"
-	"sigrun/internal/search/document"
-	"sigrun/internal/search/expr"
+	"sigrun/internal/module/search"
+	"sigrun/internal/module/search/aggregate"
+	"sigrun/internal/module/search/document"
+	"sigrun/internal/module/search/expr"
+	"sigrun/internal/net/resp"
 )
 
 // replier writes the results of a pipeline.

@@ -1,11 +1,11 @@
 package aggregates
 
 import (
-	"sigrun/internal/ds/postings"
-	"sigrun/internal/search"
-	"sigrun/internal/search/aggregate"
-	"sigrun/internal/search/expr"
-	"sigrun/internal/search/index"
+	"sigrun/internal/module/search"
+	"sigrun/internal/module/search/aggregate"
+	"sigrun/internal/module/search/expr"
+	"sigrun/internal/module/search/index"
+	"sigrun/internal/module/search/postings"
 )
 
 // followed is the documents of a query that is planned anew in each view, and goes on behind a

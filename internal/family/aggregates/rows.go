@@ -4,12 +4,12 @@ import (
 	"slices"
 	"strconv"
 
-	"sigrun/internal/client"
 	"sigrun/internal/command"
-	"sigrun/internal/resp"
-	"sigrun/internal/search"
-	"sigrun/internal/search/aggregate"
-	"sigrun/internal/search/expr"
+	"sigrun/internal/module/search"
+	"sigrun/internal/module/search/aggregate"
+	"sigrun/internal/module/search/expr"
+	"sigrun/internal/net/client"
+	"sigrun/internal/net/resp"
 )
 
 // The elements of a shard's table. A row is the encoded values of its properties and its

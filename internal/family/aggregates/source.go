@@ -3,14 +3,14 @@ package aggregates
 import (
 	"slices"
 
-	"sigrun/internal/budget"
-	"sigrun/internal/search"
-	"sigrun/internal/search/aggregate"
-	"sigrun/internal/search/document"
-	"sigrun/internal/search/expr"
-	"sigrun/internal/search/index"
-	"sigrun/internal/search/match"
-	"sigrun/internal/search/schema"
+	"sigrun/internal/module/search"
+	"sigrun/internal/module/search/aggregate"
+	"sigrun/internal/module/search/document"
+	"sigrun/internal/module/search/expr"
+	"sigrun/internal/module/search/index"
+	"sigrun/internal/module/search/match"
+	"sigrun/internal/module/search/schema"
+	"sigrun/internal/sys/budget"
 )
 
 // Properties that no key holds.

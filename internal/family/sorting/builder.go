@@ -1,11 +1,11 @@
 package sorting
 
 import (
+	"sigrun/internal/datatype/list/quicklist"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/ds/listpack"
-	"sigrun/internal/ds/quicklist"
-	"sigrun/internal/offheap"
-	"sigrun/internal/value"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/offheap"
 )
 
 // builder makes a list of many elements. They gather in a listpack, which becomes

@@ -1,12 +1,12 @@
 package sorting
 
 import (
+	"sigrun/internal/base/num"
 	"sigrun/internal/command"
+	"sigrun/internal/datatype/list"
+	"sigrun/internal/datatype/set"
+	"sigrun/internal/datatype/zset"
 	"sigrun/internal/ds/listpack"
-	"sigrun/internal/num"
-	"sigrun/internal/types/list"
-	"sigrun/internal/types/set"
-	"sigrun/internal/types/zset"
 )
 
 // load looks the key up and fills s.elems with its elements in their own order; if

@@ -6,9 +6,9 @@ import (
 	"encoding/binary"
 	"math"
 
+	"sigrun/internal/base/num"
 	"sigrun/internal/ds/listpack"
 	"sigrun/internal/ds/partsort"
-	"sigrun/internal/num"
 )
 
 // sortKey stands for an element while elements are ordered. Nearly always the rank

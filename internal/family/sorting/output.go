@@ -3,8 +3,8 @@ package sorting
 import (
 	"sigrun/internal/command"
 	"sigrun/internal/ds/listpack"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/resp"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/keyspace"
 )
 
 // element is the element at a place of the order.

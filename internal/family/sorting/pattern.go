@@ -4,9 +4,9 @@ import (
 	"bytes"
 
 	"sigrun/internal/command"
+	"sigrun/internal/datatype/hash"
 	"sigrun/internal/ds/listpack"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/types/hash"
+	"sigrun/internal/storage/keyspace"
 )
 
 // pattern names a value for each element: the element itself, "#", the string under

@@ -11,9 +11,9 @@ package sorting
 import (
 	"sync"
 
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/command"
 	"sigrun/internal/ds/listpack"
-	"sigrun/internal/hash"
 )
 
 // Handlers returns the handlers of this family by the names of their rows.
@@ -165,7 +165,7 @@ func checkSlot(c *command.Ctx, option string, pattern []byte) error {
 	if c.Settings.OneSlot == nil || c.Origin == command.FromReplay || !c.Settings.OneSlot() {
 		return nil
 	}
-	if slot, ok := hash.PatternSlot(pattern); ok && slot == hash.Slot(c.Arg(1)) {
+	if slot, ok := hashslot.PatternSlot(pattern); ok && slot == hashslot.Slot(c.Arg(1)) {
 		return nil
 	}
 	return command.ReplyError("ERR " + option + " option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots.")

@@ -5,27 +5,27 @@ import (
 	text "strings"
 	"testing"
 
-	"sigrun/internal/family/familytest"
-	"sigrun/internal/family/generic"
-	"sigrun/internal/family/hashes"
-	"sigrun/internal/family/lists"
-	"sigrun/internal/family/sets"
+	"sigrun/internal/datatype/cmdtest"
+	"sigrun/internal/datatype/hash/hashcmd"
+	"sigrun/internal/datatype/keycmd"
+	"sigrun/internal/datatype/list/listcmd"
+	"sigrun/internal/datatype/set/setcmd"
+	"sigrun/internal/datatype/stringcmd"
+	"sigrun/internal/datatype/zset/zsetcmd"
 	"sigrun/internal/family/sorting"
-	"sigrun/internal/family/strings"
-	"sigrun/internal/family/zsets"
-	"sigrun/internal/value"
+	"sigrun/internal/storage/value"
 )
 
-func newRig(t testing.TB) *familytest.Rig {
-	r := familytest.New(t,
-		sorting.Handlers(), strings.Handlers(), generic.Handlers(), lists.Handlers(), sets.Handlers(), zsets.Handlers(), hashes.Handlers())
+func newRig(t testing.TB) *cmdtest.Rig {
+	r := cmdtest.New(t,
+		sorting.Handlers(), stringcmd.Handlers(), keycmd.Handlers(), listcmd.Handlers(), setcmd.Handlers(), zsetcmd.Handlers(), hashcmd.Handlers())
 	r.Ctx.Settings.Limits = &value.Limits{
 		ListSize: -2, HashEntries: 128, HashValue: 64, SetInts: 512, SetEntries: 128, SetValue: 64, ZSetEntries: 128, ZSetValue: 64,
 	}
 	return r
 }
 
-func TestScripts(t *testing.T) { familytest.Scripts(t, "testdata", newRig) }
+func TestScripts(t *testing.T) { cmdtest.Scripts(t, "testdata", newRig) }
 
 // TestAllocs holds small sorts to not allocating.
 func TestAllocs(t *testing.T) {
@@ -36,7 +36,7 @@ func TestAllocs(t *testing.T) {
 	r.Line("hset h5 f 3")
 	r.Line("hset h1 f 4 g text")
 	r.Line("mset w5 3 w10 text w1 7")
-	familytest.Allocs(t, r,
+	cmdtest.Allocs(t, r,
 		"sort n",
 		"sort l alpha limit 1 2",
 		"sort s desc",

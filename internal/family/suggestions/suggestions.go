@@ -6,13 +6,13 @@ import (
 	"math"
 	"unicode/utf8"
 
+	"sigrun/internal/base/num"
 	"sigrun/internal/command"
-	"sigrun/internal/ds/suggest"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/num"
-	"sigrun/internal/search/args"
+	"sigrun/internal/module/search/args"
+	"sigrun/internal/module/search/suggest"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/value"
 	"sigrun/internal/types/suggestions"
-	"sigrun/internal/value"
 )
 
 // Handlers returns the family's handlers by command name.

@@ -4,21 +4,21 @@ import (
 	"fmt"
 	"testing"
 
-	"sigrun/internal/family/familytest"
-	"sigrun/internal/family/generic"
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
+	"sigrun/internal/datatype/cmdtest"
+	"sigrun/internal/datatype/keycmd"
 )
 
 func TestLifeOfALargeDictionary(t *testing.T) {
-	r, src := familytest.New(t, Handlers(), generic.Handlers()), rng.New(1)
+	r, src := cmdtest.New(t, Handlers(), keycmd.Handlers()), rng.New(1)
 	for i := range 4000 {
 		r.Line(fmt.Sprintf("FT.SUGADD s Word%d 1 PAYLOAD %[1]d", i))
 	}
 	for range 5000 {
 		r.Line(fmt.Sprint("FT.SUGDEL s Word", src.Uint64n(4000)))
 	}
-	familytest.CopiesAndMoves(t, r, "s")
-	familytest.SavesInParts(t, r, "s", func() {
+	cmdtest.CopiesAndMoves(t, r, "s")
+	cmdtest.SavesInParts(t, r, "s", func() {
 		for range 5 {
 			r.Line(fmt.Sprintf("FT.SUGADD s Word%d 1 INCR", src.Uint64n(4000)))
 			r.Line(fmt.Sprint("FT.SUGDEL s Word", src.Uint64n(4000)))
@@ -27,8 +27,8 @@ func TestLifeOfALargeDictionary(t *testing.T) {
 }
 
 func TestDamagedPayloads(t *testing.T) {
-	r := familytest.New(t, Handlers(), generic.Handlers())
+	r := cmdtest.New(t, Handlers(), keycmd.Handlers())
 	r.Line("FT.SUGADD s Über 1 PAYLOAD p")
 	r.Line("FT.SUGADD s übel inf")
-	familytest.SurvivesDamage(t, r, "s", func() { r.Line("FT.SUGGET s üb FUZZY WITHSCORES") })
+	cmdtest.SurvivesDamage(t, r, "s", func() { r.Line("FT.SUGGET s üb FUZZY WITHSCORES") })
 }

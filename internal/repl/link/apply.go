@@ -5,13 +5,13 @@ import (
 	"os"
 	"time"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/batch"
-	"sigrun/internal/logs"
 	"sigrun/internal/repl"
 	"sigrun/internal/repl/spool"
+	"sigrun/internal/sys/logs"
 )
 
 // earlyStream is what arrived on the main link of a dual-channel sync while the snapshot was

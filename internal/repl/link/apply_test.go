@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"sigrun/internal/repl/spool"
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/internal/vfs"
 )
 
 // newPipedUplink returns a link without a server, and the primary's end of it. A write to that end

@@ -3,10 +3,10 @@ package link
 import (
 	"time"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
-	"sigrun/internal/logs"
 	"sigrun/internal/repl/spool"
+	"sigrun/internal/sys/logs"
 )
 
 // spillPeriod is how often the feed is moved to disk while a replica cannot take it.

@@ -7,8 +7,8 @@ import (
 	"net"
 	"strconv"
 
-	"sigrun/internal/client"
 	"sigrun/internal/config"
+	"sigrun/internal/net/client"
 	"sigrun/internal/repl"
 )
 

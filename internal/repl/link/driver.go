@@ -7,17 +7,17 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sigrun/internal/aof"
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/invariant"
-	"sigrun/internal/logs"
 	"sigrun/internal/repl"
 	"sigrun/internal/repl/role"
 	"sigrun/internal/repl/spool"
-	"sigrun/internal/rng"
+	"sigrun/internal/storage/aof"
+	"sigrun/internal/sys/logs"
 )
 
 // driver owns the node and makes its steps.

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"sigrun/internal/config"
-	"sigrun/internal/logs"
-	"sigrun/internal/vfs"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/vfs"
 )
 
 // The name of a file of unreplicated writes has this prefix, the time, the owner and one of the extensions.

@@ -1,8 +1,8 @@
 package link
 
 import (
-	"sigrun/internal/bigbuf"
-	"sigrun/internal/offheap"
+	"sigrun/internal/sys/bigbuf"
+	"sigrun/internal/sys/offheap"
 )
 
 // streamRead is the most that one read takes, in bytes, unless it reads a large value. The

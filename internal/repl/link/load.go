@@ -9,9 +9,9 @@ import (
 
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/keyspace"
 	"sigrun/internal/persist"
 	"sigrun/internal/repl"
+	"sigrun/internal/storage/keyspace"
 )
 
 var errRefused = errors.New("the snapshot is not wanted any more")

@@ -5,13 +5,13 @@ import (
 	"strings"
 	"time"
 
-	"sigrun/internal/client"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
-	"sigrun/internal/keyspace"
+	"sigrun/internal/net/client"
 	"sigrun/internal/repl"
-	"sigrun/internal/sentinel/wire"
-	"sigrun/internal/value"
+	"sigrun/internal/repl/wire"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/value"
 )
 
 // askTimeout is how long a sync may wait for the answer to a question on another connection.

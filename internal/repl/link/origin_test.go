@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/client"
+	"sigrun/internal/net/client"
 	"sigrun/internal/testkit"
 )
 

@@ -21,14 +21,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/effects"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/persist"
 	"sigrun/internal/repl"
-	"sigrun/internal/vfs"
+	"sigrun/internal/sys/vfs"
 )
 
 // Options are what a Service needs.

@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"time"
 
+	"sigrun/internal/base/version"
 	"sigrun/internal/config"
 	"sigrun/internal/repl"
-	"sigrun/internal/version"
 )
 
 // settingsOf translates the configuration. port is where this server accepts replicas.

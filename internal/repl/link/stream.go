@@ -4,7 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"sigrun/internal/feed"
+	"sigrun/internal/storage/feed"
 )
 
 // stream is one replica's place in the feed.

@@ -1,6 +1,6 @@
 package link
 
-import "sigrun/internal/feed"
+import "sigrun/internal/storage/feed"
 
 // tenure is the server's time as the primary of its present history. It outlasts a demotion,
 // until the next sync.

@@ -9,13 +9,13 @@ import (
 	"sync"
 	"time"
 
-	"sigrun/internal/clock"
-	"sigrun/internal/logs"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/persist"
 	"sigrun/internal/repl"
 	"sigrun/internal/repl/spool"
-	"sigrun/internal/rng"
-	"sigrun/internal/vfs"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/vfs"
 )
 
 // transfer sends one snapshot to some replicas, each at its own pace.

@@ -8,19 +8,19 @@ import (
 	"strconv"
 	"time"
 
-	"sigrun/internal/client"
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
-	"sigrun/internal/feed"
-	"sigrun/internal/logs"
+	"sigrun/internal/net/client"
+	"sigrun/internal/net/resp"
 	"sigrun/internal/persist"
-	"sigrun/internal/rdb"
 	"sigrun/internal/repl"
-	"sigrun/internal/resp"
-	"sigrun/internal/sentinel/wire"
-	"sigrun/internal/vfs"
+	"sigrun/internal/repl/wire"
+	"sigrun/internal/storage/feed"
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/vfs"
 )
 
 const (

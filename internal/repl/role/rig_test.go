@@ -7,26 +7,26 @@ import (
 	"testing"
 	"time"
 
-	"sigrun/internal/admin/clients"
+	"sigrun/internal/admin/clientcmd"
 	"sigrun/internal/admin/configcmd"
 	"sigrun/internal/admin/dbcmd"
-	"sigrun/internal/admin/scripts"
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/command/catalog"
 	"sigrun/internal/config"
+	"sigrun/internal/datatype/hash/hashcmd"
+	"sigrun/internal/datatype/keycmd"
+	"sigrun/internal/datatype/list/listcmd"
+	"sigrun/internal/datatype/stream/streamcmd"
+	"sigrun/internal/datatype/stringcmd"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/family/generic"
-	"sigrun/internal/family/hashes"
-	"sigrun/internal/family/lists"
-	"sigrun/internal/family/pubsub"
-	"sigrun/internal/family/streams"
-	strs "sigrun/internal/family/strings"
-	"sigrun/internal/feed"
-	"sigrun/internal/keyspace"
-	"sigrun/internal/netio"
-	"sigrun/internal/stats"
+	"sigrun/internal/net/netio"
+	"sigrun/internal/notify/pubsubcmd"
+	"sigrun/internal/script"
+	"sigrun/internal/storage/feed"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/telemetry/stats"
 	"sigrun/internal/testkit"
 )
 
@@ -46,14 +46,14 @@ type rig struct {
 
 func newRig(t *testing.T, cpus int) *rig {
 	r := &rig{t: t}
-	lua := scripts.New(nil)
+	lua := script.New(nil)
 	all := map[string]command.Handler{"replicaof": func(c *command.Ctx) error {
 		r.role.Set(exec.WorkerOf(c), replica)
 		c.W.OK()
 		return nil
 	}}
-	for _, h := range []map[string]command.Handler{exec.Handlers(), clients.Handlers(), configcmd.Handlers(nil, func(*exec.Worker) {}),
-		dbcmd.Handlers(nil), lua.Handlers(), generic.Handlers(), hashes.Handlers(), lists.Handlers(), pubsub.Handlers(), streams.Handlers(), strs.Handlers()} {
+	for _, h := range []map[string]command.Handler{exec.Handlers(), clientcmd.Handlers(), configcmd.Handlers(nil, func(*exec.Worker) {}),
+		dbcmd.Handlers(nil), lua.Handlers(), keycmd.Handlers(), hashcmd.Handlers(), listcmd.Handlers(), pubsubcmd.Handlers(), streamcmd.Handlers(), stringcmd.Handlers()} {
 		maps.Copy(all, h)
 	}
 	table, err := command.NewTable(catalog.Specs(), all)

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/keyspace"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/testkit"
 )
 

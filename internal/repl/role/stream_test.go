@@ -11,7 +11,7 @@ import (
 
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/keyspace"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/testkit"
 )
 

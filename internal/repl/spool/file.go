@@ -5,8 +5,8 @@ import (
 	"io"
 	"path/filepath"
 
-	"sigrun/internal/rng"
-	"sigrun/internal/vfs"
+	"sigrun/internal/base/rng"
+	"sigrun/internal/sys/vfs"
 )
 
 // file is a temporary file of slots, each ChunkSize bytes long. It is created when the

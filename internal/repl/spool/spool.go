@@ -15,7 +15,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"sigrun/internal/vfs"
+	"sigrun/internal/sys/vfs"
 )
 
 // ChunkSize is the most that one Push takes and one Next returns, in bytes.

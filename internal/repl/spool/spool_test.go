@@ -7,9 +7,9 @@ import (
 	"sync"
 	"testing"
 
-	"sigrun/internal/rng"
+	"sigrun/internal/base/rng"
+	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/internal/vfs"
 )
 
 var errDisk = errors.New("no space left on device")

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"sigrun/internal/sentinel/wire"
+	"sigrun/internal/repl/wire"
 )
 
 // IDLength is the number of characters in a Sentinel's ID.

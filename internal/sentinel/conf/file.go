@@ -5,10 +5,10 @@ import (
 	"strconv"
 	"strings"
 
+	"sigrun/internal/base/version"
 	"sigrun/internal/config"
-	"sigrun/internal/resp"
-	"sigrun/internal/sentinel/wire"
-	"sigrun/internal/version"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/repl/wire"
 )
 
 // Error says what is wrong with a line or a command.

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"sigrun/internal/num"
-	"sigrun/internal/sentinel/wire"
+	"sigrun/internal/base/num"
+	"sigrun/internal/repl/wire"
 )
 
 // Option gives access to one field by its name.

@@ -18,17 +18,17 @@ import (
 	"sync"
 	"time"
 
-	"sigrun/internal/clock"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/config"
-	"sigrun/internal/logs"
-	"sigrun/internal/proc"
-	"sigrun/internal/pubsub"
-	"sigrun/internal/rng"
+	"sigrun/internal/notify/pubsub"
+	"sigrun/internal/repl/wire"
 	"sigrun/internal/sentinel"
 	"sigrun/internal/sentinel/conf"
-	"sigrun/internal/sentinel/scripts"
-	"sigrun/internal/sentinel/wire"
-	"sigrun/internal/vfs"
+	"sigrun/internal/sentinel/notifier"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/proc"
+	"sigrun/internal/sys/vfs"
 )
 
 const (
@@ -54,7 +54,7 @@ type Options struct {
 // Daemon is a running Sentinel. It is safe for concurrent use.
 type Daemon struct {
 	opt     Options
-	scripts *scripts.Queue
+	scripts *notifier.Queue
 	saving  conf.File // belongs to the one save that runs
 
 	ctx     context.Context // ends with Close
@@ -90,7 +90,7 @@ func Start(o Options) (*Daemon, error) {
 		return nil, conf.Error(fmt.Sprintf(complaint, o.Config.File(), unsaved))
 	}
 	d.ctx, d.cancel = context.WithCancel(context.Background())
-	d.scripts = scripts.New(o.Clock, proc.Spawn, func(event, text string) {
+	d.scripts = notifier.New(o.Clock, proc.Spawn, func(event, text string) {
 		d.Step(func(*sentinel.Node) { d.perform(sentinel.Event{Level: logs.Warning, Type: event, Text: text}) })
 	})
 	resolved := lookUpPrimaries(file.Groups)
@@ -166,7 +166,7 @@ func (d *Daemon) perform(a sentinel.Action) {
 		d.opt.Logf(a.Level, "%s", a.Text)
 	case sentinel.Run:
 		p := d.node.Periods()
-		d.scripts.Add(a.Argv, scripts.Limits{Runtime: p.ScriptRuntime.Duration(), RetryDelay: p.ScriptRetryDelay.Duration()})
+		d.scripts.Add(a.Argv, notifier.Limits{Runtime: p.ScriptRuntime.Duration(), RetryDelay: p.ScriptRetryDelay.Duration()})
 	case sentinel.Crash:
 		d.opt.Exit(crashStatus)
 	default:
@@ -243,7 +243,7 @@ func lookUp(ctx context.Context, host string) string {
 }
 
 // Scripts returns the scripts that run or wait, and the time by their clock.
-func (d *Daemon) Scripts() (jobs []scripts.Job, now time.Duration) {
+func (d *Daemon) Scripts() (jobs []notifier.Job, now time.Duration) {
 	return d.scripts.Jobs(), d.moment().Now
 }
 
@@ -262,7 +262,7 @@ func (d *Daemon) Info() (f sentinel.Fields) {
 		add("sentinel_tilt", flag)
 		add("sentinel_tilt_since_seconds", seconds)
 		add("sentinel_total_tilt", total)
-		add("sentinel_running_scripts", len(slices.DeleteFunc(jobs, func(j scripts.Job) bool { return !j.Running })))
+		add("sentinel_running_scripts", len(slices.DeleteFunc(jobs, func(j notifier.Job) bool { return !j.Running })))
 		add("sentinel_scripts_queue_length", queued)
 		add("sentinel_simulate_failure_flags", *n.CrashPoints())
 		for i, g := range n.Groups() {

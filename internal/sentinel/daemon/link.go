@@ -8,11 +8,11 @@ import (
 	"net"
 	"time"
 
-	"sigrun/internal/client"
 	"sigrun/internal/config"
-	"sigrun/internal/logs"
-	"sigrun/internal/resp"
+	"sigrun/internal/net/client"
+	"sigrun/internal/net/resp"
 	"sigrun/internal/sentinel"
+	"sigrun/internal/sys/logs"
 )
 
 const (

@@ -3,10 +3,10 @@
 package parts
 
 import (
-	"sigrun/internal/offheap"
-	"sigrun/internal/rdb"
-	"sigrun/internal/resp"
-	"sigrun/internal/value"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/offheap"
 )
 
 // Source is a value as it was when it was frozen.

@@ -1,11 +1,11 @@
 package suggestions
 
 import (
-	"sigrun/internal/ds/suggest"
-	"sigrun/internal/offheap"
-	"sigrun/internal/rdb"
+	"sigrun/internal/module/search/suggest"
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/offheap"
 	"sigrun/internal/types/parts"
-	"sigrun/internal/value"
 )
 
 // frozen saves a dictionary in order. An entry that is about to change jumps the queue.

@@ -5,12 +5,12 @@ package suggestions
 import (
 	"math"
 
+	"sigrun/internal/base/num"
 	"sigrun/internal/ds/dict"
-	"sigrun/internal/ds/suggest"
-	"sigrun/internal/num"
-	"sigrun/internal/offheap"
-	"sigrun/internal/rdb"
-	"sigrun/internal/value"
+	"sigrun/internal/module/search/suggest"
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/offheap"
 )
 
 const typeName = "trietype0"

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"time"
 
+	"sigrun/internal/base/hashslot"
 	"sigrun/internal/cluster"
 	"sigrun/internal/cluster/nodesconf"
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/cluster/wire"
-	"sigrun/internal/hash"
 	"sigrun/test/sim"
 )
 
@@ -80,7 +80,7 @@ func slotRange(first, last int) *topology.SlotSet {
 }
 
 func slotsOfShard(i, shards int) *topology.SlotSet {
-	return slotRange(i*hash.Slots/shards, (i+1)*hash.Slots/shards-1)
+	return slotRange(i*hashslot.Slots/shards, (i+1)*hashslot.Slots/shards-1)
 }
 
 // create builds a cluster from blank nodes, as an operator does. The first hosts are the

@@ -13,7 +13,7 @@ import (
 	"sigrun/internal/cluster/migration"
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/cluster/wire"
-	"sigrun/internal/logs"
+	"sigrun/internal/sys/logs"
 	"sigrun/test/sim"
 )
 

@@ -3,11 +3,11 @@ package cluster
 import (
 	"time"
 
+	"sigrun/internal/base/rng"
 	"sigrun/internal/cluster"
 	"sigrun/internal/cluster/nodesconf"
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/cluster/wire"
-	"sigrun/internal/rng"
 	"sigrun/test/sim"
 )
 

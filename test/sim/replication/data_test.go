@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sigrun/internal/resp"
+	"sigrun/internal/net/resp"
 )
 
 const databases, keysPerDB = 3, 4

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"sigrun/internal/base/rng"
 	"sigrun/internal/repl"
-	"sigrun/internal/rng"
 	"sigrun/test/sim"
 )
 

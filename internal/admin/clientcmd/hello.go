@@ -1,0 +1,166 @@
+package clientcmd
+
+import (
+	"sigrun/internal/acl"
+	"sigrun/internal/base/num"
+	"sigrun/internal/base/version"
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/exec"
+	"sigrun/internal/exec/access"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/exec/state"
+)
+
+const (
+	errWrongPass  = command.ReplyError("WRONGPASS invalid username-password pair or user is disabled.")
+	errNoPassword = command.ReplyError("ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?")
+	errNotVersion = command.ReplyError("ERR Protocol version is not an integer or out of range")
+	errNoProto    = command.ReplyError("NOPROTO unsupported protocol version")
+	errHelloFirst = command.ReplyError("NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time")
+)
+
+// AUTH [username] password
+
+func auth(c *command.Ctx) error {
+	for i := range c.Argv[1:] {
+		c.Hide(i + 1)
+	}
+	if len(c.Argv) > 3 {
+		return command.ErrSyntax
+	}
+	user, password := []byte(acl.DefaultName), c.Argv[len(c.Argv)-1]
+	if len(c.Argv) == 3 {
+		user = c.Argv[1]
+	} else if exec.EngineOf(c).ACL.Default().NoPass() {
+		return errNoPassword
+	}
+	if err := login(c, user, password); err != nil {
+		return err
+	}
+	c.W.OK()
+	return nil
+}
+
+// login authenticates the session of c. If that fails, it adds an entry to ACL LOG
+// and leaves the session as it was.
+func login(c *command.Ctx, user, password []byte) error {
+	s := exec.SessionOf(c)
+	u := exec.EngineOf(c).ACL.Authenticate(user, password)
+	if u == nil {
+		exec.WorkerOf(c).Access.LogDenial(s, acl.DeniedAuth, access.ContextOf(s), string(c.Argv[0]), string(user))
+		return errWrongPass
+	}
+	s.LogIn(u)
+	return nil
+}
+
+// HELLO [protover [AUTH username password] [SETNAME clientname]]
+
+// helloArgs is HELLO parsed. Its slices are views into the command line.
+type helloArgs struct {
+	proto          int // 0 to leave it
+	user, password []byte
+	name           []byte
+	auth, setName  bool
+}
+
+func parseHello(c *command.Ctx) (h helloArgs, err error) {
+	if len(c.Argv) == 1 {
+		return h, nil
+	}
+	for i, word := range c.Argv { // before anything else can be wrong
+		if command.Is(word, "auth") {
+			c.Hide(i + 1)
+			c.Hide(i + 2)
+		}
+	}
+	proto, ok := num.ParseInt(c.Argv[1])
+	switch {
+	case !ok:
+		return h, errNotVersion
+	case proto != 2 && proto != 3:
+		return h, errNoProto
+	}
+	h.proto = int(proto)
+	for i := 2; i < len(c.Argv); {
+		switch left := len(c.Argv) - i; {
+		case left > 2 && command.Is(c.Argv[i], "auth"):
+			h.auth, h.user, h.password = true, c.Argv[i+1], c.Argv[i+2]
+			i += 3
+		case left > 1 && command.Is(c.Argv[i], "setname"):
+			h.setName, h.name = true, c.Argv[i+1]
+			if !printable(h.name) {
+				return h, errBadName
+			}
+			i += 2
+		default:
+			return h, command.ReplyError("ERR Syntax error in HELLO option '" + string(c.Argv[i]) + "'")
+		}
+	}
+	return h, nil
+}
+
+// hello answers with what the server is, in the protocol that was asked for.
+func hello(c *command.Ctx) error {
+	h, err := parseHello(c)
+	if err != nil {
+		return err
+	}
+	s := exec.SessionOf(c)
+	if h.auth {
+		if err := login(c, h.user, h.password); err != nil {
+			return err
+		}
+	}
+	if !s.LoggedIn() {
+		return errHelloFirst
+	}
+	if h.setName {
+		s.Name = string(h.name)
+	}
+	if h.proto != 0 {
+		exec.SetProto(c, h.proto)
+	}
+	writeHello(c, s)
+	return nil
+}
+
+func writeHello(c *command.Ctx, s *session.Session) {
+	w := c.W
+	zone := exec.EngineOf(c).Config.String(config.AvailabilityZone)
+	pairs := 7
+	if zone != "" {
+		pairs++
+	}
+	hasRole := !exec.EngineOf(c).Config.Sentinel()
+	if !hasRole {
+		pairs--
+	}
+	w.Map(pairs)
+	name, number := version.Of(exec.EngineOf(c).Config.Bool(config.ExtendedRedisCompatibility))
+	w.BulkString("server")
+	w.BulkString(name)
+	w.BulkString("version")
+	w.BulkString(number)
+	w.BulkString("proto")
+	w.Int(int64(s.Proto()))
+	w.BulkString("id")
+	w.Int(int64(s.ID))
+	w.BulkString("mode")
+	w.BulkString(config.Mode(exec.EngineOf(c).Config))
+	if hasRole {
+		w.BulkString("role")
+		if exec.EngineOf(c).State.Any(state.Replica) {
+			w.BulkString("replica")
+		} else {
+			w.BulkString("master")
+		}
+	}
+	w.BulkString("modules")
+	exec.EngineOf(c).Table.WriteModules(w)
+	if zone != "" {
+		w.BulkString("availability_zone")
+		w.BulkString(zone)
+	}
+}

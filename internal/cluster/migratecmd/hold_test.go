@@ -1,0 +1,65 @@
+package migratecmd_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"sigrun/internal/cluster/migratecmd"
+	"sigrun/internal/command"
+	"sigrun/internal/exec/exectest"
+	"sigrun/internal/migrate"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/testkit"
+)
+
+// follower stands for a search index.
+type follower struct {
+	keyspace.Follower
+	changed func()
+}
+
+func (follower) Follows(int, []byte) bool   { return true }
+func (f follower) Changed(keyspace.Changes) { f.changed() }
+
+// A query that finds the slot released trusts the index. So that must have dropped the key by then.
+func TestSlotIsHeldUntilIndexesHaveDroppedTheKey(t *testing.T) {
+	target := testkit.StartSigrun(t, "--cluster-enabled", "yes", "--cluster-port", fmt.Sprint(testkit.FreePort(t)))
+	target.Dial(t).MustDo("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+	testkit.Eventually(t, "the target serves its slots", func() bool { return !target.Do("GET", "k").IsError() })
+
+	for name, origin := range map[string]command.Origin{"alone": 0, "in a transaction": command.FromTransaction} {
+		t.Run(name, func(t *testing.T) {
+			var steps []string
+			r, pool, sent := exectest.New(t), new(migrate.Pool), make(chan struct{}, 1)
+			defer pool.Close()
+			r.Handlers["migrate"] = migratecmd.Handlers(migratecmd.Options{
+				Pool: pool,
+				Wake: func() { sent <- struct{}{} },
+				HoldWrites: func(int) func() {
+					steps = append(steps, "held")
+					return func() { steps = append(steps, "released") }
+				},
+			})["migrate"]
+			s := r.Connect()
+			r.Run(s, "SET k v")
+			r.Tx.EnterAll()
+			r.Tx.Global().Follow(follower{changed: func() { steps = append(steps, "indexed") }})
+			r.Tx.Leave()
+
+			line := fmt.Sprintf("MIGRATE 127.0.0.1 %d k 0 60000 REPLACE", target.Port)
+			c := r.Load(s, line)
+			c.Origin = origin
+			r.Tx.Enter(c.Keys)
+			r.Runner.Run(r.Frame)
+			if block := c.Outcome.Block; block != nil {
+				<-sent
+				r.Load(s, line).Resumed = block
+				r.Runner.Run(r.Frame)
+				block.Ended()
+			}
+			r.Tx.Leave()
+			exectest.Equal(t, "the steps", strings.Join(steps, ", "), "held, indexed, released")
+		})
+	}
+}

@@ -1,0 +1,62 @@
+package hashcmd
+
+import "sigrun/internal/command"
+
+// runHDel answers HDEL key field [field …]: how many fields were there.
+func runHDel(c *command.Ctx) error {
+	var t target
+	ok, err := t.open(c)
+	if err != nil {
+		return err
+	}
+	var room [16][]byte
+	gone := room[:0]
+	if ok {
+		for _, f := range c.Argv[2:] {
+			if t.hash.Remove(f) {
+				gone = append(gone, f)
+			}
+		}
+	}
+	t.removed(gone, c.Argv[2:])
+	c.W.Int(int64(len(gone)))
+	return nil
+}
+
+// removed notes that these of the fields that a command named were deleted.
+func (t *target) removed(gone, named [][]byte) {
+	if len(gone) == 0 {
+		return
+	}
+	t.done(len(gone))
+	if t.anyDead(named) || t.c.Spec.Name == "hgetdel" && t.c.Replicated() {
+		t.propagateFields(gone, wordHDel, t.key.B)
+	}
+	t.event("hdel")
+	t.dropIfEmpty()
+}
+
+// runHGetDel answers HGETDEL key FIELDS n field [field …]: the values of the
+// fields, which are deleted.
+func runHGetDel(c *command.Ctx) error {
+	fields, err := onlyFields(c)
+	if err != nil {
+		return err
+	}
+	var t target
+	ok, err := t.open(c)
+	if err != nil {
+		return err
+	}
+	c.W.Array(len(fields))
+	var room [16][]byte
+	gone := room[:0]
+	for _, f := range fields {
+		replyField(c, &t.hash, ok, f)
+		if ok && t.hash.Remove(f) {
+			gone = append(gone, f)
+		}
+	}
+	t.removed(gone, fields)
+	return nil
+}

@@ -1,0 +1,59 @@
+package hashcmd
+
+import (
+	"sigrun/internal/base/num"
+	"sigrun/internal/command"
+	"sigrun/internal/datatype/hash"
+	"sigrun/internal/sys/offheap"
+)
+
+// runHScan answers HSCAN key cursor [MATCH pattern] [COUNT n] [NOVALUES]: the next
+// cursor and some fields with their values. A hash in a small form is all there at
+// once.
+func runHScan(c *command.Ctx) error {
+	a := c.Args(2)
+	p := a.Scan()
+	if err := a.Err(); err != nil {
+		return err
+	}
+	h, ok, err := read(c, c.Keys[0])
+	if err != nil {
+		return err
+	}
+	if !ok {
+		c.ReplyCursor(0)
+		c.W.Array(0)
+		return nil
+	}
+	bare := false
+	for a.More() {
+		if a.Flag("novalues") {
+			bare = true
+		} else {
+			a.ScanOption(&p)
+		}
+	}
+	if err := a.Err(); err != nil {
+		return err
+	}
+	var room [64]offheap.Ref
+	step := h.Scan(p.Cursor, p.Count, room[:0])
+	c.ReplyCursor(step.Next)
+	mark, n := c.W.Mark(), 0
+	step.Each(func(field, v hash.Value) bool {
+		var room [num.MaxIntLen]byte
+		name := text(field, room[:])
+		if !p.Matches(name) {
+			return true
+		}
+		c.W.Bulk(name)
+		n++
+		if !bare {
+			reply(c.W, v)
+			n++
+		}
+		return true
+	})
+	c.W.PatchArray(mark, n)
+	return nil
+}

@@ -1,0 +1,94 @@
+package keycmd
+
+import (
+	"sigrun/internal/base/num"
+	"sigrun/internal/command"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/value"
+)
+
+// runKeys answers KEYS pattern: the keys that match.
+func runKeys(c *command.Ctx) error {
+	pattern := c.Arg(1)
+	mark, n := c.W.Mark(), 0
+	c.Tx.Database().EachFor(pattern, func(o value.Object) {
+		if key := o.Rec.Key(); !c.Tx.Hides(o) && command.Matches(pattern, key) {
+			c.W.Bulk(key)
+			n++
+		}
+	})
+	c.W.PatchArray(mark, n)
+	return nil
+}
+
+// runRandomKey answers RANDOMKEY: some key, or nil if there is none.
+func runRandomKey(c *command.Ctx) error {
+	if key, ok := c.Tx.Database().Random(c.Tx.Rand()); ok {
+		c.W.Bulk(key)
+	} else {
+		c.W.Null()
+	}
+	return nil
+}
+
+// parseScan reads SCAN cursor [MATCH pattern] [COUNT n] [TYPE name]; typ is empty for all
+// types.
+func parseScan(c *command.Ctx) (s command.Scan, typ string, err error) {
+	a := c.Args(1)
+	s = a.Scan()
+	for a.More() {
+		if !a.Option("type") {
+			a.ScanOption(&s)
+		} else {
+			typ = a.TypeName()
+		}
+	}
+	return s, typ, a.Err()
+}
+
+// runScan answers SCAN: the next cursor and some keys. Keys that have expired
+// are deleted on the way.
+func runScan(c *command.Ctx) error {
+	s, typ, err := parseScan(c)
+	if err != nil {
+		return err
+	}
+	var dead [][]byte
+	start, n := c.W.Mark(), 0
+	next := c.Tx.Database().ScanFor(s.Pattern, s.Cursor, s.Count, func(o value.Object) {
+		key := o.Rec.Key()
+		switch {
+		case !s.Matches(key):
+		case typ != "" && o.TypeName() != typ:
+		case c.Tx.Hides(o):
+			dead = append(dead, append([]byte(nil), key...))
+		default:
+			c.W.Bulk(key)
+			n++
+		}
+	})
+	c.W.PatchArray(start, n)
+	replyCursor(c, start, next)
+	for _, key := range dead {
+		c.Tx.Exists(keyspace.KeyOf(key))
+	}
+	return nil
+}
+
+// replyCursor puts the head of a scan's reply in front of its elements, which
+// begin at start.
+func replyCursor(c *command.Ctx, start int, next uint64) {
+	end := len(c.W.Buf)
+	c.W.Array(2)
+	var buf [num.MaxIntLen]byte
+	c.W.Bulk(num.AppendUint(buf[:0], next))
+	rotate(c.W.Buf[start:], end-start)
+}
+
+// rotate brings the bytes from n on to the front of b.
+func rotate(b []byte, n int) {
+	var head [64]byte
+	size := copy(head[:], b[n:])
+	copy(b[size:], b[:n])
+	copy(b, head[:size])
+}

@@ -1,0 +1,185 @@
+package quicklist
+
+import (
+	"unsafe"
+
+	"sigrun/internal/ds/listpack"
+	"sigrun/internal/sys/offheap"
+)
+
+// chain is the doubly linked list of nodes. It allocates, links and frees nodes and
+// their blocks, and keeps the root's totals. It knows nothing of positions.
+type chain struct {
+	h    *offheap.Heap
+	root *root
+}
+
+// root is the first block of a list.
+type root struct {
+	head, tail offheap.Ref
+	count      uint64
+	nodes      uint64
+	bytes      uint64
+	index      offheap.Ref // 0 if there is none
+	fill       int32
+	compress   uint16
+	epoch      uint8 // the bit of nodes that need not be saved any more
+	frozen     bool  // there is a Frozen of the list
+}
+
+const rootSize = int(unsafe.Sizeof(root{}))
+
+func (c chain) node(r offheap.Ref) *node { return (*node)(c.h.Ptr(r)) }
+
+// maybe is the node at r, nil if r is 0.
+func (c chain) maybe(r offheap.Ref) *node {
+	if r == 0 {
+		return nil
+	}
+	return c.node(r)
+}
+
+// newDescriptor is room for a node, whose contents are undefined.
+func (c chain) newDescriptor() offheap.Ref { return c.h.Alloc(nodeSize, offheap.Values) }
+
+// newNode returns a node with this block, which is in no chain yet.
+func (c chain) newNode(block offheap.Ref) offheap.Ref {
+	r := c.newDescriptor()
+	*c.node(r) = node{}
+	c.node(r).setBlock(block)
+	c.node(r).setEpoch(c.root.epoch)
+	c.root.bytes += uint64(c.h.Size(r) + c.h.Size(block))
+	return r
+}
+
+// newPack returns a node that holds one element, in no chain yet.
+func (c chain) newPack(it listpack.Item) offheap.Ref {
+	size := listpack.EmptySize + it.Size()
+	block := c.h.Alloc(size, offheap.Values)
+	lp := listpack.AppendEmpty(c.h.Space().Bytes(block, size)[:0])
+	listpack.Insert(lp, listpack.End, it)
+	r := c.newNode(block)
+	c.node(r).setPack(1, 0)
+	return r
+}
+
+// adopt appends a node out of a block that begins with a listpack.
+func (c chain) adopt(pack offheap.Ref) {
+	lp := c.h.Space().Bytes(pack, listpack.EmptySize)
+	n := listpack.Len(c.h.Space().Bytes(pack, listpack.Bytes(lp)))
+	if n == 0 {
+		c.h.Free(pack, offheap.Values)
+		return
+	}
+	r := c.newNode(pack)
+	c.node(r).setPack(n, 0)
+	c.link(c.root.tail, r)
+	c.root.count += uint64(n)
+}
+
+// insertPlain puts b as a node of its own behind node prev; 0 is in front of all. The
+// index is the caller's.
+func (c chain) insertPlain(prev offheap.Ref, b []byte) offheap.Ref {
+	r := c.newNode(c.copyOf(b))
+	c.node(r).setPlain(len(b))
+	c.link(prev, r)
+	c.root.count++
+	return r
+}
+
+// replacePlain puts b in the place of the element of node r; both are large.
+func (c chain) replacePlain(r offheap.Ref, b []byte) {
+	n := c.node(r)
+	was := *n
+	c.setBlock(n, c.copyOf(b))
+	n.setPlain(len(b))
+	if !c.unsaved(r) {
+		c.h.Free(was.block(), offheap.Values)
+		return
+	}
+	past := c.newDescriptor()
+	*c.node(past) = was
+	c.past().keep(c, r, past)
+}
+
+// link puts node r, which has its elements, behind node prev, or in front of all if
+// that is 0. The elements are the caller's to count.
+func (c chain) link(prev, r offheap.Ref) {
+	t := c.root
+	next := t.head
+	if prev != 0 {
+		next = c.node(prev).next()
+		c.node(prev).setNext(r)
+	} else {
+		t.head = r
+	}
+	if next != 0 {
+		c.node(next).setPrev(r)
+	} else {
+		t.tail = r
+	}
+	n := c.node(r)
+	n.setPrev(prev)
+	n.setNext(next)
+	t.nodes++
+}
+
+// unlink takes node r out of the chain and frees it, unless it is still to be saved.
+func (c chain) unlink(r offheap.Ref) {
+	t, n := c.root, c.node(r)
+	prev, next := n.prev(), n.next()
+	if prev != 0 {
+		c.node(prev).setNext(next)
+	} else {
+		t.head = next
+	}
+	if next != 0 {
+		c.node(next).setPrev(prev)
+	} else {
+		t.tail = prev
+	}
+	t.nodes--
+	t.bytes -= uint64(c.h.Size(r) + c.h.Size(n.block()))
+	if t.frozen && c.past().leave(c, r, next) {
+		return
+	}
+	c.freeNode(r)
+}
+
+// remove takes node r out of the chain with all its elements.
+func (c chain) remove(r offheap.Ref) {
+	c.root.count -= uint64(c.node(r).count())
+	c.unlink(r)
+}
+
+// freeNode frees the blocks of a node that the root does not count any more.
+func (c chain) freeNode(r offheap.Ref) {
+	c.h.Free(c.node(r).block(), offheap.Values)
+	c.h.Free(r, offheap.Values)
+}
+
+// setBlock gives node n another block; the old one is the caller's.
+func (c chain) setBlock(n *node, r offheap.Ref) {
+	c.root.bytes += uint64(c.h.Size(r) - c.h.Size(n.block()))
+	n.setBlock(r)
+}
+
+// fit gives back what node n, which may be nil, has in its block and doesn't need.
+func (c chain) fit(n *node) {
+	if n == nil || n.plain() {
+		return
+	}
+	lp, old := n.pack(c.h), n.block()
+	if offheap.RoundUp(len(lp)) < c.h.Size(old) {
+		c.setBlock(n, c.copyOf(lp))
+		n.setPack(n.count(), 0)
+		c.h.Free(old, offheap.Values)
+	}
+}
+
+// copyOf is a block with the bytes of b.
+func (c chain) copyOf(b []byte) offheap.Ref {
+	block := c.h.Alloc(len(b), offheap.Values)
+	copy(c.h.Space().Bytes(block, len(b)), b)
+	return block
+}

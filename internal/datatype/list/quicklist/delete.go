@@ -1,0 +1,57 @@
+package quicklist
+
+import (
+	"sigrun/internal/ds/listpack"
+	"sigrun/internal/sys/offheap"
+)
+
+// DeleteEqual removes the elements that m matches, at most limit of them from the
+// head on, or from the tail on if back is set, and returns how many it removed.
+func (l List) DeleteEqual(m *listpack.Matcher, limit int, back bool) (gone int) {
+	l.chain.seeker().forget()
+	t := l.chain.root
+	r := t.head
+	if back {
+		r = t.tail
+	}
+	for r != 0 && gone < limit {
+		n := l.chain.node(r)
+		next := n.next()
+		if back {
+			next = n.prev()
+		}
+		gone += l.chain.deleteEqualIn(r, m, limit-gone, back)
+		r = next
+	}
+	return gone
+}
+
+// deleteEqualIn is DeleteEqual for node r.
+func (c chain) deleteEqualIn(r offheap.Ref, m *listpack.Matcher, limit int, back bool) (gone int) {
+	n := c.node(r)
+	if n.plain() {
+		if !m.Match(listpack.Entry{Bytes: n.element(c.h)}) {
+			return 0
+		}
+		c.remove(r)
+		return 1
+	}
+	if c.unsaved(r) {
+		if lp := n.pack(c.h); listpack.FindMatch(lp, listpack.First(lp), m, 0) == listpack.End {
+			return 0
+		}
+		c.shield(r)
+	}
+	gone = listpack.DeleteEqualFrom(n.pack(c.h), m, limit, back)
+	switch left := n.count() - gone; {
+	case gone == 0:
+		return 0
+	case left == 0:
+		c.unlink(r)
+	default:
+		n.setPack(left, n.offset())
+		c.edit(r).slim()
+	}
+	c.root.count -= uint64(gone)
+	return gone
+}

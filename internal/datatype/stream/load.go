@@ -1,0 +1,228 @@
+package stream
+
+import (
+	"bytes"
+	"encoding/binary"
+
+	"sigrun/internal/datatype/stream/streamlog"
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/storage/value"
+)
+
+// loader decodes streams in version 1 to 5 of their form, the last two of which
+// are Redis's. What can't be is an error: blocks, order and counts are checked
+// entry by entry.
+func loader(version int) value.Loader {
+	return func(r *rdb.Reader, b value.Builder) error {
+		s, ref := streamlog.New(b.Heap())
+		l := loading{r: r, s: s, version: version}
+		if err := l.stream(); err != nil {
+			streamlog.Free(b.Heap(), ref)
+			return err
+		}
+		b.Value(value.KindStream, uint64(ref))
+		return nil
+	}
+}
+
+// loading is a stream being read. The first error stays.
+type loading struct {
+	r       *rdb.Reader
+	s       streamlog.Stream
+	version int
+	err     error
+	name    []byte
+}
+
+func (l *loading) len() (n uint64) {
+	if l.err == nil {
+		n, l.err = l.r.Len()
+	}
+	return n
+}
+
+func (l *loading) millis() (ms int64) {
+	if l.err == nil {
+		ms, l.err = l.r.Millis()
+	}
+	return ms
+}
+
+func (l *loading) id() streamlog.ID { return streamlog.ID{Ms: l.len(), Seq: l.len()} }
+
+func (l *loading) rawID() (id streamlog.ID) {
+	if l.err != nil {
+		return id
+	}
+	b, err := l.r.Bytes(idBytes)
+	if err != nil {
+		l.err = err
+		return id
+	}
+	return parseID(b)
+}
+
+func parseID(b []byte) streamlog.ID {
+	return streamlog.ID{Ms: binary.BigEndian.Uint64(b), Seq: binary.BigEndian.Uint64(b[8:])}
+}
+
+// text is a name that stays valid until the next one is read.
+func (l *loading) text() []byte {
+	if l.err == nil {
+		l.name, l.err = l.r.AppendString(l.name[:0])
+	}
+	return l.name
+}
+
+// fail remembers damage that no error of the reader told.
+func (l *loading) fail(format string, args ...any) {
+	if l.err == nil {
+		l.err = l.r.Corruptf(format, args...)
+	}
+}
+
+func (l *loading) stream() error {
+	for n := l.len(); n > 0 && l.err == nil; n-- {
+		l.node()
+	}
+	l.s.Loaded()
+	l.head()
+	for n := l.len(); n > 0 && l.err == nil; n-- {
+		l.group()
+	}
+	l.sorted(streamlog.SortGroups(l.s), "Duplicated consumer group name loaded from RDB")
+	if l.err == nil && l.version >= 4 {
+		l.err = l.r.SkipProducers()
+	}
+	return l.err
+}
+
+// node reads a block of entries.
+func (l *loading) node() {
+	var key streamlog.ID
+	b, err := l.r.String()
+	switch {
+	case err != nil:
+		l.err = err
+		return
+	case len(b) != idBytes:
+		l.fail("Stream node key entry is not the size of a stream ID")
+		return
+	}
+	key = parseID(bytes.Clone(b))
+	if b, l.err = l.r.String(); l.err != nil {
+		return
+	}
+	if l.s.AddNode(key, b) != nil {
+		l.fail("Stream listpack integrity check failed.")
+	}
+}
+
+// head reads the numbers between blocks and groups. The first ID is known.
+func (l *loading) head() {
+	top := l.s.LastID()
+	miscounted := l.len() != l.s.Len()
+	switch {
+	case miscounted && l.s.Nodes() == 0 && !l.r.InFile(): // Valkey's RESTORE refuses it
+		l.fail("Stream length inconsistent with rax entries")
+	case miscounted:
+		l.r.Note(rdb.NoteStreamLength)
+	}
+	last := l.id()
+	if last.Less(top) {
+		l.fail("Stream last ID is lower than that of its last entry")
+	}
+	l.s.SetLastID(last)
+	l.s.SetAdded(l.s.Len())
+	if l.version >= 2 {
+		l.id()
+		l.s.SetMaxDeletedID(l.id())
+		l.s.SetAdded(l.len())
+	}
+	if miscounted { // Redis 7.0 began this counter with the wrong length
+		l.s.SetAdded(max(l.s.Added(), l.s.Len()))
+	}
+}
+
+func (l *loading) group() {
+	name := bytes.Clone(l.text())
+	last := l.id()
+	read := l.s.EntriesUpTo(last)
+	if l.version >= 2 {
+		read = int64(l.len())
+	}
+	if l.err != nil {
+		return
+	}
+	g := streamlog.AppendGroup(l.s, name, last, read)
+	for n := l.len(); n > 0 && l.err == nil; n-- {
+		id, ms, count := l.rawID(), l.millis(), l.len()
+		if l.err == nil && !g.AddLoose(id, ms, count) {
+			l.fail("Duplicated global PEL entry loading stream consumer group")
+		}
+	}
+	for n := l.len(); n > 0 && l.err == nil; n-- {
+		l.consumer(g)
+	}
+	l.sorted(streamlog.SortConsumers(g), "Duplicate stream consumer detected")
+	if l.version >= 5 {
+		l.released(g)
+	}
+	if l.err == nil && !g.AllTaken() {
+		l.fail("NACK entry without consumer loading stream consumer group")
+	}
+}
+
+// sorted takes the result of sorting the groups or consumers. Servers write them in order,
+// but other programs need not.
+func (l *loading) sorted(o streamlog.Order, duplicate string) {
+	switch o {
+	case streamlog.Unordered:
+		l.r.Note(rdb.NoteStreamOrder)
+	case streamlog.Duplicate:
+		l.fail("%s", duplicate)
+	}
+}
+
+func (l *loading) consumer(g streamlog.Group) {
+	name := l.text()
+	seen := l.millis()
+	active := seen
+	if l.version >= 3 {
+		active = l.millis()
+	}
+	if l.err != nil {
+		return
+	}
+	c := streamlog.AppendConsumer(g, name, seen)
+	c.SetActive(active)
+	for n := l.len(); n > 0 && l.err == nil; n-- {
+		id := l.rawID()
+		if l.err == nil && !g.Take(id, c) {
+			l.fail("Consumer entry not found in group global PEL")
+		}
+	}
+}
+
+// released reads which pending entries no consumer owns, since one has given them
+// back. Here each has an owner: they become those of a consumer for them all, so
+// that XAUTOCLAIM finds them.
+func (l *loading) released(g streamlog.Group) {
+	n := l.len()
+	if n == 0 || l.err != nil {
+		return
+	}
+	l.r.Note(rdb.NoteReleased)
+	name := []byte(rdb.ReleasedConsumer)
+	c, ok := g.FindConsumer(name)
+	if !ok {
+		c, _ = g.AddConsumer(name, 0)
+		c.SetActive(-1) // never
+	}
+	for ; n > 0 && l.err == nil; n-- {
+		id := l.rawID()
+		if l.err == nil && !g.Take(id, c) {
+			l.fail("NACK zone entry not found in group global PEL")
+		}
+	}
+}

@@ -1,0 +1,32 @@
+package streamcmd
+
+import "sigrun/internal/command"
+
+// Handlers returns the handlers of this family by the names of their rows.
+func Handlers() map[string]command.Handler {
+	return map[string]command.Handler{
+		"xack":                  runXAck,
+		"xadd":                  runXAdd,
+		"xautoclaim":            runXAutoClaim,
+		"xclaim":                runXClaim,
+		"xdel":                  runXDel,
+		"xgroup|create":         runGroupCreate,
+		"xgroup|createconsumer": runGroupCreateConsumer,
+		"xgroup|delconsumer":    runGroupDelConsumer,
+		"xgroup|destroy":        runGroupDestroy,
+		"xgroup|help":           runGroupHelp,
+		"xgroup|setid":          runGroupSetID,
+		"xinfo|consumers":       runInfoConsumers,
+		"xinfo|groups":          runInfoGroups,
+		"xinfo|help":            runInfoHelp,
+		"xinfo|stream":          runInfoStream,
+		"xlen":                  runXLen,
+		"xpending":              runXPending,
+		"xrange":                runXRange,
+		"xread":                 runXRead,
+		"xreadgroup":            runXReadGroup,
+		"xrevrange":             runXRevRange,
+		"xsetid":                runXSetID,
+		"xtrim":                 runXTrim,
+	}
+}

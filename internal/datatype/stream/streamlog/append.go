@@ -1,0 +1,173 @@
+package streamlog
+
+import (
+	"sigrun/internal/ds/listpack"
+	"sigrun/internal/sys/offheap"
+)
+
+// MaxEntry is the largest sum of the lengths of an entry's fields and values, in
+// bytes.
+const MaxEntry = 1 << 30
+
+// Limits are the sizes at which a new block is begun; 0 or less means none but
+// MaxEntry.
+type Limits struct {
+	Bytes   int
+	Entries int
+}
+
+// Append adds an entry. Its id is above LastID; pairs are its fields and values
+// by turns, at most MaxEntry bytes in all. Both are copied.
+func (s Stream) Append(id ID, pairs [][]byte, l Limits) {
+	payload := 0
+	for _, b := range pairs {
+		payload += len(b)
+	}
+	if s.blocks().tailTakes(payload, l) {
+		s.blocks().appendTail(id, pairs)
+	} else {
+		s.blocks().appendNode(id, pairs)
+	}
+	s.r.added++
+	s.r.length++
+	s.r.last = id
+	if s.r.length == 1 {
+		s.r.first = id
+	}
+}
+
+// tailTakes reports whether the last block can take payload bytes more; if not a
+// new one is to be begun.
+func (bs blocks) tailTakes(payload int, l Limits) bool {
+	r := bs.r
+	if r.nodes.count == 0 {
+		return false
+	}
+	if r.tail == 0 {
+		last := r.nodes.seekBack(bs.mem, MaxID)
+		r.tailKey, r.tail = last.id(), offheap.Ref(last.words()[0])
+	}
+	if l.Bytes <= 0 || l.Bytes > MaxEntry {
+		l.Bytes = MaxEntry
+	}
+	lp := bs.mem.list(r.tail)
+	if len(lp)+payload >= l.Bytes {
+		return false
+	}
+	if l.Entries > 0 {
+		if n, d := counts(lp); n+d >= int64(l.Entries) {
+			return false
+		}
+	}
+	return true
+}
+
+// appendTail adds an entry to the last block.
+func (bs blocks) appendTail(id ID, pairs [][]byte) {
+	bs.shieldNode(bs.r.tailKey, bs.r.tail)
+	lp := bs.mem.block(bs.r.tail)
+	same := hasFields(lp, pairs)
+	if need := listpack.Bytes(lp) + growth + entryBound(pairs); need > len(lp) {
+		slot, _ := bs.r.nodes.find(bs.mem, bs.r.tailKey)
+		lp = bs.resize(&slot[0], need+need/4)
+	}
+	lp = addCounts(lp, 1, 0)
+	writeEntry(lp, id, bs.r.tailKey, pairs, same)
+}
+
+// growth is how many bytes the counts at the head of a block may grow by when an
+// entry is added or deleted.
+const growth = 2
+
+// entryBound is how many bytes an entry may take, its fields included.
+func entryBound(pairs [][]byte) int {
+	n := (extraOther + 1) * listpack.IntBound
+	for _, b := range pairs {
+		n += listpack.Bound(len(b))
+	}
+	return n
+}
+
+// appendNode begins a new block with an entry.
+func (bs blocks) appendNode(id ID, pairs [][]byte) {
+	bs.seal()
+	bs.bearNode(id)
+	n := len(pairs) / 2
+	size := listpack.EmptySize + masterInts*listpack.IntSize(0) + 2*listpack.IntSize(int64(n)+extraSame)
+	for _, b := range pairs {
+		size += listpack.Size(b)
+	}
+	r := bs.mem.alloc(size)
+	w := listpack.Write(listpack.AppendEmpty(bs.mem.block(r)[:0]))
+	w.Int(1)
+	w.Int(0)
+	w.Int(int64(n))
+	for i := 0; i < len(pairs); i += 2 {
+		w.Text(pairs[i])
+	}
+	w.Int(0)
+	writeEntry(w.Close(), id, id, pairs, true)
+	bs.r.nodes.insert(bs.mem, 1, id)[0] = uint64(r)
+	bs.r.tailKey, bs.r.tail = id, r
+}
+
+// masterInts is how many small integers a block of one entry has, besides the
+// numbers of fields and of elements: three at its head, three of the entry.
+const masterInts = 6
+
+// seal gives back what the last block doesn't need.
+func (bs blocks) seal() {
+	if bs.r.tail == 0 {
+		return
+	}
+	n := len(bs.mem.list(bs.r.tail)) + growth
+	if offheap.RoundUp(n) < bs.mem.h.Size(bs.r.tail) {
+		slot, _ := bs.r.nodes.find(bs.mem, bs.r.tailKey)
+		bs.resize(&slot[0], n)
+	}
+}
+
+// hasFields reports whether pairs have the master's fields.
+func hasFields(lp []byte, pairs [][]byte) bool {
+	n, p := listpack.GetInt(lp, listpack.Skip(lp, listpack.First(lp), 2))
+	if n != int64(len(pairs)/2) {
+		return false
+	}
+	for i := 0; i < len(pairs); i += 2 {
+		if b, next, ok := listpack.Short(lp, p); ok {
+			if string(b) != string(pairs[i]) {
+				return false
+			}
+			p = next
+			continue
+		}
+		e, next := listpack.GetNext(lp, p)
+		if !listpack.Equal(e, pairs[i]) {
+			return false
+		}
+		p = next
+	}
+	return true
+}
+
+// writeEntry writes an entry behind the others of lp, whose capacity suffices.
+func writeEntry(lp []byte, id, key ID, pairs [][]byte, same bool) {
+	w := listpack.Write(lp)
+	ms, seq := id.minus(key)
+	n := len(pairs) / 2
+	flags, step, elements := int64(entrySame), 2, extraSame+n
+	if !same {
+		flags, step, elements = 0, 1, extraOther+2*n
+	}
+	w.Int(flags)
+	w.Int(ms)
+	w.Int(seq)
+	if !same {
+		w.Int(int64(n))
+	}
+	for i := step - 1; i < len(pairs); i += step {
+		w.Text(pairs[i])
+	}
+	w.Int(int64(elements))
+	w.Close()
+}

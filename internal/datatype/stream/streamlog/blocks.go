@@ -1,0 +1,64 @@
+package streamlog
+
+import "sigrun/internal/sys/offheap"
+
+// blocks writes the listpacks that hold a stream's entries: it grows, adds and removes
+// them, tracks the last one, and keeps what a snapshot still needs.
+type blocks struct {
+	mem arena
+	r   *root
+}
+
+// addBlock adds a copy of the listpack lp behind all other blocks.
+func (bs blocks) addBlock(key ID, lp []byte) {
+	r := bs.mem.alloc(len(lp))
+	copy(bs.mem.h.Space().Bytes(r, len(lp)), lp)
+	bs.r.nodes.insert(bs.mem, 1, key)[0] = uint64(r)
+}
+
+// removeNode removes a block with all its entries.
+func (bs blocks) removeNode(key ID) {
+	words, _ := bs.r.nodes.find(bs.mem, key)
+	r := offheap.Ref(words[0])
+	if r == bs.r.tail {
+		bs.r.tail = 0
+	}
+	if !bs.takeNode(key, r) {
+		bs.mem.free(r)
+	}
+	bs.r.nodes.remove(bs.mem, key)
+}
+
+// put makes lp, which was a view of the block at slot before it was changed,
+// the contents of a block there again.
+func (bs blocks) put(slot *uint64, lp []byte) {
+	r := offheap.Ref(*slot)
+	old := bs.mem.h.Space().Bytes(r, 1)
+	if &lp[0] == &old[0] {
+		return
+	}
+	n := bs.mem.alloc(len(lp))
+	copy(bs.mem.h.Space().Bytes(n, len(lp)), lp)
+	bs.mem.free(r)
+	bs.moved(slot, n)
+}
+
+// resize moves the listpack at slot into a block of size bytes.
+func (bs blocks) resize(slot *uint64, size int) []byte {
+	old := offheap.Ref(*slot)
+	n := bs.mem.alloc(size)
+	copy(bs.mem.h.Space().Bytes(n, size), bs.mem.list(old))
+	bs.mem.free(old)
+	bs.moved(slot, n)
+	return bs.mem.block(n)
+}
+
+// moved notes that the block at slot is now n.
+func (bs blocks) moved(slot *uint64, n offheap.Ref) {
+	if bs.r.tail == offheap.Ref(*slot) {
+		bs.r.tail = n
+	}
+	*slot = uint64(n)
+}
+
+func (s Stream) blocks() blocks { return blocks{s.arena(), s.r} }

@@ -1,0 +1,72 @@
+package zsetcmd
+
+import (
+	"math"
+	"strconv"
+
+	"sigrun/internal/base/num"
+	"sigrun/internal/command"
+	"sigrun/internal/sys/offheap"
+)
+
+// scanDigits is the precision, in decimal digits, of scores in the reply of a
+// scan of a large set.
+const scanDigits = 17
+
+// runZScan answers ZSCAN key cursor [MATCH pattern] [COUNT n] [NOSCORES]: the next
+// cursor and some members with their scores. A small set is all there at once.
+func runZScan(c *command.Ctx) error {
+	a := c.Args(2)
+	p := a.Scan()
+	if err := a.Err(); err != nil {
+		return err
+	}
+	s, ok, err := read(c, c.Keys[0])
+	switch {
+	case err != nil:
+		return err
+	case !ok:
+		c.ReplyCursor(0)
+		c.W.Array(0)
+		return nil
+	}
+	bare := false
+	for a.More() {
+		if a.Flag("noscores") {
+			bare = true
+		} else {
+			a.ScanOption(&p)
+		}
+	}
+	if err := a.Err(); err != nil {
+		return err
+	}
+	var room [64]offheap.Ref
+	step := s.Scan(p.Cursor, p.Count, room[:0])
+	c.ReplyCursor(step.Next)
+	mark, n, small := c.W.Mark(), 0, s.Small()
+	step.Each(func(member []byte, score float64) bool {
+		if !p.Matches(member) {
+			return true
+		}
+		c.W.Bulk(member)
+		n++
+		if !bare {
+			var text [num.MaxDoubleLen]byte
+			c.W.Bulk(appendScanned(text[:0], shown(score), small))
+			n++
+		}
+		return true
+	})
+	c.W.PatchArray(mark, n)
+	return nil
+}
+
+// appendScanned appends a score as Valkey shows it in a scan: as a small set
+// holds it, of a large one with all digits.
+func appendScanned(dst []byte, score float64, small bool) []byte {
+	if small || math.IsInf(score, 0) {
+		return num.AppendDouble(dst, score)
+	}
+	return strconv.AppendFloat(dst, score, 'g', scanDigits, 64)
+}

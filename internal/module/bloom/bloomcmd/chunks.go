@@ -1,0 +1,164 @@
+package bloomcmd
+
+import (
+	"sigrun/internal/base/num"
+	"sigrun/internal/command"
+	"sigrun/internal/module/bloom"
+	"sigrun/internal/module/bloom/sketch"
+	"sigrun/internal/storage/keyspace"
+)
+
+// SCANDUMP and LOADCHUNK move a filter in chunks. The header has the cursor 1. The cursor of
+// any other chunk is 1 plus the position of its end in the concatenation of all arrays.
+
+const maxChunk = 16 << 20
+
+const (
+	errBadData     = command.ReplyError("ERR received bad data")
+	errBadPosition = command.ReplyError("Invalid position")
+	errNoChunks    = command.ReplyError("ERR filters of the type bloomfltr have no chunks; use DUMP and RESTORE")
+)
+
+// chunkAfter returns the next chunk and its cursor, or nil and 0 at the end.
+func chunkAfter(s sketch.Sketch, cursor int64) (next int64, chunk []byte) {
+	array, offset, ok := s.Locate(cursor - 1)
+	if !ok {
+		return 0, nil
+	}
+	chunk = s.Array(array)[offset:]
+	chunk = chunk[:min(len(chunk), maxChunk)]
+	return cursor + int64(len(chunk)), chunk
+}
+
+func loadChunk(c *command.Ctx, m *keyspace.Mutable, cursor int64) error {
+	s, chunk := bloom.Of(m.Object), c.Arg(3)
+	array, offset, ok := s.Locate(cursor - 1 - int64(len(chunk)))
+	switch {
+	case cursor < max(1, int64(len(chunk))):
+		return errBadData
+	case !ok:
+		return command.ReplyError("ERR invalid offset - no link found")
+	case offset+len(chunk) > len(s.Array(array)):
+		return command.ReplyError("ERR invalid chunk - Too big for current filter")
+	}
+	s.Write(array, offset, chunk)
+	m.Changed(1)
+	return replyOK(c)
+}
+
+// BF.SCANDUMP key cursor
+func bloomScanDump(c *command.Ctx) error {
+	b, err := blooms.read(c, 0, errNotFound)
+	cursor, ok := num.ParseInt(c.Arg(2))
+	switch {
+	case err != nil:
+		return err
+	case !ok:
+		return command.ReplyError("Second argument must be numeric")
+	case b.Config().Valkey:
+		return errNoChunks
+	}
+	next, chunk := chunkAfter(b.Sketch, cursor)
+	if cursor == 0 {
+		next, chunk = 1, bloom.BloomHeader(b)
+	}
+	c.W.Array(2)
+	c.W.Int(next)
+	c.W.Bulk(chunk)
+	return nil
+}
+
+// BF.LOADCHUNK key cursor chunk
+func (f *family) bloomLoadChunk(c *command.Ctx) error {
+	cursor, ok := num.ParseInt(c.Arg(2))
+	if !ok {
+		return command.ReplyError("ERR Second argument must be numeric")
+	}
+	var m keyspace.Mutable
+	switch b, err := blooms.mutate(c, &m, nil); {
+	case err != nil:
+		return err
+	case b.Ref != 0 && b.Config().Valkey:
+		return errNoChunks
+	case b.Ref != 0:
+		return loadChunk(c, &m, cursor)
+	case cursor != 1:
+		return errNotFound
+	}
+	s, err := bloom.BloomFromHeader(heap(c), c.Arg(3), new(f.quota(c)))
+	if err != nil {
+		return tooLargeOr(err, errBadData)
+	}
+	store(c, s)
+	return replyOK(c)
+}
+
+// BF.LOAD key dump
+func bloomLoad(c *command.Ctx) error {
+	const failed = command.ReplyError("ERR bloom object decoding failed")
+	if err := blooms.vacant(c, command.ReplyError("BUSYKEY Target key name already exists.")); err != nil {
+		return err
+	}
+	if dump := c.Arg(2); len(dump) > 0 && dump[0] != bloom.ValkeyVersion {
+		return failed + ". Unsupported version"
+	}
+	s, ok := bloom.ParseValkeyBloom(heap(c), c.Arg(2))
+	if !ok {
+		return failed
+	}
+	store(c, s)
+	bloomEvent(c, sketch.Bloom{Sketch: s}, "bloom.reserve")
+	return replyOK(c)
+}
+
+// CF.SCANDUMP key cursor
+func cuckooScanDump(c *command.Ctx) error {
+	cursor, ok := num.ParseInt(c.Arg(2))
+	if !ok || cursor < 0 {
+		return errBadPosition
+	}
+	filter, err := cuckoos.read(c, 0, errNotFound)
+	if err != nil {
+		return err
+	}
+	next, chunk := chunkAfter(filter.Sketch, cursor)
+	if cursor == 0 {
+		next, chunk = 1, bloom.CuckooHeader(filter)
+	}
+	if c.W.Array(2); next == 0 || filter.State().Items == 0 {
+		c.W.Int(0)
+		c.W.Null()
+		return nil
+	}
+	c.W.Int(next)
+	c.W.Bulk(chunk)
+	return nil
+}
+
+// CF.LOADCHUNK key cursor chunk
+func (f *family) cuckooLoadChunk(c *command.Ctx) error {
+	cursor, ok := num.ParseInt(c.Arg(2))
+	if !ok || cursor == 0 {
+		return errBadPosition
+	}
+	if cursor != 1 {
+		var m keyspace.Mutable
+		_, err := cuckoos.mutate(c, &m, errNotFound)
+		if err == nil && (len(c.Arg(3)) == 0 || loadChunk(c, &m, cursor) != nil) {
+			return command.ReplyError("Couldn't load chunk!")
+		}
+		return err
+	}
+	if err := cuckoos.vacant(c, errExists); err != nil {
+		return err
+	}
+	if len(c.Arg(3)) != bloom.CuckooHeaderSize {
+		return command.ReplyError("Invalid header")
+	}
+	s, err := bloom.CuckooFromHeader(heap(c), c.Arg(3), new(f.quota(c)))
+	if err != nil {
+		return tooLargeOr(err, "Couldn't create filter!")
+	}
+	store(c, s)
+	return replyOK(c)
+}

@@ -1,0 +1,79 @@
+package sketch
+
+import "sigrun/internal/sys/offheap"
+
+// pageSize is the unit of copy-on-write, in bytes.
+const pageSize = 4 << 10
+
+// Snapshot yields the arrays of a sketch as they were when it was frozen. A writer first
+// copies the pages that the snapshot has not yielded yet.
+type Snapshot struct {
+	ref   offheap.Ref
+	sizes []int // of the arrays
+	next  page
+	kept  map[page]offheap.Ref
+}
+
+type page struct{ array, offset int }
+
+// Freeze takes a snapshot of s, which has an array. Until the snapshot is done, the heap's
+// Saving must map the address of s.Ref to it, and s must not be freed or frozen again.
+func (s Sketch) Freeze() *Snapshot {
+	p := &Snapshot{ref: s.Ref, kept: map[page]offheap.Ref{}}
+	for _, b := range s.table() {
+		p.sizes = append(p.sizes, b.len)
+	}
+	s.header().frozen = true
+	return p
+}
+
+// changing must precede each change of n bytes of an array.
+func (s Sketch) changing(array, offset, n int) {
+	if s.header().frozen {
+		s.keep(array, offset, n)
+	}
+}
+
+func (s Sketch) keep(array, offset, n int) {
+	p := s.Heap.Saving(s.Heap.Ptr(s.Ref)).(*Snapshot)
+	if array < p.next.array || array >= len(p.sizes) {
+		return
+	}
+	at := page{array, offset &^ (pageSize - 1)}
+	if array == p.next.array {
+		at.offset = max(at.offset, p.next.offset)
+	}
+	for ; at.offset < min(offset+n, p.sizes[array]); at.offset += pageSize {
+		if p.kept[at] == 0 {
+			r := s.Heap.Alloc(p.sizeOf(at), offheap.Values)
+			copy(s.Heap.Space().Bytes(r, p.sizeOf(at)), s.Array(array)[at.offset:])
+			p.kept[at] = r
+		}
+	}
+}
+
+func (p *Snapshot) sizeOf(at page) int { return min(pageSize, p.sizes[at.array]-at.offset) }
+
+// Done reports whether all arrays have been yielded. The sketch is then no longer frozen.
+func (p *Snapshot) Done() bool { return p.next.array == len(p.sizes) }
+
+// Next appends about the next n bytes of one array, and reports whether they are its last.
+// h is the current heap of the sketch.
+func (p *Snapshot) Next(dst []byte, h *offheap.Heap, n int) (_ []byte, last bool) {
+	s := Sketch{h, p.ref}
+	for ; n > 0; n -= pageSize {
+		if r, size := p.kept[p.next], p.sizeOf(p.next); r != 0 {
+			dst = append(dst, h.Space().Bytes(r, size)...)
+			h.Free(r, offheap.Values)
+			delete(p.kept, p.next)
+		} else {
+			dst = append(dst, s.Array(p.next.array)[p.next.offset:][:size]...)
+		}
+		if p.next.offset += pageSize; p.next.offset >= p.sizes[p.next.array] {
+			p.next = page{array: p.next.array + 1}
+			s.header().frozen = !p.Done()
+			return dst, true
+		}
+	}
+	return dst, false
+}

@@ -1,0 +1,220 @@
+package sketch
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"unsafe"
+
+	"sigrun/internal/base/num"
+	"sigrun/internal/sys/budget"
+	"sigrun/internal/sys/offheap"
+)
+
+// TDigest is a merging t-digest (Dunning and Ertl, 2019). The main list has the centroids and
+// the values that came after them. It is compressed when it reaches its capacity.
+//
+// Compressing loses information, so reads and saves must not do it: a replica would drift from
+// its primary. They only sort the list, stably, which changes no later result. Reads answer
+// from a compressed copy in the extra list.
+type TDigest struct{ Sketch }
+
+// Centroid stands for Weight values. A weight is a whole number, at least 1.
+type Centroid struct{ Mean, Weight float64 }
+
+// TDigestState describes a digest.
+type TDigestState struct {
+	Compression  int64 // 1 to MaxCompression
+	Min, Max     float64
+	Weight       float64 // of all centroids; nothing is added beyond MaxWeight
+	Compressions int64   // of the main list
+
+	// These are statistics of this copy. They count a read after a write as a compression.
+	Merged, Unmerged, Summaries int64
+	UnmergedWeight              float64
+
+	sorted bool
+}
+
+// Limits of a digest.
+const (
+	MaxCompression = (math.MaxInt32 - 10) / 6
+	MaxWeight      = 1 << 62
+)
+
+// NewTDigest returns an empty digest. It allocates as it fills.
+func NewTDigest(h *offheap.Heap, compression int64) TDigest {
+	t := TDigest{create(h, TypeTDigest, TDigestState{Compression: compression})}
+	t.Reset()
+	return t
+}
+
+// RestoreTDigest returns a digest with a copy of centroids. The input may be hostile.
+//
+// Large weights round, so the total drifts from their sum. A wrong total is therefore corrected,
+// not refused: any digest that was accepted once must load again after further writes.
+func RestoreTDigest(h *offheap.Heap, s TDigestState, centroids []Centroid) (TDigest, error) {
+	invalid := func(c Centroid) bool { return !(c.Weight >= 1 && c.Weight <= 2*MaxWeight) }
+	sum := 0.0
+	for _, c := range centroids {
+		sum += c.Weight
+	}
+	if s.Compression < 1 || s.Compression > MaxCompression || slices.ContainsFunc(centroids, invalid) {
+		return TDigest{}, ErrInvalid
+	}
+	const rounding = 1e-6
+	if !(math.Abs(sum-s.Weight) <= sum*rounding) {
+		s.Weight = sum
+	}
+	s.Merged = int64(len(centroids))
+	t := TDigest{create(h, TypeTDigest, s)}
+	copy(resize[Centroid](t.Sketch, &t.header().main, len(centroids)), centroids)
+	return t, nil
+}
+
+// State is a read-only view of the state.
+func (t TDigest) State() *TDigestState { return stateOf[TDigestState](t.Sketch) }
+
+// Capacity bounds the length of the main list.
+func (s *TDigestState) Capacity() int64 { return 6*s.Compression + 10 }
+
+// Reset removes all values.
+func (t TDigest) Reset() {
+	t.eachBlock(t.release)
+	*t.State() = TDigestState{Compression: t.State().Compression, Min: math.MaxFloat64, Max: -math.MaxFloat64}
+}
+
+// Add adds a finite value. The caller keeps the total within MaxWeight.
+func (t TDigest) Add(c Centroid) {
+	s, h := t.State(), t.header()
+	if int64(h.main.len) >= s.Capacity()-1 {
+		t.compress()
+	}
+	push(t.Sketch, &h.main, c)
+	s.Min, s.Max, s.Weight = min(s.Min, c.Mean), max(s.Max, c.Mean), s.Weight+c.Weight
+	s.Unmerged, s.UnmergedWeight = s.Unmerged+1, s.UnmergedWeight+c.Weight
+	s.sorted, h.extra.len = false, 0
+}
+
+const centroidSize = int(unsafe.Sizeof(Centroid{}))
+
+// Growth is the size in bytes of the block that adding n values allocates, or 0 if they fit.
+func (t TDigest) Growth(n int) int {
+	main := t.header().main
+	size := int(min(int64(main.len+n), t.State().Capacity())) * centroidSize
+	if main.ref != 0 && size <= t.Heap.Size(main.ref) {
+		return 0
+	}
+	return size + size/4
+}
+
+// SummaryBytes is the most memory that the next call of Summary allocates.
+func (t TDigest) SummaryBytes() int {
+	if h := t.header(); h.extra.len == 0 {
+		return t.SummaryLen() * centroidSize
+	}
+	return 0
+}
+
+// SummaryLen is about the most centroids that the summary has.
+func (t TDigest) SummaryLen() int { return min(t.header().main.len, int(t.State().Compression)) }
+
+// CheckMerge charges for merging sources into a new digest, and fails if the quota is too small.
+func CheckMerge(compression int64, sources []TDigest, quota *Quota) error {
+	const stepsPerCentroid = 4
+	merged, centroids := TDigestState{Compression: compression}, int64(0)
+	for _, t := range sources {
+		if !quota.Budget.Take(t.SummaryBytes()) {
+			return quota.Budget.Err()
+		}
+		// Each source has the result so far compressed, which leaves fewer centroids than its compression.
+		visited := min(centroids, compression) + int64(t.SummaryLen())
+		quota.Budget.Work(budget.Product(visited, stepsPerCentroid))
+		centroids += int64(t.header().main.len)
+	}
+	_, err := quota.take(uint64(min(centroids, merged.Capacity())), uint64(centroidSize))
+	return err
+}
+
+// Merge adds the values of another digest to t, which has not been read yet. The caller keeps
+// the total within MaxWeight.
+func (t TDigest) Merge(from TDigest) {
+	s, summary := t.State(), from.Summary()
+	if s.Unmerged > 0 {
+		t.compress()
+	}
+	for _, c := range summary.centroids {
+		t.Add(c)
+	}
+	s.Min, s.Max = min(s.Min, summary.min), max(s.Max, summary.max)
+}
+
+// Centroids is a read-only view of the main list, by ascending means.
+func (t TDigest) Centroids() []Centroid {
+	all := view[Centroid](t.Sketch, t.header().main)
+	if s := t.State(); !s.sorted {
+		sortStably(all)
+		s.sorted = true
+	}
+	return all
+}
+
+// sortStably sorts by means. A stable sort is slow for long lists. But most of a list are the
+// values at its end, and of those, equal ones cannot be told apart.
+func sortStably(all []Centroid) {
+	byMean := func(a, b Centroid) int { return cmp.Compare(a.Mean, b.Mean) }
+	plain := func(c Centroid) bool { return c.Weight == 1 && (c.Mean != 0 || !math.Signbit(c.Mean)) }
+	start := len(all)
+	for start > 0 && plain(all[start-1]) {
+		start--
+	}
+	slices.SortFunc(all[start:], byMean)
+	if start > 0 {
+		slices.SortStableFunc(all, byMean)
+	}
+}
+
+func (t TDigest) compress() {
+	all, n := t.Centroids(), 0
+	t.State().cluster(all, func(c Centroid) { all[n], n = c, n+1 })
+	t.header().main.len = n
+	t.State().Compressions++
+}
+
+// cluster joins neighbours as far as the scale function k₂ allows, and emits the results in order.
+func (s *TDigestState) cluster(sorted []Centroid, emit func(Centroid)) {
+	scale := float64(s.Compression) / (2 * math.Pi * s.Weight * num.Log(s.Weight))
+	open, before := sorted[0], 0.0
+	s.Merged, s.Unmerged, s.UnmergedWeight = 1, 0, 0
+	for _, c := range sorted[1:] {
+		weight := open.Weight + c.Weight
+		from, to := before/s.Weight, (before+weight)/s.Weight
+		if size := weight * scale; size <= from*(1-from) && size <= to*(1-to) {
+			open = open.join(c)
+			continue
+		}
+		emit(open)
+		open, before, s.Merged = c, before+open.Weight, s.Merged+1
+	}
+	emit(open)
+}
+
+func (c Centroid) join(next Centroid) Centroid {
+	weight := c.Weight + next.Weight
+	mean := c.Mean + (next.Mean-c.Mean)*next.Weight/weight
+	if math.IsInf(mean, 0) {
+		// The conversions forbid fused operations, which round differently.
+		mean = float64(c.Weight/weight*c.Mean) + float64(next.Weight/weight*next.Mean)
+	}
+	return Centroid{max(c.Mean, min(mean, next.Mean)), weight}
+}
+
+// Summary returns the distribution of the values. It is valid until the next change.
+func (t TDigest) Summary() Summary {
+	s, h := t.State(), t.header()
+	if h.extra.len == 0 && h.main.len > 0 {
+		s.Summaries += min(s.Unmerged, 1)
+		s.cluster(t.Centroids(), func(c Centroid) { push(t.Sketch, &h.extra, c) })
+	}
+	return Summary{view[Centroid](t.Sketch, h.extra), s.Min, s.Max, s.Weight}
+}

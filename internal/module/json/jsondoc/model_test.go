@@ -1,0 +1,277 @@
+package jsondoc
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"unsafe"
+
+	"sigrun/internal/base/rng"
+	"sigrun/internal/sys/offheap"
+	"sigrun/internal/testkit/heaptest"
+)
+
+// model is a value as an ordinary tree.
+type model struct {
+	kind     Kind
+	scalar   string // as text, but a string without quotes
+	names    []string
+	children []*model
+}
+
+func (m *model) appendText(dst []byte) []byte {
+	brackets := "[]"
+	switch m.kind {
+	case String:
+		return append(append(append(dst, '"'), m.scalar...), '"')
+	case Object:
+		brackets = "{}"
+	case Null:
+		return append(dst, m.scalar...)
+	}
+	dst = append(dst, brackets[0])
+	for i, child := range m.children {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		if m.kind == Object {
+			dst = append(dst, `"`+m.names[i]+`":`...)
+		}
+		dst = child.appendText(dst)
+	}
+	return append(dst, brackets[1])
+}
+
+// trial applies the same random edits to a document and a model.
+type trial struct {
+	t        *testing.T
+	chance   *rng.Source
+	heap     *offheap.Heap
+	editor   Editor
+	root     *model
+	names    int
+	snapshot *Snapshot
+	frozen   string
+	cursor   DefragCursor
+}
+
+func (r *trial) below(n int) int { return int(r.chance.Uint64n(uint64(n))) }
+
+// length is mostly small, and sometimes close to where the form changes, or far beyond.
+func (r *trial) length() int {
+	return [16]int{120, 250, maxInline - 15, 3 * splitSize}[r.below(16)] + r.below(16)
+}
+
+func (r *trial) name() string {
+	r.names++
+	return strconv.Itoa(r.names) + strings.Repeat("n", r.length()*(r.below(8)/7))
+}
+
+func (r *trial) make(size int) *model {
+	if size <= 1 {
+		if r.below(4) == 0 {
+			return &model{kind: String, scalar: strings.Repeat("s", r.length())}
+		}
+		scalars := []string{"null", "true", "false", "0.1", "1.5", strconv.Itoa(r.below(100) << r.below(24)), "-5000000000"}
+		return &model{kind: Null, scalar: scalars[r.below(len(scalars))]}
+	}
+	m := &model{kind: Array + Kind(r.below(2))}
+	n := r.below([]int{5, size}[r.below(2)])
+	for range n {
+		m.names, m.children = append(m.names, r.name()), append(m.children, r.make(size/(n+1)))
+	}
+	return m
+}
+
+func mustParse(t testing.TB, text string) Value {
+	t.Helper()
+	v, err := new(Parser).Parse([]byte(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return v
+}
+
+func (r *trial) fresh() (*model, Value) {
+	m := r.make([]int{1, 1, 1, 1, 8, 8, 100}[r.below(7)])
+	return m, mustParse(r.t, string(m.appendText(nil)))
+}
+
+func (r *trial) edit() {
+	var place Place
+	m, e := r.root, &r.editor
+	for len(m.children) > 0 && r.below(2) > 0 {
+		i := r.below(len(m.children))
+		m, place = m.children[i], append(place, int32(i))
+	}
+	e.Open(e.Doc)
+	added, v := r.fresh()
+	n := len(m.children)
+	switch i, choice := r.below(n+1), r.below(100); {
+	case m.kind == String && choice < 70:
+		more := strings.Repeat("m", r.length())
+		m.scalar += more
+		e.AppendString(place, []byte(more))
+	case !m.kind.IsContainer() || choice < len(place):
+		*m = *added
+		e.Replace(place, v)
+	case choice < 2*len(place):
+		*m = model{kind: m.kind}
+		e.Clear(place)
+	case m.kind == Array && choice < 60:
+		second, w := r.fresh()
+		m.children = slices.Insert(m.children, i, added, second)
+		e.Insert(place, i, []Value{v, w})
+	case m.kind == Array:
+		to := i + r.below(n-i+1)>>r.below(4)
+		m.children = slices.Delete(m.children, i, to)
+		e.Delete(place, i, to)
+	case choice < 45 || i == n:
+		m.names, m.children = append(m.names, r.name()), append(m.children, added)
+		e.AddMember(place, []byte(m.names[n]), v)
+	default:
+		m.names[i], m.children[i] = m.names[n-1], m.children[n-1]
+		m.names, m.children = m.names[:n-1], m.children[:n-1]
+		e.RemoveMember(place, i)
+	}
+}
+
+func (r *trial) checkLookups(v Value, m *model) {
+	for i, child := range m.children {
+		if m.kind == Object {
+			if _, at := v.Find([]byte(m.names[i])); at != i {
+				r.t.Fatalf("member %d is found at %d", i, at)
+			}
+		}
+		r.checkLookups(v.Child(i), child)
+	}
+	if len(v.item) > maxInline || v.item[0] == tagTable && v.index().count() != v.Len() {
+		r.t.Fatalf("an item of %d bytes with tag %d is malformed", len(v.item), v.item[0])
+	}
+}
+
+func printInParts(v Value) string {
+	var p Printer
+	var text []byte
+	p.Start(v, 0)
+	for done := false; !done; {
+		text, done = p.Append(text, 100)
+	}
+	return string(text)
+}
+
+func free(d Doc) {
+	for done := false; !done; {
+		done = d.FreeSome(9)
+	}
+}
+
+// check compares everything, and then starts or ends a snapshot.
+func (r *trial) check() {
+	d, want := r.editor.Doc, string(r.root.appendText(nil))
+	copied := d.Copy(r.heap)
+	if string(d.Root().AppendText(nil)) != want || !copied.Root().Equal(mustParse(r.t, want)) {
+		r.t.Fatal("the document or its copy differs from the model")
+	}
+	free(copied)
+	r.checkLookups(d.Root(), r.root)
+	if r.snapshot == nil {
+		r.cursor = d.Defrag(&offheap.Mover{Heap: r.heap, Budget: 200}, r.cursor)
+		r.snapshot, r.frozen = d.Freeze(), want
+	} else {
+		r.thaw()
+	}
+}
+
+func (r *trial) thaw() {
+	if r.snapshot != nil && printInParts(r.snapshot.Root) != r.frozen {
+		r.t.Fatal("the snapshot has changed")
+	}
+	for r.snapshot != nil && !r.snapshot.Release(r.heap, 30) {
+		r.edit()
+	}
+	if r.snapshot = nil; int64(r.editor.Doc.Size()) != r.heap.Used() {
+		r.t.Fatalf("the document counts %d bytes, the heap %d", r.editor.Doc.Size(), r.heap.Used())
+	}
+}
+
+func FuzzEdits(f *testing.F) {
+	for seed := range uint64(12) {
+		f.Add(seed, uint8(seed*seed*2))
+	}
+	f.Fuzz(func(t *testing.T, seed uint64, size uint8) {
+		r := &trial{t: t, chance: rng.New(seed), heap: heaptest.New(t)}
+		r.heap.Saving = func(unsafe.Pointer) any { return r.snapshot }
+		r.root = r.make(20 * int(size))
+		r.editor.New(r.heap, mustParse(t, string(r.root.appendText(nil))))
+		for i := range 300 {
+			if r.edit(); i%30 == 0 {
+				r.check()
+			}
+		}
+		r.thaw()
+		free(r.editor.Doc)
+	})
+}
+
+const manyMembers = 100_000 // enough for three levels of nodes, and for names with the same hash
+
+func largeObject(t *testing.T) *Editor {
+	var text []byte
+	for i := range manyMembers {
+		text = fmt.Appendf(text, `,"member%d":[%d,"some text"]`, i, i)
+	}
+	e := &Editor{}
+	e.New(heaptest.New(t), mustParse(t, "{"+string(text[1:])+"}"))
+	t.Cleanup(func() { free(e.Doc) })
+	return e
+}
+
+// Under a snapshot, every block that an edit writes is a new one, so they can be counted.
+func TestEditsTouchFewBlocks(t *testing.T) {
+	e, one := largeObject(t), mustParse(t, "1")
+	for name, edit := range map[string]func(){
+		"Replace":      func() { e.Replace(Place{500, 0}, one) },
+		"Insert":       func() { e.Insert(Place{60_000}, 1, []Value{one}) },
+		"AddMember":    func() { e.AddMember(nil, []byte("new"), one) },
+		"RemoveMember": func() { e.RemoveMember(nil, 7) },
+	} {
+		s := e.Doc.Freeze()
+		e.Doc.Heap.Saving = func(unsafe.Pointer) any { return s }
+		e.Open(e.Doc)
+		if edit(); len(s.fresh) == 0 || len(s.fresh) > 24 || !s.Release(e.Doc.Heap, 24) {
+			t.Errorf("%s wrote %d blocks of a document of %d bytes", name, len(s.fresh), e.Doc.Size())
+		}
+	}
+}
+
+func TestLargeObjectShrinks(t *testing.T) {
+	e := largeObject(t)
+	for i := range manyMembers - 10 {
+		n := i * 7919 % manyMembers
+		v, at := e.Doc.Root().Find(fmt.Append(nil, "member", n))
+		if at < 0 || v.Child(0).Int() != int64(n) {
+			t.Fatalf("member %d is lost", n)
+		}
+		e.RemoveMember(nil, at)
+	}
+	if size := e.Doc.Size(); size > splitSize {
+		t.Errorf("ten members take %d bytes", size)
+	}
+}
+
+func TestDefragVisitsEveryBlock(t *testing.T) {
+	e := largeObject(t)
+	whole := offheap.Mover{Heap: e.Doc.Heap, Budget: 1 << 30}
+	e.Doc.Defrag(&whole, nil)
+	m, calls := offheap.Mover{Heap: e.Doc.Heap}, int64(1)
+	for at := e.Doc.Defrag(&m, nil); at != nil; at = e.Doc.Defrag(&m, at) {
+		m.Budget, calls = 500, calls+1
+	}
+	// Each call offers the blocks on the way to its cursor again.
+	if extra := m.Moved + m.Stayed - whole.Moved - whole.Stayed; calls < 10 || extra < 0 || extra > 4*calls {
+		t.Errorf("%d calls offered %d blocks more than one call", calls, extra)
+	}
+}

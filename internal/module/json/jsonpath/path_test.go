@@ -1,0 +1,139 @@
+package jsonpath
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"sigrun/internal/module/json/jsondoc"
+	"sigrun/internal/sys/budget"
+	"sigrun/internal/testkit"
+)
+
+// test/compat/modules compares random paths with RedisJSON.
+
+const shop = `{"name":"shop","limit":10,"items":[{"name":"pen","price":2.5,"tags":["a"]},{"name":"ink","price":12}],"a\"\\b":1}`
+
+var examples = map[string]string{
+	`name`:                                `"shop"`,
+	`..name`:                              `"shop" "pen" "ink"`,
+	`$.items[-1,0].price`:                 `12 2.5`,
+	`$.items[::2]['price', "name"]`:       `2.5 "pen"`,
+	`$.items[1].*`:                        `"ink" 12`,
+	`$.items[?(@.price > $.limit)].name`:  `"ink"`,
+	`$.items[?(@.tags || @.x == 1)].name`: `"pen"`,
+	`$..[?(@.name =~ "^\\wn")].price`:     `12`,
+	`$["a\"\\b"]`:                         `1`,
+	`$.items[2]`:                          ``,
+}
+
+func document(t testing.TB) jsondoc.Value {
+	root, err := new(jsondoc.Parser).Parse([]byte(shop))
+	testkit.NoError(t, err)
+	return root
+}
+
+func TestExamples(t *testing.T) {
+	for text, want := range examples {
+		p, err := Parse([]byte(text))
+		testkit.NoError(t, err)
+		var got []string
+		testkit.NoError(t, p.Each(document(t), func(v jsondoc.Value) bool {
+			got = append(got, string(v.AppendText(nil)))
+			return true
+		}))
+		if strings.Join(got, " ") != want {
+			t.Errorf("%s: got %s, want %s", text, got, want)
+		}
+	}
+}
+
+// FuzzPaths: every match is at the place that the Finder gives, and any name can be written as a step.
+func FuzzPaths(f *testing.F) {
+	for text := range examples {
+		f.Add(text)
+	}
+	root := document(f)
+	f.Fuzz(func(t *testing.T, text string) {
+		want := strings.ToValidUTF8(text, "")
+		p, err := Parse(AppendName([]byte("$"), []byte(want)))
+		testkit.NoError(t, err)
+		if _, name, _ := p.CutName(); string(name) != want {
+			t.Errorf("the name reads back as %q", name)
+		}
+		if p.Reset([]byte(text)) != nil {
+			return
+		}
+		var finder Finder
+		matches := 0
+		_ = finder.Each(p, root, func(v jsondoc.Value) bool { // it may be too complex
+			if matches++; !root.At(finder.Place()).Equal(v) || matches > 1 && p.Static() {
+				t.Fatalf("match %d at %v is %s", matches, finder.Place(), v.AppendText(nil))
+			}
+			return true
+		})
+	})
+}
+
+func TestLimitsOfTheParser(t *testing.T) {
+	for _, p := range []parser{{parts: maxParts - 1}, {nesting: maxNesting - 1}} {
+		p.text = []byte("[?(@.a)]")
+		if p.steps(nil); !errors.Is(p.err, ErrTooComplex) {
+			t.Errorf("got %v", p.err)
+		}
+	}
+}
+
+func TestEveryKindOfStepIsCharged(t *testing.T) {
+	root := document(t)
+	for _, text := range []string{"$..x", "$.*.x", `$["w","x","y","z"]`, "$.items[:].x", "$[?(1==2)]", `$.name[?(@=~"x")]`} {
+		p, err := Parse([]byte(text))
+		testkit.NoError(t, err)
+		f := Finder{root: root, Budget: budget.Steps(4)}
+		if f.walk(root, p.steps, nil); f.err == nil {
+			t.Errorf("%s is free", text)
+		}
+	}
+}
+
+func TestLongNamesAndRepetitionsAreCharged(t *testing.T) {
+	f := Finder{Budget: budget.Steps(4)}
+	if f.choose(document(t), &step{name: make([]byte, 5*bytesPerLookup)}, nil, nil) {
+		t.Error("a long name is free")
+	}
+	f = Finder{}
+	f.patterns = map[string]*automaton{"a{2}": f.compile([]byte("a{2}")), "a{99}": f.compile([]byte("a{99}"))}
+	f.Budget = budget.Steps(20)
+	text := []byte(strings.Repeat("a", 99))
+	if !f.matches(text, []byte("a{2}")) || f.matches(text, []byte("a{99}")) || f.err == nil {
+		t.Errorf("the patterns end with %v", f.err)
+	}
+}
+
+func TestPathsOutsideOfCommandsHaveALimit(t *testing.T) {
+	p, err := Parse([]byte("$..[?($..[?($..x)])]"))
+	testkit.NoError(t, err)
+	f := Finder{free: 100}
+	if err := f.Each(p, document(t), func(jsondoc.Value) bool { return true }); !errors.Is(err, budget.ErrWork) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestMemoryIsLimitedWhateverTheBudget(t *testing.T) {
+	root := document(t)
+	f := Finder{root: root, found: baseMatches - 1, maxFound: baseMatches}
+	further := 0
+	for f.countMatch() {
+		further++
+	}
+	if want := 1 + matchesPerValue*root.Descendants(); further != want {
+		t.Errorf("%d further matches, want %d", further, want)
+	}
+	p, err := Parse([]byte("$.items[0]"))
+	testkit.NoError(t, err)
+	for _, f := range []Finder{{levels: maxLevels - 1}, {levels: maxLevels - 1, Unlimited: true}} {
+		if err := f.Each(p, root, func(jsondoc.Value) bool { return true }); (err == nil) != f.Unlimited {
+			t.Errorf("unlimited %v: %v", f.Unlimited, err)
+		}
+	}
+}

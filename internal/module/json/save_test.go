@@ -1,0 +1,41 @@
+package json
+
+import (
+	"strings"
+	"testing"
+
+	"sigrun/internal/module/json/jsondoc"
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/testkit"
+	"sigrun/internal/testkit/heaptest"
+)
+
+// TestSavingInParts bounds the parts. test/compat/modules loads the commands, and saves under writes.
+func TestSavingInParts(t *testing.T) {
+	text := `{"list":[` + strings.Repeat(`{"n":1.5,"s":"a\nb"},`, 50_000) + `0],"text":"` + strings.Repeat(`é\"`, 20_000) + `"}`
+	root, err := new(jsondoc.Parser).Parse([]byte(text))
+	testkit.NoError(t, err)
+	h := heaptest.New(t)
+	doc := new(jsondoc.Editor).New(h, root)
+	defer value.Discard(h, value.KindJSON, uint64(doc.Ref))
+	save := func(next func(*saving) []byte) (whole []byte) {
+		for s, done := (&saving{snapshot: doc.Freeze()}), false; !done; {
+			done = s.TakeRDB(h, partText)
+			part := next(s)
+			if whole = append(whole, part...); len(part) > wholeText {
+				t.Fatalf("a part has %d bytes", len(part))
+			}
+		}
+		return whole
+	}
+	for _, p := range []*rdb.Packer{nil, {}} {
+		body := save(func(s *saving) []byte { return s.AppendRDB(nil, p) })
+		if decode(t, h, body) != text || (p != nil) != (len(body) < len(text)/2) {
+			t.Errorf("compression %v: %d bytes are not the document", p != nil, len(body))
+		}
+	}
+	if commands := save(func(s *saving) []byte { return s.AppendCommands(nil, []byte("k")) }); len(commands) < len(text) {
+		t.Errorf("the commands have only %d bytes", len(commands))
+	}
+}

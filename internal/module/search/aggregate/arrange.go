@@ -1,0 +1,201 @@
+package aggregate
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"sigrun/internal/module/search/args"
+	"sigrun/internal/module/search/expr"
+)
+
+const (
+	defaultRows = 10 // after a SORTBY
+	maxSortKeys = 8
+)
+
+type sortKey struct {
+	name      string
+	slot      int
+	direction int // 1 or -1
+}
+
+// arrangement is a SORTBY and a LIMIT. As in Redis Search, the two act together at the place
+// of the first, unless a GROUPBY is between them.
+type arrangement struct {
+	keys          []sortKey
+	offset, count int
+}
+
+// Arrange makes sure that the results are limited, to ten unless a step says otherwise.
+func (plan *Plan) Arrange() {
+	if plan.arrangement == nil {
+		plan.arrangement = &arrangement{count: defaultRows}
+		if plan.first == nil {
+			plan.first, plan.firstAt = plan.arrangement, len(plan.steps)
+		}
+		plan.add(plan.arrangement.build)
+	}
+}
+
+// Sorted reports whether a SORTBY orders the results.
+func (plan *Plan) Sorted() bool { return plan.arrangement != nil && plan.arrangement.keys != nil }
+
+func (plan *Plan) parseLimit(a *args.Reader) {
+	const absent, bad = "LIMIT requires two arguments", "LIMIT needs two numeric arguments"
+	if plan.Arrange(); a.Left() < 2 {
+		a.Failf(absent)
+	}
+	offset, count := int(a.IntOr(0, math.MaxInt64, absent, bad)), int(a.IntOr(0, math.MaxInt64, absent, bad))
+	if count > plan.Rows {
+		a.Failf("LIMIT exceeds maximum of %d", plan.Rows)
+	} else if offset > plan.Offset && count > 0 {
+		a.Failf("OFFSET exceeds maximum of %d", plan.Offset)
+	}
+	plan.arrangement.offset, plan.arrangement.count = offset, min(count, math.MaxInt-offset)
+}
+
+func parseSortKeys(a *args.Reader) (keys []sortKey) {
+	for list := args.New(a.List("SORTBY")); list.More() && a.Err() == nil; {
+		name := list.Next("SORTBY")
+		key := sortKey{name: propertyName(name), direction: 1}
+		if len(key.name) == len(name) {
+			a.Failf("MISSING ASC or DESC after sort field (%s)", name)
+		} else if len(keys) == maxSortKeys {
+			a.Failf("Cannot sort by more than %d fields", maxSortKeys)
+		}
+		if !list.Flag("asc") && list.Flag("desc") {
+			key.direction = -1
+		}
+		keys = append(keys, key)
+	}
+	return keys
+}
+
+func (plan *Plan) parseSort(a *args.Reader) {
+	if plan.Sorted() {
+		plan.arrangement = nil
+	}
+	plan.Arrange()
+	if plan.arrangement.keys = parseSortKeys(a); a.Flag("max") {
+		plan.arrangement.count = min(cmp.Or(int(a.Int("MAX", 0, math.MaxUint32)), defaultRows), plan.Rows)
+	}
+}
+
+func (ar *arrangement) build(p *Pipeline) {
+	switch {
+	case ar.count == 0: // only the total is wanted
+		p.gather(func(*row) {}, func() int { return 0 }, nil)
+	case len(ar.keys) > 0:
+		s := ar.sorter(p)
+		s.documents = p.scope.documents
+		p.gather(s.add, s.finish, s.result)
+	default:
+		before, seen := p.last, 0
+		p.last = func() *row {
+			for seen-ar.offset < ar.count {
+				r := before()
+				if r == nil {
+					return nil
+				}
+				seen++
+				if seen > ar.offset {
+					return r
+				}
+			}
+			return nil
+		}
+	}
+}
+
+type numberedRow struct {
+	row
+	number int
+	pin    string // see Source.Pin
+}
+
+// sorter finds the rows of an arrangement, whose count is positive. It holds about twice as
+// many as it needs, and then drops the worse half.
+type sorter struct {
+	arrangement
+	documents bool // later stages may read the documents of the rows
+
+	p    *Pipeline
+	rows []numberedRow
+	seen int
+	kept int // if not 0: so many sorted rows begin rows, and no worse one is needed
+}
+
+func (ar *arrangement) sorter(p *Pipeline) *sorter {
+	s := &sorter{arrangement: *ar, p: p}
+	s.keys = slices.Clone(ar.keys)
+	for i := range s.keys {
+		s.keys[i].slot = p.use(s.keys[i].name, true, "Property `%s` not loaded nor in schema")
+	}
+	return s
+}
+
+// compare puts missing values last. Ties keep their order, in the direction of the last key.
+func (s *sorter) compare(a, b numberedRow) int {
+	direction := 1
+	for _, key := range s.keys {
+		x, y := a.values[key.slot], b.values[key.slot]
+		order, _ := expr.Compare(x, y)
+		direction = key.direction
+		if order *= direction; x.Kind() == expr.KindMissing || y.Kind() == expr.KindMissing {
+			order = cmp.Compare(y.Kind(), x.Kind())
+		}
+		if order != 0 {
+			return order
+		}
+	}
+	return direction * cmp.Compare(a.number, b.number)
+}
+
+func (r *numberedRow) size() int { return 96 + len(r.pin) + expr.Size(r.values...) }
+
+func (s *sorter) add(r *row) {
+	s.seen++
+	if s.kept > 0 && s.compare(numberedRow{row: *r, number: s.seen}, s.rows[s.kept-1]) > 0 {
+		return
+	}
+	kept := numberedRow{row: row{r.doc, slices.Clone(r.values)}, number: s.seen}
+	if s.documents {
+		kept.pin = s.p.source.Pin(r.doc)
+	}
+	s.p.charge(kept.size())
+	s.rows = append(s.rows, kept)
+	if len(s.rows)/2-s.offset > s.count {
+		s.trim()
+	}
+}
+
+func (s *sorter) trim() {
+	slices.SortFunc(s.rows, s.compare)
+	if len(s.rows)-s.offset > s.count {
+		s.kept = s.offset + s.count
+		for _, r := range s.rows[s.kept:] {
+			s.p.charge(-r.size())
+		}
+		s.rows = slices.Delete(s.rows, s.kept, len(s.rows))
+	}
+}
+
+// finish leaves the result in s.rows, and returns its length.
+func (s *sorter) finish() int {
+	s.trim()
+	s.rows = s.rows[min(s.offset, len(s.rows)):]
+	return len(s.rows)
+}
+
+// result returns row i, or nil if its document has gone meanwhile.
+func (s *sorter) result(i int) *row {
+	r, found := &s.rows[i], true
+	if s.documents {
+		r.doc, found = s.p.source.Locate(r.doc, r.pin)
+	}
+	if !found {
+		return nil
+	}
+	return &r.row
+}

@@ -1,0 +1,201 @@
+package aggregate
+
+import (
+	"bytes"
+	"strings"
+
+	"sigrun/internal/module/search/args"
+	"sigrun/internal/module/search/expr"
+)
+
+// maxFanOut is to how many groups the lists of one row may lead.
+const maxFanOut = 1 << 16
+
+// groupBytes is the most that a group takes in the map that finds it, besides the bytes of its key.
+const groupBytes = 72
+
+// reduction is a REDUCE as written.
+type reduction struct {
+	function, name string
+	args           [][]byte
+	half           func(call) maker // unless nil, it stands for the function in a cluster
+}
+
+func parseReduction(a *args.Reader) (r reduction) {
+	r.function = string(a.Next("REDUCE"))
+	if r.args = a.List(r.function); a.Flag("as") {
+		r.name = string(a.Next("AS"))
+		return r
+	}
+	var words []string
+	for _, arg := range r.args {
+		words = append(words, propertyName(arg))
+	}
+	r.name = strings.ToLower("__generated_alias" + r.function + strings.Join(words, ","))
+	return r
+}
+
+func (plan *Plan) parseGroup(a *args.Reader) {
+	by := a.List("GROUPBY")
+	for _, name := range by {
+		if !bytes.HasPrefix(name, []byte("@")) {
+			a.Failf("Bad arguments for GROUPBY: Unknown property `%s`. Did you mean `@%s`?", name, name)
+		}
+	}
+	var reductions []reduction
+	for a.Flag("reduce") {
+		reductions = append(reductions, parseReduction(a))
+	}
+	step := &grouping{by, reductions}
+	if plan.arrangement = nil; plan.first == nil {
+		plan.first, plan.firstAt = step, len(plan.steps)
+	}
+	plan.add(step.build)
+}
+
+// grouping is a GROUPBY as written.
+type grouping struct {
+	by         [][]byte
+	reductions []reduction
+}
+
+func (step *grouping) build(p *Pipeline) {
+	by, reductions := step.by, step.reductions
+	g := &grouper{p: p, scope: new(scope), byKey: map[string]int{}, byText: map[string]int{}, current: make([]expr.Value, len(by))}
+	for _, name := range by {
+		g.slots = append(g.slots, p.use(propertyName(name), true, "No such property `%s`"))
+	}
+	for _, r := range reductions {
+		g.makers = append(g.makers, r.bind(p))
+		g.reducerBytes += r.bytes()
+	}
+	p.scope = g.scope
+	for _, name := range by {
+		p.declare(propertyName(name))
+	}
+	for _, r := range reductions {
+		p.declare(r.name)
+	}
+	p.gather(func(r *row) { g.spread(r, 0, 1) }, g.finish, g.result)
+}
+
+// blockGroups is how many groups share a block.
+const blockGroups = 256
+
+// block has the values and the reducers of consecutive groups. One slice for all groups would be
+// copied whenever it grows, and two for each group would take half as much again.
+type block struct {
+	values   []expr.Value
+	reducers []reducer
+}
+
+// grouper makes groups in the order of their first rows.
+type grouper struct {
+	p      *Pipeline
+	scope  *scope
+	slots  []int
+	makers []maker
+	byKey  map[string]int
+	byText map[string]int
+	blocks []block
+	count  int // of groups
+
+	reducerBytes int // of one new group
+
+	current []expr.Value
+	key     []byte
+	out     row
+}
+
+// spread adds r to the group of each combination of its values from slot i on. A list
+// stands for each of its items.
+func (g *grouper) spread(r *row, i, fanOut int) {
+	if fanOut > maxFanOut {
+		g.p.failf("A row belongs to more than %d groups", maxFanOut)
+	}
+	if g.p.err != nil {
+		return
+	}
+	if i == len(g.slots) {
+		if b := g.p.source.Budget(); !b.Work(1 + len(g.makers)) {
+			g.p.fail(b.Err())
+		}
+		for _, reducer := range g.reducersOf(g.find()) {
+			reducer.add(r)
+		}
+		return
+	}
+	items := r.values[g.slots[i]:][:1]
+	if items[0].Kind() == expr.KindList {
+		if items = items[0].Items(); len(items) == 0 {
+			items = []expr.Value{{}}
+		}
+	}
+	for _, item := range items {
+		g.current[i] = item.OrNull()
+		g.spread(r, i+1, fanOut*len(items))
+	}
+}
+
+// find returns the number of the group of g.current.
+func (g *grouper) find() int {
+	if len(g.current) == 1 && g.current[0].Kind() == expr.KindString { // the usual case needs no key
+		if i, known := g.byText[g.current[0].Text()]; known {
+			return i
+		}
+		return g.add(g.byText, g.current[0].Text())
+	}
+	g.key = g.key[:0]
+	for _, v := range g.current {
+		g.key = v.AppendKey(g.key)
+	}
+	if i, known := g.byKey[string(g.key)]; known {
+		return i
+	}
+	return g.add(g.byKey, string(g.key))
+}
+
+// add makes the group of g.current, and returns its number.
+func (g *grouper) add(index map[string]int, key string) int {
+	i := g.count
+	if i >= g.p.limits.Groups {
+		g.p.failf("Aggregate GROUPBY exceeded MAX_AGGREGATE_GROUPS limit of %d groups", g.p.limits.Groups)
+	}
+	if i%blockGroups == 0 {
+		room := min(i, blockGroups) // the first block grows, for most queries have few groups
+		values, reducers := make([]expr.Value, 0, room*len(g.slots)), make([]reducer, 0, room*len(g.makers))
+		g.blocks = append(g.blocks, block{values, reducers})
+	}
+	b := &g.blocks[i/blockGroups]
+	b.values = append(b.values, g.current...)
+	for _, maker := range g.makers {
+		b.reducers = append(b.reducers, maker())
+	}
+	g.p.chargeUnpadded(groupBytes + g.reducerBytes + len(key) + expr.Size(g.current...))
+	index[key] = i
+	g.count++
+	return i
+}
+
+func (g *grouper) valuesOf(i int) []expr.Value {
+	n := len(g.slots)
+	return g.blocks[i/blockGroups].values[i%blockGroups*n:][:n]
+}
+
+func (g *grouper) reducersOf(i int) []reducer {
+	n := len(g.makers)
+	return g.blocks[i/blockGroups].reducers[i%blockGroups*n:][:n]
+}
+
+func (g *grouper) finish() int {
+	g.byKey, g.byText, g.p.total = nil, nil, g.count
+	return g.count
+}
+
+func (g *grouper) result(i int) *row {
+	n := copy(g.scope.blank(&g.out).values, g.valuesOf(i))
+	for j, reducer := range g.reducersOf(i) {
+		g.out.values[n+j] = reducer.result()
+	}
+	return &g.out
+}

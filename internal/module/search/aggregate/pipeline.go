@@ -1,0 +1,316 @@
+// Package aggregate runs the steps of FT.AGGREGATE and FT.HYBRID: LOAD, APPLY, FILTER,
+// GROUPBY, SORTBY and LIMIT. It knows no index, and takes its documents from any Source.
+//
+// A Plan is the parsed steps. Starting it gives a Pipeline: a chain of stages, each of which
+// pulls rows from the one before. So a cursor can stop after any row and go on later.
+//
+// A field is read when the first step needs it. One that is only returned is read for the
+// rows that are left at the end.
+package aggregate
+
+import (
+	"slices"
+
+	"sigrun/internal/command"
+	"sigrun/internal/module/search/args"
+	"sigrun/internal/module/search/expr"
+	"sigrun/internal/sys/budget"
+)
+
+// Source provides the documents of a pipeline, and numbers them as it likes.
+type Source interface {
+	// Properties names what the query knows about each document, such as a distance or
+	// expr.Terms.
+	Properties() []string
+	// Next moves to the next document, and stores its properties in values.
+	Next(values []expr.Value) (doc uint64, ok bool)
+	// Pin returns what Locate needs besides the number. It is "" if documents cannot move.
+	Pin(doc uint64) string
+	// Locate returns the present number of a document that Next gave, unless it is gone.
+	Locate(doc uint64, pin string) (now uint64, ok bool)
+	// Late counts a small piece of work, and reports whether the time is over.
+	Late() bool
+	// Paused reports whether the time is over only for now, so that Next has not ended for good.
+	Paused() bool
+	// Budget pays for the memory and the work of the pipeline in the running command.
+	Budget() *budget.Budget
+	// Field reports whether the schema has a field, and whether that is SORTABLE.
+	Field(name string) (known, sortable bool)
+	// Reader returns a function that reads a field or path of any document that Next gave.
+	// With original it reads what the key holds, not a normalised copy.
+	Reader(path string, original bool) func(doc uint64) expr.Value
+	// Each visits all fields of a document.
+	Each(doc uint64, visit func(Field))
+}
+
+// Field is a named value of a result.
+type Field struct {
+	Name  string
+	Value expr.Value
+}
+
+// MaxBytes is how much memory the rows and groups of one pipeline may take.
+const MaxBytes = 512 << 20
+
+// ErrTooLarge ends a pipeline that needs more than MaxBytes.
+const ErrTooLarge = command.ReplyError("The aggregation needs too much memory")
+
+// lateRows is how many sorted rows or groups a pipeline gives when its time is over.
+const lateRows = 100
+
+// columnBytes is about what a column takes, with its reader and its stage.
+const columnBytes = 512
+
+// maxColumns bounds the width of a row.
+const maxColumns = 4096
+
+type row struct {
+	doc    uint64
+	values []expr.Value
+}
+
+// stage returns the next row, or nil during a pause and from the end on.
+// The row is the caller's to change
+// until the next call.
+type stage func() *row
+
+type column struct {
+	name   string
+	unread func(doc uint64) expr.Value // set until a stage fills the column
+	copied bool                        // it shows a SORTABLE copy, which LOAD may replace
+	raw    bool                        // it stems from LOAD *, so results show a number as the key spells it
+}
+
+// scope is the columns of the rows between two GROUPBY steps.
+type scope struct {
+	columns   []column
+	documents bool // the rows are documents, not groups
+	loadAll   bool
+}
+
+func (s *scope) find(name string) int {
+	return slices.IndexFunc(s.columns, func(c column) bool { return c.name == name })
+}
+
+// blank clears r, and makes it as wide as s has become.
+func (s *scope) blank(r *row) *row {
+	if len(r.values) != len(s.columns) {
+		r.values = make([]expr.Value, len(s.columns))
+	}
+	clear(r.values)
+	return r
+}
+
+// Pipeline is a running plan. It is not safe for concurrent use.
+type Pipeline struct {
+	source Source
+	limits Limits
+	scope  *scope
+	last   stage
+	total  int
+	bytes  int
+	fields []Field
+	key    []byte // for looking up a value
+	err    error
+}
+
+// Start builds the pipeline of a plan, and reads no document yet. It fails if a step names
+// what its rows do not have.
+func (plan *Plan) Start(source Source) (*Pipeline, error) {
+	first, r := &scope{documents: true}, new(row)
+	p := &Pipeline{source: source, limits: plan.Limits, scope: first}
+	for _, name := range source.Properties() {
+		p.declare(name)
+	}
+	p.last = func() *row {
+		var ok bool
+		if r.doc, ok = source.Next(first.blank(r).values); !ok || p.err != nil {
+			return nil
+		}
+		p.total++
+		return r
+	}
+	for _, step := range plan.steps {
+		if p.err == nil {
+			step(p)
+		}
+	}
+	for i := range p.scope.columns {
+		p.fill(i)
+	}
+	return p, p.err
+}
+
+// Next returns the fields of the next result, valid until the next call. At the end, after
+// an error, and while the source has paused, ok is false.
+func (p *Pipeline) Next() (fields []Field, ok bool) {
+	r := p.last()
+	if r == nil || p.err != nil {
+		return nil, false
+	}
+	p.fields = p.fields[:0]
+	for i, c := range p.scope.columns {
+		if r.values[i].Kind() != expr.KindMissing && c.name != expr.Terms {
+			p.fields = append(p.fields, Field{c.name, r.values[i]})
+		}
+	}
+	if p.scope.loadAll {
+		p.source.Each(r.doc, func(f Field) {
+			if i := p.scope.find(f.Name); i < 0 {
+				p.fields = append(p.fields, f)
+			} else if at := slices.IndexFunc(p.fields, func(g Field) bool { return g.Name == f.Name }); at >= 0 && p.scope.columns[i].raw {
+				p.fields[at] = f
+			}
+		})
+	}
+	return p.fields, true
+}
+
+// Err is what has ended the pipeline early, as a reply error.
+func (p *Pipeline) Err() error { return p.err }
+
+// TakeTotal returns how many documents were read since the last call, or how many groups
+// were made of them.
+func (p *Pipeline) TakeTotal() (n int) {
+	n, p.total = p.total, 0
+	return n
+}
+
+// Grouped reports whether the results are groups.
+func (p *Pipeline) Grouped() bool { return !p.scope.documents }
+
+// Rest lets go of the last result, and returns about how much memory the pipeline still holds.
+func (p *Pipeline) Rest() (bytes int) {
+	p.fields, p.key = nil, nil
+	return p.bytes
+}
+
+func (p *Pipeline) fail(err error) {
+	if p.err == nil {
+		p.err = err
+	}
+}
+
+func (p *Pipeline) failf(format string, a ...any) { p.fail(args.Errorf(format, a...)) }
+
+// padded is what n bytes of rows or collected values cost a budget. Their lists and maps leave more
+// garbage than other data while they grow.
+func padded(n int) int { return n + n/2 }
+
+// charge counts memory that a stage keeps, or gives up.
+func (p *Pipeline) charge(n int) {
+	if n < 0 {
+		p.bytes += n
+		p.source.Budget().Release(padded(-n))
+		return
+	}
+	p.take(n, padded(n))
+}
+
+// chargeUnpadded counts memory that a stage keeps to its end, and never copies.
+func (p *Pipeline) chargeUnpadded(n int) { p.take(n, n) }
+
+// take counts n more bytes, for which the budget has to grant cost bytes.
+func (p *Pipeline) take(n, cost int) {
+	p.bytes += n
+	switch b := p.source.Budget(); {
+	case p.bytes > MaxBytes:
+		p.fail(ErrTooLarge)
+	case !b.Take(cost):
+		p.fail(b.Err())
+	}
+}
+
+// slot finds or adds a column.
+func (p *Pipeline) slot(name string) int {
+	if i := p.scope.find(name); i >= 0 {
+		return i
+	}
+	if len(p.scope.columns) == maxColumns {
+		p.failf("A row cannot have more than %d properties", maxColumns)
+		return 0
+	}
+	p.charge(columnBytes + len(name))
+	p.scope.columns = append(p.scope.columns, column{name: name})
+	return len(p.scope.columns) - 1
+}
+
+// declare adds a column that must be new.
+func (p *Pipeline) declare(name string) {
+	if p.scope.find(name) >= 0 {
+		p.failf("Property `%s` specified more than once", name)
+	}
+	p.slot(name)
+}
+
+// use returns the slot of a property that the next stage reads. A field of the schema needs
+// no LOAD if it is sortable, or with implicit. unknown is the format of the error.
+func (p *Pipeline) use(name string, implicit bool, unknown string) int {
+	if s := p.scope; s.find(name) < 0 && name != expr.Terms {
+		known, sortable := p.source.Field(name)
+		if !s.documents || !known || !(sortable || implicit || s.loadAll) {
+			p.failf(unknown, name)
+			return 0
+		}
+		i := p.slot(name)
+		s.columns[i] = column{name, p.source.Reader(name, s.loadAll || !sortable), sortable, s.loadAll}
+	}
+	i := p.slot(name)
+	p.fill(i)
+	return i
+}
+
+// fill adds the stage that reads column i, unless there is one.
+func (p *Pipeline) fill(i int) {
+	if read := p.scope.columns[i].unread; read != nil {
+		p.assign(i, func(r *row) expr.Value { return read(r.doc) })
+	}
+}
+
+// assign adds a stage that sets column i.
+func (p *Pipeline) assign(i int, value func(*row) expr.Value) {
+	before, held := p.last, 0
+	p.scope.columns[i].unread = nil
+	p.last = func() *row {
+		r := before()
+		if r == nil || p.err != nil {
+			return nil
+		}
+		r.values[i] = value(r)
+		size := expr.Size(r.values[i : i+1]...)
+		if size > held { // the largest so far stands for all, so that a cursor soon stops growing
+			p.charge(size - held)
+			held = size
+		}
+		if b := p.source.Budget(); !b.Work(size / 32) {
+			p.fail(b.Err())
+		}
+		return r
+	}
+}
+
+// gather adds a stage that sees all rows before it gives its own: as many as finish says. result may
+// leave one out by returning nil.
+func (p *Pipeline) gather(add func(*row), finish func() int, result func(i int) *row) {
+	before, next, count := p.last, 0, -1
+	p.last = func() (r *row) {
+		if count < 0 {
+			for r := before(); r != nil && p.err == nil; r = before() {
+				add(r)
+			}
+			if p.source.Paused() {
+				return nil
+			}
+			count = finish()
+		}
+		for r == nil {
+			// After a timeout, the first rows are still worth their time.
+			if next == count || p.err != nil || next >= lateRows && p.source.Late() {
+				return nil
+			}
+			r = result(next)
+			next++
+		}
+		return r
+	}
+}

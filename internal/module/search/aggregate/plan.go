@@ -1,0 +1,152 @@
+package aggregate
+
+import (
+	"strings"
+
+	"sigrun/internal/module/search/args"
+	"sigrun/internal/module/search/expr"
+)
+
+// Limits are what the settings allow.
+type Limits struct {
+	Rows, Offset int // of a LIMIT
+	Groups       int
+}
+
+// maxSteps bounds the depth of a pipeline.
+const maxSteps = 1024
+
+// Plan is a list of steps. It keeps views of its arguments, but a Pipeline does not.
+type Plan struct {
+	Limits
+	Loads bool // there is a LOAD
+	Terms bool // a step reads expr.Terms
+
+	steps       []func(*Pipeline)
+	arrangement *arrangement // the last one since a GROUPBY
+	first       any          // the first *arrangement or *grouping, where the work of shards ends
+	firstAt     int          // its place among the steps
+}
+
+// Step takes a step if one is next, and reports whether it did. Errors go to a.
+func (plan *Plan) Step(a *args.Reader) bool {
+	switch {
+	case len(plan.steps) > maxSteps:
+		a.Failf("An aggregation cannot have more than %d steps", maxSteps)
+	case a.Flag("load"):
+		plan.parseLoad(a)
+	case a.Flag("apply"):
+		plan.parseApply(a)
+	case a.Flag("filter"):
+		plan.parseFilter(a)
+	case a.Flag("groupby"):
+		plan.parseGroup(a)
+	case a.Flag("sortby"):
+		plan.parseSort(a)
+	case a.Flag("limit"):
+		plan.parseLimit(a)
+	default:
+		return false
+	}
+	return true
+}
+
+func (plan *Plan) add(step func(*Pipeline)) { plan.steps = append(plan.steps, step) }
+
+func propertyName(arg []byte) string { return strings.TrimPrefix(string(arg), "@") }
+
+func (plan *Plan) parseLoad(a *args.Reader) {
+	all := a.Flag("*")
+	var list [][]byte
+	if plan.Loads = true; !all {
+		list = a.List("LOAD")
+	}
+	plan.add(func(p *Pipeline) {
+		if !p.scope.documents {
+			p.failf("LOAD cannot be applied after projectors or reducers")
+		}
+		p.scope.loadAll = p.scope.loadAll || all
+		for i, c := range p.scope.columns {
+			if all && c.copied {
+				p.scope.columns[i] = column{name: c.name, unread: p.source.Reader(c.name, true), raw: true}
+			}
+		}
+		for fields := args.New(list); fields.More() && p.err == nil; {
+			p.load(fields)
+		}
+	})
+}
+
+// load takes "path [AS name]". It does not replace what a step has computed.
+func (p *Pipeline) load(a *args.Reader) {
+	path := propertyName(a.Next("LOAD"))
+	name := path
+	if a.Flag("as") {
+		if !a.More() {
+			p.failf("LOAD path AS name - must be accompanied with NAME")
+		} else if a.Flag("as") {
+			p.failf("Alias for LOAD cannot be `AS`")
+		}
+		name = string(a.Next("AS"))
+	}
+	if i := p.scope.find(name); i < 0 || p.scope.columns[i].copied {
+		i = p.slot(name)
+		p.scope.columns[i] = column{name: name, unread: p.source.Reader(path, true)}
+	}
+}
+
+func (plan *Plan) parseExpression(a *args.Reader) string {
+	src := string(a.Next("APPLY/FILTER"))
+	plan.Terms = plan.Terms || strings.Contains(strings.ToLower(src), "matched_terms")
+	return src
+}
+
+// compile returns a function whose errors go to p.
+func (p *Pipeline) compile(src string) func(*row) expr.Value {
+	const bytesPerByte = 128 // of the tree, for the densest source
+	p.charge(bytesPerByte * min(len(src), 64<<10))
+	e, err := expr.Compile(src, func(name string) (int, error) {
+		i := p.use(name, false, "Property `%s` not loaded nor in pipeline")
+		return i, p.err
+	})
+	p.fail(err)
+	return func(r *row) expr.Value {
+		p.source.Budget().Work(len(src) / 4) // the next charge notices a refusal
+		v, err := e.EvalWithin(r.values, p.source.Budget())
+		p.fail(err)
+		return v
+	}
+}
+
+func (plan *Plan) parseApply(a *args.Reader) {
+	src := plan.parseExpression(a)
+	name := src
+	if a.Flag("as") {
+		if !a.More() {
+			a.Failf("AS needs argument")
+		}
+		name = string(a.Next("AS"))
+	}
+	plan.add(func(p *Pipeline) {
+		eval := p.compile(src)
+		i := p.slot(name)
+		p.scope.columns[i] = column{name: name}
+		p.assign(i, eval)
+	})
+}
+
+func (plan *Plan) parseFilter(a *args.Reader) {
+	src := plan.parseExpression(a)
+	plan.add(func(p *Pipeline) {
+		eval := p.compile(src)
+		before := p.last
+		p.last = func() *row {
+			for p.err == nil {
+				if r := before(); r == nil || eval(r).True() {
+					return r
+				}
+			}
+			return nil
+		}
+	})
+}

@@ -1,0 +1,114 @@
+package search
+
+import (
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"maps"
+	"slices"
+	"strconv"
+
+	"sigrun/internal/command"
+	"sigrun/internal/command/gather"
+	"sigrun/internal/module/search/args"
+	"sigrun/internal/module/search/match"
+	"sigrun/internal/module/search/schema"
+	"sigrun/internal/net/client"
+	"sigrun/internal/net/resp"
+)
+
+// The elements of a shard's part.
+const (
+	atOutline = iota
+	atContent // what the command has written, or nil
+	atCorpus  // nil, or the shard's statistics in place of the content
+	atWarnings
+	elements
+)
+
+var errNeedsCorpus = errors.New("the statistics of all shards are needed")
+
+// outline is a hash of what shards must agree on to merge their results.
+func outline(s *schema.Schema) int64 {
+	h := fnv.New64a()
+	fmt.Fprintf(h, "%q %t %q %q", s.Name, s.JSON, s.Prefixes, s.Filter.Source)
+	for _, f := range s.Fields {
+		fmt.Fprintf(h, "%q %q %d", f.Name, f.Path.Text, f.Type)
+	}
+	return int64(h.Sum64())
+}
+
+// ReadPart is Read for one shard of a cluster. f writes one reply, which Merge hands on.
+func (s *Service) ReadPart(c *command.Ctx, ix *Index, r *Request, f func(*View) error) error {
+	if r.corpus == nil {
+		r.corpus = &match.Corpus{Terms: map[string]int{}}
+	}
+	return s.Read(c, ix, r, func(v *View) error {
+		c.W.Array(elements)
+		c.W.Int(outline(ix.Schema()))
+		err := f(v)
+		if c.W.Null(); errors.Is(err, errNeedsCorpus) {
+			writeStrings(c.W, corpusWords(r.corpus))
+			err = nil
+		}
+		writeStrings(c.W, v.Warnings())
+		return err
+	})
+}
+
+// NeedScores follows Match in a part that is going to compute scores. If there is an error, the
+// part returns it before it writes anything. It then runs again with the statistics of all shards.
+func (v *View) NeedScores() error {
+	if r := v.request; !r.corpus.Complete && r.Scorer != "DOCSCORE" && r.Scorer != "DISMAX" {
+		return errNeedsCorpus
+	}
+	return nil
+}
+
+func writeStrings(w *resp.Writer, all []string) {
+	w.Array(len(all))
+	for _, s := range all {
+		w.BulkString(s)
+	}
+}
+
+func corpusWords(c *match.Corpus) []string {
+	words := []string{strconv.Itoa(c.Documents), strconv.Itoa(c.Length), strconv.Itoa(len(c.Terms))}
+	for _, term := range slices.Sorted(maps.Keys(c.Terms)) {
+		words = append(words, term, strconv.Itoa(c.Terms[term]))
+	}
+	return words
+}
+
+func asArgs(words []string) (argv [][]byte) {
+	for _, word := range words {
+		argv = append(argv, []byte(word))
+	}
+	return argv
+}
+
+// Merge is Read for the node that merges the results of ReadPart. The view has their warnings.
+func (s *Service) Merge(c *command.Ctx, ix *Index, r *Request, parts []client.Reply, f func(v *View, contents []client.Reply) error) error {
+	var contents []client.Reply
+	var warnings []string
+	var sum Request
+	want := outline(ix.Schema())
+	for _, p := range parts {
+		if p.At(atOutline).Int() != want {
+			return args.Errorf("Index `%s` differs between the nodes. Repeat its last change, or drop it and create it again", c.Arg(1))
+		}
+		if corpus := p.At(atCorpus); !corpus.Nil {
+			sum.addCorpus(args.New(asArgs(corpus.Texts())))
+		}
+		contents, warnings = append(contents, p.At(atContent)), append(warnings, p.At(atWarnings).Texts()...)
+	}
+	if sum.corpus != nil {
+		return gather.Again(asArgs(append([]string{corpusOption}, corpusWords(sum.corpus)...)))
+	}
+	slices.Sort(warnings)
+	warnings = slices.Compact(warnings)
+	return s.Read(c, ix, r, func(v *View) error {
+		v.reported = warnings
+		return f(v, contents)
+	})
+}

@@ -1,0 +1,131 @@
+package search
+
+import (
+	"math"
+	"sync"
+
+	"sigrun/internal/base/rng"
+	"sigrun/internal/command"
+	"sigrun/internal/module/search/index"
+)
+
+// The resident memory of all idle cursors together is bounded, so that no reader can push out the
+// keys. It may always be one part in cursorPart of maxmemory, and up to half of it while
+// that much is free.
+const (
+	cursorPart     = 8
+	minCursorBytes = 2 << 20
+	maxCursorBytes = 2 << 30
+)
+
+const errCursorMemory = command.ReplyError("OOM The open cursors take too much memory")
+
+// Cursor is a query that waits for its client to read on.
+type Cursor struct {
+	Index    *Index
+	Bookmark *index.Bookmark // nil unless it goes through the index
+	State    any             // belongs to whoever has taken the cursor
+	Bytes    int             // that State holds
+	MaxIdle  int64           // milliseconds
+
+	id       int64
+	parked   int64 // Unix milliseconds
+	admitted int64 // the most resident bytes with which it was parked
+}
+
+// Close ends a cursor that is not parked.
+func (k *Cursor) Close() {
+	if k.Bookmark != nil {
+		k.Bookmark.Close()
+	}
+}
+
+func (k *Cursor) expired(now int64) bool {
+	return now-k.parked > k.MaxIdle || k.Index.Dropped() || k.Bookmark != nil && k.Bookmark.Closed()
+}
+
+// Cursors are the idle cursors of a server. They are safe for concurrent use. All times are in Unix
+// milliseconds.
+type Cursors struct {
+	service *Service
+
+	mu    sync.Mutex
+	idle  map[int64]*Cursor
+	bytes int64 // resident
+}
+
+// Park keeps k and returns its id, which never changes. With a reply error, it refuses a new
+// cursor if the index has limit others, and one that has grown if memory is short.
+func (t *Cursors) Park(k *Cursor, now, limit int64) (id int64, err error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.idle == nil {
+		t.idle = map[int64]*Cursor{}
+	}
+	size := Resident(k.Bytes)
+	switch {
+	case k.id == 0 && k.Index.Usage.Cursors.Load() >= limit:
+		return 0, command.ReplyError("Too many cursors allocated for index")
+	case size > k.admitted && !t.admits(size):
+		return 0, errCursorMemory
+	}
+	k.admitted = max(k.admitted, size)
+	for k.id == 0 || t.idle[k.id] != nil {
+		k.id = int64(rng.NewRandom().Uint64n(math.MaxInt32))
+	}
+	t.idle[k.id], k.parked = k, now
+	t.count(k, 1)
+	return k.id, nil
+}
+
+// admits reports whether the idle cursors may take so many more resident bytes.
+func (t *Cursors) admits(size int64) bool {
+	m, total := t.service.Memory(), t.bytes+size
+	share := max(m.MaxMemory/cursorPart, minCursorBytes)
+	switch {
+	case total > maxCursorBytes:
+		return false
+	case m.MaxMemory == 0 || total <= share:
+		return true
+	}
+	return size <= m.free()-m.reserve() && total <= 4*share
+}
+
+// count adds k to the totals, or takes it out with a sign of -1.
+func (t *Cursors) count(k *Cursor, sign int64) {
+	t.bytes += sign * Resident(k.Bytes)
+	t.service.Account(sign * Resident(k.Bytes))
+	k.Index.Usage.Cursors.Add(sign)
+}
+
+func (t *Cursors) remove(k *Cursor) {
+	delete(t.idle, k.id)
+	t.count(k, -1)
+}
+
+// Take removes a cursor of ix and returns it, or nil. The caller parks or closes it.
+func (t *Cursors) Take(ix *Index, id, now int64) *Cursor {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	k := t.idle[id]
+	if k == nil || k.Index != ix || k.expired(now) {
+		return nil
+	}
+	t.remove(k)
+	return k
+}
+
+// Expire closes the cursors that were idle for too long or have lost their index, and
+// counts them.
+func (t *Cursors) Expire(now int64) (n int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, k := range t.idle {
+		if k.expired(now) {
+			t.remove(k)
+			k.Close()
+			n++
+		}
+	}
+	return n
+}

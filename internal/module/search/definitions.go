@@ -1,0 +1,154 @@
+package search
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"sync/atomic"
+
+	"sigrun/internal/module/search/schema"
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/sys/contain"
+	"sigrun/internal/sys/logs"
+)
+
+// The auxiliary records of search modules. A record of indexes belongs to the selected database.
+const (
+	indexRecord      = "ft_index0" // of Redis Search
+	dictionaryRecord = "scdtype00"
+	valkeyRecord     = "Vk-Search" // the indexes of Valkey's search module, which Sigrun cannot read
+)
+
+// An index can be created again, but the keys beside it cannot. So no record of indexes is a reason
+// to refuse a file, whatever its version.
+func init() {
+	rdb.RegisterModuleAux(indexRecord, rdb.MaxModuleVersion)
+	rdb.RegisterModuleAux(valkeyRecord, rdb.MaxModuleVersion)
+	rdb.RegisterModuleAux(dictionaryRecord, 1)
+}
+
+func isRecord(r *rdb.ModuleReader, name string) bool { return r.ID.Type() == rdb.NewModuleID(name, 0) }
+
+// Omissions are the definitions, and the changes of them, that a file or a primary had and that this
+// server could not take. It is safe for concurrent use.
+type Omissions struct {
+	logf  func(level logs.Level, format string, args ...any)
+	count atomic.Int64
+}
+
+// Add logs and counts one. what names it and gives the reason.
+func (o *Omissions) Add(what string) {
+	o.count.Add(1)
+	o.logf(logs.Warning, "Leaving out %s. No keys are lost, but the definition has to be made again.", what)
+}
+
+// Count is how often Add was called.
+func (o *Omissions) Count() int64 { return o.count.Load() }
+
+// Definitions are those of one RDB file. The zero value has none.
+type Definitions struct {
+	schemas      []*schema.Schema
+	dbs          []int    // of each
+	leftOut      []string // see LeftOut
+	dictionaries map[string]map[string]bool
+	built        []*Index
+	panics       *contain.Panics
+}
+
+// NewDefinitions returns empty ones for s, which may be nil. They contain panics as s does.
+func NewDefinitions(s *Service) Definitions {
+	if s == nil {
+		return Definitions{}
+	}
+	return Definitions{panics: s.Panics}
+}
+
+// Schemas yields the indexes that have been read, each with its database.
+func (d *Definitions) Schemas(yield func(db int, def *schema.Schema) bool) {
+	for i, def := range d.schemas {
+		if !yield(d.dbs[i], def) {
+			return
+		}
+	}
+}
+
+// Dictionaries yields the dictionaries that have been read, each with a copy of its words.
+func (d *Definitions) Dictionaries(yield func(name string, words []string) bool) {
+	for name, words := range d.dictionaries {
+		if !yield(name, slices.Collect(maps.Keys(words))) {
+			return
+		}
+	}
+}
+
+// LeftOut describes the indexes that could not be read. Install logs them.
+func (d *Definitions) LeftOut() []string { return d.leftOut }
+
+// Read reads an auxiliary record, which stands where db is selected. It fails only if the file is
+// damaged.
+func (d *Definitions) Read(r *rdb.ModuleReader, when rdb.ModuleWhen, db int) error {
+	switch {
+	case isRecord(r, valkeyRecord):
+		return d.skipIndexes(r, "the indexes of Valkey's search module")
+	case isRecord(r, indexRecord) && r.ID.Version() > schema.LatestVersion:
+		return d.skipIndexes(r, fmt.Sprintf("search indexes whose format is too new (version %d)", r.ID.Version()))
+	case isRecord(r, indexRecord):
+		return d.readIndexes(r, db)
+	case when == rdb.BeforeKeys:
+		return r.Skip()
+	}
+	for n := r.Uint(); n > 0 && r.Err() == nil; n-- {
+		d.readDictionary(r)
+	}
+	return r.End()
+}
+
+func (d *Definitions) skipIndexes(r *rdb.ModuleReader, what string) error {
+	blank, err := r.Abandon()
+	if !blank {
+		d.leftOut = append(d.leftOut, what)
+	}
+	return err
+}
+
+func (d *Definitions) readIndexes(r *rdb.ModuleReader, db int) error {
+	for left := r.Uint(); left > 0; left-- {
+		var def *schema.Schema
+		var unfit error
+		if !d.panics.Try("reading the definition of a search index", func() { def, unfit = schema.Read(r) }) {
+			r.Corruptf("internal error")
+		}
+		switch {
+		case r.Err() != nil: // nothing says where the next one begins
+			d.leftOut = append(d.leftOut, fmt.Sprintf("the last %d search indexes of database %d: %v", left, db, r.Err()))
+			_, err := r.Abandon()
+			return err
+		case unfit != nil:
+			d.leftOut = append(d.leftOut, fmt.Sprintf("the search index %q: %q", def.Name, unfit))
+		default:
+			d.schemas = append(d.schemas, def)
+			d.dbs = append(d.dbs, db)
+		}
+	}
+	return d.skipIndexes(r, fmt.Sprintf("what follows the search indexes of database %d", db))
+}
+
+func (d *Definitions) readDictionary(r *rdb.ModuleReader) {
+	if d.dictionaries == nil {
+		d.dictionaries = map[string]map[string]bool{}
+	}
+	words := map[string]bool{}
+	d.dictionaries[string(r.CString())] = words
+	for n := r.Uint(); n > 0 && r.Err() == nil; n-- {
+		words[string(r.CString())] = true
+		r.Double()
+	}
+}
+
+func (d *Definitions) indexes(s *Service) []*Index {
+	for i, def := range d.schemas {
+		d.built = append(d.built, s.newIndex(d.dbs[i], def))
+	}
+	d.schemas = nil
+	return d.built
+}

@@ -1,0 +1,179 @@
+package expr
+
+import (
+	"math"
+
+	"sigrun/internal/base/num"
+	"sigrun/internal/command"
+	"sigrun/internal/sys/budget"
+)
+
+const (
+	// maxMade is how many bytes the functions of one evaluation may produce.
+	maxMade = 64 << 20
+	// Without a budget, they may produce freeMade bytes and rowFactor times the size of the row.
+	freeMade  = 4 << 20
+	rowFactor = 2
+)
+
+const (
+	errNotNumber = command.ReplyError("Could not convert value to a number")
+	errTooLarge  = command.ReplyError("The value of the expression is too large")
+)
+
+// Expr is a compiled expression, or a part of one. Goroutines may share it.
+type Expr struct {
+	eval  func(e *Expr, f *frame) Value
+	args  []*Expr
+	value Value  // of a literal
+	slot  int    // of a property
+	name  string // of a property or a function
+}
+
+// frame is one evaluation. After its first error, values mean nothing.
+type frame struct {
+	row   []Value
+	stack []Value // the arguments of functions
+	err   error
+
+	budget *budget.Budget
+	made   int // bytes
+	limit  int // of made
+}
+
+// produce reports whether a function may produce n more bytes.
+func (f *frame) produce(n int) bool {
+	f.made += n
+	switch {
+	case f.made > f.limit:
+		f.fail(errTooLarge)
+	case !f.budget.Take(n) || !f.budget.Work(1+n/16):
+		f.fail(f.budget.Err())
+	}
+	return f.err == nil
+}
+
+func (f *frame) fail(err error) Value {
+	if f.err == nil {
+		f.err = err
+	}
+	return Value{}
+}
+
+func (f *frame) value(e *Expr) Value { return e.eval(e, f) }
+
+// Eval computes e over a row that has all its slots. To use a missing value is an error,
+// except in exists().
+func (e *Expr) Eval(row []Value) (Value, error) {
+	return e.evaluate(frame{row: row, limit: min(freeMade+rowFactor*Size(row...), maxMade)})
+}
+
+// EvalWithin is Eval for a command, whose budget pays for the work and for temporary values.
+func (e *Expr) EvalWithin(row []Value, b *budget.Budget) (Value, error) {
+	return e.evaluate(frame{row: row, budget: b, limit: maxMade})
+}
+
+func (e *Expr) evaluate(f frame) (Value, error) {
+	v := f.value(e)
+	f.budget.Release(f.made)
+	if f.err == nil {
+		return v, nil
+	}
+	return Value{}, f.err
+}
+
+func literal(e *Expr, _ *frame) Value { return e.value }
+
+func property(e *Expr, f *frame) Value {
+	if v := f.row[e.slot]; v.Kind() != KindMissing {
+		return v
+	}
+	return f.fail(errorf("%s: has no value, consider using EXISTS if applicable", e.name))
+}
+
+func present(e *Expr, f *frame) Value { return boolean(f.row[e.slot].Kind() != KindMissing) }
+
+func not(e *Expr, f *frame) Value { return boolean(!f.value(e.args[0]).True()) }
+
+func and(e *Expr, f *frame) Value {
+	return boolean(f.value(e.args[0]).True() && f.value(e.args[1]).True())
+}
+
+func or(e *Expr, f *frame) Value {
+	return boolean(f.value(e.args[0]).True() || f.value(e.args[1]).True())
+}
+
+// choose is the function case, which evaluates only the branch that it takes.
+func choose(e *Expr, f *frame) Value {
+	if f.value(e.args[0]).True() {
+		return f.value(e.args[1])
+	}
+	return f.value(e.args[2])
+}
+
+func equality(want bool) func(*Expr, *frame) Value {
+	return func(e *Expr, f *frame) Value {
+		order, _ := Compare(f.value(e.args[0]), f.value(e.args[1]))
+		return boolean((order == 0) == want)
+	}
+}
+
+// ordering is true if Compare gives low or high.
+func ordering(low, high int) func(*Expr, *frame) Value {
+	return func(e *Expr, f *frame) Value {
+		a, b := f.value(e.args[0]), f.value(e.args[1])
+		order, ok := Compare(a, b)
+		if !ok {
+			return f.fail(errorf("Error converting string '%s' to number", a.text+b.text))
+		}
+		return boolean((order == low || order == high) && !math.IsNaN(a.number) && !math.IsNaN(b.number))
+	}
+}
+
+func arithmetic(op func(x, y float64) float64) func(*Expr, *frame) Value {
+	return func(e *Expr, f *frame) Value {
+		x, okX := f.value(e.args[0]).Float()
+		y, okY := f.value(e.args[1]).Float()
+		if !okX || !okY {
+			return f.fail(errNotNumber)
+		}
+		return Number(op(x, y))
+	}
+}
+
+func divide(x, y float64) float64 {
+	if y == 0 {
+		return math.NaN()
+	}
+	return x / y
+}
+
+// How tightly operators bind, as in Redis 8.
+const (
+	bindsOr = iota + 1
+	bindsAnd
+	bindsComparison
+	bindsSum
+	bindsProduct
+	bindsPower
+)
+
+var operators = map[string]struct {
+	binds int
+	eval  func(*Expr, *frame) Value
+}{
+	"||": {bindsOr, or},
+	"&&": {bindsAnd, and},
+	"==": {bindsComparison, equality(true)},
+	"!=": {bindsComparison, equality(false)},
+	"<":  {bindsComparison, ordering(-1, -1)},
+	"<=": {bindsComparison, ordering(-1, 0)},
+	">=": {bindsComparison, ordering(0, 1)},
+	">":  {bindsComparison, ordering(1, 1)},
+	"+":  {bindsSum, arithmetic(func(x, y float64) float64 { return x + y })},
+	"-":  {bindsSum, arithmetic(func(x, y float64) float64 { return x - y })},
+	"*":  {bindsProduct, arithmetic(func(x, y float64) float64 { return x * y })},
+	"/":  {bindsProduct, arithmetic(divide)},
+	"%":  {bindsProduct, arithmetic(func(x, y float64) float64 { return num.Mod(math.Trunc(x), math.Trunc(y)) })},
+	"^":  {bindsPower, arithmetic(num.Pow)},
+}

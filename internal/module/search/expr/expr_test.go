@@ -1,0 +1,133 @@
+package expr
+
+import (
+	"math"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func evaluate(src string) string {
+	e, err := Compile(src, func(name string) (int, error) { return slices.Index([]string{"n", "a-b", Terms}, name) + 1, nil })
+	if err != nil {
+		return err.Error()
+	}
+	v, err := e.Eval([]Value{{}, Number(5), String("Grüße"), List([]Value{String("x")})})
+	if err != nil {
+		return err.Error()
+	}
+	return v.Text()
+}
+
+// cases are those that Redis Stack 7.4 cannot decide. test/compat/modules compares the others.
+var cases = map[string]string{
+	"2*3^2":                                "18",
+	"2^3^2":                                "512",
+	"1 || 0 && 0":                          "1",
+	"@n-1":                                 "4",
+	"-@n * .5":                             "-2.5",
+	"1/0 == 1 || 1/0 <= 1":                 "0",
+	`upper(@a\-b)`:                         "GRÜßE",
+	"case(exists(@gone), @gone, @n)":       "5",
+	"case(1, @gone, 2)":                    "gone: has no value, consider using EXISTS if applicable",
+	"exists(exists(@gone))":                "1",
+	"matched_terms(1) == split('x')":       "1",
+	"parsetime('1970-01-02 junk', '%F')":   "86400",
+	"parsetime('1970 01+0100', '%Y %H%z')": "0",
+}
+
+func TestCases(t *testing.T) {
+	for src, want := range cases {
+		if got := evaluate(src); got != want {
+			t.Errorf("%.50s: got %s, want %s", src, got, want)
+		}
+	}
+}
+
+// The results are those of Redis Search.
+func TestPointsAreChecked(t *testing.T) {
+	for points, want := range map[string]string{
+		"'1 2', '3, 4'":                "314371.93",
+		"'1', '2', '3,4'":              "314371.93",
+		"'1,2', '3,4', 5":              "314371.93",
+		"200, 0, 0, 0":                 "17796208",
+		"0, 100, 0, 0":                 "11122630",
+		"'Paris, France', 2.35, 48.85": string(errBadPoint),
+		"'1,2', 'x', 4":                string(errBadPoint),
+		"'1,2,3', '1,2'":               string(errBadPoint),
+		"1/0, 0, 0, 0":                 "nan",
+		"'1,2', NULL":                  "nan",
+		"1, '2,3', 4":                  "nan",
+
+		"'1," + strings.Repeat("0", maxPointText) + "', '1,2'": string(errLongPoint),
+	} {
+		if got := evaluate("geodistance(" + points + ")"); got != want {
+			t.Errorf("%.40s: got %s, want %s", points, got, want)
+		}
+	}
+}
+
+// oddValues has each kind of value, at the edges of its range.
+var oddValues = []Value{
+	{}, Null(), List(nil), List([]Value{Null(), Number(1)}), Map([]Value{String("a"), Number(1)}),
+	Number(0), Number(-1.5), Number(400), Number(1 << 54),
+	Number(-math.MaxFloat64), Number(math.Inf(1)), Number(math.NaN()),
+	String(""), String("x, y"), String("1e300,-inf"), String("%s%-%c%E%\xff%"),
+}
+
+// tryRows evaluates e for all ways to fill the row with oddValues from slot i on.
+func tryRows(t *testing.T, e *Expr, row []Value, i int) {
+	if i < len(row) {
+		for _, row[i] = range oddValues {
+			tryRows(t, e, row, i+1)
+		}
+		return
+	}
+	if v, err := e.Eval(row); err == nil && v.Kind() == KindMissing {
+		t.Fatalf("%s gives neither a value nor an error for %v", e.name, row)
+	}
+}
+
+func TestFunctionsAndOperatorsTakeAnyValues(t *testing.T) {
+	properties := []string{"@0", "@1", "@2", "@3"}
+	try := func(src string, width int) {
+		e, err := Compile(src, func(name string) (int, error) { return max(0, slices.Index(properties, "@"+name)), nil })
+		if err == nil {
+			tryRows(t, e, make([]Value, max(width, 1)), 0)
+		}
+	}
+	for name := range functions {
+		for n := range len(properties) + 1 {
+			try(name+"("+strings.Join(properties[:n], ",")+")", n)
+		}
+	}
+	for name := range operators {
+		try("@0"+name+"@1", 2)
+	}
+}
+
+func TestLimits(t *testing.T) {
+	for _, p := range []parser{{depth: maxDepth - 1}, {operands: maxOperands - 1}} {
+		p.src = "(1)"
+		p.next()
+		if p.expression(bindsOr); p.err == nil {
+			t.Error("a parser goes beyond its limit")
+		}
+	}
+}
+
+func FuzzExpression(f *testing.F) {
+	for src := range cases {
+		f.Add(src)
+	}
+	for name, fn := range functions {
+		f.Add(name + "(" + strings.Repeat("@n,", min(fn.most, 4)-1) + "'1,2')")
+	}
+	f.Add("timefmt(@n, '%a %-d %10Y %:z %s')")
+	f.Fuzz(func(t *testing.T, src string) {
+		evaluate(src)
+		if e, err := Compile(src, func(string) (int, error) { return 0, nil }); err == nil {
+			tryRows(t, e, make([]Value, 1), 0)
+		}
+	})
+}

@@ -1,0 +1,191 @@
+// Package expr is the expression language of Redis Search, for the steps APPLY and FILTER
+// of an aggregation and for the FILTER of an index. An expression is compiled once, and then
+// evaluated over rows of values. Errors have the words of Redis Search.
+package expr
+
+import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+
+	"sigrun/internal/base/num"
+	"sigrun/internal/command"
+)
+
+// Kind is the type of a value.
+type Kind uint8
+
+// The kinds, with the numbers that errors show.
+const (
+	KindMissing Kind = 0 // a row lacks the property
+	KindNumber  Kind = 1
+	KindString  Kind = 3
+	KindNull    Kind = 4
+	KindList    Kind = 6
+	KindMap     Kind = 9
+)
+
+// Value is immutable. The zero Value is of KindMissing. It has four words, which is the most
+// that the compiler keeps in registers.
+type Value struct {
+	number float64
+	text   string
+	rare   *rare
+}
+
+// rare is the kind of a value, and what few values have. Plain values share theirs.
+type rare struct {
+	kind  Kind
+	items []Value
+	json  string
+	size  int
+}
+
+var plainNumber, plainString, plainNull = rare{kind: KindNumber}, rare{kind: KindString}, rare{kind: KindNull}
+
+// Number makes a number.
+func Number(f float64) Value { return Value{number: f, rare: &plainNumber} }
+
+// String makes a string of any bytes.
+func String(s string) Value { return Value{text: s, rare: &plainString} }
+
+// Null makes the value NULL.
+func Null() Value { return Value{rare: &plainNull} }
+
+// List makes a list, which keeps items.
+func List(items []Value) Value {
+	return Value{rare: &rare{kind: KindList, items: items, size: Size(items...)}}
+}
+
+// Map makes a map, which keeps pairs: names and values in turn.
+func Map(pairs []Value) Value {
+	return Value{rare: &rare{kind: KindMap, items: pairs, size: Size(pairs...)}}
+}
+
+func boolean(b bool) Value {
+	if b {
+		return Number(1)
+	}
+	return Number(0)
+}
+
+// WithJSON returns a value that computes like v, which is no list, but that replies show as
+// the given JSON text.
+func (v Value) WithJSON(text string) Value {
+	v.rare = &rare{kind: v.Kind(), json: text, size: len(text)}
+	return v
+}
+
+// JSON is what WithJSON got, or "".
+func (v Value) JSON() string {
+	if v.rare == nil {
+		return ""
+	}
+	return v.rare.json
+}
+
+// Kind is the type of v.
+func (v Value) Kind() Kind {
+	if v.rare == nil {
+		return KindMissing
+	}
+	return v.rare.kind
+}
+
+// Items are those of a list or map, and nil for other values. The caller must not change them.
+func (v Value) Items() []Value {
+	if v.rare == nil {
+		return nil
+	}
+	return v.rare.items
+}
+
+// OrNull turns a missing value into NULL.
+func (v Value) OrNull() Value {
+	if v.rare == nil {
+		return Null()
+	}
+	return v
+}
+
+// True reports whether v is a number other than 0, or a string or list that is not empty.
+func (v Value) True() bool { return v.number != 0 || v.text != "" || len(v.Items()) > 0 }
+
+// Float returns a number, or the one that a string spells.
+func (v Value) Float() (f float64, ok bool) {
+	if v.Kind() == KindString {
+		return num.ParseBound([]byte(v.text))
+	}
+	return v.number, v.Kind() == KindNumber
+}
+
+// Text is a string, or a number as replies show it. It is "" for other values.
+func (v Value) Text() string {
+	if v.Kind() == KindNumber {
+		return string(AppendNumber(make([]byte, 0, 24), v.number))
+	}
+	return v.text
+}
+
+// AppendNumber appends an integer in full, and any other number like C's %.12g.
+func AppendNumber(dst []byte, f float64) []byte {
+	switch {
+	case math.IsNaN(f):
+		return append(dst, "nan"...)
+	case math.IsInf(f, 0):
+		return num.AppendDouble(dst, f)
+	case f == math.Trunc(f) && math.Abs(f) < 1<<63:
+		return num.AppendInt(dst, int64(f))
+	}
+	return strconv.AppendFloat(dst, f, 'g', 12, 64)
+}
+
+// Size is about how many bytes some values take.
+func Size(values ...Value) (n int) {
+	for i := range values {
+		if n += 32 + len(values[i].text); values[i].rare != nil {
+			n += values[i].rare.size
+		}
+	}
+	return n
+}
+
+// AppendKey appends bytes that tell v from all other values, whatever follows them.
+func (v Value) AppendKey(dst []byte) []byte {
+	dst = append(dst, byte(v.Kind()))
+	if v.Kind() == KindNumber {
+		return binary.LittleEndian.AppendUint64(dst, math.Float64bits(v.number+0)) // -0 becomes 0
+	}
+	dst = append(binary.AppendUvarint(dst, uint64(len(v.text)+len(v.Items()))), v.text...)
+	for _, item := range v.Items() {
+		dst = item.AppendKey(dst)
+	}
+	return dst
+}
+
+// Compare orders two values. NULL is the least, and lists go by their first items. Beside a
+// number, a string counts as a number. If it spells none, it is the greater and ok is false.
+func Compare(a, b Value) (order int, ok bool) {
+	switch {
+	case a.Kind() == KindNull || b.Kind() == KindNull:
+		return cmp.Compare(boolean(b.Kind() == KindNull).number, boolean(a.Kind() == KindNull).number), true
+	case a.Kind() == KindNumber || b.Kind() == KindNumber:
+		x, okA := a.Float()
+		y, okB := b.Float()
+		if !okA || !okB {
+			return cmp.Compare(a.Kind(), b.Kind()), false
+		}
+		return cmp.Compare(x, y), true
+	case a.Kind() == KindList && b.Kind() == KindList:
+		if len(a.Items()) == 0 || len(b.Items()) == 0 {
+			return cmp.Compare(len(a.Items()), len(b.Items())), true
+		}
+		return Compare(a.Items()[0], b.Items()[0])
+	}
+	return strings.Compare(a.text, b.text), true
+}
+
+func errorf(format string, a ...any) error { return command.ReplyError(fmt.Sprintf(format, a...)) }

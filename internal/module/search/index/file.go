@@ -1,0 +1,242 @@
+package index
+
+import (
+	"bufio"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"sigrun/internal/module/search/knn"
+)
+
+// Saved content is, in uvarints and strings with their lengths:
+//
+//	last id | vector fields | for each lexicon: (block, term)…, "" | (record, key)…, "" | orphans, 0
+//
+// Save locks the index for one slice at a time, and still needs no copy. It writes the documents
+// last, and only those that are older than its start. Such a document was there all the time, so
+// all its postings and vectors are in the file. Postings of other documents count as deleted.
+
+// saving is the state of a running Save.
+type saving struct {
+	x       *Index
+	w       io.Writer
+	lastID  uint64
+	buf     []byte
+	orphans []byte // id, field and handle of saved vectors whose documents have gone since
+}
+
+var errGone = errors.New("the index was dropped or disabled")
+
+// Signature is equal for indexes that make the same content of the same keys.
+func (x *Index) Signature() string {
+	s := x.schema.Clone()
+	for i, f := range s.Fields {
+		plain := *f
+		plain.Vector.Epsilon = 0 // it only concerns queries, and RDB files may lack it
+		s.Fields[i] = &plain
+	}
+	return fmt.Sprintf("%q %v %q", s.Name, x.tuning, s.Words())
+}
+
+// Version grows whenever Save has something new to write.
+func (x *Index) Version() uint64 { return x.Stats.Changes<<24 - uint64(x.Backlog()) }
+
+// Save writes the content while the index stays in use, and returns its signature. The caller
+// holds no lock. Only one Save may run at a time.
+func (x *Index) Save(w io.Writer) (signature string, err error) {
+	x.Lock()
+	s, fields := &saving{x: x, w: w, lastID: x.Stats.LastID}, len(x.Parts)
+	x.saving, signature = s, x.Signature()
+	var frozen []*knn.Snapshot
+	for _, p := range x.Parts {
+		if p.Vectors != nil {
+			frozen = append(frozen, p.Vectors.Freeze())
+		}
+	}
+	x.Unlock()
+	_, err = w.Write(binary.AppendUvarint(nil, s.lastID))
+	for _, f := range frozen {
+		if err == nil {
+			err = f.Save(w)
+		}
+		f.Release()
+	}
+	for i := 0; i < fields+2 && err == nil; i++ {
+		err = s.lexicon(i)
+	}
+	if err == nil {
+		err = s.documents()
+	}
+	x.Lock()
+	x.saving = nil
+	x.Unlock()
+	if err == nil {
+		_, err = w.Write(append(s.orphans, 0))
+	}
+	return signature, err
+}
+
+// pair appends two strings and reports whether the slice is full.
+func (s *saving) pair(a, b []byte) (full bool) {
+	s.buf = append(binary.AppendUvarint(s.buf, uint64(len(a))), a...)
+	s.buf = append(binary.AppendUvarint(s.buf, uint64(len(b))), b...)
+	return len(s.buf) >= 64<<10
+}
+
+// section calls fill under the lock until it is done, and writes its pairs without the lock.
+func (s *saving) section(fill func() (done bool)) (err error) {
+	for done := false; !done && err == nil; s.buf = s.buf[:0] {
+		done, err = s.slice(fill)
+		if err != nil {
+			return err
+		}
+		if done {
+			s.buf = append(s.buf, 0)
+		}
+		_, err = s.w.Write(s.buf)
+	}
+	return err
+}
+
+func (s *saving) slice(fill func() (done bool)) (done bool, err error) {
+	s.x.RLock()
+	defer s.x.RUnlock()
+	if s.x.freeing || s.x.Health.Disabled() {
+		return false, errGone
+	}
+	if !s.x.Health.panics.Try(s.x.Health.label, func() { done = fill() }) {
+		return false, errPanicked
+	}
+	return done, nil
+}
+
+func (s *saving) lexicon(i int) error {
+	var term []byte
+	var saved uint64 // the last id of term that is written
+	return s.section(func() bool {
+		for text, t := range s.x.lexicon(i).From(s.x.Heap, term) {
+			if !slices.Equal(text, term) {
+				term, saved = append(term[:0], text...), 0
+			}
+			for saved < s.lastID {
+				block, last := t.Block(s.x.Heap, saved+1)
+				if block == nil {
+					break
+				}
+				if saved = last; s.pair(block, text) {
+					return false
+				}
+			}
+		}
+		return true
+	})
+}
+
+func (s *saving) documents() error {
+	id := uint64(0)
+	return s.section(func() bool {
+		for id = s.x.Next(id + 1); id <= s.lastID; id = s.x.Next(id + 1) {
+			if d := s.x.Doc(id); s.pair(d.b, d.Key()) {
+				return false
+			}
+		}
+		return true
+	})
+}
+
+// maxSavedID bounds the table of ids, which grows with the highest one. Indexing the keys again
+// starts from 1.
+const maxSavedID = 1 << 36
+
+var errUnusable = errors.New("the content of an index cannot be used")
+
+// loading reads saved content and keeps its first error.
+type loading struct {
+	r    *bufio.Reader
+	size int64 // no string is longer
+	a, b []byte
+	err  error
+}
+
+func (l *loading) uint() (n uint64) {
+	if l.err == nil {
+		n, l.err = binary.ReadUvarint(l.r)
+	}
+	return n
+}
+
+func (l *loading) bytes(dst []byte) []byte {
+	n := l.uint()
+	if n > uint64(l.size) {
+		l.err = io.ErrUnexpectedEOF
+	}
+	if l.err == nil {
+		dst = slices.Grow(dst[:0], int(n))[:n]
+		_, l.err = io.ReadFull(l.r, dst)
+	}
+	return dst
+}
+
+// pair reads the next strings into a and b, unless the section ends.
+func (l *loading) pair() bool {
+	if l.a = l.bytes(l.a); len(l.a) == 0 {
+		return false
+	}
+	l.b = l.bytes(l.b)
+	return l.err == nil
+}
+
+// Load fills a new index with what Save wrote for the same signature. The caller verifies a
+// checksum first. size bounds what r has, in bytes. After an error the index may only be freed.
+// The caller holds no lock.
+func (x *Index) Load(r *bufio.Reader, size int64) (err error) {
+	x.Lock()
+	defer x.Unlock()
+	if !x.Health.change(func() { err = (&loading{r: r, size: size}).fill(x) }) {
+		err = errPanicked
+	}
+	x.freeing = err != nil
+	return err
+}
+
+func (l *loading) fill(x *Index) error {
+	x.Stats.LastID = l.uint()
+	if x.Stats.LastID > maxSavedID {
+		return errUnusable
+	}
+	for i, p := range x.Parts {
+		if p.Vectors != nil && l.err == nil {
+			p.Vectors.Free()
+			p.Vectors, l.err = knn.Load(x.Heap, vectorOptions(x, x.schema.Fields[i]), l.r)
+		}
+	}
+	for i := 0; x.lexicon(i) != nil; i++ {
+		for l.pair() {
+			t := x.lexicon(i).Intern(x.Heap, l.b)
+			x.Stats.Records -= int64(t.Len())
+			t.AppendBlock(x.Heap, l.a, x.Stats.LastID)
+			x.Stats.Records += int64(t.Len())
+		}
+	}
+	for l.pair() {
+		if x.Find(l.b).Exists() {
+			return errUnusable
+		}
+		x.insert(l.b, l.a)
+	}
+	for id := l.uint(); id != 0 && l.err == nil; id = l.uint() {
+		if field, handle := l.uint(), l.uint(); l.err == nil && !x.Doc(id).Exists() {
+			x.Parts[field].Vectors.Delete(knn.Handle(handle))
+		}
+	}
+	if x.Stats.LastID > uint64(x.Len()) {
+		x.sweeper.dead = x.Stats.Footprint + 1 // the file does not say how much, so a round is due
+	}
+	if l.err != nil {
+		return l.err
+	}
+	return checkVectors(x)
+}

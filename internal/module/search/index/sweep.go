@@ -1,0 +1,149 @@
+package index
+
+import (
+	"bytes"
+
+	"sigrun/internal/module/search/postings"
+)
+
+// Work is counted in entries of posting lists.
+const (
+	// sliceWork takes a fraction of a millisecond.
+	sliceWork = 8192
+	// termWork is what it costs to get to a list.
+	termWork = 6
+)
+
+const (
+	// usualShare is how many bytes of live postings there are for each dead one when a round begins.
+	// Eviction removes about this share of the documents before their terms give memory back.
+	usualShare = 8
+	// tightShare replaces it when memory is short.
+	tightShare = 64
+	// sweepRate makes writers finish a round, however fast they are, before they have added or
+	// deleted more than one part in so many of the index.
+	sweepRate = 16
+)
+
+// About how many bytes a term takes besides its text, and a posting besides its payload.
+const (
+	termBytes    = 96
+	postingBytes = 3
+)
+
+// sweeper goes through all posting lists in rounds, and removes deleted documents and empty terms.
+type sweeper struct {
+	dead    int64 // the footprint of the documents deleted since the last round began
+	active  bool
+	credit  int
+	lexicon int
+	term    []byte
+	id      uint64
+}
+
+// beginAt begins a round if there is a dead byte for so many live ones.
+func (s *sweeper) beginAt(share, live int64) {
+	if !s.active && s.dead*share > live {
+		*s = sweeper{active: true}
+	}
+}
+
+// Sweep does a slice of work if a round is due, and reports whether more is left. When memory is
+// tight, even a little garbage makes a round due. It also frees some of the vectors that have left
+// their graph.
+func (x *Index) Sweep(tight bool) (more bool) {
+	assertLocked(x)
+	x.Health.change(func() {
+		x.bookmarks.prune()
+		more = x.sweeper.slice(x, tight)
+		for _, p := range x.Parts {
+			if p.Vectors != nil && p.Vectors.Reclaimable() {
+				p.Vectors.Reclaim()
+			}
+		}
+	})
+	return more
+}
+
+func (s *sweeper) slice(x *Index, tight bool) (more bool) {
+	if tight {
+		s.beginAt(tightShare, x.Stats.Footprint)
+	}
+	s.beginAt(usualShare, x.Stats.Footprint)
+	more = s.active
+	s.run(x, sliceWork)
+	return more
+}
+
+// run does about so much work of the active round.
+func (s *sweeper) run(x *Index, work int) {
+	before := x.Heap.Used()
+	s.credit += work
+	for s.credit > 0 && s.active {
+		s.step(x)
+	}
+	x.Stats.SweptBytes += max(0, before-x.Heap.Used())
+}
+
+// payFor does the share of a round that a writer owes for a document with that footprint.
+func (s *sweeper) payFor(x *Index, footprint int64) {
+	s.beginAt(usualShare, x.Stats.Footprint)
+	if !s.active || footprint == 0 {
+		return
+	}
+	round := x.Stats.Records
+	for i := 0; x.lexicon(i) != nil; i++ {
+		round += termWork * int64(x.lexicon(i).Len()+1)
+	}
+	share := float64(footprint) / float64(x.Stats.Footprint+footprint)
+	s.run(x, 1+int(sweepRate*share*float64(round)))
+}
+
+// step sweeps terms until the credit is used up, or until it has removed one.
+func (s *sweeper) step(x *Index) {
+	l := x.lexicon(s.lexicon)
+	if l == nil {
+		s.active = false
+		x.Stats.Sweeps++
+		return
+	}
+	for text, t := range l.From(x.Heap, s.term) {
+		if !bytes.Equal(text, s.term) {
+			s.term, s.id = append(s.term[:0], text...), 0
+		}
+		s.sweepList(x, &t.List)
+		if t.Len() == 0 {
+			l.Delete(x.Heap, s.term)
+			s.id = 0
+			return
+		}
+		if s.credit <= 0 {
+			return
+		}
+	}
+	s.lexicon, s.term, s.id = s.lexicon+1, nil, 0
+}
+
+// sweepList goes on in a list for as long as the credit lasts.
+func (s *sweeper) sweepList(x *Index, list *postings.List) {
+	alive := func(id uint64) bool { return x.byID.Get(x.Heap, id) != 0 }
+	before := list.Len()
+	for s.id != postings.End && s.credit > 0 {
+		next, seen := list.Sweep(x.Heap, s.id, alive)
+		s.id = next
+		s.credit -= termWork + seen
+	}
+	x.Stats.Records -= int64(before - list.Len())
+}
+
+// Shed frees deleted vectors of a locked index at the caller's expense. It is for writers when
+// memory is short.
+func Shed(x *Index) {
+	x.Health.change(func() {
+		for _, p := range x.Parts {
+			if p.Vectors != nil {
+				p.Vectors.Shed()
+			}
+		}
+	})
+}

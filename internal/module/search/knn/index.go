@@ -1,0 +1,200 @@
+// Package knn is the index of a vector field. It finds the documents whose vectors are
+// nearest to a query, exactly (FLAT) or through a graph (HNSW).
+//
+// A writer only stores a vector, or marks it as deleted, and queues it. A goroutine, the
+// builder, changes the graph. A search measures the queued vectors one by one, so it sees
+// every write at once.
+//
+//	Add ─► queued ─► linked ─► Delete ─► queued ─► unlinked ─► Reclaim
+//
+// The documents hold their vectors anyway. So a graph of long Float32 vectors stores
+// compact codes only, and the last few candidates are ranked by their originals.
+//
+// The caller locks an Index. Search, PreferAmong, Len and Bytes need a shared lock. The
+// other methods need an exclusive one, unless they say otherwise, and only those use the
+// heap. The builder needs neither lock.
+package knn
+
+import (
+	"bytes"
+	"math"
+	"slices"
+	"sync/atomic"
+
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/ds/hnsw"
+	"sigrun/internal/ds/vec"
+	"sigrun/internal/sys/contain"
+	"sigrun/internal/sys/offheap"
+)
+
+// Options describe an index.
+type Options struct {
+	Type   vec.Type
+	Metric vec.Metric
+	Dim    int  // 1 to vec.MaxDim
+	Multi  bool // a document may have several vectors
+	// M is the number of links of a new node, taken as 2 to hnsw.MaxM. With 0 there is no
+	// graph, and all searches are exact.
+	M int
+	// EFConstruction is among how many nodes the links are chosen.
+	EFConstruction int
+	// Panics, unless nil, contains those of the builder. All searches are exact after one.
+	Panics *contain.Panics
+}
+
+// Handle names the vectors of one document. The zero Handle names none.
+type Handle uint32
+
+// The words of a node.
+const (
+	docWord  = iota // the document, or deleted
+	nextWord        // with Multi: the document's next node
+)
+
+const deleted = math.MaxUint64
+
+// compactFrom is the least dimension at which compact codes save enough to be worth it.
+const compactFrom = 32
+
+// Index holds the vectors of one field.
+type Index struct {
+	options Options
+	graph   hnsw.Graph
+	exact   vec.Space
+	compact bool // the graph's space is not the exact one
+	live    int
+	deleted int // vectors since the last Shed, up to a bound
+	buffer  vec.Buffer
+	builder builder
+}
+
+// New returns an empty index in heap h. The caller must Free it.
+func New(h *offheap.Heap, o Options) *Index {
+	x := &Index{options: o, exact: vec.Exact(o.Type, o.Metric, o.Dim)}
+	x.graph = hnsw.Graph{Header: new(hnsw.Header), Heap: h, Space: x.exact, Words: 1}
+	if o.Multi {
+		x.graph.Words++
+	}
+	if o.M != 0 {
+		x.graph.M = min(max(o.M, 2), hnsw.MaxM)
+		if x.compact = o.Type == vec.Float32 && o.Dim >= compactFrom; x.compact {
+			x.graph.Space = vec.Compact(o.Metric, o.Dim)
+		}
+	}
+	return x
+}
+
+// Len is the number of vectors.
+func (x *Index) Len() int { return x.live }
+
+// Bytes is the memory that the index has taken from its heap.
+func (x *Index) Bytes() int64 { return x.graph.Bytes() }
+
+// BytesFor is about how much memory Add takes for vectors of that many bytes.
+func (x *Index) BytesFor(vectors int) int {
+	const bookkeeping = 32 // the node's places in the table and in the builder's queue
+	return vectors / x.options.vectorSize() * (offheap.RoundUp(x.graph.NodeSize(0)) + bookkeeping)
+}
+
+func (o *Options) vectorSize() int { return o.Dim * o.Type.Size() }
+
+func (x *Index) doc(id hnsw.ID) uint64 { return atomic.LoadUint64(x.graph.Word(id, docWord)) }
+
+// setDoc needs the builder's lock.
+func (x *Index) setDoc(id hnsw.ID, doc uint64) {
+	x.builder.snapshot.remember(id, x.doc(id))
+	atomic.StoreUint64(x.graph.Word(id, docWord), doc)
+}
+
+func (x *Index) next(id hnsw.ID) hnsw.ID {
+	if !x.options.Multi {
+		return 0
+	}
+	return hnsw.ID(*x.graph.Word(id, nextWord))
+}
+
+// Add copies the vectors of a document: one, or with Multi several, back to back. The
+// number doc is below 2^63.
+func (x *Index) Add(doc uint64, vectors []byte) Handle {
+	x.builder.mu.Lock()
+	defer x.builder.mu.Unlock()
+	x.reclaim(reclaimInPassing)
+	var first hnsw.ID
+	for end := len(vectors); end > 0; end -= x.options.vectorSize() {
+		id := x.graph.Add(x.graph.Space.Encode(&x.buffer, vectors[end-x.options.vectorSize():end]))
+		x.builder.snapshot.remember(id, absent)
+		x.setDoc(id, doc)
+		if x.options.Multi {
+			*x.graph.Word(id, nextWord) = uint64(first)
+		}
+		x.enqueue(id)
+		first = id
+	}
+	x.wake(wakeFrom)
+	return Handle(first)
+}
+
+// Delete removes the vectors of a document. The handle is dead afterwards.
+func (x *Index) Delete(h Handle) {
+	x.builder.mu.Lock()
+	defer x.builder.mu.Unlock()
+	for id := hnsw.ID(h); id != 0; id = x.next(id) {
+		invariant.Assert(x.graph.Has(id) && x.doc(id) != deleted, "a dead handle is deleted")
+		x.setDoc(id, deleted)
+		x.live--
+		x.deleted = min(x.deleted+1, reclaimSlice)
+		switch {
+		case !x.hasGraph():
+			x.builder.unlinked = append(x.builder.unlinked, id)
+		case x.graph.Linked(id) && id != x.builder.linking:
+			x.builder.toUnlink = append(x.builder.toUnlink, id)
+		} // The builder finds any other in its queue.
+	}
+	x.reclaim(reclaimInPassing)
+	x.wake(min(wakeFrom, x.live+1))
+}
+
+// Relabel gives the vectors of a document to another.
+func (x *Index) Relabel(h Handle, doc uint64) {
+	x.builder.mu.Lock()
+	defer x.builder.mu.Unlock()
+	for id := hnsw.ID(h); id != 0; id = x.next(id) {
+		x.setDoc(id, doc)
+	}
+}
+
+// Update is Delete and then Add, but vectors that are unchanged stay in the graph.
+func (x *Index) Update(h Handle, doc uint64, vectors []byte) Handle {
+	if x.holds(hnsw.ID(h), vectors) {
+		x.Relabel(h, doc)
+		return h
+	}
+	x.Delete(h)
+	return x.Add(doc, vectors)
+}
+
+func (x *Index) holds(id hnsw.ID, vectors []byte) bool {
+	s := &x.graph.Space
+	for v := range slices.Chunk(vectors, x.options.vectorSize()) {
+		if id == 0 || !bytes.Equal(s.Bytes(s.Encode(&x.buffer, v)), s.Bytes(x.graph.Code(id))) {
+			return false
+		}
+		id = x.next(id)
+	}
+	return id == 0
+}
+
+// Free stops the builder and frees all memory. A snapshot that is being saved fails.
+func (x *Index) Free() {
+	x.Stop()
+	x.graph.FreeSome(math.MaxInt)
+}
+
+// Stop is the part of Free that touches no vector.
+func (x *Index) Stop() {
+	x.builder.mu.Lock()
+	x.builder.closed = true
+	x.builder.mu.Unlock()
+	x.builder.done.Wait()
+}

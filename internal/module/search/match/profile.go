@@ -1,0 +1,65 @@
+package match
+
+import (
+	"fmt"
+
+	"sigrun/internal/module/search/query"
+)
+
+// Profile is what a part of a query has done.
+type Profile struct {
+	Type          string
+	Label, Detail string // a further pair, unless empty
+	Visits        int    // documents that it has matched
+	Size          int    // of a leaf; otherwise -1
+	Unary         bool
+	Parts         []Profile
+}
+
+var profileTypes = [...]string{
+	query.Nothing: "ID-LIST", query.Everything: "WILDCARD", query.And: "INTERSECT", query.Phrase: "INTERSECT", query.Or: "UNION",
+	query.Not: "NOT", query.Optional: "OPTIONAL", query.Synonyms: "UNION", query.Prefix: "PREFIX", query.Suffix: "PREFIX",
+	query.Infix: "PREFIX", query.Pattern: "WILDCARD", query.Fuzzy: "FUZZY", query.Tags: "TAG", query.Missing: "MISSING",
+	query.Between: "NUMERIC", query.Near: "GEO", query.Related: "GEOSHAPE", query.Nearest: "VECTOR", query.Within: "METRIC - VECTOR DISTANCE",
+}
+
+// Profile describes the work so far.
+func (m *Matches) Profile() Profile {
+	p := m.root.profile()
+	if m.knn.policy != "" {
+		p.Label, p.Detail = "Vector search mode", m.knn.policy
+	}
+	return p
+}
+
+func (n *node) profile() Profile {
+	if n == nil {
+		return Profile{Type: "EMPTY", Size: -1}
+	}
+	q := n.source
+	p := Profile{Type: profileTypes[q.Kind], Visits: n.visits, Size: -1}
+	for _, k := range n.kids {
+		p.Parts = append(p.Parts, k.profile())
+	}
+	switch _, either := n.set.(*union); {
+	case n.term != nil:
+		if p.Type, p.Label, p.Detail, p.Size = "TEXT", "Term", string(n.term.text), n.size; n.term.tag {
+			p.Type = "TAG"
+		}
+	case either:
+		if p.Type, p.Label, p.Detail = "UNION", "Query type", p.Type; q.Text != "" {
+			p.Detail += " - " + q.Text
+		}
+	case q.Kind == query.Between:
+		p.Label, p.Detail, p.Size = "Term", fmt.Sprintf("%g - %g", q.Range.Min, q.Range.Max), n.size
+	case q.Kind == query.Near:
+		p.Label, p.Detail, p.Size = "Term", fmt.Sprintf("%g,%g", q.Circle.Center.Lon, q.Circle.Center.Lat), n.size
+	case q.Kind == query.Nearest:
+		p.Unary = true
+	case q.Kind == query.Not || q.Kind == query.Optional:
+		if p.Unary = true; p.Parts == nil {
+			p.Parts = []Profile{(*node).profile(nil)}
+		}
+	}
+	return p
+}

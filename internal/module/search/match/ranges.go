@@ -1,0 +1,112 @@
+package match
+
+import (
+	"math"
+
+	"sigrun/internal/datatype/geo"
+	"sigrun/internal/module/search/index"
+	"sigrun/internal/module/search/query"
+	"sigrun/internal/module/search/schema"
+	"sigrun/internal/module/search/shape"
+)
+
+const (
+	// maxListed bounds the ids that one query keeps in lists.
+	maxListed = 1 << 22
+	// listShare is how many documents can be tried in the time that listing and sorting one takes.
+	listShare = 4
+)
+
+// among returns the documents that pass test, all of which are in spans.
+func (p *planner) among(q *query.Node, spans []index.Span, exact bool, test func(index.Doc) bool) *node {
+	t := &tested{Options: p.Options, exact: exact, test: func(id uint64) bool {
+		d := p.Index.Doc(id)
+		return d.Exists() && test(d)
+	}}
+	n := &node{set: t, source: q, weight: 1}
+	for _, s := range spans {
+		n.size += s.Len
+	}
+	if n.size*listShare <= p.tries(n.size) && p.listed+n.size <= maxListed {
+		t.spans, p.listed = spans, p.listed+n.size
+	}
+	return n
+}
+
+// tries is how many documents a query has to try instead of listing a range of that size.
+func (p *planner) tries(size int) int {
+	if p.Batch == 0 || p.Batch >= size {
+		return p.Index.Len()
+	}
+	return int(float64(p.Index.Len()) * float64(p.Batch) / float64(size))
+}
+
+func anyNumber(f *schema.Field, test func(float64) bool) func(index.Doc) bool {
+	return func(d index.Doc) bool {
+		numbers := d.Numbers(f)
+		for i := range numbers.Len() {
+			if test(numbers.At(i)) {
+				return true
+			}
+		}
+		return false
+	}
+}
+
+func (p *planner) between(q *query.Node) *node {
+	f, r := p.field(q, schema.Numeric), q.Range
+	if f == nil || r.Min == r.Max && (r.OpenMin || r.OpenMax) {
+		return nil
+	}
+	if r.OpenMin {
+		r.Min = math.Nextafter(r.Min, math.Inf(1))
+	}
+	if r.OpenMax {
+		r.Max = math.Nextafter(r.Max, math.Inf(-1))
+	}
+	inside := func(x float64) bool { return r.Min <= x && x <= r.Max }
+	return p.among(q, []index.Span{p.Index.Between(f, r.Min, r.Max)}, true, anyNumber(f, inside))
+}
+
+func (p *planner) near(q *query.Node) *node {
+	f, c := p.field(q, schema.Geo), q.Circle
+	if f == nil {
+		return nil
+	}
+	const continent = 1e6 // meters; cells help little beyond it
+	meters := c.Radius * c.Meters()
+	cells := []geo.Range{{High: math.Inf(1)}}
+	if c.Center.Valid() && meters < continent {
+		cells = (&geo.Shape{Kind: geo.Circle, Center: c.Center, Radius: meters, Unit: 1}).Cover(nil)
+	}
+	var spans []index.Span
+	for _, cell := range cells {
+		spans = append(spans, p.Index.Between(f, cell.Low, cell.High-1))
+	}
+	inside := func(hash float64) bool { return geo.Distance(c.Center, geo.PointOf(hash)) <= meters }
+	return p.among(q, spans, false, anyNumber(f, inside))
+}
+
+func (p *planner) related(q *query.Node) *node {
+	f := p.field(q, schema.Shape)
+	if f == nil || !p.Time.Check() {
+		return nil
+	}
+	asked, err := shape.Parse(q.Text, f.Is(schema.Flat))
+	if err != nil {
+		return p.failf("Error querying geoshape index: %v", err)
+	}
+	box, lo, hi := asked.Box(), math.Inf(-1), math.Inf(1)
+	if q.Relation != shape.Disjoint {
+		lo, hi = box[0]-1.001*p.Index.Parts[f.Number].Widest, box[1]
+	}
+	n := p.among(q, []index.Span{p.Index.Between(f, lo, hi)}, false, func(d index.Doc) bool {
+		around, encoded := d.Shape(f)
+		if encoded == nil || !around.Meets(box) {
+			return encoded != nil && q.Relation == shape.Disjoint
+		}
+		return p.Time.Check() && shape.Decode(encoded, f.Is(schema.Flat)).Is(q.Relation, asked)
+	})
+	n.weight = 0
+	return n
+}

@@ -1,0 +1,198 @@
+package match
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+
+	"sigrun/internal/module/search/args"
+	"sigrun/internal/module/search/knn"
+	"sigrun/internal/module/search/query"
+	"sigrun/internal/module/search/schema"
+)
+
+// vectorSearch is a KNN or range clause with its options.
+type vectorSearch struct {
+	knn.Query
+	field   *schema.Field
+	vectors *knn.Index
+	policy  string // HYBRID_POLICY in upper case
+}
+
+const (
+	policyAdHoc   = "ADHOC_BF"
+	policyBatches = "BATCHES"
+)
+
+func (p *planner) vectorSearch(q *query.Node) *vectorSearch {
+	f, v := p.field(q, schema.Vector), q.Vector
+	if f == nil {
+		return nil
+	}
+	s := &vectorSearch{field: f, vectors: p.Index.Parts[f.Number].Vectors, Query: knn.Query{
+		Vector: v.Blob, K: v.K, EF: f.Vector.EFRuntime, Range: q.Kind == query.Within, Radius: v.Radius, Epsilon: f.Vector.Epsilon,
+		Stop: p.stopped, Original: func(id uint64) []byte { return p.Keyspace.Vectors(p.Index.Doc(id), f) },
+		Prefetch: func(hits []knn.Hit) { p.Keyspace.PrefetchVectors(hits, f) },
+	}}
+	switch why := s.setOptions(v.Options, len(q.Children) > 0); {
+	case len(v.Blob) != f.Vector.Bytes():
+		p.failf("Error parsing vector similarity query: query vector blob size (%d) does not match index's expected size (%d).", len(v.Blob), f.Vector.Bytes())
+	case v.Radius < 0:
+		p.failf("Error parsing vector similarity query: negative radius (%.6g) given in a range query", v.Radius)
+	case why != "":
+		p.failf("Error parsing vector similarity parameters: %s", why)
+	case v.Yield != "" && p.schema.Field(v.Yield) != nil:
+		p.failf("Property `%s` already exists in schema", v.Yield)
+	case slices.Contains(p.out.Yields, v.Yield):
+		p.failf("Property `%s` specified more than once", v.Yield)
+	case s.Range || p.Memory.Take(min(s.K, s.vectors.Len())*hitBytes):
+		p.out.Costly = true
+		return s
+	}
+	return nil
+}
+
+// setOptions returns what is wrong with the options, if anything.
+func (s *vectorSearch) setOptions(options [][2]string, filtered bool) (why string) {
+	var seen []string
+	for _, o := range options {
+		name := strings.ToUpper(o[0])
+		if slices.Contains(seen, name) {
+			return "Parameter was specified twice"
+		}
+		if why, seen = s.setOption(name, o[1]), append(seen, name); why != "" {
+			return why
+		}
+	}
+	switch batched := slices.Contains(seen, "BATCH_SIZE"); {
+	case !filtered && (batched || s.policy != ""):
+		return "hybrid query attributes were sent for a non-hybrid query"
+	case s.policy == policyAdHoc && batched:
+		return "'batch size' is irrelevant for 'ADHOC_BF' policy"
+	case s.policy == policyAdHoc && slices.Contains(seen, "EF_RUNTIME"):
+		return "'EF_RUNTIME' is irrelevant for 'ADHOC_BF' policy"
+	}
+	return ""
+}
+
+func (s *vectorSearch) setOption(name, value string) (why string) {
+	x, _ := args.ParseFloat([]byte(value))
+	valid := x > 0 && x == math.Trunc(x)
+	switch graph := s.field.Vector.Graph; {
+	case (name == "EF_RUNTIME" || name == "SEARCH_WINDOW_SIZE") && graph && !s.Range:
+		s.EF = int(min(x, math.MaxInt32))
+	case name == "EPSILON" && graph && !s.Range:
+		return "range query attributes were sent for a non-range query"
+	case name == "EPSILON" && graph:
+		s.Epsilon, valid = x, x > 0
+	case name == "HYBRID_POLICY":
+		if s.policy = strings.ToUpper(value); s.policy != policyAdHoc && s.policy != policyBatches {
+			return "invalid hybrid policy was given"
+		}
+		return ""
+	case name != "BATCH_SIZE":
+		return "Invalid option"
+	}
+	if !valid {
+		return "Invalid value was given"
+	}
+	return ""
+}
+
+// found makes a node of hits, which it sorts by id, and publishes their distances.
+func (p *planner) found(q *query.Node, hits []knn.Hit) *node {
+	if p.listed += len(hits); p.listed > 2*maxListed+p.Index.Len() {
+		return p.failf("The vector ranges of the query match too many documents")
+	}
+	slices.SortFunc(hits, func(a, b knn.Hit) int { return cmp.Compare(a.Doc, b.Doc) })
+	ids := make([]uint64, len(hits))
+	for i, h := range hits {
+		ids[i] = h.Doc
+	}
+	if q.Vector.Yield != "" {
+		p.out.Yields, p.out.distances = append(p.out.Yields, q.Vector.Yield), append(p.out.distances, hits)
+	}
+	return &node{set: &listed{ids: ids}, source: q, size: len(ids), weight: 1}
+}
+
+func (p *planner) within(q *query.Node) *node {
+	s := p.vectorSearch(q)
+	if s == nil || !p.Time.Check() {
+		return nil
+	}
+	s.Accept = func(uint64) bool { return p.Memory.Take(hitBytes) } // nobody knows before how many there are
+	return p.found(q, s.vectors.Search(nil, &s.Query))
+}
+
+// nearest plans a KNN query, which is always the root.
+func (p *planner) nearest(q *query.Node) *node {
+	var filter *node
+	filtered := len(q.Children) > 0 || p.Keys != nil
+	if len(q.Children) > 0 {
+		filter = p.planRoot(q.Children[0])
+	} else if filtered {
+		filter = p.planRoot(query.New(query.Everything))
+	}
+	s := p.vectorSearch(q)
+	if s == nil {
+		return nil
+	}
+	if p.out.ByDistance, p.out.knn.k = true, s.K; s.K > 0 && filter != nil {
+		p.out.knn.ranked = p.filtered(s, filter)
+	} else if s.K > 0 && !filtered {
+		p.out.knn.ranked = p.searchVisible(s, nil)
+	}
+	n := p.found(q, slices.Clone(p.out.knn.ranked))
+	if filter == nil || n == nil {
+		return n
+	}
+	both := []*node{n, filter}
+	return &node{set: &intersection{time: p.Time, bySize: both, slop: -1}, source: q, size: n.size, weight: 1, kids: both[1:], active: both}
+}
+
+// searchVisible searches the whole index for what accept, which may be nil, lets through. Hidden
+// documents are rare, so the first attempt does not look for them.
+func (p *planner) searchVisible(s *vectorSearch, accept func(id uint64) bool) []knn.Hit {
+	s.Accept = accept
+	hits := s.vectors.Search(nil, &s.Query)
+	if !slices.ContainsFunc(hits, func(h knn.Hit) bool { return !p.visible(h.Doc) }) {
+		return hits
+	}
+	s.Accept = func(id uint64) bool { return p.visible(id) && (accept == nil || accept(id)) }
+	return s.vectors.Search(hits[:0], &s.Query)
+}
+
+// filtered either measures all documents that pass, or filters inside the graph search.
+func (p *planner) filtered(s *vectorSearch, filter *node) []knn.Hit {
+	if s.field.Vector.Graph && (s.policy == policyBatches || s.policy == "" && !s.vectors.PreferAmong(p.estimate(filter), s.K, s.EF)) {
+		p.out.knn.policy = "HYBRID_BATCHES"
+		return p.searchVisible(s, filter.has)
+	}
+	p.out.knn.policy = "HYBRID_ADHOC_BF"
+	s.Among = func(yield func(knn.Handle) bool) {
+		for id := filter.seek(1); id != end && p.Time.Work(1); id = filter.seek(id + 1) {
+			if p.visible(id) && !yield(p.Index.Doc(id).Handle(s.field)) {
+				return
+			}
+		}
+	}
+	return s.vectors.Search(nil, &s.Query)
+}
+
+// estimate guesses how many documents n matches. The size of a compound node is only a bound, so
+// it tries documents that are spread by the golden ratio.
+func (p *planner) estimate(n *node) int {
+	const tries, enough = 128, 8
+	if len(n.kids) == 0 || n.size < 16*tries {
+		return n.size
+	}
+	first, tried, passed := p.Index.Next(1), 0, 0
+	for ; tried < tries && passed < enough && first != end; tried++ {
+		_, share := math.Modf(float64(tried) * math.Phi)
+		if id := p.Index.Next(first + uint64(share*float64(p.Index.Stats.LastID-first))); id != end && n.has(id) {
+			passed++
+		}
+	}
+	return min(n.size, p.Index.Len()*passed/max(tried, 1))
+}

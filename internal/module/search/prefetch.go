@@ -1,0 +1,35 @@
+package search
+
+import (
+	"sigrun/internal/module/search/knn"
+	"sigrun/internal/module/search/schema"
+	"sigrun/internal/storage/keyspace"
+)
+
+// PrefetchBatch is the most documents that Prefetch takes.
+const PrefetchBatch = knn.PrefetchMax
+
+// Prefetch starts loading the keys of documents. Each is several cache misses away, and taking
+// one step for all of them at a time lets those overlap.
+func (v *View) Prefetch(ids []uint64) { v.prefetch(ids, nil, 0) }
+
+// PrefetchVectors implements match.Keyspace.
+func (v *View) PrefetchVectors(hits []knn.Hit, f *schema.Field) {
+	var ids [PrefetchBatch]uint64
+	for i, h := range hits {
+		ids[i] = h.Doc
+	}
+	v.prefetch(ids[:len(hits)], []byte(f.Path.Text), min(f.Vector.Bytes(), 1024))
+}
+
+func (v *View) prefetch(ids []uint64, field []byte, size int) {
+	var keys [PrefetchBatch]keyspace.Key
+	v.leave()
+	for _, id := range ids {
+		v.index.Prefetch(id)
+	}
+	for i, id := range ids {
+		keys[i] = keyspace.KeyOf(v.index.Doc(id).Key())
+	}
+	keyspace.TouchAll(v.tx, keys[:len(ids)], field, size)
+}

@@ -1,0 +1,54 @@
+package query
+
+import (
+	"sigrun/internal/module/search/schema"
+	"sigrun/internal/module/search/text"
+)
+
+// expand replaces words by the union of their forms. As in Redis Search, it leaves phrases
+// alone, and what is negated, optional or the filter of a KNN query.
+func (p *parser) expand(n *Node) *Node {
+	switch {
+	case n.Kind == And || n.Kind == Or:
+		for i, c := range n.Children {
+			n.Children[i] = p.expand(c)
+		}
+	case n.Kind != Word || n.verbatim || n.Text == "":
+	case p.Language == text.Chinese:
+		phrase := p.phrase(n.Text)
+		phrase.restrict(n.Mask)
+		phrase.Weight = n.Weight
+		return phrase
+	default:
+		return p.forms(n)
+	}
+	return n
+}
+
+func (p *parser) forms(word *Node) *Node {
+	union := New(Or, word)
+	union.Mask = word.Mask
+	add := func(expander string, k Kind, term string) {
+		if p.Expander != "" && p.Expander != "DEFAULT" && p.Expander != expander {
+			return
+		}
+		n := leaf(k, term)
+		n.Expanded, n.Mask = true, word.Mask
+		union.Children = append(union.Children, n)
+	}
+	for _, group := range p.schema.Synonyms[word.Text] {
+		if p.count(); p.err == nil {
+			add("SYNONYM", Synonyms, group)
+		}
+	}
+	if phonetic := word.Mask.Meets(p.schema.MaskWith(schema.Phonetic)); phonetic && word.phonetic >= 0 {
+		add("PHONETIC", Word, string(text.SoundMark)+text.Sound(word.Text))
+	} else if !phonetic && word.phonetic != 0 {
+		p.failf("field does not support phonetics")
+	}
+	stem := p.Language.Stem(word.Text)
+	if add("SBSTEM", Word, string(text.StemMark)+stem); stem != word.Text {
+		add("SBSTEM", Word, stem)
+	}
+	return union
+}

@@ -1,0 +1,155 @@
+package query
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"strings"
+
+	"sigrun/internal/module/search/schema"
+	"sigrun/internal/module/search/text"
+	"sigrun/internal/sys/budget"
+)
+
+// Explain returns the tree as FT.EXPLAIN prints it. It stops early if b is spent.
+func Explain(n *Node, s *schema.Schema, b *budget.Budget) string {
+	p := printer{schema: s, budget: b}
+	p.node(n, 0)
+	return p.String()
+}
+
+type printer struct {
+	strings.Builder
+	schema  *schema.Schema
+	budget  *budget.Budget
+	charged int // bytes of the text
+}
+
+func (p *printer) printf(format string, a ...any) { fmt.Fprintf(p, format, a...) }
+
+// indent stops at some depth, so that the text stays proportional to the query.
+func (p *printer) indent(depth int) { p.WriteString(strings.Repeat("  ", min(depth, 64))) }
+
+var labels = [...]string{
+	Nothing: "<empty>", Everything: "<WILDCARD>", And: "INTERSECT ", Phrase: "EXACT ", Or: "UNION ", Not: "NOT", Optional: "OPTIONAL",
+	Prefix: "PREFIX{%s*}", Suffix: "SUFFIX{*%s}", Infix: "INFIX{*%s*}", Pattern: "WILDCARD{%s}", Fuzzy: "FUZZY{%s}",
+}
+
+func (p *printer) node(n *Node, depth int) {
+	if !p.budget.Take(2 * (p.Len() - p.charged)) {
+		return
+	}
+	p.charged = p.Len()
+	p.indent(depth)
+	p.fields(n)
+	switch n.Kind {
+	case Word, Synonyms:
+		p.word(n)
+		return
+	case Nothing, Everything:
+		p.WriteString(labels[n.Kind])
+	case And, Phrase, Or, Not, Optional:
+		p.WriteString(labels[n.Kind])
+		p.children(n, depth)
+	case Tags:
+		p.printf("TAG:@%s ", n.Field)
+		p.children(n, depth)
+	case Missing:
+		p.printf("ISMISSING{%s}", n.Field)
+	case Between:
+		r, below := n.Range, map[bool]string{true: "<", false: "<="}
+		p.printf("NUMERIC {%s %s @%s %s %s}", fixed(r.Min), below[r.OpenMin], n.Field, below[r.OpenMax], fixed(r.Max))
+	case Near:
+		c := n.Circle
+		p.printf("GEO %s:{%f,%f --> %s %s}", n.Field, c.Center.Lon, c.Center.Lat, fixed(c.Radius), c.Unit)
+	case Related:
+		p.printf("GEOSHAPE{%d %s}", n.Relation, n.Text)
+	case Nearest, Within:
+		p.vector(n, depth)
+	default:
+		p.printf(labels[n.Kind], n.Text)
+	}
+	p.attributes(n)
+	p.WriteByte('\n')
+}
+
+func fixed(f float64) string {
+	if math.IsInf(f, 0) {
+		return strings.TrimPrefix(strings.ToLower(fmt.Sprint(f)), "+")
+	}
+	return fmt.Sprintf("%f", f)
+}
+
+func (p *printer) fields(n *Node) {
+	if n.Mask == schema.AllFields || (n.Kind == Between || n.Kind == Near) && n.Mask != (schema.Mask{}) {
+		return
+	}
+	var names []string
+	for _, f := range p.schema.Fields {
+		if f.Mask.Meets(n.Mask) {
+			names = append(names, f.Name)
+		}
+	}
+	p.printf("@%.1024s:", cmp.Or(strings.Join(names, "|"), "NULL"))
+}
+
+func (p *printer) children(n *Node, depth int) {
+	p.WriteString("{\n")
+	for _, c := range n.Children {
+		p.node(c, depth+1)
+	}
+	p.indent(depth)
+	p.WriteByte('}')
+}
+
+func (p *printer) word(n *Node) {
+	if n.Kind == Synonyms {
+		p.WriteByte(text.SynonymMark)
+	}
+	p.WriteString(cmp.Or(n.Text, `""`))
+	if n.Expanded {
+		p.WriteString("(expanded)")
+	}
+	if n.Weight != 1 {
+		p.printf(" => {$weight: %.6g;}", n.Weight)
+	}
+	p.WriteByte('\n')
+}
+
+func (p *printer) vector(n *Node, depth int) {
+	v := n.Vector
+	p.WriteString("VECTOR ")
+	if len(n.Children) > 0 {
+		p.children(n, depth)
+		p.WriteString(" => ")
+	}
+	if n.Kind == Nearest {
+		p.printf("{K=%d nearest vectors to", v.K)
+	} else {
+		p.printf("{Vectors that are within %.6g distance radius from", v.Radius)
+	}
+	p.printf(" `$%s` in vector index associated with field @%s", v.param, n.Field)
+	for _, o := range v.Options {
+		p.printf(", %s = %s", o[0], o[1])
+	}
+	if v.Yield != "" {
+		p.printf(", yields distance as `%s`", v.Yield)
+	}
+	p.WriteByte('}')
+}
+
+func (p *printer) attributes(n *Node) {
+	list := ""
+	if n.Weight != 1 {
+		list += fmt.Sprintf(" $weight: %.6g;", n.Weight)
+	}
+	if n.Slop >= 0 {
+		list += fmt.Sprintf(" $slop: %d;", n.Slop)
+	}
+	if n.Slop >= 0 || n.InOrder {
+		list += fmt.Sprintf(" $inorder: %t;", n.InOrder)
+	}
+	if list != "" {
+		p.printf(" => {%s }", list)
+	}
+}

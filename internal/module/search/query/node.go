@@ -1,0 +1,187 @@
+// Package query parses the query language of FT.SEARCH, in all dialects, into a tree. It also
+// adds stems, sounds and synonyms to the tree, and prints it for FT.EXPLAIN.
+package query
+
+import (
+	"slices"
+	"strings"
+
+	"sigrun/internal/datatype/geo"
+	"sigrun/internal/module/search/args"
+	"sigrun/internal/module/search/schema"
+	"sigrun/internal/module/search/shape"
+)
+
+// Kind says what a node matches.
+type Kind uint8
+
+// The kinds. Those from Word to Fuzzy use Text, and those from Tags on use Field.
+const (
+	Nothing Kind = iota
+	Everything
+	And
+	Phrase
+	Or
+	Not
+	Optional
+	Word
+	Synonyms // of the group in Text
+	Prefix
+	Suffix
+	Infix
+	Pattern
+	Fuzzy
+	Tags // any of the children
+	Missing
+	Between
+	Near
+	Related
+	Nearest // among the matches of the child, if there is one
+	Within
+)
+
+// Node is a part of a query.
+type Node struct {
+	Kind     Kind
+	InOrder  bool
+	Expanded bool // the user did not write it
+	verbatim bool
+	phonetic int8 // 1 on, -1 off, 0 as the fields say
+	Relation shape.Relation
+	Edits    uint8 // of Fuzzy
+	Slop     int   // -1 for any
+	Weight   float64
+	Mask     schema.Mask
+	Text     string // folded, except in Related and in case-sensitive tags
+	Field    string
+	Unknown  string // a text field that the query names and the schema lacks
+	Children []*Node
+	Range    Range
+	Circle   *Circle
+	Vector   *Vector
+}
+
+// New returns a node without attributes.
+func New(k Kind, children ...*Node) *Node {
+	return &Node{Kind: k, Slop: -1, Weight: 1, Mask: schema.AllFields, Children: children}
+}
+
+func leaf(k Kind, text string) *Node {
+	n := New(k)
+	n.Text = text
+	return n
+}
+
+// restrict limits n and all below it to the fields in m.
+func (n *Node) restrict(m schema.Mask) {
+	n.Mask = n.Mask.And(m)
+	for _, c := range n.Children {
+		c.restrict(m)
+	}
+}
+
+// Reads reports whether the matches of n depend on a field.
+func (n *Node) Reads(f *schema.Field) bool { return n.Names(f) || n.Searches(f) }
+
+// Names reports whether the query restricts one of its parts to f, alone or with other fields.
+func (n *Node) Names(f *schema.Field) bool {
+	switch {
+	case n.Kind >= Tags && n.Field == f.Name:
+		return true
+	case n.Kind == Tags:
+		return false
+	case Word <= n.Kind && n.Kind <= Fuzzy:
+		return n.Mask != schema.AllFields && n.Mask.Meets(f.Mask)
+	}
+	return slices.ContainsFunc(n.Children, func(c *Node) bool { return c.Names(f) })
+}
+
+// Searches reports whether the query has a word without a field, and f is among those that it looks in.
+func (n *Node) Searches(f *schema.Field) bool {
+	switch {
+	case n.Kind == Tags:
+		return false
+	case Word <= n.Kind && n.Kind <= Fuzzy:
+		return n.Mask == schema.AllFields && n.Mask.Meets(f.Mask)
+	}
+	return slices.ContainsFunc(n.Children, func(c *Node) bool { return c.Searches(f) })
+}
+
+// join combines two nodes with And or Or. Nil stands for a stop word and drops out.
+func join(k Kind, left, right *Node) *Node {
+	switch {
+	case left == nil:
+		return right
+	case right == nil:
+		return left
+	case left.Kind == k && left.Mask == schema.AllFields:
+		left.Children = append(left.Children, right)
+		return left
+	}
+	return New(k, left, right)
+}
+
+// Narrow returns the root of a query that also asks for the conditions. It may change n.
+func (n *Node) Narrow(conditions []*Node) *Node {
+	switch n.Kind {
+	case Nearest:
+		n.Children = []*Node{New(And, slices.Concat(conditions, n.Children)...)}
+	case And:
+		n.Children = slices.Concat(conditions, n.Children)
+	default:
+		n = New(And, append(slices.Clone(conditions), n)...)
+	}
+	return n
+}
+
+// Range is an interval of numbers.
+type Range struct {
+	Min, Max         float64
+	OpenMin, OpenMax bool
+}
+
+// ParseBound reads an end of a range. side is "lower" or "upper".
+func ParseBound(s, side string) (f float64, open bool, err error) {
+	s, open = strings.CutPrefix(s, "(")
+	f, ok := args.ParseFloat([]byte(s))
+	if !ok {
+		err = args.Errorf("Bad %s range: %s", side, s)
+	}
+	return f, open, err
+}
+
+// Circle is an area on the earth.
+type Circle struct {
+	Center geo.Point
+	Radius float64
+	Unit   string // in lower case
+}
+
+// Meters is the length of the unit, or 0 if it is unknown.
+func (c *Circle) Meters() float64 {
+	return map[string]float64{"m": 1, "km": 1000, "mi": 1609.34, "ft": 0.3048}[c.Unit]
+}
+
+// Check returns the reply error for an impossible circle.
+func (c *Circle) Check() error {
+	switch p := c.Center; {
+	case c.Meters() == 0:
+		return args.Errorf("Invalid GeoFilter unit")
+	case max(p.Lat, -p.Lat) > 90 || max(p.Lon, -p.Lon) > 180:
+		return args.Errorf("Invalid GeoFilter lat/lon")
+	case c.Radius <= 0:
+		return args.Errorf("Invalid GeoFilter radius")
+	}
+	return nil
+}
+
+// Vector is a search by distance.
+type Vector struct {
+	Blob    []byte // a view of the parameter
+	K       int
+	Radius  float64
+	Yield   string      // the name of the distance in results, if it has one
+	Options [][2]string // names and values
+
+	param string
+}

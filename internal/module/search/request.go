@@ -1,0 +1,185 @@
+package search
+
+import (
+	"bytes"
+	"cmp"
+	"math"
+	"slices"
+
+	"sigrun/internal/config"
+	"sigrun/internal/module/search/args"
+	"sigrun/internal/module/search/match"
+	"sigrun/internal/module/search/query"
+	"sigrun/internal/module/search/schema"
+	"sigrun/internal/module/search/text"
+	"sigrun/internal/sys/budget"
+)
+
+// Request is a query with the options that all searching commands share. It holds views of the
+// command's arguments.
+type Request struct {
+	query.Options
+	Query   []byte
+	Scorer  string
+	Expand  bool          // FORMAT EXPAND
+	Timeout int64         // milliseconds; 0 for none
+	Filters []*query.Node // further conditions
+
+	NoWarnings bool // the reply has no place for them
+	Chunk      int  // the rows that a cursor returns at a time; 0 without one
+	Resumed    bool // a cursor goes on: Read must not start over, so it enters all shards first
+
+	keys, fields [][]byte
+	payload      []byte
+	schema       *schema.Schema // unless nil, the one by which the query is understood
+	corpus       *match.Corpus  // nil outside a cluster
+	slop         int
+	inOrder      bool
+	hasLanguage  bool
+	hasDialect   bool
+}
+
+// NewRequest returns a request with the configured defaults.
+func (s *Service) NewRequest(q []byte) *Request {
+	return &Request{
+		Options: query.Options{Dialect: int(s.Config.Int(config.SearchDefaultDialect))},
+		Query:   q, Scorer: s.Config.Text(config.SearchDefaultScorer), Timeout: s.Config.Int(config.SearchTimeout), slop: -1,
+	}
+}
+
+// Option takes the next option if it is one of the shared ones.
+func (r *Request) Option(a *args.Reader) bool {
+	switch {
+	case a.Flag("DIALECT"):
+		r.Dialect, r.hasDialect = int(a.IntOr(1, 4, "Need an argument for DIALECT", "DIALECT requires a non negative integer >=1 and <= 4")), true
+	case a.Flag("PARAMS"):
+		r.parseParams(a)
+	case a.Flag("VERBATIM"):
+		r.Verbatim = true
+	case a.Flag("NOSTOPWORDS"):
+		r.NoStopWords = true
+	case a.Flag("TIMEOUT"):
+		r.Timeout = a.IntOr(0, math.MaxInt64, "Need argument for TIMEOUT", "TIMEOUT requires a non negative integer")
+	case a.Flag("SCORER"):
+		r.Scorer = string(a.Next("SCORER"))
+	case a.Flag("LANGUAGE"):
+		if r.Language, r.hasLanguage = text.ParseLanguage(a.Next("LANGUAGE")); !r.hasLanguage {
+			a.Failf("No such language")
+		}
+	case a.Flag("SLOP"):
+		r.slop = int(a.Int("SLOP", math.MinInt32, math.MaxInt32))
+	case a.Flag("INORDER"):
+		r.inOrder = true
+	case a.Flag("INKEYS"):
+		r.keys = a.List("INKEYS")
+	case a.Flag("INFIELDS"):
+		r.fields = a.List("INFIELDS")
+	case a.Flag("PAYLOAD"):
+		r.payload = a.Next("PAYLOAD")
+	case a.Flag(corpusOption):
+		r.addCorpus(a)
+	case a.Flag("EXPANDER"):
+		r.Expander = string(a.Next("EXPANDER"))
+	case a.Flag("FORMAT"):
+		if !a.More() {
+			a.Failf("Need an argument for FORMAT")
+		} else if r.Expand = a.Flag("EXPAND"); !r.Expand && !a.Flag("STRING") {
+			a.Failf("FORMAT %s is not supported", a.Peek())
+		}
+	default:
+		return a.Flag("WITHCOUNT") || a.Flag("WITHOUTCOUNT") // totals are always exact
+	}
+	return true
+}
+
+func (r *Request) parseParams(a *args.Reader) {
+	list := a.List("PARAMS")
+	if r.Params != nil {
+		a.Failf("Multiple PARAMS are not allowed. Parameters can be defined only once")
+	} else if len(list) == 0 || len(list)%2 != 0 {
+		a.Failf("Parameters must be specified in PARAM VALUE pairs")
+	}
+	for r.Params = map[string][]byte{}; len(list) > 1; list = list[2:] {
+		if _, twice := r.Params[string(list[0])]; twice {
+			a.Failf("Duplicate parameter `%s`", list[0])
+		}
+		r.Params[string(list[0])] = list[1]
+	}
+}
+
+// Keep makes r outlive its command, and keeps the meaning that it has with s.
+func (r *Request) Keep(s *schema.Schema) {
+	r.schema, r.Query, r.payload = s, bytes.Clone(r.Query), bytes.Clone(r.payload)
+	r.keys, r.fields = cloneAll(r.keys), cloneAll(r.fields)
+	for name, value := range r.Params {
+		r.Params[name] = bytes.Clone(value)
+	}
+}
+
+func cloneAll(list [][]byte) [][]byte {
+	list = slices.Clone(list)
+	for i := range list {
+		list[i] = bytes.Clone(list[i])
+	}
+	return list
+}
+
+// allMatches reports whether a JSON path gives all its matches, not only the first.
+func (r *Request) allMatches() bool { return r.Dialect >= 3 || r.Expand }
+
+func (r *Request) checkFormat(json, resp3 bool) error {
+	switch {
+	case !r.Expand:
+	case r.hasDialect && r.Dialect < 3:
+		return args.Errorf("EXPAND format requires dialect 3 or greater")
+	case !resp3:
+		return args.Errorf("EXPAND format is only supported with RESP3")
+	case !json:
+		return args.Errorf("EXPAND format is only supported with JSON")
+	}
+	return nil
+}
+
+// Parse returns the tree of the query and its filters.
+func (r *Request) Parse(s *schema.Schema, b *budget.Budget) (*query.Node, error) {
+	s = cmp.Or(r.schema, s)
+	if !r.hasLanguage {
+		r.Language = s.Language
+	}
+	if len(r.Query) > query.MaxBytes {
+		return nil, args.Errorf("The query is too long")
+	}
+	root, err := query.Parse(string(r.Query), s, &r.Options, b)
+	if err != nil || len(r.Filters) == 0 {
+		return root, err
+	}
+	return root.Narrow(r.Filters), nil
+}
+
+// mask is the fields in which words may stand.
+func (r *Request) mask(s *schema.Schema) (m schema.Mask) {
+	if len(r.fields) == 0 {
+		return schema.AllFields
+	}
+	for _, name := range r.fields {
+		m = m.Or(s.MaskOf(string(name)))
+	}
+	return m
+}
+
+// corpusOption passes the statistics of all shards: documents, length, count, (term, documents)...
+const corpusOption = "_CORPUS"
+
+// addCorpus adds what corpusWords has written.
+func (r *Request) addCorpus(a *args.Reader) {
+	if r.corpus == nil {
+		r.corpus = &match.Corpus{Terms: map[string]int{}, Complete: true}
+	}
+	count := func() int { return int(a.Int(corpusOption, 0, math.MaxInt>>16)) }
+	r.corpus.Documents += count()
+	r.corpus.Length += count()
+	for n := count(); n > 0 && a.Err() == nil; n-- {
+		term := string(a.Next(corpusOption))
+		r.corpus.Terms[term] += count()
+	}
+}

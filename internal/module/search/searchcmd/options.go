@@ -1,0 +1,217 @@
+package searchcmd
+
+import (
+	"math"
+	"slices"
+	"strings"
+
+	"sigrun/internal/command"
+	"sigrun/internal/datatype/geo"
+	"sigrun/internal/module/search"
+	"sigrun/internal/module/search/args"
+	"sigrun/internal/module/search/query"
+	"sigrun/internal/module/search/schema"
+	"sigrun/internal/module/search/text"
+)
+
+// searchArgs is FT.SEARCH parsed.
+type searchArgs struct {
+	request       *search.Request
+	offset, count int
+	sortBy        []byte // nil: by score
+	descending    bool
+	returned      []returned // nil: the whole document
+
+	noContent, scores, payloads, sortKeys, explain bool
+
+	highlights []treatment[text.Tags]
+	summaries  []treatment[text.Summary]
+}
+
+type returned struct{ path, name []byte }
+
+// treatment is a HIGHLIGHT or SUMMARIZE clause.
+type treatment[T any] struct {
+	fields [][]byte // none: all
+	how    T
+}
+
+// treatmentOf returns what the last clause says that covers a field.
+func treatmentOf[T any](all []treatment[T], field []byte) (how T, ok bool) {
+	for _, t := range all {
+		if len(t.fields) == 0 || slices.ContainsFunc(t.fields, func(f []byte) bool { return string(f) == string(field) }) {
+			how, ok = t.how, true
+		}
+	}
+	return how, ok
+}
+
+func checkFields[T any](all []treatment[T], s *schema.Schema) error {
+	for _, t := range all {
+		for _, name := range t.fields {
+			if s.Field(string(name)) == nil {
+				return args.Errorf("No such property `%s`", name)
+			}
+		}
+	}
+	return nil
+}
+
+func (s *searchArgs) parse(a *args.Reader, maxResults int) {
+	for s.count = min(10, maxResults); a.More(); {
+		switch {
+		case a.Flag("NOCONTENT"):
+			s.noContent = true
+		case a.Flag("LIMIT"):
+			s.parseLimit(a, maxResults)
+		case a.Flag("RETURN"):
+			s.parseReturn(a)
+		case a.Flag("SORTBY"):
+			s.parseSortBy(a)
+		case s.request.Option(a):
+		case a.Flag("WITHSCORES"):
+			s.scores = true
+		case a.Flag("WITHPAYLOADS"):
+			s.payloads = true
+		case a.Flag("WITHSORTKEYS"):
+			s.sortKeys = true
+		case a.Flag("EXPLAINSCORE"):
+			s.explain = true
+		case a.Flag("FILTER"):
+			s.request.Filters = append(s.request.Filters, parseFilter(a))
+		case a.Flag("GEOFILTER"):
+			s.request.Filters = append(s.request.Filters, parseGeoFilter(a))
+		case a.Flag("HIGHLIGHT"):
+			s.highlights = append(s.highlights, parseTreatment(a, "HIGHLIGHT", parseTags))
+		case a.Flag("SUMMARIZE"):
+			s.summaries = append(s.summaries, parseTreatment(a, "SUMMARIZE", parseSummary))
+		case a.Flag("ADDSCORES"):
+			a.Failf("ADDSCORES is not supported on FT.SEARCH")
+		default:
+			a.Unknown()
+		}
+	}
+	if s.explain && !s.scores {
+		a.Failf("EXPLAINSCORE must be accompanied with WITHSCORES")
+	}
+}
+
+func (s *searchArgs) parseLimit(a *args.Reader, maxResults int) {
+	const bad = "LIMIT needs two numeric arguments"
+	if a.Left() < 2 {
+		a.Failf("LIMIT requires two arguments")
+	}
+	switch s.offset, s.count = int(a.IntOr(0, math.MaxInt, bad, bad)), int(a.IntOr(0, math.MaxInt, bad, bad)); {
+	case s.count == 0:
+		s.offset = 0
+	case s.count > maxResults:
+		a.Failf("LIMIT exceeds maximum of %d", maxResults)
+	case s.offset > maxResults:
+		a.Failf("OFFSET exceeds maximum of %d", maxResults)
+	}
+}
+
+func (s *searchArgs) parseSortBy(a *args.Reader) {
+	if s.sortBy != nil {
+		a.Failf("Multiple SORTBY steps are not allowed")
+	} else if !a.More() {
+		a.Failf("Bad SORTBY arguments")
+	}
+	if s.sortBy, s.descending = a.Next(""), !a.Flag("ASC") && a.Flag("DESC"); a.Flag("MAX") {
+		a.Failf("SORTBY MAX is not supported by FT.SEARCH")
+	}
+}
+
+func (s *searchArgs) parseReturn(a *args.Reader) {
+	names, seen := args.New(a.List("RETURN")), map[string]bool{}
+	for s.returned = make([]returned, 0, names.Left()); names.More(); {
+		path := names.Next("")
+		r := returned{path, path}
+		if names.Flag("AS") {
+			if r.name = names.Next(""); names.Err() != nil {
+				a.Failf("RETURN path AS name - must be accompanied with NAME")
+			} else if command.Is(r.name, "as") {
+				a.Failf("Alias for RETURN cannot be `AS`")
+			}
+		}
+		if !seen[string(r.name)] {
+			s.returned, seen[string(r.name)] = append(s.returned, r), true
+		}
+	}
+	s.noContent = s.noContent || len(s.returned) == 0
+}
+
+func parseFilter(a *args.Reader) *query.Node {
+	if a.Left() < 3 {
+		a.Failf("FILTER requires 3 arguments")
+	}
+	bound := func(side string) (float64, bool) {
+		x, open, err := query.ParseBound(string(a.Next("")), side)
+		a.Fail(err)
+		return x, open
+	}
+	n := query.New(query.Between)
+	n.Field = string(a.Next(""))
+	n.Range.Min, n.Range.OpenMin = bound("lower")
+	n.Range.Max, n.Range.OpenMax = bound("upper")
+	return n
+}
+
+func parseGeoFilter(a *args.Reader) *query.Node {
+	if a.Left() < 5 {
+		a.Failf("GEOFILTER requires 5 arguments")
+	}
+	n := query.New(query.Near)
+	n.Field = string(a.Next(""))
+	n.Circle = &query.Circle{Center: geo.Point{Lon: a.Float("<lon>"), Lat: a.Float("<lat>")}, Radius: a.Float("<radius>")}
+	unit := a.Next("")
+	if n.Circle.Unit = strings.ToLower(string(unit)); n.Circle.Meters() == 0 {
+		a.Failf("Unknown distance unit %s", unit)
+	}
+	a.Fail(n.Circle.Check())
+	return n
+}
+
+func parseTreatment[T any](a *args.Reader, keyword string, parse func(*args.Reader) T) (t treatment[T]) {
+	trial := *a
+	if trial.Flag("FIELDS") {
+		t.fields = trial.List("")
+	}
+	if t.how = parse(&trial); trial.Err() != nil {
+		a.Failf("Bad arguments for %s", keyword)
+	} else {
+		*a = trial
+	}
+	return t
+}
+
+// marker takes a tag or a separator. Replies repeat it for each word, so its size is bounded.
+func marker(a *args.Reader) []byte {
+	if len(a.Peek()) > 256 {
+		a.Bad("", args.OutOfBounds)
+	}
+	return a.Next("")
+}
+
+func parseTags(a *args.Reader) text.Tags {
+	if a.Flag("TAGS") {
+		return text.Tags{Open: marker(a), Close: marker(a)}
+	}
+	return text.Tags{Open: []byte("<b>"), Close: []byte("</b>")}
+}
+
+func parseSummary(a *args.Reader) text.Summary {
+	s := text.Summary{Fragments: 3, Words: 20, Separator: []byte("... ")}
+	for {
+		switch {
+		case a.Flag("FRAGS"):
+			s.Fragments = int(a.Int("", 0, math.MaxInt32))
+		case a.Flag("LEN"):
+			s.Words = int(a.Int("", 0, math.MaxInt32))
+		case a.Flag("SEPARATOR"):
+			s.Separator = marker(a)
+		default:
+			return s
+		}
+	}
+}

@@ -1,0 +1,168 @@
+package searchcmd
+
+import (
+	"bufio"
+	"bytes"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/command"
+	"sigrun/internal/command/catalog"
+	"sigrun/internal/config"
+	"sigrun/internal/datatype/hash/hashcmd"
+	"sigrun/internal/module/search"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/offheap"
+	"sigrun/internal/testkit"
+)
+
+// rig runs commands on any number of goroutines, the way that loops do.
+type rig struct {
+	*search.Service
+	table *command.Table
+}
+
+func newRig(t testing.TB) *rig {
+	ks, err := keyspace.New(keyspace.Options{Databases: 1, Shards: 4})
+	testkit.NoError(t, err)
+	s := search.New(search.Options{Keyspace: ks, Config: config.New(config.Options{}), Clock: clock.NewManual(0), Scanned: func() {},
+		Logf: func(logs.Level, string, ...any) {}})
+	t.Cleanup(func() {
+		s.Close()
+		testkit.NoError(t, ks.Close())
+	})
+	handlers := Handlers(s, nil)
+	maps.Copy(handlers, hashcmd.Handlers())
+	table, err := command.NewTable(catalog.Specs(), handlers)
+	testkit.NoError(t, err)
+	return &rig{s, table}
+}
+
+// loop returns a function that runs its lines as one transaction, and returns their replies.
+func (r *rig) loop() func(lines ...string) string {
+	gate := r.Keyspace.NewGate()
+	c := &command.Ctx{Tx: r.Keyspace.NewTxn(gate, nil), W: &resp.Writer{}, Settings: &command.Settings{MaxBulk: 1 << 20, Limits: r.Config.Limits()}}
+	begin := func(line string) {
+		argv := bytes.Fields([]byte(line))
+		c.Begin(r.table.LookupReplayed(argv[0]), argv)
+		c.Keys = new(command.KeyFinder).Find(c.Spec, argv)
+	}
+	return func(lines ...string) string {
+		gate.Enter()
+		defer gate.Leave()
+		var keys []keyspace.Key
+		for _, line := range lines {
+			begin(line)
+			keys = append(keys, c.Keys...)
+		}
+		if c.W.Buf = c.W.Buf[:0]; c.Spec.Is(command.AllShards) {
+			c.Tx.EnterAll()
+		} else if len(keys) > 0 {
+			c.Tx.Enter(keys)
+		}
+		defer c.Tx.Leave()
+		for _, line := range lines {
+			begin(line)
+			if err := c.Spec.Run(c); err != nil {
+				c.W.Error(err.Error())
+			}
+		}
+		return string(c.W.Buf)
+	}
+}
+
+// Each writer moves its token from document to document. A search must find every token once, in
+// a document that has it.
+func TestSearchesSeeWholeTransactions(t *testing.T) {
+	r := newRig(t)
+	do := r.loop()
+	do("FT.CREATE i SCHEMA g TAG")
+	do("HSET a0 g token", "HSET b0 g token")
+	var running sync.WaitGroup
+	for _, name := range []string{"a", "b"} {
+		write, read := r.loop(), r.loop()
+		running.Go(func() {
+			for i := range 2000 {
+				write(fmt.Sprintf("HSET %s%d g none", name, i%9), fmt.Sprintf("HSET %s%d g token", name, (i+1)%9))
+			}
+		})
+		running.Go(func() {
+			for i := 0; i < 2000 && !t.Failed(); i++ {
+				if got := read("FT.SEARCH i @g:{token}"); !strings.HasPrefix(got, "*5\r\n:2\r\n") || strings.Count(got, "token") != 2 {
+					t.Errorf("found %q", got)
+				}
+			}
+		})
+	}
+	running.Wait()
+	do("FT.DROPINDEX i DD")
+	testkit.Eventually(t, "the memory to be freed", func() bool { return r.Keyspace.Used() == r.Keyspace.UsedFor(offheap.Tables) })
+}
+
+// Every command survives the loss of any argument, and an odd value in its place.
+func TestDamagedCommands(t *testing.T) {
+	do := newRig(t).loop()
+	for _, line := range []string{
+		"FT.CREATE i PREFIX 1 k STOPWORDS 1 x SCORE 1 SCHEMA t TEXT WEIGHT 2 g TAG SEPARATOR , n NUMERIC l GEO v VECTOR HNSW 8 TYPE INT8 DIM 2 DISTANCE_METRIC IP M 4",
+		"HSET k t one,two,three g a n 1 l 1,1 v ab",
+		"FT.PROFILE i SEARCH LIMITED QUERY one|tw* LIMIT 0 1 RETURN 3 t AS t SORTBY n DESC WITHSORTKEYS SLOP 1 INKEYS 1 k INFIELDS 1 t TIMEOUT 9",
+		"FT.SEARCH i two FILTER n 0 2 GEOFILTER l 1 1 1 km SUMMARIZE FIELDS 1 t FRAGS 1 LEN 2 HIGHLIGHT TAGS a b WITHSCORES EXPLAINSCORE",
+		"FT.SEARCH i one=>[KNN$k@v$b,EF_RUNTIME$e,HYBRID_POLICY,BATCHES] DIALECT 2 PARAMS 6 k 1 b ab e 1",
+		"FT.SEARCH i @v:[VECTOR_RANGE$r$b]=>{$epsilon:$e} DIALECT 2 PARAMS 6 r 1 b ab e 1",
+		"FT.SPELLCHECK i onn DISTANCE 2 DIALECT 1",
+	} {
+		words := strings.Fields(line)
+		for i := 2; i < len(words); i++ {
+			for _, odd := range []string{"", "0", "-1", "0.5", "x", "inf", "2147483647", "9223372036854775807"} {
+				got := do(strings.Join(slices.Concat(words[:i], []string{odd}, words[i+1:]), " "))
+				if reply, err := testkit.ReadReply(bufio.NewReader(strings.NewReader(got))); err != nil || len(reply.Raw) != len(got) {
+					t.Fatalf("%s with %q as argument %d: %q", line, odd, i, got)
+				}
+				if words[0] == "FT.CREATE" {
+					do("FT.DROPINDEX i")
+				}
+			}
+		}
+		if got := do(line); got[0] == '-' {
+			t.Fatalf("%s: %s", line, got)
+		}
+	}
+}
+
+func TestFilterReadsEachFieldOnce(t *testing.T) {
+	r := newRig(t)
+	r.loop()("FT.CREATE i FILTER @a==@b||@a==@a||@b SCHEMA a TEXT")
+	if n := len(r.Named(0, []byte("i")).Schema().Filter.Inputs); n != 2 {
+		t.Errorf("%d inputs", n)
+	}
+}
+
+func TestFormsForReplicasCanBeRepeated(t *testing.T) {
+	do := newRig(t).loop()
+	for _, line := range []string{
+		"FT._CREATEIFNX i SCHEMA a TEXT", "FT._ALTERIFNX i SCHEMA ADD path AS name TAG", "FT._ALIASADDIFNX a i",
+		"FT._ALIASDELIFX a", "FT._DROPINDEXIFX i",
+	} {
+		if got := do(line, line); got != strings.Repeat("+OK\r\n", 2) {
+			t.Errorf("%s twice: %q", line, got)
+		}
+	}
+}
+
+func TestNoAnswerDuringALoad(t *testing.T) {
+	r := newRig(t)
+	r.Suspend()
+	do := r.loop()
+	do("FT.CREATE i SCHEMA t TEXT")
+	do("HSET k t word")
+	if got := do("FT.SEARCH i word"); got[0] != '-' {
+		t.Errorf("got %q", got)
+	}
+}

@@ -1,0 +1,122 @@
+package suggest
+
+import (
+	"bytes"
+	"cmp"
+	"math"
+	"slices"
+	"unicode/utf8"
+
+	"sigrun/internal/sys/offheap"
+)
+
+// typoWeight is what is left of the score of an entry that needs an edit.
+const typoWeight = 1 / (math.E * math.E)
+
+// search is one call of Complete.
+type search struct {
+	d      Dictionary
+	prefix []byte
+	most   int
+	found  []Entry
+	floor  float32 // once there are enough entries: the score to beat
+	full   bool
+}
+
+// Complete returns the best entries that begin with prefix in any case, up to most, which
+// is positive. With fuzzy, the prefix may be wrong by one edit.
+//
+// Their scores are those of Redis Search. An entry's own score is divided by the root of 1
+// plus the difference in length, and an entry that equals the prefix has the score 2^31.
+// Equal scores come in the dictionary's order.
+func (d Dictionary) Complete(prefix []byte, fuzzy bool, most int) []Entry {
+	s := search{d: d, prefix: bytes.ToLower(prefix), most: most}
+	stems := [][]byte{s.prefix}
+	if fuzzy {
+		stems = s.variants()
+	}
+	if e, ok := d.Get(s.prefix); ok {
+		e.Score = s.discount(math.MaxInt32, utf8.RuneCount(e.Text))
+		s.found = append(s.found, e)
+	}
+	for _, stem := range stems {
+		s.visit(d.head().top, stem)
+	}
+	s.settle()
+	return s.found
+}
+
+// variants lists the prefixes within one edit that may occur, in order. None begins with
+// another.
+func (s *search) variants() (stems [][]byte) {
+	all := [][]byte{s.prefix}
+	for i, typed := range string(s.prefix) {
+		head, tail := s.prefix[:i], s.prefix[i+utf8.RuneLen(typed):]
+		all = append(all, slices.Concat(head, tail))
+		for from := slices.Concat(head, []byte{0}); len(tail) > 0; {
+			link := s.d.seek(key{lower: from}, 0)
+			if link == nil || !bytes.HasPrefix(s.d.at(*link).key().lower, head) {
+				break
+			}
+			branch := s.d.at(*link).key().lower
+			_, size := utf8.DecodeRune(branch[i:])
+			branch = branch[:i+size]
+			all = append(all, slices.Concat(branch, tail), slices.Concat(branch, s.prefix[i:]))
+			from = slices.Concat(branch, []byte{0xff}) // no byte of UTF-8 is as great
+		}
+	}
+	slices.SortFunc(all, bytes.Compare)
+	for _, stem := range all {
+		if len(stems) == 0 || !bytes.HasPrefix(stem, stems[len(stems)-1]) {
+			stems = append(stems, stem)
+		}
+	}
+	return stems
+}
+
+// discount measures the prefix in bytes and the entry in characters, as Redis Search does.
+func (s *search) discount(score float32, runes int) float32 {
+	return float32(float64(score) / math.Sqrt(1+math.Abs(float64(runes-len(s.prefix)))))
+}
+
+// visit offers the entries of a subtree that begin with stem, in order.
+func (s *search) visit(r offheap.Ref, stem []byte) {
+	if r == 0 {
+		return
+	}
+	n := s.d.at(r)
+	if s.full && s.discount(max(n.best, 0), max(int(n.shortestRunes), len(s.prefix))) <= s.floor {
+		return
+	}
+	lower := n.key().lower
+	order := bytes.Compare(lower[:min(len(lower), len(stem))], stem)
+	if order >= 0 {
+		s.visit(n.child[0], stem)
+	}
+	if order == 0 {
+		s.offer(n)
+	}
+	if order <= 0 {
+		s.visit(n.child[1], stem)
+	}
+}
+
+func (s *search) offer(n *node) {
+	e := n.entry()
+	if !bytes.HasPrefix(n.key().lower, s.prefix) {
+		e.Score = float32(float64(e.Score) * typoWeight)
+	}
+	if e.Score = s.discount(e.Score, int(n.runes)); s.full && e.Score <= s.floor || bytes.Equal(e.Text, s.prefix) {
+		return
+	}
+	if s.found = append(s.found, e); len(s.found)/2 >= s.most {
+		s.settle()
+	}
+}
+
+func (s *search) settle() {
+	slices.SortStableFunc(s.found, func(a, b Entry) int { return cmp.Compare(b.Score, a.Score) })
+	if len(s.found) >= s.most {
+		s.found, s.floor, s.full = s.found[:s.most], s.found[s.most-1].Score, true
+	}
+}

@@ -1,0 +1,57 @@
+package search
+
+import (
+	"sigrun/internal/module/search/index"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/value"
+)
+
+// writer indexes the documents of one transaction.
+type writer struct {
+	service *Service
+	room    index.Room // what is left
+	memory  Memory     // at the start
+}
+
+func newWriter(s *Service) writer {
+	m := s.Memory()
+	return writer{s, m.writeRoom(), m}
+}
+
+// apply locks ix, and makes it agree with the changed keys that it covers.
+func (w *writer) apply(ix *Index, changes keyspace.Changes) {
+	ix.Lock()
+	defer ix.Unlock()
+	began := w.service.Clock.Mono()
+	for db, k := range changes.Keys {
+		if db != ix.db || !ix.Schema().Covers(k.B) {
+			continue
+		}
+		if o, ok := changes.Stored(db, k); ok {
+			w.put(ix, o, changes.Now())
+		} else {
+			ix.Delete(k.B)
+			ix.deferred.remove(w.service, k.B)
+			ix.scan.Load().changed(k.B)
+		}
+	}
+	if w.memory.tight() {
+		index.Shed(ix.Index)
+	}
+	ix.Usage.use(changes.Now())
+	ix.Usage.Nanos.Add(w.service.Clock.Mono() - began)
+}
+
+// put indexes o in a locked index, or defers that if the server is out of memory.
+func (w *writer) put(ix *Index, o value.Object, now int64) {
+	key := o.Rec.Key()
+	grown, done := place(ix, o, now, w.room, w.memory)
+	if !done {
+		ix.Delete(key)
+		ix.deferred.add(w.service, string(key), w.memory)
+		return
+	}
+	w.room = index.Room{Kept: w.room.Kept - grown, Peak: w.room.Peak - grown}
+	ix.deferred.remove(w.service, key)
+	ix.scan.Load().changed(key)
+}

@@ -1,0 +1,117 @@
+package tscmd
+
+import (
+	"sigrun/internal/command"
+	"sigrun/internal/module/timeseries/series"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/offheap"
+)
+
+// backfill lets TS.MADD compute a bucket twice for many late samples, instead of once for each.
+//
+// The first sample of a gap goes through the rules as usual. Further new samples in the same buckets
+// are only stored, and the rules catch up before anything else happens to the series or to a
+// destination. That leaves the same data as adding the samples one by one.
+type backfill struct {
+	c     *command.Ctx
+	gaps  []*gap // in the order of the command
+	byRef map[offheap.Ref]*gap
+}
+
+// gap is where a series is being filled: in the bucket that each of its rules has around a time.
+type gap struct {
+	s     named
+	time  int64
+	stale bool // the rules have not seen all samples
+}
+
+// covers reports whether a sample at time t is late, and in the buckets of g.
+func (g *gap) covers(t int64) bool {
+	for _, r := range g.s.Rules() {
+		if first, last := r.Around(g.time); t < first || t > last {
+			return false
+		}
+	}
+	newest, _ := g.s.Last()
+	return t < newest.Time
+}
+
+// insert stores a in s, which is open in m, if it is a new sample in the gap of s. It reports
+// whether it did.
+func (b *backfill) insert(m *keyspace.Mutable, s named, a *addition) bool {
+	g := b.byRef[s.Ref]
+	if g == nil || !g.covers(a.Time) || !b.c.Budget().Work(stepsPerRule*len(s.Rules())) {
+		return false
+	}
+	if s.Put(a.Sample, series.Block) != series.Amended {
+		return false
+	}
+	m.Changed(1)
+	a.outcome, a.inserted = series.Amended, true
+	if !g.stale {
+		g.stale = true
+		// The rules have to catch up in any case, so a refusal stops only the next sample.
+		cascade{c: b.c, origin: s.Ref}.afford(s, a.Time)
+	}
+	return true
+}
+
+// before ends the gaps that matter to a sample which goes into s in the usual way.
+func (b *backfill) before(s named) {
+	if len(b.gaps) == 0 {
+		return
+	}
+	if _, isDestination := s.Source(); isDestination {
+		b.finish()
+	} else if g := b.byRef[s.Ref]; g != nil {
+		b.catchUp(g)
+		delete(b.byRef, s.Ref)
+	}
+}
+
+// after follows a sample that went into s in the usual way, and may begin a gap with it.
+func (b *backfill) after(s named, a *addition) {
+	switch {
+	case a.changed() && !a.ignoresPolicy():
+		// Replicas get another command from here on. Their work must not exceed what was charged.
+		b.finish()
+	case a.inserted && b.mayPostpone(s, a.Time):
+		if b.byRef == nil {
+			b.byRef = map[offheap.Ref]*gap{}
+		}
+		g := &gap{s: s, time: a.Time}
+		b.gaps, b.byRef[s.Ref] = append(b.gaps, g), g
+	}
+}
+
+// mayPostpone reports whether only the last result of each rule of s at time t matters. In a
+// chain, the results in between can leave a trace.
+func (b *backfill) mayPostpone(s named, t int64) bool {
+	if _, isDestination := s.Source(); isDestination || len(s.Rules()) == 0 {
+		return false
+	}
+	for r, key := range s.EachRule {
+		if r.Holds(t) {
+			continue
+		}
+		if d, ok := s.destination(b.c, key); ok && len(d.Rules()) > 0 {
+			return false
+		}
+	}
+	return true
+}
+
+func (b *backfill) catchUp(g *gap) {
+	if g.stale {
+		g.stale = false
+		cascade{c: b.c, origin: g.s.Ref, depth: 1}.feed(g.s, series.Sample{Time: g.time}, true)
+	}
+}
+
+// finish brings all rules up to date, and ends all gaps.
+func (b *backfill) finish() {
+	for _, g := range b.gaps {
+		b.catchUp(g)
+	}
+	b.gaps, b.byRef = nil, nil
+}

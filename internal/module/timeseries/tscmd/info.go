@@ -1,0 +1,88 @@
+package tscmd
+
+import (
+	"strings"
+
+	"sigrun/internal/command"
+	"sigrun/internal/module/timeseries/series"
+	"sigrun/internal/net/resp"
+)
+
+// field writes a name, and returns w for its value.
+func field(w *resp.Writer, name string) *resp.Writer {
+	w.SimpleString(name)
+	return w
+}
+
+// runInfo answers TS.INFO key [DEBUG].
+func runInfo(c *command.Ctx) error {
+	if len(c.Argv) > 3 {
+		return command.ErrArity(c.Spec)
+	}
+	widenIfLinked(c)
+	s, err := read(c, c.Keys[0])
+	if err != nil {
+		return err
+	}
+	w, v, o, debug := c.W, s.View(), s.Options(), words(c.Argv[2:]).has("debug")
+	if debug {
+		w.Map(16)
+	} else {
+		w.Map(14)
+	}
+	var first [1]series.Sample
+	v.Append(first[:0], 0, 1)
+	last, _ := s.Last()
+	field(w, "totalSamples").Int(int64(v.Len()))
+	field(w, "memoryUsage").Int(int64(s.Size()))
+	field(w, "firstTimestamp").Int(first[0].Time)
+	field(w, "lastTimestamp").Int(last.Time)
+	field(w, "retentionTime").Int(o.Retention)
+	field(w, "chunkCount").Int(int64(v.NumChunks()))
+	field(w, "chunkSize").Int(int64(o.ChunkSize))
+	field(w, "chunkType").SimpleString(encodingName(o))
+	if field(w, "duplicatePolicy"); o.Policy == 0 {
+		w.Null()
+	} else {
+		w.SimpleString(o.Policy.String())
+	}
+	writeLabels(field(w, "labels"), s.Labels())
+	writeLinks(c, s)
+	field(w, "ignoreMaxTimeDiff").Int(o.IgnoreTime)
+	field(w, "ignoreMaxValDiff").Double(o.IgnoreValue)
+	if debug {
+		field(w, "keySelfName").Bulk(s.key.B)
+		writeChunks(field(w, "Chunks"), v)
+	}
+	return nil
+}
+
+func writeLinks(c *command.Ctx, s named) {
+	w := field(c.W, "sourceKey")
+	if from, r := s.source(c); r == nil {
+		w.Null()
+	} else {
+		w.Bulk(from.key.B)
+	}
+	links := s.liveLinks(c)
+	beginEntries(field(w, "rules"), len(links))
+	for _, l := range links {
+		beginEntry(w, l.Key, 3, 0)
+		w.Int(l.Duration)
+		w.SimpleString(strings.ToUpper(l.State.Kind.String()))
+		w.Int(l.Align)
+	}
+}
+
+func writeChunks(w *resp.Writer, v series.View) {
+	w.Array(v.NumChunks())
+	for i := range v.NumChunks() {
+		chunk := v.Chunk(i)
+		w.Map(5)
+		field(w, "startTimestamp").Int(chunk.First)
+		field(w, "endTimestamp").Int(chunk.Last)
+		field(w, "samples").Int(int64(chunk.Len()))
+		field(w, "size").Int(int64(chunk.Size()))
+		field(w, "bytesPerSample").Double(float64(chunk.Size()) / float64(max(1, chunk.Len())))
+	}
+}

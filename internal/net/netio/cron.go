@@ -1,0 +1,68 @@
+package netio
+
+import (
+	"time"
+
+	"sigrun/internal/sys/bigbuf"
+)
+
+const (
+	// farewellTime is how long a peer may take nothing of a connection's last output.
+	farewellTime = 10 * time.Second
+	// promiseTime is how long a promise may block a connection once the disk has failed.
+	promiseTime = time.Second
+	// trimEvery is how often idle buffers go back to the system.
+	trimEvery = time.Second
+)
+
+// cron calls the handler's Cron, ends connections that are stuck, and returns memory that a
+// burst has left.
+func (l *Loop) cron() {
+	l.srv.handler.Cron(l)
+	now := l.srv.opts.Clock.Mono()
+	l.endUnkeptPromises(now)
+	l.intake.advance(l)
+	// What has been queued before in this turn lies in Out until its end.
+	if now >= l.trimAt && len(l.segs) == 0 && len(l.Out) == 0 {
+		l.trimAt = now + int64(trimEvery)
+		l.Out = l.arena.Shrink(l.Out)
+		if l.Index == 0 {
+			bigbuf.Trim()
+		}
+	}
+	if now >= l.staleAt {
+		l.staleAt = now + int64(farewellTime)
+		l.endStaleFarewells()
+	}
+}
+
+// endUnkeptPromises closes connections whose next output is a promise that ReleaseReads passed
+// over promiseTime ago. Neither that reply nor an error would be true, and no later reply may
+// overtake it. A closed connection tells the client just that: the outcome is unknown. The same
+// goes for a promise from an earlier term of the lease.
+func (l *Loop) endUnkeptPromises(now int64) {
+	p := l.srv.passed()
+	for _, c := range l.held {
+		switch {
+		case c.revoked():
+			c.Close(ErrRevoked)
+		case c.out != nil && c.out.Overdue(p, now, int64(promiseTime)):
+			c.Close(ErrUnkept)
+		}
+	}
+}
+
+// endStaleFarewells closes connections whose peer has not taken any of their last
+// output since the last call: such a one could stay for ever.
+func (l *Loop) endStaleFarewells() {
+	l.Conns(func(c *Conn) bool {
+		if c.is(isFlushing) && !c.is(isHeld) {
+			if left := c.Pending(); left == c.want {
+				c.Close(ErrStale)
+			} else {
+				c.want = left
+			}
+		}
+		return true
+	})
+}

@@ -1,0 +1,129 @@
+package netio
+
+import (
+	"errors"
+	"runtime"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/sys/offheap"
+)
+
+// Handler is what loops drive. For one Loop its methods are never called
+// concurrently; for two loops they are. They must not block.
+type Handler interface {
+	// Open announces a new connection, on its loop. It may Write to it and close it.
+	Open(c *Conn)
+	// Tick hands over all connections of a turn that have input in Conn.In. The handler
+	// consumes with Conn.Discard and answers with Loop.Queue or Conn.Write. The slice
+	// belongs to the loop and is valid only during the call.
+	Tick(l *Loop, ready []*Conn)
+	// Backlog is called after the writes of a turn in which c had output, if some
+	// of it could not be sent. It may close c; it must not write to it.
+	Backlog(c *Conn)
+	// Drained follows Backlog once nothing of c's output is unsent any more.
+	Drained(c *Conn)
+	// Moved reports that c left from and lives on c.Loop() now, whose goroutine makes this
+	// call.
+	Moved(c *Conn, from *Loop)
+	// Closed reports that c is gone. err is nil after Conn.CloseAfterFlush, io.EOF when
+	// the peer closed, else the cause.
+	Closed(c *Conn, err error)
+	// Cron is called about every Options.CronEvery on each loop that is awake:
+	// loop 0 and all that own connections.
+	Cron(l *Loop)
+	// Message delivers what was given to Loop.Post or Conn.Post.
+	Message(l *Loop, m any)
+}
+
+// Mover may be implemented by a Handler that wants a say in moves.
+type Mover interface {
+	// Moving is called on c's loop before c moves to another one, with nothing of
+	// c unsent by barrier. If it returns false c stays.
+	Moving(c *Conn, to *Loop) bool
+}
+
+// Driver selects how sockets are served.
+type Driver uint8
+
+const (
+	DriverAuto  Driver = iota // epoll where it exists, else net
+	DriverEpoll               // event loops over epoll; Linux only
+	DriverNet                 // goroutines over net.Conn
+)
+
+// Options configure New. Only Handler is required.
+type Options struct {
+	Handler Handler
+	Driver  Driver
+	// Loops is the number of loops that serve sockets, by default one per CPU.
+	Loops int
+	// NetLoops is the number of loops that serve Attach and Serve beside the epoll
+	// driver, by default 1. The net driver has no such: there Loops serve all.
+	NetLoops int
+	// ActiveMax bounds the number of loops among which connections are spread as
+	// load demands; by default Loops.
+	ActiveMax int
+	// Fixed spreads connections over all loops in turn, whatever the load. See Server.SetFixed.
+	Fixed bool
+	// CronEvery is the period of Handler.Cron, by default 100 ms.
+	CronEvery time.Duration
+	// Space, if set, lends the blocks that large values are read into; see Conn.Expect. It must
+	// outlive the server.
+	Space *offheap.Space
+	// Intake, if set, returns how many bytes the large requests that are still arriving should take
+	// together; 0 is no limit. The epoll driver lets further ones wait, for two seconds at most.
+	// Any loop may call it.
+	Intake func() int
+	// Clock is clock.Real by default. It paces Cron; it never decides about I/O.
+	Clock clock.Clock
+	// Handshakes bounds the TLS handshakes that compute at the same time, by default
+	// half as many as there are CPUs.
+	Handshakes int
+	// HandshakeTime is how long a TLS handshake may take, without the time that it waits
+	// for its turn to compute; by default 10 s.
+	HandshakeTime time.Duration
+	// HandshakeFailed, if set, receives the error and both addresses of a failed TLS
+	// handshake. It runs on the handshake's goroutine.
+	HandshakeFailed func(err error, remote, local string)
+	// AcceptFailed, if set, receives accept errors, on the accepting goroutine and at most
+	// about ten times a second per listener.
+	AcceptFailed func(err error)
+}
+
+// Errors that Handler.Closed and this package's functions report.
+var (
+	ErrServerClosed = errors.New("netio: server closed")
+	ErrNoEpoll      = errors.New("netio: this build has no epoll driver")
+	ErrStale        = errors.New("netio: the peer is not reading its remaining output")
+	ErrUnkept       = errors.New("netio: a reply waits for a write that the disk refuses")
+	ErrRevoked      = errors.New("netio: a reply acknowledges a write that a failover may have lost")
+)
+
+func (o Options) withDefaults() Options {
+	if o.Loops <= 0 {
+		o.Loops = runtime.GOMAXPROCS(0)
+	}
+	if o.NetLoops <= 0 {
+		o.NetLoops = 1
+	}
+	if o.ActiveMax <= 0 || o.ActiveMax > o.Loops {
+		o.ActiveMax = o.Loops
+	}
+	if o.CronEvery <= 0 {
+		o.CronEvery = 100 * time.Millisecond
+	}
+	if o.Handshakes <= 0 {
+		o.Handshakes = max(1, runtime.GOMAXPROCS(0)/2)
+	}
+	if o.HandshakeTime <= 0 {
+		o.HandshakeTime = 10 * time.Second
+	}
+	if o.Clock == nil {
+		o.Clock = clock.Real
+	}
+	if o.Driver == DriverAuto {
+		o.Driver = defaultDriver
+	}
+	return o
+}

@@ -1,0 +1,275 @@
+// Package outq is the queue of a connection's unsent output: copied bytes, ranges of an arena
+// and shared bytes, in order, with the barriers that hold some of them back. It does no I/O.
+package outq
+
+import (
+	"slices"
+	"sync"
+
+	"sigrun/internal/sys/bigbuf"
+)
+
+// chunkSize is the size of an output queue's usual chunk, in bytes.
+const chunkSize = 16 << 10
+
+// chunkMax bounds the chunks that hold larger writes. From adoptMin on a range of an
+// arena is not copied to the queue: the queue keeps the arena.
+const (
+	chunkMax = 1 << 20
+	adoptMin = 256 << 10
+)
+
+var (
+	chunkPool = sync.Pool{New: func() any { return new([chunkSize]byte) }}
+	queues    = sync.Pool{New: func() any { return new(Queue) }}
+)
+
+// Queue is a queue of output bytes. Positions count bytes from the queue's
+// creation; [sent, sent+n) is in the queue. Its zero value is empty. It must be emptied
+// before it is dropped, since its chunks may lie outside the Go heap.
+type Queue struct {
+	chunks []chunk // the first unsent byte is chunks[0].b[off]
+	off    int
+	n      int    // unsent bytes
+	own    int    // of them, those that were copied to the queue
+	sent   uint64 // position of the first unsent byte
+	marks  []mark // ascending in pos; the first that holds back holds back all
+}
+
+// chunk is a piece of a queue: a buffer of its own, or bytes that it holds.
+type chunk struct {
+	b      []byte
+	held   *bigbuf.Shared // keeps b alive; nil if b is the queue's buffer
+	shared bool           // other queues, or a key, may have the same bytes
+	before int            // bytes in front of b that were sent at once, but that held keeps in memory too
+}
+
+// mark holds back all bytes at and after pos until barrier is released.
+type mark struct {
+	pos, barrier uint64
+	acks         bool  // there is a promise among the bytes, see netio.Conn.Promise
+	deadline     int64 // by the clock's Mono, or 0; see Overdue
+}
+
+// Passed is how far barriers have been released: for all output, and for such as
+// promises nothing.
+type Passed struct {
+	All, Reads uint64
+	NoPromises bool // they wait, whatever their barrier
+}
+
+// Lets reports whether output may leave that barrier has held back.
+func (p Passed) Lets(barrier uint64, acks bool) bool {
+	if acks {
+		return barrier <= p.All && !p.NoPromises
+	}
+	return barrier <= max(p.All, p.Reads)
+}
+
+// New returns an empty queue, which ends with Free.
+func New() *Queue { return queues.Get().(*Queue) }
+
+// Free drops everything. q must not be used again.
+func (q *Queue) Free() {
+	q.Reset()
+	queues.Put(q)
+}
+
+// Len is the number of unsent bytes.
+func (q *Queue) Len() int { return q.n }
+
+// End is the position behind the last byte.
+func (q *Queue) End() uint64 { return q.sent + uint64(q.n) }
+
+// Append copies b to the end of the queue.
+func (q *Queue) Append(b []byte) {
+	q.n += len(b)
+	q.own += len(b)
+	for len(b) > 0 {
+		last := len(q.chunks) - 1
+		if last < 0 || len(q.chunks[last].b) == cap(q.chunks[last].b) {
+			// A long queue has big chunks, so that the list of chunks stays short.
+			q.chunks = append(q.chunks, chunk{b: newChunk(max(len(b), q.own/16))})
+			last++
+		}
+		tail := q.chunks[last].b
+		k := min(cap(tail)-len(tail), len(b))
+		q.chunks[last].b = append(tail, b[:k]...)
+		b = b[k:]
+	}
+}
+
+// push puts c at the end of the queue, which takes over its buffer or its hold.
+func (q *Queue) push(c chunk) {
+	if c.held != nil {
+		c.b = slices.Clip(c.b) // nothing may be appended
+	}
+	q.chunks = append(q.chunks, c)
+	q.n += len(c.b)
+	if !c.shared {
+		q.own += len(c.b)
+	}
+}
+
+// Take puts b, a range of arena a, at the end of the queue. It leaves out the first sent bytes.
+func (q *Queue) Take(b []byte, sent int, a *bigbuf.Arena) {
+	if len(b)-sent < adoptMin {
+		q.Append(b[sent:])
+		return
+	}
+	q.push(chunk{b: b[sent:], held: a.Share(), before: sent})
+}
+
+// Share puts what s holds from off on at the end of the queue, which holds s until
+// that is sent.
+func (q *Queue) Share(s *bigbuf.Shared, off int) {
+	q.push(chunk{b: s.Bytes()[off:], held: s, shared: true})
+}
+
+// MoveTo moves the first n bytes to the end of another queue. Held bytes are not copied.
+func (q *Queue) MoveTo(to *Queue, n int) {
+	i := 0
+	q.Each(n, func(b []byte) bool {
+		if c := q.chunks[i]; c.held == nil {
+			to.Append(b)
+		} else {
+			c.held.Hold()
+			to.push(chunk{b: b, held: c.held, shared: c.shared})
+		}
+		i++
+		return true
+	})
+	q.Consume(n)
+}
+
+func newChunk(want int) []byte {
+	if want < bigbuf.Min {
+		return chunkPool.Get().(*[chunkSize]byte)[:0]
+	}
+	return bigbuf.Alloc(min(want, chunkMax))
+}
+
+func (c chunk) free() {
+	switch {
+	case c.held != nil:
+		c.held.Release()
+	case cap(c.b) == chunkSize:
+		chunkPool.Put((*[chunkSize]byte)(c.b[:chunkSize]))
+	default:
+		bigbuf.Free(c.b)
+	}
+}
+
+// Hold puts all bytes at and after pos behind barrier. acks tells that there is a
+// promise among them.
+func (q *Queue) Hold(pos, barrier uint64, acks bool) {
+	if k := len(q.marks); k > 0 && q.marks[k-1].barrier >= barrier && (q.marks[k-1].acks || !acks) {
+		return // already behind that one
+	}
+	q.marks = append(q.marks, mark{pos: pos, barrier: barrier, acks: acks})
+}
+
+// Held reports whether a barrier held back bytes when Sendable looked last, or was added since.
+func (q *Queue) Held() bool { return len(q.marks) > 0 }
+
+// HoldsPromise is Held for the bytes that make a promise.
+func (q *Queue) HoldsPromise() bool {
+	return slices.ContainsFunc(q.marks, func(m mark) bool { return m.acks })
+}
+
+// Blocked reports whether the first of these barriers still holds at p.
+func (q *Queue) Blocked(p Passed) bool {
+	return q.Held() && !p.Lets(q.marks[0].barrier, q.marks[0].acks)
+}
+
+// Overdue reports whether q is blocked by a promise that p.Reads has passed, and an earlier call
+// saw that at least patience ago. Times are in nanoseconds.
+func (q *Queue) Overdue(p Passed, now, patience int64) bool {
+	if !q.Blocked(p) || q.marks[0].barrier > p.Reads {
+		return false
+	}
+	m := &q.marks[0]
+	if m.deadline == 0 {
+		m.deadline = now + patience
+	}
+	return now >= m.deadline
+}
+
+// Sendable returns how many bytes may leave now that barriers have been released as
+// p tells.
+func (q *Queue) Sendable(p Passed) int {
+	k := 0
+	for k < len(q.marks) && p.Lets(q.marks[k].barrier, q.marks[k].acks) {
+		k++
+	}
+	if k > 0 {
+		q.marks = append(q.marks[:0], q.marks[k:]...)
+	}
+	if len(q.marks) == 0 {
+		return q.n
+	}
+	return int(q.marks[0].pos - q.sent)
+}
+
+// Each calls f with views of the first limit bytes until it returns false.
+func (q *Queue) Each(limit int, f func(b []byte) bool) {
+	off := q.off
+	for _, c := range q.chunks {
+		b := c.b[off:]
+		off = 0
+		b = b[:min(len(b), limit)]
+		if len(b) == 0 || !f(b) {
+			return
+		}
+		limit -= len(b)
+	}
+}
+
+// Consume drops the first k bytes.
+func (q *Queue) Consume(k int) {
+	q.n -= k
+	q.sent += uint64(k)
+	done := 0
+	for done < len(q.chunks) {
+		c := q.chunks[done]
+		gone := min(k, len(c.b)-q.off)
+		if !c.shared {
+			q.own -= gone
+		}
+		k -= gone
+		q.off += gone
+		if q.off < len(c.b) {
+			break
+		}
+		q.off = 0
+		c.free()
+		q.chunks[done] = chunk{}
+		done++
+	}
+	if done > 0 {
+		left := copy(q.chunks, q.chunks[done:])
+		clear(q.chunks[left:])
+		q.chunks = q.chunks[:left]
+	}
+}
+
+// Reset drops everything.
+func (q *Queue) Reset() {
+	for i, c := range q.chunks {
+		c.free()
+		q.chunks[i] = chunk{}
+	}
+	*q = Queue{chunks: q.chunks[:0], marks: q.marks[:0]}
+}
+
+// Size is the memory that q holds, in bytes: alone, and with others.
+func (q *Queue) Size() (own, shared int) {
+	for _, c := range q.chunks {
+		if c.shared {
+			shared += cap(c.b)
+		} else {
+			own += c.before + max(len(c.b), chunkSize) // the rest of a large buffer is untouched
+		}
+	}
+	return own, shared
+}

@@ -1,0 +1,361 @@
+package netio
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/testkit"
+)
+
+// secureDrivers runs f for the drivers over TLS.
+func secureDrivers(t *testing.T, f func(t *testing.T, o Options)) {
+	drivers(t, func(t *testing.T, o Options) {
+		if strings.Contains(t.Name(), "+tls") {
+			f(t, o)
+		}
+	})
+}
+
+// failures collects what HandshakeFailed hears.
+type failures struct {
+	mu   sync.Mutex
+	errs []error
+}
+
+func (f *failures) hear(err error, remote, local string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.errs = append(f.errs, fmt.Errorf("%w (%s to %s)", err, remote, local))
+}
+
+func (f *failures) count() int {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return len(f.errs)
+}
+
+// TestTurns: no more than may compute do, and who came first comes first, until that
+// would be too late.
+func TestTurns(t *testing.T) {
+	clk := clock.NewManual(0)
+	ts := &turnstile{clk: clk, free: 2}
+	ts.enter(nil)
+	ts.enter(nil)
+	order := make(chan int, 4)
+	var wg sync.WaitGroup
+	for i := range 4 {
+		wg.Go(func() { ts.enter(nil); order <- i })
+		testkit.Eventually(t, "a place in the queue", func() bool {
+			ts.mu.Lock()
+			defer ts.mu.Unlock()
+			return len(ts.queue) == i+1
+		})
+	}
+	ts.leave()
+	first := <-order
+	clk.Advance(2 * lateTurn)
+	ts.leave()
+	second := <-order
+	ts.leave()
+	ts.leave()
+	wg.Wait()
+	if first != 0 || second != 3 {
+		t.Errorf("%d came first, then %d; want 0, then 3", first, second)
+	}
+	given := make(chan struct{})
+	close(given)
+	if ts.enter(given) || len(ts.queue) > 0 {
+		t.Error("who has given up has got a turn, or still waits")
+	}
+	ts.leave()
+	ts.leave()
+	if ts.free != 2 {
+		t.Errorf("%d are free", ts.free)
+	}
+}
+
+// patient is a connection that notes until when it may take.
+type patient struct {
+	net.Conn
+	end time.Time
+}
+
+func (p *patient) SetDeadline(t time.Time) error {
+	p.end = t
+	return nil
+}
+
+// A peer does not pay for the time that his handshake waits for its turn.
+func TestTurnsAreNotThePeers(t *testing.T) {
+	clk := clock.NewManual(0)
+	all, conn, began := &handshakes{turns: turnstile{clk: clk}}, &patient{}, time.Unix(1000, 0)
+	h := &handshake{socket: conn, all: all, end: began}
+	got := make(chan bool)
+	go func() { got <- h.enter() }()
+	testkit.Eventually(t, "a place in the queue", func() bool {
+		all.turns.mu.Lock()
+		defer all.turns.mu.Unlock()
+		return len(all.turns.queue) == 1
+	})
+	clk.Advance(3 * time.Second)
+	all.turns.leave()
+	if !<-got || !conn.end.Equal(began.Add(3*time.Second)) {
+		t.Errorf("the peer has until %v, not three seconds more than %v", conn.end, began)
+	}
+}
+
+// slowly is a connection that sends its bytes one by one, or a few at a time.
+type slowly struct {
+	net.Conn
+	step int
+}
+
+func (s slowly) Write(b []byte) (n int, err error) {
+	for n < len(b) && err == nil {
+		var k int
+		k, err = s.Conn.Write(b[n:min(len(b), n+s.step)])
+		n += k
+	}
+	return n, err
+}
+
+// Records arrive in pieces, and many at a time.
+func TestRecordsInPieces(t *testing.T) {
+	secureDrivers(t, func(t *testing.T, o Options) {
+		_, _, addr := start(t, o)
+		for _, step := range []int{1, 7, 4000, 70_000} {
+			nc, err := net.Dial("tcp", strings.TrimPrefix(addr, "tls!"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			_ = nc.(*net.TCPConn).SetNoDelay(true)
+			c := wrap(t, tls.Client(slowly{nc, step}, &tls.Config{InsecureSkipVerify: true}))
+			c.send("echo one\necho two\n")
+			c.expect("+one")
+			c.expect("+two")
+			long := strings.Repeat("y", 1000*step)
+			long = long[:min(len(long), 200_000)]
+			go c.send("echo %s\necho done\nbig 300000\n", long)
+			c.expect("+" + long)
+			c.expect("+done")
+			if n, err := io.CopyN(io.Discard, c.r, 300_001); err != nil {
+				t.Fatalf("%d bytes, %v", n, err)
+			}
+		}
+	})
+}
+
+// What a client sends together with the last message of its handshake is not lost,
+// nor is its end.
+func TestInputWithHandshake(t *testing.T) {
+	secureDrivers(t, func(t *testing.T, o Options) {
+		o.HandshakeFailed = func(err error, remote, local string) { t.Error(err) }
+		_, h, addr := start(t, o)
+		for i := range 50 {
+			nc, err := net.Dial("tcp", strings.TrimPrefix(addr, "tls!"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			held := &holding{Conn: nc}
+			tc := tls.Client(held, &tls.Config{InsecureSkipVerify: true})
+			c := wrap(t, tc)
+			if err := tc.Handshake(); err != nil {
+				t.Fatal(err)
+			}
+			c.send("echo %d\necho ", i)
+			c.send("again\n")
+			if i%2 == 0 {
+				_ = tc.CloseWrite()
+			}
+			held.release()
+			c.expect(fmt.Sprintf("+%d", i))
+			c.expect("+again")
+			if i%2 == 0 {
+				c.expectEOF()
+			}
+		}
+		testkit.Eventually(t, "half of them gone", func() bool { return h.ended.Load() == 25 })
+	})
+}
+
+// holding keeps what is sent after the first message until release.
+type holding struct {
+	net.Conn
+	hello bool
+	open  bool
+	kept  []byte
+}
+
+func (h *holding) Write(b []byte) (int, error) {
+	if !h.hello || h.open {
+		h.hello = true
+		return h.Conn.Write(b)
+	}
+	h.kept = append(h.kept, b...)
+	return len(b), nil
+}
+
+func (h *holding) release() {
+	h.open = true
+	_ = h.SetWriteDeadline(time.Time{}) // CloseWrite has left one that is over
+	_, _ = h.Conn.Write(h.kept)         // the test notices what is missing
+}
+
+// Handshakes that come to nothing are reported, and leave nothing.
+func TestFailedHandshakes(t *testing.T) {
+	secureDrivers(t, func(t *testing.T, o Options) {
+		var f failures
+		o.HandshakeFailed = f.hear
+		o.HandshakeTime = 300 * time.Millisecond
+		s, h, addr := start(t, o)
+		plain := strings.TrimPrefix(addr, "tls!")
+		for i, say := range []string{"PING\r\n", "", "\x16\x03\x01\x02\x00\x01", "\x16\x03\x01\x00\x05abcde"} {
+			c := dial(t, plain)
+			if say != "" {
+				c.send("%s", say)
+			}
+			_, _ = io.Copy(io.Discard, c) // an alert, perhaps, and then the end
+			testkit.Eventually(t, "a report", func() bool { return f.count() == i+1 })
+		}
+		older := &tls.Config{InsecureSkipVerify: true, MaxVersion: tls.VersionTLS11, MinVersion: tls.VersionTLS10}
+		if _, err := tls.Dial("tcp", plain, older); err == nil {
+			t.Error("TLS 1.1 is allowed")
+		}
+		testkit.Eventually(t, "a report", func() bool { return f.count() == 5 })
+		if n := h.opened.Load(); n != 0 || s.NumConns() != 0 {
+			t.Errorf("%d connections opened, %d are left", n, s.NumConns())
+		}
+		testkit.Retry(t, 20, func() error { // a sound handshake has no more time than the others
+			c, err := connect(addr)
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			_, _ = io.WriteString(c, "echo fine\n") // the read fails if this does
+			_, err = fmt.Fscanf(c, "+fine\n")
+			return err
+		})
+	})
+}
+
+// What no TLS is ends a connection, also later, and so does a changed record.
+func TestBrokenRecords(t *testing.T) {
+	secureDrivers(t, func(t *testing.T, o Options) {
+		_, h, addr := start(t, o)
+		for _, garbage := range []string{"echo x\n", "\x17\x03\x03\x00\x20" + strings.Repeat("z", 32), "\x17\x03\x03\xff\xff"} {
+			nc, err := net.Dial("tcp", strings.TrimPrefix(addr, "tls!"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			c := wrap(t, tls.Client(nc, &tls.Config{InsecureSkipVerify: true}))
+			c.send("echo fine\n")
+			c.expect("+fine")
+			id := h.only().ID
+			if _, err := nc.Write([]byte(garbage)); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := c.r.ReadByte(); err == nil || err == io.EOF {
+				t.Errorf("after %q: %v", garbage, err)
+			}
+			testkit.Eventually(t, "Closed", func() bool { _, closed := h.closedWith(id); return closed })
+			if err, _ := h.closedWith(id); err == nil || err == io.EOF {
+				t.Errorf("after %q: closed with %v", garbage, err)
+			}
+		}
+	})
+}
+
+// The oldest handshakes make room when there are too many, and all end with the
+// server.
+func TestHandshakesMakeRoom(t *testing.T) {
+	secureDrivers(t, func(t *testing.T, o Options) {
+		var f failures
+		o.HandshakeFailed = f.hear
+		s, _, addr := start(t, o)
+		silent := func() *client { return dial(t, strings.TrimPrefix(addr, "tls!")) }
+		under := func() int {
+			s.shakes.mu.Lock()
+			defer s.shakes.mu.Unlock()
+			return s.shakes.list.Len()
+		}
+		var cs []*client
+		for i := range 5 {
+			cs = append(cs, silent())
+			testkit.Eventually(t, "a handshake", func() bool { return under() == i+1 })
+		}
+		s.shakes.makeRoom(2)
+		cs[0].expectEOF()
+		cs[1].expectEOF()
+		testkit.Eventually(t, "two reports", func() bool { return f.count() == 2 })
+		if !errors.Is(f.errs[0], errCrowded) || under() != 3 {
+			t.Errorf("%v, %d are left", f.errs, under())
+		}
+		c := dial(t, addr)
+		c.send("echo fine\n")
+		c.expect("+fine")
+	})
+}
+
+// TestHandshakeStorm: while thousands connect at the same time a client that is
+// there already is served as ever. What it waited is bounded generously: without
+// bounds on handshakes it would be seconds.
+func TestHandshakeStorm(t *testing.T) {
+	secureDrivers(t, func(t *testing.T, o Options) {
+		s, h, addr := start(t, o)
+		ln, err := s.Listen("tcp4", "127.0.0.1:0", ListenOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		quick := dial(t, ln.Addr())
+		storm := int64(500)
+		if raceDetector {
+			storm = 100
+		}
+		opened := int64(1)
+		testkit.Retry(t, 3, func() error {
+			opened += storm
+			var wg sync.WaitGroup
+			for range storm {
+				wg.Go(func() {
+					c, err := connect(addr)
+					if err != nil {
+						t.Error(err)
+						return
+					}
+					_, _ = fmt.Fprintf(c, "quit\n")
+					_, _ = io.Copy(io.Discard, c) // its end is what counts
+					c.Close()
+				})
+			}
+			var longest time.Duration
+			for h.opened.Load() < opened && !t.Failed() {
+				began := time.Now()
+				quick.send("echo x\n")
+				quick.expect("+x")
+				longest = max(longest, time.Since(began))
+			}
+			wg.Wait()
+			return testkit.AtMost("a reply", longest, 2*time.Second)
+		})
+	})
+}
+
+// TestTLSState tells what was agreed upon, and nothing without TLS.
+func TestTLSState(t *testing.T) {
+	drivers(t, func(t *testing.T, o Options) {
+		_, h, addr := start(t, o)
+		dial(t, addr)
+		state := h.only().TLS()
+		if secure := strings.HasPrefix(addr, "tls!"); secure != (state != nil) || secure && state.Version != tls.VersionTLS13 {
+			t.Errorf("%v over %s", state, addr)
+		}
+	})
+}

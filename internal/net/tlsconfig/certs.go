@@ -1,0 +1,247 @@
+// Package tlsconfig builds the crypto/tls configuration from files and settings: keys,
+// certificates, CAs, protocol versions and ciphers. Like Valkey's config files, it uses
+// OpenSSL's names for them.
+//
+// [Load] reads everything or fails, so a [Set] never mixes old and new files. A Set is
+// immutable. To pick up changes, load another and compare the two with [Set.Same].
+package tlsconfig
+
+import (
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"math/big"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/sys/vfs"
+)
+
+// Options are the settings of TLS. Unset ones are empty.
+type Options struct {
+	CertFile, KeyFile, KeyPass                   string
+	ClientCertFile, ClientKeyFile, ClientKeyPass string
+	CACertFile, CACertDir, DHParamsFile          string
+	Protocols, Ciphers, Ciphersuites             string
+	NeedCA                                       bool  // peers must show certificates
+	Resume                                       bool  // clients may resume sessions
+	ResumeSeconds                                int64 // for so long
+}
+
+// Auth is whether clients must show a certificate.
+type Auth uint8
+
+const (
+	AuthNo       Auth = iota // they are not asked for one
+	AuthYes                  // who has no valid one is refused
+	AuthOptional             // who has an invalid one is refused
+	numAuths
+)
+
+// Info is what operators want to know of a certificate.
+type Info struct {
+	Serial  string // hexadecimal, "" if there is no certificate
+	Expires int64  // Unix seconds
+}
+
+// Set is what Load made of the files.
+type Set struct {
+	// Server and Client are the certificate shown to clients, and to servers, if
+	// that is another one. CA is the authority that expires first.
+	Server, Client, CA Info
+	// Notes describe the settings that cannot take full effect.
+	Notes []string
+
+	configs [numAuths]*tls.Config
+	dialing *tls.Config
+	sum     [sha256.Size]byte // of all files
+}
+
+// Config returns the configuration for handshakes with clients. The caller must not
+// change it.
+func (s *Set) Config(a Auth) *tls.Config { return s.configs[a] }
+
+// Same reports whether the files of s and o had the same content.
+func (s *Set) Same(o *Set) bool { return s.sum == o.sum }
+
+// What Load says of settings that are missing.
+var (
+	errNoCert = errors.New("No tls-cert-file configured!")
+	errNoKey  = errors.New("No tls-key-file configured!")
+	errNoCA   = errors.New("Either tls-ca-cert-file or tls-ca-cert-dir must be specified when tls-cluster, tls-replication or tls-auth-clients are enabled!")
+	errCA     = errors.New("One or more loaded CA certificates are invalid. Aborting TLS configuration.")
+)
+
+// Load reads the files that o names. Its errors are lines for the log.
+func Load(fs vfs.FS, clk clock.Clock, o Options) (*Set, error) {
+	switch {
+	case o.CertFile == "":
+		return nil, errNoCert
+	case o.KeyFile == "":
+		return nil, errNoKey
+	case o.NeedCA && o.CACertFile == "" && o.CACertDir == "":
+		return nil, errNoCA
+	}
+	l := &loader{fs: fs, now: time.UnixMicro(clk.Wall()), set: &Set{}}
+	versions, err := parseProtocols(o.Protocols)
+	if err != nil {
+		return nil, err
+	}
+	cert, err := l.pair("Server", o.CertFile, o.KeyFile, o.KeyPass)
+	if err != nil {
+		return nil, err
+	}
+	l.set.Server = infoOf(cert.Leaf)
+	pool, err := l.authorities(o)
+	if err != nil {
+		return nil, err
+	}
+	l.completeChain(&cert)
+	suites, err := l.suites(o)
+	if err != nil {
+		return nil, err
+	}
+	if err := l.dhParams(o.DHParamsFile); err != nil {
+		return nil, err
+	}
+	client := cert
+	if o.ClientCertFile != "" && o.ClientKeyFile != "" {
+		client, err = l.pair("Client", o.ClientCertFile, o.ClientKeyFile, o.ClientKeyPass)
+		if err != nil {
+			return nil, err
+		}
+		l.set.Client = infoOf(client.Leaf)
+		l.completeChain(&client)
+	}
+	for a := range numAuths {
+		c := &tls.Config{
+			Certificates: []tls.Certificate{cert},
+			ClientCAs:    pool,
+			ClientAuth:   [numAuths]tls.ClientAuthType{tls.NoClientCert, tls.RequireAndVerifyClientCert, tls.VerifyClientCertIfGiven}[a],
+			CipherSuites: suites.upTo12,
+			Time:         func() time.Time { return time.UnixMicro(clk.Wall()) },
+			// Clients wait for whole replies: small records would only cost more.
+			DynamicRecordSizingDisabled: true,
+		}
+		versions.restrict(c, suites.only13)
+		resume(c, clk, o.Resume, o.ResumeSeconds)
+		l.set.configs[a] = c
+	}
+	l.set.dialing = dialingConfig(l.set.configs[AuthYes], client)
+	copy(l.set.sum[:], l.sum)
+	return l.set, nil
+}
+
+// loader reads files for a Set.
+type loader struct {
+	fs      vfs.FS
+	now     time.Time
+	set     *Set
+	sum     []byte              // of the files that were read
+	issuers []*x509.Certificate // the authorities that are valid now
+}
+
+// read reads a file and notes its content.
+func (l *loader) read(path string) ([]byte, error) {
+	b, err := vfs.ReadFile(l.fs, path)
+	if err != nil {
+		return nil, errors.New(vfs.Reason(err))
+	}
+	l.note(path, b)
+	return b, nil
+}
+
+func (l *loader) note(path string, b []byte) {
+	h := sha256.New()
+	h.Write(l.sum)
+	fmt.Fprintf(h, "%s %d ", path, len(b))
+	h.Write(b)
+	l.sum = h.Sum(nil)
+}
+
+// pair reads a certificate, with those that lead to its authority, and its key.
+func (l *loader) pair(whose, certFile, keyFile, pass string) (tls.Certificate, error) {
+	var none tls.Certificate
+	chain, err := l.read(certFile)
+	if err != nil {
+		return none, fmt.Errorf("Failed to load certificate: %s: %w", certFile, err)
+	}
+	certs, err := parseCerts(chain)
+	if err != nil {
+		return none, fmt.Errorf("Failed to load certificate: %s: %w", certFile, err)
+	}
+	if !l.valid(certs[0]) {
+		return none, fmt.Errorf("%s TLS certificate is invalid. Aborting TLS configuration.", whose)
+	}
+	key, err := l.read(keyFile)
+	if err == nil {
+		key, err = plainKey(key, pass)
+	}
+	var pair tls.Certificate
+	if err == nil {
+		pair, err = tls.X509KeyPair(chain, key)
+	}
+	if err != nil {
+		return none, fmt.Errorf("Failed to load private key: %s: %w", keyFile, err)
+	}
+	return pair, nil
+}
+
+// valid reports whether it is the time for which c was made.
+func (l *loader) valid(c *x509.Certificate) bool {
+	return !l.now.Before(c.NotBefore) && !l.now.After(c.NotAfter)
+}
+
+// parseCerts returns the well-formed certificates in b. The error is about the last
+// malformed one, or says that there is none at all.
+func parseCerts(b []byte) (all []*x509.Certificate, err error) {
+	for block, rest := pem.Decode(b); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type != "CERTIFICATE" && block.Type != "X509 CERTIFICATE" {
+			continue
+		}
+		if c, malformed := x509.ParseCertificate(block.Bytes); malformed != nil {
+			err = malformed
+		} else {
+			all = append(all, c)
+		}
+	}
+	if err == nil && len(all) == 0 {
+		err = errors.New("no certificate found")
+	}
+	return all, err
+}
+
+func infoOf(c *x509.Certificate) Info {
+	return Info{Serial: serial(c.SerialNumber), Expires: c.NotAfter.Unix()}
+}
+
+// serial is n in whole bytes, as OpenSSL shows it.
+func serial(n *big.Int) string {
+	if n.Sign() == 0 {
+		return "0"
+	}
+	sign := ""
+	if n.Sign() < 0 {
+		sign = "-"
+	}
+	return fmt.Sprintf("%s%X", sign, n.Bytes())
+}
+
+// dhParams checks the file, if there is one. No cipher that crypto/tls has needs it.
+func (l *loader) dhParams(path string) error {
+	if path == "" {
+		return nil
+	}
+	b, err := l.read(path)
+	if err != nil {
+		return fmt.Errorf("Failed to load %s: %w", path, err)
+	}
+	if block, _ := pem.Decode(b); block == nil || block.Type != "DH PARAMETERS" {
+		return fmt.Errorf("%s: failed to read DH params.", path)
+	}
+	l.set.Notes = append(l.set.Notes, "tls-dh-params-file has no effect: key exchange uses only elliptic curves.")
+	return nil
+}

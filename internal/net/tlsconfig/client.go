@@ -1,0 +1,55 @@
+package tlsconfig
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/sys/vfs"
+)
+
+// Client holds the TLS options of a command-line tool. Unset ones are empty.
+type Client struct {
+	CAFile, CADir         string // without both, the system's authorities are trusted
+	CertFile, KeyFile     string // one of them is enough if it holds both parts
+	ServerName            string // sent as SNI
+	Ciphers, Ciphersuites string
+	Insecure              bool // accept any certificate
+}
+
+// Load reads the files that c names. Like Valkey's tools, the configuration checks who signed
+// the server's certificate, but not the names in it.
+func (c Client) Load(fs vfs.FS, clk clock.Clock) (*tls.Config, error) {
+	now := func() time.Time { return time.UnixMicro(clk.Wall()) }
+	l := &loader{fs: fs, now: now(), set: &Set{}}
+	o := Options{CACertFile: c.CAFile, CACertDir: c.CADir, Ciphers: c.Ciphers, Ciphersuites: c.Ciphersuites}
+	suites, err := l.suites(o)
+	if err != nil {
+		return nil, err
+	}
+	rules := &tls.Config{CipherSuites: suites.upTo12, Time: now}
+	versions{tls.VersionTLS12, tls.VersionTLS13}.restrict(rules, suites.only13)
+	if c.CAFile != "" || c.CADir != "" || c.Insecure {
+		rules.ClientCAs, err = l.authorities(o)
+	} else {
+		rules.ClientCAs, err = x509.SystemCertPool()
+	}
+	if err != nil {
+		return nil, err
+	}
+	var own tls.Certificate
+	if file := cmp.Or(c.CertFile, c.KeyFile); file != "" {
+		if own, err = l.pair("Client", file, cmp.Or(c.KeyFile, file), ""); err != nil {
+			return nil, err
+		}
+		l.completeChain(&own)
+	}
+	config := dialingConfig(rules, own)
+	config.ServerName = c.ServerName
+	if c.Insecure {
+		config.VerifyConnection = rules.VerifyConnection
+	}
+	return config, nil
+}

@@ -1,0 +1,127 @@
+package pubsub
+
+import (
+	"sigrun/internal/base/glob"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/sys/bigbuf"
+)
+
+// Publisher publishes messages from one line, or from outside all lines. It belongs to
+// one goroutine.
+type Publisher struct {
+	// Own means that the line checks its box when the running command ends, so it need not
+	// be woken.
+	Own bool
+
+	hub   *Hub
+	line  int
+	frame []byte // the message that is being published
+}
+
+// NewPublisher returns the publisher of a line; -1 is no line.
+func (h *Hub) NewPublisher(line int) *Publisher { return &Publisher{hub: h, line: line} }
+
+// keptFrame is how much memory for a message is kept, in bytes. A larger message is not copied
+// into the boxes: they share it.
+const keptFrame = 64 << 10
+
+// words are how the messages of a kind begin.
+var words = [...]string{Channel: "message", Pattern: "pmessage", Shard: "smessage"}
+
+// Publish sends a message to the subscribers of a channel and of matching patterns
+// (kind Channel), or of a shard channel (kind Shard). It returns the number of
+// deliveries; each matching pattern of a client counts as one.
+func (p *Publisher) Publish(k Kind, channel, message []byte) (n int) {
+	h := p.hub
+	patterns := k == Channel && h.dirs[Pattern].count.Load() > 0
+	if patterns || h.dirs[k].count.Load() > 0 {
+		s := h.stripe(k, channel)
+		s.mu.Lock()
+		if t := s.topics[string(channel)]; t != nil {
+			p.begin(words[k], channel, message)
+			n = p.send(t, true)
+		}
+		if patterns { // under the same lock: all hear a channel in one order
+			n += p.publishToPatterns(channel, message)
+		}
+		s.mu.Unlock()
+	}
+	return n
+}
+
+func (p *Publisher) publishToPatterns(channel, message []byte) (n int) {
+	for _, t := range *p.hub.patterns.all.Load() {
+		if !glob.Match(t.name, channel) {
+			continue
+		}
+		p.begin(words[Pattern], t.name, channel, message)
+		t.stripe.mu.Lock()
+		n += p.send(t, true)
+		t.stripe.mu.Unlock()
+	}
+	return n
+}
+
+// begin encodes the message: an array of the word and the parts.
+func (p *Publisher) begin(word string, parts ...[]byte) {
+	size := 0
+	for _, part := range parts {
+		size += len(part) + 32 // with what is around it
+	}
+	w := resp.Writer{Buf: p.room(size + 32)}
+	w.Array(1 + len(parts))
+	w.BulkString(word)
+	for _, part := range parts {
+		w.Bulk(part)
+	}
+	p.frame = w.Buf
+}
+
+// room returns an empty frame for n bytes. A large one is freed by send.
+func (p *Publisher) room(n int) []byte {
+	switch {
+	case n > keptFrame:
+		return bigbuf.Alloc(n)
+	case n > cap(p.frame):
+		return make([]byte, 0, min(2*n, keptFrame))
+	}
+	return p.frame[:0]
+}
+
+// send puts the frame into the boxes of all listeners of t, whose stripe is locked.
+func (p *Publisher) send(t *topic, push bool) int {
+	i := Item{Push: push, Bytes: p.frame}
+	if cap(p.frame) > keptFrame {
+		i.Shared, p.frame = bigbuf.Own(p.frame), nil
+		defer i.Shared.Release()
+	}
+	for n := range t.lists {
+		l := &t.lists[n]
+		l.lent = true
+		i.To, i.own = l.to, p.Own && l.line == p.line
+		p.hub.boxes[l.line].put(i)
+	}
+	return t.count
+}
+
+// Tell queues a complete reply for a client on the publisher's own line, after
+// everything already in the box. If push is set, the reply starts with an array marker.
+func (p *Publisher) Tell(c *Client, bytes []byte, push bool) {
+	p.hub.boxes[c.line].put(Item{To: []Listener{{Client: c}}, Push: push, Bytes: bytes, own: p.Own})
+}
+
+// Send sends a message to one client on any line. No client may move meanwhile.
+func (p *Publisher) Send(c *Client, heads *Heads, body []byte) {
+	p.hub.boxes[c.line].put(Item{To: []Listener{{Client: c}}, Heads: heads, Bytes: body, own: p.Own && c.line == p.line})
+}
+
+// Feed sends a line, encoded as a complete reply, to all MONITOR clients.
+func (p *Publisher) Feed(line []byte) {
+	s := p.hub.stripe(Monitor, nil)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if t := s.topics[""]; t != nil {
+		p.frame = append(p.room(len(line)), line...)
+		p.send(t, false)
+	}
+}

@@ -1,0 +1,365 @@
+package pubsub
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"sigrun/internal/base/glob"
+)
+
+// rig is a hub and what its clients have heard.
+type rig struct {
+	hub        *Hub
+	publishers []*Publisher
+	batches    []Batch
+	heard      map[*Client][]string
+}
+
+func newRig(lines int) *rig {
+	r := &rig{hub: New(lines, func(int) {}), batches: make([]Batch, lines), heard: map[*Client][]string{}}
+	for i := range lines {
+		r.publishers = append(r.publishers, r.hub.NewPublisher(i))
+	}
+	return r
+}
+
+// take delivers what is in the box of a line.
+func (r *rig) take(line int) {
+	b := &r.batches[line]
+	r.hub.Box(line).Take(b)
+	for i := range b.Items {
+		item := &b.Items[i]
+		for _, to := range item.To {
+			if to.Client.line == line && item.For(to.Client) {
+				r.heard[to.Client] = append(r.heard[to.Client], string(item.Bytes))
+			}
+		}
+	}
+}
+
+// extract delivers what is in the box for c alone.
+func (r *rig) extract(c *Client) {
+	if b := r.hub.Box(c.line).Extract(nil, c, false); len(b) > 0 {
+		r.heard[c] = append(r.heard[c], string(b))
+	}
+}
+
+func message(word string, parts ...string) string {
+	s := fmt.Sprintf("*%d\r\n$%d\r\n%s\r\n", len(parts)+1, len(word), word)
+	for _, p := range parts {
+		s += fmt.Sprintf("$%d\r\n%s\r\n", len(p), p)
+	}
+	return s
+}
+
+// topicKey is a topic of the model.
+type topicKey struct {
+	kind Kind
+	name string
+}
+
+// modelOf is what a client should have, and hear.
+type modelOf struct {
+	topics map[topicKey]bool
+	heard  string
+}
+
+// TestModel compares a hub with maps: who is subscribed, who hears what and in which
+// order, while clients come, go and move.
+func TestModel(t *testing.T) {
+	names := []string{"a", "b", "ab", "c", "d", "e", "f", "g", "h", "i", "j"}
+	patterns := []string{"a*", "*", "[bc]", "zz"}
+	rapid.Check(t, func(t *rapid.T) {
+		const lines = 3
+		r := newRig(lines)
+		model := map[*Client]*modelOf{}
+		var all []*Client
+		for i := range 5 {
+			c := r.hub.NewClient(i%lines, nil)
+			all, model[c] = append(all, c), &modelOf{topics: map[topicKey]bool{}}
+		}
+		client := func() *Client { return rapid.SampledFrom(all).Draw(t, "client") }
+		topic := func() topicKey {
+			k := rapid.SampledFrom([]Kind{Channel, Pattern, Shard}).Draw(t, "kind")
+			if k == Pattern {
+				return topicKey{k, rapid.SampledFrom(patterns).Draw(t, "pattern")}
+			}
+			return topicKey{k, rapid.SampledFrom(names).Draw(t, "name")}
+		}
+		t.Repeat(map[string]func(*rapid.T){
+			"subscribe": func(*rapid.T) {
+				c, k := client(), topic()
+				if got, want := c.Subscribe(k.kind, []byte(k.name)), !model[c].topics[k]; got != want {
+					t.Fatalf("subscribing to %v: %v, want %v", k, got, want)
+				}
+				model[c].topics[k] = true
+			},
+			"unsubscribe": func(*rapid.T) {
+				c, k := client(), topic()
+				if got, want := c.Unsubscribe(k.kind, []byte(k.name)), model[c].topics[k]; got != want {
+					t.Fatalf("unsubscribing from %v: %v, want %v", k, got, want)
+				}
+				delete(model[c].topics, k)
+				r.extract(c)
+				if got := joined(r.heard[c]); got != model[c].heard {
+					t.Fatalf("before the confirmation heard %q, want %q", got, model[c].heard)
+				}
+			},
+			"unsubscribe any": func(*rapid.T) {
+				c, kind := client(), topic().kind
+				name := c.UnsubscribeOldest(kind)
+				if had := len(ofKind(model[c], kind)) > 0; had != (name != nil) {
+					t.Fatalf("unsubscribing any gave %q", name)
+				}
+				delete(model[c].topics, topicKey{kind, string(name)})
+			},
+			"leave": func(*rapid.T) {
+				c := client()
+				c.Leave()
+				clear(model[c].topics)
+			},
+			"publish": func(*rapid.T) {
+				p := rapid.SampledFrom(r.publishers).Draw(t, "publisher")
+				k := topicKey{rapid.SampledFrom([]Kind{Channel, Shard}).Draw(t, "kind"), rapid.SampledFrom(names).Draw(t, "name")}
+				want := publishToModel(r, model, k)
+				if got := p.Publish(k.kind, []byte(k.name), []byte("m")); got != want {
+					t.Fatalf("publishing to %v reached %d, want %d", k, got, want)
+				}
+			},
+			"take": func(*rapid.T) { r.take(rapid.IntRange(0, lines-1).Draw(t, "line")) },
+			"move": func(*rapid.T) {
+				c := client()
+				r.extract(c)
+				c.Move(rapid.IntRange(0, lines-1).Draw(t, "line"))
+			},
+			"": func(*rapid.T) { checkModel(t, r, model) },
+		})
+		for line := range lines {
+			r.take(line)
+		}
+		for _, c := range all {
+			if got := joined(r.heard[c]); got != model[c].heard {
+				t.Fatalf("heard %q, want %q", got, model[c].heard)
+			}
+		}
+	})
+}
+
+func joined(parts []string) (s string) {
+	for _, p := range parts {
+		s += p
+	}
+	return s
+}
+
+func ofKind(m *modelOf, k Kind) (names []string) {
+	for topic := range m.topics {
+		if topic.kind == k {
+			names = append(names, topic.name)
+		}
+	}
+	return names
+}
+
+// publishToModel notes who is to hear a message; patterns in the order of the hub.
+func publishToModel(r *rig, model map[*Client]*modelOf, k topicKey) (n int) {
+	tell := func(t topicKey, text string) {
+		for _, m := range model {
+			if m.topics[t] {
+				m.heard += text
+				n++
+			}
+		}
+	}
+	tell(k, message(words[k.kind], k.name, "m"))
+	if k.kind == Channel {
+		for _, t := range *r.hub.patterns.all.Load() {
+			if !r.hub.patterns.gone[t] && glob.Match(t.name, []byte(k.name)) {
+				tell(topicKey{Pattern, string(t.name)}, message("pmessage", string(t.name), k.name, "m"))
+			}
+		}
+	}
+	return n
+}
+
+func checkModel(t *rapid.T, r *rig, model map[*Client]*modelOf) {
+	clients, counts := 0, map[topicKey]int{}
+	for c, m := range model {
+		if len(m.topics) > 0 {
+			clients++
+		}
+		if c.Total() != len(m.topics) {
+			t.Fatalf("a client has %d topics, want %d", c.Total(), len(m.topics))
+		}
+		size := 0
+		for topic := range m.topics {
+			counts[topic]++
+			size += subscriptionBytes + len(topic.name)
+		}
+		if c.Memory() != size {
+			t.Fatalf("a client takes %d bytes, want %d", c.Memory(), size)
+		}
+	}
+	if r.hub.Clients() != clients {
+		t.Fatalf("%d clients, want %d", r.hub.Clients(), clients)
+	}
+	for _, k := range []Kind{Channel, Pattern, Shard} {
+		found := map[string]bool{}
+		r.hub.Each(k, func(name []byte) { found[string(name)] = true })
+		want := 0
+		for topic, n := range counts {
+			if topic.kind == k {
+				want++
+				if !found[topic.name] || r.hub.Listeners(k, []byte(topic.name)) != n {
+					t.Fatalf("%v has %d listeners, want %d", topic, r.hub.Listeners(k, []byte(topic.name)), n)
+				}
+			}
+		}
+		if len(found) != want || r.hub.Topics(k) != want {
+			t.Fatalf("%d and %d topics of kind %d, want %d", len(found), r.hub.Topics(k), k, want)
+		}
+	}
+}
+
+// TestSameOrderForAll has several lines publish to one channel at once: whoever
+// listens hears the same messages in the same order.
+func TestSameOrderForAll(t *testing.T) {
+	const lines, each = 4, 2000
+	r := newRig(lines)
+	var all []*Client
+	for i := range 2 * lines {
+		c := r.hub.NewClient(i%lines, nil)
+		c.Subscribe(Channel, []byte("news"))
+		all = append(all, c)
+	}
+	var mu sync.Mutex // of the rig's map; a box has one taker
+	var wg sync.WaitGroup
+	for line := range lines {
+		wg.Go(func() {
+			extra := r.hub.NewClient(line, nil)
+			for i := range each {
+				r.publishers[line].Publish(Channel, []byte("news"), fmt.Appendf(nil, "%d.%d", line, i))
+				if i%7 == 0 {
+					extra.Subscribe(Channel, []byte("news"))
+				} else if i%7 == 3 {
+					extra.Unsubscribe(Channel, []byte("news"))
+				}
+				mu.Lock()
+				r.take(line)
+				mu.Unlock()
+			}
+		})
+	}
+	wg.Wait()
+	for line := range lines {
+		r.take(line)
+	}
+	for _, c := range all {
+		if !slices.Equal(r.heard[c], r.heard[all[0]]) {
+			t.Fatal("two clients heard something else")
+		}
+	}
+	if n := len(r.heard[all[0]]); n != lines*each {
+		t.Fatalf("%d messages, want %d", n, lines*each)
+	}
+}
+
+// TestOwn wants what a running command publishes to stay where it is until the
+// command has ended, and its line not to be woken for that.
+func TestOwn(t *testing.T) {
+	woken := 0
+	h := New(1, func(int) { woken++ })
+	p := h.NewPublisher(0)
+	c := h.NewClient(0, nil)
+	c.Subscribe(Channel, []byte("a"))
+	p.Own = true
+	p.Publish(Channel, []byte("a"), []byte("x"))
+	if woken > 0 {
+		t.Error("the line was woken for its own message")
+	}
+	if b := h.Box(0).Extract(nil, c, true); len(b) > 0 {
+		t.Errorf("extracted %q", b)
+	}
+	var b Batch
+	h.Box(0).Take(&b)
+	if len(b.Items) != 1 || !b.Items[0].For(c) || !b.Items[0].Push {
+		t.Fatalf("took %+v", b.Items)
+	}
+	p.Own = false
+	p.Publish(Channel, []byte("a"), []byte("x"))
+	p.Publish(Channel, []byte("a"), []byte("y"))
+	if woken != 1 {
+		t.Errorf("woken %d times, want once", woken)
+	}
+	want := ">3" + message("message", "a", "x")[2:] + ">3" + message("message", "a", "y")[2:]
+	if got := h.Box(0).Extract(nil, c, true); string(got) != want {
+		t.Errorf("extracted %q, want %q", got, want)
+	}
+	h.Box(0).Take(&b)
+	if b.Items[0].For(c) || b.Items[1].For(c) {
+		t.Error("the client would hear it twice")
+	}
+}
+
+// TestAllocsPublish wants a message to one line to need no memory.
+func TestAllocsPublish(t *testing.T) {
+	h := New(1, func(int) {})
+	p := h.NewPublisher(0)
+	for range 100 {
+		h.NewClient(0, nil).Subscribe(Channel, []byte("a"))
+	}
+	var b Batch
+	channel, text := []byte("a"), []byte("some text")
+	if n := testing.AllocsPerRun(1000, func() {
+		p.Publish(Channel, channel, text)
+		h.Box(0).Take(&b)
+	}); n > 0 {
+		t.Errorf("%v allocations for a message", n)
+	}
+}
+
+// BenchmarkSubscribeMany is many clients that come and go, with messages between.
+func BenchmarkSubscribeMany(b *testing.B) {
+	for b.Loop() {
+		r := newRig(1)
+		var all []*Client
+		for range 10_000 {
+			c := r.hub.NewClient(0, nil)
+			c.Subscribe(Channel, []byte("news"))
+			all = append(all, c)
+		}
+		for _, c := range all {
+			c.Leave()
+		}
+	}
+}
+
+// TestDepart has a client leave a line whose running command, which lets others go on,
+// has published, and come back: it hears that once.
+func TestDepart(t *testing.T) {
+	r := newRig(2)
+	c, other := r.hub.NewClient(0, nil), r.hub.NewClient(0, nil)
+	for _, c := range []*Client{c, other} {
+		c.Subscribe(Channel, []byte("news"))
+	}
+	r.publishers[0].Own = true
+	r.publishers[0].Publish(Channel, []byte("news"), []byte("x"))
+	want := message("message", "news", "x")
+	if got := string(r.hub.Box(0).Depart(nil, c, false)); got != want {
+		t.Errorf("who leaves is sent %q, want %q", got, want)
+	}
+	c.Move(1)
+	c.Move(0)
+	r.take(0)
+	if got := joined(r.heard[c]); got != "" {
+		t.Errorf("who came back is sent %q again", got)
+	}
+	if got := joined(r.heard[other]); got != want {
+		t.Errorf("who stayed is sent %q, want %q", got, want)
+	}
+}

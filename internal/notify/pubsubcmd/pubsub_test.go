@@ -1,0 +1,191 @@
+package pubsubcmd_test
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"sigrun/internal/testkit"
+)
+
+// listener is a connection that has subscribed to a channel.
+func listener(t *testing.T, s *testkit.Server, proto int, channel string) *testkit.Client {
+	t.Helper()
+	c := s.Dial(t)
+	if proto == 3 {
+		c.Hello(3)
+	}
+	c.Send("SUBSCRIBE", channel)
+	if r, err := c.ReceiveAny(); err != nil || len(r.Elems) != 3 {
+		t.Fatalf("SUBSCRIBE: %s, %v", r, err)
+	}
+	return c
+}
+
+func info(t *testing.T, c *testkit.Client, name string) string {
+	t.Helper()
+	for line := range strings.Lines(c.MustDo("INFO", "everything").Text) {
+		if value, found := strings.CutPrefix(strings.TrimSpace(line), name+":"); found {
+			return value
+		}
+	}
+	t.Fatalf("INFO has no %s", name)
+	return ""
+}
+
+// TestSlowListener wants who doesn't read to be closed at the limit of its class,
+// hard or soft, while others hear everything.
+func TestSlowListener(t *testing.T) {
+	s := testkit.StartSigrun(t, "--client-output-buffer-limit", "pubsub 16mb 4mb 1")
+	const messages, size = 48, 1 << 20
+	me := s.Dial(t)
+	slow, soft, quick := listener(t, s, 2, "all"), listener(t, s, 3, "some"), listener(t, s, 3, "all")
+	text := strings.Repeat("x", size)
+	for heard := range messages { // in step, so that quick never falls behind
+		me.MustDo("PUBLISH", "all", text)
+		if r, err := quick.ReceiveAny(); err != nil || len(r.Elems[2].Text) != size {
+			t.Fatalf("after %d messages: %v", heard, err)
+		}
+	}
+	for range 14 { // of which the kernel takes up to ten
+		me.MustDo("PUBLISH", "some", text)
+	}
+	testkit.Eventually(t, "both are closed", func() bool { return info(t, me, "client_output_buffer_limit_disconnections") == "2" })
+	for _, c := range []*testkit.Client{slow, soft} {
+		if n := len(c.ReadAll()); n > 30<<20 {
+			t.Errorf("%d bytes came", n)
+		}
+	}
+	if n := me.Do("PUBLISH", "all", "x").Int(); n != 1 {
+		t.Errorf("%d listeners are left", n)
+	}
+	if n := info(t, me, "pubsub_clients"); n != "1" {
+		t.Errorf("INFO tells of %s", n)
+	}
+}
+
+// TestTimeoutSpares wants the timeout of idle clients not to apply to listeners.
+func TestTimeoutSpares(t *testing.T) {
+	s := testkit.StartSigrun(t, "--timeout", "1")
+	idle, a := s.Dial(t), listener(t, s, 2, "a")
+	monitor := s.Dial(t)
+	monitor.MustDo("MONITOR")
+	idle.ReadAll()
+	me := s.Dial(t)
+	if n := me.Do("PUBLISH", "a", "x").Int(); n != 1 {
+		t.Errorf("PUBLISH reached %d", n)
+	}
+	if r, err := a.ReceiveAny(); err != nil || r.Elems[2].Text != "x" {
+		t.Errorf("heard %s, %v", r, err)
+	}
+	if r, err := monitor.ReceiveAny(); err != nil || !strings.HasSuffix(r.Text, `"PUBLISH" "a" "x"`) {
+		t.Errorf("MONITOR: %s, %v", r, err)
+	}
+}
+
+// TestManyListeners has 10,000 clients listen to one channel.
+func TestManyListeners(t *testing.T) {
+	const many, messages = 10_000, 5
+	s := testkit.StartSigrun(t, "--maxclients", "10100")
+	me := s.Dial(t)
+	var conns []net.Conn
+	t.Cleanup(func() {
+		for _, c := range conns {
+			_ = c.Close()
+		}
+	})
+	confirmation := "*3\r\n$9\r\nsubscribe\r\n$3\r\nall\r\n:1\r\n"
+	for range many {
+		c, err := net.Dial("tcp", s.Addr)
+		testkit.NoError(t, err)
+		conns = append(conns, c)
+		_, err = io.WriteString(c, "SUBSCRIBE all\r\n")
+		testkit.NoError(t, err)
+	}
+	testkit.Eventually(t, "all listen", func() bool { return info(t, me, "pubsub_clients") == fmt.Sprint(many) })
+	want := confirmation
+	for i := range messages {
+		text := fmt.Sprint("message ", i)
+		if n := me.Do("PUBLISH", "all", text).Int(); n != many {
+			t.Fatalf("PUBLISH reached %d", n)
+		}
+		want += fmt.Sprintf("*3\r\n$7\r\nmessage\r\n$3\r\nall\r\n$%d\r\n%s\r\n", len(text), text)
+	}
+	got := make([]byte, len(want))
+	for i, c := range conns {
+		testkit.NoError(t, c.SetReadDeadline(time.Now().Add(testkit.DefaultTimeout)))
+		if _, err := io.ReadFull(c, got); err != nil || string(got) != want {
+			t.Fatalf("listener %d heard %q, %v", i, got, err)
+		}
+		testkit.NoError(t, c.Close())
+	}
+	testkit.Eventually(t, "nobody listens any more", func() bool { return info(t, me, "pubsub_clients")+info(t, me, "pubsub_channels") == "00" })
+}
+
+// TestNoReplies wants confirmations and messages to come also to who wants no
+// replies, in transactions behind them.
+func TestNoReplies(t *testing.T) {
+	for proto, mark := range map[string]string{"2": "*", "3": ">"} {
+		s := testkit.StartSigrun(t)
+		c := s.Dial(t)
+		c.MustDo("HELLO", proto)
+		c.Send("CLIENT", "REPLY", "OFF")
+		for _, call := range []string{"SUBSCRIBE a", "PING", "NOPE", "UNSUBSCRIBE", "UNSUBSCRIBE", "MULTI", "PSUBSCRIBE b*", "PUBLISH b x", "PING", "EXEC", "QUIT"} {
+			c.Send(strings.Fields(call)...)
+		}
+		push := func(words ...string) (text string) {
+			text = fmt.Sprintf("%s%d\r\n", mark, len(words))
+			for _, w := range words {
+				if strings.HasPrefix(w, ":") || w == "_" {
+					text += w + "\r\n"
+				} else {
+					text += fmt.Sprintf("$%d\r\n%s\r\n", len(w), w)
+				}
+			}
+			return text
+		}
+		want := push("subscribe", "a", ":1") + push("unsubscribe", "a", ":0") + push("unsubscribe", "_", ":0") +
+			push("psubscribe", "b*", ":1") + push("pmessage", "b*", "b", "x")
+		if proto == "2" {
+			want = strings.ReplaceAll(want, "_\r\n", "$-1\r\n")
+		}
+		if got := c.ReadAll(); !bytes.Equal(got, []byte(want)) {
+			t.Errorf("RESP%s: heard %q, want %q", proto, got, want)
+		}
+	}
+}
+
+// TestMonitorSources wants each line to say where the command came from, and no
+// secret in it.
+func TestMonitorSources(t *testing.T) {
+	socket := filepath.Join(t.TempDir(), "s")
+	s := testkit.StartSigrun(t, "--unixsocket", socket, "--requirepass", "secret")
+	me := s.Dial(t)
+	me.MustDo("AUTH", "secret")
+	me.MustDo("MONITOR")
+	conn, err := net.Dial("unix", socket)
+	testkit.NoError(t, err)
+	c := testkit.NewClient(t, conn)
+	defer c.Close()
+	for _, call := range [][]string{
+		{"AUTH", "secret"}, {"HELLO", "3", "AUTH", "default", "secret"}, {"CONFIG", "SET", "requirepass", "other"},
+		{"ACL", "SETUSER", "u", ">secret"}, {"SET", "k", "\"\\\n\r\t\a\b\x00\xff é"}, {"SELECT", "3"}, {"BLPOP", "none", "0.01"},
+	} {
+		c.MustDo(call...)
+	}
+	for _, want := range []string{
+		`[0 unix:%s] "AUTH" "(redacted)"`, `[0 unix:%s] "HELLO" "3" "AUTH" "(redacted)" "(redacted)"`,
+		`[0 unix:%s] "SET" "k" "\"\\\n\r\t\a\b\x00\xff \xc3\xa9"`, `[3 unix:%s] "SELECT" "3"`, `[3 unix:%s] "BLPOP" "none" "0.01"`,
+	} {
+		r, err := me.ReceiveAny()
+		testkit.NoError(t, err)
+		if _, line, _ := strings.Cut(r.Text, " "); line != strings.ReplaceAll(want, "%s", socket) {
+			t.Errorf("MONITOR: %s, want %s", line, want)
+		}
+	}
+}

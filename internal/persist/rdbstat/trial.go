@@ -1,0 +1,112 @@
+package rdbstat
+
+import (
+	"errors"
+	"hash/maphash"
+	"io"
+
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/storage/value"
+)
+
+// Try reads an RDB file as rdb.Load does with o, and returns what loading it into an empty
+// server would return. It keeps nothing but 16 bytes of each key. o has no Helpers.
+func Try(src io.Reader, o rdb.LoadOptions) (rdb.LoadStats, error) {
+	return try(src, o, func(int, value.Object) {})
+}
+
+// Same reports whether an RDB file has the keys and values of ks, and no others. It
+// compares what DEBUG DIGEST does. The caller holds no gate, and nobody changes ks.
+func Same(src io.Reader, o rdb.LoadOptions, ks *keyspace.Keyspace) (same bool, err error) {
+	gate := ks.NewGate()
+	defer ks.DropGate(gate)
+	t := ks.NewTxn(gate, nil)
+	t.SeeExpired = true
+	same = true
+	stats, err := try(src, o, func(db int, saved value.Object) {
+		gate.Enter()
+		defer gate.Leave()
+		k := keyspace.KeyOf(saved.Rec.Key())
+		t.Select(db)
+		t.EnterOne(k.Hash)
+		defer t.Leave()
+		live, ok := t.Peek(k)
+		same = same && ok && live.Class() == saved.Class() && live.Rec.HasExpiry() == saved.Rec.HasExpiry() &&
+			digestOf(live) == digestOf(saved)
+	})
+	gate.Enter()
+	defer gate.Leave()
+	t.EnterAll()
+	defer t.Leave()
+	keys := int64(0)
+	for _, db := range ks.InUse() {
+		t.Select(db)
+		keys += int64(t.Database().Len())
+	}
+	return err == nil && same && keys == stats.Loaded, err
+}
+
+func try(src io.Reader, o rdb.LoadOptions, visit func(db int, o value.Object)) (rdb.LoadStats, error) {
+	values, err := New(o.Clock, nil)
+	if err != nil {
+		return rdb.LoadStats{}, err
+	}
+	stats, err := rdb.Load(src, o, &trial{values: values, visit: visit, seen: map[keyID]struct{}{}})
+	return stats, errors.Join(err, values.Close())
+}
+
+// trial is an rdb.Sink that shows each value to visit and forgets it.
+type trial struct {
+	rdb.Discard
+	values *Values
+	visit  func(db int, o value.Object)
+	db     int
+	seen   map[keyID]struct{}
+}
+
+// keyID is two hashes of a key and its database: with one, large files would collide.
+type keyID [2]uint64
+
+var seeds = [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
+
+// SelectDB implements rdb.Sink.
+func (t *trial) SelectDB(db int) error {
+	t.db = db
+	return nil
+}
+
+// Key implements rdb.Sink.
+func (t *trial) Key(key []byte, m rdb.Meta, typ byte, r *rdb.Reader) error {
+	id := keyID{maphash.Bytes(seeds[0], key), maphash.Bytes(seeds[1], key) + uint64(t.db)}
+	if err := t.values.look(key, m, typ, r, func(o value.Object) { t.visit(t.db, o) }); err != nil {
+		return err
+	}
+	if _, again := t.seen[id]; again {
+		return r.Corruptf("RDB has duplicated key in DB %d", t.db)
+	}
+	t.seen[id] = struct{}{}
+	return nil
+}
+
+// digest is a value.Digester whose results can be compared within this process.
+type digest uint64
+
+func digestOf(o value.Object) (d digest) {
+	o.Class().Digest(&d, o)
+	return d
+}
+
+// Part implements value.Digester.
+func (d *digest) Part(b []byte) {
+	*d = digest(maphash.Comparable(seeds[0], [2]uint64{uint64(*d), maphash.Bytes(seeds[0], b)}))
+}
+
+// Unordered implements value.Digester.
+func (d *digest) Unordered(parts ...[]byte) {
+	var element digest
+	for _, p := range parts {
+		element.Part(p)
+	}
+	*d += element
+}

@@ -1,0 +1,228 @@
+package snapshot
+
+import (
+	"io"
+
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/offheap"
+)
+
+// Loader is an rdb.Sink that stores keys.
+type Loader struct {
+	tx     *keyspace.Txn
+	gate   *keyspace.Gate
+	keep   bool // keys that have expired, as a replica does
+	merge  bool // with keys that are there already
+	added  bool // the key that was stored last is new
+	key    keyspace.Key
+	expiry int64
+	limits *value.Limits
+
+	db      int
+	staging *keyspace.Staging // nil: keys go to the visible databases
+	inside  bool              // Key holds the gate and a shard
+
+	believed uint64 // keys for which room is still made if the file promises them
+}
+
+// leastKey is how many bytes of a file a key takes at least: a type, two lengths
+// and, for nearly all, a byte of text.
+const leastKey = 4
+
+// Merge lets loaded keys replace existing ones. Without it, a duplicate key counts as
+// damage.
+func (l *Loader) Merge() { l.merge = true }
+
+// Expect sets the file's size, which limits how many keys it can hold. Without it,
+// tables are not sized in advance.
+func (l *Loader) Expect(bytes int64) { l.believed = uint64(max(0, bytes)) / leastKey }
+
+// NewLoader returns a sink that stores keys in ks. It drops keys and fields that
+// have expired unless keepExpired.
+func NewLoader(ks *keyspace.Keyspace, limits *value.Limits, keepExpired bool) *Loader {
+	g := ks.NewGate()
+	l := &Loader{tx: ks.NewTxn(g, nil), gate: g, keep: keepExpired, limits: limits}
+	l.tx.SeeExpired = true // a key is there once, whatever its expiry
+	return l
+}
+
+// Stage makes l store its keys in s.
+func (l *Loader) Stage(s *keyspace.Staging) {
+	l.staging = s
+	s.Select(l.tx, l.db)
+}
+
+// Unlocked returns src for the rdb.Load whose first sink is l. Values are decoded inside
+// their shard; the returned reader leaves it while it waits for src, so that a slow
+// source holds up nobody. The half-built value is safe, as no table leads to it yet.
+func (l *Loader) Unlocked(src io.Reader) io.Reader { return unlocked{src, l} }
+
+type unlocked struct {
+	src io.Reader
+	of  *Loader
+}
+
+// Read implements io.Reader.
+func (u unlocked) Read(p []byte) (int, error) {
+	if u.of.inside {
+		u.of.leave()
+		defer u.of.enter()
+	}
+	return u.src.Read(p)
+}
+
+// enter enters the shard of l's key.
+func (l *Loader) enter() {
+	l.gate.Enter()
+	l.tx.EnterOne(l.key.Hash)
+	l.inside = true
+}
+
+func (l *Loader) leave() {
+	l.inside = false
+	l.tx.Leave()
+	l.gate.Leave()
+}
+
+// Close ends the use of the loader.
+func (l *Loader) Close() { l.tx.Keyspace().DropGate(l.gate) }
+
+// SelectDB implements rdb.Sink.
+func (l *Loader) SelectDB(db int) error {
+	if l.db = db; l.staging != nil {
+		l.staging.Select(l.tx, db)
+	} else {
+		l.tx.Select(db)
+	}
+	return nil
+}
+
+// DB is the selected database.
+func (l *Loader) DB() int { return l.db }
+
+// ResizeDB implements rdb.Sink.
+func (l *Loader) ResizeDB(keys, _ uint64) error {
+	keys = min(keys, l.believed)
+	l.believed -= keys // together the databases hold no more than the file
+	l.gate.Enter()
+	l.tx.Reserve(int(keys))
+	l.gate.Leave()
+	return nil
+}
+
+// Aux implements rdb.Sink.
+func (l *Loader) Aux(_, _ []byte) error { return nil }
+
+// Key implements rdb.Sink.
+func (l *Loader) Key(key []byte, m rdb.Meta, typ byte, r *rdb.Reader) error {
+	if l.dead(m) {
+		return skipDead(typ, r)
+	}
+	l.setKey(key, m)
+	l.enter()
+	err := l.store(m, typ, r)
+	l.leave()
+	return err
+}
+
+// TryKey implements rdb.SharedSink.
+func (l *Loader) TryKey(key []byte, m rdb.Meta, typ byte, r *rdb.Reader) error {
+	if l.dead(m) {
+		return skipDead(typ, r)
+	}
+	l.setKey(key, m)
+	err := rdb.ErrBusy
+	l.gate.Enter()
+	if l.tx.TryEnterOne(l.key.Hash) {
+		err = l.store(m, typ, r)
+		l.tx.Leave()
+	}
+	l.gate.Leave()
+	return err
+}
+
+// dead reports whether a key with m has expired and is to be dropped.
+func (l *Loader) dead(m rdb.Meta) bool {
+	return m.ExpireMs != rdb.None && m.ExpireMs < l.tx.Now() && !l.keep
+}
+
+func skipDead(typ byte, r *rdb.Reader) error {
+	if err := rdb.Skip(r, typ); err != nil {
+		return err
+	}
+	return rdb.ErrExpiredKey
+}
+
+// setKey notes whose value comes. The key is copied, as it is a view that the
+// value's reader may overwrite.
+func (l *Loader) setKey(key []byte, m rdb.Meta) {
+	l.key = keyspace.KeyOf(append(l.key.B[:0], key...))
+	l.expiry = keyspace.NoExpiry
+	if m.ExpireMs != rdb.None {
+		l.expiry = max(m.ExpireMs, 0) // before 1970 is as good as then
+	}
+}
+
+// KeyAhead implements rdb.SharedSink.
+func (l *Loader) KeyAhead(key []byte) {
+	hash := keyspace.KeyOf(key).Hash
+	l.gate.Enter()
+	if l.staging != nil {
+		l.staging.Touch(l.tx, hash)
+	} else {
+		l.tx.Keyspace().Touch(l.db, hash)
+	}
+	l.gate.Leave()
+}
+
+// store reads the value of l's key, whose shard has been entered.
+func (l *Loader) store(m rdb.Meta, typ byte, r *rdb.Reader) error {
+	r.Borrow(l.tx.Keyspace().Space())
+	ok, err := value.Load(typ, r, l)
+	r.Borrow(nil)
+	switch {
+	case err != nil:
+		return err
+	case !ok:
+		return r.Refusef("values of type %s are not supported yet", rdb.TypeName(typ))
+	case !l.added && !l.merge:
+		return r.Corruptf("RDB has duplicated key in DB %d", l.db)
+	case l.expiry != keyspace.NoExpiry && l.expiry < l.tx.Now():
+		return nil // looking it up again could delete it
+	}
+	if m.LRUIdle != rdb.None {
+		l.tx.Access().SetIdle(l.key, m.LRUIdle)
+	}
+	if m.LFUFreq != rdb.None {
+		l.tx.Access().SetFrequency(l.key, uint8(m.LFUFreq))
+	}
+	return nil
+}
+
+// String implements value.Builder.
+func (l *Loader) String(b []byte) { l.added = l.tx.Set(l.key, b, l.expiry) }
+
+// Int implements value.Builder.
+func (l *Loader) Int(n int64) { l.added = l.tx.SetInt(l.key, n, l.expiry) }
+
+// Value implements value.Builder.
+func (l *Loader) Value(kind dict.Kind, word uint64) {
+	l.added = l.tx.Store(l.key, kind, word, l.expiry)
+}
+
+// Heap implements value.Builder.
+func (l *Loader) Heap() *offheap.Heap { return l.tx.Heap(l.key) }
+
+// Limits implements value.Builder.
+func (l *Loader) Limits() *value.Limits { return l.limits }
+
+// Deadline implements value.Builder.
+func (l *Loader) Deadline() int64 {
+	if l.keep {
+		return 0
+	}
+	return l.tx.Now()
+}

@@ -1,0 +1,111 @@
+package replcmd
+
+import (
+	"sigrun/internal/base/num"
+	"sigrun/internal/cluster"
+	"sigrun/internal/cluster/wire"
+	"sigrun/internal/command"
+	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/repl"
+	"sigrun/internal/sys/logs"
+)
+
+// PSYNC id offset [FAILOVER]
+
+func (h handlers) psync(c *command.Ctx) error {
+	next, ok := num.ParseInt(c.Arg(2))
+	if !ok {
+		exec.EngineOf(c).ClientLog.Logf(logs.Warning, "Replica %s asks for synchronization but with a wrong offset",
+			exec.SessionOf(c).Conn.RemoteAddr())
+		return command.ErrNotInteger
+	}
+	return h.serve(c, repl.Request{ID: string(c.Arg(1)), Next: next, Failover: len(c.Argv) > 3 && command.Is(c.Arg(3), "failover")})
+}
+
+// SYNC
+
+func (h handlers) sync(c *command.Ctx) error { return h.serve(c, repl.Request{Legacy: true}) }
+
+func (h handlers) serve(c *command.Ctx, req repl.Request) error {
+	s := exec.SessionOf(c)
+	switch {
+	case s.Is(session.Replica | session.Monitoring):
+		return nil
+	case s.Backlog.Present:
+		return command.ReplyError("ERR SYNC and PSYNC are invalid with pending output")
+	}
+	return h.Replication().Sync(exec.WorkerOf(c), s, req)
+}
+
+// REPLCONF option value [option value ...]
+
+func (h handlers) replconf(c *command.Ctx) error {
+	if len(c.Argv)%2 == 0 {
+		return command.ErrSyntax
+	}
+	s := exec.SessionOf(c)
+	for args := c.Argv[1:]; len(args) > 0; args = args[2:] {
+		var err error
+		switch {
+		case command.Is(args[0], "ack"):
+			h.ack(s, args)
+			return noReply(c)
+		case command.Is(args[0], "getack"): // the answer goes to the primary, whoever asks
+			h.Replication().Acknowledge()
+			return noReply(c)
+		case command.Is(args[0], "set-rdb-client-id"):
+			err = h.setSnapshotPeer(s, args[1])
+		case command.Is(args[0], "set-cluster-node-id") && clustered(c):
+			err = h.setNodeID(s, command.Text(args[1]))
+		default:
+			err = h.Replication().OptionsOf(s).Set(string(args[0]), string(args[1]))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	c.W.OK()
+	return nil
+}
+
+// noReply ends a command that has no reply. EXEC has promised one for each of its commands.
+func noReply(c *command.Ctx) error {
+	if c.Nested() {
+		c.W.Null()
+	}
+	return nil
+}
+
+// ack takes ACK offset [FACK offset]. It ignores what it cannot parse.
+func (h handlers) ack(s *session.Session, args [][]byte) {
+	applied, ok := num.ParseInt(args[1])
+	durable := int64(-1)
+	if ok && len(args) >= 4 && command.Is(args[2], "fack") {
+		durable, ok = num.ParseInt(args[3])
+	}
+	if ok && s.Is(session.Replica) {
+		h.Replication().Ack(s, applied, durable)
+	}
+}
+
+func (h handlers) setSnapshotPeer(s *session.Session, arg []byte) error {
+	id, ok := num.ParseInt(arg)
+	if !ok {
+		return command.ErrNotInteger
+	}
+	if !h.Replication().Pinned(repl.PeerID(id)) {
+		return command.ReplyError("ERR Unrecognized RDB client id " + string(arg))
+	}
+	h.Replication().OptionsOf(s).SnapshotPeer = repl.PeerID(id)
+	return nil
+}
+
+// setNodeID takes any valid ID, because a new replica may connect before the bus has told of it.
+func (h handlers) setNodeID(s *session.Session, id string) error {
+	if !wire.ValidID(id) {
+		return cluster.UnknownNode(id)
+	}
+	h.Replication().OptionsOf(s).NodeID = id
+	return nil
+}

@@ -1,0 +1,330 @@
+package script
+
+import (
+	"math"
+	"strings"
+
+	"sigrun/internal/base/num"
+	"sigrun/internal/base/version"
+	"sigrun/internal/command"
+	"sigrun/internal/exec"
+	"sigrun/internal/script/lua"
+	"sigrun/internal/script/lua/stdlib"
+	"sigrun/internal/sys/logs"
+)
+
+// argBuffer holds the arguments of one call of redis.call.
+type argBuffer struct {
+	text []byte
+	ends []int
+	argv [][]byte
+}
+
+// maxKept is how much of a buffer stays for the next call, in bytes.
+const maxKept = 1 << 16
+
+// fill takes the arguments over and reports whether all can be. Long ones count for the
+// script.
+func (b *argBuffer) fill(t *lua.Thread, args []lua.Value) bool {
+	b.text, b.ends, b.argv = b.text[:0], b.ends[:0], b.argv[:0]
+	total := 0
+	for _, v := range args {
+		total += len(v.Str())
+	}
+	if total > maxKept {
+		t.State.Alloc(total)
+	}
+	for _, v := range args {
+		switch {
+		case v.IsString():
+			b.text = append(b.text, v.Str()...)
+		case v.IsNumber():
+			b.text = appendArg(b.text, v.Num())
+		default:
+			return false
+		}
+		b.ends = append(b.ends, len(b.text))
+	}
+	from := 0
+	for _, to := range b.ends {
+		b.argv = append(b.argv, b.text[from:to:to])
+		from = to
+	}
+	return true
+}
+
+func appendArg(dst []byte, n float64) []byte {
+	switch {
+	case n == math.Trunc(n) && math.Abs(n) <= 1<<62:
+		return num.AppendInt(dst, int64(n))
+	case n != n && math.Signbit(n): // as C prints the 0/0 of x86
+		return append(dst, "-nan"...)
+	}
+	return num.AppendShortest(dst, n)
+}
+
+// newState makes a state with everything that scripts may use. eval is false for functions.
+func (rn *runner) newState(c *command.Ctx, eval bool) *lua.State {
+	clock := exec.EngineOf(c).Clock
+	st := lua.New()
+	st.Random = rn.random
+	stdlib.Open(st, func() float64 { return float64(clock.Mono()) / 1e9 })
+	g := st.Globals()
+	g.SetString("pcall", lua.NewNative(pcall))
+	api := rn.api(eval)
+	g.SetString("redis", api.Value())
+	g.SetString("server", api.Value())
+	for k, v, _ := g.Next(lua.Nil); !k.IsNil(); k, v, _ = g.Next(k) {
+		if tb := v.Table(); tb != nil && tb != g {
+			protect(tb, nil)
+		}
+	}
+	meta := lua.NewTable(0, 1)
+	meta.SetString("__index", lua.NewNative(func(t *lua.Thread, args []lua.Value) []lua.Value {
+		if len(args) != 2 {
+			t.Errorf("Wrong number of arguments to luaProtectedTableError")
+		}
+		name, ok := args[1].ToText()
+		if !ok {
+			t.Errorf("Second argument to luaProtectedTableError must be a string or number")
+		}
+		t.Errorf("Script attempted to access nonexistent global variable '%s'", name)
+		return nil
+	}))
+	st.StringMeta.SetReadonly(true)
+	protect(meta, nil)
+	protect(g, meta)
+	return st
+}
+
+func protect(tb, meta *lua.Table) {
+	if meta != nil {
+		tb.SetMeta(meta)
+	}
+	tb.SetReadonly(true)
+}
+
+// pcall is Lua's, but errors of commands come as texts.
+func pcall(t *lua.Thread, args []lua.Value) []lua.Value {
+	if len(args) == 0 {
+		args = []lua.Value{lua.Bool(true)} // Valkey's puts its result below the arguments before it calls the lowest
+	}
+	ret, err := t.PCall(args[0], args[1:]...)
+	if err == nil {
+		return append([]lua.Value{lua.Bool(true)}, ret...)
+	}
+	v := err.Value
+	if v.Table() != nil {
+		if s := t.Index(v, lua.String("err")); s.IsString() || s.IsNumber() {
+			v = s
+		}
+	}
+	return []lua.Value{lua.Bool(false), v}
+}
+
+// api makes the table redis.
+func (rn *runner) api(eval bool) *lua.Table {
+	tb := lua.NewTable(0, 32)
+	fns := map[string]lua.Native{
+		"call":          func(t *lua.Thread, args []lua.Value) []lua.Value { return rn.call(t, args, true) },
+		"pcall":         func(t *lua.Thread, args []lua.Value) []lua.Value { return rn.call(t, args, false) },
+		"error_reply":   func(t *lua.Thread, args []lua.Value) []lua.Value { return singleField(t, args, "err") },
+		"status_reply":  func(t *lua.Thread, args []lua.Value) []lua.Value { return singleField(t, args, "ok") },
+		"sha1hex":       sha1hex,
+		"log":           rn.log,
+		"setresp":       rn.setResp,
+		"set_repl":      rn.setRepl,
+		"acl_check_cmd": rn.aclCheck,
+	}
+	if eval {
+		fns["replicate_commands"] = func(t *lua.Thread, _ []lua.Value) []lua.Value { return t.Return1(lua.Bool(true)) }
+		fns["breakpoint"] = func(t *lua.Thread, _ []lua.Value) []lua.Value { return t.Return1(lua.Bool(false)) }
+		fns["debug"] = func(*lua.Thread, []lua.Value) []lua.Value { return nil }
+	}
+	if d := rn.debugger; d != nil {
+		fns["breakpoint"], fns["debug"] = d.Breakpoint, d.Debug
+	}
+	for name, fn := range fns {
+		tb.SetString(name, lua.NewNative(fn))
+	}
+	for name, n := range map[string]float64{
+		"LOG_DEBUG": 0, "LOG_VERBOSE": 1, "LOG_NOTICE": 2, "LOG_WARNING": 3,
+		"REPL_NONE": 0, "REPL_AOF": 1, "REPL_REPLICA": 2, "REPL_SLAVE": 2, "REPL_ALL": 3,
+		"REDIS_VERSION_NUM": versionNumber(version.Redis), "VALKEY_VERSION_NUM": versionNumber(version.Valkey),
+	} {
+		tb.SetString(name, lua.Number(n))
+	}
+	tb.SetString("REDIS_VERSION", lua.String(version.Redis))
+	tb.SetString("VALKEY_VERSION", lua.String(version.Valkey))
+	tb.SetString("SERVER_NAME", lua.String("valkey"))
+	return tb
+}
+
+// versionNumber is a version such as 9.1.2 as 0x090102.
+func versionNumber(v string) float64 {
+	n, part := 0, 0
+	for _, c := range v + "." {
+		if c == '.' {
+			n, part = n<<8|part, 0
+			continue
+		}
+		part = part*10 + int(c-'0')
+	}
+	return float64(n)
+}
+
+// raise is an error of the API: a table, as those of commands are.
+func raise(t *lua.Thread, text string) { fail(t, text, true) }
+
+// fail raises an error or returns it, as call and pcall do.
+func fail(t *lua.Thread, text string, raising bool) []lua.Value {
+	tb := t.NewTable(0, 1)
+	tb.SetString("err", t.NewString(text))
+	return pass(t, tb, raising)
+}
+
+func pass(t *lua.Thread, tb *lua.Table, raising bool) []lua.Value {
+	if raising {
+		t.Raise(tb.Value())
+	}
+	return t.Return1(tb.Value())
+}
+
+func (rn *runner) call(t *lua.Thread, args []lua.Value, raising bool) []lua.Value {
+	switch {
+	case rn.run.script == nil:
+		t.Errorf("Script attempted to access nonexistent global variable 'call'")
+	case len(args) == 0:
+		return fail(t, "ERR Please specify at least one argument for this call", raising)
+	case !rn.args.fill(t, args):
+		return fail(t, "ERR Command arguments must be strings or integers", raising)
+	}
+	b, err := rn.send(t)
+	if cap(rn.args.text) > maxKept {
+		rn.args = argBuffer{}
+	}
+	if err != nil {
+		tb := t.NewTable(0, 2)
+		tb.SetString("err", t.NewString(oneLine(err.Error())))
+		tb.SetString(counted, lua.Bool(true))
+		return pass(t, tb, raising)
+	}
+	d := decoder{t, b}
+	v := d.value()
+	if b[0] == '-' {
+		v.Table().SetString(counted, lua.Bool(true))
+		return pass(t, v.Table(), raising)
+	}
+	return t.Return1(v)
+}
+
+// singleField makes the table of a status or error.
+func singleField(t *lua.Thread, args []lua.Value, field string) []lua.Value {
+	if len(args) != 1 || !args[0].IsString() {
+		return fail(t, "ERR wrong number or type of arguments", false)
+	}
+	text := args[0].Str()
+	if field == "err" {
+		text = withCode(lua.CString(text))
+	}
+	tb := t.NewTable(0, 1)
+	tb.SetString(field, t.NewString(strings.Clone(text))) // it may be a part of a long one
+	return t.Return1(tb.Value())
+}
+
+// withCode puts ERR before a text of which the first word can be no code.
+func withCode(s string) string {
+	if len(s) > 0 && s[0] == '-' {
+		s = s[1:]
+	}
+	for i := range len(s) {
+		if s[i] == ' ' {
+			return s
+		}
+	}
+	return "ERR " + s
+}
+
+func sha1hex(t *lua.Thread, args []lua.Value) []lua.Value {
+	if len(args) != 1 {
+		raise(t, "ERR wrong number of arguments")
+	}
+	s, _ := args[0].ToText()
+	return t.Return1(t.NewString(sha1Hex([]byte(s))))
+}
+
+// integer converts an argument as C does: it drops the fraction.
+func integer(v lua.Value) (int64, bool) {
+	n, ok := v.ToNumber()
+	return toInt64(n), ok
+}
+
+func (rn *runner) log(t *lua.Thread, args []lua.Value) []lua.Value {
+	if len(args) < 2 {
+		raise(t, "ERR server.log() requires two arguments or more.")
+	}
+	level, ok := integer(args[0])
+	if !ok {
+		raise(t, "ERR First argument must be a number (log level).")
+	}
+	if level < 0 || level > 3 {
+		raise(t, "ERR Invalid log level.")
+	}
+	words, total := make([]string, 0, len(args)), 0
+	for _, v := range args[1:] {
+		if s, ok := v.ToText(); ok {
+			total += len(s) + 1
+			words = append(words, s)
+		}
+	}
+	t.State.Alloc(total)
+	if rn.run.c != nil {
+		exec.EngineOf(rn.run.c).Logf(logs.Level(level), "<lua> %s", strings.Join(words, " "))
+	}
+	return nil
+}
+
+func (rn *runner) setResp(t *lua.Thread, args []lua.Value) []lua.Value {
+	if len(args) != 1 {
+		raise(t, "ERR server.setresp() requires one argument.")
+	}
+	v, _ := integer(args[0])
+	if v != 2 && v != 3 {
+		raise(t, "ERR RESP version must be 2 or 3.")
+	}
+	if rn.run.script != nil {
+		rn.run.script.SetProto3(v == 3)
+	}
+	return nil
+}
+
+func (rn *runner) setRepl(t *lua.Thread, args []lua.Value) []lua.Value {
+	if len(args) != 1 {
+		raise(t, "ERR server.set_repl() requires one argument.")
+	}
+	v, _ := integer(args[0])
+	if v < 0 || v > 3 {
+		raise(t, "ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.")
+	}
+	if rn.run.script != nil {
+		rn.run.script.Propagate(v&1 != 0, v&2 != 0)
+	}
+	return nil
+}
+
+func (rn *runner) aclCheck(t *lua.Thread, args []lua.Value) []lua.Value {
+	if len(args) == 0 {
+		raise(t, "ERR Please specify at least one argument for this call")
+	}
+	if !rn.args.fill(t, args) {
+		raise(t, "ERR server.acl_check_cmd() command arguments must be strings or integers")
+	}
+	if rn.run.script == nil {
+		raise(t, "ERR Invalid command passed to server.acl_check_cmd()")
+	}
+	allowed, known := rn.run.script.Allowed(rn.args.argv)
+	if !known {
+		raise(t, "ERR Invalid command passed to server.acl_check_cmd()")
+	}
+	return t.Return1(lua.Bool(allowed))
+}

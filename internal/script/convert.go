@@ -1,0 +1,242 @@
+package script
+
+import (
+	"bytes"
+	"strconv"
+	"strings"
+
+	"sigrun/internal/net/resp"
+	"sigrun/internal/script/lua"
+	"sigrun/internal/telemetry/stats"
+)
+
+func itoa(n int) string { return strconv.Itoa(n) }
+
+// maxReplySlots is how many slots of C's stack the tables may take that a value of a reply is nested in: an array takes 1,
+// the value of a map 3, its key 4, and what is in a set 3. It is what limits how deep value calls itself.
+const maxReplySlots = 7994
+
+// replier writes what a script returned.
+type replier struct {
+	w      *resp.Writer
+	bools  bool // the script chose version 3: else true is 1 and false is nil, for every client
+	errors *stats.Errors
+	failed bool // an error was among it
+	start  int  // of the reply in w
+	limit  int  // bytes that it may have, 0 for any number
+}
+
+// counted is the field of an error's table which tells that it is in the statistics.
+const counted = "ignore_error_stats_update"
+
+// error writes the error of tb, or of a script that ended with tb.
+func (r *replier) error(tb *lua.Table, text string) {
+	r.w.Error(text)
+	r.failed = true
+	if tb == nil || !tb.GetString(counted).Truth() {
+		r.errors.CountCustom(text)
+	}
+}
+
+// full reports whether the reply has become too long: then it is dropped, and need not be
+// whole. Tables that hold others many times make one without end.
+func (r *replier) full() bool { return r.limit > 0 && len(r.w.Buf)-r.start > r.limit }
+
+func (r *replier) value(v lua.Value, slots int) {
+	if slots > maxReplySlots {
+		r.error(nil, "ERR reached lua stack limit")
+		return
+	}
+	w := r.w
+	switch tb := v.Table(); {
+	case tb != nil:
+		r.table(tb, slots)
+	case v.IsString():
+		w.BulkString(v.Str())
+	case v.IsNumber():
+		w.Int(toInt64(v.Num()))
+	case v.IsBool() && r.bools:
+		w.Bool(v.Truth())
+	case v.IsBool() && v.Truth():
+		w.Int(1)
+	default:
+		w.Null()
+	}
+}
+
+// toInt64 converts as C does on the usual processors.
+func toInt64(f float64) int64 {
+	if !(f >= -1<<63 && f < 1<<63) {
+		return -1 << 63
+	}
+	return int64(f)
+}
+
+func (r *replier) table(tb *lua.Table, slots int) {
+	w := r.w
+	if v := tb.GetString("err"); v.IsString() {
+		r.error(tb, lua.CString(v.Str()))
+		return
+	}
+	if v := tb.GetString("ok"); v.IsString() {
+		w.SimpleString(oneLine(v.Str()))
+		return
+	}
+	if v := tb.GetString("double"); v.IsNumber() {
+		w.Double(v.Num())
+		return
+	}
+	if v := tb.GetString("map").Table(); v != nil {
+		r.pairs(v, slots)
+		return
+	}
+	if v := tb.GetString("set").Table(); v != nil {
+		w.Set(entries(v))
+		for k, _, _ := v.Next(lua.Nil); !k.IsNil() && !r.full(); k, _, _ = v.Next(k) {
+			r.value(k, slots+3)
+		}
+		return
+	}
+	if v := tb.GetString("big_number"); v.IsString() {
+		w.BigNumber([]byte(oneLine(v.Str())))
+		return
+	}
+	if v := tb.GetString("verbatim_string").Table(); v != nil {
+		s, format := v.GetString("string"), v.GetString("format")
+		if s.IsString() && format.IsString() {
+			w.Verbatim((lua.CString(format.Str()) + "   ")[:3], []byte(s.Str()))
+			return
+		}
+	}
+	n := 0
+	for !tb.GetInt(n + 1).IsNil() {
+		n++
+	}
+	w.Array(n)
+	for i := 1; i <= n && !r.full(); i++ {
+		r.value(tb.GetInt(i), slots+1)
+	}
+}
+
+func entries(tb *lua.Table) (n int) {
+	for k, _, _ := tb.Next(lua.Nil); !k.IsNil(); k, _, _ = tb.Next(k) {
+		n++
+	}
+	return n
+}
+
+func (r *replier) pairs(tb *lua.Table, slots int) {
+	w := r.w
+	w.Map(entries(tb))
+	for k, v, _ := tb.Next(lua.Nil); !k.IsNil() && !r.full(); k, v, _ = tb.Next(k) {
+		r.value(k, slots+4)
+		r.value(v, slots+3)
+	}
+}
+
+// decoder turns the reply of a command into a Lua value.
+type decoder struct {
+	t *lua.Thread
+	b []byte
+}
+
+func (d *decoder) line() []byte {
+	i := bytes.IndexByte(d.b, '\n')
+	l := d.b[:i-1]
+	d.b = d.b[i+1:]
+	return l
+}
+
+func (d *decoder) size() int {
+	n, _ := strconv.Atoi(string(d.line()))
+	return n
+}
+
+func (d *decoder) text(n int) string {
+	s := string(d.b[:n])
+	d.b = d.b[n+2:]
+	return s
+}
+
+// record makes a table of one field.
+func (d *decoder) record(name string, v lua.Value) lua.Value {
+	tb := d.t.NewTable(0, 1)
+	tb.SetString(name, v)
+	return tb.Value()
+}
+
+func (d *decoder) value() lua.Value {
+	kind := resp.Kind(d.b[0])
+	d.b = d.b[1:]
+	switch kind {
+	case resp.Int:
+		n, _ := strconv.ParseInt(string(d.line()), 10, 64)
+		return lua.Number(float64(n))
+	case resp.Bulk:
+		n := d.size()
+		if n < 0 {
+			return lua.Bool(false)
+		}
+		return d.t.NewString(d.text(n))
+	case resp.SimpleString:
+		return d.record("ok", d.t.NewString(string(d.line())))
+	case resp.Error:
+		return d.record("err", d.t.NewString(string(d.line())))
+	case resp.Array, resp.Push:
+		n := d.size()
+		if n < 0 {
+			return lua.Bool(false)
+		}
+		tb := d.t.NewTable(n, 0)
+		at := d.t.Keep(tb.Value())
+		for i := 1; i <= n; i++ {
+			tb.SetInt(i, d.value())
+		}
+		d.t.Drop(at)
+		return tb.Value()
+	case resp.Map:
+		tb := d.t.NewTable(0, 0)
+		at := d.t.Keep(tb.Value())
+		for range d.size() {
+			k := d.value()
+			d.t.State.Alloc(tb.Set(k, d.value()))
+		}
+		d.t.Drop(at)
+		return d.record("map", tb.Value())
+	case resp.Set:
+		tb := d.t.NewTable(0, 0)
+		at := d.t.Keep(tb.Value())
+		for range d.size() {
+			d.t.State.Alloc(tb.Set(d.value(), lua.Bool(true)))
+		}
+		d.t.Drop(at)
+		return d.record("set", tb.Value())
+	case '|': // an attribute, of which scripts don't hear
+		for range 2 * d.size() {
+			d.value()
+		}
+		return d.value()
+	case resp.Null:
+		d.line()
+		return lua.Nil
+	case resp.Bool:
+		return lua.Bool(d.line()[0] == 't')
+	case resp.Double:
+		n, _ := strconv.ParseFloat(string(d.line()), 64)
+		return d.record("double", lua.Number(n))
+	case resp.BigNumber:
+		return d.record("big_number", d.t.NewString(string(d.line())))
+	case resp.Verbatim:
+		format, text, _ := strings.Cut(d.text(d.size()), ":")
+		tb := d.t.NewTable(0, 2)
+		tb.SetString("string", d.t.NewString(text))
+		tb.SetString("format", d.t.NewString(format))
+		return d.record("verbatim_string", tb.Value())
+	}
+	panic("BUG: a command replied with the unknown type " + string(rune(kind)))
+}
+
+var lineEnds = strings.NewReplacer("\r", " ", "\n", " ")
+
+// oneLine makes a text fit for a line of the protocol.
+func oneLine(s string) string { return lineEnds.Replace(lua.CString(s)) }

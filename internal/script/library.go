@@ -1,0 +1,258 @@
+package script
+
+import (
+	"math"
+	"slices"
+	"strings"
+
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/exec"
+	"sigrun/internal/script/lua"
+)
+
+// library is a source and the functions that it registered.
+type library struct {
+	name      string
+	code      []byte // shared with Libraries once it is kept there
+	compiled  int    // bytes of its compiled code
+	functions []*function
+}
+
+// entryBytes is about what the registry takes for a library or a function.
+const entryBytes = 160
+
+// size is about how many bytes l takes, without the values that its functions hold.
+func (l *library) size() int64 {
+	return int64(len(l.code) + l.compiled + entryBytes*(1+len(l.functions)))
+}
+
+type function struct {
+	name        string
+	description string
+	described   bool
+	flags       flags
+	flagNames   []string
+	fn          lua.Value
+	library     *library
+}
+
+func validName(s string) bool {
+	for i := range len(s) {
+		if c := s[i]; c != '_' && (c < '0' || c > '9') && (c|32 < 'a' || c|32 > 'z') {
+			return false
+		}
+	}
+	return s != ""
+}
+
+const badName = " names can only contain letters, numbers, or underscores(_) and must be at least one character long"
+
+// parseLibrary reads "#!lua name=x". The source begins with the end of that line, so that lines keep their numbers.
+func parseLibrary(code string) (name, source string, err error) {
+	if !strings.HasPrefix(code, "#!") {
+		return "", "", command.ReplyError("ERR Missing library metadata")
+	}
+	line, _, found := strings.Cut(code, "\n")
+	words, ok := config.SplitWords(line)
+	if !found || !ok {
+		return "", "", command.ReplyError("ERR Invalid library metadata")
+	}
+	named := false
+	for _, w := range words[1:] {
+		switch key, value, _ := strings.Cut(w, "="); {
+		case !strings.EqualFold(key, "name") || len(key) == len(w):
+			return "", "", command.ReplyError("ERR Invalid metadata value given: " + w)
+		case named:
+			return "", "", command.ReplyError("ERR Invalid metadata value, name argument was given multiple times")
+		default:
+			name, named = value, true
+		}
+	}
+	switch {
+	case !named:
+		return "", "", command.ReplyError("ERR Library name was not given")
+	case !validName(name):
+		return "", "", command.ReplyError("ERR Library" + badName)
+	case !strings.EqualFold(words[0], "#!lua"):
+		return "", "", command.ReplyError("ERR Engine '" + words[0][2:] + "' not found")
+	}
+	return name, code[len(line):], nil
+}
+
+// load runs a library's code, in which it registers its functions. That may take so many nanoseconds. It refuses a
+// library whose name is among taken.
+func (rn *runner) load(c *command.Ctx, st *lua.State, code []byte, taken map[string]*library, timeout int64) (*library, error) {
+	text, _, _ := strings.Cut(string(code), "\x00") // Valkey reads no further, but keeps it all
+	name, source, err := parseLibrary(text)
+	if err != nil {
+		return nil, err
+	}
+	if taken[name] != nil {
+		return nil, command.ReplyError("ERR Library '" + name + "' already exists")
+	}
+	chunk, err := compile(c, source, "user_function")
+	if err != nil {
+		return nil, command.ReplyError("ERR Error compiling function: " + oneLine(err.Error()))
+	}
+	l := &library{name: strings.Clone(name), code: code, compiled: chunk.Bytes()}
+	defer rn.narrow(st.Globals())()
+	defer func(before run) { rn.run = before }(rn.run)
+	engine := exec.EngineOf(c)
+	began := engine.Clock.Mono()
+	rn.run = run{c: c, loading: l}
+	st.Interrupt = func() error {
+		switch {
+		case engine.State.ScriptsMustEnd():
+			return errServerEnds
+		case engine.Clock.Mono()-began > timeout:
+			return command.ReplyError("FUNCTION LOAD timeout")
+		}
+		return nil
+	}
+	if _, err := st.Run(chunk.Function()); err != nil {
+		return nil, command.ReplyError("ERR Error registering functions: " + errorText(err.Value))
+	}
+	return l, l.check()
+}
+
+// check reports what is wrong with the functions that a library has registered.
+func (l *library) check() error {
+	if len(l.functions) == 0 {
+		return command.ReplyError("ERR No functions registered")
+	}
+	seen := map[string]bool{}
+	for _, f := range l.functions {
+		if !validName(f.name) {
+			return command.ReplyError("ERR Function" + badName)
+		}
+		if seen[f.name] {
+			return command.ReplyError("ERR Function already exists in the library")
+		}
+		seen[f.name] = true
+	}
+	return nil
+}
+
+// narrow leaves a library that is being loaded nothing but the API, as Valkey does: one that needed more could not be
+// loaded there, and neither could the file that it is in. The result gives everything back.
+func (rn *runner) narrow(g *lua.Table) (widen func()) {
+	all := map[string]lua.Value{}
+	for k, v, _ := g.Next(lua.Nil); !k.IsNil(); k, v, _ = g.Next(k) {
+		all[k.Str()] = v
+	}
+	loading := rn.loadingAPI(g).Value()
+	for name := range all {
+		g.SetString(name, lua.Nil)
+	}
+	g.SetString("redis", loading)
+	g.SetString("server", loading)
+	return func() {
+		for name, v := range all {
+			g.SetString(name, v)
+		}
+	}
+}
+
+// How long a library's code may take, in nanoseconds: when a client sends it, and when
+// it comes with the data. Then it was accepted before, and must not be lost because the
+// machine is slower today.
+const (
+	loadTimeout = 500e6
+	noTimeout   = math.MaxInt64
+)
+
+// loadingAPI is what libraries may call while they are loaded.
+func (rn *runner) loadingAPI(g *lua.Table) *lua.Table {
+	tb := lua.NewTable(0, 32)
+	api := g.GetString("redis").Table()
+	for k, v, _ := api.Next(lua.Nil); !k.IsNil(); k, v, _ = api.Next(k) {
+		if name := k.Str(); name == "log" || !v.IsFunction() && !strings.HasPrefix(name, "REPL_") {
+			tb.Set(k, v)
+		}
+	}
+	tb.SetString("register_function", lua.NewNative(rn.register))
+	meta := lua.NewTable(0, 1)
+	meta.SetString("__index", g.Meta().GetString("__index"))
+	protect(meta, nil)
+	protect(tb, meta)
+	return tb
+}
+
+// register is redis.register_function(name, callback), or the same with a table of names.
+func (rn *runner) register(t *lua.Thread, args []lua.Value) []lua.Value {
+	l := rn.run.loading
+	f := &function{library: l, flags: flags{known: true}} // it can say what it is, so what it doesn't say is meant
+	switch {
+	case l == nil:
+		raise(t, "ERR server.register_function can only be called on FUNCTION LOAD command")
+	case len(args) < 1 || len(args) > 2:
+		raise(t, "ERR wrong number of arguments to server.register_function")
+	case len(args) == 1:
+		if args[0].Table() == nil {
+			raise(t, "ERR calling server.register_function with a single argument is only applicable to Lua table (representing named arguments).")
+		}
+		f.named(t, args[0].Table())
+	default:
+		name, ok := args[0].ToText()
+		if !ok {
+			raise(t, "ERR first argument to server.register_function must be a string")
+		}
+		if !args[1].IsFunction() {
+			raise(t, "ERR second argument to server.register_function must be a function")
+		}
+		f.name, f.fn = name, args[1]
+	}
+	l.functions = append(l.functions, f)
+	return nil
+}
+
+func (f *function) named(t *lua.Thread, tb *lua.Table) {
+	named := false
+	for k, v, _ := tb.Next(lua.Nil); !k.IsNil(); k, v, _ = tb.Next(k) {
+		if !k.IsString() && !k.IsNumber() {
+			raise(t, "ERR named argument key given to server.register_function is not a string")
+		}
+		key, _ := k.ToText()
+		text, isText := v.ToText()
+		switch strings.ToLower(key) {
+		case "function_name":
+			if f.name, named = text, true; !isText {
+				raise(t, "ERR function_name argument given to server.register_function must be a string")
+			}
+		case "description":
+			if f.description, f.described = text, true; !isText {
+				raise(t, "ERR description argument given to server.register_function must be a string")
+			}
+		case "callback":
+			if f.fn = v; !v.IsFunction() {
+				raise(t, "ERR callback argument given to server.register_function must be a function")
+			}
+		case "flags":
+			f.takeFlags(t, v.Table())
+		default:
+			raise(t, "ERR unknown argument given to server.register_function")
+		}
+	}
+	if !named {
+		raise(t, "ERR server.register_function must get a function name argument")
+	}
+	if f.fn.IsNil() {
+		raise(t, "ERR server.register_function must get a callback argument")
+	}
+}
+
+func (f *function) takeFlags(t *lua.Thread, tb *lua.Table) {
+	if tb == nil {
+		raise(t, "ERR flags argument to server.register_function must be a table representing function flags")
+	}
+	given := map[string]bool{}
+	for i := 1; !tb.GetInt(i).IsNil(); i++ {
+		name := strings.ToLower(tb.GetInt(i).Str())
+		if !f.flags.set(name) {
+			raise(t, "ERR unknown flag given")
+		}
+		given[name] = true
+	}
+	f.flagNames = slices.DeleteFunc(slices.Clone(flagNames), func(name string) bool { return !given[name] })
+}

@@ -1,0 +1,76 @@
+package stdlib
+
+import (
+	"strings"
+
+	"sigrun/internal/script/lua"
+)
+
+// buffer is a string that a library function puts together. What it takes counts as
+// reachable until the function is done with it, or an error has ended that (see PCall).
+type buffer struct {
+	t    *lua.Thread
+	b    []byte
+	held int // the capacity of b when it was last counted
+}
+
+// room makes sure of n more bytes. The larger block is counted before it is there, while
+// the present one still counts.
+func (o *buffer) room(n int) {
+	if n += len(o.b); n <= cap(o.b) {
+		return
+	}
+	n = max(n, cap(o.b)+cap(o.b)/4, 64)
+	o.t.State.Alloc(n)
+	o.b = append(make([]byte, 0, n), o.b...)
+	o.count()
+}
+
+// count has what b takes count as reachable. After small pieces that were appended
+// without room, it is enough to count now and then.
+func (o *buffer) count() {
+	o.t.Hold(cap(o.b) - o.held)
+	o.held = cap(o.b)
+}
+
+func (o *buffer) add(s string) {
+	o.room(len(s))
+	o.b = append(o.b, s...)
+}
+
+func (o *buffer) put(c byte) {
+	o.room(1)
+	o.b = append(o.b, c)
+}
+
+// value ends the buffer and returns what is in it.
+func (o *buffer) value() lua.Value {
+	o.count()
+	v := o.t.NewString(string(o.b))
+	o.t.Hold(-o.held)
+	o.b, o.held = nil, 0
+	return v
+}
+
+// largeString is the length from which a part of a string does not share its bytes.
+const largeString = 64
+
+// part makes a string of a part of s. Go's strings share their bytes: a part of a large
+// string is copied, or it would keep the whole.
+func part(t *lua.Thread, s string, from, to int) lua.Value {
+	p := s[from:to]
+	if len(s) > largeString && len(p) < len(s) {
+		p = strings.Clone(p)
+	}
+	return t.NewString(p)
+}
+
+// maxNumberText is more than any number takes, in bytes.
+const maxNumberText = 32
+
+const hexDigits = "0123456789abcdef"
+
+const spaces = " \t\n\v\f\r"
+
+func isDigit(c byte) bool  { return c >= '0' && c <= '9' }
+func isLetter(c byte) bool { return c|32 >= 'a' && c|32 <= 'z' }

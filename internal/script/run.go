@@ -1,0 +1,278 @@
+package script
+
+import (
+	"bytes"
+	"errors"
+	"strings"
+	"sync/atomic"
+
+	"sigrun/internal/base/num"
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/exec"
+	"sigrun/internal/exec/scripting"
+	"sigrun/internal/script/lua"
+	"sigrun/internal/script/lua/ldb"
+	"sigrun/internal/sys/logs"
+)
+
+const errLongReply = command.ReplyError("ERR The reply of the script is longer than lua-memory-limit")
+
+// runner runs one script, function or library at a time, and is the server as they see it.
+type runner struct {
+	run     run
+	args    argBuffer
+	random  *num.Random             // of both states, and of those that come after a flush
+	running atomic.Pointer[running] // nil if none takes long
+
+	debugger *ldb.Debugger // nil, except in a stepper
+}
+
+// running tells others about the script that runs, once it takes long.
+type running struct {
+	function string // or "" for EVAL
+	argv     [][]byte
+	began    int64 // monotonic nanoseconds
+	script   *scripting.Script
+}
+
+// run is the script that is running.
+type run struct {
+	c       *command.Ctx
+	script  *scripting.Script
+	loading *library // nil unless one is
+	name    string   // of the function, "" for EVAL
+	began   int64    // monotonic nanoseconds
+	yielded int64    // the same, when it let others be served; 0 if it never did
+	calls   int      // of commands
+
+	inServer bool // a command runs, or other clients are served
+}
+
+// callsPerLook is after how many commands the clock is looked at: they may take much longer than what else a script does.
+const callsPerLook = 16
+
+// stepsPerCall has the same effect under the debugger, where only Lua's ticks look at the clock.
+const stepsPerCall = 64
+
+// yieldEvery is how long, in nanoseconds, a script that takes long goes on before others
+// on its loop are served.
+const yieldEvery = 1e6
+
+// Errors that end a script from outside.
+var (
+	errKilledScript   = errors.New("Script killed by user with SCRIPT KILL.")
+	errKilledFunction = errors.New("Script killed by user with FUNCTION KILL.")
+	errServerEnds     = errors.New("Script stopped because the server is shutting down.")
+)
+
+// parseKeys checks the number of keys at argument 2.
+func parseKeys(c *command.Ctx, bad error) (n int, err error) {
+	a := c.Args(2)
+	v := a.Int()
+	if a.Err() != nil {
+		return 0, bad
+	}
+	switch {
+	case v > int64(len(c.Argv)-3):
+		return 0, command.ReplyError("ERR Number of keys can't be greater than number of args")
+	case v < 0:
+		return 0, command.ReplyError("ERR Number of keys can't be negative")
+	}
+	return int(v), nil
+}
+
+// mayRun checks a script against its flags before it starts.
+func mayRun(c *command.Ctx, f flags, readOnly bool) error {
+	w := exec.WorkerOf(c)
+	if err := w.Admission.AdmitScript(exec.SessionOf(c), f.declared()); err != nil || !f.known {
+		return err
+	}
+	switch {
+	case f.noCluster && w.Engine().Config.Bool(config.ClusterEnabled):
+		return command.ReplyError("ERR Can not run script on cluster, 'no-cluster' flag is set.")
+	case !f.noWrites && !f.allowOOM && w.Admission.OutOfMemory():
+		return command.ErrOOM
+	case readOnly && !f.noWrites:
+		return command.ReplyError("ERR Can not execute a script with write flag using *_ro command.")
+	}
+	return nil
+}
+
+func beginScript(c *command.Ctx, f flags, readOnly bool) *scripting.Script {
+	s := exec.SessionOf(c)
+	sc := exec.WorkerOf(c).Scripts.Begin(c, s)
+	sc.ReadOnly = readOnly || f.noWrites
+	exec.WorkerOf(c).Admission.SingleSlotScript = f.known && !f.crossSlot
+	sc.OOMAllowed = f.allowOOM || f.known
+	return sc
+}
+
+// execute runs a Lua function as the command of c, and replies.
+func (rn *runner) execute(c *command.Ctx, st *lua.State, f flags, readOnly bool, name string, fn lua.Value, args ...lua.Value) error {
+	if err := mayRun(c, f, readOnly); err != nil {
+		return err
+	}
+	sc := beginScript(c, f, readOnly)
+	rn.run = run{c: c, script: sc, name: name}
+	st.Interrupt = rn.interrupt
+	ret, err, returned := rn.interpret(st, fn, args)
+	defer clear(ret) // or a large result would stay in memory until the next script
+	sc.End()
+	rn.running.Store(nil)
+	killed := rn.run.killed()
+	rn.run = run{}
+	if !returned {
+		return command.ErrPanicked
+	}
+	if killed != nil {
+		exec.EngineOf(c).Logf(logs.Notice, "%s", killed)
+		return command.ReplyError("ERR " + killed.Error() + place(err))
+	}
+	return replyWith(c, sc, ret, err)
+}
+
+// interpret runs the script's function. A panic in the interpreter fails only the script, unless
+// that has written.
+func (rn *runner) interpret(st *lua.State, fn lua.Value, args []lua.Value) (_ []lua.Value, _ *lua.Error, returned bool) {
+	r := &rn.run
+	panics := exec.EngineOf(r.c).Panics
+	defer func() {
+		if !returned && panics != nil && !r.script.Wrote && !r.inServer {
+			panics.Record("a script", recover())
+		}
+	}()
+	ret, err := st.Run(fn, args...)
+	return ret, err, true
+}
+
+// replyWith replies with the results of a script that has ended, or with its error.
+func replyWith(c *command.Ctx, sc *scripting.Script, ret []lua.Value, err *lua.Error) error {
+	r := replier{w: c.W, bools: sc.Proto3(), errors: &exec.WorkerOf(c).Stats.Errors, start: len(c.W.Buf), limit: limit(c)}
+	switch {
+	case err != nil:
+		r.error(err.Value.Table(), errorText(err.Value)+place(err))
+	case len(ret) > 0:
+		r.value(ret[0], 0)
+	default:
+		r.value(lua.Nil, 0)
+	}
+	if r.full() {
+		c.W.Buf = c.W.Buf[:r.start]
+		return errLongReply
+	}
+	if r.failed {
+		return command.ErrNoReply
+	}
+	return nil
+}
+
+// interrupt is asked every so often whether the script may go on.
+func (rn *runner) interrupt() error {
+	r := &rn.run
+	if r.c == nil || r.script == nil {
+		return nil
+	}
+	engine := exec.EngineOf(r.c)
+	now := engine.Clock.Mono()
+	if engine.State.ScriptsMustEnd() {
+		return errServerEnds
+	}
+	if r.began == 0 {
+		r.began = now
+		return nil
+	}
+	limit := engine.Config.Int(config.BusyReplyThreshold)
+	if limit <= 0 || now-r.began < limit*1e6 || now-r.yielded < yieldEvery {
+		return nil
+	}
+	refusal := errBusyScript
+	if r.name != "" {
+		refusal = errBusyFunction
+	}
+	if r.yielded == 0 {
+		rn.tooLong(r, engine, now)
+	}
+	r.inServer = true
+	r.script.Yield(refusal)
+	r.inServer = false
+	r.yielded = engine.Clock.Mono()
+	return r.killed()
+}
+
+// called has others served if commands of a script take long. That it has to end it hears from interrupt.
+func (rn *runner) called() {
+	if r := &rn.run; r.calls%callsPerLook == 0 || r.yielded != 0 {
+		_ = rn.interrupt()
+	}
+	rn.run.calls++
+}
+
+// send runs the command in rn.args.
+func (rn *runner) send(t *lua.Thread) (reply []byte, err error) {
+	if rn.debugger == nil {
+		rn.called()
+	}
+	rn.run.inServer = true
+	reply, err = rn.run.script.Call(rn.args.argv)
+	rn.run.inServer = false
+	if rn.debugger != nil {
+		rn.debugger.Called(rn.args.argv, reply, err)
+		t.State.Charge(stepsPerCall)
+	}
+	return reply, err
+}
+
+// tooLong tells others of the script.
+func (rn *runner) tooLong(r *run, engine *exec.Engine, now int64) {
+	t := &running{function: r.name, began: r.began, script: r.script}
+	for _, a := range r.c.Argv {
+		t.argv = append(t.argv, bytes.Clone(a))
+	}
+	word, name := "FUNCTION", r.name
+	if name == "" {
+		word, name = "SCRIPT", string(r.c.Arg(1))
+		if !strings.HasPrefix(r.c.Spec.Name, "evalsha") {
+			name = sha1Hex(r.c.Arg(1))
+		}
+	}
+	rn.running.Store(t)
+	engine.Logf(logs.Warning, "Slow script detected: still in execution after %d milliseconds. You can try killing the script using the %s KILL command. Script name is: %s.",
+		(now-r.began)/1e6, word, name)
+}
+
+// killed is why the script has to end, if somebody wants that.
+func (r *run) killed() error {
+	switch {
+	case !r.script.Killed():
+		return nil
+	case r.name != "":
+		return errKilledFunction
+	}
+	return errKilledScript
+}
+
+// place tells where a script failed, if that is known.
+func place(err *lua.Error) string {
+	if err == nil || err.Source == "" {
+		return ""
+	}
+	return " script: on " + err.Source + ":" + itoa(err.Line) + "."
+}
+
+// errorText is an error value as a reply, code first.
+func errorText(v lua.Value) string {
+	tb := v.Table()
+	if tb == nil {
+		return lua.CString("ERR " + v.String())
+	}
+	if s, ok := tb.GetString("err").ToText(); ok {
+		return lua.CString(s)
+	}
+	return "ERR unknown error"
+}
+
+const (
+	errBusyScript   = command.ReplyError("BUSY Valkey is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.")
+	errBusyFunction = command.ReplyError("BUSY Valkey is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE.")
+)

@@ -1,0 +1,105 @@
+package script
+
+import (
+	"slices"
+	"strings"
+
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/exec"
+	"sigrun/internal/script/lua"
+)
+
+// flags are what a script says of itself in its first line.
+type flags struct {
+	known      bool // there was such a line
+	noWrites   bool
+	allowOOM   bool
+	allowStale bool
+	noCluster  bool
+	crossSlot  bool
+}
+
+// declared returns the flags of a command that does what the script declares.
+func (f flags) declared() (all command.Flag) {
+	if f.known && !f.noWrites {
+		all |= command.Write
+	}
+	if f.allowStale {
+		all |= command.Stale
+	}
+	return all
+}
+
+// parseShebang reads "#!lua flags=a,b". The code begins with the end of that line, so that lines keep their numbers.
+func parseShebang(body string) (f flags, code string, err error) {
+	if !strings.HasPrefix(body, "#!") {
+		return f, body, nil
+	}
+	line, _, found := strings.Cut(body, "\n")
+	if !found {
+		return f, "", command.ReplyError("ERR Invalid script shebang")
+	}
+	f.known = true
+	words, ok := config.SplitWords(line)
+	switch {
+	case !ok:
+		return f, "", command.ReplyError("ERR Invalid engine in script shebang")
+	case !strings.EqualFold(words[0], "#!lua"):
+		return f, "", command.ReplyError("ERR Could not find scripting engine '" + words[0][2:] + "'")
+	}
+	for _, w := range words[1:] {
+		names, isFlags := strings.CutPrefix(w, "flags=")
+		if !isFlags {
+			return f, "", command.ReplyError("ERR Unknown lua shebang option: " + w)
+		}
+		if names == "" {
+			continue
+		}
+		for flag := range strings.SplitSeq(names, ",") {
+			if !f.set(flag) {
+				return f, "", command.ReplyError("ERR Unexpected flag in script shebang: " + flag)
+			}
+		}
+	}
+	return f, body[len(line):], nil
+}
+
+// flagNames are all flags, in the order of FUNCTION LIST. The last three concern replicas and clusters.
+var flagNames = []string{"no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"}
+
+// set sets a flag by its name and reports whether there is such a one.
+func (f *flags) set(name string) bool {
+	f.noWrites = f.noWrites || name == "no-writes"
+	f.allowOOM = f.allowOOM || name == "allow-oom"
+	f.allowStale = f.allowStale || name == "allow-stale"
+	f.noCluster = f.noCluster || name == "no-cluster"
+	f.crossSlot = f.crossSlot || name == "allow-cross-slot-keys"
+	return slices.Contains(flagNames, name)
+}
+
+// limitName is the setting that limits the memory of a script.
+const limitName = "lua-memory-limit"
+
+func limit(c *command.Ctx) int {
+	return int(exec.EngineOf(c).Config.Int(config.LuaMemoryLimit))
+}
+
+// compile compiles code, unless that would take more than a script may.
+func compile(c *command.Ctx, code, name string) (*lua.Chunk, error) {
+	if err := mayCompile(c, code); err != nil {
+		return nil, err
+	}
+	return lua.Compile(code, name)
+}
+
+func mayCompile(c *command.Ctx, code string) error {
+	if most := limit(c); most > 0 && lua.CodeBytes(len(code)) > most {
+		return lua.MemoryError(limitName, most)
+	}
+	return nil
+}
+
+func compileError(err error) error {
+	return command.ReplyError("ERR Error compiling script (new function): " + oneLine(err.Error()))
+}

@@ -1,0 +1,64 @@
+package script
+
+import (
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/exec"
+	"sigrun/internal/script/lua"
+	"sigrun/internal/script/lua/stdlib"
+)
+
+// vm is the Lua state of EVAL or that of functions.
+type vm struct {
+	state      *lua.State // nil until it is needed
+	deprecated bool       // it has the functions of lua-enable-insecure-api
+	bytes      int        // that its values took when they were last measured
+}
+
+// state returns the Lua state of v, up to date with the settings.
+func (e *Engine) state(c *command.Ctx, v *vm) *lua.State {
+	if v.state == nil {
+		v.state = e.runner.newState(c, v == &e.eval)
+		v.state.LimitName = limitName
+		e.measure(c, v)
+	}
+	v.state.MemoryLimit = limit(c)
+	if on := exec.EngineOf(c).Config.Bool(config.LuaEnableInsecureAPI); on != v.deprecated {
+		stdlib.SetDeprecated(v.state, on)
+		v.deprecated = on
+	}
+	return v.state
+}
+
+// settle measures v again if scripts have allocated enough to matter. What they have
+// allocated says little by itself, because most of it is garbage when they end.
+func (e *Engine) settle(c *command.Ctx, v *vm) {
+	if v.state != nil && v.state.Unsettled() {
+		e.measure(c, v)
+	}
+}
+
+func (e *Engine) measure(c *command.Ctx, v *vm) {
+	var roots []lua.Value
+	if v == &e.functions {
+		for _, f := range e.registry.functions {
+			roots = append(roots, f.fn)
+		}
+	}
+	v.bytes = v.state.Settle(roots...)
+	e.count(c)
+}
+
+// count publishes the figures of INFO, and the bytes that count toward maxmemory.
+func (e *Engine) count(c *command.Ctx) {
+	host := exec.EngineOf(c).Host
+	st := &host.Scripts
+	st.Cached.Store(int64(len(e.cache.bySHA)))
+	st.CachedBytes.Store(e.cache.bytes)
+	st.EvalBytes.Store(int64(e.eval.bytes + e.cache.compiled))
+	st.Libraries.Store(int64(len(e.registry.libraries)))
+	st.LibraryBytes.Store(e.registry.bytes)
+	st.Functions.Store(int64(len(e.registry.functions)))
+	st.FunctionBytes.Store(int64(e.functions.bytes))
+	host.Meter.SetScripts(e.cache.bytes + e.registry.bytes)
+}

@@ -1,0 +1,111 @@
+package defrag
+
+import (
+	"time"
+
+	"sigrun/internal/config"
+)
+
+// usage is the memory of the keyspace at one moment, in bytes.
+type usage struct {
+	used, slack, idle int64
+	cutting           bool // a snapshot runs
+}
+
+// settings are activedefrag and its relatives.
+type settings struct {
+	enabled                bool
+	ignoreBytes            int64
+	lower, upper           int64 // slack, in percent of the bytes in use
+	minPercent, maxPercent int64 // of a core, at those two thresholds
+}
+
+// ignoreBytes is the waste that is not worth any work.
+const ignoreBytes = 1 << 20
+
+// settingsOf reads the settings. Two of Valkey's defaults, "off" and "ignore 100 MB", count
+// only if somebody has set them.
+func settingsOf(cfg *config.Store) settings {
+	s := settings{
+		enabled:     cfg.Bool(config.ActiveDefrag) || !cfg.IsGiven(config.ActiveDefrag),
+		ignoreBytes: ignoreBytes,
+		lower:       cfg.Int(config.ActiveDefragThresholdLower),
+		upper:       cfg.Int(config.ActiveDefragThresholdUpper),
+		minPercent:  cfg.Int(config.ActiveDefragCycleMin),
+		maxPercent:  cfg.Int(config.ActiveDefragCycleMax),
+	}
+	if cfg.IsGiven(config.ActiveDefragIgnoreBytes) {
+		s.ignoreBytes = cfg.Int(config.ActiveDefragIgnoreBytes)
+	}
+	return s
+}
+
+// slackPolicy decides when to defragment. Some slack cannot be removed, so it learns from each
+// pass whether another one can help.
+type slackPolicy struct {
+	stubborn int64 // bytes of slack that the last pass failed to remove
+	skipped  bool  // that pass skipped values, because a snapshot was saving them
+	followUp int64 // the effort of that pass, if it was fruitful
+	last     int64 // the highest effort since that pass
+}
+
+// fruitfulPart is the part of the slack that a pass must gain for another one to follow.
+const fruitfulPart = 8
+
+// effort is the percentage of a core that defragmentation should take now; 0 for none.
+func (p *slackPolicy) effort(u usage, s settings) int64 {
+	if p.skipped && !u.cutting {
+		p.stubborn, p.skipped = 0, false
+	}
+	p.stubborn = min(p.stubborn, u.slack)
+	slack := u.slack - p.stubborn
+	percent, threshold := 100*slack/max(u.used, 1), s.lower
+	if p.followUp > 0 {
+		threshold /= 2 // end well below the threshold, or the next few deletions start it again
+	}
+	if !s.enabled || slack < s.ignoreBytes || percent < threshold {
+		p.followUp = 0
+		return 0
+	}
+	effort := s.minPercent + (s.maxPercent-s.minPercent)*(percent-s.lower)/max(s.upper-s.lower, 1)
+	p.last = max(p.last, effort)
+	return min(max(effort, p.followUp, s.minPercent), s.maxPercent)
+}
+
+// passed notes a complete pass that began at before and freed gained bytes of slabs.
+func (p *slackPolicy) passed(before usage, gained int64, skipped bool) {
+	if gained > before.slack/fruitfulPart {
+		*p = slackPolicy{followUp: max(p.last, 1)}
+	} else {
+		*p = slackPolicy{stubborn: before.slack - gained, skipped: skipped}
+	}
+}
+
+// idlePolicy decides when to scavenge. A page that is needed again costs a fault, so it
+// returns only as much as nobody has needed for a while.
+type idlePolicy struct {
+	defragmented bool  // a pass has just ended
+	since        int64 // monotonic nanoseconds at which the window began
+	least        int64 // the fewest idle bytes within it
+}
+
+const (
+	idleWindow = int64(900 * time.Millisecond) // just below the longest time between two checks
+	// Up to this part of the data may stay idle: values of varying sizes always leave gaps.
+	keptPart = 8
+)
+
+// due is the number of bytes to return at monotonic time now.
+func (p *idlePolicy) due(u usage, now int64) (n int64) {
+	p.least = min(p.least, u.idle)
+	switch {
+	case p.defragmented:
+		n = u.idle
+	case now-p.since < idleWindow:
+		return 0
+	case p.least > u.used/keptPart+ignoreBytes:
+		n = p.least
+	}
+	*p = idlePolicy{since: now, least: u.idle - n}
+	return n
+}

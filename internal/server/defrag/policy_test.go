@@ -1,0 +1,57 @@
+package defrag
+
+import "testing"
+
+const mb = 1 << 20
+
+var usual = settings{enabled: true, ignoreBytes: mb, lower: 10, upper: 100, minPercent: 1, maxPercent: 25}
+
+func wantEffort(t *testing.T, p *slackPolicy, u usage, want int64) {
+	t.Helper()
+	if got := p.effort(u, usual); got != want {
+		t.Errorf("the effort at %+v is %d, want %d", u, got, want)
+	}
+}
+
+func TestEffortGrowsWithSlack(t *testing.T) {
+	for slack, want := range map[int64]int64{0: 0, 9: 0, 10: 1, 55: 13, 100: 25, 900: 25} {
+		wantEffort(t, &slackPolicy{}, usage{used: 100 * mb, slack: slack * mb}, want)
+	}
+	wantEffort(t, &slackPolicy{}, usage{slack: mb - 1}, 0)
+}
+
+func TestUselessPassIsNotRepeated(t *testing.T) {
+	var p slackPolicy
+	u := usage{used: 100 * mb, slack: 55 * mb}
+	p.passed(u, 0, false)
+	wantEffort(t, &p, u, 0)
+	wantEffort(t, &p, usage{used: 100 * mb, slack: 65 * mb}, 1)
+	wantEffort(t, &p, usage{}, 0) // flushed, so the next slack is new
+	wantEffort(t, &p, u, 13)
+}
+
+func TestFruitfulPassIsFollowedUp(t *testing.T) {
+	var p slackPolicy
+	u := usage{used: 100 * mb, slack: 900 * mb}
+	wantEffort(t, &p, u, 25)
+	p.passed(u, 892*mb, false)
+	wantEffort(t, &p, usage{used: 100 * mb, slack: 8 * mb}, 25)
+}
+
+func TestSkippedValuesWaitForTheSnapshot(t *testing.T) {
+	var p slackPolicy
+	u := usage{used: 100 * mb, slack: 55 * mb, cutting: true}
+	p.passed(u, 0, true)
+	wantEffort(t, &p, u, 0)
+	u.cutting = false
+	wantEffort(t, &p, u, 13)
+}
+
+func TestOnlyUnneededPagesAreReturned(t *testing.T) {
+	var p idlePolicy
+	for i, step := range []struct{ idle, want int64 }{{50, 0}, {0, 0}, {50, 0}, {30, 0}, {50, 30}, {5, 0}, {5, 0}} {
+		if got := p.due(usage{used: 100 * mb, idle: step.idle * mb}, int64(i+2)*idleWindow/2); got != step.want*mb {
+			t.Errorf("step %d: %d bytes are due, want %d MB", i, got, step.want)
+		}
+	}
+}

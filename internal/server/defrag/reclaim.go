@@ -1,0 +1,210 @@
+// Package defrag returns memory to the system after data has been deleted. It decides when
+// to work and how hard; packages keyspace and offheap do the work.
+//
+// Deleted data leaves two kinds of waste. Slack is the free blocks in slabs that are still in
+// use. Defragmentation turns it into idle pages, which hold no block but are still resident.
+// Scavenging returns those to the system.
+package defrag
+
+import (
+	"sync"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/config"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/thread"
+	"sigrun/internal/telemetry/stats"
+)
+
+// Reclaimer defragments and scavenges a keyspace on a goroutine of its own. Its methods are
+// safe for concurrent use and, except for Close, do not block.
+type Reclaimer struct {
+	ks    *keyspace.Keyspace
+	cfg   *config.Store
+	stats *stats.Reclaim
+
+	check, purge, quit chan struct{}
+	running            sync.WaitGroup
+
+	mu     sync.Mutex
+	purges []func() // to be called after the next purge
+
+	// The rest belongs to the goroutine.
+	gate    *keyspace.Gate
+	tx      *keyspace.Txn
+	slack   slackPolicy
+	idle    idlePolicy
+	pacer   thread.Pacer
+	percent int64 // of a core that the present work may take
+	resumed int64 // monotonic nanoseconds at the end of the last pause
+	worked  int64 // nanoseconds since the last rest
+}
+
+// fullSpeed is the percentage of a core for work that a client waits for.
+const fullSpeed = 100
+
+// sliceBlocks is the budget of a slice: some ten microseconds.
+const sliceBlocks = 96
+
+// Start returns a Reclaimer that follows the settings in cfg and counts its work in counts.
+// The caller holds no gate.
+func Start(ks *keyspace.Keyspace, cfg *config.Store, counts *stats.Reclaim) *Reclaimer {
+	r := &Reclaimer{
+		ks: ks, cfg: cfg, stats: counts, gate: ks.NewGate(),
+		check: make(chan struct{}, 1), purge: make(chan struct{}, 1), quit: make(chan struct{}),
+	}
+	r.tx = ks.NewTxn(r.gate, nil)
+	r.running.Go(r.run)
+	return r
+}
+
+// Close ends the work after the present slice. Call it once, before closing the keyspace.
+func (r *Reclaimer) Close() {
+	close(r.quit)
+	r.running.Wait()
+}
+
+// Check starts work if there is enough waste. Call it at least once a second.
+func (r *Reclaimer) Check() { signal(r.check) }
+
+// Purge reclaims all that it can, at full speed and whatever the settings say. Then it calls
+// done on the Reclaimer's goroutine, unless Close came first.
+func (r *Reclaimer) Purge(done func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.purges = append(r.purges, done)
+	signal(r.purge)
+}
+
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+func (r *Reclaimer) run() {
+	for {
+		select {
+		case <-r.quit:
+			return
+		case <-r.purge:
+			r.purgeNow()
+		case <-r.check:
+			r.reclaimDue()
+		}
+	}
+}
+
+func (r *Reclaimer) usage() usage {
+	return usage{used: r.ks.Used(), slack: r.ks.Slack(), idle: r.ks.Idle(), cutting: r.ks.Cutting()}
+}
+
+// reclaimDue does what the policies ask for.
+func (r *Reclaimer) reclaimDue() {
+	set := settingsOf(r.cfg)
+	if r.percent = r.slack.effort(r.usage(), set); r.percent > 0 {
+		r.defragment()
+		r.idle.defragmented = true
+	}
+	r.percent = set.maxPercent
+	r.scavenge(r.idle.due(r.usage(), clock.Real.Mono()))
+}
+
+func (r *Reclaimer) purgeNow() {
+	r.mu.Lock()
+	waiting := r.purges
+	r.purges = nil
+	r.mu.Unlock()
+	r.percent = fullSpeed
+	// Monitoring tools purge often, so a pass over all keys has to be worth it.
+	for pass := 0; pass < 2 && r.usage().slack > r.usage().used/purgePart; pass++ {
+		r.defragment()
+	}
+	r.scavenge(r.ks.Idle())
+	for _, done := range waiting {
+		done()
+	}
+}
+
+// purgePart is the part of the data that slack must exceed for a purge to defragment.
+const purgePart = 32
+
+// defragment makes one pass over the keyspace, unless it is interrupted.
+func (r *Reclaimer) defragment() {
+	r.resumed = clock.Real.Mono()
+	r.stats.BeginPass(r.resumed)
+	defer func() { r.stats.EndPass(clock.Real.Mono()) }()
+	before := r.usage()
+	var pass keyspace.Compaction
+	for !r.interrupted() {
+		r.stats.Percent.Store(r.percent)
+		if r.step(&pass) {
+			r.slack.passed(before, pass.Mover.Gained, pass.Skipped)
+			return
+		}
+		if r.pause() {
+			// More may have been deleted since the pass began, and settings may have changed.
+			set := settingsOf(r.cfg)
+			if !set.enabled {
+				return
+			}
+			r.percent = min(max(r.percent, r.slack.effort(r.usage(), set)), set.maxPercent)
+		}
+	}
+}
+
+func (r *Reclaimer) step(pass *keyspace.Compaction) (done bool) {
+	r.gate.Enter()
+	defer r.gate.Leave()
+	r.resumed = clock.Real.Mono() // to wait for a script is no work
+	before := *pass
+	done = pass.Step(r.tx, sliceBlocks)
+	r.stats.Hits.Add(pass.Mover.Moved - before.Mover.Moved)
+	r.stats.Misses.Add(pass.Mover.Stayed - before.Mover.Stayed)
+	r.stats.KeyHits.Add(pass.KeysMoved - before.KeysMoved)
+	r.stats.KeyMisses.Add(pass.KeysStayed - before.KeysStayed)
+	return done
+}
+
+// scavenge returns about n bytes of idle pages to the system.
+func (r *Reclaimer) scavenge(n int64) {
+	r.resumed = clock.Real.Mono()
+	for n > 0 && !r.interrupted() {
+		given := r.ks.Scavenge(func() { r.pause() })
+		if given == 0 {
+			return
+		}
+		r.stats.Scavenged.Add(given)
+		n -= given
+	}
+}
+
+// interrupted reports whether the present work has to make way for Close or a purge.
+func (r *Reclaimer) interrupted() bool {
+	select {
+	case <-r.quit:
+		return true
+	default:
+		return r.percent < fullSpeed && len(r.purge) > 0
+	}
+}
+
+// maxRest keeps a rest short even if the work before it seemed long, as on a stalled machine.
+const maxRest = 100 * time.Millisecond
+
+// pause comes between two slices. After active-defrag-cycle-us of work it rests for as long as
+// the percentage demands, and reports that.
+func (r *Reclaimer) pause() (rested bool) {
+	r.worked += clock.Real.Mono() - r.resumed
+	rested = r.percent < fullSpeed && r.worked >= r.cfg.Int(config.ActiveDefragCycleUS)*1000 && !r.interrupted()
+	if rested {
+		clock.Sleep(min(time.Duration(r.worked*(fullSpeed-r.percent)/r.percent), maxRest))
+		r.worked = 0
+	} else {
+		r.pacer.Yield()
+	}
+	r.resumed = clock.Real.Mono()
+	return rested
+}

@@ -1,0 +1,240 @@
+package aof
+
+import (
+	"bytes"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"strconv"
+	"strings"
+
+	"sigrun/internal/base/num"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/sys/vfs"
+)
+
+// While the server has a replication history, markers keep its position in the increments. A
+// marker is a PING with a message, because many readers of an AOF take nothing but commands.
+// It lies in the same file as the data, so no crash, copy or restore can separate the two.
+//
+//	PING repl-at:8f3a...c1:5200:3:B:N   anchor: the data up to here are that history's state at
+//	                                    offset 5200, with database 3 selected
+//	SELECT 3                            for the file's sake; it is not in the feed and does not count
+//	PING repl-run:1b:9e04d1c7           run: the next 0x1b bytes come from the feed. The CRC-32C
+//	SET k v                             covers them and all runs since the anchor
+//	PING repl-at:none                   the history has ended
+//
+// Each file begins with an anchor, and one follows every start and change of history. Each
+// write is one run. A command outside of a run, or a wrong CRC, shows that somebody else has
+// changed the file, and the position is unknown from there on.
+//
+// B is the checksum of the base, and N that of the base which a rewrite is about to put in its
+// place. The position counts only if some anchor names the base that was loaded.
+//
+// A run is announced before its bytes, so the whole commands of a torn run still count. Its
+// CRC can't be checked, and another server may have appended to it. But every server begins
+// with a SELECT, so a torn run is trusted unless it has one.
+const (
+	markerCommand = "PING"
+	anchorPrefix  = "repl-at:"
+	runPrefix     = "repl-run:"
+)
+
+// Earlier versions wrote the markers as annotations, and their anchors named no base.
+const (
+	oldAnchorPrefix = "#REPL:"
+	oldRunPrefix    = "#R:"
+)
+
+// Position is a state of the data in a replication history.
+type Position struct {
+	ID     string // 40 hexadecimal digits; empty if the position is unknown
+	Offset int64  // bytes of the replication stream that have been applied
+	DB     int    // the database that the stream has selected
+}
+
+// updateRunCRC adds p to the CRC of the runs.
+func updateRunCRC(crc uint32, p []byte) uint32 {
+	return crc32.Update(crc, crc32.MakeTable(crc32.Castagnoli), p) // the table is built once
+}
+
+// rdbEnd is how many bytes at each end of an RDB base identify it. They include the time of
+// its creation and its checksum.
+const rdbEnd = 4096
+
+// sumBase returns a checksum of the base called name, or 0 if it can't be read. isRDB says
+// that it is an RDB and nothing else, which need not be read as a whole.
+func sumBase(c *Config, name string, isRDB bool) uint64 {
+	f, err := vfs.Open(c.FS, c.path(name))
+	if err != nil {
+		return 0
+	}
+	defer f.Close()
+	size, err := f.Size()
+	if err != nil {
+		return 0
+	}
+	var content io.Reader = f
+	if isRDB && size > 2*rdbEnd {
+		content = io.MultiReader(io.NewSectionReader(f, 0, rdbEnd), io.NewSectionReader(f, size-rdbEnd, rdbEnd))
+	}
+	crc := crc32.New(crc32.MakeTable(crc32.Castagnoli))
+	if _, err := io.Copy(crc, content); err != nil {
+		return 0
+	}
+	return uint64(size+1)<<32 | uint64(crc.Sum32())
+}
+
+// sumBaseOf is sumBase for the base of m, which may have none.
+func sumBaseOf(c *Config, m *Manifest) uint64 {
+	if m.Base == nil {
+		return 1
+	}
+	return sumBase(c, m.Base.Name, strings.HasSuffix(m.Base.Name, baseSuffix+rdbSuffix))
+}
+
+// bases are the checksums of the bases that an increment may follow. 0 stands for none.
+type bases struct {
+	current uint64 // of the manifest on disk
+	next    uint64 // of a rewrite that is about to replace that manifest
+}
+
+func appendMarker(dst, message []byte) []byte {
+	return resp.AppendCommand(dst, []byte(markerCommand), message)
+}
+
+func appendAnchor(dst []byte, p Position, b bases) []byte {
+	if p.ID == "" {
+		return appendMarker(dst, []byte(anchorPrefix+"none"))
+	}
+	message := fmt.Appendf(nil, "%s%s:%d:%d:%x:%x", anchorPrefix, p.ID, p.Offset, p.DB, b.current, b.next)
+	return appendMarker(dst, message)
+}
+
+// parseAnchor reads what follows anchorPrefix. Anything but a position is the unknown one.
+func parseAnchor(text []byte) (p Position, b bases) {
+	const positionFields = 3
+	n, _ := fmt.Sscanf(string(text), "%40s:%d:%d:%x:%x", &p.ID, &p.Offset, &p.DB, &b.current, &b.next)
+	if n < positionFields {
+		return Position{}, bases{}
+	}
+	return p, b
+}
+
+func appendRun(dst []byte, size uint64, crc uint32) []byte {
+	var buf [48]byte
+	message := strconv.AppendUint(append(buf[:0], runPrefix...), size, 16)
+	message = strconv.AppendUint(append(message, ':'), uint64(crc), 16)
+	return appendMarker(dst, message)
+}
+
+// run is the part of a run that has not been read yet.
+type run struct {
+	left    int64  // bytes
+	crc     uint32 // expected at its end
+	selects bool   // it has had a SELECT
+}
+
+// parseRun reads what follows runPrefix. A damaged marker announces no bytes.
+func parseRun(text []byte) run {
+	sizeText, crcText, _ := bytes.Cut(bytes.TrimSpace(text), []byte(":"))
+	size, sizeErr := strconv.ParseUint(string(sizeText), 16, 63)
+	crc, crcErr := strconv.ParseUint(string(crcText), 16, 32)
+	if sizeErr != nil || crcErr != nil {
+		return run{}
+	}
+	return run{left: int64(size), crc: uint32(crc)}
+}
+
+// follower keeps track of the position while the files are read in order.
+type follower struct {
+	base      uint64 // checksum of the base that was loaded
+	baseNamed bool   // an anchor has named it
+
+	read    Position // behind the last command
+	applied Position // behind the last command outside of an open transaction
+	inTxn   bool
+	lost    bool // the file has departed from the history read.ID
+	run     run
+	crc     uint32
+}
+
+// position is the position of the data after all that has been read.
+func (f *follower) position() Position {
+	if !f.baseNamed || !f.intact() {
+		return Position{}
+	}
+	return f.applied
+}
+
+// intact reports whether all commands since the last anchor belong to its history.
+func (f *follower) intact() bool {
+	suspectRun := f.run.left > 0 && f.run.selects
+	return !f.lost && !suspectRun
+}
+
+// marker takes a command if it is a marker, and reports whether it is.
+func (f *follower) marker(args [][]byte) bool {
+	if len(args) != 2 || string(args[0]) != markerCommand {
+		return false
+	}
+	if text, ok := bytes.CutPrefix(args[1], []byte(runPrefix)); ok {
+		f.beginRun(parseRun(text))
+		return true
+	}
+	text, ok := bytes.CutPrefix(args[1], []byte(anchorPrefix))
+	if ok {
+		p, b := parseAnchor(text)
+		f.anchor(p, f.base != 0 && (f.base == b.current || f.base == b.next))
+	}
+	return ok
+}
+
+// annotation takes a comment line.
+func (f *follower) annotation(line []byte) {
+	if text, ok := bytes.CutPrefix(line, []byte(oldRunPrefix)); ok {
+		f.beginRun(parseRun(text))
+	} else if text, ok := bytes.CutPrefix(line, []byte(oldAnchorPrefix)); ok {
+		p, _ := parseAnchor(text)
+		f.anchor(p, true)
+	}
+}
+
+func (f *follower) beginRun(r run) {
+	f.lost = f.lost || f.run.left > 0
+	f.run = r
+}
+
+// anchor continues at p. Within one history, that must be where the commands have led.
+func (f *follower) anchor(p Position, namesBase bool) {
+	gap := p.ID == f.read.ID && (!f.intact() || f.applied.Offset != p.Offset)
+	*f = follower{base: f.base, baseNamed: f.baseNamed || namesBase, read: p, applied: p, lost: gap}
+}
+
+// command takes a command that is no marker, and its bytes.
+func (f *follower) command(args [][]byte, raw []byte) {
+	if f.read.ID == "" || f.lost {
+		return
+	}
+	selects := len(args) == 2 && bytes.EqualFold(args[0], []byte("SELECT"))
+	if f.run.left == 0 {
+		f.lost = !selects
+		return
+	}
+	f.run.left -= int64(len(raw))
+	f.read.Offset += int64(len(raw))
+	f.crc = updateRunCRC(f.crc, raw)
+	f.lost = f.run.left < 0 || f.run.left == 0 && f.crc != f.run.crc
+	switch {
+	case selects:
+		db, _ := num.ParseInt(args[1]) // anything else fails the load
+		f.read.DB, f.run.selects = int(db), true
+	case isWord(args, "MULTI"):
+		f.inTxn = true
+	case isWord(args, "EXEC"):
+		f.inTxn = false
+	}
+	if !f.inTxn {
+		f.applied = f.read
+	}
+}

@@ -1,0 +1,369 @@
+package aof
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/storage/feed"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/vfs"
+)
+
+const (
+	syncPeriod = 1e9  // between two syncs of EverySecond, in ns
+	syncBrief  = 1e6  // a loop may write and sync itself for Always if the last sync took less, in ns,
+	syncSmall  = 1e6  // and if there is no more to sync, in bytes
+	syncSlow   = 50e6 // a sync that takes longer makes writes go to the committer, in ns
+	syncStuck  = 2e9  // a sync that takes longer is reported, in ns
+)
+
+// syncState is the syncing half of a Writer. Writer.syncMu guards what is not
+// atomic.
+type syncState struct {
+	last         commit
+	upTo         uint64 // offset up to which the current file is durable
+	curBroken    bool   // a sync of the current file has failed
+	brokenBefore uint64 // a sync of an earlier file has failed: bytes before here may be lost; 0 if none
+
+	took     atomic.Int64  // last.took, for those without syncMu
+	started  atomic.Int64  // when the sync under way began, monotonic; 0 if there is none
+	asked    atomic.Int64  // when EverySecond last asked for a sync, monotonic
+	delayed  atomic.Uint64 // syncs that were due while another was still under way
+	anchored atomic.Bool   // an anchor has been written since the last sync; it does not move upTo
+	reported atomic.Bool   // the sync under way has been logged as too slow
+}
+
+// commit is what there was to write, written and synced.
+type commit struct {
+	ended, took int64 // monotonic; in nanoseconds
+	// expect is where the feed will end once the clients that this commit answers have
+	// written as much again.
+	expect uint64
+}
+
+func (s *syncState) reset(upTo uint64, now int64) {
+	s.took.Store(syncBrief) // nobody knows yet
+	s.upTo, s.curBroken, s.brokenBefore = upTo, false, 0
+	s.asked.Store(now)
+}
+
+// broken tells whether bytes that are in no base may have been lost.
+func (s *syncState) broken() bool { return s.curBroken || s.brokenBefore > 0 }
+
+// slow tells whether a sync is under way that takes long.
+func (s *syncState) slow(clk clock.Clock) bool {
+	started := s.started.Load()
+	return started != 0 && clk.Mono()-started > syncSlow
+}
+
+// syncCurrent syncs the current file f, which holds the feed's bytes before offset
+// upTo. REQUIRES: w.syncMu.
+func (w *Writer) syncCurrent(f vfs.File, upTo uint64) error {
+	s := &w.synced
+	if anchored := s.anchored.Swap(false); s.upTo >= upTo && !anchored || s.curBroken {
+		return nil // of a broken file a later success would say nothing
+	}
+	began := max(w.Clock.Mono(), 1)
+	s.started.Store(began)
+	err := f.Sync()
+	s.started.Store(0)
+	if w.settings.Load().Policy == Always {
+		w.took("aof-fsync-always", began)
+	}
+	s.reported.Store(false)
+	if err != nil {
+		w.syncFailed(err)
+		return err
+	}
+	s.upTo = upTo
+	if !s.broken() && !w.dead.Load() {
+		w.setDurable(upTo)
+	}
+	return nil
+}
+
+// syncFailed enters the state in which only a rewrite helps. REQUIRES: w.syncMu.
+func (w *Writer) syncFailed(err error) {
+	w.synced.curBroken = true
+	if w.settings.Load().Policy == Always && w.State() == On {
+		w.Logf(logs.Warning, "Can't persist AOF for fsync error when the AOF fsync policy is 'always': %s. Exiting...", vfs.Reason(err))
+		w.die() // before syncErr is seen, see Safe
+	} else {
+		w.Logf(logs.Warning, "Fail to fsync the AOF file: %s.", vfs.Reason(err))
+	}
+	w.syncErr.Store(&err)
+}
+
+// syncHealed is called when a base holds all bytes before offset split.
+// REQUIRES: w.syncMu.
+func (w *Writer) syncHealed(split uint64) {
+	s := &w.synced
+	if s.brokenBefore > 0 && s.brokenBefore <= split {
+		s.brokenBefore = 0
+	}
+	if s.broken() || w.syncErr.Load() == nil {
+		return
+	}
+	w.syncErr.Store(nil)
+	w.setDurable(max(s.upTo, split))
+	w.Logf(logs.Notice, "AOF write error looks solved. The server can write again.")
+}
+
+// NeedsRewrite reports whether only a rewrite can end the error state.
+func (w *Writer) NeedsRewrite() bool { return w.syncErr.Load() != nil }
+
+// syncRound writes what there is to the current file and syncs it.
+func (w *Writer) syncRound() {
+	w.syncMu.Lock()
+	w.commitLocked()
+	w.syncMu.Unlock()
+	w.afterWrite()
+}
+
+// trySyncRound is syncRound for a loop that needs it for the policy Always, if that
+// will be brief: not while others are at it, or the files are about to change. It
+// reports whether it has done it.
+func (w *Writer) trySyncRound() bool {
+	s := w.settings.Load()
+	if s.Policy != Always || w.State() != On || w.syncless(s) || w.split.Load() != noSplit {
+		return false
+	}
+	brief := w.synced.took.Load() < syncBrief && w.Feed.End()-w.durable.Load() <= syncSmall
+	if !brief || !w.syncMu.TryLock() {
+		return false
+	}
+	w.commitLocked()
+	w.syncMu.Unlock()
+	w.afterWrite()
+	return true
+}
+
+// commitLocked is syncRound without waking anybody. REQUIRES: w.syncMu.
+func (w *Writer) commitLocked() {
+	began, before := w.Clock.Mono(), w.synced.upTo
+	w.mu.Lock()
+	end := w.Feed.End() // before split, see push
+	err := w.writeOut(min(end, w.split.Load()))
+	cur, upTo := w.out.cur, w.written.Load()
+	w.mu.Unlock()
+	if err == nil && cur != nil {
+		_ = w.syncCurrent(cur.file, upTo) // has been dealt with
+	}
+	if n := w.synced.upTo - before; n > 0 { // else it tells nothing about the disk
+		now := w.Clock.Mono()
+		w.synced.last = commit{ended: now, took: now - began, expect: w.Feed.End() + n}
+		w.synced.took.Store(now - began)
+	}
+}
+
+// switchFiles moves to the next file if a rewrite's cut asks for it. The present one is
+// complete and durable before the next one gets its first byte: otherwise a power cut
+// could leave a hole in the middle of the AOF. Loops park their replies meanwhile.
+func (w *Writer) switchFiles() {
+	if w.split.Load() == noSplit {
+		return
+	}
+	w.syncMu.Lock()
+	w.mu.Lock()
+	w.switchLocked()
+	w.mu.Unlock()
+	w.syncMu.Unlock()
+	w.afterWrite()
+}
+
+// switchLocked is switchFiles. REQUIRES: w.syncMu and w.mu.
+func (w *Writer) switchLocked() {
+	o, s, split := &w.out, &w.synced, w.split.Load()
+	if split == noSplit || w.writeOut(split) != nil {
+		return
+	}
+	if w.syncCurrent(o.cur.file, split) != nil && w.dead.Load() {
+		return
+	}
+	if err := o.cur.file.Close(); err != nil {
+		w.Logf(logs.Warning, "Error closing the AOF file %s: %s", o.cur.name, vfs.Reason(err)) // its bytes are durable
+	}
+	if s.curBroken {
+		s.curBroken, s.brokenBefore = false, split
+	}
+	s.upTo = split
+	o.enter(o.next, o.next.db)
+	o.repl.queue.repeat(o.repl.current.movedTo(feed.Pos{Offset: split, DB: o.next.db}))
+	o.next = nil
+	w.split.Store(noSplit)
+}
+
+// commitRound does what loops leave to the committer.
+func (w *Writer) commitRound() {
+	w.switchFiles()
+	s := w.settings.Load()
+	if s.Policy == Always && !w.syncless(s) {
+		w.syncRound()
+	} else {
+		w.push()
+	}
+}
+
+// commit is Writer.commitRound as the committer does it.
+func (c *company) commit(w *Writer) {
+	if s := w.settings.Load(); s.Policy == Always && !w.syncless(s) {
+		w.syncMu.Lock()
+		last := w.synced.last
+		w.syncMu.Unlock()
+		c.await(w, last)
+	}
+	w.commitRound()
+}
+
+// company has those who wait for a sync come together. Clients that have their replies
+// write again at once; were the first of them synced alone, the others would wait for
+// that one before theirs, and each would see two. But for expect it belongs to the
+// committer.
+type company struct {
+	expect  atomic.Uint64 // loops need not call the committer before the feed ends here
+	skip    int           // syncs that wait for nobody,
+	penalty int           // and how many the next time that somebody does not come
+}
+
+// A sync is delayed by half of the last one's time at most, of which no more than
+// longSync counts, in nanoseconds.
+const (
+	longSync    = 10e6
+	penaltyMost = 63
+)
+
+// await waits until the feed reaches the end that last expects, or until it times out.
+func (c *company) await(w *Writer, last commit) {
+	left := last.ended + min(last.took, longSync)/2 - w.Clock.Mono()
+	switch {
+	case left <= 0, last.took < syncBrief:
+		return // whoever was answered has had the time, or costs more than a sync
+	case c.skip > 0:
+		c.skip--
+		return
+	}
+	c.expect.Store(last.expect)
+	late := clock.NewTimer(time.Duration(left))
+	c.penalty = min(2*c.penalty+1, penaltyMost)
+	for waiting := true; w.Feed.End() < last.expect && waiting; {
+		select {
+		case <-w.kick.toCommit:
+		case <-late.C:
+			waiting = false
+		case <-w.kick.quit:
+			waiting = false
+		}
+	}
+	if w.Feed.End() >= last.expect {
+		c.penalty = 0
+	}
+	late.Stop()
+	c.expect.Store(0)
+	c.skip = c.penalty
+}
+
+// Cron is to be called some ten times a second. It repeats failed writes and
+// asks for the syncs of EverySecond. It never blocks.
+func (w *Writer) Cron() {
+	if !w.active.Load() {
+		return
+	}
+	s := w.settings.Load()
+	behind := w.written.Load()
+	if s.Policy == Always {
+		behind = w.durable.Load()
+	}
+	if (behind < w.Feed.End() || w.out.repl.queue.due.Load()) && !w.dead.Load() {
+		w.kick.commit()
+	}
+	if s.Policy == EverySecond && !w.syncless(s) {
+		w.syncEverySecond()
+	}
+}
+
+// Hasten asks for a sync ahead of its time, unless the bytes before offset upTo are durable. It
+// reports whether they are as safe as the settings will ever make them. It never blocks.
+func (w *Writer) Hasten(upTo uint64) bool {
+	switch state := w.State(); {
+	case state != On:
+		return state == Off
+	case w.syncless(w.settings.Load()):
+		return w.Written() >= upTo
+	case w.Durable() >= upTo:
+		return true
+	case w.Err() == nil:
+		w.kick.sync()
+	}
+	return false
+}
+
+// syncEverySecond asks for a sync if one is due.
+func (w *Writer) syncEverySecond() {
+	s, now := &w.synced, w.Clock.Mono()
+	started := s.started.Load()
+	if started != 0 && now-started > syncStuck && s.reported.CompareAndSwap(false, true) {
+		w.Logf(logs.Notice, "Asynchronous AOF fsync is taking too long (disk is busy?). Writing the AOF buffer "+
+			"without waiting for fsync to complete, this may slow down the server.")
+	}
+	asked := s.asked.Load()
+	if now-asked < syncPeriod || !s.asked.CompareAndSwap(asked, now) {
+		return
+	}
+	if started != 0 {
+		s.delayed.Add(1)
+		return
+	}
+	w.kick.sync()
+}
+
+// workers are the writer's goroutines.
+type workers struct {
+	toCommit, toSync chan struct{} // hold one request each
+	quit             chan struct{}
+	started, stopped sync.Once
+	wait             sync.WaitGroup
+}
+
+func (k *workers) init() {
+	k.toCommit = make(chan struct{}, 1)
+	k.toSync = make(chan struct{}, 1)
+	k.quit = make(chan struct{})
+}
+
+// start starts the goroutines, the first time that it is called.
+func (k *workers) start(w *Writer) {
+	k.started.Do(func() {
+		k.wait.Go(func() { k.run(k.toCommit, func() { w.company.commit(w) }) })
+		k.wait.Go(func() { k.run(k.toSync, w.syncRound) })
+	})
+}
+
+func (k *workers) run(requests chan struct{}, work func()) {
+	for {
+		select {
+		case <-requests:
+			work()
+		case <-k.quit:
+			return
+		}
+	}
+}
+
+// stop ends the goroutines and waits for them. They cannot be started again.
+func (k *workers) stop() {
+	k.started.Do(func() {})
+	k.stopped.Do(func() { close(k.quit) })
+	k.wait.Wait()
+}
+
+func (k *workers) commit() { request(k.toCommit) }
+func (k *workers) sync()   { request(k.toSync) }
+
+func request(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default: // one is already waiting
+	}
+}

@@ -1,0 +1,95 @@
+package feed
+
+import (
+	"sigrun/internal/net/resp"
+	"sigrun/internal/sys/bigbuf"
+	"sigrun/internal/sys/offheap"
+)
+
+// Commands is RESP commands on their way into the feed. Large parts lie off the Go heap and are
+// passed on without a copy, so a large value reaches the AOF from the block that its key holds.
+// The zero value is empty. Its owner must Reset it in the end.
+type Commands struct {
+	text  []byte
+	parts []part // in order
+}
+
+// part is bytes that belong before text[at].
+type part struct {
+	at    int
+	bytes *bigbuf.Shared
+}
+
+// partMin is the size in bytes from which an argument, or a run of text, becomes a part.
+const partMin = chunkSize
+
+// Add adds a command. It pins large arguments that lie in space, which may be nil, and copies
+// all others.
+func (c *Commands) Add(space *offheap.Space, args ...[]byte) {
+	c.text = resp.AppendHead(c.text, resp.Array, len(args))
+	for _, arg := range args {
+		c.seal()
+		c.text = resp.AppendHead(c.text, resp.Bulk, len(arg))
+		if len(arg) < partMin {
+			c.text = append(c.text, arg...)
+		} else {
+			c.parts = append(c.parts, part{len(c.text), bigbuf.Keep(space, arg)})
+		}
+		c.text = append(c.text, "\r\n"...)
+	}
+}
+
+// AddAll adds the commands of other, which stays as it is.
+func (c *Commands) AddAll(other *Commands) {
+	c.seal()
+	for _, p := range other.parts {
+		p.bytes.Hold()
+		c.parts = append(c.parts, part{len(c.text) + p.at, p.bytes})
+	}
+	c.text = append(c.text, other.text...)
+}
+
+// seal turns a long run at the end of text into a part, so that text stays small.
+func (c *Commands) seal() {
+	if len(c.text) >= partMin {
+		c.sealLastRun()
+	}
+}
+
+func (c *Commands) sealLastRun() {
+	at := 0
+	if n := len(c.parts); n > 0 {
+		at = c.parts[n-1].at
+	}
+	if run := c.text[at:]; len(run) >= partMin {
+		c.text, c.parts = c.text[:at], append(c.parts, part{at, bigbuf.Keep(nil, run)})
+	}
+}
+
+// Empty reports whether c holds no command.
+func (c *Commands) Empty() bool { return len(c.text)+len(c.parts) == 0 }
+
+// AppendTo appends a copy of all bytes to dst.
+func (c *Commands) AppendTo(dst []byte) []byte {
+	done := 0
+	for _, p := range c.parts {
+		dst, done = append(append(dst, c.text[done:p.at]...), p.bytes.Bytes()...), p.at
+	}
+	return append(dst, c.text[done:]...)
+}
+
+// Reset empties c.
+func (c *Commands) Reset() {
+	if c.text = c.text[:0]; len(c.parts) > 0 {
+		c.release()
+	}
+}
+
+func (c *Commands) release() {
+	for _, p := range c.parts {
+		p.bytes.Release()
+	}
+	if c.parts = nil; cap(c.text) > 4*partMin {
+		c.text = nil
+	}
+}

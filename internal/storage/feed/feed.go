@@ -1,0 +1,353 @@
+// Package feed is the single ordered stream of effects. It holds what write commands
+// did, as whole RESP commands, addressed by offset in bytes. Each reader
+// has its own offset. The AOF is one reader, and each replica is another.
+//
+//	          start                                            End
+//	            |                                               |
+//	chunks  [#########]->[#########]->[#######################..|......]
+//	                          ^                      ^
+//	                        reader                 reader
+//
+// An appender copies its bytes into the last chunk under a short lock, and then
+// publishes the new End. Readers see only bytes below End, and read them in place
+// without the lock. A chunk is reused once all readers have passed it and the backlog
+// no longer needs it.
+//
+// Invariants: (1) End only advances, by one whole unit at a time, so a reader never
+// sees part of a command or of a transaction appended as one unit; (2) bytes below End
+// never change; (3) all chunks but the last are full, and each starts where the
+// previous one ends.
+package feed
+
+import (
+	"bytes"
+	"fmt"
+	"sync"
+	"sync/atomic"
+
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/sys/bigbuf"
+	"sigrun/internal/sys/offheap"
+)
+
+// chunkSize is the size of a chunk in bytes, unless it is a part of some Commands.
+const chunkSize = 256 << 10
+
+// spareChunks is how many chunks are kept for reuse.
+const spareChunks = 8
+
+// noDB is the selected database when none is: the next effect must select.
+const noDB = -1
+
+// Pos is a position in the feed between two units.
+type Pos struct {
+	Offset uint64 // bytes before it
+	DB     int    // database selected there, -1 if the bytes that follow select one
+}
+
+// Feed is the ordered stream of all effects. It is safe for concurrent use.
+type Feed struct {
+	end     atomic.Uint64 // offset after the last published byte; written under mu
+	enabled atomic.Bool   // somebody reads: readers or a backlog; written under mu
+	keeps   atomic.Bool   // backlog > 0; written under mu
+
+	mu      sync.Mutex
+	head    *chunk // oldest, nil while nobody reads
+	tail    *chunk // newest
+	db      int    // selected by the last effect, or noDB
+	backlog uint64 // bytes before end to keep though nobody reads them
+	readers map[*Reader]struct{}
+	spare   []*chunk
+}
+
+// chunk is a run of the feed's bytes. buf is as long as the chunk can get.
+type chunk struct {
+	start uint64
+	buf   []byte
+	held  *bigbuf.Shared // keeps buf alive; nil if it lies on the Go heap
+	next  *chunk         // guarded by Feed.mu
+}
+
+func (c *chunk) end() uint64 { return c.start + uint64(len(c.buf)) }
+
+// New returns an empty feed that begins at offset start.
+func New(start uint64) *Feed {
+	f := &Feed{db: noDB, readers: map[*Reader]struct{}{}}
+	f.end.Store(start)
+	return f
+}
+
+// Enabled reports whether the feed has a reader. While it is false, effects need not
+// even be encoded. NewReader, Tail and SetBacklog enable the feed. Call them inside a
+// cut of the keyspace, so that no command is halfway done.
+func (f *Feed) Enabled() bool { return f.enabled.Load() }
+
+// End is the offset after the last byte.
+func (f *Feed) End() uint64 { return f.end.Load() }
+
+// Append copies p into the feed and returns the offset after it. p is one unit of whole
+// RESP commands for database db, and must leave db selected. If the previous unit left
+// another database selected, Append inserts a SELECT before p, or after its leading
+// MULTI. While the feed has no reader, the bytes are dropped and the offset stays the
+// same.
+//
+// Call it while the affected keys are locked, so that the effects of commands that
+// share a key appear in execution order.
+func (f *Feed) Append(db int, p []byte) (end uint64) {
+	if invariant.Enabled {
+		checkUnit(p)
+	}
+	p, multi := bytes.CutPrefix(p, []byte(Multi))
+	return f.append(db, db, multi, &Commands{text: p})
+}
+
+// append adds c as one unit, after a MULTI if multi is set. It begins in db and ends in lastDB.
+func (f *Feed) append(db, lastDB int, multi bool, c *Commands) (end uint64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if !f.enabled.Load() {
+		return f.end.Load()
+	}
+	at := f.end.Load()
+	if multi {
+		at = f.put(at, []byte(Multi))
+	}
+	if db != f.db {
+		var b [48]byte
+		at = f.put(at, AppendSelect(b[:0], db))
+	}
+	f.db = lastDB
+	done := 0
+	for _, p := range c.parts {
+		at, done = f.putShared(f.put(at, c.text[done:p.at]), p.bytes), p.at
+	}
+	at = f.put(at, c.text[done:])
+	f.publish(at)
+	return at
+}
+
+// publish shows readers the bytes before offset at. REQUIRES: f.mu.
+func (f *Feed) publish(at uint64) {
+	f.end.Store(at)
+	if f.head != f.tail {
+		f.settle()
+	}
+}
+
+// Relay adds bytes of the primary's stream unchanged. p ends with a whole command after
+// which database db is selected. Unlike Append it never adds a SELECT, so that the
+// offsets here are those of the primary.
+func (f *Feed) Relay(db int, p []byte) (end uint64) { return f.RelayFrom(nil, db, p) }
+
+// RelayFrom is Relay, but pins a large p that lies in space instead of copying it.
+func (f *Feed) RelayFrom(space *offheap.Space, db int, p []byte) (end uint64) {
+	var large *bigbuf.Shared
+	if len(p) > partMin {
+		large = bigbuf.Keep(space, p)
+		defer large.Release()
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.db = db
+	at := f.end.Load()
+	if !f.enabled.Load() {
+		at += uint64(len(p))
+		f.end.Store(at)
+		return at
+	}
+	if large != nil {
+		at = f.putShared(at, large)
+	} else {
+		at = f.put(at, p)
+	}
+	f.publish(at)
+	return at
+}
+
+// Cut returns the current end of the feed. Inside a cut of the keyspace, this is the
+// snapshot's position. If mark is not nil, it is called with that position before
+// anything more can be appended. It must not use the feed.
+func (f *Feed) Cut(mark func(Pos)) Pos {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	pos := Pos{Offset: f.end.Load(), DB: f.db}
+	if mark != nil {
+		mark(pos)
+	}
+	return pos
+}
+
+// Reselect makes the next Append select its database again, for a reader that starts
+// here and has seen no SELECT.
+func (f *Feed) Reselect() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.db = noDB
+}
+
+// AppendControl is Append for commands that work in any database, such as PING.
+func (f *Feed) AppendControl(p []byte) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.enabled.Load() {
+		f.publish(f.put(f.end.Load(), p))
+	}
+}
+
+// SetBacklog keeps the last n bytes readable even without a reader; 0 keeps none.
+func (f *Feed) SetBacklog(n uint64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.backlog = n
+	f.keeps.Store(n > 0)
+	f.settle()
+}
+
+// HasBacklog reports whether the feed keeps a backlog, as it does for replicas.
+func (f *Feed) HasBacklog() bool { return f.keeps.Load() }
+
+// Start is the offset of the oldest byte that a new reader can begin with.
+func (f *Feed) Start() uint64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.start()
+}
+
+// start is Start. REQUIRES: f.mu.
+func (f *Feed) start() uint64 {
+	if f.head == nil {
+		return f.end.Load()
+	}
+	return f.head.start
+}
+
+// put copies p into the chunks from offset at on, and returns the offset after
+// it. REQUIRES: f.mu.
+func (f *Feed) put(at uint64, p []byte) uint64 {
+	for {
+		n := copy(f.tail.buf[at-f.tail.start:], p)
+		at += uint64(n)
+		p = p[n:]
+		if len(p) == 0 {
+			return at
+		}
+		f.grow(at)
+	}
+}
+
+// putShared is put for bytes that need no copy: what the last chunk has no room for becomes a
+// chunk itself. REQUIRES: f.mu.
+func (f *Feed) putShared(at uint64, s *bigbuf.Shared) uint64 {
+	p := s.Bytes()
+	if n := copy(f.tail.buf[at-f.tail.start:], p); n < len(p) {
+		s.Hold()
+		f.link(&chunk{buf: p[n:], held: s}, at+uint64(n))
+	}
+	return at + uint64(len(p))
+}
+
+// grow adds an empty chunk that begins at offset start. REQUIRES: f.mu.
+func (f *Feed) grow(start uint64) {
+	var c *chunk
+	if n := len(f.spare); n > 0 {
+		c, f.spare = f.spare[n-1], f.spare[:n-1]
+	} else {
+		c = &chunk{buf: make([]byte, chunkSize)}
+	}
+	f.link(c, start)
+}
+
+// link makes c the last chunk, at offset start. REQUIRES: f.mu.
+func (f *Feed) link(c *chunk, start uint64) {
+	c.start, c.next = start, nil
+	if f.tail == nil {
+		f.head = c
+	} else {
+		invariant.Assert(f.tail.end() == start, "feed: a gap between two chunks")
+		f.tail.next = c
+	}
+	f.tail = c
+}
+
+// settle releases the chunks that are no longer needed, and enables or disables the
+// feed. REQUIRES: f.mu.
+func (f *Feed) settle() {
+	on := len(f.readers) > 0 || f.backlog > 0
+	switch {
+	case !on:
+		f.dropAll()
+	case f.head == nil:
+		f.grow(f.end.Load())
+	}
+	f.enabled.Store(on)
+	for on && f.head != f.tail && !f.needed(f.head) {
+		f.dropHead()
+	}
+}
+
+// dropHead frees the oldest chunk. REQUIRES: f.mu.
+func (f *Feed) dropHead() {
+	c := f.head
+	f.head = c.next
+	switch {
+	case c.held != nil:
+		c.held.Release()
+	case len(f.spare) < spareChunks:
+		poison(c.buf)
+		c.next, f.spare = nil, append(f.spare, c)
+	}
+}
+
+// dropAll frees all chunks. REQUIRES: f.mu.
+func (f *Feed) dropAll() {
+	for f.head != nil {
+		f.dropHead()
+	}
+	f.tail, f.spare, f.db = nil, nil, noDB
+}
+
+// needed tells whether a reader is in c or the backlog reaches into it; c is
+// the oldest chunk. REQUIRES: f.mu.
+func (f *Feed) needed(c *chunk) bool {
+	if c.end()+f.backlog > f.end.Load() {
+		return true
+	}
+	for r := range f.readers {
+		if r.at == c {
+			return true
+		}
+	}
+	return false
+}
+
+// NewReader returns a reader whose first byte is the one at offset from, which
+// must be between Start and End. Called inside a cut of the keyspace with
+// End(), it misses nothing and reads nothing twice.
+func (f *Feed) NewReader(from uint64) (*Reader, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if first, end := f.start(), f.end.Load(); from < first || from > end {
+		return nil, fmt.Errorf("feed: offset %d is outside the available range %d to %d", from, first, end)
+	}
+	return f.open(from), nil
+}
+
+// Tail returns a reader that starts at the end of the feed, and that position.
+func (f *Feed) Tail() (*Reader, Pos) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	pos := Pos{Offset: f.end.Load(), DB: f.db}
+	return f.open(pos.Offset), pos
+}
+
+// open registers a new reader at offset from, which the feed holds. REQUIRES: f.mu.
+func (f *Feed) open(from uint64) *Reader {
+	r := &Reader{feed: f, off: from}
+	f.readers[r] = struct{}{}
+	if f.head == nil {
+		f.settle()
+	}
+	r.at = f.head
+	r.walk()
+	return r
+}

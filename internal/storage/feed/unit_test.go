@@ -1,0 +1,64 @@
+package feed
+
+import (
+	"bytes"
+	"slices"
+	"testing"
+
+	"sigrun/internal/base/rng"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/sys/bigbuf"
+)
+
+// TestUnitsOfAllSizes: a reader gets the bytes of plain RESP, however they were held on the way,
+// and no buffer is left.
+func TestUnitsOfAllSizes(t *testing.T) {
+	sizes := []int{0, 5, 100e3, partMin - 1, partMin, 600e3}
+	f, src, before := New(0), rng.New(1), bigbuf.InUse()
+	r, _ := f.Tail()
+	var u Unit
+	for db := range 40 {
+		want := AppendSelect(nil, db)
+		for range 1 + db%3 {
+			var args [][]byte
+			for range 1 + src.Uint64n(4) {
+				args = append(args, bytes.Repeat([]byte{byte(src.Uint64())}, sizes[src.Uint64n(6)]))
+			}
+			var c Commands
+			c.Add(nil, args...)
+			u.Extend(db, 1).AddAll(&c)
+			c.Reset()
+			want = resp.AppendCommand(want, args...)
+		}
+		if u.Count() > 1 {
+			want = slices.Concat([]byte(Multi), want, []byte(Exec))
+		}
+		if got := slices.Concat(r.Views(nil, f.AppendUnit(&u))...); !bytes.Equal(got, want) {
+			t.Fatalf("unit %d differs: %d bytes, want %d", db, len(got), len(want))
+		}
+		r.Advance(len(want))
+	}
+	u.Extend(0, 1).Add(nil, make([]byte, 3*partMin))
+	f.AppendUnit(&u) // and is never read
+	if r.Close(); bigbuf.InUse() != before {
+		t.Errorf("%d buffers are left", bigbuf.InUse()-before)
+	}
+}
+
+func TestUnitLeavesItsLastDatabaseSelected(t *testing.T) {
+	f := New(0)
+	r, _ := f.Tail()
+	defer r.Close()
+	var u Unit
+	for _, dbs := range [][]int{{1, 2}, {2}, {2, 1}, {2}} {
+		for _, db := range dbs {
+			u.Extend(db, 1).Add(nil, []byte("FLUSHDB"))
+		}
+		f.AppendUnit(&u)
+	}
+	one, two, flush := string(AppendSelect(nil, 1)), string(AppendSelect(nil, 2)), "*1\r\n$7\r\nFLUSHDB\r\n"
+	want := Multi + one + flush + two + flush + Exec + flush + Multi + flush + one + flush + Exec + two + flush
+	if got := string(slices.Concat(r.Views(nil, f.End())...)); got != want {
+		t.Errorf("got  %q\nwant %q", got, want)
+	}
+}

@@ -1,0 +1,115 @@
+package keyspace
+
+import (
+	"bytes"
+
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/offheap"
+)
+
+// Compaction is one pass of defragmentation: it offers all tables, records and values to an
+// offheap.Mover, a slice at a time, while commands and snapshots go on. The zero value is a
+// pass that has not begun.
+//
+// A block may move whenever its shard is entered, because nobody keeps a Ref after leaving a
+// shard. That includes this pass, which remembers only positions and keys, and the walker of
+// a cut, whose epoch bits move with the records. The exception is a frozen value. The cut
+// knows it by its blocks, so the pass skips it.
+type Compaction struct {
+	Mover offheap.Mover
+	// KeysMoved and KeysStayed count keys by whether a block moved in their first slice.
+	KeysMoved, KeysStayed int64
+	// Skipped reports whether the pass met a frozen value.
+	Skipped bool
+
+	shards []shardCompaction // those that are not finished
+	turn   int
+}
+
+// shardCompaction is how far a pass has come in one shard.
+type shardCompaction struct {
+	sh    *shard
+	slot  int
+	pos   uint64
+	large []largeValue // to be finished before the table goes on
+}
+
+// largeValue is a value that takes more than one slice.
+type largeValue struct {
+	slot   int
+	key    Key
+	cursor any
+}
+
+// Step does one slice, of about budget blocks, and reports whether the pass is complete. The
+// shards take turns, so that a waiting command gets in between two slices. The owner of t
+// holds its gate and has no shard entered.
+func (c *Compaction) Step(t *Txn, budget int) (done bool) {
+	if len(c.shards) == 0 {
+		t.settleSlots()
+		for _, sh := range t.ks.shards {
+			c.shards = append(c.shards, shardCompaction{sh: sh})
+		}
+	}
+	c.turn = (c.turn + 1) % len(c.shards)
+	s := &c.shards[c.turn]
+	t.enterShard(s.sh)
+	defer t.Leave()
+	c.Mover.Heap, c.Mover.Budget = s.sh.heap, budget
+	s.sh.heap.TakeBack(budget)
+	for ; !c.Mover.Spent(); c.Mover.Budget-- {
+		switch {
+		case len(s.large) > 0:
+			c.resumeValue(s)
+		case s.slot < len(s.sh.tables):
+			c.resumeTable(s)
+		default:
+			c.shards = append(c.shards[:c.turn], c.shards[c.turn+1:]...)
+			return len(c.shards) == 0
+		}
+	}
+	return false
+}
+
+func (c *Compaction) resumeTable(s *shardCompaction) {
+	m := &c.Mover
+	s.pos = s.sh.tables[s.slot].d.Defrag(m, s.pos, func(r offheap.Ref) offheap.Ref {
+		before := m.Moved
+		r = m.Move(r, offheap.Records)
+		o := s.sh.object(r)
+		if cursor := c.value(s.sh, o, nil); cursor != nil {
+			s.large = append(s.large, largeValue{s.slot, KeyOf(bytes.Clone(o.Rec.Key())), cursor})
+		}
+		if m.Moved > before {
+			c.KeysMoved++
+		} else {
+			c.KeysStayed++
+		}
+		return r
+	})
+	if s.pos == 0 {
+		s.slot++
+	}
+}
+
+func (c *Compaction) resumeValue(s *shardCompaction) {
+	last := len(s.large) - 1
+	v := &s.large[last]
+	var p dict.Pos
+	if s.sh.tables[v.slot].d.For(v.key.Hash).Find(s.sh.heap, v.key.Hash, v.key.B, &p) {
+		if v.cursor = c.value(s.sh, s.sh.object(p.Ref()), v.cursor); v.cursor != nil {
+			return
+		}
+	}
+	s.large = s.large[:last]
+}
+
+// value is o.Defrag unless o is frozen.
+func (c *Compaction) value(sh *shard, o value.Object, cursor any) (next any) {
+	if sh.frozenAt(o) != nil {
+		c.Skipped = true
+		return nil
+	}
+	return o.Defrag(&c.Mover, cursor)
+}

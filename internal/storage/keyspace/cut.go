@@ -1,0 +1,197 @@
+package keyspace
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/offheap"
+	"sigrun/internal/sys/thread"
+)
+
+// Saver turns records into bytes; its methods but Parts, Text and Finish run inside a shard and must
+// be quick. They may be called concurrently for different shards.
+type Saver interface {
+	// Select appends what says that the following records belong to database db.
+	Select(dst []byte, db int) []byte
+	// Record appends a record.
+	Record(dst []byte, o value.Object) []byte
+	// Contiguous reports whether a value's bytes must not be interrupted by other
+	// records.
+	Contiguous() bool
+	// Ends is what comes before and behind the elements or parts of a record whose
+	// value is saved a little at a time, and the RDB type that Elements is to be
+	// told. n is the number of elements; negative for a value.Saving or a string.
+	Ends(o value.Object, n int) (head, tail []byte, typ byte)
+	// Elements appends elements refs, in h, of the value of key, of class e and type
+	// typ.
+	Elements(dst, key []byte, e *value.Elements, h *offheap.Heap, refs []offheap.Ref, typ byte) []byte
+	// Take copies about n bytes of the parts of s, the value of key, and reports
+	// whether that was the rest; Parts, which needs no shard, appends them.
+	Take(s value.Saving, key []byte, h *offheap.Heap, n int) (done bool)
+	Parts(dst []byte, s value.Saving, key []byte) []byte
+	// Text encodes s, the long string of key, which goes between the record's Ends. Each call
+	// of next returns a piece that is valid until the next call.
+	Text(key, s []byte) (next func() (p []byte, more bool))
+	// Finish does what Record and Elements have put off until the shard was left, and
+	// returns what becomes of p, all that they have appended to an empty slice. That is
+	// valid until the next call. Only the walker's is called.
+	Finish(p []byte) []byte
+}
+
+// Cut is a point in time at which the keyspace is being read while it goes on
+// changing.
+//
+// Each record carries one epoch bit. Making a cut flips the keyspace's own bit
+// with all shards entered: from then on a record whose bit differs is older
+// than the cut and not saved yet. The walker saves such records in the order of
+// their hashes and flips their bit; whoever is about to change or delete one
+// saves it first, into a buffer of its shard that the walker picks up. New
+// records are born with the new bit. When the walk is over all bits agree again,
+// so there is one cut at a time; and as the bit travels with the record, tables
+// may grow, shrink, be swapped or be discarded meanwhile.
+type Cut struct {
+	// Pacer makes Walk give way to the event loops. Whoever waits for the walk calls its Hurry.
+	Pacer thread.Pacer
+
+	ks       *Keyspace
+	bit      uint8
+	inverted *hashslot.SlotSet // the hash slots that have the other bit; may be nil
+	only     *hashslot.SlotSet // the hash slots to save; nil for all
+	walker   Saver
+	writers  Saver
+	tables   [][]*table    // by database, then shard, as they were at the cut
+	handed   []handed      // by shard
+	taken    [][]byte      // the walker's: what was handed over and is to be emitted
+	spare    [][]byte      // the walker's: empty blocks for writers
+	slices   int           // the walker's: how many it has saved
+	refs     []offheap.Ref // the walker's: records that it is about to look at
+	ends     []bucketEnd   // the walker's: of their buckets
+	chosen   []offheap.Ref // the walker's: elements that it is about to save
+	broken   atomic.Bool
+	saved    atomic.Int64 // records saved so far
+	sizes    [][2]int     // by database: records, and those with an expiry
+	total    int64
+	gate     *Gate
+
+	mu     sync.Mutex
+	frozen []*frozen // values to be saved a little at a time
+}
+
+// handed is what writers saved in a shard since the walker was there: blocks, each
+// of which begins with a Select. Nothing is copied when they become many.
+type handed struct {
+	full  [][]byte
+	buf   []byte
+	db    int
+	count int64
+}
+
+const (
+	handedBlock = 64 << 10 // bytes from which on a block is full
+	spareBlocks = 16       // how many empty ones the walker keeps
+)
+
+// Cutting reports whether there is a cut.
+func (ks *Keyspace) Cutting() bool { return ks.cut.Load() != nil }
+
+// Total is the number of records at the cut.
+func (c *Cut) Total() int64 { return c.total }
+
+// Saved is the number of records saved so far.
+func (c *Cut) Saved() int64 { return c.saved.Load() }
+
+// Databases is the number of databases.
+func (c *Cut) Databases() int { return len(c.sizes) }
+
+// Len is the number of records of database db at the cut and how many of them
+// had an expiry.
+func (c *Cut) Len(db int) (n, expires int) { return c.sizes[db][0], c.sizes[db][1] }
+
+// Abort makes the rest of the walk save nothing.
+func (c *Cut) Abort() {
+	c.broken.Store(true)
+	c.Pacer.Hurry() // the next cut, or the exit, waits
+}
+
+// claim gives r the epoch bit of saved records, and reports whether it had the other.
+func (c *Cut) claim(r dict.Rec) bool {
+	bit := c.bit
+	if c.inverted != nil && c.inverted.Has(hashslot.Slot(r.Key())) {
+		bit ^= 1
+	}
+	if r.Epoch() == bit {
+		return false
+	}
+	r.SetEpoch(bit)
+	return true
+}
+
+// take saves o into the shard's buffer unless the cut has it already.
+func (c *Cut) take(sh *shard, tb *table, o value.Object) {
+	if !c.claim(o.Rec) || c.broken.Load() {
+		return
+	}
+	if c.freeze(sh, tb.home, o) {
+		return
+	}
+	h := &c.handed[sh.index]
+	if len(h.buf) >= handedBlock {
+		h.full, h.buf, h.db = append(h.full, h.buf), nil, -1
+	}
+	if h.db != tb.home {
+		h.buf = c.writers.Select(h.buf, tb.home)
+		h.db = tb.home
+	}
+	h.buf = c.writers.Record(h.buf, o)
+	h.count++
+}
+
+// StartCut makes a cut. There must be no other one. The caller
+// must Walk it. The walk saves records with walker; transactions that change or delete
+// records save them with writers.
+func (g Global) StartCut(walker, writers Saver) *Cut {
+	g.t.ks.epoch.Add(1)
+	return g.startCut(nil, walker, writers)
+}
+
+// startCut makes a cut of the hash slots whose epoch bit the caller has flipped; nil means all.
+func (g Global) startCut(only *hashslot.SlotSet, walker, writers Saver) *Cut {
+	invariant.Assert(!g.t.ks.Cutting(), "one cut at a time")
+	ks := g.t.ks
+	c := &Cut{ks: ks, walker: walker, writers: writers, handed: make([]handed, len(ks.shards)), gate: &Gate{}}
+	c.bit, c.inverted, c.only = uint8(ks.epoch.Load()&1), ks.inverted, only
+	for db := range ks.dbs {
+		column := make([]*table, len(ks.shards))
+		var size [2]int
+		for i, sh := range ks.shards {
+			column[i] = sh.tables[db]
+			column[i].cut, column[i].home = c, db
+			size[0] += column[i].d.Len()
+			size[1] += column[i].d.Expires()
+		}
+		c.total += int64(size[0])
+		c.tables = append(c.tables, column)
+		c.sizes = append(c.sizes, size)
+	}
+	for i := range c.handed {
+		c.handed[i].db = -1
+		ks.shards[i].heap.Guard = c.guard(ks.shards[i])
+		ks.shards[i].heap.Saving = ks.shards[i].saving
+	}
+	// The walker's gate joins those that t has taken, and is given back with them.
+	c.gate.mu.Lock()
+	ks.gates.all = append(ks.gates.all, c.gate)
+	ks.cut.Store(c)
+	return c
+}
+
+// preserve saves the record before it changes, if the cut still needs it.
+func (ks *Keyspace) preserve(sh *shard, tb *table, rec dict.Rec) {
+	if c := ks.cut.Load(); c != nil && tb.cut == c {
+		c.take(sh, tb, value.Object{Heap: sh.heap, Rec: rec})
+	}
+}

@@ -1,0 +1,200 @@
+package keyspace
+
+import (
+	"math"
+
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/base/rng"
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/offheap"
+)
+
+// A cursor is a position on the line of all hashes, shards first, cut to the
+// bits that can differ. It fits 53 bits, for clients that keep it in a double.
+const cursorShift = 64 - dict.CursorBits - 8
+
+// Database is the selected database of a Txn as a whole: its counts, and ways through its keys.
+// It leaves out hidden hash slots.
+type Database struct{ t *Txn }
+
+// Database is that view of t, which has entered all shards. It follows Select.
+func (t *Txn) Database() Database {
+	invariant.Assert(t.all, "a whole database needs all shards")
+	return Database{t}
+}
+
+// Scan visits the keys of the database from cursor on, at least count of them or those
+// of ten times as many buckets, and returns the next cursor; 0 after the last key. Keys
+// that exist from the first call (cursor 0) to the last are visited; some may be
+// visited twice. visit must not change anything; expired keys are visited too.
+func (db Database) Scan(cursor uint64, count int, visit func(o value.Object)) uint64 {
+	if db.t.ks.slotted {
+		return HashSlots(db).scanBetween(0, hashslot.Slots-1, cursor, count, visit)
+	}
+	bits := db.t.ks.shardBits
+	line := cursor << cursorShift
+	i := int(line >> 1 >> (63 - bits))
+	pos := line << bits
+	var room [64]offheap.Ref
+	for visited, buckets := 0, 0; i < len(db.t.ks.shards); {
+		sh := db.t.ks.shards[i]
+		refs, next := sh.tables[db.t.db].d.Scan(sh.heap, pos, room[:0])
+		for _, r := range refs {
+			visit(sh.object(r))
+		}
+		visited += len(refs)
+		buckets++
+		pos = next
+		if next == 0 {
+			i++
+		}
+		if visited >= count || buckets >= 10*count && visited > 0 || buckets >= 1000*count {
+			break
+		}
+	}
+	if i == len(db.t.ks.shards) {
+		return 0
+	}
+	return (uint64(i)<<1<<(63-bits) | pos>>bits) >> cursorShift
+}
+
+// ScanFor is Scan for a caller that wants only the keys which match a glob pattern, or all if that
+// is nil. It passes over the hash slots that cannot have any.
+func (db Database) ScanFor(pattern []byte, cursor uint64, count int, visit func(o value.Object)) uint64 {
+	if slot, ok := db.slotOf(pattern); ok {
+		return HashSlots(db).scanBetween(slot, slot, cursor, count, visit)
+	}
+	return db.Scan(cursor, count, visit)
+}
+
+// EachFor is to Each what ScanFor is to Scan.
+func (db Database) EachFor(pattern []byte, visit func(o value.Object)) {
+	if slot, ok := db.slotOf(pattern); ok {
+		HashSlots(db).ScanRange(slot, slot, 0, math.MaxInt, visit)
+	} else {
+		db.Each(visit)
+	}
+}
+
+func (db Database) slotOf(pattern []byte) (slot int, ok bool) {
+	if !db.t.ks.slotted || pattern == nil {
+		return 0, false
+	}
+	return hashslot.PatternSlot(pattern)
+}
+
+// Each visits every key of the database, also one that has expired and is not
+// deleted yet: see Hides. visit must not change anything.
+func (db Database) Each(visit func(o value.Object)) {
+	var room [64]offheap.Ref
+	for _, sh := range db.t.ks.shards {
+		d := &sh.tables[db.t.db].d
+		for pos, first := uint64(0), true; first || pos != 0; first = false {
+			var refs []offheap.Ref
+			refs, pos = d.ScanSome(sh.heap, pos, sh.partitionsOf(db.t.ks, db.t.ks.hidden, false), room[:0])
+			for _, r := range refs {
+				visit(sh.object(r))
+			}
+		}
+	}
+}
+
+// Len is the number of keys of the database, expired ones that are not deleted
+// yet included.
+func (db Database) Len() (n int) {
+	for _, sh := range db.t.ks.shards {
+		n += sh.tables[db.t.db].d.Len()
+	}
+	return n - HashSlots(db).sumHidden((*dict.Dict).Len)
+}
+
+// Volatile is the number of keys of the database that have an expiry.
+func (db Database) Volatile() (n int) {
+	for _, sh := range db.t.ks.shards {
+		n += sh.tables[db.t.db].d.Expires()
+	}
+	return n - HashSlots(db).sumHidden((*dict.Dict).Expires)
+}
+
+// Timed is the number of keys of the database parts of whose values expire.
+func (db Database) Timed() (n int) {
+	for _, sh := range db.t.ks.shards {
+		n += sh.tables[db.t.db].d.Timed()
+	}
+	return n - HashSlots(db).sumHidden((*dict.Dict).Timed)
+}
+
+// Random is some key of the database that has not expired; ok is false if there
+// is none. The bytes are a copy.
+func (db Database) Random(r *rng.Source) (key []byte, ok bool) {
+	for tries := 100; tries > 0; { // then an expired key is good enough, if all are
+		n := db.Len()
+		if n == 0 {
+			return nil, false
+		}
+		rec := db.randomRecord(r, n)
+		key = append([]byte(nil), rec.Key()...)
+		if db.t.Exists(KeyOf(key)) {
+			return key, true
+		}
+		if db.t.ks.keepDead.Load() { // else it is deleted now
+			tries--
+		}
+	}
+	return key, true
+}
+
+func (db Database) randomRecord(r *rng.Source, n int) dict.Rec {
+	skip := int(r.Uint64n(uint64(n)))
+	for _, sh := range db.t.ks.shards {
+		all, visible := &sh.tables[db.t.db].d, sh.partitionsOf(db.t.ks, db.t.ks.hidden, false)
+		if skip -= all.Count(false, visible); skip >= 0 {
+			continue
+		}
+		d := all.Pick(r, false, visible)
+		var room [64]offheap.Ref
+		refs, pos := d.Scan(sh.heap, r.Uint64(), room[:0])
+		for len(refs) == 0 {
+			refs, pos = d.Scan(sh.heap, pos, refs)
+		}
+		return dict.At(sh.heap, refs[r.Uint64n(uint64(len(refs)))])
+	}
+	panic("BUG: fewer keys than counted")
+}
+
+// AverageTTL estimates the mean time to live, in milliseconds, of the keys of
+// the database that have one.
+func (db Database) AverageTTL(r *rng.Source) int64 {
+	var sum, n int64
+	for _, sh := range db.t.ks.shards {
+		d := &sh.tables[db.t.db].d
+		if d.Expires() == 0 {
+			continue
+		}
+		pos := r.Uint64()
+		for range 8 {
+			var refs []offheap.Ref
+			refs, pos = d.Scan(sh.heap, pos, nil)
+			for _, ref := range refs {
+				if rec := dict.At(sh.heap, ref); rec.HasExpiry() {
+					sum += max(rec.Expiry()-db.t.now, 0)
+					n++
+				}
+			}
+		}
+	}
+	if n == 0 {
+		return 0
+	}
+	return sum / n
+}
+
+// TableStats adds up the shape of the database.
+func (db Database) TableStats() (s dict.Stats) {
+	for _, sh := range db.t.ks.shards {
+		sh.tables[db.t.db].d.AddStats(sh.heap, &s)
+	}
+	return s
+}

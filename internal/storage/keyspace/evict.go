@@ -1,0 +1,223 @@
+package keyspace
+
+import (
+	"sigrun/internal/base/rng"
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/sys/offheap"
+)
+
+// poolSize is how many good candidates an Evictor remembers from earlier samples.
+const poolSize = 16
+
+type candidate struct {
+	score uint64 // the higher, the sooner it goes
+	db    int
+	hash  uint64
+	key   []byte
+}
+
+// Evictor chooses keys to evict: it samples some keys of each database, keeps
+// the best candidates of all samples so far, and takes the best of them.
+type Evictor struct {
+	pool   []candidate // by ascending score
+	random *rng.Source
+	refs   []offheap.Ref
+	nextDB int
+	quiet  []uint8  // samples for which a database that had nothing to give is left out
+	spare  [][]byte // of candidates that are gone, for new ones
+}
+
+// quietSamples is for how many samples a database is left out that had no key
+// that may go: most have none, and to look costs as much as to evict.
+const quietSamples = 64
+
+// NewEvictor returns an evictor for one owner.
+func NewEvictor() *Evictor { return &Evictor{random: rng.NewRandom()} }
+
+// Hashes is a set of keys by their Key.Hash, in all databases.
+type Hashes map[uint64]bool
+
+// Evict deletes one key as the policy says and returns its size in bytes, with what
+// indexes have given back for it; 0 if there is none that may go. It spares the keys in
+// except, which may be nil. The owner of t holds its gate and has no shard entered.
+func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
+	p := t.ks.Policy()
+	here := t.db
+	defer func() { t.db = here }()
+	for range 100 {
+		if !e.sample(t, p) {
+			clear(e.quiet)
+			if !e.sample(t, p) {
+				return 0
+			}
+		}
+		for n := len(e.pool); n > 0; n-- {
+			c := e.pool[n-1]
+			e.pool = e.pool[:n-1]
+			indexed := t.ks.otherUsed.Load()
+			size := int64(0)
+			if !except[c.hash] {
+				size = e.take(t, p, c)
+			}
+			e.spare = append(e.spare, c.key)
+			if size > 0 {
+				return size + max(0, indexed-t.ks.otherUsed.Load())
+			}
+			if p.random() {
+				break
+			}
+		}
+	}
+	return 0
+}
+
+// take evicts candidate c if it is still there.
+func (e *Evictor) take(t *Txn, p Policy, c candidate) int64 {
+	t.db = c.db
+	t.EnterOne(c.hash)
+	defer t.Leave()
+	k := Key{c.key, c.hash}
+	var l loc
+	if Hidden(t, k.B) || !t.find(k, &l) || p.volatile() && !l.object().Rec.HasExpiry() {
+		return 0
+	}
+	before := l.sh.heap.Used()
+	later := int64(0) // what will be freed, but not now
+	if o := l.object(); lazily(o) {
+		later = int64(o.Class().Outside(o))
+	}
+	t.vanish(&l, k, Evicted)
+	return before - l.sh.heap.Used() + later
+}
+
+// sample looks at some keys of each database and reports whether there were any.
+func (e *Evictor) sample(t *Txn, p Policy) (any bool) {
+	if p.random() {
+		e.pool = e.pool[:0]
+	}
+	ks := t.ks
+	if len(e.quiet) < ks.dbs {
+		e.quiet = make([]uint8, ks.dbs)
+	}
+	want := int(ks.policy.samples.Load())
+	if p.random() {
+		want = 1
+	}
+	for range ks.dbs {
+		t.db = e.nextDB
+		e.nextDB = (e.nextDB + 1) % ks.dbs
+		if e.quiet[t.db] > 0 {
+			e.quiet[t.db]--
+			continue
+		}
+		start := e.pickShard(ks)
+		got := 0
+		for i := 0; i < len(ks.shards) && got == 0; i++ {
+			got = e.sampleShard(t, p, (start+i)%len(ks.shards), want)
+		}
+		if got == 0 {
+			e.quiet[t.db] = quietSamples
+		}
+		any = any || got > 0
+		if any && p.random() {
+			break
+		}
+	}
+	return any
+}
+
+// pickShard returns a random shard. Hash tags can fill shards unevenly, and then the keys of a
+// small one must not be sampled more often than others.
+func (e *Evictor) pickShard(ks *Keyspace) int {
+	if !ks.slotted {
+		return int(e.random.Uint64n(uint64(len(ks.shards))))
+	}
+	n := int64(e.random.Uint64n(uint64(max(ks.UsedFor(offheap.Records), 1))))
+	for i, sh := range ks.shards {
+		if n -= sh.heap.UsedFor(offheap.Records); n < 0 {
+			return i
+		}
+	}
+	return 0
+}
+
+// sampleShard offers some keys of one shard to the pool and returns how many.
+func (e *Evictor) sampleShard(t *Txn, p Policy, shard, want int) (got int) {
+	sh := t.ks.shards[shard]
+	t.enterShard(sh)
+	defer t.Leave()
+	d := sh.tables[t.db].d.Pick(e.random, p.volatile(), sh.partitionsOf(t.ks, t.ks.hidden, false))
+	if d == nil {
+		return 0
+	}
+	pos := e.random.Uint64()
+	for buckets := 0; got < want && buckets < 64+d.Len(); buckets++ {
+		if p.volatile() && !d.Volatile(sh.heap, pos) {
+			pos = e.random.Uint64()
+			continue
+		}
+		e.refs, pos = d.Scan(sh.heap, pos, e.refs[:0])
+		e.shuffle()
+		for _, r := range e.refs {
+			rec := dict.At(sh.heap, r)
+			if got == want {
+				break
+			}
+			if p.volatile() && !rec.HasExpiry() {
+				continue
+			}
+			got++
+			e.offer(t, p, rec)
+		}
+	}
+	return got
+}
+
+func (e *Evictor) shuffle() {
+	for i := len(e.refs) - 1; i > 0; i-- {
+		j := int(e.random.Uint64n(uint64(i + 1)))
+		e.refs[i], e.refs[j] = e.refs[j], e.refs[i]
+	}
+}
+
+// offer puts r into the pool if it is a better candidate than the worst there.
+func (e *Evictor) offer(t *Txn, p Policy, r dict.Rec) {
+	score := t.access.score(p, r)
+	if len(e.pool) == poolSize {
+		if score <= e.pool[0].score {
+			return
+		}
+		e.spare = append(e.spare, e.pool[0].key)
+		e.pool = append(e.pool[:0], e.pool[1:]...)
+	}
+	hash := KeyOf(r.Key()).Hash
+	for _, c := range e.pool {
+		if c.hash == hash && c.db == t.db {
+			return
+		}
+	}
+	c := candidate{score: score, db: t.db, hash: hash, key: append(e.room(), r.Key()...)}
+	i := len(e.pool)
+	e.pool = append(e.pool, c)
+	for ; i > 0 && e.pool[i-1].score > score; i-- {
+		e.pool[i] = e.pool[i-1]
+	}
+	e.pool[i] = c
+}
+
+// room is space for the key of a candidate.
+func (e *Evictor) room() []byte {
+	n := len(e.spare)
+	if n == 0 {
+		return nil
+	}
+	b := e.spare[n-1]
+	e.spare = e.spare[:n-1]
+	if cap(b) > maxSpare {
+		return nil
+	}
+	return b[:0]
+}
+
+// maxSpare is the longest key whose space is used again.
+const maxSpare = 1 << 10

@@ -1,0 +1,107 @@
+package keyspace
+
+import (
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/offheap"
+)
+
+// Follower keeps something, such as a search index, in step with the keys.
+type Follower interface {
+	// Follows reports whether changes of the key matter. It is called concurrently.
+	Follows(db int, key []byte) bool
+	// Changed is called once for all changes of a Txn, before it leaves its shards.
+	Changed(Changes)
+	// Flushed reports that a database was emptied, or all for a negative one.
+	Flushed(g Global, db int)
+	// Swapped reports that two databases were exchanged.
+	Swapped(g Global, a, b int)
+}
+
+// Follow sets the follower, or none. It hears of the changes from now on, except for Replace.
+func (g Global) Follow(f Follower) {
+	CatchUp(g.t)
+	g.t.ks.follower = f
+}
+
+// Changes are the followed keys that a Txn has changed. A key may occur several times.
+type Changes struct{ t *Txn }
+
+// Now is the Txn's time in Unix milliseconds.
+func (c Changes) Now() int64 { return c.t.now }
+
+// Keys yields the keys with their databases.
+func (c Changes) Keys(yield func(db int, k Key) bool) {
+	names := c.t.journal.names
+	for _, e := range c.t.journal.entries {
+		if !yield(c.t.ks.Number(e.slot), Key{names[:e.size], e.hash}) {
+			return
+		}
+		names = names[e.size:]
+	}
+}
+
+// Stored is Txn.Stored for one of the keys.
+func (c Changes) Stored(db int, k Key) (value.Object, bool) {
+	defer func(here int) { c.t.db = here }(c.t.db)
+	c.t.Select(db)
+	return c.t.Stored(k)
+}
+
+// EnterEach enters all shards one by one. Unlike EnterAll it keeps the gate, so no global Txn
+// comes in between, and it does not allow global operations.
+func EnterEach(t *Txn) {
+	for i := range t.ks.shards {
+		t.set[i/64] |= 1 << (i % 64)
+	}
+	t.Enter(nil)
+}
+
+// Widen is EnterEach for a command that finds it needs more than the shards of its keys. It leaves
+// those first, so the command must not have changed anything, and must look at its keys again.
+func Widen(t *Txn) {
+	if !t.all {
+		t.Leave()
+		EnterEach(t)
+	}
+}
+
+// Tagged visits the keys of the selected database that tagindex.Index.Candidates finds, unless
+// they are expired or hidden. t has entered each shard. visit must not change keys.
+func Tagged(t *Txn, clauses [][]uint64, visit func(value.Object)) {
+	for _, sh := range t.ks.shards {
+		if index := sh.selected(t).tags; index != nil {
+			index.Candidates(clauses, func(key string) {
+				t.buf = append(t.buf[:0], key...)
+				if o, _ := t.Stored(KeyOf(t.buf)); !t.Hides(o) && !Hidden(t, t.buf) {
+					visit(o)
+				}
+			})
+		}
+	}
+}
+
+// Pass goes once through the selected database of a Txn, which may be a staged one. It visits
+// every key that is there all the time.
+type Pass struct {
+	shard int
+	pos   uint64
+	refs  []offheap.Ref
+}
+
+// Next visits the keys of one bucket, and returns the share of the database that is done: 1 at
+// the end. visit must not change keys. t has entered all shards, or none.
+func (p *Pass) Next(t *Txn, visit func(value.Object)) (done float64) {
+	sh := t.ks.shards[p.shard]
+	if !t.all {
+		t.enterShard(sh)
+		defer t.Leave()
+	}
+	p.refs, p.pos = sh.selected(t).d.Scan(sh.heap, p.pos, p.refs[:0])
+	for _, r := range p.refs {
+		visit(sh.object(r))
+	}
+	if p.pos == 0 {
+		p.shard++
+	}
+	return float64(p.shard) / float64(len(t.ks.shards))
+}

@@ -1,0 +1,129 @@
+package keyspace
+
+import (
+	"slices"
+	"sync"
+
+	"sigrun/internal/sys/thread"
+)
+
+// Gate is held by an event loop or worker while it executes. It is what a
+// global Txn waits for.
+type Gate struct {
+	mu thread.Mutex
+	_  [56]byte // a cache line of its own
+}
+
+// Enter holds the gate. Between Enter and Leave its owner may open Txns.
+func (g *Gate) Enter() { g.mu.Lock() }
+
+// Leave lets global Txns pass.
+func (g *Gate) Leave() { g.mu.Unlock() }
+
+type gates struct {
+	mu   sync.Mutex // held while gates are added or all are taken, so that two global Txns take them in turn
+	all  []*Gate
+	lent []*Gate   // by the global Txn that holds the others; see Txn.Lend
+	over sync.Cond // of mu: nothing is lent any more
+}
+
+// lock locks mu when nobody has taken the gates, not even some of them.
+func (gs *gates) lock() {
+	gs.mu.Lock()
+	for gs.lent != nil {
+		gs.over.Wait()
+	}
+}
+
+// NewGate returns a gate that every global Txn will take from now on.
+func (ks *Keyspace) NewGate() *Gate {
+	g := &Gate{}
+	ks.gates.lock()
+	defer ks.gates.mu.Unlock()
+	ks.gates.all = append(ks.gates.all, g)
+	return g
+}
+
+// DropGate removes an unlocked gate whose owner is gone.
+func (ks *Keyspace) DropGate(g *Gate) {
+	ks.gates.lock()
+	defer ks.gates.mu.Unlock()
+	ks.gates.remove(g)
+}
+
+// Exclude takes all gates for the holder of own, but enters no shard. Until Readmit, only Txns
+// of that gate run, and several may do so at once. Others may run before Exclude returns.
+func (ks *Keyspace) Exclude(own *Gate) {
+	own.Leave()
+	ks.gates.takeAll()
+}
+
+// Readmit ends Exclude. Others may run before the caller holds own again.
+func (ks *Keyspace) Readmit(own *Gate) {
+	ks.gates.giveAll()
+	own.Enter()
+}
+
+func (gs *gates) remove(g *Gate) {
+	if i := slices.Index(gs.all, g); i >= 0 {
+		gs.all = slices.Delete(gs.all, i, i+1)
+	}
+}
+
+func (gs *gates) takeAll() {
+	gs.lock()
+	lockAll(gs.all)
+}
+
+// visit is takeAll for the owner of own, who has left it. If that is lent, or is lent
+// while he waits, he is a guest: all that are lent are taken, which giveLent gives back.
+func (gs *gates) visit(own *Gate) (guest bool) {
+	gs.mu.Lock()
+	for gs.lent != nil {
+		if slices.Contains(gs.lent, own) {
+			lockAll(gs.lent)
+			return true
+		}
+		gs.over.Wait()
+	}
+	lockAll(gs.all)
+	return false
+}
+
+func (gs *gates) giveAll() {
+	unlockAll(gs.all)
+	if gs.lent != nil {
+		gs.lent = nil
+		gs.over.Broadcast()
+	}
+	gs.mu.Unlock()
+}
+
+// lend gives some of the gates that are all taken, until retake.
+func (gs *gates) lend(some []*Gate) {
+	gs.lent = some
+	gs.giveLent()
+}
+
+func (gs *gates) giveLent() {
+	unlockAll(gs.lent)
+	gs.mu.Unlock()
+}
+
+// retake takes what is lent. It may be lent again; giveAll ends that.
+func (gs *gates) retake() {
+	gs.mu.Lock()
+	lockAll(gs.lent)
+}
+
+func lockAll(all []*Gate) {
+	for _, g := range all {
+		g.mu.Lock()
+	}
+}
+
+func unlockAll(all []*Gate) {
+	for _, g := range all {
+		g.mu.Unlock()
+	}
+}

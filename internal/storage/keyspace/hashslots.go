@@ -1,0 +1,159 @@
+package keyspace
+
+import (
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/offheap"
+)
+
+// HashSlots is the way to the keys of a cluster's hash slots, in the selected database of a
+// Txn. Its keyspace is Slotted. Each method costs what the slots hold, or less.
+//
+// A hash slot takes the place of the low bits of its keys' hashes. The lowest of these choose
+// the shard, and the others a partition of the shard's table. So there is no second index.
+//
+// The keys of a hidden slot are not this server's to serve: they are arriving from another node,
+// or wait to be deleted. Snapshots hold them, and a Txn finds them by name. But Database leaves
+// them out, and neither the Sweeper nor an Evictor deletes them.
+type HashSlots struct{ t *Txn }
+
+// HashSlotsOf is that view of t. It follows Select.
+func HashSlotsOf(t *Txn) HashSlots {
+	invariant.Assert(t.ks.slotted, "hash slots need a slotted keyspace")
+	return HashSlots{t}
+}
+
+// Hidden reports whether key is in a hidden hash slot. The owner of t holds its gate.
+func Hidden(t *Txn, key []byte) bool {
+	return t.ks.hidden != nil && t.ks.hidden.Has(hashslot.Slot(key))
+}
+
+// Hidden reports whether a slot is hidden. The owner of the Txn holds its gate.
+func (hs HashSlots) Hidden(slot int) bool { return hs.t.ks.hidden != nil && hs.t.ks.hidden.Has(slot) }
+
+// Enter enters the shard that holds a slot in all databases.
+func (hs HashSlots) Enter(slot int) { hs.t.EnterOne(uint64(slot)) }
+
+// Hide makes these slots the hidden ones. The Txn has entered all shards.
+func (hs HashSlots) Hide(slots hashslot.SlotSet) {
+	invariant.Assert(hs.t.all, "hiding slots needs all shards")
+	if hs.t.ks.hidden = nil; !slots.Empty() {
+		hs.t.ks.hidden = &slots
+	}
+}
+
+// partition returns the table of a slot whose shard is entered.
+func (hs HashSlots) partition(slot int) (*shard, *dict.Dict) {
+	_, sh := hs.t.ks.shardOf(uint64(slot))
+	if hs.t.db < len(sh.tables) {
+		return sh, sh.tables[hs.t.db].d.For(uint64(slot))
+	}
+	return sh, sh.freshTable(hs.t.ks, hs.t.db).d.For(uint64(slot))
+}
+
+// Len is the number of keys in a slot, even if it is hidden. Its shard is entered.
+func (hs HashSlots) Len(slot int) int {
+	_, d := hs.partition(slot)
+	return d.Len()
+}
+
+// Total is Len for all databases together. The Txn has entered all shards.
+func (hs HashSlots) Total(slot int) (n int) {
+	_, sh := hs.t.ks.shardOf(uint64(slot))
+	for _, tb := range sh.tables {
+		n += tb.d.For(uint64(slot)).Len()
+	}
+	return n
+}
+
+// slotCursorBits is the width of a cursor within a slot. Together with the slot it fits 53
+// bits, and it is exact for two billion keys.
+const slotCursorBits = 53 - hashslot.SlotBits
+
+// Scan is Database.Scan for one slot, even if it is hidden. Its shard is entered.
+func (hs HashSlots) Scan(slot int, cursor uint64, count int, visit func(o value.Object)) (next uint64) {
+	sh, d := hs.partition(slot)
+	var room [64]offheap.Ref
+	pos := cursor << (64 - slotCursorBits)
+	for {
+		var refs []offheap.Ref
+		refs, pos = d.Scan(sh.heap, pos, room[:0])
+		for _, r := range refs {
+			dict.TouchRef(sh.heap, r)
+		}
+		for _, r := range refs {
+			visit(sh.object(r))
+		}
+		next = pos >> (64 - slotCursorBits)
+		if count -= len(refs); pos == 0 || count <= 0 && next != cursor {
+			return next
+		}
+	}
+}
+
+// ScanRange is Scan for the visible slots from slot to last. It returns where to go on, which
+// is last+1 in the end. The Txn has entered all shards.
+func (hs HashSlots) ScanRange(slot, last int, cursor uint64, count int, visit func(o value.Object)) (nextSlot int, next uint64) {
+	for ; slot <= last; slot, cursor = slot+1, 0 {
+		if hs.Len(slot) == 0 || hs.Hidden(slot) {
+			continue
+		}
+		if count <= 0 {
+			break
+		}
+		if next = hs.Scan(slot, cursor, count, func(o value.Object) { count--; visit(o) }); next != 0 {
+			break
+		}
+	}
+	return slot, next
+}
+
+// scanBetween is Database.Scan for the slots from first to last. As in Valkey, the slot is in the
+// low bits of the cursor.
+func (hs HashSlots) scanBetween(first, last int, cursor uint64, count int, visit func(o value.Object)) uint64 {
+	if int(cursor%hashslot.Slots) < first {
+		cursor = uint64(first)
+	}
+	slot, next := hs.ScanRange(int(cursor%hashslot.Slots), last, cursor/hashslot.Slots, count, visit)
+	if slot > last {
+		return 0
+	}
+	return next*hashslot.Slots + uint64(slot)
+}
+
+// sumHidden adds up a count over the hidden slots, if there are any.
+func (hs HashSlots) sumHidden(count func(d *dict.Dict) int) (n int) {
+	if hs.t.ks.hidden == nil {
+		return 0
+	}
+	for slot := range hs.t.ks.hidden.All() {
+		_, d := hs.partition(slot)
+		n += count(d)
+	}
+	return n
+}
+
+// partitionsOf returns a filter for the partitions of the tables of sh. It accepts the slots
+// that are in set, or with in false all others. It is nil if set is nil.
+func (sh *shard) partitionsOf(ks *Keyspace, set *hashslot.SlotSet, in bool) func(part int) bool {
+	if set == nil {
+		return nil
+	}
+	return func(part int) bool { return set.Has(part<<ks.shardBits|sh.index) == in }
+}
+
+// StartCut is Global.StartCut for some slots, in all databases. It flips the epoch bit of
+// these slots only, so writers elsewhere hand nothing over. The Cut's Total and Len still
+// count all slots.
+func (hs HashSlots) StartCut(slots hashslot.SlotSet, walker, writers Saver) *Cut {
+	ks, inverted := hs.t.ks, slots
+	if ks.inverted != nil {
+		for i := range inverted {
+			inverted[i] ^= ks.inverted[i]
+		}
+	}
+	ks.inverted = &inverted
+	return hs.t.Global().startCut(&slots, walker, writers)
+}

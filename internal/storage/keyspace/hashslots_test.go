@@ -1,0 +1,114 @@
+package keyspace
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/base/rng"
+	"sigrun/internal/storage/value"
+)
+
+func TestSlottedModel(t *testing.T) { testModel(t, openFixture(t, true)) }
+
+// TestSlotCuts mixes cuts of some slots with cuts of all. A wrong epoch bit shows in a later one.
+func TestSlotCuts(t *testing.T) {
+	cutsUnder(t, openFixture(t, true), mutate)
+	cutsUnder(t, openFixture(t, true), mutateLarge)
+}
+
+func (f *fixture) setMany(format string, n int, expiry int64) {
+	f.EnterAll()
+	defer f.Leave()
+	for i := range n {
+		f.Set(KeyOf(fmt.Appendf(nil, format, i)), []byte("sixteen bytes..."), expiry)
+	}
+}
+
+// TestBothKindsInOneProcess: a slotted keyspace changes KeyOf, but no other keyspace may notice.
+func TestBothKindsInOneProcess(t *testing.T) {
+	plain := newFixture(t)
+	plain.setMany("%d", 3000, NoExpiry)
+	before := plain.ks.Used()
+	openFixture(t, true)
+	if plain.setMany("%d", 3000, NoExpiry); plain.ks.Used() != before {
+		t.Error("the same keys were stored again")
+	}
+}
+
+func TestOneHugeSlot(t *testing.T) {
+	const n = 60_000
+	plain, f, slot := newFixture(t), openFixture(t, true), hashslot.Slot([]byte("t"))
+	plain.setMany("{t}%013d", n, NoExpiry)
+	f.setMany("{t}%013d", n, NoExpiry)
+	if ratio := float64(f.ks.Used()) / float64(plain.ks.Used()); ratio > 1.1 {
+		t.Errorf("one slot takes %.2f times the memory", ratio)
+	}
+	f.EnterAll()
+	defer f.Leave()
+	scanned, erased := 0, 0
+	f.eachRaw(func(value.Object) { scanned++ })
+	var e Eraser
+	for _, keys := e.Erase(f.Txn, slot); len(keys) > 0; _, keys = e.Erase(f.Txn, slot) {
+		erased += len(keys)
+	}
+	if left := HashSlotsOf(f.Txn).Total(slot); scanned != n || erased != n || left != 0 {
+		t.Errorf("scanned %d and erased %d of %d keys, %d are left", scanned, erased, n, left)
+	}
+}
+
+// TestEvictionIsFairToSmallSlots: 1 % of the keys must not get a share by shards or by slots.
+func TestEvictionIsFairToSmallSlots(t *testing.T) {
+	f := openFixture(t, true)
+	f.setMany("{t}%d", 20_000, NoExpiry)
+	f.setMany("%d", 200, NoExpiry)
+	f.ks.SetPolicy(AllKeysRandom, 5, 10, 1)
+	e := Evictor{random: rng.New(1)}
+	for range 1000 {
+		e.Evict(f.Txn, nil)
+	}
+	f.EnterAll()
+	defer f.Leave()
+	if others := f.Database().Len() - HashSlotsOf(f.Txn).Len(hashslot.Slot([]byte("t"))); others < 140 {
+		t.Errorf("only %d of the 200 keys in small slots are left", others)
+	}
+}
+
+func TestHiddenSlots(t *testing.T) {
+	f, slot := openFixture(t, true), hashslot.Slot([]byte("t"))
+	expect := func(hide hashslot.SlotSet, visible, inSlot int) {
+		t.Helper()
+		f.EnterAll()
+		defer f.Leave()
+		HashSlotsOf(f.Txn).Hide(hide)
+		db, scanned, listed := f.Database(), 0, 0
+		f.eachRaw(func(value.Object) { scanned++ })
+		db.Each(func(value.Object) { listed++ })
+		if got := [...]int{db.Len(), scanned, listed, HashSlotsOf(f.Txn).Len(slot)}; got != [...]int{visible, visible, visible, inSlot} {
+			t.Fatalf("got %v, want %d visible keys and %d in the slot", got, visible, inSlot)
+		}
+		if !hide.Empty() {
+			if key, ok := db.Random(f.Rand()); ok != (visible > 0) || Hidden(f.Txn, key) {
+				t.Fatalf("the random key is %q, %v", key, ok)
+			}
+		}
+	}
+	sweep := func() { new(Sweeper).Sweep(f.Txn, func() bool { return true }) }
+	var hidden hashslot.SlotSet
+	hidden.Add(slot)
+	f.setMany("{t}%d", 2000, f.Now()+10)
+	f.setMany("brief%d", 30, f.Now()+10)
+	f.setMany("%d", 20, NoExpiry)
+	expect(hidden, 50, 2000)
+	f.advance(time.Second)
+	sweep()
+	expect(hidden, 20, 2000)
+	f.ks.SetPolicy(AllKeysLRU, 5, 10, 1)
+	for e := NewEvictor(); e.Evict(f.Txn, nil) > 0; {
+	}
+	expect(hidden, 0, 2000)
+	expect(hashslot.SlotSet{}, 2000, 2000)
+	sweep()
+	expect(hashslot.SlotSet{}, 0, 0)
+}

@@ -1,0 +1,187 @@
+// Package keyspace holds the data: databases of keys, divided into shards. A Txn is the
+// only way to reach them.
+//
+// A key's hash selects its shard. Each shard has a lock, a heap and one table per
+// database. A Txn enters (locks) the shards of all its keys in ascending order, so
+// others see its work as one atomic step. The locks themselves are private to this
+// package.
+//
+// Scripts, FLUSHALL and the cut of a snapshot enter all shards without taking any shard
+// lock. Each event loop and background worker holds its own Gate while it uses shards,
+// and a global Txn takes all gates. A loop holds its gate for a whole batch of
+// commands, so it pays for one uncontended lock per batch.
+//
+// Snapshots don't fork: see cut.go. Expiry and eviction: expire.go, evict.go.
+// In a cluster, the hash slot selects the shard: see hashslots.go.
+//
+// Invariants: (1) only a Txn that has entered a record's shard reads or changes the
+// record; (2) a record older than the current cut is handed to the cut before it is
+// changed or deleted; (3) a Txn copies every key or value that it keeps, because
+// arguments are views into a read buffer.
+package keyspace
+
+import (
+	"errors"
+	"fmt"
+	"math/bits"
+	"sync/atomic"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/sys/offheap"
+)
+
+// Options of a Keyspace.
+type Options struct {
+	Databases int         // at least 1
+	Shards    int         // rounded up to a power of two; 0 means 16
+	Clock     clock.Clock // nil means clock.Real
+	// HashSeed, unless empty, makes scan cursors valid in all processes that have the same one.
+	// New fails if a keyspace with another seed is open in this process.
+	HashSeed string
+	// Slotted keeps the keys of each hash slot together, for a cluster: see HashSlots.
+	Slotted bool
+}
+
+// Keyspace is all databases. Its methods may be called from any goroutine.
+type Keyspace struct {
+	space      *offheap.Space
+	shards     []*shard
+	shardBits  uint
+	shardShift uint // where those bits are in a hash
+	databases  int
+	slots      slots
+	dbs        int // slots for which all shards have tables; changes with all shards entered
+	clock      clock.Clock
+	gates      gates
+	policy     policy
+	cut        atomic.Pointer[Cut]
+	epoch      atomic.Uint32 // its lowest bit is the epoch bit of records that the current cut needs no more
+	trash      trash
+	follower   Follower    // changes with all shards entered
+	keepDead   atomic.Bool // expired keys are hidden, not deleted (a replica, or writes are paused)
+
+	slotted bool
+	// These sets are nil at first. They are replaced, never changed, with all shards entered.
+	hidden   *hashslot.SlotSet // see HashSlots
+	inverted *hashslot.SlotSet // hash slots whose epoch bit is the opposite of the keyspace's
+
+	waitingKeys atomic.Int64 // for which somebody waits
+	waitingGone atomic.Int64 // of them those with a Waiter that is Gone
+	lazyFreed   atomic.Int64 // values left to the trash
+	otherHeaps  int          // beside those of the shards,
+	otherUsed   atomic.Int64 // and what they take, in bytes
+}
+
+// New returns an empty keyspace.
+func New(o Options) (*Keyspace, error) {
+	if o.Databases < 1 {
+		return nil, errors.New("keyspace: no databases")
+	}
+	if o.Clock == nil {
+		o.Clock = clock.Real
+	}
+	if o.Shards == 0 {
+		o.Shards = 16
+	}
+	space, err := offheap.NewSpace(offheap.Options{})
+	if err != nil {
+		return nil, fmt.Errorf("keyspace: %w", err)
+	}
+	if err := holdSeed(o.HashSeed); err != nil {
+		return nil, errors.Join(err, space.Close())
+	}
+	ks := &Keyspace{space: space, databases: o.Databases, dbs: min(o.Databases, nearDatabases), clock: o.Clock}
+	ks.gates.over.L = &ks.gates.mu
+	ks.slots.count.Store(int32(ks.dbs))
+	ks.shardBits = uint(bits.Len(uint(min(o.Shards, MaxShards) - 1)))
+	if ks.slotted = o.Slotted; ks.slotted {
+		slottedOpen.Add(1)
+	} else {
+		ks.shardShift = 64 - ks.shardBits
+	}
+	for i := range 1 << ks.shardBits {
+		sh := &shard{index: i, heap: offheap.NewHeap(space, uint16(i)), tables: make([]*table, ks.dbs)}
+		for db := range sh.tables {
+			sh.tables[db] = ks.newTable()
+		}
+		ks.shards = append(ks.shards, sh)
+	}
+	ks.policy.init(ks)
+	ks.trash.init(ks)
+	return ks, nil
+}
+
+// Close gives all memory back to the system. No Txn may be open.
+func (ks *Keyspace) Close() error {
+	ks.trash.close()
+	releaseSeed()
+	if ks.slotted {
+		slottedOpen.Add(-1)
+	}
+	return ks.space.Close()
+}
+
+// Databases is the number of databases.
+func (ks *Keyspace) Databases() int { return ks.databases }
+
+// Space is the memory that all values lie in, for pinning and borrowing large blocks.
+func (ks *Keyspace) Space() *offheap.Space { return ks.space }
+
+// Shards is the number of shards.
+func (ks *Keyspace) Shards() int { return len(ks.shards) }
+
+// KeepExpired makes Txns hide expired keys instead of deleting them, as a
+// replica does.
+func (ks *Keyspace) KeepExpired(on bool) { ks.keepDead.Store(on) }
+
+// Used is the number of bytes that data takes, overhead of tables and blocks
+// included.
+func (ks *Keyspace) Used() (n int64) {
+	n = ks.otherUsed.Load()
+	for _, sh := range ks.shards {
+		n += sh.heap.Used()
+	}
+	return n
+}
+
+// NewHeap returns an extra heap for auxiliary structures. Call it before the keyspace
+// is in use.
+func (ks *Keyspace) NewHeap() *offheap.Heap {
+	ks.otherHeaps++
+	return offheap.NewHeap(ks.space, uint16(MaxShards+ks.otherHeaps))
+}
+
+// AddUsed makes n bytes more of such heaps count as Used, or less.
+func (ks *Keyspace) AddUsed(n int64) { ks.otherUsed.Add(n) }
+
+// UsedFor is the part of Used that serves p.
+func (ks *Keyspace) UsedFor(p offheap.Purpose) (n int64) {
+	for _, sh := range ks.shards {
+		n += sh.heap.UsedFor(p)
+	}
+	return n
+}
+
+// Mapped is the number of bytes that the system provides for data.
+func (ks *Keyspace) Mapped() int64 { return ks.space.Mapped() }
+
+// Claimed is the number of bytes in the pages that hold data. It grows no less than Used
+// beyond the free places of these pages, and costs less to ask.
+func (ks *Keyspace) Claimed() int64 { return ks.space.InUse() }
+
+// LazyFreed is how many values were left to be freed a little at a time, since the
+// start.
+func (ks *Keyspace) LazyFreed() int64 { return ks.lazyFreed.Load() }
+
+// Relax is to be called some ten times a second: see offheap.Space.Relax.
+func (ks *Keyspace) Relax() { ks.space.Relax() }
+
+// Slack is the number of free bytes in slabs that are in use.
+func (ks *Keyspace) Slack() int64 { return max(ks.Claimed()-ks.space.Ownerless()-ks.Used(), 0) }
+
+// Idle is the number of bytes in free pages that may still be resident.
+func (ks *Keyspace) Idle() int64 { return ks.space.Idle() }
+
+// Scavenge returns some of them to the system: see offheap.Space.Scavenge.
+func (ks *Keyspace) Scavenge(pause func()) int64 { return ks.space.Scavenge(pause) }

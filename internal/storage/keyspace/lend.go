@@ -1,0 +1,40 @@
+package keyspace
+
+import "sigrun/internal/base/invariant"
+
+// parked is what a Txn that has lent gates goes on with.
+type parked struct {
+	lends, noTouch, seeExpired bool
+	dirty, db                  int
+	now                        int64
+	ready                      readyKeys
+}
+
+// Lend lets the owners of these gates, including t's own, proceed until Retake,
+// although t still has all shards entered. They may use shards, even all of them
+// through Visit. They must not read or change data, because t's work is unfinished.
+// Workers with other gates, and callers of EnterAll, keep waiting. Meanwhile t may be
+// used as if it had entered nothing.
+func (t *Txn) Lend(gates []*Gate) {
+	invariant.Assert(t.all && !t.guest, "lending gates that are not taken")
+	CatchUp(t)
+	t.dropAll()
+	t.parked = parked{lends: true, noTouch: t.NoTouch, seeExpired: t.SeeExpired, dirty: t.Dirty, db: t.db,
+		now: t.now, ready: t.ready}
+	t.ready = readyKeys{}
+	t.all, t.open = false, false
+	t.ks.gates.lend(gates)
+}
+
+// Retake ends Lend: t has entered all shards again and is as it was.
+func (t *Txn) Retake() {
+	invariant.Assert(t.parked.lends && !t.open, "retaking gates that are not lent")
+	t.ks.gates.retake()
+	t.all, t.open = true, true
+	p := &t.parked
+	t.Dirty, t.NoTouch, t.SeeExpired = p.dirty, p.noTouch, p.seeExpired
+	t.db, t.ready = p.db, p.ready
+	t.SetNow(p.now)
+	t.parked = parked{}
+	t.holdAll()
+}

@@ -1,0 +1,191 @@
+package keyspace
+
+import (
+	"math/bits"
+	"slices"
+
+	"sigrun/internal/base/invariant"
+)
+
+// locks are the shards that a Txn has entered. They know nothing of keys but their hashes.
+type locks struct {
+	ks    *Keyspace
+	gate  *Gate // the owner's
+	open  bool  // between an Enter and its Leave
+	all   bool
+	guest bool                   // all, as Guest says
+	one   int                    // the only shard entered, or -1
+	set   [MaxShards / 64]uint64 // the shards entered, if there are several
+}
+
+// EnterOne enters the shard of the key with the given hash. The owner holds its gate.
+func (l *locks) EnterOne(hash uint64) {
+	i, sh := l.ks.shardOf(hash)
+	sh.mu.Lock()
+	l.one, l.open = i, true
+	sh.hold(l)
+}
+
+// TryEnterOne is like EnterOne, but returns false if the shard is locked.
+func (l *locks) TryEnterOne(hash uint64) bool {
+	i, sh := l.ks.shardOf(hash)
+	if !sh.mu.TryLock() {
+		return false
+	}
+	l.one, l.open = i, true
+	sh.hold(l)
+	return true
+}
+
+// enterShard is EnterOne for who goes from shard to shard; that one has it written
+// out, as it is on the way of nearly every command.
+func (l *locks) enterShard(sh *shard) {
+	sh.mu.Lock()
+	l.one, l.open = sh.index, true
+	sh.hold(l)
+}
+
+// Enter enters the shards of all keys. The owner holds its gate.
+func (l *locks) Enter(keys []Key) {
+	if len(keys) == 1 {
+		l.EnterOne(keys[0].Hash)
+		return
+	}
+	for _, k := range keys {
+		i, _ := l.ks.shardOf(k.Hash)
+		l.set[i/64] |= 1 << (i % 64)
+	}
+	for w, word := range l.set {
+		for ; word != 0; word &= word - 1 {
+			sh := l.ks.shards[w*64+bits.TrailingZeros64(word)]
+			sh.mu.Lock()
+			sh.hold(l)
+		}
+	}
+	l.open = true
+}
+
+// EnterAll enters every shard. The owner holds its gate; others may run between
+// the call and its effect, so nothing seen before in the same batch still holds.
+func (l *locks) EnterAll() {
+	l.gate.Leave()
+	l.ks.gates.takeAll()
+	l.entered()
+}
+
+// Visit is EnterAll that does not wait for a Txn that has lent gates, l's own among
+// them: then Guest is true, and what is said at Lend holds.
+func (l *locks) Visit() {
+	l.gate.Leave()
+	l.guest = l.ks.gates.visit(l.gate)
+	l.entered()
+}
+
+// Guest reports whether l has entered all shards in the midst of another Txn.
+func (l *locks) Guest() bool { return l.guest }
+
+func (l *locks) entered() {
+	l.ks.settle()
+	l.all, l.open = true, true
+	l.holdAll()
+}
+
+// Outside calls f, which may take long, without l's gate, so that global
+// transactions, even those that f itself opens, can run meanwhile. The owner
+// holds its gate and has no shard entered.
+func (l *locks) Outside(f func()) {
+	invariant.Assert(!l.open, "a transaction is open")
+	l.gate.Leave()
+	defer l.gate.Enter()
+	f()
+}
+
+// Entered reports whether t is between an Enter and its Leave.
+func Entered(t *Txn) bool { return t.open }
+
+// All reports whether l has entered every shard.
+func (l *locks) All() bool { return l.all }
+
+// HoldsAll reports whether l has entered the shards of all these keys.
+func (l *locks) HoldsAll(keys []Key) bool {
+	return !slices.ContainsFunc(keys, func(k Key) bool { return !l.holds(k.Hash) })
+}
+
+func (l *locks) holds(hash uint64) bool {
+	i, _ := l.ks.shardOf(hash)
+	return l.all || i == l.one || l.set[i/64]>>(i%64)&1 != 0
+}
+
+// Leave leaves the shards that t has entered.
+func (t *Txn) Leave() {
+	if len(t.journal.entries) > 0 {
+		CatchUp(t)
+	}
+	l := &t.locks
+	switch {
+	case l.one >= 0:
+		sh := l.ks.shards[l.one]
+		sh.drop(l)
+		sh.mu.Unlock()
+		l.one = -1
+	case l.all:
+		l.dropAll()
+		l.all = false
+		if l.guest {
+			l.guest = false
+			l.ks.gates.giveLent()
+		} else {
+			l.ks.gates.giveAll()
+		}
+		l.gate.Enter()
+	default:
+		for w, word := range l.set {
+			for ; word != 0; word &= word - 1 {
+				sh := l.ks.shards[w*64+bits.TrailingZeros64(word)]
+				sh.drop(l)
+				sh.mu.Unlock()
+			}
+			l.set[w] = 0
+		}
+	}
+	l.open = false
+}
+
+// settleSlots is settle for who visits databases one shard at a time. The owner of t holds
+// its gate and has no shard entered.
+func (t *Txn) settleSlots() {
+	if int(t.ks.slots.count.Load()) != t.ks.dbs {
+		t.Visit()
+		t.Leave()
+	}
+}
+
+// hold and drop note who is in a shard; the race detector doesn't see memory
+// outside the Go heap, so builds with invariants check each access instead.
+func (sh *shard) hold(l *locks) {
+	if invariant.Enabled {
+		invariant.Assert(sh.holder.CompareAndSwap(nil, l), "two transactions in one shard")
+	}
+}
+
+func (sh *shard) drop(l *locks) {
+	if invariant.Enabled {
+		invariant.Assert(sh.holder.CompareAndSwap(l, nil), "a shard left by who is not in it")
+	}
+}
+
+func (l *locks) holdAll() {
+	if invariant.Enabled {
+		for _, sh := range l.ks.shards {
+			sh.hold(l)
+		}
+	}
+}
+
+func (l *locks) dropAll() {
+	if invariant.Enabled {
+		for _, sh := range l.ks.shards {
+			sh.drop(l)
+		}
+	}
+}

@@ -1,0 +1,87 @@
+package keyspace
+
+import (
+	"sync/atomic"
+	"unsafe"
+
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/ds/partition"
+	"sigrun/internal/ds/tagindex"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/offheap"
+	"sigrun/internal/sys/thread"
+)
+
+// MaxShards is the largest number of shards.
+const MaxShards = 256
+
+// shard is a part of the keyspace. Its fields belong to whoever has entered it.
+type shard struct {
+	mu      thread.Mutex
+	heap    *offheap.Heap
+	tables  []*table // by slot, see slots.go
+	fresh   []*table // behind them
+	watched map[watchKey][]*watched
+	waiting map[watchKey]*queue
+	frozen  map[unsafe.Pointer]*frozen // values that are being saved, by their tables
+	holder  atomic.Pointer[locks]      // in builds with invariants: who has entered
+	index   int                        // its place among the shards; never changes
+	_       [8]byte
+}
+
+// table is one database's part in a shard.
+type table struct {
+	d    partition.Table
+	cut  *Cut // the current one, if the table is part of it
+	home int  // the database that it served then
+
+	tags   *tagindex.Index // nil until a value has tags
+	staged bool            // it belongs to a Staging
+}
+
+// Key is a key with its hash. Its bytes belong to the caller.
+type Key struct {
+	B    []byte
+	Hash uint64
+}
+
+// slottedOpen counts the open keyspaces of this process that are Slotted. Other keyspaces
+// ignore the bits that KeyOf changes for them.
+var slottedOpen atomic.Int32
+
+// KeyOf hashes b.
+func KeyOf(b []byte) Key {
+	h := dict.Hash(b)
+	if slottedOpen.Load() != 0 {
+		h = h>>dict.SpareBits<<dict.SpareBits | uint64(hashslot.Slot(b))
+	}
+	return Key{b, h}
+}
+
+// Slot returns the hash slot of a key of a Slotted keyspace.
+func (k Key) Slot() int { return int(k.Hash % hashslot.Slots) }
+
+func (ks *Keyspace) newTable() *table {
+	if ks.slotted {
+		return &table{d: partition.Divided(uint8(hashslot.SlotBits - ks.shardBits))}
+	}
+	return &table{d: partition.Undivided(uint8(ks.shardBits))}
+}
+
+func (ks *Keyspace) shardOf(hash uint64) (int, *shard) {
+	i := int(hash>>(ks.shardShift&63)) & (len(ks.shards) - 1)
+	return i, ks.shards[i]
+}
+
+// Lane assigns k to one of n goroutines. Keys in different lanes are in different
+// shards.
+func (ks *Keyspace) Lane(k Key, n int) int {
+	i, _ := ks.shardOf(k.Hash)
+	return i % n
+}
+
+// object is the value of record r in sh.
+func (sh *shard) object(r offheap.Ref) value.Object {
+	return value.Object{Heap: sh.heap, Rec: dict.At(sh.heap, r)}
+}

@@ -1,0 +1,176 @@
+package keyspace
+
+import (
+	"slices"
+	"unsafe"
+
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/sys/offheap"
+)
+
+// TouchPart starts loading what a command about a part of k's value will look at there:
+// the bucket of the part in the table of a large value (a field of a hash, a member of
+// a set), to be followed by TouchRecord; of another value its first block. It does
+// nothing while the shard is locked. The caller holds its gate and has no shard
+// entered; the record of k should be on its way already.
+func (ks *Keyspace) TouchPart(db int, k Key, part []byte) (p Place) {
+	_, sh := ks.shardOf(k.Hash)
+	if !sh.mu.TryLock() {
+		return p
+	}
+	defer sh.mu.Unlock()
+	var pos dict.Pos
+	if db >= nearDatabases || !sh.tables[db].d.For(k.Hash).Find(sh.heap, k.Hash, k.B, &pos) {
+		return p
+	}
+	o := sh.object(pos.Ref())
+	if o.Rec.Kind() <= dict.KindBlob {
+		return p
+	}
+	if d := o.Table(); d != nil {
+		p.at, p.tag = d.Touch(sh.heap, dict.Hash(part))
+		return p
+	}
+	offheap.PrefetchPair(sh.heap.Ptr(offheap.Ref(o.Rec.Word())))
+	return p
+}
+
+// Place is where a key's record may be, found by Touch.
+type Place struct {
+	at  unsafe.Pointer // a bucket, then its child; nil if there is nothing to load
+	tag uint8
+}
+
+// Touch starts loading the bucket of a key in database db, and TouchRecord, some
+// time later, the record; TouchChild, later still, that of the few records that
+// need one look more. They are called for a whole batch before it is executed,
+// so that the cache misses overlap each other and other work. The caller holds
+// its gate but has not entered the shard: what is found may be stale and serves
+// for nothing else.
+func (ks *Keyspace) Touch(db int, hash uint64) Place {
+	if db >= nearDatabases {
+		return Place{}
+	}
+	_, sh := ks.shardOf(hash)
+	b, tag := sh.tables[db].d.For(hash).Touch(sh.heap, hash)
+	return Place{at: b, tag: tag}
+}
+
+// Touch is Keyspace.Touch for the database of s that t has selected.
+func (s *Staging) Touch(t *Txn, hash uint64) {
+	i, sh := s.ks.shardOf(hash)
+	t.staged[i].d.For(hash).Touch(sh.heap, hash)
+}
+
+// TouchRecord starts loading the record at a place that Touch found.
+func (ks *Keyspace) TouchRecord(p *Place) {
+	if p.at != nil {
+		p.at = dict.TouchRecord(ks.space, p.at, p.tag)
+	}
+}
+
+// TouchChild starts loading the record at a place that TouchRecord has seen.
+func (ks *Keyspace) TouchChild(p *Place) {
+	if p.at != nil {
+		dict.TouchChild(ks.space, p.at, p.tag)
+	}
+}
+
+// Approach does what a Slotted keyspace needs before Touch. Its partitions are too many to stay in
+// the cache, so a key's header and directory are misses too. The zero value does nothing.
+type Approach struct {
+	ks     *Keyspace
+	next   uint
+	recent [4]struct { // their headers are on the way
+		d    *dict.Dict
+		hash uint64
+	}
+}
+
+// NewApproach returns the Approach for ks.
+func NewApproach(ks *Keyspace) (a Approach) {
+	if ks.slotted {
+		a.ks = ks
+	}
+	return a
+}
+
+// Add starts loading the headers for keys of database db, and the directories for some earlier
+// ones. The caller holds its gate.
+func (a *Approach) Add(db int, keys []Key) {
+	if a.ks != nil && db < nearDatabases {
+		a.add(db, keys)
+	}
+}
+
+func (a *Approach) add(db int, keys []Key) {
+	for i := range keys {
+		_, sh := a.ks.shardOf(keys[i].Hash)
+		r := &a.recent[a.next%uint(len(a.recent))]
+		if a.next++; r.d != nil {
+			r.d.TouchDirectory(sh.heap, r.hash) // all heaps have the same addresses
+		}
+		r.d, r.hash = sh.tables[db].d.For(keys[i].Hash), keys[i].Hash
+		offheap.Prefetch(unsafe.Pointer(r.d))
+	}
+}
+
+// TouchAll starts loading the values of a few keys, and in those that are tables about size
+// bytes of one part. It takes each step for all keys before the next. It skips the shards
+// that are locked, and holds the others for a microsecond or two.
+func TouchAll(t *Txn, keys []Key, part []byte, size int) {
+	ks, places := t.ks, make([]Place, 0, 16)
+	for _, k := range keys {
+		places = append(places, ks.Touch(t.DB(), k.Hash))
+	}
+	for i := range places {
+		ks.TouchRecord(&places[i])
+	}
+	held, tables := make([]*shard, 0, 16), make([]*dict.Dict, 0, 16)
+	var pos dict.Pos
+	for _, k := range keys {
+		_, sh := ks.shardOf(k.Hash)
+		if sh.mu.TryLock() {
+			held = append(held, sh)
+		}
+		if t.DB() >= nearDatabases || !slices.Contains(held, sh) || !sh.tables[t.DB()].d.For(k.Hash).Find(sh.heap, k.Hash, k.B, &pos) {
+			continue
+		}
+		if o := sh.object(pos.Ref()); o.Rec.Kind() > dict.KindBlob {
+			offheap.PrefetchPair(sh.heap.Ptr(offheap.Ref(o.Rec.Word())))
+			if d := o.Table(); d != nil {
+				tables = append(tables, d)
+			}
+		}
+	}
+	if len(tables) > 0 {
+		touchParts(held[0].heap, tables, part, size)
+	}
+	for _, sh := range held {
+		sh.mu.Unlock()
+	}
+}
+
+// touchParts only reads, so any heap of the space will do.
+func touchParts(h *offheap.Heap, tables []*dict.Dict, part []byte, size int) {
+	hash, places := dict.Hash(part), make([]Place, 0, 16)
+	for _, d := range tables {
+		d.TouchDirectory(h, hash)
+	}
+	for _, d := range tables {
+		if bucket, tag := d.Touch(h, hash); bucket != nil && size > 0 {
+			places = append(places, Place{at: bucket, tag: tag})
+		}
+	}
+	for _, p := range places {
+		dict.TouchRecord(h.Space(), p.at, p.tag)
+	}
+	var pos dict.Pos
+	for _, d := range tables {
+		if size > 0 && d.Find(h, hash, part, &pos) {
+			for off := 128; off < size+64; off += 128 {
+				offheap.PrefetchPair(unsafe.Add(h.Ptr(pos.Ref()), off))
+			}
+		}
+	}
+}

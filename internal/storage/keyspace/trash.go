@@ -1,0 +1,193 @@
+package keyspace
+
+import (
+	"math"
+	"sync"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/offheap"
+	"sigrun/internal/sys/thread"
+)
+
+// drain frees about n records, from position pos on, of a table that no database
+// holds any more, handing those that the cut needs to it, and returns the
+// position behind them; 0 when the table is empty. The caller has entered sh.
+func (ks *Keyspace) drain(sh *shard, tb *table, pos uint64, n int) uint64 {
+	var room [64]offheap.Ref
+	c := ks.cut.Load()
+	inSlices := n != math.MaxInt
+	tb.dropTags(ks)
+	for {
+		var refs []offheap.Ref
+		refs, pos = tb.d.Drain(sh.heap, pos, room[:0])
+		for _, r := range refs {
+			o := sh.object(r)
+			if c != nil && tb.cut == c { // not if it was discarded before the cut
+				c.take(sh, tb, o)
+			}
+			if inSlices && lazily(o) && sh.frozenAt(o) == nil {
+				ks.trash.add(discarded{sh: sh, kind: o.Rec.Kind(), word: o.Rec.Word()})
+			} else {
+				sh.discard(o)
+			}
+			sh.heap.Free(r, offheap.Records)
+		}
+		if pos == 0 {
+			tb.d.Clear(sh.heap)
+			return 0
+		}
+		if n -= len(refs) + 1; n < 0 {
+			return pos
+		}
+	}
+}
+
+// discarded is what waits to be freed: a table, or a value that no record holds.
+type discarded struct {
+	sh   *shard
+	tb   *table // nil for a value
+	kind dict.Kind
+	word uint64
+}
+
+// trash frees discarded tables and values in slices, each holding its shard for as long as
+// a few commands take.
+type trash struct {
+	ks    *Keyspace
+	gate  *Gate
+	pacer thread.Pacer
+	mu    sync.Mutex
+	wake  *sync.Cond
+	list  []discarded
+	stop  bool
+	done  chan struct{}
+}
+
+const (
+	trashSlice = 256   // records or blocks, while a shard is held
+	trashTurn  = 500e3 // nanoseconds while global transactions wait
+)
+
+func (tr *trash) init(ks *Keyspace) {
+	tr.ks, tr.gate = ks, ks.NewGate()
+	tr.wake = sync.NewCond(&tr.mu)
+	tr.done = make(chan struct{})
+	go tr.run()
+}
+
+func (tr *trash) add(d discarded) {
+	tr.mu.Lock()
+	defer tr.mu.Unlock()
+	tr.list = append(tr.list, d)
+	tr.wake.Signal()
+}
+
+func (tr *trash) close() {
+	tr.mu.Lock()
+	tr.stop = true
+	tr.wake.Signal()
+	tr.mu.Unlock()
+	<-tr.done
+}
+
+func (tr *trash) run() {
+	defer close(tr.done)
+	for {
+		tr.mu.Lock()
+		for len(tr.list) == 0 && !tr.stop {
+			tr.wake.Wait()
+		}
+		if tr.stop {
+			tr.mu.Unlock()
+			return
+		}
+		d := tr.list[0]
+		tr.mu.Unlock()
+		tr.free(d)
+		tr.mu.Lock()
+		tr.list = tr.list[1:]
+		tr.mu.Unlock()
+	}
+}
+
+func (tr *trash) free(d discarded) {
+	pos, stop := uint64(0), false
+	for done := false; !done && !stop; {
+		tr.gate.Enter()
+		for began := clock.Real.Mono(); !done && clock.Real.Mono()-began < trashTurn; {
+			pos, done = tr.slice(&d, pos)
+		}
+		tr.gate.Leave()
+		tr.pacer.Yield()
+		tr.mu.Lock()
+		stop = tr.stop
+		tr.mu.Unlock()
+	}
+}
+
+// slice frees some of d, from position pos on.
+func (tr *trash) slice(d *discarded, pos uint64) (next uint64, done bool) {
+	d.sh.mu.Lock()
+	defer d.sh.mu.Unlock()
+	if d.tb == nil {
+		d.word, done = value.FreeSome(d.sh.heap, d.kind, d.word, trashSlice)
+		return 0, done
+	}
+	if next = tr.ks.drain(d.sh, d.tb, pos, trashSlice); next == 0 {
+		d.sh.heap.Trim()
+	}
+	return next, next == 0
+}
+
+// PendingFrees is the number of tables and values that wait to be freed.
+func (ks *Keyspace) PendingFrees() int {
+	ks.trash.mu.Lock()
+	defer ks.trash.mu.Unlock()
+	return len(ks.trash.list)
+}
+
+// lazyEffort is how many blocks a value may have that is freed at once; larger
+// ones are left to the keyspace's worker.
+const lazyEffort = 64
+
+// lazily reports whether o is better freed a little at a time.
+func lazily(o value.Object) bool {
+	effort := o.Class().Effort
+	return effort != nil && effort(o) > lazyEffort
+}
+
+// free gives back what o holds outside its record, at once or a little at a time.
+func (ks *Keyspace) free(sh *shard, o value.Object) {
+	if o.Rec.Kind() < dict.KindBlob {
+		return
+	}
+	if !lazily(o) || sh.frozenAt(o) != nil {
+		sh.discard(o)
+		return
+	}
+	ks.lazyFreed.Add(1)
+	ks.trash.add(discarded{sh: sh, kind: o.Rec.Kind(), word: o.Rec.Word()})
+}
+
+// Tidy takes back some of the memory that was freed in the name of other shards
+// than those that it came from, and reports whether there is more. The caller holds
+// its gate.
+func (ks *Keyspace) Tidy() (more bool) {
+	began := clock.Real.Mono()
+	for _, sh := range ks.shards {
+		for sh.heap.Strays() {
+			if clock.Real.Mono()-began > trashTurn {
+				return true
+			}
+			sh.mu.Lock()
+			sh.heap.TakeBack(tidyBlocks)
+			sh.mu.Unlock()
+		}
+	}
+	return false
+}
+
+// tidyBlocks is how many blocks are taken back while a shard is held.
+const tidyBlocks = 1024

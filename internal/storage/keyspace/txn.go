@@ -1,0 +1,276 @@
+package keyspace
+
+import (
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/base/rng"
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/offheap"
+)
+
+// Reason says why a key vanished without a command that deleted it.
+type Reason uint8
+
+// Reasons.
+const (
+	Expired Reason = iota
+	Evicted
+)
+
+// Observer is notified of keys that vanish while a Txn is open, so that each deletion
+// enters the feed as its own effect, before the command's. The key is valid only during
+// the call.
+type Observer interface {
+	Vanished(t *Txn, key []byte, why Reason)
+	// PartsVanished reports that parts of the value of key (fields of a hash) have
+	// expired, and with the last of them the key itself if gone.
+	PartsVanished(t *Txn, key []byte, parts [][]byte, gone bool)
+}
+
+// Tracker is notified of every change to a key in the shards that a Txn has entered.
+// The key is valid only during the call.
+type Tracker interface {
+	// Changed reports that a key was changed or deleted. asked is false if the key
+	// vanished without a command asking for it.
+	Changed(t *Txn, k Key, asked bool)
+	// Flushed reports that a database, or all, was emptied.
+	Flushed(t *Txn)
+}
+
+// Stats are counts that a Txn keeps; they belong to its owner. Parts counts fields
+// of hashes that expired.
+type Stats struct {
+	Hits, Misses, Expired, Evicted, Parts uint64
+}
+
+// Txn is the way to keys. Its owner (a loop or a worker) opens it again and
+// again: Enter, some operations, Leave. It is not safe for concurrent use.
+//
+// Its own methods work on single keys. Other subjects have their own types: see Database,
+// Global, Access and Waits, and also Watcher, Evictor, Sweeper, Tour and Compaction.
+type Txn struct {
+	// Dirty counts the changes since the owner last set it to 0, except for keys that
+	// vanished.
+	Dirty int
+	// NoTouch keeps reads from changing access times (CLIENT NO-TOUCH).
+	NoTouch bool
+	// SeeExpired makes expired keys be there that KeepExpired keeps.
+	SeeExpired bool
+	// Timeless makes nothing count as expired. It is for the keys of hidden hash slots.
+	Timeless bool
+	// Tracker is notified of changes, unless it is nil.
+	Tracker Tracker
+	// Stats of this Txn's owner.
+	Stats Stats
+	// Used, unless nil, is called in invariant builds for each access to a key, with its
+	// database and whether its value changed.
+	Used func(db int, key []byte, changed bool)
+
+	locks
+	observer Observer
+	db       int      // slot of the selected database
+	staged   []*table // by shard, if that is stagedSlot
+	now      int64    // Unix milliseconds, frozen by the owner
+	vanishes bool     // a key, that no command has asked to delete
+	access   accessClock
+	ready    readyKeys
+	buf      []byte // scratch
+	random   *rng.Source
+	parked   parked
+	journal  journal
+}
+
+// readyKeys are the changed keys that somebody waits for.
+type readyKeys struct {
+	keys   []ReadyKey
+	served int // how many NextReady has taken
+}
+
+// NewTxn returns a Txn for the owner of gate. The observer may be nil.
+func (ks *Keyspace) NewTxn(gate *Gate, observer Observer) *Txn {
+	t := &Txn{locks: locks{ks: ks, gate: gate, one: -1}, observer: observer, random: rng.NewRandom()}
+	t.SetNow(ks.clock.Wall() / 1000)
+	return t
+}
+
+// Keyspace is what t works on.
+func (t *Txn) Keyspace() *Keyspace { return t.ks }
+
+// Rand returns t's source of randomness.
+func (t *Txn) Rand() *rng.Source { return t.random }
+
+// SetNow freezes t's time at ms Unix milliseconds until the next call.
+func (t *Txn) SetNow(ms int64) {
+	t.now = ms
+	t.access.set(ms, &t.ks.policy)
+}
+
+// Now is the frozen time in Unix milliseconds.
+func (t *Txn) Now() int64 { return t.now }
+
+// loc is where a record is.
+type loc struct {
+	sh  *shard
+	tb  *table
+	d   *dict.Dict // the partition of tb
+	pos dict.Pos
+}
+
+func (l *loc) object() value.Object { return l.sh.object(l.pos.Ref()) }
+
+// home is the shard and table of a key.
+func (t *Txn) home(k Key) (*shard, *table) {
+	_, sh := t.ks.shardOf(k.Hash)
+	if invariant.Enabled {
+		invariant.Assert(sh.holder.Load() == &t.locks, "a key used without entering its shard")
+		if t.Used != nil {
+			t.Used(t.DB(), k.B, false)
+		}
+	}
+	if t.db < len(sh.tables) {
+		return sh, sh.tables[t.db]
+	}
+	return sh, sh.selected(t)
+}
+
+// selected is the shard's table of t's database.
+func (sh *shard) selected(t *Txn) *table {
+	switch {
+	case t.db < len(sh.tables):
+		return sh.tables[t.db]
+	case t.db == stagedSlot:
+		return t.staged[sh.index]
+	}
+	return sh.freshTable(t.ks, t.db)
+}
+
+// find looks for k and fills l: its shard and table in any case, its place if it
+// is there. A key that has expired is not there, and gone for good unless this
+// server keeps such keys.
+func (t *Txn) find(k Key, l *loc) bool {
+	sh, tb := t.home(k)
+	l.sh, l.tb, l.d = sh, tb, tb.d.For(k.Hash)
+	if !l.d.Find(sh.heap, k.Hash, k.B, &l.pos) {
+		return false
+	}
+	if rec := dict.At(sh.heap, l.pos.Ref()); rec.HasExpiry() && rec.Expiry() < t.now {
+		if t.Timeless || t.ks.keepDead.Load() {
+			return t.Timeless || t.SeeExpired
+		}
+		t.vanish(l, k, Expired)
+		return false
+	}
+	return true
+}
+
+// Hides reports whether o has expired and is not there for t.
+func (t *Txn) Hides(o value.Object) bool {
+	return o.Rec.HasExpiry() && o.Rec.Expiry() < t.now && !(t.SeeExpired && t.ks.keepDead.Load())
+}
+
+// bury deletes the expired record of k that find has kept and hidden, for a new
+// one takes its place.
+func (t *Txn) bury(l *loc, k Key) {
+	if t.ks.keepDead.Load() && !t.SeeExpired && l.d.Find(l.sh.heap, k.Hash, k.B, &l.pos) {
+		t.vanish(l, k, Expired)
+	}
+}
+
+// vanish deletes the record at l, which no command asked to delete.
+func (t *Txn) vanish(l *loc, k Key, why Reason) {
+	dirty := t.Dirty
+	t.vanishes = true
+	t.remove(l, k)
+	t.Dirty = dirty
+	if why == Expired {
+		t.Stats.Expired++
+	} else {
+		t.Stats.Evicted++
+	}
+	if t.observer != nil {
+		t.observer.Vanished(t, k.B, why)
+	}
+	t.vanishes = false
+}
+
+// Changing reports whether t has changed data since its owner last cleared Dirty, or is in the
+// middle of deleting a key that has expired. If not, its command can still be abandoned.
+func Changing(t *Txn) bool { return t.Dirty > 0 || t.vanishes }
+
+// Read looks k up as a reading command does: it counts a hit or a miss and
+// notes the access.
+func (t *Txn) Read(k Key) (o value.Object, ok bool) {
+	var l loc
+	if !t.find(k, &l) {
+		t.Stats.Misses++
+		return o, false
+	}
+	t.Stats.Hits++
+	o = l.object()
+	if !t.NoTouch {
+		t.access.touch(o.Rec)
+	}
+	return o, true
+}
+
+// Peek looks k up without noting the access; it counts a hit or a miss.
+func (t *Txn) Peek(k Key) (o value.Object, ok bool) {
+	var l loc
+	if !t.find(k, &l) {
+		t.Stats.Misses++
+		return o, false
+	}
+	t.Stats.Hits++
+	return l.object(), true
+}
+
+// Stored looks k up without noting the access and without counting. It finds
+// also a key that has expired and is not deleted yet.
+func (t *Txn) Stored(k Key) (o value.Object, ok bool) {
+	var pos dict.Pos
+	sh, tb := t.home(k)
+	if !tb.d.For(k.Hash).Find(sh.heap, k.Hash, k.B, &pos) {
+		return o, false
+	}
+	return sh.object(pos.Ref()), true
+}
+
+// Lookup looks k up as a writing command does: it notes the access and counts
+// nothing.
+func (t *Txn) Lookup(k Key) (o value.Object, ok bool) {
+	var l loc
+	if !t.find(k, &l) {
+		return o, false
+	}
+	o = l.object()
+	if !t.NoTouch {
+		t.access.touch(o.Rec)
+	}
+	return o, true
+}
+
+// Exists reports whether k exists, and changes nothing but what expired.
+func (t *Txn) Exists(k Key) bool {
+	var l loc
+	return t.find(k, &l)
+}
+
+// remove deletes the record at l.
+func (t *Txn) remove(l *loc, k Key) {
+	o := l.object()
+	t.ks.preserve(l.sh, l.tb, o.Rec)
+	t.ks.free(l.sh, o)
+	t.detach(l, k)
+}
+
+// detach takes the record at l, which the cut needs no more, away from its
+// value.
+func (t *Txn) detach(l *loc, k Key) {
+	t.noteChange(l.sh, k, true)
+	if l.tb.tags != nil {
+		l.tb.untag(t.ks, l.object())
+	}
+	r := l.pos.Ref()
+	l.tb.d.Delete(l.d, l.sh.heap, &l.pos)
+	l.sh.heap.Free(r, offheap.Records)
+}

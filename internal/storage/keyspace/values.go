@@ -1,0 +1,137 @@
+package keyspace
+
+import (
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/offheap"
+)
+
+// Mutable is the value of a key that lies outside its record, for a command that is
+// about to change it. Any other operation on its Txn invalidates it.
+type Mutable struct {
+	value.Object
+	t *Txn
+	l loc
+	k Key
+}
+
+// Mutate looks k up for a command that may change its value in place, and notes
+// the access. If there is a cut that needs the value it has got it when Mutate
+// returns.
+func (t *Txn) Mutate(k Key) (m Mutable, ok bool) {
+	ok = m.Open(t, k)
+	return m, ok
+}
+
+// Open is Txn.Mutate into m. Hot paths use it because a Mutable is costly to copy.
+func (m *Mutable) Open(t *Txn, k Key) bool {
+	m.t, m.k = t, k
+	if !t.find(k, &m.l) {
+		m.Object = value.Object{}
+		return false
+	}
+	m.Object = m.l.object()
+	t.ks.preserve(m.l.sh, m.l.tb, m.Rec)
+	if !t.NoTouch {
+		t.access.touch(m.Rec)
+	}
+	return true
+}
+
+// Kind and Word are what the record holds.
+func (m *Mutable) Kind() dict.Kind { return m.Rec.Kind() }
+
+// Word is the word of the record, which must not be a string's.
+func (m *Mutable) Word() uint64 { return m.Rec.Word() }
+
+// Set makes the record hold another word, perhaps of another kind. What the old
+// one stood for is the caller's.
+func (m *Mutable) Set(kind dict.Kind, word uint64) {
+	was := m.Rec.Kind()
+	m.Rec.SetWord(kind, word)
+	if timed := kind == dict.KindTimed; timed != (was == dict.KindTimed) {
+		m.l.tb.d.SetTimed(m.l.d, m.Heap, &m.l.pos, timed)
+	}
+}
+
+// NoteDue notes that a part of a value of dict.KindTimed expires at ms (Unix
+// milliseconds).
+func (m *Mutable) NoteDue(ms int64) { m.l.d.NoteDue(m.Heap, &m.l.pos, ms) }
+
+// Text is the string that m holds, for the caller to change in place; its record
+// becomes one for strings that change, if it isn't, which is no change by itself.
+// Earlier views of the string are dead.
+func (m *Mutable) Text() []byte {
+	switch m.Rec.Kind() {
+	case dict.KindLoose:
+	case dict.KindBlob:
+		r, n := m.Blob()
+		value.PutBlob(m.Rec.Value(), m.Heap.Writable(r, n), n)
+	default:
+		t := m.t
+		t.buf = m.AppendString(t.buf[:0])
+		copy(t.reshape(&m.l, m.k.B, dict.Shape{Kind: dict.KindLoose, Len: len(t.buf), Expiry: expiryOf(m.Rec)}), t.buf)
+		m.Object = m.l.object()
+	}
+	return m.Bytes()
+}
+
+// Changed notes that the value has changed, in n places (see Txn.Dirty).
+func (m *Mutable) Changed(n int) {
+	m.t.changed(m.l.sh, m.k)
+	m.t.Dirty += n - 1
+}
+
+// Retag notes that the tags of the value have changed.
+func (m *Mutable) Retag() { m.l.tb.tag(m.t.ks, m.Object) }
+
+// Amended is Changed for a change that cannot help a client blocked on the key,
+// such as an acknowledgement in a stream. It wakes nobody.
+func (m *Mutable) Amended(n int) {
+	m.t.Dirty += n
+	m.invalidate()
+	if len(m.l.sh.watched) == 0 {
+		return
+	}
+	for _, o := range m.l.sh.watched[watchKey{m.t.DB(), string(m.k.B)}] {
+		o.notify(false)
+	}
+}
+
+// Refreshed notes that a read has updated a cache inside the value. The new bytes
+// reach the feed and invalidate the copies of clients. They mean the same as the
+// old ones, so they do not break a WATCH.
+func (m *Mutable) Refreshed() {
+	m.t.Dirty++
+	m.invalidate()
+}
+
+func (m *Mutable) invalidate() {
+	if m.t.Tracker != nil {
+		m.t.Tracker.Changed(m.t, m.k, true)
+	}
+}
+
+// Remove deletes the key, whose value has become empty, and frees what is left of
+// the value. It does not count as a change of its own.
+func (m *Mutable) Remove() {
+	dirty := m.t.Dirty
+	m.t.remove(&m.l, m.k)
+	m.t.Dirty = dirty
+}
+
+// Heap is where the blocks of k's value come from.
+func (t *Txn) Heap(k Key) *offheap.Heap {
+	_, sh := t.ks.shardOf(k.Hash)
+	return sh.heap
+}
+
+// Store makes k hold a value whose blocks come from Heap(k), with the given
+// expiry, and reports whether the key is new. What k held is freed.
+func (t *Txn) Store(k Key, kind dict.Kind, word uint64, expiry int64) (added bool) {
+	var l loc
+	found := t.find(k, &l)
+	dict.PutWord(t.put(&l, k, found, dict.Shape{Kind: kind, Expiry: expiry}), word)
+	l.filled(t, k, kind)
+	return !found
+}

@@ -1,0 +1,395 @@
+package keyspace
+
+import (
+	"slices"
+
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/offheap"
+)
+
+// These bound what the walker does while it holds a shard: that many
+// records or bytes, some ten microseconds.
+const (
+	walkRecords = 64
+	walkBytes   = 32 << 10
+)
+
+// together is how many records gather loads at a time, or buckets if these are empty.
+const together = 16
+
+// collectEvery is how many slices the walker saves before it looks for what was
+// handed over in all shards, lest it piles up in those that are not its turn.
+const collectEvery = 16
+
+// walkPosition is how far the walker has come.
+type walkPosition struct {
+	db   int
+	left []tablePosition // the tables of db that are not done
+	turn int             // in left
+	own  []byte          // reused for each slice
+}
+
+type tablePosition struct {
+	shard int
+	pos   uint64
+}
+
+// scanner is the Scan method of a table.
+type scanner func(h *offheap.Heap, pos uint64, dst []offheap.Ref) ([]offheap.Ref, uint64)
+
+// bucketEnd is where a bucket ends: in Cut.refs, and in its table.
+type bucketEnd struct {
+	refs int
+	pos  uint64
+}
+
+// Walk saves all records of the cut and ends it. emit gets the saved bytes, in
+// pieces that each begin with a Select; they are valid until it returns. After
+// an error of emit, or Abort, the walk goes on without saving, for the bits must
+// agree in the end, and the error is returned. It must run in a goroutine of its
+// own, for it takes time.
+func (c *Cut) Walk(emit func(p []byte) error) (err error) {
+	put := func(p []byte) {
+		if err != nil || len(p) == 0 || c.broken.Load() {
+			return
+		}
+		if err = emit(p); err != nil {
+			c.Abort()
+		}
+	}
+	var at walkPosition
+	c.Pacer.Run(func() bool { return c.step(&at, put) })
+	c.finish(put)
+	return err
+}
+
+// step saves one slice and reports whether there are more. The tables of a database take
+// turns. If the walker stayed in one shard, it would be back there before those who wait for
+// it have woken up.
+func (c *Cut) step(at *walkPosition, put func(p []byte)) (more bool) {
+	column := c.tables[at.db]
+	if len(at.left) == 0 {
+		for i := range column {
+			at.left = append(at.left, tablePosition{shard: i})
+		}
+	}
+	at.turn %= len(at.left)
+	t := &at.left[at.turn]
+	at.own, t.pos = c.slice(at.db, t.shard, column[t.shard], t.pos, at.own[:0])
+	put(c.walker.Finish(at.own))
+	c.emitTaken(put)
+	c.saveFrozen(put)
+	if t.pos == 0 {
+		at.left = slices.Delete(at.left, at.turn, at.turn+1)
+	} else {
+		at.turn++
+	}
+	if len(at.left) < len(column) && c.due() { // there are shards where it does not come by
+		c.collectAll(put)
+	}
+	if len(at.left) == 0 {
+		at.db++
+	}
+	return at.db < len(c.tables)
+}
+
+// slice saves some records of a table from pos on into own, and takes what writers
+// saved meanwhile in that shard.
+func (c *Cut) slice(db, i int, tb *table, pos uint64, own []byte) (_ []byte, next uint64) {
+	sh := c.ks.shards[i]
+	c.gate.Enter()
+	sh.mu.Lock()
+	defer func() {
+		sh.mu.Unlock()
+		c.gate.Leave()
+	}()
+	want := sh.partitionsOf(c.ks, c.only, true)
+	scan := func(h *offheap.Heap, pos uint64, dst []offheap.Ref) ([]offheap.Ref, uint64) {
+		return tb.d.ScanSome(h, pos, want, dst)
+	}
+	next = c.buckets(sh, scan, pos, func(refs []offheap.Ref) int {
+		own = c.save(db, sh, refs, own)
+		return len(own)
+	})
+	c.collect(i)
+	return own, next
+}
+
+// buckets calls save for the records of one bucket after the other, from position
+// pos on, until the walker has been in sh for long enough or somebody wants it, and returns the
+// position to go on from; 0 after the last bucket. save returns how many bytes it has
+// made of all these records.
+func (c *Cut) buckets(sh *shard, scan scanner, pos uint64, save func(refs []offheap.Ref) (size int)) (next uint64) {
+	for n := 0; ; {
+		c.gather(sh.heap, scan, pos)
+		from := 0
+		for _, end := range c.ends {
+			size := save(c.refs[from:end.refs])
+			n += end.refs - from + 1
+			pos, from = end.pos, end.refs
+			if pos == 0 || n >= walkRecords || size >= walkBytes || sh.mu.Wanted() {
+				return pos
+			}
+		}
+	}
+}
+
+// save appends those of the records that the cut still needs to own.
+func (c *Cut) save(db int, sh *shard, refs []offheap.Ref, own []byte) []byte {
+	for _, r := range refs {
+		o := sh.object(r)
+		if !c.claim(o.Rec) || c.broken.Load() || c.freeze(sh, db, o) {
+			continue
+		}
+		if len(own) == 0 {
+			own = c.walker.Select(own, db)
+		}
+		own = c.walker.Record(own, o)
+		c.saved.Add(1)
+	}
+	return own
+}
+
+// gather finds the records of the next buckets from pos on. The memory of all is being
+// loaded when it returns: one after the other that would take most of the walk.
+func (c *Cut) gather(h *offheap.Heap, scan scanner, pos uint64) {
+	c.refs, c.ends = c.refs[:0], c.ends[:0]
+	for len(c.refs) < together && len(c.ends) < together {
+		from := len(c.refs)
+		c.refs, pos = scan(h, pos, c.refs)
+		for _, r := range c.refs[from:] {
+			offheap.PrefetchPair(h.Ptr(r))
+		}
+		c.ends = append(c.ends, bucketEnd{len(c.refs), pos})
+		if pos == 0 {
+			return
+		}
+	}
+}
+
+// collect takes what writers handed over in shard i, and gives them an empty block
+// in exchange. The caller has entered the shard.
+func (c *Cut) collect(i int) {
+	h := &c.handed[i]
+	if len(h.buf) == 0 {
+		return
+	}
+	c.taken = append(append(c.taken, h.full...), h.buf)
+	c.saved.Add(h.count)
+	*h = handed{db: -1}
+	if n := len(c.spare) - 1; n >= 0 {
+		h.buf, c.spare = c.spare[n], c.spare[:n]
+	}
+}
+
+// emitTaken emits what collect has taken.
+func (c *Cut) emitTaken(put func([]byte)) {
+	for i, b := range c.taken {
+		put(b)
+		c.taken[i] = nil
+		if len(c.spare) < spareBlocks && cap(b) <= 2*handedBlock {
+			c.spare = append(c.spare, b[:0])
+		}
+	}
+	c.taken = c.taken[:0]
+}
+
+// due counts slices and reports whether it is time for collectAll.
+func (c *Cut) due() bool {
+	c.slices++
+	return c.slices%collectEvery == 0
+}
+
+// collectAll emits what writers handed over in any shard. No value is half saved,
+// unless the walker's bytes need not be contiguous.
+func (c *Cut) collectAll(put func([]byte)) {
+	for i, sh := range c.ks.shards {
+		c.gate.Enter()
+		sh.mu.Lock()
+		c.collect(i)
+		sh.mu.Unlock()
+		c.gate.Leave()
+		c.emitTaken(put)
+	}
+}
+
+// finish ends the cut with everything standing still for a moment, and emits
+// what writers handed over until then. By then no value is old enough to freeze.
+// Nothing of the keyspace knows the cut afterwards, and the cut no table: it may
+// be kept for its counts.
+func (c *Cut) finish(put func([]byte)) {
+	c.saveFrozen(put)
+	c.ks.gates.takeAll()
+	c.ks.cut.Store(nil)
+	for i, sh := range c.ks.shards {
+		c.collect(i)
+		sh.heap.Guard, sh.heap.Saving = nil, nil
+	}
+	for _, column := range c.tables {
+		for _, tb := range column {
+			tb.cut = nil
+		}
+	}
+	c.ks.gates.remove(c.gate)
+	c.gate.Leave()
+	c.ks.gates.giveAll()
+	c.emitTaken(put)
+	c.tables, c.handed, c.frozen, c.taken, c.spare = nil, nil, nil, nil, nil
+}
+
+// saveFrozen saves the values that wait for it.
+func (c *Cut) saveFrozen(put func(p []byte)) {
+	for {
+		c.mu.Lock()
+		if len(c.frozen) == 0 {
+			c.mu.Unlock()
+			return
+		}
+		f := c.frozen[0]
+		c.frozen = c.frozen[1:]
+		c.mu.Unlock()
+		put(append(c.walker.Select(nil, f.db), f.head...))
+		switch {
+		case f.text != nil:
+			c.saveText(f, put)
+		case f.row != nil:
+			c.saveParts(f, put)
+		default:
+			c.saveElements(f, put)
+		}
+		put(f.tail)
+		c.freeDeserted(f)
+		c.saved.Add(1)
+		c.collectAll(put)
+	}
+}
+
+// saveText saves f, which is a string.
+func (c *Cut) saveText(f *frozen, put func(p []byte)) {
+	defer f.pin.Release()
+	next := c.walker.Text(f.key, f.text)
+	c.Pacer.Run(func() bool {
+		p, more := next()
+		put(p)
+		return more && !c.broken.Load()
+	})
+}
+
+// saveElements saves the elements of f.
+func (c *Cut) saveElements(f *frozen, put func(p []byte)) {
+	var own, others []byte
+	var pos uint64
+	c.Pacer.Run(func() bool {
+		sh := c.enterHome(f)
+		own, pos = c.elements(f, sh, pos, own[:0])
+		f.buf, others = others[:0], f.buf
+		if pos == 0 {
+			f.table.Thaw()
+			delete(sh.frozen, f.structure)
+		}
+		c.leaveHome(sh)
+		put(c.walker.Finish(own))
+		put(others)
+		c.pause(f, put)
+		return pos != 0
+	})
+}
+
+// saveParts saves the parts of f, which is a row. They are copied while its home is
+// entered, and encoded afterwards: whoever waits for the value all the while would
+// hardly get in between two slices that take as long as that.
+func (c *Cut) saveParts(f *frozen, put func(p []byte)) {
+	var own []byte
+	var done bool
+	c.Pacer.Run(func() bool {
+		sh := c.enterHome(f)
+		broken := c.broken.Load()
+		if broken {
+			done = f.row.Skip(sh.heap, walkRecords)
+		} else {
+			done = c.walker.Take(f.row, f.key, sh.heap, walkBytes)
+		}
+		if done {
+			delete(sh.frozen, f.structure)
+			f.deserted = f.deserted || f.row.Gone()
+		}
+		c.leaveHome(sh)
+		if !broken {
+			own = c.walker.Parts(own[:0], f.row, f.key)
+			put(own)
+		}
+		c.pause(f, put)
+		return !done
+	})
+}
+
+// pause is between two slices of f.
+func (c *Cut) pause(f *frozen, put func(p []byte)) {
+	if c.due() && !c.walker.Contiguous() {
+		c.collectAll(put)
+		put(c.walker.Select(nil, f.db))
+	}
+}
+
+// freeDeserted frees f, which is saved, if no record holds it any more.
+func (c *Cut) freeDeserted(f *frozen) {
+	if !f.deserted {
+		return
+	}
+	var done bool
+	c.Pacer.Run(func() bool {
+		sh := c.enterHome(f)
+		f.word, done = f.class.FreeSome(sh.heap, f.kind, f.word, trashSlice)
+		c.leaveHome(sh)
+		return !done
+	})
+}
+
+// enterHome enters the shard in which f lives.
+func (c *Cut) enterHome(f *frozen) *shard {
+	for {
+		c.gate.Enter()
+		sh := f.home.Load()
+		sh.mu.Lock()
+		if f.home.Load() == sh {
+			return sh
+		}
+		c.leaveHome(sh)
+	}
+}
+
+func (c *Cut) leaveHome(sh *shard) {
+	sh.mu.Unlock()
+	c.gate.Leave()
+}
+
+// elements saves some elements of f from pos on.
+func (c *Cut) elements(f *frozen, sh *shard, pos uint64, own []byte) (_ []byte, next uint64) {
+	size := 0
+	c.chosen = c.chosen[:0]
+	next = c.buckets(sh, f.table.Scan, pos, func(refs []offheap.Ref) int {
+		for _, r := range refs {
+			if f.table.Take(sh.heap, r) {
+				c.chosen = append(c.chosen, r)
+				size += sizeOf(sh.heap, r)
+			}
+		}
+		return size
+	})
+	if len(c.chosen) > 0 && !c.broken.Load() {
+		own = c.walker.Elements(own, f.key, f.class.Elements, sh.heap, c.chosen, f.typ)
+	}
+	return own, next
+}
+
+// sizeOf is about how many bytes element r takes.
+func sizeOf(h *offheap.Heap, r offheap.Ref) int {
+	rec := dict.At(h, r)
+	n := rec.Size()
+	if rec.Kind() == dict.KindBlob {
+		_, blob := value.Object{Heap: h, Rec: rec}.Blob()
+		n += blob
+	}
+	return n
+}

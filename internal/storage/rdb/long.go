@@ -1,0 +1,137 @@
+package rdb
+
+import (
+	"slices"
+
+	"sigrun/internal/base/lzf"
+	"sigrun/internal/sys/offheap"
+)
+
+// Long strings are written and read in pieces, so that they never exist twice in memory.
+
+const (
+	// longPiece is how many bytes are compressed at a time. LZF refers back only 8 KB, and two
+	// of its streams in a row are one stream.
+	longPiece = 128 << 10
+	// packedKept is how many compressed bytes of a string wait for their length to be known.
+	// The rest is compressed twice: first to count, then to write.
+	packedKept = 6 << 20
+	// borrowMax is the longest length in a file that gets a block before its bytes have come.
+	// That takes addresses, and a thousandth as much memory.
+	borrowMax = 4 << 30
+)
+
+// LongString is AppendString in small steps.
+type LongString struct {
+	p       *Packer // nil if the string is written as it is
+	s       []byte
+	counted int    // bytes of s that have been compressed once,
+	size    int    // and what they came to
+	begun   bool   // the lengths have been returned
+	ready   []byte // is to be returned next
+	rest    []byte // of s; is to be compressed again after that
+}
+
+// NewLongString begins to encode s, which must not change meanwhile. p may be nil; it serves one
+// LongString at a time.
+func NewLongString(s []byte, p *Packer) *LongString {
+	l := &LongString{p: p, s: s, rest: s}
+	if p != nil {
+		p.long = slices.Grow(p.long[:0], min(len(s), packedKept)+3*longPiece)
+		l.ready = p.long
+	}
+	return l
+}
+
+// Next returns the next bytes, perhaps none, and whether more follow. They are valid until the
+// next call.
+func (l *LongString) Next() (b []byte, more bool) {
+	switch {
+	case l.p != nil && l.counted < len(l.s):
+		l.count()
+		return nil, true
+	case !l.begun:
+		b = l.begin()
+	case len(l.ready) > 0:
+		b, l.ready = cutPiece(l.ready)
+	default:
+		b, l.rest = cutPiece(l.rest)
+		b = l.p.appendPiece(l.p.long[:0], b)
+	}
+	return b, len(l.ready)+len(l.rest) > 0
+}
+
+// count compresses one more piece to learn its size.
+func (l *LongString) count() {
+	piece, rest := cutPiece(l.s[l.counted:])
+	out := l.p.appendPiece(l.ready, piece)
+	l.counted += len(piece)
+	if l.size += len(out) - len(l.ready); len(l.ready) < packedKept {
+		l.ready, l.rest = out, rest
+	}
+}
+
+// begin decides whether compression pays and returns the lengths.
+func (l *LongString) begin() (head []byte) {
+	l.begun = true
+	if l.p != nil && l.size <= len(l.s)-compressedGain {
+		head = AppendLen([]byte{encLZF}, uint64(l.size))
+	} else {
+		l.ready, l.rest = l.s, nil
+	}
+	return AppendLen(head, uint64(len(l.s)))
+}
+
+func cutPiece(s []byte) (piece, rest []byte) {
+	n := min(len(s), longPiece)
+	return s[:n], s[n:]
+}
+
+func (p *Packer) appendPiece(dst, piece []byte) []byte {
+	dst, _ = p.lzf.Append(dst, piece, 2*longPiece) // it always fits: LZF adds at most one byte in 32
+	return dst
+}
+
+// Borrow has r read long strings into blocks of space, which offheap.Heap.Clone takes over
+// without a copy. Their views must not be changed. Borrow(nil) ends that, and the last view.
+func (r *Reader) Borrow(space *offheap.Space) {
+	r.block.Release()
+	r.space = space
+}
+
+// borrow returns a block for a string of n bytes, or nil if it gets none.
+func (r *Reader) borrow(n uint64) []byte {
+	if n < maxKept || n > borrowMax || r.space == nil || r.src == nil {
+		return nil
+	}
+	r.block.Release()
+	b, pin, ok := r.space.Borrow(int(n))
+	if !ok {
+		return nil
+	}
+	r.block = pin
+	return b[:n:n]
+}
+
+// inflate decompresses the next size bytes, which have to fill out exactly.
+func (r *Reader) inflate(out []byte, size uint64) error {
+	offset, to := r.Offset(), 0
+	for size > 0 {
+		if r.fill(int(min(size, lzf.MaxInstruction))) != nil {
+			return r.short(offset)
+		}
+		src := r.buffered()
+		used, next := lzf.Continue(out, to, src[:min(uint64(len(src)), size)])
+		if used == 0 {
+			break
+		}
+		r.pos, size, to = r.pos+used, size-uint64(used), next
+	}
+	if r.discard(size) != nil {
+		return r.short(offset)
+	}
+	if size > 0 || to < len(out) {
+		return r.Corruptf("Invalid LZF compressed string")
+	}
+	return nil
+}

@@ -1,0 +1,74 @@
+package rdb
+
+import (
+	"bytes"
+	"errors"
+	"testing"
+
+	"sigrun/internal/base/rng"
+	"sigrun/internal/sys/offheap"
+	"sigrun/internal/testkit"
+)
+
+// longText is noise bytes that do not compress, and then plain ones that do.
+func longText(noise, plain int) []byte {
+	src, piece := rng.New(1), make([]byte, 20_011)
+	for i := range piece {
+		piece[i] = byte(src.Uint64())
+	}
+	return append(bytes.Repeat(piece, noise/len(piece)), bytes.Repeat(piece[:100], plain/100)...)
+}
+
+func emitted(s []byte, p *Packer) (file []byte) {
+	for l, more := NewLongString(s, p), true; more; {
+		var b []byte
+		b, more = l.Next()
+		file = append(file, b...)
+	}
+	return file
+}
+
+// readBothWays reads a string into a block and onto the Go heap, which has to end the same way.
+func readBothWays(t *testing.T, file []byte) []byte {
+	space, err := offheap.NewSpace(offheap.Options{Reserve: 64 << 20})
+	testkit.NoError(t, err)
+	defer space.Close()
+	want, wantErr := NewReader(bytes.NewReader(file)).String()
+	r := NewReader(bytes.NewReader(file))
+	r.Borrow(space)
+	got, err := r.String()
+	var a, b *Error
+	if errors.As(err, &a) != errors.As(wantErr, &b) || a != nil && *a != *b || a == nil && !bytes.Equal(got, want) {
+		t.Fatalf("into a block: %d bytes, %v; onto the heap: %d bytes, %v", len(got), err, len(want), wantErr)
+	}
+	pins := space.Pins()
+	if r.Borrow(nil); pins != 1 || space.InUse() != 0 {
+		t.Fatalf("%d blocks were borrowed, %d bytes are left", pins, space.InUse())
+	}
+	return want
+}
+
+func TestLongStrings(t *testing.T) {
+	p := new(Packer)
+	for _, c := range []struct{ noise, plain int }{{0, 2e6}, {2e6, 0}, {packedKept + 1e5, 1e6}} {
+		text := longText(c.noise, c.plain)
+		file := emitted(text, p)
+		if len(file) < len(text) != (c.plain > 0) || !bytes.Equal(readBothWays(t, file), text) {
+			t.Errorf("%+v: saved as %d bytes, or loaded wrong", c, len(file))
+		}
+	}
+}
+
+func TestDamagedLongStrings(t *testing.T) {
+	text := longText(1e5, 1e6)
+	file := emitted(text, new(Packer))
+	readBothWays(t, file[:len(file)-1])
+	readBothWays(t, emitted(text, nil)[:len(text)])
+	for i := range 12 {
+		for _, at := range []int{10 + i, len(file) - 1 - i} { // from the claimed length's last byte on
+			file[at] ^= 0xe1
+			readBothWays(t, file)
+			file[at] ^= 0xe1
+		}
+	}
+}

@@ -1,0 +1,84 @@
+package rdb
+
+import (
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/base/lzf"
+)
+
+// Packer compresses the long strings of a file; without one (nil) they are appended as
+// they are. It is 256 KB large and for one goroutine at a time. The zero value compresses
+// each string as it is appended.
+type Packer struct {
+	lzf   lzf.Compressor
+	later bool
+	left  []leftString
+	long  []byte // scratch of LongString
+}
+
+// leftString is a string that was appended as it is: its length begins at head, its bytes
+// at from, and it ends at end.
+type leftString struct{ head, from, end int }
+
+// Later turns deferred compression on or off, for callers that append strings while
+// holding a lock. While it is on, append all strings to one initially empty slice, and
+// pass that to Pack.
+func (p *Packer) Later(on bool) { p.later = on }
+
+// Pack appends src to dst, and compresses what was left as it is in it. src and dst must
+// not overlap.
+func (p *Packer) Pack(dst, src []byte) []byte {
+	if need := len(dst) + len(src) + maxHead; need > cap(dst) {
+		// Unlike slices.Grow, make leaves fresh pages untouched, and compression needs few of them.
+		dst = append(make([]byte, 0, max(need, 2*cap(dst))), dst...)
+	}
+	done := 0
+	for _, s := range p.left {
+		invariant.Assert(done <= s.head && s.end <= len(src), "rdb: a string was left in another slice")
+		dst = append(dst, src[done:s.head]...)
+		if out, ok := p.compress(dst, src[s.from:s.end]); ok {
+			dst, done = out, s.end
+		} else {
+			done = s.head
+		}
+	}
+	p.left = p.left[:0]
+	return append(dst, src[done:]...)
+}
+
+// maxHead is how many bytes can stand before a compressed string.
+const maxHead = 1 + 9 + 9
+
+// appendString appends s, which is worth a try.
+func (p *Packer) appendString(dst, s []byte) []byte {
+	if !p.later {
+		if out, ok := p.compress(dst, s); ok {
+			return out
+		}
+	}
+	head := len(dst)
+	dst = AppendLen(dst, uint64(len(s)))
+	from := len(dst)
+	dst = append(dst, s...)
+	if p.later {
+		p.left = append(p.left, leftString{head, from, len(dst)})
+	}
+	return dst
+}
+
+// compress appends s as LZF: both lengths, then the bytes. The length of what isn't
+// compressed yet isn't known, so its place is guessed and the bytes moved if the guess was
+// wrong.
+func (p *Packer) compress(dst, s []byte) ([]byte, bool) {
+	start := len(dst)
+	out := AppendLen(append(dst, encLZF), uint64(len(s)-compressedGain))
+	out = AppendLen(out, uint64(len(s)))
+	body := len(out)
+	out, ok := p.lzf.Append(out, s, len(s)-compressedGain)
+	if !ok {
+		return dst, false
+	}
+	n := len(out) - body
+	head := AppendLen(AppendLen(out[:start+1], uint64(n)), uint64(len(s)))
+	copy(out[len(head):], out[body:])
+	return out[:len(head)+n], true
+}

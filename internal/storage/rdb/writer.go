@@ -1,0 +1,141 @@
+package rdb
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+
+	"sigrun/internal/base/crc64"
+)
+
+// Header is what a file says about itself, in the order in which it is written.
+type Header struct {
+	Version   int    // Version, or VersionRedis5 to VersionRedis74
+	ValkeyVer string // version of the server
+	CTime     int64  // seconds since the Unix epoch
+	UsedMem   int64  // bytes in use when the file was begun
+	Repl      *ReplPosition
+	AOFBase   bool // the file is the base of an append-only file
+	// AOFID, unless empty, names the append-only file that recorded the same data.
+	AOFID string
+	// DropsEmptyJSON says that the commands which follow the file may come from a server that
+	// deletes a JSON key when its root is emptied.
+	DropsEmptyJSON bool
+	// Imports are left out of the versions of Redis, which cannot hold them.
+	Imports []SlotImport
+}
+
+// AuxAOFID is the AUX record of Header.AOFID. Only Sigrun knows it.
+const AuxAOFID = "sigrun-aof-id"
+
+// AuxDropsEmptyJSON is the AUX record of Header.DropsEmptyJSON. It follows the server's version,
+// and only Sigrun knows it.
+const AuxDropsEmptyJSON = "sigrun-drops-empty-json"
+
+// ReplPosition is a file's position in the replication stream.
+type ReplPosition struct {
+	DB     int    // database selected there
+	ID     string // 40 hexadecimal digits
+	Offset int64
+}
+
+// AppendHeader appends the first bytes of a file.
+func AppendHeader(dst []byte, h Header) []byte {
+	if h.Version >= Version {
+		dst = fmt.Appendf(dst, "%s%03d", magicValkey, h.Version)
+	} else {
+		dst = fmt.Appendf(dst, "%s%03d", magicRedis, h.Version)
+	}
+	dst = AppendAux(dst, "valkey-ver", h.ValkeyVer)
+	dst = AppendAuxInt(dst, "redis-bits", 64)
+	dst = AppendAuxInt(dst, "ctime", h.CTime)
+	dst = AppendAuxInt(dst, "used-mem", h.UsedMem)
+	if h.Repl != nil {
+		dst = AppendAuxInt(dst, "repl-stream-db", int64(h.Repl.DB))
+		dst = AppendAux(dst, "repl-id", h.Repl.ID)
+		dst = AppendAuxInt(dst, "repl-offset", h.Repl.Offset)
+	}
+	if h.AOFID != "" {
+		dst = AppendAux(dst, AuxAOFID, h.AOFID)
+	}
+	if h.DropsEmptyJSON {
+		dst = AppendAuxInt(dst, AuxDropsEmptyJSON, 1)
+	}
+	base := int64(0)
+	if h.AOFBase {
+		base = 1
+	}
+	dst = AppendAuxInt(dst, "aof-base", base)
+	for i := 0; h.Version >= Version && i < len(h.Imports); i++ {
+		dst = appendSlotImport(dst, h.Imports[i])
+	}
+	return dst
+}
+
+func appendSlotImport(dst []byte, im SlotImport) []byte {
+	dst = AppendString(append(dst, OpSlotImport), []byte(im.Name), nil)
+	dst = AppendLen(dst, uint64(len(im.Ranges)))
+	for _, r := range im.Ranges {
+		dst = AppendLen(AppendLen(dst, uint64(r.First)), uint64(r.Last))
+	}
+	return dst
+}
+
+// Writer frames chunks of records into a file. It neither buffers nor closes
+// what it writes to. After an error it writes nothing more and repeats the
+// error. Not safe for concurrent use: the chunks' order is its caller's.
+type Writer struct {
+	w       io.Writer
+	crc     uint64
+	summing bool
+	n       int64
+	err     error
+}
+
+// NewWriter returns a Writer to w after writing the header. With checksum false
+// the file ends with eight zero bytes, which loaders take for "not checked".
+func NewWriter(w io.Writer, h Header, checksum bool) (*Writer, error) {
+	out := &Writer{w: w, summing: checksum}
+	return out, out.WriteChunk(AppendHeader(nil, h))
+}
+
+// WriteChunk writes whole records, as the Append functions build them. It keeps
+// nothing of p.
+func (w *Writer) WriteChunk(p []byte) error {
+	if w.err != nil {
+		return w.err
+	}
+	if w.summing {
+		w.crc = crc64.Update(w.crc, p)
+	}
+	n, err := w.w.Write(p)
+	w.n += int64(n)
+	if err == nil && n < len(p) {
+		err = io.ErrShortWrite
+	}
+	if err != nil {
+		w.err = fmt.Errorf("write RDB at offset %d: %w", w.n, err)
+	}
+	return w.err
+}
+
+// errFinished is what a Writer answers after Finish.
+var errFinished = errors.New("RDB file is finished")
+
+// Finish writes the end of the file.
+func (w *Writer) Finish() error {
+	if err := w.WriteChunk([]byte{OpEOF}); err != nil {
+		return err
+	}
+	crc := w.crc
+	w.summing = false
+	if err := w.WriteChunk(binary.LittleEndian.AppendUint64(nil, crc)); err != nil {
+		return err
+	}
+	w.err = errFinished
+	return nil
+}
+
+// Size is the number of bytes written.
+func (w *Writer) Size() int64 { return w.n }

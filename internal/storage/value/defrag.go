@@ -1,0 +1,45 @@
+package value
+
+import (
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/sys/offheap"
+)
+
+// Defrag offers the blocks of o that lie outside its record to m, until m is spent. The
+// cursor is nil at first, then what the last call returned; the result is nil at the end.
+// The value may change or be replaced between two calls, but must not be frozen.
+func (o Object) Defrag(m *offheap.Mover, cursor any) (next any) {
+	switch kind := o.Rec.Kind(); {
+	case kind == dict.KindBlob:
+		moveBlob(m, o)
+	case kind > dict.KindBlob:
+		o.Rec.SetWord(kind, uint64(m.Move(offheap.Ref(o.Rec.Word()), offheap.Values)))
+		return o.Class().Defrag(m, o, cursor)
+	}
+	return nil
+}
+
+func moveBlob(m *offheap.Mover, o Object) {
+	r, n := o.Blob()
+	PutBlob(o.Rec.Value(), m.Move(r, offheap.Values), n)
+}
+
+// DefragTable is Class.Defrag for types in which only the table refers to the elements.
+func DefragTable(m *offheap.Mover, o Object, cursor any) (next any) {
+	table := o.Table()
+	if table == nil {
+		return nil
+	}
+	pos, _ := cursor.(uint64)
+	pos = table.Defrag(m, pos, func(r offheap.Ref) offheap.Ref {
+		r = m.Move(r, offheap.Values)
+		if rec := dict.At(m.Heap, r); rec.Kind() == dict.KindBlob {
+			moveBlob(m, Object{m.Heap, rec})
+		}
+		return r
+	})
+	if pos == 0 {
+		return nil
+	}
+	return pos
+}

@@ -1,0 +1,192 @@
+// Package value is the common interface of all data types. Each type has a Class that
+// names, frees, copies, saves, loads and digests its values. The keyspace knows no
+// type: it holds records and calls the class of each record's kind.
+//
+// A short string is stored inside its record (dict.Rec). Longer strings and all other
+// types are stored in blocks that the record refers to. A new type needs a structure
+// under ds, a package under types that registers its Class, and a family of commands.
+package value
+
+import (
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/sys/offheap"
+)
+
+// Object is a view of a record as the holder of a value. It is valid until the record
+// changes.
+type Object struct {
+	Heap *offheap.Heap
+	Rec  dict.Rec
+}
+
+// Digester takes the parts of a value as DEBUG DIGEST orders them.
+type Digester interface {
+	// Part mixes a part whose place among the others matters.
+	Part(b []byte)
+	// Unordered mixes the digest of the joined parts in a way that does not
+	// depend on the order of calls.
+	Unordered(parts ...[]byte)
+}
+
+// Class holds the operations of one data type.
+type Class struct {
+	Name string // as TYPE answers
+	// NameOf replaces Name if several types share the class.
+	NameOf func(o Object) string
+	// Len is the number of elements of a module type's value, in constant time. It may be nil.
+	Len func(o Object) int
+
+	// Encoding is the name that OBJECT ENCODING answers.
+	Encoding func(o Object) string
+	// Free frees the memory outside the record. It is nil if FreeSome does that too.
+	Free func(o Object)
+	// Effort estimates how many blocks Free frees. It and FreeSome are nil for strings.
+	Effort func(o Object) int
+	// FreeSome frees about n blocks of a value that no record holds any more, and returns
+	// the word of what is left of it.
+	FreeSome func(h *offheap.Heap, kind dict.Kind, word uint64, n int) (rest uint64, done bool)
+	// Outside is the number of bytes outside the record.
+	Outside func(o Object) int
+	// Copy makes a deep copy of o in heap h and writes it to dst, the value part of a new
+	// record of the same kind and shape.
+	Copy func(h *offheap.Heap, dst []byte, o Object)
+	// Defrag does the work of Object.Defrag for all blocks but the one that the record's
+	// word names. A cursor must hold no Ref, and may stem from another value of any type.
+	// It is nil for strings.
+	Defrag func(m *offheap.Mover, o Object, cursor any) (next any)
+	// RDBType is the type byte of the value in an RDB file or DUMP.
+	RDBType func(o Object) byte
+	// AppendRDB appends the value as such a file holds it after its key. Strings
+	// in it are compressed unless p is nil.
+	AppendRDB func(dst []byte, o Object, p *rdb.Packer) []byte
+	// AppendDump, unless nil, replaces AppendRDB in DUMP. It leaves out references to other keys.
+	AppendDump func(dst []byte, o Object, p *rdb.Packer) []byte
+	// AppendCommands appends the commands that make key hold the value, for an
+	// append-only file without an RDB base.
+	AppendCommands func(dst []byte, key []byte, o Object) []byte
+	// Digest passes the value's parts to d.
+	Digest func(d Digester, o Object)
+	// Tags returns the hashes by which the keyspace can find the key. See HasTags.
+	Tags func(o Object) []uint64
+	// Elements is set for types whose large values are saved incrementally, in any order.
+	Elements *Elements
+	// Freeze is set for types whose values are saved incrementally and in order. The word
+	// of such a value is its first block. Freeze starts saving o, or returns nil if o is
+	// better saved in one go. From then on, the heap's Saving must map that block's
+	// address to the result's State.
+	Freeze func(o Object) Saving
+
+	// Due and Expire are for values of dict.KindTimed, parts of which expire; nil if
+	// the type has none. Due is a time in Unix milliseconds before which no part
+	// does.
+	Due func(o Object) int64
+	// Expire removes about n parts that expire before now, and returns the value's new
+	// kind. It calls gone for each part, with a view that is valid only during the call.
+	// If no part is left, the value may only be freed.
+	Expire func(o Object, now int64, n int, gone func(part []byte)) (kind dict.Kind, left int)
+}
+
+// Elements describes how to save a large value incrementally: first the number of
+// elements, then the elements in any order. A type that uses it must change its tables
+// only through dict's methods, or call Shield first.
+type Elements struct {
+	// Table is the table of the elements of a value; nil if its form has none.
+	Table func(h *offheap.Heap, kind dict.Kind, word uint64) *dict.Dict
+	// AppendRDB appends an element of a value of RDB type typ.
+	AppendRDB func(dst []byte, h *offheap.Heap, r offheap.Ref, typ byte, p *rdb.Packer) []byte
+	// AppendCommands appends commands that add some elements to the value of key.
+	AppendCommands func(dst, key []byte, h *offheap.Heap, refs []offheap.Ref) []byte
+}
+
+// Saving is a large value as it was when frozen. It is saved incrementally while the
+// value keeps changing. Its methods take the heap of the value's current owner.
+type Saving interface {
+	// State is what the heap's Saving answers.
+	State() any
+	// TakeRDB copies about the next n bytes of the value's RDB form, and reports whether
+	// it reached the end.
+	TakeRDB(h *offheap.Heap, n int) (done bool)
+	// AppendRDB appends what TakeRDB has copied, as the file has it. The value need
+	// not be held for it.
+	AppendRDB(dst []byte, p *rdb.Packer) []byte
+	// TakeCommands and AppendCommands are the same for the commands that make key
+	// hold the value. The key is kept until AppendCommands returns.
+	TakeCommands(key []byte, h *offheap.Heap, n int) (done bool)
+	AppendCommands(dst, key []byte) []byte
+	// Skip advances by about n parts without saving them.
+	Skip(h *offheap.Heap, n int) (done bool)
+	// Gone reports whether the value has abandoned its structure. Only the frozen state
+	// then remains to be saved, and the saver frees it.
+	Gone() bool
+}
+
+// FreezeFrom is the minimum size in bytes at which values that have Freeze are saved
+// incrementally.
+const FreezeFrom = 32 << 10
+
+// Table is the table of o's elements; nil if it has none.
+func (o Object) Table() *dict.Dict {
+	if o.Rec.Kind() <= dict.KindBlob {
+		return nil
+	}
+	e := o.Class().Elements
+	if e == nil {
+		return nil
+	}
+	return e.Table(o.Heap, o.Rec.Kind(), o.Rec.Word())
+}
+
+var classes [32]*Class
+
+// Kinds of the types whose values lie outside of their records. Which structure a
+// kind stands for is its type's business.
+const (
+	KindListPack dict.Kind = dict.KindOther + iota
+	KindList
+	KindHashPack
+	KindHash
+	KindSetInts
+	KindSetPack
+	KindSet
+	KindZSetPack
+	KindZSet
+	KindStream
+
+	KindJSON // the first module type
+	KindSeries
+	KindSketch // all probabilistic types; their blocks say which
+	KindVectorSet
+	KindSuggestions // the last module type
+
+	KindHashTimed = dict.KindTimed // a KindHash with fields that expire
+)
+
+// HasTags reports whether the class of a kind has Tags.
+func HasTags(kind dict.Kind) bool { return kind == KindSeries }
+
+// Register names the class of kinds; it is for init functions of types.
+func Register(c *Class, kinds ...dict.Kind) {
+	if c.Free == nil {
+		c.Free = func(o Object) { Discard(o.Heap, o.Rec.Kind(), o.Rec.Word()) }
+	}
+	for _, k := range kinds {
+		classes[k] = c
+	}
+}
+
+// Class is the class of o's value.
+func (o Object) Class() *Class { return classes[o.Rec.Kind()] }
+
+// FreeSome frees about n blocks of a value that no record holds any more: see
+// Class.FreeSome.
+func FreeSome(h *offheap.Heap, kind dict.Kind, word uint64, n int) (rest uint64, done bool) {
+	return classes[kind].FreeSome(h, kind, word, n)
+}
+
+// Discard frees a value that no record holds.
+func Discard(h *offheap.Heap, kind dict.Kind, word uint64) {
+	for done := false; !done; {
+		word, done = FreeSome(h, kind, word, 1<<30)
+	}
+}

@@ -1,0 +1,210 @@
+// Package bigbuf keeps large buffers outside the Go heap, where they cause no garbage
+// collection and take no memory before they are written. Where the system maps none (anywhere
+// but on Linux, or at a limit) the Go heap stands in.
+//
+//   - [Alloc] and [Free]: a buffer with one owner.
+//   - [Arena]: room to append to that never has to move.
+//   - [Shared]: bytes that several owners read.
+//
+// Fresh pages cost several times as much as the copy that fills them, so freed buffers wait in
+// a bounded pool until [Trim] finds them idle. No view may outlive its buffer. Builds with
+// -tags invariants overwrite what is freed, so that such a view shows.
+package bigbuf
+
+import (
+	"math/bits"
+	"os"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"unsafe"
+
+	"sigrun/internal/base/invariant"
+)
+
+// Min is the smallest capacity of a buffer, in bytes.
+const Min = 64 << 10
+
+// The pool keeps mappings that hold up to keptEach bytes of memory, and keptAll bytes in all.
+const (
+	keptEach = 32 << 20
+	keptAll  = 64 << 20
+)
+
+// A process that is short of memory keeps less than keptEach and keptAll. 0 means that it is not.
+var arenaLimit, idleLimit atomic.Int64
+
+// LimitUnused lowers how many bytes each arena, and all freed buffers together, may keep for
+// their next use. The limits hold for the whole process; 0 lifts one.
+func LimitUnused(eachArena, allFreed int64) {
+	arenaLimit.Store(eachArena)
+	idleLimit.Store(allFreed)
+}
+
+func limited(usual int, limit *atomic.Int64) int {
+	if n := limit.Load(); n > 0 && n < int64(usual) {
+		return int(n)
+	}
+	return usual
+}
+
+// Discard gives back the whole pages within b, whose contents are undefined afterwards.
+func Discard(b []byte) {
+	page := os.Getpagesize()
+	skip := int(-uintptr(unsafe.Pointer(unsafe.SliceData(b))) % uintptr(page))
+	if size := (len(b) - skip) / page * page; size > 0 {
+		dropPages(b[skip:][:size])
+	}
+}
+
+// mapping is a range of addresses in the pool.
+type mapping struct {
+	b     []byte
+	used  int  // how many bytes at its front may hold memory
+	stale bool // the last Trim saw it already
+}
+
+// pool knows all mappings of the process.
+type pool struct {
+	mu    sync.Mutex
+	taken map[*byte]int // the sizes of those in use, by address
+	idle  []mapping     // in the order in which they were freed
+	kept  int           // the sum of their used
+}
+
+var mappings = pool{taken: map[*byte]int{}}
+
+// take returns a mapping of size bytes: the one that was freed last, as it may still be in the
+// CPU's cache, or else one that create returns. b is nil if there is none.
+func (p *pool) take(size int, create func(size int) []byte) (m mapping) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for i := len(p.idle) - 1; i >= 0 && m.b == nil; i-- {
+		if len(p.idle[i].b) == size {
+			m = p.idle[i]
+			p.idle, p.kept = slices.Delete(p.idle, i, i+1), p.kept-m.used
+		}
+	}
+	if m.b == nil {
+		m.b = create(size)
+	}
+	if m.b != nil {
+		p.taken[&m.b[0]] = size
+	}
+	return m
+}
+
+// put takes back the mapping that begins where b does, if there is one.
+func (p *pool) put(b []byte, used int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	at := unsafe.SliceData(b)
+	size, ok := p.taken[at]
+	if !ok {
+		twice := slices.ContainsFunc(p.idle, func(m mapping) bool { return &m.b[0] == at })
+		invariant.Assert(!twice, "bigbuf: a buffer freed twice")
+		return
+	}
+	invariant.Assert(cap(b) == size, "bigbuf: a part of a buffer freed")
+	delete(p.taken, at)
+	m := mapping{b: b[:size], used: max(used, Min)}
+	if m.used > limited(keptEach, &idleLimit) {
+		go unmapPages(m.b, m.used) // half a gigabyte takes some 40 ms
+		return
+	}
+	if invariant.Enabled {
+		for i := range b {
+			b[i] = 0xdb
+		}
+	}
+	p.idle, p.kept = append(p.idle, m), p.kept+m.used
+	p.dropWhile(func(mapping) bool { return p.kept > limited(keptAll, &idleLimit) })
+}
+
+// dropWhile unmaps the oldest idle mappings as long as f says so. p is locked.
+func (p *pool) dropWhile(f func(m mapping) bool) {
+	n := 0
+	for ; n < len(p.idle) && f(p.idle[n]); n++ {
+		p.kept -= p.idle[n].used
+		go unmapPages(p.idle[n].b, p.idle[n].used)
+	}
+	p.idle = slices.Delete(p.idle, 0, n)
+}
+
+// Trim gives back to the system what has been idle since the last call. Call it about once a
+// second, or twice in a row to empty the pool.
+func Trim() {
+	p := &mappings
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.dropWhile(func(m mapping) bool { return m.stale })
+	for i := range p.idle {
+		p.idle[i].stale = true
+	}
+}
+
+// InUse is the number of mapped buffers and arenas that have not been freed.
+func InUse() int {
+	mappings.mu.Lock()
+	defer mappings.mu.Unlock()
+	return len(mappings.taken)
+}
+
+// capacity rounds n up, to a power of two if the pool keeps such buffers.
+func capacity(n int) int {
+	if n > keptEach {
+		return roundUp(n)
+	}
+	return 1 << bits.Len(uint(max(n, Min)-1))
+}
+
+// roundUp rounds n up to a multiple of Min, and so of every page size.
+func roundUp(n int) int { return (n + Min - 1) &^ (Min - 1) }
+
+// Alloc returns an empty buffer for at least n bytes. Its owner must Free it, and must not
+// append beyond its capacity.
+func Alloc(n int) []byte {
+	if m := mappings.take(capacity(n), mapPages); m.b != nil {
+		return m.b[:0]
+	}
+	return make([]byte, 0, max(n, Min))
+}
+
+// Free gives back a buffer of Alloc or Grow, whatever its length. It ignores slices of the Go
+// heap.
+func Free(b []byte) {
+	if cap(b) >= Min {
+		mappings.put(b, cap(b))
+	}
+}
+
+// Grow returns a buffer with the bytes of b and room for at least n bytes in all. It takes over
+// b as Free does.
+func Grow(b []byte, n int) []byte {
+	if n <= cap(b) {
+		return b
+	}
+	if n > keptEach {
+		if grown := mappings.remap(b, capacity(n)); grown != nil {
+			return grown[:len(b)]
+		}
+	}
+	grown := append(Alloc(n), b...)
+	Free(b)
+	return grown
+}
+
+// remap moves the pages of b to a mapping of size bytes; nil if that cannot be done.
+func (p *pool) remap(b []byte, size int) (grown []byte) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	at := unsafe.SliceData(b)
+	if old, ok := p.taken[at]; ok {
+		grown = remapPages(b[:old], size)
+	}
+	if grown != nil {
+		delete(p.taken, at)
+		p.taken[&grown[0]] = size
+	}
+	return grown
+}

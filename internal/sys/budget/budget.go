@@ -1,0 +1,271 @@
+// Package budget limits the memory and the work of one command.
+//
+// A short request to a module can ask for a lot: a path with a billion matches, a filter of
+// many gigabytes, a reply with a bucket for each millisecond of a year. So code that allocates
+// or loops out of proportion to its request charges a Budget, and stops when that is spent.
+//
+//   - Memory comes from a Pool that all commands share, because they run at the same time.
+//     Take is for temporary memory on the Go heap, Keep for data that outlives the command.
+//     Both come before the allocation. Small amounts are always granted, at no cost.
+//   - Work is counted in steps of roughly ten nanoseconds, so that a command has the same
+//     outcome on a busy machine as on an idle one. A pass over stored data is in proportion
+//     however long it takes, and Allow adds its steps. A search has a deadline instead.
+//
+// The first refusal is final: all later charges fail too, and Err says why. Deep code can
+// therefore just return early, and the handler asks Err once. A write charges everything
+// before its first change, so that a refusal leaves nothing half done.
+//
+// The zero Budget and a nil *Budget grant everything. Commands from a primary or an AOF get
+// such a budget, because a server has accepted them before.
+package budget
+
+import (
+	"errors"
+	"math"
+	"math/bits"
+
+	"sigrun/internal/sys/offheap"
+)
+
+// Why a budget is spent. The texts are the replies to the client.
+var (
+	ErrMemory   = errors.New("OOM command not allowed when it needs more memory than the server can spare.")
+	ErrWork     = errors.New("ERR command needs more steps than 'command-work-limit' allows")
+	ErrDeadline = errors.New("Timeout limit was reached")
+)
+
+const (
+	// freeBytes is what a command gets without asking the pool, however full the server is.
+	// It is also the unit in which it asks for more.
+	freeBytes = 512 << 10
+	// freeDataBytes is the most stored data that those bytes cover at once.
+	freeDataBytes = 16 << 10
+	// garbageFactor is the resident memory that a live byte on the Go heap costs: the heap
+	// doubles between two collections.
+	garbageFactor = 2
+	// pollSteps is how many steps pass between two looks at a deadline.
+	pollSteps = 1024
+	// huge is more bytes or steps than any budget has. Sums of a few such amounts do not overflow.
+	huge = math.MaxInt64 >> 4
+)
+
+// Budget is what one command may still use. It is not safe for concurrent use.
+type Budget struct {
+	pool *Pool // nil if memory has no limit
+	used int64 // resident bytes that were charged
+	held int64 // bytes reserved in the pool
+	need int64 // see Need
+
+	batch   *Tally // the data of the transaction or script, or nil for a single command
+	shrinks bool   // the command is a write that adds no data
+
+	steps    int64 // done so far
+	stepsDue int64 // the count at which Work has to look at the limit or the deadline
+	maxSteps int64 // 0 for no limit
+	expired  func() bool
+
+	err error
+}
+
+// Steps returns a budget that limits only work, to n steps.
+func Steps(n int64) *Budget { return &Budget{maxSteps: n} }
+
+// Tally adds up the small amounts that the commands of one transaction or script get without
+// asking the pool. Nothing else would stop them, for maxmemory is not checked in between.
+type Tally struct{ bytes int64 }
+
+// Add counts n more bytes.
+func (t *Tally) Add(n int) { t.bytes = min(t.bytes+clamp(n), huge) }
+
+// Due reports whether the amounts are so large together that the pool has to be asked.
+func (t *Tally) Due() bool { return t.bytes > freeBytes }
+
+// Reset starts again from zero.
+func (t *Tally) Reset() { t.bytes = 0 }
+
+// CountDataIn makes the command one of a transaction or script, whose new data adds up in t.
+func (b *Budget) CountDataIn(t *Tally) { b.batch = t }
+
+// SetShrinking marks the command as a write that adds no data, such as a delete. It gets its
+// temporary memory even far above maxmemory, because it is the way back.
+func (b *Budget) SetShrinking() { b.shrinks = true }
+
+// Deny spends the budget for lack of memory, unless it is spent already.
+func (b *Budget) Deny() {
+	if b.err == nil {
+		b.refuse(ErrMemory)
+	}
+}
+
+// Close returns the budget's memory to the pool, and leaves the zero Budget.
+func (b *Budget) Close() {
+	if b.held > 0 {
+		b.pool.release(b.held)
+	}
+	*b = Budget{}
+}
+
+// Err returns nil, or the reason for the first refusal.
+func (b *Budget) Err() error {
+	if b == nil {
+		return nil
+	}
+	return b.err
+}
+
+// Spent reports whether a charge was refused.
+func (b *Budget) Spent() bool { return b != nil && b.err != nil }
+
+// Need is how many bytes the command would have had in all, if the refused charge was one for
+// stored data. Otherwise it is 0.
+func (b *Budget) Need() int64 { return b.need }
+
+func (b *Budget) refuse(why error) bool {
+	b.err, b.stepsDue = why, 0
+	return false
+}
+
+// Take charges n bytes of temporary memory on the Go heap, and reports whether the command may
+// allocate them.
+func (b *Budget) Take(n int) bool { return b.charge(garbageFactor*clamp(n), false) }
+
+// TakeMapped is Take for memory outside the Go heap, which leaves no garbage.
+func (b *Budget) TakeMapped(n int) bool { return b.charge(clamp(n), false) }
+
+// Release takes back n bytes that Take has charged and that are garbage now.
+func (b *Budget) Release(n int) {
+	if b != nil && b.pool != nil {
+		b.used = max(b.used-garbageFactor*clamp(n), 0)
+	}
+}
+
+// Keep charges n bytes by which the stored data will grow, and reports whether it may.
+func (b *Budget) Keep(n int) bool { return b.charge(clamp(n), true) }
+
+func (b *Budget) charge(n int64, lasting bool) bool {
+	if b == nil {
+		return true
+	}
+	if b.err != nil || b.pool == nil {
+		return b.err == nil
+	}
+	free := int64(freeBytes)
+	tallied := lasting && n > 0 && b.batch != nil
+	if lasting && n > freeDataBytes || tallied && b.batch.Due() {
+		free = 0
+	}
+	if missing := b.used + n - b.held - free; missing > 0 {
+		missing = max(missing, freeBytes)
+		if !b.pool.reserve(missing, b.room(lasting)) {
+			if lasting {
+				b.need = b.used + n
+			}
+			return b.refuse(ErrMemory)
+		}
+		b.held += missing
+		if tallied {
+			b.batch.Reset()
+		}
+	} else if tallied {
+		b.batch.Add(int(n))
+	}
+	b.used += n
+	return true
+}
+
+// room is how many bytes the running commands may hold together after a charge of this one.
+func (b *Budget) room(lasting bool) int64 {
+	usage := b.pool.Usage()
+	onlyToFreeMemory := b.shrinks && !lasting
+	if onlyToFreeMemory {
+		return usage.roomToShrink()
+	}
+	freeRoomIsClaimed := lasting && b.pool.Claimed != nil && b.pool.Claimed()
+	if freeRoomIsClaimed {
+		usage.Used = max(usage.Used, usage.MaxMemory)
+	}
+	return usage.room(lasting)
+}
+
+// Work charges n steps, and reports whether the command may do them.
+func (b *Budget) Work(n int) bool {
+	if b == nil {
+		return true
+	}
+	b.steps += clamp(n)
+	return b.steps < b.stepsDue || b.Check()
+}
+
+// Check reports whether the command may go on. It looks at the deadline at once, so it suits
+// a large piece of work whose steps nobody has counted.
+func (b *Budget) Check() bool {
+	if b == nil {
+		return true
+	}
+	b.steps = min(b.steps, huge)
+	switch {
+	case b.err != nil:
+		return false
+	case b.expired != nil && b.expired():
+		return b.refuse(ErrDeadline)
+	case b.expired != nil:
+		b.stepsDue = b.steps + pollSteps
+	case b.maxSteps == 0:
+		b.stepsDue = huge
+	case b.steps > b.maxSteps || b.steps == huge:
+		return b.refuse(ErrWork)
+	default:
+		b.stepsDue = b.maxSteps
+	}
+	return true
+}
+
+// Allow raises the limit by n steps, for work in proportion to stored data or to the request.
+func (b *Budget) Allow(n int) {
+	if b != nil && b.maxSteps > 0 {
+		b.maxSteps = min(b.maxSteps+clamp(n), huge)
+	}
+}
+
+// SetDeadline limits work by time instead of steps: it ends with ErrDeadline once expired
+// returns true. A new deadline forgives an earlier one, so that a search can still write what
+// it has found.
+func (b *Budget) SetDeadline(expired func() bool) {
+	if errors.Is(b.err, ErrDeadline) {
+		b.err = nil
+	}
+	b.expired = expired
+	if b.err == nil {
+		b.stepsDue = b.steps + pollSteps
+	}
+}
+
+// clamp treats a negative amount as one that has overflowed.
+func clamp(n int) int64 { return int64(min(uint64(n), huge)) }
+
+// Product multiplies sizes or counts that a client has chosen. Instead of overflowing, the
+// result stops at an amount that no limited budget grants.
+func Product[N ~int | ~int64 | ~uint32 | ~uint64](factors ...N) int {
+	product := uint64(1)
+	for _, f := range factors {
+		high, low := bits.Mul64(product, uint64(f))
+		product = min(low, huge)
+		if high != 0 {
+			product = huge
+		}
+	}
+	return int(min(product, math.MaxInt))
+}
+
+// Grow is slices.Grow for temporary memory that b has to grant. If it does not, s stays as it is.
+func Grow[T any](b *Budget, s []T, n int) (_ []T, ok bool) {
+	if n <= cap(s)-len(s) {
+		return s, true
+	}
+	size, room := offheap.SizeOf[T](), max(len(s)+n, cap(s)+cap(s)/2, 16)
+	if !b.Take(Product(room, size)) {
+		return s, false
+	}
+	b.Release(cap(s) * size)
+	return append(make([]T, 0, room), s...), true
+}

@@ -1,0 +1,134 @@
+package thread
+
+import (
+	"sync/atomic"
+	"time"
+
+	"sigrun/internal/base/clock"
+)
+
+// Pacer lets background work give way to the event loops without starving.
+//
+// A thread that yields or has a low priority gives way to every busy process of its
+// scheduling group, and then hardly runs. So a Pacer keeps an account: work earns credit, and
+// the time lost by yielding uses it up. When the credit is gone the work insists on its fair
+// share for a while: it runs at normal priority and does not yield.
+//
+// The zero value is ready. Only Hurry may be called concurrently with other methods.
+type Pacer struct {
+	hurried atomic.Bool
+	low     bool // the work is on a thread that has stepped back
+
+	// Monotonic nanoseconds.
+	resumed int64 // when the last yield returned
+	debt    int64 // time lost and not yet earned
+	until   int64 // the work insists until then
+	spell   int64 // how long it insisted last time
+}
+
+const (
+	// lostPerWorked sets the minimum pace: a quarter of a core.
+	lostPerWorked = 3
+	// maxDebt is more than the time slice of a process that merely passes by.
+	maxDebt = int64(8 * time.Millisecond)
+	// The first spell is short, because the cause may be gone at once. Spells that follow
+	// each other closely grow, because each attempt to give way loses a time slice.
+	firstSpell  = int64(20 * time.Millisecond)
+	spellGrowth = 8
+	maxSpell    = int64(time.Second)
+)
+
+// Hurry ends all giving way, for good: somebody waits for the work.
+func (p *Pacer) Hurry() { p.hurried.Store(true) }
+
+// GivesWay reports whether the work can afford to let others go first now.
+func (p *Pacer) GivesWay() bool { return !p.hurried.Load() && clock.Real.Mono() >= p.until }
+
+// Yield lets other threads have the core if the work can afford it. Call it after each
+// slice of some ten microseconds, with no lock held.
+func (p *Pacer) Yield() {
+	if p.GivesWay() {
+		began := clock.Real.Mono()
+		Yield()
+		p.account(began, clock.Real.Mono())
+	}
+}
+
+// account books a yield that lasted from began to now.
+func (p *Pacer) account(began, now int64) {
+	worked := began - max(p.resumed, p.until)
+	p.debt = max(p.debt-lostPerWorked*worked, 0) + now - began
+	p.resumed = now
+	if p.debt <= maxDebt {
+		return
+	}
+	if began-p.until > firstSpell {
+		p.spell = 0
+	}
+	p.spell = min(max(p.spell*spellGrowth, firstSpell), maxSpell)
+	p.until, p.debt = now+p.spell, maxDebt*3/4
+	noteCrowded(now)
+}
+
+// Run calls step until it returns false, and yields in between. The steps run one after the
+// other, at low priority while the work gives way. A thread cannot get its priority back, so
+// they may run on different goroutines. A step may call Run.
+func (p *Pacer) Run(step func() (more bool)) {
+	more := true
+	steps := func() {
+		for more && p.GivesWay() == p.low {
+			more = step()
+			p.Yield()
+		}
+	}
+	for steps(); more; steps() {
+		p.low = !p.low
+		elsewhere(func() {
+			if p.low {
+				stepBack(patient)
+			}
+			steps()
+		})
+		p.low = !p.low
+	}
+}
+
+// elsewhere calls f on a new goroutine and waits for it.
+func elsewhere(f func()) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		f()
+	}()
+	<-done
+}
+
+// crowdedUntil is the monotonic time until which single calls keep their priority, because
+// a thread has starved. Unlike the steps of a Pacer they cannot change their mind halfway.
+var crowdedUntil atomic.Int64
+
+func noteCrowded(now int64) { crowdedUntil.Store(now + 2*maxSpell) }
+
+// Aside calls f at low priority, unless such threads have starved lately, and waits for it.
+func Aside(f func()) { aside(patient, f) }
+
+// Briefly is Aside, at a still lower priority, for a call that computes for a millisecond or
+// two and waits for no device. If it takes much longer, it has starved.
+func Briefly(f func()) {
+	began := clock.Real.Mono()
+	aside(veryPatient, f)
+	if now := clock.Real.Mono(); now-began > firstSpell {
+		noteCrowded(now)
+	}
+}
+
+func aside(niceness int, f func()) {
+	if clock.Real.Mono() < crowdedUntil.Load() {
+		f()
+		return
+	}
+	elsewhere(func() {
+		stepBack(niceness)
+		f()
+	})
+}

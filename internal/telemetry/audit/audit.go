@@ -1,0 +1,237 @@
+// Package audit records who did what, and what was refused, as JSON lines in a file.
+//
+// Callers append a line to a bounded buffer and never wait; a goroutine writes the
+// buffer out. If the disk is slow, full or broken, lines are dropped and counted. The
+// next line that gets through reports how many. Refusals have a limit, and those beyond it
+// are only counted.
+package audit
+
+import (
+	"fmt"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/vfs"
+)
+
+// Event is one audit record.
+type Event struct {
+	Time   int64  // Unix microseconds
+	Kind   string // one of auth, denied, admin, write, read
+	Result string // "ok", or the code of the error
+	User   string
+	As     string // who the client wanted to be, if it was refused
+	Client uint64 // id
+	Addr   string
+	Name   string // that the client gave itself
+	DB     int
+	Cmd    string
+	Keys   [][]byte
+	Args   [][]byte // without secrets; nil: not told
+}
+
+// The most that is told of an event.
+const (
+	maxList = 16  // keys, arguments
+	maxText = 128 // bytes of a text
+)
+
+// Log is an open audit file. It is safe for concurrent use.
+type Log struct {
+	file     vfs.File
+	most     int // bytes in waiting
+	kick     chan struct{}
+	done     chan struct{}
+	dropped  atomic.Int64 // since the start
+	written  atomic.Int64
+	refusals logs.Limiter[source]
+
+	mu      sync.Mutex
+	waiting []byte
+	lines   int // of events in waiting
+	closed  bool
+}
+
+// perm lets nobody else read what users did.
+const perm = 0o600
+
+// Open opens or creates the file at path for appending. most limits the bytes that may
+// be queued.
+func Open(fs vfs.FS, path string, most int) (*Log, error) {
+	f, err := vfs.OpenAppend(fs, path, perm)
+	if err != nil {
+		return nil, fmt.Errorf("audit file %s: %w", path, err)
+	}
+	l := &Log{file: f, most: most, kick: make(chan struct{}, 1), done: make(chan struct{})}
+	l.refusals = logs.Limiter[source]{Clock: clock.Real, PerSource: refusalsPerSource, Total: refusalsInAll}
+	l.refusals.Report = l.addSuppressed
+	go l.write()
+	return l, nil
+}
+
+// Counts returns how many events were written and how many were dropped.
+func (l *Log) Counts() (written, dropped int64) { return l.written.Load(), l.dropped.Load() }
+
+// Add records an event. It retains nothing that e refers to.
+func (l *Log) Add(e *Event) { l.addLine(e.append, 1) }
+
+// addLine queues the JSON object that appendTo appends, which counts as so many events.
+func (l *Log) addLine(appendTo func([]byte) []byte, events int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.closed || len(l.waiting) >= l.most {
+		l.dropped.Add(1)
+		return
+	}
+	l.waiting = append(appendTo(l.waiting), '\n')
+	l.lines += events
+	select {
+	case l.kick <- struct{}{}:
+	default: // it is about to
+	}
+}
+
+// Close writes the queued events and closes the file.
+func (l *Log) Close() error {
+	l.refusals.Flush()
+	l.mu.Lock()
+	closed := l.closed
+	l.closed = true
+	l.mu.Unlock()
+	if !closed {
+		close(l.kick)
+	}
+	<-l.done
+	return nil
+}
+
+// write writes queued events until the audit file is closed.
+func (l *Log) write() {
+	defer close(l.done)
+	w := writer{log: l}
+	for range l.kick {
+		w.round()
+	}
+	w.round()
+	_ = l.file.Close() // nothing is promised: who reads it sees what is there
+}
+
+// writer is the state of the goroutine that writes.
+type writer struct {
+	log   *Log
+	spare []byte // to take turns with Log.waiting
+	torn  bool   // the file ends in the middle of a line
+	told  int64  // dropped lines that the file tells of
+}
+
+func (w *writer) round() {
+	l := w.log
+	l.mu.Lock()
+	lines, n := l.waiting, l.lines
+	l.waiting, l.lines = w.spare[:0], 0
+	l.mu.Unlock()
+	w.spare = lines
+	if len(lines) == 0 {
+		return
+	}
+	dropped := l.dropped.Load()
+	var head []byte
+	if w.torn {
+		head = append(head, '\n')
+	}
+	if dropped > w.told {
+		head = strconv.AppendInt(append(head, `{"event":"dropped","lines":`...), dropped-w.told, 10)
+		head = append(head, "}\n"...)
+	}
+	if len(head) > 0 {
+		if k, err := l.file.Write(head); err != nil {
+			w.torn = w.torn || k > 0
+			l.dropped.Add(int64(n))
+			return
+		}
+		w.told, w.torn = dropped, false
+	}
+	if k, err := l.file.Write(lines); err != nil {
+		w.torn = k > 0 && lines[k-1] != '\n'
+		whole := min(count(lines[:k]), n)
+		l.dropped.Add(int64(n - whole))
+		l.written.Add(int64(whole))
+		return
+	}
+	l.written.Add(int64(n))
+}
+
+// count is the number of whole lines.
+func count(b []byte) (n int) {
+	for _, c := range b {
+		if c == '\n' {
+			n++
+		}
+	}
+	return n
+}
+
+// appendTime begins a JSON object with a time, given in Unix microseconds.
+func appendTime(b []byte, micros int64) []byte {
+	b = append(b, `{"time":"`...)
+	b = time.UnixMicro(micros).UTC().AppendFormat(b, "2006-01-02T15:04:05.000000Z")
+	return append(b, '"')
+}
+
+// append appends the event as a JSON object.
+func (e *Event) append(b []byte) []byte {
+	b = appendTime(b, e.Time)
+	b = field(b, "event", e.Kind)
+	b = field(b, "result", e.Result)
+	b = field(b, "user", e.User)
+	if e.As != "" {
+		b = field(b, "as", e.As)
+	}
+	b = strconv.AppendUint(append(b, `,"client":`...), e.Client, 10)
+	b = field(b, "addr", e.Addr)
+	if e.Name != "" {
+		b = field(b, "name", e.Name)
+	}
+	b = strconv.AppendInt(append(b, `,"db":`...), int64(e.DB), 10)
+	b = field(b, "cmd", e.Cmd)
+	b = list(b, "keys", e.Keys)
+	b = list(b, "args", e.Args)
+	return append(b, '}')
+}
+
+func field(b []byte, name, value string) []byte {
+	b = append(append(append(b, `,"`...), name...), `":`...)
+	return text(b, []byte(value))
+}
+
+func list(b []byte, name string, all [][]byte) []byte {
+	if len(all) == 0 {
+		return b
+	}
+	b = append(append(append(b, `,"`...), name...), `":[`...)
+	for i, item := range all[:min(len(all), maxList)] {
+		if i > 0 {
+			b = append(b, ',')
+		}
+		b = text(b, item)
+	}
+	b = append(b, ']')
+	if left := len(all) - maxList; left > 0 {
+		b = append(append(append(b, `,"more_`...), name...), `":`...)
+		b = strconv.AppendInt(b, int64(left), 10)
+	}
+	return b
+}
+
+// text appends a JSON string of at most maxText bytes.
+func text(b, s []byte) []byte {
+	b = logs.AppendJSON(append(b, '"'), string(s[:min(len(s), maxText)]))
+	if len(s) > maxText {
+		b = append(b, "..."...)
+	}
+	return append(b, '"')
+}

@@ -1,0 +1,193 @@
+package hotkeys_test
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"sigrun/internal/base/rng"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/telemetry/hotkeys"
+	"sigrun/internal/testkit"
+)
+
+// TestSketch compares with counts of every key: what has more than its share is
+// there, and its true weight lies within the bounds that are told.
+func TestSketch(t *testing.T) {
+	const seed, keys, n, t0 = 11, 5000, 40_000, int64(1_700_000_000_000)
+	r := rng.New(seed)
+	var s hotkeys.Sketch
+	truth := map[string]uint64{}
+	for i := range n {
+		id := r.Uint64n(keys)
+		if r.Uint64n(2) == 0 {
+			id = r.Uint64n(8) // half of all is for eight keys
+		}
+		key := fmt.Appendf(nil, "key:%d", id)
+		u := hotkeys.Sample{DB: int(id % 2), Hash: keyspace.KeyOf(key).Hash, Key: key, Weight: 1 + r.Uint64n(3), Write: id == 0}
+		s.Add(&u, t0+int64(i/1000))
+		truth[string(key)] += u.Weight
+		clear(key) // it was only lent
+	}
+	tops, over := hotkeys.Merge(t0+100, &s)
+	if over != 100 {
+		t.Errorf("seed %d: gathered over %d ms", seed, over)
+	}
+	heaviest := slices.SortedFunc(maps.Keys(truth), func(a, b string) int { return int(truth[b]) - int(truth[a]) })
+	for _, key := range heaviest[:8] {
+		i := slices.IndexFunc(tops, func(x hotkeys.Top) bool { return string(x.Key) == key })
+		if i < 0 || i >= 8 {
+			t.Fatalf("seed %d: %s with weight %d is at %d", seed, key, truth[key], i)
+		}
+		x := tops[i]
+		if w := truth[key]; x.Weight < w || x.Weight-x.Error > w {
+			t.Errorf("seed %d: %s has weight %d, told is %d with error %d", seed, key, w, x.Weight, x.Error)
+		}
+		if (key == "key:0") != (x.Writes > 0) || x.Writes > x.Weight || fmt.Sprint(x.DB) != fmt.Sprint((key[4]-'0')%2) {
+			t.Errorf("seed %d: %s is %+v", seed, key, x)
+		}
+	}
+}
+
+func TestSketchForgets(t *testing.T) {
+	var s hotkeys.Sketch
+	add := func(key string, now int64) {
+		s.Add(&hotkeys.Sample{Hash: keyspace.KeyOf([]byte(key)).Hash, Key: []byte(key), Weight: 1}, now)
+	}
+	has := func(now int64) (all []string) {
+		tops, _ := hotkeys.Merge(now, &s)
+		for _, x := range tops {
+			all = append(all, string(x.Key))
+		}
+		slices.Sort(all)
+		return all
+	}
+	const t0 = int64(1_700_000_000_000)
+	add("a", t0)
+	add("b", t0+61_000)
+	if got := has(t0 + 61_000); !slices.Equal(got, []string{"a", "b"}) {
+		t.Errorf("a minute later there are %q", got)
+	}
+	add("c", t0+122_000)
+	if got := has(t0 + 122_000); !slices.Equal(got, []string{"b", "c"}) {
+		t.Errorf("two minutes later there are %q", got)
+	}
+	if got := has(t0 + 400_000); len(got) != 0 {
+		t.Errorf("long after there are %q", got)
+	}
+	add("d", t0) // the clock was set back
+	if got := has(t0); !slices.Equal(got, []string{"d"}) {
+		t.Errorf("after a step back there are %q", got)
+	}
+	long := strings.Repeat("x", 100_000)
+	add(long, t0)
+	if tops, _ := hotkeys.Merge(t0, &s); len(tops[1].Key) > 1000 || !tops[1].Cut {
+		t.Errorf("of a long key %d bytes are kept, cut: %v", len(tops[1].Key), tops[1].Cut)
+	}
+	if s.Reset(); len(has(t0)) != 0 {
+		t.Error("a reset forgets nothing")
+	}
+}
+
+// TestAddAllocatesNothing once keys have their room.
+func TestAddAllocatesNothing(t *testing.T) {
+	var s hotkeys.Sketch
+	keys := make([][]byte, 200)
+	for i := range keys {
+		keys[i] = fmt.Appendf(nil, "some key %03d", i)
+	}
+	i := 0
+	add := func() {
+		k := keys[i%len(keys)]
+		s.Add(&hotkeys.Sample{Hash: uint64(i % len(keys)), Key: k, Weight: 1}, 5)
+		i++
+	}
+	for range 1000 {
+		add()
+	}
+	if n := testing.AllocsPerRun(1000, add); n != 0 {
+		t.Errorf("a sample allocates %v times", n)
+	}
+}
+
+// TestLargest: after one round the largest strings of all databases are known, while
+// others come and go.
+func TestLargest(t *testing.T) {
+	ks, err := keyspace.New(keyspace.Options{Databases: 4})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ks.Close()
+	gate := ks.NewGate()
+	gate.Enter()
+	defer gate.Leave()
+	tx := ks.NewTxn(gate, nil)
+	set := func(db, i, size int) {
+		k := keyspace.KeyOf(fmt.Appendf(nil, "key:%d", i))
+		tx.Select(db)
+		tx.EnterOne(k.Hash)
+		tx.Set(k, make([]byte, size), keyspace.NoExpiry)
+		tx.Leave()
+	}
+	const n = 20_000
+	for i := range n {
+		set(i%3, i, 10+i%100)
+	}
+	for i := range 40 {
+		set(i%3, n+i, 1000+i)
+	}
+	l := hotkeys.NewLargest(func(o value.Object) int { return len(o.Rec.Key()) + o.StringLen() })
+	visited := uint64(0)
+	for i := 0; ; i++ {
+		l.Step(tx, 7)
+		set(3, i%50, 5) // neither large nor for long
+		rounds, seen := l.Rounds()
+		if visited = seen; rounds > 0 {
+			break
+		}
+		if i > 100_000 {
+			t.Fatal("the round never ends")
+		}
+	}
+	if visited < n+40 || visited > n+100 {
+		t.Errorf("%d keys were visited, there are %d and some more", visited, n+40)
+	}
+	found := map[string]hotkeys.Found{}
+	for _, f := range l.All() {
+		found[string(f.Key)] = f
+	}
+	for i := 8; i < 40; i++ { // the 32 largest
+		f, ok := found[fmt.Sprintf("key:%d", n+i)]
+		if !ok || f.Len != 1000+i || f.Type != "string" || f.DB != i%3 {
+			t.Errorf("the string of %d bytes is %+v", 1000+i, f)
+		}
+	}
+}
+
+// TestLargestOfLongKeys: a key of 512 MB was copied ten times a second, and several of
+// the copies were kept.
+func TestLargestOfLongKeys(t *testing.T) {
+	ks, err := keyspace.New(keyspace.Options{Databases: 1})
+	testkit.NoError(t, err)
+	defer ks.Close()
+	gate := ks.NewGate()
+	gate.Enter()
+	defer gate.Leave()
+	tx := ks.NewTxn(gate, nil)
+	k := keyspace.KeyOf(make([]byte, 10<<20))
+	tx.EnterOne(k.Hash)
+	tx.Set(k, []byte("v"), keyspace.NoExpiry)
+	tx.Leave()
+	l := hotkeys.NewLargest(func(o value.Object) int { return len(o.Rec.Key()) })
+	bytes := testkit.Allocated(func() {
+		for rounds := uint64(0); rounds < 3; rounds, _ = l.Rounds() {
+			l.Step(tx, 7)
+		}
+	})
+	if all := l.All(); len(all) != 1 || all[0].Size != 10<<20 || !all[0].Cut() || bytes > 1<<20 {
+		t.Errorf("%d bytes were allocated for %d keys", bytes, len(all))
+	}
+}

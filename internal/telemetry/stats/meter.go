@@ -1,0 +1,164 @@
+package stats
+
+import (
+	"runtime"
+	"runtime/metrics"
+	"sync"
+	"sync/atomic"
+
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/offheap"
+)
+
+// Memory is what the server takes, in bytes.
+type Memory struct {
+	Data     int64  // blocks off the Go heap: keys, values, tables
+	Tables   int64  // the part of Data that is tables
+	Mapped   int64  // what the system provides for Data
+	Clients  int64  // buffers and state of clients, as last measured
+	Search   int64  // definitions, dictionaries and cursors, with the garbage that they allow
+	Scripts  int64  // cached scripts and function libraries
+	Own      int64  // Go objects of the server itself, when it was empty
+	Other    int64  // Go objects beyond these, in use when garbage was last collected
+	Live     int64  // all Go objects that were in use then
+	Heap     int64  // Go objects, garbage among them
+	Runtime  int64  // what the system provides for Go, the heap and all else
+	Resident int64  // what of the process lies in memory
+	Peak     int64  // the largest Used
+	Startup  int64  // Used when the server was empty
+	GCMicros int64  // CPU time of all collections
+	GCCycles uint64 // collections so far
+}
+
+// Used is what is in use, as used_memory counts it.
+func (m Memory) Used() int64 { return m.Data + m.Clients + m.Search + m.Scripts + m.Own + m.Other }
+
+// Provided is what the system provides for what is in use.
+func (m Memory) Provided() int64 { return m.Mapped + m.Runtime }
+
+// Meter measures memory. The data is counted exactly at any time; the Go heap and what
+// the system says are as old as the last Sample. It is safe for concurrent use.
+type Meter struct {
+	ks       *keyspace.Keyspace
+	clients  func() int64
+	resident func() int64
+	scripts  atomic.Int64
+	search   atomic.Int64
+	own      atomic.Int64
+	other    atomic.Int64
+	peak     atomic.Int64
+	startup  atomic.Int64
+
+	mu     sync.Mutex
+	values []metrics.Sample
+	last   Memory
+}
+
+// The places in Meter.values.
+const (
+	liveAt = iota
+	heapAt
+	totalAt
+	releasedAt
+	gcAt
+	cyclesAt
+)
+
+// NewMeter returns a meter of ks and this process, which knows nothing before Begin.
+// clients returns the clients' unshared memory, and resident the process's resident
+// size.
+func NewMeter(ks *keyspace.Keyspace, clients, resident func() int64) *Meter {
+	m := &Meter{ks: ks, clients: clients, resident: resident, values: []metrics.Sample{
+		liveAt:     {Name: "/gc/heap/live:bytes"},
+		heapAt:     {Name: "/memory/classes/heap/objects:bytes"},
+		totalAt:    {Name: "/memory/classes/total:bytes"},
+		releasedAt: {Name: "/memory/classes/heap/released:bytes"},
+		gcAt:       {Name: "/cpu/classes/gc/total:cpu-seconds"},
+		cyclesAt:   {Name: "/gc/cycles/total:gc-cycles"},
+	}}
+	return m
+}
+
+// mostOwn bounds what counts as the server's own, in bytes: it may live in a program
+// that has more.
+const mostOwn = 4 << 20
+
+// Begin measures the empty server: all that it needs for good has been allocated.
+func (m *Meter) Begin() {
+	runtime.GC() // before the first one nobody knows what is in use
+	m.Sample()
+	m.own.Store(min(m.Read().Live, mostOwn))
+	m.Sample()
+	m.startup.Store(m.used())
+}
+
+// Limited is what of the memory in use maxmemory limits: all but Other, for that may be
+// garbage, or what a script holds, and no key that is evicted would make it less. It is
+// cheap enough to be asked for each command.
+func (m *Meter) Limited() int64 {
+	return m.ks.Used() + m.clients() + m.scripts.Load() + m.search.Load() + m.own.Load()
+}
+
+// AddSearch reports by how many bytes search has grown on the Go heap, or shrunk.
+func (m *Meter) AddSearch(bytes int64) { m.search.Add(bytes) }
+
+// SetScripts reports how many bytes cached scripts and function libraries take.
+func (m *Meter) SetScripts(bytes int64) { m.scripts.Store(bytes) }
+
+func (m *Meter) used() int64 { return m.Limited() + m.other.Load() }
+
+// noise is how much more may be in use on the Go heap than is known of, in bytes, before
+// it is told: what is garbage and what is not depends on when it is collected.
+const noise = 2 << 20
+
+// Sample measures what is not counted as it changes.
+func (m *Meter) Sample() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	metrics.Read(m.values)
+	bytes := func(i int) int64 { return int64(m.values[i].Value.Uint64()) }
+	m.last = Memory{
+		Live:     bytes(liveAt),
+		Heap:     bytes(heapAt),
+		Runtime:  bytes(totalAt) - bytes(releasedAt),
+		Resident: m.resident(),
+		GCMicros: int64(1e6 * m.values[gcAt].Value.Float64()),
+		GCCycles: m.values[cyclesAt].Value.Uint64(),
+	}
+	m.other.Store(max(m.last.Live-m.own.Load()-m.clients()-m.scripts.Load()-m.search.Load()-noise, 0))
+	m.notePeak()
+}
+
+// RuntimeBytes is Memory.Runtime at this moment.
+func RuntimeBytes() int64 {
+	values := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
+	metrics.Read(values)
+	return int64(values[0].Value.Uint64() - values[1].Value.Uint64())
+}
+
+// notePeak raises the peak if it is passed.
+func (m *Meter) notePeak() {
+	for used := m.used(); ; {
+		peak := m.peak.Load()
+		if used <= peak || m.peak.CompareAndSwap(peak, used) {
+			return
+		}
+	}
+}
+
+// Read returns the present figures.
+func (m *Meter) Read() Memory {
+	m.notePeak()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	r := m.last
+	r.Data, r.Mapped = m.ks.Used(), m.ks.Mapped()
+	r.Clients, r.Own, r.Other = m.clients(), m.own.Load(), m.other.Load()
+	r.Scripts, r.Search = m.scripts.Load(), m.search.Load()
+	r.Tables = m.ks.UsedFor(offheap.Tables)
+	r.Peak, r.Startup = m.peak.Load(), m.startup.Load()
+	if r.Resident == 0 {
+		r.Resident = r.Provided()
+	}
+	return r
+}

@@ -1,0 +1,47 @@
+// Package heaptest gives a test its own off-heap allocator and checks it for leaks.
+package heaptest
+
+import "sigrun/internal/sys/offheap"
+
+// reserve is how many bytes of addresses a heap may grow into.
+const reserve = 1 << 33
+
+// TB is what a heap needs of a test; those of package rapid have it, too.
+type TB interface {
+	Helper()
+	Cleanup(f func())
+	Fatal(args ...any)
+	Fatalf(format string, args ...any)
+}
+
+// New returns a heap that goes with the test, which fails if anything is left in it
+// then.
+func New(t TB) *offheap.Heap {
+	t.Helper()
+	return open(t, true)
+}
+
+// NewLoose is New without the leak check.
+func NewLoose(t TB) *offheap.Heap {
+	t.Helper()
+	return open(t, false)
+}
+
+func open(t TB, strict bool) *offheap.Heap {
+	t.Helper()
+	s, err := offheap.NewSpace(offheap.Options{Reserve: reserve})
+	if err != nil {
+		t.Fatal(err)
+	}
+	h := offheap.NewHeap(s, 1)
+	t.Cleanup(func() {
+		left := h.Used()
+		if err := s.Close(); err != nil {
+			t.Fatal(err)
+		}
+		if strict && left != 0 { // Fatalf, as package rapid does not hear Errorf here
+			t.Fatalf("%d bytes were not freed", left)
+		}
+	})
+	return h
+}

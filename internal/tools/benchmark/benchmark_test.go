@@ -1,0 +1,236 @@
+package benchmark
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/base/rng"
+	"sigrun/internal/testkit"
+	"sigrun/internal/tools/loadgen"
+)
+
+type outcome struct {
+	stdout, stderr string
+	status         int
+}
+
+func against(s *testkit.Server, args string) []string {
+	return strings.Fields(fmt.Sprint("-p ", s.Port, " ", args))
+}
+
+func ours(s *testkit.Server, args string) outcome {
+	var stdout, stderr strings.Builder
+	status := Run("benchmark", against(s, args), strings.NewReader("from stdin"), &stdout, &stderr)
+	return outcome{stdout.String(), stderr.String(), status}
+}
+
+func theirs(t *testing.T, s *testkit.Server, args string) outcome {
+	var stderr strings.Builder
+	cmd := exec.Command(testkit.Tool(t, "valkey-benchmark"), against(s, args)...)
+	cmd.Stdin, cmd.Stderr = strings.NewReader("from stdin"), &stderr
+	stdout, _ := cmd.Output()
+	return outcome{string(stdout), stderr.String(), cmd.ProcessState.ExitCode()}
+}
+
+// shape removes what depends on time, and the line that Sigrun adds.
+func (o outcome) shape() outcome {
+	text := regexp.MustCompile(`.*\r|  server CPU.*\n|(?s)Usage:.*`).ReplaceAllString(o.stdout, "")
+	text = regexp.MustCompile(` *(-?\d+\.\d+|\binf\b|-?nan|count \d+)`).ReplaceAllString(text, " N")
+	o.stdout = strings.Join(slices.Compact(strings.Split(text, "\n")), "\n")
+	return o
+}
+
+// seen returns the commands that the monitor has shown since the last call, except for those that
+// prepare a connection or ask about the server.
+func seen(t *testing.T, s *testkit.Server, monitor *testkit.Client) (commands []string) {
+	s.Do("ECHO", "end")
+	for {
+		line, err := monitor.Receive()
+		testkit.NoError(t, err)
+		words := strings.SplitN(line.Text, " ", 5) // time [db address] name arguments
+		switch strings.Trim(words[3], `"`) {
+		case "ECHO":
+			return commands
+		case "INFO", "CONFIG", "SELECT", "HELLO", "CLIENT":
+		default:
+			commands = append(commands, fmt.Sprint(words[1], words[3:]))
+		}
+	}
+}
+
+func TestLikeValkeyBenchmark(t *testing.T) {
+	s := testkit.StartPeer(t)
+	monitor := s.Dial(t)
+	monitor.MustDo("MONITOR")
+	for _, args := range []string{
+		"-n 2",
+		"-n 2 --csv -d 40 --num-functions 3 --num-keys-in-fcall 2",
+		"-n 6 -q -P 3 -t Ping,lrange_300 -3 --dbnum 4 --enable-tracking",
+		"-n 5 -t zadd -r 3 --sequential --precision 2",
+		"-n 4 -t get --rps 1000",
+		"-n 2 -q -x -- set key",
+		"-n 12 -P 2 -r 100 --sequential mset __rand_int__ __data__ a__rand_int__ __rand_9th__ ; 2 get {tag}__rand_9th__",
+		"-n 3 -q multi ; incr key ; exec",
+		"-n 1 -t set ping",
+		"-n 1 nonsense",
+		"-n 1 -a wrong",
+		"-n 1 --duration 1",
+		"-p 1", "-s path --mptcp", "--rfr maybe", "--nonsense", "-n",
+	} {
+		want, wantCommands := theirs(t, s, "-c 1 "+args).shape(), seen(t, s, monitor)
+		got, gotCommands := ours(s, "-c 1 "+args).shape(), seen(t, s, monitor)
+		if got != want {
+			t.Errorf("%s printed\n%#v, want\n%#v", args, got, want)
+		}
+		if !slices.Equal(gotCommands, wantCommands) {
+			t.Errorf("%s sent\n%s, want\n%s", args, gotCommands, wantCommands)
+		}
+	}
+}
+
+func TestEveryOptionIsKnownAndDocumented(t *testing.T) {
+	help, err := exec.Command(testkit.Tool(t, "valkey-benchmark"), "--help").Output()
+	testkit.NoError(t, err)
+	for _, name := range regexp.MustCompile(`(?m)^ -\S+`).FindAllString(string(help), -1) {
+		if _, err := parseOptions([]string{name[1:], "1"}); err == invalidOption(name[1:]) || !strings.Contains(usage, name) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func summaryOf(t *testing.T, o outcome) (s summary) {
+	t.Helper()
+	if err := json.Unmarshal([]byte(o.stdout), &s); err != nil || o.status != 0 {
+		t.Fatalf("%v: %+v", err, o)
+	}
+	return s
+}
+
+func TestCompareSendsTheSameLoad(t *testing.T) {
+	a, b := testkit.StartPeer(t), testkit.StartPeer(t)
+	s := summaryOf(t, ours(a, "--json --rate 100000 -t set -n 50 -c 3 -r 1000000000 --seed 1 --rounds 2 --compare valkey://"+b.Addr))
+	if s.Requests != 100 || s.Other.Requests != 100 || s.Other.Server != b.Addr || s.Ratios["rps"] != s.RPS/s.Other.RPS || s.Latency.Max <= 0 {
+		t.Errorf("%+v and %+v", s, s.Other)
+	}
+	if a.Do("DBSIZE").Int() != 100 || a.Do("DEBUG", "DIGEST").Text != b.Do("DEBUG", "DIGEST").Text {
+		t.Error("the servers should hold the same 100 keys")
+	}
+}
+
+func TestTLS(t *testing.T) {
+	authority, file, port := testkit.NewAuthority(t, testkit.Cert{Name: "ca"}), filepath.Join(t.TempDir(), "pem"), testkit.FreePort(t)
+	testkit.NoError(t, os.WriteFile(file, slices.Concat(authority.Issue(testkit.Cert{Name: "server"})), 0o600))
+	s := testkit.StartSigrun(t, "--tls-port", strconv.Itoa(port), "--tls-cert-file", file, "--tls-key-file", file, "--tls-auth-clients", "no")
+	for _, mode := range []string{"-3", "-k 0", "--rate 100000"} {
+		args := fmt.Sprintf("-p %d --tls --insecure --json %s -c 2 -n 12 -d 300000 set k __data__ ; get k", port, mode)
+		if got := summaryOf(t, ours(s, args)); got.Requests != 12 {
+			t.Errorf("%s: %+v", mode, got)
+		}
+	}
+}
+
+func TestRefusals(t *testing.T) {
+	s := testkit.StartPeer(t, "--maxclients", "20")
+	for _, c := range [][2]string{
+		{"-t nothing", "No test"},
+		{"; 3", "No command"},
+		{"-P 2000000000 2000000000 ping", "more than 8 GB"},
+		{"--cluster", "cluster support disabled"},
+		{"--rate 1 -k 0", "mutually exclusive"},
+		{"-I -c 30", "Error"},
+	} {
+		if got := ours(s, c[0]); got.status != 1 || !strings.Contains(got.stderr, c[1]) {
+			t.Errorf("%s: %+v", c[0], got)
+		}
+	}
+}
+
+func TestFuzz(t *testing.T) {
+	s := testkit.StartSigrun(t)
+	got := ours(s, "--fuzz --fuzz-mode malformed-commands,config-commands -c 1 -n 1000 --seed 1")
+	if got.status != 0 || !regexp.MustCompile(`(?s)sent: 1000\n.*Success rate: [6-9]\d\.`).MatchString(got.stdout) {
+		t.Errorf("%+v", got)
+	}
+	if kinds := strings.Count(s.Do("INFO", "commandstats").Text, "cmdstat_"); kinds < 150 {
+		t.Errorf("only %d different commands", kinds)
+	}
+}
+
+func TestEverySlotHasATag(t *testing.T) {
+	for slot, tag := range newTagTable() {
+		if hashslot.Slot(tag[:]) != slot || tag[0] != '{' {
+			t.Fatalf("slot %d has the tag %q", slot, tag)
+		}
+	}
+}
+
+func TestCluster(t *testing.T) {
+	var nodes [2]*testkit.Server
+	var bus string
+	for i, slots := range [][2]string{{"0", "1"}, {"2", "16383"}} {
+		bus = strconv.Itoa(testkit.FreePort(t))
+		nodes[i] = testkit.StartPeer(t, "--cluster-enabled", "yes", "--cluster-port", bus, "--cluster-node-timeout", "600000")
+		nodes[i].Do("CLUSTER", "SET-CONFIG-EPOCH", strconv.Itoa(i+1))
+		nodes[i].Do("CLUSTER", "ADDSLOTSRANGE", slots[0], slots[1])
+	}
+	nodes[0].Do("CLUSTER", "MEET", "127.0.0.1", strconv.Itoa(nodes[1].Port), bus)
+	for _, n := range nodes {
+		testkit.Eventually(t, "the cluster", func() bool { return strings.Contains(n.Do("CLUSTER", "INFO").Text, "state:ok") })
+	}
+	if got := ours(nodes[0], "--cluster --threads 1 -c 2 -n 20 -r 9 --num-keys-in-fcall 3"); got.status != 0 || got.stderr != "" ||
+		!strings.Contains(got.stdout, "cluster mode: yes (2 primary)") || nodes[0].Do("DBSIZE").Int() == 0 || nodes[1].Do("DBSIZE").Int() == 0 {
+		t.Errorf("%+v", got)
+	}
+	if got := summaryOf(t, ours(nodes[0], "--cluster --threads 1 -c 2 -n 2 --json get untagged")); got.Unserved != 1 {
+		t.Errorf("one node should have redirected: %+v", got)
+	}
+
+	// A redirection corrects an outdated list of slots.
+	opts, _ := parseOptions(against(nodes[0], "--cluster --json"))
+	targets, err := (&program{opts: opts}).findTargets()
+	testkit.NoError(t, err)
+	first := targets[0].nodes[0]
+	first.slots.Store(&[]uint16{0, 1, 2})
+	testkit.NoError(t, targets[0].judge(0, loadgen.ReplyError{Text: "MOVED 2 " + nodes[1].Addr}))
+	if slots := *first.slots.Load(); len(slots) != 2 {
+		t.Errorf("the first node has the slots %v", slots)
+	}
+}
+
+func TestBatchesDoNotAllocate(t *testing.T) {
+	w := &workload{opts: &workOptions{pipeline: 2, keyspace: 9}, target: &target{seeds: rng.New(1)}, sequence: []byte("__rand_int__ __rand_1st__ __rand_1st__")}
+	next := w.source(0)
+	testkit.Allocs(t, 0, func() { next() })
+}
+
+func TestDistributions(t *testing.T) {
+	h := newLatencies(3)
+	for _, micros := range []int64{150, 160, 160, 200, 450, 2047} {
+		testkit.NoError(t, h.RecordValue(micros))
+	}
+	var got strings.Builder
+	printByPercentile(&got, stepsOf(h))
+	printByLatency(&got, stepsOf(h))
+	const want = `0.000% <= 0.150 milliseconds (cumulative count 1)
+50.000% <= 0.160 milliseconds (cumulative count 3)
+75.000% <= 0.450 milliseconds (cumulative count 5)
+87.500% <= 2.047 milliseconds (cumulative count 6)
+100.000% <= 2.047 milliseconds (cumulative count 6)
+0.000% <= 0.100 milliseconds (cumulative count 0)
+66.667% <= 0.200 milliseconds (cumulative count 4)
+83.333% <= 0.500 milliseconds (cumulative count 5)
+100.000% <= 3.000 milliseconds (cumulative count 6)
+`
+	if got.String() != want {
+		t.Errorf("got\n%s", &got)
+	}
+}

@@ -1,0 +1,149 @@
+package benchmark
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/base/rng"
+	"sigrun/internal/tools/loadgen"
+)
+
+// refreshInterval is the least time between two questions about the slots.
+const refreshInterval = 100 * time.Millisecond
+
+// nodeKinds names the nodes that each value of --rfr selects.
+var nodeKinds = map[string]string{"no": "primary", "yes": "replica", "all": "cluster"}
+
+// cluster keeps the load on the right nodes. A connection stays with its node, and its keys get
+// hash tags of that node's slots.
+type cluster struct {
+	nodes []*node
+	tags  *tagTable
+
+	mu          sync.Mutex
+	nextRefresh int64 // on the monotonic clock
+	unserved    int64 // requests that were redirected, or met a cluster that was down
+}
+
+// tagTable has a replacement of tagPlaceholder for each slot.
+type tagTable [hashslot.Slots][len(tagPlaceholder)]byte
+
+func newTagTable() *tagTable {
+	const alphabet = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz+-./:=@_"
+	const n = len(alphabet)
+	tags := new(tagTable)
+	for i := range n * n * n {
+		tag := [...]byte{'{', alphabet[i/n/n], alphabet[i/n%n], alphabet[i%n], '}'}
+		if slot := hashslot.Slot(tag[:]); tags[slot][0] == 0 {
+			tags[slot] = tag
+		}
+	}
+	return tags
+}
+
+// tagsOf returns a source of random hash tags that n serves.
+func (c *cluster) tagsOf(n *node, random *rng.Source) func() []byte {
+	return func() []byte { return c.tags[pick(*n.slots.Load(), random)][:] }
+}
+
+// discover makes t the cluster that entry belongs to, and lists its nodes.
+func (p *program) discover(t *target, entry *node) error {
+	nodes, err := entry.clusterNodes()
+	if err != nil {
+		return fmt.Errorf("CLUSTER SLOTS ERROR: %w\nFailed to fetch cluster configuration from %s", err, entry.endpoint)
+	}
+	from := p.opts.server.readFrom
+	nodes = slices.DeleteFunc(nodes, func(n *node) bool { return from != "all" && n.replica != (from == "yes") })
+	if len(nodes) == 0 {
+		return errors.New("Invalid cluster: 0 node(s).")
+	}
+	if p.opts.load.clients < len(nodes) {
+		p.warn(fmt.Sprintf("Only %d of %d nodes get load. Raise -c.", p.opts.load.clients, len(nodes)))
+	}
+	t.nodes, t.cluster = nodes, &cluster{nodes: nodes, tags: newTagTable()}
+	if p.opts.json {
+		return nil
+	}
+	fmt.Fprintf(p.stdout, "Cluster has %d %s nodes:\n\n", len(nodes), nodeKinds[from])
+	for i, n := range nodes {
+		role := "Primary"
+		if n.replica {
+			role = "Replica"
+		}
+		fmt.Fprintf(p.stdout, "Node %d(%s): %s %s\n", i, role, n.id, n.endpoint)
+	}
+	fmt.Fprintln(p.stdout)
+	return nil
+}
+
+// clusterNodes asks n for all nodes that serve slots.
+func (n *node) clusterNodes() (nodes []*node, err error) {
+	reply, err := n.do("CLUSTER", "SLOTS")
+	byID := map[string]*node{}
+	for _, span := range reply.Elems {
+		first, last := span.At(0).Int(), span.At(1).Int()
+		if first < 0 || first > last || last >= hashslot.Slots || len(span.Elems) < 3 {
+			return nil, errors.New("invalid range of slots")
+		}
+		for i, server := range span.Elems[2:] {
+			id := server.At(2).Text
+			if byID[id] == nil {
+				byID[id] = n.neighbour(id, server.At(0).Text+":"+server.At(1).Text, i > 0)
+				nodes = append(nodes, byID[id])
+			}
+			slots := byID[id].slots.Load()
+			for slot := first; slot <= last; slot++ {
+				*slots = append(*slots, uint16(slot))
+			}
+		}
+	}
+	return nodes, err
+}
+
+func (n *node) neighbour(id, addr string, replica bool) *node {
+	other := &node{endpoint: n.endpoint.At(addr), greeting: slices.Clip(n.greeting), id: id, replica: replica}
+	if replica {
+		other.greeting = append(other.greeting, []string{"READONLY"})
+	}
+	other.slots.Store(new([]uint16))
+	return other
+}
+
+// judge lets the load go on while slots move.
+func (c *cluster) judge(from *node, reply string) error {
+	code, _, _ := strings.Cut(reply, " ")
+	if !slices.Contains([]string{"MOVED", "ASK", "TRYAGAIN", "CLUSTERDOWN"}, code) {
+		return loadgen.ReplyError{Text: fmt.Sprintf("%s (node %s)", reply, from.endpoint)}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.unserved++
+	if code != "MOVED" || clock.Real.Mono() < c.nextRefresh {
+		return nil
+	}
+	current, err := from.clusterNodes()
+	if err != nil {
+		return fmt.Errorf("Failed to update cluster slots configuration: %w", err)
+	}
+	for _, n := range c.nodes {
+		if i := slices.IndexFunc(current, func(now *node) bool { return now.id == n.id }); i >= 0 {
+			n.slots.Store(current[i].slots.Load())
+		}
+	}
+	c.nextRefresh = clock.Real.Mono() + int64(refreshInterval)
+	return nil
+}
+
+// takeUnserved returns the count and resets it. c may be nil. No load may be running.
+func (c *cluster) takeUnserved() (n int64) {
+	if c != nil {
+		n, c.unserved = c.unserved, 0
+	}
+	return n
+}

@@ -1,0 +1,194 @@
+package benchmark
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/rng"
+	"sigrun/internal/net/client"
+	"sigrun/internal/sys/vfs"
+	"sigrun/internal/tools/loadgen"
+)
+
+// controlTimeout limits connecting, and each command that is not part of the load.
+const controlTimeout = time.Minute
+
+// target is a server or a cluster under test.
+type target struct {
+	name    string
+	nodes   []*node     // that get load
+	cluster *cluster    // nil for a single server
+	seeds   *rng.Source // for the connections; compared targets get the same
+}
+
+// node is one server.
+type node struct {
+	endpoint client.Endpoint
+	greeting [][]string // what a connection sends after logging in
+
+	configKnown      bool
+	save, appendOnly string
+
+	id      string // this and the rest only in a cluster
+	replica bool
+	slots   atomic.Pointer[[]uint16] // never empty
+}
+
+func (t *target) nodeOf(conn int) *node { return t.nodes[conn%len(t.nodes)] }
+
+// findTargets returns the server of the options, and that of --compare if there is one.
+func (p *program) findTargets() (targets []*target, err error) {
+	first, err := p.opts.server.Endpoint()
+	if err != nil {
+		return nil, err
+	}
+	endpoints := []client.Endpoint{first}
+	if p.opts.compare != "" {
+		second, err := client.ParseURL(p.opts.compare)
+		if err == nil && second.TLS != nil {
+			second.TLS, err = p.opts.server.Certs.Load(vfs.OS(""), clock.Real)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("--compare: %w", err)
+		}
+		endpoints = append(endpoints, second)
+	}
+	for _, e := range endpoints {
+		t, err := p.findTarget(e)
+		if err != nil {
+			return nil, err
+		}
+		targets = append(targets, t)
+	}
+	return targets, nil
+}
+
+func (p *program) findTarget(e client.Endpoint) (*target, error) {
+	e.RESP3, e.DialTimeout = p.opts.server.resp3, controlTimeout
+	entry := &node{endpoint: e}
+	if p.opts.server.tracking {
+		entry.greeting = [][]string{{"CLIENT", "TRACKING", "on"}}
+	}
+	t := &target{name: e.Addr, nodes: []*node{entry}, seeds: rng.New(uint64(p.opts.work.seed))}
+	if p.opts.server.cluster {
+		if err := p.discover(t, entry); err != nil {
+			return nil, err
+		}
+	}
+	for _, n := range t.nodes {
+		c, err := n.connect()
+		if err != nil {
+			return nil, err
+		}
+		save, _ := ask(c, "CONFIG", "GET", "save")
+		appendOnly, err := ask(c, "CONFIG", "GET", "appendonly")
+		c.Close()
+		n.save, n.appendOnly, n.configKnown = save.At(1).Text, appendOnly.At(1).Text, err == nil
+		if err != nil {
+			p.warn("Could not fetch server CONFIG")
+		}
+	}
+	return t, nil
+}
+
+// connect returns a connection that is logged in, and whose socket a generator can take over.
+func (n *node) connect() (*client.Conn, error) {
+	plain := n.endpoint
+	plain.TLS = nil
+	socket, err := plain.Dial(context.Background())
+	if err != nil {
+		return nil, fmt.Errorf("Could not connect to server at %s: %s", plain, vfs.Reason(err))
+	}
+	if n.endpoint.TLS != nil {
+		_ = socket.SetDeadline(clock.Deadline(controlTimeout))
+		if socket, err = loadgen.Secure(socket, n.endpoint.TLS); err != nil {
+			return nil, fmt.Errorf("Could not negotiate a TLS connection: %w", err)
+		}
+		_ = socket.SetDeadline(time.Time{})
+	}
+	c := &client.Conn{Socket: socket, In: bufio.NewReader(socket)}
+	for _, command := range slices.Concat(n.endpoint.Login(), n.greeting) {
+		if _, err := ask(c, command...); err != nil {
+			c.Close()
+			return nil, n.refused(err)
+		}
+	}
+	return c, nil
+}
+
+func (n *node) refused(err error) error {
+	return fmt.Errorf("Node %s replied with error:\n%w", n.endpoint, err)
+}
+
+// do runs one command on a connection of its own.
+func (n *node) do(command ...string) (client.Reply, error) {
+	c, err := n.connect()
+	if err != nil {
+		return client.Reply{}, err
+	}
+	defer c.Close()
+	return ask(c, command...)
+}
+
+// ask runs a command within controlTimeout.
+func ask(c *client.Conn, command ...string) (client.Reply, error) {
+	_ = c.Socket.SetDeadline(clock.Deadline(controlTimeout))
+	defer c.Socket.SetDeadline(time.Time{})
+	return c.Do(command...)
+}
+
+func (t *target) dial(conn int) (net.Conn, error) {
+	c, err := t.nodeOf(conn).connect()
+	if err != nil {
+		return nil, err
+	}
+	return c.Socket, nil
+}
+
+// setUp gives the command, if any, to each primary.
+func (t *target) setUp(command []string) error {
+	for _, n := range t.nodes {
+		if command == nil || n.replica {
+			continue
+		}
+		if _, err := n.do(command...); err != nil {
+			return n.refused(err)
+		}
+	}
+	return nil
+}
+
+// cpuSeconds returns the CPU time of all nodes, unless one does not tell. Asking the servers works
+// for containers and other machines too, where a process ID would name the wrong process.
+func (t *target) cpuSeconds() (total float64, known bool) {
+	for _, n := range t.nodes {
+		reply, err := n.do("INFO", "cpu")
+		info := client.ParseInfo(reply.Text)
+		user, noUser := strconv.ParseFloat(info["used_cpu_user"], 64)
+		system, noSystem := strconv.ParseFloat(info["used_cpu_sys"], 64)
+		if cmp.Or(err, noUser, noSystem) != nil {
+			return 0, false
+		}
+		total += user + system
+	}
+	return total, true
+}
+
+// judge returns an error unless the load can go on after this error reply.
+func (t *target) judge(conn int, reply loadgen.ReplyError) error {
+	switch {
+	case reply.Nested:
+		return nil
+	case t.cluster != nil:
+		return t.cluster.judge(t.nodeOf(conn), reply.Text)
+	}
+	return reply
+}

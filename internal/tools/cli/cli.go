@@ -1,0 +1,170 @@
+// Package cli is "sigrun cli", which stands in for valkey-cli and redis-cli. This package reads
+// the command line and picks the mode. The packages below it do the work:
+//
+//	format    replies as valkey-cli prints them
+//	syntax    COMMAND DOCS as a grammar: hints, completions, mistakes, examples
+//	session   the connection: commands, redirections, subscriptions, the debugger, SYNC
+//	modes     --scan, --bigkeys, --stat, --latency, --pipe and their like
+//	manager   --cluster
+//	shell     commands from standard input
+//	pretty    replies for people
+//	terminal  the line editor and all else that only a person gets
+package cli
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"strings"
+
+	"golang.org/x/term"
+
+	"sigrun/internal/tools/cli/modes"
+	"sigrun/internal/tools/cli/session"
+	"sigrun/internal/tools/cli/shell"
+)
+
+// program is one run of the cli.
+type program struct {
+	*options
+	name    string
+	session *session.Session
+	plain   *shell.Plain
+}
+
+// mode is something that the cli does instead of running commands.
+type mode struct {
+	options string // any of them selects it
+	run     func(*program) error
+}
+
+// modeTable is in order of precedence.
+func modeTable() []mode {
+	simple := func(run func(*session.Session, modes.Options) error) func(*program) error {
+		return connected(func(p *program) error { return run(p.session, p.modes) })
+	}
+	return []mode{
+		{"--cluster", (*program).manageCluster},
+		{"--latency-history", simple(modes.LatencyHistory)},
+		{"--latency", simple(modes.Latency)},
+		{"--latency-dist", simple(modes.LatencyDist)},
+		{"--replica --slave", connected(func(p *program) error { return p.session.Replicate() })},
+		{"--rdb", connected(func(p *program) error { return p.session.SaveRDB(p.given["--rdb"], false) })},
+		{"--functions-rdb", connected(func(p *program) error { return p.session.SaveRDB(p.given["--functions-rdb"], true) })},
+		{"--pipe", simple(modes.Pipe)},
+		{"--bigkeys", simple(modes.BigKeys)},
+		{"--memkeys --memkeys-samples", simple(modes.MemKeys)},
+		{"--hotkeys --hotkeys-count", simple(modes.HotKeys)},
+		{"--stat", simple(modes.Stat)},
+		{"--scan", simple(modes.Scan)},
+		{"--lru-test", simple(modes.LRUTest)},
+		{"--intrinsic-latency", func(p *program) error { return modes.IntrinsicLatency(p.session, p.modes) }},
+		{"--test_hint", (*program).printHint},
+		{"--test_hint_file", (*program).checkHints},
+		{"--ldb --ldb-sync-mode", (*program).debugScript},
+		{"--eval", connected((*program).evalScript)},
+	}
+}
+
+func connected(run func(*program) error) func(*program) error {
+	return func(p *program) error {
+		if err := p.session.Connect(context.Background()); err != nil {
+			return err
+		}
+		return run(p)
+	}
+}
+
+// Main runs the cli on the standard streams and returns its exit status. name is how the user
+// called it.
+func Main(name string, args []string) int {
+	s := &session.Session{Out: os.Stdout, ErrOut: os.Stderr}
+	defer s.Close()
+	p := &program{name: name, session: s, plain: &shell.Plain{Session: s, In: bufio.NewReader(os.Stdin)}}
+	if err := p.run(args); err != nil {
+		s.Report(err)
+		return 1
+	}
+	return 0
+}
+
+func isTerminal(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }
+
+func (p *program) run(args []string) (err error) {
+	_, faked := os.LookupEnv("FAKETTY")
+	terminal := faked || isTerminal(os.Stdout)
+	p.plain.ShowNotice = terminal
+	switch p.options, err = parseOptions(args, terminal); {
+	case err != nil:
+		return err
+	case p.has("--help"):
+		p.session.Printf(usage, shell.Banner(), p.name)
+		return nil
+	case p.has("--version", "-v"):
+		p.session.Printf("%s\n", shell.Banner())
+		return nil
+	}
+	if err := p.configure(); err != nil {
+		return err
+	}
+	for _, m := range modeTable() {
+		if p.has(strings.Fields(m.options)...) {
+			return m.run(p)
+		}
+	}
+	if len(p.command) > 0 {
+		return p.runCommand()
+	}
+	p.session.Report(p.session.Connect(context.Background()))
+	return p.newShell().Loop()
+}
+
+// configure applies the options to the session.
+func (p *program) configure() (err error) {
+	s := p.session
+	if p.server.Password, err = p.password(); err != nil {
+		return err
+	}
+	if s.Endpoint, err = p.server.Endpoint(); err != nil {
+		return fmt.Errorf("Could not negotiate a TLS connection: %w", err)
+	}
+	if p.has("-a", "--pass", "--askpass") && p.server.Password == "" { // a user with "nopass" takes any
+		s.Endpoint.User = p.server.User
+	}
+	s.Endpoint.DialTimeout = p.timeout
+	s.Endpoint.RESP3 = p.has("-3", "--json", "--quoted-json") && !p.has("-2")
+	if p.has("-4") {
+		s.Endpoint.Prefer = "tcp4"
+	} else if p.has("-6") {
+		s.Endpoint.Prefer = "tcp6"
+	}
+	s.Format = p.format
+	s.Options = session.Options{
+		Interval: p.interval, Follow: p.has("-c"), FailOnError: p.has("-e"), ShowPushes: p.showPushes, OptionalRESP3: !p.has("-3"),
+		Colour: strings.Contains(os.Getenv("TERM"), "xterm") && os.Getenv("NO_COLOR") == "",
+	}
+	return nil
+}
+
+func (p *program) password() (string, error) {
+	if (p.server.Password != "" || p.has("-a", "--pass")) && !p.has("--no-auth-warning") {
+		p.session.Logf("Warning: Using a password with '-a' or '-u' option on the command line interface may not be safe.")
+	}
+	if p.has("--askpass") {
+		return p.askPassword("Please input password: ")
+	}
+	return cmp.Or(p.server.Password, shell.Getenv("AUTH")), nil
+}
+
+func (p *program) askPassword(prompt string) (string, error) {
+	if !isTerminal(os.Stdin) {
+		line, _ := p.plain.Read() // no input means no password
+		return line, nil
+	}
+	fmt.Fprint(os.Stderr, prompt)
+	defer fmt.Fprintln(os.Stderr)
+	password, err := term.ReadPassword(int(os.Stdin.Fd()))
+	return string(password), err
+}

@@ -1,0 +1,86 @@
+package clustermgr
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"sigrun/internal/sys/vfs"
+	"sigrun/internal/tools/cli/session"
+)
+
+func backup(c *cluster, args []string) error {
+	if err := c.load(args[0]); err != nil {
+		return err
+	}
+	dir, problems := args[1], inspect(c, c.nodes)
+	if stat, err := vfs.OS("").Stat(dir); err != nil || !stat.IsDir() {
+		return failf("[ERR] %s is not a valid directory", dir)
+	}
+	if err := saveAll(c, strings.TrimSuffix(dir, "/")+"/", problems); err != nil {
+		c.session.Report(err)
+		return failf("[ERR] Failed to back cluster!")
+	}
+	if problems > 0 {
+		c.say(warning, "*** Cluster seems to have some problems, please be aware of it if you're going to restore this backup.")
+	}
+	c.say(good, "[OK] Backup created into: %s", dir)
+	return nil
+}
+
+func saveAll(c *cluster, prefix string, problems int) error {
+	for _, n := range c.primaries() {
+		c.say(step, ">>> Node %s -> Saving RDB...", n)
+		s := &session.Session{Endpoint: c.endpoint(n), Out: c.session.Out, ErrOut: c.session.ErrOut}
+		err := s.Connect(context.Background())
+		if err == nil {
+			err = s.SaveRDB(fmt.Sprintf("%svalkey-node-%s-%d-%s.rdb", prefix, url.PathEscape(n.host), n.port, n.ID), false)
+		}
+		if s.Close(); err != nil {
+			return err
+		}
+	}
+	var entries []string
+	for _, n := range c.nodes {
+		entries = append(entries, "\n  {\n    "+strings.Join(jsonMembers(n, problems), ",\n    ")+"\n  }")
+	}
+	path := prefix + "nodes.json"
+	c.say(step, "Saving cluster configuration to: %s", path)
+	return vfs.WriteFileAtomic(vfs.OS(""), path, []byte("["+list(entries)+"\n]"), 0o644)
+}
+
+// jsonMembers describes a node for nodes.json, in valkey-cli's layout.
+func jsonMembers(n *node, problems int) []string {
+	primary := "null"
+	if n.Primary != "" {
+		primary = strconv.Quote(n.Primary)
+	}
+	members := []string{
+		fmt.Sprintf(`"name": %q`, n.ID),
+		fmt.Sprintf(`"host": %q`, n.host),
+		fmt.Sprintf(`"port": %d`, n.port),
+		fmt.Sprintf(`"replicate": %s`, primary),
+		fmt.Sprintf(`"slots": [%s]`, strings.ReplaceAll(bracketed(n.Slots), "-", ",")),
+		fmt.Sprintf(`"slots_count": %d`, n.Slots.Len()),
+		fmt.Sprintf(`"flags": %q`, n.role()),
+		fmt.Sprintf(`"current_epoch": %d`, n.Epoch),
+	}
+	if problems > 0 {
+		members = append(members, fmt.Sprintf(`"cluster_errors": %d`, problems))
+	}
+	for _, d := range []direction{migrating, importing} {
+		var open []string
+		peers := n.openSlots(d)
+		for _, slot := range slices.Sorted(maps.Keys(peers)) {
+			open = append(open, fmt.Sprintf(`"%d": %q`, slot, peers[slot]))
+		}
+		if len(open) > 0 {
+			members = append(members, fmt.Sprintf(`%q: {%s}`, d, list(open)))
+		}
+	}
+	return members
+}

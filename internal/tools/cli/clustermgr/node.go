@@ -1,0 +1,228 @@
+package clustermgr
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/cluster/nodesconf"
+	"sigrun/internal/cluster/wire"
+	"sigrun/internal/net/client"
+	"sigrun/internal/tools/cli/session"
+)
+
+// node is a server and the connection to it.
+type node struct {
+	nodesconf.Node // what it says of itself; if it is down, what another node says
+
+	host  string
+	port  int
+	conn  *client.Conn
+	db    int              // selected on conn
+	table []nodesconf.Node // its last CLUSTER NODES
+}
+
+var errAddress = errors.New("[ERR] Invalid arguments: you need to pass either a valid address (ie. 120.0.0.1:7000) " +
+	"or space separated IP and port (ie. 120.0.0.1 7000)")
+
+// nodeAt parses host:port. It ignores a following @bus, as in CLUSTER NODES.
+func nodeAt(address string) (*node, error) {
+	address, _, _ = strings.Cut(address, "@")
+	colon := strings.LastIndexByte(address, ':')
+	port, err := strconv.ParseUint(address[colon+1:], 10, 16)
+	if colon < 0 || err != nil || port == 0 {
+		return nil, errAddress
+	}
+	return &node{host: strings.Trim(address[:colon], "[]"), port: int(port)}, nil
+}
+
+func (n *node) String() string { return n.host + ":" + strconv.Itoa(n.port) }
+
+func (n *node) isPrimary() bool { return !n.Flags.Any(wire.Replica) }
+
+// do runs a command. An error names the node, and wraps an error reply.
+func (n *node) do(command ...string) (client.Reply, error) {
+	r, err := n.conn.Do(command...)
+	return r, n.blame(err)
+}
+
+func (n *node) blame(err error) error {
+	if err == nil {
+		return nil
+	}
+	if refusal(err) != "" {
+		return failf("Node %s replied with error:\n%w", n, err)
+	}
+	return failf("[ERR] Lost the connection to node %s: %s", n, session.Reason(err))
+}
+
+// refusal returns the error reply in err, or "".
+func refusal(err error) string {
+	reply, _ := errors.AsType[client.Error](err)
+	return string(reply)
+}
+
+// order runs a subcommand of CLUSTER whose arguments have no spaces.
+func (n *node) order(format string, args ...any) error {
+	_, err := n.do(strings.Fields("CLUSTER " + fmt.Sprintf(format, args...))...)
+	return err
+}
+
+// orderSlots runs ADDSLOTS or DELSLOTS. Their forms for ranges would need Redis 7.
+func (n *node) orderSlots(subcommand string, slots *hashslot.SlotSet) error {
+	if slots.Empty() {
+		return nil
+	}
+	command := []string{"CLUSTER", subcommand}
+	for slot := range slots.All() {
+		command = append(command, strconv.Itoa(slot))
+	}
+	_, err := n.do(command...)
+	return err
+}
+
+func (n *node) info(command ...string) (client.Info, error) {
+	r, err := n.do(command...)
+	return client.ParseInfo(r.Text), err
+}
+
+// refresh reads the node's table again.
+func (n *node) refresh() error {
+	r, err := n.do("CLUSTER", "NODES")
+	if err != nil {
+		return err
+	}
+	file, err := nodesconf.Parse(r.Text, false)
+	if err != nil {
+		return failf("Error: invalid CLUSTER NODES reply from %s: %w", n, err)
+	}
+	n.table = file.Nodes
+	n.Node = n.table[slices.IndexFunc(n.table, func(line nodesconf.Node) bool { return line.Flags.Any(wire.Myself) })]
+	return nil
+}
+
+// viewOf returns what n knows of other.
+func (n *node) viewOf(other *node) (line nodesconf.Node, known bool) {
+	for _, line := range n.table {
+		if line.ID == other.ID {
+			return line, true
+		}
+	}
+	return line, false
+}
+
+// layout maps the IDs of the owners in the node's table to their slots.
+func (n *node) layout() map[string]hashslot.SlotSet {
+	owners := map[string]hashslot.SlotSet{}
+	for _, line := range n.table {
+		if !line.Slots.Empty() {
+			owners[line.ID] = *line.Slots
+		}
+	}
+	return owners
+}
+
+// direction is the part that a node has in a slot's key-by-key migration.
+type direction string
+
+const migrating, importing direction = "migrating", "importing"
+
+// openSlots maps the slots that are open in one direction to the ID at the other end.
+func (n *node) openSlots(d direction) map[int]string {
+	peers := map[int]string{}
+	for _, open := range n.Open {
+		if open.Importing == (d == importing) {
+			peers[open.Slot] = open.Peer
+		}
+	}
+	return peers
+}
+
+// eachDatabase selects every database that has keys, and calls visit.
+func (n *node) eachDatabase(visit func() error) error {
+	keyspace, err := n.info("INFO", "keyspace")
+	if err != nil {
+		return err
+	}
+	for _, db := range slices.Sorted(maps.Keys(keyspace.Databases())) {
+		if err := n.use(db); err != nil {
+			return err
+		}
+		if err := visit(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (n *node) use(db int) error {
+	if db != n.db {
+		if _, err := n.do("SELECT", strconv.Itoa(db)); err != nil {
+			return err
+		}
+		n.db = db
+	}
+	return nil
+}
+
+// countKeys returns the number of keys in each of the slots, over all databases.
+func (n *node) countKeys(slots []int) ([]int64, error) {
+	commands, counts := make([][]string, len(slots)), make([]int64, len(slots))
+	for i, slot := range slots {
+		commands[i] = []string{"CLUSTER", "COUNTKEYSINSLOT", strconv.Itoa(slot)}
+	}
+	return counts, n.eachDatabase(func() error {
+		replies, err := n.conn.Pipeline(commands...)
+		for i, r := range replies {
+			if r.Err != nil {
+				return n.blame(r.Err)
+			}
+			counts[i] += r.Int()
+		}
+		return n.blame(err)
+	})
+}
+
+// role is the flags that a node shows for itself.
+func (n *node) role() string {
+	role := "master"
+	if !n.isPrimary() {
+		role = "slave"
+	}
+	if n.Flags.Any(wire.NoFailover) {
+		role += ",nofailover"
+	}
+	return role
+}
+
+func filter(nodes []*node, keep func(*node) bool) []*node {
+	return slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return !keep(n) })
+}
+
+func except(nodes []*node, unwanted ...*node) []*node {
+	return filter(nodes, func(n *node) bool { return !slices.Contains(unwanted, n) })
+}
+
+// each stops at the first error.
+func each(nodes []*node, visit func(*node) error) error {
+	for _, n := range nodes {
+		if err := visit(n); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// find returns nil if no node has the ID.
+func find(nodes []*node, id string) *node {
+	for _, n := range nodes {
+		if strings.EqualFold(n.ID, id) {
+			return n
+		}
+	}
+	return nil
+}

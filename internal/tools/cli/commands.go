@@ -1,0 +1,135 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strconv"
+
+	"sigrun/internal/sys/vfs"
+	"sigrun/internal/tools/cli/session"
+	"sigrun/internal/tools/cli/shell"
+	"sigrun/internal/tools/cli/terminal"
+)
+
+// newShell returns a shell with the console that suits the standard streams.
+func (p *program) newShell() *shell.Shell {
+	sh := &shell.Shell{Session: p.session, Console: p.plain, Preferences: &shell.Preferences{}}
+	if !isTerminal(os.Stdin) {
+		return sh
+	}
+	sh.Preferences.Load(os.Stdout)
+	if p.has("--production") {
+		sh.Preferences.Production = []string{"*"}
+	}
+	p.plain.ShowPrompt = true
+	if isTerminal(os.Stdout) && os.Getenv("TERM") != "dumb" {
+		sh.Console = terminal.New(p.session, sh.Preferences)
+	}
+	return sh
+}
+
+// runCommand runs the command that follows the options.
+func (p *program) runCommand() error {
+	s, ctx := p.session, context.Background()
+	if err := p.completeCommand(); err != nil {
+		return err
+	}
+	err := s.Connect(ctx)
+	if shell.IsHelp(p.command) {
+		p.plain.Help(p.command[1:])
+		return nil
+	}
+	if s.Conn == nil { // health checks rely on the command being sent even after a refused login
+		return err
+	}
+	err = s.Run(ctx, p.command, p.repeat)
+	for err == nil && s.State.Subscribed() {
+		err = s.ShowNext()
+	}
+	return err
+}
+
+// completeCommand applies --quoted-input, -x and -X.
+func (p *program) completeCommand() error {
+	if p.has("--quoted-input") {
+		for i, word := range p.command {
+			var ok bool
+			if p.command[i], ok = unquote(word); !ok {
+				p.session.Printf("Invalid quoted string\n")
+				return session.ErrReported
+			}
+		}
+	}
+	at := slices.Index(p.command, p.given["-X"])
+	switch {
+	case p.has("-x"):
+		at, p.command = len(p.command), append(p.command, "")
+	case !p.has("-X"):
+		return nil
+	case at < 0:
+		return errors.New("Using -X option but stdin tag not match.")
+	}
+	input, err := io.ReadAll(p.plain.In)
+	if err != nil {
+		return errors.New("Reading from standard input: " + vfs.Reason(err))
+	}
+	p.command[at] = string(input)
+	return nil
+}
+
+func readFile(path string) (string, error) {
+	text, err := vfs.ReadFile(vfs.OS(""), path)
+	if err != nil {
+		return "", fmt.Errorf("Can't open file '%s': %s", path, vfs.Reason(err))
+	}
+	return string(text), nil
+}
+
+// evalScript runs the file of --eval. A lone comma separates its keys from its arguments.
+func (p *program) evalScript() error {
+	script, err := readFile(p.given["--eval"])
+	if err != nil {
+		return err
+	}
+	keys, args := p.command, []string(nil)
+	if comma := slices.Index(keys, ","); comma >= 0 {
+		keys, args = keys[:comma], keys[comma+1:]
+	}
+	eval := slices.Concat([]string{"EVAL", script, strconv.Itoa(len(keys))}, keys, args)
+	return p.session.Run(context.Background(), eval, p.repeat)
+}
+
+// debugScript runs the file of --eval in the server's debugger, and again after each "restart".
+func (p *program) debugScript() error {
+	if !p.has("--eval") {
+		return fmt.Errorf("Options --ldb and --ldb-sync-mode require --eval.\nTry %s --help for more information.", p.name)
+	}
+	s, sh, mode := p.session, p.newShell(), "yes"
+	if p.has("--ldb-sync-mode") {
+		mode = "sync"
+	}
+	sh.Restartable, p.repeat = true, 1
+	for {
+		if err := s.Connect(context.Background()); err != nil {
+			return err
+		}
+		if err := s.DebugNext(mode); err != nil { // or else the script would run for real
+			return err
+		}
+		s.Printf("Lua debugging session started, please use:\n" +
+			"quit    -- End the session.\n" +
+			"restart -- Restart the script in debug mode again.\n" +
+			"help    -- Show Lua script debugging commands.\n\n")
+		if err := p.evalScript(); err != nil || !s.State.Debugging {
+			return err
+		}
+		if err := sh.Loop(); err != shell.ErrRestart {
+			return err
+		}
+		s.Printf("\n")
+	}
+}

@@ -1,0 +1,168 @@
+// Package format prints replies byte for byte as valkey-cli does.
+package format
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"sigrun/internal/net/client"
+	"sigrun/internal/net/resp"
+)
+
+// Style is one of the output formats.
+type Style uint8
+
+// The styles.
+const (
+	Standard   Style = iota // typed and numbered; the default on a terminal
+	Raw                     // only the values; the default elsewhere
+	CSV                     // one line for each reply
+	JSON                    // bytes above 127 pass unchanged
+	QuotedJSON              // bytes above 127 are escaped
+)
+
+// Format is a style and its delimiters.
+type Format struct {
+	Style          Style
+	Between, After string // in the Raw style: between elements, and after a reply
+}
+
+// Append appends r and what ends it.
+func (f Format) Append(dst []byte, r client.Reply) []byte {
+	switch f.Style {
+	case Raw:
+		return append(f.AppendRaw(dst, r), f.After...)
+	case Standard:
+		dst = AppendTree(dst, r, Leaf)
+	case CSV:
+		dst = appendCSV(dst, r)
+	default:
+		dst = f.appendJSON(dst, r)
+	}
+	return append(dst, '\n')
+}
+
+// AppendPush is Append for a message that the server sent by itself.
+func (f Format) AppendPush(dst []byte, r client.Reply) []byte {
+	if f.Style == Standard && len(r.Elems) == 2 && r.At(0).Text == "invalidate" && len(r.At(1).Elems) > 0 {
+		return fmt.Appendf(dst, "-> invalidate: '%s'\n", strings.Join(r.At(1).Texts(), "', '"))
+	}
+	return f.Append(dst, r)
+}
+
+// AppendRaw appends the values in r, whatever the style, and nothing after them.
+func (f Format) AppendRaw(dst []byte, r client.Reply) []byte {
+	switch r.Kind {
+	case resp.Error:
+		return fmt.Appendln(dst, r.Err)
+	case resp.Bool:
+		return append(dst, Leaf(r)...)
+	}
+	for i, e := range r.Elems {
+		dst = f.AppendRaw(append(dst, separator(r, i, f.Between, " ")...), e)
+	}
+	return append(dst, r.Text...)
+}
+
+// separator returns what stands before element i of r.
+func separator(r client.Reply, i int, betweenElements, afterKey string) string {
+	switch {
+	case i == 0:
+		return ""
+	case r.Kind == resp.Map && i%2 == 1:
+		return afterKey
+	}
+	return betweenElements
+}
+
+// Quote returns text in double quotes, with all but printable ASCII escaped.
+func Quote(text string) string { return string(resp.AppendQuoted(nil, []byte(text))) }
+
+var labels = [128]string{
+	resp.Int: "(integer) ", resp.Double: "(double) ", resp.BigNumber: "(big number) ", resp.Null: "(nil)",
+	resp.Array: "(empty array)", resp.Map: "(empty hash)", resp.Set: "(empty set)", resp.Push: "(empty push)",
+}
+
+// Leaf returns a reply without elements in the Standard style.
+func Leaf(r client.Reply) string {
+	switch r.Kind {
+	case resp.Error:
+		return "(error) " + r.Err.Error()
+	case resp.Bulk:
+		return Quote(r.Text)
+	case resp.Bool:
+		return "(" + truth(r) + ")"
+	}
+	return labels[r.Kind] + r.Text
+}
+
+func truth(r client.Reply) string { return strconv.FormatBool(r.Text == "t") }
+
+// AppendTree appends r as nested, numbered lists, without a final newline. leaf formats the
+// replies that have no elements.
+func AppendTree(dst []byte, r client.Reply, leaf func(client.Reply) string) []byte {
+	return appendTree(dst, r, leaf, 0)
+}
+
+func appendTree(dst []byte, r client.Reply, leaf func(client.Reply) string, indent int) []byte {
+	if len(r.Elems) == 0 {
+		return append(dst, leaf(r)...)
+	}
+	size, bullet := entries(r)
+	digits := len(strconv.Itoa(len(r.Elems) / size))
+	inner := indent + digits + len(") ")
+	number := 0
+	for entry := range slices.Chunk(r.Elems, size) {
+		if number++; number > 1 {
+			dst = newLine(dst, indent)
+		}
+		dst = appendTree(fmt.Appendf(dst, "%*d%c ", digits, number, bullet), entry[0], leaf, inner)
+		for _, value := range entry[1:] {
+			if dst = append(dst, " => "...); tall(value) {
+				dst = newLine(dst, inner)
+			}
+			dst = appendTree(dst, value, leaf, inner)
+		}
+	}
+	return dst
+}
+
+func newLine(dst []byte, indent int) []byte {
+	return append(append(dst, '\n'), strings.Repeat(" ", indent)...)
+}
+
+// entries returns how many elements of r share a number, and the sign after that number.
+func entries(r client.Reply) (size int, bullet rune) {
+	switch r.Kind {
+	case resp.Map:
+		return 2, '#'
+	case resp.Set:
+		return 1, '~'
+	}
+	return 1, ')'
+}
+
+// tall reports whether r takes several lines.
+func tall(r client.Reply) bool {
+	size, _ := entries(r)
+	return len(r.Elems) > size || len(r.Elems) == size && tall(r.Elems[size-1])
+}
+
+func appendCSV(dst []byte, r client.Reply) []byte {
+	switch r.Kind {
+	case resp.Error:
+		return append(dst, "ERROR,"+Quote(r.Err.Error())...)
+	case resp.SimpleString, resp.Bulk, resp.Verbatim:
+		return append(dst, Quote(r.Text)...)
+	case resp.Null:
+		return append(dst, "NULL"...)
+	case resp.Bool:
+		return append(dst, truth(r)...)
+	}
+	for i, e := range r.Elems {
+		dst = appendCSV(append(dst, separator(r, i, ",", ",")...), e)
+	}
+	return append(dst, r.Text...)
+}

@@ -1,0 +1,126 @@
+package modes
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"sigrun/internal/net/resp"
+	"sigrun/internal/tools/cli/format"
+	"sigrun/internal/tools/cli/session"
+)
+
+// keyType says how to measure the keys of a type, and sums them up.
+type keyType struct {
+	name, command, unit  string // command is "" if there is no way
+	keys, total, largest int64
+	largestKey           string // quoted
+}
+
+// sizeSurvey finds the largest key of each type.
+type sizeSurvey struct {
+	survey
+	types     []*keyType // in the order of the summary
+	unknown   keyType    // the model for further types
+	options   []string   // follow the key in a type's command
+	nameBytes int64
+}
+
+func newSizeSurvey(s *session.Session) *sizeSurvey {
+	return &sizeSurvey{survey: survey{s: s}, unknown: keyType{unit: "?"}, types: []*keyType{
+		{name: "list", command: "LLEN", unit: "items"},
+		{name: "hash", command: "HLEN", unit: "fields"},
+		{name: "stream", command: "XLEN", unit: "entries"},
+		{name: "string", command: "STRLEN", unit: "bytes"},
+		{name: "set", command: "SCARD", unit: "members"},
+		{name: "zset", command: "ZCARD", unit: "members"},
+	}}
+}
+
+// BigKeys finds the keys with the most elements.
+func BigKeys(s *session.Session, o Options) error { return newSizeSurvey(s).report(o) }
+
+// MemKeys finds the keys that take the most memory.
+func MemKeys(s *session.Session, o Options) error {
+	v := newSizeSurvey(s)
+	for _, t := range append(v.types, &v.unknown) {
+		t.command, t.unit = "MEMORY USAGE", "bytes"
+	}
+	if o.MemKeysSamples != 0 {
+		v.options = []string{"SAMPLES", strconv.FormatInt(o.MemKeysSamples, 10)}
+	}
+	return v.report(o)
+}
+
+func (v *sizeSurvey) report(o Options) error {
+	if err := v.run(o, "biggest", v.measure); err != nil {
+		return err
+	}
+	v.s.Printf("Total key length in bytes is %d (avg len %.2f)\n\n", v.nameBytes, ratio(v.nameBytes, v.sampled))
+	for _, t := range v.types {
+		if t.largest > 0 {
+			v.s.Printf("Biggest %6s found '%s' has %d %s\n", t.name, t.largestKey, t.largest, t.unit)
+		}
+	}
+	v.s.Printf("\n")
+	for _, t := range v.types {
+		v.s.Printf("%d %ss with %d %s (%05.2f%% of keys, avg size %.2f)\n",
+			t.keys, t.name, t.total, t.unit, ratio(100*t.keys, v.sampled), ratio(t.total, t.keys))
+	}
+	return nil
+}
+
+func (v *sizeSurvey) typeNamed(name string) *keyType {
+	for _, t := range v.types {
+		if t.name == name {
+			return t
+		}
+	}
+	t := v.unknown
+	t.name = name
+	v.types = append(v.types, &t)
+	return &t
+}
+
+func (v *sizeSurvey) measure(keys []string) error {
+	names, err := askEach(v.s, len(keys), func(i int) []string { return []string{"TYPE", keys[i]} })
+	if err != nil {
+		return err
+	}
+	var measurable []string
+	var types []*keyType
+	for i, name := range names {
+		if name.Err != nil {
+			return fmt.Errorf("TYPE returned an error: %w", name.Err)
+		}
+		if name.Text == "none" { // deleted since the SCAN
+			continue
+		}
+		if t := v.typeNamed(name.Text); t.command == "" {
+			v.add(t, keys[i], 0)
+		} else {
+			measurable, types = append(measurable, keys[i]), append(types, t)
+		}
+	}
+	sizes, err := askEach(v.s, len(measurable), func(i int) []string {
+		return append(append(strings.Fields(types[i].command), measurable[i]), v.options...)
+	})
+	for i, size := range sizes {
+		if size.Kind != resp.Int {
+			v.s.Logf("Warning:  %s on '%s' failed (may have changed type)", types[i].command, measurable[i])
+		}
+		v.add(types[i], measurable[i], size.Int())
+	}
+	return err
+}
+
+func (v *sizeSurvey) add(t *keyType, key string, size int64) {
+	t.keys++
+	t.total += size
+	v.nameBytes += int64(len(key))
+	if size > t.largest {
+		t.largest, t.largestKey = size, format.Quote(key)
+		v.s.Printf("%sBiggest %-6s found so far '%s' with %d %s\n", v.progress, t.name, t.largestKey, size, t.unit)
+	}
+	v.countKey()
+}

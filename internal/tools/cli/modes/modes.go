@@ -1,0 +1,81 @@
+// Package modes holds what the cli does instead of running commands: --scan, --bigkeys, --stat,
+// --latency, --pipe and their like. Each mode prints what valkey-cli prints. It takes a connected
+// session, and runs until it is done, fails, or is interrupted.
+package modes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/net/client"
+	"sigrun/internal/tools/cli/session"
+)
+
+// Options are the parameters of the modes, named after their command-line options.
+type Options struct {
+	Pattern          string
+	Count            int64
+	MemKeysSamples   int64 // 0 for the server's default
+	HotKeysCount     int64
+	LRUKeys          int64
+	PipeTimeout      int64 // in seconds; 0 for none
+	IntrinsicSeconds int64
+	Mono             bool
+}
+
+// interruptible returns a context that the first Ctrl-C ends, so that a mode can still print its
+// summary. The second ends the process.
+func interruptible() (context.Context, context.CancelFunc) {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	context.AfterFunc(ctx, stop)
+	return ctx, stop
+}
+
+func now() time.Duration { return time.Duration(clock.Real.Mono()) }
+
+// ratio is a/b, or 0 if b is.
+func ratio(a, b int64) float64 {
+	if b == 0 {
+		return 0
+	}
+	return float64(a) / float64(b)
+}
+
+// ask runs a command. An error reply becomes an error that starts with prefix.
+func ask(s *session.Session, prefix string, command ...string) (client.Reply, error) {
+	r, err := s.Conn.Do(command...)
+	switch {
+	case r.Err != nil:
+		return r, fmt.Errorf("%s: %w", prefix, r.Err)
+	case err != nil:
+		return r, errors.New("\nI/O error")
+	}
+	return r, nil
+}
+
+// insist repeats a harmless command until a server answers. It reconnects once a second.
+func insist(s *session.Session, command string) (client.Reply, error) {
+	const eraseLine = "\r\x1b[0K"
+	for tries := 1; ; tries++ {
+		if s.Conn != nil {
+			r, err := s.Conn.Do(command)
+			if _, garbled := errors.AsType[client.ProtocolError](err); garbled {
+				return r, session.Failure(err)
+			}
+			if err == r.Err {
+				if tries > 1 {
+					s.Printf(eraseLine)
+				}
+				return r, nil
+			}
+		}
+		s.Printf(eraseLine+"Reconnecting... %d\r", tries)
+		clock.Sleep(time.Second)
+		_ = s.Connect(context.Background()) // the next round tries again
+	}
+}

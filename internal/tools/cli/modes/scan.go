@@ -1,0 +1,105 @@
+package modes
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+
+	"sigrun/internal/net/client"
+	"sigrun/internal/tools/cli/format"
+	"sigrun/internal/tools/cli/session"
+)
+
+// Scan lists the keys that match the pattern.
+func Scan(s *session.Session, o Options) error {
+	_, err := walk(s, o, 1, func(keys []string) error {
+		var lines strings.Builder
+		for _, key := range keys {
+			if s.Format.Style == format.Standard {
+				key = format.Quote(key)
+			}
+			lines.WriteString(key + "\n")
+		}
+		_, err := io.WriteString(s.Out, lines.String())
+		return err
+	})
+	return err
+}
+
+// walk visits the keys of each SCAN. It pauses after every pauseEvery calls.
+func walk(s *session.Session, o Options, pauseEvery int, visit func(keys []string) error) (complete bool, err error) {
+	ctx, stop := interruptible()
+	defer stop()
+	scan := []string{"SCAN", "0", "MATCH", o.Pattern, "COUNT", strconv.FormatInt(o.Count, 10)}
+	for calls := 1; ctx.Err() == nil; calls++ {
+		r, err := ask(s, "SCAN error", scan...)
+		if err != nil {
+			return false, err
+		}
+		if len(r.Elems) != 2 {
+			return false, errors.New("Invalid element count from SCAN!")
+		}
+		if err := visit(r.At(1).Texts()); err != nil {
+			return false, err
+		}
+		if scan[1] = r.At(0).Text; scan[1] == "0" {
+			return true, nil
+		}
+		if calls%pauseEvery == 0 {
+			session.Pause(ctx, s.Interval)
+		}
+	}
+	return false, nil
+}
+
+// survey is a walk that reports its progress.
+type survey struct {
+	s        *session.Session
+	sampled  int64
+	progress string // starts each line
+}
+
+// run visits all keys and prints the start of the summary. goal is "biggest" or "hot".
+func (v *survey) run(o Options, goal string, visit func(keys []string) error) error {
+	total, err := ask(v.s, "Couldn't determine DBSIZE", "DBSIZE")
+	if err != nil {
+		return err
+	}
+	v.s.Printf("\n# Scanning the entire keyspace to find %s keys as well as\n"+
+		"# average sizes per key type.  You can use -i 0.1 to sleep 0.1 sec\n"+
+		"# per 100 SCAN commands (not usually needed).\n\n", goal)
+	_, _ = v.s.Conn.Do("READONLY") // only a cluster's replicas need it, and others may refuse it
+	complete, err := walk(v.s, o, 100, func(keys []string) error {
+		v.progress = fmt.Sprintf("[%05.2f%%] ", ratio(100*v.sampled, total.Int()))
+		return visit(keys)
+	})
+	if err != nil {
+		return err
+	}
+	if complete {
+		v.progress = ""
+	}
+	v.s.Printf("\n-------- Summary --------\n\n%sSampled %d keys in the keyspace!\n", v.progress, v.sampled)
+	return nil
+}
+
+func (v *survey) countKey() {
+	if v.sampled++; v.sampled%1_000_000 == 0 {
+		v.s.Printf("%sSampled %d keys so far\n", v.progress, v.sampled)
+	}
+}
+
+// askEach sends n commands together.
+func askEach(s *session.Session, n int, command func(i int) []string) ([]client.Reply, error) {
+	commands := make([][]string, n)
+	for i := range commands {
+		commands[i] = command(i)
+	}
+	replies, err := s.Conn.Pipeline(commands...)
+	if err != nil {
+		return nil, session.Failure(err)
+	}
+	return replies, nil
+}

@@ -1,0 +1,145 @@
+package pretty
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/rivo/uniseg"
+	"github.com/rodaine/table"
+
+	"sigrun/internal/net/client"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/tools/cli/format"
+	"sigrun/internal/tools/cli/session"
+)
+
+// grid is a table whose first row is its heading. It is nil if a reply has the wrong shape.
+type grid [][]string
+
+// table goes by the command, because in RESP2 a hash looks like any list.
+func (p Printer) table(command []string, r client.Reply) (text string, ok bool) {
+	with := func(option string) bool {
+		return len(command) > 3 && slices.ContainsFunc(command[3:], func(word string) bool { return strings.EqualFold(word, option) })
+	}
+	switch {
+	case len(r.Elems) == 0:
+	case session.Is(command, "hgetall"), session.Is(command, "hrandfield") && with("withvalues"):
+		text = p.draw(pairGrid(r, "field", "value"))
+	case session.Is(command, "config get"):
+		text = p.draw(pairGrid(r, "parameter", "value"))
+	case session.Is(command, "zpopmin", "zpopmax"), with("withscores") && strings.IndexAny(command[0], "zZ") == 0:
+		text = p.draw(pairGrid(r, "member", "score"))
+	case session.Is(command, "xrange", "xrevrange", "xclaim"):
+		text = p.entries(r)
+	case session.Is(command, "xread", "xreadgroup"):
+		for _, stream := range pairs(r) {
+			entries := p.entries(stream[1])
+			if entries == "" {
+				return "", false
+			}
+			text += p.leaf(stream[0]) + "\n" + entries
+		}
+	}
+	return text, text != ""
+}
+
+// pairs splits a map, a flat list of pairs, or a nested one. It returns nil for other shapes.
+func pairs(r client.Reply) (all [][]client.Reply) {
+	if len(r.At(0).Elems) == 0 {
+		all = slices.Collect(slices.Chunk(r.Elems, 2))
+	} else {
+		for _, e := range r.Elems {
+			all = append(all, e.Elems)
+		}
+	}
+	if slices.ContainsFunc(all, func(pair []client.Reply) bool { return len(pair) != 2 }) {
+		return nil
+	}
+	return all
+}
+
+func pairGrid(r client.Reply, heading ...string) grid {
+	g := grid{heading}
+	for _, pair := range pairs(r) {
+		if len(pair[0].Elems)+len(pair[1].Elems) > 0 {
+			return nil
+		}
+		g = append(g, []string{cell(pair[0]), cell(pair[1])})
+	}
+	return g
+}
+
+// cell leaves out the quotes where the text is clear without them.
+func cell(r client.Reply) string {
+	switch text := r.Text; {
+	case r.Kind != resp.Bulk && r.Kind != resp.Double:
+		return Escape(format.Leaf(r), "")
+	case text == "", text[0] == '"', text != strings.TrimSpace(text), text != Escape(text, ""):
+		return quote(text)
+	}
+	return r.Text
+}
+
+// entries draws a stream with a column for each field if all entries have the same fields and
+// they fit the terminal, or else with a row for each field.
+func (p Printer) entries(r client.Reply) string {
+	var wide grid
+	long, uniform := grid{{"id", "field", "value"}}, true
+	for _, entry := range r.Elems {
+		fields, id := pairGrid(entry.At(1)), cell(entry.At(0))
+		if len(entry.Elems) != 2 || len(fields) < 2 {
+			return ""
+		}
+		names, values := []string{"id"}, []string{id}
+		for _, field := range fields[1:] {
+			names, values = append(names, field[0]), append(values, field[1])
+			long, id = append(long, []string{id, field[0], field[1]}), ""
+		}
+		if wide == nil {
+			wide = grid{names}
+		}
+		wide, uniform = append(wide, values), uniform && slices.Equal(names, wide[0])
+	}
+	if uniform && wide.indent() < p.Width*3/4 {
+		return p.draw(wide)
+	}
+	return p.draw(long)
+}
+
+const gap = 2 // between columns
+
+// indent returns where the last column starts. Only that one may run over the edge.
+func (g grid) indent() (total int) {
+	for column := 0; len(g) > 0 && column < len(g[0])-1; column++ {
+		widest := 0
+		for _, row := range g {
+			widest = max(widest, uniseg.StringWidth(row[column]))
+		}
+		total += widest + gap
+	}
+	return total
+}
+
+// draw returns "" if there are no rows, or if a table would be unreadable.
+func (p Printer) draw(g grid) string {
+	if len(g) < 2 || g.indent() >= p.Width {
+		return ""
+	}
+	// The last column is added by hand, or one long value would pad all others to its length.
+	last := len(g[0]) - 1
+	heading, rows := make([]any, last), make([][]string, len(g))
+	for i := range heading {
+		heading[i] = g[0][i]
+	}
+	for i, row := range g {
+		rows[i] = row[:last]
+	}
+	var aligned, out strings.Builder
+	table.New(heading...).WithWriter(&aligned).WithPadding(gap).WithWidthFunc(uniseg.StringWidth).SetRows(rows[1:]).Print()
+	lines := strings.Split(aligned.String(), "\n")
+	out.WriteString(p.Paint(Bold, lines[0]+g[0][last]) + "\n")
+	for i, row := range g[1:] {
+		out.WriteString(p.Paint(Blue, row[0]) + strings.TrimPrefix(lines[i+1], row[0]) + row[last] + "\n")
+	}
+	return out.String()
+}

@@ -1,0 +1,212 @@
+package session
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/net/client"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/sys/vfs"
+)
+
+// maxHops ends a circle of redirections. Nodes may disagree for a moment, so each hop waits a
+// millisecond longer than the last: five seconds in all.
+const maxHops = 100
+
+// Run sends a command times times, or endlessly if that is negative, and prints the replies.
+// It connects if necessary. If ctx ends first, Run closes the connection and returns nil.
+func (s *Session) Run(ctx context.Context, command []string, times int64) (err error) {
+	if s.Person != nil {
+		err = s.revive(ctx)
+	} else if s.Conn == nil {
+		err = s.Connect(ctx)
+	}
+	for ; times != 0 && err == nil && s.Conn != nil; times-- {
+		if err = s.deliver(ctx, command); err == nil {
+			Pause(ctx, s.Interval)
+		}
+	}
+	if ctx.Err() != nil {
+		s.Close()
+		return nil
+	}
+	return err
+}
+
+// Pause waits for d, or until ctx ends.
+func Pause(ctx context.Context, d time.Duration) {
+	if d <= 0 {
+		return
+	}
+	timer := clock.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+}
+
+// deliver runs a command once, on whichever server accepts it.
+func (s *Session) deliver(ctx context.Context, command []string) error {
+	for hop := range maxHops {
+		Pause(ctx, time.Duration(hop)*time.Millisecond)
+		if s.Person != nil && !s.Person.Approve(command) {
+			return ErrReported
+		}
+		stop := context.AfterFunc(ctx, s.Conn.Close)
+		err := s.exchange(command)
+		stop()
+		to, redirected := errors.AsType[redirection](err)
+		if !redirected {
+			return err
+		}
+		if err := s.follow(ctx, to); err != nil {
+			return err
+		}
+	}
+	return errors.New("Error: Too many redirections")
+}
+
+// exchange sends a command and prints all that belongs to it. Its error may be a redirection.
+func (s *Session) exchange(command []string) error {
+	if err := s.Conn.Send(command); err != nil {
+		return s.lost(err)
+	}
+	switch {
+	case s.State.Debugging, s.State.debugMode != "" && !s.State.InMulti && Is(command, "eval", "eval_ro"):
+		return s.debug(command)
+	case Is(command, "sync", "psync"):
+		s.Printf("Entering replica output mode...  (press Ctrl-C to quit)\n")
+		defer s.Close()
+		return s.followPrimary()
+	}
+	r, err := s.await(command)
+	if err != nil {
+		if s.Conn == nil && Is(command, "shutdown") {
+			return nil
+		}
+		return err
+	}
+	if to, ok := parseRedirection(r); ok && s.Follow && (s.Person == nil || !s.State.transacting()) {
+		return to
+	}
+	if r.Err != nil && s.FailOnError && !s.Interactive {
+		return r.Err
+	}
+	if err := s.show(command, r); err != nil {
+		return err
+	}
+	if r.Text == "OK" && Is(command, "monitor") {
+		return s.stream()
+	}
+	return s.track(command, r)
+}
+
+// await returns the last reply to a command. It prints the earlier ones, and messages.
+func (s *Session) await(command []string) (client.Reply, error) {
+	due := s.State.confirmations(command)
+	listening := due > 0 || s.State.Subscribed()
+	for {
+		r, err := s.Conn.Receive()
+		switch {
+		case err != nil:
+			return r, s.lost(err)
+		case listening && s.State.observe(r):
+			if Is(command, r.At(0).Text) {
+				if due--; due == 0 {
+					return r, nil
+				}
+			}
+			err = s.show(nil, r)
+		case r.Kind != resp.Push:
+			return r, nil
+		case s.ShowPushes:
+			err = s.write(s.Format.AppendPush(nil, r))
+		}
+		if err != nil {
+			return r, err
+		}
+	}
+}
+
+// stream prints all that the server sends, until the connection fails.
+func (s *Session) stream() error {
+	for {
+		if err := s.ShowNext(); err != nil {
+			return err
+		}
+	}
+}
+
+// IsReport reports whether a command returns text for people, which is printed as it is.
+func IsReport(command []string) bool {
+	switch {
+	case Is(command, "cluster nodes", "cluster info", "latency doctor"):
+		return len(command) == 2
+	case Is(command, "latency graph"):
+		return len(command) == 3
+	}
+	return Is(command, "info", "lolwut", "client list", "client info", "memory doctor", "memory malloc-stats",
+		"debug htstats", "debug htstats-key", "debug client-eviction", "proxy info")
+}
+
+// Plain returns the reply to a command as a script gets it.
+func (s *Session) Plain(command []string, r client.Reply) []byte {
+	if IsReport(command) && !s.State.InMulti {
+		return s.Format.AppendRaw(nil, r)
+	}
+	return s.Format.Append(nil, r)
+}
+
+func (s *Session) show(command []string, r client.Reply) error {
+	if s.Person != nil {
+		s.Person.Show(command, r)
+		return nil
+	}
+	return s.write(s.Plain(command, r))
+}
+
+func (s *Session) write(text []byte) error {
+	if _, err := s.Out.Write(text); err != nil {
+		return Fatal{errors.New("Error writing the output: " + vfs.Reason(err))}
+	}
+	return nil
+}
+
+// redirection is an error reply that names another server.
+type redirection struct {
+	error
+	slot, addr string // REDIRECT has no slot
+	ask        bool
+}
+
+func parseRedirection(r client.Reply) (to redirection, ok bool) {
+	if r.Err == nil {
+		return to, false
+	}
+	switch words := strings.Fields(r.Err.Error()); {
+	case len(words) == 3 && (words[0] == "MOVED" || words[0] == "ASK"):
+		return redirection{r.Err, words[1], words[2], words[0] == "ASK"}, true
+	case len(words) == 2 && words[0] == "REDIRECT":
+		return redirection{error: r.Err, addr: words[1]}, true
+	}
+	return to, false
+}
+
+func (s *Session) follow(ctx context.Context, to redirection) error {
+	s.Endpoint = s.Endpoint.At(to.addr)
+	switch {
+	case !s.Interactive:
+	case to.slot == "":
+		s.Printf("-> Redirected to the primary at %s\n", s.address())
+	default:
+		s.Printf("-> Redirected to slot [%s] located at %s\n", to.slot, s.address())
+	}
+	if err := s.Connect(ctx); err != nil || !to.ask {
+		return err
+	}
+	return s.prepare("ASKING")
+}

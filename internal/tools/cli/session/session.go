@@ -1,0 +1,182 @@
+// Package session is the cli's conversation with a server. It sends commands, prints their
+// replies, follows redirections, and tracks what the commands do to the connection.
+//
+// Its errors are whole lines for standard error, in valkey-cli's words.
+package session
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"strings"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/net/client"
+	"sigrun/internal/sys/vfs"
+	"sigrun/internal/tools/cli/format"
+)
+
+// Options say how a session behaves.
+type Options struct {
+	Interval      time.Duration // the pause after each command
+	Follow        bool          // follow MOVED, ASK and REDIRECT
+	FailOnError   bool          // an error reply is a failure, unless Interactive is set
+	ShowPushes    bool          // print pushes outside subscriptions too
+	Interactive   bool          // commands come from standard input
+	OptionalRESP3 bool          // go on in RESP2 if HELLO fails
+	Colour        bool          // the terminal understands colours
+}
+
+// Person is someone at a terminal. A session that has one takes more care of its connection.
+type Person interface {
+	// Approve reports whether to send a command. It is called again after each redirection.
+	Approve(command []string) bool
+	// Show prints a reply. command is nil for a message that arrived by itself.
+	Show(command []string, r client.Reply)
+}
+
+// Session is not safe for concurrent use.
+type Session struct {
+	Options
+	Endpoint    client.Endpoint // where the next connection goes
+	Format      format.Format
+	Out, ErrOut io.Writer
+	Person      Person // nil for a script
+
+	Conn  *client.Conn // nil while there is none
+	State State        // of Conn
+}
+
+// ErrReported is a failure whose message is already printed.
+var ErrReported = errors.New("the failure has been reported")
+
+// Fatal is a failure that ends even an interactive session.
+type Fatal struct{ error }
+
+// Printf prints to standard output.
+func (s *Session) Printf(format string, args ...any) { fmt.Fprintf(s.Out, format, args...) }
+
+// Logf prints a line to standard error.
+func (s *Session) Logf(format string, args ...any) { fmt.Fprintf(s.ErrOut, format+"\n", args...) }
+
+// Report prints err, unless it is nil or has been printed.
+func (s *Session) Report(err error) {
+	if err != nil && !errors.Is(err, ErrReported) {
+		s.Logf("%v", err)
+	}
+}
+
+// Close closes the connection, if there is one. The next command opens another.
+func (s *Session) Close() {
+	if s.Conn != nil {
+		s.Conn.Close()
+	}
+	s.Conn, s.State = nil, State{}
+}
+
+// Connect replaces the connection. If the server refuses the login, Connect prints why and returns
+// ErrReported, but keeps the connection: the user may still log in by hand.
+func (s *Session) Connect(ctx context.Context) error {
+	s.Close()
+	socket, err := s.Endpoint.Dial(ctx)
+	if err != nil {
+		return fmt.Errorf("Could not connect to Valkey at %s: %s", s.address(), Reason(err))
+	}
+	s.Conn = client.NewConn(socket)
+	defer context.AfterFunc(ctx, s.Conn.Close)()
+	for _, command := range s.Endpoint.Login() {
+		if err := s.prepare(command...); err != nil && (s.Conn == nil || command[0] != "HELLO" || !s.OptionalRESP3) {
+			return err
+		}
+	}
+	s.State.DB = s.Endpoint.DB
+	return nil
+}
+
+// address is the server's address as valkey-cli's messages show it.
+func (s *Session) address() string {
+	if host, port, err := net.SplitHostPort(s.Endpoint.Addr); err == nil {
+		return host + ":" + port
+	}
+	return s.Endpoint.Addr
+}
+
+// prepare runs a command that the user did not type, and prints only its failure.
+func (s *Session) prepare(command ...string) error {
+	r, err := s.Conn.Do(command...)
+	switch {
+	case r.Err != nil:
+		if command[0] == "AUTH" {
+			command = command[:1]
+		}
+		s.Logf("%s failed: %v", strings.Join(command, " "), r.Err)
+		return ErrReported
+	case err != nil:
+		return s.lost(err)
+	case command[0] == "HELLO":
+		s.State.resp3 = true
+	}
+	return nil
+}
+
+// lost gives up a connection that has failed.
+func (s *Session) lost(err error) error {
+	s.Close()
+	if _, garbled := errors.AsType[client.ProtocolError](err); garbled {
+		return Fatal{Failure(err)}
+	}
+	return Failure(err)
+}
+
+// revive reconnects if the server has hung up since the last command. It fails if a transaction
+// was open, because the next command would run outside it.
+func (s *Session) revive(ctx context.Context) error {
+	if s.Conn != nil && !hungUp(s.Conn) {
+		return nil
+	}
+	if s.State.transacting() {
+		s.Close()
+		return errors.New("The connection was lost, and the transaction with it. The command was not sent.")
+	}
+	err := s.Connect(ctx)
+	if err == nil {
+		s.Logf("-> Reconnected to %s", s.Endpoint)
+	}
+	return err
+}
+
+// hungUp looks several times, because a read whose deadline has already passed does not look at all.
+func hungUp(c *client.Conn) bool {
+	defer c.Socket.SetReadDeadline(time.Time{})
+	for range 4 {
+		_ = c.Socket.SetReadDeadline(clock.Deadline(time.Millisecond)) // Peek reports a closed socket
+		if _, err := c.In.Peek(1); !errors.Is(err, os.ErrDeadlineExceeded) {
+			return err != nil
+		}
+	}
+	return false
+}
+
+// Failure words an error of a connection.
+func Failure(err error) error { return errors.New("Error: " + Reason(err)) }
+
+// Reason words a network error as a C program does.
+func Reason(err error) string {
+	if dns, ok := errors.AsType[*net.DNSError](err); ok {
+		if dns.IsNotFound {
+			return "Name or service not known"
+		}
+		return "Temporary failure in name resolution"
+	}
+	switch {
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+		return "Server closed the connection"
+	case os.IsTimeout(err):
+		return "Connection timed out"
+	}
+	return vfs.Reason(err)
+}

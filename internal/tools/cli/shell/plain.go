@@ -1,0 +1,150 @@
+package shell
+
+import (
+	"bufio"
+	"context"
+	"io"
+	"os"
+	"os/signal"
+	"strings"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/base/version"
+	"sigrun/internal/net/client"
+	"sigrun/internal/tools/cli/format"
+	"sigrun/internal/tools/cli/session"
+	"sigrun/internal/tools/cli/syntax"
+)
+
+// Banner names the cli. Scripts read the version from its second word.
+func Banner() string { return "valkey-cli " + version.Valkey + " (sigrun:" + version.Sigrun + ")" }
+
+// Plain is the console for scripts. It behaves like valkey-cli with its input from a pipe.
+type Plain struct {
+	Session    *session.Session
+	In         *bufio.Reader
+	ShowPrompt bool
+	ShowNotice bool // tell a subscriber how to go on
+
+	peeked <-chan struct{} // closed once Listen's goroutine has let go of In
+}
+
+// Read implements Console.
+func (p *Plain) Read() (string, error) {
+	if p.ShowPrompt {
+		p.Session.Printf("%s> ", Prompt(p.Session))
+	}
+	if p.peeked != nil {
+		<-p.peeked
+	}
+	line, err := p.In.ReadString('\n')
+	if err == io.EOF && line != "" {
+		err = nil
+	}
+	return strings.TrimSuffix(line, "\n"), err
+}
+
+// Run implements Console.
+func (p *Plain) Run(command []string, times int64) error {
+	ctx := context.Background()
+	if session.Is(command, "monitor") {
+		var stop func()
+		ctx, stop = signal.NotifyContext(ctx, os.Interrupt)
+		defer stop()
+	}
+	start := clock.Real.Mono()
+	err := p.Session.Run(ctx, command, times)
+	NoteSlow(p.Session, time.Duration(clock.Real.Mono()-start))
+	return err
+}
+
+// NoteSlow prints how long a command took, if that was long.
+func NoteSlow(s *session.Session, took time.Duration) {
+	if took >= time.Second/2 && s.Format.Style == format.Standard && !s.State.Debugging {
+		s.Printf("(%.2fs)\n", took.Seconds())
+	}
+}
+
+// Listen implements Console.
+func (p *Plain) Listen() error {
+	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer stop()
+	ctx, wake := context.WithCancel(interrupted)
+	peeked := make(chan struct{})
+	p.peeked = peeked
+	go func() {
+		_, _ = p.In.Peek(1) // Read reports the failure
+		close(peeked)
+		wake()
+	}()
+	notice := ""
+	if p.ShowNotice {
+		notice = Notice(p.Session)
+	}
+	if err := p.Session.Listen(ctx, notice); interrupted.Err() == nil {
+		return err
+	}
+	p.Session.Printf("Closing current connection. Ready to reconnect to Valkey server... \n")
+	return p.Session.Connect(context.Background())
+}
+
+// Notice returns the line that a waiting subscriber sees.
+func Notice(s *session.Session) string {
+	const notice = "Reading messages... (press Ctrl-C to quit or any key to type command)\r"
+	switch {
+	case s.Format.Style == format.Raw:
+		return ""
+	case s.Colour:
+		return "\x1b[1;90m" + notice + "\x1b[0m"
+	}
+	return notice
+}
+
+// Docs asks the server for its commands, if the connection is free for that.
+func (p *Plain) Docs() syntax.Docs {
+	var r client.Reply
+	if s := p.Session; s.Conn != nil && !s.State.InMulti && !s.State.Subscribed() {
+		r, _ = s.Conn.Do("COMMAND", "DOCS") // the built-in docs will do
+	}
+	return syntax.FromReply(r)
+}
+
+// Help implements Console.
+func (p *Plain) Help(topic []string) {
+	const field = "  \x1b[33m%s:\x1b[0m %s\r\n"
+	s := p.Session
+	if len(topic) == 0 {
+		s.Printf("%s\n%s", Banner(), Overview)
+		return
+	}
+	for _, spec := range p.Docs().About(topic) {
+		s.Printf("\r\n  \x1b[1m%s\x1b[0m \x1b[90m%s\x1b[0m\r\n", syntax.Title(spec), syntax.Synopsis(spec))
+		s.Printf(field, "summary", spec.Summary)
+		if spec.Since != "" {
+			s.Printf(field, "since", spec.Since)
+		}
+		if !strings.HasPrefix(topic[0], "@") {
+			s.Printf(field, "group", spec.Group)
+		}
+	}
+	s.Printf("\r\n")
+}
+
+// Overview is the answer to "help".
+const Overview = `  help COMMAND         explain a command
+  help @GROUP          list a group of commands, such as @hash
+  N COMMAND            run a command N times
+  connect HOST PORT    go to another server
+  clear, quit          clear the screen; leave
+
+On a terminal:
+  Tab                  complete a command, option, key or field
+  Ctrl-R               search the history
+  Ctrl-C               drop the line, or stop waiting for a reply
+  COMMAND | PROGRAM    pass the reply to a shell command
+  an open quote        continues on the next line
+  :set NAME, noNAME    switch hints, pretty, pager, confirm, scan or production
+
+Put :set lines into ~/.sigrunclirc to keep them.
+`

@@ -1,0 +1,72 @@
+package shell
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"sigrun/internal/sys/vfs"
+	"sigrun/internal/tools/cli/session"
+	"sigrun/internal/tools/cli/syntax"
+)
+
+// Preferences are what ":set" changes. They matter only on a terminal. The zero value has
+// everything switched on.
+type Preferences struct {
+	NoHints, NoPretty, NoPager, NoConfirm, NoScan bool
+	Production                                    []string // glob patterns for host:port
+}
+
+// Apply runs a line that starts with a colon. words must not be empty.
+func (p *Preferences) Apply(words []string) error {
+	if len(words) < 2 || !session.Is(words, ":set") {
+		return fmt.Errorf("unknown valkey-cli internal command '%s'", words[0])
+	}
+	switches := map[string]*bool{"hints": &p.NoHints, "pretty": &p.NoPretty, "pager": &p.NoPager, "confirm": &p.NoConfirm, "scan": &p.NoScan}
+	switch name, off := strings.CutPrefix(strings.ToLower(words[1]), "no"); {
+	case switches[name] != nil:
+		*switches[name] = off
+	case name != "production":
+		return fmt.Errorf("unknown valkey-cli preference '%s'", words[1])
+	case off:
+		p.Production = nil
+	case len(words) == 2:
+		p.Production = []string{"*"}
+	default:
+		p.Production = append(p.Production, words[2:]...)
+	}
+	return nil
+}
+
+// Load applies the rc files, and writes their mistakes to out. Sigrun's own file is for the
+// preferences that valkey-cli would complain about.
+func (p *Preferences) Load(out io.Writer) {
+	for _, file := range []struct{ name, override string }{{".valkeyclirc", Getenv("RCFILE")}, {".sigrunclirc", os.Getenv("SIGRUNCLI_RCFILE")}} {
+		text, _ := vfs.ReadFile(vfs.OS(""), Dotfile(file.name, file.override)) // most people have none
+		for line := range strings.Lines(string(text)) {
+			if words, _ := syntax.Split(line); len(words) > 0 && !strings.HasPrefix(words[0], "#") {
+				if err := p.Apply(words); err != nil {
+					fmt.Fprintf(out, "%s: %v\n", file.name, err)
+				}
+			}
+		}
+	}
+}
+
+// Getenv returns the variable VALKEYCLI_name, or else REDISCLI_name.
+func Getenv(name string) string {
+	return cmp.Or(os.Getenv("VALKEYCLI_"+name), os.Getenv("REDISCLI_"+name))
+}
+
+// Dotfile returns override if that is set, or else the path of a file in the home directory.
+// Without a home, it returns the null device.
+func Dotfile(name, override string) string {
+	home, err := os.UserHomeDir()
+	if err != nil {
+		return cmp.Or(override, os.DevNull)
+	}
+	return cmp.Or(override, filepath.Join(home, name))
+}

@@ -1,0 +1,141 @@
+// Package shell reads commands from standard input and runs them, along with the cli's own
+// commands: help, connect, :set and so on. A [Console] adapts it to a pipe or to a terminal.
+package shell
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"strconv"
+	"strings"
+
+	"sigrun/internal/tools/cli/session"
+	"sigrun/internal/tools/cli/syntax"
+)
+
+// Console is where commands come from.
+type Console interface {
+	// Read returns the next command line, or io.EOF.
+	Read() (string, error)
+	// Run sends a command a number of times and shows the replies.
+	Run(command []string, times int64) error
+	// Listen shows a subscriber's messages until there is more input.
+	Listen() error
+	// Help explains the commands of a topic, or the cli itself if topic is empty.
+	Help(topic []string)
+}
+
+// Shell runs the lines of a console in a session.
+type Shell struct {
+	*session.Session
+	Console     Console
+	Preferences *Preferences
+	Restartable bool // a script from --eval is being debugged
+}
+
+// ErrRestart says that the user wants to debug the script again.
+var ErrRestart = errors.New("restart")
+
+// Loop runs lines until the input ends, the user quits or restarts, or a failure is fatal.
+func (sh *Shell) Loop() error {
+	sh.Interactive = true
+	defer func() { sh.Interactive = false }()
+	for {
+		line, err := sh.Console.Read()
+		if err != nil && err != io.EOF {
+			return err
+		}
+		if err == nil {
+			err = sh.execute(line)
+		}
+		if err == nil && sh.State.Subscribed() {
+			err = sh.Console.Listen()
+		}
+		if err == io.EOF {
+			return nil
+		}
+		if _, fatal := errors.AsType[session.Fatal](err); fatal && sh.Person == nil || err == ErrRestart {
+			return err
+		}
+		sh.Report(err)
+	}
+}
+
+func (sh *Shell) execute(line string) error {
+	words, ok := syntax.Split(line)
+	if name, code, found := strings.Cut(line, " "); found && sh.State.Debugging && (name == "e" || name == "eval") {
+		words, ok = []string{name, code}, true // Lua needs its quotes
+	}
+	command, times := CutCount(words)
+	switch {
+	case !ok:
+		sh.Printf("Invalid argument(s)\n")
+	case len(words) == 0:
+	case times <= 0:
+		sh.Printf("Invalid valkey-cli repeat command option value.\n")
+	case session.Is(words, "quit", "exit"):
+		return io.EOF
+	case strings.HasPrefix(words[0], ":"):
+		if err := sh.Preferences.Apply(words); err != nil {
+			sh.Printf("%v\n", err)
+		}
+	case session.Is(words, "restart"):
+		if sh.Restartable {
+			return ErrRestart
+		}
+		sh.Printf("Use 'restart' only in Lua debugging mode.\n")
+	case session.Is(words, "connect") && len(words) == 3:
+		sh.Endpoint = sh.Endpoint.At(net.JoinHostPort(words[1], words[2]))
+		return sh.Connect(context.Background())
+	case session.Is(words, "clear") && len(words) == 1:
+		sh.Printf("\x1b[H\x1b[2J")
+	case IsHelp(command) && !sh.State.Debugging:
+		sh.Console.Help(command[1:])
+	default:
+		return sh.Console.Run(command, times)
+	}
+	return nil
+}
+
+// CutCount takes the number off a line such as "3 PING". Without one, times is 1.
+func CutCount(words []string) (command []string, times int64) {
+	if len(words) < 2 {
+		return words, 1
+	}
+	times, err := strconv.ParseInt(words[0], 10, 64)
+	switch {
+	case errors.Is(err, strconv.ErrRange), words[0] == "":
+		return words[1:], 0
+	case err != nil:
+		return words, 1
+	}
+	return words[1:], times
+}
+
+// IsHelp reports whether a command asks the cli for help.
+func IsHelp(command []string) bool { return session.Is(command, "help", "?") }
+
+// Prompt returns where the session is, without the final "> ".
+func Prompt(s *session.Session) string {
+	switch {
+	case s.Conn == nil:
+		return "not connected"
+	case s.State.Debugging:
+		return "lua debugger"
+	}
+	prompt := s.Endpoint.Addr
+	if s.Endpoint.Unix {
+		prompt = "valkey " + prompt
+	}
+	if s.State.DB != 0 {
+		prompt += "[" + strconv.Itoa(s.State.DB) + "]"
+	}
+	if s.State.InMulti {
+		prompt += "(TX)"
+	}
+	if s.State.Subscribed() {
+		prompt += "(subscribed mode)"
+	}
+	return prompt
+}

@@ -1,0 +1,81 @@
+package syntax
+
+import (
+	"strings"
+
+	"sigrun/internal/net/resp"
+)
+
+// Split returns the words of a line. ok is false if a quote is not closed.
+func Split(line string) (words []string, ok bool) {
+	parts, ok := resp.AppendWords(nil, []byte(line))
+	for _, part := range parts {
+		words = append(words, string(part))
+	}
+	return words, ok
+}
+
+// Quote returns text as one word that Split reads back, in quotes only if it needs them.
+func Quote(text string) string {
+	quoted := string(resp.AppendQuoted(nil, []byte(text)))
+	if len(quoted) == len(text)+2 && text != "" && !strings.ContainsAny(text, " '|") {
+		return text
+	}
+	return quoted
+}
+
+// Span is where a word stands in a line, in bytes, with its quotes.
+type Span struct{ Start, End int }
+
+// Line is a line that someone may still be typing.
+type Line struct {
+	Words  []string
+	Spans  []Span // one for each word
+	Typing bool   // the last word reaches the end of the line
+	Open   bool   // and its quote is not closed
+	Pipe   int    // the offset of a lone "|", at which the words end; 0 for none
+}
+
+// Parse splits a line at the same places as Split.
+func Parse(text string) (l Line) {
+	for start := 0; start < len(text); {
+		size, quote := wordSize(text[start:])
+		raw := text[start : start+size]
+		if raw == "|" && len(l.Words) > 0 {
+			l.Pipe = start
+			break
+		}
+		if size > 0 {
+			word, _ := Split(raw + quote)
+			l.Words, l.Spans = append(l.Words, strings.Join(word, "")), append(l.Spans, Span{start, start + size})
+			l.Typing, l.Open = start+size == len(text), quote != ""
+		}
+		start += size + 1
+	}
+	return l
+}
+
+// wordSize measures the word at the start of text, and returns the quote that it leaves open.
+func wordSize(text string) (size int, quote string) {
+	for ; size < len(text); size++ {
+		switch c := text[size : size+1]; {
+		case quote == "" && strings.Contains(" \t\r\n", c):
+			return size, ""
+		case quote == "" && (c == `"` || c == "'"):
+			quote = c
+		case c == quote:
+			quote = ""
+		case c == `\` && size+2 < len(text) && (quote == `"` || quote == text[size+1:size+2]):
+			size++
+		}
+	}
+	return size, quote
+}
+
+// Finished returns the words that are complete, and the start of the next.
+func (l Line) Finished() (words []string, partial string) {
+	if last := len(l.Words) - 1; l.Typing {
+		return l.Words[:last], l.Words[last]
+	}
+	return l.Words, ""
+}

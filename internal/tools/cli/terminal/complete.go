@@ -1,0 +1,129 @@
+package terminal
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/reeflective/readline"
+
+	"sigrun/internal/command"
+	"sigrun/internal/tools/cli/pretty"
+	"sigrun/internal/tools/cli/syntax"
+)
+
+// collection says how to list the keys of a group of commands, and the elements of such a key.
+type collection struct {
+	group         command.Group
+	keyType, scan string
+	stride        int
+}
+
+var collections = []collection{
+	{"hash", "hash", "HSCAN", 2}, {"set", "set", "SSCAN", 1}, {"sorted-set", "zset", "ZSCAN", 2}, {"geo", "zset", "ZSCAN", 2},
+	{group: "list", keyType: "list"}, {group: "stream", keyType: "stream"},
+}
+
+// complete answers the Tab key. Nothing else makes the editor scan.
+func (e *editor) complete(line []rune, cursor int) readline.Completions {
+	text := lastCommand(string(line[:cursor]))
+	a := e.analyse(text)
+	if e.kind != commandInput || a.Pipe > 0 {
+		return readline.Completions{}
+	}
+	_, partial := a.Finished()
+	typed := "" // partial with its quotes
+	if a.Typing {
+		typed = text[a.Spans[len(a.Spans)-1].Start:]
+	}
+	var found []readline.Completion
+	offer := func(word, summary string) {
+		if rest, ok := strings.CutPrefix(word, partial); ok {
+			found = append(found, readline.Completion{
+				Value: extend(typed, rest) + " ", Display: pretty.Escape(word, ""), Description: pretty.Escape(summary, ""),
+			})
+		}
+	}
+	for _, k := range a.before.Keywords(partial) {
+		if partial != strings.ToUpper(partial) {
+			k.Text = strings.ToLower(k.Text)
+		}
+		offer(partial+k.Text[min(len(partial), len(k.Text)):], k.Summary)
+	}
+	names, complete := e.names(a, partial)
+	for _, name := range names {
+		offer(name, "")
+	}
+	width, height := screenSize()
+	menu := fitMenu(found, width, max(2, height/2))
+	completions := readline.CompleteRaw(menu)
+	switch completions.PREFIX = typed; {
+	case !complete:
+		e.note = "there may be more: only a part was scanned"
+	case len(menu) < len(found):
+		e.note = fmt.Sprintf("%d of %d: type more to narrow them", len(menu), len(found))
+	}
+	return completions
+}
+
+// fitMenu drops the descriptions, and then candidates, until the menu has no more than so many
+// rows. It keeps the first and the last candidate, and with them the common prefix of all.
+func fitMenu(all []readline.Completion, width, rows int) []readline.Completion {
+	if len(all) <= rows {
+		return all
+	}
+	slices.SortFunc(all, func(a, b readline.Completion) int { return strings.Compare(a.Value, b.Value) })
+	widest := 0
+	for i := range all {
+		all[i].Description, widest = "", max(widest, len(all[i].Display))
+	}
+	room := min(len(all), rows*max(1, width/(widest+3)))
+	return append(all[:room-1], all[len(all)-1])
+}
+
+// extend appends text to a word as it was typed, and closes its quote.
+func extend(typed, text string) string {
+	escaped := pretty.Escape(text, `"\`)
+	switch {
+	case !syntax.Parse(typed).Open:
+	case !syntax.Parse(typed + `"`).Open:
+		return typed + escaped + `"`
+	case escaped == text && !strings.Contains(text, "'"):
+		return typed + text + "'"
+	default:
+		typed += "'"
+	}
+	if escaped != text || strings.ContainsAny(text, " '|") || typed+text == "" {
+		return typed + `"` + escaped + `"`
+	}
+	return typed + text
+}
+
+// names returns the keys, fields, members or settings that fit the next argument.
+func (e *editor) names(a analysis, prefix string) (names []string, complete bool) {
+	m := a.before
+	if e.prefs.NoScan || m.Command == nil {
+		return nil, true
+	}
+	var kind collection
+	if i := slices.IndexFunc(collections, func(c collection) bool { return c.group == m.Command.Group }); i >= 0 {
+		kind = collections[i]
+	}
+	key := slices.Index(m.Roles, syntax.Key)
+	for _, arg := range m.Values() {
+		switch {
+		case arg.Type == command.ArgKey && kind.keyType != "":
+			return e.scout.scan([]string{"SCAN"}, prefix, 1, "TYPE", kind.keyType)
+		case arg.Type == command.ArgKey:
+			return e.scout.scan([]string{"SCAN"}, prefix, 1)
+		case kind.scan != "" && key >= 0 && (arg.Name == "field" || strings.HasPrefix(arg.Name, "member")):
+			return e.scout.scan([]string{kind.scan, a.Words[key]}, prefix, kind.stride)
+		case arg.Name == "parameter" && strings.HasPrefix(m.Command.Name, "config|"):
+			for setting := range slices.Chunk(e.scout.ask("CONFIG", "GET", prefix+"*").Elems, 2) {
+				names = append(names, setting[0].Text)
+			}
+			return names, true
+		}
+	}
+	return nil, true
+}

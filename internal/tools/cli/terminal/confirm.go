@@ -1,0 +1,58 @@
+package terminal
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"sigrun/internal/base/glob"
+	"sigrun/internal/tools/cli/pretty"
+	"sigrun/internal/tools/cli/session"
+)
+
+// manyKeys is the size of a database from which KEYS needs a confirmation.
+const manyKeys = 10_000
+
+// disruptive are the commands that need a confirmation on a production server.
+var disruptive = []string{
+	"shutdown", "debug", "replicaof", "slaveof", "failover", "swapdb", "save", "client pause",
+	"script flush", "script debug sync", "function flush", "cluster reset", "cluster failover", "cluster flushslots",
+}
+
+func (t *Terminal) production() bool {
+	return slices.ContainsFunc(t.prefs.Production, func(pattern string) bool {
+		return glob.Match([]byte(pattern), []byte(t.session.Endpoint.Addr))
+	})
+}
+
+// danger says what harm a command may do, or returns "".
+func (t *Terminal) danger(command []string) string {
+	switch server := t.session.Endpoint; {
+	case t.prefs.NoConfirm:
+	case session.Is(command, "flushall"):
+		return fmt.Sprintf("FLUSHALL deletes all keys of all databases on %s.", server)
+	case session.Is(command, "flushdb"):
+		return fmt.Sprintf("FLUSHDB deletes all keys of database %d on %s.", t.session.State.DB, server)
+	case session.Is(command, "keys"):
+		if n := t.scout.ask("DBSIZE").Int(); n >= manyKeys {
+			return fmt.Sprintf("KEYS blocks the server while it reads %d keys. SCAN does not.", n)
+		}
+	case session.Is(command, disruptive...) && t.production():
+		return fmt.Sprintf("%s is marked as production.", server)
+	}
+	return ""
+}
+
+func (t *Terminal) confirm(command []string) bool {
+	danger := t.danger(command)
+	if danger == "" {
+		return true
+	}
+	t.session.Printf("%s\n", printer().Paint(pretty.Red, danger))
+	answer, err := t.editor.read("Send "+strings.ToUpper(command[0])+"? [y/N] ", answerInput)
+	if err != nil || !session.Is([]string{strings.TrimSpace(answer)}, "y", "yes") {
+		t.session.Printf("Not sent.\n")
+		return false
+	}
+	return true
+}

@@ -1,0 +1,94 @@
+package terminal
+
+import (
+	"errors"
+	"io"
+	"slices"
+	"strings"
+
+	"sigrun/internal/sys/vfs"
+	"sigrun/internal/tools/cli/syntax"
+)
+
+// keptLines is how much of the history file survives when it has grown to twice that.
+const keptLines = 5000
+
+// history implements readline.History on a file that it shares with valkey-cli, and with other
+// running sessions: a command per line, and each appended at once.
+type history struct {
+	path  string // "" after a failure
+	lines []string
+	off   bool
+}
+
+func openHistory(path string) *history {
+	h, fs := &history{path: path}, vfs.OS("")
+	text, _ := vfs.ReadFile(fs, path) // the first session has none
+	h.lines = strings.FieldsFunc(string(text), func(c rune) bool { return c == '\n' || c == '\r' })
+	if len(h.lines) > 2*keptLines {
+		h.lines = h.lines[len(h.lines)-keptLines:]
+		_ = vfs.WriteFileAtomic(fs, path, []byte(strings.Join(h.lines, "\n")+"\n"), 0o600) // it only stays long
+	}
+	return h
+}
+
+// Write implements readline.History.
+func (h *history) Write(text string) (int, error) {
+	for _, command := range splitCommands(text) {
+		line := syntax.Parse(command)
+		if h.off || len(line.Words) == 0 || mayHoldSecret(strings.Fields(strings.Join(line.Words, " "))) {
+			continue
+		}
+		h.lines = append(h.lines, command)
+		if h.path != "" && h.save(oneLine(command, line)) != nil {
+			h.path = "" // a read-only home must not get in the way
+		}
+	}
+	return len(h.lines), nil
+}
+
+func (h *history) save(line string) error {
+	f, err := vfs.OpenAppend(vfs.OS(""), h.path, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = io.WriteString(f, line+"\n")
+	return errors.Join(err, f.Close())
+}
+
+// oneLine rewrites the words that span lines with escapes.
+func oneLine(command string, line syntax.Line) string {
+	for i, span := range slices.Backward(line.Spans) {
+		if strings.Contains(command[span.Start:span.End], "\n") {
+			command = command[:span.Start] + syntax.Quote(line.Words[i]) + command[span.End:]
+		}
+	}
+	return command
+}
+
+// mayHoldSecret looks for telling words at any position, so that it also catches a line with a
+// count before it, with a misspelt command, or with its arguments in the wrong order.
+func mayHoldSecret(words []string) bool {
+	telling := []string{
+		"auth", "auth2", "migrate", "setuser", "getuser", "deluser", "requirepass",
+		"masterauth", "masteruser", "primaryauth", "primaryuser", "auth-user", "sentinel-user",
+	}
+	return slices.ContainsFunc(words, func(word string) bool {
+		word = strings.ToLower(word)
+		return slices.Contains(telling, word) || strings.HasSuffix(word, "-pass") || strings.HasSuffix(word, "-password")
+	})
+}
+
+// GetLine implements readline.History.
+func (h *history) GetLine(i int) (string, error) {
+	if i < 0 || i >= len(h.lines) {
+		return "", errors.New("no such line in the history")
+	}
+	return h.lines[i], nil
+}
+
+// Len implements readline.History.
+func (h *history) Len() int { return len(h.lines) }
+
+// Dump implements readline.History.
+func (h *history) Dump() any { return h.lines }

@@ -1,0 +1,138 @@
+package terminal
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"io"
+	"os"
+	"os/exec"
+	"os/signal"
+	"runtime"
+	"strings"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/net/client"
+	"sigrun/internal/tools/cli/format"
+	"sigrun/internal/tools/cli/session"
+	"sigrun/internal/tools/cli/shell"
+)
+
+// output takes replies to the screen, to the pager, or to a shell command.
+type output struct {
+	session *session.Session
+	prefs   *shell.Preferences
+	program func([]byte) // takes the replies instead of the screen, unless it is nil
+	paging  bool         // a long reply may wait for flush
+	long    string       // that reply
+	sent    int64        // when the last command left, in monotonic nanoseconds
+}
+
+func (o *output) startClock() { o.sent = clock.Real.Mono() }
+
+func (o *output) show(command []string, r client.Reply) {
+	s, took := o.session, time.Duration(clock.Real.Mono()-o.sent)
+	if o.program != nil && r.Err == nil {
+		f := s.Format
+		if f.Style == format.Standard {
+			f.Style = format.Raw
+		}
+		o.program(f.Append(nil, r))
+		return
+	}
+	var text string
+	switch {
+	case o.prefs.NoPretty || s.Format.Style != format.Standard:
+		text = string(s.Plain(command, r))
+	case session.IsReport(command) && r.Text != "":
+		text = printer().Report(r.Text)
+	default:
+		text = printer().Reply(command, r)
+	}
+	if o.paging && command != nil && !fits(text) {
+		o.long = text
+	} else {
+		s.Printf("%s", text)
+	}
+	if command != nil {
+		shell.NoteSlow(s, took)
+	}
+}
+
+// flush shows a long reply. It has waited until the command is over, so that Ctrl-C in the pager
+// does not close the connection.
+func (o *output) flush() {
+	o.page(o.long)
+	o.long, o.paging = "", false
+}
+
+func fits(text string) bool {
+	width, height := screenSize()
+	return strings.Count(text, "\n") < height && len(text) < width*height
+}
+
+// page prints text, through the pager if it is long and there is one.
+func (o *output) page(text string) {
+	pager := cmp.Or(strings.TrimSpace(os.Getenv("PAGER")), "less")
+	if o.prefs.NoPager || fits(text) || !runPager(pager, text) {
+		o.session.Printf("%s", text)
+	}
+}
+
+func runPager(pager, text string) (ran bool) {
+	if _, err := exec.LookPath(strings.Fields(pager)[0]); err != nil {
+		return false
+	}
+	_, stop := signal.NotifyContext(context.Background(), os.Interrupt) // Ctrl-C is for the pager
+	defer stop()
+	cmd := shellCommand(pager)
+	cmd.Stdin = strings.NewReader(text)
+	cmd.Env = append(os.Environ(), "LESS=-R "+cmp.Or(os.Getenv("LESS"), "-FX"))
+	return cmd.Run() == nil || cmd.ProcessState != nil
+}
+
+func shellCommand(line string) *exec.Cmd {
+	cmd := exec.Command("/bin/sh", "-c", line)
+	if runtime.GOOS == "windows" {
+		cmd = exec.Command("cmd", "/C", line)
+	}
+	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+	return cmd
+}
+
+// pipe passes the replies of run to a shell command. An endless command such as MONITOR ends
+// once that has stopped reading.
+func (o *output) pipe(ctx context.Context, line string, run func(context.Context) error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	cmd := shellCommand(line)
+	in, err := cmd.StdinPipe()
+	if err = cmp.Or(err, cmd.Start()); err != nil {
+		return session.Failure(err)
+	}
+	var broken error
+	o.program = func(text []byte) {
+		if broken != nil { // not at the first failure: a single reply must not cost the connection
+			cancel()
+		}
+		_, broken = in.Write(text)
+	}
+	if err = run(ctx); err == nil && o.session.State.Subscribed() {
+		err = o.session.Listen(ctx, "")
+		o.session.Close()
+	}
+	o.program = nil
+	in.Close()
+	_ = cmd.Wait() // it has printed its own errors
+	return err
+}
+
+// rawWriter adds the carriage returns that a terminal in raw mode leaves out.
+type rawWriter struct{ io.Writer }
+
+// Write implements io.Writer.
+func (w rawWriter) Write(p []byte) (int, error) {
+	_, err := w.Writer.Write(bytes.ReplaceAll(p, []byte("\n"), []byte("\r\n")))
+	return len(p), err
+}

@@ -1,0 +1,186 @@
+// Package terminal is the cli's console for a person: a line editor with hints and completion,
+// a history, readable replies, and a question before dangerous commands.
+package terminal
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/signal"
+	"strings"
+
+	"github.com/reeflective/readline"
+	"golang.org/x/term"
+
+	"sigrun/internal/net/client"
+	"sigrun/internal/tools/cli/pretty"
+	"sigrun/internal/tools/cli/session"
+	"sigrun/internal/tools/cli/shell"
+	"sigrun/internal/tools/cli/syntax"
+)
+
+// Terminal implements shell.Console and session.Person on the standard streams.
+type Terminal struct {
+	session *session.Session
+	prefs   *shell.Preferences
+	scout   *scout
+	editor  *editor
+	output  output
+
+	queued       []string     // the rest of several pasted commands
+	program      string       // after the "|" of the current line
+	asksRedirect bool         // -c: a replica should send writes to its primary
+	asked        *client.Conn // the connection that has said so
+}
+
+// New makes itself the person of s, which then follows redirections.
+func New(s *session.Session, prefs *shell.Preferences) *Terminal {
+	t := &Terminal{session: s, prefs: prefs, scout: newScout(s), output: output{session: s, prefs: prefs}, asksRedirect: s.Follow}
+	t.editor = newEditor(t.scout, prefs, openHistory(shell.Dotfile(".valkeycli_history", shell.Getenv("HISTFILE"))))
+	s.Person, s.Follow = t, true
+	return t
+}
+
+func screenSize() (width, height int) {
+	width, height, err := term.GetSize(int(os.Stdout.Fd()))
+	if err != nil || width == 0 || height == 0 {
+		return 80, 24
+	}
+	return width, height
+}
+
+func printer() pretty.Printer {
+	width, _ := screenSize()
+	return pretty.Printer{Colour: os.Getenv("NO_COLOR") == "", Width: width}
+}
+
+func (t *Terminal) prompt() string {
+	s, p := t.session, printer()
+	prompt := pretty.Escape(shell.Prompt(s), "")
+	if s.Conn != nil && !s.State.Debugging {
+		if t.scout.refresh(); t.scout.role != "" {
+			prompt += " " + p.Paint(pretty.Cyan, t.scout.role)
+		}
+	}
+	if t.production() {
+		prompt += " " + p.Paint(pretty.Red, "PRODUCTION")
+	}
+	return prompt + "> "
+}
+
+// Read implements shell.Console.
+func (t *Terminal) Read() (line string, err error) {
+	t.program = ""
+	if len(t.queued) == 0 {
+		kind := commandInput
+		if t.session.State.Debugging {
+			kind = debuggerInput
+		}
+		if line, err = t.editor.read(t.prompt(), kind); errors.Is(err, readline.ErrInterrupt) {
+			return "", nil
+		} else if err != nil {
+			return "", err
+		}
+		t.queued = splitCommands(line)
+	}
+	line, t.queued = t.queued[0], t.queued[1:]
+	if at := syntax.Parse(line).Pipe; at > 0 && !t.session.State.Debugging {
+		if line, t.program = line[:at], strings.TrimSpace(line[at+1:]); t.program == "" {
+			t.session.Logf(`A program must follow the |. To send the character itself, write "|".`)
+			return "", nil
+		}
+	}
+	return line, nil
+}
+
+// splitCommands cuts text at the line breaks outside quotes. It returns at least one part.
+func splitCommands(text string) (commands []string) {
+	open := false
+	for line := range strings.SplitSeq(text, "\n") {
+		if open {
+			commands[len(commands)-1] += "\n" + line
+		} else {
+			commands = append(commands, line)
+		}
+		open = syntax.Parse(commands[len(commands)-1]).Open
+	}
+	return commands
+}
+
+// Run implements shell.Console.
+func (t *Terminal) Run(command []string, times int64) error {
+	s := t.session
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer stop()
+	run := func(ctx context.Context) error { return s.Run(ctx, command, times) }
+	var err error
+	if t.program != "" {
+		err = t.output.pipe(ctx, t.program, run)
+	} else {
+		t.output.paging = times == 1
+		err = run(ctx)
+	}
+	if ctx.Err() != nil {
+		s.Printf("\n")
+	}
+	if err == nil && s.Conn == nil && !session.Is(command, "shutdown") { // Ctrl-C or the debugger has closed it
+		err = t.reconnect()
+	}
+	if err != nil || ctx.Err() != nil {
+		t.queued = nil // they may depend on this one
+	}
+	t.output.flush()
+	t.scout.ran(command)
+	return err
+}
+
+func (t *Terminal) reconnect() error {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer stop()
+	return t.session.Connect(ctx)
+}
+
+// Approve implements session.Person.
+func (t *Terminal) Approve(command []string) bool {
+	s := t.session
+	if t.asksRedirect && t.asked != s.Conn && !s.State.Debugging && t.scout.role == "replica" && !t.scout.cluster {
+		_, _ = s.Conn.Do("CLIENT", "CAPA", "redirect") // only Valkey 8 and later know it
+		t.asked = s.Conn
+	}
+	defer t.output.startClock()
+	return s.State.Debugging || t.confirm(command)
+}
+
+// Show implements session.Person.
+func (t *Terminal) Show(command []string, r client.Reply) { t.output.show(command, r) }
+
+// Listen implements shell.Console. The key that ends it starts the next line.
+func (t *Terminal) Listen() error {
+	s, stdin := t.session, int(os.Stdin.Fd())
+	if len(t.queued) > 0 {
+		return nil
+	}
+	cooked, err := term.MakeRaw(stdin)
+	if err != nil {
+		return err
+	}
+	out, errOut := s.Out, s.ErrOut
+	s.Out, s.ErrOut = rawWriter{out}, rawWriter{errOut}
+	ctx, wake := context.WithCancel(context.Background())
+	pressed := make(chan string, 1)
+	go func() {
+		keys := make([]byte, 4096)
+		n, _ := os.Stdin.Read(keys) // the editor reports the failure
+		pressed <- string(keys[:n])
+		wake()
+	}()
+	err = s.Listen(ctx, shell.Notice(s))
+	keys := <-pressed
+	s.Out, s.ErrOut = out, errOut
+	err = errors.Join(err, term.Restore(stdin, cooked))
+	if strings.Contains(keys, "\x03") { // Ctrl-C
+		return errors.Join(err, t.reconnect())
+	}
+	t.editor.line.Keys.Feed(false, []rune(keys)...)
+	return err
+}

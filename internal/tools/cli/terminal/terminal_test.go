@@ -1,0 +1,57 @@
+package terminal
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"sigrun/internal/base/rng"
+	"sigrun/internal/tools/cli/shell"
+	"sigrun/internal/tools/cli/syntax"
+)
+
+func TestHistoryKeepsNoSecrets(t *testing.T) {
+	h := openHistory(os.DevNull)
+	_, _ = h.Write(`AUTH s
+"au"th ada s
+hello 3 setname x auth ada s
+3 config set maxmemory 1 RequirePass s
+confg set primaryauth s
+config set tls-key-file-pass s
+acl setuser ada >s
+migrate h 1 k 0 1 auth2 ada s
+sentinel set main auth-pass s
+sentinel config set sentinel-pass s
+get author`)
+	if !slices.Equal(h.lines, []string{"get author"}) {
+		t.Errorf("it keeps %q", h.lines)
+	}
+}
+
+func TestCompletedWordsReadBack(t *testing.T) {
+	for _, typed := range []string{"a", `"a`, "'a", `"a"`} {
+		for _, rest := range []string{"", "b", " b", "'", `"`, `\`, "\xff\n", "é"} {
+			if got, ok := syntax.Split(extend(typed, rest) + " "); !ok || !slices.Equal(got, []string{"a" + rest}) {
+				t.Errorf("%s and %q give %q", typed, rest, got)
+			}
+		}
+	}
+}
+
+func TestAnyInputIsShownAsTyped(t *testing.T) {
+	t.Setenv("NO_COLOR", "1")
+	e := &editor{scout: newScout(nil), prefs: &shell.Preferences{NoScan: true}}
+	r, parts := rng.New(1), strings.Split("set ,xadd ,config ,help ,get,ex,3, , ,\",',\\,|,@,\n,é,ı", ",")
+	for range 500 {
+		text := ""
+		for range r.Uint64n(7) {
+			text += parts[r.Uint64n(uint64(len(parts)))]
+		}
+		e.hint(text)
+		e.complete([]rune(text), len([]rune(text)))
+		if got := e.highlight([]rune(text)); got != text {
+			t.Fatalf("%q is shown as %q", text, got)
+		}
+	}
+}

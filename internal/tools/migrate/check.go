@@ -1,0 +1,306 @@
+package migrate
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+
+	"sigrun/internal/tools/migrate/definitions"
+	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/migrate/verify"
+)
+
+// The values of Report.Method.
+const (
+	byReplication = "replication"
+	byScan        = "scan"
+)
+
+// checker turns the surveys of both servers into a report.
+type checker struct {
+	Report
+	options  Options
+	src, dst *survey
+	gaps     verify.Gaps
+	tookOver bool // the target did, in an earlier run
+}
+
+func check(ctx context.Context, j *job, src, dst *survey) (*Report, error) {
+	c := &checker{options: j.options, src: src, dst: dst, gaps: verify.Gaps{}}
+	c.tookOver = j.lastCutOver.shows(src.info, dst.info)
+	c.Source, c.Target = src.summary(j.Source.Addr), dst.summary(j.Target.Addr)
+	missing, err := missingCommands(ctx, j.Pair, c.gaps)
+	if err != nil {
+		return nil, err
+	}
+	if c.Types, err = countTypes(ctx, j, src, c.gaps); err != nil {
+		return nil, err
+	}
+	for _, rule := range []func(){
+		c.method, c.wayBack, c.roles, c.targetData, c.addresses, c.capacity,
+		c.modules, c.types, c.definitions, c.users, c.settings,
+	} {
+		rule()
+	}
+	warnings, problems := j.weigh(c.gaps)
+	c.Warnings, c.Problems = append(c.Warnings, warnings...), append(c.Problems, problems...)
+	if len(missing) > 0 {
+		c.warn("The target lacks commands that clients have used: %s.", strings.Join(missing, ", "))
+	}
+	if apart := j.Source.Now() - j.Target.Now(); max(apart, -apart) > 1000 {
+		c.warn("The clocks are %d ms apart, so keys will expire that much earlier or later.", max(apart, -apart))
+	}
+	return &c.Report, nil
+}
+
+func (c *checker) warn(format string, args ...any) {
+	c.Warnings = append(c.Warnings, fmt.Sprintf(format, args...))
+}
+
+func (c *checker) refuse(format string, args ...any) {
+	c.Problems = append(c.Problems, fmt.Sprintf(format, args...))
+}
+
+func (c *checker) method() {
+	obstacle := cmp.Or(c.src.noPsync, c.dst.noReplicaOf, c.dst.noConfig)
+	if obstacle == nil && !c.options.Scan {
+		c.Method = byReplication
+		return
+	}
+	c.Method = byScan
+	if obstacle != nil {
+		c.warn("Replication is not possible (%v).", obstacle)
+	}
+	c.warn("A copy by SCAN is consistent only once writes have stopped, and they must stop for a whole pass over the data.")
+}
+
+func (c *checker) wayBack() {
+	if c.Method == byReplication && !c.options.NoWayBack {
+		obstacle := cmp.Or(c.src.noFailover, c.src.noConfig, c.dst.noPsync)
+		if c.WayBack = obstacle == nil; !c.WayBack {
+			c.refuse("The source could not follow the target afterwards (%v). Pass --no-way-back to move anyway.", obstacle)
+		} else if c.src.beforeRedis7() {
+			c.warn("The source is too old to follow every change to consumer groups after the cut-over. Its log will show errors.")
+		}
+		return
+	}
+	c.warn("The source will not receive the writes that follow the cut-over.")
+	if c.src.canFence() || c.options.WritersStopped {
+		return
+	}
+	tell := c.refuse
+	if c.options.Confirm == nil {
+		tell = c.warn
+	}
+	tell("This tool cannot stop writes to the source. Pass --writers-stopped, and stop them yourself before you confirm the cut-over.")
+}
+
+func (c *checker) roles() {
+	if sameServer(c.src.info, c.dst.info) {
+		c.refuse("The source and the target are the same server.")
+	}
+	if c.src.info.IsReplica() {
+		c.refuse("The source is a replica of %s. Migrate from the primary.", primaryOf(c.src.info))
+	}
+	if c.dst.info.IsReplica() && (c.Method == byScan || !attached(c.options.Source, c.src.info, c.dst.info)) {
+		c.refuse("The target is a replica of %s. Send it REPLICAOF NO ONE first.", primaryOf(c.dst.info))
+	}
+	c.standalone("source", c.src)
+	c.standalone("target", c.dst)
+}
+
+func (c *checker) standalone(name string, s *survey) {
+	if s.info["cluster_enabled"] == "1" {
+		c.refuse("The %s is part of a cluster. Only standalone servers can be migrated.", name)
+	}
+	if s.sentinels.At(1).Int() > 0 {
+		c.refuse("Sentinel watches the %s and would undo the change of roles. Use SENTINEL REMOVE first.", name)
+	}
+	if failingOver(s.info) {
+		c.refuse("The %s is in a failover. Wait for it, or send it FAILOVER ABORT.", name)
+	}
+	switch s.setting(fenceSetting) {
+	case fenceClosing:
+		c.refuse("The %s refuses writes because a cut-over did not finish. %s undoes that.", name, liftFence)
+	case fenceClosed:
+		c.refuse("The %s has already handed over to another server, so its data is stale. To use it again, send it %s.", name, liftFence)
+	}
+}
+
+// fewKeys is how many keys a trial may leave on a new server.
+const fewKeys = 100
+
+func (c *checker) targetData() {
+	if c.Target.Keys == 0 && c.Target.Libraries+c.Target.Search == 0 && c.dst.info["loading"] != "1" {
+		return
+	}
+	const ifSure = "If you are sure that its data may go, send it FLUSHALL first."
+	switch {
+	case copying(c.src.info, c.dst.info):
+	case c.Source.Keys == 0 && c.Target.Keys > 0:
+		c.refuse("The source is empty and the target is not. Are the URLs in the wrong order?")
+	case c.Target.Keys > 2*c.Source.Keys+fewKeys:
+		c.refuse("The target has far more keys than the source. Are the URLs in the wrong order? " + ifSure)
+	case c.Target.Keys > 0 && succeeded(c.src.info, c.dst.info):
+		c.refuse("The target has taken over from the source before, and has had writes since. " + ifSure)
+	case c.Target.Keys > 0 && c.tookOver:
+		c.refuse("The target has taken over from the source before, and may have had writes since. " + ifSure)
+	case c.options.Replace:
+		c.warn("The data on the target will be replaced.")
+	default:
+		c.refuse("The target is not empty. Pass --replace to overwrite all of its data.")
+	}
+}
+
+func (c *checker) addresses() {
+	if c.Method != byReplication {
+		return
+	}
+	src, dst := c.options.Source, c.options.Target
+	if src.PeerAddr == "" && isLoopback(src) && !isLoopback(dst) {
+		c.refuse("The target may not reach the source at %s. Pass --source-address.", src.Addr)
+	}
+	if dst.PeerAddr == "" && isLoopback(dst) && !isLoopback(src) && c.WayBack {
+		c.refuse("The source may not reach the target at %s. Pass --target-address.", dst.Addr)
+	}
+}
+
+func isLoopback(s Side) bool {
+	host, _ := s.hostPort()
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
+}
+
+func (c *checker) capacity() {
+	if limit := cmp.Or(c.dst.info.Int("maxmemory"), c.dst.info.Int("total_system_memory")); limit > 0 && c.Source.Memory > limit {
+		c.warn("The data may not fit: the source uses %s and the target has %s.", megabytes(c.Source.Memory), megabytes(limit))
+	}
+	highest := 0
+	for db := range c.src.info.Databases() {
+		highest = max(highest, db)
+	}
+	if n := c.dst.settings.Field("databases").Int(); n > 0 && int64(highest) >= n {
+		c.refuse("The source uses database %d, but the target has only %d databases.", highest, n)
+	}
+}
+
+// knownModules are those whose data the checks and the comparison can see, and Valkey's script engine.
+var knownModules = []string{"ReJSON", "json", "bf", "search", "timeseries", "vectorset", "lua"}
+
+func addUnknownModules(gaps verify.Gaps, modules []string) {
+	for _, name := range modules {
+		if !slices.Contains(knownModules, name) {
+			gaps["module:"+name] = "The module " + name + " may keep data outside of keys. " + verify.LeftOut
+		}
+	}
+}
+
+func (c *checker) modules() {
+	addUnknownModules(c.gaps, c.src.modules)
+	if c.dst.setting("rdb-skip-modules") == "yes" && c.Method == byReplication && c.options.Sample > 0 {
+		c.gaps["skipped-modules"] = "The target leaves out module data that it cannot load, and a sample may miss that."
+	}
+	for _, name := range c.src.modules {
+		if !slices.Contains(c.dst.modules, name) && name != "lua" {
+			c.warn("The target lacks the module %s. The copy fails if the module holds data.", name)
+		}
+	}
+}
+
+// randomTypes are those whose copies on a replica may differ by chance.
+var randomTypes = []string{"TDIS-TYPE", "TopK-TYPE"}
+
+func (c *checker) types() {
+	for _, kind := range randomTypes {
+		if c.Types[kind] > 0 && c.Method == byReplication {
+			c.warn("Values of the type %s may differ on a replica. The run then needs --accept type:%[1]s.", kind)
+		}
+	}
+}
+
+// definitions checks function libraries and search.
+func (c *checker) definitions() {
+	c.definitionsOf("source", c.src)
+	if !c.dst.info.IsReplica() { // one that is loading answers nothing; the comparison will ask again
+		c.definitionsOf("target", c.dst)
+	}
+	if c.dst.hasSearch {
+		return
+	}
+	for name := range c.src.search.Objects {
+		c.gaps[name] = fmt.Sprintf("%q cannot be copied, because the target has no search.", name)
+	}
+}
+
+func (c *checker) definitionsOf(side string, s *survey) {
+	if err := s.libraries.Err; err != nil && (!remote.Unknown(err) || c.Source.Libraries > 0) {
+		c.gaps.AddFunctions(err)
+	}
+	needsSnapshot := s.search.Gaps[definitions.Details] != "" || s.hasSearch && !s.isSigrun() && c.Method == byScan
+	if needsSnapshot && s.noPsync == nil && !c.options.accepts(definitions.Details) {
+		c.warn("The %s may have to fork for a snapshot, which alone shows all about search. --accept %s avoids that.",
+			side, definitions.Details)
+		return
+	}
+	maps.Copy(c.gaps, s.search.Gaps)
+}
+
+func (c *checker) users() {
+	if err := cmp.Or(c.src.users.Err, c.dst.users.Err); err != nil {
+		c.warn("Users were not compared (%v).", err)
+		return
+	}
+	src, dst := c.src.rules(), c.dst.rules()
+	for _, name := range slices.Sorted(maps.Keys(src)) {
+		if rules, ok := dst[name]; !ok {
+			c.warn("User %q is missing on the target. Users are not copied.", name)
+		} else if rules != src[name] {
+			c.warn("User %q has other passwords or rules on the target.", name)
+		}
+	}
+}
+
+// comparedSettings are those that applications notice, or that protect data. None is a secret.
+const comparedSettings = `appendfsync appendonly databases lua-time-limit maxclients maxmemory maxmemory-policy
+	min-replicas-to-write notify-keyspace-events proto-max-bulk-len client-query-buffer-limit save
+	stop-writes-on-bgsave-error timeout`
+
+func (c *checker) settings() {
+	if err := cmp.Or(c.src.settings.Err, c.dst.settings.Err); err != nil {
+		c.warn("Settings were not compared (%v).", err)
+		return
+	}
+	names := strings.Fields(comparedSettings)
+	for name := range strings.FieldsSeq(moduleSettings) {
+		if !c.src.settings.Field(name).Nil && !c.dst.settings.Field(name).Nil {
+			names = append(names, name)
+		}
+	}
+	for _, name := range names {
+		if src, dst := c.src.setting(name), c.dst.setting(name); src != dst {
+			c.warn("%s is %q on the source and %q on the target.", name, src, dst)
+		}
+	}
+}
+
+// failedCommands is the field of INFO that counts the commands from a primary that have failed.
+const failedCommands = "unexpected_error_replies"
+
+// recheck finds the gaps that clients have opened since the checks.
+func recheck(ctx context.Context, j *job) error {
+	gaps := verify.Gaps{}
+	if _, err := missingCommands(ctx, j.Pair, gaps); err != nil {
+		return err
+	}
+	stats, err := j.Target.Info(ctx, "stats")
+	if err != nil {
+		return err
+	}
+	if n := stats.Int(failedCommands) - j.failedBefore; n > 0 {
+		gaps["failed-commands"] = fmt.Sprintf("%d commands of the source have failed on the target; see its log.", n)
+	}
+	return j.judgeGaps(CuttingOver, gaps)
+}

@@ -1,0 +1,257 @@
+// Package definitions reads, compares and copies what search keeps outside of keys: indexes with
+// their aliases and synonyms, and dictionaries.
+//
+// Sigrun hands them out whole. Redis has no command that lists aliases or dictionaries, and its
+// FT.INFO leaves out some options, so they come from a snapshot. Where that is not possible,
+// FT.INFO gives an outline.
+package definitions
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"sigrun/internal/module/search/schema"
+	"sigrun/internal/tools/migrate/remote"
+)
+
+// Set is the definitions of one server.
+type Set struct {
+	// Objects go by names such as "index:products" and "dictionary:slang". Outside of database 0,
+	// an index is "index:3/products".
+	Objects map[string]Object
+	// Gaps says what could not be read. It uses the names of objects, Details and All.
+	Gaps map[string]string
+}
+
+// The names of gaps that are no objects.
+const (
+	Details = "search-details" // the set is an outline
+	All     = "search"         // nothing could be read
+)
+
+func newSet() *Set { return &Set{Objects: map[string]Object{}, Gaps: map[string]string{}} }
+
+// Object is an index or a dictionary.
+type Object struct {
+	db           int
+	create, drop []remote.Command
+	parts        map[string]string // equal objects have equal parts
+}
+
+func indexName(db int, name string) string {
+	if db == 0 {
+		return "index:" + name
+	}
+	return "index:" + strconv.Itoa(db) + "/" + name
+}
+
+// parse builds a schema from the arguments of FT.CREATE, whose options end with SCHEMA. The
+// fields come one by one, since a name such as "weight" would read as an option.
+func parse(name string, options []string, fields [][]string) (*schema.Schema, error) {
+	if len(fields) == 0 {
+		return nil, errors.New("it has no fields")
+	}
+	s, err := schema.Parse(name, asBytes(slices.Concat(options, fields[0])))
+	for _, field := range fields[1:] {
+		if err == nil {
+			s, err = s.Alter(asBytes(field))
+		}
+	}
+	if err == nil && len(s.Fields) != len(fields) {
+		return nil, errors.New("a field has an unknown option")
+	}
+	return s, err
+}
+
+func asBytes(words []string) [][]byte {
+	argv := make([][]byte, len(words))
+	for i, word := range words {
+		argv[i] = []byte(word)
+	}
+	return argv
+}
+
+// arguments is the reverse of parse.
+func arguments(s *schema.Schema) (options []string, fields [][]string) {
+	bare := *s
+	bare.Fields = nil
+	for _, f := range s.Fields {
+		fields = append(fields, f.Words())
+	}
+	return bare.Words(), fields
+}
+
+// canonical returns the options and fields of s in a form that is the same on all servers.
+func canonical(s *schema.Schema) (string, error) {
+	options, fields := arguments(s)
+	parsed, err := parse(s.Name, options, fields) // which adds the options that others imply
+	if err != nil {
+		return "", err
+	}
+	for _, f := range parsed.Fields {
+		f.Vector.Epsilon = 0 // most snapshots do not hold it
+	}
+	return fmt.Sprintf("%q", parsed.Words()), nil
+}
+
+func (set *Set) addIndex(db int, s *schema.Schema) {
+	definition, err := canonical(s)
+	if err != nil {
+		set.unreadable(db, s.Name, err)
+		return
+	}
+	options, fields := arguments(s)
+	create := []remote.Command{slices.Concat([]string{"FT.CREATE", s.Name}, options, fields[0])}
+	for _, field := range fields[1:] {
+		create = append(create, slices.Concat([]string{"FT.ALTER", s.Name, "SCHEMA", "ADD"}, field))
+	}
+	groups := map[string][]string{}
+	for _, group := range slices.Sorted(maps.Keys(s.Groups)) {
+		groups[group] = slices.Sorted(slices.Values(s.Groups[group]))
+		create = append(create, slices.Concat([]string{"FT.SYNUPDATE", s.Name, group}, groups[group]))
+	}
+	aliases := slices.Sorted(slices.Values(s.Aliases))
+	for _, alias := range aliases {
+		create = append(create, remote.Command{"FT.ALIASADD", alias, s.Name})
+	}
+	set.Objects[indexName(db, s.Name)] = Object{
+		db: db, create: create, drop: []remote.Command{{"FT.DROPINDEX", s.Name}},
+		parts: map[string]string{
+			"options or fields": definition,
+			"synonyms":          fmt.Sprintf("%q", groups),
+			"aliases":           fmt.Sprintf("%q", aliases),
+		},
+	}
+}
+
+func (set *Set) unreadable(db int, name string, err error) {
+	set.Gaps[indexName(db, name)] = fmt.Sprintf("The index %q cannot be copied or compared: %v.", name, err)
+}
+
+func (set *Set) addDictionary(name string, words []string) {
+	const wordsPerCommand = 1000
+	if len(words) == 0 { // only some servers keep an empty one
+		return
+	}
+	slices.Sort(words)
+	o := Object{parts: map[string]string{"words": fmt.Sprintf("%q", words)}}
+	for some := range slices.Chunk(words, wordsPerCommand) {
+		o.create = append(o.create, append(remote.Command{"FT.DICTADD", name}, some...))
+		o.drop = append(o.drop, append(remote.Command{"FT.DICTDEL", name}, some...))
+	}
+	set.Objects["dictionary:"+name] = o
+}
+
+// Comparison is the definitions of two servers.
+type Comparison struct {
+	// Differences says by name how objects differ.
+	Differences map[string]string
+	// Gaps says by name what could not be compared or copied.
+	Gaps map[string]string
+
+	source, target *Set
+}
+
+// Compare reads the definitions of both servers. It leaves out the objects whose names are ignored.
+func Compare(ctx context.Context, source, target *Reader, ignored func(name string) bool) (*Comparison, error) {
+	c := &Comparison{Differences: map[string]string{}, Gaps: map[string]string{}}
+	if err := c.read(ctx, source, target, (*Reader).Read); err != nil {
+		return nil, err
+	}
+	if len(c.source.Objects) != len(c.target.Objects) && !(source.Thorough && target.Thorough) {
+		source.Thorough, target.Thorough = true, true
+		return Compare(ctx, source, target, ignored)
+	}
+	if c.Gaps[Details] != "" { // an outline compares only with an outline
+		reason := c.Gaps[Details]
+		if err := c.read(ctx, source, target, (*Reader).outline); err != nil {
+			return nil, err
+		}
+		c.Gaps[Details] = reason
+	}
+	if c.Gaps[All] != "" {
+		return c, nil
+	}
+	for _, set := range []*Set{c.source, c.target} {
+		for name := range set.Objects {
+			if how := c.differs(name); how != "" && c.Gaps[name] == "" && !ignored(name) {
+				c.Differences[name] = how
+			}
+		}
+	}
+	return c, nil
+}
+
+type readFunc func(*Reader, context.Context) (*Set, error)
+
+func (c *Comparison) read(ctx context.Context, source, target *Reader, read readFunc) (err error) {
+	if c.source, err = read(source, ctx); err != nil {
+		return err
+	}
+	if c.target, err = read(target, ctx); err != nil {
+		return err
+	}
+	maps.Copy(c.Gaps, c.target.Gaps)
+	maps.Copy(c.Gaps, c.source.Gaps)
+	return nil
+}
+
+func (c *Comparison) differs(name string) string {
+	ours, onSource := c.source.Objects[name]
+	theirs, onTarget := c.target.Objects[name]
+	switch {
+	case !onTarget:
+		return "missing on the target"
+	case !onSource:
+		return "only on the target"
+	}
+	var parts []string
+	for _, part := range slices.Sorted(maps.Keys(ours.parts)) {
+		if ours.parts[part] != theirs.parts[part] {
+			parts = append(parts, part)
+		}
+	}
+	if parts == nil {
+		return ""
+	}
+	return "the " + strings.Join(parts, " and ") + " differ"
+}
+
+// Copy removes the differences, and returns how many objects it has changed. What the target
+// refuses becomes a gap. Dropping a temporary index deletes its documents.
+func (c *Comparison) Copy(ctx context.Context, target *remote.Conn) (changed int, err error) {
+	names := slices.Sorted(maps.Keys(c.Differences))
+	for _, name := range names { // all go first, because an alias may have moved
+		old := c.target.Objects[name]
+		if err := c.run(ctx, target, name, old.db, old.drop); err != nil {
+			return 0, err
+		}
+	}
+	for _, name := range names {
+		wanted := c.source.Objects[name]
+		if err := c.run(ctx, target, name, wanted.db, wanted.create); err != nil {
+			return 0, err
+		}
+		if c.Gaps[name] == "" {
+			changed++
+		}
+	}
+	return changed, nil
+}
+
+func (c *Comparison) run(ctx context.Context, target *remote.Conn, name string, db int, steps []remote.Command) error {
+	err := target.Select(ctx, db)
+	if err == nil {
+		_, err = target.All(ctx, steps...)
+	}
+	if remote.Refused(err) {
+		c.Gaps[name] = fmt.Sprintf("%q cannot be copied: %v.", name, err)
+		return nil
+	}
+	return err
+}

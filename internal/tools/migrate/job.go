@@ -1,0 +1,123 @@
+package migrate
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/tools/migrate/definitions"
+	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/migrate/verify"
+)
+
+// job is what all steps share: the options, and a connection to each server.
+type job struct {
+	verify.Pair
+	options  Options
+	canFence bool // the source allows it
+
+	sourceSettings, targetSettings *changes
+	failedBefore                   int64    // the target's failedCommands when the run began
+	accepted                       []string // the gaps that have been reported
+	lastCutOver                    cutOverNote
+}
+
+func newJob(o Options) *job {
+	j := &job{options: o}
+	j.Source = &remote.Conn{Endpoint: o.Source.Endpoint, Timeout: o.Timeout}
+	j.Target = &remote.Conn{Endpoint: o.Target.Endpoint, Timeout: o.Timeout}
+	j.SourceSearch, j.TargetSearch = searchOf(j, j.Source), searchOf(j, j.Target)
+	j.Accepts = o.accepts
+	return j
+}
+
+func searchOf(j *job, c *remote.Conn) *definitions.Reader {
+	r := &definitions.Reader{Conn: c}
+	if !j.options.accepts(definitions.Details) {
+		r.BeforeSnapshot = func() { j.say(Verifying, "Reading the search definitions from a snapshot of %s.", c.Addr) }
+	}
+	return r
+}
+
+func (j *job) close() {
+	j.Source.Close()
+	j.Target.Close()
+}
+
+func (j *job) say(step Step, format string, args ...any) {
+	j.options.Report(Event{Step: step, Message: fmt.Sprintf(format, args...)})
+}
+
+// meter returns a function that reports progress at most once a second. It estimates the time
+// left from how fast done approaches total, in any unit.
+func (j *job) meter(step Step) func(p Progress, done, total int64) {
+	began := clock.Real.Mono()
+	shown := began
+	return func(p Progress, done, total int64) {
+		now := clock.Real.Mono()
+		if done <= 0 {
+			began = now
+		} else if done < total {
+			p.SecondsLeft = int64(math.Ceil(time.Duration(now-began).Seconds() * float64(total-done) / float64(done)))
+		}
+		if now-shown >= int64(time.Second) {
+			shown = now
+			j.options.Report(Event{Step: step, Progress: &p})
+		}
+	}
+}
+
+// compare compares the servers and shows its progress.
+func (j *job) compare(ctx context.Context) (*verify.Result, error) {
+	info, err := j.Source.Info(ctx, "keyspace")
+	if err != nil {
+		return nil, err
+	}
+	total, show := info.Keys(), j.meter(Verifying)
+	if sample := int64(j.options.Sample); sample > 0 && sample < total {
+		j.say(Verifying, "Comparing a sample of the %d keys.", total)
+		total = sample
+	}
+	return j.Compare(ctx, j.options.Sample, func(keys int64) { show(Progress{Keys: keys, TotalKeys: max(keys, total)}, keys, total) })
+}
+
+// judge reports a result, and returns ErrDifferent or ErrIncomplete if it shows a difference or a gap.
+func (j *job) judge(step Step, result verify.Result) error {
+	j.options.Report(Event{Step: step, Result: &result})
+	if result.Differs() {
+		return ErrDifferent
+	}
+	return j.judgeGaps(step, result.Gaps)
+}
+
+// weigh words the gaps that the user has not heard of yet, as warnings if they are accepted.
+func (j *job) weigh(gaps verify.Gaps) (warnings, problems []string) {
+	for _, name := range slices.Sorted(maps.Keys(gaps)) {
+		if !j.options.accepts(name) {
+			problems = append(problems, fmt.Sprintf("%s To go on regardless, pass --accept %q.", gaps[name], name))
+		} else if !slices.Contains(j.accepted, name) {
+			warnings = append(warnings, gaps[name]+" You have accepted that.")
+			j.accepted = append(j.accepted, name)
+		}
+	}
+	return warnings, problems
+}
+
+// judgeGaps reports gaps, and returns ErrIncomplete unless the user has accepted them all.
+func (j *job) judgeGaps(step Step, gaps verify.Gaps) error {
+	warnings, problems := j.weigh(gaps)
+	for _, text := range warnings {
+		j.say(step, "warning: %s", text)
+	}
+	for _, text := range problems {
+		j.say(step, "PROBLEM: %s", text)
+	}
+	if len(problems) > 0 {
+		return ErrIncomplete
+	}
+	return nil
+}

@@ -1,0 +1,158 @@
+// Package migrate is "sigrun migrate". It moves the data of a running server, the source, to
+// another, the target, and then puts the target in charge. Either may be Redis, Valkey or Sigrun.
+//
+// The package is a client of both servers. Each run finds out from them how far the last one came,
+// and reads from notes on the local disk only what they cannot tell. The source stays in charge
+// until the last step succeeds.
+package migrate
+
+import (
+	"context"
+	"errors"
+
+	"sigrun/internal/tools/migrate/remote"
+)
+
+// method is a way to move the data.
+type method interface {
+	copy(context.Context) error    // brings the data over and compares it
+	keepUp(context.Context) error  // is called over and over while the user decides
+	cutOver(context.Context) error // puts the target in charge, or leaves the source in charge
+}
+
+// Run checks both servers, copies and compares the data, and cuts over once that is confirmed.
+// If it fails or ctx ends, the source is still the primary and accepts writes, unless the error
+// says otherwise. It returns ErrDifferent, ErrIncomplete or ErrDeclined, possibly wrapped, for
+// those outcomes.
+func Run(ctx context.Context, o Options) error {
+	j := newJob(o)
+	defer j.close()
+	src, err := takeSurvey(ctx, j.Source)
+	if err != nil {
+		return err
+	}
+	dst, err := takeSurvey(ctx, j.Target)
+	if err != nil {
+		return err
+	}
+	openNotes(j, src, dst)
+	if src.info.Follows(dst.info) && !dst.info.IsReplica() {
+		if !o.CheckOnly { // the last run may have been killed right after the cut-over
+			restoreSettings(ctx, j, true)
+		}
+		j.say(Done, "Nothing to do: %s is already the primary, and %s follows it.", o.Target.Addr, o.Source.Addr)
+		return nil
+	}
+	report, err := check(ctx, j, src, dst)
+	if err != nil {
+		return err
+	}
+	o.Report(Event{Step: Checking, Report: report})
+	switch {
+	case len(report.Problems) > 0:
+		return errors.New("the checks found problems; nothing was changed")
+	case o.CheckOnly:
+		j.say(Done, "The checks passed. Nothing was changed.")
+		return nil
+	}
+	j.canFence, j.failedBefore = src.canFence(), dst.info.Int(failedCommands)
+	j.SourceSearch.Thorough = report.Method == byScan && src.noPsync == nil
+	j.lastCutOver.remove() // the target's data is a copy from now on
+	err = migrate(ctx, j, report)
+	if err == nil && o.Confirm != nil {
+		j.lastCutOver.record(src.info, dst.info)
+		dropForeignLogin(ctx, j, dst)
+	}
+	restoreSettings(ctx, j, err == nil)
+	if err != nil {
+		return err
+	}
+	conclude(j, report)
+	return nil
+}
+
+func migrate(ctx context.Context, j *job, report *Report) error {
+	var m method = &replicator{job: j}
+	if report.Method == byScan {
+		s := newScanner(j)
+		defer s.unsubscribe()
+		m = s
+	}
+	if err := m.copy(ctx); err != nil || j.options.Confirm == nil {
+		return err
+	}
+	answer := j.options.Confirm()
+	err := remote.Poll(ctx, func() (bool, error) {
+		select {
+		case yes := <-answer:
+			if !yes {
+				return false, ErrDeclined
+			}
+			return true, nil
+		default:
+			return false, m.keepUp(ctx)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	if err := recheck(ctx, j); err != nil {
+		return err
+	}
+	return m.cutOver(ctx)
+}
+
+// conclude tells the user where things stand and what to do next.
+func conclude(j *job, report *Report) {
+	src, dst := j.Source.Addr, j.Target.Addr
+	switch {
+	case j.options.Confirm == nil && report.Method == byScan:
+		j.say(Done, "%s is still in charge, and the copy no longer follows it. Run again with --replace to cut over.", src)
+	case j.options.Confirm == nil:
+		j.say(Done, "%s is still in charge, and %s follows it. Run again to cut over.\n"+
+			"Until then %[2]s keeps the source's login in %s.", src, dst, loginNames)
+	case report.WayBack:
+		j.say(Done, "%s is the primary. Point your applications to it now.\n"+
+			"%s follows it until it restarts; CONFIG REWRITE on both makes the roles last.\n"+
+			"For that %[2]s keeps the new primary's login in %s.\n"+
+			"To go back, run this command with the two URLs swapped.", dst, src, loginNames)
+	default:
+		j.say(Done, "%s is in charge. Point your applications to it now, and shut down %s.", dst, src)
+	}
+}
+
+// Verify compares the data of two servers. It returns nil if they are equal, and ErrDifferent,
+// ErrIncomplete or ErrBusy if the comparison ran but could not show that.
+func Verify(ctx context.Context, o Options) error {
+	j := newJob(o)
+	defer j.close()
+	src, dst, err := j.Info(ctx, "default")
+	switch {
+	case err != nil:
+		return err
+	case sameServer(src, dst):
+		return errors.New("both URLs lead to the same server")
+	case src["cluster_enabled"] == "1" || dst["cluster_enabled"] == "1":
+		return errors.New("only standalone servers can be compared")
+	}
+	modules, err := listModules(ctx, j.Source)
+	if err != nil {
+		return err
+	}
+	result, err := j.compare(ctx)
+	if err == nil && o.Pause {
+		err = j.Settle(ctx, result, o.MaxPause)
+	}
+	if err != nil {
+		return err
+	}
+	addUnknownModules(result.Gaps, modules)
+	if err := j.judge(Verifying, *result); err != nil {
+		return err
+	}
+	if result.Busy > 0 {
+		return ErrBusy
+	}
+	j.say(Done, "No differences.")
+	return nil
+}

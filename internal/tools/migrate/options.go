@@ -1,0 +1,68 @@
+package migrate
+
+import (
+	"cmp"
+	"errors"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"sigrun/internal/tools/migrate/remote"
+)
+
+// Side is one of the two servers.
+type Side struct {
+	remote.Endpoint
+	PeerAddr string // host:port at which the other server reaches it; "" for Addr
+}
+
+func (s Side) hostPort() (host, port string) {
+	host, port, _ = net.SplitHostPort(cmp.Or(s.PeerAddr, s.Addr))
+	return host, port
+}
+
+// Options describe a migration or a comparison.
+type Options struct {
+	Source, Target Side
+
+	Sample   int           // compare about this many keys; 0 for all
+	Timeout  time.Duration // how long a server may be silent or make no progress; positive
+	MaxPause time.Duration // how long writes may wait at a time; at least 1 ms
+	Pause    bool          // Verify may pause writes to decide busy keys
+
+	CheckOnly      bool // stop after the report
+	Replace        bool // the target's data may go
+	Scan           bool // copy key by key even if replication is possible
+	NoWayBack      bool // do not make the source a replica of the target
+	WritersStopped bool // the user vouches that nobody writes to the source at the cut-over
+
+	// Accept names what may go uncopied or uncompared, as the problems name it. An element may
+	// hold several names with commas between them.
+	Accept []string
+
+	// StateDir is where a run leaves notes for later runs: the settings that are still to be
+	// restored, and which server has taken over. With "" it leaves none.
+	StateDir string
+
+	// Confirm asks whether to cut over, and returns the channel for the answer. If it is nil,
+	// Run stops before the cut-over.
+	Confirm func() <-chan bool
+	// Report receives what happens, on the caller's goroutine.
+	Report func(Event)
+}
+
+// accepts reports whether the user has accepted the gap of that name.
+func (o *Options) accepts(name string) bool {
+	return slices.ContainsFunc(o.Accept, func(list string) bool {
+		return list == name || slices.Contains(strings.Split(list, ","), name)
+	})
+}
+
+// Outcomes that scripts tell apart from other failures.
+var (
+	ErrDifferent  = errors.New("the servers hold different data")
+	ErrBusy       = errors.New("no difference found, but some keys changed too often to compare; see --pause and --max-pause")
+	ErrIncomplete = errors.New("not everything can be copied or compared")
+	ErrDeclined   = errors.New("the cut-over was not confirmed")
+)

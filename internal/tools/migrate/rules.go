@@ -1,0 +1,112 @@
+package migrate
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+
+	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/tools/migrate/verify"
+)
+
+// ruleCopier copies the compaction rules of time series, which DUMP leaves out.
+type ruleCopier struct {
+	verify.Pair
+	series      map[int]map[string]bool // by database: those that were overwritten on the target
+	lastRefusal error
+}
+
+func (c *ruleCopier) overwritten(db int, key string) {
+	if c.series[db] == nil {
+		c.series[db] = map[string]bool{}
+	}
+	c.series[db][key] = true
+}
+
+// copyRules restores the rules that start or end at the overwritten series.
+func (c *ruleCopier) copyRules(ctx context.Context) error {
+	defer clear(c.series)
+	for db, keys := range c.series {
+		if err := c.Select(ctx, db); err != nil {
+			return err
+		}
+		origins, err := c.ruleOrigins(ctx, slices.Sorted(maps.Keys(keys)))
+		if err != nil {
+			return err
+		}
+		for _, key := range origins {
+			if err := c.copyRulesOf(ctx, key); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// ruleOrigins returns the series whose rules start or end at one of the keys.
+func (c *ruleCopier) ruleOrigins(ctx context.Context, keys []string) (origins []string, err error) {
+	for batch := range slices.Chunk(keys, verify.Batch) {
+		infos, err := c.Source.Pipeline(ctx, remote.ForKeys("TS.INFO", batch)...)
+		if err != nil {
+			return nil, err
+		}
+		for i, info := range infos {
+			if len(info.Field("rules").Elems) > 0 {
+				origins = append(origins, batch[i])
+			}
+			if origin := info.Field("sourceKey"); !origin.Nil {
+				origins = append(origins, origin.Text)
+			}
+		}
+	}
+	slices.Sort(origins)
+	return slices.Compact(origins), nil
+}
+
+// copyRulesOf replaces the rules of a series on the target. A refusal may only mean that a client
+// has changed the keys, so the next pass decides.
+func (c *ruleCopier) copyRulesOf(ctx context.Context, key string) error {
+	wanted, err := c.Source.Pipeline(ctx, remote.Command{"TS.INFO", key})
+	if err != nil {
+		return err
+	}
+	present, err := c.Target.Pipeline(ctx, remote.Command{"TS.INFO", key}, remote.Command{"TS.GET", key})
+	if err != nil {
+		return err
+	}
+	var commands, create []remote.Command
+	for _, rule := range present[0].Field("rules").Elems {
+		commands = append(commands, remote.Command{"TS.DELETERULE", key, rule.At(0).Text})
+	}
+	for _, rule := range wanted[0].Field("rules").Elems {
+		create = append(create, verify.CreateRule(key, rule))
+	}
+	_, err = c.Target.All(ctx, append(commands, withOpenBuckets(key, present[1], create)...)...)
+	if remote.Refused(err) {
+		c.lastRefusal = fmt.Errorf("cannot copy the compaction rules of %q: %w", key, err)
+		return nil
+	}
+	return err
+}
+
+// withOpenBuckets surrounds the commands that create rules with those that fill the rules' open
+// buckets. A new rule sees only later samples, so its first bucket would lack the earlier ones.
+// Adding the newest sample again opens that bucket, and correcting its value has it recomputed.
+func withOpenBuckets(key string, newest remote.Reply, create []remote.Command) []remote.Command {
+	if len(newest.Elems) == 0 {
+		return create
+	}
+	at, value := newest.At(0).Text, newest.At(1).Text
+	policy := "MIN" // under LAST, a series may ignore the sample
+	if v, _ := strconv.ParseFloat(value, 64); math.IsNaN(v) || math.IsInf(v, 1) {
+		policy = "LAST"
+	}
+	highest := strconv.FormatFloat(math.MaxFloat64, 'g', -1, 64)
+	return slices.Concat([]remote.Command{{"TS.DEL", key, at, at}}, create, []remote.Command{
+		{"TS.ADD", key, at, highest, "ON_DUPLICATE", "MIN"},
+		{"TS.ADD", key, at, value, "ON_DUPLICATE", policy},
+	})
+}

@@ -1,0 +1,63 @@
+package verify
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"hash"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/module/bloom"
+	"sigrun/internal/module/bloom/sketch"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/persist/rdbstat"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/tools/migrate/remote"
+	_ "sigrun/internal/types/suggestions" // for its loader
+)
+
+// dumped is for types whose content no command shows. It compares the numbers that some commands
+// return, and has the whole content from DUMP as a detail.
+func dumped(commands ...string) func(*reader) {
+	return func(r *reader) {
+		r.summary(commands)
+		r.queue.try(remote.Command{"DUMP", r.key}, func(payload remote.Reply) {
+			content, err := r.queue.contentOf(payload)
+			if err != nil {
+				r.opaque = true
+				return
+			}
+			r.addDetail(content)
+		})
+	}
+}
+
+// contentOf sums up a payload of DUMP. It loads the value, because the payloads of equal values differ.
+func (q *queue) contentOf(payload remote.Reply) (sum string, err error) {
+	if payload.Err != nil {
+		return "", payload.Err
+	}
+	if q.values == nil {
+		if q.values, err = rdbstat.New(clock.Real, nil); err != nil {
+			return "", err
+		}
+	}
+	h := partHash{sha256.New()}
+	err = q.values.Payload([]byte(payload.Text), func(o value.Object) {
+		if !bloom.Is(o, sketch.TypeTDigest) {
+			o.Class().Digest(h, o)
+			return
+		}
+		t := sketch.TDigest{Sketch: bloom.Of(o)} // its digest also counts compressions, which reads cause
+		fmt.Fprint(h, t.State().Compression, t.Centroids())
+	})
+	return string(h.Sum(nil)), err
+}
+
+// partHash implements value.Digester for types whose parts have an order.
+type partHash struct{ hash.Hash }
+
+// Part implements value.Digester.
+func (h partHash) Part(b []byte) { h.Unordered(b) }
+
+// Unordered implements value.Digester.
+func (h partHash) Unordered(parts ...[]byte) { h.Write(resp.AppendCommand(nil, parts...)) }

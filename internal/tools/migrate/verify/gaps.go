@@ -1,0 +1,44 @@
+package verify
+
+import (
+	"fmt"
+
+	"sigrun/internal/tools/migrate/remote"
+)
+
+// Gaps says in a sentence what cannot be copied or compared, under the name by which the user
+// can accept that.
+type Gaps map[string]string
+
+// LeftOut ends the text of a gap.
+const LeftOut = "That is neither copied by SCAN nor compared."
+
+// FunctionsGap is the name of the gap for all function libraries.
+const FunctionsGap = "functions"
+
+// AddFunctions notes that a server has refused a command about function libraries.
+func (g Gaps) AddFunctions(refusal error) {
+	g[FunctionsGap] = fmt.Sprintf("Function libraries are neither copied by SCAN nor compared (%v).", refusal)
+}
+
+// AddUnknownType notes keys of a type that is not Comparable.
+func (g Gaps) AddUnknownType(kind string) {
+	g["type:"+kind] = "The source has keys of the unknown type " + kind + ". " + LeftOut
+}
+
+// AddDetails notes that values of a type are equal except for their details.
+func (g Gaps) AddDetails(kind string) {
+	switch kind {
+	case "stream":
+		g["stream-producers"] = "The target drops what streams remember of their producers (XADD with IDMP)."
+	case SeriesType:
+		g["open-buckets"] = "Compaction rules have gathered other values for their next samples on the target."
+	default:
+		g["type:"+kind] = "Values of the type " + kind + " agree only in their main figures."
+	}
+}
+
+// HasProducers reports whether XINFO STREAM shows that XADD was used with IDMP (Redis 8.6).
+func HasProducers(info remote.Reply) bool {
+	return info.Field("iids-added").Int() > 0 || info.Field("pids-tracked").Int() > 0
+}

@@ -1,0 +1,68 @@
+package verify
+
+import (
+	"cmp"
+	"math"
+	"strconv"
+
+	"sigrun/internal/tools/migrate/remote"
+)
+
+// SeriesType is what TYPE answers for a time series.
+const SeriesType = "TSDB-TYPE"
+
+// series leaves out the size and the encoding of chunks.
+func (r *reader) series() {
+	r.samples(0)
+	r.queue.ask(remote.Command{"TS.INFO", r.key}, func(info remote.Reply) {
+		r.add("retention", info.Field("retentionTime").Text)
+		r.add("duplicates", cmp.Or(info.Field("duplicatePolicy").Text, "block")) // only some versions show the default
+		r.add("ignore", exactly(info.Field("ignoreMaxTimeDiff").Text), exactly(info.Field("ignoreMaxValDiff").Text))
+		for _, label := range info.Field("labels").Elems {
+			r.add("label", label.At(0).Text, label.At(1).Text)
+		}
+		for _, rule := range info.Field("rules").Elems {
+			r.add(CreateRule(r.key, rule)...)
+		}
+		if source := info.Field("sourceKey"); !source.Nil {
+			r.add("source", source.Text)
+			r.openBucket()
+		}
+	})
+}
+
+// CreateRule returns the command for a compaction rule of the series under key, as TS.INFO shows it.
+func CreateRule(key string, rule remote.Reply) remote.Command {
+	command := remote.Command{"TS.CREATERULE", key, rule.At(0).Text, "AGGREGATION", rule.At(2).Text, rule.At(1).Text}
+	if align := rule.At(3); align.Int() != 0 { // old versions have none
+		command = append(command, align.Text)
+	}
+	return command
+}
+
+// openBucket reads what the rule of a compacted series has gathered for its next sample.
+func (r *reader) openBucket() {
+	const digits = 12 // sums differ in their last bits with the order of their terms
+	r.queue.try(remote.Command{"TS.GET", r.key, "LATEST"}, func(sample remote.Reply) {
+		v, _ := strconv.ParseFloat(sample.At(1).Text, 64)
+		r.addDetail(sample.At(0).Text, strconv.FormatFloat(v, 'g', digits, 64))
+	})
+}
+
+func (r *reader) samples(from int64) {
+	command := remote.Command{"TS.RANGE", r.key, strconv.FormatInt(from, 10), "+", "COUNT", strconv.Itoa(pageElements)}
+	r.queue.ask(command, func(page remote.Reply) {
+		for _, sample := range page.Elems {
+			r.add(sample.At(0).Text, exactly(sample.At(1).Text))
+		}
+		if last := page.At(pageElements - 1).At(0).Int(); len(page.Elems) == pageElements && last < math.MaxInt64 {
+			r.samples(last + 1)
+		}
+	})
+}
+
+// exactly undoes the differences in how versions print a number. What is no number counts as 0.
+func exactly(number string) string {
+	v, _ := strconv.ParseFloat(number, 64)
+	return strconv.FormatFloat(v, 'x', -1, 64)
+}

@@ -1,0 +1,113 @@
+package modules
+
+import (
+	"runtime"
+	"strconv"
+	"strings"
+	"testing"
+
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/testkit"
+)
+
+// startFullCache starts a server with a maxmemory of 20 MB, and fills most of it with volatile keys.
+func startFullCache(t *testing.T, policy string) (*testkit.Server, *testkit.Client) {
+	s := testkit.StartSigrun(t, "--maxmemory", "20mb", "--maxmemory-policy", policy)
+	c := s.Dial(t)
+	c.MustDo("EVAL", "for i = 1, 1200 do server.call('SETEX', 'f' .. i, 9999, ARGV[1]) end", "0", repeat("x", 10_000))
+	return s, c
+}
+
+// checkCachePeak checks the resident memory of a server from startFullCache.
+func checkCachePeak(t *testing.T, c *testkit.Client) {
+	t.Helper()
+	if runtime.GOOS != "linux" || testkit.Race || invariant.Enabled {
+		t.Log("the peak is not checked: it is read from /proc, and holds for a plain build")
+		return
+	}
+	if peak := residentPeak(t, c.Info("process_id")); peak > 20<<20*3/2+50<<20 {
+		t.Errorf("%d MB were resident", peak>>20)
+	}
+}
+
+// TestBudgetAddsUpSmallCommands: each of them alone would pass in any server.
+func TestBudgetAddsUpSmallCommands(t *testing.T) {
+	const create = "server.call('CMS.INITBYDIM', ARGV[1] .. '-' .. i, 3500, 1)"
+	for name, queued := range map[string]string{
+		"data":    counting("CMS.INITBYDIM %d 3500 1;", 3000),
+		"replies": repeat("JSON.GET j;", 3000),
+		"scripts": counting("EVALSHA SHA 0 %d;", 300),
+	} {
+		t.Run(name, func(t *testing.T) {
+			_, c := startFullCache(t, "noeviction")
+			sha := c.MustDo("SCRIPT", "LOAD", "for i = 1, 10 do "+create+" end").Text
+			converse(t, c, "JSON.SET j $ "+jsonText(14_000)+"; MULTI;"+strings.ReplaceAll(queued, "SHA 0", sha+" 0"))
+			got := c.MustDo("EXEC").Elems
+			if got[len(got)/5].IsError() || !strings.HasPrefix(got[len(got)-1].Text, "OOM ") {
+				t.Errorf("got %.40q … %.40q", got[len(got)/5].Text, got[len(got)-1].Text)
+			}
+			checkCachePeak(t, c)
+		})
+	}
+	t.Run("script", func(t *testing.T) {
+		_, c := startFullCache(t, "noeviction")
+		if got := c.Do("EVAL", "for i = 1, 8000 do "+create+" end", "0", "k"); !strings.HasPrefix(got.Text, "OOM ") {
+			t.Errorf("got %s", got)
+		}
+		checkCachePeak(t, c)
+	})
+}
+
+// TestBudgetKeepsTheCacheFromUnreadReplies lets a client ask for 100 MB and read nothing.
+func TestBudgetKeepsTheCacheFromUnreadReplies(t *testing.T) {
+	for _, size := range []int{10_000, 500_000} {
+		s, c := startFullCache(t, "volatile-lru")
+		converse(t, c, "JSON.SET j $ "+jsonText(size))
+		deaf := s.Dial(t)
+		requests := repeat("JSON.GET j\r\n", 100_000_000/size) + "SET done 1\r\n"
+		testkit.NoError(t, deaf.SendRaw([]byte(requests)))
+		testkit.Eventually(t, "the end of the pipeline", func() bool { return c.Do("GET", "done").Text == "1" })
+		if keys := c.MustDo("DBSIZE").Int(); keys < 600 {
+			t.Errorf("replies of %d bytes have left %d of 1200 keys", size, keys)
+		}
+		c.MustDo("JSON.SET", "other", "$", jsonText(1_000_000))
+		c.MustDo("JSON.GET", "other")
+		checkCachePeak(t, c)
+	}
+}
+
+func TestBudgetAllowsDeletesAboveMaxMemory(t *testing.T) {
+	c := testkit.StartSigrun(t).Dial(t)
+	c.MustDo("SETRANGE", "filler", strconv.Itoa(40<<20), "x")
+	converse(t, c, "JSON.SET j $ "+jsonArray(`{"a":[1,2,3],"b":1}`, 50_000)+`
+		TS.CREATE s; TS.MADD`+counting(" s %d 1", 50_000)+`
+		CONFIG SET maxmemory 5mb
+		JSON.ARRPOP j $[*].a; JSON.ARRTRIM j $[*].a 0 0; JSON.CLEAR j $[*].a; JSON.DEL j $[*].a; JSON.FORGET j $[*].b
+		TS.DEL s 0 40000`)
+}
+
+func TestBudgetTakesExtraMemory(t *testing.T) {
+	_, c := startFullCache(t, "noeviction")
+	reserve := []string{"CMS.INITBYDIM", "k", "6000000", "1"}
+	if got := c.Do(reserve...); !strings.HasPrefix(got.Text, "OOM ") {
+		t.Fatalf("got %s", got)
+	}
+	c.MustDo("CONFIG", "SET", "command-extra-memory", "20mb")
+	c.MustDo(reserve...)
+}
+
+func TestSavingFullDictionariesStaysBounded(t *testing.T) {
+	if runtime.GOOS != "linux" || testkit.Race || invariant.Enabled {
+		t.Skip("the peak is read from /proc, and holds for a plain build")
+	}
+	c := testkit.StartSigrun(t, "--maxmemory", "100mb").Dial(t)
+	for i := range 750 {
+		c.MustDo("FT.DICTADD", "d", strconv.Itoa(i)+repeat("x", 33_000))
+	}
+	before := residentPeak(t, c.Info("process_id"))
+	c.MustDo("SAVE")
+	// The words are a quarter of what they count for, and a snapshot needs one copy of them.
+	if grown := residentPeak(t, c.Info("process_id")) - before; grown > 50<<20 {
+		t.Errorf("SAVE has taken %d MB", grown>>20)
+	}
+}

@@ -1,0 +1,182 @@
+package modules
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"sigrun/internal/base/rng"
+	"sigrun/internal/testkit"
+)
+
+var vectorSets = Suite{
+	Peer: func(t testing.TB, args ...string) *testkit.Server { return testkit.StartRedis(t, "8.8", args...) },
+	Rules: []Rule{
+		{"", "Redis spells these commands in upper case.", func(_ []string, peer, ours testkit.Reply) bool {
+			return strings.HasPrefix(peer.Text, "ERR wrong number") && strings.EqualFold(peer.Text, ours.Text)
+		}},
+		{"VINFO", "Levels and identifiers depend on chance.", func(_ []string, peer, ours testkit.Reply) bool {
+			if len(peer.Elems) != 18 || len(ours.Elems) != 18 {
+				return false
+			}
+			for _, i := range []int{11, 15, 17} {
+				peer.Elems[i] = ours.Elems[i]
+			}
+			return Show(peer) == Show(ours)
+		}},
+		{"VLINKS", "Levels depend on chance, and links have no order.", func(_ []string, peer, ours testkit.Reply) bool {
+			return len(peer.Elems) > 0 && len(ours.Elems) > 0 && sameWords(peer.Elems[len(peer.Elems)-1], ours.Elems[len(ours.Elems)-1])
+		}},
+		{"VSIM", "Equal scores have no order, and last digits depend on the processor.", sameSimilar},
+	},
+}
+
+// sameWords ignores the order of the elements of two replies.
+func sameWords(a, b testkit.Reply) bool {
+	sorted := func(r testkit.Reply) (words []string) {
+		for _, e := range r.Elems {
+			words = append(words, Show(e))
+		}
+		slices.Sort(words)
+		return words
+	}
+	return a.Kind == b.Kind && len(a.Elems) > 0 && slices.Equal(sorted(a), sorted(b))
+}
+
+func sameSimilar(args []string, peer, ours testkit.Reply) bool {
+	if args[len(args)-1] != "WITHSCORES" {
+		return sameWords(peer, ours)
+	}
+	if peer.Kind != ours.Kind || len(peer.Elems) != len(ours.Elems) {
+		return false
+	}
+	near := func(a, b testkit.Reply) bool {
+		x, _ := strconv.ParseFloat(a.Text, 64)
+		y, _ := strconv.ParseFloat(b.Text, 64)
+		return a.Kind == b.Kind && math.Abs(x-y) < 1e-6
+	}
+	scores := map[string]testkit.Reply{}
+	for pair := range slices.Chunk(peer.Elems, 2) {
+		scores[pair[0].Text] = pair[1]
+	}
+	for i := 1; i < len(ours.Elems); i += 2 {
+		if !near(ours.Elems[i], peer.Elems[i]) || !near(ours.Elems[i], scores[ours.Elems[i-1].Text]) {
+			return false
+		}
+	}
+	return len(scores) > 0
+}
+
+func TestVectorSetExchanges(t *testing.T) { vectorSets.Replay(t, "testdata/vectorsets.txt") }
+
+func uniformBlob(r Rand, dim int) string {
+	var b []byte
+	for range dim {
+		b = binary.LittleEndian.AppendUint32(b, math.Float32bits(float32(2*r.Float64()-1)))
+	}
+	return string(b)
+}
+
+func vectorAttributes(r Rand) string {
+	member := func() string {
+		return Pick(r, "0", "1", "2.5", "-3", `"x"`, `"xy"`, `"1"`, `""`, "true", "null", `[1,"x"]`, "[]", "{}")
+	}
+	return fmt.Sprintf(`{"a":%s, %q: %s}`, member(), Pick(r, "b", "b", "c"), member())
+}
+
+func vectorFilter(r Rand, depth int) string {
+	switch n := r.IntN(8); {
+	case depth == 0:
+		return Pick(r, ".a", ".a", ".b", "0", "1", "-3", "2.5", `"x"`, `'1'`, `[1, "xy"]`, " null ")
+	case n == 0:
+		return Pick(r, "!", "not ", "") + "(" + vectorFilter(r, depth-1) + ")"
+	}
+	op := Pick(r, strings.Fields("and or && || == == != < <= > >= in in + - * / % **")...)
+	return vectorFilter(r, depth-1) + " " + op + " " + vectorFilter(r, r.IntN(depth))
+}
+
+// forRedis makes Sigrun write payloads that Redis accepts.
+func forRedis(p *Pair) { p.Ours.MustDo("CONFIG", "SET", "rdb-version", "11") }
+
+func TestVectorSetStreams(t *testing.T) {
+	vectorSets.Stream(t, 12, func(p *Pair, r Rand) {
+		forRedis(p)
+		dim, quantization := Pick(r, 3, 5, 16, 70, 300), Pick(r, "Q8", "BIN", "NOQUANT")
+		add := Pick(r, []string{"VADD", "v"}, []string{"VADD", "v"}, []string{"VADD", "v", "REDUCE", "2"})
+		for range 200 {
+			name, other := fmt.Sprint("e", r.IntN(25)), fmt.Sprint("e", r.IntN(25))
+			vadd := slices.Concat(add, []string{"FP32", uniformBlob(r, dim), name, quantization})
+			vsim := slices.Concat([]string{"VSIM", "v"}, Pick(r, []string{"ELE", name}, []string{"FP32", uniformBlob(r, dim)}),
+				[]string{"COUNT", "50", "TRUTH"})
+			p.Do(Pick(r, vadd, slices.Concat(vadd, []string{"SETATTR", vectorAttributes(r)}),
+				[]string{"VSETATTR", "v", name, Pick(r, "", "junk", vectorAttributes(r), vectorAttributes(r))},
+				[]string{Pick(r, "VREM", "VEMB", "VGETATTR", "VISMEMBER"), "v", name},
+				[]string{"VEMB", "v", name, "RAW"},
+				[]string{Pick(r, "VCARD", "VDIM", "VINFO", "TYPE"), "v"},
+				[]string{"VRANGE", "v", Pick(r, "-", "["+name, "("+name), Pick(r, "+", "["+other, "("+other), Pick(r, "-1", "0", "3")},
+				slices.Concat(vsim, []string{"WITHSCORES"}),
+				slices.Concat(vsim, []string{"FILTER", vectorFilter(r, r.IntN(4)), "WITHATTRIBS"}),
+			)...)
+			if r.IntN(50) == 0 {
+				p.CrossRestore("v")
+			}
+		}
+	})
+}
+
+// TestVectorSetGraphsCross has each server search and change the graph that the other built.
+// Redis draws its levels by chance, so the bound leaves a wide margin.
+func TestVectorSetGraphsCross(t *testing.T) {
+	vectorSets.Stream(t, 1, func(p *Pair, r Rand) {
+		forRedis(p)
+		for round := range 2 {
+			for range 1000 >> round {
+				p.Do("VADD", "v", "FP32", uniformBlob(r, 8), fmt.Sprint(r.IntN(2000)), "M", "6", "EF", "50")
+			}
+			p.CrossRestore("v")
+			for _, c := range []*testkit.Client{p.Peer, p.Ours} {
+				right := 0
+				for range 50 {
+					q := uniformBlob(r, 8)
+					if sameWords(c.Do("VSIM", "v", "FP32", q, "EF", "60"), c.Do("VSIM", "v", "FP32", q, "TRUTH")) {
+						right++
+					}
+				}
+				if right < 35 {
+					p.T.Errorf("round %d, ours %v: %d of 50 answers are exact", round, c == p.Ours, right)
+				}
+			}
+		}
+	})
+}
+
+// TestVectorSetsReachReplicasAndFiles changes a large set during a rewrite and a full sync.
+func TestVectorSetsReachReplicasAndFiles(t *testing.T) {
+	for _, preamble := range []string{"yes", "no"} {
+		s := testkit.StartSigrun(t, "--appendonly", "yes", "--aof-use-rdb-preamble", preamble, "--repl-diskless-sync-delay", "0")
+		start := map[string]func(testing.TB, ...string) *testkit.Server{"yes": vectorSets.Peer, "no": testkit.StartSigrun}[preamble]
+		c, replica, r := s.Dial(t), start(t).Dial(t), Rand{rng.New(1)}
+		for i := range 1000 {
+			c.MustDo("VADD", "v", "REDUCE", "20", "FP32", uniformBlob(r, 30), fmt.Sprint(r.IntN(900)), "SETATTR", vectorAttributes(r))
+			if c.MustDo("VREM", "v", fmt.Sprint(r.IntN(3000))); i == 700 {
+				c.MustDo("BGREWRITEAOF")
+				replica.MustDo("REPLICAOF", "127.0.0.1", strconv.Itoa(s.Port))
+			}
+		}
+		c.MustDo("SET", "end", "1")
+		testkit.Eventually(t, "the last write to arrive", func() bool { return replica.Do("GET", "end").Text == "1" })
+		all := []string{"VSIM", "v", "FP32", uniformBlob(r, 30), "TRUTH", "COUNT", "1000", "WITHSCORES"}
+		if !sameSimilar(all, replica.Do(all...), c.Do(all...)) {
+			t.Errorf("preamble %s: the replica holds other data", preamble)
+		}
+		awaitInfo(t, c, "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0")
+		want := c.MustDo("DEBUG", "DIGEST").Text
+		if c.MustDo("DEBUG", "LOADAOF"); c.MustDo("DEBUG", "DIGEST").Text != want {
+			t.Errorf("preamble %s: the AOF holds other data", preamble)
+		}
+	}
+}

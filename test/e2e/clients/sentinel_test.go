@@ -1,0 +1,66 @@
+//go:build clients
+
+package clients
+
+import (
+	"fmt"
+	"strconv"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"sigrun/internal/testkit"
+	"sigrun/test/e2e/sentinel"
+)
+
+// In each stage a program sets the key of that name. Before all but the first, it asks for
+// the fault of that name.
+var failoverStages = []string{"start", "planned", "killed"}
+
+type follower func(t *testing.T, answer func(fault string), ports ...string) (said map[string]string)
+
+func TestSentinel(t *testing.T) {
+	for library, follow := range map[string]follower{
+		"go-redis": followWithGoRedis,
+		"redis-py": python("follow_sentinel.py").run,
+		"ioredis":  javaScript("follow_sentinel.js").run,
+		"Jedis":    java("JedisSentinel.java").run,
+		"Lettuce":  java("LettuceSentinel.java").run,
+	} {
+		t.Run(library, func(t *testing.T) {
+			const ours = sentinel.Sigrun
+			f := sentinel.Start(t, ours, [3]sentinel.Make{ours, ours, ours})
+			var ports []string
+			for _, s := range f.Sentinels {
+				ports = append(ports, strconv.Itoa(s.Port))
+			}
+			judge(t, failoverStages, follow(t, func(fault string) {
+				if fault == "planned" {
+					f.Failover("")
+				} else {
+					f.KillPrimary()
+				}
+			}, ports...))
+			if keys := f.Settle().Ask("KEYS *").Texts(); len(keys) != len(failoverStages) {
+				t.Errorf("the last primary has the keys %q", keys)
+			}
+		})
+	}
+}
+
+func followWithGoRedis(t *testing.T, answer func(fault string), ports ...string) map[string]string {
+	options := &redis.FailoverOptions{MasterName: sentinel.Name}
+	for _, port := range ports {
+		options.SentinelAddrs = append(options.SentinelAddrs, fmt.Sprint("127.0.0.1:", port))
+	}
+	c, said := redis.NewFailoverClient(options), map[string]string{}
+	defer c.Close()
+	for i, stage := range failoverStages {
+		if i > 0 {
+			answer(stage)
+		}
+		testkit.NoError(t, c.Set(t.Context(), stage, 1, 0).Err())
+		said[stage] = "ok"
+	}
+	return said
+}

@@ -1,0 +1,96 @@
+//go:build unix
+
+package cluster
+
+import (
+	"strings"
+	"testing"
+
+	"sigrun/internal/testkit"
+)
+
+// The key is in the first of three shards.
+var increment = []string{"INCR", "{b}n"}
+
+// replaceable returns a cluster whose first primary has a replica, which must have all writes so far.
+func replaceable(t *testing.T) (primary, replica *node) {
+	c := create(t, 3, sigrun, sigrun, sigrun, sigrun)
+	primary, replica = c.nodes[0], c.nodes[3]
+	primary.client.MustDo(increment...)
+	primary.do("WAIT 1 0")
+	return primary, replica
+}
+
+// expectNoAcknowledgement reads count replies, unless the connection ends.
+func expectNoAcknowledgement(t *testing.T, c *testkit.Client, count int) {
+	t.Helper()
+	for range count {
+		r, err := c.Receive()
+		if err != nil {
+			return
+		}
+		if !r.IsError() {
+			t.Fatalf("the old primary has replied %q", r.Raw)
+		}
+	}
+}
+
+func forceFailover(replica *node) {
+	testkit.Eventually(replica.t, "the failover", func() bool {
+		replica.client.Do("CLUSTER", "FAILOVER", "FORCE") // a primary refuses it
+		return strings.Contains(replica.do("INFO replication").Text, "role:master")
+	})
+}
+
+// outlastLease waits until the lease of a frozen primary with a node timeout of 500 ms has run out.
+func outlastLease(witness *node) { witness.do("BLPOP {b}nothing 0.7") }
+
+func TestThawedPrimaryAcknowledgesNothing(t *testing.T) {
+	t.Parallel()
+	primary, replica := replaceable(t)
+	waiter, writers := primary.Dial(t), []*testkit.Client{primary.Dial(t), primary.Dial(t), primary.Dial(t)}
+	waiter.Send("BLPOP", "{b}list", "0")
+	primary.await("INFO clients", "blocked_clients:1")
+	primary.do("CONFIG SET cluster-node-timeout 500")
+	primary.Pause()
+	forceFailover(replica)
+	outlastLease(replica)
+	const count = 100
+	for range count {
+		writers[0].Send(increment...)
+		writers[1].Send("EVAL", "return server.call('INCR', '{b}n')", "0")
+		writers[2].Send("RPUSH", "{b}list", "x")
+	}
+	primary.Resume()
+	for _, c := range writers {
+		expectNoAcknowledgement(t, c, count)
+	}
+	expectNoAcknowledgement(t, waiter, 1)
+	primary.await("ROLE", "slave")
+}
+
+// The script has written before the failover, and ends after it.
+func TestScriptThatOutlivesItsPrimary(t *testing.T) {
+	t.Parallel()
+	primary, replica := replaceable(t)
+	primary.do("CONFIG SET busy-reply-threshold 1")
+	const script = `server.call('INCR', KEYS[1])
+		while string.find(server.call('CLUSTER', 'NODES'), 'myself,master') do end
+		return 1`
+	writer := primary.Dial(t)
+	writer.Send("EVAL", script, "1", "{b}n")
+	primary.await("PING", "BUSY")
+	forceFailover(replica)
+	expectNoAcknowledgement(t, writer, 1)
+	primary.await("ROLE", "slave")
+}
+
+func TestStalledPrimaryGoesOn(t *testing.T) {
+	t.Parallel()
+	c := create(t, 1, sigrun, sigrun)
+	primary := c.nodes[0]
+	primary.do("CONFIG SET cluster-node-timeout 500")
+	replies := primary.client.Pipeline(increment, []string{"DEBUG", "SLEEP", "1.2"}, increment)
+	expect(t, replies[2], ":2")
+	expect(t, primary.client.Do(increment...), ":3")
+}

@@ -1,0 +1,51 @@
+package fleets
+
+import (
+	"strings"
+	"testing"
+
+	"sigrun/test/robustness/variants"
+)
+
+// Each fault test must catch a server that has the bug it looks for. One build has both
+// bugs, because neither affects the other's test.
+func TestControls(t *testing.T) {
+	const acked = "func (p *Primary) Acked(offset int64) (applied, durable int) {\n"
+	const announced = `r.c.noticef("Full resync from primary: %s:%d", id, offset)`
+	variants.Use(t,
+		variants.Edit{File: "internal/repl/primary.go", Old: acked, New: acked + "offset = 0\n"},
+		variants.Edit{File: "internal/repl/handshake.go", Old: announced, New: "r.c.adoptHistory(id, offset, 0)"},
+	)
+	t.Run("WAIT ignores the offset", func(t *testing.T) {
+		if killAfterWait(t, sigrun, sigrun) == nil {
+			t.Error("no lost write was noticed")
+		}
+	})
+	t.Run("the replica takes the position before the data", func(t *testing.T) {
+		s := newInterruptedSync(t, sigrun)
+		for at := 101; at < syncBytes; at += 2 {
+			if s.killAt(at) != nil {
+				return
+			}
+		}
+		t.Error("no difference was noticed")
+	})
+}
+
+func TestCompareNoticesDifferences(t *testing.T) {
+	t.Parallel()
+	primary, replica := start(t, sigrun), start(t, sigrun, "replica-read-only no")
+	primary.Do("SET", "string:0", "v", "EX", "100000")
+	primary.Do("XADD", "stream:0", "*", "f", "v")
+	primary.Do("XGROUP", "CREATE", "stream:0", "group", "0")
+	primary.Do("FUNCTION", "LOAD", Library("1"))
+	for _, change := range []string{"SET other v", "EXPIRE string:0 200000", "XREADGROUP GROUP group c STREAMS stream:0 >", "FUNCTION FLUSH"} {
+		replica.Follow(primary.Port)
+		Converge(primary.Node, replica.Node)
+		replica.Do(strings.Fields(change)...)
+		if Compare(primary.Node, replica.Node) == nil {
+			t.Errorf("%s on the replica went unnoticed", change)
+		}
+		replica.Do("REPLICAOF", "NO", "ONE")
+	}
+}

@@ -1,0 +1,159 @@
+package sentinel
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"sigrun/internal/testkit"
+)
+
+const insideMark = "SIGRUN_IN_NAMESPACE"
+
+// inNamespace reports whether the test has a network namespace to itself. If not, it runs the
+// test again in a new one.
+func inNamespace(t *testing.T) bool {
+	if os.Getenv(insideMark) != "" {
+		return true
+	}
+	testkit.Long(t, "it needs network namespaces")
+	if out, err := exec.Command("unshare", "--net", "ip", "link", "add", "type", "veth").CombinedOutput(); err != nil {
+		testkit.NotRun(t, fmt.Errorf("no network namespaces: %w: %s", err, out))
+	}
+	again := exec.Command("unshare", "--net", os.Args[0], "-test.v", "-test.run", "^"+strings.ReplaceAll(t.Name(), "/", "$/^")+"$")
+	again.Env = append(os.Environ(), insideMark+"=1", "SIGRUN_BIN="+testkit.SigrunBinary(t))
+	again.Stdout, again.Stderr = t.Output(), t.Output()
+	testkit.NoError(t, again.Run())
+	return false
+}
+
+func (m machine) ip(t *testing.T, format string, args ...any) {
+	t.Helper()
+	words := slices.Concat(m.enter, []string{"ip"}, strings.Fields(fmt.Sprintf(format, args...)))
+	if out, err := exec.Command(words[0], words[1:]...).CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v: %s", words, err, out)
+	}
+}
+
+// newMachines returns namespaces on a bridge in the test's own.
+func newMachines(t *testing.T) (machines [3]machine) {
+	here.ip(t, "link set lo up")
+	here.ip(t, "link add name switch up type bridge")
+	here.ip(t, "address add 10.0.0.100/24 dev switch")
+	for i := range machines {
+		holder := exec.CommandContext(t.Context(), "sleep", "3600")
+		holder.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
+		testkit.NoError(t, holder.Start())
+		m := machine{fmt.Sprint("10.0.0.", i+1), []string{"nsenter", "--net", "--target", strconv.Itoa(holder.Process.Pid)}}
+		here.ip(t, "link add name port%d master switch up type veth peer name eth netns %d", i, holder.Process.Pid)
+		m.ip(t, "address add %s/24 dev eth", m.host)
+		m.ip(t, "link set eth up")
+		m.ip(t, "link set lo up")
+		machines[i] = m
+	}
+	return machines
+}
+
+// cutOff makes packets between a host and the other machines vanish, by sending them to a
+// hardware address that nobody has. The test still reaches all.
+func cutOff(t *testing.T, machines [3]machine, host string) (heal func()) {
+	eachRoute := func(format string) {
+		for _, from := range machines {
+			for _, to := range machines {
+				if (from.host == host) != (to.host == host) {
+					from.ip(t, format, to.host)
+				}
+			}
+		}
+	}
+	eachRoute("neighbour replace %s dev eth lladdr 02:00:00:00:00:00")
+	return func() { eachRoute("neighbour delete %s dev eth") }
+}
+
+func TestFaults(t *testing.T) {
+	if os.Getenv("SIGRUN_FAULTS") != "all" {
+		t.Skip("`make sentinels` runs this")
+	}
+	for _, mix := range mixes {
+		t.Run(mix.name, func(t *testing.T) {
+			if t.Parallel(); !inNamespace(t) {
+				return
+			}
+			machines := newMachines(t)
+			f := startOn(t, machines, mix.servers, mix.sentinels)
+			if mix.planned != noHandover {
+				failOverUnderWrites(t, f, mix.planned)
+			}
+			f.Settle()
+			f.tellAll("SENTINEL SET main down-after-milliseconds 2000 failover-timeout 6000")
+			// A partition takes one Sentinel with it, so a second one has to be Sigrun's.
+			ours := mix.sentinels[0] == Sigrun && mix.sentinels[1] == Sigrun
+			for _, o := range []outage{
+				{"paused", ours || mix.servers == Sigrun, func(s *Process) func() { s.Pause(); return s.Resume }},
+				{"cut off", ours, func(s *Process) func() { return cutOff(t, machines, s.Host) }},
+				{"killed", ours, func(s *Process) func() { s.Kill9(); return func() { s.Restart() } }},
+			} {
+				o.play(t, f, mix.servers == Sigrun)
+			}
+		})
+	}
+}
+
+// outage takes the primary away until it has been replaced.
+type outage struct {
+	name   string
+	prompt bool // the primary has to refuse writes within two seconds of its return
+	begin  func(primary *Process) (end func())
+}
+
+func (o outage) play(t *testing.T, f *Fleet, savesWrites bool) {
+	old := f.Settle()
+	witness := f.Sentinels[(slices.Index(f.servers, old)+1)%len(f.servers)]
+	count := old.Ask("INCR replicated").Text
+	f.awaitSameData(old)
+	for _, s := range f.Sentinels { // or one that gets cut off may later act on what it saw of the last outage
+		await(t, "news of the last demotion", func() bool { return !s.shows("SENTINEL SLAVES main", "role-reported\r\n$6\r\nmaster") })
+	}
+	time.Sleep(2500 * time.Millisecond) // a round of hellos
+	end, began := o.begin(old), time.Now()
+	await(t, "a new primary", func() bool { return f.named(witness) != old })
+	replaced := time.Since(began)
+
+	key := "late:" + strings.ReplaceAll(o.name, " ", "-")
+	late := startWriter(t, key, old)
+	time.Sleep(8 * time.Second) // TCP backs off meanwhile
+	end()
+	returned := time.Now()
+	var accepted time.Duration // when the last write was sent that it did not refuse
+	await(t, "the old primary to refuse writes", func() bool {
+		sent := time.Since(returned)
+		refuses := old.shows("DEL nothing", "READONLY")
+		if !refuses {
+			accepted = sent
+		}
+		return refuses
+	})
+	late.stop()
+	t.Logf("%s: replaced after %d ms; accepted writes for %d ms after its return; took %d late writes",
+		o.name, replaced.Milliseconds(), accepted.Milliseconds(), late.acknowledged.Load())
+	if o.prompt && accepted > 2*time.Second {
+		t.Errorf("%s: the old primary took writes for too long", o.name)
+	}
+
+	primary := f.Settle()
+	if f.awaitSameData(primary); primary == old || primary.Ask("GET replicated").Text != count {
+		t.Errorf("%s: the failover was undone, or lost a replicated write", o.name)
+	}
+	if len(savedFiles(t, old, ".rdb")) > 0 && o.name == "killed" {
+		return // the new primary had missed the end of its stream, so it has saved all data
+	}
+	if saved := strings.Count(savedWrites(t, old), key); savesWrites && int64(saved) < late.acknowledged.Load() {
+		t.Errorf("%s: only %d late writes were saved", o.name, saved)
+	}
+}

@@ -1,2 +1,0 @@
-// Package moving tests "sigrun migrate" between real Valkey and Sigrun processes, under writes.
-package moving

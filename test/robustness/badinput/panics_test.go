@@ -1,0 +1,303 @@
+package badinput
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"sigrun/internal/command"
+	"sigrun/internal/testkit"
+	"sigrun/test/robustness/variants"
+)
+
+// panicking makes a server that panics on request:
+//
+//   - after each handler that has run for a client which is named "read" or "write" like its flag
+//   - in the function panic() of expressions, and in the call 'panic' of a script
+//   - when it indexes the word "poison", stores the document "fatal", or links the 40th vector
+//   - in the middle of deleting the expired key "doomed"
+var panicking = []variants.Edit{
+	{File: "internal/server/commands.go", Old: "	spread(s.core, all, indexes)\n", New: `
+		spread(s.core, all, indexes)
+		for name, run := range all {
+			all[name] = func(c *command.Ctx) error {
+				err := run(c)
+				flag := map[string]command.Flag{"read": command.ReadOnly, "write": command.Write}[exec.SessionOf(c).Name]
+				if c.Spec.Any(flag) && c.Outcome.Block == nil && c.Spec.Group != "scripting" {
+					panic("injected")
+				}
+				return err
+			}
+		}
+	`},
+	{File: "internal/module/search/expr/injected.go", New: `package expr
+		func init() { functions["panic"] = function{body: func(*frame, []Value) Value { panic("injected") }} }
+	`},
+	{File: "internal/script/run.go", Old: "	rn.run.inServer = true\n", New: `
+		if string(rn.args.argv[0]) == "panic" { panic("injected") }
+		rn.run.inServer = true
+	`},
+	{File: "internal/module/search/index/terms.go", Old: "term := a.count(t.Word, f, weight)", New: `
+		if string(t.Word) == "poison" { panic("injected") }
+		term := a.count(t.Word, f, weight)`},
+	{File: "internal/module/search/index/write.go", Old: "	x.enlist(r)\n", New: `
+		if string(key) == "fatal" { panic("injected") }
+		x.enlist(r)
+	`},
+	{File: "internal/module/search/knn/builder.go", Old: "x.graph.Link(", New: `
+		if b.linking == 40 { panic("injected") }
+		x.graph.Link(`},
+	{File: "internal/exec/wiring.go", Old: "	v.feed.KeyVanished(", New: `
+		if string(key) == "doomed" { panic("injected") }
+		v.feed.KeyVanished(`},
+}
+
+func TestInjectedPanics(t *testing.T) {
+	variants.Use(t, panicking...)
+	for name, test := range map[string]func(*testing.T){
+		"every read fails alone":               everyReadFailsAlone,
+		"nested reads fail alone":              nestedReadsFailAlone,
+		"a reply that has left is cut off":     replyThatHasLeftIsCutOff,
+		"queries release their locks":          queriesReleaseTheirLocks,
+		"a query fails alone in a cluster":     queryFailsAloneInACluster,
+		"a document fails alone":               documentFailsAlone,
+		"a damaged index is disabled":          damagedIndexIsDisabled,
+		"vectors outlive their graph":          vectorsOutliveTheirGraph,
+		"forged content does not stop a start": forgedContentDoesNotStopAStart,
+		"a change ends the process":            changeEndsTheProcess,
+	} {
+		t.Run(name, test)
+	}
+}
+
+func startPanicking(t *testing.T, args ...string) *rig {
+	r := start(t, args...)
+	r.server.ExpectPanics()
+	return r
+}
+
+// run sends the commands of text, which must succeed, and returns the last reply.
+func (r *rig) run(text string) (last testkit.Reply) {
+	r.t.Helper()
+	for _, words := range lines(text) {
+		last = r.MustDo(words...)
+	}
+	return last
+}
+
+// want sends a command, and wants some text in the bytes of its reply.
+func (r *rig) want(line, part string) {
+	r.t.Helper()
+	if reply := r.Do(strings.Fields(line)...); !strings.Contains(string(reply.Raw), part) {
+		r.t.Errorf("%s: got %q, want %q in it", line, reply.Raw, part)
+	}
+}
+
+// restart kills the server and starts it again, with other arguments if there are any.
+func (r *rig) restart(args ...string) {
+	if len(args) > 0 {
+		args = slices.Concat(args, noTimeouts)
+	}
+	r.server.Kill9()
+	r.server.Restart(args...)
+	r.Client = r.server.Dial(r.t)
+}
+
+// wantPanics checks the count in INFO, and how many stacks the log has.
+func (r *rig) wantPanics(counted, logged int) {
+	r.t.Helper()
+	r.want("INFO sigrun", fmt.Sprintf("sigrun_contained_panics:%d\r", counted))
+	r.run("DEBUG LOG panics-end-" + strconv.Itoa(counted))
+	r.server.WaitLog("panics-end-" + strconv.Itoa(counted))
+	if got := strings.Count(r.server.Log(), "Contained a panic"); got != logged {
+		r.t.Errorf("the log has %d stacks, want %d", got, logged)
+	}
+}
+
+var panicReply = "-" + command.ErrPanicked.Error() + "\r\n"
+
+func everyReadFailsAlone(t *testing.T) {
+	r := startPanicking(t)
+	failed := 0
+	for _, spec := range r.commands() {
+		if !spec.Is(command.ReadOnly) || spec.Group == "scripting" {
+			continue
+		}
+		calls := r.validCalls(spec)
+		// The first PFCOUNT writes its cache.
+		setup := lines("RESET; DEL k;" + sampleFor(spec) + "; PFCOUNT k; CLIENT SETNAME read")
+		replies := r.Pipeline(slices.Concat(setup, atOnce(calls[0].line(), []string{"ECHO", "next"}))...)
+		if got := string(replies[len(replies)-1].Raw); got != "*2\r\n"+panicReply+"$4\r\nnext\r\n" {
+			t.Errorf("%q: %q", calls[0].line(), got)
+		}
+		failed++
+	}
+	r.wantPanics(failed, 1)
+	r.wantNoLeak()
+}
+
+func nestedReadsFailAlone(t *testing.T) {
+	r := startPanicking(t, "--appendonly", "yes")
+	r.run("CLIENT SETNAME read; MULTI; SET a 1; GET a; SET b 2")
+	r.want("EXEC", "*3\r\n+OK\r\n"+panicReply+"+OK\r\n")
+	r.want("GET a", panicReply)
+	r.want("KEYS *", panicReply)
+	r.want("EVAL return{server.call('SET','c',3),server.pcall('GET','c')} 0", "*2\r\n+OK\r\n"+panicReply)
+	r.want("EVAL_RO pcall(function()server.call('panic')end) 0", panicReply)
+	r.want("EVAL coroutine.wrap(function()server.call('panic')end)() 0", panicReply)
+	r.want("EVAL return{pcall(error,'x')} 0", "$1\r\nx\r\n")
+
+	r.Send("XREAD", "BLOCK", "0", "STREAMS", "s", "$")
+	testkit.Eventually(t, "the reader to wait", func() bool {
+		return strings.Contains(r.server.Do("INFO", "clients").Text, "blocked_clients:1\r")
+	})
+	r.server.Do("XADD", "s", "1", "f", "v")
+	if reply, err := r.Receive(); err != nil || string(reply.Raw) != panicReply {
+		t.Errorf("the blocked reader got %q, %v", reply.Raw, err)
+	}
+	r.restart()
+	r.want("EXISTS a b c s", ":4")
+}
+
+func replyThatHasLeftIsCutOff(t *testing.T) {
+	r := startPanicking(t)
+	r.run("SETRANGE big 200000 x; SET small 1; CLIENT SETNAME read")
+	r.Send("MGET", "big", "small")
+	if reply, err := r.Receive(); err == nil {
+		t.Errorf("got a whole reply: %.80q", reply.Raw)
+	}
+	r.Client = r.server.Dial(t)
+	r.want("DEL big small", ":2")
+}
+
+func queriesReleaseTheirLocks(t *testing.T) {
+	r := startPanicking(t)
+	r.run("FT.CREATE i SCHEMA n NUMERIC; HSET a n 1 x 1; HSET b n 2 x 2; HSET c n 3 x 3")
+	const steps = "FT.AGGREGATE i * LOAD 1 @x APPLY @x<3||panic() AS y"
+	r.want(steps, panicReply) // it holds the index and one shard
+	r.run("HSET c n 4")
+	cursor := r.run(steps + " WITHCURSOR COUNT 1").Elems[1].Text
+	r.want("FT.CURSOR READ i "+cursor+" COUNT 9", panicReply) // it holds all shards
+	r.want("FT.CURSOR READ i "+cursor, "Cursor not found")
+	r.run("HSET c n 5; MULTI; HSET a n 6;" + steps)
+	r.want("EXEC", "*2\r\n:0\r\n"+panicReply)
+	r.want("FT.SEARCH i @n:[5,6] LIMIT 0 0", ":2")
+	r.wantPanics(3, 1)
+	r.wantNoLeak()
+}
+
+func queryFailsAloneInACluster(t *testing.T) {
+	var nodes [2]*rig
+	var buses [2]string
+	for i := range nodes {
+		buses[i] = strconv.Itoa(testkit.FreePort(t))
+		args := []string{"--cluster-enabled", "yes", "--cluster-port", buses[i]}
+		s := testkit.StartSigrun(t, slices.Concat(args, noTimeouts)...)
+		s.ExpectPanics()
+		nodes[i] = &rig{Client: s.Dial(t), t: t, server: s}
+		nodes[i].run(fmt.Sprintf("CLUSTER ADDSLOTSRANGE %d %d", i*8192, i*8192+8191))
+	}
+	here, there := nodes[0], nodes[1]
+	here.run(fmt.Sprintf("CLUSTER MEET 127.0.0.1 %d %s", there.server.Port, buses[1]))
+	for _, node := range nodes {
+		testkit.Eventually(t, "the cluster", func() bool {
+			return strings.Contains(node.run("CLUSTER INFO").Text, "state:ok")
+		})
+	}
+	here.run("FT.CREATE i SCHEMA n NUMERIC SORTABLE; HSET b n 1")
+	there.run("HSET a n 2")
+	failure := strings.TrimSpace(panicReply)
+	here.want("FT.AGGREGATE i * FILTER @n==2||panic() GROUPBY 1 @n", failure) // its own part
+	here.want("FT.AGGREGATE i * FILTER @n==1||panic() GROUPBY 1 @n", failure+" (on node")
+	here.want("FT.AGGREGATE i * GROUPBY 1 @n FILTER panic()", failure) // the merge
+	here.run("HSET b n 3")
+	there.run("HSET a n 4")
+	here.want("FT.SEARCH i @n:[3,4] LIMIT 0 0", ":2")
+}
+
+func documentFailsAlone(t *testing.T) {
+	r := startPanicking(t, "--appendonly", "yes", "--repl-diskless-sync-delay", "0")
+	replica := startPanicking(t)
+	replica.run("REPLICAOF 127.0.0.1 " + strconv.Itoa(r.server.Port))
+	const create = " FILTER @t!='filtered'||panic() SCHEMA g TAG t TEXT"
+	r.run("FT.CREATE live" + create + "; HSET good t word; HSET half t word g x; HSET none t word")
+	r.run("HSET half t word,new,poison; HSET none t filtered; DEBUG POPULATE 1000; FT.CREATE scanned" + create)
+	check := func(r *rig, indexes ...string) {
+		t.Helper()
+		for _, index := range indexes {
+			r.want("FT.SEARCH "+index+" word|new|@g:{x}|-word NOCONTENT DIALECT 2", "*2\r\n:1\r\n$4\r\ngood\r\n")
+			r.want("FT.INFO "+index, "hash_indexing_failures\r\n:2")
+		}
+	}
+	check(r, "live", "scanned")
+	r.wantPanics(4, 2)
+	testkit.Eventually(t, "the replica", func() bool { return !replica.Do("FT.INFO", "scanned").IsError() })
+	check(replica, "live", "scanned")
+	r.restart()
+	check(r, "live", "scanned")
+	r.run("HSET half t word,new")
+	r.want("FT.SEARCH live new NOCONTENT", ":1\r\n$4\r\nhalf")
+	r.wantNoLeak()
+}
+
+func damagedIndexIsDisabled(t *testing.T) {
+	r := startPanicking(t)
+	r.run("FT.CREATE i SCHEMA g TAG; FT.CREATE other PREFIX 1 a SCHEMA g TAG; HSET a g x; HSET fatal g x; HSET a g y")
+	for range 2 {
+		for _, line := range []string{"FT.SEARCH i *", "FT.AGGREGATE i *", "FT.TAGVALS i g", "FT.INFO i", "FT.DROPINDEX i DD"} {
+			r.want(line, "disabled after an internal error")
+		}
+		r.want("FT.SEARCH other @g:{y} NOCONTENT", ":1")
+		r.run("SAVE")
+		r.restart()
+	}
+	r.run("FT.DROPINDEX i; DEL fatal; FT.CREATE i SCHEMA g TAG")
+	r.want("FT.SEARCH i @g:{y} NOCONTENT", ":1")
+	if code := r.server.Stop(); code != 0 {
+		t.Errorf("exit code %d", code)
+	}
+}
+
+func vectorsOutliveTheirGraph(t *testing.T) {
+	r := startPanicking(t)
+	r.run("FT.CREATE i SCHEMA v VECTOR HNSW 6 TYPE UINT8 DIM 2 DISTANCE_METRIC L2")
+	vector := func(n int) string { return string([]byte{byte('A' + n/26), byte('A' + n%26)}) }
+	for n := range 600 {
+		r.MustDo("HSET", vector(n), "v", vector(n))
+	}
+	r.server.WaitLog("Contained a panic in building a vector graph")
+	for n := 0; n < 600; n += 2 {
+		r.MustDo("DEL", vector(n))
+	}
+	for range 2 {
+		for n := 1; n < 600; n += 2 {
+			r.want("FT.SEARCH i *=>[KNN,1,@v,$v] PARAMS 2 v "+vector(n)+" NOCONTENT DIALECT 2", vector(n))
+		}
+		r.run("DEBUG RELOAD")
+	}
+	r.wantNoLeak()
+}
+
+func changeEndsTheProcess(t *testing.T) {
+	for _, text := range []string{
+		"CLIENT SETNAME write; SET k 1",
+		"CLIENT SETNAME write; MULTI; GET k; SET k 1; EXEC",
+		"CLIENT SETNAME write; EVAL server.pcall('SET','k',1) 0",
+		"EVAL server.call('SET','k',1)server.call('panic') 0",
+		"PFADD k a; CLIENT SETNAME read; PFCOUNT k",
+		"DEBUG SET-ACTIVE-EXPIRE 0; SET doomed 1 PX 1; DEBUG SLEEP 0.01; GET doomed",
+	} {
+		s := testkit.StartSigrun(t)
+		c, commands := s.Dial(t), lines(text)
+		for _, words := range commands[:len(commands)-1] {
+			c.MustDo(words...)
+		}
+		c.Send(commands[len(commands)-1]...)
+		if code := s.WaitExit(time.Minute); code == 0 || !strings.Contains(s.Log(), "panic: injected") {
+			t.Errorf("%s: exit code %d", text, code)
+		}
+	}
+}

@@ -1,0 +1,25 @@
+// Package linearizability checks that a server with several event loops behaves as if it
+// executed commands one at a time. Clients on different loops share a few keys. The
+// test records when each call was sent and answered. Porcupine then searches for an
+// order that explains all replies and places each call within its interval.
+//
+//	keys   SET, GET, INCRBY, DEL, SETNX, GETDEL, conditional writes under WATCH,
+//	       and times to live of a few milliseconds, on one key each
+//	crash  strings, lists, fields of a hash, MULTI and EXEC, and BLPOP, with
+//	       appendfsync always and a server that is killed and started again in
+//	       between: an unanswered call ran before the kill, or never
+//	group  MSET, MGET, MULTI and EXEC, transfers under WATCH, RENAME and COPY
+//	       among three keys
+//
+// A key with a TTL may appear expired from its earliest possible deadline, and must
+// appear expired from its latest. Once a client has seen it expired, it must stay gone
+// on every loop.
+//
+// Connections are spread over four loops from the start. Normally the server adds loops
+// only when they raise throughput.
+//
+// -seeds sets the number of histories of each kind, and -seed the first seed.
+// SIGRUN_FAULTS=all runs 200, and 500 with crashes. A history that is not linearizable
+// is written out as an HTML page. Two controls show that the checker works: histories
+// with a known fault, and a server that does not check WATCH.
+package linearizability
