@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"sigrun/internal/acl"
-	"sigrun/internal/admin/savecmd"
+	"sigrun/internal/admin/servercmd"
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/version"
 	"sigrun/internal/command/catalog"
@@ -301,7 +301,7 @@ func (p *process) stopOnSignal(s *server.Server) {
 			id, name = config.ShutdownOnSIGINT, "SIGINT"
 		}
 		bits := p.cfg.Int(id)
-		s.ShutdownBySignal(name, savecmd.ShutdownOptions{
+		s.ShutdownBySignal(name, servercmd.ShutdownOptions{
 			Save: bits&config.ShutdownSave != 0, NoSave: bits&config.ShutdownNoSave != 0,
 			Now: bits&config.ShutdownNow != 0, Force: bits&config.ShutdownForce != 0,
 			Safe: bits&config.ShutdownSafe != 0, Failover: bits&config.ShutdownFailover != 0,

@@ -3,7 +3,7 @@ package server
 import (
 	"sync"
 
-	"sigrun/internal/admin/savecmd"
+	"sigrun/internal/admin/servercmd"
 )
 
 // attempts orders the attempts to stop a server. One runs at a time; one that was
@@ -11,16 +11,16 @@ import (
 // back until then.
 type attempts struct {
 	mu       sync.Mutex
-	asked    *savecmd.ShutdownOptions // by a signal, and not begun
-	signal   bool                     // the attempt that runs was asked for by one
+	asked    *servercmd.ShutdownOptions // by a signal, and not begun
+	signal   bool                       // the attempt that runs was asked for by one
 	running  bool
-	draining bool                     // the attempt is not yet past its wait for replicas, and can be taken back
-	hurried  *savecmd.ShutdownOptions // a SHUTDOWN NOW that came meanwhile
-	closing  bool                     // Close was called, so nobody waits for replicas any more
+	draining bool                       // the attempt is not yet past its wait for replicas, and can be taken back
+	hurried  *servercmd.ShutdownOptions // a SHUTDOWN NOW that came meanwhile
+	closing  bool                       // Close was called, so nobody waits for replicas any more
 }
 
 // ask notes that a signal asked.
-func (a *attempts) ask(o *savecmd.ShutdownOptions) {
+func (a *attempts) ask(o *servercmd.ShutdownOptions) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.asked = o
@@ -55,7 +55,7 @@ func (a *attempts) begin(drains bool) bool {
 
 // beginAsked begins the attempt that a signal asked for; nil if there is none to
 // begin.
-func (a *attempts) beginAsked() *savecmd.ShutdownOptions {
+func (a *attempts) beginAsked() *servercmd.ShutdownOptions {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.running || a.asked == nil {
@@ -74,7 +74,7 @@ func (a *attempts) end() {
 }
 
 // hurry makes a draining attempt go on at once, with the options o.
-func (a *attempts) hurry(o savecmd.ShutdownOptions) {
+func (a *attempts) hurry(o servercmd.ShutdownOptions) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.draining {
@@ -97,7 +97,7 @@ func (a *attempts) drainInterrupted() bool {
 }
 
 // endDrain applies the options of hurry to o, and reports whether the attempt goes on.
-func (a *attempts) endDrain(o *savecmd.ShutdownOptions) (goOn bool) {
+func (a *attempts) endDrain(o *servercmd.ShutdownOptions) (goOn bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.hurried != nil {

@@ -15,7 +15,6 @@ import (
 	"sigrun/internal/command/gather"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
-	"sigrun/internal/family/aggregates"
 	"sigrun/internal/module/search"
 	"sigrun/internal/module/search/searchcmd"
 	"sigrun/internal/module/timeseries/tscmd"
@@ -61,7 +60,7 @@ func spread(s *core, handlers map[string]command.Handler, indexes *search.Servic
 		return
 	}
 	for _, rules := range []map[string]gather.Rule{
-		searchcmd.Rules(indexes, aggregates.Rules(indexes)),
+		searchcmd.Rules(indexes, searchcmd.AggregateRules(indexes)),
 		tscmd.Rules(),
 	} {
 		for name, rule := range rules {

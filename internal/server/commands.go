@@ -7,18 +7,10 @@ import (
 	"time"
 
 	"sigrun/internal/admin/clientcmd"
-	"sigrun/internal/admin/commandlog"
-	"sigrun/internal/admin/commands"
-	"sigrun/internal/admin/configcmd"
-	"sigrun/internal/admin/dbcmd"
 	"sigrun/internal/admin/debugcmd"
-	hotkeyscmd "sigrun/internal/admin/hotkeys"
 	"sigrun/internal/admin/infocmd"
-	"sigrun/internal/admin/latencycmd"
-	"sigrun/internal/admin/memory"
-	"sigrun/internal/admin/misc"
-	"sigrun/internal/admin/savecmd"
-	"sigrun/internal/admin/slotcmd"
+	"sigrun/internal/admin/servercmd"
+	"sigrun/internal/admin/statscmd"
 	"sigrun/internal/cluster/clustercmd"
 	"sigrun/internal/cluster/fanout"
 	"sigrun/internal/cluster/migratecmd"
@@ -36,9 +28,6 @@ import (
 	"sigrun/internal/datatype/stringcmd"
 	"sigrun/internal/datatype/zset/zsetcmd"
 	"sigrun/internal/exec"
-	"sigrun/internal/family/aggregates"
-	"sigrun/internal/family/sorting"
-	"sigrun/internal/family/suggestions"
 	"sigrun/internal/module/bloom/bloomcmd"
 	"sigrun/internal/module/json/jsoncmd"
 	"sigrun/internal/module/search"
@@ -60,7 +49,7 @@ func (s *Server) handlers(scripted *script.Engine, indexes *search.Service) map[
 		clientcmd.Handlers(),
 		clustercmd.Handlers(s),
 		fanout.Handlers(),
-		slotcmd.Handlers(s.Slots),
+		clustercmd.SlotHandlers(s.Slots),
 		s.acls.Handlers(),
 		bitmapcmd.Handlers(),
 		keycmd.Handlers(),
@@ -71,29 +60,28 @@ func (s *Server) handlers(scripted *script.Engine, indexes *search.Service) map[
 		bloomcmd.Handlers(s.opt.Config),
 		pubsubcmd.Handlers(),
 		hllcmd.Handlers(),
-		searchcmd.Handlers(indexes, aggregates.Handlers(indexes)),
-		suggestions.Handlers(),
+		searchcmd.Handlers(indexes, searchcmd.AggregateHandlers(indexes)),
+		searchcmd.SuggestionHandlers(),
 		setcmd.Handlers(),
-		sorting.Handlers(),
 		streamcmd.Handlers(),
 		stringcmd.Handlers(),
 		vsetcmd.Handlers(),
 		tscmd.Handlers(s.opt.Config),
 		zsetcmd.Handlers(),
-		commands.Handlers(func() *command.Table { return s.table }),
-		commandlog.Handlers(),
-		configcmd.Handlers(s.resetCounts, s.configureLinks),
-		dbcmd.Handlers(func(waits bool) func() { return s.persist.Saver.Emptying(waits) }),
+		servercmd.CommandHandlers(func() *command.Table { return s.table }),
+		statscmd.CommandLogHandlers(),
+		servercmd.ConfigHandlers(s.resetCounts, s.configureLinks),
+		servercmd.DatabaseHandlers(func(waits bool) func() { return s.persist.Saver.Emptying(waits) }),
 		debugcmd.Handlers(debugcmd.Options{Logf: s.opt.Logf, Crash: s.opt.crashOnRequest, Reload: s.loader.reload, LoadAOF: s.loader.reloadAOF,
 			Cluster: s.Cluster, FlushSleep: s.flushSleep, Replication: func(c *command.Ctx, event func(*repl.Node)) { s.repl.Step(exec.WorkerOf(c), event) }}),
 		infocmd.Handlers(s),
-		latencycmd.Handlers(),
-		memory.Handlers(func(done func()) { s.keeper.reclaimer.Purge(done) }, s),
+		statscmd.LatencyHandlers(),
+		statscmd.MemoryHandlers(func(done func()) { s.keeper.reclaimer.Purge(done) }, s),
 		migratecmd.Handlers(s.migrateOptions()),
-		misc.Handlers(),
+		servercmd.Handlers(),
 		replcmd.Handlers(s),
-		savecmd.Handlers(s),
-		hotkeyscmd.Handlers(func() *hotkeys.Largest { return s.keeper.largest }, memory.SizeOf),
+		servercmd.SaveHandlers(s),
+		statscmd.KeyHandlers(func() *hotkeys.Largest { return s.keeper.largest }, statscmd.SizeOf),
 		scripted.Handlers(),
 	} {
 		maps.Copy(all, h)

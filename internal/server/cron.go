@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sigrun/internal/admin/memory"
+	"sigrun/internal/admin/statscmd"
 	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
@@ -59,7 +59,7 @@ const (
 )
 
 func newKeeper(s *core, chores func()) *keeper {
-	return &keeper{s: s, chores: chores, largest: hotkeys.NewLargest(memory.SizeOf),
+	return &keeper{s: s, chores: chores, largest: hotkeys.NewLargest(statscmd.SizeOf),
 		woken: make(chan struct{}, 1), quit: make(chan struct{}), done: make(chan struct{})}
 }
 

@@ -25,14 +25,14 @@ import (
 	"time"
 
 	"sigrun/internal/admin/aclcmd"
-	"sigrun/internal/admin/savecmd"
+	"sigrun/internal/admin/servercmd"
 	"sigrun/internal/base/clock"
+	"sigrun/internal/cluster/migratecmd"
 	"sigrun/internal/command"
 	"sigrun/internal/command/catalog"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/migrate"
 	"sigrun/internal/module/json/jsoncmd"
 	"sigrun/internal/module/search"
 	"sigrun/internal/net/netio"
@@ -50,7 +50,7 @@ import (
 type Server struct {
 	*core
 	acls       *aclcmd.Store
-	migrations migrate.Pool
+	migrations migratecmd.Pool
 	extraPort  atomic.Int64 // of the last ListenAt
 
 	listeners  *listeners
@@ -265,13 +265,13 @@ func (s *Server) SaveAndClose() error { return s.stopper.close(len(s.opt.Config.
 
 // BeginShutdown never blocks, and the caller must call finish. That saves what o and the
 // settings ask for and stops the server. If saving fails the server goes on, unless o.Force.
-func (s *Server) BeginShutdown(o savecmd.ShutdownOptions) (finish func() error) {
+func (s *Server) BeginShutdown(o servercmd.ShutdownOptions) (finish func() error) {
 	return s.stopper.begin(o)
 }
 
 // ShutdownBySignal schedules a shutdown for the signal of that name. A second SIGINT ends
 // the process at once, without waiting for the save.
-func (s *Server) ShutdownBySignal(name string, o savecmd.ShutdownOptions) {
+func (s *Server) ShutdownBySignal(name string, o servercmd.ShutdownOptions) {
 	s.stopper.schedule(name, o)
 }
 

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"sigrun/internal/admin/savecmd"
+	"sigrun/internal/admin/servercmd"
 	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/state"
@@ -32,7 +32,7 @@ type stopper struct {
 }
 
 // schedule handles a signal.
-func (s *stopper) schedule(name string, o savecmd.ShutdownOptions) {
+func (s *stopper) schedule(name string, o servercmd.ShutdownOptions) {
 	if name == "SIGINT" && s.attempts.isAsked() {
 		s.opt.Logf(logs.Warning, "You insist... exiting now.")
 		s.persist.Saver.RemoveTemp()
@@ -75,7 +75,7 @@ var (
 	errFirstWrite = errors.New("the append-only file has not been written yet")
 )
 
-func (s *stopper) begin(o savecmd.ShutdownOptions) (finish func() error) {
+func (s *stopper) begin(o servercmd.ShutdownOptions) (finish func() error) {
 	if !s.attempts.begin(true) {
 		return s.join(o)
 	}
@@ -86,7 +86,7 @@ func (s *stopper) begin(o savecmd.ShutdownOptions) (finish func() error) {
 }
 
 // attempt is a shutdown whose turn has come.
-func (s *stopper) attempt(o savecmd.ShutdownOptions) error {
+func (s *stopper) attempt(o servercmd.ShutdownOptions) error {
 	if s.hasStopped() {
 		return errStopping
 	}
@@ -123,7 +123,7 @@ func (s *stopper) attempt(o savecmd.ShutdownOptions) error {
 }
 
 // leaveCluster does what the options FAILOVER and SAFE ask for.
-func (s *stopper) leaveCluster(o savecmd.ShutdownOptions) error {
+func (s *stopper) leaveCluster(o servercmd.ShutdownOptions) error {
 	if s.cluster == nil {
 		return nil
 	}
@@ -143,7 +143,7 @@ func (s *stopper) leaveCluster(o savecmd.ShutdownOptions) error {
 }
 
 // drain waits for the replicas to catch up, and reports whether the shutdown goes on.
-func (s *stopper) drain(o *savecmd.ShutdownOptions) bool {
+func (s *stopper) drain(o *servercmd.ShutdownOptions) bool {
 	timeout := time.Duration(s.opt.Config.Int(config.ShutdownTimeout)) * time.Second
 	if o.Now {
 		timeout = 0
@@ -153,7 +153,7 @@ func (s *stopper) drain(o *savecmd.ShutdownOptions) bool {
 }
 
 // join shares the result of a shutdown that waits for replicas. NOW ends that wait.
-func (s *stopper) join(o savecmd.ShutdownOptions) (finish func() error) {
+func (s *stopper) join(o servercmd.ShutdownOptions) (finish func() error) {
 	if _, draining := s.attempts.isRunning(); !draining {
 		return func() error { return errStopping }
 	}
@@ -198,7 +198,7 @@ func (s *stopper) endAtOnce() {
 
 // lastWords brings what is in memory only to disk. An error stands against the
 // shutdown.
-func (s *stopper) lastWords(o savecmd.ShutdownOptions) error {
+func (s *stopper) lastWords(o servercmd.ShutdownOptions) error {
 	o.NoSave = o.NoSave || s.persist.Replication.Emptied()
 	save := o.Save || !o.NoSave && len(s.opt.Config.SavePoints()) > 0
 	unsaved := !save && !o.NoSave && s.persist.AOF.State() == aof.Waiting // for its first rewrite to begin

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"sigrun/internal/admin/savecmd"
+	"sigrun/internal/admin/servercmd"
 	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/net/netio"
@@ -28,19 +28,19 @@ func TestAbortShutdown(t *testing.T) {
 	}
 	c.MustDo("DEBUG", "PAUSE-CRON", "1")
 	want("ERR No shutdown in progress.")
-	s.ShutdownBySignal("SIGTERM", savecmd.ShutdownOptions{})
+	s.ShutdownBySignal("SIGTERM", servercmd.ShutdownOptions{})
 	want("OK")
 	want("ERR No shutdown in progress.")
 	c.MustDo("DEBUG", "PAUSE-CRON", "0")
 	c.MustDo("PING")
-	s.ShutdownBySignal("SIGTERM", savecmd.ShutdownOptions{})
+	s.ShutdownBySignal("SIGTERM", servercmd.ShutdownOptions{})
 	s.Wait()
 }
 
 // SHUTDOWN finishes on a goroutine, which may start after the ABORT of another client.
 func TestAbortOvertakesShutdown(t *testing.T) {
 	s := startOn(t, vfs.NewMem(), clock.Real)
-	first, second := s.BeginShutdown(savecmd.ShutdownOptions{}), s.BeginShutdown(savecmd.ShutdownOptions{})
+	first, second := s.BeginShutdown(servercmd.ShutdownOptions{}), s.BeginShutdown(servercmd.ShutdownOptions{})
 	found := s.AbortShutdown()
 	if err1, err2 := first(), second(); !found || err1 != errAborted || err2 != errAborted {
 		t.Fatalf("found: %v, results: %v and %v", found, err1, err2)
@@ -61,7 +61,7 @@ func TestFailedShutdown(t *testing.T) {
 		}
 		c.MustDo("SET", "k", "v")
 	}
-	s.ShutdownBySignal("SIGINT", savecmd.ShutdownOptions{})
+	s.ShutdownBySignal("SIGINT", servercmd.ShutdownOptions{})
 	testkit.Eventually(t, "the attempt ends", func() bool { return !s.stopper.attempts.isAsked() })
 	c.MustDo("PING")
 	c.Send("SHUTDOWN", "FORCE")
@@ -90,24 +90,24 @@ func TestSignalsDuringShutdown(t *testing.T) {
 	testkit.NoError(t, err)
 	defer s.Close()
 	first := make(chan error)
-	go func() { first <- s.BeginShutdown(savecmd.ShutdownOptions{})() }()
+	go func() { first <- s.BeginShutdown(servercmd.ShutdownOptions{})() }()
 	<-waits
-	s.ShutdownBySignal("SIGTERM", savecmd.ShutdownOptions{})
+	s.ShutdownBySignal("SIGTERM", servercmd.ShutdownOptions{})
 	goOn <- struct{}{}
 	if err := <-first; err == nil {
 		t.Error("an attempt that could not save has succeeded")
 	}
 	<-waits // the attempt that the signal asked for
-	if err := s.BeginShutdown(savecmd.ShutdownOptions{})(); err != errStopping {
+	if err := s.BeginShutdown(servercmd.ShutdownOptions{})(); err != errStopping {
 		t.Errorf("an attempt beside another: %v", err)
 	}
-	s.ShutdownBySignal("SIGTERM", savecmd.ShutdownOptions{}) // no reason to hurry
+	s.ShutdownBySignal("SIGTERM", servercmd.ShutdownOptions{}) // no reason to hurry
 	select {
 	case <-exits:
 		t.Fatal("a second SIGTERM ended the process")
 	default:
 	}
-	s.ShutdownBySignal("SIGINT", savecmd.ShutdownOptions{})
+	s.ShutdownBySignal("SIGINT", servercmd.ShutdownOptions{})
 	if code := <-exits; code != 1 || !strings.Contains(log.text(), "You insist... exiting now.") {
 		t.Errorf("status %d, logged\n%s", code, log.text())
 	}
@@ -163,7 +163,7 @@ func TestSignalWhileLoading(t *testing.T) {
 	go func() {
 		defer close(ended)
 		s, err := Start(Options{Config: cfg, FS: slow, Driver: netio.DriverNet, Logf: log.add, Exit: func(code int) { exits <- code },
-			Loading: func(s *Server) { go s.ShutdownBySignal("SIGTERM", savecmd.ShutdownOptions{Save: true}) }})
+			Loading: func(s *Server) { go s.ShutdownBySignal("SIGTERM", servercmd.ShutdownOptions{Save: true}) }})
 		if err != nil {
 			t.Error(err)
 			return

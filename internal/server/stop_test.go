@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"sigrun/internal/admin/savecmd"
+	"sigrun/internal/admin/servercmd"
 	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
@@ -110,7 +110,7 @@ func TestShutdownTwice(t *testing.T) {
 	var both sync.WaitGroup
 	for range 2 {
 		both.Go(func() {
-			if s.BeginShutdown(savecmd.ShutdownOptions{})() == nil {
+			if s.BeginShutdown(servercmd.ShutdownOptions{})() == nil {
 				ended.Add(1)
 			}
 		})
@@ -137,7 +137,7 @@ func TestShutdownDuringSave(t *testing.T) {
 		saver.Send(command)
 		testkit.Eventually(t, command+" runs", func() bool { return s.persist.Info().Saves > 0 })
 		c.MustDo("SET", "last", "one")
-		testkit.NoError(t, s.BeginShutdown(savecmd.ShutdownOptions{})())
+		testkit.NoError(t, s.BeginShutdown(servercmd.ShutdownOptions{})())
 		if n := client(t, startOn(t, fsys, clock.Real)).MustDo("DBSIZE").Int(); n != 20_001 {
 			t.Errorf("%s: %d keys were saved", command, n)
 		}

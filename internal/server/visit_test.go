@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"sigrun/internal/admin/savecmd"
+	"sigrun/internal/admin/servercmd"
 	"sigrun/internal/base/clock"
 	"sigrun/internal/storage/aof"
 	"sigrun/internal/sys/vfs"
@@ -87,7 +87,7 @@ func TestScriptsWhileStopping(t *testing.T) {
 		fillKeys(client(t, s), 5_000)
 		count := startCounters(t, s)
 		count.await(t)
-		testkit.NoError(t, s.BeginShutdown(savecmd.ShutdownOptions{})())
+		testkit.NoError(t, s.BeginShutdown(servercmd.ShutdownOptions{})())
 		s.Wait()
 		count.check(t, client(t, startOn(t, fsys, clock.Real)))
 	}

@@ -8,7 +8,6 @@ import (
 	"sigrun/internal/cluster/migratecmd"
 	"sigrun/internal/command"
 	"sigrun/internal/exec/exectest"
-	"sigrun/internal/migrate"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/testkit"
 )
@@ -31,7 +30,7 @@ func TestSlotIsHeldUntilIndexesHaveDroppedTheKey(t *testing.T) {
 	for name, origin := range map[string]command.Origin{"alone": 0, "in a transaction": command.FromTransaction} {
 		t.Run(name, func(t *testing.T) {
 			var steps []string
-			r, pool, sent := exectest.New(t), new(migrate.Pool), make(chan struct{}, 1)
+			r, pool, sent := exectest.New(t), new(migratecmd.Pool), make(chan struct{}, 1)
 			defer pool.Close()
 			r.Handlers["migrate"] = migratecmd.Handlers(migratecmd.Options{
 				Pool: pool,

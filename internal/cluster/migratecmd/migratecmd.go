@@ -20,7 +20,6 @@ import (
 
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
-	"sigrun/internal/migrate"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/rdb"
@@ -41,7 +40,7 @@ const (
 
 // Options are what MIGRATE needs from the server.
 type Options struct {
-	Pool *migrate.Pool
+	Pool *Pool
 	Wake func() // has clients looked at that wait for something else than keys
 	Logf func(level logs.Level, format string, args ...any)
 	// HoldWrites is route.Router.HoldWrites, or nil outside of a cluster.
@@ -56,7 +55,7 @@ func Handlers(o Options) map[string]command.Handler {
 // job is one MIGRATE under way. Its goroutine owns it until done is set.
 type job struct {
 	options  Options
-	request  migrate.Request
+	request  Request
 	copies   bool
 	replaces bool
 	values   []sent
@@ -82,7 +81,7 @@ func (o Options) run(c *command.Ctx) error {
 	if c.Resumed != nil {
 		return c.Resumed.Job.(*job).goOn(c)
 	}
-	j := &job{options: o, request: migrate.Request{Asking: o.HoldWrites != nil}}
+	j := &job{options: o, request: Request{Asking: o.HoldWrites != nil}}
 	if err := j.parse(c); err != nil {
 		return err
 	}
@@ -220,7 +219,7 @@ func (j *job) send(now int64) {
 		if v.expiry >= 0 {
 			ttl = max(v.expiry-now, 1)
 		}
-		r.Items = append(r.Items, migrate.Item{Key: v.key, TTL: ttl, Payload: v.payload})
+		r.Items = append(r.Items, Item{Key: v.key, TTL: ttl, Payload: v.payload})
 		r.Large = r.Large || mayExceedLimits(v.payload)
 	}
 	taken, err := j.options.Pool.Store(j.alive, r)
@@ -282,16 +281,16 @@ func (j *job) end(c *command.Ctx) error {
 
 // replyOf is what Valkey says of err.
 func replyOf(err error) command.ReplyError {
-	var said migrate.TargetError
+	var said TargetError
 	var unfit *rdb.UnfitError
 	switch {
 	case errors.As(err, &unfit):
 		return command.ReplyError("ERR Target instance is too old for " + unfit.What)
 	case errors.As(err, &said):
 		return command.ReplyError("ERR Target instance replied with error: " + string(said))
-	case errors.Is(err, migrate.ErrConnect):
+	case errors.Is(err, ErrConnect):
 		return "IOERR error or timeout connecting to the client"
-	case errors.Is(err, migrate.ErrWrite):
+	case errors.Is(err, ErrWrite):
 		return "IOERR error or timeout writing to target instance"
 	default:
 		return errTimeout

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"strconv"
-	text "strings"
+	"strings"
 	"testing"
 
 	"sigrun/internal/base/rng"
@@ -35,7 +35,7 @@ func lines(words ...[]string) (all [][][]byte) {
 func TestAllocs(t *testing.T) {
 	r := newRig(t)
 	r.Do("set", "old", "some text")
-	a, b := text.Repeat("abcdefgh", 40), text.Repeat("hgfedcba", 40)
+	a, b := strings.Repeat("abcdefgh", 40), strings.Repeat("hgfedcba", 40)
 	r.Do("mset", "a", a, "b", b)
 	cmdtest.Allocs(t, r,
 		"get old",
@@ -67,7 +67,7 @@ func TestSizes(t *testing.T) {
 	r := newRig(t)
 	var want []byte
 	for n := 1; n < 20000; n += n/3 + 1 {
-		part := text.Repeat(string(rune('a'+n%26)), n)
+		part := strings.Repeat(string(rune('a'+n%26)), n)
 		want = append(want, part...)
 		if got := r.Do("append", "k", part); got != fmt.Sprintf(":%d\r\n", len(want)) {
 			t.Fatalf("append of %d bytes: %q", n, got)
@@ -75,7 +75,7 @@ func TestSizes(t *testing.T) {
 		checkGet(t, r, want)
 	}
 	for _, n := range []int{0, 10, 4095, 4096, 4097, 100000, 5, 4096} {
-		want = append(make([]byte, 0, n+1), text.Repeat("x", n)...)
+		want = append(make([]byte, 0, n+1), strings.Repeat("x", n)...)
 		r.Do("set", "k", string(want))
 		checkGet(t, r, want)
 		want = append(want, 'y')

@@ -8,7 +8,6 @@ import (
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
-	"sigrun/internal/types/parts"
 )
 
 // A set in an RDB file, as Redis has it:
@@ -53,7 +52,7 @@ func freeze(o value.Object) value.Saving {
 		return nil
 	}
 	s.SetFrozen(true)
-	return parts.Saving(moduleID, newEncoder(s))
+	return value.SaveInParts(moduleID, newEncoder(s))
 }
 
 // Take implements parts.Source.

@@ -8,8 +8,7 @@ import (
 	"time"
 
 	"sigrun/internal/admin/clientcmd"
-	"sigrun/internal/admin/configcmd"
-	"sigrun/internal/admin/dbcmd"
+	"sigrun/internal/admin/servercmd"
 	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/command/catalog"
@@ -52,8 +51,8 @@ func newRig(t *testing.T, cpus int) *rig {
 		c.W.OK()
 		return nil
 	}}
-	for _, h := range []map[string]command.Handler{exec.Handlers(), clientcmd.Handlers(), configcmd.Handlers(nil, func(*exec.Worker) {}),
-		dbcmd.Handlers(nil), lua.Handlers(), keycmd.Handlers(), hashcmd.Handlers(), listcmd.Handlers(), pubsubcmd.Handlers(), streamcmd.Handlers(), stringcmd.Handlers()} {
+	for _, h := range []map[string]command.Handler{exec.Handlers(), clientcmd.Handlers(), servercmd.ConfigHandlers(nil, func(*exec.Worker) {}),
+		servercmd.DatabaseHandlers(nil), lua.Handlers(), keycmd.Handlers(), hashcmd.Handlers(), listcmd.Handlers(), pubsubcmd.Handlers(), streamcmd.Handlers(), stringcmd.Handlers()} {
 		maps.Copy(all, h)
 	}
 	table, err := command.NewTable(catalog.Specs(), all)

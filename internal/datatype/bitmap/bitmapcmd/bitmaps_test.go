@@ -2,7 +2,7 @@ package bitmapcmd_test
 
 import (
 	"fmt"
-	text "strings"
+	"strings"
 	"testing"
 
 	"sigrun/internal/datatype/bitmap/bitmapcmd"
@@ -20,7 +20,7 @@ func TestScripts(t *testing.T) { cmdtest.Scripts(t, "testdata", newRig) }
 // TestAllocs holds all commands to not allocating.
 func TestAllocs(t *testing.T) {
 	r := newRig(t)
-	r.Do("mset", "small", "abc", "large", text.Repeat("x", 100000))
+	r.Do("mset", "small", "abc", "large", strings.Repeat("x", 100000))
 	cmdtest.Allocs(t, r,
 		"getbit small 3",
 		"setbit small 3 1",
@@ -49,7 +49,7 @@ func TestSizes(t *testing.T) {
 		r.Do("setbit", "k", fmt.Sprint(n*8-1), "1")
 		r.Do("bitop", "not", "inverse", "k")
 		r.Do("bitop", "or", "all", "k", "inverse")
-		if got, want := r.Do("get", "all"), fmt.Sprintf("$%d\r\n%s\r\n", n, text.Repeat("\xff", n)); got != want {
+		if got, want := r.Do("get", "all"), fmt.Sprintf("$%d\r\n%s\r\n", n, strings.Repeat("\xff", n)); got != want {
 			t.Errorf("%d bytes: %.40q", n, got)
 		}
 		r.Do("bitop", "xor", "k", "k", "inverse", "all")

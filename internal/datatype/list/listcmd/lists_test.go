@@ -2,7 +2,7 @@ package listcmd_test
 
 import (
 	"fmt"
-	gostrings "strings"
+	"strings"
 	"testing"
 
 	"sigrun/internal/datatype/cmdtest"
@@ -44,7 +44,7 @@ func TestRemovingNothing(t *testing.T) {
 	for n := 1; n < 500; n++ {
 		r.Do("rpush", "l", "an element of some length")
 		r.Do("lrem", "l", "0", "nothing")
-		r.Do("set", "other", gostrings.Repeat("x", 10*n)) // takes what was freed
+		r.Do("set", "other", strings.Repeat("x", 10*n)) // takes what was freed
 		if got, want := r.Do("llen", "l"), fmt.Sprintf(":%d\r\n", n); got != want {
 			t.Fatalf("%q elements are left of %q", got, want)
 		}

@@ -6,7 +6,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"sigrun/internal/ds/idmap"
 	"sigrun/internal/module/search/postings"
 )
 
@@ -19,9 +18,9 @@ import (
 // Only one goroutine at a time uses a bookmark, and it holds at least the index's read lock.
 type Bookmark struct {
 	index  *Index
-	passed uint64    // no id up to this one is ahead
-	last   uint64    // the highest id at the start
-	moved  idmap.Map // the new ids that are ahead, 64 in each word
+	passed uint64 // no id up to this one is ahead
+	last   uint64 // the highest id at the start
+	moved  idMap  // the new ids that are ahead, 64 in each word
 	closed atomic.Bool
 }
 

@@ -28,7 +28,6 @@ import (
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/ds/btree"
 	"sigrun/internal/ds/dict"
-	"sigrun/internal/ds/idmap"
 	"sigrun/internal/module/search/knn"
 	"sigrun/internal/module/search/postings"
 	"sigrun/internal/module/search/schema"
@@ -86,7 +85,7 @@ type Index struct {
 	schema  *schema.Schema
 	tuning  Tuning
 	byKey   dict.Dict
-	byID    idmap.Map  // see Figures
+	byID    idMap      // see Figures
 	due     btree.Tree // documents by their cellDue
 	epoch   uint8      // of the documents that Put has seen since Doubt
 	sweeper sweeper

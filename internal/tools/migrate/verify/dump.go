@@ -8,11 +8,11 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/module/bloom"
 	"sigrun/internal/module/bloom/sketch"
+	_ "sigrun/internal/module/search/suggest" // for its loader
 	"sigrun/internal/net/resp"
 	"sigrun/internal/persist/rdbstat"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/tools/migrate/remote"
-	_ "sigrun/internal/types/suggestions" // for its loader
 )
 
 // dumped is for types whose content no command shows. It compares the numbers that some commands

@@ -1,0 +1,119 @@
+package servercmd
+
+import (
+	"sigrun/internal/command"
+	"sigrun/internal/net/resp"
+)
+
+// This file implements COMMAND and its subcommands. Clients and proxies use them
+// to learn which commands exist, how to call them, and where their keys are. All
+// answers come from the command table.
+//
+// Commands are listed alphabetically, whereas Valkey lists them in hash table order.
+// Summaries, complexities and histories are in Sigrun's own words.
+
+// about answers questions about a table, which there is not yet when the
+// handlers are made.
+type about struct{ table func() *command.Table }
+
+// CommandHandlers returns COMMAND and its subcommands by full name. Each call of a handler
+// describes the table that the given function returns at that time.
+func CommandHandlers(table func() *command.Table) map[string]command.Handler {
+	a := about{table}
+	return map[string]command.Handler{
+		"command":                 a.all,
+		"command|count":           a.count,
+		"command|docs":            a.docs,
+		"command|getkeys":         a.getKeys,
+		"command|getkeysandflags": a.getKeysAndFlags,
+		"command|help":            commandHelp,
+		"command|info":            a.info,
+		"command|list":            a.list,
+	}
+}
+
+// all replies with the rows of all commands.
+func (a about) all(c *command.Ctx) error {
+	list := a.table().Commands()
+	c.W.Array(len(list))
+	for _, s := range list {
+		writeInfo(c.W, s)
+	}
+	return nil
+}
+
+// COMMAND COUNT
+
+func (a about) count(c *command.Ctx) error {
+	c.W.Int(int64(len(a.table().Commands())))
+	return nil
+}
+
+// COMMAND INFO [name ...]
+
+// info replies with the rows of the given commands: null for one that isn't
+// there.
+func (a about) info(c *command.Ctx) error {
+	if len(c.Argv) == 2 {
+		return a.all(c)
+	}
+	table := a.table()
+	c.W.Array(len(c.Argv) - 2)
+	for _, name := range c.Argv[2:] {
+		if s := table.Find(name); s != nil {
+			writeInfo(c.W, s)
+		} else {
+			c.W.Null()
+		}
+	}
+	return nil
+}
+
+// COMMAND DOCS [name ...]
+
+// docs replies with the descriptions of the given commands, leaving out those
+// that aren't there, or of all.
+func (a about) docs(c *command.Ctx) error {
+	table := a.table()
+	if len(c.Argv) == 2 {
+		writeDocsMap(c.W, table.Commands())
+		return nil
+	}
+	found := make([]*command.Spec, 0, len(c.Argv)-2)
+	for _, name := range c.Argv[2:] {
+		if s := table.Find(name); s != nil {
+			found = append(found, s)
+		}
+	}
+	writeDocsMap(c.W, found)
+	return nil
+}
+
+func writeDocsMap(w *resp.Writer, list []*command.Spec) {
+	w.Map(len(list))
+	for _, s := range list {
+		writeDocs(w, s)
+	}
+}
+
+// COMMAND HELP
+
+func commandHelp(c *command.Ctx) error {
+	c.Help(
+		"(no subcommand)",
+		"    Describe every command.",
+		"COUNT",
+		"    Count the commands.",
+		"LIST [FILTERBY (MODULE <module>|ACLCAT <category>|PATTERN <pattern>)]",
+		"    List the names of commands and subcommands, optionally filtered.",
+		"INFO [<command-name> ...]",
+		"    Show the arity, flags and key positions of these commands (default: all).",
+		"DOCS [<command-name> ...]",
+		"    Show the documentation of these commands (default: all).",
+		"GETKEYS <full-command>",
+		"    Show which arguments of a command are keys.",
+		"GETKEYSANDFLAGS <full-command>",
+		"    Show which arguments of a command are keys, and how it accesses them.",
+	)
+	return nil
+}

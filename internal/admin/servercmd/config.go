@@ -1,0 +1,115 @@
+package servercmd
+
+import (
+	"errors"
+
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/exec"
+	"sigrun/internal/exec/state"
+)
+
+// This file implements CONFIG. It reads and changes a running server's
+// settings, writes them back to the config file, and resets the counters of INFO.
+
+// ConfigHandlers are the subcommands of CONFIG by full name. reset is called by CONFIG
+// RESETSTAT, for counts that the engine doesn't know. changed is called after CONFIG SET,
+// with a worker that has entered all shards.
+func ConfigHandlers(reset func(), changed func(w *exec.Worker)) map[string]command.Handler {
+	return map[string]command.Handler{
+		"config|get": get,
+		"config|set": func(c *command.Ctx) error { return set(c, changed) },
+		"config|resetstat": func(c *command.Ctx) error {
+			reset()
+			return resetStat(c)
+		},
+		"config|rewrite": rewrite,
+		"config|help":    configHelp,
+	}
+}
+
+// CONFIG GET pattern [pattern ...]
+
+func get(c *command.Ctx) error {
+	patterns := make([]string, 0, len(c.Argv)-2)
+	for _, p := range c.Argv[2:] {
+		patterns = append(patterns, string(p))
+	}
+	pairs := exec.EngineOf(c).Config.Get(patterns...)
+	c.W.Map(len(pairs))
+	for _, p := range pairs {
+		c.W.BulkString(p.Name)
+		c.W.BulkString(p.Value)
+	}
+	return nil
+}
+
+// CONFIG SET name value [name value ...]
+
+func set(c *command.Ctx, changed func(w *exec.Worker)) error {
+	words := c.Argv[2:]
+	if len(words)%2 != 0 {
+		for i := 3; i < len(c.Argv); i++ {
+			c.Hide(i) // any of them may be a part of a password
+		}
+		return command.ErrSyntax
+	}
+	s := exec.SessionOf(c)
+	pairs := make([]config.Pair, 0, len(words)/2)
+	for i := 0; i < len(words); i += 2 {
+		pairs = append(pairs, config.Pair{Name: string(words[i]), Value: string(words[i+1])})
+		if id, known := config.Lookup(string(words[i])); known && id.Flags()&config.Sensitive != 0 {
+			c.Hide(2 + i + 1)
+		}
+	}
+	e := exec.EngineOf(c)
+	err := e.Config.Set(pairs, config.Caller{Local: s.Local(), Loading: e.State.Any(state.Loading)})
+	switch {
+	case errors.Is(err, config.ErrLoading):
+		return command.ErrLoading
+	case err != nil:
+		return command.ReplyError("ERR " + err.Error())
+	}
+	exec.WorkerOf(c).Configure() // the next command of this very batch obeys already
+	changed(exec.WorkerOf(c))
+	c.W.OK()
+	return nil
+}
+
+// CONFIG RESETSTAT
+
+func resetStat(c *command.Ctx) error {
+	e := exec.EngineOf(c)
+	e.ResetStats()
+	e.Host.Cycle.Reset()
+	e.Host.Scripts.Evicted.Store(0)
+	e.Host.Cycle.LazyFreed.Store(-e.Keyspace.LazyFreed()) // the sum of both is told
+	c.W.OK()
+	return nil
+}
+
+// CONFIG REWRITE
+
+func rewrite(c *command.Ctx) error {
+	if err := exec.EngineOf(c).Config.Rewrite(); err != nil {
+		return command.ReplyError("ERR " + err.Error())
+	}
+	c.W.OK()
+	return nil
+}
+
+// CONFIG HELP
+
+func configHelp(c *command.Ctx) error {
+	c.Help(
+		"GET <pattern>",
+		"    Show the settings whose names match the pattern.",
+		"SET <directive> <value>",
+		"    Change one or more settings. If one fails, none changes.",
+		"RESETSTAT",
+		"    Reset the counters that INFO reports.",
+		"REWRITE",
+		"    Write the current settings to the config file.",
+	)
+	return nil
+}

@@ -1,0 +1,35 @@
+package servercmd
+
+import (
+	"strconv"
+
+	"sigrun/internal/command"
+	"sigrun/internal/exec"
+)
+
+// This file implements small commands that fit nowhere else: TIME, LOLWUT and
+// MODULE.
+
+// Handlers are the commands of this package.
+func Handlers() map[string]command.Handler {
+	return map[string]command.Handler{
+		"time":   now,
+		"lolwut": lolwut,
+
+		"module|help":   moduleHelp,
+		"module|list":   moduleList,
+		"module|load":   moduleLoad,
+		"module|loadex": moduleLoad,
+		"module|unload": moduleUnload,
+	}
+}
+
+// TIME
+
+func now(c *command.Ctx) error {
+	wall := exec.WorkerOf(c).Turn.Micros(c)
+	c.W.Array(2)
+	c.W.BulkString(strconv.FormatInt(wall/1e6, 10))
+	c.W.BulkString(strconv.FormatInt(wall%1e6, 10))
+	return nil
+}

@@ -1,0 +1,185 @@
+package statscmd
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+
+	"sigrun/internal/command"
+	"sigrun/internal/exec"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/telemetry/hotkeys"
+)
+
+// This file implements Sigrun's commands HOTKEYS and BIGKEYS. They report what
+// package sampling has already found, and do no searching themselves.
+
+// KeyHandlers are the commands of this package. largest knows the large keys.
+func KeyHandlers(largest func() *hotkeys.Largest, size func(o value.Object) int) map[string]command.Handler {
+	return map[string]command.Handler{
+		"bigkeys": func(c *command.Ctx) error { return bigKeys(c, largest(), size) },
+		"hotkeys": func(c *command.Ctx) error { return hotKeys(c, size) },
+	}
+}
+
+// usual is how many keys are told unless somebody says.
+const usual = 10
+
+// options are what both commands may be given.
+type options struct {
+	count  int
+	second bool   // by the second of two measures
+	kind   string // the type of values; "" for any
+	reset  bool
+}
+
+// parse reads COUNT n and BY first|second, and what else either may have.
+func parse(c *command.Ctx, first, second string, typed bool) (o options, err error) {
+	o.count = usual
+	a := c.Args(1)
+	for a.More() {
+		switch {
+		case a.Option("count"):
+			n := a.Int()
+			if a.Err() == nil && (n < 1 || n > math.MaxInt32) {
+				return o, command.ReplyError("ERR COUNT must be > 0")
+			}
+			o.count = int(n)
+		case a.Option("by"):
+			if o.second = a.Flag(second); !o.second && !a.Flag(first) {
+				return o, command.ErrSyntax
+			}
+		case typed && a.Option("type"):
+			o.kind = string(a.Next())
+		case !typed && len(c.Argv) == 2 && a.Flag("reset"):
+			o.reset = true
+		default:
+			return o, command.ErrSyntax
+		}
+	}
+	return o, a.Err()
+}
+
+// HOTKEYS [COUNT n] [BY CALLS|TIME] | RESET
+
+func hotKeys(c *command.Ctx, size func(o value.Object) int) error {
+	o, err := parse(c, "calls", "time", false)
+	if err != nil {
+		return err
+	}
+	e := exec.EngineOf(c)
+	if o.reset {
+		if !c.ReadsAllKeys() {
+			return command.ReplyError("NOPERM No permissions to access all keys")
+		}
+		e.Stats.ForgetHotKeys()
+		c.W.OK()
+		return nil
+	}
+	tops, over := e.Stats.HotKeys(o.second)
+	seconds := max(float64(over)/1000, 1)
+	unit, per := 1.0, "calls-per-second"
+	if o.second {
+		unit, per = 1e3, "usec-per-second"
+	}
+	tops = slices.DeleteFunc(tops, func(t hotkeys.Top) bool { return !maySee(c, t.Key, t.Cut) })
+	tops = tops[:min(len(tops), o.count)]
+	here := c.Tx.DB()
+	defer c.Tx.Select(here)
+	c.W.Array(len(tops))
+	for i := range tops {
+		t := &tops[i]
+		c.W.Map(7)
+		name(c, t.DB, t.Key)
+		c.W.BulkString(per)
+		c.W.Double(round(float64(t.Weight) / unit / seconds))
+		c.W.BulkString("error")
+		c.W.Double(round(float64(t.Error) / unit / seconds))
+		c.W.BulkString("writes-percent")
+		c.W.Double(round(100 * float64(t.Writes) / float64(max(t.Weight, 1))))
+		kind, bytes := "none", 0
+		c.Tx.Select(t.DB)
+		if v, ok := c.Tx.Stored(keyspace.KeyOf(t.Key)); ok && !t.Cut && !c.Tx.Hides(v) {
+			kind, bytes = v.TypeName(), size(v)
+		}
+		c.W.BulkString("type")
+		c.W.BulkString(kind)
+		c.W.BulkString("memory")
+		c.W.Int(int64(bytes))
+	}
+	return nil
+}
+
+// maySee reports whether the user may read a key, of which only the beginning is known if it is cut.
+// Both commands need the right to all databases.
+func maySee(c *command.Ctx, key []byte, cut bool) bool {
+	if cut {
+		return c.MayUsePrefixes([]string{string(key)}, false)
+	}
+	return c.MayUseKey(key, false)
+}
+
+// name replies with which key it is.
+func name(c *command.Ctx, db int, key []byte) {
+	c.W.BulkString("key")
+	c.W.Bulk(key)
+	c.W.BulkString("db")
+	c.W.Int(int64(db))
+}
+
+// round leaves two digits behind the point.
+func round(f float64) float64 { return math.Round(f*100) / 100 }
+
+// BIGKEYS [COUNT n] [BY MEMORY|ELEMENTS] [TYPE type]
+
+// bigKeys replies with keys that are still there, as large as they are now. Those whose names
+// were too long to keep can't be looked up: they are told as they were met.
+func bigKeys(c *command.Ctx, l *hotkeys.Largest, size func(o value.Object) int) error {
+	o, err := parse(c, "memory", "elements", true)
+	if err != nil {
+		return err
+	}
+	here := c.Tx.DB()
+	defer c.Tx.Select(here)
+	var all []hotkeys.Found
+	for _, f := range l.All() {
+		if !maySee(c, f.Key, f.Cut()) {
+			continue
+		}
+		if !f.Cut() {
+			c.Tx.Select(f.DB)
+			v, ok := c.Tx.Stored(keyspace.KeyOf(f.Key))
+			if !ok || c.Tx.Hides(v) {
+				continue
+			}
+			f.Type, f.Size, f.Len = v.TypeName(), size(v), hotkeys.Len(v)
+		}
+		if (o.kind == "" || strings.EqualFold(o.kind, f.Type)) && !(o.second && o.kind == "" && f.Type == "string") { // bytes are no elements
+			all = append(all, f)
+		}
+	}
+	by := func(f *hotkeys.Found) int {
+		if o.second {
+			return f.Len
+		}
+		return f.Size
+	}
+	slices.SortFunc(all, func(a, b hotkeys.Found) int {
+		return cmp.Or(cmp.Compare(by(&b), by(&a)), cmp.Compare(a.DB, b.DB), slices.Compare(a.Key, b.Key))
+	})
+	all = all[:min(len(all), o.count)]
+	c.W.Array(len(all))
+	for _, f := range all {
+		c.W.Map(5)
+		name(c, f.DB, f.Key)
+		c.W.BulkString("type")
+		c.W.BulkString(f.Type)
+		c.W.BulkString("elements")
+		c.W.Int(int64(f.Len))
+		c.W.BulkString("memory")
+		c.W.Int(int64(f.Size))
+	}
+	return nil
+}

@@ -1,0 +1,217 @@
+package statscmd
+
+import (
+	"runtime/debug"
+	"strconv"
+
+	"sigrun/internal/cluster/bus"
+	"sigrun/internal/cluster/slots"
+	"sigrun/internal/command"
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/repl/link"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/offheap"
+	"sigrun/internal/telemetry/stats"
+)
+
+// This file implements MEMORY, which reports the memory usage of keys and of the
+// whole server.
+
+// Server has the services whose buffers MEMORY STATS shows.
+type Server interface {
+	Replication() *link.Service
+	Cluster() *bus.Service // nil without cluster-enabled
+	Slots() *slots.Service // the same
+}
+
+// MemoryHandlers are the subcommands of MEMORY by full name. reclaim starts returning the unused
+// memory of the keyspace to the system, and calls done on another goroutine when it has.
+func MemoryHandlers(reclaim func(done func()), s Server) map[string]command.Handler {
+	return map[string]command.Handler{
+		"memory|usage":        usage,
+		"memory|stats":        func(c *command.Ctx) error { return showStats(c, s) },
+		"memory|doctor":       memoryDoctor,
+		"memory|malloc-stats": mallocStats,
+		"memory|purge":        func(c *command.Ctx) error { return purge(c, reclaim) },
+		"memory|help":         memoryHelp,
+	}
+}
+
+// MEMORY USAGE key [SAMPLES count]
+
+// usage takes SAMPLES for those who give it: nothing is estimated here.
+func usage(c *command.Ctx) error {
+	a := c.Args(3)
+	for a.More() {
+		if !a.Option("samples") {
+			return command.ErrSyntax
+		}
+		if n := a.Int(); a.Err() == nil && n < 0 {
+			return command.ErrSyntax
+		}
+	}
+	if err := a.Err(); err != nil {
+		return err
+	}
+	o, ok := c.Tx.Stored(keyspace.KeyOf(c.Arg(2)))
+	if !ok {
+		c.W.Null()
+		return nil
+	}
+	c.W.Int(int64(SizeOf(o)))
+	return nil
+}
+
+// tableShare is what a key takes of the table: a tenth of a bucket that is
+// about nine tenths full, and its part of the directory.
+const tableShare = 8
+
+// SizeOf returns the bytes that a key uses, including its value and its slot in the
+// table.
+func SizeOf(o value.Object) int {
+	s := dict.Shape{Kind: o.Rec.Kind(), Len: len(o.Rec.Value()), Expiry: keyspace.NoExpiry}
+	if o.Rec.HasExpiry() {
+		s.Expiry = o.Rec.Expiry()
+	}
+	return offheap.RoundUp(s.Size(len(o.Rec.Key()))) + o.Class().Outside(o) + tableShare
+}
+
+// MEMORY MALLOC-STATS
+
+func mallocStats(c *command.Ctx) error {
+	ks := c.Tx.Keyspace()
+	b := []byte("Sigrun manages the memory for data itself. Bytes by purpose:\n")
+	for p, name := range offheap.PurposeNames {
+		b = append(append(b, name...), ": "...)
+		b = append(strconv.AppendInt(b, ks.UsedFor(offheap.Purpose(p)), 10), '\n')
+	}
+	b = strconv.AppendInt(append(b, "provided by the system: "...), ks.Mapped(), 10)
+	c.W.Verbatim("txt", append(b, '\n'))
+	return nil
+}
+
+// MEMORY PURGE
+
+// purge makes its client wait, and nobody else. A transaction or script cannot wait, so there
+// it only starts the work.
+func purge(c *command.Ctx, reclaim func(done func())) error {
+	meter := exec.EngineOf(c).Host.Meter
+	answer := func(string) {}
+	if c.Nested() {
+		c.W.OK()
+	} else {
+		answer = exec.Suspend(c)
+	}
+	reclaim(func() {
+		debug.FreeOSMemory()
+		meter.Sample()
+		answer("+OK\r\n")
+	})
+	return nil
+}
+
+func memoryHelp(c *command.Ctx) error {
+	c.Help(
+		"DOCTOR",
+		"    Diagnose problems with memory usage.",
+		"MALLOC-STATS",
+		"    Show what memory is used for.",
+		"PURGE",
+		"    Return free memory to the operating system.",
+		"STATS",
+		"    Show memory statistics.",
+		"USAGE <key> [SAMPLES <count>]",
+		"    Show how many bytes a key and its value use.",
+	)
+	return nil
+}
+
+// Where the doctor begins to worry.
+const (
+	tooEmpty      = 5 << 20 // bytes in use
+	highPeak      = 1.5     // of the present use
+	highFragments = 1.4     // of what is used, provided by the system
+	muchFragments = 10 << 20
+	bigClients    = 200 << 10 // bytes for each on average
+)
+
+// MEMORY DOCTOR
+
+func memoryDoctor(c *command.Ctx) error {
+	e := exec.EngineOf(c)
+	m := e.Host.Meter.Read()
+	if m.Used() < tooEmpty {
+		c.W.Verbatim("txt", []byte("This server holds hardly any data yet, so there is nothing to diagnose. Try again when it has more.\n"))
+		return nil
+	}
+	var advice []string
+	if float64(m.Peak) > highPeak*float64(m.Used()) {
+		advice = append(advice, "At its peak this server used more than 150% of the memory that it uses now. Freed memory returns to the operating system over time; MEMORY PURGE returns it at once.")
+	}
+	if waste := m.Provided() - m.Used(); float64(m.Provided()) > highFragments*float64(m.Used()) && waste > muchFragments {
+		advice = append(advice, "The process holds "+strconv.FormatInt(waste, 10)+" bytes more than it uses, an overhead of more than 40%. Free blocks are scattered among used ones. Defragmentation returns them unless activedefrag was set to no; MEMORY PURGE does it at once.")
+	}
+	if clients, memory := clientsOf(c, e); clients > 0 && memory/clients > bigClients {
+		advice = append(advice, "Clients take more than 200 kB each on average. Some send faster than they read replies, or send large requests: see CLIENT LIST.")
+	}
+	text := "I found nothing wrong with this server's memory usage.\n"
+	if len(advice) > 0 {
+		text = "I found these memory issues:\n"
+		for _, a := range advice {
+			text += "\n * " + a + "\n"
+		}
+	}
+	c.W.Verbatim("txt", []byte(text))
+	return nil
+}
+
+// clientsOf counts the clients and the bytes that they take.
+func clientsOf(c *command.Ctx, e *exec.Engine) (clients, memory int64) {
+	w := exec.WorkerOf(c)
+	e.Sessions.Each(func(s *session.Session) {
+		clients++
+		memory += int64(w.Turn.View().Usage(s).Memory)
+	})
+	return clients, memory
+}
+
+// keysIn is how many keys a database has.
+type keysIn struct {
+	db   int
+	keys int64
+}
+
+// figures are what MEMORY STATS tells.
+type figures struct {
+	stats.Memory
+	repl      link.Info
+	slots     slots.Info
+	busLinks  int64
+	clients   int64
+	evals     int64 // cached scripts
+	functions int64
+	keys      int64
+	keysIn    []keysIn // of the databases in use
+	overhead  int64
+}
+
+func gather(c *command.Ctx) figures {
+	e := exec.EngineOf(c)
+	f := figures{Memory: e.Host.Meter.Read()}
+	_, f.clients = clientsOf(c, e)
+	s := &e.Host.Scripts
+	f.evals, f.functions = s.CachedBytes.Load(), s.LibraryBytes.Load()
+	here := c.Tx.DB()
+	for _, db := range c.Tx.Keyspace().InUse() {
+		c.Tx.Select(db)
+		n := int64(c.Tx.Database().Len())
+		f.keysIn = append(f.keysIn, keysIn{db, n})
+		f.keys += n
+	}
+	c.Tx.Select(here)
+	f.overhead = min(f.Startup+f.Scripts+f.Tables+f.clients, f.Used())
+	return f
+}

@@ -1,0 +1,118 @@
+package clustercmd
+
+import (
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/cluster/migration"
+	"sigrun/internal/cluster/slots"
+	"sigrun/internal/command"
+	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/value"
+)
+
+// This file has the commands about the keys in hash slots: counting, listing and deleting
+// them, and moving them to another node.
+
+// SlotHandlers returns the commands of this package. service returns nil without cluster-enabled.
+func SlotHandlers(service func() *slots.Service) map[string]command.Handler {
+	all := map[string]command.Handler{"cluster|keyslot": keySlot}
+	for name, h := range map[string]func(*slots.Service, *command.Ctx) error{
+		"asking":                       asking,
+		"cluster|cancelslotmigrations": cancelMigrations,
+		"cluster|countkeysinslot":      countKeys,
+		"cluster|flushslot":            flushSlot,
+		"cluster|getkeysinslot":        getKeys,
+		"cluster|getslotmigrations":    listMigrations,
+		"cluster|migrateslots":         migrateSlots,
+		"cluster|slot-stats":           slotStats,
+		"cluster|syncslots":            syncSlots,
+		"clusterscan":                  newScanner().scan,
+	} {
+		all[name] = func(c *command.Ctx) error {
+			if s := service(); s != nil {
+				return h(s, c)
+			}
+			return command.ReplyError("ERR This instance has cluster support disabled")
+		}
+	}
+	return all
+}
+
+// asking is ASKING.
+func asking(_ *slots.Service, c *command.Ctx) error {
+	exec.SessionOf(c).Set(session.Asking, true)
+	c.W.OK()
+	return nil
+}
+
+// keySlot is CLUSTER KEYSLOT key.
+func keySlot(c *command.Ctx) error {
+	c.W.Int(int64(hashslot.Slot(c.Arg(2))))
+	return nil
+}
+
+// keysIn returns the number of keys that a slot has in the selected database.
+func keysIn(s *slots.Service, c *command.Ctx, slot int) int {
+	if s.Deleted(slot) {
+		return 0
+	}
+	return keyspace.HashSlotsOf(c.Tx).Len(slot)
+}
+
+// countKeys is CLUSTER COUNTKEYSINSLOT slot.
+func countKeys(s *slots.Service, c *command.Ctx) error {
+	a := c.Args(2)
+	slot := a.Int()
+	if slot < 0 || slot >= hashslot.Slots {
+		a.Fail(command.ReplyError("ERR Invalid slot"))
+	}
+	if a.Err() == nil {
+		c.W.Int(int64(keysIn(s, c, int(slot))))
+	}
+	return a.Err()
+}
+
+// getKeys is CLUSTER GETKEYSINSLOT slot count.
+func getKeys(s *slots.Service, c *command.Ctx) error {
+	a := c.Args(2)
+	slot, count := a.Int(), a.Int()
+	if slot < 0 || slot >= hashslot.Slots || count < 0 {
+		a.Fail(command.ReplyError("ERR Invalid slot or number of keys"))
+	}
+	if a.Err() != nil {
+		return a.Err()
+	}
+	left := min(int(count), keysIn(s, c, int(slot)))
+	c.W.Array(left)
+	keyspace.HashSlotsOf(c.Tx).Scan(int(slot), 0, left, func(o value.Object) {
+		if left--; left >= 0 {
+			c.W.Bulk(o.Rec.Key())
+		}
+	})
+	return nil
+}
+
+// flushSlot is CLUSTER FLUSHSLOT slot [ASYNC | SYNC]. Large values are always freed in the background.
+func flushSlot(s *slots.Service, c *command.Ctx) error {
+	if len(c.Argv) > 4 {
+		return c.ErrUsage()
+	}
+	a := c.Args(2)
+	slot := a.Slot()
+	if a.More() && !a.Flag("async") && !a.Flag("sync") {
+		a.Fail(command.ErrSyntax)
+	}
+	if a.Err() != nil {
+		return a.Err()
+	}
+	s.Step(exec.WorkerOf(c), func(m *migration.Machine) { m.Flushed(migration.Ranges{{First: slot, Last: slot}}.Set()) })
+	var eraser keyspace.Eraser
+	for db, keys := eraser.Erase(c.Tx, slot); len(keys) > 0; db, keys = eraser.Erase(c.Tx, slot) {
+		for i := 0; c.Notifying() && i < len(keys); i++ {
+			c.Settings.Events.KeyEvent(command.EventGeneric, "del", keys[i], db)
+		}
+	}
+	c.W.OK()
+	return nil
+}

@@ -1,0 +1,134 @@
+package clustercmd
+
+import (
+	"strings"
+
+	"sigrun/internal/cluster/migration"
+	"sigrun/internal/cluster/slots"
+	"sigrun/internal/cluster/topology"
+	"sigrun/internal/command"
+	"sigrun/internal/exec"
+	"sigrun/internal/exec/session"
+)
+
+// syncSlots is CLUSTER SYNCSLOTS, the messages of package migration.
+func syncSlots(s *slots.Service, c *command.Ctx) error {
+	from := exec.SessionOf(c)
+	switch word := strings.ToUpper(string(c.Arg(2))); {
+	case from.Is(session.SlotImport):
+		s.Received(exec.WorkerOf(c), from, word)
+	case word == "ESTABLISH" && from.Is(session.Internal):
+		return track(s, c)
+	case word == "ESTABLISH":
+		return establish(s, c)
+	case word == "FINISH":
+		return finish(s, c)
+	case from.Is(session.Internal): // Valkey passes all that a source sends on to its replicas
+	case word == "CAPA":
+		if c.Nested() { // it has no reply, but a transaction needs one
+			c.W.OK()
+		}
+	case migration.IsMessage(word):
+		return errorf("CLUSTER SYNCSLOTS %s should only be used by slot migration clients", word)
+	default:
+		return command.ErrSyntax
+	}
+	return nil
+}
+
+// parseName reads the name of a job or node.
+func parseName(a *command.Args) string {
+	name := a.Next()
+	if len(name) != migration.NameLength {
+		a.Fail(command.ErrSyntax)
+	}
+	return string(name)
+}
+
+// announcement is ESTABLISH [SOURCE id] NAME name SLOTSRANGE first last [first last ...], in any order.
+type announcement struct {
+	source, name string
+	ranges       migration.Ranges
+	owner        *topology.Node
+}
+
+// parseAnnouncement checks the source and the slots against v, unless that is nil.
+func parseAnnouncement(c *command.Ctx, v *topology.View) (an announcement, err error) {
+	a := c.Args(3)
+	for a.More() {
+		switch {
+		case an.source == "" && a.Option("source"):
+			if an.source = parseName(&a); v != nil && v.Nodes[an.source] == nil {
+				a.Fail(errorf("Target node does not know the source node"))
+			} else if v != nil && an.source == v.Myself.ID {
+				a.Fail(errorf("Source node is target node itself"))
+			}
+		case an.name == "" && a.Option("name"):
+			an.name = parseName(&a)
+		case an.ranges == nil && a.Flag("slotsrange"):
+			an.ranges, an.owner = parseRanges(c, &a, v)
+		default:
+			a.Fail(command.ErrSyntax)
+		}
+	}
+	if an.name == "" || an.ranges == nil || v != nil && an.source == "" {
+		a.Fail(command.ErrSyntax)
+	}
+	return an, a.Err()
+}
+
+func establish(s *slots.Service, c *command.Ctx) error {
+	if err := mayMigrate(s.View()); err != nil {
+		return err
+	}
+	from := exec.SessionOf(c)
+	an, err := parseAnnouncement(c, s.View())
+	switch {
+	case err != nil:
+		return err
+	case s.Moving(migration.Hidden).Overlaps(an.ranges.Set()):
+		return errorf("Slot is already being imported on the target by a different migration")
+	case an.owner.ID != an.source:
+		return errorf("Target node does not agree about current slot ownership")
+	case c.Nested() || from.Link != nil || from.Is(session.Muted):
+		return errorf("A slot migration needs a connection of its own")
+	}
+	s.Import(exec.WorkerOf(c), from, an.name, an.source, an.ranges)
+	return nil
+}
+
+// track is ESTABLISH from the primary or the AOF. The owners may have changed since then.
+func track(s *slots.Service, c *command.Ctx) error {
+	an, err := parseAnnouncement(c, nil)
+	if err == nil {
+		s.Step(exec.WorkerOf(c), func(m *migration.Machine) { m.Track(an.name, an.ranges) })
+	}
+	return err
+}
+
+// finish is FINISH STATE success|failed NAME name [MESSAGE text]. Only the primary and the AOF may say it.
+func finish(s *slots.Service, c *command.Ctx) error {
+	var result migration.State
+	var name, why string
+	a := c.Args(3)
+	for a.More() {
+		switch {
+		case result == "" && a.Option("state"):
+			result = migration.State(strings.ToLower(string(a.Next())))
+		case name == "" && a.Option("name"):
+			name = parseName(&a)
+		case why == "" && a.Option("message"):
+			why = string(a.Next())
+		default:
+			a.Fail(command.ErrSyntax)
+		}
+	}
+	switch {
+	case a.Err() != nil || name == "" || result != migration.Success && result != migration.Failed:
+		return command.ErrSyntax
+	case !exec.SessionOf(c).Is(session.Internal):
+		return errorf("No such slot migration job")
+	}
+	s.Step(exec.WorkerOf(c), func(m *migration.Machine) { m.Untrack(name, result, why) })
+	return nil
+}

@@ -1,0 +1,44 @@
+package keycmd
+
+import (
+	"slices"
+
+	"sigrun/internal/command"
+	"sigrun/internal/ds/listpack"
+)
+
+// pusher records a list's elements as effects, in place of the command that produced
+// them.
+type pusher struct {
+	c    *command.Ctx
+	argv [][]byte // the next command of the feed
+}
+
+// pushWords is the most words that one effect has.
+const pushWords = 512
+
+var wordDel, wordRPush = []byte("DEL"), []byte("RPUSH")
+
+// pusher returns a pusher for the list to be stored under name, or nil if replaying the
+// command gives the same list. It may not if BY or GET read hash fields, because a
+// replay would also find the dead ones.
+func (s *sorter) pusher(name []byte) *pusher {
+	fields := s.by != nil && s.by.field != nil || slices.ContainsFunc(s.gets, func(p pattern) bool { return p.field != nil })
+	if !fields || !s.c.Propagating() {
+		return nil
+	}
+	s.c.Effect(wordDel, name)
+	return &pusher{s.c, [][]byte{wordRPush, name}}
+}
+
+func (p *pusher) add(e listpack.Entry) {
+	if len(p.argv) == pushWords {
+		p.flush()
+	}
+	p.argv = append(p.argv, listpack.AppendText(nil, e))
+}
+
+func (p *pusher) flush() {
+	p.c.Effect(p.argv...)
+	p.argv = p.argv[:2]
+}

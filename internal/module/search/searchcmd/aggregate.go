@@ -1,0 +1,86 @@
+package searchcmd
+
+import (
+	"math"
+
+	"sigrun/internal/command"
+	"sigrun/internal/config"
+	"sigrun/internal/module/search"
+	"sigrun/internal/module/search/aggregate"
+	"sigrun/internal/module/search/args"
+)
+
+// This file has the search commands that run a pipeline (search/aggregate):
+// FT.AGGREGATE with its cursors, and FT.HYBRID.
+
+type aggregator struct{ svc *search.Service }
+
+// AggregateHandlers returns the family's handlers by command name.
+func AggregateHandlers(s *search.Service) map[string]command.Handler {
+	f := aggregator{s}
+	return map[string]command.Handler{"ft.aggregate": f.runAggregate, "ft.cursor": f.runCursor, "ft.hybrid": f.runHybrid}
+}
+
+func (f aggregator) newPlan() aggregate.Plan {
+	limit := func(id config.ID) int { return int(f.svc.Config.Int(id)) }
+	return aggregate.Plan{Limits: aggregate.Limits{
+		Rows:   limit(config.SearchMaxAggregateResults),
+		Offset: limit(config.SearchMaxSearchResults),
+		Groups: limit(config.SearchMaxAggregateGroups),
+	}}
+}
+
+// aggregation is FT.AGGREGATE parsed.
+type aggregation struct {
+	request *search.Request
+	plan    aggregate.Plan
+	scores  bool
+	cursor  *cursor // nil without WITHCURSOR
+}
+
+func (f aggregator) openAggregate(c *command.Ctx) (*search.Index, *aggregation, error) {
+	q, a := &aggregation{request: f.svc.NewRequest(c.Arg(2)), plan: f.newPlan()}, args.New(c.Argv[3:])
+	for a.More() {
+		switch {
+		case q.plan.Step(a) || q.request.Option(a):
+		case a.Flag("addscores"):
+			q.scores = true
+		case a.Flag("withcursor"):
+			q.cursor = f.parseCursor(a)
+		default:
+			a.Unknown()
+		}
+	}
+	if a.Err() != nil {
+		return nil, nil, a.Err()
+	}
+	ix, err := f.svc.Open(c, c.Arg(1))
+	if err == nil && q.cursor != nil {
+		q.cursor.adopt(c, ix, q.request)
+	}
+	return ix, q, err
+}
+
+// runAggregate answers FT.AGGREGATE index query [step | option…].
+func (f aggregator) runAggregate(c *command.Ctx) error {
+	ix, q, err := f.openAggregate(c)
+	if err != nil {
+		return err
+	}
+	run := func(v *search.View) error {
+		m, err := v.Match(q.request)
+		if err != nil {
+			return err
+		}
+		found := newMatched(ix, v, m, q.scores, q.plan.Terms)
+		if q.cursor != nil {
+			return q.cursor.start(c, &q.plan, found)
+		}
+		p, err := q.plan.Start(found)
+		if err == nil {
+			_, err = replier{c.W, v, q.request.Expand}.chunk(p, math.MaxInt)
+		}
+		return err
+	}
+	return f.withCursor(c, q.cursor, func() error { return f.svc.Read(c, ix, q.request, run) })
+}

@@ -1,0 +1,96 @@
+package searchcmd
+
+import (
+	"sigrun/internal/module/search"
+	"sigrun/internal/module/search/aggregate"
+	"sigrun/internal/module/search/expr"
+	"sigrun/internal/module/search/index"
+	"sigrun/internal/module/search/postings"
+)
+
+// followed is the documents of a query that is planned anew in each view, and goes on behind a
+// bookmark. So it takes the same memory however many there are.
+type followed struct {
+	*matched // its matches are nil until a view needs them
+	request  *search.Request
+	bookmark *index.Bookmark
+	ended    bool
+	err      error
+}
+
+func (s *followed) enter(v *search.View) { s.view = v }
+
+func (s *followed) leave() (int, error) {
+	s.view, s.matches = nil, nil
+	return 0, s.err
+}
+
+// Next implements aggregate.Source.
+func (s *followed) Next(values []expr.Value) (doc uint64, ok bool) {
+	if s.matches == nil && !s.ended {
+		s.matches, s.err = s.view.Match(s.request)
+	}
+	for s.err == nil && !s.ended {
+		found := s.seek(values)
+		if s.view.Late() { // what the matches have said since means nothing
+			return 0, false
+		}
+		s.view.Advanced()
+		if !found {
+			s.ended = true
+			break
+		}
+		doc = s.matches.ID()
+		ok = s.bookmark.Ahead(doc)
+		s.bookmark.Pass(doc)
+		if ok {
+			return doc, true
+		}
+		clear(values)
+	}
+	return 0, false
+}
+
+// seek finds the first match behind the bookmark, which may be a new document.
+func (s *followed) seek(values []expr.Value) (found bool) {
+	from := s.bookmark.Next()
+	if from == postings.End {
+		return false
+	}
+	s.matches.SkipTo(from)
+	_, found = s.matched.Next(values)
+	return found
+}
+
+// Pin implements aggregate.Source.
+func (s *followed) Pin(doc uint64) string { return string(s.index.Doc(doc).Key()) }
+
+// Locate implements aggregate.Source.
+func (s *followed) Locate(_ uint64, key string) (doc uint64, ok bool) {
+	if d := s.view.Find([]byte(key)); d.Exists() {
+		return d.ID(), true
+	}
+	return 0, false
+}
+
+// listRemaining returns all further matches as a list of keys.
+func listRemaining(found *matched) (*listed, error) {
+	s := newListed(found.index, found.view, found.properties)
+	values := make([]expr.Value, len(found.properties))
+	for doc, ok := found.Next(values); ok; doc, ok = found.Next(values) {
+		s.add(found.find(doc).Key(), values)
+		if s.bytes > aggregate.MaxBytes {
+			return nil, aggregate.ErrTooLarge
+		}
+		clear(values)
+	}
+	found.view.Advanced()
+	return s, nil
+}
+
+func (s *listed) enter(v *search.View) { s.view = v }
+
+func (s *listed) leave() (int, error) {
+	s.view = nil
+	return s.bytes, nil
+}

@@ -1,0 +1,193 @@
+package searchcmd
+
+import (
+	"slices"
+	"strconv"
+
+	"sigrun/internal/command"
+	"sigrun/internal/module/search"
+	"sigrun/internal/module/search/aggregate"
+	"sigrun/internal/module/search/expr"
+	"sigrun/internal/net/client"
+	"sigrun/internal/net/resp"
+)
+
+// The elements of a shard's table. A row is the encoded values of its properties and its
+// columns, and then a map with what LOAD * reads.
+const (
+	atProperties = iota // names
+	atColumns           // columnName of each
+	atRows              // one string
+	atExtra             // a list of numbers, for the command
+	tableElements
+)
+
+const errBadTable = command.ReplyError("ERR A node has sent rows that do not fit the query")
+
+func columnName(path string, original bool) string { return strconv.FormatBool(original) + path }
+
+// sender writes the rows of a shard. It learns which fields a plan reads by being its source.
+type sender struct {
+	aggregate.Source
+	columns []string
+	readers []func(uint64) expr.Value
+	all     bool
+	view    *search.View
+	w       *resp.Writer
+	mark    int
+}
+
+// newSender begins a table with the given properties.
+func newSender(out replier, plan *aggregate.Plan, source aggregate.Source, properties []string) (*sender, error) {
+	s := &sender{Source: source, view: out.view, w: out.w}
+	p, err := plan.Start(s)
+	if err != nil {
+		return nil, err
+	}
+	s.all = p.ReadsAll()
+	s.begin(properties)
+	return s, nil
+}
+
+func (s *sender) begin(properties []string) {
+	w := s.w
+	w.Array(tableElements)
+	for _, names := range [][]string{properties, s.columns} {
+		w.Array(len(names))
+		for _, name := range names {
+			w.BulkString(name)
+		}
+	}
+	s.mark = w.Mark()
+}
+
+// Reader implements aggregate.Source.
+func (s *sender) Reader(path string, original bool) func(uint64) expr.Value {
+	read := s.Source.Reader(path, original)
+	if name := columnName(path, original); !slices.Contains(s.columns, name) {
+		s.columns, s.readers = append(s.columns, name), append(s.readers, read)
+	}
+	return read
+}
+
+// send writes a row, and reports whether there is room for more.
+func (s *sender) send(doc uint64, properties ...expr.Value) bool {
+	for _, v := range properties {
+		s.w.Buf = v.Encode(s.w.Buf)
+	}
+	for i := 0; i < len(s.readers) && s.fits(); i++ {
+		s.w.Buf = s.readers[i](doc).Encode(s.w.Buf)
+	}
+	var all expr.Value
+	if s.all {
+		var pairs []expr.Value
+		s.Each(doc, func(f aggregate.Field) { pairs = append(pairs, expr.String(f.Name), f.Value) })
+		all = expr.Map(pairs)
+	}
+	s.w.Buf = all.Encode(s.w.Buf)
+	return s.fits()
+}
+
+// maxTable bounds the rows of one shard, in bytes.
+const maxTable = aggregate.MaxBytes / 4
+
+func (s *sender) fits() bool { return len(s.w.Buf)-s.mark <= maxTable && s.view.Fits(0) }
+
+func (s *sender) finish(extra ...int) error {
+	if !s.fits() {
+		return aggregate.ErrTooLarge
+	}
+	s.w.PatchBulk(s.mark)
+	s.w.Array(len(extra))
+	for _, n := range extra {
+		s.w.Int(int64(n))
+	}
+	return nil
+}
+
+// received is the rows of all shards as an aggregate.Source. They stay encoded until they are read.
+type received struct {
+	*listed // for the schema, the clock and the size; it has no keys
+	columns []string
+	rows    []string
+	shown   func(doc uint64) []expr.Value // the properties
+
+	sent    int // how many properties a row has
+	decoded string
+	cells   []expr.Value // of the decoded row
+}
+
+// rowBytes is about what a received row takes besides its text, in lists and rankings.
+const rowBytes = 48
+
+func receive(ix *search.Index, v *search.View, tables []client.Reply) (*received, error) {
+	s := &received{listed: newListed(ix, v, tables[0].At(atProperties).Texts()), columns: tables[0].At(atColumns).Texts()}
+	s.sent, s.cells = len(s.properties), make([]expr.Value, len(s.properties)+len(s.columns)+1)
+	s.shown = func(doc uint64) []expr.Value { return s.row(s.rows[doc])[:len(s.properties)] }
+	for _, t := range tables {
+		if !slices.Equal(t.At(atProperties).Texts(), s.properties) || !slices.Equal(t.At(atColumns).Texts(), s.columns) {
+			return nil, errBadTable
+		}
+		for rest := t.At(atRows).Text; rest != ""; rest = rest[len(s.decoded):] {
+			if !s.decode(rest) {
+				return nil, errBadTable
+			}
+			if s.rows, s.bytes = append(s.rows, s.decoded), s.bytes+16+len(s.decoded); s.bytes > aggregate.MaxBytes {
+				return nil, aggregate.ErrTooLarge
+			}
+			if !v.Budget().Take(rowBytes) {
+				return nil, v.Budget().Err()
+			}
+		}
+	}
+	return s, nil
+}
+
+// decode reads the row with which text begins.
+func (s *received) decode(text string) (ok bool) {
+	rest := text
+	for i := range s.cells {
+		s.cells[i], rest, ok = expr.Decode(rest)
+	}
+	s.decoded = text[:len(text)-len(rest)]
+	return ok
+}
+
+// row returns the values of a row, valid until the next call.
+func (s *received) row(text string) []expr.Value {
+	if text != s.decoded {
+		s.decode(text)
+	}
+	return s.cells
+}
+
+// Next implements aggregate.Source.
+func (s *received) Next(values []expr.Value) (doc uint64, ok bool) {
+	if int(s.next) == len(s.rows) || s.Late() {
+		return 0, false
+	}
+	doc, s.next = s.next, s.next+1
+	copy(values, s.shown(doc))
+	return doc, true
+}
+
+// Locate implements aggregate.Source.
+func (s *received) Locate(doc uint64, _ string) (uint64, bool) { return doc, true }
+
+// Reader implements aggregate.Source.
+func (s *received) Reader(path string, original bool) func(uint64) expr.Value {
+	i := slices.Index(s.columns, columnName(path, original))
+	return func(doc uint64) (v expr.Value) {
+		if i >= 0 {
+			v = s.row(s.rows[doc])[s.sent+i]
+		}
+		return v
+	}
+}
+
+// Each implements aggregate.Source.
+func (s *received) Each(doc uint64, visit func(aggregate.Field)) {
+	for pairs := s.row(s.rows[doc])[len(s.cells)-1].Items(); len(pairs) > 1; pairs = pairs[2:] {
+		visit(aggregate.Field{Name: pairs[0].Text(), Value: pairs[1]})
+	}
+}

@@ -1,0 +1,194 @@
+package searchcmd
+
+import (
+	"slices"
+
+	"sigrun/internal/module/search"
+	"sigrun/internal/module/search/aggregate"
+	"sigrun/internal/module/search/document"
+	"sigrun/internal/module/search/expr"
+	"sigrun/internal/module/search/index"
+	"sigrun/internal/module/search/match"
+	"sigrun/internal/module/search/schema"
+	"sigrun/internal/sys/budget"
+)
+
+// Properties that no key holds.
+const (
+	keyName   = "__key"
+	scoreName = "__score"
+)
+
+// documents is the part of an aggregate.Source that reads fields.
+type documents struct {
+	index      *search.Index
+	view       *search.View
+	properties []string
+	find       func(doc uint64) index.Doc
+}
+
+func valueOf(v *document.Value) expr.Value {
+	switch v.Kind {
+	case document.Missing:
+		if v.Null {
+			return expr.Null()
+		}
+		return expr.Value{}
+	case document.Number:
+		return expr.Number(v.Number)
+	case document.JSON:
+		text := string(v.Bytes)
+		return expr.String(text).WithJSON(text)
+	}
+	return expr.String(string(v.Bytes))
+}
+
+// Properties implements aggregate.Source.
+func (s *documents) Properties() []string { return s.properties }
+
+// Pin implements aggregate.Source.
+func (s *documents) Pin(uint64) string { return "" }
+
+// Locate implements aggregate.Source.
+func (s *documents) Locate(doc uint64, _ string) (uint64, bool) { return doc, true }
+
+// Paused implements aggregate.Source.
+func (s *documents) Paused() bool { return s.view.Paused() }
+
+// Budget implements aggregate.Source.
+func (s *documents) Budget() *budget.Budget { return s.view.Budget() }
+
+// Late implements aggregate.Source.
+func (s *documents) Late() bool { return s.view.Late() }
+
+// Field implements aggregate.Source.
+func (s *documents) Field(name string) (known, sortable bool) {
+	f := s.index.Schema().Field(name)
+	return f != nil, f != nil && f.Is(schema.Sortable)
+}
+
+// Reader implements aggregate.Source. All matches of a JSON path compute like the first.
+func (s *documents) Reader(path string, original bool) func(uint64) expr.Value {
+	first := s.view.Column(path)
+	column := first
+	column.Original = original
+	field, kept := s.index.Schema().Field(path), s.view.Kept(&column)
+	return func(doc uint64) expr.Value {
+		d := s.find(doc)
+		switch { // these shortcuts take a fifth off a GROUPBY
+		case !d.Exists():
+			return expr.Value{}
+		case kept && field.Type == schema.Numeric:
+			if n := d.Numbers(field); n != nil {
+				return expr.Number(n.At(0))
+			}
+		case kept:
+			if text := d.Text(field); text != nil {
+				return expr.String(string(text))
+			}
+		}
+		v := s.view.Value(d, &column)
+		if v.Kind != document.JSON {
+			return valueOf(&v)
+		}
+		all := string(v.Bytes)
+		v = s.view.Value(d, &first)
+		return valueOf(&v).OrNull().WithJSON(all)
+	}
+}
+
+// Each implements aggregate.Source.
+func (s *documents) Each(doc uint64, visit func(aggregate.Field)) {
+	s.view.Each(s.find(doc), func(name []byte, v document.Value) {
+		visit(aggregate.Field{Name: string(name), Value: valueOf(&v)})
+	})
+}
+
+// matched is the documents of a running query, by their ids.
+type matched struct {
+	documents
+	matches       *match.Matches
+	scores, terms bool
+}
+
+func newMatched(ix *search.Index, v *search.View, m *match.Matches, scores, terms bool) *matched {
+	s := &matched{documents{ix, v, slices.Clone(m.Yields), ix.Doc}, m, scores, terms}
+	if scores {
+		s.properties = append(s.properties, scoreName)
+	}
+	if terms {
+		s.properties = append(s.properties, expr.Terms)
+	}
+	return s
+}
+
+// Next implements aggregate.Source.
+func (s *matched) Next(values []expr.Value) (doc uint64, ok bool) {
+	m := s.matches
+	if !m.Next() {
+		return 0, false
+	}
+	s.describe(values)
+	return m.ID(), true
+}
+
+// describe stores the properties of the current document.
+func (s *matched) describe(values []expr.Value) {
+	m := s.matches
+	for i := range m.Yields {
+		if d, ok := m.Distance(i); ok {
+			values[i] = expr.Number(d)
+		}
+	}
+	if s.scores {
+		values[len(m.Yields)] = expr.Number(m.Score())
+	}
+	if s.terms {
+		var terms []expr.Value
+		for _, term := range m.Terms() {
+			terms = append(terms, expr.String(term))
+		}
+		values[len(s.properties)-1] = expr.List(terms)
+	}
+}
+
+// listed is a list of keys with their properties. It can go on in a later view, where it
+// skips the keys that have left the index.
+type listed struct {
+	documents
+	keys   []byte
+	ends   []int // key i lies between ends[i] and ends[i+1]
+	values []expr.Value
+	bytes  int
+	next   uint64
+}
+
+func newListed(ix *search.Index, v *search.View, properties []string) *listed {
+	s := &listed{ends: []int{0}}
+	s.documents = documents{ix, v, properties, func(i uint64) index.Doc {
+		return s.view.Find(s.keys[s.ends[i]:s.ends[i+1]])
+	}}
+	return s
+}
+
+func (s *listed) add(key []byte, values []expr.Value) {
+	s.keys, s.values = append(s.keys, key...), append(s.values, values...)
+	s.ends = append(s.ends, len(s.keys))
+	size := 8 + len(key) + expr.Size(values...)
+	s.bytes += size
+	s.Budget().Take(size) // a refusal ends the matches
+}
+
+// Locate implements aggregate.Source.
+func (s *listed) Locate(doc uint64, _ string) (uint64, bool) { return doc, s.find(doc).Exists() }
+
+// Next implements aggregate.Source.
+func (s *listed) Next(values []expr.Value) (doc uint64, ok bool) {
+	for width := len(s.properties); int(s.next) < len(s.ends)-1 && !s.Late(); {
+		if doc, s.next = s.next, s.next+1; s.find(doc).Exists() {
+			copy(values[:width], s.values[int(doc)*width:])
+			return doc, true
+		}
+	}
+	return 0, false
+}

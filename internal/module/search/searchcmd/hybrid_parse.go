@@ -1,0 +1,216 @@
+package searchcmd
+
+import (
+	"bytes"
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+
+	"sigrun/internal/command"
+	"sigrun/internal/module/search"
+	"sigrun/internal/module/search/aggregate"
+	"sigrun/internal/module/search/args"
+)
+
+// The scores of a hybrid query.
+const (
+	textScore = iota
+	vectorScore
+	fusedScore
+	scores
+)
+
+const yieldAs = "YIELD_SCORE_AS"
+
+// hybrid is FT.HYBRID parsed.
+type hybrid struct {
+	request *search.Request // the text query, and the options of both
+	plan    aggregate.Plan
+	names   [scores]string // under which results show the scores
+
+	field, filter string
+	vector        []byte // or "$parameter"
+	ranged        bool
+	k             int
+	radius        float64
+	tuning        [][2]string // attributes of the vector query
+
+	linear   bool
+	window   int
+	constant float64
+	weights  [fusedScore]float64
+}
+
+// clause is a count followed by that many words: names and values in turn.
+type clause struct {
+	a      *args.Reader
+	values map[string]string
+}
+
+func parseClause(a *args.Reader, what string, names ...string) clause {
+	n := int(a.IntOr(0, math.MaxUint32, "Missing argument count", "Invalid argument count: expected an unsigned integer"))
+	return parsePairs(a, what, n, names)
+}
+
+func parsePairs(a *args.Reader, what string, n int, names []string) clause {
+	if n%2 != 0 {
+		a.Failf("Invalid argument count: %d (must be a positive even number for key/value pairs)", n)
+	} else if n > a.Left() {
+		a.Failf("Not enough arguments in %s, specified %d but provided only %d", what, n, a.Left())
+	}
+	c := clause{a, map[string]string{}}
+	for ; n > 0 && a.More(); n -= 2 {
+		name := strings.ToUpper(string(a.Peek()))
+		if !slices.Contains(names, name) {
+			a.Failf("Unknown argument `%s` in %s", a.Peek(), what)
+		} else if c.has(name) {
+			a.Failf("Duplicate %s argument", name)
+		}
+		a.Next(what)
+		c.values[name] = string(a.Next(name))
+	}
+	return c
+}
+
+func (c clause) has(name string) bool {
+	_, ok := c.values[name]
+	return ok
+}
+
+func (c clause) require(name string) {
+	if !c.has(name) {
+		c.a.Failf("Missing required argument %s", name)
+	}
+}
+
+func (c clause) number(name string, least, otherwise float64) float64 {
+	if !c.has(name) {
+		return otherwise
+	}
+	x, ok := args.ParseFloat([]byte(c.values[name]))
+	if !ok || x < least || math.IsInf(x, 0) {
+		c.a.Failf("Invalid %s value", name)
+	}
+	return x
+}
+
+func (c clause) count(name string, otherwise int) int {
+	x := c.number(name, 1, float64(otherwise))
+	if x != math.Trunc(x) {
+		c.a.Failf("Invalid %s value", name)
+	}
+	return int(min(x, math.MaxInt32))
+}
+
+// tune hands an option on to the vector query, which checks it.
+func (h *hybrid) tune(attribute, value string) {
+	if value != "" {
+		h.tuning = append(h.tuning, [2]string{attribute, value})
+	}
+}
+
+// yield takes the name of a score, if one is next.
+func (h *hybrid) yield(a *args.Reader, score int) bool {
+	if !a.Flag(yieldAs) {
+		return false
+	}
+	h.names[score] = string(a.Next(yieldAs))
+	return true
+}
+
+func (f aggregator) parseHybrid(c *command.Ctx) (*hybrid, error) {
+	a := args.New(c.Argv[2:])
+	if a.Flag("2"); !a.Flag("search") { // the number of queries is optional
+		a.Failf("SEARCH keyword is required")
+	}
+	h := &hybrid{request: f.svc.NewRequest(a.Next("SEARCH")), plan: f.newPlan(), filter: "*", k: 10, window: 20, constant: 60}
+	h.request.Dialect, h.request.Scorer = max(h.request.Dialect, 2), "BM25STD"
+	for a.Err() == nil && !a.Flag("vsim") {
+		switch {
+		case h.yield(a, textScore):
+		case a.Flag("scorer"):
+			h.request.Scorer = string(a.Next("SCORER"))
+		case a.More():
+			a.Failf("Unknown argument `%s` in SEARCH", a.Peek())
+		default:
+			a.Failf("VSIM argument is required")
+		}
+	}
+	h.parseVector(a)
+	sorted := true
+	for a.More() {
+		switch {
+		case a.Flag("combine"):
+			h.parseCombine(a)
+		case a.Flag("nosort"):
+			sorted = false
+		case a.Flag("dialect"):
+			a.Failf("DIALECT is not supported in FT.HYBRID or any of its subqueries")
+		case !h.plan.Step(a) && !h.request.Option(a):
+			a.Failf("%s: Unknown argument", a.Peek())
+		}
+	}
+	if sorted {
+		h.plan.Arrange()
+	} else if h.plan.Sorted() {
+		a.Failf("NOSORT is not allowed with SORTBY")
+	}
+	return h, a.Err()
+}
+
+func (h *hybrid) parseVector(a *args.Reader) {
+	field, ok := bytes.CutPrefix(a.Next("VSIM"), []byte("@"))
+	if !ok {
+		a.Failf("Missing @ prefix for vector field name")
+	}
+	h.field, h.vector = string(field), a.Next("VSIM")
+	var c clause
+	if a.Flag("knn") {
+		c = parseClause(a, "KNN", "K", "EF_RUNTIME", "SHARD_K_RATIO", yieldAs)
+		c.require("K")
+	} else if h.ranged = a.Flag("range"); h.ranged {
+		c = parseClause(a, "RANGE", "RADIUS", "EPSILON", yieldAs)
+		c.require("RADIUS")
+	}
+	h.k, h.radius, h.names[vectorScore] = c.count("K", h.k), c.number("RADIUS", 0, 0), c.values[yieldAs]
+	h.tune("ef_runtime", c.values["EF_RUNTIME"])
+	h.tune("epsilon", c.values["EPSILON"])
+	if h.yield(a, vectorScore); a.Flag("filter") {
+		h.parseFilter(a)
+		h.yield(a, vectorScore)
+	}
+}
+
+// parseFilter takes "query" or "count query [POLICY p] [BATCH_SIZE n]".
+func (h *hybrid) parseFilter(a *args.Reader) {
+	n := 1
+	if len(a.Peek()) > 0 && len(bytes.Trim(a.Peek(), "0123456789")) == 0 {
+		n = int(a.Int("FILTER", 1, math.MaxUint32))
+	}
+	h.filter = cmp.Or(strings.TrimSpace(string(a.Next("FILTER"))), "*")
+	c := parsePairs(a, "FILTER", n-1, []string{"POLICY", "BATCH_SIZE"})
+	if strings.EqualFold(c.values["POLICY"], "adhoc") {
+		c.values["POLICY"] = "ADHOC_BF"
+	}
+	h.tune("hybrid_policy", c.values["POLICY"])
+	h.tune("batch_size", c.values["BATCH_SIZE"])
+}
+
+func (h *hybrid) parseCombine(a *args.Reader) {
+	var c clause
+	switch h.linear = a.Flag("linear"); {
+	case h.linear:
+		if c = parseClause(a, "LINEAR", "ALPHA", "BETA", "WINDOW", yieldAs); c.has("ALPHA") || c.has("BETA") {
+			c.require("ALPHA")
+			c.require("BETA")
+		}
+	case a.Flag("rrf"):
+		c = parseClause(a, "RRF", "CONSTANT", "WINDOW", yieldAs)
+	default:
+		a.Failf("Unknown COMBINE method `%s`", a.Peek())
+	}
+	h.weights = [...]float64{c.number("ALPHA", math.Inf(-1), 0.3), c.number("BETA", math.Inf(-1), 0.7)}
+	h.window, h.constant, h.names[fusedScore] = c.count("WINDOW", h.window), c.number("CONSTANT", 0, h.constant), c.values[yieldAs]
+	h.yield(a, fusedScore)
+}

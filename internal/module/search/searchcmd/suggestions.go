@@ -1,0 +1,204 @@
+package searchcmd
+
+import (
+	"bytes"
+	"math"
+	"unicode/utf8"
+
+	"sigrun/internal/base/num"
+	"sigrun/internal/command"
+	"sigrun/internal/module/search/args"
+	"sigrun/internal/module/search/suggest"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/value"
+)
+
+// This file has the commands of completion dictionaries, FT.SUGADD to FT.SUGLEN.
+
+// SuggestionHandlers returns the family's handlers by command name.
+func SuggestionHandlers() map[string]command.Handler {
+	return map[string]command.Handler{"ft.sugadd": runAdd, "ft.sugdel": runDel, "ft.sugget": runGet, "ft.suglen": runLen}
+}
+
+const errScore = command.ReplyError("ERR invalid score")
+
+func parseAdd(c *command.Ctx) (e suggest.Entry, incr bool, err error) {
+	a := c.Args(4)
+	if a.Left() > 3 {
+		a.Fail(command.ErrArity(c.Spec))
+	}
+	for a.More() {
+		switch {
+		case a.Flag("incr"):
+			incr = true
+		case a.Option("payload"):
+			e.Payload = a.Next()
+		case a.Flag("payload"):
+			a.Fail(args.Errorf("Invalid payload: %s", args.Absent))
+		default:
+			a.Fail(args.Errorf("Unknown argument `%s`", a.Next()))
+		}
+	}
+	score, ok := num.ParseFloat(c.Arg(3))
+	if !ok {
+		a.Fail(errScore)
+	}
+	e.Text, e.Score = c.Arg(2), float32(score)
+	return e, incr, a.Err()
+}
+
+// runAdd answers FT.SUGADD key string score [INCR] [PAYLOAD payload]: the number of entries.
+// Like Redis Search, it ignores a score of 0 and a string that does not fit.
+func runAdd(c *command.Ctx) error {
+	e, incr, err := parseAdd(c)
+	if err != nil {
+		return err
+	}
+	var m keyspace.Mutable
+	if ok, err := c.Mutate(&m, c.Keys[0], suggest.Is); err != nil {
+		return err
+	} else if !ok {
+		c.Tx.Store(c.Keys[0], value.KindSuggestions, uint64(suggest.New(c.Tx.Heap(c.Keys[0])).Ref), keyspace.NoExpiry)
+		m.Open(c.Tx, c.Keys[0])
+	}
+	d := suggest.Of(m.Object)
+	if e.Score != 0 && suggest.Fits(e.Text) {
+		old, _ := d.Get(e.Text)
+		if incr {
+			e.Score += old.Score
+		}
+		if len(e.Payload) == 0 {
+			e.Payload = old.Payload
+		}
+		if math.IsNaN(float64(e.Score)) {
+			return errScore
+		}
+		if e.Score != old.Score || !bytes.Equal(e.Payload, old.Payload) {
+			d.Put(e)
+			m.Changed(1)
+		}
+	}
+	c.W.Int(int64(d.Len()))
+	return nil
+}
+
+// runDel answers FT.SUGDEL key string: 1 if it was there. The key goes with its last entry.
+func runDel(c *command.Ctx) error {
+	var m keyspace.Mutable
+	if ok, err := c.Mutate(&m, c.Keys[0], suggest.Is); !ok || !suggest.Of(m.Object).Delete(c.Arg(2)) {
+		return c.OrZero(err)
+	}
+	if m.Changed(1); suggest.Of(m.Object).Len() == 0 {
+		m.Remove()
+		c.Event(command.EventGeneric, "del", c.Arg(1))
+	}
+	c.W.Int(1)
+	return nil
+}
+
+// runLen answers FT.SUGLEN key.
+func runLen(c *command.Ctx) error {
+	o, ok, err := c.Read(c.Keys[0], suggest.Is)
+	if !ok {
+		return c.OrZero(err)
+	}
+	c.W.Int(int64(suggest.Of(o).Len()))
+	return nil
+}
+
+const (
+	maxPrefix  = 100 // characters; a prefix must be shorter
+	foundBytes = 128 // of a completion, in a growing list
+	trimFactor = 10  // TRIM drops the entries that are so much worse than the best
+)
+
+type getArgs struct {
+	fuzzy, trim, scores, payloads bool
+	most                          int
+}
+
+func (p getArgs) replySize(e suggest.Entry) int {
+	if p.payloads {
+		return len(e.Text) + len(e.Payload)
+	}
+	return len(e.Text)
+}
+
+func parseGet(c *command.Ctx) (getArgs, error) {
+	p, a := getArgs{most: 5}, c.Args(3)
+	if len(c.Arg(2)) >= 2*maxPrefix {
+		a.Fail(command.ReplyError("Invalid query length"))
+	}
+	for a.More() {
+		switch {
+		case a.Flag("optimize"):
+		case a.Flag("fuzzy"):
+			p.fuzzy = true
+		case a.Flag("trim"):
+			p.trim = true
+		case a.Flag("withscores"):
+			p.scores = true
+		case a.Flag("withpayloads"):
+			p.payloads = true
+		case a.Option("max"):
+			n, ok := num.ParseFloat(a.Next())
+			if p.most = int(n); !ok {
+				a.Fail(args.Errorf("MAX: %s", args.Malformed))
+			} else if n < 1 || n > math.MaxUint32 {
+				a.Fail(args.Errorf("MAX: %s", args.OutOfBounds))
+			}
+		case a.Flag("max"):
+			a.Fail(args.Errorf("MAX: %s", args.Absent))
+		default:
+			a.Fail(args.Errorf("Unrecognized argument: %s", a.Next()))
+		}
+	}
+	return p, a.Err()
+}
+
+// runGet answers FT.SUGGET key prefix [option…]: the best completions, or nil without the key.
+func runGet(c *command.Ctx) error {
+	p, err := parseGet(c)
+	if err != nil {
+		return err
+	}
+	o, ok, err := c.Read(c.Keys[0], suggest.Is)
+	switch {
+	case err != nil:
+		return err
+	case !ok:
+		c.W.Null()
+		return nil
+	case utf8.RuneCount(c.Arg(2)) >= maxPrefix:
+		return command.ReplyError("Invalid query")
+	}
+	d := suggest.Of(o)
+	if !c.Budget().Take(foundBytes * min(p.most, d.Len())) {
+		return c.Budget().Err()
+	}
+	found := d.Complete(c.Arg(2), p.fuzzy, p.most)
+	for p.trim && len(found) > 1 && found[len(found)-1].Score < found[0].Score/trimFactor {
+		found = found[:len(found)-1]
+	}
+	n := len(found)
+	for _, with := range []bool{p.scores, p.payloads} {
+		if with {
+			n += len(found)
+		}
+	}
+	c.W.Array(n)
+	for _, e := range found {
+		if !c.ChargeReply(p.replySize(e)) {
+			return c.Budget().Err()
+		}
+		if c.W.Bulk(e.Text); p.scores {
+			c.W.Double(float64(e.Score))
+		}
+		if p.payloads && len(e.Payload) > 0 {
+			c.W.Bulk(e.Payload)
+		} else if p.payloads {
+			c.W.Null()
+		}
+	}
+	return nil
+}

@@ -1,0 +1,74 @@
+package value
+
+import (
+	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/sys/offheap"
+)
+
+// This file saves large values of module types incrementally. A type only has to write
+// its RDB form a little at a time.
+
+// PartSource is a value as it was when it was frozen.
+type PartSource interface {
+	// Take writes about the next n bytes of the value, which is in heap h now. With the
+	// last ones it thaws the value and returns true.
+	Take(w *rdb.ModuleWriter, h *offheap.Heap, n int) (done bool)
+}
+
+// SaveInParts saves src as a value of type id. The heap's Saving answers src.
+//
+// As commands, the value is one RESTORE. Its payload is gathered in memory.
+func SaveInParts(id rdb.ModuleID, src PartSource) Saving {
+	return &partsSaving{src: src, w: rdb.BeginModule(nil, id, nil)}
+}
+
+type partsSaving struct {
+	src     PartSource
+	w       rdb.ModuleWriter
+	payload []byte
+	done    bool
+}
+
+// State implements value.Saving.
+func (s *partsSaving) State() any { return s.src }
+
+// Gone implements value.Saving.
+func (s *partsSaving) Gone() bool { return false }
+
+// TakeRDB implements value.Saving.
+func (s *partsSaving) TakeRDB(h *offheap.Heap, n int) (done bool) {
+	if s.done = s.src.Take(&s.w, h, n); s.done {
+		s.w.Buf = s.w.End()
+	}
+	return s.done
+}
+
+// AppendRDB implements value.Saving.
+func (s *partsSaving) AppendRDB(dst []byte, _ *rdb.Packer) []byte {
+	dst, s.w.Buf = append(dst, s.w.Buf...), s.w.Buf[:0]
+	return dst
+}
+
+// TakeCommands implements value.Saving.
+func (s *partsSaving) TakeCommands(_ []byte, h *offheap.Heap, n int) (done bool) {
+	return s.TakeRDB(h, n)
+}
+
+// AppendCommands implements value.Saving.
+func (s *partsSaving) AppendCommands(dst, key []byte) []byte {
+	if s.payload == nil {
+		s.payload = []byte{rdb.TypeModule2}
+	}
+	if s.payload = s.AppendRDB(s.payload, nil); !s.done {
+		return dst
+	}
+	return resp.AppendCommand(dst, []byte("RESTORE"), key, []byte("0"), rdb.AppendDumpFooter(s.payload, 0), []byte("REPLACE"))
+}
+
+// Skip implements value.Saving.
+func (s *partsSaving) Skip(h *offheap.Heap, n int) (done bool) {
+	const bytesPerPart = 64
+	s.w.Buf = s.w.Buf[:0]
+	return s.TakeRDB(h, n*bytesPerPart)
+}
