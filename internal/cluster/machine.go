@@ -146,8 +146,8 @@ func (m *Machine) Observe(r Replication) {
 	}
 }
 
-// Impatient reports whether a primary holds writes back until this replica has caught up.
-func (m *Machine) Impatient() bool {
+// WantsFastTick reports whether a primary holds writes back until this replica has caught up.
+func (m *Machine) WantsFastTick() bool {
 	h := &m.handover
 	return h.standing() && h.target >= 0 && !h.ready()
 }

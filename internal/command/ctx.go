@@ -141,7 +141,7 @@ func (c *Ctx) Event(class EventClass, event string, key []byte) {
 // Read looks k up for a command that only reads values of the type that is knows: ok is
 // false if the key is absent, and if it holds something else, which is the error.
 func (c *Ctx) Read(k keyspace.Key, is func(value.Object) bool) (o value.Object, ok bool, err error) {
-	if o, ok = c.Tx.Read(k); !ok {
+	if o, ok = c.Tx.LookupRead(k); !ok {
 		c.Event(EventKeyMiss, "keymiss", k.B)
 		return o, false, nil
 	}

@@ -104,8 +104,8 @@ func (s *Stream) Arriving() (from, to int) { return s.decoder.Arriving() }
 
 // unlessStopped returns err, or ErrStopped after Stop.
 func (s *Stream) unlessStopped(err error) error {
-	s.applier.gate.Enter()
-	defer s.applier.gate.Leave()
+	s.applier.gate.Lock()
+	defer s.applier.gate.Unlock()
 	if s.applier.current != s {
 		return ErrStopped
 	}
@@ -115,16 +115,16 @@ func (s *Stream) unlessStopped(err error) error {
 // turn applies the batch that input begins with, and returns how many bytes it relayed.
 func (s *Stream) turn(b batch.Batch, input []byte) (relayed int, err error) {
 	a := s.applier
-	a.gate.Enter()
-	defer a.gate.Leave()
+	a.gate.Lock()
+	defer a.gate.Unlock()
 	if err := s.admit(); err != nil {
 		return 0, err
 	}
 	run := a.crew.lead.run
 	switch tx := a.crew.lead.w.Tx; {
 	case b.AllShards:
-		tx.EnterAll()
-		defer tx.Leave()
+		tx.LockAll()
+		defer tx.Unlock()
 	case a.crew.pays(b.Commands):
 		a.engine.Keyspace.Exclude(a.gate)
 		defer a.engine.Keyspace.Readmit(a.gate)

@@ -15,7 +15,7 @@ import (
 // Open implements netio.Handler.
 func (e *Engine) Open(c *netio.Conn) {
 	w := e.turnFor(c)
-	defer w.gate.Leave()
+	defer w.gate.Unlock()
 	s := e.Sessions.Open(c, w.Turn.Worker, w.Turn.Now)
 	switch {
 	case !w.verbose():
@@ -40,13 +40,13 @@ func (e *Engine) Open(c *netio.Conn) {
 func (e *Engine) Moved(c *netio.Conn, from *netio.Loop) {
 	s, old := session.Of(c), e.workers[from.Index]
 	w := e.turnFor(c)
-	w.Tx.Visit()
+	w.Tx.LockAllOrBorrow()
 	e.Sessions.Move(s, w.Turn.Worker)
 	w.Messages.Mailbox.Adopt(s, &old.Messages.Mailbox)
 	w.Blocking.Adopt(s, &old.Blocking)
 	old.publish() // a loop without connections has no cron
-	w.Tx.Leave()
-	w.gate.Leave()
+	w.Tx.Unlock()
+	w.gate.Unlock()
 	w.output.EndTurn()
 }
 
@@ -55,7 +55,7 @@ func (e *Engine) Closed(c *netio.Conn, err error) {
 	s := session.Of(c)
 	w := e.workers[s.Worker]
 	w.beginTurn(c.Loop())
-	defer w.gate.Leave()
+	defer w.gate.Unlock()
 	w.Blocking.Closed(s) // first, because another loop may be running its command
 	switch {
 	case err == nil || s.Is(session.Closing) || !w.verbose():
@@ -82,14 +82,14 @@ func (e *Engine) Closed(c *netio.Conn, err error) {
 // Backlog implements netio.Handler.
 func (e *Engine) Backlog(c *netio.Conn) {
 	w := e.turnFor(c)
-	defer w.gate.Leave()
+	defer w.gate.Unlock()
 	w.guard.Backlogged(session.Of(c))
 }
 
 // Drained implements netio.Handler.
 func (e *Engine) Drained(c *netio.Conn) {
 	w := e.turnFor(c)
-	defer w.gate.Leave()
+	defer w.gate.Unlock()
 	s := session.Of(c)
 	w.guard.Drained(s)
 	if s.Link != nil {
@@ -114,7 +114,7 @@ func (e *Engine) Message(l *netio.Loop, m any) {
 	}
 	w.Messages.Flush()
 	w.Messages.EndTurn()
-	w.gate.Leave()
+	w.gate.Unlock()
 	w.output.EndTurn()
 }
 

@@ -28,7 +28,7 @@ func (e *Engine) Cron(l *netio.Loop) {
 	w.idle.crons++
 	w.publish()
 	rest := w.mayRest()
-	w.gate.Leave()
+	w.gate.Unlock()
 	if rest {
 		l.Rest(restPeriod)
 	}

@@ -33,7 +33,7 @@ func (w *Worker) awaitEviction(c *command.Ctx, n int64) bool {
 	}
 	claim := &Claim{Bytes: n, Keys: keyspace.Hashes{}}
 	for _, k := range c.Keys {
-		if o, ok := c.Tx.Peek(k); ok && !claim.Keys[k.Hash] {
+		if o, ok := c.Tx.LookupNoTouch(k); ok && !claim.Keys[k.Hash] {
 			claim.Own += int64(o.Class().Outside(o))
 		}
 		claim.Keys[k.Hash] = true

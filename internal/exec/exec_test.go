@@ -85,12 +85,12 @@ func (r *rig) global(f func()) { r.within(func(*keyspace.Txn) { f() }) }
 func (r *rig) within(f func(tx *keyspace.Txn)) {
 	g := r.Keyspace.NewGate()
 	defer r.Keyspace.DropGate(g)
-	g.Enter()
+	g.Lock()
 	tx := r.Keyspace.NewTxn(g, nil)
-	tx.EnterAll()
+	tx.LockAll()
 	f(tx)
-	tx.Leave()
-	g.Leave()
+	tx.Unlock()
+	g.Unlock()
 }
 
 // TestNoAllocations sends windows of the commands that matter most, through

@@ -28,7 +28,7 @@ func (w *Worker) execute() error {
 	}
 	if entered {
 		w.Blocking.Serve()
-		w.Tx.Leave()
+		w.Tx.Unlock()
 		w.Blocking.ServeRest()
 	}
 	if c.Outcome.Postponed {
@@ -53,9 +53,9 @@ func (w *Worker) enter(c *command.Ctx, s *session.Session) (entered bool, err er
 	entered = true
 	switch {
 	case c.Spec.Everywhere(c.Argv):
-		tx.Visit()
+		tx.LockAllOrBorrow()
 	case len(c.Keys) > 0:
-		tx.Enter(c.Keys)
+		tx.Lock(c.Keys)
 	default:
 		entered = s.Is(session.InMulti) && multi.IsExec(c.Spec) && w.multi.Enter(s)
 	}
@@ -63,7 +63,7 @@ func (w *Worker) enter(c *command.Ctx, s *session.Session) (entered bool, err er
 	if tx.All() || w.Admission.Recheck {
 		err = w.Admission.AdmitAfterWait(s, c.Spec, c.Argv)
 		if w.Admission.Recheck = false; err != nil {
-			tx.Leave()
+			tx.Unlock()
 			return false, err
 		}
 	}

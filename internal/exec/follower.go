@@ -82,7 +82,7 @@ func (f *follower) runTransaction(commands []batch.Command) (done int, err error
 	f.keys = f.keys[:0]
 	for i := range unit {
 		for _, k := range f.findKeys(&unit[i]) {
-			f.w.engine.Keyspace.Touch(unit[i].DB, k.Hash)
+			f.w.engine.Keyspace.Prefetch(unit[i].DB, k.Hash)
 			f.keys = append(f.keys, keyspace.Key{Hash: k.Hash})
 		}
 	}
@@ -107,7 +107,7 @@ func (f *follower) findKeys(c *batch.Command) []keyspace.Key {
 // enter enters the shards of a unit, unless the batch has entered all.
 func (f *follower) enter(keys []keyspace.Key) {
 	if !f.w.Tx.All() {
-		f.w.Tx.Enter(keys)
+		f.w.Tx.Lock(keys)
 	}
 }
 
@@ -116,7 +116,7 @@ func (f *follower) leave() {
 	w := f.w
 	w.Blocking.Serve()
 	if !w.Tx.All() {
-		w.Tx.Leave()
+		w.Tx.Unlock()
 		w.Blocking.ServeRest()
 	}
 }

@@ -134,7 +134,7 @@ func (l *lane) run() {
 	l.begin()
 	for i := range l.queue {
 		if next := i + touchAhead; next < len(l.queue) {
-			l.w.engine.Keyspace.Touch(l.s.DB, l.queue[next].key[0].Hash)
+			l.w.engine.Keyspace.Prefetch(l.s.DB, l.queue[next].key[0].Hash)
 		}
 		q := &l.queue[i]
 		if err := l.call(q.spec, q.argv, q.key[:]); err != nil {
@@ -204,7 +204,7 @@ func (l *lane) call(spec *command.Spec, argv [][]byte, keys []keyspace.Key) erro
 func (l *lane) end() {
 	l.w.effects.Publish()
 	l.w.Messages.Tracker.Broadcast()
-	l.w.gate.Leave()
+	l.w.gate.Unlock()
 }
 
 // Run runs a command of the server's own in database db, on a worker without a loop and inside

@@ -82,7 +82,7 @@ func (w *Worker) endTick() {
 	w.Messages.EndTurn()
 	w.window.Trim()
 	w.frame.Trim()
-	w.gate.Leave()
+	w.gate.Unlock()
 }
 
 // makeDurable writes the tick's effects to the AOF before its replies leave, and records

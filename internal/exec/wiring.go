@@ -36,7 +36,7 @@ func newWorker(e *Engine, index int, gate *keyspace.Gate) *Worker {
 	w.Access = access.Checker{Turn: t, Users: e.ACL, Config: e.Config}
 	w.guard = limits.Guard{Turn: t, Sessions: &e.Sessions, Config: e.Config, Logf: e.ClientLog.Logf}
 
-	w.window = window.Window{Keyspace: e.Keyspace, Approach: keyspace.NewApproach(e.Keyspace), Table: e.Table, Guard: &w.guard}
+	w.window = window.Window{Keyspace: e.Keyspace, SlotPrefetcher: keyspace.NewSlotPrefetcher(e.Keyspace), Table: e.Table, Guard: &w.guard}
 	w.Admission = admission.Checker{Turn: t, State: e.State, Services: &e.Admission, Config: e.Config, Access: &w.Access,
 		MakeRoom: w.makeRoom, DiskError: e.Hooks.DiskError, ScriptAccess: e.Hooks.ScriptAccess}
 	w.Admission.Slot = admission.NoSlot // replayed commands are never routed

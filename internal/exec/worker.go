@@ -65,7 +65,7 @@ func (w *Worker) Engine() *Engine { return w.engine }
 // beginTurn takes the gate, freezes the time and reads the settings. The caller leaves
 // the gate.
 func (w *Worker) beginTurn(l *netio.Loop) {
-	w.gate.Enter()
+	w.gate.Lock()
 	w.prepareTurn(l)
 }
 
@@ -101,7 +101,7 @@ func (w *Worker) trustInput() { w.settings.MaxBulk, w.settings.Dump.Relaxed = ma
 // evicted meanwhile reach the feed and the clients as usual.
 func (w *Worker) Do(f func()) {
 	w.beginTurn(nil)
-	defer w.gate.Leave()
+	defer w.gate.Unlock()
 	f()
 	w.Blocking.ServeVanished()
 	w.Messages.Tracker.Broadcast()

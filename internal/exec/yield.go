@@ -65,8 +65,8 @@ func (y *yielder) ResumeTick() {
 // swap holds the gate, because other loops may look into the worker while the gates are lent.
 func (y *yielder) swap() {
 	w, o := y.worker, y.other
-	w.gate.Enter()
-	defer w.gate.Leave()
+	w.gate.Lock()
+	defer w.gate.Unlock()
 	exchange(&w.Turn, &o.turn)
 	exchange(&w.tick, &o.tick)
 	exchange(&w.window, &o.window)

@@ -104,16 +104,16 @@ func (o *Options) aofSettings() aof.Settings {
 func (o *Options) withTxn(f func(t *keyspace.Txn)) {
 	gate := o.Keyspace.NewGate()
 	defer o.Keyspace.DropGate(gate)
-	gate.Enter()
-	defer gate.Leave()
+	gate.Lock()
+	defer gate.Unlock()
 	f(o.Keyspace.NewTxn(gate, nil))
 }
 
 // withAllShards is withTxn with all shards entered.
 func (o *Options) withAllShards(f func(t *keyspace.Txn)) {
 	o.withTxn(func(t *keyspace.Txn) {
-		t.EnterAll()
-		defer t.Leave()
+		t.LockAll()
+		defer t.Unlock()
 		f(t)
 	})
 }

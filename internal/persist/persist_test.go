@@ -79,10 +79,10 @@ func (r *rig) logged(text string) bool {
 
 // do calls f with all shards entered.
 func (r *rig) do(f func()) {
-	r.gate.Enter()
-	defer r.gate.Leave()
-	r.tx.EnterAll()
-	defer r.tx.Leave()
+	r.gate.Lock()
+	defer r.gate.Unlock()
+	r.tx.LockAll()
+	defer r.tx.Unlock()
 	f()
 }
 
@@ -106,8 +106,8 @@ func (r *rig) startSave() (err error) {
 }
 
 func (r *rig) save() error {
-	r.gate.Enter()
-	defer r.gate.Leave()
+	r.gate.Lock()
+	defer r.gate.Unlock()
 	return r.Saver.Save(r.tx)
 }
 
@@ -264,8 +264,8 @@ func TestReload(t *testing.T) {
 	r := newRig(t, vfs.NewMem(), "appendonly", "yes")
 	testkit.NoError(t, r.Open())
 	reload := func(noSave, noFlush bool) error {
-		r.gate.Enter()
-		defer r.gate.Leave()
+		r.gate.Lock()
+		defer r.gate.Unlock()
 		return r.Reload(r.tx, noSave, noFlush)
 	}
 	r.fill(10)
@@ -389,9 +389,9 @@ func TestFailuresAreTold(t *testing.T) {
 			}
 			return f
 		}), "save", "1 1")
-		r.gate.Enter()
+		r.gate.Lock()
 		err := r.Saver.Save(r.tx)
-		r.gate.Leave()
+		r.gate.Unlock()
 		r.mu.Lock()
 		if err == nil || !strings.Contains(strings.Join(r.log, "\n"), want) {
 			t.Errorf("%v: %v\n%s", op, err, strings.Join(r.log, "\n"))
@@ -413,14 +413,14 @@ func TestIncrementalSync(t *testing.T) {
 			}
 			return f
 		}), "rdb-save-incremental-fsync", setting, "rdbcompression", "no")
-		r.gate.Enter()
-		r.tx.EnterAll()
+		r.gate.Lock()
+		r.tx.LockAll()
 		for i := range 3 {
 			r.tx.Set(keyspace.KeyOf(fmt.Append(nil, i)), make([]byte, 4<<20), keyspace.NoExpiry)
 		}
-		r.tx.Leave()
+		r.tx.Unlock()
 		testkit.NoError(t, r.Saver.Save(r.tx))
-		r.gate.Leave()
+		r.gate.Unlock()
 		// How many there are depends on which values are written together.
 		if n := syncs.Load(); want != (n > 1) || n == 0 {
 			t.Errorf("%s: %d syncs", setting, n)

@@ -93,9 +93,9 @@ func (m *Manager) ReloadAOF(t *keyspace.Txn) error {
 }
 
 func (m *Manager) dropData(t *keyspace.Txn) {
-	t.EnterAll()
+	t.LockAll()
 	t.Global().Flush(-1, false)
-	t.Leave()
+	t.Unlock()
 	m.Libraries.FlushLibraries()
 }
 

@@ -82,9 +82,9 @@ func (s *Saver) saveAside(kind saveKind) error {
 // save saves in the foreground. It waits for a running rewrite.
 func (s *Saver) save(t *keyspace.Txn, kind saveKind) error {
 	for {
-		t.EnterAll()
+		t.LockAll()
 		img, err := s.begin(t, kind)
-		t.Leave()
+		t.Unlock()
 		if err == ErrBusy || err == ErrSaving && kind.patient {
 			t.Outside(s.jobs.awaitIdle)
 			continue

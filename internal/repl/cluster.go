@@ -36,9 +36,9 @@ func (n *Node) Instruct(words ...string) bool {
 // failoverOnShutdownSince is the major version of Valkey that introduced REPLICAID.
 const failoverOnShutdownSince = 9
 
-// Abdicate tells a replica that has all writes to take over in the cluster, and reports whether
+// FailOverOnShutdown tells a replica that has all writes to take over in the cluster, and reports whether
 // there is one. Writes are then held back until EndDrain.
-func (n *Node) Abdicate() bool {
+func (n *Node) FailOverOnShutdown() bool {
 	d := n.drain
 	if !d.active {
 		d = drain{active: true, fence: n.c.at.End}

@@ -39,9 +39,9 @@ func TestFailoverFollowsAnswerOfTarget(t *testing.T) {
 	for answer, want := range map[string]Conditions{"+CONTINUE " + idB: {Replica: true, Primary: replicaAddr}, "-NOPERM no": {}} {
 		r := failingOver(t, FailoverRequest{})
 		r.Primary.Ack(1, 1010, -1) // Valkey's answers to both GETACKs
-		equal(t, "impatient", r.Impatient(), false)
+		equal(t, "impatient", r.WantsFastTick(), false)
 		r.Primary.Ack(1, 1010+int64(len(getAckCommand)), -1)
-		equal(t, "impatient", r.Impatient(), true)
+		equal(t, "impatient", r.WantsFastTick(), true)
 		r.Tick()
 		equal(t, "handing over", r.Conditions(), Conditions{Replica: true, Primary: replicaAddr, LinkDown: true, FailingOver: true, HoldWrites: true})
 		r.shakeHands(answer)

@@ -171,8 +171,8 @@ func (n *Node) Idle() bool {
 	return !n.IsReplica() && !n.c.history.Shared && len(n.Primary.peers) == 0 && n.failover.state == NoFailover
 }
 
-// Impatient reports whether a failover can go on, and only waits for the next Tick.
-func (n *Node) Impatient() bool {
+// WantsFastTick reports whether a failover can go on, and only waits for the next Tick.
+func (n *Node) WantsFastTick() bool {
 	if n.failover.state != WaitingForSync {
 		return false
 	}

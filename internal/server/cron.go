@@ -69,8 +69,8 @@ func (k *keeper) stop() {
 	<-k.done
 }
 
-// stir implements exec.Hooks.Active: it ends the keeper's rest.
-func (k *keeper) stir() {
+// endRest implements exec.Hooks.Active: it ends the keeper's rest.
+func (k *keeper) endRest() {
 	if k.resting.CompareAndSwap(true, false) {
 		k.wake()
 	}
@@ -207,9 +207,9 @@ func overdueIndexes(s *core, w *exec.Worker) []*search.Index {
 // dropTemporary drops ix if its expiry is still at that stage, and reports that. A disputed index
 // leaves its documents behind. Any other must still be overdue. w holds its gate.
 func dropTemporary(s *core, w *exec.Worker, ix *search.Index, stage search.Expiry) bool {
-	w.Tx.EnterAll() // meanwhile others may use or replace the index, or make this server a replica
+	w.Tx.LockAll() // meanwhile others may use or replace the index, or make this server a replica
 	defer s.engine.Durability.Flush()
-	defer w.Tx.Leave()
+	defer w.Tx.Unlock()
 	if ix.Dropped() || ix.Usage.Expiry() != stage || s.engine.State.Any(keepsIndexes) {
 		return false
 	}

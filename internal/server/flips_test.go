@@ -40,10 +40,10 @@ func newVault(t testing.TB) *vault {
 
 // all calls f with all shards entered.
 func (v *vault) all(f func()) {
-	v.gate.Enter()
-	defer v.gate.Leave()
-	v.tx.EnterAll()
-	defer v.tx.Leave()
+	v.gate.Lock()
+	defer v.gate.Unlock()
+	v.tx.LockAll()
+	defer v.tx.Unlock()
 	f()
 }
 

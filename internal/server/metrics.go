@@ -68,8 +68,8 @@ func (m *metricsSource) Ready() error { return checkReadiness(m.s) }
 func (m *metricsSource) Report() *metrics.Report {
 	r := &metrics.Report{Setting: m.setting, Logs: map[string]int{}, Watched: watchedBy(m.info.Sentinel())}
 	m.worker.Do(func() {
-		m.worker.Tx.EnterAll()
-		defer m.worker.Tx.Leave()
+		m.worker.Tx.LockAll()
+		defer m.worker.Tx.Unlock()
 		r.Info = infocmd.Text(m.worker, m.info, "everything")
 		r.Latencies = m.latencies()
 	})

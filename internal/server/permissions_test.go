@@ -89,14 +89,14 @@ func newRightsRig(t *testing.T) *rightsRig {
 	s := startOn(t, vfs.NewMem(), clock.Real)
 	r := &rightsRig{t: t, s: s, chance: rng.New(seed), touched: map[string]bool{}}
 	g := s.ks.NewGate()
-	g.Enter()
+	g.Lock()
 	tx := s.ks.NewTxn(g, nil)
-	tx.EnterAll()
+	tx.LockAll()
 	for _, w := range s.engine.Workers() {
 		w.Tx.Used = r.note
 	}
-	tx.Leave()
-	g.Leave()
+	tx.Unlock()
+	g.Unlock()
 	s.ks.DropGate(g)
 	r.admin, r.user = client(t, s), client(t, s)
 	return r

@@ -23,11 +23,11 @@ func TestRest(t *testing.T) {
 func expired(s *Server) (n uint64) {
 	g := s.ks.NewGate()
 	defer s.ks.DropGate(g)
-	g.Enter()
-	defer g.Leave()
+	g.Lock()
+	defer g.Unlock()
 	tx := s.ks.NewTxn(g, nil)
-	tx.EnterAll()
-	defer tx.Leave()
+	tx.LockAll()
+	defer tx.Unlock()
 	return s.engine.Stats.Totals().Keys.Expired
 }
 

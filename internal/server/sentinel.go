@@ -38,8 +38,8 @@ func (s *Server) startSentinel(port int) error {
 		Port: port, TLS: s.listeners.credentials.dialing, Exit: s.opt.Exit,
 		BeforeSave: func() {
 			w.Do(func() {
-				w.Tx.EnterAll()
-				defer w.Tx.Leave()
+				w.Tx.LockAll()
+				defer w.Tx.Unlock()
 				s.acls.CopyForRewrite()
 			})
 		},

@@ -175,7 +175,7 @@ func (s *Server) build() (err error) {
 	s.engine = exec.NewEngine(exec.Options{
 		Keyspace: s.ks, Table: s.table, ACL: s.acls.Users, Config: s.opt.Config, Feed: s.feed, Clock: s.opt.Clock, Host: s.host,
 		Loops: loops + 1, Logf: s.opt.Logf, Memory: pool, Panics: panics,
-		Hooks: exec.Hooks{DiskError: s.diskError, Evict: s.evictor.evict, ScriptAccess: scripted.ScriptAccess, Active: s.keeper.stir, Opened: creds.certify,
+		Hooks: exec.Hooks{DiskError: s.diskError, Evict: s.evictor.evict, ScriptAccess: scripted.ScriptAccess, Active: s.keeper.endRest, Opened: creds.certify,
 			Reconcile: jsoncmd.Reconcile, DropsEmptyJSON: func() bool { return s.persist.Replication.DropsEmptyJSON() },
 			EvictFirst: s.evictor.evictFirst,
 			AOFBroken:  func() bool { return s.persist.AOF.Err() != nil }, RoleChanged: func(replica bool) {

@@ -128,7 +128,7 @@ func (s *stopper) leaveCluster(o servercmd.ShutdownOptions) error {
 		return nil
 	}
 	if o.Failover {
-		s.cluster.Abdicate()
+		s.cluster.FailOverOnShutdown()
 	}
 	const warning = "This is a voting primary. Shutting down may cause the cluster to go down. "
 	switch {
@@ -250,12 +250,12 @@ func (s *stopper) removePIDFile() {
 func (s *stopper) saveLast(save bool) (err error) {
 	gate := s.ks.NewGate()
 	defer s.ks.DropGate(gate)
-	gate.Enter()
-	defer gate.Leave()
+	gate.Lock()
+	defer gate.Unlock()
 	t := s.ks.NewTxn(gate, nil)
-	t.EnterAll()
+	t.LockAll()
 	s.engine.State.Stop()
-	t.Leave()
+	t.Unlock()
 	defer s.supervisor.working("Saving the data before exiting")() // only now: an endless script earns no extra time
 	t.Outside(s.persist.StopJobs)
 	if s.persist.AOF.State() != aof.Off {

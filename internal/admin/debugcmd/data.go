@@ -35,7 +35,7 @@ func digestOfKeys(_ *debugger, c *command.Ctx) error {
 
 func object(_ *debugger, c *command.Ctx) error {
 	k := keyspace.KeyOf(c.Arg(2))
-	o, ok := c.Tx.Stored(k)
+	o, ok := c.Tx.LookupRaw(k)
 	if !ok {
 		return command.ErrNoKey
 	}
@@ -139,7 +139,7 @@ const errNoTable = command.ReplyError("ERR The value stored at the specified key
 
 // keyTableStats is for values that have a hash table of their elements.
 func keyTableStats(_ *debugger, c *command.Ctx) error {
-	o, ok := c.Tx.Peek(keyspace.KeyOf(c.Arg(2)))
+	o, ok := c.Tx.LookupNoTouch(keyspace.KeyOf(c.Arg(2)))
 	if !ok {
 		return command.ErrNoKey
 	}

@@ -38,7 +38,7 @@ func nodesOf(o value.Object, fast bool) string {
 // DEBUG LISTPACK key
 
 func listPack(d *debugger, c *command.Ctx) error {
-	o, ok := c.Tx.Stored(keyspace.KeyOf(c.Arg(2)))
+	o, ok := c.Tx.LookupRaw(keyspace.KeyOf(c.Arg(2)))
 	switch {
 	case !ok:
 		return command.ErrNoKey
@@ -53,7 +53,7 @@ func listPack(d *debugger, c *command.Ctx) error {
 // DEBUG QUICKLIST key [0|1]
 
 func quickList(d *debugger, c *command.Ctx) error {
-	o, ok := c.Tx.Stored(keyspace.KeyOf(c.Arg(2)))
+	o, ok := c.Tx.LookupRaw(keyspace.KeyOf(c.Arg(2)))
 	if !ok {
 		return command.ErrNoKey
 	}

@@ -53,9 +53,9 @@ func alone(c *command.Ctx, f func() error) error {
 		return command.ErrLoading
 	}
 	e.State.Stop()
-	c.Tx.Leave()
+	c.Tx.Unlock()
 	err := f()
-	c.Tx.EnterAll()
+	c.Tx.LockAll()
 	e.State.Resume()
 	c.Tx.Dirty = 0
 	if err == nil {

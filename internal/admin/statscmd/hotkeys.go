@@ -101,7 +101,7 @@ func hotKeys(c *command.Ctx, size func(o value.Object) int) error {
 		c.W.Double(round(100 * float64(t.Writes) / float64(max(t.Weight, 1))))
 		kind, bytes := "none", 0
 		c.Tx.Select(t.DB)
-		if v, ok := c.Tx.Stored(keyspace.KeyOf(t.Key)); ok && !t.Cut && !c.Tx.Hides(v) {
+		if v, ok := c.Tx.LookupRaw(keyspace.KeyOf(t.Key)); ok && !t.Cut && !c.Tx.Hides(v) {
 			kind, bytes = v.TypeName(), size(v)
 		}
 		c.W.BulkString("type")
@@ -150,7 +150,7 @@ func bigKeys(c *command.Ctx, l *hotkeys.Largest, size func(o value.Object) int) 
 		}
 		if !f.Cut() {
 			c.Tx.Select(f.DB)
-			v, ok := c.Tx.Stored(keyspace.KeyOf(f.Key))
+			v, ok := c.Tx.LookupRaw(keyspace.KeyOf(f.Key))
 			if !ok || c.Tx.Hides(v) {
 				continue
 			}

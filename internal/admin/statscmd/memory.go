@@ -56,7 +56,7 @@ func usage(c *command.Ctx) error {
 	if err := a.Err(); err != nil {
 		return err
 	}
-	o, ok := c.Tx.Stored(keyspace.KeyOf(c.Arg(2)))
+	o, ok := c.Tx.LookupRaw(keyspace.KeyOf(c.Arg(2)))
 	if !ok {
 		c.W.Null()
 		return nil

@@ -48,8 +48,8 @@ func (a *applier) exclusively(f func(w *exec.Worker)) {
 	defer a.workerMu.Unlock()
 	a.waitingSince.Store(clock.Real.Mono())
 	a.worker.Do(func() {
-		a.worker.Tx.EnterAll()
-		defer a.worker.Tx.Leave()
+		a.worker.Tx.LockAll()
+		defer a.worker.Tx.Unlock()
 		a.waitingSince.Store(0)
 		f(a.worker)
 	})

@@ -92,7 +92,7 @@ func (d *driver) step(event func(m *cluster.Machine)) {
 		d.mustSave.raise()
 	}
 	d.publishLease()
-	if toApply(m) != d.applied || m.Impatient() {
+	if toApply(m) != d.applied || m.WantsFastTick() {
 		d.mustApply.raise()
 	}
 }

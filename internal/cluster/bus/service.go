@@ -241,11 +241,11 @@ func (s *Service) Myself() (me cluster.Member) {
 // abdicationPoll is how often a shutdown looks whether a replica has taken over.
 const abdicationPoll = 2 * time.Millisecond
 
-// Abdicate is the FAILOVER of SHUTDOWN. It waits for a replica to take over, so that this node
+// FailOverOnShutdown is the FAILOVER of SHUTDOWN. It waits for a replica to take over, so that this node
 // can vote for it and redirect the waiting clients. The caller holds no gate.
-func (s *Service) Abdicate() {
+func (s *Service) FailOverOnShutdown() {
 	waiting := false
-	s.applier.exclusively(func(w *exec.Worker) { s.d.Replication.Step(w, func(n *repl.Node) { waiting = n.Abdicate() }) })
+	s.applier.exclusively(func(w *exec.Worker) { s.d.Replication.Step(w, func(n *repl.Node) { waiting = n.FailOverOnShutdown() }) })
 	s.d.Engine.Durability.Flush()
 	deadline := clock.Real.Mono() + int64(settingsOf(s.d.Engine.Config, s.port).ManualTimeout)
 	for waiting && clock.Real.Mono() < deadline {
@@ -261,7 +261,7 @@ func (s *Service) InheritOpenSlots(list string) {
 		for arrow, action := range map[string]cluster.SlotAction{">": cluster.Migrating, "<": cluster.Importing} {
 			number, peer, _ := strings.Cut(entry, arrow)
 			if slot, err := strconv.Atoi(number); err == nil && slot >= 0 && slot < hashslot.Slots {
-				s.Obey(func(a *cluster.Admin) error {
+				s.ApplyFromPrimary(func(a *cluster.Admin) error {
 					return a.SetSlot(cluster.SlotChange{Slot: slot, Action: action, Node: peer})
 				})
 			}
@@ -269,9 +269,9 @@ func (s *Service) InheritOpenSlots(list string) {
 	}
 }
 
-// Obey is Step for an event that this replica's primary has sent. A refusal is only logged: it says
+// ApplyFromPrimary is Step for an event that this replica's primary has sent. A refusal is only logged: it says
 // nothing about the data, so it must not end replication.
-func (s *Service) Obey(event func(a *cluster.Admin) error) {
+func (s *Service) ApplyFromPrimary(event func(a *cluster.Admin) error) {
 	s.d.step(func(m *cluster.Machine) {
 		if m.Role().Primary == "" {
 			return // it has just been elected

@@ -132,7 +132,7 @@ func (h handlers) failover(c *command.Ctx) error {
 // because nodes.conf is newer.
 func (h handlers) obey(c *command.Ctx, event func(a *cluster.Admin) error) {
 	if !exec.EngineOf(c).State.Any(state.Replaying) {
-		h.Cluster().Obey(event)
+		h.Cluster().ApplyFromPrimary(event)
 	}
 }
 

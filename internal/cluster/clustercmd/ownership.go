@@ -121,8 +121,8 @@ func (h handlers) setSlot(c *command.Ctx) error {
 		return nil
 	}
 	if c.Resumed != nil { // a blocked command gets back only the shards of its keys
-		c.Tx.EnterAll()
-		defer c.Tx.Leave()
+		c.Tx.LockAll()
+		defer c.Tx.Unlock()
 	}
 	switch importing, exporting := h.Cluster().Keys().Migrations(); {
 	case h.Cluster().Myself().Primary != "":

@@ -14,11 +14,11 @@ import (
 
 // follower stands for a search index.
 type follower struct {
-	keyspace.Follower
+	keyspace.Indexer
 	changed func()
 }
 
-func (follower) Follows(int, []byte) bool   { return true }
+func (follower) Covers(int, []byte) bool    { return true }
 func (f follower) Changed(keyspace.Changes) { f.changed() }
 
 // A query that finds the slot released trusts the index. So that must have dropped the key by then.
@@ -42,14 +42,14 @@ func TestSlotIsHeldUntilIndexesHaveDroppedTheKey(t *testing.T) {
 			})["migrate"]
 			s := r.Connect()
 			r.Run(s, "SET k v")
-			r.Tx.EnterAll()
-			r.Tx.Global().Follow(follower{changed: func() { steps = append(steps, "indexed") }})
-			r.Tx.Leave()
+			r.Tx.LockAll()
+			r.Tx.Global().SetIndexer(follower{changed: func() { steps = append(steps, "indexed") }})
+			r.Tx.Unlock()
 
 			line := fmt.Sprintf("MIGRATE 127.0.0.1 %d k 0 60000 REPLACE", target.Port)
 			c := r.Load(s, line)
 			c.Origin = origin
-			r.Tx.Enter(c.Keys)
+			r.Tx.Lock(c.Keys)
 			r.Runner.Run(r.Frame)
 			if block := c.Outcome.Block; block != nil {
 				<-sent
@@ -57,7 +57,7 @@ func TestSlotIsHeldUntilIndexesHaveDroppedTheKey(t *testing.T) {
 				r.Runner.Run(r.Frame)
 				block.Ended()
 			}
-			r.Tx.Leave()
+			r.Tx.Unlock()
 			exectest.Equal(t, "the steps", strings.Join(steps, ", "), "held, indexed, released")
 		})
 	}

@@ -174,7 +174,7 @@ func hideNext(c *command.Ctx, a *command.Args, n int) {
 
 // read is the value of k as it is sent.
 func read(c *command.Ctx, k keyspace.Key) (v sent, ok bool) {
-	o, ok := c.Tx.Peek(k)
+	o, ok := c.Tx.LookupNoTouch(k)
 	if !ok {
 		return v, false
 	}

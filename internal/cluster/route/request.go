@@ -137,11 +137,11 @@ func (q request) census() (c census) {
 
 func (c *census) lookUp(tx *keyspace.Txn, keys []keyspace.Key) {
 	if !tx.HoldsAll(keys) {
-		tx.Enter(keys)
-		defer tx.Leave()
+		tx.Lock(keys)
+		defer tx.Unlock()
 	}
 	for _, k := range keys {
-		if o, ok := tx.Stored(k); ok && !tx.Hides(o) {
+		if o, ok := tx.LookupRaw(k); ok && !tx.Hides(o) {
 			c.present = true
 		} else {
 			c.missing = true

@@ -138,7 +138,7 @@ func (d *dirty) deleteSome(w *exec.Worker) bool {
 		}
 		keyspace.HashSlotsOf(w.Tx).Enter(d.next)
 		some := d.erase(w, d.next)
-		if w.Tx.Leave(); some {
+		if w.Tx.Unlock(); some {
 			return true
 		}
 	}

@@ -275,8 +275,8 @@ func (s *Service) withWorker(f func(w *exec.Worker)) {
 // exclusively is withWorker with all shards entered.
 func (s *Service) exclusively(f func(w *exec.Worker)) {
 	s.withWorker(func(w *exec.Worker) {
-		w.Tx.EnterAll()
-		defer w.Tx.Leave()
+		w.Tx.LockAll()
+		defer w.Tx.Unlock()
 		f(w)
 	})
 }

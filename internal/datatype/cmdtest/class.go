@@ -13,11 +13,11 @@ import (
 
 // Object is a view of the value of a key that exists, until the next command.
 func (r *Rig) Object(key string) value.Object {
-	r.gate.Enter()
-	defer r.gate.Leave()
-	r.Ctx.Tx.EnterAll()
-	defer r.Ctx.Tx.Leave()
-	o, _ := r.Ctx.Tx.Stored(keyspace.KeyOf([]byte(key)))
+	r.gate.Lock()
+	defer r.gate.Unlock()
+	r.Ctx.Tx.LockAll()
+	defer r.Ctx.Tx.Unlock()
+	o, _ := r.Ctx.Tx.LookupRaw(keyspace.KeyOf([]byte(key)))
 	return o
 }
 

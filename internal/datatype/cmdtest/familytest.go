@@ -73,13 +73,13 @@ func New(t testing.TB, handlers ...map[string]command.Handler) *Rig {
 }
 
 func (r *Rig) close() {
-	r.gate.Enter()
-	r.Ctx.Tx.EnterAll()
+	r.gate.Lock()
+	r.Ctx.Tx.LockAll()
 	if err := r.Ctx.Tx.Global().Check(); err != nil {
 		r.t.Errorf("the keyspace is damaged: %v", err)
 	}
-	r.Ctx.Tx.Leave()
-	r.gate.Leave()
+	r.Ctx.Tx.Unlock()
+	r.gate.Unlock()
 	if err := r.keyspace.Close(); err != nil {
 		r.t.Error(err)
 	}
@@ -172,14 +172,14 @@ func (r *Rig) Run(argv [][]byte) {
 	c.Tx.Select(r.db)
 	c.Tx.Dirty = 0
 	r.findKeys(spec, argv)
-	r.gate.Enter()
-	defer r.gate.Leave()
+	r.gate.Lock()
+	defer r.gate.Unlock()
 	if spec.Everywhere(argv) {
-		c.Tx.EnterAll()
+		c.Tx.LockAll()
 	} else {
-		c.Tx.Enter(c.Keys)
+		c.Tx.Lock(c.Keys)
 	}
-	defer c.Tx.Leave()
+	defer c.Tx.Unlock()
 	if err := spec.Run(c); err != nil {
 		r.writer.Error(err.Error())
 	}

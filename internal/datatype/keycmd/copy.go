@@ -64,7 +64,7 @@ func runCopy(c *command.Ctx) error {
 		return nil
 	}
 	c.Tx.Select(p.db)
-	_, there := c.Tx.Lookup(to)
+	_, there := c.Tx.LookupWrite(to)
 	c.Tx.Select(here)
 	if there && !p.replace {
 		c.W.Int(0)
@@ -90,12 +90,12 @@ func runMove(c *command.Ctx) error {
 	case db == here:
 		return command.ErrSameObject
 	}
-	if _, ok := c.Tx.Lookup(k); !ok {
+	if _, ok := c.Tx.LookupWrite(k); !ok {
 		c.W.Int(0)
 		return nil
 	}
 	c.Tx.Select(db)
-	_, there := c.Tx.Lookup(k)
+	_, there := c.Tx.LookupWrite(k)
 	c.Tx.Select(here)
 	if there {
 		c.W.Int(0)

@@ -29,7 +29,7 @@ func expire(c *command.Ctx, seconds, relative bool) error {
 		return err
 	}
 	k := c.Keys[0]
-	o, ok := c.Tx.Lookup(k)
+	o, ok := c.Tx.LookupWrite(k)
 	switch {
 	case !ok || !holds(when, o, at):
 		c.W.Int(0)

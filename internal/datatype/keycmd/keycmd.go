@@ -50,7 +50,7 @@ func Handlers() map[string]command.Handler {
 // peek looks k up without noting the access, as commands about a key do that
 // don't use its value.
 func peek(c *command.Ctx, k keyspace.Key) (o value.Object, ok bool) {
-	o, ok = c.Tx.Peek(k)
+	o, ok = c.Tx.LookupNoTouch(k)
 	if !ok {
 		missed(c, k)
 	}
@@ -59,7 +59,7 @@ func peek(c *command.Ctx, k keyspace.Key) (o value.Object, ok bool) {
 
 // read looks k up as a command does that uses its value.
 func read(c *command.Ctx, k keyspace.Key) (o value.Object, ok bool) {
-	o, ok = c.Tx.Read(k)
+	o, ok = c.Tx.LookupRead(k)
 	if !ok {
 		missed(c, k)
 	}

@@ -30,7 +30,7 @@ func runObjectHelp(c *command.Ctx) error {
 // object looks up the key that an OBJECT command asks about; if it is absent,
 // the answer is nil.
 func object(c *command.Ctx) (o value.Object, ok bool) {
-	o, ok = c.Tx.Peek(c.Keys[0])
+	o, ok = c.Tx.LookupNoTouch(c.Keys[0])
 	if !ok {
 		c.W.Null()
 	}

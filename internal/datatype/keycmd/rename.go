@@ -8,7 +8,7 @@ import (
 // runRename answers RENAME key newkey: OK.
 func runRename(c *command.Ctx) error {
 	from, to := c.Keys[0], c.Keys[1]
-	if _, ok := c.Tx.Lookup(from); !ok {
+	if _, ok := c.Tx.LookupWrite(from); !ok {
 		return command.ErrNoKey
 	}
 	if string(from.B) != string(to.B) {
@@ -21,10 +21,10 @@ func runRename(c *command.Ctx) error {
 // runRenameNX answers RENAMENX key newkey: 1, or 0 if newkey is there.
 func runRenameNX(c *command.Ctx) error {
 	from, to := c.Keys[0], c.Keys[1]
-	if _, ok := c.Tx.Lookup(from); !ok {
+	if _, ok := c.Tx.LookupWrite(from); !ok {
 		return command.ErrNoKey
 	}
-	if _, there := c.Tx.Lookup(to); there {
+	if _, there := c.Tx.LookupWrite(to); there {
 		c.W.Int(0)
 		return nil
 	}

@@ -13,7 +13,7 @@ import (
 // they are to keep it, only with those that are wanted.
 func (s *sorter) load() error {
 	k := s.c.Keys[0]
-	o, ok := s.c.Tx.Read(k)
+	o, ok := s.c.Tx.LookupRead(k)
 	if !ok {
 		s.c.Event(command.EventKeyMiss, "keymiss", k.B)
 		return nil

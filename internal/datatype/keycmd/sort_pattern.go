@@ -55,7 +55,7 @@ func (s *sorter) find(p *pattern, elem listpack.Entry) (e listpack.Entry, ok boo
 	}
 	s.name = append(listpack.AppendText(append(s.name[:0], p.head...), elem), p.tail...)
 	k := keyspace.KeyOf(s.name)
-	o, ok := s.c.Tx.Read(k)
+	o, ok := s.c.Tx.LookupRead(k)
 	switch {
 	case !ok:
 		s.c.Event(command.EventKeyMiss, "keymiss", k.B)

@@ -37,7 +37,7 @@ func ttl(c *command.Ctx, seconds, relative bool) error {
 // runPersist answers PERSIST key: 1 if it took an expiry away, else 0.
 func runPersist(c *command.Ctx) error {
 	k := c.Keys[0]
-	o, ok := c.Tx.Lookup(k)
+	o, ok := c.Tx.LookupWrite(k)
 	if !ok || !o.Rec.HasExpiry() {
 		c.W.Int(0)
 		return nil

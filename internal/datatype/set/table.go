@@ -58,7 +58,7 @@ func (t table) each(visit func(m Member) bool) {
 		var refs []offheap.Ref
 		refs, pos = t.Some(pos, room[:0])
 		for _, r := range refs {
-			dict.TouchRef(t.Heap, r)
+			dict.PrefetchRef(t.Heap, r)
 		}
 		for _, r := range refs {
 			if !visit(Text(dict.At(t.Heap, r).Key())) {

@@ -46,7 +46,7 @@ func runMSetNX(c *command.Ctx) error {
 // eachIs reports whether all keys are there, or all absent.
 func eachIs(c *command.Ctx, there bool) bool {
 	for _, k := range c.Keys {
-		if _, ok := c.Tx.Lookup(k); ok != there {
+		if _, ok := c.Tx.LookupWrite(k); ok != there {
 			return false
 		}
 	}

@@ -117,7 +117,7 @@ func (s *setArgs) old(c *command.Ctx) (o value.Object, found bool, err error) {
 	case s.when == ifEqual:
 		return lookup(c, s.key)
 	case s.when != always:
-		o, found = c.Tx.Lookup(s.key)
+		o, found = c.Tx.LookupWrite(s.key)
 	}
 	return o, found, nil
 }

@@ -9,7 +9,7 @@ import (
 // runSetNX answers SETNX key value: 1 if it set the key, else 0.
 func runSetNX(c *command.Ctx) error {
 	k := c.Keys[0]
-	if _, ok := c.Tx.Lookup(k); ok {
+	if _, ok := c.Tx.LookupWrite(k); ok {
 		c.W.Int(0)
 		return nil
 	}

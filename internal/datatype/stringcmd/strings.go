@@ -56,7 +56,7 @@ var (
 // read looks k up for a reading command: ok is false if it is absent, and err
 // set if it holds no string.
 func read(c *command.Ctx, k keyspace.Key) (o value.Object, ok bool, err error) {
-	o, ok = c.Tx.Read(k)
+	o, ok = c.Tx.LookupRead(k)
 	switch {
 	case !ok:
 		c.Event(command.EventKeyMiss, "keymiss", k.B)
@@ -68,7 +68,7 @@ func read(c *command.Ctx, k keyspace.Key) (o value.Object, ok bool, err error) {
 
 // lookup looks k up for a writing command, as read does.
 func lookup(c *command.Ctx, k keyspace.Key) (o value.Object, ok bool, err error) {
-	o, ok = c.Tx.Lookup(k)
+	o, ok = c.Tx.LookupWrite(k)
 	if ok && !o.IsString() {
 		err = command.ErrWrongType
 	}

@@ -106,7 +106,7 @@ func (it *Iter) load() {
 	}
 	it.i = 0
 	for _, r := range it.refs[:it.n] {
-		dict.TouchRef(it.h, r)
+		dict.PrefetchRef(it.h, r)
 	}
 }
 

@@ -125,7 +125,7 @@ func (t table) removeRange(rank, n int) {
 		refs := room[:t.tree().DeleteSome(t.Heap, rank, room[:min(n, len(room))])]
 		n -= len(refs)
 		for _, r := range refs {
-			dict.TouchRef(t.Heap, r)
+			dict.PrefetchRef(t.Heap, r)
 		}
 		for _, r := range refs {
 			t.forget(r)

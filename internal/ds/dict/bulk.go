@@ -71,15 +71,15 @@ func (d *Dict) findAll(h *offheap.Heap, refs []offheap.Ref) (there uint64) {
 	var buckets [batch]unsafe.Pointer
 	var tags [batch]uint8
 	for _, r := range refs {
-		TouchRef(h, r)
+		PrefetchRef(h, r)
 	}
 	for i, r := range refs {
 		hashes[i] = Hash(At(h, r).Key())
-		buckets[i], tags[i] = d.Touch(h, hashes[i])
+		buckets[i], tags[i] = d.Prefetch(h, hashes[i])
 	}
 	for i := range refs {
 		if buckets[i] != nil {
-			TouchRecord(h.Space(), buckets[i], tags[i])
+			PrefetchRecord(h.Space(), buckets[i], tags[i])
 		}
 	}
 	var p Pos

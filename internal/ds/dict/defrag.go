@@ -49,7 +49,7 @@ func moveBucket(m *offheap.Mover, b unsafe.Pointer, move func(offheap.Ref) offhe
 // moveRecords offers the records of a bucket or child with the given tags.
 func moveRecords(h *offheap.Heap, b unsafe.Pointer, tags []uint8, move func(offheap.Ref) offheap.Ref) {
 	for s := range tags {
-		TouchRef(h, loadRef(refAt(b, s)))
+		PrefetchRef(h, loadRef(refAt(b, s)))
 	}
 	for s, tag := range tags {
 		if tag != 0 {

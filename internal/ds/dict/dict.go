@@ -361,11 +361,11 @@ func (d *Dict) SetExpiry(h *offheap.Heap, p *Pos, had bool, ms int64) {
 	}
 }
 
-// Touch finds the bucket that hash belongs to and starts loading it; some time
-// later TouchRecord starts loading the record. Both may be called while another
+// Prefetch finds the bucket that hash belongs to and starts loading it; some time
+// later PrefetchRecord starts loading the record. Both may be called while another
 // goroutine changes the table: what they find may be stale, and is used for
 // nothing else. The bucket is nil if there is nothing to load.
-func (d *Dict) Touch(h *offheap.Heap, hash uint64) (bucket unsafe.Pointer, tag uint8) {
+func (d *Dict) Prefetch(h *offheap.Heap, hash uint64) (bucket unsafe.Pointer, tag uint8) {
 	root := atomic.LoadUint64(&d.dir.root)
 	if root == 0 {
 		return nil, 0
@@ -382,16 +382,16 @@ func (d *Dict) Touch(h *offheap.Heap, hash uint64) (bucket unsafe.Pointer, tag u
 	return bucket, tagOf(x)
 }
 
-// TouchDirectory starts loading the directory entry that Touch will read.
-func (d *Dict) TouchDirectory(h *offheap.Heap, hash uint64) {
+// PrefetchDirectory starts loading the directory entry that Touch will read.
+func (d *Dict) PrefetchDirectory(h *offheap.Heap, hash uint64) {
 	if dir := (directory{atomic.LoadUint64(&d.dir.root)}); dir.root != 0 {
 		offheap.Prefetch(unsafe.Pointer(dir.entryAt(h, dir.index(hash<<d.shift))))
 	}
 }
 
-// TouchRecord starts loading the record in bucket that has the tag, or else the
-// bucket's first child, which it returns for TouchChild.
-func TouchRecord(s *offheap.Space, bucket unsafe.Pointer, tag uint8) (child unsafe.Pointer) {
+// PrefetchRecord starts loading the record in bucket that has the tag, or else the
+// bucket's first child, which it returns for PrefetchChild.
+func PrefetchRecord(s *offheap.Space, bucket unsafe.Pointer, tag uint8) (child unsafe.Pointer) {
 	m := matches(*(*uint64)(unsafe.Add(bucket, tagsOffset)), tag)
 	slot := bits.TrailingZeros64(m) >> 3
 	if m == 0 {
@@ -413,8 +413,8 @@ func TouchRecord(s *offheap.Space, bucket unsafe.Pointer, tag uint8) (child unsa
 	return nil
 }
 
-// TouchChild starts loading the record in a child that has the tag.
-func TouchChild(s *offheap.Space, child unsafe.Pointer, tag uint8) {
+// PrefetchChild starts loading the record in a child that has the tag.
+func PrefetchChild(s *offheap.Space, child unsafe.Pointer, tag uint8) {
 	for slot := range childSlots {
 		if *childTagAt(child, slot) == tag {
 			offheap.PrefetchPair(s.Ptr(loadRef(refAt(child, slot))))

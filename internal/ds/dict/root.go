@@ -66,7 +66,7 @@ func (t Root) Each(visit func(r offheap.Ref) bool) {
 		var refs []offheap.Ref
 		refs, pos = t.Some(pos, room[:0])
 		for _, r := range refs {
-			TouchRef(t.Heap, r)
+			PrefetchRef(t.Heap, r)
 		}
 		for _, r := range refs {
 			if !visit(r) {
@@ -103,7 +103,7 @@ func (t Root) FreeSome(n int, drop func(r offheap.Ref)) (done bool) {
 		var refs []offheap.Ref
 		refs, next = d.Dismantle(t.Heap, next, room[:0])
 		for _, r := range refs {
-			TouchRef(t.Heap, r)
+			PrefetchRef(t.Heap, r)
 		}
 		for _, r := range refs {
 			if drop != nil {

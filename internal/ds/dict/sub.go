@@ -28,8 +28,8 @@ func NewRecord(h *offheap.Heap, p offheap.Purpose, s Shape, key []byte) (offheap
 	return r, s.Write(h.Ptr(r), key)
 }
 
-// TouchRef prefetches record r.
-func TouchRef(h *offheap.Heap, r offheap.Ref) { offheap.Prefetch(h.Ptr(r)) }
+// PrefetchRef prefetches record r.
+func PrefetchRef(h *offheap.Heap, r offheap.Ref) { offheap.Prefetch(h.Ptr(r)) }
 
 // Random returns a uniformly random record; the table must not be empty. It looks at
 // about three directory entries and half a segment.

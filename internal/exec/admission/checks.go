@@ -176,8 +176,8 @@ func mayWrite(c *Checker, spec *command.Spec, argv [][]byte) bool {
 		return spec.Any(command.Write | command.MayReplicate)
 	}
 	if tx := c.Turn.Tx; !tx.All() {
-		tx.Visit()
-		defer tx.Leave()
+		tx.LockAllOrBorrow()
+		defer tx.Unlock()
 	}
 	return c.ScriptAccess(spec, argv) != command.ReadOnly
 }

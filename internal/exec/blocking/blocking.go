@@ -125,8 +125,8 @@ func (b *Clients) startTimer(w *wait) {
 // ifWaiting enters the shards of w and calls f, unless the wait has ended.
 func (b *Clients) ifWaiting(w *wait, f func()) {
 	if len(w.keys) > 0 {
-		b.Turn.Tx.Enter(w.keys)
-		defer b.Turn.Tx.Leave()
+		b.Turn.Tx.Lock(w.keys)
+		defer b.Turn.Tx.Unlock()
 	}
 	if !w.ended {
 		f()

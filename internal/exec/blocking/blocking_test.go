@@ -29,14 +29,14 @@ func newRig(t *testing.T) rig {
 func (r rig) start(line string) *session.Session {
 	s := r.Connect()
 	c := r.Load(s, line)
-	r.Tx.Enter(c.Keys)
+	r.Tx.Lock(c.Keys)
 	r.Runner.Run(r.Frame)
 	r.Effects.Commit(c, s)
 	if c.Outcome.Block != nil {
 		r.clients.Block(r.Frame, 0)
 	}
 	r.clients.Serve()
-	r.Tx.Leave()
+	r.Tx.Unlock()
 	r.clients.ServeRest()
 	for _, arg := range c.Argv {
 		clear(arg)
@@ -96,8 +96,8 @@ func TestEndedWaitTakesNoElement(t *testing.T) {
 		"closing": {func(_ rig, s *session.Session) { s.Abort(nil) }, ""},
 		"denied":  {func(r rig, _ *session.Session) { r.User("default", "resetkeys") }, "-NOPERM No permissions to access a key"},
 		"unblocked": {func(r rig, s *session.Session) {
-			r.Tx.EnterAll()
-			defer r.Tx.Leave()
+			r.Tx.LockAll()
+			defer r.Tx.Unlock()
 			r.clients.Unblock(s, command.ReplyError("UNBLOCKED"))
 		}, "-UNBLOCKED"},
 	} {

@@ -52,13 +52,13 @@ func (b *Clients) serveUnserved() {
 		k := b.unserved[0]
 		b.unserved = b.unserved[1:]
 		for _, w := range b.waitsFor(k) {
-			tx.Enter(w.keys)
+			tx.Lock(w.keys)
 			tx.Select(k.DB)
 			if !w.ended && tx.Waits().Useful(&w.waiter, k) {
 				b.runAgain(w)
 				b.Serve()
 			}
-			tx.Leave()
+			tx.Unlock()
 		}
 	}
 	b.unserved = nil
@@ -68,17 +68,17 @@ func (b *Clients) serveUnserved() {
 // outside of a command. No shard is entered.
 func (b *Clients) ServeVanished() {
 	if tx := b.Turn.Tx; tx.Waits().HasReady() {
-		tx.EnterAll()
+		tx.LockAll()
 		b.serveReady()
-		tx.Leave()
+		tx.Unlock()
 	}
 }
 
 // waitsFor returns the waits that could use what k holds now.
 func (b *Clients) waitsFor(k keyspace.ReadyKey) (all []*wait) {
 	tx := b.Turn.Tx
-	tx.EnterOne(k.Hash)
-	defer tx.Leave()
+	tx.LockOne(k.Hash)
+	defer tx.Unlock()
 	tx.Select(k.DB)
 	tx.Waits().EachWaiter(k, func(waiter *keyspace.Waiter) bool {
 		all = append(all, waiter.Owner.(*wait))

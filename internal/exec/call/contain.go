@@ -14,14 +14,14 @@ func containable(spec *command.Spec) bool {
 // read calls a handler that is containable. If it panics, only its command fails.
 func (r *Runner) read(f *Frame) (err error) {
 	c := &f.Ctx
-	mark, entered, returned := c.W.Mark(), keyspace.Entered(c.Tx), false
+	mark, entered, returned := c.W.Mark(), keyspace.Locked(c.Tx), false
 	defer func() {
 		if returned || r.Panics == nil || keyspace.Changing(c.Tx) {
 			return
 		}
 		r.Panics.Record("the command '"+c.Spec.Name+"'", recover())
-		if !entered && keyspace.Entered(c.Tx) {
-			c.Tx.Leave()
+		if !entered && keyspace.Locked(c.Tx) {
+			c.Tx.Unlock()
 		}
 		err = r.abandon(f, mark)
 	}()

@@ -82,12 +82,12 @@ func (l *Local) Expire(t *keyspace.Txn, sweeper *keyspace.Sweeper) (done bool) {
 	for key, remembered := range sample {
 		k := keyspace.KeyOf([]byte(key.name))
 		t.Select(key.db)
-		t.EnterOne(k.Hash)
+		t.LockOne(k.Hash)
 		if due, _ := keyspace.Due(t, k); due == remembered { // or somebody has written it since
 			sweeper.Expire(t, k)
 			l.remember(t, k)
 		}
-		t.Leave()
+		t.Unlock()
 	}
 	return len(sample) < sampleSize/10
 }

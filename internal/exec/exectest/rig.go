@@ -83,8 +83,8 @@ func New(t testing.TB) *Rig {
 	testkit.NoError(t, err)
 	t.Cleanup(func() { testkit.NoError(t, ks.Close()) })
 	gate := ks.NewGate()
-	gate.Enter()
-	t.Cleanup(gate.Leave)
+	gate.Lock()
+	t.Cleanup(gate.Unlock)
 	r.Tx, r.State, r.loop = ks.NewTxn(gate, nil), state.New(ks.KeepExpired), newLoop(t)
 	r.buildTable()
 	users := acl.New(acl.Options{Rows: r.Table.Commands(), Databases: 2})
@@ -258,8 +258,8 @@ func (r *Rig) Load(s *session.Session, line string) *command.Ctx {
 func (r *Rig) Run(s *session.Session, line string) {
 	r.t.Helper()
 	c := r.Load(s, line)
-	r.Tx.EnterAll()
-	defer r.Tx.Leave()
+	r.Tx.LockAll()
+	defer r.Tx.Unlock()
 	r.Runner.Run(r.Frame)
 	r.Effects.Commit(c, s)
 }

@@ -30,8 +30,8 @@ func (g *Guard) EvictClients() {
 	if limit == 0 || host.Clients.Load() <= limit {
 		return
 	}
-	g.Turn.Tx.Visit()
-	defer g.Turn.Tx.Leave()
+	g.Turn.Tx.LockAllOrBorrow()
+	defer g.Turn.Tx.Unlock()
 	var all []*session.Session // including those that close once their output is sent
 	for i := range g.Sessions.Rosters {
 		all = append(all, g.Sessions.Rosters[i].All...)

@@ -16,12 +16,12 @@ func (x *Executor) Enter(s *session.Session) bool {
 	case q.Aborted:
 		return false
 	case q.AllShards:
-		x.Turn.Tx.Visit()
+		x.Turn.Tx.LockAllOrBorrow()
 	default:
-		x.Turn.Tx.Enter(x.allKeys(&s.Multi))
+		x.Turn.Tx.Lock(x.allKeys(&s.Multi))
 		if q.Roams && x.mayMeetSeries(q) {
-			x.Turn.Tx.Leave()
-			x.Turn.Tx.Visit()
+			x.Turn.Tx.Unlock()
+			x.Turn.Tx.LockAllOrBorrow()
 		}
 	}
 	return true
@@ -36,7 +36,7 @@ func (x *Executor) mayMeetSeries(q *session.Queue) bool {
 			return true
 		}
 		for _, k := range x.keys.Find(c.Spec, c.Argv) {
-			if o, ok := x.Turn.Tx.Stored(k); ok && o.Rec.Kind() == value.KindSeries {
+			if o, ok := x.Turn.Tx.LookupRaw(k); ok && o.Rec.Kind() == value.KindSeries {
 				return true
 			}
 		}

@@ -141,9 +141,9 @@ func (x *Executor) unwatch(c *command.Ctx, s *session.Session) error {
 
 func (x *Executor) forgetWatched(s *session.Session) {
 	if w, tx := s.Multi.Watch, x.Turn.Tx; w != nil && w.Len() > 0 {
-		tx.Enter(w.Keys(nil))
+		tx.Lock(w.Keys(nil))
 		w.Unwatch(tx)
-		tx.Leave()
+		tx.Unlock()
 	}
 	s.Multi.Watch = nil
 }

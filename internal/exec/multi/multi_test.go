@@ -36,7 +36,7 @@ func (r rig) do(s *session.Session, lines ...string) string {
 		case multi.IsExec(c.Spec) && s.Is(session.InMulti) && r.executor.Enter(s):
 			r.Runner.Run(r.Frame)
 			r.Effects.Commit(c, s)
-			r.Tx.Leave()
+			r.Tx.Unlock()
 		default:
 			r.Runner.Run(r.Frame)
 		}
@@ -73,7 +73,7 @@ func TestRenameEntersAllShardsOnlyForSeries(t *testing.T) {
 		if !r.executor.Enter(s) || r.Tx.All() != want {
 			t.Errorf("%s: all shards entered: %v, want %v", queued, r.Tx.All(), want)
 		}
-		r.Tx.Leave()
+		r.Tx.Unlock()
 	}
 }
 

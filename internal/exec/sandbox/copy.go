@@ -72,7 +72,7 @@ func (b *Sandbox) needsDatabase(c *command.Ctx) bool {
 		return true
 	}
 	return c.Spec.Roams() && slices.ContainsFunc(c.Keys, func(k keyspace.Key) bool {
-		o, ok := b.tx.Stored(k)
+		o, ok := b.tx.LookupRaw(k)
 		return ok && timeseries.Is(o) // a renamed series keeps its rules
 	})
 }
@@ -100,7 +100,7 @@ func (b *Sandbox) reserve(bytes int) error {
 
 // copyKey goes through the RDB format, because the two keyspaces share no memory.
 func (b *Sandbox) copyKey(c *command.Ctx, k keyspace.Key) error {
-	o, ok := c.Tx.Peek(k)
+	o, ok := c.Tx.LookupNoTouch(k)
 	if !ok {
 		return nil
 	}

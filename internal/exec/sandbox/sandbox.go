@@ -67,12 +67,12 @@ func (b *Sandbox) Run(c *command.Ctx) {
 	live, settings := c.Tx, c.Settings
 	c.Settings = new(*settings)
 	c.Settings.Events, c.Outcome.Effects.Wanted = nil, false
-	b.gate.Enter()
-	b.tx.EnterAll()
+	b.gate.Lock()
+	b.tx.LockAll()
 	b.tx.Select(live.DB())
 	err := b.dispatch(c)
-	b.tx.Leave()
-	b.gate.Leave()
+	b.tx.Unlock()
+	b.gate.Unlock()
 	c.Tx, c.Settings = live, settings
 	if err != nil && !errors.Is(err, command.ErrNoReply) {
 		c.W.Error(err.Error())

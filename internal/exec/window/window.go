@@ -41,11 +41,11 @@ type Request struct {
 // Window is the requests that a worker runs next. Their arguments are views of the
 // connections' input, valid until the next Fill.
 type Window struct {
-	Keyspace *keyspace.Keyspace
-	Approach keyspace.Approach
-	Table    *command.Table
-	Guard    *limits.Guard
-	Requests []Request
+	Keyspace       *keyspace.Keyspace
+	SlotPrefetcher keyspace.SlotPrefetcher
+	Table          *command.Table
+	Guard          *limits.Guard
+	Requests       []Request
 
 	args     [][]byte
 	keys     []keyspace.Key
@@ -59,7 +59,7 @@ type Window struct {
 
 // Fresh returns an empty window of the same worker.
 func (w *Window) Fresh() Window {
-	return Window{Keyspace: w.Keyspace, Approach: w.Approach, Table: w.Table, Guard: w.Guard}
+	return Window{Keyspace: w.Keyspace, SlotPrefetcher: w.SlotPrefetcher, Table: w.Table, Guard: w.Guard}
 }
 
 // Argv returns the command line of r.
@@ -156,7 +156,7 @@ func (w *Window) add(s *session.Session, spec *command.Spec, firstArg, start int
 	w.keys, r.Hashed = r.Spec.AppendSimpleKeys(w.keys, argv)
 	r.Hashed = r.Hashed && len(r.Spec.Sub) == 0
 	r.keyCount = int32(len(w.keys)) - r.firstKey
-	w.Approach.Add(s.DB, w.keys[r.firstKey:])
+	w.SlotPrefetcher.Add(s.DB, w.keys[r.firstKey:])
 	if r.looksIntoValue() {
 		w.prefetch.hasElements = true
 	}

@@ -39,7 +39,7 @@ func (s *Service) build(indexes []*Index, selectDB func(t *keyspace.Txn, db int)
 		ix.Lock()
 		ix.deferred.clear(s)
 		ix.Unlock()
-		ix.Doubt()
+		ix.BeginReconcile()
 		ix.scan.Store(nil)
 		dbs[ix.db], lastIDs[ix], b.building[ix] = true, ix.Stats.LastID, ix.Heap.Used()
 	}
@@ -67,7 +67,7 @@ func (b *builder) offerAll(db int) {
 	var pass keyspace.Pass
 	var covering []*Index
 	for done := 0.0; done < 1; {
-		gate.Enter()
+		gate.Lock()
 		b.selectDB(t, db)
 		done = pass.Next(t, func(o value.Object) {
 			covering = b.prefixes.covering(covering[:0], db, o.Rec.Key())
@@ -75,7 +75,7 @@ func (b *builder) offerAll(db int) {
 				b.offer(ix, o, t.Now())
 			}
 		})
-		gate.Leave()
+		gate.Unlock()
 	}
 }
 

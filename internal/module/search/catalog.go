@@ -65,11 +65,11 @@ func (s *Service) publish(g keyspace.Global) {
 		}
 	}
 	if len(s.indexes)+len(s.Dictionaries.byName) == 0 {
-		g.Follow(nil)
+		g.SetIndexer(nil)
 		return
 	}
-	g.Follow(newFollower(s, s.indexes))
-	s.janitor.stir()
+	g.SetIndexer(newFollower(s, s.indexes))
+	s.janitor.wake()
 }
 
 // Create adds an index to t's database, whose name is free there. Like all methods that change
@@ -162,7 +162,7 @@ func (f *follower) covering(dst []*Index, db int, key []byte) []*Index {
 	return dst
 }
 
-func (f *follower) Follows(db int, key []byte) bool {
+func (f *follower) Covers(db int, key []byte) bool {
 	return !f.suspended && len(f.covering(make([]*Index, 0, 8), db, key)) > 0
 }
 
@@ -178,7 +178,7 @@ func (f *follower) Changed(changes keyspace.Changes) {
 			w.apply(ix, changes)
 		}
 		if ix.deferred.example.Load() != nil {
-			f.janitor.stir()
+			f.janitor.wake()
 		}
 	}
 }

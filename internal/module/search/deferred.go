@@ -97,11 +97,11 @@ func indexDeferred(s *Service, t *keyspace.Txn, ix *Index) bool {
 		return false
 	}
 	k := keyspace.KeyOf(key)
-	t.EnterOne(k.Hash)
-	defer t.Leave()
+	t.LockOne(k.Hash)
+	defer t.Unlock()
 	ix.Lock()
 	defer ix.Unlock()
-	if o, stored := t.Stored(k); stored {
+	if o, stored := t.LookupRaw(k); stored {
 		m := s.Memory()
 		if _, done := place(ix, o, t.Now(), m.deferredRoom(strandedBeside(s, ix)), m); !done {
 			return false

@@ -16,7 +16,7 @@ type janitor struct {
 	*Service
 	started atomic.Bool
 	running sync.WaitGroup
-	wake    chan struct{}
+	wakeups chan struct{}
 	closed  atomic.Bool
 	freeing []*Index // taken from trash
 
@@ -27,12 +27,12 @@ type janitor struct {
 // sliceNanos is how long a scan keeps the gate.
 const sliceNanos = 200_000
 
-func (j *janitor) stir() {
+func (j *janitor) wake() {
 	if !j.started.Swap(true) {
 		j.running.Go(j.run)
 	}
 	select {
-	case j.wake <- struct{}{}:
+	case j.wakeups <- struct{}{}:
 	default:
 	}
 }
@@ -46,7 +46,7 @@ func (j *janitor) discard(ix *Index) {
 	j.mu.Lock()
 	j.trash = append(j.trash, ix)
 	j.mu.Unlock()
-	j.stir()
+	j.wake()
 }
 
 func (j *janitor) run() {
@@ -59,18 +59,18 @@ func (j *janitor) run() {
 	for !j.closed.Load() {
 		busy := j.free()
 		for i, more := 0, true; more; i++ {
-			gate.Enter()
+			gate.Lock()
 			if more = i < len(j.indexes) && !j.suspended; more {
 				busy = j.tend(t, j.indexes[i]) || busy
 			}
-			gate.Leave()
+			gate.Unlock()
 		}
 		if busy {
 			pacer.Yield()
 			continue
 		}
 		select {
-		case <-j.wake:
+		case <-j.wakeups:
 		case <-ticker.C:
 			j.Cursors.Expire(clock.Millis(j.Clock))
 		}
@@ -119,7 +119,7 @@ func (s *Service) Close() {
 	j := &s.janitor
 	j.closed.Store(true)
 	j.started.Store(true)
-	j.stir()
+	j.wake()
 	j.running.Wait()
 	for _, ix := range slices.Concat(j.freeing, j.trash, s.indexes) {
 		freeSome(s, ix) // this stops the builders of graphs; the memory goes with the keyspace

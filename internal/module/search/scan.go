@@ -177,7 +177,7 @@ func (s *Service) Unscanned(t *keyspace.Txn, ix *Index) (keys [][]byte) {
 	}
 	if ix.scan.Load() == nil {
 		for key := range ix.deferred.keys {
-			if o, ok := t.Stored(keyspace.KeyOf([]byte(key))); ok {
+			if o, ok := t.LookupRaw(keyspace.KeyOf([]byte(key))); ok {
 				consider(o)
 			}
 		}

@@ -125,7 +125,7 @@ func New(o Options) *Service {
 	}
 	s := &Service{Options: o}
 	s.LeftOut.logf = o.Logf
-	s.janitor.Service, s.janitor.wake, s.content.Service = s, make(chan struct{}, 1), s
+	s.janitor.Service, s.janitor.wakeups, s.content.Service = s, make(chan struct{}, 1), s
 	s.Cursors.service, s.Dictionaries.service = s, s
 	return s
 }
@@ -158,8 +158,8 @@ const errIndexingOff = command.ReplyError("The index is not built, because the s
 func (s *Service) exclusively(f func()) {
 	gate := s.Keyspace.NewGate()
 	defer s.Keyspace.DropGate(gate)
-	gate.Enter()
-	defer gate.Leave()
+	gate.Lock()
+	defer gate.Unlock()
 	s.Keyspace.Exclude(gate)
 	defer s.Keyspace.Readmit(gate)
 	f()

@@ -60,9 +60,9 @@ func (s *Service) Read(c *command.Ctx, ix *Index, r *Request, f func(*View) erro
 	}
 	if v == nil || v.conflict {
 		c.W.Buf = c.W.Buf[:mark]
-		keyspace.EnterEach(c.Tx)
+		keyspace.LockEachShard(c.Tx)
 		v, err = s.attempt(limits, ix, true, f)
-		c.Tx.Leave()
+		c.Tx.Unlock()
 	}
 	if err != errScanning {
 		err = v.verdict(err, c.W.Proto3 && !r.NoWarnings)
@@ -75,7 +75,7 @@ func (s *Service) Read(c *command.Ctx, ix *Index, r *Request, f func(*View) erro
 
 func (s *Service) attempt(limits *Limits, ix *Index, hasAll bool, f func(*View) error) (*View, error) {
 	c := limits.ctx
-	invariant.Assert(hasAll == keyspace.Entered(c.Tx), "a query holds some shards, but not all")
+	invariant.Assert(hasAll == keyspace.Locked(c.Tx), "a query holds some shards, but not all")
 	v := &View{Limits: limits, service: s, index: ix, request: limits.request, tx: c.Tx, hasAll: hasAll}
 	if hasAll {
 		v.refresh()
@@ -131,7 +131,7 @@ func (v *View) refresh() {
 	}
 	w := newWriter(v.service)
 	for _, key := range keys {
-		if o, ok := v.tx.Stored(keyspace.KeyOf(key)); ok {
+		if o, ok := v.tx.LookupRaw(keyspace.KeyOf(key)); ok {
 			w.put(v.index, o, v.tx.Now())
 		}
 	}
@@ -187,7 +187,7 @@ func (v *View) Find(key []byte) index.Doc {
 
 func (v *View) leave() {
 	if v.hasOne {
-		v.tx.Leave()
+		v.tx.Unlock()
 	}
 	v.hasOne, v.opened = false, 0
 }
@@ -202,7 +202,7 @@ func (v *View) open(d index.Doc) bool {
 	}
 	v.leave()
 	k := keyspace.KeyOf(d.Key())
-	for tries := 0; !v.hasAll && !v.tx.TryEnterOne(k.Hash); tries++ {
+	for tries := 0; !v.hasAll && !v.tx.TryLockOne(k.Hash); tries++ {
 		if v.conflict = tries == patience; v.conflict {
 			v.timer.Check()
 			return false
@@ -210,7 +210,7 @@ func (v *View) open(d index.Doc) bool {
 		thread.Yield()
 	}
 	v.hasOne = !v.hasAll
-	if o, ok := v.tx.Stored(k); ok && v.source.Open(o, v.index.Schema().JSON, v.tx.Now()) {
+	if o, ok := v.tx.LookupRaw(k); ok && v.source.Open(o, v.index.Schema().JSON, v.tx.Now()) {
 		v.opened = d.ID()
 	}
 	if invariant.Enabled {

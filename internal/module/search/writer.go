@@ -27,7 +27,7 @@ func (w *writer) apply(ix *Index, changes keyspace.Changes) {
 		if db != ix.db || !ix.Schema().Covers(k.B) {
 			continue
 		}
-		if o, ok := changes.Stored(db, k); ok {
+		if o, ok := changes.LookupRaw(db, k); ok {
 			w.put(ix, o, changes.Now())
 		} else {
 			ix.Delete(k.B)

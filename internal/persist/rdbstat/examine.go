@@ -96,12 +96,12 @@ func (v *Values) look(key []byte, m rdb.Meta, typ byte, r *rdb.Reader, visit fun
 	if err := v.loader.Key(v.key, m, typ, r); err != nil {
 		return err
 	}
-	v.gate.Enter()
-	defer v.gate.Leave()
-	v.tx.EnterAll()
-	defer v.tx.Leave()
+	v.gate.Lock()
+	defer v.gate.Unlock()
+	v.tx.LockAll()
+	defer v.tx.Unlock()
 	k := keyspace.KeyOf(v.key)
-	o, ok := v.tx.Peek(k)
+	o, ok := v.tx.LookupNoTouch(k)
 	if !ok {
 		panic("BUG: examine: a value was loaded and is not there")
 	}

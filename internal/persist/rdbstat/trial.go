@@ -25,20 +25,20 @@ func Same(src io.Reader, o rdb.LoadOptions, ks *keyspace.Keyspace) (same bool, e
 	t.SeeExpired = true
 	same = true
 	stats, err := try(src, o, func(db int, saved value.Object) {
-		gate.Enter()
-		defer gate.Leave()
+		gate.Lock()
+		defer gate.Unlock()
 		k := keyspace.KeyOf(saved.Rec.Key())
 		t.Select(db)
-		t.EnterOne(k.Hash)
-		defer t.Leave()
-		live, ok := t.Peek(k)
+		t.LockOne(k.Hash)
+		defer t.Unlock()
+		live, ok := t.LookupNoTouch(k)
 		same = same && ok && live.Class() == saved.Class() && live.Rec.HasExpiry() == saved.Rec.HasExpiry() &&
 			digestOf(live) == digestOf(saved)
 	})
-	gate.Enter()
-	defer gate.Leave()
-	t.EnterAll()
-	defer t.Leave()
+	gate.Lock()
+	defer gate.Unlock()
+	t.LockAll()
+	defer t.Unlock()
 	keys := int64(0)
 	for _, db := range ks.InUse() {
 		t.Select(db)

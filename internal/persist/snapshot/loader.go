@@ -76,15 +76,15 @@ func (u unlocked) Read(p []byte) (int, error) {
 
 // enter enters the shard of l's key.
 func (l *Loader) enter() {
-	l.gate.Enter()
-	l.tx.EnterOne(l.key.Hash)
+	l.gate.Lock()
+	l.tx.LockOne(l.key.Hash)
 	l.inside = true
 }
 
 func (l *Loader) leave() {
 	l.inside = false
-	l.tx.Leave()
-	l.gate.Leave()
+	l.tx.Unlock()
+	l.gate.Unlock()
 }
 
 // Close ends the use of the loader.
@@ -107,9 +107,9 @@ func (l *Loader) DB() int { return l.db }
 func (l *Loader) ResizeDB(keys, _ uint64) error {
 	keys = min(keys, l.believed)
 	l.believed -= keys // together the databases hold no more than the file
-	l.gate.Enter()
+	l.gate.Lock()
 	l.tx.Reserve(int(keys))
-	l.gate.Leave()
+	l.gate.Unlock()
 	return nil
 }
 
@@ -135,12 +135,12 @@ func (l *Loader) TryKey(key []byte, m rdb.Meta, typ byte, r *rdb.Reader) error {
 	}
 	l.setKey(key, m)
 	err := rdb.ErrBusy
-	l.gate.Enter()
-	if l.tx.TryEnterOne(l.key.Hash) {
+	l.gate.Lock()
+	if l.tx.TryLockOne(l.key.Hash) {
 		err = l.store(m, typ, r)
-		l.tx.Leave()
+		l.tx.Unlock()
 	}
-	l.gate.Leave()
+	l.gate.Unlock()
 	return err
 }
 
@@ -169,13 +169,13 @@ func (l *Loader) setKey(key []byte, m rdb.Meta) {
 // KeyAhead implements rdb.SharedSink.
 func (l *Loader) KeyAhead(key []byte) {
 	hash := keyspace.KeyOf(key).Hash
-	l.gate.Enter()
+	l.gate.Lock()
 	if l.staging != nil {
-		l.staging.Touch(l.tx, hash)
+		l.staging.Prefetch(l.tx, hash)
 	} else {
-		l.tx.Keyspace().Touch(l.db, hash)
+		l.tx.Keyspace().Prefetch(l.db, hash)
 	}
-	l.gate.Leave()
+	l.gate.Unlock()
 }
 
 // store reads the value of l's key, whose shard has been entered.

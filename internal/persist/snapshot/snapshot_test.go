@@ -43,10 +43,10 @@ func newRig(t *testing.T) *rig {
 
 // do calls f with all shards entered.
 func (r *rig) do(f func()) {
-	r.gate.Enter()
-	defer r.gate.Leave()
-	r.tx.EnterAll()
-	defer r.tx.Leave()
+	r.gate.Lock()
+	defer r.gate.Unlock()
+	r.tx.LockAll()
+	defer r.tx.Unlock()
 	f()
 }
 
@@ -83,7 +83,7 @@ func (r *rig) content(dead bool) map[string]string {
 		for db := range databases {
 			r.tx.Select(db)
 			for i := range 3000 {
-				o, ok := r.tx.Stored(keyspace.KeyOf(fmt.Appendf(nil, "key:%d", i)))
+				o, ok := r.tx.LookupRaw(keyspace.KeyOf(fmt.Appendf(nil, "key:%d", i)))
 				if !ok {
 					continue
 				}

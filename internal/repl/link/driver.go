@@ -108,7 +108,7 @@ func (d *driver) advance(w *exec.Worker, event func(n *repl.Node)) {
 			invariant.Failf("replication: %v", err)
 		}
 	}
-	if d.node.Impatient() || d.asleep && !d.node.Idle() {
+	if d.node.WantsFastTick() || d.asleep && !d.node.Idle() {
 		d.wake()
 	}
 }
@@ -125,8 +125,8 @@ func (d *driver) exclusively(f func(w *exec.Worker)) {
 	d.workerMu.Lock()
 	defer d.workerMu.Unlock()
 	d.worker.Do(func() {
-		d.worker.Tx.EnterAll()
-		defer d.worker.Tx.Leave()
+		d.worker.Tx.LockAll()
+		defer d.worker.Tx.Unlock()
 		f(d.worker)
 	})
 }

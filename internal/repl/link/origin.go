@@ -122,10 +122,10 @@ func countExpired(ks *keyspace.Keyspace) (expired int64) {
 	for _, db := range ks.InUse() {
 		var pass keyspace.Pass
 		for done := 0.0; done < 1; {
-			gate.Enter()
+			gate.Lock()
 			t.Select(db)
 			done = pass.Next(t, count)
-			gate.Leave()
+			gate.Unlock()
 		}
 	}
 	return expired

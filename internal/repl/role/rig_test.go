@@ -92,8 +92,8 @@ func newReplica(t *testing.T, cpus int) *rig {
 // global calls f with all shards entered.
 func (r *rig) global(f func()) {
 	r.worker.Do(func() {
-		r.worker.Tx.EnterAll()
-		defer r.worker.Tx.Leave()
+		r.worker.Tx.LockAll()
+		defer r.worker.Tx.Unlock()
 		f()
 	})
 }

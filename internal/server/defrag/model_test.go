@@ -49,16 +49,16 @@ func newRig(t *testing.T) *rig {
 }
 
 func (r *rig) step(pass *keyspace.Compaction, budget int) (done bool) {
-	r.gate.Enter()
-	defer r.gate.Leave()
+	r.gate.Lock()
+	defer r.gate.Unlock()
 	return pass.Step(r.tx, budget)
 }
 
 func (r *rig) withAll(f func()) {
-	r.gate.Enter()
-	defer r.gate.Leave()
-	r.tx.EnterAll()
-	defer r.tx.Leave()
+	r.gate.Lock()
+	defer r.gate.Unlock()
+	r.tx.LockAll()
+	defer r.tx.Unlock()
 	f()
 }
 

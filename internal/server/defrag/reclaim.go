@@ -156,8 +156,8 @@ func (r *Reclaimer) defragment() {
 }
 
 func (r *Reclaimer) step(pass *keyspace.Compaction) (done bool) {
-	r.gate.Enter()
-	defer r.gate.Leave()
+	r.gate.Lock()
+	defer r.gate.Unlock()
 	r.resumed = clock.Real.Mono() // to wait for a script is no work
 	before := *pass
 	done = pass.Step(r.tx, sliceBlocks)

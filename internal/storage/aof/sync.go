@@ -207,7 +207,7 @@ func (w *Writer) commitRound() {
 }
 
 // commit is Writer.commitRound as the committer does it.
-func (c *company) commit(w *Writer) {
+func (c *groupCommit) commit(w *Writer) {
 	if s := w.settings.Load(); s.Policy == Always && !w.syncless(s) {
 		w.syncMu.Lock()
 		last := w.synced.last
@@ -217,11 +217,11 @@ func (c *company) commit(w *Writer) {
 	w.commitRound()
 }
 
-// company has those who wait for a sync come together. Clients that have their replies
+// groupCommit has those who wait for a sync come together. Clients that have their replies
 // write again at once; were the first of them synced alone, the others would wait for
 // that one before theirs, and each would see two. But for expect it belongs to the
 // committer.
-type company struct {
+type groupCommit struct {
 	expect  atomic.Uint64 // loops need not call the committer before the feed ends here
 	skip    int           // syncs that wait for nobody,
 	penalty int           // and how many the next time that somebody does not come
@@ -235,7 +235,7 @@ const (
 )
 
 // await waits until the feed reaches the end that last expects, or until it times out.
-func (c *company) await(w *Writer, last commit) {
+func (c *groupCommit) await(w *Writer, last commit) {
 	left := last.ended + min(last.took, longSync)/2 - w.Clock.Mono()
 	switch {
 	case left <= 0, last.took < syncBrief:

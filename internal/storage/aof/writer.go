@@ -134,7 +134,7 @@ type Writer struct {
 	out output
 
 	kick    workers
-	company company
+	company groupCommit
 }
 
 // noSplit is the split that is never reached.

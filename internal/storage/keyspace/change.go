@@ -14,7 +14,7 @@ func (t *Txn) noteChange(sh *shard, k Key, gone bool) {
 	if t.Tracker != nil {
 		t.Tracker.Changed(t, k, !t.vanishes)
 	}
-	if t.ks.follower != nil {
+	if t.ks.indexer != nil {
 		t.journal.note(t, k)
 	}
 	if len(sh.watched) == 0 && len(sh.waiting) == 0 {

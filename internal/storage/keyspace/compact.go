@@ -54,8 +54,8 @@ func (c *Compaction) Step(t *Txn, budget int) (done bool) {
 	}
 	c.turn = (c.turn + 1) % len(c.shards)
 	s := &c.shards[c.turn]
-	t.enterShard(s.sh)
-	defer t.Leave()
+	t.lockShard(s.sh)
+	defer t.Unlock()
 	c.Mover.Heap, c.Mover.Budget = s.sh.heap, budget
 	s.sh.heap.TakeBack(budget)
 	for ; !c.Mover.Spent(); c.Mover.Budget-- {

@@ -19,14 +19,14 @@ import (
 func TestCutIsForgotten(t *testing.T) {
 	f := newFixture(t)
 	k := KeyOf([]byte("k"))
-	f.EnterAll()
+	f.LockAll()
 	f.Set(k, []byte("v"), NoExpiry)
 	c := f.Global().StartCut(&rawSaver{}, &rawSaver{})
 	f.Set(k, []byte("w"), NoExpiry)
-	f.Leave()
-	f.gate.Leave()
+	f.Unlock()
+	f.gate.Unlock()
 	err := c.Walk(func([]byte) error { return nil })
-	f.gate.Enter()
+	f.gate.Lock()
 	if err != nil || c.Saved() != 1 || c.Total() != 1 {
 		t.Fatalf("saved %d of %d: %v", c.Saved(), c.Total(), err)
 	}
@@ -55,8 +55,8 @@ func TestCut(t *testing.T) { cutsUnder(t, newFixture(t), mutate) }
 // large values the walker and the writers saved. Some cuts are given up halfway.
 func cutsUnder(t *testing.T, f *fixture, mutate func(tx *Txn, r *rng.Source, n int)) (walked, handed int64) {
 	const writers, rounds = 3, 12
-	f.gate.Leave()
-	defer f.gate.Enter()
+	f.gate.Unlock()
+	defer f.gate.Lock()
 	var stop atomic.Bool
 	var wg sync.WaitGroup
 	for w := range writers {
@@ -65,9 +65,9 @@ func cutsUnder(t *testing.T, f *fixture, mutate func(tx *Txn, r *rng.Source, n i
 		wg.Go(func() {
 			r := rng.New(uint64(w))
 			for n := 0; !stop.Load(); n++ {
-				g.Enter()
+				g.Lock()
 				mutate(tx, r, n)
-				g.Leave()
+				g.Unlock()
 			}
 		})
 	}
@@ -139,10 +139,10 @@ func (f *fixture) slotsToCut(round int) *hashslot.SlotSet {
 
 // cut makes a cut of some hash slots, or of all if slots is nil, and returns what there is at it.
 func (f *fixture) cut(slots *hashslot.SlotSet, walker, writer Saver) (content, *Cut) {
-	f.gate.Enter()
-	defer f.gate.Leave()
-	f.EnterAll()
-	defer f.Leave()
+	f.gate.Lock()
+	defer f.gate.Unlock()
+	f.LockAll()
+	defer f.Unlock()
 	want := newContent()
 	for db := range want {
 		f.Select(db)
@@ -167,8 +167,8 @@ func flushOrSwap(tx *Txn, r *rng.Source, odds uint64) bool {
 	if r.Uint64n(odds) != 0 {
 		return false
 	}
-	tx.EnterAll()
-	defer tx.Leave()
+	tx.LockAll()
+	defer tx.Unlock()
 	if r.Uint64n(2) == 0 {
 		tx.Global().Flush(int(r.Uint64n(4)), r.Uint64n(2) == 0)
 	} else {
@@ -184,8 +184,8 @@ func mutate(tx *Txn, r *rng.Source, n int) {
 	if flushOrSwap(tx, r, 3000) {
 		return
 	}
-	tx.Enter([]Key{k, o})
-	defer tx.Leave()
+	tx.Lock([]Key{k, o})
+	defer tx.Unlock()
 	switch r.Uint64n(8) {
 	case 0:
 		tx.Delete(k)
@@ -205,7 +205,7 @@ func mutate(tx *Txn, r *rng.Source, n int) {
 	case 3:
 		tx.SetExpiry(k, tx.Now()+100_000)
 	case 4:
-		if v, ok := tx.Lookup(k); ok {
+		if v, ok := tx.LookupWrite(k); ok {
 			tx.AddInt(k, v, int64(n))
 		}
 	default:

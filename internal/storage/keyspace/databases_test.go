@@ -17,9 +17,9 @@ func newBillions(t *testing.T) (*Keyspace, *Txn) {
 		t.Fatal(err)
 	}
 	g := ks.NewGate()
-	g.Enter()
+	g.Lock()
 	t.Cleanup(func() {
-		g.Leave()
+		g.Unlock()
 		if err := ks.Close(); err != nil {
 			t.Error(err)
 		}
@@ -36,15 +36,15 @@ func TestManyDatabases(t *testing.T) {
 		if tx.DB() != db {
 			t.Fatalf("database %d selected, not %d", tx.DB(), db)
 		}
-		tx.EnterOne(k.Hash)
+		tx.LockOne(k.Hash)
 		tx.Set(k, fmt.Appendf(nil, "%d", db), NoExpiry)
-		tx.Leave()
+		tx.Unlock()
 	}
 	value := func(db int) string {
 		tx.Select(db)
-		tx.EnterOne(k.Hash)
-		defer tx.Leave()
-		o, ok := tx.Read(k)
+		tx.LockOne(k.Hash)
+		defer tx.Unlock()
+		o, ok := tx.LookupRead(k)
 		if !ok {
 			return ""
 		}
@@ -55,7 +55,7 @@ func TestManyDatabases(t *testing.T) {
 			t.Errorf("database %d has %q", db, got)
 		}
 	}
-	tx.EnterAll()
+	tx.LockAll()
 	if err := tx.Global().Check(); err != nil {
 		t.Error(err)
 	}
@@ -76,18 +76,18 @@ func TestManyDatabases(t *testing.T) {
 	if n := tx.Database().Len(); n != 0 {
 		t.Errorf("a new database has %d keys", n)
 	}
-	tx.Leave()
+	tx.Unlock()
 	for db, want := range map[int]string{1_000_000: "", 2_000_000: "1000000", 1<<31 - 2: "", nearDatabases: fmt.Sprint(nearDatabases)} {
 		if got := value(db); got != want {
 			t.Errorf("database %d has %q, not %q", db, got, want)
 		}
 	}
-	tx.EnterAll()
+	tx.LockAll()
 	tx.Global().Flush(-1, false)
 	if n := ks.Used(); n != 0 {
 		t.Errorf("%d bytes are left", n)
 	}
-	tx.Leave()
+	tx.Unlock()
 }
 
 // TestFarWatch watches keys of databases whose slot is not their number.
@@ -105,8 +105,8 @@ func TestFarWatch(t *testing.T) {
 		{"others swapped", func() { tx.Global().Swap(nearDatabases, nearDatabases+1) }, false},
 		{"flushed", func() { tx.Global().Flush(500, false) }, true},
 	}
-	tx.EnterAll()
-	defer tx.Leave()
+	tx.LockAll()
+	defer tx.Unlock()
 	for _, s := range steps {
 		var w Watcher
 		tx.Select(500)
@@ -130,28 +130,28 @@ func TestNewDatabases(t *testing.T) {
 		all.Go(func() {
 			g := ks.NewGate()
 			defer ks.DropGate(g)
-			g.Enter()
-			defer g.Leave()
+			g.Lock()
+			defer g.Unlock()
 			tx := ks.NewTxn(g, nil)
 			for i := range each {
 				k := KeyOf(fmt.Appendf(nil, "%d", i))
-				ks.Touch(n, k.Hash)
+				ks.Prefetch(n, k.Hash)
 				tx.Select(1000 + i*(1+n))
-				tx.EnterOne(k.Hash)
+				tx.LockOne(k.Hash)
 				tx.Set(k, []byte("v"), NoExpiry)
-				tx.Leave()
+				tx.Unlock()
 				if i%32 == 0 {
-					tx.EnterAll()
-					tx.Leave()
+					tx.LockAll()
+					tx.Unlock()
 				}
 			}
 		})
 	}
-	tx.gate.Leave()
+	tx.gate.Unlock()
 	all.Wait()
-	tx.gate.Enter()
-	tx.EnterAll()
-	defer tx.Leave()
+	tx.gate.Lock()
+	tx.LockAll()
+	defer tx.Unlock()
 	keys, want := 0, map[int]bool{}
 	for n := range 3 {
 		for i := range each {

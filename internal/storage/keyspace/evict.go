@@ -74,8 +74,8 @@ func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
 // take evicts candidate c if it is still there.
 func (e *Evictor) take(t *Txn, p Policy, c candidate) int64 {
 	t.db = c.db
-	t.EnterOne(c.hash)
-	defer t.Leave()
+	t.LockOne(c.hash)
+	defer t.Unlock()
 	k := Key{c.key, c.hash}
 	var l loc
 	if Hidden(t, k.B) || !t.find(k, &l) || p.volatile() && !l.object().Rec.HasExpiry() {
@@ -144,8 +144,8 @@ func (e *Evictor) pickShard(ks *Keyspace) int {
 // sampleShard offers some keys of one shard to the pool and returns how many.
 func (e *Evictor) sampleShard(t *Txn, p Policy, shard, want int) (got int) {
 	sh := t.ks.shards[shard]
-	t.enterShard(sh)
-	defer t.Leave()
+	t.lockShard(sh)
+	defer t.Unlock()
 	d := sh.tables[t.db].d.Pick(e.random, p.volatile(), sh.partitionsOf(t.ks, t.ks.hidden, false))
 	if d == nil {
 		return 0

@@ -55,7 +55,7 @@ func (s *Sweeper) Sweep(t *Txn, more func() bool) (done bool) {
 // if nothing does. t has entered the shard of k.
 func Due(t *Txn, k Key) (ms int64, ok bool) {
 	ms = math.MaxInt64
-	o, found := t.Stored(k)
+	o, found := t.LookupRaw(k)
 	if found && o.Rec.HasExpiry() {
 		ms = o.Rec.Expiry()
 	}
@@ -87,8 +87,8 @@ func (s *Sweeper) advance(ks *Keyspace) {
 // whether that was the last one of its table.
 func (s *Sweeper) segment(t *Txn) (last bool) {
 	sh := t.ks.shards[s.shard]
-	t.enterShard(sh)
-	defer t.Leave()
+	t.lockShard(sh)
+	defer t.Unlock()
 	d := &sh.tables[s.db].d
 	s.volatile = s.volatile || d.Expires()+d.Timed() > 0
 	due := func(rec dict.Rec) int64 {

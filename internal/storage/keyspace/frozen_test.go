@@ -37,8 +37,8 @@ func mutateLarge(tx *Txn, r *rng.Source, n int) {
 	if flushOrSwap(tx, r, 20000) {
 		return
 	}
-	tx.Enter([]Key{k, o})
-	defer tx.Leave()
+	tx.Lock([]Key{k, o})
+	defer tx.Unlock()
 	switch op := r.Uint64n(1000); {
 	case !tx.Exists(k):
 		storeLarge(tx, r, k)
@@ -116,7 +116,7 @@ func TestHandOversAmongLargeValues(t *testing.T) {
 	for _, apart := range []bool{false, true} {
 		f := newFixture(t)
 		r := rng.New(5)
-		f.EnterAll()
+		f.LockAll()
 		for i := range values {
 			k := KeyOf(fmt.Appendf(nil, "large:%d", i))
 			s := set.New(f.Heap(k), value.KindSet)
@@ -133,8 +133,8 @@ func TestHandOversAmongLargeValues(t *testing.T) {
 		for i := range values {
 			f.Mutate(KeyOf(fmt.Appendf(nil, "large:%d", i))) // is to be saved first now
 		}
-		f.Leave()
-		f.gate.Leave()
+		f.Unlock()
+		f.gate.Unlock()
 		next, most := 0, 0
 		got := &rawReader{t: t, apart: apart, values: newContent()}
 		err := c.Walk(func(p []byte) error {
@@ -149,7 +149,7 @@ func TestHandOversAmongLargeValues(t *testing.T) {
 			}
 			return nil
 		})
-		f.gate.Enter()
+		f.gate.Lock()
 		if err != nil || len(got.values[0]) != values+strings {
 			t.Fatalf("%d of %d keys were saved: %v", len(got.values[0]), values+strings, err)
 		}
@@ -166,11 +166,11 @@ func TestHandOversAmongLargeValues(t *testing.T) {
 // overwrite changes string i.
 func overwrite(f *fixture, i int) {
 	k := KeyOf(fmt.Append(nil, i))
-	f.gate.Enter()
-	f.EnterOne(k.Hash)
+	f.gate.Lock()
+	f.LockOne(k.Hash)
 	f.Set(k, []byte("new"), NoExpiry)
-	f.Leave()
-	f.gate.Leave()
+	f.Unlock()
+	f.gate.Unlock()
 }
 
 // waiting is how many bytes writers have handed over that nobody has collected.
@@ -192,7 +192,7 @@ func TestLargeValueLeavesEarly(t *testing.T) {
 	}
 	f := newFixture(t)
 	k := KeyOf([]byte("large"))
-	f.EnterAll()
+	f.LockAll()
 	s := set.New(f.Heap(k), value.KindSet)
 	for i := range 3000 {
 		s.Add(&testLimits, set.Text(fmt.Append(nil, i)))
@@ -201,8 +201,8 @@ func TestLargeValueLeavesEarly(t *testing.T) {
 	saver := &rawSaver{}
 	c := f.Global().StartCut(saver, saver)
 	f.Mutate(k) // is to be saved first now
-	f.Leave()
-	f.gate.Leave()
+	f.Unlock()
+	f.gate.Unlock()
 
 	large := c.frozen[0]
 	sh := c.enterHome(large)
@@ -221,5 +221,5 @@ func TestLargeValueLeavesEarly(t *testing.T) {
 	c.leaveHome(sh)
 	other.Wait()
 	testkit.NoError(t, c.Walk(func([]byte) error { return nil }))
-	f.gate.Enter()
+	f.gate.Lock()
 }

@@ -14,11 +14,11 @@ type Gate struct {
 	_  [56]byte // a cache line of its own
 }
 
-// Enter holds the gate. Between Enter and Leave its owner may open Txns.
-func (g *Gate) Enter() { g.mu.Lock() }
+// Lock holds the gate. Between Enter and Leave its owner may open Txns.
+func (g *Gate) Lock() { g.mu.Lock() }
 
-// Leave lets global Txns pass.
-func (g *Gate) Leave() { g.mu.Unlock() }
+// Unlock lets global Txns pass.
+func (g *Gate) Unlock() { g.mu.Unlock() }
 
 type gates struct {
 	mu   sync.Mutex // held while gates are added or all are taken, so that two global Txns take them in turn
@@ -54,14 +54,14 @@ func (ks *Keyspace) DropGate(g *Gate) {
 // Exclude takes all gates for the holder of own, but enters no shard. Until Readmit, only Txns
 // of that gate run, and several may do so at once. Others may run before Exclude returns.
 func (ks *Keyspace) Exclude(own *Gate) {
-	own.Leave()
+	own.Unlock()
 	ks.gates.takeAll()
 }
 
 // Readmit ends Exclude. Others may run before the caller holds own again.
 func (ks *Keyspace) Readmit(own *Gate) {
 	ks.gates.giveAll()
-	own.Enter()
+	own.Lock()
 }
 
 func (gs *gates) remove(g *Gate) {

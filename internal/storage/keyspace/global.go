@@ -21,7 +21,7 @@ func (t *Txn) Global() Global {
 // keys there were. If async, the memory is freed later, a little at a time, by
 // a worker of the keyspace.
 func (g Global) Flush(db int, async bool) (removed int) {
-	if f := g.t.ks.follower; f != nil {
+	if f := g.t.ks.indexer; f != nil {
 		f.Flushed(g, db)
 	}
 	for i := range g.t.ks.dbs {
@@ -57,7 +57,7 @@ func (g Global) Swap(a, b int) {
 	if a == b {
 		return
 	}
-	if f := g.t.ks.follower; f != nil {
+	if f := g.t.ks.indexer; f != nil {
 		CatchUp(g.t)
 		f.Swapped(g, a, b)
 	}

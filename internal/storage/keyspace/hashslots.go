@@ -34,7 +34,7 @@ func Hidden(t *Txn, key []byte) bool {
 func (hs HashSlots) Hidden(slot int) bool { return hs.t.ks.hidden != nil && hs.t.ks.hidden.Has(slot) }
 
 // Enter enters the shard that holds a slot in all databases.
-func (hs HashSlots) Enter(slot int) { hs.t.EnterOne(uint64(slot)) }
+func (hs HashSlots) Enter(slot int) { hs.t.LockOne(uint64(slot)) }
 
 // Hide makes these slots the hidden ones. The Txn has entered all shards.
 func (hs HashSlots) Hide(slots hashslot.SlotSet) {
@@ -81,7 +81,7 @@ func (hs HashSlots) Scan(slot int, cursor uint64, count int, visit func(o value.
 		var refs []offheap.Ref
 		refs, pos = d.Scan(sh.heap, pos, room[:0])
 		for _, r := range refs {
-			dict.TouchRef(sh.heap, r)
+			dict.PrefetchRef(sh.heap, r)
 		}
 		for _, r := range refs {
 			visit(sh.object(r))

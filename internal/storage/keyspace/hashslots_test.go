@@ -19,8 +19,8 @@ func TestSlotCuts(t *testing.T) {
 }
 
 func (f *fixture) setMany(format string, n int, expiry int64) {
-	f.EnterAll()
-	defer f.Leave()
+	f.LockAll()
+	defer f.Unlock()
 	for i := range n {
 		f.Set(KeyOf(fmt.Appendf(nil, format, i)), []byte("sixteen bytes..."), expiry)
 	}
@@ -45,8 +45,8 @@ func TestOneHugeSlot(t *testing.T) {
 	if ratio := float64(f.ks.Used()) / float64(plain.ks.Used()); ratio > 1.1 {
 		t.Errorf("one slot takes %.2f times the memory", ratio)
 	}
-	f.EnterAll()
-	defer f.Leave()
+	f.LockAll()
+	defer f.Unlock()
 	scanned, erased := 0, 0
 	f.eachRaw(func(value.Object) { scanned++ })
 	var e Eraser
@@ -68,8 +68,8 @@ func TestEvictionIsFairToSmallSlots(t *testing.T) {
 	for range 1000 {
 		e.Evict(f.Txn, nil)
 	}
-	f.EnterAll()
-	defer f.Leave()
+	f.LockAll()
+	defer f.Unlock()
 	if others := f.Database().Len() - HashSlotsOf(f.Txn).Len(hashslot.Slot([]byte("t"))); others < 140 {
 		t.Errorf("only %d of the 200 keys in small slots are left", others)
 	}
@@ -79,8 +79,8 @@ func TestHiddenSlots(t *testing.T) {
 	f, slot := openFixture(t, true), hashslot.Slot([]byte("t"))
 	expect := func(hide hashslot.SlotSet, visible, inSlot int) {
 		t.Helper()
-		f.EnterAll()
-		defer f.Leave()
+		f.LockAll()
+		defer f.Unlock()
 		HashSlotsOf(f.Txn).Hide(hide)
 		db, scanned, listed := f.Database(), 0, 0
 		f.eachRaw(func(value.Object) { scanned++ })

@@ -29,7 +29,7 @@ func (j *journal) note(t *Txn, k Key) {
 	if j.endsWith(t.db, k) {
 		return
 	}
-	if t.db != stagedSlot && t.ks.follower.Follows(t.DB(), k.B) {
+	if t.db != stagedSlot && t.ks.indexer.Covers(t.DB(), k.B) {
 		j.names = append(j.names, k.B...)
 		j.entries = append(j.entries, journalEntry{k.Hash, len(k.B), t.db})
 	}
@@ -43,7 +43,7 @@ func CatchUp(t *Txn) {
 	}
 	used := t.Used // the follower's reads are not the command's
 	t.Used = nil
-	t.ks.follower.Changed(Changes{t})
+	t.ks.indexer.Changed(Changes{t})
 	t.Used, j.entries, j.names = used, j.entries[:0], j.names[:0]
 	after := j.after
 	j.after = nil

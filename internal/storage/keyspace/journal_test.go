@@ -13,13 +13,13 @@ type recorder struct {
 	heard []string
 }
 
-func (*recorder) Follows(_ int, key []byte) bool { return bytes.HasPrefix(key, []byte("doc")) }
-func (*recorder) Flushed(Global, int)            {}
-func (*recorder) Swapped(Global, int, int)       {}
+func (*recorder) Covers(_ int, key []byte) bool { return bytes.HasPrefix(key, []byte("doc")) }
+func (*recorder) Flushed(Global, int)           {}
+func (*recorder) Swapped(Global, int, int)      {}
 
 func (r *recorder) Changed(changes Changes) {
 	for db, k := range changes.Keys {
-		if _, found := changes.Stored(db, k); !found {
+		if _, found := changes.LookupRaw(db, k); !found {
 			r.t.Errorf("the journal's key %q does not lead to its value", k.B)
 		}
 		r.heard = append(r.heard, fmt.Sprintf("%d %s", db, k.B))
@@ -30,9 +30,9 @@ func (r *recorder) Changed(changes Changes) {
 func followed(t *testing.T) (*fixture, *recorder) {
 	f := newFixture(t)
 	r := &recorder{t: t}
-	f.EnterAll()
-	f.Global().Follow(r)
-	f.Leave()
+	f.LockAll()
+	f.Global().SetIndexer(r)
+	f.Unlock()
 	return f, r
 }
 
@@ -44,7 +44,7 @@ func (f *fixture) write(db int, name string) {
 // The names lie end to end in one array, so a wrong length would garble all that follow.
 func TestJournalKeepsNamesApart(t *testing.T) {
 	f, r := followed(t)
-	f.EnterAll()
+	f.LockAll()
 	f.write(0, "doc")
 	f.write(0, "doc") // a repetition is left out
 	f.write(1, "doc")
@@ -52,7 +52,7 @@ func TestJournalKeepsNamesApart(t *testing.T) {
 	f.write(1, "doc:doc:1")
 	f.write(1, "doc:1") // the end of the name before it
 	f.write(1, "doc")
-	f.Leave()
+	f.Unlock()
 
 	want := []string{"0 doc", "1 doc", "1 doc:doc:1", "1 doc:1", "1 doc"}
 	if !slices.Equal(r.heard, want) {
@@ -76,13 +76,13 @@ func TestJournalReleasesLargeArrays(t *testing.T) {
 func TestAfterCatchUpWaitsForTheFollower(t *testing.T) {
 	f, r := followed(t)
 	call := func(name string) { AfterCatchUp(f.Txn, func() { r.heard = append(r.heard, name) }) }
-	f.EnterAll()
+	f.LockAll()
 	call("at once")
 	f.write(0, "doc:1")
 	call("later")
 	CatchUp(f.Txn)
 	f.write(0, "doc:2")
-	f.Leave()
+	f.Unlock()
 
 	want := []string{"at once", "0 doc:1", "later", "0 doc:2"}
 	if !slices.Equal(r.heard, want) {

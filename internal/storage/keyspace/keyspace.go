@@ -58,7 +58,7 @@ type Keyspace struct {
 	cut        atomic.Pointer[Cut]
 	epoch      atomic.Uint32 // its lowest bit is the epoch bit of records that the current cut needs no more
 	trash      trash
-	follower   Follower    // changes with all shards entered
+	indexer    Indexer     // changes with all shards entered
 	keepDead   atomic.Bool // expired keys are hidden, not deleted (a replica, or writes are paused)
 
 	slotted bool

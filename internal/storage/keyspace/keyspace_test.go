@@ -32,27 +32,27 @@ func openFixture(t testing.TB, slotted bool) *fixture {
 	}
 	g := ks.NewGate()
 	f := &fixture{t: t, ks: ks, gate: g, clock: c, Txn: ks.NewTxn(g, nil)}
-	g.Enter()
+	g.Lock()
 	t.Cleanup(func() {
 		if t.Failed() {
 			return // maybe with shards entered
 		}
-		f.EnterAll()
+		f.LockAll()
 		if err := f.Global().Check(); err != nil {
 			t.Error(err)
 		}
 		f.Global().Flush(-1, false)
-		f.Leave()
-		g.Leave()
+		f.Unlock()
+		g.Unlock()
 		for ks.PendingFrees() > 0 {
 			runtime.Gosched()
 		}
-		g.Enter()
-		f.EnterAll()
+		g.Lock()
+		f.LockAll()
 		if n := ks.Used(); n != 0 {
 			t.Errorf("%d bytes are left", n)
 		}
-		f.Leave()
+		f.Unlock()
 		if err := ks.Close(); err != nil {
 			t.Error(err)
 		}
@@ -61,7 +61,7 @@ func openFixture(t testing.TB, slotted bool) *fixture {
 }
 
 func (f *fixture) get(k Key) (string, bool) {
-	o, ok := f.Read(k)
+	o, ok := f.LookupRead(k)
 	if !ok {
 		return "", false
 	}
@@ -108,7 +108,7 @@ func testModel(t *testing.T, f *fixture) {
 		name := fmt.Sprintf("key:%d", r.Uint64n(800))
 		k := KeyOf([]byte(name))
 		other := KeyOf(fmt.Appendf(nil, "key:%d", r.Uint64n(800)))
-		f.Enter([]Key{k, other})
+		f.Lock([]Key{k, other})
 		if e, ok := m[name]; ok && e.expiry >= 0 && e.expiry < f.Now() {
 			delete(m, name)
 		}
@@ -186,9 +186,9 @@ func testModel(t *testing.T, f *fixture) {
 		if got, ok := f.get(k); ok != has || got != e.value {
 			t.Fatalf("seed %d step %d: %s is %.40q %v, want %.40q %v", seed, step, name, got, ok, e.value, has)
 		}
-		f.Leave()
+		f.Unlock()
 	}
-	f.EnterAll()
+	f.LockAll()
 	if err := f.Global().Check(); err != nil {
 		t.Fatal(err)
 	}
@@ -214,19 +214,19 @@ func testModel(t *testing.T, f *fixture) {
 			t.Fatalf("database %d holds %d keys, want %d", db, n, len(want[db]))
 		}
 	}
-	f.Leave()
+	f.Unlock()
 }
 
 func TestScanVisitsAll(t *testing.T) {
 	f := newFixture(t)
 	for i := range 5000 {
 		k := KeyOf(fmt.Appendf(nil, "%d", i))
-		f.EnterOne(k.Hash)
+		f.LockOne(k.Hash)
 		f.Set(k, []byte("v"), NoExpiry)
-		f.Leave()
+		f.Unlock()
 	}
-	f.EnterAll()
-	defer f.Leave()
+	f.LockAll()
+	defer f.Unlock()
 	seen := map[string]int{}
 	calls := 0
 	for c := uint64(0); calls == 0 || c != 0; calls++ {
@@ -245,9 +245,9 @@ func TestSweep(t *testing.T) {
 	for i := range 20000 {
 		k := KeyOf(fmt.Appendf(nil, "%d", i))
 		f.Select(i % 3)
-		f.EnterOne(k.Hash)
+		f.LockOne(k.Hash)
 		f.Set(k, []byte("v"), f.Now()+int64(i))
-		f.Leave()
+		f.Unlock()
 	}
 	f.advance(10 * time.Second)
 	var s Sweeper
@@ -255,8 +255,8 @@ func TestSweep(t *testing.T) {
 		for !s.Sweep(f.Txn, func() bool { return true }) {
 		}
 	}
-	f.EnterAll()
-	defer f.Leave()
+	f.LockAll()
+	defer f.Unlock()
 	left := 0
 	for db := range 4 {
 		f.Select(db)
@@ -270,8 +270,8 @@ func TestSweep(t *testing.T) {
 func TestWatch(t *testing.T) {
 	f := newFixture(t)
 	a, b := KeyOf([]byte("a")), KeyOf([]byte("b"))
-	f.Enter([]Key{a, b})
-	defer f.Leave()
+	f.Lock([]Key{a, b})
+	defer f.Unlock()
 	f.Set(a, []byte("1"), f.Now()+10)
 	steps := []struct {
 		name string
@@ -294,8 +294,8 @@ func TestWatch(t *testing.T) {
 		}
 		w.Unwatch(f.Txn)
 	}
-	f.Leave()
-	f.EnterAll()
+	f.Unlock()
+	f.LockAll()
 	if n := f.Global().WatchedKeys(); n != 0 {
 		t.Errorf("%d keys are still watched", n)
 	}
@@ -312,9 +312,9 @@ func TestEvict(t *testing.T) {
 			if i%2 == 0 {
 				x = f.Now() + 1_000_000_000 - int64(i)*1000
 			}
-			f.EnterOne(k.Hash)
+			f.LockOne(k.Hash)
 			f.Set(k, []byte("v"), x)
-			f.Leave()
+			f.Unlock()
 			if i%100 == 0 {
 				f.advance(time.Second)
 			}
@@ -325,7 +325,7 @@ func TestEvict(t *testing.T) {
 				t.Fatalf("policy %d: nothing to evict", p)
 			}
 		}
-		f.EnterAll()
+		f.LockAll()
 		old, volatile := 0, f.Database().Volatile()
 		f.Database().Each(func(o value.Object) {
 			if i, _ := strconv.Atoi(string(o.Rec.Key())); i < 500 {
@@ -338,7 +338,7 @@ func TestEvict(t *testing.T) {
 		if (p == AllKeysLRU && old > 150) || (p == VolatileTTL && old < 240) {
 			t.Errorf("policy %d: %d of the 500 oldest are left", p, old)
 		}
-		f.Leave()
+		f.Unlock()
 	}
 }
 
@@ -357,7 +357,7 @@ func TestWatchOverSwap(t *testing.T) {
 		k := KeyOf([]byte("k"))
 		f.ks.KeepExpired(true)
 		var w Watcher
-		f.EnterAll()
+		f.LockAll()
 		for db, what := range []int{c.before, c.after} {
 			f.Select(db)
 			switch what {
@@ -374,6 +374,6 @@ func TestWatchOverSwap(t *testing.T) {
 			t.Errorf("%d becomes %d: changed %v, want %v", c.before, c.after, got, c.changed)
 		}
 		w.Unwatch(f.Txn)
-		f.Leave()
+		f.Unlock()
 	}
 }

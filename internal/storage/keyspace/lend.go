@@ -13,10 +13,10 @@ type parked struct {
 // Lend lets the owners of these gates, including t's own, proceed until Retake,
 // although t still has all shards entered. They may use shards, even all of them
 // through Visit. They must not read or change data, because t's work is unfinished.
-// Workers with other gates, and callers of EnterAll, keep waiting. Meanwhile t may be
+// Workers with other gates, and callers of LockAll, keep waiting. Meanwhile t may be
 // used as if it had entered nothing.
 func (t *Txn) Lend(gates []*Gate) {
-	invariant.Assert(t.all && !t.guest, "lending gates that are not taken")
+	invariant.Assert(t.all && !t.borrowed, "lending gates that are not taken")
 	CatchUp(t)
 	t.dropAll()
 	t.parked = parked{lends: true, noTouch: t.NoTouch, seeExpired: t.SeeExpired, dirty: t.Dirty, db: t.db,

@@ -9,25 +9,25 @@ import (
 
 // locks are the shards that a Txn has entered. They know nothing of keys but their hashes.
 type locks struct {
-	ks    *Keyspace
-	gate  *Gate // the owner's
-	open  bool  // between an Enter and its Leave
-	all   bool
-	guest bool                   // all, as Guest says
-	one   int                    // the only shard entered, or -1
-	set   [MaxShards / 64]uint64 // the shards entered, if there are several
+	ks       *Keyspace
+	gate     *Gate // the owner's
+	open     bool  // between an Enter and its Leave
+	all      bool
+	borrowed bool                   // all, as Guest says
+	one      int                    // the only shard entered, or -1
+	set      [MaxShards / 64]uint64 // the shards entered, if there are several
 }
 
-// EnterOne enters the shard of the key with the given hash. The owner holds its gate.
-func (l *locks) EnterOne(hash uint64) {
+// LockOne enters the shard of the key with the given hash. The owner holds its gate.
+func (l *locks) LockOne(hash uint64) {
 	i, sh := l.ks.shardOf(hash)
 	sh.mu.Lock()
 	l.one, l.open = i, true
 	sh.hold(l)
 }
 
-// TryEnterOne is like EnterOne, but returns false if the shard is locked.
-func (l *locks) TryEnterOne(hash uint64) bool {
+// TryLockOne is like LockOne, but returns false if the shard is locked.
+func (l *locks) TryLockOne(hash uint64) bool {
 	i, sh := l.ks.shardOf(hash)
 	if !sh.mu.TryLock() {
 		return false
@@ -37,18 +37,18 @@ func (l *locks) TryEnterOne(hash uint64) bool {
 	return true
 }
 
-// enterShard is EnterOne for who goes from shard to shard; that one has it written
+// lockShard is LockOne for who goes from shard to shard; that one has it written
 // out, as it is on the way of nearly every command.
-func (l *locks) enterShard(sh *shard) {
+func (l *locks) lockShard(sh *shard) {
 	sh.mu.Lock()
 	l.one, l.open = sh.index, true
 	sh.hold(l)
 }
 
-// Enter enters the shards of all keys. The owner holds its gate.
-func (l *locks) Enter(keys []Key) {
+// Lock enters the shards of all keys. The owner holds its gate.
+func (l *locks) Lock(keys []Key) {
 	if len(keys) == 1 {
-		l.EnterOne(keys[0].Hash)
+		l.LockOne(keys[0].Hash)
 		return
 	}
 	for _, k := range keys {
@@ -65,26 +65,26 @@ func (l *locks) Enter(keys []Key) {
 	l.open = true
 }
 
-// EnterAll enters every shard. The owner holds its gate; others may run between
+// LockAll enters every shard. The owner holds its gate; others may run between
 // the call and its effect, so nothing seen before in the same batch still holds.
-func (l *locks) EnterAll() {
-	l.gate.Leave()
+func (l *locks) LockAll() {
+	l.gate.Unlock()
 	l.ks.gates.takeAll()
-	l.entered()
+	l.lockedAll()
 }
 
-// Visit is EnterAll that does not wait for a Txn that has lent gates, l's own among
+// LockAllOrBorrow is LockAll that does not wait for a Txn that has lent gates, l's own among
 // them: then Guest is true, and what is said at Lend holds.
-func (l *locks) Visit() {
-	l.gate.Leave()
-	l.guest = l.ks.gates.visit(l.gate)
-	l.entered()
+func (l *locks) LockAllOrBorrow() {
+	l.gate.Unlock()
+	l.borrowed = l.ks.gates.visit(l.gate)
+	l.lockedAll()
 }
 
-// Guest reports whether l has entered all shards in the midst of another Txn.
-func (l *locks) Guest() bool { return l.guest }
+// Borrowed reports whether l has entered all shards in the midst of another Txn.
+func (l *locks) Borrowed() bool { return l.borrowed }
 
-func (l *locks) entered() {
+func (l *locks) lockedAll() {
 	l.ks.settle()
 	l.all, l.open = true, true
 	l.holdAll()
@@ -95,13 +95,13 @@ func (l *locks) entered() {
 // holds its gate and has no shard entered.
 func (l *locks) Outside(f func()) {
 	invariant.Assert(!l.open, "a transaction is open")
-	l.gate.Leave()
-	defer l.gate.Enter()
+	l.gate.Unlock()
+	defer l.gate.Lock()
 	f()
 }
 
-// Entered reports whether t is between an Enter and its Leave.
-func Entered(t *Txn) bool { return t.open }
+// Locked reports whether t is between an Enter and its Leave.
+func Locked(t *Txn) bool { return t.open }
 
 // All reports whether l has entered every shard.
 func (l *locks) All() bool { return l.all }
@@ -116,8 +116,8 @@ func (l *locks) holds(hash uint64) bool {
 	return l.all || i == l.one || l.set[i/64]>>(i%64)&1 != 0
 }
 
-// Leave leaves the shards that t has entered.
-func (t *Txn) Leave() {
+// Unlock leaves the shards that t has entered.
+func (t *Txn) Unlock() {
 	if len(t.journal.entries) > 0 {
 		CatchUp(t)
 	}
@@ -131,13 +131,13 @@ func (t *Txn) Leave() {
 	case l.all:
 		l.dropAll()
 		l.all = false
-		if l.guest {
-			l.guest = false
+		if l.borrowed {
+			l.borrowed = false
 			l.ks.gates.giveLent()
 		} else {
 			l.ks.gates.giveAll()
 		}
-		l.gate.Enter()
+		l.gate.Lock()
 	default:
 		for w, word := range l.set {
 			for ; word != 0; word &= word - 1 {
@@ -155,8 +155,8 @@ func (t *Txn) Leave() {
 // its gate and has no shard entered.
 func (t *Txn) settleSlots() {
 	if int(t.ks.slots.count.Load()) != t.ks.dbs {
-		t.Visit()
-		t.Leave()
+		t.LockAllOrBorrow()
+		t.Unlock()
 	}
 }
 

@@ -10,8 +10,8 @@ func (c *flushCounter) Flushed(*Txn)          { *c++ }
 
 func TestStagingShowsOnlyAtReplace(t *testing.T) {
 	f := newFixture(t)
-	f.EnterAll()
-	defer f.Leave()
+	f.LockAll()
+	defer f.Unlock()
 	k := KeyOf([]byte("k"))
 	f.Set(KeyOf([]byte("old")), []byte("v"), NoExpiry)
 	var watcher Watcher

@@ -102,7 +102,7 @@ func (t *Txn) put(l *loc, k Key, found bool, s dict.Shape) []byte {
 // filled follows put, once the record of k holds its value.
 func (l *loc) filled(t *Txn, k Key, kind dict.Kind) {
 	if value.HasTags(kind) {
-		o, _ := t.Stored(k)
+		o, _ := t.LookupRaw(k)
 		l.tb.tag(t.ks, o)
 	}
 }
@@ -261,13 +261,13 @@ func (t *Txn) SetBlock(k Key, r offheap.Ref, n int, expiry int64) (added bool) {
 func (t *Txn) Reserve(n int) {
 	each := n / len(t.ks.shards) * 4 / 5 // what a few segments lack they grow by
 	for _, sh := range t.ks.shards {
-		t.enterShard(sh)
+		t.lockShard(sh)
 		if t.db < len(sh.tables) {
 			sh.tables[t.db].d.Reserve(sh.heap, each)
 		} else if t.db == stagedSlot {
 			t.staged[sh.index].d.Reserve(sh.heap, each)
 		}
-		t.Leave()
+		t.Unlock()
 	}
 }
 

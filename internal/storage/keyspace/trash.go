@@ -115,11 +115,11 @@ func (tr *trash) run() {
 func (tr *trash) free(d discarded) {
 	pos, stop := uint64(0), false
 	for done := false; !done && !stop; {
-		tr.gate.Enter()
+		tr.gate.Lock()
 		for began := clock.Real.Mono(); !done && clock.Real.Mono()-began < trashTurn; {
 			pos, done = tr.slice(&d, pos)
 		}
-		tr.gate.Leave()
+		tr.gate.Unlock()
 		tr.pacer.Yield()
 		tr.mu.Lock()
 		stop = tr.stop

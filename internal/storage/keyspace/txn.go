@@ -197,9 +197,9 @@ func (t *Txn) vanish(l *loc, k Key, why Reason) {
 // middle of deleting a key that has expired. If not, its command can still be abandoned.
 func Changing(t *Txn) bool { return t.Dirty > 0 || t.vanishes }
 
-// Read looks k up as a reading command does: it counts a hit or a miss and
+// LookupRead looks k up as a reading command does: it counts a hit or a miss and
 // notes the access.
-func (t *Txn) Read(k Key) (o value.Object, ok bool) {
+func (t *Txn) LookupRead(k Key) (o value.Object, ok bool) {
 	var l loc
 	if !t.find(k, &l) {
 		t.Stats.Misses++
@@ -213,8 +213,8 @@ func (t *Txn) Read(k Key) (o value.Object, ok bool) {
 	return o, true
 }
 
-// Peek looks k up without noting the access; it counts a hit or a miss.
-func (t *Txn) Peek(k Key) (o value.Object, ok bool) {
+// LookupNoTouch looks k up without noting the access; it counts a hit or a miss.
+func (t *Txn) LookupNoTouch(k Key) (o value.Object, ok bool) {
 	var l loc
 	if !t.find(k, &l) {
 		t.Stats.Misses++
@@ -224,9 +224,9 @@ func (t *Txn) Peek(k Key) (o value.Object, ok bool) {
 	return l.object(), true
 }
 
-// Stored looks k up without noting the access and without counting. It finds
+// LookupRaw looks k up without noting the access and without counting. It finds
 // also a key that has expired and is not deleted yet.
-func (t *Txn) Stored(k Key) (o value.Object, ok bool) {
+func (t *Txn) LookupRaw(k Key) (o value.Object, ok bool) {
 	var pos dict.Pos
 	sh, tb := t.home(k)
 	if !tb.d.For(k.Hash).Find(sh.heap, k.Hash, k.B, &pos) {
@@ -235,9 +235,9 @@ func (t *Txn) Stored(k Key) (o value.Object, ok bool) {
 	return sh.object(pos.Ref()), true
 }
 
-// Lookup looks k up as a writing command does: it notes the access and counts
+// LookupWrite looks k up as a writing command does: it notes the access and counts
 // nothing.
-func (t *Txn) Lookup(k Key) (o value.Object, ok bool) {
+func (t *Txn) LookupWrite(k Key) (o value.Object, ok bool) {
 	var l loc
 	if !t.find(k, &l) {
 		return o, false

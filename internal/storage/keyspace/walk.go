@@ -98,11 +98,11 @@ func (c *Cut) step(at *walkPosition, put func(p []byte)) (more bool) {
 // saved meanwhile in that shard.
 func (c *Cut) slice(db, i int, tb *table, pos uint64, own []byte) (_ []byte, next uint64) {
 	sh := c.ks.shards[i]
-	c.gate.Enter()
+	c.gate.Lock()
 	sh.mu.Lock()
 	defer func() {
 		sh.mu.Unlock()
-		c.gate.Leave()
+		c.gate.Unlock()
 	}()
 	want := sh.partitionsOf(c.ks, c.only, true)
 	scan := func(h *offheap.Heap, pos uint64, dst []offheap.Ref) ([]offheap.Ref, uint64) {
@@ -205,11 +205,11 @@ func (c *Cut) due() bool {
 // unless the walker's bytes need not be contiguous.
 func (c *Cut) collectAll(put func([]byte)) {
 	for i, sh := range c.ks.shards {
-		c.gate.Enter()
+		c.gate.Lock()
 		sh.mu.Lock()
 		c.collect(i)
 		sh.mu.Unlock()
-		c.gate.Leave()
+		c.gate.Unlock()
 		c.emitTaken(put)
 	}
 }
@@ -232,7 +232,7 @@ func (c *Cut) finish(put func([]byte)) {
 		}
 	}
 	c.ks.gates.remove(c.gate)
-	c.gate.Leave()
+	c.gate.Unlock()
 	c.ks.gates.giveAll()
 	c.emitTaken(put)
 	c.tables, c.handed, c.frozen, c.taken, c.spare = nil, nil, nil, nil, nil
@@ -349,7 +349,7 @@ func (c *Cut) freeDeserted(f *frozen) {
 // enterHome enters the shard in which f lives.
 func (c *Cut) enterHome(f *frozen) *shard {
 	for {
-		c.gate.Enter()
+		c.gate.Lock()
 		sh := f.home.Load()
 		sh.mu.Lock()
 		if f.home.Load() == sh {
@@ -361,7 +361,7 @@ func (c *Cut) enterHome(f *frozen) *shard {
 
 func (c *Cut) leaveHome(sh *shard) {
 	sh.mu.Unlock()
-	c.gate.Leave()
+	c.gate.Unlock()
 }
 
 // elements saves some elements of f from pos on.

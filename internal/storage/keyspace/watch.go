@@ -134,6 +134,6 @@ func (w *Watcher) Unwatch(t *Txn) {
 
 // pastExpiry reports whether k is still stored although it has expired.
 func pastExpiry(t *Txn, k Key) bool {
-	o, ok := t.Stored(k)
+	o, ok := t.LookupRaw(k)
 	return ok && o.Rec.HasExpiry() && o.Rec.Expiry() < t.now
 }

@@ -11,8 +11,8 @@ import (
 func TestWatchers(t *testing.T) {
 	f := newFixture(t)
 	r := rng.New(1)
-	f.EnterAll()
-	defer f.Leave()
+	f.LockAll()
+	defer f.Unlock()
 	keys := make([]Key, 24)
 	for i := range keys {
 		keys[i] = KeyOf(fmt.Appendf(nil, "key %d", i))
@@ -62,8 +62,8 @@ func TestWatchers(t *testing.T) {
 func TestWatchMany(t *testing.T) {
 	const many = 300_000
 	f := newFixture(t)
-	f.EnterAll()
-	defer f.Leave()
+	f.LockAll()
+	defer f.Unlock()
 	var w Watcher
 	for i := range many {
 		w.Watch(f.Txn, KeyOf(fmt.Appendf(nil, "%d", i)))
@@ -93,33 +93,33 @@ func TestWatchElsewhere(t *testing.T) {
 			break
 		}
 	}
-	f.EnterOne(gone.Hash)
+	f.LockOne(gone.Hash)
 	f.Set(gone, []byte("v"), f.Now()-1)
 	var w Watcher
 	w.Watch(f.Txn, gone)
-	f.Leave()
+	f.Unlock()
 
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		g := f.ks.NewGate()
-		g.Enter()
-		defer g.Leave()
+		g.Lock()
+		defer g.Unlock()
 		tx := f.ks.NewTxn(g, nil)
-		tx.EnterOne(gone.Hash)
-		defer tx.Leave()
+		tx.LockOne(gone.Hash)
+		defer tx.Unlock()
 		if tx.Exists(gone) {
 			t.Error("an expired key is there")
 		}
 	}()
-	f.EnterOne(other.Hash)
+	f.LockOne(other.Hash)
 	w.Watch(f.Txn, other)
-	f.Leave()
+	f.Unlock()
 	<-done
-	f.Enter([]Key{gone, other})
+	f.Lock([]Key{gone, other})
 	if w.Changed(f.Txn) {
 		t.Error("a key that was dead before has changed")
 	}
 	w.Unwatch(f.Txn)
-	f.Leave()
+	f.Unlock()
 }

@@ -18,7 +18,7 @@ import (
 // current one. Keys change, so callers must look its results up again. One goroutine
 // calls Step; readers must have entered all shards.
 type Largest struct {
-	tour        keyspace.Tour
+	tour        keyspace.Cursor
 	size        func(o value.Object) int
 	now, before [kinds]largest
 	seen        uint64 // keys in the present round

@@ -122,15 +122,15 @@ func TestLargest(t *testing.T) {
 	}
 	defer ks.Close()
 	gate := ks.NewGate()
-	gate.Enter()
-	defer gate.Leave()
+	gate.Lock()
+	defer gate.Unlock()
 	tx := ks.NewTxn(gate, nil)
 	set := func(db, i, size int) {
 		k := keyspace.KeyOf(fmt.Appendf(nil, "key:%d", i))
 		tx.Select(db)
-		tx.EnterOne(k.Hash)
+		tx.LockOne(k.Hash)
 		tx.Set(k, make([]byte, size), keyspace.NoExpiry)
-		tx.Leave()
+		tx.Unlock()
 	}
 	const n = 20_000
 	for i := range n {
@@ -174,13 +174,13 @@ func TestLargestOfLongKeys(t *testing.T) {
 	testkit.NoError(t, err)
 	defer ks.Close()
 	gate := ks.NewGate()
-	gate.Enter()
-	defer gate.Leave()
+	gate.Lock()
+	defer gate.Unlock()
 	tx := ks.NewTxn(gate, nil)
 	k := keyspace.KeyOf(make([]byte, 10<<20))
-	tx.EnterOne(k.Hash)
+	tx.LockOne(k.Hash)
 	tx.Set(k, []byte("v"), keyspace.NoExpiry)
-	tx.Leave()
+	tx.Unlock()
 	l := hotkeys.NewLargest(func(o value.Object) int { return len(o.Rec.Key()) })
 	bytes := testkit.Allocated(func() {
 		for rounds := uint64(0); rounds < 3; rounds, _ = l.Rounds() {

@@ -132,17 +132,17 @@ func TestMeter(t *testing.T) {
 		t.Errorf("empty: %+v", empty)
 	}
 	gate := ks.NewGate()
-	gate.Enter()
+	gate.Lock()
 	tx := ks.NewTxn(gate, nil)
-	tx.EnterAll()
+	tx.LockAll()
 	value := bytes.Repeat([]byte{'x'}, 1000)
 	for i := range 1000 {
 		tx.Set(keyspace.KeyOf(fmt.Appendf(nil, "%d", i)), value, keyspace.NoExpiry)
 	}
 	full := m.Read()
 	tx.Global().Flush(-1, false)
-	tx.Leave()
-	gate.Leave()
+	tx.Unlock()
+	gate.Unlock()
 	if grown := full.Data - empty.Data; grown < 1_000_000 || grown > 1_200_000 {
 		t.Errorf("a million bytes in a thousand keys take %d", grown)
 	}

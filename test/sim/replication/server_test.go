@@ -109,7 +109,7 @@ func (s *server) advance(event func(n *repl.Node), exclusive bool) {
 		s.f.w.Failf(soundNode, "%s: %v", s.Name, err)
 	}
 	s.down.pump()
-	if s.node.Impatient() {
+	if s.node.WantsFastTick() {
 		s.soon(s.tick)
 	}
 	if !s.ticking && !s.node.Idle() {

@@ -106,7 +106,7 @@ func combine(c *command.Ctx, op operation, dst keyspace.Key, sources []keyspace.
 
 // again is read for a key that has been read before.
 func again(c *command.Ctx, k keyspace.Key, buf []byte) []byte {
-	o, ok := c.Tx.Stored(k)
+	o, ok := c.Tx.LookupRaw(k)
 	if !ok || c.Tx.Hides(o) {
 		return nil
 	}

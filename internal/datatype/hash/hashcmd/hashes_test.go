@@ -80,12 +80,12 @@ func TestSweep(t *testing.T) {
 		}
 		r.Advance(int64(src.Uint64n(200)))
 		tx.SetNow(r.Now())
-		gate.Enter()
+		gate.Lock()
 		for range 2 { // a segment whose keys went may have been passed already
 			for !sweeper.Sweep(tx, func() bool { return true }) {
 			}
 		}
-		gate.Leave()
+		gate.Unlock()
 		for db := range 2 {
 			r.Select(db)
 			for i := range 200 {
@@ -99,11 +99,11 @@ func TestSweep(t *testing.T) {
 			}
 		}
 	}
-	gate.Enter()
-	tx.EnterAll()
+	gate.Lock()
+	tx.LockAll()
 	timed := tx.Database().Timed()
-	tx.Leave()
-	gate.Leave()
+	tx.Unlock()
+	gate.Unlock()
 	if tx.Stats.Parts == 0 || timed == 0 {
 		t.Errorf("%d fields went, %d keys have more", tx.Stats.Parts, timed)
 	}
@@ -123,7 +123,7 @@ func TestSweepInSteps(t *testing.T) {
 	gate := r.Keyspace().NewGate()
 	tx := r.Keyspace().NewTxn(gate, r)
 	tx.SetNow(r.Now())
-	gate.Enter()
+	gate.Lock()
 	var sweeper keyspace.Sweeper
 	steps, most, before := 0, 0, fields+1
 	sweeper.Sweep(tx, func() bool {
@@ -133,7 +133,7 @@ func TestSweepInSteps(t *testing.T) {
 		}
 		return true
 	})
-	gate.Leave()
+	gate.Unlock()
 	if before != 1 || most > 1000 || steps < 5 {
 		t.Errorf("%d fields are left; %d steps of at most %d", before, steps, most)
 	}

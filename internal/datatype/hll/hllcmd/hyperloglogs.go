@@ -65,7 +65,7 @@ func check(o value.Object) error {
 
 // read looks k up for a reading command: found is false if it is absent.
 func read(c *command.Ctx, k keyspace.Key) (o value.Object, found bool, err error) {
-	o, found = c.Tx.Read(k)
+	o, found = c.Tx.LookupRead(k)
 	if !found {
 		c.Event(command.EventKeyMiss, "keymiss", k.B)
 		return o, false, nil

@@ -75,12 +75,12 @@ func runSRem(c *command.Ctx) error {
 // the member.
 func runSMove(c *command.Ctx) error {
 	from, to, member := c.Keys[0], c.Keys[1], c.Argv[3:4]
-	o, ok := c.Tx.Lookup(from)
+	o, ok := c.Tx.LookupWrite(from)
 	if !ok {
 		c.W.Int(0)
 		return nil
 	}
-	dst, there := c.Tx.Lookup(to)
+	dst, there := c.Tx.LookupWrite(to)
 	if !set.Is(o) || there && !set.Is(dst) {
 		return command.ErrWrongType
 	}

@@ -49,7 +49,7 @@ func popSome(c *command.Ctx) error {
 		return command.ErrNotPositive
 	}
 	k := c.Keys[0]
-	o, ok := c.Tx.Lookup(k)
+	o, ok := c.Tx.LookupWrite(k)
 	switch {
 	case !ok:
 		c.W.Set(0)

@@ -158,7 +158,7 @@ func (p *combineArgs) parse(c *command.Ctx, op operation, f flavour) error {
 
 func (s *source) read(c *command.Ctx, k keyspace.Key) error {
 	s.weight = 1
-	o, ok := c.Tx.Read(k)
+	o, ok := c.Tx.LookupRead(k)
 	switch {
 	case !ok:
 		c.Event(command.EventKeyMiss, "keymiss", k.B)

@@ -122,7 +122,7 @@ func (k kind[T]) of(o value.Object) (T, error) {
 
 // read looks up key number i.
 func (k kind[T]) read(c *command.Ctx, i int, missing error) (T, error) {
-	o, ok := c.Tx.Read(c.Keys[i])
+	o, ok := c.Tx.LookupRead(c.Keys[i])
 	if !ok {
 		c.Event(command.EventKeyMiss, "keymiss", c.Keys[i].B)
 		return T{}, missing
@@ -140,7 +140,7 @@ func (k kind[T]) mutate(c *command.Ctx, m *keyspace.Mutable, missing error) (T, 
 
 // vacant returns an error if the first key is taken.
 func (k kind[T]) vacant(c *command.Ctx, taken error) error {
-	o, ok := c.Tx.Lookup(c.Keys[0])
+	o, ok := c.Tx.LookupWrite(c.Keys[0])
 	if !ok {
 		return nil
 	}

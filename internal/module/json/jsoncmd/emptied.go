@@ -96,7 +96,7 @@ func dropEmpty(c *command.Ctx, keys []keyspace.Key, db int) (dropped bool) {
 	defer c.Tx.Select(c.Tx.DB())
 	c.Tx.Select(db)
 	for _, k := range keys {
-		if o, found := c.Tx.Lookup(k); found && json.Is(o) && isEmpty(json.Of(o).Root()) {
+		if o, found := c.Tx.LookupWrite(k); found && json.Is(o) && isEmpty(json.Of(o).Root()) {
 			c.Tx.Delete(k)
 			dropped = true
 		}

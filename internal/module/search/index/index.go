@@ -186,7 +186,7 @@ func (x *Index) Backlog() (n int) {
 func (x *Index) Doc(id uint64) Doc { return x.doc(x.ref(id)) }
 
 // Prefetch starts loading the record of a document.
-func (x *Index) Prefetch(id uint64) { dict.TouchRef(x.Heap, x.ref(id)) }
+func (x *Index) Prefetch(id uint64) { dict.PrefetchRef(x.Heap, x.ref(id)) }
 
 // Next returns the id of the first document from id on, or postings.End.
 func (x *Index) Next(id uint64) uint64 {
@@ -243,7 +243,7 @@ func (s Span) Docs(yield func(Doc) bool) {
 	for c.Seek(h, s.tree, s.rank); s.Len > 0; s.Len -= len(refs) {
 		batch := refs[:c.Forward(h, refs[:min(s.Len, len(refs))])]
 		for _, r := range batch {
-			dict.TouchRef(h, r)
+			dict.PrefetchRef(h, r)
 		}
 		for _, r := range batch {
 			if !yield(s.index.doc(r)) {

@@ -293,8 +293,8 @@ func (x *Index) delete(d Doc) {
 	x.sweeper.payFor(x, x.retire(d))
 }
 
-// Doubt begins a check against the keyspace. Call Put for every key, and then Prune.
-func (x *Index) Doubt() { x.epoch ^= 1 }
+// BeginReconcile begins a check against the keyspace. Call Put for every key, and then Prune.
+func (x *Index) BeginReconcile() { x.epoch ^= 1 }
 
 // Prune removes the documents that Put has not seen since Doubt.
 func (x *Index) Prune() {

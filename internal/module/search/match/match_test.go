@@ -128,7 +128,7 @@ func (m *model) restart() {
 	}
 	m.renew()
 	testkit.NoError(m, m.index.Load(bufio.NewReader(&file), size))
-	m.index.Doubt()
+	m.index.BeginReconcile()
 	for _, k := range slices.Sorted(maps.Keys(m.docs)) {
 		m.put(k)
 	}

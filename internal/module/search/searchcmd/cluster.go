@@ -26,16 +26,16 @@ func Rules(s *search.Service, others map[string]gather.Rule) map[string]gather.R
 		"ft.synupdate": {}, "ft.dictadd": {}, "ft.dictdel": {},
 
 		"ft.search":     {Part: f.searchPart, Merge: f.mergeSearch},
-		"ft.spellcheck": {Part: s.Patient(f.spellingPart), Merge: mergeSpelling},
+		"ft.spellcheck": {Part: s.AwaitBackfill(f.spellingPart), Merge: mergeSpelling},
 		"ft.tagvals":    {Merge: gather.Union},
 		"ft.info":       {Merge: mergeInfo},
 	}
 	maps.Copy(all, others)
 	for _, name := range []string{"search", "aggregate", "hybrid"} {
 		rule := all["ft."+name]
-		f.queries[name], all["ft."+name] = rule.Part, gather.Rule{Part: s.Patient(rule.Part), Merge: rule.Merge}
+		f.queries[name], all["ft."+name] = rule.Part, gather.Rule{Part: s.AwaitBackfill(rule.Part), Merge: rule.Merge}
 	}
-	all["ft.profile"] = gather.Rule{Part: s.Patient(f.profile), Merge: func(c *command.Ctx, parts []client.Reply) error {
+	all["ft.profile"] = gather.Rule{Part: s.AwaitBackfill(f.profile), Merge: func(c *command.Ctx, parts []client.Reply) error {
 		return mergeProfile(c, parts, all["ft."+strings.ToLower(string(c.Arg(2)))])
 	}}
 	return all

@@ -27,10 +27,10 @@ func Handlers(s *search.Service, others map[string]command.Handler) map[string]c
 		"ft.aliasdel": f.aliasDel, "ft._aliasdelifx": unless(errNoAlias, f.aliasDel), "ft.aliaslist": f.aliasList,
 		"ft._list": f.list, "ft.info": f.info, "ft.config": f.config,
 		"ft._definitions": f.definitions, "ft._idle": f.idle, "ft.dropmarked": f.dropMarked,
-		"ft.explain": f.explain, "ft.explaincli": f.explain, "ft.profile": s.Patient(f.profile),
+		"ft.explain": f.explain, "ft.explaincli": f.explain, "ft.profile": s.AwaitBackfill(f.profile),
 		"ft.synupdate": f.synUpdate, "ft.syndump": f.synDump,
 		"ft.dictadd": f.dictAdd, "ft.dictdel": f.dictDel, "ft.dictdump": f.dictDump,
-		"ft.tagvals": s.Patient(f.tagVals), "ft.spellcheck": s.Patient(f.spellCheck),
+		"ft.tagvals": s.AwaitBackfill(f.tagVals), "ft.spellcheck": s.AwaitBackfill(f.spellCheck),
 	}
 	for _, name := range definers {
 		all[name] = f.dispensable(all[name])
@@ -38,7 +38,7 @@ func Handlers(s *search.Service, others map[string]command.Handler) map[string]c
 	maps.Copy(all, others)
 	for name, run := range f.queries {
 		if run != nil {
-			all["ft."+name] = s.Patient(run)
+			all["ft."+name] = s.AwaitBackfill(run)
 		}
 	}
 	return all

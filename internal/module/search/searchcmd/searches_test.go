@@ -55,19 +55,19 @@ func (r *rig) loop() func(lines ...string) string {
 		c.Keys = new(command.KeyFinder).Find(c.Spec, argv)
 	}
 	return func(lines ...string) string {
-		gate.Enter()
-		defer gate.Leave()
+		gate.Lock()
+		defer gate.Unlock()
 		var keys []keyspace.Key
 		for _, line := range lines {
 			begin(line)
 			keys = append(keys, c.Keys...)
 		}
 		if c.W.Buf = c.W.Buf[:0]; c.Spec.Is(command.AllShards) {
-			c.Tx.EnterAll()
+			c.Tx.LockAll()
 		} else if len(keys) > 0 {
-			c.Tx.Enter(keys)
+			c.Tx.Lock(keys)
 		}
-		defer c.Tx.Leave()
+		defer c.Tx.Unlock()
 		for _, line := range lines {
 			begin(line)
 			if err := c.Spec.Run(c); err != nil {

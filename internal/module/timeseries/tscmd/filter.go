@@ -142,8 +142,8 @@ func sortByKey(all []match) []match {
 // their keys. denied says that there are others.
 func (f *filter) with(c *command.Ctx, use func(found []match, denied bool) error) error {
 	if !c.Tx.All() {
-		keyspace.EnterEach(c.Tx)
-		defer c.Tx.Leave()
+		keyspace.LockEachShard(c.Tx)
+		defer c.Tx.Unlock()
 	}
 	used := c.Tx.Used
 	c.Tx.Used = nil // the keys are checked here

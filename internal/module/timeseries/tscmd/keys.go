@@ -56,7 +56,7 @@ func change(c *command.Ctx, k keyspace.Key, edit func(series.Series)) {
 
 // peek looks up a series without any side effect. It may have expired.
 func peek(c *command.Ctx, k keyspace.Key) (s named, ok bool) {
-	if o, ok := c.Tx.Stored(k); ok && timeseries.Is(o) {
+	if o, ok := c.Tx.LookupRaw(k); ok && timeseries.Is(o) {
 		return named{timeseries.Of(o), k}, true
 	}
 	return s, false
@@ -66,7 +66,7 @@ func peek(c *command.Ctx, k keyspace.Key) (s named, ok bool) {
 // within a hash slot, and so within a shard.
 func widen(c *command.Ctx) {
 	if c.Settings.OneSlot == nil {
-		keyspace.Widen(c.Tx)
+		keyspace.RelockEachShard(c.Tx)
 	}
 }
 
@@ -94,7 +94,7 @@ func follow(c *command.Ctx, s named, key []byte) (other named, ok bool) {
 	if bytes.Equal(key, s.key.B) || !mayLink(c, s.key, k) {
 		return other, false
 	}
-	o, ok := c.Tx.Stored(k)
+	o, ok := c.Tx.LookupRaw(k)
 	if !ok || !timeseries.Is(o) || c.Tx.Hides(o) && !(c.Spec.Is(command.Write) && c.Tx.Exists(k)) {
 		return other, false
 	}

@@ -5,9 +5,9 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Tour cycles through the keys of all databases, a few at a time, while they change. A
+// Cursor cycles through the keys of all databases, a few at a time, while they change. A
 // key that exists for a whole round is visited at least once in that round.
-type Tour struct {
+type Cursor struct {
 	db, shard int
 	pos       uint64
 	refs      []offheap.Ref
@@ -20,7 +20,7 @@ const emptyTables = 64
 // whether the round is complete. visit must not change anything; keys that have expired
 // and are not deleted yet are visited too. The owner of t holds its gate and has no
 // shard entered.
-func (tr *Tour) Next(t *Txn, buckets int, visit func(db int, o value.Object)) (round bool) {
+func (tr *Cursor) Next(t *Txn, buckets int, visit func(db int, o value.Object)) (round bool) {
 	t.settleSlots()
 	ks := t.ks
 	for range emptyTables {
@@ -37,9 +37,9 @@ func (tr *Tour) Next(t *Txn, buckets int, visit func(db int, o value.Object)) (r
 
 // step visits the next keys of a shard and goes on to the next one behind its last.
 // It reports whether there were any.
-func (tr *Tour) step(t *Txn, sh *shard, buckets int, visit func(db int, o value.Object)) (some bool) {
-	t.enterShard(sh)
-	defer t.Leave()
+func (tr *Cursor) step(t *Txn, sh *shard, buckets int, visit func(db int, o value.Object)) (some bool) {
+	t.lockShard(sh)
+	defer t.Unlock()
 	if tr.db < len(sh.tables) && sh.tables[tr.db].d.Len() > 0 {
 		d := &sh.tables[tr.db].d
 		for some = true; buckets > 0; buckets-- {

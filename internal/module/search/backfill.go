@@ -5,9 +5,9 @@ import (
 	"sigrun/internal/net/resp"
 )
 
-// Patient makes a query, whose first argument is an index, wait for a scan that it depends on. In a
+// AwaitBackfill makes a query, whose first argument is an index, wait for a scan that it depends on. In a
 // transaction or a script it does the rest of the scan itself. It does not wait for memory.
-func (s *Service) Patient(run command.Handler) command.Handler {
+func (s *Service) AwaitBackfill(run command.Handler) command.Handler {
 	return func(c *command.Ctx) error {
 		if s.suspended { // a load began while the query waited
 			return command.ErrLoading
@@ -23,7 +23,7 @@ func (s *Service) Patient(run command.Handler) command.Handler {
 			s.finishScan(c.Tx, ix)
 			return run(c)
 		case c.MayBlock():
-			s.janitor.stir()
+			s.janitor.wake()
 			return c.Block(command.Block{
 				Ready: func() bool {
 					sc := ix.scan.Load()

@@ -8,12 +8,12 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// TouchPart starts loading what a command about a part of k's value will look at there:
+// PrefetchPart starts loading what a command about a part of k's value will look at there:
 // the bucket of the part in the table of a large value (a field of a hash, a member of
-// a set), to be followed by TouchRecord; of another value its first block. It does
+// a set), to be followed by PrefetchRecord; of another value its first block. It does
 // nothing while the shard is locked. The caller holds its gate and has no shard
 // entered; the record of k should be on its way already.
-func (ks *Keyspace) TouchPart(db int, k Key, part []byte) (p Place) {
+func (ks *Keyspace) PrefetchPart(db int, k Key, part []byte) (p Place) {
 	_, sh := ks.shardOf(k.Hash)
 	if !sh.mu.TryLock() {
 		return p
@@ -28,7 +28,7 @@ func (ks *Keyspace) TouchPart(db int, k Key, part []byte) (p Place) {
 		return p
 	}
 	if d := o.Table(); d != nil {
-		p.at, p.tag = d.Touch(sh.heap, dict.Hash(part))
+		p.at, p.tag = d.Prefetch(sh.heap, dict.Hash(part))
 		return p
 	}
 	offheap.PrefetchPair(sh.heap.Ptr(offheap.Ref(o.Rec.Word())))
@@ -41,44 +41,44 @@ type Place struct {
 	tag uint8
 }
 
-// Touch starts loading the bucket of a key in database db, and TouchRecord, some
-// time later, the record; TouchChild, later still, that of the few records that
+// Prefetch starts loading the bucket of a key in database db, and PrefetchRecord, some
+// time later, the record; PrefetchChild, later still, that of the few records that
 // need one look more. They are called for a whole batch before it is executed,
 // so that the cache misses overlap each other and other work. The caller holds
 // its gate but has not entered the shard: what is found may be stale and serves
 // for nothing else.
-func (ks *Keyspace) Touch(db int, hash uint64) Place {
+func (ks *Keyspace) Prefetch(db int, hash uint64) Place {
 	if db >= nearDatabases {
 		return Place{}
 	}
 	_, sh := ks.shardOf(hash)
-	b, tag := sh.tables[db].d.For(hash).Touch(sh.heap, hash)
+	b, tag := sh.tables[db].d.For(hash).Prefetch(sh.heap, hash)
 	return Place{at: b, tag: tag}
 }
 
-// Touch is Keyspace.Touch for the database of s that t has selected.
-func (s *Staging) Touch(t *Txn, hash uint64) {
+// Prefetch is Keyspace.Touch for the database of s that t has selected.
+func (s *Staging) Prefetch(t *Txn, hash uint64) {
 	i, sh := s.ks.shardOf(hash)
-	t.staged[i].d.For(hash).Touch(sh.heap, hash)
+	t.staged[i].d.For(hash).Prefetch(sh.heap, hash)
 }
 
-// TouchRecord starts loading the record at a place that Touch found.
-func (ks *Keyspace) TouchRecord(p *Place) {
+// PrefetchRecord starts loading the record at a place that Touch found.
+func (ks *Keyspace) PrefetchRecord(p *Place) {
 	if p.at != nil {
-		p.at = dict.TouchRecord(ks.space, p.at, p.tag)
+		p.at = dict.PrefetchRecord(ks.space, p.at, p.tag)
 	}
 }
 
-// TouchChild starts loading the record at a place that TouchRecord has seen.
-func (ks *Keyspace) TouchChild(p *Place) {
+// PrefetchChild starts loading the record at a place that PrefetchRecord has seen.
+func (ks *Keyspace) PrefetchChild(p *Place) {
 	if p.at != nil {
-		dict.TouchChild(ks.space, p.at, p.tag)
+		dict.PrefetchChild(ks.space, p.at, p.tag)
 	}
 }
 
-// Approach does what a Slotted keyspace needs before Touch. Its partitions are too many to stay in
+// SlotPrefetcher does what a Slotted keyspace needs before Touch. Its partitions are too many to stay in
 // the cache, so a key's header and directory are misses too. The zero value does nothing.
-type Approach struct {
+type SlotPrefetcher struct {
 	ks     *Keyspace
 	next   uint
 	recent [4]struct { // their headers are on the way
@@ -87,8 +87,8 @@ type Approach struct {
 	}
 }
 
-// NewApproach returns the Approach for ks.
-func NewApproach(ks *Keyspace) (a Approach) {
+// NewSlotPrefetcher returns the Approach for ks.
+func NewSlotPrefetcher(ks *Keyspace) (a SlotPrefetcher) {
 	if ks.slotted {
 		a.ks = ks
 	}
@@ -97,34 +97,34 @@ func NewApproach(ks *Keyspace) (a Approach) {
 
 // Add starts loading the headers for keys of database db, and the directories for some earlier
 // ones. The caller holds its gate.
-func (a *Approach) Add(db int, keys []Key) {
+func (a *SlotPrefetcher) Add(db int, keys []Key) {
 	if a.ks != nil && db < nearDatabases {
 		a.add(db, keys)
 	}
 }
 
-func (a *Approach) add(db int, keys []Key) {
+func (a *SlotPrefetcher) add(db int, keys []Key) {
 	for i := range keys {
 		_, sh := a.ks.shardOf(keys[i].Hash)
 		r := &a.recent[a.next%uint(len(a.recent))]
 		if a.next++; r.d != nil {
-			r.d.TouchDirectory(sh.heap, r.hash) // all heaps have the same addresses
+			r.d.PrefetchDirectory(sh.heap, r.hash) // all heaps have the same addresses
 		}
 		r.d, r.hash = sh.tables[db].d.For(keys[i].Hash), keys[i].Hash
 		offheap.Prefetch(unsafe.Pointer(r.d))
 	}
 }
 
-// TouchAll starts loading the values of a few keys, and in those that are tables about size
+// PrefetchAll starts loading the values of a few keys, and in those that are tables about size
 // bytes of one part. It takes each step for all keys before the next. It skips the shards
 // that are locked, and holds the others for a microsecond or two.
-func TouchAll(t *Txn, keys []Key, part []byte, size int) {
+func PrefetchAll(t *Txn, keys []Key, part []byte, size int) {
 	ks, places := t.ks, make([]Place, 0, 16)
 	for _, k := range keys {
-		places = append(places, ks.Touch(t.DB(), k.Hash))
+		places = append(places, ks.Prefetch(t.DB(), k.Hash))
 	}
 	for i := range places {
-		ks.TouchRecord(&places[i])
+		ks.PrefetchRecord(&places[i])
 	}
 	held, tables := make([]*shard, 0, 16), make([]*dict.Dict, 0, 16)
 	var pos dict.Pos
@@ -144,26 +144,26 @@ func TouchAll(t *Txn, keys []Key, part []byte, size int) {
 		}
 	}
 	if len(tables) > 0 {
-		touchParts(held[0].heap, tables, part, size)
+		prefetchParts(held[0].heap, tables, part, size)
 	}
 	for _, sh := range held {
 		sh.mu.Unlock()
 	}
 }
 
-// touchParts only reads, so any heap of the space will do.
-func touchParts(h *offheap.Heap, tables []*dict.Dict, part []byte, size int) {
+// prefetchParts only reads, so any heap of the space will do.
+func prefetchParts(h *offheap.Heap, tables []*dict.Dict, part []byte, size int) {
 	hash, places := dict.Hash(part), make([]Place, 0, 16)
 	for _, d := range tables {
-		d.TouchDirectory(h, hash)
+		d.PrefetchDirectory(h, hash)
 	}
 	for _, d := range tables {
-		if bucket, tag := d.Touch(h, hash); bucket != nil && size > 0 {
+		if bucket, tag := d.Prefetch(h, hash); bucket != nil && size > 0 {
 			places = append(places, Place{at: bucket, tag: tag})
 		}
 	}
 	for _, p := range places {
-		dict.TouchRecord(h.Space(), p.at, p.tag)
+		dict.PrefetchRecord(h.Space(), p.at, p.tag)
 	}
 	var pos dict.Pos
 	for _, d := range tables {

@@ -5,10 +5,10 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Follower keeps something, such as a search index, in step with the keys.
-type Follower interface {
-	// Follows reports whether changes of the key matter. It is called concurrently.
-	Follows(db int, key []byte) bool
+// Indexer keeps something, such as a search index, in step with the keys.
+type Indexer interface {
+	// Covers reports whether changes of the key matter. It is called concurrently.
+	Covers(db int, key []byte) bool
 	// Changed is called once for all changes of a Txn, before it leaves its shards.
 	Changed(Changes)
 	// Flushed reports that a database was emptied, or all for a negative one.
@@ -17,10 +17,10 @@ type Follower interface {
 	Swapped(g Global, a, b int)
 }
 
-// Follow sets the follower, or none. It hears of the changes from now on, except for Replace.
-func (g Global) Follow(f Follower) {
+// SetIndexer sets the follower, or none. It hears of the changes from now on, except for Replace.
+func (g Global) SetIndexer(f Indexer) {
 	CatchUp(g.t)
-	g.t.ks.follower = f
+	g.t.ks.indexer = f
 }
 
 // Changes are the followed keys that a Txn has changed. A key may occur several times.
@@ -40,28 +40,28 @@ func (c Changes) Keys(yield func(db int, k Key) bool) {
 	}
 }
 
-// Stored is Txn.Stored for one of the keys.
-func (c Changes) Stored(db int, k Key) (value.Object, bool) {
+// LookupRaw is Txn.Stored for one of the keys.
+func (c Changes) LookupRaw(db int, k Key) (value.Object, bool) {
 	defer func(here int) { c.t.db = here }(c.t.db)
 	c.t.Select(db)
-	return c.t.Stored(k)
+	return c.t.LookupRaw(k)
 }
 
-// EnterEach enters all shards one by one. Unlike EnterAll it keeps the gate, so no global Txn
+// LockEachShard enters all shards one by one. Unlike LockAll it keeps the gate, so no global Txn
 // comes in between, and it does not allow global operations.
-func EnterEach(t *Txn) {
+func LockEachShard(t *Txn) {
 	for i := range t.ks.shards {
 		t.set[i/64] |= 1 << (i % 64)
 	}
-	t.Enter(nil)
+	t.Lock(nil)
 }
 
-// Widen is EnterEach for a command that finds it needs more than the shards of its keys. It leaves
+// RelockEachShard is LockEachShard for a command that finds it needs more than the shards of its keys. It leaves
 // those first, so the command must not have changed anything, and must look at its keys again.
-func Widen(t *Txn) {
+func RelockEachShard(t *Txn) {
 	if !t.all {
-		t.Leave()
-		EnterEach(t)
+		t.Unlock()
+		LockEachShard(t)
 	}
 }
 
@@ -72,7 +72,7 @@ func Tagged(t *Txn, clauses [][]uint64, visit func(value.Object)) {
 		if index := sh.selected(t).tags; index != nil {
 			index.Candidates(clauses, func(key string) {
 				t.buf = append(t.buf[:0], key...)
-				if o, _ := t.Stored(KeyOf(t.buf)); !t.Hides(o) && !Hidden(t, t.buf) {
+				if o, _ := t.LookupRaw(KeyOf(t.buf)); !t.Hides(o) && !Hidden(t, t.buf) {
 					visit(o)
 				}
 			})
@@ -93,8 +93,8 @@ type Pass struct {
 func (p *Pass) Next(t *Txn, visit func(value.Object)) (done float64) {
 	sh := t.ks.shards[p.shard]
 	if !t.all {
-		t.enterShard(sh)
-		defer t.Leave()
+		t.lockShard(sh)
+		defer t.Unlock()
 	}
 	p.refs, p.pos = sh.selected(t).d.Scan(sh.heap, p.pos, p.refs[:0])
 	for _, r := range p.refs {
