@@ -11,7 +11,7 @@ import (
 
 // notes matches notes to self: what they say belongs into the code, or nowhere.
 // The words are put together here so that this file does not hold them.
-var notes = regexp.MustCompile(`\b(` + strings.Join([]string{"TO" + "DO", "FIX" + "ME", "XX" + "X", "HA" + "CK"}, "|") + `)\b`)
+var notes = regexp.MustCompile(`\b(TO` + `DO|FIX` + `ME|XX` + `X|HA` + `CK)\b`)
 
 func checkComments(t *Tree) []Finding {
 	var findings []Finding

@@ -4,59 +4,67 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 )
 
 // modulePath is the import path of the project's root.
 const modulePath = "sigrun"
 
-// rigFolders are the packages that only tests and measurements use, in the terms
-// of deps.txt. The server may not import them, and they may use what it may not.
-var rigFolders = []string{"testkit", "heaptest", "lint", "family/familytest", "exec/exectest", "./test/*", "./bench", "./bench/*"}
+// rootName is how deps.txt writes the package at the project's root.
+const rootName = "./"
 
 // Deps are the rules of deps.txt.
 type Deps struct {
-	entries []depEntry
-	modules map[string][]string // module path → packages, as in deps.txt
+	orders    []order // the first one has a place for every package
+	forbidden []forbiddenPairs
+	tests     []string            // folders that only tests and measurements use
+	modules   map[string][]string // module path → the folders that may import it
 }
 
-// depEntry is one package, or one pattern of packages.
-type depEntry struct {
-	pattern string // as in deps.txt
-	layer   int    // 0 is the lowest
-	beside  []string
-	line    int
-}
+// order lists folders so that each imports only from earlier ones.
+type order []string
+
+// forbiddenPairs says that no package of from imports a package of to.
+type forbiddenPairs struct{ from, to []string }
 
 // ParseDeps parses the text of deps.txt.
 func ParseDeps(text string) (*Deps, error) {
 	d := &Deps{modules: map[string][]string{}}
-	layer := -1
-	for i, line := range strings.Split(text, "\n") {
-		line, _, _ = strings.Cut(line, "#")
-		words := strings.Fields(line)
-		switch {
-		case len(words) == 0:
-		case words[0] == "layer":
-			layer++
-		case words[0] == "module" && len(words) > 2:
-			d.modules[strings.TrimSuffix(words[1], ":")] = words[2:]
-		case layer >= 0 && len(words) == 1:
-			d.entries = append(d.entries, depEntry{words[0], layer, nil, i + 1})
-		case layer >= 0 && len(words) > 2 && words[1] == "->":
-			d.entries = append(d.entries, depEntry{words[0], layer, words[2:], i + 1})
-		default:
-			return nil, fmt.Errorf("deps.txt:%d: cannot read %q", i+1, line)
+	for line := range strings.Lines(strings.ReplaceAll(text, "\n\t", " ")) {
+		rule, _, _ := strings.Cut(line, "#")
+		words := strings.Fields(rule)
+		if len(words) > 0 && !d.add(words[0], words[1:]) {
+			return nil, fmt.Errorf("deps.txt: cannot read %q", line)
 		}
 	}
+	if len(d.orders) == 0 {
+		return nil, fmt.Errorf("deps.txt has no order")
+	}
 	return d, nil
+}
+
+// add adds one rule, and reports whether it is well formed.
+func (d *Deps) add(kind string, words []string) bool {
+	arrow := slices.Index(words, "->")
+	switch {
+	case kind == "order":
+		d.orders = append(d.orders, words)
+	case kind == "tests":
+		d.tests = append(d.tests, words...)
+	case kind == "forbid" && arrow > 0:
+		d.forbidden = append(d.forbidden, forbiddenPairs{from: words[:arrow], to: words[arrow+1:]})
+	case kind == "module" && len(words) > 1:
+		d.modules[strings.TrimSuffix(words[0], ":")] = words[1:]
+	default:
+		return false
+	}
+	return true
 }
 
 // nameOf is how deps.txt writes the folder.
 func nameOf(folder string) string {
 	if folder == "." {
-		return "./"
+		return rootName
 	}
 	if name, internal := strings.CutPrefix(folder, "internal/"); internal {
 		return name
@@ -64,48 +72,58 @@ func nameOf(folder string) string {
 	return "./" + folder
 }
 
-// find returns the entry for a package named as in deps.txt.
-func (d *Deps) find(name string) *depEntry {
-	best := -1
-	for i, entry := range d.entries {
-		if entry.pattern == name {
-			best = i
-			break
-		}
-		if ok, _ := path.Match(entry.pattern, name); ok {
-			best = i
-		}
+// enclosing returns the folder that matches pattern and is name or lies above it; "" if there is none.
+func enclosing(pattern, name string) string {
+	depth := strings.Count(pattern, "/") + 1
+	elements := strings.Split(name, "/")
+	folder := strings.Join(elements[:min(depth, len(elements))], "/")
+	if matches, _ := path.Match(pattern, folder); !matches {
+		return ""
 	}
-	if best < 0 {
-		return nil
-	}
-	return &d.entries[best]
+	return folder
 }
 
-// matchesAny reports whether name is one of patterns.
-func matchesAny(patterns []string, name string) bool {
-	return slices.ContainsFunc(patterns, func(pattern string) bool {
-		ok, _ := path.Match(pattern, name)
-		return ok
-	})
+// within reports whether name is one of the folders, or lies beneath one.
+func within(folders []string, name string) bool {
+	return slices.ContainsFunc(folders, func(folder string) bool { return enclosing(folder, name) != "" })
+}
+
+// place returns the position of a package in o, and the folder of its entry. An entry that names the folder wins over
+// a pattern. The folder is empty if o has no place for the package.
+func (o order) place(name string) (position int, folder string) {
+	for i, pattern := range o {
+		found := enclosing(pattern, name)
+		if found == pattern {
+			return i, found
+		}
+		if found != "" {
+			position, folder = i, found
+		}
+	}
+	return position, folder
+}
+
+// forTests reports whether file is a test, or belongs to a package that only tests use.
+func (d *Deps) forTests(file *File) bool {
+	return file.Test || within(d.tests, nameOf(file.Folder))
 }
 
 // Check returns every import that deps.txt does not allow.
 func (d *Deps) Check(t *Tree) []Finding {
 	var findings []Finding
 	for _, file := range t.Files {
-		from := d.find(nameOf(file.Folder))
-		if from == nil {
-			findings = append(findings, Finding{Rule: "layer", Subject: file.Folder, Where: file.Path + ":1",
-				Text: "the package stands in no layer of internal/testkit/lint/deps.txt"})
-			continue
+		name := nameOf(file.Folder)
+		if _, folder := d.orders[0].place(name); folder == "" && !within(d.tests, name) {
+			findings = append(findings, Finding{Rule: "place", Subject: file.Folder, Where: file.Path + ":1",
+				Text: "the package has no place in the order of deps.txt"})
 		}
 		for _, spec := range file.Syntax.Imports {
-			target, err := strconv.Unquote(spec.Path.Value)
-			if err != nil {
-				continue // the parser would have refused it
+			target := importPath(spec)
+			why := d.refuse(file, target)
+			if why == "" && isOurs(target) && spec.Name != nil && spec.Name.Name != "_" {
+				why = "a package of the project needs no alias: rename what clashes with it"
 			}
-			if why := d.refuse(file, from, target); why != "" {
+			if why != "" {
 				findings = append(findings, Finding{Rule: "import", Subject: file.Folder + " " + target,
 					Where: file.where(spec), Text: why})
 			}
@@ -114,27 +132,35 @@ func (d *Deps) Check(t *Tree) []Finding {
 	return findings
 }
 
+func isOurs(target string) bool { return strings.HasPrefix(target+"/", modulePath+"/") }
+
 // refuse says why file may not import target; "" if it may.
-func (d *Deps) refuse(file *File, from *depEntry, target string) string {
-	folder, ours := strings.CutPrefix(target+"/", modulePath+"/")
-	if !ours {
+func (d *Deps) refuse(file *File, target string) string {
+	if !isOurs(target) {
 		return d.refuseModule(file, target)
 	}
-	name := nameOf(path.Clean(folder))
-	to := d.find(name)
+	from := nameOf(file.Folder)
+	to := nameOf(path.Clean("." + strings.TrimPrefix(target, modulePath)))
 	switch {
-	case to == nil:
-		return fmt.Sprintf("%s stands in no layer", target)
-	case nameOf(file.Folder) == name: // an external test package
+	case within(d.tests, to) && !d.forTests(file):
+		return target + " is for tests"
+	case d.forTests(file):
 		return ""
-	case matchesAny(rigFolders, name) && !file.rig():
-		return fmt.Sprintf("%s is for tests", target)
-	case to.layer < from.layer || to.layer == from.layer && (file.Test || matchesAny(from.beside, name)):
-		return ""
-	case to.layer == from.layer:
-		return fmt.Sprintf("%s is in the same layer and deps.txt line %d names no edge to it", target, from.line)
 	}
-	return fmt.Sprintf("%s is in a layer below", target)
+	for _, o := range d.orders {
+		ownPosition, own := o.place(from)
+		otherPosition, other := o.place(to)
+		bothListed := own != "" && other != ""
+		if bothListed && own != other && otherPosition >= ownPosition {
+			return fmt.Sprintf("%s does not come before %s in deps.txt", other, own)
+		}
+	}
+	for _, pairs := range d.forbidden {
+		if slices.Contains(pairs.from, from) && slices.Contains(pairs.to, to) {
+			return fmt.Sprintf("deps.txt forbids %s to import %s", from, to)
+		}
+	}
+	return ""
 }
 
 // refuseModule says why file may not import target, which is not ours.
@@ -146,7 +172,8 @@ func (d *Deps) refuseModule(file *File, target string) string {
 		if target != module && !strings.HasPrefix(target, module+"/") {
 			continue
 		}
-		if matchesAny(users, nameOf(file.Folder)) || file.rig() && slices.Contains(users, "rig") {
+		allowedInTests := d.forTests(file) && slices.Contains(users, "tests")
+		if allowedInTests || within(users, nameOf(file.Folder)) {
 			return ""
 		}
 		return fmt.Sprintf("deps.txt does not let this package use %s", module)

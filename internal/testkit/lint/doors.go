@@ -5,7 +5,6 @@ import (
 	"go/ast"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -14,7 +13,7 @@ import (
 type door struct {
 	imports string   // the import path
 	names   []string // the banned names of that package; none bans the import
-	folders []string // where it is allowed, as patterns under internal/ or "./"
+	folders []string // where it is allowed, named as in deps.txt
 	inTests bool     // banned in tests too, the folders above excepted
 	why     string
 }
@@ -27,19 +26,19 @@ var doors = []door{
 		imports: "time",
 		names: []string{"Now", "Since", "Until", "After", "AfterFunc", "Sleep", "Tick", "NewTimer",
 			"NewTicker"},
-		folders: []string{"clock"},
+		folders: []string{"base/clock"},
 		why:     "time comes from internal/base/clock, so that tests can move it",
 	},
 	{
-		imports: "math/rand", folders: []string{"rng"}, inTests: true,
+		imports: "math/rand", folders: []string{"base/rng"}, inTests: true,
 		why: "chance comes from internal/base/rng, so that a seed repeats a run",
 	},
 	{
-		imports: "math/rand/v2", folders: []string{"rng"}, inTests: true,
+		imports: "math/rand/v2", folders: []string{"base/rng"}, inTests: true,
 		why: "chance comes from internal/base/rng, so that a seed repeats a run",
 	},
 	{
-		imports: "crypto/rand", folders: []string{"rng"},
+		imports: "crypto/rand", folders: []string{"base/rng"},
 		why: "chance comes from internal/base/rng",
 	},
 	{
@@ -47,23 +46,28 @@ var doors = []door{
 		names: []string{"Open", "Create", "OpenFile", "ReadFile", "WriteFile", "ReadDir", "Remove", "RemoveAll",
 			"Rename", "Mkdir", "MkdirAll", "MkdirTemp", "CreateTemp", "Stat", "Lstat", "Truncate", "Link",
 			"Symlink", "Chmod", "Chown", "Chdir", "Chtimes", "DirFS", "OpenRoot"},
-		folders: []string{"vfs"},
+		folders: []string{"sys/vfs"},
 		why:     "files are reached through internal/sys/vfs, so that tests can make them fail and crash",
 	},
 	{
-		imports: "os", names: []string{"Exit"}, folders: []string{"./cmd/*"},
+		imports: "os", names: []string{"Exit"}, folders: []string{"./cmd"},
 		why: "only a command may end the process: everything else must be embeddable",
 	},
 	{
-		imports: "unsafe", folders: []string{"offheap", "ds/*", "bigbuf", "netio", "keyspace", "thread", "proc"}, inTests: true,
+		imports: "unsafe", inTests: true,
+		folders: []string{
+			"sys/offheap", "sys/bigbuf", "sys/thread", "sys/proc", "ds", "net/netio", "storage/keyspace",
+			"datatype/list/quicklist", "datatype/stream/streamlog", "module/bloom/sketch", "module/json/jsondoc",
+			"module/search/postings", "module/search/suggest", "module/timeseries/series", "module/vectorset/vset",
+		},
 		why: "memory outside the type system is handled in few packages that are fuzzed for it",
 	},
 	{
-		imports: "syscall", folders: []string{"vfs", "offheap", "netio", "loadgen", "server", "thread", "seccomp", "proc", "./cmd/*"},
+		imports: "syscall", folders: []string{"sys", "net/netio", "tools/loadgen", "server", "./cmd"},
 		why: "system calls differ between systems: they stay in the packages that hide that",
 	},
 	{
-		imports: "golang.org/x/sys/unix", folders: []string{"vfs", "offheap", "bigbuf", "netio", "loadgen", "server", "thread", "seccomp"},
+		imports: "golang.org/x/sys/unix", folders: []string{"sys", "net/netio", "tools/loadgen", "server"},
 		why: "system calls differ between systems: they stay in the packages that hide that",
 	},
 	{
@@ -75,11 +79,11 @@ var doors = []door{
 		why: "the log's lines have the form that tools for Valkey wait for",
 	},
 	{
-		imports: "fmt", names: []string{"Print", "Printf", "Println"}, folders: []string{"./cmd/*"},
+		imports: "fmt", names: []string{"Print", "Printf", "Println"}, folders: []string{"./cmd"},
 		why: "only a command writes to standard output",
 	},
 	{
-		imports: "regexp", folders: []string{"ds/jsonpath"}, // JSONPath has regular expressions
+		imports: "regexp", folders: []string{"module/json/jsonpath"}, // JSONPath has regular expressions
 		why: "what clients send is parsed by hand, in linear time and without allocations",
 	},
 	{
@@ -88,17 +92,17 @@ var doors = []door{
 	},
 }
 
-func (d *door) allows(file *File) bool {
-	return matchesAny(d.folders, nameOf(file.Folder)) || file.rig() && !d.inTests
+func (d *door) allows(file *File, deps *Deps) bool {
+	return within(d.folders, nameOf(file.Folder)) || deps.forTests(file) && !d.inTests
 }
 
-func checkDoors(t *Tree) []Finding {
+func checkDoors(t *Tree, deps *Deps) []Finding {
 	var findings []Finding
 	for _, file := range t.Files {
 		for _, spec := range file.Syntax.Imports {
-			target, _ := strconv.Unquote(spec.Path.Value)
+			target := importPath(spec)
 			for i := range doors {
-				if d := &doors[i]; d.imports == target && !d.allows(file) {
+				if d := &doors[i]; d.imports == target && !d.allows(file, deps) {
 					findings = append(findings, d.breaches(file, spec)...)
 				}
 			}

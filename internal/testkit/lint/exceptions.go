@@ -19,14 +19,15 @@ type Exceptions struct{ list []exception }
 
 // sizeRules are the rules whose exceptions carry a size.
 var sizeRules = map[string]bool{
-	"function": true, "file": true, "package": true, "struct": true, "methods": true, "order": true,
+	"function": true, "file": true, "package": true, "struct": true, "methods": true,
 }
 
 // ParseExceptions parses lines of the form "rule subject [size] -- reason".
 func ParseExceptions(text string) (*Exceptions, error) {
 	e := &Exceptions{}
 	for i, line := range strings.Split(text, "\n") {
-		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+		line = strings.TrimSpace(line)
+		if line == "" || line[0] == '#' {
 			continue
 		}
 		head, reason, _ := strings.Cut(line, " -- ")
@@ -60,7 +61,7 @@ func (e *Exceptions) Apply(findings []Finding) []Finding {
 	for _, x := range e.list {
 		if !x.used {
 			left = append(left, Finding{Rule: x.rule, Subject: x.subject,
-				Where: fmt.Sprintf("internal/testkit/lint/exceptions.txt:%d", x.line), Text: "the exception is no longer needed"})
+				Where: fmt.Sprintf("exceptions.txt:%d", x.line), Text: "the exception is no longer needed"})
 		}
 	}
 	return left

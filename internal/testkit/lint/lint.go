@@ -1,12 +1,12 @@
 // Package lint enforces the project's style rules. None of its code runs in the server.
 // `go test ./internal/testkit/lint` reads the whole source tree and checks
 //
-//   - import direction, against the layers in deps.txt;
+//   - import direction, against the order in deps.txt;
 //   - doors: time, randomness, files, system calls, unsafe and the like are used only
 //     where doors.go says, with the reason;
 //   - sizes: the lines of functions, files and packages, and the fields and methods
 //     of types;
-//   - the order of the files in a large package, against order.txt;
+//   - that lines end at 120 columns, and that the header of an if or a switch does one thing;
 //   - that packages and exported names have their comments, and that no comment
 //     holds a note to self.
 //
@@ -63,11 +63,19 @@ func (f *File) lineCount(node ast.Node) int {
 	return f.set.Position(node.End()).Line - f.set.Position(node.Pos()).Line + 1
 }
 
-// rig reports whether f is part of the tests: a test file, or a package that
-// only tests use.
-func (f *File) rig() bool {
-	return f.Test || matchesAny(rigFolders, nameOf(f.Folder))
+// codeLines is the number of lines that are neither blank nor a comment.
+func (f *File) codeLines() int {
+	n := 0
+	for line := range strings.Lines(f.text) {
+		line = strings.TrimSpace(line)
+		if line != "" && !strings.HasPrefix(line, "//") {
+			n++
+		}
+	}
+	return n
 }
+
+func importPath(spec *ast.ImportSpec) string { return strings.Trim(spec.Path.Value, `"`) }
 
 // Tree is the source of the project, or of a part of it in tests of the rules.
 type Tree struct {
@@ -99,7 +107,8 @@ func ReadTree(fsys fs.FS) (*Tree, error) {
 }
 
 func ignored(folder string) bool {
-	return folder != "." && (folder[0] == '.' || folder[0] == '_') || folder == "testdata" || folder == "node_modules"
+	hidden := folder != "." && (folder[0] == '.' || folder[0] == '_')
+	return hidden || folder == "testdata" || folder == "node_modules"
 }
 
 func isOtherModule(fsys fs.FS, folder string) bool {
@@ -112,7 +121,8 @@ func readFile(fsys fs.FS, name string, set *token.FileSet) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	syntax, err := parser.ParseFile(set, filepath.ToSlash(name), text, parser.ParseComments|parser.SkipObjectResolution)
+	const mode = parser.ParseComments | parser.SkipObjectResolution
+	syntax, err := parser.ParseFile(set, filepath.ToSlash(name), text, mode)
 	if err != nil {
 		return nil, err
 	}
@@ -134,9 +144,13 @@ func (t *Tree) Packages() map[string][]*File {
 // Check applies the rules that need only syntax. [Program.Check] applies the others.
 func (t *Tree) Check(deps *Deps) []Finding {
 	findings := deps.Check(t)
-	findings = append(findings, checkDoors(t)...)
+	findings = append(findings, checkDoors(t, deps)...)
 	findings = append(findings, checkSizes(t)...)
 	findings = append(findings, checkComments(t)...)
+	for _, file := range t.Files {
+		findings = append(findings, checkHeaders(file)...)
+		findings = append(findings, checkWidth(file)...)
+	}
 	slices.SortFunc(findings, func(a, b Finding) int { return cmp.Compare(a.Where, b.Where) })
 	return findings
 }

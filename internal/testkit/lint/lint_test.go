@@ -3,6 +3,7 @@ package lint
 import (
 	_ "embed"
 	"os"
+	"path"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -16,9 +17,6 @@ var depsText string
 //go:embed exceptions.txt
 var exceptionsText string
 
-//go:embed order.txt
-var orderText string
-
 // TestTree holds the whole project to the rules.
 func TestTree(t *testing.T) {
 	deps, err := ParseDeps(depsText)
@@ -30,90 +28,158 @@ func TestTree(t *testing.T) {
 	if len(tree.Files) < 20 {
 		t.Fatalf("only %d files found", len(tree.Files))
 	}
-	orders, err := ParseOrders(orderText)
-	testkit.NoError(t, err)
 	program, err := tree.TypeCheck()
 	testkit.NoError(t, err)
-	for _, finding := range exceptions.Apply(append(tree.Check(deps), program.Check(orders)...)) {
+	for _, finding := range exceptions.Apply(append(tree.Check(deps), program.Check()...)) {
 		t.Error(finding)
 	}
 }
 
 // testDeps is a small world for the tests of the rules.
 const testDeps = `
-layer base: x
-	clock
-	rng
-	vfs -> rng
-	testkit
-	lint
-layer data: x
-	keyspace
-	ds/*
-layer top: x
-	./
-	./cmd/* -> ./
-	./test/*
-module golang.org/x/sys: vfs
-module example.com/check: rig
+order base sys ds
+	storage module ./ ./cmd
+order module/json module/* module/builtin
+forbid storage/feed -> sys/vfs
+tests testkit ./test
+module golang.org/x/sys: sys
+module example.com/check: tests
 `
+
+// TestImports shows one import to the rules of deps.txt.
+func TestImports(t *testing.T) {
+	for _, c := range []struct {
+		file, target string
+		allowed      bool
+	}{
+		{"storage/keyspace/a.go", "sigrun/internal/base/clock", true},
+		{"storage/keyspace/a.go", "sigrun/internal/storage/value", true},
+		{"base/clock/a.go", "sigrun/internal/storage/keyspace", false},
+		{"base/clock/a_test.go", "sigrun/internal/storage/keyspace", true},
+		{"storage/keyspace/a.go", "sigrun", false},
+
+		{"module/bloom/cmd/a.go", "sigrun/internal/module/bloom", true},
+		{"module/bloom/cmd/a.go", "sigrun/internal/module", true},
+		{"module/search/a.go", "sigrun/internal/module/json/doc", true},
+		{"module/search/a.go", "sigrun/internal/module/bloom", false},
+		{"module/json/a.go", "sigrun/internal/module/bloom", false},
+		{"module/builtin/a.go", "sigrun/internal/module/bloom/cmd", true},
+
+		{"storage/aof/a.go", "sigrun/internal/sys/vfs", true},
+		{"storage/feed/a.go", "sigrun/internal/sys/vfs", false},
+
+		{"storage/keyspace/a.go", "sigrun/internal/testkit", false},
+		{"storage/keyspace/a_test.go", "sigrun/test/harness", true},
+		{"testkit/heaptest/a.go", "sigrun/internal/storage/keyspace", true},
+
+		{"sys/vfs/a.go", "golang.org/x/sys/cpu", true},
+		{"base/rng/a.go", "golang.org/x/sys/cpu", false},
+		{"base/rng/a.go", "example.com/other", false},
+		{"base/rng/a_test.go", "example.com/check/v2", true},
+		{"base/rng/a.go", "example.com/check", false},
+	} {
+		t.Run(c.file+" "+c.target, func(t *testing.T) {
+			want := ""
+			if !c.allowed {
+				want = "import internal/" + path.Dir(c.file) + " " + c.target
+			}
+			checkRule(t, c.file, `import _ "`+c.target+`"`, want)
+		})
+	}
+}
+
+func TestHeaders(t *testing.T) {
+	for header, allowed := range map[string]bool{
+		"if err := f(); err != nil {}":         true,
+		"if x.n, err = f(); err != nil {}":     true,
+		"switch n := f(); { case n > 0: }":     true,
+		"switch n := f(); n {}":                true,
+		"if n := f(); ready {}":                false,
+		"if n++; n > 3 {}":                     false,
+		"if n = f(); n > 3 {}":                 false,
+		"if f(); ready {}":                     false,
+		"if ready {} else if n += 2; n > 3 {}": false,
+		"switch n := f(); { case ready: }":     false,
+		"switch f(); x.(type) {}":              false,
+	} {
+		t.Run(header, func(t *testing.T) {
+			want := ""
+			if !allowed {
+				want = "header internal/ds/a.go"
+			}
+			checkRule(t, "ds/a.go", "func g() { "+header+" }", want)
+		})
+	}
+}
+
+func TestWidth(t *testing.T) {
+	fill := func(n int) string { return strings.Repeat("x", n) }
+	for _, c := range []struct {
+		name, source string
+		allowed      bool
+	}{
+		{"full line", "// " + fill(maxColumns-3), true},
+		{"one more", "// " + fill(maxColumns-2), false},
+		{"a tab is wide", "\t// " + fill(maxColumns-6), false},
+		{"a character is not a byte", "// →" + fill(maxColumns-4), true},
+		{"literal alone", "var a = f(\n\"" + fill(maxColumns) + "\")", true},
+		{"literal beside code", "var a = \"" + fill(maxColumns) + "\"", false},
+		{"two literals", "var a = f(\n\"\", \"" + fill(maxColumns) + "\")", false},
+		{"inside a raw literal", "var a = `\n" + fill(2*maxColumns) + "\n`", true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			want := ""
+			if !c.allowed {
+				want = "width internal/ds/a.go"
+			}
+			checkRule(t, "ds/a.go", c.source, want)
+		})
+	}
+}
 
 // TestRules shows each rule one file that breaks it and wants exactly that
 // finding, "rule subject"; none where want is empty.
 func TestRules(t *testing.T) {
 	long := strings.Repeat("\n", maxFunction)
 	for _, c := range []struct{ name, path, source, want string }{
-		{"upwards", "internal/keyspace/a.go", `import _ "sigrun/internal/clock"`, ""},
-		{"downwards", "internal/clock/a.go", `import _ "sigrun/internal/keyspace"`, "import internal/clock sigrun/internal/keyspace"},
-		{"the root", "internal/keyspace/a.go", `import _ "sigrun"`, "import internal/keyspace sigrun"},
-		{"beside, named", "internal/vfs/a.go", `import _ "sigrun/internal/rng"`, ""},
-		{"beside, unnamed", "internal/rng/a.go", `import _ "sigrun/internal/vfs"`, "import internal/rng sigrun/internal/vfs"},
-		{"beside in a test", "internal/rng/a_test.go", `import _ "sigrun/internal/vfs"`, ""},
-		{"pattern", "internal/ds/dict/a.go", `import _ "sigrun/internal/rng"`, ""},
-		{"pattern beside", "internal/ds/dict/a.go", `import _ "sigrun/internal/ds/list"`, "import internal/ds/dict sigrun/internal/ds/list"},
-		{"rig in code", "internal/keyspace/a.go", `import _ "sigrun/internal/testkit"`, "import internal/keyspace sigrun/internal/testkit"},
-		{"rig in a test", "internal/keyspace/a_test.go", `import _ "sigrun/internal/testkit"`, ""},
-		{"no layer", "internal/stray/a.go", "", "layer internal/stray"},
-		{"module", "internal/vfs/a.go", `import _ "golang.org/x/sys/cpu"`, ""},
-		{"module of another", "internal/rng/a.go", `import _ "golang.org/x/sys/cpu"`, "import internal/rng golang.org/x/sys/cpu"},
-		{"unknown module", "internal/rng/a.go", `import _ "example.com/other"`, "import internal/rng example.com/other"},
-		{"module of tests", "internal/rng/a_test.go", `import _ "example.com/check/v2"`, ""},
-		{"module of tests in code", "internal/rng/a.go", `import _ "example.com/check"`, "import internal/rng example.com/check"},
+		{"no place", "stray/a.go", "", "place internal/stray"},
+		{"alias", "ds/a.go", `import b "sigrun/internal/base"`, "import internal/ds sigrun/internal/base"},
 
-		{"time", "internal/keyspace/a.go", `import t "time"` + "\nvar a = t.Now()", "door internal/keyspace/a.go time.Now"},
-		{"a type of time", "internal/keyspace/a.go", `import "time"` + "\nvar a time.Duration", ""},
-		{"time's door", "internal/clock/a.go", `import "time"` + "\nvar a = time.Now()", ""},
-		{"chance in tests", "internal/keyspace/a_test.go", `import _ "math/rand/v2"`, "door internal/keyspace/a_test.go math/rand/v2"},
-		{"files in tests", "internal/keyspace/a_test.go", `import "os"` + "\nvar a = os.ReadFile", ""},
-		{"files", "internal/keyspace/a.go", `import "os"` + "\nvar a = os.ReadFile", "door internal/keyspace/a.go os.ReadFile"},
-		{"unsafe", "internal/vfs/a.go", `import _ "unsafe"`, "door internal/vfs/a.go unsafe"},
-		{"unsafe's door", "internal/ds/dict/a.go", `import _ "unsafe"`, ""},
+		{"time", "ds/a.go", `import t "time"` + "\nvar a = t.Now()", "door internal/ds/a.go time.Now"},
+		{"a type of time", "ds/a.go", `import "time"` + "\nvar a time.Duration", ""},
+		{"time's door", "base/clock/a.go", `import "time"` + "\nvar a = time.Now()", ""},
+		{"chance in tests", "ds/a_test.go", `import _ "math/rand/v2"`, "door internal/ds/a_test.go math/rand/v2"},
+		{"files in tests", "ds/a_test.go", `import "os"` + "\nvar a = os.ReadFile", ""},
+		{"files", "ds/a.go", `import "os"` + "\nvar a = os.ReadFile", "door internal/ds/a.go os.ReadFile"},
+		{"unsafe", "sys/vfs/a.go", `import _ "unsafe"`, "door internal/sys/vfs/a.go unsafe"},
+		{"unsafe's door", "ds/dict/a.go", `import _ "unsafe"`, ""},
 
-		{"function", "internal/rng/a.go", "func (x *T[K]) f() {" + long + "}", "function internal/rng.T.f"},
-		{"test function", "internal/rng/a_test.go", "func f() {" + long + "}", ""},
-		{"file", "internal/rng/a.go", strings.Repeat("\n", maxFile), "file internal/rng/a.go"},
-		{"hard file", "internal/rng/a.go", strings.Repeat("\n", hardFile), "hard-file internal/rng/a.go"},
-		{"generated file", "internal/rng/a.go", "// Code generated by x. DO NOT EDIT.\n" + strings.Repeat("\n", hardFile), ""},
-		{"test file", "internal/rng/a_test.go", strings.Repeat("\n", maxFile), ""},
+		{"function", "ds/a.go", "func (x *T[K]) f() {" + long + "}", "function internal/ds.T.f"},
+		{"test function", "ds/a_test.go", "func f() {" + long + "}", ""},
+		{"file", "ds/a.go", strings.Repeat("\n", maxFile), "file internal/ds/a.go"},
+		{"hard file", "ds/a.go", strings.Repeat("\n", hardFile), "hard-file internal/ds/a.go"},
+		{"generated file", "ds/a.go", "// Code generated by x. DO NOT EDIT.\n" + strings.Repeat("\n", hardFile), ""},
+		{"test file", "ds/a_test.go", strings.Repeat("\n", maxFile), ""},
 
-		{"bare function", "internal/rng/a.go", "func F() {}", "comment internal/rng.F"},
-		{"bare method", "internal/rng/a.go", "func (t *T) F() {}", "comment internal/rng.T.F"},
-		{"method of a local type", "internal/rng/a.go", "func (t *t) F() {}", ""},
-		{"bare type", "internal/rng/a.go", "type T int", "comment internal/rng.T"},
-		{"commented group", "internal/rng/a.go", "// All of them.\nconst (\nA = 1\nB = 2\n)", ""},
-		{"bare constant", "internal/rng/a.go", "const (\nA = 1 // first\nB = 2\n)", "comment internal/rng.B"},
-		{"note", "internal/rng/a.go", "// TO" + "DO: later", "note internal/rng/a.go"},
+		{"bare function", "ds/a.go", "func F() {}", "comment internal/ds.F"},
+		{"bare method", "ds/a.go", "func (t *T) F() {}", "comment internal/ds.T.F"},
+		{"method of a local type", "ds/a.go", "func (t *t) F() {}", ""},
+		{"bare type", "ds/a.go", "type T int", "comment internal/ds.T"},
+		{"commented group", "ds/a.go", "// All of them.\nconst (\nA = 1\nB = 2\n)", ""},
+		{"bare constant", "ds/a.go", "const (\nA = 1 // first\nB = 2\n)", "comment internal/ds.B"},
+		{"note", "ds/a.go", "// TO" + "DO: later", "note internal/ds/a.go"},
 	} {
 		t.Run(c.name, func(t *testing.T) { checkRule(t, c.path, c.source, c.want) })
 	}
 }
 
-// checkRule checks one file with the given text after its package clause.
-func checkRule(t *testing.T, path, source, want string) {
+// checkRule checks one file under internal/, with the given text after its package clause.
+func checkRule(t *testing.T, name, source, want string) {
 	t.Helper()
-	folder := path[:strings.LastIndexByte(path, '/')]
+	name = "internal/" + name
+	folder := path.Dir(name)
 	tree, err := ReadTree(fstest.MapFS{
-		path:               {Data: []byte("package p\n" + source)},
+		name:               {Data: []byte("package p\n" + source)},
 		folder + "/doc.go": {Data: []byte("// Package p is well described.\npackage p\n")},
 	})
 	testkit.NoError(t, err)
@@ -161,7 +227,8 @@ func TestExceptions(t *testing.T) {
 		{Rule: "function", Subject: "a.f", Size: 81},
 		{Rule: "function", Subject: "a.g", Size: 71},
 	})
-	if len(got) != 3 || got[0].Size != 81 || got[1].Subject != "a.g" || !strings.Contains(got[2].Text, "no longer needed") {
+	if len(got) != 3 || got[0].Size != 81 || got[1].Subject != "a.g" ||
+		!strings.Contains(got[2].Text, "no longer needed") {
 		t.Errorf("got %v", got)
 	}
 	for _, text := range []string{"function a.f -- why", "door b os.Exit", "door", "function a.f 80 -- "} {

@@ -22,7 +22,7 @@ const (
 	referenceArch = "amd64"
 )
 
-// Program is a tree with its names resolved: the build for linux/amd64, without
+// Program is a tree with its declarations resolved: the build for linux/amd64, without
 // build tags and without tests.
 type Program struct {
 	set      *token.FileSet
@@ -33,10 +33,8 @@ type Program struct {
 // typedPackage is one package of a Program.
 type typedPackage struct {
 	folder string
-	lines  int // of all its files but tests, whatever their build tags
 	files  []*File
 	types  *types.Package
-	uses   map[*ast.Ident]types.Object // complete only if the package is ordered
 }
 
 // TypeCheck resolves the names of the tree. It fails if the tree does not compile.
@@ -44,13 +42,9 @@ type typedPackage struct {
 func (t *Tree) TypeCheck() (*Program, error) {
 	p := &Program{set: t.set, packages: map[string]*typedPackage{}}
 	for folder, files := range t.Packages() {
-		pkg := &typedPackage{folder: folder, uses: map[*ast.Ident]types.Object{}}
+		pkg := &typedPackage{folder: folder}
 		for _, file := range files {
-			if file.Test {
-				continue
-			}
-			pkg.lines += file.Lines
-			if inReferenceBuild(file) {
+			if !file.Test && inReferenceBuild(file) {
 				pkg.files = append(pkg.files, file)
 			}
 		}
@@ -86,7 +80,7 @@ func (p *Program) outsideImports() []string {
 	for _, pkg := range p.packages {
 		for _, file := range pkg.files {
 			for _, spec := range file.Syntax.Imports {
-				if target := strings.Trim(spec.Path.Value, `"`); p.packages[target] == nil {
+				if target := importPath(spec); p.packages[target] == nil {
 					targets[target] = true
 				}
 			}
@@ -103,7 +97,8 @@ func exportFiles(targets []string) (map[string]string, error) {
 		return files, nil
 	}
 	var stderr strings.Builder
-	list := exec.Command("go", append([]string{"list", "-export", "-f", "{{.ImportPath}} {{.Export}}"}, targets...)...)
+	list := exec.Command("go", "list", "-export", "-f", "{{.ImportPath}} {{.Export}}")
+	list.Args = append(list.Args, targets...)
 	list.Env = append(os.Environ(), "GOOS="+referenceOS, "GOARCH="+referenceArch, "CGO_ENABLED=0")
 	list.Stderr = &stderr
 	out, err := list.Output()
@@ -134,8 +129,8 @@ func (p *Program) Import(target string) (*types.Package, error) {
 		syntax = append(syntax, file.Syntax)
 	}
 	pkg.types = types.NewPackage(target, "")
-	config := &types.Config{Importer: p, IgnoreFuncBodies: !pkg.ordered()}
-	return pkg.types, types.NewChecker(config, p.set, pkg.types, &types.Info{Uses: pkg.uses}).Files(syntax)
+	config := &types.Config{Importer: p, IgnoreFuncBodies: true}
+	return pkg.types, types.NewChecker(config, p.set, pkg.types, nil).Files(syntax)
 }
 
 // where is the position of pos for a Finding.
@@ -145,20 +140,10 @@ func (p *Program) where(pos token.Pos) string {
 }
 
 // Check applies the rules that need types.
-func (p *Program) Check(orders Orders) []Finding {
+func (p *Program) Check() []Finding {
 	var findings []Finding
-	unused := maps.Clone(orders)
 	for _, target := range slices.Sorted(maps.Keys(p.packages)) {
-		pkg := p.packages[target]
-		findings = append(findings, p.checkTypeSizes(pkg)...)
-		if name := nameOf(pkg.folder); pkg.ordered() {
-			findings = append(findings, p.checkOrder(pkg, orders[name])...)
-			delete(unused, name)
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(unused)) {
-		findings = append(findings, Finding{Rule: "order-line", Subject: name, Where: orderFile,
-			Text: fmt.Sprintf("there is no such package of more than %d lines", maxUnordered)})
+		findings = append(findings, p.checkTypeSizes(p.packages[target])...)
 	}
 	return findings
 }

@@ -12,7 +12,7 @@ const (
 	maxFunction = 70   // lines
 	maxFile     = 600  // lines
 	hardFile    = 1000 // lines; no exception goes beyond it, tests included
-	maxPackage  = 5000 // lines without tests
+	maxPackage  = 5000 // lines of code, without tests: a comment must never be what breaks this limit
 )
 
 var generated = regexp.MustCompile(`(?m)^// Code generated .* DO NOT EDIT\.$`)
@@ -28,7 +28,7 @@ func checkSizes(t *Tree) []Finding {
 		if file.Test {
 			continue
 		}
-		lines[file.Folder] += file.Lines
+		lines[file.Folder] += file.codeLines()
 		for _, decl := range file.Syntax.Decls {
 			if function, ok := decl.(*ast.FuncDecl); ok {
 				findings = append(findings, checkFunctionSize(file, function)...)
@@ -38,7 +38,7 @@ func checkSizes(t *Tree) []Finding {
 	for folder, n := range lines {
 		if n > maxPackage {
 			findings = append(findings, Finding{Rule: "package", Subject: folder, Size: n, Where: folder,
-				Text: fmt.Sprintf("%d lines, at most %d", n, maxPackage)})
+				Text: fmt.Sprintf("%d lines of code, at most %d", n, maxPackage)})
 		}
 	}
 	return findings

@@ -8,6 +8,7 @@ import (
 
 // The sizes beyond which a type is to be divided. Embedding does not divide it, so
 // the fields and methods that it gets from the project's own types count too.
+// Nor does turning a method into a function: one that takes the type first counts as its method.
 const (
 	maxFields  = 25
 	maxMethods = 40
@@ -16,6 +17,7 @@ const (
 func (p *Program) checkTypeSizes(pkg *typedPackage) []Finding {
 	var findings []Finding
 	scope := pkg.types.Scope()
+	functions := functionsByFirstParameter(scope)
 	for _, name := range scope.Names() {
 		declared, ok := scope.Lookup(name).(*types.TypeName)
 		if !ok || declared.IsAlias() {
@@ -28,7 +30,7 @@ func (p *Program) checkTypeSizes(pkg *typedPackage) []Finding {
 			}
 		}
 		check("struct", "fields", p.fieldCount(declared.Type(), nil), maxFields)
-		check("methods", "methods", p.methodCount(declared.Type()), maxMethods)
+		check("methods", "methods", p.methodCount(declared.Type())+functions[declared], maxMethods)
 	}
 	return findings
 }
@@ -68,6 +70,25 @@ func (p *Program) methodCount(t types.Type) int {
 		}
 	}
 	return n
+}
+
+// functionsByFirstParameter counts the functions of a package by the type that they take first, or take a pointer to.
+func functionsByFirstParameter(scope *types.Scope) map[*types.TypeName]int {
+	counts := map[*types.TypeName]int{}
+	for _, name := range scope.Names() {
+		function, ok := scope.Lookup(name).(*types.Func)
+		if !ok || function.Signature().Params().Len() == 0 {
+			continue
+		}
+		first := function.Signature().Params().At(0).Type()
+		if pointer, ok := first.(*types.Pointer); ok {
+			first = pointer.Elem()
+		}
+		if named, ok := first.(*types.Named); ok {
+			counts[named.Obj()]++
+		}
+	}
+	return counts
 }
 
 // declares reports whether object is the project's own.
