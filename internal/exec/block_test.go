@@ -343,7 +343,7 @@ func TestDisconnected(t *testing.T) {
 // find them.
 func TestManyWaiters(t *testing.T) {
 	n := 9000 // of both ends of each connection, in one process
-	if testing.Short() {
+	if !testkit.All() {
 		n = 1000
 	}
 	r := newRig(t, 4, clock.Real)

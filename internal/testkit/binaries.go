@@ -75,8 +75,8 @@ var buildSigrun = sync.OnceValues(func() (string, error) {
 		name += "-race"
 		args = append(args, "-race")
 	}
-	if testing.Short() {
-		name += "-short"
+	if !All() {
+		name += "-quick"
 	}
 	if name != "sigrun" { // only the build that people run is worth compiling everything again
 		args = append(args, "-pgo=off")

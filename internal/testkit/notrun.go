@@ -7,11 +7,14 @@ import (
 	"testing"
 )
 
-// Long skips a test under -short, which `make test` passes. It is for tests that need more than
-// Go, or take many seconds. `make test-all` runs them.
+// All reports whether the whole suite runs, as in `make test-all`, which sets SIGRUN_TESTS=all. Otherwise only the
+// tests that need nothing but Go run, and random tests try fewer cases.
+func All() bool { return os.Getenv("SIGRUN_TESTS") == "all" }
+
+// Long skips a test unless [All] is true. It is for tests that need more than Go, or take many seconds.
 func Long(t testing.TB, why string) {
 	t.Helper()
-	if testing.Short() {
+	if !All() {
 		t.Skip("left to `make test-all`: " + why)
 	}
 }

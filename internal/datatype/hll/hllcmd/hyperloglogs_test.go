@@ -10,6 +10,7 @@ import (
 	"sigrun/internal/datatype/stringcmd"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
+	"sigrun/internal/testkit"
 )
 
 func newRig(t testing.TB) *cmdtest.Rig {
@@ -94,7 +95,7 @@ func TestSIMD(t *testing.T) {
 }
 
 func TestSelfTest(t *testing.T) {
-	if testing.Short() {
+	if !testkit.All() {
 		t.Skip("counts a million elements")
 	}
 	if got := newRig(t).Line("pfselftest"); got != "+OK\r\n" {
