@@ -50,7 +50,8 @@ func Start(o Options) (*Server, error) {
 
 // giveUp ends a server that can't go on, once it has started.
 func (s *Server) giveUp(started <-chan struct{}) {
-	if <-started; s.inner != nil {
+	<-started
+	if s.inner != nil {
 		_ = s.inner.Close()
 	}
 }

@@ -183,7 +183,8 @@ func TestCloseUnderLoad(t *testing.T) {
 	var busy sync.WaitGroup
 	for i := range 8 {
 		var c *testkit.Client
-		if c = dial(t, s); i%2 == 0 {
+		c = dial(t, s)
+		if i%2 == 0 {
 			c = testkit.Dial(t, s.Addr())
 		}
 		busy.Go(func() {

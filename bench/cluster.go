@@ -88,7 +88,8 @@ func (c *sixNodes) start(m *maker) error {
 		if err != nil {
 			return err
 		}
-		if c.nodes = append(c.nodes, s); i == 0 {
+		c.nodes = append(c.nodes, s)
+		if i == 0 {
 			host, port, _ := net.SplitHostPort(s.addr)
 			meet = []string{"CLUSTER", "MEET", host, port, strconv.Itoa(busPort)}
 		}

@@ -30,7 +30,8 @@ func (r *rig) failOver(f *fleet) (float64, error) {
 	order := sync.OnceFunc(func() {
 		time.AfterFunc(span, func() {
 			_, err := old.control.do("FAILOVER")
-			if ordered <- err; err != nil {
+			ordered <- err
+			if err != nil {
 				_ = old.cmd.Process.Kill() // or the load would never end
 			}
 		})

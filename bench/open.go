@@ -156,7 +156,8 @@ func (g *openLoop) run(total int64, done func() bool) error {
 			return nil
 		}
 		ask = g.last + askEvery
-		if stopped = stopped || done(); stopped {
+		stopped = stopped || done()
+		if stopped {
 			g.generator.Stop()
 		}
 		return errors.Join(g.settle(), overdue())

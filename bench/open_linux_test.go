@@ -27,7 +27,8 @@ func answer(t *testing.T, l net.Listener, stallAt int, pause time.Duration) {
 					return
 				}
 				mu.Lock()
-				if replies++; replies == stallAt {
+				replies++
+				if replies == stallAt {
 					time.Sleep(pause)
 				}
 				mu.Unlock()

@@ -40,7 +40,8 @@ func sendAll(s *server, n int, command func(i int) []string) (float64, error) {
 		_, err = s.control.conn.Write(batch)
 		for ; size > 0 && err == nil; size-- {
 			var reply testkit.Reply
-			if reply, err = testkit.ReadReply(s.control.in); reply.IsError() {
+			reply, err = testkit.ReadReply(s.control.in)
+			if reply.IsError() {
 				err = errors.New(reply.Text)
 			}
 		}
@@ -100,7 +101,8 @@ func searchRestart(r *rig) (outcome, error) {
 	if _, err = indexArticles(s, n); err == nil {
 		_, err = s.control.do("SAVE")
 	}
-	if s.stop(); err != nil {
+	s.stop()
+	if err != nil {
 		return outcome{}, err
 	}
 	return r.each(1, []string{"--dir", dir}, func(s *server) (float64, error) {

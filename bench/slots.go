@@ -213,7 +213,8 @@ func (m *slotMover) write(src numbers, stop *atomic.Bool) (times []time.Duration
 		begin := time.Now()
 		var reply testkit.Reply
 		reply, err = c.do("SET", m.keys[src.next()], value64)
-		if times = append(times, time.Since(begin)); strings.HasPrefix(reply.Text, "MOVED") {
+		times = append(times, time.Since(begin))
+		if strings.HasPrefix(reply.Text, "MOVED") {
 			return times, nil
 		}
 	}

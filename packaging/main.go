@@ -89,7 +89,8 @@ func (r *release) make(targets []string) error {
 
 func (r *release) makeTarget(target string) (err error) {
 	b := &build{release: r}
-	if b.os, b.arch, _ = strings.Cut(target, "/"); b.os == "" || b.arch == "" {
+	b.os, b.arch, _ = strings.Cut(target, "/")
+	if b.os == "" || b.arch == "" {
 		return fmt.Errorf("expected a target such as %s", strings.Join(allTargets, ", "))
 	}
 	if b.dir, err = os.MkdirTemp("", "sigrun-packaging-"); err != nil {

@@ -139,7 +139,8 @@ func (r *run) do(words ...string) (reply client.Reply) {
 func (r *run) send(template string, n int64) {
 	var batch [][]string
 	for i := int64(0); i < n && r.err == nil; i++ {
-		if batch = append(batch, command(template, i, r.vector())); len(batch) == 16 || i == n-1 {
+		batch = append(batch, command(template, i, r.vector()))
+		if len(batch) == 16 || i == n-1 {
 			replies, err := r.conn.Pipeline(batch...)
 			for _, reply := range replies {
 				err = cmp.Or(err, reply.Err)
@@ -203,7 +204,8 @@ func (r *run) recall(queries int64) float64 {
 			if !strings.HasPrefix(name, "doc:") {
 				continue
 			}
-			if wanted++; slices.Contains(got, name) {
+			wanted++
+			if slices.Contains(got, name) {
 				found++
 			}
 		}

@@ -31,7 +31,8 @@ func Create(do Do, key, labels string, samples int, next Form) error {
 	chance, args, v := rng.New(1), []string{"TS.MADD"}, 0.0
 	for i := 1; i <= samples && err == nil; i++ {
 		v = next(chance, v)
-		if args = append(args, key, strconv.Itoa(1_700_000_000+i)+"000", fmt.Sprint(v)); i%1000 == 0 || i == samples {
+		args = append(args, key, strconv.Itoa(1_700_000_000+i)+"000", fmt.Sprint(v))
+		if i%1000 == 0 || i == samples {
 			_, err = do(args...)
 			args = args[:1]
 		}

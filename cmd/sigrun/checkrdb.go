@@ -35,7 +35,8 @@ func parseRDBOptions(args []string) (o rdbOptions, err error) {
 	o.biggest = -1
 	for len(args) > 0 {
 		name := args[0]
-		if args = args[1:]; name == "--stats" {
+		args = args[1:]
+		if name == "--stats" {
 			o.stats = true
 			continue
 		}

@@ -150,7 +150,8 @@ func (f *migrateFlags) define() *flag.FlagSet {
 }
 
 func (f *migrateFlags) parse(args []string) (err error) {
-	if f.verify = len(args) > 0 && args[0] == "verify"; f.verify {
+	f.verify = len(args) > 0 && args[0] == "verify"
+	if f.verify {
 		args = args[1:]
 	}
 	var urls []string
@@ -161,7 +162,8 @@ func (f *migrateFlags) parse(args []string) (err error) {
 			}
 			return err
 		}
-		if args = set.Args(); len(args) > 0 {
+		args = set.Args()
+		if len(args) > 0 {
 			urls, args = append(urls, args[0]), args[1:]
 		}
 	}
@@ -241,7 +243,8 @@ func (s *sideFlags) loadAuthorities(config *tls.Config) error {
 		return nil
 	}
 	pem, err := vfs.ReadFile(vfs.OS(""), s.caCert)
-	if config.RootCAs = x509.NewCertPool(); err == nil && !config.RootCAs.AppendCertsFromPEM(pem) {
+	config.RootCAs = x509.NewCertPool()
+	if err == nil && !config.RootCAs.AppendCertsFromPEM(pem) {
 		return fmt.Errorf("%s holds no certificate", s.caCert)
 	}
 	return err

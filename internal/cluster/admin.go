@@ -66,7 +66,8 @@ func (a *Admin) Replicate(id string, hasKeys bool) error {
 // deletes its data.
 func (a *Admin) Detach() (wasReplica bool) {
 	c := a.c
-	if wasReplica = c.myself.is(wire.Replica); wasReplica {
+	wasReplica = c.myself.is(wire.Replica)
+	if wasReplica {
 		a.slots.lead()
 		c.myself.flags &^= wire.HadReplicas
 		c.myself.shard = c.newID()
@@ -91,7 +92,8 @@ func (a *Admin) Reset(hard, hasKeys bool) (wasReplica bool, err error) {
 	}
 	c.move(me.slots, me, nil)
 	clear(c.bans)
-	if c.paused = false; hard {
+	c.paused = false
+	if hard {
 		c.currentEpoch, c.lastVoteEpoch, me.epoch, me.shard = 0, 0, 0, c.newID()
 		c.rename(me, c.newID())
 		c.noticef("Node hard reset, now I'm %s", me.id)
@@ -140,7 +142,8 @@ func (a *Admin) FlushSlots(hasKeys bool) error {
 // BumpEpoch is CLUSTER BUMPEPOCH. It does nothing if this node has the highest epoch already.
 func (a *Admin) BumpEpoch() (epoch uint64, bumped bool) {
 	c := a.c
-	if bumped = c.myself.epoch == 0 || c.myself.epoch != c.currentEpoch; bumped {
+	bumped = c.myself.epoch == 0 || c.myself.epoch != c.currentEpoch
+	if bumped {
 		c.bumpEpoch()
 		c.noticef("New configEpoch set to %d", c.myself.epoch)
 	}

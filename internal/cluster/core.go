@@ -137,7 +137,8 @@ func (c *core) remove(n *node) {
 // setRole makes n a Primary, or a Replica of primary, which is nil if it is unknown.
 func (c *core) setRole(n *node, role wire.Flags, primary *node) {
 	if old := n.primary; old != nil {
-		if old.replicas = slices.DeleteFunc(old.replicas, func(r *node) bool { return r == n }); len(old.replicas) == 0 {
+		old.replicas = slices.DeleteFunc(old.replicas, func(r *node) bool { return r == n })
+		if len(old.replicas) == 0 {
 			old.flags &^= wire.HadReplicas
 		}
 		n.flags |= wire.HadReplicas // a promoted replica stands for a shard that had one
@@ -183,14 +184,16 @@ func (c *core) move(slots slotSet, from, to *node) {
 	if c.disowned != noSlots {
 		c.setDisowned(c.disowned.Without(slots))
 	}
-	if c.changed(); from == c.myself || to == c.myself {
+	c.changed()
+	if from == c.myself || to == c.myself {
 		c.promise()
 		c.announce(nextTick)
 	}
 }
 
 func (c *core) setDisowned(slots slotSet) {
-	if c.disowned = slots; slots.Empty() {
+	c.disowned = slots
+	if slots.Empty() {
 		c.disowned = noSlots
 	}
 }
@@ -235,7 +238,8 @@ func (c *core) raiseCurrentEpoch(epoch uint64) {
 
 // raiseEpoch raises the configEpoch of n.
 func (c *core) raiseEpoch(n *node, epoch uint64) {
-	if c.raiseCurrentEpoch(epoch); epoch > n.epoch {
+	c.raiseCurrentEpoch(epoch)
+	if epoch > n.epoch {
 		n.epoch = epoch
 		c.promise()
 	}

@@ -33,7 +33,8 @@ func (d *detector) watch(n *node) {
 		c.noticef("NODE %s possibly failing.", n)
 		n.flags |= wire.Suspected
 	}
-	if d.confirm(n); n.is(wire.Suspected) {
+	d.confirm(n)
+	if n.is(wire.Suspected) {
 		d.net.suspects = append(d.net.suspects, n)
 	}
 	// Random gossip takes seconds to gather a majority, and in a large cluster the first reports
@@ -51,7 +52,8 @@ func (d *detector) report(voter, n *node, failing bool) {
 		if n.reports == nil {
 			n.reports = map[*node]instant{}
 		}
-		if n.reports[voter] = d.c.now; !known {
+		n.reports[voter] = d.c.now
+		if !known {
 			d.c.noticef("Node %s reported node %s as not reachable.", voter, n)
 		}
 		d.confirm(n)
@@ -128,7 +130,8 @@ func (d *detector) count() (s census) {
 		if !n.votes() {
 			continue
 		}
-		if s.voters++; !n.is(wire.Failed) {
+		s.voters++
+		if !n.is(wire.Failed) {
 			s.served += n.slotCount
 		}
 		if !n.failing() {
@@ -157,7 +160,8 @@ func (d *detector) assess() {
 		return
 	}
 	c.revisions.View++
-	if c.down = down; down {
+	c.down = down
+	if down {
 		c.warnf("Cluster state changed: fail")
 		c.warnf("Cluster is currently down: %s", reason)
 	} else {

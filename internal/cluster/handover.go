@@ -31,7 +31,8 @@ type handover struct {
 func (h *handover) request(forced bool) {
 	c := h.c
 	h.peer, h.deadline, h.target, h.forced = c.myself.primary, c.now+c.settings.ManualTimeout, -1, forced
-	if h.asPrimary = false; !forced {
+	h.asPrimary = false
+	if !forced {
 		h.net.send(h.peer.out, h.net.packet(wire.ManualStart))
 	}
 }

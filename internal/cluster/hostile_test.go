@@ -96,7 +96,8 @@ func attack(sender string, count int) (changed bool, parsed int) {
 		b = s.damage(wire.Append(b[:0], s.packet(sender, 9)))
 		if p, err := wire.Parse(b); err == nil && p.Type != wire.Meet {
 			parsed++
-			if m.Receive(m.Accept("10.6.6.6", "10.0.0.2"), p); len(m.Actions()) > 1 || m.Revisions() != revisions {
+			m.Receive(m.Accept("10.6.6.6", "10.0.0.2"), p)
+			if len(m.Actions()) > 1 || m.Revisions() != revisions {
 				return true, parsed
 			}
 		}
@@ -106,7 +107,8 @@ func attack(sender string, count int) (changed bool, parsed int) {
 
 func TestHostilePackets(t *testing.T) {
 	changed, parsed := attack(idOf(20), *packets)
-	if t.Logf("%d of %d packets were sound enough to reach the machine", parsed, *packets); changed || parsed == 0 {
+	t.Logf("%d of %d packets were sound enough to reach the machine", parsed, *packets)
+	if changed || parsed == 0 {
 		t.Error("a stranger has changed the state, or never got that far")
 	}
 	if changed, _ := attack(idOf(1), 100); !changed {
@@ -160,7 +162,8 @@ func (s source) confuse(m *Machine) {
 		m.Tick()
 	case choice < 6 && len(links) > 0:
 		l := links[s.intn(len(links))]
-		if link = l.Link; choice > 2 && link.Trusted() {
+		link = l.Link
+		if choice > 2 && link.Trusted() {
 			sender = l.Node
 		}
 	}

@@ -132,7 +132,8 @@ func (m *Machine) Observe(r Replication) {
 		return // the driver has yet to apply the role
 	}
 	wasHeld, offset := c.data.WritesHeld, c.offset()
-	switch c.data.Replication = r; {
+	c.data.Replication = r
+	switch {
 	case r.LinkUp:
 		c.data.currentAt, c.data.foreign, c.data.diverged = c.now-r.Silence, false, false
 	case r.Following == "" && !c.down:
@@ -160,7 +161,8 @@ func (m *Machine) Tick() {
 		if n == c.myself || !m.members.tend(n) {
 			continue
 		}
-		if m.net.tend(n); !n.is(wire.Handshake) {
+		m.net.tend(n)
+		if !n.is(wire.Handshake) {
 			m.health.watch(n)
 		}
 	}

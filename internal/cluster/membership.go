@@ -37,7 +37,8 @@ func (m *membership) handshakeTimeout() time.Duration {
 
 func (m *membership) locate(n *node, e wire.Endpoint) {
 	a := &n.addr
-	if a.IP, a.Port, a.TLSPort, a.BusPort = e.IP, int(e.Port), int(e.SecondPort), int(e.BusPort); m.c.settings.TLS {
+	a.IP, a.Port, a.TLSPort, a.BusPort = e.IP, int(e.Port), int(e.SecondPort), int(e.BusPort)
+	if m.c.settings.TLS {
 		a.Port, a.TLSPort = a.TLSPort, a.Port
 	}
 }
@@ -85,7 +86,8 @@ func (m *membership) remove(n *node) {
 
 func (m *membership) learnOwnIP(ip string) {
 	c := m.c
-	if m.knowsOwnIP = true; c.settings.Address.IP == "" && c.myself.addr.IP != ip {
+	m.knowsOwnIP = true
+	if c.settings.Address.IP == "" && c.myself.addr.IP != ip {
 		c.myself.addr.IP = ip
 		c.changed()
 		c.noticef("IP address for this node updated to %s", ip)

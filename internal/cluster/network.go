@@ -87,7 +87,8 @@ func (t *network) packet(kind wire.Type) *wire.Packet {
 		CurrentEpoch: c.currentEpoch, ConfigEpoch: me.leader().epoch, Slots: me.leader().slots, Offset: c.offset(), Down: c.down}}
 	p.Endpoint.IP = c.settings.Address.IP
 	if me.primary != nil {
-		if p.Primary = me.primary.id; me.primary.is(wire.Failed) {
+		p.Primary = me.primary.id
+		if me.primary.is(wire.Failed) {
 			p.Flags |= wire.PrimaryFailed
 		}
 	}
@@ -231,7 +232,8 @@ func (t *network) tend(n *node) {
 
 // tick pings, once a second, the longest silent of a few random nodes.
 func (t *network) tick() {
-	if t.ticks++; t.ticks%randomPingTicks != 0 || t.debug.NoRandomPing {
+	t.ticks++
+	if t.ticks%randomPingTicks != 0 || t.debug.NoRandomPing {
 		return
 	}
 	var oldest *node

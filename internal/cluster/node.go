@@ -71,7 +71,8 @@ func (n *node) leader() *node { return cmp.Or(n.primary, n) }
 func (n *node) connected() bool { return n.out != nil && n.out.open }
 
 func (n *node) setSlots(slots slotSet) {
-	if n.slots, n.slotCount = slots, slots.Len(); n.slotCount == 0 {
+	n.slots, n.slotCount = slots, slots.Len()
+	if n.slotCount == 0 {
 		n.slots = noSlots
 	}
 }

@@ -116,7 +116,8 @@ func (o *ownership) demote(n, primary *node, p *wire.Packet) {
 		o.claim(primary, p.ConfigEpoch, primary.slots.Union(n.slots.Intersect(p.Slots)))
 	}
 	c.move(n.slots, n, nil)
-	if c.setRole(n, wire.Replica, primary); primary != nil {
+	c.setRole(n, wire.Replica, primary)
+	if primary != nil {
 		c.noticef("Node %s is now a replica of node %s in shard %s", n, primary, primary.shard)
 	}
 	o.flatten()

@@ -16,7 +16,8 @@ func workingReplicas(n *node) (count int, first string) {
 		if r.failing() {
 			continue
 		}
-		if count++; first == "" || r.id < first {
+		count++
+		if first == "" || r.id < first {
 			first = r.id
 		}
 	}

@@ -16,7 +16,8 @@ func (m *Machine) Receive(l *Link, p *wire.Packet) (fromMember bool) {
 	case dropped || l.closed:
 		return false
 	case !p.Light:
-		if l.sender, l.abilities = p.Sender, l.abilities|p.Flags&abilities; p.Marks&wire.Extended != 0 {
+		l.sender, l.abilities = p.Sender, l.abilities|p.Flags&abilities
+		if p.Marks&wire.Extended != 0 {
 			l.abilities |= wire.ReadsExtensions
 		}
 	}
@@ -27,7 +28,8 @@ func (m *Machine) Receive(l *Link, p *wire.Packet) (fromMember bool) {
 		m.members.onGreeting(l, sender, p)
 	}
 	if sender != nil {
-		if sender.heardAt = c.now; !p.Light {
+		sender.heardAt = c.now
+		if !p.Light {
 			m.dispatch(l, sender, p)
 		}
 	}

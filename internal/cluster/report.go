@@ -116,7 +116,8 @@ func (m *Machine) Down() bool { return m.c.down }
 type Tally struct{ Nodes, Voters, Slots int }
 
 func (t *Tally) add(n *node) {
-	if t.Nodes++; n.votes() {
+	t.Nodes++
+	if n.votes() {
 		t.Voters++
 		t.Slots += n.slotCount
 	}
@@ -132,7 +133,8 @@ type Summary struct {
 func (m *Machine) Summary() Summary {
 	s := Summary{CurrentEpoch: m.c.currentEpoch, MyEpoch: m.c.myself.leader().epoch}
 	for _, n := range m.c.nodes {
-		switch s.All.add(n); {
+		s.All.add(n)
+		switch {
 		case n.is(wire.Failed):
 			s.Failed.add(n)
 		case n.is(wire.Suspected):

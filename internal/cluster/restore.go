@@ -59,7 +59,8 @@ func restore(c *core, f *nodesconf.File) {
 func restoreNode(c *core, l *nodesconf.Node) *node {
 	n := c.add(l.ID, l.Flags&^wire.Suspected)
 	n.addr, n.shard, n.unanswered = l.Address, cmp.Or(l.ShardID, n.shard), true
-	if c.raiseCurrentEpoch(l.Epoch); l.Primary == "" { // a replica's line has the epoch of its primary
+	c.raiseCurrentEpoch(l.Epoch)
+	if l.Primary == "" { // a replica's line has the epoch of its primary
 		n.epoch = l.Epoch
 	}
 	return n

@@ -79,13 +79,15 @@ func (a *Admin) assignSlot(s SlotChange, to *node) {
 	var slot topology.SlotSet
 	slot.Add(s.Slot)
 	hadSlots := me.leader().votes()
-	if c.assign(&slot, to); hadSlots && !me.leader().votes() {
+	c.assign(&slot, to)
+	if hadSlots && !me.leader().votes() {
 		a.slots.replacedBy(to)
 	}
 	if to != me.leader() || c.importing[s.Slot] == nil {
 		return
 	}
-	if delete(c.importing, s.Slot); to == me {
+	delete(c.importing, s.Slot)
+	if to == me {
 		a.BumpEpoch()
 		c.announce(atOnce)
 	}

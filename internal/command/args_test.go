@@ -54,14 +54,17 @@ func TestArgs(t *testing.T) {
 	if a.Option("x") {
 		t.Error("an option without a value")
 	}
-	if a.Int(); a.Err() != ErrNotInteger {
+	a.Int()
+	if a.Err() != ErrNotInteger {
 		t.Errorf("an integer of x: %v", a.Err())
 	}
-	if a.Next(); a.Err() != ErrNotInteger || a.More() {
+	a.Next()
+	if a.Err() != ErrNotInteger || a.More() {
 		t.Errorf("the first error is gone: %v", a.Err())
 	}
 	b := c.Args(6)
-	if b.Next(); b.Err() != ErrSyntax {
+	b.Next()
+	if b.Err() != ErrSyntax {
 		t.Errorf("beyond the end: %v", b.Err())
 	}
 }

@@ -76,7 +76,8 @@ func (l *loader) loadEnviron(environ []string) error {
 
 // byVariable is the setting that a variable names, and whether by a file.
 func byVariable(variable string) (id ID, fromFile, known bool) {
-	if id, known = settingOf(variable); known {
+	id, known = settingOf(variable)
+	if known {
 		return id, false, true
 	}
 	if name, cut := strings.CutSuffix(variable, fileSuffix); cut {

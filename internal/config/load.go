@@ -361,7 +361,8 @@ func (l *loader) moduleSetting(ln *line) error {
 		return l.wrong(ln, "Module config specified without value")
 	}
 	d := &l.s.directives
-	if d.Settings = append(d.Settings, ln.words); l.alien == nil {
+	d.Settings = append(d.Settings, ln.words)
+	if l.alien == nil {
 		l.alien = ln
 	}
 	return nil

@@ -92,7 +92,8 @@ func (s *Stream) Apply(input []byte) (consumed int, ackWanted bool, err error) {
 			clock.Sleep(heldPoll)
 			n, err = s.turn(b, input[consumed:])
 		}
-		if consumed += n; err != nil {
+		consumed += n
+		if err != nil {
 			return consumed, false, err
 		}
 		ackWanted = ackWanted || b.AckWanted

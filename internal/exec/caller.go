@@ -129,7 +129,8 @@ func (c *caller) UnsubscribeOldest(k pubsub.Kind) (name []byte) {
 	if s.Push.Listener == nil {
 		return nil
 	}
-	if name = s.Push.Listener.UnsubscribeOldest(k); name != nil {
+	name = s.Push.Listener.UnsubscribeOldest(k)
+	if name != nil {
 		c.worker.Messages.Mailbox.Unsubscribed(s)
 	}
 	return name

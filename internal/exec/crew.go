@@ -89,7 +89,8 @@ func onlyKey(spec *command.Spec, argv [][]byte) int {
 
 // run is follower.run for a batch that pays. The caller holds all gates.
 func (c *crew) run(commands []batch.Command) (done int, err error) {
-	if c.countClients(); c.orderShows() {
+	c.countClients()
+	if c.orderShows() {
 		return c.lead.run(commands)
 	}
 	for _, cmd := range commands {

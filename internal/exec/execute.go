@@ -38,7 +38,8 @@ func (w *Worker) execute() error {
 		return nil
 	}
 	nanos := w.Stats.Since(began)
-	if w.Stats.ChargeSlot(w.Admission.Slot, nanos, 0, 0); w.Stats.Finished(c, s, nanos) {
+	w.Stats.ChargeSlot(w.Admission.Slot, nanos, 0, 0)
+	if w.Stats.Finished(c, s, nanos) {
 		w.Turn.SetNow(w.engine.Clock.Wall() / 1000) // later commands must not count from before it
 	}
 	return nil
@@ -62,7 +63,8 @@ func (w *Worker) enter(c *command.Ctx, s *session.Session) (entered bool, err er
 	w.Messages.Entered(s)
 	if tx.All() || w.Admission.Recheck {
 		err = w.Admission.AdmitAfterWait(s, c.Spec, c.Argv)
-		if w.Admission.Recheck = false; err != nil {
+		w.Admission.Recheck = false
+		if err != nil {
 			tx.Unlock()
 			return false, err
 		}

@@ -113,7 +113,8 @@ func (r *Replayer) Queue(argv [][]byte, offset int64) bool {
 // failed, in the order of their offsets.
 func (r *Replayer) Flush() (failures []aof.Failure) {
 	for _, l := range r.lanes[1:] {
-		if l.s.DB = r.lanes[0].s.DB; len(l.queue) > 0 {
+		l.s.DB = r.lanes[0].s.DB
+		if len(l.queue) > 0 {
 			r.busy.Go(l.run)
 		}
 	}
@@ -185,7 +186,8 @@ func (l *lane) call(spec *command.Spec, argv [][]byte, keys []keyspace.Key) erro
 	w := l.w
 	w.output.W.Buf = w.output.W.Buf[:0]
 	w.frame.Begin(l.s, spec, argv)
-	if w.frame.Ctx.Keys = keys; keys == nil {
+	w.frame.Ctx.Keys = keys
+	if keys == nil {
 		w.frame.FindKeys()
 	}
 	_ = w.execute() // admission never refuses an internal session

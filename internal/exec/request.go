@@ -18,7 +18,8 @@ func (w *Worker) process(r *window.Request) {
 	s.Active, s.Last = w.Turn.Now, spec
 	w.frame.Begin(s, spec, argv)
 
-	if w.frame.Ctx.Keys = w.window.Keys(r); !r.Hashed && err == nil {
+	w.frame.Ctx.Keys = w.window.Keys(r)
+	if !r.Hashed && err == nil {
 		w.frame.FindKeys()
 	}
 	err = w.Admission.Admit(s, spec, argv, err)

@@ -13,7 +13,8 @@ func TestAwaitedJobStopsGivingWay(t *testing.T) {
 		var j jobs
 		var cut keyspace.Cut
 		testkit.NoError(t, j.begin(rewriting, false))
-		if j.attach(&cut); !cut.Pacer.GivesWay() {
+		j.attach(&cut)
+		if !cut.Pacer.GivesWay() {
 			t.Fatal("the job hurries although nobody waits")
 		}
 		var waiter sync.WaitGroup

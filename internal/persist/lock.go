@@ -66,7 +66,8 @@ func (l *aofLocks) leave(dir string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	lock := l.held[dir]
-	if lock.users--; lock.users == 0 {
+	lock.users--
+	if lock.users == 0 {
 		lock.unlock()
 		delete(l.held, dir)
 	}

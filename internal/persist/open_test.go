@@ -105,7 +105,8 @@ func TestSnapshotBesideAOF(t *testing.T) {
 			disk := dated{onlyAOF(t), time.Unix(created+c.snapshot, 0), time.Unix(created+c.aof, 0)}
 			r := newRig(t, disk, "appendonly", map[bool]string{true: "yes", false: "no"}[c.aofOn])
 			testkit.NoError(t, r.Open())
-			if r.fill(c.keys); c.otherValue {
+			r.fill(c.keys)
+			if c.otherValue {
 				r.do(func() { r.tx.Set(keyspace.KeyOf([]byte("k1")), []byte("other"), keyspace.NoExpiry) })
 			}
 			r.leave(0)
@@ -243,7 +244,8 @@ func TestMountedSnapshot(t *testing.T) {
 			restored = restored || r.logged("Restoring it")
 		})
 	}
-	if opened(t, mem, 5000); !restored {
+	opened(t, mem, 5000)
+	if !restored {
 		t.Error("no death has torn the file")
 	}
 }

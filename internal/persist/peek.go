@@ -43,7 +43,8 @@ func parseHead(src io.Reader, o rdb.LoadOptions) head {
 	h := head{position: Position{Offset: -1, DB: -1}}
 	o.Progress = func(int64) error { return errFoundData } // of modules, which no sink sees
 	_, err := rdb.Load(src, o, &h)
-	if h.hasData = err != nil; err != errFoundData {
+	h.hasData = err != nil
+	if err != errFoundData {
 		h.err = err
 	}
 	return h

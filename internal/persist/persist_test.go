@@ -179,7 +179,8 @@ func TestOneJobAtATime(t *testing.T) {
 			}
 			r.Saver.Schedule()
 			saves := r.Info().Saves
-			if r.Cron(); r.Info().Saves != saves {
+			r.Cron()
+			if r.Info().Saves != saves {
 				t.Errorf("a scheduled save has begun during a %s", c.name)
 			}
 			if c.foreground == nil && len(saved) > 0 {

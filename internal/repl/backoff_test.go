@@ -15,7 +15,8 @@ func TestBackoffDoublesWithJitter(t *testing.T) {
 		limit := firstDelay
 		for range 100 {
 			before := b.next
-			if b.failed(kind, 0); b.due(limit/2) || !b.due(limit) || b.next == before {
+			b.failed(kind, 0)
+			if b.due(limit/2) || !b.due(limit) || b.next == before {
 				t.Fatalf("a pause of %v follows one of %v; the limit is %v", b.next, before, limit)
 			}
 			limit = min(2*limit, longest)

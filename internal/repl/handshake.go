@@ -52,7 +52,8 @@ func (r *Replica) whenAnswered(ch *channel, next func()) {
 	link, last := ch.link, &ch.pending[len(ch.pending)-1]
 	handle := *last
 	*last = func(line string) {
-		if handle(line); ch.link == link {
+		handle(line)
+		if ch.link == link {
 			next()
 		}
 	}
@@ -136,7 +137,8 @@ func (r *Replica) onPsyncReply(line string) {
 	word, rest, _ := strings.Cut(line, " ")
 	if answered := r.handover; answered != nil {
 		r.handover = nil
-		if answered(line[0] == '+'); r.state == NoPrimary {
+		answered(line[0] == '+')
+		if r.state == NoPrimary {
 			return
 		}
 	}
@@ -235,7 +237,8 @@ func (r *Replica) onDualContinue(line string) {
 		r.fail(cheap, "The PRIMARY does not continue after its snapshot: "+printable(line))
 		return
 	}
-	if a.continued = true; a.loaded {
+	a.continued = true
+	if a.loaded {
 		r.goOnline()
 	} else {
 		r.c.do(Buffer{Link: a.main.link})

@@ -129,7 +129,8 @@ func (r *rig) serveLinks(open map[LinkID]bool) {
 			case Apply:
 				ok = open[a.Link]
 			case Load:
-				if ok = open[a.Link] && (a.Size >= 0 || len(a.Mark) == MarkLength); r.Replica.Discard(a.Link, 1, 1) {
+				ok = open[a.Link] && (a.Size >= 0 || len(a.Mark) == MarkLength)
+				if r.Replica.Discard(a.Link, 1, 1) {
 					r.Replica.Loaded(a.Link, 0)
 				}
 			case Hangup:

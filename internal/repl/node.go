@@ -91,7 +91,8 @@ func (n *Node) Promote() (changed bool, err error) {
 	if n.failover.state != NoFailover {
 		return false, errFailingOver
 	}
-	if changed = n.IsReplica(); changed {
+	changed = n.IsReplica()
+	if changed {
 		n.promote()
 	}
 	return changed, nil

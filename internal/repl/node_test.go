@@ -65,7 +65,8 @@ func (r *rig) expect(want ...Action) {
 
 func (r *rig) expectLog(text string) {
 	r.t.Helper()
-	if r.take(); !strings.Contains(r.log, text) {
+	r.take()
+	if !strings.Contains(r.log, text) {
 		r.t.Fatalf("the log lacks %q:\n%s", text, r.log)
 	}
 }

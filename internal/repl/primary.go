@@ -218,7 +218,8 @@ func (p *Primary) good() (n int) {
 func (p *Primary) backlogStart() int64 {
 	length := p.c.settings.Primary.BacklogSize
 	for _, r := range p.peers {
-		if length = max(length, r.progress.Retained); r.pinned {
+		length = max(length, r.progress.Retained)
+		if r.pinned {
 			length = p.c.at.End
 		}
 	}

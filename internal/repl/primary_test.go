@@ -10,7 +10,8 @@ func (r *rig) survival(progress func(second uint64) Progress) (seconds uint64) {
 	for ; seconds < 100; seconds++ {
 		r.c.at.Now += time.Second
 		r.Primary.Observe(1, progress(seconds+1))
-		if r.Tick(); len(r.View().Peers) == 0 {
+		r.Tick()
+		if len(r.View().Peers) == 0 {
 			break
 		}
 	}

@@ -97,7 +97,8 @@ func (ca *cache) used(s *script, eval bool) {
 	if i := slices.Index(ca.recent, s); i >= 0 {
 		ca.recent = slices.Delete(ca.recent, i, i+1)
 	}
-	if s.eval = eval; eval {
+	s.eval = eval
+	if eval {
 		ca.recent = append(ca.recent, s)
 	}
 }
@@ -108,7 +109,8 @@ func (ca *cache) trim(c *command.Ctx) {
 	most := min(cmp.Or(limit(c), maxRecentBytes), maxRecentBytes)
 	first, bytes := max(0, len(ca.recent)-maxRecent), 0
 	for i := len(ca.recent) - 1; i > first; i-- {
-		if bytes += lua.CodeBytes(len(ca.recent[i].body)); bytes > most {
+		bytes += lua.CodeBytes(len(ca.recent[i].body))
+		if bytes > most {
 			first = min(i+1, len(ca.recent)-1)
 		}
 	}

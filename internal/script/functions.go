@@ -138,7 +138,8 @@ func (e *Engine) functionList(c *command.Ctx) error {
 		case command.Is(a, "withcode") && !withCode:
 			withCode = true
 		case command.Is(a, "libraryname") && pattern == nil:
-			if i++; i >= len(c.Argv) {
+			i++
+			if i >= len(c.Argv) {
 				return command.ReplyError("ERR library name argument was not given")
 			}
 			pattern = c.Argv[i]

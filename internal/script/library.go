@@ -217,15 +217,18 @@ func (f *function) named(t *lua.Thread, tb *lua.Table) {
 		text, isText := v.ToText()
 		switch strings.ToLower(key) {
 		case "function_name":
-			if f.name, named = text, true; !isText {
+			f.name, named = text, true
+			if !isText {
 				raise(t, "ERR function_name argument given to server.register_function must be a string")
 			}
 		case "description":
-			if f.description, f.described = text, true; !isText {
+			f.description, f.described = text, true
+			if !isText {
 				raise(t, "ERR description argument given to server.register_function must be a string")
 			}
 		case "callback":
-			if f.fn = v; !v.IsFunction() {
+			f.fn = v
+			if !v.IsFunction() {
 				raise(t, "ERR callback argument given to server.register_function must be a function")
 			}
 		case "flags":

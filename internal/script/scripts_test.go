@@ -26,7 +26,8 @@ func TestSnippets(t *testing.T) {
 		n := 0
 		for line := range strings.Lines(string(text)) {
 			n++
-			if line = strings.TrimSuffix(line, "\n"); strings.HasPrefix(line, "-- ") {
+			line = strings.TrimSuffix(line, "\n")
+			if strings.HasPrefix(line, "-- ") {
 				continue
 			}
 			want, got := peer.Do("EVAL", line, "0"), ours.Do("EVAL", line, "0")

@@ -116,10 +116,12 @@ func (p *stepper) watchTime() error {
 func (p *stepper) step(c *command.Ctx) error {
 	s := exec.SessionOf(c)
 	sc := beginScript(c, p.flags, c.Spec.Is(command.ReadOnly))
-	if sc.Sandbox = p.sandbox; p.suspended != nil {
+	sc.Sandbox = p.sandbox
+	if p.suspended != nil {
 		sc.Resume(p.suspended)
 	}
-	if p.sliceBegan = exec.EngineOf(c).Clock.Mono(); p.progress == stopped {
+	p.sliceBegan = exec.EngineOf(c).Clock.Mono()
+	if p.progress == stopped {
 		p.stepBegan, p.overdueSince = p.sliceBegan, 0
 	}
 	p.run = run{c: c, script: sc}

@@ -52,7 +52,8 @@ func (g *Group) insistsOnDisk() bool {
 // last vote given, or one for Nobody.
 func (g *Group) vote(v Vote, tell func(Vote)) {
 	c := g.c
-	if g.adoptEpoch(v.Epoch); v.Epoch == c.epoch && v.Epoch > g.ballot.Epoch {
+	g.adoptEpoch(v.Epoch)
+	if v.Epoch == c.epoch && v.Epoch > g.ballot.Epoch {
 		g.ballot.Vote = v
 		g.changed()
 		g.emit(logs.Warning, "+vote-for-leader", v.Leader+" "+itoa(v.Epoch))
@@ -143,7 +144,8 @@ func (f *failover) tally() (own, rival, open int64) {
 	for _, p := range f.g.peers {
 		switch {
 		case p.vote.Epoch == f.epoch:
-			if votes[p.vote.Leader]++; p.vote.Leader != f.c.id {
+			votes[p.vote.Leader]++
+			if p.vote.Leader != f.c.id {
 				rival = max(rival, votes[p.vote.Leader])
 			}
 		case p.answer.to != f.candidacy() && !p.down():

@@ -115,7 +115,8 @@ func (f *failover) reconfigure() {
 		if s == f.chosen || s.down() || f.observe(s) == reconfDone {
 			continue
 		}
-		if left = append(left, s); f.reconfs[s].flag != "" {
+		left = append(left, s)
+		if f.reconfs[s].flag != "" {
 			busy++
 		}
 	}

@@ -169,7 +169,8 @@ func newProbe(c *core) *probe {
 }
 
 func (p *probe) release() {
-	if p.users--; p.users == 0 {
+	p.users--
+	if p.users == 0 {
 		p.close()
 	}
 }
@@ -179,7 +180,8 @@ func (p *probe) keepAlive(to wire.Addr, period, downAfter time.Duration, user, p
 	if p.stuckFor(downAfter/2) && p.settled() {
 		p.close()
 	}
-	if isNew = p.maintain(to, min(period, downAfter/4)); isNew {
+	isNew = p.maintain(to, min(period, downAfter/4))
+	if isNew {
 		p.greet(user, password, "cmd")
 	}
 	due := p.ready() && p.pinging != p.id && (isNew || p.c.since(p.pingedAt) >= period)
@@ -199,7 +201,8 @@ func (p *probe) stuckFor(d time.Duration) bool {
 
 func (p *probe) onPong(r Reply) {
 	p.pinging, p.repliedAt = 0, p.c.now
-	switch p.status, _, _ = strings.Cut(r.Text, " "); p.status {
+	p.status, _, _ = strings.Cut(r.Text, " ")
+	switch p.status {
 	case "PONG", "LOADING", "MASTERDOWN":
 		p.aliveAt, p.silentSince, p.proven = p.c.now, never, true
 	case "NOAUTH": // the password may work next time

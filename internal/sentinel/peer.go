@@ -53,7 +53,8 @@ func (p *peer) ask(proposed Vote, period time.Duration) {
 	at := c.shown(primary.addr)
 	p.cmd.send(func(r Reply) {
 		p.asking = 0
-		if p.g.touch(); primary == p.g.primary {
+		p.g.touch()
+		if primary == p.g.primary {
 			p.answer = answer{to: proposed, askedAt: p.askedAt, at: c.now}
 			p.record(r)
 		}

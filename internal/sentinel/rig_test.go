@@ -72,7 +72,8 @@ func (r *rig) perform(a Action) {
 	switch a := a.(type) {
 	case Dial:
 		r.dialed = append(r.dialed, a.Addr.Host)
-		if r.links[a.Link] = a.Addr.Host; a.Addr.Host == r.refused {
+		r.links[a.Link] = a.Addr.Host
+		if a.Addr.Host == r.refused {
 			r.Lost(a.Link)
 		} else {
 			r.Connected(a.Link, "::9")

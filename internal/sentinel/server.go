@@ -135,7 +135,8 @@ func (s *server) learn(info wire.Info) {
 		s.restarted()
 	}
 	s.info.Info = info
-	if s.runID = info.RunID; s.reboot != nil && s.reboot.keys < 0 && !info.Loading {
+	s.runID = info.RunID
+	if s.reboot != nil && s.reboot.keys < 0 && !info.Loading {
 		s.reboot.keys, s.reboot.loadedAt = info.Keys, s.c.now
 	}
 	if info.Role != s.role {
@@ -239,7 +240,8 @@ func (g *Group) switchTo(next *server, addr wire.Addr) {
 		next.aliases = append(slices.DeleteFunc(next.aliases, func(a wire.Addr) bool { return a == addr }), next.addr)
 		next.disconnect()
 	}
-	if g.unlist(next); next != old {
+	g.unlist(next)
+	if next != old {
 		g.replicas = append(g.replicas, old)
 	}
 	old.kind, old.deposed, old.reboot = wire.Replica, true, nil

@@ -64,7 +64,8 @@ func (s *server) judge() {
 		if s.kind == wire.Primary && !s.down() {
 			s.g.ballot.holdUntil = never // a failed attempt says nothing about the next outage
 		}
-		if s.info.refresh(); s.down() && s.kind == wire.Replica {
+		s.info.refresh()
+		if s.down() && s.kind == wire.Replica {
 			s.aliases = nil // if one still works, it is discovered again and takes over
 		}
 	}
@@ -175,7 +176,8 @@ func (s *server) listen(redial time.Duration) {
 	}
 	l.greet(l.policy.User, l.policy.Password, "pubsub")
 	l.send(func(r Reply) {
-		if l.proven = !r.Failed; r.Failed {
+		l.proven = !r.Failed
+		if r.Failed {
 			l.close()
 		}
 	}, "SUBSCRIBE", wire.HelloChannel)

@@ -103,7 +103,8 @@ func (s *Server) closeLinks() {
 
 // configureLinks applies changed settings to them. w has entered all shards.
 func (s *Server) configureLinks(w *exec.Worker) {
-	if s.repl.Configure(w); s.cluster != nil {
+	s.repl.Configure(w)
+	if s.cluster != nil {
 		s.cluster.Configure(w)
 		s.slots.fanout.Configure(w)
 	}

@@ -133,7 +133,8 @@ func (k *keeper) rests() bool {
 	busy := calls != k.calls || k.untidy || k.sweeper.Volatile() || s.ks.PendingFrees() > 0 || !s.persist.Quiet() ||
 		s.engine.State.Load()&^(state.MemoryLimit|state.Replica) != 0 || s.engine.Local.Expiring() > 0 || s.host.Knobs.NoCron.Load()
 	k.calls = calls
-	if k.idle++; busy {
+	k.idle++
+	if busy {
 		k.idle = 0
 	}
 	return k.idle > restAfter

@@ -48,7 +48,8 @@ func TestPurgeWhenDefragIsOff(t *testing.T) {
 		if compact(t, c) || info(t, c, "active_defrag_hits") > 0 {
 			t.Errorf("defragmented in spite of %s", off)
 		}
-		if c.MustDo("MEMORY", "PURGE"); !compact(t, c) {
+		c.MustDo("MEMORY", "PURGE")
+		if !compact(t, c) {
 			t.Error("MEMORY PURGE answered before memory was returned")
 		}
 		if got := c.Pipeline([]string{"MULTI"}, []string{"MEMORY", "PURGE"}, []string{"EXEC"})[2].String(); !strings.Contains(got, "OK") {

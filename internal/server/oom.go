@@ -30,7 +30,8 @@ var errOOMScore = errors.New("Failed to set current oom_score_adj. Check server 
 
 // roleChanged is called with all shards entered, like apply after CONFIG SET.
 func (o *oomScore) roleChanged(replica bool) {
-	if o.replica = replica; o.OwnProcess {
+	o.replica = replica
+	if o.OwnProcess {
 		_ = o.apply() // it logs the reason, and the role changes anyway
 	}
 }

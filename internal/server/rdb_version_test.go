@@ -97,7 +97,8 @@ func TestRDBVersionTooOld(t *testing.T) {
 		}
 		c.MustDo("CONFIG", "SET", "rdb-version", x.enough)
 		c.MustDo(x.dump...)
-		if c.MustDo("DEBUG", "RELOAD"); c.MustDo(x.show...).String() != want {
+		c.MustDo("DEBUG", "RELOAD")
+		if c.MustDo(x.show...).String() != want {
 			t.Errorf("version %s loses %v", x.enough, x.create)
 		}
 	}

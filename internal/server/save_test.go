@@ -349,7 +349,8 @@ func TestSavePoints(t *testing.T) {
 	fillKeys(c, 4)
 	dirty(4)
 	clk.Advance(time.Hour)
-	if rounds(); saves() != 0 {
+	rounds()
+	if saves() != 0 {
 		t.Error("4 changes are saved, a save point wants 5")
 	}
 	c.MustDo("SAVE")
@@ -357,21 +358,25 @@ func TestSavePoints(t *testing.T) {
 	fillKeys(c, 5)
 	dirty(5)
 	clk.Advance(60 * time.Second)
-	if rounds(); saves() != 1 {
+	rounds()
+	if saves() != 1 {
 		t.Error("5 changes are saved before 60 seconds are over")
 	}
 	broken.Store(true)
 	clk.Advance(time.Second)
-	if rounds(); saves() != 2 || s.persist.Info().LastOK {
+	rounds()
+	if saves() != 2 || s.persist.Info().LastOK {
 		t.Errorf("after 61 seconds there are %d saves, want 2 of which the last failed", saves())
 	}
 	broken.Store(false)
 	clk.Advance(5 * time.Second)
-	if rounds(); saves() != 2 {
+	rounds()
+	if saves() != 2 {
 		t.Error("a save that failed is tried again within 5 seconds")
 	}
 	clk.Advance(time.Second)
-	if rounds(); saves() != 3 || !s.persist.Info().LastOK || s.persist.Info().Dirty != 0 {
+	rounds()
+	if saves() != 3 || !s.persist.Info().LastOK || s.persist.Info().Dirty != 0 {
 		t.Errorf("a save that failed is not made up for: %+v", s.persist.Info())
 	}
 }

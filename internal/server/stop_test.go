@@ -305,7 +305,8 @@ func TestRenamed(t *testing.T) {
 	defer s.Close()
 	c := client(t, s)
 	c.MustDo("SET", "k", "v")
-	if c.MustDo("WIPE"); c.MustDo("DBSIZE").Int() != 0 || !s.table.Lookup([]byte("wipe")).Is(command.AllShards) {
+	c.MustDo("WIPE")
+	if c.MustDo("DBSIZE").Int() != 0 || !s.table.Lookup([]byte("wipe")).Is(command.AllShards) {
 		t.Error("WIPE is not FLUSHALL")
 	}
 	for _, name := range []string{"KEYS", "FLUSHALL"} {

@@ -190,17 +190,20 @@ func stream(version int) []byte {
 	if version >= 2 {
 		b = cat(b, "\x02")
 	}
-	if b = cat(b, "\x01"); version == 5 {
+	b = cat(b, "\x01")
+	if version == 5 {
 		b[len(b)-1] = 2
 	}
-	if b = cat(b, id(0), time, "\x01"); version == 5 {
+	b = cat(b, id(0), time, "\x01")
+	if version == 5 {
 		b = cat(b, id(1), time, "\x01")
 	}
 	b = cat(b, "\x01", str("c"), time)
 	if version >= 3 {
 		b = cat(b, time)
 	}
-	if b = cat(b, "\x01", id(0)); version == 5 {
+	b = cat(b, "\x01", id(0))
+	if version == 5 {
 		b = cat(b, "\x01", id(1))
 	}
 	return b
@@ -220,7 +223,8 @@ func fileOf(family string, version int) (file []byte, commands [][]string) {
 	if family == redis && version >= 15 {
 		file = cat(file, "\xf2\x03\x02", str("a"), str("b"))
 	}
-	if file = cat(file, "\xfe\x02"); version >= 7 {
+	file = cat(file, "\xfe\x02")
+	if version >= 7 {
 		file = cat(file, "\xfb\x05\x01")
 	}
 	commands = append(commands, []string{"SELECT", "2"})
@@ -240,7 +244,8 @@ func fileOf(family string, version int) (file []byte, commands [][]string) {
 		}
 		file = cat(file, attributes, string(f.typ), str(key), f.body)
 	}
-	if file = append(file, 0xff); version >= 5 {
+	file = append(file, 0xff)
+	if version >= 5 {
 		file = binary.LittleEndian.AppendUint64(file, crc64.Checksum(file))
 	}
 	return file, commands

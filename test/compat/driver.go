@@ -385,7 +385,8 @@ func (s *side) digest() (string, error) {
 // play holds the conversation with both servers at the same time.
 func (p *pair) play(st stream, clients int) (peer, ours transcript) {
 	for range 2 { // a machine that stood still is no difference; a server that hangs does so again
-		if peer, ours = p.playOnce(st, clients); !peer.late() && !ours.late() {
+		peer, ours = p.playOnce(st, clients)
+		if !peer.late() && !ours.late() {
 			break
 		}
 	}

@@ -126,7 +126,8 @@ func scanned(s *side, options []string) map[string]bool {
 		for _, e := range reply.Elems[1].Texts() {
 			found[e] = true
 		}
-		if cursor = reply.Elems[0].Text; cursor == "0" {
+		cursor = reply.Elems[0].Text
+		if cursor == "0" {
 			return found
 		}
 	}

@@ -65,7 +65,8 @@ func parseCommand(pattern string) command {
 func parseCommands(patterns string) []command {
 	var commands []command
 	for _, line := range strings.Split(patterns, "\n") {
-		if line = strings.TrimSpace(line); line != "" {
+		line = strings.TrimSpace(line)
+		if line != "" {
 			commands = append(commands, parseCommand(line))
 		}
 	}

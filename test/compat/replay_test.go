@@ -424,7 +424,8 @@ func (r *replayer) lookAtPeer(h holdings) string {
 	r.peer.Restart()
 	digest := ""
 	for end := time.Now().Add(replyTimeout); time.Now().Before(end); { // it sweeps, too
-		if digest = r.peer.Do("DEBUG", "DIGEST").Text; digest == h.digest {
+		digest = r.peer.Do("DEBUG", "DIGEST").Text
+		if digest == h.digest {
 			return ""
 		}
 	}

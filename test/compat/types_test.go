@@ -123,7 +123,8 @@ func checkType(d *duo, v *value) {
 		if name == kind {
 			want = []string{"target", "twin"}
 		}
-		if slices.Sort(found); !slices.Equal(found, want) {
+		slices.Sort(found)
+		if !slices.Equal(found, want) {
 			d.t.Errorf("SCAN TYPE %s: %q", name, found)
 		}
 	}

@@ -45,10 +45,12 @@ func TestConnectionsKeepOrder(t *testing.T) {
 			p.near.Write(sent)
 			c.fault(p.near)
 			p.near.Close()
-			if w.Advance(2 * time.Second); (p.err == nil) != c.delays {
+			w.Advance(2 * time.Second)
+			if (p.err == nil) != c.delays {
 				w.Failf(expected, "error %v", p.err)
 			}
-			if w.Advance(time.Hour); p.err != c.end || bytes.Equal(p.got, sent) != (c.end == io.EOF) {
+			w.Advance(time.Hour)
+			if p.err != c.end || bytes.Equal(p.got, sent) != (c.end == io.EOF) {
 				w.Failf(expected, "%d bytes, error %v", len(p.got), p.err)
 			}
 		})

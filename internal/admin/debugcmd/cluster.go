@@ -43,7 +43,8 @@ func killClusterLink(d *debugger, c *command.Ctx) (err error) {
 	case d.Cluster() == nil:
 		return command.ReplyError("ERR Debug option only available for cluster mode enabled setup!")
 	}
-	switch d.Cluster().Step(func(m *cluster.Machine) { err = m.Admin.KillLinks(command.Text(c.Arg(4)), to, from) }); {
+	d.Cluster().Step(func(m *cluster.Machine) { err = m.Admin.KillLinks(command.Text(c.Arg(4)), to, from) })
+	switch {
 	case err != nil:
 		return err
 	case !to && !from:

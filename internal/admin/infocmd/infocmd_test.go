@@ -63,7 +63,8 @@ func TestFields(t *testing.T) {
 		for i < len(got) && i < len(want) && got[i] == want[i] {
 			i++
 		}
-		if got, want = got[i:], want[i:]; len(got)+len(want) > 0 {
+		got, want = got[i:], want[i:]
+		if len(got)+len(want) > 0 {
 			t.Errorf("INFO %v goes on with %.3q, want %.3q", words, got[:min(len(got), 3)], want[:min(len(want), 3)])
 		}
 	}

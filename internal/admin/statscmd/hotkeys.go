@@ -48,7 +48,8 @@ func parse(c *command.Ctx, first, second string, typed bool) (o options, err err
 			}
 			o.count = int(n)
 		case a.Option("by"):
-			if o.second = a.Flag(second); !o.second && !a.Flag(first) {
+			o.second = a.Flag(second)
+			if !o.second && !a.Flag(first) {
 				return o, command.ErrSyntax
 			}
 		case typed && a.Option("type"):

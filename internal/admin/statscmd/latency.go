@@ -36,7 +36,8 @@ func histogram(c *command.Ctx) error {
 	e := exec.EngineOf(c)
 	var wanted []*command.Spec
 	add := func(s *command.Spec) {
-		if wanted = append(wanted, s); len(s.Sub) > 0 {
+		wanted = append(wanted, s)
+		if len(s.Sub) > 0 {
 			wanted = append(wanted, s.Sub...)
 		}
 	}

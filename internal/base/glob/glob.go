@@ -49,7 +49,8 @@ func match(p, s []byte, fold bool) bool {
 				return true
 			}
 			last = newStar(p, s, fold)
-			if p, s = last.next(); p == nil {
+			p, s = last.next()
+			if p == nil {
 				return false
 			}
 			continue
@@ -67,7 +68,8 @@ func match(p, s []byte, fold bool) bool {
 				continue
 			}
 		}
-		if p, s = last.next(); p == nil {
+		p, s = last.next()
+		if p == nil {
 			return false
 		}
 	}

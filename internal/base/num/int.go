@@ -75,10 +75,12 @@ func ParseLooseUint(b []byte) (v uint64, ok bool) {
 	if len(b) == 0 {
 		return 0, false
 	}
-	if b = bytes.TrimLeft(b, "0"); len(b) == 0 {
+	b = bytes.TrimLeft(b, "0")
+	if len(b) == 0 {
 		return 0, true
 	}
-	if v, ok = ParseUint(b); neg {
+	v, ok = ParseUint(b)
+	if neg {
 		v = -v
 	}
 	return v, ok

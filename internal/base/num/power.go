@@ -220,7 +220,8 @@ func Sinh(x float64) float64 {
 		return x
 	case a < 22:
 		t := math.Expm1(a)
-		if r = t + t/(t+1); a < 1 {
+		r = t + t/(t+1)
+		if a < 1 {
 			r = 2*t - t*t/(t+1)
 		}
 		r /= 2

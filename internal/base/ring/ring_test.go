@@ -14,7 +14,8 @@ func TestModel(t *testing.T) {
 		item := 0
 		for _, limit := range rapid.SliceOf(rapid.IntRange(1, 9)).Draw(t, "limits") {
 			if rapid.Bool().Draw(t, "trim") {
-				if b.Trim(limit); !slices.Equal(b.Latest(100), want[:min(limit, len(want))]) {
+				b.Trim(limit)
+				if !slices.Equal(b.Latest(100), want[:min(limit, len(want))]) {
 					t.Fatalf("%v trimmed to %d: %v", want, limit, b.Latest(100))
 				}
 			}
@@ -38,7 +39,8 @@ func TestFullBufferMovesNothing(t *testing.T) {
 	}
 	for i := range 3 * limit {
 		newest := b.At(0)
-		if b.Push(i, limit); b.At(1) != newest {
+		b.Push(i, limit)
+		if b.At(1) != newest {
 			t.Fatalf("push %d moved the previous item", i)
 		}
 	}

@@ -97,7 +97,8 @@ func (a *applier) apply(w *exec.Worker) {
 	}
 	a.down.Store(view.Down)
 	// Clients are redirected before a demotion, and served only after a promotion.
-	if a.view = view; view != old && view.Myself.Replica {
+	a.view = view
+	if view != old && view.Myself.Replica {
 		d.Keys.SetView(w, view)
 	}
 	if a.started {
@@ -145,7 +146,8 @@ func (a *applier) shareOpenSlots(n *repl.Node, peers []repl.PeerView) {
 			online, news = append(online, p.ID), news || !slices.Contains(a.informed, p.ID)
 		}
 	}
-	if a.informed = online; !news || n.Listeners(SetSlotSince) == 0 {
+	a.informed = online
+	if !news || n.Listeners(SetSlotSince) == 0 {
 		return
 	}
 	for action, open := range map[string]map[int]*topology.Node{"MIGRATING": a.view.Migrating, "IMPORTING": a.view.Importing} {

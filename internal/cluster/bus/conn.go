@@ -91,7 +91,8 @@ func (s sockets) connect(c *conn, host string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	if context.AfterFunc(c.ctx, func() { _ = nc.Close() }); !cfg.Bool(config.TLSCluster) {
+	context.AfterFunc(c.ctx, func() { _ = nc.Close() })
+	if !cfg.Bool(config.TLSCluster) {
 		return nc, nil
 	}
 	settings, err := s.d.DialTLS()
@@ -226,7 +227,8 @@ func (s sockets) write(c *conn, nc net.Conn) {
 		c.queue = nil
 		s.d.mu.Unlock()
 		n, err := batch.WriteTo(nc)
-		if c.unsent.Add(-n); err != nil {
+		c.unsent.Add(-n)
+		if err != nil {
 			return
 		}
 	}

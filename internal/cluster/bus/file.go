@@ -25,7 +25,8 @@ type configFile struct {
 func lockConfigFile(o Options) (f configFile, err error) {
 	fs, cfg := o.FS, o.Engine.Config
 	name := cfg.String(config.ClusterConfigFile)
-	if f = (configFile{fs: fs, path: name}); !filepath.IsAbs(name) {
+	f = (configFile{fs: fs, path: name})
+	if !filepath.IsAbs(name) {
 		f.path = filepath.Join(cfg.String(config.Dir), name)
 	}
 	switch f.unlock, err = fs.Lock(f.path + ".lock"); {

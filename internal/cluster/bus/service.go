@@ -97,7 +97,8 @@ func (s *Service) Prepare(listeners []net.Listener) error {
 	if err := s.Save(); err != nil && !s.d.mayStartUnsaved() {
 		return fmt.Errorf("Fatal: can't update cluster config file: %w", err)
 	}
-	if s.applier.exclusively(s.applier.apply); !s.applier.view.Myself.Replica {
+	s.applier.exclusively(s.applier.apply)
+	if !s.applier.view.Myself.Replica {
 		return nil
 	}
 	addr := s.applier.primaryAddr()
@@ -159,7 +160,8 @@ func (s *Service) Close() {
 	for _, ln := range s.listeners {
 		_ = ln.Close()
 	}
-	if s.d.running.Wait(); s.applier.started {
+	s.d.running.Wait()
+	if s.applier.started {
 		_ = s.d.save(false) // it logs a failure
 	}
 	s.d.file.unlock()
@@ -171,7 +173,8 @@ func (s *Service) Step(event func(m *cluster.Machine)) { s.d.step(event) }
 
 // Change is Step, but routing, replication and nodes.conf have followed when it returns.
 func (s *Service) Change(w *exec.Worker, event func(m *cluster.Machine)) {
-	if s.d.step(event); s.d.save(false) == nil {
+	s.d.step(event)
+	if s.d.save(false) == nil {
 		s.applier.apply(w)
 	}
 }

@@ -67,7 +67,8 @@ func Handlers(s Server) map[string]command.Handler {
 
 // change runs an event of a command that has entered all shards, and replies OK unless it fails.
 func (h handlers) change(c *command.Ctx, event func(a *cluster.Admin) error) (err error) {
-	if h.Cluster().Change(exec.WorkerOf(c), func(m *cluster.Machine) { err = event(&m.Admin) }); err == nil {
+	h.Cluster().Change(exec.WorkerOf(c), func(m *cluster.Machine) { err = event(&m.Admin) })
+	if err == nil {
 		c.W.OK()
 	}
 	return err

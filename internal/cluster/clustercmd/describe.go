@@ -22,7 +22,8 @@ func (h handlers) members() (all []cluster.Member) {
 // named returns the node whose ID is the subcommand's argument.
 func (h handlers) named(c *command.Ctx) (n cluster.Member, err error) {
 	known := false
-	if h.Cluster().Step(func(m *cluster.Machine) { n, known = m.Member(string(c.Arg(2))) }); !known {
+	h.Cluster().Step(func(m *cluster.Machine) { n, known = m.Member(string(c.Arg(2))) })
+	if !known {
 		err = cluster.UnknownNode(command.Text(c.Arg(2)))
 	}
 	return n, err
@@ -159,7 +160,8 @@ func healthOf(n *cluster.Member) string {
 
 func writeEndpoint(w *resp.Writer, n *cluster.Member, client topology.Client) {
 	a := &n.Address
-	if w.Array(4); client.Prefers == topology.Unknown {
+	w.Array(4)
+	if client.Prefers == topology.Unknown {
 		w.Null()
 	} else {
 		w.BulkString(a.HostFor(client))

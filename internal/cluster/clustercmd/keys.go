@@ -86,7 +86,8 @@ func getKeys(s *slots.Service, c *command.Ctx) error {
 	left := min(int(count), keysIn(s, c, int(slot)))
 	c.W.Array(left)
 	keyspace.HashSlotsOf(c.Tx).Scan(int(slot), 0, left, func(o value.Object) {
-		if left--; left >= 0 {
+		left--
+		if left >= 0 {
 			c.W.Bulk(o.Rec.Key())
 		}
 	})

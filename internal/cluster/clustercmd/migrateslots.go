@@ -39,7 +39,8 @@ func parseRanges(c *command.Ctx, a *command.Args, v *topology.View) (ranges migr
 		if !a.More() {
 			a.Fail(errorf("No end slot for final slot range"))
 		}
-		if r.Last = a.Slot(); r.First > r.Last {
+		r.Last = a.Slot()
+		if r.First > r.Last {
 			a.Fail(errorf("Start slot number %d is greater than end slot number %d.", r.First, r.Last))
 		}
 		for slot := r.First; v != nil && slot <= r.Last && a.Err() == nil; slot++ {

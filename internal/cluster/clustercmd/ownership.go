@@ -22,7 +22,8 @@ func (h handlers) changeSlots(add bool, width int) command.Handler {
 			return command.ReplyError("ERR wrong number of arguments for '" + c.Spec.Name + "' command")
 		}
 		for args := c.Args(2); args.More() && width == 1; { // here a bad number is reported before a busy slot
-			if args.Slot(); args.Err() != nil {
+			args.Slot()
+			if args.Err() != nil {
 				return args.Err()
 			}
 		}
@@ -88,11 +89,13 @@ var slotActions = []string{cluster.Stable: "stable", cluster.Migrating: "migrati
 // parseSetSlot also returns until when to wait for replicas, in Unix milliseconds; 0 for ever.
 func parseSetSlot(c *command.Ctx) (s cluster.SlotChange, until int64, err error) {
 	args := c.Args(2)
-	if s.Slot = args.Slot(); args.Err() != nil {
+	s.Slot = args.Slot()
+	if args.Err() != nil {
 		return s, 0, args.Err()
 	}
 	action := slices.IndexFunc(slotActions, args.Flag)
-	if s.Action = cluster.SlotAction(action); action < 0 || s.Action != cluster.Stable && !args.More() {
+	s.Action = cluster.SlotAction(action)
+	if action < 0 || s.Action != cluster.Stable && !args.More() {
 		return s, 0, errSetSlotAction
 	}
 	if s.Action != cluster.Stable {
@@ -135,7 +138,8 @@ func (h handlers) setSlot(c *command.Ctx) error {
 		return err
 	}
 	s.HasKeys = h.Cluster().Keys().CountKeys(exec.WorkerOf(c), s.Slot) > 0
-	if h.Cluster().Step(func(m *cluster.Machine) { err = m.Admin.CheckSlot(s) }); err != nil {
+	h.Cluster().Step(func(m *cluster.Machine) { err = m.Admin.CheckSlot(s) })
+	if err != nil {
 		return err
 	}
 	if c.Resumed == nil {

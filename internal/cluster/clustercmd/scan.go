@@ -99,7 +99,8 @@ func parseScan(c *command.Ctx) (r scanRequest, err error) {
 	if r.Cursor, err = strconv.ParseUint(position, 10, 64); err != nil {
 		return r, errorf("Invalid cursor")
 	}
-	if r.slot = hashslot.Slot([]byte(tag)); r.only != anySlot && r.only != r.slot {
+	r.slot = hashslot.Slot([]byte(tag))
+	if r.only != anySlot && r.only != r.slot {
 		return r, errorf("Cursor slot mismatch with SLOT argument")
 	}
 	if from != fingerprint() {

@@ -58,7 +58,8 @@ func parseAnnouncement(c *command.Ctx, v *topology.View) (an announcement, err e
 	for a.More() {
 		switch {
 		case an.source == "" && a.Option("source"):
-			if an.source = parseName(&a); v != nil && v.Nodes[an.source] == nil {
+			an.source = parseName(&a)
+			if v != nil && v.Nodes[an.source] == nil {
 				a.Fail(errorf("Target node does not know the source node"))
 			} else if v != nil && an.source == v.Myself.ID {
 				a.Fail(errorf("Source node is target node itself"))

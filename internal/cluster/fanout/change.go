@@ -29,7 +29,8 @@ func (s *Service) change(c *command.Ctx, rule gather.Rule) error {
 	}
 	refused := func(a *answer) bool { return !rule.Repeated(a.reply) && a.failure() != nil }
 	own := &answer{node: s.view.Myself, own: true}
-	if own.record(c, rule.Part); refused(own) {
+	own.record(c, rule.Part)
+	if refused(own) {
 		return own.failure()
 	}
 	return s.send(c, others, s.timeout()).await(c, nil, func(c *command.Ctx) error {
@@ -55,7 +56,8 @@ func (s *Service) change(c *command.Ctx, rule gather.Rule) error {
 // them again with its first slot, in case it has missed a change.
 func (s *Service) SetView(v *topology.View) {
 	before := s.view
-	if s.view = v; before == nil || before.Myself.Slots.Empty() {
+	s.view = v
+	if before == nil || before.Myself.Slots.Empty() {
 		return
 	}
 	for id, n := range v.Nodes {

@@ -110,7 +110,8 @@ func (l *links) enter(to destination) *pool {
 func (l *links) update(to destination, p *pool, change func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if change(); p.users == 0 && l.pools[to] == p {
+	change()
+	if p.users == 0 && l.pools[to] == p {
 		delete(l.pools, to)
 	}
 }

@@ -130,7 +130,8 @@ const maxPause = 100 * time.Millisecond
 
 // retry asks again after a pause, or returns why when the time is over.
 func (q *query) retry(c *command.Ctx, why error) error {
-	if q.pause = min(2*q.pause+time.Millisecond, maxPause); q.left() < 2*q.pause {
+	q.pause = min(2*q.pause+time.Millisecond, maxPause)
+	if q.left() < 2*q.pause {
 		return why
 	}
 	r := &round{cancel: func() {}}

@@ -67,7 +67,8 @@ func TestOnlyARoundBetweenCalmOnesCounts(t *testing.T) {
 func TestMovesDuringAPauseCauseNoOther(t *testing.T) {
 	var c calm
 	for i, pauses := range []bool{false, true, false, true} {
-		if c.confirm([]*answer{answerOf(0, "", "", strconv.Itoa(i))}); c.disturbed != pauses {
+		c.confirm([]*answer{answerOf(0, "", "", strconv.Itoa(i))})
+		if c.disturbed != pauses {
 			t.Errorf("after round %d, disturbed is %t", i, c.disturbed)
 		}
 	}

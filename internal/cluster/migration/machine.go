@@ -160,10 +160,12 @@ func (m *Machine) Received(j *Job, word string) {
 		return
 	}
 	m.Heard(j)
-	switch word = strings.ToUpper(word); {
+	word = strings.ToUpper(word)
+	switch {
 	case word == "CAPA": // there are none yet
 	case word == "ACK":
-		if j.Acked = m.Now; j.State == WaitingForAck {
+		j.Acked = m.Now
+		if j.State == WaitingForAck {
 			m.enter(j, ReceivingSnapshot, 0)
 		}
 	case !IsMessage(word):
@@ -227,7 +229,8 @@ func (m *Machine) send(j *Job, word string) { m.do(Send, j, message(word)...) }
 func (m *Machine) enter(j *Job, state State, limit time.Duration) {
 	m.expect(mayEnter(j, state), "a job has entered a state out of order")
 	m.Logf(logs.Notice, "Slot migration %s state transition: %s -> %s", j, j.State, state)
-	if j.State, j.Updated, j.deadline = state, m.Now, 0; limit > 0 {
+	j.State, j.Updated, j.deadline = state, m.Now, 0
+	if limit > 0 {
 		j.deadline = m.Now + limit
 	}
 }

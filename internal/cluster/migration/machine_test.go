@@ -36,7 +36,8 @@ func exportWith(backlog int64) (*Machine, *Job) {
 func (m *Machine) expectAfter(t *testing.T, d time.Duration, j *Job, want State) {
 	t.Helper()
 	m.Now += d
-	if m.Tick(); j.State != want {
+	m.Tick()
+	if j.State != want {
 		t.Fatalf("at %v the state is %s (%s), want %s", m.Now, j.State, j.Message, want)
 	}
 }
@@ -87,7 +88,8 @@ func TestWrongMessagesAndSilence(t *testing.T) {
 		m.expectAfter(t, wait, j, CleaningUp)
 		m.CleanedUp(j)
 	}
-	if m.Tick(); len(m.Jobs()) != m.MaxJobs || !m.Slots(Hidden).Empty() {
+	m.Tick()
+	if len(m.Jobs()) != m.MaxJobs || !m.Slots(Hidden).Empty() {
 		t.Errorf("jobs left: %v", m.Jobs())
 	}
 }

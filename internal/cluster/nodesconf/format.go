@@ -127,7 +127,8 @@ func (n *Node) appendState(b []byte) []byte {
 	b = fmt.Appendf(b, " %s %s %d %d %d %s", cmp.Or(strings.Join(flags, ","), "noflags"), cmp.Or(n.Primary, "-"),
 		n.PingSent, n.PongReceived, n.Epoch, link)
 	for first, last := range n.Slots.Ranges() {
-		if b = fmt.Appendf(b, " %d", first); last > first {
+		b = fmt.Appendf(b, " %d", first)
+		if last > first {
 			b = fmt.Appendf(b, "-%d", last)
 		}
 	}

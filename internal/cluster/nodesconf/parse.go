@@ -31,7 +31,8 @@ func Parse(text string, tls bool) (*File, error) {
 			p.err = errors.New("too few fields")
 		default:
 			n := p.node(words)
-			if f.Nodes = append(f.Nodes, n); n.Flags.Any(wire.Myself) {
+			f.Nodes = append(f.Nodes, n)
+			if n.Flags.Any(wire.Myself) {
 				myself++
 			}
 		}
@@ -120,7 +121,8 @@ func (p *parser) address(n *Node, word string) {
 	}
 	portText, busText, hasBus := strings.Cut(parts[0][colon+1:], "@")
 	port := p.port(portText)
-	if a.IP, a.BusPort = parts[0][:colon], min(port+BusPortOffset, math.MaxUint16); hasBus {
+	a.IP, a.BusPort = parts[0][:colon], min(port+BusPortOffset, math.MaxUint16)
+	if hasBus {
 		a.BusPort = p.port(busText)
 	}
 	if strings.Contains(word, ",tcp-port=") || p.tls && !strings.Contains(word, ",tls-port=") {

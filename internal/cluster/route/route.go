@@ -79,7 +79,8 @@ func (r *Router) Set(w *exec.Worker, now State) {
 // The caller has entered the slot's shard, and any goroutine calls release once.
 func (r *Router) HoldWrites(slot int) (release func()) {
 	r.sendingAny.Add(1)
-	if r.lull.moves.Add(1); r.sending[slot].Swap(true) {
+	r.lull.moves.Add(1)
+	if r.sending[slot].Swap(true) {
 		return func() { r.sendingAny.Add(-1) }
 	}
 	return func() {

@@ -138,7 +138,8 @@ func (d *dirty) deleteSome(w *exec.Worker) bool {
 		}
 		keyspace.HashSlotsOf(w.Tx).Enter(d.next)
 		some := d.erase(w, d.next)
-		if w.Tx.Unlock(); some {
+		w.Tx.Unlock()
+		if some {
 			return true
 		}
 	}

@@ -149,7 +149,8 @@ func (x *export) put(p parcel) {
 func (x *export) send(command []byte) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.pump(); x.failure == "" && !x.ended {
+	x.pump()
+	if x.failure == "" && !x.ended {
 		x.put(parcel{commands: command})
 	}
 }
@@ -180,7 +181,8 @@ func (x *export) keepPumping(snapshot *persist.Export) {
 	defer snapshot.Cancel()
 	for ; x.ctx.Err() == nil; clock.Sleep(pumpPeriod) {
 		x.mu.Lock()
-		if x.pump(); snapshot.Cancelled() {
+		x.pump()
+		if snapshot.Cancelled() {
 			x.fail("Failed to perform snapshot")
 		}
 		x.mu.Unlock()
@@ -196,7 +198,8 @@ func (x *export) pump() {
 	for end := e.Feed.End(); x.reader.Offset() < end && x.failure == ""; {
 		view := x.reader.View(end)
 		commands, err := x.filter.pass(view)
-		if x.reader.Advance(len(view)); len(commands) > 0 {
+		x.reader.Advance(len(view))
+		if len(commands) > 0 {
 			x.put(parcel{commands: commands})
 		}
 		if err != nil {
@@ -218,7 +221,8 @@ func (x *export) fail(why string) {
 func (x *export) observe(m *migration.Machine) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if m.SetBacklog(x.job, x.backlog); x.failure != "" {
+	m.SetBacklog(x.job, x.backlog)
+	if x.failure != "" {
 		m.Fail(x.job, x.failure)
 	}
 }

@@ -72,7 +72,8 @@ func (im *importer) Admit(r *admission.Request, slot int) error {
 // Failed implements session.Import.
 func (im *importer) Failed(reply []byte) {
 	im.s.Engine.Logf(logs.Warning, "A command of slot migration %s failed: %.200s", im.job, bytes.TrimSpace(reply[1:]))
-	if im.failure = migration.CommandFailed; bytes.HasPrefix(reply, []byte("-OOM")) {
+	im.failure = migration.CommandFailed
+	if bytes.HasPrefix(reply, []byte("-OOM")) {
 		im.failure = "Ran out of memory (OOM) during slot import"
 	}
 	im.session.Quit()
@@ -110,7 +111,8 @@ func (im *importer) send(command []byte) {
 }
 
 func (im *importer) close() {
-	if im.ended.Store(true); !im.session.Is(session.Closing) {
+	im.ended.Store(true)
+	if !im.session.Is(session.Closing) {
 		im.session.Kill(nil)
 	}
 }

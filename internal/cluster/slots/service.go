@@ -112,7 +112,8 @@ func (s *Service) SetView(w *exec.Worker, v *topology.View) {
 	before := s.view
 	s.view = v
 	s.Step(w, func(m *migration.Machine) {
-		if m.SetView(v); before != nil {
+		m.SetView(v)
+		if before != nil {
 			s.dirty.follow(w, before, v, m.Slots(migration.Hidden))
 			s.Engine.Stats.ResetSlots(before.ShardSlots().Without(v.ShardSlots()))
 		}
@@ -258,7 +259,8 @@ func (s *Service) cleanUp(w *exec.Worker) {
 			continue
 		}
 		foreign := j.Slots.Without(&s.view.Myself.Slots)
-		if s.dirty.doom(foreign); countKeys(w, foreign) == 0 && s.dirty.mayDelete() {
+		s.dirty.doom(foreign)
+		if countKeys(w, foreign) == 0 && s.dirty.mayDelete() {
 			s.machine.CleanedUp(j)
 		}
 	}

@@ -39,7 +39,8 @@ func NewView(myself *Node, nodes ...*Node) *View {
 	v := &View{Myself: myself, Nodes: make(map[string]*Node, len(nodes)), owning: []*Node{nil},
 		Migrating: map[int]*Node{}, Importing: map[int]*Node{}}
 	for _, n := range nodes {
-		if v.Nodes[n.ID] = n; n.Slots.Empty() {
+		v.Nodes[n.ID] = n
+		if n.Slots.Empty() {
 			continue
 		}
 		for slot := range n.Slots.All() {

@@ -110,7 +110,8 @@ func Parse(b []byte) (*Packet, error) {
 		p.Endpoint.Port = port
 		extensions = r.header(&p.Header)
 	}
-	switch r.body(p, gossip, extensions); {
+	r.body(p, gossip, extensions)
+	switch {
 	case r.short || len(r.rest) > 0:
 		return nil, errLength
 	case !p.Light && !p.Header.valid(), p.Type == Fail && !ValidID(p.Failing), p.Type == Update && !ValidID(p.Claim.ID):
@@ -130,7 +131,8 @@ func (r *reader) header(h *Header) (extensions uint16) {
 	r.take(reservedLength)
 	h.Endpoint.SecondPort, h.Endpoint.BusPort, h.Flags = r.uint16(), r.uint16(), Flags(r.uint16())
 	h.Down, h.Marks = r.uint(1) != 0, Marks(r.uint(1))
-	if r.take(2); h.Marks&Extended == 0 {
+	r.take(2)
+	if h.Marks&Extended == 0 {
 		return 0
 	}
 	return extensions
@@ -167,7 +169,8 @@ func parseGossip(b []byte) []Gossip {
 		g, e := &all[i], &all[i].Endpoint
 		g.ID, g.PingSent, g.PongReceived, e.IP = r.text(IDLength), uint32(r.uint(4)), uint32(r.uint(4)), r.text(ipLength)
 		e.Port, e.BusPort, g.Flags, e.SecondPort = r.uint16(), r.uint16(), Flags(r.uint16()), r.uint16()
-		if r.take(2); !ValidID(g.ID) || !validIP(e.IP) {
+		r.take(2)
+		if !ValidID(g.ID) || !validIP(e.IP) {
 			return nil
 		}
 	}

@@ -17,7 +17,8 @@ func row(name, since string, flags command.Flag, categories command.Category, co
 	words := notation(strings.Fields(spacer.Replace(syntax)))
 	s := &command.Spec{Name: name, Since: since, Flags: flags, Categories: categories, Complexity: complexity, Summary: summary}
 	s.Args, _ = words.sequence()
-	if s.Arity = 1 + fewest(command.Arg{Type: command.ArgBlock, Sub: s.Args}); strings.Contains(syntax, "[") || strings.Contains(syntax, "...") {
+	s.Arity = 1 + fewest(command.Arg{Type: command.ArgBlock, Sub: s.Args})
+	if strings.Contains(syntax, "[") || strings.Contains(syntax, "...") {
 		s.Arity = -s.Arity
 	}
 	return s
@@ -46,7 +47,8 @@ type notation []string
 func (n *notation) sequence() (args []command.Arg, end string) {
 	for len(*n) > 0 {
 		word := (*n)[0]
-		switch *n = (*n)[1:]; word {
+		*n = (*n)[1:]
+		switch word {
 		case "|", ")", "]":
 			return args, word
 		case "...":

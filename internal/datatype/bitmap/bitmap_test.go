@@ -82,10 +82,12 @@ func TestOperations(t *testing.T) {
 				want[i] = op.want(padA[i], padB[i])
 			}
 			dst := bytes.Repeat([]byte{0xa5}, size)
-			if op.run(dst, a, b); !bytes.Equal(dst, want) {
+			op.run(dst, a, b)
+			if !bytes.Equal(dst, want) {
 				t.Fatalf("%x, want %x", dst, want)
 			}
-			if op.run(padA, padA, b); !bytes.Equal(padA, want) {
+			op.run(padA, padA, b)
+			if !bytes.Equal(padA, want) {
 				t.Fatalf("in place: %x, want %x", padA, want)
 			}
 		})))

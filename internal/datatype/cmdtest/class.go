@@ -63,7 +63,8 @@ func CopiesAndMoves(t *testing.T, r *Rig, key string) {
 	for cursor := o.Defrag(&m, nil); cursor != nil; cursor = o.Defrag(&m, cursor) {
 		m.Budget = 20
 	}
-	if r.Do("COPY", key, "copy"); m.Moved == 0 || !bytes.Equal(r.body(key), want) || !bytes.Equal(r.body("copy"), want) {
+	r.Do("COPY", key, "copy")
+	if m.Moved == 0 || !bytes.Equal(r.body(key), want) || !bytes.Equal(r.body("copy"), want) {
 		t.Errorf("the value or its copy differs after %d blocks have moved", m.Moved)
 	}
 }
@@ -79,7 +80,8 @@ func SurvivesDamage(t *testing.T, r *Rig, key string, use func()) {
 		}
 		for _, flip := range []byte{1, 2, 0x20, 0xff} {
 			damaged := slices.Clone(body)
-			if damaged[i] ^= flip; r.restore(key, damaged) {
+			damaged[i] ^= flip
+			if r.restore(key, damaged) {
 				use()
 			}
 		}

@@ -76,7 +76,8 @@ func (h *Hash) Set(l *value.Limits, field, b []byte, expiry int64) Outcome {
 func (h *Hash) setPacked(l *value.Limits, lp, field, b []byte) Outcome {
 	used := len(lp)
 	if p := findPacked(lp, field); p != listpack.End {
-		if p = listpack.Skip(lp, p, 1); !listpack.Overwrite(lp, p, b) {
+		p = listpack.Skip(lp, p, 1)
+		if !listpack.Overwrite(lp, p, b) {
 			h.replace(lp, p, listpack.ItemOf(b))
 		}
 		return Updated

@@ -392,7 +392,8 @@ func TestScanSeesAll(t *testing.T) {
 				h.Remove(name)
 			}
 		}
-		if calls++; calls > 10_000 {
+		calls++
+		if calls > 10_000 {
 			t.Fatal("the scan doesn't end")
 		}
 	}

@@ -188,7 +188,8 @@ func repeats(b value.Builder, lp []byte) bool {
 	if listpack.Len(lp) <= 2*fewFields {
 		for p := listpack.First(lp); p != listpack.End; {
 			field, v := listpack.GetNext(lp, p)
-			if p = listpack.Next(lp, v); listpack.Find(lp, p, text(field, &room), 1) != listpack.End {
+			p = listpack.Next(lp, v)
+			if listpack.Find(lp, p, text(field, &room), 1) != listpack.End {
 				return true
 			}
 		}

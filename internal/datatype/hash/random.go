@@ -69,7 +69,8 @@ func (h *Hash) liveExcept(seen map[offheap.Ref]struct{}) (live []offheap.Ref) {
 func (h *Hash) guess(src *rng.Source) (rec dict.Rec, ok bool) {
 	d := h.table().Dict()
 	for range drawTries {
-		if rec = dict.At(h.Heap, d.Random(h.Heap, src)); !h.dead(rec) {
+		rec = dict.At(h.Heap, d.Random(h.Heap, src))
+		if !h.dead(rec) {
 			return rec, true
 		}
 	}

@@ -87,11 +87,13 @@ func parseRestore(c *command.Ctx) (p restoreArgs, err error) {
 		case a.Flag("absttl"):
 			p.absolute = true
 		case p.freq < 0 && a.Option("idletime"):
-			if p.idle = a.Int(); p.idle < 0 {
+			p.idle = a.Int()
+			if p.idle < 0 {
 				a.Fail(errRestoreIdle)
 			}
 		case p.idle < 0 && a.Option("freq"):
-			if p.freq = a.Int(); p.freq < 0 || p.freq > 255 {
+			p.freq = a.Int()
+			if p.freq < 0 || p.freq > 255 {
 				a.Fail(errRestoreFreq)
 			}
 		default:

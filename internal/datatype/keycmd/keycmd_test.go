@@ -197,7 +197,8 @@ func TestKeepExpired(t *testing.T) {
 		t.Errorf("get: %q %q", got, r.Effects())
 	}
 	r.Keyspace().KeepExpired(false)
-	if r.Do("get", "k"); len(r.Effects()) != 1 {
+	r.Do("get", "k")
+	if len(r.Effects()) != 1 {
 		t.Error("the key is not deleted")
 	}
 }

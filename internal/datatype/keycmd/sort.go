@@ -99,7 +99,8 @@ func (s *sorter) parse(c *command.Ctx, readOnly bool) error {
 			}
 		case a.Option("get"):
 			text := a.Next()
-			if s.gets = append(s.gets, parsePattern(text)); string(text) != "#" {
+			s.gets = append(s.gets, parsePattern(text))
+			if string(text) != "#" {
 				a.Fail(checkSlot(c, "GET", text))
 			}
 			if !c.ReadsAllKeys() {

@@ -60,7 +60,8 @@ var noText = []byte{}
 func (s *sorter) addWord(e listpack.Entry, ok bool) {
 	var word []byte
 	if ok {
-		if word = s.text(e); !s.store {
+		word = s.text(e)
+		if !s.store {
 			word = untilNUL(word)
 		}
 		if word == nil {

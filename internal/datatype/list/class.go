@@ -45,7 +45,8 @@ func defrag(m *offheap.Mover, o value.Object, cursor any) (next any) {
 		return nil
 	}
 	i, _ := cursor.(int)
-	if i = quicklist.Defrag(m, l.quick(), i); i == 0 {
+	i = quicklist.Defrag(m, l.quick(), i)
+	if i == 0 {
 		return nil
 	}
 	return i
@@ -110,7 +111,8 @@ func (p *pushes) add(e Element) {
 	if e.IsInt {
 		b = num.AppendInt(p.room[len(p.args)-2][:0], e.Int)
 	}
-	if p.args = append(p.args, b); len(p.args) == cap(p.args) {
+	p.args = append(p.args, b)
+	if len(p.args) == cap(p.args) {
 		p.flush()
 	}
 }

@@ -221,7 +221,8 @@ func (l *List) Remove(b []byte, limit int, back bool) (n int) {
 		return l.quick().DeleteEqual(&m, limit, back)
 	}
 	lp := l.pack()
-	if n = listpack.DeleteEqualFrom(lp, &m, limit, back); n > 0 {
+	n = listpack.DeleteEqualFrom(lp, &m, limit, back)
+	if n > 0 {
 		l.slim(lp[:listpack.Bytes(lp)])
 	}
 	return n

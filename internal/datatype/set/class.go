@@ -129,7 +129,8 @@ func appendCommands(dst, key []byte, o value.Object) []byte {
 	s := Of(o)
 	args, texts := [][]byte{sadd, key}, make([]textRoom, perCommand)
 	s.Each(func(m Member) bool {
-		if args = append(args, text(m, &texts[len(args)-2])); len(args) == 2+perCommand {
+		args = append(args, text(m, &texts[len(args)-2]))
+		if len(args) == 2+perCommand {
 			dst = resp.AppendCommand(dst, args...)
 			args = args[:2]
 		}

@@ -182,7 +182,8 @@ func (s *Set) Each(visit func(m Member) bool) {
 		lp := s.pack()
 		for p := listpack.First(lp); p != listpack.End; {
 			var m Member
-			if m, p = listpack.GetNext(lp, p); !visit(m) {
+			m, p = listpack.GetNext(lp, p)
+			if !visit(m) {
 				return
 			}
 		}
@@ -237,7 +238,8 @@ func (c *ints) has(v int64) bool {
 				return c.read[c.i] == v
 			}
 		}
-		if c.n = intset.Read(c.set, c.next, c.read[:]); c.n == 0 {
+		c.n = intset.Read(c.set, c.next, c.read[:])
+		if c.n == 0 {
 			return false
 		}
 		c.i = 0

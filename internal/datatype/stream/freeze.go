@@ -101,7 +101,8 @@ func (s *saving) take(h *offheap.Heap, n int, begin step) (done bool) {
 		s.next = begin
 	}
 	for steps := 0; len(s.out.dst) < n && steps < maxSteps; steps++ {
-		if s.next = s.next(s); s.next == nil {
+		s.next = s.next(s)
+		if s.next == nil {
 			s.next, done = closing, s.f.Close(h, maxSteps)
 			break
 		}

@@ -110,7 +110,8 @@ func (l *loading) node() {
 		return
 	}
 	key = parseID(bytes.Clone(b))
-	if b, l.err = l.r.String(); l.err != nil {
+	b, l.err = l.r.String()
+	if l.err != nil {
 		return
 	}
 	if l.s.AddNode(key, b) != nil {

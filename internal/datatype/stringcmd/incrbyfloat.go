@@ -30,7 +30,8 @@ func runIncrByFloat(c *command.Ctx) error {
 	if !ok {
 		return command.ErrNotFloat
 	}
-	if sum = sum.Add(by); !sum.Finite() {
+	sum = sum.Add(by)
+	if !sum.Finite() {
 		return command.ErrNaN
 	}
 	var buf [longText]byte

@@ -56,7 +56,8 @@ func (how How) decide(old, score float64) (float64, Outcome) {
 		return old, Refused
 	}
 	if how.Incr {
-		if score += old; score != score {
+		score += old
+		if score != score {
 			return 0, NaN
 		}
 	}

@@ -312,7 +312,8 @@ func TestForms(t *testing.T) {
 		for _, o := range []value.Object{o, o2} {
 			rest, done := o.Rec.Word(), false
 			for steps := 0; !done; steps++ {
-				if rest, done = value.FreeSome(o.Heap, o.Rec.Kind(), rest, 100); steps > n/20+10 {
+				rest, done = value.FreeSome(o.Heap, o.Rec.Kind(), rest, 100)
+				if steps > n/20+10 {
 					t.Fatal("freeing doesn't end")
 				}
 			}

@@ -359,7 +359,8 @@ func (t *Tree) Drop(h *offheap.Heap, n int) (done bool) {
 		level := height - 1
 		for ; level >= 0; level-- {
 			in := innerAt(h, path[level])
-			if in.setN(in.n() - 1); in.n() > 0 {
+			in.setN(in.n() - 1)
+			if in.n() > 0 {
 				break
 			}
 			t.freeInner(h, path[level])

@@ -29,7 +29,8 @@ func (c *Cursor) Forward(h *offheap.Heap, dst []offheap.Ref) (n int) {
 			dst[n+j] = c.p.leaf.ref(c.p.i + j)
 		}
 		n += k
-		if c.p.i += k; c.p.i == c.p.leaf.n() {
+		c.p.i += k
+		if c.p.i == c.p.leaf.n() {
 			c.turn(h, 1)
 		}
 	}
@@ -44,7 +45,8 @@ func (c *Cursor) Backward(h *offheap.Heap, dst []offheap.Ref) (n int) {
 			dst[n+j] = c.p.leaf.ref(c.p.i - j)
 		}
 		n += k
-		if c.p.i -= k; c.p.i < 0 {
+		c.p.i -= k
+		if c.p.i < 0 {
 			c.turn(h, -1)
 		}
 	}
@@ -56,7 +58,8 @@ func (c *Cursor) turn(h *offheap.Heap, d int) {
 	level := c.height - 1
 	for ; level >= 0; level-- {
 		s := &c.p.path[level]
-		if s.i += d; s.i >= 0 && s.i < s.n.n() {
+		s.i += d
+		if s.i >= 0 && s.i < s.n.n() {
 			break
 		}
 	}

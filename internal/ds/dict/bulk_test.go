@@ -49,7 +49,8 @@ func compareTables(t *testing.T, h *offheap.Heap, a, b *Dict) {
 	for pos, first := uint64(0), true; first || pos != 0; first = false {
 		var refs []offheap.Ref
 		for len(refs) < 150 {
-			if refs, pos = a.Scan(h, pos, refs); pos == 0 {
+			refs, pos = a.Scan(h, pos, refs)
+			if pos == 0 {
 				break
 			}
 		}

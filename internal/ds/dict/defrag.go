@@ -26,7 +26,8 @@ func (d *Dict) Defrag(m *offheap.Mover, pos uint64, move func(offheap.Ref) offhe
 		}
 		moveBucket(m, addBucket(m.Heap.Ptr(e.ref()), b), move)
 		m.Budget--
-		if pos = positionAfter(i<<1<<(63-d.dir.depth()), e.depth(), b, e.buckets()); pos == 0 || m.Spent() {
+		pos = positionAfter(i<<1<<(63-d.dir.depth()), e.depth(), b, e.buckets())
+		if pos == 0 || m.Spent() {
 			return pos
 		}
 	}

@@ -35,7 +35,8 @@ func makeEntry(seg offheap.Ref, depth uint, buckets, count int, earliest int64) 
 }
 
 func (e *entry) noteExpiry(ms int64) {
-	if ms = min(max(ms, 0), never-1); ms < e.earliest() {
+	ms = min(max(ms, 0), never-1)
+	if ms < e.earliest() {
 		e.setEarliest(ms)
 	}
 }

@@ -81,7 +81,8 @@ func (t Root) Each(visit func(r offheap.Ref) bool) {
 func (t Root) Some(pos uint64, refs []offheap.Ref) ([]offheap.Ref, uint64) {
 	d := t.Dict()
 	for {
-		if refs, pos = d.Scan(t.Heap, pos, refs); pos == 0 || len(refs) >= ahead {
+		refs, pos = d.Scan(t.Heap, pos, refs)
+		if pos == 0 || len(refs) >= ahead {
 			return refs, pos
 		}
 	}

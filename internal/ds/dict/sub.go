@@ -141,7 +141,8 @@ func (d *Dict) Dismantle(h *offheap.Heap, i uint64, dst []offheap.Ref) ([]offhea
 		dst = appendRefs(h, addBucket(base, b), dst)
 	}
 	freeSegment(h, e)
-	if i += 1 << (d.dir.depth() - e.depth()); i < 1<<d.dir.depth() {
+	i += 1 << (d.dir.depth() - e.depth())
+	if i < 1<<d.dir.depth() {
 		return dst, i
 	}
 	h.Free(offheap.Ref(d.dir.root&refMask), offheap.Tables)

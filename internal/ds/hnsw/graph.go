@@ -211,7 +211,8 @@ func (g *Graph) FreeSome(n int) (done bool) {
 			g.Remove(id)
 		}
 	}
-	if g.Header.top.Store(uint32(id)); id > 0 {
+	g.Header.top.Store(uint32(id))
+	if id > 0 {
 		return false
 	}
 	for _, chunk := range g.Header.chunks {

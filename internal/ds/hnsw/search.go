@@ -164,7 +164,8 @@ func (s *Scratch) Batches(ids iter.Seq[ID]) iter.Seq[[]ID] {
 	return func(yield func([]ID) bool) {
 		s.ids = s.ids[:0]
 		for id := range ids {
-			if s.ids = append(s.ids, id); len(s.ids) == 128 {
+			s.ids = append(s.ids, id)
+			if len(s.ids) == 128 {
 				if !yield(s.ids) {
 					return
 				}

@@ -145,12 +145,14 @@ func FindMatch(lp []byte, p Pos, m *Matcher, skip int) Pos {
 			return End
 		default:
 			var e Entry
-			if e, size = get(lp, off); left == 0 && m.Match(e) {
+			e, size = get(lp, off)
+			if left == 0 && m.Match(e) {
 				return Pos(off)
 			}
 		}
 		off += size + backSize(size)
-		if left--; left < 0 {
+		left--
+		if left < 0 {
 			left = skip
 		}
 	}

@@ -36,7 +36,8 @@ func TestRuns(t *testing.T) {
 			w.Int(n)
 			want = AppendInt(want, n)
 		}
-		if lp = w.Close(); !bytes.Equal(lp, want) || !Valid(lp, true) {
+		lp = w.Close()
+		if !bytes.Equal(lp, want) || !Valid(lp, true) {
 			t.Fatalf("%x, want %x", lp, want)
 		}
 		p := First(lp)

@@ -111,7 +111,8 @@ func (t *Table) step(pos uint64, want func(part int) bool, f func(d *dict.Dict, 
 		if t.parts[i].Len() == 0 || within == 0 && want != nil && !want(int(i)) {
 			continue
 		}
-		if within = f(&t.parts[i], within); within == 0 {
+		within = f(&t.parts[i], within)
+		if within == 0 {
 			i++
 		}
 		return i<<(64-t.bits) | within>>t.bits

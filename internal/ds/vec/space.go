@@ -217,7 +217,8 @@ func (s *Space) inverted(distance float64, a, b Code) float64 {
 // Separations is Distances for Separation.
 func (s *Space) Separations(dst []float64, a Code, codes []Code) []float64 {
 	old := len(dst)
-	if dst = s.Distances(dst, a, codes); s.metric == IP {
+	dst = s.Distances(dst, a, codes)
+	if s.metric == IP {
 		for i, b := range codes {
 			dst[old+i] = s.inverted(dst[old+i], a, b)
 		}

@@ -139,7 +139,8 @@ func fromFloat16(h uint16) float32 {
 
 func toFloat16(x float64) uint16 {
 	sign := uint16(math.Float64bits(x)>>48) & 0x8000
-	switch x = math.Abs(x); {
+	x = math.Abs(x)
+	switch {
 	case x != x:
 		return float16Inf | 0x200
 	case x >= 0x1p16:

@@ -72,7 +72,8 @@ func (c *Checker) Authorize(s *session.Session, spec *command.Spec, argv [][]byt
 	if !s.Is(session.Restricted) {
 		return d, true
 	}
-	if d = c.Check(s.User(), spec, argv, db); d.Reason == acl.Granted {
+	d = c.Check(s.User(), spec, argv, db)
+	if d.Reason == acl.Granted {
 		return d, true
 	}
 	c.LogDenial(s, d.Reason, in, d.Object(spec, argv), s.User().Name())

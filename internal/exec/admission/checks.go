@@ -75,7 +75,8 @@ func checkMemory(c *Checker, r *Request) error {
 	if c.State.Any(state.Busy) {
 		return nil // no key may vanish in the middle of a script
 	}
-	if c.outOfMemory = !c.MakeRoom(); c.outOfMemory && r.Any(command.DenyOOM) {
+	c.outOfMemory = !c.MakeRoom()
+	if c.outOfMemory && r.Any(command.DenyOOM) {
 		return command.ErrOOM
 	}
 	return nil

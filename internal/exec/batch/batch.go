@@ -118,7 +118,8 @@ const maxKept = 32 << 10
 // reset forgets the last batch. Its views must not keep a large input alive.
 func (d *Decoder) reset() {
 	clear(d.args)
-	if d.commands, d.args = d.commands[:0], d.args[:0]; cap(d.args) > maxKept {
+	d.commands, d.args = d.commands[:0], d.args[:0]
+	if cap(d.args) > maxKept {
 		d.commands, d.args = nil, nil
 	}
 }
@@ -164,7 +165,8 @@ func (d *Decoder) unit(input []byte, pos int) (allShards, ack bool, err error) {
 			}
 			inMulti = !inMulti
 		}
-		if pos, db = c.End, c.DB; !inMulti {
+		pos, db = c.End, c.DB
+		if !inMulti {
 			return allShards, ack, nil
 		}
 	}
@@ -217,7 +219,8 @@ func (c *Command) Failed(err error) error {
 func (d *Decoder) classify(c *Command) (err error) {
 	name := c.Argv[0]
 	if command.Is(name, "replconf") {
-		if c.Kind = Inert; len(c.Argv) > 1 && command.Is(c.Argv[1], "getack") {
+		c.Kind = Inert
+		if len(c.Argv) > 1 && command.Is(c.Argv[1], "getack") {
 			c.Kind = GetAck
 		}
 		return nil

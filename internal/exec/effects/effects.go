@@ -74,7 +74,8 @@ func (w *Writer) append(c *command.Ctx, s *session.Session) {
 		return
 	}
 	e.AddTo(w.unit.Extend(c.Tx.DB(), max(1, e.Count())), c.Argv)
-	if e.Reset(); w.collecting {
+	e.Reset()
+	if w.collecting {
 		return
 	}
 	s.Wrote = w.Feed.AppendUnit(&w.unit)
@@ -89,7 +90,8 @@ func (w *Writer) BeginTransaction() { w.collecting, w.asPrimary = true, !w.State
 
 // EndTransaction appends the collected effects of s as one unit.
 func (w *Writer) EndTransaction(s *session.Session) {
-	if w.collecting, w.asPrimary = false, false; w.unit.Count() == 0 {
+	w.collecting, w.asPrimary = false, false
+	if w.unit.Count() == 0 {
 		return
 	}
 	s.Wrote = w.Feed.AppendUnit(&w.unit)

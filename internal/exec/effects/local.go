@@ -102,7 +102,8 @@ func (l *Local) takeDue(now int64) map[localKey]int64 {
 			taken[key] = due
 			delete(l.expiring, key)
 		}
-		if seen++; seen == sampleSize {
+		seen++
+		if seen == sampleSize {
 			break
 		}
 	}

@@ -77,7 +77,8 @@ func readToMark(client net.Conn) (string, error) {
 	var all []byte
 	for buf := make([]byte, 64<<10); !bytes.HasSuffix(all, endMark); {
 		n, err := client.Read(buf)
-		if all = append(all, buf[:n]...); err == io.EOF {
+		all = append(all, buf[:n]...)
+		if err == io.EOF {
 			break
 		} else if err != nil {
 			return "", err

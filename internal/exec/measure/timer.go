@@ -28,11 +28,13 @@ const quickMicros = 1000
 
 // BeginWindow is called before the requests of a window run.
 func (r *Recorder) BeginWindow(w *window.Window) {
-	if r.hotKeys.untilSample--; r.hotKeys.untilSample <= 0 {
+	r.hotKeys.untilSample--
+	if r.hotKeys.untilSample <= 0 {
 		r.sampleKey(w)
 	}
 	t := &r.Timer
-	if t.windows++; t.windows%sampledWindows == 0 {
+	t.windows++
+	if t.windows%sampledWindows == 0 {
 		t.began = r.server.Clock.Mono()
 	}
 	limit := r.config.Int(config.CommandLogExecutionSlowerThan)

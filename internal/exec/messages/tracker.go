@@ -147,7 +147,8 @@ func (t *Tracker) Changed(_ *keyspace.Txn, k keyspace.Key, byCommand bool) {
 		by = t.Actor.client.ID
 	}
 	t.changes.Note(t.table, k.B, by)
-	if t.ids = t.table.Take(k.Hash, k.B, t.ids[:0]); len(t.ids) > 0 {
+	t.ids = t.table.Take(k.Hash, k.B, t.ids[:0])
+	if len(t.ids) > 0 {
 		t.invalidate(k.B, t.Actor.client)
 	}
 }

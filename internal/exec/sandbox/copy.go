@@ -47,7 +47,8 @@ func (b *Sandbox) prepare(c *command.Ctx) error {
 
 func (b *Sandbox) prepareDatabase(c *command.Ctx, db int) error {
 	v := b.view(db)
-	if v.changed = v.changed || c.Spec.Is(command.Write); v.complete {
+	v.changed = v.changed || c.Spec.Is(command.Write)
+	if v.complete {
 		return nil
 	}
 	c.Tx.Select(v.origin)

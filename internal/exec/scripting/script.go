@@ -85,7 +85,8 @@ func (h *Host) Begin(c *command.Ctx, s *session.Session) *Script {
 	}
 	h.script = Script{host: h, session: s, outer: c, outerDB: s.DB}
 	out := h.Frame.Ctx.W
-	if out.Proto3 = false; out.Large == nil {
+	out.Proto3 = false
+	if out.Large == nil {
 		out.Large = h.script.limitReply
 	}
 	h.Runner.Effects.BeginScript(c)
@@ -182,7 +183,8 @@ func (sc *Script) run(spec *command.Spec, argv [][]byte) {
 	} else {
 		h.Runner.Run(h.Frame)
 	}
-	if sc.changes += c.Tx.Dirty; c.Tx.Dirty > 0 {
+	sc.changes += c.Tx.Dirty
+	if c.Tx.Dirty > 0 {
 		h.Runner.Effects.NoteLocal(c, s)
 	}
 	if (c.Tx.Dirty > 0 || c.Outcome.Published) && !sc.noEffects {
@@ -238,7 +240,8 @@ func (sc *Script) End() {
 	tx.Select(sc.outerDB)
 	h.Runner.Effects.EndScript(sc.outerDB)
 	sc.outer.NoEffect()
-	if tx.Dirty = sc.changes; h.State.ScriptsMustEnd() {
+	tx.Dirty = sc.changes
+	if h.State.ScriptsMustEnd() {
 		tx.Dirty, sc.outer.Outcome.Published = 0, false // half a script must not reach the AOF
 	}
 	if out := h.Frame.Ctx.W; cap(out.Buf) > maxKeptReply {

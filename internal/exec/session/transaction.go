@@ -82,7 +82,8 @@ const largeArg = bigbuf.Min / 2
 func (q *Queue) Add(space *offheap.Space, spec *command.Spec, argv [][]byte) {
 	size := 0
 	for _, a := range argv {
-		if q.bytes += len(a); len(a) < largeArg {
+		q.bytes += len(a)
+		if len(a) < largeArg {
 			size += len(a)
 		}
 	}

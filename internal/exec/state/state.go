@@ -85,7 +85,8 @@ func (s *State) Stop() {
 func (s *State) Resume() {
 	s.stopMu.Lock()
 	defer s.stopMu.Unlock()
-	if s.stops--; s.stops == 0 {
+	s.stops--
+	if s.stops == 0 {
 		s.Set(Stopping, false)
 	}
 }

@@ -117,7 +117,8 @@ func (w *Window) parse(s *session.Session, maxBulk int) (done bool) {
 			w.Guard.AwaitInput(s)
 			break
 		}
-		if w.Guard.CheckRequest(s, args[firstArg:], n); s.Is(session.Closing) {
+		w.Guard.CheckRequest(s, args[firstArg:], n)
+		if s.Is(session.Closing) {
 			break
 		}
 		w.add(s, w.lookup(args[firstArg]), firstArg, start)
@@ -149,7 +150,8 @@ func (w *Window) add(s *session.Session, spec *command.Spec, firstArg, start int
 	argv := w.args[firstArg:]
 	r := w.grow(s, start)
 	r.firstArg, r.argCount = int32(firstArg), int32(len(argv))
-	if r.Spec = spec; spec == nil {
+	r.Spec = spec
+	if spec == nil {
 		return
 	}
 	r.firstKey = int32(len(w.keys))

@@ -105,7 +105,8 @@ func tryAll(t *testing.T, h *offheap.Heap, input []byte) (accepted int) {
 		accepted++
 		exercise(s)
 		again, err := decoded(h, encoded(s))
-		if testkit.NoError(t, err); !bytes.Equal(encoded(s), encoded(again)) {
+		testkit.NoError(t, err)
+		if !bytes.Equal(encoded(s), encoded(again)) {
 			t.Fatalf("%x changes in a reload", input)
 		}
 		s.Free()

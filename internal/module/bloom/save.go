@@ -106,7 +106,8 @@ func (s *saving) AppendRDB(dst []byte, _ *rdb.Packer) []byte {
 	if s.first() {
 		dst = append(dst, s.outline[0]...)
 	}
-	if dst = append(dst, s.chunk...); s.last {
+	dst = append(dst, s.chunk...)
+	if s.last {
 		s.outline = s.outline[1:]
 		dst = append(dst, s.outline[0]...)
 	}
@@ -116,7 +117,8 @@ func (s *saving) AppendRDB(dst []byte, _ *rdb.Packer) []byte {
 // AppendCommands implements value.Saving.
 func (s *saving) AppendCommands(dst, key []byte) []byte {
 	if s.loader == "" {
-		if s.payload = s.AppendRDB(s.payload, nil); !s.snapshot.Done() {
+		s.payload = s.AppendRDB(s.payload, nil)
+		if !s.snapshot.Done() {
 			return dst
 		}
 		return resp.AppendCommand(dst, []byte("RESTORE"), key, []byte("0"), rdb.AppendDumpFooter(s.payload, 0), []byte("REPLACE"))

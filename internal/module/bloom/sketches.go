@@ -77,7 +77,8 @@ func defrag(m *offheap.Mover, o value.Object, _ any) (next any) {
 func digest(d value.Digester, o value.Object) {
 	s := Of(o)
 	for i, part := range outline(s) {
-		if d.Part(part); i < s.Arrays() {
+		d.Part(part)
+		if i < s.Arrays() {
 			d.Part(s.Array(i))
 		}
 	}

@@ -52,7 +52,8 @@ func freeSome(h *offheap.Heap, _ dict.Kind, word uint64, n int) (rest uint64, do
 
 func defrag(m *offheap.Mover, o value.Object, cursor any) (next any) {
 	at, _ := cursor.(jsondoc.DefragCursor)
-	if at = Of(o).Defrag(m, at); at == nil {
+	at = Of(o).Defrag(m, at)
+	if at == nil {
 		return nil
 	}
 	return at

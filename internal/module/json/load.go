@@ -27,7 +27,8 @@ type workspace struct {
 var workspaces = sync.Pool{New: func() any { return &workspace{parser: jsondoc.Parser{Lenient: true}} }}
 
 func (w *workspace) release() {
-	if w.parser.Reset(); cap(w.text) <= wholeText {
+	w.parser.Reset()
+	if cap(w.text) <= wholeText {
 		workspaces.Put(w)
 	}
 }

@@ -72,7 +72,8 @@ func (r *rewriter) next(dst []byte) []byte {
 		return dst
 	}
 	words, path := 1, slices.Concat(f.path, []byte("[-1]"))
-	if w.Buf = w.Buf[:0]; f.object {
+	w.Buf = w.Buf[:0]
+	if f.object {
 		w.BulkString("JSON.MSET")
 	} else {
 		w.BulkString("JSON.ARRAPPEND")

@@ -94,7 +94,8 @@ func (s *saving) AppendCommands(dst, key []byte) []byte {
 func (s *saving) AppendRDB(dst []byte, p *rdb.Packer) []byte {
 	switch s.phase {
 	case starting:
-		if s.begin(starting); s.print(wholeText) {
+		s.begin(starting)
+		if s.print(wholeText) {
 			s.phase = finished
 			return appendText(dst, s.text, p)
 		}
@@ -113,7 +114,8 @@ func (s *saving) AppendRDB(dst []byte, p *rdb.Packer) []byte {
 	case writing:
 		last := s.print(partText)
 		w := rdb.ModuleWriter{Buf: dst, Packer: p}
-		if w.Piece(s.text); last {
+		w.Piece(s.text)
+		if last {
 			s.phase = finished
 			return w.End()
 		}

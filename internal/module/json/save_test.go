@@ -23,7 +23,8 @@ func TestSavingInParts(t *testing.T) {
 		for s, done := (&saving{snapshot: doc.Freeze()}), false; !done; {
 			done = s.TakeRDB(h, partText)
 			part := next(s)
-			if whole = append(whole, part...); len(part) > wholeText {
+			whole = append(whole, part...)
+			if len(part) > wholeText {
 				t.Fatalf("a part has %d bytes", len(part))
 			}
 		}

@@ -79,7 +79,8 @@ func (s *Service) Create(t *keyspace.Txn, def *schema.Schema) {
 	ix := s.newIndex(t.DB(), def)
 	ix.Usage.Uses.Store(1)
 	s.indexes = append(s.indexes, ix)
-	if s.publish(t.Global()); !def.Has(schema.SkipScan) {
+	s.publish(t.Global())
+	if !def.Has(schema.SkipScan) {
 		s.startScan(t, ix, 0)
 	}
 }
@@ -94,7 +95,8 @@ func (s *Service) Redefine(t *keyspace.Txn, ix *Index, def *schema.Schema, resca
 	ix.SetSchema(def)
 	ix.Unlock()
 	ix.Usage.use(t.Now())
-	if s.publish(t.Global()); rescan {
+	s.publish(t.Global())
+	if rescan {
 		s.startScan(t, ix, known)
 	}
 }

@@ -47,7 +47,8 @@ func (s *Service) ReadPart(c *command.Ctx, ix *Index, r *Request, f func(*View) 
 		c.W.Array(elements)
 		c.W.Int(outline(ix.Schema()))
 		err := f(v)
-		if c.W.Null(); errors.Is(err, errNeedsCorpus) {
+		c.W.Null()
+		if errors.Is(err, errNeedsCorpus) {
 			writeStrings(c.W, corpusWords(r.corpus))
 			err = nil
 		}

@@ -77,7 +77,8 @@ func (s *Service) SaveContent(cancelled func() bool) {
 			return writeContent(&summer{w: w, sum: xxhash.New(), cancelled: cancelled}, now, dbs)
 		})
 	}
-	if c.saved, c.path = now, path; err != nil {
+	c.saved, c.path = now, path
+	if err != nil {
 		c.saved = nil
 		s.Logf(logs.Warning, "Can't update %s: %v. No data are lost, but the next start may take longer.", path, err)
 	}
@@ -106,7 +107,8 @@ type summer struct {
 }
 
 func (s *summer) Write(p []byte) (int, error) {
-	if s.pacer.Yield(); s.cancelled() {
+	s.pacer.Yield()
+	if s.cancelled() {
 		return 0, errCancelled
 	}
 	s.size += uint64(len(p))
@@ -197,7 +199,8 @@ func readTable(f vfs.File) (offsets map[uint64]int64, size int64, err error) {
 	}
 	_, err = io.Copy(sum, io.NewSectionReader(f, 0, size-8))
 	read(magic[:], 0)
-	if read(tail[:], end); err != nil {
+	read(tail[:], end)
+	if err != nil {
 		return nil, 0, err
 	}
 	start := le.Uint64(tail[:])

@@ -60,7 +60,8 @@ func (j *janitor) run() {
 		busy := j.free()
 		for i, more := 0, true; more; i++ {
 			gate.Lock()
-			if more = i < len(j.indexes) && !j.suspended; more {
+			more = i < len(j.indexes) && !j.suspended
+			if more {
 				busy = j.tend(t, j.indexes[i]) || busy
 			}
 			gate.Unlock()

@@ -63,7 +63,8 @@ func (r *Request) Option(a *args.Reader) bool {
 	case a.Flag("SCORER"):
 		r.Scorer = string(a.Next("SCORER"))
 	case a.Flag("LANGUAGE"):
-		if r.Language, r.hasLanguage = text.ParseLanguage(a.Next("LANGUAGE")); !r.hasLanguage {
+		r.Language, r.hasLanguage = text.ParseLanguage(a.Next("LANGUAGE"))
+		if !r.hasLanguage {
 			a.Failf("No such language")
 		}
 	case a.Flag("SLOP"):

@@ -86,12 +86,14 @@ func (s *Service) attempt(limits *Limits, ix *Index, hasAll bool, f func(*View) 
 	if err := ix.Health.Err(); err != nil {
 		return v, err
 	}
-	if v.conflict = !hasAll && ix.Stale(c.Now()).Len > 0; v.conflict {
+	v.conflict = !hasAll && ix.Stale(c.Now()).Len > 0
+	if v.conflict {
 		return v, nil
 	}
 	defer v.leave()
 	v.source.Budget = v.Budget()
-	if v.profiler, _ = c.Caller.(*Profiler); v.profiler != nil {
+	v.profiler, _ = c.Caller.(*Profiler)
+	if v.profiler != nil {
 		*v.profiler = Profiler{Caller: v.profiler.Caller, last: v.began}
 		defer v.endMatching()
 	}
@@ -203,7 +205,8 @@ func (v *View) open(d index.Doc) bool {
 	v.leave()
 	k := keyspace.KeyOf(d.Key())
 	for tries := 0; !v.hasAll && !v.tx.TryLockOne(k.Hash); tries++ {
-		if v.conflict = tries == patience; v.conflict {
+		v.conflict = tries == patience
+		if v.conflict {
 			v.timer.Check()
 			return false
 		}

@@ -84,9 +84,11 @@ func readRule(r *rdb.ModuleReader) (l series.Link) {
 
 func readState(r *rdb.ModuleReader, a *series.Accumulator) {
 	version := r.ID.Version()
-	switch a.X = r.Double(); a.Kind {
+	a.X = r.Double()
+	switch a.Kind {
 	case series.Min, series.Max, series.Range:
-		if a.Y = r.Double(); version < withAlign {
+		a.Y = r.Double()
+		if version < withAlign {
 			_ = r.String()
 		}
 	case series.Count, series.CountNaN, series.CountAll:

@@ -40,7 +40,8 @@ func encodeHead(s series.Series, key []byte, samples, chunks int, linked bool) [
 	w.Int(int64(samples))
 	w.Int(int64(o.Policy))
 	source, ok := s.Source()
-	if writeBool(&w, ok && linked); ok && linked {
+	writeBool(&w, ok && linked)
+	if ok && linked {
 		w.String(source)
 	}
 	w.Int(o.IgnoreTime)
@@ -117,7 +118,8 @@ func (e *encoder) appendNext(dst []byte, p *rdb.Packer) []byte {
 	} else {
 		e.writeCompressed(&w)
 	}
-	if e.left -= len(e.samples); e.left == 0 {
+	e.left -= len(e.samples)
+	if e.left == 0 {
 		return w.End()
 	}
 	e.from = e.samples[len(e.samples)-1].Time + 1
@@ -196,7 +198,8 @@ func (s *saving) AppendCommands(dst, key []byte) []byte {
 	if s.done() {
 		return dst
 	}
-	if s.payload = s.appendNext(s.payload, nil); !s.done() {
+	s.payload = s.appendNext(s.payload, nil)
+	if !s.done() {
 		return dst
 	}
 	return resp.AppendCommand(dst, []byte("RESTORE"), key, []byte("0"), rdb.AppendDumpFooter(s.payload, 0), []byte("REPLACE"))

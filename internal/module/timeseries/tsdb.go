@@ -71,7 +71,8 @@ func freeSome(h *offheap.Heap, _ dict.Kind, word uint64, n int) (rest uint64, do
 func defrag(m *offheap.Mover, o value.Object, cursor any) (next any) {
 	type position int
 	at, _ := cursor.(position)
-	if at = position(Of(o).Defrag(m, int(at))); at == 0 {
+	at = position(Of(o).Defrag(m, int(at)))
+	if at == 0 {
 		return nil
 	}
 	return at

@@ -47,7 +47,8 @@ func of(o value.Object) *vset.Set { return open(o.Heap, offheap.Ref(o.Rec.Word()
 
 func defrag(m *offheap.Mover, o value.Object, cursor any) (next any) {
 	rank, _ := cursor.(int)
-	if rank = of(o).Defrag(m, rank); rank == 0 {
+	rank = of(o).Defrag(m, rank)
+	if rank == 0 {
 		return nil
 	}
 	return rank

@@ -49,7 +49,8 @@ func load(r *rdb.ModuleReader, b value.Builder) {
 	l.set.Create(b.Heap(), o)
 	copy(l.set.Matrix(), matrix)
 	for ; count > 0 && r.Err() == nil; count-- {
-		if l.read(flags); r.Err() == nil && !l.add() {
+		l.read(flags)
+		if r.Err() == nil && !l.add() {
 			r.Corruptf("Invalid element of a vector set")
 		}
 		if l.set.Graph.Bytes()-l.explained > l.spare {

@@ -119,7 +119,8 @@ func (e *encoder) head(w *rdb.ModuleWriter, s *vset.Set) {
 
 func (e *encoder) element(w *rdb.ModuleWriter, s *vset.Set, id hnsw.ID) {
 	g := &s.Graph
-	if w.String(s.Name(id)); e.attributes {
+	w.String(s.Name(id))
+	if e.attributes {
 		w.String(s.Attributes(id))
 	}
 	raw, scale := g.Space.Split(g.Code(id))

@@ -79,7 +79,8 @@ func (f *Flags) setURI(text string) error {
 			f.User, badUser = url.PathUnescape(user)
 			login = password
 		}
-		if f.Password, badPassword = url.PathUnescape(login); badUser != nil || badPassword != nil {
+		f.Password, badPassword = url.PathUnescape(login)
+		if badUser != nil || badPassword != nil {
 			return errors.New("Illegal character in URI encoding")
 		}
 		rest = after

@@ -261,7 +261,8 @@ func (e *epollLoop) keepHouse() {
 	if e.move.pending {
 		e.carryOut()
 	}
-	if e.turns++; e.turns < clockEvery || !e.awake() {
+	e.turns++
+	if e.turns < clockEvery || !e.awake() {
 		return
 	}
 	e.turns = 0
@@ -406,7 +407,8 @@ func (e *epollLoop) readCarried(c *Conn) {
 			return
 		}
 		c.received(k)
-		if got += k; k < len(room) || c.InputBytes() >= c.want {
+		got += k
+		if k < len(room) || c.InputBytes() >= c.want {
 			break
 		}
 	}

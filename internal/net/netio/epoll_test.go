@@ -208,7 +208,8 @@ func (q *quiet) Tick(l *Loop, ready []*Conn) {
 			}
 			c.Discard(i + 1)
 			i = -1
-			if q.n++; q.n%2 == 0 {
+			q.n++
+			if q.n%2 == 0 {
 				c.Write([]byte("+1\n"))
 				continue
 			}

@@ -47,7 +47,8 @@ func (e *epollLoop) send(c *Conn, b []byte, end string) (done int) {
 		total := before + len(piece)
 		e.iov[iovs].Base = unsafe.SliceData(piece)
 		e.iov[iovs].SetLen(len(piece))
-		if iovs++; done+len(piece) == len(b) {
+		iovs++
+		if done+len(piece) == len(b) {
 			e.iov[iovs].Base = unsafe.StringData(end)
 			e.iov[iovs].SetLen(len(end))
 			iovs++

@@ -76,7 +76,8 @@ func (h *handshake) wait(call func(b []byte) (int, error), b []byte) (int, error
 func (h *handshake) enter() bool {
 	turns := &h.all.turns
 	began := turns.clk.Mono()
-	if h.turn = turns.enter(h.quit); h.turn {
+	h.turn = turns.enter(h.quit)
+	if h.turn {
 		h.end = h.end.Add(time.Duration(turns.clk.Mono() - began))
 		_ = h.socket.SetDeadline(h.end) // all such sockets have deadlines
 	}

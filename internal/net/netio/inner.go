@@ -27,7 +27,8 @@ func (l *Loop) BeginTurns(stay *Conn) (ready []*Conn) {
 			ready = append(ready, c)
 			continue
 		}
-		if l.keep(c); c.carry != nil && !c.is(isAgain) {
+		l.keep(c)
+		if c.carry != nil && !c.is(isAgain) {
 			c.state |= isAgain
 			l.again = append(l.again, c)
 		}

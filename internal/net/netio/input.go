@@ -168,7 +168,8 @@ func (c *Conn) offer() bool {
 	if len(in) < c.want {
 		return false
 	}
-	if c.want = 0; c.large != nil {
+	c.want = 0
+	if c.large != nil {
 		c.large.to = 0
 	}
 	c.In = in

@@ -153,7 +153,8 @@ func (p *Parser) resume(b []byte, lim Limits, maxBulk int) error {
 // await notes that the argument at p.pos, whose bytes begin at data, needs so many bytes in all; data is 0 if its
 // length is not known.
 func (p *Parser) await(data, need int) {
-	if p.data, p.want = data, need; data == 0 {
+	p.data, p.want = data, need
+	if data == 0 {
 		p.want = 0
 	}
 }

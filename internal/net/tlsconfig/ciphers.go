@@ -88,7 +88,8 @@ type chosenSuites struct {
 // suites chooses cipher suites by tls-ciphers and tls-ciphersuites.
 func (l *loader) suites(o Options) (c chosenSuites, err error) {
 	if o.Ciphers != "" {
-		if c.upTo12 = parseCiphers(o.Ciphers); len(c.upTo12) == 0 {
+		c.upTo12 = parseCiphers(o.Ciphers)
+		if len(c.upTo12) == 0 {
 			return c, fmt.Errorf("Failed to configure ciphers: %s", o.Ciphers)
 		}
 	}

@@ -103,7 +103,8 @@ func unsubscribe(k pubsub.Kind) command.Handler {
 		name := s.UnsubscribeOldest(k)
 		confirm(c, k, name)
 		for name != nil {
-			if name = s.UnsubscribeOldest(k); name != nil {
+			name = s.UnsubscribeOldest(k)
+			if name != nil {
 				confirm(c, k, name)
 			}
 		}

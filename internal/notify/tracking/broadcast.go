@@ -51,7 +51,8 @@ func (ps *prefixes) replace(a, b *Client) {
 		if i < 0 {
 			continue // b has taken the place
 		}
-		if p.clients = slices.Delete(slices.Clone(p.clients), i, i+1); len(p.clients) == 0 {
+		p.clients = slices.Delete(slices.Clone(p.clients), i, i+1)
+		if len(p.clients) == 0 {
 			delete(ps.byName, name)
 		}
 	}
@@ -133,7 +134,8 @@ func (ch *Changes) Tell(t *Table, send func(c *Client, keys []byte)) {
 				continue
 			}
 			own := func(key string) bool { return changed[key] == c.ID }
-			if some = appendKeys(some[:0], names, own); len(some) > 0 {
+			some = appendKeys(some[:0], names, own)
+			if len(some) > 0 {
 				send(c, some)
 			}
 		}

@@ -183,7 +183,8 @@ func TestHistogram(t *testing.T) {
 		}
 	}
 	h := histogram{most: 10}
-	if h.add(11); h.total != 0 {
+	h.add(11)
+	if h.total != 0 {
 		t.Error("counted a value beyond its range")
 	}
 }
@@ -194,7 +195,8 @@ func FuzzValues(f *testing.F) {
 	f.Fuzz(func(t *testing.T, file []byte) {
 		s, found, _ := examined(t, file, 3)
 		var out bytes.Buffer
-		if s.Print(&out, Table); found.OK != (found.Finding == nil) {
+		s.Print(&out, Table)
+		if found.OK != (found.Finding == nil) {
 			t.Fatalf("%+v", found)
 		}
 	})

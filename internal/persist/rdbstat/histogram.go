@@ -52,7 +52,8 @@ func (h *histogram) add(n int64) {
 func (h *histogram) percentile(p float64) int64 {
 	rank := max(int64(p/100*float64(h.total)+0.5), 1)
 	for c, n := range h.counts {
-		if rank -= n; rank <= 0 {
+		rank -= n
+		if rank <= 0 {
 			return lastOf(c)
 		}
 	}

@@ -62,7 +62,8 @@ func (Commands) Text(key, s []byte) func() ([]byte, bool) {
 	return func() (p []byte, more bool) {
 		n := min(len(s), bufferSize)
 		w.RawBytes(s[:n])
-		if s = s[n:]; len(s) == 0 {
+		s = s[n:]
+		if len(s) == 0 {
 			w.BulkEnd()
 		}
 		p, w.Buf = w.Buf, w.Buf[:0]

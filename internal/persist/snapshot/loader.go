@@ -92,7 +92,8 @@ func (l *Loader) Close() { l.tx.Keyspace().DropGate(l.gate) }
 
 // SelectDB implements rdb.Sink.
 func (l *Loader) SelectDB(db int) error {
-	if l.db = db; l.staging != nil {
+	l.db = db
+	if l.staging != nil {
 		l.staging.Select(l.tx, db)
 	} else {
 		l.tx.Select(db)

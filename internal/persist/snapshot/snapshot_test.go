@@ -173,7 +173,8 @@ type brokenDisk struct{ left int }
 var errBroken = errors.New("broken")
 
 func (b *brokenDisk) Write(p []byte) (int, error) {
-	if b.left -= len(p); b.left < 0 {
+	b.left -= len(p)
+	if b.left < 0 {
 		return 0, errBroken
 	}
 	return len(p), nil

@@ -54,7 +54,8 @@ func (l *uplink) collect(d time.Duration) (full bool, err error) {
 	err = l.conn.SetReadDeadline(clock.Deadline(d))
 	for err == nil {
 		if len(e.rest) == spool.ChunkSize {
-			if full = e.queue.Push(e.rest) != nil; full {
+			full = e.queue.Push(e.rest) != nil
+			if full {
 				break
 			}
 			e.rest = e.rest[:0]
@@ -78,7 +79,8 @@ func (e *earlyStream) read(b []byte) (int, error) {
 		if err != nil {
 			return 0, err
 		}
-		if e.unread = e.chunk[:n]; n == 0 {
+		e.unread = e.chunk[:n]
+		if n == 0 {
 			e.unread, e.rest = e.rest, nil
 		}
 	}

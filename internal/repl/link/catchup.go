@@ -106,7 +106,8 @@ func (b *backlog) spill() {
 	keep := p.d.Engine.Config.Int(config.ReplBacklogSize) / 2
 	for chunks := b.stream.lag() / spool.ChunkSize; chunks >= 0 && b.fill(keep); chunks-- {
 		err := b.spool.Push(b.overflow)
-		if b.stream.spilling.Store(err == nil); err != nil {
+		b.stream.spilling.Store(err == nil)
+		if err != nil {
 			b.warn(err)
 			return
 		}

@@ -87,7 +87,8 @@ func (d *driver) step(w *exec.Worker, event func(n *repl.Node)) {
 func (d *driver) note(event func(n *repl.Node)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.advance(nil, event); d.node.Conditions() != d.conditions {
+	d.advance(nil, event)
+	if d.node.Conditions() != d.conditions {
 		d.wake()
 	}
 }
@@ -140,7 +141,8 @@ func (d *driver) whenRunning(f func(w *exec.Worker)) {
 	for {
 		ran := false
 		d.exclusively(func(w *exec.Worker) {
-			if ran = !d.Engine.State.Any(state.Stopping) || d.ctx.Err() != nil; ran {
+			ran = !d.Engine.State.Any(state.Stopping) || d.ctx.Err() != nil
+			if ran {
 				f(w)
 			}
 		})
@@ -163,7 +165,8 @@ func (d *driver) event(event func(n *repl.Node)) {
 // apply makes clients and the setting replicaof follow the node.
 func (d *driver) apply(w *exec.Worker, before, now repl.Conditions) {
 	c := role.Conditions{LinkDown: now.LinkDown, FailingOver: now.FailingOver, TooFewReplicas: now.TooFewReplicas, HoldWrites: now.HoldWrites}
-	if c.Replaced = now.Replaced; now.Replaced && !before.Replaced {
+	c.Replaced = now.Replaced
+	if now.Replaced && !before.Replaced {
 		d.Engine.Logf(logs.Warning, "Sentinels have promoted a replica in place of this server. It refuses writes until they reconfigure it.")
 	}
 	words := []string{"no", "one"}

@@ -186,7 +186,8 @@ func (s *Service) Sync(w *exec.Worker, from *session.Session, req repl.Request) 
 		accepted, err = n.Sync(req)
 	})
 	if accepted {
-		if p.becomeReplica(w); req.Legacy { // it will never acknowledge
+		p.becomeReplica(w)
+		if req.Legacy { // it will never acknowledge
 			p.markLoaded()
 		}
 	} else {
@@ -264,7 +265,8 @@ const drainPoll = 2 * time.Millisecond
 // until giveUp returns true. Writes continue after EndDrain. The caller holds no gate.
 func (s *Service) Drain(timeout time.Duration, giveUp func() bool) {
 	idle := false
-	if s.d.note(func(n *repl.Node) { idle = n.Idle() }); idle {
+	s.d.note(func(n *repl.Node) { idle = n.Idle() })
+	if idle {
 		return
 	}
 	defer s.d.note((*repl.Node).ReportDrain)

@@ -47,7 +47,8 @@ func (s *stream) take(limit int, f func(b []byte) (taken int)) {
 	for end := s.reader.Offset() + min(uint64(limit), s.reader.Lag()); s.reader.Offset() < end; {
 		view := s.reader.View(end)
 		taken := f(view)
-		if s.reader.Advance(taken); taken < len(view) {
+		s.reader.Advance(taken)
+		if taken < len(view) {
 			break
 		}
 	}

@@ -180,7 +180,8 @@ type feedUpTo struct {
 
 func (f feedUpTo) Read(b []byte) (int, error) {
 	n := copy(b, f.r.View(f.end))
-	if f.r.Advance(n); n == 0 {
+	f.r.Advance(n)
+	if n == 0 {
 		return 0, io.EOF
 	}
 	return n, nil

@@ -138,7 +138,8 @@ func (h handlers) failover(c *command.Ctx) (err error) {
 		}
 		event = func(n *repl.Node) error { return n.Failover(req) }
 	}
-	if h.Replication().Step(exec.WorkerOf(c), func(n *repl.Node) { err = event(n) }); err == nil {
+	h.Replication().Step(exec.WorkerOf(c), func(n *repl.Node) { err = event(n) })
+	if err == nil {
 		c.W.OK()
 	}
 	return err

@@ -132,7 +132,8 @@ func (r *rig) wantFeed(commands string) {
 func encode(t *testing.T, commands string) (b []byte) {
 	for line := range strings.SplitSeq(commands, ";") {
 		args, err := testkit.SplitArgs(strings.TrimSpace(line))
-		if testkit.NoError(t, err); len(args) > 0 {
+		testkit.NoError(t, err)
+		if len(args) > 0 {
 			b = testkit.AppendCommand(b, args...)
 		}
 	}

@@ -114,7 +114,8 @@ func TestDataAndFeedAgreeInEveryCut(t *testing.T) {
 		has := func(i int) bool { return r.worker.Tx.Exists(keyspace.KeyOf(fmt.Appendf(nil, "%05d", i))) }
 		for n := 0; n < units && !t.Failed(); {
 			r.global(func() {
-				if n = int(r.Feed.End()) * units / len(input); has(n) || n > 0 && !has(n-1) {
+				n = int(r.Feed.End()) * units / len(input)
+				if has(n) || n > 0 && !has(n-1) {
 					t.Errorf("%s: the data is not that after %d units", unit, n)
 				}
 			})

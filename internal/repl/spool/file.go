@@ -67,7 +67,8 @@ func (f *file) open() error {
 		return err
 	}
 	// A file without a name vanishes even if the process is killed. Windows does not allow that.
-	if f.f = opened; f.disk.FS.Remove(path) != nil {
+	f.f = opened
+	if f.disk.FS.Remove(path) != nil {
 		f.path = path
 	}
 	return nil

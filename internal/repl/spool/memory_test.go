@@ -8,11 +8,13 @@ func TestMemoryIsCountedUntilLastReaderCloses(t *testing.T) {
 	if err := s.Push([]byte("x")); err != nil {
 		t.Fatal(err)
 	}
-	if readers[0].Close(); disk.Memory() != ChunkSize {
+	readers[0].Close()
+	if disk.Memory() != ChunkSize {
 		t.Errorf("%d bytes with one chunk", disk.Memory())
 	}
 	for range 2 {
-		if readers[1].Close(); disk.Memory() != 0 {
+		readers[1].Close()
+		if disk.Memory() != 0 {
 			t.Errorf("%d bytes without readers", disk.Memory())
 		}
 	}

@@ -173,7 +173,8 @@ func (r *Reader) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.readers = slices.DeleteFunc(s.readers, func(o *Reader) bool { return o == r })
-	if s.release(); len(s.readers) == 0 {
+	s.release()
+	if len(s.readers) == 0 {
 		s.file.disk.memory.Add(-int64(s.buffers) * ChunkSize)
 		s.chunks, s.spare, s.buffers = nil, nil, 0
 		s.file.close()

@@ -112,7 +112,8 @@ func (t *Thread) callLua(fn *Function, base, n int) []Value {
 	}
 	f := t.frameAt(t.depth + 1)
 	f.tails, f.outer, t.bare = 0, t.bare, false
-	if t.State.budget -= fn.proto.cost; t.State.budget < 0 {
+	t.State.budget -= fn.proto.cost
+	if t.State.budget < 0 {
 		t.State.check()
 	}
 	for start := base; ; f.tails++ {
@@ -135,7 +136,8 @@ func (t *Thread) callLua(fn *Function, base, n int) []Value {
 		}
 		// A tail call: its arguments take the place of this activation.
 		fv, args := f.tail, f.ret
-		if t.State.budget -= fv.o.fn.proto.cost; t.State.budget < 0 {
+		t.State.budget -= fv.o.fn.proto.cost
+		if t.State.budget < 0 {
 			t.State.check()
 		}
 		f.tail = Nil
@@ -182,7 +184,8 @@ func (f *frame) prepare(fn *Function, base, n int) {
 
 // Call calls a function from native code. The results are valid until the next call.
 func (t *Thread) Call(fn Value, args ...Value) []Value {
-	if t.State.native++; t.State.native >= maxNative {
+	t.State.native++
+	if t.State.native >= maxNative {
 		t.State.native--
 		t.Errorf("C stack overflow")
 	}
@@ -204,7 +207,8 @@ func (t *Thread) Call(fn Value, args ...Value) []Value {
 
 // callMeta calls a metamethod: for errors it was called by Lua code.
 func (t *Thread) callMeta(fn Value, args ...Value) []Value {
-	if t.State.native++; t.State.native >= maxNative {
+	t.State.native++
+	if t.State.native >= maxNative {
 		t.State.native--
 		t.Errorf("C stack overflow")
 	}

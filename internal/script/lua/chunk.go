@@ -90,7 +90,8 @@ func shortName(name string, room int) string {
 		return strings.Clone(s[:min(len(s), room)])
 	}
 	if s, ok := strings.CutPrefix(name, "@"); ok {
-		if room -= len(" '...' "); len(s) > room {
+		room -= len(" '...' ")
+		if len(s) > room {
 			return "..." + s[len(s)-room:]
 		}
 		return strings.Clone(s)

@@ -63,7 +63,8 @@ type loop struct {
 
 // tick counts a turn. An error that interrupts the loop names its line.
 func (l *loop) tick(st *State) {
-	if st.budget--; st.budget < 0 {
+	st.budget--
+	if st.budget < 0 {
 		st.checkAt(l.at)
 	}
 }
@@ -193,11 +194,13 @@ func (l *genericFor) run(f *frame) signal {
 		switch {
 		case ipairs:
 			at++
-			if pair[0], pair[1] = Number(float64(at)), tb.GetInt(at); pair[1].IsNil() {
+			pair[0], pair[1] = Number(float64(at)), tb.GetInt(at)
+			if pair[1].IsNil() {
 				return next
 			}
 		case pairs:
-			if pair[0], pair[1], at = tb.after(control, at); at < 0 {
+			pair[0], pair[1], at = tb.after(control, at)
+			if at < 0 {
 				t.Raise(String("invalid key to 'next'"))
 			}
 		default:
@@ -205,7 +208,8 @@ func (l *genericFor) run(f *frame) signal {
 			t.stack[args], t.stack[args+1] = state, control
 			got = t.invoke(iterator, args, 2)
 		}
-		if control = first(got); control.IsNil() {
+		control = first(got)
+		if control.IsNil() {
 			return next
 		}
 		f.regs[l.base+2] = control

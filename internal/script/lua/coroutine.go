@@ -110,7 +110,8 @@ func (t *Thread) Resume(co *Coroutine, args []Value) ([]Value, *Error) {
 	if co.resume == nil {
 		co.begin(t)
 	}
-	if t.State.native++; t.State.native >= maxNative {
+	t.State.native++
+	if t.State.native >= maxNative {
 		t.State.native--
 		return nil, &Error{Value: String("C stack overflow")}
 	}

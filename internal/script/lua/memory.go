@@ -42,14 +42,16 @@ func (st *State) sweep(dropped int) {
 	if st.heap < 0 {
 		st.heap = heapBytes(objectsMetric)
 	}
-	if st.dropped += dropped; st.dropped < limit {
+	st.dropped += dropped
+	if st.dropped < limit {
 		return
 	}
 	st.dropped = 0
 	if heapBytes(objectsMetric) <= 2*limit {
 		return
 	}
-	if runtime.GC(); heapBytes(objectsMetric) > st.heap+3*limit {
+	runtime.GC()
+	if heapBytes(objectsMetric) > st.heap+3*limit {
 		// The script holds what nobody has counted. It must not catch this and go on.
 		panic(&Error{Value: st.limitError(), fatal: true})
 	}

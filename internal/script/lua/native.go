@@ -28,7 +28,8 @@ func (t *Thread) ArgError(i int, msg string) {
 		method = f.site.kind == "method"
 	}
 	if method {
-		if i--; i == 0 {
+		i--
+		if i == 0 {
 			t.Errorf("calling '%s' on bad self (%s)", name, msg)
 		}
 	}
@@ -46,7 +47,8 @@ func (t *Thread) frameAbove(level int) (f *frame, ok bool) {
 		if level < 1 {
 			break
 		}
-		if f = t.frames[depth]; level == 1 {
+		f = t.frames[depth]
+		if level == 1 {
 			return f, true
 		}
 		level -= 1 + f.tails

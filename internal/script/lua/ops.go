@@ -37,7 +37,8 @@ func (f *frame) index(obj, k Value, s *site) Value {
 			if v.o != nil || tb.meta == nil {
 				return v
 			}
-			if h = tb.meta.getStr(indexEvent.o); h.o == nil {
+			h = tb.meta.getStr(indexEvent.o)
+			if h.o == nil {
 				return Nil
 			}
 		} else {

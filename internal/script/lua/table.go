@@ -379,7 +379,8 @@ func (t *Table) after(k Value, hint int) (key, val Value, at int) {
 	case uint(i) < uint(len(t.nodes)) && t.nodes[i].key == k:
 		at = hint
 	default:
-		if i = t.node(k); i < 0 {
+		i = t.node(k)
+		if i < 0 {
 			return Nil, Nil, -1
 		}
 		at = len(t.array) + i + 1

@@ -2,7 +2,8 @@ package lua
 
 // Tick counts a step of the script, and asks Interrupt after every so many.
 func (st *State) Tick() {
-	if st.budget--; st.budget < 0 {
+	st.budget--
+	if st.budget < 0 {
 		st.check()
 	}
 }

@@ -208,7 +208,8 @@ func (l *lines) addChanged(options, defaults []Option, group ...string) {
 func (l *lines) add(name string, words ...string) {
 	text := []byte(prefix + name)
 	for _, w := range words {
-		if text = append(text, ' '); wire.IsWord(w) {
+		text = append(text, ' ')
+		if wire.IsWord(w) {
 			text = append(text, config.Word(w)...)
 		} else {
 			text = resp.AppendQuoted(text, []byte(w))

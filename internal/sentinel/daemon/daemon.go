@@ -130,7 +130,8 @@ func (d *Daemon) Step(event func(n *sentinel.Node)) {
 	defer d.mu.Unlock()
 	m := d.moment()
 	d.node.At(m)
-	if event(d.node); d.ctx.Err() != nil {
+	event(d.node)
+	if d.ctx.Err() != nil {
 		return
 	}
 	for _, a := range d.node.Actions() {

@@ -19,7 +19,8 @@ var limits = Limits{Runtime: time.Minute, RetryDelay: 30 * time.Second}
 // pretend runs a program that exits with its name, or hangs if that is no number.
 func pretend(starts *atomic.Int64) Start {
 	return func(ctx context.Context, argv []string) (int, func() (int, int), error) {
-		if starts.Add(1); argv[0] == "missing" {
+		starts.Add(1)
+		if argv[0] == "missing" {
 			return 0, nil, errors.New("no such file")
 		}
 		return 7, func() (signal, status int) {
@@ -55,7 +56,8 @@ func TestOutcomes(t *testing.T) {
 				c.Advance(limits.RetryDelay)
 				took += limits.RetryDelay
 			}
-			if q.Close(); starts.Load() != want.starts || took != want.took || !slices.Equal(events, want.events) {
+			q.Close()
+			if starts.Load() != want.starts || took != want.took || !slices.Equal(events, want.events) {
 				t.Errorf("%s: %d starts in %v, events %q", program, starts.Load(), took, events)
 			}
 		})

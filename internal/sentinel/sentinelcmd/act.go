@@ -40,7 +40,8 @@ func isPrimaryDown(c call) error {
 	reply := c.suspend()
 	c.node.Ask(wire.Addr{Host: c.args[0], Port: int(port)}, sentinel.Vote{Leader: c.args[3], Epoch: epoch}, func(down bool, v sentinel.Vote) {
 		reply(func(w *resp.Writer) {
-			if w.Array(3); down {
+			w.Array(3)
+			if down {
 				w.Int(1)
 			} else {
 				w.Int(0)

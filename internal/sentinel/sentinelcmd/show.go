@@ -104,7 +104,8 @@ func infoCache(c call) error {
 		c.w.Array(len(cache))
 		for _, info := range cache {
 			c.w.Array(2)
-			if c.w.Int(info.Age); info.Text == "" {
+			c.w.Int(info.Age)
+			if info.Text == "" {
 				c.w.Null()
 			} else {
 				c.strings(info.Text)

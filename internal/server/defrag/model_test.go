@@ -265,7 +265,8 @@ func (r *rig) mustCompact() {
 		if r.step(&pass, budget) {
 			passes++
 		}
-		if moved = pass.Mover.Moved - moved; moved > 10*budget {
+		moved = pass.Mover.Moved - moved
+		if moved > 10*budget {
 			r.t.Fatalf("one slice moved %d blocks", moved)
 		}
 	}

@@ -104,7 +104,8 @@ func (r *Reclaimer) usage() usage {
 // reclaimDue does what the policies ask for.
 func (r *Reclaimer) reclaimDue() {
 	set := settingsOf(r.cfg)
-	if r.percent = r.slack.effort(r.usage(), set); r.percent > 0 {
+	r.percent = r.slack.effort(r.usage(), set)
+	if r.percent > 0 {
 		r.defragment()
 		r.idle.defragmented = true
 	}

@@ -55,7 +55,8 @@ func (q *anchorQueue) add(a anchor) {
 // start begins with the latest history, for a writer that joins the feed at pos.
 func (q *anchorQueue) start(pos feed.Pos) {
 	q.edit(func() {
-		if q.open = true; q.latest.ID != "" {
+		q.open = true
+		if q.latest.ID != "" {
 			q.waiting = append(q.waiting, q.latest.movedTo(pos))
 		}
 	})

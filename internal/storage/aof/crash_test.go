@@ -181,7 +181,8 @@ func TestFaultEverywhere(t *testing.T) {
 		}
 		whole := func() {
 			t.Helper()
-			if r.await(); r.w.Written() != r.feed.End() {
+			r.await()
+			if r.w.Written() != r.feed.End() {
 				return // the failed write has not been repeated yet
 			}
 			if back, err := recoverFrom(mem.Clone(), false); err != nil || back.next != r.next {

@@ -183,7 +183,8 @@ func (l *loader) sizes(files []File) ([]int64, error) {
 			l.Logf(logs.Warning, "Unable to obtain the AOF file %s length. stat: %s", f.Name, vfs.Reason(err))
 			return nil, err
 		}
-		if out[i] = info.Size(); out[i] == 0 && strings.HasSuffix(f.Name, baseSuffix+rdbSuffix) {
+		out[i] = info.Size()
+		if out[i] == 0 && strings.HasSuffix(f.Name, baseSuffix+rdbSuffix) {
 			l.Logf(logs.Warning, "Fatal error: the RDB base file %s is empty. Even without keys it has a header, so its content was lost.", f.Name)
 			return nil, fmt.Errorf("%s: %w", l.path(f.Name), ErrDamaged)
 		}
@@ -274,7 +275,8 @@ func (l *loader) run(s *scanner, name string) (good int64, err error) {
 		if err != nil {
 			return good, err
 		}
-		if l.commands++; l.commands%1024 == 0 {
+		l.commands++
+		if l.commands%1024 == 0 {
 			l.report(l.done + off)
 		}
 		if err := l.command(args, raw, off-int64(len(raw)), name); err != nil {

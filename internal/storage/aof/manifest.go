@@ -99,7 +99,8 @@ func (m *Manifest) addIncr(name string) string {
 // for removal is passed over. After the highest number comes the lowest.
 func (m *Manifest) next(seq *int64, prefix, suffix string) (string, int64) {
 	for {
-		if *seq++; *seq == math.MinInt64 {
+		*seq++
+		if *seq == math.MinInt64 {
 			*seq = 1
 		}
 		name := prefix + "." + strconv.FormatInt(*seq, 10) + suffix

@@ -85,7 +85,8 @@ func (w *Writer) writeOut(end uint64) error {
 		case anchored && (written < a.at || len(o.head) > 0 || o.torn):
 			err = w.writePiece(a.at)
 		case anchored:
-			if o.repl.current, o.repl.fresh = a, true; a.ID != "" {
+			o.repl.current, o.repl.fresh = a, true
+			if a.ID != "" {
 				o.db = a.DB // a primary's stream may go on without a SELECT
 			}
 			if err = w.writePiece(a.at); err == nil {
@@ -115,7 +116,8 @@ func (w *Writer) writePiece(end uint64) error {
 		o.views = append(o.views, o.head)
 	}
 	o.views = o.reader.Views(o.views, end)
-	if w.makeTail(); len(o.tail) > 0 {
+	w.makeTail()
+	if len(o.tail) > 0 {
 		o.views = append(o.views, o.tail)
 	}
 	if nap := w.nap.Load(); nap > 0 {

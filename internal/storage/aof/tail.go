@@ -340,7 +340,8 @@ func CutTail(fsys vfs.FS, path string, size int64) (cut Cut, err error) {
 		return Cut{}, err
 	}
 	for range copyAttempts {
-		if cut = keepTail(fsys, path, size); cut.NotKept == nil {
+		cut = keepTail(fsys, path, size)
+		if cut.NotKept == nil {
 			break
 		}
 	}

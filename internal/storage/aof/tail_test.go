@@ -178,7 +178,8 @@ func TestCutIsKept(t *testing.T) {
 				t.Fatalf("operation %d fails: %q is left", fail, text)
 			}
 		}
-		if done = ops.Load() < fail; done && (err != nil || back.journal.has(earlier+".2") != 1) {
+		done = ops.Load() < fail
+		if done && (err != nil || back.journal.has(earlier+".2") != 1) {
 			t.Errorf("%v\n%s", err, back.journal.String())
 		}
 	}

@@ -80,7 +80,8 @@ func (c *Commands) AppendTo(dst []byte) []byte {
 
 // Reset empties c.
 func (c *Commands) Reset() {
-	if c.text = c.text[:0]; len(c.parts) > 0 {
+	c.text = c.text[:0]
+	if len(c.parts) > 0 {
 		c.release()
 	}
 }
@@ -89,7 +90,8 @@ func (c *Commands) release() {
 	for _, p := range c.parts {
 		p.bytes.Release()
 	}
-	if c.parts = nil; cap(c.text) > 4*partMin {
+	c.parts = nil
+	if cap(c.text) > 4*partMin {
 		c.text = nil
 	}
 }

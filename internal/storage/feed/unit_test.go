@@ -40,7 +40,8 @@ func TestUnitsOfAllSizes(t *testing.T) {
 	}
 	u.Extend(0, 1).Add(nil, make([]byte, 3*partMin))
 	f.AppendUnit(&u) // and is never read
-	if r.Close(); bigbuf.InUse() != before {
+	r.Close()
+	if bigbuf.InUse() != before {
 		t.Errorf("%d buffers are left", bigbuf.InUse()-before)
 	}
 }

@@ -98,7 +98,8 @@ func (c *Compaction) resumeValue(s *shardCompaction) {
 	v := &s.large[last]
 	var p dict.Pos
 	if s.sh.tables[v.slot].d.For(v.key.Hash).Find(s.sh.heap, v.key.Hash, v.key.B, &p) {
-		if v.cursor = c.value(s.sh, s.sh.object(p.Ref()), v.cursor); v.cursor != nil {
+		v.cursor = c.value(s.sh, s.sh.object(p.Ref()), v.cursor)
+		if v.cursor != nil {
 			return
 		}
 	}

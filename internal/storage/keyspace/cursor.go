@@ -54,7 +54,8 @@ func (tr *Cursor) step(t *Txn, sh *shard, buckets int, visit func(db int, o valu
 	}
 	if !some || tr.pos == 0 {
 		tr.pos = 0
-		if tr.shard++; tr.shard == len(t.ks.shards) {
+		tr.shard++
+		if tr.shard == len(t.ks.shards) {
 			tr.shard = 0
 			tr.db++
 		}

@@ -84,7 +84,8 @@ func cutsUnder(t *testing.T, f *fixture, mutate func(tx *Txn, r *rng.Source, n i
 			most = 20
 		}
 		err := c.Walk(func(p []byte) error {
-			if pieces++; pieces > most {
+			pieces++
+			if pieces > most {
 				return errFull
 			}
 			got.read(p)

@@ -150,7 +150,8 @@ func (db Database) randomRecord(r *rng.Source, n int) dict.Rec {
 	skip := int(r.Uint64n(uint64(n)))
 	for _, sh := range db.t.ks.shards {
 		all, visible := &sh.tables[db.t.db].d, sh.partitionsOf(db.t.ks, db.t.ks.hidden, false)
-		if skip -= all.Count(false, visible); skip >= 0 {
+		skip -= all.Count(false, visible)
+		if skip >= 0 {
 			continue
 		}
 		d := all.Pick(r, false, visible)

@@ -18,7 +18,8 @@ func (e *Eraser) Erase(t *Txn, slot int) (db int, keys [][]byte) {
 	defer func(db int, timeless bool) { t.db, t.Timeless = db, timeless }(t.db, t.Timeless)
 	hs := HashSlotsOf(t)
 	for t.db, t.Timeless = 0, true; hs.Len(slot) == 0; {
-		if t.db++; t.db == int(t.ks.slots.count.Load()) {
+		t.db++
+		if t.db == int(t.ks.slots.count.Load()) {
 			return 0, nil
 		}
 	}

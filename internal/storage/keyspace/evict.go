@@ -134,7 +134,8 @@ func (e *Evictor) pickShard(ks *Keyspace) int {
 	}
 	n := int64(e.random.Uint64n(uint64(max(ks.UsedFor(offheap.Records), 1))))
 	for i, sh := range ks.shards {
-		if n -= sh.heap.UsedFor(offheap.Records); n < 0 {
+		n -= sh.heap.UsedFor(offheap.Records)
+		if n < 0 {
 			return i
 		}
 	}

@@ -77,7 +77,8 @@ func (s *Sweeper) Expire(t *Txn, k Key) {
 }
 
 func (s *Sweeper) advance(ks *Keyspace) {
-	if s.shard++; s.shard == len(ks.shards) {
+	s.shard++
+	if s.shard == len(ks.shards) {
 		s.shard = 0
 		s.db = (s.db + 1) % ks.dbs
 	}
@@ -107,7 +108,8 @@ func (s *Sweeper) segment(t *Txn) (last bool) {
 		if !t.Exists(k) { // deletes it, if it has expired itself
 			continue
 		}
-		if left -= s.parts.expire(t, k, left); left <= 0 {
+		left -= s.parts.expire(t, k, left)
+		if left <= 0 {
 			return false // the rest of the segment is for the next time
 		}
 	}

@@ -102,12 +102,14 @@ func (c *Cut) enqueue(f *frozen) {
 // elements, a negative one for a row, or 0 if o is better saved as a whole.
 func begin(o value.Object) (row value.Saving, table *dict.Dict, n int) {
 	if class := o.Class(); class.Freeze != nil {
-		if row = class.Freeze(o); row != nil {
+		row = class.Freeze(o)
+		if row != nil {
 			n = -1
 		}
 		return row, nil, n
 	}
-	if table = o.Table(); table == nil || table.Len() < freezeFrom {
+	table = o.Table()
+	if table == nil || table.Len() < freezeFrom {
 		return nil, nil, 0
 	}
 	table.Freeze()

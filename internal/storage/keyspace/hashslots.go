@@ -39,7 +39,8 @@ func (hs HashSlots) Enter(slot int) { hs.t.LockOne(uint64(slot)) }
 // Hide makes these slots the hidden ones. The Txn has entered all shards.
 func (hs HashSlots) Hide(slots hashslot.SlotSet) {
 	invariant.Assert(hs.t.all, "hiding slots needs all shards")
-	if hs.t.ks.hidden = nil; !slots.Empty() {
+	hs.t.ks.hidden = nil
+	if !slots.Empty() {
 		hs.t.ks.hidden = &slots
 	}
 }
@@ -87,7 +88,8 @@ func (hs HashSlots) Scan(slot int, cursor uint64, count int, visit func(o value.
 			visit(sh.object(r))
 		}
 		next = pos >> (64 - slotCursorBits)
-		if count -= len(refs); pos == 0 || count <= 0 && next != cursor {
+		count -= len(refs)
+		if pos == 0 || count <= 0 && next != cursor {
 			return next
 		}
 	}
@@ -103,7 +105,8 @@ func (hs HashSlots) ScanRange(slot, last int, cursor uint64, count int, visit fu
 		if count <= 0 {
 			break
 		}
-		if next = hs.Scan(slot, cursor, count, func(o value.Object) { count--; visit(o) }); next != 0 {
+		next = hs.Scan(slot, cursor, count, func(o value.Object) { count--; visit(o) })
+		if next != 0 {
 			break
 		}
 	}

@@ -32,7 +32,8 @@ func TestBothKindsInOneProcess(t *testing.T) {
 	plain.setMany("%d", 3000, NoExpiry)
 	before := plain.ks.Used()
 	openFixture(t, true)
-	if plain.setMany("%d", 3000, NoExpiry); plain.ks.Used() != before {
+	plain.setMany("%d", 3000, NoExpiry)
+	if plain.ks.Used() != before {
 		t.Error("the same keys were stored again")
 	}
 }

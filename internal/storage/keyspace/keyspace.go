@@ -95,7 +95,8 @@ func New(o Options) (*Keyspace, error) {
 	ks.gates.over.L = &ks.gates.mu
 	ks.slots.count.Store(int32(ks.dbs))
 	ks.shardBits = uint(bits.Len(uint(min(o.Shards, MaxShards) - 1)))
-	if ks.slotted = o.Slotted; ks.slotted {
+	ks.slotted = o.Slotted
+	if ks.slotted {
 		slottedOpen.Add(1)
 	} else {
 		ks.shardShift = 64 - ks.shardBits

@@ -74,7 +74,8 @@ type accessClock struct {
 
 func (a *accessClock) set(ms int64, p *policy) {
 	a.lru = uint32(ms/1000) & accessMask
-	if a.lfu = Policy(p.kind.Load()).lfu(); a.lfu {
+	a.lfu = Policy(p.kind.Load()).lfu()
+	if a.lfu {
 		a.minutes = uint32(ms/60000) & 0xffff
 		a.factor, a.decay = uint32(p.logFactor.Load()), uint32(p.decay.Load())
 	}

@@ -107,7 +107,8 @@ func (a *SlotPrefetcher) add(db int, keys []Key) {
 	for i := range keys {
 		_, sh := a.ks.shardOf(keys[i].Hash)
 		r := &a.recent[a.next%uint(len(a.recent))]
-		if a.next++; r.d != nil {
+		a.next++
+		if r.d != nil {
 			r.d.PrefetchDirectory(sh.heap, r.hash) // all heaps have the same addresses
 		}
 		r.d, r.hash = sh.tables[db].d.For(keys[i].Hash), keys[i].Hash

@@ -38,7 +38,8 @@ func (ks *Keyspace) drain(sh *shard, tb *table, pos uint64, n int) uint64 {
 			tb.d.Clear(sh.heap)
 			return 0
 		}
-		if n -= len(refs) + 1; n < 0 {
+		n -= len(refs) + 1
+		if n < 0 {
 			return pos
 		}
 	}
@@ -135,7 +136,8 @@ func (tr *trash) slice(d *discarded, pos uint64) (next uint64, done bool) {
 		d.word, done = value.FreeSome(d.sh.heap, d.kind, d.word, trashSlice)
 		return 0, done
 	}
-	if next = tr.ks.drain(d.sh, d.tb, pos, trashSlice); next == 0 {
+	next = tr.ks.drain(d.sh, d.tb, pos, trashSlice)
+	if next == 0 {
 		d.sh.heap.Trim()
 	}
 	return next, next == 0

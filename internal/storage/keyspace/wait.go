@@ -101,7 +101,8 @@ func (w Waits) Await(b *Waiter) {
 			continue // the same key twice
 		}
 		b.spots = append(b.spots, spot{waiter: b, queue: q})
-		if q.push(&b.spots[len(b.spots)-1]); b.Gone && q.gone == 1 {
+		q.push(&b.spots[len(b.spots)-1])
+		if b.Gone && q.gone == 1 {
 			w.t.ks.waitingGone.Add(1)
 		}
 	}
@@ -112,7 +113,8 @@ func (w Waits) Forget(b *Waiter) {
 	for i := range b.spots {
 		s := &b.spots[i]
 		q := s.queue
-		if q.drop(s); b.Gone && q.gone == 0 {
+		q.drop(s)
+		if b.Gone && q.gone == 0 {
 			w.t.ks.waitingGone.Add(-1)
 		}
 		if q.first == nil {
@@ -138,7 +140,8 @@ func (w Waits) NextReady() (k ReadyKey, ok bool) {
 	k = w.t.ready.keys[i]
 	copy(w.t.ready.keys[w.t.ready.served+1:i+1], w.t.ready.keys[w.t.ready.served:i])
 	w.t.ready.keys[w.t.ready.served] = ReadyKey{}
-	if w.t.ready.served++; w.t.ready.served == len(w.t.ready.keys) {
+	w.t.ready.served++
+	if w.t.ready.served == len(w.t.ready.keys) {
 		w.t.ready.keys, w.t.ready.served = w.t.ready.keys[:0], 0
 	}
 	_, sh := w.t.ks.shardOf(k.Hash)

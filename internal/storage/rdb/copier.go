@@ -73,7 +73,8 @@ func (c *copier) string() {
 		return
 	}
 	n, special, err := c.r.length()
-	switch c.err = err; {
+	c.err = err
+	switch {
 	case !special:
 		c.buf = AppendLen(c.buf, n)
 		c.bytes(n)

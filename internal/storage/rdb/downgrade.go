@@ -130,7 +130,8 @@ func (d *downgrader) record() bool {
 
 // begin writes what precedes a value of type typ.
 func (d *downgrader) begin(typ byte) {
-	if d.buf = append(d.buf, typ); d.out != nil {
+	d.buf = append(d.buf, typ)
+	if d.out != nil {
 		d.buf = AppendString(d.buf, d.key, d.pack)
 	}
 }
@@ -178,7 +179,8 @@ func (d *downgrader) elements(lp []byte) iter.Seq[[]byte] {
 		for p := listpack.First(lp); p != listpack.End; {
 			var e listpack.Entry
 			e, p = listpack.GetNext(lp, p)
-			if d.text = listpack.AppendText(d.text[:0], e); !yield(d.text) {
+			d.text = listpack.AppendText(d.text[:0], e)
+			if !yield(d.text) {
 				return
 			}
 		}
@@ -284,11 +286,13 @@ func (d *downgrader) timedHash(byte) {
 		all.string()
 		all.string()
 		f := field{from, len(all.buf), min(all.readMillis(), lastRedisExpiry)}
-		if fields = append(fields, f); f.expiry != None {
+		fields = append(fields, f)
+		if f.expiry != None {
 			earliest = min(earliest, f.expiry)
 		}
 	})
-	switch d.err = all.err; {
+	d.err = all.err
+	switch {
 	case d.err != nil:
 	case earliest == math.MaxInt64:
 		d.begin(TypeHash)

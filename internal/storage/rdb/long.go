@@ -66,7 +66,8 @@ func (l *LongString) count() {
 	piece, rest := cutPiece(l.s[l.counted:])
 	out := l.p.appendPiece(l.ready, piece)
 	l.counted += len(piece)
-	if l.size += len(out) - len(l.ready); len(l.ready) < packedKept {
+	l.size += len(out) - len(l.ready)
+	if len(l.ready) < packedKept {
 		l.ready, l.rest = out, rest
 	}
 }

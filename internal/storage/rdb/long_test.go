@@ -42,7 +42,8 @@ func readBothWays(t *testing.T, file []byte) []byte {
 		t.Fatalf("into a block: %d bytes, %v; onto the heap: %d bytes, %v", len(got), err, len(want), wantErr)
 	}
 	pins := space.Pins()
-	if r.Borrow(nil); pins != 1 || space.InUse() != 0 {
+	r.Borrow(nil)
+	if pins != 1 || space.InUse() != 0 {
 		t.Fatalf("%d blocks were borrowed, %d bytes are left", pins, space.InUse())
 	}
 	return want

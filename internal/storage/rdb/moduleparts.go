@@ -156,7 +156,8 @@ func readPart[T any](m *ModuleReader, code uint64, read func(*Reader) (T, error)
 		return zero
 	}
 	v, err := read(m.r)
-	if m.err = err; err != nil {
+	m.err = err
+	if err != nil {
 		return zero
 	}
 	return v

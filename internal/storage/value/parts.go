@@ -38,7 +38,8 @@ func (s *partsSaving) Gone() bool { return false }
 
 // TakeRDB implements value.Saving.
 func (s *partsSaving) TakeRDB(h *offheap.Heap, n int) (done bool) {
-	if s.done = s.src.Take(&s.w, h, n); s.done {
+	s.done = s.src.Take(&s.w, h, n)
+	if s.done {
 		s.w.Buf = s.w.End()
 	}
 	return s.done
@@ -60,7 +61,8 @@ func (s *partsSaving) AppendCommands(dst, key []byte) []byte {
 	if s.payload == nil {
 		s.payload = []byte{rdb.TypeModule2}
 	}
-	if s.payload = s.AppendRDB(s.payload, nil); !s.done {
+	s.payload = s.AppendRDB(s.payload, nil)
+	if !s.done {
 		return dst
 	}
 	return resp.AppendCommand(dst, []byte("RESTORE"), key, []byte("0"), rdb.AppendDumpFooter(s.payload, 0), []byte("REPLACE"))

@@ -83,7 +83,8 @@ func (a *Arena) release(n int) {
 // keep gives back the memory behind the first n bytes. It does not trust used: what was
 // appended and taken back within a round has touched pages too.
 func (a *Arena) keep(n int) {
-	if n = roundUp(n); n < len(a.b) {
+	n = roundUp(n)
+	if n < len(a.b) {
 		dropPages(a.b[n:])
 		a.used = min(a.used, n)
 	}

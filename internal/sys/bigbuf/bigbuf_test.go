@@ -18,7 +18,8 @@ func TestGrow(t *testing.T) {
 	noLeaks(t)
 	b := []byte("abc")
 	for _, size := range []int{100, Min + 1, 5 << 20, keptEach + 1, 3 * keptEach} {
-		if b = Grow(b, size); cap(b) < size || string(b) != "abc" {
+		b = Grow(b, size)
+		if cap(b) < size || string(b) != "abc" {
 			t.Errorf("grown to %d bytes, it has room for %d and holds %q", size, cap(b), b)
 		}
 	}

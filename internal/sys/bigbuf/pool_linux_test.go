@@ -11,14 +11,16 @@ func TestPoolIsBoundedAndDrains(t *testing.T) {
 	for _, b := range all {
 		Free(b)
 	}
-	if Trim(); mappings.kept != keptAll {
+	Trim()
+	if mappings.kept != keptAll {
 		t.Errorf("%d bytes are kept, want %d", mappings.kept, keptAll)
 	}
 	again := append(Alloc(1e6), 0)
 	if &again[0] != &all[len(all)-1][0] {
 		t.Error("the buffer freed last was not reused")
 	}
-	if Trim(); mappings.kept != 0 {
+	Trim()
+	if mappings.kept != 0 {
 		t.Errorf("%d idle bytes are kept", mappings.kept)
 	}
 	Free(again)

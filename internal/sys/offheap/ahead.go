@@ -84,7 +84,8 @@ func (s *Space) Relax() {
 		a.seen, a.age = tail.start, 0
 		return
 	}
-	if a.age++; a.age != patience {
+	a.age++
+	if a.age != patience {
 		return
 	}
 	s.removeFree(i)

@@ -134,7 +134,8 @@ func (s *Space) unpin(i uint32) bool {
 	p := s.pins.spans[i]
 	invariant.Assert(p.pins > 0, "offheap: a pin released twice")
 	s.pins.count.Add(-1)
-	if p.pins--; p.pins > 0 {
+	p.pins--
+	if p.pins > 0 {
 		s.pins.spans[i] = p
 		return false
 	}
@@ -174,7 +175,8 @@ func (s *Space) pinnable(b []byte) (i uint32, offset uint64) {
 	if offset >= s.size {
 		return 0, 0
 	}
-	if i = s.spanOf(Ref(offset >> unitShift)); !s.span(i).pinnable {
+	i = s.spanOf(Ref(offset >> unitShift))
+	if !s.span(i).pinnable {
 		return 0, 0
 	}
 	return i, offset

@@ -33,7 +33,8 @@ func TestPins(t *testing.T) {
 		if bytes.Count(u.view, []byte{u.fill}) != len(u.view) {
 			t.Fatal("bytes changed under their user")
 		}
-		if u.pin.Release(); u.ref != 0 {
+		u.pin.Release()
+		if u.ref != 0 {
 			h.Free(u.ref, Values)
 		}
 		*u = user{}
@@ -53,7 +54,8 @@ func TestPins(t *testing.T) {
 			write(u, b[step%3*4:][:size], step)
 		case op == 1:
 			r := h.Clone(other.view)
-			if *u = (user{ref: r, view: s.Bytes(r, size), fill: other.fill}); &u.view[0] == &other.view[0] {
+			*u = (user{ref: r, view: s.Bytes(r, size), fill: other.fill})
+			if &u.view[0] == &other.view[0] {
 				adopted++
 			}
 		case op == 2 && other.ref != 0:

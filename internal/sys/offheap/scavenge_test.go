@@ -33,7 +33,8 @@ func TestScavengeHoles(t *testing.T) {
 		}
 		h.Free(r, Values)
 	}
-	if s.Relax(); s.smallBelow != 0 {
+	s.Relax()
+	if s.smallBelow != 0 {
 		t.Errorf("huge pages stay suspended with %d holes", s.holes)
 	}
 }

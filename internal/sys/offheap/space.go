@@ -321,7 +321,8 @@ func (s *Space) commitTo(pages uint32) error {
 	if err != nil {
 		return err
 	}
-	if from = max(from, hugeFrom); from < to {
+	from = max(from, hugeFrom)
+	if from < to {
 		adviseHuge(unsafe.Add(s.base, from), to-from)
 	}
 	s.committed = pages

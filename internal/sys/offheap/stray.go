@@ -57,7 +57,8 @@ func (h *Heap) TakeBack(n int) {
 		p := Purpose(word >> RefBits)
 		st.bytes[p].Add(-h.space.span(h.space.spanOf(r)).blockSize())
 		h.Free(r, p)
-		if next = word & (1<<RefBits - 1); next == 0 {
+		next = word & (1<<RefBits - 1)
+		if next == 0 {
 			next = st.top.Swap(0)
 		}
 	}

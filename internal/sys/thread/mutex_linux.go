@@ -103,7 +103,8 @@ func (m *Mutex) wait() {
 			passed = true
 			m.passed.Add(1)
 		}
-		if slept = true; turns < goTurns && !Spare.Load() {
+		slept = true
+		if turns < goTurns && !Spare.Load() {
 			runtime.Gosched()
 			continue
 		}

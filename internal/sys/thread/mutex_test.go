@@ -24,7 +24,8 @@ func TestMutexExcludes(t *testing.T) {
 				if n%16 != 0 || !m.TryLock() {
 					m.Lock()
 				}
-				if inside++; inside != 1 {
+				inside++
+				if inside != 1 {
 					t.Error("two hold the lock")
 				}
 				if n%64 == 0 {

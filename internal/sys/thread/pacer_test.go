@@ -14,7 +14,8 @@ func simulate(lost time.Duration) (took time.Duration, yielding float64) {
 	var p Pacer
 	var now, yields int64
 	for range slices {
-		if now += int64(time.Second / slices); now >= p.until {
+		now += int64(time.Second / slices)
+		if now >= p.until {
 			p.account(now, now+int64(lost))
 			now += int64(lost)
 			yields++
@@ -50,7 +51,8 @@ func TestPacerLeavesTheLowThread(t *testing.T) {
 		steps := 0
 		var step func() bool
 		step = func() bool {
-			if steps++; p.low != (steps == 1) {
+			steps++
+			if p.low != (steps == 1) {
 				t.Errorf("%s: step %d has low priority: %v", name, steps, p.low)
 			}
 			if steps == 1 {
@@ -60,7 +62,8 @@ func TestPacerLeavesTheLowThread(t *testing.T) {
 			}
 			return false
 		}
-		if p.Run(step); steps != 3 {
+		p.Run(step)
+		if steps != 3 {
 			t.Errorf("%s: %d steps, want 3", name, steps)
 		}
 	}

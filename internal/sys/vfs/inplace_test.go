@@ -26,7 +26,8 @@ func TestMountedFile(t *testing.T) {
 					case readOnlyDir && op.Flag&MakeNew != 0:
 						return Fault{Err: syscall.EROFS}
 					case op.Mutates():
-						if ops++; ops == fail {
+						ops++
+						if ops == fail {
 							return Fault{Err: syscall.ENOSPC, Short: 2}
 						}
 					}
@@ -34,7 +35,8 @@ func TestMountedFile(t *testing.T) {
 				}), path, []byte(text), 0o600)
 				now, _ := ReadFile(mem, path)
 				staged, _ := ReadFile(mem, StagedName(path))
-				if done = ops < fail; done != (err == nil) || done && (string(now) != text || staged != nil) ||
+				done = ops < fail
+				if done != (err == nil) || done && (string(now) != text || staged != nil) ||
 					string(now) != old && string(staged) != text && !strings.Contains(string(now), text) {
 					t.Fatalf("read-only %v, operation %d fails: %v; file %q, staged %q", readOnlyDir, fail, err, now, staged)
 				}
@@ -53,7 +55,8 @@ func TestLock(t *testing.T) {
 			if _, err := fsys.Lock("lock"); !errors.Is(err, ErrLocked) {
 				t.Errorf("a second lock: %v", err)
 			}
-			if unlock(); Exists(fsys, "lock") {
+			unlock()
+			if Exists(fsys, "lock") {
 				t.Error("the lock leaves a file")
 			}
 		}

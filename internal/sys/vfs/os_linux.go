@@ -39,7 +39,8 @@ func control(f *os.File, name string, call func(fd int) error) error {
 	var cerr error
 	err = conn.Control(func(fd uintptr) {
 		for {
-			if cerr = call(int(fd)); cerr != unix.EINTR {
+			cerr = call(int(fd))
+			if cerr != unix.EINTR {
 				return
 			}
 		}

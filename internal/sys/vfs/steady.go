@@ -14,7 +14,8 @@ type Steady struct {
 // Write implements io.Writer. The error may be that of a Flush.
 func (s *Steady) Write(p []byte) (int, error) {
 	n, err := s.File.Write(p)
-	if s.fresh += int64(n); err == nil && s.fresh >= steadyBytes {
+	s.fresh += int64(n)
+	if err == nil && s.fresh >= steadyBytes {
 		err = s.Flush(s.at, s.fresh)
 		s.at, s.fresh = s.at+s.fresh, 0
 	}

@@ -172,7 +172,8 @@ func TestAtomicEveryFault(t *testing.T) {
 		n := 0
 		var hit vfs.Op
 		faulty := vfs.NewFaulty(mem, func(op vfs.Op) vfs.Fault {
-			if n++; n != at {
+			n++
+			if n != at {
 				return vfs.Fault{}
 			}
 			hit = op

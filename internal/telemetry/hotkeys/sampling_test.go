@@ -87,7 +87,8 @@ func TestSketchForgets(t *testing.T) {
 	if tops, _ := hotkeys.Merge(t0, &s); len(tops[1].Key) > 1000 || !tops[1].Cut {
 		t.Errorf("of a long key %d bytes are kept, cut: %v", len(tops[1].Key), tops[1].Cut)
 	}
-	if s.Reset(); len(has(t0)) != 0 {
+	s.Reset()
+	if len(has(t0)) != 0 {
 		t.Error("a reset forgets nothing")
 	}
 }
@@ -145,7 +146,8 @@ func TestLargest(t *testing.T) {
 		l.Step(tx, 7)
 		set(3, i%50, 5) // neither large nor for long
 		rounds, seen := l.Rounds()
-		if visited = seen; rounds > 0 {
+		visited = seen
+		if rounds > 0 {
 			break
 		}
 		if i > 100_000 {

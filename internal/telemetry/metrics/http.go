@@ -216,7 +216,8 @@ func ask(in *bufio.Reader) (q question, err error) {
 			return q, err
 		}
 		name, value, _ := strings.Cut(text, ":")
-		switch value = strings.TrimSpace(value); {
+		value = strings.TrimSpace(value)
+		switch {
 		case strings.EqualFold(name, "connection"):
 			q.close = q.close || strings.EqualFold(value, "close")
 		case strings.EqualFold(name, "content-length") && value != "0", strings.EqualFold(name, "transfer-encoding"):
@@ -230,7 +231,8 @@ func line(in *bufio.Reader, left *int) (string, error) {
 	var b []byte
 	for {
 		part, err := in.ReadSlice('\n')
-		if *left -= len(part); *left <= 0 {
+		*left -= len(part)
+		if *left <= 0 {
 			return "", errLong
 		}
 		b = append(b, part...)

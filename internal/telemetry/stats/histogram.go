@@ -83,7 +83,8 @@ func (h *Histogram) upTo(n uint64) (slot int) {
 			continue
 		}
 		for j, k := range b {
-			if sum += k; sum >= n {
+			sum += k
+			if sum >= n {
 				return i<<blockBits + j
 			}
 		}

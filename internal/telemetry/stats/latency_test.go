@@ -81,7 +81,8 @@ func TestLatencyMonitor(t *testing.T) {
 	for i := range int64(1000) {
 		m.Note("command", 200+i, i)
 	}
-	if d, _ = m.Get("command"); len(d.Recent) != 160 || d.Recent[159].Millis != 999 || d.Recent[0].Millis != 840 {
+	d, _ = m.Get("command")
+	if len(d.Recent) != 160 || d.Recent[159].Millis != 999 || d.Recent[0].Millis != 840 {
 		t.Errorf("%d delays are kept, the last %v", len(d.Recent), d.Recent[len(d.Recent)-1])
 	}
 	if got := m.Events(); !slices.Equal(got, []string{"command", "other"}) {

@@ -74,7 +74,8 @@ func (p *program) connect(m *measurement) (*loadgen.Generator, recorders, error)
 	if err != nil {
 		return nil, nil, err
 	}
-	if m.payload = work.dataSize; len(work.command) > 0 {
+	m.payload = work.dataSize
+	if len(work.command) > 0 {
 		m.payload = len(sequence)
 	}
 	if err := m.target.setUp(m.test.setup); err != nil {

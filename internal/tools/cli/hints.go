@@ -44,7 +44,8 @@ func (p *program) checkHints() error {
 		if p.has("--verbose") {
 			s.Printf("Input: '%s', Expected: '%s', Hint: '%s'\n", input, want, got)
 		}
-		if total++; got == want {
+		total++
+		if got == want {
 			passed++
 		} else {
 			s.Logf("Test case '%s' FAILED: expected '%s', got '%s'", input, want, got)

@@ -178,7 +178,8 @@ func parseOptions(args []string, terminal bool) (*options, error) {
 
 func parseOption(table map[string]option, args []string) (used int, err error) {
 	option, known := table[args[0]]
-	if used = 1; option.hasValue {
+	used = 1
+	if option.hasValue {
 		used++
 	}
 	if !known || used > len(args) {

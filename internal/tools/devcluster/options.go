@@ -52,7 +52,8 @@ func Parse(args []string) (o Options, err error) {
 	}
 	err = flags.Parse(args)
 	count := min(*shards, maxNodes+1) * (min(o.replicas, maxNodes) + 1)
-	switch o.serverArgs = flags.Args(); {
+	o.serverArgs = flags.Args()
+	switch {
 	case err != nil:
 		return o, err
 	case !up:
@@ -71,7 +72,8 @@ func parsePorts(text string, count int) (all []ports, err error) {
 		var p ports
 		client, bus, hasBus := strings.Cut(word, "@")
 		p.client, _ = strconv.Atoi(client) // nonsense fails the check of the range below
-		if p.bus = p.client + nodesconf.BusPortOffset; hasBus {
+		p.bus = p.client + nodesconf.BusPortOffset
+		if hasBus {
 			p.bus, _ = strconv.Atoi(bus)
 		}
 		all = append(all, p)

@@ -40,14 +40,16 @@ func (c *Counter) Add(b []byte) error {
 	for len(b) > 0 {
 		if c.skip > 0 {
 			n := min(c.skip, int64(len(b)))
-			if b, c.skip = b[n:], c.skip-n; c.skip == 0 {
+			b, c.skip = b[n:], c.skip-n
+			if c.skip == 0 {
 				c.endValue()
 			}
 			continue
 		}
 		end := bytes.IndexByte(b, '\n') + 1
 		if end == 0 {
-			if c.line = append(c.line, b...); len(c.line) > maxLine {
+			c.line = append(c.line, b...)
+			if len(c.line) > maxLine {
 				return malformed(c.line)
 			}
 			return nil
@@ -113,7 +115,8 @@ func (c *Counter) expect(kind byte, n int64) {
 }
 
 func (c *Counter) endValue() {
-	if c.values--; c.values == 0 && !c.push {
+	c.values--
+	if c.values == 0 && !c.push {
 		c.Replies++
 	}
 }

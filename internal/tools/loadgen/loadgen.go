@@ -114,7 +114,8 @@ func (g *Generator) Run(limit Limit) (Result, error) {
 	var running sync.WaitGroup
 	for i, w := range g.workers {
 		running.Go(func() {
-			if errs[i] = w.run(newSchedule(&g.plan, i, begin, limit.Duration)); errs[i] != nil {
+			errs[i] = w.run(newSchedule(&g.plan, i, begin, limit.Duration))
+			if errs[i] != nil {
 				g.failed.Store(true)
 			}
 		})

@@ -129,7 +129,8 @@ func (p *poller) read(s *socket) error {
 	if n == 0 && err == nil {
 		return ErrClosed
 	}
-	if n, err = progress(n, err); n == 0 {
+	n, err = progress(n, err)
+	if n == 0 {
 		return err
 	}
 	return p.receive(s.owner, p.input[:n])

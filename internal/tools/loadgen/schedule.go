@@ -56,7 +56,8 @@ func (q *queue[T]) first() *T   { return &q.items[q.head] }
 func (q *queue[T]) push(item T) { q.items = append(q.items, item) }
 
 func (q *queue[T]) pop() {
-	if q.head++; q.head >= q.len() {
+	q.head++
+	if q.head >= q.len() {
 		q.items, q.head = q.items[:copy(q.items, q.items[q.head:])], 0
 	}
 }

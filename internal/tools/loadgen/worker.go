@@ -70,7 +70,8 @@ func (w *worker) connect(c *conn) error {
 		return err
 	}
 	c.spent, c.counter = false, Counter{Refused: c.counter.Refused}
-	if c.tls, _ = opened.(*secureConn); c.tls != nil {
+	c.tls, _ = opened.(*secureConn)
+	if c.tls != nil {
 		opened = c.tls.detach()
 	}
 	c.socket, err = w.poller.add(opened, c)
@@ -184,7 +185,8 @@ func (w *worker) match(c *conn, replies int, now time.Duration) int {
 	if w.plan.Replied != nil {
 		w.plan.Replied(c.id, n, batch.due, now)
 	}
-	if batch.left -= n; batch.left > 0 {
+	batch.left -= n
+	if batch.left > 0 {
 		return n
 	}
 	c.waiting.pop()

@@ -81,7 +81,8 @@ func (c *checker) method() {
 func (c *checker) wayBack() {
 	if c.Method == byReplication && !c.options.NoWayBack {
 		obstacle := cmp.Or(c.src.noFailover, c.src.noConfig, c.dst.noPsync)
-		if c.WayBack = obstacle == nil; !c.WayBack {
+		c.WayBack = obstacle == nil
+		if !c.WayBack {
 			c.refuse("The source could not follow the target afterwards (%v). Pass --no-way-back to move anyway.", obstacle)
 		} else if c.src.beforeRedis7() {
 			c.warn("The source is too old to follow every change to consumer groups after the cut-over. Its log will show errors.")

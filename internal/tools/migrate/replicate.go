@@ -124,7 +124,8 @@ func (r *replicator) awaitSync(ctx context.Context, srcBefore, dstBefore remote.
 		}
 		now, state := clock.Real.Mono(), replicaState(src, r.options.Target)
 		if dst.Follows(src) && state == "online" {
-			if goal = cmp.Or(goal, src.Offset()); dst.Offset() >= goal {
+			goal = cmp.Or(goal, src.Offset())
+			if dst.Offset() >= goal {
 				return true, nil
 			}
 			if dst.Offset() > applied {

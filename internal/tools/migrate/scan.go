@@ -271,7 +271,8 @@ func (s *scanner) subscribe(ctx context.Context) error {
 
 func (s *scanner) dropEvents(ctx context.Context, reason error) error {
 	s.events.Close()
-	if s.events = nil; ctx.Err() == nil {
+	s.events = nil
+	if ctx.Err() == nil {
 		s.say(Copying, "Going on without keyspace events (%v).", reason)
 	}
 	return context.Cause(ctx)

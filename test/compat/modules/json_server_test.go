@@ -53,7 +53,8 @@ func TestJSONTracking(t *testing.T) {
 			c.MustDo("PING")
 			return len(c.Pushes) >= want
 		})
-		if c.MustDo("JSON.GET", "k"); len(c.Pushes) != want {
+		c.MustDo("JSON.GET", "k")
+		if len(c.Pushes) != want {
 			t.Errorf("%d invalidations after %s", len(c.Pushes), line)
 		}
 	}
@@ -105,7 +106,8 @@ func TestJSONRewriteUnderWrites(t *testing.T) {
 		awaitInfo(t, c, "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0")
 		awaitInfo(t, c, "aof_last_bgrewrite_status:ok")
 		want := c.MustDo("DEBUG", "DIGEST").Text
-		if c.MustDo("DEBUG", "LOADAOF"); c.MustDo("DEBUG", "DIGEST").Text != want {
+		c.MustDo("DEBUG", "LOADAOF")
+		if c.MustDo("DEBUG", "DIGEST").Text != want {
 			t.Errorf("%s: the AOF holds other data", options)
 		}
 		c.MustDo("FLUSHALL", "SYNC")

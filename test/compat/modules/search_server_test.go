@@ -63,7 +63,8 @@ func (c searcher) agree(db int, after string) {
 	}
 	got := c.MustDo("FT.SEARCH", "i", "@n:[3 inf]", "NOCONTENT").Texts()[1:]
 	slices.Sort(got)
-	if slices.Sort(want); !slices.Equal(got, want) {
+	slices.Sort(want)
+	if !slices.Equal(got, want) {
 		c.t.Fatalf("after %s, database %d finds %v, want %v", after, db, got, want)
 	}
 }
@@ -220,7 +221,8 @@ func TestSearchDefinitionsTravel(t *testing.T) {
 	c.run(definitions)
 	want := c.definitions()
 	check := func(s *testkit.Server, how string) {
-		if c = dialSearch(t, s); c.definitions() != want {
+		c = dialSearch(t, s)
+		if c.definitions() != want {
 			t.Fatalf("%s:\n got %s\nwant %s", how, c.definitions(), want)
 		}
 	}

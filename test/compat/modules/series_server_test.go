@@ -131,7 +131,8 @@ func TestSeriesFilesGoBothWays(t *testing.T) {
 		to.Restart()
 		a, b, more := from.Dial(t), to.Dial(t), fmt.Sprintf("TS.MADD k %d001 7 k %d000 8 empty %d 1", 6+i, 7+i, i)
 		converse(t, a, more)
-		if converse(t, b, more); allSeries(a) != allSeries(b) {
+		converse(t, b, more)
+		if allSeries(a) != allSeries(b) {
 			t.Fatalf("other data after move %d", i)
 		}
 		from = to
@@ -180,7 +181,8 @@ func TestSeriesRewriteUnderWrites(t *testing.T) {
 		awaitInfo(t, c, "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0")
 		awaitInfo(t, c, "aof_last_bgrewrite_status:ok")
 		want := c.MustDo("DEBUG", "DIGEST").Text + allSeries(c)
-		if c.MustDo("DEBUG", "LOADAOF"); c.MustDo("DEBUG", "DIGEST").Text+allSeries(c) != want {
+		c.MustDo("DEBUG", "LOADAOF")
+		if c.MustDo("DEBUG", "DIGEST").Text+allSeries(c) != want {
 			t.Errorf("preamble %s: the AOF holds other data", preamble)
 		}
 		c.MustDo("FLUSHALL", "SYNC")

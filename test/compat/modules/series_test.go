@@ -213,7 +213,8 @@ func TestSeriesEmptyBuckets(t *testing.T) {
 				t.Fatalf("%s: a gap in %s", query, Show(want))
 			}
 		}
-		if slices.Reverse(got.Elems); !sameButRounding(want, got) {
+		slices.Reverse(got.Elems)
+		if !sameButRounding(want, got) {
 			t.Fatalf("%s\nforwards:  %s\nbackwards: %s", query, Show(want), Show(got))
 		}
 	}

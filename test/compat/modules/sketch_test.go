@@ -63,7 +63,8 @@ func TestSketchStreams(t *testing.T) {
 			p.Do("DEL", "k")
 			p.Do(sketchLine(r, stream.create)...)
 			for i := range 100 {
-				if p.Do(sketchLine(r, stream.use)...); i == 50 {
+				p.Do(sketchLine(r, stream.use)...)
+				if i == 50 {
 					p.CrossRestore("k")
 				}
 			}
@@ -152,7 +153,8 @@ func TestSketchReplicasAreExact(t *testing.T) {
 	c, reader, r := primary.Dial(t), replica.Dial(t), Rand{rng.New(1)}
 	c.MustDo("TOPK.RESERVE", "TOPK0", "5")
 	for round := range 12 {
-		if useSketches(c, r, strconv.Itoa(round%4)); round == 0 {
+		useSketches(c, r, strconv.Itoa(round%4))
+		if round == 0 {
 			startFollowing(t, primary, replica)
 		}
 		Pick(r, c, reader).Do("TDIGEST.QUANTILE", "TDIGEST0", "0.5") // a replica that lags may miss the key
@@ -180,7 +182,8 @@ func TestSketchReplicationWithPeer(t *testing.T) {
 		c, r := primary.Dial(t), Rand{rng.New(2)}
 		c.MustDo("BF.RESERVE", "BF0", "0.01", "200000")
 		for round := range 6 {
-			if useSketches(c, r, strconv.Itoa(round%5)); round == 0 {
+			useSketches(c, r, strconv.Itoa(round%5))
+			if round == 0 {
 				startFollowing(t, primary, replica)
 			}
 		}
@@ -216,7 +219,8 @@ func TestSketchRewriteUnderWrites(t *testing.T) {
 		awaitInfo(t, c, "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0")
 		awaitInfo(t, c, "aof_last_bgrewrite_status:ok")
 		want := c.MustDo("DEBUG", "DIGEST").Text
-		if c.MustDo("DEBUG", "LOADAOF"); c.MustDo("DEBUG", "DIGEST").Text != want {
+		c.MustDo("DEBUG", "LOADAOF")
+		if c.MustDo("DEBUG", "DIGEST").Text != want {
 			t.Errorf("preamble %s: the AOF holds other data", preamble)
 		}
 		c.MustDo("FLUSHALL", "SYNC")

@@ -162,7 +162,8 @@ func TestVectorSetsReachReplicasAndFiles(t *testing.T) {
 		c, replica, r := s.Dial(t), start(t).Dial(t), Rand{rng.New(1)}
 		for i := range 1000 {
 			c.MustDo("VADD", "v", "REDUCE", "20", "FP32", uniformBlob(r, 30), fmt.Sprint(r.IntN(900)), "SETATTR", vectorAttributes(r))
-			if c.MustDo("VREM", "v", fmt.Sprint(r.IntN(3000))); i == 700 {
+			c.MustDo("VREM", "v", fmt.Sprint(r.IntN(3000)))
+			if i == 700 {
 				c.MustDo("BGREWRITEAOF")
 				replica.MustDo("REPLICAOF", "127.0.0.1", strconv.Itoa(s.Port))
 			}
@@ -175,7 +176,8 @@ func TestVectorSetsReachReplicasAndFiles(t *testing.T) {
 		}
 		awaitInfo(t, c, "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0")
 		want := c.MustDo("DEBUG", "DIGEST").Text
-		if c.MustDo("DEBUG", "LOADAOF"); c.MustDo("DEBUG", "DIGEST").Text != want {
+		c.MustDo("DEBUG", "LOADAOF")
+		if c.MustDo("DEBUG", "DIGEST").Text != want {
 			t.Errorf("preamble %s: the AOF holds other data", preamble)
 		}
 	}

@@ -83,7 +83,8 @@ func says(t *testing.T, err error, text string) {
 func sameKeys(t *testing.T, what string, got, want []string) {
 	t.Helper()
 	got, want = slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))
-	if got = slices.Compact(got); !slices.Equal(got, want) {
+	got = slices.Compact(got)
+	if !slices.Equal(got, want) {
 		t.Errorf("%s: %d keys, want %d", what, len(got), len(want))
 	}
 }

@@ -188,7 +188,8 @@ func (g *valkeyGo) scan(t *testing.T) {
 			page, err := g.do(t, words...).AsScanEntry()
 			testkit.NoError(t, err)
 			got = append(got, page.Elements...)
-			if cursor = page.Cursor; cursor == 0 {
+			cursor = page.Cursor
+			if cursor == 0 {
 				break
 			}
 		}

@@ -75,10 +75,12 @@ func create(t *testing.T, shards int, kinds ...kind) *cluster {
 	c := &cluster{t: t, shards: shards}
 	for i, k := range kinds {
 		n := start(t, k)
-		if n.do("CLUSTER SET-CONFIG-EPOCH %d", i+1); i < shards {
+		n.do("CLUSTER SET-CONFIG-EPOCH %d", i+1)
+		if i < shards {
 			n.do("CLUSTER ADDSLOTSRANGE %d %d", i*hashslot.Slots/shards, (i+1)*hashslot.Slots/shards-1)
 		}
-		if c.nodes = append(c.nodes, n); i > 0 {
+		c.nodes = append(c.nodes, n)
+		if i > 0 {
 			n.do("CLUSTER MEET 127.0.0.1 %d %s", c.nodes[0].Port, c.nodes[0].bus)
 		}
 	}
@@ -163,7 +165,8 @@ func (c *cluster) failOverAll() {
 func (c *cluster) replace(i int, k kind) {
 	old := c.nodes[i]
 	n := start(c.t, k, "--dir", old.Dir)
-	if c.nodes[i], n.Dir = n, old.Dir; n.id != old.id {
+	c.nodes[i], n.Dir = n, old.Dir
+	if n.id != old.id {
 		c.t.Fatalf("node %s has come back as %s", old.id, n.id)
 	}
 	// Two Valkey nodes that have both moved unnoticed find each other only after the node timeout.

@@ -130,7 +130,8 @@ func TestClusterScan(t *testing.T) {
 	c := create(t, 3, sigrun, valkey, sigrun)
 	anywhere := func(args ...string) (reply testkit.Reply) {
 		for _, n := range c.nodes {
-			if reply = n.client.Do(args...); !reply.IsError() {
+			reply = n.client.Do(args...)
+			if !reply.IsError() {
 				return reply
 			}
 		}

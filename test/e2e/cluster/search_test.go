@@ -126,7 +126,8 @@ func (w twins) compare(n *node, queries string) {
 		single.Hello(proto)
 		for line := range strings.Lines(queries) {
 			words, err := testkit.SplitArgs(strings.TrimSpace(line))
-			if testkit.NoError(w.t, err); strings.Contains(line, "$v") {
+			testkit.NoError(w.t, err)
+			if strings.Contains(line, "$v") {
 				words = append(words, "PARAMS", "2", "v", point(0.5, 0.5))
 			}
 			got, _, _ := strings.Cut(string(ours.Do(words...).Raw), "execution_time")

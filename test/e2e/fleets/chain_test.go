@@ -95,7 +95,8 @@ func (c *chain) settle(fullSyncs int) {
 	}
 	Converge(primary, replicas...)
 	for _, m := range c.members {
-		if fullSyncs -= m.Number("sync_full"); fullSyncs < 0 {
+		fullSyncs -= m.Number("sync_full")
+		if fullSyncs < 0 {
 			c.t.Fatalf("%s on port %s served a full sync where a partial one was due", m.kind, m.Port)
 		}
 		m.ExpectNumber("unexpected_error_replies", 0)

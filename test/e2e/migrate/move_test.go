@@ -46,7 +46,8 @@ func TestControlLosesWrites(t *testing.T) {
 	do(t, from, "ACL SETUSER default -config|set")
 	m.NoWayBack, m.WritersStopped = true, true
 	m.succeeds(t)
-	if w.advance(t); w.lost(to) <= 0 {
+	w.advance(t)
+	if w.lost(to) <= 0 {
 		t.Fatal("the loss went unnoticed")
 	}
 }
@@ -178,7 +179,8 @@ func TestFailedCutOver(t *testing.T) {
 					harmed = true
 				}
 			}
-			if m.fails(t, ""); !harmed {
+			m.fails(t, "")
+			if !harmed {
 				t.Fatal("it failed too early")
 			}
 			inCharge(t, from)
@@ -213,7 +215,8 @@ func TestStoppedAtEveryRequest(t *testing.T) {
 				cancel.Store(stop)
 				left.Store(n)
 				err := migrate.Run(ctx, m.Options)
-				if stop(); err == nil {
+				stop()
+				if err == nil {
 					inCharge(t, to)
 					contains(t, to.Do("GET", "runs").Text, want)
 					if !m.Scan || left.Load() > 0 {
@@ -224,7 +227,8 @@ func TestStoppedAtEveryRequest(t *testing.T) {
 				}
 				requireSettings(t, from, fromBefore)
 				requireSettings(t, to, toBefore)
-				if inCharge(t, from); n == 1000 {
+				inCharge(t, from)
+				if n == 1000 {
 					t.Fatal(err)
 				}
 			}

@@ -200,7 +200,8 @@ func keepBusy(t *testing.T, s *testkit.Server) func([]byte) bool {
 	return func(request []byte) bool {
 		mu.Lock()
 		defer mu.Unlock()
-		if paused = paused || bytes.Contains(request, []byte("PAUSE")); !paused && bytes.Contains(request, []byte("GETRANGE")) {
+		paused = paused || bytes.Contains(request, []byte("PAUSE"))
+		if !paused && bytes.Contains(request, []byte("GETRANGE")) {
 			c.TryDo("INCR", "hot")
 		}
 		return true

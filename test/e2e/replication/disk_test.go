@@ -87,7 +87,8 @@ func TestFullDiskOnReplica(t *testing.T) {
 			p.primary.Do("INCR", "n")
 			return p.replica.Info("aof_last_write_status") == "err"
 		})
-		if p.write(); ignore == "yes" {
+		p.write()
+		if ignore == "yes" {
 			p.primary.Expect(":1\r\n", "WAIT", "1", "0")
 		} else {
 			testkit.Eventually(t, "the replica to stop", func() bool {

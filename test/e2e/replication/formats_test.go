@@ -40,7 +40,8 @@ func (c tool) line() string {
 	c.t.Helper()
 	for {
 		line, err := c.in.ReadString('\n')
-		if testkit.NoError(c.t, err); line != "\n" {
+		testkit.NoError(c.t, err)
+		if line != "\n" {
 			return line
 		}
 	}

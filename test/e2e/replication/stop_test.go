@@ -133,7 +133,8 @@ func TestCloseInEveryPhase(t *testing.T) {
 			before := goleak.IgnoreCurrent()
 			t.Run(name+"/"+side+" first", func(t *testing.T) {
 				p := newPair(t)
-				if enter(p); side == "replica" {
+				enter(p)
+				if side == "replica" {
 					p.replica.close()
 				}
 				p.primary.close()

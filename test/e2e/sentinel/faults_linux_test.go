@@ -82,7 +82,8 @@ func TestFaults(t *testing.T) {
 	}
 	for _, mix := range mixes {
 		t.Run(mix.name, func(t *testing.T) {
-			if t.Parallel(); !inNamespace(t) {
+			t.Parallel()
+			if !inNamespace(t) {
 				return
 			}
 			machines := newMachines(t)
@@ -147,7 +148,8 @@ func (o outage) play(t *testing.T, f *Fleet, savesWrites bool) {
 	}
 
 	primary := f.Settle()
-	if f.awaitSameData(primary); primary == old || primary.Ask("GET replicated").Text != count {
+	f.awaitSameData(primary)
+	if primary == old || primary.Ask("GET replicated").Text != count {
 		t.Errorf("%s: the failover was undone, or lost a replicated write", o.name)
 	}
 	if len(savedFiles(t, old, ".rdb")) > 0 && o.name == "killed" {

@@ -121,7 +121,8 @@ func TestRestartedPrimarySavesOnlyNewWrites(t *testing.T) {
 	s := newSuccession(t, "appendonly yes\nrepl-ping-replica-period 3600")
 	s.restart(t)
 	s.run("SET late 1")
-	if s.demote(t); !strings.Contains(savedWrites(t, s.old), "late") || len(savedFiles(t, s.old, "")) != 1 {
+	s.demote(t)
+	if !strings.Contains(savedWrites(t, s.old), "late") || len(savedFiles(t, s.old, "")) != 1 {
 		t.Errorf("files: %q", savedFiles(t, s.old, ""))
 	}
 }
@@ -160,7 +161,8 @@ func TestReplacedPrimarySavesNothing(t *testing.T) {
 			s := newSuccession(t, c.config)
 			s.announce(s.next, 1)
 			s.run(c.late)
-			if s.demote(t); len(savedFiles(t, s.old, "")) > 0 {
+			s.demote(t)
+			if len(savedFiles(t, s.old, "")) > 0 {
 				t.Error("there is a file")
 			}
 		})

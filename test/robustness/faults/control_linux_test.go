@@ -40,7 +40,8 @@ func TestControlFull(t *testing.T) {
 	t.Run("temporary files", func(t *testing.T) {
 		lack(t, "tidying")
 		f := newFullDisk(t, mode("everysec")...)
-		if f.everySecond(1); len(f.complaints) == 0 {
+		f.everySecond(1)
+		if len(f.complaints) == 0 {
 			t.Error("the temporary files were not noticed")
 		}
 	})

@@ -112,7 +112,8 @@ func (s *syncer) work(cutting *atomic.Bool) {
 		if err != nil || unix.Fdatasync(int(f.Fd())) != nil {
 			return
 		}
-		if s.during = size; !cutting.Load() {
+		s.during = size
+		if !cutting.Load() {
 			s.before = size
 		}
 	}

@@ -58,7 +58,8 @@ func makeAOF(size, from int) *madeAOF {
 	}
 	end := func() { l.ends, l.sets = append(l.ends, len(l.text)), append(l.sets, n) }
 	for end(); len(l.text) < size; end() {
-		if set(); n%7 == 0 {
+		set()
+		if n%7 == 0 {
 			end()
 			add("MULTI")
 			set()

@@ -203,7 +203,8 @@ func TestFullKilled(t *testing.T) {
 			f.s.Kill9()
 			f.disk.free()
 		})
-		if f.mustHold(); t.Failed() {
+		f.mustHold()
+		if t.Failed() {
 			return
 		}
 	}
@@ -219,7 +220,8 @@ func (f *fullDisk) rewriteConfig(c *testkit.Client) {
 		failed := false
 		f.unchanged(func() {
 			before := f.files()[f.conf]
-			if failed = c.Do("CONFIG", "REWRITE").IsError(); !failed {
+			failed = c.Do("CONFIG", "REWRITE").IsError()
+			if !failed {
 				testkit.NoError(f.t, os.WriteFile(f.conf, []byte(before), 0o644))
 			}
 		})

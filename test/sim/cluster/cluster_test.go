@@ -40,7 +40,8 @@ func TestFleets(t *testing.T) {
 		f.play()
 	})
 	for _, text := range slices.Sorted(maps.Keys(reached)) {
-		if t.Logf("%8d %s", reached[text], text); reached[text] == 0 && seeds >= sim.DefaultSeeds {
+		t.Logf("%8d %s", reached[text], text)
+		if reached[text] == 0 && seeds >= sim.DefaultSeeds {
 			t.Errorf("no seed has reached %q", text)
 		}
 	}

@@ -64,7 +64,8 @@ func (f *fleet) storm() {
 }
 
 func crash(s *server) {
-	if s.kill(s.w.OneIn(2)); s.w.OneIn(4) {
+	s.kill(s.w.OneIn(2))
+	if s.w.OneIn(4) {
 		s.offset = 0
 	}
 	s.w.After(faultTime(s.w), func() { s.start(0) })

@@ -87,7 +87,8 @@ func slotsOfShard(i, shards int) *topology.SlotSet {
 // primaries, and host i belongs to shard i%shards.
 func (f *fleet) create(shards int) {
 	for i, h := range f.hosts {
-		if h.start(f.w.UpTo(cluster.TickPeriod)); i < shards {
+		h.start(f.w.UpTo(cluster.TickPeriod))
+		if i < shards {
 			f.must(h.server.admin("ADDSLOTS", func(a *cluster.Admin) error { return a.AddSlots(slotsOfShard(i, shards)) }))
 		}
 		if i > 0 {
@@ -108,7 +109,8 @@ func (f *fleet) restore(shards int, spread time.Duration) {
 	for i, h := range f.hosts {
 		l := &lines[i]
 		*l = nodesconf.Node{ID: f.newID(), Address: h.settings.Address, Flags: wire.Replica, Slots: none}
-		if l.Address.IP = h.Name; i < shards {
+		l.Address.IP = h.Name
+		if i < shards {
 			l.Flags, l.Epoch, l.Slots = wire.Primary, uint64(i+1), slotsOfShard(i, shards)
 		} else {
 			l.Primary = lines[i%shards].ID
@@ -163,7 +165,8 @@ func (f *fleet) run(d time.Duration) {
 				if !slots.Overlaps(pair[1].server.writable()) || a.ApartFor(pair[1].Host) > 0 && f.mayFork() {
 					continue
 				}
-				if rivals[pair] = f.rivalsSince[pair]; rivals[pair] == 0 {
+				rivals[pair] = f.rivalsSince[pair]
+				if rivals[pair] == 0 {
 					rivals[pair] = f.w.Now()
 				} else if f.w.Now()-rivals[pair] > window {
 					f.w.Failf(oneWriter, "%s and %s since %v", a.Name, pair[1].Name, rivals[pair])

@@ -39,7 +39,8 @@ func (k *socket) write(p *wire.Packet) {
 	if k.closed || k.other == nil {
 		return
 	}
-	if k.queue = append(k.queue, p); len(k.queue) == 1 {
+	k.queue = append(k.queue, p)
+	if len(k.queue) == 1 {
 		delay := latency
 		if s := k.server; s.w.Now() < s.slowUntil {
 			delay = slowLatency

@@ -252,7 +252,8 @@ func (st *store) listen(p *pipe) *pipe {
 		for line := range strings.Lines(string(p.input[:whole])) {
 			st.receive(p, strings.TrimSpace(line))
 		}
-		if p.input = p.input[whole:]; err != nil && p.job != nil {
+		p.input = p.input[whole:]
+		if err != nil && p.job != nil {
 			st.event(func() { st.jobs.Disconnected(p.job) })
 		}
 	}

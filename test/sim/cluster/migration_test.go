@@ -121,7 +121,8 @@ func (r *migrations) offerWrite() {
 
 // keepWriting slows down, to keep long faults cheap.
 func (r *migrations) keepWriting(pause time.Duration) {
-	if r.offerWrite(); r.writing {
+	r.offerWrite()
+	if r.writing {
 		r.w.After(pause, func() { r.keepWriting(min(pause+pause/16, time.Second/2)) })
 	}
 }
@@ -220,7 +221,8 @@ func TestMigrations(t *testing.T) {
 		"Taking writes again": 0, "no longer owned by myself": 0}
 	seeds := sim.Explore(t, func(w *sim.World) { playMigrations(w, migrationFlaws{}, reached) })
 	for text, n := range reached {
-		if t.Logf("%8d %s", n, text); n == 0 && seeds >= sim.DefaultSeeds {
+		t.Logf("%8d %s", n, text)
+		if n == 0 && seeds >= sim.DefaultSeeds {
 			t.Errorf("no seed has reached %q", text)
 		}
 	}

@@ -146,7 +146,8 @@ func (s *server) step(event func()) {
 			s.waiting = append(s.waiting, pending{a, s.m.Revisions().Promised})
 		}
 	}
-	if s.release(); len(s.waiting) > 0 {
+	s.release()
+	if len(s.waiting) > 0 {
 		s.save()
 	}
 	if s.m.Role() != s.role {
@@ -194,7 +195,8 @@ func (s *server) release() {
 		out.Link.Conn.(*socket).write(out.Packet)
 		sent++
 	}
-	if s.waiting = s.waiting[sent:]; len(s.waiting) == 0 {
+	s.waiting = s.waiting[sent:]
+	if len(s.waiting) == 0 {
 		s.waiting = nil
 	}
 }
@@ -203,13 +205,15 @@ func (s *server) release() {
 func (s *server) audit(p *wire.Packet) {
 	s.fleet.packets++
 	s.fleet.bytes += wire.HeaderLength + len(p.Gossip)*wire.GossipLength
-	if s.told = max(s.told, p.CurrentEpoch); p.Type != wire.AuthAck {
+	s.told = max(s.told, p.CurrentEpoch)
+	if p.Type != wire.AuthAck {
 		return
 	}
 	if p.CurrentEpoch <= s.voted {
 		s.w.Failf(keepsPromises, "%s votes in epoch %d after epoch %d", s.Name, p.CurrentEpoch, s.voted)
 	}
-	if s.voted = p.CurrentEpoch; s.fleet.stormy && s.w.OneIn(10) {
+	s.voted = p.CurrentEpoch
+	if s.fleet.stormy && s.w.OneIn(10) {
 		s.After(0, func() { crash(s) })
 	}
 }

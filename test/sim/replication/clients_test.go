@@ -35,7 +35,8 @@ func write(s *server) {
 	if count > 1 {
 		unit = slices.Concat(encode("MULTI"), unit, encode("EXEC"))
 	}
-	if s.execute(unit); w.OneIn(4) {
+	s.execute(unit)
+	if w.OneIn(4) {
 		wait(s)
 	}
 }

@@ -58,7 +58,8 @@ func (d *downstream) read(p *peer) {
 			p.conn.Write([]byte(reply))
 		}
 	}
-	if d.pump(); err != nil {
+	d.pump()
+	if err != nil {
 		p.gone = true
 		p.conn.Close()
 		d.s.note(func(n *repl.Node) { n.Primary.Closed(p.id) })
@@ -69,7 +70,8 @@ func (d *downstream) serve(p *peer, words []string) (reply string, err error) {
 	switch {
 	case words[0] == "REPLCONF" && words[1] == "ACK":
 		durable := int64(-1)
-		if p.awaitsAck = false; len(words) == 5 {
+		p.awaitsAck = false
+		if len(words) == 5 {
 			durable = atoi(words[4])
 		}
 		d.s.note(func(n *repl.Node) { n.Primary.Ack(p.id, atoi(words[2]), durable) })
@@ -107,7 +109,8 @@ func (d *downstream) sync(p *peer, req repl.Request) (err error) {
 	d.s.step(func(n *repl.Node) {
 		d.observe(n)
 		var accepted bool
-		if accepted, err = n.Sync(req); accepted {
+		accepted, err = n.Sync(req)
+		if accepted {
 			d.peers = append(d.peers, p)
 		}
 	})
@@ -189,7 +192,8 @@ func (d *downstream) perform(action repl.Action) bool {
 
 func (d *downstream) drop(p *peer, flush bool) {
 	d.peers = slices.DeleteFunc(d.peers, func(o *peer) bool { return o == p })
-	if p.gone, d.lastDrop = true, d.s.Now(); flush {
+	p.gone, d.lastDrop = true, d.s.Now()
+	if flush {
 		p.conn.Close()
 	} else {
 		p.conn.Abort()
@@ -213,7 +217,8 @@ func (d *downstream) transfer(a repl.SendSnapshot) {
 		s.f.reached["shared snapshot"]++
 	}
 	s.After(s.f.w.UpTo(2*time.Second), func() {
-		if d.snapshot = nil; toDisk {
+		d.snapshot = nil
+		if toDisk {
 			d.sendFile(peers, snapshot)
 		}
 	})
@@ -236,7 +241,8 @@ func (d *downstream) sendFile(peers []*peer, snapshot []byte) {
 
 func (d *downstream) sendFrame(p *peer, frame []byte) {
 	s := d.s
-	if p.inSnapshot = true; p.conn.Unsent() == 0 {
+	p.inSnapshot = true
+	if p.conn.Unsent() == 0 {
 		n := min(len(frame), 1+s.f.w.Intn(400))
 		p.conn.Write(frame[:n])
 		frame = frame[n:]

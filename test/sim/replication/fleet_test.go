@@ -154,7 +154,8 @@ func (f *fleet) inCircle(s *server) bool {
 		if !next.conditions.Replica {
 			return false
 		}
-		if next = f.at(next.conditions.Primary).server; next == s {
+		next = f.at(next.conditions.Primary).server
+		if next == s {
 			return true
 		}
 	}

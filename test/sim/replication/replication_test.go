@@ -27,7 +27,8 @@ func TestFleets(t *testing.T) {
 		f.play()
 	})
 	for _, name := range situations {
-		if t.Logf("%8d %s", reached[name], name); reached[name] == 0 && seeds >= sim.DefaultSeeds {
+		t.Logf("%8d %s", reached[name], name)
+		if reached[name] == 0 && seeds >= sim.DefaultSeeds {
 			t.Errorf("no seed has reached %q", name)
 		}
 	}
@@ -79,7 +80,8 @@ func playRoutine(w *sim.World, disturb func(top, middle *server)) {
 	run()
 	f.loads = 0
 	disturb(f.machines[0].server, f.machines[1].server)
-	if run(); f.loads > 0 {
+	run()
+	if f.loads > 0 {
 		w.Failf(partialIfDue, "%d full syncs", f.loads)
 	}
 }

@@ -78,14 +78,16 @@ func (s *server) step(event func(n *repl.Node)) {
 }
 
 func (s *server) rewriteConfig(c repl.Conditions) {
-	if s.replicaOf = nil; c.Replica {
+	s.replicaOf = nil
+	if c.Replica {
 		s.replicaOf = &c.Primary
 	}
 }
 
 // note reports an event during which writes may go on. New conditions wait for a tick.
 func (s *server) note(event func(n *repl.Node)) {
-	if s.advance(event, false); s.node.Conditions() != s.conditions {
+	s.advance(event, false)
+	if s.node.Conditions() != s.conditions {
 		s.soon(s.tick)
 	}
 }

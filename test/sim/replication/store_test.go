@@ -32,7 +32,8 @@ func openStore(disk *sim.Disk, useAOF bool) *store {
 	for s.state, size = parseSnapshot(file); size > 0; {
 		var commands [][]string
 		file = file[size:]
-		if commands, size = parseUnit(file); size > 0 && commands[0][0] == "HISTORY" {
+		commands, size = parseUnit(file)
+		if size > 0 && commands[0][0] == "HISTORY" {
 			s.id = commands[0][1]
 			continue
 		}
@@ -80,7 +81,8 @@ func (s *store) syncAOF() {
 	if s.useAOF && s.stale && s.disk.Replace(aofFile, s.snapshot()) {
 		s.stale, s.unwritten = false, nil
 	}
-	if s.writeAOF(nil); !s.stale && len(s.unwritten) == 0 {
+	s.writeAOF(nil)
+	if !s.stale && len(s.unwritten) == 0 {
 		s.disk.Sync(aofFile)
 		s.synced = s.state
 	}

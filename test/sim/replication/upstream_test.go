@@ -147,7 +147,8 @@ func (u *upstream) hangUp(l *link) {
 	if u.loader == l && l.job == receiveSnapshot {
 		u.loader, u.inPlace = nil, false
 	}
-	if l.job = hungUp; l.conn != nil {
+	l.job = hungUp
+	if l.conn != nil {
 		l.conn.Abort()
 	}
 	u.links = slices.DeleteFunc(u.links, func(o *link) bool { return o == l })
@@ -184,7 +185,8 @@ func (u *upstream) read(l *link) {
 func (u *upstream) apply(l *link) {
 	var ackWanted bool
 	l.input, ackWanted = u.s.execute(l.input)
-	if u.witness(); ackWanted {
+	u.witness()
+	if ackWanted {
 		l.conn.Write([]byte(repl.Ack(u.s.store.offset, u.s.store.durable())))
 	}
 }
@@ -201,7 +203,8 @@ func (u *upstream) witness() {
 // receive starts to load the snapshot once all of it has arrived.
 func (u *upstream) receive(l *link) {
 	s, size := u.s, int(l.frame.Size)
-	if u.loader = l; size < 0 {
+	u.loader = l
+	if size < 0 {
 		size = bytes.Index(l.input, []byte(l.frame.Mark))
 	}
 	if size < 0 || len(l.input) < size {
@@ -211,7 +214,8 @@ func (u *upstream) receive(l *link) {
 	s.require(parsed == size, l.frame, "that is no snapshot")
 	l.job, l.input = loadSnapshot, l.input[size+len(l.frame.Mark):]
 	if s.loadInPlace {
-		if u.inPlace = u.discard(l, snapshot); !u.inPlace {
+		u.inPlace = u.discard(l, snapshot)
+		if !u.inPlace {
 			u.endLoad(l, "refused")
 			return
 		}
@@ -240,7 +244,8 @@ func (u *upstream) commit(l *link, snapshot state, size int) {
 }
 
 func (u *upstream) endLoad(l *link, failure string) {
-	if u.loader, u.inPlace = nil, false; failure != "" {
+	u.loader, u.inPlace = nil, false
+	if failure != "" {
 		u.s.step(func(n *repl.Node) { n.Replica.LoadFailed(l.id, failure) })
 	}
 	for _, next := range u.links {

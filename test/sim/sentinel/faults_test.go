@@ -78,7 +78,8 @@ func (f *fleet) failPrimary(d time.Duration) {
 // fail takes a machine away for d.
 func (f *fleet) fail(m machine, d time.Duration) {
 	how := sim.Pick(f.w, "paused", "cut off", "killed")
-	switch f.w.Logf("=== %s is %s for %v", m.Name, how, d); how {
+	f.w.Logf("=== %s is %s for %v", m.Name, how, d)
+	switch how {
 	case "paused":
 		m.Pause(d)
 	case "cut off":
@@ -115,7 +116,8 @@ func (f *fleet) ambush(s *watcher, event string) {
 		if f.w.OneIn(12) {
 			s.After(f.w.UpTo(10*time.Millisecond), func() {
 				f.w.Logf("=== %s restarts after %s", s.Name, event)
-				if f.restart(machine{s.Host, s.start}, f.w.UpTo(500*time.Millisecond)); f.defect.amnesia {
+				f.restart(machine{s.Host, s.start}, f.w.UpTo(500*time.Millisecond))
+				if f.defect.amnesia {
 					s.file.CurrentEpoch, s.file.Groups[0].VoteEpoch = 0, 0
 				}
 			})

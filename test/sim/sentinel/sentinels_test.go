@@ -14,7 +14,8 @@ func scenario(d defect) func(w *sim.World) {
 	return func(w *sim.World) {
 		f := newFleet(w, d)
 		f.settle()
-		if f.storm(); len(f.servers) > 1 {
+		f.storm()
+		if len(f.servers) > 1 {
 			f.plannedFailover()
 			sim.Pick(w, f.losePrimary, f.losePrimary, f.losePrimary, f.wipePrimary)()
 			sim.Pick(w, f.hinderedFailover, f.loseHinderedPrimary)()

@@ -69,7 +69,8 @@ func (s *server) follow(to wire.Addr) {
 	s.f.w.Logf("%s follows %v", s.Name, to)
 	s.uplink.close()
 	s.follows, s.linkUp, s.linkLostAt = to, false, 0
-	if s.attempt++; s.isPrimary() {
+	s.attempt++
+	if s.isPrimary() {
 		s.history, s.previous, s.branchedAt = s.f.newID(), s.history, len(s.writes)
 		s.drop(isFollower)
 	} else {

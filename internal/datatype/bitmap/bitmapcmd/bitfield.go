@@ -129,7 +129,8 @@ func fieldOffset(c *command.Ctx, b []byte, f bitmap.Field) (uint64, error) {
 		return bitOffset(c, b)
 	}
 	n, ok := num.ParseInt(b[1:])
-	if n *= int64(f.Bits); !ok || n < 0 || n/8 >= c.Settings.MaxBulk {
+	n *= int64(f.Bits)
+	if !ok || n < 0 || n/8 >= c.Settings.MaxBulk {
 		return 0, errBitOffset
 	}
 	return uint64(n), nil

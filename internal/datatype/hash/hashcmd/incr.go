@@ -63,7 +63,8 @@ func runHIncrByFloat(c *command.Ctx) error {
 			return errFieldNotFloat
 		}
 	}
-	if sum = sum.Add(by); !sum.Finite() {
+	sum = sum.Add(by)
+	if !sum.Finite() {
 		return command.ErrNaN
 	}
 	var buf [longText]byte

@@ -118,7 +118,8 @@ func (p *lpos) search(c *command.Ctx, l *list.List) {
 			i = n - 1 - i
 		}
 		c.W.Int(int64(i))
-		if found++; !p.many {
+		found++
+		if !p.many {
 			return
 		}
 	}

@@ -31,7 +31,8 @@ func Defrag(m *offheap.Mover, l List, i int) (next int) {
 		}
 		n := l.chain.node(to)
 		n.setBlock(m.Move(n.block(), offheap.Values))
-		if r, i = n.next(), i+n.count(); r == 0 || m.Spent() {
+		r, i = n.next(), i+n.count()
+		if r == 0 || m.Spent() {
 			return i % l.Len()
 		}
 	}

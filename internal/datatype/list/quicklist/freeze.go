@@ -102,7 +102,8 @@ func (f *Frozen) keep(c chain, r, past offheap.Ref) {
 func (f *Frozen) leave(c chain, r, next offheap.Ref) (ours bool) {
 	kept := f.kept[r]
 	delete(f.kept, r)
-	if ours = c.node(r).epoch() != c.root.epoch; ours {
+	ours = c.node(r).epoch() != c.root.epoch
+	if ours {
 		kept = c.joined(kept, keptChain{r, r})
 	}
 	if kept.first != 0 {

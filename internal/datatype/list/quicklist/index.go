@@ -159,7 +159,8 @@ func (s seeker) walkOn(m mark, at int64) (r offheap.Ref, rest int) {
 	nodes := 0
 	for c := s.chain.node(m.node).count(); at-m.at >= int64(c); c = s.chain.node(m.node).count() {
 		m = mark{m.at + int64(c), s.chain.node(m.node).next()}
-		if nodes++; nodes%markEvery == 0 {
+		nodes++
+		if nodes%markEvery == 0 {
 			s.addMark(m)
 		}
 	}

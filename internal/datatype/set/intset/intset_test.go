@@ -71,7 +71,8 @@ func TestModel(t *testing.T) {
 				v := value.Draw(t, "value")
 				size := BytesWith(s, v)
 				var added bool
-				if s, added = Add(block(s, rapid.IntRange(0, 12).Draw(t, "room")), v); added == want[v] {
+				s, added = Add(block(s, rapid.IntRange(0, 12).Draw(t, "room")), v)
+				if added == want[v] {
 					t.Fatalf("add %d: %v", v, added)
 				}
 				if added && len(s) != size {
@@ -85,7 +86,8 @@ func TestModel(t *testing.T) {
 					v = At(s, rapid.IntRange(0, len(want)-1).Draw(t, "index"))
 				}
 				var removed bool
-				if s, removed = Remove(block(s, 8), v); removed != want[v] {
+				s, removed = Remove(block(s, 8), v)
+				if removed != want[v] {
 					t.Fatalf("remove %d: %v", v, removed)
 				}
 				delete(want, v)

@@ -162,7 +162,8 @@ func parseInterCard(c *command.Ctx) (limit int64, err error) {
 		if !a.Option("limit") {
 			return 0, command.ErrSyntax
 		}
-		if limit = a.Int(); a.Err() != nil || limit < 0 {
+		limit = a.Int()
+		if a.Err() != nil || limit < 0 {
 			return 0, errLimit
 		}
 	}

@@ -139,7 +139,8 @@ func (r *removals) add(m set.Member) {
 		return
 	}
 	r.text = set.AppendText(r.text, m)
-	if r.ends = append(r.ends, len(r.text)); len(r.ends) == batch {
+	r.ends = append(r.ends, len(r.text))
+	if len(r.ends) == batch {
 		r.flush()
 	}
 }

@@ -164,7 +164,8 @@ func TestScanGrowing(t *testing.T) {
 			for _, e := range reply.Elems[1].Elems {
 				seen[e.Text] = true
 			}
-			if cursor = reply.Elems[0].Text; cursor == "0" {
+			cursor = reply.Elems[0].Text
+			if cursor == "0" {
 				break
 			}
 			if n, err := strconv.ParseUint(cursor, 10, 64); err != nil || n >= 1<<53 {

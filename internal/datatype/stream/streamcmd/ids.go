@@ -63,7 +63,8 @@ func parseID(b []byte) (streamlog.ID, error) {
 // the highest one; behind "(" an ID that does not belong to it. seq is the second
 // part of an ID without one.
 func parseBound(b []byte, seq uint64) (id streamlog.ID, exclusive bool, err error) {
-	if exclusive = len(b) > 1 && b[0] == '('; exclusive {
+	exclusive = len(b) > 1 && b[0] == '('
+	if exclusive {
 		b = b[1:]
 	} else if isMark(b, '-') {
 		return streamlog.ID{}, false, nil

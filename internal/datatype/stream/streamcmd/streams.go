@@ -98,7 +98,8 @@ func replyRange(w *resp.Writer, it streamlog.Iter, count int64) {
 	mark, n := w.Mark(), 0
 	for it.Next() {
 		replyEntry(w, &it)
-		if n++; int64(n) == count {
+		n++
+		if int64(n) == count {
 			break
 		}
 	}

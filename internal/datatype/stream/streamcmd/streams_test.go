@@ -72,7 +72,8 @@ func TestConsumersPropagated(t *testing.T) {
 		if got := r.Effects(); len(got) != 1 || got[0] != "XGROUP CREATECONSUMER s g "+name {
 			t.Errorf("%s: %q", line, got)
 		}
-		if r.Line(fmt.Sprintf(line, name)); len(r.Effects()) != 0 {
+		r.Line(fmt.Sprintf(line, name))
+		if len(r.Effects()) != 0 {
 			t.Errorf("%s again: %q", line, r.Effects())
 		}
 	}
@@ -90,7 +91,8 @@ func TestReplayed(t *testing.T) {
 		t.Errorf("from a client: %q", got)
 	}
 	r.Ctx.Origin = command.FromReplay
-	if r.Line(line); r.Line("xlen s") != ":5\r\n" {
+	r.Line(line)
+	if r.Line("xlen s") != ":5\r\n" {
 		t.Errorf("from the AOF: %q", r.Line("xlen s"))
 	}
 }

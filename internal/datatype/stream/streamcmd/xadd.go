@@ -68,12 +68,14 @@ func (p *addArgs) next(last streamlog.ID, now int64) (id streamlog.ID, err error
 	case last == streamlog.MaxID:
 		return id, errAddFull
 	case p.auto:
-		if id = (streamlog.ID{Ms: uint64(now)}); !last.Less(id) {
+		id = (streamlog.ID{Ms: uint64(now)})
+		if !last.Less(id) {
 			id = last.Next()
 		}
 		return id, nil
 	case p.id.auto && p.id.Ms == last.Ms:
-		if id = last.Next(); id.Ms != last.Ms {
+		id = last.Next()
+		if id.Ms != last.Ms {
 			return id, errAddSmall
 		}
 		return id, nil

@@ -251,7 +251,8 @@ func (p *autoClaim) parse() (err error) {
 	for a.More() {
 		switch {
 		case a.Option("count"):
-			if p.count = intOr(&a, errAutoClaimCount); p.count < 1 || p.count > autoClaimMost {
+			p.count = intOr(&a, errAutoClaimCount)
+			if p.count < 1 || p.count > autoClaimMost {
 				a.Fail(errAutoClaimCount)
 			}
 		case a.Flag("justid"):

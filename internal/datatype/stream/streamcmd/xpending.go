@@ -33,7 +33,8 @@ func parsePending(c *command.Ctx) (p pendingArgs, err error) {
 	p.list = true
 	a := c.Args(3)
 	if a.Flag("idle") {
-		if p.idle = a.Int(); a.Err() == nil && n < 8 {
+		p.idle = a.Int()
+		if a.Err() == nil && n < 8 {
 			a.Fail(command.ErrSyntax)
 		}
 	}

@@ -75,7 +75,8 @@ func (p *readArgs) serve(c *command.Ctx, r *reading, k keyspace.Key, after strea
 
 // addConsumer looks the consumer with this name up, or makes it.
 func addConsumer(c *command.Ctx, m *keyspace.Mutable, key []byte, g streamlog.Group, name []byte) (o streamlog.Consumer, created bool) {
-	if o, created = g.AddConsumer(name, c.Now()); created {
+	o, created = g.AddConsumer(name, c.Now())
+	if created {
 		m.Amended(1)
 		c.Event(command.EventStream, "xgroup-createconsumer", key)
 	}
@@ -98,7 +99,8 @@ func (p *readArgs) giveNew(c *command.Ctx, key []byte, s streamlog.Stream, g str
 			}
 			claimed = true
 		}
-		if n++; int64(n) == p.count {
+		n++
+		if int64(n) == p.count {
 			break
 		}
 	}
@@ -139,7 +141,8 @@ func (p *readArgs) history(c *command.Ctx, s streamlog.Stream, g streamlog.Group
 	mark, n := c.W.Mark(), 0
 	entries := s.Finder()
 	for pending := g.PendingOf(o, after.Next()); pending.Ok(); pending.Next() {
-		if n++; p.count > 0 && int64(n) > p.count {
+		n++
+		if p.count > 0 && int64(n) > p.count {
 			n--
 			break
 		}

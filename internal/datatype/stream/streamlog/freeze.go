@@ -171,7 +171,8 @@ func (f *Frozen) Close(h *offheap.Heap, n int) (done bool) {
 			n = g.Consumers[i].pending.drop(s.arena(), n, nothing)
 		}
 		if g.ours != 0 && n > 0 {
-			if n = s.group(g.ours).freeSome(n); n > 0 {
+			n = s.group(g.ours).freeSome(n)
+			if n > 0 {
 				s.arena().free(g.ours)
 			}
 		}

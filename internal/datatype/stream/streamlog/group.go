@@ -115,7 +115,8 @@ func (g Group) freeSome(n int) int {
 			}
 			c.p.pending.dropLeaf(g.s.arena(), nothing)
 		}
-		if n--; n <= 0 {
+		n--
+		if n <= 0 {
 			return 0
 		}
 		g.p.consumers.remove(g.s.arena(), i)

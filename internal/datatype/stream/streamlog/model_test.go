@@ -238,7 +238,8 @@ func radixNodes(keys []string) uint64 {
 	}
 	groups := map[string][]string{}
 	for _, k := range keys {
-		if k = k[len(common):]; k != "" {
+		k = k[len(common):]
+		if k != "" {
 			groups[k[:2]] = append(groups[k[:2]], k[2:])
 		}
 	}

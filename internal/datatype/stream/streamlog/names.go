@@ -71,7 +71,8 @@ func (l *names) insert(a arena, i int, r offheap.Ref) {
 func (l *names) remove(a arena, i int) {
 	refs := l.refs(a)
 	copy(refs[i:], refs[i+1:])
-	if l.n--; l.n == 0 {
+	l.n--
+	if l.n == 0 {
 		a.free(l.list)
 		*l = names{}
 	}

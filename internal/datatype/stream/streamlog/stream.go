@@ -88,7 +88,8 @@ func FreeSome(h *offheap.Heap, ref offheap.Ref, n int) (done bool) {
 	}
 	for s.r.groups.n > 0 {
 		g := s.Group(int(s.r.groups.n) - 1)
-		if n = g.freeSome(n); n <= 0 {
+		n = g.freeSome(n)
+		if n <= 0 {
 			return false
 		}
 		s.dropGroup(int(s.r.groups.n) - 1)

@@ -287,7 +287,8 @@ func (t *tree) settle(a arena, p *path, d int) {
 	}
 	parent, at := a.node(p[d-1].ref), p[d-1].at
 	if n.n > 0 {
-		if at = max(at, 1); at == parent.len() {
+		at = max(at, 1)
+		if at == parent.len() {
 			return // no neighbour
 		}
 		left, right := a.node(parent.child(at-1)), a.node(parent.child(at))
@@ -398,7 +399,8 @@ func (t *tree) down(a arena, r offheap.Ref, d int, choose func(*treeNode) int) *
 }
 
 func (c *cursor) next() {
-	if c.at++; c.at == c.n.len() {
+	c.at++
+	if c.at == c.n.len() {
 		last := c.n.ids()[c.at-1]
 		if last == MaxID {
 			c.n = nil
@@ -409,7 +411,8 @@ func (c *cursor) next() {
 }
 
 func (c *cursor) prev() {
-	if c.at--; c.at < 0 {
+	c.at--
+	if c.at < 0 {
 		first := c.n.ids()[0]
 		if first.IsZero() {
 			c.n = nil

@@ -84,7 +84,8 @@ type aggregate func(a, b float64) float64
 
 // sum is zero where infinities cancel each other.
 func sum(a, b float64) float64 {
-	if a += b; a == a {
+	a += b
+	if a == a {
 		return a
 	}
 	return 0
@@ -211,7 +212,8 @@ func (p *combineArgs) option(a *command.Args, f flavour) error {
 
 // weighted is a score times the weight, zero where that is no number.
 func (s *source) weighted(score float64) float64 {
-	if score *= s.weight; score == score {
+	score *= s.weight
+	if score == score {
 		return score
 	}
 	return 0

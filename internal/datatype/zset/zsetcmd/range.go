@@ -169,7 +169,8 @@ func (p *rangeArgs) copied(c *command.Ctx, heap *offheap.Heap, s *zset.Set, from
 		it.Next()
 		member, score := it.Member(), it.Score()
 		small = small && i < c.Settings.Limits.ZSetEntries && len(member) <= c.Settings.Limits.ZSetValue
-		if i++; small && score == 0 {
+		i++
+		if small && score == 0 {
 			score = 0
 		}
 		return member, score

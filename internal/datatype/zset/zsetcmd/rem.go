@@ -12,7 +12,8 @@ func runZRem(c *command.Ctx) error {
 	n, left := 0, s.Len()
 	for _, member := range c.Argv[2:] {
 		if s.Delete(member) {
-			if n++; n == left {
+			n++
+			if n == left {
 				break
 			}
 		}

@@ -64,7 +64,8 @@ func (o *bloomArgs) create(c *command.Ctx, quota *sketch.Quota) error {
 		return tooLargeOr(err, failed)
 	}
 	store(c, b.Sketch)
-	if bloomEvent(c, b, "bloom.reserve"); c.Propagating() {
+	bloomEvent(c, b, "bloom.reserve")
+	if c.Propagating() {
 		o.propagate(c, b.Config())
 	}
 	return nil
@@ -123,10 +124,12 @@ func (f *family) bloomReserve(c *command.Ctx) error {
 		return errArity(c)
 	}
 	o, a := f.bloomDefaults(), c.Args(2)
-	if o.rate = operand(c, &a, num.ParseFloat, "ERR bad error rate"); !sketch.IsRate(o.rate) {
+	o.rate = operand(c, &a, num.ParseFloat, "ERR bad error rate")
+	if !sketch.IsRate(o.rate) {
 		a.Fail(command.ReplyError("ERR (0 < error rate range < 1) "))
 	}
-	if o.capacity = operand(c, &a, num.ParseInt, "ERR bad capacity"); o.capacity < 1 {
+	o.capacity = operand(c, &a, num.ParseInt, "ERR bad capacity")
+	if o.capacity < 1 {
 		a.Fail(command.ReplyError("ERR (capacity should be larger than 0)"))
 	}
 	o.nonScaling = keyword(c, 4, "nonscaling") > 0
@@ -138,7 +141,8 @@ func (f *family) bloomReserve(c *command.Ctx) error {
 		return command.ReplyError("Nonscaling filters cannot expand")
 	default:
 		a = c.Args(at + 1)
-		if o.expansion = operand(c, &a, parseExpansion, "ERR bad expansion"); o.expansion < minExpansion(c) {
+		o.expansion = operand(c, &a, parseExpansion, "ERR bad expansion")
+		if o.expansion < minExpansion(c) {
 			a.Fail(command.ReplyError("ERR expansion should be greater or equal to 1"))
 		}
 	}
@@ -170,7 +174,8 @@ func (f *family) bloomInsert(c *command.Ctx) error {
 		case abbreviated(c, &a, "nonscaling", 1):
 			o.nonScaling = true
 		case a.Flag("tightening"):
-			if o.tightening = operand(c, &a, num.ParseFloat, "ERR bad tightening ratio"); !sketch.IsRate(o.tightening) {
+			o.tightening = operand(c, &a, num.ParseFloat, "ERR bad tightening ratio")
+			if !sketch.IsRate(o.tightening) {
 				a.Fail(command.ReplyError("ERR (0 < tightening ratio range < 1)"))
 			}
 		case a.Flag("seed"):

@@ -125,7 +125,8 @@ func cuckooScanDump(c *command.Ctx) error {
 	if cursor == 0 {
 		next, chunk = 1, bloom.CuckooHeader(filter)
 	}
-	if c.W.Array(2); next == 0 || filter.State().Items == 0 {
+	c.W.Array(2)
+	if next == 0 || filter.State().Items == 0 {
 		c.W.Int(0)
 		c.W.Null()
 		return nil

@@ -79,7 +79,8 @@ func countMinIncrBy(c *command.Ctx) error {
 			continue
 		}
 		c.W.Int(int64(s.Add(c.Arg(i), n)))
-		if changed = changed || n > 0; mayOverflow && n > 0 {
+		changed = changed || n > 0
+		if mayOverflow && n > 0 {
 			c.Effect(c.Arg(0), c.Arg(1), c.Arg(i), c.Arg(i+1))
 		}
 	}
@@ -118,7 +119,8 @@ func parseWeights(c *command.Ctx) ([]int64, error) {
 	}
 	weights, a := make([]int64, n), c.Args(at+1)
 	for i := range weights {
-		if weights[i] = 1; at > 0 {
+		weights[i] = 1
+		if at > 0 {
 			weights[i] = operand(c, &a, num.ParseInt, "CMS: invalid weight value")
 		}
 	}

@@ -36,7 +36,8 @@ func (o *cuckooArgs) create(c *command.Ctx, quota *sketch.Quota) error {
 	if err != nil {
 		return tooLargeOr(err, errSmallCapacity)
 	}
-	if store(c, filter.Sketch); c.Propagating() {
+	store(c, filter.Sketch)
+	if c.Propagating() {
 		effect(c, "CF.RESERVE", fmt.Sprintln(o.capacity, "BUCKETSIZE", o.bucketSize, "MAXITERATIONS", o.maxIterations, "EXPANSION", o.expansion))
 	}
 	return nil
@@ -60,7 +61,8 @@ func (f *family) cuckooReserve(c *command.Ctx) error {
 		}
 		a = c.Args(at + 1)
 		n := operand(c, &a, num.ParseInt, command.ReplyError("Couldn't parse "+option.name))
-		if *option.into = n; n < option.low || n > option.high {
+		*option.into = n
+		if n < option.low || n > option.high {
 			a.Fail(command.ReplyError(fmt.Sprintf("%s: value must be an integer between %d and %d, inclusive.", option.name, option.low, option.high)))
 		}
 	}
@@ -113,7 +115,8 @@ func (f *family) cuckooAdd(unique bool) command.Handler {
 		if err := filter.Add(c.Arg(2), &quota); err != nil {
 			return tooLargeOr(err, "Filter is full")
 		}
-		if m.Changed(1); created {
+		m.Changed(1)
+		if created {
 			c.Effect(c.Argv...)
 		}
 		c.W.Bool(true)
@@ -126,7 +129,8 @@ func (f *family) parseCuckooInsert(c *command.Ctx) (_ cuckooArgs, items [][]byte
 	for a.More() && !abbreviated(c, &a, "items", 1) {
 		switch {
 		case abbreviated(c, &a, "capacity", 1):
-			if o.capacity = operand(c, &a, num.ParseInt, errBadCapacity); o.capacity < 2*o.bucketSize && !c.Replayed() {
+			o.capacity = operand(c, &a, num.ParseInt, errBadCapacity)
+			if o.capacity < 2*o.bucketSize && !c.Replayed() {
 				a.Fail(errSmallCapacity)
 			}
 		case abbreviated(c, &a, "nocreate", 1):
@@ -164,7 +168,8 @@ func (f *family) cuckooInsert(unique bool) command.Handler {
 				continue
 			}
 			err := filter.Add(item, &quota)
-			if replyInserted(c, unique, err); err == nil && c.Propagating() {
+			replyInserted(c, unique, err)
+			if err == nil && c.Propagating() {
 				added = append(added, item)
 			}
 		}
@@ -240,7 +245,8 @@ func cuckooDel(c *command.Ctx) error {
 		}
 	}
 	deleted := filter.Delete(c.Arg(2))
-	if c.W.Bool(deleted); deleted {
+	c.W.Bool(deleted)
+	if deleted {
 		m.Changed(1)
 	}
 	return nil

@@ -142,7 +142,8 @@ func (c Cuckoo) exchange(table int, t tag, turn int) tag {
 func (c Cuckoo) force(table int, t tag, work *budget.Budget) bool {
 	turns := int(c.State().MaxIterations)
 	for turn := range turns {
-		if t = c.exchange(table, t, turn).other(); c.replace(table, t, 0, t.print) {
+		t = c.exchange(table, t, turn).other()
+		if c.replace(table, t, 0, t.print) {
 			work.Work(2 * turn * c.bucketSteps())
 			return true
 		}

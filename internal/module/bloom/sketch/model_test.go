@@ -49,7 +49,8 @@ func fuzzModel(f *testing.F, start model) {
 			if !bytes.Equal(saved, joined(twin)) {
 				t.Fatal("the snapshot has changed")
 			}
-			if twin.Free(); int64(s.Size()) != h.Used() {
+			twin.Free()
+			if int64(s.Size()) != h.Used() {
 				t.Fatalf("Size is %d, but %d bytes are used", s.Size(), h.Used())
 			}
 		}
@@ -111,7 +112,8 @@ func FuzzCuckoo(f *testing.F) {
 			if items[id] == nil {
 				items[id] = item
 			}
-			switch item = items[id]; {
+			item = items[id]
+			switch {
 			case op < 5:
 				c.Compact(true)
 			case op < 140:
@@ -180,7 +182,8 @@ func TestTopKFindsHeavyItemsThatComeLate(t *testing.T) {
 	testkit.NoError(t, err)
 	defer top.Free()
 	for i := range 20_000 {
-		if top.Add([]byte(strconv.Itoa(i)), 3, func([]byte) {}); i > 10_000 {
+		top.Add([]byte(strconv.Itoa(i)), 3, func([]byte) {})
+		if i > 10_000 {
 			top.Add([]byte{byte(i % 5)}, 1, func([]byte) {})
 		}
 	}
@@ -205,7 +208,8 @@ func FuzzTDigest(f *testing.F) {
 			x := [...]float64{u, math.Floor(50 * u), float64(-i), (2*u - 1) * math.MaxFloat64}[seed%4]
 			values = append(values, x)
 			quiet.Add(Centroid{x, 1})
-			if busy.Add(Centroid{x, 1}); r.Uint64n(200) == 0 {
+			busy.Add(Centroid{x, 1})
+			if r.Uint64n(200) == 0 {
 				busy.Summary()
 				loaded, err := RestoreTDigest(h, *busy.State(), busy.Centroids())
 				testkit.NoError(t, err)

@@ -119,7 +119,8 @@ func view[T any](s Sketch, b block) []T {
 // resize gives b n elements and returns them. New ones are zero.
 func resize[T any](s Sketch, b *block, n int) []T {
 	old, width := *b, int(unsafe.Sizeof(*new(T)))
-	if b.len = n; n > old.len && (old.ref == 0 || n*width > s.Heap.Size(old.ref)) {
+	b.len = n
+	if n > old.len && (old.ref == 0 || n*width > s.Heap.Size(old.ref)) {
 		b.ref = s.Heap.Alloc(max(n, old.len+old.len/4)*width, offheap.Values)
 		s.header().outside += s.Heap.Size(b.ref)
 		copy(view[T](s, *b), view[T](s, old))

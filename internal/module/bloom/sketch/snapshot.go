@@ -69,7 +69,8 @@ func (p *Snapshot) Next(dst []byte, h *offheap.Heap, n int) (_ []byte, last bool
 		} else {
 			dst = append(dst, s.Array(p.next.array)[p.next.offset:][:size]...)
 		}
-		if p.next.offset += pageSize; p.next.offset >= p.sizes[p.next.array] {
+		p.next.offset += pageSize
+		if p.next.offset >= p.sizes[p.next.array] {
 			p.next = page{array: p.next.array + 1}
 			s.header().frozen = !p.Done()
 			return dst, true

@@ -69,7 +69,8 @@ func (t TopK) Name(l Leader) []byte { return view[byte](t.Sketch, t.header().ext
 // Seat puts an item into place i of the heap, without restoring its order.
 func (t TopK) Seat(i int, item []byte, print, count uint32) {
 	s, l := t.State(), &t.Leaders()[i]
-	if *l = (Leader{Print: print, Count: count}); s.namesEnd+len(item) > t.header().extra.len {
+	*l = (Leader{Print: print, Count: count})
+	if s.namesEnd+len(item) > t.header().extra.len {
 		t.repack(len(item))
 	}
 	l.at, l.len = s.namesEnd, len(item)
@@ -141,7 +142,8 @@ func (t TopK) Add(item []byte, n uint32, expel func(name []byte)) (expelled bool
 	}
 	i := t.find(item, print)
 	if i < 0 {
-		if i, expelled = 0, !leaders[0].vacant(); expelled {
+		i, expelled = 0, !leaders[0].vacant()
+		if expelled {
 			expel(t.Name(leaders[0]))
 		}
 		t.Seat(0, item, print, best)
@@ -191,7 +193,8 @@ func (s *TopKState) contest(bucket []byte, print, n uint32, chance *splitMix) ui
 	if count > 0 && le.Uint32(bucket) != print {
 		for odds := power(s.Decay, count); n > 0 && odds > negligible; n-- {
 			if chance.float() < odds {
-				if count--; count == 0 {
+				count--
+				if count == 0 {
 					break
 				}
 				odds = power(s.Decay, count)

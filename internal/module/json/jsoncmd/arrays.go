@@ -137,7 +137,8 @@ func parsePopFormat(c *call) (write form, next int, err error) {
 		return writeText, 2, nil
 	}
 	name := string(a.Next())
-	switch write = expansions[name]; {
+	write = expansions[name]
+	switch {
 	case write == nil && name != "STRINGS":
 		err = errReplyFormat
 	case !c.w.Proto3 && !c.replayed():

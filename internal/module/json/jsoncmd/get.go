@@ -78,7 +78,8 @@ func parseGet(c *call, paths [][]byte) (_ [][]byte, expand form, err error) {
 				return nil, nil, errFormatRESP2
 			}
 			name := a.Next()
-			if expand = expansions[string(name)]; expand == nil && string(name) != "STRING" && a.Err() == nil {
+			expand = expansions[string(name)]
+			if expand == nil && string(name) != "STRING" && a.Err() == nil {
 				return nil, nil, errReplyFormat
 			}
 		default:

@@ -87,7 +87,8 @@ func raise(a, b int64) (result int64, exact bool) {
 	for bit := uint32(1) << 31; bit > 0; bit >>= 1 {
 		var squared bool
 		multiplied := true
-		if result, squared = multiply(result, result); uint32(b)&bit != 0 {
+		result, squared = multiply(result, result)
+		if uint32(b)&bit != 0 {
 			result, multiplied = multiply(result, a)
 		}
 		exact = exact && squared && multiplied

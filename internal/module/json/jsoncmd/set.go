@@ -149,7 +149,8 @@ func (a *assignment) planMember(c *call) (action, error) {
 		return doNothing, errNoElement
 	}
 	err := c.collect(&parent, true)
-	if c.target(objects); len(c.targets) == 0 {
+	c.target(objects)
+	if len(c.targets) == 0 {
 		return doNothing, err
 	}
 	return addMember, c.checkRoom(len(name)+a.value.Size(), 1+a.value.Depth(), false)

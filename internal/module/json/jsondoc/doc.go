@@ -73,7 +73,8 @@ func (d Doc) Effort() int { return 1 + d.outside()/splitSize*nodeEffort }
 // FreeSome frees about n blocks and reports whether none is left. After the first call,
 // FreeSome is the only valid operation.
 func (d Doc) FreeSome(n int) (done bool) {
-	if done = freeLinks(d.Heap, d.top(), &n); done {
+	done = freeLinks(d.Heap, d.top(), &n)
+	if done {
 		d.Heap.Free(d.Ref, offheap.Values)
 	}
 	return done
@@ -133,7 +134,8 @@ func moveLinks(m *offheap.Mover, run []byte, at DefragCursor) DefragCursor {
 		first, at = at[len(at)-1], at[:len(at)-1]
 	}
 	for l := range linksIn(run) {
-		if i++; i < first {
+		i++
+		if i < first {
 			continue
 		}
 		if i > first && m.Spent() {
@@ -141,7 +143,8 @@ func moveLinks(m *offheap.Mover, run []byte, at DefragCursor) DefragCursor {
 		}
 		l.setRef(m.Move(l.ref(), offheap.Values))
 		m.Budget -= nodeEffort
-		if at = moveLinks(m, l.run(m.Heap.Space()), at); at != nil {
+		at = moveLinks(m, l.run(m.Heap.Space()), at)
+		if at != nil {
 			return append(at, i)
 		}
 	}

@@ -112,7 +112,8 @@ func (e *Editor) adopt(v Value) Value {
 	var adopted []byte
 	run, done := v.run(), 0
 	for at, size := 0, 0; at < len(run); at += size {
-		if size = sizeOf(run[at:]); size > maxInline {
+		size = sizeOf(run[at:])
+		if size > maxInline {
 			adopted = append(append(adopted, run[done:at]...), e.adopt(v.first(run[at:])).item...)
 			done = at + size
 		}

@@ -192,7 +192,8 @@ func (r *trial) thaw() {
 	for r.snapshot != nil && !r.snapshot.Release(r.heap, 30) {
 		r.edit()
 	}
-	if r.snapshot = nil; int64(r.editor.Doc.Size()) != r.heap.Used() {
+	r.snapshot = nil
+	if int64(r.editor.Doc.Size()) != r.heap.Used() {
 		r.t.Fatalf("the document counts %d bytes, the heap %d", r.editor.Doc.Size(), r.heap.Used())
 	}
 }
@@ -207,7 +208,8 @@ func FuzzEdits(f *testing.F) {
 		r.root = r.make(20 * int(size))
 		r.editor.New(r.heap, mustParse(t, string(r.root.appendText(nil))))
 		for i := range 300 {
-			if r.edit(); i%30 == 0 {
+			r.edit()
+			if i%30 == 0 {
 				r.check()
 			}
 		}
@@ -241,7 +243,8 @@ func TestEditsTouchFewBlocks(t *testing.T) {
 		s := e.Doc.Freeze()
 		e.Doc.Heap.Saving = func(unsafe.Pointer) any { return s }
 		e.Open(e.Doc)
-		if edit(); len(s.fresh) == 0 || len(s.fresh) > 24 || !s.Release(e.Doc.Heap, 24) {
+		edit()
+		if len(s.fresh) == 0 || len(s.fresh) > 24 || !s.Release(e.Doc.Heap, 24) {
 			t.Errorf("%s wrote %d blocks of a document of %d bytes", name, len(s.fresh), e.Doc.Size())
 		}
 	}

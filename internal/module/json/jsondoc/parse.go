@@ -75,14 +75,16 @@ func (p *Parser) Add(text []byte) (Value, error) {
 	start := len(p.out)
 	p.out, p.text, p.pos, p.err = slices.Grow(p.out, len(text)), text, 0, nil
 	if p.value(p.DepthLimit()) {
-		switch p.peek(); {
+		p.peek()
+		switch {
 		case p.pos < len(text) && !p.Lenient:
 			p.fail("trailing characters")
 		case uint64(len(p.out)-start) > math.MaxUint32:
 			p.fail("value too large")
 		}
 	}
-	if p.text = nil; p.err != nil {
+	p.text = nil
+	if p.err != nil {
 		return Value{}, p.err
 	}
 	return Value{item: p.out[start:]}, nil
@@ -206,10 +208,12 @@ func (p *Parser) container(s *containerSyntax, depth int) bool {
 	p.pos++
 	run := p.out[start+longHead:]
 	if s.kind == Object {
-		if items *= 2; repeats(p.hashes[names:]) {
+		items *= 2
+		if repeats(p.hashes[names:]) {
 			// Each level copies all below it. No dump has repeats, and no command is this deep.
 			all := items
-			if run, items = withoutRepeats(run); items < all && p.DepthLimit()-depth > MaxDepth {
+			run, items = withoutRepeats(run)
+			if items < all && p.DepthLimit()-depth > MaxDepth {
 				return p.fail("recursion limit exceeded")
 			}
 		}

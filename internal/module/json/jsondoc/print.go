@@ -48,7 +48,8 @@ func AppendQuoted(dst, s []byte) []byte { return append(appendEscaped(append(dst
 func appendEscaped(dst, s []byte) []byte {
 	for {
 		n := plainPrefix(s)
-		if dst = append(dst, s[:n]...); n == len(s) {
+		dst = append(dst, s[:n]...)
+		if n == len(s) {
 			return dst
 		}
 		if i := strings.IndexByte(escapedChars, s[n]); i >= 0 {
@@ -64,7 +65,8 @@ func appendEscaped(dst, s []byte) []byte {
 // 1.0, 0.00001, 1e-6, 1e16.
 func appendFloatText(dst []byte, f float64) []byte {
 	if abs := math.Abs(f); abs == 0 || abs >= 1e-5 && abs < 1e16 {
-		if dst = strconv.AppendFloat(dst, f, 'f', -1, 64); f == math.Trunc(f) {
+		dst = strconv.AppendFloat(dst, f, 'f', -1, 64)
+		if f == math.Trunc(f) {
 			dst = append(dst, ".0"...)
 		}
 		return dst
@@ -121,7 +123,8 @@ func (p *Printer) Append(dst []byte, n int) (_ []byte, done bool) {
 			dst, p.next = p.begin(dst, p.next), Value{}
 		case len(p.text) > 0:
 			size := min(len(p.text), maxInline)
-			if dst, p.text = appendEscaped(dst, p.text[:size]), p.text[size:]; len(p.text) == 0 {
+			dst, p.text = appendEscaped(dst, p.text[:size]), p.text[size:]
+			if len(p.text) == 0 {
 				dst = append(dst, '"')
 			}
 		default:

@@ -35,7 +35,8 @@ func plainPrefix(s []byte) int {
 // string parses the string at pos and also returns a view of its content.
 func (p *Parser) string() (s []byte, ok bool) {
 	p.pos++
-	if s = p.plain(); !p.take('"') {
+	s = p.plain()
+	if !p.take('"') {
 		for p.unescaped = append(p.unescaped[:0], s...); !p.take('"'); p.unescaped = append(p.unescaped, p.plain()...) {
 			if !p.escape() {
 				return nil, false
@@ -81,7 +82,8 @@ func (p *Parser) unicodeEscape() bool {
 			}
 			trailing, ok = p.hex()
 		}
-		if r = utf16.DecodeRune(r, trailing); ok && r == utf8.RuneError {
+		r = utf16.DecodeRune(r, trailing)
+		if ok && r == utf8.RuneError {
 			p.pos--
 			return p.fail("lone leading surrogate in hex escape")
 		}

@@ -180,7 +180,8 @@ func (v Value) Find(name []byte) (Value, int) {
 	case tagObject8, tagObject32:
 		for i, run := 0, v.run(); len(run) > 0; i++ {
 			own := v.first(run)
-			if run = run[len(own.item):]; bytes.Equal(own.Bytes(), name) {
+			run = run[len(own.item):]
+			if bytes.Equal(own.Bytes(), name) {
 				return v.first(run), i
 			}
 			run = run[sizeOf(run):]

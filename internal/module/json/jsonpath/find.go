@@ -93,7 +93,8 @@ func (f *Finder) within(n, limit int) bool {
 }
 
 func (f *Finder) countMatch() bool {
-	if f.found++; f.found == baseMatches {
+	f.found++
+	if f.found == baseMatches {
 		f.maxFound += matchesPerValue * f.root.Descendants()
 	}
 	return f.within(f.found, f.maxFound) && f.spend(matchCost+len(f.place))
@@ -138,7 +139,8 @@ func (f *Finder) enter(child jsondoc.Value, i int, steps []step, visit visitor) 
 	}
 	f.levels++
 	more := f.within(f.levels, maxLevels) && f.walk(child, steps, visit)
-	if f.levels--; !f.placeless {
+	f.levels--
+	if !f.placeless {
 		f.place = f.place[:len(f.place)-1]
 	}
 	return more

@@ -53,7 +53,8 @@ type parser struct {
 }
 
 func (p *parser) stop(err error) {
-	if p.pos = len(p.text); p.err == nil {
+	p.pos = len(p.text)
+	if p.err == nil {
 		p.err = err
 	}
 }
@@ -65,7 +66,8 @@ func (p *parser) fail(expected string) {
 }
 
 func (p *parser) countPart() {
-	if p.parts++; p.parts > maxParts || p.nesting > maxNesting {
+	p.parts++
+	if p.parts > maxParts || p.nesting > maxNesting {
 		p.stop(ErrTooComplex)
 	}
 }
@@ -97,7 +99,8 @@ func (p *parser) expect(token string) {
 func (p *parser) steps(steps []step) []step {
 	for c := p.peek(); c == '.' || c == '['; c = p.peek() {
 		if c == '.' {
-			if p.pos++; p.pos < len(p.text) && p.text[p.pos] == '.' {
+			p.pos++
+			if p.pos < len(p.text) && p.text[p.pos] == '.' {
 				p.pos++
 				steps = append(steps, step{kind: descent})
 			}
@@ -116,7 +119,8 @@ func inName(c byte) bool {
 }
 
 func (p *parser) step() step {
-	switch p.countPart(); p.peek() {
+	p.countPart()
+	switch p.peek() {
 	case '*':
 		p.pos++
 		return step{kind: wildcard}
@@ -180,7 +184,8 @@ func (p *parser) slice(start int) step {
 	}
 	if p.take(":") && p.peek() != ']' {
 		at := p.pos
-		if s.stride, _ = p.integer(); s.stride <= 0 {
+		s.stride, _ = p.integer()
+		if s.stride <= 0 {
 			p.pos = at
 			p.fail(wantStride)
 		}
@@ -211,13 +216,15 @@ func (p *parser) string(expected string) []byte {
 			if !utf8.Valid(p.text[p.pos:i]) {
 				break
 			}
-			if p.pos = i + 1; unescaped == nil {
+			p.pos = i + 1
+			if unescaped == nil {
 				return p.text[from:i]
 			}
 			return append(unescaped, p.text[from:i]...)
 		}
 		if p.text[i] == '\\' {
-			if i++; i == len(p.text) || p.text[i] != quote && p.text[i] != '\\' {
+			i++
+			if i == len(p.text) || p.text[i] != quote && p.text[i] != '\\' {
 				break
 			}
 			unescaped, from = append(unescaped, p.text[from:i-1]...), i
@@ -246,7 +253,8 @@ func (p *parser) and() *test {
 }
 
 func (p *parser) test() *test {
-	if p.countPart(); p.take("(") {
+	p.countPart()
+	if p.take("(") {
 		t := p.or()
 		p.expect(")")
 		return t
@@ -267,7 +275,8 @@ func (p *parser) term() (t term) {
 		return term{literal: p.literal()}
 	}
 	t.origin, p.pos = c, p.pos+1
-	if c = p.peek(); c == '*' || inName(c) {
+	c = p.peek()
+	if c == '*' || inName(c) {
 		t.steps = append(t.steps, p.step())
 	}
 	t.steps = p.steps(t.steps)

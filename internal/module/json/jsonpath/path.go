@@ -76,7 +76,8 @@ func (p *Path) Reset(text []byte) error {
 	}
 	p.text = append(p.text, text...)
 	in := parser{text: p.text, pos: 1}
-	if p.steps = in.steps(p.steps[:0]); in.pos < len(in.text) {
+	p.steps = in.steps(p.steps[:0])
+	if in.pos < len(in.text) {
 		in.fail(wantEnd)
 	}
 	if in.err != nil {

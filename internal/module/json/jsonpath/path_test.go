@@ -67,7 +67,8 @@ func FuzzPaths(f *testing.F) {
 		var finder Finder
 		matches := 0
 		_ = finder.Each(p, root, func(v jsondoc.Value) bool { // it may be too complex
-			if matches++; !root.At(finder.Place()).Equal(v) || matches > 1 && p.Static() {
+			matches++
+			if !root.At(finder.Place()).Equal(v) || matches > 1 && p.Static() {
 				t.Fatalf("match %d at %v is %s", matches, finder.Place(), v.AppendText(nil))
 			}
 			return true
@@ -78,7 +79,8 @@ func FuzzPaths(f *testing.F) {
 func TestLimitsOfTheParser(t *testing.T) {
 	for _, p := range []parser{{parts: maxParts - 1}, {nesting: maxNesting - 1}} {
 		p.text = []byte("[?(@.a)]")
-		if p.steps(nil); !errors.Is(p.err, ErrTooComplex) {
+		p.steps(nil)
+		if !errors.Is(p.err, ErrTooComplex) {
 			t.Errorf("got %v", p.err)
 		}
 	}
@@ -90,7 +92,8 @@ func TestEveryKindOfStepIsCharged(t *testing.T) {
 		p, err := Parse([]byte(text))
 		testkit.NoError(t, err)
 		f := Finder{root: root, Budget: budget.Steps(4)}
-		if f.walk(root, p.steps, nil); f.err == nil {
+		f.walk(root, p.steps, nil)
+		if f.err == nil {
 			t.Errorf("%s is free", text)
 		}
 	}

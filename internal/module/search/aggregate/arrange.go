@@ -43,7 +43,8 @@ func (plan *Plan) Sorted() bool { return plan.arrangement != nil && plan.arrange
 
 func (plan *Plan) parseLimit(a *args.Reader) {
 	const absent, bad = "LIMIT requires two arguments", "LIMIT needs two numeric arguments"
-	if plan.Arrange(); a.Left() < 2 {
+	plan.Arrange()
+	if a.Left() < 2 {
 		a.Failf(absent)
 	}
 	offset, count := int(a.IntOr(0, math.MaxInt64, absent, bad)), int(a.IntOr(0, math.MaxInt64, absent, bad))
@@ -77,7 +78,8 @@ func (plan *Plan) parseSort(a *args.Reader) {
 		plan.arrangement = nil
 	}
 	plan.Arrange()
-	if plan.arrangement.keys = parseSortKeys(a); a.Flag("max") {
+	plan.arrangement.keys = parseSortKeys(a)
+	if a.Flag("max") {
 		plan.arrangement.count = min(cmp.Or(int(a.Int("MAX", 0, math.MaxUint32)), defaultRows), plan.Rows)
 	}
 }
@@ -142,7 +144,8 @@ func (s *sorter) compare(a, b numberedRow) int {
 		x, y := a.values[key.slot], b.values[key.slot]
 		order, _ := expr.Compare(x, y)
 		direction = key.direction
-		if order *= direction; x.Kind() == expr.KindMissing || y.Kind() == expr.KindMissing {
+		order *= direction
+		if x.Kind() == expr.KindMissing || y.Kind() == expr.KindMissing {
 			order = cmp.Compare(y.Kind(), x.Kind())
 		}
 		if order != 0 {

@@ -23,7 +23,8 @@ type reduction struct {
 
 func parseReduction(a *args.Reader) (r reduction) {
 	r.function = string(a.Next("REDUCE"))
-	if r.args = a.List(r.function); a.Flag("as") {
+	r.args = a.List(r.function)
+	if a.Flag("as") {
 		r.name = string(a.Next("AS"))
 		return r
 	}
@@ -47,7 +48,8 @@ func (plan *Plan) parseGroup(a *args.Reader) {
 		reductions = append(reductions, parseReduction(a))
 	}
 	step := &grouping{by, reductions}
-	if plan.arrangement = nil; plan.first == nil {
+	plan.arrangement = nil
+	if plan.first == nil {
 		plan.first, plan.firstAt = step, len(plan.steps)
 	}
 	plan.add(step.build)
@@ -127,7 +129,8 @@ func (g *grouper) spread(r *row, i, fanOut int) {
 	}
 	items := r.values[g.slots[i]:][:1]
 	if items[0].Kind() == expr.KindList {
-		if items = items[0].Items(); len(items) == 0 {
+		items = items[0].Items()
+		if len(items) == 0 {
 			items = []expr.Value{{}}
 		}
 	}

@@ -94,7 +94,8 @@ func TestCases(t *testing.T) {
 
 func TestFieldsAreReadLate(t *testing.T) {
 	var c counter
-	if run(&c, "LOAD 2 @big @n SORTBY 1 @n MAX 3"); c.reads != 100+3 {
+	run(&c, "LOAD 2 @big @n SORTBY 1 @n MAX 3")
+	if c.reads != 100+3 {
 		t.Errorf("%d reads", c.reads)
 	}
 }

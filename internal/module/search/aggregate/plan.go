@@ -58,7 +58,8 @@ func propertyName(arg []byte) string { return strings.TrimPrefix(string(arg), "@
 func (plan *Plan) parseLoad(a *args.Reader) {
 	all := a.Flag("*")
 	var list [][]byte
-	if plan.Loads = true; !all {
+	plan.Loads = true
+	if !all {
 		list = a.List("LOAD")
 	}
 	plan.add(func(p *Pipeline) {

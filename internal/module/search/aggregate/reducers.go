@@ -173,7 +173,8 @@ func quantile(c call) maker {
 				}
 			}
 		}, func() expr.Value {
-			if slices.Sort(all); len(all) == 0 {
+			slices.Sort(all)
+			if len(all) == 0 {
 				return expr.Number(0)
 			}
 			return expr.Number(all[max(int(math.Ceil(q*float64(len(all)))), 1)-1])
@@ -233,7 +234,8 @@ func firstValue(c call) maker {
 	slot, p := c.property(), c.p
 	by, direction := slot, 0
 	if c.Flag("by") {
-		if by, direction = c.property(), 1; !c.Flag("asc") && c.Flag("desc") {
+		by, direction = c.property(), 1
+		if !c.Flag("asc") && c.Flag("desc") {
 			direction = -1
 		}
 	}
@@ -268,7 +270,8 @@ func randomSample(c call) maker {
 			if v.Kind() == expr.KindMissing {
 				return
 			}
-			if seen++; seen <= size {
+			seen++
+			if seen <= size {
 				p.charge(expr.Size(v))
 				sample = append(sample, v)
 			} else if i := src.Uint64n(seen); i < size {
@@ -286,7 +289,8 @@ func (c call) collectedSlots() (slots []int) {
 	}
 	if c.Flag("*") {
 		for i, column := range c.p.scope.columns {
-			if c.p.fill(i); column.name != expr.Terms {
+			c.p.fill(i)
+			if column.name != expr.Terms {
 				slots = append(slots, i)
 			}
 		}

@@ -29,7 +29,8 @@ func (plan *Plan) Candidates(source Source) (docs []uint64, dropped int, ok bool
 	for r := kept(); r != nil; r = kept() {
 		docs = append(docs, r.doc)
 	}
-	if slices.Sort(docs); wider.count == 0 || len(wider.keys) > 0 {
+	slices.Sort(docs)
+	if wider.count == 0 || len(wider.keys) > 0 {
 		dropped = p.total - len(docs)
 	}
 	return docs, dropped, true, p.err

@@ -68,7 +68,8 @@ func (s *sketch) estimate() expr.Value {
 	const m, hashes = float64(len(s)), 1 << 32
 	var sum, empty float64
 	for _, rank := range s {
-		if sum += math.Ldexp(1, -int(rank)); rank == 0 {
+		sum += math.Ldexp(1, -int(rank))
+		if rank == 0 {
 			empty++
 		}
 	}

@@ -96,7 +96,8 @@ const keptBuffer = 1 << 20
 // Open turns to o as of now, in Unix milliseconds. It reports whether o has the wanted type.
 func (s *Source) Open(o value.Object, wantJSON bool, now int64) bool {
 	s.allowance = jsonpath.Allowance{}
-	if s.json, s.buf = wantJSON, s.buf[:0]; cap(s.buf) > keptBuffer {
+	s.json, s.buf = wantJSON, s.buf[:0]
+	if cap(s.buf) > keptBuffer {
 		s.buf = nil
 	}
 	switch {

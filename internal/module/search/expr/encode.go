@@ -17,7 +17,8 @@ func (v Value) Encode(dst []byte) []byte {
 	if json := v.JSON(); json != "" {
 		dst = append(binary.AppendUvarint(append(dst, byte(withJSON)), uint64(len(json))), json...)
 	}
-	if dst = append(dst, byte(v.Kind())); v.Kind() == KindNumber {
+	dst = append(dst, byte(v.Kind()))
+	if v.Kind() == KindNumber {
 		return binary.LittleEndian.AppendUint64(dst, math.Float64bits(v.number))
 	}
 	dst = append(binary.AppendUvarint(dst, uint64(len(v.text)+len(v.Items()))), v.text...)
@@ -42,7 +43,8 @@ func decode(src string, depth int) (v Value, rest string, ok bool) {
 	if size <= 0 || n > uint64(len(src)-1-size) {
 		return v, "", false
 	}
-	switch src = src[1+size:]; kind {
+	src = src[1+size:]
+	switch kind {
 	case KindNull:
 		return Null(), src, true
 	case KindString:

@@ -110,7 +110,8 @@ func TestLimits(t *testing.T) {
 	for _, p := range []parser{{depth: maxDepth - 1}, {operands: maxOperands - 1}} {
 		p.src = "(1)"
 		p.next()
-		if p.expression(bindsOr); p.err == nil {
+		p.expression(bindsOr)
+		if p.err == nil {
 			t.Error("a parser goes beyond its limit")
 		}
 	}

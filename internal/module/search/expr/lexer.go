@@ -38,7 +38,8 @@ func (l *lexer) skip(i int, fits func(byte) bool) int {
 func escapes(s string) bool { return len(s) > 1 && s[0] == '\\' && (!isWord(s[1]) || s[1] == '_') }
 
 func (l *lexer) numberEnd(i int) int {
-	if i = l.skip(i, isDigit); l.at(i) == '.' {
+	i = l.skip(i, isDigit)
+	if l.at(i) == '.' {
 		i = l.skip(i+1, isDigit)
 	}
 	digits := i + 1

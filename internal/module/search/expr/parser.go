@@ -70,7 +70,8 @@ func (p *parser) expect(token string) {
 
 // expression parses operands joined by operators that bind at least so tightly.
 func (p *parser) expression(binds int) *Expr {
-	if p.depth, p.operands = p.depth+1, p.operands+1; p.depth > maxDepth || p.operands > maxOperands {
+	p.depth, p.operands = p.depth+1, p.operands+1
+	if p.depth > maxDepth || p.operands > maxOperands {
 		return p.failf("The expression is too complex")
 	}
 	left := p.operand()
@@ -120,7 +121,8 @@ func (p *parser) operand() *Expr {
 }
 
 func (p *parser) call(name string) *Expr {
-	if p.next(); !p.take("(") {
+	p.next()
+	if !p.take("(") {
 		return p.failf("Unknown symbol '%s'", name)
 	}
 	e := &Expr{name: strings.ToLower(name)}

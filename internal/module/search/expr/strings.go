@@ -26,7 +26,8 @@ func contains(f *frame, a []Value) Value {
 		return Number(float64(len(text) + 1))
 	}
 	for i := strings.Index(text, part); i >= 0; i = strings.Index(text, part) {
-		if n, text = n+1, text[i+1:]; n*len(part) > 16*maxMade { // the work can be quadratic
+		n, text = n+1, text[i+1:]
+		if n*len(part) > 16*maxMade { // the work can be quadratic
 			return f.fail(errTooLarge)
 		}
 	}
@@ -35,7 +36,8 @@ func contains(f *frame, a []Value) Value {
 
 // place turns x into an offset from 0 to n. A negative x counts from n.
 func place(x float64, n int) int {
-	if x = math.Trunc(x); x < 0 {
+	x = math.Trunc(x)
+	if x < 0 {
 		x += float64(n)
 	}
 	if x > 0 {
@@ -63,7 +65,8 @@ func split(f *frame, a []Value) Value {
 	}
 	var items []Value
 	for part := range strings.FieldsFuncSeq(a[0].text, func(r rune) bool { return strings.ContainsRune(sets[0], r) }) {
-		if part = strings.Trim(part, sets[1]); part != "" {
+		part = strings.Trim(part, sets[1])
+		if part != "" {
 			if !f.produce(Size(String(part))) {
 				return Value{}
 			}
@@ -82,7 +85,8 @@ func format(f *frame, a []Value) Value {
 	out.Grow(size) // growing step by step would leave several times as much garbage
 	for layout, args := a[0].text, a[1:]; ; {
 		plain, verb, found := strings.Cut(layout, "%")
-		switch out.WriteString(plain); {
+		out.WriteString(plain)
+		switch {
 		case !found:
 			return String(compact(out.String(), size))
 		case verb == "":
@@ -94,7 +98,8 @@ func format(f *frame, a []Value) Value {
 		case verb[0] != 's':
 			return f.fail(errorf("Unknown format specifier passed"))
 		default:
-			if out.WriteString(args[0].Text()); args[0].Kind() == KindNull {
+			out.WriteString(args[0].Text())
+			if args[0].Kind() == KindNull {
 				out.WriteString("(null)")
 			}
 			args = args[1:]

@@ -146,7 +146,8 @@ func AppendNumber(dst []byte, f float64) []byte {
 // Size is about how many bytes some values take.
 func Size(values ...Value) (n int) {
 	for i := range values {
-		if n += 32 + len(values[i].text); values[i].rare != nil {
+		n += 32 + len(values[i].text)
+		if values[i].rare != nil {
 			n += values[i].rare.size
 		}
 	}

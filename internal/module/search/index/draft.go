@@ -128,7 +128,8 @@ func (d *draft) gatherField(f *schema.Field, json bool) (found bool, err error) 
 	case f.Is(schema.NoIndex) && !f.Is(schema.Sortable):
 	case f.Type == schema.Vector:
 		var blob []byte
-		if blob, err = d.source.Vectors(f.Path, f.Vector.Type, f.Vector.Dim); blob != nil {
+		blob, err = d.source.Vectors(f.Path, f.Vector.Type, f.Vector.Dim)
+		if blob != nil {
 			d.addText(blob)
 		}
 		return blob != nil, err
@@ -257,7 +258,8 @@ func (d *draft) encodeField(f *schema.Field, values []document.Value, json bool)
 func (d *draft) encodeNumbers(f *schema.Field, values []document.Value) (err error) {
 	d.numbers = d.numbers[:0]
 	for _, v := range values {
-		if v = Typed(f, v); f.Type == schema.Geo {
+		v = Typed(f, v)
+		if f.Type == schema.Geo {
 			v.Number, err = geohash(v.Bytes)
 		} else if v.Kind != document.Number {
 			err = fmt.Errorf("Invalid numeric value: '%.256s'", v.Bytes)

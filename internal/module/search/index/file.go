@@ -126,7 +126,8 @@ func (s *saving) lexicon(i int) error {
 				if block == nil {
 					break
 				}
-				if saved = last; s.pair(block, text) {
+				saved = last
+				if s.pair(block, text) {
 					return false
 				}
 			}
@@ -182,7 +183,8 @@ func (l *loading) bytes(dst []byte) []byte {
 
 // pair reads the next strings into a and b, unless the section ends.
 func (l *loading) pair() bool {
-	if l.a = l.bytes(l.a); len(l.a) == 0 {
+	l.a = l.bytes(l.a)
+	if len(l.a) == 0 {
 		return false
 	}
 	l.b = l.bytes(l.b)

@@ -58,11 +58,13 @@ func (m *idMap) Set(h *offheap.Heap, id, word uint64) {
 	b := (*branch)(h.Ptr(ensure(h, toBranch, branchLen)))
 	toLeaf := &b[id>>leafBits%branchLen]
 	l := (*leaf)(h.Ptr(ensure(h, toLeaf, leafLen)))
-	if l[id%leafLen] = word; word != 0 || *l != (leaf{}) {
+	l[id%leafLen] = word
+	if word != 0 || *l != (leaf{}) {
 		return
 	}
 	h.Free(*toLeaf, offheap.Tables)
-	if *toLeaf = 0; *b == (branch{}) {
+	*toLeaf = 0
+	if *b == (branch{}) {
 		h.Free(*toBranch, offheap.Tables)
 		*toBranch = 0
 	}

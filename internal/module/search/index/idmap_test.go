@@ -19,7 +19,8 @@ func TestAgainstMap(t *testing.T) {
 			t.Fatalf("id %d has %d, want %d", id, got, want[id])
 		}
 		m.Set(h, id, word)
-		if want[id] = word; word == 0 {
+		want[id] = word
+		if word == 0 {
 			delete(want, id)
 		}
 	}

@@ -35,7 +35,8 @@ func (o Occurrence) Freq() uint64 {
 
 // Fields returns the text fields, and the bytes of the positions.
 func (o Occurrence) Fields() (m schema.Mask, positions []byte) {
-	if m[0] = 1; len(o) < 2 {
+	m[0] = 1
+	if len(o) < 2 {
 		return m, o
 	}
 	head, n := binary.Uvarint(o)
@@ -133,7 +134,8 @@ func (a *analyzer) addText(f *schema.Field, s []byte) {
 			a.count(a.buf, f, weigh(f.Weight*stemWeight))
 		}
 		if f.Is(schema.Phonetic) && len(t.Word) >= x.tuning.MinPhonetic {
-			if a.buf = append(append(a.buf[:0], text.SoundMark), text.Sound(string(t.Word))...); len(a.buf) > 1 {
+			a.buf = append(append(a.buf[:0], text.SoundMark), text.Sound(string(t.Word))...)
+			if len(a.buf) > 1 {
 				a.count(a.buf, f, weight)
 			}
 		}
@@ -146,7 +148,8 @@ func (a *analyzer) addText(f *schema.Field, s []byte) {
 func (a *analyzer) stem(term *postings.Term, word []byte) bool {
 	a.buf = append(a.buf[:0], text.StemMark)
 	if m := term.Memo; byte(m) == byte(a.language)+1 {
-		if a.buf = append(a.buf, word[:len(word)-int(byte(m>>8))]...); m>>16 != 0 {
+		a.buf = append(a.buf, word[:len(word)-int(byte(m>>8))]...)
+		if m>>16 != 0 {
 			a.buf = append(a.buf, byte(m>>16))
 		}
 		return m>>8 != 0

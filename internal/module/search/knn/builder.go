@@ -141,7 +141,8 @@ func (x *Index) giveUp() {
 // shift takes the first of a queue. An empty queue keeps no memory.
 func shift(queue *[]hnsw.ID) hnsw.ID {
 	id := (*queue)[0]
-	if *queue = (*queue)[1:]; len(*queue) == 0 {
+	*queue = (*queue)[1:]
+	if len(*queue) == 0 {
 		*queue = nil
 	}
 	return id

@@ -78,7 +78,8 @@ func New(h *offheap.Heap, o Options) *Index {
 	}
 	if o.M != 0 {
 		x.graph.M = min(max(o.M, 2), hnsw.MaxM)
-		if x.compact = o.Type == vec.Float32 && o.Dim >= compactFrom; x.compact {
+		x.compact = o.Type == vec.Float32 && o.Dim >= compactFrom
+		if x.compact {
 			x.graph.Space = vec.Compact(o.Metric, o.Dim)
 		}
 	}

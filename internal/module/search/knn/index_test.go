@@ -94,7 +94,8 @@ func FuzzIndex(f *testing.F) {
 				snapshot, past = x.Freeze(), maps.Clone(m)
 			case op == 11:
 				loaded, err := Load(x.graph.Heap, o, bytes.NewReader(saved(t, snapshot)))
-				if snapshot = nil; err != nil {
+				snapshot = nil
+				if err != nil {
 					t.Fatal(err)
 				}
 				t.Cleanup(loaded.Free)
@@ -136,7 +137,8 @@ func TestLoadSurvivesDamage(t *testing.T) {
 		}
 	}
 	s := x.Freeze()
-	if x.Free(); s.Save(io.Discard) == nil {
+	x.Free()
+	if s.Save(io.Discard) == nil {
 		t.Error("an index that was freed is saved")
 	}
 }
@@ -149,7 +151,8 @@ func TestQueuedAndDeletedVectorsBesideAGraph(t *testing.T) {
 		handles[doc] = x.Add(doc, m[doc])
 	}
 	work(x, 2000)
-	if x.Update(handles[5], 5, m[5]); len(x.builder.toUnlink) > 0 {
+	x.Update(handles[5], 5, m[5])
+	if len(x.builder.toUnlink) > 0 {
 		t.Error("an unchanged vector leaves the graph")
 	}
 	for doc := uint64(2); doc < 1000; doc += 40 {
@@ -193,7 +196,8 @@ func TestReadersBesideTheBuilder(t *testing.T) {
 		x.Delete(h)
 	}
 	x.builder.done.Wait()
-	if x.Reclaim(); x.graph.Len() != 0 || x.Reclaimable() || x.Backlog() != 0 {
+	x.Reclaim()
+	if x.graph.Len() != 0 || x.Reclaimable() || x.Backlog() != 0 {
 		t.Errorf("%d nodes are left", x.graph.Len())
 	}
 }

@@ -35,7 +35,8 @@ func (r *ranking) wants(low float64) bool {
 
 // add may get a document several times. The least distance counts.
 func (r *ranking) add(c candidate) {
-	if r.candidates = append(r.candidates, c); len(r.candidates) >= max(r.settleAt, r.k) {
+	r.candidates = append(r.candidates, c)
+	if len(r.candidates) >= max(r.settleAt, r.k) {
 		r.settle()
 	}
 }

@@ -112,7 +112,8 @@ func BenchmarkIndex(b *testing.B) {
 	x, next := manual(b, Options{Dim: 128, M: 16, EFConstruction: 200}), clustered(128, 200)
 	vectors := make([][]byte, 21000)
 	for i := range vectors {
-		if vectors[i] = next(); i >= 1000 {
+		vectors[i] = next()
+		if i >= 1000 {
 			x.Add(uint64(i), vectors[i])
 		}
 	}

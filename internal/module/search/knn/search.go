@@ -117,7 +117,8 @@ func (x *Index) scan(s *search, q *Query, nodes iter.Seq[hnsw.ID]) {
 				s.ranking.add(candidate{x.doc(id), low, high})
 			}
 		}
-		if batches++; batches%32 == 0 && q.stopped() {
+		batches++
+		if batches%32 == 0 && q.stopped() {
 			break
 		}
 	}
@@ -175,7 +176,8 @@ func (x *Index) widen(s *search, q *Query, maxEF int) (enough bool) {
 	}
 	for ; !enough && ask.EF < maxEF; ask.EF *= 4 {
 		found, complete := x.graph.Search(&s.scratch, &ask)
-		switch x.rank(s, q, found); {
+		x.rank(s, q, found)
+		switch {
 		case !complete || len(found) < ask.EF:
 			return q.stopped()
 		case q.Range:

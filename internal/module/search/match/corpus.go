@@ -20,7 +20,8 @@ func (o *Options) size() (documents, length int) {
 	if c != nil && c.Complete {
 		return c.Documents, c.Length
 	}
-	if documents, length = o.Index.Len(), int(o.Index.Stats.Length); c != nil {
+	documents, length = o.Index.Len(), int(o.Index.Stats.Length)
+	if c != nil {
 		c.Documents, c.Length = documents, length
 	}
 	return documents, length

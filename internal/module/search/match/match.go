@@ -123,7 +123,8 @@ func (m *Matches) Next() bool {
 		return false
 	}
 	if m.ByDistance {
-		if m.next++; m.next > uint64(len(m.knn.ranked)) {
+		m.next++
+		if m.next > uint64(len(m.knn.ranked)) {
 			return false
 		}
 		m.Revisit(m.knn.ranked[m.next-1].Doc, true)
@@ -147,7 +148,8 @@ func (m *Matches) SkipTo(id uint64) { m.next = id - 1 }
 
 // Revisit returns to a document that Next has found. Its score and terms need rematch.
 func (m *Matches) Revisit(id uint64, rematch bool) {
-	if m.scoring.id, m.scoring.doc = id, m.options.Index.Figures(id); rematch {
+	m.scoring.id, m.scoring.doc = id, m.options.Index.Figures(id)
+	if rematch {
 		m.root.has(id)
 	}
 }

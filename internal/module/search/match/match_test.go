@@ -119,7 +119,8 @@ func (m *model) restart() {
 	file, before := busyFile{model: m}, maps.Clone(m.docs)
 	_, err := m.index.Save(&file)
 	testkit.NoError(m, err)
-	if m.renew(); m.intN(2) == 0 {
+	m.renew()
+	if m.intN(2) == 0 {
 		m.docs = before
 	}
 	size := int64(file.Len())
@@ -193,7 +194,8 @@ func (m *model) find(text string, expired func() bool) (keys []int) {
 		keys, scores[found.Doc().ID()] = append(keys, k), found.Score()
 	}
 	for _, id := range slices.Backward(slices.Sorted(maps.Keys(scores))) {
-		if found.Revisit(id, true); found.Score() != scores[id] && !found.options.Time.Spent() {
+		found.Revisit(id, true)
+		if found.Score() != scores[id] && !found.options.Time.Spent() {
 			m.Fatalf("%s: the score %v has become %v", text, scores[id], found.Score())
 		}
 	}

@@ -46,7 +46,8 @@ type node struct {
 
 func (n *node) seek(id uint64) uint64 {
 	if id < n.from || id > n.id {
-		if n.from, n.id = id, n.set.seek(id); n.id != end {
+		n.from, n.id = id, n.set.seek(id)
+		if n.id != end {
 			n.visits++
 		}
 	}
@@ -55,7 +56,8 @@ func (n *node) seek(id uint64) uint64 {
 
 func (n *node) has(id uint64) bool {
 	if id < n.from || id > n.id {
-		if n.from, n.id = 0, 0; n.set.has(id) {
+		n.from, n.id = 0, 0
+		if n.set.has(id) {
 			n.from, n.id = id, id
 			n.visits++
 		}
@@ -271,7 +273,8 @@ func (u *union) seekMany(id uint64) uint64 {
 	for u.target = id; u.heap[0].id < id && u.time.Work(1); u.sink(0) {
 		u.heap[0].seek(id)
 	}
-	if u.active = u.active[:0]; u.time.Spent() || u.heap[0].id == end {
+	u.active = u.active[:0]
+	if u.time.Spent() || u.heap[0].id == end {
 		return end
 	}
 	u.gather(0)
@@ -313,7 +316,8 @@ func (p *places) of(nodes []*node, b *budget.Budget) [][]int {
 	p.all, p.lists = p.all[:0], p.lists[:0]
 	for _, n := range nodes {
 		start := len(p.all)
-		if p.add(n, b); len(p.all) > start {
+		p.add(n, b)
+		if len(p.all) > start {
 			slices.Sort(p.all[start:])
 			p.lists = append(p.lists, p.all[start:])
 		}
@@ -366,14 +370,16 @@ func cluster(lists [][]int, slop int, b *budget.Budget) bool {
 	for !b.Spent() {
 		lowest, high := 0, 0
 		for i, l := range lists {
-			if high = max(high, l[0]); b.Work(1) && l[0] < lists[lowest][0] {
+			high = max(high, l[0])
+			if b.Work(1) && l[0] < lists[lowest][0] {
 				lowest = i
 			}
 		}
 		if width := high - lists[lowest][0]; width > 0 && width-(len(lists)-1) <= slop {
 			return true
 		}
-		if lists[lowest] = lists[lowest][1:]; len(lists[lowest]) == 0 {
+		lists[lowest] = lists[lowest][1:]
+		if len(lists[lowest]) == 0 {
 			break
 		}
 	}

@@ -112,13 +112,16 @@ func (p *planner) unary(q *query.Node) *node {
 	var n *node
 	n = p.passing(q, func(id uint64) bool {
 		found := kid != nil && p.Time.Work(1) && kid.has(id)
-		if n.active = nil; found {
+		n.active = nil
+		if found {
 			n.active = n.kids
 		}
 		return !found || q.Kind == query.Optional
 	})
-	if n.size = int(p.Index.Stats.LastID); kid != nil {
-		if n.kids = []*node{kid}; q.Kind == query.Optional {
+	n.size = int(p.Index.Stats.LastID)
+	if kid != nil {
+		n.kids = []*node{kid}
+		if q.Kind == query.Optional {
 			kid.weight *= q.Weight
 		}
 	}
@@ -156,7 +159,8 @@ func (p *planner) intersect(q *query.Node, kids []*node) *node {
 
 // either is unite, but a single part stands for itself.
 func (p *planner) either(q *query.Node, kids []*node) *node {
-	if kids = slices.DeleteFunc(kids, func(n *node) bool { return n == nil }); len(kids) == 1 {
+	kids = slices.DeleteFunc(kids, func(n *node) bool { return n == nil })
+	if len(kids) == 1 {
 		kids[0].weight *= q.Weight
 		return kids[0]
 	}
@@ -218,7 +222,8 @@ func (p *planner) words(q *query.Node, in *postings.Lexicon, word string) *node 
 		if in == &p.Index.Terms && text.Derived(word) || !matches(word) {
 			continue
 		}
-		if p.expanded++; p.expanded > p.MaxExpansions {
+		p.expanded++
+		if p.expanded > p.MaxExpansions {
 			p.out.Truncated = true
 			break
 		}
@@ -253,7 +258,8 @@ func (p *planner) synonyms(q *query.Node) *node {
 	var kids []*node
 	documents := 0
 	for _, word := range p.schema.Groups[q.Text] {
-		if p.expanded++; p.expanded > p.MaxExpansions {
+		p.expanded++
+		if p.expanded > p.MaxExpansions {
 			p.out.Truncated = true
 			break
 		}
@@ -279,7 +285,8 @@ func (p *planner) tags(q *query.Node) *node {
 		}
 		kids[i] = p.words(c, &p.Index.Parts[f.Number].Tags, c.Text)
 	}
-	if kids = slices.DeleteFunc(kids, func(n *node) bool { return n == nil }); len(q.Children) == 1 {
+	kids = slices.DeleteFunc(kids, func(n *node) bool { return n == nil })
+	if len(q.Children) == 1 {
 		return p.either(q, kids)
 	}
 	return p.unite(q, kids)

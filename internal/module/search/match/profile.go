@@ -43,11 +43,13 @@ func (n *node) profile() Profile {
 	}
 	switch _, either := n.set.(*union); {
 	case n.term != nil:
-		if p.Type, p.Label, p.Detail, p.Size = "TEXT", "Term", string(n.term.text), n.size; n.term.tag {
+		p.Type, p.Label, p.Detail, p.Size = "TEXT", "Term", string(n.term.text), n.size
+		if n.term.tag {
 			p.Type = "TAG"
 		}
 	case either:
-		if p.Type, p.Label, p.Detail = "UNION", "Query type", p.Type; q.Text != "" {
+		p.Type, p.Label, p.Detail = "UNION", "Query type", p.Type
+		if q.Text != "" {
 			p.Detail += " - " + q.Text
 		}
 	case q.Kind == query.Between:
@@ -57,7 +59,8 @@ func (n *node) profile() Profile {
 	case q.Kind == query.Nearest:
 		p.Unary = true
 	case q.Kind == query.Not || q.Kind == query.Optional:
-		if p.Unary = true; p.Parts == nil {
+		p.Unary = true
+		if p.Parts == nil {
 			p.Parts = []Profile{(*node).profile(nil)}
 		}
 	}

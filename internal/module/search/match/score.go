@@ -56,7 +56,8 @@ type scoring struct {
 // idf is the inverse document frequency of a term in n documents.
 func (s *scoring) idf(n int) float64 {
 	all, _ := s.size()
-	if n = max(1, min(n, all)); s.Scorer >= BM25Std {
+	n = max(1, min(n, all))
+	if s.Scorer >= BM25Std {
 		return math.Log(float64(1 + (float32(all-n)+0.5)/(float32(n)+0.5)))
 	}
 	return math.Logb(1 + float64(all+1)/float64(n))
@@ -100,7 +101,8 @@ func (n *node) factors() (freq, weight float64) {
 
 // words is the score of the match below n.
 func (s *scoring) words(n *node) float64 {
-	if n = n.resolved(); len(n.active) == 0 {
+	n = n.resolved()
+	if len(n.active) == 0 {
 		return s.leaf(n)
 	}
 	return n.weight * s.sum(n)
@@ -221,7 +223,8 @@ func (s *scoring) explainTotal(root *node) Explanation {
 }
 
 func (s *scoring) explain(n *node) Explanation {
-	if n = n.resolved(); len(n.active) == 0 {
+	n = n.resolved()
+	if len(n.active) == 0 {
 		return s.explainLeaf(n)
 	}
 	var parts []Explanation

@@ -36,7 +36,8 @@ func (m *Matches) SkipUpTo(bound float64) (skipped int) {
 	}
 	for first != end && m.options.Time.Work(1) {
 		id := first
-		if s.doc = m.options.Index.Figures(id); s.doc.Expiry >= m.options.Now {
+		s.doc = m.options.Index.Figures(id)
+		if s.doc.Expiry >= m.options.Now {
 			if m.ceiling(id) > bound {
 				break
 			}

@@ -61,7 +61,8 @@ func (s *vectorSearch) setOptions(options [][2]string, filtered bool) (why strin
 		if slices.Contains(seen, name) {
 			return "Parameter was specified twice"
 		}
-		if why, seen = s.setOption(name, o[1]), append(seen, name); why != "" {
+		why, seen = s.setOption(name, o[1]), append(seen, name)
+		if why != "" {
 			return why
 		}
 	}
@@ -87,7 +88,8 @@ func (s *vectorSearch) setOption(name, value string) (why string) {
 	case name == "EPSILON" && graph:
 		s.Epsilon, valid = x, x > 0
 	case name == "HYBRID_POLICY":
-		if s.policy = strings.ToUpper(value); s.policy != policyAdHoc && s.policy != policyBatches {
+		s.policy = strings.ToUpper(value)
+		if s.policy != policyAdHoc && s.policy != policyBatches {
 			return "invalid hybrid policy was given"
 		}
 		return ""
@@ -102,7 +104,8 @@ func (s *vectorSearch) setOption(name, value string) (why string) {
 
 // found makes a node of hits, which it sorts by id, and publishes their distances.
 func (p *planner) found(q *query.Node, hits []knn.Hit) *node {
-	if p.listed += len(hits); p.listed > 2*maxListed+p.Index.Len() {
+	p.listed += len(hits)
+	if p.listed > 2*maxListed+p.Index.Len() {
 		return p.failf("The vector ranges of the query match too many documents")
 	}
 	slices.SortFunc(hits, func(a, b knn.Hit) int { return cmp.Compare(a.Doc, b.Doc) })
@@ -138,7 +141,8 @@ func (p *planner) nearest(q *query.Node) *node {
 	if s == nil {
 		return nil
 	}
-	if p.out.ByDistance, p.out.knn.k = true, s.K; s.K > 0 && filter != nil {
+	p.out.ByDistance, p.out.knn.k = true, s.K
+	if s.K > 0 && filter != nil {
 		p.out.knn.ranked = p.filtered(s, filter)
 	} else if s.K > 0 && !filtered {
 		p.out.knn.ranked = p.searchVisible(s, nil)

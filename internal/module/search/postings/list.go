@@ -107,7 +107,8 @@ func (l *List) Prefetch(h *offheap.Heap) {
 }
 
 func appendHead(dst []byte, delta uint64, size int) []byte {
-	if dst = binary.AppendUvarint(dst, delta<<2|uint64(min(size, long))); size >= long {
+	dst = binary.AppendUvarint(dst, delta<<2|uint64(min(size, long)))
+	if size >= long {
 		dst = binary.AppendUvarint(dst, uint64(size))
 	}
 	return dst
@@ -155,7 +156,8 @@ func (l *List) AppendBlock(h *offheap.Heap, data []byte, limit uint64) {
 	if first, _ := binary.Uvarint(data); first>>2 <= l.tail.last { // a sweep has moved the borders between blocks
 		c := Cursor{data: data}
 		for c.end < len(c.data) {
-			if c.skip(c.ID + 1); c.ID <= limit {
+			c.skip(c.ID + 1)
+			if c.ID <= limit {
 				l.Append(h, c.ID, c.Payload())
 			}
 		}
@@ -164,7 +166,8 @@ func (l *List) AppendBlock(h *offheap.Heap, data []byte, limit uint64) {
 	var b block
 	c := Cursor{data: data}
 	for ; c.end < len(c.data); l.count++ {
-		if c.skip(c.ID + 1); c.ID > limit {
+		c.skip(c.ID + 1)
+		if c.ID > limit {
 			break
 		}
 		b.last, b.size = c.ID, uint64(c.end)
@@ -191,7 +194,8 @@ func (l *List) Sweep(h *offheap.Heap, id uint64, alive func(id uint64) bool) (ne
 	}
 	from := l.find(h, id)
 	to := min(from+sweepBlocks, int(l.full)+1)
-	if next = End; to <= int(l.full) {
+	next = End
+	if to <= int(l.full) {
 		next = l.at(h, to-1).last + 1
 	}
 	if n, all := l.allAlive(h, from, to, alive); all {
@@ -202,7 +206,8 @@ func (l *List) Sweep(h *offheap.Heap, id uint64, alive func(id uint64) bool) (ne
 		b := l.at(h, i)
 		c := Cursor{data: b.bytes(h)}
 		for ; c.end < len(c.data); seen++ {
-			if c.skip(c.ID + 1); alive(c.ID) {
+			c.skip(c.ID + 1)
+			if alive(c.ID) {
 				kept.Append(h, c.ID, c.Payload())
 			}
 		}
@@ -243,7 +248,8 @@ func (l *List) splice(h *offheap.Heap, from, to int, with *List) {
 	dir := l.directory(h)
 	copy(dir[from+int(with.full):], dir[to:before])
 	copy(dir[from:], with.directory(h))
-	if l.full = 0; after > 0 {
+	l.full = 0
+	if after > 0 {
 		l.full, l.tail = uint32(after-1), dir[after-1]
 	}
 	if l.full == 0 {
@@ -284,7 +290,8 @@ func (c *Cursor) Rewind() { c.ID, c.last = 0, 0 }
 func (c *Cursor) Seek(id uint64) uint64 {
 	if id > c.last {
 		c.ID, c.start, c.end = 0, 0, 0
-		if c.data, c.last = c.list.Block(c.heap, id); len(c.data) == 0 {
+		c.data, c.last = c.list.Block(c.heap, id)
+		if len(c.data) == 0 {
 			c.ID, c.last = End, End
 		}
 	}

@@ -37,7 +37,8 @@ func (p *parser) forms(word *Node) *Node {
 		union.Children = append(union.Children, n)
 	}
 	for _, group := range p.schema.Synonyms[word.Text] {
-		if p.count(); p.err == nil {
+		p.count()
+		if p.err == nil {
 			add("SYNONYM", Synonyms, group)
 		}
 	}
@@ -47,7 +48,8 @@ func (p *parser) forms(word *Node) *Node {
 		p.failf("field does not support phonetics")
 	}
 	stem := p.Language.Stem(word.Text)
-	if add("SBSTEM", Word, string(text.StemMark)+stem); stem != word.Text {
+	add("SBSTEM", Word, string(text.StemMark)+stem)
+	if stem != word.Text {
 		add("SBSTEM", Word, stem)
 	}
 	return union

@@ -38,8 +38,10 @@ func (p *parser) fielded() *Node {
 		p.expect(tCloseBracket)
 	default:
 		p.inField = true
-		if n = p.expression(p.field); n != nil {
-			if n.restrict(mask); p.schema.Field(name) == nil {
+		n = p.expression(p.field)
+		if n != nil {
+			n.restrict(mask)
+			if p.schema.Field(name) == nil {
 				n.Unknown = name
 			}
 		}
@@ -221,7 +223,8 @@ func (p *parser) nearest(filter *Node) *Node {
 			v.Options = append(v.Options, [2]string{name, value})
 		}
 	}
-	if p.expect(tCloseBracket); p.accept(tArrow) {
+	p.expect(tCloseBracket)
+	if p.accept(tArrow) {
 		p.attributes(n)
 	}
 	if v.Yield == "" {
@@ -260,7 +263,8 @@ func (p *parser) attribute(n *Node, name, value string) (ok bool) {
 		n.InOrder = yes
 		return boolean
 	case key == "phonetic":
-		if n.phonetic = -1; yes {
+		n.phonetic = -1
+		if yes {
 			n.phonetic = 1
 		}
 		return boolean

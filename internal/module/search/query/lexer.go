@@ -226,7 +226,8 @@ func squeeze(s string) string {
 		if gap {
 			b, gap = append(b, ' '), false
 		}
-		if b = append(b, s[i]); s[i] == '\\' && i+1 < len(s) {
+		b = append(b, s[i])
+		if s[i] == '\\' && i+1 < len(s) {
 			i++
 			b = append(b, s[i])
 		}

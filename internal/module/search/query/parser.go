@@ -82,7 +82,8 @@ func Parse(src string, s *schema.Schema, o *Options, b *budget.Budget) (*Node, e
 	if p.modern && p.accept(tArrow) {
 		root = p.nearest(root)
 	}
-	if p.expect(tEnd); root == nil {
+	p.expect(tEnd)
+	if root == nil {
 		root = New(Nothing)
 	}
 	if !o.Verbatim && p.err == nil {
@@ -105,7 +106,8 @@ func (p *parser) unexpected() { p.failAt(p.tok, "Syntax error") }
 
 // count notes one more token or word.
 func (p *parser) count() {
-	if p.tokens++; p.tokens > maxTokens {
+	p.tokens++
+	if p.tokens > maxTokens {
 		p.failf("The query is too long")
 	}
 	p.charge(tokenBytes)
@@ -120,7 +122,8 @@ func (p *parser) charge(bytes int) {
 func (p *parser) take() token {
 	t := p.tok
 	p.count()
-	if p.tok = p.lexer.after(p.tok); !p.modern && p.tok.kind == tWord && p.isStopWord(p.tok.text) {
+	p.tok = p.lexer.after(p.tok)
+	if !p.modern && p.tok.kind == tWord && p.isStopWord(p.tok.text) {
 		p.tok.kind = tStopWord
 	}
 	return t
@@ -164,7 +167,8 @@ func (p *parser) star() bool {
 
 // descend notes that the tree gets deeper.
 func (p *parser) descend() {
-	if p.depth++; p.depth > maxDepth {
+	p.depth++
+	if p.depth > maxDepth {
 		p.failf("Parser stack overflow. Try moving nested parentheses more to the left")
 	}
 }
@@ -245,7 +249,8 @@ func (p *parser) param(name string) []byte {
 	if !ok && p.paramErr == nil {
 		p.paramErr = args.Errorf("No such parameter `%s`", name)
 	}
-	if p.copied += len(v); p.copied > MaxBytes {
+	p.copied += len(v)
+	if p.copied > MaxBytes {
 		p.failf("The query is too long")
 		return nil
 	}
@@ -313,7 +318,8 @@ func (p *parser) phrase(s string) *Node {
 }
 
 func (p *parser) legacyPhrase() *Node {
-	if p.take(); p.modern {
+	p.take()
+	if p.modern {
 		p.unexpected()
 	}
 	n := New(Phrase)

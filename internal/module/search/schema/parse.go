@@ -36,7 +36,8 @@ func Parse(name string, argv [][]byte) (*Schema, error) {
 	case !a.More():
 		a.Failf("Fields arguments are missing")
 	}
-	if s.parseFields(a); s.texts > maxNarrowTexts && s.Has(FieldMasks) {
+	s.parseFields(a)
+	if s.texts > maxNarrowTexts && s.Has(FieldMasks) {
 		s.Flags |= Wide
 	}
 	return s, a.Err()
@@ -46,7 +47,8 @@ func Parse(name string, argv [][]byte) (*Schema, error) {
 func (s *Schema) Alter(argv [][]byte) (*Schema, error) {
 	s = s.Clone()
 	a := args.New(argv)
-	if s.parseFields(a); s.texts > maxNarrowTexts && s.Has(FieldMasks) && !s.Has(Wide) {
+	s.parseFields(a)
+	if s.texts > maxNarrowTexts && s.Has(FieldMasks) && !s.Has(Wide) {
 		a.Failf("Cannot add more fields. Declare index with wide fields to allow adding unlimited fields")
 	}
 	return s, a.Err()
@@ -74,7 +76,8 @@ func (s *Schema) parseRule(a *args.Reader) bool {
 	var ok bool
 	switch {
 	case a.Flag("ON"):
-		if s.JSON = a.Flag("JSON"); !s.JSON && !a.Flag("HASH") {
+		s.JSON = a.Flag("JSON")
+		if !s.JSON && !a.Flag("HASH") {
 			a.Failf("Invalid rule type: %s", a.Next("ON"))
 		}
 	case a.Flag("PREFIX"):
@@ -243,7 +246,8 @@ func (f *Field) parseOption(a *args.Reader) bool {
 				"Supported languages: English (en), French (fr), Portuguese (pt) and Spanish (es)")
 		}
 	case f.Type == Tag && a.Flag("SEPARATOR"):
-		if f.Separator = required(a, "SEPARATOR"); len(f.Separator) != 1 {
+		f.Separator = required(a, "SEPARATOR")
+		if len(f.Separator) != 1 {
 			a.Failf("Tag separator must be a single character. Got `%s`", f.Separator)
 		}
 	default:
@@ -311,7 +315,8 @@ func (v *VectorOptions) parseOption(a *args.Reader) bool {
 	case v.Graph && a.Flag("EF_RUNTIME"):
 		v.EFRuntime = size("efRuntime")
 	case v.Graph && a.Flag("EPSILON"):
-		if v.Epsilon = a.Float(what + "epsilon"); v.Epsilon < 0 {
+		v.Epsilon = a.Float(what + "epsilon")
+		if v.Epsilon < 0 {
 			a.Bad(what+"epsilon", args.OutOfBounds)
 		}
 	default:

@@ -78,7 +78,8 @@ func (w encoder) ints(list ...int) {
 }
 
 func (w encoder) optional(s string) {
-	if w.ints(when(s != "", 1)); s != "" {
+	w.ints(when(s != "", 1))
+	if s != "" {
 		w.CString([]byte(s))
 	}
 }
@@ -132,13 +133,15 @@ func (w encoder) rule(s *Schema) {
 		w.path(p, p != nil)
 	}
 	w.Double(s.Score)
-	if w.ints(int(s.Language)); w.version >= versionIndexAll {
+	w.ints(int(s.Language))
+	if w.version >= versionIndexAll {
 		w.ints(0)
 	}
 }
 
 func (w encoder) path(p *document.Path, present bool) {
-	if w.ints(when(present, 1)); present {
+	w.ints(when(present, 1))
+	if present {
 		w.CString([]byte(p.Text))
 	}
 }
@@ -164,7 +167,8 @@ func (w encoder) field(f *Field, column int, multi bool) {
 }
 
 func (w encoder) vector(v *VectorOptions, multi bool) {
-	if w.ints(v.Bytes(), when(v.Graph, algorithmTiered)); v.Graph {
+	w.ints(v.Bytes(), when(v.Graph, algorithmTiered))
+	if v.Graph {
 		w.ints(algorithmHNSW, 0)
 	}
 	w.ints(int(v.Type), v.Dim, int(v.Metric), when(multi, 1))
@@ -305,7 +309,8 @@ func (r decoder) vector(v *VectorOptions) {
 	default:
 		v.M, v.EFConstruction = size(), size()
 	}
-	if v.Graph, v.EFRuntime, v.Epsilon = true, size(), defaultEpsilon; r.since(versionVamana) {
+	v.Graph, v.EFRuntime, v.Epsilon = true, size(), defaultEpsilon
+	if r.since(versionVamana) {
 		v.Epsilon = r.Double()
 	}
 	r.skipIf(r.since(versionRerank) && algorithm == algorithmHNSW)

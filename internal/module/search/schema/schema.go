@@ -201,7 +201,8 @@ func (s *Schema) Clone() *Schema {
 // query runs.
 func (s *Schema) AddSynonym(group, word string) {
 	s.synonymBytes += s.SynonymBytes(group, word)
-	if word = text.Fold(word); s.Synonyms == nil {
+	word = text.Fold(word)
+	if s.Synonyms == nil {
 		s.Synonyms, s.Groups = map[string][]string{}, map[string][]string{}
 	}
 	if !slices.Contains(s.Synonyms[word], group) {

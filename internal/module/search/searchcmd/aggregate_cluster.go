@@ -69,7 +69,8 @@ func (q *aggregation) send(out *sender, found *matched, values []expr.Value) err
 	m := found.matches
 	send := func() bool {
 		clear(values)
-		if found.describe(values); m.ByDistance {
+		found.describe(values)
+		if m.ByDistance {
 			values[len(values)-1] = expr.Number(m.Remoteness())
 		}
 		return out.send(m.Doc().ID(), values...)
@@ -87,7 +88,8 @@ func (q *aggregation) send(out *sender, found *matched, values []expr.Value) err
 	}
 	found.view.Conclude()
 	for _, doc := range docs {
-		if m.Revisit(doc, found.scores || found.terms); !send() {
+		m.Revisit(doc, found.scores || found.terms)
+		if !send() {
 			break
 		}
 	}

@@ -29,7 +29,8 @@ func (r replier) chunk(p *aggregate.Pipeline, count int) (done bool, err error) 
 			return true, aggregate.ErrTooLarge
 		}
 		r.row(fields)
-		if n++; n == count {
+		n++
+		if n == count {
 			break
 		}
 	}

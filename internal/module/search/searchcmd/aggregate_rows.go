@@ -132,7 +132,8 @@ func receive(ix *search.Index, v *search.View, tables []client.Reply) (*received
 			if !s.decode(rest) {
 				return nil, errBadTable
 			}
-			if s.rows, s.bytes = append(s.rows, s.decoded), s.bytes+16+len(s.decoded); s.bytes > aggregate.MaxBytes {
+			s.rows, s.bytes = append(s.rows, s.decoded), s.bytes+16+len(s.decoded)
+			if s.bytes > aggregate.MaxBytes {
 				return nil, aggregate.ErrTooLarge
 			}
 			if !v.Budget().Take(rowBytes) {

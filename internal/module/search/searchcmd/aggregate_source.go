@@ -185,7 +185,8 @@ func (s *listed) Locate(doc uint64, _ string) (uint64, bool) { return doc, s.fin
 // Next implements aggregate.Source.
 func (s *listed) Next(values []expr.Value) (doc uint64, ok bool) {
 	for width := len(s.properties); int(s.next) < len(s.ends)-1 && !s.Late(); {
-		if doc, s.next = s.next, s.next+1; s.find(doc).Exists() {
+		doc, s.next = s.next, s.next+1
+		if s.find(doc).Exists() {
 			copy(values[:width], s.values[int(doc)*width:])
 			return doc, true
 		}

@@ -74,7 +74,8 @@ func (f *family) searchPart(c *command.Ctx) error {
 			return err
 		}
 		if m.ByDistance {
-			if k = m.K(); s.sortBy != nil && s.count > 0 {
+			k = m.K()
+			if s.sortBy != nil && s.count > 0 {
 				s.count = max(1, min(k, ix.Len()))
 			}
 		}

@@ -191,7 +191,8 @@ func (h *hybrid) fuse(rankings [fusedScore][]ranked) []*fusedDoc {
 	for side, ranking := range rankings {
 		for i, r := range ranking {
 			d := cmp.Or(docs[r.id], &fusedDoc{ranked: ranked{id: r.id}})
-			if docs[r.id] = d; h.linear {
+			docs[r.id] = d
+			if h.linear {
 				d.score += h.weights[side] * r.score
 			} else {
 				d.score += 1 / (h.constant + float64(i+1))

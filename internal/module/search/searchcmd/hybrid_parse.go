@@ -121,7 +121,8 @@ func (h *hybrid) yield(a *args.Reader, score int) bool {
 
 func (f aggregator) parseHybrid(c *command.Ctx) (*hybrid, error) {
 	a := args.New(c.Argv[2:])
-	if a.Flag("2"); !a.Flag("search") { // the number of queries is optional
+	a.Flag("2")
+	if !a.Flag("search") { // the number of queries is optional
 		a.Failf("SEARCH keyword is required")
 	}
 	h := &hybrid{request: f.svc.NewRequest(a.Next("SEARCH")), plan: f.newPlan(), filter: "*", k: 10, window: 20, constant: 60}
@@ -176,7 +177,8 @@ func (h *hybrid) parseVector(a *args.Reader) {
 	h.k, h.radius, h.names[vectorScore] = c.count("K", h.k), c.number("RADIUS", 0, 0), c.values[yieldAs]
 	h.tune("ef_runtime", c.values["EF_RUNTIME"])
 	h.tune("epsilon", c.values["EPSILON"])
-	if h.yield(a, vectorScore); a.Flag("filter") {
+	h.yield(a, vectorScore)
+	if a.Flag("filter") {
 		h.parseFilter(a)
 		h.yield(a, vectorScore)
 	}
@@ -199,9 +201,11 @@ func (h *hybrid) parseFilter(a *args.Reader) {
 
 func (h *hybrid) parseCombine(a *args.Reader) {
 	var c clause
-	switch h.linear = a.Flag("linear"); {
+	h.linear = a.Flag("linear")
+	switch {
 	case h.linear:
-		if c = parseClause(a, "LINEAR", "ALPHA", "BETA", "WINDOW", yieldAs); c.has("ALPHA") || c.has("BETA") {
+		c = parseClause(a, "LINEAR", "ALPHA", "BETA", "WINDOW", yieldAs)
+		if c.has("ALPHA") || c.has("BETA") {
 			c.require("ALPHA")
 			c.require("BETA")
 		}

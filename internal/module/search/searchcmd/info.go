@@ -146,7 +146,8 @@ func definition(s *schema.Schema) pairs {
 	if s.Language != text.English {
 		d = append(d, "default_language", s.Language.String())
 	}
-	if path("language_field", s.LanguageField); s.Score != 0 {
+	path("language_field", s.LanguageField)
+	if s.Score != 0 {
 		d = append(d, "default_score", s.Score)
 	}
 	path("score_field", s.ScoreField)
@@ -164,7 +165,8 @@ func attribute(f *schema.Field, resp3 bool) pairs {
 	case schema.Shape:
 		a = append(a, "coord_system", f.System())
 	case schema.Vector:
-		if a = append(a, "algorithm", v.Algorithm(), "data_type", v.Type.String(), "dim", v.Dim, "distance_metric", v.Metric.String()); v.Graph {
+		a = append(a, "algorithm", v.Algorithm(), "data_type", v.Type.String(), "dim", v.Dim, "distance_metric", v.Metric.String())
+		if v.Graph {
 			a = append(a, "M", v.M, "ef_construction", v.EFConstruction)
 		}
 	}

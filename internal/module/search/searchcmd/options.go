@@ -101,7 +101,8 @@ func (s *searchArgs) parseLimit(a *args.Reader, maxResults int) {
 	if a.Left() < 2 {
 		a.Failf("LIMIT requires two arguments")
 	}
-	switch s.offset, s.count = int(a.IntOr(0, math.MaxInt, bad, bad)), int(a.IntOr(0, math.MaxInt, bad, bad)); {
+	s.offset, s.count = int(a.IntOr(0, math.MaxInt, bad, bad)), int(a.IntOr(0, math.MaxInt, bad, bad))
+	switch {
 	case s.count == 0:
 		s.offset = 0
 	case s.count > maxResults:
@@ -117,7 +118,8 @@ func (s *searchArgs) parseSortBy(a *args.Reader) {
 	} else if !a.More() {
 		a.Failf("Bad SORTBY arguments")
 	}
-	if s.sortBy, s.descending = a.Next(""), !a.Flag("ASC") && a.Flag("DESC"); a.Flag("MAX") {
+	s.sortBy, s.descending = a.Next(""), !a.Flag("ASC") && a.Flag("DESC")
+	if a.Flag("MAX") {
 		a.Failf("SORTBY MAX is not supported by FT.SEARCH")
 	}
 }
@@ -128,7 +130,8 @@ func (s *searchArgs) parseReturn(a *args.Reader) {
 		path := names.Next("")
 		r := returned{path, path}
 		if names.Flag("AS") {
-			if r.name = names.Next(""); names.Err() != nil {
+			r.name = names.Next("")
+			if names.Err() != nil {
 				a.Failf("RETURN path AS name - must be accompanied with NAME")
 			} else if command.Is(r.name, "as") {
 				a.Failf("Alias for RETURN cannot be `AS`")
@@ -165,7 +168,8 @@ func parseGeoFilter(a *args.Reader) *query.Node {
 	n.Field = string(a.Next(""))
 	n.Circle = &query.Circle{Center: geo.Point{Lon: a.Float("<lon>"), Lat: a.Float("<lat>")}, Radius: a.Float("<radius>")}
 	unit := a.Next("")
-	if n.Circle.Unit = strings.ToLower(string(unit)); n.Circle.Meters() == 0 {
+	n.Circle.Unit = strings.ToLower(string(unit))
+	if n.Circle.Meters() == 0 {
 		a.Failf("Unknown distance unit %s", unit)
 	}
 	a.Fail(n.Circle.Check())
@@ -177,7 +181,8 @@ func parseTreatment[T any](a *args.Reader, keyword string, parse func(*args.Read
 	if trial.Flag("FIELDS") {
 		t.fields = trial.List("")
 	}
-	if t.how = parse(&trial); trial.Err() != nil {
+	t.how = parse(&trial)
+	if trial.Err() != nil {
 		a.Failf("Bad arguments for %s", keyword)
 	} else {
 		*a = trial

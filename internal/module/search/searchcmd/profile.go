@@ -97,7 +97,8 @@ func (p profile) iterator(part match.Profile) pairs {
 	if part.Label != "" {
 		out = append(out, part.Label, part.Detail)
 	}
-	if out = append(out, "Time", 0.0, "Counter", part.Visits); part.Size >= 0 {
+	out = append(out, "Time", 0.0, "Counter", part.Visits)
+	if part.Size >= 0 {
 		out = append(out, "Size", part.Size)
 	}
 	var children list

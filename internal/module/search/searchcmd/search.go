@@ -37,7 +37,8 @@ func (f *family) search(c *command.Ctx) error {
 
 func (f *family) parseSearch(c *command.Ctx) (*search.Index, *searchArgs, error) {
 	s, a := &searchArgs{request: f.svc.NewRequest(c.Arg(2))}, args.New(c.Argv[3:])
-	if s.parse(a, int(f.svc.Config.Int(config.SearchMaxSearchResults))); a.Err() != nil {
+	s.parse(a, int(f.svc.Config.Int(config.SearchMaxSearchResults)))
+	if a.Err() != nil {
 		return nil, nil, a.Err()
 	}
 	ix, err := f.svc.Open(c, c.Arg(1))
@@ -98,7 +99,8 @@ func (r *results) value(o *output) document.Value {
 // resolve finds what the options name. Distances come first in a reply, and then what is sorted by.
 func (r *results) resolve() error {
 	if r.sortBy != nil {
-		if r.order = r.output(r.sortBy, r.sortBy); r.order.yield < 0 && r.schema.Field(string(r.sortBy)) == nil {
+		r.order = r.output(r.sortBy, r.sortBy)
+		if r.order.yield < 0 && r.schema.Field(string(r.sortBy)) == nil {
 			return args.Errorf("Property `%s` not loaded nor in schema", r.sortBy)
 		}
 	}
@@ -148,7 +150,8 @@ func (r *results) rank() (total int, page []hit) {
 		case m.ByDistance:
 			best.offerScore(id, -float64(total))
 		default:
-			if best.offerScore(id, m.Score()); best.cut {
+			best.offerScore(id, m.Score())
+			if best.cut {
 				total += m.SkipUpTo(best.lowestScore())
 			}
 		}
@@ -233,7 +236,8 @@ func (r *results) part(sent bool, name string) bool {
 
 func (r *results) result(h *hit) {
 	w, m := r.w, r.matches
-	if m.Revisit(h.id, r.scores || r.treated()); w.Proto3 {
+	m.Revisit(h.id, r.scores || r.treated())
+	if w.Proto3 {
 		w.Map(r.parts() + 1)
 	}
 	r.part(true, "id")

@@ -62,7 +62,8 @@ func (r *rig) loop() func(lines ...string) string {
 			begin(line)
 			keys = append(keys, c.Keys...)
 		}
-		if c.W.Buf = c.W.Buf[:0]; c.Spec.Is(command.AllShards) {
+		c.W.Buf = c.W.Buf[:0]
+		if c.Spec.Is(command.AllShards) {
 			c.Tx.LockAll()
 		} else if len(keys) > 0 {
 			c.Tx.Lock(keys)

@@ -88,7 +88,8 @@ func runDel(c *command.Ctx) error {
 	if ok, err := c.Mutate(&m, c.Keys[0], suggest.Is); !ok || !suggest.Of(m.Object).Delete(c.Arg(2)) {
 		return c.OrZero(err)
 	}
-	if m.Changed(1); suggest.Of(m.Object).Len() == 0 {
+	m.Changed(1)
+	if suggest.Of(m.Object).Len() == 0 {
 		m.Remove()
 		c.Event(command.EventGeneric, "del", c.Arg(1))
 	}
@@ -142,7 +143,8 @@ func parseGet(c *command.Ctx) (getArgs, error) {
 			p.payloads = true
 		case a.Option("max"):
 			n, ok := num.ParseFloat(a.Next())
-			if p.most = int(n); !ok {
+			p.most = int(n)
+			if !ok {
 				a.Fail(args.Errorf("MAX: %s", args.Malformed))
 			} else if n < 1 || n > math.MaxUint32 {
 				a.Fail(args.Errorf("MAX: %s", args.OutOfBounds))
@@ -191,7 +193,8 @@ func runGet(c *command.Ctx) error {
 		if !c.ChargeReply(p.replySize(e)) {
 			return c.Budget().Err()
 		}
-		if c.W.Bulk(e.Text); p.scores {
+		c.W.Bulk(e.Text)
+		if p.scores {
 			c.W.Double(float64(e.Score))
 		}
 		if p.payloads && len(e.Payload) > 0 {

@@ -50,7 +50,8 @@ type Shape struct {
 // Parse reads WKT. Unless flat, the coordinates are longitude and latitude in degrees.
 func Parse(wkt string, flat bool) (Shape, error) {
 	kind, _, _ := strings.Cut(wkt, "(")
-	if kind = strings.ToUpper(strings.TrimSpace(kind)); kind != "POINT" && kind != "POLYGON" {
+	kind = strings.ToUpper(strings.TrimSpace(kind))
+	if kind != "POINT" && kind != "POLYGON" {
 		return Shape{}, errors.New("unknown geometry type")
 	}
 	if strings.Count(wkt, ",") >= maxPoints {

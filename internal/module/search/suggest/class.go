@@ -58,7 +58,8 @@ func copyAll(h *offheap.Heap, dst []byte, o value.Object) {
 
 func defrag(m *offheap.Mover, o value.Object, cursor any) (next any) {
 	after, _ := cursor.([]byte)
-	if after = Of(o).Defrag(m, after); after == nil {
+	after = Of(o).Defrag(m, after)
+	if after == nil {
 		return nil
 	}
 	return after
@@ -90,7 +91,8 @@ func load(r *rdb.ModuleReader, b value.Builder) {
 	var e Entry
 	for n := r.Uint(); n > 0 && r.Err() == nil; n-- {
 		e.Text = append(e.Text[:0], r.CString()...)
-		if e.Score = float32(r.Double()); r.ID.Version() > 0 {
+		e.Score = float32(r.Double())
+		if r.ID.Version() > 0 {
 			e.Payload = r.String()
 			e.Payload = e.Payload[:max(len(e.Payload), 1)-1] // the last byte is not always a NUL
 		}

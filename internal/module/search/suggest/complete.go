@@ -106,10 +106,12 @@ func (s *search) offer(n *node) {
 	if !bytes.HasPrefix(n.key().lower, s.prefix) {
 		e.Score = float32(float64(e.Score) * typoWeight)
 	}
-	if e.Score = s.discount(e.Score, int(n.runes)); s.full && e.Score <= s.floor || bytes.Equal(e.Text, s.prefix) {
+	e.Score = s.discount(e.Score, int(n.runes))
+	if s.full && e.Score <= s.floor || bytes.Equal(e.Text, s.prefix) {
 		return
 	}
-	if s.found = append(s.found, e); len(s.found)/2 >= s.most {
+	s.found = append(s.found, e)
+	if len(s.found)/2 >= s.most {
 		s.settle()
 	}
 }

@@ -225,7 +225,8 @@ func (d Dictionary) FreeSome(n int) (done bool) {
 			d.Heap.Free(r, offheap.Values)
 		}
 	}
-	if done = *top == 0; done {
+	done = *top == 0
+	if done {
 		d.Heap.Free(d.Ref, offheap.Values)
 	}
 	return done
@@ -235,7 +236,8 @@ func (d Dictionary) FreeSome(n int) (done bool) {
 // last text, or nil at the end.
 func (d Dictionary) Defrag(m *offheap.Mover, after []byte) []byte {
 	for link := d.seek(keyOf(after), 1); link != nil; link = d.seek(d.at(*link).key(), 1) {
-		if *link = m.Move(*link, offheap.Values); m.Spent() {
+		*link = m.Move(*link, offheap.Values)
+		if m.Spent() {
 			return bytes.Clone(d.at(*link).key().text)
 		}
 	}

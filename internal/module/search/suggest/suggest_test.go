@@ -59,7 +59,8 @@ func FuzzDictionary(f *testing.F) {
 				d.Put(Entry{Text: []byte(text), Payload: []byte(text), Score: model[text]})
 			case 2:
 				_, had := model[text]
-				if delete(model, text); d.Delete([]byte(text)) != had || d.Len() != len(model) {
+				delete(model, text)
+				if d.Delete([]byte(text)) != had || d.Len() != len(model) {
 					t.Fatalf("deleting %q", text)
 				}
 			default:

@@ -98,7 +98,8 @@ func fragments(hits []Hit, n int) (all []fragment) {
 			clear(seen)
 		}
 		f := &all[len(all)-1]
-		if f.hits, f.end = f.hits[:len(f.hits)+1], h.end; !seen[h.term] {
+		f.hits, f.end = f.hits[:len(f.hits)+1], h.end
+		if !seen[h.term] {
 			f.score, seen[h.term] = f.score+h.rarity, true
 		}
 	}

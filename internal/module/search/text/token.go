@@ -34,7 +34,8 @@ func AppendFold(dst, s []byte) []byte {
 		} else if 'A' <= c && c <= 'Z' {
 			c += 'a' - 'A'
 		}
-		if i += n; n == 1 {
+		i += n
+		if n == 1 {
 			dst = append(dst, c)
 		} else {
 			dst = utf8.AppendRune(dst, unicode.ToLower(r))
@@ -84,7 +85,8 @@ func (t *Tokenizer) Next() bool {
 				break
 			}
 		}
-		if t.End, t.Word = i, s[t.Start:i]; plain || t.normalize() {
+		t.End, t.Word = i, s[t.Start:i]
+		if plain || t.normalize() {
 			return true
 		}
 	}
@@ -107,7 +109,8 @@ func (t *Tokenizer) normalize() bool {
 	t.Word = t.buf[:0]
 	escaped := false
 	for _, c := range t.buf {
-		if escaped = c == '\\' && !escaped; !escaped && c >= ' ' && c != 0x7f {
+		escaped = c == '\\' && !escaped
+		if !escaped && c >= ' ' && c != 0x7f {
 			t.Word = append(t.Word, c)
 		}
 	}

@@ -12,7 +12,8 @@ type bitWriter struct {
 // write appends x, which is below 2^width.
 func (w *bitWriter) write(x uint64, width int) {
 	w.pending |= x << (w.used & 63)
-	if w.used += width; w.used >= 64 {
+	w.used += width
+	if w.used >= 64 {
 		w.buf = binary.LittleEndian.AppendUint64(w.buf, w.pending)
 		w.used -= 64
 		w.pending = x >> uint(width-w.used)

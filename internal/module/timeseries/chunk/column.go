@@ -127,7 +127,8 @@ func appendColumn(dst []byte, xs []int64) []byte {
 			accumulate(xs[order:])
 			break
 		}
-		if least, best = size, frames; order == maxOrder || order == len(xs) || size < len(xs)/2 {
+		least, best = size, frames
+		if order == maxOrder || order == len(xs) || size < len(xs)/2 {
 			break
 		}
 		difference(xs[order:])

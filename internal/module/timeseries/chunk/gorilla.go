@@ -79,11 +79,13 @@ func (g *Gorilla) Decode(add func(Sample) bool) bool {
 			ones++
 		}
 		delta += signExtend(int64(r.read(timeWidths[ones])), timeWidths[ones])
-		if s.Time += delta; r.read(1) == 1 {
+		s.Time += delta
+		if r.read(1) == 1 {
 			if r.read(1) == 1 {
 				leading := int(r.read(5))
 				width = int(r.read(6)) + 1
-				if trailing = 64 - leading - width; trailing < 0 {
+				trailing = 64 - leading - width
+				if trailing < 0 {
 					return false
 				}
 			}

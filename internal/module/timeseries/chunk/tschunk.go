@@ -90,13 +90,15 @@ func (c *Codec) appendValues(dst []byte, samples []Sample) []byte {
 		column[i], corrections[i] = scaled(s.Value, scale)
 		inexact |= corrections[i]
 	}
-	if dst = appendColumn(append(dst, byte(decimals)), column); inexact == 0 {
+	dst = appendColumn(append(dst, byte(decimals)), column)
+	if inexact == 0 {
 		return dst
 	}
 	dst[start] |= formCorrected
 	dst = appendColumn(dst, corrections)
 	end := len(dst)
-	if dst = c.appendBits(dst, samples); len(dst)-end < end-start {
+	dst = c.appendBits(dst, samples)
+	if len(dst)-end < end-start {
 		return append(dst[:start], dst[end:]...)
 	}
 	return dst[:end]
@@ -114,7 +116,8 @@ func (c *Codec) appendBits(dst []byte, samples []Sample) []byte {
 	}
 	for i, s := range samples {
 		b := math.Float64bits(s.Value)
-		if column[i] = int64(b >> zeros); form&formSigned != 0 {
+		column[i] = int64(b >> zeros)
+		if form&formSigned != 0 {
 			column[i] = int64(b<<1>>zeros | b>>63)
 		}
 	}

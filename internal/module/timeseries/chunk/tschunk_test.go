@@ -62,14 +62,16 @@ func FuzzRoundTrip(f *testing.F) {
 		}
 		var c Codec
 		got := make([]Sample, len(want))
-		if c.Decode(got, slices.Clip(c.Append(nil, want))); !slices.EqualFunc(got, want, same) {
+		c.Decode(got, slices.Clip(c.Append(nil, want)))
+		if !slices.EqualFunc(got, want, same) {
 			t.Fatalf("got %v, want %v", got, want)
 		}
 		g, got := EncodeGorilla(nil, want), got[:0]
 		if !g.Decode(func(s Sample) bool { got = append(got, s); return true }) || !slices.EqualFunc(got, want, same) {
 			t.Fatalf("Gorilla: got %v, want %v", got, want)
 		}
-		if g.Count++; g.Decode(func(Sample) bool { return true }) {
+		g.Count++
+		if g.Decode(func(Sample) bool { return true }) {
 			t.Fatal("Gorilla: read beyond the end")
 		}
 	})

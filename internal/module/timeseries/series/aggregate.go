@@ -197,7 +197,8 @@ func (a *Accumulator) succeed(s Sample, edge int64) {
 // restart begins the next bucket, which starts at edge.
 func (a *Accumulator) restart(edge int64) {
 	previous, known := a.Previous, a.N > 0 || a.Preceded
-	if *a = (Accumulator{Kind: a.Kind}); known && a.Kind == TWA {
+	*a = (Accumulator{Kind: a.Kind})
+	if known && a.Kind == TWA {
 		a.precede(previous, edge)
 	}
 }

@@ -22,7 +22,8 @@ func (a *array[T]) all(h *offheap.Heap) []T {
 // replace puts items in the place of the elements [i, j). They must not be views of a.
 func (a *array[T]) replace(h *offheap.Heap, i, j int, items ...T) {
 	old, ref := a.all(h), a.ref
-	if a.len += len(items) - (j - i); a.len == 0 {
+	a.len += len(items) - (j - i)
+	if a.len == 0 {
 		*a = array[T]{}
 	} else if a.len > a.cap || a.len < a.cap/4 {
 		size, room := int(unsafe.Sizeof(old[0])), a.len

@@ -161,7 +161,8 @@ func (s Series) amend(x Sample, p Policy) Outcome {
 // Delete removes the samples in [from, to] and returns their number, hidden ones included.
 func (s Series) Delete(from, to int64) int {
 	n := s.stored
-	if s.remove(from, to); from <= s.last.Time && s.last.Time <= to {
+	s.remove(from, to)
+	if from <= s.last.Time && s.last.Time <= to {
 		s.last = Sample{}
 		v := s.View()
 		v.Scan(0, math.MaxInt64, true, func(run []Sample) bool {
@@ -181,7 +182,8 @@ func (s Series) remove(from, to int64) {
 	i, j := before(tail, from), upTo(tail, to)
 	s.tail.replace(s.heap, i, j)
 	s.stored -= j - i
-	if i, j = overlapping(s.chunks.all(s.heap), from, to); j-i > 2 {
+	i, j = overlapping(s.chunks.all(s.heap), from, to)
+	if j-i > 2 {
 		s.splice(i+1, j-1)
 		j = i + 2
 	}

@@ -22,7 +22,8 @@ func (l Labels) All(yield func(name, value []byte) bool) {
 	for len(l) > 0 {
 		name, rest := cutText(l)
 		value, rest := cutText(rest)
-		if l = rest; !yield(name, value) {
+		l = rest
+		if !yield(name, value) {
 			return
 		}
 	}

@@ -53,7 +53,8 @@ func (q *Query) Run(dst []Sample, v View, latest []Sample, kind Aggregator) []Sa
 	if q.Reverse {
 		r.take(latest)
 	}
-	if v.Scan(from, to, q.Reverse, r.take); !q.Reverse {
+	v.Scan(from, to, q.Reverse, r.take)
+	if !q.Reverse {
 		r.take(latest)
 	}
 	if kind != 0 && r.wanted() {

@@ -36,7 +36,8 @@ func (r *Reduction) Add(samples []Sample) {
 		// Series mostly have the same times, which spares the map.
 		if at == len(r.times) || r.times[at] != s.Time {
 			var known bool
-			if at, known = r.places[s.Time]; !known {
+			at, known = r.places[s.Time]
+			if !known {
 				if !r.budget.Take(bytesPerTime) {
 					return
 				}
@@ -53,7 +54,8 @@ func (r *Reduction) Add(samples []Sample) {
 func (r *Reduction) Samples() []Sample {
 	samples := make([]Sample, len(r.times))
 	for i, t := range r.times {
-		if samples[i] = (Sample{Time: t, Value: math.NaN()}); r.states[i].N > 0 || r.kind == CountNaN {
+		samples[i] = (Sample{Time: t, Value: math.NaN()})
+		if r.states[i].N > 0 || r.kind == CountNaN {
 			samples[i].Value = r.states[i].Value()
 		}
 	}

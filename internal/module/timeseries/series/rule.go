@@ -79,7 +79,8 @@ func (s Series) EachRule(yield func(r *Rule, key []byte) bool) {
 	rules, keys := s.Rules(), s.destinations.all(s.heap)
 	for i := range rules {
 		var key []byte
-		if key, keys = cutText(keys); !yield(&rules[i], key) {
+		key, keys = cutText(keys)
+		if !yield(&rules[i], key) {
 			return
 		}
 	}

@@ -156,7 +156,8 @@ func (s Series) FreeSome(n int) (done bool) {
 	for _, c := range s.chunks.all(s.heap)[keep:] {
 		s.heap.Free(c.ref(), offheap.Values)
 	}
-	if s.chunks.len = keep; keep > 0 {
+	s.chunks.len = keep
+	if keep > 0 {
 		return false
 	}
 	for _, r := range s.arrays() {
@@ -190,7 +191,8 @@ func (s Series) Defrag(m *offheap.Mover, from int) (next int) {
 	}
 	chunks := s.chunks.all(s.heap)
 	for i := from; i < len(chunks); i++ {
-		if chunks[i].setRef(m.Move(chunks[i].ref(), offheap.Values)); m.Spent() {
+		chunks[i].setRef(m.Move(chunks[i].ref(), offheap.Values))
+		if m.Spent() {
 			return i + 1
 		}
 	}
@@ -229,7 +231,8 @@ func (s Series) allocChunk(encoded []byte) offheap.Ref {
 }
 
 func (s Series) freeChunk(c Chunk) {
-	if s.chunkBytes -= s.heap.Size(c.ref()); s.frozen {
+	s.chunkBytes -= s.heap.Size(c.ref())
+	if s.frozen {
 		p := s.heap.Saving(s.heap.Ptr(s.Ref)).(*Snapshot)
 		if i, j := overlapping(p.chunks, c.First, c.First); i < j && p.chunks[i] == c {
 			p.retired = append(p.retired, c.ref())

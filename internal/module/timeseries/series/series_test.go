@@ -79,7 +79,8 @@ func expect(t *testing.T, v View, want []Sample) {
 	t.Helper()
 	q := Query{To: math.MaxInt64, Count: math.MaxInt, Reverse: true}
 	back := q.Run(nil, v, nil, 0)
-	if slices.Reverse(back); v.Len() != len(want) || !slices.Equal(back, want) || !slices.Equal(v.Append(nil, 0, math.MaxInt), want) {
+	slices.Reverse(back)
+	if v.Len() != len(want) || !slices.Equal(back, want) || !slices.Equal(v.Append(nil, 0, math.MaxInt), want) {
 		t.Fatalf("%d samples (%d counted) differ from the model's %d", len(back), v.Len(), len(want))
 	}
 }
@@ -104,7 +105,8 @@ func FuzzSeries(f *testing.F) {
 			copied := m.Copy(h)
 			for !m.FreeSome(2) {
 			}
-			if m.Series = copied; int64(m.Size()) != h.Used() {
+			m.Series = copied
+			if int64(m.Size()) != h.Used() {
 				t.Fatalf("size %d in a heap of %d", m.Size(), h.Used())
 			}
 		}

@@ -82,7 +82,8 @@ type View struct {
 // Scan visits the samples in [from, to] in runs, until visit returns false. A run is not empty.
 // visit may overwrite it but must not keep it.
 func (v *View) Scan(from, to int64, reverse bool, visit func(run []Sample) bool) {
-	if from = max(from, v.floor); from > to {
+	from = max(from, v.floor)
+	if from > to {
 		return
 	}
 	w := workspaces.Get().(*workspace)
@@ -96,7 +97,8 @@ func (v *View) Scan(from, to int64, reverse bool, visit func(run []Sample) bool)
 		if k < j {
 			run = w.decode(v.space, v.chunks[k], 0)
 		}
-		if run = run[before(run, from):upTo(run, to)]; k == j {
+		run = run[before(run, from):upTo(run, to)]
+		if k == j {
 			run = append(w.samples[:0], run...)
 		}
 		if reverse {

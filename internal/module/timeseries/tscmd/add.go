@@ -23,7 +23,8 @@ const (
 // add puts a into s, which is open in m, and replies unless it fails.
 func (f family) add(c *command.Ctx, m *keyspace.Mutable, s named, a *addition) error {
 	a.policy = cmp.Or(a.policy, s.Options().Policy, series.Block+series.Policy(f.config.Int(config.TSDuplicatePolicy)))
-	if a.near = s.Ignores(a.Sample); a.near && a.policy == series.KeepLast {
+	a.near = s.Ignores(a.Sample)
+	if a.near && a.policy == series.KeepLast {
 		last, _ := s.Last()
 		a.outcome = series.Unchanged
 		c.W.Int(last.Time)

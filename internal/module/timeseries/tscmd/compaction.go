@@ -66,7 +66,8 @@ func (k cascade) put(m *keyspace.Mutable, s named, x series.Sample, p series.Pol
 	if outcome > series.Amended {
 		return outcome
 	}
-	if m.Changed(1); len(s.Rules()) > 0 {
+	m.Changed(1)
+	if len(s.Rules()) > 0 {
 		k.depth++
 		k.feed(s, x, outcome == series.Amended)
 	}
@@ -181,7 +182,8 @@ func runDel(c *command.Ctx) error {
 	}
 	m.Open(c.Tx, s.key) // a destination may have expired
 	n := k.delete(&m, s, from, to)
-	if c.W.Int(int64(n)); n > 0 {
+	c.W.Int(int64(n))
+	if n > 0 {
 		c.Event(command.EventModule, "ts.del", s.key.B)
 	}
 	return nil

@@ -198,7 +198,8 @@ func runAlter(c *command.Ctx) error {
 	if err := cmp.Or(d.parse(c, c.Argv[2:]), err); err != nil {
 		return err
 	}
-	if d.Uncompressed = old.Uncompressed; d.Options != old.Options || !bytes.Equal(d.labels, old.labels) {
+	d.Uncompressed = old.Uncompressed
+	if d.Options != old.Options || !bytes.Equal(d.labels, old.labels) {
 		s.SetOptions(d.Options)
 		s.SetLabels(d.labels)
 		m.Retag()

@@ -34,7 +34,8 @@ type matcher struct {
 func parseMatcher(b []byte) (m matcher, ok bool) {
 	name, text, ok := bytes.Cut(b, []byte("="))
 	m.name, m.negated = bytes.CutSuffix(name, []byte("!"))
-	switch text = bytes.TrimLeft(text, "="); {
+	text = bytes.TrimLeft(text, "=")
+	switch {
 	case len(text) == 0:
 		m.anyValue, m.negated = true, !m.negated
 	case text[0] != '(':
@@ -72,7 +73,8 @@ func parseFilter(w words) (f filter, err error) {
 		if !ok {
 			return f, errMatcher
 		}
-		if f.matchers = append(f.matchers, m); !m.negated && !m.anyValue {
+		f.matchers = append(f.matchers, m)
+		if !m.negated && !m.anyValue {
 			var tags []uint64
 			for _, value := range m.values {
 				tags = append(tags, timeseries.Tag(m.name, value))
@@ -187,7 +189,8 @@ func runQueryIndex(c *command.Ctx) error {
 
 func parseQueryLabels(c *command.Ctx) (f filter, values bool, err error) {
 	rest := words(c.Argv[2:])
-	switch values = is(c.Arg(1), "values"); {
+	values = is(c.Arg(1), "values")
+	switch {
 	case !values && !is(c.Arg(1), "labels"):
 		return f, false, errSubtype
 	case values && len(rest) == 0:

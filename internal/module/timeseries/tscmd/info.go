@@ -41,7 +41,8 @@ func runInfo(c *command.Ctx) error {
 	field(w, "chunkCount").Int(int64(v.NumChunks()))
 	field(w, "chunkSize").Int(int64(o.ChunkSize))
 	field(w, "chunkType").SimpleString(encodingName(o))
-	if field(w, "duplicatePolicy"); o.Policy == 0 {
+	field(w, "duplicatePolicy")
+	if o.Policy == 0 {
 		w.Null()
 	} else {
 		w.SimpleString(o.Policy.String())

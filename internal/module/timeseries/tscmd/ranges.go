@@ -30,7 +30,8 @@ var tables = sync.Pool{New: func() any { return new(table) }}
 func (t *table) reset() { t.samples, t.columns = t.samples[:0], t.columns[:0] }
 
 func (t *table) release() {
-	if t.reset(); cap(t.samples) <= maxKeptSamples {
+	t.reset()
+	if cap(t.samples) <= maxKeptSamples {
 		tables.Put(t)
 	}
 }

@@ -83,7 +83,8 @@ func runRead(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	if r.found = r.found[:0]; exists {
+	r.found = r.found[:0]
+	if exists {
 		r.collect(c, timeseries.Of(o))
 	}
 	switch {

@@ -25,7 +25,8 @@ func appendShort(dst []byte, v float64) (_ []byte, ok bool) {
 	if v < 0 {
 		dst = append(dst, '-')
 	}
-	if dst = num.AppendUint(dst, n/1000); n%1000 != 0 {
+	dst = num.AppendUint(dst, n/1000)
+	if n%1000 != 0 {
 		dst = append(dst, '.')
 	}
 	for n %= 1000; n != 0; n = n % 100 * 10 {
@@ -136,7 +137,8 @@ func writeLabel(w *resp.Writer, name, value []byte) {
 	if !w.Proto3 {
 		w.Array(2)
 	}
-	if w.Bulk(name); value == nil {
+	w.Bulk(name)
+	if value == nil {
 		w.Null()
 	} else {
 		w.Bulk(value)

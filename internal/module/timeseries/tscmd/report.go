@@ -64,7 +64,8 @@ func (r *report) addToGroup(key, value []byte, samples []series.Sample) {
 // begin writes an entry up to its labels. That many lists follow in RESP3, and then the samples.
 func (r *report) begin(name []byte, labels series.Labels, lists int) {
 	r.entries++
-	if beginEntry(r.w, name, 2, lists); r.asked.allLabels {
+	beginEntry(r.w, name, 2, lists)
+	if r.asked.allLabels {
 		writeLabels(r.w, labels)
 		return
 	}

@@ -78,7 +78,8 @@ func (r *request) parseCount(w words, keys int) error {
 			i++
 		case is(w[i], "count"):
 			n, ok := num.ParseInt(w.at(i + 1))
-			switch r.Count = int(min(n, math.MaxInt)); {
+			r.Count = int(min(n, math.MaxInt))
+			switch {
 			case i+1 == len(w):
 				return errNoCount
 			case !ok:
@@ -104,7 +105,8 @@ func parseBuckets(w words, keys int) (kinds [][]series.Aggregator, b series.Buck
 	for i, list := range w[:keys] {
 		for name := range strings.SplitSeq(string(list), ",") {
 			kind := series.AggregatorNamed(name)
-			switch kinds[i] = append(kinds[i], kind); {
+			kinds[i] = append(kinds[i], kind)
+			switch {
 			case name == "" && len(list) > 0:
 				return nil, b, errEmptyKind
 			case kind == 0:
@@ -129,7 +131,8 @@ func (r *request) parseAggregation(c *command.Ctx, w words, keys int) (err error
 		return err
 	}
 	end, empty, stamp := at+keys+2, w.index("empty"), w.index("buckettimestamp")
-	switch r.Empty = empty >= 0; {
+	r.Empty = empty >= 0
+	switch {
 	case r.Empty && empty != end && empty != end+2:
 		return errEmptyPlace
 	case stamp < 0:
@@ -174,7 +177,8 @@ func (r *request) parseAlign(c *command.Ctx, w words) error {
 
 func (r *request) parseFilters(w words) error {
 	if rest, ok := w.after("filter_by_value"); ok {
-		if r.ByValue = true; len(rest) < 2 {
+		r.ByValue = true
+		if len(rest) < 2 {
 			return errValueFilter
 		}
 		if r.Min, ok = num.ParseFloat(rest[0]); !ok {
@@ -192,7 +196,8 @@ func (r *request) parseFilters(w words) error {
 		}
 		r.Times = append(r.Times, t)
 	}
-	if slices.Sort(r.Times); listed && r.Times == nil {
+	slices.Sort(r.Times)
+	if listed && r.Times == nil {
 		return errTimeFilter
 	}
 	return nil

@@ -77,7 +77,8 @@ func parseRule(c *command.Ctx) (r series.Rule, err error) {
 func checkChain(c *command.Ctx, from, to named) error {
 	room := maxChain - 1
 	for s, r := from.source(c); r != nil; s, r = s.source(c) {
-		if room--; room < 0 || s.Ref == to.Ref {
+		room--
+		if room < 0 || s.Ref == to.Ref {
 			return errSourceTaken
 		}
 	}

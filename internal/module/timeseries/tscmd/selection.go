@@ -40,7 +40,8 @@ type selection struct {
 func parseSelection(c *command.Ctx) (s *selection, err error) {
 	s = &selection{newestOnly: c.Spec.Name == "ts.mget"}
 	w := words(c.Argv[1:])
-	if s.latest = w.has("latest"); !s.newestOnly {
+	s.latest = w.has("latest")
+	if !s.newestOnly {
 		err = s.parse(c, w, 1)
 	}
 	expressions, filtered := w.after("filter")
@@ -59,7 +60,8 @@ func parseSelection(c *command.Ctx) (s *selection, err error) {
 		s.filter, err = parseFilter(expressions)
 		return s, err
 	}
-	if expressions = expressions.until("groupby", "excludeempty"); w.until("filter").has("groupby") {
+	expressions = expressions.until("groupby", "excludeempty")
+	if w.until("filter").has("groupby") {
 		return nil, errGroupPlace
 	} else if len(expressions) == 0 {
 		return nil, errEmptyFilter
@@ -130,7 +132,8 @@ func (s *selection) each(c *command.Ctx, visit func(key []byte, labels series.La
 		}
 		for _, m := range found {
 			one := m.series()
-			if t.reset(); s.newestOnly {
+			t.reset()
+			if s.newestOnly {
 				t.samples = newest(c, one, t.samples, s.latest)
 				t.endColumn(0, 0)
 			} else if err := r.run(c, t, one, 0); err != nil {

@@ -79,7 +79,8 @@ func numberLen(b []byte) (n int) {
 		return 0
 	}
 	if accept('e', 'E') {
-		if accept('+', '-'); digits() == 0 {
+		accept('+', '-')
+		if digits() == 0 {
 			return 0
 		}
 	}

@@ -57,7 +57,8 @@ func postfix(tokens []token) (program []token, ok bool) {
 			program = append(program, t)
 			continue
 		case t.op.name == ")":
-			if flush(1); len(waiting) == 0 {
+			flush(1)
+			if len(waiting) == 0 {
 				return nil, false
 			}
 			waiting = waiting[:len(waiting)-1]
@@ -80,7 +81,8 @@ func balanced(program []token) bool {
 		if t.op != nil {
 			depth -= t.op.operands
 		}
-		if depth++; depth < 1 {
+		depth++
+		if depth < 1 {
 			return false
 		}
 	}
@@ -111,7 +113,8 @@ func (s *scanner) span(set string) []byte {
 
 // peek skips white space and returns the next byte, or 0.
 func (s *scanner) peek() byte {
-	if s.span(" \t\n\v\f\r"); len(s.rest) == 0 {
+	s.span(" \t\n\v\f\r")
+	if len(s.rest) == 0 {
 		return 0
 	}
 	return s.rest[0]

@@ -76,7 +76,8 @@ type Set struct {
 func (s *Set) Create(h *offheap.Heap, o Options) {
 	root := dict.NewRoot(h, int(unsafe.Sizeof(header{})))
 	headerOf(root).options = o
-	if s.Open(h, root.Ref); o.InputDim > 0 {
+	s.Open(h, root.Ref)
+	if o.InputDim > 0 {
 		s.head.matrix = s.count(h.Alloc(o.MatrixBytes(), offheap.Values))
 		s.fillMatrix()
 	}
@@ -193,7 +194,8 @@ func (s *Set) Enrol(id hnsw.ID, name []byte) {
 func (s *Set) Put(scratch *hnsw.Scratch, name []byte, code vec.Code, ef int) (id hnsw.ID, changed bool) {
 	g := &s.Graph
 	var attributes []byte
-	if id = s.Find(name); id != 0 {
+	id = s.Find(name)
+	if id != 0 {
 		if bytes.Equal(g.Space.Bytes(code), g.Space.Bytes(g.Code(id))) {
 			return id, false
 		}
@@ -201,7 +203,8 @@ func (s *Set) Put(scratch *hnsw.Scratch, name []byte, code vec.Code, ef int) (id
 		s.Remove(scratch, id)
 	}
 	s.changing(0)
-	if id = g.Add(code); s.head.frozen {
+	id = g.Add(code)
+	if s.head.frozen {
 		s.watcher.Added(id)
 	}
 	s.Enrol(id, name)
@@ -247,7 +250,8 @@ func (s *Set) Names(rank, n int) iter.Seq[[]byte] {
 		var one [1]offheap.Ref
 		c.Seek(s.root.Heap, &s.head.order, rank)
 		for range n {
-			if c.Forward(s.root.Heap, one[:]); !yield(dict.At(s.root.Heap, one[0]).Key()) {
+			c.Forward(s.root.Heap, one[:])
+			if !yield(dict.At(s.root.Heap, one[0]).Key()) {
 				return
 			}
 		}

@@ -138,7 +138,8 @@ func runLinks(c *command.Ctx, w *work) error {
 			c.W.Array(len(links))
 		}
 		for _, to := range links {
-			if c.W.Bulk(w.set.Name(to)); scores {
+			c.W.Bulk(w.set.Name(to))
+			if scores {
 				c.W.Double(float64(1 - dissimilarity(float32(g.Space.Distance(g.Code(id), g.Code(to))))))
 			}
 		}

@@ -53,7 +53,8 @@ func (m modelled) apply(op, element int) {
 		m.model[name] = old
 	case 1:
 		text := fmt.Sprintf(`{"n":%d,"op":%d}`, element, op)
-		if m.Do("VSETATTR", "v", name, text); exists {
+		m.Do("VSETATTR", "v", name, text)
+		if exists {
 			m.model[name] = text
 		}
 	default:
@@ -168,7 +169,8 @@ func TestOnlyChangesHaveEffects(t *testing.T) {
 		{"VREM v b", ""},
 		{"VREM v a", "vrem:v del:v"},
 	} {
-		if r.Line(step[0]); strings.Join(r.Events(), " ") != step[1] || (len(r.Effects()) > 0) != (step[1] != "") {
+		r.Line(step[0])
+		if strings.Join(r.Events(), " ") != step[1] || (len(r.Effects()) > 0) != (step[1] != "") {
 			t.Errorf("%.40s: events %v, %d effects", step[0], r.Events(), len(r.Effects()))
 		}
 	}

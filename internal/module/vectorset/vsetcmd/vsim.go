@@ -39,12 +39,14 @@ func parseSim(a *command.Args, b *budget.Budget) simArgs {
 			p.effort = bounded(a, 1, math.MaxInt, "ERR invalid FILTER-EF")
 		case a.Option("epsilon"):
 			x, ok := num.ParseFloat(a.Next())
-			if p.epsilon = float32(x); !ok || x <= 0 {
+			p.epsilon = float32(x)
+			if !ok || x <= 0 {
 				a.Fail(command.ReplyError("ERR invalid EPSILON"))
 			}
 		case a.Option("filter"):
 			var near []byte
-			if p.filter, near = filter.Compile(a.Next(), b); p.filter == nil {
+			p.filter, near = filter.Compile(a.Next(), b)
+			if p.filter == nil {
 				a.Fail(errorf("ERR syntax error in FILTER expression near: %s", near))
 			}
 		default:

@@ -56,7 +56,8 @@ func (d *Debugger) printf(format string, args ...any) {
 	}
 	line := strings.NewReplacer("\r", " ", "\n", " ").Replace(fmt.Sprintf(format, args...))
 	d.output = append(d.output, line)
-	if d.outputBytes += len(line) + lineOverhead; d.outputBytes > maxOutput {
+	d.outputBytes += len(line) + lineOverhead
+	if d.outputBytes > maxOutput {
 		d.output = append(d.output, "<hint> Too much output. The rest is left out.")
 	}
 }
@@ -85,7 +86,8 @@ func (d *Debugger) Hook(t *lua.Thread, line int) error {
 		if err != nil {
 			return err
 		}
-		if d.execute(command); d.aborted {
+		d.execute(command)
+		if d.aborted {
 			return errAborted
 		}
 	}

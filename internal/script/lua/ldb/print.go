@@ -21,7 +21,8 @@ type printer struct {
 
 func (d *Debugger) printTrimmed(prefix string, fill func(*printer)) {
 	p := printer{[]byte(prefix), min(cmp.Or(d.maxLen, maxOutput), maxOutput)}
-	if fill(&p); !p.full() {
+	fill(&p)
+	if !p.full() {
 		d.printf("%s", p.text)
 		return
 	}
@@ -60,7 +61,8 @@ func (p *printer) value(v lua.Value, depth int) {
 }
 
 func (p *printer) table(tb *lua.Table, depth int) {
-	if p.add("{"); p.full() {
+	p.add("{")
+	if p.full() {
 		return
 	}
 	list := isList(tb)
@@ -79,7 +81,8 @@ func (p *printer) table(tb *lua.Table, depth int) {
 func isList(tb *lua.Table) bool {
 	n := 0.0
 	for k, _, _ := tb.Next(lua.Nil); !k.IsNil(); k, _, _ = tb.Next(k) {
-		if n++; !k.IsNumber() || k.Num() != n {
+		n++
+		if !k.IsNumber() || k.Num() != n {
 			return false
 		}
 	}

@@ -17,7 +17,8 @@ type buffer struct {
 // room makes sure of n more bytes. The larger block is counted before it is there, while
 // the present one still counts.
 func (o *buffer) room(n int) {
-	if n += len(o.b); n <= cap(o.b) {
+	n += len(o.b)
+	if n <= cap(o.b) {
 		return
 	}
 	n = max(n, cap(o.b)+cap(o.b)/4, 64)

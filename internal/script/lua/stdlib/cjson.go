@@ -144,7 +144,8 @@ func (e *jsonEncoder) any(v lua.Value, depth int) {
 	case lua.KindNil:
 		e.b = append(e.b, "null"...)
 	case lua.KindTable:
-		if depth++; depth > min(e.c.encodeDepth, maxEncodeDepth) {
+		depth++
+		if depth > min(e.c.encodeDepth, maxEncodeDepth) {
 			e.t.Errorf("Cannot serialise, excessive nesting (%d)", depth)
 		}
 		e.table(v, depth)

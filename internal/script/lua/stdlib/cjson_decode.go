@@ -224,7 +224,8 @@ func unescape(b *strings.Builder, s string) (int, string) {
 	n := 6
 	if utf16.IsSurrogate(r) {
 		low, ok := hex4(s[6:])
-		if r = utf16.DecodeRune(r, low); !ok || r == utf8.RuneError {
+		r = utf16.DecodeRune(r, low)
+		if !ok || r == utf8.RuneError {
 			return 0, "invalid unicode escape code"
 		}
 		n = 12
@@ -267,7 +268,8 @@ func (d *jsonDecoder) value() lua.Value {
 
 // open enters an object or array, and reports whether it has a first item.
 func (d *jsonDecoder) open(end jsonToken) bool {
-	if d.depth++; d.depth > min(d.c.decodeDepth, maxDecodeDepth) {
+	d.depth++
+	if d.depth > min(d.c.decodeDepth, maxDecodeDepth) {
 		d.t.Errorf("Found too many nested data structures (%d) at character %d", d.depth, d.pos)
 	}
 	d.next()
@@ -276,7 +278,8 @@ func (d *jsonDecoder) open(end jsonToken) bool {
 
 // more moves on after an item, and reports whether another one follows.
 func (d *jsonDecoder) more(end jsonToken, expected string) bool {
-	if d.next(); d.tok == end {
+	d.next()
+	if d.tok == end {
 		return false
 	}
 	if d.tok != jsonComma {
@@ -293,7 +296,8 @@ func (d *jsonDecoder) object() lua.Value {
 			d.expected("object key string")
 		}
 		k := d.build.key(d.text)
-		if d.next(); d.tok != jsonColon {
+		d.next()
+		if d.tok != jsonColon {
 			d.expected("colon")
 		}
 		d.next()

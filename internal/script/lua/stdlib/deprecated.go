@@ -62,7 +62,8 @@ func newProxy(t *lua.Thread, args []lua.Value) []lua.Value {
 	case v.IsBool():
 		meta = t.NewTable(0, 0)
 	default:
-		if meta = t.State.Metatable(v); meta == nil || v.Kind() != lua.KindUserdata {
+		meta = t.State.Metatable(v)
+		if meta == nil || v.Kind() != lua.KindUserdata {
 			t.ArgError(1, "boolean or proxy expected")
 		}
 	}

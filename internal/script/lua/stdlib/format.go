@@ -19,7 +19,8 @@ func strFormat(t *lua.Thread, args []lua.Value) []lua.Value {
 			b.put(c)
 			continue
 		}
-		if i++; i < len(format) && format[i] == '%' {
+		i++
+		if i < len(format) && format[i] == '%' {
 			b.put('%')
 			continue
 		}

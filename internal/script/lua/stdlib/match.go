@@ -33,7 +33,8 @@ func newMatcher(t *lua.Thread, src, pat string) matcher {
 
 // match returns the end of the match of the pattern from p on at s, or -1.
 func (m *matcher) match(s, p int) int {
-	if m.depth++; m.depth > maxMatchDepth {
+	m.depth++
+	if m.depth > maxMatchDepth {
 		m.t.Errorf("pattern too complex")
 	}
 	defer func() { m.depth-- }()
@@ -108,7 +109,8 @@ func (m *matcher) escaped(s, p int) (at, next int, special bool) {
 	case c == 'b':
 		return m.balance(s, p+2), p + 4, true
 	case c == 'f':
-		if next = m.frontier(s, p+2); next < 0 {
+		next = m.frontier(s, p+2)
+		if next < 0 {
 			return -1, 0, true
 		}
 		return s, next, true
@@ -279,7 +281,8 @@ func (m *matcher) balance(s, p int) int {
 	for i := s + 1; i < len(m.src); i++ {
 		switch m.src[i] {
 		case closing:
-			if depth--; depth == 0 {
+			depth--
+			if depth == 0 {
 				m.t.State.Charge((i - s) >> 8)
 				return i + 1
 			}

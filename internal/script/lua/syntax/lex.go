@@ -104,7 +104,8 @@ func (e *Error) Error() string { return e.Text }
 
 func (l *lexer) fail(msg, near string) {
 	text := fmt.Sprintf("%s:%d: %s", l.name, l.line, msg)
-	if near, _, _ = strings.Cut(near, "\x00"); near != "" {
+	near, _, _ = strings.Cut(near, "\x00")
+	if near != "" {
 		text += " near '" + near + "'"
 	}
 	panic(&Error{text})
@@ -139,7 +140,8 @@ func (l *lexer) stringText() string {
 
 func (l *lexer) advance() {
 	l.lastLine = l.line
-	if l.tokens++; l.tok == tokString {
+	l.tokens++
+	if l.tok == tokString {
 		l.text += len(l.str)
 	}
 	if l.ahead {

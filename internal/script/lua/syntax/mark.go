@@ -20,7 +20,8 @@ func (ps *parser) mark(line int, loops bool) *Mark {
 	if !ps.marking || f.marked.Line == line && !loops {
 		return nil
 	}
-	if f.marked.Line = line; !slices.Equal(f.marked.Locals, f.active) {
+	f.marked.Line = line
+	if !slices.Equal(f.marked.Locals, f.active) {
 		f.marked.Locals = slices.Clone(f.active)
 	}
 	for _, l := range f.active {

@@ -14,7 +14,8 @@ func ParseNumber(s string) (float64, bool) {
 		return n, true
 	}
 	s, _, _ = strings.Cut(s, "\x00")
-	if s = strings.Trim(s, spaces); s == "" {
+	s = strings.Trim(s, spaces)
+	if s == "" {
 		return 0, false
 	}
 	c := s[len(s)-1]
@@ -98,7 +99,8 @@ func ShortDecimal(s string) (n float64, size int) {
 	if digits == 0 || digits > 15 {
 		return 0, 0
 	}
-	if n = float64(value); point >= 0 {
+	n = float64(value)
+	if point >= 0 {
 		n /= math.Pow10(digits - point)
 	}
 	return signed(n, negative), size

@@ -64,7 +64,8 @@ func parse(src string, more func() string, name string, marking bool) (chunk *Ch
 }
 
 func (ps *parser) enter() {
-	if ps.depth++; ps.depth > maxNesting {
+	ps.depth++
+	if ps.depth > maxNesting {
 		ps.lex.fail("chunk has too many syntax levels", "")
 	}
 	ps.fn.p.Depth = max(ps.fn.p.Depth, ps.depth+ps.links)
@@ -85,7 +86,8 @@ func (ps *parser) link(n int) {
 // addLinks counts n links. Those of a function count for what is around it, too: it is
 // compiled on top of that.
 func (ps *parser) addLinks(n int) {
-	if ps.links += n; ps.links > maxLinks {
+	ps.links += n
+	if ps.links > maxLinks {
 		ps.lex.fail("chunk has too many syntax levels", "")
 	}
 	ps.fn.most = max(ps.fn.most, ps.links)

@@ -179,7 +179,8 @@ func FuzzScan(f *testing.F) {
 			t.Fatalf("sound up to %d of %d", s.good, len(text))
 		}
 		again := newScanner(bytes.NewReader(text[:s.good]), "f", new(int64), until)
-		if again.run(); again.good != s.good || again.problem != "" || again.format {
+		again.run()
+		if again.good != s.good || again.problem != "" || again.format {
 			t.Fatalf("%d bytes are sound, of these %d: %s", s.good, again.good, again.problem)
 		}
 	})

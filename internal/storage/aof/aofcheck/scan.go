@@ -79,7 +79,8 @@ func (s *scanner) annotation() bool {
 	if time, ok := bytes.CutPrefix(text, []byte("#TS:")); ok && s.until != 0 {
 		time, _, _ = bytes.Cut(time, []byte("\r"))
 		at, bad := strconv.ParseInt(string(time), 10, 64)
-		if s.timeless = bad != nil; s.timeless {
+		s.timeless = bad != nil
+		if s.timeless {
 			return false
 		}
 		if at > s.until {
@@ -114,7 +115,8 @@ func (s *scanner) sum(line []byte) bool {
 		s.item, s.good, s.problem = s.off, s.block, "Checksum error: "+err.Error()
 		return false
 	}
-	if s.off += int64(len(line)); ends {
+	s.off += int64(len(line))
+	if ends {
 		s.block = s.off
 	}
 	return true
@@ -221,7 +223,8 @@ func (s *scanner) discard(n int64) (done int64) {
 		p, err := s.r.Peek(int(min(n-done, int64(s.r.Size()))))
 		s.add(p)
 		_, _ = s.r.Discard(len(p))
-		if done += int64(len(p)); err != nil {
+		done += int64(len(p))
+		if err != nil {
 			break
 		}
 	}

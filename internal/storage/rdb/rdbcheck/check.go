@@ -78,7 +78,8 @@ func Check(r io.Reader, w io.Writer, o Options) Result {
 	fmt.Fprintf(w, "[offset 0] Checking RDB file %s\n", o.Name)
 	in.StartChecksum()
 	err := c.run()
-	if c.Version = c.file.Version; err != nil {
+	c.Version = c.file.Version
+	if err != nil {
 		c.fail(c.finding(err))
 		return c.Result
 	}

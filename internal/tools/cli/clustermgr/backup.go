@@ -40,7 +40,8 @@ func saveAll(c *cluster, prefix string, problems int) error {
 		if err == nil {
 			err = s.SaveRDB(fmt.Sprintf("%svalkey-node-%s-%d-%s.rdb", prefix, url.PathEscape(n.host), n.port, n.ID), false)
 		}
-		if s.Close(); err != nil {
+		s.Close()
+		if err != nil {
 			return err
 		}
 	}

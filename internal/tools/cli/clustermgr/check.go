@@ -78,7 +78,8 @@ func (in *inspection) openSlots() []int {
 			}
 		}
 	}
-	if open = slices.Collect(setOf(open...).All()); len(open) > 0 {
+	open = slices.Collect(setOf(open...).All())
+	if len(open) > 0 {
 		in.say(bad, "[WARNING] The following slots are open: %s.", list(open))
 	}
 	return open

@@ -40,7 +40,8 @@ func (c console) say(t tone, format string, args ...any) {
 // ask fails at the end of the input.
 func (c console) ask(question string) (answer string, err error) {
 	c.write(plain, question)
-	if answer, _ = c.in.ReadString('\n'); answer == "" {
+	answer, _ = c.in.ReadString('\n')
+	if answer == "" {
 		return "", session.ErrReported
 	}
 	return strings.TrimSpace(answer), nil

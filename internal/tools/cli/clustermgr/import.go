@@ -67,7 +67,8 @@ func importFrom(c *cluster, source *node) error {
 			}
 			c.say(good, "OK")
 		}
-		if cursor = page.At(0).Text; cursor == "0" {
+		cursor = page.At(0).Text
+		if cursor == "0" {
 			return nil
 		}
 	}

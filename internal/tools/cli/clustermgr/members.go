@@ -84,7 +84,8 @@ func addNode(c *cluster, args []string) error {
 	if err != nil {
 		return err
 	}
-	if err = admit(c, n); n.conn == nil {
+	err = admit(c, n)
+	if n.conn == nil {
 		c.say(bad, "[ERR] Sorry, can't connect to node %s", n)
 	}
 	if err == nil && primary == nil {
@@ -149,7 +150,8 @@ func introduce(c *cluster, n *node) error {
 			return true, err
 		}
 		seen, known := c.nodes[0].viewOf(n)
-		if waited += pollInterval; !known || waited < 3*time.Second {
+		waited += pollInterval
+		if !known || waited < 3*time.Second {
 			return false, nil
 		}
 		return true, each(c.unaware(n), func(member *node) error {

@@ -75,7 +75,8 @@ func weigh(shares []share) (imbalance float64) {
 	for i, s := range shares {
 		has, due := s.node.Slots.Len(), int(perWeight*s.weight)
 		shares[i].surplus = has - due
-		if spare += has - due; has > 0 || due > 1 {
+		spare += has - due
+		if has > 0 || due > 1 {
 			imbalance = max(imbalance, math.Abs(100-100*float64(due)/float64(has)))
 		}
 	}
@@ -102,7 +103,8 @@ func planRebalance(shares []share) (plan []transfer) {
 		for len(spare) > 0 {
 			count := min(len(spare), -needy[0].surplus)
 			plan, spare = append(plan, transfer{giver.node, needy[0].node, setOf(spare[:count]...)}), spare[count:]
-			if needy[0].surplus += count; needy[0].surplus == 0 {
+			needy[0].surplus += count
+			if needy[0].surplus == 0 {
 				needy = needy[1:]
 			}
 		}

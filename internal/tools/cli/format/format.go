@@ -115,12 +115,14 @@ func appendTree(dst []byte, r client.Reply, leaf func(client.Reply) string, inde
 	inner := indent + digits + len(") ")
 	number := 0
 	for entry := range slices.Chunk(r.Elems, size) {
-		if number++; number > 1 {
+		number++
+		if number > 1 {
 			dst = newLine(dst, indent)
 		}
 		dst = appendTree(fmt.Appendf(dst, "%*d%c ", digits, number, bullet), entry[0], leaf, inner)
 		for _, value := range entry[1:] {
-			if dst = append(dst, " => "...); tall(value) {
+			dst = append(dst, " => "...)
+			if tall(value) {
 				dst = newLine(dst, inner)
 			}
 			dst = appendTree(dst, value, leaf, inner)

@@ -19,7 +19,8 @@ func sample(s *session.Session, period time.Duration, record func(time.Duration)
 		if _, err := insist(s, "PING"); err != nil {
 			return err
 		}
-		if record(now() - sent); now()-begun > period {
+		record(now() - sent)
+		if now()-begun > period {
 			return nil
 		}
 	}

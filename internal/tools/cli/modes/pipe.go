@@ -95,7 +95,8 @@ func (u *upload) wait(received <-chan error, timeout int64) error {
 		case err := <-received:
 			return err
 		case <-ticker.C:
-			if silence++; u.replies.Load() != before {
+			silence++
+			if u.replies.Load() != before {
 				silence = 0
 			}
 		}

@@ -44,7 +44,8 @@ func walk(s *session.Session, o Options, pauseEvery int, visit func(keys []strin
 		if err := visit(r.At(1).Texts()); err != nil {
 			return false, err
 		}
-		if scan[1] = r.At(0).Text; scan[1] == "0" {
+		scan[1] = r.At(0).Text
+		if scan[1] == "0" {
 			return true, nil
 		}
 		if calls%pauseEvery == 0 {
@@ -86,7 +87,8 @@ func (v *survey) run(o Options, goal string, visit func(keys []string) error) er
 }
 
 func (v *survey) countKey() {
-	if v.sampled++; v.sampled%1_000_000 == 0 {
+	v.sampled++
+	if v.sampled%1_000_000 == 0 {
 		v.s.Printf("%sSampled %d keys so far\n", v.progress, v.sampled)
 	}
 }

@@ -59,7 +59,8 @@ func (p Printer) Reply(command []string, r client.Reply) string {
 func (p Printer) Report(text string) string {
 	var b strings.Builder
 	for line := range strings.Lines(text) {
-		if line = Escape(strings.TrimRight(line, "\r\n"), ""); strings.HasPrefix(line, "# ") {
+		line = Escape(strings.TrimRight(line, "\r\n"), "")
+		if strings.HasPrefix(line, "# ") {
 			line = p.Paint(Bold, line)
 		}
 		b.WriteString(line + "\n")

@@ -116,7 +116,8 @@ func (s *Session) await(command []string) (client.Reply, error) {
 			return r, s.lost(err)
 		case listening && s.State.observe(r):
 			if Is(command, r.At(0).Text) {
-				if due--; due == 0 {
+				due--
+				if due == 0 {
 					return r, nil
 				}
 			}

@@ -45,7 +45,8 @@ func (s *Session) track(command []string, r client.Reply) error {
 	st := &s.State
 	switch name := strings.ToLower(command[0]); {
 	case st.InMulti && (name == "exec" || name == "discard" && r.Err == nil):
-		if st.InMulti, st.watching = false, false; r.Kind != resp.Array {
+		st.InMulti, st.watching = false, false
+		if r.Kind != resp.Array {
 			s.selected(st.dbBeforeMulti)
 		}
 	case r.Err != nil:

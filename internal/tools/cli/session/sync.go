@@ -119,7 +119,8 @@ func (s *Session) awaitTransfer() (transfer, error) {
 		switch {
 		case line == "": // the primary is still preparing the file
 		case line[0] == '+':
-			if s.Logf("PSYNC replied %s", line); strings.HasPrefix(line, "+CONTINUE") {
+			s.Logf("PSYNC replied %s", line)
+			if strings.HasPrefix(line, "+CONTINUE") {
 				return transfer{partial: true}, nil
 			}
 		case marked && len(mark) >= markSize:

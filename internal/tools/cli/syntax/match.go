@@ -37,7 +37,8 @@ func (d Docs) Match(words []string) Match {
 	m := Match{names: d}
 	for _, word := range words {
 		role := m.take(word)
-		if m.Roles = append(m.Roles, role); role == Mistake {
+		m.Roles = append(m.Roles, role)
+		if role == Mistake {
 			m.Problem = m.complaint()
 			m.names, m.readings = nil, nil
 			break

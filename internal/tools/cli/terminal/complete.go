@@ -57,7 +57,8 @@ func (e *editor) complete(line []rune, cursor int) readline.Completions {
 	width, height := screenSize()
 	menu := fitMenu(found, width, max(2, height/2))
 	completions := readline.CompleteRaw(menu)
-	switch completions.PREFIX = typed; {
+	completions.PREFIX = typed
+	switch {
 	case !complete:
 		e.note = "there may be more: only a part was scanned"
 	case len(menu) < len(found):

@@ -69,7 +69,8 @@ func (sc *scout) refresh() {
 		hello, _ := c.Do("HELLO") // unlike ROLE and INFO, every user may run it
 		sc.role = strings.Replace(pretty.Escape(hello.Field("role").Text, ""), "master", "primary", 1)
 		mode := hello.Field("mode").Text
-		if sc.cluster = mode == "cluster"; mode == "sentinel" {
+		sc.cluster = mode == "cluster"
+		if mode == "sentinel" {
 			sc.role = mode
 		}
 		// The docs are large, and a cluster's nodes have the same.

@@ -58,7 +58,8 @@ func (t *Terminal) prompt() string {
 	s, p := t.session, printer()
 	prompt := pretty.Escape(shell.Prompt(s), "")
 	if s.Conn != nil && !s.State.Debugging {
-		if t.scout.refresh(); t.scout.role != "" {
+		t.scout.refresh()
+		if t.scout.role != "" {
 			prompt += " " + p.Paint(pretty.Cyan, t.scout.role)
 		}
 	}
@@ -85,7 +86,8 @@ func (t *Terminal) Read() (line string, err error) {
 	}
 	line, t.queued = t.queued[0], t.queued[1:]
 	if at := syntax.Parse(line).Pipe; at > 0 && !t.session.State.Debugging {
-		if line, t.program = line[:at], strings.TrimSpace(line[at+1:]); t.program == "" {
+		line, t.program = line[:at], strings.TrimSpace(line[at+1:])
+		if t.program == "" {
 			t.session.Logf(`A program must follow the |. To send the character itself, write "|".`)
 			return "", nil
 		}

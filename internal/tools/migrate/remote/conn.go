@@ -200,7 +200,8 @@ func (c idleConn) Write(p []byte) (total int, err error) {
 	for part := range slices.Chunk(p, 256<<10) {
 		c.extend()
 		n, err := c.Conn.Write(part)
-		if total += n; err != nil {
+		total += n
+		if err != nil {
 			return total, err
 		}
 	}

@@ -39,7 +39,8 @@ func sparseRegisters(ops string) []byte {
 		case op&0x80 != 0: // 1vvvvvrr: a value
 			value, run = op>>2&0x1f+1, int(op&3)
 		case op&0x40 != 0: // 01rrrrrr rrrrrrrr: many zeros
-			if i++; i == len(ops) {
+			i++
+			if i == len(ops) {
 				return nil
 			}
 			run = run<<8 | int(ops[i])

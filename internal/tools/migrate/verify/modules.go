@@ -38,7 +38,8 @@ func (r *reader) vectors(names []remote.Reply) {
 			r.addDetail("norm", name.Text, strconv.FormatFloat(norm, 'x', -1, 32))
 		})
 		r.queue.ask(remote.Command{"VGETATTR", r.key, name.Text}, func(text remote.Reply) {
-			if r.add("attributes", name.Text, text.Text); i == pageElements-1 {
+			r.add("attributes", name.Text, text.Text)
+			if i == pageElements-1 {
 				r.vectors(names[pageElements:])
 			}
 		})

@@ -222,7 +222,8 @@ func (p Pair) Settle(ctx context.Context, r *Result, limit time.Duration) (err e
 	if err == nil {
 		paused, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
-		if err = p.DecideBusy(paused, r); paused.Err() != nil {
+		err = p.DecideBusy(paused, r)
+		if paused.Err() != nil {
 			err = context.Cause(ctx)
 		}
 	}
