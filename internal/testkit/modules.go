@@ -1,0 +1,26 @@
+package testkit
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+// HasModule reports whether the tree has the module in the named folder of internal/module. A module can be removed by
+// deleting its folder and its line in package builtin, and the other tests must still pass then.
+func HasModule(folder string) bool {
+	root, err := FindRoot()
+	if err != nil {
+		return true // let the test run, and fail for its own reason
+	}
+	_, err = os.Stat(filepath.Join(root, "internal", "module", folder))
+	return err == nil
+}
+
+// NeedModule skips a test that sends the commands of a module which has been removed from the tree.
+func NeedModule(t testing.TB, folder string) {
+	t.Helper()
+	if !HasModule(folder) {
+		t.Skipf("the tree has no internal/module/%s", folder)
+	}
+}
