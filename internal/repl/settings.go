@@ -1,6 +1,7 @@
 package repl
 
 import (
+	"net"
 	"strconv"
 	"strings"
 	"time"
@@ -63,3 +64,6 @@ type Addr struct {
 func (a Addr) String() string { return a.Host + ":" + strconv.Itoa(a.Port) }
 
 func (a Addr) equal(b Addr) bool { return a.Port == b.Port && strings.EqualFold(a.Host, b.Host) }
+
+// HostPort returns the address in the form that package net dials.
+func (a Addr) HostPort() string { return net.JoinHostPort(a.Host, strconv.Itoa(a.Port)) }

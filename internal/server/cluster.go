@@ -1,7 +1,6 @@
 package server
 
 import (
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"math"
@@ -32,15 +31,16 @@ func (s *Server) openCluster() (err error) {
 	if port > math.MaxUint16 {
 		return errBusPort
 	}
-	s.slots.Service = slots.New(slots.Options{Engine: s.engine, Persist: s.persist, Replication: s.repl})
-	s.slots.fanout = fanout.New(fanout.Options{Engine: s.engine, Replication: s.repl, Router: s.slots.Router,
+	s.slots.Service = slots.New(slots.Options{Engine: s.engine, Persist: s.persist, Replication: s.repl,
+		Dialer: creds.replicationDialer()})
+	s.slots.fanout = fanout.New(fanout.Options{Engine: s.engine, Dialer: creds.replicationDialer(), Router: s.slots.Router,
 		Definitions: s.persist.Search.Commands, Rules: searchcmd.Rules(s.persist.Search, nil),
 		Drop: func(w *exec.Worker, ix *search.Index, stage search.Expiry) bool {
 			return dropTemporary(s.core, w, ix, stage)
 		},
 		Reachable: func(id string) bool { return s.cluster.Reachable(id) }})
 	s.cluster, err = bus.Open(bus.Options{Engine: s.engine, Net: s.net, Replication: s.repl, Keys: s.slots, FS: s.opt.FS,
-		DialTLS: creds.dialing, AcceptTLS: creds.acceptingNodes, Exit: s.opt.Exit})
+		Dialer: creds.dialer(config.TLSCluster), AcceptTLS: creds.acceptingNodes, Exit: s.opt.Exit})
 	if err != nil {
 		return err
 	}
@@ -78,12 +78,8 @@ func (s *Server) Slots() *slots.Service { return s.slots.Service }
 
 // migrateOptions prepares the command MIGRATE. As in Valkey, it obeys tls-cluster even outside of a cluster.
 func (s *Server) migrateOptions() migratecmd.Options {
-	s.migrations.TLS = func() (*tls.Config, error) {
-		if !s.opt.Config.Bool(config.TLSCluster) {
-			return nil, nil
-		}
-		return s.listeners.credentials.dialing()
-	}
+	s.migrations.Dialer = s.listeners.credentials.dialer(config.TLSCluster)
+	s.migrations.Dialer.Source = nil // bind-source-addr does not apply
 	o := migratecmd.Options{Pool: &s.migrations, Wake: func() { s.engine.PollBlocked() }, Logf: s.opt.Logf}
 	if s.opt.Config.Bool(config.ClusterEnabled) {
 		o.HoldWrites = func(slot int) func() { return s.slots.Router.HoldWrites(slot) }

@@ -5,6 +5,7 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/command/catalog"
+	"sigrun/internal/config"
 	"sigrun/internal/sentinel"
 	"sigrun/internal/sentinel/daemon"
 	"sigrun/internal/sentinel/sentinelcmd"
@@ -35,7 +36,7 @@ func (s *Server) startSentinel(port int) error {
 	w := s.engine.NewBackground()
 	d, err := daemon.Start(daemon.Options{
 		Config: s.opt.Config, Clock: s.opt.Clock, Events: s.engine.Sessions.Hub.NewPublisher(-1), Logf: s.opt.Logf,
-		Port: port, TLS: s.listeners.credentials.dialing, Exit: s.opt.Exit,
+		Port: port, Dialer: s.listeners.credentials.dialer(config.TLSReplication), Exit: s.opt.Exit,
 		BeforeSave: func() {
 			w.Do(func() {
 				w.Tx.LockAll()

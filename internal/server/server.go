@@ -203,7 +203,7 @@ func (s *Server) build() (err error) {
 		Trouble: s.diskFailed, Took: s.engine.Stats.Delayed, Alive: alive, FreeMemory: s.host.Machine.Free, Commands: s.table, CPUs: cpus,
 	})
 	s.repl = link.New(link.Options{Engine: s.engine, Persist: s.persist, FS: s.opt.FS, CPUs: cpus, Port: s.replicationPort,
-		TLS: creds.dialing, Exit: s.opt.Exit})
+		Dialer: creds.replicationDialer(), Exit: s.opt.Exit})
 	s.keeper.reclaimer = defrag.Start(s.ks, s.opt.Config, &s.host.Cycle.Reclaim)
 	return nil
 }

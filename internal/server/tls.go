@@ -9,6 +9,7 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
+	"sigrun/internal/net/peer"
 	"sigrun/internal/net/tlsconfig"
 	"sigrun/internal/sys/logs"
 )
@@ -131,13 +132,28 @@ func (c *credentials) acceptingNodes() (*tls.Config, error) {
 	return set.Config(tlsconfig.AuthYes), nil
 }
 
-// dialing returns the configuration for a connection to another server.
-func (c *credentials) dialing() (*tls.Config, error) {
-	set := c.set.Load()
-	if set == nil {
-		return nil, errNoCertificate
+// dialer returns a dialer for links to other servers. It uses TLS while the setting secure is on.
+func (c *credentials) dialer(secure config.ID) peer.Dialer {
+	return peer.Dialer{
+		Source: func() string { return c.Config.String(config.BindSourceAddr) },
+		TLS: func() (*tls.Config, error) {
+			if !c.Config.Bool(secure) {
+				return nil, nil
+			}
+			set := c.set.Load()
+			if set == nil {
+				return nil, errNoCertificate
+			}
+			return set.Dialing(), nil
+		},
 	}
-	return set.Dialing(), nil
+}
+
+// replicationDialer returns a dialer that connects as a replica does.
+func (c *credentials) replicationDialer() peer.Dialer {
+	d := c.dialer(config.TLSReplication)
+	d.Multipath = func() bool { return c.Config.Bool(config.ReplMPTCP) }
+	return d
 }
 
 // handshakeFailed implements netio.Options.HandshakeFailed.

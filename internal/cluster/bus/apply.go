@@ -67,7 +67,7 @@ func (a *applier) awaitEngine() {
 }
 
 func (a *applier) run() {
-	for d := a.d; d.mustApply.wait(d.ctx); {
+	for d := a.d; d.mustApply.Wait(d.ctx); {
 		a.exclusively(func(w *exec.Worker) {
 			if !d.Engine.State.Any(state.Stopping) { // the last save must see no change
 				a.apply(w)

@@ -17,6 +17,7 @@ import (
 	"sigrun/internal/cluster/wire"
 	"sigrun/internal/config"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/net/peer"
 	"sigrun/internal/notify/pubsub"
 	"sigrun/internal/sys/logs"
 )
@@ -40,7 +41,7 @@ type conn struct {
 	close context.CancelFunc
 
 	queue  net.Buffers // guarded by driver.mu
-	ready  signal
+	ready  peer.Signal
 	unsent atomic.Int64 // bytes
 
 	trusted   bool              // the reader's copy of link.Trusted
@@ -59,8 +60,8 @@ type sockets struct {
 }
 
 // attach gives l its conn. REQUIRES: d.mu.
-func (s sockets) attach(l *cluster.Link, peer string) *conn {
-	c := &conn{link: l, peer: peer, ready: newSignal()}
+func (s sockets) attach(l *cluster.Link, addr string) *conn {
+	c := &conn{link: l, peer: addr, ready: peer.NewSignal()}
 	c.ctx, c.close = context.WithCancel(s.d.ctx)
 	l.Conn = c
 	return c
@@ -72,36 +73,13 @@ func (s sockets) dial(a cluster.Dial) {
 		return
 	}
 	s.d.running.Go(func() {
-		nc, err := s.connect(c, a.Host)
+		nc, err := s.d.Dialer.Open(c.ctx, c.peer)
 		if err == nil {
 			s.d.step(func(m *cluster.Machine) { m.Connected(c.link) })
 			err = s.serve(c, nc)
 		}
 		s.end(c, err)
 	})
-}
-
-func (s sockets) connect(c *conn, host string) (net.Conn, error) {
-	cfg := s.d.Engine.Config
-	var dialer net.Dialer
-	if source := net.ParseIP(cfg.String(config.BindSourceAddr)); source != nil {
-		dialer.LocalAddr = &net.TCPAddr{IP: source}
-	}
-	nc, err := dialer.DialContext(c.ctx, "tcp", c.peer)
-	if err != nil {
-		return nil, err
-	}
-	context.AfterFunc(c.ctx, func() { _ = nc.Close() })
-	if !cfg.Bool(config.TLSCluster) {
-		return nc, nil
-	}
-	settings, err := s.d.DialTLS()
-	if err != nil {
-		return nil, err
-	}
-	settings.ServerName = host
-	secure := tls.Client(nc, settings)
-	return secure, secure.Handshake()
 }
 
 // accept serves ln until it is closed.
@@ -221,7 +199,7 @@ func (s sockets) deliver(c *conn, p *wire.Packet, length int) {
 
 func (s sockets) write(c *conn, nc net.Conn) {
 	defer c.close()
-	for c.ready.wait(c.ctx) {
+	for c.ready.Wait(c.ctx) {
 		s.d.mu.Lock()
 		batch := c.queue
 		c.queue = nil

@@ -11,30 +11,10 @@ import (
 	"sigrun/internal/cluster/wire"
 	"sigrun/internal/config"
 	"sigrun/internal/net/netio"
+	"sigrun/internal/net/peer"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/vfs"
 )
-
-// signal wakes a goroutine. Signals that it has yet to see count as one.
-type signal chan struct{}
-
-func newSignal() signal { return make(signal, 1) }
-
-func (s signal) raise() {
-	select {
-	case s <- struct{}{}:
-	default:
-	}
-}
-
-// wait returns false if ctx has ended.
-func (s signal) wait(ctx context.Context) bool {
-	select {
-	case <-s:
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
-}
 
 // driver owns the machine, makes its steps, and keeps nodes.conf ahead of the packets.
 type driver struct {
@@ -44,8 +24,8 @@ type driver struct {
 	ctx       context.Context // ends with Close
 	cancel    context.CancelFunc
 	running   sync.WaitGroup // all goroutines
-	mustSave  signal
-	mustApply signal
+	mustSave  peer.Signal
+	mustApply peer.Signal
 
 	saveMu     sync.Mutex // guards what follows, and is held during a save
 	file       configFile
@@ -89,11 +69,11 @@ func (d *driver) step(event func(m *cluster.Machine)) {
 	revisions := m.Revisions()
 	d.perform(actions, revisions.Promised)
 	if revisions.Promised > d.saved && len(d.waiting) > 0 { // anything else can wait for the tick
-		d.mustSave.raise()
+		d.mustSave.Raise()
 	}
 	d.publishLease()
 	if toApply(m) != d.applied || m.WantsFastTick() {
-		d.mustApply.raise()
+		d.mustApply.Raise()
 	}
 }
 
@@ -153,7 +133,7 @@ func (d *driver) release() {
 			c.close()
 		default:
 			c.queue = append(c.queue, bytes)
-			c.ready.raise()
+			c.ready.Raise()
 		}
 	}
 }
@@ -211,7 +191,7 @@ func (d *driver) tolerate(content *nodesconf.File, err error) bool {
 }
 
 func (d *driver) keepSaving() {
-	for d.mustSave.wait(d.ctx) {
+	for d.mustSave.Wait(d.ctx) {
 		if d.save(false) != nil {
 			return
 		}

@@ -27,6 +27,7 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/net/netio"
+	"sigrun/internal/net/peer"
 	"sigrun/internal/notify/pubsub"
 	"sigrun/internal/repl"
 	"sigrun/internal/repl/link"
@@ -52,8 +53,9 @@ type Options struct {
 	Replication *link.Service
 	Keys        Keys
 	FS          vfs.FS
-	// DialTLS and AcceptTLS return the configuration of a connection under tls-cluster.
-	DialTLS, AcceptTLS func() (*tls.Config, error)
+	Dialer      peer.Dialer // connects to other nodes
+	// AcceptTLS returns the configuration of an incoming connection under tls-cluster.
+	AcceptTLS func() (*tls.Config, error)
 	// Exit ends the server if nodes.conf cannot be saved.
 	Exit func(code int)
 }
@@ -80,7 +82,7 @@ func Open(o Options) (*Service, error) {
 		file.unlock()
 		return nil, err
 	}
-	d := &driver{Options: o, file: file, mustSave: newSignal(), mustApply: newSignal()}
+	d := &driver{Options: o, file: file, mustSave: peer.NewSignal(), mustApply: peer.NewSignal()}
 	s := &Service{d: d, applier: &applier{d: d, worker: o.Engine.NewBackground()}, port: Port(cfg)}
 	s.sockets = sockets{d, s.applier.awaitEngine}
 	d.dial = s.sockets.dial
@@ -144,8 +146,8 @@ func (s *Service) keepTicking() {
 	for {
 		s.applier.awaitEngine()
 		s.d.step((*cluster.Machine).Tick)
-		s.d.mustApply.raise()
-		s.d.mustSave.raise()
+		s.d.mustApply.Raise()
+		s.d.mustSave.Raise()
 		select {
 		case <-s.d.ctx.Done():
 			return

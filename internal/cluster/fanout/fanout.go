@@ -29,15 +29,15 @@ import (
 	"sigrun/internal/exec/access"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/module/search"
-	"sigrun/internal/repl/link"
+	"sigrun/internal/net/peer"
 )
 
 // Options are what a Service needs.
 type Options struct {
-	Engine      *exec.Engine
-	Replication *link.Service
-	Router      *route.Router
-	Reachable   func(id string) bool
+	Engine    *exec.Engine
+	Dialer    peer.Dialer // connects to the other primaries
+	Router    *route.Router
+	Reachable func(id string) bool
 	// Definitions returns the commands, in RESP, that a new primary needs to answer queries.
 	// The caller holds a gate.
 	Definitions func() []byte
@@ -69,7 +69,7 @@ type Service struct {
 func New(o Options) *Service {
 	s := &Service{Options: o, worker: o.Engine.NewBackground(), password: o.Engine.Config.String(config.RequirePass)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	s.links = links{ctx: s.ctx, dial: o.Replication.Dial, config: o.Engine.Config, pools: map[destination]*pool{}}
+	s.links = links{ctx: s.ctx, dial: o.Dialer.Open, config: o.Engine.Config, pools: map[destination]*pool{}}
 	return s
 }
 

@@ -14,7 +14,6 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
 	"sigrun/internal/net/client"
-	"sigrun/internal/repl"
 )
 
 const (
@@ -27,7 +26,7 @@ const (
 
 // destination is a node, and the state that a connection to it needs.
 type destination struct {
-	addr  repl.Addr
+	addr  string // host:port
 	user  string
 	db    int
 	resp3 bool
@@ -36,7 +35,7 @@ type destination struct {
 // links keeps connections for reuse. Each carries one request at a time.
 type links struct {
 	ctx    context.Context
-	dial   func(context.Context, repl.Addr) (net.Conn, error) // the socket closes with its context
+	dial   func(context.Context, string) (net.Conn, error) // the socket closes with its context
 	config *config.Store
 
 	mu    sync.Mutex // guards the pools

@@ -7,7 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"slices"
+	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -17,7 +19,6 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/net/client"
 	"sigrun/internal/net/resp"
-	"sigrun/internal/repl"
 )
 
 // answer is what a node has said, or why it has not.
@@ -79,8 +80,9 @@ func (s *Service) nodes(wanted func(*topology.Node) bool) (all []*answer) {
 	return all
 }
 
-func (s *Service) addrOf(n *topology.Node) repl.Addr {
-	return repl.Addr{Host: n.IP, Port: n.NodePort(s.Engine.Config.Bool(config.TLSReplication))}
+func (s *Service) addrOf(n *topology.Node) string {
+	port := n.NodePort(s.Engine.Config.Bool(config.TLSReplication))
+	return net.JoinHostPort(n.IP, strconv.Itoa(port))
 }
 
 // send sends the command line to the other nodes, and does not wait.

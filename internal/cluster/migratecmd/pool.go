@@ -3,7 +3,6 @@ package migratecmd
 import (
 	"bufio"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/net/peer"
 	"sigrun/internal/net/resp"
 )
 
@@ -77,8 +77,8 @@ func (e TargetError) Error() string { return string(e) }
 
 // Pool holds idle connections. The zero Pool is ready to use.
 type Pool struct {
-	// TLS, unless nil, returns the settings for a new connection, or nil for plain TCP.
-	TLS func() (*tls.Config, error)
+	// Dialer opens new connections.
+	Dialer peer.Dialer
 
 	mu     sync.Mutex
 	idle   map[connection]*conn
@@ -156,17 +156,10 @@ func (p *Pool) take(ctx context.Context, to connection, timeout time.Duration) (
 	return &conn{Conn: nc, r: bufio.NewReaderSize(nc, maxReplyLine), db: noDB}, false, nil
 }
 
-func (p *Pool) dial(ctx context.Context, addr string, timeout time.Duration) (c net.Conn, err error) {
-	d := tls.Dialer{NetDialer: &net.Dialer{Timeout: timeout}}
-	if p.TLS != nil {
-		if d.Config, err = p.TLS(); err != nil {
-			return nil, err
-		}
-	}
-	if d.Config == nil {
-		return d.NetDialer.DialContext(ctx, "tcp", addr)
-	}
-	return d.DialContext(ctx, "tcp", addr)
+func (p *Pool) dial(ctx context.Context, addr string, timeout time.Duration) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return p.Dialer.Dial(ctx, addr)
 }
 
 // put keeps c for the next request.

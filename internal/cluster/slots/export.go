@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"net"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -16,7 +17,6 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
 	"sigrun/internal/persist"
-	"sigrun/internal/repl"
 	"sigrun/internal/storage/feed"
 	"sigrun/internal/sys/logs"
 )
@@ -52,7 +52,7 @@ func newExport(s *Service, j *migration.Job) *export {
 	target := s.view.Nodes[j.Target]
 	port := target.NodePort(s.Engine.Config.Bool(config.TLSReplication))
 	s.running.Go(func() {
-		conn, err := s.Replication.Dial(x.ctx, repl.Addr{Host: target.IP, Port: port})
+		conn, err := s.Dialer.Open(x.ctx, net.JoinHostPort(target.IP, strconv.Itoa(port)))
 		if err != nil {
 			s.event(func(m *migration.Machine) { m.Fail(j, "Unable to connect to target node: "+err.Error()) })
 			return

@@ -21,6 +21,7 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
+	"sigrun/internal/net/peer"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/persist"
 	"sigrun/internal/repl/link"
@@ -46,6 +47,7 @@ type Options struct {
 	Engine      *exec.Engine
 	Persist     *persist.Manager
 	Replication *link.Service
+	Dialer      peer.Dialer // connects to the target of a migration
 }
 
 // Service is the slots of one server.

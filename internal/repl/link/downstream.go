@@ -20,16 +20,16 @@ type downstream struct {
 	// streams lets notify run without a lock. It is replaced under driver.mu.
 	streams atomic.Pointer[[]*stream]
 
-	peers map[repl.PeerID]*peer
+	peers map[repl.PeerID]*replicaConn
 	taken *transfer // between TakeSnapshot and SendSnapshot
 }
 
 // peerOf returns the replication state of a session, and creates it if needed.
-func (ds *downstream) peerOf(s *session.Session) *peer {
+func (ds *downstream) peerOf(s *session.Session) *replicaConn {
 	if s.Link == nil {
-		s.Link = newPeer(ds.d, s, &ds.sent)
+		s.Link = newReplicaConn(ds.d, s, &ds.sent)
 	}
-	return s.Link.(*peer)
+	return s.Link.(*replicaConn)
 }
 
 // perform carries out an action if it is about peers. REQUIRES: driver.mu.
@@ -70,7 +70,7 @@ func (ds *downstream) perform(w *exec.Worker, a repl.Action) bool {
 // a replica usually costs it no time.
 const identifyTimeout = 3 * time.Second
 
-func (ds *downstream) identify(p *peer, a repl.Identify) {
+func (ds *downstream) identify(p *replicaConn, a repl.Identify) {
 	var commands [][]string
 	for _, name := range a.Commands {
 		commands = append(commands, []string{name})
@@ -100,7 +100,7 @@ func (ds *downstream) takeSnapshot(w *exec.Worker, format repl.Format) {
 	}
 }
 
-func (ds *downstream) retain(p *peer, a repl.Retain) {
+func (ds *downstream) retain(p *replicaConn, a repl.Retain) {
 	reader, err := ds.d.Engine.Feed.NewReader(uint64(a.From - ds.d.shift.Load()))
 	if err != nil { // another replica has just moved past that part
 		ds.d.node.Primary.Failed(p.id, err.Error())

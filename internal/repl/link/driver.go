@@ -13,6 +13,7 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
+	"sigrun/internal/net/peer"
 	"sigrun/internal/repl"
 	"sigrun/internal/repl/role"
 	"sigrun/internal/repl/spool"
@@ -32,7 +33,7 @@ type driver struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup // all goroutines
 	ready   chan struct{}  // closed by Start
-	wakeup  chan struct{}  // asks for a tick
+	wakeup  peer.Signal    // asks for a tick
 
 	workerMu sync.Mutex // guards worker
 	worker   *exec.Worker
@@ -49,7 +50,7 @@ type driver struct {
 func newDriver(o Options) *driver {
 	cfg := o.Engine.Config
 	d := &driver{
-		Options: o, role: role.New(o.Engine), worker: o.Engine.NewBackground(), ready: make(chan struct{}), wakeup: make(chan struct{}, 1),
+		Options: o, role: role.New(o.Engine), worker: o.Engine.NewBackground(), ready: make(chan struct{}), wakeup: peer.NewSignal(),
 		node: repl.New(func() string { return rng.Hex(repl.IDLength) }, rng.NewRandom()),
 		disk: spool.Disk{FS: o.FS, Dir: func() string { return cfg.String(config.Dir) },
 			Limit: func() int64 { return cfg.Int(config.ReplSpillLimit) }},
@@ -89,7 +90,7 @@ func (d *driver) note(event func(n *repl.Node)) {
 	defer d.mu.Unlock()
 	d.advance(nil, event)
 	if d.node.Conditions() != d.conditions {
-		d.wake()
+		d.wakeup.Raise()
 	}
 }
 
@@ -110,14 +111,7 @@ func (d *driver) advance(w *exec.Worker, event func(n *repl.Node)) {
 		}
 	}
 	if d.node.WantsFastTick() || d.asleep && !d.node.Idle() {
-		d.wake()
-	}
-}
-
-func (d *driver) wake() {
-	select {
-	case d.wakeup <- struct{}{}:
-	default:
+		d.wakeup.Raise()
 	}
 }
 

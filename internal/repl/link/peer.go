@@ -12,9 +12,9 @@ import (
 	"sigrun/internal/repl"
 )
 
-// peer is a connection from a replica. It implements session.Link. All output goes through
+// replicaConn is a connection from a replica. It implements session.Link. All output goes through
 // the connection's mailbox, which keeps its order.
-type peer struct {
+type replicaConn struct {
 	d       *driver
 	id      repl.PeerID
 	session *session.Session
@@ -32,8 +32,8 @@ type peer struct {
 	unsent    int
 }
 
-func newPeer(d *driver, s *session.Session, sent *atomic.Uint64) *peer {
-	p := &peer{d: d, id: repl.PeerID(s.ID), session: s, sent: sent, loaded: make(chan struct{})}
+func newReplicaConn(d *driver, s *session.Session, sent *atomic.Uint64) *replicaConn {
+	p := &replicaConn{d: d, id: repl.PeerID(s.ID), session: s, sent: sent, loaded: make(chan struct{})}
 	p.markLoaded = sync.OnceFunc(func() { close(p.loaded) })
 	p.ctx, p.cancel = context.WithCancel(d.ctx)
 	p.options.Addr.Host = "?"
@@ -45,7 +45,7 @@ func newPeer(d *driver, s *session.Session, sent *atomic.Uint64) *peer {
 
 // becomeReplica keeps replies and messages away from the connection. They would end up in
 // the middle of the snapshot or the stream.
-func (p *peer) becomeReplica(w *exec.Worker) {
+func (p *replicaConn) becomeReplica(w *exec.Worker) {
 	s := p.session
 	s.StopListening()
 	s.StopTracking()
@@ -57,7 +57,7 @@ func (p *peer) becomeReplica(w *exec.Worker) {
 }
 
 // write queues a copy of b. It runs on the session's loop.
-func (p *peer) write(b []byte) {
+func (p *replicaConn) write(b []byte) {
 	p.count(len(b))
 	p.session.Conn.Write(b)
 }
@@ -71,7 +71,7 @@ const (
 
 // offer is write for a caller who can keep what is not taken. Where it can, it sends at once
 // and without a copy. If the socket fills up, it queues a little more, so that Drained follows.
-func (p *peer) offer(b []byte) (taken int) {
+func (p *replicaConn) offer(b []byte) (taken int) {
 	c, room := p.session.Conn, queuedAtMost
 	for taken < len(b) {
 		n := c.Loop().Send(c, 0, 0, b[taken:], "")
@@ -86,13 +86,13 @@ func (p *peer) offer(b []byte) (taken int) {
 	return taken + queued
 }
 
-func (p *peer) count(sent int) {
+func (p *replicaConn) count(sent int) {
 	p.session.Usage.NetOut += uint64(sent)
 	p.sent.Add(uint64(sent))
 }
 
 // ifReady calls f now, or when the socket has taken all output. It runs on the session's loop.
-func (p *peer) ifReady(f func()) {
+func (p *replicaConn) ifReady(f func()) {
 	if p.session.Backlog.Present {
 		p.whenReady = f
 		return
@@ -101,11 +101,11 @@ func (p *peer) ifReady(f func()) {
 }
 
 // say sends a short text. Any goroutine may call it; it never blocks.
-func (p *peer) say(text string) { p.session.Conn.Post(func() { p.write([]byte(text)) }) }
+func (p *replicaConn) say(text string) { p.session.Conn.Post(func() { p.write([]byte(text)) }) }
 
 // send sends b. The result is closed when the caller may reuse b and send more. It is never
 // closed if the connection ends first.
-func (p *peer) send(b []byte) <-chan struct{} {
+func (p *replicaConn) send(b []byte) <-chan struct{} {
 	done := make(chan struct{})
 	p.session.Conn.Post(func() {
 		p.write(b)
@@ -115,7 +115,7 @@ func (p *peer) send(b []byte) <-chan struct{} {
 }
 
 // await waits for event, and returns false if the connection ends first.
-func (p *peer) await(event <-chan struct{}) bool {
+func (p *replicaConn) await(event <-chan struct{}) bool {
 	select {
 	case <-event:
 		return true
@@ -125,11 +125,13 @@ func (p *peer) await(event <-chan struct{}) bool {
 }
 
 // fail reports an error of a goroutine that serves p.
-func (p *peer) fail(err error) { p.d.note(func(n *repl.Node) { n.Primary.Failed(p.id, err.Error()) }) }
+func (p *replicaConn) fail(err error) {
+	p.d.note(func(n *repl.Node) { n.Primary.Failed(p.id, err.Error()) })
+}
 
 var errDropped = errors.New("dropped by replication")
 
-func (p *peer) drop(flush bool) {
+func (p *replicaConn) drop(flush bool) {
 	p.cancel()
 	p.session.Conn.Post(func() {
 		if flush {
@@ -140,16 +142,16 @@ func (p *peer) drop(flush bool) {
 	})
 }
 
-func (p *peer) Drained() {
+func (p *replicaConn) Drained() {
 	if f := p.whenReady; f != nil {
 		p.whenReady = nil
 		f()
 	}
 }
 
-func (p *peer) Closed() {
+func (p *replicaConn) Closed() {
 	p.cancel()
 	p.d.note(func(n *repl.Node) { n.Primary.Closed(p.id) })
 }
 
-func (p *peer) Unsent() int { return p.unsent }
+func (p *replicaConn) Unsent() int { return p.unsent }

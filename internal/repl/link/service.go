@@ -14,10 +14,7 @@
 package link
 
 import (
-	"context"
-	"crypto/tls"
 	"fmt"
-	"net"
 	"sync/atomic"
 	"time"
 
@@ -26,6 +23,7 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/effects"
 	"sigrun/internal/exec/session"
+	"sigrun/internal/net/peer"
 	"sigrun/internal/persist"
 	"sigrun/internal/repl"
 	"sigrun/internal/sys/vfs"
@@ -39,8 +37,8 @@ type Options struct {
 	CPUs    int
 	// Port returns the port on which this server accepts replicas.
 	Port func() int
-	// TLS returns the configuration for connections to a primary under tls-replication.
-	TLS func() (*tls.Config, error)
+	// Dialer connects to primaries and replicas.
+	Dialer peer.Dialer
 	// Exit ends the server, for propagation-error-behavior.
 	Exit func(code int)
 }
@@ -58,7 +56,7 @@ type Service struct {
 // New returns the replication of a server that serves no clients yet.
 func New(o Options) *Service {
 	d := newDriver(o)
-	s := &Service{d: d, down: &downstream{d: d, peers: map[repl.PeerID]*peer{}},
+	s := &Service{d: d, down: &downstream{d: d, peers: map[repl.PeerID]*replicaConn{}},
 		up: &upstream{d: d, applier: o.Engine.NewApplier(o.CPUs), links: map[repl.LinkID]*uplink{}}}
 	s.up.applier.Failed = o.Persist.Replication.ForgetPosition
 	d.perform = func(w *exec.Worker, a repl.Action) {
@@ -198,11 +196,6 @@ func (s *Service) Sync(w *exec.Worker, from *session.Session, req repl.Request) 
 
 // OptionsOf returns what a session has said with REPLCONF. It runs on the session's loop.
 func (s *Service) OptionsOf(from *session.Session) *repl.Options { return &s.down.peerOf(from).options }
-
-// Dial connects to a server as a replica does. The connection ends with ctx.
-func (s *Service) Dial(ctx context.Context, addr repl.Addr) (net.Conn, error) {
-	return s.d.dial(ctx, addr)
-}
 
 // Pinned is repl.Primary.Pinned.
 func (s *Service) Pinned(id repl.PeerID) (pinned bool) {

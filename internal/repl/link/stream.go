@@ -13,7 +13,7 @@ import (
 // reads slowly, that goroutine moves the feed to disk. Once the replica has acknowledged and
 // is close to the end of the feed, its event loop takes over and sends from memory (pump).
 type stream struct {
-	peer     *peer
+	peer     *replicaConn
 	start    chan struct{} // closed when sending may begin
 	offset   atomic.Uint64 // of reader
 	spilling atomic.Bool   // repl.Progress.Spilling
@@ -24,7 +24,7 @@ type stream struct {
 	reader *feed.Reader // nil after close
 }
 
-func newStream(p *peer, reader *feed.Reader) *stream {
+func newStream(p *replicaConn, reader *feed.Reader) *stream {
 	s := &stream{peer: p, reader: reader, start: make(chan struct{})}
 	s.offset.Store(reader.Offset())
 	s.pumpFunc = s.pump

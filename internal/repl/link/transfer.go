@@ -23,7 +23,7 @@ type transfer struct {
 	d      *driver
 	export *persist.Export
 	toDisk bool
-	peers  []*peer
+	peers  []*replicaConn
 	spool  *spool.Spool // unless toDisk
 }
 
@@ -33,12 +33,12 @@ func (t *transfer) run() {
 	} else {
 		t.sendLive()
 	}
-	t.d.wake() // other replicas may wait for their snapshot
+	t.d.wakeup.Raise() // other replicas may wait for their snapshot
 }
 
 // forEachPeer calls send for all peers at once, and returns when all are done. send returns
 // io.EOF if it has queued the whole snapshot, and nil if the connection ended first.
-func (t *transfer) forEachPeer(send func(i int, p *peer) error) {
+func (t *transfer) forEachPeer(send func(i int, p *replicaConn) error) {
 	var all sync.WaitGroup
 	for i, p := range t.peers {
 		all.Go(func() {
@@ -60,7 +60,7 @@ func (t *transfer) save() (vfs.File, int64, error) {
 	saved := make(chan struct{})
 	defer close(saved)
 	t.d.running.Go(func() {
-		wanted := slices.ContainsFunc(t.peers, func(p *peer) bool { return p.await(saved) })
+		wanted := slices.ContainsFunc(t.peers, func(p *replicaConn) bool { return p.await(saved) })
 		if !wanted && len(t.d.Engine.Config.SavePoints()) == 0 {
 			t.export.Cancel()
 		}
@@ -72,12 +72,12 @@ func (t *transfer) save() (vfs.File, int64, error) {
 func (t *transfer) sendFile() {
 	f, size, err := t.save()
 	if err != nil {
-		t.forEachPeer(func(int, *peer) error { return fmt.Errorf("BGSAVE failed: %w", err) })
+		t.forEachPeer(func(int, *replicaConn) error { return fmt.Errorf("BGSAVE failed: %w", err) })
 		return
 	}
 	defer f.Close()
 	var mu sync.Mutex // a vfs.File has one user at a time
-	t.forEachPeer(func(_ int, p *peer) error {
+	t.forEachPeer(func(_ int, p *replicaConn) error {
 		t.d.note(func(n *repl.Node) { n.Primary.SnapshotSaved(p.id) })
 		p.say("$" + strconv.FormatInt(size, 10) + "\r\n")
 		buf := make([]byte, spool.ChunkSize)
@@ -103,11 +103,11 @@ func (t *transfer) sendLive() {
 	t.spool, readers = spool.New(&t.d.disk, len(t.peers))
 	mark := rng.Hex(repl.MarkLength)
 	t.d.running.Go(func() {
-		t.forEachPeer(func(i int, p *peer) error { return sendSpool(p, readers[i], mark) })
+		t.forEachPeer(func(i int, p *replicaConn) error { return sendSpool(p, readers[i], mark) })
 		t.export.Cancel() // in case all replicas have left early
 	})
 	err := t.export.Stream(t)
-	up := slices.DeleteFunc(slices.Clone(t.peers), func(p *peer) bool { return p.ctx.Err() != nil })
+	up := slices.DeleteFunc(slices.Clone(t.peers), func(p *replicaConn) bool { return p.ctx.Err() != nil })
 	if err != nil {
 		if len(up) == 0 {
 			t.d.Engine.Logf(logs.Warning, "Background RDB transfer error: the last replica has disconnected")
@@ -119,7 +119,7 @@ func (t *transfer) sendLive() {
 	t.spool.End(err)
 }
 
-func sendSpool(p *peer, r *spool.Reader, mark string) error {
+func sendSpool(p *replicaConn, r *spool.Reader, mark string) error {
 	defer r.Close()
 	p.say("$EOF:" + mark + "\r\n")
 	buf := make([]byte, spool.ChunkSize)

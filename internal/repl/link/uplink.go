@@ -53,7 +53,8 @@ func (l *uplink) run(addr repl.Addr) {
 	case <-l.ctx.Done():
 	}
 	l.askRefusedPrimary(addr)
-	err := l.dial(addr)
+	var err error
+	l.conn, err = d.Dialer.Open(l.ctx, addr.HostPort())
 	if err == nil {
 		d.running.Go(l.writeOutbox)
 		d.event(func(n *repl.Node) { n.Replica.Connected(l.id) })
@@ -75,11 +76,6 @@ func (l *uplink) run(addr repl.Addr) {
 		l.u.buffered.Store(0)
 	}
 	d.event(func(n *repl.Node) { n.Replica.Lost(l.id, err.Error()) })
-}
-
-func (l *uplink) dial(addr repl.Addr) (err error) {
-	l.conn, err = l.u.d.dial(l.ctx, addr)
-	return err
 }
 
 var errHungUp = errors.New("the primary closed the connection")

@@ -9,7 +9,6 @@ package daemon
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -21,6 +20,7 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/config"
+	"sigrun/internal/net/peer"
 	"sigrun/internal/notify/pubsub"
 	"sigrun/internal/repl/wire"
 	"sigrun/internal/sentinel"
@@ -43,8 +43,8 @@ type Options struct {
 	Events *pubsub.Publisher // the Daemon owns it
 	Logf   func(level logs.Level, format string, args ...any)
 	Port   int // where other Sentinels reach this one
-	// TLS returns the configuration for links under tls-replication.
-	TLS func() (*tls.Config, error)
+	// Dialer connects to servers and to other Sentinels. The Daemon sets its time limits.
+	Dialer peer.Dialer
 	// BeforeSave prepares Config.Rewrite, which runs while clients are served.
 	BeforeSave func()
 	// Exit ends the process, for SENTINEL SIMULATE-FAILURE.

@@ -3,13 +3,12 @@ package daemon
 import (
 	"bufio"
 	"context"
-	"crypto/tls"
 	"io"
 	"net"
 	"time"
 
-	"sigrun/internal/config"
 	"sigrun/internal/net/client"
+	"sigrun/internal/net/peer"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/sentinel"
 	"sigrun/internal/sys/logs"
@@ -29,11 +28,11 @@ type link struct {
 	ctx    context.Context // ending it closes the connection
 	cancel context.CancelFunc
 	unsent []byte // guarded by Daemon.mu; sentinel.MaxPending bounds it
-	wakeup chan struct{}
+	wakeup peer.Signal
 }
 
 func (d *Daemon) open(to sentinel.Dial) *link {
-	l := &link{d: d, wakeup: make(chan struct{}, 1)}
+	l := &link{d: d, wakeup: peer.NewSignal()}
 	l.ctx, l.cancel = context.WithCancel(d.ctx)
 	d.running.Go(func() {
 		if err := l.run(to); l.ctx.Err() == nil {
@@ -74,49 +73,25 @@ func plain(r client.Reply) sentinel.Reply {
 }
 
 func (l *link) dial(to sentinel.Dial) (net.Conn, error) {
-	cfg, dialer := l.d.opt.Config, net.Dialer{Timeout: dialTimeout}
-	if source := net.ParseIP(cfg.String(config.BindSourceAddr)); source != nil {
-		dialer.LocalAddr = &net.TCPAddr{IP: source}
-	}
-	conn, err := dialer.DialContext(l.ctx, "tcp", to.Addr.String())
-	if err != nil {
-		return nil, err
-	}
+	dialer := l.d.opt.Dialer
+	dialer.ServerName = to.Name
+	dialer.ConnectTimeout = dialTimeout
+	dialer.HandshakeTimeout = handshakeTimeout
 	// An order that is stuck in a partition must not arrive long after the link was given up.
-	_ = conn.(*net.TCPConn).SetLinger(0)
-	context.AfterFunc(l.ctx, func() { _ = conn.Close() })
-	if !cfg.Bool(config.TLSReplication) {
-		return conn, nil
-	}
-	settings, err := l.d.opt.TLS()
-	if err != nil {
-		return nil, err
-	}
-	settings.ServerName = to.Name
-	secure := tls.Client(conn, settings)
-	ctx, cancel := context.WithTimeout(l.ctx, handshakeTimeout)
-	defer cancel()
-	return secure, secure.HandshakeContext(ctx)
+	dialer.ResetOnClose = true
+	return dialer.Open(l.ctx, to.Addr.String())
 }
 
 // send never blocks. REQUIRES: Daemon.mu.
 func (l *link) send(command []string) {
 	l.unsent = resp.AppendCommand(l.unsent, command...)
-	select {
-	case l.wakeup <- struct{}{}:
-	default:
-	}
+	l.wakeup.Raise()
 }
 
 // write sends the commands of each step together. It leaves errors to the reader.
 func (l *link) write(conn net.Conn) {
 	var out []byte
-	for {
-		select {
-		case <-l.ctx.Done():
-			return
-		case <-l.wakeup:
-		}
+	for l.wakeup.Wait(l.ctx) {
 		l.d.mu.Lock()
 		out, l.unsent = l.unsent, out[:0]
 		l.d.mu.Unlock()
