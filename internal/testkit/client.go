@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 )
@@ -172,9 +171,19 @@ func (c *Client) Hello(proto int) Reply {
 // Info returns a field of INFO from any section, or "" if there is no such field.
 func (c *Client) Info(field string) string {
 	c.t.Helper()
-	_, rest, _ := strings.Cut(c.MustDo("INFO", "everything").Text, "\n"+field+":")
-	value, _, _ := strings.Cut(rest, "\r\n")
-	return value
+	return c.ReadInfo("everything")[field]
+}
+
+// InfoInt returns an integer field of INFO from any section. The test fails if there is no such field.
+func (c *Client) InfoInt(field string) int {
+	c.t.Helper()
+	return c.ReadInfo("everything").Int(c.t, field)
+}
+
+// ReadInfo returns the fields of the given sections of INFO, as they were at one moment.
+func (c *Client) ReadInfo(sections ...string) Info {
+	c.t.Helper()
+	return ParseInfo(c.MustDo(append([]string{"INFO"}, sections...)...).Text)
 }
 
 // AppendCommand appends args to dst as one RESP command.

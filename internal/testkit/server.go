@@ -19,7 +19,7 @@ import (
 
 const (
 	loopback     = "127.0.0.1"
-	startTimeout = 30 * time.Second // a race build on a busy machine is slow
+	startTimeout = 2 * time.Minute  // a race build on a busy machine is slow, and so is a load of millions of keys
 	stopTimeout  = 15 * time.Second // Valkey waits up to 10 s for its replicas
 	tailLines    = 60
 )
@@ -35,6 +35,8 @@ type Server struct {
 	Port int
 	Dir  string // its working directory, removed with the test
 	Pid  int
+	// Startup is the time from the latest start of the process to its first PONG.
+	Startup time.Duration
 
 	t       testing.TB
 	name    string // for messages
@@ -42,6 +44,8 @@ type Server struct {
 	word    []string // what comes before the options: "server" for sigrun
 	own     []string // defaults of the rig for this kind of server
 	args    []string
+	env     []string
+	launch  func(*exec.Cmd) error // nil stands for Cmd.Start
 	logPath string
 	cmd     *exec.Cmd
 	exited  chan struct{} // closed when cmd has been waited for
@@ -104,15 +108,21 @@ func StartSigrunUnder(t testing.TB, wrapper []string, args ...string) *Server {
 	return start(t, &Server{name: "sigrun", binary: wrapper[0], word: word, own: allLoops}, args)
 }
 
-// StartAt starts the server that command names, with args as in StartPeer. It listens on host.
-func StartAt(t testing.TB, name, host string, command []string, args ...string) *Server {
-	t.Helper()
-	return start(t, &Server{name: name, Host: host, binary: command[0], word: command[1:]}, args)
-}
-
 func start(t testing.TB, s *Server, args []string) *Server {
 	t.Helper()
-	s.t, s.args, s.Dir = t, args, t.TempDir()
+	if err := s.tryStart(t, args); err != nil {
+		t.Fatalf("%s did not start: %v", s.name, err)
+	}
+	return s
+}
+
+// tryStart runs the server for the first time. It takes another port if a stranger has been quicker.
+func (s *Server) tryStart(t testing.TB, args []string) (err error) {
+	t.Helper()
+	s.t, s.args = t, args
+	if s.Dir == "" {
+		s.Dir = t.TempDir()
+	}
 	s.Host = cmp.Or(s.Host, loopback)
 	s.logPath = filepath.Join(s.Dir, "stdout.log")
 	t.Cleanup(func() {
@@ -125,14 +135,12 @@ func start(t testing.TB, s *Server, args []string) *Server {
 	for range 5 {
 		s.Port = FreePort(t)
 		s.Addr = net.JoinHostPort(s.Host, strconv.Itoa(s.Port))
-		if err := s.run(); err == nil {
-			return s
-		} else if !strings.Contains(s.LogTail(), "Failed listening on port") {
-			t.Fatalf("%s did not start: %v", s.name, err)
+		err = s.run()
+		if err == nil || !strings.Contains(s.LogTail(), "Failed listening on port "+strconv.Itoa(s.Port)) {
+			break
 		}
 	}
-	t.Fatalf("%s found no port to listen on", s.name)
-	return nil
+	return err
 }
 
 // Restart runs the server again on the same port and folder, with args in place
@@ -168,12 +176,18 @@ func (s *Server) run() error {
 	started := len(s.Log())
 	cmd := exec.Command(s.binary, s.argv()...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = s.Dir, log, log
+	cmd.Env = append(os.Environ(), s.env...)
 	DieWithUs(cmd)
+	launch := s.launch
+	if launch == nil {
+		launch = (*exec.Cmd).Start
+	}
+	began := time.Now()
 	launched, exited := make(chan error), make(chan struct{})
 	go func() {
 		runtime.LockOSThread() // so that nobody else ends it; see DieWithUs
 		defer runtime.UnlockOSThread()
-		launched <- cmd.Start()
+		launched <- launch(cmd)
 		_ = cmd.Wait() // its exit code is read from cmd.ProcessState
 		close(exited)
 	}()
@@ -188,6 +202,7 @@ func (s *Server) run() error {
 	if s.Exited() {
 		return fmt.Errorf("exited with %v", cmd.ProcessState)
 	}
+	s.Startup = time.Since(began)
 	return nil
 }
 

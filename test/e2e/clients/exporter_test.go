@@ -6,9 +6,7 @@ import (
 	"context"
 	"io"
 	"net/http"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -16,6 +14,7 @@ import (
 	"testing"
 
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
 // exporter is redis_exporter, whose metrics people's dashboards are made for.
@@ -56,14 +55,9 @@ func compareSentinelExports(t *testing.T) {
 		sentinel known-sentinel main 127.0.0.1 3 other
 		sentinel monitor lonely 127.0.0.1 4 2
 		sentinel down-after-milliseconds lonely 3600000`
-	start := func(command []string, args ...string) *testkit.Server {
-		file := filepath.Join(t.TempDir(), "sentinel.conf")
-		testkit.NoError(t, os.WriteFile(file, []byte(config), 0o600))
-		return testkit.StartAt(t, "Sentinel", "", command, append([]string{file, "--sentinel"}, args...)...)
-	}
 	port := strconv.Itoa(testkit.FreePort(t))
-	ofPeer := export(t, start([]string{testkit.PeerBinary(t)}))
-	ofOurs := export(t, start([]string{testkit.SigrunBinary(t), "server"}, "--metrics-port", port))
+	ofPeer := export(t, harness.StartSentinel(t, harness.Valkey, config).Process)
+	ofOurs := export(t, harness.StartSentinel(t, harness.Sigrun.With("metrics-port "+port), config).Process)
 	own := scrape(t, "http://127.0.0.1:"+port+"/metrics")
 	lacks(t, "redis_exporter beside our Sentinel", shapes(ofOurs), shapes(ofPeer))
 	lacks(t, "/metrics", own, ofOurs)

@@ -60,7 +60,7 @@ func (m machine) start(t testing.TB, kind Make, config string, args ...string) *
 	if kind == Sigrun {
 		args = append(args, "--io-threads-always-active", "yes")
 	}
-	p.Server = testkit.StartAt(t, string(kind), m.host, slices.Concat(m.enter, kind.command(t)), append([]string{p.file}, args...)...)
+	p.Server = testkit.Program{Name: string(kind), Host: m.host, Command: slices.Concat(m.enter, kind.command(t))}.Start(t, append([]string{p.file}, args...)...)
 	return p
 }
 

@@ -1,0 +1,42 @@
+package testkit
+
+import (
+	"os/exec"
+	"testing"
+)
+
+// Program says how to run a server that StartSigrun and StartPeer do not cover. Only Name and Command are required.
+type Program struct {
+	Name    string   // for messages
+	Command []string // the binary, and the words that come before the config file and the options
+	Host    string   // where it listens; the default is loopback
+	Dir     string   // its working directory; the default is a new one
+	Env     []string // added to the environment
+	// Launch takes the place of Cmd.Start, for example to pin the process to some cores.
+	Launch func(*exec.Cmd) error
+}
+
+// Start starts the server, with args as in StartPeer.
+func (p Program) Start(t testing.TB, args ...string) *Server {
+	t.Helper()
+	return start(t, p.server(), args)
+}
+
+// TryStart is Start for a server that may refuse to start. It returns the Server even then, for its log and its state.
+func (p Program) TryStart(t testing.TB, args ...string) (*Server, error) {
+	t.Helper()
+	s := p.server()
+	return s, s.tryStart(t, args)
+}
+
+func (p Program) server() *Server {
+	return &Server{
+		name:   p.Name,
+		binary: p.Command[0],
+		word:   p.Command[1:],
+		Host:   p.Host,
+		Dir:    p.Dir,
+		env:    p.Env,
+		launch: p.Launch,
+	}
+}

@@ -1,0 +1,129 @@
+package harness
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"sigrun/internal/testkit"
+)
+
+// Host is where servers and proxies listen, unless a Kind says otherwise.
+const Host = "127.0.0.1"
+
+// Kind says how to start a server. Settings are lines as in a config file, such as "appendonly yes". Later ones win:
+// first come the defaults of the harness, then those of the Kind, then those of the call that starts the server.
+type Kind struct {
+	Name string
+	// Command returns the binary, and the words that come before the config file and the options.
+	Command  func(t testing.TB) []string
+	Settings []string
+	// Untuned leaves out the defaults that suit tests. A benchmark wants the server's own.
+	Untuned bool
+
+	// The other fields are optional.
+	Host     string                // where it listens
+	Env      []string              // added to its environment
+	Launch   func(*exec.Cmd) error // takes the place of Cmd.Start
+	Patience time.Duration         // how long to wait for a reply or a condition; the default is a minute
+}
+
+// The kinds of server. All but Sigrun skip the test unless SIGRUN_TESTS=all.
+var (
+	Sigrun  = Kind{Name: "Sigrun", Command: sigrunCommand}
+	Valkey  = Kind{Name: "Valkey", Command: valkeyCommand}
+	Redis70 = redis("7.0")
+	Redis82 = redis("8.2")
+	Redis88 = redis("8.8")
+)
+
+func sigrunCommand(t testing.TB) []string { return []string{testkit.SigrunBinary(t), "server"} }
+func valkeyCommand(t testing.TB) []string { return []string{testkit.PeerBinary(t)} }
+
+func redis(series string) Kind {
+	command := func(t testing.TB) []string { return []string{testkit.RedisBinary(t, series)} }
+	return Kind{Name: "Redis" + series, Command: command}
+}
+
+// Peer is Valkey if SIGRUN_TESTS=all, and otherwise Sigrun. It suits a member whose kind adds to a test, but is not
+// its point.
+func Peer() Kind {
+	if testkit.All() {
+		return Valkey
+	}
+	return Sigrun
+}
+
+// IsSigrun reports whether k derives from [Sigrun].
+func (k Kind) IsSigrun() bool { return k.Name == Sigrun.Name }
+
+// String returns the name.
+func (k Kind) String() string { return k.Name }
+
+// With returns k with more settings.
+func (k Kind) With(settings ...string) Kind {
+	k.Settings = slices.Concat(k.Settings, settings)
+	return k
+}
+
+// withDefaults returns k with settings that its own override. An untuned kind does not take them.
+func (k Kind) withDefaults(settings ...string) Kind {
+	if !k.Untuned {
+		k.Settings = slices.Concat(settings, k.Settings)
+	}
+	return k
+}
+
+// Start starts a server on a free port and in a new folder. It has no save points, and allows DEBUG.
+func (k Kind) Start(t testing.TB, settings ...string) *Node {
+	t.Helper()
+	return k.start(t, "", settings)
+}
+
+// StartWithFile is Start with a config file that holds text. Settings override the file.
+func (k Kind) StartWithFile(t testing.TB, text string, settings ...string) *Node {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "test.conf")
+	testkit.NoError(t, os.WriteFile(path, []byte(text+"\n"), 0o600))
+	return k.start(t, path, settings)
+}
+
+func (k Kind) start(t testing.TB, configFile string, settings []string) *Node {
+	t.Helper()
+	if k.IsSigrun() {
+		// A test's light load would never wake a second event loop.
+		k = k.withDefaults("io-threads-always-active yes")
+	}
+	args := Options(t, slices.Concat(k.Settings, settings)...)
+	if configFile != "" {
+		args = slices.Insert(args, 0, configFile)
+	}
+
+	program := testkit.Program{Name: k.Name, Command: k.Command(t), Host: k.Host, Env: k.Env, Launch: k.Launch}
+	process := program.Start(t, args...)
+	t.Cleanup(func() { // a killed server has no exit code that would tell
+		if _, report, found := strings.Cut(process.Log(), "WARNING: DATA RACE"); found {
+			t.Errorf("a data race in the server on port %d:%.8000s", process.Port, report)
+		}
+	})
+
+	n := Attach(t, process.Addr)
+	n.Kind, n.Process, n.ConfigFile, n.args = k, process, configFile, args
+	return n
+}
+
+// Options turns lines of a config file into options of the command line.
+func Options(t testing.TB, settings ...string) []string {
+	t.Helper()
+	var args []string
+	for _, line := range settings {
+		words, err := testkit.SplitArgs("--" + line)
+		testkit.NoError(t, err)
+		args = append(args, words...)
+	}
+	return args
+}

@@ -1,0 +1,49 @@
+package harness
+
+import (
+	"flag"
+	"strconv"
+	"testing"
+	"time"
+)
+
+const (
+	// defaultPatience is long enough for a slow machine with much else to do. Only a failing test waits so long.
+	defaultPatience = time.Minute
+
+	shortestPause = time.Millisecond
+	longestPause  = 25 * time.Millisecond
+)
+
+// Await waits until cond holds, and ends the test if that takes more than a minute. The text says what the test is
+// waiting for. Unlike testkit.Eventually, it asks less often the longer it waits, because each question to a server
+// costs CPU time.
+func Await(t testing.TB, what string, cond func() bool) {
+	t.Helper()
+	await(t, defaultPatience, what, cond)
+}
+
+func await(t testing.TB, patience time.Duration, what string, cond func() bool) {
+	t.Helper()
+	began := time.Now()
+	for !cond() {
+		waited := time.Since(began)
+		if waited > patience {
+			t.Fatalf("not within %v: %s", patience, what)
+		}
+		time.Sleep(min(max(waited/8, shortestPause), longestPause))
+	}
+}
+
+// SetParallelism lets at least n parallel tests run at once, unless -parallel says otherwise. Go's default is one per
+// core, which is too few for tests that mostly wait for a server's timers. Call it in TestMain.
+func SetParallelism(n int) {
+	flag.Parse()
+	given := false
+	flag.Visit(func(f *flag.Flag) { given = given || f.Name == "test.parallel" })
+
+	parallel := flag.Lookup("test.parallel").Value.(flag.Getter)
+	if !given && parallel.Get().(int) < n {
+		_ = parallel.Set(strconv.Itoa(n)) // it takes any number
+	}
+}
