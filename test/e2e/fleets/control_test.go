@@ -10,12 +10,7 @@ import (
 // Each fault test must catch a server that has the bug it looks for. One build has both
 // bugs, because neither affects the other's test.
 func TestControls(t *testing.T) {
-	const acked = "func (p *Primary) Acked(offset int64) (applied, durable int) {\n"
-	const announced = `r.c.noticef("Full resync from primary: %s:%d", id, offset)`
-	variants.Use(t,
-		variants.Edit{File: "internal/repl/primary.go", Old: acked, New: acked + "offset = 0\n"},
-		variants.Edit{File: "internal/repl/handshake.go", Old: announced, New: "r.c.adoptHistory(id, offset, 0)"},
-	)
+	variants.Use(t, variants.ReplicationBugs...)
 	t.Run("WAIT ignores the offset", func(t *testing.T) {
 		if killAfterWait(t, sigrun, sigrun) == nil {
 			t.Error("no lost write was noticed")

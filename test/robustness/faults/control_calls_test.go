@@ -3,6 +3,8 @@ package faults
 import (
 	"syscall"
 	"testing"
+
+	"sigrun/test/robustness/variants"
 )
 
 // TestControlCalls: a server that does not listen to errors, or whose clients wait
@@ -36,7 +38,7 @@ func TestControlCalls(t *testing.T) {
 
 // failingWrite has the fifth write of a server fail that ends right after it.
 func failingWrite(t *testing.T) error {
-	inject(t, fault{kind: "write", place: "internal/storage/aof.(*segment).append", nth: 5, errno: syscall.EIO})
+	inject(t, fault{kind: "write", place: variants.AppendToAOF, nth: 5, errno: syscall.EIO})
 	defer noInjection()
 	l := &life{t: t, dir: quickDir(t, 64<<20), args: append(mode("always"), "--save", ""), logged: true}
 	if err := steps(func() error { return l.start() }, func() error { return l.set(5) }); err != nil {

@@ -37,10 +37,10 @@
 // instead.
 //
 // P6, P7 and the slow syncs use a build that injects file system faults by call site
-// (testdata/inject.go).
+// (variants.FileFaults).
 //
 // A rig that has never caught a fault proves nothing. Each test therefore has a
-// control: a server without the defence (lacks_test.go), which must fail.
+// control: a server without the defence (variants.Defences), which must fail.
 //
 // -kills sets the number of kills per mode, and -seed repeats a run. SIGRUN_FAULTS=all
 // runs the whole matrix instead of a sample.

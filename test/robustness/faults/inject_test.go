@@ -1,7 +1,6 @@
 package faults
 
 import (
-	_ "embed"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,22 +10,7 @@ import (
 	"time"
 
 	"sigrun/internal/testkit"
-	"sigrun/test/robustness/variants"
 )
-
-//go:embed testdata/inject.go
-var injectSource string
-
-// injecting lets a test have calls to the file system fail, or wait, by the place
-// that they come from.
-var injecting = []variants.Edit{
-	{File: "internal/sys/vfs/injected.go", New: injectSource},
-	{
-		File: "internal/sys/vfs/os.go",
-		Old:  "func OS(dir string) FS { return osFS{dir: dir} }",
-		New:  "func OS(dir string) FS { return injecting(osFS{dir: dir}) }",
-	},
-}
 
 // fault is what befalls a call of one kind from one place.
 type fault struct {

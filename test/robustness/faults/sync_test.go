@@ -9,10 +9,11 @@ import (
 	"time"
 
 	"sigrun/internal/testkit"
+	"sigrun/test/robustness/variants"
 )
 
 // syncsOfAOF are the syncs of what was appended to the AOF.
-const syncsOfAOF = "internal/storage/aof.(*Writer).syncCurrent"
+const syncsOfAOF = variants.SyncAOF
 
 // TestFailingSyncAlways is P7 with appendfsync always: the server ends, and has
 // acknowledged nothing that was not synced.
@@ -68,7 +69,7 @@ func TestFailingSyncEverySecond(t *testing.T) {
 func failingSyncEverySecond(t *testing.T) error {
 	const rewriteWaits = time.Second
 	inject(t, fault{kind: "fdatasync", place: syncsOfAOF, nth: 1, errno: syscall.EIO},
-		fault{kind: "open", place: "internal/storage/aof.(*Rewrite).open", delay: rewriteWaits})
+		fault{kind: "open", place: variants.OpenRewrite, delay: rewriteWaits})
 	defer noInjection()
 	l := &life{t: t, dir: quickDir(t, 64<<20), args: append(mode("everysec"), "--save", "")}
 	if err := l.start(); err != nil {

@@ -26,13 +26,6 @@ const (
 	manyCrashes  = 500 // seeds, if the whole fault matrix is wanted
 )
 
-// noFlush lets replies leave before what they tell of has been written.
-var noFlush = variants.Edit{
-	File: "internal/storage/aof/writer.go",
-	Old:  "func (w *Writer) Flush(upTo uint64) bool {\n",
-	New:  "func (w *Writer) Flush(upTo uint64) bool {\n\tif upTo > 0 {\n\t\tw.kick.commit()\n\t\treturn true\n\t}\n",
-}
-
 // crashHistory is a history in which the server dies and comes back.
 type crashHistory struct {
 	began time.Time
@@ -224,7 +217,7 @@ func unexplained(history []porcupine.Operation) int64 {
 
 // TestControlCrashes: a server that answers before it has written is found out.
 func TestControlCrashes(t *testing.T) {
-	s := startCrashing(t, noFlush)
+	s := startCrashing(t, variants.NoFlush...)
 	first := firstSeed(t)
 	for i := range 100 {
 		history := recordCrashes(t, s, first+uint64(i))

@@ -26,13 +26,6 @@ const (
 	checkLimit = time.Minute // to explain one history
 )
 
-// blindExec has EXEC go through whatever has happened to the watched keys.
-var blindExec = variants.Edit{
-	File: "internal/exec/multi/exec.go",
-	Old:  "changed = w.Changed(c.Tx)",
-	New:  "changed = w.Changed(c.Tx) && false",
-}
-
 func start(t *testing.T, edits ...variants.Edit) *testkit.Server {
 	if len(edits) > 0 {
 		variants.Use(t, edits...)
@@ -122,7 +115,7 @@ func TestPeer(t *testing.T) {
 
 // TestControlWatch: without the check of WATCH the histories cannot be explained.
 func TestControlWatch(t *testing.T) {
-	s := start(t, blindExec)
+	s := start(t, variants.BlindExec...)
 	first := firstSeed(t)
 	for i := range 100 {
 		history := groups.record(t, s, first+uint64(i))

@@ -1,10 +1,14 @@
 // Package variants builds servers from slightly patched source. Some are controls, with
 // a defence removed to show that a test can fail. Others force behaviour that is
 // normally rare. The source tree stays unchanged and needs no test hooks.
+//
+// All edits live in this package, so that TestEditsFit notices at once when the source moves away from one.
 package variants
 
 import (
 	"encoding/json"
+	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -31,33 +35,44 @@ func Use(t testing.TB, edits ...Edit) {
 // Start makes testkit.StartSigrun start binary for the rest of the test t.
 func Start(t testing.TB, binary string) { t.Setenv("SIGRUN_BIN", binary) }
 
+// apply returns the new text of each file that the edits change, by its full path.
+func apply(root string, edits []Edit) (map[string]string, error) {
+	changed := map[string]string{}
+	var misfits []error
+	for _, e := range edits {
+		path := filepath.Join(root, e.File)
+		if e.Old == "" {
+			changed[path] = e.New
+			_, err := os.Stat(filepath.Dir(path))
+			misfits = append(misfits, err)
+			continue
+		}
+		text, edited := changed[path]
+		if !edited {
+			source, err := os.ReadFile(path)
+			misfits = append(misfits, err)
+			text = string(source)
+		}
+		if n := strings.Count(text, e.Old); n != 1 {
+			misfits = append(misfits, fmt.Errorf("%s has %q %d times; let the edit follow it", e.File, e.Old, n))
+		}
+		changed[path] = strings.Replace(text, e.Old, e.New, 1)
+	}
+	return changed, errors.Join(misfits...)
+}
+
 // Build builds a server with the edits in dir and returns its path. It fails t if an
 // edit no longer fits the source.
 func Build(t testing.TB, dir string, edits ...Edit) (binary string) {
 	t.Helper()
 	testkit.Long(t, "it builds a server of its own")
 	root := testkit.Root(t)
-	changed := map[string]string{} // path → text
-	for _, e := range edits {
-		path := filepath.Join(root, e.File)
-		text, edited := changed[path]
-		if !edited && e.Old != "" {
-			b, err := os.ReadFile(path)
-			testkit.NoError(t, err)
-			text = string(b)
-		}
-		if e.Old == "" {
-			changed[path] = e.New
-			continue
-		}
-		if n := strings.Count(text, e.Old); n != 1 {
-			t.Fatalf("%s holds %d times what this test's server changes; let the edit follow the source:\n%s", e.File, n, e.Old)
-		}
-		changed[path] = strings.Replace(text, e.Old, e.New, 1)
-	}
+	changed, err := apply(root, edits)
+	testkit.NoError(t, err)
 	replace := map[string]string{}
 	for path, text := range changed {
-		copied := filepath.Join(dir, strings.ReplaceAll(strings.TrimPrefix(path, root), string(filepath.Separator), "_"))
+		flatName := strings.ReplaceAll(strings.TrimPrefix(path, root), string(filepath.Separator), "_")
+		copied := filepath.Join(dir, flatName)
 		testkit.NoError(t, os.WriteFile(copied, []byte(text), 0o644))
 		replace[path] = copied
 	}

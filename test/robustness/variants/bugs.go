@@ -1,0 +1,32 @@
+package variants
+
+// NoFlush lets replies leave before their writes have reached the AOF.
+var NoFlush = []Edit{{
+	File: "internal/storage/aof/writer.go",
+	Old:  "func (w *Writer) Flush(upTo uint64) bool {\n",
+	New: `func (w *Writer) Flush(upTo uint64) bool {
+		if upTo > 0 { w.kick.commit(); return true }
+	`,
+}}
+
+// BlindExec lets EXEC go through, whatever has happened to the watched keys.
+var BlindExec = []Edit{{
+	File: "internal/exec/multi/exec.go",
+	Old:  "changed = w.Changed(c.Tx)",
+	New:  "changed = w.Changed(c.Tx) && false",
+}}
+
+// ReplicationBugs has two bugs, which do not affect each other's tests. WAIT ignores the offsets of replicas, and a
+// replica takes the position of its primary before it has the data.
+var ReplicationBugs = []Edit{
+	{
+		File: "internal/repl/primary.go",
+		Old:  "func (p *Primary) Acked(offset int64) (applied, durable int) {\n",
+		New:  "func (p *Primary) Acked(offset int64) (applied, durable int) {\noffset = 0\n",
+	},
+	{
+		File: "internal/repl/handshake.go",
+		Old:  `r.c.noticef("Full resync from primary: %s:%d", id, offset)`,
+		New:  "r.c.adoptHistory(id, offset, 0)",
+	},
+}
