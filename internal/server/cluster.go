@@ -1,6 +1,7 @@
 package server
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"math"
@@ -78,8 +79,10 @@ func (s *Server) Slots() *slots.Service { return s.slots.Service }
 
 // migrateOptions prepares the command MIGRATE. As in Valkey, it obeys tls-cluster even outside of a cluster.
 func (s *Server) migrateOptions() migratecmd.Options {
-	s.migrations.Dialer = s.listeners.credentials.dialer(config.TLSCluster)
-	s.migrations.Dialer.Source = nil // bind-source-addr does not apply
+	// The credentials do not exist yet, and bind-source-addr does not apply.
+	s.migrations.Dialer.TLS = func() (*tls.Config, error) {
+		return s.listeners.credentials.dialer(config.TLSCluster).TLS()
+	}
 	o := migratecmd.Options{Pool: &s.migrations, Wake: func() { s.engine.PollBlocked() }, Logf: s.opt.Logf}
 	if s.opt.Config.Bool(config.ClusterEnabled) {
 		o.HoldWrites = func(slot int) func() { return s.slots.Router.HoldWrites(slot) }
