@@ -22,8 +22,8 @@ import (
 	"sigrun/internal/admin/servercmd"
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/version"
-	"sigrun/internal/command/catalog"
 	"sigrun/internal/config"
+	"sigrun/internal/module/builtin"
 	"sigrun/internal/server"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/proc"
@@ -111,9 +111,9 @@ func newProcess(args []string) (*process, error) {
 	_ = os.Unsetenv(daemonMark)
 	p.cfg, err = config.Load(args, config.Options{
 		FS: config.Files(p.fs), WorkDir: dir, Stdin: io.TeeReader(os.Stdin, &p.input), Version: version.Valkey,
-		Environ: os.Environ(), Memory: server.Memory,
+		Environ: os.Environ(), Memory: server.Memory, Modules: builtin.ConfigModules(),
 		Log:           func(level int64, line string) { p.logLater(level, line) },
-		DefineUser:    acl.New(acl.Options{Rows: catalog.Specs(), Sentinel: slices.Contains(args, sentinelFlag)}).CheckLine,
+		DefineUser:    acl.New(acl.Options{Rows: builtin.Commands(), Sentinel: slices.Contains(args, sentinelFlag)}).CheckLine,
 		RenameCommand: checkRenames(),
 	})
 	if err != nil {

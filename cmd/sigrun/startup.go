@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"sigrun/internal/command/catalog"
+	"sigrun/internal/module/builtin"
 	"sigrun/internal/sys/logs"
 )
 
@@ -51,7 +51,7 @@ func checkRenames() func(from, to string) error {
 		if is, ok := changed[name]; ok {
 			return is
 		}
-		for _, row := range catalog.Specs() {
+		for _, row := range builtin.Commands() {
 			if row.Name == name {
 				return true
 			}

@@ -97,7 +97,7 @@ func (us *Users) permitsCommand(s *selector, n int32, r *Request) bool {
 	if r.Spec.Is(command.NoAuth) {
 		return true
 	}
-	if r.Spec.Is(command.Module) && us.deniedUnderOtherName(s, r) {
+	if len(r.Spec.Synonyms) > 0 && us.deniedUnderOtherName(s, r) {
 		return false
 	}
 	return s.permits(n) || s.permitsFirstArg(int(n), r.Argv)

@@ -1,37 +1,34 @@
-// Package modulerows has the catalog's rows for commands with long lists of options. A row gives
-// its arguments in the notation of manuals:
+package command
+
+import "strings"
+
+// A row may give its arguments as Spec.Syntax, in the notation of manuals:
 //
 //	KEYWORD  name  name:int  name:double  name:key  [optional]  (one | another)  repeated ...
-package modulerows
-
-import (
-	"strings"
-
-	"sigrun/internal/command"
-)
+//
+// name:key2 is a key of the row's second KeySpec.
 
 var spacer = strings.NewReplacer("[", "[ ", "]", " ]", "(", "( ", ")", " )")
 
-// row describes a command. The arity follows from the syntax.
-func row(name, since string, flags command.Flag, categories command.Category, complexity, summary, syntax string) *command.Spec {
+// parseSyntax returns the arguments that syntax describes, and the arity that follows from them.
+func parseSyntax(syntax string) (args []Arg, arity int) {
 	words := notation(strings.Fields(spacer.Replace(syntax)))
-	s := &command.Spec{Name: name, Since: since, Flags: flags, Categories: categories, Complexity: complexity, Summary: summary}
-	s.Args, _ = words.sequence()
-	s.Arity = 1 + fewest(command.Arg{Type: command.ArgBlock, Sub: s.Args})
+	args, _ = words.sequence()
+	arity = 1 + fewest(Arg{Type: ArgBlock, Sub: args})
 	if strings.Contains(syntax, "[") || strings.Contains(syntax, "...") {
-		s.Arity = -s.Arity
+		arity = -arity
 	}
-	return s
+	return args, arity
 }
 
 // fewest is the number of words that a needs. The choices of an argument are equally long.
-func fewest(a command.Arg) (n int) {
+func fewest(a Arg) (n int) {
 	switch {
-	case a.Flags&command.Optional != 0:
+	case a.Flags&Optional != 0:
 		return 0
-	case a.Type == command.ArgOneOf:
+	case a.Type == ArgOneOf:
 		return fewest(a.Sub[0])
-	case a.Type != command.ArgBlock:
+	case a.Type != ArgBlock:
 		return 1
 	}
 	for _, sub := range a.Sub {
@@ -44,7 +41,7 @@ func fewest(a command.Arg) (n int) {
 type notation []string
 
 // sequence reads arguments up to a bar or a closing bracket, which it returns too.
-func (n *notation) sequence() (args []command.Arg, end string) {
+func (n *notation) sequence() (args []Arg, end string) {
 	for len(*n) > 0 {
 		word := (*n)[0]
 		*n = (*n)[1:]
@@ -52,46 +49,48 @@ func (n *notation) sequence() (args []command.Arg, end string) {
 		case "|", ")", "]":
 			return args, word
 		case "...":
-			args[len(args)-1].Flags |= command.Multiple
+			args[len(args)-1].Flags |= Multiple
 		case "(":
 			args = append(args, n.choices())
 		case "[":
 			args = append(args, n.choices())
-			args[len(args)-1].Flags |= command.Optional
+			args[len(args)-1].Flags |= Optional
 		default:
-			args = append(args, single(word))
+			args = append(args, singleArg(word))
 		}
 	}
 	return args, ""
 }
 
-func (n *notation) choices() command.Arg {
-	var all, args []command.Arg
-	for end := "|"; end == "|"; all = append(all, group(command.ArgBlock, args)) {
+func (n *notation) choices() Arg {
+	var all, args []Arg
+	for end := "|"; end == "|"; all = append(all, groupArgs(ArgBlock, args)) {
 		args, end = n.sequence()
 	}
-	return group(command.ArgOneOf, all)
+	return groupArgs(ArgOneOf, all)
 }
 
-func group(t command.ArgType, args []command.Arg) command.Arg {
+func groupArgs(t ArgType, args []Arg) Arg {
 	if len(args) == 1 {
 		return args[0]
 	}
-	return command.Arg{Name: args[0].Name + "-" + args[1].Name, Type: t, Sub: args}
+	return Arg{Name: args[0].Name + "-" + args[1].Name, Type: t, Sub: args}
 }
 
-func single(word string) command.Arg {
+func singleArg(word string) Arg {
 	name, kind, _ := strings.Cut(word, ":")
-	a := command.Arg{Name: strings.ToLower(name)}
+	a := Arg{Name: strings.ToLower(name)}
 	switch {
 	case a.Name != name:
-		a.Type, a.Token = command.ArgPureToken, name
+		a.Type, a.Token = ArgPureToken, name
 	case kind == "int":
-		a.Type = command.ArgInteger
+		a.Type = ArgInteger
 	case kind == "double":
-		a.Type = command.ArgDouble
+		a.Type = ArgDouble
 	case kind == "key":
-		a.Type, a.KeySpec = command.ArgKey, 1
+		a.Type, a.KeySpec = ArgKey, 1
+	case kind == "key2":
+		a.Type, a.KeySpec = ArgKey, 2
 	}
 	return a
 }

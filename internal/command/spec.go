@@ -1,7 +1,7 @@
 // Package command defines what a command is: its row (Spec), the lookup table, the
 // context that its handler runs in, key extraction, and reply errors. It knows no
-// particular command. The rows are in the catalog, and the handlers are in the
-// families.
+// particular command. The rows are in the catalog and in the modules. The handlers
+// are in the packages whose names end in cmd.
 package command
 
 import "strings"
@@ -47,6 +47,15 @@ const (
 	OfElement      // argument 2 is a field or member of the value at argument 1
 	OfValue        // reads the whole value at argument 1
 	ReplayOnly     // is accepted only from a primary or an AOF
+	ConstantTime   // is as quick as a Fast command, although COMMAND INFO does not say so
+	SideEffects    // changes something besides keys, so a script that is being debugged cannot undo it
+
+	// These commands may use keys that are not among their arguments. On its own, such a command locks the shards of
+	// those keys itself. A transaction has to lock them beforehand, and so needs all shards.
+
+	UndeclaredKeys // finds other keys in the keyspace, by their tags or by the links in a value
+	IndexedKeys    // reads the keys that an index leads it to
+	LinkedKeys     // uses other keys only if it meets a value whose class has LinksKeys
 )
 
 // Category is a set of ACL categories.
@@ -190,6 +199,14 @@ const (
 // Group is the group of COMMAND DOCS, such as "string".
 type Group string
 
+// Synonym says that a command has the effect of another one, so that an ACL rule which denies the other denies it too.
+// Valkey's own pairs, such as REPLICAOF and SLAVEOF, have none: a user must keep the rights that Valkey gives it.
+type Synonym struct {
+	Of   string // the other command's full name
+	Arg  int    // if not 0, the command has that effect only if this argument is Word
+	Word string
+}
+
 // Spec is the row of one command or subcommand. Rows never change after the
 // table was built.
 type Spec struct {
@@ -209,7 +226,9 @@ type Spec struct {
 	ReplacedBy string
 	History    [][2]string
 	Args       []Arg
+	Syntax     string // stands for Args, and for Arity if that is 0; see notation.go
 	Sub        []*Spec
+	Synonyms   []Synonym
 
 	Run Handler // nil for a container
 
@@ -232,16 +251,6 @@ func (s *Spec) ID() int { return s.id }
 // every shard.
 func (s *Spec) Everywhere(argv [][]byte) bool {
 	return s.Is(AllShards) || s.Wide != nil && s.Wide(argv)
-}
-
-// Searches reports whether s may read keys that an index leads it to. On its own it enters their
-// shards itself, but a transaction needs all shards for it.
-func (s *Spec) Searches() bool { return s.Categories&CatSearch != 0 && len(s.Keys) == 0 }
-
-// Roams reports whether s may use keys that labels or compaction rules of time series lead it to.
-// On its own it enters their shards itself, but a transaction needs all shards for it.
-func (s *Spec) Roams() bool {
-	return s.Categories&CatTimeSeries != 0 || s.Name == "rename" || s.Name == "renamenx"
 }
 
 // Replayed reports whether s has to run when it comes from a primary. Redis before 7.0 also

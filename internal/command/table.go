@@ -86,7 +86,7 @@ const briefWords = 16
 // elements to take is so without it only.
 func briefOf(s *Spec) int {
 	switch {
-	case !s.Is(Fast) && s.Name != "set" && s.Name != "ts.add": // O(1), though they aren't flagged so
+	case !s.Any(Fast | ConstantTime):
 		return 0
 	case hasCount(s.Args):
 		return max(s.Arity, -s.Arity)

@@ -2,7 +2,7 @@
 // sources, and how they are written back.
 //
 // Each setting is a row in a table (rows_*.go), with its name, alias, kind of value,
-// default and flags. The rows drive everything else:
+// default and flags. A module adds its rows with [Define]. The rows drive everything else:
 //
 //	Load     config file, standard input and command line → Store
 //	Get      CONFIG GET

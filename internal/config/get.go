@@ -15,7 +15,7 @@ type Pair struct{ Name, Value string }
 // setting in any case, a hidden one too, and the answer repeats that spelling.
 // A pattern with wildcards finds older names as well.
 func (s *Store) Get(patterns ...string) []Pair {
-	var found [2 * numIDs]bool // by index in entries
+	var found [2 * maxSettings]bool // by index in entries
 	var pairs []Pair
 	for _, p := range patterns {
 		if strings.ContainsAny(p, "*?[") {

@@ -4,7 +4,8 @@ package config
 // zero ID names none.
 type ID uint16
 
-// The settings, in the order in which a rewritten file gets the new ones.
+// The settings that belong to no module, in the order in which a rewritten file gets the new ones. They are constants
+// because commands read some of them on every call.
 const (
 	_                                   ID = iota
 	Bind                                   // bind
@@ -102,15 +103,6 @@ const (
 	HashMaxListpackEntries // hash-max-listpack-entries
 	HashMaxListpackValue   // hash-max-listpack-value
 	HLLSparseMaxBytes      // hll-sparse-max-bytes
-	TSChunkSizeBytes       // ts-chunk-size-bytes
-	TSRetentionPolicy      // ts-retention-policy
-	TSDuplicatePolicy      // ts-duplicate-policy
-	TSEncoding             // ts-encoding
-	TSCompactionPolicy     // ts-compaction-policy
-	TSIgnoreMaxTimeDiff    // ts-ignore-max-time-diff
-	TSIgnoreMaxValDiff     // ts-ignore-max-val-diff
-	TSNumThreads           // ts-num-threads
-	JSONMaxDocumentSize    // json.max-document-size
 	ListCompressDepth      // list-compress-depth
 	ListMaxListpackSize    // list-max-listpack-size
 	SanitizeDumpPayload    // sanitize-dump-payload
@@ -264,53 +256,6 @@ const (
 	ShutdownTimeout            // shutdown-timeout
 	Supervised                 // supervised
 
-	SketchMaxAllocation          // sketch-max-allocation
-	BFErrorRate                  // bf-error-rate
-	BFInitialSize                // bf-initial-size
-	BFExpansionFactor            // bf-expansion-factor
-	CFInitialSize                // cf-initial-size
-	CFBucketSize                 // cf-bucket-size
-	CFMaxIterations              // cf-max-iterations
-	CFExpansionFactor            // cf-expansion-factor
-	CFMaxExpansions              // cf-max-expansions
-	SearchTimeout                // search-timeout
-	SearchMaxTimeout             // search-max-timeout
-	SearchOnOOM                  // search-on-oom
-	SearchOnTimeout              // search-on-timeout
-	SearchDefaultDialect         // search-default-dialect
-	SearchDefaultScorer          // search-default-scorer
-	SearchMaxSearchResults       // search-max-search-results
-	SearchMaxAggregateResults    // search-max-aggregate-results
-	SearchMaxAggregateGroups     // search-max-aggregate-groups
-	SearchMaxPrefixExpansions    // search-max-prefix-expansions
-	SearchMinPrefix              // search-min-prefix
-	SearchMinStemLen             // search-min-stem-len
-	SearchMinPhoneticTermLen     // search-min-phonetic-term-len
-	SearchMultiTextSlop          // search-multi-text-slop
-	SearchCursorMaxIdle          // search-cursor-max-idle
-	SearchIndexCursorLimit       // search-index-cursor-limit
-	SearchBM25StdTanhFactor      // search-bm25std-tanh-factor
-	SearchIndexing               // search-indexing
-	SearchSaveContent            // search-save-content
-	SearchWorkers                // search-workers
-	SearchMinOperationWorkers    // search-min-operation-workers
-	SearchThreads                // search-threads
-	SearchTieredHNSWBufferLimit  // search-tiered-hnsw-buffer-limit
-	SearchVSSMaxResize           // search-vss-max-resize
-	SearchUnionIteratorHeap      // search-union-iterator-heap
-	SearchMaxDoctablesize        // search-max-doctablesize
-	SearchGCScanSize             // search-gc-scan-size
-	SearchForkGCRunInterval      // search-fork-gc-run-interval
-	SearchForkGCCleanThreshold   // search-fork-gc-clean-threshold
-	SearchForkGCRetryInterval    // search-fork-gc-retry-interval
-	SearchForkGCSleepBeforeExit  // search-fork-gc-sleep-before-exit
-	SearchNoGC                   // search-no-gc
-	SearchNoMemPools             // search-no-mem-pools
-	SearchBGIndexSleepGap        // search-bg-index-sleep-gap
-	SearchPartialIndexedDocs     // search-partial-indexed-docs
-	SearchRawDocidEncoding       // search-raw-docid-encoding
-	SearchEnableUnstableFeatures // search-enable-unstable-features
-
 	AuditEvents        // audit-events
 	AuditFile          // audit-file
 	AuditQueueBytes    // audit-queue-bytes
@@ -321,5 +266,5 @@ const (
 	MetricsPort        // metrics-port
 	MetricsPprof       // metrics-pprof
 
-	numIDs
+	numCoreIDs
 )

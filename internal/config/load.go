@@ -128,8 +128,8 @@ var errIncludeDepth = errors.New("too many levels of include")
 type loader struct {
 	s         *Store
 	table     map[string]directive
-	again     [numIDs]bool // a further line adds to what earlier ones said
-	mainLines int          // how many lines the main file has
+	again     [maxSettings]bool // a further line adds to what earlier ones said
+	mainLines int               // how many lines the main file has
 	mistakes  []*FileError
 	alien     *line // the first that looks like the setting of a module
 }
@@ -318,7 +318,7 @@ func (l *loader) defineUser(ln *line) error {
 func (l *loader) loadModule(ln *line) error {
 	d := &l.s.directives
 	d.Modules = append(d.Modules, ln.words[1:])
-	prefix, builtIn := builtInModule(ln.words[1])
+	module, builtIn := moduleInFile(l.s.opt.Modules, ln.words[1])
 	if !builtIn {
 		l.s.log(LevelWarning, "Modules can't be loaded: "+ln.text+" has no effect.")
 		return nil
@@ -326,7 +326,7 @@ func (l *loader) loadModule(ln *line) error {
 	l.s.log(LevelNotice, "The module "+ln.words[1]+" is built in, so its file is not needed.")
 	var skipped []string
 	for args := ln.words[2:]; len(args) > 0; {
-		id, ok := ModuleSetting(prefix, args[0])
+		id, ok := module.Setting(args[0])
 		if !ok || len(args) == 1 {
 			skipped, args = append(skipped, args[0]), args[1:]
 			continue
@@ -377,7 +377,7 @@ func (l *loader) finish() error {
 	if l.alien != nil && len(s.directives.Modules) == 0 {
 		return l.wrong(l.alien, "Module Configuration detected without loadmodule directive or no ApplyConfig call: aborting")
 	}
-	for id := ID(1); id < numIDs; id++ {
+	for _, id := range All() {
 		if s.given[id] && !s.IsDefault(id) {
 			s.warnIneffective(id)
 		}

@@ -6,32 +6,79 @@ import (
 	"strings"
 )
 
-// builtInModules are the modules whose commands Sigrun has, by a part of their file names,
-// with the prefix of their settings.
-var builtInModules = []struct{ file, prefix string }{
-	{"json", "json."}, {"search", "search-"}, {"timeseries", "ts-"}, {"bloom", "bf-"}, {"rediscompat", "compat-"},
+// Row describes a setting of a module.
+type Row struct {
+	Name    string // in lower case
+	Alias   string // another name for it, or ""
+	Kind    Kind
+	Default string // as a config file would spell it, without quotes
+	Flags   Flags
 }
 
-func builtInModule(path string) (prefix string, ok bool) {
-	for _, m := range builtInModules {
-		if strings.Contains(strings.ToLower(filepath.Base(path)), m.file) {
-			return m.prefix, true
+// Kind says which values a setting takes, and how they are spelled.
+type Kind struct{ kind kind }
+
+// YesOrNo is the kind of a switch. [Store.Bool] reads it.
+var YesOrNo = Kind{boolKind{}}
+
+// Integer is the kind of a number from lo to hi inclusive. [Store.Int] reads it.
+func Integer(lo, hi int64) Kind { return Kind{integer(lo, hi)} }
+
+// Size is like [Integer] for a number of bytes, which may have a unit.
+func Size(lo, hi uint64) Kind { return Kind{size(lo, hi)} }
+
+// Enum is the kind of a choice of names. [Store.Int] reads its position, from 0, and [Store.Text] its name.
+func Enum(names ...string) Kind { return Kind{enum(names...)} }
+
+// Checked is the kind of a string that check accepts. A client gets the text of its error. [Store.String] reads it.
+func Checked(check func(string) error) Kind { return Kind{checked(check)} }
+
+// Define adds a setting to the table, and returns the ID by which to read it. Like a flag of package flag, a setting is
+// defined by initializing a package's variable:
+//
+//	var settingLimit = config.Define(config.Row{Name: "x-limit", Kind: config.Integer(1, 100), Default: "10"})
+//
+// It panics if the name is taken, or if a Store exists already.
+func Define(r Row) ID {
+	if tableInUse.Load() || len(table) == maxSettings {
+		panic("BUG: setting " + r.Name + " is defined too late, or the table is full")
+	}
+	id := ID(len(table))
+	table = append(table, row{id: id, name: r.Name, alias: r.Alias, kind: r.Kind.kind, def: r.Default, flags: r.Flags})
+	addNames(table[id])
+	return id
+}
+
+// Module says how the loadmodule line of another server's config file applies to a built-in module.
+type Module struct {
+	File   string // a part of the name of the module's file, in lower case; "" if no server loads it from a file
+	Prefix string // of the names of its settings
+	// Renamed has the settings whose names differ from the module's old arguments by more than the prefix and the
+	// punctuation. Its keys are those arguments, in lower case and without punctuation.
+	Renamed map[string]string
+}
+
+// compatModule is a module of Redis Stack that only serves the other ones.
+var compatModule = Module{File: "rediscompat", Prefix: "compat-"}
+
+// moduleInFile returns the module that other servers load from path.
+func moduleInFile(modules []Module, path string) (m Module, builtIn bool) {
+	file := strings.ToLower(filepath.Base(path))
+	for _, m := range modules {
+		if m.File != "" && strings.Contains(file, m.File) {
+			return m, true
 		}
 	}
-	return "", false
+	return compatModule, strings.Contains(file, compatModule.File)
 }
 
-// renamedArguments are the arguments that differ from their settings by more than punctuation.
-var renamedArguments = map[string]string{
-	"searchmaxexpansions": "searchmaxprefixexpansions", "tschunktype": "tsencoding", "bfcfmaxexpansions": "cfmaxexpansions",
-}
+var unpunctuated = strings.NewReplacer("-", "", "_", "").Replace
 
-// ModuleSetting finds a setting by the name that it had as an argument of its module. For
-// the prefix "search-" and MINPREFIX, that is search-min-prefix.
-func ModuleSetting(prefix, argument string) (id ID, ok bool) {
-	unpunctuated := strings.NewReplacer("-", "", "_", "").Replace
-	want := unpunctuated(prefix + strings.ToLower(argument))
-	want = cmp.Or(renamedArguments[want], want)
+// Setting finds a setting by the name that it had as an argument of the module. For the prefix "search-" and
+// MINPREFIX, that is search-min-prefix.
+func (m Module) Setting(argument string) (id ID, ok bool) {
+	argument = unpunctuated(strings.ToLower(argument))
+	want := unpunctuated(cmp.Or(m.Renamed[argument], m.Prefix+argument))
 	for name, id := range byName {
 		if unpunctuated(name) == want {
 			return id, true

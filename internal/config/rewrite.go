@@ -108,7 +108,7 @@ type revision struct {
 // of returns the new content of a config file.
 func (v revision) of(old string) string {
 	d := readDraft(old, v.store.rewriters)
-	for id := ID(1); id < numIDs; id++ {
+	for _, id := range All() {
 		r := &table[id]
 		d.drop(r.name)
 		if v.leavesOut(id) {

@@ -3,7 +3,7 @@ package config
 import "strings"
 
 // Flags say how a setting may be seen and changed.
-type Flags uint8
+type Flags uint16
 
 // The flags of a setting.
 const (
@@ -15,6 +15,7 @@ const (
 	DenyLoading                   // refused while the data set loads
 	MultiArg                      // its value is a list of words
 	Debug                         // its value belongs in a crash report
+	NoEffect                      // accepted for compatibility; the log says once that the server does not act on it
 )
 
 // row is one setting. def is its default as a file would spell it, without

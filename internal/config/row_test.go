@@ -69,7 +69,8 @@ func TestDefaults(t *testing.T) {
 	}
 	ours := oursAlone(t)
 	for name, text := range ours {
-		if id, ok := Lookup(name); !ok || table[id].def != text {
+		// Package builtin checks the settings of modules, and that the manual has no others.
+		if id, ok := Lookup(name); ok && table[id].def != text {
 			t.Errorf("the manual has a setting %s with the default %q", name, text)
 		}
 	}

@@ -7,7 +7,7 @@ var persistenceRows = []row{
 	{id: AOFChecksum, name: "aof-checksum", kind: boolKind{}, def: "no", flags: Hidden}, // Sigrun's own
 	{id: AOFDisableAutoGC, name: "aof-disable-auto-gc", kind: boolKind{}, def: "no", flags: Hidden},
 	{id: AOFLoadTruncated, name: "aof-load-truncated", kind: boolKind{}, def: "yes"},
-	{id: AOFRewriteCPUList, name: "aof-rewrite-cpulist", alias: "aof_rewrite_cpulist", kind: optional, flags: Immutable},
+	{id: AOFRewriteCPUList, name: "aof-rewrite-cpulist", alias: "aof_rewrite_cpulist", kind: optional, flags: Immutable | NoEffect},
 	{id: AOFRewriteIncrementalFsync, name: "aof-rewrite-incremental-fsync", kind: boolKind{}, def: "yes"},
 	{id: AOFSkipUnknownCommands, name: "aof-skip-unknown-commands", kind: boolKind{}, def: "no", flags: Hidden},
 	{id: AOFTimestampEnabled, name: "aof-timestamp-enabled", kind: boolKind{}, def: "no"},
@@ -18,7 +18,7 @@ var persistenceRows = []row{
 	{id: AppendOnly, name: "appendonly", kind: boolKind{}, def: "no", flags: DenyLoading},
 	{id: AutoAOFRewriteMinSize, name: "auto-aof-rewrite-min-size", kind: offset(0, math.MaxInt64), def: "67108864"},
 	{id: AutoAOFRewritePercentage, name: "auto-aof-rewrite-percentage", kind: integer(0, math.MaxInt32), def: "100"},
-	{id: BGSaveCPUList, name: "bgsave-cpulist", alias: "bgsave_cpulist", kind: optional, flags: Immutable},
+	{id: BGSaveCPUList, name: "bgsave-cpulist", alias: "bgsave_cpulist", kind: optional, flags: Immutable | NoEffect},
 	{id: DBFilename, name: "dbfilename", kind: checked(baseName("dbfilename", "filename")), def: "dump.rdb", flags: Protected},
 	{id: Dir, name: "dir", kind: dirKind{}, flags: Protected | DenyLoading},
 	{id: KeyLoadDelay, name: "key-load-delay", kind: integer(math.MinInt32, math.MaxInt32), def: "0", flags: Hidden},

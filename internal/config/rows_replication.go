@@ -27,7 +27,7 @@ var replicationRows = []row{
 	{id: ReplicaAnnouncePort, name: "replica-announce-port", alias: "slave-announce-port", kind: integer(0, 65535), def: "0"},
 	{id: ReplicaAnnounced, name: "replica-announced", kind: boolKind{}, def: "yes"},
 	{id: ReplicaIgnoreDiskWriteErrors, name: "replica-ignore-disk-write-errors", kind: boolKind{}, def: "no"},
-	{id: ReplicaLazyFlush, name: "replica-lazy-flush", alias: "slave-lazy-flush", kind: boolKind{}, def: "yes"},
+	{id: ReplicaLazyFlush, name: "replica-lazy-flush", alias: "slave-lazy-flush", kind: boolKind{}, def: "yes", flags: NoEffect},
 	{id: ReplicaPriority, name: "replica-priority", alias: "slave-priority", kind: integer(0, math.MaxInt32), def: "100"},
 	{id: ReplicaReadOnly, name: "replica-read-only", alias: "slave-read-only", kind: boolKind{}, def: "yes", flags: Debug},
 	{id: ReplicaRefuseEmptyPrimary, name: "replica-refuse-empty-primary", kind: boolKind{}, def: "yes", flags: Hidden}, // Sigrun's own

@@ -28,6 +28,8 @@ type Options struct {
 	Version string
 	// Sentinel takes "sentinel ..." lines. Load sets it for --sentinel too.
 	Sentinel bool
+	// Modules are those that a loadmodule line may name, because they are built in.
+	Modules []Module
 	// Log gets a line with one of the numbers of LogLevel.
 	Log func(level int64, line string)
 	// RenameCommand is asked for each rename-command line as it is read; to is
@@ -42,8 +44,8 @@ type Options struct {
 // A Store holds the value of every setting. Reading is safe at any time and
 // costs one atomic load; the writers take turns.
 type Store struct {
-	nums [numIDs]atomic.Int64
-	vals [numIDs]atomic.Pointer[stored]
+	nums [maxSettings]atomic.Int64
+	vals [maxSettings]atomic.Pointer[stored]
 
 	opt Options
 
@@ -51,10 +53,10 @@ type Store struct {
 	hooks      []hook
 	takingBack bool // see TakingBack
 	rewriters  []rewriter
-	defaults   [numIDs]stored
-	given      [numIDs]bool // set by anybody
-	warned     [numIDs]bool // that setting it has no effect yet
-	file       string       // absolute name of the config file, or ""
+	defaults   [maxSettings]stored
+	given      [maxSettings]bool // set by anybody
+	warned     [maxSettings]bool // that setting it has no effect yet
+	file       string            // absolute name of the config file, or ""
 	directives Directives
 	includes   []string      // the absolute names or patterns of all include lines
 	included   map[ID]string // the values that included files gave
@@ -69,6 +71,7 @@ type hook struct {
 
 // New is a Store in which everything has its default, for a Sentinel its own.
 func New(opt Options) *Store {
+	tableInUse.Store(true)
 	s := &Store{opt: opt}
 	for i := range table[1:] {
 		r := &table[i+1]
@@ -210,6 +213,15 @@ func (s *Store) OnApply(apply func() error, ids ...ID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.hooks = append(s.hooks, hook{ids, apply})
+}
+
+// warnIneffective logs, once for each setting, that it was set in vain. REQUIRES: mu.
+func (s *Store) warnIneffective(id ID) {
+	if id.Effective() || s.warned[id] {
+		return
+	}
+	s.warned[id] = true
+	s.log(LevelNotice, "The setting '"+id.Name()+"' is accepted, but has no effect yet.")
 }
 
 func (s *Store) log(level int64, line string) {

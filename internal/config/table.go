@@ -3,13 +3,16 @@ package config
 import (
 	"slices"
 	"strings"
+	"sync/atomic"
 )
 
-// table holds every row at its ID; the row of ID 0 is empty.
+// maxSettings bounds the IDs, so that a Store can keep its values in arrays.
+const maxSettings = 512
+
+// table holds every row at its ID; the row of ID 0 is empty. [Define] adds the rows of modules.
 var table = buildTable(
-	networkRows, tlsRows, securityRows, memoryRows, sketchRows, searchRows, seriesRows, encodingRows,
-	persistenceRows, replicationRows, clusterRows, loggingRows, processRows,
-	insideRows,
+	networkRows, tlsRows, securityRows, memoryRows, encodingRows, persistenceRows, replicationRows, clusterRows,
+	loggingRows, processRows, insideRows,
 )
 
 // entry is one name that a setting goes by.
@@ -18,52 +21,50 @@ type entry struct {
 	id   ID
 }
 
-// entries holds all names, aliases too, in ascending order.
-var entries = buildEntries()
+var (
+	entries []entry           // all names, aliases too, in ascending order
+	byName  = map[string]ID{} // the same names
 
-// byName finds a setting by name or alias in lower case.
-var byName = buildIndex()
+	tableInUse atomic.Bool // a Store exists, so the table must not grow
+)
 
-func buildTable(groups ...[]row) *[numIDs]row {
-	var t [numIDs]row
-	for _, group := range groups {
-		for _, r := range group {
-			if r.id == 0 || t[r.id].id != 0 {
-				panic("BUG: setting " + r.name + " has no ID of its own")
-			}
-			t[r.id] = r
-		}
+func init() {
+	for _, r := range table[1:] {
+		addNames(r)
 	}
-	for id := ID(1); id < numIDs; id++ {
+}
+
+func buildTable(groups ...[]row) []row {
+	t := make([]row, numCoreIDs, maxSettings)
+	for _, r := range slices.Concat(groups...) {
+		if r.id == 0 || t[r.id].id != 0 {
+			panic("BUG: setting " + r.name + " has no ID of its own")
+		}
+		t[r.id] = r
+	}
+	for id := ID(1); id < numCoreIDs; id++ {
 		if t[id].id != id {
 			panic("BUG: a setting without a row follows " + t[id-1].name)
 		}
 	}
-	return &t
+	return t
 }
 
-func buildEntries() []entry {
-	var all []entry
-	for i := range table[1:] {
-		r := &table[i+1]
-		all = append(all, entry{r.name, r.id})
-		if r.alias != "" {
-			all = append(all, entry{r.alias, r.id})
+// addNames makes the name and the alias of r known.
+func addNames(r row) {
+	for _, name := range []string{r.name, r.alias} {
+		if name == "" {
+			continue
 		}
-	}
-	slices.SortFunc(all, func(a, b entry) int { return strings.Compare(a.name, b.name) })
-	return all
-}
-
-func buildIndex() map[string]ID {
-	index := make(map[string]ID, len(entries))
-	for _, e := range entries {
-		if _, taken := index[e.name]; taken {
-			panic("BUG: two settings are named " + e.name)
+		at, taken := slices.BinarySearchFunc(entries, name, func(e entry, name string) int {
+			return strings.Compare(e.name, name)
+		})
+		if taken {
+			panic("BUG: two settings are named " + name)
 		}
-		index[e.name] = e.id
+		entries = slices.Insert(entries, at, entry{name, r.id})
+		byName[name] = r.id
 	}
-	return index
 }
 
 // Lookup finds the setting that name or one of its older spellings means, in
@@ -75,9 +76,9 @@ func Lookup(name string) (id ID, found bool) {
 
 // All lists every setting in the order of the IDs.
 func All() []ID {
-	ids := make([]ID, 0, numIDs-1)
-	for id := ID(1); id < numIDs; id++ {
-		ids = append(ids, id)
+	var ids []ID
+	for _, r := range table[1:] {
+		ids = append(ids, r.id)
 	}
 	return ids
 }
@@ -93,3 +94,9 @@ func (id ID) Flags() Flags { return table[id].flags }
 
 // Default is the default as a config file would spell it, unquoted.
 func (id ID) Default() string { return table[id].def }
+
+// OfModule reports whether a module has defined the setting.
+func (id ID) OfModule() bool { return id >= numCoreIDs }
+
+// Effective reports whether the server acts on the setting.
+func (id ID) Effective() bool { return !table[id].has(NoEffect) }

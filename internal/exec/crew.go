@@ -81,7 +81,7 @@ func (c *crew) orderShows() bool {
 // onlyKey returns the index of the key in a write that looks at nothing else, or 0.
 func onlyKey(spec *command.Spec, argv [][]byte) int {
 	first, last, step, ok := spec.Simple(len(argv))
-	if !ok || !spec.Is(command.Write) || spec.Everywhere(argv) || spec.Roams() || first+step <= min(last, len(argv)-1) {
+	if !ok || !spec.Is(command.Write) || spec.Everywhere(argv) || spec.Any(command.UndeclaredKeys|command.LinkedKeys) || first+step <= min(last, len(argv)-1) {
 		return 0
 	}
 	return first

@@ -11,7 +11,6 @@ import (
 	"sigrun/internal/exec/session"
 	"sigrun/internal/storage/aof"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/sys/logs"
 )
 
 // Replayer runs commands that were accepted before: those of an append-only
@@ -63,19 +62,7 @@ func (e *Engine) NewReplayer(n int) *Replayer {
 func (w *Worker) becomeReplayer() {
 	w.effects.Muted, w.frame.Ctx.Origin = true, command.FromReplay
 	w.settings.Replaying = true
-	if w.engine.Hooks.Reconcile != nil {
-		w.runner.Reconcile = w.engine.reconcile
-	}
-}
-
-// reconcile is Hooks.Reconcile with a line in the log, because it changes keys by inference.
-func (e *Engine) reconcile(c *command.Ctx, err error) (again bool) {
-	again = e.Hooks.Reconcile(c, err)
-	if again {
-		e.ClientLog.Logf(logs.Notice, "A replayed %s shows that its writer has treated an emptied JSON document "+
-			"differently. Adjusting the key to that.", c.Spec.Name)
-	}
-	return again
+	w.runner.Reconcile = w.engine.Hooks.Reconcile
 }
 
 // Close ends the use of r.

@@ -10,7 +10,6 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/config"
-	"sigrun/internal/module/search"
 	"sigrun/internal/storage/aof"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/rdb"
@@ -87,15 +86,15 @@ type transfer struct {
 	staging   *keyspace.Staging
 	libraries Libraries
 	imports   []rdb.SlotImport
-	indexes   search.Definitions
+	modules   ModuleLoad
 	keys      int64 // in the snapshot; -1 while unknown
 }
 
 func (im *importer) run(src io.Reader, o ImportOptions) error {
 	t := &transfer{opt: im.opt, im: im, ImportOptions: o, staging: im.opt.Keyspace.NewStaging(), keys: -1}
 	defer t.staging.Discard()
-	t.indexes = search.NewDefinitions(im.opt.Search)
-	defer im.opt.Search.Discard(&t.indexes)
+	t.modules = im.opt.Modules.BeginLoad()
+	defer t.modules.Discard()
 	var seen bytes.Buffer
 	t.head = parseHead(io.TeeReader(src, &seen), im.opt.rdbRules())
 	t.src = io.MultiReader(&seen, src)
@@ -221,7 +220,7 @@ func (t *transfer) inPlace() (err error) {
 			t.im.jobs.loadNext()
 			t.im.jobs.cancel(rewriting) // one that has begun since retire would save an empty server
 			tx.Global().Replace(t.opt.Keyspace.NewStaging())
-			t.opt.Search.Install(tx.Global(), &search.Definitions{}, true)
+			t.opt.Modules.BeginLoad().Install(tx.Global(), true)
 			t.im.loader.libraries.FlushLibraries()
 		}
 	})
@@ -269,7 +268,7 @@ func (t *transfer) load(watch func() error) error {
 	}
 	src := &counter{Reader: t.src}
 	stats, err := t.im.loader.readInto(src, target{
-		size: size, keepExpired: true, staging: t.staging, libraries: &t.libraries, imports: &t.imports, indexes: &t.indexes, watch: watch,
+		size: size, keepExpired: true, staging: t.staging, libraries: &t.libraries, imports: &t.imports, modules: t.modules, watch: watch,
 		openSlots: t.OpenSlots,
 	})
 	if err == nil {
@@ -280,7 +279,7 @@ func (t *transfer) load(watch func() error) error {
 		return err
 	}
 	t.keys = stats.Loaded
-	t.opt.Search.Stage(&t.indexes, t.staging)
+	t.modules.Stage(t.staging)
 	if t.copy != nil {
 		t.copy.prepare()
 	}
@@ -308,7 +307,7 @@ func (t *transfer) retire(tx *keyspace.Txn) error {
 func (t *transfer) commit(tx *keyspace.Txn) {
 	tx.Global().Replace(t.staging)
 	t.im.loader.history.imports.Loaded(t.imports)
-	t.opt.Search.Install(tx.Global(), &t.indexes, true)
+	t.modules.Install(tx.Global(), true)
 	t.im.loader.libraries.FlushLibraries()
 	for _, code := range t.libraries.Sources() {
 		t.im.loader.libraries.KeepLibrary(code)

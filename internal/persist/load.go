@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"sigrun/internal/config"
-	"sigrun/internal/module/search"
 	"sigrun/internal/persist/snapshot"
 	"sigrun/internal/storage/aof"
 	"sigrun/internal/storage/keyspace"
@@ -39,7 +38,7 @@ type loader struct {
 // loadAOF loads the append-only file; mend lets it cut off a command that is
 // not complete at its end.
 func (l *loader) loadAOF(manifest *aof.Manifest, cfg aof.Config, mend bool, t aof.Tolerance) (aof.LoadResult, error) {
-	defer l.Search.Suspend()()
+	defer l.Modules.Suspend()()
 	l.progress.begin(l.now(), 0)
 	o := l.aofOptions(cfg, t)
 	o.Truncated = mend
@@ -120,7 +119,7 @@ func isDir(fsys vfs.FS, path string) bool {
 // may still have them.
 func (l *loader) loadFile(f vfs.File, merge bool) (Position, error) {
 	path := l.rdbPath()
-	defer l.Search.Suspend()()
+	defer l.Modules.Suspend()()
 	began := l.Clock.Mono()
 	l.progress.begin(l.now(), fileSize(f))
 	position := parseHead(io.NewSectionReader(f, 0, fileSize(f)), l.rdbRules()).position
@@ -149,10 +148,10 @@ func fileSize(f vfs.File) int64 {
 func (l *loader) read(f vfs.File, keepExpired, merge bool) (rdb.LoadStats, error) {
 	var imports []rdb.SlotImport
 	defer func() { l.history.imports.Loaded(imports) }()
-	indexes := search.NewDefinitions(l.Search)
-	stats, err := l.readInto(f, target{imports: &imports, size: fileSize(f), keepExpired: keepExpired, merge: merge, libraries: l.libraries, indexes: &indexes})
+	modules := l.Modules.BeginLoad()
+	stats, err := l.readInto(f, target{imports: &imports, size: fileSize(f), keepExpired: keepExpired, merge: merge, libraries: l.libraries, modules: modules})
 	if err == nil {
-		l.withAllShards(func(t *keyspace.Txn) { l.Search.Install(t.Global(), &indexes, false) })
+		l.withAllShards(func(t *keyspace.Txn) { modules.Install(t.Global(), false) })
 	}
 	return stats, err
 }
@@ -165,7 +164,7 @@ type target struct {
 	staging     *keyspace.Staging // nil for the visible databases
 	libraries   *Libraries
 	imports     *[]rdb.SlotImport
-	indexes     *search.Definitions
+	modules     ModuleLoad
 	openSlots   func(list string) // may be nil
 	watch       func() error      // unless nil, it is called from time to time and may end the load
 }
@@ -180,7 +179,7 @@ func (l *loader) readInto(src io.Reader, to target) (rdb.LoadStats, error) {
 		if to.staging != nil {
 			keys.Stage(to.staging)
 		}
-		return sink{keys, l, to.libraries, to.indexes, to.openSlots}
+		return sink{keys, l, to.libraries, to.modules, to.openSlots}
 	}
 	first := newSink()
 	defer first.Close()
@@ -215,7 +214,7 @@ type sink struct {
 	*snapshot.Loader
 	of        *loader
 	libraries *Libraries
-	indexes   *search.Definitions
+	modules   ModuleLoad
 	openSlots func(list string) // may be nil
 }
 
@@ -247,7 +246,7 @@ func (s sink) Function(code []byte) error {
 
 // ModuleAux implements rdb.ModuleAuxSink.
 func (s sink) ModuleAux(r *rdb.ModuleReader, when rdb.ModuleWhen) error {
-	return s.indexes.Read(r, when, s.DB())
+	return s.modules.Read(r, when, s.DB())
 }
 
 // clusterSink also takes slot imports. Any other server refuses a file that has them.

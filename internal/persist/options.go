@@ -7,7 +7,6 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
-	"sigrun/internal/module/search"
 	"sigrun/internal/storage/aof"
 	"sigrun/internal/storage/feed"
 	"sigrun/internal/storage/keyspace"
@@ -36,8 +35,8 @@ type Options struct {
 	Dirty    *atomic.Int64 // changes since the last save
 	Settle   func()        // brings Dirty up to date, with all shards entered
 	Logf     func(level logs.Level, format string, args ...any)
-	// Search has the indexes that are saved and loaded with the keys. It may be nil.
-	Search *search.Service
+	// Modules is what is saved and loaded beside the keys. It may be nil.
+	Modules ModuleState
 	// Replay runs the commands of the append-only file being loaded.
 	Replay Replayer
 	// Commands are those that Replay knows; nil: it takes any.

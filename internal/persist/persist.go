@@ -39,6 +39,9 @@ type Manager struct {
 
 // New returns a Manager that has loaded nothing.
 func New(o Options) *Manager {
+	if o.Modules == nil {
+		o.Modules = noModuleState{}
+	}
 	m := &Manager{Options: o, Libraries: &Libraries{}}
 	m.history.imports = noImports{}
 	m.AOF = aof.NewWriter(aof.Options{

@@ -23,7 +23,7 @@ type Rehearsal struct {
 // NewRehearsal returns a rehearsal that keeps about limit bytes of data at most. m has not been
 // opened, and is of no other use afterwards.
 func NewRehearsal(m *Manager, limit int64) *Rehearsal {
-	m.Search.Suspend() // for good: no command needs the content of an index
+	m.Modules.Suspend() // for good: no command needs the content of an index
 	return &Rehearsal{m: m, limit: limit}
 }
 
@@ -37,9 +37,9 @@ func (r *Rehearsal) Load(cfg aof.Config, name string, preamble int64) (aof.Failu
 		r.loadRDB(f, preamble)
 		return preamble, nil
 	}
-	leftOutBefore := r.m.Search.LeftOut.Count()
+	leftOutBefore := r.m.Modules.LeftOut()
 	loaded, err := aof.Load(&aof.Manifest{Base: &aof.File{Name: name, Seq: 1, Type: aof.Base}}, o)
-	loaded.Failures.Count += r.m.Search.LeftOut.Count() - leftOutBefore
+	loaded.Failures.Count += r.m.Modules.LeftOut() - leftOutBefore
 	return loaded.Failures, err
 }
 

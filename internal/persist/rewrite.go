@@ -102,7 +102,7 @@ func (r *Rewriter) rewrite(files *aof.Rewrite) error {
 		return err
 	}
 	if err = files.Commit(); err == nil {
-		r.Search.SaveContent(r.jobs.cancelled)
+		r.Modules.SaveCache(r.jobs.cancelled)
 	}
 	return err
 }

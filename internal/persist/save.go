@@ -140,7 +140,7 @@ func (s *Saver) write(img image) error {
 		img.discard()
 	}
 	if err == nil && !s.deletesSyncFiles() {
-		s.Search.SaveContent(s.jobs.cancelled)
+		s.Modules.SaveCache(s.jobs.cancelled)
 	}
 	return err
 }

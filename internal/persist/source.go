@@ -53,11 +53,11 @@ type image struct {
 func (s *source) capture(t *keyspace.Txn, f form) image {
 	img := image{form: f, options: s.snapshotOptions(t, f != snapshotFile)}
 	if f == commandBase {
-		img.options.Definitions = s.Search.Commands()
+		img.options.Definitions = s.Modules.Commands()
 		commands := snapshot.Commands{Keyspace: s.Keyspace}
 		img.cut = t.Global().StartCut(commands, commands)
 	} else {
-		img.options.Definitions = s.Search.Records()
+		img.options.Definitions = s.Modules.Records()
 		img.cut = t.Global().StartCut(snapshot.NewEncoders(img.options))
 	}
 	s.jobs.attach(img.cut)
@@ -109,7 +109,7 @@ func (s *source) write(img image, w io.Writer) error {
 	if s.Config.Bool(config.AOFTimestampEnabled) {
 		head = aof.AppendTimestamp(nil, img.options.Header.CTime)
 	}
-	head = appendSlotImports(head, img.options.Header.Imports)
+	head = s.history.imports.AppendCommands(head, img.options.Header.Imports)
 	if s.Config.Bool(config.AOFChecksum) {
 		w = aof.NewSumWriter(w)
 	}

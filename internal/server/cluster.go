@@ -7,17 +7,15 @@ import (
 	"math"
 	"net"
 
+	"sigrun/internal/cluster"
 	"sigrun/internal/cluster/bus"
 	"sigrun/internal/cluster/fanout"
 	"sigrun/internal/cluster/migratecmd"
 	"sigrun/internal/cluster/slots"
+	"sigrun/internal/cluster/wire"
 	"sigrun/internal/command"
-	"sigrun/internal/command/gather"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
-	"sigrun/internal/module/search"
-	"sigrun/internal/module/search/searchcmd"
-	"sigrun/internal/module/timeseries/tscmd"
 )
 
 var errBusPort = errors.New("Valkey port number too high. Cluster communication port is 10,000 port numbers higher than your Valkey port. " +
@@ -32,14 +30,14 @@ func (s *Server) openCluster() (err error) {
 	if port > math.MaxUint16 {
 		return errBusPort
 	}
-	s.slots.Service = slots.New(slots.Options{Engine: s.engine, Persist: s.persist, Replication: s.repl,
-		Dialer: creds.replicationDialer()})
-	s.slots.fanout = fanout.New(fanout.Options{Engine: s.engine, Dialer: creds.replicationDialer(), Router: s.slots.Router,
-		Definitions: s.persist.Search.Commands, Rules: searchcmd.Rules(s.persist.Search, nil),
-		Drop: func(w *exec.Worker, ix *search.Index, stage search.Expiry) bool {
-			return dropTemporary(s.core, w, ix, stage)
-		},
-		Reachable: func(id string) bool { return s.cluster.Reachable(id) }})
+	s.slots.Service = slots.New(slots.Options{
+		Engine: s.engine, Persist: s.persist, Replication: s.repl, Dialer: creds.replicationDialer(),
+	})
+	s.slots.fanout = fanout.New(fanout.Options{
+		Engine: s.engine, Dialer: creds.replicationDialer(), Router: s.slots.Router,
+		Definitions: s.persist.Modules.Commands, Rules: s.modules.gather,
+		Reachable: func(id string) bool { return s.cluster.Reachable(id) },
+	})
 	s.cluster, err = bus.Open(bus.Options{Engine: s.engine, Net: s.net, Replication: s.repl, Keys: s.slots, FS: s.opt.FS,
 		Dialer: creds.dialer(config.TLSCluster), AcceptTLS: creds.acceptingNodes, Exit: s.opt.Exit})
 	if err != nil {
@@ -56,19 +54,22 @@ func (s *Server) openCluster() (err error) {
 }
 
 // spread makes the handlers that concern all shards of a cluster ask the other nodes.
-func spread(s *core, handlers map[string]command.Handler, indexes *search.Service) {
+func spread(s *core, handlers map[string]command.Handler) {
 	if !s.opt.Config.Bool(config.ClusterEnabled) {
 		return
 	}
-	for _, rules := range []map[string]gather.Rule{
-		searchcmd.Rules(indexes, searchcmd.AggregateRules(indexes)),
-		tscmd.Rules(),
-	} {
-		for name, rule := range rules {
-			local := handlers[name]
-			handlers[name] = func(c *command.Ctx) error { return s.slots.fanout.Run(c, rule, local) }
-		}
+	for name, rule := range s.modules.gather {
+		local := handlers[name]
+		handlers[name] = func(c *command.Ctx) error { return s.slots.fanout.Run(c, rule, local) }
 	}
+}
+
+// CheckNodeID implements replcmd.Server.
+func (s *Server) CheckNodeID(id string) error {
+	if !wire.ValidID(id) {
+		return cluster.UnknownNode(id)
+	}
+	return nil
 }
 
 // Cluster returns the server's membership in a cluster, or nil without cluster-enabled.

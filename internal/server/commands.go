@@ -12,11 +12,8 @@ import (
 	"sigrun/internal/admin/servercmd"
 	"sigrun/internal/admin/statscmd"
 	"sigrun/internal/cluster/clustercmd"
-	"sigrun/internal/cluster/fanout"
 	"sigrun/internal/cluster/migratecmd"
 	"sigrun/internal/command"
-	"sigrun/internal/command/catalog"
-	"sigrun/internal/config"
 	"sigrun/internal/datatype/bitmap/bitmapcmd"
 	"sigrun/internal/datatype/geo/geocmd"
 	"sigrun/internal/datatype/hash/hashcmd"
@@ -28,12 +25,7 @@ import (
 	"sigrun/internal/datatype/stringcmd"
 	"sigrun/internal/datatype/zset/zsetcmd"
 	"sigrun/internal/exec"
-	"sigrun/internal/module/bloom/bloomcmd"
-	"sigrun/internal/module/json/jsoncmd"
-	"sigrun/internal/module/search"
-	"sigrun/internal/module/search/searchcmd"
-	"sigrun/internal/module/timeseries/tscmd"
-	"sigrun/internal/module/vectorset/vsetcmd"
+	"sigrun/internal/module/builtin"
 	"sigrun/internal/notify/pubsubcmd"
 	"sigrun/internal/repl"
 	"sigrun/internal/repl/replcmd"
@@ -42,31 +34,24 @@ import (
 )
 
 // handlers are the handlers of all commands that the server has.
-func (s *Server) handlers(scripted *script.Engine, indexes *search.Service) map[string]command.Handler {
+func (s *Server) handlers(scripted *script.Engine) map[string]command.Handler {
 	all := map[string]command.Handler{}
 	for _, h := range []map[string]command.Handler{
 		exec.Handlers(),
 		clientcmd.Handlers(),
 		clustercmd.Handlers(s),
-		fanout.Handlers(),
 		clustercmd.SlotHandlers(s.Slots),
 		s.acls.Handlers(),
 		bitmapcmd.Handlers(),
 		keycmd.Handlers(),
 		geocmd.Handlers(),
 		hashcmd.Handlers(),
-		jsoncmd.Handlers(func() int64 { return s.opt.Config.Int(config.JSONMaxDocumentSize) }),
 		listcmd.Handlers(),
-		bloomcmd.Handlers(s.opt.Config),
 		pubsubcmd.Handlers(),
 		hllcmd.Handlers(),
-		searchcmd.Handlers(indexes, searchcmd.AggregateHandlers(indexes)),
-		searchcmd.SuggestionHandlers(),
 		setcmd.Handlers(),
 		streamcmd.Handlers(),
 		stringcmd.Handlers(),
-		vsetcmd.Handlers(),
-		tscmd.Handlers(s.opt.Config),
 		zsetcmd.Handlers(),
 		servercmd.CommandHandlers(func() *command.Table { return s.table }),
 		statscmd.CommandLogHandlers(),
@@ -89,8 +74,8 @@ func (s *Server) handlers(scripted *script.Engine, indexes *search.Service) map[
 	if s.opt.Config.Sentinel() {
 		return s.sentinelHandlers(all)
 	}
-	spread(s.core, all, indexes)
-	all["rename"], all["renamenx"] = tscmd.Renaming(all["rename"]), tscmd.Renaming(all["renamenx"])
+	s.modules.addHandlers(all)
+	spread(s.core, all)
 	all["publish"] = replcmd.Overhearing(s, all["publish"])
 	return all
 }
@@ -115,7 +100,7 @@ func (s *Server) flushSleep(d time.Duration) { s.persist.AOF.SetNap(d) }
 // catalog knows but the server doesn't have yet has nothing to rename.
 func (s *Server) renameCommands() error {
 	known := map[string]bool{}
-	for _, row := range catalog.Specs() {
+	for _, row := range builtin.Commands() {
 		known[row.Name] = true
 	}
 	for _, r := range s.opt.Config.Directives().Renames {

@@ -76,6 +76,7 @@ type core struct {
 	opt     *Options
 	ks      *keyspace.Keyspace
 	feed    *feed.Feed
+	modules *modules
 	table   *command.Table
 	engine  *exec.Engine
 	net     *netio.Server

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -10,11 +9,8 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/module/search"
-	"sigrun/internal/module/search/searchcmd"
 	"sigrun/internal/server/defrag"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/thread"
 	"sigrun/internal/telemetry/hotkeys"
 )
@@ -164,7 +160,7 @@ func (k *keeper) round() {
 	s.persist.Cron()
 	s.engine.State.Set(state.DiskError, s.persist.AOF.Err() != nil || s.persist.Saver.Broken())
 	k.expire()
-	k.dropIdleIndex()
+	s.modules.cron(k.worker)
 	k.tidy()
 	for s.engine.Sessions.Tracking.Tidy() {
 		k.pacer.Yield()
@@ -177,57 +173,6 @@ func (k *keeper) round() {
 		k.reclaimer.Check()
 		k.sample(now)
 	}
-}
-
-// dropIdleIndex drops a temporary search index whose time is over. A cluster node asks the others first.
-func (k *keeper) dropIdleIndex() {
-	s := k.s
-	if !s.persist.Search.Used() {
-		return
-	}
-	k.worker.Do(func() {
-		overdue := overdueIndexes(s, k.worker)
-		switch {
-		case s.cluster != nil:
-			s.slots.fanout.Expire(overdue)
-			s.slots.fanout.Settle(search.DisputedIndexes(s.persist.Search))
-		case len(overdue) > 0:
-			dropTemporary(s, k.worker, overdue[0], search.Unmarked)
-		}
-	})
-}
-
-// keepsIndexes are the conditions in which no temporary search index expires.
-const keepsIndexes = state.Replica | state.Loading | state.Paused | state.WritesHeld | state.Stopping | state.Debugging
-
-// overdueIndexes returns the temporary search indexes whose time is over. w holds its gate.
-func overdueIndexes(s *core, w *exec.Worker) []*search.Index {
-	return s.persist.Search.Overdue(w.Tx.Now(), !s.engine.State.Any(keepsIndexes))
-}
-
-// dropTemporary drops ix if its expiry is still at that stage, and reports that. A disputed index
-// leaves its documents behind. Any other must still be overdue. w holds its gate.
-func dropTemporary(s *core, w *exec.Worker, ix *search.Index, stage search.Expiry) bool {
-	w.Tx.LockAll() // meanwhile others may use or replace the index, or make this server a replica
-	defer s.engine.Durability.Flush()
-	defer w.Tx.Unlock()
-	if ix.Dropped() || ix.Usage.Expiry() != stage || s.engine.State.Any(keepsIndexes) {
-		return false
-	}
-	name := ix.Schema().Name
-	argv := [][]byte{[]byte("FT._DROPINDEXIFX"), []byte(name)}
-	switch {
-	case stage == search.Disputed:
-		s.opt.Logf(logs.Warning, "The temporary search index %q was used while it expired on other nodes. "+
-			"Dropping it, but keeping its documents on this node", name)
-		argv = append(argv, []byte(searchcmd.KeepDocuments))
-	case slices.Contains(overdueIndexes(s, w), ix):
-		s.opt.Logf(logs.Notice, "Dropping the temporary search index %q and its documents", name)
-	default:
-		return false
-	}
-	w.Run(search.DatabaseOf(ix), argv...)
-	return true
 }
 
 // sample measures memory and rates.

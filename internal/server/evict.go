@@ -9,10 +9,8 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/module/search"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/bigbuf"
-	"sigrun/internal/sys/budget"
 	"sigrun/internal/sys/logs"
 )
 
@@ -120,14 +118,6 @@ func (v *evictor) roleChanged() {
 	v.s.opt.Logf(logs.Notice, "This server uses %d bytes, more than its maxmemory of %d. "+
 		"It evicts keys or refuses writes, as maxmemory-policy says.", used, limit)
 	v.wake()
-}
-
-// searchMemory returns the function by which search indexes measure the server.
-func (v *evictor) searchMemory(pool *budget.Pool) func() search.Memory {
-	return func() search.Memory {
-		evicts := v.s.ks.Policy() != keyspace.NoEviction
-		return search.Memory{Usage: pool.Usage(), Ignored: v.ignored(), Evicts: evicts}
-	}
 }
 
 // evict implements exec.Hooks.Evict.

@@ -206,7 +206,7 @@ func (r *rightsRig) judge(spec *command.Spec, line []string) {
 			r.ruled = true
 		}
 		switch {
-		case !checked[u.key] && !(r.ruled && spec.Roams()):
+		case !checked[u.key] && !(r.ruled && spec.Any(command.UndeclaredKeys|command.LinkedKeys)):
 			r.t.Errorf("%q uses the key %q, which nobody checks", line, u.key)
 		case u.db > 1:
 			r.t.Errorf("%q uses database %d", line, u.db)

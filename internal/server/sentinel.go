@@ -4,8 +4,8 @@ import (
 	"maps"
 
 	"sigrun/internal/command"
-	"sigrun/internal/command/catalog"
 	"sigrun/internal/config"
+	"sigrun/internal/module/builtin"
 	"sigrun/internal/sentinel"
 	"sigrun/internal/sentinel/daemon"
 	"sigrun/internal/sentinel/sentinelcmd"
@@ -19,7 +19,7 @@ func (s *Server) Sentinel() *daemon.Daemon { return s.sentinel.Load() }
 // sentinelHandlers returns those of all that a Sentinel has, and its own.
 func (s *Server) sentinelHandlers(all map[string]command.Handler) map[string]command.Handler {
 	kept := map[string]command.Handler{}
-	for _, top := range catalog.Specs() {
+	for _, top := range builtin.Commands() {
 		for _, row := range append([]*command.Spec{top}, top.Sub...) {
 			if h := all[row.Name]; h != nil && row.Is(command.Sentinel) {
 				kept[row.Name] = h

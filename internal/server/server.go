@@ -29,12 +29,10 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/cluster/migratecmd"
 	"sigrun/internal/command"
-	"sigrun/internal/command/catalog"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/module/json/jsoncmd"
-	"sigrun/internal/module/search"
+	"sigrun/internal/module/builtin"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/persist"
 	"sigrun/internal/repl/link"
@@ -82,9 +80,8 @@ func newServer(o *Options) *Server {
 	return s
 }
 
-// loadsUnnoticed is how long loading may take before clients are served and hear of it. Until
-// then they wait in the queue of the listening sockets: who writes as soon as he can connect
-// would else be refused, now and then, by a server that has nothing to load.
+// loadsUnnoticed is how long new connections wait in the listen backlog, so that a short load does not answer them
+// with LOADING.
 const loadsUnnoticed = 100 * time.Millisecond
 
 // Start starts a server: it listens, loads its data, and is ready when Start
@@ -144,17 +141,7 @@ const leastShards = 32
 // build makes the parts and joins them.
 func (s *Server) build() (err error) {
 	cpus, loops := planThreads(s.opt)
-	s.acls = aclcmd.NewStore(s.opt.Config, s.opt.FS, s.opt.Logf)
-	panics := s.opt.newPanics()
-	indexes := search.New(search.Options{Config: s.opt.Config, FS: s.opt.FS, Clock: s.opt.Clock, Logf: s.opt.Logf,
-		Panics: panics, Scanned: func() { s.engine.PollBlocked() }})
-	scripted := script.New(func() script.Libraries { return s.persist.Libraries })
-	if s.table, err = command.NewTable(catalog.Specs(), s.handlers(scripted, indexes)); err != nil {
-		return err
-	}
-	if err := errors.Join(s.renameCommands(), s.acls.Start()); err != nil {
-		return err
-	}
+	workers := loops + 1
 	s.ks, err = keyspace.New(keyspace.Options{
 		Databases: s.opt.Config.DatabaseCount(),
 		Slotted:   s.opt.Config.Bool(config.ClusterEnabled),
@@ -165,24 +152,24 @@ func (s *Server) build() (err error) {
 	if err != nil {
 		return err
 	}
-	s.host, indexes.Keyspace = s.newHost(), s.ks
-	s.tellMemory()
-	s.evictor = newEvictor(s.core, loops+1)
+	s.host = s.newHost()
+	s.evictor = newEvictor(s.core, workers)
 	pool := newMemoryPool(s.core, s.evictor)
-	indexes.Memory = s.evictor.searchMemory(pool)
-	indexes.Account = s.host.Meter.AddSearch
+	panics := s.opt.newPanics()
+	s.modules = startModules(moduleEnv(s.core, s.evictor, pool, panics))
+	scripts := script.New(func() script.Libraries { return s.persist.Libraries })
+	if err := s.buildCommands(scripts); err != nil {
+		s.modules.close()
+		_ = s.ks.Close()
+		return err
+	}
+	s.tellMemory()
+
 	creds := &credentials{Options: s.opt}
 	s.engine = exec.NewEngine(exec.Options{
-		Keyspace: s.ks, Table: s.table, ACL: s.acls.Users, Config: s.opt.Config, Feed: s.feed, Clock: s.opt.Clock, Host: s.host,
-		Loops: loops + 1, Logf: s.opt.Logf, Memory: pool, Panics: panics,
-		Hooks: exec.Hooks{DiskError: s.diskError, Evict: s.evictor.evict, ScriptAccess: scripted.ScriptAccess, Active: s.keeper.endRest, Opened: creds.certify,
-			Reconcile: jsoncmd.Reconcile, DropsEmptyJSON: func() bool { return s.persist.Replication.DropsEmptyJSON() },
-			EvictFirst: s.evictor.evictFirst,
-			AOFBroken:  func() bool { return s.persist.AOF.Err() != nil }, RoleChanged: func(replica bool) {
-				s.opt.Logger.SetReplica(replica)
-				s.evictor.roleChanged()
-				s.oom.roleChanged(replica)
-			}},
+		Keyspace: s.ks, Table: s.table, ACL: s.acls.Users, Config: s.opt.Config, Feed: s.feed, Clock: s.opt.Clock,
+		Host: s.host, Loops: workers, Logf: s.opt.Logf, Memory: pool, Panics: panics,
+		Hooks: s.engineHooks(scripts, creds),
 	})
 	s.keeper.worker, s.keeper.evictor = s.engine.NewBackground(), s.evictor
 	creds.clientLog = s.engine.ClientLog
@@ -190,22 +177,76 @@ func (s *Server) build() (err error) {
 	if s.opt.Config.Int(config.MetricsPort) != 0 {
 		s.metrics = newMetricsSource(s.core, s)
 	}
+
 	s.net, err = netio.New(netOptions(s.core, creds, cpus, loops))
 	if err != nil {
 		return fmt.Errorf("network: %w", err)
 	}
 	s.engine.Sessions.NewID = s.net.NewID
 	s.listeners = &listeners{Options: s.opt, net: s.net, credentials: creds}
-	s.persist = persist.New(persist.Options{
-		Keyspace: s.ks, Config: s.opt.Config, FS: s.opt.FS, Feed: s.feed, Clock: s.opt.Clock, Search: indexes,
-		PID: os.Getpid(), Dirty: &s.engine.Dirty, Settle: s.engine.PublishChanges, Logf: s.opt.Logf,
-		Safe: s.net.Release, Durable: s.engine.PollBlocked, Fatal: func() { s.opt.Exit(1) },
-		Trouble: s.diskFailed, Took: s.engine.Stats.Delayed, Alive: alive, FreeMemory: s.host.Machine.Free, Commands: s.table, CPUs: cpus,
+
+	s.persist = persist.New(s.persistOptions(cpus))
+	s.repl = link.New(link.Options{
+		Engine: s.engine, Persist: s.persist, FS: s.opt.FS, CPUs: cpus, Port: s.replicationPort,
+		Dialer: creds.replicationDialer(), Exit: s.opt.Exit,
 	})
-	s.repl = link.New(link.Options{Engine: s.engine, Persist: s.persist, FS: s.opt.FS, CPUs: cpus, Port: s.replicationPort,
-		Dialer: creds.replicationDialer(), Exit: s.opt.Exit})
 	s.keeper.reclaimer = defrag.Start(s.ks, s.opt.Config, &s.host.Cycle.Reclaim)
 	return nil
+}
+
+// buildCommands makes the command table, and the users whose rules refer to it.
+func (s *Server) buildCommands(scripts *script.Engine) (err error) {
+	s.acls = aclcmd.NewStore(builtin.Commands(), s.opt.Config, s.opt.FS, s.opt.Logf)
+	s.table, err = command.NewTable(builtin.Commands(), s.handlers(scripts))
+	if err != nil {
+		return err
+	}
+	return errors.Join(s.renameCommands(), s.acls.Start())
+}
+
+// engineHooks returns the calls from the engine into the other parts. Some of those are built later.
+func (s *Server) engineHooks(scripts *script.Engine, creds *credentials) exec.Hooks {
+	return exec.Hooks{
+		DiskError:      s.diskError,
+		Evict:          s.evictor.evict,
+		EvictFirst:     s.evictor.evictFirst,
+		ScriptAccess:   scripts.ScriptAccess,
+		Active:         s.keeper.endRest,
+		Opened:         creds.certify,
+		Reconcile:      s.modules.reconcile,
+		DropsEmptyJSON: func() bool { return s.persist.Replication.DropsEmptyJSON() },
+		AOFBroken:      func() bool { return s.persist.AOF.Err() != nil },
+		RoleChanged: func(replica bool) {
+			s.opt.Logger.SetReplica(replica)
+			s.evictor.roleChanged()
+			s.oom.roleChanged(replica)
+		},
+	}
+}
+
+// persistOptions describes persistence. The engine and the network layer exist.
+func (s *Server) persistOptions(cpus int) persist.Options {
+	return persist.Options{
+		Keyspace:   s.ks,
+		Config:     s.opt.Config,
+		FS:         s.opt.FS,
+		Feed:       s.feed,
+		Clock:      s.opt.Clock,
+		PID:        os.Getpid(),
+		Dirty:      &s.engine.Dirty,
+		Settle:     s.engine.PublishChanges,
+		Logf:       s.opt.Logf,
+		Modules:    s.modules.state,
+		Commands:   s.table,
+		Safe:       s.net.Release,
+		Durable:    s.engine.PollBlocked,
+		Fatal:      func() { s.opt.Exit(1) },
+		Trouble:    s.diskFailed,
+		Took:       s.engine.Stats.Delayed,
+		Alive:      alive,
+		FreeMemory: s.host.Machine.Free,
+		CPUs:       cpus,
+	}
 }
 
 // netOptions describes the network layer. The engine and the keyspace exist.
@@ -251,7 +292,7 @@ func (s *Server) release() {
 	_ = s.metrics.close()
 	_ = s.audit.close()
 	_ = s.net.Close()
-	s.persist.Search.Close()
+	s.modules.close()
 	_ = s.ks.Close()
 }
 
@@ -289,7 +330,7 @@ func (s *Server) closeParts() error {
 	s.closeLinks()
 	err := errors.Join(s.metrics.close(), s.net.Close(), s.audit.close(), s.persist.Close())
 	s.engine.ClientLog.Flush()
-	s.persist.Search.Close()
+	s.modules.close()
 	return errors.Join(err, s.ks.Close())
 }
 

@@ -263,7 +263,7 @@ func (s *stopper) saveLast(save bool) (err error) {
 		if err := s.persist.AOF.WriteAll(); err != nil {
 			s.opt.Logf(logs.Warning, "Fail to fsync the AOF file: %s.", vfs.Reason(err))
 		}
-		t.Outside(func() { s.persist.Search.SaveContent(func() bool { return false }) })
+		t.Outside(func() { s.persist.Modules.SaveCache(func() bool { return false }) })
 	}
 	if !save || s.opt.Config.Sentinel() || s.engine.State.ScriptsMustEnd() { // half a script must not be saved
 		return nil

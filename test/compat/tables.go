@@ -3,7 +3,7 @@ package compat
 import (
 	"slices"
 
-	"sigrun/internal/command/catalog"
+	"sigrun/internal/module/builtin"
 	"sigrun/internal/testkit"
 )
 
@@ -56,7 +56,7 @@ func withoutOwn(r testkit.Reply) testkit.Reply {
 		if len(e.Elems) > 0 {
 			e = e.Elems[0]
 		}
-		return slices.Contains(catalog.Own(), e.Text) || slices.Contains(moduleCategories, e.Text)
+		return slices.Contains(builtin.OwnCommands(), e.Text) || slices.Contains(moduleCategories, e.Text)
 	})
 	return r
 }
@@ -65,7 +65,7 @@ func withoutOwn(r testkit.Reply) testkit.Reply {
 func withoutOwnDocs(r testkit.Reply) testkit.Reply {
 	var left []testkit.Reply
 	for i := 0; i+1 < len(r.Elems); i += 2 {
-		if !slices.Contains(catalog.Own(), r.Elems[i].Text) {
+		if !slices.Contains(builtin.OwnCommands(), r.Elems[i].Text) {
 			left = append(left, r.Elems[i], r.Elems[i+1])
 		}
 	}
@@ -158,9 +158,11 @@ func commandsThere(peer, ours testkit.Reply) testkit.Reply {
 // listedToo wants every name of ours in the list of peer.
 func listedToo(peer, ours testkit.Reply) bool {
 	names := peer.Texts()
-	return peer.Kind == ours.Kind && !slices.ContainsFunc(ours.Texts(), func(name string) bool { return !slices.Contains(names, name) && !slices.Contains(catalog.Own(), name) })
+	return peer.Kind == ours.Kind && !slices.ContainsFunc(ours.Texts(), func(name string) bool {
+		return !slices.Contains(names, name) && !slices.Contains(builtin.OwnCommands(), name)
+	})
 }
 
 func notMore(peer, ours testkit.Reply) bool {
-	return ours.Kind == testkit.Integer && ours.Int() <= peer.Int()+int64(len(catalog.Own()))
+	return ours.Kind == testkit.Integer && ours.Int() <= peer.Int()+int64(len(builtin.OwnCommands()))
 }

@@ -10,7 +10,6 @@ import (
 
 	"sigrun/internal/acl"
 	"sigrun/internal/command"
-	"sigrun/internal/command/catalog"
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/sys/logs"
@@ -29,11 +28,13 @@ type Store struct {
 }
 
 // NewStore returns a Store that holds only the default user. That user's password
-// follows the requirepass setting in cfg.
-func NewStore(cfg *config.Store, fsys vfs.FS, logf func(level logs.Level, format string, args ...any)) *Store {
+// follows the requirepass setting in cfg. Rules may name the commands of rows.
+func NewStore(
+	rows []*command.Spec, cfg *config.Store, fsys vfs.FS, logf func(level logs.Level, format string, args ...any),
+) *Store {
 	st := &Store{config: cfg, fs: fsys, logf: logf}
 	st.Users = acl.New(acl.Options{
-		Rows:         catalog.Specs(),
+		Rows:         rows,
 		Sentinel:     cfg.Sentinel(),
 		Databases:    cfg.DatabaseCount(),
 		OpenChannels: func() bool { return cfg.Int(config.ACLPubSubDefault) == config.PubSubAllChannels },

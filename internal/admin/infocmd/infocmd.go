@@ -31,6 +31,15 @@ type Server interface {
 	Network() *netio.Server
 	MigrateSockets() int // connections that MIGRATE keeps open
 	Certificates() (server, client, ca tlsconfig.Info)
+	ModuleSections() []Section
+}
+
+// Section is a module's part of INFO. Clients get it by its name, or with "everything".
+type Section struct {
+	Name  string // in lower case
+	Title string
+	// Append appends the lines that follow the title, each as "name:value\r\n". All shards are locked.
+	Append func(dst []byte) []byte
 }
 
 // Handlers are the commands of this package.
@@ -77,10 +86,14 @@ func Text(w *exec.Worker, s Server, words ...string) string {
 
 // tell appends the sections that the words name.
 func (r *report) tell(words [][]byte) {
-	wanted := choose(words)
-	for i := range sections {
-		if wanted[i] && r.has(&sections[i]) {
-			r.section(&sections[i])
+	all := slices.Clone(sections)
+	for _, m := range r.modules {
+		lines := func(r *report) { r.b = m.Append(r.b) }
+		all = append(all, section{name: m.Name, title: m.Title, scope: inEverything, lines: lines})
+	}
+	for i, wanted := range choose(all, words) {
+		if wanted && r.has(&all[i]) {
+			r.section(&all[i])
 		}
 	}
 }
@@ -101,8 +114,8 @@ func sentinelLines(r *report) {
 
 // choose tells which sections the given words name; without words the default
 // ones.
-func choose(names [][]byte) [len(sections)]bool {
-	var wanted [len(sections)]bool
+func choose(sections []section, names [][]byte) []bool {
+	wanted := make([]bool, len(sections))
 	if len(names) == 0 {
 		names = [][]byte{[]byte("default")}
 	}
@@ -134,7 +147,7 @@ type row struct {
 	value func(r *report) []byte // nil: there is no such field now
 }
 
-var sections = [...]section{
+var sections = []section{
 	{name: "server", title: "Server", rows: serverRows, lines: listeners},
 	{name: "tls", title: "TLS", scope: inAll, rows: tlsRows},
 	{name: "clients", title: "Clients", rows: clientRows},
@@ -154,5 +167,4 @@ var sections = [...]section{
 	{name: "sentinel", title: "Sentinel", lines: sentinelLines},
 	{name: "debug", title: "Debug", scope: whenNamed, rows: debugRows},
 	{name: "sigrun", title: "Sigrun", scope: inEverything, rows: sigrunRows, lines: purposes},
-	{name: "search", title: "search_version", scope: inEverything, lines: searchLines},
 }

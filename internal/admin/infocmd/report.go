@@ -9,7 +9,6 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/measure"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/module/search"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/net/tlsconfig"
 	"sigrun/internal/notify/pubsub"
@@ -23,7 +22,8 @@ import (
 
 // report is what is known when the command runs, and the text that tells it.
 type report struct {
-	search          *search.Service
+	modules         []Section
+	leftOut         int64 // definitions that a module could not take
 	engine          *exec.Engine
 	cfg             *config.Store
 	host            *stats.Host
@@ -67,10 +67,11 @@ func gather(w *exec.Worker, tx *keyspace.Txn, s Server) *report {
 	e := w.Engine()
 	e.PublishChanges() // or the latest writes on other loops would seem to be saved
 	r := &report{
-		engine: e, cfg: e.Config, host: e.Host, net: s.Network(), tx: tx, cluster: s.Cluster(), search: s.Persist().Search, sentinel: s.Sentinel(),
+		engine: e, cfg: e.Config, host: e.Host, net: s.Network(), tx: tx, cluster: s.Cluster(), sentinel: s.Sentinel(),
 		mem: e.Host.Meter.Read(), totals: e.Stats.Totals(), rdb: s.Persist().Info(), load: s.Persist().Loading(),
 		cpu: e.Host.Machine.CPU(), wall: e.Clock.Wall(), aof: s.Persist().AOF.Info(), migrateSockets: s.MigrateSockets(),
 	}
+	r.modules, r.leftOut = s.ModuleSections(), s.Persist().Modules.LeftOut()
 	r.repl, r.slots = s.Replication().Info(w), s.Slots().Info(w)
 	r.replIn, r.replOut = s.Replication().Traffic()
 	r.in = r.replIn // no loop counts these

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"sigrun/internal/command"
-	"sigrun/internal/command/catalog"
+	"sigrun/internal/module/builtin"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/testkit"
 )
@@ -31,7 +31,7 @@ func newTable(t *testing.T) *command.Table {
 			serve(s.Sub)
 		}
 	}
-	rows := slices.DeleteFunc(slices.Clone(catalog.Specs()), func(row *command.Spec) bool { return slices.Contains(catalog.Own(), row.Name) })
+	rows := slices.DeleteFunc(slices.Clone(builtin.Commands()), func(row *command.Spec) bool { return slices.Contains(builtin.OwnCommands(), row.Name) })
 	serve(rows)
 	table, err := command.NewTable(rows, handlers)
 	testkit.NoError(t, err)

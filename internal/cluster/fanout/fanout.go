@@ -4,7 +4,7 @@
 //	round.go   asking each node once, while the client is blocked and its loop is free
 //	query.go   repeating rounds until their parts hold each key exactly once
 //	change.go  changes for all primaries, also for those that join later
-//	expire.go  dropping a temporary index when no node uses it
+//	ask.go     questions of background work
 //
 // A node is an ordinary client of the others. It connects as a replica would, and then sends
 // FT._FANOUT with the name of its own client's user. From then on the connection has that user's
@@ -15,7 +15,6 @@ package fanout
 import (
 	"context"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"sigrun/internal/acl"
@@ -28,7 +27,6 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/access"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/module/search"
 	"sigrun/internal/net/peer"
 )
 
@@ -43,9 +41,6 @@ type Options struct {
 	Definitions func() []byte
 	// Rules has those of these commands, by their names in lower case.
 	Rules map[string]gather.Rule
-	// Drop drops a temporary index if its expiry is still at that stage, and reports that. The
-	// documents stay if the stage is Disputed. w holds its gate.
-	Drop func(w *exec.Worker, ix *search.Index, stage search.Expiry) bool
 }
 
 // Service asks the other nodes for one server.
@@ -54,10 +49,6 @@ type Service struct {
 	view     *topology.View // changes with all shards entered
 	links    links
 	password string // requirepass; changes with all shards entered
-
-	expiring   atomic.Bool // Expire is at work
-	quietUntil int64       // its next warning waits for this time on the monotonic clock
-	settling   sync.Map    // its keys are the indexes that Settle is at work for
 
 	workerMu sync.Mutex // guards worker; it comes before the gates
 	worker   *exec.Worker

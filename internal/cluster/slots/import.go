@@ -13,6 +13,7 @@ import (
 	"sigrun/internal/exec/admission"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/exec/state"
+	"sigrun/internal/net/resp"
 	"sigrun/internal/repl"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/logs"
@@ -156,6 +157,15 @@ func (s *Service) reachableReplicas(v *topology.View) (n int) {
 		}
 	}
 	return n
+}
+
+// AppendCommands implements persist.SlotImports.
+func (s *Service) AppendCommands(dst []byte, imports []rdb.SlotImport) []byte {
+	for _, im := range imports {
+		job := migration.Job{Name: im.Name, Ranges: im.Ranges}
+		dst = resp.AppendCommand(dst, job.Establish()...)
+	}
+	return dst
 }
 
 // Unfinished implements persist.SlotImports.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"sigrun/internal/command"
-	"sigrun/internal/command/catalog"
+	"sigrun/internal/module/builtin"
 )
 
 // eachRow runs f for every command and subcommand.
@@ -19,7 +19,7 @@ func eachRow(t *testing.T, f func(t *testing.T, s *command.Spec)) {
 			walk(s.Sub)
 		}
 	}
-	walk(catalog.Specs())
+	walk(builtin.Commands())
 }
 
 // TestNames: names are lower case and unique, a subcommand's begins with its

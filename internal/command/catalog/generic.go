@@ -89,7 +89,7 @@ var genericRows = rows{
 	},
 	{
 		Name: "migrate", Arity: -6, Since: "2.6.0",
-		Flags: write | movableKeys, Categories: catKeyspace | catDangerous,
+		Flags: write | movableKeys | sideEffects, Categories: catKeyspace | catDangerous,
 		GetKeys:    migrateKeys,
 		Keys:       keys(at(3, rw|access|remove), behind("KEYS", -2, -1, rw|access|remove|incomplete)),
 		Tips:       tips("nondeterministic_output"),
@@ -229,7 +229,7 @@ var genericRows = rows{
 	},
 	{
 		Name: "rename", Arity: 3, Since: "1.0.0",
-		Flags: write, Categories: catKeyspace,
+		Flags: write | linkedKeys, Categories: catKeyspace,
 		Keys:       keys(at(1, rw|access|remove), at(2, ow|update)),
 		Summary:    "Renames a key, replacing any key that has the new name.",
 		Complexity: "O(1)",
@@ -237,7 +237,7 @@ var genericRows = rows{
 	},
 	{
 		Name: "renamenx", Arity: 3, Since: "1.0.0",
-		Flags: write | fast, Categories: catKeyspace,
+		Flags: write | fast | linkedKeys, Categories: catKeyspace,
 		Keys:       keys(at(1, rw|access|remove), at(2, ow|insert)),
 		Summary:    "Renames a key, unless the new name is taken.",
 		Complexity: "O(1)",

@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"sigrun/internal/command"
-	"sigrun/internal/command/catalog"
+	"sigrun/internal/module/builtin"
 )
 
 // TestKeyPositions: whatever the arguments, keys stand among them, behind the
@@ -23,7 +23,7 @@ func TestKeyPositions(t *testing.T) {
 			collect(s.Sub)
 		}
 	}
-	collect(catalog.Specs())
+	collect(builtin.Commands())
 	words := []string{
 		"", "k", "0", "1", "2", "-1", "9", "9223372036854775807", "x",
 		"get", "set", "incrby", "overflow", "store", "STOREDIST", "by", "limit",

@@ -40,6 +40,9 @@ const (
 	whileListening       = command.WhileListening
 	ofElement            = command.OfElement
 	ofValue              = command.OfValue
+	constantTime         = command.ConstantTime
+	sideEffects          = command.SideEffects
+	linkedKeys           = command.LinkedKeys
 
 	catKeyspace    = command.CatKeyspace
 	catRead        = command.CatRead

@@ -5,6 +5,7 @@ package cmdtest
 import (
 	"bufio"
 	"bytes"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -49,13 +50,19 @@ type Rig struct {
 // when the test ends.
 func New(t testing.TB, handlers ...map[string]command.Handler) *Rig {
 	t.Helper()
+	return NewWithRows(t, nil, handlers...)
+}
+
+// NewWithRows is [New] for handlers whose rows are not all in the catalog, such as those of a module.
+func NewWithRows(t testing.TB, rows []*command.Spec, handlers ...map[string]command.Handler) *Rig {
+	t.Helper()
 	all := map[string]command.Handler{}
 	for _, h := range handlers {
 		for name, run := range h {
 			all[name] = run
 		}
 	}
-	table, err := command.NewTable(catalog.Specs(), all)
+	table, err := command.NewTable(slices.Concat(catalog.Specs(), rows), all)
 	if err != nil {
 		t.Fatal(err)
 	}

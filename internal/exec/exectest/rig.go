@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -76,8 +77,9 @@ type Rig struct {
 	feed    *feed.Reader
 }
 
-// New returns a Rig that ends with the test. Its second roster belongs to no loop.
-func New(t testing.TB) *Rig {
+// New returns a Rig that ends with the test. Its second roster belongs to no loop. Its table has the
+// commands of the catalog, and those of moreRows.
+func New(t testing.TB, moreRows ...*command.Spec) *Rig {
 	r := &Rig{t: t, Clock: clock.NewManual(Start * 1000), Config: config.New(config.Options{}), clients: map[*session.Session]net.Conn{}}
 	ks, err := keyspace.New(keyspace.Options{Databases: 2, Shards: 16, Clock: r.Clock})
 	testkit.NoError(t, err)
@@ -86,7 +88,7 @@ func New(t testing.TB) *Rig {
 	gate.Lock()
 	t.Cleanup(gate.Unlock)
 	r.Tx, r.State, r.loop = ks.NewTxn(gate, nil), state.New(ks.KeepExpired), newLoop(t)
-	r.buildTable()
+	r.buildTable(slices.Concat(catalog.Specs(), moreRows))
 	users := acl.New(acl.Options{Rows: r.Table.Commands(), Databases: 2})
 	users.Commands().Bind(r.Table)
 	r.Sessions = session.Registry{Config: r.Config, Users: users, Host: new(stats.Host), Rosters: make([]session.Roster, 2),
@@ -98,11 +100,11 @@ func New(t testing.TB) *Rig {
 	return r
 }
 
-func (r *Rig) buildTable() {
+func (r *Rig) buildTable(rows []*command.Spec) {
 	r.Handlers = stringcmd.Handlers()
 	maps.Copy(r.Handlers, listcmd.Handlers())
 	all := map[string]command.Handler{}
-	for _, row := range catalog.Specs() {
+	for _, row := range rows {
 		if row.Name == "sentinel" { // ACL rules do not know it
 			continue
 		}
@@ -111,7 +113,7 @@ func (r *Rig) buildTable() {
 		}
 	}
 	var err error
-	r.Table, err = command.NewTable(catalog.Specs(), all)
+	r.Table, err = command.NewTable(rows, all)
 	testkit.NoError(r.t, err)
 }
 

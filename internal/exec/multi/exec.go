@@ -6,7 +6,6 @@ import (
 	"sigrun/internal/exec/access"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/storage/value"
 )
 
 // Enter enters the shards that the EXEC of s needs. It returns false, and enters nothing,
@@ -19,7 +18,7 @@ func (x *Executor) Enter(s *session.Session) bool {
 		x.Turn.Tx.LockAllOrBorrow()
 	default:
 		x.Turn.Tx.Lock(x.allKeys(&s.Multi))
-		if q.Roams && x.mayMeetSeries(q) {
+		if q.LinkedKeys && x.mayMeetLinks(q) {
 			x.Turn.Tx.Unlock()
 			x.Turn.Tx.LockAllOrBorrow()
 		}
@@ -27,16 +26,16 @@ func (x *Executor) Enter(s *session.Session) bool {
 	return true
 }
 
-// mayMeetSeries reports whether a transaction may use a time series. If not, its RENAME needs
-// only the shards of the queued keys, which are entered.
-func (x *Executor) mayMeetSeries(q *session.Queue) bool {
+// mayMeetLinks reports whether a transaction may use a value that links to other keys. If not, its RENAME needs
+// only the shards of the queued keys, which are locked.
+func (x *Executor) mayMeetLinks(q *session.Queue) bool {
 	defer x.keys.Trim()
 	for _, c := range q.Commands {
-		if c.Spec.Categories&command.CatTimeSeries != 0 || c.Spec.Name == "restore" || c.Spec.Name == "restore-asking" {
+		if c.Spec.Name == "restore" || c.Spec.Name == "restore-asking" {
 			return true
 		}
 		for _, k := range x.keys.Find(c.Spec, c.Argv) {
-			if o, ok := x.Turn.Tx.LookupRaw(k); ok && o.Rec.Kind() == value.KindSeries {
+			if o, ok := x.Turn.Tx.LookupRaw(k); ok && o.Class().LinksKeys {
 				return true
 			}
 		}

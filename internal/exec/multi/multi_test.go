@@ -9,7 +9,8 @@ import (
 	"sigrun/internal/exec/exectest"
 	"sigrun/internal/exec/multi"
 	"sigrun/internal/exec/session"
-	"sigrun/internal/module/timeseries/tscmd"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/value"
 )
 
 type rig struct {
@@ -17,8 +18,8 @@ type rig struct {
 	executor *multi.Executor
 }
 
-func newRig(t *testing.T) rig {
-	r := exectest.New(t)
+func newRig(t *testing.T, moreRows ...*command.Spec) rig {
+	r := exectest.New(t, moreRows...)
 	x := &multi.Executor{Turn: &r.Turn, Runner: &r.Runner, Frame: r.NewFrame(&r.Output.W, command.FromTransaction),
 		Output: &r.Output, Access: &r.Access, Monitor: &r.Messages.Monitor}
 	maps.Copy(r.Handlers, multi.Handlers(func(*command.Ctx) (*multi.Executor, *session.Session) { return x, r.Frame.Session }))
@@ -53,23 +54,38 @@ func TestExecGoesOnAfterErrorsAndNeverBlocks(t *testing.T) {
 	exectest.Equal(t, "second EXEC", r.do(s, "exec"), "-ERR EXEC without MULTI")
 }
 
-func TestRenameEntersAllShardsOnlyForSeries(t *testing.T) {
+// kindLinked is a type of value that links to other keys. No module is a part of this test, so any of their kinds is free.
+const kindLinked = value.KindSeries
+
+func init() {
+	value.RegisterModule(&value.Class{LinksKeys: true, Free: func(value.Object) {}}, kindLinked)
+}
+
+func TestRenameLocksAllShardsOnlyForLinkedValues(t *testing.T) {
+	rows := append(command.OnFirstKey(
+		&command.Spec{Name: "link", Arity: 2, Flags: command.Write},
+		&command.Spec{Name: "follow", Arity: 2, Flags: command.Write | command.UndeclaredKeys},
+	), &command.Spec{Name: "query", Arity: 1, Flags: command.ReadOnly | command.IndexedKeys})
 	for queued, want := range map[string]bool{
 		"set a v,rename a b":       false,
 		"renamenx text b":          false,
-		"del series":               false,
-		"rename series b":          true,
-		"rename text series":       true,
-		"copy series a,rename a b": true,
+		"del linked":               false,
+		"rename linked b":          true,
+		"rename text linked":       true,
+		"copy linked a,rename a b": true,
 		"restore a 0 x,rename a b": true,
 		"select 1,rename a b":      true,
-		"ts.add a 1 1":             true,
-		"ts.mget filter a=b":       true,
+		"follow a":                 true,
+		"query":                    true,
 	} {
-		r := newRig(t)
-		maps.Copy(r.Handlers, tscmd.Handlers(r.Config))
+		r := newRig(t, rows...)
+		r.Handlers["link"] = func(c *command.Ctx) error {
+			c.Tx.Store(c.Keys[0], kindLinked, 0, keyspace.NoExpiry)
+			c.W.OK()
+			return nil
+		}
 		s := r.Connect()
-		r.do(s, strings.Split("set text v,ts.create series,multi,"+queued, ",")...)
+		r.do(s, strings.Split("set text v,link linked,multi,"+queued, ",")...)
 		if !r.executor.Enter(s) || r.Tx.All() != want {
 			t.Errorf("%s: all shards entered: %v, want %v", queued, r.Tx.All(), want)
 		}

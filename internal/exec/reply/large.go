@@ -48,5 +48,5 @@ func (o *Output) SendLarge(b []byte, end string) (sent int) {
 // Others may mute the reply, put messages before it, or yield in a script.
 func plainTransaction(s *session.Session) bool {
 	q := s.Multi.Queue
-	return q != nil && !q.Control && !q.AllShards && !q.Roams
+	return q != nil && !q.Control && !q.AllShards && !q.LinkedKeys
 }

@@ -7,7 +7,6 @@ import (
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/ds/dict"
-	"sigrun/internal/module/timeseries"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/storage/value"
@@ -69,12 +68,12 @@ func (b *Sandbox) prepareDatabase(c *command.Ctx, db int) error {
 // needsDatabase reports whether a command may use keys that it does not name. Those that it
 // names have been copied.
 func (b *Sandbox) needsDatabase(c *command.Ctx) bool {
-	if c.Spec.Everywhere(c.Argv) || listsKeys(c.Spec) || c.Spec.Categories&command.CatTimeSeries != 0 {
+	if c.Spec.Everywhere(c.Argv) || listsKeys(c.Spec) || c.Spec.Is(command.UndeclaredKeys) {
 		return true
 	}
-	return c.Spec.Roams() && slices.ContainsFunc(c.Keys, func(k keyspace.Key) bool {
+	return c.Spec.Is(command.LinkedKeys) && slices.ContainsFunc(c.Keys, func(k keyspace.Key) bool {
 		o, ok := b.tx.LookupRaw(k)
-		return ok && timeseries.Is(o) // a renamed series keeps its rules
+		return ok && o.Class().LinksKeys
 	})
 }
 

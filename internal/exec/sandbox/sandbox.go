@@ -88,10 +88,10 @@ func (b *Sandbox) dispatch(c *command.Ctx) error {
 	case "publish", "spublish":
 		c.W.Int(0)
 		return nil
-	case "migrate", "ft.config", "ft.cursor": // they change something besides keys
-		return errEscapes
 	}
 	switch {
+	case c.Spec.Is(command.SideEffects):
+		return errEscapes
 	case len(c.Keys) > 0, listsKeys(c.Spec) && b.view(c.Tx.DB()).changed:
 		if err := b.prepare(c); err != nil {
 			return err
@@ -103,9 +103,10 @@ func (b *Sandbox) dispatch(c *command.Ctx) error {
 	return c.Spec.Run(c)
 }
 
-// listsKeys reports whether a command reads a whole database, as KEYS and TS.MGET do.
+// listsKeys reports whether a command reads a whole database, as KEYS does.
 func listsKeys(s *command.Spec) bool {
-	return len(s.Keys) == 0 && s.Is(command.ReadOnly) && s.Categories&(command.CatKeyspace|command.CatTimeSeries) != 0
+	findsKeys := s.Categories&command.CatKeyspace != 0 || s.Is(command.UndeclaredKeys)
+	return findsKeys && len(s.Keys) == 0 && s.Is(command.ReadOnly)
 }
 
 // flush stands in for the real handlers, which also save to disk and notify clients.

@@ -4,6 +4,7 @@ package bloom
 
 import (
 	"encoding/binary"
+	"fmt"
 
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/module/bloom/sketch"
@@ -35,20 +36,31 @@ var formats = [...]format{
 
 func init() {
 	value.RegisterModule(&value.Class{
-		Name:      "sketch",
-		NameOf:    func(o value.Object) string { return formats[Of(o).Type()].name },
-		Effort:    func(o value.Object) int { return 1 + Of(o).Arrays() },
-		FreeSome:  freeSome,
-		Outside:   func(o value.Object) int { return Of(o).Size() },
-		Copy:      func(h *offheap.Heap, dst []byte, o value.Object) { dict.PutWord(dst, uint64(Of(o).Copy(h).Ref)) },
-		Defrag:    defrag,
-		AppendRDB: func(dst []byte, o value.Object, p *rdb.Packer) []byte { return new(encoder).encode(dst, Of(o), p) },
-		Digest:    digest,
-		Freeze:    freeze,
+		Name:         "sketch",
+		NameOf:       func(o value.Object) string { return formats[Of(o).Type()].name },
+		Effort:       func(o value.Object) int { return 1 + Of(o).Arrays() },
+		FreeSome:     freeSome,
+		Outside:      func(o value.Object) int { return Of(o).Size() },
+		Copy:         func(h *offheap.Heap, dst []byte, o value.Object) { dict.PutWord(dst, uint64(Of(o).Copy(h).Ref)) },
+		Defrag:       defrag,
+		AppendRDB:    func(dst []byte, o value.Object, p *rdb.Packer) []byte { return new(encoder).encode(dst, Of(o), p) },
+		Digest:       digest,
+		StableDigest: stableDigest,
+		Freeze:       freeze,
 	}, value.KindSketch)
 	for _, f := range formats {
 		value.RegisterModuleLoader(f.name, f.version, f.load)
 	}
+}
+
+// stableDigest leaves out how often a t-digest was compressed, because reads compress it too.
+func stableDigest(d value.Digester, o value.Object) {
+	if !Is(o, sketch.TypeTDigest) {
+		digest(d, o)
+		return
+	}
+	t := sketch.TDigest{Sketch: Of(o)}
+	d.Part(fmt.Append(nil, t.State().Compression, t.Centroids()))
 }
 
 // Is reports whether o is a sketch of type t. Valkey's Bloom filters count as TypeBloom too.

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"sigrun/internal/base/clock"
-	"sigrun/internal/config"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/logs"
@@ -24,7 +23,7 @@ type builder struct {
 // build starts from saved content where there is some, and corrects it by the keys. An index that
 // does not fit into memory is left to a scan.
 func (s *Service) build(indexes []*Index, selectDB func(t *keyspace.Txn, db int)) {
-	if len(indexes) > 0 && !s.Config.Bool(config.SearchIndexing) {
+	if len(indexes) > 0 && !s.Config.Bool(SettingIndexing) {
 		s.Logf(logs.Warning, "search-indexing is off. %d search indexes are not built, and refuse queries.", len(indexes))
 	}
 	indexes = enabled(indexes)

@@ -86,7 +86,7 @@ func (s *Service) SaveContent(cancelled func() bool) {
 
 // survey lists the indexes to save, and their databases.
 func (c *contentFile) survey() (all []savedIndex, dbs []int) {
-	if !c.Used() || !c.Config.Bool(config.SearchSaveContent) {
+	if !c.Used() || !c.Config.Bool(SettingSaveContent) {
 		return nil, nil
 	}
 	c.exclusively(func() {
@@ -139,7 +139,7 @@ func writeContent(w *summer, indexes []savedIndex, dbs []int) error {
 
 // load fills the new indexes for which the file has content.
 func (c *contentFile) load(indexes []*Index) {
-	if !c.Config.Bool(config.SearchSaveContent) {
+	if !c.Config.Bool(SettingSaveContent) {
 		return
 	}
 	path := c.configuredPath()

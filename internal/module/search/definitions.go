@@ -55,14 +55,6 @@ type Definitions struct {
 	panics       *contain.Panics
 }
 
-// NewDefinitions returns empty ones for s, which may be nil. They contain panics as s does.
-func NewDefinitions(s *Service) Definitions {
-	if s == nil {
-		return Definitions{}
-	}
-	return Definitions{panics: s.Panics}
-}
-
 // Schemas yields the indexes that have been read, each with its database.
 func (d *Definitions) Schemas(yield func(db int, def *schema.Schema) bool) {
 	for i, def := range d.schemas {

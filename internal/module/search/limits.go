@@ -5,7 +5,6 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/command"
-	"sigrun/internal/config"
 	"sigrun/internal/sys/budget"
 )
 
@@ -34,7 +33,7 @@ type Limits struct {
 }
 
 func newLimits(s *Service, c *command.Ctx, r *Request) *Limits {
-	l := &Limits{ctx: c, request: r, clock: s.Clock, ceiling: s.Config.Int(config.SearchMaxTimeout)}
+	l := &Limits{ctx: c, request: r, clock: s.Clock, ceiling: s.Config.Int(SettingMaxTimeout)}
 	l.arrived = s.Clock.Mono()
 	c.Budget().SetDeadline(func() bool {
 		l.timer.Check() // work that only the budget hears of takes time too

@@ -8,18 +8,27 @@ import (
 
 	"sigrun/internal/module/search/schema"
 	"sigrun/internal/net/resp"
+	"sigrun/internal/persist"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/rdb"
 )
 
-// Records returns all definitions as parts of an RDB file, or nil. The caller holds a gate. Like
-// the other methods for persistence, it accepts a nil service.
-func (s *Service) Records() []byte {
-	if s == nil {
-		return nil
-	}
-	return records(s, 0)
-}
+// State saves and loads the definitions of a service.
+type State struct{ s *Service }
+
+var _ persist.ModuleState = State{}
+
+// NewState returns the state of s.
+func NewState(s *Service) State { return State{s} }
+
+// Records implements persist.ModuleState.
+func (st State) Records() []byte { return records(st.s, 0) }
+
+// SaveCache implements persist.ModuleState. The cache is the content file.
+func (st State) SaveCache(cancelled func() bool) { st.s.SaveContent(cancelled) }
+
+// LeftOut implements persist.ModuleState.
+func (st State) LeftOut() int64 { return st.s.LeftOut.Count() }
 
 // Export returns an RDB file with all definitions and no keys. The caller holds a gate.
 func Export(s *Service) []byte {
@@ -61,11 +70,9 @@ func records(s *Service, version int) (b []byte) {
 	return w.End()
 }
 
-// Commands is Records for an AOF.
-func (s *Service) Commands() (b []byte) {
-	if s == nil {
-		return nil
-	}
+// Commands implements persist.ModuleState.
+func (st State) Commands() (b []byte) {
+	s := st.s
 	for _, ix := range s.indexes {
 		b = resp.AppendCommand(b, "SELECT", strconv.Itoa(ix.db))
 		for _, words := range ix.Schema().Commands() {
@@ -82,12 +89,20 @@ func (s *Service) Commands() (b []byte) {
 	return b
 }
 
-// Install adds the indexes of d whose names are free, and its dictionaries. With replace, all
-// others go first. Either the service is suspended or d has been staged.
-func (s *Service) Install(g keyspace.Global, d *Definitions, replace bool) {
-	if s == nil {
-		return
-	}
+// load is the definitions of one file, on their way into a service.
+type load struct {
+	Definitions
+	s *Service
+}
+
+// BeginLoad implements persist.ModuleState.
+func (st State) BeginLoad() persist.ModuleLoad {
+	return &load{Definitions: Definitions{panics: st.s.Panics}, s: st.s}
+}
+
+// Install adds the indexes whose names are free, and the dictionaries. With replace, all others go first.
+func (l *load) Install(g keyspace.Global, replace bool) {
+	s, d := l.s, &l.Definitions
 	if replace {
 		s.Dictionaries.clear()
 	}
@@ -109,27 +124,19 @@ func (s *Service) Install(g keyspace.Global, d *Definitions, replace bool) {
 	s.publish(g)
 }
 
-// Stage builds the indexes of d for keys that are not visible yet. Install or Discard follows.
-// The caller holds no gate.
-func (s *Service) Stage(d *Definitions, keys *keyspace.Staging) {
-	if s != nil {
-		s.build(d.indexes(s), keys.Select)
+// Stage builds the indexes.
+func (l *load) Stage(keys *keyspace.Staging) { l.s.build(l.indexes(l.s), keys.Select) }
+
+// Discard implements persist.ModuleLoad.
+func (l *load) Discard() {
+	for _, ix := range l.built {
+		l.s.janitor.discard(ix)
 	}
 }
 
-// Discard frees what Stage has built, unless it is installed.
-func (s *Service) Discard(d *Definitions) {
-	for _, ix := range d.built {
-		s.janitor.discard(ix)
-	}
-}
-
-// Suspend stops indexing for a load, in which no client has access. resume brings all indexes up
-// to date. Neither's caller holds a gate.
-func (s *Service) Suspend() (resume func()) {
-	if s == nil {
-		return func() {}
-	}
+// Suspend implements persist.ModuleState.
+func (st State) Suspend() (resume func()) {
+	s := st.s
 	s.exclusively(func() { s.suspended = true })
 	return func() {
 		s.build(s.indexes, (*keyspace.Txn).Select)

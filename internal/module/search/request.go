@@ -6,7 +6,6 @@ import (
 	"math"
 	"slices"
 
-	"sigrun/internal/config"
 	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/match"
 	"sigrun/internal/module/search/query"
@@ -42,8 +41,8 @@ type Request struct {
 // NewRequest returns a request with the configured defaults.
 func (s *Service) NewRequest(q []byte) *Request {
 	return &Request{
-		Options: query.Options{Dialect: int(s.Config.Int(config.SearchDefaultDialect))},
-		Query:   q, Scorer: s.Config.Text(config.SearchDefaultScorer), Timeout: s.Config.Int(config.SearchTimeout), slop: -1,
+		Options: query.Options{Dialect: int(s.Config.Int(SettingDefaultDialect))},
+		Query:   q, Scorer: s.Config.Text(SettingDefaultScorer), Timeout: s.Config.Int(SettingTimeout), slop: -1,
 	}
 }
 

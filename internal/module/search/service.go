@@ -10,7 +10,7 @@
 //	view.go     how a query locks an index and reads keys
 //	limits.go   its time and memory
 //	warnings.go what it says when its result is incomplete
-//	patient.go  how it waits for a scan
+//	backfill.go how it waits for a scan
 //	cluster.go  what the parts of all queries in a cluster have in common
 //	janitor.go  background work: scans, sweeps, freeing
 //	definitions.go  reading definitions from snapshots
@@ -141,12 +141,12 @@ func (s *Service) newIndex(db int, def *schema.Schema) *Index {
 
 func newContent(s *Service, def *schema.Schema) *index.Index {
 	tuning := index.Tuning{
-		MinStem:     int(s.Config.Int(config.SearchMinStemLen)),
-		MinPhonetic: int(s.Config.Int(config.SearchMinPhoneticTermLen)),
-		Gap:         int(s.Config.Int(config.SearchMultiTextSlop)),
+		MinStem:     int(s.Config.Int(SettingMinStemLen)),
+		MinPhonetic: int(s.Config.Int(SettingMinPhoneticTermLen)),
+		Gap:         int(s.Config.Int(SettingMultiTextSlop)),
 	}
 	content := index.New(s.Keyspace.Space(), def, tuning, s.Keyspace.AddUsed, s.Panics)
-	if !s.Config.Bool(config.SearchIndexing) {
+	if !s.Config.Bool(SettingIndexing) {
 		content.Health.Disable(errIndexingOff)
 	}
 	s.Account(DefinitionBytes(def)) // until it is discarded

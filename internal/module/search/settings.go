@@ -1,46 +1,161 @@
-package config
+package search
 
-import "math"
+import (
+	"math"
 
-// searchRows are the settings of search, with the names that Redis 8 gives them.
-var searchRows = []row{
-	{id: SearchTimeout, name: "search-timeout", kind: integer(0, math.MaxInt64), def: "500", flags: Hidden},
-	{id: SearchMaxTimeout, name: "search-max-timeout", kind: integer(0, math.MaxInt32), def: "0", flags: Hidden},
-	{id: SearchOnOOM, name: "search-on-oom", kind: enum("return", "fail", "ignore"), def: "return", flags: Hidden},
-	{id: SearchOnTimeout, name: "search-on-timeout", kind: enum("return", "fail"), def: "return", flags: Hidden},
-	{id: SearchDefaultDialect, name: "search-default-dialect", kind: integer(1, 4), def: "1", flags: Hidden},
-	{id: SearchDefaultScorer, name: "search-default-scorer", kind: enum("TFIDF", "TFIDF.DOCNORM", "BM25", "BM25STD", "BM25STD.NORM", "BM25STD.TANH", "DISMAX", "DOCSCORE", "HAMMING"), def: "TFIDF", flags: Hidden},
-	{id: SearchMaxSearchResults, name: "search-max-search-results", kind: integer(0, math.MaxInt32), def: "1000000", flags: Hidden},
-	{id: SearchMaxAggregateResults, name: "search-max-aggregate-results", kind: integer(0, math.MaxInt32), def: "2147483647", flags: Hidden},
-	{id: SearchMaxAggregateGroups, name: "search-max-aggregate-groups", kind: integer(0, math.MaxInt32), def: "1000000", flags: Hidden},
-	{id: SearchMaxPrefixExpansions, name: "search-max-prefix-expansions", kind: integer(0, math.MaxInt32), def: "250000", flags: Hidden},
-	{id: SearchMinPrefix, name: "search-min-prefix", kind: integer(0, math.MaxInt32), def: "2", flags: Hidden},
-	{id: SearchMinStemLen, name: "search-min-stem-len", kind: integer(0, math.MaxInt32), def: "4", flags: Hidden},
-	{id: SearchMinPhoneticTermLen, name: "search-min-phonetic-term-len", kind: integer(0, math.MaxInt32), def: "3", flags: Hidden},
-	{id: SearchMultiTextSlop, name: "search-multi-text-slop", kind: integer(0, math.MaxInt32), def: "100", flags: Hidden | Immutable},
-	{id: SearchCursorMaxIdle, name: "search-cursor-max-idle", kind: integer(0, math.MaxInt32), def: "300000", flags: Hidden},
-	{id: SearchIndexCursorLimit, name: "search-index-cursor-limit", kind: integer(0, math.MaxInt32), def: "128", flags: Hidden},
-	{id: SearchBM25StdTanhFactor, name: "search-bm25std-tanh-factor", kind: integer(1, 10000), def: "4", flags: Hidden},
-	{id: SearchIndexing, name: "search-indexing", kind: boolKind{}, def: "yes", flags: Hidden | Immutable},
-	{id: SearchSaveContent, name: "search-save-content", kind: boolKind{}, def: "yes", flags: Hidden},
+	"sigrun/internal/config"
+)
+
+// The settings of search, with the names that Redis 8 gives them.
+var (
+	SettingTimeout = config.Define(config.Row{
+		Name: "search-timeout", Kind: config.Integer(0, math.MaxInt64),
+		Default: "500", Flags: config.Hidden,
+	})
+	SettingMaxTimeout = config.Define(config.Row{
+		Name: "search-max-timeout", Kind: config.Integer(0, math.MaxInt32),
+		Default: "0", Flags: config.Hidden,
+	})
+	SettingOnOOM = config.Define(config.Row{
+		Name: "search-on-oom", Kind: config.Enum("return", "fail", "ignore"),
+		Default: "return", Flags: config.Hidden,
+	})
+	SettingOnTimeout = config.Define(config.Row{
+		Name: "search-on-timeout", Kind: config.Enum("return", "fail"),
+		Default: "return", Flags: config.Hidden,
+	})
+	SettingDefaultDialect = config.Define(config.Row{
+		Name: "search-default-dialect", Kind: config.Integer(1, 4),
+		Default: "1", Flags: config.Hidden,
+	})
+	SettingDefaultScorer = config.Define(config.Row{
+		Name: "search-default-scorer", Kind: config.Enum("TFIDF", "TFIDF.DOCNORM", "BM25", "BM25STD", "BM25STD.NORM", "BM25STD.TANH", "DISMAX", "DOCSCORE", "HAMMING"),
+		Default: "TFIDF", Flags: config.Hidden,
+	})
+	SettingMaxSearchResults = config.Define(config.Row{
+		Name: "search-max-search-results", Kind: config.Integer(0, math.MaxInt32),
+		Default: "1000000", Flags: config.Hidden,
+	})
+	SettingMaxAggregateResults = config.Define(config.Row{
+		Name: "search-max-aggregate-results", Kind: config.Integer(0, math.MaxInt32),
+		Default: "2147483647", Flags: config.Hidden,
+	})
+	SettingMaxAggregateGroups = config.Define(config.Row{
+		Name: "search-max-aggregate-groups", Kind: config.Integer(0, math.MaxInt32),
+		Default: "1000000", Flags: config.Hidden,
+	})
+	SettingMaxPrefixExpansions = config.Define(config.Row{
+		Name: "search-max-prefix-expansions", Kind: config.Integer(0, math.MaxInt32),
+		Default: "250000", Flags: config.Hidden,
+	})
+	SettingMinPrefix = config.Define(config.Row{
+		Name: "search-min-prefix", Kind: config.Integer(0, math.MaxInt32),
+		Default: "2", Flags: config.Hidden,
+	})
+	SettingMinStemLen = config.Define(config.Row{
+		Name: "search-min-stem-len", Kind: config.Integer(0, math.MaxInt32),
+		Default: "4", Flags: config.Hidden,
+	})
+	SettingMinPhoneticTermLen = config.Define(config.Row{
+		Name: "search-min-phonetic-term-len", Kind: config.Integer(0, math.MaxInt32),
+		Default: "3", Flags: config.Hidden,
+	})
+	SettingMultiTextSlop = config.Define(config.Row{
+		Name: "search-multi-text-slop", Kind: config.Integer(0, math.MaxInt32),
+		Default: "100", Flags: config.Hidden | config.Immutable,
+	})
+	SettingCursorMaxIdle = config.Define(config.Row{
+		Name: "search-cursor-max-idle", Kind: config.Integer(0, math.MaxInt32),
+		Default: "300000", Flags: config.Hidden,
+	})
+	SettingIndexCursorLimit = config.Define(config.Row{
+		Name: "search-index-cursor-limit", Kind: config.Integer(0, math.MaxInt32),
+		Default: "128", Flags: config.Hidden,
+	})
+	SettingBM25StdTanhFactor = config.Define(config.Row{
+		Name: "search-bm25std-tanh-factor", Kind: config.Integer(1, 10000),
+		Default: "4", Flags: config.Hidden,
+	})
+	SettingIndexing = config.Define(config.Row{
+		Name: "search-indexing", Kind: config.YesOrNo,
+		Default: "yes", Flags: config.Hidden | config.Immutable,
+	})
+	SettingSaveContent = config.Define(config.Row{
+		Name: "search-save-content", Kind: config.YesOrNo,
+		Default: "yes", Flags: config.Hidden,
+	})
 
 	// These tune parts of Redis Search that Sigrun does not have.
-	{id: SearchWorkers, name: "search-workers", kind: integer(0, math.MaxInt32), def: "0", flags: Hidden},
-	{id: SearchMinOperationWorkers, name: "search-min-operation-workers", kind: integer(0, math.MaxInt32), def: "4", flags: Hidden},
-	{id: SearchThreads, name: "search-threads", kind: integer(0, math.MaxInt32), def: "20", flags: Hidden | Immutable},
-	{id: SearchTieredHNSWBufferLimit, name: "search-tiered-hnsw-buffer-limit", kind: integer(0, math.MaxInt32), def: "1024", flags: Hidden | Immutable},
-	{id: SearchVSSMaxResize, name: "search-vss-max-resize", kind: integer(0, math.MaxInt32), def: "0", flags: Hidden},
-	{id: SearchUnionIteratorHeap, name: "search-union-iterator-heap", kind: integer(0, math.MaxInt32), def: "20", flags: Hidden},
-	{id: SearchMaxDoctablesize, name: "search-max-doctablesize", kind: integer(0, math.MaxInt32), def: "1000000", flags: Hidden | Immutable},
-	{id: SearchGCScanSize, name: "search-gc-scan-size", kind: integer(0, math.MaxInt32), def: "100", flags: Hidden},
-	{id: SearchForkGCRunInterval, name: "search-fork-gc-run-interval", kind: integer(0, math.MaxInt32), def: "30", flags: Hidden},
-	{id: SearchForkGCCleanThreshold, name: "search-fork-gc-clean-threshold", kind: integer(0, math.MaxInt32), def: "100", flags: Hidden},
-	{id: SearchForkGCRetryInterval, name: "search-fork-gc-retry-interval", kind: integer(0, math.MaxInt32), def: "5", flags: Hidden},
-	{id: SearchForkGCSleepBeforeExit, name: "search-fork-gc-sleep-before-exit", kind: integer(0, math.MaxInt32), def: "0", flags: Hidden},
-	{id: SearchNoGC, name: "search-no-gc", kind: boolKind{}, def: "no", flags: Hidden | Immutable},
-	{id: SearchNoMemPools, name: "search-no-mem-pools", kind: boolKind{}, def: "no", flags: Hidden | Immutable},
-	{id: SearchBGIndexSleepGap, name: "search-bg-index-sleep-gap", kind: integer(0, math.MaxInt32), def: "100", flags: Hidden | Immutable},
-	{id: SearchPartialIndexedDocs, name: "search-partial-indexed-docs", kind: boolKind{}, def: "no", flags: Hidden | Immutable},
-	{id: SearchRawDocidEncoding, name: "search-raw-docid-encoding", kind: boolKind{}, def: "no", flags: Hidden | Immutable},
-	{id: SearchEnableUnstableFeatures, name: "search-enable-unstable-features", kind: boolKind{}, def: "no", flags: Hidden},
-}
+	_ = config.Define(config.Row{
+		Name: "search-workers", Kind: config.Integer(0, math.MaxInt32),
+		Default: "0", Flags: config.Hidden | config.NoEffect,
+	})
+	_ = config.Define(config.Row{
+		Name: "search-min-operation-workers", Kind: config.Integer(0, math.MaxInt32),
+		Default: "4", Flags: config.Hidden | config.NoEffect,
+	})
+	_ = config.Define(config.Row{
+		Name: "search-threads", Kind: config.Integer(0, math.MaxInt32),
+		Default: "20", Flags: config.Hidden | config.Immutable | config.NoEffect,
+	})
+	_ = config.Define(config.Row{
+		Name: "search-tiered-hnsw-buffer-limit", Kind: config.Integer(0, math.MaxInt32),
+		Default: "1024", Flags: config.Hidden | config.Immutable | config.NoEffect,
+	})
+	_ = config.Define(config.Row{
+		Name: "search-vss-max-resize", Kind: config.Integer(0, math.MaxInt32),
+		Default: "0", Flags: config.Hidden | config.NoEffect,
+	})
+	_ = config.Define(config.Row{
+		Name: "search-union-iterator-heap", Kind: config.Integer(0, math.MaxInt32),
+		Default: "20", Flags: config.Hidden | config.NoEffect,
+	})
+	SettingMaxDoctablesize = config.Define(config.Row{
+		Name: "search-max-doctablesize", Kind: config.Integer(0, math.MaxInt32),
+		Default: "1000000", Flags: config.Hidden | config.Immutable | config.NoEffect,
+	})
+	SettingGCScanSize = config.Define(config.Row{
+		Name: "search-gc-scan-size", Kind: config.Integer(0, math.MaxInt32),
+		Default: "100", Flags: config.Hidden | config.NoEffect,
+	})
+	_ = config.Define(config.Row{
+		Name: "search-fork-gc-run-interval", Kind: config.Integer(0, math.MaxInt32),
+		Default: "30", Flags: config.Hidden | config.NoEffect,
+	})
+	_ = config.Define(config.Row{
+		Name: "search-fork-gc-clean-threshold", Kind: config.Integer(0, math.MaxInt32),
+		Default: "100", Flags: config.Hidden | config.NoEffect,
+	})
+	_ = config.Define(config.Row{
+		Name: "search-fork-gc-retry-interval", Kind: config.Integer(0, math.MaxInt32),
+		Default: "5", Flags: config.Hidden | config.NoEffect,
+	})
+	_ = config.Define(config.Row{
+		Name: "search-fork-gc-sleep-before-exit", Kind: config.Integer(0, math.MaxInt32),
+		Default: "0", Flags: config.Hidden | config.NoEffect,
+	})
+	_ = config.Define(config.Row{
+		Name: "search-no-gc", Kind: config.YesOrNo,
+		Default: "no", Flags: config.Hidden | config.Immutable | config.NoEffect,
+	})
+	_ = config.Define(config.Row{
+		Name: "search-no-mem-pools", Kind: config.YesOrNo,
+		Default: "no", Flags: config.Hidden | config.Immutable | config.NoEffect,
+	})
+	_ = config.Define(config.Row{
+		Name: "search-bg-index-sleep-gap", Kind: config.Integer(0, math.MaxInt32),
+		Default: "100", Flags: config.Hidden | config.Immutable | config.NoEffect,
+	})
+	_ = config.Define(config.Row{
+		Name: "search-partial-indexed-docs", Kind: config.YesOrNo,
+		Default: "no", Flags: config.Hidden | config.Immutable | config.NoEffect,
+	})
+	_ = config.Define(config.Row{
+		Name: "search-raw-docid-encoding", Kind: config.YesOrNo,
+		Default: "no", Flags: config.Hidden | config.Immutable | config.NoEffect,
+	})
+	_ = config.Define(config.Row{
+		Name: "search-enable-unstable-features", Kind: config.YesOrNo,
+		Default: "no", Flags: config.Hidden | config.NoEffect,
+	})
+)

@@ -169,8 +169,8 @@ func (v *View) Match(r *Request) (*match.Matches, error) {
 		Index: v.index.Index, Keyspace: v, Time: &v.timer, Memory: v.Budget(), Batch: r.Chunk,
 		Now: v.tx.Now(), Hidden: hidden, Corpus: r.corpus,
 		Fields: r.mask(v.index.Schema()), Keys: r.keys, Slop: r.slop, InOrder: r.inOrder, Scorer: scorer, Payload: r.payload,
-		TanhFactor: float64(cfg.Int(config.SearchBM25StdTanhFactor)), MinPrefix: int(cfg.Int(config.SearchMinPrefix)),
-		MaxExpansions: int(cfg.Int(config.SearchMaxPrefixExpansions)),
+		TanhFactor: float64(cfg.Int(SettingBM25StdTanhFactor)), MinPrefix: int(cfg.Int(SettingMinPrefix)),
+		MaxExpansions: int(cfg.Int(SettingMaxPrefixExpansions)),
 	})
 	v.matches = append(v.matches, m)
 	if v.profiler != nil {

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"sigrun/internal/command"
-	"sigrun/internal/config"
 	"sigrun/internal/module/search/match"
 	"sigrun/internal/sys/budget"
 )
@@ -57,12 +56,12 @@ func (v *View) verdict(err error, canWarn bool) error {
 	cfg := v.service.Config
 	for _, why := range reasons {
 		if why == partial {
-			policy := cfg.Text(config.SearchOnOOM)
+			policy := cfg.Text(SettingOnOOM)
 			mustTell := v.partial && policy == "return" // a query that worked before FT.ALTER goes on working
 			if policy == "fail" || mustTell && !canWarn {
 				return cmp.Or[error](err, command.ReplyError("OOM "+partial))
 			}
-		} else if err != nil || v.cutShort() || !canWarn || cfg.Text(config.SearchOnTimeout) == "fail" {
+		} else if err != nil || v.cutShort() || !canWarn || cfg.Text(SettingOnTimeout) == "fail" {
 			return command.ReplyError(why)
 		}
 	}

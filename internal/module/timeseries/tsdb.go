@@ -44,6 +44,7 @@ func init() {
 		Digest:     digest,
 		Freeze:     freeze,
 		Tags:       tags,
+		LinksKeys:  true, // a compaction rule names its source and its destination
 	}, value.KindSeries)
 	value.RegisterModuleLoader(Name, withNaN, load)
 }

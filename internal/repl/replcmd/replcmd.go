@@ -24,6 +24,8 @@ import (
 type Server interface {
 	Replication() *link.Service
 	Persist() *persist.Manager
+	// CheckNodeID returns the reply error for what cannot be the ID of a cluster node, or nil.
+	CheckNodeID(id string) error
 }
 
 type handlers struct{ Server }

@@ -2,8 +2,6 @@ package replcmd
 
 import (
 	"sigrun/internal/base/num"
-	"sigrun/internal/cluster"
-	"sigrun/internal/cluster/wire"
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
@@ -103,8 +101,8 @@ func (h handlers) setSnapshotPeer(s *session.Session, arg []byte) error {
 
 // setNodeID takes any valid ID, because a new replica may connect before the bus has told of it.
 func (h handlers) setNodeID(s *session.Session, id string) error {
-	if !wire.ValidID(id) {
-		return cluster.UnknownNode(id)
+	if err := h.CheckNodeID(id); err != nil {
+		return err
 	}
 	h.Replication().OptionsOf(s).NodeID = id
 	return nil

@@ -14,6 +14,7 @@ import (
 // RegisterModule is Register for a module type. It fills in Encoding and RDBType, and
 // AppendCommands if that is nil.
 func RegisterModule(c *Class, kind dict.Kind) {
+	c.module = true
 	c.Encoding = func(Object) string { return "raw" }
 	c.RDBType = func(Object) byte { return rdb.TypeModule2 }
 	if c.AppendCommands == nil {
@@ -28,7 +29,7 @@ func appendRestore(dst, key []byte, o Object) []byte {
 }
 
 // IsModule reports whether o has a module type.
-func (o Object) IsModule() bool { return o.Rec.Kind() >= KindJSON && o.Rec.Kind() <= KindSuggestions }
+func (o Object) IsModule() bool { return o.Class().module }
 
 // TypeName is what TYPE answers.
 func (o Object) TypeName() string {

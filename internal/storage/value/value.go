@@ -67,8 +67,12 @@ type Class struct {
 	AppendCommands func(dst []byte, key []byte, o Object) []byte
 	// Digest passes the value's parts to d.
 	Digest func(d Digester, o Object)
+	// StableDigest, unless nil, is Digest without the parts that mere reads change.
+	StableDigest func(d Digester, o Object)
 	// Tags returns the hashes by which the keyspace can find the key. See HasTags.
 	Tags func(o Object) []uint64
+	// LinksKeys says that a value may name other keys, which have to follow when it is renamed.
+	LinksKeys bool
 	// Elements is set for types whose large values are saved incrementally, in any order.
 	Elements *Elements
 	// Freeze is set for types whose values are saved incrementally and in order. The word
@@ -85,6 +89,8 @@ type Class struct {
 	// kind. It calls gone for each part, with a view that is valid only during the call.
 	// If no part is left, the value may only be freed.
 	Expire func(o Object, now int64, n int, gone func(part []byte)) (kind dict.Kind, left int)
+
+	module bool // set by RegisterModule
 }
 
 // Elements describes how to save a large value incrementally: first the number of
@@ -140,7 +146,7 @@ func (o Object) Table() *dict.Dict {
 var classes [32]*Class
 
 // Kinds of the types whose values lie outside of their records. Which structure a
-// kind stands for is its type's business.
+// kind stands for is its type's business. This list only keeps the numbers apart.
 const (
 	KindListPack dict.Kind = dict.KindOther + iota
 	KindList
@@ -153,17 +159,17 @@ const (
 	KindZSet
 	KindStream
 
-	KindJSON // the first module type
+	KindJSON
 	KindSeries
 	KindSketch // all probabilistic types; their blocks say which
 	KindVectorSet
-	KindSuggestions // the last module type
+	KindSuggestions
 
 	KindHashTimed = dict.KindTimed // a KindHash with fields that expire
 )
 
 // HasTags reports whether the class of a kind has Tags.
-func HasTags(kind dict.Kind) bool { return kind == KindSeries }
+func HasTags(kind dict.Kind) bool { return classes[kind] != nil && classes[kind].Tags != nil }
 
 // Register names the class of kinds; it is for init functions of types.
 func Register(c *Class, kinds ...dict.Kind) {

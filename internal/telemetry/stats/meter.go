@@ -16,7 +16,7 @@ type Memory struct {
 	Tables   int64  // the part of Data that is tables
 	Mapped   int64  // what the system provides for Data
 	Clients  int64  // buffers and state of clients, as last measured
-	Search   int64  // definitions, dictionaries and cursors, with the garbage that they allow
+	Modules  int64  // what modules hold on the Go heap, with the garbage that they allow
 	Scripts  int64  // cached scripts and function libraries
 	Own      int64  // Go objects of the server itself, when it was empty
 	Other    int64  // Go objects beyond these, in use when garbage was last collected
@@ -31,7 +31,7 @@ type Memory struct {
 }
 
 // Used is what is in use, as used_memory counts it.
-func (m Memory) Used() int64 { return m.Data + m.Clients + m.Search + m.Scripts + m.Own + m.Other }
+func (m Memory) Used() int64 { return m.Data + m.Clients + m.Modules + m.Scripts + m.Own + m.Other }
 
 // Provided is what the system provides for what is in use.
 func (m Memory) Provided() int64 { return m.Mapped + m.Runtime }
@@ -43,7 +43,7 @@ type Meter struct {
 	clients  func() int64
 	resident func() int64
 	scripts  atomic.Int64
-	search   atomic.Int64
+	modules  atomic.Int64
 	own      atomic.Int64
 	other    atomic.Int64
 	peak     atomic.Int64
@@ -96,11 +96,11 @@ func (m *Meter) Begin() {
 // garbage, or what a script holds, and no key that is evicted would make it less. It is
 // cheap enough to be asked for each command.
 func (m *Meter) Limited() int64 {
-	return m.ks.Used() + m.clients() + m.scripts.Load() + m.search.Load() + m.own.Load()
+	return m.ks.Used() + m.clients() + m.scripts.Load() + m.modules.Load() + m.own.Load()
 }
 
-// AddSearch reports by how many bytes search has grown on the Go heap, or shrunk.
-func (m *Meter) AddSearch(bytes int64) { m.search.Add(bytes) }
+// AddModules reports by how many bytes search has grown on the Go heap, or shrunk.
+func (m *Meter) AddModules(bytes int64) { m.modules.Add(bytes) }
 
 // SetScripts reports how many bytes cached scripts and function libraries take.
 func (m *Meter) SetScripts(bytes int64) { m.scripts.Store(bytes) }
@@ -125,7 +125,7 @@ func (m *Meter) Sample() {
 		GCMicros: int64(1e6 * m.values[gcAt].Value.Float64()),
 		GCCycles: m.values[cyclesAt].Value.Uint64(),
 	}
-	m.other.Store(max(m.last.Live-m.own.Load()-m.clients()-m.scripts.Load()-m.search.Load()-noise, 0))
+	m.other.Store(max(m.last.Live-m.own.Load()-m.clients()-m.scripts.Load()-m.modules.Load()-noise, 0))
 	m.notePeak()
 }
 
@@ -154,7 +154,7 @@ func (m *Meter) Read() Memory {
 	r := m.last
 	r.Data, r.Mapped = m.ks.Used(), m.ks.Mapped()
 	r.Clients, r.Own, r.Other = m.clients(), m.own.Load(), m.other.Load()
-	r.Scripts, r.Search = m.scripts.Load(), m.search.Load()
+	r.Scripts, r.Modules = m.scripts.Load(), m.modules.Load()
 	r.Tables = m.ks.UsedFor(offheap.Tables)
 	r.Peak, r.Startup = m.peak.Load(), m.startup.Load()
 	if r.Resident == 0 {

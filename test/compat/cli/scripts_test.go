@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"sigrun/internal/base/rng"
-	"sigrun/internal/command/catalog"
+	"sigrun/internal/module/builtin"
 	"sigrun/internal/testkit"
 	"sigrun/internal/tools/cli/format"
 	"sigrun/internal/tools/cli/syntax"
@@ -98,7 +98,7 @@ func TestExamples(t *testing.T) {
 	s := testkit.StartPeer(t)
 	var input strings.Builder
 	for _, group := range strings.Fields("string hash list set sorted-set stream geo bitmap hyperloglog") {
-		for _, spec := range syntax.Docs(catalog.Specs()).About([]string{"@" + group}) {
+		for _, spec := range syntax.Docs(builtin.Commands()).About([]string{"@" + group}) {
 			if spec.Name != "pfselftest" && spec.Name != "xadd" { // slow; tells the time
 				fmt.Fprintf(&input, "FLUSHALL\nMULTI\nECHO %s\n%s\nEXEC\n", spec.Name, syntax.Example(spec))
 			}

@@ -10,13 +10,13 @@ import (
 	"testing"
 
 	"sigrun/internal/command"
-	"sigrun/internal/command/catalog"
+	"sigrun/internal/module/builtin"
 	"sigrun/internal/testkit"
 )
 
 // moduleCommands returns the commands of the modules that match.
 func moduleCommands(match func(*command.Spec) bool) []*command.Spec {
-	return slices.DeleteFunc(slices.Clone(catalog.Specs()), func(spec *command.Spec) bool {
+	return slices.DeleteFunc(slices.Clone(builtin.Commands()), func(spec *command.Spec) bool {
 		return spec.Module == nil || !match(spec)
 	})
 }

@@ -8,7 +8,7 @@ import (
 
 	"sigrun/internal/base/rng"
 	"sigrun/internal/command"
-	"sigrun/internal/command/catalog"
+	"sigrun/internal/module/builtin"
 )
 
 // examplesOf splits text into lines, and those into words. A · within a word stands for a space.
@@ -180,7 +180,7 @@ func (r *rig) survive(data [][]string, calls [][]string) {
 // moduleSpecs are the commands of modules by their names.
 var moduleSpecs = func() map[string]*command.Spec {
 	specs := map[string]*command.Spec{}
-	for _, spec := range catalog.Specs() {
+	for _, spec := range builtin.Commands() {
 		if spec.Module != nil {
 			specs[spec.Name] = spec
 		}

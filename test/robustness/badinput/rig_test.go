@@ -14,7 +14,7 @@ import (
 
 	"sigrun/internal/base/rng"
 	"sigrun/internal/command"
-	"sigrun/internal/command/catalog"
+	"sigrun/internal/module/builtin"
 	"sigrun/internal/testkit"
 )
 
@@ -122,7 +122,7 @@ func start(t testing.TB, args ...string) *rig {
 // commands returns the served commands that take a key or a number.
 func (r *rig) commands() (found []*command.Spec) {
 	served := r.MustDo("COMMAND", "LIST").Texts()
-	for _, top := range catalog.Specs() {
+	for _, top := range builtin.Commands() {
 		for _, spec := range append([]*command.Spec{top}, top.Sub...) {
 			takes := slices.ContainsFunc(leaves(spec.Args), func(a *command.Arg) bool { return isNumber(a) || a.Type == command.ArgKey })
 			if takes && slices.Contains(served, spec.Name) && leftOut[spec.Name] == "" && top.Group != "cluster" {

@@ -9,7 +9,6 @@ import (
 	"sigrun/internal/base/num"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/command"
-	"sigrun/internal/config"
 	"sigrun/internal/module/bloom/sketch"
 	"sigrun/internal/storage/keyspace"
 )
@@ -29,9 +28,9 @@ type bloomArgs struct {
 }
 
 func (f *family) bloomDefaults() bloomArgs {
-	rate, _ := num.ParseFloat([]byte(f.config.String(config.BFErrorRate)))
-	expansion := f.config.Int(config.BFExpansionFactor)
-	return bloomArgs{rate: rate, capacity: f.config.Int(config.BFInitialSize), expansion: expansion}
+	rate, _ := num.ParseFloat([]byte(f.config.String(settingBFErrorRate)))
+	expansion := f.config.Int(settingBFExpansionFactor)
+	return bloomArgs{rate: rate, capacity: f.config.Int(settingBFInitialSize), expansion: expansion}
 }
 
 func (o *bloomArgs) config() sketch.BloomConfig {

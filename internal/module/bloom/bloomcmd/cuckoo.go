@@ -8,7 +8,6 @@ import (
 
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
-	"sigrun/internal/config"
 	"sigrun/internal/module/bloom/sketch"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/budget"
@@ -23,10 +22,10 @@ type cuckooArgs struct {
 }
 
 func (f *family) cuckooDefaults() cuckooArgs {
-	size := f.config.Int(config.CFBucketSize)
+	size := f.config.Int(settingCFBucketSize)
 	return cuckooArgs{
-		capacity: max(f.config.Int(config.CFInitialSize), 2*size), bucketSize: size,
-		maxIterations: f.config.Int(config.CFMaxIterations), expansion: f.config.Int(config.CFExpansionFactor),
+		capacity: max(f.config.Int(settingCFInitialSize), 2*size), bucketSize: size,
+		maxIterations: f.config.Int(settingCFMaxIterations), expansion: f.config.Int(settingCFExpansionFactor),
 	}
 }
 
@@ -84,7 +83,7 @@ func (f *family) openCuckoo(c *command.Ctx, m *keyspace.Mutable, o cuckooArgs, q
 	switch {
 	case err != nil:
 	case filter.Ref != 0:
-		if int64(filter.Arrays()) >= f.config.Int(config.CFMaxExpansions) && !c.Replayed() {
+		if int64(filter.Arrays()) >= f.config.Int(settingCFMaxExpansions) && !c.Replayed() {
 			err = command.ReplyError("Maximum expansions reached")
 		}
 	case o.noCreate:

@@ -84,7 +84,7 @@ func (f *family) quota(c *command.Ctx) sketch.Quota {
 	if c.Replayed() {
 		return sketch.Quota{Bytes: sketch.MaxQuota}
 	}
-	return sketch.Quota{Bytes: uint64(f.config.Int(config.SketchMaxAllocation)), Budget: c.Budget()}
+	return sketch.Quota{Bytes: uint64(f.config.Int(settingMaxAllocation)), Budget: c.Budget()}
 }
 
 // charge returns an error unless the command may take that many steps.

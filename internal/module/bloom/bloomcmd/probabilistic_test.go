@@ -16,7 +16,7 @@ import (
 func newRig(t *testing.T) *cmdtest.Rig {
 	settings := config.New(config.Options{})
 	testkit.NoError(t, settings.Set([]config.Pair{{Name: "sketch-max-allocation", Value: "1mb"}}, config.Caller{}))
-	return cmdtest.New(t, bloomcmd.Handlers(settings))
+	return cmdtest.NewWithRows(t, bloomcmd.Module.Specs, bloomcmd.Handlers(settings))
 }
 
 func TestAllocs(t *testing.T) {

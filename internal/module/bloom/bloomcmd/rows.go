@@ -1,4 +1,4 @@
-package modulerows
+package bloomcmd
 
 import (
 	"slices"
@@ -6,17 +6,16 @@ import (
 	"sigrun/internal/command"
 )
 
-// Sketches returns the commands of the module bf. In their complexities, k is the number of hash
+// rows returns the commands of the module bf. In their complexities, k is the number of hash
 // functions, tables or leaders, i the number of evictions, and n the size of the input.
-func Sketches() []*command.Spec {
+func rows() []*command.Spec {
 	return slices.Concat(bloomRows(), cuckooRows(), countMinRows(), topKRows(), digestRows())
 }
 
 // merging adds the sources to a command whose arguments begin with destination and numkeys.
 func merging(s *command.Spec) *command.Spec {
 	s.Flags |= command.MovableKeys
-	s.Args[2].KeySpec = 2
-	s.Keys = append(onKey(s)[0].Keys, command.KeySpec{
+	s.Keys = append(command.OnFirstKey(s)[0].Keys, command.KeySpec{
 		Flags: command.KeyRO | command.KeyAccess, Search: command.SearchIndex, Pos: 2, Find: command.FindKeyNum, FirstKey: 1, Step: 1,
 	})
 	return s
@@ -24,115 +23,361 @@ func merging(s *command.Spec) *command.Spec {
 
 // revealing marks a writer whose reply has stored data, so it needs the right to read too.
 func revealing(s *command.Spec) *command.Spec {
-	onKey(s)[0].Keys[0].Flags |= command.KeyAccess
+	command.OnFirstKey(s)[0].Keys[0].Flags |= command.KeyAccess
 	return s
 }
 
 func bloomRows() []*command.Spec {
 	const reads, adds, category = command.ReadOnly, command.Write | command.DenyOOM, command.CatBloom
-	return onKey(
-		row("bf.add", "1.0.0", adds, category, "O(k)", "Adds an item to a Bloom filter, and creates the filter if needed.", "key:key item"),
-		row("bf.card", "2.4.4", reads|command.Fast, category, "O(1)", "Returns the number of items in a Bloom filter.", "key:key"),
-		row("bf.debug", "1.0.0", reads, category, "O(k)", "Describes each layer of a Bloom filter.", "key:key"),
-		row("bf.exists", "1.0.0", reads|command.Fast, category, "O(k)", "Tells whether a Bloom filter may have an item.", "key:key item"),
-		row("bf.info", "1.0.0", reads|command.Fast, category, "O(1)", "Describes a Bloom filter.",
-			"key:key [CAPACITY | SIZE | FILTERS | ITEMS | EXPANSION | ERROR | TIGHTENING | MAXSCALEDCAPACITY | DEBUG]"),
-		row("bf.insert", "1.0.0", adds, category, "O(k * n)", "Adds items to a Bloom filter, with options for a new filter.",
-			"key:key [CAPACITY capacity:int] [ERROR rate:double] [EXPANSION factor:int] [NOCREATE] [NONSCALING] "+
-				"[TIGHTENING ratio:double] [SEED bytes] [VALIDATESCALETO total:int] ITEMS item ..."),
-		row("bf.load", "1.0.0", adds, category, "O(n)", "Creates a Bloom filter from the form that valkey-bloom writes to an AOF.", "key:key dump"),
-		row("bf.loadchunk", "1.0.0", adds, category, "O(n)", "Restores a chunk of a Bloom filter.", "key:key iterator:int data"),
-		row("bf.madd", "1.0.0", adds, category, "O(k * n)", "Adds items to a Bloom filter, and creates the filter if needed.", "key:key item ..."),
-		row("bf.mexists", "1.0.0", reads|command.Fast, category, "O(k * n)", "Tells for each item whether a Bloom filter may have it.",
-			"key:key item ..."),
-		row("bf.reserve", "1.0.0", adds|command.Fast, category, "O(1)", "Creates a Bloom filter.",
-			"key:key error_rate:double capacity:int [EXPANSION factor:int] [NONSCALING]"),
-		row("bf.scandump", "1.0.0", reads, category, "O(n)", "Returns the next chunk of a Bloom filter.", "key:key iterator:int"),
+	return command.OnFirstKey(
+		&command.Spec{
+			Name: "bf.add", Since: "1.0.0", Flags: adds, Categories: category,
+			Summary:    "Adds an item to a Bloom filter, and creates the filter if needed.",
+			Complexity: "O(k)",
+			Syntax:     "key:key item",
+		},
+		&command.Spec{
+			Name: "bf.card", Since: "2.4.4", Flags: reads | command.Fast, Categories: category,
+			Summary:    "Returns the number of items in a Bloom filter.",
+			Complexity: "O(1)",
+			Syntax:     "key:key",
+		},
+		&command.Spec{
+			Name: "bf.debug", Since: "1.0.0", Flags: reads, Categories: category,
+			Summary:    "Describes each layer of a Bloom filter.",
+			Complexity: "O(k)",
+			Syntax:     "key:key",
+		},
+		&command.Spec{
+			Name: "bf.exists", Since: "1.0.0", Flags: reads | command.Fast, Categories: category,
+			Summary:    "Tells whether a Bloom filter may have an item.",
+			Complexity: "O(k)",
+			Syntax:     "key:key item",
+		},
+		&command.Spec{
+			Name: "bf.info", Since: "1.0.0", Flags: reads | command.Fast, Categories: category,
+			Summary:    "Describes a Bloom filter.",
+			Complexity: "O(1)",
+			Syntax:     "key:key [CAPACITY | SIZE | FILTERS | ITEMS | EXPANSION | ERROR | TIGHTENING | MAXSCALEDCAPACITY | DEBUG]",
+		},
+		&command.Spec{
+			Name: "bf.insert", Since: "1.0.0", Flags: adds, Categories: category,
+			Summary:    "Adds items to a Bloom filter, with options for a new filter.",
+			Complexity: "O(k * n)",
+			Syntax: "key:key [CAPACITY capacity:int] [ERROR rate:double] [EXPANSION factor:int] [NOCREATE] [NONSCALING] " +
+				"[TIGHTENING ratio:double] [SEED bytes] [VALIDATESCALETO total:int] ITEMS item ...",
+		},
+		&command.Spec{
+			Name: "bf.load", Since: "1.0.0", Flags: adds, Categories: category,
+			Summary:    "Creates a Bloom filter from the form that valkey-bloom writes to an AOF.",
+			Complexity: "O(n)",
+			Syntax:     "key:key dump",
+		},
+		&command.Spec{
+			Name: "bf.loadchunk", Since: "1.0.0", Flags: adds, Categories: category,
+			Summary:    "Restores a chunk of a Bloom filter.",
+			Complexity: "O(n)",
+			Syntax:     "key:key iterator:int data",
+		},
+		&command.Spec{
+			Name: "bf.madd", Since: "1.0.0", Flags: adds, Categories: category,
+			Summary:    "Adds items to a Bloom filter, and creates the filter if needed.",
+			Complexity: "O(k * n)",
+			Syntax:     "key:key item ...",
+		},
+		&command.Spec{
+			Name: "bf.mexists", Since: "1.0.0", Flags: reads | command.Fast, Categories: category,
+			Summary:    "Tells for each item whether a Bloom filter may have it.",
+			Complexity: "O(k * n)",
+			Syntax:     "key:key item ...",
+		},
+		&command.Spec{
+			Name: "bf.reserve", Since: "1.0.0", Flags: adds | command.Fast, Categories: category,
+			Summary:    "Creates a Bloom filter.",
+			Complexity: "O(1)",
+			Syntax:     "key:key error_rate:double capacity:int [EXPANSION factor:int] [NONSCALING]",
+		},
+		&command.Spec{
+			Name: "bf.scandump", Since: "1.0.0", Flags: reads, Categories: category,
+			Summary:    "Returns the next chunk of a Bloom filter.",
+			Complexity: "O(n)",
+			Syntax:     "key:key iterator:int",
+		},
 	)
 }
 
 func cuckooRows() []*command.Spec {
 	const reads, adds, category = command.ReadOnly, command.Write | command.DenyOOM, command.CatCuckoo
-	return onKey(
-		row("cf.add", "1.0.0", adds, category, "O(k + i)", "Adds an item to a cuckoo filter, and creates the filter if needed.", "key:key item"),
-		row("cf.addnx", "1.0.0", adds, category, "O(k + i)", "Adds an item unless a cuckoo filter seems to have it.", "key:key item"),
-		row("cf.compact", "2.0.0", command.Write, category, "O(n)", "Frees the tables that a cuckoo filter no longer needs.", "key:key"),
-		row("cf.count", "1.0.0", reads|command.Fast, category, "O(k)", "Estimates how often an item is in a cuckoo filter.", "key:key item"),
-		row("cf.debug", "1.0.0", reads, category, "O(1)", "Describes a cuckoo filter in one line.", "key:key"),
-		row("cf.del", "1.0.0", command.Write|command.Fast, category, "O(k)", "Removes an item from a cuckoo filter once.", "key:key item"),
-		row("cf.exists", "1.0.0", reads|command.Fast, category, "O(k)", "Tells whether a cuckoo filter may have an item.", "key:key item"),
-		row("cf.info", "1.0.0", reads|command.Fast, category, "O(1)", "Describes a cuckoo filter.", "key:key"),
-		row("cf.insert", "1.0.0", adds, category, "O(n * (k + i))", "Adds items to a cuckoo filter.",
-			"key:key [CAPACITY capacity:int] [NOCREATE] ITEMS item ..."),
-		row("cf.insertnx", "1.0.0", adds, category, "O(n * (k + i))", "Adds the items that a cuckoo filter does not seem to have.",
-			"key:key [CAPACITY capacity:int] [NOCREATE] ITEMS item ..."),
-		row("cf.loadchunk", "1.0.0", adds, category, "O(n)", "Restores a chunk of a cuckoo filter.", "key:key iterator:int data"),
-		row("cf.mexists", "1.0.0", reads|command.Fast, category, "O(k * n)", "Tells for each item whether a cuckoo filter may have it.",
-			"key:key item ..."),
-		row("cf.reserve", "1.0.0", adds|command.Fast, category, "O(1)", "Creates a cuckoo filter.",
-			"key:key capacity:int [BUCKETSIZE slots:int] [MAXITERATIONS count:int] [EXPANSION factor:int]"),
-		row("cf.scandump", "1.0.0", reads, category, "O(n)", "Returns the next chunk of a cuckoo filter.", "key:key iterator:int"),
+	return command.OnFirstKey(
+		&command.Spec{
+			Name: "cf.add", Since: "1.0.0", Flags: adds, Categories: category,
+			Summary:    "Adds an item to a cuckoo filter, and creates the filter if needed.",
+			Complexity: "O(k + i)",
+			Syntax:     "key:key item",
+		},
+		&command.Spec{
+			Name: "cf.addnx", Since: "1.0.0", Flags: adds, Categories: category,
+			Summary:    "Adds an item unless a cuckoo filter seems to have it.",
+			Complexity: "O(k + i)",
+			Syntax:     "key:key item",
+		},
+		&command.Spec{
+			Name: "cf.compact", Since: "2.0.0", Flags: command.Write, Categories: category,
+			Summary:    "Frees the tables that a cuckoo filter no longer needs.",
+			Complexity: "O(n)",
+			Syntax:     "key:key",
+		},
+		&command.Spec{
+			Name: "cf.count", Since: "1.0.0", Flags: reads | command.Fast, Categories: category,
+			Summary:    "Estimates how often an item is in a cuckoo filter.",
+			Complexity: "O(k)",
+			Syntax:     "key:key item",
+		},
+		&command.Spec{
+			Name: "cf.debug", Since: "1.0.0", Flags: reads, Categories: category,
+			Summary:    "Describes a cuckoo filter in one line.",
+			Complexity: "O(1)",
+			Syntax:     "key:key",
+		},
+		&command.Spec{
+			Name: "cf.del", Since: "1.0.0", Flags: command.Write | command.Fast, Categories: category,
+			Summary:    "Removes an item from a cuckoo filter once.",
+			Complexity: "O(k)",
+			Syntax:     "key:key item",
+		},
+		&command.Spec{
+			Name: "cf.exists", Since: "1.0.0", Flags: reads | command.Fast, Categories: category,
+			Summary:    "Tells whether a cuckoo filter may have an item.",
+			Complexity: "O(k)",
+			Syntax:     "key:key item",
+		},
+		&command.Spec{
+			Name: "cf.info", Since: "1.0.0", Flags: reads | command.Fast, Categories: category,
+			Summary:    "Describes a cuckoo filter.",
+			Complexity: "O(1)",
+			Syntax:     "key:key",
+		},
+		&command.Spec{
+			Name: "cf.insert", Since: "1.0.0", Flags: adds, Categories: category,
+			Summary:    "Adds items to a cuckoo filter.",
+			Complexity: "O(n * (k + i))",
+			Syntax:     "key:key [CAPACITY capacity:int] [NOCREATE] ITEMS item ...",
+		},
+		&command.Spec{
+			Name: "cf.insertnx", Since: "1.0.0", Flags: adds, Categories: category,
+			Summary:    "Adds the items that a cuckoo filter does not seem to have.",
+			Complexity: "O(n * (k + i))",
+			Syntax:     "key:key [CAPACITY capacity:int] [NOCREATE] ITEMS item ...",
+		},
+		&command.Spec{
+			Name: "cf.loadchunk", Since: "1.0.0", Flags: adds, Categories: category,
+			Summary:    "Restores a chunk of a cuckoo filter.",
+			Complexity: "O(n)",
+			Syntax:     "key:key iterator:int data",
+		},
+		&command.Spec{
+			Name: "cf.mexists", Since: "1.0.0", Flags: reads | command.Fast, Categories: category,
+			Summary:    "Tells for each item whether a cuckoo filter may have it.",
+			Complexity: "O(k * n)",
+			Syntax:     "key:key item ...",
+		},
+		&command.Spec{
+			Name: "cf.reserve", Since: "1.0.0", Flags: adds | command.Fast, Categories: category,
+			Summary:    "Creates a cuckoo filter.",
+			Complexity: "O(1)",
+			Syntax:     "key:key capacity:int [BUCKETSIZE slots:int] [MAXITERATIONS count:int] [EXPANSION factor:int]",
+		},
+		&command.Spec{
+			Name: "cf.scandump", Since: "1.0.0", Flags: reads, Categories: category,
+			Summary:    "Returns the next chunk of a cuckoo filter.",
+			Complexity: "O(n)",
+			Syntax:     "key:key iterator:int",
+		},
 	)
 }
 
 func countMinRows() []*command.Spec {
 	const reads, adds, category = command.ReadOnly, command.Write | command.DenyOOM, command.CatCMS
-	plain := onKey(
-		row("cms.info", "2.0.0", reads|command.Fast, category, "O(1)", "Describes a count-min sketch.", "key:key"),
-		row("cms.initbydim", "2.0.0", adds|command.Fast, category, "O(1)", "Creates a count-min sketch of a given size.", "key:key width:int depth:int"),
-		row("cms.initbyprob", "2.0.0", adds|command.Fast, category, "O(1)", "Creates a count-min sketch of a given accuracy.",
-			"key:key error:double probability:double"),
-		row("cms.query", "2.0.0", reads, category, "O(n)", "Estimates the counts of items.", "key:key item ..."),
+	plain := command.OnFirstKey(
+		&command.Spec{
+			Name: "cms.info", Since: "2.0.0", Flags: reads | command.Fast, Categories: category,
+			Summary:    "Describes a count-min sketch.",
+			Complexity: "O(1)",
+			Syntax:     "key:key",
+		},
+		&command.Spec{
+			Name: "cms.initbydim", Since: "2.0.0", Flags: adds | command.Fast, Categories: category,
+			Summary:    "Creates a count-min sketch of a given size.",
+			Complexity: "O(1)",
+			Syntax:     "key:key width:int depth:int",
+		},
+		&command.Spec{
+			Name: "cms.initbyprob", Since: "2.0.0", Flags: adds | command.Fast, Categories: category,
+			Summary:    "Creates a count-min sketch of a given accuracy.",
+			Complexity: "O(1)",
+			Syntax:     "key:key error:double probability:double",
+		},
+		&command.Spec{
+			Name: "cms.query", Since: "2.0.0", Flags: reads, Categories: category,
+			Summary:    "Estimates the counts of items.",
+			Complexity: "O(n)",
+			Syntax:     "key:key item ...",
+		},
 	)
 	return append(plain,
-		revealing(row("cms.incrby", "2.0.0", adds, category, "O(n)", "Raises the counts of items.", "key:key (item increment:int) ...")),
-		merging(row("cms.merge", "2.0.0", adds, category, "O(n)", "Stores the weighted sum of count-min sketches.",
-			"destination:key numkeys:int source:key ... [WEIGHTS weight:int ...]")),
+		revealing(&command.Spec{
+			Name: "cms.incrby", Since: "2.0.0", Flags: adds, Categories: category,
+			Summary:    "Raises the counts of items.",
+			Complexity: "O(n)",
+			Syntax:     "key:key (item increment:int) ...",
+		}),
+		merging(&command.Spec{
+			Name: "cms.merge", Since: "2.0.0", Flags: adds, Categories: category,
+			Summary:    "Stores the weighted sum of count-min sketches.",
+			Complexity: "O(n)",
+			Syntax:     "destination:key numkeys:int source:key2 ... [WEIGHTS weight:int ...]",
+		}),
 	)
 }
 
 func topKRows() []*command.Spec {
 	const reads, adds, category = command.ReadOnly, command.Write | command.DenyOOM, command.CatTopK
-	plain := onKey(
-		row("topk.count", "2.0.0", reads, category, "O(n)", "Estimates the counts of items.", "key:key item ..."),
-		row("topk.info", "2.0.0", reads|command.Fast, category, "O(1)", "Describes a top-k list.", "key:key"),
-		row("topk.list", "2.0.0", reads, category, "O(k*log(k))", "Returns the most frequent items.", "key:key [WITHCOUNT]"),
-		row("topk.query", "2.0.0", reads, category, "O(n)", "Tells for each item whether it is among the top k.", "key:key item ..."),
-		row("topk.reserve", "2.0.0", adds|command.Fast, category, "O(1)", "Creates a top-k list.",
-			"key:key topk:int [width:int depth:int decay:double]"),
+	plain := command.OnFirstKey(
+		&command.Spec{
+			Name: "topk.count", Since: "2.0.0", Flags: reads, Categories: category,
+			Summary:    "Estimates the counts of items.",
+			Complexity: "O(n)",
+			Syntax:     "key:key item ...",
+		},
+		&command.Spec{
+			Name: "topk.info", Since: "2.0.0", Flags: reads | command.Fast, Categories: category,
+			Summary:    "Describes a top-k list.",
+			Complexity: "O(1)",
+			Syntax:     "key:key",
+		},
+		&command.Spec{
+			Name: "topk.list", Since: "2.0.0", Flags: reads, Categories: category,
+			Summary:    "Returns the most frequent items.",
+			Complexity: "O(k*log(k))",
+			Syntax:     "key:key [WITHCOUNT]",
+		},
+		&command.Spec{
+			Name: "topk.query", Since: "2.0.0", Flags: reads, Categories: category,
+			Summary:    "Tells for each item whether it is among the top k.",
+			Complexity: "O(n)",
+			Syntax:     "key:key item ...",
+		},
+		&command.Spec{
+			Name: "topk.reserve", Since: "2.0.0", Flags: adds | command.Fast, Categories: category,
+			Summary:    "Creates a top-k list.",
+			Complexity: "O(1)",
+			Syntax:     "key:key topk:int [width:int depth:int decay:double]",
+		},
 	)
 	return append(plain,
-		revealing(row("topk.add", "2.0.0", adds, category, "O(n * k)", "Counts items, and returns those that leave the top k.", "key:key item ...")),
-		revealing(row("topk.incrby", "2.0.0", adds, category, "O(n * k * incr)", "Raises the counts of items, and returns those that leave the top k.",
-			"key:key (item increment:int) ...")),
+		revealing(&command.Spec{
+			Name: "topk.add", Since: "2.0.0", Flags: adds, Categories: category,
+			Summary:    "Counts items, and returns those that leave the top k.",
+			Complexity: "O(n * k)",
+			Syntax:     "key:key item ...",
+		}),
+		revealing(&command.Spec{
+			Name: "topk.incrby", Since: "2.0.0", Flags: adds, Categories: category,
+			Summary:    "Raises the counts of items, and returns those that leave the top k.",
+			Complexity: "O(n * k * incr)",
+			Syntax:     "key:key (item increment:int) ...",
+		}),
 	)
 }
 
 func digestRows() []*command.Spec {
 	const reads, adds, category = command.ReadOnly, command.Write | command.DenyOOM, command.CatTDigest
-	plain := onKey(
-		row("tdigest.add", "2.4.0", adds, category, "O(n)", "Adds values to a t-digest.", "key:key value:double ..."),
-		row("tdigest.byrank", "2.4.0", reads|command.Fast, category, "O(n)", "Estimates the values at ranks, counted from the smallest.",
-			"key:key rank:int ..."),
-		row("tdigest.byrevrank", "2.4.0", reads|command.Fast, category, "O(n)", "Estimates the values at ranks, counted from the largest.",
-			"key:key rank:int ..."),
-		row("tdigest.cdf", "2.4.0", reads|command.Fast, category, "O(1)", "Estimates the share of a t-digest below each value.",
-			"key:key value:double ..."),
-		row("tdigest.create", "2.4.0", adds|command.Fast, category, "O(1)", "Creates a t-digest.", "key:key [COMPRESSION level:int]"),
-		row("tdigest.info", "2.4.0", reads|command.Fast, category, "O(1)", "Describes a t-digest.", "key:key"),
-		row("tdigest.max", "2.4.0", reads|command.Fast, category, "O(1)", "Returns the largest value.", "key:key"),
-		row("tdigest.min", "2.4.0", reads|command.Fast, category, "O(1)", "Returns the smallest value.", "key:key"),
-		row("tdigest.quantile", "2.4.0", reads|command.Fast, category, "O(n)", "Estimates the values at quantiles.", "key:key quantile:double ..."),
-		row("tdigest.rank", "2.4.0", reads|command.Fast, category, "O(n)", "Estimates the ranks of values, counted from the smallest.",
-			"key:key value:double ..."),
-		row("tdigest.reset", "2.4.0", adds|command.Fast, category, "O(1)", "Empties a t-digest.", "key:key"),
-		row("tdigest.revrank", "2.4.0", reads|command.Fast, category, "O(n)", "Estimates the ranks of values, counted from the largest.",
-			"key:key value:double ..."),
-		row("tdigest.trimmed_mean", "2.4.0", reads, category, "O(n)", "Estimates the mean of the values between two quantiles.",
-			"key:key low:double high:double"),
+	plain := command.OnFirstKey(
+		&command.Spec{
+			Name: "tdigest.add", Since: "2.4.0", Flags: adds, Categories: category,
+			Summary:    "Adds values to a t-digest.",
+			Complexity: "O(n)",
+			Syntax:     "key:key value:double ...",
+		},
+		&command.Spec{
+			Name: "tdigest.byrank", Since: "2.4.0", Flags: reads | command.Fast, Categories: category,
+			Summary:    "Estimates the values at ranks, counted from the smallest.",
+			Complexity: "O(n)",
+			Syntax:     "key:key rank:int ...",
+		},
+		&command.Spec{
+			Name: "tdigest.byrevrank", Since: "2.4.0", Flags: reads | command.Fast, Categories: category,
+			Summary:    "Estimates the values at ranks, counted from the largest.",
+			Complexity: "O(n)",
+			Syntax:     "key:key rank:int ...",
+		},
+		&command.Spec{
+			Name: "tdigest.cdf", Since: "2.4.0", Flags: reads | command.Fast, Categories: category,
+			Summary:    "Estimates the share of a t-digest below each value.",
+			Complexity: "O(1)",
+			Syntax:     "key:key value:double ...",
+		},
+		&command.Spec{
+			Name: "tdigest.create", Since: "2.4.0", Flags: adds | command.Fast, Categories: category,
+			Summary:    "Creates a t-digest.",
+			Complexity: "O(1)",
+			Syntax:     "key:key [COMPRESSION level:int]",
+		},
+		&command.Spec{
+			Name: "tdigest.info", Since: "2.4.0", Flags: reads | command.Fast, Categories: category,
+			Summary:    "Describes a t-digest.",
+			Complexity: "O(1)",
+			Syntax:     "key:key",
+		},
+		&command.Spec{
+			Name: "tdigest.max", Since: "2.4.0", Flags: reads | command.Fast, Categories: category,
+			Summary:    "Returns the largest value.",
+			Complexity: "O(1)",
+			Syntax:     "key:key",
+		},
+		&command.Spec{
+			Name: "tdigest.min", Since: "2.4.0", Flags: reads | command.Fast, Categories: category,
+			Summary:    "Returns the smallest value.",
+			Complexity: "O(1)",
+			Syntax:     "key:key",
+		},
+		&command.Spec{
+			Name: "tdigest.quantile", Since: "2.4.0", Flags: reads | command.Fast, Categories: category,
+			Summary:    "Estimates the values at quantiles.",
+			Complexity: "O(n)",
+			Syntax:     "key:key quantile:double ...",
+		},
+		&command.Spec{
+			Name: "tdigest.rank", Since: "2.4.0", Flags: reads | command.Fast, Categories: category,
+			Summary:    "Estimates the ranks of values, counted from the smallest.",
+			Complexity: "O(n)",
+			Syntax:     "key:key value:double ...",
+		},
+		&command.Spec{
+			Name: "tdigest.reset", Since: "2.4.0", Flags: adds | command.Fast, Categories: category,
+			Summary:    "Empties a t-digest.",
+			Complexity: "O(1)",
+			Syntax:     "key:key",
+		},
+		&command.Spec{
+			Name: "tdigest.revrank", Since: "2.4.0", Flags: reads | command.Fast, Categories: category,
+			Summary:    "Estimates the ranks of values, counted from the largest.",
+			Complexity: "O(n)",
+			Syntax:     "key:key value:double ...",
+		},
+		&command.Spec{
+			Name: "tdigest.trimmed_mean", Since: "2.4.0", Flags: reads, Categories: category,
+			Summary:    "Estimates the mean of the values between two quantiles.",
+			Complexity: "O(n)",
+			Syntax:     "key:key low:double high:double",
+		},
 	)
 	return append(plain,
-		merging(row("tdigest.merge", "2.4.0", adds, category, "O(n)", "Combines t-digests.",
-			"destination:key numkeys:int source:key ... [COMPRESSION level:int] [OVERRIDE]")),
+		merging(&command.Spec{
+			Name: "tdigest.merge", Since: "2.4.0", Flags: adds, Categories: category,
+			Summary:    "Combines t-digests.",
+			Complexity: "O(n)",
+			Syntax:     "destination:key numkeys:int source:key2 ... [COMPRESSION level:int] [OVERRIDE]",
+		}),
 	)
 }

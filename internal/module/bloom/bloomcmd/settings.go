@@ -1,23 +1,55 @@
-package config
+package bloomcmd
 
-import "sigrun/internal/base/num"
+import (
+	"errors"
 
-// sketchRows are the settings of sketches. All but the first have the names that Redis 8 gives them.
-var sketchRows = []row{
-	{id: SketchMaxAllocation, name: "sketch-max-allocation", kind: size(1<<10, 64<<30), def: "2147483648", flags: Hidden},
-	{id: BFErrorRate, name: "bf-error-rate", alias: "bf.bloom-fp-rate", kind: checked(errorRate), def: "0.01", flags: Hidden},
-	{id: BFInitialSize, name: "bf-initial-size", alias: "bf.bloom-capacity", kind: integer(1, 1<<30), def: "100", flags: Hidden},
-	{id: BFExpansionFactor, name: "bf-expansion-factor", alias: "bf.bloom-expansion", kind: integer(0, 32768), def: "2", flags: Hidden},
-	{id: CFInitialSize, name: "cf-initial-size", kind: integer(4, 1<<30), def: "1024", flags: Hidden},
-	{id: CFBucketSize, name: "cf-bucket-size", kind: integer(1, 255), def: "2", flags: Hidden},
-	{id: CFMaxIterations, name: "cf-max-iterations", kind: integer(1, 65535), def: "20", flags: Hidden},
-	{id: CFExpansionFactor, name: "cf-expansion-factor", kind: integer(0, 32768), def: "1", flags: Hidden},
-	{id: CFMaxExpansions, name: "cf-max-expansions", kind: integer(1, 65536), def: "32", flags: Hidden},
-}
+	"sigrun/internal/base/num"
+	"sigrun/internal/config"
+)
+
+// The settings of sketches. All but the first have the names that Redis 8 gives them.
+var (
+	settingMaxAllocation = config.Define(config.Row{
+		Name: "sketch-max-allocation", Kind: config.Size(1<<10, 64<<30),
+		Default: "2147483648", Flags: config.Hidden,
+	})
+	settingBFErrorRate = config.Define(config.Row{
+		Name: "bf-error-rate", Alias: "bf.bloom-fp-rate", Kind: config.Checked(errorRate),
+		Default: "0.01", Flags: config.Hidden,
+	})
+	settingBFInitialSize = config.Define(config.Row{
+		Name: "bf-initial-size", Alias: "bf.bloom-capacity", Kind: config.Integer(1, 1<<30),
+		Default: "100", Flags: config.Hidden,
+	})
+	settingBFExpansionFactor = config.Define(config.Row{
+		Name: "bf-expansion-factor", Alias: "bf.bloom-expansion", Kind: config.Integer(0, 32768),
+		Default: "2", Flags: config.Hidden,
+	})
+	settingCFInitialSize = config.Define(config.Row{
+		Name: "cf-initial-size", Kind: config.Integer(4, 1<<30),
+		Default: "1024", Flags: config.Hidden,
+	})
+	settingCFBucketSize = config.Define(config.Row{
+		Name: "cf-bucket-size", Kind: config.Integer(1, 255),
+		Default: "2", Flags: config.Hidden,
+	})
+	settingCFMaxIterations = config.Define(config.Row{
+		Name: "cf-max-iterations", Kind: config.Integer(1, 65535),
+		Default: "20", Flags: config.Hidden,
+	})
+	settingCFExpansionFactor = config.Define(config.Row{
+		Name: "cf-expansion-factor", Kind: config.Integer(0, 32768),
+		Default: "1", Flags: config.Hidden,
+	})
+	settingCFMaxExpansions = config.Define(config.Row{
+		Name: "cf-max-expansions", Kind: config.Integer(1, 65536),
+		Default: "32", Flags: config.Hidden,
+	})
+)
 
 func errorRate(s string) error {
 	if rate, ok := num.ParseFloat([]byte(s)); !ok || rate <= 0 || rate >= 1 {
-		return reason("argument must be a number between 0 and 1 exclusive")
+		return errors.New("argument must be a number between 0 and 1 exclusive")
 	}
 	return nil
 }

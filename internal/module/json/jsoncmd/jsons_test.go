@@ -11,7 +11,7 @@ import (
 // test/compat/modules compares replies, events and effects with RedisJSON.
 
 func newRig(t testing.TB, maxSize int64) *cmdtest.Rig {
-	return cmdtest.New(t, jsoncmd.Handlers(func() int64 { return maxSize }))
+	return cmdtest.NewWithRows(t, jsoncmd.Module.Specs, jsoncmd.Handlers(func() int64 { return maxSize }))
 }
 
 const user = `{"id":12345,"name":"Alice","active":true,"score":98.5,"tags":["a","b"],"address":{"city":"Lisbon"}}`

@@ -24,9 +24,9 @@ func AggregateHandlers(s *search.Service) map[string]command.Handler {
 func (f aggregator) newPlan() aggregate.Plan {
 	limit := func(id config.ID) int { return int(f.svc.Config.Int(id)) }
 	return aggregate.Plan{Limits: aggregate.Limits{
-		Rows:   limit(config.SearchMaxAggregateResults),
-		Offset: limit(config.SearchMaxSearchResults),
-		Groups: limit(config.SearchMaxAggregateGroups),
+		Rows:   limit(search.SettingMaxAggregateResults),
+		Offset: limit(search.SettingMaxSearchResults),
+		Groups: limit(search.SettingMaxAggregateGroups),
 	}}
 }
 

@@ -5,7 +5,6 @@ import (
 	"math"
 
 	"sigrun/internal/command"
-	"sigrun/internal/config"
 	"sigrun/internal/module/search"
 	"sigrun/internal/module/search/aggregate"
 	"sigrun/internal/module/search/args"
@@ -33,7 +32,7 @@ type resumable interface {
 }
 
 func (f aggregator) parseCursor(a *args.Reader) *cursor {
-	maxIdle := f.svc.Config.Int(config.SearchCursorMaxIdle)
+	maxIdle := f.svc.Config.Int(search.SettingCursorMaxIdle)
 	k := &cursor{count: 1000}
 	for k.slot = (search.Cursor{MaxIdle: maxIdle, State: k}); ; {
 		switch {
@@ -106,7 +105,7 @@ func (f aggregator) withCursor(c *command.Ctx, k *cursor, query func() error) er
 	err := query()
 	if err == nil && !k.done {
 		k.request.Resumed = true
-		id, err = f.svc.Cursors.Park(&k.slot, c.Now(), f.svc.Config.Int(config.SearchIndexCursorLimit))
+		id, err = f.svc.Cursors.Park(&k.slot, c.Now(), f.svc.Config.Int(search.SettingIndexCursorLimit))
 	}
 	if err != nil {
 		c.W.Buf = c.W.Buf[:mark]

@@ -6,6 +6,7 @@ import (
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
+	"sigrun/internal/module/search"
 	"sigrun/internal/module/search/args"
 )
 
@@ -44,7 +45,7 @@ var options = [...]struct{ name, help string }{
 const unlimited = "2147483647"
 
 func isResultLimit(id config.ID) bool {
-	return id == config.SearchMaxSearchResults || id == config.SearchMaxAggregateResults
+	return id == search.SettingMaxSearchResults || id == search.SettingMaxAggregateResults
 }
 
 // FT.CONFIG GET|HELP option, FT.CONFIG SET option value
@@ -82,7 +83,7 @@ func byProtocol(c *command.Ctx, resp2, resp3 any) any {
 }
 
 func (f *family) optionText(name string) bulk {
-	id, _ := config.ModuleSetting("search-", name)
+	id, _ := moduleConfig.Setting(name)
 	switch text := f.svc.Config.Text(id); {
 	case text == unlimited && isResultLimit(id):
 		return "unlimited"
@@ -96,9 +97,9 @@ func (f *family) optionText(name string) bulk {
 }
 
 func (f *family) setOption(c *command.Ctx) error {
-	id, ok := config.ModuleSetting("search-", string(c.Arg(2)))
+	id, ok := moduleConfig.Setting(string(c.Arg(2)))
 	switch {
-	case !ok || id == config.SearchMaxTimeout: // that one is for those who may run CONFIG SET
+	case !ok || id == search.SettingMaxTimeout: // that one is for those who may run CONFIG SET
 		return command.ReplyError("Invalid option")
 	case id.Flags()&config.Immutable != 0:
 		return command.ReplyError("Not modifiable at runtime")

@@ -1,16 +1,15 @@
-package fanout
+package searchcmd
 
 import (
-	"context"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/cluster/fanout"
 	"sigrun/internal/cluster/topology"
+	"sigrun/internal/exec"
 	"sigrun/internal/module/search"
-	"sigrun/internal/net/resp"
 	"sigrun/internal/sys/logs"
 )
 
@@ -30,155 +29,157 @@ import (
 // expiryPause is the time until the next attempt, if an index is neither used nor dropped.
 const expiryPause = time.Second
 
-// Expire finds out, in the background, whether the other nodes have used these indexes. It drops
-// those that nobody has. The caller holds a gate, and calls it again for as long as any is overdue.
-func (s *Service) Expire(overdue []*search.Index) {
-	if len(overdue) == 0 || s.expiring.Swap(true) {
+// expireAll finds out, in the background, whether the other nodes have used these indexes. It drops those that nobody
+// has. The caller holds a gate, and calls it again for as long as any is overdue.
+func (e *expirer) expireAll(overdue []*search.Index) {
+	if len(overdue) == 0 || e.expiring.Swap(true) {
 		return
 	}
 	go func() {
 		pause := time.Duration(0)
 		for _, ix := range overdue {
-			if !s.expire(ix) {
+			if !e.expire(ix) {
 				pause = expiryPause
 			}
 		}
-		clock.AfterFunc(clock.Real, pause, func() { s.expiring.Store(false) })
+		clock.AfterFunc(clock.Real, pause, func() { e.expiring.Store(false) })
 	}()
 }
 
-// expire reports whether ix is dropped, or has turned out to be in use.
-func (s *Service) expire(ix *search.Index) (decided bool) {
-	var me string
-	var db int
-	var answers []*answer
-	s.withWorker(func() {
-		me, db = s.view.Myself.ID, search.DatabaseOf(ix)
-		answers = s.nodes(func(n *topology.Node) bool { return n.ID != me && s.counts(n) })
+// inquiry is what the other nodes are asked about, and by whom.
+type inquiry struct {
+	ix     *search.Index
+	name   string
+	db     int
+	me     *topology.Node
+	others []*topology.Node
+}
+
+// newInquiry looks at the cluster as it is now. It reports false if the server is closing.
+func (e *expirer) newInquiry(ix *search.Index) (q inquiry, ok bool) {
+	q = inquiry{ix: ix, name: ix.Schema().Name}
+	cluster := e.env.Fanout()
+	cluster.WithWorker(func(*exec.Worker) {
+		q.db = search.DatabaseOf(ix)
+		q.me, q.others = cluster.Nodes()
 	})
-	name := ix.Schema().Name
-	s.askAll(answers, db, "FT._IDLE", name)
-	holders, err := holdersOf(answers)
-	if err != nil {
-		s.warnOfExpiry(name, err)
+	return q, q.me != nil
+}
+
+// expire reports whether ix is dropped, or has turned out to be in use.
+func (e *expirer) expire(ix *search.Index) (decided bool) {
+	q, ok := e.newInquiry(ix)
+	if !ok {
 		return false
 	}
-	if s.noteUse(ix, holders) {
-		return true
+	holders, inUse, ok := e.askForUse(q, q.others, "FT._IDLE", q.name)
+	if !ok || inUse {
+		return inUse
 	}
-	precedes := func(a *answer) bool { return !a.node.Replica && a.node.ID < me }
+	precedes := func(n *topology.Node) bool { return !n.Replica && n.ID < q.me.ID }
 	if slices.ContainsFunc(holders, precedes) {
 		return false
 	}
-	return s.markAndDrop(ix, db, holders)
+	return e.markAndDrop(q, holders)
 }
 
 // markAndDrop is the rest of expire, for an index that all its holders have found idle.
-func (s *Service) markAndDrop(ix *search.Index, db int, holders []*answer) (decided bool) {
-	if !ix.Usage.Mark() {
+func (e *expirer) markAndDrop(q inquiry, holders []*topology.Node) (decided bool) {
+	if !q.ix.Usage.Mark() {
 		return false
 	}
-	name := ix.Schema().Name
-	s.askAll(holders, db, "FT._IDLE", name, "MARK")
-	holders, err := holdersOf(holders)
-	if err != nil {
-		s.warnOfExpiry(name, err)
-		return false
+	holders, inUse, ok := e.askForUse(q, holders, "FT._IDLE", q.name, "MARK")
+	if !ok || inUse {
+		return inUse
 	}
-	if s.noteUse(ix, holders) {
-		return true
-	}
-	s.withWorker(func() { decided = s.Drop(s.worker, ix, search.Marked) })
+	cluster := e.env.Fanout()
+	cluster.WithWorker(func(w *exec.Worker) { decided = e.drop(w, q.ix, search.Marked) })
 	if decided {
-		primaries := slices.DeleteFunc(holders, func(a *answer) bool { return a.node.Replica })
-		s.askAll(primaries, db, "FT.DROPMARKED", name) // a node that misses this finds the index idle itself
+		// A node that misses this finds the index idle itself.
+		cluster.Ask(primariesOf(holders), q.db, "FT.DROPMARKED", q.name)
 	}
 	return decided
 }
 
-// noteUse reports whether one of the answers to FT._IDLE says that ix is in use, and records that use.
-func (s *Service) noteUse(ix *search.Index, holders []*answer) bool {
-	for _, a := range holders {
-		if idle := a.reply.Int(); idle <= ix.Schema().Idle {
-			ix.Usage.UsedElsewhere(clock.Millis(s.Engine.Clock) - max(idle, 0))
-			return true
-		}
+// askForUse sends a form of FT._IDLE to nodes, and returns those that have the index. If one of them has used it
+// lately, that use is recorded here. ok is false, after a warning, if a node does not answer.
+func (e *expirer) askForUse(q inquiry, nodes []*topology.Node, words ...string) (holders []*topology.Node, inUse, ok bool) {
+	answers, err := fromHolders(e.env.Fanout().Ask(nodes, q.db, words...))
+	if err != nil {
+		e.warn(q.name, err)
+		return nil, false, false
 	}
-	return false
+	for _, a := range answers {
+		if idle := a.Reply.Int(); idle <= q.ix.Schema().Idle {
+			q.ix.Usage.UsedElsewhere(clock.Millis(e.env.Clock) - max(idle, 0))
+			return nil, true, true
+		}
+		holders = append(holders, a.Node)
+	}
+	return holders, false, true
 }
 
-// Settle finds out, in the background, whether these indexes were used in time to keep them. The
-// caller calls it again for as long as any is disputed. It does not wait for Expire, which a slow
-// node may hold up.
-func (s *Service) Settle(disputed []*search.Index) {
+// settleAll finds out, in the background, whether these indexes were used in time to keep them. The caller calls it
+// again for as long as any is disputed. It does not wait for expireAll, which a slow node may hold up.
+func (e *expirer) settleAll(disputed []*search.Index) {
 	for _, ix := range disputed {
-		_, running := s.settling.LoadOrStore(ix, nil)
+		_, running := e.settling.LoadOrStore(ix, nil)
 		if running {
 			continue
 		}
 		go func() {
-			s.settle(ix)
-			clock.AfterFunc(clock.Real, expiryPause, func() { s.settling.Delete(ix) })
+			e.settle(ix)
+			clock.AfterFunc(clock.Real, expiryPause, func() { e.settling.Delete(ix) })
 		}()
 	}
 }
 
-// settle leaves ix disputed if a primary does not answer. A replica only passes the use on, because
-// its primary decides for both.
-func (s *Service) settle(ix *search.Index) {
-	var db int
-	var answers []*answer
-	isReplica := false
-	s.withWorker(func() {
-		db, isReplica = search.DatabaseOf(ix), s.view.Myself.Replica
-		answers = s.primaries(func(n *topology.Node) bool { return n != s.view.Myself && s.counts(n) })
-	})
-	s.askAll(answers, db, "FT._IDLE", ix.Schema().Name, "RESET")
-	hasDropped := func(a *answer) bool {
-		return a.failure() == nil && a.reply.Nil && !a.node.Slots.Empty() // one without slots may never have had it
-	}
-	if !isReplica && slices.ContainsFunc(answers, hasDropped) {
-		s.withWorker(func() { s.Drop(s.worker, ix, search.Disputed) })
+// settle leaves ix disputed if a primary does not answer. A replica only passes the use on, because its primary
+// decides for both.
+func (e *expirer) settle(ix *search.Index) {
+	q, ok := e.newInquiry(ix)
+	if !ok {
 		return
 	}
-	if _, err := holdersOf(answers); err == nil {
+	cluster := e.env.Fanout()
+	answers := cluster.Ask(primariesOf(q.others), q.db, "FT._IDLE", q.name, "RESET")
+	hasDropped := func(a fanout.Answer) bool {
+		return a.Err == nil && a.Reply.Nil && !a.Node.Slots.Empty() // one without slots may never have had it
+	}
+	if !q.me.Replica && slices.ContainsFunc(answers, hasDropped) {
+		cluster.WithWorker(func(w *exec.Worker) { e.drop(w, ix, search.Disputed) })
+		return
+	}
+	if _, err := fromHolders(answers); err == nil {
 		ix.Usage.Unmark()
 	}
 }
 
-// holdersOf returns the answers to FT._IDLE of the nodes that have the index.
-func holdersOf(answers []*answer) (holders []*answer, err error) {
+func primariesOf(nodes []*topology.Node) []*topology.Node {
+	return slices.DeleteFunc(slices.Clone(nodes), func(n *topology.Node) bool { return n.Replica })
+}
+
+// fromHolders returns the answers to FT._IDLE of the nodes that have the index.
+func fromHolders(answers []fanout.Answer) (held []fanout.Answer, err error) {
 	for _, a := range answers {
-		foreign := a.reply.Err != nil && strings.HasPrefix(a.reply.Err.Error(), "ERR unknown command")
+		lacksSearch := a.Reply.Err != nil && strings.HasPrefix(a.Reply.Err.Error(), "ERR unknown command")
 		switch {
-		case foreign:
-		case a.failure() != nil:
-			return nil, a.failure()
-		case !a.reply.Nil:
-			holders = append(holders, a)
+		case lacksSearch:
+		case a.Err != nil:
+			return nil, a.Err
+		case !a.Reply.Nil:
+			held = append(held, a)
 		}
 	}
-	return holders, nil
+	return held, nil
 }
 
-// warnOfExpiry logs at most a line a minute. Only the goroutine of Expire calls it.
-func (s *Service) warnOfExpiry(name string, err error) {
+// warn logs at most a line a minute. Only the goroutine of expireAll calls it.
+func (e *expirer) warn(name string, err error) {
 	now := clock.Real.Mono()
-	if now < s.quietUntil || s.ctx.Err() != nil {
+	if now < e.quietUntil || e.env.Fanout().Closed() {
 		return
 	}
-	s.quietUntil = now + int64(time.Minute)
-	s.Engine.Logf(logs.Warning, "Keeping the temporary search index %q, because another node may use it: %v", name, err)
-}
-
-// askAll sends a command as primaryuser, and waits for the answers. The caller holds no gate.
-func (s *Service) askAll(answers []*answer, db int, words ...string) {
-	ctx, cancel := context.WithTimeout(s.ctx, s.timeout())
-	defer cancel()
-	request := resp.AppendCommand(nil, words...)
-	var asking sync.WaitGroup
-	for _, a := range answers {
-		asking.Go(func() { a.reply, a.err = s.links.do(ctx, destination{addr: s.addrOf(a.node), db: db}, request) })
-	}
-	asking.Wait()
+	e.quietUntil = now + int64(time.Minute)
+	e.env.Logf(logs.Warning, "Keeping the temporary search index %q, because another node may use it: %v", name, err)
 }

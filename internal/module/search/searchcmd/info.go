@@ -105,7 +105,7 @@ func (f *family) cursors(ix *search.Index) pairs {
 	}
 	return pairs{
 		"global_idle", all, "global_total", all,
-		"index_capacity", f.svc.Config.Int(config.SearchIndexCursorLimit), "index_total", ix.Usage.Cursors.Load(),
+		"index_capacity", f.svc.Config.Int(search.SettingIndexCursorLimit), "index_total", ix.Usage.Cursors.Load(),
 	}
 }
 

@@ -1,17 +1,16 @@
-package infocmd
+package searchcmd
 
 import (
 	"fmt"
 	"strings"
 
-	"sigrun/internal/config"
 	"sigrun/internal/module/search"
 	"sigrun/internal/module/search/schema"
 )
 
-// searchLines prints the sections of the search module that follow its version.
-func searchLines(r *report) {
-	indexes := r.search.Indexes(-1)
+// appendInfo appends the lines of INFO search, which follow its first title.
+func appendInfo(dst []byte, svc *search.Service) []byte {
+	indexes := svc.Indexes(-1)
 	sum := func(of func(ix *search.Index) int64) (n int64) {
 		for _, ix := range indexes {
 			n += of(ix)
@@ -20,10 +19,10 @@ func searchLines(r *report) {
 	}
 	section := func(title string, pairs ...any) {
 		if title != "" {
-			r.b = fmt.Appendf(r.b, "\r\n# search_%s\r\n", title)
+			dst = fmt.Appendf(dst, "\r\n# search_%s\r\n", title)
 		}
 		for ; len(pairs) > 0; pairs = pairs[2:] {
-			r.line(fmt.Sprint("search_", pairs[0]), fmt.Append(nil, pairs[1]))
+			dst = fmt.Appendf(dst, "search_%v:%v\r\n", pairs[0], pairs[1])
 		}
 	}
 	memory := sum(func(ix *search.Index) int64 { return ix.Heap.Used() })
@@ -33,7 +32,7 @@ func searchLines(r *report) {
 		"number_of_active_indexes_indexing", sum(func(ix *search.Index) int64 { return 1 - int64(ix.Progress()) }),
 		"incomplete_queries", sum(func(ix *search.Index) int64 { return ix.Usage.Incomplete.Load() }))
 	section("", "OOM_indexing_failures_indexes_count", sum(func(ix *search.Index) int64 {
-		if _, halted := r.search.Halted(ix); halted {
+		if _, halted := svc.Halted(ix); halted {
 			return 1
 		}
 		return 0
@@ -48,13 +47,14 @@ func searchLines(r *report) {
 	for n := 1; n <= 4; n++ {
 		section("", fmt.Sprint("dialect_", n), min(1, sum(func(ix *search.Index) int64 { return int64(ix.Usage.Dialects.Load() >> n & 1) })))
 	}
-	setting := r.cfg.Text
-	section("runtime_configurations", "enableGC", "ON", "minimal_term_prefix", setting(config.SearchMinPrefix),
-		"minimal_stem_length", setting(config.SearchMinStemLen), "maximal_prefix_expansions", setting(config.SearchMaxPrefixExpansions),
-		"query_timeout_ms", setting(config.SearchTimeout), "timeout_policy", setting(config.SearchOnTimeout), "cursor_read_size", 1000,
-		"cursor_max_idle_time", setting(config.SearchCursorMaxIdle), "max_doc_table_size", setting(config.SearchMaxDoctablesize),
-		"max_search_results", setting(config.SearchMaxSearchResults), "max_aggregate_results", setting(config.SearchMaxAggregateResults),
-		"gc_scan_size", setting(config.SearchGCScanSize), "min_phonetic_term_length", setting(config.SearchMinPhoneticTermLen))
+	setting := svc.Config.Text
+	section("runtime_configurations", "enableGC", "ON", "minimal_term_prefix", setting(search.SettingMinPrefix),
+		"minimal_stem_length", setting(search.SettingMinStemLen), "maximal_prefix_expansions", setting(search.SettingMaxPrefixExpansions),
+		"query_timeout_ms", setting(search.SettingTimeout), "timeout_policy", setting(search.SettingOnTimeout), "cursor_read_size", 1000,
+		"cursor_max_idle_time", setting(search.SettingCursorMaxIdle), "max_doc_table_size", setting(search.SettingMaxDoctablesize),
+		"max_search_results", setting(search.SettingMaxSearchResults), "max_aggregate_results", setting(search.SettingMaxAggregateResults),
+		"gc_scan_size", setting(search.SettingGCScanSize), "min_phonetic_term_length", setting(search.SettingMinPhoneticTermLen))
+	return dst
 }
 
 func fieldCounts(indexes []*search.Index) (pairs []any) {

@@ -1,4 +1,4 @@
-package modulerows
+package searchcmd
 
 import "sigrun/internal/command"
 
@@ -20,8 +20,8 @@ const (
 		[SORTBY count:int (property [ASC | DESC]) ... [MAX rows:int]] [APPLY expression AS name] [FILTER expression]` + queryOptions
 )
 
-// Search returns the commands about indexes. The name of an index is no key.
-func Search() []*command.Spec {
+// indexRows returns the commands about indexes. The name of an index is no key.
+func indexRows() []*command.Spec {
 	const (
 		reads, removes    = command.ReadOnly, command.Write | command.AllShards
 		adds              = removes | command.DenyOOM
@@ -31,54 +31,229 @@ func Search() []*command.Spec {
 		constant, perWord, inReply = "O(1)", "O(1) per word", "O(N) in the size of the reply"
 		scans, matches, drops      = "O(N) in the keys, in the background", "O(N) in the matches", "O(1), or O(N) with DD"
 	)
-	return []*command.Spec{
-		row("ft.create", "1.0.0", adds, search, scans, "Creates an index.", createSyntax),
-		row("ft.alter", "1.0.0", adds, search, scans, "Adds fields to an index.", alterSyntax),
-		row("ft.dropindex", "2.0.0", removes, dangerous, drops, "Deletes an index, and with DD its documents.", "index [DD]"),
-		row("ft.info", "1.0.0", reads, search, constant, "Describes an index.", "index"),
-		row("ft._list", "2.0.0", reads, search, inReply, "Lists the indexes of the database.", ""),
-		row("ft._definitions", "1.0.0", reads|command.AllDBs, dangerous|command.CatAdmin, inReply,
-			"Returns the indexes and dictionaries of all databases as an RDB file.", ""),
-		row("ft.config", "1.0.0", command.AllShards, dangerous|command.CatAdmin, constant, "Reads or changes a setting of search.",
-			"(GET | SET | HELP) option [value]"),
+	rows := []*command.Spec{
+		{
+			Name: "ft.create", Since: "1.0.0", Flags: adds, Categories: search,
+			Summary:    "Creates an index.",
+			Complexity: scans,
+			Syntax:     createSyntax,
+		},
+		{
+			Name: "ft.alter", Since: "1.0.0", Flags: adds, Categories: search,
+			Summary:    "Adds fields to an index.",
+			Complexity: scans,
+			Syntax:     alterSyntax,
+		},
+		{
+			Name: "ft.dropindex", Since: "2.0.0", Flags: removes, Categories: dangerous,
+			Summary:    "Deletes an index, and with DD its documents.",
+			Complexity: drops,
+			Syntax:     "index [DD]",
+		},
+		{
+			Name: "ft.info", Since: "1.0.0", Flags: reads, Categories: search,
+			Summary:    "Describes an index.",
+			Complexity: constant,
+			Syntax:     "index",
+		},
+		{
+			Name: "ft._list", Since: "2.0.0", Flags: reads, Categories: search,
+			Summary:    "Lists the indexes of the database.",
+			Complexity: inReply,
+		},
+		{
+			Name: "ft._definitions", Since: "1.0.0", Flags: reads | command.AllDBs, Categories: dangerous | command.CatAdmin,
+			Summary:    "Returns the indexes and dictionaries of all databases as an RDB file.",
+			Complexity: inReply,
+		},
+		{
+			Name: "ft.config", Since: "1.0.0", Flags: command.AllShards | command.SideEffects, Categories: dangerous | command.CatAdmin,
+			Summary:    "Reads or changes a setting of search.",
+			Complexity: constant,
+			Syntax:     "(GET | SET | HELP) option [value]",
+			Synonyms: []command.Synonym{
+				{Of: "config|get", Arg: 1, Word: "get"},
+				{Of: "config|get", Arg: 1, Word: "help"},
+				{Of: "config|set", Arg: 1, Word: "set"},
+			},
+		},
 
-		row("ft.search", "1.0.0", reads, search, matches, "Returns the documents that match a query.", searchSyntax),
-		row("ft.aggregate", "1.1.0", reads, search, matches, "Groups, transforms and sorts the matches of a query.",
-			"index query [VERBATIM] [ADDSCORES]"+steps+" [WITHCURSOR [COUNT rows:int] [MAXIDLE milliseconds:int]]"+dialect),
-		row("ft.hybrid", "8.4.0", reads, search, matches, "Combines a text search with a vector search.",
-			"index SEARCH query VSIM field vector [(KNN | RANGE) count:int option ...] [COMBINE (RRF | LINEAR) count:int option ...]"+steps),
-		row("ft.cursor", "1.1.0", reads, search, inReply, "Reads from the cursor of an aggregation, or deletes it.",
-			"(READ | DEL | GC) index cursor:int [COUNT rows:int]"),
-		row("ft.profile", "2.2.0", reads, search, matches, "Runs a query and reports the work that it took.",
-			"index (SEARCH | AGGREGATE | HYBRID) [LIMITED] QUERY text [option ...]"),
-		row("ft.explain", "1.0.0", reads, search, constant, "Shows how a query is understood.", "index query"+dialect),
-		row("ft.explaincli", "1.0.0", reads, search, constant, "Shows how a query is understood, line by line.", "index query"+dialect),
-		row("ft.tagvals", "1.0.0", reads, dangerous, inReply, "Lists the tags of a field.", "index field"),
+		{
+			Name: "ft.search", Since: "1.0.0", Flags: reads, Categories: search,
+			Summary:    "Returns the documents that match a query.",
+			Complexity: matches,
+			Syntax:     searchSyntax,
+		},
+		{
+			Name: "ft.aggregate", Since: "1.1.0", Flags: reads, Categories: search,
+			Summary:    "Groups, transforms and sorts the matches of a query.",
+			Complexity: matches,
+			Syntax:     "index query [VERBATIM] [ADDSCORES]" + steps + " [WITHCURSOR [COUNT rows:int] [MAXIDLE milliseconds:int]]" + dialect,
+		},
+		{
+			Name: "ft.hybrid", Since: "8.4.0", Flags: reads, Categories: search,
+			Summary:    "Combines a text search with a vector search.",
+			Complexity: matches,
+			Syntax:     "index SEARCH query VSIM field vector [(KNN | RANGE) count:int option ...] [COMBINE (RRF | LINEAR) count:int option ...]" + steps,
+		},
+		{
+			Name: "ft.cursor", Since: "1.1.0", Flags: reads | command.SideEffects, Categories: search,
+			Summary:    "Reads from the cursor of an aggregation, or deletes it.",
+			Complexity: inReply,
+			Syntax:     "(READ | DEL | GC) index cursor:int [COUNT rows:int]",
+		},
+		{
+			Name: "ft.profile", Since: "2.2.0", Flags: reads, Categories: search,
+			Summary:    "Runs a query and reports the work that it took.",
+			Complexity: matches,
+			Syntax:     "index (SEARCH | AGGREGATE | HYBRID) [LIMITED] QUERY text [option ...]",
+			Synonyms: []command.Synonym{
+				{Of: "ft.search", Arg: 2, Word: "search"},
+				{Of: "ft.aggregate", Arg: 2, Word: "aggregate"},
+				{Of: "ft.hybrid", Arg: 2, Word: "hybrid"},
+			},
+		},
+		{
+			Name: "ft.explain", Since: "1.0.0", Flags: reads, Categories: search,
+			Summary:    "Shows how a query is understood.",
+			Complexity: constant,
+			Syntax:     "index query" + dialect,
+			Synonyms:   []command.Synonym{{Of: "ft.explaincli"}},
+		},
+		{
+			Name: "ft.explaincli", Since: "1.0.0", Flags: reads, Categories: search,
+			Summary:    "Shows how a query is understood, line by line.",
+			Complexity: constant,
+			Syntax:     "index query" + dialect,
+			Synonyms:   []command.Synonym{{Of: "ft.explain"}},
+		},
+		{
+			Name: "ft.tagvals", Since: "1.0.0", Flags: reads, Categories: dangerous,
+			Summary:    "Lists the tags of a field.",
+			Complexity: inReply,
+			Syntax:     "index field",
+		},
 
-		row("ft.aliasadd", "1.0.0", adds, search, constant, "Gives an index another name.", "alias index"),
-		row("ft.aliasupdate", "1.0.0", adds, search, constant, "Points an alias to an index.", "alias index"),
-		row("ft.aliasdel", "1.0.0", removes, search, constant, "Removes an alias.", "alias"),
-		row("ft.aliaslist", "8.10.0", reads, search, inReply, "Lists the aliases of an index.", "index"),
+		{
+			Name: "ft.aliasadd", Since: "1.0.0", Flags: adds, Categories: search,
+			Summary:    "Gives an index another name.",
+			Complexity: constant,
+			Syntax:     "alias index",
+		},
+		{
+			Name: "ft.aliasupdate", Since: "1.0.0", Flags: adds, Categories: search,
+			Summary:    "Points an alias to an index.",
+			Complexity: constant,
+			Syntax:     "alias index",
+			Synonyms:   []command.Synonym{{Of: "ft.aliasadd"}, {Of: "ft.aliasdel"}},
+		},
+		{
+			Name: "ft.aliasdel", Since: "1.0.0", Flags: removes, Categories: search,
+			Summary:    "Removes an alias.",
+			Complexity: constant,
+			Syntax:     "alias",
+		},
+		{
+			Name: "ft.aliaslist", Since: "8.10.0", Flags: reads, Categories: search,
+			Summary:    "Lists the aliases of an index.",
+			Complexity: inReply,
+			Syntax:     "index",
+		},
 
-		row("ft.synupdate", "1.2.0", adds, search, perWord, "Adds words to a group of synonyms.", "index group [SKIPINITIALSCAN] term ..."),
-		row("ft.syndump", "1.2.0", reads, search, inReply, "Lists the synonyms of an index.", "index"),
-		row("ft.spellcheck", "1.4.0", reads, search, "O(N) in the terms of the index", "Suggests corrections for the words of a query.",
-			"index query [DISTANCE edits:int] [TERMS (INCLUDE | EXCLUDE) dictionary] ..."+dialect),
-		row("ft.dictadd", "1.4.0", adds, search, perWord, "Adds words to a dictionary.", "dictionary term ..."),
-		row("ft.dictdel", "1.4.0", removes, search, perWord, "Removes words from a dictionary.", "dictionary term ..."),
-		row("ft.dictdump", "1.4.0", reads, search, inReply, "Lists the words of a dictionary.", "dictionary"),
+		{
+			Name: "ft.synupdate", Since: "1.2.0", Flags: adds, Categories: search,
+			Summary:    "Adds words to a group of synonyms.",
+			Complexity: perWord,
+			Syntax:     "index group [SKIPINITIALSCAN] term ...",
+		},
+		{
+			Name: "ft.syndump", Since: "1.2.0", Flags: reads, Categories: search,
+			Summary:    "Lists the synonyms of an index.",
+			Complexity: inReply,
+			Syntax:     "index",
+		},
+		{
+			Name: "ft.spellcheck", Since: "1.4.0", Flags: reads, Categories: search,
+			Summary:    "Suggests corrections for the words of a query.",
+			Complexity: "O(N) in the terms of the index",
+			Syntax:     "index query [DISTANCE edits:int] [TERMS (INCLUDE | EXCLUDE) dictionary] ..." + dialect,
+		},
+		{
+			Name: "ft.dictadd", Since: "1.4.0", Flags: adds, Categories: search,
+			Summary:    "Adds words to a dictionary.",
+			Complexity: perWord,
+			Syntax:     "dictionary term ...",
+		},
+		{
+			Name: "ft.dictdel", Since: "1.4.0", Flags: removes, Categories: search,
+			Summary:    "Removes words from a dictionary.",
+			Complexity: perWord,
+			Syntax:     "dictionary term ...",
+		},
+		{
+			Name: "ft.dictdump", Since: "1.4.0", Flags: reads, Categories: search,
+			Summary:    "Lists the words of a dictionary.",
+			Complexity: inReply,
+			Syntax:     "dictionary",
+		},
 
-		row("ft._fanout", "1.0.0", command.NoScript|command.NoMulti, dangerous|command.CatAdmin, constant,
-			"Lets another node of the cluster ask this one on behalf of a user.", "user"),
-		row("ft._idle", "1.0.0", reads|command.Stale, dangerous|command.CatAdmin, constant,
-			"Tells another node of the cluster how long a temporary index has been idle here.", "index [MARK | RESET]"),
-		row("ft.dropmarked", "1.0.0", removes, dangerous|command.CatAdmin, "O(N) in the documents",
-			"Lets another node of the cluster drop a temporary index that it has marked.", "index"),
-		row("ft._createifnx", "1.0.0", adds|replayed, search, scans, "Replicates FT.CREATE.", createSyntax),
-		row("ft._alterifnx", "1.0.0", adds|replayed, search, scans, "Replicates FT.ALTER.", alterSyntax),
-		row("ft._dropindexifx", "2.0.0", removes|replayed, dangerous, drops, "Replicates FT.DROPINDEX.", "index [DD]"),
-		row("ft._dropifx", "1.0.0", removes|replayed, dangerous, drops, "Replicates FT.DROP of older servers.", "index [DD]"),
-		row("ft._aliasaddifnx", "1.0.0", adds|replayed, search, constant, "Replicates FT.ALIASADD.", "alias index"),
-		row("ft._aliasdelifx", "1.0.0", removes|replayed, search, constant, "Replicates FT.ALIASDEL.", "alias"),
+		{
+			Name: "ft._fanout", Since: "1.0.0", Flags: command.NoScript | command.NoMulti, Categories: dangerous | command.CatAdmin,
+			Summary:    "Lets another node of the cluster ask this one on behalf of a user.",
+			Complexity: constant,
+			Syntax:     "user",
+		},
+		{
+			Name: "ft._idle", Since: "1.0.0", Flags: reads | command.Stale, Categories: dangerous | command.CatAdmin,
+			Summary:    "Tells another node of the cluster how long a temporary index has been idle here.",
+			Complexity: constant,
+			Syntax:     "index [MARK | RESET]",
+		},
+		{
+			Name: "ft.dropmarked", Since: "1.0.0", Flags: removes, Categories: dangerous | command.CatAdmin,
+			Summary:    "Lets another node of the cluster drop a temporary index that it has marked.",
+			Complexity: "O(N) in the documents",
+			Syntax:     "index",
+		},
+		{
+			Name: "ft._createifnx", Since: "1.0.0", Flags: adds | replayed, Categories: search,
+			Summary:    "Replicates FT.CREATE.",
+			Complexity: scans,
+			Syntax:     createSyntax,
+		},
+		{
+			Name: "ft._alterifnx", Since: "1.0.0", Flags: adds | replayed, Categories: search,
+			Summary:    "Replicates FT.ALTER.",
+			Complexity: scans,
+			Syntax:     alterSyntax,
+		},
+		{
+			Name: "ft._dropindexifx", Since: "2.0.0", Flags: removes | replayed, Categories: dangerous,
+			Summary:    "Replicates FT.DROPINDEX.",
+			Complexity: drops,
+			Syntax:     "index [DD]",
+		},
+		{
+			Name: "ft._dropifx", Since: "1.0.0", Flags: removes | replayed, Categories: dangerous,
+			Summary:    "Replicates FT.DROP of older servers.",
+			Complexity: drops,
+			Syntax:     "index [DD]",
+		},
+		{
+			Name: "ft._aliasaddifnx", Since: "1.0.0", Flags: adds | replayed, Categories: search,
+			Summary:    "Replicates FT.ALIASADD.",
+			Complexity: constant,
+			Syntax:     "alias index",
+		},
+		{
+			Name: "ft._aliasdelifx", Since: "1.0.0", Flags: removes | replayed, Categories: search,
+			Summary:    "Replicates FT.ALIASDEL.",
+			Complexity: constant,
+			Syntax:     "alias",
+		},
 	}
+	for _, row := range rows {
+		row.Flags |= command.IndexedKeys
+	}
+	return rows
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"sigrun/internal/command"
-	"sigrun/internal/config"
 	"sigrun/internal/module/search"
 	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/document"
@@ -37,7 +36,7 @@ func (f *family) search(c *command.Ctx) error {
 
 func (f *family) parseSearch(c *command.Ctx) (*search.Index, *searchArgs, error) {
 	s, a := &searchArgs{request: f.svc.NewRequest(c.Arg(2))}, args.New(c.Argv[3:])
-	s.parse(a, int(f.svc.Config.Int(config.SearchMaxSearchResults)))
+	s.parse(a, int(f.svc.Config.Int(search.SettingMaxSearchResults)))
 	if a.Err() != nil {
 		return nil, nil, a.Err()
 	}

@@ -40,7 +40,7 @@ func newRig(t testing.TB) *rig {
 	})
 	handlers := Handlers(s, nil)
 	maps.Copy(handlers, hashcmd.Handlers())
-	table, err := command.NewTable(catalog.Specs(), handlers)
+	table, err := command.NewTable(slices.Concat(catalog.Specs(), Module.Specs), handlers)
 	testkit.NoError(t, err)
 	return &rig{s, table}
 }
@@ -159,7 +159,7 @@ func TestFormsForReplicasCanBeRepeated(t *testing.T) {
 
 func TestNoAnswerDuringALoad(t *testing.T) {
 	r := newRig(t)
-	r.Suspend()
+	search.NewState(r.Service).Suspend()
 	do := r.loop()
 	do("FT.CREATE i SCHEMA t TEXT")
 	do("HSET k t word")

@@ -10,7 +10,7 @@ import (
 )
 
 func TestLifeOfALargeDictionary(t *testing.T) {
-	r, src := cmdtest.New(t, SuggestionHandlers(), keycmd.Handlers()), rng.New(1)
+	r, src := cmdtest.NewWithRows(t, Module.Specs, SuggestionHandlers(), keycmd.Handlers()), rng.New(1)
 	for i := range 4000 {
 		r.Line(fmt.Sprintf("FT.SUGADD s Word%d 1 PAYLOAD %[1]d", i))
 	}
@@ -27,7 +27,7 @@ func TestLifeOfALargeDictionary(t *testing.T) {
 }
 
 func TestDamagedPayloads(t *testing.T) {
-	r := cmdtest.New(t, SuggestionHandlers(), keycmd.Handlers())
+	r := cmdtest.NewWithRows(t, Module.Specs, SuggestionHandlers(), keycmd.Handlers())
 	r.Line("FT.SUGADD s Über 1 PAYLOAD p")
 	r.Line("FT.SUGADD s übel inf")
 	cmdtest.SurvivesDamage(t, r, "s", func() { r.Line("FT.SUGGET s üb FUZZY WITHSCORES") })

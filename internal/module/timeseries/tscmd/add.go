@@ -6,7 +6,6 @@ import (
 
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
-	"sigrun/internal/config"
 	"sigrun/internal/module/timeseries/series"
 	"sigrun/internal/storage/keyspace"
 )
@@ -22,7 +21,7 @@ const (
 
 // add puts a into s, which is open in m, and replies unless it fails.
 func (f family) add(c *command.Ctx, m *keyspace.Mutable, s named, a *addition) error {
-	a.policy = cmp.Or(a.policy, s.Options().Policy, series.Block+series.Policy(f.config.Int(config.TSDuplicatePolicy)))
+	a.policy = cmp.Or(a.policy, s.Options().Policy, series.Block+series.Policy(f.config.Int(settingDuplicatePolicy)))
 	a.near = s.Ignores(a.Sample)
 	if a.near && a.policy == series.KeepLast {
 		last, _ := s.Last()
@@ -52,7 +51,7 @@ func (f family) add(c *command.Ctx, m *keyspace.Mutable, s named, a *addition) e
 
 // openOrCreate opens the command's series for a sample at time t, and enters the shards that this needs.
 func (f family) openOrCreate(c *command.Ctx, m *keyspace.Mutable, t int64, options words) (s named, created bool, err error) {
-	k, policy := c.Keys[0], f.config.String(config.TSCompactionPolicy)
+	k, policy := c.Keys[0], f.config.String(settingCompactionPolicy)
 	if policy != "" {
 		if o, ok := c.Tx.LookupRaw(k); !ok || c.Tx.Hides(o) {
 			widen(c)

@@ -10,7 +10,6 @@ import (
 
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
-	"sigrun/internal/config"
 	"sigrun/internal/module/timeseries/series"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
@@ -37,9 +36,9 @@ type definition struct {
 }
 
 func (f family) defaults() (d definition) {
-	d.Retention, d.IgnoreTime = f.config.Int(config.TSRetentionPolicy), f.config.Int(config.TSIgnoreMaxTimeDiff)
-	d.IgnoreValue, _ = strconv.ParseFloat(f.config.String(config.TSIgnoreMaxValDiff), 64)
-	d.ChunkSize, d.Uncompressed = int32(f.config.Int(config.TSChunkSizeBytes))&^7, f.config.Int(config.TSEncoding) != 0
+	d.Retention, d.IgnoreTime = f.config.Int(settingRetentionPolicy), f.config.Int(settingIgnoreMaxTimeDiff)
+	d.IgnoreValue, _ = strconv.ParseFloat(f.config.String(settingIgnoreMaxValDiff), 64)
+	d.ChunkSize, d.Uncompressed = int32(f.config.Int(settingChunkSizeBytes))&^7, f.config.Int(settingEncoding) != 0
 	return d
 }
 
@@ -167,7 +166,7 @@ func (f family) runCreate(c *command.Ctx) error {
 
 // compact gives a new series the rules of a ts-compaction-policy, and creates their destinations.
 func (f family) compact(c *command.Ctx, s named, policy string) {
-	compactions, _ := config.ParseCompactions(policy)
+	compactions, _ := parseCompactions(policy)
 	for _, p := range compactions {
 		kind, bucket := []byte(strings.ToUpper(p.Rule.State.Kind.String())), decimal(p.Rule.Duration)
 		name := fmt.Appendf(nil, "%s_%s_%s", s.key.B, kind, bucket)

@@ -1,4 +1,4 @@
-package modulerows
+package tscmd
 
 import "sigrun/internal/command"
 
@@ -15,8 +15,8 @@ const (
 	keysRange  = "numkeys:int key:key ..." + timeRange
 )
 
-// TimeSeries returns the commands about time series.
-func TimeSeries() []*command.Spec {
+// rows returns the commands about time series.
+func rows() []*command.Spec {
 	const (
 		reads, removes, adds, fast = command.ReadOnly, command.Write, command.Write | command.DenyOOM, command.Fast
 		read, update               = command.KeyRO | command.KeyAccess, command.KeyRW | command.KeyUpdate
@@ -29,34 +29,153 @@ func TimeSeries() []*command.Spec {
 	source, target := keys(read, 0, 1), keys(update, 0, 1)
 	counted := []command.KeySpec{{Flags: read, Search: command.SearchIndex, Pos: 1, Find: command.FindKeyNum, FirstKey: 1, Step: 1}}
 	// Some arities are looser than the syntax, because a handler has a better error to give.
-	ts := func(name string, arity int, since string, flags command.Flag, keys []command.KeySpec, complexity, summary, syntax string) *command.Spec {
-		s := row("ts."+name, since, flags, command.CatTimeSeries, complexity, summary, syntax)
-		s.Arity, s.Keys = arity, keys
-		return s
+	all := []*command.Spec{
+		{
+			Name: "ts.create", Arity: -2, Since: "1.0.0", Flags: adds | fast,
+			Keys:       keys(command.KeyRW|command.KeyInsert, 0, 1),
+			Summary:    "Creates a time series.",
+			Complexity: constant,
+			Syntax:     "key:key" + newSeries,
+		},
+		{
+			Name: "ts.alter", Arity: -2, Since: "1.0.0", Flags: adds,
+			Keys:       target,
+			Summary:    "Changes the settings or labels of a series.",
+			Complexity: "O(N) in the labels",
+			Syntax:     "key:key" + seriesEdits,
+		},
+		{
+			Name: "ts.add", Arity: -4, Since: "1.0.0", Flags: adds | command.ConstantTime,
+			Keys:       target,
+			Summary:    "Adds a sample, and creates the series if needed.",
+			Complexity: perRule,
+			Syntax:     "key:key timestamp:int value:double [ON_DUPLICATE" + duplicates + newSeries,
+		},
+		{
+			Name: "ts.madd", Arity: -4, Since: "1.0.0", Flags: adds,
+			Keys:       keys(update, -1, 3),
+			Summary:    "Adds samples to existing series.",
+			Complexity: perRule,
+			Syntax:     "(key:key timestamp:int value:double) ...",
+		},
+		{
+			Name: "ts.incrby", Arity: -3, Since: "1.0.0", Flags: adds,
+			Keys:       target,
+			Summary:    "Adds a sample that is the newest value plus an amount.",
+			Complexity: perRule,
+			Syntax:     increment,
+		},
+		{
+			Name: "ts.decrby", Arity: -3, Since: "1.0.0", Flags: adds,
+			Keys:       target,
+			Summary:    "Adds a sample that is the newest value minus an amount.",
+			Complexity: perRule,
+			Syntax:     increment,
+		},
+		{
+			Name: "ts.del", Arity: 4, Since: "1.6.0", Flags: removes,
+			Keys:       keys(command.KeyRW|command.KeyDelete, 0, 1),
+			Summary:    "Deletes the samples in a range of time.",
+			Complexity: samples,
+			Syntax:     "key:key from:int to:int",
+		},
+		{
+			Name: "ts.createrule", Arity: -5, Since: "1.0.0", Flags: removes,
+			Keys:       keys(update|command.KeyAccess, 1, 1),
+			Summary:    "Makes one series the compaction of another.",
+			Complexity: constant,
+			Syntax:     "source:key destination:key AGGREGATION" + aggregator + " bucket:int [origin:int]",
+		},
+		{
+			Name: "ts.deleterule", Arity: 3, Since: "1.0.0", Flags: removes | fast,
+			Keys:       keys(update, 1, 1),
+			Summary:    "Ends a compaction.",
+			Complexity: constant,
+			Syntax:     "source:key destination:key",
+		},
+		{
+			Name: "ts.get", Arity: -2, Since: "1.0.0", Flags: reads | fast,
+			Keys:       source,
+			Summary:    "Returns the newest sample.",
+			Complexity: constant,
+			Syntax:     "key:key [LATEST]",
+		},
+		{
+			Name: "ts.info", Arity: -2, Since: "1.0.0", Flags: reads | fast,
+			Keys:       source,
+			Summary:    "Describes a series.",
+			Complexity: constant,
+			Syntax:     "key:key [DEBUG]",
+		},
+		{
+			Name: "ts.range", Arity: -4, Since: "1.0.0", Flags: reads,
+			Keys:       source,
+			Summary:    "Returns or aggregates a range of samples.",
+			Complexity: samples,
+			Syntax:     "key:key" + timeRange,
+		},
+		{
+			Name: "ts.revrange", Arity: -4, Since: "1.4.0", Flags: reads,
+			Keys:       source,
+			Summary:    "Returns or aggregates a range of samples, newest first.",
+			Complexity: samples,
+			Syntax:     "key:key" + timeRange,
+		},
+		{
+			Name: "ts.nrange", Arity: -5, Since: "8.10.0", Flags: reads | command.MovableKeys,
+			Keys:       counted,
+			Summary:    "Returns several series side by side.",
+			Complexity: samples,
+			Syntax:     keysRange,
+		},
+		{
+			Name: "ts.nrevrange", Arity: -5, Since: "8.10.0", Flags: reads | command.MovableKeys,
+			Keys:       counted,
+			Summary:    "Returns several series side by side, newest first.",
+			Complexity: samples,
+			Syntax:     keysRange,
+		},
+		{
+			Name: "ts.read", Arity: -3, Since: "8.10.0", Flags: reads | command.Blocking,
+			Keys:       source,
+			Summary:    "Returns the samples from a time on, and may wait for them.",
+			Complexity: samples,
+			Syntax:     "key:key timestamp:int [BLOCK milliseconds:int least:int] [MAX_COUNT most:int]",
+		},
+		{
+			Name: "ts.mget", Arity: -3, Since: "1.0.0", Flags: reads,
+			Summary:    "Returns the newest samples of the series with certain labels.",
+			Complexity: matches,
+			Syntax:     "[LATEST]" + labelFilters,
+		},
+		{
+			Name: "ts.mrange", Arity: -4, Since: "1.0.0", Flags: reads,
+			Summary:    "Returns ranges of the series with certain labels.",
+			Complexity: samples,
+			Syntax:     labelRange,
+		},
+		{
+			Name: "ts.mrevrange", Arity: -4, Since: "1.4.0", Flags: reads,
+			Summary:    "Returns ranges of the series with certain labels, newest first.",
+			Complexity: samples,
+			Syntax:     labelRange,
+		},
+		{
+			Name: "ts.queryindex", Arity: -2, Since: "1.0.0", Flags: reads,
+			Summary:    "Lists the series with certain labels.",
+			Complexity: matches,
+			Syntax:     "matcher ...",
+		},
+		{
+			Name: "ts.querylabels", Arity: -2, Since: "8.10.0", Flags: reads,
+			Summary:    "Lists the names of labels, or the values of one.",
+			Complexity: matches,
+			Syntax:     "(LABELS | VALUES label) [FILTER matcher ...]",
+		},
 	}
-	return []*command.Spec{
-		ts("create", -2, "1.0.0", adds|fast, keys(command.KeyRW|command.KeyInsert, 0, 1), constant, "Creates a time series.", "key:key"+newSeries),
-		ts("alter", -2, "1.0.0", adds, target, "O(N) in the labels", "Changes the settings or labels of a series.", "key:key"+seriesEdits),
-		ts("add", -4, "1.0.0", adds, target, perRule, "Adds a sample, and creates the series if needed.", "key:key timestamp:int value:double [ON_DUPLICATE"+duplicates+newSeries),
-		ts("madd", -4, "1.0.0", adds, keys(update, -1, 3), perRule, "Adds samples to existing series.", "(key:key timestamp:int value:double) ..."),
-		ts("incrby", -3, "1.0.0", adds, target, perRule, "Adds a sample that is the newest value plus an amount.", increment),
-		ts("decrby", -3, "1.0.0", adds, target, perRule, "Adds a sample that is the newest value minus an amount.", increment),
-		ts("del", 4, "1.6.0", removes, keys(command.KeyRW|command.KeyDelete, 0, 1), samples, "Deletes the samples in a range of time.", "key:key from:int to:int"),
-		ts("createrule", -5, "1.0.0", removes, keys(update|command.KeyAccess, 1, 1), constant, "Makes one series the compaction of another.",
-			"source:key destination:key AGGREGATION"+aggregator+" bucket:int [origin:int]"),
-		ts("deleterule", 3, "1.0.0", removes|fast, keys(update, 1, 1), constant, "Ends a compaction.", "source:key destination:key"),
-		ts("get", -2, "1.0.0", reads|fast, source, constant, "Returns the newest sample.", "key:key [LATEST]"),
-		ts("info", -2, "1.0.0", reads|fast, source, constant, "Describes a series.", "key:key [DEBUG]"),
-		ts("range", -4, "1.0.0", reads, source, samples, "Returns or aggregates a range of samples.", "key:key"+timeRange),
-		ts("revrange", -4, "1.4.0", reads, source, samples, "Returns or aggregates a range of samples, newest first.", "key:key"+timeRange),
-		ts("nrange", -5, "8.10.0", reads|command.MovableKeys, counted, samples, "Returns several series side by side.", keysRange),
-		ts("nrevrange", -5, "8.10.0", reads|command.MovableKeys, counted, samples, "Returns several series side by side, newest first.", keysRange),
-		ts("read", -3, "8.10.0", reads|command.Blocking, source, samples, "Returns the samples from a time on, and may wait for them.",
-			"key:key timestamp:int [BLOCK milliseconds:int least:int] [MAX_COUNT most:int]"),
-		ts("mget", -3, "1.0.0", reads, nil, matches, "Returns the newest samples of the series with certain labels.", "[LATEST]"+labelFilters),
-		ts("mrange", -4, "1.0.0", reads, nil, samples, "Returns ranges of the series with certain labels.", labelRange),
-		ts("mrevrange", -4, "1.4.0", reads, nil, samples, "Returns ranges of the series with certain labels, newest first.", labelRange),
-		ts("queryindex", -2, "1.0.0", reads, nil, matches, "Lists the series with certain labels.", "matcher ..."),
-		ts("querylabels", -2, "8.10.0", reads, nil, matches, "Lists the names of labels, or the values of one.", "(LABELS | VALUES label) [FILTER matcher ...]"),
+	for _, row := range all {
+		row.Categories = command.CatTimeSeries
+		row.Flags |= command.UndeclaredKeys // labels and compaction rules lead to other series
 	}
+	return all
 }

@@ -1,4 +1,4 @@
-package config
+package tscmd
 
 import (
 	"errors"
@@ -6,20 +6,45 @@ import (
 	"strconv"
 	"strings"
 
+	"sigrun/internal/config"
 	"sigrun/internal/module/timeseries/series"
 )
 
-// seriesRows are the settings of time series, with the names that Redis 8 gives them.
-var seriesRows = []row{
-	{id: TSChunkSizeBytes, name: "ts-chunk-size-bytes", kind: integer(48, 1<<20), def: "4096", flags: Hidden},
-	{id: TSRetentionPolicy, name: "ts-retention-policy", kind: integer(0, math.MaxInt64), def: "0", flags: Hidden},
-	{id: TSDuplicatePolicy, name: "ts-duplicate-policy", kind: enum("block", "last", "first", "min", "max", "sum"), def: "block", flags: Hidden},
-	{id: TSEncoding, name: "ts-encoding", kind: enum("compressed", "uncompressed"), def: "compressed", flags: Hidden},
-	{id: TSCompactionPolicy, name: "ts-compaction-policy", kind: checked(checkCompactions), def: "", flags: Hidden},
-	{id: TSIgnoreMaxTimeDiff, name: "ts-ignore-max-time-diff", kind: integer(0, math.MaxInt64), def: "0", flags: Hidden},
-	{id: TSIgnoreMaxValDiff, name: "ts-ignore-max-val-diff", kind: checked(checkDifference), def: "0", flags: Hidden},
-	{id: TSNumThreads, name: "ts-num-threads", kind: integer(1, 16), def: "3", flags: Hidden | Immutable},
-}
+// The settings of time series, with the names that Redis 8 gives them.
+var (
+	settingChunkSizeBytes = config.Define(config.Row{
+		Name: "ts-chunk-size-bytes", Kind: config.Integer(48, 1<<20),
+		Default: "4096", Flags: config.Hidden,
+	})
+	settingRetentionPolicy = config.Define(config.Row{
+		Name: "ts-retention-policy", Kind: config.Integer(0, math.MaxInt64),
+		Default: "0", Flags: config.Hidden,
+	})
+	settingDuplicatePolicy = config.Define(config.Row{
+		Name: "ts-duplicate-policy", Kind: config.Enum("block", "last", "first", "min", "max", "sum"),
+		Default: "block", Flags: config.Hidden,
+	})
+	settingEncoding = config.Define(config.Row{
+		Name: "ts-encoding", Kind: config.Enum("compressed", "uncompressed"),
+		Default: "compressed", Flags: config.Hidden,
+	})
+	settingCompactionPolicy = config.Define(config.Row{
+		Name: "ts-compaction-policy", Kind: config.Checked(checkCompactions),
+		Default: "", Flags: config.Hidden,
+	})
+	settingIgnoreMaxTimeDiff = config.Define(config.Row{
+		Name: "ts-ignore-max-time-diff", Kind: config.Integer(0, math.MaxInt64),
+		Default: "0", Flags: config.Hidden,
+	})
+	settingIgnoreMaxValDiff = config.Define(config.Row{
+		Name: "ts-ignore-max-val-diff", Kind: config.Checked(checkDifference),
+		Default: "0", Flags: config.Hidden,
+	})
+	_ = config.Define(config.Row{
+		Name: "ts-num-threads", Kind: config.Integer(1, 16),
+		Default: "3", Flags: config.Hidden | config.Immutable | config.NoEffect,
+	})
+)
 
 func checkDifference(s string) error {
 	if f, err := strconv.ParseFloat(s, 64); err != nil || f < 0 || math.IsNaN(f) {
@@ -28,8 +53,8 @@ func checkDifference(s string) error {
 	return nil
 }
 
-// Compaction is a rule of ts-compaction-policy.
-type Compaction struct {
+// policyRule is a rule of ts-compaction-policy.
+type policyRule struct {
 	Rule      series.Rule
 	Retention int64 // of the destination, in milliseconds
 }
@@ -37,12 +62,12 @@ type Compaction struct {
 var errCompactions = errors.New("argument must be rules like avg:1M:30d, separated by semicolons")
 
 func checkCompactions(s string) error {
-	_, err := ParseCompactions(s)
+	_, err := parseCompactions(s)
 	return err
 }
 
-// ParseCompactions reads rules of the form aggregator:bucket:retention[:alignment].
-func ParseCompactions(s string) (all []Compaction, err error) {
+// parseCompactions reads rules of the form aggregator:bucket:retention[:alignment].
+func parseCompactions(s string) (all []policyRule, err error) {
 	for rule := range strings.FieldsFuncSeq(s, func(r rune) bool { return r == ';' }) {
 		parts := strings.Split(rule+":0", ":")
 		if len(parts) != 4 && len(parts) != 5 {
@@ -52,7 +77,7 @@ func ParseCompactions(s string) (all []Compaction, err error) {
 		if kind == 0 || bucket <= 0 || retention < 0 || align < 0 {
 			return nil, errCompactions
 		}
-		all = append(all, Compaction{series.NewRule(kind, series.Buckets{Duration: bucket, Align: align}), retention})
+		all = append(all, policyRule{series.NewRule(kind, series.Buckets{Duration: bucket, Align: align}), retention})
 	}
 	return all, nil
 }

@@ -29,7 +29,7 @@ type modelled struct {
 }
 
 func newModelled(t *testing.T, elements int) modelled {
-	m := modelled{cmdtest.New(t, Handlers(), keycmd.Handlers()), t, rng.New(1), map[string]string{}}
+	m := modelled{cmdtest.NewWithRows(t, Module.Specs, Handlers(), keycmd.Handlers()), t, rng.New(1), map[string]string{}}
 	for i := range elements {
 		m.apply(0, i)
 		m.apply(1, i)
@@ -156,7 +156,7 @@ func TestRandomMembersAreDistinctAndFair(t *testing.T) {
 }
 
 func TestOnlyChangesHaveEffects(t *testing.T) {
-	r := cmdtest.New(t, Handlers())
+	r := cmdtest.NewWithRows(t, Module.Specs, Handlers())
 	for _, step := range [][2]string{
 		{"VADD v VALUES 2 1 2 a", "vadd:v"},
 		{"VADD v VALUES 2 1 2 a", ""},

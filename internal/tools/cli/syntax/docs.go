@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"sigrun/internal/command"
-	"sigrun/internal/command/catalog"
+	"sigrun/internal/module/builtin"
 	"sigrun/internal/net/client"
 )
 
@@ -19,7 +19,7 @@ type Docs []*command.Spec
 // Redis 7, it returns Sigrun's own commands.
 func FromReply(r client.Reply) Docs {
 	if len(r.Elems) == 0 {
-		return catalog.Specs()
+		return builtin.Commands()
 	}
 	return parseCommands(r)
 }

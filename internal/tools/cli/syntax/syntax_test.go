@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"sigrun/internal/base/rng"
-	"sigrun/internal/command/catalog"
+	"sigrun/internal/module/builtin"
 )
 
 func TestParseAgreesWithSplit(t *testing.T) {
@@ -38,14 +38,14 @@ func TestMatch(t *testing.T) {
 		{"lmove a b up", "", "expected LEFT|RIGHT LEFT|RIGHT"},
 		{"expire k 1 nx nx", "", "too many arguments"},
 	} {
-		if m := Docs(catalog.Specs()).Match(Parse(c[0]).Words); m.Hint() != c[1] || m.Problem != c[2] {
+		if m := Docs(builtin.Commands()).Match(Parse(c[0]).Words); m.Hint() != c[1] || m.Problem != c[2] {
 			t.Errorf("%q: hint %q, problem %q", c, m.Hint(), m.Problem)
 		}
 	}
 }
 
 func TestExamplesFitTheSyntax(t *testing.T) {
-	docs := Docs(catalog.Specs())
+	docs := Docs(builtin.Commands())
 	for _, container := range docs {
 		for _, s := range append(Docs{container}, container.Sub...) {
 			if m := docs.Match(Parse(Example(s)).Words); m.Problem != "" {

@@ -2,13 +2,10 @@ package verify
 
 import (
 	"crypto/sha256"
-	"fmt"
 	"hash"
 
 	"sigrun/internal/base/clock"
-	"sigrun/internal/module/bloom"
-	"sigrun/internal/module/bloom/sketch"
-	_ "sigrun/internal/module/search/suggest" // for its loader
+	_ "sigrun/internal/module/builtin" // for the loaders of the module types
 	"sigrun/internal/net/resp"
 	"sigrun/internal/persist/rdbstat"
 	"sigrun/internal/storage/value"
@@ -43,12 +40,11 @@ func (q *queue) contentOf(payload remote.Reply) (sum string, err error) {
 	}
 	h := partHash{sha256.New()}
 	err = q.values.Payload([]byte(payload.Text), func(o value.Object) {
-		if !bloom.Is(o, sketch.TypeTDigest) {
-			o.Class().Digest(h, o)
+		if stable := o.Class().StableDigest; stable != nil {
+			stable(h, o)
 			return
 		}
-		t := sketch.TDigest{Sketch: bloom.Of(o)} // its digest also counts compressions, which reads cause
-		fmt.Fprint(h, t.State().Compression, t.Centroids())
+		o.Class().Digest(h, o)
 	})
 	return string(h.Sum(nil)), err
 }

@@ -1,0 +1,60 @@
+package fanout
+
+import (
+	"context"
+	"sync"
+
+	"sigrun/internal/cluster/topology"
+	"sigrun/internal/exec"
+	"sigrun/internal/net/client"
+	"sigrun/internal/net/resp"
+)
+
+// This file lets background work, which has no client, put questions to other nodes.
+
+// Answer is what one node has replied.
+type Answer struct {
+	Node  *topology.Node
+	Reply client.Reply
+	Err   error // the node has not answered, or Reply is an error
+}
+
+// WithWorker calls f in a turn of the service's background worker, unless the service is closed. The caller holds no
+// gate.
+func (s *Service) WithWorker(f func(w *exec.Worker)) {
+	s.withWorker(func() { f(s.worker) })
+}
+
+// Closed reports whether Close has been called.
+func (s *Service) Closed() bool { return s.ctx.Err() != nil }
+
+// Nodes returns this node, and the others that have slots or can be reached, in the order of their IDs. The caller
+// holds a gate.
+func (s *Service) Nodes() (me *topology.Node, others []*topology.Node) {
+	me = s.view.Myself
+	for _, a := range s.nodes(s.counts) {
+		if a.node.ID != me.ID {
+			others = append(others, a.node)
+		}
+	}
+	return me, others
+}
+
+// Ask sends a command to all nodes at once, as primaryuser in database db. It waits for their answers, for at most
+// cluster-node-timeout. The caller holds no gate.
+func (s *Service) Ask(nodes []*topology.Node, db int, words ...string) []Answer {
+	ctx, cancel := context.WithTimeout(s.ctx, s.timeout())
+	defer cancel()
+	request := resp.AppendCommand(nil, words...)
+	answers := make([]Answer, len(nodes))
+	var asking sync.WaitGroup
+	for i, node := range nodes {
+		asking.Go(func() {
+			a := answer{node: node}
+			a.reply, a.err = s.links.do(ctx, destination{addr: s.addrOf(node), db: db}, request)
+			answers[i] = Answer{Node: node, Reply: a.reply, Err: a.failure()}
+		})
+	}
+	asking.Wait()
+	return answers
+}

@@ -1,0 +1,39 @@
+package builtin
+
+import (
+	"slices"
+	"sync"
+
+	"sigrun/internal/command"
+	"sigrun/internal/command/catalog"
+	"sigrun/internal/config"
+	"sigrun/internal/module"
+)
+
+// All returns the modules, by name. The caller must not change the slice.
+func All() []*module.Module { return module.Registered() }
+
+// Commands returns the row of every command: those of the catalog, and then those of the modules. The rows are
+// shared, and must not be changed.
+var Commands = sync.OnceValue(func() []*command.Spec { return slices.Concat(catalog.Specs(), moduleRows()) })
+
+// OwnCommands returns the names of the commands and subcommands that Valkey does not have without modules. The slice
+// is shared, and must not be changed.
+var OwnCommands = sync.OnceValue(func() []string { return append(catalog.Own(), command.Names(moduleRows())...) })
+
+func moduleRows() []*command.Spec {
+	var rows []*command.Spec
+	for _, m := range All() {
+		rows = append(rows, m.Specs...)
+	}
+	return rows
+}
+
+// ConfigModules returns the modules for config.Options.
+func ConfigModules() []config.Module {
+	var modules []config.Module
+	for _, m := range All() {
+		modules = append(modules, m.Config)
+	}
+	return modules
+}

@@ -1,0 +1,67 @@
+package builtin_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"sigrun/internal/config"
+	"sigrun/internal/module/builtin"
+	"sigrun/internal/testkit"
+)
+
+// manualDefaults returns the settings that the manual lists as Sigrun's own, with their defaults.
+func manualDefaults(t *testing.T) map[string]string {
+	page, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs", "settings.md"))
+	testkit.NoError(t, err)
+	defaults := map[string]string{}
+	for line := range strings.Lines(string(page)) {
+		if cells := strings.Split(line, "|"); len(cells) == 5 && strings.HasPrefix(cells[1], " `") {
+			defaults[strings.Trim(cells[1], " `")] = strings.Trim(cells[2], " `")
+		}
+	}
+	return defaults
+}
+
+func TestManualHasTheSettingsOfModules(t *testing.T) {
+	manual := manualDefaults(t)
+	for _, id := range config.All() {
+		if text, listed := manual[id.Name()]; id.OfModule() && (!listed || text != id.Default()) {
+			t.Errorf("the manual lacks the setting %s with the default %q", id.Name(), id.Default())
+		}
+	}
+}
+
+func TestManualHasNoOtherSettings(t *testing.T) {
+	testkit.NeedModule(t, "timeseries")
+	testkit.NeedModule(t, "bloom")
+	for name := range manualDefaults(t) {
+		if _, found := config.Lookup(name); !found {
+			t.Errorf("the manual has a setting %s", name)
+		}
+	}
+}
+
+func TestLoadModuleLinesSetSettings(t *testing.T) {
+	for _, c := range []struct{ folder, line, setting, want string }{
+		{"search", "/opt/redisearch.so MINPREFIX 3", "search-min-prefix", "3"},
+		{"search", "/opt/redisearch.so MAXEXPANSIONS 7", "search-max-prefix-expansions", "7"},
+		{"json", "/opt/libjson.so max-document-size 99", "json.max-document-size", "99"},
+		{"timeseries", "/opt/redistimeseries.so RETENTION_POLICY 20", "ts-retention-policy", "20"},
+		{"timeseries", "/opt/redistimeseries.so CHUNK_TYPE uncompressed", "ts-encoding", "uncompressed"},
+		{"bloom", "/opt/redisbloom.so ERROR_RATE 0.5", "bf-error-rate", "0.5"},
+		{"bloom", "/opt/redisbloom.so CF_MAX_EXPANSIONS 9", "cf-max-expansions", "9"},
+	} {
+		t.Run(c.setting, func(t *testing.T) {
+			testkit.NeedModule(t, c.folder)
+			args := strings.Fields("--loadmodule " + c.line)
+			store, err := config.Load(args, config.Options{Modules: builtin.ConfigModules()})
+			testkit.NoError(t, err)
+			id, _ := config.Lookup(c.setting)
+			if got := store.Text(id); got != c.want {
+				t.Errorf("got %s, want %s", got, c.want)
+			}
+		})
+	}
+}

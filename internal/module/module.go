@@ -1,0 +1,104 @@
+// Package module defines how the server takes in a set of commands, with their data types, that other servers load as
+// a module. Each folder beneath this one is such a module, and its cmd package registers one [Module]. Package
+// builtin lists them.
+//
+// This is no interface for plug-ins. It gets a field only when one of the modules needs it.
+package module
+
+import (
+	"slices"
+	"strings"
+
+	"sigrun/internal/admin/infocmd"
+	"sigrun/internal/base/clock"
+	"sigrun/internal/cluster/fanout"
+	"sigrun/internal/command"
+	"sigrun/internal/command/gather"
+	"sigrun/internal/config"
+	"sigrun/internal/exec"
+	"sigrun/internal/persist"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/budget"
+	"sigrun/internal/sys/contain"
+	"sigrun/internal/sys/logs"
+	"sigrun/internal/sys/vfs"
+)
+
+// Module is what all servers of a process know about a module. Its data types and its settings belong to the process
+// too: the module's packages register them, with value.RegisterModule and config.Define.
+type Module struct {
+	Info   command.ModuleInfo // for MODULE LIST and HELLO; the version is the one that the tests compare with
+	Config config.Module      // for loadmodule lines
+	Specs  []*command.Spec
+	// Start creates the module's part of one server, before that loads its data.
+	Start func(*Env) *Instance
+}
+
+var registered []*Module // by name
+
+// Register makes m a part of every server, and completes its rows. It is for the initialization of the module's cmd
+// package, so that importing this package is all that it takes to build the module in.
+func Register(m Module) *Module {
+	command.Complete("module", m.Specs)
+	m.claim(m.Specs)
+	registered = append(registered, &m)
+	slices.SortFunc(registered, func(a, b *Module) int { return strings.Compare(a.Info.Name, b.Info.Name) })
+	return &m
+}
+
+// Registered returns the modules that are linked into the program, by name. The caller must not change the slice.
+func Registered() []*Module { return registered }
+
+func (m *Module) claim(rows []*command.Spec) {
+	for _, row := range rows {
+		row.Flags |= command.Module
+		row.Module = &m.Info
+		m.claim(row.Sub)
+	}
+}
+
+// Env is what a server offers to its modules.
+type Env struct {
+	Config   *config.Store
+	Keyspace *keyspace.Keyspace
+	FS       vfs.FS
+	Clock    clock.Clock
+	Logf     func(level logs.Level, format string, args ...any)
+	Panics   *contain.Panics // nil if every panic ends the process
+
+	// Memory measures the server, on any goroutine.
+	Memory func() Memory
+	// Account adds to used_memory what the module holds on the Go heap. bytes is the change, and may be negative. It
+	// can be called on any goroutine.
+	Account func(bytes int64)
+
+	// The server builds these parts after its modules, so Start must not call the functions yet.
+	Engine func() *exec.Engine
+	Fanout func() *fanout.Service // nil outside of a cluster
+}
+
+// Memory is the state of a server's memory.
+type Memory struct {
+	budget.Usage
+	Ignored bool // the server is a replica that does not enforce MaxMemory
+	Evicts  bool // its policy is to evict keys
+}
+
+// Instance is a module in one server. Any field but Handlers may be nil. The keys of the maps are the names of rows.
+type Instance struct {
+	Handlers map[string]command.Handler
+	// Wrap replaces the handlers of commands that are not the module's, such as RENAME.
+	Wrap map[string]func(command.Handler) command.Handler
+	// Gather says how commands without keys work across a cluster.
+	Gather map[string]gather.Rule
+	// State is what the module saves and loads beside the keys. Only one module may have it.
+	State persist.ModuleState
+	// Reconcile is exec.Hooks.Reconcile: it may adjust keys on which a replayed command has found something else than
+	// its writer did. Only one module may have it.
+	Reconcile func(c *command.Ctx, err error) (again bool)
+	Info      []infocmd.Section
+	// Cron is called hz times a second, and once a second in an idle server. The background worker w holds no gate.
+	Cron func(w *exec.Worker)
+	// Close is called after the last command, while the keyspace still exists.
+	Close func()
+}

@@ -1,0 +1,93 @@
+package server
+
+import (
+	"maps"
+
+	"sigrun/internal/admin/infocmd"
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/cluster/fanout"
+	"sigrun/internal/command"
+	"sigrun/internal/command/gather"
+	"sigrun/internal/exec"
+	"sigrun/internal/module"
+	"sigrun/internal/module/builtin"
+	"sigrun/internal/persist"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/sys/budget"
+	"sigrun/internal/sys/contain"
+)
+
+// modules are the built-in modules of one server.
+type modules struct {
+	instances []*module.Instance
+	gather    map[string]gather.Rule
+	sections  []infocmd.Section
+	state     persist.ModuleState // may be nil, and so may reconcile
+	reconcile func(c *command.Ctx, err error) (again bool)
+}
+
+// startModules starts all built-in modules.
+func startModules(env *module.Env) *modules {
+	ms := &modules{gather: map[string]gather.Rule{}}
+	for _, m := range builtin.All() {
+		ms.add(m.Start(env))
+	}
+	return ms
+}
+
+func (ms *modules) add(in *module.Instance) {
+	ms.instances = append(ms.instances, in)
+	ms.sections = append(ms.sections, in.Info...)
+	maps.Copy(ms.gather, in.Gather)
+	if in.State != nil {
+		invariant.Assert(ms.state == nil, "two modules have a State")
+		ms.state = in.State
+	}
+	if in.Reconcile != nil {
+		invariant.Assert(ms.reconcile == nil, "two modules have a Reconcile")
+		ms.reconcile = in.Reconcile
+	}
+}
+
+// addHandlers adds the modules' handlers to those of the other commands, and lets the modules wrap some of these.
+func (ms *modules) addHandlers(all map[string]command.Handler) {
+	for _, in := range ms.instances {
+		maps.Copy(all, in.Handlers)
+		for name, wrap := range in.Wrap {
+			all[name] = wrap(all[name])
+		}
+	}
+}
+
+func (ms *modules) cron(w *exec.Worker) {
+	for _, in := range ms.instances {
+		if in.Cron != nil {
+			in.Cron(w)
+		}
+	}
+}
+
+func (ms *modules) close() {
+	for _, in := range ms.instances {
+		if in.Close != nil {
+			in.Close()
+		}
+	}
+}
+
+// moduleEnv returns what the server offers to its modules.
+func moduleEnv(s *core, v *evictor, pool *budget.Pool, panics *contain.Panics) *module.Env {
+	return &module.Env{
+		Config: s.opt.Config, Keyspace: s.ks, FS: s.opt.FS, Clock: s.opt.Clock, Logf: s.opt.Logf, Panics: panics,
+		Memory: func() module.Memory {
+			evicts := s.ks.Policy() != keyspace.NoEviction
+			return module.Memory{Usage: pool.Usage(), Ignored: v.ignored(), Evicts: evicts}
+		},
+		Account: s.host.Meter.AddModules,
+		Engine:  func() *exec.Engine { return s.engine },
+		Fanout:  func() *fanout.Service { return s.slots.fanout },
+	}
+}
+
+// ModuleSections implements infocmd.Server.
+func (s *Server) ModuleSections() []infocmd.Section { return s.modules.sections }
