@@ -38,14 +38,14 @@ func read(in *bufio.Reader, depth int) (Reply, error) {
 	case resp.Error:
 		return Reply{Kind: kind, Err: Error(line)}, nil
 	case resp.Null:
-		return null, nil
+		return resp.NullReply, nil
 	}
 	n, err := strconv.Atoi(line)
 	switch {
 	case err != nil || n < -1:
 		return Reply{}, ProtocolError("Protocol error, bad length")
 	case n == -1:
-		return null, nil
+		return resp.NullReply, nil
 	case kind == resp.Bulk || kind == resp.Verbatim || kind == resp.BulkError:
 		return readString(in, kind, n)
 	}

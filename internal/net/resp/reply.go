@@ -1,6 +1,10 @@
 package resp
 
-import "sigrun/internal/base/num"
+import (
+	"strconv"
+
+	"sigrun/internal/base/num"
+)
 
 // Kind is the type of a reply: its first byte on the wire.
 type Kind byte
@@ -22,6 +26,57 @@ const (
 	Set          Kind = '~'
 	Push         Kind = '>'
 )
+
+// Reply is a reply in RESP2 or RESP3.
+type Reply struct {
+	Text  string  // of a string, a number or a boolean ("t" or "f"), as it was sent
+	Elems []Reply // of an aggregate; a map's keys and values alternate
+	Err   error   // a [ReplyError] if the reply is one
+	Kind  Kind    // every null is Null, and every error Error
+	Nil   bool
+}
+
+// NullReply stands for the nulls of both protocol versions.
+var NullReply = Reply{Kind: Null, Nil: true}
+
+// ReplyError is an error reply, without the leading minus sign.
+type ReplyError string
+
+// Error implements error.
+func (e ReplyError) Error() string { return string(e) }
+
+// Int returns the number in the reply, or 0.
+func (r Reply) Int() int64 {
+	n, _ := strconv.ParseInt(r.Text, 10, 64)
+	return n
+}
+
+// At returns element i, or a nil reply if there is none.
+func (r Reply) At(i int) Reply {
+	if i < 0 || i >= len(r.Elems) {
+		return NullReply
+	}
+	return r.Elems[i]
+}
+
+// Field returns the value of name in an array of alternating names and values, or a nil reply.
+func (r Reply) Field(name string) Reply {
+	for i := 0; i < len(r.Elems); i += 2 {
+		if r.Elems[i].Text == name {
+			return r.At(i + 1)
+		}
+	}
+	return NullReply
+}
+
+// Texts returns the texts of the elements.
+func (r Reply) Texts() []string {
+	texts := make([]string, len(r.Elems))
+	for i, e := range r.Elems {
+		texts[i] = e.Text
+	}
+	return texts
+}
 
 // AppendCommand appends a request with these arguments to dst.
 func AppendCommand[T string | []byte](dst []byte, args ...T) []byte {

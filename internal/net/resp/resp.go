@@ -4,7 +4,7 @@
 //
 //   - [Parser] and [Limits]: the server's side of a request, resumable at any byte.
 //   - [Writer]: the server's side of a reply.
-//   - [Reply], [ReadReply] and [AppendCommand]: the client's side, for tests and tools.
+//   - [Reply] and [AppendCommand]: the client's side. Package client reads replies from a connection.
 package resp
 
 // ProtocolError is a request that cannot be parsed. Its text is the error reply to send, without the leading
