@@ -3,13 +3,18 @@ package sim
 import (
 	"flag"
 	"testing"
+
+	"sigrun/internal/testkit"
 )
 
-// DefaultSeeds is how many seeds Explore plays unless a flag says otherwise.
-const DefaultSeeds = 200
+// How many seeds Explore plays unless a flag says otherwise.
+const (
+	QuickSeeds   = 25  // in the default tests
+	DefaultSeeds = 200 // with testkit.All
+)
 
 var (
-	seeds    = flag.Uint64("seeds", DefaultSeeds, "play the seeds from 1 to this")
+	seeds    = flag.Uint64("seeds", 0, "play the seeds from 1 to this")
 	onlySeed = flag.Uint64("seed", 0, "play only this seed, and print its trace")
 )
 
@@ -23,16 +28,27 @@ func Explore(t *testing.T, scenario func(w *World)) uint64 {
 		}
 		return 1
 	}
-	for seed := uint64(1); seed <= *seeds; seed++ {
+	count := seedCount()
+	for seed := uint64(1); seed <= count; seed++ {
 		if v := Run(seed, nil, scenario); v != nil {
 			t.Fatalf("%v\nFor the trace: make sim SEED=%d", v, seed)
 		}
 	}
-	return *seeds
+	return count
 }
 
-// Control plays a scenario with a known fault. It fails the test unless one of the default
-// seeds ends with a violation of want.
+func seedCount() uint64 {
+	switch {
+	case *seeds != 0:
+		return *seeds
+	case testkit.All():
+		return DefaultSeeds
+	}
+	return QuickSeeds
+}
+
+// Control plays a scenario with a known fault. It fails the test unless one of the first
+// DefaultSeeds seeds ends with a violation of want.
 func Control(t *testing.T, want Invariant, scenario func(w *World)) {
 	t.Helper()
 	for seed := uint64(1); seed <= DefaultSeeds; seed++ {
