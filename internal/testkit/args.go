@@ -87,3 +87,10 @@ func unescape(b *strings.Builder, s string) (n int) {
 	}
 	return 1
 }
+
+// CutQuoted returns what the quoted text at the start of s stands for, and the rest of s. It reverses [Quote].
+func CutQuoted(s string) (text, rest string, err error) {
+	var b strings.Builder
+	n, err := unquote(&b, s)
+	return b.String(), s[n:], err
+}

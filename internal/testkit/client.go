@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"strconv"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -199,4 +200,10 @@ func AppendCommand(dst []byte, args ...string) []byte {
 		dst = append(dst, "\r\n"...)
 	}
 	return dst
+}
+
+// IsClosed reports whether err says that the other side has closed the connection. If a server closes it with input
+// unread, the kernel resets it.
+func IsClosed(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }

@@ -1,6 +1,6 @@
 // Package testkit is the shared test rig. It starts Sigrun or a real Valkey as a
-// separate process, talks to it byte for byte, and runs scripts of commands with
-// recorded replies.
+// separate process, and talks to it byte for byte. Package scripttest adds scripts of
+// commands with recorded replies.
 //
 // The rig must not trust the code under test. It therefore has its own RESP reader and
 // imports nothing from the server.
@@ -11,6 +11,7 @@
 //	SIGRUN_PEER   a valkey-server to compare with, instead of the one in .cache
 //	SIGRUN_BIN    a sigrun to test, instead of building one
 //	SIGRUN_PORTS  "low-high", the ports that servers may take
+//	SIGRUN_COVER  the folder for the counters of SIGRUN_BIN, which `make cover` has built
 package testkit
 
 import (

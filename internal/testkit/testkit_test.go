@@ -4,8 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"io"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -97,40 +95,6 @@ func FuzzQuote(f *testing.F) {
 			t.Fatalf("%q came back as %q, %v", text, got, err)
 		}
 	})
-}
-
-// TestScriptAgainstPeer plays the rig's own script on the real server, so that
-// a mistake of the rig shows before there is anything of ours to test.
-func TestScriptAgainstPeer(t *testing.T) {
-	peer := StartPeer(t)
-	script, err := ReadScript("testdata/rig.txt")
-	NoError(t, err)
-	script.check(t, peer)
-}
-
-// TestScriptFormat holds that a script survives reading and writing: with the
-// replies that it expects, and with others where it expects them.
-func TestScriptFormat(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "s.txt")
-	const before = "# c\n> GET a\n...\n> GET b\nold\n\nb.send> GET c\n# end\n"
-	const after = "# c\n> GET a\n...\n> GET b\nnew\n\nb.send> GET c\n# end\n"
-	NoError(t, os.WriteFile(path, []byte(before), 0o644))
-	script, err := ReadScript(path)
-	NoError(t, err)
-	got := Outcome{Reply: Reply{Kind: Status, Text: "new"}}
-	if text := script.format([]Outcome{got, got, {None: true}}); string(text) != after {
-		t.Errorf("got %q, want %q", text, after)
-	}
-}
-
-func TestScriptErrors(t *testing.T) {
-	for _, text := range []string{"OK\n", "> PING\n\nPONG\n", "a.shout> PING\n", "> \n", "b.read> x\n", "> \"a\n"} {
-		path := filepath.Join(t.TempDir(), "s.txt")
-		NoError(t, os.WriteFile(path, []byte(text), 0o644))
-		if _, err := ReadScript(path); err == nil {
-			t.Errorf("%q: no error", text)
-		}
-	}
 }
 
 func TestServerLife(t *testing.T) {

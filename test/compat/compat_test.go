@@ -11,9 +11,10 @@ import (
 	"strings"
 	"testing"
 
-	"pgregory.net/rapid"
-
 	"sigrun/internal/testkit"
+	"sigrun/internal/testkit/scripttest"
+
+	"pgregory.net/rapid"
 )
 
 // commandsWanted is how many random commands of each group to send, at least,
@@ -231,9 +232,9 @@ func checkScripts(t *testing.T, p *pair) {
 		t.Fatal("no scripts")
 	}
 	for _, path := range paths {
-		script, err := testkit.ReadScript(path)
+		script, err := scripttest.Read(path)
 		testkit.NoError(t, err)
-		if slices.ContainsFunc(script.Steps, func(s testkit.Step) bool { return !isThere(s.Args) }) {
+		if slices.ContainsFunc(script.Steps, func(s *scripttest.Step) bool { return !isThere(s.Args) }) {
 			t.Logf("%s waits for commands of notYet", path)
 			continue
 		}
@@ -250,13 +251,13 @@ func checkScripts(t *testing.T, p *pair) {
 var scriptRetries = map[string]int{"latency.txt": 5, "watch_expired.txt": 10}
 
 // compareScript returns the differences.
-func compareScript(t *testing.T, p *pair, script *testkit.Script, proto int) (found error) {
-	var outcomes [2][]testkit.Outcome
+func compareScript(t *testing.T, p *pair, script *scripttest.Script, proto int) (found error) {
+	var outcomes [2][]scripttest.Outcome
 	var digests [2]string
 	for i, s := range []*side{p.peer, p.ours} {
 		testkit.NoError(t, s.reset(1, 2, true))
 		s.alone()
-		outcomes[i] = script.Run(t, s.addr, proto)
+		outcomes[i] = script.Play(t, s.addr, proto)
 		digest, err := s.digest()
 		testkit.NoError(t, err)
 		digests[i] = digest

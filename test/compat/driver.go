@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"sigrun/internal/testkit"
+	"sigrun/internal/testkit/scripttest"
 )
 
 // Arguments that stand for the id of a connection, which differs between the
@@ -229,11 +230,11 @@ func (s *side) maskIDs(args []string, r testkit.Reply) testkit.Reply {
 
 // transcript is what one server did in a conversation.
 type transcript struct {
-	outcomes []testkit.Outcome // of each step
-	pushes   [][]testkit.Reply // of each connection
-	digest   string            // of all data at the end
-	events   []string          // that happened to keys, if somebody listened
-	err      error             // why the conversation broke off, if it did
+	outcomes []scripttest.Outcome // of each step
+	pushes   [][]testkit.Reply    // of each connection
+	digest   string               // of all data at the end
+	events   []string             // that happened to keys, if somebody listened
+	err      error                // why the conversation broke off, if it did
 }
 
 // late reports whether a reply took too long.
@@ -284,7 +285,7 @@ func (s *side) playBurst(st stream, at, end int, tr *transcript) error {
 		closed = true
 	}
 	for i := at; i < end; i++ {
-		outcome := testkit.Outcome{Closed: closed}
+		outcome := scripttest.Outcome{Closed: closed}
 		if !closed {
 			reply, err := c.Receive()
 			cut := errors.Is(err, io.ErrUnexpectedEOF) // a transaction that kills its own connection
@@ -292,7 +293,7 @@ func (s *side) playBurst(st stream, at, end int, tr *transcript) error {
 				return fmt.Errorf("step %d: %w", i, err)
 			}
 			closed = err != nil
-			outcome = testkit.Outcome{Reply: reply, Closed: closed}
+			outcome = scripttest.Outcome{Reply: reply, Closed: closed}
 		}
 		args := st.steps[i].args(i)
 		if isScan(args) && !outcome.Closed {

@@ -5,8 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"sigrun/internal/storage/rdb"
 	"sigrun/internal/testkit"
+	"sigrun/internal/testkit/scripttest"
+
+	"sigrun/internal/storage/rdb"
 )
 
 // A rule says how the replies of some commands are compared where they cannot be
@@ -234,7 +236,7 @@ type comparer struct {
 }
 
 // same compares the outcomes of the call args on connection client.
-func (c *comparer) same(client string, args []string, peer, ours testkit.Outcome) bool {
+func (c *comparer) same(client string, args []string, peer, ours scripttest.Outcome) bool {
 	if peer.None || peer.Closed || ours.None || ours.Closed {
 		return peer.None == ours.None && peer.Closed == ours.Closed
 	}

@@ -5,8 +5,10 @@ import (
 	"strconv"
 	"testing"
 
-	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
+	"sigrun/internal/testkit/scripttest"
+
+	"sigrun/internal/base/rng"
 )
 
 // duo is a pair of servers that are asked the same.
@@ -31,7 +33,7 @@ func (d *duo) same(args ...string) testkit.Reply {
 	d.t.Helper()
 	peer, ours := d.both(args...)
 	if !new(comparer).agree(args, peer, ours) {
-		d.t.Errorf("%.200s\n%s", showArgs(args), showBoth(testkit.Outcome{Reply: peer}, testkit.Outcome{Reply: ours}))
+		d.t.Errorf("%.200s\n%s", showArgs(args), showBoth(scripttest.Outcome{Reply: peer}, scripttest.Outcome{Reply: ours}))
 	}
 	return ours
 }
@@ -45,7 +47,7 @@ func (d *duo) sameQueue() {
 	peer, ours := d.clients[0].Pipeline(d.calls...), d.clients[1].Pipeline(d.calls...)
 	for i, args := range d.calls {
 		if !new(comparer).agree(args, peer[i], ours[i]) {
-			d.t.Fatalf("call %d: %.200s\n%s", i, showArgs(args), showBoth(testkit.Outcome{Reply: peer[i]}, testkit.Outcome{Reply: ours[i]}))
+			d.t.Fatalf("call %d: %.200s\n%s", i, showArgs(args), showBoth(scripttest.Outcome{Reply: peer[i]}, scripttest.Outcome{Reply: ours[i]}))
 		}
 	}
 	d.calls = d.calls[:0]

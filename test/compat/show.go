@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sigrun/internal/testkit"
+	"sigrun/internal/testkit/scripttest"
 )
 
 func showArgs(args []string) string {
@@ -19,8 +19,8 @@ func showArgs(args []string) string {
 
 // showBoth shows two outcomes one above the other: of long texts, such as INFO,
 // only the fields that the other has not.
-func showBoth(peer, ours testkit.Outcome) string {
-	only := func(a, b testkit.Outcome) string {
+func showBoth(peer, ours scripttest.Outcome) string {
+	only := func(a, b scripttest.Outcome) string {
 		others := fields(b.Reply)
 		return strings.Join(slices.DeleteFunc(fields(a.Reply), func(name string) bool { return slices.Contains(others, name) }), ", ")
 	}
@@ -34,7 +34,7 @@ func showBoth(peer, ours testkit.Outcome) string {
 const maxShown = 30
 
 // showOutcome is the reply for a person, with its bytes if they are few.
-func showOutcome(o testkit.Outcome) string {
+func showOutcome(o scripttest.Outcome) string {
 	switch {
 	case o.Closed:
 		return "(closed)"

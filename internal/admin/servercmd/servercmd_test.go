@@ -3,8 +3,8 @@ package servercmd_test
 import (
 	"testing"
 
-	"sigrun/internal/testkit"
+	"sigrun/internal/testkit/scripttest"
 )
 
 // TestScripts plays conversations whose replies a real server gave.
-func TestScripts(t *testing.T) { testkit.Scripts(t, "testdata") }
+func TestScripts(t *testing.T) { scripttest.Run(t, "testdata/*.txt") }

@@ -6,10 +6,11 @@ import (
 	"testing"
 
 	"sigrun/internal/testkit"
+	"sigrun/internal/testkit/scripttest"
 )
 
 // TestScripts plays conversations whose replies a real server gave.
-func TestScripts(t *testing.T) { testkit.Scripts(t, "testdata") }
+func TestScripts(t *testing.T) { scripttest.Run(t, "testdata/*.txt") }
 
 // histograms are the replies of LATENCY HISTOGRAM by command: calls, and the count of
 // the last step.

@@ -233,8 +233,17 @@ func (r *Rig) findKeys(spec *command.Spec, argv [][]byte) {
 // Effects returns, as text, what the last command added to the feed. Deletions of
 // expired keys come first.
 func (r *Rig) Effects() []string {
-	var p resp.Parser
 	var lines []string
+	for _, args := range r.logged() {
+		lines = append(lines, strings.Join(args, " "))
+	}
+	return lines
+}
+
+// logged returns the commands that the last one added to the feed.
+func (r *Rig) logged() [][]string {
+	var p resp.Parser
+	var commands [][]string
 	for b := r.effects; len(b) > 0; {
 		args, n, err := p.Next(b, nil, resp.Limits{MaxBulk: maxBulk})
 		if err != nil || n == 0 {
@@ -244,10 +253,10 @@ func (r *Rig) Effects() []string {
 		for i, a := range args {
 			words[i] = string(a)
 		}
-		lines = append(lines, strings.Join(words, " "))
+		commands = append(commands, words)
 		b = b[n:]
 	}
-	return lines
+	return commands
 }
 
 // Events returns the last command's keyspace events in the form "set:key". Events

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/testkit"
+
 	"sigrun/internal/datatype/cmdtest"
 	"sigrun/internal/datatype/hash/hashcmd"
 	"sigrun/internal/datatype/keycmd"
@@ -70,7 +72,7 @@ func TestScanDeletesExpired(t *testing.T) {
 	}
 	r.Do("set", "alive", "v", "px", "52")
 	r.Advance(51)
-	if got := cmdtest.OneLine(r.Ask(t, "scan", "0", "count", "1000")); got != `*[$"0" *[$"alive"]]` {
+	if got := testkit.Show(r.Ask(t, "scan", "0", "count", "1000")); got != `*["0" *["alive"]]` {
 		t.Errorf("scan: %s", got)
 	}
 	if n := len(r.Effects()); n != 100 {

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"testing"
 
+	"sigrun/internal/testkit/moduletest"
+
 	"sigrun/internal/testkit"
 )
 
@@ -33,10 +35,10 @@ func TestCacheEvictsForALargeWrite(t *testing.T) {
 		{"", "BF.RESERVE k 0.001 15000000"},
 		{"", "CMS.INITBYDIM k" + largeSketch},
 		{growingFilter, "BF.MADD k b c"},
-		{"JSON.SET k $ " + jsonArray("0", 5000), "JSON.SET k $[*] " + jsonText(5000)},
+		{"JSON.SET k $ " + moduletest.JSONArray("0", 5000), "JSON.SET k $[*] " + moduletest.JSONString(5000)},
 	} {
 		_, c := startEvictingCache(t, "volatile-lru")
-		converse(t, c, g.prepare+"; CONFIG RESETSTAT")
+		moduletest.Converse(t, c, g.prepare+"; CONFIG RESETSTAT")
 		got := c.Do(strings.Fields(g.command)...)
 		if strings.Contains(string(got.Raw), "OOM") || c.MustDo("MEMORY", "USAGE", "k").Int() < 24<<20 {
 			t.Fatalf("%.40s: got %.80q", g.command, got.Raw)
@@ -54,15 +56,15 @@ func TestCacheEvictsForALargeWrite(t *testing.T) {
 
 func TestCacheEvictsNothingInVain(t *testing.T) {
 	_, c := startEvictingCache(t, "allkeys-lru")
-	converse(t, c, "BF.RESERVE grown 0.001 1 EXPANSION 90000000; BF.ADD grown a; "+oneLongText)
+	moduletest.Converse(t, c, "BF.RESERVE grown 0.001 1 EXPANSION 90000000; BF.ADD grown a; "+oneLongText)
 	before := c.MustDo("DEBUG", "DIGEST").Text
 	wantOOM(t, c.Do("CMS.INITBYDIM", "c", "11000000", "1"))
 	wantOOM(t, c.Do("BF.ADD", "grown", "b"))
 	wantOOM(t, c.Do("JSON.GET", "k", sameElement(350)))
 	wantOOM(t, c.Do("EVAL", "return server.call('CMS.INITBYDIM', 'c', 7500000, 1)", "0"))
-	converse(t, c, "MULTI; CMS.INITBYDIM c"+largeSketch)
+	moduletest.Converse(t, c, "MULTI; CMS.INITBYDIM c"+largeSketch)
 	wantOOM(t, c.MustDo("EXEC").Elems[0])
-	converse(t, c, "CONFIG SET sketch-max-allocation 1mb; CMS.INITBYDIM c"+largeSketch+" => -")
+	moduletest.Converse(t, c, "CONFIG SET sketch-max-allocation 1mb; CMS.INITBYDIM c"+largeSketch+" => -")
 	if c.MustDo("DEBUG", "DIGEST").Text != before {
 		t.Errorf("the data has changed, and %s keys were evicted", c.Info("evicted_keys"))
 	}
@@ -83,7 +85,7 @@ func TestCacheEvictsForSeveralClients(t *testing.T) {
 	s, c := startEvictingCache(t, "allkeys-lru",
 		"--io-threads", "4", "--io-threads-always-active", "yes", "--repl-diskless-sync-delay", "0")
 	replica := testkit.StartSigrun(t, "--replicaof", "127.0.0.1", strconv.Itoa(s.Port)).Dial(t)
-	awaitInfo(t, replica, "master_link_status:up")
+	moduletest.AwaitInfo(t, replica, "master_link_status:up")
 	var clients sync.WaitGroup
 	for i := range 4 {
 		client := s.Dial(t)
@@ -107,21 +109,21 @@ func TestCacheEvictsForSeveralClients(t *testing.T) {
 func TestCacheEvictsOnceForTheSameWrite(t *testing.T) {
 	for _, loops := range []string{"1", "4"} {
 		s, c := startEvictingCache(t, "volatile-lru", "--io-threads", loops)
-		converse(t, c, growingFilter+"; CLIENT PAUSE 600000 WRITE")
+		moduletest.Converse(t, c, growingFilter+"; CLIENT PAUSE 600000 WRITE")
 		var writers []*testkit.Client
 		for i := range 4 {
 			writer := s.Dial(t)
 			writer.Send("BF.ADD", "k", strconv.Itoa(i))
 			writers = append(writers, writer)
 		}
-		awaitInfo(t, c, "blocked_clients:4")
+		moduletest.AwaitInfo(t, c, "blocked_clients:4")
 		c.MustDo("CLIENT", "UNPAUSE")
 		for _, writer := range writers {
 			if got, err := writer.Receive(); err != nil || got.Int() != 1 {
 				t.Errorf("got %q and %v", got.Raw, err)
 			}
 		}
-		converse(t, c, "BF.CARD k => :5")
+		moduletest.Converse(t, c, "BF.CARD k => :5")
 		if keys := c.MustDo("DBSIZE").Int(); keys < 100 {
 			t.Errorf("%d keys are left with %s loops", keys, loops)
 		}
@@ -133,19 +135,19 @@ const growingFilter = "BF.RESERVE k 0.001 1 EXPANSION 14000000; BF.ADD k a"
 
 func TestCacheSparesTheKeyOfTheWrite(t *testing.T) {
 	_, c := startEvictingCache(t, "volatile-ttl")
-	converse(t, c, growingFilter+"; EXPIRE k 1000") // so it is the first to go
-	converse(t, c, "BF.INSERT k NOCREATE ITEMS b => *[:1")
+	moduletest.Converse(t, c, growingFilter+"; EXPIRE k 1000") // so it is the first to go
+	moduletest.Converse(t, c, "BF.INSERT k NOCREATE ITEMS b => *[:1")
 }
 
 func TestFullCacheGroupsManyRows(t *testing.T) {
 	_, c := startEvictingCache(t, "volatile-lru")
-	converse(t, c, "FT.CREATE i PREFIX 1 h SCHEMA n NUMERIC SORTABLE")
+	moduletest.Converse(t, c, "FT.CREATE i PREFIX 1 h SCHEMA n NUMERIC SORTABLE")
 	c.MustDo("EVAL", "for i = 1, 60000 do server.call('HSET', 'h' .. i, 'n', i) end", "0")
 	testkit.Eventually(t, "the end of the eviction", func() bool {
 		used, _ := strconv.Atoi(c.Info("used_memory"))
 		return used < 42<<20
 	})
-	converse(t, c, "FT.AGGREGATE i * GROUPBY 1 @n REDUCE COUNT 0 AS c SORTBY 1 @n MAX 1 TIMEOUT 0 => *[:60000")
+	moduletest.Converse(t, c, "FT.AGGREGATE i * GROUPBY 1 @n REDUCE COUNT 0 AS c SORTBY 1 @n MAX 1 TIMEOUT 0 => *[:60000")
 }
 
 // TestCacheEvictsAfterAPause mostly begins the pause while keys are being evicted.

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/testkit/moduletest"
+
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/testkit"
 )
@@ -34,14 +36,14 @@ func checkCachePeak(t *testing.T, c *testkit.Client) {
 func TestBudgetAddsUpSmallCommands(t *testing.T) {
 	const create = "server.call('CMS.INITBYDIM', ARGV[1] .. '-' .. i, 3500, 1)"
 	for name, queued := range map[string]string{
-		"data":    counting("CMS.INITBYDIM %d 3500 1;", 3000),
+		"data":    moduletest.Counting("CMS.INITBYDIM %d 3500 1;", 3000),
 		"replies": repeat("JSON.GET j;", 3000),
-		"scripts": counting("EVALSHA SHA 0 %d;", 300),
+		"scripts": moduletest.Counting("EVALSHA SHA 0 %d;", 300),
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, c := startFullCache(t, "noeviction")
 			sha := c.MustDo("SCRIPT", "LOAD", "for i = 1, 10 do "+create+" end").Text
-			converse(t, c, "JSON.SET j $ "+jsonText(14_000)+"; MULTI;"+strings.ReplaceAll(queued, "SHA 0", sha+" 0"))
+			moduletest.Converse(t, c, "JSON.SET j $ "+moduletest.JSONString(14_000)+"; MULTI;"+strings.ReplaceAll(queued, "SHA 0", sha+" 0"))
 			got := c.MustDo("EXEC").Elems
 			if got[len(got)/5].IsError() || !strings.HasPrefix(got[len(got)-1].Text, "OOM ") {
 				t.Errorf("got %.40q … %.40q", got[len(got)/5].Text, got[len(got)-1].Text)
@@ -62,7 +64,7 @@ func TestBudgetAddsUpSmallCommands(t *testing.T) {
 func TestBudgetKeepsTheCacheFromUnreadReplies(t *testing.T) {
 	for _, size := range []int{10_000, 500_000} {
 		s, c := startFullCache(t, "volatile-lru")
-		converse(t, c, "JSON.SET j $ "+jsonText(size))
+		moduletest.Converse(t, c, "JSON.SET j $ "+moduletest.JSONString(size))
 		deaf := s.Dial(t)
 		requests := repeat("JSON.GET j\r\n", 100_000_000/size) + "SET done 1\r\n"
 		testkit.NoError(t, deaf.SendRaw([]byte(requests)))
@@ -70,7 +72,7 @@ func TestBudgetKeepsTheCacheFromUnreadReplies(t *testing.T) {
 		if keys := c.MustDo("DBSIZE").Int(); keys < 600 {
 			t.Errorf("replies of %d bytes have left %d of 1200 keys", size, keys)
 		}
-		c.MustDo("JSON.SET", "other", "$", jsonText(1_000_000))
+		c.MustDo("JSON.SET", "other", "$", moduletest.JSONString(1_000_000))
 		c.MustDo("JSON.GET", "other")
 		checkCachePeak(t, c)
 	}
@@ -79,8 +81,8 @@ func TestBudgetKeepsTheCacheFromUnreadReplies(t *testing.T) {
 func TestBudgetAllowsDeletesAboveMaxMemory(t *testing.T) {
 	c := testkit.StartSigrun(t).Dial(t)
 	c.MustDo("SETRANGE", "filler", strconv.Itoa(40<<20), "x")
-	converse(t, c, "JSON.SET j $ "+jsonArray(`{"a":[1,2,3],"b":1}`, 50_000)+`
-		TS.CREATE s; TS.MADD`+counting(" s %d 1", 50_000)+`
+	moduletest.Converse(t, c, "JSON.SET j $ "+moduletest.JSONArray(`{"a":[1,2,3],"b":1}`, 50_000)+`
+		TS.CREATE s; TS.MADD`+moduletest.Counting(" s %d 1", 50_000)+`
 		CONFIG SET maxmemory 5mb
 		JSON.ARRPOP j $[*].a; JSON.ARRTRIM j $[*].a 0 0; JSON.CLEAR j $[*].a; JSON.DEL j $[*].a; JSON.FORGET j $[*].b
 		TS.DEL s 0 40000`)

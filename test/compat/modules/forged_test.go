@@ -4,6 +4,8 @@ import (
 	"math"
 	"testing"
 
+	"sigrun/internal/testkit/moduletest"
+
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/testkit"
 )
@@ -37,7 +39,7 @@ func TestForgedValuesLoadAgain(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := testkit.StartSigrun(t).Dial(t)
 			c.MustDo("RESTORE", "k", "0", forged.payload)
-			converse(t, c, forged.use+"; DEBUG RELOAD")
+			moduletest.Converse(t, c, forged.use+"; DEBUG RELOAD")
 		})
 	}
 }

@@ -5,24 +5,21 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/testkit/moduletest"
+
 	"sigrun/internal/testkit"
 )
 
-func field(r testkit.Reply, name string) testkit.Reply {
-	v, _ := r.Get(name)
-	return v
-}
-
 // TestAnnouncements: every place that names the modules agrees with MODULE LIST.
 func TestAnnouncements(t *testing.T) {
-	Suite{}.Run(t, func(p *Pair) {
+	moduletest.Suite{}.Run(t, func(p *moduletest.Pair) {
 		peer, ours := p.Both("MODULE", "LIST")
-		if hello := field(p.Ours.Hello(p.Proto), "modules"); Show(hello) != Show(ours) {
-			p.T.Errorf("HELLO has %s, MODULE LIST %s", Show(hello), Show(ours))
+		if hello := moduletest.Field(p.Ours.Hello(p.Proto), "modules"); testkit.Show(hello) != testkit.Show(ours) {
+			p.T.Errorf("HELLO has %s, MODULE LIST %s", testkit.Show(hello), testkit.Show(ours))
 		}
 		for _, m := range ours.Elems {
-			name, version := field(m, "name").Text, field(m, "ver").Text
-			inPeer := slices.ContainsFunc(peer.Elems, func(o testkit.Reply) bool { return field(o, "name").Text == name })
+			name, version := moduletest.Field(m, "name").Text, moduletest.Field(m, "ver").Text
+			inPeer := slices.ContainsFunc(peer.Elems, func(o testkit.Reply) bool { return moduletest.Field(o, "name").Text == name })
 			inInfo := strings.Contains(p.Ours.Do("INFO", "modules").Text, "module:name="+name+",ver="+version+",")
 			commands := p.Ours.Do("COMMAND", "LIST", "FILTERBY", "MODULE", name).Texts()
 			if !inPeer && name != "vectorset" || !inInfo || len(commands) == 0 {

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/testkit"
+
 	"sigrun/internal/datatype/cmdtest"
 	"sigrun/internal/datatype/keycmd"
 	"sigrun/internal/datatype/set/setcmd"
@@ -153,26 +155,26 @@ func TestSizeAndOrderDoNotShow(t *testing.T) {
 		r.Line("zadd zero -0 a")
 		r.Line("zadd five 5 a")
 		r.Line("zadd inf inf a")
-		const zero, five = `*[$"a" $"0"]`, `*[$"a" $"5"]`
+		const zero, five = `*["a" "0"]`, `*["a" "5"]`
 		for _, c := range [][2]string{
 			{"zrangebyscore five -inf inf limit -1 1", "*[]"},
 			{"zrevrangebylex five + - limit -1 1", "*[]"},
-			{"zrangestore to five -inf inf byscore limit -1 -1", "0"},
+			{"zrangestore to five -inf inf byscore limit -1 -1", ":0"},
 			{"zinter 2 inf five weights 0 1 withscores", five},
 			{"zinter 2 five inf weights 1 0 withscores", five},
 			{"zinter 2 five zero weights 1 inf withscores", five},
 			{"zinter 2 five inf weights 1 0 aggregate min withscores", zero},
-			{"zscore zero a", `$"0"`},
-			{"zmscore zero a", `*[$"0"]`},
-			{"zincrby zero -0 a", `$"0"`},
-			{"zrank zero a withscore", `*[0 $"0"]`},
+			{"zscore zero a", `"0"`},
+			{"zmscore zero a", `*["0"]`},
+			{"zincrby zero -0 a", `"0"`},
+			{"zrank zero a withscore", `*[:0 "0"]`},
 			{"zrange zero 0 -1 withscores", zero},
 			{"zrandmember zero 1 withscores", zero},
 			{"zunion 1 zero weights -1 withscores", zero},
-			{"zscan zero 0", `*[$"0" ` + zero + "]"},
+			{"zscan zero 0", `*["0" ` + zero + "]"},
 			{"zpopmin zero", zero},
 		} {
-			if got := cmdtest.OneLine(r.Ask(t, strings.Fields(c[0])...)); got != c[1] {
+			if got := testkit.Show(r.Ask(t, strings.Fields(c[0])...)); got != c[1] {
 				t.Errorf("listpacks of up to %d: %s: got %s, want %s", entries, c[0], got, c[1])
 			}
 		}

@@ -1,4 +1,4 @@
-package modules
+package bloomcmd_test
 
 import (
 	"fmt"
@@ -6,20 +6,19 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/base/rng"
+	"sigrun/internal/testkit/moduletest"
+
 	"sigrun/internal/testkit"
 )
 
 func TestSketchScripts(t *testing.T) {
-	for _, name := range []string{"sketches", "sketch-edges"} {
-		Suite{}.Replay(t, "testdata/"+name+".txt")
-	}
+	moduletest.Suite{}.Scripts(t, "testdata/*.txt")
 }
 
 // sketchLine picks one of the commands in choices, which semicolons separate. In it, a|b is a
 // choice, @ an item, # a fraction and % a small integer. A word with a * stands several times.
-func sketchLine(r Rand, choices string) (args []string) {
-	for _, word := range strings.Fields(Pick(r, strings.Split(choices, ";")...)) {
+func sketchLine(r moduletest.Rand, choices string) (args []string) {
+	for _, word := range strings.Fields(moduletest.Pick(r, strings.Split(choices, ";")...)) {
 		times := 1
 		if rest, many := strings.CutSuffix(word, "*"); many {
 			word, times = rest, 1+r.IntN(12)
@@ -33,7 +32,7 @@ func sketchLine(r Rand, choices string) (args []string) {
 			case "%":
 				args = append(args, strconv.Itoa(n%40))
 			default:
-				args = append(args, Pick(r, strings.Split(word, "|")...))
+				args = append(args, moduletest.Pick(r, strings.Split(word, "|")...))
 			}
 		}
 	}
@@ -58,7 +57,7 @@ const digestReads = "TDIGEST.QUANTILE k 0 1 #*; TDIGEST.CDF|TDIGEST.RANK|TDIGEST
 	"TDIGEST.TRIMMED_MEAN k # #; TDIGEST.INFO k"
 
 func TestSketchStreams(t *testing.T) {
-	Suite{Args: []string{"--rdbcompression", "no"}}.Stream(t, 12, func(p *Pair, r Rand) {
+	moduletest.Suite{Args: []string{"--rdbcompression", "no"}}.Stream(t, 12, func(p *moduletest.Pair, r moduletest.Rand) {
 		for _, stream := range sketchStreams[:4] {
 			p.Do("DEL", "k")
 			p.Do(sketchLine(r, stream.create)...)
@@ -78,7 +77,7 @@ func TestSketchStreams(t *testing.T) {
 	})
 }
 
-func copyInChunks(p *Pair, family string) {
+func copyInChunks(p *moduletest.Pair, family string) {
 	p.Do("DEL", "copy")
 	for chunk := p.Do(family+".SCANDUMP", "k", "0").Texts(); chunk[0] != "0"; chunk = p.Do(family+".SCANDUMP", "k", chunk[0]).Texts() {
 		p.Do(family+".LOADCHUNK", "copy", chunk[0], chunk[1])
@@ -87,7 +86,7 @@ func copyInChunks(p *Pair, family string) {
 }
 
 func TestSketchDigests(t *testing.T) {
-	Suite{}.Stream(t, 12, func(p *Pair, r Rand) {
+	moduletest.Suite{}.Stream(t, 12, func(p *moduletest.Pair, r moduletest.Rand) {
 		do := func(times int, choices string) {
 			for range times {
 				p.Do(sketchLine(r, choices)...)
@@ -95,7 +94,7 @@ func TestSketchDigests(t *testing.T) {
 		}
 		for _, key := range []string{"a", "b"} {
 			do(1, sketchStreams[4].create)
-			do(Pick(r, 1, 10, 100), "TDIGEST.ADD k # #* #*")
+			do(moduletest.Pick(r, 1, 10, 100), "TDIGEST.ADD k # #* #*")
 			do(20, digestReads)
 			p.Do("RENAME", "k", key)
 		}
@@ -104,10 +103,10 @@ func TestSketchDigests(t *testing.T) {
 		do(1, "TDIGEST.MERGE k 2 a b OVERRIDE")
 		do(20, digestReads)
 		// Each server compresses the other's dump in the same way.
-		want := Show(p.Do("TDIGEST.QUANTILE", "k", "0.1", "0.5", "0.99"))
+		want := testkit.Show(p.Do("TDIGEST.QUANTILE", "k", "0.1", "0.5", "0.99"))
 		p.CrossRestore("k")
 		p.Do("TDIGEST.MERGE", "c", "1", "k")
-		if got := Show(p.Do("TDIGEST.QUANTILE", "c", "0.1", "0.5", "0.99")); got != want {
+		if got := testkit.Show(p.Do("TDIGEST.QUANTILE", "c", "0.1", "0.5", "0.99")); got != want {
 			p.T.Fatalf("restored %s, want %s", got, want)
 		}
 		// Reads between writes, and equal values, make no difference while nothing is joined.
@@ -118,7 +117,7 @@ func TestSketchDigests(t *testing.T) {
 }
 
 // useSketches leaves a sketch of each stream under its name.
-func useSketches(c *testkit.Client, r Rand, suffix string) {
+func useSketches(c *testkit.Client, r moduletest.Rand, suffix string) {
 	for _, stream := range sketchStreams {
 		if c.Do("RENAME", stream.name+suffix, "k").IsError() {
 			c.MustDo(sketchLine(r, stream.create)...)
@@ -130,41 +129,25 @@ func useSketches(c *testkit.Client, r Rand, suffix string) {
 	}
 }
 
-func startFollowing(t *testing.T, primary, replica *testkit.Server) {
-	replica.Do("REPLICAOF", "127.0.0.1", strconv.Itoa(primary.Port))
-	awaitInfo(t, replica.Dial(t), "master_link_status:up")
-}
-
-func awaitLastWrite(t *testing.T, primary, replica *testkit.Server) {
-	c := primary.Dial(t)
-	c.MustDo("SET", "end", "1")
-	testkit.Eventually(t, "the last write to arrive", func() bool {
-		if syncs := c.Info("sync_full"); syncs != "1" { // another one would hide what has gone wrong
-			t.Fatalf("the replica has needed %s full syncs", syncs)
-		}
-		return replica.Do("GET", "end").Text == "1"
-	})
-}
-
 func TestSketchReplicasAreExact(t *testing.T) {
 	primary := testkit.StartSigrun(t, "--repl-diskless-sync-delay", "0", "--sketch-max-allocation", "64kb")
 	replica := testkit.StartSigrun(t, strings.Fields("--bf-initial-size 7 --bf-error-rate 0.3 --bf-expansion-factor 0 "+
 		"--cf-bucket-size 9 --cf-max-expansions 1 --sketch-max-allocation 1kb")...)
-	c, reader, r := primary.Dial(t), replica.Dial(t), Rand{rng.New(1)}
+	c, reader, r := primary.Dial(t), replica.Dial(t), moduletest.NewRand(1)
 	c.MustDo("TOPK.RESERVE", "TOPK0", "5")
 	for round := range 12 {
 		useSketches(c, r, strconv.Itoa(round%4))
 		if round == 0 {
-			startFollowing(t, primary, replica)
+			moduletest.Replicate(t, primary, replica)
 		}
-		Pick(r, c, reader).Do("TDIGEST.QUANTILE", "TDIGEST0", "0.5") // a replica that lags may miss the key
+		moduletest.Pick(r, c, reader).Do("TDIGEST.QUANTILE", "TDIGEST0", "0.5") // a replica that lags may miss the key
 	}
 	for line := range strings.SplitSeq("BF.INSERT v TIGHTENING 0.8 CAPACITY 2 ITEMS a b c;BF.ADD b x;CF.INSERTNX c CAPACITY 4 ITEMS x x;"+
 		"BF.INSERT b2 CAPACITY 1 EXPANSION 99999 ITEMS a b c;CF.RESERVE c2 4 EXPANSION 32768;CF.INSERT c2 ITEMS a a a a a a;"+
 		"CMS.INCRBY CMS0 a 1 b 4294967295 c 1;TDIGEST.MERGE m 2 TDIGEST0 TDIGEST1", ";") {
 		c.MustDo(strings.Fields(line)...)
 	}
-	awaitLastWrite(t, primary, replica)
+	moduletest.AwaitLastWrite(t, primary, replica)
 	for _, key := range c.MustDo("KEYS", "*").Texts() {
 		if c.MustDo("DUMP", key).Text != reader.MustDo("DUMP", key).Text {
 			t.Errorf("the replica's %s differs", key)
@@ -179,18 +162,18 @@ func TestSketchReplicationWithPeer(t *testing.T) {
 		if oursLeads {
 			primary, replica = replica, primary
 		}
-		c, r := primary.Dial(t), Rand{rng.New(2)}
+		c, r := primary.Dial(t), moduletest.NewRand(2)
 		c.MustDo("BF.RESERVE", "BF0", "0.01", "200000")
 		for round := range 6 {
 			useSketches(c, r, strconv.Itoa(round%5))
 			if round == 0 {
-				startFollowing(t, primary, replica)
+				moduletest.Replicate(t, primary, replica)
 			}
 		}
-		awaitLastWrite(t, primary, replica)
+		moduletest.AwaitLastWrite(t, primary, replica)
 		for i := range 5 {
 			for _, ask := range []string{"DUMP BF%d", "DUMP CF%d", "DUMP CMS%d", "TOPK.LIST TOPK%d WITHCOUNT", "TDIGEST.RANK TDIGEST%d 2"} {
-				if args := strings.Fields(fmt.Sprintf(ask, i)); Show(c.MustDo(args...)) != Show(replica.Do(args...)) {
+				if args := strings.Fields(fmt.Sprintf(ask, i)); testkit.Show(c.MustDo(args...)) != testkit.Show(replica.Do(args...)) {
 					t.Errorf("%s differs; Sigrun is the primary: %v", args, oursLeads)
 				}
 			}
@@ -202,7 +185,7 @@ func TestSketchReplicationWithPeer(t *testing.T) {
 func TestSketchRewriteUnderWrites(t *testing.T) {
 	for _, preamble := range []string{"yes", "no"} {
 		c := testkit.StartSigrun(t, "--appendonly", "yes", "--appendfsync", "no", "--aof-use-rdb-preamble", preamble).Dial(t)
-		r := Rand{rng.New(3)}
+		r := moduletest.NewRand(3)
 		useSketches(c, r, "")
 		var writes [][]string
 		for line := range strings.SplitSeq("BF.INSERT b CAPACITY 1 EXPANSION 1000000 ITEMS x y;BF.INSERT v CAPACITY 500000 TIGHTENING 0.5;"+
@@ -216,8 +199,8 @@ func TestSketchRewriteUnderWrites(t *testing.T) {
 				t.Fatalf("%s: %s", writes[i], reply.Text)
 			}
 		}
-		awaitInfo(t, c, "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0")
-		awaitInfo(t, c, "aof_last_bgrewrite_status:ok")
+		moduletest.AwaitInfo(t, c, "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0")
+		moduletest.AwaitInfo(t, c, "aof_last_bgrewrite_status:ok")
 		want := c.MustDo("DEBUG", "DIGEST").Text
 		c.MustDo("DEBUG", "LOADAOF")
 		if c.MustDo("DEBUG", "DIGEST").Text != want {
@@ -229,7 +212,7 @@ func TestSketchRewriteUnderWrites(t *testing.T) {
 }
 
 func TestSketchWatchSeesExactlyTheChanges(t *testing.T) {
-	c, r := testkit.StartSigrun(t).Dial(t), Rand{rng.New(4)}
+	c, r := testkit.StartSigrun(t).Dial(t), moduletest.NewRand(4)
 	for _, stream := range sketchStreams {
 		c.MustDo("DEL", "k")
 		c.MustDo(sketchLine(r, stream.create)...)
@@ -238,7 +221,7 @@ func TestSketchWatchSeesExactlyTheChanges(t *testing.T) {
 			got := c.Pipeline(dump, []string{"WATCH", "k"}, line, dump, []string{"MULTI"}, []string{"EXEC"})
 			overwritten := line[0] == "CMS.MERGE" && !got[2].IsError()
 			if changed := got[0].Text != got[3].Text || overwritten; changed != got[5].Nil {
-				t.Fatalf("%q: changed %v, but EXEC answers %s", line, changed, Show(got[5]))
+				t.Fatalf("%q: changed %v, but EXEC answers %s", line, changed, testkit.Show(got[5]))
 			}
 		}
 	}
@@ -255,7 +238,7 @@ func TestSketchKeysInACLAndCluster(t *testing.T) {
 		{"CMS.INCRBY {a}r x 1", "-NOPERM"}, {"CMS.INCRBY {a}w x 0", "-NOPERM"}, {"BF.ADD b x", "-NOPERM"},
 		{"CMS.MERGE b 1 {a}r", "-CROSSSLOT"}, {"TDIGEST.MERGE b 1 {a}r", "-CROSSSLOT"},
 	} {
-		if got := Show(c.Do(strings.Fields(step[0])...)); !strings.HasPrefix(got, step[1]) {
+		if got := testkit.Show(c.Do(strings.Fields(step[0])...)); !strings.HasPrefix(got, step[1]) {
 			t.Errorf("%s: got %s, want %s", step[0], got, step[1])
 		}
 	}
@@ -263,7 +246,7 @@ func TestSketchKeysInACLAndCluster(t *testing.T) {
 
 func TestSketchMergeOfDigestsHasABudget(t *testing.T) {
 	c := testkit.StartSigrun(t, "--sketch-max-allocation", "1kb").Dial(t)
-	converse(t, c, `TDIGEST.CREATE a; TDIGEST.ADD a 1 2 3 4 5 6 7 8 9
+	moduletest.Converse(t, c, `TDIGEST.CREATE a; TDIGEST.ADD a 1 2 3 4 5 6 7 8 9
 		TDIGEST.MERGE m 8 a a a a a a a a => -ERR Insufficient; EXISTS m => :0
 		TDIGEST.MERGE m 8 a a a a a a a a COMPRESSION 5; TDIGEST.MERGE n 2 a a`)
 }

@@ -1,4 +1,4 @@
-package modules
+package jsoncmd_test
 
 import (
 	"encoding/json"
@@ -9,19 +9,21 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/testkit/moduletest"
+
 	"sigrun/internal/testkit"
 )
 
-var jsonSuite = Suite{Rules: []Rule{
+var jsonSuite = moduletest.Suite{Rules: []moduletest.Rule{
 	{Commands: "JSON.GET", Why: "the peer lists several paths in the order of a hash table", Same: sameForSeveralPaths},
 	{Commands: "JSON.GET JSON.ARRPOP", Why: "so it does the members of expanded objects", Same: func(_ []string, peer, ours testkit.Reply) bool {
-		return Show(withSortedMembers(peer)) == Show(withSortedMembers(ours))
+		return testkit.Show(withSortedMembers(peer)) == testkit.Show(withSortedMembers(ours))
 	}},
 	{Commands: "JSON.DEBUG", Why: "sizes and help are Sigrun's own", Same: func(args []string, peer, ours testkit.Reply) bool {
 		return peer.Kind == ours.Kind && !peer.IsError() && (args[1] == "HELP" || len(peer.Elems) == len(ours.Elems) && ours.Int() <= peer.Int())
 	}},
 	{Why: "the peer writes its errors in Latin-1", Same: func(_ []string, peer, ours testkit.Reply) bool {
-		return peer.IsError() && Show(peer) == strings.ReplaceAll(Show(ours), "é", "\xe9")
+		return peer.IsError() && testkit.Show(peer) == strings.ReplaceAll(testkit.Show(ours), "é", "\xe9")
 	}},
 	{Why: "the peer's parser backtracks, and so may blame an earlier part of a path", Same: func(_ []string, peer, ours testkit.Reply) bool {
 		const start = "Error occurred on position "
@@ -48,15 +50,13 @@ func withSortedMembers(r testkit.Reply) testkit.Reply {
 }
 
 func TestJSONExchanges(t *testing.T) {
-	for _, name := range []string{"json", "json-edges", "json-keys", "json-differences"} {
-		t.Run(name, func(t *testing.T) { jsonSuite.Replay(t, "testdata/"+name+".txt") })
-	}
+	jsonSuite.Scripts(t, "testdata/*.txt")
 }
 
 // jsonMaker makes random documents, paths and commands from few names, so that paths match.
-type jsonMaker struct{ Rand }
+type jsonMaker struct{ moduletest.Rand }
 
-func (m jsonMaker) one(choices ...string) string { return Pick(m.Rand, choices...) }
+func (m jsonMaker) one(choices ...string) string { return moduletest.Pick(m.Rand, choices...) }
 
 func (m jsonMaker) name() string { return m.one("a", "a", "b", "b", "c", "d-e") }
 
@@ -108,7 +108,7 @@ func (m jsonMaker) test(depth int) string {
 // path returns a path of either language. Only with overlap can a match repeat or contain another.
 func (m jsonMaker) path(overlap bool) string {
 	path := m.one("$", "$", "")
-	for i := range Pick(m.Rand, 0, 1, 1, 1, 2, 2, 2, 3) {
+	for i := range moduletest.Pick(m.Rand, 0, 1, 1, 1, 2, 2, 2, 3) {
 		steps := []string{"." + m.name(), "." + m.name(), `["` + m.name() + `"]`, ".*", "[*]", `['b',"a"]`, "[?(" + m.test(2) + ")]"}
 		if i > 0 {
 			steps = append(steps, "["+m.index()+"]", "[2,0]", "[?("+m.test(1)+")]", "["+m.one("", m.index())+":"+m.one("", m.index())+m.one("", ":2")+"]")
@@ -163,14 +163,14 @@ func (m jsonMaker) command() []string {
 
 // writesThroughMemberFilter reports whether a command would change members that a filter
 // selects, which the peer gets wrong.
-func writesThroughMemberFilter(p *Pair, args []string) bool {
+func writesThroughMemberFilter(p *moduletest.Pair, args []string) bool {
 	path := args[2]
-	if !strings.Contains(path, "[?") || !strings.Contains(Show(p.Ours.Do("COMMAND", "INFO", args[0])), "+write") {
+	if !strings.Contains(path, "[?") || !strings.Contains(testkit.Show(p.Ours.Do("COMMAND", "INFO", args[0])), "+write") {
 		return false
 	}
 	path = "$" + strings.TrimPrefix(path, "$")
 	for i := range path {
-		if strings.HasPrefix(path[i:], "[?") && (path[i-1] == '.' || strings.Contains(Show(p.Ours.Do("JSON.TYPE", args[1], path[:i])), "object")) {
+		if strings.HasPrefix(path[i:], "[?") && (path[i-1] == '.' || strings.Contains(testkit.Show(p.Ours.Do("JSON.TYPE", args[1], path[:i])), "object")) {
 			return true
 		}
 	}
@@ -178,7 +178,7 @@ func writesThroughMemberFilter(p *Pair, args []string) bool {
 }
 
 func TestJSONStreams(t *testing.T) {
-	jsonSuite.Stream(t, 150, func(p *Pair, r Rand) {
+	jsonSuite.Stream(t, 150, func(p *moduletest.Pair, r moduletest.Rand) {
 		m := jsonMaker{r}
 		p.Do("JSON.SET", "k", "$", m.object(3))
 		for range 12 {
@@ -194,7 +194,7 @@ func TestJSONStreams(t *testing.T) {
 
 // TestJSONSyntax damages valid text and expects the peer's error at the peer's position.
 func TestJSONSyntax(t *testing.T) {
-	jsonSuite.Stream(t, 30, func(p *Pair, r Rand) {
+	jsonSuite.Stream(t, 30, func(p *moduletest.Pair, r moduletest.Rand) {
 		m := jsonMaker{r}
 		for range 30 {
 			text := m.one(m.value(2), `[-12.5e+1,"\ud83d\ude00\t"]`)

@@ -1,4 +1,4 @@
-package modules
+package jsoncmd_test
 
 import (
 	"fmt"
@@ -9,12 +9,13 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/base/rng"
+	"sigrun/internal/testkit/moduletest"
+
 	"sigrun/internal/testkit"
 )
 
 func TestJSONEvents(t *testing.T) {
-	Suite{Args: []string{"--notify-keyspace-events", "Ednm"}}.Run(t, func(p *Pair) {
+	moduletest.Suite{Args: []string{"--notify-keyspace-events", "Ednm"}}.Run(t, func(p *moduletest.Pair) {
 		var heard [2][]string
 		var listeners [2]*testkit.Client
 		for i, c := range []*testkit.Client{p.Peer, p.Ours} {
@@ -81,11 +82,6 @@ func largeJSON() string {
 	return `{"n":0,"users":` + users + `,"old":[1,` + users + `,2],"text":"` + strings.Repeat(`a\n`, 70_000) + `"}`
 }
 
-func awaitInfo(t *testing.T, c *testkit.Client, line string) {
-	t.Helper()
-	testkit.Eventually(t, line, func() bool { return strings.Contains(c.Do("INFO").Text, line) })
-}
-
 // TestJSONRewriteUnderWrites: the base file must hold the document as it was at the cut, or
 // the writes after it would count twice.
 func TestJSONRewriteUnderWrites(t *testing.T) {
@@ -103,8 +99,8 @@ func TestJSONRewriteUnderWrites(t *testing.T) {
 		if i := slices.IndexFunc(c.Pipeline(writes...), testkit.Reply.IsError); i >= 0 {
 			t.Fatalf("%s failed", writes[i])
 		}
-		awaitInfo(t, c, "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0")
-		awaitInfo(t, c, "aof_last_bgrewrite_status:ok")
+		moduletest.AwaitInfo(t, c, "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0")
+		moduletest.AwaitInfo(t, c, "aof_last_bgrewrite_status:ok")
 		want := c.MustDo("DEBUG", "DIGEST").Text
 		c.MustDo("DEBUG", "LOADAOF")
 		if c.MustDo("DEBUG", "DIGEST").Text != want {
@@ -138,11 +134,11 @@ func TestJSONReplicas(t *testing.T) {
 		if oursLeads {
 			primary, replica = replica, primary
 		}
-		c, follower, m := primary.Dial(t), replica.Dial(t), jsonMaker{Rand{rng.New(1)}}
+		c, follower, m := primary.Dial(t), replica.Dial(t), jsonMaker{moduletest.NewRand(1)}
 		c.Hello(3)
 		c.MustDo("JSON.SET", "edge", "$", "[9223372036854775807,2,3]")
 		follower.MustDo("REPLICAOF", "127.0.0.1", strconv.Itoa(primary.Port))
-		awaitInfo(t, follower, "master_link_status:up")
+		moduletest.AwaitInfo(t, follower, "master_link_status:up")
 		c.MustDo("JSON.ARRPOP", "edge", "FORMAT", "EXPAND", "$")
 		c.Do("JSON.NUMINCRBY", "edge", "$[0]", "1") // only the peer accepts these two
 		c.Do("JSON.SET", "edge", "$[1]", "4 5")
@@ -157,9 +153,9 @@ func TestJSONReplicas(t *testing.T) {
 			ask = append(ask, strconv.Itoa(round))
 			c.MustDo("RENAME", "k", strconv.Itoa(round))
 		}
-		awaitLastWrite(t, primary, replica)
+		moduletest.AwaitLastWrite(t, primary, replica)
 		ask = append(ask, "$")
-		if want, got := Show(c.Do(ask...)), Show(follower.Do(ask...)); got != want {
+		if want, got := testkit.Show(c.Do(ask...)), testkit.Show(follower.Do(ask...)); got != want {
 			t.Errorf("Sigrun is the primary: %v\nprimary: %s\nreplica: %s", oursLeads, want, got)
 		}
 	}

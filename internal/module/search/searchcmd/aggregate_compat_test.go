@@ -1,4 +1,4 @@
-package modules
+package searchcmd_test
 
 import (
 	"fmt"
@@ -6,35 +6,39 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/testkit/moduletest"
+
 	"sigrun/internal/testkit"
 )
 
-var aggregations = Suite{Rules: []Rule{
-	{"FT.AGGREGATE", "Cursors have random ids.", func(args []string, peer, ours testkit.Reply) bool {
+var aggregations = moduletest.Suite{Rules: []moduletest.Rule{
+	{Commands: "FT.AGGREGATE", Why: "Cursors have random ids.", Same: func(args []string, peer, ours testkit.Reply) bool {
 		return slices.Contains(args, "WITHCURSOR") && sameChunk(peer, ours)
 	}},
-	{"FT.AGGREGATE", "The sign of NaN depends on the processor.", func(_ []string, peer, ours testkit.Reply) bool {
-		return strings.ReplaceAll(Show(peer), "-nan", "nan") == Show(ours)
+	{Commands: "FT.AGGREGATE", Why: "The sign of NaN depends on the processor.", Same: func(_ []string, peer, ours testkit.Reply) bool {
+		return strings.ReplaceAll(testkit.Show(peer), "-nan", "nan") == testkit.Show(ours)
 	}},
 }}
 
 func sameChunk(peer, ours testkit.Reply) bool {
-	return len(peer.Elems) == 2 && len(ours.Elems) == 2 && Show(peer.Elems[0]) == Show(ours.Elems[0]) &&
+	return len(peer.Elems) == 2 && len(ours.Elems) == 2 && testkit.Show(peer.Elems[0]) == testkit.Show(ours.Elems[0]) &&
 		(peer.Elems[1].Text == "0") == (ours.Elems[1].Text == "0")
 }
 
 func TestAggregateExchanges(t *testing.T) {
-	aggregations.Replay(t, "testdata/aggregate.txt")
-	aggregations.Replay(t, "testdata/aggregate-edges.txt")
+	aggregations.Scripts(t, "testdata/aggregate.txt")
+	aggregations.Scripts(t, "testdata/aggregate-edges.txt")
 }
 
 // aggregateMaker makes pipelines over the number n, the text t, the tag g and the number
 // "some", which not all documents have.
-type aggregateMaker struct{ Rand }
+type aggregateMaker struct{ moduletest.Rand }
 
-func (m aggregateMaker) pick(words string) string { return Pick(m.Rand, strings.Split(words, ";")...) }
+func (m aggregateMaker) pick(words string) string {
+	return moduletest.Pick(m.Rand, strings.Split(words, ";")...)
+}
 
-func (m aggregateMaker) fill(p *Pair) {
+func (m aggregateMaker) fill(p *moduletest.Pair) {
 	json := m.IntN(2) == 0
 	create := map[bool]string{false: "FT.CREATE i SKIPINITIALSCAN SCHEMA", true: "FT.CREATE i ON JSON SKIPINITIALSCAN SCHEMA"}[json]
 	for _, f := range [][2]string{{"n", "NUMERIC"}, {"t", "TEXT"}, {"g", "TAG"}, {"some", "NUMERIC"}} {
@@ -80,7 +84,7 @@ func (m aggregateMaker) command(limits string) []string {
 	if m.IntN(3) > 0 {
 		add("LOAD 4 @n @t @g @some;LOAD 8 some g t n @__key @t AS u")
 		for range m.IntN(3) {
-			args = append(args, Pick(m.Rand, []string{"APPLY", m.expression(m.pick("N;S"), m.IntN(4)), "AS", m.pick("x;y")},
+			args = append(args, moduletest.Pick(m.Rand, []string{"APPLY", m.expression(m.pick("N;S"), m.IntN(4)), "AS", m.pick("x;y")},
 				[]string{"FILTER", m.expression("N", 2)})...)
 		}
 		add(";;APPLY split(@g) AS g")
@@ -102,7 +106,7 @@ func (m aggregateMaker) command(limits string) []string {
 }
 
 func TestAggregateStreams(t *testing.T) {
-	aggregations.Stream(t, 10, func(p *Pair, r Rand) {
+	aggregations.Stream(t, 10, func(p *moduletest.Pair, r moduletest.Rand) {
 		m := aggregateMaker{r}
 		m.fill(p)
 		for range 50 {
@@ -113,7 +117,7 @@ func TestAggregateStreams(t *testing.T) {
 			args := append(m.command(";LIMIT 0 12"), "WITHCURSOR", "COUNT", m.pick("1;5;7"))
 			for peer, ours := p.Both(args...); ; {
 				if !sameChunk(peer, ours) {
-					p.T.Fatalf("%q\npeer: %s\nours: %s", args, Show(peer), Show(ours))
+					p.T.Fatalf("%q\npeer: %s\nours: %s", args, testkit.Show(peer), testkit.Show(ours))
 				}
 				if ours.Elems[1].Text == "0" {
 					break
@@ -151,7 +155,7 @@ func (c talk) say(line string) testkit.Reply {
 // expect demands a part of the reply, as Show prints it without quotes and stars.
 func (c talk) expect(line, part string) {
 	c.t.Helper()
-	if got := strings.NewReplacer(`"`, "", "*", "").Replace(Show(c.say(line))); !strings.Contains(got, part) {
+	if got := strings.NewReplacer(`"`, "", "*", "").Replace(testkit.Show(c.say(line))); !strings.Contains(got, part) {
 		c.t.Errorf("%s\n got %s\nwant %s", line, got, part)
 	}
 }
@@ -174,7 +178,7 @@ func TestCursorLife(t *testing.T) {
 	c.expect("FT.CURSOR READ i "+id, "-Cursor not found")
 
 	c.say(start + " MAXIDLE 1")
-	testkit.Eventually(t, "the cursor to expire", func() bool { return strings.Contains(Show(c.say("FT.INFO i")), "index_total :0") })
+	testkit.Eventually(t, "the cursor to expire", func() bool { return strings.Contains(testkit.Show(c.say("FT.INFO i")), "index_total :0") })
 	for range 128 {
 		id = c.say(start).Elems[1].Text
 	}

@@ -1,4 +1,4 @@
-package modules
+package searchcmd_test
 
 import (
 	"encoding/binary"
@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"sigrun/internal/testkit/moduletest"
 
 	"sigrun/internal/testkit"
 )
@@ -55,32 +57,34 @@ func sameFields(_ []string, peer, ours testkit.Reply) bool {
 // patient keeps a stalled machine from timing a query out.
 var patient = []string{"FT.CONFIG", "SET", "TIMEOUT", "0"}
 
-var searchSuite = Suite{Rules: []Rule{
-	{"FT.INFO", "Sizes, times and counters describe each server's own structures.",
-		sameExcept("_mb _avg time blocks num_records num_terms max_doc_id uses indexing$ percent total_ collected cleaning dialect_")},
-	{"FT.PROFILE", "Times vary, and so does the peer's background scan.", sameExcept("time size")},
-	{"FT.SEARCH", "The peer lists fields in the order of the first result, and adds scores in another order.", sameFields},
-	{"FT.SYNDUMP", "The peer's order is that of a hash table.", func(_ []string, peer, ours testkit.Reply) bool {
+var searchSuite = moduletest.Suite{Rules: []moduletest.Rule{
+	{Commands: "FT.INFO", Why: "Sizes, times and counters describe each server's own structures.",
+		Same: sameExcept("_mb _avg time blocks num_records num_terms max_doc_id uses indexing$ percent total_ collected cleaning dialect_")},
+	{Commands: "FT.PROFILE", Why: "Times vary, and so does the peer's background scan.", Same: sameExcept("time size")},
+	{Commands: "FT.SEARCH", Why: "The peer lists fields in the order of the first result, and adds scores in another order.", Same: sameFields},
+	{Commands: "FT.SYNDUMP", Why: "The peer's order is that of a hash table.", Same: func(_ []string, peer, ours testkit.Reply) bool {
 		return sameFields(nil, testkit.Reply{Elems: []testkit.Reply{peer}}, testkit.Reply{Elems: []testkit.Reply{ours}})
 	}},
-	{"FT.CREATE", "Errors name commands in lower case.", func(_ []string, peer, ours testkit.Reply) bool {
+	{Commands: "FT.CREATE", Why: "Errors name commands in lower case.", Same: func(_ []string, peer, ours testkit.Reply) bool {
 		return strings.HasPrefix(peer.Text, "ERR wrong number") && strings.EqualFold(peer.Text, ours.Text)
 	}},
 }}
 
-func TestSearchScript(t *testing.T) { searchSuite.Replay(t, "testdata/search.txt") }
+func TestSearchScript(t *testing.T) { searchSuite.Scripts(t, "testdata/search.txt") }
 
 // corpus makes a random schema, documents and queries.
 type corpus struct {
-	Rand
+	moduletest.Rand
 	json    bool
 	dialect int
 }
 
 var vocabulary = strings.Fields("run runs running runner walk walked walking house houses mouse hello help world word city cities blue x9")
 
-func (c corpus) word() string { return Pick(c.Rand, vocabulary...) }
-func (c corpus) tag() string  { return Pick(c.Rand, "red", "Red", "green", "grey", "blue", "t1") }
+func (c corpus) word() string { return moduletest.Pick(c.Rand, vocabulary...) }
+func (c corpus) tag() string {
+	return moduletest.Pick(c.Rand, "red", "Red", "green", "grey", "blue", "t1")
+}
 
 // twoWords are different, also in their stems.
 func (c corpus) twoWords() string {
@@ -97,15 +101,15 @@ func (c corpus) some(most int, one func() string) []string {
 }
 
 func (c corpus) sentence() string {
-	return c.word() + strings.Join(c.some(7, func() string { return Pick(c.Rand, " ", " ", ", ", " the ", "-") + c.word() }), "")
+	return c.word() + strings.Join(c.some(7, func() string { return moduletest.Pick(c.Rand, " ", " ", ", ", " the ", "-") + c.word() }), "")
 }
 
 func (c corpus) create() []string {
 	line := "FT.CREATE i ON HASH SKIPINITIALSCAN SCHEMA"
 	for _, field := range []string{
-		"t TEXT" + Pick(c.Rand, "", " WEIGHT 3", " SORTABLE"), "u TEXT" + Pick(c.Rand, "", " NOSTEM"),
-		"g TAG INDEXMISSING" + Pick(c.Rand, "", " CASESENSITIVE", " SORTABLE"), "n NUMERIC" + Pick(c.Rand, "", " SORTABLE"), "l GEO",
-		"k NUMERIC", "v VECTOR " + Pick(c.Rand, "FLAT 6", "HNSW 8 EF_RUNTIME 100") + " TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2",
+		"t TEXT" + moduletest.Pick(c.Rand, "", " WEIGHT 3", " SORTABLE"), "u TEXT" + moduletest.Pick(c.Rand, "", " NOSTEM"),
+		"g TAG INDEXMISSING" + moduletest.Pick(c.Rand, "", " CASESENSITIVE", " SORTABLE"), "n NUMERIC" + moduletest.Pick(c.Rand, "", " SORTABLE"), "l GEO",
+		"k NUMERIC", "v VECTOR " + moduletest.Pick(c.Rand, "FLAT 6", "HNSW 8 EF_RUNTIME 100") + " TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2",
 	} {
 		if c.json {
 			line = strings.Replace(line, "HASH", "JSON", 1) + " $." + field[:1] + " AS"
@@ -131,7 +135,7 @@ func (c corpus) put(k int) []string {
 	if c.json {
 		doc["g"], doc["u"], doc["v"] = tags, c.some(2, c.sentence), []float32{x, 1}
 	}
-	delete(doc, Pick(c.Rand, "u", "g", "n", "l", "v", "", ""))
+	delete(doc, moduletest.Pick(c.Rand, "u", "g", "n", "l", "v", "", ""))
 	if text, _ := json.Marshal(doc); c.json {
 		return []string{"JSON.SET", key, "$", string(text)}
 	}
@@ -146,27 +150,27 @@ func (c corpus) put(k int) []string {
 
 func (c corpus) text() string {
 	w := c.word()
-	return Pick(c.Rand, w, w, w, c.twoWords(), "("+w+"|"+c.word()+")", `"`+w+`"`, `"`+c.twoWords()+`"`, w[:2]+"*", "*"+Pick(c.Rand, "ing", "orl*"),
-		"%"+Pick(c.Rand, "helo", "wold", "blu")+"%")
+	return moduletest.Pick(c.Rand, w, w, w, c.twoWords(), "("+w+"|"+c.word()+")", `"`+w+`"`, `"`+c.twoWords()+`"`, w[:2]+"*", "*"+moduletest.Pick(c.Rand, "ing", "orl*"),
+		"%"+moduletest.Pick(c.Rand, "helo", "wold", "blu")+"%")
 }
 
 func (c corpus) clause() string {
 	lo := c.IntN(8) - 3
-	all := []string{c.text(), c.text(), Pick(c.Rand, "@t:", "@u:", "@t|u:") + c.text(), "(@g:{" + strings.Join(c.some(3, c.tag), " | ") + "})", "(@g:{gr*})",
-		fmt.Sprintf("@n:[%s%d %s]", Pick(c.Rand, "", "("), lo, Pick(c.Rand, "+inf", fmt.Sprint(lo+1), fmt.Sprint("(", lo+3))),
-		fmt.Sprintf("@t:(%s)=>{$slop:%d;$inorder:%d}", Pick(c.Rand, "hello world", "blue help", "word runner x9"), c.IntN(3), c.IntN(2)),
+	all := []string{c.text(), c.text(), moduletest.Pick(c.Rand, "@t:", "@u:", "@t|u:") + c.text(), "(@g:{" + strings.Join(c.some(3, c.tag), " | ") + "})", "(@g:{gr*})",
+		fmt.Sprintf("@n:[%s%d %s]", moduletest.Pick(c.Rand, "", "("), lo, moduletest.Pick(c.Rand, "+inf", fmt.Sprint(lo+1), fmt.Sprint("(", lo+3))),
+		fmt.Sprintf("@t:(%s)=>{$slop:%d;$inorder:%d}", moduletest.Pick(c.Rand, "hello world", "blue help", "word runner x9"), c.IntN(3), c.IntN(2)),
 		fmt.Sprintf("@l:[%d 1 %d km]", c.IntN(4), 50+90*c.IntN(3))}
 	if c.dialect > 1 {
-		all = append(all, "(@k:[0 99] ismissing(@g))", "w'h?l*'", fmt.Sprint("@n", Pick(c.Rand, "==", "!=", "<", ">="), lo), "$w", "@v:[VECTOR_RANGE 99 $b]")
+		all = append(all, "(@k:[0 99] ismissing(@g))", "w'h?l*'", fmt.Sprint("@n", moduletest.Pick(c.Rand, "==", "!=", "<", ">="), lo), "$w", "@v:[VECTOR_RANGE 99 $b]")
 	}
-	return Pick(c.Rand, all...)
+	return moduletest.Pick(c.Rand, all...)
 }
 
 func (c corpus) args(command, query, options string) []string {
 	return append([]string{command, "i", query, "DIALECT", strconv.Itoa(c.dialect), "PARAMS", "4", "w", "Houses", "b", floats(0, 0)}, strings.Fields(options)...)
 }
 
-func (c corpus) ask(p *Pair, command, query, options string) {
+func (c corpus) ask(p *moduletest.Pair, command, query, options string) {
 	p.T.Helper()
 	p.Do(c.args(command, query, options)...)
 }
@@ -183,7 +187,7 @@ func found(r testkit.Reply) (set uint32) {
 
 // combine checks a nested query against the peer's answers to its single clauses. The peer's own
 // answer to the whole sometimes contradicts those.
-func (c corpus) combine(p *Pair, depth int) (query string, want uint32) {
+func (c corpus) combine(p *moduletest.Pair, depth int) (query string, want uint32) {
 	const options = "VERBATIM SORTBY k NOCONTENT LIMIT 0 99"
 	if depth == 0 {
 		query = c.clause()
@@ -200,7 +204,7 @@ func (c corpus) combine(p *Pair, depth int) (query string, want uint32) {
 }
 
 func TestSearchStream(t *testing.T) {
-	searchSuite.Stream(t, 6, func(p *Pair, r Rand) {
+	searchSuite.Stream(t, 6, func(p *moduletest.Pair, r moduletest.Rand) {
 		c := corpus{Rand: r, json: r.IntN(2) == 0}
 		p.Do(patient...)
 		p.Do(c.create()...)
@@ -209,21 +213,21 @@ func TestSearchStream(t *testing.T) {
 		}
 		for range 20 {
 			c.dialect = 1 + c.IntN(3)
-			c.ask(p, "FT.EXPLAIN", Pick(r, "", "-", "~")+c.clause()+Pick(r, " ", " | ", " -")+c.clause()+Pick(r, "", " "+c.word()), "")
-			scored := "NOCONTENT WITHSCORES SCORER " + Pick(r, "TFIDF", "TFIDF.DOCNORM", "BM25 SORTBY k", "BM25STD SORTBY k", "DISMAX")
+			c.ask(p, "FT.EXPLAIN", moduletest.Pick(r, "", "-", "~")+c.clause()+moduletest.Pick(r, " ", " | ", " -")+c.clause()+moduletest.Pick(r, "", " "+c.word()), "")
+			scored := "NOCONTENT WITHSCORES SCORER " + moduletest.Pick(r, "TFIDF", "TFIDF.DOCNORM", "BM25 SORTBY k", "BM25STD SORTBY k", "DISMAX")
 			c.ask(p, "FT.SEARCH", c.word(), scored)
 			// In an intersection, the peer overlooks some forms of a word. Hence VERBATIM.
-			c.ask(p, "FT.SEARCH", Pick(r, "*", c.twoWords(), `"`+c.twoWords()+`"`, c.word()+" ~"+c.word(), "@g:{red} "+c.word(), "help|mouse"),
+			c.ask(p, "FT.SEARCH", moduletest.Pick(r, "*", c.twoWords(), `"`+c.twoWords()+`"`, c.word()+" ~"+c.word(), "@g:{red} "+c.word(), "help|mouse"),
 				"VERBATIM "+scored)
 		}
 		for range 40 {
 			c.dialect = 1 + c.IntN(3)
 			k := c.IntN(30)
-			p.Do(Pick(r, c.put(k), c.put(k), []string{"DEL", fmt.Sprint("d", k)})...)
+			p.Do(moduletest.Pick(r, c.put(k), c.put(k), []string{"DEL", fmt.Sprint("d", k)})...)
 			c.combine(p, 2)
-			c.ask(p, "FT.SEARCH", c.word(), "SORTBY k NOCONTENT "+Pick(r, "FILTER n 0 (4", "GEOFILTER l 1 1 90 mi"))
-			c.ask(p, "FT.SEARCH", c.clause(), "SORTBY k NOCONTENT LIMIT 0 99 "+Pick(r, "", "INFIELDS 1 u", "INKEYS 3 d1 d2 d3"))
-			c.ask(p, "FT.SEARCH", c.clause(), "SORTBY "+Pick(r, "n", "t DESC", "n DESC", "k")+" LIMIT 1 3 "+Pick(r, "", "RETURN 3 g n t", "WITHSORTKEYS NOCONTENT"))
+			c.ask(p, "FT.SEARCH", c.word(), "SORTBY k NOCONTENT "+moduletest.Pick(r, "FILTER n 0 (4", "GEOFILTER l 1 1 90 mi"))
+			c.ask(p, "FT.SEARCH", c.clause(), "SORTBY k NOCONTENT LIMIT 0 99 "+moduletest.Pick(r, "", "INFIELDS 1 u", "INKEYS 3 d1 d2 d3"))
+			c.ask(p, "FT.SEARCH", c.clause(), "SORTBY "+moduletest.Pick(r, "n", "t DESC", "n DESC", "k")+" LIMIT 1 3 "+moduletest.Pick(r, "", "RETURN 3 g n t", "WITHSORTKEYS NOCONTENT"))
 			c.dialect = 2
 			c.ask(p, "FT.SEARCH", "("+c.clause()+")=>[KNN 3 @v $b AS d]", "SORTBY d RETURN 1 d")
 		}

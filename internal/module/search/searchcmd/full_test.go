@@ -1,4 +1,4 @@
-package modules
+package searchcmd_test
 
 import (
 	"strings"
@@ -31,7 +31,7 @@ func TestSearchStepsOverAnOversizedDocument(t *testing.T) {
 	lacksOnlyIt := func(index string) {
 		t.Helper()
 		c.expect("FT.SEARCH "+index+" all LIMIT 0 0", "*[:1000]")
-		c.expect("FT.INFO "+index, tooLarge+` +last indexing error key "large"]`)
+		c.expect("FT.INFO "+index, tooLarge+`" +"last indexing error key" "large"]`)
 	}
 	c.run("FT.CREATE i SCHEMA t TEXT")
 	c.fillUnique(1, 1000, 1)
@@ -62,7 +62,7 @@ func (c searcher) overfill() {
 	c.leaveRoom(1 << 20)
 	c.fillUnique(1001, 1200, 1800)
 	c.expect("FT.SEARCH i all", "-OOM "+partialData)
-	c.expect("FT.INFO i", "+background indexing status +OOM failure")
+	c.expect("FT.INFO i", `+"background indexing status" +"OOM failure"`)
 }
 
 func TestSearchDefersWritesOnAFullServer(t *testing.T) {
@@ -134,8 +134,8 @@ func TestSearchAlterKeepsAnIndexInServiceInAFullCache(t *testing.T) {
 	}
 
 	c.Hello(3)
-	c.expect("FT.SEARCH i old LIMIT 0 0", "+warning *[+"+partialData)
-	if got := Show(c.run("FT.SEARCH i @title:old LIMIT 0 0")); strings.Contains(got, partialData) {
+	c.expect("FT.SEARCH i old LIMIT 0 0", `+warning *[+"`+partialData)
+	if got := testkit.Show(c.run("FT.SEARCH i @title:old LIMIT 0 0")); strings.Contains(got, partialData) {
 		t.Errorf("a query of a complete field: %s", got)
 	}
 	c.expect("CONFIG SET search-on-oom fail; FT.SEARCH i old", "-OOM "+partialData)

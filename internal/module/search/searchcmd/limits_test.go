@@ -1,4 +1,4 @@
-package modules
+package searchcmd_test
 
 import (
 	"fmt"
@@ -9,7 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/base/rng"
+	"sigrun/internal/testkit/moduletest"
+
 	"sigrun/internal/testkit"
 )
 
@@ -78,10 +79,11 @@ func TestSearchScanHaltsAtMaxmemory(t *testing.T) {
 	saysSo := func() {
 		t.Helper()
 		for _, query := range []string{"FT.SEARCH i all", "FT.AGGREGATE i * WITHCURSOR", "FT.TAGVALS i g",
-			"FT.SPELLCHECK i al", "MULTI; FT.SEARCH i all; EXEC"} {
+			"FT.SPELLCHECK i al"} {
 			c.expect(query, "-OOM "+partialData)
 		}
-		c.await("FT.INFO i", "+background indexing status +OOM failure")
+		c.expect("MULTI; FT.SEARCH i all; EXEC", `*[-"OOM `+partialData)
+		c.await("FT.INFO i", `+"background indexing status" +"OOM failure"`)
 		c.await("FT.INFO i", "+indexing :0")
 		c.await("INFO search", "search_OOM_indexing_failures_indexes_count:1")
 		c.expect("FT.SEARCH small * LIMIT 0 0", "*[:1111]")
@@ -103,7 +105,7 @@ func TestSearchScanHaltsAtMaxmemory(t *testing.T) {
 
 	c.expect("CONFIG SET search-on-oom ignore; FT.SEARCH i all LIMIT 0 0", "*[:")
 	c.Hello(3)
-	c.expect("CONFIG SET search-on-oom return; FT.SEARCH i all LIMIT 0 0", "+warning *[+"+partialData)
+	c.expect("CONFIG SET search-on-oom return; FT.SEARCH i all LIMIT 0 0", `+warning *[+"`+partialData)
 	c.expect("FT.TAGVALS i g", "-OOM "+partialData)
 	c.expect("CONFIG SET search-on-oom fail; FT.SEARCH i all", "-OOM "+partialData)
 	c.expect("CONFIG SET maxmemory 0; FT.SEARCH i all LIMIT 0 0", "+total_results :3000")
@@ -136,7 +138,7 @@ func TestSearchLeavesOutADocumentThatNeedsTooMuch(t *testing.T) {
 		c.run("FLUSHALL; FT.CREATE i ON JSON %s; JSON.SET small $ {}; JSON.SET large $ {}", schema)
 		c.MustDo("JSON.SET", "large", "$.t", value)
 		c.expect("FT.SEARCH i * NOCONTENT", `*[:1 "small"]`)
-		c.expect("FT.INFO i", tooLarge+` +last indexing error key "large"`)
+		c.expect("FT.INFO i", tooLarge+`" +"last indexing error key" "large"`)
 		c.expect("JSON.SET large $ {}; FT.SEARCH i * LIMIT 0 0", "*[:2]")
 	}
 }
@@ -162,7 +164,7 @@ func TestSearchEvictionConverges(t *testing.T) {
 			for i := range test.documents {
 				left := c.Pipeline([]string{"HSET", fmt.Sprint("d", i), "t", test.value(i)}, []string{"DBSIZE"})
 				if left[0].IsError() || int(left[1].Int()) < min(i, test.documents/6) {
-					t.Fatalf("write %d: %s, and %d keys are left", i, Show(left[0]), left[1].Int())
+					t.Fatalf("write %d: %s, and %d keys are left", i, testkit.Show(left[0]), left[1].Int())
 				}
 			}
 			if c.Info("evicted_keys") == "0" {
@@ -190,7 +192,7 @@ func TestSearchDefinitionsCountTowardsMaxmemory(t *testing.T) {
 	} {
 		c.run("FT.CREATE i SCHEMA t TEXT")
 		c.leaveRoom(2 << 20)
-		for i := 0; !strings.HasPrefix(Show(c.run("%s", strings.Replace(line, "#", strconv.Itoa(i), 1))), "-OOM"); i++ {
+		for i := 0; !strings.HasPrefix(testkit.Show(c.run("%s", strings.Replace(line, "#", strconv.Itoa(i), 1))), "-OOM"); i++ {
 			if i*len(long) > 3<<20 {
 				t.Fatalf("%.30s never fills the memory", line)
 			}
@@ -204,7 +206,7 @@ func TestSearchDefinitionsCountTowardsMaxmemory(t *testing.T) {
 		words[i] = strconv.Itoa(i)
 	}
 	for _, head := range [][]string{{"FT.DICTADD", "d", "a"}, {"FT.SYNUPDATE", "i", "g"}} {
-		if got := Show(c.Do(slices.Concat(head, words, words)...)); !strings.HasPrefix(got, "-OOM") {
+		if got := testkit.Show(c.Do(slices.Concat(head, words, words)...)); !strings.HasPrefix(got, "-OOM") {
 			t.Errorf("%s: %s", head[0], got)
 		}
 	}
@@ -249,7 +251,7 @@ func TestSearchQueriesKeepToTheirBudget(t *testing.T) {
 		"FT.AGGREGATE i echo LOAD 1 @t" + strings.Repeat(` APPLY 'format("%s%s",@t,@t)' AS t`, 4) + " LIMIT 0 0",
 		"FT.HYBRID i SEARCH echo VSIM @v a LOAD 90" + numbered("@t AS a#", 30),
 	} {
-		if got := Show(c.run("%s", query)); !strings.HasPrefix(got, outOfBudget) {
+		if got := testkit.Show(c.run("%s", query)); !strings.HasPrefix(got, outOfBudget) {
 			t.Errorf("%.60s: %.100s", query, got)
 		}
 	}
@@ -313,7 +315,7 @@ func TestCursorsAreSmallAndPause(t *testing.T) {
 // A cursor returns each document once that matches all the time, however the index changes.
 func TestCursorsUnderWrites(t *testing.T) {
 	const documents = 400
-	c, r := startSearch(t), Rand{rng.New(1)}
+	c, r := startSearch(t), moduletest.NewRand(1)
 	for _, query := range []string{"all", "*", "'@n:[0 inf]'", "all SORTBY 1 @n MAX 999"} {
 		c.run("FLUSHALL; FT.CREATE i SCHEMA t TEXT n NUMERIC")
 		c.fillUnique(1, documents, 2)
@@ -370,7 +372,7 @@ func TestSearchTimeoutHasACeiling(t *testing.T) {
 		"FT.SEARCH i echo SUMMARIZE",
 		"FT.AGGREGATE i echo LOAD 1 @t" + strings.Repeat(" FILTER strlen(upper(@t))", 200),
 	} {
-		if got := Show(c.run("%s", query)); !strings.HasPrefix(got, "-Timeout limit was reached") {
+		if got := testkit.Show(c.run("%s", query)); !strings.HasPrefix(got, "-Timeout limit was reached") {
 			t.Errorf("%.40s: %.100s", query, got)
 		}
 	}

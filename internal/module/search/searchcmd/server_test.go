@@ -1,4 +1,4 @@
-package modules
+package searchcmd_test
 
 import (
 	"fmt"
@@ -9,7 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/base/rng"
+	"sigrun/internal/testkit/moduletest"
+
 	"sigrun/internal/testkit"
 )
 
@@ -38,14 +39,14 @@ func (c searcher) run(format string, a ...any) (last testkit.Reply) {
 
 func (c searcher) expect(lines, want string) {
 	c.t.Helper()
-	if got := Show(c.run("%s", lines)); !strings.Contains(got, want) {
+	if got := testkit.Show(c.run("%s", lines)); !strings.Contains(got, want) {
 		c.t.Fatalf("%s\n got %s\nwant %s", lines, got, want)
 	}
 }
 
 func (c searcher) await(lines, want string) {
 	c.t.Helper()
-	testkit.Eventually(c.t, lines+" to give "+want, func() bool { return strings.Contains(Show(c.run("%s", lines)), want) })
+	testkit.Eventually(c.t, lines+" to give "+want, func() bool { return strings.Contains(testkit.Show(c.run("%s", lines)), want) })
 }
 
 func (c searcher) fill(n int) {
@@ -75,7 +76,7 @@ func TestSearchFollowsEveryChange(t *testing.T) {
 	primary := testkit.StartSigrun(t, searchArgs("--appendonly", "yes")...)
 	c, replica := dialSearch(t, primary), dialSearch(t, testkit.StartSigrun(t, searchArgs()...))
 	c.run("%s; SELECT 1; %[1]s; HSET d1 n 5", createNumbers)
-	dump, r := c.Do("DUMP", "d1").Text, Rand{rng.New(1)}
+	dump, r := c.Do("DUMP", "d1").Text, moduletest.NewRand(1)
 	changes := strings.Split("HSET ka n #|HSET ka n #|HSET ka n # t a|HSET ka n x|HSETNX ka n #|HINCRBY ka n #|HINCRBYFLOAT ka n #|HDEL ka n|DEL ka kb|UNLINK ka|"+
 		"SET ka 1|RENAME ka kb|RENAME ka other|RENAME other ka|COPY ka kb REPLACE|COPY ka kb DB 1 REPLACE|MOVE ka 0|MOVE ka 1|SWAPDB 0 1|PEXPIREAT ka 1|"+
 		"EXPIRE ka 99999|HPEXPIREAT ka 1 FIELDS 1 n|HSETEX ka EX 99999 FIELDS 1 n #|HGETDEL ka FIELDS 1 n|SUNIONSTORE ka none|"+
@@ -83,7 +84,7 @@ func TestSearchFollowsEveryChange(t *testing.T) {
 		`EVAL "server.call('HSET', 'ka', 'n', #) server.call('RENAME', 'ka', 'kb')" 0`, "|")
 	for step := range 600 {
 		key := fmt.Sprint("d", r.IntN(5))
-		change := strings.NewReplacer("ka", key, "kb", fmt.Sprint("d", r.IntN(5)), "#", fmt.Sprint(r.IntN(9))).Replace(Pick(r, changes...))
+		change := strings.NewReplacer("ka", key, "kb", fmt.Sprint("d", r.IntN(5)), "#", fmt.Sprint(r.IntN(9))).Replace(moduletest.Pick(r, changes...))
 		c.run("SELECT %d; %s", r.IntN(2), change)
 		switch {
 		case step == 150:
@@ -128,7 +129,7 @@ func TestSearchIsCompleteOrSaysSo(t *testing.T) {
 	c := dialSearch(t, testkit.StartSigrun(t, searchArgs()...))
 	c.fill(3000)
 	for _, lines := range [][2]string{{"FT.CREATE i SCHEMA t TEXT", "FT.SEARCH i word LIMIT 0 0"}, {"FT.ALTER i SCHEMA ADD n NUMERIC", "FT.SEARCH i @n>0 LIMIT 0 0 DIALECT 2"}} {
-		if got := Show(c.Pipeline(strings.Fields(lines[0]), strings.Fields(lines[1]))[1]); got != "*[:3000]" {
+		if got := testkit.Show(c.Pipeline(strings.Fields(lines[0]), strings.Fields(lines[1]))[1]); got != "*[:3000]" {
 			t.Errorf("right after %s: %s", lines[0], got)
 		}
 	}
@@ -137,8 +138,8 @@ func TestSearchIsCompleteOrSaysSo(t *testing.T) {
 	c.expect(slow, "-Timeout limit was reached")
 	c.expect("FT.CONFIG SET MAXEXPANSIONS 5; FT.SEARCH i w1*", "-Max prefix expansions")
 	c.Hello(3)
-	c.expect(slow, "+warning *[+Timeout limit was reached]")
-	c.expect("FT.SEARCH i w1*", "+warning *[+Max prefix expansions")
+	c.expect(slow, `+warning *[+"Timeout limit was reached"]`)
+	c.expect("FT.SEARCH i w1*", `+warning *[+"Max prefix expansions`)
 	c.expect("FT.CONFIG SET ON_TIMEOUT FAIL; "+slow, "-Timeout limit was reached")
 	c.expect("SETRANGE big 1100000 x; CONFIG SET proto-max-bulk-len 1mb; EVAL \"server.call('HSET', 'd7', 'big', server.call('GET', 'big'))\" 0; FT.SEARCH i w7", "-The reply would exceed")
 	c.expect("INFO search", "search_incomplete_queries:5")
@@ -189,7 +190,7 @@ func TestSearchPermissions(t *testing.T) {
 		c.run("ACL SETUSER u reset on nopass +@all %s; AUTH u x", patterns)
 		for _, line := range []string{"FT.SEARCH alias *", "FT.TAGVALS i g", "FT.INFO i", "FT.SPELLCHECK i x", "FT.PROFILE i SEARCH QUERY *",
 			"MULTI; FT.SEARCH i *; EXEC", `EVAL "return server.call('FT.SEARCH', 'i', '*')" 0`} {
-			if got := Show(c.run("%s", line)); strings.Contains(got, "NOPERM") == allowed {
+			if got := testkit.Show(c.run("%s", line)); strings.Contains(got, "NOPERM") == allowed {
 				t.Errorf("%s with %s: %s", line, patterns, got)
 			}
 		}
@@ -209,10 +210,10 @@ const definitions = `FT.CREATE all PREFIX 2 x y FILTER @n>0 LANGUAGE french SCOR
 // definitions shows all that the constant of that name has set up.
 func (c searcher) definitions() (all string) {
 	for _, name := range []string{"alias", "json"} {
-		all += Show(testkit.Reply{Kind: testkit.Array, Elems: c.MustDo("FT.INFO", name).Elems[:10]})
+		all += testkit.Show(testkit.Reply{Kind: testkit.Array, Elems: c.MustDo("FT.INFO", name).Elems[:10]})
 	}
 	all += fmt.Sprint(slices.Sorted(slices.Values(c.run("FT.DICTDUMP dict").Texts())))
-	return all + Show(c.run("FT.SEARCH all 'le minou @g:{B}' TIMEOUT 0")) + Show(c.run("FT.TAGVALS json g"))
+	return all + testkit.Show(c.run("FT.SEARCH all 'le minou @g:{B}' TIMEOUT 0")) + testkit.Show(c.run("FT.TAGVALS json g"))
 }
 
 func TestSearchDefinitionsTravel(t *testing.T) {
@@ -269,14 +270,14 @@ func TestSearchContentSurvivesRestart(t *testing.T) {
 }
 
 func TestSearchExamplesInTheDocs(t *testing.T) {
-	page, err := os.ReadFile("../../docs/search.md")
+	page, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs", "search.md"))
 	testkit.NoError(t, err)
 	c := dialSearch(t, testkit.StartSigrun(t, searchArgs()...))
 	for line := range strings.Lines(string(page)) {
 		if !strings.HasPrefix(line, "    ") {
 			continue
 		}
-		if got := c.run("%s", line); got.IsError() || Show(got) == "*[:0]" {
+		if got := c.run("%s", line); got.IsError() || testkit.Show(got) == "*[:0]" {
 			t.Errorf("%s%s", line, got)
 		}
 	}

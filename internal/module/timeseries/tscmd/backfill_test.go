@@ -1,11 +1,12 @@
-package modules
+package tscmd_test
 
 import (
 	"fmt"
 	"strconv"
 	"testing"
 
-	"sigrun/internal/base/rng"
+	"sigrun/internal/testkit/moduletest"
+
 	"sigrun/internal/testkit"
 )
 
@@ -13,7 +14,7 @@ import (
 func TestSeriesBackfill(t *testing.T) {
 	c := testkit.StartSigrun(t).Dial(t)
 	for _, key := range []string{"a", "b"} {
-		converse(t, c, fmt.Sprintf(`TS.CREATE %[1]s; TS.CREATE %[1]s:day
+		moduletest.Converse(t, c, fmt.Sprintf(`TS.CREATE %[1]s; TS.CREATE %[1]s:day
 			TS.CREATERULE %[1]s %[1]s:day AGGREGATION count 86400000`, key))
 		args := []string{"TS.MADD"}
 		for second := 1799; second < 86400; second++ {
@@ -21,7 +22,7 @@ func TestSeriesBackfill(t *testing.T) {
 		}
 		c.MustDo(args...)
 	}
-	converse(t, c, "TS.ADD a 86400000 1") // closes the bucket; that of b stays open
+	moduletest.Converse(t, c, "TS.ADD a 86400000 1") // closes the bucket; that of b stays open
 	args := []string{"TS.MADD"}
 	for second := range 1799 {
 		time := strconv.Itoa(1000 * second)
@@ -32,7 +33,7 @@ func TestSeriesBackfill(t *testing.T) {
 			t.Fatalf("sample %d: %s", i, got)
 		}
 	}
-	converse(t, c, "TS.GET a:day => *[:0 +86400]; TS.GET b:day LATEST => *[:0 +86400]")
+	moduletest.Converse(t, c, "TS.GET a:day => *[:0 +86400]; TS.GET b:day LATEST => *[:0 +86400]")
 }
 
 // TestSeriesBackfillEqualsSingleSamples: TS.MADD has the replies and leaves the data of one TS.ADD for
@@ -41,20 +42,20 @@ func TestSeriesBackfillEqualsSingleSamples(t *testing.T) {
 	primary := testkit.StartSigrun(t, "--repl-diskless-sync-delay", "0", "--ts-duplicate-policy", "sum")
 	replica := testkit.StartSigrun(t, "--replicaof", "127.0.0.1", strconv.Itoa(primary.Port)).Dial(t)
 	batched, single := primary.Dial(t), testkit.StartSigrun(t, "--ts-duplicate-policy", "sum").Dial(t)
-	awaitInfo(t, replica, "master_link_status:up")
+	moduletest.AwaitInfo(t, replica, "master_link_status:up")
 	state := func(c *testkit.Client) string {
 		text := c.MustDo("DEBUG", "DIGEST").Text
-		return text + Show(c.MustDo("TS.MRANGE", "-", "+", "LATEST", "FILTER", "all=1"))
+		return text + testkit.Show(c.MustDo("TS.MRANGE", "-", "+", "LATEST", "FILTER", "all=1"))
 	}
-	r := Rand{rng.New(1)}
+	r := moduletest.NewRand(1)
 	for round := range 100 {
 		prepare := randomRules(r)
-		converse(t, batched, prepare)
-		converse(t, single, prepare)
+		moduletest.Converse(t, batched, prepare)
+		moduletest.Converse(t, single, prepare)
 		samples := randomBackfill(r)
 		for i, got := range batched.MustDo(append([]string{"TS.MADD"}, samples...)...).Elems {
 			want := single.Do(append([]string{"TS.ADD"}, samples[3*i:3*i+3]...)...)
-			if Show(got) != Show(want) {
+			if testkit.Show(got) != testkit.Show(want) {
 				t.Fatalf("round %d, sample %d: got %s, want %s", round, i, got, want)
 			}
 		}
@@ -70,29 +71,29 @@ func TestSeriesBackfillEqualsSingleSamples(t *testing.T) {
 }
 
 // randomRules is a script that makes the series a to e. Two of them are sources, and some rules form a chain.
-func randomRules(r Rand) string {
+func randomRules(r moduletest.Rand) string {
 	script := "FLUSHALL SYNC"
 	for _, key := range []string{"a", "b", "c", "d", "e"} {
-		options := Pick(r, "", "", "RETENTION 250", "DUPLICATE_POLICY block", "DUPLICATE_POLICY last IGNORE 5 5")
+		options := moduletest.Pick(r, "", "", "RETENTION 250", "DUPLICATE_POLICY block", "DUPLICATE_POLICY last IGNORE 5 5")
 		script += fmt.Sprintf("; TS.CREATE %s %s LABELS all 1", key, options)
 	}
-	for _, link := range []string{"a c", "b d", Pick(r, "a e", "c e")} {
-		kind := Pick(r, "avg", "twa", "sum", "last", "countnan", "std.p")
-		script += fmt.Sprintf("; TS.CREATERULE %s AGGREGATION %s %d", link, kind, Pick(r, 50, 100, 1000))
+	for _, link := range []string{"a c", "b d", moduletest.Pick(r, "a e", "c e")} {
+		kind := moduletest.Pick(r, "avg", "twa", "sum", "last", "countnan", "std.p")
+		script += fmt.Sprintf("; TS.CREATERULE %s AGGREGATION %s %d", link, kind, moduletest.Pick(r, 50, 100, 1000))
 	}
 	return script + "; TS.MADD a 120 1 b 120 1 a 300 2 b 300 2"
 }
 
 // randomBackfill returns keys, times and values. Most samples are late, and near the one before.
-func randomBackfill(r Rand) (args []string) {
+func randomBackfill(r moduletest.Rand) (args []string) {
 	start := 0
 	for i := range 60 {
 		if i%15 == 0 {
-			start = Pick(r, 0, 100, 200, 270, 400)
+			start = moduletest.Pick(r, 0, 100, 200, 270, 400)
 		}
-		key := Pick(r, "a", "a", "a", "a", "a", "a", "b", "b", "b", Pick(r, "c", "d", "e"))
-		time := start + Pick(r, 0, 10, 20, 30, 40, 50) + Pick(r, 0, 1, 2, 3, 4, 5, 6, 7, 8, 9)
-		args = append(args, key, strconv.Itoa(time), Pick(r, "1", "-1", "0.1", "7", "nan"))
+		key := moduletest.Pick(r, "a", "a", "a", "a", "a", "a", "b", "b", "b", moduletest.Pick(r, "c", "d", "e"))
+		time := start + moduletest.Pick(r, 0, 10, 20, 30, 40, 50) + moduletest.Pick(r, 0, 1, 2, 3, 4, 5, 6, 7, 8, 9)
+		args = append(args, key, strconv.Itoa(time), moduletest.Pick(r, "1", "-1", "0.1", "7", "nan"))
 	}
 	return args
 }

@@ -1,10 +1,12 @@
-package modules
+package tscmd_test
 
 import (
 	"fmt"
 	"strconv"
 	"strings"
 	"testing"
+
+	"sigrun/internal/testkit/moduletest"
 
 	"sigrun/internal/testkit"
 )
@@ -15,7 +17,7 @@ func TestSeriesMistakesCanBeUndone(t *testing.T) {
 		wrongUnit = "TS.ADD k 1700000002000000 3; TS.ADD k 1700000009000000 4"
 		repair    = "TS.DEL k 1700000002000000 +"
 	)
-	Suite{}.Run(t, func(p *Pair) {
+	moduletest.Suite{}.Run(t, func(p *moduletest.Pair) {
 		for _, script := range []string{
 			wrongUnit + ";" + repair,
 			wrongUnit + "; DEBUG RELOAD;" + repair,
@@ -34,7 +36,7 @@ func TestSeriesMistakesCanBeUndone(t *testing.T) {
 }
 
 func TestSeriesMistakeIsUndoneInDestinations(t *testing.T) {
-	converse(t, testkit.StartSigrun(t).Dial(t), `TS.CREATE k RETENTION 1000; TS.CREATE d RETENTION 1000
+	moduletest.Converse(t, testkit.StartSigrun(t).Dial(t), `TS.CREATE k RETENTION 1000; TS.CREATE d RETENTION 1000
 		TS.CREATERULE k d AGGREGATION sum 10; TS.MADD k 1 1 k 11 2 k 21 3 k 500000 7 k 600000 8
 		TS.RANGE d - + => *[*[:500000 +7]]; TS.DEL k 599000 +; TS.DEL k 500000 +; TS.ADD k 22 4
 		TS.RANGE d - + LATEST => *[*[:0 +1] *[:10 +2] *[:20 +7]]`)
@@ -44,7 +46,7 @@ func TestSeriesMistakeIsUndoneInDestinations(t *testing.T) {
 // sample as the original. Otherwise a longer retention would show others on a replica.
 func TestSeriesCopiesTrimAlike(t *testing.T) {
 	c := testkit.StartSigrun(t).Dial(t)
-	converse(t, c, "TS.CREATE a RETENTION 100")
+	moduletest.Converse(t, c, "TS.CREATE a RETENTION 100")
 	now := 0
 	add := func(n int, keys ...string) {
 		args := []string{"TS.MADD"}
@@ -60,14 +62,14 @@ func TestSeriesCopiesTrimAlike(t *testing.T) {
 		add(n, "a")
 		c.MustDo("RESTORE", "b", "0", c.MustDo("DUMP", "a").Text, "REPLACE")
 		add(400, "a", "b")
-		converse(t, c, "COPY a all REPLACE; TS.ALTER all RETENTION 0; TS.ALTER b RETENTION 0")
+		moduletest.Converse(t, c, "COPY a all REPLACE; TS.ALTER all RETENTION 0; TS.ALTER b RETENTION 0")
 		original, loaded := c.MustDo("TS.RANGE", "all", "-", "+").Elems, c.MustDo("TS.RANGE", "b", "-", "+").Elems
 		if len(original) != len(loaded) || len(loaded) < 400 || len(loaded) > 1200 {
 			t.Fatalf("at time %d the original has %d samples, the copy %d", now, len(original), len(loaded))
 		}
 	}
-	converse(t, c, "TS.ALTER b RETENTION 1")
+	moduletest.Converse(t, c, "TS.ALTER b RETENTION 1")
 	held := c.MustDo("TS.RANGE", "all", "-", "+", "COUNT", "1")
 	add(500, "b")
-	converse(t, c, fmt.Sprint("TS.ALTER b RETENTION 0; TS.RANGE b - + COUNT 1 => ", Show(held)))
+	moduletest.Converse(t, c, fmt.Sprint("TS.ALTER b RETENTION 0; TS.RANGE b - + COUNT 1 => ", testkit.Show(held)))
 }

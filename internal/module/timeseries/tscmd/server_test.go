@@ -1,4 +1,4 @@
-package modules
+package tscmd_test
 
 import (
 	"fmt"
@@ -9,24 +9,14 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/testkit/moduletest"
+
 	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
 )
 
-// converse sends commands that semicolons or line ends separate. One may be followed by
-// " => " and the beginning of its reply. The others must succeed.
-func converse(t *testing.T, c *testkit.Client, script string) {
-	t.Helper()
-	for line := range strings.FieldsFuncSeq(script, func(r rune) bool { return r == ';' || r == '\n' }) {
-		command, want, _ := strings.Cut(line, " => ")
-		if got := c.Do(strings.Fields(command)...); !strings.HasPrefix(Show(got), want) || want == "" && got.IsError() {
-			t.Fatalf("%s: got %s", line, Show(got))
-		}
-	}
-}
-
 func TestSeriesIndexFollowsKeys(t *testing.T) {
-	converse(t, testkit.StartSigrun(t).Dial(t), `TS.CREATE a LABELS l 1; COPY a b; COPY a c; COPY a d; COPY a e
+	moduletest.Converse(t, testkit.StartSigrun(t).Dial(t), `TS.CREATE a LABELS l 1; COPY a b; COPY a c; COPY a d; COPY a e
 		EXPIRE a 100000; SET b x; MOVE c 1; RENAME b d; PEXPIREAT e 1; TS.QUERYINDEX l=1 => *["a"]
 		SWAPDB 0 1; TS.QUERYINDEX l=1 => *["c"]; DEBUG RELOAD; TS.QUERYINDEX l=1 => *["c"]
 		FLUSHDB ASYNC; TS.QUERYINDEX l=1 => *[]; SELECT 1
@@ -38,7 +28,7 @@ func TestSeriesIndexFollowsKeys(t *testing.T) {
 }
 
 func TestSeriesWatch(t *testing.T) {
-	converse(t, testkit.StartSigrun(t).Dial(t), `TS.CREATE s; TS.CREATE d; TS.CREATERULE s d AGGREGATION sum 10; TS.ADD s 1 1
+	moduletest.Converse(t, testkit.StartSigrun(t).Dial(t), `TS.CREATE s; TS.CREATE d; TS.CREATERULE s d AGGREGATION sum 10; TS.ADD s 1 1
 		WATCH s; TS.ADD s 1 0 ON_DUPLICATE max; TS.DEL s 5 6; TS.ALTER s RETENTION 0; MULTI; EXEC => *[]
 		WATCH d; TS.ADD s 2 1; MULTI; EXEC => *[]
 		WATCH d; TS.ADD s 10 1; MULTI; EXEC => *nil`)
@@ -50,7 +40,7 @@ func TestSeriesEvents(t *testing.T) {
 		s := start(t, "--notify-keyspace-events", "Edgn")
 		listener := s.Dial(t)
 		listener.MustDo("PSUBSCRIBE", "*")
-		converse(t, s.Dial(t), `TS.ADD s 1 1; TS.CREATE d; TS.CREATERULE s d AGGREGATION sum 10; TS.MADD s 2 1 s 3 1; TS.ADD s 10 1
+		moduletest.Converse(t, s.Dial(t), `TS.ADD s 1 1; TS.CREATE d; TS.CREATERULE s d AGGREGATION sum 10; TS.MADD s 2 1 s 3 1; TS.ADD s 10 1
 			TS.INCRBY s 1 TIMESTAMP 11; TS.DECRBY s 1 TIMESTAMP 12; TS.DEL s 2 2; TS.DELETERULE s d; TS.ALTER s RETENTION 9; PUBLISH end 1`)
 		for !slices.Contains(heard[i], "end 1") {
 			message, err := listener.Receive()
@@ -73,30 +63,30 @@ func TestSeriesBlockingRead(t *testing.T) {
 		{"s + BLOCK 0 5", "DEL s", "*[]"},
 	} {
 		reader.Send(strings.Fields("TS.READ " + step[0])...)
-		awaitInfo(t, c, "blocked_clients:1")
-		converse(t, c, step[1])
-		if got, err := reader.Receive(); err != nil || Show(got) != step[2] {
-			t.Fatalf("%q: %s, %v", step, Show(got), err)
+		moduletest.AwaitInfo(t, c, "blocked_clients:1")
+		moduletest.Converse(t, c, step[1])
+		if got, err := reader.Receive(); err != nil || testkit.Show(got) != step[2] {
+			t.Fatalf("%q: %s, %v", step, testkit.Show(got), err)
 		}
 	}
-	converse(t, c, "MULTI; TS.READ s - BLOCK 0 1; EXEC => *[-TSDB: blocking")
+	moduletest.Converse(t, c, "MULTI; TS.READ s - BLOCK 0 1; EXEC => *[-\"TSDB: blocking")
 }
 
 // TestSeriesChains: each link of a chain equals a query on the one before.
 func TestSeriesChains(t *testing.T) {
 	c := testkit.StartSigrun(t).Dial(t)
 	for seed := range uint64(10) {
-		m := &seriesMaker{Rand{rng.New(seed)}, 1000}
+		m := &seriesMaker{moduletest.Rand{rng.New(seed)}, 1000}
 		kind := m.reducer()
-		converse(t, c, fmt.Sprintf(`FLUSHALL; TS.CREATE a; TS.CREATE b; TS.CREATE c; TS.CREATERULE b c AGGREGATION %s 50
+		moduletest.Converse(t, c, fmt.Sprintf(`FLUSHALL; TS.CREATE a; TS.CREATE b; TS.CREATE c; TS.CREATERULE b c AGGREGATION %s 50
 			TS.CREATERULE a b AGGREGATION %[1]s 10; TS.CREATERULE c a AGGREGATION sum 1 => -ERR`, kind))
 		for range 60 {
-			args := Pick(m.Rand, m.write("a"), m.write("a"), seriesLine("TS.DEL a %d %d", m.past(), m.past()+50))
+			args := moduletest.Pick(m.Rand, m.write("a"), m.write("a"), seriesLine("TS.DEL a %d %d", m.past(), m.past()+50))
 			got := c.Pipeline(args, seriesLine("TS.RANGE a - + AGGREGATION %s 10", kind), seriesLine("TS.RANGE b - + LATEST"),
 				seriesLine("TS.RANGE b - + AGGREGATION %s 50", kind), seriesLine("TS.RANGE c - + LATEST"))
 			for i := 1; i < len(got); i += 2 {
-				if Show(got[i]) != Show(got[i+1]) {
-					t.Fatalf("seed %d, after %s\nquery: %s\nrule:  %s", seed, args, Show(got[i]), Show(got[i+1]))
+				if testkit.Show(got[i]) != testkit.Show(got[i+1]) {
+					t.Fatalf("seed %d, after %s\nquery: %s\nrule:  %s", seed, args, testkit.Show(got[i]), testkit.Show(got[i+1]))
 				}
 			}
 		}
@@ -105,9 +95,9 @@ func TestSeriesChains(t *testing.T) {
 
 // addLongSeries makes k, which is saved in parts, with a rule for each aggregator.
 func addLongSeries(t *testing.T, c *testkit.Client) {
-	converse(t, c, "TS.CREATE k LABELS all 1; TS.CREATE empty UNCOMPRESSED LABELS all 1")
+	moduletest.Converse(t, c, "TS.CREATE k LABELS all 1; TS.CREATE empty UNCOMPRESSED LABELS all 1")
 	for _, kind := range strings.Fields("avg sum min max range count first last std.p std.s var.p var.s twa") {
-		converse(t, c, fmt.Sprintf("TS.CREATE to-%s LABELS all 1; TS.CREATERULE k to-%[1]s AGGREGATION %[1]s 700", kind))
+		moduletest.Converse(t, c, fmt.Sprintf("TS.CREATE to-%s LABELS all 1; TS.CREATERULE k to-%[1]s AGGREGATION %[1]s 700", kind))
 	}
 	args := []string{"TS.MADD"}
 	for i := range 6000 {
@@ -117,7 +107,7 @@ func addLongSeries(t *testing.T, c *testkit.Client) {
 }
 
 func allSeries(c *testkit.Client) string {
-	return Show(c.MustDo(seriesLine("TS.MRANGE - + LATEST WITHLABELS FILTER all=1")...))
+	return testkit.Show(c.MustDo(seriesLine("TS.MRANGE - + LATEST WITHLABELS FILTER all=1")...))
 }
 
 func TestSeriesFilesGoBothWays(t *testing.T) {
@@ -130,8 +120,8 @@ func TestSeriesFilesGoBothWays(t *testing.T) {
 		to.Kill9()
 		to.Restart()
 		a, b, more := from.Dial(t), to.Dial(t), fmt.Sprintf("TS.MADD k %d001 7 k %d000 8 empty %d 1", 6+i, 7+i, i)
-		converse(t, a, more)
-		converse(t, b, more)
+		moduletest.Converse(t, a, more)
+		moduletest.Converse(t, b, more)
 		if allSeries(a) != allSeries(b) {
 			t.Fatalf("other data after move %d", i)
 		}
@@ -145,17 +135,17 @@ func TestSeriesReplicas(t *testing.T) {
 		primary, replica := testkit.StartModulePeer(t, args...), testkit.StartSigrun(t, args...)
 		if oursLeads {
 			primary, replica = replica, primary
-			converse(t, primary.Dial(t), "CONFIG SET ts-duplicate-policy sum ts-compaction-policy max:10m:0")
+			moduletest.Converse(t, primary.Dial(t), "CONFIG SET ts-duplicate-policy sum ts-compaction-policy max:10m:0")
 		}
-		c, follower, m := primary.Dial(t), replica.Dial(t), &seriesMaker{Rand{rng.New(1)}, 6000}
+		c, follower, m := primary.Dial(t), replica.Dial(t), &seriesMaker{moduletest.NewRand(1), 6000}
 		addLongSeries(t, c)
 		follower.MustDo("REPLICAOF", "127.0.0.1", strconv.Itoa(primary.Port))
-		awaitInfo(t, follower, "master_link_status:up")
-		converse(t, c, "TS.ADD new 1 1 LABELS all 1; TS.ADD new * 2; MULTI; RENAME to-sum total; TS.ADD k 6500 1; EXEC")
+		moduletest.AwaitInfo(t, follower, "master_link_status:up")
+		moduletest.Converse(t, c, "TS.ADD new 1 1 LABELS all 1; TS.ADD new * 2; MULTI; RENAME to-sum total; TS.ADD k 6500 1; EXEC")
 		for range 40 {
 			c.Do(m.write("k")...)
 		}
-		awaitLastWrite(t, primary, replica)
+		moduletest.AwaitLastWrite(t, primary, replica)
 		if got := allSeries(follower); got != allSeries(c) || strings.Contains(got, "new_MAX_10") != oursLeads {
 			t.Errorf("the replica differs; Sigrun is the primary: %v", oursLeads)
 		}
@@ -167,7 +157,7 @@ func TestSeriesRewriteUnderWrites(t *testing.T) {
 		s := testkit.StartSigrun(t, "--appendonly", "yes", "--appendfsync", "no", "--aof-use-rdb-preamble", preamble)
 		c, others := s.Dial(t), []*testkit.Client{s.Dial(t), s.Dial(t), s.Dial(t)}
 		addLongSeries(t, c)
-		converse(t, c, "COPY k gone; MULTI; TS.INCRBY now 1 LABELS all 1; EXEC")
+		moduletest.Converse(t, c, "COPY k gone; MULTI; TS.INCRBY now 1 LABELS all 1; EXEC")
 		c.Pipeline(seriesLine("BGREWRITEAOF"), seriesLine("TS.DEL gone 9 2000"), seriesLine("COPY gone copy"), seriesLine("DEL gone"), seriesLine("TS.INCRBY now 1"))
 		for i := range 100 {
 			others[0].Send(seriesLine("TS.ADD k %d 1 ON_DUPLICATE sum", 90*i)...)
@@ -178,8 +168,8 @@ func TestSeriesRewriteUnderWrites(t *testing.T) {
 			_, err := others[i%3].Receive()
 			testkit.NoError(t, err)
 		}
-		awaitInfo(t, c, "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0")
-		awaitInfo(t, c, "aof_last_bgrewrite_status:ok")
+		moduletest.AwaitInfo(t, c, "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0")
+		moduletest.AwaitInfo(t, c, "aof_last_bgrewrite_status:ok")
 		want := c.MustDo("DEBUG", "DIGEST").Text + allSeries(c)
 		c.MustDo("DEBUG", "LOADAOF")
 		if c.MustDo("DEBUG", "DIGEST").Text+allSeries(c) != want {
@@ -191,21 +181,21 @@ func TestSeriesRewriteUnderWrites(t *testing.T) {
 }
 
 func TestSeriesExtremeRules(t *testing.T) {
-	c, r := testkit.StartSigrun(t).Dial(t), Rand{rng.New(1)}
-	n := func() int64 { return Pick[int64](r, 1, 2, 1<<62, 1<<63-2, 1<<63-1) }
+	c, r := testkit.StartSigrun(t).Dial(t), moduletest.NewRand(1)
+	n := func() int64 { return moduletest.Pick[int64](r, 1, 2, 1<<62, 1<<63-2, 1<<63-1) }
 	for range 100 {
-		converse(t, c, fmt.Sprintf(`DEL s d; TS.CREATE s; TS.CREATE d; TS.CREATERULE s d AGGREGATION twa %d %d
+		moduletest.Converse(t, c, fmt.Sprintf(`DEL s d; TS.CREATE s; TS.CREATE d; TS.CREATERULE s d AGGREGATION twa %d %d
 			TS.MADD s %d 1 s %d 2 s %d nan s 0 4; TS.DEL s %d %d; TS.RANGE d - + LATEST; TS.DEL s - +; TS.GET d LATEST => *[]`, n(), n(), n(), n(), n(), n(), n()))
 	}
 }
 
 func TestSeriesReplayIgnoresTheDefaultPolicy(t *testing.T) {
 	c := testkit.StartSigrun(t, "--appendonly", "yes", "--appendfsync", "no").Dial(t)
-	converse(t, c, `TS.CREATE k IGNORE 9 9; TS.ADD k 1 1; TS.ADD k 2 2; TS.MADD k 3 3
+	moduletest.Converse(t, c, `TS.CREATE k IGNORE 9 9; TS.ADD k 1 1; TS.ADD k 2 2; TS.MADD k 3 3
 		CONFIG SET ts-duplicate-policy last; DEBUG LOADAOF; TS.RANGE k - + => *[*[:1 +1] *[:2 +2] *[:3 +3]]`)
 }
 
 func TestSeriesRulesSurviveIdleRenames(t *testing.T) {
-	converse(t, testkit.StartSigrun(t).Dial(t), `TS.CREATE s; TS.CREATE d; TS.CREATERULE s d AGGREGATION sum 10
+	moduletest.Converse(t, testkit.StartSigrun(t).Dial(t), `TS.CREATE s; TS.CREATE d; TS.CREATERULE s d AGGREGATION sum 10
 		MULTI; TS.ADD s 1 1; RENAME d d; RENAMENX s d; RENAMENX d s; EXEC; TS.ADD s 10 1; TS.GET d => *[:0 +1]`)
 }

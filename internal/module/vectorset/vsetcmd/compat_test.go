@@ -1,4 +1,4 @@
-package modules
+package vsetcmd_test
 
 import (
 	"encoding/binary"
@@ -9,29 +9,30 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/base/rng"
+	"sigrun/internal/testkit/moduletest"
+
 	"sigrun/internal/testkit"
 )
 
-var vectorSets = Suite{
+var vectorSets = moduletest.Suite{
 	Peer: func(t testing.TB, args ...string) *testkit.Server { return testkit.StartRedis(t, "8.8", args...) },
-	Rules: []Rule{
-		{"", "Redis spells these commands in upper case.", func(_ []string, peer, ours testkit.Reply) bool {
+	Rules: []moduletest.Rule{
+		{Commands: "", Why: "Redis spells these commands in upper case.", Same: func(_ []string, peer, ours testkit.Reply) bool {
 			return strings.HasPrefix(peer.Text, "ERR wrong number") && strings.EqualFold(peer.Text, ours.Text)
 		}},
-		{"VINFO", "Levels and identifiers depend on chance.", func(_ []string, peer, ours testkit.Reply) bool {
+		{Commands: "VINFO", Why: "Levels and identifiers depend on chance.", Same: func(_ []string, peer, ours testkit.Reply) bool {
 			if len(peer.Elems) != 18 || len(ours.Elems) != 18 {
 				return false
 			}
 			for _, i := range []int{11, 15, 17} {
 				peer.Elems[i] = ours.Elems[i]
 			}
-			return Show(peer) == Show(ours)
+			return testkit.Show(peer) == testkit.Show(ours)
 		}},
-		{"VLINKS", "Levels depend on chance, and links have no order.", func(_ []string, peer, ours testkit.Reply) bool {
+		{Commands: "VLINKS", Why: "Levels depend on chance, and links have no order.", Same: func(_ []string, peer, ours testkit.Reply) bool {
 			return len(peer.Elems) > 0 && len(ours.Elems) > 0 && sameWords(peer.Elems[len(peer.Elems)-1], ours.Elems[len(ours.Elems)-1])
 		}},
-		{"VSIM", "Equal scores have no order, and last digits depend on the processor.", sameSimilar},
+		{Commands: "VSIM", Why: "Equal scores have no order, and last digits depend on the processor.", Same: sameSimilar},
 	},
 }
 
@@ -39,7 +40,7 @@ var vectorSets = Suite{
 func sameWords(a, b testkit.Reply) bool {
 	sorted := func(r testkit.Reply) (words []string) {
 		for _, e := range r.Elems {
-			words = append(words, Show(e))
+			words = append(words, testkit.Show(e))
 		}
 		slices.Sort(words)
 		return words
@@ -71,9 +72,9 @@ func sameSimilar(args []string, peer, ours testkit.Reply) bool {
 	return len(scores) > 0
 }
 
-func TestVectorSetExchanges(t *testing.T) { vectorSets.Replay(t, "testdata/vectorsets.txt") }
+func TestVectorSetExchanges(t *testing.T) { vectorSets.Scripts(t, "testdata/vectorsets.txt") }
 
-func uniformBlob(r Rand, dim int) string {
+func uniformBlob(r moduletest.Rand, dim int) string {
 	var b []byte
 	for range dim {
 		b = binary.LittleEndian.AppendUint32(b, math.Float32bits(float32(2*r.Float64()-1)))
@@ -81,43 +82,43 @@ func uniformBlob(r Rand, dim int) string {
 	return string(b)
 }
 
-func vectorAttributes(r Rand) string {
+func vectorAttributes(r moduletest.Rand) string {
 	member := func() string {
-		return Pick(r, "0", "1", "2.5", "-3", `"x"`, `"xy"`, `"1"`, `""`, "true", "null", `[1,"x"]`, "[]", "{}")
+		return moduletest.Pick(r, "0", "1", "2.5", "-3", `"x"`, `"xy"`, `"1"`, `""`, "true", "null", `[1,"x"]`, "[]", "{}")
 	}
-	return fmt.Sprintf(`{"a":%s, %q: %s}`, member(), Pick(r, "b", "b", "c"), member())
+	return fmt.Sprintf(`{"a":%s, %q: %s}`, member(), moduletest.Pick(r, "b", "b", "c"), member())
 }
 
-func vectorFilter(r Rand, depth int) string {
+func vectorFilter(r moduletest.Rand, depth int) string {
 	switch n := r.IntN(8); {
 	case depth == 0:
-		return Pick(r, ".a", ".a", ".b", "0", "1", "-3", "2.5", `"x"`, `'1'`, `[1, "xy"]`, " null ")
+		return moduletest.Pick(r, ".a", ".a", ".b", "0", "1", "-3", "2.5", `"x"`, `'1'`, `[1, "xy"]`, " null ")
 	case n == 0:
-		return Pick(r, "!", "not ", "") + "(" + vectorFilter(r, depth-1) + ")"
+		return moduletest.Pick(r, "!", "not ", "") + "(" + vectorFilter(r, depth-1) + ")"
 	}
-	op := Pick(r, strings.Fields("and or && || == == != < <= > >= in in + - * / % **")...)
+	op := moduletest.Pick(r, strings.Fields("and or && || == == != < <= > >= in in + - * / % **")...)
 	return vectorFilter(r, depth-1) + " " + op + " " + vectorFilter(r, r.IntN(depth))
 }
 
 // forRedis makes Sigrun write payloads that Redis accepts.
-func forRedis(p *Pair) { p.Ours.MustDo("CONFIG", "SET", "rdb-version", "11") }
+func forRedis(p *moduletest.Pair) { p.Ours.MustDo("CONFIG", "SET", "rdb-version", "11") }
 
 func TestVectorSetStreams(t *testing.T) {
-	vectorSets.Stream(t, 12, func(p *Pair, r Rand) {
+	vectorSets.Stream(t, 12, func(p *moduletest.Pair, r moduletest.Rand) {
 		forRedis(p)
-		dim, quantization := Pick(r, 3, 5, 16, 70, 300), Pick(r, "Q8", "BIN", "NOQUANT")
-		add := Pick(r, []string{"VADD", "v"}, []string{"VADD", "v"}, []string{"VADD", "v", "REDUCE", "2"})
+		dim, quantization := moduletest.Pick(r, 3, 5, 16, 70, 300), moduletest.Pick(r, "Q8", "BIN", "NOQUANT")
+		add := moduletest.Pick(r, []string{"VADD", "v"}, []string{"VADD", "v"}, []string{"VADD", "v", "REDUCE", "2"})
 		for range 200 {
 			name, other := fmt.Sprint("e", r.IntN(25)), fmt.Sprint("e", r.IntN(25))
 			vadd := slices.Concat(add, []string{"FP32", uniformBlob(r, dim), name, quantization})
-			vsim := slices.Concat([]string{"VSIM", "v"}, Pick(r, []string{"ELE", name}, []string{"FP32", uniformBlob(r, dim)}),
+			vsim := slices.Concat([]string{"VSIM", "v"}, moduletest.Pick(r, []string{"ELE", name}, []string{"FP32", uniformBlob(r, dim)}),
 				[]string{"COUNT", "50", "TRUTH"})
-			p.Do(Pick(r, vadd, slices.Concat(vadd, []string{"SETATTR", vectorAttributes(r)}),
-				[]string{"VSETATTR", "v", name, Pick(r, "", "junk", vectorAttributes(r), vectorAttributes(r))},
-				[]string{Pick(r, "VREM", "VEMB", "VGETATTR", "VISMEMBER"), "v", name},
+			p.Do(moduletest.Pick(r, vadd, slices.Concat(vadd, []string{"SETATTR", vectorAttributes(r)}),
+				[]string{"VSETATTR", "v", name, moduletest.Pick(r, "", "junk", vectorAttributes(r), vectorAttributes(r))},
+				[]string{moduletest.Pick(r, "VREM", "VEMB", "VGETATTR", "VISMEMBER"), "v", name},
 				[]string{"VEMB", "v", name, "RAW"},
-				[]string{Pick(r, "VCARD", "VDIM", "VINFO", "TYPE"), "v"},
-				[]string{"VRANGE", "v", Pick(r, "-", "["+name, "("+name), Pick(r, "+", "["+other, "("+other), Pick(r, "-1", "0", "3")},
+				[]string{moduletest.Pick(r, "VCARD", "VDIM", "VINFO", "TYPE"), "v"},
+				[]string{"VRANGE", "v", moduletest.Pick(r, "-", "["+name, "("+name), moduletest.Pick(r, "+", "["+other, "("+other), moduletest.Pick(r, "-1", "0", "3")},
 				slices.Concat(vsim, []string{"WITHSCORES"}),
 				slices.Concat(vsim, []string{"FILTER", vectorFilter(r, r.IntN(4)), "WITHATTRIBS"}),
 			)...)
@@ -131,7 +132,7 @@ func TestVectorSetStreams(t *testing.T) {
 // TestVectorSetGraphsCross has each server search and change the graph that the other built.
 // Redis draws its levels by chance, so the bound leaves a wide margin.
 func TestVectorSetGraphsCross(t *testing.T) {
-	vectorSets.Stream(t, 1, func(p *Pair, r Rand) {
+	vectorSets.Stream(t, 1, func(p *moduletest.Pair, r moduletest.Rand) {
 		forRedis(p)
 		for round := range 2 {
 			for range 1000 >> round {
@@ -159,7 +160,7 @@ func TestVectorSetsReachReplicasAndFiles(t *testing.T) {
 	for _, preamble := range []string{"yes", "no"} {
 		s := testkit.StartSigrun(t, "--appendonly", "yes", "--aof-use-rdb-preamble", preamble, "--repl-diskless-sync-delay", "0")
 		start := map[string]func(testing.TB, ...string) *testkit.Server{"yes": vectorSets.Peer, "no": testkit.StartSigrun}[preamble]
-		c, replica, r := s.Dial(t), start(t).Dial(t), Rand{rng.New(1)}
+		c, replica, r := s.Dial(t), start(t).Dial(t), moduletest.NewRand(1)
 		for i := range 1000 {
 			c.MustDo("VADD", "v", "REDUCE", "20", "FP32", uniformBlob(r, 30), fmt.Sprint(r.IntN(900)), "SETATTR", vectorAttributes(r))
 			c.MustDo("VREM", "v", fmt.Sprint(r.IntN(3000)))
@@ -174,7 +175,7 @@ func TestVectorSetsReachReplicasAndFiles(t *testing.T) {
 		if !sameSimilar(all, replica.Do(all...), c.Do(all...)) {
 			t.Errorf("preamble %s: the replica holds other data", preamble)
 		}
-		awaitInfo(t, c, "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0")
+		moduletest.AwaitInfo(t, c, "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0")
 		want := c.MustDo("DEBUG", "DIGEST").Text
 		c.MustDo("DEBUG", "LOADAOF")
 		if c.MustDo("DEBUG", "DIGEST").Text != want {
