@@ -31,7 +31,7 @@ OF_FILES := '(GoBothWays|Flips|TestRecall)$$'
 CROSS := linux/arm64 darwin/arm64 windows/amd64
 
 .PHONY: build help run packages test-packages readme check fmt vet staticcheck lint cross \
-	peers test test-all test-unit test-invariants test-portable race compat faults fleets clusters sentinels sim clients bench profile fuzz clean
+	peers test cover test-all test-unit test-invariants test-portable race compat faults fleets clusters sentinels sim clients bench profile fuzz clean
 
 # -w leaves out what only a debugger needs, a fifth of the file. Stack traces and profiles still work.
 build: ## build bin/sigrun
@@ -90,6 +90,27 @@ test: export GOFLAGS += -pgo=off
 test: ## run the quick tests, which need only Go
 	$(GO) test -count=1 -short -vet=off ./...
 	@echo 'The tests that need real servers, a C compiler or many minutes were left to `make test-all`.'
+
+# Counts the statements of the packages that the server or the library contains, in the tests and in the servers that
+# they start. To measure a part: make cover COVER=internal/module/json PKGS=./internal/module/json/...
+COVER_DIR := $(abspath .cache/cover)
+SHIPPED    = $(shell $(GO) list -deps -f '{{if and .Module .Module.Main}}{{.ImportPath}}{{end}}' . ./cmd/sigrun)
+COUNTED    = $(if $(COVER),$(filter $(foreach f,$(COVER),sigrun/$(f) sigrun/$(f)/%),$(SHIPPED)),$(SHIPPED))
+cover: export GOFLAGS += -pgo=off
+cover: ## report what `make test` covers; PKGS selects tests, and COVER the folders that count
+	@rm -rf $(COVER_DIR)/counters && mkdir -p $(COVER_DIR)/counters
+	@set -e; counted=$$(echo $(COUNTED) | tr ' ' ,); \
+	$(GO) build -cover -coverpkg=$$counted -tags coverage -ldflags=-w -o $(COVER_DIR)/sigrun ./cmd/sigrun; \
+	SIGRUN_BIN=$(COVER_DIR)/sigrun SIGRUN_COVER=$(COVER_DIR)/counters \
+		$(GO) test -count=1 -vet=off -cover -coverpkg=$$counted $(or $(PKGS),./...) $(TESTFLAGS) \
+		-args -test.gocoverdir=$(COVER_DIR)/counters >$(COVER_DIR)/tests.txt 2>&1 || \
+		{ grep -v 'coverage: ' $(COVER_DIR)/tests.txt; exit 1; }
+	@$(GO) tool covdata textfmt -i $(COVER_DIR)/counters -o $(COVER_DIR)/profile.txt
+	@$(GO) run ./test/coverage -packages <$(COVER_DIR)/profile.txt >$(COVER_DIR)/packages.txt
+	@$(GO) run ./test/coverage -uncovered <$(COVER_DIR)/profile.txt >$(COVER_DIR)/uncovered.txt
+	@$(GO) tool cover -func $(COVER_DIR)/profile.txt >$(COVER_DIR)/functions.txt
+	@echo 'Details are in .cache/cover: packages.txt, functions.txt and uncovered.txt.'
+	@$(GO) run ./test/coverage <$(COVER_DIR)/profile.txt
 
 test-all: test-unit test-invariants test-portable race ## run every test that a change has to pass
 

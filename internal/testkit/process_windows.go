@@ -1,6 +1,18 @@
 package testkit
 
-import "os"
+import (
+	"errors"
+	"os"
+
+	"golang.org/x/sys/windows"
+)
 
 // terminate kills: Windows has no signal that asks.
 func terminate(p *os.Process) error { return p.Kill() }
+
+func requestCounters(*os.Process) error { return errors.ErrUnsupported }
+
+// lockFile waits until no other process has locked f. Closing f releases the lock.
+func lockFile(f *os.File) error {
+	return windows.LockFileEx(windows.Handle(f.Fd()), windows.LOCKFILE_EXCLUSIVE_LOCK, 0, 1, 0, &windows.Overlapped{})
+}

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -51,6 +52,7 @@ type Server struct {
 	exited  chan struct{} // closed when cmd has been waited for
 
 	panicsExpected bool
+	paused         atomic.Bool
 }
 
 // ExpectPanics lets the test pass although the server has contained a panic.
@@ -195,6 +197,7 @@ func (s *Server) run() error {
 		return err
 	}
 	s.cmd, s.Pid, s.exited = cmd, cmd.Process.Pid, exited
+	s.paused.Store(false)
 	if !poll(startTimeout, func() bool { return s.Exited() || s.serves(started) }) {
 		s.Kill9()
 		return fmt.Errorf("no answer to PING within %v", startTimeout)
@@ -253,6 +256,7 @@ func (s *Server) Kill9() {
 	if s.cmd == nil {
 		return
 	}
+	s.collectCoverage()
 	_ = s.cmd.Process.Kill() // it may be gone already
 	<-s.exited
 }
