@@ -40,7 +40,7 @@ func (e *Engine) Open(c *netio.Conn) {
 func (e *Engine) Moved(c *netio.Conn, from *netio.Loop) {
 	s, old := session.Of(c), e.workers[from.Index]
 	w := e.turnFor(c)
-	w.Tx.LockAllOrBorrow()
+	w.Tx.Locks.LockAllOrBorrow()
 	e.Sessions.Move(s, w.Turn.Worker)
 	w.Messages.Mailbox.Adopt(s, &old.Messages.Mailbox)
 	w.Blocking.Adopt(s, &old.Blocking)

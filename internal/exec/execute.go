@@ -54,14 +54,14 @@ func (w *Worker) enter(c *command.Ctx, s *session.Session) (entered bool, err er
 	entered = true
 	switch {
 	case c.Spec.Everywhere(c.Argv):
-		tx.LockAllOrBorrow()
+		tx.Locks.LockAllOrBorrow()
 	case len(c.Keys) > 0:
 		tx.Lock(c.Keys)
 	default:
 		entered = s.Is(session.InMulti) && multi.IsExec(c.Spec) && w.multi.Enter(s)
 	}
 	w.Messages.Entered(s)
-	if tx.All() || w.Admission.Recheck {
+	if tx.Locks.All() || w.Admission.Recheck {
 		err = w.Admission.AdmitAfterWait(s, c.Spec, c.Argv)
 		w.Admission.Recheck = false
 		if err != nil {

@@ -82,7 +82,7 @@ func (f *follower) runTransaction(commands []batch.Command) (done int, err error
 	f.keys = f.keys[:0]
 	for i := range unit {
 		for _, k := range f.findKeys(&unit[i]) {
-			f.w.engine.Keyspace.Prefetch(unit[i].DB, k.Hash)
+			f.w.engine.Keyspace.Prefetcher().Bucket(unit[i].DB, k.Hash)
 			f.keys = append(f.keys, keyspace.Key{Hash: k.Hash})
 		}
 	}
@@ -106,7 +106,7 @@ func (f *follower) findKeys(c *batch.Command) []keyspace.Key {
 
 // enter enters the shards of a unit, unless the batch has entered all.
 func (f *follower) enter(keys []keyspace.Key) {
-	if !f.w.Tx.All() {
+	if !f.w.Tx.Locks.All() {
 		f.w.Tx.Lock(keys)
 	}
 }
@@ -115,7 +115,7 @@ func (f *follower) enter(keys []keyspace.Key) {
 func (f *follower) leave() {
 	w := f.w
 	w.Blocking.Serve()
-	if !w.Tx.All() {
+	if !w.Tx.Locks.All() {
 		w.Tx.Unlock()
 		w.Blocking.ServeRest()
 	}

@@ -122,7 +122,7 @@ func (l *lane) run() {
 	l.begin()
 	for i := range l.queue {
 		if next := i + touchAhead; next < len(l.queue) {
-			l.w.engine.Keyspace.Prefetch(l.s.DB, l.queue[next].key[0].Hash)
+			l.w.engine.Keyspace.Prefetcher().Bucket(l.s.DB, l.queue[next].key[0].Hash)
 		}
 		q := &l.queue[i]
 		if err := l.call(q.spec, q.argv, q.key[:]); err != nil {

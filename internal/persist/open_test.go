@@ -107,7 +107,7 @@ func TestSnapshotBesideAOF(t *testing.T) {
 			testkit.NoError(t, r.Open())
 			r.fill(c.keys)
 			if c.otherValue {
-				r.do(func() { r.tx.Set(keyspace.KeyOf([]byte("k1")), []byte("other"), keyspace.NoExpiry) })
+				r.do(func() { r.tx.Strings().Set(keyspace.KeyOf([]byte("k1")), []byte("other"), keyspace.NoExpiry) })
 			}
 			r.leave(0)
 			r = newRig(t, disk, withAOF...)

@@ -89,7 +89,7 @@ func (r *rig) do(f func()) {
 func (r *rig) fill(n int) {
 	r.do(func() {
 		for i := range n {
-			r.tx.Set(keyspace.KeyOf(fmt.Appendf(nil, "k%d", i)), fmt.Appendf(nil, "v%d", i), keyspace.NoExpiry)
+			r.tx.Strings().Set(keyspace.KeyOf(fmt.Appendf(nil, "k%d", i)), fmt.Appendf(nil, "v%d", i), keyspace.NoExpiry)
 		}
 	})
 	r.dirty.Add(int64(n))
@@ -417,7 +417,7 @@ func TestIncrementalSync(t *testing.T) {
 		r.gate.Lock()
 		r.tx.LockAll()
 		for i := range 3 {
-			r.tx.Set(keyspace.KeyOf(fmt.Append(nil, i)), make([]byte, 4<<20), keyspace.NoExpiry)
+			r.tx.Strings().Set(keyspace.KeyOf(fmt.Append(nil, i)), make([]byte, 4<<20), keyspace.NoExpiry)
 		}
 		r.tx.Unlock()
 		testkit.NoError(t, r.Saver.Save(r.tx))

@@ -72,7 +72,7 @@ func (r *Replication) ExportSlots(t *keyspace.Txn, slots *hashslot.SlotSet) (*Ex
 		return nil, err
 	}
 	commands := snapshot.Commands{Keyspace: s.Keyspace}
-	cut := keyspace.HashSlotsOf(t).StartCut(*slots, commands, commands)
+	cut := t.HashSlots().StartCut(*slots, commands, commands)
 	s.jobs.attach(cut)
 	return &Export{saver: s, img: image{cut: cut}}, nil
 }

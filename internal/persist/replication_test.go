@@ -39,7 +39,7 @@ func (s setReplay) Apply(args [][]byte) error {
 		db, _ := strconv.Atoi(string(args[1]))
 		s.Select(db)
 	case "SET":
-		s.r.do(func() { s.r.tx.Set(keyspace.KeyOf(args[1]), args[2], keyspace.NoExpiry) })
+		s.r.do(func() { s.r.tx.Strings().Set(keyspace.KeyOf(args[1]), args[2], keyspace.NoExpiry) })
 	}
 	return nil
 }
@@ -65,7 +65,7 @@ func (r *rig) position() Position { return r.history.at(r.Feed.Cut(nil)) }
 func (r *rig) put(db int, key, text string, expiry int64) {
 	r.do(func() {
 		r.tx.Select(db)
-		r.tx.Set(keyspace.KeyOf([]byte(key)), []byte(text), expiry)
+		r.tx.Strings().Set(keyspace.KeyOf([]byte(key)), []byte(text), expiry)
 	})
 }
 

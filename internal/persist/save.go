@@ -86,13 +86,13 @@ func (s *Saver) save(t *keyspace.Txn, kind saveKind) error {
 		img, err := s.begin(t, kind)
 		t.Unlock()
 		if err == ErrBusy || err == ErrSaving && kind.patient {
-			t.Outside(s.jobs.awaitIdle)
+			t.Locks.Outside(s.jobs.awaitIdle)
 			continue
 		}
 		if err != nil {
 			return err
 		}
-		t.Outside(func() { err = s.write(img) })
+		t.Locks.Outside(func() { err = s.write(img) })
 		s.end(err, false)
 		return err
 	}

@@ -45,8 +45,8 @@ func (l *loader) reload(t *keyspace.Txn, noSave, noFlush bool) error {
 func (l *loader) reloadAOF(t *keyspace.Txn) error {
 	defer l.loading()()
 	var r *exec.Replayer
-	t.Outside(func() { r = l.engine.NewReplayer(l.persist.CPUs) })
-	defer t.Outside(func() { r.Close() })
+	t.Locks.Outside(func() { r = l.engine.NewReplayer(l.persist.CPUs) })
+	defer t.Locks.Outside(func() { r.Close() })
 	return l.replaying(r, func() error { return l.persist.ReloadAOF(t) })
 }
 

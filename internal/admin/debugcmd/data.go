@@ -88,7 +88,7 @@ func populate(_ *debugger, c *command.Ctx) error {
 			copy(padded, text)
 			v = padded
 		}
-		c.Tx.Set(k, v, keyspace.NoExpiry)
+		c.Tx.Strings().Set(k, v, keyspace.NoExpiry)
 	}
 	c.W.OK()
 	return nil

@@ -102,7 +102,7 @@ func hotKeys(c *command.Ctx, size func(o value.Object) int) error {
 		c.W.Double(round(100 * float64(t.Writes) / float64(max(t.Weight, 1))))
 		kind, bytes := "none", 0
 		c.Tx.Select(t.DB)
-		if v, ok := c.Tx.LookupRaw(keyspace.KeyOf(t.Key)); ok && !t.Cut && !c.Tx.Hides(v) {
+		if v, ok := c.Tx.LookupRaw(keyspace.KeyOf(t.Key)); ok && !t.Cut && !c.Tx.Expiry().Hides(v) {
 			kind, bytes = v.TypeName(), size(v)
 		}
 		c.W.BulkString("type")
@@ -152,7 +152,7 @@ func bigKeys(c *command.Ctx, l *hotkeys.Largest, size func(o value.Object) int) 
 		if !f.Cut() {
 			c.Tx.Select(f.DB)
 			v, ok := c.Tx.LookupRaw(keyspace.KeyOf(f.Key))
-			if !ok || c.Tx.Hides(v) {
+			if !ok || c.Tx.Expiry().Hides(v) {
 				continue
 			}
 			f.Type, f.Size, f.Len = v.TypeName(), size(v), hotkeys.Len(v)

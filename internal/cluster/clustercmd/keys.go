@@ -57,7 +57,7 @@ func keysIn(s *slots.Service, c *command.Ctx, slot int) int {
 	if s.Deleted(slot) {
 		return 0
 	}
-	return keyspace.HashSlotsOf(c.Tx).Len(slot)
+	return c.Tx.HashSlots().Len(slot)
 }
 
 // countKeys is CLUSTER COUNTKEYSINSLOT slot.
@@ -85,7 +85,7 @@ func getKeys(s *slots.Service, c *command.Ctx) error {
 	}
 	left := min(int(count), keysIn(s, c, int(slot)))
 	c.W.Array(left)
-	keyspace.HashSlotsOf(c.Tx).Scan(int(slot), 0, left, func(o value.Object) {
+	c.Tx.HashSlots().Scan(int(slot), 0, left, func(o value.Object) {
 		left--
 		if left >= 0 {
 			c.W.Bulk(o.Rec.Key())

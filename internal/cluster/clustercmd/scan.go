@@ -10,7 +10,6 @@ import (
 	"sigrun/internal/cluster/slots"
 	"sigrun/internal/command"
 	"sigrun/internal/ds/dict"
-	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
 )
 
@@ -126,8 +125,8 @@ func (sc scanner) scan(s *slots.Service, c *command.Ctx) error {
 		for wanted == anySlot && last+1 < hashslot.Slots && v.Owner(last+1) == v.Owner(r.slot) {
 			last++
 		}
-		next, position = keyspace.HashSlotsOf(c.Tx).ScanRange(r.slot, last, r.Cursor, r.Count, func(o value.Object) {
-			if r.Matches(o.Rec.Key()) && (r.class == "" || r.class == o.TypeName()) && !c.Tx.Hides(o) {
+		next, position = c.Tx.HashSlots().ScanRange(r.slot, last, r.Cursor, r.Count, func(o value.Object) {
+			if r.Matches(o.Rec.Key()) && (r.class == "" || r.class == o.TypeName()) && !c.Tx.Expiry().Hides(o) {
 				keys = append(keys, o.Rec.Key())
 			}
 		})

@@ -9,7 +9,6 @@ import (
 	"sigrun/internal/base/num"
 	"sigrun/internal/cluster/slots"
 	"sigrun/internal/command"
-	"sigrun/internal/storage/keyspace"
 )
 
 // metric is a figure about a slot.
@@ -19,7 +18,7 @@ type metric struct {
 }
 
 func metricsOf(s *slots.Service, c *command.Ctx) []metric {
-	all := []metric{{"key-count", func(slot int) int64 { return int64(keyspace.HashSlotsOf(c.Tx).Total(slot)) }}}
+	all := []metric{{"key-count", func(slot int) int64 { return int64(c.Tx.HashSlots().Total(slot)) }}}
 	if use := s.Engine.Stats.Slots(); use != nil {
 		all = append(all,
 			metric{"cpu-usec", func(slot int) int64 { return use[slot].Nanos.Load() / 1000 }},

@@ -269,7 +269,7 @@ func (j *job) end(c *command.Ctx) error {
 	}
 	if j.release != nil {
 		// Until the search indexes have dropped the keys, a query would find them on both nodes.
-		keyspace.AfterCatchUp(c.Tx, j.release)
+		c.Tx.Journal().AfterFlush(j.release)
 		j.release = nil
 	}
 	if j.err != nil {

@@ -80,7 +80,7 @@ func routedNames(spec *command.Spec, argv [][]byte) [][]byte {
 func (q request) writes() bool {
 	c := q.Checker
 	for spec, argv := range q.commands {
-		if spec.Is(command.Write) || c.Turn.Tx.All() && c.ScriptAccess != nil && c.ScriptAccess(spec, argv) == command.Write {
+		if spec.Is(command.Write) || c.Turn.Tx.Locks.All() && c.ScriptAccess != nil && c.ScriptAccess(spec, argv) == command.Write {
 			return true
 		}
 	}
@@ -136,12 +136,12 @@ func (q request) census() (c census) {
 }
 
 func (c *census) lookUp(tx *keyspace.Txn, keys []keyspace.Key) {
-	if !tx.HoldsAll(keys) {
+	if !tx.Locks.HoldsAll(keys) {
 		tx.Lock(keys)
 		defer tx.Unlock()
 	}
 	for _, k := range keys {
-		if o, ok := tx.LookupRaw(k); ok && !tx.Hides(o) {
+		if o, ok := tx.LookupRaw(k); ok && !tx.Expiry().Hides(o) {
 			c.present = true
 		} else {
 			c.missing = true

@@ -32,7 +32,7 @@ type dirty struct {
 
 func countKeys(w *exec.Worker, slots *hashslot.SlotSet) (n int) {
 	for slot := range slots.All() {
-		n += keyspace.HashSlotsOf(w.Tx).Total(slot)
+		n += w.Tx.HashSlots().Total(slot)
 	}
 	return n
 }
@@ -74,7 +74,7 @@ func (d *dirty) follow(w *exec.Worker, before, v *topology.View, arriving *hashs
 	}
 	var found hashslot.SlotSet
 	for slot := range suspect.Without(&used).Without(arriving).Without(d.all()).All() {
-		if n := keyspace.HashSlotsOf(w.Tx).Total(slot); n > 0 && v.Owner(slot) != nil && (before.Migrating[slot] == nil || !d.keep(slot, n)) {
+		if n := w.Tx.HashSlots().Total(slot); n > 0 && v.Owner(slot) != nil && (before.Migrating[slot] == nil || !d.keep(slot, n)) {
 			found.Add(slot)
 		}
 	}
@@ -106,7 +106,7 @@ func (d *dirty) review(w *exec.Worker) {
 		}
 	}
 	for slot := range d.doomed.All() {
-		if keyspace.HashSlotsOf(w.Tx).Total(slot) == 0 {
+		if w.Tx.HashSlots().Total(slot) == 0 {
 			d.doomed.Remove(slot)
 		}
 	}
@@ -136,7 +136,7 @@ func (d *dirty) deleteSome(w *exec.Worker) bool {
 		if !d.doomed.Has(d.next) || d.spared.Has(d.next) {
 			continue
 		}
-		keyspace.HashSlotsOf(w.Tx).Enter(d.next)
+		w.Tx.HashSlots().Enter(d.next)
 		some := d.erase(w, d.next)
 		w.Tx.Unlock()
 		if some {

@@ -25,7 +25,6 @@ import (
 	"sigrun/internal/net/resp"
 	"sigrun/internal/persist"
 	"sigrun/internal/repl/link"
-	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/rdb"
 )
 
@@ -124,7 +123,7 @@ func (s *Service) SetView(w *exec.Worker, v *topology.View) {
 
 // CountKeys returns the number of keys in a slot, in all databases. Hidden keys do not count.
 func (s *Service) CountKeys(w *exec.Worker, slot int) int64 {
-	if keys := keyspace.HashSlotsOf(w.Tx); !keys.Hidden(slot) {
+	if keys := w.Tx.HashSlots(); !keys.Hidden(slot) {
 		return int64(keys.Total(slot))
 	}
 	return 0
@@ -196,7 +195,7 @@ func (s *Service) step(w *exec.Worker, event func(m *migration.Machine)) {
 		s.perform(w, a)
 	}
 	hidden := m.Slots(migration.Hidden).Union(s.dirty.all())
-	keyspace.HashSlotsOf(w.Tx).Hide(*hidden.Without(&s.view.Myself.Slots))
+	w.Tx.HashSlots().Hide(*hidden.Without(&s.view.Myself.Slots))
 	paused := m.Slots(migration.Paused).Union(s.view.Unsettled.Intersect(&s.view.Myself.Slots))
 	s.Router.Set(w, route.State{View: s.view, Exported: *m.Slots(migration.Exported), Paused: *paused})
 }

@@ -130,7 +130,7 @@ func runRestore(c *command.Ctx) error {
 		if !p.absolute {
 			at += c.Now() // beyond 64 bits it has passed
 		}
-		if c.Tx.Past(at) {
+		if c.Tx.Expiry().Past(at) {
 			b.discard()
 			p.drop(c, k)
 			c.W.OK()
@@ -246,9 +246,9 @@ func (r *restored) store(c *command.Ctx, k keyspace.Key, at int64) {
 	case r.kind != 0:
 		c.Tx.Store(k, r.kind, r.word, at)
 	case r.isInt:
-		c.Tx.SetInt(k, r.n, at)
+		c.Tx.Strings().SetInt(k, r.n, at)
 	default:
-		c.Tx.Set(k, r.text, at)
+		c.Tx.Strings().Set(k, r.text, at)
 	}
 	c.Event(command.EventNew, "new", k.B)
 	c.Event(command.EventGeneric, "restore", k.B)

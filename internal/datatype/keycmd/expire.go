@@ -34,10 +34,10 @@ func expire(c *command.Ctx, seconds, relative bool) error {
 	case !ok || !holds(when, o, at):
 		c.W.Int(0)
 		return nil
-	case c.Tx.Past(at):
+	case c.Tx.Expiry().Past(at):
 		c.ExpireNow(k)
 	default:
-		c.Tx.SetExpiry(k, max(at, 0))
+		c.Tx.Expiry().Set(k, max(at, 0))
 		if seconds || relative {
 			propagateExpire(c, at)
 		}

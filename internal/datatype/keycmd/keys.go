@@ -12,7 +12,7 @@ func runKeys(c *command.Ctx) error {
 	pattern := c.Arg(1)
 	mark, n := c.W.Mark(), 0
 	c.Tx.Database().EachFor(pattern, func(o value.Object) {
-		if key := o.Rec.Key(); !c.Tx.Hides(o) && command.Matches(pattern, key) {
+		if key := o.Rec.Key(); !c.Tx.Expiry().Hides(o) && command.Matches(pattern, key) {
 			c.W.Bulk(key)
 			n++
 		}
@@ -60,7 +60,7 @@ func runScan(c *command.Ctx) error {
 		switch {
 		case !s.Matches(key):
 		case typ != "" && o.TypeName() != typ:
-		case c.Tx.Hides(o):
+		case c.Tx.Expiry().Hides(o):
 			dead = append(dead, append([]byte(nil), key...))
 		default:
 			c.W.Bulk(key)

@@ -42,7 +42,7 @@ func runPersist(c *command.Ctx) error {
 		c.W.Int(0)
 		return nil
 	}
-	c.Tx.SetExpiry(k, keyspace.NoExpiry)
+	c.Tx.Expiry().Set(k, keyspace.NoExpiry)
 	c.Event(command.EventGeneric, "persist", k.B)
 	c.W.Int(1)
 	return nil

@@ -35,15 +35,15 @@ func runGetEx(c *command.Ctx) error {
 	reply(c.W, o, ok)
 	switch {
 	case !ok:
-	case e.Timed() && c.Tx.Past(at):
+	case e.Timed() && c.Tx.Expiry().Past(at):
 		c.ExpireNow(k)
 	case e.Timed():
-		c.Tx.SetExpiry(k, at)
+		c.Tx.Expiry().Set(k, at)
 		var buf [num.MaxIntLen]byte
 		c.Effect(wordPExpireAt, k.B, num.AppendInt(buf[:0], at))
 		c.Event(command.EventGeneric, "expire", k.B)
 	case e.Persistent() && o.Rec.HasExpiry():
-		c.Tx.SetExpiry(k, keyspace.NoExpiry)
+		c.Tx.Expiry().Set(k, keyspace.NoExpiry)
 		c.Effect(wordPersist, k.B)
 		c.Event(command.EventGeneric, "persist", k.B)
 	}

@@ -52,9 +52,9 @@ func increment(c *command.Ctx, by int64) error {
 	sum := old + by
 	switch {
 	case !found:
-		c.Tx.NewInt(k, sum)
-	case !c.Tx.AddInt(k, o, sum):
-		c.Tx.SetInt(k, sum, keyspace.KeepTTL)
+		c.Tx.Strings().NewInt(k, sum)
+	case !c.Tx.Strings().AddInt(k, o, sum):
+		c.Tx.Strings().SetInt(k, sum, keyspace.KeepTTL)
 	}
 	if c.Notifying() {
 		told(c, k, !found, "incrby")

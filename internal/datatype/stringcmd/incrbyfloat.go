@@ -36,7 +36,7 @@ func runIncrByFloat(c *command.Ctx) error {
 	}
 	var buf [longText]byte
 	b := num.AppendLongDouble(buf[:0], sum)
-	added := c.Tx.SetText(k, b, keyspace.KeepTTL)
+	added := c.Tx.Strings().SetText(k, b, keyspace.KeepTTL)
 	c.Effect(wordSet, k.B, b, wordKeepTTL)
 	told(c, k, added, "incrbyfloat")
 	c.W.Bulk(b)

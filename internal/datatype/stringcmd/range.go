@@ -20,9 +20,9 @@ func runAppend(c *command.Ctx) error {
 		if int64(n) > c.Settings.MaxBulk {
 			return command.ErrStringTooLong
 		}
-		copy(c.Tx.Edit(k, n)[old:], tail)
+		copy(c.Tx.Strings().Edit(k, n)[old:], tail)
 	} else {
-		c.Tx.Set(k, tail, keyspace.NoExpiry)
+		c.Tx.Strings().Set(k, tail, keyspace.NoExpiry)
 	}
 	told(c, k, !found, "append")
 	c.W.Int(int64(n))
@@ -56,7 +56,7 @@ func runSetRange(c *command.Ctx) error {
 		return command.ErrStringTooLong
 	}
 	n = max(n, int(offset)+len(part))
-	copy(c.Tx.Edit(k, n)[offset:], part)
+	copy(c.Tx.Strings().Edit(k, n)[offset:], part)
 	told(c, k, !found, "setrange")
 	c.W.Int(int64(n))
 	return nil

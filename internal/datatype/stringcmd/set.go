@@ -100,7 +100,7 @@ func (s *setArgs) run(c *command.Ctx) error {
 	}
 	switch {
 	case !ok:
-	case s.expiry.Timed() && c.Tx.Past(at):
+	case s.expiry.Timed() && c.Tx.Expiry().Past(at):
 		c.ExpireNow(s.key)
 	default:
 		store(c, s.key, s.value, at)

@@ -104,7 +104,7 @@ func equal(o value.Object, b []byte) bool {
 
 // store sets k and tells of it.
 func store(c *command.Ctx, k keyspace.Key, b []byte, expiry int64) {
-	added := c.Tx.Set(k, b, expiry)
+	added := c.Tx.Strings().Set(k, b, expiry)
 	if !c.Notifying() {
 		return
 	}

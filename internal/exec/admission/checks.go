@@ -176,8 +176,8 @@ func mayWrite(c *Checker, spec *command.Spec, argv [][]byte) bool {
 	if !spec.Is(command.MayReplicate) || spec.Categories&command.CatScripting == 0 || c.ScriptAccess == nil {
 		return spec.Any(command.Write | command.MayReplicate)
 	}
-	if tx := c.Turn.Tx; !tx.All() {
-		tx.LockAllOrBorrow()
+	if tx := c.Turn.Tx; !tx.Locks.All() {
+		tx.Locks.LockAllOrBorrow()
 		defer tx.Unlock()
 	}
 	return c.ScriptAccess(spec, argv) != command.ReadOnly

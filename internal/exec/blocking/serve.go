@@ -25,7 +25,7 @@ func (b *Clients) serveReady() {
 		tx.Select(k.DB)
 		tx.Waits().EachWaiter(k, func(waiter *keyspace.Waiter) bool {
 			w := waiter.Owner.(*wait)
-			if !tx.HoldsAll(w.keys) {
+			if !tx.Locks.HoldsAll(w.keys) {
 				b.unserved = append(b.unserved, k)
 				return false
 			}
@@ -77,7 +77,7 @@ func (b *Clients) ServeVanished() {
 // waitsFor returns the waits that could use what k holds now.
 func (b *Clients) waitsFor(k keyspace.ReadyKey) (all []*wait) {
 	tx := b.Turn.Tx
-	tx.LockOne(k.Hash)
+	tx.Locks.LockOne(k.Hash)
 	defer tx.Unlock()
 	tx.Select(k.DB)
 	tx.Waits().EachWaiter(k, func(waiter *keyspace.Waiter) bool {

@@ -45,7 +45,7 @@ func (l *Local) wrote(c *command.Ctx) {
 }
 
 func (l *Local) remember(t *keyspace.Txn, k keyspace.Key) {
-	due, ok := keyspace.Due(t, k)
+	due, ok := t.Expiry().Due(k)
 	if !ok {
 		return
 	}
@@ -82,8 +82,8 @@ func (l *Local) Expire(t *keyspace.Txn, sweeper *keyspace.Sweeper) (done bool) {
 	for key, remembered := range sample {
 		k := keyspace.KeyOf([]byte(key.name))
 		t.Select(key.db)
-		t.LockOne(k.Hash)
-		if due, _ := keyspace.Due(t, k); due == remembered { // or somebody has written it since
+		t.Locks.LockOne(k.Hash)
+		if due, _ := t.Expiry().Due(k); due == remembered { // or somebody has written it since
 			sweeper.Expire(t, k)
 			l.remember(t, k)
 		}

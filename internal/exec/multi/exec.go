@@ -15,12 +15,12 @@ func (x *Executor) Enter(s *session.Session) bool {
 	case q.Aborted:
 		return false
 	case q.AllShards:
-		x.Turn.Tx.LockAllOrBorrow()
+		x.Turn.Tx.Locks.LockAllOrBorrow()
 	default:
 		x.Turn.Tx.Lock(x.allKeys(&s.Multi))
 		if q.LinkedKeys && x.mayMeetLinks(q) {
 			x.Turn.Tx.Unlock()
-			x.Turn.Tx.LockAllOrBorrow()
+			x.Turn.Tx.Locks.LockAllOrBorrow()
 		}
 	}
 	return true

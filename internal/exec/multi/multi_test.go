@@ -86,8 +86,8 @@ func TestRenameLocksAllShardsOnlyForLinkedValues(t *testing.T) {
 		}
 		s := r.Connect()
 		r.do(s, strings.Split("set text v,link linked,multi,"+queued, ",")...)
-		if !r.executor.Enter(s) || r.Tx.All() != want {
-			t.Errorf("%s: all shards entered: %v, want %v", queued, r.Tx.All(), want)
+		if !r.executor.Enter(s) || r.Tx.Locks.All() != want {
+			t.Errorf("%s: all shards entered: %v, want %v", queued, r.Tx.Locks.All(), want)
 		}
 		r.Tx.Unlock()
 	}

@@ -127,10 +127,10 @@ type builder struct {
 }
 
 // String implements value.Builder.
-func (b builder) String(text []byte) { b.tx.Set(b.key, text, b.expiry) }
+func (b builder) String(text []byte) { b.tx.Strings().Set(b.key, text, b.expiry) }
 
 // Int implements value.Builder.
-func (b builder) Int(n int64) { b.tx.SetInt(b.key, n, b.expiry) }
+func (b builder) Int(n int64) { b.tx.Strings().SetInt(b.key, n, b.expiry) }
 
 // Value implements value.Builder.
 func (b builder) Value(kind dict.Kind, word uint64) { b.tx.Store(b.key, kind, word, b.expiry) }

@@ -108,7 +108,7 @@ func TestSlowScriptYieldsAndCanBeKilled(t *testing.T) {
 		sc.Yield("BUSY script")
 		exectest.Contains(t, "refusal for others", r.State.BusyError(), "BUSY script")
 		exectest.Equal(t, "its own command", do(sc, "get a"), "$-1")
-		exectest.Equal(t, "holds the shards between commands", r.Tx.All(), false)
+		exectest.Equal(t, "holds the shards between commands", r.Tx.Locks.All(), false)
 		sc.Yield("BUSY script")
 		sc.Kill()
 		exectest.Contains(t, "after Kill", do(sc, "get a"), "killed")

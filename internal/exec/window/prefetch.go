@@ -35,7 +35,7 @@ func (w *Window) Prefetch() {
 	for i := range w.Requests {
 		r := &w.Requests[i]
 		for _, k := range w.Keys(r) {
-			w.prefetch.places = append(w.prefetch.places, w.Keyspace.Prefetch(r.Session.DB, k.Hash))
+			w.prefetch.places = append(w.prefetch.places, w.Keyspace.Prefetcher().Bucket(r.Session.DB, k.Hash))
 		}
 	}
 }
@@ -46,10 +46,10 @@ func (w *Window) Advance(i int) {
 	p, ks, r := &w.prefetch, w.Keyspace, &w.Requests[i]
 	key := int(r.firstKey + r.keyCount)
 	for to := min(key+recordDistance, len(p.places)); p.records < to; p.records++ {
-		ks.PrefetchRecord(&p.places[p.records])
+		ks.Prefetcher().Record(&p.places[p.records])
 	}
 	for to := min(key+recordDistance/2, len(p.places)); p.chained < to; p.chained++ {
-		ks.PrefetchChild(&p.places[p.chained])
+		ks.Prefetcher().Child(&p.places[p.chained])
 	}
 	if p.hasElements {
 		w.prefetchElements(i)
@@ -65,10 +65,10 @@ func (w *Window) prefetchElements(i int) {
 			if r.argCount > 2 {
 				element = w.args[r.firstArg+2]
 			}
-			r.element = ks.PrefetchPart(r.Session.DB, w.keys[r.firstKey], element)
+			r.element = ks.Prefetcher().Part(r.Session.DB, w.keys[r.firstKey], element)
 		}
 	}
 	for to := min(i+elementDistance/2, len(w.Requests)); p.elementRecords < to; p.elementRecords++ {
-		ks.PrefetchRecord(&w.Requests[p.elementRecords].element)
+		ks.Prefetcher().Record(&w.Requests[p.elementRecords].element)
 	}
 }

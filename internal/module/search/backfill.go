@@ -19,7 +19,7 @@ func (s *Service) AwaitBackfill(run command.Handler) command.Handler {
 		c.W.Buf = c.W.Buf[:mark]
 		ix := s.Find(c.Tx.DB(), c.Arg(1))
 		switch {
-		case c.Tx.All():
+		case c.Tx.Locks.All():
 			s.finishScan(c.Tx, ix)
 			return run(c)
 		case c.MayBlock():

@@ -44,7 +44,7 @@ func (s *Service) Open(c *command.Ctx, name []byte) (*Index, error) {
 	}
 	ix.Usage.Uses.Add(1)
 	ix.Usage.use(c.Now())
-	keyspace.CatchUp(c.Tx)
+	c.Tx.Journal().Flush()
 	return ix, nil
 }
 
@@ -75,7 +75,7 @@ func (s *Service) publish(g keyspace.Global) {
 // Create adds an index to t's database, whose name is free there. Like all methods that change
 // the catalog, it needs all shards.
 func (s *Service) Create(t *keyspace.Txn, def *schema.Schema) {
-	keyspace.CatchUp(t)
+	t.Journal().Flush()
 	ix := s.newIndex(t.DB(), def)
 	ix.Usage.Uses.Store(1)
 	s.indexes = append(s.indexes, ix)
@@ -88,7 +88,7 @@ func (s *Service) Create(t *keyspace.Txn, def *schema.Schema) {
 // Redefine gives ix more fields, or other aliases. With rescan, existing keys get the
 // new fields too.
 func (s *Service) Redefine(t *keyspace.Txn, ix *Index, def *schema.Schema, rescan bool) {
-	keyspace.CatchUp(t)
+	t.Journal().Flush()
 	known := len(ix.Schema().Fields)
 	s.Account(DefinitionBytes(def) - DefinitionBytes(ix.Schema()))
 	ix.Lock()

@@ -97,7 +97,7 @@ func indexDeferred(s *Service, t *keyspace.Txn, ix *Index) bool {
 		return false
 	}
 	k := keyspace.KeyOf(key)
-	t.LockOne(k.Hash)
+	t.Locks.LockOne(k.Hash)
 	defer t.Unlock()
 	ix.Lock()
 	defer ix.Unlock()

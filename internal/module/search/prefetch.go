@@ -31,5 +31,5 @@ func (v *View) prefetch(ids []uint64, field []byte, size int) {
 	for i, id := range ids {
 		keys[i] = keyspace.KeyOf(v.index.Doc(id).Key())
 	}
-	keyspace.PrefetchAll(v.tx, keys[:len(ids)], field, size)
+	v.tx.Keyspace().Prefetcher().Values(v.tx.DB(), keys[:len(ids)], field, size)
 }

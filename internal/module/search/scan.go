@@ -77,7 +77,7 @@ func (s *Service) startScan(t *keyspace.Txn, ix *Index, known int) {
 // finishScan scans to the end, or until memory is short. t has entered all shards and selected the
 // database of ix.
 func (s *Service) finishScan(t *keyspace.Txn, ix *Index) {
-	invariant.Assert(t.All() && t.DB() == ix.db, "a scan is finished without its shards or its database")
+	invariant.Assert(t.Locks.All() && t.DB() == ix.db, "a scan is finished without its shards or its database")
 	for s.advance(t, ix) {
 	}
 }

@@ -55,12 +55,12 @@ func (s *Service) Read(c *command.Ctx, ix *Index, r *Request, f func(*View) erro
 	limits := newLimits(s, c, r)
 	var v *View
 	var err error
-	if !r.Resumed || c.Tx.All() {
-		v, err = s.attempt(limits, ix, c.Tx.All(), f)
+	if !r.Resumed || c.Tx.Locks.All() {
+		v, err = s.attempt(limits, ix, c.Tx.Locks.All(), f)
 	}
 	if v == nil || v.conflict {
 		c.W.Buf = c.W.Buf[:mark]
-		keyspace.LockEachShard(c.Tx)
+		c.Tx.Locks.LockEachShard()
 		v, err = s.attempt(limits, ix, true, f)
 		c.Tx.Unlock()
 	}
@@ -75,7 +75,7 @@ func (s *Service) Read(c *command.Ctx, ix *Index, r *Request, f func(*View) erro
 
 func (s *Service) attempt(limits *Limits, ix *Index, hasAll bool, f func(*View) error) (*View, error) {
 	c := limits.ctx
-	invariant.Assert(hasAll == keyspace.Locked(c.Tx), "a query holds some shards, but not all")
+	invariant.Assert(hasAll == c.Tx.Locks.Held(), "a query holds some shards, but not all")
 	v := &View{Limits: limits, service: s, index: ix, request: limits.request, tx: c.Tx, hasAll: hasAll}
 	if hasAll {
 		v.refresh()
@@ -163,7 +163,7 @@ func (v *View) Match(r *Request) (*match.Matches, error) {
 	cfg := v.service.Config
 	var hidden func(key []byte) bool
 	if cfg.Bool(config.ClusterEnabled) {
-		hidden = func(key []byte) bool { return keyspace.Hidden(v.tx, key) }
+		hidden = func(key []byte) bool { return v.tx.Hidden(key) }
 	}
 	m, err := match.Run(root, &match.Options{
 		Index: v.index.Index, Keyspace: v, Time: &v.timer, Memory: v.Budget(), Batch: r.Chunk,
@@ -204,7 +204,7 @@ func (v *View) open(d index.Doc) bool {
 	}
 	v.leave()
 	k := keyspace.KeyOf(d.Key())
-	for tries := 0; !v.hasAll && !v.tx.TryLockOne(k.Hash); tries++ {
+	for tries := 0; !v.hasAll && !v.tx.Locks.TryLockOne(k.Hash); tries++ {
 		v.conflict = tries == patience
 		if v.conflict {
 			v.timer.Check()

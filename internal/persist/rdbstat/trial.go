@@ -29,7 +29,7 @@ func Same(src io.Reader, o rdb.LoadOptions, ks *keyspace.Keyspace) (same bool, e
 		defer gate.Unlock()
 		k := keyspace.KeyOf(saved.Rec.Key())
 		t.Select(db)
-		t.LockOne(k.Hash)
+		t.Locks.LockOne(k.Hash)
 		defer t.Unlock()
 		live, ok := t.LookupNoTouch(k)
 		same = same && ok && live.Class() == saved.Class() && live.Rec.HasExpiry() == saved.Rec.HasExpiry() &&

@@ -77,7 +77,7 @@ func (u unlocked) Read(p []byte) (int, error) {
 // enter enters the shard of l's key.
 func (l *Loader) enter() {
 	l.gate.Lock()
-	l.tx.LockOne(l.key.Hash)
+	l.tx.Locks.LockOne(l.key.Hash)
 	l.inside = true
 }
 
@@ -137,7 +137,7 @@ func (l *Loader) TryKey(key []byte, m rdb.Meta, typ byte, r *rdb.Reader) error {
 	l.setKey(key, m)
 	err := rdb.ErrBusy
 	l.gate.Lock()
-	if l.tx.TryLockOne(l.key.Hash) {
+	if l.tx.Locks.TryLockOne(l.key.Hash) {
 		err = l.store(m, typ, r)
 		l.tx.Unlock()
 	}
@@ -174,7 +174,7 @@ func (l *Loader) KeyAhead(key []byte) {
 	if l.staging != nil {
 		l.staging.Prefetch(l.tx, hash)
 	} else {
-		l.tx.Keyspace().Prefetch(l.db, hash)
+		l.tx.Keyspace().Prefetcher().Bucket(l.db, hash)
 	}
 	l.gate.Unlock()
 }
@@ -204,10 +204,10 @@ func (l *Loader) store(m rdb.Meta, typ byte, r *rdb.Reader) error {
 }
 
 // String implements value.Builder.
-func (l *Loader) String(b []byte) { l.added = l.tx.Set(l.key, b, l.expiry) }
+func (l *Loader) String(b []byte) { l.added = l.tx.Strings().Set(l.key, b, l.expiry) }
 
 // Int implements value.Builder.
-func (l *Loader) Int(n int64) { l.added = l.tx.SetInt(l.key, n, l.expiry) }
+func (l *Loader) Int(n int64) { l.added = l.tx.Strings().SetInt(l.key, n, l.expiry) }
 
 // Value implements value.Builder.
 func (l *Loader) Value(kind dict.Kind, word uint64) {

@@ -65,11 +65,11 @@ func (r *rig) fill(random *rng.Source, n int) {
 			}
 			switch random.Uint64n(3) {
 			case 0:
-				r.tx.SetInt(k, int64(random.Uint64())>>random.Uint64n(64), expiry)
+				r.tx.Strings().SetInt(k, int64(random.Uint64())>>random.Uint64n(64), expiry)
 			case 1:
-				r.tx.Set(k, bytes.Repeat([]byte("ab"), int(random.Uint64n(3000))), expiry)
+				r.tx.Strings().Set(k, bytes.Repeat([]byte("ab"), int(random.Uint64n(3000))), expiry)
 			default:
-				r.tx.Set(k, fmt.Appendf(nil, "value %d", random.Uint64()), expiry)
+				r.tx.Strings().Set(k, fmt.Appendf(nil, "value %d", random.Uint64()), expiry)
 			}
 		}
 	})

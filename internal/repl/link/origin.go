@@ -115,7 +115,7 @@ func countExpired(ks *keyspace.Keyspace) (expired int64) {
 	defer ks.DropGate(gate)
 	t := ks.NewTxn(gate, nil)
 	count := func(o value.Object) {
-		if t.Hides(o) {
+		if t.Expiry().Hides(o) {
 			expired++
 		}
 	}

@@ -17,7 +17,7 @@ func (a Access) Frequency(r dict.Rec) uint8 { return uint8(a.t.access.decayed(r.
 
 // SetIdle makes k seem to have been accessed that many seconds ago, if an LRU policy rules.
 func (a Access) SetIdle(k Key, seconds int64) {
-	var l loc
+	var l location
 	if a.t.find(k, &l) && !a.t.access.lfu {
 		l.object().Rec.SetAccess((a.t.access.lru - uint32(min(seconds, accessMask))) & accessMask)
 	}
@@ -25,7 +25,7 @@ func (a Access) SetIdle(k Key, seconds int64) {
 
 // SetFrequency sets the counter of k, if an LFU policy rules.
 func (a Access) SetFrequency(k Key, counter uint8) {
-	var l loc
+	var l location
 	if a.t.find(k, &l) && a.t.access.lfu {
 		l.object().Rec.SetAccess(a.t.access.minutes<<8 | uint32(counter))
 	}

@@ -3,10 +3,10 @@ package keyspace
 import "sigrun/internal/base/invariant"
 
 // changed notes a change of k: it counts, and whoever watches k learns of it.
-func (t *Txn) changed(sh *shard, k Key) { t.noteChange(sh, k, false) }
+func (sh *shard) changed(t *Txn, k Key) { sh.noteChange(t, k, false) }
 
 // noteChange is changed, or with gone the same for a key that is about to be deleted.
-func (t *Txn) noteChange(sh *shard, k Key, gone bool) {
+func (sh *shard) noteChange(t *Txn, k Key, gone bool) {
 	t.Dirty++
 	if invariant.Enabled && t.Used != nil && !gone {
 		t.Used(t.DB(), k.B, true)
@@ -24,11 +24,11 @@ func (t *Txn) noteChange(sh *shard, k Key, gone bool) {
 	for _, o := range sh.watched[id] {
 		o.notify(gone)
 	}
-	t.noteReady(sh, id)
+	sh.noteReady(t, id)
 }
 
 // noteReady remembers that a key has changed that somebody may wait for.
-func (t *Txn) noteReady(sh *shard, id watchKey) {
+func (sh *shard) noteReady(t *Txn, id watchKey) {
 	if q := sh.waiting[id]; q != nil && q.ready != t {
 		q.ready = t
 		t.ready.keys = append(t.ready.keys, q.key)

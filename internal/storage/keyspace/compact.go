@@ -47,14 +47,14 @@ type largeValue struct {
 // holds its gate and has no shard entered.
 func (c *Compaction) Step(t *Txn, budget int) (done bool) {
 	if len(c.shards) == 0 {
-		t.settleSlots()
+		t.Locks.settleSlots()
 		for _, sh := range t.ks.shards {
 			c.shards = append(c.shards, shardCompaction{sh: sh})
 		}
 	}
 	c.turn = (c.turn + 1) % len(c.shards)
 	s := &c.shards[c.turn]
-	t.lockShard(s.sh)
+	t.Locks.lockShard(s.sh)
 	defer t.Unlock()
 	c.Mover.Heap, c.Mover.Budget = s.sh.heap, budget
 	s.sh.heap.TakeBack(budget)

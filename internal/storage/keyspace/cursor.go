@@ -21,7 +21,7 @@ const emptyTables = 64
 // and are not deleted yet are visited too. The owner of t holds its gate and has no
 // shard entered.
 func (tr *Cursor) Next(t *Txn, buckets int, visit func(db int, o value.Object)) (round bool) {
-	t.settleSlots()
+	t.Locks.settleSlots()
 	ks := t.ks
 	for range emptyTables {
 		if tr.db >= ks.dbs {
@@ -38,7 +38,7 @@ func (tr *Cursor) Next(t *Txn, buckets int, visit func(db int, o value.Object)) 
 // step visits the next keys of a shard and goes on to the next one behind its last.
 // It reports whether there were any.
 func (tr *Cursor) step(t *Txn, sh *shard, buckets int, visit func(db int, o value.Object)) (some bool) {
-	t.lockShard(sh)
+	t.Locks.lockShard(sh)
 	defer t.Unlock()
 	if tr.db < len(sh.tables) && sh.tables[tr.db].d.Len() > 0 {
 		d := &sh.tables[tr.db].d

@@ -20,9 +20,9 @@ func TestCutIsForgotten(t *testing.T) {
 	f := newFixture(t)
 	k := KeyOf([]byte("k"))
 	f.LockAll()
-	f.Set(k, []byte("v"), NoExpiry)
+	f.Strings().Set(k, []byte("v"), NoExpiry)
 	c := f.Global().StartCut(&rawSaver{}, &rawSaver{})
-	f.Set(k, []byte("w"), NoExpiry)
+	f.Strings().Set(k, []byte("w"), NoExpiry)
 	f.Unlock()
 	f.gate.Unlock()
 	err := c.Walk(func([]byte) error { return nil })
@@ -151,7 +151,7 @@ func (f *fixture) cut(slots *hashslot.SlotSet, walker, writer Saver) (content, *
 		maps.DeleteFunc(want[db], func(key, _ string) bool { return slots != nil && !slots.Has(hashslot.Slot([]byte(key))) })
 	}
 	if slots != nil {
-		return want, HashSlotsOf(f.Txn).StartCut(*slots, walker, writer)
+		return want, f.Txn.HashSlots().StartCut(*slots, walker, writer)
 	}
 	return want, f.Global().StartCut(walker, writer)
 }
@@ -199,17 +199,17 @@ func mutate(tx *Txn, r *rng.Source, n int) {
 		if r.Uint64n(8) == 0 {
 			size = 3 * value.MaxInline // outside its record: renames make it a stray
 		}
-		v := tx.Edit(k, int(r.Uint64n(uint64(size))))
+		v := tx.Strings().Edit(k, int(r.Uint64n(uint64(size))))
 		for i := range v {
 			v[i]++
 		}
 	case 3:
-		tx.SetExpiry(k, tx.Now()+100_000)
+		tx.Expiry().Set(k, tx.Now()+100_000)
 	case 4:
 		if v, ok := tx.LookupWrite(k); ok {
-			tx.AddInt(k, v, int64(n))
+			tx.Strings().AddInt(k, v, int64(n))
 		}
 	default:
-		tx.Set(k, fmt.Appendf(nil, "%d", n), NoExpiry)
+		tx.Strings().Set(k, fmt.Appendf(nil, "%d", n), NoExpiry)
 	}
 }

@@ -21,7 +21,7 @@ type Database struct{ t *Txn }
 
 // Database is that view of t, which has entered all shards. It follows Select.
 func (t *Txn) Database() Database {
-	invariant.Assert(t.all, "a whole database needs all shards")
+	invariant.Assert(t.Locks.all, "a whole database needs all shards")
 	return Database{t}
 }
 

@@ -36,13 +36,13 @@ func TestManyDatabases(t *testing.T) {
 		if tx.DB() != db {
 			t.Fatalf("database %d selected, not %d", tx.DB(), db)
 		}
-		tx.LockOne(k.Hash)
-		tx.Set(k, fmt.Appendf(nil, "%d", db), NoExpiry)
+		tx.Locks.LockOne(k.Hash)
+		tx.Strings().Set(k, fmt.Appendf(nil, "%d", db), NoExpiry)
 		tx.Unlock()
 	}
 	value := func(db int) string {
 		tx.Select(db)
-		tx.LockOne(k.Hash)
+		tx.Locks.LockOne(k.Hash)
 		defer tx.Unlock()
 		o, ok := tx.LookupRead(k)
 		if !ok {
@@ -99,8 +99,8 @@ func TestFarWatch(t *testing.T) {
 		do   func()
 		want bool
 	}{
-		{"set", func() { tx.Set(k, []byte("v"), NoExpiry) }, true},
-		{"set elsewhere", func() { tx.Select(600); tx.Set(k, []byte("v"), NoExpiry) }, false},
+		{"set", func() { tx.Strings().Set(k, []byte("v"), NoExpiry) }, true},
+		{"set elsewhere", func() { tx.Select(600); tx.Strings().Set(k, []byte("v"), NoExpiry) }, false},
 		{"swapped", func() { tx.Global().Swap(500, 600) }, true},
 		{"others swapped", func() { tx.Global().Swap(nearDatabases, nearDatabases+1) }, false},
 		{"flushed", func() { tx.Global().Flush(500, false) }, true},
@@ -135,10 +135,10 @@ func TestNewDatabases(t *testing.T) {
 			tx := ks.NewTxn(g, nil)
 			for i := range each {
 				k := KeyOf(fmt.Appendf(nil, "%d", i))
-				ks.Prefetch(n, k.Hash)
+				ks.Prefetcher().Bucket(n, k.Hash)
 				tx.Select(1000 + i*(1+n))
-				tx.LockOne(k.Hash)
-				tx.Set(k, []byte("v"), NoExpiry)
+				tx.Locks.LockOne(k.Hash)
+				tx.Strings().Set(k, []byte("v"), NoExpiry)
 				tx.Unlock()
 				if i%32 == 0 {
 					tx.LockAll()
@@ -147,9 +147,9 @@ func TestNewDatabases(t *testing.T) {
 			}
 		})
 	}
-	tx.gate.Unlock()
+	tx.Locks.gate.Unlock()
 	all.Wait()
-	tx.gate.Lock()
+	tx.Locks.gate.Lock()
 	tx.LockAll()
 	defer tx.Unlock()
 	keys, want := 0, map[int]bool{}

@@ -16,7 +16,7 @@ const eraseKeys = 64
 // t has entered the slot's shard.
 func (e *Eraser) Erase(t *Txn, slot int) (db int, keys [][]byte) {
 	defer func(db int, timeless bool) { t.db, t.Timeless = db, timeless }(t.db, t.Timeless)
-	hs := HashSlotsOf(t)
+	hs := t.HashSlots()
 	for t.db, t.Timeless = 0, true; hs.Len(slot) == 0; {
 		t.db++
 		if t.db == int(t.ks.slots.count.Load()) {

@@ -74,11 +74,11 @@ func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
 // take evicts candidate c if it is still there.
 func (e *Evictor) take(t *Txn, p Policy, c candidate) int64 {
 	t.db = c.db
-	t.LockOne(c.hash)
+	t.Locks.LockOne(c.hash)
 	defer t.Unlock()
 	k := Key{c.key, c.hash}
-	var l loc
-	if Hidden(t, k.B) || !t.find(k, &l) || p.volatile() && !l.object().Rec.HasExpiry() {
+	var l location
+	if t.Hidden(k.B) || !t.find(k, &l) || p.volatile() && !l.object().Rec.HasExpiry() {
 		return 0
 	}
 	before := l.sh.heap.Used()
@@ -86,7 +86,7 @@ func (e *Evictor) take(t *Txn, p Policy, c candidate) int64 {
 	if o := l.object(); lazily(o) {
 		later = int64(o.Class().Outside(o))
 	}
-	t.vanish(&l, k, Evicted)
+	l.vanish(t, k, Evicted)
 	return before - l.sh.heap.Used() + later
 }
 
@@ -145,7 +145,7 @@ func (e *Evictor) pickShard(ks *Keyspace) int {
 // sampleShard offers some keys of one shard to the pool and returns how many.
 func (e *Evictor) sampleShard(t *Txn, p Policy, shard, want int) (got int) {
 	sh := t.ks.shards[shard]
-	t.lockShard(sh)
+	t.Locks.lockShard(sh)
 	defer t.Unlock()
 	d := sh.tables[t.db].d.Pick(e.random, p.volatile(), sh.partitionsOf(t.ks, t.ks.hidden, false))
 	if d == nil {

@@ -1,8 +1,6 @@
 package keyspace
 
 import (
-	"math"
-
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
@@ -30,7 +28,7 @@ func (s *Sweeper) Volatile() bool { return s.volatile }
 // as many parts as sweepParts) and holds one shard meanwhile. The owner of t
 // holds its gate.
 func (s *Sweeper) Sweep(t *Txn, more func() bool) (done bool) {
-	t.settleSlots()
+	t.Locks.settleSlots()
 	if t.ks.keepDead.Load() {
 		return true
 	}
@@ -51,28 +49,14 @@ func (s *Sweeper) Sweep(t *Txn, more func() bool) (done bool) {
 	return true
 }
 
-// Due returns when k or the first part of its value expires, in Unix milliseconds. ok is false
-// if nothing does. t has entered the shard of k.
-func Due(t *Txn, k Key) (ms int64, ok bool) {
-	ms = math.MaxInt64
-	o, found := t.LookupRaw(k)
-	if found && o.Rec.HasExpiry() {
-		ms = o.Rec.Expiry()
-	}
-	if found && o.Rec.Kind() == dict.KindTimed {
-		ms = min(ms, o.Class().Due(o))
-	}
-	return ms, ms != math.MaxInt64
-}
-
 // Expire deletes k if it has expired, or else some expired parts of its value. It does so in
 // spite of KeepExpired. t has entered the shard of k.
 func (s *Sweeper) Expire(t *Txn, k Key) {
-	var l loc
+	var l location
 	if t.find(k, &l) {
 		s.parts.expire(t, k, sweepParts)
 	} else {
-		t.bury(&l, k)
+		l.bury(t, k)
 	}
 }
 
@@ -88,7 +72,7 @@ func (s *Sweeper) advance(ks *Keyspace) {
 // whether that was the last one of its table.
 func (s *Sweeper) segment(t *Txn) (last bool) {
 	sh := t.ks.shards[s.shard]
-	t.lockShard(sh)
+	t.Locks.lockShard(sh)
 	defer t.Unlock()
 	d := &sh.tables[s.db].d
 	s.volatile = s.volatile || d.Expires()+d.Timed() > 0
@@ -101,7 +85,7 @@ func (s *Sweeper) segment(t *Txn) (last bool) {
 	left := sweepParts
 	for _, r := range s.refs {
 		s.key = append(s.key[:0], dict.At(sh.heap, r).Key()...)
-		if Hidden(t, s.key) {
+		if t.Hidden(s.key) {
 			break // so is the whole segment
 		}
 		k := KeyOf(s.key)
@@ -167,18 +151,4 @@ func (p *parts) expire(t *Txn, k Key, n int) int {
 		t.observer.PartsVanished(t, k.B, p.list(), left == 0)
 	}
 	return len(p.ends)
-}
-
-// Past reports whether a key that is given this expiry (Unix milliseconds, may
-// be negative) is to be deleted at once: the time has come, and this server
-// deletes such keys.
-func (t *Txn) Past(ms int64) bool { return ms <= t.now && !t.Timeless && !t.ks.keepDead.Load() }
-
-// Horizon is the time before which parts of values expire that are not there for
-// t any more, in Unix milliseconds.
-func (t *Txn) Horizon() int64 {
-	if t.Timeless || t.SeeExpired && t.ks.keepDead.Load() {
-		return math.MinInt64
-	}
-	return t.now
 }

@@ -49,7 +49,7 @@ func mutateLarge(tx *Txn, r *rng.Source, n int) {
 	case op < 17 && k.Hash != o.Hash:
 		tx.CopyTo(k, int(r.Uint64n(4)), o)
 	case op < 30:
-		tx.SetExpiry(k, tx.Now()+100_000)
+		tx.Expiry().Set(k, tx.Now()+100_000)
 	default:
 		changeLarge(tx, r, k, n)
 	}
@@ -126,7 +126,7 @@ func TestHandOversAmongLargeValues(t *testing.T) {
 			f.Store(k, s.Kind, s.Word, NoExpiry)
 		}
 		for i := range strings {
-			f.Set(KeyOf(fmt.Append(nil, i)), make([]byte, size), NoExpiry)
+			f.Strings().Set(KeyOf(fmt.Append(nil, i)), make([]byte, size), NoExpiry)
 		}
 		saver := &rawSaver{apart: apart}
 		c := f.Global().StartCut(saver, saver)
@@ -167,8 +167,8 @@ func TestHandOversAmongLargeValues(t *testing.T) {
 func overwrite(f *fixture, i int) {
 	k := KeyOf(fmt.Append(nil, i))
 	f.gate.Lock()
-	f.LockOne(k.Hash)
-	f.Set(k, []byte("new"), NoExpiry)
+	f.Locks.LockOne(k.Hash)
+	f.Strings().Set(k, []byte("new"), NoExpiry)
 	f.Unlock()
 	f.gate.Unlock()
 }

@@ -13,7 +13,7 @@ type Global struct{ t *Txn }
 
 // Global is that view of t. It is valid until t leaves.
 func (t *Txn) Global() Global {
-	invariant.Assert(t.all, "a global operation needs all shards")
+	invariant.Assert(t.Locks.all, "a global operation needs all shards")
 	return Global{t}
 }
 
@@ -58,7 +58,7 @@ func (g Global) Swap(a, b int) {
 		return
 	}
 	if f := g.t.ks.indexer; f != nil {
-		CatchUp(g.t)
+		g.t.Journal().Flush()
 		f.Swapped(g, a, b)
 	}
 	a, b = g.t.ks.slot(a), g.t.ks.slot(b)
@@ -77,7 +77,7 @@ func (g Global) changedAll(a, b int) {
 	for _, sh := range g.t.ks.shards {
 		for id := range sh.waiting {
 			if id.db == first || id.db == second {
-				g.t.noteReady(sh, id)
+				sh.noteReady(g.t, id)
 			}
 		}
 		for id, list := range sh.watched {

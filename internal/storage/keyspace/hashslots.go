@@ -19,14 +19,14 @@ import (
 // them out, and neither the Sweeper nor an Evictor deletes them.
 type HashSlots struct{ t *Txn }
 
-// HashSlotsOf is that view of t. It follows Select.
-func HashSlotsOf(t *Txn) HashSlots {
+// HashSlots is that view of t. It follows Select.
+func (t *Txn) HashSlots() HashSlots {
 	invariant.Assert(t.ks.slotted, "hash slots need a slotted keyspace")
 	return HashSlots{t}
 }
 
 // Hidden reports whether key is in a hidden hash slot. The owner of t holds its gate.
-func Hidden(t *Txn, key []byte) bool {
+func (t *Txn) Hidden(key []byte) bool {
 	return t.ks.hidden != nil && t.ks.hidden.Has(hashslot.Slot(key))
 }
 
@@ -34,11 +34,11 @@ func Hidden(t *Txn, key []byte) bool {
 func (hs HashSlots) Hidden(slot int) bool { return hs.t.ks.hidden != nil && hs.t.ks.hidden.Has(slot) }
 
 // Enter enters the shard that holds a slot in all databases.
-func (hs HashSlots) Enter(slot int) { hs.t.LockOne(uint64(slot)) }
+func (hs HashSlots) Enter(slot int) { hs.t.Locks.LockOne(uint64(slot)) }
 
 // Hide makes these slots the hidden ones. The Txn has entered all shards.
 func (hs HashSlots) Hide(slots hashslot.SlotSet) {
-	invariant.Assert(hs.t.all, "hiding slots needs all shards")
+	invariant.Assert(hs.t.Locks.all, "hiding slots needs all shards")
 	hs.t.ks.hidden = nil
 	if !slots.Empty() {
 		hs.t.ks.hidden = &slots

@@ -22,7 +22,7 @@ func (f *fixture) setMany(format string, n int, expiry int64) {
 	f.LockAll()
 	defer f.Unlock()
 	for i := range n {
-		f.Set(KeyOf(fmt.Appendf(nil, format, i)), []byte("sixteen bytes..."), expiry)
+		f.Strings().Set(KeyOf(fmt.Appendf(nil, format, i)), []byte("sixteen bytes..."), expiry)
 	}
 }
 
@@ -54,7 +54,7 @@ func TestOneHugeSlot(t *testing.T) {
 	for _, keys := e.Erase(f.Txn, slot); len(keys) > 0; _, keys = e.Erase(f.Txn, slot) {
 		erased += len(keys)
 	}
-	if left := HashSlotsOf(f.Txn).Total(slot); scanned != n || erased != n || left != 0 {
+	if left := f.Txn.HashSlots().Total(slot); scanned != n || erased != n || left != 0 {
 		t.Errorf("scanned %d and erased %d of %d keys, %d are left", scanned, erased, n, left)
 	}
 }
@@ -71,7 +71,7 @@ func TestEvictionIsFairToSmallSlots(t *testing.T) {
 	}
 	f.LockAll()
 	defer f.Unlock()
-	if others := f.Database().Len() - HashSlotsOf(f.Txn).Len(hashslot.Slot([]byte("t"))); others < 140 {
+	if others := f.Database().Len() - f.Txn.HashSlots().Len(hashslot.Slot([]byte("t"))); others < 140 {
 		t.Errorf("only %d of the 200 keys in small slots are left", others)
 	}
 }
@@ -82,15 +82,15 @@ func TestHiddenSlots(t *testing.T) {
 		t.Helper()
 		f.LockAll()
 		defer f.Unlock()
-		HashSlotsOf(f.Txn).Hide(hide)
+		f.Txn.HashSlots().Hide(hide)
 		db, scanned, listed := f.Database(), 0, 0
 		f.eachRaw(func(value.Object) { scanned++ })
 		db.Each(func(value.Object) { listed++ })
-		if got := [...]int{db.Len(), scanned, listed, HashSlotsOf(f.Txn).Len(slot)}; got != [...]int{visible, visible, visible, inSlot} {
+		if got := [...]int{db.Len(), scanned, listed, f.Txn.HashSlots().Len(slot)}; got != [...]int{visible, visible, visible, inSlot} {
 			t.Fatalf("got %v, want %d visible keys and %d in the slot", got, visible, inSlot)
 		}
 		if !hide.Empty() {
-			if key, ok := db.Random(f.Rand()); ok != (visible > 0) || Hidden(f.Txn, key) {
+			if key, ok := db.Random(f.Rand()); ok != (visible > 0) || f.Txn.Hidden(key) {
 				t.Fatalf("the random key is %q, %v", key, ok)
 			}
 		}

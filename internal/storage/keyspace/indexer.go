@@ -19,7 +19,7 @@ type Indexer interface {
 
 // SetIndexer sets the follower, or none. It hears of the changes from now on, except for Replace.
 func (g Global) SetIndexer(f Indexer) {
-	CatchUp(g.t)
+	g.t.Journal().Flush()
 	g.t.ks.indexer = f
 }
 
@@ -47,32 +47,14 @@ func (c Changes) LookupRaw(db int, k Key) (value.Object, bool) {
 	return c.t.LookupRaw(k)
 }
 
-// LockEachShard enters all shards one by one. Unlike LockAll it keeps the gate, so no global Txn
-// comes in between, and it does not allow global operations.
-func LockEachShard(t *Txn) {
-	for i := range t.ks.shards {
-		t.set[i/64] |= 1 << (i % 64)
-	}
-	t.Lock(nil)
-}
-
-// RelockEachShard is LockEachShard for a command that finds it needs more than the shards of its keys. It leaves
-// those first, so the command must not have changed anything, and must look at its keys again.
-func RelockEachShard(t *Txn) {
-	if !t.all {
-		t.Unlock()
-		LockEachShard(t)
-	}
-}
-
 // Tagged visits the keys of the selected database that tagindex.Index.Candidates finds, unless
 // they are expired or hidden. t has entered each shard. visit must not change keys.
-func Tagged(t *Txn, clauses [][]uint64, visit func(value.Object)) {
+func (t *Txn) Tagged(clauses [][]uint64, visit func(value.Object)) {
 	for _, sh := range t.ks.shards {
 		if index := sh.selected(t).tags; index != nil {
 			index.Candidates(clauses, func(key string) {
 				t.buf = append(t.buf[:0], key...)
-				if o, _ := t.LookupRaw(KeyOf(t.buf)); !t.Hides(o) && !Hidden(t, t.buf) {
+				if o, _ := t.LookupRaw(KeyOf(t.buf)); !t.Expiry().Hides(o) && !t.Hidden(t.buf) {
 					visit(o)
 				}
 			})
@@ -92,8 +74,8 @@ type Pass struct {
 // the end. visit must not change keys. t has entered all shards, or none.
 func (p *Pass) Next(t *Txn, visit func(value.Object)) (done float64) {
 	sh := t.ks.shards[p.shard]
-	if !t.all {
-		t.lockShard(sh)
+	if !t.Locks.all {
+		t.Locks.lockShard(sh)
 		defer t.Unlock()
 	}
 	p.refs, p.pos = sh.selected(t).d.Scan(sh.heap, p.pos, p.refs[:0])

@@ -5,7 +5,7 @@ package keyspace
 type journal struct {
 	entries []journalEntry
 	names   []byte
-	after   []func() // see AfterCatchUp
+	after   []func() // see Journal.AfterFlush
 }
 
 // journalEntry is small, because a script may change any number of keys. Its key's name follows
@@ -35,8 +35,15 @@ func (j *journal) note(t *Txn, k Key) {
 	}
 }
 
-// CatchUp tells the follower of t's changes so far. Leave does it too.
-func CatchUp(t *Txn) {
+// Journal is the changes of a Txn that the Indexer has yet to see.
+type Journal struct{ t *Txn }
+
+// Journal is that view of t.
+func (t *Txn) Journal() Journal { return Journal{t} }
+
+// Flush tells the Indexer of the changes so far. Unlock does it too.
+func (v Journal) Flush() {
+	t := v.t
 	j := &t.journal
 	if len(j.entries) == 0 {
 		return
@@ -55,9 +62,10 @@ func CatchUp(t *Txn) {
 	}
 }
 
-// AfterCatchUp calls f as soon as the follower knows of t's changes so far: at once, or before t
+// AfterFlush calls f as soon as the follower knows of t's changes so far: at once, or before t
 // leaves its shards. Queries read an index without entering a shard, so only then do they see the changes.
-func AfterCatchUp(t *Txn, f func()) {
+func (v Journal) AfterFlush(f func()) {
+	t := v.t
 	if len(t.journal.entries) == 0 {
 		f()
 		return

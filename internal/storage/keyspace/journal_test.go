@@ -38,7 +38,7 @@ func followed(t *testing.T) (*fixture, *recorder) {
 
 func (f *fixture) write(db int, name string) {
 	f.Select(db)
-	f.Set(KeyOf([]byte(name)), []byte("v"), NoExpiry)
+	f.Strings().Set(KeyOf([]byte(name)), []byte("v"), NoExpiry)
 }
 
 // The names lie end to end in one array, so a wrong length would garble all that follow.
@@ -75,12 +75,12 @@ func TestJournalReleasesLargeArrays(t *testing.T) {
 
 func TestAfterCatchUpWaitsForTheFollower(t *testing.T) {
 	f, r := followed(t)
-	call := func(name string) { AfterCatchUp(f.Txn, func() { r.heard = append(r.heard, name) }) }
+	call := func(name string) { f.Txn.Journal().AfterFlush(func() { r.heard = append(r.heard, name) }) }
 	f.LockAll()
 	call("at once")
 	f.write(0, "doc:1")
 	call("later")
-	CatchUp(f.Txn)
+	f.Txn.Journal().Flush()
 	f.write(0, "doc:2")
 	f.Unlock()
 

@@ -116,11 +116,11 @@ func testModel(t *testing.T, f *fixture) {
 		switch op := r.Uint64n(12); op {
 		case 0, 1, 2, 3:
 			v, x := randomValue(), expiry()
-			f.Set(k, []byte(v), x)
+			f.Strings().Set(k, []byte(v), x)
 			m[name] = modelEntry{v, x}
 		case 4:
 			v := randomValue()
-			f.Set(k, []byte(v), KeepTTL)
+			f.Strings().Set(k, []byte(v), KeepTTL)
 			if !had {
 				old.expiry = NoExpiry
 			}
@@ -132,7 +132,7 @@ func testModel(t *testing.T, f *fixture) {
 			delete(m, name)
 		case 6:
 			x := expiry()
-			if f.SetExpiry(k, x) != had {
+			if f.Expiry().Set(k, x) != had {
 				t.Fatalf("step %d: expiry of %s", step, name)
 			}
 			if had {
@@ -143,7 +143,7 @@ func testModel(t *testing.T, f *fixture) {
 			if r.Uint64n(20) == 0 {
 				n = int(r.Uint64n(12000))
 			}
-			v := f.Edit(k, n)
+			v := f.Strings().Edit(k, n)
 			wantBytes := make([]byte, n)
 			copy(wantBytes, old.value)
 			if !bytes.Equal(v, wantBytes) {
@@ -172,7 +172,7 @@ func testModel(t *testing.T, f *fixture) {
 				}
 			}
 		case 10:
-			f.SetInt(k, int64(step), NoExpiry)
+			f.Strings().SetInt(k, int64(step), NoExpiry)
 			m[name] = modelEntry{strconv.Itoa(step), NoExpiry}
 		case 11:
 			if r.Uint64n(50) == 0 {
@@ -196,7 +196,7 @@ func testModel(t *testing.T, f *fixture) {
 		f.Select(db)
 		n := 0
 		f.Database().Each(func(o value.Object) {
-			if f.Hides(o) {
+			if f.Expiry().Hides(o) {
 				return // expired, but nobody has looked since
 			}
 			e := want[db][string(o.Rec.Key())]
@@ -221,8 +221,8 @@ func TestScanVisitsAll(t *testing.T) {
 	f := newFixture(t)
 	for i := range 5000 {
 		k := KeyOf(fmt.Appendf(nil, "%d", i))
-		f.LockOne(k.Hash)
-		f.Set(k, []byte("v"), NoExpiry)
+		f.Locks.LockOne(k.Hash)
+		f.Strings().Set(k, []byte("v"), NoExpiry)
 		f.Unlock()
 	}
 	f.LockAll()
@@ -245,8 +245,8 @@ func TestSweep(t *testing.T) {
 	for i := range 20000 {
 		k := KeyOf(fmt.Appendf(nil, "%d", i))
 		f.Select(i % 3)
-		f.LockOne(k.Hash)
-		f.Set(k, []byte("v"), f.Now()+int64(i))
+		f.Locks.LockOne(k.Hash)
+		f.Strings().Set(k, []byte("v"), f.Now()+int64(i))
 		f.Unlock()
 	}
 	f.advance(10 * time.Second)
@@ -272,16 +272,16 @@ func TestWatch(t *testing.T) {
 	a, b := KeyOf([]byte("a")), KeyOf([]byte("b"))
 	f.Lock([]Key{a, b})
 	defer f.Unlock()
-	f.Set(a, []byte("1"), f.Now()+10)
+	f.Strings().Set(a, []byte("1"), f.Now()+10)
 	steps := []struct {
 		name string
 		do   func()
 		want bool
 	}{
 		{"nothing", func() {}, false},
-		{"another key", func() { f.Set(b, []byte("1"), NoExpiry) }, false},
-		{"set", func() { f.Set(a, []byte("1"), f.Now()+10) }, true},
-		{"expiry", func() { f.SetExpiry(a, f.Now()+5) }, true},
+		{"another key", func() { f.Strings().Set(b, []byte("1"), NoExpiry) }, false},
+		{"set", func() { f.Strings().Set(a, []byte("1"), f.Now()+10) }, true},
+		{"expiry", func() { f.Expiry().Set(a, f.Now()+5) }, true},
 		{"time passes", func() { f.advance(time.Second) }, true},
 		{"dead already", func() { f.advance(time.Second) }, false},
 	}
@@ -312,8 +312,8 @@ func TestEvict(t *testing.T) {
 			if i%2 == 0 {
 				x = f.Now() + 1_000_000_000 - int64(i)*1000
 			}
-			f.LockOne(k.Hash)
-			f.Set(k, []byte("v"), x)
+			f.Locks.LockOne(k.Hash)
+			f.Strings().Set(k, []byte("v"), x)
 			f.Unlock()
 			if i%100 == 0 {
 				f.advance(time.Second)
@@ -362,9 +362,9 @@ func TestWatchOverSwap(t *testing.T) {
 			f.Select(db)
 			switch what {
 			case alive:
-				f.Set(k, []byte("v"), NoExpiry)
+				f.Strings().Set(k, []byte("v"), NoExpiry)
 			case dead:
-				f.Set(k, []byte("v"), f.Now()-1000)
+				f.Strings().Set(k, []byte("v"), f.Now()-1000)
 			}
 		}
 		f.Select(0)

@@ -16,25 +16,25 @@ type parked struct {
 // Workers with other gates, and callers of LockAll, keep waiting. Meanwhile t may be
 // used as if it had entered nothing.
 func (t *Txn) Lend(gates []*Gate) {
-	invariant.Assert(t.all && !t.borrowed, "lending gates that are not taken")
-	CatchUp(t)
-	t.dropAll()
+	invariant.Assert(t.Locks.all && !t.Locks.borrowed, "lending gates that are not taken")
+	t.Journal().Flush()
+	t.Locks.dropAll()
 	t.parked = parked{lends: true, noTouch: t.NoTouch, seeExpired: t.SeeExpired, dirty: t.Dirty, db: t.db,
 		now: t.now, ready: t.ready}
 	t.ready = readyKeys{}
-	t.all, t.open = false, false
+	t.Locks.all, t.Locks.open = false, false
 	t.ks.gates.lend(gates)
 }
 
 // Retake ends Lend: t has entered all shards again and is as it was.
 func (t *Txn) Retake() {
-	invariant.Assert(t.parked.lends && !t.open, "retaking gates that are not lent")
+	invariant.Assert(t.parked.lends && !t.Locks.open, "retaking gates that are not lent")
 	t.ks.gates.retake()
-	t.all, t.open = true, true
+	t.Locks.all, t.Locks.open = true, true
 	p := &t.parked
 	t.Dirty, t.NoTouch, t.SeeExpired = p.dirty, p.noTouch, p.seeExpired
 	t.db, t.ready = p.db, p.ready
 	t.SetNow(p.now)
 	t.parked = parked{}
-	t.holdAll()
+	t.Locks.holdAll()
 }

@@ -7,8 +7,8 @@ import (
 	"sigrun/internal/base/invariant"
 )
 
-// locks are the shards that a Txn has entered. They know nothing of keys but their hashes.
-type locks struct {
+// Locks are the shards that a Txn has locked. They know nothing of keys but their hashes.
+type Locks struct {
 	ks       *Keyspace
 	gate     *Gate // the owner's
 	open     bool  // between an Enter and its Leave
@@ -19,7 +19,7 @@ type locks struct {
 }
 
 // LockOne enters the shard of the key with the given hash. The owner holds its gate.
-func (l *locks) LockOne(hash uint64) {
+func (l *Locks) LockOne(hash uint64) {
 	i, sh := l.ks.shardOf(hash)
 	sh.mu.Lock()
 	l.one, l.open = i, true
@@ -27,7 +27,7 @@ func (l *locks) LockOne(hash uint64) {
 }
 
 // TryLockOne is like LockOne, but returns false if the shard is locked.
-func (l *locks) TryLockOne(hash uint64) bool {
+func (l *Locks) TryLockOne(hash uint64) bool {
 	i, sh := l.ks.shardOf(hash)
 	if !sh.mu.TryLock() {
 		return false
@@ -39,14 +39,15 @@ func (l *locks) TryLockOne(hash uint64) bool {
 
 // lockShard is LockOne for who goes from shard to shard; that one has it written
 // out, as it is on the way of nearly every command.
-func (l *locks) lockShard(sh *shard) {
+func (l *Locks) lockShard(sh *shard) {
 	sh.mu.Lock()
 	l.one, l.open = sh.index, true
 	sh.hold(l)
 }
 
 // Lock enters the shards of all keys. The owner holds its gate.
-func (l *locks) Lock(keys []Key) {
+func (t *Txn) Lock(keys []Key) {
+	l := &t.Locks
 	if len(keys) == 1 {
 		l.LockOne(keys[0].Hash)
 		return
@@ -55,6 +56,11 @@ func (l *locks) Lock(keys []Key) {
 		i, _ := l.ks.shardOf(k.Hash)
 		l.set[i/64] |= 1 << (i % 64)
 	}
+	l.lockSet()
+}
+
+// lockSet locks the shards in l.set. All transactions go in ascending order, so none can deadlock.
+func (l *Locks) lockSet() {
 	for w, word := range l.set {
 		for ; word != 0; word &= word - 1 {
 			sh := l.ks.shards[w*64+bits.TrailingZeros64(word)]
@@ -67,7 +73,8 @@ func (l *locks) Lock(keys []Key) {
 
 // LockAll enters every shard. The owner holds its gate; others may run between
 // the call and its effect, so nothing seen before in the same batch still holds.
-func (l *locks) LockAll() {
+func (t *Txn) LockAll() {
+	l := &t.Locks
 	l.gate.Unlock()
 	l.ks.gates.takeAll()
 	l.lockedAll()
@@ -75,43 +82,61 @@ func (l *locks) LockAll() {
 
 // LockAllOrBorrow is LockAll that does not wait for a Txn that has lent gates, l's own among
 // them: then Guest is true, and what is said at Lend holds.
-func (l *locks) LockAllOrBorrow() {
+func (l *Locks) LockAllOrBorrow() {
 	l.gate.Unlock()
 	l.borrowed = l.ks.gates.visit(l.gate)
 	l.lockedAll()
 }
 
 // Borrowed reports whether l has entered all shards in the midst of another Txn.
-func (l *locks) Borrowed() bool { return l.borrowed }
+func (l *Locks) Borrowed() bool { return l.borrowed }
 
-func (l *locks) lockedAll() {
+func (l *Locks) lockedAll() {
 	l.ks.settle()
 	l.all, l.open = true, true
 	l.holdAll()
 }
 
+// LockEachShard enters all shards one by one. Unlike LockAll it keeps the gate, so no global Txn
+// comes in between, and it does not allow global operations.
+func (l *Locks) LockEachShard() {
+	for i := range l.ks.shards {
+		l.set[i/64] |= 1 << (i % 64)
+	}
+	l.lockSet()
+}
+
+// RelockEachShard is LockEachShard for a command that finds it needs more than the shards of its keys. It leaves
+// those first, so the command must not have changed anything, and must look at its keys again.
+func (t *Txn) RelockEachShard() {
+	if !t.Locks.all {
+		t.Unlock()
+		t.Locks.LockEachShard()
+	}
+}
+
 // Outside calls f, which may take long, without l's gate, so that global
 // transactions, even those that f itself opens, can run meanwhile. The owner
 // holds its gate and has no shard entered.
-func (l *locks) Outside(f func()) {
+func (l *Locks) Outside(f func()) {
 	invariant.Assert(!l.open, "a transaction is open")
 	l.gate.Unlock()
 	defer l.gate.Lock()
 	f()
 }
 
-// Locked reports whether t is between an Enter and its Leave.
-func Locked(t *Txn) bool { return t.open }
+// Held reports whether the Txn is between a Lock and its Unlock.
+func (l *Locks) Held() bool { return l.open }
 
 // All reports whether l has entered every shard.
-func (l *locks) All() bool { return l.all }
+func (l *Locks) All() bool { return l.all }
 
 // HoldsAll reports whether l has entered the shards of all these keys.
-func (l *locks) HoldsAll(keys []Key) bool {
+func (l *Locks) HoldsAll(keys []Key) bool {
 	return !slices.ContainsFunc(keys, func(k Key) bool { return !l.holds(k.Hash) })
 }
 
-func (l *locks) holds(hash uint64) bool {
+func (l *Locks) holds(hash uint64) bool {
 	i, _ := l.ks.shardOf(hash)
 	return l.all || i == l.one || l.set[i/64]>>(i%64)&1 != 0
 }
@@ -119,9 +144,12 @@ func (l *locks) holds(hash uint64) bool {
 // Unlock leaves the shards that t has entered.
 func (t *Txn) Unlock() {
 	if len(t.journal.entries) > 0 {
-		CatchUp(t)
+		t.Journal().Flush()
 	}
-	l := &t.locks
+	t.Locks.release()
+}
+
+func (l *Locks) release() {
 	switch {
 	case l.one >= 0:
 		sh := l.ks.shards[l.one]
@@ -153,28 +181,28 @@ func (t *Txn) Unlock() {
 
 // settleSlots is settle for who visits databases one shard at a time. The owner of t holds
 // its gate and has no shard entered.
-func (t *Txn) settleSlots() {
-	if int(t.ks.slots.count.Load()) != t.ks.dbs {
-		t.LockAllOrBorrow()
-		t.Unlock()
+func (l *Locks) settleSlots() {
+	if int(l.ks.slots.count.Load()) != l.ks.dbs {
+		l.LockAllOrBorrow()
+		l.release()
 	}
 }
 
 // hold and drop note who is in a shard; the race detector doesn't see memory
 // outside the Go heap, so builds with invariants check each access instead.
-func (sh *shard) hold(l *locks) {
+func (sh *shard) hold(l *Locks) {
 	if invariant.Enabled {
 		invariant.Assert(sh.holder.CompareAndSwap(nil, l), "two transactions in one shard")
 	}
 }
 
-func (sh *shard) drop(l *locks) {
+func (sh *shard) drop(l *Locks) {
 	if invariant.Enabled {
 		invariant.Assert(sh.holder.CompareAndSwap(l, nil), "a shard left by who is not in it")
 	}
 }
 
-func (l *locks) holdAll() {
+func (l *Locks) holdAll() {
 	if invariant.Enabled {
 		for _, sh := range l.ks.shards {
 			sh.hold(l)
@@ -182,7 +210,7 @@ func (l *locks) holdAll() {
 	}
 }
 
-func (l *locks) dropAll() {
+func (l *Locks) dropAll() {
 	if invariant.Enabled {
 		for _, sh := range l.ks.shards {
 			sh.drop(l)

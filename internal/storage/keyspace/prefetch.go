@@ -8,12 +8,20 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// PrefetchPart starts loading what a command about a part of k's value will look at there:
+// Prefetcher loads what commands will need into the processor's cache. It is used for a whole batch before that runs,
+// so that the cache misses overlap each other and other work. It changes nothing.
+type Prefetcher struct{ ks *Keyspace }
+
+// Prefetcher is that view of ks.
+func (ks *Keyspace) Prefetcher() Prefetcher { return Prefetcher{ks} }
+
+// Part starts loading what a command about a part of k's value will look at there:
 // the bucket of the part in the table of a large value (a field of a hash, a member of
 // a set), to be followed by PrefetchRecord; of another value its first block. It does
 // nothing while the shard is locked. The caller holds its gate and has no shard
 // entered; the record of k should be on its way already.
-func (ks *Keyspace) PrefetchPart(db int, k Key, part []byte) (p Place) {
+func (f Prefetcher) Part(db int, k Key, part []byte) (p Place) {
+	ks := f.ks
 	_, sh := ks.shardOf(k.Hash)
 	if !sh.mu.TryLock() {
 		return p
@@ -41,13 +49,14 @@ type Place struct {
 	tag uint8
 }
 
-// Prefetch starts loading the bucket of a key in database db, and PrefetchRecord, some
+// Bucket starts loading the bucket of a key in database db, and PrefetchRecord, some
 // time later, the record; PrefetchChild, later still, that of the few records that
 // need one look more. They are called for a whole batch before it is executed,
 // so that the cache misses overlap each other and other work. The caller holds
 // its gate but has not entered the shard: what is found may be stale and serves
 // for nothing else.
-func (ks *Keyspace) Prefetch(db int, hash uint64) Place {
+func (f Prefetcher) Bucket(db int, hash uint64) Place {
+	ks := f.ks
 	if db >= nearDatabases {
 		return Place{}
 	}
@@ -62,17 +71,17 @@ func (s *Staging) Prefetch(t *Txn, hash uint64) {
 	t.staged[i].d.For(hash).Prefetch(sh.heap, hash)
 }
 
-// PrefetchRecord starts loading the record at a place that Touch found.
-func (ks *Keyspace) PrefetchRecord(p *Place) {
+// Record starts loading the record at a place that Touch found.
+func (f Prefetcher) Record(p *Place) {
 	if p.at != nil {
-		p.at = dict.PrefetchRecord(ks.space, p.at, p.tag)
+		p.at = dict.PrefetchRecord(f.ks.space, p.at, p.tag)
 	}
 }
 
-// PrefetchChild starts loading the record at a place that PrefetchRecord has seen.
-func (ks *Keyspace) PrefetchChild(p *Place) {
+// Child starts loading the record at a place that PrefetchRecord has seen.
+func (f Prefetcher) Child(p *Place) {
 	if p.at != nil {
-		dict.PrefetchChild(ks.space, p.at, p.tag)
+		dict.PrefetchChild(f.ks.space, p.at, p.tag)
 	}
 }
 
@@ -116,16 +125,16 @@ func (a *SlotPrefetcher) add(db int, keys []Key) {
 	}
 }
 
-// PrefetchAll starts loading the values of a few keys, and in those that are tables about size
+// Values starts loading the values of a few keys, and in those that are tables about size
 // bytes of one part. It takes each step for all keys before the next. It skips the shards
 // that are locked, and holds the others for a microsecond or two.
-func PrefetchAll(t *Txn, keys []Key, part []byte, size int) {
-	ks, places := t.ks, make([]Place, 0, 16)
+func (f Prefetcher) Values(db int, keys []Key, part []byte, size int) {
+	ks, places := f.ks, make([]Place, 0, 16)
 	for _, k := range keys {
-		places = append(places, ks.Prefetch(t.DB(), k.Hash))
+		places = append(places, f.Bucket(db, k.Hash))
 	}
 	for i := range places {
-		ks.PrefetchRecord(&places[i])
+		f.Record(&places[i])
 	}
 	held, tables := make([]*shard, 0, 16), make([]*dict.Dict, 0, 16)
 	var pos dict.Pos
@@ -134,7 +143,7 @@ func PrefetchAll(t *Txn, keys []Key, part []byte, size int) {
 		if sh.mu.TryLock() {
 			held = append(held, sh)
 		}
-		if t.DB() >= nearDatabases || !slices.Contains(held, sh) || !sh.tables[t.DB()].d.For(k.Hash).Find(sh.heap, k.Hash, k.B, &pos) {
+		if db >= nearDatabases || !slices.Contains(held, sh) || !sh.tables[db].d.For(k.Hash).Find(sh.heap, k.Hash, k.B, &pos) {
 			continue
 		}
 		if o := sh.object(pos.Ref()); o.Rec.Kind() > dict.KindBlob {

@@ -25,7 +25,7 @@ type shard struct {
 	watched map[watchKey][]*watched
 	waiting map[watchKey]*queue
 	frozen  map[unsafe.Pointer]*frozen // values that are being saved, by their tables
-	holder  atomic.Pointer[locks]      // in builds with invariants: who has entered
+	holder  atomic.Pointer[Locks]      // in builds with invariants: who has entered
 	index   int                        // its place among the shards; never changes
 	_       [8]byte
 }

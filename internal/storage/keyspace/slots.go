@@ -119,7 +119,7 @@ func (t *Txn) Select(db int) {
 
 func (t *Txn) selectFar(db int) {
 	t.db = t.ks.slot(db)
-	if t.all {
+	if t.Locks.all {
 		t.ks.settle()
 	}
 }

@@ -72,7 +72,7 @@ func (g Global) Replace(s *Staging) {
 // changedEverything tells all who watch or wait for a key in sh that it has changed.
 func (g Global) changedEverything(sh *shard) {
 	for id := range sh.waiting {
-		g.t.noteReady(sh, id)
+		sh.noteReady(g.t, id)
 	}
 	for _, list := range sh.watched {
 		for _, o := range list {

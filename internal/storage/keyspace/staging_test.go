@@ -13,7 +13,7 @@ func TestStagingShowsOnlyAtReplace(t *testing.T) {
 	f.LockAll()
 	defer f.Unlock()
 	k := KeyOf([]byte("k"))
-	f.Set(KeyOf([]byte("old")), []byte("v"), NoExpiry)
+	f.Strings().Set(KeyOf([]byte("old")), []byte("v"), NoExpiry)
 	var watcher Watcher
 	watcher.Watch(f.Txn, k)
 	f.Waits().Await(&Waiter{Keys: []Key{k}})
@@ -32,7 +32,7 @@ func TestStagingShowsOnlyAtReplace(t *testing.T) {
 	}
 	s := f.Keyspace().NewStaging()
 	s.Select(f.Txn, 0)
-	f.Set(k, []byte("v"), NoExpiry)
+	f.Strings().Set(k, []byte("v"), NoExpiry)
 	f.Select(0)
 	check(false)
 	f.Global().Replace(s)

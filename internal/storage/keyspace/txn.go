@@ -43,11 +43,22 @@ type Stats struct {
 	Hits, Misses, Expired, Evicted, Parts uint64
 }
 
-// Txn is the way to keys. Its owner (a loop or a worker) opens it again and
-// again: Enter, some operations, Leave. It is not safe for concurrent use.
+// Txn is the only way to a key. Its owner, a loop or a background worker, uses it again and again: Lock, some
+// operations, Unlock. It is not safe for concurrent use.
 //
-// Its own methods work on single keys. Other subjects have their own types: see Database,
-// Global, Access and Waits, and also Watcher, Evictor, Sweeper, Tour and Compaction.
+// Its own methods lock shards, and look up, store, move and delete keys of any type. Each other subject is a view of
+// the Txn, which costs nothing to make:
+//
+//	Strings    storing and editing strings
+//	Expiry     times to live, and what counts as expired
+//	Access     what the eviction policy knows about a key
+//	Waits      the clients that are blocked on keys
+//	Journal    the changes that the Indexer has yet to see
+//	Database   the selected database as a whole
+//	HashSlots  its keys by hash slot
+//	Global     all databases
+//
+// Work that spans many transactions has its own types: Watcher, Evictor, Sweeper, Cursor and Compaction.
 type Txn struct {
 	// Dirty counts the changes since the owner last set it to 0, except for keys that
 	// vanished.
@@ -66,7 +77,10 @@ type Txn struct {
 	// database and whether its value changed.
 	Used func(db int, key []byte, changed bool)
 
-	locks
+	// Locks says which shards t has locked, and has the less usual ways to lock them.
+	Locks Locks
+
+	ks       *Keyspace
 	observer Observer
 	db       int      // slot of the selected database
 	staged   []*table // by shard, if that is stagedSlot
@@ -88,7 +102,7 @@ type readyKeys struct {
 
 // NewTxn returns a Txn for the owner of gate. The observer may be nil.
 func (ks *Keyspace) NewTxn(gate *Gate, observer Observer) *Txn {
-	t := &Txn{locks: locks{ks: ks, gate: gate, one: -1}, observer: observer, random: rng.NewRandom()}
+	t := &Txn{ks: ks, Locks: Locks{ks: ks, gate: gate, one: -1}, observer: observer, random: rng.NewRandom()}
 	t.SetNow(ks.clock.Wall() / 1000)
 	return t
 }
@@ -108,21 +122,21 @@ func (t *Txn) SetNow(ms int64) {
 // Now is the frozen time in Unix milliseconds.
 func (t *Txn) Now() int64 { return t.now }
 
-// loc is where a record is.
-type loc struct {
+// location is where a record is.
+type location struct {
 	sh  *shard
 	tb  *table
 	d   *dict.Dict // the partition of tb
 	pos dict.Pos
 }
 
-func (l *loc) object() value.Object { return l.sh.object(l.pos.Ref()) }
+func (l *location) object() value.Object { return l.sh.object(l.pos.Ref()) }
 
 // home is the shard and table of a key.
 func (t *Txn) home(k Key) (*shard, *table) {
 	_, sh := t.ks.shardOf(k.Hash)
 	if invariant.Enabled {
-		invariant.Assert(sh.holder.Load() == &t.locks, "a key used without entering its shard")
+		invariant.Assert(sh.holder.Load() == &t.Locks, "a key used without entering its shard")
 		if t.Used != nil {
 			t.Used(t.DB(), k.B, false)
 		}
@@ -147,7 +161,7 @@ func (sh *shard) selected(t *Txn) *table {
 // find looks for k and fills l: its shard and table in any case, its place if it
 // is there. A key that has expired is not there, and gone for good unless this
 // server keeps such keys.
-func (t *Txn) find(k Key, l *loc) bool {
+func (t *Txn) find(k Key, l *location) bool {
 	sh, tb := t.home(k)
 	l.sh, l.tb, l.d = sh, tb, tb.d.For(k.Hash)
 	if !l.d.Find(sh.heap, k.Hash, k.B, &l.pos) {
@@ -157,30 +171,25 @@ func (t *Txn) find(k Key, l *loc) bool {
 		if t.Timeless || t.ks.keepDead.Load() {
 			return t.Timeless || t.SeeExpired
 		}
-		t.vanish(l, k, Expired)
+		l.vanish(t, k, Expired)
 		return false
 	}
 	return true
 }
 
-// Hides reports whether o has expired and is not there for t.
-func (t *Txn) Hides(o value.Object) bool {
-	return o.Rec.HasExpiry() && o.Rec.Expiry() < t.now && !(t.SeeExpired && t.ks.keepDead.Load())
-}
-
 // bury deletes the expired record of k that find has kept and hidden, for a new
 // one takes its place.
-func (t *Txn) bury(l *loc, k Key) {
+func (l *location) bury(t *Txn, k Key) {
 	if t.ks.keepDead.Load() && !t.SeeExpired && l.d.Find(l.sh.heap, k.Hash, k.B, &l.pos) {
-		t.vanish(l, k, Expired)
+		l.vanish(t, k, Expired)
 	}
 }
 
 // vanish deletes the record at l, which no command asked to delete.
-func (t *Txn) vanish(l *loc, k Key, why Reason) {
+func (l *location) vanish(t *Txn, k Key, why Reason) {
 	dirty := t.Dirty
 	t.vanishes = true
-	t.remove(l, k)
+	l.remove(t, k)
 	t.Dirty = dirty
 	if why == Expired {
 		t.Stats.Expired++
@@ -195,12 +204,12 @@ func (t *Txn) vanish(l *loc, k Key, why Reason) {
 
 // Changing reports whether t has changed data since its owner last cleared Dirty, or is in the
 // middle of deleting a key that has expired. If not, its command can still be abandoned.
-func Changing(t *Txn) bool { return t.Dirty > 0 || t.vanishes }
+func (t *Txn) Changing() bool { return t.Dirty > 0 || t.vanishes }
 
 // LookupRead looks k up as a reading command does: it counts a hit or a miss and
 // notes the access.
 func (t *Txn) LookupRead(k Key) (o value.Object, ok bool) {
-	var l loc
+	var l location
 	if !t.find(k, &l) {
 		t.Stats.Misses++
 		return o, false
@@ -215,7 +224,7 @@ func (t *Txn) LookupRead(k Key) (o value.Object, ok bool) {
 
 // LookupNoTouch looks k up without noting the access; it counts a hit or a miss.
 func (t *Txn) LookupNoTouch(k Key) (o value.Object, ok bool) {
-	var l loc
+	var l location
 	if !t.find(k, &l) {
 		t.Stats.Misses++
 		return o, false
@@ -238,7 +247,7 @@ func (t *Txn) LookupRaw(k Key) (o value.Object, ok bool) {
 // LookupWrite looks k up as a writing command does: it notes the access and counts
 // nothing.
 func (t *Txn) LookupWrite(k Key) (o value.Object, ok bool) {
-	var l loc
+	var l location
 	if !t.find(k, &l) {
 		return o, false
 	}
@@ -251,22 +260,22 @@ func (t *Txn) LookupWrite(k Key) (o value.Object, ok bool) {
 
 // Exists reports whether k exists, and changes nothing but what expired.
 func (t *Txn) Exists(k Key) bool {
-	var l loc
+	var l location
 	return t.find(k, &l)
 }
 
 // remove deletes the record at l.
-func (t *Txn) remove(l *loc, k Key) {
+func (l *location) remove(t *Txn, k Key) {
 	o := l.object()
 	t.ks.preserve(l.sh, l.tb, o.Rec)
 	t.ks.free(l.sh, o)
-	t.detach(l, k)
+	l.detach(t, k)
 }
 
 // detach takes the record at l, which the cut needs no more, away from its
 // value.
-func (t *Txn) detach(l *loc, k Key) {
-	t.noteChange(l.sh, k, true)
+func (l *location) detach(t *Txn, k Key) {
+	l.sh.noteChange(t, k, true)
 	if l.tb.tags != nil {
 		l.tb.untag(t.ks, l.object())
 	}

@@ -11,7 +11,7 @@ import (
 type Mutable struct {
 	value.Object
 	t *Txn
-	l loc
+	l location
 	k Key
 }
 
@@ -70,7 +70,7 @@ func (m *Mutable) Text() []byte {
 	default:
 		t := m.t
 		t.buf = m.AppendString(t.buf[:0])
-		copy(t.reshape(&m.l, m.k.B, dict.Shape{Kind: dict.KindLoose, Len: len(t.buf), Expiry: expiryOf(m.Rec)}), t.buf)
+		copy(m.l.reshape(t, m.k.B, dict.Shape{Kind: dict.KindLoose, Len: len(t.buf), Expiry: expiryOf(m.Rec)}), t.buf)
 		m.Object = m.l.object()
 	}
 	return m.Bytes()
@@ -78,7 +78,7 @@ func (m *Mutable) Text() []byte {
 
 // Changed notes that the value has changed, in n places (see Txn.Dirty).
 func (m *Mutable) Changed(n int) {
-	m.t.changed(m.l.sh, m.k)
+	m.l.sh.changed(m.t, m.k)
 	m.t.Dirty += n - 1
 }
 
@@ -116,7 +116,7 @@ func (m *Mutable) invalidate() {
 // the value. It does not count as a change of its own.
 func (m *Mutable) Remove() {
 	dirty := m.t.Dirty
-	m.t.remove(&m.l, m.k)
+	m.l.remove(m.t, m.k)
 	m.t.Dirty = dirty
 }
 
@@ -129,9 +129,9 @@ func (t *Txn) Heap(k Key) *offheap.Heap {
 // Store makes k hold a value whose blocks come from Heap(k), with the given
 // expiry, and reports whether the key is new. What k held is freed.
 func (t *Txn) Store(k Key, kind dict.Kind, word uint64, expiry int64) (added bool) {
-	var l loc
+	var l location
 	found := t.find(k, &l)
-	dict.PutWord(t.put(&l, k, found, dict.Shape{Kind: kind, Expiry: expiry}), word)
+	dict.PutWord(l.put(t, k, found, dict.Shape{Kind: kind, Expiry: expiry}), word)
 	l.filled(t, k, kind)
 	return !found
 }

@@ -132,7 +132,7 @@ func (w Waits) HasReady() bool { return len(w.t.ready.keys) > w.t.ready.served }
 // NextReady takes the first ready key among the shards that the Txn has entered. Ready keys
 // in other shards, which were evicted, are left for a transaction that enters those.
 func (w Waits) NextReady() (k ReadyKey, ok bool) {
-	i := slices.IndexFunc(w.t.ready.keys[w.t.ready.served:], func(k ReadyKey) bool { return w.t.holds(k.Hash) })
+	i := slices.IndexFunc(w.t.ready.keys[w.t.ready.served:], func(k ReadyKey) bool { return w.t.Locks.holds(k.Hash) })
 	if i < 0 {
 		return k, false
 	}
@@ -175,6 +175,6 @@ func (w Waits) EachWaiter(k ReadyKey, f func(b *Waiter) bool) {
 // Useful reports whether b can use what its key k holds now. The Txn has entered k's
 // shard and works on k's database.
 func (w Waits) Useful(b *Waiter, k ReadyKey) bool {
-	var l loc
+	var l location
 	return b.Gone || w.t.find(k.Key, &l) && l.object().Class().Name == b.Class
 }

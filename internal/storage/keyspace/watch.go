@@ -64,7 +64,7 @@ func (w *Watcher) Watch(t *Txn, k Key) {
 		sh.watched = map[watchKey][]*watched{}
 	}
 	list := sh.watched[id]
-	o := &watched{watchKey: id, w: w, hash: k.Hash, at: len(list), expired: pastExpiry(t, k)}
+	o := &watched{watchKey: id, w: w, hash: k.Hash, at: len(list), expired: t.Expiry().passed(k)}
 	sh.watched[id] = append(list, o)
 	w.keys = append(w.keys, o)
 	w.bytes += len(k.B)
@@ -98,7 +98,7 @@ func (w *Watcher) Changed(t *Txn) bool {
 	defer func() { t.db = here }()
 	for _, k := range w.keys {
 		t.Select(k.db)
-		if !k.expired && pastExpiry(t, Key{[]byte(k.key), k.hash}) {
+		if !k.expired && t.Expiry().passed(Key{[]byte(k.key), k.hash}) {
 			return true
 		}
 	}
@@ -130,10 +130,4 @@ func (w *Watcher) Unwatch(t *Txn) {
 	w.keys, w.known, w.bytes = nil, nil, 0
 	w.changed.Store(false)
 	w.byKey.Store(false)
-}
-
-// pastExpiry reports whether k is still stored although it has expired.
-func pastExpiry(t *Txn, k Key) bool {
-	o, ok := t.LookupRaw(k)
-	return ok && o.Rec.HasExpiry() && o.Rec.Expiry() < t.now
 }

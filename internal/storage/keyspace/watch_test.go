@@ -31,7 +31,7 @@ func TestWatchers(t *testing.T) {
 			clear(model[n])
 			touched[n] = false
 		case 1:
-			f.Set(keys[k], []byte("v"), NoExpiry)
+			f.Strings().Set(keys[k], []byte("v"), NoExpiry)
 			for i := range model {
 				touched[i] = touched[i] || model[i][k]
 			}
@@ -93,8 +93,8 @@ func TestWatchElsewhere(t *testing.T) {
 			break
 		}
 	}
-	f.LockOne(gone.Hash)
-	f.Set(gone, []byte("v"), f.Now()-1)
+	f.Locks.LockOne(gone.Hash)
+	f.Strings().Set(gone, []byte("v"), f.Now()-1)
 	var w Watcher
 	w.Watch(f.Txn, gone)
 	f.Unlock()
@@ -106,13 +106,13 @@ func TestWatchElsewhere(t *testing.T) {
 		g.Lock()
 		defer g.Unlock()
 		tx := f.ks.NewTxn(g, nil)
-		tx.LockOne(gone.Hash)
+		tx.Locks.LockOne(gone.Hash)
 		defer tx.Unlock()
 		if tx.Exists(gone) {
 			t.Error("an expired key is there")
 		}
 	}()
-	f.LockOne(other.Hash)
+	f.Locks.LockOne(other.Hash)
 	w.Watch(f.Txn, other)
 	f.Unlock()
 	<-done

@@ -129,8 +129,8 @@ func TestLargest(t *testing.T) {
 	set := func(db, i, size int) {
 		k := keyspace.KeyOf(fmt.Appendf(nil, "key:%d", i))
 		tx.Select(db)
-		tx.LockOne(k.Hash)
-		tx.Set(k, make([]byte, size), keyspace.NoExpiry)
+		tx.Locks.LockOne(k.Hash)
+		tx.Strings().Set(k, make([]byte, size), keyspace.NoExpiry)
 		tx.Unlock()
 	}
 	const n = 20_000
@@ -180,8 +180,8 @@ func TestLargestOfLongKeys(t *testing.T) {
 	defer gate.Unlock()
 	tx := ks.NewTxn(gate, nil)
 	k := keyspace.KeyOf(make([]byte, 10<<20))
-	tx.LockOne(k.Hash)
-	tx.Set(k, []byte("v"), keyspace.NoExpiry)
+	tx.Locks.LockOne(k.Hash)
+	tx.Strings().Set(k, []byte("v"), keyspace.NoExpiry)
 	tx.Unlock()
 	l := hotkeys.NewLargest(func(o value.Object) int { return len(o.Rec.Key()) })
 	bytes := testkit.Allocated(func() {

@@ -137,7 +137,7 @@ func TestMeter(t *testing.T) {
 	tx.LockAll()
 	value := bytes.Repeat([]byte{'x'}, 1000)
 	for i := range 1000 {
-		tx.Set(keyspace.KeyOf(fmt.Appendf(nil, "%d", i)), value, keyspace.NoExpiry)
+		tx.Strings().Set(keyspace.KeyOf(fmt.Appendf(nil, "%d", i)), value, keyspace.NoExpiry)
 	}
 	full := m.Read()
 	tx.Global().Flush(-1, false)

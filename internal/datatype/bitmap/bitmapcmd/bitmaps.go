@@ -77,7 +77,7 @@ func edit(c *command.Ctx, k keyspace.Key, n int) (e editor, err error) {
 	if found && m.StringLen() >= n {
 		return editor{m: m, b: m.Text()}, nil
 	}
-	return editor{b: c.Tx.Edit(k, n), added: !found, grown: true}, nil
+	return editor{b: c.Tx.Strings().Edit(k, n), added: !found, grown: true}, nil
 }
 
 // changed counts n changes that were made, and tells of them.

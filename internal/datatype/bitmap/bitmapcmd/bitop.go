@@ -71,7 +71,7 @@ func runBitOp(c *command.Ctx) error {
 	}
 	switch {
 	case size > 0:
-		added := c.Tx.SetBlock(dst, combine(c, op, dst, sources, size), size, keyspace.NoExpiry)
+		added := c.Tx.Strings().SetBlock(dst, combine(c, op, dst, sources, size), size, keyspace.NoExpiry)
 		if added {
 			c.Event(command.EventNew, "new", dst.B)
 		}
@@ -107,7 +107,7 @@ func combine(c *command.Ctx, op operation, dst keyspace.Key, sources []keyspace.
 // again is read for a key that has been read before.
 func again(c *command.Ctx, k keyspace.Key, buf []byte) []byte {
 	o, ok := c.Tx.LookupRaw(k)
-	if !ok || c.Tx.Hides(o) {
+	if !ok || c.Tx.Expiry().Hides(o) {
 		return nil
 	}
 	return text(o, buf)

@@ -64,7 +64,7 @@ func expire(c *command.Ctx, seconds, relative bool) error {
 		return err
 	}
 	fields := c.Argv[p.fields:]
-	past := c.Tx.Past(p.at)
+	past := c.Tx.Expiry().Past(p.at)
 	c.W.Array(len(fields))
 	var room [16][]byte
 	met := room[:0]

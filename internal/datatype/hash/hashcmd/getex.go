@@ -52,7 +52,7 @@ func runHGetEx(c *command.Ctx) error {
 	if _, err := t.open(c); err != nil {
 		return err
 	}
-	past := e.Timed() && c.Tx.Past(at)
+	past := e.Timed() && c.Tx.Expiry().Past(at)
 	var room [16][]byte
 	done := room[:0]
 	for _, f := range fields {

@@ -67,7 +67,7 @@ const errFieldCount = command.ReplyError("ERR numfields should be greater than 0
 func read(c *command.Ctx, k keyspace.Key) (h hash.Hash, ok bool, err error) {
 	o, ok, err := c.Read(k, hash.Is)
 	if ok {
-		h = hash.Of(o, c.Tx.Horizon())
+		h = hash.Of(o, c.Tx.Expiry().Horizon())
 	}
 	return h, ok, err
 }
@@ -87,7 +87,7 @@ type target struct {
 func (t *target) open(c *command.Ctx) (ok bool, err error) {
 	t.c, t.key = c, c.Keys[0]
 	if ok, err = c.Mutate(&t.m, t.key, hash.Is); ok {
-		t.hash = hash.Of(t.m.Object, c.Tx.Horizon())
+		t.hash = hash.Of(t.m.Object, c.Tx.Expiry().Horizon())
 	}
 	return ok, err
 }

@@ -91,7 +91,7 @@ func runHSetEx(c *command.Ctx) error {
 	case !p.holds(&t, there):
 		c.W.Int(0)
 		return nil
-	case p.expiry.Timed() && c.Tx.Past(at):
+	case p.expiry.Timed() && c.Tx.Expiry().Past(at):
 		p.expireNow(&t, there)
 	default:
 		p.set(&t, there, at)

@@ -84,7 +84,7 @@ func store(c *command.Ctx, k keyspace.Key, m *keyspace.Mutable, found bool, b []
 		copy(m.Text(), b)
 		m.Changed(n)
 	case len(b) <= value.MaxInline:
-		copy(c.Tx.Edit(k, len(b)), b)
+		copy(c.Tx.Strings().Edit(k, len(b)), b)
 		c.Tx.Dirty += n - 1
 	default:
 		put(c, k, b)
@@ -99,7 +99,7 @@ func put(c *command.Ctx, k keyspace.Key, b []byte) {
 	h := c.Tx.Heap(k)
 	r := h.Alloc(len(b), offheap.Values)
 	copy(h.Space().Bytes(r, len(b)), b)
-	c.Tx.SetBlock(k, r, len(b), keyspace.KeepTTL)
+	c.Tx.Strings().SetBlock(k, r, len(b), keyspace.KeepTTL)
 }
 
 // told tells that k changed, and before it that it is new if it is.

@@ -206,7 +206,7 @@ func deleteDocuments(c *command.Ctx, ix *search.Index, unscanned [][]byte) {
 	del, used := []byte("DEL"), c.Tx.Used
 	c.Tx.Used = nil // the keys are permitted by their prefixes
 	remove := func(key []byte) {
-		if !keyspace.Hidden(c.Tx, key) && c.Tx.Delete(keyspace.KeyOf(key)) {
+		if !c.Tx.Hidden(key) && c.Tx.Delete(keyspace.KeyOf(key)) {
 			c.Event(command.EventGeneric, "del", key)
 			c.Effect(del, key)
 		}

@@ -6,7 +6,6 @@ import (
 	"sigrun/internal/module/search"
 	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/schema"
-	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/logs"
 )
 
@@ -58,7 +57,7 @@ func (f *family) dropMarked(c *command.Ctx) error {
 	if err := mayChange(c, ix); err != nil {
 		return err
 	}
-	keyspace.CatchUp(c.Tx) // earlier writes of a transaction are uses too
+	c.Tx.Journal().Flush() // earlier writes of a transaction are uses too
 	if ix.Usage.Expiry() != search.Marked {
 		c.W.Null()
 		return nil

@@ -87,11 +87,11 @@ func (f *family) hiddenDocs(t *keyspace.Txn, ix *search.Index) (n int) {
 		return 0
 	}
 	slot := 0
-	for slot < hashslot.Slots && !keyspace.HashSlotsOf(t).Hidden(slot) {
+	for slot < hashslot.Slots && !t.HashSlots().Hidden(slot) {
 		slot++
 	}
 	for id := ix.Next(1); slot < hashslot.Slots && id != postings.End; id = ix.Next(id + 1) {
-		if keyspace.Hidden(t, ix.Doc(id).Key()) {
+		if t.Hidden(ix.Doc(id).Key()) {
 			n++
 		}
 	}

@@ -131,7 +131,7 @@ func occurs(tx *keyspace.Txn, ix *search.Index, t *postings.Term, in schema.Mask
 	}
 	for c := t.Cursor(ix.Heap); c.Seek(c.ID+1) != postings.End; {
 		fields, _ := index.Occurrence(c.Payload()).Fields()
-		if d := ix.Doc(c.ID); fields.Meets(in) && d.Exists() && ix.Figures(c.ID).Expiry >= tx.Now() && !keyspace.Hidden(tx, d.Key()) {
+		if d := ix.Doc(c.ID); fields.Meets(in) && d.Exists() && ix.Figures(c.ID).Expiry >= tx.Now() && !tx.Hidden(d.Key()) {
 			return true
 		}
 	}

@@ -53,7 +53,7 @@ func (f family) add(c *command.Ctx, m *keyspace.Mutable, s named, a *addition) e
 func (f family) openOrCreate(c *command.Ctx, m *keyspace.Mutable, t int64, options words) (s named, created bool, err error) {
 	k, policy := c.Keys[0], f.config.String(settingCompactionPolicy)
 	if policy != "" {
-		if o, ok := c.Tx.LookupRaw(k); !ok || c.Tx.Hides(o) {
+		if o, ok := c.Tx.LookupRaw(k); !ok || c.Tx.Expiry().Hides(o) {
 			widen(c)
 		}
 	}

@@ -143,8 +143,8 @@ func sortByKey(all []match) []match {
 // with enters each shard and calls use with the matches that the user may read, in the order of
 // their keys. denied says that there are others.
 func (f *filter) with(c *command.Ctx, use func(found []match, denied bool) error) error {
-	if !c.Tx.All() {
-		keyspace.LockEachShard(c.Tx)
+	if !c.Tx.Locks.All() {
+		c.Tx.Locks.LockEachShard()
 		defer c.Tx.Unlock()
 	}
 	used := c.Tx.Used
@@ -152,7 +152,7 @@ func (f *filter) with(c *command.Ctx, use func(found []match, denied bool) error
 	defer func() { c.Tx.Used = used }()
 	var found []match
 	readsAll, denied := c.ReadsAllKeys(), false
-	keyspace.Tagged(c.Tx, f.clauses, func(o value.Object) {
+	c.Tx.Tagged(f.clauses, func(o value.Object) {
 		switch {
 		case !f.matches(timeseries.Of(o).Labels(), c.Budget()):
 		case readsAll || c.MayUseKey(o.Rec.Key(), false):

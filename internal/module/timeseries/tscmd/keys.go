@@ -66,7 +66,7 @@ func peek(c *command.Ctx, k keyspace.Key) (s named, ok bool) {
 // within a hash slot, and so within a shard.
 func widen(c *command.Ctx) {
 	if c.Settings.OneSlot == nil {
-		keyspace.RelockEachShard(c.Tx)
+		c.Tx.RelockEachShard()
 	}
 }
 
@@ -95,7 +95,7 @@ func follow(c *command.Ctx, s named, key []byte) (other named, ok bool) {
 		return other, false
 	}
 	o, ok := c.Tx.LookupRaw(k)
-	if !ok || !timeseries.Is(o) || c.Tx.Hides(o) && !(c.Spec.Is(command.Write) && c.Tx.Exists(k)) {
+	if !ok || !timeseries.Is(o) || c.Tx.Expiry().Hides(o) && !(c.Spec.Is(command.Write) && c.Tx.Exists(k)) {
 		return other, false
 	}
 	return named{timeseries.Of(o), k}, true

@@ -1,0 +1,170 @@
+package keyspace
+
+import (
+	"sigrun/internal/base/num"
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/offheap"
+)
+
+// maxIntText is the longest text of an integer.
+const maxIntText = 20
+
+// Strings stores and edits the strings of a Txn's keys. An expiry is a time in Unix milliseconds, NoExpiry or KeepTTL.
+type Strings struct{ t *Txn }
+
+// Strings is that view of t.
+func (t *Txn) Strings() Strings { return Strings{t} }
+
+// Set stores the string b under k, as an integer if it is the text of one. It
+// reports whether the key is new.
+func (s Strings) Set(k Key, b []byte, expiry int64) (added bool) {
+	if len(b) <= maxIntText {
+		if n, ok := num.ParseInt(b); ok {
+			return s.SetInt(k, n, expiry)
+		}
+	}
+	return s.setBytes(k, b, dict.KindRaw, expiry)
+}
+
+// SetText is Set for a string that is to stay text whatever it looks like.
+func (s Strings) SetText(k Key, b []byte, expiry int64) (added bool) {
+	return s.setBytes(k, b, dict.KindRaw, expiry)
+}
+
+// SetInt stores the string that is the decimal text of n under k. It reports
+// whether the key is new.
+func (s Strings) SetInt(k Key, n int64, expiry int64) (added bool) {
+	t := s.t
+	var l location
+	found := t.find(k, &l)
+	v := l.put(t, k, found, dict.Shape{Kind: dict.IntKind(n), Expiry: expiry})
+	dict.PutInt(v, n)
+	return !found
+}
+
+// NewInt is SetInt for a key that a look-up has just not found.
+func (s Strings) NewInt(k Key, n int64) {
+	t := s.t
+	var l location
+	l.sh, l.tb = t.home(k)
+	l.d = l.tb.d.For(k.Hash)
+	dict.PutInt(l.put(t, k, false, dict.Shape{Kind: dict.IntKind(n), Expiry: NoExpiry}), n)
+}
+
+// AddInt changes the integer of k in place if it is one and the result fits
+// where it is stored; it reports whether it did. The caller has checked for
+// overflow.
+func (s Strings) AddInt(k Key, o value.Object, n int64) bool {
+	t := s.t
+	if !o.Rec.IsInt() || dict.IntKind(n) != o.Rec.Kind() {
+		return false
+	}
+	sh, tb := t.home(k)
+	t.ks.preserve(sh, tb, o.Rec)
+	dict.PutInt(o.Rec.Value(), n)
+	sh.changed(t, k)
+	return true
+}
+
+// setBytes stores b as it is.
+func (s Strings) setBytes(k Key, b []byte, kind dict.Kind, expiry int64) (added bool) {
+	t := s.t
+	var l location
+	found := t.find(k, &l)
+	if len(b) > value.MaxInline {
+		r := l.sh.heap.Clone(b)
+		value.PutBlob(l.put(t, k, found, dict.Shape{Kind: dict.KindBlob, Expiry: expiry}), r, len(b))
+		return !found
+	}
+	copy(l.put(t, k, found, dict.Shape{Kind: kind, Len: len(b), Expiry: expiry}), b)
+	return !found
+}
+
+// Edit makes k hold a string of n bytes that the caller may change: the bytes of the
+// old string as far as they go, then zeros. The view is valid until the next operation.
+// The key must be absent or hold a string.
+func (s Strings) Edit(k Key, n int) []byte {
+	t := s.t
+	var l location
+	found := t.find(k, &l)
+	if !found {
+		l.sh.changed(t, k)
+		return l.newString(t, k, n)
+	}
+	o := l.object()
+	l.sh.changed(t, k)
+	t.ks.preserve(l.sh, l.tb, o.Rec)
+	switch {
+	case o.Rec.Kind() == dict.KindBlob:
+		return editBlob(&l, o, n)
+	case o.Rec.Kind() == dict.KindLoose && len(o.Rec.Value()) == n:
+		t.access.touch(o.Rec)
+		return o.Rec.Value()
+	}
+	t.buf = o.AppendString(t.buf[:0])
+	expiry := expiryOf(o.Rec)
+	var v []byte
+	if n > value.MaxInline {
+		// Room to grow: a string that is being appended to goes on growing.
+		r := l.sh.heap.AllocString(grownSize(n))
+		value.PutBlob(l.reshape(t, k.B, dict.Shape{Kind: dict.KindBlob, Expiry: expiry}), r, n)
+		v = l.sh.heap.Space().Bytes(r, n)
+	} else {
+		v = l.reshape(t, k.B, dict.Shape{Kind: dict.KindLoose, Len: n, Expiry: expiry})
+	}
+	clear(v[copy(v, t.buf):])
+	return v
+}
+
+func (l *location) newString(t *Txn, k Key, n int) []byte {
+	var v []byte
+	if n > value.MaxInline {
+		r := l.sh.heap.AllocString(n)
+		value.PutBlob(l.insert(t, k, dict.Shape{Kind: dict.KindBlob, Expiry: NoExpiry}), r, n)
+		v = l.sh.heap.Space().Bytes(r, n)
+	} else {
+		v = l.insert(t, k, dict.Shape{Kind: dict.KindLoose, Len: n, Expiry: NoExpiry})
+	}
+	clear(v)
+	return v
+}
+
+// grownSize is the room that a growing string of n bytes gets: double, but at
+// most a megabyte more, as Valkey's strings.
+func grownSize(n int) int { return n + min(n, 1<<20) }
+
+func editBlob(l *location, o value.Object, n int) []byte {
+	h := l.sh.heap
+	r, old := o.Blob()
+	if n > h.Size(r) {
+		next := h.AllocString(grownSize(n))
+		copy(h.Space().Bytes(next, old), h.Space().Bytes(r, old))
+		h.Free(r, offheap.Values)
+		r = next
+	} else {
+		r = h.Writable(r, old)
+	}
+	value.PutBlob(o.Rec.Value(), r, n)
+	v := h.Space().Bytes(r, n)
+	if n > old {
+		clear(v[old:])
+	}
+	return v
+}
+
+// SetBlock makes k hold the string of n bytes at the beginning of block r of
+// Heap(k), which belongs to the keyspace then. It reports whether the key is new.
+func (s Strings) SetBlock(k Key, r offheap.Ref, n int, expiry int64) (added bool) {
+	t := s.t
+	var l location
+	found := t.find(k, &l)
+	if n > value.MaxInline {
+		value.PutBlob(l.put(t, k, found, dict.Shape{Kind: dict.KindBlob, Expiry: expiry}), r, n)
+		return !found
+	}
+	h := l.sh.heap
+	copy(l.put(t, k, found, dict.Shape{Kind: dict.KindLoose, Len: n, Expiry: expiry}), h.Space().Bytes(r, n))
+	h.Free(r, offheap.Values)
+	return !found
+}

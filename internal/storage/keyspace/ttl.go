@@ -1,0 +1,83 @@
+package keyspace
+
+import (
+	"math"
+
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/value"
+)
+
+// Expiry sets and reads when keys expire, as of a Txn's frozen time.
+type Expiry struct{ t *Txn }
+
+// Expiry is that view of t.
+func (t *Txn) Expiry() Expiry { return Expiry{t} }
+
+// Set makes k expire at ms (Unix milliseconds), or never if ms is NoExpiry, and
+// reports whether k exists.
+func (e Expiry) Set(k Key, ms int64) bool {
+	t := e.t
+	var l location
+	if !t.find(k, &l) {
+		return false
+	}
+	l.sh.changed(t, k)
+	o := l.object()
+	t.ks.preserve(l.sh, l.tb, o.Rec)
+	if o.Rec.HasExpiry() && ms >= 0 {
+		o.Rec.SetExpiry(ms)
+		l.tb.d.SetExpiry(l.d, l.sh.heap, &l.pos, true, ms)
+		return true
+	}
+	if o.Rec.HasExpiry() == (ms >= 0) {
+		return true
+	}
+	l.rewrite(t, k.B, ms)
+	return true
+}
+
+// Hides reports whether o has expired and is not there for t.
+func (e Expiry) Hides(o value.Object) bool {
+	t := e.t
+	return o.Rec.HasExpiry() && o.Rec.Expiry() < t.now && !(t.SeeExpired && t.ks.keepDead.Load())
+}
+
+// Due returns when k or the first part of its value expires, in Unix milliseconds. ok is false
+// if nothing does. t has entered the shard of k.
+func (e Expiry) Due(k Key) (ms int64, ok bool) {
+	t := e.t
+	ms = math.MaxInt64
+	o, found := t.LookupRaw(k)
+	if found && o.Rec.HasExpiry() {
+		ms = o.Rec.Expiry()
+	}
+	if found && o.Rec.Kind() == dict.KindTimed {
+		ms = min(ms, o.Class().Due(o))
+	}
+	return ms, ms != math.MaxInt64
+}
+
+// Past reports whether a key that is given this expiry (Unix milliseconds, may
+// be negative) is to be deleted at once: the time has come, and this server
+// deletes such keys.
+func (e Expiry) Past(ms int64) bool {
+	t := e.t
+	return ms <= t.now && !t.Timeless && !t.ks.keepDead.Load()
+}
+
+// Horizon is the time before which parts of values expire that are not there for
+// t any more, in Unix milliseconds.
+func (e Expiry) Horizon() int64 {
+	t := e.t
+	if t.Timeless || t.SeeExpired && t.ks.keepDead.Load() {
+		return math.MinInt64
+	}
+	return t.now
+}
+
+// passed reports whether k is still stored although it has expired.
+func (e Expiry) passed(k Key) bool {
+	t := e.t
+	o, ok := t.LookupRaw(k)
+	return ok && o.Rec.HasExpiry() && o.Rec.Expiry() < t.now
+}
