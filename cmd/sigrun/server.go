@@ -216,7 +216,6 @@ func (p *process) serve() int {
 		}
 		return 1
 	}
-	proc.ReleaseStartupPages()
 	detach()
 	s.Wait()
 	return 0

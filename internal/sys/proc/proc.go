@@ -1,5 +1,5 @@
 // Package proc deals with the process as Linux sees it: its resource limits, its name and
-// command line, its pages, and how it dies. Elsewhere it finds no limits and changes little.
+// command line, and how it dies. Elsewhere it finds no limits and changes little.
 package proc
 
 import (
