@@ -1,7 +1,10 @@
 package command
 
 import (
+	"bytes"
+	"fmt"
 	"math"
+	"strings"
 	"testing"
 )
 
@@ -66,5 +69,75 @@ func TestArgs(t *testing.T) {
 	b.Next()
 	if b.Err() != ErrSyntax {
 		t.Errorf("beyond the end: %v", b.Err())
+	}
+}
+
+func argsOf(line string) *Args { return NewArgs(bytes.Fields([]byte(line))) }
+
+func TestKeywordsIgnoreOnlyTheCaseOfLetters(t *testing.T) {
+	for x := range 256 {
+		for y := range 128 {
+			want := x == y || x < 128 && strings.EqualFold(string(rune(x)), string(rune(y)))
+			if got := isKeyword([]byte{byte(x)}, string(rune(y))); got != want {
+				t.Errorf("%q and %q: got %v", x, y, got)
+			}
+		}
+	}
+}
+
+func TestArgsWithTheCallersErrors(t *testing.T) {
+	const missing, invalid = ReplyError("missing"), ReplyError("invalid")
+	digit := func(a *Args) any { return a.IntIn(1, 9, invalid) }
+	float := func(a *Args) any { return a.FloatOr(invalid) }
+	needed := func(a *Args) any {
+		a.Need(missing)
+		return a.IntOr(invalid)
+	}
+	pair := func(a *Args) any { return a.Take(2) }
+	for _, c := range []struct {
+		line string
+		read func(*Args) any
+		want string // the value, the error and the position
+	}{
+		{"1", digit, "1 <nil> 1"},
+		{"9 x", digit, "9 <nil> 1"},
+		{"0", digit, "0 invalid 0"},
+		{"10", digit, "0 invalid 0"},
+		{"", digit, "0 invalid 0"},
+		{"-inf", float, "-Inf <nil> 1"},
+		{"nan", float, "0 invalid 1"},
+		{"", float, "0 invalid 0"},
+		{"-7", needed, "-7 <nil> 1"},
+		{"x", needed, "0 invalid 0"},
+		{"", needed, "0 missing 0"},
+		{"a b c", pair, "[[97] [98]] <nil> 2"},
+		{"a", pair, "[] ERR syntax error 0"},
+	} {
+		a := argsOf(c.line)
+		value := c.read(a)
+		if got := fmt.Sprintf("%v %v %d", value, a.Err(), a.Pos()); got != c.want {
+			t.Errorf("%q: got %s, want %s", c.line, got, c.want)
+		}
+	}
+}
+
+func TestSeek(t *testing.T) {
+	c := Ctx{Argv: bytes.Fields([]byte("cmd size COUNT 1 Size 2 count 3"))}
+	a := c.Args(2)
+	if !a.Seek("size") || a.Int() != 2 {
+		t.Error("it does not skip what lies before the reader")
+	}
+	if !a.Seek("count") || a.Int() != 1 {
+		t.Error("it does not go back to the first keyword")
+	}
+	if a.Seek("cmd") || a.Pos() != 2 || a.Index("2", "size") != 2 {
+		t.Error("positions do not count from the reader's first argument")
+	}
+	if a.Abbreviation("sign", 3) || !a.Abbreviation("sign", 2) || len(a.Rest()) != 3 {
+		t.Error("an abbreviation does not compare the given number of letters")
+	}
+	a.Failf("bad %d", 1)
+	if a.Seek("size") || a.Peek() != nil || a.Err() != ReplyError("bad 1") {
+		t.Error("it goes on after an error")
 	}
 }
