@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"sigrun/internal/ds/dict"
 	"sigrun/internal/module/bloom/sketch"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/storage/value"
@@ -35,19 +34,14 @@ var formats = [...]format{
 }
 
 func init() {
-	value.RegisterModule(&value.Class{
+	value.RegisterStructure(&value.Class{
 		Name:         "sketch",
 		NameOf:       func(o value.Object) string { return formats[Of(o).Type()].name },
-		Effort:       func(o value.Object) int { return 1 + Of(o).Arrays() },
-		FreeSome:     freeSome,
-		Outside:      func(o value.Object) int { return Of(o).Size() },
-		Copy:         func(h *offheap.Heap, dst []byte, o value.Object) { dict.PutWord(dst, uint64(Of(o).Copy(h).Ref)) },
-		Defrag:       defrag,
 		AppendRDB:    func(dst []byte, o value.Object, p *rdb.Packer) []byte { return new(encoder).encode(dst, Of(o), p) },
 		Digest:       digest,
 		StableDigest: stableDigest,
 		Freeze:       freeze,
-	}, value.KindSketch)
+	}, value.KindSketch, sketch.At)
 	for _, f := range formats {
 		value.RegisterModuleLoader(f.name, f.version, f.load)
 	}
@@ -74,16 +68,7 @@ func Is(o value.Object, t sketch.Type) bool {
 
 // Of is the sketch that o is.
 func Of(o value.Object) sketch.Sketch {
-	return sketch.Sketch{Heap: o.Heap, Ref: offheap.Ref(o.Rec.Word())}
-}
-
-func freeSome(h *offheap.Heap, _ dict.Kind, word uint64, n int) (rest uint64, done bool) {
-	return word, sketch.Sketch{Heap: h, Ref: offheap.Ref(word)}.FreeSome(n)
-}
-
-func defrag(m *offheap.Mover, o value.Object, _ any) (next any) {
-	Of(o).Defrag(m)
-	return nil
+	return sketch.At(o.Heap, o.Root())
 }
 
 func digest(d value.Digester, o value.Object) {
@@ -101,11 +86,7 @@ func (f format) load(r *rdb.ModuleReader, b value.Builder) {
 	if err != nil {
 		r.Corruptf("Invalid value of the module type '%s'", f.name)
 	}
-	if r.End() == nil {
-		b.Value(value.KindSketch, uint64(s.Ref))
-	} else if s.Ref != 0 {
-		s.Free()
-	}
+	value.FinishLoad(r, b, value.KindSketch, s.Ref)
 }
 
 // quotaFor allows an array of at most the size of data.

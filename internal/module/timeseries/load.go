@@ -29,13 +29,11 @@ func load(r *rdb.ModuleReader, b value.Builder) {
 			r.Corruptf("Invalid chunk in a time series")
 		}
 	}
-	if r.End() != nil {
-		s.FreeSome(math.MaxInt)
-		return
+	if r.Err() == nil {
+		s.SetOptions(options)
+		s.SetUntrimmed(s.Stored() - beforeLastChunk)
 	}
-	s.SetOptions(options)
-	s.SetUntrimmed(s.Stored() - beforeLastChunk)
-	b.Value(value.KindSeries, uint64(s.Ref))
+	value.FinishLoad(r, b, value.KindSeries, s.Ref)
 }
 
 func readHead(r *rdb.ModuleReader, s series.Series) series.Options {

@@ -10,7 +10,6 @@ import (
 	"sigrun/internal/module/timeseries/series"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/storage/value"
-	"sigrun/internal/sys/offheap"
 )
 
 // Name is what TYPE answers.
@@ -31,21 +30,16 @@ const (
 const optionUncompressed, optionCompressed = 1, 2
 
 func init() {
-	value.RegisterModule(&value.Class{
+	value.RegisterStructure(&value.Class{
 		Name:       Name,
 		Len:        func(o value.Object) int { return Of(o).Stored() },
-		Effort:     func(o value.Object) int { return Of(o).Effort() },
-		FreeSome:   freeSome,
-		Outside:    func(o value.Object) int { return Of(o).Size() },
-		Copy:       func(h *offheap.Heap, dst []byte, o value.Object) { dict.PutWord(dst, uint64(Of(o).Copy(h).Ref)) },
-		Defrag:     defrag,
 		AppendRDB:  func(dst []byte, o value.Object, p *rdb.Packer) []byte { return newEncoder(o, true).appendAll(dst, p) },
 		AppendDump: func(dst []byte, o value.Object, p *rdb.Packer) []byte { return newEncoder(o, false).appendAll(dst, p) },
 		Digest:     digest,
 		Freeze:     freeze,
 		Tags:       tags,
 		LinksKeys:  true, // a compaction rule names its source and its destination
-	}, value.KindSeries)
+	}, value.KindSeries, series.At)
 	value.RegisterModuleLoader(Name, withNaN, load)
 }
 
@@ -53,7 +47,7 @@ func init() {
 func Is(o value.Object) bool { return o.Rec.Kind() == value.KindSeries }
 
 // Of is the series that o is.
-func Of(o value.Object) series.Series { return series.At(o.Heap, offheap.Ref(o.Rec.Word())) }
+func Of(o value.Object) series.Series { return series.At(o.Heap, o.Root()) }
 
 // Tag is the hash under which the keyspace indexes the series with a label.
 func Tag(name, value []byte) uint64 { return bits.RotateLeft64(dict.Hash(name), 1) ^ dict.Hash(value) }
@@ -63,20 +57,6 @@ func tags(o value.Object) (all []uint64) {
 		all = append(all, Tag(name, value))
 	}
 	return all
-}
-
-func freeSome(h *offheap.Heap, _ dict.Kind, word uint64, n int) (rest uint64, done bool) {
-	return word, series.At(h, offheap.Ref(word)).FreeSome(n)
-}
-
-func defrag(m *offheap.Mover, o value.Object, cursor any) (next any) {
-	type position int
-	at, _ := cursor.(position)
-	at = position(Of(o).Defrag(m, int(at)))
-	if at == 0 {
-		return nil
-	}
-	return at
 }
 
 // digest covers what a copy has: everything but the key, the rules and the hidden samples.

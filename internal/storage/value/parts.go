@@ -1,7 +1,6 @@
 package value
 
 import (
-	"sigrun/internal/net/resp"
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/sys/offheap"
 )
@@ -26,17 +25,17 @@ func SaveInParts(id rdb.ModuleID, src PartSource) Saving {
 type partsSaving struct {
 	src     PartSource
 	w       rdb.ModuleWriter
-	payload []byte
+	payload []byte // of the RESTORE, so far
 	done    bool
 }
 
-// State implements value.Saving.
+// State implements Saving.
 func (s *partsSaving) State() any { return s.src }
 
-// Gone implements value.Saving.
+// Gone implements Saving.
 func (s *partsSaving) Gone() bool { return false }
 
-// TakeRDB implements value.Saving.
+// TakeRDB implements Saving.
 func (s *partsSaving) TakeRDB(h *offheap.Heap, n int) (done bool) {
 	s.done = s.src.Take(&s.w, h, n)
 	if s.done {
@@ -45,18 +44,19 @@ func (s *partsSaving) TakeRDB(h *offheap.Heap, n int) (done bool) {
 	return s.done
 }
 
-// AppendRDB implements value.Saving.
+// AppendRDB implements Saving.
 func (s *partsSaving) AppendRDB(dst []byte, _ *rdb.Packer) []byte {
-	dst, s.w.Buf = append(dst, s.w.Buf...), s.w.Buf[:0]
+	dst = append(dst, s.w.Buf...)
+	s.w.Buf = s.w.Buf[:0]
 	return dst
 }
 
-// TakeCommands implements value.Saving.
+// TakeCommands implements Saving.
 func (s *partsSaving) TakeCommands(_ []byte, h *offheap.Heap, n int) (done bool) {
 	return s.TakeRDB(h, n)
 }
 
-// AppendCommands implements value.Saving.
+// AppendCommands implements Saving.
 func (s *partsSaving) AppendCommands(dst, key []byte) []byte {
 	if s.payload == nil {
 		s.payload = []byte{rdb.TypeModule2}
@@ -65,10 +65,10 @@ func (s *partsSaving) AppendCommands(dst, key []byte) []byte {
 	if !s.done {
 		return dst
 	}
-	return resp.AppendCommand(dst, []byte("RESTORE"), key, []byte("0"), rdb.AppendDumpFooter(s.payload, 0), []byte("REPLACE"))
+	return appendRestoreOf(dst, key, s.payload)
 }
 
-// Skip implements value.Saving.
+// Skip implements Saving.
 func (s *partsSaving) Skip(h *offheap.Heap, n int) (done bool) {
 	const bytesPerPart = 64
 	s.w.Buf = s.w.Buf[:0]

@@ -37,7 +37,7 @@ func fuzzModel(f *testing.F, start model) {
 		h := heaptest.New(t)
 		s, step := start(t, h, uint64(shape))
 		for ops = ops[:min(len(ops), 4000)]; len(ops) >= 2; {
-			twin, snapshot := s.Copy(h), s.Freeze()
+			twin, snapshot := At(h, s.Copy(h)), s.Freeze()
 			h.Saving = func(unsafe.Pointer) any { return snapshot }
 			var saved []byte
 			for !snapshot.Done() {

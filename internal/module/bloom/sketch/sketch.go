@@ -161,6 +161,12 @@ func (s Sketch) dropArray() {
 	s.header().table.len = last
 }
 
+// At returns a view of the sketch whose first block is root.
+func At(h *offheap.Heap, root offheap.Ref) Sketch { return Sketch{h, root} }
+
+// Effort is about the number of blocks.
+func (s Sketch) Effort() int { return 1 + s.Arrays() }
+
 // Type is the type of s.
 func (s Sketch) Type() Type { return s.header().typ }
 
@@ -229,7 +235,7 @@ func (s Sketch) eachBlock(visit func(*block)) {
 }
 
 // Copy returns a deep copy in h, a heap of the same space.
-func (s Sketch) Copy(h *offheap.Heap) Sketch {
+func (s Sketch) Copy(h *offheap.Heap) offheap.Ref {
 	clone := func(from offheap.Ref) offheap.Ref {
 		size := h.Size(from)
 		to := h.Alloc(size, offheap.Values)
@@ -242,10 +248,11 @@ func (s Sketch) Copy(h *offheap.Heap) Sketch {
 		b.ref = clone(b.ref)
 		c.header().outside += h.Size(b.ref)
 	})
-	return c
+	return c.Ref
 }
 
 // Defrag offers all blocks but the first to m. s must not be frozen.
-func (s Sketch) Defrag(m *offheap.Mover) {
+func (s Sketch) Defrag(m *offheap.Mover, _ struct{}) (next struct{}, done bool) {
 	s.eachBlock(func(b *block) { b.ref = m.Move(b.ref, offheap.Values) })
+	return next, true
 }

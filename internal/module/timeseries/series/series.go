@@ -170,7 +170,7 @@ func (s Series) FreeSome(n int) (done bool) {
 }
 
 // Copy returns a copy in h that has no rules and no source.
-func (s Series) Copy(h *offheap.Heap) Series {
+func (s Series) Copy(h *offheap.Heap) offheap.Ref {
 	c := New(h, s.options, s.Labels())
 	c.last, c.stored, c.untrimmed = s.last, s.stored, s.untrimmed
 	c.tail.set(h, s.tail.all(s.heap))
@@ -179,11 +179,11 @@ func (s Series) Copy(h *offheap.Heap) Series {
 	for i, chunk := range chunks {
 		chunks[i].setRef(c.allocChunk(s.heap.Space().Bytes(chunk.ref(), chunk.Size())))
 	}
-	return c
+	return c.Ref
 }
 
-// Defrag offers m all blocks but the root. It starts at 0 and returns where to go on, or 0 at the end.
-func (s Series) Defrag(m *offheap.Mover, from int) (next int) {
+// Defrag offers m all blocks but the root. from and next are the numbers of chunks.
+func (s Series) Defrag(m *offheap.Mover, from int) (next int, done bool) {
 	for _, r := range s.arrays() {
 		if from == 0 && *r != 0 {
 			*r = m.Move(*r, offheap.Values)
@@ -193,10 +193,10 @@ func (s Series) Defrag(m *offheap.Mover, from int) (next int) {
 	for i := from; i < len(chunks); i++ {
 		chunks[i].setRef(m.Move(chunks[i].ref(), offheap.Values))
 		if m.Spent() {
-			return i + 1
+			return i + 1, false
 		}
 	}
-	return 0
+	return 0, true
 }
 
 // Snapshot is the samples of a series at one moment. Reading it needs no lock.

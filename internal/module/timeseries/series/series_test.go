@@ -102,7 +102,7 @@ func FuzzSeries(f *testing.F) {
 			}
 			expect(t, frozen.View, then)
 			frozen.Release(h, math.MaxInt)
-			copied := m.Copy(h)
+			copied := At(h, m.Copy(h))
 			for !m.FreeSome(2) {
 			}
 			m.Series = copied

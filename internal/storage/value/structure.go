@@ -1,0 +1,66 @@
+package value
+
+import (
+	"sigrun/internal/ds/dict"
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/sys/offheap"
+)
+
+// Structure is a view of a module type's value. The value consists of blocks in a heap, and the word of its record
+// names the first one, the root. Cursor is the type of the positions at which Defrag pauses.
+type Structure[Cursor any] interface {
+	// Size is the number of bytes in all blocks.
+	Size() int
+	// Effort estimates how many blocks there are to free.
+	Effort() int
+	// FreeSome frees about n blocks and reports whether none is left. From its first call on, nothing else may use the
+	// value.
+	FreeSome(n int) (done bool)
+	// Copy makes a deep copy in h and returns its root.
+	Copy(h *offheap.Heap) offheap.Ref
+	// Defrag offers all blocks but the root to m, until m is spent. The zero Cursor is the start. A cursor must
+	// hold no Ref, and may stem from another value of the type.
+	Defrag(m *offheap.Mover, from Cursor) (next Cursor, done bool)
+}
+
+// Root is the first block of a value that is a [Structure].
+func (o Object) Root() offheap.Ref { return offheap.Ref(o.Rec.Word()) }
+
+// RegisterStructure is [RegisterModule] for a type whose values are a [Structure], of which at returns a view. It fills
+// in the operations that manage memory: Outside, Effort, FreeSome, Copy and Defrag.
+func RegisterStructure[S Structure[Cursor], Cursor any](
+	c *Class, kind dict.Kind, at func(h *offheap.Heap, root offheap.Ref) S,
+) {
+	c.Outside = func(o Object) int { return at(o.Heap, o.Root()).Size() }
+	c.Effort = func(o Object) int { return at(o.Heap, o.Root()).Effort() }
+	c.FreeSome = func(h *offheap.Heap, _ dict.Kind, word uint64, n int) (rest uint64, done bool) {
+		return word, at(h, offheap.Ref(word)).FreeSome(n)
+	}
+	c.Copy = func(h *offheap.Heap, dst []byte, o Object) {
+		root := at(o.Heap, o.Root()).Copy(h)
+		dict.PutWord(dst, uint64(root))
+	}
+	c.Defrag = func(m *offheap.Mover, o Object, cursor any) any {
+		from, _ := cursor.(cursorOf[S, Cursor])
+		next, done := at(o.Heap, o.Root()).Defrag(m, from.position)
+		if done {
+			return nil
+		}
+		return cursorOf[S, Cursor]{next}
+	}
+	RegisterModule(c, kind)
+}
+
+// cursorOf marks a cursor with the type S that returned it. The key may hold a value of another type when the
+// defragmentation goes on, and that one then starts from the beginning.
+type cursorOf[S, Cursor any] struct{ position Cursor }
+
+// FinishLoad ends a [ModuleLoader]. If r has read the whole value without an error, it hands the structure at root to
+// b. Otherwise it frees the structure. After an error, root may be 0.
+func FinishLoad(r *rdb.ModuleReader, b Builder, kind dict.Kind, root offheap.Ref) {
+	if r.End() == nil {
+		b.Value(kind, uint64(root))
+	} else if root != 0 {
+		Discard(b.Heap(), kind, uint64(root))
+	}
+}
