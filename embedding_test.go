@@ -13,7 +13,9 @@ import (
 
 func TestDirMustExist(t *testing.T) {
 	for _, aof := range []string{"no", "yes"} {
-		s, err := sigrun.Start(sigrun.Options{Dir: filepath.Join(t.TempDir(), "missing"), Settings: map[string]string{"appendonly": aof}})
+		s, err := sigrun.Start(sigrun.Options{
+			Dir: filepath.Join(t.TempDir(), "missing"), Settings: map[string]string{"appendonly": aof},
+		})
 		if !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("appendonly %s: %v", aof, err)
 		}

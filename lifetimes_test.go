@@ -193,8 +193,11 @@ func (c *crowd) command(r dice, wait string) []string {
 		func() []string { return []string{"DEL", key("l"), key("z"), key("s"), key("big")} },
 		func() []string { return []string{"HELLO", strconv.Itoa(2 + r.IntN(2))} },
 		func() []string {
-			return [][]string{{"FLUSHALL"}, {"CLIENT", "PAUSE", "3", "ALL"}, {"CLIENT", "PAUSE", "3", "WRITE"}, {"CLIENT", "UNPAUSE"},
-				{"RESET"}, {"QUIT"}, {"BGREWRITEAOF"}, {"CLIENT", "NO-EVICT", "ON"}, {"CLIENT", "KILL", "TYPE", "normal"}}[r.IntN(9)]
+			return [][]string{
+				{"FLUSHALL"}, {"CLIENT", "PAUSE", "3", "ALL"}, {"CLIENT", "PAUSE", "3", "WRITE"}, {"CLIENT", "UNPAUSE"},
+				{"RESET"}, {"QUIT"}, {"BGREWRITEAOF"}, {"CLIENT", "NO-EVICT", "ON"},
+				{"CLIENT", "KILL", "TYPE", "normal"},
+			}[r.IntN(9)]
 		},
 	}
 	return all[r.IntN(len(all))]()
@@ -257,7 +260,10 @@ func (c *crowd) checkEnd() {
 	}()
 	testkit.Eventually(c.t, "clients are left", func() bool {
 		list, info = probe.MustDo("CLIENT", "LIST").Text, probe.MustDo("INFO", "clients").Text
-		for _, line := range []string{"connected_clients:1\r", "blocked_clients:0\r", "total_blocking_keys:0\r", "watching_clients:0\r", "total_watched_keys:0\r"} {
+		for _, line := range []string{
+			"connected_clients:1\r", "blocked_clients:0\r", "total_blocking_keys:0\r", "watching_clients:0\r",
+			"total_watched_keys:0\r",
+		} {
 			if !strings.Contains(info, line) {
 				return false
 			}

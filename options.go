@@ -64,7 +64,9 @@ func (o *Options) forServer() (so server.Options, err error) {
 			return so, fmt.Errorf("Options.Dir: %w", err)
 		}
 	}
-	so.Config = config.New(config.Options{FS: config.Files(so.FS), WorkDir: dir, Version: version.Valkey, Memory: server.Memory})
+	so.Config = config.New(config.Options{
+		FS: config.Files(so.FS), WorkDir: dir, Version: version.Valkey, Memory: server.Memory,
+	})
 	if err := o.applySettings(so.Config); err != nil {
 		return so, err
 	}
@@ -103,7 +105,8 @@ func (o *Options) applySettings(cfg *config.Store) error {
 
 // slogLevels are what the levels of the server's log become.
 var slogLevels = map[logs.Level]slog.Level{
-	logs.Debug: slog.LevelDebug - 4, logs.Verbose: slog.LevelDebug, logs.Notice: slog.LevelInfo, logs.Warning: slog.LevelWarn,
+	logs.Debug: slog.LevelDebug - 4, logs.Verbose: slog.LevelDebug, logs.Notice: slog.LevelInfo,
+	logs.Warning: slog.LevelWarn,
 }
 
 // logTo writes log lines to l.

@@ -111,7 +111,9 @@ func TestPubSubOrder(t *testing.T) {
 func comeAndGo(t *testing.T, s *sigrun.Server, over *atomic.Bool, i int) {
 	for n := 0; !over.Load(); n++ {
 		c := dialEither(t, s, (i+n)%2 == 0)
-		for _, call := range [][]string{{"SUBSCRIBE", "news", "gone"}, {"PSUBSCRIBE", "n*"}, {"UNSUBSCRIBE", "news"}, {"PUNSUBSCRIBE"}} {
+		for _, call := range [][]string{
+			{"SUBSCRIBE", "news", "gone"}, {"PSUBSCRIBE", "n*"}, {"UNSUBSCRIBE", "news"}, {"PUNSUBSCRIBE"},
+		} {
 			c.Send(call...)
 		}
 		if n%3 == 0 {

@@ -109,7 +109,12 @@ func TestClock(t *testing.T) {
 }
 
 func TestSettings(t *testing.T) {
-	s := start(t, sigrun.Options{Settings: map[string]string{"requirepass": "secret", "maxmemory": "100mb", "SAVE": "60 1 5 9", "databases": "3"}})
+	s := start(t,
+		sigrun.Options{
+			Settings: map[string]string{
+				"requirepass": "secret", "maxmemory": "100mb", "SAVE": "60 1 5 9", "databases": "3",
+			},
+		})
 	c := dial(t, s)
 	want(t, c, "(error) NOAUTH Authentication required.", "GET", "k")
 	want(t, c, "OK", "AUTH", "secret")
@@ -255,7 +260,10 @@ func TestAcrossLoops(t *testing.T) {
 			c := dial(t, s)
 			busy.Go(func() {
 				for n := 0; ; n++ {
-					args := [][]string{{"INCR", "n"}, {"CLIENT", "SETNAME", fmt.Sprint(n)}, {"WATCH", "n"}, {"MULTI"}, {"GET", "n"}, {"EXEC"}, {"SELECT", fmt.Sprint(i % 3)}}
+					args := [][]string{
+						{"INCR", "n"}, {"CLIENT", "SETNAME", fmt.Sprint(n)}, {"WATCH", "n"}, {"MULTI"}, {"GET", "n"},
+						{"EXEC"}, {"SELECT", fmt.Sprint(i % 3)},
+					}
 					if _, err := c.TryDo(args[n%len(args)]...); err != nil {
 						return
 					}

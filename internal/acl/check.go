@@ -202,7 +202,8 @@ func (us *Users) MayUseKey(u *User, r *Request, key []byte, write bool) bool {
 func (k keyPattern) covers(prefix string, write bool) bool {
 	text := string(k.text)
 	open := strings.HasSuffix(text, "*") && !strings.HasSuffix(text, `\*`) && !strings.Contains(text, "[")
-	return open && k.access&reads != 0 && (!write || k.access&writes != 0) && (text == "*" || glob.Match(k.text, []byte(prefix)))
+	return open && k.access&reads != 0 && (!write || k.access&writes != 0) && (text == "*" || glob.Match(k.text,
+		[]byte(prefix)))
 }
 
 // grantedBy reports whether a selector that suits permits r.
@@ -218,7 +219,9 @@ func (us *Users) grantedBy(u *User, r *Request, suits func(*selector) bool) bool
 }
 
 func (s *selector) readsAll() bool {
-	return s.allKeys || slices.ContainsFunc(s.keys, func(k keyPattern) bool { return k.access&reads != 0 && string(k.text) == "*" })
+	return s.allKeys || slices.ContainsFunc(s.keys, func(k keyPattern) bool {
+		return k.access&reads != 0 && string(k.text) == "*"
+	})
 }
 
 // PermitsChannel reports whether u may use a channel or, if it is a pattern, just

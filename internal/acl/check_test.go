@@ -67,7 +67,8 @@ func TestCheck(t *testing.T) {
 		us, table := newTestUsers(t)
 		u := makeUser(t, us, "u", strings.Fields(c.rules)...)
 		if got := us.Check(u, request(t, table, c.db, c.line)); got != (Denial{c.why, c.arg}) {
-			t.Errorf("%s: %s in database %d: %s by argument %d, want %s by %d", c.rules, c.line, c.db, got.Reason, got.Arg, c.why, c.arg)
+			t.Errorf("%s: %s in database %d: %s by argument %d, want %s by %d",
+				c.rules, c.line, c.db, got.Reason, got.Arg, c.why, c.arg)
 		}
 	}
 }
@@ -79,8 +80,10 @@ func TestReadsAllKeys(t *testing.T) {
 		rules string
 		want  bool
 	}{
-		{"+@all ~*", true}, {"+@all allkeys", true}, {"+@all %R~*", false}, {"+sort_ro %R~*", true}, {"+@all ~a*", false}, {"+@all %W~*", false},
-		{"+sort_ro ~a* (+get ~*)", false}, {"+get ~* (+sort_ro ~a*)", false}, {"+@all ~a* (+sort_ro ~*)", true}, {"+@all %W~* %R~*", true},
+		{"+@all ~*", true}, {"+@all allkeys", true}, {"+@all %R~*", false}, {"+sort_ro %R~*", true},
+		{"+@all ~a*", false}, {"+@all %W~*", false},
+		{"+sort_ro ~a* (+get ~*)", false}, {"+get ~* (+sort_ro ~a*)", false}, {"+@all ~a* (+sort_ro ~*)", true},
+		{"+@all %W~* %R~*", true},
 	} {
 		us, table := newTestUsers(t)
 		u := makeUser(t, us, "u", strings.Fields(c.rules)...)
@@ -106,7 +109,8 @@ func TestPermitsKey(t *testing.T) {
 		flags command.KeyFlag
 		want  bool
 	}{
-		{"a1", command.KeyAccess, true}, {"a1", command.KeyUpdate, false}, {"b1", command.KeyDelete, true}, {"b1", command.KeyAccess, false},
+		{"a1", command.KeyAccess, true}, {"a1", command.KeyUpdate, false}, {"b1", command.KeyDelete, true},
+		{"b1", command.KeyAccess, false},
 		{"a1", command.KeyAccess | command.KeyUpdate, false}, {"c", command.KeyAccess, false},
 	} {
 		permits := func(s *selector) bool { return s.permitsKey([]byte(c.key), accessOf(c.flags)) }
@@ -121,9 +125,15 @@ func TestDenialTexts(t *testing.T) {
 	us, table := newTestUsers(t)
 	u := makeUser(t, us, "u", "+get", "+select", "+publish", "~a", "db=0")
 	for _, c := range []struct{ line, object, message, explained string }{
-		{"config get x", "config|get", "User u has no permissions to run the 'config|get' command", "User u has no permissions to run the 'config|get' command"},
+		{
+			"config get x", "config|get", "User u has no permissions to run the 'config|get' command",
+			"User u has no permissions to run the 'config|get' command",
+		},
 		{"get b", "b", "No permissions to access a key", "User u has no permissions to access the 'b' key"},
-		{"publish c x", "c", "No permissions to access a channel", "User u has no permissions to access the 'c' channel"},
+		{
+			"publish c x", "c", "No permissions to access a channel",
+			"User u has no permissions to access the 'c' channel",
+		},
 		{"select 3", "3", "No permissions to access database", "User u has no permissions to access database 3"},
 	} {
 		r := request(t, table, 0, c.line)

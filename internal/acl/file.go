@@ -62,7 +62,8 @@ func (us *Users) Parse(content []byte, file string) (*Replacement, error) {
 		f.read(strings.Trim(line, " \t\r\n"))
 	}
 	if f.errors.Len() > 0 {
-		return nil, errors.New(f.errors.String() + "WARNING: ACL errors detected, no change to the previously active ACL rules was performed")
+		return nil, errors.New(f.errors.String() +
+			"WARNING: ACL errors detected, no change to the previously active ACL rules was performed")
 	}
 	return &Replacement{f.to}, nil
 }

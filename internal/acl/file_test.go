@@ -12,7 +12,8 @@ func TestParse(t *testing.T) {
 	us, _ := newTestUsers(t)
 	old := makeUser(t, us, "old", "on")
 	kept := makeUser(t, us, "kept", "on")
-	r, err := us.Parse([]byte("\n user kept on nopass +get (+set ~a)\t\r\n\nuser new off\nuser default on >x ~* +@all\n"), "users.acl")
+	r, err := us.Parse([]byte(
+		"\n user kept on nopass +get (+set ~a)\t\r\n\nuser new off\nuser default on >x ~* +@all\n"), "users.acl")
 	testkit.NoError(t, err)
 	if !r.Has("kept") || !r.Has(DefaultName) || r.Has("old") {
 		t.Error("the file has other users")
@@ -51,11 +52,15 @@ func TestParseMistakes(t *testing.T) {
 		{"user a\tb on", "'f:1: username 'a\tb' contains invalid characters. "},
 		{"user a junk", "f:1: Syntax error. "},
 		{"user a junk more", "f:1: Syntax error. "},
-		{"user a +nope -nope2 junk", "f:1: Error in applying operation '+nope': Unknown command or category name in ACL. " +
-			"f:1: Error in applying operation '-nope2': Unknown command or category name in ACL. f:1: Syntax error. "},
+		{"user a +nope -nope2 junk",
+			"f:1: Error in applying operation '+nope': Unknown command or category name in ACL. " +
+				"f:1: Error in applying operation '-nope2': Unknown command or category name in ACL. f:1: Syntax error. "},
 		{"user a on\x00 +get\nuser b on", "f:1: Syntax error. "},
 		{"user a (+get", "f:1: Unmatched parenthesis in selector definition."},
-		{"user a on\nuser b junk\nuser c #x", "f:2: Syntax error. f:3: The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters. "},
+		{
+			"user a on\nuser b junk\nuser c #x",
+			"f:2: Syntax error. f:3: The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters. ",
+		},
 	} {
 		us, _ := newTestUsers(t)
 		makeUser(t, us, "kept", "on", "+get")
@@ -115,7 +120,8 @@ func text(err error) string {
 // what can't changes nothing.
 func FuzzParse(f *testing.F) {
 	for _, seed := range []string{
-		"user a on\n", "user default off nopass\nuser b (+get ~x) &y\n", "\r\n user a\t\r\n", "user a on\x00junk", "user a \"on\"", "user\nuser\n", "user  a", "user a ( +get )",
+		"user a on\n", "user default off nopass\nuser b (+get ~x) &y\n", "\r\n user a\t\r\n", "user a on\x00junk",
+		"user a \"on\"", "user\nuser\n", "user  a", "user a ( +get )",
 	} {
 		f.Add(seed)
 	}

@@ -11,12 +11,15 @@ import (
 
 // Reasons why a rule is invalid, as reported to clients and in the log.
 var (
-	errUnknown   = errors.New("Unknown command or category name in ACL")
-	errRule      = errors.New("Syntax error")
-	errAllKeys   = errors.New("Adding a pattern after the * pattern (or the 'allkeys' flag) is not valid and does not have any effect. Try 'resetkeys' to start with an empty list of patterns")
-	errAllChans  = errors.New("Adding a pattern after the * pattern (or the 'allchannels' flag) is not valid and does not have any effect. Try 'resetchannels' to start with an empty list of channels")
-	errNoPass    = errors.New("The password you are trying to remove from the user does not exist")
-	errHash      = errors.New("The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters")
+	errUnknown = errors.New("Unknown command or category name in ACL")
+	errRule    = errors.New("Syntax error")
+	errAllKeys = errors.New(
+		"Adding a pattern after the * pattern (or the 'allkeys' flag) is not valid and does not have any effect. Try 'resetkeys' to start with an empty list of patterns")
+	errAllChans = errors.New(
+		"Adding a pattern after the * pattern (or the 'allchannels' flag) is not valid and does not have any effect. Try 'resetchannels' to start with an empty list of channels")
+	errNoPass = errors.New("The password you are trying to remove from the user does not exist")
+	errHash   = errors.New(
+		"The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters")
 	errFirstArg  = errors.New("Allowing first-arg of a subcommand is not supported")
 	errDBRange   = errors.New("The provided database ID is out of range")
 	errUnmatched = errors.New("Wrong format")
@@ -290,7 +293,8 @@ func (us *Users) changeCommands(s *selector, sign byte, name string) error {
 		}
 		us.setCommand(s, sub, true)
 	default:
-		us.warn("Deprecation warning: Allowing a first arg of an otherwise blocked command is a misuse of ACL and may get disabled in the future (offender: +" + name + ")")
+		us.warn("Deprecation warning: Allowing a first arg of an otherwise blocked command is a misuse of ACL and " +
+			"may get disabled in the future (offender: +" + name + ")")
 		s.addFirstArg(n, arg)
 	}
 	s.note('+', lower(name))

@@ -65,13 +65,18 @@ func TestMistakes(t *testing.T) {
 	}{
 		{[]string{"junk"}, errRule}, {[]string{"~a b"}, errRule}, {[]string{"&a\x00"}, errRule},
 		{[]string{"%RR~a"}, errRule}, {[]string{"%Q~a"}, errRule}, {[]string{"db="}, errRule},
-		{[]string{"db=1,"}, errRule}, {[]string{"db=x"}, errRule}, {[]string{"db=-1"}, errDBRange}, {[]string{"db=2147483648"}, errDBRange},
-		{[]string{"+nope"}, errUnknown}, {[]string{"-nope"}, errUnknown}, {[]string{"+@nope"}, errUnknown}, {[]string{"+"}, errUnknown},
+		{[]string{"db=1,"}, errRule}, {[]string{"db=x"}, errRule}, {[]string{"db=-1"}, errDBRange},
+		{[]string{"db=2147483648"}, errDBRange},
+		{[]string{"+nope"}, errUnknown}, {[]string{"-nope"}, errUnknown}, {[]string{"+@nope"}, errUnknown},
+		{[]string{"+"}, errUnknown},
 		{[]string{"+config|nope"}, errUnknown}, {[]string{"-get|x"}, errUnknown}, {[]string{"+get|"}, errRule},
 		{[]string{"+get|a b"}, errRule}, {[]string{"+get|a\nuser b on"}, errRule},
-		{[]string{"+config|get|x"}, errFirstArg}, {[]string{"#abc"}, errHash}, {[]string{"#" + strings.Repeat("A", 64)}, errHash},
-		{[]string{"<none"}, errNoPass}, {[]string{"allkeys", "~a"}, errAllKeys}, {[]string{"allkeys", "%R~a"}, errAllKeys},
-		{[]string{"allchannels", "&a"}, errAllChans}, {[]string{"(on)"}, errRule}, {[]string{"((+get))"}, errRule}, {[]string{"(+get"}, errUnmatched},
+		{[]string{"+config|get|x"}, errFirstArg}, {[]string{"#abc"}, errHash},
+		{[]string{"#" + strings.Repeat("A", 64)}, errHash},
+		{[]string{"<none"}, errNoPass}, {[]string{"allkeys", "~a"}, errAllKeys},
+		{[]string{"allkeys", "%R~a"}, errAllKeys},
+		{[]string{"allchannels", "&a"}, errAllChans}, {[]string{"(on)"}, errRule}, {[]string{"((+get))"}, errRule},
+		{[]string{"(+get"}, errUnmatched},
 		{[]string{")"}, errRule},
 	} {
 		_, err := us.Edit("u", c.rules)
@@ -87,7 +92,8 @@ func TestMistakes(t *testing.T) {
 // with the same first arguments. It also is a line of a file that means the same.
 func FuzzRules(f *testing.F) {
 	for _, seed := range []string{
-		"on\nnopass\n~*\n&*\n+@all", "+@all\n-@write\n+set\n-config|get", "+get|x\n+get|y\n-@read\n+get|z", "~a\n%R~b\n%W~b\n&c\ndb=1,2",
+		"on\nnopass\n~*\n&*\n+@all", "+@all\n-@write\n+set\n-config|get", "+get|x\n+get|y\n-@read\n+get|z",
+		"~a\n%R~b\n%W~b\n&c\ndb=1,2",
 		"(+get ~a)\n( +set\n~b )\n(\"+get\" db=1)", "+config|get\n-config\n+@admin", "%R~\xff\n&\xfe\n>pass word",
 		"+@all\n-get\n+get", "(~a\x00b)\n(&\x00)", "db=\ndb=,\ndb= 1,+2", "(+get", "reset\n(~'a b' +get)",
 	} {

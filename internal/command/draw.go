@@ -9,7 +9,8 @@ const (
 
 const (
 	// ErrDrawRange refuses a number that can't be negated.
-	ErrDrawRange = ReplyError("ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807")
+	ErrDrawRange = ReplyError(
+		"ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807")
 	// ErrDraws refuses to draw more than the bounds allow.
 	ErrDraws = ReplyError("ERR value is out of range")
 )

@@ -23,7 +23,8 @@ func Resolve(named *Spec, argv [][]byte) (*Spec, error) {
 	if len(named.Sub) > 0 && len(argv) > 1 {
 		spec = named.LookupSub(argv[1])
 		if spec == nil {
-			return nil, ReplyError("ERR unknown subcommand '" + excerpt(argv[1], maxQuoted) + "'. Try " + strings.ToUpper(named.Name) + " HELP.")
+			return nil, ReplyError("ERR unknown subcommand '" + excerpt(argv[1], maxQuoted) + "'. Try " +
+				strings.ToUpper(named.Name) + " HELP.")
 		}
 	}
 	if !spec.ArityOK(len(argv)) || spec.Run == nil {
@@ -43,7 +44,8 @@ func unknownCommand(argv [][]byte) error {
 		}
 		args.WriteString("'" + excerpt(a, maxQuoted-args.Len()) + "' ")
 	}
-	return ReplyError("ERR unknown command '" + excerpt(argv[0], maxQuoted) + "', with args beginning with: " + args.String())
+	return ReplyError("ERR unknown command '" + excerpt(argv[0], maxQuoted) + "', with args beginning with: " +
+		args.String())
 }
 
 // excerpt returns at most n bytes of b, up to its first NUL.

@@ -15,7 +15,10 @@ func TestParseCommandLine(t *testing.T) {
 		{[]string{"--port", "1", "-"}, commandLine{stdin: true, options: `port "1" `}},
 		{[]string{"a.conf", "-"}, commandLine{file: "a.conf", stdin: true}},
 		{[]string{"--port", "1", "-", "--hz", "2"}, commandLine{options: "port \"1\" \"-\" \nhz \"2\" "}},
-		{[]string{"a.conf", "--port", "1", "--hz", "2"}, commandLine{file: "a.conf", options: "port \"1\" \nhz \"2\" "}},
+		{
+			[]string{"a.conf", "--port", "1", "--hz", "2"},
+			commandLine{file: "a.conf", options: "port \"1\" \nhz \"2\" "},
+		},
 		{[]string{"--port 1", "--hz 2"}, commandLine{options: "port 1 \nhz 2 "}},
 		{[]string{"--port", "--hz", "2"}, commandLine{options: `port "--hz" "2" `}},
 		{[]string{"--bind", "a", "b"}, commandLine{options: `bind "a" "b" `}},

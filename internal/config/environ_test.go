@@ -43,10 +43,26 @@ func TestEnviron(t *testing.T) {
 		{"", "SIGRUN_BIND=127.0.0.1 -::1", "", "bind", "127.0.0.1 -::1"},
 		{"", "SIGRUN_LUA_TIME_LIMIT=7", "", "busy-reply-threshold", "7"},
 		// What Kubernetes makes for a service called sigrun.
-		{"", "SIGRUN_PORT=tcp://10.0.0.1:6379;SIGRUN_SERVICE_HOST=10.0.0.1;SIGRUN_SERVICE_PORT=6379;SIGRUN_PORT_6379_TCP=tcp://10.0.0.1:6379", "", "port", "6379"},
-		{"", "SIGRUN_METRICS_PORT=tcp://10.0.0.7:9121;SIGRUN_METRICS_SERVICE_HOST=10.0.0.7;SIGRUN_METRICS_SERVICE_PORT_HTTP=9121", "", "metrics-port", "0"},
-		{"", "SIGRUN_METRICS_PORT=9000;SIGRUN_METRICS_PORT_9121_TCP_PORT=9121;SIGRUN_METRICS_PORT_9121_TCP_PROTO=tcp", "", "metrics-port", "9000"},
-		{"", "SIGRUN_TLS_PORT=sctp://[fd00::1]:1;SIGRUN_NODE_0_PORT=udp://10.0.0.7:1;SIGRUN_1_NAME=/web/db;SIGRUN_1_ENV_HZ=1", "", "tls-port", "0"},
+		{
+			"",
+			"SIGRUN_PORT=tcp://10.0.0.1:6379;SIGRUN_SERVICE_HOST=10.0.0.1;SIGRUN_SERVICE_PORT=6379;SIGRUN_PORT_6379_TCP=tcp://10.0.0.1:6379",
+			"", "port", "6379",
+		},
+		{
+			"",
+			"SIGRUN_METRICS_PORT=tcp://10.0.0.7:9121;SIGRUN_METRICS_SERVICE_HOST=10.0.0.7;SIGRUN_METRICS_SERVICE_PORT_HTTP=9121",
+			"", "metrics-port", "0",
+		},
+		{
+			"",
+			"SIGRUN_METRICS_PORT=9000;SIGRUN_METRICS_PORT_9121_TCP_PORT=9121;SIGRUN_METRICS_PORT_9121_TCP_PROTO=tcp",
+			"", "metrics-port", "9000",
+		},
+		{
+			"",
+			"SIGRUN_TLS_PORT=sctp://[fd00::1]:1;SIGRUN_NODE_0_PORT=udp://10.0.0.7:1;SIGRUN_1_NAME=/web/db;SIGRUN_1_ENV_HZ=1",
+			"", "tls-port", "0",
+		},
 		{"", "SIGRUN_REQUIREPASS=tcp://x", "", "requirepass", "tcp://x"},
 		{"", "SIGRUN_PORT=7000", "", "port", "7000"},
 	} {
@@ -64,11 +80,14 @@ func TestEnviron(t *testing.T) {
 
 func TestEnvironMistakes(t *testing.T) {
 	for variable, want := range map[string]string{
-		"SIGRUN_PORT=x":                     "Reading the environment variable SIGRUN_PORT\n" + notInteger,
-		"SIGRUN_MAXMEMORY=lots":             "Reading the environment variable SIGRUN_MAXMEMORY\nargument must be a memory value",
-		"SIGRUN_MAXMEMORY=101%":             "Reading the environment variable SIGRUN_MAXMEMORY\npercentage argument must be between 1 and 100 inclusive",
-		"SIGRUN_REQUIREPASS_FILE=/run/none": "Reading the environment variable SIGRUN_REQUIREPASS_FILE\ncan't read the file '/run/none': No such file or directory",
-		"SIGRUN_SAVE=60 'x":                 "Reading the environment variable SIGRUN_SAVE\nUnbalanced quotes",
+		"SIGRUN_PORT=x": "Reading the environment variable SIGRUN_PORT\n" + notInteger,
+		"SIGRUN_MAXMEMORY=lots": "Reading the environment variable SIGRUN_MAXMEMORY\n" +
+			"argument must be a memory value",
+		"SIGRUN_MAXMEMORY=101%": "Reading the environment variable SIGRUN_MAXMEMORY\n" +
+			"percentage argument must be between 1 and 100 inclusive",
+		"SIGRUN_REQUIREPASS_FILE=/run/none": "Reading the environment variable SIGRUN_REQUIREPASS_FILE\n" +
+			"can't read the file '/run/none': No such file or directory",
+		"SIGRUN_SAVE=60 'x": "Reading the environment variable SIGRUN_SAVE\nUnbalanced quotes",
 	} {
 		_, _, err := environ(t, "", []string{variable})
 		var wrong *EnvironError
@@ -95,7 +114,9 @@ func TestPartsOfMemory(t *testing.T) {
 	if err != nil || s.Uint(MaxMemory) != 1<<30/100*50 || s.IsDefault(MaxMemory) {
 		t.Fatalf("%d, %v", s.Uint(MaxMemory), err)
 	}
-	for text, want := range map[string]string{"0%": "percentage", "101%": "percentage", "-1%": "percentage", "%": "memory value", "1.5%": "memory value"} {
+	for text, want := range map[string]string{
+		"0%": "percentage", "101%": "percentage", "-1%": "percentage", "%": "memory value", "1.5%": "memory value",
+	} {
 		if err := s.Assign(MaxMemory, text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", text, err)
 		}

@@ -17,28 +17,37 @@ var relatives = []struct {
 		"aof-load-corrupt-tail-max-size", "array-slice-size", "array-sparse-kmax", "array-sparse-kmin",
 		"cluster-compatibility-sample-ratio", "cluster-slot-migration-handoff-max-lag-bytes",
 		"cluster-slot-migration-write-pause-timeout", "key-memory-histograms", "lookahead",
-		"replica-full-sync-buffer-limit", "slowlog-entry-max-argc", "slowlog-entry-max-string-len", "stream-idmp-duration",
+		"replica-full-sync-buffer-limit", "slowlog-entry-max-argc", "slowlog-entry-max-string-len",
+		"stream-idmp-duration",
 		"stream-idmp-maxsize",
 	}},
 	{"the modules of Redis 8", []string{"bf-*", "cf-*", "search-*", "ts-*", "vset-*"}},
 	{"KeyDB", []string{
-		"active-client-balancing", "active-replica", "allow-rdb-resize-op", "allow-write-during-load", "delete-on-evict",
-		"enable-async-commands", "enable-async-rehash", "enable-keydb-fastsync", "enable-motd", "flash-disable-key-cache",
-		"force-backlog-disk-reserve", "force-eviction-percent", "is-flash-enabled", "loading-process-events-interval-keys",
+		"active-client-balancing", "active-replica", "allow-rdb-resize-op", "allow-write-during-load",
+		"delete-on-evict",
+		"enable-async-commands", "enable-async-rehash", "enable-keydb-fastsync", "enable-motd",
+		"flash-disable-key-cache",
+		"force-backlog-disk-reserve", "force-eviction-percent", "is-flash-enabled",
+		"loading-process-events-interval-keys",
 		"max-rand-count", "max-snapshot-slip", "maxclients-reserved", "maxstorage", "min-clients-per-thread",
 		"multi-master", "multi-master-no-forward", "multithread-load-enabled", "overload-protect-percent",
-		"prefetch-enabled", "repl-backlog-disk-reserve", "replica-quorum", "replica-weighting-factor", "scratch-file-path",
-		"semi-ordered-set-bucket-size", "server-thread-affinity", "server-threads", "soft-shutdown", "storage-cache-mode",
-		"storage-flush-period", "storage-provider-options", "testmode", "time-thread-priority", "tls-auditlog-blocklist",
+		"prefetch-enabled", "repl-backlog-disk-reserve", "replica-quorum", "replica-weighting-factor",
+		"scratch-file-path",
+		"semi-ordered-set-bucket-size", "server-thread-affinity", "server-threads", "soft-shutdown",
+		"storage-cache-mode",
+		"storage-flush-period", "storage-provider-options", "testmode", "time-thread-priority",
+		"tls-auditlog-blocklist",
 		"tls-rotation", "use-fork", "version-override",
 	}},
 }
 
 // unsafeToSkip are the settings of relatives that end the start, with the reason.
 var unsafeToSkip = map[string]string{
-	"db-s3-object":     "Sigrun can't read or write KeyDB's snapshots in S3. Copy the RDB file into dir and remove this line",
+	"db-s3-object": "Sigrun can't read or write KeyDB's snapshots in S3. " +
+		"Copy the RDB file into dir and remove this line",
 	"storage-provider": "Sigrun can't read KeyDB's FLASH storage. Have KeyDB save an RDB file and remove this line",
-	"tls-allowlist":    "Sigrun has no list of allowed certificates and would admit more clients than KeyDB. Use tls-auth-clients-user and ACL rules instead",
+	"tls-allowlist": "Sigrun has no list of allowed certificates and would admit more clients than KeyDB. " +
+		"Use tls-auth-clients-user and ACL rules instead",
 }
 
 // relativeWith names the related server that has a setting, or returns "".

@@ -375,7 +375,8 @@ func (l *loader) finish() error {
 		return &FileError{Version: s.opt.Version, Reason: "replicaof directive not allowed in cluster mode"}
 	}
 	if l.alien != nil && len(s.directives.Modules) == 0 {
-		return l.wrong(l.alien, "Module Configuration detected without loadmodule directive or no ApplyConfig call: aborting")
+		return l.wrong(l.alien,
+			"Module Configuration detected without loadmodule directive or no ApplyConfig call: aborting")
 	}
 	for _, id := range All() {
 		if s.given[id] && !s.IsDefault(id) {

@@ -30,7 +30,8 @@ func tree(t testing.TB, content map[string]string) *vfs.Mem {
 
 // fatal is the report of a wrong line.
 func fatal(line int, text, reason string) string {
-	return fmt.Sprintf("\n*** FATAL CONFIG FILE ERROR (Version 9.1.2) ***\nReading the configuration file, at line %d\n>>> '%s'\n%s\n",
+	return fmt.Sprintf(
+		"\n*** FATAL CONFIG FILE ERROR (Version 9.1.2) ***\nReading the configuration file, at line %d\n>>> '%s'\n%s\n",
 		line, text, reason)
 }
 
@@ -74,7 +75,10 @@ func TestLoadRefuses(t *testing.T) {
 		{"-", "include", fatal(1, "include", badDirective)},
 		{"-", "include a b", fatal(1, "include a b", badDirective)},
 		{"-", "io-threads-do-reads", fatal(1, "io-threads-do-reads", badDirective)},
-		{"-", "sentinel monitor a b c d", fatal(1, "sentinel monitor a b c d", "sentinel directive while not in sentinel mode")},
+		{
+			"-", "sentinel monitor a b c d",
+			fatal(1, "sentinel monitor a b c d", "sentinel directive while not in sentinel mode"),
+		},
 		{"-", "replicaof a", fatal(1, "replicaof a", wordCount)},
 		{"-", `replicaof ""`, fatal(1, `replicaof ""`, wordCount)},
 		{"-", "replicaof a b", fatal(1, "replicaof a b", "Invalid primary port")},
@@ -96,7 +100,11 @@ func TestLoadRefuses(t *testing.T) {
 		{"-", "dir /nope", fatal(1, "dir /nope", "No such file or directory")},
 		{"-", "dir /data/a.conf", fatal(1, "dir /data/a.conf", "Not a directory")},
 		{"-", "tls-allowlist a", fatal(1, "tls-allowlist a", unsafeToSkip["tls-allowlist"])},
-		{"-", "foo\nhz 1\nhz x", fatal(1, "foo", badDirective) + "Reading the configuration file, at line 3\n>>> 'hz x'\n" + notInteger + "\n"},
+		{
+			"-", "foo\nhz 1\nhz x",
+			fatal(1, "foo", badDirective) + "Reading the configuration file, at line 3\n>>> 'hz x'\n" + notInteger +
+				"\n",
+		},
 		{"-", "maxmemory 50%", fatal(1, "maxmemory 50%", "argument must be a memory value")},
 		{"-", "include /data/bad.conf", fatal(3, "foo", badDirective)},
 		{"-", "include nope.conf", "Fatal error, can't open config file 'nope.conf': No such file or directory"},
@@ -131,7 +139,10 @@ func TestLoad(t *testing.T) {
 		{`"port" 1`, "port", "port 1"},
 		{"hz 20\nhz 30", "hz", "hz 30"},
 		{"hz 5000\nrepl-backlog-size 1", "hz repl-backlog-size", "hz 500 repl-backlog-size 16384"},
-		{"slave-read-only no\nslowlog-max-len 1", "replica-read-only slowlog-max-len", "replica-read-only no slowlog-max-len 1"},
+		{
+			"slave-read-only no\nslowlog-max-len 1", "replica-read-only slowlog-max-len",
+			"replica-read-only no slowlog-max-len 1",
+		},
 		{`loglevel "deb\x75g"`, "loglevel", "loglevel debug"},
 		{"save 1 1\nsave 2 2", "save", "save 1 1 2 2"},
 		{"save 1 1\nsave \"\"\nsave 2 2", "save", "save 2 2"},
@@ -159,7 +170,8 @@ func TestLoadIncludes(t *testing.T) {
 		t.Skip("the paths of this test are Unix paths")
 	}
 	fsys := tree(t, map[string]string{
-		"/data/main.conf":  "hz 11\ninclude inc/*.conf\ninclude none/*.conf\ndir /other\ninclude /o*/last.conf\ninclude own.conf",
+		"/data/main.conf": "hz 11\ninclude inc/*.conf\ninclude none/*.conf\ndir /other\ninclude /o*/last.conf\n" +
+			"include own.conf",
 		"/other/own.conf":  "databases 8",
 		"/data/inc/a.conf": "hz 12\ntimeout 1\ninclude sub",
 		"/data/inc/b.conf": "timeout 2\n",
@@ -269,7 +281,8 @@ func TestIsGiven(t *testing.T) {
 
 func TestSettingsOfRelatives(t *testing.T) {
 	for line, server := range map[string]string{
-		"vm-enabled no": "older versions", "server-threads 2": "KeyDB", "replica-full-sync-buffer-limit 0": "Redis 8", "search-ext-load x": "modules",
+		"vm-enabled no": "older versions", "server-threads 2": "KeyDB", "replica-full-sync-buffer-limit 0": "Redis 8",
+		"search-ext-load x": "modules",
 	} {
 		s, logged, err := environ(t, line+"\nhz 20", nil)
 		if err != nil || s.Int(Hz) != 20 || len(logged) != 1 || !strings.Contains(logged[0], server) {

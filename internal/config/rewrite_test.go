@@ -40,8 +40,9 @@ func TestRewrite(t *testing.T) {
 		set          []string
 		after        string
 	}{{
-		name:  "nothing",
-		after: signature + "\n" + "dir \"/data\"\nsave 3600 1 300 100 60 10000\nlatency-tracking-info-percentiles 50 99 99.9\n",
+		name: "nothing",
+		after: signature + "\n" +
+			"dir \"/data\"\nsave 3600 1 300 100 60 10000\nlatency-tracking-info-percentiles 50 99 99.9\n",
 	}, {
 		name:   "in place, with what is around it",
 		before: "# hello\n\n\n\n" + always + "hz 10\n# c\nhz 20\n  maxmemory   100mb  \n\t# end\t\n",
@@ -61,9 +62,10 @@ func TestRewrite(t *testing.T) {
 		before: "save 1 2\nsave 3 4\nmaxmemory 1073741824\n" + strings.SplitAfterN(always, "\n", 2)[1],
 		after:  "save 1 2 3 4\n\nmaxmemory 1gb\n" + strings.SplitAfterN(always, "\n", 2)[1],
 	}, {
-		name:   "one line for each class",
-		before: always + "client-output-buffer-limit normal 1 2 3 replica 4 5 6\n# c\nclient-output-buffer-limit normal 1 2 3\n",
-		set:    []string{"client-output-buffer-limit", "pubsub 1kb 2kb 3"},
+		name: "one line for each class",
+		before: always +
+			"client-output-buffer-limit normal 1 2 3 replica 4 5 6\n# c\nclient-output-buffer-limit normal 1 2 3\n",
+		set: []string{"client-output-buffer-limit", "pubsub 1kb 2kb 3"},
 		after: always + "client-output-buffer-limit normal 1 2 3\n# c\nclient-output-buffer-limit replica 4 5 6\n\n" +
 			signature + "\nclient-output-buffer-limit pubsub 1kb 2kb 3\n",
 	}, {
@@ -75,7 +77,8 @@ func TestRewrite(t *testing.T) {
 	}, {
 		name:   "what nobody knows is marked",
 		before: always + "lua-replicate-commands yes\nrename-command keys \"\"\nuser bob on\ninclude /none/*.conf\n",
-		after:  always + "# ??? lua-replicate-commands yes\nrename-command keys \"\"\nuser bob on\ninclude /none/*.conf\n",
+		after: always +
+			"# ??? lua-replicate-commands yes\nrename-command keys \"\"\nuser bob on\ninclude /none/*.conf\n",
 	}, {
 		name:   "one signature",
 		before: always + signature + "\ntimeout 2\n",
@@ -278,7 +281,8 @@ func TestRewriteFails(t *testing.T) {
 func FuzzLoad(f *testing.F) {
 	for _, seed := range []string{
 		"", "hz 20\n\n# x\nsave 1 1\nsave 2 2\n", "bind \"127.0.0.1 -::1\"\nmaxmemory 1gb", "user a on\nfoo.bar 1\n",
-		"availability-zone \"\\x00\\xff \\\"\"\nreplicaof no one\n", signature + "\nhz 3\n", "include *.conf\ninclude x\n",
+		"availability-zone \"\\x00\\xff \\\"\"\nreplicaof no one\n", signature + "\nhz 3\n",
+		"include *.conf\ninclude x\n",
 		"client-output-buffer-limit normal 1 2 3 pubsub 4kb 5mb 6\nslave-priority 3\nrename-command a \"\"",
 	} {
 		f.Add(seed)

@@ -5,13 +5,22 @@ import "math"
 // insideRows are Sigrun's own settings about looking into the server. All of it is off
 // by default, and shown only to who asks by its full name.
 var insideRows = []row{
-	{id: AuditEvents, name: "audit-events", kind: auditEvents, def: "auth denied admin", flags: Hidden | Protected | MultiArg},
+	{
+		id: AuditEvents, name: "audit-events", kind: auditEvents, def: "auth denied admin",
+		flags: Hidden | Protected | MultiArg,
+	},
 	{id: AuditFile, name: "audit-file", kind: optional, flags: Hidden | Protected | Volatile},
-	{id: AuditQueueBytes, name: "audit-queue-bytes", kind: size(64<<10, math.MaxInt32), def: "4194304", flags: Hidden | Immutable},
+	{
+		id: AuditQueueBytes, name: "audit-queue-bytes", kind: size(64<<10, math.MaxInt32), def: "4194304",
+		flags: Hidden | Immutable,
+	},
 	{id: CommandExtraMemory, name: "command-extra-memory", kind: size(0, math.MaxInt64), def: "0", flags: Hidden},
 	{id: CommandWorkLimit, name: "command-work-limit", kind: integer(0, math.MaxInt64), def: "50000000", flags: Hidden},
 	{id: LuaMemoryLimit, name: "lua-memory-limit", kind: size(0, math.MaxInt64), def: "256mb", flags: Hidden},
-	{id: MetricsBind, name: "metrics-bind", kind: bindKind{}, def: "127.0.0.1 -::1", flags: Immutable | Hidden | MultiArg},
+	{
+		id: MetricsBind, name: "metrics-bind", kind: bindKind{}, def: "127.0.0.1 -::1",
+		flags: Immutable | Hidden | MultiArg,
+	},
 	{id: MetricsPort, name: "metrics-port", kind: integer(0, 65535), def: "0", flags: Immutable | Hidden},
 	{id: MetricsPprof, name: "metrics-pprof", kind: boolKind{}, def: "no", flags: Hidden},
 }

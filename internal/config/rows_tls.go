@@ -23,7 +23,10 @@ var tlsRows = []row{
 	{id: TLSPreferServerCiphers, name: "tls-prefer-server-ciphers", kind: boolKind{}, def: "no", flags: NoEffect},
 	{id: TLSProtocols, name: "tls-protocols", kind: optional},
 	{id: TLSReplication, name: "tls-replication", kind: boolKind{}, def: "no"},
-	{id: TLSSessionCacheSize, name: "tls-session-cache-size", kind: integer(0, math.MaxInt32), def: "20480", flags: NoEffect},
+	{
+		id: TLSSessionCacheSize, name: "tls-session-cache-size", kind: integer(0, math.MaxInt32), def: "20480",
+		flags: NoEffect,
+	},
 	{id: TLSSessionCacheTimeout, name: "tls-session-cache-timeout", kind: integer(0, math.MaxInt32), def: "300"},
 	{id: TLSSessionCaching, name: "tls-session-caching", kind: boolKind{}, def: "yes"},
 }

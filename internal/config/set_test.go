@@ -85,7 +85,10 @@ func TestSetRefuses(t *testing.T) {
 		{"SLAVE-PRIORITY x", failure("slave-priority", integer)},
 		{"timeout 5 hz x", failure("hz", integer)},
 		{"user x", "Unknown option or number of arguments for CONFIG SET - 'user'"},
-		{"lua-replicate-commands yes", "Unknown option or number of arguments for CONFIG SET - 'lua-replicate-commands'"},
+		{
+			"lua-replicate-commands yes",
+			"Unknown option or number of arguments for CONFIG SET - 'lua-replicate-commands'",
+		},
 	} {
 		s := New(Options{})
 		before := flat(s.Get("*"))

@@ -20,7 +20,8 @@ import (
 // blocked waits until n clients wait.
 func (r *rig) blocked(n int64) {
 	r.t.Helper()
-	testkit.Eventually(r.t, fmt.Sprintf("%d clients that wait, not %d", n, r.Sessions.Counts.Blocked.Load()), func() bool { return r.Sessions.Counts.Blocked.Load() == n })
+	testkit.Eventually(r.t, fmt.Sprintf("%d clients that wait, not %d", n, r.Sessions.Counts.Blocked.Load()),
+		func() bool { return r.Sessions.Counts.Blocked.Load() == n })
 }
 
 // waiter is a new client that waits in a command.
@@ -121,7 +122,8 @@ func TestTransactionWakesAtItsEnd(t *testing.T) {
 	c.Pipeline([]string{"MULTI"}, []string{"RPUSH", "k", "x"}, []string{"DEL", "k"}, []string{"EXEC"})
 	equal(t, show(c.Do("EXISTS", "k")), "0")
 	r.blocked(1)
-	replies := c.Pipeline([]string{"MULTI"}, []string{"RPUSH", "k", "x"}, []string{"LLEN", "k"}, []string{"LPUSH", "k", "y"}, []string{"EXEC"})
+	replies := c.Pipeline([]string{"MULTI"}, []string{"RPUSH", "k", "x"}, []string{"LLEN", "k"},
+		[]string{"LPUSH", "k", "y"}, []string{"EXEC"})
 	equal(t, show(replies[4]), "[1 1 2]")
 	equal(t, answer(t, w), popped("k", "y"))
 	equal(t, show(c.Do("LRANGE", "k", "0", "-1")), "[x]")
@@ -132,7 +134,8 @@ func TestTransactionWakesAtItsEnd(t *testing.T) {
 // were over.
 func TestNoWaitingInTransactions(t *testing.T) {
 	c := newRig(t, 1, clock.Real).dial()
-	replies := c.Pipeline([]string{"MULTI"}, []string{"BLPOP", "k", "0"}, []string{"BLMOVE", "k", "l", "LEFT", "LEFT", "0"},
+	replies := c.Pipeline([]string{"MULTI"}, []string{"BLPOP", "k", "0"},
+		[]string{"BLMOVE", "k", "l", "LEFT", "LEFT", "0"},
 		[]string{"BLMPOP", "0", "1", "k", "LEFT"}, []string{"EXEC"})
 	equal(t, show(replies[4]), "[nil nil nil]")
 }
@@ -459,7 +462,8 @@ func (h *hunt) produce(c *testkit.Client, name string, n int, seed uint64) {
 			c.Do(push...)
 			continue
 		}
-		c.Pipeline([]string{"MULTI"}, []string{"SET", "text", "x"}, push, []string{"LPUSH", h.key(chance), "also:" + push[2]}, []string{"EXEC"})
+		c.Pipeline([]string{"MULTI"}, []string{"SET", "text", "x"}, push,
+			[]string{"LPUSH", h.key(chance), "also:" + push[2]}, []string{"EXEC"})
 		extra++
 	}
 	h.mu.Lock()

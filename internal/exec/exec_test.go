@@ -52,7 +52,9 @@ func (r *rig) gathered() (n uint64) {
 func newRig(t *testing.T, loops int, clk clock.Clock) *rig {
 	t.Helper()
 	all := map[string]command.Handler{}
-	for _, h := range []map[string]command.Handler{Handlers(), stringcmd.Handlers(), listcmd.Handlers(), keycmd.Handlers(), pubsubcmd.Handlers()} {
+	for _, h := range []map[string]command.Handler{
+		Handlers(), stringcmd.Handlers(), listcmd.Handlers(), keycmd.Handlers(), pubsubcmd.Handlers(),
+	} {
 		maps.Copy(all, h)
 	}
 	table, err := command.NewTable(catalog.Specs(), all)
@@ -141,7 +143,8 @@ func TestTransactionsAcrossLoops(t *testing.T) {
 			for range 300 {
 				from, to := fmt.Sprintf("a%d", chance.Uint64n(5)), fmt.Sprintf("a%d", chance.Uint64n(5))
 				n := strconv.FormatUint(chance.Uint64n(100), 10)
-				movers[i].Pipeline([]string{"MULTI"}, []string{"DECRBY", from, n}, []string{"INCRBY", to, n}, []string{"EXEC"})
+				movers[i].Pipeline([]string{"MULTI"}, []string{"DECRBY", from, n}, []string{"INCRBY", to, n},
+					[]string{"EXEC"})
 			}
 		})
 	}

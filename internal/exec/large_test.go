@@ -120,7 +120,9 @@ func TestLimitStopsLargeReplies(t *testing.T) {
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
 			go func() { _, _ = conn.Write(ask) }() // which may be cut off
-			testkit.Eventually(t, "the end of the client", func() bool { return r.Sessions.Counts.OutLimit.Load() == 1 })
+			testkit.Eventually(t, "the end of the client", func() bool {
+				return r.Sessions.Counts.OutLimit.Load() == 1
+			})
 			c.MustDo("EXISTS", "m0") // when all has been dealt with
 			runtime.ReadMemStats(&after)
 			out := r.gathered()

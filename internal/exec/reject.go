@@ -36,9 +36,12 @@ func (w *Worker) rejectReplica(s *session.Session, spec *command.Spec, err error
 	name := "<unknown>"
 	if spec != nil {
 		name = spec.Name
-		w.engine.Logf(logs.Warning, "== CRITICAL == This primary is sending an error to its replica: '%v' after processing the command '%s'", err, name)
+		w.engine.Logf(logs.Warning,
+			"== CRITICAL == This primary is sending an error to its replica: '%v' after processing the command '%s'",
+			err, name)
 	}
-	w.engine.Logf(logs.Warning, "Replica generated a reply to command '%s', disconnecting it: %s", name, w.Turn.View().ForLog(s))
+	w.engine.Logf(logs.Warning, "Replica generated a reply to command '%s', disconnecting it: %s",
+		name, w.Turn.View().ForLog(s))
 	s.Abort(err)
 }
 

@@ -154,7 +154,8 @@ func (r *Replayer) Apply(argv [][]byte) error {
 	defer l.end()
 	err = l.call(spec, argv, nil)
 	if err != nil && spec.Name == "select" {
-		return fmt.Errorf("there is no database %s: the file was written by a server configured to handle more than %d databases",
+		return fmt.Errorf(
+			"there is no database %s: the file was written by a server configured to handle more than %d databases",
 			argv[1], r.engine.Keyspace.Databases())
 	}
 	return err

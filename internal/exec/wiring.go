@@ -36,24 +36,34 @@ func newWorker(e *Engine, index int, gate *keyspace.Gate) *Worker {
 	w.Access = access.Checker{Turn: t, Users: e.ACL, Config: e.Config}
 	w.guard = limits.Guard{Turn: t, Sessions: &e.Sessions, Config: e.Config, Logf: e.ClientLog.Logf}
 
-	w.window = window.Window{Keyspace: e.Keyspace, SlotPrefetcher: keyspace.NewSlotPrefetcher(e.Keyspace), Table: e.Table, Guard: &w.guard}
-	w.Admission = admission.Checker{Turn: t, State: e.State, Services: &e.Admission, Config: e.Config, Access: &w.Access,
-		MakeRoom: w.makeRoom, DiskError: e.Hooks.DiskError, ScriptAccess: e.Hooks.ScriptAccess}
+	w.window = window.Window{
+		Keyspace: e.Keyspace, SlotPrefetcher: keyspace.NewSlotPrefetcher(e.Keyspace), Table: e.Table, Guard: &w.guard,
+	}
+	w.Admission = admission.Checker{
+		Turn: t, State: e.State, Services: &e.Admission, Config: e.Config, Access: &w.Access, MakeRoom: w.makeRoom,
+		DiskError: e.Hooks.DiskError, ScriptAccess: e.Hooks.ScriptAccess,
+	}
 	w.Admission.Slot = admission.NoSlot // replayed commands are never routed
 	w.initFrame(&w.frame, &w.output.W, 0)
 	w.runner = call.Runner{Effects: &w.effects, Stats: &w.Stats, Observer: &w.Messages.Tracker,
 		Output: &w.output, Panics: e.Panics}
-	w.effects = effects.Writer{Turn: t, Feed: e.Feed, Config: e.Config, State: e.State, Local: &e.Local, Dirty: &e.Dirty}
+	w.effects = effects.Writer{
+		Turn: t, Feed: e.Feed, Config: e.Config, State: e.State, Local: &e.Local, Dirty: &e.Dirty,
+	}
 	w.output = reply.Output{Turn: t, Guard: &w.guard, Durability: &e.Durability}
 	w.output.W.Large = w.output.SendLarge
 	w.Messages.Init(&w.output, &e.Sessions)
 	e.Stats.Init(&w.Stats, t)
 
-	w.multi = multi.Executor{Turn: t, Runner: &w.runner, Frame: w.initFrame(new(call.Frame), &w.output.W, command.FromTransaction),
-		Output: &w.output, Access: &w.Access, Monitor: &w.Messages.Monitor}
-	w.Scripts = scripting.Host{Turn: t, Runner: &w.runner, Frame: w.initFrame(new(call.Frame), new(resp.Writer), command.FromScript),
+	w.multi = multi.Executor{
+		Turn: t, Runner: &w.runner, Frame: w.initFrame(new(call.Frame), &w.output.W, command.FromTransaction),
+		Output: &w.output, Access: &w.Access, Monitor: &w.Messages.Monitor,
+	}
+	w.Scripts = scripting.Host{
+		Turn: t, Runner: &w.runner, Frame: w.initFrame(new(call.Frame), new(resp.Writer), command.FromScript),
 		Admission: &w.Admission, Monitor: &w.Messages.Monitor, Table: e.Table, Config: e.Config, State: e.State,
-		Knobs: &e.Host.Knobs, Yielder: &yielder{worker: w}}
+		Knobs: &e.Host.Knobs, Yielder: &yielder{worker: w},
+	}
 	w.Blocking = blocking.Clients{Turn: t, Runner: &w.runner, Frame: w.initFrame(new(call.Frame), new(resp.Writer), 0),
 		Output: &w.output, Access: &w.Access, Tracker: &w.Messages.Tracker, State: e.State,
 		Counts: &e.Sessions.Counts, AllPolled: &e.polledClients}

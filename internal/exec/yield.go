@@ -48,7 +48,9 @@ func (y *yielder) SuspendTick() {
 	}
 	left := w.Turn.Loop.BeginTurns(running.Conn)
 	w.tick = tick{left, left}
-	y.other = &turnState{turn: w.Turn.Fresh(&w.frame.Ctx), window: w.window.Fresh(), frame: w.frame.Fresh(), output: w.output.Fresh()}
+	y.other = &turnState{
+		turn: w.Turn.Fresh(&w.frame.Ctx), window: w.window.Fresh(), frame: w.frame.Fresh(), output: w.output.Fresh(),
+	}
 }
 
 func (y *yielder) ServeOthers() {

@@ -51,7 +51,8 @@ const (
 )
 
 var (
-	errNoRoom   = errors.New("not enough memory to load the snapshot beside the old data; the next attempt frees them first")
+	errNoRoom = errors.New(
+		"not enough memory to load the snapshot beside the old data; the next attempt frees them first")
 	errTrailing = errors.New("the transfer goes on after the end of the snapshot")
 )
 
@@ -268,7 +269,8 @@ func (t *transfer) load(watch func() error) error {
 	}
 	src := &counter{Reader: t.src}
 	stats, err := t.im.loader.readInto(src, target{
-		size: size, keepExpired: true, staging: t.staging, libraries: &t.libraries, imports: &t.imports, modules: t.modules, watch: watch,
+		size: size, keepExpired: true, staging: t.staging, libraries: &t.libraries, imports: &t.imports,
+		modules: t.modules, watch: watch,
 		openSlots: t.OpenSlots,
 	})
 	if err == nil {

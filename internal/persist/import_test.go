@@ -136,7 +136,8 @@ func TestFailedImportCostsNothing(t *testing.T) {
 func TestFailedImportInPlaceLeavesNothing(t *testing.T) {
 	b := newPrimary(t, vfs.NewMem(), notSmall).exported(newest)
 	r := newReplica(t, vfs.NewMem(), false, "repl-diskless-load", "flush-before-load")
-	calls, err := r.receive(halfway(b[:len(b)-1], func() { same[error](t, "a save meanwhile", r.startSave(), ErrLoading) }), nil)
+	calls, err := r.receive(halfway(b[:len(b)-1],
+		func() { same[error](t, "a save meanwhile", r.startSave(), ErrLoading) }), nil)
 	same(t, "failed", err != nil, true)
 	same(t, "calls", calls, "[discard(1,-1)loading(true)][loading(false)]")
 	same(t, "data", r.content(), "[] []")

@@ -11,12 +11,14 @@ import (
 
 // Errors that the commands answer with.
 const (
-	ErrSaving    = command.ReplyError("ERR Background save already in progress")
-	ErrBusy      = command.ReplyError("ERR Another child process is active (AOF?): can't BGSAVE right now. Use BGSAVE SCHEDULE in order to schedule a BGSAVE whenever possible.")
+	ErrSaving = command.ReplyError("ERR Background save already in progress")
+	ErrBusy   = command.ReplyError(
+		"ERR Another child process is active (AOF?): can't BGSAVE right now. Use BGSAVE SCHEDULE in order to schedule a BGSAVE whenever possible.")
 	ErrRewriting = command.ReplyError("ERR Background append only file rewriting already in progress")
-	ErrNoRewrite = command.ReplyError("ERR Can't execute an AOF background rewriting. Please check the server logs for more information.")
-	ErrLoading   = command.ReplyError("LOADING Valkey is loading the dataset in memory")
-	ErrNoSave    = command.ReplyError("ERR Background saving is currently not in progress or scheduled")
+	ErrNoRewrite = command.ReplyError(
+		"ERR Can't execute an AOF background rewriting. Please check the server logs for more information.")
+	ErrLoading = command.ReplyError("LOADING Valkey is loading the dataset in memory")
+	ErrNoSave  = command.ReplyError("ERR Background saving is currently not in progress or scheduled")
 )
 
 // errStopped refuses a save while the server stops.

@@ -100,7 +100,8 @@ func (l *loader) loadRDB() error {
 		return err
 	}
 	defer f.Close()
-	if size, err := f.Size(); err == nil && size == 0 && !isDir(l.FS, path) { // made with touch, to be mounted into a container
+	if size, err := f.Size(); err == nil && size == 0 && !isDir(l.FS, path) {
+		// made with touch, to be mounted into a container
 		l.Logf(logs.Warning, "The RDB file %s is empty. Starting without data.", path)
 		return nil
 	}
@@ -149,7 +150,10 @@ func (l *loader) read(f vfs.File, keepExpired, merge bool) (rdb.LoadStats, error
 	var imports []rdb.SlotImport
 	defer func() { l.history.imports.Loaded(imports) }()
 	modules := l.Modules.BeginLoad()
-	stats, err := l.readInto(f, target{imports: &imports, size: fileSize(f), keepExpired: keepExpired, merge: merge, libraries: l.libraries, modules: modules})
+	stats, err := l.readInto(f, target{
+		imports: &imports, size: fileSize(f), keepExpired: keepExpired, merge: merge, libraries: l.libraries,
+		modules: modules,
+	})
 	if err == nil {
 		l.withAllShards(func(t *keyspace.Txn) { modules.Install(t.Global(), false) })
 	}

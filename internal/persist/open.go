@@ -84,7 +84,8 @@ func (m *Manager) openAOF() error {
 // loadForAOF loads the AOF or, if there is none yet, the snapshot.
 func (m *Manager) loadForAOF(found *survey) (aof.LoadResult, error) {
 	if !found.hasAOF() && found.snapshot.hasData {
-		m.Logf(logs.Notice, "There is no AOF yet. Loading the snapshot %s, whose data become its first base.", m.rdbPath())
+		m.Logf(logs.Notice, "There is no AOF yet. Loading the snapshot %s, whose data become its first base.",
+			m.rdbPath())
 		return aof.LoadResult{Found: true}, m.loader.loadRDB()
 	}
 	began := m.Clock.Mono()
@@ -125,7 +126,9 @@ func (m *Manager) finishStaged() error {
 	}
 	// Without a checksum, a mixture of two files may look sound.
 	if err == nil && !m.Config.Bool(config.RDBChecksum) {
-		err = fmt.Errorf("an interrupted save may have damaged %s, and rdbchecksum is off: copy %s over it, or remove that file", path, vfs.StagedName(path))
+		err = fmt.Errorf(
+			"an interrupted save may have damaged %s, and rdbchecksum is off: copy %s over it, or remove that file",
+			path, vfs.StagedName(path))
 		m.Logf(logs.Warning, "Fatal error: %v", err)
 		return err
 	}

@@ -54,7 +54,9 @@ func New(o Options) *Manager {
 	m.Saver.history = saveHistory{lastSave: m.now(), lastOK: true, lastSeconds: -1}
 	m.Rewriter = &Rewriter{Options: &m.Options, jobs: &m.jobs, source: data, writer: m.AOF}
 	m.Replication = &Replication{history: &m.history, saver: m.Saver}
-	m.Replication.importer = &importer{opt: &m.Options, loader: m.loader, rewriter: m.Rewriter, jobs: &m.jobs, setHistory: m.Replication.SetHistory}
+	m.Replication.importer = &importer{
+		opt: &m.Options, loader: m.loader, rewriter: m.Rewriter, jobs: &m.jobs, setHistory: m.Replication.SetHistory,
+	}
 	return m
 }
 

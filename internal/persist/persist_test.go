@@ -89,7 +89,8 @@ func (r *rig) do(f func()) {
 func (r *rig) fill(n int) {
 	r.do(func() {
 		for i := range n {
-			r.tx.Strings().Set(keyspace.KeyOf(fmt.Appendf(nil, "k%d", i)), fmt.Appendf(nil, "v%d", i), keyspace.NoExpiry)
+			r.tx.Strings().Set(keyspace.KeyOf(fmt.Appendf(nil, "k%d", i)), fmt.Appendf(nil, "v%d", i),
+				keyspace.NoExpiry)
 		}
 	})
 	r.dirty.Add(int64(n))
@@ -379,10 +380,12 @@ func TestSweepTemp(t *testing.T) {
 // in the foreground, of which its client is told, refuses no writes.
 func TestFailuresAreTold(t *testing.T) {
 	for op, want := range map[vfs.OpKind]string{
-		vfs.OpOpen:   "Failed opening the temp RDB file temp-7.rdb (in server root dir /) for saving: Input/output error",
-		vfs.OpWrite:  "Write error while saving DB to the disk(write): Input/output error",
-		vfs.OpSync:   "Write error while saving DB to the disk(fdatasync): Input/output error",
-		vfs.OpRename: "Error moving temp DB file temp-7.rdb on the final destination dump.rdb (in server root dir /): Input/output error",
+		vfs.OpOpen: "Failed opening the temp RDB file temp-7.rdb (in server root dir /) for saving: " +
+			"Input/output error",
+		vfs.OpWrite: "Write error while saving DB to the disk(write): Input/output error",
+		vfs.OpSync:  "Write error while saving DB to the disk(fdatasync): Input/output error",
+		vfs.OpRename: "Error moving temp DB file temp-7.rdb on the final destination dump.rdb (in server root dir " +
+			"/): Input/output error",
 	} {
 		r := newRig(t, vfs.NewFaulty(vfs.NewMem(), func(o vfs.Op) (f vfs.Fault) {
 			if o.Kind == op && (op == vfs.OpRename || strings.Contains(o.Path, "temp-")) {

@@ -156,7 +156,9 @@ func TestExpiredKeyWithIdleTimeIsKept(t *testing.T) {
 }
 
 func TestImpossiblePositions(t *testing.T) {
-	for _, p := range []Position{{ID: "abc"}, {ID: strings.Repeat("x", idLen)}, {ID: idA, Offset: -1}, {ID: idA, DB: -1}, {ID: idA, DB: 2}} {
+	for _, p := range []Position{
+		{ID: "abc"}, {ID: strings.Repeat("x", idLen)}, {ID: idA, Offset: -1}, {ID: idA, DB: -1}, {ID: idA, DB: 2},
+	} {
 		var h history
 		h.restore(p, 2)
 		if _, ok := h.atStart(); ok {
@@ -203,7 +205,9 @@ func TestExportVersionChoice(t *testing.T) {
 func TestExportForms(t *testing.T) {
 	r, replica := newPrimary(t, vfs.NewMem(), 1), node(t, vfs.NewMem())
 	r.Saver.Schedule()
-	for _, o := range []ExportOptions{{Version: 9, NoFunctions: true}, {Version: 10}, {Version: 11, NoKeys: true}, {Version: 12}, newest} {
+	for _, o := range []ExportOptions{
+		{Version: 9, NoFunctions: true}, {Version: 10}, {Version: 11, NoKeys: true}, {Version: 12}, newest,
+	} {
 		b := r.exported(o)
 		same(t, "version", string(b[6:9]), fmt.Sprintf("%03d", o.Version))
 		same(t, "position", parseHead(bytes.NewReader(b), rdb.LoadOptions{}).position, primaryPosition)

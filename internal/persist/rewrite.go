@@ -199,8 +199,9 @@ func (r *Rewriter) setAppendOnly(on bool) error {
 		return nil
 	}
 	if r.open() != nil {
-		r.Logf(logs.Warning, "The server needs to enable the AOF but can't trigger a background AOF rewrite operation. "+
-			"Check the above logs for more info about the error.")
+		r.Logf(logs.Warning,
+			"The server needs to enable the AOF but can't trigger a background AOF rewrite operation. "+
+				"Check the above logs for more info about the error.")
 		_ = r.writer.Disable() // nothing has been written
 		r.unlockForWriter()
 		return errNotOn
@@ -215,9 +216,11 @@ func (r *Rewriter) beginFirst() bool {
 	case r.jobs.begin(rewriting, false) == nil:
 		return true
 	case r.jobs.cancel(rewriting):
-		r.Logf(logs.Notice, "AOF was enabled but there is already an AOF rewriting in background. Stopping background AOF and starting a rewrite now.")
+		r.Logf(logs.Notice,
+			"AOF was enabled but there is already an AOF rewriting in background. Stopping background AOF and starting a rewrite now.")
 	default:
-		r.Logf(logs.Notice, "AOF was enabled but there is already another background operation. An AOF background was scheduled to start when possible.")
+		r.Logf(logs.Notice,
+			"AOF was enabled but there is already another background operation. An AOF background was scheduled to start when possible.")
 	}
 	r.jobs.schedule(rewriting)
 	return false

@@ -84,7 +84,10 @@ func TestEnableDuringJobs(t *testing.T) {
 		start           func(r *rig) error
 	}{
 		{"save", "temp-", "there is already another background operation", (*rig).startSave},
-		{"rewrite", "rewrite", "there is already an AOF rewriting in background", func(r *rig) error { _, err := r.Rewriter.Start(); return err }},
+		{"rewrite", "rewrite", "there is already an AOF rewriting in background", func(r *rig) error {
+			_, err := r.Rewriter.Start()
+			return err
+		}},
 	} {
 		t.Run(c.job, func(t *testing.T) {
 			disk := newStuck(vfs.NewMem(), vfs.OpWrite, c.part)

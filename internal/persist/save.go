@@ -125,17 +125,18 @@ func (s *Saver) begin(t *keyspace.Txn, kind saveKind) (image, error) {
 func (s *Saver) write(img image) error {
 	img.options.Header.AOFID = s.aofID()
 	walked := false
-	err := vfs.ReplaceFile(vfs.Patient{FS: s.FS, While: img.cut.Pacer.GivesWay}, s.rdbPath(), s.tempPath(), 0o644, func(w io.Writer) error {
-		walked = true
-		if f, ok := w.(vfs.File); ok && s.Config.Bool(config.RDBSaveIncrementalFsync) {
-			w = &vfs.Steady{File: f}
-		}
-		err := s.source.write(img, w)
-		if s.jobs.cancelled() { // an aborted cut may end inside of a value, which is no failure
-			return errCancelled
-		}
-		return err
-	})
+	err := vfs.ReplaceFile(vfs.Patient{FS: s.FS, While: img.cut.Pacer.GivesWay}, s.rdbPath(), s.tempPath(), 0o644,
+		func(w io.Writer) error {
+			walked = true
+			if f, ok := w.(vfs.File); ok && s.Config.Bool(config.RDBSaveIncrementalFsync) {
+				w = &vfs.Steady{File: f}
+			}
+			err := s.source.write(img, w)
+			if s.jobs.cancelled() { // an aborted cut may end inside of a value, which is no failure
+				return errCancelled
+			}
+			return err
+		})
 	if !walked {
 		img.discard()
 	}
@@ -171,7 +172,8 @@ func (s *Saver) CheckDir() error {
 		_, _ = f.Close(), s.FS.Remove(probe) // an empty file
 	case vfs.IsMountPoint(s.FS, s.rdbPath()):
 		s.Logf(logs.Warning, "WARNING: Can't write to dir %s: %s. Snapshots will overwrite %s without a second copy, "+
-			"so a crash during a save can destroy it. Mount the directory instead of the file.", dir, vfs.Reason(err), s.rdbPath())
+			"so a crash during a save can destroy it. Mount the directory instead of the file.", dir, vfs.Reason(err),
+			s.rdbPath())
 	default:
 		s.Logf(logs.Warning, "WARNING: Can't write to dir %s: %s. Every snapshot will fail, also the one at shutdown. "+
 			`Make the directory writable, choose another dir, or set save "".`, dir, vfs.Reason(err))
@@ -213,7 +215,8 @@ func (s *Saver) logFailure(err error) {
 	dir, temp := s.Config.String(config.Dir), filepath.Base(s.tempPath())
 	switch step, reason := vfs.Step(err), vfs.Reason(err); step {
 	case "open":
-		s.Logf(logs.Warning, "Failed opening the temp RDB file %s (in server root dir %s) for saving: %s", temp, dir, reason)
+		s.Logf(logs.Warning, "Failed opening the temp RDB file %s (in server root dir %s) for saving: %s",
+			temp, dir, reason)
 	case "rename":
 		s.Logf(logs.Warning, "Error moving temp DB file %s on the final destination %s (in server root dir %s): %s",
 			temp, s.Config.String(config.DBFilename), dir, reason)
@@ -364,7 +367,8 @@ func (s *Saver) info() Info {
 	defer s.mu.Unlock()
 	j := s.jobs.state()
 	i := Info{
-		Saving: j.running == backgroundSaving, Dirty: s.Dirty.Load(), LastSave: s.history.lastSave, LastOK: s.history.lastOK,
+		Saving: j.running == backgroundSaving, Dirty: s.Dirty.Load(), LastSave: s.history.lastSave,
+		LastOK:      s.history.lastOK,
 		LastSeconds: s.history.lastSeconds, CurrentSeconds: -1, Saves: s.history.saves,
 		RewriteWaits: j.scheduled[rewriting], RewriteRunning: j.running == rewriting, SnapshotRunning: j.cut != nil,
 	}

@@ -84,7 +84,9 @@ func (s *survey) checkUnlisted() error {
 	own := slices.DeleteFunc(slices.Clone(parts), func(file string) bool { return aof.NameOf(file) != s.cfg.Name })
 	switch {
 	case len(own) == 1 && !s.hasAOF() && s.cfg.AdoptFirstBase(s.manifest, own[0]):
-		s.Logf(logs.Warning, "The AOF has its first base, %s, but no manifest. An earlier start was probably interrupted. Continuing from that base.", own[0])
+		s.Logf(logs.Warning,
+			"The AOF has its first base, %s, but no manifest. An earlier start was probably interrupted. "+
+				"Continuing from that base.", own[0])
 		s.noteAOF(filepath.Join(s.cfg.Dir, own[0]))
 	case len(own) > 0:
 		s.Logf(logs.Warning, "Fatal error: %s holds data of an append-only file, but its manifest is missing. "+
@@ -136,8 +138,10 @@ func (s *survey) ignoredAOF() []string {
 	if len(s.aofFiles) == 0 || s.snapshot.hasData && !s.aofWritten.After(s.snapshotWritten) {
 		return nil
 	}
-	s.Logf(logs.Warning, "WARNING: The AOF %s in %s is not loaded because appendonly is no, and no snapshot has its latest changes. "+
-		"To load it, stop the server with SHUTDOWN NOSAVE and start it with appendonly yes.", s.cfg.Name, s.Config.String(config.Dir))
+	s.Logf(logs.Warning,
+		"WARNING: The AOF %s in %s is not loaded because appendonly is no, and no snapshot has its latest changes. "+
+			"To load it, stop the server with SHUTDOWN NOSAVE and start it with appendonly yes.", s.cfg.Name,
+		s.Config.String(config.Dir))
 	return s.aofFiles
 }
 

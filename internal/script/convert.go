@@ -12,8 +12,8 @@ import (
 
 func itoa(n int) string { return strconv.Itoa(n) }
 
-// maxReplySlots is how many slots of C's stack the tables may take that a value of a reply is nested in: an array takes 1,
-// the value of a map 3, its key 4, and what is in a set 3. It is what limits how deep value calls itself.
+// maxReplySlots is how many slots of C's stack the tables may take that a value of a reply is nested in: an array takes
+// 1, the value of a map 3, its key 4, and what is in a set 3. It is what limits how deep value calls itself.
 const maxReplySlots = 7994
 
 // replier writes what a script returned.

@@ -101,7 +101,9 @@ func (e *Engine) startDebugging(c *command.Ctx) error {
 func (e *Engine) isolate(c *command.Ctx, p *stepper) (err error) {
 	engine, s := exec.EngineOf(c), exec.SessionOf(c)
 	if s.Is(session.DebugSync) {
-		engine.Logf(logs.Notice, "Synchronous debugging eval session started. Other clients wait until it ends, or until CLIENT KILL ID %d.", s.ID)
+		engine.Logf(logs.Notice,
+			"Synchronous debugging eval session started. Other clients wait until it ends, or until CLIENT KILL ID %d.",
+			s.ID)
 		engine.State.Set(state.Debugging, true)
 		p.release = func() {
 			engine.State.Set(state.Debugging, false)

@@ -19,7 +19,8 @@ func wantReply(t *testing.T, got testkit.Reply, part string) {
 }
 
 func startForDebugging(t *testing.T, args ...string) *testkit.Server {
-	return testkit.StartSigrun(t, append(args, "--save", "", "--enable-debug-command", "yes", "--busy-reply-threshold", "600000")...)
+	return testkit.StartSigrun(t,
+		append(args, "--save", "", "--enable-debug-command", "yes", "--busy-reply-threshold", "600000")...)
 }
 
 func debugging(t *testing.T, s *testkit.Server, mode, script string) *testkit.Client {
@@ -46,9 +47,11 @@ const (
 		"sunionstore @ @ @;hset @ # v;hgetall @;hpexpireat @ 9000000000000 fields 1 #;hpexpiretime @ fields 1 #;zadd @ # #;zpopmin @;" +
 		"xadd @ 1-* f v;xrange @ - +;setrange @ 70000 x;pexpireat @ 9000000000000;pexpiretime @;rename @ @;copy @ @ db # replace;" +
 		"move @ #;select #;swapdb # #;sort @ by k* get k*;keys @;dbsize;flushdb;flushall"
-	seriesCommands = "ts.add @ #0 # on_duplicate sum labels a #;ts.create @ labels a #;ts.createrule @ @ aggregation sum 10;" +
+	seriesCommands = "ts.add @ #0 # on_duplicate sum labels a #;ts.create @ labels a #;ts.createrule @ @ " +
+		"aggregation sum 10;" +
 		"ts.deleterule @ @;ts.range @ - + latest;ts.mget filter a=#;ts.queryindex a=#;rename @ @;renamenx @ @;del @;swapdb 0 #"
-	moduleCommands = "json.set @ $ [#];json.arrappend @ $ #;json.mget @ @ $;vadd @ values 2 1 # e#;vrem @ e#;vrange @ - +;vemb @ e#;" +
+	moduleCommands = "json.set @ $ [#];json.arrappend @ $ #;json.mget @ @ $;vadd @ values 2 1 # e#;vrem @ e#;vrange " +
+		"@ - +;vemb @ e#;" +
 		"ft.sugadd @ a# 1 incr;ft.suglen @;ft.sugdel @ a#;bf.add @ #;cf.add @ #;cf.count @ #;tdigest.create @;tdigest.add @ #;" +
 		"tdigest.max @;cms.initbydim @ 8 2;cms.incrby @ # 1;copy @ @ replace;rename @ @;del @;unlink @ @;flushdb"
 )
@@ -91,7 +94,9 @@ func compareWithRealRuns(t *testing.T, s *testkit.Server, commands string, scrip
 func TestSandboxInCluster(t *testing.T) {
 	s := startForDebugging(t, "--cluster-enabled", "yes", "--cluster-port", strconv.Itoa(testkit.FreePort(t)))
 	s.Do("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
-	testkit.Eventually(t, "the cluster", func() bool { return strings.Contains(s.Do("CLUSTER", "INFO").Text, "state:ok") })
+	testkit.Eventually(t, "the cluster", func() bool {
+		return strings.Contains(s.Do("CLUSTER", "INFO").Text, "state:ok")
+	})
 	for _, commands := range []string{coreCommands, seriesCommands, moduleCommands} {
 		compareWithRealRuns(t, s, strings.ReplaceAll(commands, "@", "{a}@"), 20)
 	}
@@ -114,7 +119,9 @@ func TestSandboxLeavesSearchAlone(t *testing.T) {
 	s := startForDebugging(t)
 	s.Dial(t).MustDo("FT.CREATE", "i", "SCHEMA", "f", "TEXT")
 	c := debugging(t, s, "YES", "return server.call('HSET', 'k', 'f', 'word')")
-	for _, line := range []string{"FT.CONFIG SET DEFAULT_DIALECT 2", "FT.CURSOR DEL i 1", "FT.DROPINDEX i", "FT.DICTADD d a"} {
+	for _, line := range []string{
+		"FT.CONFIG SET DEFAULT_DIALECT 2", "FT.CURSOR DEL i 1", "FT.DROPINDEX i", "FT.DICTADD d a",
+	} {
 		wantReply(t, c.Do(strings.Fields("v "+line)...), "cannot undo")
 	}
 	finish(t, c)
@@ -180,7 +187,8 @@ func TestDebuggedLoopLetsOthersRun(t *testing.T) {
 
 func TestDebuggerInCoroutine(t *testing.T) {
 	s := startForDebugging(t)
-	c := debugging(t, s, "SYNC", "local a = 1\nlocal a = 2\npcall(coroutine.wrap(function()\nreturn a\nend))\nserver.call('SET', 'k', 1)")
+	c := debugging(t, s, "SYNC",
+		"local a = 1\nlocal a = 2\npcall(coroutine.wrap(function()\nreturn a\nend))\nserver.call('SET', 'k', 1)")
 	c.Do("break", "4")
 	wantReply(t, c.Do("continue"), "Stopped at 4")
 	wantReply(t, c.Do("print", "a"), "<value> 2")
@@ -192,10 +200,13 @@ func TestSyncDebuggingHoldsOthers(t *testing.T) {
 	s := startForDebugging(t, "--appendonly", "yes")
 	other := s.Dial(t)
 	other.MustDo("SELECT", "1")
-	c := debugging(t, s, "SYNC", "server.call('SELECT', 1) server.call('SET', 'k', 'half')\nserver.call('SET', 'k', 'whole')")
+	c := debugging(t, s, "SYNC",
+		"server.call('SELECT', 1) server.call('SET', 'k', 'half')\nserver.call('SET', 'k', 'whole')")
 	c.Do("step")
 	other.Send("GET", "k")
-	testkit.Eventually(t, "the GET has arrived", func() bool { return strings.Contains(s.Do("CLIENT", "LIST").Text, "cmd=get") })
+	testkit.Eventually(t, "the GET has arrived", func() bool {
+		return strings.Contains(s.Do("CLIENT", "LIST").Text, "cmd=get")
+	})
 	finish(t, c)
 	r, err := other.Receive()
 	testkit.NoError(t, err)

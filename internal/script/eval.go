@@ -144,7 +144,8 @@ func (e *Engine) killRunning(c *command.Ctx, function bool) error {
 	case r == nil:
 		return command.ReplyError("NOTBUSY No scripts in execution right now.")
 	case r.script.Wrote:
-		return command.ReplyError("UNKILLABLE Sorry the script already executed write commands against the dataset. You can either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command.")
+		return command.ReplyError(
+			"UNKILLABLE Sorry the script already executed write commands against the dataset. You can either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command.")
 	case function && r.function == "":
 		return errBusyScript
 	case !function && r.function != "":

@@ -264,7 +264,8 @@ func (e *Engine) functionRestore(c *command.Ctx) error {
 		case command.Is(p, "flush"):
 			flush = true
 		default:
-			return command.ReplyError("ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.")
+			return command.ReplyError(
+				"ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.")
 		}
 	}
 	codes, err := parseDump(c, c.Arg(2))

@@ -82,7 +82,9 @@ func parseLibrary(code string) (name, source string, err error) {
 
 // load runs a library's code, in which it registers its functions. That may take so many nanoseconds. It refuses a
 // library whose name is among taken.
-func (rn *runner) load(c *command.Ctx, st *lua.State, code []byte, taken map[string]*library, timeout int64) (*library, error) {
+func (rn *runner) load(
+	c *command.Ctx, st *lua.State, code []byte, taken map[string]*library, timeout int64,
+) (*library, error) {
 	text, _, _ := strings.Cut(string(code), "\x00") // Valkey reads no further, but keeps it all
 	name, source, err := parseLibrary(text)
 	if err != nil {
@@ -190,7 +192,8 @@ func (rn *runner) register(t *lua.Thread, args []lua.Value) []lua.Value {
 		raise(t, "ERR wrong number of arguments to server.register_function")
 	case len(args) == 1:
 		if args[0].Table() == nil {
-			raise(t, "ERR calling server.register_function with a single argument is only applicable to Lua table (representing named arguments).")
+			raise(t,
+				"ERR calling server.register_function with a single argument is only applicable to Lua table (representing named arguments).")
 		}
 		f.named(t, args[0].Table())
 	default:

@@ -49,7 +49,8 @@ type run struct {
 	inServer bool // a command runs, or other clients are served
 }
 
-// callsPerLook is after how many commands the clock is looked at: they may take much longer than what else a script does.
+// callsPerLook is after how many commands the clock is looked at: they may take much longer than what else a script
+// does.
 const callsPerLook = 16
 
 // stepsPerCall has the same effect under the debugger, where only Lua's ticks look at the clock.
@@ -109,7 +110,9 @@ func beginScript(c *command.Ctx, f flags, readOnly bool) *scripting.Script {
 }
 
 // execute runs a Lua function as the command of c, and replies.
-func (rn *runner) execute(c *command.Ctx, st *lua.State, f flags, readOnly bool, name string, fn lua.Value, args ...lua.Value) error {
+func (rn *runner) execute(
+	c *command.Ctx, st *lua.State, f flags, readOnly bool, name string, fn lua.Value, args ...lua.Value,
+) error {
 	if err := mayRun(c, f, readOnly); err != nil {
 		return err
 	}
@@ -134,7 +137,9 @@ func (rn *runner) execute(c *command.Ctx, st *lua.State, f flags, readOnly bool,
 
 // interpret runs the script's function. A panic in the interpreter fails only the script, unless
 // that has written.
-func (rn *runner) interpret(st *lua.State, fn lua.Value, args []lua.Value) (_ []lua.Value, _ *lua.Error, returned bool) {
+func (rn *runner) interpret(
+	st *lua.State, fn lua.Value, args []lua.Value,
+) (_ []lua.Value, _ *lua.Error, returned bool) {
 	r := &rn.run
 	panics := exec.EngineOf(r.c).Panics
 	defer func() {
@@ -148,7 +153,9 @@ func (rn *runner) interpret(st *lua.State, fn lua.Value, args []lua.Value) (_ []
 
 // replyWith replies with the results of a script that has ended, or with its error.
 func replyWith(c *command.Ctx, sc *scripting.Script, ret []lua.Value, err *lua.Error) error {
-	r := replier{w: c.W, bools: sc.Proto3(), errors: &exec.WorkerOf(c).Stats.Errors, start: len(c.W.Buf), limit: limit(c)}
+	r := replier{
+		w: c.W, bools: sc.Proto3(), errors: &exec.WorkerOf(c).Stats.Errors, start: len(c.W.Buf), limit: limit(c),
+	}
 	switch {
 	case err != nil:
 		r.error(err.Value.Table(), errorText(err.Value)+place(err))
@@ -237,7 +244,8 @@ func (rn *runner) tooLong(r *run, engine *exec.Engine, now int64) {
 		}
 	}
 	rn.running.Store(t)
-	engine.Logf(logs.Warning, "Slow script detected: still in execution after %d milliseconds. You can try killing the script using the %s KILL command. Script name is: %s.",
+	engine.Logf(logs.Warning,
+		"Slow script detected: still in execution after %d milliseconds. You can try killing the script using the %s KILL command. Script name is: %s.",
 		(now-r.began)/1e6, word, name)
 }
 
@@ -273,6 +281,8 @@ func errorText(v lua.Value) string {
 }
 
 const (
-	errBusyScript   = command.ReplyError("BUSY Valkey is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.")
-	errBusyFunction = command.ReplyError("BUSY Valkey is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE.")
+	errBusyScript = command.ReplyError(
+		"BUSY Valkey is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.")
+	errBusyFunction = command.ReplyError(
+		"BUSY Valkey is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE.")
 )

@@ -80,7 +80,8 @@ func TestLuaMemoryIsWhatIsAlive(t *testing.T) {
 	c.MustDo("EVAL", "return 1", "0")
 	wantMemory(t, c, 1, mb/4, "used_memory_lua")
 
-	c.MustDo("FUNCTION", "LOAD", "#!lua name=l\nlocal kept redis.register_function('f', function() kept = string.rep('x', 2^22) end)")
+	c.MustDo("FUNCTION", "LOAD",
+		"#!lua name=l\nlocal kept redis.register_function('f', function() kept = string.rep('x', 2^22) end)")
 	for range 3 {
 		c.MustDo("FCALL", "f", "0")
 		wantMemory(t, c, 4*mb, 5*mb, "used_memory_vm_functions")
@@ -88,7 +89,8 @@ func TestLuaMemoryIsWhatIsAlive(t *testing.T) {
 	c.MustDo("FUNCTION", "DELETE", "l")
 	wantMemory(t, c, 0, mb/4, "used_memory_vm_functions")
 
-	const collect = "local s = string.rep('x', 2^22) s = nil collectgarbage() return tostring(collectgarbage('count') < 1024)"
+	const collect = "local s = string.rep('x', 2^22) s = nil collectgarbage() return " +
+		"tostring(collectgarbage('count') < 1024)"
 	wantReply(t, c.Do("EVAL", collect, "0"), "true")
 }
 
@@ -103,7 +105,8 @@ func TestMemoryErrorsNameTheSetting(t *testing.T) {
 func TestInsecureAPI(t *testing.T) {
 	args := []string{"--enable-protected-configs", "yes"}
 	peer, ours := testkit.StartPeer(t, args...).Dial(t), testkit.StartSigrun(t, args...).Dial(t)
-	ours.MustDo("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function() return type(rawget(_G, 'getfenv')) end)")
+	ours.MustDo("FUNCTION", "LOAD",
+		"#!lua name=l\nredis.register_function('f', function() return type(rawget(_G, 'getfenv')) end)")
 	for _, step := range []struct{ on, kind string }{{"no", "nil"}, {"yes", "function"}, {"no", "nil"}} {
 		peer.MustDo("CONFIG", "SET", "lua-enable-insecure-api", step.on)
 		ours.MustDo("CONFIG", "SET", "lua-enable-insecure-api", step.on)

@@ -13,7 +13,8 @@ import (
 // TestAudit: who did what and what was refused stands in the file, secrets do not.
 func TestAudit(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "audit.log")
-	s := testkit.StartSigrun(t, "--audit-file", path, "--requirepass", "open-sesame", "--enable-protected-configs", "yes")
+	s := testkit.StartSigrun(t, "--audit-file", path, "--requirepass", "open-sesame", "--enable-protected-configs",
+		"yes")
 	c := s.Dial(t)
 	c.Do("GET", "locked")
 	c.Do("AUTH", "wrong-guess")
@@ -30,7 +31,9 @@ func TestAudit(t *testing.T) {
 		testkit.NoError(t, err)
 		return string(b)
 	}
-	testkit.Eventually(t, "the events to be written", func() bool { return strings.Count(read(), "settings changed") == 2 })
+	testkit.Eventually(t, "the events to be written", func() bool {
+		return strings.Count(read(), "settings changed") == 2
+	})
 	text := read()
 	for _, secret := range []string{"wrong-guess", "open-sesame", "other-secret", "private-value", "k3"} {
 		if strings.Contains(text, secret) {
@@ -47,10 +50,14 @@ func TestAudit(t *testing.T) {
 		if m.Cmd == "ping" { // the rig's, which waits for the server
 			continue
 		}
-		got = append(got, strings.Join([]string{m.Event, m.Result, m.Cmd, strings.Join(append(m.Keys, m.Args...), " ")}, "/"))
+		got = append(got,
+			strings.Join([]string{m.Event, m.Result, m.Cmd, strings.Join(append(m.Keys, m.Args...), " ")}, "/"))
 	}
-	want := []string{"denied/NOAUTH/get/locked", "auth/WRONGPASS/auth/", "auth/ok/auth/", "admin/ok/config|set/SET requirepass (redacted)",
-		"admin/ok/config|set/SET maxmemory 1gb", "admin/ok/audit settings changed/", "write/ok/set/k2", "admin/ok/audit settings changed/"}
+	want := []string{
+		"denied/NOAUTH/get/locked", "auth/WRONGPASS/auth/", "auth/ok/auth/",
+		"admin/ok/config|set/SET requirepass (redacted)", "admin/ok/config|set/SET maxmemory 1gb",
+		"admin/ok/audit settings changed/", "write/ok/set/k2", "admin/ok/audit settings changed/",
+	}
 	if strings.Join(got, "\n") != strings.Join(want, "\n") {
 		t.Errorf("events:\n%s\nwant:\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}

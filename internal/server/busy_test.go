@@ -30,8 +30,10 @@ func startBusy(t *testing.T, driver netio.Driver, threads int, settings ...strin
 	t.Helper()
 	r := &busyRig{t: t, fs: vfs.NewMem(), exit: make(chan int, 1)}
 	cfg := config.New(config.Options{FS: config.Files(r.fs), WorkDir: "/", Version: "9.1.2"})
-	settings = append([]string{"port", "0", "save", "", "io-threads", fmt.Sprint(threads), "enable-debug-command", "yes",
-		"io-threads-always-active", "yes", "busy-reply-threshold", "20"}, settings...)
+	settings = append([]string{
+		"port", "0", "save", "", "io-threads", fmt.Sprint(threads), "enable-debug-command", "yes",
+		"io-threads-always-active", "yes", "busy-reply-threshold", "20",
+	}, settings...)
 	for i := 0; i < len(settings); i += 2 {
 		id, known := config.Lookup(settings[i])
 		if !known {
@@ -40,7 +42,9 @@ func startBusy(t *testing.T, driver netio.Driver, threads int, settings ...strin
 		testkit.NoError(t, cfg.Assign(id, settings[i+1]))
 	}
 	var err error
-	r.Server, err = Start(Options{Config: cfg, FS: r.fs, Clock: clock.Real, Driver: driver, Exit: func(code int) { r.exit <- code }})
+	r.Server, err = Start(Options{
+		Config: cfg, FS: r.fs, Clock: clock.Real, Driver: driver, Exit: func(code int) { r.exit <- code },
+	})
 	testkit.NoError(t, err)
 	t.Cleanup(func() { _ = r.Close() })
 	r.addr, err = r.ListenAt("tcp4", "127.0.0.1:0")
@@ -79,7 +83,10 @@ var busyDrivers = []struct {
 	name    string
 	driver  netio.Driver
 	threads int
-}{{"one", netio.DriverAuto, 1}, {"two", netio.DriverAuto, 2}, {"net-one", netio.DriverNet, 1}, {"net-two", netio.DriverNet, 2}}
+}{
+	{"one", netio.DriverAuto, 1}, {"two", netio.DriverAuto, 2}, {"net-one", netio.DriverNet, 1},
+	{"net-two", netio.DriverNet, 2},
+}
 
 const busyLibrary = "#!lua name=lib\n" +
 	"server.register_function('stay', function() while true do end end)"
@@ -90,7 +97,10 @@ func TestBusy(t *testing.T) {
 		{"loop", "SCRIPT", "", "while true do end"},
 		{"pcall", "SCRIPT", "", "while true do pcall(function() while true do end end) end"},
 		{"call", "SCRIPT", "", "while true do redis.call('PING') end"},
-		{"read", "SCRIPT", "", "while true do for i = 1, 200 do redis.pcall('GET', 'a') redis.pcall('DBSIZE') end redis.pcall('INFO') end"},
+		{
+			"read", "SCRIPT", "",
+			"while true do for i = 1, 200 do redis.pcall('GET', 'a') redis.pcall('DBSIZE') end redis.pcall('INFO') end",
+		},
 		{"function", "FUNCTION", "stay", ""},
 	}
 	for _, d := range busyDrivers {
@@ -139,7 +149,9 @@ func (r *busyRig) meet(cmd []string, kill string) {
 	for _, c := range []*testkit.Client{idle, far, r.dial(), client(t, r.Server)} {
 		r.refused(c, kill)
 	}
-	testkit.Eventually(t, "who is gone is forgotten", func() bool { return r.engine.Sessions.Counts.Blocked.Load() == 1 })
+	testkit.Eventually(t, "who is gone is forgotten", func() bool {
+		return r.engine.Sessions.Counts.Blocked.Load() == 1
+	})
 	wantText(t, open.Do("GET", "a"), "BUSY ")
 	wantText(t, open.Do("EXEC"), "EXECABORT Transaction discarded because of: BUSY ")
 	watching.MustDo("UNWATCH")
@@ -168,10 +180,13 @@ func (r *busyRig) refused(c *testkit.Client, kill string) {
 	r.t.Helper()
 	busy := "BUSY Valkey is busy running a script. You can only call " + kill + " KILL or SHUTDOWN NOSAVE."
 	for _, cmd := range []struct{ line, want string }{
-		{"GET a", busy}, {"SET a 3", busy}, {"KEYS *", busy}, {"FLUSHALL", busy}, {"EVAL return 0", busy}, {"INFO", busy},
-		{"CLIENT LIST", busy}, {"SHUTDOWN", busy}, {"FUNCTION LIST", busy}, {"SCRIPT FLUSH", busy}, {"CONFIG RESETSTAT", busy},
+		{"GET a", busy}, {"SET a 3", busy}, {"KEYS *", busy}, {"FLUSHALL", busy}, {"EVAL return 0", busy},
+		{"INFO", busy},
+		{"CLIENT LIST", busy}, {"SHUTDOWN", busy}, {"FUNCTION LIST", busy}, {"SCRIPT FLUSH", busy},
+		{"CONFIG RESETSTAT", busy},
 		{"MULTI", "OK"}, {"GET a", busy}, {"EXEC", "EXECABORT Transaction discarded because of: " + busy},
-		{"MULTI", "OK"}, {"DISCARD", "OK"}, {"WATCH a b", "OK"}, {"UNWATCH", "OK"}, {"SELECT 1", "OK"}, {"RESET", "RESET"},
+		{"MULTI", "OK"}, {"DISCARD", "OK"}, {"WATCH a b", "OK"}, {"UNWATCH", "OK"}, {"SELECT 1", "OK"},
+		{"RESET", "RESET"},
 		{"AUTH x", "ERR AUTH"}, {"CLIENT SETNAME n", "OK"}, {"NOSUCH", "ERR unknown command"},
 	} {
 		if got := c.Do(strings.Fields(cmd.line)...); !strings.HasPrefix(got.Text, cmd.want) {
@@ -216,7 +231,8 @@ func TestBusyUnkillable(t *testing.T) {
 			r := startBusy(t, d.driver, d.threads, "appendonly", "yes", "appendfsync", "always")
 			runner, other, far := r.dial(), r.dial(), client(t, r.Server)
 			other.MustDo("SET", "a", "1")
-			runner.Send("EVAL", "redis.call('SET', 'a', '2') redis.call('LPUSH', 'l', 'x') while true do redis.call('PING') end", "0")
+			runner.Send("EVAL",
+				"redis.call('SET', 'a', '2') redis.call('LPUSH', 'l', 'x') while true do redis.call('PING') end", "0")
 			untilBusy(t, other)
 			for _, c := range []*testkit.Client{other, far} {
 				wantText(t, c.Do("SCRIPT", "KILL"), "UNKILLABLE ")
@@ -242,7 +258,8 @@ func TestBusyUnkillable(t *testing.T) {
 func TestBusyInTransaction(t *testing.T) {
 	r := startBusy(t, netio.DriverAuto, 2)
 	runner, other := r.dial(), r.dial()
-	runner.Pipeline([]string{"MULTI"}, []string{"SET", "a", "1"}, []string{"EVAL", "while true do end", "0"}, []string{"INCR", "a"})
+	runner.Pipeline([]string{"MULTI"}, []string{"SET", "a", "1"}, []string{"EVAL", "while true do end", "0"},
+		[]string{"INCR", "a"})
 	runner.Send("EXEC")
 	untilBusy(t, other)
 	other.MustDo("SCRIPT", "KILL")
@@ -363,8 +380,10 @@ func TestBusyAtomic(t *testing.T) {
 // look looks at what the scripts change, in one of several ways.
 func (r *busyRig) look(c *testkit.Client, i int, stop *atomic.Bool, refused *atomic.Int64) {
 	for n := 0; !stop.Load(); n++ {
-		replies := c.Pipeline([]string{"MGET", "p", "r"}, []string{"DBSIZE"}, []string{"WATCH", "p", "r"}, []string{"MULTI"},
-			[]string{"MGET", "p", "r"}, []string{"KEYS", "*"}, []string{"EXEC"}, []string{"UNWATCH"}, []string{"CLIENT", "LIST"},
+		replies := c.Pipeline([]string{"MGET", "p", "r"}, []string{"DBSIZE"}, []string{"WATCH", "p", "r"},
+			[]string{"MULTI"},
+			[]string{"MGET", "p", "r"}, []string{"KEYS", "*"}, []string{"EXEC"}, []string{"UNWATCH"},
+			[]string{"CLIENT", "LIST"},
 			[]string{"BLPOP", "q", "0.001"}, []string{"SET", fmt.Sprint("own", i), fmt.Sprint(n)})
 		pair := [][]testkit.Reply{replies[0].Elems}
 		if exec := replies[6]; len(exec.Elems) == 2 {
@@ -406,7 +425,10 @@ func (r *busyRig) comeAndGo(stop *atomic.Bool) {
 // TestBusyTime has a script wait for a time to come: once it is slow the clock goes on.
 func TestBusyTime(t *testing.T) {
 	c := startBusy(t, netio.DriverAuto, 1, "busy-reply-threshold", "600000").dial()
-	wantText(t, c.Do("EVAL", "local from = redis.call('time')[2] for i = 1, 1e5 do end return tostring(redis.call('time')[2] == from)", "0"), "true")
+	wantText(t,
+		c.Do("EVAL",
+			"local from = redis.call('time')[2] for i = 1, 1e5 do end return tostring(redis.call('time')[2] == from)",
+			"0"), "true")
 	c.MustDo("CONFIG", "SET", "busy-reply-threshold", "20")
 	wantText(t, c.Do("EVAL", `
 		redis.call('set', 'k', 1)

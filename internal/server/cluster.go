@@ -18,7 +18,8 @@ import (
 	"sigrun/internal/exec"
 )
 
-var errBusPort = errors.New("Valkey port number too high. Cluster communication port is 10,000 port numbers higher than your Valkey port. " +
+var errBusPort = errors.New("Valkey port number too high. Cluster communication port is 10,000 port numbers higher " +
+	"than your Valkey port. " +
 	"Your Valkey port number must be 55535 or less.")
 
 // openCluster reads nodes.conf and listens on the bus, if cluster-enabled is set.
@@ -38,8 +39,10 @@ func (s *Server) openCluster() (err error) {
 		Definitions: s.persist.Modules.Commands, Rules: s.modules.gather,
 		Reachable: func(id string) bool { return s.cluster.Reachable(id) },
 	})
-	s.cluster, err = bus.Open(bus.Options{Engine: s.engine, Net: s.net, Replication: s.repl, Keys: s.slots, FS: s.opt.FS,
-		Dialer: creds.dialer(config.TLSCluster), AcceptTLS: creds.acceptingNodes, Exit: s.opt.Exit})
+	s.cluster, err = bus.Open(bus.Options{
+		Engine: s.engine, Net: s.net, Replication: s.repl, Keys: s.slots, FS: s.opt.FS,
+		Dialer: creds.dialer(config.TLSCluster), AcceptTLS: creds.acceptingNodes, Exit: s.opt.Exit,
+	})
 	if err != nil {
 		return err
 	}

@@ -57,8 +57,11 @@ func (s *Server) handlers(scripted *script.Engine) map[string]command.Handler {
 		statscmd.CommandLogHandlers(),
 		servercmd.ConfigHandlers(s.resetCounts, s.configureLinks),
 		servercmd.DatabaseHandlers(func(waits bool) func() { return s.persist.Saver.Emptying(waits) }),
-		debugcmd.Handlers(debugcmd.Options{Logf: s.opt.Logf, Crash: s.opt.crashOnRequest, Reload: s.loader.reload, LoadAOF: s.loader.reloadAOF,
-			Cluster: s.Cluster, FlushSleep: s.flushSleep, Replication: func(c *command.Ctx, event func(*repl.Node)) { s.repl.Step(exec.WorkerOf(c), event) }}),
+		debugcmd.Handlers(debugcmd.Options{
+			Logf: s.opt.Logf, Crash: s.opt.crashOnRequest, Reload: s.loader.reload, LoadAOF: s.loader.reloadAOF,
+			Cluster: s.Cluster, FlushSleep: s.flushSleep,
+			Replication: func(c *command.Ctx, event func(*repl.Node)) { s.repl.Step(exec.WorkerOf(c), event) },
+		}),
 		infocmd.Handlers(s),
 		statscmd.LatencyHandlers(),
 		statscmd.MemoryHandlers(func(done func()) { s.keeper.reclaimer.Purge(done) }, s),

@@ -13,13 +13,16 @@ import (
 // command line, and logs lines of JSON if it is told to.
 func TestEnvironment(t *testing.T) {
 	for name, value := range map[string]string{
-		"SIGRUN_LOG_FORMAT": "json", "SIGRUN_LOG_TIMESTAMP_FORMAT": "milliseconds", "SIGRUN_MAXMEMORY": "10%", "SIGRUN_HZ": "20",
+		"SIGRUN_LOG_FORMAT": "json", "SIGRUN_LOG_TIMESTAMP_FORMAT": "milliseconds", "SIGRUN_MAXMEMORY": "10%",
+		"SIGRUN_HZ":               "20",
 		"SIGRUN_MAXMEMORY_POLICY": "allkeys-lru", "SIGRUN_TYPO": "1", "SIGRUN_SAVE": "77 7",
 	} {
 		t.Setenv(name, value)
 	}
 	s := testkit.StartSigrun(t, "--hz", "30")
-	for name, want := range map[string]string{"maxmemory": "10%", "hz": "30", "maxmemory-policy": "allkeys-lru", "save": ""} {
+	for name, want := range map[string]string{
+		"maxmemory": "10%", "hz": "30", "maxmemory-policy": "allkeys-lru", "save": "",
+	} {
 		if got, _ := s.Do("CONFIG", "GET", name).Get(name); got.Text != want {
 			t.Errorf("%s is %q, want %q", name, got.Text, want)
 		}

@@ -34,7 +34,9 @@ func TestTraceBySignal(t *testing.T) {
 // file, whose place is the server's folder. What the runtime says when the process
 // fails by itself, here since it is asked to by SIGQUIT, is there too.
 func TestCrashBySignal(t *testing.T) {
-	for _, sig := range []syscall.Signal{syscall.SIGSEGV, syscall.SIGBUS, syscall.SIGFPE, syscall.SIGABRT, syscall.SIGQUIT} {
+	for _, sig := range []syscall.Signal{
+		syscall.SIGSEGV, syscall.SIGBUS, syscall.SIGFPE, syscall.SIGABRT, syscall.SIGQUIT,
+	} {
 		t.Run(sig.String(), func(t *testing.T) {
 			s := testkit.StartSigrun(t, "--logfile", "server.log")
 			path := filepath.Join(s.Dir, "server.log")
@@ -44,7 +46,9 @@ func TestCrashBySignal(t *testing.T) {
 			}
 			log, err := os.ReadFile(path)
 			testkit.NoError(t, err)
-			want := []string{"crashed by signal: " + strconv.Itoa(int(sig)), "STACK TRACE -", "goroutine ", "BUG REPORT END"}
+			want := []string{
+				"crashed by signal: " + strconv.Itoa(int(sig)), "STACK TRACE -", "goroutine ", "BUG REPORT END",
+			}
 			if sig == syscall.SIGQUIT {
 				want = []string{"SIGQUIT", "goroutine "}
 			}

@@ -63,8 +63,10 @@ func (v *evictor) configure() {
 	}
 	if used := v.s.host.Meter.Limited(); limit > 0 && used > limit {
 		if changed {
-			v.s.opt.Logf(logs.Warning, "WARNING: the new maxmemory value set via CONFIG SET (%d) is smaller than the current memory usage (%d). "+
-				"This will result in key eviction and/or the inability to accept new write commands depending on the maxmemory-policy.", limit, used)
+			v.s.opt.Logf(logs.Warning,
+				"WARNING: the new maxmemory value set via CONFIG SET (%d) is smaller than the current memory usage (%d). "+
+					"This will result in key eviction and/or the inability to accept new write commands depending "+
+					"on the maxmemory-policy.", limit, used)
 		}
 		v.wake()
 	}

@@ -27,7 +27,9 @@ var kinds = []struct {
 // TestFilesGoBothWays has the real server load what this one has written, and
 // this one what the real server has: the data must be the same.
 func TestFilesGoBothWays(t *testing.T) {
-	starts := map[string]func(testing.TB, ...string) *testkit.Server{"peer": testkit.StartPeer, "sigrun": testkit.StartSigrun}
+	starts := map[string]func(testing.TB, ...string) *testkit.Server{
+		"peer": testkit.StartPeer, "sigrun": testkit.StartSigrun,
+	}
 	for from, to := range map[string]string{"peer": "sigrun", "sigrun": "peer"} {
 		for i, kind := range kinds {
 			t.Run(kind.name+" from "+from, func(t *testing.T) {
@@ -36,7 +38,9 @@ func TestFilesGoBothWays(t *testing.T) {
 				store(c, rng.New(uint64(i)), 3000)
 				storeTypes(c, rng.New(uint64(i)), 2000)
 				c.MustDo(kind.command)
-				testkit.Eventually(t, "the file", func() bool { return info(t, c, "aof_rewrite_in_progress")+info(t, c, "aof_rewrite_scheduled") == 0 })
+				testkit.Eventually(t, "the file", func() bool {
+					return info(t, c, "aof_rewrite_in_progress")+info(t, c, "aof_rewrite_scheduled") == 0
+				})
 				if kind.name[:3] == "aof" {
 					store(c, rng.New(100+uint64(i)), 300) // follows the base
 					storeTypes(c, rng.New(100+uint64(i)), 1000)
@@ -46,7 +50,8 @@ func TestFilesGoBothWays(t *testing.T) {
 
 				c = starts[to](t, append(kind.args, "--dir", maker.Dir)...).Dial(t)
 				if got := c.MustDo("DEBUG", "DIGEST").Text; got != want {
-					t.Errorf("%s has %d keys with digest %s, %s had %d with %s", to, c.MustDo("DBSIZE").Int(), got, from, size, want)
+					t.Errorf("%s has %d keys with digest %s, %s had %d with %s",
+						to, c.MustDo("DBSIZE").Int(), got, from, size, want)
 				}
 			})
 		}

@@ -112,7 +112,8 @@ func TestFirstFailureOfAllLanesIsReported(t *testing.T) {
 
 func TestOtherFailuresAreCounted(t *testing.T) {
 	failing := []string{
-		"LPUSH text a", "INCR text", "INCRBYFLOAT text 1", "HINCRBY hash f 1", "RENAME missing other", "LSET missing 0 a",
+		"LPUSH text a", "INCR text", "INCRBYFLOAT text 1", "HINCRBY hash f 1", "RENAME missing other",
+		"LSET missing 0 a",
 		"XADD stream 1-1 f v", "XGROUP CREATE missing g 0", "XCLAIM stream g c 0 1-1", "SET k v EX 0", "PFADD text a",
 		"MOVE text 99", "JSON.SET missing $.a 1", "TS.ADD series 5 2", "BF.ADD text a",
 		"EVAL return(redis.call('set','k','v','NEWOPTION')) 0",

@@ -40,7 +40,9 @@ func TestFailedReloadKeepsData(t *testing.T) {
 		writeAOF(t, fsys, []byte(cmp.Or(file, "*")))
 		fails(name, "DEBUG", "LOADAOF")
 	}
-	for _, rest := range []string{"garbage", "*1\r\n$4\r\nNONE\r\n", "*2\r\n$6\r\nXGROUP\r\n$4\r\nNONE\r\n", "*2\r\n$6\r\nSELECT\r\n$2\r\n99\r\n"} {
+	for _, rest := range []string{
+		"garbage", "*1\r\n$4\r\nNONE\r\n", "*2\r\n$6\r\nXGROUP\r\n$4\r\nNONE\r\n", "*2\r\n$6\r\nSELECT\r\n$2\r\n99\r\n",
+	} {
 		writeAOF(t, fsys, []byte(head+key+end+rest))
 		fails(rest, "DEBUG", "LOADAOF")
 	}

@@ -58,7 +58,10 @@ func (v *vault) load(file []byte, checksum bool, helpers int) error {
 	first := newSink()
 	defer first.Close()
 	first.Expect(int64(len(file)))
-	o := rdb.LoadOptions{Clock: clock.NewManual(1_700_000_000_000_000), SkipChecksum: !checksum, Relaxed: helpers == 0, SkipModules: true}
+	o := rdb.LoadOptions{
+		Clock: clock.NewManual(1_700_000_000_000_000), SkipChecksum: !checksum, Relaxed: helpers == 0,
+		SkipModules: true,
+	}
 	for range helpers {
 		s := newSink()
 		defer s.Close()
@@ -71,7 +74,9 @@ func (v *vault) load(file []byte, checksum bool, helpers int) error {
 // use reads all that was loaded, in each way in which a snapshot does.
 func (v *vault) use() {
 	for _, commands := range []bool{false, true} {
-		o := snapshot.Options{Header: rdb.Header{Version: rdb.Version}, Access: v.tx.Access().Reader(), Keyspace: v.ks, Compress: true}
+		o := snapshot.Options{
+			Header: rdb.Header{Version: rdb.Version}, Access: v.tx.Access().Reader(), Keyspace: v.ks, Compress: true,
+		}
 		var c *keyspace.Cut
 		v.all(func() {
 			if commands {

@@ -46,7 +46,9 @@ func TestFullDisk(t *testing.T) {
 		full.Store(true)
 		writer, popper, transaction := client(t, s), client(t, s), client(t, s)
 		popper.Send("BLPOP", "list", "0")
-		testkit.Eventually(t, "a client that waits", func() bool { return s.engine.Sessions.Counts.Blocked.Load() == 1 })
+		testkit.Eventually(t, "a client that waits", func() bool {
+			return s.engine.Sessions.Counts.Blocked.Load() == 1
+		})
 		if write := []string{"RPUSH", "list", "a"}; round%2 == 0 {
 			writer.Send(write...)
 		} else {

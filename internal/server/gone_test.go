@@ -18,9 +18,11 @@ func TestGoneWhileWaiting(t *testing.T) {
 		c.Send("BLPOP", "nothing", "0")
 		testkit.NoError(t, c.SendRaw([]byte(strings.Repeat("SET k v\r\n", size/9+1))))
 		c.Close()
-		testkit.Eventually(t, fmt.Sprintf("the end of a client that has sent %d bytes and has gone", size), func() bool {
-			return !strings.Contains(s.Do("CLIENT", "LIST").Text, "name=waiting") && strings.Contains(s.Do("INFO", "clients").Text, "blocked_clients:0\r\n")
-		})
+		testkit.Eventually(t, fmt.Sprintf("the end of a client that has sent %d bytes and has gone", size),
+			func() bool {
+				return !strings.Contains(s.Do("CLIENT", "LIST").Text, "name=waiting") && strings.Contains(s.Do("INFO",
+					"clients").Text, "blocked_clients:0\r\n")
+			})
 	}
 	if reply := s.Do("EXISTS", "k"); reply.Int() != 0 {
 		t.Error("what stood behind the waiting command was run")
@@ -38,7 +40,9 @@ func TestMuchBehindWaiting(t *testing.T) {
 		all = testkit.AppendCommand(all, "INCR", "n")
 	}
 	testkit.NoError(t, c.SendRaw(all))
-	testkit.Eventually(t, "a client that waits", func() bool { return strings.Contains(s.Do("INFO", "clients").Text, "blocked_clients:1\r\n") })
+	testkit.Eventually(t, "a client that waits", func() bool {
+		return strings.Contains(s.Do("INFO", "clients").Text, "blocked_clients:1\r\n")
+	})
 	s.Do("RPUSH", "list", "x")
 	if reply, err := c.Receive(); err != nil || len(reply.Elems) != 2 {
 		t.Fatalf("%s, %v", reply, err)

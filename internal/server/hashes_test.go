@@ -87,7 +87,10 @@ func TestFieldsGoByThemselves(t *testing.T) {
 
 // storeHashes makes hashes of all forms; some fields expire in years.
 func storeHashes(c *testkit.Client, r *rng.Source, n int) {
-	values := []string{"", "0", "-1", "12345", "9223372036854775807", "007", "short", strings.Repeat("long ", 20), strings.Repeat("x", 9000)}
+	values := []string{
+		"", "0", "-1", "12345", "9223372036854775807", "007", "short", strings.Repeat("long ", 20),
+		strings.Repeat("x", 9000),
+	}
 	var batch [][]string
 	for range n {
 		key := fmt.Sprintf("hash:%d", r.Uint64n(40))
@@ -139,7 +142,9 @@ func hashDigest(c *testkit.Client) string {
 // TestHashesGoBothWays has the real server load the hashes that this one has
 // written, and this one those of the real server.
 func TestHashesGoBothWays(t *testing.T) {
-	starts := map[string]func(testing.TB, ...string) *testkit.Server{"peer": testkit.StartPeer, "sigrun": testkit.StartSigrun}
+	starts := map[string]func(testing.TB, ...string) *testkit.Server{
+		"peer": testkit.StartPeer, "sigrun": testkit.StartSigrun,
+	}
 	for from, to := range map[string]string{"peer": "sigrun", "sigrun": "peer"} {
 		for i, kind := range kinds {
 			t.Run(kind.name+" from "+from, func(t *testing.T) {
@@ -147,7 +152,9 @@ func TestHashesGoBothWays(t *testing.T) {
 				c := maker.Dial(t)
 				storeHashes(c, rng.New(uint64(i)), 6000)
 				c.MustDo(kind.command)
-				testkit.Eventually(t, "the file", func() bool { return info(t, c, "aof_rewrite_in_progress")+info(t, c, "aof_rewrite_scheduled") == 0 })
+				testkit.Eventually(t, "the file", func() bool {
+					return info(t, c, "aof_rewrite_in_progress")+info(t, c, "aof_rewrite_scheduled") == 0
+				})
 				want := hashDigest(c)
 				maker.Stop()
 				c = starts[to](t, append(kind.args, "--dir", maker.Dir)...).Dial(t)

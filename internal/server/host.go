@@ -39,8 +39,9 @@ func Memory() int64 { return machine().TotalMemory }
 // process that wants more than there is.
 func (s *Server) tellMemory() {
 	if m := &s.host.Machine; m.Limited && s.opt.Config.Uint(config.MaxMemory) == 0 {
-		s.opt.Logf(logs.Warning, "This process is limited to %d MB of memory, and maxmemory is not set. It will be killed if "+
-			"the data outgrows the limit. Set maxmemory to a share of it, such as 75%%.", m.TotalMemory>>20)
+		s.opt.Logf(logs.Warning,
+			"This process is limited to %d MB of memory, and maxmemory is not set. It will be killed if "+
+				"the data outgrows the limit. Set maxmemory to a share of it, such as 75%%.", m.TotalMemory>>20)
 	}
 }
 

@@ -55,7 +55,10 @@ func fill(c *testkit.Client, prefix string, n int, options ...string) (refused i
 func TestEvictionKeepsTheLimit(t *testing.T) {
 	s := testkit.StartSigrun(t)
 	c := s.Dial(t)
-	for _, policy := range []string{"allkeys-lru", "allkeys-lfu", "allkeys-random", "volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl"} {
+	for _, policy := range []string{
+		"allkeys-lru", "allkeys-lfu", "allkeys-random", "volatile-lru", "volatile-lfu", "volatile-random",
+		"volatile-ttl",
+	} {
 		t.Run(policy, func(t *testing.T) {
 			c.MustDo("FLUSHALL", "SYNC")
 			c.MustDo("CONFIG", "RESETSTAT")
@@ -138,7 +141,9 @@ func TestScriptsEvictNothing(t *testing.T) {
 	limit(t, c, "allkeys-lru", 50<<20)
 	c.MustDo("DEBUG", "POPULATE", "30000", "k", "1000")
 	c.MustDo("EVAL_RO", "local t = {} for i = 1, 60000 do t[i] = i .. string.rep('z', 1000) end return #t", "0")
-	testkit.Eventually(t, "what the script held is noticed", func() bool { return info(t, c, "mem_not_counted_for_evict") > 10<<20 })
+	testkit.Eventually(t, "what the script held is noticed", func() bool {
+		return info(t, c, "mem_not_counted_for_evict") > 10<<20
+	})
 	testkit.Eventually(t, "and that it has gone", func() bool { return info(t, c, "mem_not_counted_for_evict") == 0 })
 	if n := c.MustDo("DBSIZE").Int(); n != 30_000 {
 		t.Errorf("%d of 30000 keys are left", n)
@@ -192,7 +197,9 @@ func TestVanishedKeysArePropagated(t *testing.T) {
 	s.Kill9()
 	s.Restart(args...)
 	c = s.Dial(t)
-	testkit.Eventually(t, "the same data, once expired keys are deleted again", func() bool { return digest(c) == want })
+	testkit.Eventually(t, "the same data, once expired keys are deleted again", func() bool {
+		return digest(c) == want
+	})
 }
 
 func TestExpiredKeysGoByThemselves(t *testing.T) {
@@ -212,7 +219,9 @@ func TestExpiredKeysGoByThemselves(t *testing.T) {
 }
 
 func TestCrashReport(t *testing.T) {
-	for word, headline := range map[string]string{"SEGFAULT": "crashed by signal: 11", "PANIC": "called from DEBUG PANIC", "ASSERT": "ASSERTION FAILED"} {
+	for word, headline := range map[string]string{
+		"SEGFAULT": "crashed by signal: 11", "PANIC": "called from DEBUG PANIC", "ASSERT": "ASSERTION FAILED",
+	} {
 		s := testkit.StartSigrun(t)
 		c := s.Dial(t)
 		if r, err := c.TryDo("DEBUG", word); err == nil {
@@ -220,7 +229,8 @@ func TestCrashReport(t *testing.T) {
 		}
 		testkit.Eventually(t, "the report", func() bool {
 			log := s.Log()
-			return strings.Contains(log, headline) && strings.Contains(log, "STACK TRACE -") && strings.Contains(log, "BUG REPORT END")
+			return strings.Contains(log, headline) && strings.Contains(log, "STACK TRACE -") && strings.Contains(log,
+				"BUG REPORT END")
 		})
 	}
 }

@@ -103,7 +103,8 @@ func TestLargeMessages(t *testing.T) {
 				got, err := c.ReceiveAny()
 				testkit.NoError(t, err)
 				if len(got.Elems) != 3 || got.Elems[2].Text != call[2] || (got.Kind == testkit.Push) != (i%2 == 1) {
-					t.Fatalf("%d threads: listener %d got another message than that of %d bytes", threads, i, len(call[2]))
+					t.Fatalf("%d threads: listener %d got another message than that of %d bytes",
+						threads, i, len(call[2]))
 				}
 			}
 		}

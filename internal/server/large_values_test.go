@@ -29,24 +29,26 @@ var largeKinds = []struct {
 		func(key string, i int) []string { return []string{"SMOVE", key, key + "x", member(i)} },
 		func(key string, i int) []string { return []string{"SPOP", key, "2"} },
 	}},
-	{"hash", func(key string, i int) []string { return []string{"HSET", key, member(i), fmt.Sprint(i)} }, []func(string, int) []string{
-		func(key string, i int) []string { return []string{"HINCRBY", key, member(i), "1"} },
-		func(key string, i int) []string {
-			return []string{"HSET", key, member(i), "another", member(i + 1), "1"}
-		},
-		func(key string, i int) []string { return []string{"HSET", key, member(i + largeMembers), "1"} },
-		func(key string, i int) []string { return []string{"HDEL", key, member(i)} },
-		func(key string, i int) []string { return []string{"HEXPIRE", key, "10000", "FIELDS", "1", member(i)} },
-		func(key string, i int) []string { return []string{"HPERSIST", key, "FIELDS", "1", member(i)} },
-		func(key string, i int) []string { return []string{"HGETDEL", key, "FIELDS", "1", member(i)} },
-	}},
-	{"zset", func(key string, i int) []string { return []string{"ZADD", key, fmt.Sprint(i), member(i)} }, []func(string, int) []string{
-		func(key string, i int) []string { return []string{"ZINCRBY", key, "1000000", member(i)} },
-		func(key string, i int) []string { return []string{"ZINCRBY", key, "0.5", member(i)} },
-		func(key string, i int) []string { return []string{"ZREM", key, member(i)} },
-		func(key string, i int) []string { return []string{"ZADD", key, "7", member(i + largeMembers)} },
-		func(key string, i int) []string { return []string{"ZPOPMIN", key, "2"} },
-	}},
+	{"hash", func(key string, i int) []string { return []string{"HSET", key, member(i), fmt.Sprint(i)} },
+		[]func(string, int) []string{
+			func(key string, i int) []string { return []string{"HINCRBY", key, member(i), "1"} },
+			func(key string, i int) []string {
+				return []string{"HSET", key, member(i), "another", member(i + 1), "1"}
+			},
+			func(key string, i int) []string { return []string{"HSET", key, member(i + largeMembers), "1"} },
+			func(key string, i int) []string { return []string{"HDEL", key, member(i)} },
+			func(key string, i int) []string { return []string{"HEXPIRE", key, "10000", "FIELDS", "1", member(i)} },
+			func(key string, i int) []string { return []string{"HPERSIST", key, "FIELDS", "1", member(i)} },
+			func(key string, i int) []string { return []string{"HGETDEL", key, "FIELDS", "1", member(i)} },
+		}},
+	{"zset", func(key string, i int) []string { return []string{"ZADD", key, fmt.Sprint(i), member(i)} },
+		[]func(string, int) []string{
+			func(key string, i int) []string { return []string{"ZINCRBY", key, "1000000", member(i)} },
+			func(key string, i int) []string { return []string{"ZINCRBY", key, "0.5", member(i)} },
+			func(key string, i int) []string { return []string{"ZREM", key, member(i)} },
+			func(key string, i int) []string { return []string{"ZADD", key, "7", member(i + largeMembers)} },
+			func(key string, i int) []string { return []string{"ZPOPMIN", key, "2"} },
+		}},
 	{"list", func(key string, i int) []string { return []string{"RPUSH", key, long(i)} }, []func(string, int) []string{
 		func(key string, i int) []string { return []string{"LPUSH", key, long(i), member(i)} },
 		func(key string, i int) []string { return []string{"RPUSH", key, long(i)} },
@@ -63,25 +65,28 @@ var largeKinds = []struct {
 			return []string{"LTRIM", key, fmt.Sprint(i % 200 * (1 - min(i%5, 1))), "2000"}
 		},
 	}},
-	{"stream", func(key string, i int) []string { return []string{"XADD", key, entryID(1), member(i), long(i)} }, []func(string, int) []string{
-		func(key string, i int) []string { return []string{"XADD", key, entryID(1), member(i), long(i)} },
-		func(key string, i int) []string { return []string{"XDEL", key, entryID(-i * 4), entryID(-i)} },
-		func(key string, i int) []string { return []string{"XTRIM", key, "MAXLEN", fmt.Sprint(500 + i*3)} },
-		func(key string, i int) []string { return []string{"XGROUP", "CREATE", key, "g", "0"} },
-		func(key string, i int) []string {
-			return []string{"XREADGROUP", "GROUP", "g", "c" + fmt.Sprint(i%5), "COUNT", fmt.Sprint(i % 90), "STREAMS", key, ">"}
-		},
-		func(key string, i int) []string { return []string{"XACK", key, "g", entryID(-i), entryID(-i * 4)} },
-		func(key string, i int) []string {
-			return []string{"XAUTOCLAIM", key, "g", "c" + fmt.Sprint(i%5), "0", entryID(-i * 5), "COUNT", "9"}
-		},
-		func(key string, i int) []string {
-			if i%40 == 0 {
-				return []string{"XGROUP", "DESTROY", key, "g"}
-			}
-			return []string{"XGROUP", "DELCONSUMER", key, "g", "c" + fmt.Sprint(i%5)}
-		},
-	}},
+	{"stream", func(key string, i int) []string { return []string{"XADD", key, entryID(1), member(i), long(i)} },
+		[]func(string, int) []string{
+			func(key string, i int) []string { return []string{"XADD", key, entryID(1), member(i), long(i)} },
+			func(key string, i int) []string { return []string{"XDEL", key, entryID(-i * 4), entryID(-i)} },
+			func(key string, i int) []string { return []string{"XTRIM", key, "MAXLEN", fmt.Sprint(500 + i*3)} },
+			func(key string, i int) []string { return []string{"XGROUP", "CREATE", key, "g", "0"} },
+			func(key string, i int) []string {
+				return []string{
+					"XREADGROUP", "GROUP", "g", "c" + fmt.Sprint(i%5), "COUNT", fmt.Sprint(i % 90), "STREAMS", key, ">",
+				}
+			},
+			func(key string, i int) []string { return []string{"XACK", key, "g", entryID(-i), entryID(-i * 4)} },
+			func(key string, i int) []string {
+				return []string{"XAUTOCLAIM", key, "g", "c" + fmt.Sprint(i%5), "0", entryID(-i * 5), "COUNT", "9"}
+			},
+			func(key string, i int) []string {
+				if i%40 == 0 {
+					return []string{"XGROUP", "DESTROY", key, "g"}
+				}
+				return []string{"XGROUP", "DELCONSUMER", key, "g", "c" + fmt.Sprint(i%5)}
+			},
+		}},
 }
 
 // entries counts the entries of streams.
@@ -200,7 +205,9 @@ func TestRewritesOfLargeValues(t *testing.T) {
 	for _, preamble := range []string{"yes", "no"} {
 		t.Run("preamble "+preamble, func(t *testing.T) {
 			fsys := vfs.NewMem()
-			settings := []string{"appendonly", "yes", "appendfsync", "no", "aof-use-rdb-preamble", preamble, "aof-checksum", "yes"}
+			settings := []string{
+				"appendonly", "yes", "appendfsync", "no", "aof-use-rdb-preamble", preamble, "aof-checksum", "yes",
+			}
 			s := startOn(t, fsys, nil, settings...)
 			c := client(t, s)
 			fillLarge(c)

@@ -20,7 +20,9 @@ func TestLibrariesAreKept(t *testing.T) {
 	maker := testkit.StartPeer(t)
 	c := maker.Dial(t)
 	for _, name := range []string{"one", "two"} {
-		c.MustDo("FUNCTION", "LOAD", "#!lua name="+name+"\nserver.register_function('f_"+name+"', function() return '"+strings.Repeat("x", 300)+"' end)")
+		c.MustDo("FUNCTION", "LOAD",
+			"#!lua name="+name+"\nserver.register_function('f_"+name+"', function() return '"+strings.Repeat("x", 300)+
+				"' end)")
 	}
 	c.MustDo("SET", "k", "v")
 	want := libraries(c)
@@ -37,7 +39,8 @@ func TestLibrariesAreKept(t *testing.T) {
 		{"FLUSHALL", [][]string{{"FLUSHALL"}, {"SAVE"}}, nil},
 		{"AOF", [][]string{{"CONFIG", "SET", "appendonly", "yes"}}, []string{"--appendonly", "yes"}},
 		{"AOF of commands", [][]string{
-			{"CONFIG", "SET", "aof-use-rdb-preamble", "no"}, {"CONFIG", "SET", "appendonly", "yes"}, {"DEBUG", "LOADAOF"},
+			{"CONFIG", "SET", "aof-use-rdb-preamble", "no"}, {"CONFIG", "SET", "appendonly", "yes"},
+			{"DEBUG", "LOADAOF"},
 		}, []string{"--appendonly", "yes", "--aof-use-rdb-preamble", "no"}},
 	} {
 		t.Run(kind.name, func(t *testing.T) {
@@ -84,12 +87,14 @@ func libraries(c *testkit.Client) string {
 // does only if it is told to leave that out.
 func TestModulesAreSkipped(t *testing.T) {
 	const id = "\x81\x01\x02\x03\x04\x05\x06\x07\x08" // of no module that is built in
-	file := []byte("REDIS0012\xf7" + id + "\x02\x01\x02\x01\x00\xfe\x00\x07\x04data" + id + "\x05\x02{}\x00\x00\x01k\x01v\xff")
+	file := []byte("REDIS0012\xf7" + id + "\x02\x01\x02\x01\x00\xfe\x00\x07\x04data" + id +
+		"\x05\x02{}\x00\x00\x01k\x01v\xff")
 	file = binary.LittleEndian.AppendUint64(file, crc64.Checksum(file))
 	dir := t.TempDir()
 	testkit.NoError(t, os.WriteFile(filepath.Join(dir, "dump.rdb"), file, 0o600))
 	const refusal = "The RDB file contains AUX module data I can't load: no matching module 'AQIDBAUGB'"
-	log, err := exec.Command(testkit.SigrunBinary(t), "server", "--port", "0", "--unixsocket", "s", "--dir", dir).CombinedOutput()
+	log, err := exec.Command(testkit.SigrunBinary(t), "server", "--port", "0", "--unixsocket", "s", "--dir",
+		dir).CombinedOutput()
 	var exit *exec.ExitError
 	if !errors.As(err, &exit) || exit.ExitCode() != 1 || !strings.Contains(string(log), refusal) {
 		t.Errorf("%v, log %s", err, log)

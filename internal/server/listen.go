@@ -96,7 +96,8 @@ func (l *listeners) removeSocketFile() {
 // name, in case the path is a mistake. If it fails, bind reports that.
 func (l *listeners) clearSocketPath(path string) {
 	switch info, err := l.FS.Stat(path); {
-	case errors.Is(err, vfs.ErrNotExist), err == nil && info.Mode().IsRegular() && info.Size() == 0: // the first may be a dangling link
+	case errors.Is(err, vfs.ErrNotExist), err == nil && info.Mode().IsRegular() && info.Size() == 0:
+		// the first may be a dangling link
 		_ = l.FS.Remove(path)
 	case err == nil && info.Mode().IsRegular():
 		kept := path + ".replaced-" + strconv.FormatInt(clock.Millis(l.Clock), 10)
@@ -119,7 +120,10 @@ func (l *listeners) logReady() {
 	for _, kind := range []struct {
 		name string
 		open bool
-	}{{"tcp", l.Config.Int(config.Port) != 0}, {"unix", l.Config.String(config.UnixSocket) != ""}, {"tls", l.Config.Int(config.TLSPort) != 0}} {
+	}{
+		{"tcp", l.Config.Int(config.Port) != 0}, {"unix", l.Config.String(config.UnixSocket) != ""},
+		{"tls", l.Config.Int(config.TLSPort) != 0},
+	} {
 		if kind.open {
 			l.Logf(logs.Notice, "Ready to accept connections %s", kind.name)
 		}
@@ -146,13 +150,17 @@ func (l *listeners) listenTLS() (err error) {
 }
 
 func (l *listeners) listenOn(port int64, o netio.ListenOptions) ([]*netio.Listener, error) {
-	return listenOnAll(l.Options, port, func(network, addr string) (*netio.Listener, error) { return l.net.Listen(network, addr, o) })
+	return listenOnAll(l.Options, port, func(network, addr string) (*netio.Listener, error) {
+		return l.net.Listen(network, addr, o)
+	})
 }
 
 // listenOnAll listens on all addresses of the setting bind. An address with a
 // leading minus may be missing on this machine. After an error it listens on
 // none.
-func listenOnAll[L io.Closer](o *Options, port int64, listen func(network, addr string) (L, error)) (all []L, err error) {
+func listenOnAll[L io.Closer](
+	o *Options, port int64, listen func(network, addr string) (L, error),
+) (all []L, err error) {
 	if port == 0 {
 		return nil, nil
 	}
@@ -164,7 +172,8 @@ func listenOnAll[L io.Closer](o *Options, port int64, listen func(network, addr 
 			all = append(all, ln)
 			continue
 		}
-		o.Logf(logs.Warning, "Warning: Could not create server TCP listening socket %s:%d: bind: %s", name, port, vfs.Reason(err))
+		o.Logf(logs.Warning, "Warning: Could not create server TCP listening socket %s:%d: bind: %s",
+			name, port, vfs.Reason(err))
 		if !isMissing(err, optional) {
 			unlisten(all)
 			return nil, err
@@ -176,7 +185,8 @@ func listenOnAll[L io.Closer](o *Options, port int64, listen func(network, addr 
 // isMissing reports whether err means that the machine lacks an address, which may be
 // so if that is optional, or a whole family of them.
 func isMissing(err error, optional bool) bool {
-	return optional && errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, syscall.EAFNOSUPPORT) || errors.Is(err, syscall.EPROTONOSUPPORT)
+	return optional && errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, syscall.EAFNOSUPPORT) || errors.Is(err,
+		syscall.EPROTONOSUPPORT)
 }
 
 // networkOf is what an address of the setting bind means to netio.

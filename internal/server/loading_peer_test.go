@@ -14,12 +14,18 @@ var whileLoading = []struct {
 	command string
 	same    func(reply string) string
 }{
-	{"PING", whole}, {"GET k", whole}, {"SET k v", whole}, {"DBSIZE", whole}, {"DEL k", whole}, {"SAVE", whole}, {"BGSAVE", whole},
-	{"SELECT 1", whole}, {"ECHO hi", whole}, {"TIME", kind}, {"COMMAND COUNT", kind}, {"CLIENT ID", kind}, {"CLIENT SETNAME n", whole},
-	{"CONFIG GET key-load-delay", whole}, {"CONFIG SET maxmemory 0", whole}, {"CONFIG SET appendonly yes", whole}, {"CONFIG SET dir /", whole},
-	{"MULTI", whole}, {"PING", whole}, {"EXEC", whole}, {"DISCARD", whole}, {"HELLO 3", kind}, {"WATCH k", whole}, {"UNWATCH", whole},
-	{"LASTSAVE", kind}, {"DEBUG JMAP", kind}, {"MEMORY USAGE k", whole}, {"OBJECT ENCODING k", whole}, {"KEYS *", whole}, {"FLUSHALL", whole},
-	{"NOSUCH", whole}, {"GET", whole}, {"LATENCY RESET", whole}, {"SLOWLOG LEN", whole}, {"RESET", whole}, {"INFO persistence", fieldsOfLoading},
+	{"PING", whole}, {"GET k", whole}, {"SET k v", whole}, {"DBSIZE", whole}, {"DEL k", whole}, {"SAVE", whole},
+	{"BGSAVE", whole},
+	{"SELECT 1", whole}, {"ECHO hi", whole}, {"TIME", kind}, {"COMMAND COUNT", kind}, {"CLIENT ID", kind},
+	{"CLIENT SETNAME n", whole},
+	{"CONFIG GET key-load-delay", whole}, {"CONFIG SET maxmemory 0", whole}, {"CONFIG SET appendonly yes", whole},
+	{"CONFIG SET dir /", whole},
+	{"MULTI", whole}, {"PING", whole}, {"EXEC", whole}, {"DISCARD", whole}, {"HELLO 3", kind}, {"WATCH k", whole},
+	{"UNWATCH", whole},
+	{"LASTSAVE", kind}, {"DEBUG JMAP", kind}, {"MEMORY USAGE k", whole}, {"OBJECT ENCODING k", whole},
+	{"KEYS *", whole}, {"FLUSHALL", whole},
+	{"NOSUCH", whole}, {"GET", whole}, {"LATENCY RESET", whole}, {"SLOWLOG LEN", whole}, {"RESET", whole},
+	{"INFO persistence", fieldsOfLoading},
 }
 
 func whole(reply string) string { return reply }
@@ -63,7 +69,8 @@ func TestLoadingAsThePeer(t *testing.T) {
 		s := start(t, "--dir", maker.Dir)
 		c := s.Dial(t)
 		replies[i] = map[string]string{
-			"keys": fmt.Sprint(info(t, c, "rdb_last_load_keys_loaded"), info(t, c, "rdb_last_load_keys_expired"), info(t, c, "expired_keys")),
+			"keys": fmt.Sprint(info(t, c, "rdb_last_load_keys_loaded"), info(t, c, "rdb_last_load_keys_expired"),
+				info(t, c, "expired_keys")),
 		}
 		s.Stop()
 		loaded := make(chan struct{})

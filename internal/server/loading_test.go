@@ -37,14 +37,18 @@ func TestNothingIsSavedWhileLoading(t *testing.T) {
 	})
 	port := testkit.FreePort(t)
 	cfg := config.New(config.Options{FS: config.Files(slow), WorkDir: "/", Version: "9.1.2"})
-	for id, text := range map[config.ID]string{config.Port: strconv.Itoa(port), config.Save: "3600 1", config.EnableDebugCommand: "yes"} {
+	for id, text := range map[config.ID]string{
+		config.Port: strconv.Itoa(port), config.Save: "3600 1", config.EnableDebugCommand: "yes",
+	} {
 		testkit.NoError(t, cfg.Assign(id, text))
 	}
 	var exit atomic.Int32
 	exit.Store(-1)
 	started := make(chan *Server)
 	go func() {
-		s, err := Start(Options{Config: cfg, FS: slow, Driver: netio.DriverNet, Exit: func(code int) { exit.Store(int32(code)) }})
+		s, err := Start(Options{Config: cfg, FS: slow, Driver: netio.DriverNet, Exit: func(code int) {
+			exit.Store(int32(code))
+		}})
 		if err != nil {
 			t.Error(err)
 		}
@@ -85,8 +89,10 @@ func TestReplayIsLeftAlone(t *testing.T) {
 
 	port := testkit.FreePort(t)
 	cfg := config.New(config.Options{FS: config.Files(fsys), WorkDir: "/", Version: "9.1.2"})
-	for id, text := range map[config.ID]string{config.Port: strconv.Itoa(port), config.AppendOnly: "yes", config.MaxMemory: "1",
-		config.MaxMemoryPolicy: "allkeys-lru", config.KeyLoadDelay: "10000"} {
+	for id, text := range map[config.ID]string{
+		config.Port: strconv.Itoa(port), config.AppendOnly: "yes", config.MaxMemory: "1",
+		config.MaxMemoryPolicy: "allkeys-lru", config.KeyLoadDelay: "10000",
+	} {
 		testkit.NoError(t, cfg.Assign(id, text))
 	}
 	started := make(chan *Server)
@@ -117,9 +123,11 @@ func TestReplayTogether(t *testing.T) {
 	first := client(t, startOn(t, vfs.NewMem(), clock.Real))
 	src, incr := rng.New(1), []byte(nil)
 	long := strings.Repeat("x", 100) // for the AOF to be read in more than one go
-	lines := []string{"INCR {}", "APPEND {} " + long, "SET {} " + long, "RPUSH {} 1 2", "LPOP {}", "SADD {} a b", "HSET {} f " + long,
-		"PEXPIREAT {} 7000000000000", "PERSIST {}", "DEL {}", "RENAME {} {}", "COPY {} {} REPLACE", "MSET {} 1 {} 2", "LMOVE {} {} LEFT RIGHT",
-		"SELECT 0", "SELECT 1", "MULTI", "EXEC"}
+	lines := []string{
+		"INCR {}", "APPEND {} " + long, "SET {} " + long, "RPUSH {} 1 2", "LPOP {}", "SADD {} a b", "HSET {} f " + long,
+		"PEXPIREAT {} 7000000000000", "PERSIST {}", "DEL {}", "RENAME {} {}", "COPY {} {} REPLACE", "MSET {} 1 {} 2",
+		"LMOVE {} {} LEFT RIGHT", "SELECT 0", "SELECT 1", "MULTI", "EXEC",
+	}
 	inTxn := false
 	for range 10_000 {
 		line := strings.Fields(lines[src.Uint64n(uint64(len(lines)))])
@@ -193,7 +201,10 @@ func TestNothingToLoad(t *testing.T) {
 // which would be written in its place.
 func TestLostManifest(t *testing.T) {
 	const manifest = "/appendonlydir/appendonly.aof.manifest"
-	for _, settings := range [][]string{{"aof-use-rdb-preamble", "yes"}, {"aof-use-rdb-preamble", "no", "aof-timestamp-enabled", "yes", "aof-checksum", "yes"}} {
+	for _, settings := range [][]string{
+		{"aof-use-rdb-preamble", "yes"},
+		{"aof-use-rdb-preamble", "no", "aof-timestamp-enabled", "yes", "aof-checksum", "yes"},
+	} {
 		fsys := vfs.NewMem()
 		settings = append(settings, "appendonly", "yes")
 		testkit.NoError(t, startOn(t, fsys, clock.Real, settings...).Close())

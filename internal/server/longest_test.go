@@ -22,7 +22,8 @@ func TestLongestStrings(t *testing.T) {
 	for _, start := range []func(testing.TB, ...string) *testkit.Server{testkit.StartPeer, testkit.StartSigrun} {
 		c := start(t, args...).Dial(t)
 		for _, step := range []struct{ line, want string }{
-			{"SET v LONGEST", "OK"}, {"STRLEN v", strconv.Itoa(longest)}, {"GETRANGE v 0 15", "0123456789abcdef"}, {"GETRANGE v -16 -1", "0123456789abcdef"},
+			{"SET v LONGEST", "OK"}, {"STRLEN v", strconv.Itoa(longest)}, {"GETRANGE v 0 15", "0123456789abcdef"},
+			{"GETRANGE v -16 -1", "0123456789abcdef"},
 			{"APPEND v x", "ERR string exceeds maximum allowed size (proto-max-bulk-len)"}, {"DEL v", "1"},
 			{"SET LONGEST x", "OK"}, {"GET LONGEST", "x"}, {"DEL LONGEST", "1"},
 		} {

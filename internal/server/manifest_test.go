@@ -53,13 +53,25 @@ func manifestCases() []manifestCase {
 		{name: "missing base", manifest: baseOne + incrOne, files: map[string]string{"appendonlydir/i": setB}},
 		{name: "missing increment", manifest: baseOne + incrOne, files: map[string]string{"appendonlydir/b": setA}},
 		{name: "old file nowhere", manifest: "file appendonly.aof seq 1 type b\n"},
-		{name: "cut base", manifest: baseOne + incrOne, files: map[string]string{"appendonlydir/b": setA[:20], "appendonlydir/i": setB}},
-		{name: "cut increment", manifest: baseOne + incrOne, files: map[string]string{"appendonlydir/b": setA, "appendonlydir/i": setB + setB[:9]}},
+		{
+			name: "cut base", manifest: baseOne + incrOne,
+			files: map[string]string{"appendonlydir/b": setA[:20], "appendonlydir/i": setB},
+		},
+		{
+			name: "cut increment", manifest: baseOne + incrOne,
+			files: map[string]string{"appendonlydir/b": setA, "appendonlydir/i": setB + setB[:9]},
+		},
 
 		{name: "sound", manifest: baseOne + incrOne, files: ab},
-		{name: "comments", manifest: "#\n# x " + strings.Repeat("x", 900) + "\n" + baseOne + "#y\n" + incrOne, files: ab},
+		{
+			name: "comments", manifest: "#\n# x " + strings.Repeat("x", 900) + "\n" + baseOne + "#y\n" + incrOne,
+			files: ab,
+		},
 		{name: "order and case", manifest: "TYPE b SEQ 1 FILE b\n" + incrOne, files: ab},
-		{name: "unknown words", manifest: "file b seq 1 type b size 7\nfile i seq 1 type i startoffset 0 endoffset 31\n", files: ab},
+		{
+			name:     "unknown words",
+			manifest: "file b seq 1 type b size 7\nfile i seq 1 type i startoffset 0 endoffset 31\n", files: ab,
+		},
 		{name: "quoted", manifest: "file \"b\" seq 1 type b\nfile \"\\x69\" seq 1 type i\n", files: ab},
 		{name: "history", manifest: baseOne + "file h seq 1 type h\nfile gone seq 2 type h\n" + incrOne,
 			files: map[string]string{"appendonlydir/b": setA, "appendonlydir/i": setB, "appendonlydir/h": setA}},
@@ -68,7 +80,10 @@ func manifestCases() []manifestCase {
 		{name: "old file", files: old(setA + setB)},
 		{name: "old file with a snapshot", files: old(noRDB + setA)},
 		{name: "old file named already", manifest: "file appendonly.aof seq 1 type b\n", files: old(setA)},
-		{name: "old file beside a base", manifest: baseOne, files: map[string]string{"appendonlydir/b": setA, "appendonly.aof": setB}},
+		{
+			name: "old file beside a base", manifest: baseOne,
+			files: map[string]string{"appendonlydir/b": setA, "appendonly.aof": setB},
+		},
 		{name: "no increment", manifest: baseOne, files: map[string]string{"appendonlydir/b": setA}},
 	}
 }
@@ -88,7 +103,9 @@ var kinder = map[string]string{
 }
 
 // extras are a file or a warning that only Sigrun has, by case.
-var extras = map[string]string{"cut increment": "i.cut-at-27", "history while off": "is not loaded because appendonly is no"}
+var extras = map[string]string{
+	"cut increment": "i.cut-at-27", "history while off": "is not loaded because appendonly is no",
+}
 
 // TestManifests starts our server and the real one on the same files: both start, with
 // the same data and the same files then, or both exit with the same lines in their log.
@@ -132,7 +149,8 @@ func startOnManifest(t *testing.T, argv []string, c manifestCase) (o startup) {
 	}
 	port := testkit.FreePort(t)
 	on := map[bool]string{false: "yes", true: "no"}[c.off]
-	argv = append(argv, "--port", strconv.Itoa(port), "--bind", "127.0.0.1", "--dir", dir, "--save", "", "--appendonly", on)
+	argv = append(argv, "--port", strconv.Itoa(port), "--bind", "127.0.0.1", "--dir", dir, "--save", "", "--appendonly",
+		on)
 	server := exec.Command(argv[0], argv[1:]...)
 	server.Dir = filepath.Dir(dir)
 	log := &strings.Builder{}
@@ -183,7 +201,8 @@ func served(t *testing.T, port int, exited <-chan struct{}, keys *int64) (up boo
 
 // tellingWords are in the lines of a log that are about the append-only file.
 var tellingWords = []string{
-	"AOF", "append only file", "append log file", "manifest", ">>> '", "duplicate base", "non-monotonic", "File can't be a path",
+	"AOF", "append only file", "append log file", "manifest", ">>> '", "duplicate base", "non-monotonic",
+	"File can't be a path",
 	"truncated file is not the last", "history file",
 }
 

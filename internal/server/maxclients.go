@@ -29,7 +29,9 @@ func (f fileLimit) fitClients() error {
 		return nil
 	case got <= ownFiles:
 		need := f.Config.Uint(config.MaxClients) + ownFiles
-		f.Logf(logs.Warning, "Your current 'ulimit -n' of %d is not enough for the server to start. Please increase your open file limit to at least %d. Exiting.", got, need)
+		f.Logf(logs.Warning,
+			"Your current 'ulimit -n' of %d is not enough for the server to start. "+
+				"Please increase your open file limit to at least %d. Exiting.", got, need)
 		return err
 	}
 	return f.Config.Assign(config.MaxClients, strconv.FormatUint(got-ownFiles, 10))
@@ -41,7 +43,8 @@ func (f fileLimit) apply() error {
 		return nil
 	}
 	if got, err := f.raise(); err != nil {
-		return fmt.Errorf("The operating system is not able to handle the specified number of clients, try with %d", max(int64(got)-ownFiles, 0))
+		return fmt.Errorf("The operating system is not able to handle the specified number of clients, try with %d",
+			max(int64(got)-ownFiles, 0))
 	}
 	return nil
 }
@@ -64,7 +67,8 @@ func (f fileLimit) raise() (got uint64, err error) {
 	}
 	f.Logf(logs.Warning, "You requested maxclients of %d requiring at least %d max file descriptors.", clients, need)
 	f.Logf(logs.Warning, "Server can't set maximum open files to %d because of OS error: %s.", need, vfs.Reason(err))
-	f.Logf(logs.Warning, "Current maximum open files is %d. maxclients has been reduced to %d to compensate for low ulimit. If you need higher maxclients increase 'ulimit -n'.",
+	f.Logf(logs.Warning,
+		"Current maximum open files is %d. maxclients has been reduced to %d to compensate for low ulimit. If you need higher maxclients increase 'ulimit -n'.",
 		got, max(int64(got)-ownFiles, 0))
 	return got, err
 }

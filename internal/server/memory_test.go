@@ -32,7 +32,9 @@ func compact(t *testing.T, c *testkit.Client) bool {
 func TestMemoryReturnsByDefault(t *testing.T) {
 	c := testkit.StartSigrun(t).Dial(t)
 	thin(c)
-	testkit.Eventually(t, "memory to be returned", func() bool { return compact(t, c) && info(t, c, "active_defrag_running") == 0 })
+	testkit.Eventually(t, "memory to be returned", func() bool {
+		return compact(t, c) && info(t, c, "active_defrag_running") == 0
+	})
 	for _, field := range []string{"hits", "misses", "key_hits", "key_misses"} {
 		if info(t, c, "active_defrag_"+field) == 0 {
 			t.Errorf("active_defrag_%s is 0", field)
@@ -44,7 +46,9 @@ func TestPurgeWhenDefragIsOff(t *testing.T) {
 	for _, off := range [][]string{{"--activedefrag", "no"}, {"--active-defrag-ignore-bytes", "100mb"}} {
 		c := testkit.StartSigrun(t, off...).Dial(t)
 		thin(c)
-		testkit.Eventually(t, "empty slabs to be returned", func() bool { return info(t, c, "sigrun_scavenged_bytes") > 0 })
+		testkit.Eventually(t, "empty slabs to be returned", func() bool {
+			return info(t, c, "sigrun_scavenged_bytes") > 0
+		})
 		if compact(t, c) || info(t, c, "active_defrag_hits") > 0 {
 			t.Errorf("defragmented in spite of %s", off)
 		}

@@ -91,7 +91,8 @@ func (m *metricsSource) Report() *metrics.Report {
 
 // logNames are the metrics of how many entries each command log has.
 var logNames = [stats.LogKinds]string{
-	stats.Slow: "commandlog_slow_length", stats.LargeRequest: "commandlog_large_request_length", stats.LargeReply: "commandlog_large_reply_length",
+	stats.Slow: "commandlog_slow_length", stats.LargeRequest: "commandlog_large_request_length",
+	stats.LargeReply: "commandlog_large_reply_length",
 }
 
 func (m *metricsSource) setting(name string) string {
@@ -111,7 +112,9 @@ func (m *metricsSource) latencies() (all []metrics.Latency) {
 		}
 		l := metrics.Latency{Command: spec.Name, Calls: calls}
 		h.Steps(func(nanos, count uint64) {
-			l.Steps = append(l.Steps, metrics.Step{Micros: nanos / 1000, Calls: uint64(float64(count) / float64(h.Total()) * float64(calls))})
+			l.Steps = append(l.Steps, metrics.Step{
+				Micros: nanos / 1000, Calls: uint64(float64(count) / float64(h.Total()) * float64(calls)),
+			})
 		})
 		all = append(all, l)
 	}

@@ -62,8 +62,11 @@ func TestMetrics(t *testing.T) {
 			t.Errorf("the metric %s is missing", name)
 		}
 	}
-	for _, line := range []string{"redis_db_keys{db=\"db0\"} 1\n", "redis_commands_total{cmd=\"set\"} 1\n",
-		"redis_commands_latencies_usec_count{cmd=\"set\"} 1\n", "redis_connected_clients 1\n", "redis_commands_rejected_calls_total{cmd=\"get\"} 1\n"} {
+	for _, line := range []string{
+		"redis_db_keys{db=\"db0\"} 1\n", "redis_commands_total{cmd=\"set\"} 1\n",
+		"redis_commands_latencies_usec_count{cmd=\"set\"} 1\n", "redis_connected_clients 1\n",
+		"redis_commands_rejected_calls_total{cmd=\"get\"} 1\n",
+	} {
 		if status != 200 || !strings.Contains(text, line) {
 			t.Errorf("the text, with status %d, lacks %s", status, line)
 		}
@@ -134,7 +137,8 @@ func TestReplicationMetrics(t *testing.T) {
 	}
 	shows(ports[0], "connected_slaves 1\n", "replica_resyncs_full 1\n", fmt.Sprint("master_repl_offset ", offset, "\n"),
 		fmt.Sprint("connected_slave_offset_bytes", down, offset, "\n"), "connected_slave_lag_seconds"+down)
-	shows(ports[1], "master_link_up"+up+"1", "master_sync_in_progress"+up+"0", fmt.Sprint("slave_repl_offset", up, offset, "\n"))
+	shows(ports[1], "master_link_up"+up+"1", "master_sync_in_progress"+up+"0",
+		fmt.Sprint("slave_repl_offset", up, offset, "\n"))
 	primary.Kill9()
 	shows(ports[1], "master_link_up"+up+"0", "master_last_io_seconds_ago"+up+"-1")
 }
@@ -149,7 +153,9 @@ func TestHealthOfAClusterNode(t *testing.T) {
 		testkit.Eventually(t, fmt.Sprint("/readyz to give ", status, " and /metrics to have ", samples), func() bool {
 			got, _ := scrape(t, port, "/readyz")
 			_, text := scrape(t, port, "/metrics")
-			return got == status && !slices.ContainsFunc(samples, func(s string) bool { return !strings.Contains(text, s+"\n") })
+			return got == status && !slices.ContainsFunc(samples, func(s string) bool {
+				return !strings.Contains(text, s+"\n")
+			})
 		})
 	}
 	expect(503, "redis_cluster_state 0", "redis_cluster_slots_fail 0", "redis_cluster_slots_pfail 0")

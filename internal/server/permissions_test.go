@@ -150,7 +150,9 @@ func (r *rightsRig) dataCommands() (found []*command.Spec) {
 }
 
 func hasKey(spec *command.Spec) bool {
-	return spec.GetKeys != nil || slices.ContainsFunc(spec.Keys, func(k command.KeySpec) bool { return k.Flags&command.KeyNotKey == 0 })
+	return spec.GetKeys != nil || slices.ContainsFunc(spec.Keys, func(k command.KeySpec) bool {
+		return k.Flags&command.KeyNotKey == 0
+	})
 }
 
 // try runs one line of a command, within a transaction or a script now and then, and
@@ -288,7 +290,8 @@ func (r *rightsRig) key() string {
 }
 
 var someWords = []string{
-	"a", "1", "2", "0", "-1", "0", "1", "-1", "(0", "f", "v", "g", "1-1", "*", "$", ">", "-", "+", "STORE", "STOREDIST", "BY", "GET", "DB", "KEYS", "STREAMS", "COUNT",
+	"a", "1", "2", "0", "-1", "0", "1", "-1", "(0", "f", "v", "g", "1-1", "*", "$", ">", "-", "+", "STORE", "STOREDIST",
+	"BY", "GET", "DB", "KEYS", "STREAMS", "COUNT",
 	"LIMIT", "NX", "XX", "REPLACE", "WITHSCORES", "LEFT", "MIN", "(1", "[a", "m", "FIELDS", "u8", "z1", "k1", "NUMKEYS",
 }
 

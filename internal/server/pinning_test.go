@@ -95,7 +95,8 @@ func TestPinnedValuesUnderLoad(t *testing.T) {
 			c := r.dial()
 			testkit.Eventually(t, "the end of the rewrite", func() bool {
 				info := c.MustDo("INFO", "persistence").Text
-				return strings.Contains(info, "aof_rewrite_in_progress:0") && strings.Contains(info, "aof_rewrite_scheduled:0")
+				return strings.Contains(info, "aof_rewrite_in_progress:0") && strings.Contains(info,
+					"aof_rewrite_scheduled:0")
 			})
 			back := startOn(t, r.fs.(*vfs.Mem).Clone(), clock.Real, "appendonly", "yes")
 			defer back.Close()
@@ -133,7 +134,8 @@ func TestPinnedValuesThatNobodyKeeps(t *testing.T) {
 	withLargeValues(t, func(t *testing.T, r *busyRig) {
 		for _, end := range []string{"DISCARD", "RESET", "NONSENSE", "PING", "QUIT"} {
 			c := r.dial()
-			c.Pipeline([]string{"MULTI"}, []string{"SET", "k", v}, []string{"MSET", "a", v, "b", v, "c", v, "d", v}, []string{end})
+			c.Pipeline([]string{"MULTI"}, []string{"SET", "k", v}, []string{"MSET", "a", v, "b", v, "c", v, "d", v},
+				[]string{end})
 			c.Close()
 		}
 		c, listener, deaf := r.dial(), r.dial(), r.dial()

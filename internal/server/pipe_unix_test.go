@@ -28,14 +28,17 @@ func TestPipes(t *testing.T) {
 		t.Run(filepath.Base(pipe), func(t *testing.T) {
 			dir := t.TempDir()
 			testkit.NoError(t, os.Mkdir(filepath.Join(dir, "appendonlydir"), 0o755))
-			for name, text := range map[string]string{manifest: baseOne + incrOne, "appendonlydir/b": setA, "appendonlydir/i": setB} {
+			for name, text := range map[string]string{
+				manifest: baseOne + incrOne, "appendonlydir/b": setA, "appendonlydir/i": setB,
+			} {
 				if name != pipe {
 					testkit.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
 				}
 			}
 			testkit.NoError(t, unix.Mkfifo(filepath.Join(dir, pipe), 0o644))
 			on := map[bool]string{false: "yes", true: "no"}[pipe == "dump.rdb"]
-			server := exec.Command(testkit.SigrunBinary(t), "server", "--port", "0", "--unixsocket", "s", "--dir", dir, "--appendonly", on)
+			server := exec.Command(testkit.SigrunBinary(t), "server", "--port", "0", "--unixsocket", "s", "--dir", dir,
+				"--appendonly", on)
 			timer := time.AfterFunc(30*time.Second, func() { _ = server.Process.Kill() })
 			defer timer.Stop()
 			out, _ := server.CombinedOutput()

@@ -53,8 +53,11 @@ func TestRDBVersions(t *testing.T) {
 		return fmt.Sprint(digest(c), c.MustDo("XPENDING", "stream3", "g"), c.MustDo("XPENDING", "stream600", "g"))
 	}
 	want := data(c)
-	for version, lastType := range map[byte]byte{9: rdb.TypeStream, 10: rdb.TypeStream2, 11: rdb.TypeStream3, 12: rdb.TypeStream3} {
-		c.MustDo("CONFIG", "SET", "rdb-version", fmt.Sprint(version), "maxmemory-policy", []string{"allkeys-lfu", "allkeys-lru"}[version%2])
+	for version, lastType := range map[byte]byte{
+		9: rdb.TypeStream, 10: rdb.TypeStream2, 11: rdb.TypeStream3, 12: rdb.TypeStream3,
+	} {
+		c.MustDo("CONFIG", "SET", "rdb-version", fmt.Sprint(version), "maxmemory-policy",
+			[]string{"allkeys-lfu", "allkeys-lru"}[version%2])
 		c.MustDo("DEBUG", "RELOAD")
 		file, err := vfs.ReadFile(fsys, "/dump.rdb")
 		testkit.NoError(t, errors.Join(err, os.WriteFile(filepath.Join(dir, "dump.rdb"), file, 0o600)))
@@ -109,8 +112,10 @@ func TestRDBVersionTooOld(t *testing.T) {
 func TestHarmlessFlawsAreRepaired(t *testing.T) {
 	fsys := vfs.NewMem()
 	c := client(t, startOn(t, fsys, clock.Real, "rdbcompression", "no"))
-	for _, line := range []string{"XADD s 7-1 f v", "XADD s 7-2 f v", "XADD s 7-3 f v", "XGROUP CREATE s g1 0", "XGROUP CREATE s g2 0",
-		"XGROUP CREATECONSUMER s g2 c1", "XGROUP CREATECONSUMER s g2 c2"} {
+	for _, line := range []string{
+		"XADD s 7-1 f v", "XADD s 7-2 f v", "XADD s 7-3 f v", "XGROUP CREATE s g1 0", "XGROUP CREATE s g2 0",
+		"XGROUP CREATECONSUMER s g2 c1", "XGROUP CREATECONSUMER s g2 c2",
+	} {
 		c.MustDo(strings.Fields(line)...)
 	}
 	sound := c.MustDo("DUMP", "s").Text
@@ -124,7 +129,9 @@ func TestHarmlessFlawsAreRepaired(t *testing.T) {
 		value := strings.Replace(sound, x.old, x.flawed, 1)
 		file := "VALKEY080" + value[:1] + "\x01s" + value[1:] + "\xff" + strings.Repeat("\x00", 8)
 		testkit.NoError(t, vfs.WriteFileAtomic(fsys, "/dump.rdb", []byte(file), 0o600))
-		for _, load := range [][]string{{"RESTORE", "s", "0", payload(value), "REPLACE"}, {"DEBUG", "RELOAD", "NOSAVE"}} {
+		for _, load := range [][]string{
+			{"RESTORE", "s", "0", payload(value), "REPLACE"}, {"DEBUG", "RELOAD", "NOSAVE"},
+		} {
 			c.MustDo(load...)
 			if got := c.MustDo(strings.Fields(x.ask)...); value == sound || fmt.Sprint(got.Int()) != x.want {
 				t.Errorf("%s after %s: %v", x.ask, load[0], got)

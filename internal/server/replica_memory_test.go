@@ -25,7 +25,8 @@ func startFollowing(t *testing.T, replica, primary *testkit.Client, addr string)
 // TestLargeValuesReachAChain changes values while the feeds of all three servers share them.
 func TestLargeValuesReachAChain(t *testing.T) {
 	withLargeValues(t, func(t *testing.T, r *busyRig) {
-		middle, last := startBusy(t, netio.DriverAuto, 1, "repl-backlog-size", "16384"), startBusy(t, netio.DriverAuto, 1)
+		middle, last := startBusy(t, netio.DriverAuto, 1, "repl-backlog-size", "16384"), startBusy(t, netio.DriverAuto,
+			1)
 		defer middle.Close()
 		defer last.Close()
 		c, end := r.dial(), last.dial()
@@ -36,7 +37,8 @@ func TestLargeValuesReachAChain(t *testing.T) {
 		for i, size := range []int{100 << 10, 256<<10 - 30, 256 << 10, 700 << 10, 2 << 20} {
 			k, v := strconv.Itoa(i), patterned(i, size)
 			c.Pipeline([]string{"SET", k, v, "EX", "1000"}, []string{"SETRANGE", k, "5", "x"}, []string{"APPEND", k, v},
-				[]string{"MSET", "a" + k, v, "b" + k, v}, []string{"MULTI"}, []string{"RPUSH", "list", v}, []string{"INCR", "n"}, []string{"EXEC"})
+				[]string{"MSET", "a" + k, v, "b" + k, v}, []string{"MULTI"}, []string{"RPUSH", "list", v},
+				[]string{"INCR", "n"}, []string{"EXEC"})
 		}
 		c.MustDo("SET", "shared", patterned(9, 1<<20))
 		testkit.Eventually(t, "the last write", func() bool { return end.MustDo("EXISTS", "shared").Int() == 1 })
@@ -55,7 +57,8 @@ func TestLargeValuesReachAChain(t *testing.T) {
 func TestLaggingReplicaEvictsNothing(t *testing.T) {
 	const backlog, lag, room = 1 << 20, 12 << 20, 1 << 20
 	for _, driver := range []netio.Driver{netio.DriverAuto, netio.DriverNet} {
-		r := startBusy(t, driver, 1, "maxmemory-policy", "allkeys-lru", "repl-backlog-size", fmt.Sprint(backlog), "repl-spill-limit", "0")
+		r := startBusy(t, driver, 1, "maxmemory-policy", "allkeys-lru", "repl-backlog-size", fmt.Sprint(backlog),
+			"repl-spill-limit", "0")
 		c, replica := r.dial(), startBusy(t, netio.DriverAuto, 1).dial()
 		startFollowing(t, replica, c, r.addr)
 		replica.MustDo("CLIENT", "PAUSE", "3600000", "WRITE")

@@ -66,7 +66,9 @@ func writeAOF(t *testing.T, fsys vfs.FS, incr []byte) {
 	t.Helper()
 	testkit.NoError(t, fsys.MkdirAll("/appendonlydir", 0o700))
 	testkit.NoError(t, vfs.WriteFileAtomic(fsys, "/appendonlydir/a.1.incr.aof", incr, 0o600))
-	testkit.NoError(t, vfs.WriteFileAtomic(fsys, "/appendonlydir/appendonly.aof.manifest", []byte("file a.1.incr.aof seq 1 type i\n"), 0o600))
+	testkit.NoError(t,
+		vfs.WriteFileAtomic(fsys, "/appendonlydir/appendonly.aof.manifest", []byte("file a.1.incr.aof seq 1 type i\n"),
+			0o600))
 }
 
 func digest(c *testkit.Client) string { return c.MustDo("DEBUG", "DIGEST").Text }
@@ -137,7 +139,9 @@ func content(s *Server) map[string]string {
 	defer tx.Unlock()
 	for db := range s.ks.Databases() {
 		tx.Select(db)
-		tx.Database().Each(func(o value.Object) { all[fmt.Sprintf("%d/%s", db, o.Rec.Key())] = string(o.AppendString(nil)) })
+		tx.Database().Each(func(o value.Object) {
+			all[fmt.Sprintf("%d/%s", db, o.Rec.Key())] = string(o.AppendString(nil))
+		})
 	}
 	return all
 }
@@ -147,7 +151,8 @@ func content(s *Server) map[string]string {
 // gives: no effect less, none more, none twice.
 func TestSnapshotIsThePrefixOfTheAOF(t *testing.T) {
 	fsys := vfs.NewMem()
-	s := startOn(t, fsys, nil, "appendonly", "yes", "appendfsync", "no", "auto-aof-rewrite-percentage", "0", "rdbcompression", "no")
+	s := startOn(t, fsys, nil, "appendonly", "yes", "appendfsync", "no", "auto-aof-rewrite-percentage", "0",
+		"rdbcompression", "no")
 	fillKeys(client(t, s), 2000)
 	stop := writers(t, s, 6)
 	defer stop()
@@ -160,7 +165,8 @@ func TestSnapshotIsThePrefixOfTheAOF(t *testing.T) {
 		ofRDB, ofAOF := vfs.NewMem(), vfs.NewMem()
 		testkit.NoError(t, vfs.WriteFileAtomic(ofRDB, "/dump.rdb", rdb, 0o600))
 		writeAOF(t, ofAOF, incr)
-		got, want := content(startOn(t, ofRDB, nil)), content(startOn(t, ofAOF, nil, "appendonly", "yes", "aof-load-truncated", "no"))
+		got, want := content(startOn(t, ofRDB, nil)), content(startOn(t, ofAOF, nil, "appendonly", "yes",
+			"aof-load-truncated", "no"))
 		if len(want) < 2000 || !maps.Equal(got, want) {
 			t.Fatalf("the snapshot has %d keys, the AOF gives %d, or they differ", len(got), len(want))
 		}
@@ -201,7 +207,9 @@ func TestRewritesUnderLoad(t *testing.T) {
 	for _, preamble := range []string{"yes", "no"} {
 		t.Run("preamble "+preamble, func(t *testing.T) {
 			fsys := vfs.NewMem()
-			settings := []string{"appendonly", "yes", "appendfsync", "no", "aof-use-rdb-preamble", preamble, "aof-checksum", "yes"}
+			settings := []string{
+				"appendonly", "yes", "appendfsync", "no", "aof-use-rdb-preamble", preamble, "aof-checksum", "yes",
+			}
 			s := startOn(t, fsys, nil, settings...)
 			c := client(t, s)
 			fillKeys(c, 2000)
@@ -303,7 +311,9 @@ func TestSaveOnBadDisk(t *testing.T) {
 		}
 		c.MustDo("SET", "x", "1") // who saves in the foreground knows
 		c.MustDo("BGSAVE")
-		testkit.Eventually(t, "writes to be refused", func() bool { return strings.HasPrefix(c.Do("SET", "x", "1").Text, "MISCONF") })
+		testkit.Eventually(t, "writes to be refused", func() bool {
+			return strings.HasPrefix(c.Do("SET", "x", "1").Text, "MISCONF")
+		})
 		bad.Store(-1)
 		c.MustDo("SAVE")
 		testkit.Eventually(t, "writes to be taken", func() bool { return !c.Do("SET", "x", "1").IsError() })
@@ -433,7 +443,9 @@ func TestCloseWhileWaitingForRewrite(t *testing.T) {
 		c.MustDo("BGREWRITEAOF")
 		calls := s.engine.Stats.RecentCalls()
 		c.Send(args...)
-		testkit.Eventually(t, strings.Join(args, " ")+" to begin", func() bool { return s.engine.Stats.RecentCalls() > calls || s.engine.State.Any(state.Loading) })
+		testkit.Eventually(t, strings.Join(args, " ")+" to begin", func() bool {
+			return s.engine.Stats.RecentCalls() > calls || s.engine.State.Any(state.Loading)
+		})
 		testkit.NoError(t, s.Close())
 	}
 }

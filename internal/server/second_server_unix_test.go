@@ -36,7 +36,8 @@ func wantOwner(t *testing.T, s *testkit.Server, socket, pidFile string) {
 
 func TestSecondServerLeavesALiveSocket(t *testing.T) {
 	first, socket, pidFile := startWithFiles(t, t.TempDir())
-	second := exec.Command(testkit.SigrunBinary(t), "server", "--port", "0", "--unixsocket", socket, "--pidfile", pidFile)
+	second := exec.Command(testkit.SigrunBinary(t), "server", "--port", "0", "--unixsocket", socket, "--pidfile",
+		pidFile)
 	second.Dir = t.TempDir()
 	testkit.NoError(t, second.Start())
 	exited := make(chan error, 1)

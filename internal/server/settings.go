@@ -18,8 +18,10 @@ func (s *Server) hookSettings() {
 		s.engine.ConfigureValues()
 		return nil
 	}, config.HashMaxListpackEntries, config.HashMaxListpackValue, config.HLLSparseMaxBytes, config.ListCompressDepth,
-		config.ListMaxListpackSize, config.SetMaxIntsetEntries, config.SetMaxListpackEntries, config.SetMaxListpackValue,
-		config.StreamNodeMaxBytes, config.StreamNodeMaxEntries, config.ZSetMaxListpackEntries, config.ZSetMaxListpackValue)
+		config.ListMaxListpackSize, config.SetMaxIntsetEntries, config.SetMaxListpackEntries,
+		config.SetMaxListpackValue,
+		config.StreamNodeMaxBytes, config.StreamNodeMaxEntries, config.ZSetMaxListpackEntries,
+		config.ZSetMaxListpackValue)
 	s.opt.Config.OnApply(func() error {
 		s.engine.Stats.ConfigureLatency()
 		return nil
@@ -66,7 +68,8 @@ func (s *Server) boundLoops() func() error {
 		}
 		before, now = now, int(s.opt.Config.Int(config.IOThreads))
 		if !s.net.SetActiveMax(now) {
-			s.opt.Logf(logs.Warning, "Fewer event loops are running than io-threads %d asks for. Restart the server to add the rest.", now)
+			s.opt.Logf(logs.Warning,
+				"Fewer event loops are running than io-threads %d asks for. Restart the server to add the rest.", now)
 		}
 		return nil
 	}
@@ -82,14 +85,16 @@ func (s *Server) configureLog() {
 		return
 	}
 	s.opt.Logger.SetLevel(logs.Level(s.opt.Config.Int(config.LogLevel)))
-	s.opt.Logger.SetForm(logs.Form(s.opt.Config.Int(config.LogFormat)), logs.Stamp(s.opt.Config.Int(config.LogTimestampFormat)))
+	s.opt.Logger.SetForm(logs.Form(s.opt.Config.Int(config.LogFormat)),
+		logs.Stamp(s.opt.Config.Int(config.LogTimestampFormat)))
 }
 
 // hookPersistence makes what keeps the data on disk follow its settings, also those that
 // have changed while the data were loaded.
 func (s *Server) hookPersistence() error {
 	s.opt.Config.OnApply(s.persist.Rewriter.Configure,
-		config.AppendOnly, config.AppendFsync, config.AOFTimestampEnabled, config.AOFChecksum, config.NoAppendFsyncOnRewrite,
+		config.AppendOnly, config.AppendFsync, config.AOFTimestampEnabled, config.AOFChecksum,
+		config.NoAppendFsyncOnRewrite,
 		config.AOFDisableAutoGC, config.AOFRewriteIncrementalFsync)
 	s.opt.Config.OnApply(s.persist.Rewriter.CheckDir, config.Dir)
 	s.opt.Config.OnApply(s.persist.Saver.CheckDir, config.Dir, config.Save)

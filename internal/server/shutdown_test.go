@@ -86,7 +86,9 @@ func TestSignalsDuringShutdown(t *testing.T) {
 	testkit.NoError(t, cfg.Assign(config.Save, "3600 1"))
 	exits := make(chan int, 1)
 	var log logged
-	s, err := Start(Options{Config: cfg, FS: disk, Driver: netio.DriverNet, Logf: log.add, Exit: func(code int) { exits <- code }})
+	s, err := Start(Options{
+		Config: cfg, FS: disk, Driver: netio.DriverNet, Logf: log.add, Exit: func(code int) { exits <- code },
+	})
 	testkit.NoError(t, err)
 	defer s.Close()
 	first := make(chan error)
@@ -162,8 +164,10 @@ func TestSignalWhileLoading(t *testing.T) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		s, err := Start(Options{Config: cfg, FS: slow, Driver: netio.DriverNet, Logf: log.add, Exit: func(code int) { exits <- code },
-			Loading: func(s *Server) { go s.ShutdownBySignal("SIGTERM", servercmd.ShutdownOptions{Save: true}) }})
+		s, err := Start(Options{
+			Config: cfg, FS: slow, Driver: netio.DriverNet, Logf: log.add, Exit: func(code int) { exits <- code },
+			Loading: func(s *Server) { go s.ShutdownBySignal("SIGTERM", servercmd.ShutdownOptions{Save: true}) },
+		})
 		if err != nil {
 			t.Error(err)
 			return

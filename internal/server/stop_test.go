@@ -174,7 +174,9 @@ func TestBarrierAfterAppendOnlyWasOff(t *testing.T) {
 func TestOddAOFLoads(t *testing.T) {
 	fsys := vfs.NewMem()
 	incr := ""
-	for _, line := range []string{"SET a 1", "QUIT", "CLIENT LIST", "WAIT 1 0", "BLPOP nothing 0", "RESET", "SHUTDOWN NOSAVE", "SET b 2"} {
+	for _, line := range []string{
+		"SET a 1", "QUIT", "CLIENT LIST", "WAIT 1 0", "BLPOP nothing 0", "RESET", "SHUTDOWN NOSAVE", "SET b 2",
+	} {
 		words := strings.Fields(line)
 		incr += string(testkit.AppendCommand(nil, words...))
 	}
@@ -219,20 +221,44 @@ func TestAOFRepeats(t *testing.T) {
 		},
 		"and another one": {
 			"XGROUP CREATE s g 0 MKSTREAM", "XADD s 1-1 a b", "XREADGROUP GROUP g c STREAMS s >",
-			"MULTI", "XREADGROUP GROUP g c STREAMS s 0", "XREADGROUP GROUP g c STREAMS s 0", "SET x 1", "SET z 1", "EXEC", "SET y 2",
+			"MULTI", "XREADGROUP GROUP g c STREAMS s 0", "XREADGROUP GROUP g c STREAMS s 0", "SET x 1", "SET z 1",
+			"EXEC", "SET y 2",
 		},
-		"HPERSIST of a dead field":    {"HSET h a 1 b 2", "HPEXPIRE h 100 FIELDS 1 a", "HPEXPIRE h 9000 FIELDS 1 b", "later", "HPERSIST h FIELDS 2 a b", "HSET h c 3"},
-		"HEXPIRE of a dead field":     {"HSET h a 1 b 2", "HPEXPIRE h 100 FIELDS 1 a", "later", "HPEXPIRE h 9000 FIELDS 2 a b"},
-		"HEXPIREAT of a dead field":   {"HSET h a 1 b 2", "HPEXPIRE h 100 FIELDS 1 a", "later", "HPEXPIREAT h 7000000000000 FIELDS 2 a b"},
-		"HDEL of a dead field":        {"HSET h a 1 b 2", "HPEXPIRE h 100 FIELDS 1 a", "later", "HDEL h a b", "EXPIRE h 10000"},
-		"HGETDEL of a dead field":     {"HSET h a 1 b 2", "HPEXPIRE h 100 FIELDS 1 a", "later", "HGETDEL h FIELDS 2 a b", "EXPIRE h 10000"},
-		"a dead key behind SWAPDB":    {"SET x live", "SELECT 1", "SET x dead PX 100", "SELECT 0", "later", "MULTI", "SWAPDB 0 1", "GET x", "EXEC"},
-		"SORT GET of a dead field":    {"HSET wa f 1", "HSET wb f 2", "RPUSH l a b", "HPEXPIRE wa 100 FIELDS 1 f", "later", "SORT l BY nosort GET w*->f STORE d"},
-		"SORT BY a dead field":        {"HSET wa f 1", "HSET wb f 0", "RPUSH d a b", "HPEXPIRE wa 100 FIELDS 1 f", "later", "SORT d BY w*->f LIMIT 0 1 STORE d"},
-		"SORT by what has died since": {"HSET wa f 1", "HSET wb f 2", "RPUSH l a b", "HPEXPIRE wa 100 FIELDS 1 f", "SORT l BY nosort GET w*->f STORE d", "later", "SET y 2"},
+		"HPERSIST of a dead field": {
+			"HSET h a 1 b 2", "HPEXPIRE h 100 FIELDS 1 a", "HPEXPIRE h 9000 FIELDS 1 b", "later",
+			"HPERSIST h FIELDS 2 a b", "HSET h c 3",
+		},
+		"HEXPIRE of a dead field": {
+			"HSET h a 1 b 2", "HPEXPIRE h 100 FIELDS 1 a", "later", "HPEXPIRE h 9000 FIELDS 2 a b",
+		},
+		"HEXPIREAT of a dead field": {
+			"HSET h a 1 b 2", "HPEXPIRE h 100 FIELDS 1 a", "later", "HPEXPIREAT h 7000000000000 FIELDS 2 a b",
+		},
+		"HDEL of a dead field": {
+			"HSET h a 1 b 2", "HPEXPIRE h 100 FIELDS 1 a", "later", "HDEL h a b", "EXPIRE h 10000",
+		},
+		"HGETDEL of a dead field": {
+			"HSET h a 1 b 2", "HPEXPIRE h 100 FIELDS 1 a", "later", "HGETDEL h FIELDS 2 a b", "EXPIRE h 10000",
+		},
+		"a dead key behind SWAPDB": {
+			"SET x live", "SELECT 1", "SET x dead PX 100", "SELECT 0", "later", "MULTI", "SWAPDB 0 1", "GET x", "EXEC",
+		},
+		"SORT GET of a dead field": {
+			"HSET wa f 1", "HSET wb f 2", "RPUSH l a b", "HPEXPIRE wa 100 FIELDS 1 f", "later",
+			"SORT l BY nosort GET w*->f STORE d",
+		},
+		"SORT BY a dead field": {
+			"HSET wa f 1", "HSET wb f 0", "RPUSH d a b", "HPEXPIRE wa 100 FIELDS 1 f", "later",
+			"SORT d BY w*->f LIMIT 0 1 STORE d",
+		},
+		"SORT by what has died since": {
+			"HSET wa f 1", "HSET wb f 2", "RPUSH l a b", "HPEXPIRE wa 100 FIELDS 1 f",
+			"SORT l BY nosort GET w*->f STORE d", "later", "SET y 2",
+		},
 	} {
 		now := clock.NewManual(1_700_000_000_000_000)
-		s := startOn(t, vfs.NewMem(), now, "appendonly", "yes", "aof-use-rdb-preamble", "no", "enable-debug-command", "yes")
+		s := startOn(t, vfs.NewMem(), now, "appendonly", "yes", "aof-use-rdb-preamble", "no", "enable-debug-command",
+			"yes")
 		c := client(t, s)
 		c.MustDo("DEBUG", "SET-ACTIVE-EXPIRE", "0")
 		for _, call := range calls {
@@ -245,7 +271,8 @@ func TestAOFRepeats(t *testing.T) {
 		shown := func() string {
 			var out strings.Builder
 			for _, key := range []string{"h", "d", "x", "y", "z"} {
-				fmt.Fprintln(&out, key, c.Do("DUMP", key), c.Do("HPEXPIRETIME", key, "FIELDS", "3", "a", "b", "c"), c.Do("HGETALL", key), c.Do("PTTL", key))
+				fmt.Fprintln(&out, key, c.Do("DUMP", key), c.Do("HPEXPIRETIME", key, "FIELDS", "3", "a", "b", "c"),
+					c.Do("HGETALL", key), c.Do("PTTL", key))
 			}
 			return out.String()
 		}
@@ -263,7 +290,9 @@ func TestEditOfExpired(t *testing.T) {
 	now := clock.NewManual(1_700_000_000_000_000)
 	c := client(t, startOn(t, vfs.NewMem(), now))
 	c.MustDo("CONFIG", "SET", "import-mode", "yes")
-	for _, call := range []string{"SETBIT k 3 1", "SETRANGE k 2 x", "PFADD k a", "BITFIELD k SET u8 0 9", "APPEND k x", "SET k v", "INCR k"} {
+	for _, call := range []string{
+		"SETBIT k 3 1", "SETRANGE k 2 x", "PFADD k a", "BITFIELD k SET u8 0 9", "APPEND k x", "SET k v", "INCR k",
+	} {
 		c.MustDo("SET", "k", "old", "PX", "100")
 		now.Advance(time.Second)
 		c.MustDo(strings.Fields(call)...)
@@ -297,7 +326,10 @@ func TestFarDatabases(t *testing.T) {
 // TestRenamed: a command that needs all shards enters them whatever it is called.
 func TestRenamed(t *testing.T) {
 	fsys := vfs.NewMem()
-	cfg, err := config.Load([]string{"--port", "0", "--save", "", "--rename-command", "FLUSHALL", "wipe", "--rename-command", "KEYS", "", "--rename-command", "FUNCTION", ""},
+	cfg, err := config.Load([]string{
+		"--port", "0", "--save", "", "--rename-command", "FLUSHALL", "wipe", "--rename-command", "KEYS", "",
+		"--rename-command", "FUNCTION", "",
+	},
 		config.Options{FS: config.Files(fsys), WorkDir: "/", Version: "9.1.2"})
 	testkit.NoError(t, err)
 	s, err := Start(Options{Config: cfg, FS: fsys, Driver: netio.DriverNet})

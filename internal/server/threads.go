@@ -25,7 +25,8 @@ const (
 func LoopsFor(threads int64) (int, error) {
 	if need := int64(fixedThreads + threadsPerLoop); threads < need {
 		return 0, fmt.Errorf("The system allows this process only %d threads, and Sigrun needs %d. "+
-			"Raise 'ulimit -u', or LimitNPROC and TasksMax of the service, or the container's limit of processes.", threads, need)
+			"Raise 'ulimit -u', or LimitNPROC and TasksMax of the service, or the container's limit of processes.",
+			threads, need)
 	}
 	return int(min((threads-fixedThreads)/threadsPerLoop, math.MaxInt32)), nil
 }

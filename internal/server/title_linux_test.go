@@ -34,7 +34,8 @@ func TestTitle(t *testing.T) {
 	for _, template := range []string{"T {port} {tls-port} {server-mode}", "T " + long, "short"} {
 		c.MustDo("CONFIG", "SET", "proc-title-template", template)
 		before := settings()
-		want := strings.NewReplacer("{port}", port, "{tls-port}", strconv.Itoa(0), " {server-mode}", "").Replace(template)
+		want := strings.NewReplacer("{port}", port, "{tls-port}", strconv.Itoa(0), " {server-mode}",
+			"").Replace(template)
 		if got := shown(); got != want && (len(want) < len(long) || !strings.HasPrefix(want, got)) {
 			t.Errorf("the title is %q, want %q", got, want)
 		}

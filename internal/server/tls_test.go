@@ -60,8 +60,10 @@ func secure(t *testing.T, settings ...string) *secured {
 	port, plain := strconv.Itoa(testkit.FreePort(t)), strconv.Itoa(testkit.FreePort(t))
 	s.addr, s.plain = "127.0.0.1:"+port, "127.0.0.1:"+plain
 	cfg := config.New(config.Options{FS: config.Files(s.files), WorkDir: "/", Version: "9.1.2"})
-	settings = append([]string{"bind", "127.0.0.1", "port", plain, "tls-port", port, "save", "", "tls-cert-file", "/server.crt",
-		"tls-key-file", "/server.key", "tls-ca-cert-file", "/ca.crt"}, settings...)
+	settings = append([]string{
+		"bind", "127.0.0.1", "port", plain, "tls-port", port, "save", "", "tls-cert-file", "/server.crt",
+		"tls-key-file", "/server.key", "tls-ca-cert-file", "/ca.crt",
+	}, settings...)
 	for i := 0; i < len(settings); i += 2 {
 		id, _ := config.Lookup(settings[i])
 		testkit.NoError(t, cfg.Assign(id, settings[i+1]))
@@ -135,7 +137,8 @@ func TestTLSSettings(t *testing.T) {
 	s.pair("other", testkit.Cert{Name: "other"})
 	first := info(c, "tls_server_cert_serial")
 	for _, line := range []string{
-		"tls-cert-file /nix", "tls-cert-file /expired.crt tls-key-file /expired.key", "tls-cert-file /other.crt", "tls-ca-cert-file /server.key",
+		"tls-cert-file /nix", "tls-cert-file /expired.crt tls-key-file /expired.key", "tls-cert-file /other.crt",
+		"tls-ca-cert-file /server.key",
 		"tls-protocols nix", "tls-ciphers nix", "tls-ciphersuites nix", "tls-ca-cert-dir /nix", "tls-key-file  ",
 	} {
 		args := append([]string{"CONFIG", "SET"}, strings.Split(line, " ")...)
@@ -213,7 +216,10 @@ func TestTLSPorts(t *testing.T) {
 func TestTLSStart(t *testing.T) {
 	files, log := vfs.NewMem(), &logLines{}
 	cfg := config.New(config.Options{FS: config.Files(files), WorkDir: "/", Version: "9.1.2"})
-	for id, text := range map[config.ID]string{config.Port: "0", config.TLSPort: strconv.Itoa(testkit.FreePort(t)), config.TLSCertFile: "/nix", config.TLSKeyFile: "/nix", config.TLSCACertFile: "/nix"} {
+	for id, text := range map[config.ID]string{
+		config.Port: "0", config.TLSPort: strconv.Itoa(testkit.FreePort(t)), config.TLSCertFile: "/nix",
+		config.TLSKeyFile: "/nix", config.TLSCACertFile: "/nix",
+	} {
 		testkit.NoError(t, cfg.Assign(id, text))
 	}
 	s, err := Start(Options{Config: cfg, FS: files, Logf: log.logf})
@@ -347,19 +353,24 @@ func TestTLSLimits(t *testing.T) {
 	c.MustDo("CONFIG", "SET", "client-output-buffer-limit", "normal 20mb 0 0")
 	x = s.dial(usual)
 	testkit.NoError(t, x.SendRaw(gets))
-	testkit.Eventually(t, "the end of who does not read", func() bool { return info(c, "client_output_buffer_limit_disconnections") == "1" })
+	testkit.Eventually(t, "the end of who does not read", func() bool {
+		return info(c, "client_output_buffer_limit_disconnections") == "1"
+	})
 	ends("client-output-buffer-limit", x)
 
 	c.MustDo("CONFIG", "SET", "client-output-buffer-limit", "normal 0 0 0", "maxmemory-clients", "20mb")
 	x = s.dial(usual)
 	testkit.NoError(t, x.SendRaw(gets))
 	evicted := func(want string) {
-		testkit.Eventually(t, "the eviction of the largest client", func() bool { return info(c, "evicted_clients") == want })
+		testkit.Eventually(t, "the eviction of the largest client", func() bool {
+			return info(c, "evicted_clients") == want
+		})
 		ends("maxmemory-clients", x)
 	}
 	evicted("1")
 	x = s.dial(usual)
-	_, _ = io.WriteString(x.Conn(), "*2\r\n$4\r\nECHO\r\n$30000000\r\n"+strings.Repeat(big, 3)) // may be cut off in between
+	// may be cut off in between
+	_, _ = io.WriteString(x.Conn(), "*2\r\n$4\r\nECHO\r\n$30000000\r\n"+strings.Repeat(big, 3))
 	evicted("2")
 
 	c.MustDo("CONFIG", "SET", "client-query-buffer-limit", "1mb", "maxmemory-clients", "0")

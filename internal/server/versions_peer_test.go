@@ -45,14 +45,23 @@ func forms() []form {
 		{0, "", 1, 0, []byte("\xc0\xfb"), "SET k -5"},
 		{0, "", 1, 0, []byte("\xc1\x39\x30"), "SET k 12345"},
 		{0, "", 1, 0, []byte("\xc2\x15\xcd\x5b\x07"), "SET k 123456789"},
-		{0, "", 1, 0, rdb.AppendString(nil, []byte(strings.Repeat("ab", 200)), &c), "SET k " + strings.Repeat("ab", 200)},
+		{
+			0, "", 1, 0, rdb.AppendString(nil, []byte(strings.Repeat("ab", 200)), &c),
+			"SET k " + strings.Repeat("ab", 200),
+		},
 		{1, "", 1, 0, cat("\x03", words("x", "y", "7")), "RPUSH k x y 7"},
 		{2, "", 1, 0, cat("\x03", words("x", "y", "7")), "SADD k x y 7"},
-		{3, "", 1, 0, cat("\x04", str("a"), str("1.5"), str("b"), "\xfe", str("c"), "\xff", str("d"), str("-3e10")), "ZADD k 1.5 a inf b -inf c -3e10 d"},
+		{
+			3, "", 1, 0, cat("\x04", str("a"), str("1.5"), str("b"), "\xfe", str("c"), "\xff", str("d"), str("-3e10")),
+			"ZADD k 1.5 a inf b -inf c -3e10 d",
+		},
 		{4, "", 1, 0, cat("\x02", pairs), "HSET k a 1 b " + strings.Repeat("x", 50)},
 		{5, "", 8, 0, cat("\x02", str("a"), double(1.5), str("b"), double(math.Inf(1))), "ZADD k 1.5 a inf b"},
 		{9, "", 2, 0, pack("\x02\x01a\x03\x01one.\x02bb\x02\x00to\xff"), "HSET k a one bb to"},
-		{10, "", 2, 0, pack(ziplist("x", "12", "-1", "70000", "99999999999", strings.Repeat("z", 300))), "RPUSH k x 12 -1 70000 99999999999 " + strings.Repeat("z", 300)},
+		{
+			10, "", 2, 0, pack(ziplist("x", "12", "-1", "70000", "99999999999", strings.Repeat("z", 300))),
+			"RPUSH k x 12 -1 70000 99999999999 " + strings.Repeat("z", 300),
+		},
 		{11, "", 2, 0, pack("\x02\x00\x00\x00\x03\x00\x00\x00\xff\xff\x01\x00\x39\x30"), "SADD k -1 1 12345"},
 		{12, "", 2, 0, pack(ziplist("b", "-2", "a", "1.5", "7", "3")), "ZADD k 1.5 a -2 b 3 7"},
 		{13, "", 3, 0, pack(ziplist("a", "1", "5", "two")), "HSET k a 1 5 two"},
@@ -71,12 +80,19 @@ func forms() []form {
 		{25, redis, 12, 0, cat(stamp, pack(timedPack())), timedCommands},
 		{26, redis, 13, 0, cat(stream(3), producers), streamCommands},
 		{27, redis, 14, 0, cat(stream(5), producers), streamCommands},
-		{29, redis, 15, 0, cat("\x00", pack(listpackOf("a", "b")), pack(listpackOf("0", "1", "two"))), "HSET k a 1 b two"},
+		{
+			29, redis, 15, 0, cat("\x00", pack(listpackOf("a", "b")), pack(listpackOf("0", "1", "two"))),
+			"HSET k a 1 b two",
+		},
 		{30, redis, 15, 0, pack(listpackOf("3", "1", "two")), "HSET k a 1 b two"},
 		{31, redis, 15, 0, cat("\x01\x02", str("a"), str("b"), "\xc0\x01", str("two")), "HSET k a 1 b two"},
 		{32, redis, 15, 0, cat("\x03\xc0\x01", str("two")), "HSET k a 1 b two"},
 
-		{22, valkey, 80, 0, cat("\x02", str("a"), str("1"), "\xff\xff\xff\xff\xff\xff\xff\xff", str("b"), str("2"), stamp), timedCommands},
+		{
+			22, valkey, 80, 0,
+			cat("\x02", str("a"), str("1"), "\xff\xff\xff\xff\xff\xff\xff\xff", str("b"), str("2"), stamp),
+			timedCommands,
+		},
 	}
 }
 

@@ -12,7 +12,8 @@ import (
 // TestWaitAOFHearsOfSync: who waits for the disk is answered when the sync is
 // done, on whatever loop he is, and not at the next cron.
 func TestWaitAOFHearsOfSync(t *testing.T) {
-	s := startOn(t, vfs.NewMem(), clock.NewManual(1_700_000_000_000_000), "appendonly", "yes") // no second passes: nothing is synced
+	// no second passes: nothing is synced
+	s := startOn(t, vfs.NewMem(), clock.NewManual(1_700_000_000_000_000), "appendonly", "yes")
 	s.net.SetCronEvery(time.Hour)
 	var waiters []*testkit.Client
 	for range 4 {

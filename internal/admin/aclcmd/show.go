@@ -86,7 +86,9 @@ func getUser(c *command.Ctx) error {
 
 // writePart writes the four pairs about a selector.
 func writePart(c *command.Ctx, p acl.Part) {
-	for _, pair := range [...][2]string{{"commands", p.Commands}, {"keys", p.Keys}, {"channels", p.Channels}, {"databases", p.Databases}} {
+	for _, pair := range [...][2]string{
+		{"commands", p.Commands}, {"keys", p.Keys}, {"channels", p.Channels}, {"databases", p.Databases},
+	} {
 		c.W.BulkString(pair[0])
 		c.W.BulkString(pair[1])
 	}
@@ -113,7 +115,8 @@ func genPass(c *command.Ctx) error {
 		return c.ErrUsage()
 	}
 	if bits <= 0 || bits > mostBits {
-		return command.ReplyError("ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to " + strconv.Itoa(mostBits))
+		return command.ReplyError("ERR ACL GENPASS argument must be the number of bits for the output password, " +
+			"a positive number up to " + strconv.Itoa(mostBits))
 	}
 	c.W.BulkString(rng.Hex(int(bits+3) / 4))
 	return nil
@@ -153,7 +156,9 @@ func writeEntry(c *command.Ctx, e *acl.Entry) {
 	w.Map(10)
 	w.BulkString("count")
 	w.Int(int64(e.Count))
-	for _, pair := range [...][2]string{{"reason", e.Reason.String()}, {"context", e.Context.String()}, {"object", e.Object}, {"username", e.User}} {
+	for _, pair := range [...][2]string{
+		{"reason", e.Reason.String()}, {"context", e.Context.String()}, {"object", e.Object}, {"username", e.User},
+	} {
 		w.BulkString(pair[0])
 		w.BulkString(pair[1])
 	}

@@ -49,7 +49,8 @@ func (st *Store) followPassword() (undo func()) {
 }
 
 var (
-	errBoth = errors.New("Configuring Valkey with users defined in valkey.conf and at the same setting an ACL file path is invalid. " +
+	errBoth = errors.New("Configuring Valkey with users defined in valkey.conf and at the same setting an ACL file " +
+		"path is invalid. " +
 		"This setup is very likely to lead to configuration errors and security holes, " +
 		"please define either an ACL file or declare users directly in your valkey.conf, but not both.")
 	errCritical = errors.New("Critical error while loading ACLs. Exiting.")
@@ -135,7 +136,8 @@ func (st *Store) read() (*acl.Replacement, error) {
 	return st.Users.Parse(content, st.file())
 }
 
-const errNoFile = command.ReplyError("ERR This instance is not configured to use an ACL file. You may want to specify users via the ACL SETUSER command " +
+const errNoFile = command.ReplyError("ERR This instance is not configured to use an ACL file. " +
+	"You may want to specify users via the ACL SETUSER command " +
 	"and then issue a CONFIG REWRITE (assuming you have a configuration file set) in order to store users in the configuration.")
 
 // ACL LOAD
@@ -169,7 +171,8 @@ func (st *Store) save(c *command.Ctx) error {
 	text := strings.Join(st.Users.Lines(), "\n") + "\n"
 	if err := vfs.WriteFileAtomic(st.fs, st.path(), []byte(text), cmp.Or(vfs.Perm(st.fs, st.path()), filePerm)); err != nil {
 		st.logf(logs.Warning, "Writing ACL file for ACL SAVE: %s", vfs.Reason(err))
-		return command.ReplyError("ERR There was an error trying to save the ACLs. Please check the server logs for more information")
+		return command.ReplyError(
+			"ERR There was an error trying to save the ACLs. Please check the server logs for more information")
 	}
 	c.W.OK()
 	return nil

@@ -88,7 +88,8 @@ func setInfo(c *command.Ctx) error {
 		return command.ReplyError("ERR Unrecognized option '" + string(c.Argv[2]) + "'")
 	}
 	if !printable(c.Argv[3]) {
-		return command.ReplyError("ERR " + string(c.Argv[2]) + " cannot contain spaces, newlines or special characters.")
+		return command.ReplyError("ERR " + string(c.Argv[2]) +
+			" cannot contain spaces, newlines or special characters.")
 	}
 	*field = string(c.Argv[3])
 	c.W.OK()

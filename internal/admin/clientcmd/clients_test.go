@@ -11,7 +11,8 @@ import (
 )
 
 // fieldNames are the fields of CLIENT LIST in Valkey's order.
-const fieldNames = "id addr laddr fd name age idle flags capa db sub psub ssub multi watch qbuf qbuf-free argv-mem multi-mem " +
+const fieldNames = "id addr laddr fd name age idle flags capa db sub psub ssub multi watch qbuf qbuf-free " +
+	"argv-mem multi-mem " +
 	"rbs rbp obl oll omem tot-mem events cmd user redir resp lib-name lib-ver tot-net-in tot-net-out tot-cmds"
 
 // fields is a line of CLIENT LIST by name.
@@ -77,7 +78,8 @@ func TestListTellsTheTruth(t *testing.T) {
 		return f["qbuf"] == "2" // its loop has read the input and parsed what it can
 	})
 	for name, value := range map[string]string{
-		"db": "5", "multi": "1", "watch": "2", "flags": "x", "cmd": "set", "resp": "2", "events": "r", "user": "default",
+		"db": "5", "multi": "1", "watch": "2", "flags": "x", "cmd": "set", "resp": "2", "events": "r",
+		"user": "default",
 		"qbuf": "2", "tot-cmds": "4", "laddr": s.Addr,
 		"addr": other.Conn().LocalAddr().String(),
 	} {
@@ -107,7 +109,8 @@ func TestListShowsUnsentOutput(t *testing.T) {
 	}
 	testkit.Eventually(t, "unsent output", func() bool {
 		f := list(t, me)["lazy"]
-		return f["events"] == "rw" && f.number(t, "omem") > 1<<20 && f.number(t, "tot-mem") > f.number(t, "omem") && f["oll"] != "0"
+		return f["events"] == "rw" && f.number(t, "omem") > 1<<20 && f.number(t, "tot-mem") > f.number(t,
+			"omem") && f["oll"] != "0"
 	})
 	if n, err := strconv.Atoi(stat(t, me, "used_memory")); err != nil || n > 10<<20 {
 		t.Errorf("%d bytes are in use for a value of a megabyte and 20 replies that share a copy (%v)", n, err)
@@ -139,11 +142,13 @@ func TestFilters(t *testing.T) {
 		{"ID " + all["a"]["id"] + " " + all["b"]["id"], "a b"}, {"NOT-ID " + all["a"]["id"], "b me"},
 		{"ID " + all["a"]["id"] + " NOT-ID " + all["a"]["id"], ""}, {"TYPE normal", "a b me"}, {"NOT-TYPE NORMAL", ""},
 		{"TYPE pubsub", ""}, {"USER default", "a b me"}, {"NOT-USER default", ""},
-		{"ADDR " + all["b"]["addr"], "b"}, {"NOT-ADDR " + all["b"]["addr"], "a me"}, {"LADDR " + s.Addr, "a b me"}, {"NOT-LADDR " + s.Addr, ""},
+		{"ADDR " + all["b"]["addr"], "b"}, {"NOT-ADDR " + all["b"]["addr"], "a me"}, {"LADDR " + s.Addr, "a b me"},
+		{"NOT-LADDR " + s.Addr, ""},
 		{"IP 127.0.0.1", "a b me"}, {"NOT-IP 127.0.0.1", ""}, {"LIB-NAME lib", "a"}, {"NOT-LIB-NAME lib", "b me"},
 		{"LIB-VER 1.2", "a"}, {"NOT-LIB-VER 1.2", "b me"}, {"DB 3", "a"}, {"NOT-DB 3", "b me"},
 		{"FLAGS xe", "b"}, {"FLAGS N", "a me"}, {"NOT-FLAGS x", "a me"}, {"CAPA r", "b"}, {"NOT-CAPA r", "a me"},
-		{"MAXAGE 100", ""}, {"IDLE 100", ""}, {"NAME a NAME b", "b"}, {"DB 3 LIB-NAME lib", "a"}, {"DB 3 NOT-NAME a", ""},
+		{"MAXAGE 100", ""}, {"IDLE 100", ""}, {"NAME a NAME b", "b"}, {"DB 3 LIB-NAME lib", "a"},
+		{"DB 3 NOT-NAME a", ""},
 	} {
 		var names []string
 		for name := range list(t, me, strings.Fields(c.filter)...) {
@@ -238,7 +243,9 @@ func TestPauseKeepsOrder(t *testing.T) {
 	s := testkit.StartSigrun(t)
 	me, c := named(t, s, "me"), named(t, s, "c")
 	want(t, me, "OK", "CLIENT", "PAUSE", "100000", "WRITE")
-	testkit.NoError(t, c.SendRaw([]byte("PING\r\n"+`SET k "\x41 b"`+"\r\n\r\nGET k\r\n*3\r\n$6\r\nAPPEND\r\n$1\r\nk\r\n$2\r\n c\r\nGET k\r\n*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$3\r\nx")))
+	testkit.NoError(t,
+		c.SendRaw([]byte("PING\r\n"+`SET k "\x41 b"`+
+			"\r\n\r\nGET k\r\n*3\r\n$6\r\nAPPEND\r\n$1\r\nk\r\n$2\r\n c\r\nGET k\r\n*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$3\r\nx")))
 	if r, err := c.Receive(); err != nil || r.Text != "PONG" {
 		t.Fatal(r, err)
 	}

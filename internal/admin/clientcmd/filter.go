@@ -260,7 +260,8 @@ func byDB(c *command.Ctx, value []byte, l label) (test, error) {
 	case !ok || int64(int32(db)) != db:
 		return nil, command.ReplyError("ERR " + l.of("DB") + " is not an integer or out of range")
 	case db < 0 || db > last:
-		return nil, command.ReplyError("ERR " + l.of("DB") + " number should be between 0 and " + strconv.FormatInt(last, 10))
+		return nil, command.ReplyError("ERR " + l.of("DB") + " number should be between 0 and " +
+			strconv.FormatInt(last, 10))
 	}
 	return func(s *session.Session) bool { return int64(s.DB) == db }, nil
 }

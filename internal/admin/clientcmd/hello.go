@@ -14,10 +14,12 @@ import (
 
 const (
 	errWrongPass  = command.ReplyError("WRONGPASS invalid username-password pair or user is disabled.")
-	errNoPassword = command.ReplyError("ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?")
+	errNoPassword = command.ReplyError(
+		"ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?")
 	errNotVersion = command.ReplyError("ERR Protocol version is not an integer or out of range")
 	errNoProto    = command.ReplyError("NOPROTO unsupported protocol version")
-	errHelloFirst = command.ReplyError("NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time")
+	errHelloFirst = command.ReplyError(
+		"NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time")
 )
 
 // AUTH [username] password

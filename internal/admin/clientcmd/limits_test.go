@@ -68,7 +68,9 @@ func TestQueryBufferLimit(t *testing.T) {
 			}
 		}
 	})
-	testkit.Eventually(t, "both are counted", func() bool { return stat(t, me, "client_query_buffer_limit_disconnections") == "2" })
+	testkit.Eventually(t, "both are counted", func() bool {
+		return stat(t, me, "client_query_buffer_limit_disconnections") == "2"
+	})
 	if n := strings.Count(s.Log(), "Closing client that reached max query buffer length: id="); n != 2 {
 		t.Errorf("%d lines in the log", n)
 	}
@@ -85,7 +87,9 @@ func TestOutputLimit(t *testing.T) {
 	soft := s.Dial(t)
 	pour(soft, get, 25*len(get)) // of which the kernel takes up to ten
 	// Nobody reads before both are over: who reads in time keeps within the soft limit.
-	testkit.Eventually(t, "both are closed", func() bool { return stat(t, me, "client_output_buffer_limit_disconnections") == "2" })
+	testkit.Eventually(t, "both are closed", func() bool {
+		return stat(t, me, "client_output_buffer_limit_disconnections") == "2"
+	})
 	for name, c := range map[string]*testkit.Client{"hard": hard, "soft": soft} {
 		if n := len(c.ReadAll()); n > 30<<20 {
 			t.Errorf("%s: %d bytes came", name, n)
@@ -203,7 +207,8 @@ func TestEvictionSparesOthers(t *testing.T) {
 	me := named(t, s, "me")
 	me.MustDo("SETRANGE", "big", "5000000", "x")
 	greedy := named(t, s, "greedy")
-	testkit.NoError(t, greedy.SendRaw([]byte(strings.Repeat("GET big\r\n", 10)))) // a second write could find the connection closed
+	// a second write could find the connection closed
+	testkit.NoError(t, greedy.SendRaw([]byte(strings.Repeat("GET big\r\n", 10))))
 	greedy.ReadAll()
 	testkit.Eventually(t, "the end of the greedy", func() bool { return list(t, me)["greedy"] == nil })
 
@@ -212,7 +217,9 @@ func TestEvictionSparesOthers(t *testing.T) {
 	for range 10 {
 		leaving.Send("GET", "big")
 	}
-	testkit.Eventually(t, "its output to wait", func() bool { return list(t, me)["leaving"].number(t, "tot-mem") > 10<<20 })
+	testkit.Eventually(t, "its output to wait", func() bool {
+		return list(t, me)["leaving"].number(t, "tot-mem") > 10<<20
+	})
 	leaving.Send("QUIT")
 	testkit.Eventually(t, "its farewell", func() bool { return list(t, me)["leaving"] == nil })
 	want(t, me, "OK", "CONFIG", "SET", "maxmemory-clients", "4mb")
@@ -222,7 +229,9 @@ func TestEvictionSparesOthers(t *testing.T) {
 
 func TestCrossProtocol(t *testing.T) {
 	s := testkit.StartSigrun(t)
-	for _, request := range []string{"POST / HTTP/1.1\r\nHost: x\r\n\r\nSET k v\r\n", "GET / HTTP/1.1\r\nHost: x\r\n\r\nSET k v\r\n"} {
+	for _, request := range []string{
+		"POST / HTTP/1.1\r\nHost: x\r\n\r\nSET k v\r\n", "GET / HTTP/1.1\r\nHost: x\r\n\r\nSET k v\r\n",
+	} {
 		c := s.Dial(t)
 		testkit.NoError(t, c.SendRaw([]byte(request)))
 		c.ReadAll()
@@ -238,8 +247,10 @@ func TestSecretsAreNotLogged(t *testing.T) {
 	s := testkit.StartSigrun(t, "--slowlog-log-slower-than", "0")
 	me := s.Dial(t)
 	for _, args := range [][]string{
-		{"AUTH", "hush"}, {"AUTH", "default", "hush"}, {"HELLO", "2", "AUTH", "default", "hush", "SETNAME", "me"}, {"HELLO", "2", "AUTH", "other", "hush"},
-		{"CONFIG", "SET", "hz", "10", "requirepass", "hush"}, {"CONFIG", "SET", "masterauth", "hush", "requirepass", "", "nonsense", "1"},
+		{"AUTH", "hush"}, {"AUTH", "default", "hush"}, {"HELLO", "2", "AUTH", "default", "hush", "SETNAME", "me"},
+		{"HELLO", "2", "AUTH", "other", "hush"},
+		{"CONFIG", "SET", "hz", "10", "requirepass", "hush"},
+		{"CONFIG", "SET", "masterauth", "hush", "requirepass", "", "nonsense", "1"},
 		{"MULTI"}, {"AUTH", "default", "hush"}, {"GET", "k"}, {"EXEC"},
 	} {
 		me.Do(args...)

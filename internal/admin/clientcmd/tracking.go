@@ -11,16 +11,19 @@ import (
 )
 
 const (
-	errTwoTargets   = command.ReplyError("ERR A client can only redirect to a single other client")
-	errNoTarget     = command.ReplyError("ERR The client ID you want redirect to does not exist")
-	errPrefix       = command.ReplyError("ERR PREFIX option requires BCAST mode to be enabled")
-	errSwitchBcast  = command.ReplyError("ERR You can't switch BCAST mode on/off before disabling tracking for this client, and then re-enabling it with a different mode.")
-	errSwitchOpt    = command.ReplyError("ERR You can't switch OPTIN/OPTOUT mode before disabling tracking for this client, and then re-enabling it with a different mode.")
+	errTwoTargets  = command.ReplyError("ERR A client can only redirect to a single other client")
+	errNoTarget    = command.ReplyError("ERR The client ID you want redirect to does not exist")
+	errPrefix      = command.ReplyError("ERR PREFIX option requires BCAST mode to be enabled")
+	errSwitchBcast = command.ReplyError(
+		"ERR You can't switch BCAST mode on/off before disabling tracking for this client, and then re-enabling it with a different mode.")
+	errSwitchOpt = command.ReplyError(
+		"ERR You can't switch OPTIN/OPTOUT mode before disabling tracking for this client, and then re-enabling it with a different mode.")
 	errOptWithBcast = command.ReplyError("ERR OPTIN and OPTOUT are not compatible with BCAST")
 	errBothOpts     = command.ReplyError("ERR You can't specify both OPTIN mode and OPTOUT mode")
-	errNotTracking  = command.ReplyError("ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled")
-	errNotOptIn     = command.ReplyError("ERR CLIENT CACHING YES is only valid when tracking is enabled in OPTIN mode.")
-	errNotOptOut    = command.ReplyError("ERR CLIENT CACHING NO is only valid when tracking is enabled in OPTOUT mode.")
+	errNotTracking  = command.ReplyError(
+		"ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled")
+	errNotOptIn  = command.ReplyError("ERR CLIENT CACHING YES is only valid when tracking is enabled in OPTIN mode.")
+	errNotOptOut = command.ReplyError("ERR CLIENT CACHING NO is only valid when tracking is enabled in OPTOUT mode.")
 )
 
 // trackArgs are the options of CLIENT TRACKING.
@@ -124,7 +127,8 @@ func (a *trackArgs) check(old *tracking.Client) error {
 	if o.Existing {
 		which = "an existing"
 	}
-	return command.ReplyError("ERR Prefix '" + cText(o.Prefix) + "' overlaps with " + which + " prefix '" + cText(o.Other) +
+	return command.ReplyError("ERR Prefix '" + cText(o.Prefix) + "' overlaps with " + which + " prefix '" +
+		cText(o.Other) +
 		"'. Prefixes for a single client must not overlap.")
 }
 

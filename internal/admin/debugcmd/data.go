@@ -124,7 +124,8 @@ func tableStats(_ *debugger, c *command.Ctx) error {
 const bucketSlots = 10
 
 func appendTableStats(b []byte, s dict.Stats, entries int, full bool) []byte {
-	b = fmt.Appendf(b, "Hash table 0 stats (main hash table):\n table size: %d\n number of entries: %d\n rehashing index: -1\n",
+	b = fmt.Appendf(b,
+		"Hash table 0 stats (main hash table):\n table size: %d\n number of entries: %d\n rehashing index: -1\n",
 		s.Buckets*bucketSlots, entries)
 	if full {
 		b = fmt.Appendf(b, " segments: %d\n top-level buckets: %d\n child buckets: %d\n max chain length: %d\n",
@@ -135,7 +136,8 @@ func appendTableStats(b []byte, s dict.Stats, entries int, full bool) []byte {
 
 // DEBUG HTSTATS-KEY key [full]
 
-const errNoTable = command.ReplyError("ERR The value stored at the specified key is not represented using an hash table")
+const errNoTable = command.ReplyError(
+	"ERR The value stored at the specified key is not represented using an hash table")
 
 // keyTableStats is for values that have a hash table of their elements.
 func keyTableStats(_ *debugger, c *command.Ctx) error {

@@ -55,13 +55,21 @@ func words() []word {
 		{"aof-flush-sleep", 1, 1, flushSleep},
 		{"assert", 0, 0, crash("ASSERTION FAILED")},
 		{"change-repl-id", 0, 0, changeReplID},
-		{"close-cluster-link-on-packet-drop", 1, 1, clusterSwitch(func(s *cluster.Debug, n int64) { s.CloseOnDrop = n != 0 })},
+		{
+			"close-cluster-link-on-packet-drop", 1, 1,
+			clusterSwitch(func(s *cluster.Debug, n int64) { s.CloseOnDrop = n != 0 }),
+		},
 		{"clusterlink", 3, 3, killClusterLink},
 		{"config-rewrite-force-all", 0, 0, rewriteAll},
 		{"digest", 0, 0, digestOfAll},
 		{"digest-value", 0, -1, digestOfKeys},
-		{"disable-cluster-random-ping", 1, 1, clusterSwitch(func(s *cluster.Debug, n int64) { s.NoRandomPing = n != 0 })},
-		{"disable-cluster-reconnection", 1, 1, clusterSwitch(func(s *cluster.Debug, n int64) { s.NoReconnect = n != 0 })},
+		{"disable-cluster-random-ping", 1, 1, clusterSwitch(func(s *cluster.Debug, n int64) {
+			s.NoRandomPing = n != 0
+		})},
+		{
+			"disable-cluster-reconnection", 1, 1,
+			clusterSwitch(func(s *cluster.Debug, n int64) { s.NoReconnect = n != 0 }),
+		},
 		{"drop-cluster-packet-filter", 1, 1, clusterSwitch(dropPackets)},
 		{"error", 1, 1, replyWith},
 		{"help", 0, 0, help},

@@ -42,7 +42,8 @@ func protocol(_ *debugger, c *command.Ctx) error {
 			return e.reply(c.W)
 		}
 	}
-	return command.ReplyError("ERR Wrong protocol type name. Please use one of the following: " + strings.Join(protocolTypes(), "|"))
+	return command.ReplyError("ERR Wrong protocol type name. Please use one of the following: " +
+		strings.Join(protocolTypes(), "|"))
 }
 
 func writeInts(w *resp.Writer) {

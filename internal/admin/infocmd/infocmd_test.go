@@ -93,8 +93,10 @@ func values(c *testkit.Client, sections ...string) map[string]string {
 // the real server.
 func TestCounts(t *testing.T) {
 	counted := []string{
-		"total_commands_processed", "total_error_replies", "keyspace_hits", "keyspace_misses", "expired_keys", "evicted_keys",
-		"rdb_changes_since_last_save", "db0", "db3", "errorstat_ERR", "errorstat_WRONGPASS", "connected_clients", "total_connections_received",
+		"total_commands_processed", "total_error_replies", "keyspace_hits", "keyspace_misses", "expired_keys",
+		"evicted_keys",
+		"rdb_changes_since_last_save", "db0", "db3", "errorstat_ERR", "errorstat_WRONGPASS", "connected_clients",
+		"total_connections_received",
 		"role", "loading", "maxmemory_human", "maxmemory_policy", "redis_version", "server_mode", "tcp_port_is_ours",
 	}
 	calls := []string{"info", "set", "get", "incr", "nothing", "config|get", "client|no-evict"}
@@ -104,8 +106,10 @@ func TestCounts(t *testing.T) {
 		c.MustDo("CONFIG", "RESETSTAT")
 		c.MustDo("DEBUG", "SET-ACTIVE-EXPIRE", "0")
 		for _, l := range []string{
-			"SET a 1", "SET b x", "GET a", "GET nokey", "INCR b", "INCR", "NOTHING", "CONFIG GET maxmemory", "SET c 1 PX 1", "DEBUG SLEEP 0.01",
-			"GET c", "SELECT 3", "SET d 1", "MSET e 1 f 2", "CONFIG SET nothing 1", "CLIENT NO-EVICT maybe", "AUTH bad bad", "INFO server",
+			"SET a 1", "SET b x", "GET a", "GET nokey", "INCR b", "INCR", "NOTHING", "CONFIG GET maxmemory",
+			"SET c 1 PX 1", "DEBUG SLEEP 0.01",
+			"GET c", "SELECT 3", "SET d 1", "MSET e 1 f 2", "CONFIG SET nothing 1", "CLIENT NO-EVICT maybe",
+			"AUTH bad bad", "INFO server",
 		} {
 			c.Do(strings.Fields(l)...)
 		}

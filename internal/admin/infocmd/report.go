@@ -69,7 +69,8 @@ func gather(w *exec.Worker, tx *keyspace.Txn, s Server) *report {
 	r := &report{
 		engine: e, cfg: e.Config, host: e.Host, net: s.Network(), tx: tx, cluster: s.Cluster(), sentinel: s.Sentinel(),
 		mem: e.Host.Meter.Read(), totals: e.Stats.Totals(), rdb: s.Persist().Info(), load: s.Persist().Loading(),
-		cpu: e.Host.Machine.CPU(), wall: e.Clock.Wall(), aof: s.Persist().AOF.Info(), migrateSockets: s.MigrateSockets(),
+		cpu: e.Host.Machine.CPU(), wall: e.Clock.Wall(), aof: s.Persist().AOF.Info(),
+		migrateSockets: s.MigrateSockets(),
 	}
 	r.modules, r.leftOut = s.ModuleSections(), s.Persist().Modules.LeftOut()
 	r.repl, r.slots = s.Replication().Info(w), s.Slots().Info(w)

@@ -44,19 +44,32 @@ var replicationRows = []row{
 	{"master_host", only(isReplica, text(func(r *report) string { return r.repl.Link.Primary.Host }))},
 	{"master_port", only(isReplica, num(func(r *report) int64 { return int64(r.repl.Link.Primary.Port) }))},
 	{"master_link_status", only(isReplica, text(func(r *report) string { return either(linkUp(r), "up", "down") }))},
-	{"master_last_io_seconds_ago", only(isReplica, num(func(r *report) int64 { return either(linkUp(r), silentSeconds(r), -1) }))},
+	{"master_last_io_seconds_ago", only(isReplica, num(func(r *report) int64 {
+		return either(linkUp(r), silentSeconds(r), -1)
+	}))},
 	{"master_sync_in_progress", only(isReplica, flag(syncing))},
-	{"slave_read_repl_offset", only(isReplica, num(func(r *report) int64 { return replicaOffset(r) + r.repl.Unapplied }))},
+	{"slave_read_repl_offset", only(isReplica, num(func(r *report) int64 {
+		return replicaOffset(r) + r.repl.Unapplied
+	}))},
 	{"slave_repl_offset", only(isReplica, num(replicaOffset))},
 	{"replicas_repl_buffer_size", only(isReplica, num(func(r *report) int64 { return r.repl.Buffered }))},
 	{"replicas_repl_buffer_peak", only(isReplica, num(func(r *report) int64 { return r.repl.BufferedPeak }))},
 	{"master_sync_total_bytes", only(syncing, num(func(r *report) int64 { return r.repl.SyncSize }))},
 	{"master_sync_read_bytes", only(syncing, num(func(r *report) int64 { return r.repl.SyncReceived }))},
-	{"master_sync_left_bytes", only(syncing, num(func(r *report) int64 { return r.repl.SyncSize - r.repl.SyncReceived }))},
-	{"master_sync_perc", only(syncing, text(func(r *report) string { return fmt.Sprintf("%.2f", 100*ratio(r.repl.SyncReceived, r.repl.SyncSize)) }))},
+	{"master_sync_left_bytes", only(syncing, num(func(r *report) int64 {
+		return r.repl.SyncSize - r.repl.SyncReceived
+	}))},
+	{"master_sync_perc", only(syncing, text(func(r *report) string {
+		return fmt.Sprintf("%.2f", 100*ratio(r.repl.SyncReceived, r.repl.SyncSize))
+	}))},
 	{"master_sync_last_io_seconds_ago", only(syncing, num(silentSeconds))},
-	{"master_link_down_since_seconds", only(linkDown, num(func(r *report) int64 { return int64(r.repl.Link.DownFor / time.Second) }))},
-	{"master_link_down_reason", only(func(r *report) bool { return r.repl.Link.LastError != "" }, text(linkDownReason))},
+	{"master_link_down_since_seconds", only(linkDown, num(func(r *report) int64 {
+		return int64(r.repl.Link.DownFor / time.Second)
+	}))},
+	{
+		"master_link_down_reason",
+		only(func(r *report) bool { return r.repl.Link.LastError != "" }, text(linkDownReason)),
+	},
 	{"slave_priority", only(isReplica, setting(config.ReplicaPriority))},
 	{"slave_read_only", only(isReplica, flag(func(r *report) bool { return r.cfg.Bool(config.ReplicaReadOnly) }))},
 	{"replica_announced", only(isReplica, flag(func(r *report) bool { return r.cfg.Bool(config.ReplicaAnnounced) }))},
@@ -98,9 +111,13 @@ var historyRows = []row{
 	{"master_replid", text(func(r *report) string { return r.repl.History.ID })},
 	{"master_replid2", text(func(r *report) string { return cmp.Or(r.repl.History.PreviousID, repl.NoID) })},
 	{"master_repl_offset", num(func(r *report) int64 { return r.repl.Offset })},
-	{"second_repl_offset", num(func(r *report) int64 { return either(r.repl.History.PreviousID != "", r.repl.History.BranchedAt+1, -1) })},
+	{"second_repl_offset", num(func(r *report) int64 {
+		return either(r.repl.History.PreviousID != "", r.repl.History.BranchedAt+1, -1)
+	})},
 	{"repl_backlog_active", flag(func(r *report) bool { return r.repl.History.Shared })},
 	{"repl_backlog_size", setting(config.ReplBacklogSize)},
-	{"repl_backlog_first_byte_offset", num(func(r *report) int64 { return either(r.repl.History.Shared, r.repl.BacklogStart+1, 0) })},
+	{"repl_backlog_first_byte_offset", num(func(r *report) int64 {
+		return either(r.repl.History.Shared, r.repl.BacklogStart+1, 0)
+	})},
 	{"repl_backlog_histlen", num(backlogLength)},
 }

@@ -46,7 +46,9 @@ var serverRows = []row{
 	{"config_file", text(func(r *report) string { return r.cfg.File() })},
 	{"io_threads_active", flag(func(r *report) bool { return r.net.Active() > 1 })},
 	{"availability_zone", setting(config.AvailabilityZone)},
-	{"shutdown_in_milliseconds", when(func(r *report) bool { return r.repl.DrainLeft > 0 }, num(func(r *report) int64 { return r.repl.DrainLeft.Milliseconds() }))},
+	{"shutdown_in_milliseconds", when(func(r *report) bool { return r.repl.DrainLeft > 0 }, num(func(r *report) int64 {
+		return r.repl.DrainLeft.Milliseconds()
+	}))},
 }
 
 // multiplexing is how sockets are waited for.
@@ -102,12 +104,16 @@ func expires(of func(r *report) tlsconfig.Info) func(r *report) []byte {
 }
 
 var clientRows = []row{
-	{"connected_clients", num(func(r *report) int64 { return r.engine.Sessions.Counts.Clients.Load() - int64(len(r.repl.Peers)) })},
+	{"connected_clients", num(func(r *report) int64 {
+		return r.engine.Sessions.Counts.Clients.Load() - int64(len(r.repl.Peers))
+	})},
 	{"cluster_connections", num(func(r *report) int64 { links, _ := r.cluster.Usage(); return links })},
 	{"maxclients", setting(config.MaxClients)},
 	{"client_recent_max_input_buffer", num(func(r *report) int64 { return int64(r.clients.maxIn) })},
 	{"client_recent_max_output_buffer", num(func(r *report) int64 { return int64(r.clients.maxOut) })},
-	{"blocked_clients", num(func(r *report) int64 { return r.engine.Sessions.Counts.Blocked.Load() + r.engine.Sessions.Postponed() })},
+	{"blocked_clients", num(func(r *report) int64 {
+		return r.engine.Sessions.Counts.Blocked.Load() + r.engine.Sessions.Postponed()
+	})},
 	{"tracking_clients", num(func(r *report) int64 { return r.engine.Sessions.Tracking.Clients.Len() })},
 	{"pubsub_clients", num(func(r *report) int64 { return int64(r.hub().Clients()) })},
 	{"watching_clients", num(func(r *report) int64 { return int64(r.clients.watching) })},
@@ -189,6 +195,7 @@ var engineRows = []row{
 
 func moduleLines(r *report) {
 	for _, m := range r.engine.Table.Modules() {
-		r.line("module", fmt.Appendf(nil, "name=%s,ver=%d,api=1,filters=0,usedby=[],using=[],options=[]", m.Name, m.Version))
+		r.line("module",
+			fmt.Appendf(nil, "name=%s,ver=%d,api=1,filters=0,usedby=[],using=[],options=[]", m.Name, m.Version))
 	}
 }

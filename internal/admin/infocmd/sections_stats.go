@@ -59,7 +59,9 @@ var persistenceRows = []row{
 	{"loading_total_bytes", when(anyLoading, num(func(r *report) int64 { return r.load.Total }))},
 	{"loading_rdb_used_mem", when(anyLoading, num(func(r *report) int64 { return r.load.UsedMem }))},
 	{"loading_loaded_bytes", when(anyLoading, num(func(r *report) int64 { return r.load.Loaded }))},
-	{"loading_loaded_perc", when(anyLoading, fixed(func(r *report) float64 { return 100 * ratio(r.load.Loaded, r.load.Expected()) }))},
+	{"loading_loaded_perc", when(anyLoading, fixed(func(r *report) float64 {
+		return 100 * ratio(r.load.Loaded, r.load.Expected())
+	}))},
 	{"loading_eta_seconds", when(anyLoading, num(func(r *report) int64 { return r.load.Remaining(r.wall / 1e6) }))},
 }
 
@@ -80,7 +82,9 @@ var statsRows = []row{
 	{"instantaneous_input_kbps", fixed(func(r *report) float64 { return r.host.Rates.NetIn.PerSecond() / 1024 })},
 	{"instantaneous_output_kbps", fixed(func(r *report) float64 { return r.host.Rates.NetOut.PerSecond() / 1024 })},
 	{"instantaneous_input_repl_kbps", fixed(func(r *report) float64 { return r.host.Rates.ReplIn.PerSecond() / 1024 })},
-	{"instantaneous_output_repl_kbps", fixed(func(r *report) float64 { return r.host.Rates.ReplOut.PerSecond() / 1024 })},
+	{"instantaneous_output_repl_kbps", fixed(func(r *report) float64 {
+		return r.host.Rates.ReplOut.PerSecond() / 1024
+	})},
 	{"rejected_connections", num(func(r *report) int64 { return r.engine.Sessions.Counts.Rejected.Load() })},
 	{"sync_full", num(func(r *report) int64 { return r.repl.Stats.Full })},
 	{"sync_partial_ok", num(func(r *report) int64 { return r.repl.Stats.PartialOK })},
@@ -111,8 +115,12 @@ var statsRows = []row{
 	{"active_defrag_misses", num(func(r *report) int64 { return r.host.Cycle.Reclaim.Misses.Load() })},
 	{"active_defrag_key_hits", num(func(r *report) int64 { return r.host.Cycle.Reclaim.KeyHits.Load() })},
 	{"active_defrag_key_misses", num(func(r *report) int64 { return r.host.Cycle.Reclaim.KeyMisses.Load() })},
-	{"total_active_defrag_time", num(func(r *report) int64 { return r.host.Cycle.Reclaim.Total(clock.Real.Mono()) / 1e6 })},
-	{"current_active_defrag_time", num(func(r *report) int64 { return r.host.Cycle.Reclaim.Current(clock.Real.Mono()) / 1e6 })},
+	{"total_active_defrag_time", num(func(r *report) int64 {
+		return r.host.Cycle.Reclaim.Total(clock.Real.Mono()) / 1e6
+	})},
+	{"current_active_defrag_time", num(func(r *report) int64 {
+		return r.host.Cycle.Reclaim.Current(clock.Real.Mono()) / 1e6
+	})},
 	{"tracking_total_keys", num(func(r *report) int64 { return r.engine.Sessions.Tracking.Keys() })},
 	{"tracking_total_items", num(func(r *report) int64 { return r.engine.Sessions.Tracking.Items() })},
 	{"tracking_total_prefixes", num(func(r *report) int64 { return r.engine.Sessions.Tracking.Prefixes() })},
@@ -128,14 +136,20 @@ var statsRows = []row{
 	{"io_threaded_poll_processed", zero},
 	{"io_threaded_total_prefetch_batches", zero},
 	{"io_threaded_total_prefetch_entries", zero},
-	{"client_query_buffer_limit_disconnections", num(func(r *report) int64 { return r.engine.Sessions.Counts.InLimit.Load() })},
-	{"client_output_buffer_limit_disconnections", num(func(r *report) int64 { return r.engine.Sessions.Counts.OutLimit.Load() + r.repl.Stats.OverLimit })},
+	{"client_query_buffer_limit_disconnections", num(func(r *report) int64 {
+		return r.engine.Sessions.Counts.InLimit.Load()
+	})},
+	{"client_output_buffer_limit_disconnections", num(func(r *report) int64 {
+		return r.engine.Sessions.Counts.OutLimit.Load() + r.repl.Stats.OverLimit
+	})},
 	{"reply_buffer_shrinks", zero},
 	{"reply_buffer_expands", zero},
 	{"eventloop_cycles", num(func(r *report) int64 { turns, _, _ := loopWork(r); return turns })},
 	{"eventloop_duration_sum", num(loopMicros)},
 	{"eventloop_duration_cmd_sum", num(commandMicros)},
-	{"instantaneous_eventloop_cycles_per_sec", num(func(r *report) int64 { return int64(r.host.Rates.Turns.PerSecond()) })},
+	{"instantaneous_eventloop_cycles_per_sec", num(func(r *report) int64 {
+		return int64(r.host.Rates.Turns.PerSecond())
+	})},
 	{"instantaneous_eventloop_duration_usec", num(turnMicros)},
 	{"acl_access_denied_auth", denied(acl.DeniedAuth)},
 	{"acl_access_denied_cmd", denied(acl.DeniedCommand)},
@@ -264,7 +278,9 @@ func databases(r *report) {
 
 var debugRows = []row{
 	{"eventloop_duration_aof_sum", num(func(r *report) int64 { return r.engine.Stats.Cycles().Durable / 1000 })},
-	{"eventloop_duration_cron_sum", num(func(r *report) int64 { return r.engine.Stats.Cycles().Crons/1000 + r.host.Cycle.RoundMicros.Load() })},
+	{"eventloop_duration_cron_sum", num(func(r *report) int64 {
+		return r.engine.Stats.Cycles().Crons/1000 + r.host.Cycle.RoundMicros.Load()
+	})},
 	{"eventloop_duration_max", num(func(r *report) int64 { return r.engine.Stats.Cycles().Longest / 1000 })},
 	{"eventloop_cmd_per_cycle_max", num(func(r *report) int64 { return r.engine.Stats.Cycles().Requests })},
 	{"io_threaded_reads_pending", zero},

@@ -31,7 +31,9 @@ func newTable(t *testing.T) *command.Table {
 			serve(s.Sub)
 		}
 	}
-	rows := slices.DeleteFunc(slices.Clone(builtin.Commands()), func(row *command.Spec) bool { return slices.Contains(builtin.OwnCommands(), row.Name) })
+	rows := slices.DeleteFunc(slices.Clone(builtin.Commands()), func(row *command.Spec) bool {
+		return slices.Contains(builtin.OwnCommands(), row.Name)
+	})
 	serve(rows)
 	table, err := command.NewTable(rows, handlers)
 	testkit.NoError(t, err)

@@ -27,7 +27,8 @@ func moduleLoad(*command.Ctx) error {
 func moduleUnload(c *command.Ctx) error {
 	for _, m := range exec.EngineOf(c).Table.Modules() {
 		if strings.EqualFold(m.Name, string(c.Arg(2))) {
-			return command.ReplyError("ERR Error unloading module: the module exports one or more module-side data types, can't unload")
+			return command.ReplyError(
+				"ERR Error unloading module: the module exports one or more module-side data types, can't unload")
 		}
 	}
 	return command.ReplyError("ERR Error unloading module: no such module with that name")

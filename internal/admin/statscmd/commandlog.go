@@ -25,7 +25,9 @@ func CommandLogHandlers() map[string]command.Handler {
 }
 
 // kinds are the words for the logs, by stats.LogKind.
-var kinds = [stats.LogKinds]string{stats.Slow: "slow", stats.LargeRequest: "large-request", stats.LargeReply: "large-reply"}
+var kinds = [stats.LogKinds]string{
+	stats.Slow: "slow", stats.LargeRequest: "large-request", stats.LargeReply: "large-reply",
+}
 
 const (
 	errKind  = command.ReplyError("ERR type should be one of the following: slow, large-request, large-reply")

@@ -65,7 +65,10 @@ func TestHotKeys(t *testing.T) {
 	if !c.MustDo("HOTKEYS", "RESET").IsOK() || len(c.MustDo("HOTKEYS").Elems) > 0 {
 		t.Error("hot keys outlive RESET")
 	}
-	for _, bad := range []string{"HOTKEYS COUNT 0", "HOTKEYS COUNT", "HOTKEYS BY", "HOTKEYS BY size", "HOTKEYS RESET 1", "HOTKEYS TYPE string", "BIGKEYS RESET", "BIGKEYS BY CALLS", "BIGKEYS TYPE"} {
+	for _, bad := range []string{
+		"HOTKEYS COUNT 0", "HOTKEYS COUNT", "HOTKEYS BY", "HOTKEYS BY size", "HOTKEYS RESET 1", "HOTKEYS TYPE string",
+		"BIGKEYS RESET", "BIGKEYS BY CALLS", "BIGKEYS TYPE",
+	} {
 		if r := c.Do(strings.Fields(bad)...); !r.IsError() {
 			t.Errorf("%s: %v", bad, r)
 		}
@@ -89,7 +92,8 @@ func TestBigKeys(t *testing.T) {
 	c.MustDo("HSET", "hash", "a", "b")
 	testkit.Eventually(t, "the largest keys to be found", func() bool {
 		all := c.MustDo("BIGKEYS").Elems
-		return len(all) == 10 && text(all[0], "key") == "large" && number(t, all[0], "memory") >= 100_000 && number(t, all[0], "elements") == 100_000 &&
+		return len(all) == 10 && text(all[0], "key") == "large" && number(t, all[0], "memory") >= 100_000 && number(t,
+			all[0], "elements") == 100_000 &&
 			text(all[1], "key") == "many" && number(t, all[1], "db") == 9
 	})
 	testkit.Eventually(t, "three keys to be found that have elements, the largest first", func() bool {
@@ -116,7 +120,8 @@ func TestBigKeysLongNames(t *testing.T) {
 	c.MustDo("MSET", long, "v", long[1:], "v")
 	testkit.Eventually(t, "both keys to be found", func() bool {
 		all := c.MustDo("BIGKEYS").Elems
-		return len(all) == 2 && text(all[0], "key") == long[:512] && number(t, all[0], "memory") >= 100_000 && number(t, all[0], "elements") == 1
+		return len(all) == 2 && text(all[0], "key") == long[:512] && number(t, all[0], "memory") >= 100_000 && number(t,
+			all[0], "elements") == 1
 	})
 }
 

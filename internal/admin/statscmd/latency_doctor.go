@@ -19,7 +19,10 @@ var advice = []struct {
 		[]string{"command", "expire-cycle", "eviction-cycle"}},
 	{"Many keys expire at the same time: spread out their expiry times.", []string{"expire-cycle"}},
 	{"Memory is at its limit: raise maxmemory, or lower maxmemory-eviction-tenacity.", []string{"eviction-cycle"}},
-	{"The disk is slow or busy: see what else writes to it, and whether appendfsync everysec is enough.", []string{"aof-write", "aof-fsync-always"}},
+	{
+		"The disk is slow or busy: see what else writes to it, and whether appendfsync everysec is enough.",
+		[]string{"aof-write", "aof-fsync-always"},
+	},
 }
 
 // LATENCY DOCTOR
@@ -31,7 +34,8 @@ func latencyDoctor(c *command.Ctx) error {
 	events := m.Events()
 	switch {
 	case len(events) == 0 && limit == 0:
-		c.W.Verbatim("txt", []byte("Latency monitoring is off. Turn it on with CONFIG SET latency-monitor-threshold <milliseconds>.\n"))
+		c.W.Verbatim("txt",
+			[]byte("Latency monitoring is off. Turn it on with CONFIG SET latency-monitor-threshold <milliseconds>.\n"))
 		return nil
 	case len(events) == 0:
 		c.W.Verbatim("txt", fmt.Appendf(nil, "Nothing has taken %d ms or more.\n", limit))
@@ -45,7 +49,9 @@ func latencyDoctor(c *command.Ctx) error {
 	}
 	b = append(b, "\nWhat may help:\n\n"...)
 	if slow := exec.EngineOf(c).Config.Int(config.CommandLogExecutionSlowerThan); limit > 0 && (slow < 0 || slow > limit*1000) {
-		b = fmt.Appendf(b, "- The slow log may miss these commands. To catch them, use CONFIG SET slowlog-log-slower-than %d.\n", limit*1000)
+		b = fmt.Appendf(b,
+			"- The slow log may miss these commands. To catch them, use CONFIG SET slowlog-log-slower-than %d.\n",
+			limit*1000)
 	}
 	for _, a := range advice {
 		for _, name := range a.events {
@@ -70,6 +76,7 @@ func describe(name string, d *stats.Delays) string {
 		deviation += max(s.Millis-sum/n, sum/n-s.Millis)
 	}
 	period := float64(d.Recent[n-1].Time-d.Recent[0].Time) / float64(n)
-	return fmt.Sprintf("%s: %d latency spikes (average %d ms, mean deviation %d ms, one every %.2f s). The worst took %d ms.",
+	return fmt.Sprintf(
+		"%s: %d latency spikes (average %d ms, mean deviation %d ms, one every %.2f s). The worst took %d ms.",
 		name, n, sum/n, deviation/n, period, d.Max)
 }

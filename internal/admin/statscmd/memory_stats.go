@@ -42,7 +42,9 @@ var after = []stat{
 	{name: "keys.count", count: func(f *figures) int64 { return f.keys }},
 	{name: "keys.bytes-per-key", count: func(f *figures) int64 { return int64(ratio(f.Used()-f.Startup, f.keys)) }},
 	{name: "dataset.bytes", count: dataset},
-	{name: "dataset.percentage", ratio: func(f *figures) float64 { return 100 * ratio(dataset(f), max(f.Used()-f.Startup, dataset(f))) }},
+	{name: "dataset.percentage", ratio: func(f *figures) float64 {
+		return 100 * ratio(dataset(f), max(f.Used()-f.Startup, dataset(f)))
+	}},
 	{name: "peak.percentage", ratio: func(f *figures) float64 { return 100 * ratio(f.Used(), f.Peak) }},
 	{name: "allocator.allocated", count: func(f *figures) int64 { return f.Used() }},
 	{name: "allocator.active", count: func(f *figures) int64 { return f.Provided() }},

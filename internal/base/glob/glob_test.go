@@ -80,7 +80,9 @@ func TestMatch(t *testing.T) {
 }
 
 func TestMatchEmpty(t *testing.T) {
-	for pattern, want := range map[string]bool{"": true, "*": false, "**": false, "?": false, "[^a]": false, "\\": false} {
+	for pattern, want := range map[string]bool{
+		"": true, "*": false, "**": false, "?": false, "[^a]": false, "\\": false,
+	} {
 		if got := Match([]byte(pattern), nil); got != want {
 			t.Errorf("%q against nothing: got %v, want %v", pattern, got, want)
 		}
@@ -95,7 +97,8 @@ func TestMatchFold(t *testing.T) {
 		pattern string
 		want    bool
 	}{
-		{"MAXmemory", true}, {"*MEM*Y", true}, {"[MN]axmemory", true}, {"[L-n]axmemory", true}, {"[l-N]axmemory", false},
+		{"MAXmemory", true}, {"*MEM*Y", true}, {"[MN]axmemory", true}, {"[L-n]axmemory", true},
+		{"[l-N]axmemory", false},
 		{"[N-l]axmemory", false}, {"[^M]axmemory", false}, {"[Z-A]axmemory", true}, {"[Z-a]axmemory", false},
 		{"\\Maxmemor?", true}, {"[\\M]axmemor?", false}, {"[\\m]axmemor?", true}, {"[^\\M]axmemory", true},
 	}
@@ -183,7 +186,9 @@ func TestAllocs(t *testing.T) {
 
 func BenchmarkMatch(b *testing.B) {
 	key := []byte("user:1000:session:abcdef")
-	for _, p := range []string{"user:*", "*session*", "*def", "user:[0-9]*:session:?bcdef", "user:1000:session:abcdef"} {
+	for _, p := range []string{
+		"user:*", "*session*", "*def", "user:[0-9]*:session:?bcdef", "user:1000:session:abcdef",
+	} {
 		b.Run(p, func(b *testing.B) {
 			for b.Loop() {
 				if !Match([]byte(p), key) {

@@ -28,7 +28,9 @@ func TestHashTags(t *testing.T) {
 			t.Errorf("%q is not in the slot of %q", key, tag)
 		}
 	}
-	for pattern, want := range map[string]bool{"a": true, "x{a}*": true, "*{a}": false, "{a?}": false, "{}{a}*": false, `\{a}`: false} {
+	for pattern, want := range map[string]bool{
+		"a": true, "x{a}*": true, "*{a}": false, "{a?}": false, "{}{a}*": false, `\{a}`: false,
+	} {
 		if slot, ok := PatternSlot([]byte(pattern)); ok != want || ok && slot != Slot([]byte("a")) {
 			t.Errorf("pattern %q: got slot %d, %v", pattern, slot, ok)
 		}

@@ -2,8 +2,8 @@ package num
 
 import "math"
 
-// Sines and cosines are reduced by a table, after Tang, "Table-lookup algorithms for elementary functions and their error
-// analysis" (1991). An angle that is looked for is that of package math and what it lacks,
+// Sines and cosines are reduced by a table, after Tang, "Table-lookup algorithms for elementary functions and their
+// error analysis" (1991). An angle that is looked for is that of package math and what it lacks,
 // by a step of Newton's method.
 
 const parts = 64 // of 1, each with an entry in the table

@@ -50,12 +50,16 @@ func TestParseInt(t *testing.T) {
 }
 
 func TestParseUint(t *testing.T) {
-	for in, want := range map[string]uint64{"0": 0, "18446744073709551615": math.MaxUint64, "10000000000000000000": 1e19} {
+	for in, want := range map[string]uint64{
+		"0": 0, "18446744073709551615": math.MaxUint64, "10000000000000000000": 1e19,
+	} {
 		if got, ok := ParseUint([]byte(in)); !ok || got != want {
 			t.Errorf("%q: got %d, %v", in, got, ok)
 		}
 	}
-	for _, in := range []string{"", "-1", "00", "18446744073709551616", "18446744073709551620", "20000000000000000000"} {
+	for _, in := range []string{
+		"", "-1", "00", "18446744073709551616", "18446744073709551620", "20000000000000000000",
+	} {
 		if got, ok := ParseUint([]byte(in)); ok {
 			t.Errorf("%q: got %d", in, got)
 		}

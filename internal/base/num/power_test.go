@@ -189,7 +189,8 @@ func TestRounding(t *testing.T) {
 		} {
 			distance := math.Nextafter(math.Abs(tt.got), inf) - math.Abs(tt.got)
 			if off, _ := sub(tt.exact, long(tt.got)).Float64(); math.Abs(off) > 0.51*distance {
-				t.Errorf("%s(%v, %v) is %v, off by %v of a unit in the last place", tt.name, tt.x, tt.y, tt.got, off/distance)
+				t.Errorf("%s(%v, %v) is %v, off by %v of a unit in the last place",
+					tt.name, tt.x, tt.y, tt.got, off/distance)
 			}
 		}
 	}

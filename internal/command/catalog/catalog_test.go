@@ -85,10 +85,16 @@ func TestFlags(t *testing.T) {
 			{cat(command.CatSlow) != s.Is(command.Fast), "@slow and fast agree"},
 			{cat(command.CatWrite) == s.Is(command.Write), "@write and write differ"},
 			{!cat(command.CatRead) || s.Is(command.ReadOnly), "@read but not readonly"},
-			{!s.Is(command.Admin) || cat(command.CatAdmin) && cat(command.CatDangerous), "admin but not @admin and @dangerous"},
+			{
+				!s.Is(command.Admin) || cat(command.CatAdmin) && cat(command.CatDangerous),
+				"admin but not @admin and @dangerous",
+			},
 			{!s.Is(command.PubSub) || cat(command.CatPubSub), "pubsub but not @pubsub"},
 			{!s.Is(command.Blocking) || cat(command.CatBlocking), "blocking but not @blocking"},
-			{!s.Is(command.DenyOOM) || s.Is(command.Write) || cat(command.CatScripting) || s.Name == "publish", "denyoom but no write"},
+			{
+				!s.Is(command.DenyOOM) || s.Is(command.Write) || cat(command.CatScripting) || s.Name == "publish",
+				"denyoom but no write",
+			},
 			{!s.Is(command.OnlySentinel) || s.Is(command.Sentinel), "only for Sentinel but not for Sentinel"},
 			{s.Group != "sentinel" || s.Is(command.OnlySentinel), "not only for Sentinel"},
 		} {

@@ -307,13 +307,15 @@ var connectionRows = rows{
 	},
 	{
 		Name: "quit", Arity: -1, Since: "1.0.0",
-		Flags: noScript | loading | stale | fast | noAuth | allowBusy | atOnce | whileListening, Categories: catConnection,
+		Flags:      noScript | loading | stale | fast | noAuth | allowBusy | atOnce | whileListening,
+		Categories: catConnection,
 		Summary:    "Closes the connection.",
 		Complexity: "O(1)",
 	},
 	{
 		Name: "reset", Arity: 1, Since: "6.2.0",
-		Flags: noScript | loading | stale | fast | noAuth | allowBusy | atOnce | whileListening, Categories: catConnection,
+		Flags:      noScript | loading | stale | fast | noAuth | allowBusy | atOnce | whileListening,
+		Categories: catConnection,
 		Summary:    "Returns the connection to its initial state.",
 		Complexity: "O(1)",
 	},

@@ -281,8 +281,10 @@ var genericRows = rows{
 		GetKeys: sortKeys, Wide: sortReads,
 		Keys: keys(
 			at(1, ro|access),
-			noted(hidden(ro|access), "For the optional BY/GET keyword. It is marked 'unknown' because the key names derive from the content of the key we sort"),
-			noted(hidden(ow|update), "For the optional STORE keyword. It is marked 'unknown' because the keyword can appear anywhere in the argument array"),
+			noted(hidden(ro|access),
+				"For the optional BY/GET keyword. It is marked 'unknown' because the key names derive from the content of the key we sort"),
+			noted(hidden(ow|update),
+				"For the optional STORE keyword. It is marked 'unknown' because the keyword can appear anywhere in the argument array"),
 		),
 		Summary:    "Returns or stores the elements of a list, set or sorted set in sorted order.",
 		Complexity: "O(N+M*log(M)) for N elements in the key and M returned",
@@ -302,7 +304,8 @@ var genericRows = rows{
 		Wide: sortReads,
 		Keys: keys(
 			at(1, ro|access),
-			noted(hidden(ro|access), "For the optional BY/GET keyword. It is marked 'unknown' because the key names derive from the content of the key we sort"),
+			noted(hidden(ro|access),
+				"For the optional BY/GET keyword. It is marked 'unknown' because the key names derive from the content of the key we sort"),
 		),
 		Summary:    "Returns the elements of a list, set or sorted set in order.",
 		Complexity: "O(N+M*log(M)) for N elements in the key and M returned",

@@ -14,7 +14,8 @@ var hyperLogLogRows = rows{
 		Name: "pfcount", Arity: -2, Since: "2.8.9",
 		Flags: readOnly | mayReplicate, Categories: catHyperLogLog,
 		Keys: keys(
-			noted(span(1, -1, rw|access), "RW because it may change the internal representation of the key, and propagate to replicas"),
+			noted(span(1, -1, rw|access),
+				"RW because it may change the internal representation of the key, and propagate to replicas"),
 		),
 		Summary:    "Estimates how many different elements one or several HyperLogLogs have seen.",
 		Complexity: "O(1) for one key, O(N) for N keys",

@@ -8,7 +8,8 @@ var ownRows = rows{
 		Tips:       tips("nondeterministic_output", "request_policy:all_shards", "response_policy:special"),
 		Summary:    "Lists the largest keys that the latest background scan found.",
 		Complexity: "O(1)",
-		Args: args(integer("count").after("COUNT").opt(), oneOf("by", token("MEMORY"), token("ELEMENTS")).after("BY").opt(),
+		Args: args(integer("count").after("COUNT").opt(),
+			oneOf("by", token("MEMORY"), token("ELEMENTS")).after("BY").opt(),
 			text("type").after("TYPE").opt()),
 	},
 	{

@@ -4,9 +4,11 @@ package catalog
 var scriptingRows = rows{
 	{
 		Name: "eval", Arity: -3, Since: "2.6.0",
-		Flags: noScript | stale | skipMonitor | mayReplicate | noMandatoryKeys | movableKeys | allShards, Categories: catScripting,
+		Flags:      noScript | stale | skipMonitor | mayReplicate | noMandatoryKeys | movableKeys | allShards,
+		Categories: catScripting,
 		Keys: keys(
-			noted(counted(2, rw|access|update), "We cannot tell how the keys will be used so we assume the worst, RW and UPDATE"),
+			noted(counted(2, rw|access|update),
+				"We cannot tell how the keys will be used so we assume the worst, RW and UPDATE"),
 		),
 		Summary:    "Runs a script.",
 		Complexity: "Depends on the script",
@@ -14,9 +16,11 @@ var scriptingRows = rows{
 	},
 	{
 		Name: "eval_ro", Arity: -3, Since: "7.0.0",
-		Flags: readOnly | noScript | stale | skipMonitor | noMandatoryKeys | movableKeys | allShards, Categories: catScripting,
+		Flags:      readOnly | noScript | stale | skipMonitor | noMandatoryKeys | movableKeys | allShards,
+		Categories: catScripting,
 		Keys: keys(
-			noted(counted(2, ro|access), "We cannot tell how the keys will be used so we assume the worst, RO and ACCESS"),
+			noted(counted(2, ro|access),
+				"We cannot tell how the keys will be used so we assume the worst, RO and ACCESS"),
 		),
 		Summary:    "Runs a script in read-only mode.",
 		Complexity: "Depends on the script",
@@ -24,7 +28,8 @@ var scriptingRows = rows{
 	},
 	{
 		Name: "evalsha", Arity: -3, Since: "2.6.0",
-		Flags: noScript | stale | skipMonitor | mayReplicate | noMandatoryKeys | movableKeys | allShards, Categories: catScripting,
+		Flags:      noScript | stale | skipMonitor | mayReplicate | noMandatoryKeys | movableKeys | allShards,
+		Categories: catScripting,
 		Keys:       keys(counted(2, rw|access|update)),
 		Summary:    "Runs the script that has a given SHA1 digest.",
 		Complexity: "Depends on the script",
@@ -32,7 +37,8 @@ var scriptingRows = rows{
 	},
 	{
 		Name: "evalsha_ro", Arity: -3, Since: "7.0.0",
-		Flags: readOnly | noScript | stale | skipMonitor | noMandatoryKeys | movableKeys | allShards, Categories: catScripting,
+		Flags:      readOnly | noScript | stale | skipMonitor | noMandatoryKeys | movableKeys | allShards,
+		Categories: catScripting,
 		Keys:       keys(counted(2, ro|access)),
 		Summary:    "Runs the script that has a given SHA1 digest, in read-only mode.",
 		Complexity: "Depends on the script",
@@ -40,9 +46,11 @@ var scriptingRows = rows{
 	},
 	{
 		Name: "fcall", Arity: -3, Since: "7.0.0",
-		Flags: noScript | stale | skipMonitor | mayReplicate | noMandatoryKeys | movableKeys | allShards, Categories: catScripting,
+		Flags:      noScript | stale | skipMonitor | mayReplicate | noMandatoryKeys | movableKeys | allShards,
+		Categories: catScripting,
 		Keys: keys(
-			noted(counted(2, rw|access|update), "We cannot tell how the keys will be used so we assume the worst, RW and UPDATE"),
+			noted(counted(2, rw|access|update),
+				"We cannot tell how the keys will be used so we assume the worst, RW and UPDATE"),
 		),
 		Summary:    "Runs a function.",
 		Complexity: "Depends on the function",
@@ -50,9 +58,11 @@ var scriptingRows = rows{
 	},
 	{
 		Name: "fcall_ro", Arity: -3, Since: "7.0.0",
-		Flags: readOnly | noScript | stale | skipMonitor | noMandatoryKeys | movableKeys | allShards, Categories: catScripting,
+		Flags:      readOnly | noScript | stale | skipMonitor | noMandatoryKeys | movableKeys | allShards,
+		Categories: catScripting,
 		Keys: keys(
-			noted(counted(2, ro|access), "We cannot tell how the keys will be used so we assume the worst, RO and ACCESS"),
+			noted(counted(2, ro|access),
+				"We cannot tell how the keys will be used so we assume the worst, RO and ACCESS"),
 		),
 		Summary:    "Runs a function in read-only mode.",
 		Complexity: "Depends on the function",

@@ -50,7 +50,8 @@ var sentinelRows = rows{
 			{
 				Name: "sentinel|get-master-addr-by-name", Arity: 3, Since: "2.8.4",
 				Flags:    admin | sentinel | onlySentinel,
-				DocFlags: []string{"deprecated"}, Deprecated: "8.0.0", ReplacedBy: "`SENTINEL GET-PRIMARY-ADDR-BY-NAME`",
+				DocFlags: []string{"deprecated"}, Deprecated: "8.0.0",
+				ReplacedBy: "`SENTINEL GET-PRIMARY-ADDR-BY-NAME`",
 				Summary:    "Returns the address and port of a primary; the older name of GET-PRIMARY-ADDR-BY-NAME.",
 				Complexity: "O(1)",
 				Args:       args(text("primary-name")),
@@ -79,7 +80,8 @@ var sentinelRows = rows{
 				Name: "sentinel|is-master-down-by-addr", Arity: 6, Since: "2.8.4",
 				Flags:    admin | sentinel | onlySentinel,
 				DocFlags: []string{"deprecated"}, Deprecated: "8.0.0", ReplacedBy: "`SENTINEL IS-PRIMARY-DOWN-BY-ADDR`",
-				Summary:    "Asks whether a primary is down, and for a vote; the older name of IS-PRIMARY-DOWN-BY-ADDR.",
+				Summary: "Asks whether a primary is down, and for a vote; " +
+					"the older name of IS-PRIMARY-DOWN-BY-ADDR.",
 				Complexity: "O(1)",
 				Args:       args(text("ip"), integer("port"), integer("current-epoch"), text("runid")),
 			},

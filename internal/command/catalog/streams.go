@@ -182,7 +182,10 @@ var streamRows = rows{
 				Complexity: "O(1)",
 				History: history{
 					{"6.0.0", "FULL"},
-					{"7.0.0", "fields max-deleted-entry-id, entries-added, recorded-first-entry-id, entries-read and lag"},
+					{
+						"7.0.0",
+						"fields max-deleted-entry-id, entries-added, recorded-first-entry-id, entries-read and lag",
+					},
 					{"7.2.0", "field active-time, and a new meaning of seen-time"},
 				},
 				Args: args(

@@ -204,7 +204,9 @@ func (m *model) checkBytes() {
 func nameGenerator() *rapid.Generator[string] {
 	return rapid.OneOf(
 		rapid.Map(rapid.IntRange(-5, 60), strconv.Itoa),
-		rapid.SampledFrom([]string{"", "a", "-0", "01", "9223372036854775808", strings.Repeat("n", 64), strings.Repeat("n", 65)}),
+		rapid.SampledFrom([]string{
+			"", "a", "-0", "01", "9223372036854775808", strings.Repeat("n", 64), strings.Repeat("n", 65),
+		}),
 		rapid.Map(rapid.IntRange(0, 60), func(n int) string { return "field" + strconv.Itoa(n) }),
 	)
 }
@@ -213,14 +215,19 @@ func textGenerator() *rapid.Generator[string] {
 	return rapid.OneOf(
 		rapid.Map(rapid.Int64(), func(n int64) string { return strconv.FormatInt(n, 10) }),
 		rapid.Map(rapid.IntRange(0, 70), func(n int) string { return strings.Repeat("v", n) }),
-		rapid.SampledFrom([]string{"", "x", strings.Repeat("w", 300), strings.Repeat("y", value.MaxInline), strings.Repeat("z", value.MaxInline+1), strings.Repeat("z", 9000)}),
+		rapid.SampledFrom([]string{
+			"", "x", strings.Repeat("w", 300), strings.Repeat("y", value.MaxInline),
+			strings.Repeat("z", value.MaxInline+1), strings.Repeat("z", 9000),
+		}),
 	)
 }
 
 func TestModel(t *testing.T) {
 	heap := heaptest.New(t)
 	rapid.Check(t, func(t *rapid.T) {
-		l := rapid.SampledFrom([]*value.Limits{usual, {HashEntries: 8, HashValue: 64}, {HashEntries: 1 << 20, HashValue: 1 << 20}, {}}).Draw(t, "limits")
+		l := rapid.SampledFrom([]*value.Limits{
+			usual, {HashEntries: 8, HashValue: 64}, {HashEntries: 1 << 20, HashValue: 1 << 20}, {},
+		}).Draw(t, "limits")
 		m := newModel(t, heap, l)
 		defer func() { m.h.Free() }()
 		name := func(t *rapid.T) string { return nameGenerator().Draw(t, "name") }
@@ -260,7 +267,8 @@ func TestLarge(t *testing.T) {
 		if i%3 == 0 {
 			expiry = m.now + int64(r.Uint64n(1000))
 		}
-		m.set(fmt.Sprintf("field:%d", r.Uint64n(15_000)), strings.Repeat("v", int(r.Uint64n(40))*int(1+r.Uint64n(2)*150)), expiry)
+		m.set(fmt.Sprintf("field:%d", r.Uint64n(15_000)),
+			strings.Repeat("v", int(r.Uint64n(40))*int(1+r.Uint64n(2)*150)), expiry)
 	}
 	for range 10 {
 		m.pass(100)

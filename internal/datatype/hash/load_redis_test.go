@@ -32,7 +32,10 @@ func TestRedis(t *testing.T) {
 		{"table later", rdb.TypeRedisHash, least + table, end + 1, "b=2@7000000000500 c=3 ", nil},
 		{"listpack later", rdb.TypeRedisPack, least + pack, end + 501, "c=3 ", nil},
 		{"table of a candidate", rdb.TypeRedisHashCandidate, "\x01\x42\x00\x01a\x01v", 0, "a=v@512 ", nil},
-		{"listpack of a candidate", rdb.TypeRedisPackCandidate, pack, 0, "a=1@7000000000000 b=2@7000000000500 c=3 ", nil},
+		{
+			"listpack of a candidate", rdb.TypeRedisPackCandidate, pack, 0, "a=1@7000000000000 b=2@7000000000500 c=3 ",
+			nil,
+		},
 		{"all gone", rdb.TypeRedisHashCandidate, "\x01\x42\x00\x01a\x01v", 513, "", rdb.ErrExpiredFields},
 		{"nothing", rdb.TypeRedisHash, least + "\x00", 0, "", rdb.ErrEmptyKey},
 	} {

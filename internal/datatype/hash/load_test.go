@@ -33,7 +33,9 @@ func (b *builder) Limits() *value.Limits { return usual }
 func (b *builder) Deadline() int64       { return b.deadline }
 
 // loaded is what a payload of type typ becomes: its fields, in a text, and the form.
-func loaded(t testing.TB, h *offheap.Heap, typ byte, payload []byte, deadline int64) (text string, kind dict.Kind, err error) {
+func loaded(
+	t testing.TB, h *offheap.Heap, typ byte, payload []byte, deadline int64,
+) (text string, kind dict.Kind, err error) {
 	b := &builder{heap: h, deadline: deadline}
 	ok, err := value.Load(typ, rdb.NewBytesReader(payload), b)
 	if !ok {
@@ -115,14 +117,20 @@ func TestLoad(t *testing.T) {
 		{"empty listpack", rdb.TypeHashListpack, stringOf(packOf()), rdb.ErrEmptyKey.Error(), 0},
 		{"odd", rdb.TypeHashListpack, stringOf(packOf("a", "1", "b")), "integrity", 0},
 		{"twice", rdb.TypeHashListpack, stringOf(packOf("a", "1", "a", "2")), "integrity", 0},
-		{"twice among many", rdb.TypeHashListpack, stringOf(packOf(append(numbers(100), "3", "x", "0", "y")...)), "integrity", 0},
+		{
+			"twice among many", rdb.TypeHashListpack, stringOf(packOf(append(numbers(100), "3", "x", "0", "y")...)),
+			"integrity", 0,
+		},
 		{"pair twice", rdb.TypeHash, pairsOf(2, "a", "1", "a", "2"), "Duplicate", 0},
 		{"time twice", rdb.TypeHashFieldExpiry, timedOf(2, "aa", 5000, 5000), "Duplicate", 0},
 		{"before all times", rdb.TypeHashFieldExpiry, timedOf(1, "a", -2), "expiry", 0},
 		{"short", rdb.TypeHash, pairsOf(2, "a", "1", "b"), "EOF", 0},
 		{"huge count", rdb.TypeHash, pairsOf(1<<62, "a", "1"), "EOF", 0},
 		{"huge count of times", rdb.TypeHashFieldExpiry, pairsOf(1<<62, "a", "1"), "EOF", 0},
-		{"damaged listpack", rdb.TypeHashListpack, stringOf([]byte("\x0c\x00\x00\x00\x02\x00\x81a\x05\x81b\xff")), "integrity", 0},
+		{
+			"damaged listpack", rdb.TypeHashListpack, stringOf([]byte("\x0c\x00\x00\x00\x02\x00\x81a\x05\x81b\xff")),
+			"integrity", 0,
+		},
 		{"damaged ziplist", rdb.TypeHashZiplist, stringOf(ziplist[1:]), "integrity", 0},
 		{"cut zipmap", rdb.TypeHashZipmap, stringOf([]byte(zipmap[:5])), "integrity", 0},
 	} {
@@ -208,7 +216,10 @@ func FuzzLoad(f *testing.F) {
 			f.Add(i, seed)
 		}
 	}
-	types := []byte{rdb.TypeRedisHash, rdb.TypeRedisPack, rdb.TypeRedisHashCandidate, rdb.TypeRedisPackCandidate, rdb.TypeHash, rdb.TypeHashFieldExpiry, rdb.TypeHashListpack, rdb.TypeHashZiplist, rdb.TypeHashZipmap}
+	types := []byte{
+		rdb.TypeRedisHash, rdb.TypeRedisPack, rdb.TypeRedisHashCandidate, rdb.TypeRedisPackCandidate, rdb.TypeHash,
+		rdb.TypeHashFieldExpiry, rdb.TypeHashListpack, rdb.TypeHashZiplist, rdb.TypeHashZipmap,
+	}
 	f.Fuzz(func(t *testing.T, which uint8, payload []byte) {
 		heap := heaptest.New(t)
 		b := &builder{heap: heap, deadline: 1000}

@@ -89,7 +89,9 @@ func TestGrow(t *testing.T) {
 func TestSkip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		e := Editor{b: make([]byte, HeaderSize), from: HeaderSize}
-		e.b = append(e.b, rapid.SliceOfN(rapid.SampledFrom([]byte{0, 1, 0x3f, 0x40, 0x41, 0x7f, 0x80, 0x83, 0xff, 0x55}), 0, 64).Draw(t, "runs")...)
+		e.b = append(e.b,
+			rapid.SliceOfN(rapid.SampledFrom([]byte{0, 1, 0x3f, 0x40, 0x41, 0x7f, 0x80, 0x83, 0xff, 0x55}), 0,
+				64).Draw(t, "runs")...)
 		var starts, firsts []int // of all whole runs
 		total := 0
 		for p := HeaderSize; p < len(e.b); {

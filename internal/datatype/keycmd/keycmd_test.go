@@ -21,9 +21,11 @@ import (
 
 func newRig(t testing.TB) *cmdtest.Rig {
 	r := cmdtest.New(t,
-		stringcmd.Handlers(), keycmd.Handlers(), listcmd.Handlers(), setcmd.Handlers(), zsetcmd.Handlers(), hashcmd.Handlers())
+		stringcmd.Handlers(), keycmd.Handlers(), listcmd.Handlers(), setcmd.Handlers(), zsetcmd.Handlers(),
+		hashcmd.Handlers())
 	r.Ctx.Settings.Limits = &value.Limits{
-		ListSize: -2, HashEntries: 128, HashValue: 64, SetInts: 512, SetEntries: 128, SetValue: 64, ZSetEntries: 128, ZSetValue: 64,
+		ListSize: -2, HashEntries: 128, HashValue: 64, SetInts: 512, SetEntries: 128, SetValue: 64, ZSetEntries: 128,
+		ZSetValue: 64,
 	}
 	return r
 }
@@ -140,7 +142,10 @@ func TestFrequency(t *testing.T) {
 	for _, step := range []struct{ line, want string }{
 		{"object freq k", ":5\r\n"},
 		{"object freq nope", "$-1\r\n"},
-		{"object idletime k", "-ERR An LFU maxmemory policy is selected, idle time not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.\r\n"},
+		{
+			"object idletime k",
+			"-ERR An LFU maxmemory policy is selected, idle time not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.\r\n",
+		},
 		{"object idletime nope", "$-1\r\n"},
 	} {
 		if got := r.Line(step.line); got != step.want {
@@ -236,7 +241,8 @@ func TestDumpRules(t *testing.T) {
 // FuzzRestore gives RESTORE payloads whose checksum isn't asked for.
 func FuzzRestore(f *testing.F) {
 	f.Add([]byte("\x00\x0bhello worldP\x00\xc4\xd6\x80(8\x95\xc7\xc0"))
-	f.Add([]byte("\x00\xc3\x12C\xe8\x01aa\xe0\xff\x00\xe0\xff\x00\xe0\xff\x00\xe0\xc3\x00\x01aaP\x00I\xe8\xdbJ\xca\xd3\xf9\xc8"))
+	f.Add([]byte(
+		"\x00\xc3\x12C\xe8\x01aa\xe0\xff\x00\xe0\xff\x00\xe0\xff\x00\xe0\xc3\x00\x01aaP\x00I\xe8\xdbJ\xca\xd3\xf9\xc8"))
 	f.Fuzz(func(t *testing.T, payload []byte) {
 		r := newRig(t)
 		r.Ctx.Settings.Dump.SkipChecksum = true

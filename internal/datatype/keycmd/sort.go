@@ -62,7 +62,8 @@ func (s *sorter) give() {
 	clear(s.words)
 	clear(s.gets)
 	*s = sorter{
-		gets: s.gets[:0], elems: s.elems[:0], words: s.words[:0], keys: s.keys[:0], spare: s.spare, digits: s.digits[:0], name: s.name[:0],
+		gets: s.gets[:0], elems: s.elems[:0], words: s.words[:0], keys: s.keys[:0], spare: s.spare,
+		digits: s.digits[:0], name: s.name[:0],
 		pack: s.pack,
 	}
 	sorters.Put(s)
@@ -162,5 +163,6 @@ func checkSlot(c *command.Ctx, option string, pattern []byte) error {
 	if slot, ok := hashslot.PatternSlot(pattern); ok && slot == hashslot.Slot(c.Arg(1)) {
 		return nil
 	}
-	return command.ReplyError("ERR " + option + " option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots.")
+	return command.ReplyError("ERR " + option +
+		" option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots.")
 }

@@ -14,7 +14,10 @@ import (
 // TestSort compares the sort of many keys with that of few.
 func TestSort(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		s := sorter{alpha: rapid.Bool().Draw(t, "alpha"), desc: rapid.Bool().Draw(t, "desc"), store: rapid.Bool().Draw(t, "store")}
+		s := sorter{
+			alpha: rapid.Bool().Draw(t, "alpha"), desc: rapid.Bool().Draw(t, "desc"),
+			store: rapid.Bool().Draw(t, "store"),
+		}
 		prefix := strings.Repeat("p", rapid.SampledFrom([]int{0, 3, 8, 30, 200}).Draw(t, "prefix"))
 		if !s.alpha {
 			prefix = ""

@@ -65,7 +65,9 @@ func BenchmarkSort(b *testing.B) {
 		r.Do("rpush", "l", fmt.Sprint(i*7919%1000))
 		r.Do("set", fmt.Sprint("w", i), fmt.Sprint(i*31%1000))
 	}
-	for _, line := range []string{"sort l", "sort l alpha", "sort l limit 0 10", "sort l by w* get #", "sort l by w* limit 0 10"} {
+	for _, line := range []string{
+		"sort l", "sort l alpha", "sort l limit 0 10", "sort l by w* get #", "sort l by w* limit 0 10",
+	} {
 		var argv [][]byte
 		for _, w := range text.Fields(line) {
 			argv = append(argv, []byte(w))

@@ -59,7 +59,8 @@ func TestSavedInPieces(t *testing.T) {
 			}
 			if commands {
 				if pushed := pushed(t, got); strings.Join(pushed, " ") != strings.Join(want, " ") {
-					t.Errorf("%d elements in pieces of %d, or others than the %d of the whole", len(pushed), size, len(want))
+					t.Errorf("%d elements in pieces of %d, or others than the %d of the whole",
+						len(pushed), size, len(want))
 				}
 			} else if !bytes.Equal(got, whole) {
 				t.Errorf("%d bytes in pieces of %d, others than the %d of the whole", len(got), size, len(whole))

@@ -123,7 +123,8 @@ func TestModel(t *testing.T) {
 				i = rapid.IntRange(0, n-1).Draw(t, "index")
 				pivot = m.want[i]
 			}
-			m.step(rapid.IntRange(0, 9).Draw(t, "op"), text.Draw(t, "text"), pivot, i, rapid.IntRange(0, 4).Draw(t, "n"))
+			m.step(rapid.IntRange(0, 9).Draw(t, "op"), text.Draw(t, "text"), pivot, i,
+				rapid.IntRange(0, 4).Draw(t, "n"))
 			m.compare(t)
 		}
 		if len(m.want) > 0 {

@@ -240,7 +240,8 @@ func FuzzLoad(f *testing.F) {
 	h := heaptest.New(f)
 	f.Add(byte(rdb.TypeSet), []byte{2, 1, 'a', 0xc0, 7})
 	f.Add(byte(rdb.TypeSetIntset), append([]byte{12}, 2, 0, 0, 0, 2, 0, 0, 0, 1, 0, 2, 0))
-	f.Add(byte(rdb.TypeSetListpack), rdb.AppendString(nil, listpack.AppendInt(listpack.Append(listpack.New(), []byte("a")), 1000), nil))
+	f.Add(byte(rdb.TypeSetListpack),
+		rdb.AppendString(nil, listpack.AppendInt(listpack.Append(listpack.New(), []byte("a")), 1000), nil))
 	f.Fuzz(func(t *testing.T, typ byte, payload []byte) {
 		if typ != rdb.TypeSet && typ != rdb.TypeSetIntset && typ != rdb.TypeSetListpack {
 			return

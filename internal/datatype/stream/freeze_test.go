@@ -46,7 +46,8 @@ func TestSavedInPieces(t *testing.T) {
 					}
 				}
 				if !bytes.Equal(got, want) {
-					t.Errorf("commands %v: %d bytes in pieces of %d, others than the %d of the whole", commands, len(got), size, len(want))
+					t.Errorf("commands %v: %d bytes in pieces of %d, others than the %d of the whole",
+						commands, len(got), size, len(want))
 				}
 			})
 			streamlog.Free(h, ref)

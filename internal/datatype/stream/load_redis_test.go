@@ -16,7 +16,8 @@ func group(t testing.TB) []byte {
 	s, ref := streamlog.New(h)
 	defer streamlog.Free(h, ref)
 	for i := range 2 {
-		s.Append(streamlog.ID{Ms: uint64(i + 1)}, [][]byte{[]byte("f"), []byte("v")}, streamlog.Limits{Bytes: 4096, Entries: 10})
+		s.Append(streamlog.ID{Ms: uint64(i + 1)}, [][]byte{[]byte("f"), []byte("v")},
+			streamlog.Limits{Bytes: 4096, Entries: 10})
 	}
 	body := rdb.AppendLen(nil, s.Nodes())
 	s.EachNode(func(key streamlog.ID, lp []byte) { body = appendNode(body, key, lp, nil) })
@@ -55,12 +56,18 @@ func TestRedis(t *testing.T) {
 		typ  byte
 		body string
 	}{
-		"8.6, an entry of nobody":       {rdb.TypeRedisStream4, string(head) + producers},
-		"8.8, an entry of nobody":       {rdb.TypeRedisStream5, string(head) + "\x00" + producers},
-		"8.8, released and owned":       {rdb.TypeRedisStream5, string(appendRawID(rdb.AppendLen(bytes.Clone(head), 1), streamlog.ID{Ms: 2})) + producers},
-		"8.8, released and not pending": {rdb.TypeRedisStream5, string(appendRawID(rdb.AppendLen(bytes.Clone(head), 1), streamlog.ID{Ms: 3})) + producers},
-		"8.8, no end":                   {rdb.TypeRedisStream5, string(released)},
-		"8.8, cut":                      {rdb.TypeRedisStream5, string(released) + producers[:9]},
+		"8.6, an entry of nobody": {rdb.TypeRedisStream4, string(head) + producers},
+		"8.8, an entry of nobody": {rdb.TypeRedisStream5, string(head) + "\x00" + producers},
+		"8.8, released and owned": {
+			rdb.TypeRedisStream5,
+			string(appendRawID(rdb.AppendLen(bytes.Clone(head), 1), streamlog.ID{Ms: 2})) + producers,
+		},
+		"8.8, released and not pending": {
+			rdb.TypeRedisStream5,
+			string(appendRawID(rdb.AppendLen(bytes.Clone(head), 1), streamlog.ID{Ms: 3})) + producers,
+		},
+		"8.8, no end": {rdb.TypeRedisStream5, string(released)},
+		"8.8, cut":    {rdb.TypeRedisStream5, string(released) + producers[:9]},
 	} {
 		if err := b.load(c.typ, []byte(c.body)); err == nil {
 			t.Errorf("%s: loaded", name)

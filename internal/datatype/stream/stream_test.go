@@ -53,7 +53,8 @@ func sample(h *offheap.Heap, entries int) (streamlog.Stream, offheap.Ref) {
 		if i%5 == 0 {
 			pairs = append(pairs, []byte("more"), []byte("12345"))
 		}
-		s.Append(streamlog.ID{Ms: uint64(1000 + i/3), Seq: uint64(i % 3)}, pairs, streamlog.Limits{Bytes: 4096, Entries: 10})
+		s.Append(streamlog.ID{Ms: uint64(1000 + i/3), Seq: uint64(i % 3)}, pairs,
+			streamlog.Limits{Bytes: 4096, Entries: 10})
 	}
 	s.Delete(streamlog.ID{Ms: 1001, Seq: 1})
 	for _, name := range []string{"one", "two", ""} {
@@ -254,7 +255,8 @@ func TestOldForms(t *testing.T) {
 		}
 		c, _ := g.FindConsumer([]byte("c"))
 		if s.Added() != added || s.MaxDeletedID() != deleted || c.Active() != c.Seen() || (s.FirstID() != streamlog.ID{Ms: 1, Seq: 1}) {
-			t.Errorf("type %d: %d added, %v deleted, active %d, seen %d", typ, s.Added(), s.MaxDeletedID(), c.Active(), c.Seen())
+			t.Errorf("type %d: %d added, %v deleted, active %d, seen %d",
+				typ, s.Added(), s.MaxDeletedID(), c.Active(), c.Seen())
 		}
 		streamlog.Free(h, b.ref)
 	}

@@ -123,7 +123,8 @@ func BenchmarkLCS(b *testing.B) {
 		x[i], y[i] = 'a'+byte(source.Uint64n(26)), 'a'+byte(source.Uint64n(26))
 	}
 	r.Do("mset", "x", string(x), "y", string(y))
-	for _, argv := range lines([]string{"lcs", "x", "y"}, []string{"lcs", "x", "y", "len"}, []string{"lcs", "x", "y", "idx"}) {
+	for _, argv := range lines([]string{"lcs", "x", "y"}, []string{"lcs", "x", "y", "len"},
+		[]string{"lcs", "x", "y", "idx"}) {
 		b.Run(string(bytes.Join(argv, []byte("-"))), func(b *testing.B) {
 			for b.Loop() {
 				r.Run(argv)

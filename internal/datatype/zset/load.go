@@ -13,7 +13,9 @@ import (
 
 func init() {
 	value.RegisterLoader(rdb.TypeZset, func(r *rdb.Reader, b value.Builder) error { return loadPairs(r, b, r.Double) })
-	value.RegisterLoader(rdb.TypeZset2, func(r *rdb.Reader, b value.Builder) error { return loadPairs(r, b, r.BinaryDouble) })
+	value.RegisterLoader(rdb.TypeZset2, func(r *rdb.Reader, b value.Builder) error {
+		return loadPairs(r, b, r.BinaryDouble)
+	})
 	value.RegisterLoader(rdb.TypeZsetListpack, loadPack)
 	value.RegisterLoader(rdb.TypeZsetZiplist, loadZiplist)
 }

@@ -241,7 +241,8 @@ func TestMembers(t *testing.T) {
 				for _, reverse := range []bool{false, true} {
 					from, to := s.ByMember(&r, reverse)
 					if to-from != high-low || to > from && from != low {
-						t.Errorf("%+v, small %v, reverse %v: %d to %d, want %d to %d", r, s.Small(), reverse, from, to, low, high)
+						t.Errorf("%+v, small %v, reverse %v: %d to %d, want %d to %d",
+							r, s.Small(), reverse, from, to, low, high)
 					}
 				}
 			}
@@ -424,10 +425,19 @@ func TestLoad(t *testing.T) {
 		body []byte
 		want string // "error", or members with scores
 	}{
-		{"old", rdb.TypeZset, pairs(false, element{"b", 1.5}, element{"a", inf}, element{"c", -inf}), "small c -Inf b 1.5 a +Inf"},
+		{
+			"old", rdb.TypeZset, pairs(false, element{"b", 1.5}, element{"a", inf}, element{"c", -inf}),
+			"small c -Inf b 1.5 a +Inf",
+		},
 		{"old with NaN", rdb.TypeZset, pairs(false, element{"b", math.NaN()}), "error"},
-		{"binary", rdb.TypeZset2, pairs(true, element{"b", 2}, element{"a", 2}, element{"c", -0.25}), "small c -0.25 a 2 b 2"},
-		{"binary, long member", rdb.TypeZset2, pairs(true, element{strings.Repeat("x", 21), 2}), "large " + strings.Repeat("x", 21) + " 2"},
+		{
+			"binary", rdb.TypeZset2, pairs(true, element{"b", 2}, element{"a", 2}, element{"c", -0.25}),
+			"small c -0.25 a 2 b 2",
+		},
+		{
+			"binary, long member", rdb.TypeZset2, pairs(true, element{strings.Repeat("x", 21), 2}),
+			"large " + strings.Repeat("x", 21) + " 2",
+		},
 		{"binary with NaN", rdb.TypeZset2, pairs(true, element{"b", math.NaN()}), "error"},
 		{"binary with a repetition", rdb.TypeZset2, pairs(true, element{"b", 1}, element{"b", 2}), "error"},
 		{"binary, many", rdb.TypeZset2, pairs(true, many[:17]...), "large 17"},

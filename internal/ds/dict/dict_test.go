@@ -161,7 +161,8 @@ func (m *model) each(from, n int, do func(key string)) {
 // FuzzModel does what its input says, four bytes a step. Up to 1,000 keys at a time
 // come and go, so that a short input has segments split and join.
 func FuzzModel(f *testing.F) {
-	f.Add([]byte("\x00\xff\x00\x00\x00\xff\x04\x00\x01\xff\x08\x00\x03\x00\x00\x00\x02\xff\x00\x00\x02\xff\x04\x00\x04\x00\x00\x00"))
+	f.Add([]byte(
+		"\x00\xff\x00\x00\x00\xff\x04\x00\x01\xff\x08\x00\x03\x00\x00\x00\x02\xff\x00\x00\x02\xff\x04\x00\x04\x00\x00\x00"))
 	f.Add([]byte("\x06\x01\x00\x00\x0b\x01\x00\x00\x10\x01\x00\x01\x0d\x00\x00\x00\x07\x00\x00\x01"))
 	f.Fuzz(func(t *testing.T, in []byte) {
 		m := &model{t: t, h: heaptest.New(t), d: New(4), want: map[string]want{}}
@@ -281,7 +282,8 @@ func TestMemoryPerKey(t *testing.T) {
 			worst = max(worst, float64(h.UsedFor(offheap.Tables))/float64(d.Len()))
 		}
 	}
-	t.Logf("tables: now %.2f, worst %.2f bytes per key; %+v", float64(h.UsedFor(offheap.Tables))/float64(d.Len()), worst, d.Stats(h))
+	t.Logf("tables: now %.2f, worst %.2f bytes per key; %+v",
+		float64(h.UsedFor(offheap.Tables))/float64(d.Len()), worst, d.Stats(h))
 	if worst > 10 {
 		t.Errorf("the table takes up to %.2f bytes per key", worst)
 	}

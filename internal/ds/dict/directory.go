@@ -73,7 +73,9 @@ func (d *directory) create(h *offheap.Heap) {
 }
 
 // rebuild replaces the segment of canonical entry i.
-func (d *directory) rebuild(h *offheap.Heap, i uint64, depth uint, buckets int, floor int64, refs []offheap.Ref, hashes []uint64) {
+func (d *directory) rebuild(
+	h *offheap.Heap, i uint64, depth uint, buckets int, floor int64, refs []offheap.Ref, hashes []uint64,
+) {
 	freeSegment(h, d.entryAt(h, i))
 	d.build(h, i, depth, buckets, floor, refs, hashes)
 }
@@ -81,7 +83,9 @@ func (d *directory) rebuild(h *offheap.Heap, i uint64, depth uint, buckets int, 
 // build makes a segment of the records and puts it into its directory entries
 // from i on. A segment whose records can't be divided has at most maxBuckets
 // buckets and long chains. Nothing in records of KindTimed expires before floor.
-func (d *directory) build(h *offheap.Heap, i uint64, depth uint, buckets int, floor int64, refs []offheap.Ref, hashes []uint64) {
+func (d *directory) build(
+	h *offheap.Heap, i uint64, depth uint, buckets int, floor int64, refs []offheap.Ref, hashes []uint64,
+) {
 	buckets = roundBuckets(buckets)
 	seg := newSegment(h, buckets)
 	e := makeEntry(seg, depth, buckets, len(refs), never)

@@ -49,7 +49,9 @@ const expirySegments = 4
 // expires; it may be nil if there are none. Segments in which nothing can have
 // expired are passed over; the call also ends when it has looked at a few of the
 // others in vain.
-func (d *Dict) Expired(h *offheap.Heap, pos uint64, now int64, due func(Rec) int64, dst []offheap.Ref) ([]offheap.Ref, uint64) {
+func (d *Dict) Expired(
+	h *offheap.Heap, pos uint64, now int64, due func(Rec) int64, dst []offheap.Ref,
+) ([]offheap.Ref, uint64) {
 	if d.dir.root == 0 || d.expires == 0 && d.timed == 0 {
 		return dst, 0
 	}

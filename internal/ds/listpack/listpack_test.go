@@ -78,7 +78,9 @@ func TestIntegers(t *testing.T) {
 }
 
 func TestStringsAreNotIntegers(t *testing.T) {
-	for _, s := range []string{"", "-", "-0", "00", "+1", " 1", "1 ", "9223372036854775808", "1e3", "-9223372036854775809"} {
+	for _, s := range []string{
+		"", "-", "-0", "00", "+1", " 1", "1 ", "9223372036854775808", "1e3", "-9223372036854775809",
+	} {
 		if e := Get(Append(New(), []byte(s)), HeaderSize); e.IsInt || string(e.Bytes) != s {
 			t.Errorf("%q is stored as %v", s, e)
 		}
@@ -87,7 +89,9 @@ func TestStringsAreNotIntegers(t *testing.T) {
 
 // TestLengths goes over the lengths at which the form of an entry changes.
 func TestLengths(t *testing.T) {
-	for _, n := range []int{0, 1, 62, 63, 64, 65, 125, 126, 127, 4094, 4095, 4096, 16376, 16377, 16378, 16379, 1<<21 - 7, 1<<21 - 6} {
+	for _, n := range []int{
+		0, 1, 62, 63, 64, 65, 125, 126, 127, 4094, 4095, 4096, 16376, 16377, 16378, 16379, 1<<21 - 7, 1<<21 - 6,
+	} {
 		s := strings.Repeat("x", n)
 		lp := Append(Append(Append(New(), []byte("before")), []byte(s)), []byte("after"))
 		check(t, lp, []string{"before", s, "after"})

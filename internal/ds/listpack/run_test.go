@@ -13,7 +13,9 @@ func TestRuns(t *testing.T) {
 		texts := rapid.SliceOf(rapid.OneOf(
 			rapid.StringMatching(`-?[1-9][0-9]{0,18}`),
 			rapid.StringN(0, 80, -1),
-			rapid.Map(rapid.SampledFrom([]int{63, 64, 127, 128, 4095, 4096}), func(n int) string { return string(bytes.Repeat([]byte{'x'}, n)) }),
+			rapid.Map(rapid.SampledFrom([]int{63, 64, 127, 128, 4095, 4096}), func(n int) string {
+				return string(bytes.Repeat([]byte{'x'}, n))
+			}),
 		)).Draw(t, "texts")
 		want := AppendEmpty(nil)
 		room := EmptySize

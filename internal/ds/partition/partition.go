@@ -126,7 +126,9 @@ func (t *Table) Scan(h *offheap.Heap, pos uint64, dst []offheap.Ref) ([]offheap.
 }
 
 // ScanSome is Scan for the partitions that want accepts. nil accepts all.
-func (t *Table) ScanSome(h *offheap.Heap, pos uint64, want func(part int) bool, dst []offheap.Ref) ([]offheap.Ref, uint64) {
+func (t *Table) ScanSome(
+	h *offheap.Heap, pos uint64, want func(part int) bool, dst []offheap.Ref,
+) ([]offheap.Ref, uint64) {
 	pos = t.step(pos, want, func(d *dict.Dict, pos uint64) uint64 {
 		dst, pos = d.Scan(h, pos, dst)
 		return pos
@@ -146,14 +148,17 @@ func (t *Table) Drain(h *offheap.Heap, pos uint64, dst []offheap.Ref) ([]offheap
 }
 
 // Expired appends the expired records of one segment, so they are all of one partition.
-func (t *Table) Expired(h *offheap.Heap, pos uint64, now int64, due func(dict.Rec) int64, dst []offheap.Ref) ([]offheap.Ref, uint64) {
+func (t *Table) Expired(
+	h *offheap.Heap, pos uint64, now int64, due func(dict.Rec) int64, dst []offheap.Ref,
+) ([]offheap.Ref, uint64) {
 	if t.Expires()+t.Timed() == 0 {
 		return dst, 0
 	}
-	pos = t.step(pos, func(part int) bool { return t.parts[part].Earliest(h) <= now }, func(d *dict.Dict, pos uint64) uint64 {
-		dst, pos = d.Expired(h, pos, now, due, dst)
-		return pos
-	})
+	pos = t.step(pos, func(part int) bool { return t.parts[part].Earliest(h) <= now },
+		func(d *dict.Dict, pos uint64) uint64 {
+			dst, pos = d.Expired(h, pos, now, due, dst)
+			return pos
+		})
 	return dst, pos
 }
 

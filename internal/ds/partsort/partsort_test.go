@@ -20,7 +20,8 @@ func byRank(a, b sortKey) int { return cmp.Compare(a.rank, b.rank) }
 // keys to be there still.
 func TestPartial(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		ranks := rapid.SliceOfN(rapid.Uint64Range(0, rapid.SampledFrom([]uint64{1, 10, 1 << 40}).Draw(t, "most")), 1, 200).Draw(t, "ranks")
+		ranks := rapid.SliceOfN(rapid.Uint64Range(0, rapid.SampledFrom([]uint64{1, 10, 1 << 40}).Draw(t, "most")), 1,
+			200).Draw(t, "ranks")
 		a := make([]sortKey, len(ranks))
 		for i, r := range ranks {
 			a[i] = sortKey{r, int32(i)}

@@ -82,7 +82,10 @@ func TestEach(t *testing.T) {
 	for _, want := range [][]any{
 		nil,
 		{"a"},
-		{"", "a", "abc", strings.Repeat("x", 63), strings.Repeat("y", 64), strings.Repeat("z", 252), strings.Repeat("v", 300), "w"},
+		{
+			"", "a", "abc", strings.Repeat("x", 63), strings.Repeat("y", 64), strings.Repeat("z", 252),
+			strings.Repeat("v", 300), "w",
+		},
 		{strings.Repeat("x", 1<<14-1), strings.Repeat("y", 1<<14), "z"},
 		{0, 12, 13, -1, 127, 128, -128, -129, 32767, 32768, -32768, -32769, 1<<23 - 1, 1 << 23, -1 << 23, -1<<23 - 1,
 			math.MaxInt32, math.MaxInt32 + 1, math.MinInt32, math.MinInt32 - 1, math.MaxInt64, math.MinInt64},

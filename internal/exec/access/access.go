@@ -68,7 +68,9 @@ func NoPermission(why string) error { return command.ReplyError("NOPERM " + why)
 
 // Authorize checks a command line of s in database db and logs a denial. It runs on the
 // loop of s.
-func (c *Checker) Authorize(s *session.Session, spec *command.Spec, argv [][]byte, db int, in acl.Context) (d acl.Denial, ok bool) {
+func (c *Checker) Authorize(
+	s *session.Session, spec *command.Spec, argv [][]byte, db int, in acl.Context,
+) (d acl.Denial, ok bool) {
 	if !s.Is(session.Restricted) {
 		return d, true
 	}

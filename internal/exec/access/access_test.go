@@ -52,7 +52,8 @@ func TestNewRulesCloseForbiddenSubscribers(t *testing.T) {
 	r.User("default", "resetchannels &a")
 	r.Access.RulesChanged(&r.Sessions)
 	c.W.OK()
-	exectest.Equal(t, "flags of the allowed one", allowed.Flags()&(session.Closing|session.Restricted), session.Restricted)
+	exectest.Equal(t, "flags of the allowed one", allowed.Flags()&(session.Closing|session.Restricted),
+		session.Restricted)
 	exectest.Equal(t, "the others close", forbidden.Is(session.Closing) && author.Conn.Closing(), true)
 	exectest.Equal(t, "last reply", r.Received(author), "+OK")
 }

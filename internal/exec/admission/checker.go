@@ -78,7 +78,8 @@ func (c *Checker) Admit(s *session.Session, spec *command.Spec, argv [][]byte, l
 		if err := c.run(step, Request{Session: s, Spec: spec, Argv: argv}); err != nil {
 			return err
 		}
-		if step == Memory && (changes != c.Services.changes || c.outdated()) { // eviction may have let others enter all shards
+		if step == Memory && (changes != c.Services.changes || c.outdated()) {
+			// eviction may have let others enter all shards
 			return c.Admit(s, spec, argv, nil)
 		}
 	}
@@ -137,7 +138,9 @@ func (c *Checker) AdmitScript(s *session.Session, declared command.Flag) error {
 // AdmitInScript checks a command that a script calls. A script has its own rules about
 // memory and writes. Their verdict, scriptErr, takes the place of the Memory check.
 // A script that already wrote may go on writing, or it would be left half done.
-func (c *Checker) AdmitInScript(s *session.Session, spec *command.Spec, argv [][]byte, wrote bool, scriptErr error) error {
+func (c *Checker) AdmitInScript(
+	s *session.Session, spec *command.Spec, argv [][]byte, wrote bool, scriptErr error,
+) error {
 	for _, step := range c.stepsFor(s, spec) {
 		if step >= Memory && scriptErr != nil {
 			break
@@ -158,7 +161,10 @@ func (c *Checker) OutOfMemory() bool { return c.outOfMemory && c.State.Any(state
 
 // stepsFor returns the checks that apply to a command right now, in order.
 func (c *Checker) stepsFor(s *session.Session, spec *command.Spec) []Step {
-	now := trigger{c.State.Load() & anyTrigger.server, s.Flags() & anyTrigger.session, spec.Flags & anyTrigger.command, c.Services.installed}
+	now := trigger{
+		c.State.Load() & anyTrigger.server, s.Flags() & anyTrigger.session, spec.Flags & anyTrigger.command,
+		c.Services.installed,
+	}
 	if uint64(now.server)|uint64(now.session)|uint64(now.command)|uint64(now.services) == 0 {
 		return nil
 	}

@@ -36,7 +36,8 @@ func checkProtected(c *Checker, r *Request) error {
 
 // checkReplayOnly refuses every client. What a primary or an AOF says passes no admission.
 func checkReplayOnly(_ *Checker, r *Request) error {
-	return command.ReplyError("ERR Command '" + r.Spec.Name + "' is accepted only from a primary or an append-only file")
+	return command.ReplyError("ERR Command '" + r.Spec.Name +
+		"' is accepted only from a primary or an append-only file")
 }
 
 func checkNoMulti(_ *Checker, r *Request) error {

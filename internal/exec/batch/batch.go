@@ -243,7 +243,8 @@ func (d *Decoder) classify(c *Command) (err error) {
 	case "select":
 		db, ok := num.ParseInt(c.Argv[1])
 		if !ok || db < 0 || db >= int64(d.Databases) {
-			return fmt.Errorf("the primary selects database %.20s, but this server has only %d databases", c.Argv[1], d.Databases)
+			return fmt.Errorf("the primary selects database %.20s, but this server has only %d databases",
+				c.Argv[1], d.Databases)
 		}
 		c.DB = int(db)
 	}

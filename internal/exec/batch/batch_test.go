@@ -49,7 +49,8 @@ func units(d Decoder, stream []byte, step, limit int) (text string, err error) {
 func TestUnitsHoweverTheyArrive(t *testing.T) {
 	stream := append(encode("set a 1; MULTI; select 1; set b 2; EXEC; flushall"), '\n')
 	stream = append(stream, encode("multi; set a 1; flushall; exec; replconf getack *; select 0; multi; select 1")...)
-	const want = "set*1 db0 false;MULTI*4 db1 false;flushall*1 db1 true;multi*4 db1 true;replconf*1 db1 false;select*1 db0 false;"
+	const want = "set*1 db0 false;MULTI*4 db1 false;flushall*1 db1 true;multi*4 db1 true;replconf*1 db1 " +
+		"false;select*1 db0 false;"
 	d := newDecoder(t)
 	for step := 1; step <= len(stream); step++ {
 		for _, limit := range []int{1, 2, 100} {
@@ -63,7 +64,9 @@ func TestUnitsHoweverTheyArrive(t *testing.T) {
 func TestErrorFollowsTheGoodUnits(t *testing.T) {
 	d := newDecoder(t)
 	bad := [][]byte{[]byte("set a 1\r\n"), []byte("*1\r\n:1\r\n"), []byte("*0\r\n")}
-	for _, commands := range []string{"nope", "set a", "select 2", "select x", "exec", "multi; multi; exec", "multi; discard", "multi; set a 1; nope"} {
+	for _, commands := range []string{
+		"nope", "set a", "select 2", "select x", "exec", "multi; multi; exec", "multi; discard", "multi; set a 1; nope",
+	} {
 		bad = append(bad, encode(commands))
 	}
 	for _, b := range bad {

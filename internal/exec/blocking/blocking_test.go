@@ -21,8 +21,12 @@ type rig struct {
 
 func newRig(t *testing.T) rig {
 	r := exectest.New(t)
-	return rig{r, &blocking.Clients{Turn: &r.Turn, Runner: &r.Runner, Frame: r.NewFrame(new(resp.Writer), 0), Output: &r.Output,
-		Access: &r.Access, Tracker: &r.Messages.Tracker, State: r.State, Counts: &r.Sessions.Counts, AllPolled: new(atomic.Int64)}}
+	return rig{r,
+		&blocking.Clients{
+			Turn: &r.Turn, Runner: &r.Runner, Frame: r.NewFrame(new(resp.Writer), 0), Output: &r.Output,
+			Access: &r.Access, Tracker: &r.Messages.Tracker, State: r.State, Counts: &r.Sessions.Counts,
+			AllPolled: new(atomic.Int64),
+		}}
 }
 
 // start runs a command line for a new client, and then wipes the request like a reused buffer.
@@ -94,7 +98,10 @@ func TestEndedWaitTakesNoElement(t *testing.T) {
 	}{
 		"closed":  {func(r rig, s *session.Session) { r.clients.Closed(s) }, ""},
 		"closing": {func(_ rig, s *session.Session) { s.Abort(nil) }, ""},
-		"denied":  {func(r rig, _ *session.Session) { r.User("default", "resetkeys") }, "-NOPERM No permissions to access a key"},
+		"denied": {
+			func(r rig, _ *session.Session) { r.User("default", "resetkeys") },
+			"-NOPERM No permissions to access a key",
+		},
 		"unblocked": {func(r rig, s *session.Session) {
 			r.Tx.LockAll()
 			defer r.Tx.Unlock()

@@ -19,9 +19,18 @@ func TestRunRepliesAndCounts(t *testing.T) {
 		errors  uint64
 	}{
 		{"success", func(c *command.Ctx) error { c.W.OK(); return nil }, "+OK", stats.Command{Calls: 1}, 0},
-		{"error", func(*command.Ctx) error { return command.ReplyError("ERR no") }, "-ERR no", stats.Command{Calls: 1, Failed: 1}, 1},
-		{"silent error", func(*command.Ctx) error { return command.ErrNoReply }, "", stats.Command{Calls: 1, Failed: 1}, 0},
-		{"blocked", func(c *command.Ctx) error { c.Outcome.Block = new(command.Block); return nil }, "", stats.Command{}, 0},
+		{
+			"error", func(*command.Ctx) error { return command.ReplyError("ERR no") }, "-ERR no",
+			stats.Command{Calls: 1, Failed: 1}, 1,
+		},
+		{
+			"silent error", func(*command.Ctx) error { return command.ErrNoReply }, "",
+			stats.Command{Calls: 1, Failed: 1}, 0,
+		},
+		{
+			"blocked", func(c *command.Ctx) error { c.Outcome.Block = new(command.Block); return nil }, "",
+			stats.Command{}, 0,
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := exectest.New(t)

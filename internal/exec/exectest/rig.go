@@ -80,7 +80,10 @@ type Rig struct {
 // New returns a Rig that ends with the test. Its second roster belongs to no loop. Its table has the
 // commands of the catalog, and those of moreRows.
 func New(t testing.TB, moreRows ...*command.Spec) *Rig {
-	r := &Rig{t: t, Clock: clock.NewManual(Start * 1000), Config: config.New(config.Options{}), clients: map[*session.Session]net.Conn{}}
+	r := &Rig{
+		t: t, Clock: clock.NewManual(Start * 1000), Config: config.New(config.Options{}),
+		clients: map[*session.Session]net.Conn{},
+	}
 	ks, err := keyspace.New(keyspace.Options{Databases: 2, Shards: 16, Clock: r.Clock})
 	testkit.NoError(t, err)
 	t.Cleanup(func() { testkit.NoError(t, ks.Close()) })
@@ -91,8 +94,10 @@ func New(t testing.TB, moreRows ...*command.Spec) *Rig {
 	r.buildTable(slices.Concat(catalog.Specs(), moreRows))
 	users := acl.New(acl.Options{Rows: r.Table.Commands(), Databases: 2})
 	users.Commands().Bind(r.Table)
-	r.Sessions = session.Registry{Config: r.Config, Users: users, Host: new(stats.Host), Rosters: make([]session.Roster, 2),
-		Hub: pubsub.New(2, func(int) {}), Tracking: tracking.New(ks.NewHeap, ks.AddUsed)}
+	r.Sessions = session.Registry{
+		Config: r.Config, Users: users, Host: new(stats.Host), Rosters: make([]session.Roster, 2),
+		Hub: pubsub.New(2, func(int) {}), Tracking: tracking.New(ks.NewHeap, ks.AddUsed),
+	}
 	r.Measured = measure.Server{Config: r.Config, Clock: r.Clock, Table: r.Table, Delays: &r.Sessions.Host.Delays}
 	r.buildParts()
 	r.beginTick()
@@ -126,9 +131,13 @@ func (r *Rig) buildParts() {
 	r.Guard = limits.Guard{Turn: t, Sessions: &r.Sessions, Config: r.Config,
 		Logf: func(_ logs.Level, format string, args ...any) { r.t.Logf(format, args...) }}
 	r.Access = access.Checker{Turn: t, Users: r.Sessions.Users, Config: r.Config}
-	r.Admission = admission.Checker{Turn: t, State: r.State, Services: new(admission.Services), Config: r.Config, Access: &r.Access}
+	r.Admission = admission.Checker{
+		Turn: t, State: r.State, Services: new(admission.Services), Config: r.Config, Access: &r.Access,
+	}
 	r.Runner = call.Runner{Effects: &r.Effects, Stats: &r.Stats, Observer: &r.Messages.Tracker}
-	r.Effects = effects.Writer{Turn: t, Feed: f, Config: r.Config, State: r.State, Local: new(effects.Local), Dirty: new(atomic.Int64)}
+	r.Effects = effects.Writer{
+		Turn: t, Feed: f, Config: r.Config, State: r.State, Local: new(effects.Local), Dirty: new(atomic.Int64),
+	}
 	r.Output = reply.Output{Turn: t, Guard: &r.Guard, Durability: &effects.Durability{Feed: f}}
 	r.Output.W.Large = r.Output.SendLarge
 	r.Messages.Init(&r.Output, &r.Sessions)

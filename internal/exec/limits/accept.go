@@ -44,14 +44,16 @@ func (g *Guard) RefuseHTTP(s *session.Session) {
 	warned := &g.Sessions.LastHTTPWarning
 	now, last := g.Turn.Clock.Source.Wall(), warned.Load()
 	if (now-last > httpWarningEvery || now < last) && warned.CompareAndSwap(last, now) {
-		g.Logf(logs.Warning, "Possible SECURITY ATTACK detected. It looks like somebody is sending POST or Host: commands to Valkey. "+
-			"This is likely due to an attacker attempting to use Cross Protocol Scripting to compromise your Valkey instance. "+
-			"Connection from %s aborted.", s.Conn.RemoteAddr())
+		g.Logf(logs.Warning,
+			"Possible SECURITY ATTACK detected. It looks like somebody is sending POST or Host: commands to Valkey. "+
+				"This is likely due to an attacker attempting to use Cross Protocol Scripting to compromise your Valkey instance. "+
+				"Connection from %s aborted.", s.Conn.RemoteAddr())
 	}
 	s.Abort(command.ErrHTTP)
 }
 
-const protectedText = "-DENIED Running in protected mode because protected mode is enabled and no password is set for the default user. " +
+const protectedText = "-DENIED Running in protected mode because protected mode is enabled and no password is set " +
+	"for the default user. " +
 	"In this mode connections are only accepted from the loopback interface. " +
 	"If you want to connect from external computers, you may adopt one of the following solutions: " +
 	"1) Just disable protected mode sending the command 'CONFIG SET protected-mode no' from the loopback interface by connecting from the same host the server is running, " +

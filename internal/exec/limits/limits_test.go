@@ -17,7 +17,8 @@ func TestAccept(t *testing.T) {
 	r := exectest.New(t)
 	r.Set(config.MaxClients, "1")
 	remote, first, second := r.ConnectFrom("192.0.2.1"), r.Connect(), r.Connect()
-	exectest.Equal(t, "accepted", [3]bool{r.Guard.Accept(remote), r.Guard.Accept(first), r.Guard.Accept(second)}, [3]bool{false, true, false})
+	exectest.Equal(t, "accepted", [3]bool{r.Guard.Accept(remote), r.Guard.Accept(first), r.Guard.Accept(second)},
+		[3]bool{false, true, false})
 	exectest.Contains(t, "protected mode", r.Received(remote), "-DENIED")
 	exectest.Equal(t, "maxclients", r.Received(second), "-ERR max number of clients reached")
 	exectest.Equal(t, "clients", r.Sessions.Counts.Clients.Load(), 1)

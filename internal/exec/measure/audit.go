@@ -109,7 +109,10 @@ func (a *auditor) kind(c *command.Ctx, denied bool) string {
 		{config.AuditDenied, "denied", denied},
 		{config.AuditAuth, "auth", spec.Name == "auth" || spec.Name == "hello" && len(c.Argv) > 2},
 		{config.AuditAdmin, "admin", spec.Categories&command.CatAdmin != 0},
-		{config.AuditWrite, "write", spec.Is(command.Write) || spec.Categories&command.CatScripting != 0 && spec.Is(command.MayReplicate)},
+		{
+			config.AuditWrite, "write",
+			spec.Is(command.Write) || spec.Categories&command.CatScripting != 0 && spec.Is(command.MayReplicate),
+		},
 		{config.AuditRead, "read", spec.Is(command.ReadOnly)},
 	} {
 		if k.fits && a.events&k.bit != 0 {

@@ -15,8 +15,10 @@ type commandLog struct {
 
 var (
 	slowLog         = commandLog{stats.Slow, config.CommandLogExecutionSlowerThan, config.CommandLogSlowExecutionMaxLen}
-	largeRequestLog = commandLog{stats.LargeRequest, config.CommandLogRequestLargerThan, config.CommandLogLargeRequestMaxLen}
-	largeReplyLog   = commandLog{stats.LargeReply, config.CommandLogReplyLargerThan, config.CommandLogLargeReplyMaxLen}
+	largeRequestLog = commandLog{
+		stats.LargeRequest, config.CommandLogRequestLargerThan, config.CommandLogLargeRequestMaxLen,
+	}
+	largeReplyLog = commandLog{stats.LargeReply, config.CommandLogReplyLargerThan, config.CommandLogLargeReplyMaxLen}
 )
 
 // logIfOver adds a command to l if amount, in microseconds or bytes, reaches its threshold.
@@ -30,6 +32,8 @@ func (r *Recorder) log(l *commandLog, c *command.Ctx, s *session.Session, amount
 	if c.Spec.Is(command.SkipCommandLog) || s.Conn == nil && !s.Is(session.Primary) {
 		return
 	}
-	e := stats.Entry{Time: r.turn.Now / 1000, Value: amount, Args: c.Outcome.Secrets.Redact(c.Argv), Client: s.Addr(), Name: s.Name}
+	e := stats.Entry{
+		Time: r.turn.Now / 1000, Value: amount, Args: c.Outcome.Secrets.Redact(c.Argv), Client: s.Addr(), Name: s.Name,
+	}
 	r.server.CommandLog.Add(l.kind, e, int(r.config.Int(l.maxLen)))
 }

@@ -33,7 +33,10 @@ func (r *Recorder) sampleKey(w *window.Window) {
 		return
 	}
 	k := keys[random.Uint64n(uint64(len(keys)))]
-	u := hotkeys.Sample{DB: req.Session.DB, Hash: k.Hash, Key: k.B, Weight: n * uint64(len(keys)) * sampleEvery, Write: req.Spec.Is(command.Write)}
+	u := hotkeys.Sample{
+		DB: req.Session.DB, Hash: k.Hash, Key: k.B, Weight: n * uint64(len(keys)) * sampleEvery,
+		Write: req.Spec.Is(command.Write),
+	}
 	r.hotKeys.byCalls.Add(&u, r.turn.Now)
 	if c := &r.Commands[req.Spec.ID()]; req.Spec.Brief(len(w.Argv(req))) && c.Calls > 0 {
 		u.Weight *= max(c.Nanos/c.Calls, 1)
@@ -47,7 +50,10 @@ const maxChargedKeys = 128
 // chargeKeys divides the time of a long command among its keys.
 func (r *Recorder) chargeKeys(c *command.Ctx, s *session.Session, nanos int64) {
 	for _, k := range c.Keys[:min(len(c.Keys), maxChargedKeys)] {
-		u := hotkeys.Sample{DB: s.DB, Hash: k.Hash, Key: k.B, Weight: uint64(nanos) / uint64(len(c.Keys)), Write: c.Spec.Is(command.Write)}
+		u := hotkeys.Sample{
+			DB: s.DB, Hash: k.Hash, Key: k.B, Weight: uint64(nanos) / uint64(len(c.Keys)),
+			Write: c.Spec.Is(command.Write),
+		}
 		r.hotKeys.byTime.Add(&u, r.turn.Now)
 	}
 }

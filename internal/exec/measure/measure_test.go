@@ -87,7 +87,8 @@ func TestCommandLogsStartAtTheirThresholds(t *testing.T) {
 	}
 	clear(c.Argv[1])
 	l := &r.Measured.CommandLog
-	exectest.Equal(t, "entries", [3]int{l.Len(stats.Slow), l.Len(stats.LargeRequest), l.Len(stats.LargeReply)}, [3]int{1, 2, 0})
+	exectest.Equal(t, "entries", [3]int{l.Len(stats.Slow), l.Len(stats.LargeRequest), l.Len(stats.LargeReply)},
+		[3]int{1, 2, 0})
 	exectest.Equal(t, "arguments", fmt.Sprintf("%s", l.Get(stats.Slow, 1)[0].Args), "[set k (redacted)]")
 }
 

@@ -89,7 +89,8 @@ func (x *Executor) Refused(s *session.Session, spec *command.Spec, err error) er
 		if _, ok := err.(command.RouteError); ok {
 			return err
 		}
-		return command.ReplyError("EXECABORT Transaction discarded because of: " + strings.TrimPrefix(err.Error(), "ERR "))
+		return command.ReplyError("EXECABORT Transaction discarded because of: " +
+			strings.TrimPrefix(err.Error(), "ERR "))
 	case s.Is(session.InMulti):
 		s.Multi.Queue.Abort()
 	}

@@ -22,7 +22,9 @@ func newRig(t *testing.T, moreRows ...*command.Spec) rig {
 	r := exectest.New(t, moreRows...)
 	x := &multi.Executor{Turn: &r.Turn, Runner: &r.Runner, Frame: r.NewFrame(&r.Output.W, command.FromTransaction),
 		Output: &r.Output, Access: &r.Access, Monitor: &r.Messages.Monitor}
-	maps.Copy(r.Handlers, multi.Handlers(func(*command.Ctx) (*multi.Executor, *session.Session) { return x, r.Frame.Session }))
+	maps.Copy(r.Handlers, multi.Handlers(func(*command.Ctx) (*multi.Executor, *session.Session) {
+		return x, r.Frame.Session
+	}))
 	return rig{r, x}
 }
 
@@ -54,7 +56,8 @@ func TestExecGoesOnAfterErrorsAndNeverBlocks(t *testing.T) {
 	exectest.Equal(t, "second EXEC", r.do(s, "exec"), "-ERR EXEC without MULTI")
 }
 
-// kindLinked is a type of value that links to other keys. No module is a part of this test, so any of their kinds is free.
+// kindLinked is a type of value that links to other keys. No module is a part of this test, so any of their kinds is
+// free.
 const kindLinked = value.KindSeries
 
 func init() {
@@ -94,7 +97,9 @@ func TestRenameLocksAllShardsOnlyForLinkedValues(t *testing.T) {
 }
 
 func TestWatch(t *testing.T) {
-	for between, want := range map[string]string{"get k": "*-1", "unwatch": "*0", "multi,discard": "*0", "multi,exec": "*0"} {
+	for between, want := range map[string]string{
+		"get k": "*-1", "unwatch": "*0", "multi,discard": "*0", "multi,exec": "*0",
+	} {
 		r := newRig(t)
 		s, other := r.Connect(), r.Connect()
 		r.do(s, strings.Split("watch k,"+between+",multi", ",")...)
@@ -112,7 +117,8 @@ func TestRefusalAbortsTheTransaction(t *testing.T) {
 	exectest.Contains(t, "its EXEC", r.do(s, "incr a", "exec"), "+QUEUED -EXECABORT")
 	r.do(s, "multi", "incr a")
 	spec, _ := r.Parse("exec")
-	exectest.Contains(t, "refused EXEC", r.executor.Refused(s, spec, refusal), "EXECABORT Transaction discarded because of: no")
+	exectest.Contains(t, "refused EXEC", r.executor.Refused(s, spec, refusal),
+		"EXECABORT Transaction discarded because of: no")
 	exectest.Equal(t, "afterwards", r.do(s, "get a"), "$-1")
 }
 

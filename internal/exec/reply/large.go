@@ -23,7 +23,8 @@ func (o *Output) SendLarge(b []byte, end string) (sent int) {
 	switch {
 	case s.Conn.Closed():
 		return len(b) + len(end) // nobody receives it
-	case c.Nested() && !plainTransaction(s), len(b) < resp.LargeMin, s.Is(session.Closing | session.Muted | session.ReplySkip):
+	case c.Nested() && !plainTransaction(s), len(b) < resp.LargeMin,
+		s.Is(session.Closing | session.Muted | session.ReplySkip):
 		return 0 // the reply may still be taken back
 	}
 	l.Out = o.W.Buf

@@ -48,7 +48,8 @@ func TestLargeStringBypassesTheBuffer(t *testing.T) {
 	exectest.Equal(t, "buffered", string(r.Output.Written()), "$1048576\r\n\r\n")
 	exectest.Equal(t, "tick ends after", r.Output.Full(), true)
 	r.Run(s, "incr n")
-	exectest.Equal(t, "intact and in order", r.Received(s) == ":1 $1048576 "+strings.Repeat("v", len(large))+" :2", true)
+	exectest.Equal(t, "intact and in order", r.Received(s) == ":1 $1048576 "+strings.Repeat("v", len(large))+" :2",
+		true)
 }
 
 func TestMutedClientGetsNoLargeString(t *testing.T) {

@@ -15,7 +15,8 @@ import (
 
 const (
 	errEscapes = command.ReplyError("ERR The debugger cannot undo this command. Use SCRIPT DEBUG SYNC to run it.")
-	errTooMuch = command.ReplyError("ERR The debugger would have to copy too much data for this command. Use SCRIPT DEBUG SYNC to run it.")
+	errTooMuch = command.ReplyError(
+		"ERR The debugger would have to copy too much data for this command. Use SCRIPT DEBUG SYNC to run it.")
 )
 
 // Sandbox is not safe for concurrent use.

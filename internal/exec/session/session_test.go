@@ -81,6 +81,7 @@ func TestDescription(t *testing.T) {
 	s.Name, s.DB = "ada", 1
 	s.Set(session.NoEvict|session.InMulti, true)
 	r.NextTick(3 * time.Second)
-	exectest.Contains(t, "CLIENT LIST", string(r.Turn.View().AppendInfo(nil, s)), " name=ada age=3 idle=3 flags=xe capa= db=1 ")
+	exectest.Contains(t, "CLIENT LIST", string(r.Turn.View().AppendInfo(nil, s)),
+		" name=ada age=3 idle=3 flags=xe capa= db=1 ")
 	exectest.Contains(t, "the log", r.Turn.View().ForLog(s), " name=*redacted* ")
 }

@@ -26,7 +26,8 @@ const (
 	Replica                      // the server follows a primary: keys expire only when that says so
 	WritesHeld                   // replication keeps the feed still; unlike Paused, clients cannot end it
 	Debugging                    // SCRIPT DEBUG SYNC has stopped a script halfway
-	FirstLoad                    // a replica without keys loads a snapshot; unlike Loading, it can be reconfigured meanwhile
+	// a replica without keys loads a snapshot; unlike Loading, it can be reconfigured meanwhile
+	FirstLoad
 )
 
 // keepsExpired are the conditions under which nobody deletes an expired key.

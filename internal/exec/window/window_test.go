@@ -37,7 +37,8 @@ func TestFillTakesWholeRequestsOfAllSessions(t *testing.T) {
 	r := exectest.New(t)
 	w, a, held, b := newWindow(r), r.Connect(), r.Connect(), r.Connect()
 	held.Hold()
-	a.Conn.In, held.Conn.In, b.Conn.In = []byte("mget x y\n\nnope\n*1\r\n$4\r\npi"), []byte("ping\n"), []byte("*1\r\n$101\r\n")
+	a.Conn.In, held.Conn.In, b.Conn.In = []byte("mget x y\n\nnope\n*1\r\n$4\r\npi"), []byte(
+		"ping\n"), []byte("*1\r\n$101\r\n")
 	exectest.Equal(t, "sessions left", fill(w, a, held, b), 0)
 	exectest.Equal(t, "requests", requests(w), "[mget x y][nope][]")
 	exectest.Equal(t, "hash of y", w.Keys(&w.Requests[0])[1].Hash, keyspace.KeyOf([]byte("y")).Hash)

@@ -107,7 +107,8 @@ func ParseURL(text string) (Endpoint, error) {
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Hostname() == "" || strings.ContainsAny(text, "?#") || strings.Contains(u.Path, "@") {
-		return Endpoint{}, errors.New("expected redis://[user:password@]host[:port], with special characters percent-encoded")
+		return Endpoint{}, errors.New(
+			"expected redis://[user:password@]host[:port], with special characters percent-encoded")
 	}
 	e := Endpoint{Addr: net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), defaultPort)), Password: u.User.Username()}
 	if e.DB, err = strconv.Atoi(cmp.Or(strings.TrimPrefix(u.Path, "/"), "0")); err != nil {

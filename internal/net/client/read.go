@@ -73,7 +73,8 @@ func readLine(in *bufio.Reader) (resp.Kind, string, error) {
 		return 0, "", err
 	}
 	if strings.IndexByte(allKinds, first) < 0 {
-		return 0, "", ProtocolError("Protocol error, got " + string(resp.AppendQuoted(nil, []byte{first})) + " as reply type byte")
+		return 0, "", ProtocolError("Protocol error, got " + string(resp.AppendQuoted(nil, []byte{first})) +
+			" as reply type byte")
 	}
 	line, err := in.ReadString('\n')
 	line, ended := strings.CutSuffix(line, "\r\n")

@@ -180,7 +180,8 @@ func (l *Loop) Queue(c *Conn, from, to int) {
 	if from == to || c.is(isClosing) {
 		return
 	}
-	invariant.Assert(c.Loop() == l && 0 <= from && from < to && to <= len(l.Out), "netio: queueing a range that is not there")
+	invariant.Assert(c.Loop() == l && 0 <= from && from < to && to <= len(l.Out),
+		"netio: queueing a range that is not there")
 	l.touch(c)
 	switch {
 	case c.first < 0:

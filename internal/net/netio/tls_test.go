@@ -250,7 +250,9 @@ func TestFailedHandshakes(t *testing.T) {
 func TestBrokenRecords(t *testing.T) {
 	secureDrivers(t, func(t *testing.T, o Options) {
 		_, h, addr := start(t, o)
-		for _, garbage := range []string{"echo x\n", "\x17\x03\x03\x00\x20" + strings.Repeat("z", 32), "\x17\x03\x03\xff\xff"} {
+		for _, garbage := range []string{
+			"echo x\n", "\x17\x03\x03\x00\x20" + strings.Repeat("z", 32), "\x17\x03\x03\xff\xff",
+		} {
 			nc, err := net.Dial("tcp", strings.TrimPrefix(addr, "tls!"))
 			if err != nil {
 				t.Fatal(err)

@@ -263,7 +263,8 @@ func TestViewsCannotGrow(t *testing.T) {
 }
 
 func FuzzParserSplit(f *testing.F) {
-	f.Add([]byte("*2\r\n$3\r\nGET\r\n$1\r\nk\r\nPING 'a b' \"\\x41\"\r\n*0\r\n*1\r\n$4\r\nPING\r\n"), uint16(3), uint16(9), false)
+	f.Add([]byte("*2\r\n$3\r\nGET\r\n$1\r\nk\r\nPING 'a b' \"\\x41\"\r\n*0\r\n*1\r\n$4\r\nPING\r\n"), uint16(3),
+		uint16(9), false)
 	f.Add([]byte("*1\r\nx"), uint16(1), uint16(2), true)
 	f.Fuzz(func(t *testing.T, data []byte, i, j uint16, unauth bool) {
 		lim := Limits{MaxBulk: 1 << 20, Unauthenticated: unauth}

@@ -67,7 +67,8 @@ func (l *loader) trust(pool *x509.CertPool, path string, certs []*x509.Certifica
 	for _, c := range certs {
 		pool.AddCert(c)
 		if !l.valid(c) {
-			l.set.Notes = append(l.set.Notes, fmt.Sprintf("The CA certificate '%s' in %s has expired or is not valid yet.", c.Subject, path))
+			l.set.Notes = append(l.set.Notes,
+				fmt.Sprintf("The CA certificate '%s' in %s has expired or is not valid yet.", c.Subject, path))
 			continue
 		}
 		l.issuers = append(l.issuers, c)
@@ -90,7 +91,9 @@ func (l *loader) completeChain(cert *tls.Certificate) {
 	}
 	unused := slices.Clone(l.issuers) // authorities may sign each other in a circle
 	for {
-		i := slices.IndexFunc(unused, func(c *x509.Certificate) bool { return signed(c, last) && !bytes.Equal(c.RawIssuer, c.RawSubject) })
+		i := slices.IndexFunc(unused, func(c *x509.Certificate) bool {
+			return signed(c, last) && !bytes.Equal(c.RawIssuer, c.RawSubject)
+		})
 		if i < 0 {
 			return
 		}

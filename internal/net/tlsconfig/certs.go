@@ -71,8 +71,9 @@ func (s *Set) Same(o *Set) bool { return s.sum == o.sum }
 var (
 	errNoCert = errors.New("No tls-cert-file configured!")
 	errNoKey  = errors.New("No tls-key-file configured!")
-	errNoCA   = errors.New("Either tls-ca-cert-file or tls-ca-cert-dir must be specified when tls-cluster, tls-replication or tls-auth-clients are enabled!")
-	errCA     = errors.New("One or more loaded CA certificates are invalid. Aborting TLS configuration.")
+	errNoCA   = errors.New(
+		"Either tls-ca-cert-file or tls-ca-cert-dir must be specified when tls-cluster, tls-replication or tls-auth-clients are enabled!")
+	errCA = errors.New("One or more loaded CA certificates are invalid. Aborting TLS configuration.")
 )
 
 // Load reads the files that o names. Its errors are lines for the log.
@@ -120,7 +121,9 @@ func Load(fs vfs.FS, clk clock.Clock, o Options) (*Set, error) {
 		c := &tls.Config{
 			Certificates: []tls.Certificate{cert},
 			ClientCAs:    pool,
-			ClientAuth:   [numAuths]tls.ClientAuthType{tls.NoClientCert, tls.RequireAndVerifyClientCert, tls.VerifyClientCertIfGiven}[a],
+			ClientAuth: [numAuths]tls.ClientAuthType{
+				tls.NoClientCert, tls.RequireAndVerifyClientCert, tls.VerifyClientCertIfGiven,
+			}[a],
 			CipherSuites: suites.upTo12,
 			Time:         func() time.Time { return time.UnixMicro(clk.Wall()) },
 			// Clients wait for whole replies: small records would only cost more.

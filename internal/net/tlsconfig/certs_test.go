@@ -52,7 +52,10 @@ func (f *files) pair(t *testing.T, name string, c testkit.Cert) {
 
 // usual are the settings for the files of newFiles.
 func usual() Options {
-	return Options{CertFile: "/server.crt", KeyFile: "/server.key", CACertFile: "/ca.crt", NeedCA: true, Resume: true, ResumeSeconds: 300}
+	return Options{
+		CertFile: "/server.crt", KeyFile: "/server.key", CACertFile: "/ca.crt", NeedCA: true, Resume: true,
+		ResumeSeconds: 300,
+	}
 }
 
 // TestRefusals: what can't be used is refused with the line that tells why.
@@ -78,14 +81,29 @@ func TestRefusals(t *testing.T) {
 		{func(o *Options) { o.CertFile = "/early.crt" }, "Server TLS certificate is invalid. Aborting"},
 		{func(o *Options) { o.KeyFile = "/nix" }, "Failed to load private key: /nix: No such file"},
 		{func(o *Options) { o.KeyFile = "/text" }, "Failed to load private key: /text: no private key"},
-		{func(o *Options) { o.KeyFile = "/expired.key" }, "Failed to load private key: /expired.key: tls: private key does not match"},
-		{func(o *Options) { o.CACertFile = "/nix" }, "Failed to configure CA certificate(s) file/directory: /nix: No such"},
-		{func(o *Options) { o.CACertFile = "/text" }, "Failed to configure CA certificate(s) file/directory: /text: no cert"},
+		{
+			func(o *Options) { o.KeyFile = "/expired.key" },
+			"Failed to load private key: /expired.key: tls: private key does not match",
+		},
+		{
+			func(o *Options) { o.CACertFile = "/nix" },
+			"Failed to configure CA certificate(s) file/directory: /nix: No such",
+		},
+		{
+			func(o *Options) { o.CACertFile = "/text" },
+			"Failed to configure CA certificate(s) file/directory: /text: no cert",
+		},
 		{func(o *Options) { o.CACertFile = "/old-ca.crt" }, "One or more loaded CA certificates are invalid."},
 		{func(o *Options) { o.CACertDir = "/nix" }, "Failed to open CA certificate directory: /nix: No such"},
 		{func(o *Options) { o.CACertDir = "/old" }, "One or more loaded CA certificates are invalid."},
-		{func(o *Options) { o.ClientCertFile, o.ClientKeyFile = "/expired.crt", "/expired.key" }, "Client TLS certificate is invalid."},
-		{func(o *Options) { o.ClientCertFile, o.ClientKeyFile = "/server.crt", "/nix" }, "Failed to load private key: /nix"},
+		{
+			func(o *Options) { o.ClientCertFile, o.ClientKeyFile = "/expired.crt", "/expired.key" },
+			"Client TLS certificate is invalid.",
+		},
+		{
+			func(o *Options) { o.ClientCertFile, o.ClientKeyFile = "/server.crt", "/nix" },
+			"Failed to load private key: /nix",
+		},
 		{func(o *Options) { o.DHParamsFile = "/nix" }, "Failed to load /nix: No such"},
 		{func(o *Options) { o.DHParamsFile = "/text" }, "/text: failed to read DH params."},
 		{func(o *Options) { o.Protocols = "TLSv1.2 SSLv3" }, "Invalid tls-protocols specified."},
@@ -193,10 +211,16 @@ func encryptPKCS8(t *testing.T, der []byte, pass string) []byte {
 		testkit.NoError(t, err)
 		return asn1.RawValue{FullBytes: b}
 	}
-	prf := pkix.AlgorithmIdentifier{Algorithm: asn1.ObjectIdentifier{1, 2, 840, 113549, 2, 9}, Parameters: asn1.NullRawValue}
+	prf := pkix.AlgorithmIdentifier{
+		Algorithm: asn1.ObjectIdentifier{1, 2, 840, 113549, 2, 9}, Parameters: asn1.NullRawValue,
+	}
 	params := marshal(pbes2Params{
-		KDF:    pkix.AlgorithmIdentifier{Algorithm: oidPBKDF2, Parameters: marshal(pbkdf2Params{Salt: salt, Rounds: 2048, PRF: prf})},
-		Cipher: pkix.AlgorithmIdentifier{Algorithm: asn1.ObjectIdentifier{2, 16, 840, 1, 101, 3, 4, 1, 42}, Parameters: marshal(iv)},
+		KDF: pkix.AlgorithmIdentifier{
+			Algorithm: oidPBKDF2, Parameters: marshal(pbkdf2Params{Salt: salt, Rounds: 2048, PRF: prf}),
+		},
+		Cipher: pkix.AlgorithmIdentifier{
+			Algorithm: asn1.ObjectIdentifier{2, 16, 840, 1, 101, 3, 4, 1, 42}, Parameters: marshal(iv),
+		},
 	})
 	key := marshal(encryptedKey{pkix.AlgorithmIdentifier{Algorithm: oidPBES2, Parameters: params}, data})
 	return pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: key.FullBytes})
@@ -219,9 +243,11 @@ func FuzzEncryptedKey(f *testing.F) {
 // suites.
 func TestCiphers(t *testing.T) {
 	for list, want := range map[string]string{
-		"ECDHE-RSA-AES128-GCM-SHA256":                               "ECDHE-RSA-AES128-GCM-SHA256",
-		"ECDHE+AESGCM:!AES128":                                      "ECDHE-ECDSA-AES256-GCM-SHA384 ECDHE-RSA-AES256-GCM-SHA384",
-		"DEFAULT:!kRSA:!SHA1:!SHA256:!CHACHA20:!aECDSA":             "ECDHE-RSA-AES256-GCM-SHA384 ECDHE-RSA-AES128-GCM-SHA256",
+		"ECDHE-RSA-AES128-GCM-SHA256": "ECDHE-RSA-AES128-GCM-SHA256",
+		"ECDHE+AESGCM:!AES128": "ECDHE-ECDSA-AES256-GCM-SHA384 " +
+			"ECDHE-RSA-AES256-GCM-SHA384",
+		"DEFAULT:!kRSA:!SHA1:!SHA256:!CHACHA20:!aECDSA": "ECDHE-RSA-AES256-GCM-SHA384 " +
+			"ECDHE-RSA-AES128-GCM-SHA256",
 		"-ALL:AES128-SHA256":                                        "AES128-SHA256",
 		"AES128-SHA256:AES256-SHA":                                  "AES128-SHA256 AES256-SHA",
 		"kRSA:-AES128:AES128-SHA@SECLEVEL=1":                        "AES256-GCM-SHA384 AES256-SHA",
@@ -290,7 +316,10 @@ func TestVersions(t *testing.T) {
 		{"", "ECDHE-RSA-AES256-GCM-SHA384", "", tls.VersionTLS12, tls.VersionTLS12, "refused"},
 		{"", "", "TLS_AES_256_GCM_SHA384", tls.VersionTLS12, tls.VersionTLS13, "TLS 1.2"},
 		{"TLSv1.3", "", "TLS_CHACHA20_POLY1305_SHA256", tls.VersionTLS12, tls.VersionTLS13, "refused"},
-		{"TLSv1.3", "", "TLS_AES_256_GCM_SHA384:TLS_AES_128_GCM_SHA256:TLS_CHACHA20_POLY1305_SHA256", tls.VersionTLS13, tls.VersionTLS13, "TLS 1.3"},
+		{
+			"TLSv1.3", "", "TLS_AES_256_GCM_SHA384:TLS_AES_128_GCM_SHA256:TLS_CHACHA20_POLY1305_SHA256",
+			tls.VersionTLS13, tls.VersionTLS13, "TLS 1.3",
+		},
 	} {
 		o := usual()
 		o.Protocols, o.Ciphers, o.Ciphersuites = c.protocols, c.ciphers, c.suites
@@ -321,9 +350,11 @@ func TestClientCertificates(t *testing.T) {
 		client *tls.Config
 		in     [numAuths]bool
 	}{
-		"good":     {f.ca.Client(&testkit.Cert{Name: "good"}), [numAuths]bool{true, true, true}},
-		"none":     {f.ca.Client(nil), [numAuths]bool{true, false, true}},
-		"expired":  {f.ca.Client(&testkit.Cert{Name: "old", From: -48 * time.Hour}), [numAuths]bool{true, false, false}},
+		"good": {f.ca.Client(&testkit.Cert{Name: "good"}), [numAuths]bool{true, true, true}},
+		"none": {f.ca.Client(nil), [numAuths]bool{true, false, true}},
+		"expired": {
+			f.ca.Client(&testkit.Cert{Name: "old", From: -48 * time.Hour}), [numAuths]bool{true, false, false},
+		},
 		"stranger": {stranger, [numAuths]bool{true, false, false}},
 	} {
 		// The client would otherwise not show what the server does not want.
@@ -361,8 +392,12 @@ func TestNames(t *testing.T) {
 // up to the zero byte lets in alice, for whom the authority never signed.
 func TestNameWithNUL(t *testing.T) {
 	for name, want := range map[string]string{"alice": "[alice]", "alice\x00.example": "[]", "\x00": "[]", "": "[]"} {
-		cert := &x509.Certificate{Subject: pkix.Name{Names: []pkix.AttributeTypeAndValue{{Type: oidCommonName, Value: name}}}}
-		seen := tls.ConnectionState{PeerCertificates: []*x509.Certificate{cert}, VerifiedChains: [][]*x509.Certificate{{cert}}}
+		cert := &x509.Certificate{
+			Subject: pkix.Name{Names: []pkix.AttributeTypeAndValue{{Type: oidCommonName, Value: name}}},
+		}
+		seen := tls.ConnectionState{
+			PeerCertificates: []*x509.Certificate{cert}, VerifiedChains: [][]*x509.Certificate{{cert}},
+		}
 		if got := fmt.Sprint(CommonName(&seen)); got != want {
 			t.Errorf("%q names %s", name, got)
 		}

@@ -18,7 +18,10 @@ type suite struct {
 
 // suites are those that crypto/tls has and OpenSSL has in its usual builds.
 var suites = []suite{
-	{"ECDHE-ECDSA-AES256-GCM-SHA384", tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384, "ECDHE ECDSA AES256 GCM SHA384 AEAD"},
+	{
+		"ECDHE-ECDSA-AES256-GCM-SHA384", tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384,
+		"ECDHE ECDSA AES256 GCM SHA384 AEAD",
+	},
 	{"ECDHE-RSA-AES256-GCM-SHA384", tls.TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384, "ECDHE aRSA AES256 GCM SHA384 AEAD"},
 	{"ECDHE-ECDSA-CHACHA20-POLY1305", tls.TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256, "ECDHE ECDSA CHACHA20 AEAD"},
 	{"ECDHE-RSA-CHACHA20-POLY1305", tls.TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256, "ECDHE aRSA CHACHA20 AEAD"},
@@ -112,7 +115,8 @@ func (l *loader) suites(o Options) (c chosenSuites, err error) {
 		c.only13 = nil
 		return c, nil
 	}
-	l.set.Notes = append(l.set.Notes, "tls-ciphersuites excludes suites that Go's TLS 1.3 cannot disable. Clients that offer them get TLS 1.2, or are refused if tls-protocols does not allow it.")
+	l.set.Notes = append(l.set.Notes,
+		"tls-ciphersuites excludes suites that Go's TLS 1.3 cannot disable. Clients that offer them get TLS 1.2, or are refused if tls-protocols does not allow it.")
 	return c, nil
 }
 
@@ -152,7 +156,8 @@ var protocolNames = map[string]uint16{
 	"tlsv1": tls.VersionTLS10, "tlsv1.1": tls.VersionTLS11, "tlsv1.2": tls.VersionTLS12, "tlsv1.3": tls.VersionTLS13,
 }
 
-var errProtocols = errors.New("Invalid tls-protocols specified. Use a combination of 'TLSv1', 'TLSv1.1', 'TLSv1.2' and 'TLSv1.3'.")
+var errProtocols = errors.New(
+	"Invalid tls-protocols specified. Use a combination of 'TLSv1', 'TLSv1.1', 'TLSv1.2' and 'TLSv1.3'.")
 
 // parseProtocols reads tls-protocols. Without it those are allowed that are safe.
 func parseProtocols(list string) (v versions, err error) {

@@ -15,14 +15,17 @@ func (s *Set) Dialing() *tls.Config { return s.dialing.Clone() }
 // cannot skip the name alone, so VerifyConnection checks the chain.
 func dialingConfig(server *tls.Config, own tls.Certificate) *tls.Config {
 	return &tls.Config{
-		MinVersion: server.MinVersion, MaxVersion: server.MaxVersion, CipherSuites: server.CipherSuites, Time: server.Time,
+		MinVersion: server.MinVersion, MaxVersion: server.MaxVersion, CipherSuites: server.CipherSuites,
+		Time:                 server.Time,
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &own, nil },
 		InsecureSkipVerify:   true,
 		VerifyConnection: func(s tls.ConnectionState) error {
 			if server.ClientCAs == nil { // x509 would fall back to the system's authorities
 				return errNoCA
 			}
-			o := x509.VerifyOptions{Roots: server.ClientCAs, Intermediates: x509.NewCertPool(), CurrentTime: server.Time()}
+			o := x509.VerifyOptions{
+				Roots: server.ClientCAs, Intermediates: x509.NewCertPool(), CurrentTime: server.Time(),
+			}
 			for _, c := range s.PeerCertificates[1:] {
 				o.Intermediates.AddCert(c)
 			}

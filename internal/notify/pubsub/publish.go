@@ -112,7 +112,9 @@ func (p *Publisher) Tell(c *Client, bytes []byte, push bool) {
 
 // Send sends a message to one client on any line. No client may move meanwhile.
 func (p *Publisher) Send(c *Client, heads *Heads, body []byte) {
-	p.hub.boxes[c.line].put(Item{To: []Listener{{Client: c}}, Heads: heads, Bytes: body, own: p.Own && c.line == p.line})
+	p.hub.boxes[c.line].put(Item{
+		To: []Listener{{Client: c}}, Heads: heads, Bytes: body, own: p.Own && c.line == p.line,
+	})
 }
 
 // Feed sends a line, encoded as a complete reply, to all MONITOR clients.

@@ -125,7 +125,9 @@ func TestModel(t *testing.T) {
 			},
 			"publish": func(*rapid.T) {
 				p := rapid.SampledFrom(r.publishers).Draw(t, "publisher")
-				k := topicKey{rapid.SampledFrom([]Kind{Channel, Shard}).Draw(t, "kind"), rapid.SampledFrom(names).Draw(t, "name")}
+				k := topicKey{
+					rapid.SampledFrom([]Kind{Channel, Shard}).Draw(t, "kind"), rapid.SampledFrom(names).Draw(t, "name"),
+				}
 				want := publishToModel(r, model, k)
 				if got := p.Publish(k.kind, []byte(k.name), []byte("m")); got != want {
 					t.Fatalf("publishing to %v reached %d, want %d", k, got, want)

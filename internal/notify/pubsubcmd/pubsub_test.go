@@ -55,7 +55,9 @@ func TestSlowListener(t *testing.T) {
 	for range 14 { // of which the kernel takes up to ten
 		me.MustDo("PUBLISH", "some", text)
 	}
-	testkit.Eventually(t, "both are closed", func() bool { return info(t, me, "client_output_buffer_limit_disconnections") == "2" })
+	testkit.Eventually(t, "both are closed", func() bool {
+		return info(t, me, "client_output_buffer_limit_disconnections") == "2"
+	})
 	for _, c := range []*testkit.Client{slow, soft} {
 		if n := len(c.ReadAll()); n > 30<<20 {
 			t.Errorf("%d bytes came", n)
@@ -124,7 +126,9 @@ func TestManyListeners(t *testing.T) {
 		}
 		testkit.NoError(t, c.Close())
 	}
-	testkit.Eventually(t, "nobody listens any more", func() bool { return info(t, me, "pubsub_clients")+info(t, me, "pubsub_channels") == "00" })
+	testkit.Eventually(t, "nobody listens any more", func() bool {
+		return info(t, me, "pubsub_clients")+info(t, me, "pubsub_channels") == "00"
+	})
 }
 
 // TestNoReplies wants confirmations and messages to come also to who wants no
@@ -135,7 +139,10 @@ func TestNoReplies(t *testing.T) {
 		c := s.Dial(t)
 		c.MustDo("HELLO", proto)
 		c.Send("CLIENT", "REPLY", "OFF")
-		for _, call := range []string{"SUBSCRIBE a", "PING", "NOPE", "UNSUBSCRIBE", "UNSUBSCRIBE", "MULTI", "PSUBSCRIBE b*", "PUBLISH b x", "PING", "EXEC", "QUIT"} {
+		for _, call := range []string{
+			"SUBSCRIBE a", "PING", "NOPE", "UNSUBSCRIBE", "UNSUBSCRIBE", "MULTI", "PSUBSCRIBE b*", "PUBLISH b x",
+			"PING", "EXEC", "QUIT",
+		} {
 			c.Send(strings.Fields(call)...)
 		}
 		push := func(words ...string) (text string) {
@@ -174,13 +181,15 @@ func TestMonitorSources(t *testing.T) {
 	defer c.Close()
 	for _, call := range [][]string{
 		{"AUTH", "secret"}, {"HELLO", "3", "AUTH", "default", "secret"}, {"CONFIG", "SET", "requirepass", "other"},
-		{"ACL", "SETUSER", "u", ">secret"}, {"SET", "k", "\"\\\n\r\t\a\b\x00\xff é"}, {"SELECT", "3"}, {"BLPOP", "none", "0.01"},
+		{"ACL", "SETUSER", "u", ">secret"}, {"SET", "k", "\"\\\n\r\t\a\b\x00\xff é"}, {"SELECT", "3"},
+		{"BLPOP", "none", "0.01"},
 	} {
 		c.MustDo(call...)
 	}
 	for _, want := range []string{
 		`[0 unix:%s] "AUTH" "(redacted)"`, `[0 unix:%s] "HELLO" "3" "AUTH" "(redacted)" "(redacted)"`,
-		`[0 unix:%s] "SET" "k" "\"\\\n\r\t\a\b\x00\xff \xc3\xa9"`, `[3 unix:%s] "SELECT" "3"`, `[3 unix:%s] "BLPOP" "none" "0.01"`,
+		`[0 unix:%s] "SET" "k" "\"\\\n\r\t\a\b\x00\xff \xc3\xa9"`, `[3 unix:%s] "SELECT" "3"`,
+		`[3 unix:%s] "BLPOP" "none" "0.01"`,
 	} {
 		r, err := me.ReceiveAny()
 		testkit.NoError(t, err)

@@ -184,7 +184,10 @@ func TestBroadcast(t *testing.T) {
 		clients := map[uint64]*Client{}
 		rt.Repeat(map[string]func(*rapid.T){
 			"enable": func(rt *rapid.T) {
-				c := &Client{ID: rapid.Uint64Range(1, 5).Draw(rt, "id"), Mode: Broadcast, Prefixes: Merge(nil, rapid.SliceOfN(word, 1, 3).Draw(rt, "prefixes"))}
+				c := &Client{
+					ID: rapid.Uint64Range(1, 5).Draw(rt, "id"), Mode: Broadcast,
+					Prefixes: Merge(nil, rapid.SliceOfN(word, 1, 3).Draw(rt, "prefixes")),
+				}
 				if rapid.Bool().Draw(rt, "noloop") {
 					c.Mode |= NoLoop
 				}

@@ -140,7 +140,8 @@ func TestRoundTrip(t *testing.T) {
 				t.Errorf("seed %d: %d keys came back, want %d", seed, len(got), len(want))
 			}
 			if n := stats.Loaded; n != int64(len(want)) || !dead && stats.Loaded+stats.Expired != 3000 {
-				t.Errorf("seed %d: %d keys are said to be loaded and %d expired, want %d", seed, n, stats.Expired, len(want))
+				t.Errorf("seed %d: %d keys are said to be loaded and %d expired, want %d",
+					seed, n, stats.Expired, len(want))
 			}
 		}
 	}

@@ -74,8 +74,8 @@ func (t *Thread) Kept(at int) []Value { return t.stack[at:t.top] }
 // Drop ends what Keep began, and all that was kept after it.
 func (t *Thread) Drop(at int) { t.top = at }
 
-// invoke calls what lies in fv with the n arguments from base on, which are the topmost of the stack. They are gone when it
-// returns; the results are valid until the next call.
+// invoke calls what lies in fv with the n arguments from base on, which are the topmost of the stack. They are gone
+// when it returns; the results are valid until the next call.
 func (t *Thread) invoke(fv Value, base, n int) []Value {
 	if fv.o == nil || fv.o.kind != KindFunction {
 		h := t.Metamethod(fv, "__call")

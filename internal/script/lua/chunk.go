@@ -79,7 +79,9 @@ func (t *Thread) Load(read func() string, name string) (Value, error) {
 	if err != nil {
 		return Nil, err
 	}
-	p := compile(tree, &source{strings.Clone(name[:min(len(name), maxSourceName)]), shortName(name, nameInRuntimeErrors), bytes, nil})
+	p := compile(tree, &source{
+		strings.Clone(name[:min(len(name), maxSourceName)]), shortName(name, nameInRuntimeErrors), bytes, nil,
+	})
 	return Value{o: &p.function(t.State.env).self}, nil
 }
 

@@ -34,7 +34,10 @@ func TestCodeEstimates(t *testing.T) {
 	if chunk, size := compiledSize(t, strings.Repeat(usual, 1000)); size < chunk.Bytes()*2/3 || size > chunk.Bytes()*3/2 {
 		t.Errorf("usual code takes %d bytes, and is estimated at %d", size, chunk.Bytes())
 	}
-	for _, dense := range []string{"x=x+1 ", "x=g+g+g+g+g+g+g+g ", "x=g.a.a.a.a.a.a.a ", "x={g,g,g,g,g,g,g} ", "x=########g ", "x=#g<#g<#g<#g ", "g()()()()()"} {
+	for _, dense := range []string{
+		"x=x+1 ", "x=g+g+g+g+g+g+g+g ", "x=g.a.a.a.a.a.a.a ", "x={g,g,g,g,g,g,g} ", "x=########g ", "x=#g<#g<#g<#g ",
+		"g()()()()()",
+	} {
 		src := "local x " + strings.Repeat(dense, 2000)
 		if _, size := compiledSize(t, src); size > lua.CodeBytes(len(src)) {
 			t.Errorf("%q takes %d bytes for each byte of source", dense, size/len(src))

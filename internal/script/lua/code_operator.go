@@ -10,7 +10,9 @@ type binary struct {
 
 // Each operator has a closure of its own, so that numbers need no second dispatch.
 var (
-	arithmetic  = map[byte]func(*binary) eval{'+': genAdd, '-': genSub, '*': genMul, '/': genDiv, '%': genMod, '^': genPow}
+	arithmetic = map[byte]func(*binary) eval{
+		'+': genAdd, '-': genSub, '*': genMul, '/': genDiv, '%': genMod, '^': genPow,
+	}
 	comparisons = map[byte]func(*binary) test{'=': genEq, '!': genNe, '<': genLt, '>': genGt, 'l': genLe, 'g': genGe}
 )
 

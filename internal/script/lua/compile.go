@@ -34,8 +34,10 @@ func (c compiler) named(e syntax.Expr, line int) *site { return c.share(nameOf(e
 const levelsPerTick = 16
 
 func (c compiler) function(fn *syntax.Function) *proto {
-	return &proto{source: c.source, params: fn.Params, vararg: fn.Vararg, slots: fn.Slots, cells: fn.Cells, ups: fn.Upvalues,
-		body: c.block(fn.Body), argCell: fn.ParamCells, cost: 1 + fn.Depth/levelsPerTick}
+	return &proto{
+		source: c.source, params: fn.Params, vararg: fn.Vararg, slots: fn.Slots, cells: fn.Cells, ups: fn.Upvalues,
+		body: c.block(fn.Body), argCell: fn.ParamCells, cost: 1 + fn.Depth/levelsPerTick,
+	}
 }
 
 func (c compiler) block(tree []syntax.Stmt) exec {
@@ -53,7 +55,8 @@ func (c compiler) statement(s syntax.Stmt) exec {
 	case *syntax.LocalStmt:
 		return c.local(s)
 	case *syntax.LocalFunctionStmt: // the function sees its own variable
-		return sequence(genSet(genDeclare(s.Var), &operand{slot: -1}), genSet(genSetLocal(s.Var), new(c.operand(s.Func))))
+		return sequence(genSet(genDeclare(s.Var), &operand{slot: -1}),
+			genSet(genSetLocal(s.Var), new(c.operand(s.Func))))
 	case *syntax.AssignStmt:
 		return c.assign(s)
 	case *syntax.CallStmt:
@@ -324,8 +327,10 @@ func (c compiler) multi(e syntax.Expr) multi {
 
 func (c compiler) call(e syntax.Expr) *call {
 	if m, ok := e.(*syntax.MethodExpr); ok {
-		return &call{target: c.operand(m.Object), method: newField(m.Name, c.named(m.Object, m.Line)), args: c.list(m.Args),
-			at: &site{line: int32(m.Line), call: true, kind: "method", name: m.Name}}
+		return &call{
+			target: c.operand(m.Object), method: newField(m.Name, c.named(m.Object, m.Line)), args: c.list(m.Args),
+			at: &site{line: int32(m.Line), call: true, kind: "method", name: m.Name},
+		}
 	}
 	fn := e.(*syntax.CallExpr)
 	at := nameOf(fn.Func, fn.Line)
@@ -334,7 +339,9 @@ func (c compiler) call(e syntax.Expr) *call {
 }
 
 func (c compiler) table(e *syntax.TableExpr) eval {
-	t := &constructor{items: make([]item, 0, len(e.Items)), array: roundSize(e.Array), hash: roundSize(e.Hash), at: c.at(e.Line)}
+	t := &constructor{
+		items: make([]item, 0, len(e.Items)), array: roundSize(e.Array), hash: roundSize(e.Hash), at: c.at(e.Line),
+	}
 	for i, it := range e.Items {
 		switch {
 		case it.Key != nil:

@@ -1,11 +1,11 @@
 // Package lua runs untrusted Lua 5.1 scripts. It compiles chunks, lets them call the
 // host's functions, and enforces limits. It knows nothing of servers, keys or replies.
 //
-// A chunk is parsed into a tree (package syntax) in which every name is already a slot, an upvalue or a global. The tree
-// is compiled into Go closures (compile.go walks it, code_*.go has the closures): an expression becomes a func(*frame) Value, a statement a
-// func(*frame) signal. There is no byte code, so what an operation needs (constants, slots, names for errors) is bound once.
-// The call of a closure costs about as much as an instruction of C Lua, so speed comes from making
-// fewer calls; see operand, leaf and field. The libraries are in package stdlib.
+// A chunk is parsed into a tree (package syntax) in which every name is already a slot, an upvalue or a global. The
+// tree is compiled into Go closures (compile.go walks it, code_*.go has the closures): an expression becomes a
+// func(*frame) Value, a statement a func(*frame) signal. There is no byte code, so what an operation needs (constants,
+// slots, names for errors) is bound once. The call of a closure costs about as much as an instruction of C Lua, so
+// speed comes from making fewer calls; see operand, leaf and field. The libraries are in package stdlib.
 //
 // A Value takes two words, and numbers are never allocated. Each thread keeps the
 // registers of all its active functions in one growing slice. Arguments are evaluated

@@ -63,7 +63,8 @@ func nameOf(e syntax.Expr, line int) site {
 // calls reports whether evaluating e may run other code.
 func calls(e syntax.Expr) bool {
 	switch plain(e).(type) {
-	case syntax.ConstExpr, *syntax.LocalExpr, *syntax.UpvalueExpr, *syntax.GlobalExpr, *syntax.VarargExpr, *syntax.FunctionExpr:
+	case syntax.ConstExpr, *syntax.LocalExpr, *syntax.UpvalueExpr, *syntax.GlobalExpr, *syntax.VarargExpr,
+		*syntax.FunctionExpr:
 		return false
 	}
 	return true

@@ -17,9 +17,14 @@ func TestLimits(t *testing.T) {
 		"long sum":         {"local x = 1 return x" + strings.Repeat("+1", 100_000), "too many syntax levels"},
 		"long index":       {"local x = {} return x" + strings.Repeat(".a", 100_000), "too many syntax levels"},
 		"long call":        {"local x = print return x" + strings.Repeat("()", 100_000), "too many syntax levels"},
-		"deep sums":        {"local function f(n) if n == 0 then return 0 end return f(n-1)" + strings.Repeat("+1", 190) + " end return f(-1)", "stack overflow"},
-		"long name":        {"local a = {} function a" + strings.Repeat(".b", 100_000) + "() end", "too many syntax levels"},
-		"deep tail calls": {"local g local function f(n) return g(n) end g = function(n) local x = f(n-1)" + strings.Repeat("+0", 9_900) +
+		"deep sums": {
+			"local function f(n) if n == 0 then return 0 end return f(n-1)" + strings.Repeat("+1", 190) +
+				" end return f(-1)",
+			"stack overflow",
+		},
+		"long name": {"local a = {} function a" + strings.Repeat(".b", 100_000) + "() end", "too many syntax levels"},
+		"deep tail calls": {"local g local function f(n) return g(n) end g = function(n) local x = f(n-1)" +
+			strings.Repeat("+0", 9_900) +
 			" return x end return f(480)", "stack overflow"},
 		"dead coroutine": {`local co = coroutine.create(function(a) error(a) end) coroutine.resume(co, 1)
 			for i = 1, 40 do local s = string.rep("x", 1e7) end return coroutine.status(co)`, "dead"},
@@ -76,7 +81,8 @@ func TestMemoryAfterwards(t *testing.T) {
 	for _, greedy := range []string{
 		"local t = {} for i = 1, 1e6 do t = setmetatable({}, {__index = t}) end",
 		"local t = {} for i = 1, 1e6 do t = {t, t} end",
-		"local function f(n) return n == 0 and 0 or string.rep('1', 1e6) + f(n-1) end return f(400)", // held only as operands
+		// held only as operands
+		"local function f(n) return n == 0 and 0 or string.rep('1', 1e6) + f(n-1) end return f(400)",
 	} {
 		runtime.GC() // operands show as growth of the heap, which earlier garbage would hide
 		if run(greedy) == nil {

@@ -9,7 +9,8 @@ import (
 // errMemory is what C Lua says when it is out of memory.
 const errMemory = "not enough memory"
 
-// Alloc counts bytes that the script is about to take, and raises an error if they are too many. Long work costs ticks, too.
+// Alloc counts bytes that the script is about to take, and raises an error if they are too many. Long work costs ticks,
+// too.
 func (st *State) Alloc(n int) {
 	st.used += n
 	if n >= 256 {
@@ -20,8 +21,8 @@ func (st *State) Alloc(n int) {
 	}
 }
 
-// squeeze finds out what is still reachable. It leaves an eighth of the limit free or fails, so that it is not called again at
-// once.
+// squeeze finds out what is still reachable. It leaves an eighth of the limit free or fails, so that it is not called
+// again at once.
 func (st *State) squeeze(n int) {
 	st.used -= n
 	st.Collect()
@@ -35,8 +36,8 @@ func (st *State) squeeze(n int) {
 // litter is how many bytes scripts may drop, if not their limit, before somebody looks after them.
 const litter = 64 << 20
 
-// sweep takes the bytes that a script has dropped. A process with a small heap lets it grow to many times its size before it
-// collects garbage; so that is asked for if the heap has become larger than scripts make it.
+// sweep takes the bytes that a script has dropped. A process with a small heap lets it grow to many times its size
+// before it collects garbage; so that is asked for if the heap has become larger than scripts make it.
 func (st *State) sweep(dropped int) {
 	limit := max(st.MemoryLimit, litter)
 	if st.heap < 0 {

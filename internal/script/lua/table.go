@@ -5,8 +5,8 @@ import (
 	"math/bits"
 )
 
-// Table is a Lua table. Keys lie where Lua 5.1 puts them, since pairs shows it: positive integers up to a size of which more
-// than half is in use lie in an array, all else in nodes chained from their main position (Brent's variation).
+// Table is a Lua table. Keys lie where Lua 5.1 puts them, since pairs shows it: positive integers up to a size of which
+// more than half is in use lie in an array, all else in nodes chained from their main position (Brent's variation).
 type Table struct {
 	self     object
 	array    []Value
@@ -17,7 +17,8 @@ type Table struct {
 	mark     uint32 // the round of measuring that saw it last
 }
 
-// node is a place for a key. A nil value with a key is a removed one, whose place is reused only by the same key or a rehash.
+// node is a place for a key. A nil value with a key is a removed one, whose place is reused only by the same key or a
+// rehash.
 type node struct {
 	key, val Value
 	next     int32 // index plus one of the next node of the chain

@@ -27,7 +27,8 @@ const (
 
 var kindNames = [...]string{"nil", "boolean", "number", "string", "table", "function", "userdata", "thread"}
 
-// object is what a value points to. A string lies in it; tables, functions and threads contain theirs and are pointed back to.
+// object is what a value points to. A string lies in it; tables, functions and threads contain theirs and are pointed
+// back to.
 type object struct {
 	kind   Kind
 	hashed bool
@@ -203,8 +204,8 @@ func (o *object) stringHash() uint32 {
 	return o.hash
 }
 
-// Native is a function of the host. Its arguments are valid until it calls into Lua or returns; its results are copied by the
-// caller at once. It raises errors with Thread.Raise and Thread.Errorf.
+// Native is a function of the host. Its arguments are valid until it calls into Lua or returns; its results are copied
+// by the caller at once. It raises errors with Thread.Raise and Thread.Errorf.
 type Native func(t *Thread, args []Value) []Value
 
 // Function is a closure over Lua code or a native function.

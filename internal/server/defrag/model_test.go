@@ -91,14 +91,25 @@ type dataType struct {
 
 var dataTypes = []dataType{
 	{"string", "SET $k $v", []string{"APPEND $k $n", "EXPIRE $k 1$n", "GET $k"}, "GET $k;TTL $k"},
-	{"list", "RPUSH $k $v", []string{"LPOP $k 2", "LPUSH $k $v", "LINDEX $k $n", "LSET $k $n x", "LREM $k 1 $v"}, "LRANGE $k 0 -1"},
+	{
+		"list", "RPUSH $k $v", []string{"LPOP $k 2", "LPUSH $k $v", "LINDEX $k $n", "LSET $k $n x", "LREM $k 1 $v"},
+		"LRANGE $k 0 -1",
+	},
 	{"set", "SADD $k $v", []string{"SREM $k $v", "SISMEMBER $k $v"}, "SMEMBERS $k"},
 	{"intset", "SADD $k $n", []string{"SREM $k $n"}, "SMEMBERS $k"},
 	{"hash", "HSET $k f$n $v", []string{"HDEL $k f$n", "HEXPIRE $k 1$n FIELDS 1 f$n", "HGET $k f$n"}, "HGETALL $k"},
-	{"zset", "ZADD $k 7 $v", []string{"ZREM $k $v", "ZINCRBY $k $n $v", "ZRANK $k $v", "ZPOPMIN $k"}, "ZRANGE $k 0 -1 WITHSCORES"},
-	{"stream", "XADD $k 1-* f $v;XGROUP CREATE $k g 0;XREADGROUP GROUP g c STREAMS $k >",
-		[]string{"XDEL $k 1-$n", "XACK $k g 1-$n", "XCLAIM $k g c$n 0 1-$n", "XGROUP DELCONSUMER $k g c$n", "XGROUP CREATE $k g$n 0"},
-		"XRANGE $k - +;XPENDING $k g - + 99999"},
+	{
+		"zset", "ZADD $k 7 $v", []string{"ZREM $k $v", "ZINCRBY $k $n $v", "ZRANK $k $v", "ZPOPMIN $k"},
+		"ZRANGE $k 0 -1 WITHSCORES",
+	},
+	{
+		"stream", "XADD $k 1-* f $v;XGROUP CREATE $k g 0;XREADGROUP GROUP g c STREAMS $k >",
+		[]string{
+			"XDEL $k 1-$n", "XACK $k g 1-$n", "XCLAIM $k g c$n 0 1-$n", "XGROUP DELCONSUMER $k g c$n",
+			"XGROUP CREATE $k g$n 0",
+		},
+		"XRANGE $k - +;XPENDING $k g - + 99999",
+	},
 }
 
 // run runs the commands of a template and returns their replies.

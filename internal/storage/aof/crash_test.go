@@ -140,14 +140,16 @@ func checkRemains(t *testing.T, where string, disk *vfs.Mem, atLeast, atMost int
 		t.Fatalf("%s: %v\n%s", where, err, back.journal.String())
 	}
 	if back.next < atLeast || back.next > atMost {
-		t.Fatalf("%s: found %d effects, promised were %d of %d\n%s", where, back.next, atLeast, atMost, back.journal.String())
+		t.Fatalf("%s: found %d effects, promised were %d of %d\n%s",
+			where, back.next, atLeast, atMost, back.journal.String())
 	}
 	r := newRig(t, disk, Settings{Policy: Always}, back)
 	r.push(2)
 	r.await()
 	// What is promised now rests on all that the last process has left to the system.
 	if cut, err := recoverFrom(disk.CrashClone(rng.New(uint64(r.next))), true); err != nil || cut.next != r.next {
-		t.Fatalf("%s: a power cut after more work left %d effects of %d: %v\n%s", where, cut.next, r.next, err, cut.journal.String())
+		t.Fatalf("%s: a power cut after more work left %d effects of %d: %v\n%s",
+			where, cut.next, r.next, err, cut.journal.String())
 	}
 	if err := r.rewrite(); err != nil {
 		t.Fatalf("%s: rewrite after recovery: %v\n%s", where, err, r.j.String())
@@ -157,7 +159,8 @@ func checkRemains(t *testing.T, where string, disk *vfs.Mem, atLeast, atMost int
 	}
 	again, err := recoverFrom(disk, false)
 	if err != nil || again.next != r.next {
-		t.Fatalf("%s: after recovery and more work found %d effects of %d: %v\n%s", where, again.next, r.next, err, again.journal.String())
+		t.Fatalf("%s: after recovery and more work found %d effects of %d: %v\n%s",
+			where, again.next, r.next, err, again.journal.String())
 	}
 }
 
@@ -186,7 +189,8 @@ func TestFaultEverywhere(t *testing.T) {
 				return // the failed write has not been repeated yet
 			}
 			if back, err := recoverFrom(mem.Clone(), false); err != nil || back.next != r.next {
-				t.Fatalf("operation %d (%v) failed: found %d effects of %d: %v\n%s", at, hit.Load(), back.next, r.next, err, r.j.String())
+				t.Fatalf("operation %d (%v) failed: found %d effects of %d: %v\n%s",
+					at, hit.Load(), back.next, r.next, err, r.j.String())
 			}
 		}
 		r.push(3)

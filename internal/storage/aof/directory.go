@@ -48,7 +48,8 @@ func (c *Config) Lock() (unlock func(), ok bool) {
 	case errors.Is(err, vfs.ErrLocked):
 		return nil, false
 	case !errors.Is(err, vfs.ErrNotExist):
-		c.Logf(logs.Warning, "Can't lock the AOF %s: %s. Make sure that no other server uses it.", c.path(c.Name), vfs.Reason(err))
+		c.Logf(logs.Warning, "Can't lock the AOF %s: %s. Make sure that no other server uses it.",
+			c.path(c.Name), vfs.Reason(err))
 	}
 	return func() {}, true
 }

@@ -95,12 +95,16 @@ func (w *Writer) RewriteLimited() bool {
 		return false
 	case urgent:
 		s.limit.until = now + urgentPause
-		w.Logf(logs.Warning, "Background AOF rewrite has repeatedly failed, and writes are refused until one succeeds: will retry in %d seconds", urgentPause)
+		w.Logf(logs.Warning,
+			"Background AOF rewrite has repeatedly failed, and writes are refused until one succeeds: will retry "+
+				"in %d seconds", urgentPause)
 		return true
 	}
 	s.limit.minutes = min(max(2*s.limit.minutes, 1), limitMaxMinutes)
 	s.limit.until = now + s.limit.minutes*60
-	w.Logf(logs.Warning, "Background AOF rewrite has repeatedly failed and triggered the limit, will retry in %d minutes", s.limit.minutes)
+	w.Logf(logs.Warning,
+		"Background AOF rewrite has repeatedly failed and triggered the limit, will retry in %d minutes",
+		s.limit.minutes)
 	return true
 }
 

@@ -148,14 +148,16 @@ func adopt(m *Manifest, c *Config) error {
 		return err
 	}
 	if err := c.FS.Rename(old, c.path(c.Name)); err != nil {
-		c.Logf(logs.Warning, "Error trying to move the old AOF file %s into dir %s: %s", c.Name, c.shownDir(), vfs.Reason(err))
+		c.Logf(logs.Warning, "Error trying to move the old AOF file %s into dir %s: %s",
+			c.Name, c.shownDir(), vfs.Reason(err))
 		return err
 	}
 	if err := errors.Join(c.FS.SyncDir(c.Dir), c.FS.SyncDir(filepath.Dir(old))); err != nil {
 		c.Logf(logs.Warning, "Fail to fsync AOF directory %s: %s.", c.shownDir(), vfs.Reason(err))
 		return err
 	}
-	c.Logf(logs.Notice, "Successfully migrated an old-style AOF file (%s) into the AOF directory (%s).", c.Name, c.shownDir())
+	c.Logf(logs.Notice, "Successfully migrated an old-style AOF file (%s) into the AOF directory (%s).",
+		c.Name, c.shownDir())
 	return nil
 }
 
@@ -185,7 +187,9 @@ func (l *loader) sizes(files []File) ([]int64, error) {
 		}
 		out[i] = info.Size()
 		if out[i] == 0 && strings.HasSuffix(f.Name, baseSuffix+rdbSuffix) {
-			l.Logf(logs.Warning, "Fatal error: the RDB base file %s is empty. Even without keys it has a header, so its content was lost.", f.Name)
+			l.Logf(logs.Warning,
+				"Fatal error: the RDB base file %s is empty. Even without keys it has a header, "+
+					"so its content was lost.", f.Name)
 			return nil, fmt.Errorf("%s: %w", l.path(f.Name), ErrDamaged)
 		}
 	}
@@ -369,7 +373,9 @@ func (l *loader) unfinished(s *scanner, name string, good int64, last bool, err 
 	switch {
 	case errors.Is(err, ErrDamaged):
 		if bad := (*SumError)(nil); errors.As(err, &bad) {
-			l.Logf(logs.Warning, "Checksum error in the append only file %s: the %d bytes before offset %d are not what was written", name, bad.Bytes, s.off)
+			l.Logf(logs.Warning,
+				"Checksum error in the append only file %s: the %d bytes before offset %d are not what was written",
+				name, bad.Bytes, s.off)
 		} else {
 			l.Logf(logs.Warning, "The AOF %s is damaged at %v. It has not been changed.", name, err)
 		}
@@ -387,7 +393,8 @@ func (l *loader) unfinished(s *scanner, name string, good int64, last bool, err 
 	default:
 		l.Logf(logs.Warning, "Unexpected end of file reading the append only file %s. You can: "+
 			"1) Make a backup of your AOF file, then use ./valkey-check-aof --fix <filename.manifest>. "+
-			"2) Alternatively you can set the 'aof-load-truncated' configuration option to yes and restart the server.", name)
+			"2) Alternatively you can set the 'aof-load-truncated' configuration option to yes and restart the server.",
+			name)
 	}
 	return fmt.Errorf("%w after offset %d: %w", ErrDamaged, good, errShort)
 }

@@ -64,11 +64,21 @@ func TestEveryTailCut(t *testing.T) {
 		last     string // the file that is cut
 		from     int    // effects before it
 	}{
-		"increment":    {oneBase + "file i seq 1 type i\n", map[string]string{"b": string(snapshot(5)), "i": pushes(5, 30)}, "i", 5},
-		"second":       {"file i seq 1 type i\nfile j seq 2 type i\n", map[string]string{"i": pushes(0, 5), "j": pushes(5, 30)}, "j", 5},
-		"before empty": {"file i seq 1 type i\nfile j seq 2 type i\n", map[string]string{"i": pushes(0, 20), "j": ""}, "i", 0},
-		"base":         {oneBase, map[string]string{"b": pushes(0, 20)}, "b", 0},
-		"preamble":     {"file appendonly.aof seq 1 type b\n", map[string]string{"appendonly.aof": string(snapshot(3)) + pushes(3, 20)}, "appendonly.aof", 3},
+		"increment": {
+			oneBase + "file i seq 1 type i\n", map[string]string{"b": string(snapshot(5)), "i": pushes(5, 30)}, "i", 5,
+		},
+		"second": {
+			"file i seq 1 type i\nfile j seq 2 type i\n", map[string]string{"i": pushes(0, 5), "j": pushes(5, 30)}, "j",
+			5,
+		},
+		"before empty": {
+			"file i seq 1 type i\nfile j seq 2 type i\n", map[string]string{"i": pushes(0, 20), "j": ""}, "i", 0,
+		},
+		"base": {oneBase, map[string]string{"b": pushes(0, 20)}, "b", 0},
+		"preamble": {
+			"file appendonly.aof seq 1 type b\n",
+			map[string]string{"appendonly.aof": string(snapshot(3)) + pushes(3, 20)}, "appendonly.aof", 3,
+		},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -111,7 +121,8 @@ func TestEveryTailCut(t *testing.T) {
 // TestUnfinishedTransaction: a cut inside of MULTI goes back to before it, wherever it is.
 func TestUnfinishedTransaction(t *testing.T) {
 	before := string(command("SELECT", "0")) + string(command("PUSH", "0"))
-	txn := string(command("MULTI")) + string(command("PUSH", "1")) + string(command("PUSH", "2")) + string(command("EXEC"))
+	txn := string(command("MULTI")) + string(command("PUSH", "1")) + string(command("PUSH", "2")) +
+		string(command("EXEC"))
 	for cut := 1; cut < len(txn); cut++ {
 		mem := disk(t, "file i seq 1 type i\n", map[string]string{"i": before + txn[:cut]})
 		back, err := recoverFrom(mem, true)
@@ -137,7 +148,8 @@ func TestZerosAtTheEnd(t *testing.T) {
 		}
 		back, err := recoverFrom(mem, true)
 		if err != nil || back.next != want.next {
-			t.Fatalf("cut at %d, then zeros: %d effects, want %d: %v\n%s", cut, back.next, want.next, err, back.journal.String())
+			t.Fatalf("cut at %d, then zeros: %d effects, want %d: %v\n%s",
+				cut, back.next, want.next, err, back.journal.String())
 		}
 	}
 	mem := disk(t, "file i seq 1 type i\n", map[string]string{"i": whole + "\x00\x00x"})
@@ -153,21 +165,46 @@ func TestRefuses(t *testing.T) {
 		files    map[string]string
 		log      string
 	}{
-		"garbage":         {"file i seq 1 type i\n", map[string]string{"i": good + "!!!" + set}, "Bad file format reading the append only file i: make a backup"},
-		"wrong length":    {"file i seq 1 type i\n", map[string]string{"i": strings.Replace(good+set, "$4", "$3", 1)}, "Bad file format"},
+		"garbage": {
+			"file i seq 1 type i\n", map[string]string{"i": good + "!!!" + set},
+			"Bad file format reading the append only file i: make a backup",
+		},
+		"wrong length": {
+			"file i seq 1 type i\n", map[string]string{"i": strings.Replace(good+set, "$4", "$3", 1)},
+			"Bad file format",
+		},
 		"no dollar":       {"file i seq 1 type i\n", map[string]string{"i": "*1\r\nMULTI\r\n"}, "Bad file format"},
 		"zero arguments":  {"file i seq 1 type i\n", map[string]string{"i": "*0\r\n" + set}, "Bad file format"},
 		"negative count":  {"file i seq 1 type i\n", map[string]string{"i": "*-1\r\n" + set}, "Bad file format"},
 		"negative length": {"file i seq 1 type i\n", map[string]string{"i": "*1\r\n$-1\r\n" + set}, "Bad file format"},
-		"unknown":         {"file i seq 1 type i\n", map[string]string{"i": good + string(command("bla", "x"))}, "Unknown command 'bla' reading the append only file i"},
+		"unknown": {
+			"file i seq 1 type i\n", map[string]string{"i": good + string(command("bla", "x"))},
+			"Unknown command 'bla' reading the append only file i",
+		},
 		"unknown, in MULTI": {"file i seq 1 type i\n", map[string]string{
 			"i": string(command("MULTI")) + string(command("bla")) + string(command("EXEC"))}, "Unknown command 'bla'"},
-		"not the last":    {"file i seq 1 type i\nfile j seq 2 type i\n", map[string]string{"i": set[:7], "j": set}, "Fatal error: the truncated file is not the last file"},
-		"base not last":   {oneBase + "file j seq 2 type i\n", map[string]string{"b": set[:7], "j": set}, "Fatal error: the truncated file is not the last file"},
-		"missing":         {oneBase + "file j seq 2 type i\n", map[string]string{"b": set}, "Unable to obtain the AOF file j length. stat: No such file or directory"},
-		"broken RDB":      {oneBase, map[string]string{"b": "REDIS0011"}, "Error reading the RDB base file b, AOF loading aborted"},
-		"broken RDB, new": {oneBase, map[string]string{"b": "VALKEY080"}, "Error reading the RDB base file b, AOF loading aborted"},
-		"broken preamble": {"file appendonly.aof seq 1 type b\n", map[string]string{"appendonly.aof": "REDIS0011"}, "Error reading the RDB preamble of the AOF file appendonly.aof, AOF loading aborted"},
+		"not the last": {
+			"file i seq 1 type i\nfile j seq 2 type i\n", map[string]string{"i": set[:7], "j": set},
+			"Fatal error: the truncated file is not the last file",
+		},
+		"base not last": {
+			oneBase + "file j seq 2 type i\n", map[string]string{"b": set[:7], "j": set},
+			"Fatal error: the truncated file is not the last file",
+		},
+		"missing": {
+			oneBase + "file j seq 2 type i\n", map[string]string{"b": set},
+			"Unable to obtain the AOF file j length. stat: No such file or directory",
+		},
+		"broken RDB": {
+			oneBase, map[string]string{"b": "REDIS0011"}, "Error reading the RDB base file b, AOF loading aborted",
+		},
+		"broken RDB, new": {
+			oneBase, map[string]string{"b": "VALKEY080"}, "Error reading the RDB base file b, AOF loading aborted",
+		},
+		"broken preamble": {
+			"file appendonly.aof seq 1 type b\n", map[string]string{"appendonly.aof": "REDIS0011"},
+			"Error reading the RDB preamble of the AOF file appendonly.aof, AOF loading aborted",
+		},
 	}
 	for name, c := range cases {
 		mem := disk(t, c.manifest, c.files)

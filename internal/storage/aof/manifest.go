@@ -335,7 +335,8 @@ func ReadManifest(c *Config) (*Manifest, error) {
 	case errors.As(err, &bad):
 		bad.Log(c.Logf)
 	case err != nil:
-		c.Logf(logs.Warning, "Fatal error: can't open the AOF manifest file %s for reading: %s", c.shown(c.manifestName()), vfs.Reason(err))
+		c.Logf(logs.Warning, "Fatal error: can't open the AOF manifest file %s for reading: %s",
+			c.shown(c.manifestName()), vfs.Reason(err))
 	}
 	return m, err
 }
@@ -377,7 +378,8 @@ func (c *Config) writeManifest(m *Manifest) (placed bool, err error) {
 	err = errors.Join(err, f.Close())
 	if err == nil {
 		if err = c.FS.Rename(c.path(temp), c.path(name)); err != nil {
-			c.Logf(logs.Warning, "Error trying to rename the temporary AOF manifest file %s into %s: %s", temp, name, vfs.Reason(err))
+			c.Logf(logs.Warning, "Error trying to rename the temporary AOF manifest file %s into %s: %s",
+				temp, name, vfs.Reason(err))
 		}
 	}
 	if err != nil {

@@ -152,7 +152,8 @@ func TestHighestNumbers(t *testing.T) {
 	for _, name := range []string{"b", "i"} {
 		writeFile(t, mem, "appendonlydir/"+name, nil)
 	}
-	writeFile(t, mem, manifestPath, []byte("file b seq 9223372036854775807 type b\nfile i seq 99999999999999999999 type i\n"))
+	writeFile(t, mem, manifestPath,
+		[]byte("file b seq 9223372036854775807 type b\nfile i seq 99999999999999999999 type i\n"))
 	back, err := recoverFrom(mem, false)
 	must(t, err)
 	r := newRig(t, mem, Settings{}, back)

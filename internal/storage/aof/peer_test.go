@@ -48,8 +48,9 @@ func damages() []damage {
 		add("manifest: "+name, m, "i", two)
 	}
 	for name, tail := range map[string]string{
-		"whole": "", "transaction": txn, "cut in length": "*3\r\n$3", "cut in count": "*", "cut in transaction": txn[:40],
-		"no EXEC": txn[:len(txn)-len(exec)], "cut in EXEC": txn[:len(txn)-3], "garbage": "!!!",
+		"whole": "", "transaction": txn, "cut in length": "*3\r\n$3", "cut in count": "*",
+		"cut in transaction": txn[:40],
+		"no EXEC":            txn[:len(txn)-len(exec)], "cut in EXEC": txn[:len(txn)-3], "garbage": "!!!",
 		"unknown command": string(command("bla", "x")), "length beyond the end": "*2\r\n$3\r\nGET\r\n$1000000\r\nx",
 		"no arguments": "*0\r\n", "no dollar": "*1\r\nPING\r\n", "stray EXEC": exec, "nested MULTI": multi + txn,
 		"timestamp": "#TS:123\r\n", "unknown in transaction": multi + string(command("bla")) + exec,

@@ -82,7 +82,8 @@ func TestPositionOfTornFile(t *testing.T) {
 		next := command("PUSH", strconv.Itoa(found.next))
 
 		foreign := disk.Clone()
-		writeFile(t, foreign, firstIncr, []byte(readFile(t, disk, firstIncr)+string(command("SELECT", "0"))+string(next)))
+		writeFile(t, foreign, firstIncr,
+			[]byte(readFile(t, disk, firstIncr)+string(command("SELECT", "0"))+string(next)))
 		wantPosition(t, foreign, Position{})
 
 		again := newRig(t, disk, Settings{}, found)

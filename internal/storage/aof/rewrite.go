@@ -244,7 +244,8 @@ func (r *Rewrite) commit() error {
 		return err
 	}
 	if err := w.FS.Rename(w.path(w.tempBaseName()), w.path(name)); err != nil {
-		w.Logf(logs.Warning, "Error trying to rename the temporary AOF base file %s into %s: %s", w.tempBaseName(), name, vfs.Reason(err))
+		w.Logf(logs.Warning, "Error trying to rename the temporary AOF base file %s into %s: %s",
+			w.tempBaseName(), name, vfs.Reason(err))
 		return err
 	}
 	w.Logf(logs.Notice, "Successfully renamed the temporary AOF base file %s into %s", w.tempBaseName(), name)
@@ -252,7 +253,8 @@ func (r *Rewrite) commit() error {
 	if r.state == Waiting {
 		keep = m.addIncr(w.Name)
 		if err := w.FS.Rename(w.path(r.incr), w.path(keep)); err != nil {
-			w.Logf(logs.Warning, "Error trying to rename the temporary AOF incr file %s into %s: %s", r.incr, keep, vfs.Reason(err))
+			w.Logf(logs.Warning, "Error trying to rename the temporary AOF incr file %s into %s: %s",
+				r.incr, keep, vfs.Reason(err))
 			_ = w.FS.Remove(w.path(name))
 			return err
 		}

@@ -88,7 +88,8 @@ func (w *Writer) syncCurrent(f vfs.File, upTo uint64) error {
 func (w *Writer) syncFailed(err error) {
 	w.synced.curBroken = true
 	if w.settings.Load().Policy == Always && w.State() == On {
-		w.Logf(logs.Warning, "Can't persist AOF for fsync error when the AOF fsync policy is 'always': %s. Exiting...", vfs.Reason(err))
+		w.Logf(logs.Warning, "Can't persist AOF for fsync error when the AOF fsync policy is 'always': %s. Exiting...",
+			vfs.Reason(err))
 		w.die() // before syncErr is seen, see Safe
 	} else {
 		w.Logf(logs.Warning, "Fail to fsync the AOF file: %s.", vfs.Reason(err))

@@ -114,7 +114,9 @@ func TestTornValueWithCommands(t *testing.T) {
 func queuedCommands() []string {
 	set, exec := string(command("SET", "k", "v")), string(command("EXEC"))
 	txn := string(command("MULTI")) + set + exec
-	return []string{exec, txn, txn + txn, txn + set, txn + set[:9], txn + "*1\r\n$999\r\nbegun", "job\r\n" + txn + "end"}
+	return []string{
+		exec, txn, txn + txn, txn + set, txn + set[:9], txn + "*1\r\n$999\r\nbegun", "job\r\n" + txn + "end",
+	}
 }
 
 func TestTornTransactionWithExecInAValue(t *testing.T) {
@@ -146,7 +148,9 @@ func TestWrongLengthCoversExecBehindAnother(t *testing.T) {
 }
 
 func TestShortBaseIsDamage(t *testing.T) {
-	for name, text := range map[string]string{"a.1.base.aof": pushes(0, 9)[:50], "a.1.base.rdb": "", "a.2.base.rdb": "\x00\x00\x00"} {
+	for name, text := range map[string]string{
+		"a.1.base.aof": pushes(0, 9)[:50], "a.1.base.rdb": "", "a.2.base.rdb": "\x00\x00\x00",
+	} {
 		mem := disk(t, "file "+name+" seq 1 type b\n"+oneIncr, map[string]string{name: text, "i": ""})
 		if _, err := recoverFrom(mem, true); !errors.Is(err, ErrDamaged) || readFile(t, mem, "appendonlydir/"+name) != text {
 			t.Errorf("%s: %v", name, err)

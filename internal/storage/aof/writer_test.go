@@ -450,7 +450,10 @@ func TestManyLoops(t *testing.T) {
 					}
 				},
 			}, &Manifest{})
-			must(t, w.Start(LoadResult{}, true, func(out io.Writer) error { _, err := out.Write(snapshot(0)); return err }))
+			must(t, w.Start(LoadResult{}, true, func(out io.Writer) error {
+				_, err := out.Write(snapshot(0))
+				return err
+			}))
 			var wg sync.WaitGroup
 			for i := range loops {
 				wg.Go(func() {

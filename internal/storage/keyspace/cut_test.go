@@ -148,7 +148,9 @@ func (f *fixture) cut(slots *hashslot.SlotSet, walker, writer Saver) (content, *
 	for db := range want {
 		f.Select(db)
 		f.eachRaw(func(o value.Object) { want[db][string(o.Rec.Key())] = canonical(o) })
-		maps.DeleteFunc(want[db], func(key, _ string) bool { return slots != nil && !slots.Has(hashslot.Slot([]byte(key))) })
+		maps.DeleteFunc(want[db], func(key, _ string) bool {
+			return slots != nil && !slots.Has(hashslot.Slot([]byte(key)))
+		})
 	}
 	if slots != nil {
 		return want, f.Txn.HashSlots().StartCut(*slots, walker, writer)

@@ -77,7 +77,9 @@ func TestManyDatabases(t *testing.T) {
 		t.Errorf("a new database has %d keys", n)
 	}
 	tx.Unlock()
-	for db, want := range map[int]string{1_000_000: "", 2_000_000: "1000000", 1<<31 - 2: "", nearDatabases: fmt.Sprint(nearDatabases)} {
+	for db, want := range map[int]string{
+		1_000_000: "", 2_000_000: "1000000", 1<<31 - 2: "", nearDatabases: fmt.Sprint(nearDatabases),
+	} {
 		if got := value(db); got != want {
 			t.Errorf("database %d has %q, not %q", db, got, want)
 		}

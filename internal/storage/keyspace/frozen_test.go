@@ -158,7 +158,8 @@ func TestHandOversAmongLargeValues(t *testing.T) {
 			limit = 3 * (collectEvery + 1) * (size + 100)
 		}
 		if next < 100 || most > limit {
-			t.Errorf("apart %v: %d records were handed over; of them %d bytes waited, want at most %d", apart, next, most, limit)
+			t.Errorf("apart %v: %d records were handed over; of them %d bytes waited, want at most %d",
+				apart, next, most, limit)
 		}
 	}
 }

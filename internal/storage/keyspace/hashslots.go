@@ -97,7 +97,9 @@ func (hs HashSlots) Scan(slot int, cursor uint64, count int, visit func(o value.
 
 // ScanRange is Scan for the visible slots from slot to last. It returns where to go on, which
 // is last+1 in the end. The Txn has entered all shards.
-func (hs HashSlots) ScanRange(slot, last int, cursor uint64, count int, visit func(o value.Object)) (nextSlot int, next uint64) {
+func (hs HashSlots) ScanRange(
+	slot, last int, cursor uint64, count int, visit func(o value.Object),
+) (nextSlot int, next uint64) {
 	for ; slot <= last; slot, cursor = slot+1, 0 {
 		if hs.Len(slot) == 0 || hs.Hidden(slot) {
 			continue

@@ -302,7 +302,9 @@ func TestWatch(t *testing.T) {
 }
 
 func TestEvict(t *testing.T) {
-	for _, p := range []Policy{VolatileLRU, VolatileLFU, VolatileRandom, VolatileTTL, AllKeysLRU, AllKeysLFU, AllKeysRandom} {
+	for _, p := range []Policy{
+		VolatileLRU, VolatileLFU, VolatileRandom, VolatileTTL, AllKeysLRU, AllKeysLFU, AllKeysRandom,
+	} {
 		f := newFixture(t)
 		f.ks.SetPolicy(p, 10, 10, 1)
 		f.advance(0)

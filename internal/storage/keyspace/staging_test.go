@@ -23,7 +23,8 @@ func TestStagingShowsOnlyAtReplace(t *testing.T) {
 		t.Helper()
 		for what, got := range map[string]bool{
 			"the new key is there": f.Exists(k), "the old key is gone": !f.Exists(KeyOf([]byte("old"))),
-			"WATCH is broken": watcher.Changed(f.Txn), "a waiter is ready": f.Waits().HasReady(), "tracking knows": flushes == 1,
+			"WATCH is broken": watcher.Changed(f.Txn), "a waiter is ready": f.Waits().HasReady(),
+			"tracking knows": flushes == 1,
 		} {
 			if got != replaced {
 				t.Errorf("%s: %v, want %v", what, got, replaced)

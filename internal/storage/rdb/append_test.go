@@ -139,7 +139,10 @@ func (o oneByOne) Read(p []byte) (int, error) {
 }
 
 func TestIntString(t *testing.T) {
-	for _, v := range []int64{0, -1, 127, -128, 128, 32767, -32769, math.MaxInt32, math.MinInt32, math.MaxInt32 + 1, math.MaxInt64, math.MinInt64} {
+	for _, v := range []int64{
+		0, -1, 127, -128, 128, 32767, -32769, math.MaxInt32, math.MinInt32, math.MaxInt32 + 1, math.MaxInt64,
+		math.MinInt64,
+	} {
 		p, n, isInt, err := NewBytesReader(AppendIntString(nil, v)).StringOrInt()
 		small := v == int64(int32(v))
 		if err != nil || isInt != small || small && n != v {
@@ -154,7 +157,9 @@ func TestDoubles(t *testing.T) {
 			t.Errorf("%v: got %v, %v", f, got, err)
 		}
 	}
-	for packed, want := range map[string]float64{"\x031.5": 1.5, "\xfe": math.Inf(1), "\xff": math.Inf(-1), "\x05-1e10": -1e10} {
+	for packed, want := range map[string]float64{
+		"\x031.5": 1.5, "\xfe": math.Inf(1), "\xff": math.Inf(-1), "\x05-1e10": -1e10,
+	} {
 		if got, err := NewBytesReader([]byte(packed)).Double(); err != nil || got != want {
 			t.Errorf("%q: got %v, %v", packed, got, err)
 		}

@@ -199,8 +199,10 @@ func TestHelpersBarren(t *testing.T) {
 		file = append(file, OpExpireMs, 255, 255, 255, 255, 255, 255, 255, 255)
 	}
 	first, helper := &sharedSink{memorySink: newMemorySink()}, &sharedSink{memorySink: newMemorySink()}
-	l := &loader{r: NewReader(bytes.NewReader(file)), sink: first, deliver: first.Key, meta: NoMeta, emptyLogged: &atomic.Int64{},
-		o: LoadOptions{Helpers: []SharedSink{helper}}}
+	l := &loader{
+		r: NewReader(bytes.NewReader(file)), sink: first, deliver: first.Key, meta: NoMeta,
+		emptyLogged: &atomic.Int64{}, o: LoadOptions{Helpers: []SharedSink{helper}},
+	}
 	l.setDefaults()
 	testkit.NoError(t, l.header())
 	c := newCrew(l)

@@ -55,7 +55,10 @@ func TestParseDump(t *testing.T) {
 		{"type 23 of version 12", payload("\x17", 12), DumpOptions{}, nil},
 		{"type 28 of version 12", payload("\x1c", 12), DumpOptions{Relaxed: true}, ForeignTypeError(28)},
 		{"type 34 of version 15", payload("\x22", 15), DumpOptions{Relaxed: true}, ForeignTypeError(34)},
-		{"what others note of keys", payload("\xf3\x01\x00\x00\x00\x00\x00\x00\x01v", 13), DumpOptions{}, ForeignTypeError(243)},
+		{
+			"what others note of keys", payload("\xf3\x01\x00\x00\x00\x00\x00\x00\x01v", 13), DumpOptions{},
+			ForeignTypeError(243),
+		},
 		{"damaged notes of keys", payload("\xf3\x02\x01\x00\x00\x00\x00", 13), DumpOptions{}, ErrDumpFormat},
 		{"type 23 of version 80", payload("\x17", 80), DumpOptions{}, ErrDumpFormat},
 		{"the number of a type in this program", payload("\x96", 80), DumpOptions{}, ErrDumpFormat},

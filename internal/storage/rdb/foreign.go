@@ -95,7 +95,8 @@ const (
 // noteTexts is what is logged of each note, from the lowest bit up.
 var noteTexts = [...]string{
 	"Dropped the idempotency state of streams (XADD with IDMP, Redis 8.6). Entries that producers send again may be added twice.",
-	"Some pending stream entries were released with XNACK (Redis 8.8). They now belong to the consumer '" + ReleasedConsumer + "'.",
+	"Some pending stream entries were released with XNACK (Redis 8.8). They now belong to the consumer '" +
+		ReleasedConsumer + "'.",
 	"The stored length of some streams was wrong. Their entries were counted instead.",
 	"The groups or consumers of some streams were out of order. They have been sorted.",
 }

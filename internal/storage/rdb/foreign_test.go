@@ -7,7 +7,8 @@ import (
 
 // TestSkipModules loads what it refuses otherwise, and counts what it left out.
 func TestSkipModules(t *testing.T) {
-	body := "\xf7" + moduleID + "\x02\x01\x05\x01v\x00\xfe\x00\x00\x01a\x01v\x07\x01k" + moduleID + "\x03abcd\x04abcdefgh\x02\x01\x05\x01v\x00\x00\x01b\x01v"
+	body := "\xf7" + moduleID + "\x02\x01\x05\x01v\x00\xfe\x00\x00\x01a\x01v\x07\x01k" + moduleID +
+		"\x03abcd\x04abcdefgh\x02\x01\x05\x01v\x00\x00\x01b\x01v"
 	sink := newMemorySink()
 	o := LoadOptions{SkipModules: true, Log: sink.logf}
 	stats, err := Load(bytes.NewReader(summed(v80+body+"\xff")), o, sink)

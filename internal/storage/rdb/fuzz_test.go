@@ -121,7 +121,9 @@ func FuzzLoad(f *testing.F) {
 }
 
 func FuzzParseDump(f *testing.F) {
-	for _, body := range []string{"\x00\x01v", "\x00\xc0\x05", "\x00\xc3\x03\x03\x02abc", "\x12\x01\x02\x01a", "\x16\x00"} {
+	for _, body := range []string{
+		"\x00\x01v", "\x00\xc0\x05", "\x00\xc3\x03\x03\x02abc", "\x12\x01\x02\x01a", "\x16\x00",
+	} {
 		f.Add([]byte(body), uint16(80), true)
 	}
 	f.Fuzz(func(t *testing.T, value []byte, version uint16, relaxed bool) {
@@ -146,7 +148,8 @@ func FuzzParseDump(f *testing.F) {
 func BenchmarkLoad(b *testing.B) {
 	chunk := AppendSelectDB(nil, 0)
 	for range 10_000 {
-		chunk = AppendString(AppendKey(chunk, NoMeta, TypeString, []byte("key:000000123456"), nil), []byte("value-of-32-bytes-value-of-32-by"), nil)
+		chunk = AppendString(AppendKey(chunk, NoMeta, TypeString, []byte("key:000000123456"), nil),
+			[]byte("value-of-32-bytes-value-of-32-by"), nil)
 	}
 	file := summed(v80 + string(chunk) + "\xff")
 	b.SetBytes(int64(len(file)))

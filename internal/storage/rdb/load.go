@@ -340,7 +340,8 @@ func (l *loader) logDone() {
 		}
 	}
 	if s.Empty > 0 {
-		l.o.Log(logs.Notice, "Done loading RDB, keys loaded: %d, keys expired: %d, empty keys skipped: %d, all fields expired hashes: %d.",
+		l.o.Log(logs.Notice,
+			"Done loading RDB, keys loaded: %d, keys expired: %d, empty keys skipped: %d, all fields expired hashes: %d.",
 			s.Loaded, s.Expired, s.Empty, s.ExpiredFields)
 		return
 	}

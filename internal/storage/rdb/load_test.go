@@ -78,7 +78,8 @@ func TestRoundTrip(t *testing.T) {
 		if got := strings.Join(sink.aux, " "); got != wantAux {
 			t.Errorf("got %s", got)
 		}
-		wantLog := "Loading RDB produced by Valkey version 9.1.2\nRDB age 100 seconds\nRDB memory usage when created 1.00 Mb\n" +
+		wantLog := "Loading RDB produced by Valkey version 9.1.2\nRDB age 100 seconds\n" +
+			"RDB memory usage when created 1.00 Mb\n" +
 			"Done loading RDB, keys loaded: 3, keys expired: 0, all fields expired hashes: 0."
 		if got := sink.logged(); got != wantLog {
 			t.Errorf("got %s", got)

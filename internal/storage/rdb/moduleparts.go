@@ -146,7 +146,8 @@ func (m *ModuleReader) expect(want uint64) bool {
 	code, m.err = m.r.Len()
 	if code != want && (code != moduleSint || want != moduleUint) {
 		m.pending = new(code)
-		m.Corruptf("Expected opcode %d in data of the module type '%s', found %d", want, ModuleTypeName(uint64(m.ID)), code)
+		m.Corruptf("Expected opcode %d in data of the module type '%s', found %d",
+			want, ModuleTypeName(uint64(m.ID)), code)
 	}
 	return m.err == nil
 }

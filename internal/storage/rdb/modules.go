@@ -45,7 +45,8 @@ func (l *loader) unknownModule() error {
 		l.stats.ModuleKeys++
 		return m.Skip()
 	case moduleValues.knows(m.ID.Type()):
-		return l.r.Refusef("The RDB file contains module data I can't load: version %d of the type '%s' is too new", m.ID.Version(), name)
+		return l.r.Refusef("The RDB file contains module data I can't load: version %d of the type '%s' is too new",
+			m.ID.Version(), name)
 	}
 	return l.r.Refusef("The RDB file contains module data I can't load: no matching module type '%s'", name)
 }

@@ -59,7 +59,8 @@ func (l *loader) selectDB() error {
 		return err
 	}
 	if db >= uint64(l.o.Databases) {
-		return l.r.Refusef("FATAL: Data file was created with a Valkey server configured to handle more than %d databases. Exiting",
+		return l.r.Refusef(
+			"FATAL: Data file was created with a Valkey server configured to handle more than %d databases. Exiting",
 			l.o.Databases)
 	}
 	l.db = int(db)
@@ -153,7 +154,8 @@ func (l *loader) moduleAux() error {
 	case blank:
 		l.o.Log(logs.Notice, "Skipped an empty record of the module '%s'", ModuleTypeName(id))
 	case !l.o.SkipModules:
-		return l.r.Refusef("The RDB file contains AUX module data I can't load: no matching module '%s'", ModuleTypeName(id))
+		return l.r.Refusef("The RDB file contains AUX module data I can't load: no matching module '%s'",
+			ModuleTypeName(id))
 	default:
 		l.stats.ModuleData++
 	}

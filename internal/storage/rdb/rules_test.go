@@ -32,7 +32,8 @@ func internal(offset int, msg string) string {
 func eof(offset int) string { return shortRead + internal(offset, "Unexpected EOF reading RDB file") }
 
 func done(loaded, expired int) string {
-	return fmt.Sprintf("Done loading RDB, keys loaded: %d, keys expired: %d, all fields expired hashes: 0.", loaded, expired)
+	return fmt.Sprintf("Done loading RDB, keys loaded: %d, keys expired: %d, all fields expired hashes: 0.",
+		loaded, expired)
 }
 
 func foreignType(n, version int) string {
@@ -56,8 +57,9 @@ var headers = []loadCase{
 	{"valkey 81", summed("VALKEY081\xff"), false, done(0, 0)},
 	{"valkey 82", summed("VALKEY082\xff"), false, version(82)},
 	{"valkey 82 relaxed", summed("VALKEY082\xff"), true, done(0, 0)},
-	{"compressed", []byte("VCS\x01\x01\x00\x01more"), false, "The RDB file is compressed as a whole (rdbcompression lz4 or zstd in Valkey 9.2). " +
-		"Save it again on that server with rdbcompression yes"},
+	{"compressed", []byte("VCS\x01\x01\x00\x01more"), false,
+		"The RDB file is compressed as a whole (rdbcompression lz4 or zstd in Valkey 9.2). " +
+			"Save it again on that server with rdbcompression yes"},
 	{"valkey 999", summed("VALKEY999\xff"), false, version(999)},
 	{"valkey 11", summed("VALKEY011\xff"), false, version(11)},
 	{"valkey 11 relaxed", summed("VALKEY011\xff"), true, version(11)},
@@ -87,8 +89,11 @@ var headers = []loadCase{
 var footers = []loadCase{
 	{"no checksum", []byte(v80 + "\xff\x00\x00\x00\x00\x00\x00\x00\x00"), false,
 		"RDB file was saved with checksum disabled: no check performed.\n" + done(0, 0)},
-	{"wrong checksum", []byte(v80 + "\xff12345678"), false,
-		"Wrong RDB checksum expected: (236c80c18fa49d43) but got (3837363534333231). Aborting now.\n" + internal(18, "RDB CRC error")},
+	{
+		"wrong checksum", []byte(v80 + "\xff12345678"), false,
+		"Wrong RDB checksum expected: (236c80c18fa49d43) but got (3837363534333231). Aborting now.\n" +
+			internal(18, "RDB CRC error"),
+	},
 	{"short checksum", []byte(v80 + "\xff1234"), false, eof(10)},
 	{"bytes behind", append(summed(v80+"\xff"), "more"...), false, done(0, 0)},
 	{"no EOF", []byte(v80 + "\xfe\x00"), false, eof(11)},
@@ -104,9 +109,15 @@ var typeCases = []loadCase{
 	{"type 24 of the future", summed("VALKEY082\x18\x01k\x01v\xff"), true, unknownRelaxed},
 	{"type 22", summed(v80 + "\x16\x01k\x01\x01f\x01v" + strings.Repeat("\xff", 8) + "\xff"), false, done(1, 0)},
 	{"type 22 of Redis 7.2", summed("REDIS0011\x16\x01k\xff"), false, foreignType(22, 11)},
-	{"type 24 of Redis 7.4", summed("REDIS0012\x18\x01k" + strings.Repeat("\x00", 8) + "\x01\x00\x01f\x01v\xff"), false, done(1, 0)},
+	{
+		"type 24 of Redis 7.4", summed("REDIS0012\x18\x01k" + strings.Repeat("\x00", 8) + "\x01\x00\x01f\x01v\xff"),
+		false, done(1, 0),
+	},
 	{"type 26 of Redis 8.6", summed("REDIS0013\x1a\x01k" + stream3 + idmp + "\xff"), true, producersLost + done(1, 0)},
-	{"type 26 without producers", summed("REDIS0013\x1a\x01k" + stream3 + "\x00\x00\x00\x00\x00\xff"), false, done(1, 0)},
+	{
+		"type 26 without producers", summed("REDIS0013\x1a\x01k" + stream3 + "\x00\x00\x00\x00\x00\xff"), false,
+		done(1, 0),
+	},
 	{"type 27 of Redis 8.8", summed("REDIS0014\x1b\x01k" + stream3 + idmp + "\xff"), false, producersLost + done(1, 0)},
 	{"type 28 of Redis 8.8", summed("REDIS0014\x1c\x01k\x00\x00\xff"), false,
 		"The RDB file contains a Redis 8.8 array (type 28), which Sigrun does not support"},
@@ -114,17 +125,35 @@ var typeCases = []loadCase{
 		"The RDB file contains a Redis rate limiter (type 33), which Sigrun does not support"},
 	{"type 34", summed("REDIS0015\x22\x01k\x00\x00\xff"), true, foreignType(34, 15)},
 	{"type 24 of Redis 7.2", summed("REDIS0011\x18\x01k\xff"), true, foreignType(24, 11)},
-	{"the number of a type in this program", summed(v80 + "\x98\x01k\xff"), false, internal(10, "Unknown RDB encoding type 152")},
+	{
+		"the number of a type in this program", summed(v80 + "\x98\x01k\xff"), false,
+		internal(10, "Unknown RDB encoding type 152"),
+	},
 	{"opcode 243 of Redis 8.4", summed("REDIS0012\xf3\x01k\xff"), true, foreignType(243, 12)},
-	{"what a module lets others ignore", summed("REDIS0013\xf3\x01\x29" + metaKMT1 + "\x05\x01v\x00\x00\x01k\x01v\xff"), false,
-		"Skipped module data: 0 keys and 1 other records.\n" + done(1, 0)},
+	{
+		"what a module lets others ignore",
+		summed("REDIS0013\xf3\x01\x29" + metaKMT1 + "\x05\x01v\x00\x00\x01k\x01v\xff"), false,
+		"Skipped module data: 0 keys and 1 other records.\n" + done(1, 0),
+	},
 	{"what a module needs", summed("REDIS0013\xf3\x01\x28" + metaKMT1 + "\x05\x01v\x00\x00\x01k\x01v\xff"), true,
 		"RDB load key metadata failed: Class 'KMT1' not registered or missing rdb_load()."},
 	{"opcode 242 of Redis 8.8", summed("REDIS0014\xf2\x00\x01\x01f\xff"), true, foreignType(242, 14)},
-	{"templates of Redis 8.10", summed("REDIS0015\xf2\x05\x02\x01f\x01g\x20\x01k\x05\x01v\x01w\xff"), false, done(1, 0)},
-	{"template without fields", summed("REDIS0015\xf2\x05\x00\xff"), false, internal(12, "Hash template with zero fields")},
-	{"template twice", summed("REDIS0015\xf2\x05\x01\x01f\xf2\x05\x01\x01g\xff"), false, internal(19, "Duplicate hash template ID 5")},
-	{"no such template", summed("REDIS0015\xf2\x05\x01\x01f\x20\x01k\x04\x01v\xff"), false, internal(18, "Invalid hash template ID 4")},
+	{
+		"templates of Redis 8.10", summed("REDIS0015\xf2\x05\x02\x01f\x01g\x20\x01k\x05\x01v\x01w\xff"), false,
+		done(1, 0),
+	},
+	{
+		"template without fields", summed("REDIS0015\xf2\x05\x00\xff"), false,
+		internal(12, "Hash template with zero fields"),
+	},
+	{
+		"template twice", summed("REDIS0015\xf2\x05\x01\x01f\xf2\x05\x01\x01g\xff"), false,
+		internal(19, "Duplicate hash template ID 5"),
+	},
+	{
+		"no such template", summed("REDIS0015\xf2\x05\x01\x01f\x20\x01k\x04\x01v\xff"), false,
+		internal(18, "Invalid hash template ID 4"),
+	},
 	{"command of Valkey 9.2", summed("VALKEY081\xf2*1\r\n$4\r\nPING\r\n\xff"), false,
 		"The RDB file contains commands, like a replication stream, and can't be loaded from disk"},
 	{"module's value", summed(v80 + "\xfe\x00\x07\x01k" + moduleID + "\x02\x01\x05\x01v\x00\xff"), false,
@@ -133,8 +162,14 @@ var typeCases = []loadCase{
 	{"hints of Redis Enterprise", summed("REDIS0012\x79\x05\x6b\x40\x64\x00\x01k\x01v\xff"), false, done(1, 0)},
 	{"opcode 107 of Redis 7.2", summed("REDIS0011\x6b\x05\xff"), true, foreignType(107, 11)},
 	{"opcode 244", summed(v80 + "\xf4\x01\x02\x03\xff"), false, done(0, 0)},
-	{"type 6", summed(v80 + "\xfe\x00\x06\x01k\x01v\xff"), false, internal(14, "Pre-release module format not supported")},
-	{"functions of a candidate", summed(v80 + "\xf6\x01\xff"), false, internal(10, "Pre-release function format not supported.")},
+	{
+		"type 6", summed(v80 + "\xfe\x00\x06\x01k\x01v\xff"), false,
+		internal(14, "Pre-release module format not supported"),
+	},
+	{
+		"functions of a candidate", summed(v80 + "\xf6\x01\xff"), false,
+		internal(10, "Pre-release function format not supported."),
+	},
 	{"module data", summed(v80 + "\xf7\x81\x01\x02\x03\x04\x05\x06\x07\x08\x02\x01\x02\x07\x00\xff"), false,
 		"The RDB file contains AUX module data I can't load: no matching module 'AQIDBAUGB'"},
 	{"damaged module data", summed(v80 + "\xf7\x81\x01\x02\x03\x04\x05\x06\x07\x08\x03\x01\x00\xff"), false,
@@ -153,19 +188,35 @@ var stringCases = []loadCase{
 	{"length 2^24", []byte(v80 + key1 + "\x81\x00\x00\x00\x00\x01\x00\x00\x00abc"), false, eof(23)},
 	{"length 2^64-1", []byte(v80 + "\xfe\x00\x00\x81" + strings.Repeat("\xff", 8) + "abc"), false, eof(21)},
 	{"encoding 5", summed(v80 + key1 + "\xc5\x01\xff"), false, internal(15, "Unknown RDB string encoding type 5")},
-	{"length encoding 2", summed(v80 + key1 + "\x82\x01\xff"), false, internal(15, "Unknown length encoding 2 in rdbLoadLen()")},
-	{"LZF back beyond the start", summed(v80 + key1 + "\xc3\x03\x05\xff\xff\xff\xff"), false, internal(20, "Invalid LZF compressed string")},
-	{"LZF shorter", summed(v80 + key1 + "\xc3\x03\x05\x01ab\xff"), false, internal(20, "Invalid LZF compressed string")},
-	{"LZF of 2^24", summed(v80 + key1 + "\xc3\x03\x81\x00\x00\x00\x00\x01\x00\x00\x00\x01ab\xff"), false, internal(28, "Invalid LZF compressed string")},
+	{
+		"length encoding 2", summed(v80 + key1 + "\x82\x01\xff"), false,
+		internal(15, "Unknown length encoding 2 in rdbLoadLen()"),
+	},
+	{
+		"LZF back beyond the start", summed(v80 + key1 + "\xc3\x03\x05\xff\xff\xff\xff"), false,
+		internal(20, "Invalid LZF compressed string"),
+	},
+	{
+		"LZF shorter", summed(v80 + key1 + "\xc3\x03\x05\x01ab\xff"), false,
+		internal(20, "Invalid LZF compressed string"),
+	},
+	{
+		"LZF of 2^24", summed(v80 + key1 + "\xc3\x03\x81\x00\x00\x00\x00\x01\x00\x00\x00\x01ab\xff"), false,
+		internal(28, "Invalid LZF compressed string"),
+	},
 	{"LZF of nothing", summed(v80 + key1 + "\xc3\x00\x00\xff"), false, done(1, 0)},
 	{"number as key", summed(v80 + "\xfe\x00\x00\xc0\x07\x01v\xff"), false, done(1, 0)},
 }
 
 var recordCases = []loadCase{
 	{"information", summed(v80 + "\xfa\x05%test\x03val\xff"), false, "RDB '%test': val\n" + done(0, 0)},
-	{"unknown name", summed(v80 + "\xfa\x05other\x03val\xff"), false, "Unrecognized RDB AUX field: 'other'\n" + done(0, 0)},
-	{"of Redis", summed("REDIS0011" + "\xfa\x09redis-ver\x057.2.4" + "\xfa\x05ctime\x02aa" + "\xfa\x0caof-preamble\x011" +
-		"\xfa\x08aof-base\xc0\x01" + "\xfa\x08used-mem\x03999" + "\xff"), false,
+	{
+		"unknown name", summed(v80 + "\xfa\x05other\x03val\xff"), false,
+		"Unrecognized RDB AUX field: 'other'\n" + done(0, 0),
+	},
+	{"of Redis",
+		summed("REDIS0011" + "\xfa\x09redis-ver\x057.2.4" + "\xfa\x05ctime\x02aa" + "\xfa\x0caof-preamble\x011" +
+			"\xfa\x08aof-base\xc0\x01" + "\xfa\x08used-mem\x03999" + "\xff"), false,
 		"Loading RDB produced by Redis version 7.2.4\nRDB age 1000 seconds\nRDB has an AOF tail\nRDB is base AOF\n" +
 			"RDB memory usage when created 0.00 Mb\n" + done(0, 0)},
 	{"slot-info", summed(v80 + "\xfa\x09slot-info\x071,2,3,4\xff"), false, done(0, 0)},
@@ -176,12 +227,19 @@ var recordCases = []loadCase{
 	{"expiry in seconds", summed(v80 + "\xfe\x00\xfd\x01\x00\x00\x7f\x00\x01k\x01v\xff"), false, done(1, 0)},
 	{"expiry for nobody", summed(v80 + "\xfe\x00\xfc\x01\x00\x00\x00\x00\x00\x00\x7f\xff"), false, done(0, 0)},
 	{"use", summed(v80 + "\xfe\x00\xf9\x05\xf8\x0a\x00\x01k\x01v\xff"), false, done(1, 0)},
-	{"empty set", summed(v80 + "\xfe\x00\x02\x01k\x00\x00\x02kk\x01v\xff"), false, "rdbLoadObject skipping empty key\n" +
-		"Done loading RDB, keys loaded: 1, keys expired: 0, empty keys skipped: 1, all fields expired hashes: 0."},
-	{"databases again", summed(v80 + "\xfe\x00\x00\x01a\x01v\xfe\x01\x00\x01k\x01v\xfe\x00\x00\x01b\x01v\xff"), false, done(3, 0)},
+	{"empty set", summed(v80 + "\xfe\x00\x02\x01k\x00\x00\x02kk\x01v\xff"), false,
+		"rdbLoadObject skipping empty key\n" +
+			"Done loading RDB, keys loaded: 1, keys expired: 0, empty keys skipped: 1, all fields expired hashes: 0."},
+	{
+		"databases again", summed(v80 + "\xfe\x00\x00\x01a\x01v\xfe\x01\x00\x01k\x01v\xfe\x00\x00\x01b\x01v\xff"),
+		false, done(3, 0),
+	},
 	{"no database", summed(v80 + "\x00\x01k\x01v\xff"), false, done(1, 0)},
 	{"size before database", summed(v80 + "\xfb\x01\x00\xfe\x00\x00\x01k\x01v\xff"), false, done(1, 0)},
-	{"special length", []byte(v80 + "\xfe\xc0\x01"), false, internal(11, "Expected a length, found special encoding 0")},
+	{
+		"special length", []byte(v80 + "\xfe\xc0\x01"), false,
+		internal(11, "Expected a length, found special encoding 0"),
+	},
 }
 
 const (
@@ -191,7 +249,8 @@ const (
 	// idmp is an end: 100 seconds, 10 for each producer, of which there is p, who
 	// has sent i, which became 5-0.
 	idmp          = "\x40\x64\x0a\x01\x01p\x01\x01i\x05\x00\x01\x00"
-	producersLost = "Dropped the idempotency state of streams (XADD with IDMP, Redis 8.6). Entries that producers send again may be added twice.\n"
+	producersLost = "Dropped the idempotency state of streams (XADD with IDMP, Redis 8.6). " +
+		"Entries that producers send again may be added twice.\n"
 	// metaKMT1 is the name of a class of metadata, behind its version 5 and flags.
 	metaKMT1 = "\xf5\xc4\x28"
 	// moduleID is that of JSON values in version 3.

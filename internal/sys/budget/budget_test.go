@@ -23,7 +23,10 @@ func TestMemory(t *testing.T) {
 		{"a write in a full cache", Usage{MaxMemory: 100 * mb, Used: 100 * mb}, keep, 43 * mb, 44 * mb},
 		{"a read far above the limit", Usage{MaxMemory: 100 * mb, Used: 900 * mb}, take, 7 * mb, 8 * mb},
 		{"a write far above the limit", Usage{MaxMemory: 100 * mb, Used: 900 * mb}, keep, 16 << 10, 17 << 10},
-		{"a read behind unsent replies", Usage{MaxMemory: 100 * mb, Used: 170 * mb, Clients: 70 * mb}, take, mb / 4, mb},
+		{
+			"a read behind unsent replies", Usage{MaxMemory: 100 * mb, Used: 170 * mb, Clients: 70 * mb}, take, mb / 4,
+			mb,
+		},
 		{"no maxmemory", Usage{Machine: 1000 * mb, Used: 200 * mb}, keep, 400 * mb, 402 * mb},
 		{"maxmemory above the machine", Usage{MaxMemory: math.MaxInt64, Machine: 100 * mb}, keep, 50 * mb, 52 * mb},
 		{"an overflow", Usage{}, take, 1000 * mb, -1},

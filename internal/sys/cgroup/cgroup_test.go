@@ -20,21 +20,51 @@ func TestMemoryLimit(t *testing.T) {
 		{"version 2, no limit", map[string]string{self: "0::/\n", mount + "/memory.max": "max\n"}, 0},
 		{"version 2, the host's root", map[string]string{self: "0::/\n"}, 0},
 		{"version 2, a unit in a slice", map[string]string{
-			self: "0::/a.slice/b.service\n", mount + "/a.slice/b.service/memory.max": "max\n", mount + "/a.slice/memory.max": "1000000\n",
+			self: "0::/a.slice/b.service\n", mount + "/a.slice/b.service/memory.max": "max\n",
+			mount + "/a.slice/memory.max": "1000000\n",
 		}, 1000000},
 		{"version 2, the least of several", map[string]string{
-			self: "0::/a/b\n", mount + "/a/b/memory.max": "3000000\n", mount + "/a/memory.max": "2000000\n", mount + "/memory.max": "9000000\n",
+			self: "0::/a/b\n", mount + "/a/b/memory.max": "3000000\n", mount + "/a/memory.max": "2000000\n",
+			mount + "/memory.max": "9000000\n",
 		}, 2000000},
-		{"version 1, a container", map[string]string{self: "5:cpu,cpuacct:/x\n4:memory:/docker/1234\n", v1 + "/memory.limit_in_bytes": "268435456\n"}, 256 << 20},
+		{
+			"version 1, a container",
+			map[string]string{
+				self: "5:cpu,cpuacct:/x\n4:memory:/docker/1234\n", v1 + "/memory.limit_in_bytes": "268435456\n",
+			},
+			256 << 20,
+		},
 		{"version 1, on the host", map[string]string{
-			self: "4:memory:/a/b\n0::/a/b\n", v1 + "/a/b/memory.limit_in_bytes": "9223372036854771712\n", v1 + "/a/memory.limit_in_bytes": "1000000\n",
+			self: "4:memory:/a/b\n0::/a/b\n", v1 + "/a/b/memory.limit_in_bytes": "9223372036854771712\n",
+			v1 + "/a/memory.limit_in_bytes": "1000000\n",
 		}, 1000000},
-		{"version 1, no limit", map[string]string{self: "4:memory:/\n", v1 + "/memory.limit_in_bytes": "9223372036854771712\n"}, 0},
-		{"version 1, large pages", map[string]string{self: "4:memory:/\n", v1 + "/memory.limit_in_bytes": "9223372036854710272\n"}, 0},
-		{"memory with another controller", map[string]string{self: "4:pids,memory:/\n", v1 + "/memory.limit_in_bytes": "4096\n"}, 4096},
-		{"a controller of another name", map[string]string{self: "4:hugememory:/\n", v1 + "/memory.limit_in_bytes": "4096\n"}, 0},
-		{"both versions", map[string]string{self: "4:memory:/\n0::/\n", v1 + "/memory.limit_in_bytes": "8192\n", mount + "/memory.max": "4096\n"}, 4096},
-		{"upwards out of the tree", map[string]string{self: "0::/../../x\n", "/sys/memory.max": "1\n", mount + "/memory.max": "4096\n"}, 4096},
+		{
+			"version 1, no limit",
+			map[string]string{self: "4:memory:/\n", v1 + "/memory.limit_in_bytes": "9223372036854771712\n"}, 0,
+		},
+		{
+			"version 1, large pages",
+			map[string]string{self: "4:memory:/\n", v1 + "/memory.limit_in_bytes": "9223372036854710272\n"}, 0,
+		},
+		{
+			"memory with another controller",
+			map[string]string{self: "4:pids,memory:/\n", v1 + "/memory.limit_in_bytes": "4096\n"}, 4096,
+		},
+		{
+			"a controller of another name",
+			map[string]string{self: "4:hugememory:/\n", v1 + "/memory.limit_in_bytes": "4096\n"}, 0,
+		},
+		{
+			"both versions",
+			map[string]string{
+				self: "4:memory:/\n0::/\n", v1 + "/memory.limit_in_bytes": "8192\n", mount + "/memory.max": "4096\n",
+			},
+			4096,
+		},
+		{
+			"upwards out of the tree",
+			map[string]string{self: "0::/../../x\n", "/sys/memory.max": "1\n", mount + "/memory.max": "4096\n"}, 4096,
+		},
 		{"rubbish", map[string]string{self: "x\n0\n0:\n::\n", mount + "/memory.max": "-5\n"}, 0},
 	} {
 		if got := MemoryLimit(files(t, c.files)); got != c.want {
@@ -54,10 +84,24 @@ func TestCPULimit(t *testing.T) {
 		{"version 2", map[string]string{self: "0::/\n", mount + "/cpu.max": "150000 100000\n"}, 1.5},
 		{"version 2, no limit", map[string]string{self: "0::/\n", mount + "/cpu.max": "max 100000\n"}, 0},
 		{"version 2, the least of several", map[string]string{
-			self: "0::/a/b\n", mount + "/a/b/cpu.max": "max 100000\n", mount + "/a/cpu.max": "50000 100000\n", mount + "/cpu.max": "400000 100000\n",
+			self: "0::/a/b\n", mount + "/a/b/cpu.max": "max 100000\n", mount + "/a/cpu.max": "50000 100000\n",
+			mount + "/cpu.max": "400000 100000\n",
 		}, 0.5},
-		{"version 1", map[string]string{self: "5:cpu,cpuacct:/x\n", v1 + "/x/cpu.cfs_quota_us": "200000\n", v1 + "/x/cpu.cfs_period_us": "50000\n"}, 4},
-		{"version 1, no limit", map[string]string{self: "5:cpu,cpuacct:/\n", v1 + "/cpu.cfs_quota_us": "-1\n", v1 + "/cpu.cfs_period_us": "100000\n"}, 0},
+		{
+			"version 1",
+			map[string]string{
+				self: "5:cpu,cpuacct:/x\n", v1 + "/x/cpu.cfs_quota_us": "200000\n",
+				v1 + "/x/cpu.cfs_period_us": "50000\n",
+			},
+			4,
+		},
+		{
+			"version 1, no limit",
+			map[string]string{
+				self: "5:cpu,cpuacct:/\n", v1 + "/cpu.cfs_quota_us": "-1\n", v1 + "/cpu.cfs_period_us": "100000\n",
+			},
+			0,
+		},
 		{"rubbish", map[string]string{self: "0::/\n", mount + "/cpu.max": "7\n"}, 0},
 	} {
 		if got := CPULimit(files(t, c.files)); got != c.want {

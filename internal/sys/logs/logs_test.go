@@ -38,8 +38,16 @@ func TestForms(t *testing.T) {
 		{logs.Legacy, logs.LegacyStamp, "4711:M 23 Nov 2026 13:00:00.007 # say \"it\"\n\t\x01é\n"},
 		{logs.Legacy, logs.ISO8601, "4711:M 2026-11-23T13:00:00.007+01:00 # say \"it\"\n\t\x01é\n"},
 		{logs.Legacy, logs.Milliseconds, "4711:M 1795435200007 # say \"it\"\n\t\x01é\n"},
-		{logs.Logfmt, logs.LegacyStamp, `pid=4711 role=primary timestamp="23 Nov 2026 13:00:00.007" level=warning message="say 'it' ` + "\t\x01é\"\n"},
-		{logs.JSON, logs.LegacyStamp, `{"pid":4711,"role":"primary","timestamp":"23 Nov 2026 13:00:00.007","level":"warning","message":"say \"it\"\n\t\u0001é"}` + "\n"},
+		{
+			logs.Logfmt, logs.LegacyStamp,
+			`pid=4711 role=primary timestamp="23 Nov 2026 13:00:00.007" level=warning message="say 'it' ` +
+				"\t\x01é\"\n",
+		},
+		{
+			logs.JSON, logs.LegacyStamp,
+			`{"pid":4711,"role":"primary","timestamp":"23 Nov 2026 13:00:00.007","level":"warning","message":"say ` +
+				`\"it\"\n\t\u0001é"}` + "\n",
+		},
 	} {
 		l, out := newLogger(t)
 		l.SetForm(c.form, c.stamp)
@@ -54,7 +62,10 @@ func TestForms(t *testing.T) {
 func TestJSONIsJSON(t *testing.T) {
 	l, out := newLogger(t)
 	l.SetForm(logs.JSON, logs.ISO8601)
-	for _, message := range []string{"", "a\"b\\c", "\x00\x1f\x7f\x80\xff", "\xc3", "\u00e9\U0001f600\u2028", "line\r\nline\n", strings.Repeat("\u00e9", 512)} {
+	for _, message := range []string{
+		"", "a\"b\\c", "\x00\x1f\x7f\x80\xff", "\xc3", "\u00e9\U0001f600\u2028", "line\r\nline\n",
+		strings.Repeat("\u00e9", 512),
+	} {
 		out.Reset()
 		l.Logf(logs.Notice, "%s", message)
 		if !utf8.ValidString(out.String()) || strings.Count(out.String(), "\n") != 1 {
@@ -124,7 +135,9 @@ func TestUnwritableFileIsNoFailure(t *testing.T) {
 
 func TestSyslogGetsTheMessageAlone(t *testing.T) {
 	var got string
-	l := logs.New(logs.Options{Clock: clock.NewManual(noon), Syslog: func(l logs.Level, m string) { got += fmt.Sprint(l, m) }})
+	l := logs.New(logs.Options{Clock: clock.NewManual(noon), Syslog: func(l logs.Level, m string) {
+		got += fmt.Sprint(l, m)
+	}})
 	l.Logf(logs.Warning, "a %d", 1)
 	l.Logf(logs.Debug, "b")
 	l.Flush(time.Minute)

@@ -14,6 +14,7 @@ func Die(sig syscall.Signal) {
 	// means the default action on every architecture.
 	var action [8]uint64
 	const maskBytes = 8
-	_, _, _ = syscall.RawSyscall6(syscall.SYS_RT_SIGACTION, uintptr(sig), uintptr(unsafe.Pointer(&action)), 0, maskBytes, 0, 0)
+	_, _, _ = syscall.RawSyscall6(syscall.SYS_RT_SIGACTION, uintptr(sig), uintptr(unsafe.Pointer(&action)), 0,
+		maskBytes, 0, 0)
 	_ = syscall.Tgkill(syscall.Getpid(), syscall.Gettid(), sig)
 }

@@ -17,11 +17,14 @@ func TestLimits(t *testing.T) {
 		files          files
 		threads, bytes int64
 	}{
-		"unknown":   {nil, Unlimited, Unlimited},
-		"unlimited": {files{limits: "Max processes  unlimited\nMax address space  unlimited\n", group + "/pids.max": "max\n"}, Unlimited, Unlimited},
-		"ulimit":    {files{limits: "Max processes  40  90\nMax address space  3024000  unlimited\n"}, 30, 2_000_000},
-		"root":      {files{limits: "Max processes  8  8\n", selfStatus: "Uid:\t0\n"}, Unlimited, Unlimited},
-		"cgroup":    {files{group + "/pids.max": "20\n", group + "/pids.current": "8\n"}, 17, Unlimited},
+		"unknown": {nil, Unlimited, Unlimited},
+		"unlimited": {
+			files{limits: "Max processes  unlimited\nMax address space  unlimited\n", group + "/pids.max": "max\n"},
+			Unlimited, Unlimited,
+		},
+		"ulimit": {files{limits: "Max processes  40  90\nMax address space  3024000  unlimited\n"}, 30, 2_000_000},
+		"root":   {files{limits: "Max processes  8  8\n", selfStatus: "Uid:\t0\n"}, Unlimited, Unlimited},
+		"cgroup": {files{group + "/pids.max": "20\n", group + "/pids.current": "8\n"}, 17, Unlimited},
 	} {
 		all := files{selfStatus: ours, "/proc/self/cgroup": "0::/a\n", "/proc/1/status": "Uid:\t0\nThreads:\t99\n",
 			"/proc/2/status": ours, "/proc/3/status": "Uid:\t7\nThreads:\t10\n"}

@@ -109,7 +109,8 @@ func (m *Mutex) wait() {
 			continue
 		}
 		// It returns at once if the state is another one by now.
-		_, _, _ = syscall.Syscall6(syscall.SYS_FUTEX, uintptr(unsafe.Pointer(&m.state)), futexWait, uintptr(state), 0, 0, 0)
+		_, _, _ = syscall.Syscall6(syscall.SYS_FUTEX, uintptr(unsafe.Pointer(&m.state)), futexWait, uintptr(state), 0,
+			0, 0)
 	}
 }
 

@@ -71,6 +71,7 @@ func stepBack(niceness int) {
 		return
 	}
 	runtime.LockOSThread()
-	_ = unix.SchedSetAttr(0, &unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_BATCH, Nice: int32(niceness)}, 0)
+	_ = unix.SchedSetAttr(0,
+		&unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_BATCH, Nice: int32(niceness)}, 0)
 	Nap(50 * time.Microsecond)
 }

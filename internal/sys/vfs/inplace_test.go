@@ -38,7 +38,8 @@ func TestMountedFile(t *testing.T) {
 				done = ops < fail
 				if done != (err == nil) || done && (string(now) != text || staged != nil) ||
 					string(now) != old && string(staged) != text && !strings.Contains(string(now), text) {
-					t.Fatalf("read-only %v, operation %d fails: %v; file %q, staged %q", readOnlyDir, fail, err, now, staged)
+					t.Fatalf("read-only %v, operation %d fails: %v; file %q, staged %q",
+						readOnlyDir, fail, err, now, staged)
 				}
 			}
 		}

@@ -12,7 +12,8 @@ func lockFile(path string) (unlock func(), err error) {
 	var h windows.Handle
 	name, err := windows.UTF16PtrFromString(path)
 	if err == nil {
-		h, err = windows.CreateFile(name, windows.GENERIC_WRITE, 0, nil, windows.OPEN_ALWAYS, windows.FILE_FLAG_DELETE_ON_CLOSE, 0)
+		h, err = windows.CreateFile(name, windows.GENERIC_WRITE, 0, nil, windows.OPEN_ALWAYS,
+			windows.FILE_FLAG_DELETE_ON_CLOSE, 0)
 	}
 	if errors.Is(err, windows.ERROR_SHARING_VIOLATION) {
 		err = ErrLocked

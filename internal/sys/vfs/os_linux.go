@@ -22,7 +22,8 @@ func (f osFile) Flush(off, n int64) error {
 		const written = unix.SYNC_FILE_RANGE_WAIT_BEFORE | unix.SYNC_FILE_RANGE_WRITE | unix.SYNC_FILE_RANGE_WAIT_AFTER
 		return unix.SyncFileRange(fd, 0, off, written)
 	})
-	for _, unable := range []error{unix.ENOSYS, unix.EINVAL, unix.ESPIPE, unix.EPERM} { // some file systems and sandboxes
+	for _, unable := range []error{unix.ENOSYS, unix.EINVAL, unix.ESPIPE, unix.EPERM} {
+		// some file systems and sandboxes
 		if errors.Is(err, unable) {
 			return f.Sync()
 		}

@@ -39,8 +39,10 @@ func TestLines(t *testing.T) {
 	for i := range keys {
 		keys[i] = []byte(strings.Repeat("k", 200))
 	}
-	l.Add(&audit.Event{Time: 1_700_000_000_000_001, Kind: "denied", Result: "NOPERM", User: "a\"b\\\n\x00\xff\u00e9", As: "x", Client: 7,
-		Addr: "1.2.3.4:5", Name: "n", DB: 3, Cmd: "config|set", Keys: keys, Args: [][]byte{[]byte("v")}})
+	l.Add(&audit.Event{
+		Time: 1_700_000_000_000_001, Kind: "denied", Result: "NOPERM", User: "a\"b\\\n\x00\xff\u00e9", As: "x",
+		Client: 7, Addr: "1.2.3.4:5", Name: "n", DB: 3, Cmd: "config|set", Keys: keys, Args: [][]byte{[]byte("v")},
+	})
 	testkit.NoError(t, l.Close())
 	testkit.NoError(t, l.Close())
 	l.Add(&audit.Event{}) // too late, and dropped

@@ -27,7 +27,9 @@ func TestSketch(t *testing.T) {
 			id = r.Uint64n(8) // half of all is for eight keys
 		}
 		key := fmt.Appendf(nil, "key:%d", id)
-		u := hotkeys.Sample{DB: int(id % 2), Hash: keyspace.KeyOf(key).Hash, Key: key, Weight: 1 + r.Uint64n(3), Write: id == 0}
+		u := hotkeys.Sample{
+			DB: int(id % 2), Hash: keyspace.KeyOf(key).Hash, Key: key, Weight: 1 + r.Uint64n(3), Write: id == 0,
+		}
 		s.Add(&u, t0+int64(i/1000))
 		truth[string(key)] += u.Weight
 		clear(key) // it was only lent

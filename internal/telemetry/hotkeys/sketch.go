@@ -93,7 +93,10 @@ func (s *Sketch) counter(u *Sample) *counter {
 		taken = s.now[least].weight
 	}
 	c := &s.now[least]
-	*c = counter{hash: u.Hash, db: u.DB, weight: taken, taken: taken, key: append(c.key[:0], u.Key[:min(len(u.Key), maxName)]...), cut: len(u.Key) > maxName}
+	*c = counter{
+		hash: u.Hash, db: u.DB, weight: taken, taken: taken,
+		key: append(c.key[:0], u.Key[:min(len(u.Key), maxName)]...), cut: len(u.Key) > maxName,
+	}
 	return c
 }
 

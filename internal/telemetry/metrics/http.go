@@ -43,7 +43,10 @@ type answer struct {
 	body   []byte
 }
 
-var reasons = map[int]string{200: "OK", 400: "Bad Request", 403: "Forbidden", 404: "Not Found", 405: "Method Not Allowed", 503: "Service Unavailable"}
+var reasons = map[int]string{
+	200: "OK", 400: "Bad Request", 403: "Forbidden", 404: "Not Found", 405: "Method Not Allowed",
+	503: "Service Unavailable",
+}
 
 var (
 	errLong = errors.New("the request is too long")
@@ -251,7 +254,9 @@ func encode(q *question, a answer) []byte {
 		a.kind = "text/plain; charset=utf-8"
 	}
 	b := append([]byte("HTTP/1.1 "), strconv.Itoa(a.status)+" "+reasons[a.status]+"\r\nContent-Type: "+a.kind...)
-	b = append(b, "\r\nCache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\nContent-Length: "+strconv.Itoa(len(a.body))+"\r\n"...)
+	b = append(b,
+		"\r\nCache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\nContent-Length: "+strconv.Itoa(len(a.body))+
+			"\r\n"...)
 	if q.close {
 		b = append(b, "Connection: close\r\n"...)
 	}

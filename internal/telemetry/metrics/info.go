@@ -120,13 +120,16 @@ func (p *page) command(name, value string) {
 }
 
 func (p *page) errors(name, value string) {
-	p.add("redis_errors_total", counter, labels("err", strings.TrimPrefix(name, "errorstat_")), number(part(value, "count")))
+	p.add("redis_errors_total", counter, labels("err", strings.TrimPrefix(name, "errorstat_")),
+		number(part(value, "count")))
 }
 
 func (p *page) percentiles(name, value string) {
 	cmd := strings.TrimPrefix(name, "latency_percentiles_usec_")
 	calls := p.fields["cmdstat_"+cmd] // its section comes first
-	s := &dto.Summary{SampleSum: new(number(part(calls, "usec"))), SampleCount: new(uint64(number(part(calls, "calls"))))}
+	s := &dto.Summary{
+		SampleSum: new(number(part(calls, "usec"))), SampleCount: new(uint64(number(part(calls, "calls")))),
+	}
 	for pair := range strings.SplitSeq(value, ",") {
 		if percentile, v, ok := strings.Cut(pair, "="); ok && percentile != "" {
 			s.Quantile = append(s.Quantile, &dto.Quantile{Quantile: new(number(percentile[1:])), Value: new(number(v))})
@@ -149,7 +152,8 @@ func (p *page) engine(name, value string) {
 		p.field(name, value)
 		return
 	}
-	which := labels("engine", part(value, "name"), "module", part(value, "module"), "abi_version", part(value, "abi_version"))
+	which := labels("engine", part(value, "name"), "module", part(value, "module"), "abi_version",
+		part(value, "abi_version"))
 	p.add("redis_scripting_engine_info", gauge, which, 1)
 	p.add("redis_scripting_engine_memory_used_bytes", gauge, which, number(part(value, "used_memory")))
 	p.add("redis_scripting_engine_memory_overhead_bytes", gauge, which, number(part(value, "memory_overhead")))
@@ -187,7 +191,8 @@ const maxEmpty = 1024
 // replication is a field about a replica, or about the primary of this server.
 func (p *page) replication(name, value string) {
 	if strings.HasPrefix(name, "slave") && strings.Contains(value, "offset=") {
-		who := labels("slave_ip", part(value, "ip"), "slave_port", part(value, "port"), "slave_state", part(value, "state"))
+		who := labels("slave_ip", part(value, "ip"), "slave_port", part(value, "port"), "slave_state",
+			part(value, "state"))
 		p.add("redis_connected_slave_offset_bytes", gauge, who, number(part(value, "offset")))
 		p.add("redis_connected_slave_lag_seconds", gauge, who, number(part(value, "lag")))
 		return
@@ -201,13 +206,16 @@ var ofPrimary = []string{"master_last_io_seconds_ago", "master_sync_in_progress"
 // instance adds what concerns the server as a whole.
 func (p *page) instance() {
 	fields := p.fields
-	p.one("redis_start_time_seconds", gauge, float64(int64(number(fields["server_time_usec"])/1e6))-number(fields["uptime_in_seconds"]))
+	p.one("redis_start_time_seconds", gauge,
+		float64(int64(number(fields["server_time_usec"])/1e6))-number(fields["uptime_in_seconds"]))
 	if fields["redis_mode"] == "" { // so it is called with extended-redis-compatibility only
 		fields["redis_mode"] = fields["server_mode"]
 	}
 	var pairs []string
-	for _, name := range []string{"role", "redis_version", "redis_build_id", "redis_mode", "os", "maxmemory_policy", "tcp_port",
-		"run_id", "process_id", "master_replid", "valkey_version", "valkey_release_stage"} {
+	for _, name := range []string{
+		"role", "redis_version", "redis_build_id", "redis_mode", "os", "maxmemory_policy", "tcp_port", "run_id",
+		"process_id", "master_replid", "valkey_version", "valkey_release_stage",
+	} {
 		pairs = append(pairs, name, fields[name])
 	}
 	p.add("redis_instance_info", gauge, labels(pairs...), 1)
@@ -224,14 +232,16 @@ func (p *page) instance() {
 	for _, name := range ofPrimary {
 		p.add("redis_"+name, gauge, primary, number(fields[name]))
 	}
-	p.add("redis_slave_info", gauge, labels("master_host", host, "master_port", port, "read_only", fields["slave_read_only"]), 1)
+	p.add("redis_slave_info", gauge,
+		labels("master_host", host, "master_port", port, "read_only", fields["slave_read_only"]), 1)
 }
 
 // settings adds those that are of interest beside what is measured.
 func (p *page) settings(setting func(string) string) {
 	p.one("redis_config_maxmemory", gauge, number(p.fields["maxmemory"])) // in bytes, which the setting need not be
 	for _, name := range configured {
-		p.described("redis_config_"+strings.ReplaceAll(name, "-", "_"), "The setting "+name+".", gauge, number(setting(name)))
+		p.described("redis_config_"+strings.ReplaceAll(name, "-", "_"), "The setting "+name+".", gauge,
+			number(setting(name)))
 	}
 	for _, name := range commandLog {
 		p.described("redis_"+strings.ReplaceAll(name, "-", "_"), "The setting "+name+".", gauge, number(setting(name)))
@@ -239,14 +249,18 @@ func (p *page) settings(setting func(string) string) {
 	limits := strings.Fields(setting("client-output-buffer-limit"))
 	for ; len(limits) >= 4; limits = limits[4:] {
 		for i, limit := range []string{"hard", "soft"} {
-			p.add("redis_config_client_output_buffer_limit_bytes", gauge, labels("class", limits[0], "limit", limit), number(limits[1+i]))
+			p.add("redis_config_client_output_buffer_limit_bytes", gauge, labels("class", limits[0], "limit", limit),
+				number(limits[1+i]))
 		}
-		p.add("redis_config_client_output_buffer_limit_overcome_seconds", gauge, labels("class", limits[0], "limit", "soft"), number(limits[3]))
+		p.add("redis_config_client_output_buffer_limit_overcome_seconds", gauge,
+			labels("class", limits[0], "limit", "soft"), number(limits[3]))
 	}
 }
 
 var (
 	configured = []string{"io-threads", "maxclients", "repl-backlog-size"}
-	commandLog = []string{"commandlog-execution-slower-than", "commandlog-slow-execution-max-len", "commandlog-request-larger-than",
-		"commandlog-large-request-max-len", "commandlog-reply-larger-than", "commandlog-large-reply-max-len"}
+	commandLog = []string{
+		"commandlog-execution-slower-than", "commandlog-slow-execution-max-len", "commandlog-request-larger-than",
+		"commandlog-large-request-max-len", "commandlog-reply-larger-than", "commandlog-large-reply-max-len",
+	}
 )

@@ -66,7 +66,9 @@ func Append(dst []byte, r *Report) []byte {
 // latencies adds the histograms of commands; their sums are those of INFO.
 func (p *page) latencies(all []Latency) {
 	for _, l := range all {
-		h := &dto.Histogram{SampleCount: new(l.Calls), SampleSum: new(number(part(p.fields["cmdstat_"+l.Command], "usec")))}
+		h := &dto.Histogram{
+			SampleCount: new(l.Calls), SampleSum: new(number(part(p.fields["cmdstat_"+l.Command], "usec"))),
+		}
 		for _, s := range l.Steps {
 			h.Bucket = append(h.Bucket, &dto.Bucket{UpperBound: new(float64(s.Micros)), CumulativeCount: new(s.Calls)})
 		}

@@ -38,10 +38,13 @@ func (s *source) Ready() error    { return s.ready }
 func (s *source) Profiling() bool { return s.profiling.Load() }
 
 func setting(name string) string {
-	return map[string]string{"databases": "3", "maxclients": "7", "client-output-buffer-limit": "normal 0 0 0 replica 256 64 60"}[name]
+	return map[string]string{
+		"databases": "3", "maxclients": "7", "client-output-buffer-limit": "normal 0 0 0 replica 256 64 60",
+	}[name]
 }
 
-const info = "# Server\r\nserver_mode:standalone\r\nuptime_in_seconds:10\r\nserver_time_usec:1000000000\r\nos:a \"b\" \\c\r\n\r\n" +
+const info = "# Server\r\nserver_mode:standalone\r\nuptime_in_seconds:10\r\nserver_time_usec:1000000000\r\n" +
+	"os:a \"b\" \\c\r\n\r\n" +
 	"# TLS\r\ntls_server_cert_serial:0A1B\r\ntls_server_cert_expires_in_seconds:77\r\ntls_ca_cert_serial:none\r\ntls_ca_cert_expires_in_seconds:0\r\n\r\n" +
 	"# Scripting Engines\r\nengines_count:1\r\nengine_0:name=LUA,module=lua,abi_version=4,used_memory=40,memory_overhead=2\r\n\r\n" +
 	"# Replication\r\nrole:master\r\nslave0:ip=1.2.3.4,port=1,state=online,offset=9,lag=2\r\n\r\n" +
@@ -65,15 +68,20 @@ func TestText(t *testing.T) {
 		"redis_latest_fork_seconds 5e-06", "redis_rdb_last_bgsave_status 1", "redis_keyspace_hits_total 4",
 		`redis_commands_total{cmd="config|get"} 2`, `redis_commands_duration_seconds_total{cmd="config|get"} 3e-05`,
 		`redis_errors_total{err="ERR"} 6`, `redis_latency_percentiles_usec{cmd="config|get",quantile="99.9"} 2`,
-		`redis_latency_percentiles_usec_sum{cmd="config|get"} 30`, `redis_latency_percentiles_usec_count{cmd="config|get"} 2`,
+		`redis_latency_percentiles_usec_sum{cmd="config|get"} 30`,
+		`redis_latency_percentiles_usec_count{cmd="config|get"} 2`,
 		`redis_db_keys{db="db1"} 3`, `redis_db_keys{db="db2"} 0`, `redis_db_avg_ttl_seconds{db="db1"} 2.5`,
 		`redis_db_keys_with_expiring_items{db="db1"} 2`, `redis_mode="standalone"`,
-		`redis_tls_certificate_info{certificate="server",serial="0A1B"} 1`, "redis_tls_server_cert_expires_in_seconds 77",
+		`redis_tls_certificate_info{certificate="server",serial="0A1B"} 1`,
+		"redis_tls_server_cert_expires_in_seconds 77",
 		"redis_scripting_engines_count 1", `redis_scripting_engine_info{engine="LUA",module="lua",abi_version="4"} 1`,
 		`redis_scripting_engine_memory_used_bytes{engine="LUA",module="lua",abi_version="4"} 40`, "sigrun_loops 2",
-		`redis_commands_latencies_usec_bucket{cmd="config|get",le="1"} 1`, `redis_commands_latencies_usec_bucket{cmd="config|get",le="+Inf"} 2`,
-		`redis_commands_latencies_usec_sum{cmd="config|get"} 30`, `redis_latency_spike_duration_seconds{event_name="command"} 1.5`,
-		"redis_slowlog_length 5", "redis_slowlog_last_id 8", "redis_last_slow_execution_duration_seconds 2", "redis_config_maxclients 7",
+		`redis_commands_latencies_usec_bucket{cmd="config|get",le="1"} 1`,
+		`redis_commands_latencies_usec_bucket{cmd="config|get",le="+Inf"} 2`,
+		`redis_commands_latencies_usec_sum{cmd="config|get"} 30`,
+		`redis_latency_spike_duration_seconds{event_name="command"} 1.5`,
+		"redis_slowlog_length 5", "redis_slowlog_last_id 8", "redis_last_slow_execution_duration_seconds 2",
+		"redis_config_maxclients 7",
 		`redis_config_client_output_buffer_limit_bytes{class="replica",limit="soft"} 64`,
 	} {
 		if !strings.Contains(text, want) {

@@ -92,7 +92,8 @@ func cut(args [][]byte) [][]byte {
 		case n != len(args) && i == n-1:
 			out[i] = more("... (", len(args)-n+1, " more arguments)")
 		case len(args[i]) > maxLogBytes:
-			out[i] = append(append([]byte(nil), args[i][:maxLogBytes]...), more("... (", len(args[i])-maxLogBytes, " more bytes)")...)
+			out[i] = append(append([]byte(nil), args[i][:maxLogBytes]...),
+				more("... (", len(args[i])-maxLogBytes, " more bytes)")...)
 		default:
 			out[i] = append([]byte(nil), args[i]...)
 		}

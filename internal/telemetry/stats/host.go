@@ -59,7 +59,10 @@ type Cycle struct {
 // Reset sets the counts to zero that CONFIG RESETSTAT does.
 func (c *Cycle) Reset() {
 	c.Reclaim.reset()
-	for _, n := range []*atomic.Int64{&c.RoundMicros, &c.ExpireMicros, &c.ExpireCapped, &c.StalePerMille, &c.EvictionNanos, &c.EvictedClients, &c.LazyFreed} {
+	for _, n := range []*atomic.Int64{
+		&c.RoundMicros, &c.ExpireMicros, &c.ExpireCapped, &c.StalePerMille, &c.EvictionNanos, &c.EvictedClients,
+		&c.LazyFreed,
+	} {
 		n.Store(0)
 	}
 }

@@ -8,7 +8,8 @@ import (
 )
 
 const (
-	errFieldType     = command.ReplyError("ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.")
+	errFieldType = command.ReplyError(
+		"ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.")
 	errFieldOverflow = command.ReplyError("ERR Invalid OVERFLOW type specified")
 	errFieldReadOnly = command.ReplyError("ERR BITFIELD_RO only supports the GET subcommand")
 )

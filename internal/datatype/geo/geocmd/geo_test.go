@@ -31,7 +31,10 @@ func TestProto3(t *testing.T) {
 		{"geopos g Palermo nobody", "*2\r\n" + at + "_\r\n"},
 		{"geodist g Palermo Palermo", "$6\r\n0.0000\r\n"},
 		{"geodist g Palermo nobody", "_\r\n"},
-		{"geosearch g frommember Palermo byradius 1 m withcoord withdist", "*1\r\n*3\r\n$7\r\nPalermo\r\n$6\r\n0.0000\r\n" + at},
+		{
+			"geosearch g frommember Palermo byradius 1 m withcoord withdist",
+			"*1\r\n*3\r\n$7\r\nPalermo\r\n$6\r\n0.0000\r\n" + at,
+		},
 	} {
 		if got := r.Line(c.line); got != c.want {
 			t.Errorf("%s: %q, want %q", c.line, got, c.want)

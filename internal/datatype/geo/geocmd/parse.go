@@ -219,7 +219,8 @@ func (p *searchArgs) check(c *command.Ctx, f flavour) error {
 	case f.store && with:
 		return command.ReplyError("ERR GEOSEARCHSTORE is not compatible with WITHDIST, WITHHASH and WITHCOORD options")
 	case p.store && with:
-		return command.ReplyError("ERR STORE option in GEORADIUS is not compatible with WITHDIST, WITHHASH and WITHCOORD options")
+		return command.ReplyError(
+			"ERR STORE option in GEORADIUS is not compatible with WITHDIST, WITHHASH and WITHCOORD options")
 	case f.modern && !p.fromName && !p.fromLonLat && !(p.by && p.shape.Kind == geo.Polygon):
 		return command.ReplyError("ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for " + name)
 	case f.modern && !p.by:

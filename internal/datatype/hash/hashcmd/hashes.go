@@ -60,7 +60,8 @@ var (
 	wordPXAt       = []byte("PXAT")
 )
 
-const errFieldCount = command.ReplyError("ERR numfields should be greater than 0 and match the provided number of fields")
+const errFieldCount = command.ReplyError(
+	"ERR numfields should be greater than 0 and match the provided number of fields")
 
 // read looks k up for a reading command: ok is false if it is absent, and err
 // set if it holds no hash.

@@ -150,8 +150,10 @@ func TestAllocs(t *testing.T) {
 		"hget large field:000000000001", "hget small field:000000000001", "hget none x",
 		"hset large field:000000000001 fedcba9876543210", "hset small field:000000000001 fedcba9876543210",
 		"hset small field:000000000001 1", "hset large field:000000000002 longerthanbeforelongerthanbefore",
-		"hmget large field:000000000001 field:000000000002 none", "hgetall small", "hkeys small", "hvals small", "hgetall large",
-		"hincrby counts n 1", "hincrbyfloat counts f 0.5", "hincrby large n 1", "hlen large", "hexists large x", "hstrlen small field:000000000001",
+		"hmget large field:000000000001 field:000000000002 none", "hgetall small", "hkeys small", "hvals small",
+		"hgetall large",
+		"hincrby counts n 1", "hincrbyfloat counts f 0.5", "hincrby large n 1", "hlen large", "hexists large x",
+		"hstrlen small field:000000000001",
 		"hdel large none", "httl large fields 1 field:000000000001", "hexpire large 1000 fields 1 field:000000000003",
 		"hgetex large ex 1000 fields 1 field:000000000003", "hsetex large ex 1000 fields 1 field:000000000003 v",
 		"hrandfield large", "hrandfield small 3 withvalues", "hscan small 0", "hscan large 0 match none",
@@ -216,7 +218,9 @@ func TestRandomFieldsAmongExpired(t *testing.T) {
 	}
 	r.Line("hset h live1 v live2 v live3 v")
 	r.Advance(20)
-	for count, want := range map[string]int{"": 1, "1": 1, "2": 2, "3": 3, "3 withvalues": 3, "50": 3, "5000": 3, "-1": 1, "-20": 20} {
+	for count, want := range map[string]int{
+		"": 1, "1": 1, "2": 2, "3": 3, "3 withvalues": 3, "50": 3, "5000": 3, "-1": 1, "-20": 20,
+	} {
 		for range 10 {
 			got := r.Line("hrandfield h " + count)
 			repeats := !strings.HasPrefix(count, "-") && strings.Count(got, "live1") > 1

@@ -58,7 +58,9 @@ func TestMergeInPlace(t *testing.T) {
 		}
 	}
 	fill(r, "sparse", 10)
-	for _, sources := range []string{"", "dense1", "dense1 dense2", "dense0 dense1", "to dense2", "dense2 dense2 nope"} {
+	for _, sources := range []string{
+		"", "dense1", "dense1 dense2", "dense0 dense1", "to dense2", "dense2 dense2 nope",
+	} {
 		r.Line("del to like")
 		r.Line("pfmerge to dense0")
 		r.Line("pfmerge like dense0")

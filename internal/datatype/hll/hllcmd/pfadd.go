@@ -53,7 +53,9 @@ func addDense(c *command.Ctx, k keyspace.Key, m *keyspace.Mutable, elems [][]byt
 
 // addSparse adds elements to a sparse or a new value and returns how many changed
 // it, plus one if it is new.
-func addSparse(c *command.Ctx, k keyspace.Key, m *keyspace.Mutable, found bool, elems [][]byte) (changes int, err error) {
+func addSparse(
+	c *command.Ctx, k keyspace.Key, m *keyspace.Mutable, found bool, elems [][]byte,
+) (changes int, err error) {
 	s := takeScratch(c)
 	defer s.give()
 	if found {

@@ -18,9 +18,11 @@ type lpos struct {
 }
 
 const (
-	errRankZero = command.ReplyError("ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... " +
+	errRankZero = command.ReplyError("ERR RANK can't be zero: use 1 to start from the first match, " +
+		"2 from the second ... " +
 		"or use negative to start from the end of the list")
-	errRange       = command.ReplyError("ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807")
+	errRange = command.ReplyError(
+		"ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807")
 	errCountSign   = command.ReplyError("ERR COUNT can't be negative")
 	errMaxLenSign  = command.ReplyError("ERR MAXLEN can't be negative")
 	smallestSigned = -math.MaxInt64

@@ -32,7 +32,8 @@ func (l List) Check() error {
 		return fmt.Errorf("the tail is not the last of %d nodes", nodes)
 	}
 	if nodes != t.nodes || count != t.count || bytes != t.bytes {
-		return fmt.Errorf("%d nodes, %d elements, %d bytes; the root says %d, %d, %d", nodes, count, bytes, t.nodes, t.count, t.bytes)
+		return fmt.Errorf("%d nodes, %d elements, %d bytes; the root says %d, %d, %d",
+			nodes, count, bytes, t.nodes, t.count, t.bytes)
 	}
 	return nil
 }
@@ -68,7 +69,8 @@ func (s seeker) checkIndex() error {
 	for r := s.chain.root.head; r != 0 && len(row) > 0; r = s.chain.node(r).next() {
 		if row[0].node == r {
 			if row[0].at != at || r == s.chain.root.head {
-				return fmt.Errorf("a mark says that a node begins at %d: it does at %d, the list at %d", row[0].at, at, x.base)
+				return fmt.Errorf("a mark says that a node begins at %d: it does at %d, the list at %d",
+					row[0].at, at, x.base)
 			}
 			row = row[1:]
 		}

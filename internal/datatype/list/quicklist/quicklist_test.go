@@ -134,7 +134,8 @@ func TestModel(t *testing.T) {
 			if len(m.want) > 0 {
 				i = rapid.IntRange(0, len(m.want)-1).Draw(t, "index")
 			}
-			m.step(t, rapid.IntRange(0, 9).Draw(t, "op"), someText.Draw(t, "text"), i, rapid.IntRange(0, 5).Draw(t, "n"))
+			m.step(t, rapid.IntRange(0, 9).Draw(t, "op"), someText.Draw(t, "text"), i,
+				rapid.IntRange(0, 5).Draw(t, "n"))
 			compare(t, m.l, m.want)
 		}
 		finish(t, h, m)
@@ -157,7 +158,8 @@ func TestIndex(t *testing.T) {
 			}
 			op := rapid.SampledFrom([]int{0, 1, 5, 6, 0, 1, 5, 6, 0, 1, 5, 6, 2, 3, 4, 7, 8}).Draw(t, "op")
 			for range rapid.SampledFrom([]int{1, 1, 1, 1, 70, 300}).Draw(t, "times") {
-				m.step(t, op, someText.Draw(t, "text"), min(i, max(0, len(m.want)-1)), rapid.IntRange(0, 40).Draw(t, "n"))
+				m.step(t, op, someText.Draw(t, "text"), min(i, max(0, len(m.want)-1)),
+					rapid.IntRange(0, 40).Draw(t, "n"))
 			}
 			for range min(len(m.want), 5) {
 				i := rapid.IntRange(0, len(m.want)-1).Draw(t, "index")

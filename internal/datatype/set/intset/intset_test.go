@@ -63,7 +63,8 @@ func TestRead(t *testing.T) {
 func TestModel(t *testing.T) {
 	edges := []int64{0, 1, -1, 32767, 32768, -32768, -32769, math.MaxInt32, math.MaxInt32 + 1, math.MinInt32,
 		math.MinInt32 - 1, math.MaxInt64, math.MinInt64}
-	value := rapid.OneOf(rapid.SampledFrom(edges), rapid.Int64Range(-20, 20), rapid.Int64Range(-40000, 40000), rapid.Int64())
+	value := rapid.OneOf(rapid.SampledFrom(edges), rapid.Int64Range(-20, 20), rapid.Int64Range(-40000, 40000),
+		rapid.Int64())
 	rapid.Check(t, func(t *rapid.T) {
 		s, want := AppendEmpty(nil), map[int64]bool{}
 		t.Repeat(map[string]func(*rapid.T){

@@ -198,13 +198,15 @@ func TestAllocs(t *testing.T) {
 	sadd(t, r, "other", members("m1", 1000))
 	cmdtest.Allocs(t, r,
 		"sadd ints 5", "sadd pack m5", "sadd table m5", "sismember ints 5", "sismember pack m5", "sismember table m5",
-		"smismember table m5 m6 x", "scard table", "smembers pack", "smembers table", "srandmember ints", "srandmember pack",
+		"smismember table m5 m6 x", "scard table", "smembers pack", "smembers table", "srandmember ints",
+		"srandmember pack",
 		"srandmember table", "sinter table other", "sintercard 2 table other", "sscan table 0", "srem table nope",
 		"sunion ints ints", "sdiff table other", "smove table other nope",
 	)
 	var turns [][][]byte
 	for _, line := range []string{
-		"sadd ints 123456", "srem ints 123456", "sadd pack 123456", "srem pack 123456", "sadd table 123456", "srem table 123456",
+		"sadd ints 123456", "srem ints 123456", "sadd pack 123456", "srem pack 123456", "sadd table 123456",
+		"srem table 123456",
 		"sadd new x", "srem new x", "sadd new x", "spop new",
 	} {
 		turns = append(turns, bytes.Fields([]byte(line)))

@@ -101,7 +101,8 @@ func TestReplayed(t *testing.T) {
 func TestLagAndLastEntry(t *testing.T) {
 	r := newRig(t)
 	changes := rapid.SampledFrom([]string{
-		"xadd s 0-* f #", "xadd s 0-* f #", "xadd s maxlen # 0-* f v", "xdel s 0-#", "xtrim s maxlen #", "xtrim s minid 0-#",
+		"xadd s 0-* f #", "xadd s 0-* f #", "xadd s maxlen # 0-* f v", "xdel s 0-#", "xtrim s maxlen #",
+		"xtrim s minid 0-#",
 		"xreadgroup group g c count # streams s >", "xreadgroup group g c count 1 streams s >",
 		"xgroup setid s g 0-#", "xgroup setid s g $ entriesread 100", "xgroup setid s g 0 entriesread 100",
 	})

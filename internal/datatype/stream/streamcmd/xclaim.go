@@ -15,7 +15,8 @@ const (
 	errClaimRetry     = command.ReplyError("ERR Invalid RETRYCOUNT option argument for XCLAIM")
 	errAutoClaimIdle  = command.ReplyError("ERR Invalid min-idle-time argument for XAUTOCLAIM")
 	errAutoClaimCount = command.ReplyError("ERR COUNT must be > 0")
-	errAutoClaimHuge  = command.ReplyError("ERR Insufficient memory, failed allocating transient memory, COUNT too high.")
+	errAutoClaimHuge  = command.ReplyError(
+		"ERR Insufficient memory, failed allocating transient memory, COUNT too high.")
 )
 
 // claim is an XCLAIM or XAUTOCLAIM under way.

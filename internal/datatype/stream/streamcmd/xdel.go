@@ -43,11 +43,14 @@ func runXDel(c *command.Ctx) error {
 }
 
 const (
-	errAddedNegative  = command.ReplyError("ERR entries_added must be positive")
-	errAddedSmall     = command.ReplyError("ERR The entries_added specified in XSETID is smaller than the target stream length")
-	errSetIDDeleted   = command.ReplyError("ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id")
-	errSetIDTombstone = command.ReplyError("ERR The ID specified in XSETID is smaller than current max_deleted_entry_id")
-	errSetIDTop       = command.ReplyError("ERR The ID specified in XSETID is smaller than the target stream top item")
+	errAddedNegative = command.ReplyError("ERR entries_added must be positive")
+	errAddedSmall    = command.ReplyError(
+		"ERR The entries_added specified in XSETID is smaller than the target stream length")
+	errSetIDDeleted = command.ReplyError(
+		"ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id")
+	errSetIDTombstone = command.ReplyError(
+		"ERR The ID specified in XSETID is smaller than current max_deleted_entry_id")
+	errSetIDTop = command.ReplyError("ERR The ID specified in XSETID is smaller than the target stream top item")
 )
 
 // setIDArgs is XSETID parsed.

@@ -8,14 +8,16 @@ import (
 )
 
 const (
-	errGroupKey  = command.ReplyError("ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM option to create an empty stream automatically.")
+	errGroupKey = command.ReplyError(
+		"ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM option to create an empty stream automatically.")
 	errGroupBusy = command.ReplyError("BUSYGROUP Consumer Group name already exists")
 	errGroupRead = command.ReplyError("ERR value for ENTRIESREAD must be positive or -1")
 )
 
 // errNoGroup is the answer of XGROUP and XINFO if there is no such group.
 func errNoGroup(key, group []byte) error {
-	return command.ReplyError("NOGROUP No such consumer group '" + command.Text(group) + "' for key name '" + command.Text(key) + "'")
+	return command.ReplyError("NOGROUP No such consumer group '" + command.Text(group) + "' for key name '" +
+		command.Text(key) + "'")
 }
 
 // groupArgs are the options of XGROUP CREATE and SETID.

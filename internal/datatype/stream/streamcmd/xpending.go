@@ -7,7 +7,8 @@ import (
 
 // errPending is the answer if there is no such key or no such group.
 func errPending(c *command.Ctx) error {
-	return command.ReplyError("NOGROUP No such key '" + command.Text(c.Arg(1)) + "' or consumer group '" + command.Text(c.Arg(2)) + "'")
+	return command.ReplyError("NOGROUP No such key '" + command.Text(c.Arg(1)) + "' or consumer group '" +
+		command.Text(c.Arg(2)) + "'")
 }
 
 // pendingArgs is XPENDING parsed.

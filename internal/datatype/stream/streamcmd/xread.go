@@ -10,12 +10,17 @@ import (
 )
 
 const (
-	errReadGroup   = command.ReplyError("ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead.")
-	errReadNoAck   = command.ReplyError("ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead.")
-	errReadNew     = command.ReplyError("ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.")
+	errReadGroup = command.ReplyError(
+		"ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead.")
+	errReadNoAck = command.ReplyError(
+		"ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead.")
+	errReadNew = command.ReplyError(
+		"ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.")
 	errReadNoGroup = command.ReplyError("ERR Missing GROUP option for XREADGROUP")
-	errReadDollar  = command.ReplyError("ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set.")
-	errReadPlus    = command.ReplyError("ERR The + ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The + ID would just return an empty result set.")
+	errReadDollar  = command.ReplyError(
+		"ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set.")
+	errReadPlus = command.ReplyError(
+		"ERR The + ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The + ID would just return an empty result set.")
 )
 
 // readArgs is XREAD or XREADGROUP parsed, but for the IDs.
@@ -85,7 +90,8 @@ func (p *readArgs) unbalanced() error {
 	if p.grouped {
 		name, sign = "xreadgroup", ">"
 	}
-	return command.ReplyError("ERR Unbalanced '" + name + "' list of streams: for each stream key an ID or '" + sign + "' must be specified.")
+	return command.ReplyError("ERR Unbalanced '" + name + "' list of streams: for each stream key an ID or '" + sign +
+		"' must be specified.")
 }
 
 // source is one of the streams to read.

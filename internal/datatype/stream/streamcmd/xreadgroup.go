@@ -74,7 +74,9 @@ func (p *readArgs) serve(c *command.Ctx, r *reading, k keyspace.Key, after strea
 }
 
 // addConsumer looks the consumer with this name up, or makes it.
-func addConsumer(c *command.Ctx, m *keyspace.Mutable, key []byte, g streamlog.Group, name []byte) (o streamlog.Consumer, created bool) {
+func addConsumer(
+	c *command.Ctx, m *keyspace.Mutable, key []byte, g streamlog.Group, name []byte,
+) (o streamlog.Consumer, created bool) {
 	o, created = g.AddConsumer(name, c.Now())
 	if created {
 		m.Amended(1)
@@ -85,7 +87,9 @@ func addConsumer(c *command.Ctx, m *keyspace.Mutable, key []byte, g streamlog.Gr
 
 // giveNew gives o the entries behind the last one that the group has got, and
 // reports whether it propagated that o has them.
-func (p *readArgs) giveNew(c *command.Ctx, key []byte, s streamlog.Stream, g streamlog.Group, o streamlog.Consumer) (claimed bool) {
+func (p *readArgs) giveNew(
+	c *command.Ctx, key []byte, s streamlog.Stream, g streamlog.Group, o streamlog.Consumer,
+) (claimed bool) {
 	mark, n := c.W.Mark(), 0
 	for it := rangeFrom(s, g.LastID()); it.Next(); {
 		id := it.ID()
@@ -137,7 +141,9 @@ func give(g streamlog.Group, id streamlog.ID, o streamlog.Consumer, now int64) s
 // history answers with the entries behind an ID that o has got and not
 // acknowledged; those that are gone have no fields. It reports whether it
 // delivered an entry again.
-func (p *readArgs) history(c *command.Ctx, s streamlog.Stream, g streamlog.Group, o streamlog.Consumer, after streamlog.ID) (delivered bool) {
+func (p *readArgs) history(
+	c *command.Ctx, s streamlog.Stream, g streamlog.Group, o streamlog.Consumer, after streamlog.ID,
+) (delivered bool) {
 	mark, n := c.W.Mark(), 0
 	entries := s.Finder()
 	for pending := g.PendingOf(o, after.Next()); pending.Ok(); pending.Next() {

@@ -7,11 +7,13 @@ import (
 )
 
 const (
-	errTrimBoth     = command.ReplyError("ERR syntax error, MAXLEN and MINID options at the same time are not compatible")
-	errTrimMaxLen   = command.ReplyError("ERR The MAXLEN argument must be >= 0.")
-	errTrimLimit    = command.ReplyError("ERR The LIMIT argument must be >= 0.")
-	errTrimNoLimit  = command.ReplyError("ERR syntax error, LIMIT cannot be used without the special ~ option")
-	errTrimNothing  = command.ReplyError("ERR syntax error, LIMIT cannot be used without specifying a trimming strategy")
+	errTrimBoth = command.ReplyError(
+		"ERR syntax error, MAXLEN and MINID options at the same time are not compatible")
+	errTrimMaxLen  = command.ReplyError("ERR The MAXLEN argument must be >= 0.")
+	errTrimLimit   = command.ReplyError("ERR The LIMIT argument must be >= 0.")
+	errTrimNoLimit = command.ReplyError("ERR syntax error, LIMIT cannot be used without the special ~ option")
+	errTrimNothing = command.ReplyError(
+		"ERR syntax error, LIMIT cannot be used without specifying a trimming strategy")
 	errTrimStrategy = command.ReplyError("ERR syntax error, XTRIM must be called with a trimming strategy")
 )
 

@@ -63,7 +63,8 @@ func (c *audit) entries() error {
 		first = it.ID()
 	}
 	if length != s.r.length || first != s.r.first || s.r.last.Less(last) {
-		return fmt.Errorf("%d entries from %v to %v, counted as %d from %v to %v", length, first, last, s.r.length, s.r.first, s.r.last)
+		return fmt.Errorf("%d entries from %v to %v, counted as %d from %v to %v",
+			length, first, last, s.r.length, s.r.first, s.r.last)
 	}
 	return nil
 }

@@ -143,7 +143,10 @@ func (s *saving) step(t interface{ Fatalf(string, ...any) }) (done bool) {
 func TestFreeze(t *testing.T) {
 	h := heaptest.New(t)
 	rapid.Check(t, func(t *rapid.T) {
-		m := &model{h: h, groups: map[int]*modelGroup{}, limits: Limits{Entries: rapid.SampledFrom([]int{1, 2, 3, 10, 200}).Draw(t, "entries")}}
+		m := &model{
+			h: h, groups: map[int]*modelGroup{},
+			limits: Limits{Entries: rapid.SampledFrom([]int{1, 2, 3, 10, 200}).Draw(t, "entries")},
+		}
 		_, m.ref = New(h)
 		var s *saving
 		actions := m.actions()

@@ -150,7 +150,8 @@ func (m *model) compare(t *rapid.T, lo, hi ID) {
 	}
 	m.compareFinder(t, want)
 	if all := m.entries(ID{}, MaxID); uint64(len(all)) != s.Len() || int(s.Nodes()) != len(m.nodes) || s.LastID() != m.last {
-		t.Fatalf("%d entries in %d blocks up to %v, want %d in %d up to %v", s.Len(), s.Nodes(), s.LastID(), len(all), len(m.nodes), m.last)
+		t.Fatalf("%d entries in %d blocks up to %v, want %d in %d up to %v",
+			s.Len(), s.Nodes(), s.LastID(), len(all), len(m.nodes), m.last)
 	}
 	if got, want := s.RadixNodes(), m.radixNodes(); got != want {
 		t.Fatalf("%d radix nodes, want %d", got, want)
@@ -188,14 +189,16 @@ func (m *model) compareGroups(t *rapid.T) {
 	for name, want := range m.groups {
 		g, ok := s.FindGroup(nameOf(name))
 		if !ok || g.Consumers() != len(want.consumers) || int(g.Pending()) != len(want.pending) {
-			t.Fatalf("group %d: %v with %d consumers and %d pending, want %+v", name, ok, g.Consumers(), g.Pending(), want)
+			t.Fatalf("group %d: %v with %d consumers and %d pending, want %+v",
+				name, ok, g.Consumers(), g.Pending(), want)
 		}
 		var last ID
 		for p := g.PendingFrom(ID{}); p.Ok(); p.Next() {
 			n := p.Nack()
 			w, there := want.pending[p.ID()]
 			if !there || p.ID().Less(last) || string(n.Consumer().Name()) != string(nameOf(w.consumer)) || n.Time() != int64(w.time) || n.Count() != uint64(w.count) {
-				t.Fatalf("group %d: %v pending as %s %d %d, want %+v", name, p.ID(), n.Consumer().Name(), n.Time(), n.Count(), w)
+				t.Fatalf("group %d: %v pending as %s %d %d, want %+v",
+					name, p.ID(), n.Consumer().Name(), n.Time(), n.Count(), w)
 			}
 			last = p.ID()
 		}
@@ -255,8 +258,10 @@ func radixNodes(keys []string) uint64 {
 }
 
 var (
-	someTexts = rapid.SampledFrom([]string{"", "a", "b", "field", "1", "-7", "70000", "9223372036854775807", string(bytes.Repeat([]byte{'x'}, 100))})
-	smallID   = rapid.Custom(func(t *rapid.T) ID {
+	someTexts = rapid.SampledFrom([]string{
+		"", "a", "b", "field", "1", "-7", "70000", "9223372036854775807", string(bytes.Repeat([]byte{'x'}, 100)),
+	})
+	smallID = rapid.Custom(func(t *rapid.T) ID {
 		return ID{uint64(rapid.IntRange(0, 60).Draw(t, "ms")), uint64(rapid.IntRange(0, 3).Draw(t, "seq"))}
 	})
 )
@@ -434,7 +439,10 @@ func (m *model) ack(t *rapid.T) {
 func TestModel(t *testing.T) {
 	h := heaptest.New(t)
 	rapid.Check(t, func(t *rapid.T) {
-		m := &model{h: h, groups: map[int]*modelGroup{}, limits: Limits{Entries: rapid.SampledFrom([]int{1, 2, 3, 10, 200}).Draw(t, "entries")}}
+		m := &model{
+			h: h, groups: map[int]*modelGroup{},
+			limits: Limits{Entries: rapid.SampledFrom([]int{1, 2, 3, 10, 200}).Draw(t, "entries")},
+		}
 		_, m.ref = New(h)
 		t.Repeat(m.actions())
 		m.compare(t, ID{}, MaxID)

@@ -7,7 +7,8 @@ import (
 )
 
 const (
-	errLimit     = command.ReplyError("ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX")
+	errLimit = command.ReplyError(
+		"ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX")
 	errLexScores = command.ReplyError("ERR syntax error, WITHSCORES not supported in combination with BYLEX")
 )
 

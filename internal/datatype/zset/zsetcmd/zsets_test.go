@@ -46,8 +46,10 @@ func TestAllocs(t *testing.T) {
 	fill(r, "large", 1000)
 	var lines []string
 	for _, line := range []string{
-		"zadd z 1 m1 2.5 m2", "zadd z 35 m5", "zadd z incr 1 m5", "zincrby z 0.5 m5", "zscore z m5", "zrank z m5 withscore",
-		"zrange z 0 -1 withscores", "zrange z 2 8 rev", "zrangebyscore z 10 (50 limit 1 2", "zrangebylex z - +", "zcount z 10 50",
+		"zadd z 1 m1 2.5 m2", "zadd z 35 m5", "zadd z incr 1 m5", "zincrby z 0.5 m5", "zscore z m5",
+		"zrank z m5 withscore",
+		"zrange z 0 -1 withscores", "zrange z 2 8 rev", "zrangebyscore z 10 (50 limit 1 2", "zrangebylex z - +",
+		"zcount z 10 50",
 		"zcard z", "zpopmin z", "zmscore z m1 nobody", "zrem z nobody", "zrandmember z", "zremrangebyscore z 1 1",
 	} {
 		for _, key := range []string{"small", "large"} {
@@ -107,7 +109,9 @@ func BenchmarkSmall(b *testing.B) {
 	r := newRig(b)
 	r.Ctx.Settings.Events = nil
 	fill(r, "z", 10)
-	for _, line := range []string{"zrange z 0 -1 withscores", "zrange z 0 -1", "zscore z m5", "zadd z 35 m5", "zrank z m5"} {
+	for _, line := range []string{
+		"zrange z 0 -1 withscores", "zrange z 0 -1", "zscore z m5", "zadd z 35 m5", "zrank z m5",
+	} {
 		argv := words(line)
 		b.Run(strings.ReplaceAll(line, " ", "-"), func(b *testing.B) {
 			b.ReportAllocs()

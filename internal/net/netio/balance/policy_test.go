@@ -41,8 +41,14 @@ func TestPolicy(t *testing.T) {
 		{"saturated, idle CPUs not known", 4, []period{{busy(0.99), -1, 2}}, "grow 0→1 "},
 		{"saturated, but its thread waits", 4, []period{{waiting(0.2, 0.95), 4, 50}}, ""},
 		{"an attempt that pays", 2, []period{{busy(0.99), 1, 2}, {busy(0.8, 0.8), 0.4, 40}}, "grow 0→1 "},
-		{"an attempt that does not", 2, []period{{busy(0.99), 1, 2}, {busy(0.5, 0.5), 1, settle + trial}}, "grow 0→1 shrink 1→0 "},
-		{"an attempt that crowds", 2, []period{{busy(0.99), 1, 2}, {waiting(0.4, 0.7, 0.7), 0, settle + crowdPeriod}}, "grow 0→1 shrink 1→0 "},
+		{
+			"an attempt that does not", 2, []period{{busy(0.99), 1, 2}, {busy(0.5, 0.5), 1, settle + trial}},
+			"grow 0→1 shrink 1→0 ",
+		},
+		{
+			"an attempt that crowds", 2,
+			[]period{{busy(0.99), 1, 2}, {waiting(0.4, 0.7, 0.7), 0, settle + crowdPeriod}}, "grow 0→1 shrink 1→0 ",
+		},
 		{"no second attempt at once", 2, []period{
 			{busy(0.99), 1, 2}, {busy(0.5, 0.5), 1, settle + trial}, {busy(0.99), 1, restMin - 1},
 		}, "grow 0→1 shrink 1→0 "},
@@ -54,7 +60,10 @@ func TestPolicy(t *testing.T) {
 			{busy(0.5, 0.5), 1, settle + trial}, {busy(0.2), 1, settle + coldPeriods}, {busy(0.99), 1, hotPeriods},
 		}, "grow 0→1 shrink 1→0 grow 0→1 shrink 1→0 grow 0→1 "},
 		{"slack", 2, []period{{busy(0.28, 0.28), 1, coldPeriods}}, "shrink 1→0 "},
-		{"slack for a moment", 2, []period{{busy(0.28, 0.28), 1, coldPeriods - 1}, {busy(0.5, 0.5), 1, 1}, {busy(0.28, 0.28), 1, 5}}, ""},
+		{
+			"slack for a moment", 2,
+			[]period{{busy(0.28, 0.28), 1, coldPeriods - 1}, {busy(0.5, 0.5), 1, 1}, {busy(0.28, 0.28), 1, 5}}, "",
+		},
 		{"crowded later", 2, []period{{busy(0.8, 0.8), 0, 5}, {waiting(0.3, 0.7, 0.7), 0, crowdPeriod}}, "shrink 1→0 "},
 		{"one has it all", 2, []period{{busy(0.99, 0.1), 1, 2}}, "shift 0→1 "},
 		{"the other has it all", 3, []period{{busy(0.3, 0.2, 0.99), 1, 2}}, "shift 2→1 "},
@@ -102,7 +111,9 @@ func (m machine) run(n int, noise *rng.Source) (s []Sample, idle, rate float64) 
 	}
 	for range n {
 		jitter := 0.97 + 0.03*noise.Float64()
-		s = append(s, Sample{Busy: jitter * rate * cost / 1e6 / float64(n), Wait: wait, Work: rate * 100 * jitter / float64(n)})
+		s = append(s, Sample{
+			Busy: jitter * rate * cost / 1e6 / float64(n), Wait: wait, Work: rate * 100 * jitter / float64(n),
+		})
 	}
 	return s, m.cpus - rate*(cost+m.client)/1e6, rate
 }
@@ -147,7 +158,8 @@ func TestPolicySettles(t *testing.T) {
 		}
 		mean := float64(sum) / (periods / 2)
 		if mean < tc.min || mean > tc.max || moves > tc.moves {
-			t.Errorf("%s (seed %d): %.2f loops after %d moves; want %.1f to %.1f, %d moves", tc.name, seed, mean, moves, tc.min, tc.max, tc.moves)
+			t.Errorf("%s (seed %d): %.2f loops after %d moves; want %.1f to %.1f, %d moves",
+				tc.name, seed, mean, moves, tc.min, tc.max, tc.moves)
 		}
 	}
 }

@@ -22,17 +22,41 @@ func commands() []command {
 	const many = math.MaxInt
 	return []command{
 		{"h help", 0, 0, (*Debugger).help, "[h]elp", "List these commands."},
-		{"s step n next", 0, 0, func(d *Debugger, _ []string) { d.thread, d.stepping = nil, true }, "[s]tep, [n]ext", "Run one line."},
-		{"c continue", 0, 0, func(d *Debugger, _ []string) { d.thread = nil }, "[c]ontinue", "Run until a breakpoint or the end."},
-		{"l list", 0, 2, (*Debugger).list, "[l]ist [line] [n]", "Show n lines before and after a line; 0 is the current one."},
-		{"w whole", 0, 0, func(d *Debugger, _ []string) { d.printAround(1, len(d.source)) }, "[w]hole", "Show the whole script."},
+		{
+			"s step n next", 0, 0, func(d *Debugger, _ []string) { d.thread, d.stepping = nil, true }, "[s]tep, [n]ext",
+			"Run one line.",
+		},
+		{
+			"c continue", 0, 0, func(d *Debugger, _ []string) { d.thread = nil }, "[c]ontinue",
+			"Run until a breakpoint or the end.",
+		},
+		{
+			"l list", 0, 2, (*Debugger).list, "[l]ist [line] [n]",
+			"Show n lines before and after a line; 0 is the current one.",
+		},
+		{
+			"w whole", 0, 0, func(d *Debugger, _ []string) { d.printAround(1, len(d.source)) }, "[w]hole",
+			"Show the whole script.",
+		},
 		{"p print", 0, 1, (*Debugger).print, "[p]rint [name]", "Show a variable, KEYS or ARGV, or all locals."},
-		{"b break", 0, many, (*Debugger).breakAt, "[b]reak [line]", "Set a breakpoint, or list all. -line removes one, 0 all."},
+		{
+			"b break", 0, many, (*Debugger).breakAt, "[b]reak [line]",
+			"Set a breakpoint, or list all. -line removes one, 0 all.",
+		},
 		{"t trace", 0, 0, (*Debugger).trace, "[t]race", "Show the calls that led here."},
 		{"e eval", 1, many, (*Debugger).eval, "[e]val code", "Run Lua code. It does not see the script's locals."},
-		{"v valkey r redis server", 1, many, (*Debugger).call, "[v]alkey command", "Run a command as the script would."},
-		{"m max maxlen", 0, 1, (*Debugger).setMaxLen, "[m]axlen [bytes]", "Shorten long values to this length; 0 shows all."},
-		{"a abort", 0, 0, func(d *Debugger, _ []string) { d.aborted = true }, "[a]bort", "End the script. In sync mode, its changes stay."},
+		{
+			"v valkey r redis server", 1, many, (*Debugger).call, "[v]alkey command",
+			"Run a command as the script would.",
+		},
+		{
+			"m max maxlen", 0, 1, (*Debugger).setMaxLen, "[m]axlen [bytes]",
+			"Shorten long values to this length; 0 shows all.",
+		},
+		{
+			"a abort", 0, 0, func(d *Debugger, _ []string) { d.aborted = true }, "[a]bort",
+			"End the script. In sync mode, its changes stay.",
+		},
 	}
 }
 

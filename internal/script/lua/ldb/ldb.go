@@ -41,7 +41,9 @@ type Debugger struct {
 // New returns a debugger that stops at the first line. Whenever it needs a command, it calls
 // await, which should first send Output to the client. An error of await ends the script.
 func New(source string, await func() (command []string, err error)) *Debugger {
-	return &Debugger{await: await, source: strings.Split(strings.TrimRight(source, "\r\n"), "\n"), stepping: true, maxLen: 256}
+	return &Debugger{
+		await: await, source: strings.Split(strings.TrimRight(source, "\r\n"), "\n"), stepping: true, maxLen: 256,
+	}
 }
 
 // Output returns the lines since its last call. They contain no line breaks.

@@ -29,7 +29,10 @@ func openCJSON(st *lua.State) {
 
 // fillCJSON puts the functions of one instance into tb; all share a configuration.
 func fillCJSON(tb *lua.Table) {
-	c := &jsonConfig{sparseRatio: 2, sparseSafe: 10, encodeDepth: 1000, decodeDepth: 1000, precision: 14, decodeInvalid: true, keepBuffer: true}
+	c := &jsonConfig{
+		sparseRatio: 2, sparseSafe: 10, encodeDepth: 1000, decodeDepth: 1000, precision: 14, decodeInvalid: true,
+		keepBuffer: true,
+	}
 	register(tb, map[string]lua.Native{
 		"encode": func(t *lua.Thread, args []lua.Value) []lua.Value {
 			if len(args) != 1 {
@@ -57,10 +60,16 @@ func fillCJSON(tb *lua.Table) {
 		"decode_max_depth": jsonSetter(func(t *lua.Thread, args []lua.Value) []lua.Value {
 			return setInt32(t, args, 0, &c.decodeDepth, 1, math.MaxInt32)
 		}),
-		"encode_number_precision": jsonSetter(func(t *lua.Thread, args []lua.Value) []lua.Value { return setInt32(t, args, 0, &c.precision, 1, 14) }),
-		"encode_keep_buffer":      jsonSetter(func(t *lua.Thread, args []lua.Value) []lua.Value { return setBool(t, args, 0, &c.keepBuffer) }),
-		"decode_invalid_numbers":  jsonSetter(func(t *lua.Thread, args []lua.Value) []lua.Value { return setBool(t, args, 0, &c.decodeInvalid) }),
-		"encode_invalid_numbers":  jsonSetter(c.setInvalid),
+		"encode_number_precision": jsonSetter(func(t *lua.Thread, args []lua.Value) []lua.Value {
+			return setInt32(t, args, 0, &c.precision, 1, 14)
+		}),
+		"encode_keep_buffer": jsonSetter(func(t *lua.Thread, args []lua.Value) []lua.Value {
+			return setBool(t, args, 0, &c.keepBuffer)
+		}),
+		"decode_invalid_numbers": jsonSetter(func(t *lua.Thread, args []lua.Value) []lua.Value {
+			return setBool(t, args, 0, &c.decodeInvalid)
+		}),
+		"encode_invalid_numbers": jsonSetter(c.setInvalid),
 	})
 	tb.SetString("null", lua.Null)
 	tb.SetString("_NAME", lua.String("cjson"))

@@ -37,7 +37,9 @@ var jsonTokenNames = [...]string{
 	jsonColon: "T_COLON", jsonComma: "T_COMMA", jsonEnd: "T_END",
 }
 
-var jsonSymbols = [256]jsonToken{'{': jsonObjBegin, '}': jsonObjEnd, '[': jsonArrBegin, ']': jsonArrEnd, ':': jsonColon, ',': jsonComma}
+var jsonSymbols = [256]jsonToken{
+	'{': jsonObjBegin, '}': jsonObjEnd, '[': jsonArrBegin, ']': jsonArrEnd, ':': jsonColon, ',': jsonComma,
+}
 
 type jsonDecoder struct {
 	t     *lua.Thread

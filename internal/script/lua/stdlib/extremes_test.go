@@ -29,7 +29,9 @@ func functionsIn(tb *lua.Table, prefix string) map[string]lua.Value {
 func extremeValues() []lua.Value {
 	cycle := lua.NewTable(1, 0)
 	cycle.SetInt(1, cycle.Value())
-	values := []lua.Value{lua.String(""), lua.String("b"), lua.NewTable(0, 0).Value(), cycle.Value(), lua.Number(math.NaN())}
+	values := []lua.Value{
+		lua.String(""), lua.String("b"), lua.NewTable(0, 0).Value(), cycle.Value(), lua.Number(math.NaN()),
+	}
 	for _, power := range []float64{1, 1 << 31, 1 << 32, 1 << 63} {
 		values = append(values, lua.Number(power), lua.Number(power-1), lua.Number(-power))
 	}

@@ -22,12 +22,16 @@ func math2(fn func(a, b float64) float64) lua.Native {
 }
 
 var mathFunctions = map[string]lua.Native{
-	"abs": math1(math.Abs), "acos": math1(num.Acos), "asin": math1(num.Asin), "atan": math1(num.Atan), "atan2": math2(num.Atan2),
-	"ceil": math1(math.Ceil), "cos": math1(num.Cos), "cosh": math1(num.Cosh), "exp": math1(num.Exp), "floor": math1(math.Floor),
-	"deg":  math1(func(x float64) float64 { return x / (math.Pi / 180) }),
-	"rad":  math1(func(x float64) float64 { return x * (math.Pi / 180) }),
-	"fmod": math2(num.Mod), "mod": math2(num.Mod), "log": math1(num.Log), "log10": math1(num.Log10), "pow": math2(num.Pow),
-	"sin": math1(num.Sin), "sinh": math1(num.Sinh), "sqrt": math1(math.Sqrt), "tan": math1(num.Tan), "tanh": math1(num.Tanh),
+	"abs": math1(math.Abs), "acos": math1(num.Acos), "asin": math1(num.Asin), "atan": math1(num.Atan),
+	"atan2": math2(num.Atan2),
+	"ceil":  math1(math.Ceil), "cos": math1(num.Cos), "cosh": math1(num.Cosh), "exp": math1(num.Exp),
+	"floor": math1(math.Floor),
+	"deg":   math1(func(x float64) float64 { return x / (math.Pi / 180) }),
+	"rad":   math1(func(x float64) float64 { return x * (math.Pi / 180) }),
+	"fmod":  math2(num.Mod), "mod": math2(num.Mod), "log": math1(num.Log), "log10": math1(num.Log10),
+	"pow": math2(num.Pow),
+	"sin": math1(num.Sin), "sinh": math1(num.Sinh), "sqrt": math1(math.Sqrt), "tan": math1(num.Tan),
+	"tanh":  math1(num.Tanh),
 	"frexp": mathFrexp, "ldexp": mathLdexp, "modf": mathModf,
 	"max":    extreme(func(a, b float64) bool { return a > b }),
 	"min":    extreme(func(a, b float64) bool { return a < b }),

@@ -7,8 +7,10 @@ import (
 )
 
 var stringFunctions = map[string]lua.Native{
-	"byte": strByte, "char": strChar, "dump": strDump, "find": strFind, "format": strFormat, "gfind": strGmatch, "gmatch": strGmatch,
-	"gsub": strGsub, "len": strLen, "lower": strLower, "match": strMatch, "rep": strRep, "reverse": strReverse, "sub": strSub,
+	"byte": strByte, "char": strChar, "dump": strDump, "find": strFind, "format": strFormat, "gfind": strGmatch,
+	"gmatch": strGmatch,
+	"gsub":   strGsub, "len": strLen, "lower": strLower, "match": strMatch, "rep": strRep, "reverse": strReverse,
+	"sub":   strSub,
 	"upper": strUpper,
 }
 

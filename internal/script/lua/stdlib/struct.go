@@ -41,8 +41,8 @@ func (l *layout) number(d int) int {
 
 var structSizes = map[byte]int{'B': 1, 'b': 1, 'H': 2, 'h': 2, 'L': 8, 'l': 8, 'T': 8, 'f': 4, 'd': 8, 'x': 1}
 
-// next returns an option with its size and the padding before it, given the bytes so far. Options that only set something
-// have size 0 and no padding.
+// next returns an option with its size and the padding before it, given the bytes so far. Options that only set
+// something have size 0 and no padding.
 func (l *layout) next(total int) (opt byte, size, padding int) {
 	opt = l.format[l.pos]
 	l.pos++

@@ -8,7 +8,8 @@ import (
 
 const spaces = " \t\n\v\f\r"
 
-// ParseNumber reads a whole string as strtod and Lua do: spaces around it, decimal or hexadecimal, and nothing after a zero byte.
+// ParseNumber reads a whole string as strtod and Lua do: spaces around it, decimal or hexadecimal, and nothing after a
+// zero byte.
 func ParseNumber(s string) (float64, bool) {
 	if n, size := ShortDecimal(s); size > 0 && size == len(s) {
 		return n, true

@@ -50,7 +50,10 @@ func parse(src string, more func() string, name string, marking bool) (chunk *Ch
 		}
 	}()
 	chunk = &Chunk{Function: Function{Vararg: true}}
-	ps := &parser{lex: lexer{src: src, more: more, name: name, line: 1, lastLine: 1}, fn: &funcState{p: &chunk.Function}, marking: marking}
+	ps := &parser{
+		lex: lexer{src: src, more: more, name: name, line: 1, lastLine: 1}, fn: &funcState{p: &chunk.Function},
+		marking: marking,
+	}
 	ps.lex.advance()
 	chunk.Body = ps.block()
 	if len(chunk.Body) == 0 {

@@ -114,7 +114,10 @@ func (o *Options) manifest() bool {
 	dir, line := filepath.Dir(o.Path), new(int64)
 	files, valid := m.Files(), true
 	for i, part := range files {
-		f := &file{path: dir + string(filepath.Separator) + part.Name, name: part.Name, kind: "INCR AOF", last: o.allEmpty(dir, files[i+1:]), line: line}
+		f := &file{
+			path: dir + string(filepath.Separator) + part.Name, name: part.Name, kind: "INCR AOF",
+			last: o.allEmpty(dir, files[i+1:]), line: line,
+		}
 		if part.Type == aof.Base {
 			f.kind = "BASE AOF"
 			head, err := readHead(o.FS, f.path)
@@ -191,7 +194,8 @@ func (o *Options) file(f *file) bool {
 	case o.Until != 0 && s.good == f.size:
 		o.sayf("Truncate nothing in AOF %s to timestamp %d\n", f.name, o.Until)
 	default:
-		o.sayf("AOF analyzed: filename=%s, size=%d, ok_up_to=%d, ok_up_to_line=%d, diff=%d\n", f.name, f.size, s.good, *f.line, f.size-s.good)
+		o.sayf("AOF analyzed: filename=%s, size=%d, ok_up_to=%d, ok_up_to_line=%d, diff=%d\n",
+			f.name, f.size, s.good, *f.line, f.size-s.good)
 		if s.good < f.size {
 			return o.cut(f, s.good) && o.loads(f)
 		}
@@ -320,7 +324,8 @@ func (o *Options) cutToTime(f *file, good int64) bool {
 	case good == 0:
 		return o.sayf("AOF %s has nothing before timestamp %d, aborting...\n", f.path, o.Until)
 	case !f.last:
-		o.sayf("Failed to truncate AOF %s to timestamp %d to offset %d because it is not the last file.\n", f.path, o.Until, good)
+		o.sayf("Failed to truncate AOF %s to timestamp %d to offset %d because it is not the last file.\n",
+			f.path, o.Until, good)
 		return o.sayf("If you insist, please delete all files after this file according to the manifest file "+
 			"and delete the corresponding records in manifest file manually. Then re-run %s.\n", o.Tool)
 	}

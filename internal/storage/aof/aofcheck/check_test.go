@@ -67,20 +67,30 @@ func TestFile(t *testing.T) {
 		"other prefix":       {set + "*3\r\nX3\r\n", "0x              1f: Expected prefix '$', got: 'X'\n", 27, 9},
 		"no number":          {"*x\r\n", "0x               0: Expected \\r\\n, got: 780d\n", 0, 1},
 		"sign alone":         {"*1\r\n$-\r\n", "0x               4: Expected \\r\\n, got: 2d0d\n", 0, 2},
-		"no ASCII":           {set + "*3\r\n\xff3\r\n", "0x              1f: Expected prefix '$', got: '\xff'\n", 27, 9},
-		"bare line feed":     {"*1\n$1\na\n", "0x               0: Expected \\r\\n, got: 0a00\n", 0, 1},
-		"negative length":    {"*1\r\n$-1\r\n", "0x               4: Expected to read string of -1 bytes, which is not in the suitable range\n", 0, 3},
-		"huge length":        {"*1\r\n$99999999999\r\nab", "0x              12: Expected to read 100000000001 bytes, got 2 bytes\n", 0, 3},
-		"string too long":    {"*1\r\n$1\r\nabc", "0x               8: Expected \\r\\n, got: 6263\n", 0, 3},
-		"zeros":              {set + "\x00\x00", "AOF f format error\n", 27, 8},
-		"not an AOF":         {"hello", "AOF f format error\n", 0, 1},
-		"open transaction":   {set + multi + set, "0x              42: Reached EOF before reading EXEC for MULTI\n", 27, 18},
-		"two MULTI":          {multi + multi, "0x              17: Unexpected MULTI in AOF f\n", 0, 7},
-		"EXEC alone":         {exec, "0x               8: Unexpected EXEC in AOF f\n", 0, 4},
+		"no ASCII": {
+			set + "*3\r\n\xff3\r\n", "0x              1f: Expected prefix '$', got: '\xff'\n", 27, 9,
+		},
+		"bare line feed": {"*1\n$1\na\n", "0x               0: Expected \\r\\n, got: 0a00\n", 0, 1},
+		"negative length": {
+			"*1\r\n$-1\r\n",
+			"0x               4: Expected to read string of -1 bytes, which is not in the suitable range\n", 0, 3,
+		},
+		"huge length": {
+			"*1\r\n$99999999999\r\nab", "0x              12: Expected to read 100000000001 bytes, got 2 bytes\n", 0, 3,
+		},
+		"string too long": {"*1\r\n$1\r\nabc", "0x               8: Expected \\r\\n, got: 6263\n", 0, 3},
+		"zeros":           {set + "\x00\x00", "AOF f format error\n", 27, 8},
+		"not an AOF":      {"hello", "AOF f format error\n", 0, 1},
+		"open transaction": {
+			set + multi + set, "0x              42: Reached EOF before reading EXEC for MULTI\n", 27, 18,
+		},
+		"two MULTI":  {multi + multi, "0x              17: Unexpected MULTI in AOF f\n", 0, 7},
+		"EXEC alone": {exec, "0x               8: Unexpected EXEC in AOF f\n", 0, 4},
 	} {
 		fs := vfs.NewMem()
 		put(t, fs, "f", c.text)
-		want := "Start checking Old-Style AOF\n" + c.problem + fmt.Sprintf(analyzed, len(c.text), c.good, c.line, len(c.text)-c.good)
+		want := "Start checking Old-Style AOF\n" + c.problem +
+			fmt.Sprintf(analyzed, len(c.text), c.good, c.line, len(c.text)-c.good)
 		sound := c.good == len(c.text)
 		if sound {
 			want += "AOF f is valid\n"
@@ -136,7 +146,9 @@ func TestManifest(t *testing.T) {
 		{"sound", "All AOF files and manifest are valid\n", nil, nil, true},
 		{"last file cut short", "Successfully truncated AOF i2\nAll AOF files and manifest are valid\n", fix,
 			func(fs vfs.FS) { put(t, fs, "d/i2", files["d/broken"]) }, true},
-		{"refused", "Continue? [y/N]: Aborting...\n", func(o *Options) { o.Fix, o.Confirm = true, func() bool { return false } },
+		{"refused", "Continue? [y/N]: Aborting...\n", func(o *Options) {
+			o.Fix, o.Confirm = true, func() bool { return false }
+		},
 			func(fs vfs.FS) { put(t, fs, "d/i2", files["d/broken"]) }, false},
 		{"other file cut short", "Failed to truncate AOF i1 because it is not the last file\n", fix,
 			func(fs vfs.FS) { put(t, fs, "d/i1", files["d/broken"]) }, false},
@@ -146,11 +158,17 @@ func TestManifest(t *testing.T) {
 			func(fs vfs.FS) { _ = fs.Remove("d/b") }, false},
 		{"no time", "Start to check INCR files.\nInvalid timestamp annotation\n", until(5000),
 			func(fs vfs.FS) { put(t, fs, "d/i1", "#TS:1x\r\n"+set) }, false},
-		{"before 45", "Successfully truncated AOF i2 to timestamp 45\nAll AOF files and manifest are valid\n", until(45), nil, true},
+		{
+			"before 45", "Successfully truncated AOF i2 to timestamp 45\nAll AOF files and manifest are valid\n",
+			until(45), nil, true,
+		},
 		{"before 35", "AOF d/i2 has nothing before timestamp 35, aborting...\n", until(35), nil, false},
 		{"before 25", "manually. Then re-run valkey-check-aof.\n", until(25), nil, false},
 		{"before 99", "INCR AOF i2 is valid\nAll AOF files and manifest are valid\n", until(99), nil, true},
-		{"bad manifest", "Invalid AOF manifest file format\n\n", nil, func(fs vfs.FS) { put(t, fs, "d/m", "file x\n") }, false},
+		{
+			"bad manifest", "Invalid AOF manifest file format\n\n", nil,
+			func(fs vfs.FS) { put(t, fs, "d/m", "file x\n") }, false,
+		},
 	} {
 		fs := made(t)
 		if c.prepare != nil {
@@ -169,7 +187,9 @@ func TestManifest(t *testing.T) {
 // FuzzScan wants every cut of a file to be told, and never more bytes called sound
 // than there are.
 func FuzzScan(f *testing.F) {
-	for _, text := range []string{set, multi + set + exec, "#TS:5\r\n" + set, empty + set, "*1\r\n$99999999999\r\nab", "*9999999999999\r\n$1\r\n"} {
+	for _, text := range []string{
+		set, multi + set + exec, "#TS:5\r\n" + set, empty + set, "*1\r\n$99999999999\r\nab", "*9999999999999\r\n$1\r\n",
+	} {
 		f.Add([]byte(text), int64(0))
 	}
 	f.Fuzz(func(t *testing.T, text []byte, until int64) {
@@ -191,7 +211,9 @@ func FuzzScan(f *testing.F) {
 func TestChecksums(t *testing.T) {
 	var b bytes.Buffer
 	w := aof.NewSumWriter(&b)
-	for _, part := range []string{set, "*3\r\n$3\r\nSET\r\n$1\r\nv\r\n$70000\r\n" + strings.Repeat("v", 70000) + "\r\n", multi + set + exec} {
+	for _, part := range []string{
+		set, "*3\r\n$3\r\nSET\r\n$1\r\nv\r\n$70000\r\n" + strings.Repeat("v", 70000) + "\r\n", multi + set + exec,
+	} {
 		if _, err := w.Write([]byte(part)); err != nil {
 			t.Fatal(err)
 		}

@@ -74,7 +74,9 @@ func Check(r io.Reader, w io.Writer, o Options) Result {
 	if o.Values == nil {
 		o.Values = outerForm{}
 	}
-	c := &checker{r: in, w: w, o: &o, now: clock.Millis(o.Clock), meta: rdb.NoMeta, typ: noType, selected: map[uint64]bool{}}
+	c := &checker{
+		r: in, w: w, o: &o, now: clock.Millis(o.Clock), meta: rdb.NoMeta, typ: noType, selected: map[uint64]bool{},
+	}
 	fmt.Fprintf(w, "[offset 0] Checking RDB file %s\n", o.Name)
 	in.StartChecksum()
 	err := c.run()

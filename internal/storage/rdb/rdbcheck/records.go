@@ -174,7 +174,9 @@ func (c *checker) function() error {
 	c.doing = "read-functions"
 	if err := c.r.SkipString(); err != nil {
 		offset, _ := c.locate(err)
-		return &rdb.Error{Offset: offset, Kind: rdb.Refused, Msg: "Failed loading library, Failed loading library payload"}
+		return &rdb.Error{
+			Offset: offset, Kind: rdb.Refused, Msg: "Failed loading library, Failed loading library payload",
+		}
 	}
 	c.Functions++
 	return nil
