@@ -100,12 +100,12 @@ cover: export GOFLAGS += -pgo=off
 cover: ## report what `make test` covers; PKGS selects tests, and COVER the folders that count
 	@rm -rf $(COVER_DIR)/counters && mkdir -p $(COVER_DIR)/counters
 	@set -e; counted=$$(echo $(COUNTED) | tr ' ' ,); \
-	$(GO) build -cover -coverpkg=$$counted -tags coverage -ldflags=-w -o $(COVER_DIR)/sigrun ./cmd/sigrun; \
+	$(GO) build -cover -coverpkg=$$counted,./cmd/sigrun -tags coverage -ldflags=-w -o $(COVER_DIR)/sigrun ./cmd/sigrun; \
 	SIGRUN_BIN=$(COVER_DIR)/sigrun SIGRUN_COVER=$(COVER_DIR)/counters \
 		$(GO) test -count=1 -vet=off -cover -coverpkg=$$counted $(or $(PKGS),./...) $(TESTFLAGS) \
 		-args -test.gocoverdir=$(COVER_DIR)/counters >$(COVER_DIR)/tests.txt 2>&1 || \
-		{ grep -v 'coverage: ' $(COVER_DIR)/tests.txt; exit 1; }
-	@$(GO) tool covdata textfmt -i $(COVER_DIR)/counters -o $(COVER_DIR)/profile.txt
+		{ grep -v 'coverage: ' $(COVER_DIR)/tests.txt; exit 1; }; \
+	$(GO) tool covdata textfmt -pkg=$$counted -i $(COVER_DIR)/counters -o $(COVER_DIR)/profile.txt
 	@$(GO) run ./test/coverage -packages <$(COVER_DIR)/profile.txt >$(COVER_DIR)/packages.txt
 	@$(GO) run ./test/coverage -uncovered <$(COVER_DIR)/profile.txt >$(COVER_DIR)/uncovered.txt
 	@$(GO) tool cover -func $(COVER_DIR)/profile.txt >$(COVER_DIR)/functions.txt
