@@ -29,12 +29,12 @@ import (
 	"sigrun/internal/notify/pubsubcmd"
 	"sigrun/internal/repl"
 	"sigrun/internal/repl/replcmd"
-	"sigrun/internal/script"
 	"sigrun/internal/telemetry/hotkeys"
 )
 
 // handlers are the handlers of all commands that the server has.
-func (s *Server) handlers(scripted *script.Engine) map[string]command.Handler {
+func (b *builder) handlers() map[string]command.Handler {
+	s := b.s
 	all := map[string]command.Handler{}
 	for _, h := range []map[string]command.Handler{
 		exec.Handlers(),
@@ -70,12 +70,12 @@ func (s *Server) handlers(scripted *script.Engine) map[string]command.Handler {
 		replcmd.Handlers(s),
 		servercmd.SaveHandlers(s),
 		statscmd.KeyHandlers(func() *hotkeys.Largest { return s.keeper.largest }, statscmd.SizeOf),
-		scripted.Handlers(),
+		b.scripts.Handlers(),
 	} {
 		maps.Copy(all, h)
 	}
 	if s.opt.Config.Sentinel() {
-		return s.sentinelHandlers(all)
+		return b.sentinelHandlers(all)
 	}
 	s.modules.addHandlers(all)
 	spread(s.core, all)
@@ -101,7 +101,8 @@ func (s *Server) flushSleep(d time.Duration) { s.persist.AOF.SetNap(d) }
 
 // renameCommands does what the lines rename-command say. A command that the
 // catalog knows but the server doesn't have yet has nothing to rename.
-func (s *Server) renameCommands() error {
+func (b *builder) renameCommands() error {
+	s := b.s
 	known := map[string]bool{}
 	for _, row := range builtin.Commands() {
 		known[row.Name] = true

@@ -7,6 +7,7 @@ import (
 	"os/user"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -24,6 +25,7 @@ type listeners struct {
 	credentials *credentials
 	tcp, tls    []*netio.Listener
 	unix        *netio.Listener // nil without unixsocket
+	extraPort   atomic.Int64    // of the last Server.ListenAt
 }
 
 // open opens all listeners that the settings ask for.

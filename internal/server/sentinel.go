@@ -17,7 +17,7 @@ import (
 func (s *Server) Sentinel() *daemon.Daemon { return s.sentinel.Load() }
 
 // sentinelHandlers returns those of all that a Sentinel has, and its own.
-func (s *Server) sentinelHandlers(all map[string]command.Handler) map[string]command.Handler {
+func (b *builder) sentinelHandlers(all map[string]command.Handler) map[string]command.Handler {
 	kept := map[string]command.Handler{}
 	for _, top := range builtin.Commands() {
 		for _, row := range append([]*command.Spec{top}, top.Sub...) {
@@ -26,7 +26,7 @@ func (s *Server) sentinelHandlers(all map[string]command.Handler) map[string]com
 			}
 		}
 	}
-	maps.Copy(kept, sentinelcmd.Handlers(s.Sentinel))
+	maps.Copy(kept, sentinelcmd.Handlers(b.s.Sentinel))
 	return kept
 }
 

@@ -17,10 +17,8 @@ package server
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"net"
 	"net/netip"
-	"os"
 	"sync/atomic"
 	"time"
 
@@ -28,19 +26,12 @@ import (
 	"sigrun/internal/admin/servercmd"
 	"sigrun/internal/base/clock"
 	"sigrun/internal/cluster/migratecmd"
-	"sigrun/internal/command"
 	"sigrun/internal/config"
-	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
-	"sigrun/internal/module/builtin"
 	"sigrun/internal/net/netio"
-	"sigrun/internal/persist"
 	"sigrun/internal/repl/link"
-	"sigrun/internal/script"
 	"sigrun/internal/sentinel/daemon"
-	"sigrun/internal/server/defrag"
 	"sigrun/internal/storage/feed"
-	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/logs"
 )
 
@@ -49,7 +40,6 @@ type Server struct {
 	*core
 	acls       *aclcmd.Store
 	migrations migratecmd.Pool
-	extraPort  atomic.Int64 // of the last ListenAt
 
 	listeners  *listeners
 	loader     *loader
@@ -134,140 +124,6 @@ func Start(o Options) (*Server, error) {
 	return s, nil
 }
 
-// leastShards is how many shards there are even with few loops: a snapshot is in one of them
-// half of the time, and whoever needs that one waits.
-const leastShards = 32
-
-// build makes the parts and joins them.
-func (s *Server) build() (err error) {
-	cpus, loops := planThreads(s.opt)
-	workers := loops + 1
-	s.ks, err = keyspace.New(keyspace.Options{
-		Databases: s.opt.Config.DatabaseCount(),
-		Slotted:   s.opt.Config.Bool(config.ClusterEnabled),
-		HashSeed:  s.opt.Config.String(config.HashSeed),
-		Shards:    max(leastShards, 4*loops),
-		Clock:     s.opt.Clock,
-	})
-	if err != nil {
-		return err
-	}
-	s.host = s.newHost()
-	s.evictor = newEvictor(s.core, workers)
-	pool := newMemoryPool(s.core, s.evictor)
-	panics := s.opt.newPanics()
-	s.modules = startModules(moduleEnv(s.core, s.evictor, pool, panics))
-	scripts := script.New(func() script.Libraries { return s.persist.Libraries })
-	if err := s.buildCommands(scripts); err != nil {
-		s.modules.close()
-		_ = s.ks.Close()
-		return err
-	}
-	s.tellMemory()
-
-	creds := &credentials{Options: s.opt}
-	s.engine = exec.NewEngine(exec.Options{
-		Keyspace: s.ks, Table: s.table, ACL: s.acls.Users, Config: s.opt.Config, Feed: s.feed, Clock: s.opt.Clock,
-		Host: s.host, Loops: workers, Logf: s.opt.Logf, Memory: pool, Panics: panics,
-		Hooks: s.engineHooks(scripts, creds),
-	})
-	s.keeper.worker, s.keeper.evictor = s.engine.NewBackground(), s.evictor
-	creds.clientLog = s.engine.ClientLog
-	s.evictor.configure()
-	if s.opt.Config.Int(config.MetricsPort) != 0 {
-		s.metrics = newMetricsSource(s.core, s)
-	}
-
-	s.net, err = netio.New(netOptions(s.core, creds, cpus, loops))
-	if err != nil {
-		return fmt.Errorf("network: %w", err)
-	}
-	s.engine.Sessions.NewID = s.net.NewID
-	s.listeners = &listeners{Options: s.opt, net: s.net, credentials: creds}
-
-	s.persist = persist.New(s.persistOptions(cpus))
-	s.repl = link.New(link.Options{
-		Engine: s.engine, Persist: s.persist, FS: s.opt.FS, CPUs: cpus, Port: s.replicationPort,
-		Dialer: creds.replicationDialer(), Exit: s.opt.Exit,
-	})
-	s.keeper.reclaimer = defrag.Start(s.ks, s.opt.Config, &s.host.Cycle.Reclaim)
-	return nil
-}
-
-// buildCommands makes the command table, and the users whose rules refer to it.
-func (s *Server) buildCommands(scripts *script.Engine) (err error) {
-	s.acls = aclcmd.NewStore(builtin.Commands(), s.opt.Config, s.opt.FS, s.opt.Logf)
-	s.table, err = command.NewTable(builtin.Commands(), s.handlers(scripts))
-	if err != nil {
-		return err
-	}
-	return errors.Join(s.renameCommands(), s.acls.Start())
-}
-
-// engineHooks returns the calls from the engine into the other parts. Some of those are built later.
-func (s *Server) engineHooks(scripts *script.Engine, creds *credentials) exec.Hooks {
-	return exec.Hooks{
-		DiskError:      s.diskError,
-		Evict:          s.evictor.evict,
-		EvictFirst:     s.evictor.evictFirst,
-		ScriptAccess:   scripts.ScriptAccess,
-		Active:         s.keeper.endRest,
-		Opened:         creds.certify,
-		Reconcile:      s.modules.reconcile,
-		DropsEmptyJSON: func() bool { return s.persist.Replication.DropsEmptyJSON() },
-		AOFBroken:      func() bool { return s.persist.AOF.Err() != nil },
-		RoleChanged: func(replica bool) {
-			s.opt.Logger.SetReplica(replica)
-			s.evictor.roleChanged()
-			s.oom.roleChanged(replica)
-		},
-	}
-}
-
-// persistOptions describes persistence. The engine and the network layer exist.
-func (s *Server) persistOptions(cpus int) persist.Options {
-	return persist.Options{
-		Keyspace:   s.ks,
-		Config:     s.opt.Config,
-		FS:         s.opt.FS,
-		Feed:       s.feed,
-		Clock:      s.opt.Clock,
-		PID:        os.Getpid(),
-		Dirty:      &s.engine.Dirty,
-		Settle:     s.engine.PublishChanges,
-		Logf:       s.opt.Logf,
-		Modules:    s.modules.state,
-		Commands:   s.table,
-		Safe:       s.net.Release,
-		Durable:    s.engine.PollBlocked,
-		Fatal:      func() { s.opt.Exit(1) },
-		Trouble:    s.diskFailed,
-		Took:       s.engine.Stats.Delayed,
-		Alive:      alive,
-		FreeMemory: s.host.Machine.Free,
-		CPUs:       cpus,
-	}
-}
-
-// netOptions describes the network layer. The engine and the keyspace exist.
-func netOptions(s *core, creds *credentials, cpus, loops int) netio.Options {
-	return netio.Options{
-		Handler:         s.engine,
-		Driver:          s.opt.Driver,
-		Loops:           loops,
-		NetLoops:        1,
-		Clock:           s.opt.Clock,
-		Fixed:           s.opt.Config.Bool(config.IOThreadsAlwaysActive),
-		Space:           s.ks.Space(),
-		Intake:          func() int { return int(s.opt.Config.Uint(config.MaxMemory) / intakeShare) },
-		Handshakes:      max(1, cpus/2),
-		HandshakeFailed: creds.handshakeFailed,
-		AcceptFailed: func(err error) {
-			s.engine.ClientLog.Logf(logs.Warning, "Accepting client connection: %v", err)
-		},
-	}
-}
-
 // load loads the data, and from then on lets settings change how it is stored.
 func (s *Server) load() error {
 	if s.opt.Config.Sentinel() {
@@ -342,7 +198,7 @@ func (s *Server) ListenAt(network, addr string) (string, error) {
 		return "", err
 	}
 	if at, err := netip.ParseAddrPort(ln.Addr()); err == nil {
-		s.extraPort.Store(int64(at.Port()))
+		s.listeners.extraPort.Store(int64(at.Port()))
 	}
 	return ln.Addr(), nil
 }
@@ -356,7 +212,7 @@ func (s *Server) replicationPort() int {
 	if port := cfg.Int(config.TLSPort); port != 0 && cfg.Bool(config.TLSReplication) {
 		return int(port)
 	}
-	return int(cmp.Or(cfg.Int(config.Port), s.extraPort.Load()))
+	return int(cmp.Or(cfg.Int(config.Port), s.listeners.extraPort.Load()))
 }
 
 // Attach serves the other end of nc as a client. The server owns nc.
