@@ -26,36 +26,47 @@ type checker struct {
 	options  Options
 	src, dst *survey
 	gaps     verify.Gaps
-	tookOver bool // the target did, in an earlier run
+	tookOver bool // the target has taken over from the source in an earlier run
 }
 
+// check looks for all that could prevent a migration or surprise the user. It changes nothing.
 func check(ctx context.Context, j *job, src, dst *survey) (*Report, error) {
 	c := &checker{options: j.options, src: src, dst: dst, gaps: verify.Gaps{}}
 	c.tookOver = j.lastCutOver.shows(src.info, dst.info)
-	c.Source, c.Target = src.summary(j.Source.Addr), dst.summary(j.Target.Addr)
-	missing, err := missingCommands(ctx, j.Pair, c.gaps)
+	c.Source = src.summary(j.Source.Addr)
+	c.Target = dst.summary(j.Target.Addr)
+
+	missingReads, err := missingCommands(ctx, j.Pair, c.gaps)
 	if err != nil {
 		return nil, err
 	}
 	if c.Types, err = countTypes(ctx, j, src, c.gaps); err != nil {
 		return nil, err
 	}
+
+	// The first two set Method and WayBack, which the others read.
 	for _, rule := range []func(){
 		c.method, c.wayBack, c.roles, c.targetData, c.addresses, c.capacity,
 		c.modules, c.types, c.definitions, c.users, c.settings,
 	} {
 		rule()
 	}
-	warnings, problems := j.weigh(c.gaps)
-	c.Warnings, c.Problems = append(c.Warnings, warnings...), append(c.Problems, problems...)
-	if len(missing) > 0 {
-		c.warn("The target lacks commands that clients have used: %s.", strings.Join(missing, ", "))
+	warnings, problems := j.describeGaps(c.gaps)
+	c.Warnings = append(c.Warnings, warnings...)
+	c.Problems = append(c.Problems, problems...)
+
+	if len(missingReads) > 0 {
+		c.warn("The target lacks commands that clients have used: %s.", strings.Join(missingReads, ", "))
 	}
-	if apart := j.Source.Now() - j.Target.Now(); max(apart, -apart) > 1000 {
-		c.warn("The clocks are %d ms apart, so keys will expire that much earlier or later.", max(apart, -apart))
+	offset := j.Source.Now() - j.Target.Now()
+	if skew := max(offset, -offset); skew > maxClockSkew {
+		c.warn("The clocks are %d ms apart, so keys will expire that much earlier or later.", skew)
 	}
 	return &c.Report, nil
 }
+
+// maxClockSkew is how many milliseconds the servers' clocks may be apart without a warning.
+const maxClockSkew = 1000
 
 func (c *checker) warn(format string, args ...any) {
 	c.Warnings = append(c.Warnings, fmt.Sprintf(format, args...))
@@ -65,6 +76,7 @@ func (c *checker) refuse(format string, args ...any) {
 	c.Problems = append(c.Problems, fmt.Sprintf(format, args...))
 }
 
+// method chooses how to copy.
 func (c *checker) method() {
 	obstacle := cmp.Or(c.src.noPsync, c.dst.noReplicaOf, c.dst.noConfig)
 	if obstacle == nil && !c.options.Scan {
@@ -75,40 +87,50 @@ func (c *checker) method() {
 	if obstacle != nil {
 		c.warn("Replication is not possible (%v).", obstacle)
 	}
-	c.warn("A copy by SCAN is consistent only once writes have stopped, and they must stop for a whole pass over the data.")
+	c.warn("A copy by SCAN is consistent only once writes have stopped, " +
+		"and they must stop for a whole pass over the data.")
 }
 
+// wayBack decides whether the source will follow the target. If it will not, somebody has to stop the writes to it.
 func (c *checker) wayBack() {
 	if c.Method == byReplication && !c.options.NoWayBack {
 		obstacle := cmp.Or(c.src.noFailover, c.src.noConfig, c.dst.noPsync)
 		c.WayBack = obstacle == nil
 		if !c.WayBack {
-			c.refuse("The source could not follow the target afterwards (%v). Pass --no-way-back to move anyway.", obstacle)
+			c.refuse("The source could not follow the target afterwards (%v). "+
+				"Pass --no-way-back to move anyway.", obstacle)
 		} else if c.src.beforeRedis7() {
-			c.warn("The source is too old to follow every change to consumer groups after the cut-over. Its log will show errors.")
+			c.warn("The source is too old to follow every change to consumer groups after the cut-over. " +
+				"Its log will show errors.")
 		}
 		return
 	}
+
 	c.warn("The source will not receive the writes that follow the cut-over.")
 	if c.src.canFence() || c.options.WritersStopped {
 		return
 	}
-	tell := c.refuse
-	if c.options.Confirm == nil {
-		tell = c.warn
+	const cannotFence = "This tool cannot stop writes to the source. " +
+		"Pass --writers-stopped, and stop them yourself before you confirm the cut-over."
+	if c.options.Confirm == nil { // this run ends before the cut-over
+		c.warn(cannotFence)
+	} else {
+		c.refuse(cannotFence)
 	}
-	tell("This tool cannot stop writes to the source. Pass --writers-stopped, and stop them yourself before you confirm the cut-over.")
 }
 
+// roles requires two different standalone primaries. The target may already follow the source.
 func (c *checker) roles() {
-	if sameServer(c.src.info, c.dst.info) {
+	src, dst := c.src.info, c.dst.info
+	if sameServer(src, dst) {
 		c.refuse("The source and the target are the same server.")
 	}
-	if c.src.info.IsReplica() {
-		c.refuse("The source is a replica of %s. Migrate from the primary.", primaryOf(c.src.info))
+	if src.IsReplica() {
+		c.refuse("The source is a replica of %s. Migrate from the primary.", primaryOf(src))
 	}
-	if c.dst.info.IsReplica() && (c.Method == byScan || !attached(c.options.Source, c.src.info, c.dst.info)) {
-		c.refuse("The target is a replica of %s. Send it REPLICAOF NO ONE first.", primaryOf(c.dst.info))
+	canResume := c.Method == byReplication && attached(c.options.Source, src, dst)
+	if dst.IsReplica() && !canResume {
+		c.refuse("The target is a replica of %s. Send it REPLICAOF NO ONE first.", primaryOf(dst))
 	}
 	c.standalone("source", c.src)
 	c.standalone("target", c.dst)
@@ -128,25 +150,30 @@ func (c *checker) standalone(name string, s *survey) {
 	case fenceClosing:
 		c.refuse("The %s refuses writes because a cut-over did not finish. %s undoes that.", name, liftFence)
 	case fenceClosed:
-		c.refuse("The %s has already handed over to another server, so its data is stale. To use it again, send it %s.", name, liftFence)
+		c.refuse("The %s has already handed over to another server, so its data is stale. "+
+			"To use it again, send it %s.", name, liftFence)
 	}
 }
 
-// fewKeys is how many keys a trial may leave on a new server.
+// fewKeys is how many keys a new server may hold from being tried out.
 const fewKeys = 100
 
+// targetData guards the data on the target. Where the URLs may be swapped, or the target may have newer data than the
+// source, even --replace is not enough.
 func (c *checker) targetData() {
-	if c.Target.Keys == 0 && c.Target.Libraries+c.Target.Search == 0 && c.dst.info["loading"] != "1" {
+	empty := c.Target.Keys == 0 && c.Target.Libraries == 0 && c.Target.Search == 0
+	if empty && c.dst.info["loading"] != "1" {
 		return
 	}
+
 	const ifSure = "If you are sure that its data may go, send it FLUSHALL first."
 	switch {
-	case copying(c.src.info, c.dst.info):
+	case copying(c.src.info, c.dst.info): // the data is the source's own
 	case c.Source.Keys == 0 && c.Target.Keys > 0:
 		c.refuse("The source is empty and the target is not. Are the URLs in the wrong order?")
 	case c.Target.Keys > 2*c.Source.Keys+fewKeys:
 		c.refuse("The target has far more keys than the source. Are the URLs in the wrong order? " + ifSure)
-	case c.Target.Keys > 0 && succeeded(c.src.info, c.dst.info):
+	case c.Target.Keys > 0 && wasPromotedFrom(c.src.info, c.dst.info):
 		c.refuse("The target has taken over from the source before, and has had writes since. " + ifSure)
 	case c.Target.Keys > 0 && c.tookOver:
 		c.refuse("The target has taken over from the source before, and may have had writes since. " + ifSure)
@@ -157,6 +184,7 @@ func (c *checker) targetData() {
 	}
 }
 
+// addresses refuses a loopback address that a server on another machine would have to connect to.
 func (c *checker) addresses() {
 	if c.Method != byReplication {
 		return
@@ -175,10 +203,14 @@ func isLoopback(s Side) bool {
 	return host == "localhost" || net.ParseIP(host).IsLoopback()
 }
 
+// capacity compares the source's memory and databases with the target's limits.
 func (c *checker) capacity() {
-	if limit := cmp.Or(c.dst.info.Int("maxmemory"), c.dst.info.Int("total_system_memory")); limit > 0 && c.Source.Memory > limit {
-		c.warn("The data may not fit: the source uses %s and the target has %s.", megabytes(c.Source.Memory), megabytes(limit))
+	limit := cmp.Or(c.dst.info.Int("maxmemory"), c.dst.info.Int("total_system_memory"))
+	if limit > 0 && c.Source.Memory > limit {
+		c.warn("The data may not fit: the source uses %s and the target has %s.",
+			megabytes(c.Source.Memory), megabytes(limit))
 	}
+
 	highest := 0
 	for db := range c.src.info.Databases() {
 		highest = max(highest, db)
@@ -188,7 +220,7 @@ func (c *checker) capacity() {
 	}
 }
 
-// knownModules are those whose data the checks and the comparison can see, and Valkey's script engine.
+// knownModules are the modules whose data the comparison can see. "lua" is Valkey's script engine, and has no data.
 var knownModules = []string{"ReJSON", "json", "bf", "search", "timeseries", "vectorset", "lua"}
 
 func addUnknownModules(gaps verify.Gaps, modules []string) {
@@ -211,7 +243,7 @@ func (c *checker) modules() {
 	}
 }
 
-// randomTypes are those whose copies on a replica may differ by chance.
+// randomTypes are the types whose copies on a replica may differ by chance.
 var randomTypes = []string{"TDIS-TYPE", "TopK-TYPE"}
 
 func (c *checker) types() {
@@ -225,7 +257,7 @@ func (c *checker) types() {
 // definitions checks function libraries and search.
 func (c *checker) definitions() {
 	c.definitionsOf("source", c.src)
-	if !c.dst.info.IsReplica() { // one that is loading answers nothing; the comparison will ask again
+	if !c.dst.info.IsReplica() { // a replica may be loading, and answer nothing; the comparison will ask again
 		c.definitionsOf("target", c.dst)
 	}
 	if c.dst.hasSearch {
@@ -237,11 +269,15 @@ func (c *checker) definitions() {
 }
 
 func (c *checker) definitionsOf(side string, s *survey) {
+	// A server that is too old for functions matters only if there are some to copy.
 	if err := s.libraries.Err; err != nil && (!remote.Unknown(err) || c.Source.Libraries > 0) {
 		c.gaps.AddFunctions(err)
 	}
-	needsSnapshot := s.search.Gaps[definitions.Details] != "" || s.hasSearch && !s.isSigrun() && c.Method == byScan
-	if needsSnapshot && s.noPsync == nil && !c.options.accepts(definitions.Details) {
+
+	onlyOutline := s.search.Gaps[definitions.Details] != ""
+	mayHideDictionaries := s.hasSearch && !s.isSigrun() && c.Method == byScan
+	canSnapshot := s.noPsync == nil && !c.options.accepts(definitions.Details)
+	if canSnapshot && (onlyOutline || mayHideDictionaries) {
 		c.warn("The %s may have to fork for a snapshot, which alone shows all about search. --accept %s avoids that.",
 			side, definitions.Details)
 		return
@@ -249,6 +285,7 @@ func (c *checker) definitionsOf(side string, s *survey) {
 	maps.Copy(c.gaps, s.search.Gaps)
 }
 
+// users compares the ACL users, which are not copied.
 func (c *checker) users() {
 	if err := cmp.Or(c.src.users.Err, c.dst.users.Err); err != nil {
 		c.warn("Users were not compared (%v).", err)
@@ -269,6 +306,7 @@ const comparedSettings = `appendfsync appendonly databases lua-time-limit maxcli
 	min-replicas-to-write notify-keyspace-events proto-max-bulk-len client-query-buffer-limit save
 	stop-writes-on-bgsave-error timeout`
 
+// settings compares the settings, which are not copied either.
 func (c *checker) settings() {
 	if err := cmp.Or(c.src.settings.Err, c.dst.settings.Err); err != nil {
 		c.warn("Settings were not compared (%v).", err)
@@ -290,7 +328,7 @@ func (c *checker) settings() {
 // failedCommands is the field of INFO that counts the commands from a primary that have failed.
 const failedCommands = "unexpected_error_replies"
 
-// recheck finds the gaps that clients have opened since the checks.
+// recheck reports the gaps that clients have caused since the checks.
 func recheck(ctx context.Context, j *job) error {
 	gaps := verify.Gaps{}
 	if _, err := missingCommands(ctx, j.Pair, gaps); err != nil {
@@ -303,5 +341,5 @@ func recheck(ctx context.Context, j *job) error {
 	if n := stats.Int(failedCommands) - j.failedBefore; n > 0 {
 		gaps["failed-commands"] = fmt.Sprintf("%d commands of the source have failed on the target; see its log.", n)
 	}
-	return j.judgeGaps(CuttingOver, gaps)
+	return j.reportGaps(CuttingOver, gaps)
 }

@@ -6,22 +6,30 @@ import (
 	"slices"
 	"strings"
 
+	"sigrun/internal/net/client"
 	"sigrun/internal/tools/migrate/remote"
 	"sigrun/internal/tools/migrate/verify"
 )
 
 // commandTable holds replies of COMMAND INFO by name. It is empty if the server would not say.
-type commandTable map[string]remote.Reply
+type commandTable map[string]client.Reply
+
+// Positions in an element of COMMAND INFO.
+const (
+	flagsIndex       = 2
+	subcommandsIndex = 9
+)
 
 func (t commandTable) lacks(name string) bool { return t[name].Nil }
 func (t commandTable) has(name string) bool   { return len(t[name].Elems) > 0 }
 
-// mayWrite is also true for a command that is not described.
+// mayWrite reports whether a command has the flag "write", or is not described.
 func (t commandTable) mayWrite(name string) bool {
-	const flags = 2
-	return !t.has(name) || slices.Contains(t[name].At(flags).Texts(), "write")
+	flags := t[name].At(flagsIndex).Texts()
+	return !t.has(name) || slices.Contains(flags, "write")
 }
 
+// describeCommands asks a server about the named commands.
 func describeCommands(ctx context.Context, c *remote.Conn, names []string) (commandTable, error) {
 	table := commandTable{}
 	if len(names) == 0 { // COMMAND INFO would list them all
@@ -48,36 +56,46 @@ func missingCommands(ctx context.Context, p verify.Pair, gaps verify.Gaps) (read
 		return nil, err
 	}
 	used := slices.Sorted(maps.Keys(remote.Calls(stats)))
-	asked := slices.Clone(used)
-	for _, name := range used {
-		if container, _, isSubcommand := strings.Cut(name, "|"); isSubcommand {
-			asked = append(asked, container)
-		}
-	}
-	dst, err := describeCommands(ctx, p.Target, asked)
+
+	dst, err := describeCommands(ctx, p.Target, withContainers(used))
 	if err != nil {
 		return nil, err
 	}
 	if len(dst) < len(used) {
 		gaps["commands"] = "The target does not say whether it has the commands that clients have used."
 	}
-	missing := slices.DeleteFunc(used, func(name string) bool { return !dst.misses(name) })
+
+	missing := slices.DeleteFunc(used, func(name string) bool { return !dst.missing(name) })
 	src, err := describeCommands(ctx, p.Source, missing)
 	for _, name := range missing {
 		shown := strings.ToUpper(name)
-		if src.mayWrite(name) && !slices.Contains(ownReads, name) {
+		isSubcommand := strings.Contains(name, "|")
+		switch {
+		case slices.Contains(ownReads, name):
+		case src.mayWrite(name):
 			gaps["command:"+shown] = "Clients have written with " + shown + ", which the target lacks."
-		} else if !slices.Contains(ownReads, name) && !strings.Contains(name, "|") {
+		case !isSubcommand:
 			reads = append(reads, shown)
 		}
 	}
 	return reads, err
 }
 
-// misses is lacks for a table that also describes the container of a subcommand. Before Redis 7.0
-// a server does not list subcommands.
-func (t commandTable) misses(name string) bool {
-	const subcommands = 9
+// withContainers returns names and the container of each subcommand among them: "xgroup" for "xgroup|create".
+func withContainers(names []string) []string {
+	all := slices.Clone(names)
+	for _, name := range names {
+		if container, _, isSubcommand := strings.Cut(name, "|"); isSubcommand {
+			all = append(all, container)
+		}
+	}
+	return all
+}
+
+// missing is lacks for a name that may be a subcommand. The table must also describe its container. Before Redis 7.0 a
+// server does not list subcommands, so the container must do.
+func (t commandTable) missing(name string) bool {
 	container, _, _ := strings.Cut(name, "|")
-	return t.lacks(container) || t.lacks(name) && len(t[container].At(subcommands).Elems) > 0
+	listsSubcommands := len(t[container].At(subcommandsIndex).Elems) > 0
+	return t.lacks(container) || (listsSubcommands && t.lacks(name))
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 
+	"sigrun/internal/net/client"
 	"sigrun/internal/tools/migrate/remote"
 	"sigrun/internal/tools/migrate/verify"
 )
@@ -19,6 +20,7 @@ type ruleCopier struct {
 	lastRefusal error
 }
 
+// overwritten notes that RESTORE replaces a series on the target, which loses its rules.
 func (c *ruleCopier) overwritten(db int, key string) {
 	if c.series[db] == nil {
 		c.series[db] = map[string]bool{}
@@ -48,7 +50,7 @@ func (c *ruleCopier) copyRules(ctx context.Context) error {
 
 // ruleOrigins returns the series whose rules start or end at one of the keys.
 func (c *ruleCopier) ruleOrigins(ctx context.Context, keys []string) (origins []string, err error) {
-	for batch := range slices.Chunk(keys, verify.Batch) {
+	for batch := range slices.Chunk(keys, verify.BatchSize) {
 		infos, err := c.Source.Pipeline(ctx, remote.ForKeys("TS.INFO", batch)...)
 		if err != nil {
 			return nil, err
@@ -66,25 +68,29 @@ func (c *ruleCopier) ruleOrigins(ctx context.Context, keys []string) (origins []
 	return slices.Compact(origins), nil
 }
 
-// copyRulesOf replaces the rules of a series on the target. A refusal may only mean that a client
-// has changed the keys, so the next pass decides.
+// copyRulesOf replaces the rules of a series on the target. A refusal may only mean that a client has changed the keys,
+// so the next pass decides.
 func (c *ruleCopier) copyRulesOf(ctx context.Context, key string) error {
-	wanted, err := c.Source.Pipeline(ctx, remote.Command{"TS.INFO", key})
+	source, err := c.Source.Pipeline(ctx, remote.Command{"TS.INFO", key})
 	if err != nil {
 		return err
 	}
-	present, err := c.Target.Pipeline(ctx, remote.Command{"TS.INFO", key}, remote.Command{"TS.GET", key})
+	target, err := c.Target.Pipeline(ctx, remote.Command{"TS.INFO", key}, remote.Command{"TS.GET", key})
 	if err != nil {
 		return err
 	}
-	var commands, create []remote.Command
-	for _, rule := range present[0].Field("rules").Elems {
-		commands = append(commands, remote.Command{"TS.DELETERULE", key, rule.At(0).Text})
+	oldRules, newestSample := target[0].Field("rules"), target[1]
+
+	var remove, create []remote.Command
+	for _, rule := range oldRules.Elems {
+		remove = append(remove, remote.Command{"TS.DELETERULE", key, rule.At(0).Text})
 	}
-	for _, rule := range wanted[0].Field("rules").Elems {
+	for _, rule := range source[0].Field("rules").Elems {
 		create = append(create, verify.CreateRule(key, rule))
 	}
-	_, err = c.Target.All(ctx, append(commands, withOpenBuckets(key, present[1], create)...)...)
+	create = withOpenBuckets(key, newestSample, create)
+
+	_, err = c.Target.DoAll(ctx, append(remove, create...)...)
 	if remote.Refused(err) {
 		c.lastRefusal = fmt.Errorf("cannot copy the compaction rules of %q: %w", key, err)
 		return nil
@@ -95,7 +101,7 @@ func (c *ruleCopier) copyRulesOf(ctx context.Context, key string) error {
 // withOpenBuckets surrounds the commands that create rules with those that fill the rules' open
 // buckets. A new rule sees only later samples, so its first bucket would lack the earlier ones.
 // Adding the newest sample again opens that bucket, and correcting its value has it recomputed.
-func withOpenBuckets(key string, newest remote.Reply, create []remote.Command) []remote.Command {
+func withOpenBuckets(key string, newest client.Reply, create []remote.Command) []remote.Command {
 	if len(newest.Elems) == 0 {
 		return create
 	}

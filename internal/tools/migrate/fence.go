@@ -23,36 +23,46 @@ func (j *job) fenced(ctx context.Context, finish func() error) error {
 	if !j.canFence { // the user has stopped the writers
 		return finish()
 	}
-	fence := newChanges(j.Source, note{}) // no later run may lift it: the target could have taken over
-	err := raiseFence(ctx, fence)
-	if err == nil {
-		j.say(CuttingOver, "The source now refuses writes. CONFIG SET %s %s undoes that.",
-			fenceSetting, fence.found[fenceSetting])
-		err = finish()
-	}
-	if err == nil {
-		if err = closeFence(context.WithoutCancel(ctx), j.Source); err != nil {
-			err = fmt.Errorf("%w; the target no longer follows the source and may lack writes", err)
-		}
-	}
-	if err != nil {
+	// No state file: a later run must not lift the fence, because the target could have taken over.
+	fence := newSettingChanges(j.Source, stateFile{})
+	if err := j.finishBehind(ctx, fence, finish); err != nil {
 		return errors.Join(err, fence.restore(ctx, nil))
 	}
 	return nil
 }
 
-func raiseFence(ctx context.Context, fence *changes) error {
+// finishBehind raises the fence, calls finish, and makes the fence final.
+func (j *job) finishBehind(ctx context.Context, fence *settingChanges, finish func() error) error {
+	if err := raiseFence(ctx, fence); err != nil {
+		return err
+	}
+	j.say(CuttingOver, "The source now refuses writes. CONFIG SET %s %s undoes that.",
+		fenceSetting, fence.found[fenceSetting])
+	if err := finish(); err != nil {
+		return err
+	}
+	if err := closeFence(context.WithoutCancel(ctx), j.Source); err != nil {
+		return fmt.Errorf("%w; the target no longer follows the source and may lack writes", err)
+	}
+	return nil
+}
+
+// raiseFence makes the source refuse writes, and marks the cut-over as unfinished.
+func raiseFence(ctx context.Context, fence *settingChanges) error {
 	const lagSetting = "min-replicas-max-lag"
 	lag, err := fence.conn.Do(ctx, "CONFIG", "GET", lagSetting)
-	if err == nil && lag.At(1).Text == "0" { // which would disable the fence
-		err = fence.set(ctx, setting{lagSetting, "10"})
-	}
 	if err != nil {
 		return err
+	}
+	if lag.At(1).Text == "0" { // that would disable the fence
+		if err := fence.set(ctx, setting{lagSetting, "10"}); err != nil {
+			return err
+		}
 	}
 	return fence.set(ctx, setting{fenceSetting, fenceClosing})
 }
 
+// closeFence marks the cut-over as finished. It fails if the fence did not stand all the time.
 func closeFence(ctx context.Context, source *remote.Conn) error {
 	r, err := source.Do(ctx, "CONFIG", "GET", fenceSetting)
 	if err != nil {

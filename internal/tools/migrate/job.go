@@ -20,22 +20,24 @@ type job struct {
 	options  Options
 	canFence bool // the source allows it
 
-	sourceSettings, targetSettings *changes
+	sourceSettings, targetSettings *settingChanges
 	failedBefore                   int64    // the target's failedCommands when the run began
 	accepted                       []string // the gaps that have been reported
-	lastCutOver                    cutOverNote
+	lastCutOver                    cutOverRecord
 }
 
 func newJob(o Options) *job {
 	j := &job{options: o}
 	j.Source = &remote.Conn{Endpoint: o.Source.Endpoint, Timeout: o.Timeout}
 	j.Target = &remote.Conn{Endpoint: o.Target.Endpoint, Timeout: o.Timeout}
-	j.SourceSearch, j.TargetSearch = searchOf(j, j.Source), searchOf(j, j.Target)
+	j.SourceSearch = j.searchReader(j.Source)
+	j.TargetSearch = j.searchReader(j.Target)
 	j.Accepts = o.accepts
 	return j
 }
 
-func searchOf(j *job, c *remote.Conn) *definitions.Reader {
+// searchReader returns a reader that may ask for snapshots, unless the user has accepted an outline.
+func (j *job) searchReader(c *remote.Conn) *definitions.Reader {
 	r := &definitions.Reader{Conn: c}
 	if !j.options.accepts(definitions.Details) {
 		r.BeforeSnapshot = func() { j.say(Verifying, "Reading the search definitions from a snapshot of %s.", c.Addr) }
@@ -52,20 +54,22 @@ func (j *job) say(step Step, format string, args ...any) {
 	j.options.Report(Event{Step: step, Message: fmt.Sprintf(format, args...)})
 }
 
-// meter returns a function that reports progress at most once a second. It estimates the time
-// left from how fast done approaches total, in any unit.
-func (j *job) meter(step Step) func(p Progress, done, total int64) {
+// progressMeter returns a function that reports progress at most once a second. It estimates the time left from how
+// fast done approaches total, in any unit.
+func (j *job) progressMeter(step Step) func(p Progress, done, total int64) {
 	began := clock.Real.Mono()
-	shown := began
+	lastShown := began
 	return func(p Progress, done, total int64) {
 		now := clock.Real.Mono()
 		if done <= 0 {
 			began = now
 		} else if done < total {
-			p.SecondsLeft = int64(math.Ceil(time.Duration(now-began).Seconds() * float64(total-done) / float64(done)))
+			elapsed := time.Duration(now - began).Seconds()
+			p.SecondsLeft = int64(math.Ceil(elapsed * float64(total-done) / float64(done)))
 		}
-		if now-shown >= int64(time.Second) {
-			shown = now
+
+		if now-lastShown >= int64(time.Second) {
+			lastShown = now
 			j.options.Report(Event{Step: step, Progress: &p})
 		}
 	}
@@ -77,25 +81,29 @@ func (j *job) compare(ctx context.Context) (*verify.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	total, show := info.Keys(), j.meter(Verifying)
+	total := info.Keys()
 	if sample := int64(j.options.Sample); sample > 0 && sample < total {
 		j.say(Verifying, "Comparing a sample of the %d keys.", total)
 		total = sample
 	}
-	return j.Compare(ctx, j.options.Sample, func(keys int64) { show(Progress{Keys: keys, TotalKeys: max(keys, total)}, keys, total) })
+
+	show := j.progressMeter(Verifying)
+	return j.Compare(ctx, j.options.Sample, func(keys int64) {
+		show(Progress{Keys: keys, TotalKeys: max(keys, total)}, keys, total)
+	})
 }
 
-// judge reports a result, and returns ErrDifferent or ErrIncomplete if it shows a difference or a gap.
-func (j *job) judge(step Step, result verify.Result) error {
+// reportResult reports a result, and returns ErrDifferent or ErrIncomplete if it shows a difference or a gap.
+func (j *job) reportResult(step Step, result verify.Result) error {
 	j.options.Report(Event{Step: step, Result: &result})
 	if result.Differs() {
 		return ErrDifferent
 	}
-	return j.judgeGaps(step, result.Gaps)
+	return j.reportGaps(step, result.Gaps)
 }
 
-// weigh words the gaps that the user has not heard of yet, as warnings if they are accepted.
-func (j *job) weigh(gaps verify.Gaps) (warnings, problems []string) {
+// describeGaps returns a problem for each gap that is not accepted, and a warning the first time it meets one that is.
+func (j *job) describeGaps(gaps verify.Gaps) (warnings, problems []string) {
 	for _, name := range slices.Sorted(maps.Keys(gaps)) {
 		if !j.options.accepts(name) {
 			problems = append(problems, fmt.Sprintf("%s To go on regardless, pass --accept %q.", gaps[name], name))
@@ -107,9 +115,9 @@ func (j *job) weigh(gaps verify.Gaps) (warnings, problems []string) {
 	return warnings, problems
 }
 
-// judgeGaps reports gaps, and returns ErrIncomplete unless the user has accepted them all.
-func (j *job) judgeGaps(step Step, gaps verify.Gaps) error {
-	warnings, problems := j.weigh(gaps)
+// reportGaps reports gaps, and returns ErrIncomplete unless the user has accepted them all.
+func (j *job) reportGaps(step Step, gaps verify.Gaps) error {
+	warnings, problems := j.describeGaps(gaps)
 	for _, text := range warnings {
 		j.say(step, "warning: %s", text)
 	}

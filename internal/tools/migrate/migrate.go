@@ -1,9 +1,12 @@
-// Package migrate is "sigrun migrate". It moves the data of a running server, the source, to
-// another, the target, and then puts the target in charge. Either may be Redis, Valkey or Sigrun.
+// Package migrate is "sigrun migrate". It moves the data of a running server, the source, to another, the target, and
+// then puts the target in charge. Either may be Redis, Valkey or Sigrun.
 //
-// The package is a client of both servers. Each run finds out from them how far the last one came,
-// and reads from notes on the local disk only what they cannot tell. The source stays in charge
-// until the last step succeeds.
+// A run has four steps: check, copy, verify and cut over. It copies by replication if both servers allow that
+// (replicate.go, failover.go), and otherwise key by key (scan.go). What cannot be copied or compared is a "gap", and
+// stops the run unless the user accepts it by name.
+//
+// The package is only a client of both servers. Each run asks them how far the last one came, and reads from state
+// files on the local disk only what they cannot tell. The source stays in charge until the last step succeeds.
 package migrate
 
 import (
@@ -16,7 +19,7 @@ import (
 // method is a way to move the data.
 type method interface {
 	copy(context.Context) error    // brings the data over and compares it
-	keepUp(context.Context) error  // is called over and over while the user decides
+	keepUp(context.Context) error  // keeps the copy up to date; it is polled while the user decides
 	cutOver(context.Context) error // puts the target in charge, or leaves the source in charge
 }
 
@@ -27,6 +30,7 @@ type method interface {
 func Run(ctx context.Context, o Options) error {
 	j := newJob(o)
 	defer j.close()
+
 	src, err := takeSurvey(ctx, j.Source)
 	if err != nil {
 		return err
@@ -35,14 +39,17 @@ func Run(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
-	openNotes(j, src, dst)
-	if src.info.Follows(dst.info) && !dst.info.IsReplica() {
+	loadState(j, src, dst)
+
+	alreadyDone := src.info.Follows(dst.info) && !dst.info.IsReplica()
+	if alreadyDone {
 		if !o.CheckOnly { // the last run may have been killed right after the cut-over
 			restoreSettings(ctx, j, true)
 		}
 		j.say(Done, "Nothing to do: %s is already the primary, and %s follows it.", o.Target.Addr, o.Source.Addr)
 		return nil
 	}
+
 	report, err := check(ctx, j, src, dst)
 	if err != nil {
 		return err
@@ -55,9 +62,12 @@ func Run(ctx context.Context, o Options) error {
 		j.say(Done, "The checks passed. Nothing was changed.")
 		return nil
 	}
-	j.canFence, j.failedBefore = src.canFence(), dst.info.Int(failedCommands)
+
+	j.canFence = src.canFence()
+	j.failedBefore = dst.info.Int(failedCommands)
 	j.SourceSearch.Thorough = report.Method == byScan && src.noPsync == nil
 	j.lastCutOver.remove() // the target's data is a copy from now on
+
 	err = migrate(ctx, j, report)
 	if err == nil && o.Confirm != nil {
 		j.lastCutOver.record(src.info, dst.info)
@@ -71,6 +81,7 @@ func Run(ctx context.Context, o Options) error {
 	return nil
 }
 
+// migrate copies the data, waits for the user's decision, and cuts over.
 func migrate(ctx context.Context, j *job, report *Report) error {
 	var m method = &replicator{job: j}
 	if report.Method == byScan {
@@ -78,11 +89,25 @@ func migrate(ctx context.Context, j *job, report *Report) error {
 		defer s.unsubscribe()
 		m = s
 	}
-	if err := m.copy(ctx); err != nil || j.options.Confirm == nil {
+
+	if err := m.copy(ctx); err != nil {
 		return err
 	}
-	answer := j.options.Confirm()
-	err := remote.Poll(ctx, func() (bool, error) {
+	if j.options.Confirm == nil {
+		return nil
+	}
+	if err := awaitConfirmation(ctx, m, j.options.Confirm()); err != nil {
+		return err
+	}
+	if err := recheck(ctx, j); err != nil {
+		return err
+	}
+	return m.cutOver(ctx)
+}
+
+// awaitConfirmation keeps the copy up to date until the user answers. It returns ErrDeclined for a no.
+func awaitConfirmation(ctx context.Context, m method, answer <-chan bool) error {
+	return remote.Poll(ctx, func() (bool, error) {
 		select {
 		case yes := <-answer:
 			if !yes {
@@ -93,13 +118,6 @@ func migrate(ctx context.Context, j *job, report *Report) error {
 			return false, m.keepUp(ctx)
 		}
 	})
-	if err != nil {
-		return err
-	}
-	if err := recheck(ctx, j); err != nil {
-		return err
-	}
-	return m.cutOver(ctx)
 }
 
 // conclude tells the user where things stand and what to do next.
@@ -107,7 +125,8 @@ func conclude(j *job, report *Report) {
 	src, dst := j.Source.Addr, j.Target.Addr
 	switch {
 	case j.options.Confirm == nil && report.Method == byScan:
-		j.say(Done, "%s is still in charge, and the copy no longer follows it. Run again with --replace to cut over.", src)
+		j.say(Done, "%s is still in charge, and the copy no longer follows it. "+
+			"Run again with --replace to cut over.", src)
 	case j.options.Confirm == nil:
 		j.say(Done, "%s is still in charge, and %s follows it. Run again to cut over.\n"+
 			"Until then %[2]s keeps the source's login in %s.", src, dst, loginNames)
@@ -141,13 +160,13 @@ func Verify(ctx context.Context, o Options) error {
 	}
 	result, err := j.compare(ctx)
 	if err == nil && o.Pause {
-		err = j.Settle(ctx, result, o.MaxPause)
+		err = j.DecideBusyInPause(ctx, result, o.MaxPause)
 	}
 	if err != nil {
 		return err
 	}
 	addUnknownModules(result.Gaps, modules)
-	if err := j.judge(Verifying, *result); err != nil {
+	if err := j.reportResult(Verifying, *result); err != nil {
 		return err
 	}
 	if result.Busy > 0 {

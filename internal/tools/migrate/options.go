@@ -8,12 +8,12 @@ import (
 	"strings"
 	"time"
 
-	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/net/client"
 )
 
 // Side is one of the two servers.
 type Side struct {
-	remote.Endpoint
+	client.Endpoint
 	PeerAddr string // host:port at which the other server reaches it; "" for Addr
 }
 
@@ -41,8 +41,8 @@ type Options struct {
 	// hold several names with commas between them.
 	Accept []string
 
-	// StateDir is where a run leaves notes for later runs: the settings that are still to be
-	// restored, and which server has taken over. With "" it leaves none.
+	// StateDir is where a run stores state for later runs: the settings that are still to be
+	// restored, and which server has taken over. With "" it stores none.
 	StateDir string
 
 	// Confirm asks whether to cut over, and returns the channel for the answer. If it is nil,
@@ -61,8 +61,9 @@ func (o *Options) accepts(name string) bool {
 
 // Outcomes that scripts tell apart from other failures.
 var (
-	ErrDifferent  = errors.New("the servers hold different data")
-	ErrBusy       = errors.New("no difference found, but some keys changed too often to compare; see --pause and --max-pause")
+	ErrDifferent = errors.New("the servers hold different data")
+	ErrBusy      = errors.New("no difference found, but some keys changed too often to compare; " +
+		"see --pause and --max-pause")
 	ErrIncomplete = errors.New("not everything can be copied or compared")
 	ErrDeclined   = errors.New("the cut-over was not confirmed")
 )

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/net/client"
 	"sigrun/internal/tools/migrate/remote"
 	"sigrun/internal/tools/migrate/verify"
 )
@@ -49,6 +50,7 @@ func (r *replicator) copy(ctx context.Context) error {
 	return r.syncAndCompare(ctx, src, dst)
 }
 
+// targetTakesWrites reports whether clients may write to the target although it is a replica.
 func (r *replicator) targetTakesWrites(ctx context.Context) bool {
 	readOnly, _ := r.Target.Do(ctx, "CONFIG", "GET", "replica-read-only") // without an answer, it may
 	return readOnly.At(1).Text != "yes"
@@ -63,153 +65,195 @@ func (r *replicator) startOver(ctx context.Context) error {
 	if !info.IsReplica() {
 		return errors.New("somebody has made the target a primary")
 	}
+
 	r.TargetSearch.Forget()
-	_, err = r.Target.All(context.WithoutCancel(ctx),
-		remote.Command{"REPLICAOF", "NO", "ONE"}, remote.Command{"REPLICAOF", info["master_host"], info["master_port"]})
+	_, err = r.Target.DoAll(context.WithoutCancel(ctx),
+		remote.Command{"REPLICAOF", "NO", "ONE"},
+		remote.Command{"REPLICAOF", info["master_host"], info["master_port"]},
+	)
 	return err
 }
 
-// syncAndCompare gets the INFO of both servers from before the target was attached.
-func (r *replicator) syncAndCompare(ctx context.Context, src, dst remote.Info) error {
+// syncAndCompare waits for the data and verifies it. src and dst are the INFO from before the target was attached.
+func (r *replicator) syncAndCompare(ctx context.Context, src, dst client.Info) error {
 	r.say(Copying, "The target is a replica of the source. Waiting for the data.")
 	err := r.awaitSync(ctx, src, dst)
-	if err != nil && !dst.IsReplica() { // a user who interrupts may have noticed that the target's data is about to go
+	if err != nil && !dst.IsReplica() {
+		// Detach the target again. A user who interrupts may have noticed that its data is about to go.
 		_, failed := r.Target.Do(context.WithoutCancel(ctx), "REPLICAOF", "NO", "ONE")
 		return errors.Join(err, failed)
 	}
 	if err != nil {
 		return err
 	}
+
 	r.say(Copying, "The target has the data and follows new writes.")
 	if r.result, err = r.compare(ctx); err != nil {
 		return err
 	}
-	return r.judge(Verifying, *r.result)
+	return r.reportResult(Verifying, *r.result)
 }
 
 // attach makes the target follow the source, under the address that FAILOVER will name.
-func (r *replicator) attach(ctx context.Context, src, dst remote.Info) error {
-	host, port := r.options.Target.hostPort()
-	wanted := []setting{{"replica-announce-ip", host}, {"replica-announce-port", port}}
+func (r *replicator) attach(ctx context.Context, src, dst client.Info) error {
+	targetHost, targetPort := r.options.Target.hostPort()
+	wanted := []setting{{"replica-announce-ip", targetHost}, {"replica-announce-port", targetPort}}
 	// A link that the user has made to another address may need another login, or TLS.
-	ownLink := dst.Follows(src) && primaryOf(dst) != net.JoinHostPort(r.options.Source.hostPort())
-	if !ownLink {
-		wanted = append(wanted, loginTo(r.options.Source)...)
+	sourceHost, sourcePort := r.options.Source.hostPort()
+	usersLink := dst.Follows(src) && primaryOf(dst) != net.JoinHostPort(sourceHost, sourcePort)
+	if !usersLink {
+		wanted = append(wanted, loginSettings(r.options.Source)...)
 	}
 	err := r.targetSettings.set(ctx, wanted...)
+	if err != nil {
+		return err
+	}
+
+	announced := replicaState(src, r.options.Target) != ""
 	switch {
-	case err != nil:
 	case !dst.IsReplica():
-		host, port := r.options.Source.hostPort()
-		_, err = r.Target.Do(context.WithoutCancel(ctx), "REPLICAOF", host, port)
-	case dst.Follows(src) && replicaState(src, r.options.Target) == "":
-		_, err = r.Target.Do(ctx, "CLIENT", "KILL", "TYPE", "master") // it reconnects, announces itself and continues
+		_, err = r.Target.Do(context.WithoutCancel(ctx), "REPLICAOF", sourceHost, sourcePort)
+	case dst.Follows(src) && !announced: // it reconnects, announces itself and continues
+		_, err = r.Target.Do(ctx, "CLIENT", "KILL", "TYPE", "master")
 	}
 	return err
 }
 
 // awaitSync waits until the target has loaded a snapshot and the writes that came meanwhile.
-func (r *replicator) awaitSync(ctx context.Context, srcBefore, dstBefore remote.Info) error {
-	var goal, applied int64 // offsets
-	var reason string
-	show, active := r.meter(Copying), clock.Real.Mono()
+func (r *replicator) awaitSync(ctx context.Context, srcBefore, dstBefore client.Info) error {
+	var (
+		goal         int64  // the source's offset when the target came online
+		applied      int64  // the target's highest offset so far
+		downReason   string // why the target last said that its link is down
+		lastProgress = clock.Real.Mono()
+	)
+	show := r.progressMeter(Copying)
 	return remote.Poll(ctx, func() (bool, error) {
 		src, dst, err := r.Info(ctx, "default")
 		if err != nil {
 			return false, err
 		}
-		if why := dst["master_link_down_reason"]; why != "" && why != reason {
-			reason = why
+		if why := dst["master_link_down_reason"]; why != "" && why != downReason {
+			downReason = why
 			r.say(Copying, "The target reports: %s", why)
 		}
-		now, state := clock.Real.Mono(), replicaState(src, r.options.Target)
-		if dst.Follows(src) && state == "online" {
+
+		now := clock.Real.Mono()
+		state := replicaState(src, r.options.Target)
+		switch {
+		case dst.Follows(src) && state == "online":
 			goal = cmp.Or(goal, src.Offset())
 			if dst.Offset() >= goal {
 				return true, nil
 			}
 			if dst.Offset() > applied {
-				applied, active = dst.Offset(), now
+				applied = dst.Offset()
+				lastProgress = now
 			}
-		} else if state != "" || dst["master_sync_in_progress"] == "1" {
-			active = now // the servers time out a stalled transfer themselves
+		case state != "" || dst["master_sync_in_progress"] == "1":
+			lastProgress = now // the servers time out a stalled transfer themselves
 		}
 		show(syncProgress(src, dst, dstBefore))
-		switch {
-		case src.Int("sync_full")-srcBefore.Int("sync_full") > maxFullSyncs:
-			return false, fmt.Errorf("%w: the sync keeps starting over; see both logs, and client-output-buffer-limit on the source", errNoSync)
-		case time.Duration(now-active) > r.options.Timeout:
-			return false, fmt.Errorf("%w: %s", errNoSync, cmp.Or(reason, "no progress; see its log, and --source-address"))
+
+		if fullSyncs := src.Int("sync_full") - srcBefore.Int("sync_full"); fullSyncs > maxFullSyncs {
+			return false, fmt.Errorf("%w: the sync keeps starting over; "+
+				"see both logs, and client-output-buffer-limit on the source", errNoSync)
+		}
+		if time.Duration(now-lastProgress) > r.options.Timeout {
+			reason := cmp.Or(downReason, "no progress; see its log, and --source-address")
+			return false, fmt.Errorf("%w: %s", errNoSync, reason)
 		}
 		return false, nil
 	})
 }
 
 // syncProgress measures a sync in bytes if the snapshot's size is known, and otherwise in keys.
-func syncProgress(src, dst, dstBefore remote.Info) (p Progress, done, total int64) {
-	const received = "total_net_repl_input_bytes"
-	p = Progress{TotalKeys: src.Keys(), Bytes: max(dst.Int(received)-dstBefore.Int(received), dst.Int("master_sync_read_bytes"))}
+func syncProgress(src, dst, dstBefore client.Info) (p Progress, done, total int64) {
+	const inputField = "total_net_repl_input_bytes"
+	snapshotRead := dst.Int("master_sync_read_bytes")
+	p.Bytes = max(dst.Int(inputField)-dstBefore.Int(inputField), snapshotRead)
+	p.TotalKeys = src.Keys()
+
 	switch {
 	case dst.Follows(src):
-		p.Keys, p.Lag = dst.Keys(), max(src.Offset()-dst.Offset(), 0)
+		p.Keys = dst.Keys()
+		p.Lag = max(src.Offset()-dst.Offset(), 0)
 	case dst["loading"] == "1":
 		p.Keys = dst.Keys()
 	default:
 		p.Keys = src.Int("current_save_keys_processed")
 	}
-	if size := dst.Int("master_sync_total_bytes"); size > 0 {
-		return p, dst.Int("master_sync_read_bytes"), size
+
+	if snapshotSize := dst.Int("master_sync_total_bytes"); snapshotSize > 0 {
+		return p, snapshotRead, snapshotSize
 	}
 	return p, p.Keys, p.TotalKeys
 }
 
+// keepUp waits until the target has all writes so far.
 func (r *replicator) keepUp(ctx context.Context) error {
 	src, err := r.Source.Info(ctx, "replication")
 	if err != nil {
 		return err
 	}
-	return verify.Reach(ctx, r.Target, src)
+	return verify.WaitForOffset(ctx, r.Target, src)
 }
 
 func (r *replicator) cutOver(ctx context.Context) error {
+	if err := r.checkTargetMemory(ctx); err != nil {
+		return err
+	}
+	if r.result.Busy > 0 {
+		if err := r.decideBusyKeys(ctx); err != nil {
+			return err
+		}
+		if err := r.reportResult(CuttingOver, *r.result); err != nil {
+			return err
+		}
+	}
+	if err := r.keepUp(ctx); err != nil { // this keeps the pause short
+		return err
+	}
+
+	if r.options.NoWayBack {
+		return r.fenced(ctx, func() error { return r.promoteTarget(ctx) })
+	}
+	return r.swapRoles(ctx)
+}
+
+// checkTargetMemory fails if the target is over its maxmemory. A replica ignores that limit, but a primary does not.
+func (r *replicator) checkTargetMemory(ctx context.Context) error {
 	memory, err := r.Target.Info(ctx, "memory")
 	if err != nil {
 		return err
 	}
-	if used, limit := memory.Int("used_memory")-memory.Int("mem_not_counted_for_evict"), memory.Int("maxmemory"); limit > 0 && used > limit+limit/100 {
-		// A full cache hovers around its limit, hence the one percent.
-		return fmt.Errorf("the target uses %s, and would evict keys or refuse writes; raise its maxmemory", megabytes(used))
+	used := memory.Int("used_memory") - memory.Int("mem_not_counted_for_evict")
+	limit := memory.Int("maxmemory")
+	slack := limit / 100 // a full cache hovers around its limit
+	if limit > 0 && used > limit+slack {
+		return fmt.Errorf("the target uses %s, and would evict keys or refuse writes; raise its maxmemory",
+			megabytes(used))
 	}
-	if r.result.Busy > 0 {
-		if err := r.settle(ctx); err != nil {
-			return err
-		}
-		if err := r.judge(CuttingOver, *r.result); err != nil {
-			return err
-		}
-	}
-	if err := r.keepUp(ctx); err != nil {
-		return err
-	}
-	if !r.options.NoWayBack {
-		return r.swapRoles(ctx)
-	}
-	return r.fenced(ctx, func() error {
-		limited, cancel := context.WithTimeoutCause(ctx, r.options.MaxPause, errors.New("the target did not catch up within --max-pause"))
-		defer cancel()
-		err := r.keepUp(limited)
-		if err == nil {
-			_, err = r.Target.Do(context.WithoutCancel(ctx), "REPLICAOF", "NO", "ONE")
-		}
-		return err
-	})
+	return nil
 }
 
-// settle decides the keys that were too busy to compare.
-func (r *replicator) settle(ctx context.Context) error {
+// promoteTarget waits for the last writes and makes the target a primary. The source must take no more writes.
+func (r *replicator) promoteTarget(ctx context.Context) error {
+	tooSlow := errors.New("the target did not catch up within --max-pause")
+	limited, cancel := context.WithTimeoutCause(ctx, r.options.MaxPause, tooSlow)
+	defer cancel()
+	if err := r.keepUp(limited); err != nil {
+		return err
+	}
+	_, err := r.Target.Do(context.WithoutCancel(ctx), "REPLICAOF", "NO", "ONE")
+	return err
+}
+
+// decideBusyKeys decides the keys that were too busy to compare.
+func (r *replicator) decideBusyKeys(ctx context.Context) error {
 	if r.options.WritersStopped { // perhaps by CLIENT PAUSE, which the end of our own pause would lift
 		return r.DecideBusy(ctx, r.result)
 	}
 	r.say(CuttingOver, "Pausing writes to compare the busy keys.")
-	return r.Settle(ctx, r.result, r.options.MaxPause)
+	return r.DecideBusyInPause(ctx, r.result, r.options.MaxPause)
 }

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/tools/migrate/remote"
@@ -16,8 +15,9 @@ import (
 )
 
 const (
-	maxPasses = 4
-	dumpBatch = 32 // whole values in memory at a time
+	copyPasses = 2  // the most passes while clients write
+	maxPasses  = 4  // the most passes after writes have stopped
+	dumpBatch  = 32 // how many whole values are in memory at a time
 )
 
 // scanner moves data key by key. It compares the servers and copies what differs, pass after
@@ -30,9 +30,9 @@ type scanner struct {
 
 	rules ruleCopier
 
-	// doubted holds the keys that were copied although only their details differed. It is nil
+	// recopied holds the keys that were copied although only their details differed. It is nil
 	// until writes have stopped.
-	doubted map[dbKey]verify.Mismatch
+	recopied map[dbKey]verify.Mismatch
 }
 
 type dbKey struct {
@@ -48,7 +48,7 @@ func (s *scanner) copy(ctx context.Context) error {
 	if err := s.subscribe(ctx); err != nil {
 		return err
 	}
-	_, err := s.converge(ctx, Copying, 2)
+	_, err := s.converge(ctx, Copying, copyPasses)
 	if err == nil && s.rules.lastRefusal != nil {
 		s.say(Copying, "warning: %v", s.rules.lastRefusal)
 	}
@@ -56,7 +56,8 @@ func (s *scanner) copy(ctx context.Context) error {
 }
 
 func (s *scanner) cutOver(ctx context.Context) error {
-	s.doubted, s.rules.lastRefusal = map[dbKey]verify.Mismatch{}, nil
+	s.recopied = map[dbKey]verify.Mismatch{}
+	s.rules.lastRefusal = nil
 	return s.fenced(ctx, func() error {
 		equal, err := s.converge(ctx, CuttingOver, maxPasses)
 		if err == nil && !equal {
@@ -67,20 +68,17 @@ func (s *scanner) cutOver(ctx context.Context) error {
 	})
 }
 
-func (s *scanner) unsubscribe() {
-	if s.events != nil {
-		s.events.Close()
-	}
-}
-
-// converge makes passes until one has nothing to copy.
+// converge makes passes until one has nothing to copy, or it has made so many.
 func (s *scanner) converge(ctx context.Context, step Step, passes int) (equal bool, err error) {
-	for i := 0; i < passes && !equal && err == nil; i++ {
-		if _, err = s.followEvents(ctx); err == nil {
-			equal, err = s.pass(ctx, step)
+	for range passes {
+		if _, err := s.followEvents(ctx); err != nil {
+			return false, err
+		}
+		if equal, err := s.pass(ctx, step); equal || err != nil {
+			return equal, err
 		}
 	}
-	return equal, err
+	return false, nil
 }
 
 // pass copies the definitions first, so that the target indexes the keys as they arrive. It checks
@@ -100,7 +98,7 @@ func (s *scanner) pass(ctx context.Context, step Step) (equal bool, err error) {
 	return equal && changed == 0, err
 }
 
-// copyDefinitions returns how many indexes and dictionaries it has changed. It also judges gaps.
+// copyDefinitions returns how many indexes and dictionaries it has changed. It also reports gaps.
 func (s *scanner) copyDefinitions(ctx context.Context, step Step, gaps verify.Gaps) (changed int, err error) {
 	if err := s.copyFunctions(ctx, gaps); err != nil {
 		return 0, err
@@ -116,17 +114,21 @@ func (s *scanner) copyDefinitions(ctx context.Context, step Step, gaps verify.Ga
 		s.say(step, "Copied %d search indexes and dictionaries.", changed)
 	}
 	maps.Copy(gaps, c.Gaps)
-	return changed, s.judgeGaps(step, gaps)
+	return changed, s.reportGaps(step, gaps)
 }
 
+// copyAllKeys compares all keys and copies those that differ. It reports whether there was nothing to copy.
 func (s *scanner) copyAllKeys(ctx context.Context, step Step, gaps verify.Gaps) (equal bool, err error) {
 	info, err := s.Source.Info(ctx, "keyspace")
 	if err != nil {
 		return false, err
 	}
-	var seen, due int64
-	var copied, written int
-	total, show := info.Keys(), s.meter(step)
+	total := info.Keys()
+	show := s.progressMeter(step)
+
+	var seen int64
+	var copied, followed int
+	var eventsDue int64 // on the monotonic clock
 	err = s.Walk(ctx, 0, func(db int, keys []string) error {
 		differing, err := s.worthCopying(ctx, db, keys, gaps)
 		if err != nil {
@@ -135,50 +137,65 @@ func (s *scanner) copyAllKeys(ctx context.Context, step Step, gaps verify.Gaps) 
 		if err := s.copyKeys(ctx, db, differing); err != nil {
 			return err
 		}
-		n := 0
-		if began := clock.Real.Mono(); began >= due {
-			n, err = s.followEvents(ctx)
+		seen += int64(len(keys))
+		copied += len(differing)
+
+		if began := clock.Real.Mono(); began >= eventsDue {
+			writes, err := s.followEvents(ctx)
+			if err != nil {
+				return err
+			}
+			followed += writes
 			now := clock.Real.Mono()
-			due = now + (now - began) // events get at most half of the time
+			eventsDue = now + (now - began) // events get at most half of the time
 		}
-		seen, copied, written = seen+int64(len(keys)), copied+len(differing), written+n
 		show(Progress{Keys: seen, TotalKeys: max(seen, total), Bytes: s.bytes}, seen, total)
-		return err
+		return nil
 	})
 	if err != nil {
 		return false, err
 	}
-	n, err := s.followEvents(ctx)
-	written += n
-	s.say(step, "Compared %d keys, copied %d, and followed %d writes.", seen, copied, written)
-	return copied+written == 0, err
+
+	writes, err := s.followEvents(ctx)
+	followed += writes
+	s.say(step, "Compared %d keys, copied %d, and followed %d writes.", seen, copied, followed)
+	return copied+followed == 0, err
 }
 
-// worthCopying returns the keys that differ. Details that a copy has not made equal are a gap.
+// worthCopying returns the keys that differ. If a key differs only in its details, and copying it has not helped, that
+// is a gap instead.
 func (s *scanner) worthCopying(ctx context.Context, db int, keys []string, gaps verify.Gaps) ([]string, error) {
 	found, err := s.Read(ctx, keys)
-	if err == nil { // keys and fields expire in the middle of a read, even after writes have stopped
-		found, err = s.Read(ctx, found.Keys())
+	if err != nil {
+		return nil, err
 	}
-	for key, m := range found {
-		if m.Reason() != "" {
+	// Read again, because keys and fields expire in the middle of a read, even after writes have stopped.
+	if found, err = s.Read(ctx, found.Keys()); err != nil {
+		return nil, err
+	}
+
+	for key, mismatch := range found {
+		if mismatch.Reason() != "" {
 			continue
 		}
-		before, tried := s.doubted[dbKey{db, key}]
-		if !verify.Comparable(m.Kind()) || tried && before.SameSource(m) {
-			m.AddTo(gaps)
+		before, tried := s.recopied[dbKey{db, key}]
+		copiedInVain := tried && before.SameSource(mismatch)
+		if copiedInVain || !verify.Comparable(mismatch.Kind()) {
+			mismatch.AddTo(gaps)
 			delete(found, key)
-		} else if s.doubted != nil {
-			s.doubted[dbKey{db, key}] = m
+		} else if s.recopied != nil {
+			s.recopied[dbKey{db, key}] = mismatch
 		}
 	}
-	return found.Keys(), err
+	return found.Keys(), nil
 }
 
+// copyFunctions replaces the target's function libraries if they differ. A refusal becomes a gap.
 func (s *scanner) copyFunctions(ctx context.Context, gaps verify.Gaps) error {
-	wanted, err := s.Source.Libraries(ctx)
-	present, failed := s.Target.Libraries(ctx)
-	if err = cmp.Or(err, failed); err == nil && !maps.Equal(wanted, present) {
+	wanted, sourceErr := s.Source.Libraries(ctx)
+	present, targetErr := s.Target.Libraries(ctx)
+	err := cmp.Or(sourceErr, targetErr)
+	if err == nil && !maps.Equal(wanted, present) {
 		err = s.loadFunctions(ctx, wanted)
 	}
 	if remote.Refused(err) {
@@ -193,7 +210,7 @@ func (s *scanner) loadFunctions(ctx context.Context, wanted map[string]string) e
 	for _, code := range wanted {
 		commands = append(commands, remote.Command{"FUNCTION", "LOAD", code})
 	}
-	_, err := s.Target.All(ctx, commands...)
+	_, err := s.Target.DoAll(ctx, commands...)
 	return err
 }
 
@@ -203,41 +220,53 @@ func (s *scanner) copyKeys(ctx context.Context, db int, keys []string) error {
 		return err
 	}
 	for batch := range slices.Chunk(keys, dumpBatch) {
-		batch, err := s.sortOut(ctx, db, batch)
+		known, err := s.dropUnknownTypes(ctx, db, batch)
 		if err != nil {
 			return err
 		}
-		// In this order, a key that expires in between is not copied without its expiry.
-		times, _, err := s.Source.Expiries(ctx, batch)
-		if err != nil {
-			return err
-		}
-		payloads, err := s.Source.All(ctx, remote.ForKeys("DUMP", batch)...)
-		if err != nil {
-			return err
-		}
-		if err := s.Target.LiftLimits(ctx); err != nil {
-			return err
-		}
-		commands := remote.ForKeys("UNLINK", batch)
-		for i, payload := range payloads {
-			if !payload.Nil {
-				commands[i] = remote.Command{"RESTORE", batch[i], strconv.FormatInt(max(times[i], 0), 10), payload.Text, "REPLACE", "ABSTTL"}
-				s.bytes += int64(len(payload.Text))
-			}
-		}
-		if _, err = s.Target.All(ctx, commands...); remote.Refused(err, "payload version") {
-			return fmt.Errorf("%w (if the source is Sigrun, set its rdb-version to one that the target reads)", err)
-		} else if err != nil {
+		if err := s.copyBatch(ctx, known); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// sortOut returns the keys without those of unknown types, and notes the series among them.
-func (s *scanner) sortOut(ctx context.Context, db int, keys []string) (known []string, err error) {
-	kinds, err := s.Source.All(ctx, remote.ForKeys("TYPE", keys)...)
+// copyBatch copies keys of the selected database with DUMP and RESTORE.
+func (s *scanner) copyBatch(ctx context.Context, keys []string) error {
+	// In this order, a key that expires in between is not copied without its expiry.
+	expiries, _, err := s.Source.Expiries(ctx, keys)
+	if err != nil {
+		return err
+	}
+	payloads, err := s.Source.DoAll(ctx, remote.ForKeys("DUMP", keys)...)
+	if err != nil {
+		return err
+	}
+	if err := s.Target.LiftLimits(ctx); err != nil {
+		return err
+	}
+
+	commands := make([]remote.Command, len(keys))
+	for i, payload := range payloads {
+		if payload.Nil {
+			commands[i] = remote.Command{"UNLINK", keys[i]}
+			continue
+		}
+		expiry := strconv.FormatInt(max(expiries[i], 0), 10) // 0 means none
+		commands[i] = remote.Command{"RESTORE", keys[i], expiry, payload.Text, "REPLACE", "ABSTTL"}
+		s.bytes += int64(len(payload.Text))
+	}
+
+	_, err = s.Target.DoAll(ctx, commands...)
+	if remote.Refused(err, "payload version") {
+		return fmt.Errorf("%w (if the source is Sigrun, set its rdb-version to one that the target reads)", err)
+	}
+	return err
+}
+
+// dropUnknownTypes returns the keys without those of unknown types, and notes the series among them.
+func (s *scanner) dropUnknownTypes(ctx context.Context, db int, keys []string) (known []string, err error) {
+	kinds, err := s.Source.DoAll(ctx, remote.ForKeys("TYPE", keys)...)
 	for i, kind := range kinds {
 		if verify.Comparable(kind.Text) {
 			known = append(known, keys[i])
@@ -247,69 +276,6 @@ func (s *scanner) sortOut(ctx context.Context, db int, keys []string) (known []s
 		}
 	}
 	return known, err
-}
-
-const eventPrefix = "__keyevent@"
-
-// subscribe turns keyspace events on if they are off. Any other choice belongs to an
-// application. Where CONFIG is forbidden the provider may have turned them on.
-func (s *scanner) subscribe(ctx context.Context) error {
-	const name = "notify-keyspace-events"
-	classes, err := s.Source.Do(ctx, "CONFIG", "GET", name)
-	if err == nil && classes.At(1).Text == "" {
-		err = s.sourceSettings.set(ctx, setting{name, "AE"}) // as CONFIG GET spells it
-	}
-	if err != nil && !remote.Refused(err) {
-		return err
-	}
-	s.events = &remote.Conn{Endpoint: s.Source.Endpoint, Timeout: s.Source.Timeout}
-	if _, err := s.events.Do(ctx, "PSUBSCRIBE", eventPrefix+"*"); err != nil {
-		return s.dropEvents(ctx, err)
-	}
-	return nil
-}
-
-func (s *scanner) dropEvents(ctx context.Context, reason error) error {
-	s.events.Close()
-	s.events = nil
-	if ctx.Err() == nil {
-		s.say(Copying, "Going on without keyspace events (%v).", reason)
-	}
-	return context.Cause(ctx)
-}
-
-// maxEvents is the longest backlog of events that is worth following. Beyond it, clients write
-// faster than we copy.
-const maxEvents = 50_000
-
-// followEvents copies the keys that events have named so far, and counts the clients' writes.
-func (s *scanner) followEvents(ctx context.Context) (writes int, err error) {
-	if s.events == nil {
-		return 0, nil
-	}
-	messages, err := s.events.Until(ctx, func(r remote.Reply) bool { return r.At(0).Text != "pmessage" }, remote.Command{"PING"})
-	if len(messages) > maxEvents {
-		err = errors.New("there are too many")
-	}
-	if err != nil {
-		return len(messages), s.dropEvents(ctx, err)
-	}
-	changed := map[int][]string{}
-	for _, m := range messages {
-		number, event, _ := strings.Cut(strings.TrimPrefix(m.At(2).Text, eventPrefix), "__:")
-		// The target expires keys by itself, and our own reads cause misses.
-		if db, err := strconv.Atoi(number); err == nil && event != "expired" && event != "hexpired" && event != "keymiss" {
-			changed[db] = append(changed[db], m.At(3).Text)
-			writes++
-		}
-	}
-	for db, keys := range changed {
-		slices.Sort(keys)
-		if err := s.copyKeys(ctx, db, slices.Compact(keys)); err != nil {
-			return 0, err
-		}
-	}
-	return writes, nil
 }
 
 func (s *scanner) keepUp(ctx context.Context) error {

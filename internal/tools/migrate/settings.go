@@ -14,17 +14,19 @@ import (
 
 type setting struct{ name, value string }
 
-// loginNames names the settings of loginTo for the user.
+// loginNames names the settings of loginSettings for the user.
 const loginNames = "masteruser, masterauth and tls-replication"
 
-// loginTo returns the settings that a replica needs to connect to primary.
-func loginTo(primary Side) []setting {
+// loginSettings returns the settings that a replica needs to connect to primary.
+func loginSettings(primary Side) []setting {
 	password := primary.Password
 	if primary.User != "" && password == "" {
 		password = "nopass" // a replica logs in only if it has a password, and such a user takes any
 	}
 	return []setting{
-		{"masteruser", primary.User}, {"masterauth", password}, {"tls-replication", yesNo(primary.TLS != nil)},
+		{"masteruser", primary.User},
+		{"masterauth", password},
+		{"tls-replication", yesNo(primary.TLS != nil)},
 	}
 }
 
@@ -34,34 +36,36 @@ type change struct {
 	Written  []string // fingerprints of the values that we have set
 }
 
-// changes sets settings of a server and restores them, also those that earlier runs have left.
-type changes struct {
+// settingChanges changes the settings of a server and restores them, also those that earlier runs have left changed.
+type settingChanges struct {
 	conn    *remote.Conn
-	note    note
-	pending map[string]change // the content of the note
+	file    stateFile
+	pending map[string]change // what is still to be restored; the content of file
 	found   map[string]string // the values before this run, of the settings that it has changed
 }
 
-func newChanges(conn *remote.Conn, n note) *changes {
-	c := &changes{conn: conn, note: n, pending: map[string]change{}, found: map[string]string{}}
-	n.read(&c.pending)
+func newSettingChanges(conn *remote.Conn, file stateFile) *settingChanges {
+	c := &settingChanges{conn: conn, file: file, pending: map[string]change{}, found: map[string]string{}}
+	file.read(&c.pending)
 	return c
 }
 
-// changesOf goes by the run ID, because a server forgets its settings when it restarts.
-func changesOf(conn *remote.Conn, info remote.Info, notes notebook) *changes {
-	return newChanges(conn, notes.noteOn("settings", cmp.Or(info["run_id"], conn.Addr)))
+// settingChangesOf finds the state file by the run ID, because a server forgets its settings when it restarts.
+func settingChangesOf(conn *remote.Conn, info client.Info, dir stateDir) *settingChanges {
+	server := cmp.Or(info["run_id"], conn.Addr)
+	return newSettingChanges(conn, dir.file("settings", server))
 }
 
-// set leaves alone what already has the wanted value.
-func (c *changes) set(ctx context.Context, settings ...setting) error {
+// set changes the settings that do not have the wanted value yet.
+func (c *settingChanges) set(ctx context.Context, settings ...setting) error {
 	for _, s := range settings {
 		r, err := c.conn.Do(ctx, "CONFIG", "GET", s.name)
 		if err != nil {
 			return err
 		}
 		was := r.At(1)
-		if was.Text == s.value || was.Nil && s.value == "no" { // a build without TLS lacks its settings
+		lacksTLS := was.Nil && s.value == "no" // a build without TLS lacks its settings
+		if was.Text == s.value || lacksTLS {
 			continue
 		}
 		c.record(s, was.Text)
@@ -73,22 +77,23 @@ func (c *changes) set(ctx context.Context, settings ...setting) error {
 	return nil
 }
 
-// record comes before the change, because the process may be killed at any time.
-func (c *changes) record(s setting, was string) {
+// record stores the original value. It comes before the change, because the process may be killed at any time.
+func (c *settingChanges) record(s setting, was string) {
 	entry := c.pending[s.name]
-	if !slices.Contains(entry.Written, fingerprint(was)) {
+	if ours := slices.Contains(entry.Written, fingerprint(was)); !ours {
 		entry = change{Original: []byte(was)}
 	}
 	entry.Written = append(entry.Written, fingerprint(s.value))
 	c.pending[s.name] = entry
+
 	if _, known := c.found[s.name]; !known {
 		c.found[s.name] = was
 	}
-	c.note.write(c.pending)
+	c.file.write(c.pending)
 }
 
 // restore gives the settings their original values, even if ctx has ended. Those in spared stay.
-func (c *changes) restore(ctx context.Context, spared []string) error {
+func (c *settingChanges) restore(ctx context.Context, spared []string) error {
 	var failures []error
 	for _, name := range slices.Sorted(maps.Keys(c.pending)) {
 		if slices.Contains(spared, name) {
@@ -100,19 +105,19 @@ func (c *changes) restore(ctx context.Context, spared []string) error {
 		}
 		delete(c.pending, name)
 		if len(c.pending) == 0 {
-			c.note.remove()
+			c.file.remove()
 		} else {
-			c.note.write(c.pending)
+			c.file.write(c.pending)
 		}
 	}
 	return errors.Join(failures...)
 }
 
 // putBack sets s, unless somebody else has changed the setting after us.
-func (c *changes) putBack(ctx context.Context, s setting) error {
-	now, err := insist(ctx, c.conn, "CONFIG", "GET", s.name)
+func (c *settingChanges) putBack(ctx context.Context, s setting) error {
+	now, err := doWithRetry(ctx, c.conn, "CONFIG", "GET", s.name)
 	if err == nil && slices.Contains(c.pending[s.name].Written, fingerprint(now.At(1).Text)) {
-		_, err = insist(ctx, c.conn, "CONFIG", "SET", s.name, s.value)
+		_, err = doWithRetry(ctx, c.conn, "CONFIG", "SET", s.name, s.value)
 	}
 	if err != nil {
 		return fmt.Errorf("cannot restore %s: %w", s.name, err)
@@ -120,8 +125,8 @@ func (c *changes) putBack(ctx context.Context, s setting) error {
 	return nil
 }
 
-// insist runs a command that may be repeated, even if ctx has ended or the connection has broken.
-func insist(ctx context.Context, conn *remote.Conn, command ...string) (remote.Reply, error) {
+// doWithRetry runs a command that may be repeated, even if ctx has ended or the connection has broken.
+func doWithRetry(ctx context.Context, conn *remote.Conn, command ...string) (client.Reply, error) {
 	ctx = context.WithoutCancel(ctx)
 	reply, err := conn.Do(ctx, command...)
 	if err != nil && !remote.Refused(err) {
@@ -132,11 +137,11 @@ func insist(ctx context.Context, conn *remote.Conn, command ...string) (remote.R
 
 // finish restores everything on a primary. A replica keeps the login that an earlier run has left
 // it, and with keepLogin also the one that this run has given it.
-func (c *changes) finish(ctx context.Context, keepLogin bool) error {
+func (c *settingChanges) finish(ctx context.Context, keepLogin bool) error {
 	if len(c.pending) == 0 {
 		return nil
 	}
-	text, err := insist(ctx, c.conn, "INFO", "replication")
+	text, err := doWithRetry(ctx, c.conn, "INFO", "replication")
 	if err != nil {
 		return fmt.Errorf("cannot restore %v: %w", slices.Sorted(maps.Keys(c.pending)), err)
 	}
@@ -145,7 +150,7 @@ func (c *changes) finish(ctx context.Context, keepLogin bool) error {
 		return c.restore(ctx, nil)
 	}
 	var spared []string
-	for _, s := range loginTo(Side{}) {
+	for _, s := range loginSettings(Side{}) {
 		was, changed := c.found[s.name]
 		fromThisRun := changed && was == string(c.pending[s.name].Original)
 		if keepLogin || !fromThisRun {

@@ -9,91 +9,94 @@ import (
 	"path/filepath"
 	"strings"
 
+	"sigrun/internal/net/client"
 	"sigrun/internal/sys/vfs"
-	"sigrun/internal/tools/migrate/remote"
 )
 
-// note is a small file in which a run tells later runs what the servers cannot. A run works
-// without its notes, so a failure is only a warning. The zero note keeps nothing.
-type note struct {
+// stateFile is a small JSON file in which a run tells later runs what the servers cannot. A run works without such
+// files, so a failure is only a warning. The zero value stores nothing.
+type stateFile struct {
 	path string
 	warn func(error)
 }
 
-// notebook is the folder of the notes. The zero notebook keeps nothing.
-type notebook struct {
+// stateDir is the directory of the state files. The zero value stores nothing.
+type stateDir struct {
 	dir  string
 	warn func(error)
 }
 
-// noteOn returns the note of a kind about the things with these names.
-func (b notebook) noteOn(kind string, names ...string) note {
-	if b.dir == "" {
-		return note{}
+// file returns the state file of a kind for the things with these names.
+func (d stateDir) file(kind string, names ...string) stateFile {
+	if d.dir == "" {
+		return stateFile{}
 	}
 	name := kind + "-" + fingerprint(strings.Join(names, " ")) + ".json"
-	return note{path: filepath.Join(b.dir, name), warn: b.warn}
+	return stateFile{path: filepath.Join(d.dir, name), warn: d.warn}
 }
 
+// fingerprint identifies a text without revealing it.
 func fingerprint(text string) string {
 	sum := sha256.Sum256([]byte(text))
 	return hex.EncodeToString(sum[:16])
 }
 
-// read leaves content as it is if there is no note.
-func (n note) read(content any) {
-	if n.path == "" {
+// read decodes the file into content. It leaves content as it is if there is no file.
+func (f stateFile) read(content any) {
+	if f.path == "" {
 		return
 	}
-	text, err := vfs.ReadFile(vfs.OS(""), n.path)
+	text, err := vfs.ReadFile(vfs.OS(""), f.path)
 	if err == nil {
 		err = json.Unmarshal(text, content)
 	}
-	n.report(err)
+	f.report(err)
 }
 
 // write makes a file that only its owner can read, because settings may be passwords.
-func (n note) write(content any) {
-	if n.path == "" {
+func (f stateFile) write(content any) {
+	if f.path == "" {
 		return
 	}
 	text, err := json.Marshal(content)
 	if err == nil {
-		err = vfs.OS("").MkdirAll(filepath.Dir(n.path), 0o700)
+		err = vfs.OS("").MkdirAll(filepath.Dir(f.path), 0o700)
 	}
 	if err == nil {
-		err = vfs.WriteFileAtomic(vfs.OS(""), n.path, text, 0o600)
+		err = vfs.WriteFileAtomic(vfs.OS(""), f.path, text, 0o600)
 	}
-	n.report(err)
+	f.report(err)
 }
 
-func (n note) remove() {
-	if n.path != "" {
-		n.report(vfs.OS("").Remove(n.path))
+func (f stateFile) remove() {
+	if f.path != "" {
+		f.report(vfs.OS("").Remove(f.path))
 	}
 }
 
-func (n note) report(err error) {
+func (f stateFile) report(err error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		n.warn(err)
+		f.warn(err)
 	}
 }
 
-// cutOverNote holds the run IDs of the last cut-over between two addresses, in either direction.
-// After a copy by SCAN from a source that cannot be fenced, nothing else shows that it happened.
-type cutOverNote struct{ note }
+// cutOverRecord holds the run IDs of the last cut-over between two addresses, in either direction. After a copy by SCAN
+// from a source that cannot be fenced, nothing else shows that it happened.
+type cutOverRecord struct{ stateFile }
 
 type runIDs struct{ From, To string }
 
-func (b notebook) cutOverBetween(one, other string) cutOverNote {
-	return cutOverNote{b.noteOn("cut-over", min(one, other), max(one, other))}
+func (d stateDir) cutOverBetween(one, other string) cutOverRecord {
+	return cutOverRecord{d.file("cut-over", min(one, other), max(one, other))}
 }
 
-func (n cutOverNote) record(src, dst remote.Info) { n.write(runIDs{src["run_id"], dst["run_id"]}) }
+func (f cutOverRecord) record(src, dst client.Info) {
+	f.write(runIDs{From: src["run_id"], To: dst["run_id"]})
+}
 
 // shows reports whether dst has taken over from src. One of them may have restarted since.
-func (n cutOverNote) shows(src, dst remote.Info) bool {
+func (f cutOverRecord) shows(src, dst client.Info) bool {
 	var last *runIDs
-	n.read(&last)
+	f.read(&last)
 	return last != nil && (last.From == src["run_id"] || last.To == dst["run_id"])
 }

@@ -7,18 +7,23 @@ import (
 	"strconv"
 	"strings"
 
+	"sigrun/internal/net/client"
 	"sigrun/internal/tools/migrate/definitions"
 	"sigrun/internal/tools/migrate/remote"
 )
 
 // survey is what a server says about itself. A reply holds an error if the server would not say.
 type survey struct {
-	info                                       remote.Info
-	settings, users, libraries, sentinels      remote.Reply
-	noPsync, noFailover, noReplicaOf, noConfig error // why it forbids each; nil if it does not
+	info      client.Info
+	settings  client.Reply // CONFIG GET
+	users     client.Reply // ACL LIST
+	libraries client.Reply // FUNCTION LIST
+	sentinels client.Reply // PUBSUB NUMSUB of the channel of Sentinel
+
+	noPsync, noFailover, noReplicaOf, noConfig error // why it forbids each command; nil if it does not
 
 	modules   []string
-	search    *definitions.Set // without a snapshot
+	search    *definitions.Set // as far as it can be read without a snapshot
 	hasSearch bool
 }
 
@@ -26,43 +31,62 @@ type survey struct {
 const moduleSettings = `search-default-dialect search-default-scorer search-min-prefix search-min-stem-len
 	ts-compaction-policy ts-duplicate-policy ts-retention-policy`
 
+// takeSurvey asks a server all that the checks need to know. It changes nothing.
 func takeSurvey(ctx context.Context, c *remote.Conn) (*survey, error) {
 	info, err := c.Info(ctx, "all")
 	if err != nil {
 		return nil, err
 	}
-	own, err := c.Info(ctx, "sigrun")
+	sigrunSection, err := c.Info(ctx, "sigrun")
 	if err != nil && !remote.Refused(err) {
 		return nil, err
 	}
-	maps.Copy(info, own)
+	maps.Copy(info, sigrunSection)
+
 	s := &survey{info: info}
-	for command, reply := range map[string]*remote.Reply{
-		"CONFIG GET *":                     &s.settings,
-		"ACL LIST":                         &s.users,
-		"FUNCTION LIST":                    &s.libraries,
-		"PUBSUB NUMSUB __sentinel__:hello": &s.sentinels,
-	} {
-		replies, err := c.Pipeline(ctx, strings.Fields(command))
-		if err != nil {
-			return nil, err
-		}
-		*reply = replies[0]
-	}
-	// Sigrun shows its own settings only when it is asked for them by name.
-	named, err := c.Pipeline(ctx, strings.Fields("CONFIG GET rdb-skip-modules "+moduleSettings))
-	if err != nil {
+	if err := s.askQuestions(ctx, c); err != nil {
 		return nil, err
 	}
-	s.settings.Elems = append(s.settings.Elems, named[0].Elems...)
 	if s.modules, err = listModules(ctx, c); err != nil {
 		return nil, err
 	}
-	if s.search, err = (&definitions.Reader{Conn: c}).Read(ctx); err != nil {
+	searchReader := definitions.Reader{Conn: c}
+	if s.search, err = searchReader.Read(ctx); err != nil {
 		return nil, err
 	}
 	s.hasSearch = !c.Lacks(definitions.ListCommand)
-	// Each probe has a bad argument. A server that complains about it would run the command.
+	if err := s.probeCommands(ctx, c); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// askQuestions fills in the replies.
+func (s *survey) askQuestions(ctx context.Context, c *remote.Conn) error {
+	var named client.Reply // Sigrun shows its own settings only when it is asked for them by name
+	for _, question := range []struct {
+		command string
+		reply   *client.Reply
+	}{
+		{"CONFIG GET *", &s.settings},
+		{"ACL LIST", &s.users},
+		{"FUNCTION LIST", &s.libraries},
+		{"PUBSUB NUMSUB __sentinel__:hello", &s.sentinels},
+		{"CONFIG GET rdb-skip-modules " + moduleSettings, &named},
+	} {
+		replies, err := c.Pipeline(ctx, strings.Fields(question.command))
+		if err != nil {
+			return err
+		}
+		*question.reply = replies[0]
+	}
+	s.settings.Elems = append(s.settings.Elems, named.Elems...)
+	return nil
+}
+
+// probeCommands finds out which commands the server forbids, without running them. Each probe has a bad argument. A
+// server that complains about that argument would run the command.
+func (s *survey) probeCommands(ctx context.Context, c *remote.Conn) error {
 	for _, probe := range []struct {
 		command    string
 		complaints []string
@@ -73,21 +97,29 @@ func takeSurvey(ctx context.Context, c *remote.Conn) (*survey, error) {
 		{"REPLICAOF localhost none", []string{"Invalid", "not an integer"}, &s.noReplicaOf},
 		{"CONFIG SET " + fenceSetting + " none", []string{"integer", "Invalid argument"}, &s.noConfig},
 	} {
-		switch _, err := c.Do(ctx, strings.Fields(probe.command)...); {
-		case err != nil && !remote.Refused(err):
-			return nil, err
-		case !remote.Refused(err, probe.complaints...) && !remote.Refused(err, "LOADING"): // which comes after the ACL check
+		_, err := c.Do(ctx, strings.Fields(probe.command)...)
+		if err != nil && !remote.Refused(err) {
+			return err
+		}
+		// A server says LOADING only after the ACL check has passed.
+		allowed := remote.Refused(err, probe.complaints...) || remote.Refused(err, "LOADING")
+		if !allowed {
 			*probe.forbidden = err
 		}
 	}
-	return s, nil
+	return nil
 }
 
 func (s *survey) setting(name string) string { return s.settings.Field(name).Text }
 
 func (s *survey) summary(addr string) Summary {
-	sum := Summary{Address: addr, Keys: s.info.Keys(), Memory: s.info.Int("used_memory"), Libraries: len(s.libraries.Elems)}
-	sum.Search = len(s.search.Objects)
+	sum := Summary{
+		Address:   addr,
+		Keys:      s.info.Keys(),
+		Memory:    s.info.Int("used_memory"),
+		Libraries: len(s.libraries.Elems),
+		Search:    len(s.search.Objects),
+	}
 	for _, product := range []string{"Redis", "Valkey", "Sigrun"} { // each also poses as those before it
 		if version := s.info[strings.ToLower(product)+"_version"]; version != "" {
 			sum.Version = product + " " + version
@@ -109,18 +141,23 @@ func (s *survey) beforeRedis7() bool {
 
 // rules returns the ACL rules by user, without those that only some versions list.
 func (s *survey) rules() map[string]string {
+	versionSpecific := func(rule string) bool {
+		return rule == "sanitize-payload" || rule == "alldbs" || rule == "resetchannels"
+	}
 	rules := map[string]string{}
 	for _, line := range s.users.Texts() {
-		if words := strings.Fields(line); len(words) > 2 {
-			kept := slices.DeleteFunc(words[2:], func(w string) bool { return w == "sanitize-payload" || w == "alldbs" || w == "resetchannels" })
-			slices.Sort(kept)
-			rules[words[1]] = strings.Join(kept, " ")
+		words := strings.Fields(line) // "user", the name, and the rules
+		if len(words) <= 2 {
+			continue
 		}
+		kept := slices.DeleteFunc(words[2:], versionSpecific)
+		slices.Sort(kept)
+		rules[words[1]] = strings.Join(kept, " ")
 	}
 	return rules
 }
 
-// listModules also asks INFO, because MODULE LIST is often forbidden.
+// listModules returns the sorted names of the modules. It also asks INFO, because MODULE LIST is often forbidden.
 func listModules(ctx context.Context, c *remote.Conn) (names []string, err error) {
 	replies, err := c.Pipeline(ctx, remote.Command{"MODULE", "LIST"}, remote.Command{"INFO", "modules"})
 	if err != nil {

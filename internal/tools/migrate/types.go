@@ -11,35 +11,40 @@ import (
 // typeSample is the least number of keys that the checks look at.
 const typeSample = 1000
 
-// countTypes looks at the keys of the source, because a single one may hold what the target cannot.
+// countTypes counts the source's keys by type, and adds gaps for what the target cannot hold.
 func countTypes(ctx context.Context, j *job, src *survey, gaps verify.Gaps) (map[string]int, error) {
-	dropsProducers, err := dropsProducers(ctx, j.Pair)
+	checkStreams, err := dropsProducers(ctx, j.Pair)
 	if err != nil {
 		return nil, err
 	}
+	// A sample may miss an unknown type, but then the copy fails. Lost producers would go unnoticed.
 	sample := 0
-	if j.options.Sample > 0 && !dropsProducers { // a copy fails on an unknown type, but not on these
+	if j.options.Sample > 0 && !checkStreams {
 		sample = max(j.options.Sample, typeSample)
 	}
+
 	types := map[string]int{}
-	seen, total, show := int64(0), src.info.Keys(), j.meter(Checking)
+	var seen int64
+	total := src.info.Keys()
+	show := j.progressMeter(Checking)
 	err = verify.Scan(ctx, j.Source, sample, func(_ int, keys []string) error {
-		kinds, err := j.Source.All(ctx, remote.ForKeys("TYPE", keys)...)
+		kinds, err := j.Source.DoAll(ctx, remote.ForKeys("TYPE", keys)...)
+		if err != nil {
+			return err
+		}
 		var streams []string
 		for i, kind := range kinds {
 			types[kind.Text]++
-			if dropsProducers && kind.Text == "stream" {
+			if checkStreams && kind.Text == "stream" {
 				streams = append(streams, keys[i])
 			}
 		}
 		seen += int64(len(keys))
 		show(Progress{Keys: seen, TotalKeys: max(seen, total)}, seen, total)
-		if err != nil {
-			return err
-		}
 		return findProducers(ctx, j.Source, streams, gaps)
 	})
-	delete(types, "none")
+
+	delete(types, "none") // keys that were deleted meanwhile
 	for kind := range types {
 		if !verify.Comparable(kind) {
 			gaps.AddUnknownType(kind)
@@ -59,6 +64,7 @@ func dropsProducers(ctx context.Context, p verify.Pair) (bool, error) {
 	return !src.lacks(name) && !dst.has(name), err
 }
 
+// findProducers adds a gap if one of the streams remembers its producers.
 func findProducers(ctx context.Context, source *remote.Conn, streams []string, gaps verify.Gaps) error {
 	var commands []remote.Command
 	for _, key := range streams {

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"sigrun/internal/net/client"
 	"sigrun/internal/testkit"
 	"sigrun/internal/tools/migrate"
-	"sigrun/internal/tools/migrate/remote"
 )
 
 const patience = time.Minute
@@ -61,7 +61,7 @@ type migration struct {
 
 func between(t *testing.T, source, target *testkit.Server) *migration {
 	side := func(s *testkit.Server) migrate.Side {
-		return migrate.Side{Endpoint: remote.Endpoint{Addr: s.Addr}, PeerAddr: s.Addr}
+		return migrate.Side{Endpoint: client.Endpoint{Addr: s.Addr}, PeerAddr: s.Addr}
 	}
 	m := &migration{onAsk: func() {}, onEvent: func(string) {}}
 	m.Options = migrate.Options{Source: side(source), Target: side(target), Timeout: patience, MaxPause: patience}

@@ -7,13 +7,11 @@
 package definitions
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 
 	"sigrun/internal/module/search/schema"
 	"sigrun/internal/tools/migrate/remote"
@@ -28,7 +26,7 @@ type Set struct {
 	Gaps map[string]string
 }
 
-// The names of gaps that are no objects.
+// The names of the gaps that concern all objects.
 const (
 	Details = "search-details" // the set is an outline
 	All     = "search"         // nothing could be read
@@ -36,11 +34,15 @@ const (
 
 func newSet() *Set { return &Set{Objects: map[string]Object{}, Gaps: map[string]string{}} }
 
+// size counts the objects, readable or not.
+func (set *Set) size() int { return len(set.Objects) + len(set.Gaps) }
+
 // Object is an index or a dictionary.
 type Object struct {
-	db           int
-	create, drop []remote.Command
-	parts        map[string]string // equal objects have equal parts
+	db     int
+	create []remote.Command
+	drop   []remote.Command
+	parts  map[string]string // canonical texts by the name that the user sees; equal objects have equal parts
 }
 
 func indexName(db int, name string) string {
@@ -57,15 +59,18 @@ func parse(name string, options []string, fields [][]string) (*schema.Schema, er
 		return nil, errors.New("it has no fields")
 	}
 	s, err := schema.Parse(name, asBytes(slices.Concat(options, fields[0])))
+	if err != nil {
+		return nil, err
+	}
 	for _, field := range fields[1:] {
-		if err == nil {
-			s, err = s.Alter(asBytes(field))
+		if s, err = s.Alter(asBytes(field)); err != nil {
+			return nil, err
 		}
 	}
-	if err == nil && len(s.Fields) != len(fields) {
+	if len(s.Fields) != len(fields) {
 		return nil, errors.New("a field has an unknown option")
 	}
-	return s, err
+	return s, nil
 }
 
 func asBytes(words []string) [][]byte {
@@ -99,6 +104,7 @@ func canonical(s *schema.Schema) (string, error) {
 	return fmt.Sprintf("%q", parsed.Words()), nil
 }
 
+// addIndex adds an index with the commands that create it, or a gap if its schema cannot be expressed in commands.
 func (set *Set) addIndex(db int, s *schema.Schema) {
 	definition, err := canonical(s)
 	if err != nil {
@@ -120,7 +126,9 @@ func (set *Set) addIndex(db int, s *schema.Schema) {
 		create = append(create, remote.Command{"FT.ALIASADD", alias, s.Name})
 	}
 	set.Objects[indexName(db, s.Name)] = Object{
-		db: db, create: create, drop: []remote.Command{{"FT.DROPINDEX", s.Name}},
+		db:     db,
+		create: create,
+		drop:   []remote.Command{{"FT.DROPINDEX", s.Name}},
 		parts: map[string]string{
 			"options or fields": definition,
 			"synonyms":          fmt.Sprintf("%q", groups),
@@ -129,6 +137,7 @@ func (set *Set) addIndex(db int, s *schema.Schema) {
 	}
 }
 
+// unreadable records the gap for an index that cannot be read.
 func (set *Set) unreadable(db int, name string, err error) {
 	set.Gaps[indexName(db, name)] = fmt.Sprintf("The index %q cannot be copied or compared: %v.", name, err)
 }
@@ -145,113 +154,4 @@ func (set *Set) addDictionary(name string, words []string) {
 		o.drop = append(o.drop, append(remote.Command{"FT.DICTDEL", name}, some...))
 	}
 	set.Objects["dictionary:"+name] = o
-}
-
-// Comparison is the definitions of two servers.
-type Comparison struct {
-	// Differences says by name how objects differ.
-	Differences map[string]string
-	// Gaps says by name what could not be compared or copied.
-	Gaps map[string]string
-
-	source, target *Set
-}
-
-// Compare reads the definitions of both servers. It leaves out the objects whose names are ignored.
-func Compare(ctx context.Context, source, target *Reader, ignored func(name string) bool) (*Comparison, error) {
-	c := &Comparison{Differences: map[string]string{}, Gaps: map[string]string{}}
-	if err := c.read(ctx, source, target, (*Reader).Read); err != nil {
-		return nil, err
-	}
-	if len(c.source.Objects) != len(c.target.Objects) && !(source.Thorough && target.Thorough) {
-		source.Thorough, target.Thorough = true, true
-		return Compare(ctx, source, target, ignored)
-	}
-	if c.Gaps[Details] != "" { // an outline compares only with an outline
-		reason := c.Gaps[Details]
-		if err := c.read(ctx, source, target, (*Reader).outline); err != nil {
-			return nil, err
-		}
-		c.Gaps[Details] = reason
-	}
-	if c.Gaps[All] != "" {
-		return c, nil
-	}
-	for _, set := range []*Set{c.source, c.target} {
-		for name := range set.Objects {
-			if how := c.differs(name); how != "" && c.Gaps[name] == "" && !ignored(name) {
-				c.Differences[name] = how
-			}
-		}
-	}
-	return c, nil
-}
-
-type readFunc func(*Reader, context.Context) (*Set, error)
-
-func (c *Comparison) read(ctx context.Context, source, target *Reader, read readFunc) (err error) {
-	if c.source, err = read(source, ctx); err != nil {
-		return err
-	}
-	if c.target, err = read(target, ctx); err != nil {
-		return err
-	}
-	maps.Copy(c.Gaps, c.target.Gaps)
-	maps.Copy(c.Gaps, c.source.Gaps)
-	return nil
-}
-
-func (c *Comparison) differs(name string) string {
-	ours, onSource := c.source.Objects[name]
-	theirs, onTarget := c.target.Objects[name]
-	switch {
-	case !onTarget:
-		return "missing on the target"
-	case !onSource:
-		return "only on the target"
-	}
-	var parts []string
-	for _, part := range slices.Sorted(maps.Keys(ours.parts)) {
-		if ours.parts[part] != theirs.parts[part] {
-			parts = append(parts, part)
-		}
-	}
-	if parts == nil {
-		return ""
-	}
-	return "the " + strings.Join(parts, " and ") + " differ"
-}
-
-// Copy removes the differences, and returns how many objects it has changed. What the target
-// refuses becomes a gap. Dropping a temporary index deletes its documents.
-func (c *Comparison) Copy(ctx context.Context, target *remote.Conn) (changed int, err error) {
-	names := slices.Sorted(maps.Keys(c.Differences))
-	for _, name := range names { // all go first, because an alias may have moved
-		old := c.target.Objects[name]
-		if err := c.run(ctx, target, name, old.db, old.drop); err != nil {
-			return 0, err
-		}
-	}
-	for _, name := range names {
-		wanted := c.source.Objects[name]
-		if err := c.run(ctx, target, name, wanted.db, wanted.create); err != nil {
-			return 0, err
-		}
-		if c.Gaps[name] == "" {
-			changed++
-		}
-	}
-	return changed, nil
-}
-
-func (c *Comparison) run(ctx context.Context, target *remote.Conn, name string, db int, steps []remote.Command) error {
-	err := target.Select(ctx, db)
-	if err == nil {
-		_, err = target.All(ctx, steps...)
-	}
-	if remote.Refused(err) {
-		c.Gaps[name] = fmt.Sprintf("%q cannot be copied: %v.", name, err)
-		return nil
-	}
-	return err
 }

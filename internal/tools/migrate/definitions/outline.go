@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"sigrun/internal/module/search/schema"
+	"sigrun/internal/net/client"
 	"sigrun/internal/tools/migrate/remote"
 )
 
@@ -24,8 +25,8 @@ func (r *Reader) outline(ctx context.Context) (*Set, error) {
 		return nil, err
 	}
 	databases := info.Databases()
-	databases[0] = 0
-	var inFirst []string
+	databases[0] = 0 // even without keys
+	var inDB0 []string
 	for _, db := range slices.Sorted(maps.Keys(databases)) {
 		if err := r.Conn.Select(ctx, db); err != nil {
 			return nil, err
@@ -42,9 +43,9 @@ func (r *Reader) outline(ctx context.Context) (*Set, error) {
 		}
 		names := list.Texts()
 		if db == 0 {
-			inFirst = names
+			inDB0 = names
 		} else if r.Conn.Lacks(exportCommand) { // Redis lists the indexes of database 0 everywhere
-			names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(inFirst, name) })
+			names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(inDB0, name) })
 		}
 		if err := r.describe(ctx, set, db, names); err != nil {
 			return nil, err
@@ -56,7 +57,7 @@ func (r *Reader) outline(ctx context.Context) (*Set, error) {
 // describe adds indexes of the selected database to set.
 func (r *Reader) describe(ctx context.Context, set *Set, db int, names []string) error {
 	for _, name := range names {
-		replies, err := r.Conn.All(ctx, remote.Command{"FT.INFO", name}, remote.Command{"FT.SYNDUMP", name})
+		replies, err := r.Conn.DoAll(ctx, remote.Command{"FT.INFO", name}, remote.Command{"FT.SYNDUMP", name})
 		if err != nil && !remote.Refused(err) {
 			return err
 		}
@@ -73,7 +74,8 @@ func (r *Reader) describe(ctx context.Context, set *Set, db int, names []string)
 	return nil
 }
 
-func fromInfo(name string, info, synonyms remote.Reply) (*schema.Schema, error) {
+// fromInfo builds a schema from the replies to FT.INFO and FT.SYNDUMP.
+func fromInfo(name string, info, synonyms client.Reply) (*schema.Schema, error) {
 	var fields [][]string
 	for _, attribute := range info.Field("attributes").Elems {
 		fields = append(fields, fieldArguments(attribute))
@@ -92,13 +94,19 @@ func fromInfo(name string, info, synonyms remote.Reply) (*schema.Schema, error) 
 
 // definitionOptions are the options of FT.CREATE by their names in FT.INFO.
 var definitionOptions = map[string]string{
-	"key_type": "ON", "filter": "FILTER", "default_language": "LANGUAGE", "language_field": "LANGUAGE_FIELD",
-	"default_score": "SCORE", "score_field": "SCORE_FIELD", "payload_field": "PAYLOAD_FIELD",
+	"key_type":         "ON",
+	"filter":           "FILTER",
+	"default_language": "LANGUAGE",
+	"language_field":   "LANGUAGE_FIELD",
+	"default_score":    "SCORE",
+	"score_field":      "SCORE_FIELD",
+	"payload_field":    "PAYLOAD_FIELD",
 }
 
-func optionArguments(info remote.Reply) []string {
+// optionArguments translates the reply to FT.INFO into the options of FT.CREATE, up to and including SCHEMA.
+func optionArguments(info client.Reply) []string {
 	definition := info.Field("index_definition")
-	words := []string{"SCORE", "0"} // FT.INFO leaves that one out
+	words := []string{"SCORE", "0"} // FT.INFO leaves out a default score of 0
 	for field, option := range definitionOptions {
 		if value := definition.Field(field); !value.Nil {
 			words = append(words, option, value.Text)
@@ -115,26 +123,30 @@ func appendCounted(words []string, option string, list []string) []string {
 	return slices.Concat(words, []string{option, strconv.Itoa(len(list))}, list)
 }
 
-// fieldArguments translates an attribute of FT.INFO. It has pairs of names and values, and then
-// flags. What is unknown stays, so that the parser refuses it.
-func fieldArguments(attribute remote.Reply) []string {
-	const pairsOfAll = 3 // identifier, attribute and type
-	words := []string{attribute.At(1).Text, "AS", attribute.At(3).Text, attribute.At(5).Text}
-	rest := attribute.Texts()[min(2*pairsOfAll, len(attribute.Elems)):]
-	switch first, value := attribute.At(2*pairsOfAll).Text, attribute.At(2*pairsOfAll+1).Text; {
-	case first == "coord_system":
+// fieldArguments translates an attribute of FT.INFO into the arguments of FT.CREATE. An attribute has pairs of names
+// and values, and then flags. Unknown words are passed on, so that the parser refuses them.
+func fieldArguments(attribute client.Reply) []string {
+	identifier, alias, kind := attribute.At(1).Text, attribute.At(3).Text, attribute.At(5).Text
+	words := []string{identifier, "AS", alias, kind}
+
+	const common = 6 // the words of these three pairs
+	rest := attribute.Texts()[min(common, len(attribute.Elems)):]
+	name, value := attribute.At(common).Text, attribute.At(common+1).Text
+	switch {
+	case name == "coord_system": // FT.CREATE takes the value alone
 		rest = rest[1:]
-	case first == "SEPARATOR" && value == "": // that of a JSON index
+	case name == "SEPARATOR" && value == "": // the default of a JSON index
 		rest = rest[min(2, len(rest)):]
-	case first == "algorithm" && value != "":
-		pairs := rest[2 : len(rest)-len(rest)%2]
-		words = appendCounted(words, value, renamed(pairs, "data_type", "TYPE"))
-		rest = rest[2+len(pairs):]
+	case name == "algorithm" && value != "": // FT.CREATE takes the algorithm, a count and the parameters
+		parameters := rest[2 : len(rest)-len(rest)%2]
+		words = appendCounted(words, value, replaceWord(parameters, "data_type", "TYPE"))
+		rest = rest[2+len(parameters):]
 	}
 	return append(words, rest...)
 }
 
-func renamed(words []string, old, name string) []string {
+// replaceWord returns a copy of words in which name replaces the first occurrence of old, in any case.
+func replaceWord(words []string, old, name string) []string {
 	words = slices.Clone(words)
 	if i := slices.IndexFunc(words, func(w string) bool { return strings.EqualFold(w, old) }); i >= 0 {
 		words[i] = name

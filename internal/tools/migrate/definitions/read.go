@@ -30,15 +30,15 @@ var changingCommands = []string{
 // Reader reads the definitions of one server.
 type Reader struct {
 	Conn *remote.Conn
-	// BeforeSnapshot is called before the server is asked for a snapshot, which costs it a fork.
-	// If it is nil, no snapshot is asked for.
+	// BeforeSnapshot is called before the reader asks the server for a snapshot, which costs it a fork.
+	// If it is nil, the reader asks for none.
 	BeforeSnapshot func()
-	// Thorough has a server read in full although it shows no sign of search. It may still have
+	// Thorough makes the reader take a snapshot even if the server shows no sign of search. It may still have
 	// dictionaries from before its last restart.
 	Thorough bool
 
-	last  *Set   // from the last snapshot, or the outline if that failed
-	stamp string // of the server before that
+	cached   *Set   // from the last snapshot, or the outline if that failed
+	cacheKey string // the server's outline and call counts just before that snapshot
 }
 
 // Read returns all definitions if it can, and otherwise an outline. It asks for another snapshot
@@ -51,31 +51,35 @@ func (r *Reader) Read(ctx context.Context) (*Set, error) {
 	if !remote.Refused(err) {
 		return nil, err
 	}
-	set, err := r.outline(ctx)
-	if err != nil || set.Gaps[All] != "" || r.Conn.Lacks(ListCommand) {
-		return set, err
+
+	outline, err := r.outline(ctx)
+	if err != nil || outline.Gaps[All] != "" || r.Conn.Lacks(ListCommand) {
+		return outline, err
 	}
-	calls, err := r.changes(ctx)
-	switch {
-	case err != nil:
+	calls, err := r.changingCalls(ctx)
+	if err != nil {
 		return nil, err
-	case len(set.Objects)+len(set.Gaps) == 0 && calls["ft.dictadd"] == 0 && !r.Thorough:
-		return set, nil
-	case r.BeforeSnapshot == nil:
-		return r.withoutDetails(set, errors.New("none was taken")), nil
 	}
-	stamp := fmt.Sprint(calls, set)
-	if stamp != r.stamp {
-		r.last, r.stamp = r.snapshot(ctx, set), stamp
+	usesSearch := outline.size() > 0 || calls["ft.dictadd"] > 0
+	if !usesSearch && !r.Thorough {
+		return outline, nil
 	}
-	return r.last, context.Cause(ctx)
+	if r.BeforeSnapshot == nil {
+		return r.withoutDetails(outline, errors.New("none was taken")), nil
+	}
+
+	if key := fmt.Sprint(calls, outline); key != r.cacheKey {
+		r.cached = r.snapshot(ctx, outline)
+		r.cacheKey = key
+	}
+	return r.cached, context.Cause(ctx)
 }
 
 // Forget makes the next Read start afresh. A full sync changes definitions without any command.
-func (r *Reader) Forget() { r.stamp = "" }
+func (r *Reader) Forget() { r.cacheKey = "" }
 
-// changes returns how often the server has run each of the changingCommands.
-func (r *Reader) changes(ctx context.Context) (map[string]int64, error) {
+// changingCalls returns how often the server has run each of the changingCommands.
+func (r *Reader) changingCalls(ctx context.Context) (map[string]int64, error) {
 	info, err := r.Conn.Info(ctx, "commandstats")
 	calls := remote.Calls(info)
 	maps.DeleteFunc(calls, func(name string, _ int64) bool {
@@ -85,6 +89,7 @@ func (r *Reader) changes(ctx context.Context) (map[string]int64, error) {
 	return calls, err
 }
 
+// snapshot reads the definitions from a snapshot. It falls back to the outline if that fails, or shows fewer objects.
 func (r *Reader) snapshot(ctx context.Context, outline *Set) *Set {
 	r.BeforeSnapshot()
 	var set *Set
@@ -95,12 +100,13 @@ func (r *Reader) snapshot(ctx context.Context, outline *Set) *Set {
 	if err != nil {
 		return r.withoutDetails(outline, err)
 	}
-	if len(set.Objects)+len(set.Gaps) < len(outline.Objects)+len(outline.Gaps) {
+	if set.size() < outline.size() {
 		return r.withoutDetails(outline, errors.New("its indexes have an unknown format"))
 	}
 	return set
 }
 
+// withoutDetails adds the gap that marks a set as an outline.
 func (r *Reader) withoutDetails(outline *Set, why error) *Set {
 	outline.Gaps[Details] = fmt.Sprintf("Aliases, dictionaries, and the index options PHONETIC, TEMPORARY and "+
 		"EF_RUNTIME are neither copied by SCAN nor compared. Only a snapshot of %s shows them (%v).", r.Conn.Addr, why)
@@ -109,7 +115,7 @@ func (r *Reader) withoutDetails(outline *Set, why error) *Set {
 
 // load reads the definitions in an RDB file.
 func load(file io.Reader) (*Set, error) {
-	var s sink
+	var s definitionSink
 	if _, err := rdb.Load(file, rdb.LoadOptions{Databases: math.MaxInt32, SkipModules: true}, &s); err != nil {
 		return nil, err
 	}
@@ -126,31 +132,33 @@ func load(file io.Reader) (*Set, error) {
 	return set, nil
 }
 
-// sink keeps the definitions in a file and passes over the rest.
-type sink struct {
+// definitionSink keeps the definitions in a file and passes over the rest.
+type definitionSink struct {
 	db    int
 	found search.Definitions
 }
 
 // SelectDB implements rdb.Sink.
-func (s *sink) SelectDB(db int) error {
+func (s *definitionSink) SelectDB(db int) error {
 	s.db = db
 	return nil
 }
 
 // ResizeDB implements rdb.Sink.
-func (*sink) ResizeDB(_, _ uint64) error { return nil }
+func (*definitionSink) ResizeDB(_, _ uint64) error { return nil }
 
 // Aux implements rdb.Sink.
-func (*sink) Aux(_, _ []byte) error { return nil }
+func (*definitionSink) Aux(_, _ []byte) error { return nil }
 
 // Key implements rdb.Sink.
-func (*sink) Key(_ []byte, _ rdb.Meta, typ byte, r *rdb.Reader) error { return rdb.Skip(r, typ) }
+func (*definitionSink) Key(_ []byte, _ rdb.Meta, typ byte, r *rdb.Reader) error {
+	return rdb.Skip(r, typ)
+}
 
 // Function implements rdb.FunctionSink.
-func (*sink) Function([]byte) error { return nil }
+func (*definitionSink) Function([]byte) error { return nil }
 
 // ModuleAux implements rdb.ModuleAuxSink.
-func (s *sink) ModuleAux(r *rdb.ModuleReader, when rdb.ModuleWhen) error {
+func (s *definitionSink) ModuleAux(r *rdb.ModuleReader, when rdb.ModuleWhen) error {
 	return s.found.Read(r, when, s.db)
 }

@@ -8,10 +8,8 @@ import (
 	"sigrun/internal/net/client"
 )
 
-// Reply is a server's reply. The Err of an error reply is a *Refusal.
-type Reply = client.Reply
-
-// Refusal is an error reply, as opposed to a failure of the connection.
+// Refusal is an error reply, as opposed to a failure of the connection. [Conn] puts one into the Err field of every
+// error reply, at any depth.
 type Refusal struct{ addr, command, message string }
 
 // Error implements error.
@@ -19,21 +17,25 @@ func (r *Refusal) Error() string { return r.addr + " refused " + r.command + ": 
 
 // Refused reports whether err is an error reply. If phrases are given, it must contain one.
 func Refused(err error, phrases ...string) bool {
-	r, ok := errors.AsType[*Refusal](err)
-	return ok && (len(phrases) == 0 || slices.ContainsFunc(phrases, func(p string) bool { return strings.Contains(r.message, p) }))
+	refusal, ok := errors.AsType[*Refusal](err)
+	if !ok {
+		return false
+	}
+	inMessage := func(phrase string) bool { return strings.Contains(refusal.message, phrase) }
+	return len(phrases) == 0 || slices.ContainsFunc(phrases, inMessage)
 }
 
 // Unknown reports whether err says that the server has no such command.
 func Unknown(err error) bool { return Refused(err, "unknown command") }
 
-// blame turns the errors in r into refusals of a command by the server at addr.
-func blame(r *Reply, addr, command string) {
-	if r.Err != nil {
+// wrapErrors turns the errors in reply into refusals of a command by the server at addr.
+func wrapErrors(reply *client.Reply, addr, command string) {
+	if reply.Err != nil {
 		// "unknown command" goes on to quote the arguments, which may be passwords.
-		message, _, _ := strings.Cut(r.Err.Error(), ", with args")
-		r.Err = &Refusal{addr, command, message}
+		message, _, _ := strings.Cut(reply.Err.Error(), ", with args")
+		reply.Err = &Refusal{addr, command, message}
 	}
-	for i := range r.Elems {
-		blame(&r.Elems[i], addr, command)
+	for i := range reply.Elems {
+		wrapErrors(&reply.Elems[i], addr, command)
 	}
 }

@@ -1,21 +1,49 @@
-// Package remote is how "sigrun migrate" talks to servers. It adds idle timeouts and reconnecting
-// to package client. It never repeats a command by itself, and keeps passwords out of its errors.
+// Package remote is how "sigrun migrate" talks to servers. It wraps [client.Conn] with what a long run needs: idle
+// timeouts, cancellation, reconnecting, and errors that name the server. It never repeats a command by itself, and it
+// keeps passwords out of its errors.
 package remote
 
 import (
+	"context"
 	"errors"
+	"time"
 
+	"sigrun/internal/base/clock"
 	"sigrun/internal/net/client"
 )
 
-// Endpoint says how to reach a server and log in.
-type Endpoint = client.Endpoint
-
-// ParseURL is [client.ParseURL] for a whole server.
-func ParseURL(text string) (Endpoint, error) {
-	e, err := client.ParseURL(text)
-	if e.DB != 0 {
-		return Endpoint{}, errors.New("a URL cannot select a database: all databases are included")
+// ParseURL is [client.ParseURL] for a whole server: it refuses a URL that selects a database.
+func ParseURL(text string) (client.Endpoint, error) {
+	endpoint, err := client.ParseURL(text)
+	if endpoint.DB != 0 {
+		return client.Endpoint{}, errors.New("a URL cannot select a database: all databases are included")
 	}
-	return e, err
+	return endpoint, err
+}
+
+// Command is a command's name and arguments.
+type Command = []string
+
+// ForKeys returns the command "name key" for each key.
+func ForKeys(name string, keys []string) []Command {
+	commands := make([]Command, len(keys))
+	for i, key := range keys {
+		commands[i] = Command{name, key}
+	}
+	return commands
+}
+
+// Poll calls check until it is done, fails, or ctx ends. The intervals grow from 1 to 100 ms,
+// so that short waits end promptly and long ones cost little.
+func Poll(ctx context.Context, check func() (done bool, err error)) error {
+	const longestWait = 100 * time.Millisecond
+	wait := time.Millisecond
+	for ctx.Err() == nil {
+		if done, err := check(); done || err != nil {
+			return err
+		}
+		clock.Sleep(wait)
+		wait = min(wait*5/4, longestWait)
+	}
+	return context.Cause(ctx)
 }

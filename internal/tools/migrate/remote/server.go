@@ -10,13 +10,10 @@ import (
 	"sigrun/internal/net/client"
 )
 
-// Info holds the fields of an INFO reply.
-type Info = client.Info
-
 // Info asks for one section of INFO, or for "default" or "all".
-func (c *Conn) Info(ctx context.Context, section string) (Info, error) {
-	r, err := c.Do(ctx, "INFO", section)
-	return client.ParseInfo(r.Text), err
+func (c *Conn) Info(ctx context.Context, section string) (client.Info, error) {
+	reply, err := c.Do(ctx, "INFO", section)
+	return client.ParseInfo(reply.Text), err
 }
 
 // Libraries returns the code of each function library by name. A server that is too old for
@@ -36,27 +33,32 @@ func (c *Conn) Libraries(ctx context.Context) (map[string]string, error) {
 // Expiries returns when each key expires, in milliseconds since the epoch, or a negative number
 // if it does not. Before Redis 7.0 the times are estimates, and exact is false.
 func (c *Conn) Expiries(ctx context.Context, keys []string) (times []int64, exact bool, err error) {
-	name, base := "PEXPIRETIME", int64(0)
-	if c.Lacks(name) {
-		name, base = "PTTL", c.Now()
+	if !c.Lacks("PEXPIRETIME") {
+		times, err = c.askTimes(ctx, "PEXPIRETIME", keys, 0)
+		if !Unknown(err) {
+			return times, true, err
+		}
 	}
-	replies, err := c.All(ctx, ForKeys(name, keys)...)
-	if base == 0 && Unknown(err) {
-		return c.Expiries(ctx, keys)
-	}
-	for _, r := range replies {
-		at := r.Int()
+	times, err = c.askTimes(ctx, "PTTL", keys, c.Now())
+	return times, false, err
+}
+
+// askTimes runs a command for each key, and adds base to the replies that are not negative.
+func (c *Conn) askTimes(ctx context.Context, command string, keys []string, base int64) (times []int64, err error) {
+	replies, err := c.DoAll(ctx, ForKeys(command, keys)...)
+	for _, reply := range replies {
+		at := reply.Int()
 		if at >= 0 {
 			at += base
 		}
 		times = append(times, at)
 	}
-	return times, base == 0, err
+	return times, err
 }
 
 // Calls returns how often each command has succeeded, by the section commandstats of INFO. The
 // names are in lower case, and those of subcommands have the form "xgroup|create".
-func Calls(info Info) map[string]int64 {
+func Calls(info client.Info) map[string]int64 {
 	calls := map[string]int64{}
 	for field := range info {
 		name, isCommand := strings.CutPrefix(field, "cmdstat_")
@@ -76,17 +78,24 @@ func Calls(info Info) map[string]int64 {
 func (c *Conn) Snapshot(ctx context.Context, read func(file io.Reader) error) error {
 	link := &Conn{Endpoint: c.Endpoint, Timeout: c.Timeout}
 	defer link.Close()
-	// A server may refuse each of these. They ask for a file that needs no disk, that is followed
-	// by no writes, and that can hold all types.
-	_, err := link.Pipeline(ctx, Command{"REPLCONF", "capa", "eof"}, Command{"REPLCONF", "rdb-only", "1"},
-		Command{"REPLCONF", "version", version.Valkey})
+
+	// The server may refuse each of these.
+	_, err := link.Pipeline(ctx,
+		Command{"REPLCONF", "capa", "eof"},             // the file need not go through a disk
+		Command{"REPLCONF", "rdb-only", "1"},           // no writes follow it
+		Command{"REPLCONF", "version", version.Valkey}, // it may hold all types
+	)
 	if err != nil {
 		return err
 	}
-	var failure error
-	err = link.exchange(ctx, []Command{{"PSYNC", "?", "-1"}}, func() error {
-		for {
-			line, err := link.in.ReadString('\n')
+
+	var failure error // anything but a failure of the connection
+	err = link.exchange(ctx, func(conn *client.Conn) error {
+		if err := conn.Send(Command{"PSYNC", "?", "-1"}); err != nil {
+			return err
+		}
+		for { // skip +FULLRESYNC, and the empty lines that keep the link alive
+			line, err := conn.In.ReadString('\n')
 			switch {
 			case err != nil:
 				return err
@@ -94,7 +103,7 @@ func (c *Conn) Snapshot(ctx context.Context, read func(file io.Reader) error) er
 				failure = &Refusal{c.Addr, "PSYNC", strings.TrimSpace(line[1:])}
 				return nil
 			case line[0] == '$':
-				failure = read(link.in)
+				failure = read(conn.In)
 				return nil
 			}
 		}

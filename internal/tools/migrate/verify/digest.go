@@ -1,13 +1,12 @@
 package verify
 
 import (
-	"context"
 	"crypto/sha256"
 	"crypto/subtle"
 	"strconv"
 
+	"sigrun/internal/net/client"
 	"sigrun/internal/net/resp"
-	"sigrun/internal/persist/rdbstat"
 	"sigrun/internal/tools/migrate/remote"
 )
 
@@ -17,7 +16,7 @@ const (
 	pageBytes    = 256 << 10
 )
 
-// digest sums up a value, whatever its encoding. DUMP payloads would not do: they differ
+// digest is a hash of a value, whatever its encoding. DUMP payloads would not do: they differ
 // between versions, and even between two servers of one version.
 type digest [16]byte
 
@@ -39,11 +38,13 @@ func (r *reader) hash(fact []string) digest {
 	return digest(hash[:])
 }
 
+// addDetail folds a fact into the details.
 func (r *reader) addDetail(fact ...string) {
 	d := r.hash(fact)
 	subtle.XORBytes(r.details[:], r.details[:], d[:])
 }
 
+// add folds a fact into the digest. XOR makes the digest independent of the order of the facts.
 func (r *reader) add(fact ...string) {
 	d := r.hash(fact)
 	if r.seen[d] {
@@ -56,10 +57,10 @@ func (r *reader) add(fact ...string) {
 }
 
 // Comparable reports whether values of a type, as TYPE names it, can be compared.
-func Comparable(kind string) bool { return starts[kind] != nil }
+func Comparable(kind string) bool { return readersByType[kind] != nil }
 
-// starts has, for each type, the function that begins to read a value.
-var starts = map[string]func(*reader){
+// readersByType maps each reply of TYPE to the function that queues the first commands for such a value.
+var readersByType = map[string]func(*reader){
 	"none":      func(*reader) {},
 	"string":    func(r *reader) { r.text(0) },
 	"list":      func(r *reader) { r.list(0) },
@@ -72,18 +73,19 @@ var starts = map[string]func(*reader){
 	"vectorset": (*reader).vectorSet,
 	"MBbloom--": func(r *reader) { r.filter("BF.SCANDUMP", "0", sha256.New()) },
 	"MBbloomCF": func(r *reader) { r.filter("CF.SCANDUMP", "0", sha256.New()) },
-	"bloomfltr": dumped("BF.CARD"),
-	"CMSk-TYPE": dumped("CMS.INFO"),
-	"TopK-TYPE": dumped("TOPK.INFO"),
-	"TDIS-TYPE": dumped("TDIGEST.MIN", "TDIGEST.MAX"),
-	"trietype0": dumped("FT.SUGLEN"),
+	"bloomfltr": fromDump("BF.CARD"),
+	"CMSk-TYPE": fromDump("CMS.INFO"),
+	"TopK-TYPE": fromDump("TOPK.INFO"),
+	"TDIS-TYPE": fromDump("TDIGEST.MIN", "TDIGEST.MAX"),
+	"trietype0": fromDump("FT.SUGLEN"),
 }
 
 // exactDetails are the types whose details differ only if their values do.
 var exactDetails = map[string]bool{"bloomfltr": true, "CMSk-TYPE": true, "trietype0": true}
 
+// text reads a string from a byte offset on.
 func (r *reader) text(from int) {
-	r.queue.ask(remote.Command{"GETRANGE", r.key, strconv.Itoa(from), strconv.Itoa(from + pageBytes - 1)}, func(page remote.Reply) {
+	r.queue.ask(r.rangeCommand("GETRANGE", from, pageBytes), func(page client.Reply) {
 		if registers := hllRegisters(page.Text); from == 0 && registers != nil {
 			r.add("registers", string(registers))
 			return
@@ -95,8 +97,14 @@ func (r *reader) text(from int) {
 	})
 }
 
+// rangeCommand returns the command that reads count bytes or elements from an index on.
+func (r *reader) rangeCommand(name string, from, count int) remote.Command {
+	return remote.Command{name, r.key, strconv.Itoa(from), strconv.Itoa(from + count - 1)}
+}
+
+// list reads a list from an index on. Each page is one fact, together with its position.
 func (r *reader) list(from int) {
-	r.queue.ask(remote.Command{"LRANGE", r.key, strconv.Itoa(from), strconv.Itoa(from + pageElements - 1)}, func(page remote.Reply) {
+	r.queue.ask(r.rangeCommand("LRANGE", from, pageElements), func(page client.Reply) {
 		r.add(append(page.Texts(), strconv.Itoa(from))...)
 		if len(page.Elems) == pageElements {
 			r.list(from + pageElements)
@@ -104,8 +112,10 @@ func (r *reader) list(from int) {
 	})
 }
 
+// sortedSet reads a sorted set from a rank on.
 func (r *reader) sortedSet(from int) {
-	r.queue.ask(remote.Command{"ZRANGE", r.key, strconv.Itoa(from), strconv.Itoa(from + pageElements - 1), "WITHSCORES"}, func(page remote.Reply) {
+	command := append(r.rangeCommand("ZRANGE", from, pageElements), "WITHSCORES")
+	r.queue.ask(command, func(page client.Reply) {
 		texts := page.Texts()
 		for i := 1; i < len(texts); i += 2 {
 			texts[i] = canonicalScore(texts[i])
@@ -129,14 +139,16 @@ func canonicalScore(text string) string {
 	return strconv.FormatFloat(score, 'b', -1, 64)
 }
 
-func (r *reader) scan(command, cursor string, visit func([]string)) {
-	r.queue.ask(remote.Command{command, r.key, cursor, "COUNT", strconv.Itoa(pageElements)}, func(page remote.Reply) {
+// scan reads a set or a hash from a cursor on. name is SSCAN or HSCAN.
+func (r *reader) scan(name, cursor string, visit func([]string)) {
+	command := remote.Command{name, r.key, cursor, "COUNT", strconv.Itoa(pageElements)}
+	r.queue.ask(command, func(page client.Reply) {
 		if r.seen == nil {
 			r.seen = map[digest]bool{}
 		}
 		visit(page.At(1).Texts())
 		if next := page.At(0).Text; next != "0" {
-			r.scan(command, next, visit)
+			r.scan(name, next, visit)
 		}
 	})
 }
@@ -147,6 +159,7 @@ func (r *reader) members(members []string) {
 	}
 }
 
+// fields adds a page of HSCAN, and asks when those fields expire.
 func (r *reader) fields(pairs []string) {
 	var names []string
 	for ; len(pairs) >= 2; pairs = pairs[2:] {
@@ -156,7 +169,8 @@ func (r *reader) fields(pairs []string) {
 	if len(names) == 0 || r.queue.conn.Lacks(fieldExpiry) {
 		return
 	}
-	r.queue.ask(append(remote.Command{fieldExpiry, r.key, "FIELDS", strconv.Itoa(len(names))}, names...), func(times remote.Reply) {
+	command := append(remote.Command{fieldExpiry, r.key, "FIELDS", strconv.Itoa(len(names))}, names...)
+	r.queue.ask(command, func(times client.Reply) {
 		for i, name := range names {
 			if at := times.At(i); at.Int() > 0 {
 				r.add("expires", name, at.Text)
@@ -168,98 +182,51 @@ func (r *reader) fields(pairs []string) {
 // stream leaves out what replicas do not copy exactly: idle times, delivery counts, the
 // counters behind a group's lag, and consumers without pending entries.
 func (r *reader) stream() {
-	r.byID("-", func(start, count string) remote.Command {
+	entries := func(start, count string) remote.Command {
 		return remote.Command{"XRANGE", r.key, start, "+", "COUNT", count}
-	}, func(id string, fields remote.Reply) { r.add(append([]string{"entry", id}, fields.Texts()...)...) })
-	r.queue.ask(remote.Command{"XINFO", "STREAM", r.key}, func(info remote.Reply) {
+	}
+	r.pageByID("-", entries, func(id string, fields client.Reply) {
+		r.add(append([]string{"entry", id}, fields.Texts()...)...)
+	})
+
+	r.queue.ask(remote.Command{"XINFO", "STREAM", r.key}, func(info client.Reply) {
 		r.add("last", info.Field("last-generated-id").Text)
 		if HasProducers(info) {
 			r.addDetail("producers")
 		}
 	})
-	r.queue.ask(remote.Command{"XINFO", "GROUPS", r.key}, func(groups remote.Reply) {
+	r.queue.ask(remote.Command{"XINFO", "GROUPS", r.key}, func(groups client.Reply) {
 		for _, group := range groups.Elems {
-			name := group.Field("name").Text
-			r.add("group", name, group.Field("last-delivered-id").Text)
-			r.byID("-", func(start, count string) remote.Command {
-				return remote.Command{"XPENDING", r.key, name, start, "+", count}
-			}, func(id string, consumer remote.Reply) { r.add("pending", name, id, consumer.Text) })
+			r.consumerGroup(group)
 		}
 	})
 }
 
-// byID pages through rows that start with a stream ID. The pages overlap by one row, because
-// Redis 5 and 6.0 have no exclusive ranges.
-func (r *reader) byID(start string, command func(start, count string) remote.Command, visit func(id string, value remote.Reply)) {
-	r.queue.ask(command(start, strconv.Itoa(pageElements+1)), func(page remote.Reply) {
+// consumerGroup adds an element of XINFO GROUPS, and reads who owns the group's pending entries.
+func (r *reader) consumerGroup(info client.Reply) {
+	name := info.Field("name").Text
+	r.add("group", name, info.Field("last-delivered-id").Text)
+
+	pending := func(start, count string) remote.Command {
+		return remote.Command{"XPENDING", r.key, name, start, "+", count}
+	}
+	r.pageByID("-", pending, func(id string, consumer client.Reply) { r.add("pending", name, id, consumer.Text) })
+}
+
+// pageCommand returns the command that reads count rows from a stream ID on.
+type pageCommand func(start, count string) remote.Command
+
+// pageByID pages through rows that start with a stream ID. The pages overlap by one row, because Redis 5 and 6.0 have
+// no exclusive ranges.
+func (r *reader) pageByID(start string, command pageCommand, visit func(id string, value client.Reply)) {
+	r.queue.ask(command(start, strconv.Itoa(pageElements+1)), func(page client.Reply) {
 		for i, row := range page.Elems {
-			if id := row.At(0).Text; i < pageElements {
+			id := row.At(0).Text
+			if i < pageElements {
 				visit(id, row.At(1))
 			} else {
-				r.byID(id, command, visit)
+				r.pageByID(id, command, visit)
 			}
 		}
 	})
-}
-
-// The commands that a server may lack.
-const (
-	fieldExpiry = "HPEXPIRETIME" // its fields then never expire
-	vectorRange = "VRANGE"       // the handler gets the error
-)
-
-// queue collects the next pipeline for one server.
-type queue struct {
-	conn     *remote.Conn
-	commands []remote.Command
-	handlers []handler
-	scratch  []byte
-	values   *rdbstat.Values // nil until a payload is loaded
-}
-
-type handler struct {
-	handle      func(remote.Reply)
-	takesErrors bool
-}
-
-func (q *queue) ask(command remote.Command, handle func(remote.Reply)) {
-	q.commands, q.handlers = append(q.commands, command), append(q.handlers, handler{handle: handle})
-}
-
-// try is ask for a handler that also gets an error reply.
-func (q *queue) try(command remote.Command, handle func(remote.Reply)) {
-	q.ask(command, handle)
-	q.handlers[len(q.handlers)-1].takesErrors = true
-}
-
-// keyChanged are parts of the errors for a key that a client has just deleted or replaced.
-var keyChanged = []string{"WRONGTYPE", "NOGROUP", "no such key", "key does not exist"}
-
-// run sends pipelines until the handlers ask for no more.
-func (q *queue) run(ctx context.Context) error {
-	for len(q.commands) > 0 {
-		commands, handlers := q.commands, q.handlers
-		q.commands, q.handlers = nil, nil
-		replies, err := q.conn.Pipeline(ctx, commands...)
-		if err != nil {
-			return err
-		}
-		for i, r := range replies {
-			switch {
-			case r.Err == nil || handlers[i].takesErrors || commands[i][0] == vectorRange && remote.Unknown(r.Err):
-				handlers[i].handle(r)
-			case remote.Refused(r.Err, keyChanged...):
-			case commands[i][0] == fieldExpiry && remote.Unknown(r.Err):
-			default:
-				return r.Err
-			}
-		}
-	}
-	return nil
-}
-
-func (q *queue) close() {
-	if q.values != nil {
-		_ = q.values.Close() // it only frees memory
-	}
 }

@@ -6,18 +6,19 @@ import (
 
 	"sigrun/internal/base/clock"
 	_ "sigrun/internal/module/builtin" // for the loaders of the module types
+	"sigrun/internal/net/client"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/persist/rdbstat"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/tools/migrate/remote"
 )
 
-// dumped is for types whose content no command shows. It compares the numbers that some commands
+// fromDump is for types whose content no command shows. It compares the numbers that some commands
 // return, and has the whole content from DUMP as a detail.
-func dumped(commands ...string) func(*reader) {
+func fromDump(commands ...string) func(*reader) {
 	return func(r *reader) {
 		r.summary(commands)
-		r.queue.try(remote.Command{"DUMP", r.key}, func(payload remote.Reply) {
+		r.queue.try(remote.Command{"DUMP", r.key}, func(payload client.Reply) {
 			content, err := r.queue.contentOf(payload)
 			if err != nil {
 				r.opaque = true
@@ -28,8 +29,8 @@ func dumped(commands ...string) func(*reader) {
 	}
 }
 
-// contentOf sums up a payload of DUMP. It loads the value, because the payloads of equal values differ.
-func (q *queue) contentOf(payload remote.Reply) (sum string, err error) {
+// contentOf hashes a payload of DUMP. It loads the value, because the payloads of equal values differ.
+func (q *queue) contentOf(payload client.Reply) (sum string, err error) {
 	if payload.Err != nil {
 		return "", payload.Err
 	}

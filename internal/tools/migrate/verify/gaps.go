@@ -3,11 +3,11 @@ package verify
 import (
 	"fmt"
 
-	"sigrun/internal/tools/migrate/remote"
+	"sigrun/internal/net/client"
 )
 
-// Gaps says in a sentence what cannot be copied or compared, under the name by which the user
-// can accept that.
+// Gaps describes what cannot be copied or compared. Each key is the name that the user passes to --accept, and each
+// value is a sentence for the user.
 type Gaps map[string]string
 
 // LeftOut ends the text of a gap.
@@ -39,6 +39,6 @@ func (g Gaps) AddDetails(kind string) {
 }
 
 // HasProducers reports whether XINFO STREAM shows that XADD was used with IDMP (Redis 8.6).
-func HasProducers(info remote.Reply) bool {
+func HasProducers(info client.Reply) bool {
 	return info.Field("iids-added").Int() > 0 || info.Field("pids-tracked").Int() > 0
 }

@@ -8,7 +8,7 @@ const (
 	hllBits   = 6       // per register in the dense encoding
 )
 
-// hllRegisters decodes a HyperLogLog, or returns nil if value is none. Equal HyperLogLogs can
+// hllRegisters decodes a HyperLogLog, or returns nil for any other string. Equal HyperLogLogs can
 // differ as strings: in the cached count, and in when each server turns to the dense encoding.
 func hllRegisters(value string) []byte {
 	switch {
@@ -20,16 +20,19 @@ func hllRegisters(value string) []byte {
 	return nil
 }
 
-// denseRegisters needs one byte of padding after the last register.
+// denseRegisters unpacks registers of six bits, which start at the least significant bit of a byte. It needs one byte
+// of padding after the last register.
 func denseRegisters(packed string) []byte {
+	const mask = 1<<hllBits - 1
 	registers := make([]byte, hllSize)
 	for i := range registers {
 		at, shift := i*hllBits/8, i*hllBits%8
-		registers[i] = (packed[at]>>shift | packed[at+1]<<(8-shift)) & (1<<hllBits - 1)
+		registers[i] = (packed[at]>>shift | packed[at+1]<<(8-shift)) & mask
 	}
 	return registers
 }
 
+// sparseRegisters expands the run-length encoding. It returns nil unless the runs cover exactly all registers.
 func sparseRegisters(ops string) []byte {
 	registers := make([]byte, 0, hllSize)
 	for i := 0; i < len(ops) && len(registers) <= hllSize; i++ {

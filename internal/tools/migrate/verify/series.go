@@ -5,19 +5,21 @@ import (
 	"math"
 	"strconv"
 
+	"sigrun/internal/net/client"
 	"sigrun/internal/tools/migrate/remote"
 )
 
 // SeriesType is what TYPE answers for a time series.
 const SeriesType = "TSDB-TYPE"
 
-// series leaves out the size and the encoding of chunks.
+// series reads a time series. It leaves out the size and the encoding of chunks.
 func (r *reader) series() {
 	r.samples(0)
-	r.queue.ask(remote.Command{"TS.INFO", r.key}, func(info remote.Reply) {
+	r.queue.ask(remote.Command{"TS.INFO", r.key}, func(info client.Reply) {
 		r.add("retention", info.Field("retentionTime").Text)
 		r.add("duplicates", cmp.Or(info.Field("duplicatePolicy").Text, "block")) // only some versions show the default
-		r.add("ignore", exactly(info.Field("ignoreMaxTimeDiff").Text), exactly(info.Field("ignoreMaxValDiff").Text))
+		maxTime, maxValue := info.Field("ignoreMaxTimeDiff").Text, info.Field("ignoreMaxValDiff").Text
+		r.add("ignore", canonicalNumber(maxTime), canonicalNumber(maxValue))
 		for _, label := range info.Field("labels").Elems {
 			r.add("label", label.At(0).Text, label.At(1).Text)
 		}
@@ -32,8 +34,9 @@ func (r *reader) series() {
 }
 
 // CreateRule returns the command for a compaction rule of the series under key, as TS.INFO shows it.
-func CreateRule(key string, rule remote.Reply) remote.Command {
-	command := remote.Command{"TS.CREATERULE", key, rule.At(0).Text, "AGGREGATION", rule.At(2).Text, rule.At(1).Text}
+func CreateRule(key string, rule client.Reply) remote.Command {
+	destination, bucket, aggregator := rule.At(0).Text, rule.At(1).Text, rule.At(2).Text
+	command := remote.Command{"TS.CREATERULE", key, destination, "AGGREGATION", aggregator, bucket}
 	if align := rule.At(3); align.Int() != 0 { // old versions have none
 		command = append(command, align.Text)
 	}
@@ -43,26 +46,28 @@ func CreateRule(key string, rule remote.Reply) remote.Command {
 // openBucket reads what the rule of a compacted series has gathered for its next sample.
 func (r *reader) openBucket() {
 	const digits = 12 // sums differ in their last bits with the order of their terms
-	r.queue.try(remote.Command{"TS.GET", r.key, "LATEST"}, func(sample remote.Reply) {
+	r.queue.try(remote.Command{"TS.GET", r.key, "LATEST"}, func(sample client.Reply) {
 		v, _ := strconv.ParseFloat(sample.At(1).Text, 64)
 		r.addDetail(sample.At(0).Text, strconv.FormatFloat(v, 'g', digits, 64))
 	})
 }
 
+// samples reads the samples from a timestamp on.
 func (r *reader) samples(from int64) {
 	command := remote.Command{"TS.RANGE", r.key, strconv.FormatInt(from, 10), "+", "COUNT", strconv.Itoa(pageElements)}
-	r.queue.ask(command, func(page remote.Reply) {
+	r.queue.ask(command, func(page client.Reply) {
 		for _, sample := range page.Elems {
-			r.add(sample.At(0).Text, exactly(sample.At(1).Text))
+			r.add(sample.At(0).Text, canonicalNumber(sample.At(1).Text))
 		}
-		if last := page.At(pageElements - 1).At(0).Int(); len(page.Elems) == pageElements && last < math.MaxInt64 {
+		last := page.At(pageElements - 1).At(0).Int()
+		if len(page.Elems) == pageElements && last < math.MaxInt64 {
 			r.samples(last + 1)
 		}
 	})
 }
 
-// exactly undoes the differences in how versions print a number. What is no number counts as 0.
-func exactly(number string) string {
+// canonicalNumber undoes the differences in how versions print a number. Other text counts as 0.
+func canonicalNumber(number string) string {
 	v, _ := strconv.ParseFloat(number, 64)
 	return strconv.FormatFloat(v, 'x', -1, 64)
 }

@@ -21,8 +21,8 @@ import (
 )
 
 const (
-	attempts    = 3 // to catch a key at rest
-	maxExamples = 20
+	attempts    = 3  // how often to read something that clients may be changing
+	maxExamples = 20 // how many different keys a result names
 )
 
 // Result is the outcome of a comparison. The counts are of keys. SCAN may return a key twice,
@@ -83,6 +83,7 @@ func (p Pair) CompareSearch(ctx context.Context) (*definitions.Comparison, error
 	return definitions.Compare(ctx, p.SourceSearch, p.TargetSearch, p.Accepts)
 }
 
+// compareSearch compares the definitions of search, and also tries several times.
 func (p Pair) compareSearch(ctx context.Context, r *Result) error {
 	for attempt := 1; ; attempt++ {
 		if err := p.CatchUp(ctx); err != nil {
@@ -100,13 +101,14 @@ func (p Pair) compareSearch(ctx context.Context, r *Result) error {
 	}
 }
 
+// compareFunctions compares the function libraries. It tries several times, because a client may just be loading one.
 func (p Pair) compareFunctions(ctx context.Context, r *Result) error {
 	for range attempts {
 		if err := p.CatchUp(ctx); err != nil {
 			return err
 		}
 		var code [2]map[string]string
-		err := p.both(func(side int, c *remote.Conn) (err error) {
+		err := p.onBoth(func(side int, c *remote.Conn) (err error) {
 			code[side], err = c.Libraries(ctx)
 			return err
 		})
@@ -127,19 +129,22 @@ func (p Pair) decide(ctx context.Context, r *Result, db int, keys []string) (bus
 	if len(keys) == 0 {
 		return nil, nil
 	}
-	first, second, untouched, err := p.readWatched(ctx, keys)
+	first, second, unwritten, err := p.readWatched(ctx, keys)
 	if err != nil {
 		return keys, err
 	}
 	r.Equal += int64(len(keys) - len(second))
-	var unsure []string
+
+	var unsure []string // they look the same in both reads, but one of the group was written
 	for _, key := range second.Keys() {
-		// RedisTimeSeries counts our own TS.INFO as a write, so only the two reads tell for a series.
-		switch m := second[key]; {
-		case !first[key].same(m):
+		mismatch := second[key]
+		switch {
+		case !first[key].same(mismatch):
 			busy = append(busy, key)
-		case untouched || m.Kind() == SeriesType:
-			r.count(db, key, m)
+		case unwritten:
+			r.count(db, key, mismatch)
+		case mismatch.Kind() == SeriesType: // RedisTimeSeries counts our own TS.INFO as a write, so WATCH is useless
+			r.count(db, key, mismatch)
 		default:
 			unsure = append(unsure, key)
 		}
@@ -147,8 +152,9 @@ func (p Pair) decide(ctx context.Context, r *Result, db int, keys []string) (bus
 	if len(keys) == 1 {
 		return append(busy, unsure...), nil
 	}
-	// WATCH does not tell which key was written. Halve the group, or a busy key would hide its
-	// neighbours' differences.
+
+	// WATCH does not tell which key was written. Bisect the group, or a busy key would hide its neighbours'
+	// differences.
 	for half := range slices.Chunk(unsure, (len(keys)+1)/2) {
 		if err == nil {
 			half, err = p.decide(ctx, r, db, half)
@@ -171,35 +177,47 @@ func (r *Result) count(db int, key string, m Mismatch) {
 	}
 }
 
-// readWatched reads keys twice, and reports whether they went unwritten meanwhile. The second
-// read shows what WATCH misses: expiring hash fields, and changes to consumer groups.
-func (p Pair) readWatched(ctx context.Context, keys []string) (first, second Mismatches, untouched bool, err error) {
-	err = p.both(func(_ int, c *remote.Conn) error {
+// readWatched reads keys twice under WATCH, and reports whether they went unwritten meanwhile. The second read covers
+// only the mismatches of the first. It shows what WATCH misses: expiring hash fields, and changes to consumer groups.
+func (p Pair) readWatched(ctx context.Context, keys []string) (first, second Mismatches, unwritten bool, err error) {
+	err = p.onBoth(func(_ int, c *remote.Conn) error {
 		_, err := c.Do(ctx, append(remote.Command{"WATCH"}, keys...)...)
 		return err
 	})
-	var reads [2]Mismatches
-	for i := 0; i < len(reads) && len(keys) > 0 && err == nil; i++ {
-		if err = p.CatchUp(ctx); err == nil {
-			reads[i], err = p.Read(ctx, keys)
-			keys = reads[i].Keys()
-		}
-	}
 	if err != nil {
 		return nil, nil, false, err
 	}
+	if first, err = p.readCaughtUp(ctx, keys); err != nil {
+		return nil, nil, false, err
+	}
+	if second, err = p.readCaughtUp(ctx, first.Keys()); err != nil {
+		return nil, nil, false, err
+	}
+
+	// An empty transaction fails exactly if a watched key was written.
 	var written [2]bool
-	err = p.both(func(side int, c *remote.Conn) error {
-		replies, err := c.All(ctx, remote.Command{"MULTI"}, remote.Command{"EXEC"})
+	err = p.onBoth(func(side int, c *remote.Conn) error {
+		replies, err := c.DoAll(ctx, remote.Command{"MULTI"}, remote.Command{"EXEC"})
 		written[side] = err != nil || replies[1].Nil
 		return err
 	})
-	return reads[0], reads[1], !written[source] && !written[target], err
+	return first, second, !written[source] && !written[target], err
 }
 
-// Settle decides the busy keys of r while writes to the primary wait, for at most limit. Keys
-// that it has no time for stay busy, as do all if the server refuses CLIENT PAUSE.
-func (p Pair) Settle(ctx context.Context, r *Result, limit time.Duration) (err error) {
+// readCaughtUp is Read after the replica has caught up.
+func (p Pair) readCaughtUp(ctx context.Context, keys []string) (Mismatches, error) {
+	if len(keys) == 0 {
+		return nil, nil
+	}
+	if err := p.CatchUp(ctx); err != nil {
+		return nil, err
+	}
+	return p.Read(ctx, keys)
+}
+
+// DecideBusyInPause decides the busy keys of r while writes to the primary wait, for at most limit. Keys that it has
+// no time for stay busy, as do all if the server refuses CLIENT PAUSE.
+func (p Pair) DecideBusyInPause(ctx context.Context, r *Result, limit time.Duration) error {
 	if r.Busy == 0 {
 		return nil
 	}
@@ -211,24 +229,34 @@ func (p Pair) Settle(ctx context.Context, r *Result, limit time.Duration) (err e
 	if src.Follows(dst) {
 		primary = p.Target
 	}
-	if err := p.CatchUp(ctx); err != nil {
+	if err := p.CatchUp(ctx); err != nil { // this keeps the pause short
 		return err
 	}
+
 	// An interrupted PAUSE could arrive after its UNPAUSE.
-	steady := context.WithoutCancel(ctx)
-	if _, err = primary.Do(steady, "CLIENT", "PAUSE", strconv.FormatInt(limit.Milliseconds(), 10), "WRITE"); remote.Refused(err) {
+	uninterrupted := context.WithoutCancel(ctx)
+	millis := strconv.FormatInt(limit.Milliseconds(), 10)
+	_, err = primary.Do(uninterrupted, "CLIENT", "PAUSE", millis, "WRITE")
+	if remote.Refused(err) {
 		return nil
 	}
 	if err == nil {
-		paused, cancel := context.WithTimeout(ctx, limit)
-		defer cancel()
-		err = p.DecideBusy(paused, r)
-		if paused.Err() != nil {
-			err = context.Cause(ctx)
-		}
+		err = p.decideBusyWithin(ctx, r, limit)
 	}
-	if _, failed := primary.Do(steady, "CLIENT", "UNPAUSE"); failed != nil {
+
+	if _, failed := primary.Do(uninterrupted, "CLIENT", "UNPAUSE"); failed != nil {
 		return errors.Join(err, fmt.Errorf("writes resume by themselves within %v: %w", limit, failed))
+	}
+	return err
+}
+
+// decideBusyWithin is DecideBusy with a time limit. Running out of time is no error.
+func (p Pair) decideBusyWithin(ctx context.Context, r *Result, limit time.Duration) error {
+	limited, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	err := p.DecideBusy(limited, r)
+	if limited.Err() != nil {
+		return context.Cause(ctx)
 	}
 	return err
 }
@@ -241,7 +269,7 @@ func (p Pair) DecideBusy(ctx context.Context, r *Result) error {
 			err = p.Select(ctx, db)
 		}
 		var left []string
-		for batch := range slices.Chunk(keys, Batch) {
+		for batch := range slices.Chunk(keys, BatchSize) {
 			if err == nil {
 				batch, err = p.decide(ctx, r, db, batch)
 			}

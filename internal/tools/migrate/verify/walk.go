@@ -10,8 +10,8 @@ import (
 	"sigrun/internal/tools/migrate/remote"
 )
 
-// Batch is how many keys to handle in one pipeline.
-const Batch = 256
+// BatchSize is how many keys to handle in one pipeline.
+const BatchSize = 256
 
 // Visitor gets a batch of keys from database db, which is selected.
 type Visitor func(db int, keys []string) error
@@ -32,7 +32,7 @@ func (p Pair) Walk(ctx context.Context, sample int, visit Visitor) error {
 		if err := p.Source.Select(ctx, db); err != nil {
 			return err
 		}
-		exists, err := p.Source.All(ctx, remote.ForKeys("EXISTS", keys)...)
+		exists, err := p.Source.DoAll(ctx, remote.ForKeys("EXISTS", keys)...)
 		if err != nil {
 			return err
 		}
@@ -53,49 +53,63 @@ func Scan(ctx context.Context, c *remote.Conn, sample int, visit Visitor) error 
 	if err != nil {
 		return err
 	}
-	sizes, share := info.Databases(), float64(sample)/float64(max(info.Keys(), 1))
+	sizes := info.Databases()
+	share := float64(sample) / float64(max(info.Keys(), 1))
+
 	for _, db := range slices.Sorted(maps.Keys(sizes)) {
 		next := everyKey(ctx, c)
 		if share > 0 && share < 1 {
-			next = randomKeys(ctx, c, int(math.Ceil(share*float64(sizes[db]))))
+			draws := int(math.Ceil(share * float64(sizes[db])))
+			next = randomKeys(ctx, c, draws)
 		}
-		for more := true; more; {
-			var keys []string
-			if err = c.Select(ctx, db); err != nil { // visit may have selected another
-				return err
-			}
-			if keys, more, err = next(); err != nil {
-				return err
-			}
-			if err = visit(db, keys); err != nil {
-				return err
-			}
+		if err := visitDatabase(ctx, c, db, next, visit); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
+func visitDatabase(ctx context.Context, c *remote.Conn, db int, next nextBatch, visit Visitor) error {
+	for {
+		if err := c.Select(ctx, db); err != nil { // visit may have selected another
+			return err
+		}
+		keys, more, err := next()
+		if err != nil {
+			return err
+		}
+		if err := visit(db, keys); err != nil || !more {
+			return err
+		}
+	}
+}
+
+// nextBatch is an iterator over batches of keys.
 type nextBatch func() (keys []string, more bool, err error)
 
+// everyKey iterates over the selected database with SCAN.
 func everyKey(ctx context.Context, c *remote.Conn) nextBatch {
 	cursor := "0"
 	return func() ([]string, bool, error) {
-		page, err := c.Do(ctx, "SCAN", cursor, "COUNT", strconv.Itoa(Batch))
+		page, err := c.Do(ctx, "SCAN", cursor, "COUNT", strconv.Itoa(BatchSize))
 		cursor = page.At(0).Text
 		return page.At(1).Texts(), cursor != "0", err
 	}
 }
 
+// randomKeys draws keys from the selected database, and leaves out those that it has drawn before.
 func randomKeys(ctx context.Context, c *remote.Conn, draws int) nextBatch {
 	seen := map[string]bool{}
 	return func() (keys []string, more bool, err error) {
-		replies, err := c.All(ctx, slices.Repeat([]remote.Command{{"RANDOMKEY"}}, min(draws, Batch))...)
-		for _, r := range replies {
-			if !r.Nil && !seen[r.Text] {
-				keys, seen[r.Text] = append(keys, r.Text), true
+		commands := slices.Repeat([]remote.Command{{"RANDOMKEY"}}, min(draws, BatchSize))
+		replies, err := c.DoAll(ctx, commands...)
+		for _, key := range replies {
+			if !key.Nil && !seen[key.Text] {
+				seen[key.Text] = true
+				keys = append(keys, key.Text)
 			}
 		}
-		draws -= Batch
+		draws -= BatchSize
 		return keys, draws > 0, err
 	}
 }
