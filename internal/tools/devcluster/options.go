@@ -42,20 +42,23 @@ type ports struct{ client, bus int }
 func Parse(args []string) (o Options, err error) {
 	flags := flag.NewFlagSet("", flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
-	shards, portList := flags.Int("shards", 3, ""), flags.String("port", "7001", "")
+	shards := flags.Int("shards", 3, "")
+	portList := flags.String("port", "7001", "")
 	flags.IntVar(&o.replicas, "replicas", 1, "")
 	flags.StringVar(&o.dir, "dir", "sigrun-cluster", "")
 	flags.StringVar(&o.password, "password", "", "")
+
 	up := len(args) > 0 && args[0] == "up"
 	if up {
 		args = args[1:]
 	}
-	err = flags.Parse(args)
-	count := min(*shards, maxNodes+1) * (min(o.replicas, maxNodes) + 1)
-	o.serverArgs = flags.Args()
-	switch {
-	case err != nil:
+	if err := flags.Parse(args); err != nil {
 		return o, err
+	}
+	o.serverArgs = flags.Args()
+
+	count := min(*shards, maxNodes+1) * (min(o.replicas, maxNodes) + 1) // the limits prevent an overflow
+	switch {
 	case !up:
 		return o, errors.New(`the only subcommand is "up"`)
 	case flags.NArg() > 0 && !strings.HasPrefix(flags.Arg(0), "--"):
@@ -67,6 +70,7 @@ func Parse(args []string) (o Options, err error) {
 	return o, err
 }
 
+// parsePorts reads PORT[@BUS-PORT],... for count nodes. From a single entry, the others count up.
 func parsePorts(text string, count int) (all []ports, err error) {
 	for word := range strings.SplitSeq(text, ",") {
 		var p ports
@@ -86,7 +90,8 @@ func parsePorts(text string, count int) (all []ports, err error) {
 	}
 	for _, p := range all {
 		if min(p.client, p.bus) < 1 || max(p.client, p.bus) > math.MaxUint16 {
-			return nil, fmt.Errorf("--port %s: ports and bus ports (%d higher) must be from 1 to 65535", text, nodesconf.BusPortOffset)
+			return nil, fmt.Errorf("--port %s: ports and bus ports (%d higher) must be from 1 to 65535",
+				text, nodesconf.BusPortOffset)
 		}
 	}
 	return all, nil

@@ -13,11 +13,14 @@ import (
 	"sigrun/internal/tools/cli/session"
 )
 
+// backup saves a snapshot of each primary, and the layout as nodes.json.
 func backup(c *cluster, args []string) error {
 	if err := c.load(args[0]); err != nil {
 		return err
 	}
-	dir, problems := args[1], inspect(c, c.nodes)
+	problems := inspect(c, c.nodes)
+
+	dir := args[1]
 	if stat, err := vfs.OS("").Stat(dir); err != nil || !stat.IsDir() {
 		return failf("[ERR] %s is not a valid directory", dir)
 	}
@@ -26,7 +29,8 @@ func backup(c *cluster, args []string) error {
 		return failf("[ERR] Failed to back cluster!")
 	}
 	if problems > 0 {
-		c.say(warning, "*** Cluster seems to have some problems, please be aware of it if you're going to restore this backup.")
+		c.say(warning, "*** Cluster seems to have some problems, "+
+			"please be aware of it if you're going to restore this backup.")
 	}
 	c.say(good, "[OK] Backup created into: %s", dir)
 	return nil
@@ -36,22 +40,28 @@ func saveAll(c *cluster, prefix string, problems int) error {
 	for _, n := range c.primaries() {
 		c.say(step, ">>> Node %s -> Saving RDB...", n)
 		s := &session.Session{Endpoint: c.endpoint(n), Out: c.session.Out, ErrOut: c.session.ErrOut}
-		err := s.Connect(context.Background())
-		if err == nil {
-			err = s.SaveRDB(fmt.Sprintf("%svalkey-node-%s-%d-%s.rdb", prefix, url.PathEscape(n.host), n.port, n.ID), false)
-		}
-		s.Close()
-		if err != nil {
+		name := fmt.Sprintf("valkey-node-%s-%d-%s.rdb", url.PathEscape(n.host), n.port, n.ID)
+		if err := saveSnapshot(s, prefix+name); err != nil {
 			return err
 		}
 	}
-	var entries []string
+
+	var objects []string
 	for _, n := range c.nodes {
-		entries = append(entries, "\n  {\n    "+strings.Join(jsonMembers(n, problems), ",\n    ")+"\n  }")
+		members := strings.Join(jsonMembers(n, problems), ",\n    ")
+		objects = append(objects, "\n  {\n    "+members+"\n  }")
 	}
 	path := prefix + "nodes.json"
 	c.say(step, "Saving cluster configuration to: %s", path)
-	return vfs.WriteFileAtomic(vfs.OS(""), path, []byte("["+list(entries)+"\n]"), 0o644)
+	return vfs.WriteFileAtomic(vfs.OS(""), path, []byte("["+list(objects)+"\n]"), 0o644)
+}
+
+func saveSnapshot(s *session.Session, path string) error {
+	defer s.Close()
+	if err := s.Connect(context.Background()); err != nil {
+		return err
+	}
+	return s.SaveRDB(path, false)
 }
 
 // jsonMembers describes a node for nodes.json, in valkey-cli's layout.

@@ -7,25 +7,34 @@ import (
 	"strings"
 )
 
+// call runs a command on the nodes and prints their replies. Like valkey-cli, it succeeds even if some refuse.
 func call(c *cluster, args []string) error {
 	if err := c.load(args[0]); err != nil {
 		return err
 	}
+	command := args[1:]
 	c.write(step, ">>> Calling")
-	c.say(plain, " %s", strings.Join(args[1:], " "))
+	c.say(plain, " %s", strings.Join(command, " "))
+
 	for _, n := range c.nodes {
-		if c.options.OnlyPrimaries && !n.isPrimary() || c.options.OnlyReplicas && n.isPrimary() {
+		excluded := c.options.OnlyPrimaries
+		if n.isPrimary() {
+			excluded = c.options.OnlyReplicas
+		}
+		if excluded {
 			continue
 		}
-		if r, err := n.do(args[1:]...); err != nil && r.Err == nil {
+		reply, err := n.do(command...)
+		if lost := err != nil && reply.Err == nil; lost {
 			c.say(plain, "%s: Failed!", n)
 		} else {
-			c.say(plain, "%s: %s", n, c.session.Format.AppendRaw(nil, r))
+			c.say(plain, "%s: %s", n, c.session.Format.AppendRaw(nil, reply))
 		}
 	}
 	return nil
 }
 
+// setTimeout sets cluster-node-timeout on all nodes and saves it. Like valkey-cli, it succeeds even if some refuse.
 func setTimeout(c *cluster, args []string) error {
 	if milliseconds, _ := strconv.Atoi(args[1]); milliseconds < 100 {
 		return errors.New("Setting a node timeout of less than 100 milliseconds is a bad idea.")

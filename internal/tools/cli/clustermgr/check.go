@@ -8,6 +8,7 @@ import (
 	"sigrun/internal/tools/cli/session"
 )
 
+// info prints each primary's keys, slots and replicas.
 func info(c *cluster) error {
 	var total int64
 	for _, n := range c.primaries() {
@@ -16,23 +17,29 @@ func info(c *cluster) error {
 			return err
 		}
 		total += keyspace.Keys()
-		c.say(plain, "%s (%.8s...) -> %d keys | %d slots | %d replicas.", n, n.ID, keyspace.Keys(), n.Slots.Len(), len(c.replicasOf(n)))
+		c.say(plain, "%s (%.8s...) -> %d keys | %d slots | %d replicas.",
+			n, n.ID, keyspace.Keys(), n.Slots.Len(), len(c.replicasOf(n)))
 	}
 	c.say(good, "[OK] %d keys in %d primaries.", total, len(c.primaries()))
 	c.say(plain, "%.2f keys per slot on average.", float64(total)/hashslot.Slots)
 	return nil
 }
 
+// check prints the same as info, and fails if the cluster has a problem.
 func check(c *cluster) error {
 	if err := info(c); err != nil {
 		return err
 	}
 	problems := inspect(c, c.nodes)
-	shared, err := (&inspection{cluster: c}).sharedSlots()
-	if err == nil && problems+len(shared) > 0 {
+	in := inspection{cluster: c}
+	shared, err := in.sharedSlots()
+	if err != nil {
+		return err
+	}
+	if problems > 0 || len(shared) > 0 {
 		return session.ErrReported
 	}
-	return err
+	return nil
 }
 
 // inspection reports on a cluster's health, and counts the problems.
@@ -41,7 +48,7 @@ type inspection struct {
 	problems int
 }
 
-// inspect runs the checks that need only the nodes' tables, after it has described some nodes.
+// inspect describes the nodes in shown, runs the checks that need only the nodes' tables, and counts the problems.
 func inspect(c *cluster, shown []*node) (problems int) {
 	in := &inspection{cluster: c}
 	in.agreement(shown)
@@ -55,6 +62,7 @@ func (in *inspection) problem(format string, args ...any) {
 	in.say(bad, format, args...)
 }
 
+// agreement checks that all nodes give the slots to the same owners.
 func (in *inspection) agreement(shown []*node) {
 	in.say(step, ">>> Performing Cluster Check (using node %s)", in.nodes[0])
 	for _, n := range shown {
@@ -67,6 +75,7 @@ func (in *inspection) agreement(shown []*node) {
 	}
 }
 
+// openSlots reports and returns the slots that some node is migrating or importing.
 func (in *inspection) openSlots() []int {
 	in.say(step, ">>> Check for open slots...")
 	var open []int
@@ -78,13 +87,15 @@ func (in *inspection) openSlots() []int {
 			}
 		}
 	}
-	open = slices.Collect(setOf(open...).All())
+	slices.Sort(open)
+	open = slices.Compact(open)
 	if len(open) > 0 {
 		in.say(bad, "[WARNING] The following slots are open: %s.", list(open))
 	}
 	return open
 }
 
+// coverage checks that each slot has an owner.
 func (in *inspection) coverage() {
 	in.say(step, ">>> Check slots coverage...")
 	if in.uncovered().Empty() {
@@ -101,12 +112,15 @@ func (in *inspection) sharedSlots() (shared []int, err error) {
 		return nil, nil
 	}
 	in.say(step, ">>> Check for multiple slot owners...")
-	holders, err := keyHolders(in.primaries(), slices.Collect(span(0, hashslot.Slots-1).All())...)
+	allSlots := slices.Collect(slotRange(0, hashslot.Slots-1).All())
+	holders, err := keyHolders(in.primaries(), allSlots...)
 	if err != nil {
 		return nil, err
 	}
 	for slot := range hashslot.Slots {
-		involved := filter(in.nodes, func(n *node) bool { return n.Slots.Has(slot) || slices.Contains(holders[slot], n) })
+		involved := filter(in.nodes, func(n *node) bool {
+			return n.Slots.Has(slot) || slices.Contains(holders[slot], n)
+		})
 		if len(involved) > 1 {
 			shared = append(shared, slot)
 			in.problem("[WARNING] Slot %d has %d owners:", slot, len(involved))
@@ -123,16 +137,21 @@ func (in *inspection) sharedSlots() (shared []int, err error) {
 
 // keyHolders returns for each slot the nodes that have keys of it. The first has the most.
 func keyHolders(nodes []*node, slots ...int) (map[int][]*node, error) {
-	holders, most := map[int][]*node{}, make([]int64, len(slots))
-	return holders, each(nodes, func(n *node) error {
+	holders := map[int][]*node{}
+	most := make([]int64, len(slots))
+	for _, n := range nodes {
 		counts, err := n.countKeys(slots)
+		if err != nil {
+			return nil, err
+		}
 		for i, slot := range slots {
 			if counts[i] > most[i] {
-				most[i], holders[slot] = counts[i], slices.Insert(holders[slot], 0, n)
+				most[i] = counts[i]
+				holders[slot] = slices.Insert(holders[slot], 0, n)
 			} else if counts[i] > 0 {
 				holders[slot] = append(holders[slot], n)
 			}
 		}
-		return err
-	})
+	}
+	return holders, nil
 }

@@ -17,9 +17,9 @@ import (
 
 const (
 	pollInterval = 50 * time.Millisecond
-	// patience is how many polls news may take to reach all nodes. A minute is eight rounds
+	// maxPolls is how many polls a change may take to reach all nodes. A minute is eight rounds
 	// of pings at the default cluster-node-timeout.
-	patience = int(time.Minute / pollInterval)
+	maxPolls = int(time.Minute / pollInterval)
 	// loginTimeout gives up on a node whose host is gone or whose process hangs, unless -t is set.
 	loginTimeout = 30 * time.Second
 )
@@ -39,9 +39,12 @@ func (c *cluster) close() {
 	}
 }
 
+// endpoint says how to reach n with the login of the command line, in database 0 and RESP2.
 func (c *cluster) endpoint(n *node) client.Endpoint {
 	e := c.session.Endpoint.At(n.String())
-	e.DB, e.RESP3, e.DialTimeout = 0, false, cmp.Or(e.DialTimeout, loginTimeout)
+	e.DB = 0
+	e.RESP3 = false
+	e.DialTimeout = cmp.Or(e.DialTimeout, loginTimeout)
 	return e
 }
 
@@ -69,10 +72,11 @@ func (c *cluster) login(n *node, e client.Endpoint) (clustered bool, err error) 
 
 // connect logs in to a node and reads its table.
 func (c *cluster) connect(n *node) error {
-	switch clustered, err := c.login(n, c.endpoint(n)); {
-	case err != nil:
+	clustered, err := c.login(n, c.endpoint(n))
+	if err != nil {
 		return err
-	case !clustered:
+	}
+	if !clustered {
 		return failf("[ERR] Node %s is not configured as a cluster node.", n)
 	}
 	return n.refresh()
@@ -87,17 +91,22 @@ func (c *cluster) load(address string) error {
 	if err := c.connect(first); err != nil {
 		return err
 	}
+
 	c.nodes = []*node{first}
 	for _, line := range first.table {
-		switch n := (&node{Node: line, host: line.Address.IP, port: line.Address.Port}); {
-		case line.Flags.Any(wire.Myself | wire.Handshake):
-		case c.reach(n) && n.ID == line.ID && !line.Flags.Any(wire.Failed):
+		if line.Flags.Any(wire.Myself | wire.Handshake) {
+			continue
+		}
+		n := &node{Node: line, host: line.Address.IP, port: line.Address.Port}
+		answers := c.tryConnect(n) && n.ID == line.ID // another server may have taken its address
+		if answers && !line.Flags.Any(wire.Failed) {
 			c.nodes = append(c.nodes, n)
-		default:
+		} else {
 			n.Node = line
 			c.down = append(c.down, n)
 		}
 	}
+
 	for _, n := range c.nodes {
 		if n.Primary != "" && find(c.nodes, n.Primary) == nil {
 			c.say(warning, "*** WARNING: %s claims to be replica of unknown node ID %s.", n, n.Primary)
@@ -106,7 +115,8 @@ func (c *cluster) load(address string) error {
 	return nil
 }
 
-func (c *cluster) reach(n *node) bool {
+// tryConnect reports whether n answers. It prints why not.
+func (c *cluster) tryConnect(n *node) bool {
 	if n.port == 0 || n.Flags.Any(wire.NoAddress) {
 		return false
 	}
@@ -130,7 +140,7 @@ func (c *cluster) owners(slot int) []*node {
 
 // uncovered returns the slots that no reachable node claims.
 func (c *cluster) uncovered() *hashslot.SlotSet {
-	slots := span(0, hashslot.Slots-1)
+	slots := slotRange(0, hashslot.Slots-1)
 	for _, n := range c.primaries() {
 		slots = slots.Without(n.Slots)
 	}
@@ -151,18 +161,18 @@ func (c *cluster) unaware(n *node) []*node {
 	})
 }
 
-// agree waits until all nodes know each other's roles and slots. It reports false when its
-// patience ends.
-func (c *cluster) agree() (bool, error) {
+// awaitAgreement waits until all nodes know each other's roles and slots. It reports false if that takes too long.
+func (c *cluster) awaitAgreement() (bool, error) {
+	unknownToSome := func(n *node) bool { return len(c.unaware(n)) > 0 }
 	return poll(func() (bool, error) {
 		err := c.refresh()
-		return c.consistent() && !slices.ContainsFunc(c.nodes, func(n *node) bool { return len(c.unaware(n)) > 0 }), err
+		return c.consistent() && !slices.ContainsFunc(c.nodes, unknownToSome), err
 	})
 }
 
-// settle lets a change spread, so that the next command of a script finds a healthy cluster.
-func (c *cluster) settle() error {
-	agreed, err := c.agree()
+// awaitGossip lets a change spread, so that the next command of a script finds a healthy cluster.
+func (c *cluster) awaitGossip() error {
+	agreed, err := c.awaitAgreement()
 	if err == nil && !agreed {
 		c.say(warning, "[WARNING] The change has not reached all nodes yet.")
 	}
@@ -183,8 +193,9 @@ func awaitService(nodes ...*node) error {
 	})
 }
 
+// poll calls done until it is true or fails. It returns false after maxPolls calls.
 func poll(done func() (bool, error)) (bool, error) {
-	for range patience {
+	for range maxPolls {
 		if ok, err := done(); ok || err != nil {
 			return ok, err
 		}

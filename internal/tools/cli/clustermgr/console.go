@@ -37,7 +37,7 @@ func (c console) say(t tone, format string, args ...any) {
 	c.write(t, fmt.Sprintf(format, args...)+"\n")
 }
 
-// ask fails at the end of the input.
+// ask prints a question and reads a line. It fails at the end of the input.
 func (c console) ask(question string) (answer string, err error) {
 	c.write(plain, question)
 	answer, _ = c.in.ReadString('\n')
@@ -47,6 +47,7 @@ func (c console) ask(question string) (answer string, err error) {
 	return strings.TrimSpace(answer), nil
 }
 
+// confirm reports whether the operator answers "yes".
 func (c console) confirm(question string) bool {
 	answer, _ := c.ask(question + " (type 'yes' to accept): ")
 	return answer == "yes"

@@ -8,6 +8,7 @@ import (
 	"sigrun/internal/tools/cli/session"
 )
 
+// create joins empty nodes into a cluster.
 func create(c *cluster, addresses []string) error {
 	for _, address := range addresses {
 		n, err := nodeAt(address)
@@ -18,22 +19,26 @@ func create(c *cluster, addresses []string) error {
 			return err
 		}
 	}
+
 	replicas := c.options.Replicas
 	if replicas < 0 || replicas >= len(c.nodes) || len(c.nodes) > hashslot.Slots {
 		return failf("[ERR] Can't create a cluster of %d node(s) with %d replicas per primary.", len(c.nodes), replicas)
 	}
+	approved := func(question string) bool { return c.options.Yes || c.confirm(question) }
 	count := len(c.nodes) / (replicas + 1)
-	if count < 3 {
+	if count < minPrimaries {
 		c.say(step, "Requested to create a cluster with %d primaries and %d replicas per primary.", count, replicas)
-		if !c.options.Yes && !c.confirm("Valkey cluster requires at least 3 primary nodes for automatic failover. Are you sure?") {
+		if !approved("Valkey cluster requires at least 3 primary nodes for automatic failover. Are you sure?") {
 			return session.ErrReported
 		}
 	}
-	pairs := propose(c, count)
-	if !c.options.Yes && !c.confirm("Can I set the above configuration?") {
+
+	plan := creation{cluster: c}
+	plan.propose(count)
+	if !approved("Can I set the above configuration?") {
 		return nil
 	}
-	if err := assemble(c, pairs); err != nil {
+	if err := plan.apply(); err != nil {
 		return err
 	}
 	if inspect(c, c.nodes) > 0 {
@@ -42,13 +47,20 @@ func create(c *cluster, addresses []string) error {
 	return awaitService(c.nodes...)
 }
 
-// propose shows a layout with count primaries. It notes their slots in the nodes, and sends nothing.
-func propose(c *cluster, count int) []pairing {
+// creation is the plan for a new cluster. The planned slots are in the Slots of its nodes.
+type creation struct {
+	*cluster
+	pairs []pairing
+}
+
+// propose plans and prints a layout with count primaries. It sends nothing.
+func (c *creation) propose(count int) {
 	c.say(step, ">>> Performing hash slots allocation on %d node(s)...", len(c.nodes))
 	primaries, pairs := place(c.nodes, count, c.options.Replicas)
+	c.pairs = pairs
 	for i, run := range splitSlots(count) {
 		c.say(plain, "Primary[%d] -> Slots %d - %d", i, run.First, run.Last)
-		primaries[i].Slots = span(run.First, run.Last)
+		primaries[i].Slots = slotRange(run.First, run.Last)
 	}
 	for i, p := range pairs {
 		if i == count*c.options.Replicas {
@@ -56,17 +68,8 @@ func propose(c *cluster, count int) []pairing {
 		}
 		c.say(plain, "Adding replica %s to %s", p.replica, p.primary)
 	}
-	if crowding(pairs) > 0 {
-		c.say(step, ">>> Trying to optimize replicas allocation for anti-affinity")
-		switch cost := spread(pairs); {
-		case cost == 0:
-			c.say(good, "[OK] Perfect anti-affinity obtained!")
-		case cost >= besidePrimary:
-			c.say(warning, "[WARNING] Some replicas are in the same host as their primary")
-		default:
-			c.say(warning, "[WARNING] Some replicas of the same primary are in the same host")
-		}
-	}
+	c.spreadReplicas()
+
 	for _, n := range c.nodes {
 		if i := slices.IndexFunc(pairs, func(p pairing) bool { return p.replica == n }); i >= 0 {
 			c.say(plain, "S: %s %s\n   replicates %s", n.ID, n, pairs[i].primary.ID)
@@ -74,29 +77,55 @@ func propose(c *cluster, count int) []pairing {
 			c.show(n, "")
 		}
 	}
-	return pairs
 }
 
-func assemble(c *cluster, pairs []pairing) error {
-	if err := each(c.nodes, func(n *node) error { return n.orderSlots("ADDSLOTS", n.Slots) }); err != nil {
-		return err
+// spreadReplicas tries to put the nodes of each shard on different hosts, and says how well that went.
+func (c *creation) spreadReplicas() {
+	if affinityCost(c.pairs) == 0 {
+		return
 	}
-	c.say(step, ">>> Nodes configuration updated")
-	c.say(step, ">>> Assign a different config epoch to each node")
-	for i, n := range c.nodes {
-		_ = n.order("SET-CONFIG-EPOCH %d", i+1) // a node that was reset keeps its epoch; the bus resolves ties
+	c.say(step, ">>> Trying to optimize replicas allocation for anti-affinity")
+	switch cost := spread(c.pairs); {
+	case cost == 0:
+		c.say(good, "[OK] Perfect anti-affinity obtained!")
+	case cost >= sameHostCost:
+		c.say(warning, "[WARNING] Some replicas are in the same host as their primary")
+	default:
+		c.say(warning, "[WARNING] Some replicas of the same primary are in the same host")
 	}
-	c.say(step, ">>> Sending CLUSTER MEET messages to join the cluster")
-	if err := each(c.nodes[1:], func(n *node) error { return meet(n, c.nodes[0]) }); err != nil {
-		return err
-	}
-	if err := awaitJoin(c); err != nil {
-		return err
-	}
-	for _, p := range pairs {
-		if err := p.replica.order("REPLICATE %s", p.primary.ID); err != nil {
+}
+
+// apply gives the nodes their slots, joins them, and attaches the replicas.
+func (c *creation) apply() error {
+	for _, n := range c.nodes {
+		if err := n.clusterDoSlots("ADDSLOTS", n.Slots); err != nil {
 			return err
 		}
 	}
-	return c.settle()
+	c.say(step, ">>> Nodes configuration updated")
+
+	c.say(step, ">>> Assign a different config epoch to each node")
+	for i, n := range c.nodes {
+		_ = n.clusterDo("SET-CONFIG-EPOCH %d", i+1) // a node that was reset keeps its epoch; the bus resolves ties
+	}
+
+	c.say(step, ">>> Sending CLUSTER MEET messages to join the cluster")
+	for _, n := range c.nodes[1:] {
+		if err := meet(n, c.nodes[0]); err != nil {
+			return err
+		}
+	}
+	if err := awaitJoin(c.cluster); err != nil {
+		return err
+	}
+
+	for _, p := range c.pairs {
+		if err := p.replica.clusterDo("REPLICATE %s", p.primary.ID); err != nil {
+			return err
+		}
+	}
+	return c.awaitGossip()
 }
+
+// minPrimaries is the least number of primaries of which a majority survives the loss of one.
+const minPrimaries = 3

@@ -7,17 +7,20 @@ import (
 	"sigrun/internal/tools/cli/session"
 )
 
+// importKeys moves or copies database 0 of a standalone server into the cluster.
 func importKeys(c *cluster, args []string) error {
-	member, errMember := nodeAt(args[0])
-	source, errSource := nodeAt(c.options.From)
-	switch {
-	case errMember != nil:
-		return errMember
-	case c.options.From == "":
+	member, err := nodeAt(args[0])
+	if err != nil {
+		return err
+	}
+	if c.options.From == "" {
 		return errors.New("[ERR] Option '--cluster-from' is required for subcommand 'import'.")
-	case errSource != nil:
+	}
+	source, err := nodeAt(c.options.From)
+	if err != nil {
 		return errors.New("[ERR] Invalid --cluster-from host. You need to pass a valid address (ie. 120.0.0.1:7000).")
 	}
+
 	c.say(step, ">>> Importing data from %s to cluster %s", source, member)
 	if err := c.load(args[0]); err != nil {
 		return err
@@ -25,51 +28,81 @@ func importKeys(c *cluster, args []string) error {
 	if inspect(c, c.nodes) > 0 {
 		return session.ErrReported
 	}
-	e := c.endpoint(source)
-	e.User, e.Password = c.options.FromUser, c.options.FromPassword
-	if clustered, err := c.login(source, e); err != nil {
+	im := importer{cluster: c, source: source}
+	if err := im.openSource(); err != nil {
 		return err
-	} else if clustered {
+	}
+	return im.run()
+}
+
+// importer takes the keys of a standalone server into a cluster that covers all slots.
+type importer struct {
+	*cluster
+	source *node
+}
+
+// openSource logs in to the source, and says how many keys it has.
+func (im importer) openSource() error {
+	e := im.endpoint(im.source)
+	e.User, e.Password = im.options.FromUser, im.options.FromPassword
+	clustered, err := im.login(im.source, e)
+	if err != nil {
+		return err
+	}
+	if clustered {
 		return failf("[ERR] The source node should not be a cluster node.")
 	}
-	keyspace, err := source.info("INFO", "keyspace")
+
+	keyspace, err := im.source.info("INFO", "keyspace")
 	if err != nil {
 		return err
 	}
 	count := keyspace.Databases()[0]
-	c.say(warning, "*** Importing %d keys from DB 0", count)
+	im.say(warning, "*** Importing %d keys from DB 0", count)
 	if rest := keyspace.Keys() - count; rest > 0 {
-		c.session.Logf("Warning: %d keys in other databases stay on %s.", rest, source)
+		im.session.Logf("Warning: %d keys in other databases stay on %s.", rest, im.source)
 	}
-	return importFrom(c, source)
+	return nil
 }
 
-func importFrom(c *cluster, source *node) error {
-	var flags []string
-	if c.options.Copy {
-		flags = append(flags, "COPY")
-	}
-	if c.options.Replace {
-		flags = append(flags, "REPLACE")
-	}
-	for cursor := "0"; ; {
-		page, err := source.do("SCAN", cursor, "COUNT", "1000")
+func (im importer) run() error {
+	cursor := "0"
+	for {
+		page, err := im.source.do("SCAN", cursor, "COUNT", "1000")
 		if err != nil {
 			return err
 		}
 		for _, key := range page.At(1).Texts() {
-			m := &mover{cluster: c, source: source, target: c.owners(hashslot.Slot([]byte(key)))[0]}
-			m.progress("Migrating %s to %s: ", key, m.target)
-			if err := m.migrate([]string{key}, flags...); refusal(err) != "" {
-				return failf("Source %s replied with error:\n%s", source, refusal(err))
-			} else if err != nil {
+			if err := im.importKey(key); err != nil {
 				return err
 			}
-			c.say(good, "OK")
 		}
 		cursor = page.At(0).Text
 		if cursor == "0" {
 			return nil
 		}
 	}
+}
+
+func (im importer) importKey(key string) error {
+	var flags []string
+	if im.options.Copy {
+		flags = append(flags, "COPY")
+	}
+	if im.options.Replace {
+		flags = append(flags, "REPLACE")
+	}
+
+	owner := im.owners(hashslot.Slot([]byte(key)))[0]
+	m := mover{cluster: im.cluster, source: im.source, target: owner}
+	m.progress("Migrating %s to %s: ", key, owner)
+	err := m.migrate([]string{key}, flags...)
+	if reply := refusal(err); reply != "" {
+		return failf("Source %s replied with error:\n%s", im.source, reply)
+	}
+	if err != nil {
+		return err
+	}
+	im.say(good, "OK")
+	return nil
 }

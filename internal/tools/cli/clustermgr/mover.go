@@ -20,14 +20,17 @@ type mover struct {
 	quiet          bool // print only a "#" for each slot
 }
 
+// progress prints without a newline, unless the mover is quiet.
 func (m *mover) progress(format string, args ...any) {
 	if !m.quiet {
 		m.write(plain, fmt.Sprintf(format, args...))
 	}
 }
 
+// move moves slots from the source to the target, atomically or one by one as the options say.
 func (m *mover) move(slots *hashslot.SlotSet) error {
-	if err := m.settle(); err != nil { // all nodes must know the target, and the target the latest epoch
+	// All nodes must know the target, and the target must know the latest epoch.
+	if err := m.awaitGossip(); err != nil {
 		return err
 	}
 	if m.options.Atomic {
@@ -42,11 +45,17 @@ func (m *mover) move(slots *hashslot.SlotSet) error {
 	return nil
 }
 
+// moveAtomically starts an atomic slot migration, and waits for its end.
 func (m *mover) moveAtomically(slots *hashslot.SlotSet) error {
 	ranges := spaced(slots)
 	m.progress("Moving slot range %s from %s to %s via atomic slot migration", ranges, m.source, m.target)
-	if err := m.source.order("MIGRATESLOTS SLOTSRANGE %s NODE %s", strings.ReplaceAll(ranges, "-", " "), m.target.ID); err != nil {
+	bounds := strings.ReplaceAll(ranges, "-", " ")
+	if err := m.source.clusterDo("MIGRATESLOTS SLOTSRANGE %s NODE %s", bounds, m.target.ID); err != nil {
 		return err
+	}
+
+	isOurs := func(job client.Reply) bool {
+		return job.Field("slot_ranges").Text == ranges && job.Field("operation").Text == "EXPORT"
 	}
 	const pollsPerDot = 10
 	for polls := 0; ; polls++ {
@@ -57,15 +66,14 @@ func (m *mover) moveAtomically(slots *hashslot.SlotSet) error {
 		if err != nil {
 			return err
 		}
-		job := jobs.At(slices.IndexFunc(jobs.Elems, func(job client.Reply) bool {
-			return job.Field("slot_ranges").Text == ranges && job.Field("operation").Text == "EXPORT"
-		}))
+		job := jobs.At(slices.IndexFunc(jobs.Elems, isOurs))
 		switch state := job.Field("state").Text; state {
 		case "success":
 			m.write(plain, strings.Repeat("#", slots.Len()))
 			return nil
 		case "failed", "cancelled", "":
-			return failf("Atomic slot migration failed: %s", cmp.Or(job.Field("message").Text, state, "the source no longer lists it"))
+			reason := cmp.Or(job.Field("message").Text, state, "the source no longer lists it")
+			return failf("Atomic slot migration failed: %s", reason)
 		}
 		clock.Sleep(pollInterval)
 	}
@@ -74,32 +82,39 @@ func (m *mover) moveAtomically(slots *hashslot.SlotSet) error {
 // moveSlot moves one slot key by key. The target hears of each step first, so that it is
 // ready for the clients that the source redirects.
 func (m *mover) moveSlot(slot int) error {
-	if err := m.target.order("SETSLOT %d IMPORTING %s", slot, m.source.ID); err != nil {
+	if err := m.target.clusterDo("SETSLOT %d IMPORTING %s", slot, m.source.ID); err != nil {
 		return err
 	}
-	if err := m.source.order("SETSLOT %d MIGRATING %s", slot, m.target.ID); err != nil {
+	if err := m.source.clusterDo("SETSLOT %d MIGRATING %s", slot, m.target.ID); err != nil {
 		return err
 	}
 	if err := m.moveKeys(slot); err != nil {
 		return err
 	}
-	ends := []*node{m.target, m.source}
-	return each(append(ends, except(m.primaries(), ends...)...), func(n *node) error {
-		err := n.order("SETSLOT %d NODE %s", slot, m.target.ID)
-		if n != m.target && err != nil && n.refresh() == nil && !n.isPrimary() {
-			return nil // it has given away its last slot and become a replica
-		}
+
+	if err := m.target.clusterDo("SETSLOT %d NODE %s", slot, m.target.ID); err != nil {
 		return err
-	})
+	}
+	bystanders := except(m.primaries(), m.source, m.target)
+	for _, n := range slices.Concat([]*node{m.source}, bystanders) {
+		// A node that has given away its last slot may already be a replica, which refuses SETSLOT.
+		err := n.clusterDo("SETSLOT %d NODE %s", slot, m.target.ID)
+		if err != nil && !n.hasBecomeReplica() {
+			return err
+		}
+	}
+	return nil
 }
 
 // moveKeys empties an open slot at the source.
 func (m *mover) moveKeys(slot int) error {
 	m.progress("Moving slot %d from %s to %s", slot, m.source, m.target)
 	defer m.progress("\n")
+
+	nextBatch := []string{"CLUSTER", "GETKEYSINSLOT", strconv.Itoa(slot), strconv.Itoa(m.options.Pipeline)}
 	return m.source.eachDatabase(func() error {
 		for {
-			keys, err := m.source.do("CLUSTER", "GETKEYSINSLOT", strconv.Itoa(slot), strconv.Itoa(m.options.Pipeline))
+			keys, err := m.source.do(nextBatch...)
 			if err != nil || len(keys.Elems) == 0 {
 				return err
 			}
@@ -111,6 +126,8 @@ func (m *mover) moveKeys(slot int) error {
 	})
 }
 
+// moveBatch migrates keys. It waits out a cluster that is down, and replaces keys on the target only where that loses
+// nothing, or the options ask for it.
 func (m *mover) moveBatch(keys []string) error {
 	err := m.migrate(keys)
 	if strings.Contains(refusal(err), "CLUSTERDOWN") {
@@ -131,11 +148,14 @@ func (m *mover) moveBatch(keys []string) error {
 	return m.migrate(keys, "REPLACE")
 }
 
+// migrate sends the source one MIGRATE for keys of its selected database.
 func (m *mover) migrate(keys []string, flags ...string) error {
-	// The address on our command line may be one that only we can use, such as 127.0.0.1.
+	// Prefer the source's view of the target. Our address for it may be one that only we can use, such as 127.0.0.1.
 	seen, _ := m.source.viewOf(m.target)
-	command := []string{"MIGRATE", cmp.Or(seen.Address.IP, m.target.host), strconv.Itoa(cmp.Or(seen.Address.Port, m.target.port)),
-		"", strconv.Itoa(m.source.db), strconv.Itoa(m.options.Timeout)}
+	host := cmp.Or(seen.Address.IP, m.target.host)
+	port := strconv.Itoa(cmp.Or(seen.Address.Port, m.target.port))
+
+	command := []string{"MIGRATE", host, port, "", strconv.Itoa(m.source.db), strconv.Itoa(m.options.Timeout)}
 	if e := m.session.Endpoint; e.User != "" {
 		command = append(command, "AUTH2", e.User, e.Password)
 	} else if e.Password != "" {
@@ -151,24 +171,24 @@ func (m *mover) requireEqual(keys []string) error {
 	m.say(warning, "*** Checking key values on both nodes...")
 	var digests [2]client.Reply
 	for i, n := range []*node{m.source, m.target} {
-		err := n.use(m.source.db)
-		if err == nil {
-			digests[i], err = n.do(append([]string{"DEBUG", "DIGEST-VALUE"}, keys...)...)
-		}
-		if err != nil {
+		var err error
+		if digests[i], err = n.digests(m.source.db, keys); err != nil {
 			return failf("*** Value check failed!\n%w\n%s", err, advice)
 		}
 	}
+
 	exists := func(digest string) bool { return strings.Trim(digest, "0") != "" }
-	var different []string
+	var lines []string
 	for i, key := range keys {
-		if a, b := digests[0].At(i).Text, digests[1].At(i).Text; a != b && exists(a) && exists(b) {
-			different = append(different, "    - "+key+"\n")
+		onSource, onTarget := digests[0].At(i).Text, digests[1].At(i).Text
+		if exists(onSource) && exists(onTarget) && onSource != onTarget {
+			lines = append(lines, "    - "+key+"\n")
 		}
 	}
-	if len(different) == 0 {
+	if len(lines) == 0 {
 		return nil
 	}
 	return failf("*** Found %d key(s) in both source node and target node having different values.\n"+
-		"    Source node: %s\n    Target node: %s\n    Keys(s):\n%s%s", len(different), m.source, m.target, strings.Join(different, ""), advice)
+		"    Source node: %s\n    Target node: %s\n    Keys(s):\n%s%s",
+		len(lines), m.source, m.target, strings.Join(lines, ""), advice)
 }

@@ -47,10 +47,11 @@ func (n *node) isPrimary() bool { return !n.Flags.Any(wire.Replica) }
 // do runs a command. An error names the node, and wraps an error reply.
 func (n *node) do(command ...string) (client.Reply, error) {
 	r, err := n.conn.Do(command...)
-	return r, n.blame(err)
+	return r, n.wrapError(err)
 }
 
-func (n *node) blame(err error) error {
+// wrapError words an error of the node's connection, or an error reply, for the operator.
+func (n *node) wrapError(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -66,14 +67,14 @@ func refusal(err error) string {
 	return string(reply)
 }
 
-// order runs a subcommand of CLUSTER whose arguments have no spaces.
-func (n *node) order(format string, args ...any) error {
+// clusterDo runs a subcommand of CLUSTER whose arguments have no spaces.
+func (n *node) clusterDo(format string, args ...any) error {
 	_, err := n.do(strings.Fields("CLUSTER " + fmt.Sprintf(format, args...))...)
 	return err
 }
 
-// orderSlots runs ADDSLOTS or DELSLOTS. Their forms for ranges would need Redis 7.
-func (n *node) orderSlots(subcommand string, slots *hashslot.SlotSet) error {
+// clusterDoSlots runs ADDSLOTS or DELSLOTS. Their forms for ranges would need Redis 7.
+func (n *node) clusterDoSlots(subcommand string, slots *hashslot.SlotSet) error {
 	if slots.Empty() {
 		return nil
 	}
@@ -85,6 +86,7 @@ func (n *node) orderSlots(subcommand string, slots *hashslot.SlotSet) error {
 	return err
 }
 
+// info runs INFO or CLUSTER INFO.
 func (n *node) info(command ...string) (client.Info, error) {
 	r, err := n.do(command...)
 	return client.ParseInfo(r.Text), err
@@ -92,18 +94,22 @@ func (n *node) info(command ...string) (client.Info, error) {
 
 // refresh reads the node's table again.
 func (n *node) refresh() error {
-	r, err := n.do("CLUSTER", "NODES")
+	reply, err := n.do("CLUSTER", "NODES")
 	if err != nil {
 		return err
 	}
-	file, err := nodesconf.Parse(r.Text, false)
+	file, err := nodesconf.Parse(reply.Text, false)
 	if err != nil {
 		return failf("Error: invalid CLUSTER NODES reply from %s: %w", n, err)
 	}
 	n.table = file.Nodes
-	n.Node = n.table[slices.IndexFunc(n.table, func(line nodesconf.Node) bool { return line.Flags.Any(wire.Myself) })]
+	myself := slices.IndexFunc(n.table, func(line nodesconf.Node) bool { return line.Flags.Any(wire.Myself) })
+	n.Node = n.table[myself]
 	return nil
 }
+
+// hasBecomeReplica asks the node for its present role. It is false if the node does not answer.
+func (n *node) hasBecomeReplica() bool { return n.refresh() == nil && !n.isPrimary() }
 
 // viewOf returns what n knows of other.
 func (n *node) viewOf(other *node) (line nodesconf.Node, known bool) {
@@ -149,7 +155,7 @@ func (n *node) eachDatabase(visit func() error) error {
 		return err
 	}
 	for _, db := range slices.Sorted(maps.Keys(keyspace.Databases())) {
-		if err := n.use(db); err != nil {
+		if err := n.selectDB(db); err != nil {
 			return err
 		}
 		if err := visit(); err != nil {
@@ -159,19 +165,29 @@ func (n *node) eachDatabase(visit func() error) error {
 	return nil
 }
 
-func (n *node) use(db int) error {
-	if db != n.db {
-		if _, err := n.do("SELECT", strconv.Itoa(db)); err != nil {
-			return err
-		}
-		n.db = db
+func (n *node) selectDB(db int) error {
+	if db == n.db {
+		return nil
 	}
+	if _, err := n.do("SELECT", strconv.Itoa(db)); err != nil {
+		return err
+	}
+	n.db = db
 	return nil
+}
+
+// digests returns the digests of keys in a database. That of a missing key is all zeros.
+func (n *node) digests(db int, keys []string) (client.Reply, error) {
+	if err := n.selectDB(db); err != nil {
+		return client.Reply{}, err
+	}
+	return n.do(append([]string{"DEBUG", "DIGEST-VALUE"}, keys...)...)
 }
 
 // countKeys returns the number of keys in each of the slots, over all databases.
 func (n *node) countKeys(slots []int) ([]int64, error) {
-	commands, counts := make([][]string, len(slots)), make([]int64, len(slots))
+	counts := make([]int64, len(slots))
+	commands := make([][]string, len(slots))
 	for i, slot := range slots {
 		commands[i] = []string{"CLUSTER", "COUNTKEYSINSLOT", strconv.Itoa(slot)}
 	}
@@ -179,11 +195,11 @@ func (n *node) countKeys(slots []int) ([]int64, error) {
 		replies, err := n.conn.Pipeline(commands...)
 		for i, r := range replies {
 			if r.Err != nil {
-				return n.blame(r.Err)
+				return n.wrapError(r.Err)
 			}
 			counts[i] += r.Int()
 		}
-		return n.blame(err)
+		return n.wrapError(err)
 	})
 }
 
@@ -207,7 +223,7 @@ func except(nodes []*node, unwanted ...*node) []*node {
 	return filter(nodes, func(n *node) bool { return !slices.Contains(unwanted, n) })
 }
 
-// each stops at the first error.
+// each calls visit for the nodes in order, and stops at the first error.
 func each(nodes []*node, visit func(*node) error) error {
 	for _, n := range nodes {
 		if err := visit(n); err != nil {
@@ -217,7 +233,7 @@ func each(nodes []*node, visit func(*node) error) error {
 	return nil
 }
 
-// find returns nil if no node has the ID.
+// find returns the node with an ID, or nil.
 func find(nodes []*node, id string) *node {
 	for _, n := range nodes {
 		if strings.EqualFold(n.ID, id) {

@@ -10,24 +10,27 @@ type pairing struct{ replica, primary *node }
 func place(nodes []*node, count, replicas int) (primaries []*node, pairs []pairing) {
 	nodes = interleave(nodes)
 	primaries, free := nodes[:count], nodes[count:]
-	if len(free) > 0 { // or the last primary would often be left with a replica on its own host
+	if len(free) > 0 { // rotate, or the last primary would often be left with a replica on its own host
 		free = append(free[1:], free[0])
 	}
+
 	for i := 0; len(free) > 0; i++ {
-		primary := primaries[i%count]
+		primary := primaries[i%count] // extra replicas go round
 		if i < count*replicas {
 			primary = primaries[i/replicas]
 		}
-		at := max(0, slices.IndexFunc(free, func(n *node) bool { return n.host != primary.host }))
-		pairs = append(pairs, pairing{free[at], primary})
-		free = slices.Delete(free, at, at+1)
+		onOtherHost := slices.IndexFunc(free, func(n *node) bool { return n.host != primary.host })
+		chosen := max(onOtherHost, 0)
+		pairs = append(pairs, pairing{free[chosen], primary})
+		free = slices.Delete(free, chosen, chosen+1)
 	}
 	return primaries, pairs
 }
 
 // interleave returns the first node of each host, then the second of each, and so on.
 func interleave(nodes []*node) []*node {
-	rank, next := map[*node]int{}, map[string]int{}
+	rank := map[*node]int{}
+	next := map[string]int{} // the rank of each host's next node
 	for i, n := range nodes {
 		if _, seen := next[n.host]; !seen {
 			next[n.host] = i
@@ -38,12 +41,12 @@ func interleave(nodes []*node) []*node {
 	return slices.SortedFunc(slices.Values(nodes), func(a, b *node) int { return rank[a] - rank[b] })
 }
 
-// besidePrimary is the crowding of a replica on its primary's host. It outweighs any number of
-// replicas that only share a host with each other.
-const besidePrimary = 1 << 20
+// sameHostCost is the cost of a replica on its primary's host. It outweighs any number of replicas that only share a
+// host with each other.
+const sameHostCost = 1 << 20
 
-// crowding is 0 if no host has two nodes of one shard.
-func crowding(pairs []pairing) (cost int) {
+// affinityCost measures how many nodes of a shard would fail together. It is 0 if no host has two nodes of one shard.
+func affinityCost(pairs []pairing) (cost int) {
 	type seat struct {
 		primary *node
 		host    string
@@ -52,7 +55,7 @@ func crowding(pairs []pairing) (cost int) {
 	for _, p := range pairs {
 		s := seat{p.primary, p.replica.host}
 		if s.host == p.primary.host {
-			cost += besidePrimary
+			cost += sameHostCost
 		} else if taken[s] {
 			cost++
 		}
@@ -61,22 +64,24 @@ func crowding(pairs []pairing) (cost int) {
 	return cost
 }
 
-// spread swaps replicas between shards while that lowers the crowding, and returns what remains.
+// spread swaps replicas between shards while that lowers the affinityCost, and returns the cost that remains. It is a
+// hill climb, so it may stop at a local minimum.
 func spread(pairs []pairing) int {
-	cost := crowding(pairs)
-	for before := cost + 1; cost < before; {
-		before = cost
+	swap := func(i, j int) { pairs[i].replica, pairs[j].replica = pairs[j].replica, pairs[i].replica }
+	cost := affinityCost(pairs)
+	for improved := true; improved; {
+		improved = false
 		for i := range pairs {
 			for j := range i {
-				a, b := &pairs[i].replica, &pairs[j].replica
-				if cost == 0 || (*a).host == (*b).host {
+				if cost == 0 || pairs[i].replica.host == pairs[j].replica.host {
 					continue
 				}
-				*a, *b = *b, *a
-				if swapped := crowding(pairs); swapped < cost {
-					cost = swapped
+				swap(i, j)
+				if newCost := affinityCost(pairs); newCost < cost {
+					cost = newCost
+					improved = true
 				} else {
-					*a, *b = *b, *a
+					swap(i, j)
 				}
 			}
 		}

@@ -13,15 +13,18 @@ import (
 
 // splitSlots cuts all slots into count runs of nearly equal length.
 func splitSlots(count int) (runs []hashslot.SlotRange) {
-	var end float32
-	for first := 0; len(runs) < count; {
+	first := 0
+	var end float32 // where the run would end if slots could be divided
+	for left := count; left > 0; left-- {
 		end += hashslot.Slots / float32(count)
-		left := count - len(runs)
-		last := min(max(int(math.Round(float64(end-1))), first), hashslot.Slots-left)
+		last := int(math.Round(float64(end - 1)))
+		last = max(last, first)               // this run needs a slot
+		last = min(last, hashslot.Slots-left) // and so does each later one
 		if left == 1 {
 			last = hashslot.Slots - 1
 		}
-		runs, first = append(runs, hashslot.SlotRange{First: first, Last: last}), last+1
+		runs = append(runs, hashslot.SlotRange{First: first, Last: last})
+		first = last + 1
 	}
 	return runs
 }
@@ -37,18 +40,21 @@ type transfer struct {
 func planReshard(sources []*node, target *node, count int) (plan []transfer) {
 	sources = filter(sources, func(n *node) bool { return !n.Slots.Empty() })
 	slices.SortStableFunc(sources, func(a, b *node) int { return b.Slots.Len() - a.Slots.Len() })
-	total, left := 0, count
+	total := 0
 	for _, n := range sources {
 		total += n.Slots.Len()
 	}
+
+	left := count
 	for i, n := range sources {
 		owned := slices.Collect(n.Slots.All())
 		part := float64(float32(count) / float32(total) * float32(len(owned)))
-		if i == 0 {
+		if i == 0 { // the largest source rounds up, and the others down
 			part = math.Ceil(part)
 		}
 		if take := min(int(part), left, len(owned)); take > 0 {
-			plan, left = append(plan, transfer{n, target, setOf(owned[:take]...)}), left-take
+			plan = append(plan, transfer{n, target, setOf(owned[:take]...)})
+			left -= take
 		}
 	}
 	return plan
@@ -68,12 +74,14 @@ func totalWeight(shares []share) (total float32) {
 	return total
 }
 
-// weigh sets the surpluses and sorts the shares by them. It returns the largest imbalance, in
+// computeSurpluses sets the surpluses and sorts the shares by them. It returns the largest imbalance, in
 // percent of a node's present slots. The total weight must be positive.
-func weigh(shares []share) (imbalance float64) {
-	perWeight, spare := hashslot.Slots/totalWeight(shares), 0
+func computeSurpluses(shares []share) (imbalance float64) {
+	perWeight := hashslot.Slots / totalWeight(shares)
+	spare := 0
 	for i, s := range shares {
-		has, due := s.node.Slots.Len(), int(perWeight*s.weight)
+		has := s.node.Slots.Len()
+		due := int(perWeight * s.weight)
 		shares[i].surplus = has - due
 		spare += has - due
 		if has > 0 || due > 1 {
@@ -95,17 +103,20 @@ func weigh(shares []share) (imbalance float64) {
 	return imbalance
 }
 
-// planRebalance pairs the largest surpluses with the largest needs. It uses up the weighed shares.
+// planRebalance pairs the largest surpluses with the largest needs. It uses up what computeSurpluses has set.
 func planRebalance(shares []share) (plan []transfer) {
-	needy := shares
+	takers := shares
 	for _, giver := range slices.Backward(shares) {
-		spare := slices.Collect(giver.node.Slots.All())[:max(giver.surplus, 0)]
+		owned := slices.Collect(giver.node.Slots.All())
+		spare := owned[:max(giver.surplus, 0)]
 		for len(spare) > 0 {
-			count := min(len(spare), -needy[0].surplus)
-			plan, spare = append(plan, transfer{giver.node, needy[0].node, setOf(spare[:count]...)}), spare[count:]
-			needy[0].surplus += count
-			if needy[0].surplus == 0 {
-				needy = needy[1:]
+			taker := &takers[0]
+			count := min(len(spare), -taker.surplus)
+			plan = append(plan, transfer{giver.node, taker.node, setOf(spare[:count]...)})
+			spare = spare[count:]
+			taker.surplus += count
+			if taker.surplus == 0 {
+				takers = takers[1:]
 			}
 		}
 	}

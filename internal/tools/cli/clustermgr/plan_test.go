@@ -14,7 +14,9 @@ func TestSplitCoversEachSlotOnce(t *testing.T) {
 	for count := hashslot.Slots; count > 0; count -= 1 + count/100 {
 		next := 0
 		for _, run := range splitSlots(count) {
-			if size := run.Last - run.First + 1; run.First != next || size < 1 || count <= 1000 && size > hashslot.Slots/count+2 {
+			size := run.Last - run.First + 1
+			tooLong := count <= 1000 && size > hashslot.Slots/count+2
+			if run.First != next || size < 1 || tooLong {
 				t.Fatalf("%d primaries: run %v after slot %d", count, run, next-1)
 			}
 			next = run.Last + 1
@@ -32,7 +34,7 @@ func unevenNodes(chance *rng.Source) (nodes []*node) {
 		if left == 1 {
 			end = hashslot.Slots
 		}
-		n.Slots = span(first, end-1)
+		n.Slots = slotRange(first, end-1)
 		nodes, first = append(nodes, n), end
 	}
 	return nodes
@@ -43,7 +45,8 @@ func apply(t *testing.T, plan []transfer) (moved int) {
 		if move.slots.Empty() || move.source == move.target || !move.slots.Without(move.source.Slots).Empty() {
 			t.Fatalf("impossible transfer of %s", bracketed(move.slots))
 		}
-		move.source.Slots, move.target.Slots = move.source.Slots.Without(move.slots), move.target.Slots.Union(move.slots)
+		move.source.Slots = move.source.Slots.Without(move.slots)
+		move.target.Slots = move.target.Slots.Union(move.slots)
 		moved += move.slots.Len()
 	}
 	return moved
@@ -63,7 +66,7 @@ func TestPlansReachTheirGoals(t *testing.T) {
 			shares = append(shares, share{node: n, weight: float32(chance.Uint64n(4)) / 3})
 		}
 		shares[0].weight++
-		weigh(shares)
+		computeSurpluses(shares)
 		apply(t, planRebalance(shares))
 		for _, s := range shares {
 			has, due := s.node.Slots.Len(), hashslot.Slots*s.weight/totalWeight(shares)

@@ -11,6 +11,7 @@ import (
 	"sigrun/internal/tools/cli/session"
 )
 
+// reshard moves a number of slots to one primary.
 func reshard(c *cluster) error {
 	if inspect(c, c.nodes) > 0 {
 		return errors.New("*** Please fix your cluster problems before resharding")
@@ -21,7 +22,7 @@ func reshard(c *cluster) error {
 			return err
 		}
 	}
-	return c.settle()
+	return c.awaitGossip()
 }
 
 // resharding takes its parameters from the options, or else asks for them.
@@ -102,6 +103,7 @@ func (r *resharding) addSource(id string) error {
 	return err
 }
 
+// run shows the plan, asks for approval, and moves the slots.
 func (r *resharding) run() error {
 	if len(r.sources) == 0 {
 		return errors.New("*** No source nodes given, operation aborted.")
@@ -118,12 +120,14 @@ func (r *resharding) run() error {
 		r.say(plain, "    Moving slot range %s from %s", spaced(t.slots), t.source.ID)
 	}
 	if !r.options.Yes {
-		if answer, _ := r.ask("Do you want to proceed with the proposed reshard plan (yes/no)? "); answer != "yes" {
+		answer, _ := r.ask("Do you want to proceed with the proposed reshard plan (yes/no)? ")
+		if answer != "yes" {
 			return session.ErrReported
 		}
 	}
 	for _, t := range plan {
-		if err := (&mover{cluster: r.cluster, source: t.source, target: t.target}).move(t.slots); err != nil {
+		m := mover{cluster: r.cluster, source: t.source, target: t.target}
+		if err := m.move(t.slots); err != nil {
 			return err
 		}
 	}

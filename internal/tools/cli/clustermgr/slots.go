@@ -15,7 +15,7 @@ func setOf(slots ...int) *hashslot.SlotSet {
 	return set
 }
 
-func span(first, last int) *hashslot.SlotSet {
+func slotRange(first, last int) *hashslot.SlotSet {
 	set := new(hashslot.SlotSet)
 	set.AddRange(first, last)
 	return set
