@@ -26,7 +26,7 @@ func runCheckAOF(name string, args []string) int {
 		return 1
 	}
 	defer values.Close()
-	o := aofcheck.Options{FS: watched(), Values: values, Out: os.Stdout, Clock: clock.Real, Tool: filepath.Base(name), Confirm: confirm, Logf: l.Logf}
+	o := aofcheck.Options{FS: filesWithProgress(), Values: values, Out: os.Stdout, Clock: clock.Real, Tool: filepath.Base(name), Confirm: confirm, Logf: l.Logf}
 	switch {
 	case len(args) == 1 && isVersion(args[0]):
 		printVersion("valkey-check-aof")

@@ -106,7 +106,7 @@ func (o *rdbOptions) check(values *rdbstat.Values, stats *rdbstat.Stats) (ok boo
 	if o.format == rdbstat.JSON && o.output == "" {
 		report = io.Discard // the document has it all
 	}
-	f, err := vfs.Open(watched(), o.path)
+	f, err := vfs.Open(filesWithProgress(), o.path)
 	if err != nil {
 		fmt.Fprintf(report, "[offset 0] Checking RDB file %s\n[offset 0] Check RDB returned error code 1 (0 means success)\n", o.path)
 		return false, fmt.Errorf("Cannot open file %s: %s", o.path, vfs.Reason(err))

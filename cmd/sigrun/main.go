@@ -14,7 +14,6 @@ import (
 	"sigrun/internal/base/version"
 	"sigrun/internal/sys/proc"
 	"sigrun/internal/sys/seccomp"
-	"sigrun/internal/tools/cli"
 )
 
 // applet is one of the programs in the binary.
@@ -26,7 +25,7 @@ type applet struct {
 
 var applets = []applet{
 	{"server", "serve clients: sigrun server [FILE] [--name value]...", runServer},
-	{"cli", "talk to a server: sigrun cli [OPTION]... [COMMAND [ARG]...]", cli.Main},
+	{"cli", "talk to a server: sigrun cli [OPTION]... [COMMAND [ARG]...]", runCLI},
 	{"sentinel", "monitor servers and fail over: sigrun sentinel FILE", runSentinel},
 	{"cluster", "run a local cluster for development: sigrun cluster up", runCluster},
 	{"benchmark", "measure a server: sigrun benchmark [OPTIONS] [COMMAND ARGS...]", runBenchmark},

@@ -19,27 +19,27 @@ const (
 	nextProgress  = 2 * time.Second
 )
 
-// watchedFS is an FS that says on out how far its files have been read when that
+// progressFS is an FS that says on out how far its files have been read when that
 // takes long.
-type watchedFS struct {
+type progressFS struct {
 	vfs.FS
 	out io.Writer
 }
 
-// watched is the machine's files, with progress on the error output, for what is
+// filesWithProgress is the machine's files, with progress on the error output, for what is
 // on the other is read by programs.
-func watched() vfs.FS { return watchedFS{vfs.OS(""), os.Stderr} }
+func filesWithProgress() vfs.FS { return progressFS{vfs.OS(""), os.Stderr} }
 
 // OpenFile implements vfs.FS.
-func (w watchedFS) OpenFile(path string, flag vfs.Flag, perm fs.FileMode) (vfs.File, error) {
+func (w progressFS) OpenFile(path string, flag vfs.Flag, perm fs.FileMode) (vfs.File, error) {
 	f, err := w.FS.OpenFile(path, flag, perm)
 	if err != nil {
 		return nil, err
 	}
-	return &watchedFile{File: f, w: w.out, name: filepath.Base(path), due: clock.Real.Mono() + int64(firstProgress)}, nil
+	return &progressFile{File: f, w: w.out, name: filepath.Base(path), due: clock.Real.Mono() + int64(firstProgress)}, nil
 }
 
-type watchedFile struct {
+type progressFile struct {
 	vfs.File
 	w    io.Writer
 	name string
@@ -48,7 +48,7 @@ type watchedFile struct {
 }
 
 // Read implements io.Reader.
-func (f *watchedFile) Read(p []byte) (int, error) {
+func (f *progressFile) Read(p []byte) (int, error) {
 	n, err := f.File.Read(p)
 	f.read += int64(n)
 	if now := clock.Real.Mono(); now >= f.due {
@@ -58,7 +58,7 @@ func (f *watchedFile) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func (f *watchedFile) report() {
+func (f *progressFile) report() {
 	size, err := f.Size()
 	if err != nil || size <= 0 {
 		return
@@ -67,7 +67,7 @@ func (f *watchedFile) report() {
 }
 
 // Seek implements io.Seeker.
-func (f *watchedFile) Seek(offset int64, whence int) (int64, error) {
+func (f *progressFile) Seek(offset int64, whence int) (int64, error) {
 	n, err := f.File.Seek(offset, whence)
 	f.read = n
 	return n, err

@@ -138,11 +138,11 @@ func TestProgress(t *testing.T) {
 	testkit.NoError(t, err)
 	_, err = f.Write(make([]byte, 400))
 	testkit.NoError(t, err)
-	in, err := vfs.Open(watchedFS{fs, &out}, "dump.rdb")
+	in, err := vfs.Open(progressFS{fs, &out}, "dump.rdb")
 	testkit.NoError(t, err)
 	read := func(due bool) {
 		if due {
-			in.(*watchedFile).due = 0
+			in.(*progressFile).due = 0
 		}
 		_, err := in.Read(make([]byte, 100))
 		testkit.NoError(t, err)

@@ -1,14 +1,14 @@
-// Package cli is "sigrun cli", which stands in for valkey-cli and redis-cli. This package reads
-// the command line and picks the mode. The packages below it do the work:
+// Package cli is "sigrun cli", which stands in for valkey-cli and redis-cli. This package reads the command line and
+// picks the mode. The packages below it do the work:
 //
-//	format    replies as valkey-cli prints them
-//	syntax    COMMAND DOCS as a grammar: hints, completions, mistakes, examples
-//	session   the connection: commands, redirections, subscriptions, the debugger, SYNC
-//	modes     --scan, --bigkeys, --stat, --latency, --pipe and their like
-//	manager   --cluster
-//	shell     commands from standard input
-//	pretty    replies for people
-//	terminal  the line editor and all else that only a person gets
+//	format      replies as valkey-cli prints them
+//	syntax      COMMAND DOCS as a grammar: hints, completions, mistakes, examples
+//	session     the connection: commands, redirections, subscriptions, the debugger, SYNC
+//	modes       --scan, --bigkeys, --stat, --latency, --pipe and their like
+//	clustermgr  --cluster
+//	shell       commands from standard input
+//	pretty      replies for people
+//	terminal    the line editor and all else that only a person gets
 package cli
 
 import (
@@ -16,6 +16,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"strings"
 
@@ -30,8 +31,9 @@ import (
 type program struct {
 	*options
 	name    string
+	stdin   io.Reader
 	session *session.Session
-	plain   *shell.Plain
+	plain   *shell.Plain // reads stdin through a buffer
 }
 
 // mode is something that the cli does instead of running commands.
@@ -40,10 +42,13 @@ type mode struct {
 	run     func(*program) error
 }
 
-// modeTable is in order of precedence.
+// modeTable returns the modes in order of precedence.
 func modeTable() []mode {
 	simple := func(run func(*session.Session, modes.Options) error) func(*program) error {
 		return connected(func(p *program) error { return run(p.session, p.modes) })
+	}
+	saveRDB := func(option string, onlyFunctions bool) func(*program) error {
+		return connected(func(p *program) error { return p.session.SaveRDB(p.given[option], onlyFunctions) })
 	}
 	return []mode{
 		{"--cluster", (*program).manageCluster},
@@ -51,9 +56,9 @@ func modeTable() []mode {
 		{"--latency", simple(modes.Latency)},
 		{"--latency-dist", simple(modes.LatencyDist)},
 		{"--replica --slave", connected(func(p *program) error { return p.session.Replicate() })},
-		{"--rdb", connected(func(p *program) error { return p.session.SaveRDB(p.given["--rdb"], false) })},
-		{"--functions-rdb", connected(func(p *program) error { return p.session.SaveRDB(p.given["--functions-rdb"], true) })},
-		{"--pipe", simple(modes.Pipe)},
+		{"--rdb", saveRDB("--rdb", false)},
+		{"--functions-rdb", saveRDB("--functions-rdb", true)},
+		{"--pipe", connected(func(p *program) error { return modes.Pipe(p.session, p.modes, p.stdin) })},
 		{"--bigkeys", simple(modes.BigKeys)},
 		{"--memkeys --memkeys-samples", simple(modes.MemKeys)},
 		{"--hotkeys --hotkeys-count", simple(modes.HotKeys)},
@@ -68,6 +73,7 @@ func modeTable() []mode {
 	}
 }
 
+// connected makes a mode connect first.
 func connected(run func(*program) error) func(*program) error {
 	return func(p *program) error {
 		if err := p.session.Connect(context.Background()); err != nil {
@@ -77,12 +83,17 @@ func connected(run func(*program) error) func(*program) error {
 	}
 }
 
-// Main runs the cli on the standard streams and returns its exit status. name is how the user
-// called it.
-func Main(name string, args []string) int {
-	s := &session.Session{Out: os.Stdout, ErrOut: os.Stderr}
+// Run runs the cli under the given name and returns its exit status, 0 or 1. If stdin and stdout are terminals, they
+// must be those of the process, because the line editor uses them directly.
+func Run(name string, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
+	s := &session.Session{Out: stdout, ErrOut: stderr}
 	defer s.Close()
-	p := &program{name: name, session: s, plain: &shell.Plain{Session: s, In: bufio.NewReader(os.Stdin)}}
+	p := &program{
+		name:    name,
+		stdin:   stdin,
+		session: s,
+		plain:   &shell.Plain{Session: s, In: bufio.NewReader(stdin)},
+	}
 	if err := p.run(args); err != nil {
 		s.Report(err)
 		return 1
@@ -90,15 +101,20 @@ func Main(name string, args []string) int {
 	return 0
 }
 
-func isTerminal(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }
+// isTerminal reports whether a reader or a writer is a terminal.
+func isTerminal(stream any) bool {
+	file, ok := stream.(*os.File)
+	return ok && term.IsTerminal(int(file.Fd()))
+}
 
 func (p *program) run(args []string) (err error) {
-	_, faked := os.LookupEnv("FAKETTY")
-	terminal := faked || isTerminal(os.Stdout)
+	_, fakeTerminal := os.LookupEnv("FAKETTY") // Valkey's tests set it
+	terminal := fakeTerminal || isTerminal(p.session.Out)
 	p.plain.ShowNotice = terminal
-	switch p.options, err = parseOptions(args, terminal); {
-	case err != nil:
+	if p.options, err = parseOptions(args, terminal, p.session.ErrOut); err != nil {
 		return err
+	}
+	switch {
 	case p.has("--help"):
 		p.session.Printf(usage, shell.Banner(), p.name)
 		return nil
@@ -106,6 +122,7 @@ func (p *program) run(args []string) (err error) {
 		p.session.Printf("%s\n", shell.Banner())
 		return nil
 	}
+
 	if err := p.configure(); err != nil {
 		return err
 	}
@@ -117,7 +134,10 @@ func (p *program) run(args []string) (err error) {
 	if len(p.command) > 0 {
 		return p.runCommand()
 	}
-	p.session.Report(p.session.Connect(context.Background()))
+
+	// The shell starts even without a connection. Each command tries again.
+	err = p.session.Connect(context.Background())
+	p.session.Report(err)
 	return p.newShell().Loop()
 }
 
@@ -142,15 +162,22 @@ func (p *program) configure() (err error) {
 	}
 	s.Format = p.format
 	s.Options = session.Options{
-		Interval: p.interval, Follow: p.has("-c"), FailOnError: p.has("-e"), ShowPushes: p.showPushes, OptionalRESP3: !p.has("-3"),
-		Colour: strings.Contains(os.Getenv("TERM"), "xterm") && os.Getenv("NO_COLOR") == "",
+		Interval:      p.interval,
+		Follow:        p.has("-c"),
+		FailOnError:   p.has("-e"),
+		ShowPushes:    p.showPushes,
+		OptionalRESP3: !p.has("-3"),
+		Colour:        strings.Contains(os.Getenv("TERM"), "xterm") && os.Getenv("NO_COLOR") == "",
 	}
 	return nil
 }
 
+// password returns the password from the prompt, the command line or the environment, in this order.
 func (p *program) password() (string, error) {
-	if (p.server.Password != "" || p.has("-a", "--pass")) && !p.has("--no-auth-warning") {
-		p.session.Logf("Warning: Using a password with '-a' or '-u' option on the command line interface may not be safe.")
+	onCommandLine := p.server.Password != "" || p.has("-a", "--pass")
+	if onCommandLine && !p.has("--no-auth-warning") {
+		p.session.Logf("Warning: Using a password with '-a' or '-u' option " +
+			"on the command line interface may not be safe.")
 	}
 	if p.has("--askpass") {
 		return p.askPassword("Please input password: ")
@@ -159,12 +186,12 @@ func (p *program) password() (string, error) {
 }
 
 func (p *program) askPassword(prompt string) (string, error) {
-	if !isTerminal(os.Stdin) {
+	if !isTerminal(p.stdin) {
 		line, _ := p.plain.Read() // no input means no password
 		return line, nil
 	}
-	fmt.Fprint(os.Stderr, prompt)
-	defer fmt.Fprintln(os.Stderr)
+	fmt.Fprint(p.session.ErrOut, prompt)
+	defer fmt.Fprintln(p.session.ErrOut)
 	password, err := term.ReadPassword(int(os.Stdin.Fd()))
 	return string(password), err
 }

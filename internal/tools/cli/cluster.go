@@ -10,9 +10,17 @@ import (
 
 // addClusterOptions adds --cluster and all --cluster-* to table.
 func addClusterOptions(table map[string]option, o *clustermgr.Options) {
-	on := func(to *bool) option { return option{set: func(string) error { *to = true; return nil }} }
+	addWeight := func(value string) error {
+		o.Weights = append(o.Weights, value)
+		return nil
+	}
+	setThreshold := func(value string) error {
+		o.Threshold, _ = strconv.ParseFloat(leading(value, floatCharacters), 64)
+		return nil
+	}
+
 	table["--cluster"] = option{hasValue: true}
-	for names, row := range map[string]option{
+	for names, row := range map[string]option{ // a key lists the spellings of one option
 		"replicas":     number(&o.Replicas),
 		"slots":        number(&o.Slots),
 		"timeout":      number(&o.Timeout),
@@ -22,6 +30,8 @@ func addClusterOptions(table map[string]option, o *clustermgr.Options) {
 		"from-user":    text(&o.FromUser),
 		"from-pass":    text(&o.FromPassword),
 		"from-askpass": {},
+		"weight":       {true, addWeight},
+		"threshold":    {true, setThreshold},
 		"yes":          on(&o.Yes),
 		"simulate":     on(&o.Simulate),
 		"replace":      on(&o.Replace),
@@ -36,12 +46,6 @@ func addClusterOptions(table map[string]option, o *clustermgr.Options) {
 		"search-multiple-owners":                on(&o.SearchOwners),
 
 		"fix-with-unreachable-primaries fix-with-unreachable-masters": on(&o.FixUnreachable),
-
-		"weight": {true, func(value string) error { o.Weights = append(o.Weights, value); return nil }},
-		"threshold": {true, func(value string) error {
-			o.Threshold, _ = strconv.ParseFloat(leading(value, "+-0123456789.eE"), 64)
-			return nil
-		}},
 	} {
 		for name := range strings.FieldsSeq(names) {
 			table["--cluster-"+name] = row
@@ -67,7 +71,8 @@ func (o *options) takeClusterWords(last string, args []string) (rest []string) {
 
 func (p *program) manageCluster() (err error) {
 	o := p.cluster
-	o.Verbose, o.Yes = p.has("--verbose"), o.Yes || shell.Getenv("CLUSTER_YES") == "1"
+	o.Verbose = p.has("--verbose")
+	o.Yes = o.Yes || shell.Getenv("CLUSTER_YES") == "1"
 	if p.has("--cluster-from-askpass") {
 		if o.FromPassword, err = p.askPassword("Please input import source node password: "); err != nil {
 			return err

@@ -18,15 +18,15 @@ import (
 // newShell returns a shell with the console that suits the standard streams.
 func (p *program) newShell() *shell.Shell {
 	sh := &shell.Shell{Session: p.session, Console: p.plain, Preferences: &shell.Preferences{}}
-	if !isTerminal(os.Stdin) {
+	if !isTerminal(p.stdin) {
 		return sh
 	}
-	sh.Preferences.Load(os.Stdout)
+	sh.Preferences.Load(p.session.Out)
 	if p.has("--production") {
 		sh.Preferences.Production = []string{"*"}
 	}
 	p.plain.ShowPrompt = true
-	if isTerminal(os.Stdout) && os.Getenv("TERM") != "dumb" {
+	if isTerminal(p.session.Out) && os.Getenv("TERM") != "dumb" {
 		sh.Console = terminal.New(p.session, sh.Preferences)
 	}
 	return sh
@@ -56,22 +56,28 @@ func (p *program) runCommand() error {
 // completeCommand applies --quoted-input, -x and -X.
 func (p *program) completeCommand() error {
 	if p.has("--quoted-input") {
-		for i, word := range p.command {
-			var ok bool
-			if p.command[i], ok = unquote(word); !ok {
+		for i, quoted := range p.command {
+			word, ok := unquote(quoted)
+			if !ok {
 				p.session.Printf("Invalid quoted string\n")
 				return session.ErrReported
 			}
+			p.command[i] = word
 		}
 	}
-	at := slices.Index(p.command, p.given["-X"])
+
+	var at int // the argument that standard input replaces
 	switch {
 	case p.has("-x"):
-		at, p.command = len(p.command), append(p.command, "")
-	case !p.has("-X"):
+		at = len(p.command)
+		p.command = append(p.command, "")
+	case p.has("-X"):
+		at = slices.Index(p.command, p.given["-X"])
+		if at < 0 {
+			return errors.New("Using -X option but stdin tag not match.")
+		}
+	default:
 		return nil
-	case at < 0:
-		return errors.New("Using -X option but stdin tag not match.")
 	}
 	input, err := io.ReadAll(p.plain.In)
 	if err != nil {
@@ -106,13 +112,18 @@ func (p *program) evalScript() error {
 // debugScript runs the file of --eval in the server's debugger, and again after each "restart".
 func (p *program) debugScript() error {
 	if !p.has("--eval") {
-		return fmt.Errorf("Options --ldb and --ldb-sync-mode require --eval.\nTry %s --help for more information.", p.name)
+		return fmt.Errorf("Options --ldb and --ldb-sync-mode require --eval.\n"+
+			"Try %s --help for more information.", p.name)
 	}
-	s, sh, mode := p.session, p.newShell(), "yes"
+	mode := "yes"
 	if p.has("--ldb-sync-mode") {
 		mode = "sync"
 	}
-	sh.Restartable, p.repeat = true, 1
+	p.repeat = 1
+	sh := p.newShell()
+	sh.Restartable = true
+
+	s := p.session
 	for {
 		if err := s.Connect(context.Background()); err != nil {
 			return err

@@ -40,7 +40,8 @@ func (p *program) checkHints() error {
 		if len(words) == 1 {
 			return fmt.Errorf("Missing expected hint for input '%s'", words[0])
 		}
-		input, want, got := words[0], words[1], hint(words[0])
+		input, want := words[0], words[1]
+		got := hint(input)
 		if p.has("--verbose") {
 			s.Printf("Input: '%s', Expected: '%s', Hint: '%s'\n", input, want, got)
 		}

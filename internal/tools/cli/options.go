@@ -3,7 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"os"
+	"io"
 	"strconv"
 	"strings"
 	"time"
@@ -27,7 +27,15 @@ type options struct {
 	repeat            int64
 	interval, timeout time.Duration
 	showPushes        bool
+
+	warnings io.Writer // for mistakes that do not end the run
 }
+
+// The characters of numbers.
+const (
+	intCharacters   = "+-0123456789"
+	floatCharacters = intCharacters + ".eE"
+)
 
 // option describes one option. Most are only looked up in options.given, and need no set.
 type option struct {
@@ -35,18 +43,19 @@ type option struct {
 	set      func(value string) error
 }
 
-const switches = `-2 -3 -4 -6 -c -e -x -v --version --help --verbose --askpass --no-auth-warning --quoted-input
+// switchOptions take no value.
+const switchOptions = `-2 -3 -4 -6 -c -e -x -v --version --help --verbose --askpass --no-auth-warning --quoted-input
 	--latency --latency-history --latency-dist --mono --replica --slave --stat --scan --pipe
 	--bigkeys --memkeys --hotkeys --ldb --ldb-sync-mode --production`
 
 func (o *options) table() map[string]option {
-	style := func(s format.Style) option {
-		return option{set: func(string) error { o.format.Style = s; return nil }}
-	}
+	style := func(s format.Style) option { return constant(&o.format.Style, s) }
 	table := map[string]option{
-		"--raw": style(format.Raw), "--no-raw": style(format.Standard), "--csv": style(format.CSV),
-		"--json": style(format.JSON), "--quoted-json": style(format.QuotedJSON),
-
+		"--raw":               style(format.Raw),
+		"--no-raw":            style(format.Standard),
+		"--csv":               style(format.CSV),
+		"--json":              style(format.JSON),
+		"--quoted-json":       style(format.QuotedJSON),
 		"-d":                  text(&o.format.Between),
 		"-D":                  text(&o.format.After),
 		"--pass":              text(&o.server.Password),
@@ -67,26 +76,42 @@ func (o *options) table() map[string]option {
 	for name := range strings.FieldsSeq("-X --rdb --functions-rdb --eval --test_hint --test_hint_file") {
 		table[name] = option{hasValue: true}
 	}
-	for name := range strings.FieldsSeq(switches) {
+	for name := range strings.FieldsSeq(switchOptions) {
 		table[name] = option{}
 	}
 	addClusterOptions(table, &o.cluster)
 	return table
 }
 
+// text is an option that stores its value.
 func text(to *string) option {
-	return option{true, func(value string) error { *to = value; return nil }}
+	return option{hasValue: true, set: func(value string) error {
+		*to = value
+		return nil
+	}}
 }
 
-// number reads the digits at the start of a value and ignores the rest, as valkey-cli does.
+// on is an option without a value that sets a flag.
+func on(to *bool) option { return constant(to, true) }
+
+// constant is an option without a value that stores value.
+func constant[T any](to *T, value T) option {
+	return option{set: func(string) error {
+		*to = value
+		return nil
+	}}
+}
+
+// number is an option that reads the digits at the start of its value and ignores the rest, as valkey-cli does.
 func number[T int | int64](to *T) option {
-	return option{true, func(value string) error {
-		n, _ := strconv.ParseInt(leading(value, "+-0123456789"), 10, 64)
+	return option{hasValue: true, set: func(value string) error {
+		n, _ := strconv.ParseInt(leading(value, intCharacters), 10, 64)
 		*to = T(n)
 		return nil
 	}}
 }
 
+// leading returns the longest prefix of value that consists of the characters, after any white space.
 func leading(value, characters string) string {
 	value = strings.TrimSpace(value)
 	return strings.TrimSuffix(value, strings.TrimLeft(value, characters))
@@ -101,7 +126,7 @@ func parseSeconds(value string) (d time.Duration, ok bool) {
 }
 
 func (o *options) setInterval(value string) error {
-	o.interval, _ = parseSeconds(leading(value, "+-0123456789.eE"))
+	o.interval, _ = parseSeconds(leading(value, floatCharacters))
 	return nil
 }
 
@@ -113,6 +138,7 @@ func (o *options) setTimeout(value string) error {
 	return nil
 }
 
+// unquote reads one word that may have quotes and escapes.
 func unquote(value string) (string, bool) {
 	words, ok := syntax.Split(value)
 	return strings.Join(words, ""), ok && len(words) == 1
@@ -130,7 +156,7 @@ func (o *options) setShowPushes(value string) error {
 	if answer := leading(strings.ToLower(value), "yn"); answer != "" {
 		o.showPushes = answer[0] == 'y'
 	} else {
-		fmt.Fprintf(os.Stderr, "Unknown --show-pushes value '%s' (valid: '[y]es', '[n]o')\n", value)
+		fmt.Fprintf(o.warnings, "Unknown --show-pushes value '%s' (valid: '[y]es', '[n]o')\n", value)
 	}
 	return nil
 }
@@ -145,18 +171,29 @@ func (o *options) has(names ...string) bool {
 	return false
 }
 
-// parseOptions reads the command line. Some defaults depend on whether the output is a terminal.
-func parseOptions(args []string, terminal bool) (*options, error) {
+// defaultOptions returns the options of an empty command line. Some depend on whether the output is a terminal.
+func defaultOptions(terminal bool) *options {
 	o := &options{
-		given: map[string]string{}, repeat: 1, showPushes: terminal, cluster: clustermgr.Defaults(),
-		format: format.Format{Style: format.Raw, Between: "\n", After: "\n"},
-		modes:  modes.Options{Pattern: "*", Count: 10, HotKeysCount: 16, PipeTimeout: 30},
+		given:      map[string]string{},
+		format:     format.Format{Style: format.Raw, Between: "\n", After: "\n"},
+		modes:      modes.Options{Pattern: "*", Count: 10, HotKeysCount: 16, PipeTimeout: 30},
+		cluster:    clustermgr.Defaults(),
+		repeat:     1,
+		showPushes: terminal,
 	}
 	if terminal {
 		o.format.Style = format.Standard
 	}
-	for table := o.table(); len(args) > 0 && strings.HasPrefix(args[0], "-"); {
-		if len(args) == 1 && args[0] == "-h" {
+	return o
+}
+
+// parseOptions reads the command line. It stops at an option that asks for the help or the version.
+func parseOptions(args []string, terminal bool, warnings io.Writer) (*options, error) {
+	o := defaultOptions(terminal)
+	o.warnings = warnings
+	table := o.table()
+	for len(args) > 0 && strings.HasPrefix(args[0], "-") {
+		if len(args) == 1 && args[0] == "-h" { // with a value, it names the host
 			args = []string{"--help"}
 		}
 		used, err := o.server.Parse(args)
@@ -166,16 +203,21 @@ func parseOptions(args []string, terminal bool) (*options, error) {
 		if err != nil {
 			return nil, err
 		}
-		o.given[args[0]] = args[used-1]
-		args = o.takeClusterWords(args[0], args[used:])
+
+		name := args[0]
+		o.given[name] = args[used-1]
+		args = o.takeClusterWords(name, args[used:])
 		if o.has("--help", "--version", "-v") {
 			return o, nil
 		}
 	}
-	o.command, o.modes.Mono = append(o.command, args...), o.has("--mono")
+
+	o.command = append(o.command, args...)
+	o.modes.Mono = o.has("--mono")
 	return o, o.checkConflicts()
 }
 
+// parseOption consumes the option at the start of args, and returns how many words it had.
 func parseOption(table map[string]option, args []string) (used int, err error) {
 	option, known := table[args[0]]
 	used = 1

@@ -46,7 +46,8 @@ func (f Format) Append(dst []byte, r client.Reply) []byte {
 
 // AppendPush is Append for a message that the server sent by itself.
 func (f Format) AppendPush(dst []byte, r client.Reply) []byte {
-	if f.Style == Standard && len(r.Elems) == 2 && r.At(0).Text == "invalidate" && len(r.At(1).Elems) > 0 {
+	invalidatesKeys := len(r.Elems) == 2 && r.At(0).Text == "invalidate" && len(r.At(1).Elems) > 0
+	if f.Style == Standard && invalidatesKeys {
 		return fmt.Appendf(dst, "-> invalidate: '%s'\n", strings.Join(r.At(1).Texts(), "', '"))
 	}
 	return f.Append(dst, r)
@@ -61,7 +62,8 @@ func (f Format) AppendRaw(dst []byte, r client.Reply) []byte {
 		return append(dst, Leaf(r)...)
 	}
 	for i, e := range r.Elems {
-		dst = f.AppendRaw(append(dst, separator(r, i, f.Between, " ")...), e)
+		dst = append(dst, separator(r, i, f.Between, " ")...)
+		dst = f.AppendRaw(dst, e)
 	}
 	return append(dst, r.Text...)
 }
@@ -80,9 +82,16 @@ func separator(r client.Reply, i int, betweenElements, afterKey string) string {
 // Quote returns text in double quotes, with all but printable ASCII escaped.
 func Quote(text string) string { return string(resp.AppendQuoted(nil, []byte(text))) }
 
+// labels has what the Standard style prints before a number, and for a null or an empty aggregate.
 var labels = [128]string{
-	resp.Int: "(integer) ", resp.Double: "(double) ", resp.BigNumber: "(big number) ", resp.Null: "(nil)",
-	resp.Array: "(empty array)", resp.Map: "(empty hash)", resp.Set: "(empty set)", resp.Push: "(empty push)",
+	resp.Int:       "(integer) ",
+	resp.Double:    "(double) ",
+	resp.BigNumber: "(big number) ",
+	resp.Null:      "(nil)",
+	resp.Array:     "(empty array)",
+	resp.Map:       "(empty hash)",
+	resp.Set:       "(empty set)",
+	resp.Push:      "(empty push)",
 }
 
 // Leaf returns a reply without elements in the Standard style.
@@ -93,12 +102,12 @@ func Leaf(r client.Reply) string {
 	case resp.Bulk:
 		return Quote(r.Text)
 	case resp.Bool:
-		return "(" + truth(r) + ")"
+		return "(" + boolText(r) + ")"
 	}
 	return labels[r.Kind] + r.Text
 }
 
-func truth(r client.Reply) string { return strconv.FormatBool(r.Text == "t") }
+func boolText(r client.Reply) string { return strconv.FormatBool(r.Text == "t") }
 
 // AppendTree appends r as nested, numbered lists, without a final newline. leaf formats the
 // replies that have no elements.
@@ -106,6 +115,7 @@ func AppendTree(dst []byte, r client.Reply, leaf func(client.Reply) string) []by
 	return appendTree(dst, r, leaf, 0)
 }
 
+// appendTree indents all lines but the first, which continues the parent's line.
 func appendTree(dst []byte, r client.Reply, leaf func(client.Reply) string, indent int) []byte {
 	if len(r.Elems) == 0 {
 		return append(dst, leaf(r)...)
@@ -119,10 +129,11 @@ func appendTree(dst []byte, r client.Reply, leaf func(client.Reply) string, inde
 		if number > 1 {
 			dst = newLine(dst, indent)
 		}
-		dst = appendTree(fmt.Appendf(dst, "%*d%c ", digits, number, bullet), entry[0], leaf, inner)
-		for _, value := range entry[1:] {
+		dst = fmt.Appendf(dst, "%*d%c ", digits, number, bullet)
+		dst = appendTree(dst, entry[0], leaf, inner)
+		for _, value := range entry[1:] { // only a map has one
 			dst = append(dst, " => "...)
-			if tall(value) {
+			if isMultiline(value) {
 				dst = newLine(dst, inner)
 			}
 			dst = appendTree(dst, value, leaf, inner)
@@ -146,12 +157,16 @@ func entries(r client.Reply) (size int, bullet rune) {
 	return 1, ')'
 }
 
-// tall reports whether r takes several lines.
-func tall(r client.Reply) bool {
+// isMultiline reports whether r takes several lines.
+func isMultiline(r client.Reply) bool {
 	size, _ := entries(r)
-	return len(r.Elems) > size || len(r.Elems) == size && tall(r.Elems[size-1])
+	if len(r.Elems) == size {
+		return isMultiline(r.Elems[size-1])
+	}
+	return len(r.Elems) > size
 }
 
+// appendCSV flattens r into one line.
 func appendCSV(dst []byte, r client.Reply) []byte {
 	switch r.Kind {
 	case resp.Error:
@@ -161,10 +176,11 @@ func appendCSV(dst []byte, r client.Reply) []byte {
 	case resp.Null:
 		return append(dst, "NULL"...)
 	case resp.Bool:
-		return append(dst, truth(r)...)
+		return append(dst, boolText(r)...)
 	}
 	for i, e := range r.Elems {
-		dst = appendCSV(append(dst, separator(r, i, ",", ",")...), e)
+		dst = append(dst, separator(r, i, ",", ",")...)
+		dst = appendCSV(dst, e)
 	}
 	return append(dst, r.Text...)
 }

@@ -22,7 +22,7 @@ func (f Format) appendJSON(dst []byte, r client.Reply) []byte {
 	case resp.Null:
 		return append(dst, "null"...)
 	case resp.Bool:
-		return append(dst, truth(r)...)
+		return append(dst, boolText(r)...)
 	case resp.Map:
 		brackets = "{}"
 	}
@@ -31,18 +31,22 @@ func (f Format) appendJSON(dst []byte, r client.Reply) []byte {
 		dst = append(dst, separator(r, i, ",", ":")...)
 		start := len(dst)
 		dst = f.appendJSON(dst, e)
-		if isKey := r.Kind == resp.Map && i%2 == 0; isKey && dst[start] != '"' && e.Err == nil {
+
+		// JSON wants each key in quotes.
+		isKey := r.Kind == resp.Map && i%2 == 0
+		if isKey && dst[start] != '"' && e.Err == nil {
 			dst = append(dst[:start], `"`+string(dst[start:])+`"`...)
 		}
 	}
 	return append(dst, brackets[1])
 }
 
+// appendString appends text as a JSON string.
 func (f Format) appendString(dst []byte, text string) []byte {
 	if f.Style == QuotedJSON {
 		return append(dst, strings.ReplaceAll(Quote(text), `\`, `\\`)...)
 	}
-	const special, letters = "\"\\\b\f\n\r\t", `"\bfnrt`
+	const special, letters = "\"\\\b\f\n\r\t", `"\bfnrt` // each special byte, and the letter that escapes it
 	dst = append(dst, '"')
 	for _, c := range []byte(text) {
 		if i := strings.IndexByte(special, c); i >= 0 {

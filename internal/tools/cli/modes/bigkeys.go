@@ -2,6 +2,7 @@ package modes
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -12,22 +13,22 @@ import (
 
 // keyType says how to measure the keys of a type, and sums them up.
 type keyType struct {
-	name, command, unit  string // command is "" if there is no way
+	name, command, unit  string // command is "" if the size is unknown
 	keys, total, largest int64
 	largestKey           string // quoted
 }
 
-// sizeSurvey finds the largest key of each type.
-type sizeSurvey struct {
-	survey
+// sizeScan finds the largest key of each type.
+type sizeScan struct {
+	keyScan
 	types     []*keyType // in the order of the summary
 	unknown   keyType    // the model for further types
 	options   []string   // follow the key in a type's command
 	nameBytes int64
 }
 
-func newSizeSurvey(s *session.Session) *sizeSurvey {
-	return &sizeSurvey{survey: survey{s: s}, unknown: keyType{unit: "?"}, types: []*keyType{
+func newSizeScan(s *session.Session) *sizeScan {
+	return &sizeScan{keyScan: keyScan{s: s}, unknown: keyType{unit: "?"}, types: []*keyType{
 		{name: "list", command: "LLEN", unit: "items"},
 		{name: "hash", command: "HLEN", unit: "fields"},
 		{name: "stream", command: "XLEN", unit: "entries"},
@@ -38,11 +39,11 @@ func newSizeSurvey(s *session.Session) *sizeSurvey {
 }
 
 // BigKeys finds the keys with the most elements.
-func BigKeys(s *session.Session, o Options) error { return newSizeSurvey(s).report(o) }
+func BigKeys(s *session.Session, o Options) error { return newSizeScan(s).report(o) }
 
 // MemKeys finds the keys that take the most memory.
 func MemKeys(s *session.Session, o Options) error {
-	v := newSizeSurvey(s)
+	v := newSizeScan(s)
 	for _, t := range append(v.types, &v.unknown) {
 		t.command, t.unit = "MEMORY USAGE", "bytes"
 	}
@@ -52,8 +53,8 @@ func MemKeys(s *session.Session, o Options) error {
 	return v.report(o)
 }
 
-func (v *sizeSurvey) report(o Options) error {
-	if err := v.run(o, "biggest", v.measure); err != nil {
+func (v *sizeScan) report(o Options) error {
+	if err := v.run(o, "biggest", v.measureKeys); err != nil {
 		return err
 	}
 	v.s.Printf("Total key length in bytes is %d (avg len %.2f)\n\n", v.nameBytes, ratio(v.nameBytes, v.sampled))
@@ -70,7 +71,8 @@ func (v *sizeSurvey) report(o Options) error {
 	return nil
 }
 
-func (v *sizeSurvey) typeNamed(name string) *keyType {
+// typeNamed returns the entry for a type, and adds one for a module's type.
+func (v *sizeScan) typeNamed(name string) *keyType {
 	for _, t := range v.types {
 		if t.name == name {
 			return t
@@ -82,7 +84,8 @@ func (v *sizeSurvey) typeNamed(name string) *keyType {
 	return &t
 }
 
-func (v *sizeSurvey) measure(keys []string) error {
+// measureKeys asks for the types of keys, and then for their sizes.
+func (v *sizeScan) measureKeys(keys []string) error {
 	names, err := askEach(v.s, len(keys), func(i int) []string { return []string{"TYPE", keys[i]} })
 	if err != nil {
 		return err
@@ -99,11 +102,12 @@ func (v *sizeSurvey) measure(keys []string) error {
 		if t := v.typeNamed(name.Text); t.command == "" {
 			v.add(t, keys[i], 0)
 		} else {
-			measurable, types = append(measurable, keys[i]), append(types, t)
+			measurable = append(measurable, keys[i])
+			types = append(types, t)
 		}
 	}
 	sizes, err := askEach(v.s, len(measurable), func(i int) []string {
-		return append(append(strings.Fields(types[i].command), measurable[i]), v.options...)
+		return slices.Concat(strings.Fields(types[i].command), []string{measurable[i]}, v.options)
 	})
 	for i, size := range sizes {
 		if size.Kind != resp.Int {
@@ -114,12 +118,13 @@ func (v *sizeSurvey) measure(keys []string) error {
 	return err
 }
 
-func (v *sizeSurvey) add(t *keyType, key string, size int64) {
+func (v *sizeScan) add(t *keyType, key string, size int64) {
 	t.keys++
 	t.total += size
 	v.nameBytes += int64(len(key))
 	if size > t.largest {
-		t.largest, t.largestKey = size, format.Quote(key)
+		t.largest = size
+		t.largestKey = format.Quote(key)
 		v.s.Printf("%sBiggest %-6s found so far '%s' with %d %s\n", v.progress, t.name, t.largestKey, size, t.unit)
 	}
 	v.countKey()

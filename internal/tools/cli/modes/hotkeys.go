@@ -15,32 +15,48 @@ type hotKey struct {
 
 // HotKeys finds the keys with the highest LFU counters.
 func HotKeys(s *session.Session, o Options) error {
-	v, most := survey{s: s}, int(o.HotKeysCount)
-	var top []hotKey // the hottest first
-	err := v.run(o, "hot", func(keys []string) error {
-		counters, err := askEach(s, len(keys), func(i int) []string { return []string{"OBJECT", "FREQ", keys[i]} })
-		for i, r := range counters {
-			if r.Err != nil {
-				return session.Failure(r.Err)
-			}
-			key := hotKey{format.Quote(keys[i]), r.Int()}
-			if r.Nil {
-				s.Logf("Warning: OBJECT freq on '%s' failed (may have been deleted)", key.name)
-			}
-			v.countKey()
-			rank := sort.Search(len(top), func(j int) bool { return top[j].counter < key.counter })
-			if rank < most && key.counter > 0 {
-				top = slices.Insert(top[:min(len(top), most-1)], rank, key)
-				s.Printf("%sHot key '%s' found so far with counter %d\n", v.progress, key.name, key.counter)
-			}
-		}
-		return err
-	})
-	if err != nil {
+	h := hotKeyScan{keyScan: keyScan{s: s}, limit: int(o.HotKeysCount)}
+	if err := h.run(o, "hot", h.measureKeys); err != nil {
 		return err
 	}
-	for _, key := range top {
+	for _, key := range h.top {
 		s.Printf("hot key found with counter: %d\tkeyname: %s\n", key.counter, key.name)
 	}
 	return nil
+}
+
+// hotKeyScan keeps the keys with the highest counters.
+type hotKeyScan struct {
+	keyScan
+	limit int
+	top   []hotKey // at most limit, the hottest first
+}
+
+func (h *hotKeyScan) measureKeys(keys []string) error {
+	counters, err := askEach(h.s, len(keys), func(i int) []string { return []string{"OBJECT", "FREQ", keys[i]} })
+	if err != nil {
+		return err
+	}
+	for i, counter := range counters {
+		if counter.Err != nil {
+			return session.Failure(counter.Err)
+		}
+		key := hotKey{format.Quote(keys[i]), counter.Int()}
+		if counter.Nil {
+			h.s.Logf("Warning: OBJECT freq on '%s' failed (may have been deleted)", key.name)
+		}
+		h.countKey()
+		h.add(key)
+	}
+	return nil
+}
+
+func (h *hotKeyScan) add(key hotKey) {
+	rank := sort.Search(len(h.top), func(i int) bool { return h.top[i].counter < key.counter })
+	if rank >= h.limit || key.counter <= 0 {
+		return
+	}
+	kept := h.top[:min(len(h.top), h.limit-1)]
+	h.top = slices.Insert(kept, rank, key)
+	h.s.Printf("%sHot key '%s' found so far with counter %d\n", h.progress, key.name, key.counter)
 }

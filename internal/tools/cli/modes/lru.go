@@ -44,6 +44,7 @@ func LRUTest(s *session.Session, o Options) error {
 			}
 		}
 		gets := hits + misses
-		s.Printf("%d Gets/sec | Hits: %d (%.2f%%) | Misses: %d (%.2f%%)\n", gets, hits, ratio(100*hits, gets), misses, ratio(100*misses, gets))
+		s.Printf("%d Gets/sec | Hits: %d (%.2f%%) | Misses: %d (%.2f%%)\n",
+			gets, hits, ratio(100*hits, gets), misses, ratio(100*misses, gets))
 	}
 }

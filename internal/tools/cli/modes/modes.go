@@ -36,6 +36,7 @@ func interruptible() (context.Context, context.CancelFunc) {
 	return ctx, stop
 }
 
+// now reads the monotonic clock.
 func now() time.Duration { return time.Duration(clock.Real.Mono()) }
 
 // ratio is a/b, or 0 if b is.
@@ -58,20 +59,21 @@ func ask(s *session.Session, prefix string, command ...string) (client.Reply, er
 	return r, nil
 }
 
-// insist repeats a harmless command until a server answers. It reconnects once a second.
-func insist(s *session.Session, command string) (client.Reply, error) {
+// askUntilAnswered repeats a harmless command until a server answers, even with an error reply. It reconnects once a
+// second.
+func askUntilAnswered(s *session.Session, command string) (client.Reply, error) {
 	const eraseLine = "\r\x1b[0K"
 	for tries := 1; ; tries++ {
 		if s.Conn != nil {
-			r, err := s.Conn.Do(command)
+			reply, err := s.Conn.Do(command)
 			if _, garbled := errors.AsType[client.ProtocolError](err); garbled {
-				return r, session.Failure(err)
+				return reply, session.Failure(err)
 			}
-			if err == r.Err {
+			if answered := err == nil || reply.Err != nil; answered {
 				if tries > 1 {
 					s.Printf(eraseLine)
 				}
-				return r, nil
+				return reply, nil
 			}
 		}
 		s.Printf(eraseLine+"Reconnecting... %d\r", tries)

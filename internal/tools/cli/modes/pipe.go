@@ -3,7 +3,6 @@ package modes
 import (
 	"errors"
 	"io"
-	"os"
 	"sync/atomic"
 	"time"
 
@@ -15,44 +14,48 @@ import (
 	"sigrun/internal/tools/cli/session"
 )
 
-// upload sends commands that it does not parse. An ECHO of a random mark follows them, and its
+// bulkLoad sends commands that it does not parse. An ECHO of a random mark follows them, and its
 // reply shows that all have run.
-type upload struct {
+type bulkLoad struct {
 	*session.Session
 	conn              *client.Conn // stays the same while the goroutines run
 	mark              string
 	replies, failures atomic.Int64
 }
 
-// Pipe sends standard input to the server as it is, and counts the replies.
-func Pipe(s *session.Session, o Options) error {
-	u := &upload{Session: s, conn: s.Conn, mark: rng.Hex(20)}
+// Pipe sends input to the server as it is, and counts the replies. It fails if any is an error.
+func Pipe(s *session.Session, o Options, input io.Reader) error {
+	load := &bulkLoad{Session: s, conn: s.Conn, mark: rng.Hex(20)}
 	sent, received := make(chan error, 1), make(chan error, 1)
-	go func() { sent <- u.send(os.Stdin) }()
-	go func() { received <- u.receive() }()
+	go func() { sent <- load.send(input) }()
+	go func() { received <- load.receive() }()
+
 	var err error
 	select {
 	case err = <-received:
 	case err = <-sent:
 		if err == nil {
-			err = u.wait(received, o.PipeTimeout)
+			err = load.wait(received, o.PipeTimeout)
 		}
 	}
 	if err != nil {
 		return err
 	}
-	s.Printf("errors: %d, replies: %d\n", u.failures.Load(), u.replies.Load())
-	if u.failures.Load() > 0 {
+
+	s.Printf("errors: %d, replies: %d\n", load.failures.Load(), load.replies.Load())
+	if load.failures.Load() > 0 {
 		return session.ErrReported
 	}
 	return nil
 }
 
-// send leaves it to receive to report a lost connection, since the last reply may say why.
-func (u *upload) send(input io.Reader) error {
-	for buffer := make([]byte, 64<<10); ; {
+// send copies the input to the server. It leaves it to receive to report a lost connection, because the last reply may
+// say why.
+func (b *bulkLoad) send(input io.Reader) error {
+	buffer := make([]byte, 64<<10)
+	for {
 		n, err := input.Read(buffer)
-		if _, lost := u.conn.Socket.Write(buffer[:n]); lost != nil {
+		if _, lost := b.conn.Socket.Write(buffer[:n]); lost != nil {
 			return nil
 		}
 		if err == io.EOF {
@@ -62,46 +65,49 @@ func (u *upload) send(input io.Reader) error {
 			return errors.New("Error reading from stdin: " + vfs.Reason(err))
 		}
 	}
-	u.Printf("All data transferred. Waiting for the last reply...\n")
-	_, _ = u.conn.Socket.Write(resp.AppendCommand([]byte("\r\n"), "ECHO", u.mark)) // the last line may lack its end
+	b.Printf("All data transferred. Waiting for the last reply...\n")
+	echo := resp.AppendCommand([]byte("\r\n"), "ECHO", b.mark) // the input's last line may lack its end
+	_, _ = b.conn.Socket.Write(echo)
 	return nil
 }
 
-func (u *upload) receive() error {
+// receive counts the replies until it sees the mark.
+func (b *bulkLoad) receive() error {
 	for {
-		switch r, err := u.conn.Receive(); {
+		r, err := b.conn.Receive()
+		switch {
 		case err != nil:
 			return session.Failure(err)
-		case r.Text == u.mark:
-			u.Printf("Last reply received from server.\n")
+		case r.Text == b.mark:
+			b.Printf("Last reply received from server.\n")
 			return nil
 		case r.Kind == resp.Push:
 			continue
 		case r.Err != nil:
-			u.Report(r.Err)
-			u.failures.Add(1)
+			b.Report(r.Err)
+			b.failures.Add(1)
 		}
-		u.replies.Add(1)
+		b.replies.Add(1)
 	}
 }
 
 // wait returns when the last reply has arrived, or none has for timeout seconds.
-func (u *upload) wait(received <-chan error, timeout int64) error {
+func (b *bulkLoad) wait(received <-chan error, timeout int64) error {
 	ticker := clock.NewTicker(time.Second)
 	defer ticker.Stop()
 	for silence := int64(0); timeout <= 0 || silence < timeout; {
-		before := u.replies.Load()
+		before := b.replies.Load()
 		select {
 		case err := <-received:
 			return err
 		case <-ticker.C:
 			silence++
-			if u.replies.Load() != before {
+			if b.replies.Load() != before {
 				silence = 0
 			}
 		}
 	}
-	u.Logf("No replies for %d seconds: exiting.", timeout)
-	u.failures.Add(1)
+	b.Logf("No replies for %d seconds: exiting.", timeout)
+	b.failures.Add(1)
 	return nil
 }

@@ -55,15 +55,15 @@ func walk(s *session.Session, o Options, pauseEvery int, visit func(keys []strin
 	return false, nil
 }
 
-// survey is a walk that reports its progress.
-type survey struct {
+// keyScan is a walk over all keys that reports its progress.
+type keyScan struct {
 	s        *session.Session
 	sampled  int64
 	progress string // starts each line
 }
 
 // run visits all keys and prints the start of the summary. goal is "biggest" or "hot".
-func (v *survey) run(o Options, goal string, visit func(keys []string) error) error {
+func (v *keyScan) run(o Options, goal string, visit func(keys []string) error) error {
 	total, err := ask(v.s, "Couldn't determine DBSIZE", "DBSIZE")
 	if err != nil {
 		return err
@@ -86,7 +86,7 @@ func (v *survey) run(o Options, goal string, visit func(keys []string) error) er
 	return nil
 }
 
-func (v *survey) countKey() {
+func (v *keyScan) countKey() {
 	v.sampled++
 	if v.sampled%1_000_000 == 0 {
 		v.s.Printf("%sSampled %d keys so far\n", v.progress, v.sampled)

@@ -18,7 +18,7 @@ const rowsPerHeading = 20
 func Stat(s *session.Session, _ Options) error {
 	var before int64
 	for row := 0; ; row++ {
-		r, err := insist(s, "INFO")
+		r, err := askUntilAnswered(s, "INFO")
 		if err != nil {
 			return err
 		}
@@ -31,15 +31,18 @@ func Stat(s *session.Session, _ Options) error {
 		}
 		info := client.ParseInfo(r.Text)
 		requests := info.Int("total_commands_processed")
-		s.Printf("%-11d%-8s %-8d%-8d%-19s %-12d%s\n", info.Keys(), byteSize(info.Int("used_memory")),
+		growth := requests - cmp.Or(before, requests)
+		s.Printf("%-11d%-8s %-8d%-8d%-19s %-12d%s\n",
+			info.Keys(), byteSize(info.Int("used_memory")),
 			info.Int("connected_clients"), info.Int("blocked_clients"),
-			fmt.Sprintf("%d (+%d)", requests, requests-cmp.Or(before, requests)),
+			fmt.Sprintf("%d (+%d)", requests, growth),
 			info.Int("total_connections_received"), activity(info))
 		before = requests
 		clock.Sleep(cmp.Or(s.Interval, time.Second))
 	}
 }
 
+// byteSize formats n in the largest binary unit that it reaches.
 func byteSize(n int64) string {
 	text := fmt.Sprintf("%dB", n)
 	for i, letter := range "KMGT" {
@@ -50,6 +53,7 @@ func byteSize(n int64) string {
 	return text
 }
 
+// activity names the background jobs that are running.
 func activity(info client.Info) string {
 	var running []string
 	for _, job := range []struct{ field, name string }{

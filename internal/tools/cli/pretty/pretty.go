@@ -68,6 +68,7 @@ func (p Printer) Report(text string) string {
 	return b.String()
 }
 
+// leaf formats a reply without elements in the colour of its type.
 func (p Printer) leaf(r client.Reply) string {
 	colour := Grey
 	switch r.Kind {
@@ -115,7 +116,8 @@ func Escape(text, also string) string {
 // json indents a string that holds a JSON object or array, and colours its names.
 func (p Printer) json(r client.Reply) (string, bool) {
 	var indented bytes.Buffer
-	if r.Kind != resp.Bulk || strings.IndexAny(r.Text, "{[") != 0 || json.Indent(&indented, []byte(r.Text), "", "  ") != nil {
+	mayBeJSON := r.Kind == resp.Bulk && strings.IndexAny(r.Text, "{[") == 0
+	if !mayBeJSON || json.Indent(&indented, []byte(r.Text), "", "  ") != nil {
 		return "", false
 	}
 	lines := strings.Split(strings.TrimSpace(indented.String()), "\n")

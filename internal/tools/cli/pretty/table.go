@@ -16,10 +16,12 @@ import (
 // grid is a table whose first row is its heading. It is nil if a reply has the wrong shape.
 type grid [][]string
 
-// table goes by the command, because in RESP2 a hash looks like any list.
+// table draws the reply as a table if it suits one. It goes by the command, because in RESP2 a hash looks like
+// any list.
 func (p Printer) table(command []string, r client.Reply) (text string, ok bool) {
 	with := func(option string) bool {
-		return len(command) > 3 && slices.ContainsFunc(command[3:], func(word string) bool { return strings.EqualFold(word, option) })
+		options := command[min(3, len(command)):] // earlier words are keys and numbers
+		return slices.ContainsFunc(options, func(word string) bool { return strings.EqualFold(word, option) })
 	}
 	switch {
 	case len(r.Elems) == 0:
@@ -69,7 +71,7 @@ func pairGrid(r client.Reply, heading ...string) grid {
 	return g
 }
 
-// cell leaves out the quotes where the text is clear without them.
+// cell formats a value for a table. It leaves out the quotes where the text is clear without them.
 func cell(r client.Reply) string {
 	switch text := r.Text; {
 	case r.Kind != resp.Bulk && r.Kind != resp.Double:
@@ -84,22 +86,29 @@ func cell(r client.Reply) string {
 // they fit the terminal, or else with a row for each field.
 func (p Printer) entries(r client.Reply) string {
 	var wide grid
-	long, uniform := grid{{"id", "field", "value"}}, true
+	long := grid{{"id", "field", "value"}}
+	uniform := true
 	for _, entry := range r.Elems {
-		fields, id := pairGrid(entry.At(1)), cell(entry.At(0))
+		fields := pairGrid(entry.At(1))
 		if len(entry.Elems) != 2 || len(fields) < 2 {
 			return ""
 		}
+
+		id := cell(entry.At(0))
 		names, values := []string{"id"}, []string{id}
 		for _, field := range fields[1:] {
-			names, values = append(names, field[0]), append(values, field[1])
-			long, id = append(long, []string{id, field[0], field[1]}), ""
+			names = append(names, field[0])
+			values = append(values, field[1])
+			long = append(long, []string{id, field[0], field[1]})
+			id = "" // only an entry's first row shows it
 		}
 		if wide == nil {
 			wide = grid{names}
 		}
-		wide, uniform = append(wide, values), uniform && slices.Equal(names, wide[0])
+		wide = append(wide, values)
+		uniform = uniform && slices.Equal(names, wide[0])
 	}
+
 	if uniform && wide.indent() < p.Width*3/4 {
 		return p.draw(wide)
 	}
@@ -120,22 +129,24 @@ func (g grid) indent() (total int) {
 	return total
 }
 
-// draw returns "" if there are no rows, or if a table would be unreadable.
+// draw formats a table. It returns "" if there are no rows, or if the table would be unreadable.
 func (p Printer) draw(g grid) string {
 	if len(g) < 2 || g.indent() >= p.Width {
 		return ""
 	}
 	// The last column is added by hand, or one long value would pad all others to its length.
 	last := len(g[0]) - 1
-	heading, rows := make([]any, last), make([][]string, len(g))
+	heading := make([]any, last)
 	for i := range heading {
 		heading[i] = g[0][i]
 	}
+	rows := make([][]string, len(g))
 	for i, row := range g {
 		rows[i] = row[:last]
 	}
 	var aligned, out strings.Builder
-	table.New(heading...).WithWriter(&aligned).WithPadding(gap).WithWidthFunc(uniseg.StringWidth).SetRows(rows[1:]).Print()
+	layout := table.New(heading...).WithWriter(&aligned).WithPadding(gap).WithWidthFunc(uniseg.StringWidth)
+	layout.SetRows(rows[1:]).Print()
 	lines := strings.Split(aligned.String(), "\n")
 	out.WriteString(p.Paint(Bold, lines[0]+g[0][last]) + "\n")
 	for i, row := range g[1:] {

@@ -9,19 +9,19 @@ import (
 
 // DebugNext asks the server to run the next script in its debugger. mode is "yes" or "sync".
 func (s *Session) DebugNext(mode string) error {
-	err := s.prepare("SCRIPT", "DEBUG", mode)
+	err := s.runQuietly("SCRIPT", "DEBUG", mode)
 	if err == nil {
 		s.State.debugMode = mode
 	}
 	return err
 }
 
-// debug prints the debugger's answer to a command: a list of lines. If they end the session,
+// showDebuggerReply prints the debugger's answer to a command: a list of lines. If they end the session,
 // the script's own reply follows, and the server hangs up.
-func (s *Session) debug(command []string) error {
+func (s *Session) showDebuggerReply(command []string) error {
 	r, err := s.Conn.Receive()
 	if err != nil {
-		return s.lost(err)
+		return s.connectionLost(err)
 	}
 	if r.Kind != resp.Array { // the server has refused the script
 		return s.show(command, r)
@@ -30,7 +30,8 @@ func (s *Session) debug(command []string) error {
 	lines := r.Texts()
 	for i, line := range lines {
 		if strings.HasPrefix(line, "<endsession>") {
-			lines[i], s.State.Debugging = "", false
+			lines[i] = ""
+			s.State.Debugging = false
 		} else if s.Colour {
 			lines[i] = "\x1b[" + debugColour(line) + ";49m" + line + "\x1b[0m"
 		}
@@ -42,6 +43,7 @@ func (s *Session) debug(command []string) error {
 	return s.endDebugging()
 }
 
+// endDebugging prints the script's own reply, and closes the connection.
 func (s *Session) endDebugging() error {
 	defer s.Close()
 	s.Format.Style = format.Standard

@@ -10,22 +10,27 @@ import (
 	"sigrun/internal/net/resp"
 )
 
-// undoes maps each command that unsubscribes to the one that subscribes.
-var undoes = map[string]string{"unsubscribe": "subscribe", "punsubscribe": "psubscribe", "sunsubscribe": "ssubscribe"}
+// subscribeCommandOf maps each command that unsubscribes to the one that subscribes.
+var subscribeCommandOf = map[string]string{
+	"unsubscribe":  "subscribe",
+	"punsubscribe": "psubscribe",
+	"sunsubscribe": "ssubscribe",
+}
 
-func subscribes(name string) bool {
+func isSubscribe(name string) bool {
 	return name == "subscribe" || name == "psubscribe" || name == "ssubscribe"
 }
 
 // confirmations returns how many replies a command gets if it changes subscriptions, or else 0.
 func (st *State) confirmations(command []string) int {
-	name, n := strings.ToLower(command[0]), len(command)-1
-	if !subscribes(name) && undoes[name] == "" {
+	name := strings.ToLower(command[0])
+	if !isSubscribe(name) && subscribeCommandOf[name] == "" {
 		return 0
 	}
-	if n == 0 {
+	n := len(command) - 1
+	if n == 0 { // it ends all subscriptions of its kind
 		for sub := range st.subscriptions {
-			if sub.command == undoes[name] {
+			if sub.command == subscribeCommandOf[name] {
 				n++
 			}
 		}
@@ -36,17 +41,19 @@ func (st *State) confirmations(command []string) int {
 // observe reports whether r, which a subscriber has received, is a message or a confirmation.
 // It applies a confirmation to the subscriptions.
 func (st *State) observe(r client.Reply) bool {
-	if r.Kind != resp.Push && (st.resp3 || len(r.Elems) < 3) {
+	// In RESP2, messages are ordinary arrays.
+	mayBeMessage := r.Kind == resp.Push || (!st.resp3 && len(r.Elems) >= 3)
+	if !mayBeMessage {
 		return false
 	}
 	switch kind, name := r.At(0).Text, r.At(1).Text; {
-	case subscribes(kind):
+	case isSubscribe(kind):
 		if st.subscriptions == nil {
 			st.subscriptions = map[subscription]bool{}
 		}
 		st.subscriptions[subscription{kind, name}] = true
-	case undoes[kind] != "":
-		delete(st.subscriptions, subscription{undoes[kind], name})
+	case subscribeCommandOf[kind] != "":
+		delete(st.subscriptions, subscription{subscribeCommandOf[kind], name})
 	default:
 		return r.Kind == resp.Push || strings.HasSuffix(kind, "message")
 	}
@@ -57,7 +64,7 @@ func (st *State) observe(r client.Reply) bool {
 func (s *Session) ShowNext() error {
 	r, err := s.Conn.Receive()
 	if err != nil {
-		return Fatal{s.lost(err)}
+		return Fatal{s.connectionLost(err)}
 	}
 	s.State.observe(r)
 	return s.show(nil, r)
@@ -88,7 +95,10 @@ func (s *Session) awaitMessage(ctx context.Context, notice string) bool {
 		s.Printf("%s", notice)
 		defer s.Printf("\x1b[K")
 	}
-	socket, woken := s.Conn.Socket, make(chan struct{})
+
+	// A deadline interrupts the read and, unlike closing, leaves the connection usable.
+	socket := s.Conn.Socket
+	woken := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
 		_ = socket.SetReadDeadline(clock.Deadline(0)) // a closed socket ends the wait too
 		close(woken)
@@ -102,13 +112,17 @@ func (s *Session) awaitMessage(ctx context.Context, notice string) bool {
 	return false
 }
 
+// resubscribeInterval is the pause before each try to get a subscriber's connection back.
+const resubscribeInterval = 250 * time.Millisecond
+
+// resubscribe connects and subscribes again until that succeeds or ctx ends.
 func (s *Session) resubscribe(ctx context.Context, subscriptions map[subscription]bool) {
 	for ctx.Err() == nil {
-		Pause(ctx, 250*time.Millisecond)
+		Pause(ctx, resubscribeInterval)
 		err := s.Connect(ctx)
 		for sub := range subscriptions {
 			if err == nil {
-				err = s.deliver(ctx, []string{sub.command, sub.name})
+				err = s.runOnce(ctx, []string{sub.command, sub.name})
 			}
 		}
 		if err == nil {

@@ -3,7 +3,6 @@ package session
 import (
 	"context"
 	"errors"
-	"strings"
 	"time"
 
 	"sigrun/internal/base/clock"
@@ -20,15 +19,17 @@ const maxHops = 100
 // It connects if necessary. If ctx ends first, Run closes the connection and returns nil.
 func (s *Session) Run(ctx context.Context, command []string, times int64) (err error) {
 	if s.Person != nil {
-		err = s.revive(ctx)
+		err = s.ensureConnected(ctx)
 	} else if s.Conn == nil {
 		err = s.Connect(ctx)
 	}
 	for ; times != 0 && err == nil && s.Conn != nil; times-- {
-		if err = s.deliver(ctx, command); err == nil {
+		err = s.runOnce(ctx, command)
+		if err == nil {
 			Pause(ctx, s.Interval)
 		}
 	}
+
 	if ctx.Err() != nil {
 		s.Close()
 		return nil
@@ -49,8 +50,8 @@ func Pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// deliver runs a command once, on whichever server accepts it.
-func (s *Session) deliver(ctx context.Context, command []string) error {
+// runOnce runs a command once, on whichever server accepts it.
+func (s *Session) runOnce(ctx context.Context, command []string) error {
 	for hop := range maxHops {
 		Pause(ctx, time.Duration(hop)*time.Millisecond)
 		if s.Person != nil && !s.Person.Approve(command) {
@@ -73,47 +74,52 @@ func (s *Session) deliver(ctx context.Context, command []string) error {
 // exchange sends a command and prints all that belongs to it. Its error may be a redirection.
 func (s *Session) exchange(command []string) error {
 	if err := s.Conn.Send(command); err != nil {
-		return s.lost(err)
+		return s.connectionLost(err)
 	}
-	switch {
-	case s.State.Debugging, s.State.debugMode != "" && !s.State.InMulti && Is(command, "eval", "eval_ro"):
-		return s.debug(command)
-	case Is(command, "sync", "psync"):
+	startsDebugger := s.State.debugMode != "" && !s.State.InMulti && Is(command, "eval", "eval_ro")
+	if s.State.Debugging || startsDebugger {
+		return s.showDebuggerReply(command)
+	}
+	if Is(command, "sync", "psync") {
 		s.Printf("Entering replica output mode...  (press Ctrl-C to quit)\n")
 		defer s.Close()
 		return s.followPrimary()
 	}
-	r, err := s.await(command)
+
+	reply, err := s.awaitReply(command)
 	if err != nil {
-		if s.Conn == nil && Is(command, "shutdown") {
+		if s.Conn == nil && Is(command, "shutdown") { // its success is that the server hangs up
 			return nil
 		}
 		return err
 	}
-	if to, ok := parseRedirection(r); ok && s.Follow && (s.Person == nil || !s.State.transacting()) {
+
+	// A person's transaction must not go on in a new connection, where MULTI and WATCH would be missing.
+	mayFollow := s.Follow && (s.Person == nil || !s.State.inTransaction())
+	if to, redirected := parseRedirection(reply); redirected && mayFollow {
 		return to
 	}
-	if r.Err != nil && s.FailOnError && !s.Interactive {
-		return r.Err
+	if reply.Err != nil && s.FailOnError && !s.Interactive {
+		return reply.Err
 	}
-	if err := s.show(command, r); err != nil {
+	if err := s.show(command, reply); err != nil {
 		return err
 	}
-	if r.Text == "OK" && Is(command, "monitor") {
-		return s.stream()
+	if reply.Text == "OK" && Is(command, "monitor") {
+		return s.showForever()
 	}
-	return s.track(command, r)
+	return s.track(command, reply)
 }
 
-// await returns the last reply to a command. It prints the earlier ones, and messages.
-func (s *Session) await(command []string) (client.Reply, error) {
-	due := s.State.confirmations(command)
+// awaitReply returns the last reply to a command. It prints the earlier ones, and messages.
+func (s *Session) awaitReply(command []string) (client.Reply, error) {
+	due := s.State.confirmations(command) // how many are still to come
 	listening := due > 0 || s.State.Subscribed()
 	for {
 		r, err := s.Conn.Receive()
 		switch {
 		case err != nil:
-			return r, s.lost(err)
+			return r, s.connectionLost(err)
 		case listening && s.State.observe(r):
 			if Is(command, r.At(0).Text) {
 				due--
@@ -133,8 +139,8 @@ func (s *Session) await(command []string) (client.Reply, error) {
 	}
 }
 
-// stream prints all that the server sends, until the connection fails.
-func (s *Session) stream() error {
+// showForever prints all that the server sends, until the connection fails.
+func (s *Session) showForever() error {
 	for {
 		if err := s.ShowNext(); err != nil {
 			return err
@@ -175,39 +181,4 @@ func (s *Session) write(text []byte) error {
 		return Fatal{errors.New("Error writing the output: " + vfs.Reason(err))}
 	}
 	return nil
-}
-
-// redirection is an error reply that names another server.
-type redirection struct {
-	error
-	slot, addr string // REDIRECT has no slot
-	ask        bool
-}
-
-func parseRedirection(r client.Reply) (to redirection, ok bool) {
-	if r.Err == nil {
-		return to, false
-	}
-	switch words := strings.Fields(r.Err.Error()); {
-	case len(words) == 3 && (words[0] == "MOVED" || words[0] == "ASK"):
-		return redirection{r.Err, words[1], words[2], words[0] == "ASK"}, true
-	case len(words) == 2 && words[0] == "REDIRECT":
-		return redirection{error: r.Err, addr: words[1]}, true
-	}
-	return to, false
-}
-
-func (s *Session) follow(ctx context.Context, to redirection) error {
-	s.Endpoint = s.Endpoint.At(to.addr)
-	switch {
-	case !s.Interactive:
-	case to.slot == "":
-		s.Printf("-> Redirected to the primary at %s\n", s.address())
-	default:
-		s.Printf("-> Redirected to slot [%s] located at %s\n", to.slot, s.address())
-	}
-	if err := s.Connect(ctx); err != nil || !to.ask {
-		return err
-	}
-	return s.prepare("ASKING")
 }

@@ -39,7 +39,8 @@ type Person interface {
 	Show(command []string, r client.Reply)
 }
 
-// Session is not safe for concurrent use.
+// Session is a connection to one server at a time, and the streams that its replies go to. It is not safe for
+// concurrent use.
 type Session struct {
 	Options
 	Endpoint    client.Endpoint // where the next connection goes
@@ -75,7 +76,8 @@ func (s *Session) Close() {
 	if s.Conn != nil {
 		s.Conn.Close()
 	}
-	s.Conn, s.State = nil, State{}
+	s.Conn = nil
+	s.State = State{}
 }
 
 // Connect replaces the connection. If the server refuses the login, Connect prints why and returns
@@ -89,7 +91,9 @@ func (s *Session) Connect(ctx context.Context) error {
 	s.Conn = client.NewConn(socket)
 	defer context.AfterFunc(ctx, s.Conn.Close)()
 	for _, command := range s.Endpoint.Login() {
-		if err := s.prepare(command...); err != nil && (s.Conn == nil || command[0] != "HELLO" || !s.OptionalRESP3) {
+		err := s.runQuietly(command...)
+		mayStayInRESP2 := command[0] == "HELLO" && s.OptionalRESP3 && s.Conn != nil
+		if err != nil && !mayStayInRESP2 {
 			return err
 		}
 	}
@@ -105,26 +109,26 @@ func (s *Session) address() string {
 	return s.Endpoint.Addr
 }
 
-// prepare runs a command that the user did not type, and prints only its failure.
-func (s *Session) prepare(command ...string) error {
+// runQuietly runs a command that the user did not type, and prints only its failure.
+func (s *Session) runQuietly(command ...string) error {
 	r, err := s.Conn.Do(command...)
 	switch {
 	case r.Err != nil:
-		if command[0] == "AUTH" {
+		if command[0] == "AUTH" { // do not print the password
 			command = command[:1]
 		}
 		s.Logf("%s failed: %v", strings.Join(command, " "), r.Err)
 		return ErrReported
 	case err != nil:
-		return s.lost(err)
+		return s.connectionLost(err)
 	case command[0] == "HELLO":
 		s.State.resp3 = true
 	}
 	return nil
 }
 
-// lost gives up a connection that has failed.
-func (s *Session) lost(err error) error {
+// connectionLost gives up a connection that has failed.
+func (s *Session) connectionLost(err error) error {
 	s.Close()
 	if _, garbled := errors.AsType[client.ProtocolError](err); garbled {
 		return Fatal{Failure(err)}
@@ -132,13 +136,13 @@ func (s *Session) lost(err error) error {
 	return Failure(err)
 }
 
-// revive reconnects if the server has hung up since the last command. It fails if a transaction
+// ensureConnected reconnects if the server has hung up since the last command. It fails if a transaction
 // was open, because the next command would run outside it.
-func (s *Session) revive(ctx context.Context) error {
+func (s *Session) ensureConnected(ctx context.Context) error {
 	if s.Conn != nil && !hungUp(s.Conn) {
 		return nil
 	}
-	if s.State.transacting() {
+	if s.State.inTransaction() {
 		s.Close()
 		return errors.New("The connection was lost, and the transaction with it. The command was not sent.")
 	}
@@ -149,7 +153,8 @@ func (s *Session) revive(ctx context.Context) error {
 	return err
 }
 
-// hungUp looks several times, because a read whose deadline has already passed does not look at all.
+// hungUp reports whether the server has closed an idle connection. It looks several times, because on a busy machine
+// the short deadline can pass before the read begins, and the read then does not look at all.
 func hungUp(c *client.Conn) bool {
 	defer c.Socket.SetReadDeadline(time.Time{})
 	for range 4 {
@@ -161,10 +166,10 @@ func hungUp(c *client.Conn) bool {
 	return false
 }
 
-// Failure words an error of a connection.
+// Failure turns an error of a connection into a line for the user.
 func Failure(err error) error { return errors.New("Error: " + Reason(err)) }
 
-// Reason words a network error as a C program does.
+// Reason describes a network error in the words of a C program.
 func Reason(err error) string {
 	if dns, ok := errors.AsType[*net.DNSError](err); ok {
 		if dns.IsNotFound {

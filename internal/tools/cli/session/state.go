@@ -27,13 +27,16 @@ type subscription struct{ command, name string }
 // Subscribed reports whether messages may arrive.
 func (st *State) Subscribed() bool { return len(st.subscriptions) > 0 }
 
-func (st *State) transacting() bool { return st.InMulti || st.watching }
+func (st *State) inTransaction() bool { return st.InMulti || st.watching }
 
-// Is reports whether command starts with the words of one of the names, in any case.
+// Is reports whether command starts with the words of one of the names, such as "get" or "config get", in any case.
 func Is(command []string, names ...string) bool {
+	if len(command) == 0 {
+		return false
+	}
 	for _, name := range names {
-		first, second, two := strings.Cut(name, " ")
-		if len(command) > 0 && strings.EqualFold(command[0], first) && (!two || Is(command[1:], second)) {
+		first, rest, hasMore := strings.Cut(name, " ")
+		if strings.EqualFold(command[0], first) && (!hasMore || Is(command[1:], rest)) {
 			return true
 		}
 	}
@@ -43,29 +46,36 @@ func Is(command []string, names ...string) bool {
 // track notes the effect of a command that got the reply r.
 func (s *Session) track(command []string, r client.Reply) error {
 	st := &s.State
-	switch name := strings.ToLower(command[0]); {
-	case st.InMulti && (name == "exec" || name == "discard" && r.Err == nil):
+	name := strings.ToLower(command[0])
+
+	// EXEC ends a transaction even if it fails. A SELECT in it counts only if the commands have run.
+	if st.InMulti && (name == "exec" || (name == "discard" && r.Err == nil)) {
 		st.InMulti, st.watching = false, false
 		if r.Kind != resp.Array {
-			s.selected(st.dbBeforeMulti)
+			s.setDB(st.dbBeforeMulti)
 		}
+		return nil
+	}
+
+	switch {
 	case r.Err != nil:
 	case name == "select":
 		db, _ := strconv.Atoi(command[len(command)-1])
-		s.selected(db)
+		s.setDB(db)
 	case name == "reset":
 		*st = State{}
-		s.selected(0)
-		s.remember("", "")
+		s.setDB(0)
+		s.rememberLogin("", "")
 	case st.InMulti: // the command is only queued
 	case name == "multi":
-		st.InMulti, st.dbBeforeMulti = true, st.DB
+		st.InMulti = true
+		st.dbBeforeMulti = st.DB
 	case name == "watch", name == "unwatch":
 		st.watching = name == "watch"
 	case name == "auth":
-		return s.loggedIn(command[1:])
+		return s.afterAuth(command[1:])
 	case name == "hello":
-		return s.greeted(command, r)
+		return s.afterHello(command, r)
 	case Is(command, "script debug yes", "script debug sync"):
 		st.debugMode = strings.ToLower(command[2])
 	case Is(command, "script debug"):
@@ -74,38 +84,44 @@ func (s *Session) track(command []string, r client.Reply) error {
 	return nil
 }
 
-func (s *Session) selected(db int) { s.State.DB, s.Endpoint.DB = db, db }
+// setDB notes the database of this connection, and of later ones.
+func (s *Session) setDB(db int) {
+	s.State.DB = db
+	s.Endpoint.DB = db
+}
 
-// remember keeps a person's login and protocol for later connections.
-func (s *Session) remember(user, password string) {
+// rememberLogin keeps a person's login and protocol for later connections.
+func (s *Session) rememberLogin(user, password string) {
 	if s.Person != nil {
-		s.Endpoint.User, s.Endpoint.Password, s.Endpoint.RESP3 = user, password, s.State.resp3
+		s.Endpoint.User, s.Endpoint.Password = user, password
+		s.Endpoint.RESP3 = s.State.resp3
 	}
 }
 
-func (s *Session) greeted(hello []string, r client.Reply) error {
+// afterHello notes the protocol, and the login if HELLO had one.
+func (s *Session) afterHello(hello []string, r client.Reply) error {
 	s.State.resp3 = r.Kind == resp.Map
 	for i := 2; i+2 < len(hello); i += 2 {
 		if Is(hello[i:], "auth") {
-			return s.loggedIn(hello[i+1 : i+3])
+			return s.afterAuth(hello[i+1 : i+3])
 		}
 	}
-	s.remember(s.Endpoint.User, s.Endpoint.Password)
+	s.rememberLogin(s.Endpoint.User, s.Endpoint.Password)
 	return nil
 }
 
-// loggedIn selects the database that the server refused before the login.
-func (s *Session) loggedIn(credentials []string) error {
+// afterAuth notes the login, and selects the database that the server refused before it.
+func (s *Session) afterAuth(credentials []string) error {
 	switch len(credentials) {
 	case 1:
-		s.remember("", credentials[0])
+		s.rememberLogin("", credentials[0])
 	case 2:
-		s.remember(credentials[0], credentials[1])
+		s.rememberLogin(credentials[0], credentials[1])
 	}
 	if s.State.DB == s.Endpoint.DB {
 		return nil
 	}
-	err := s.prepare("SELECT", strconv.Itoa(s.Endpoint.DB))
+	err := s.runQuietly("SELECT", strconv.Itoa(s.Endpoint.DB))
 	if err == nil {
 		s.State.DB = s.Endpoint.DB
 	}

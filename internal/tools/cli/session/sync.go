@@ -33,7 +33,7 @@ func (s *Session) Replicate() error {
 	s.replconf("capa", "eof")
 	s.replconf("rdb-filter-only", "")
 	if err := s.Conn.Send([]string{"SYNC"}); err != nil {
-		return s.lost(err)
+		return s.connectionLost(err)
 	}
 	return s.followPrimary()
 }
@@ -75,6 +75,7 @@ func (s *Session) SaveRDB(path string, onlyFunctions bool) error {
 	return nil
 }
 
+// writeFile replaces a regular file atomically, and keeps its permissions. It writes to a device or a pipe directly.
 func (s *Session) writeFile(path string, write func(io.Writer) error) error {
 	if path == "-" {
 		return write(s.Out)
@@ -82,7 +83,8 @@ func (s *Session) writeFile(path string, write func(io.Writer) error) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
 	}
-	fs, temp := vfs.OS(""), path+".tmp-"+rng.Hex(8)
+	fs := vfs.OS("")
+	temp := path + ".tmp-" + rng.Hex(8)
 	info, err := fs.Stat(path)
 	if err != nil {
 		return vfs.ReplaceFile(fs, path, temp, 0o644, write)
@@ -107,29 +109,34 @@ func (s *Session) replconf(name, value string) bool {
 	return err == nil
 }
 
+// awaitTransfer reads the reply to SYNC or PSYNC up to the start of the RDB file. The file begins with "$SIZE", or
+// with "$EOF:MARK" if the primary streams it and does not know its size yet.
 func (s *Session) awaitTransfer() (transfer, error) {
 	for {
 		line, err := s.Conn.In.ReadString('\n')
 		if err != nil {
 			return transfer{}, errors.New("Error reading bulk length while SYNCing")
 		}
-		line = line[:len(line)-1]
-		mark, marked := strings.CutPrefix(line, "$EOF:")
-		size, notSize := strconv.ParseUint(strings.Trim(line, "$\r"), 10, 63)
-		switch {
-		case line == "": // the primary is still preparing the file
-		case line[0] == '+':
+		line = strings.TrimSuffix(line, "\n")
+		if line == "" { // the primary is still preparing the file
+			continue
+		}
+		if line[0] == '+' {
 			s.Logf("PSYNC replied %s", line)
 			if strings.HasPrefix(line, "+CONTINUE") {
 				return transfer{partial: true}, nil
 			}
-		case marked && len(mark) >= markSize:
+			continue
+		}
+
+		if mark, ok := strings.CutPrefix(line, "$EOF:"); ok && len(mark) >= markSize {
 			return transfer{mark: []byte(mark[:markSize])}, nil
-		case notSize == nil:
-			return transfer{size: int64(size)}, nil
-		default:
+		}
+		size, err := strconv.ParseUint(strings.Trim(line, "$\r"), 10, 63)
+		if err != nil {
 			return transfer{}, errors.New("SYNC with primary failed: " + line)
 		}
+		return transfer{size: int64(size)}, nil
 	}
 }
 
@@ -163,10 +170,12 @@ func (t *transfer) copy(w io.Writer, in *bufio.Reader) error {
 // followPrimary skips the snapshot that SYNC or PSYNC has asked for, and prints what follows.
 func (s *Session) followPrimary() error {
 	t, err := s.awaitTransfer()
+	if err != nil {
+		return Fatal{err}
+	}
+
 	done := "Full resync done"
 	switch {
-	case err != nil:
-		return Fatal{err}
 	case t.partial:
 		s.Logf("Partial resync with primary...")
 		done = "Partial resync done"
@@ -186,16 +195,18 @@ func (s *Session) followPrimary() error {
 	}
 	defer func(style format.Style) { s.Format.Style = style }(s.Format.Style)
 	s.Format.Style = format.CSV
-	return s.stream()
+	return s.showForever()
 }
 
 // acknowledge asks the primary each second to start its stream, until it does. A primary ignores an
 // acknowledgement that comes before it has noticed the end of the transfer.
 func (s *Session) acknowledge() {
 	defer s.Conn.Socket.SetReadDeadline(time.Time{})
-	for err := os.ErrDeadlineExceeded; errors.Is(err, os.ErrDeadlineExceeded); {
+	for {
 		_ = s.Conn.Send([]string{"REPLCONF", "ACK", "0"}) // the next read reports a failure
 		_ = s.Conn.Socket.SetReadDeadline(clock.Deadline(time.Second))
-		_, err = s.Conn.In.Peek(1)
+		if _, err := s.Conn.In.Peek(1); !errors.Is(err, os.ErrDeadlineExceeded) {
+			return
+		}
 	}
 }

@@ -61,12 +61,13 @@ func (p *Plain) Run(command []string, times int64) error {
 
 // NoteSlow prints how long a command took, if that was long.
 func NoteSlow(s *session.Session, took time.Duration) {
-	if took >= time.Second/2 && s.Format.Style == format.Standard && !s.State.Debugging {
+	const slow = 500 * time.Millisecond
+	if took >= slow && s.Format.Style == format.Standard && !s.State.Debugging {
 		s.Printf("(%.2fs)\n", took.Seconds())
 	}
 }
 
-// Listen implements Console.
+// Listen implements Console. A goroutine watches the input meanwhile. Ctrl-C ends the subscriptions.
 func (p *Plain) Listen() error {
 	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
@@ -82,7 +83,8 @@ func (p *Plain) Listen() error {
 	if p.ShowNotice {
 		notice = Notice(p.Session)
 	}
-	if err := p.Session.Listen(ctx, notice); interrupted.Err() == nil {
+	err := p.Session.Listen(ctx, notice)
+	if interrupted.Err() == nil {
 		return err
 	}
 	p.Session.Printf("Closing current connection. Ready to reconnect to Valkey server... \n")

@@ -25,33 +25,53 @@ func (p *Preferences) Apply(words []string) error {
 	if len(words) < 2 || !session.Is(words, ":set") {
 		return fmt.Errorf("unknown valkey-cli internal command '%s'", words[0])
 	}
-	switches := map[string]*bool{"hints": &p.NoHints, "pretty": &p.NoPretty, "pager": &p.NoPager, "confirm": &p.NoConfirm, "scan": &p.NoScan}
-	switch name, off := strings.CutPrefix(strings.ToLower(words[1]), "no"); {
-	case switches[name] != nil:
-		*switches[name] = off
-	case name != "production":
+	name, off := strings.CutPrefix(strings.ToLower(words[1]), "no")
+	if name == "production" {
+		p.setProduction(off, words[2:])
+		return nil
+	}
+
+	switches := map[string]*bool{
+		"hints":   &p.NoHints,
+		"pretty":  &p.NoPretty,
+		"pager":   &p.NoPager,
+		"confirm": &p.NoConfirm,
+		"scan":    &p.NoScan,
+	}
+	if switches[name] == nil {
 		return fmt.Errorf("unknown valkey-cli preference '%s'", words[1])
+	}
+	*switches[name] = off
+	return nil
+}
+
+func (p *Preferences) setProduction(off bool, patterns []string) {
+	switch {
 	case off:
 		p.Production = nil
-	case len(words) == 2:
+	case len(patterns) == 0:
 		p.Production = []string{"*"}
 	default:
-		p.Production = append(p.Production, words[2:]...)
+		p.Production = append(p.Production, patterns...)
 	}
-	return nil
 }
 
 // Load applies the rc files, and writes their mistakes to out. Sigrun's own file is for the
 // preferences that valkey-cli would complain about.
 func (p *Preferences) Load(out io.Writer) {
-	for _, file := range []struct{ name, override string }{{".valkeyclirc", Getenv("RCFILE")}, {".sigrunclirc", os.Getenv("SIGRUNCLI_RCFILE")}} {
-		text, _ := vfs.ReadFile(vfs.OS(""), Dotfile(file.name, file.override)) // most people have none
-		for line := range strings.Lines(string(text)) {
-			if words, _ := syntax.Split(line); len(words) > 0 && !strings.HasPrefix(words[0], "#") {
-				if err := p.Apply(words); err != nil {
-					fmt.Fprintf(out, "%s: %v\n", file.name, err)
-				}
-			}
+	p.loadFile(out, ".valkeyclirc", Getenv("RCFILE"))
+	p.loadFile(out, ".sigrunclirc", os.Getenv("SIGRUNCLI_RCFILE"))
+}
+
+func (p *Preferences) loadFile(out io.Writer, name, override string) {
+	text, _ := vfs.ReadFile(vfs.OS(""), Dotfile(name, override)) // most people have none
+	for line := range strings.Lines(string(text)) {
+		words, _ := syntax.Split(line)
+		if len(words) == 0 || strings.HasPrefix(words[0], "#") {
+			continue
+		}
+		if err := p.Apply(words); err != nil {
+			fmt.Fprintf(out, "%s: %v\n", name, err)
 		}
 	}
 }

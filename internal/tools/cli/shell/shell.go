@@ -43,30 +43,40 @@ func (sh *Shell) Loop() error {
 	defer func() { sh.Interactive = false }()
 	for {
 		line, err := sh.Console.Read()
-		if err != nil && err != io.EOF {
-			return err
-		}
-		if err == nil {
-			err = sh.execute(line)
-		}
-		if err == nil && sh.State.Subscribed() {
-			err = sh.Console.Listen()
-		}
 		if err == io.EOF {
 			return nil
 		}
-		if _, fatal := errors.AsType[session.Fatal](err); fatal && sh.Person == nil || err == ErrRestart {
+		if err != nil {
+			return err
+		}
+
+		err = sh.execute(line)
+		if err == nil && sh.State.Subscribed() {
+			err = sh.Console.Listen()
+		}
+		_, fatal := errors.AsType[session.Fatal](err)
+		switch {
+		case err == io.EOF:
+			return nil
+		case err == ErrRestart, fatal && sh.Person == nil: // a person can decide how to go on
 			return err
 		}
 		sh.Report(err)
 	}
 }
 
-func (sh *Shell) execute(line string) error {
-	words, ok := syntax.Split(line)
-	if name, code, found := strings.Cut(line, " "); found && sh.State.Debugging && (name == "e" || name == "eval") {
-		words, ok = []string{name, code}, true // Lua needs its quotes
+// split returns the words of a line. ok is false if a quote is not closed.
+func (sh *Shell) split(line string) (words []string, ok bool) {
+	name, code, hasCode := strings.Cut(line, " ")
+	if sh.State.Debugging && hasCode && (name == "e" || name == "eval") {
+		return []string{name, code}, true // Lua needs its quotes
 	}
+	return syntax.Split(line)
+}
+
+// execute runs one line. It returns io.EOF if the user quits.
+func (sh *Shell) execute(line string) error {
+	words, ok := sh.split(line)
 	command, times := CutCount(words)
 	switch {
 	case !ok:

@@ -24,13 +24,19 @@ func FromReply(r client.Reply) Docs {
 	return parseCommands(r)
 }
 
+// parseCommands reads a map from the names of commands or subcommands to their docs.
 func parseCommands(r client.Reply) (docs Docs) {
 	for i := 0; i < len(r.Elems); i += 2 {
-		field := r.At(i + 1).Field
+		name, doc := r.At(i).Text, r.At(i+1)
 		docs = append(docs, &command.Spec{
-			Name: strings.ToLower(r.At(i).Text), Group: command.Group(field("group").Text), Since: field("since").Text,
-			Summary: field("summary").Text, Complexity: field("complexity").Text, ReplacedBy: field("replaced_by").Text,
-			Args: parseArgs(field("arguments")), Sub: parseCommands(field("subcommands")),
+			Name:       strings.ToLower(name),
+			Group:      command.Group(doc.Field("group").Text),
+			Since:      doc.Field("since").Text,
+			Summary:    doc.Field("summary").Text,
+			Complexity: doc.Field("complexity").Text,
+			ReplacedBy: doc.Field("replaced_by").Text,
+			Args:       parseArgs(doc.Field("arguments")),
+			Sub:        parseCommands(doc.Field("subcommands")),
 		})
 	}
 	return docs
@@ -38,7 +44,11 @@ func parseCommands(r client.Reply) (docs Docs) {
 
 func parseArgs(r client.Reply) (args []command.Arg) {
 	for _, e := range r.Elems {
-		a := command.Arg{Name: e.Field("name").Text, Display: e.Field("display_text").Text, Sub: parseArgs(e.Field("arguments"))}
+		a := command.Arg{
+			Name:    e.Field("name").Text,
+			Display: e.Field("display_text").Text,
+			Sub:     parseArgs(e.Field("arguments")),
+		}
 		if token := e.Field("token"); !token.Nil {
 			a.Token = cmp.Or(token.Text, command.EmptyToken)
 		}
@@ -74,9 +84,11 @@ func (d Docs) find(word string) *command.Spec {
 // About returns the commands whose titles start with the words of topic, or those of the group
 // if topic is "@group". They are sorted by title.
 func (d Docs) About(topic []string) (found Docs) {
-	prefix := strings.ToUpper(strings.Join(topic, " ")) + " "
+	prefix := strings.ToUpper(strings.Join(topic, " ")) + " " // the space makes only whole words match
 	for _, s := range d {
-		if strings.HasPrefix(Title(s)+" ", prefix) || strings.HasPrefix(prefix, "@"+strings.ToUpper(string(s.Group))+" ") {
+		named := strings.HasPrefix(Title(s)+" ", prefix)
+		inGroup := strings.HasPrefix(prefix, "@"+strings.ToUpper(string(s.Group))+" ")
+		if named || inGroup {
 			found = append(found, s)
 		}
 		found = append(found, Docs(s.Sub).About(topic)...)

@@ -21,6 +21,7 @@ func Example(s *command.Spec) string {
 	return strings.Join(sequenceOf(s.Args, nil).appendExample([]string{Title(s)}), " ")
 }
 
+// appendExample appends a word for each required argument. Of alternatives, it takes the first.
 func (s sequence) appendExample(words []string) []string {
 	for _, it := range s {
 		if !it.required() {
@@ -42,6 +43,7 @@ func (s sequence) appendExample(words []string) []string {
 	return words
 }
 
+// sample returns a value for the argument.
 func (it item) sample() string {
 	byName := map[string]string{
 		"key": "mykey", "field": "name", "value": "Ada", "member": "ada", "element": "job-1", "group": "workers",
@@ -51,10 +53,14 @@ func (it item) sample() string {
 		"unix-time-seconds": "2000000000", "unix-time-milliseconds": "2000000000000",
 	}
 	byType := map[command.ArgType]string{
-		command.ArgInteger: "1", command.ArgDouble: "1.5", command.ArgUnixTime: "2000000000", command.ArgPattern: "user:*",
+		command.ArgInteger:  "1",
+		command.ArgDouble:   "1.5",
+		command.ArgUnixTime: "2000000000",
+		command.ArgPattern:  "user:*",
 	}
 	name := cmp.Or(it.Display, it.Name)
-	if sample := byName[name]; sample != "" && (move{item: it.at(afterToken)}).accepts(sample) {
+	value := derivative{item: it.at(afterToken)}
+	if sample := byName[name]; sample != "" && value.accepts(sample) {
 		return sample
 	}
 	return cmp.Or(byType[it.Type], Quote(name))

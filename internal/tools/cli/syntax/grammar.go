@@ -10,7 +10,8 @@ import (
 )
 
 // A command's arguments form a regular expression over words, except that neighbouring options
-// may come in any order. This file matches it by partial derivatives (Antimirov, 1996): each word
+// may come in any order. This file matches it by partial derivatives (V. Antimirov, "Partial
+// derivatives of regular expressions and finite automaton constructions", 1996): each word
 // turns a sequence of what is still expected into the sequences that may remain. To print such a
 // sequence is to give a hint.
 
@@ -30,6 +31,7 @@ type item struct {
 	stage  stage
 }
 
+// sequence is the arguments that are still expected, in order.
 type sequence []item
 
 func sequenceOf(args []command.Arg, parent *command.Arg) (s sequence) {
@@ -45,8 +47,13 @@ func (it item) declaredOptional() bool { return it.Flags&command.Optional != 0 }
 
 // tokenDue reports whether the argument's next word is its token.
 func (it item) tokenDue() bool {
-	repeatsToken := it.Flags&command.MultipleToken != 0 || it.Type == command.ArgPureToken
-	return it.Token != "" && (it.stage == untouched || it.stage == repeatable && repeatsToken)
+	switch {
+	case it.Token == "":
+		return false
+	case it.stage == repeatable:
+		return it.Flags&command.MultipleToken != 0 || it.Type == command.ArgPureToken
+	}
+	return it.stage == untouched
 }
 
 func (it item) token() string {
@@ -56,6 +63,7 @@ func (it item) token() string {
 	return it.Token
 }
 
+// required reports whether the command is incomplete without a further word for the argument.
 func (it item) required() bool {
 	switch {
 	case it.stage == repeatable, it.stage == untouched && it.declaredOptional():
@@ -68,65 +76,71 @@ func (it item) required() bool {
 	return slices.ContainsFunc(it.children(), item.required)
 }
 
-// move is a word that may come next, and what remains after it.
-type move struct {
+// derivative is a word that may come next, and what remains after it.
+type derivative struct {
 	item item // takes the word, as its token if that is due
 	rest sequence
 }
 
-func (m move) accepts(word string) bool {
-	if m.item.tokenDue() {
-		return strings.EqualFold(word, m.item.token())
+// accepts reports whether word can be the derivative's next word.
+func (d derivative) accepts(word string) bool {
+	if d.item.tokenDue() {
+		return strings.EqualFold(word, d.item.token())
 	}
-	switch m.item.Type {
-	case command.ArgInteger, command.ArgUnixTime, command.ArgDouble: // ZINCRBY documents an integer, but takes any number
-		_, err := strconv.ParseFloat(strings.TrimLeft(word, "(#"), 64) // exclusive bounds; BITFIELD's offsets
+	switch d.item.Type {
+	case command.ArgInteger, command.ArgUnixTime, command.ArgDouble:
+		// Any number will do, because the docs are not exact: ZINCRBY documents an integer. "(" marks an exclusive
+		// bound, and "#" an offset of BITFIELD.
+		_, err := strconv.ParseFloat(strings.TrimLeft(word, "(#"), 64)
 		return err == nil
 	}
 	return true
 }
 
-func (it item) moves() (moves []move) {
+// derivatives returns the ways to take the argument's next word.
+func (it item) derivatives() (derivatives []derivative) {
 	switch {
 	case it.tokenDue() && it.Type != command.ArgPureToken:
-		return []move{{it, sequence{it.at(afterToken)}}}
+		return []derivative{{it, sequence{it.at(afterToken)}}}
 	case it.Type == command.ArgBlock:
-		moves = it.children().moves()
+		derivatives = it.children().derivatives()
 	case it.Type == command.ArgOneOf:
 		for _, choice := range it.children() {
-			moves = append(moves, choice.moves()...)
+			derivatives = append(derivatives, choice.derivatives()...)
 		}
 	default:
-		moves = []move{{item: it}}
+		derivatives = []derivative{{item: it}}
 	}
 	if it.Flags&command.Multiple != 0 {
-		for i := range moves {
-			moves[i].rest = append(moves[i].rest, it.at(repeatable))
+		for i := range derivatives {
+			derivatives[i].rest = append(derivatives[i].rest, it.at(repeatable))
 		}
 	}
-	return moves
+	return derivatives
 }
 
-func (s sequence) moves() (moves []move) {
+// derivatives returns the ways to take the next word: by any argument up to the first that is required.
+func (s sequence) derivatives() (derivatives []derivative) {
 	for i, it := range s {
-		for _, m := range it.moves() {
+		for _, d := range it.derivatives() {
 			for _, skipped := range s[:i] {
-				if m.item.tokenDue() && it.mayPrecede(skipped) {
-					m.rest = append(m.rest, skipped)
+				if d.item.tokenDue() && it.mayPrecede(skipped) {
+					d.rest = append(d.rest, skipped)
 				}
 			}
-			moves = append(moves, move{m.item, append(m.rest, s[i+1:]...)})
+			derivatives = append(derivatives, derivative{d.item, append(d.rest, s[i+1:]...)})
 		}
 		if it.required() {
 			break
 		}
 	}
-	return moves
+	return derivatives
 }
 
 // mayPrecede reports whether an earlier option is still allowed after it.
 func (it item) mayPrecede(earlier item) bool {
-	return it.declaredOptional() && earlier.parent == it.parent && (earlier.stage == untouched || earlier.tokenDue())
+	stillOpen := earlier.stage == untouched || earlier.tokenDue()
+	return it.declaredOptional() && earlier.parent == it.parent && stillOpen
 }
 
 func (s sequence) join(separator string) string {
@@ -137,6 +151,7 @@ func (s sequence) join(separator string) string {
 	return strings.Join(parts, separator)
 }
 
+// synopsis prints what remains of the argument, such as "[GET pattern ...]".
 func (it item) synopsis() string {
 	text := cmp.Or(it.Display, it.Name)
 	switch it.Type {

@@ -47,32 +47,35 @@ func (d Docs) Match(words []string) Match {
 	return m
 }
 
+// take advances the match by one word, and returns its role. After a Mistake, the match is unchanged.
 func (m *Match) take(word string) Role {
 	if s := m.names.find(word); s != nil {
-		m.Command, m.names, m.readings = s, s.Sub, []sequence{sequenceOf(s.Args, nil)}
+		m.Command = s
+		m.names = s.Sub
+		m.readings = []sequence{sequenceOf(s.Args, nil)}
 		return Name
 	}
 	if len(m.names) == 0 && len(m.Command.Args) == 0 { // DEBUG and many modules document no arguments
 		return Value
 	}
-	var tokens, values []move
-	for _, move := range m.moves() {
+	var tokens, values []derivative
+	for _, d := range m.derivatives() {
 		switch {
-		case !move.accepts(word):
-		case move.item.tokenDue():
-			tokens = append(tokens, move)
+		case !d.accepts(word):
+		case d.item.tokenDue():
+			tokens = append(tokens, d)
 		default:
-			values = append(values, move)
+			values = append(values, d)
 		}
 	}
 	if len(tokens)+len(values) == 0 {
 		return Mistake
 	}
 	m.names, m.readings = nil, nil
-	for _, move := range append(tokens, values...) {
-		known := slices.ContainsFunc(m.readings, func(s sequence) bool { return slices.Equal(s, move.rest) })
+	for _, d := range append(tokens, values...) {
+		known := slices.ContainsFunc(m.readings, func(s sequence) bool { return slices.Equal(s, d.rest) })
 		if !known && len(m.readings) < maxReadings {
-			m.readings = append(m.readings, move.rest)
+			m.readings = append(m.readings, d.rest)
 		}
 	}
 	switch {
@@ -84,26 +87,26 @@ func (m *Match) take(word string) Role {
 	return Value
 }
 
-func (m Match) moves() (moves []move) {
+func (m Match) derivatives() (derivatives []derivative) {
 	for _, reading := range m.readings {
-		moves = append(moves, reading.moves()...)
+		derivatives = append(derivatives, reading.derivatives()...)
 	}
-	return moves
+	return derivatives
 }
 
 // complaint says why the next word does not fit.
 func (m Match) complaint() string {
-	switch moves := m.moves(); {
+	switch derivatives := m.derivatives(); {
 	case m.Command == nil:
 		return "unknown command"
 	case len(m.names) > 0:
 		return "unknown subcommand"
-	case len(moves) == 0:
+	case len(derivatives) == 0:
 		return "too many arguments"
-	case len(moves) > 1 || moves[0].item.tokenDue():
+	case len(derivatives) > 1 || derivatives[0].item.tokenDue():
 		return "expected " + m.Hint()
 	default:
-		return moves[0].item.Name + " must be a number"
+		return derivatives[0].item.Name + " must be a number"
 	}
 }
 
@@ -129,9 +132,9 @@ func (m Match) Keywords(prefix string) (found []Keyword) {
 	for _, s := range m.names {
 		add(lastWord(s), s.Summary)
 	}
-	for _, move := range m.moves() {
-		if move.item.tokenDue() {
-			add(move.item.token(), "")
+	for _, d := range m.derivatives() {
+		if d.item.tokenDue() {
+			add(d.item.token(), "")
 		}
 	}
 	return found
@@ -139,9 +142,9 @@ func (m Match) Keywords(prefix string) (found []Keyword) {
 
 // Values returns the arguments whose values may follow.
 func (m Match) Values() (args []*command.Arg) {
-	for _, move := range m.moves() {
-		if !move.item.tokenDue() {
-			args = append(args, move.item.Arg)
+	for _, d := range m.derivatives() {
+		if !d.item.tokenDue() {
+			args = append(args, d.item.Arg)
 		}
 	}
 	return args
@@ -149,8 +152,9 @@ func (m Match) Values() (args []*command.Arg) {
 
 // Viable reports whether a word that starts with prefix may follow.
 func (m Match) Viable(prefix string) bool {
-	number := strings.HasPrefix("inf", strings.TrimLeft(prefix, "(+-"))
-	return len(m.Keywords(prefix)) > 0 || slices.ContainsFunc(m.moves(), func(v move) bool {
-		return v.accepts(prefix+"0") || number && v.accepts("inf")
-	})
+	mayBeInfinity := strings.HasPrefix("inf", strings.TrimLeft(prefix, "(+-"))
+	mayComplete := func(d derivative) bool {
+		return d.accepts(prefix+"0") || (mayBeInfinity && d.accepts("inf"))
+	}
+	return len(m.Keywords(prefix)) > 0 || slices.ContainsFunc(m.derivatives(), mayComplete)
 }

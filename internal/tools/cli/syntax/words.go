@@ -18,7 +18,8 @@ func Split(line string) (words []string, ok bool) {
 // Quote returns text as one word that Split reads back, in quotes only if it needs them.
 func Quote(text string) string {
 	quoted := string(resp.AppendQuoted(nil, []byte(text)))
-	if len(quoted) == len(text)+2 && text != "" && !strings.ContainsAny(text, " '|") {
+	hasEscapes := len(quoted) > len(text)+len(`""`)
+	if !hasEscapes && text != "" && !strings.ContainsAny(text, " '|") {
 		return text
 	}
 	return quoted
@@ -47,8 +48,10 @@ func Parse(text string) (l Line) {
 		}
 		if size > 0 {
 			word, _ := Split(raw + quote)
-			l.Words, l.Spans = append(l.Words, strings.Join(word, "")), append(l.Spans, Span{start, start + size})
-			l.Typing, l.Open = start+size == len(text), quote != ""
+			l.Words = append(l.Words, strings.Join(word, ""))
+			l.Spans = append(l.Spans, Span{start, start + size})
+			l.Typing = start+size == len(text)
+			l.Open = quote != ""
 		}
 		start += size + 1
 	}
@@ -58,15 +61,19 @@ func Parse(text string) (l Line) {
 // wordSize measures the word at the start of text, and returns the quote that it leaves open.
 func wordSize(text string) (size int, quote string) {
 	for ; size < len(text); size++ {
-		switch c := text[size : size+1]; {
+		c := text[size : size+1]
+		switch {
 		case quote == "" && strings.Contains(" \t\r\n", c):
 			return size, ""
 		case quote == "" && (c == `"` || c == "'"):
 			quote = c
 		case c == quote:
 			quote = ""
-		case c == `\` && size+2 < len(text) && (quote == `"` || quote == text[size+1:size+2]):
-			size++
+		case c == `\` && size+2 < len(text):
+			// In double quotes a backslash escapes any byte, and in single quotes only the quote.
+			if next := text[size+1 : size+2]; quote == `"` || quote == next {
+				size++
+			}
 		}
 	}
 	return size, quote
@@ -74,8 +81,9 @@ func wordSize(text string) (size int, quote string) {
 
 // Finished returns the words that are complete, and the start of the next.
 func (l Line) Finished() (words []string, partial string) {
-	if last := len(l.Words) - 1; l.Typing {
-		return l.Words[:last], l.Words[last]
+	if !l.Typing {
+		return l.Words, ""
 	}
-	return l.Words, ""
+	last := len(l.Words) - 1
+	return l.Words[:last], l.Words[last]
 }

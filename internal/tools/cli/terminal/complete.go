@@ -14,14 +14,19 @@ import (
 
 // collection says how to list the keys of a group of commands, and the elements of such a key.
 type collection struct {
-	group         command.Group
-	keyType, scan string
-	stride        int
+	group   command.Group
+	keyType string // for SCAN … TYPE
+	scan    string // the command that lists a key's elements; "" if there is none
+	stride  int    // how many values that command returns for each element
 }
 
 var collections = []collection{
-	{"hash", "hash", "HSCAN", 2}, {"set", "set", "SSCAN", 1}, {"sorted-set", "zset", "ZSCAN", 2}, {"geo", "zset", "ZSCAN", 2},
-	{group: "list", keyType: "list"}, {group: "stream", keyType: "stream"},
+	{group: "hash", keyType: "hash", scan: "HSCAN", stride: 2},
+	{group: "set", keyType: "set", scan: "SSCAN", stride: 1},
+	{group: "sorted-set", keyType: "zset", scan: "ZSCAN", stride: 2},
+	{group: "geo", keyType: "zset", scan: "ZSCAN", stride: 2},
+	{group: "list", keyType: "list"},
+	{group: "stream", keyType: "stream"},
 }
 
 // complete answers the Tab key. Nothing else makes the editor scan.
@@ -40,12 +45,14 @@ func (e *editor) complete(line []rune, cursor int) readline.Completions {
 	offer := func(word, summary string) {
 		if rest, ok := strings.CutPrefix(word, partial); ok {
 			found = append(found, readline.Completion{
-				Value: extend(typed, rest) + " ", Display: pretty.Escape(word, ""), Description: pretty.Escape(summary, ""),
+				Value:       completeWord(typed, rest) + " ",
+				Display:     pretty.Escape(word, ""),
+				Description: pretty.Escape(summary, ""),
 			})
 		}
 	}
 	for _, k := range a.before.Keywords(partial) {
-		if partial != strings.ToUpper(partial) {
+		if partial != strings.ToUpper(partial) { // keep to the case that the user types
 			k.Text = strings.ToLower(k.Text)
 		}
 		offer(partial+k.Text[min(len(partial), len(k.Text)):], k.Summary)
@@ -76,25 +83,32 @@ func fitMenu(all []readline.Completion, width, rows int) []readline.Completion {
 	slices.SortFunc(all, func(a, b readline.Completion) int { return strings.Compare(a.Value, b.Value) })
 	widest := 0
 	for i := range all {
-		all[i].Description, widest = "", max(widest, len(all[i].Display))
+		all[i].Description = ""
+		widest = max(widest, len(all[i].Display))
 	}
-	room := min(len(all), rows*max(1, width/(widest+3)))
+
+	const padding = 3 // between columns
+	columns := max(1, width/(widest+padding))
+	room := min(len(all), rows*columns)
 	return append(all[:room-1], all[len(all)-1])
 }
 
-// extend appends text to a word as it was typed, and closes its quote.
-func extend(typed, text string) string {
+// completeWord appends text to a word as it was typed, and closes its quote.
+func completeWord(typed, text string) string {
 	escaped := pretty.Escape(text, `"\`)
-	switch {
-	case !syntax.Parse(typed).Open:
-	case !syntax.Parse(typed + `"`).Open:
-		return typed + escaped + `"`
-	case escaped == text && !strings.Contains(text, "'"):
-		return typed + text + "'"
-	default:
-		typed += "'"
+	if syntax.Parse(typed).Open {
+		inDoubleQuotes := !syntax.Parse(typed + `"`).Open
+		if inDoubleQuotes {
+			return typed + escaped + `"`
+		}
+		if escaped == text && !strings.Contains(text, "'") {
+			return typed + text + "'"
+		}
+		typed += "'" // single quotes cannot hold the rest
 	}
-	if escaped != text || strings.ContainsAny(text, " '|") || typed+text == "" {
+
+	needsQuotes := escaped != text || strings.ContainsAny(text, " '|") || typed+text == ""
+	if needsQuotes {
 		return typed + `"` + escaped + `"`
 	}
 	return typed + text
@@ -112,15 +126,16 @@ func (e *editor) names(a analysis, prefix string) (names []string, complete bool
 	}
 	key := slices.Index(m.Roles, syntax.Key)
 	for _, arg := range m.Values() {
+		isElement := arg.Name == "field" || strings.HasPrefix(arg.Name, "member")
 		switch {
 		case arg.Type == command.ArgKey && kind.keyType != "":
-			return e.scout.scan([]string{"SCAN"}, prefix, 1, "TYPE", kind.keyType)
+			return e.server.scan([]string{"SCAN"}, prefix, 1, "TYPE", kind.keyType)
 		case arg.Type == command.ArgKey:
-			return e.scout.scan([]string{"SCAN"}, prefix, 1)
-		case kind.scan != "" && key >= 0 && (arg.Name == "field" || strings.HasPrefix(arg.Name, "member")):
-			return e.scout.scan([]string{kind.scan, a.Words[key]}, prefix, kind.stride)
+			return e.server.scan([]string{"SCAN"}, prefix, 1)
+		case isElement && kind.scan != "" && key >= 0:
+			return e.server.scan([]string{kind.scan, a.Words[key]}, prefix, kind.stride)
 		case arg.Name == "parameter" && strings.HasPrefix(m.Command.Name, "config|"):
-			for setting := range slices.Chunk(e.scout.ask("CONFIG", "GET", prefix+"*").Elems, 2) {
+			for setting := range slices.Chunk(e.server.ask("CONFIG", "GET", prefix+"*").Elems, 2) {
 				names = append(names, setting[0].Text)
 			}
 			return names, true

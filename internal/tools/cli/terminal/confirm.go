@@ -19,6 +19,7 @@ var disruptive = []string{
 	"script flush", "script debug sync", "function flush", "cluster reset", "cluster failover", "cluster flushslots",
 }
 
+// production reports whether the user has marked the present server as production.
 func (t *Terminal) production() bool {
 	return slices.ContainsFunc(t.prefs.Production, func(pattern string) bool {
 		return glob.Match([]byte(pattern), []byte(t.session.Endpoint.Addr))
@@ -27,14 +28,17 @@ func (t *Terminal) production() bool {
 
 // danger says what harm a command may do, or returns "".
 func (t *Terminal) danger(command []string) string {
-	switch server := t.session.Endpoint; {
-	case t.prefs.NoConfirm:
+	if t.prefs.NoConfirm {
+		return ""
+	}
+	server := t.session.Endpoint
+	switch {
 	case session.Is(command, "flushall"):
 		return fmt.Sprintf("FLUSHALL deletes all keys of all databases on %s.", server)
 	case session.Is(command, "flushdb"):
 		return fmt.Sprintf("FLUSHDB deletes all keys of database %d on %s.", t.session.State.DB, server)
 	case session.Is(command, "keys"):
-		if n := t.scout.ask("DBSIZE").Int(); n >= manyKeys {
+		if n := t.server.ask("DBSIZE").Int(); n >= manyKeys {
 			return fmt.Sprintf("KEYS blocks the server while it reads %d keys. SCAN does not.", n)
 		}
 	case session.Is(command, disruptive...) && t.production():
@@ -43,6 +47,7 @@ func (t *Terminal) danger(command []string) string {
 	return ""
 }
 
+// confirm reports whether to send a command. It asks the user if the command is dangerous.
 func (t *Terminal) confirm(command []string) bool {
 	danger := t.danger(command)
 	if danger == "" {

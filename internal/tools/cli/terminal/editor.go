@@ -27,7 +27,7 @@ const (
 // editor connects the line editor to the syntax of commands.
 type editor struct {
 	line     *readline.Shell
-	scout    *scout
+	server   *serverInfo
 	prefs    *shell.Preferences
 	history  *history
 	prompt   string
@@ -36,9 +36,9 @@ type editor struct {
 	reserved int    // rows of the screen that the current input may use
 }
 
-func newEditor(sc *scout, prefs *shell.Preferences, h *history) *editor {
+func newEditor(server *serverInfo, prefs *shell.Preferences, h *history) *editor {
 	line := readline.NewShell(inputrc.WithApp("sigrun"))
-	e := &editor{line: line, scout: sc, prefs: prefs, history: h}
+	e := &editor{line: line, server: server, prefs: prefs, history: h}
 	for name, value := range map[string]any{
 		"cursor-position-probe":        false, // it waits for ever if the terminal does not answer
 		"echo-control-characters":      false,
@@ -59,7 +59,9 @@ func newEditor(sc *scout, prefs *shell.Preferences, h *history) *editor {
 	})
 	line.SyntaxHighlighter = e.highlight
 	line.Completer = e.complete
-	line.AcceptMultiline = func(text []rune) bool { return e.kind != commandInput || !syntax.Parse(lastCommand(string(text))).Open }
+	line.AcceptMultiline = func(text []rune) bool { // Enter inside quotes starts a new line
+		return e.kind != commandInput || !syntax.Parse(lastCommand(string(text))).Open
+	}
 	abort := line.Keymap.Commands()["abort"]
 	line.Keymap.Register(map[string]func(){
 		// The library's version misplaces the cursor after a wide character, and drops combining marks.
@@ -83,8 +85,12 @@ func (e *editor) withoutTypeahead(action func()) {
 	e.line.Keys.Feed(false, []rune(string(waiting))...)
 }
 
+// read shows a prompt and returns what the user types.
 func (e *editor) read(prompt string, kind inputKind) (string, error) {
-	e.prompt, e.kind, e.reserved, e.history.off = prompt, kind, 0, kind == answerInput
+	e.prompt = prompt
+	e.kind = kind
+	e.reserved = 0
+	e.history.off = kind == answerInput
 	return e.line.Readline()
 }
 
@@ -102,7 +108,8 @@ func (e *editor) reserveRows(text string) {
 	width, height := screenSize()
 	if need := rows(text, len(e.prompt), width); need > e.reserved {
 		n := max(1, min(need, height-1-e.reserved))
-		fmt.Fprintf(os.Stdout, "%s\x1b[%dA", strings.Repeat("\x1bD", n), n)
+		const down, up = "\x1bD", "\x1b[%dA" // down scrolls at the bottom, and keeps the column
+		fmt.Fprintf(os.Stdout, strings.Repeat(down, n)+up, n)
 		e.reserved = need
 	}
 }
@@ -119,17 +126,27 @@ type analysis struct {
 	whole  syntax.Match // with the last word too, unless that may still become right
 }
 
+// analyse matches a command against the docs.
 func (e *editor) analyse(text string) analysis {
 	a := analysis{Line: syntax.Parse(text)}
-	if words, _ := a.Finished(); len(a.Words) > 0 && (strings.Trim(a.Words[0], "0123456789") == "" || shell.IsHelp(words)) {
-		a.Words, a.Spans = a.Words[1:], a.Spans[1:] // a command follows a count, and "help"
+	finished, _ := a.Finished()
+	startsWithCount := len(a.Words) > 0 && strings.Trim(a.Words[0], "0123456789") == ""
+	if startsWithCount || shell.IsHelp(finished) { // a command follows either
+		a.Words, a.Spans = a.Words[1:], a.Spans[1:]
 		a.Typing = a.Typing && len(a.Words) > 0
 	}
-	docs := slices.Concat(ownCommands(), e.scout.docs)
-	words, partial := a.Finished()
-	a.before, a.whole = docs.Match(words), docs.Match(a.Words)
-	if a.Typing && a.whole.Problem != "" && (a.before.Viable(partial) || len(words) == 0 && strings.HasPrefix(partial, "@")) {
-		a.whole = a.before
+
+	docs := slices.Concat(ownCommands(), e.server.docs)
+	finished, partial := a.Finished()
+	a.before = docs.Match(finished)
+	a.whole = docs.Match(a.Words)
+
+	// A word that is still being typed is no mistake while it can become right.
+	if a.Typing && a.whole.Problem != "" {
+		namesGroup := len(finished) == 0 && strings.HasPrefix(partial, "@")
+		if namesGroup || a.before.Viable(partial) {
+			a.whole = a.before
+		}
 	}
 	return a
 }
@@ -147,7 +164,9 @@ func (e *editor) hint(text string) string {
 	colour, hint := pretty.Grey, a.whole.Hint()
 	switch {
 	case a.whole.Problem != "":
-		colour, hint = pretty.Red, fmt.Sprintf("%.20s: %s", a.Words[len(a.whole.Roles)-1], a.whole.Problem)
+		wrongWord := a.Words[len(a.whole.Roles)-1]
+		colour = pretty.Red
+		hint = fmt.Sprintf("%.20s: %s", wrongWord, a.whole.Problem)
 	case a.Pipe > 0:
 		hint = "a shell command that reads the reply"
 	case a.Open:
@@ -159,23 +178,34 @@ func (e *editor) hint(text string) string {
 }
 
 var roleColours = [...]pretty.Colour{
-	syntax.Name: pretty.Bold, syntax.Token: pretty.Magenta, syntax.Key: pretty.Blue, syntax.Mistake: pretty.Red + ";4",
+	syntax.Name:    pretty.Bold,
+	syntax.Token:   pretty.Magenta,
+	syntax.Key:     pretty.Blue,
+	syntax.Mistake: pretty.Red + ";4", // underlined
 }
 
+// highlight colours each word of the input by its role.
 func (e *editor) highlight(text []rune) string {
 	if e.kind != commandInput {
 		return string(text)
 	}
-	p, commands := printer(), splitCommands(string(text))
+	commands := splitCommands(string(text))
 	for i, command := range commands {
-		a, end := e.analyse(command), 0
-		var b strings.Builder
-		for j, role := range a.whole.Roles {
-			span := a.Spans[j]
-			b.WriteString(command[end:span.Start] + p.Paint(roleColours[role], command[span.Start:span.End]))
-			end = span.End
-		}
-		commands[i] = b.String() + command[end:]
+		commands[i] = e.highlightCommand(command)
 	}
 	return strings.Join(commands, "\n")
+}
+
+func (e *editor) highlightCommand(command string) string {
+	p := printer()
+	a := e.analyse(command)
+	var b strings.Builder
+	done := 0
+	for i, role := range a.whole.Roles {
+		span := a.Spans[i]
+		b.WriteString(command[done:span.Start])
+		b.WriteString(p.Paint(roleColours[role], command[span.Start:span.End]))
+		done = span.End
+	}
+	return b.String() + command[done:]
 }

@@ -13,12 +13,16 @@ import (
 
 // ownCommands describes the commands that the shell runs itself.
 func ownCommands() syntax.Docs {
+	address := []command.Arg{{Name: "host"}, {Name: "port", Type: command.ArgInteger}}
 	return syntax.Docs{
 		{Name: "help", Summary: "Explains a command, or lists a @group."},
 		{Name: "clear", Summary: "Clears the screen."},
 		{Name: "exit", Summary: "Leaves the cli."},
-		{Name: "connect", Summary: "Goes to another server.", Args: []command.Arg{{Name: "host"}, {Name: "port", Type: command.ArgInteger}}},
-		{Name: ":set", Summary: "Switches hints, pretty, pager, confirm, scan or production on, or off with the prefix no."},
+		{Name: "connect", Summary: "Goes to another server.", Args: address},
+		{
+			Name:    ":set",
+			Summary: "Switches hints, pretty, pager, confirm, scan or production on, or off with the prefix no.",
+		},
 	}
 }
 
@@ -30,26 +34,35 @@ func (t *Terminal) Help(topic []string) {
 	}
 	p := printer()
 	var b strings.Builder
-	switch found := slices.Concat(ownCommands(), t.scout.docs).About(topic); len(found) {
+	found := slices.Concat(ownCommands(), t.server.docs).About(topic)
+	switch len(found) {
 	case 0:
 		b.WriteString("There is no such command or group.\n")
 	case 1:
 		explain(&b, p, found[0])
 	default:
 		for _, s := range found {
-			fmt.Fprintf(&b, "%s %s\n", p.Paint(pretty.Bold, fmt.Sprintf("%-18s", pretty.Escape(syntax.Title(s), ""))), pretty.Escape(s.Summary, ""))
+			title := fmt.Sprintf("%-18s", pretty.Escape(syntax.Title(s), ""))
+			fmt.Fprintf(&b, "%s %s\n", p.Paint(pretty.Bold, title), pretty.Escape(s.Summary, ""))
 		}
 	}
 	t.output.page(b.String())
 }
 
+// explain writes the help for one command.
 func explain(b *strings.Builder, p pretty.Printer, s *command.Spec) {
-	for _, row := range [][2]string{
-		{"syntax", syntax.Title(s) + " " + syntax.Synopsis(s)}, {"summary", s.Summary}, {"cost", s.Complexity},
-		{"example", syntax.Example(s)}, {"prefer", s.ReplacedBy}, {"since", s.Since}, {"group", string(s.Group)},
+	for _, row := range []struct{ label, text string }{
+		{"syntax:", syntax.Title(s) + " " + syntax.Synopsis(s)},
+		{"summary:", s.Summary},
+		{"cost:", s.Complexity},
+		{"example:", syntax.Example(s)},
+		{"prefer:", s.ReplacedBy},
+		{"since:", s.Since},
+		{"group:", string(s.Group)},
 	} {
-		if row[1] != "" {
-			fmt.Fprintf(b, "%s %s\n", p.Paint(pretty.Yellow, fmt.Sprintf("%-8s", row[0]+":")), pretty.Escape(row[1], ""))
+		if row.text != "" {
+			label := p.Paint(pretty.Yellow, fmt.Sprintf("%-8s", row.label))
+			fmt.Fprintf(b, "%s %s\n", label, pretty.Escape(row.text, ""))
 		}
 	}
 }

@@ -18,16 +18,18 @@ const keptLines = 5000
 type history struct {
 	path  string // "" after a failure
 	lines []string
-	off   bool
+	off   bool // the input is an answer, and is not kept
 }
 
 func openHistory(path string) *history {
-	h, fs := &history{path: path}, vfs.OS("")
+	h := &history{path: path}
+	fs := vfs.OS("")
 	text, _ := vfs.ReadFile(fs, path) // the first session has none
 	h.lines = strings.FieldsFunc(string(text), func(c rune) bool { return c == '\n' || c == '\r' })
 	if len(h.lines) > 2*keptLines {
 		h.lines = h.lines[len(h.lines)-keptLines:]
-		_ = vfs.WriteFileAtomic(fs, path, []byte(strings.Join(h.lines, "\n")+"\n"), 0o600) // it only stays long
+		kept := strings.Join(h.lines, "\n") + "\n"
+		_ = vfs.WriteFileAtomic(fs, path, []byte(kept), 0o600) // if that fails, the file just stays long
 	}
 	return h
 }
@@ -36,7 +38,7 @@ func openHistory(path string) *history {
 func (h *history) Write(text string) (int, error) {
 	for _, command := range splitCommands(text) {
 		line := syntax.Parse(command)
-		if h.off || len(line.Words) == 0 || mayHoldSecret(strings.Fields(strings.Join(line.Words, " "))) {
+		if h.off || len(line.Words) == 0 || mayHoldSecret(line.Words) {
 			continue
 		}
 		h.lines = append(h.lines, command)
@@ -66,17 +68,17 @@ func oneLine(command string, line syntax.Line) string {
 	return command
 }
 
-// mayHoldSecret looks for telling words at any position, so that it also catches a line with a
-// count before it, with a misspelt command, or with its arguments in the wrong order.
+// mayHoldSecret looks for secretWords at any position, so that it also catches a line with a count before it, with a
+// misspelt command, or with its arguments in the wrong order.
 func mayHoldSecret(words []string) bool {
-	telling := []string{
-		"auth", "auth2", "migrate", "setuser", "getuser", "deluser", "requirepass",
-		"masterauth", "masteruser", "primaryauth", "primaryuser", "auth-user", "sentinel-user",
+	text := strings.ToLower(strings.Join(words, " ")) // a quoted word may hold several
+	for word := range strings.FieldsSeq(text) {
+		isPasswordSetting := strings.HasSuffix(word, "-pass") || strings.HasSuffix(word, "-password")
+		if isPasswordSetting || slices.Contains(secretWords, word) {
+			return true
+		}
 	}
-	return slices.ContainsFunc(words, func(word string) bool {
-		word = strings.ToLower(word)
-		return slices.Contains(telling, word) || strings.HasSuffix(word, "-pass") || strings.HasSuffix(word, "-password")
-	})
+	return false
 }
 
 // GetLine implements readline.History.
@@ -92,3 +94,9 @@ func (h *history) Len() int { return len(h.lines) }
 
 // Dump implements readline.History.
 func (h *history) Dump() any { return h.lines }
+
+// secretWords are the commands, options and settings that passwords or user names follow.
+var secretWords = []string{
+	"auth", "auth2", "migrate", "setuser", "getuser", "deluser", "requirepass",
+	"masterauth", "masteruser", "primaryauth", "primaryuser", "auth-user", "sentinel-user",
+}

@@ -32,7 +32,8 @@ type output struct {
 func (o *output) startClock() { o.sent = clock.Real.Mono() }
 
 func (o *output) show(command []string, r client.Reply) {
-	s, took := o.session, time.Duration(clock.Real.Mono()-o.sent)
+	s := o.session
+	took := time.Duration(clock.Real.Mono() - o.sent)
 	if o.program != nil && r.Err == nil {
 		f := s.Format
 		if f.Style == format.Standard {
@@ -64,9 +65,11 @@ func (o *output) show(command []string, r client.Reply) {
 // does not close the connection.
 func (o *output) flush() {
 	o.page(o.long)
-	o.long, o.paging = "", false
+	o.long = ""
+	o.paging = false
 }
 
+// fits reports whether text fits on the screen.
 func fits(text string) bool {
 	width, height := screenSize()
 	return strings.Count(text, "\n") < height && len(text) < width*height
@@ -80,6 +83,7 @@ func (o *output) page(text string) {
 	}
 }
 
+// runPager reports whether the pager could be started.
 func runPager(pager, text string) (ran bool) {
 	if _, err := exec.LookPath(strings.Fields(pager)[0]); err != nil {
 		return false
@@ -108,7 +112,10 @@ func (o *output) pipe(ctx context.Context, line string, run func(context.Context
 	defer cancel()
 	cmd := shellCommand(line)
 	in, err := cmd.StdinPipe()
-	if err = cmp.Or(err, cmd.Start()); err != nil {
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
 		return session.Failure(err)
 	}
 	var broken error
@@ -118,7 +125,8 @@ func (o *output) pipe(ctx context.Context, line string, run func(context.Context
 		}
 		_, broken = in.Write(text)
 	}
-	if err = run(ctx); err == nil && o.session.State.Subscribed() {
+	err = run(ctx)
+	if err == nil && o.session.State.Subscribed() {
 		err = o.session.Listen(ctx, "")
 		o.session.Close()
 	}

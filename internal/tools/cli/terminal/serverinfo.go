@@ -13,19 +13,19 @@ import (
 	"sigrun/internal/tools/cli/syntax"
 )
 
-// Limits that keep the scout from burdening the server, or making the user wait.
+// Limits that keep these questions from burdening the server, or making the user wait.
 const (
-	patience  = 2 * time.Second // for a question, unless -t allows more
-	roleLife  = 5 * time.Second
-	scanCalls = 20 // for one completion
-	scanCount = "500"
-	maxNames  = 200
+	askTimeout = 2 * time.Second // for a question, unless -t allows more
+	roleTTL    = 5 * time.Second
+	scanCalls  = 20 // for one completion
+	scanCount  = "500"
+	maxNames   = 200
 )
 
-// scout asks the server what the prompt and the completion need to know. It uses connections of
+// serverInfo asks the server what the prompt and the completion need to know. It uses connections of
 // its own, because the user's may be in a transaction or subscribed. It never reports a failure:
 // a user who may not run its commands just gets less help.
-type scout struct {
+type serverInfo struct {
 	session *session.Session
 	docs    syntax.Docs
 	role    string // "" if unknown
@@ -37,15 +37,15 @@ type scout struct {
 	checkedAt int64        // monotonic nanoseconds
 }
 
-func newScout(s *session.Session) *scout {
-	return &scout{session: s, docs: syntax.FromReply(client.Reply{})}
+func newServerInfo(s *session.Session) *serverInfo {
+	return &serverInfo{session: s, docs: syntax.FromReply(client.Reply{})}
 }
 
-// visit calls f with a new connection, unless there is none to be had.
-func (sc *scout) visit(f func(*client.Conn)) {
-	e := sc.session.Endpoint
-	e.DB = sc.session.State.DB
-	ctx, cancel := context.WithTimeout(context.Background(), max(patience, e.DialTimeout))
+// withConn calls f with a new connection, unless there is none to be had.
+func (si *serverInfo) withConn(f func(*client.Conn)) {
+	e := si.session.Endpoint
+	e.DB = si.session.State.DB
+	ctx, cancel := context.WithTimeout(context.Background(), max(askTimeout, e.DialTimeout))
 	defer cancel()
 	if c, err := e.Connect(ctx); err == nil {
 		context.AfterFunc(ctx, c.Close)
@@ -53,51 +53,65 @@ func (sc *scout) visit(f func(*client.Conn)) {
 	}
 }
 
-func (sc *scout) ask(command ...string) (r client.Reply) {
-	sc.visit(func(c *client.Conn) { r, _ = c.Do(command...) })
+func (si *serverInfo) ask(command ...string) (r client.Reply) {
+	si.withConn(func(c *client.Conn) { r, _ = c.Do(command...) })
 	return r
 }
 
 // refresh updates the role and the docs, if they may have changed.
-func (sc *scout) refresh() {
-	if sc.checked == sc.session.Conn && clock.Real.Mono()-sc.checkedAt < int64(roleLife) {
+func (si *serverInfo) refresh() {
+	newConn := si.checked != si.session.Conn
+	if !newConn && clock.Real.Mono()-si.checkedAt < int64(roleTTL) {
 		return
 	}
-	isNew := sc.checked != sc.session.Conn
-	sc.role = ""
-	sc.visit(func(c *client.Conn) {
+
+	si.role = ""
+	si.withConn(func(c *client.Conn) {
 		hello, _ := c.Do("HELLO") // unlike ROLE and INFO, every user may run it
-		sc.role = strings.Replace(pretty.Escape(hello.Field("role").Text, ""), "master", "primary", 1)
 		mode := hello.Field("mode").Text
-		sc.cluster = mode == "cluster"
+		si.cluster = mode == "cluster"
+		si.role = strings.Replace(pretty.Escape(hello.Field("role").Text, ""), "master", "primary", 1)
 		if mode == "sentinel" {
-			sc.role = mode
+			si.role = mode
 		}
+
 		// The docs are large, and a cluster's nodes have the same.
 		server := mode + hello.Field("server").Text + hello.Field("version").Text
-		if isNew && (!sc.hasDocs || !sc.cluster || server != sc.server) {
-			r, err := c.Do("COMMAND", "DOCS")
-			sc.docs, sc.hasDocs, sc.server = syntax.FromReply(r), err == nil, server
+		sameDocs := si.hasDocs && si.cluster && server == si.server
+		if newConn && !sameDocs {
+			reply, err := c.Do("COMMAND", "DOCS")
+			si.docs = syntax.FromReply(reply)
+			si.hasDocs = err == nil
+			si.server = server
 		}
 	})
-	sc.checked, sc.checkedAt = sc.session.Conn, clock.Real.Mono()
+	si.checked = si.session.Conn
+	si.checkedAt = clock.Real.Mono()
+}
+
+// invalidating are the commands that may change the server's role or commands, or what the user may see of them.
+var invalidating = []string{
+	"auth", "hello", "reset", "replicaof", "slaveof", "failover", "module", "cluster replicate", "cluster failover",
 }
 
 // ran notes that the user has run a command.
-func (sc *scout) ran(command []string) {
-	if session.Is(command, "auth", "hello", "reset", "replicaof", "slaveof", "failover", "module", "cluster replicate", "cluster failover") {
-		sc.checked = nil
+func (si *serverInfo) ran(command []string) {
+	if session.Is(command, invalidating...) {
+		si.checked = nil
 	}
 }
 
 // scan returns some names that start with prefix. command is SCAN, or its like with a key.
 // Each name is the first of stride elements. complete says that there are no others.
-func (sc *scout) scan(command []string, prefix string, stride int, options ...string) (names []string, complete bool) {
+func (si *serverInfo) scan(
+	command []string, prefix string, stride int, options ...string,
+) (names []string, complete bool) {
 	pattern := strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`).Replace(prefix) + "*"
-	sc.visit(func(c *client.Conn) {
+	si.withConn(func(c *client.Conn) {
 		cursor := "0"
 		for calls := 0; calls < scanCalls && len(names) < maxNames && !complete; calls++ {
-			r, err := c.Do(slices.Concat(command, []string{cursor, "MATCH", pattern, "COUNT", scanCount}, options)...)
+			args := []string{cursor, "MATCH", pattern, "COUNT", scanCount}
+			r, err := c.Do(slices.Concat(command, args, options)...)
 			if err != nil {
 				return
 			}

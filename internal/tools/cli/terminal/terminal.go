@@ -23,7 +23,7 @@ import (
 type Terminal struct {
 	session *session.Session
 	prefs   *shell.Preferences
-	scout   *scout
+	server  *serverInfo
 	editor  *editor
 	output  output
 
@@ -33,11 +33,19 @@ type Terminal struct {
 	asked        *client.Conn // the connection that has said so
 }
 
-// New makes itself the person of s, which then follows redirections.
+// New returns a terminal that is the Person of s. From now on, s follows redirections.
 func New(s *session.Session, prefs *shell.Preferences) *Terminal {
-	t := &Terminal{session: s, prefs: prefs, scout: newScout(s), output: output{session: s, prefs: prefs}, asksRedirect: s.Follow}
-	t.editor = newEditor(t.scout, prefs, openHistory(shell.Dotfile(".valkeycli_history", shell.Getenv("HISTFILE"))))
-	s.Person, s.Follow = t, true
+	t := &Terminal{
+		session:      s,
+		prefs:        prefs,
+		server:       newServerInfo(s),
+		output:       output{session: s, prefs: prefs},
+		asksRedirect: s.Follow,
+	}
+	historyPath := shell.Dotfile(".valkeycli_history", shell.Getenv("HISTFILE"))
+	t.editor = newEditor(t.server, prefs, openHistory(historyPath))
+	s.Person = t
+	s.Follow = true
 	return t
 }
 
@@ -58,9 +66,9 @@ func (t *Terminal) prompt() string {
 	s, p := t.session, printer()
 	prompt := pretty.Escape(shell.Prompt(s), "")
 	if s.Conn != nil && !s.State.Debugging {
-		t.scout.refresh()
-		if t.scout.role != "" {
-			prompt += " " + p.Paint(pretty.Cyan, t.scout.role)
+		t.server.refresh()
+		if t.server.role != "" {
+			prompt += " " + p.Paint(pretty.Cyan, t.server.role)
 		}
 	}
 	if t.production() {
@@ -69,30 +77,36 @@ func (t *Terminal) prompt() string {
 	return prompt + "> "
 }
 
-// Read implements shell.Console.
-func (t *Terminal) Read() (line string, err error) {
+// Read implements shell.Console. It takes off a trailing "| program", which Run then uses.
+func (t *Terminal) Read() (string, error) {
 	t.program = ""
 	if len(t.queued) == 0 {
 		kind := commandInput
 		if t.session.State.Debugging {
 			kind = debuggerInput
 		}
-		if line, err = t.editor.read(t.prompt(), kind); errors.Is(err, readline.ErrInterrupt) {
+		text, err := t.editor.read(t.prompt(), kind)
+		if errors.Is(err, readline.ErrInterrupt) { // Ctrl-C drops the line
 			return "", nil
-		} else if err != nil {
+		}
+		if err != nil {
 			return "", err
 		}
-		t.queued = splitCommands(line)
+		t.queued = splitCommands(text)
 	}
-	line, t.queued = t.queued[0], t.queued[1:]
-	if at := syntax.Parse(line).Pipe; at > 0 && !t.session.State.Debugging {
-		line, t.program = line[:at], strings.TrimSpace(line[at+1:])
-		if t.program == "" {
-			t.session.Logf(`A program must follow the |. To send the character itself, write "|".`)
-			return "", nil
-		}
+	line := t.queued[0]
+	t.queued = t.queued[1:]
+
+	pipe := syntax.Parse(line).Pipe
+	if pipe == 0 || t.session.State.Debugging {
+		return line, nil
 	}
-	return line, nil
+	t.program = strings.TrimSpace(line[pipe+1:])
+	if t.program == "" {
+		t.session.Logf(`A program must follow the |. To send the character itself, write "|".`)
+		return "", nil
+	}
+	return line[:pipe], nil
 }
 
 // splitCommands cuts text at the line breaks outside quotes. It returns at least one part.
@@ -132,7 +146,7 @@ func (t *Terminal) Run(command []string, times int64) error {
 		t.queued = nil // they may depend on this one
 	}
 	t.output.flush()
-	t.scout.ran(command)
+	t.server.ran(command)
 	return err
 }
 
@@ -145,7 +159,8 @@ func (t *Terminal) reconnect() error {
 // Approve implements session.Person.
 func (t *Terminal) Approve(command []string) bool {
 	s := t.session
-	if t.asksRedirect && t.asked != s.Conn && !s.State.Debugging && t.scout.role == "replica" && !t.scout.cluster {
+	standaloneReplica := t.server.role == "replica" && !t.server.cluster
+	if t.asksRedirect && standaloneReplica && t.asked != s.Conn && !s.State.Debugging {
 		_, _ = s.Conn.Do("CLIENT", "CAPA", "redirect") // only Valkey 8 and later know it
 		t.asked = s.Conn
 	}
@@ -158,7 +173,8 @@ func (t *Terminal) Show(command []string, r client.Reply) { t.output.show(comman
 
 // Listen implements shell.Console. The key that ends it starts the next line.
 func (t *Terminal) Listen() error {
-	s, stdin := t.session, int(os.Stdin.Fd())
+	s := t.session
+	stdin := int(os.Stdin.Fd())
 	if len(t.queued) > 0 {
 		return nil
 	}

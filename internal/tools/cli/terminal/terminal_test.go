@@ -32,7 +32,7 @@ get author`)
 func TestCompletedWordsReadBack(t *testing.T) {
 	for _, typed := range []string{"a", `"a`, "'a", `"a"`} {
 		for _, rest := range []string{"", "b", " b", "'", `"`, `\`, "\xff\n", "é"} {
-			if got, ok := syntax.Split(extend(typed, rest) + " "); !ok || !slices.Equal(got, []string{"a" + rest}) {
+			if got, ok := syntax.Split(completeWord(typed, rest) + " "); !ok || !slices.Equal(got, []string{"a" + rest}) {
 				t.Errorf("%s and %q give %q", typed, rest, got)
 			}
 		}
@@ -41,7 +41,7 @@ func TestCompletedWordsReadBack(t *testing.T) {
 
 func TestAnyInputIsShownAsTyped(t *testing.T) {
 	t.Setenv("NO_COLOR", "1")
-	e := &editor{scout: newScout(nil), prefs: &shell.Preferences{NoScan: true}}
+	e := &editor{server: newServerInfo(nil), prefs: &shell.Preferences{NoScan: true}}
 	r, parts := rng.New(1), strings.Split("set ,xadd ,config ,help ,get,ex,3, , ,\",',\\,|,@,\n,é,ı", ",")
 	for range 500 {
 		text := ""
