@@ -164,7 +164,7 @@ func TestDamage(t *testing.T) {
 func TestHistogram(t *testing.T) {
 	r := rng.New(1)
 	for n := range 200 {
-		h := histogram{most: mostBytes}
+		h := histogram{limit: mostBytes}
 		var all []int64
 		for range n {
 			v := int64(r.Uint64n(1 << r.Uint64n(21)))
@@ -182,9 +182,9 @@ func TestHistogram(t *testing.T) {
 			}
 		}
 	}
-	h := histogram{most: 10}
+	h := histogram{limit: 10}
 	h.add(11)
-	if h.total != 0 {
+	if h.percentile(99) != 0 {
 		t.Error("counted a value beyond its range")
 	}
 }

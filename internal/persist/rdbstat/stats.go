@@ -94,7 +94,8 @@ func (s *Stats) group(db uint64, typ string) *Group {
 	if groups == nil {
 		groups = new([len(types)]Group)
 		for i := range groups {
-			groups[i].counts.most, groups[i].sizes.most = mostElements, mostBytes
+			groups[i].counts.limit = mostElements
+			groups[i].sizes.limit = mostBytes
 		}
 		s.dbs[db] = groups
 	}
