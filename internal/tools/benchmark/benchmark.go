@@ -37,6 +37,7 @@ func Run(name string, args []string, stdin io.Reader, stdout, stderr io.Writer) 
 		fmt.Fprintf(stdout, usage, name)
 		return 1
 	}
+
 	switch {
 	case err != nil:
 	case opts.help:
@@ -44,7 +45,7 @@ func Run(name string, args []string, stdin io.Reader, stdout, stderr io.Writer) 
 	case opts.version:
 		fmt.Fprintf(stdout, "valkey-benchmark %s (sigrun %s)\n", version.Valkey, version.Sigrun)
 	default:
-		p := &program{opts, stdin, stdout, stderr, progressLine{out: stdout}}
+		p := &program{opts: opts, stdin: stdin, stdout: stdout, stderr: stderr, progress: progressLine{out: stdout}}
 		if opts.csv || opts.json {
 			p.progress.out = io.Discard
 		}
@@ -67,6 +68,7 @@ func (p *program) run() error {
 	if err != nil {
 		return err
 	}
+
 	targets, err := p.findTargets()
 	switch {
 	case err != nil:
@@ -76,6 +78,7 @@ func (p *program) run() error {
 	case p.opts.fuzz.on:
 		return p.fuzz(targets[0])
 	}
+
 	if p.opts.csv {
 		p.printCSVHeader()
 	}
@@ -103,6 +106,7 @@ func (p *program) runTest(t test, targets []*target) error {
 	for _, target := range targets {
 		results = append(results, newMeasurement(t, target, p.opts.precision))
 	}
+
 	for round := range rounds {
 		for i := range results {
 			if err := p.measure(results[(round+i)%len(results)]); err != nil {
@@ -130,6 +134,7 @@ func (p *program) idle(t *target) error {
 			ended <- cmp.Or(reply.Err, loadgen.ErrClosed)
 		}()
 	}
+
 	ticks := clock.NewTicker(progressInterval)
 	defer ticks.Stop()
 	for {

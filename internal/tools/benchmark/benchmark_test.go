@@ -200,7 +200,7 @@ func TestCluster(t *testing.T) {
 	testkit.NoError(t, err)
 	first := targets[0].nodes[0]
 	first.slots.Store(&[]uint16{0, 1, 2})
-	testkit.NoError(t, targets[0].judge(0, loadgen.ReplyError{Text: "MOVED 2 " + nodes[1].Addr}))
+	testkit.NoError(t, targets[0].checkErrorReply(0, loadgen.ReplyError{Text: "MOVED 2 " + nodes[1].Addr}))
 	if slots := *first.slots.Load(); len(slots) != 2 {
 		t.Errorf("the first node has the slots %v", slots)
 	}

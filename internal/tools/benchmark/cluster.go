@@ -34,6 +34,7 @@ type cluster struct {
 // tagTable has a replacement of tagPlaceholder for each slot.
 type tagTable [hashslot.Slots][len(tagPlaceholder)]byte
 
+// newTagTable tries all tags of three characters. The alphabet is large enough to reach every slot.
 func newTagTable() *tagTable {
 	const alphabet = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz+-./:=@_"
 	const n = len(alphabet)
@@ -59,18 +60,27 @@ func (p *program) discover(t *target, entry *node) error {
 		return fmt.Errorf("CLUSTER SLOTS ERROR: %w\nFailed to fetch cluster configuration from %s", err, entry.endpoint)
 	}
 	from := p.opts.server.readFrom
-	nodes = slices.DeleteFunc(nodes, func(n *node) bool { return from != "all" && n.replica != (from == "yes") })
+	if from != "all" {
+		wantReplicas := from == "yes"
+		nodes = slices.DeleteFunc(nodes, func(n *node) bool { return n.replica != wantReplicas })
+	}
 	if len(nodes) == 0 {
 		return errors.New("Invalid cluster: 0 node(s).")
 	}
 	if p.opts.load.clients < len(nodes) {
 		p.warn(fmt.Sprintf("Only %d of %d nodes get load. Raise -c.", p.opts.load.clients, len(nodes)))
 	}
-	t.nodes, t.cluster = nodes, &cluster{nodes: nodes, tags: newTagTable()}
-	if p.opts.json {
-		return nil
+
+	t.nodes = nodes
+	t.cluster = &cluster{nodes: nodes, tags: newTagTable()}
+	if !p.opts.json {
+		p.printNodes(nodes)
 	}
-	fmt.Fprintf(p.stdout, "Cluster has %d %s nodes:\n\n", len(nodes), nodeKinds[from])
+	return nil
+}
+
+func (p *program) printNodes(nodes []*node) {
+	fmt.Fprintf(p.stdout, "Cluster has %d %s nodes:\n\n", len(nodes), nodeKinds[p.opts.server.readFrom])
 	for i, n := range nodes {
 		role := "Primary"
 		if n.replica {
@@ -79,22 +89,21 @@ func (p *program) discover(t *target, entry *node) error {
 		fmt.Fprintf(p.stdout, "Node %d(%s): %s %s\n", i, role, n.id, n.endpoint)
 	}
 	fmt.Fprintln(p.stdout)
-	return nil
 }
 
 // clusterNodes asks n for all nodes that serve slots.
 func (n *node) clusterNodes() (nodes []*node, err error) {
 	reply, err := n.do("CLUSTER", "SLOTS")
 	byID := map[string]*node{}
-	for _, span := range reply.Elems {
+	for _, span := range reply.Elems { // the first and the last slot, the primary, and its replicas
 		first, last := span.At(0).Int(), span.At(1).Int()
 		if first < 0 || first > last || last >= hashslot.Slots || len(span.Elems) < 3 {
 			return nil, errors.New("invalid range of slots")
 		}
 		for i, server := range span.Elems[2:] {
-			id := server.At(2).Text
+			host, port, id := server.At(0).Text, server.At(1).Text, server.At(2).Text
 			if byID[id] == nil {
-				byID[id] = n.neighbour(id, server.At(0).Text+":"+server.At(1).Text, i > 0)
+				byID[id] = n.newPeer(id, host+":"+port, i > 0)
 				nodes = append(nodes, byID[id])
 			}
 			slots := byID[id].slots.Load()
@@ -106,7 +115,8 @@ func (n *node) clusterNodes() (nodes []*node, err error) {
 	return nodes, err
 }
 
-func (n *node) neighbour(id, addr string, replica bool) *node {
+// newPeer returns another node of n's cluster, with n's login and no slots yet.
+func (n *node) newPeer(id, addr string, replica bool) *node {
 	other := &node{endpoint: n.endpoint.At(addr), greeting: slices.Clip(n.greeting), id: id, replica: replica}
 	if replica {
 		other.greeting = append(other.greeting, []string{"READONLY"})
@@ -115,14 +125,15 @@ func (n *node) neighbour(id, addr string, replica bool) *node {
 	return other
 }
 
-// judge lets the load go on while slots move.
-func (c *cluster) judge(from *node, reply string) error {
+// checkErrorReply lets the load go on while slots move: it only counts redirections, and updates the slots after MOVED.
+func (c *cluster) checkErrorReply(from *node, reply string) error {
 	code, _, _ := strings.Cut(reply, " ")
 	if !slices.Contains([]string{"MOVED", "ASK", "TRYAGAIN", "CLUSTERDOWN"}, code) {
 		return loadgen.ReplyError{Text: fmt.Sprintf("%s (node %s)", reply, from.endpoint)}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	c.unserved++
 	if code != "MOVED" || clock.Real.Mono() < c.nextRefresh {
 		return nil
@@ -131,6 +142,7 @@ func (c *cluster) judge(from *node, reply string) error {
 	if err != nil {
 		return fmt.Errorf("Failed to update cluster slots configuration: %w", err)
 	}
+
 	for _, n := range c.nodes {
 		if i := slices.IndexFunc(current, func(now *node) bool { return now.id == n.id }); i >= 0 {
 			n.slots.Store(current[i].slots.Load())

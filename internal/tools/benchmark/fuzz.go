@@ -45,19 +45,23 @@ type fuzzer struct {
 	out io.Writer
 }
 
+// fuzz sends random commands from all clients. It fails if the server does not answer one.
 func (p *program) fuzz(t *target) error {
-	commands, err := learnCommands(t.nodes[0])
+	commands, err := fetchCommands(t.nodes[0])
 	if err != nil {
 		return fmt.Errorf("Could not fetch the server's commands: %w", err)
 	}
 	f := &fuzzer{opts: p.opts, out: p.stdout, deadline: math.MaxInt64}
-	load, each := &p.opts.load, math.MaxInt
+	load := &p.opts.load
+	each := math.MaxInt // commands for each client
 	if load.duration > 0 {
 		f.deadline = clock.Real.Mono() + int64(seconds(load.duration))
 	} else if !p.opts.loop {
 		each = (load.requests-1)/load.clients + 1
-		fmt.Fprintf(p.stdout, "Running fuzzer with %d clients, %d commands per client (%d total commands)\n\n", load.clients, each, each*load.clients)
+		fmt.Fprintf(p.stdout, "Running fuzzer with %d clients, %d commands per client (%d total commands)\n\n",
+			load.clients, each, each*load.clients)
 	}
+
 	var clients sync.WaitGroup
 	var failed atomic.Int64
 	for i := range load.clients {
@@ -72,6 +76,7 @@ func (p *program) fuzz(t *target) error {
 			}
 		})
 	}
+
 	clients.Wait()
 	f.report(failed.Load())
 	if failed.Load() > 0 {
@@ -80,15 +85,18 @@ func (p *program) fuzz(t *target) error {
 	return nil
 }
 
+// client sends so many commands on one connection, or fewer if the deadline comes first.
 func (f *fuzzer) client(n *node, g *grammar, commands int) error {
 	c, err := n.connect()
 	if err != nil {
 		return err
 	}
 	defer c.Close()
+
 	for ; commands > 0 && clock.Real.Mono() < f.deadline; commands-- {
 		command := g.next()
-		switch reply, err := ask(c, command...); {
+		reply, err := ask(c, command...)
+		switch {
 		case err == nil:
 			f.succeeded.Add(1)
 		case reply.Err != nil:

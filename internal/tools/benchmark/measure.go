@@ -47,7 +47,8 @@ type recorder struct {
 type recorders []recorder
 
 func (all recorders) record(conn, n int, due, now time.Duration) {
-	r, micros := &all[conn%len(all)], min(now-due, maxLatency).Microseconds()
+	r := &all[conn%len(all)]
+	micros := min(now-due, maxLatency).Microseconds()
 	_ = r.latencies.RecordValues(micros, int64(n)) // it is within the range
 	r.replies.Add(int64(n))
 	r.micros.Add(int64(n) * micros)
@@ -70,10 +71,12 @@ func (l *loadOptions) threadsFor(t *target) int {
 // connect prepares the target and the generator for a round of m.
 func (p *program) connect(m *measurement) (*loadgen.Generator, recorders, error) {
 	load, work := &p.opts.load, &p.opts.work
-	sequence, requests, err := m.test.encode(work.dataSize, maxBytes/int64(load.clients)/int64(work.pipeline))
+	bytesPerSequence := maxBytes / int64(load.clients) / int64(work.pipeline)
+	sequence, requests, err := m.test.encode(work.dataSize, bytesPerSequence)
 	if err != nil {
 		return nil, nil, err
 	}
+
 	m.payload = work.dataSize
 	if len(work.command) > 0 {
 		m.payload = len(sequence)
@@ -81,6 +84,7 @@ func (p *program) connect(m *measurement) (*loadgen.Generator, recorders, error)
 	if err := m.target.setUp(m.test.setup); err != nil {
 		return nil, nil, err
 	}
+
 	workers := max(load.threadsFor(m.target), 1)
 	if load.keepAlive == 0 { // connecting blocks a worker, and must not delay other clients
 		workers = maxThreads
@@ -88,10 +92,16 @@ func (p *program) connect(m *measurement) (*loadgen.Generator, recorders, error)
 	threads := make(recorders, min(workers, load.clients))
 	batches := &workload{opts: work, target: m.target, sequence: sequence}
 	g, err := loadgen.Connect(loadgen.Plan{
-		Conns: load.clients, Threads: len(threads), Connect: m.target.dial, Reconnect: load.keepAlive == 0,
-		Source: batches.source, Batch: requests * work.pipeline,
-		Rate: float64(cmp.Or(load.rate, load.rps)), Open: load.rate > 0,
-		Replied: threads.record, Refused: m.target.judge,
+		Conns:     load.clients,
+		Threads:   len(threads),
+		Connect:   m.target.dial,
+		Reconnect: load.keepAlive == 0,
+		Source:    batches.source,
+		Batch:     requests * work.pipeline,
+		Rate:      float64(cmp.Or(load.rate, load.rps)),
+		Open:      load.rate > 0,
+		Replied:   threads.record,
+		Refused:   m.target.checkErrorReply,
 	})
 	return g, threads, err
 }
@@ -103,6 +113,7 @@ func (p *program) measure(m *measurement) error {
 		return err
 	}
 	defer g.Close()
+
 	load := &p.opts.load
 	if load.warmup > 0 {
 		discarded := newMeasurement(test{title: "Warming up " + m.test.title}, m.target, p.opts.precision)
@@ -110,8 +121,10 @@ func (p *program) measure(m *measurement) error {
 			return err
 		}
 	}
+
 	before, knownBefore := p.serverCPU(m.target)
-	if err := p.drive(g, threads, loadgen.Limit{Requests: int64(load.requests), Duration: seconds(load.duration)}, m); err != nil {
+	limit := loadgen.Limit{Requests: int64(load.requests), Duration: seconds(load.duration)}
+	if err := p.drive(g, threads, limit, m); err != nil {
 		return err
 	}
 	after, knownAfter := p.serverCPU(m.target)
@@ -120,9 +133,10 @@ func (p *program) measure(m *measurement) error {
 	return nil
 }
 
-// serverCPU asks only if the report has a place for the answer.
+// serverCPU returns the CPU time of the target's servers. It asks only if the report has a place for the answer.
 func (p *program) serverCPU(t *target) (seconds float64, known bool) {
-	if o := p.opts; (o.quiet || o.csv) && !o.json && o.compare == "" {
+	short := p.opts.quiet || p.opts.csv
+	if short && !p.opts.json && p.opts.compare == "" {
 		return 0, false
 	}
 	return t.cpuSeconds()
@@ -140,6 +154,7 @@ func (p *program) drive(g *loadgen.Generator, threads recorders, limit loadgen.L
 	if err != nil {
 		return fmt.Errorf("Error: %w", err)
 	}
+
 	m.requests += result.Replies
 	m.unserved += m.target.cluster.takeUnserved()
 	m.elapsed += max(result.Elapsed, limit.Duration, 1)

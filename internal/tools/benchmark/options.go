@@ -75,11 +75,19 @@ func parseOptions(args []string) (*options, error) {
 	o := &options{
 		server: serverOptions{readFrom: "no"},
 		load:   loadOptions{clients: 50, keepAlive: 1},
-		work: workOptions{pipeline: 1, dataSize: 3, keyspace: -1, functions: 10, functionKeys: 1,
-			seed: int(rng.NewRandom().Uint64n(math.MaxInt32))},
+		work: workOptions{
+			pipeline:     1,
+			dataSize:     3,
+			keyspace:     -1,
+			functions:    10,
+			functionKeys: 1,
+			seed:         int(rng.NewRandom().Uint64n(math.MaxInt32)),
+		},
 		fuzz:      fuzzOptions{level: "info"},
-		precision: 3, rounds: 4,
+		precision: 3,
+		rounds:    4,
 	}
+
 	for len(args) > 0 && strings.HasPrefix(args[0], "-") {
 		if args[0] == "--" {
 			args = args[1:]
@@ -105,6 +113,7 @@ func (o *options) parse(args []string) (used int, err error) {
 		o.warn("-e has no effect: any error ends the benchmark.")
 		return 1, nil
 	}
+
 	if on := o.switches()[name]; on != nil {
 		*on = true
 		return 1, nil
@@ -121,11 +130,20 @@ func (o *options) parse(args []string) (used int, err error) {
 
 func (o *options) switches() map[string]*bool {
 	return map[string]*bool{
-		"-3": &o.server.resp3, "--enable-tracking": &o.server.tracking, "--cluster": &o.server.cluster,
-		"-x": &o.work.lastFromStdin, "--sequential": &o.work.sequential,
-		"-q": &o.quiet, "--csv": &o.csv, "--json": &o.json,
-		"-l": &o.loop, "-I": &o.idle, "--fuzz": &o.fuzz.on,
-		"--help": &o.help, "-v": &o.version, "--version": &o.version,
+		"-3":                &o.server.resp3,
+		"--enable-tracking": &o.server.tracking,
+		"--cluster":         &o.server.cluster,
+		"-x":                &o.work.lastFromStdin,
+		"--sequential":      &o.work.sequential,
+		"-q":                &o.quiet,
+		"--csv":             &o.csv,
+		"--json":            &o.json,
+		"-l":                &o.loop,
+		"-I":                &o.idle,
+		"--fuzz":            &o.fuzz.on,
+		"--help":            &o.help,
+		"-v":                &o.version,
+		"--version":         &o.version,
 	}
 }
 
@@ -199,12 +217,14 @@ func (o *options) check() error {
 			return errors.New("Options " + pair.names + " are mutually exclusive.")
 		}
 	}
+
 	if o.server.Multipath && o.server.Socket != "" {
 		return errors.New("Options --mptcp is only supported by TCP")
 	}
 	if o.load.duration == 0 {
 		o.load.requests = cmp.Or(o.load.requests, defaultRequests)
 	}
+
 	if o.load.threads > maxThreads {
 		o.load.threads = maxThreads
 		o.warn(fmt.Sprintf("Too many threads, limiting threads to %d.", maxThreads))

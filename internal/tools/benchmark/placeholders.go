@@ -27,6 +27,7 @@ type workload struct {
 	counters [len(numberPlaceholders)]atomic.Uint64 // for --sequential
 }
 
+// source returns the batches of one connection.
 func (w *workload) source(conn int) loadgen.Source {
 	random := rng.New(w.target.seeds.Uint64())
 	batch := bytes.Repeat(w.sequence, w.opts.pipeline)
@@ -43,6 +44,7 @@ func (w *workload) source(conn int) loadgen.Source {
 	return template.Next
 }
 
+// declareNumbers makes the number placeholders of one sequence fields of the template.
 func (w *workload) declareNumbers(template *loadgen.Template, sequence []byte, random *rng.Source) {
 	for i, name := range numberPlaceholders {
 		fields := findAll(sequence, name)
@@ -57,6 +59,7 @@ func (w *workload) declareNumbers(template *loadgen.Template, sequence []byte, r
 	}
 }
 
+// numbers returns the source of the numbers for a placeholder.
 func (w *workload) numbers(placeholder int, random *rng.Source) func() uint64 {
 	limit := uint64(w.opts.keyspace)
 	if w.opts.sequential {
@@ -65,7 +68,8 @@ func (w *workload) numbers(placeholder int, random *rng.Source) func() uint64 {
 	return func() uint64 { return below(limit, random) }
 }
 
-// below draws a number without a division. Its bias is at most limit / 2^64.
+// below draws a number under limit by multiplying and shifting, which needs no division (D. Lemire, "Fast random
+// integer generation in an interval", 2019). Its bias is at most limit / 2^64.
 func below(limit uint64, random *rng.Source) uint64 {
 	n, _ := bits.Mul64(random.Uint64(), limit)
 	return n
@@ -87,6 +91,8 @@ func findAll(b []byte, name string) (fields [][]byte) {
 		if at < 0 {
 			return fields
 		}
-		fields, b = append(fields, b[at:at+len(name)]), b[at+len(name):]
+		end := at + len(name)
+		fields = append(fields, b[at:end])
+		b = b[end:]
 	}
 }

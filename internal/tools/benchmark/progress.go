@@ -43,7 +43,8 @@ func (t tally) meanMillis() float64 { return t.micros / max(t.replies, 1) / 1000
 
 // follow updates the line and m.rates until stop is called.
 func (l *progressLine) follow(m *measurement, threads recorders, limit loadgen.Limit) (stop func()) {
-	quit, first := make(chan struct{}), threads.tally()
+	quit := make(chan struct{})
+	first := threads.tally()
 	go func() {
 		ticks := clock.NewTicker(progressInterval)
 		defer ticks.Stop()
@@ -54,8 +55,9 @@ func (l *progressLine) follow(m *measurement, threads recorders, limit loadgen.L
 			case <-ticks.C:
 			}
 			now := threads.tally()
-			l.show(m.test.title, now.since(last), now.since(first), limit)
-			_ = m.rates.RecordValue(int64(now.since(last).rate() + 0.5)) // no server exceeds the range
+			recent := now.since(last)
+			l.show(m.test.title, recent, now.since(first), limit)
+			_ = m.rates.RecordValue(int64(recent.rate() + 0.5)) // no server exceeds the range
 			last = now
 		}
 	}()

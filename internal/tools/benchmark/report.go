@@ -13,22 +13,25 @@ import (
 func (p *program) printFull(m *measurement, s *summary) {
 	w, load := p.stdout, &p.opts.load
 	fmt.Fprintf(w, "====== %s ======\n  %d requests completed in %.2f seconds\n", s.Test, s.Requests, s.Seconds)
-	fmt.Fprintf(w, "  %d parallel clients\n  %d bytes payload\n  keep alive: %d\n", s.Clients, m.payload, load.keepAlive)
+	fmt.Fprintf(w, "  %d parallel clients\n  %d bytes payload\n  keep alive: %d\n",
+		s.Clients, m.payload, load.keepAlive)
 	p.printServers(m.target)
 	if threads := load.threadsFor(m.target); threads > 0 {
 		fmt.Fprintf(w, "  multi-thread: yes\n  threads: %d\n", threads)
 	} else {
 		fmt.Fprintln(w, "  multi-thread: no")
 	}
+
 	if load.rate > 0 {
 		fmt.Fprintln(w, "  open loop: latency counts from the time a request was due")
 	}
 	if s.ServerCPU > 0 {
 		fmt.Fprintf(w, "  server CPU: %.3f usec per request\n", s.ServerCPU)
 	}
+
 	if rate := cmp.Or(load.rate, load.rps); rate > 0 {
 		fmt.Fprintf(w, "\nRPS Summary:\n  target RPS: %d.00\n  RPS distribution (reqs/sec):\n", rate)
-		printSpread(w, spreadOf(m.rates, 1))
+		printDistribution(w, distributionOf(m.rates, 1))
 	}
 	steps := stepsOf(m.latencies)
 	fmt.Fprintln(w, "\nLatency by percentile distribution:")
@@ -36,7 +39,7 @@ func (p *program) printFull(m *measurement, s *summary) {
 	fmt.Fprintln(w, "\nCumulative distribution of latencies:")
 	printByLatency(w, steps)
 	fmt.Fprintf(w, "\nSummary:\n  throughput summary: %.2f requests per second\n  latency summary (msec):\n", s.RPS)
-	printSpread(w, s.Latency)
+	printDistribution(w, s.Latency)
 }
 
 func (p *program) printServers(t *target) {
@@ -47,14 +50,16 @@ func (p *program) printServers(t *target) {
 		switch {
 		case !n.configKnown:
 		case t.cluster != nil:
-			fmt.Fprintf(p.stdout, "  node [%d] configuration:\n    save: %s\n    appendonly: %s\n", i, cmp.Or(n.save, "NONE"), n.appendOnly)
+			fmt.Fprintf(p.stdout, "  node [%d] configuration:\n    save: %s\n    appendonly: %s\n",
+				i, cmp.Or(n.save, "NONE"), n.appendOnly)
 		default:
-			fmt.Fprintf(p.stdout, "  host configuration \"save\": %s\n  host configuration \"appendonly\": %s\n", n.save, n.appendOnly)
+			fmt.Fprintf(p.stdout, "  host configuration \"save\": %s\n", n.save)
+			fmt.Fprintf(p.stdout, "  host configuration \"appendonly\": %s\n", n.appendOnly)
 		}
 	}
 }
 
-func printSpread(w io.Writer, s spread) {
+func printDistribution(w io.Writer, s distribution) {
 	fmt.Fprintln(w, "          avg       min       p50       p95       p99       max")
 	fmt.Fprintf(w, "    %9.3f %9.3f %9.3f %9.3f %9.3f %9.3f\n", s.columns()...)
 }

@@ -21,13 +21,14 @@ type summary struct {
 	Unserved  int64              `json:"unserved,omitempty"`
 	Seconds   float64            `json:"seconds"`
 	RPS       float64            `json:"rps"`
-	Latency   spread             `json:"latency_ms"`
+	Latency   distribution       `json:"latency_ms"`
 	ServerCPU float64            `json:"server_cpu_us,omitempty"`
 	Other     *summary           `json:"other,omitempty"`
 	Ratios    map[string]float64 `json:"ratios,omitempty"`
 }
 
-type spread struct {
+// distribution summarizes a histogram.
+type distribution struct {
 	Avg   float64 `json:"avg"`
 	Min   float64 `json:"min"`
 	P50   float64 `json:"p50"`
@@ -38,27 +39,46 @@ type spread struct {
 	Max   float64 `json:"max"`
 }
 
-func spreadOf(h *hdrhistogram.Histogram, unit float64) spread {
+// distributionOf divides all values by unit.
+func distributionOf(h *hdrhistogram.Histogram, unit float64) distribution {
 	at := func(percent float64) float64 { return float64(h.ValueAtPercentile(percent)) / unit }
-	return spread{h.Mean() / unit, float64(h.Min()) / unit, at(50), at(95), at(99), at(99.9), at(99.99), float64(h.Max()) / unit}
+	return distribution{
+		Avg:   h.Mean() / unit,
+		Min:   float64(h.Min()) / unit,
+		P50:   at(50),
+		P95:   at(95),
+		P99:   at(99),
+		P999:  at(99.9),
+		P9999: at(99.99),
+		Max:   float64(h.Max()) / unit,
+	}
 }
 
 // columns are those of valkey-benchmark's tables.
-func (s spread) columns() []any { return []any{s.Avg, s.Min, s.P50, s.P95, s.P99, s.Max} }
+func (s distribution) columns() []any { return []any{s.Avg, s.Min, s.P50, s.P95, s.P99, s.Max} }
 
 func (p *program) summarize(m *measurement) *summary {
+	const microsPerMilli = 1000
 	s := &summary{
-		Test: m.test.title, Server: m.target.name,
-		Clients: p.opts.load.clients, Pipeline: p.opts.work.pipeline, DataSize: p.opts.work.dataSize, Rate: p.opts.load.rate,
-		Requests: m.requests, Unserved: m.unserved, Seconds: m.elapsed.Seconds(), RPS: float64(m.requests) / m.elapsed.Seconds(),
-		Latency: spreadOf(m.latencies, 1000),
+		Test:     m.test.title,
+		Server:   m.target.name,
+		Clients:  p.opts.load.clients,
+		Pipeline: p.opts.work.pipeline,
+		DataSize: p.opts.work.dataSize,
+		Rate:     p.opts.load.rate,
+		Requests: m.requests,
+		Unserved: m.unserved,
+		Seconds:  m.elapsed.Seconds(),
+		RPS:      float64(m.requests) / m.elapsed.Seconds(),
+		Latency:  distributionOf(m.latencies, microsPerMilli),
 	}
+
 	if !m.cpuUnknown && m.requests > 0 {
 		s.ServerCPU = m.cpuSeconds * 1e6 / float64(m.requests)
 	}
 	if m.unserved > 0 {
-		p.warn(fmt.Sprintf("%s: the cluster redirected or refused %d of %d requests. Slots changed, a replica got writes, or keys lack {tag}.",
-			s.Test, m.unserved, m.requests))
+		p.warn(fmt.Sprintf("%s: the cluster redirected or refused %d of %d requests. "+
+			"Slots changed, a replica got writes, or keys lack {tag}.", s.Test, m.unserved, m.requests))
 	}
 	return s
 }
@@ -77,7 +97,8 @@ var compared = []struct {
 }
 
 func (s *summary) compareWith(other *summary) {
-	s.Other, s.Ratios = other, map[string]float64{}
+	s.Other = other
+	s.Ratios = map[string]float64{}
 	for _, figure := range compared {
 		if a, b := figure.of(s), figure.of(other); a > 0 && b > 0 {
 			s.Ratios[figure.name] = a / b
@@ -108,7 +129,8 @@ func (p *program) report(results []*measurement) error {
 }
 
 func (p *program) printCSVHeader() {
-	header := `"test","rps","avg_latency_ms","min_latency_ms","p50_latency_ms","p95_latency_ms","p99_latency_ms","max_latency_ms"`
+	header := `"test","rps","avg_latency_ms","min_latency_ms",` +
+		`"p50_latency_ms","p95_latency_ms","p99_latency_ms","max_latency_ms"`
 	if p.opts.compare != "" {
 		header = `"test","figure","server","other","ratio"`
 	}
@@ -123,13 +145,16 @@ func (p *program) printComparison(s *summary) error {
 		fmt.Fprintf(p.stdout, "====== %s ======\n", s.Test)
 		fmt.Fprintf(table, "\t%s\t%s\tratio\t\n", s.Server, s.Other.Server)
 	}
+
 	for _, figure := range compared {
 		ratio, known := s.Ratios[figure.name]
-		switch a, b := figure.of(s), figure.of(s.Other); {
-		case !known:
-		case p.opts.csv:
+		if !known {
+			continue
+		}
+		a, b := figure.of(s), figure.of(s.Other)
+		if p.opts.csv {
 			fmt.Fprintf(p.stdout, `%s,"%s","%.3f","%.3f","%.3f"`+"\n", quoteCSV(s.Test), figure.name, a, b, ratio)
-		default:
+		} else {
 			fmt.Fprintf(table, "%s\t%.3f\t%.3f\t%.2f\t\n", figure.label, a, b, ratio)
 		}
 	}

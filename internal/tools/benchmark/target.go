@@ -61,6 +61,7 @@ func (p *program) findTargets() (targets []*target, err error) {
 		}
 		endpoints = append(endpoints, second)
 	}
+
 	for _, e := range endpoints {
 		t, err := p.findTarget(e)
 		if err != nil {
@@ -71,8 +72,10 @@ func (p *program) findTargets() (targets []*target, err error) {
 	return targets, nil
 }
 
+// findTarget finds the nodes behind an endpoint, and reads the settings that the report shows.
 func (p *program) findTarget(e client.Endpoint) (*target, error) {
-	e.RESP3, e.DialTimeout = p.opts.server.resp3, controlTimeout
+	e.RESP3 = p.opts.server.resp3
+	e.DialTimeout = controlTimeout
 	entry := &node{endpoint: e}
 	if p.opts.server.tracking {
 		entry.greeting = [][]string{{"CLIENT", "TRACKING", "on"}}
@@ -83,20 +86,32 @@ func (p *program) findTarget(e client.Endpoint) (*target, error) {
 			return nil, err
 		}
 	}
+
 	for _, n := range t.nodes {
-		c, err := n.connect()
-		if err != nil {
+		if err := n.readConfig(); err != nil {
 			return nil, err
 		}
-		save, _ := ask(c, "CONFIG", "GET", "save")
-		appendOnly, err := ask(c, "CONFIG", "GET", "appendonly")
-		c.Close()
-		n.save, n.appendOnly, n.configKnown = save.At(1).Text, appendOnly.At(1).Text, err == nil
-		if err != nil {
+		if !n.configKnown {
 			p.warn("Could not fetch server CONFIG")
 		}
 	}
 	return t, nil
+}
+
+// readConfig reads the settings of persistence. It fails only if it cannot connect.
+func (n *node) readConfig() error {
+	c, err := n.connect()
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+
+	save, _ := ask(c, "CONFIG", "GET", "save")
+	appendOnly, err := ask(c, "CONFIG", "GET", "appendonly")
+	n.save = save.At(1).Text
+	n.appendOnly = appendOnly.At(1).Text
+	n.configKnown = err == nil
+	return nil
 }
 
 // connect returns a connection that is logged in, and whose socket a generator can take over.
@@ -107,6 +122,7 @@ func (n *node) connect() (*client.Conn, error) {
 	if err != nil {
 		return nil, fmt.Errorf("Could not connect to server at %s: %s", plain, vfs.Reason(err))
 	}
+
 	if n.endpoint.TLS != nil {
 		_ = socket.SetDeadline(clock.Deadline(controlTimeout))
 		if socket, err = loadgen.Secure(socket, n.endpoint.TLS); err != nil {
@@ -114,6 +130,7 @@ func (n *node) connect() (*client.Conn, error) {
 		}
 		_ = socket.SetDeadline(time.Time{})
 	}
+
 	c := &client.Conn{Socket: socket, In: bufio.NewReader(socket)}
 	for _, command := range slices.Concat(n.endpoint.Login(), n.greeting) {
 		if _, err := ask(c, command...); err != nil {
@@ -155,8 +172,11 @@ func (t *target) dial(conn int) (net.Conn, error) {
 
 // setUp gives the command, if any, to each primary.
 func (t *target) setUp(command []string) error {
+	if command == nil {
+		return nil
+	}
 	for _, n := range t.nodes {
-		if command == nil || n.replica {
+		if n.replica {
 			continue
 		}
 		if _, err := n.do(command...); err != nil {
@@ -182,13 +202,13 @@ func (t *target) cpuSeconds() (total float64, known bool) {
 	return total, true
 }
 
-// judge returns an error unless the load can go on after this error reply.
-func (t *target) judge(conn int, reply loadgen.ReplyError) error {
+// checkErrorReply returns an error unless the load can go on after this error reply.
+func (t *target) checkErrorReply(conn int, reply loadgen.ReplyError) error {
 	switch {
 	case reply.Nested:
 		return nil
 	case t.cluster != nil:
-		return t.cluster.judge(t.nodeOf(conn), reply.Text)
+		return t.cluster.checkErrorReply(t.nodeOf(conn), reply.Text)
 	}
 	return reply
 }

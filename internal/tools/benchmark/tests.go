@@ -35,29 +35,38 @@ func (w *workOptions) chooseTests(cluster bool, stdin io.Reader) ([]test, error)
 		t, err := w.customTest(stdin)
 		return []test{t}, err
 	}
-	var tests []test
+
 	wanted := strings.Split(strings.ToLower(w.tests), ",")
+	isWanted := func(name string) bool { return w.tests == "" || slices.Contains(wanted, name) }
+	var tests []test
 	for _, s := range w.standardTests() {
-		if w.tests != "" && !slices.ContainsFunc(strings.Fields(s.names), func(name string) bool { return slices.Contains(wanted, name) }) {
-			continue
+		if slices.ContainsFunc(strings.Fields(s.names), isWanted) {
+			tests = append(tests, w.buildTest(s, cluster))
 		}
-		if !cluster {
-			s.command = strings.ReplaceAll(s.command, ":"+tagPlaceholder, "")
-		}
-		t, args := test{title: s.title, inline: s.title == "PING_INLINE"}, strings.Fields(s.command)
-		switch args[0] {
-		case "function":
-			args = append(args, library(w.functions, "", "0"))
-		case "fcall":
-			t.setup = []string{"FUNCTION", "LOAD", "REPLACE", library(1, "keys, args", "keys[0]")}
-		}
-		t.commands = []command{{args, 1}}
-		tests = append(tests, t)
 	}
 	if len(tests) == 0 {
 		return nil, fmt.Errorf("No test is called %q; --help lists the tests", w.tests)
 	}
 	return tests, nil
+}
+
+// buildTest adds what a row of the table of standard tests cannot say.
+func (w *workOptions) buildTest(s standardTest, cluster bool) test {
+	line := s.command
+	if !cluster {
+		line = strings.ReplaceAll(line, ":"+tagPlaceholder, "")
+	}
+	args := strings.Fields(line)
+
+	t := test{title: s.title, inline: s.title == "PING_INLINE"}
+	switch args[0] {
+	case "function":
+		args = append(args, library(w.functions, "", "0"))
+	case "fcall":
+		t.setup = []string{"FUNCTION", "LOAD", "REPLACE", library(1, "keys, args", "keys[0]")}
+	}
+	t.commands = []command{{args: args, repeats: 1}}
+	return t
 }
 
 // standardTest is selected by any of its names.
@@ -70,6 +79,7 @@ func (w *workOptions) standardTests() []standardTest {
 	if w.keyspace > 0 {
 		score = "__rand_int__"
 	}
+
 	fcall := fmt.Appendf(nil, "fcall foo1 %d", w.functionKeys)
 	for i := range w.functionKeys {
 		fcall = fmt.Appendf(fcall, " key%d:{tag}", i+1)
@@ -89,7 +99,11 @@ func (w *workOptions) standardTests() []standardTest {
 		{"SPOP", "spop", "SPOP myset:{tag}"},
 		{"ZADD", "zadd", "ZADD myzset:{tag} " + score + " element:__rand_1st__"},
 		{"ZPOPMIN", "zpopmin", "ZPOPMIN myzset:{tag}"},
-		{"LPUSH (needed to benchmark LRANGE)", "lrange lrange_100 lrange_300 lrange_500 lrange_600", "LPUSH mylist:{tag} __data__"},
+		{
+			"LPUSH (needed to benchmark LRANGE)",
+			"lrange lrange_100 lrange_300 lrange_500 lrange_600",
+			"LPUSH mylist:{tag} __data__",
+		},
 		{"LRANGE_100 (first 100 elements)", "lrange lrange_100", "LRANGE mylist:{tag} 0 99"},
 		{"LRANGE_300 (first 300 elements)", "lrange lrange_300", "LRANGE mylist:{tag} 0 299"},
 		{"LRANGE_500 (first 500 elements)", "lrange lrange_500", "LRANGE mylist:{tag} 0 499"},
@@ -102,14 +116,17 @@ func (w *workOptions) standardTests() []standardTest {
 	}
 }
 
+// library returns the code of a Lua library with the functions foo1, foo2 and so on.
 func library(functions int, parameters, result string) string {
 	code := []byte("#!lua name=benchlib\n")
 	for i := functions; i > 0; i-- {
-		code = fmt.Appendf(code, "local function foo%d(%s)\nreturn %s\nend\nserver.register_function('foo%[1]d', foo%[1]d)\n", i, parameters, result)
+		code = fmt.Appendf(code, "local function foo%d(%s)\nreturn %s\nend\n", i, parameters, result)
+		code = fmt.Appendf(code, "server.register_function('foo%[1]d', foo%[1]d)\n", i)
 	}
 	return string(code)
 }
 
+// customTest parses the commands of the command line. ";" separates them, and a number before one repeats it.
 func (w *workOptions) customTest(stdin io.Reader) (test, error) {
 	t := test{title: strings.Join(w.command, " ")}
 	for words := w.command; len(words) > 0; {
@@ -126,6 +143,7 @@ func (w *workOptions) customTest(stdin io.Reader) (test, error) {
 		}
 		words = words[min(end+1, len(words)):]
 	}
+
 	if len(t.commands) == 0 {
 		return t, errors.New("No command to send")
 	}
@@ -167,7 +185,8 @@ func (t test) encode(dataSize int, limit int64) (sequence []byte, requests int, 
 // payload returns the value that valkey-benchmark writes: six bits per character, from the
 // sample rand of the C standard with the seed 1234.
 func payload(size int) string {
-	data, x := make([]byte, size), uint32(1234)
+	data := make([]byte, size)
+	x := uint32(1234)
 	for i := range data {
 		x = 1103515245*x + 12345
 		data[i] = '0' + byte(x/65536%64)

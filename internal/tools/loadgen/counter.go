@@ -5,6 +5,7 @@ import (
 	"fmt"
 )
 
+// Limits that only a broken stream exceeds: the bytes of a line, and the length that a header announces.
 const (
 	maxLine   = 1 << 20
 	maxLength = 1 << 40
@@ -40,7 +41,8 @@ func (c *Counter) Add(b []byte) error {
 	for len(b) > 0 {
 		if c.skip > 0 {
 			n := min(c.skip, int64(len(b)))
-			b, c.skip = b[n:], c.skip-n
+			b = b[n:]
+			c.skip -= n
 			if c.skip == 0 {
 				c.endValue()
 			}
@@ -67,14 +69,18 @@ func (c *Counter) Add(b []byte) error {
 	return nil
 }
 
+// beginValue takes the first line of a value, with its CRLF.
 func (c *Counter) beginValue(line []byte) error {
 	if len(line) < 3 || line[len(line)-2] != '\r' {
 		return malformed(line)
 	}
-	kind, text, nested := line[0], line[1:len(line)-2], c.values > 0
+	kind, text := line[0], line[1:len(line)-2]
+	nested := c.values > 0
 	if !nested {
-		c.values, c.push = 1, kind == '>'
+		c.values = 1
+		c.push = kind == '>'
 	}
+
 	switch kind {
 	case '+', ':', ',', '#', '(':
 	case '_':
@@ -104,7 +110,7 @@ func (c *Counter) expect(kind byte, n int64) {
 	case n < 0:
 		c.Nils++
 	case kind == '$' || kind == '=':
-		c.skip = n + 2
+		c.skip = n + int64(len("\r\n"))
 	case kind == '%':
 		c.values += 2 * n
 	case kind == '|':

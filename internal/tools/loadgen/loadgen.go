@@ -120,6 +120,7 @@ func (g *Generator) Run(limit Limit) (Result, error) {
 			}
 		})
 	}
+
 	running.Wait()
 	var total Result
 	for _, w := range g.workers {

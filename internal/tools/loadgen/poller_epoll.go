@@ -100,7 +100,8 @@ func (p *poller) send(s *socket, b []byte) error {
 func (p *poller) poll(timeout time.Duration) (int, error) {
 	if timeout > 0 && timeout < time.Millisecond { // too short for epoll_wait
 		limit := unix.NsecToTimespec(int64(timeout))
-		if n, err := progress(unix.Ppoll([]unix.PollFd{{Fd: int32(p.fd), Events: unix.POLLIN}}, &limit, nil)); n == 0 {
+		epoll := []unix.PollFd{{Fd: int32(p.fd), Events: unix.POLLIN}}
+		if n, err := progress(unix.Ppoll(epoll, &limit, nil)); n == 0 {
 			return 0, err
 		}
 	}

@@ -43,7 +43,12 @@ type socket struct {
 }
 
 func newPoller(receive func(*conn, []byte) error) (*poller, error) {
-	return &poller{receive, map[*socket]bool{}, make(chan input), clock.NewTimer(0)}, nil
+	return &poller{
+		receive: receive,
+		sockets: map[*socket]bool{},
+		inputs:  make(chan input),
+		timer:   clock.NewTimer(0),
+	}, nil
 }
 
 func (p *poller) add(opened net.Conn, owner *conn) (*socket, error) {

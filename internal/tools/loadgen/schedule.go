@@ -23,7 +23,8 @@ func newSchedule(plan *Plan, thread int, begin, duration time.Duration) schedule
 	}
 	if plan.Rate > 0 {
 		step := float64(plan.Batch) * float64(time.Second) / plan.Rate
-		s.gap, s.next = step*float64(plan.Threads), step*float64(thread+1)
+		s.gap = step * float64(plan.Threads)
+		s.next = step * float64(thread+1)
 	}
 	return s
 }
@@ -42,22 +43,5 @@ func (s *schedule) advance(now time.Duration) {
 	s.next += s.gap
 	if !s.open {
 		s.next = max(s.next, float64(now-s.begin-maxBurst))
-	}
-}
-
-// queue is a first-in, first-out list that reuses its memory.
-type queue[T any] struct {
-	items []T
-	head  int
-}
-
-func (q *queue[T]) len() int    { return len(q.items) - q.head }
-func (q *queue[T]) first() *T   { return &q.items[q.head] }
-func (q *queue[T]) push(item T) { q.items = append(q.items, item) }
-
-func (q *queue[T]) pop() {
-	q.head++
-	if q.head >= q.len() {
-		q.items, q.head = q.items[:copy(q.items, q.items[q.head:])], 0
 	}
 }

@@ -23,6 +23,7 @@ func Secure(socket net.Conn, config *tls.Config) (net.Conn, error) {
 	return c, nil
 }
 
+// secureConn is a TLS connection whose records can be taken from and given to buffers.
 type secureConn struct {
 	*tls.Conn
 	wire wire

@@ -31,6 +31,13 @@ type conn struct {
 	waiting queue[sentBatch]
 }
 
+// backedUp reports whether an open loop must hold back the connection's next batch.
+func (c *conn) backedUp() bool {
+	unanswered := c.waiting.len()
+	return unanswered >= maxUnanswered || (unanswered > 0 && c.socket.unsent() >= maxUnsent)
+}
+
+// sentBatch is a batch that is not fully answered.
 type sentBatch struct {
 	due  time.Duration
 	left int // replies to come
@@ -55,6 +62,7 @@ func newWorker(g *Generator) (w *worker, err error) {
 	return w, err
 }
 
+// add opens the connection with the given number.
 func (w *worker) add(id int) error {
 	c := &conn{id: id, source: w.plan.Source(id)}
 	if w.plan.Refused != nil {
@@ -64,12 +72,14 @@ func (w *worker) add(id int) error {
 	return w.connect(c)
 }
 
+// connect gives c a new socket.
 func (w *worker) connect(c *conn) error {
 	opened, err := w.plan.Connect(c.id)
 	if err != nil {
 		return err
 	}
-	c.spent, c.counter = false, Counter{Refused: c.counter.Refused}
+	c.spent = false
+	c.counter = Counter{Refused: c.counter.Refused}
 	c.tls, _ = opened.(*secureConn)
 	if c.tls != nil {
 		opened = c.tls.detach()
@@ -78,8 +88,10 @@ func (w *worker) connect(c *conn) error {
 	return err
 }
 
+// run sends and receives until the schedule is over and all batches are answered, or some thread fails.
 func (w *worker) run(s schedule) error {
-	w.schedule, w.result = s, Result{}
+	w.schedule = s
+	w.result = Result{}
 	for !w.g.failed.Load() {
 		if w.plan.Check != nil {
 			if err := w.plan.Check(); err != nil {
@@ -87,7 +99,8 @@ func (w *worker) run(s schedule) error {
 			}
 		}
 		wait, more, err := w.issue()
-		if err != nil || !more && w.unanswered == 0 {
+		finished := !more && w.unanswered == 0
+		if err != nil || finished {
 			return err
 		}
 		if w.plan.Open {
@@ -114,14 +127,16 @@ func (w *worker) issue() (wait time.Duration, more bool, err error) {
 		if w.ready.len() == 0 {
 			return maxWait, true, nil
 		}
-		c, now := *w.ready.first(), w.plan.Clock()
-		due, size := w.schedule.due(now), int64(w.plan.Batch)
+		c := *w.ready.first()
+		now := w.plan.Clock()
+		due := w.schedule.due(now)
+		size := int64(w.plan.Batch)
 		switch {
 		case due > w.schedule.end || w.g.left.Load() <= 0:
 			return maxWait, false, nil
 		case due > now:
 			return due - now, true, nil
-		case c.waiting.len() >= maxUnanswered || c.waiting.len() > 0 && c.socket.unsent() >= maxUnsent:
+		case c.backedUp():
 			return maxWait, true, nil
 		case w.g.left.Add(-size) <= -size: // another thread took the last batch
 			return maxWait, false, nil
@@ -145,6 +160,7 @@ func (w *worker) send(c *conn, due time.Duration) (err error) {
 			return err
 		}
 	}
+
 	c.waiting.push(sentBatch{due, w.plan.Batch})
 	w.unanswered++
 	batch := c.source()
@@ -185,6 +201,7 @@ func (w *worker) match(c *conn, replies int, now time.Duration) int {
 	if w.plan.Replied != nil {
 		w.plan.Replied(c.id, n, batch.due, now)
 	}
+
 	batch.left -= n
 	if batch.left > 0 {
 		return n
@@ -194,6 +211,7 @@ func (w *worker) match(c *conn, replies int, now time.Duration) int {
 	if !w.plan.Open {
 		w.ready.push(c)
 	}
+
 	if w.plan.Reconnect {
 		w.poller.remove(c.socket)
 		c.spent = true
