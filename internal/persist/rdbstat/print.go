@@ -1,12 +1,9 @@
 package rdbstat
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"strconv"
-
-	"sigrun/internal/storage/rdb/rdbcheck"
 )
 
 // field is a row of the tables.
@@ -15,19 +12,19 @@ type field struct {
 	text func(g *Group) string
 }
 
-func whole(get func(g *Group) int64) func(g *Group) string {
+func integer(get func(g *Group) int64) func(g *Group) string {
 	return func(g *Group) string { return strconv.FormatInt(get(g), 10) }
 }
 
-func fraction(get func(g *Group) float32) func(g *Group) string {
+func decimal(get func(g *Group) float32) func(g *Group) string {
 	return func(g *Group) string { return strconv.FormatFloat(float64(get(g)), 'f', 2, 64) }
 }
 
-func counts(p float64) func(g *Group) float32 {
+func countPercentile(p float64) func(g *Group) float32 {
 	return func(g *Group) float32 { return float32(g.counts.percentile(p)) }
 }
 
-func sizes(p float64) func(g *Group) float32 {
+func sizePercentile(p float64) func(g *Group) float32 {
 	return func(g *Group) float32 { return float32(g.sizes.percentile(p)) }
 }
 
@@ -40,64 +37,64 @@ func mean(sum, n int64) float32 {
 }
 
 var fields = [...]field{
-	{"keys.total", whole(func(g *Group) int64 { return g.Keys })},
-	{"expire_keys.total", whole(func(g *Group) int64 { return g.Expires })},
-	{"already_expired.total", whole(func(g *Group) int64 { return g.Expired })},
-	{"keys.size", whole(func(g *Group) int64 { return g.KeyBytes })},
-	{"keys.value_size", whole(func(g *Group) int64 { return g.ValueBytes })},
-	{"elements.total", whole(func(g *Group) int64 { return g.Elements })},
-	{"elements.size", whole(func(g *Group) int64 { return g.ValueBytes })},
-	{"elements.num.max", whole(func(g *Group) int64 { return g.MostElements })},
-	{"elements.num.avg", fraction(func(g *Group) float32 { return mean(g.Elements, g.Keys) })},
-	{"elements.num.p99", fraction(counts(99))},
-	{"elements.num.p90", fraction(counts(90))},
-	{"elements.num.p50", fraction(counts(50))},
-	{"elements.size.max", whole(func(g *Group) int64 { return g.LargestElement })},
-	{"elements.size.avg", fraction(func(g *Group) float32 { return mean(g.ValueBytes, g.Elements) })},
-	{"elements.size.p99", fraction(sizes(99))},
-	{"elements.size.p90", fraction(sizes(90))},
-	{"elements.size.p50", fraction(sizes(50))},
+	{"keys.total", integer(func(g *Group) int64 { return g.Keys })},
+	{"expire_keys.total", integer(func(g *Group) int64 { return g.Expires })},
+	{"already_expired.total", integer(func(g *Group) int64 { return g.Expired })},
+	{"keys.size", integer(func(g *Group) int64 { return g.KeyBytes })},
+	{"keys.value_size", integer(func(g *Group) int64 { return g.ValueBytes })},
+	{"elements.total", integer(func(g *Group) int64 { return g.Elements })},
+	{"elements.size", integer(func(g *Group) int64 { return g.ValueBytes })},
+	{"elements.num.max", integer(func(g *Group) int64 { return g.MostElements })},
+	{"elements.num.avg", decimal(func(g *Group) float32 { return mean(g.Elements, g.Keys) })},
+	{"elements.num.p99", decimal(countPercentile(99))},
+	{"elements.num.p90", decimal(countPercentile(90))},
+	{"elements.num.p50", decimal(countPercentile(50))},
+	{"elements.size.max", integer(func(g *Group) int64 { return g.LargestElement })},
+	{"elements.size.avg", decimal(func(g *Group) float32 { return mean(g.ValueBytes, g.Elements) })},
+	{"elements.size.p99", decimal(sizePercentile(99))},
+	{"elements.size.p90", decimal(sizePercentile(90))},
+	{"elements.size.p50", decimal(sizePercentile(50))},
 }
 
 // Format is how figures are printed.
 type Format uint8
 
-// The formats: a line of columns for each figure, the same with commas, a line for
-// each figure of each type, or one document with all that was found.
+// The formats.
 const (
-	Table Format = iota
-	CSV
-	Info
-	JSON
+	Table Format = iota // a line for each figure, with a column for each type
+	CSV                 // the same with commas
+	Info                // a line for each figure of each type
+	JSON                // one document, with the result of the check too
 )
 
-// Formats are the formats' names.
+// Formats maps the values of --format to the formats.
 var Formats = map[string]Format{"table": Table, "csv": CSV, "info": Info, "json": JSON}
 
-// allUpTo is the database up to which those without keys are printed, too.
-const allUpTo = 1024
+// maxEmptyDatabase limits the tables of databases without keys, because a damaged file may name any number.
+const maxEmptyDatabase = 1024
 
-// Print writes the figures in a format other than JSON, the biggest keys last. What
-// w refuses is lost.
+// Print writes the figures in a format other than JSON, the biggest keys last. It ignores errors of w.
 func (s *Stats) Print(w io.Writer, f Format) {
 	empty := new([len(types)]Group)
 	next := uint64(0)
 	for _, db := range s.Databases() {
-		for ; next < min(db, allUpTo); next++ {
+		for ; next < min(db, maxEmptyDatabase); next++ {
 			printDatabase(w, f, next, empty)
 		}
 		printDatabase(w, f, db, s.dbs[db])
 		next = db + 1
 	}
+
+	layout := "[info] %s:db=%d,type=%s,bytes=%d,elements=%d,key=%q\n"
+	switch f {
+	case Table:
+		layout = "%-30s\t%d\t%s\t%d\t%d\t%q\n"
+	case CSV:
+		layout = "%s,%d,%s,%d,%d,%q\n"
+	}
 	for i, b := range s.big {
-		switch f {
-		case Table:
-			fmt.Fprintf(w, "%-30s\t%d\t%s\t%d\t%d\t%q\n", fmt.Sprintf("biggest.%d", i+1), b.DB, b.Type, b.Bytes, b.Elements, b.Key)
-		case CSV:
-			fmt.Fprintf(w, "biggest.%d,%d,%s,%d,%d,%q\n", i+1, b.DB, b.Type, b.Bytes, b.Elements, b.Key)
-		default:
-			fmt.Fprintf(w, "[info] biggest.%d:db=%d,type=%s,bytes=%d,elements=%d,key=%q\n", i+1, b.DB, b.Type, b.Bytes, b.Elements, b.Key)
-		}
+		label := "biggest." + strconv.Itoa(i+1)
+		fmt.Fprintf(w, layout, label, b.DB, b.Type, b.Bytes, b.Elements, b.Key)
 	}
 }
 
@@ -126,79 +123,4 @@ func printRow(w io.Writer, f Format, name string, text func(i int) string) {
 		fmt.Fprintf(w, cell, text(i))
 	}
 	fmt.Fprintln(w)
-}
-
-// document is the report in JSON.
-type document struct {
-	File      string            `json:"file"`
-	OK        bool              `json:"ok"`
-	Version   int               `json:"rdb_version"`
-	Size      int64             `json:"size"` // bytes read
-	Aux       map[string]string `json:"aux"`
-	Error     *finding          `json:"error,omitempty"`
-	Keys      int64             `json:"keys"`
-	Expires   int64             `json:"expires"`
-	Expired   int64             `json:"already_expired"`
-	Functions int64             `json:"functions"`
-	Scripts   int64             `json:"lua_scripts"`
-	Databases []database        `json:"databases"`
-	Biggest   []Big             `json:"biggest"`
-}
-
-type finding struct {
-	Offset int64   `json:"offset"`
-	Text   string  `json:"text"`
-	Doing  string  `json:"doing"`
-	Key    *string `json:"key,omitempty"`
-	Type   string  `json:"type,omitempty"`
-}
-
-type database struct {
-	DB    uint64            `json:"db"`
-	Types map[string]figure `json:"types"`
-}
-
-type figure struct {
-	Keys           int64 `json:"keys"`
-	Expires        int64 `json:"expires"`
-	Expired        int64 `json:"already_expired"`
-	KeyBytes       int64 `json:"key_bytes"`
-	ValueBytes     int64 `json:"value_bytes"`
-	FileBytes      int64 `json:"file_bytes"`
-	Elements       int64 `json:"elements"`
-	MostElements   int64 `json:"most_elements"`
-	LargestElement int64 `json:"largest_element"`
-}
-
-// PrintJSON writes all that was found of the file name, as one document. Only
-// types that have keys are in it.
-func (s *Stats) PrintJSON(w io.Writer, name string, r rdbcheck.Result) error {
-	d := document{
-		File: name, OK: r.OK, Version: r.Version, Size: r.Size, Aux: map[string]string{},
-		Keys: r.Keys, Expires: r.Expires, Expired: r.Expired, Functions: r.Functions, Scripts: r.Scripts,
-		Databases: []database{}, Biggest: append([]Big{}, s.big...),
-	}
-	for _, a := range r.Aux {
-		d.Aux[a.Name] = a.Value
-	}
-	if f := r.Finding; f != nil {
-		d.Error = &finding{Offset: f.Offset, Text: f.Text, Doing: f.Doing, Type: f.Type}
-		if f.Key != nil {
-			key := string(f.Key)
-			d.Error.Key = &key
-		}
-	}
-	for _, db := range s.Databases() {
-		in := database{db, map[string]figure{}}
-		for i, g := range s.dbs[db] {
-			if g.Keys > 0 {
-				in.Types[types[i]] = figure{g.Keys, g.Expires, g.Expired, g.KeyBytes, g.ValueBytes, g.FileBytes,
-					g.Elements, g.MostElements, g.LargestElement}
-			}
-		}
-		d.Databases = append(d.Databases, in)
-	}
-	e := json.NewEncoder(w)
-	e.SetIndent("", "  ")
-	return e.Encode(d)
 }

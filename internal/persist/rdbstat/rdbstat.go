@@ -24,25 +24,33 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// limits are those of a server without settings.
+// limits are the encoding limits of a server with default settings.
 var limits = value.Limits{
-	ListSize: -2, HashEntries: 512, HashValue: 64, SetInts: 512, SetEntries: 128, SetValue: 64,
-	ZSetEntries: 128, ZSetValue: 64, StreamBytes: 4096, StreamNodes: 100, HLLSparse: 3000,
+	ListSize:    -2,
+	HashEntries: 512,
+	HashValue:   64,
+	SetInts:     512,
+	SetEntries:  128,
+	SetValue:    64,
+	ZSetEntries: 128,
+	ZSetValue:   64,
+	StreamBytes: 4096,
+	StreamNodes: 100,
+	HLLSparse:   3000,
 }
 
-// Values loads the values of a file and forgets them again. It implements
-// check.Values.
+// Values loads the values of a file one at a time, and deletes each again. It implements rdbcheck.Values.
 type Values struct {
-	// Stats is what was counted, or nil if nothing is to be.
+	// Stats receives the figures. If it is nil, nothing is counted.
 	Stats *Stats
 
 	ks     *keyspace.Keyspace
 	loader *snapshot.Loader
 	gate   *keyspace.Gate
 	tx     *keyspace.Txn
-	key    []byte // of the value at hand
-	text   []byte // its commands
-	args   [][]byte
+	key    []byte   // of the present value
+	text   []byte   // the commands that would rebuild it
+	args   [][]byte // scratch space for parsing them
 }
 
 // New returns a Values; stats may be nil.
@@ -65,18 +73,19 @@ func (v *Values) Close() error {
 	return v.ks.Close()
 }
 
-// Value implements check.Values.
+// Value implements rdbcheck.Values.
 func (v *Values) Value(db uint64, key []byte, m rdb.Meta, typ byte, r *rdb.Reader) error {
 	began := r.Offset()
 	v.key = append(v.key[:0], key...)
-	if typ == rdb.TypeModule2 && !rdb.AtKnownModule(r) || typ == rdb.TypeModulePreGA { // of which only a module could tell more
+	unknownModule := typ == rdb.TypeModulePreGA || (typ == rdb.TypeModule2 && !rdb.AtKnownModule(r))
+	if unknownModule { // only that module could tell more than its size
 		if err := rdb.Skip(r, typ); err != nil {
 			return err
 		}
 		v.count(entry{db, v.key, m.ExpireMs, "module", r.Offset() - began}, nil)
 		return nil
 	}
-	return v.look(v.key, rdb.NoMeta, typ, r, func(o value.Object) {
+	return v.load(v.key, rdb.NoMeta, typ, r, func(o value.Object) {
 		v.count(entry{db, v.key, m.ExpireMs, o.CoreTypeName(), r.Offset() - began}, &o)
 	})
 }
@@ -87,11 +96,11 @@ func (v *Values) Payload(payload []byte, visit func(o value.Object)) error {
 	if err != nil {
 		return err
 	}
-	return v.look([]byte("payload"), rdb.NoMeta, typ, rdb.NewBytesReader(body), visit)
+	return v.load([]byte("payload"), rdb.NoMeta, typ, rdb.NewBytesReader(body), visit)
 }
 
-// look loads a value, shows it to visit and deletes it again.
-func (v *Values) look(key []byte, m rdb.Meta, typ byte, r *rdb.Reader, visit func(o value.Object)) error {
+// load loads a value, shows it to visit and deletes it again.
+func (v *Values) load(key []byte, m rdb.Meta, typ byte, r *rdb.Reader, visit func(o value.Object)) error {
 	v.key = append(v.key[:0], key...)
 	if err := v.loader.Key(v.key, m, typ, r); err != nil {
 		return err
@@ -103,7 +112,7 @@ func (v *Values) look(key []byte, m rdb.Meta, typ byte, r *rdb.Reader, visit fun
 	k := keyspace.KeyOf(v.key)
 	o, ok := v.tx.LookupNoTouch(k)
 	if !ok {
-		panic("BUG: examine: a value was loaded and is not there")
+		panic("BUG: rdbstat: a value was loaded and is not there")
 	}
 	visit(o)
 	v.tx.Delete(k)
@@ -119,55 +128,61 @@ func (v *Values) count(e entry, o *value.Object) {
 	n := int64(1)
 	if o != nil && !o.IsModule() {
 		v.text = o.Class().AppendCommands(v.text[:0], e.key, *o)
-		n = v.elements(g)
+		n = v.countElements(g)
 	}
 	v.Stats.add(g, e, n)
 }
 
-// shape says where in a command elements stand.
-type shape struct {
-	first int  // word of the first element, after command and key
-	words int  // that make an element
-	whole bool // all of them are parts of one
+// elementLayout says where the elements stand in a command.
+type elementLayout struct {
+	first  int  // the index of the first element's first word
+	words  int  // how many words an element has
+	single bool // those are only the fields of a single element, as in a stream's entry
 }
 
-// shapes are those of the commands that make values. Others add no elements.
-var shapes = map[string]shape{
+// elementLayouts describes the commands that rebuild values. Other commands add no elements.
+var elementLayouts = map[string]elementLayout{
 	"SET":    {first: 2, words: 1},
 	"RPUSH":  {first: 2, words: 1},
 	"SADD":   {first: 2, words: 1},
 	"ZADD":   {first: 2, words: 2},
 	"HMSET":  {first: 2, words: 2},
 	"HSETEX": {first: 6, words: 2},
-	"XADD":   {first: 3, words: 2, whole: true},
+	"XADD":   {first: 3, words: 2, single: true},
 }
 
-// elements adds the sizes of the elements in v.text to g and returns how many
-// there are.
-func (v *Values) elements(g *Group) (n int64) {
+// countElements adds the sizes of the elements in the commands of v.text to g, and returns their number.
+func (v *Values) countElements(g *Group) (n int64) {
 	var parser resp.Parser
 	for rest := v.text; len(rest) > 0; {
 		args, used, err := parser.Next(rest, v.args[:0], resp.Limits{MaxBulk: math.MaxInt})
 		if err != nil || len(args) == 0 {
-			panic(fmt.Sprintf("BUG: examine: the commands of a value can't be parsed: %v", err))
+			panic(fmt.Sprintf("BUG: rdbstat: the commands of a value can't be parsed: %v", err))
 		}
-		rest, v.args = rest[used:], args
-		s, ok := shapes[string(args[0])]
-		if !ok || string(args[2]) == "MAXLEN" && s.whole { // an empty stream
-			continue
+		rest = rest[used:]
+		v.args = args
+		if layout, ok := elementLayouts[string(args[0])]; ok {
+			n += layout.count(g, args)
 		}
-		before := n
-		for i := s.first; i+s.words <= len(args); i += s.words {
-			size := 0
-			for _, word := range args[i : i+s.words] {
-				size += len(word)
-			}
-			g.element(int64(size))
-			n++
+	}
+	return n
+}
+
+// count adds the sizes of the elements in one command to g, and returns their number.
+func (l elementLayout) count(g *Group, args [][]byte) (n int64) {
+	if l.single && string(args[2]) == "MAXLEN" { // this XADD makes an empty stream
+		return 0
+	}
+	for i := l.first; i+l.words <= len(args); i += l.words {
+		size := 0
+		for _, word := range args[i : i+l.words] {
+			size += len(word)
 		}
-		if s.whole {
-			n = before + 1
-		}
+		g.addElement(int64(size))
+		n++
+	}
+	if l.single {
+		return 1
 	}
 	return n
 }

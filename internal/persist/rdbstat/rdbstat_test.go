@@ -2,9 +2,9 @@ package rdbstat
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
 	"encoding/json"
+	"math/bits"
 	"slices"
 	"strings"
 	"testing"
@@ -51,8 +51,8 @@ func sample() []byte {
 	return binary.LittleEndian.AppendUint64(b, crc64.Checksum(b))
 }
 
-// examined checks a file and returns what was found.
-func examined(t *testing.T, file []byte, biggest int) (*Stats, rdbcheck.Result, string) {
+// checkFile checks a file and returns what was found.
+func checkFile(t *testing.T, file []byte, biggest int) (*Stats, rdbcheck.Result, string) {
 	t.Helper()
 	clk := clock.NewManual(now * 1000)
 	s := NewStats(now, biggest)
@@ -66,11 +66,12 @@ func examined(t *testing.T, file []byte, biggest int) (*Stats, rdbcheck.Result, 
 		}
 	}()
 	var report strings.Builder
-	return s, rdbcheck.Check(bytes.NewReader(file), &report, rdbcheck.Options{Name: "x", Clock: clk, Values: v}), report.String()
+	found := rdbcheck.Check(bytes.NewReader(file), &report, rdbcheck.Options{Name: "x", Clock: clk, Values: v})
+	return s, found, report.String()
 }
 
 func TestFigures(t *testing.T) {
-	s, found, report := examined(t, sample(), 2)
+	s, found, report := checkFile(t, sample(), 2)
 	if !found.OK || found.Keys != 7 || found.Expires != 2 || found.Expired != 1 {
 		t.Errorf("found %+v\n%s", found, report)
 	}
@@ -80,45 +81,39 @@ func TestFigures(t *testing.T) {
 	for _, c := range []struct {
 		db   uint64
 		typ  string
-		want Group
+		want groupFigures
 	}{
-		{0, "string", Group{Keys: 2, Expires: 1, Expired: 1, KeyBytes: 10, ValueBytes: 5005, FileBytes: 5005, Elements: 2, MostElements: 1, LargestElement: 5000}},
-		{0, "list", Group{Keys: 1, Expires: 1, KeyBytes: 4, ValueBytes: 6, FileBytes: 10, Elements: 3, MostElements: 3, LargestElement: 3}},
-		{0, "set", Group{Keys: 1, KeyBytes: 3, ValueBytes: 4, FileBytes: 7, Elements: 3, MostElements: 3, LargestElement: 2}},
-		{0, "hash", Group{Keys: 1, KeyBytes: 4, ValueBytes: 12, FileBytes: 17, Elements: 2, MostElements: 2, LargestElement: 10}},
-		{0, "zset", Group{Keys: 1, KeyBytes: 4, ValueBytes: 4, FileBytes: 7, Elements: 1, MostElements: 1, LargestElement: 4}},
-		{0, "stream", Group{}},
-		{1, "string", Group{}},
-		{2, "string", Group{Keys: 1, KeyBytes: 4, FileBytes: 1, Elements: 1, MostElements: 1}},
+		// keys, with expiry, expired; bytes of keys, values, file; elements, most in a key, largest
+		{0, "string", groupFigures{2, 1, 1, 10, 5005, 5005, 2, 1, 5000}},
+		{0, "list", groupFigures{1, 1, 0, 4, 6, 10, 3, 3, 3}},
+		{0, "set", groupFigures{1, 0, 0, 3, 4, 7, 3, 3, 2}},
+		{0, "hash", groupFigures{1, 0, 0, 4, 12, 17, 2, 2, 10}},
+		{0, "zset", groupFigures{1, 0, 0, 4, 4, 7, 1, 1, 4}},
+		{0, "stream", groupFigures{}},
+		{1, "string", groupFigures{}},
+		{2, "string", groupFigures{1, 0, 0, 4, 0, 1, 1, 1, 0}},
 	} {
-		got := s.Group(c.db, c.typ)
-		got.counts, got.sizes = histogram{}, histogram{}
-		if !equal(got, c.want) {
+		g := s.Group(c.db, c.typ)
+		if got := g.figures(); got != c.want {
 			t.Errorf("%d %s: %+v", c.db, c.typ, got)
 		}
 	}
-	if got := s.Biggest(); len(got) != 2 || got[0] != (Big{0, "text", "string", 5002, 1}) || got[1] != (Big{0, "hash", "hash", 17, 2}) {
+	want := []Big{{0, "text", "string", 5002, 1}, {0, "hash", "hash", 17, 2}}
+	if got := s.Biggest(); !slices.Equal(got, want) {
 		t.Errorf("biggest %+v", got)
 	}
 }
 
-// equal compares all but the histograms.
-func equal(a, b Group) bool {
-	figures := func(g Group) []int64 {
-		return []int64{g.Keys, g.Expires, g.Expired, g.KeyBytes, g.ValueBytes, g.FileBytes, g.Elements, g.MostElements, g.LargestElement}
-	}
-	return slices.Equal(figures(a), figures(b))
-}
-
 func TestPrint(t *testing.T) {
-	s, found, _ := examined(t, sample(), 1)
+	s, found, _ := checkFile(t, sample(), 1)
 	for f, want := range map[Format][]string{
 		Table: {"db.0.type.name                \tstring\tlist \tset  \tzset \thash \tmodule\tstream\n",
 			"db.0.elements.size.p99        \t5003.00\t3.00 \t2.00 \t4.00 \t10.00\t0.00 \t0.00 \n",
 			"db.1.keys.total               \t0    \t0    \t0    \t0    \t0    \t0    \t0    \n",
 			"biggest.1                     \t0\tstring\t5002\t1\t\"text\"\n"},
-		CSV:  {"db.2.keys.total,1,0,0,0,0,0,0\n", "biggest.1,0,string,5002,1,\"text\"\n"},
-		Info: {"[info] db.0.type.set.elements.size.avg:1.33\n", "[info] biggest.1:db=0,type=string,bytes=5002,elements=1,key=\"text\"\n"},
+		CSV: {"db.2.keys.total,1,0,0,0,0,0,0\n", "biggest.1,0,string,5002,1,\"text\"\n"},
+		Info: {"[info] db.0.type.set.elements.size.avg:1.33\n",
+			"[info] biggest.1:db=0,type=string,bytes=5002,elements=1,key=\"text\"\n"},
 	} {
 		var out strings.Builder
 		s.Print(&out, f)
@@ -136,16 +131,22 @@ func TestPrint(t *testing.T) {
 	if err := json.Unmarshal(out.Bytes(), &doc); err != nil {
 		t.Fatal(err)
 	}
-	if !doc.OK || doc.Error != nil || doc.Size != int64(len(sample())) || doc.Databases[1].Types["string"].Keys != 1 || len(doc.Databases[0].Types) != 5 || len(doc.Biggest) != 1 {
+	sound := doc.OK && doc.Error == nil && doc.Size == int64(len(sample()))
+	counted := doc.Databases[1].Types["string"].Keys == 1 && len(doc.Databases[0].Types) == 5
+	if !sound || !counted || len(doc.Biggest) != 1 {
 		t.Errorf("%+v", doc)
 	}
 }
 
-// TestDamage wants what a server refuses to be found, with its place.
+// TestDamage checks that what a server would refuse is reported, with its key and offset.
 func TestDamage(t *testing.T) {
 	b := key(rdb.AppendSelectDB([]byte("VALKEY080"), 1), "k", rdb.None, rdb.TypeHash, "f", "1", "f", "2")
-	s, found, report := examined(t, b, 0)
-	if f := found.Finding; found.OK || f == nil || string(f.Key) != "k" || !strings.Contains(f.Text, "Duplicate hash fields detected") || f.Offset == 0 {
+	s, found, report := checkFile(t, b, 0)
+	f := found.Finding
+	if found.OK || f == nil {
+		t.Fatalf("the file passes\n%s", report)
+	}
+	if string(f.Key) != "k" || !strings.Contains(f.Text, "Duplicate hash fields detected") || f.Offset == 0 {
 		t.Errorf("%+v\n%s", found.Finding, report)
 	}
 	var out bytes.Buffer
@@ -154,30 +155,31 @@ func TestDamage(t *testing.T) {
 	}
 	file := sample()
 	for n := range file {
-		if _, found, _ := examined(t, file[:n], 0); found.OK {
+		if _, found, _ := checkFile(t, file[:n], 0); found.OK {
 			t.Fatalf("%d of %d bytes are sound", n, len(file))
 		}
 	}
 }
 
-// TestHistogram compares with a sorted list.
+// TestHistogram compares with a sorted list. A bucket spans the values that share their highest eleven bits.
 func TestHistogram(t *testing.T) {
 	r := rng.New(1)
 	for n := range 200 {
 		h := histogram{limit: mostBytes}
 		var all []int64
 		for range n {
-			v := int64(r.Uint64n(1 << r.Uint64n(21)))
+			v := min(int64(r.Uint64n(1<<r.Uint64n(22))), mostBytes)
 			h.add(v)
 			all = append(all, v)
 		}
-		slices.SortFunc(all, cmp.Compare)
+		slices.Sort(all)
 		for _, p := range []float64{50, 90, 99} {
 			want := int64(0)
 			if n > 0 {
 				want = all[max(int(p/100*float64(n)+0.5), 1)-1]
+				want |= 1<<max(bits.Len64(uint64(want))-11, 0) - 1
 			}
-			if got := h.percentile(p); got < want || got > want+want/1000 {
+			if got := h.percentile(p); got != want {
 				t.Fatalf("%g %% of %d: %d, want %d", p, n, got, want)
 			}
 		}
@@ -189,11 +191,11 @@ func TestHistogram(t *testing.T) {
 	}
 }
 
-// FuzzValues wants damaged files to be told and nothing worse.
+// FuzzValues checks that a damaged file gets a finding, and causes no panic.
 func FuzzValues(f *testing.F) {
 	f.Add(sample())
 	f.Fuzz(func(t *testing.T, file []byte) {
-		s, found, _ := examined(t, file, 3)
+		s, found, _ := checkFile(t, file, 3)
 		var out bytes.Buffer
 		s.Print(&out, Table)
 		if found.OK != (found.Finding == nil) {

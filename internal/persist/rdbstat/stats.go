@@ -1,24 +1,24 @@
 package rdbstat
 
 import (
+	"maps"
 	"slices"
+	"sort"
 
 	"sigrun/internal/storage/rdb"
 )
 
-// types are those that files have, in the order of the tables.
+// types are the names of the types, in the order of the tables.
 var types = [...]string{"string", "list", "set", "zset", "hash", "module", "stream"}
 
-// The largest counts and sizes of elements, in bytes, that percentiles take into
-// account.
+// The percentiles leave out keys with more elements, and elements with more bytes.
 const (
 	mostElements = 200 << 10
 	mostBytes    = 1 << 20
 )
 
-// Group is what was counted of the keys of one type in one database. Sizes are in
-// bytes; those of elements are of fields and values, or members and scores, as
-// text.
+// Group holds the figures of the keys of one type in one database. Sizes are in bytes. The size of an element is that
+// of its text: a field and its value, or a member and its score.
 type Group struct {
 	Keys, Expires, Expired int64
 	KeyBytes, ValueBytes   int64
@@ -29,8 +29,8 @@ type Group struct {
 	counts, sizes          histogram
 }
 
-// element counts an element, a part of one if it is a stream's, of so many bytes.
-func (g *Group) element(bytes int64) {
+// addElement counts the size of an element, or of one field of a stream's entry.
+func (g *Group) addElement(bytes int64) {
 	g.ValueBytes += bytes
 	g.LargestElement = max(g.LargestElement, bytes)
 	g.sizes.add(bytes)
@@ -45,7 +45,7 @@ type Big struct {
 	Elements int64  `json:"elements"`
 }
 
-// Stats are figures about a file.
+// Stats holds the figures of a file, by database and type.
 type Stats struct {
 	now  int64
 	keep int
@@ -59,15 +59,8 @@ func NewStats(now int64, biggest int) *Stats {
 	return &Stats{now: now, keep: biggest, dbs: map[uint64]*[len(types)]Group{}}
 }
 
-// Databases are the databases that have keys, in order.
-func (s *Stats) Databases() []uint64 {
-	var numbers []uint64
-	for db := range s.dbs {
-		numbers = append(numbers, db)
-	}
-	slices.Sort(numbers)
-	return numbers
-}
+// Databases returns the databases that have keys, in order.
+func (s *Stats) Databases() []uint64 { return slices.Sorted(maps.Keys(s.dbs)) }
 
 // Group returns the figures of a type in a database.
 func (s *Stats) Group(db uint64, typ string) Group {
@@ -77,7 +70,7 @@ func (s *Stats) Group(db uint64, typ string) Group {
 	return Group{}
 }
 
-// Biggest are the biggest values by their bytes in the file, the biggest first.
+// Biggest returns the values that take the most bytes in the file, the biggest first. The caller must not change them.
 func (s *Stats) Biggest() []Big { return s.big }
 
 // entry is a key and its value.
@@ -89,6 +82,7 @@ type entry struct {
 	bytes    int64 // in the file
 }
 
+// group returns the figures of a type in a database, for adding to them.
 func (s *Stats) group(db uint64, typ string) *Group {
 	groups := s.dbs[db]
 	if groups == nil {
@@ -121,17 +115,16 @@ func (s *Stats) add(g *Group, e entry, n int64) {
 
 // rank notes the entry if it is one of the biggest.
 func (s *Stats) rank(e entry, n int64) {
-	if s.keep == 0 || len(s.big) == s.keep && s.big[s.keep-1].Bytes >= e.bytes {
+	if s.keep == 0 {
 		return
 	}
-	at, _ := slices.BinarySearchFunc(s.big, e.bytes, func(b Big, bytes int64) int {
-		if b.Bytes >= bytes { // who came first stays first
-			return -1
-		}
-		return 1
-	})
 	if len(s.big) == s.keep {
+		if smallest := s.big[s.keep-1]; smallest.Bytes >= e.bytes {
+			return
+		}
 		s.big = s.big[:s.keep-1]
 	}
-	s.big = slices.Insert(s.big, at, Big{e.db, string(e.key), e.typ, e.bytes, n})
+	// Of equal values, the earlier one stays first.
+	at := sort.Search(len(s.big), func(i int) bool { return s.big[i].Bytes < e.bytes })
+	s.big = slices.Insert(s.big, at, Big{DB: e.db, Key: string(e.key), Type: e.typ, Bytes: e.bytes, Elements: n})
 }

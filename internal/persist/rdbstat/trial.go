@@ -10,14 +10,14 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// Try reads an RDB file as rdb.Load does with o, and returns what loading it into an empty
-// server would return. It keeps nothing but 16 bytes of each key. o has no Helpers.
+// Try reads an RDB file as rdb.Load does with o, and returns what loading it into an empty server would return. It
+// keeps only 16 bytes for each key. o must have no Helpers.
 func Try(src io.Reader, o rdb.LoadOptions) (rdb.LoadStats, error) {
 	return try(src, o, func(int, value.Object) {})
 }
 
-// Same reports whether an RDB file has the keys and values of ks, and no others. It
-// compares what DEBUG DIGEST does. The caller holds no gate, and nobody changes ks.
+// Same reports whether an RDB file has the keys and values of ks, and no others. It compares what DEBUG DIGEST does.
+// The caller must hold no gate, and nobody may change ks meanwhile.
 func Same(src io.Reader, o rdb.LoadOptions, ks *keyspace.Keyspace) (same bool, err error) {
 	gate := ks.NewGate()
 	defer ks.DropGate(gate)
@@ -32,9 +32,10 @@ func Same(src io.Reader, o rdb.LoadOptions, ks *keyspace.Keyspace) (same bool, e
 		t.Locks.LockOne(k.Hash)
 		defer t.Unlock()
 		live, ok := t.LookupNoTouch(k)
-		same = same && ok && live.Class() == saved.Class() && live.Rec.HasExpiry() == saved.Rec.HasExpiry() &&
-			digestOf(live) == digestOf(saved)
+		same = same && ok && equalValues(live, saved)
 	})
+
+	// Each key of the file is in ks. So ks has no others if the counts agree.
 	gate.Lock()
 	defer gate.Unlock()
 	t.LockAll()
@@ -45,6 +46,10 @@ func Same(src io.Reader, o rdb.LoadOptions, ks *keyspace.Keyspace) (same bool, e
 		keys += int64(t.Database().Len())
 	}
 	return err == nil && same && keys == stats.Loaded, err
+}
+
+func equalValues(a, b value.Object) bool {
+	return a.Class() == b.Class() && a.Rec.HasExpiry() == b.Rec.HasExpiry() && digestOf(a) == digestOf(b)
 }
 
 func try(src io.Reader, o rdb.LoadOptions, visit func(db int, o value.Object)) (rdb.LoadStats, error) {
@@ -65,7 +70,7 @@ type trial struct {
 	seen   map[keyID]struct{}
 }
 
-// keyID is two hashes of a key and its database: with one, large files would collide.
+// keyID is two hashes of a key and its database. With only one, the keys of a large file would collide.
 type keyID [2]uint64
 
 var seeds = [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
@@ -79,7 +84,7 @@ func (t *trial) SelectDB(db int) error {
 // Key implements rdb.Sink.
 func (t *trial) Key(key []byte, m rdb.Meta, typ byte, r *rdb.Reader) error {
 	id := keyID{maphash.Bytes(seeds[0], key), maphash.Bytes(seeds[1], key) + uint64(t.db)}
-	if err := t.values.look(key, m, typ, r, func(o value.Object) { t.visit(t.db, o) }); err != nil {
+	if err := t.values.load(key, m, typ, r, func(o value.Object) { t.visit(t.db, o) }); err != nil {
 		return err
 	}
 	if _, again := t.seen[id]; again {
