@@ -16,21 +16,23 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// runCheckAOF examines an append-only file or all those of a manifest, mends the
-// end if it is told to, and exits with 0 if they are sound then.
+// runCheckAOF checks an append-only file, or all files of a manifest, and truncates the last if it is told to. It
+// returns 0 if the files are valid then.
 func runCheckAOF(name string, args []string) int {
-	l := logs.New(logs.Options{PID: os.Getpid(), Clock: clock.Real, Stdout: os.Stdout})
-	values, err := rdbstat.New(clock.Real, nil)
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	defer values.Close()
-	o := aofcheck.Options{FS: filesWithProgress(), Values: values, Out: os.Stdout, Clock: clock.Real, Tool: filepath.Base(name), Confirm: confirm, Logf: l.Logf}
-	switch {
-	case len(args) == 1 && isVersion(args[0]):
+	if len(args) == 1 && isVersion(args[0]) {
 		printVersion("valkey-check-aof")
 		return 0
+	}
+	log := logs.New(logs.Options{PID: os.Getpid(), Clock: clock.Real, Stdout: os.Stdout})
+	o := aofcheck.Options{
+		FS:      filesWithProgress(),
+		Out:     os.Stdout,
+		Clock:   clock.Real,
+		Tool:    filepath.Base(name),
+		Confirm: confirm,
+		Logf:    log.Logf,
+	}
+	switch {
 	case len(args) == 1:
 	case len(args) == 2 && args[0] == "--fix":
 		o.Fix = true
@@ -46,13 +48,21 @@ func runCheckAOF(name string, args []string) int {
 		return 1
 	}
 	o.Path = args[len(args)-1]
+
+	values, err := rdbstat.New(clock.Real, nil)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	defer values.Close()
+	o.Values = values
 	if !checkAndLoad(&o) {
 		return 1
 	}
 	return 0
 }
 
-// checkAndLoad is check.Check with a server that tries the commands.
+// checkAndLoad is aofcheck.Check with a server that tries the commands.
 func checkAndLoad(o *aofcheck.Options) (valid bool) {
 	err := server.Rehearse(func(r *persist.Rehearsal) {
 		o.Load = r.Load

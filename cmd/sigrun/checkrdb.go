@@ -19,67 +19,71 @@ type rdbOptions struct {
 	stats   bool
 	format  rdbstat.Format
 	output  string // file for the figures; "" for the standard output
-	biggest int    // keys to name
+	biggest int    // how many of the biggest keys to list
 }
 
-// biggestInJSON is how many of the biggest keys a document names unless told.
+// biggestInJSON is the default of --biggest for the JSON format.
 const biggestInJSON = 10
 
-var errUsage = errors.New("usage")
+const checkRDBUsage = "Usage: %s <rdb-file-name> " +
+	"[--format table|info|csv|json] [--stats] [--biggest <n>] [--output <file>]\n"
 
-func parseRDBOptions(args []string) (o rdbOptions, err error) {
+// parseRDBOptions reads the path and the options after it. ok is false if they make no sense.
+func parseRDBOptions(args []string) (o rdbOptions, ok bool) {
 	if len(args) == 0 {
-		return o, errUsage
+		return o, false
 	}
-	o.path, args = args[0], args[1:]
-	o.biggest = -1
-	for len(args) > 0 {
-		name := args[0]
-		args = args[1:]
-		if name == "--stats" {
+	o = rdbOptions{path: args[0], biggest: -1}
+	for args = args[1:]; len(args) > 0; {
+		switch {
+		case args[0] == "--stats":
 			o.stats = true
-			continue
-		}
-		if len(args) == 0 {
-			return o, errUsage
-		}
-		known := true
-		switch name {
-		case "--output":
-			o.output = args[0]
-		case "--format":
-			o.format, known = rdbstat.Formats[args[0]]
-		case "--biggest":
-			o.biggest, err = strconv.Atoi(args[0])
-			known = err == nil && o.biggest >= 0
+			args = args[1:]
+		case len(args) >= 2 && o.set(args[0], args[1]):
+			args = args[2:]
 		default:
-			known = false
+			return o, false
 		}
-		if !known {
-			return o, errUsage
-		}
-		args = args[1:]
 	}
+
 	if o.biggest < 0 {
 		o.biggest = 0
 		if o.format == rdbstat.JSON {
 			o.biggest = biggestInJSON
 		}
 	}
-	return o, nil
+	return o, true
 }
 
-// runCheckRDB examines a file and exits with 0 if it is sound.
+// set stores an option that has a value, and reports whether both are valid.
+func (o *rdbOptions) set(name, value string) (ok bool) {
+	switch name {
+	case "--output":
+		o.output = value
+		return true
+	case "--format":
+		o.format, ok = rdbstat.Formats[value]
+		return ok
+	case "--biggest":
+		n, err := strconv.Atoi(value)
+		o.biggest = n
+		return err == nil && n >= 0
+	}
+	return false
+}
+
+// runCheckRDB checks a file. It returns 0 if the file is valid.
 func runCheckRDB(name string, args []string) int {
 	if len(args) > 0 && isVersion(args[0]) {
 		printVersion("valkey-check-rdb")
 		return 0
 	}
-	o, err := parseRDBOptions(args)
-	if err != nil {
-		fmt.Fprintf(os.Stderr, "Usage: %s <rdb-file-name> [--format table|info|csv|json] [--stats] [--biggest <n>] [--output <file>]\n", name)
+	o, ok := parseRDBOptions(args)
+	if !ok {
+		fmt.Fprintf(os.Stderr, checkRDBUsage, name)
 		return 1
 	}
+
 	stats := rdbstat.NewStats(clock.Millis(clock.Real), o.biggest)
 	values, err := rdbstat.New(clock.Real, nil)
 	if err != nil {
@@ -87,10 +91,11 @@ func runCheckRDB(name string, args []string) int {
 		return 1
 	}
 	defer values.Close()
+
 	if o.stats || o.format == rdbstat.JSON {
 		values.Stats = stats
 	}
-	ok, err := o.check(values, stats)
+	ok, err = o.check(values, stats)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 	}
@@ -100,7 +105,7 @@ func runCheckRDB(name string, args []string) int {
 	return 0
 }
 
-// check examines the file and prints what it found.
+// check checks the file and prints what it found.
 func (o *rdbOptions) check(values *rdbstat.Values, stats *rdbstat.Stats) (ok bool, err error) {
 	report := io.Writer(os.Stdout)
 	if o.format == rdbstat.JSON && o.output == "" {
@@ -108,22 +113,30 @@ func (o *rdbOptions) check(values *rdbstat.Values, stats *rdbstat.Stats) (ok boo
 	}
 	f, err := vfs.Open(filesWithProgress(), o.path)
 	if err != nil {
-		fmt.Fprintf(report, "[offset 0] Checking RDB file %s\n[offset 0] Check RDB returned error code 1 (0 means success)\n", o.path)
+		fmt.Fprintf(report, "[offset 0] Checking RDB file %s\n", o.path)
+		fmt.Fprintln(report, "[offset 0] Check RDB returned error code 1 (0 means success)")
 		return false, fmt.Errorf("Cannot open file %s: %s", o.path, vfs.Reason(err))
 	}
 	defer f.Close()
-	found := rdbcheck.Check(f, report, rdbcheck.Options{Name: o.path, Values: values, Counted: func() {
-		if o.stats && o.format != rdbstat.JSON {
-			err = o.print(func(w io.Writer) error { stats.Print(w, o.format); return nil })
+
+	// Tables stand in the middle of the report, as in valkey-check-rdb's.
+	printTables := func() {
+		if !o.stats || o.format == rdbstat.JSON {
+			return
 		}
-	}})
+		err = o.print(func(w io.Writer) error {
+			stats.Print(w, o.format)
+			return nil
+		})
+	}
+	found := rdbcheck.Check(f, report, rdbcheck.Options{Name: o.path, Values: values, Counted: printTables})
 	if o.format == rdbstat.JSON {
 		err = o.print(func(w io.Writer) error { return stats.PrintJSON(w, o.path, found) })
 	}
 	return found.OK, err
 }
 
-// print has figures written to where they are wanted.
+// print writes figures to the file of --output, or else to standard output.
 func (o *rdbOptions) print(write func(w io.Writer) error) error {
 	if o.output == "" {
 		return write(os.Stdout)

@@ -14,17 +14,17 @@ import (
 // daemonMark is in the environment of a process that daemonize has put into the background.
 const daemonMark = "_SIGRUN_DAEMON"
 
-// defaultPIDFile is where such a process leaves its id unless pidfile says where.
+// defaultPIDFile is where a daemon writes its process ID unless pidfile is set.
 const defaultPIDFile = "/var/run/valkey.pid"
 
-// daemonizes reports whether the server is to run in the background, and does not yet. Who
-// supervises it wants it to stay.
+// daemonizes reports whether the server should run in the background, and does not yet. A supervisor needs it to stay
+// in the foreground.
 func (p *process) daemonizes() bool {
 	return p.cfg.Bool(config.Daemonize) && !p.daemon && server.Supervisor(p.cfg) == "no"
 }
 
-// startDaemon starts this program once more, in a session of its own and without a terminal:
-// a Go program can't fork. That one reads the same settings at the same place.
+// startDaemon starts this program again, in a session of its own and without a terminal, because a Go program cannot
+// fork. The child gets the same arguments, directory and standard input, so it reads the same settings.
 func (p *process) startDaemon() int {
 	program, err := os.Executable()
 	if err == nil {
@@ -37,14 +37,17 @@ func (p *process) startDaemon() int {
 	return 0
 }
 
+// spawn starts the daemon, and waits until it has detached or failed.
 func (p *process) spawn(c *exec.Cmd) error {
-	c.Args, c.Dir = os.Args, p.from
+	c.Args = os.Args
+	c.Dir = p.startDir
 	c.Env = append(os.Environ(), daemonMark+"=1")
 	c.SysProcAttr = ownSession()
 	input, err := c.StdinPipe()
 	if err != nil {
 		return err
 	}
+
 	messages, err := c.StderrPipe()
 	if err != nil {
 		return err
@@ -52,6 +55,7 @@ func (p *process) spawn(c *exec.Cmd) error {
 	if err := c.Start(); err != nil {
 		return err
 	}
+
 	_, _ = input.Write(p.input.Bytes()) // fails only if the daemon has ended, which shows below
 	_ = input.Close()
 	text, err := bufio.NewReader(messages).ReadString(detachMark)

@@ -19,30 +19,48 @@ func runEntrypoint(name string, args []string) int {
 		err = syscall.Exec(program, argv, os.Environ())
 	}
 	fmt.Fprintf(os.Stderr, "%s: %v\n", name, err)
-	return 127
+	return 127 // a shell's status for "command not found"
 }
 
 // containerCommand reads args as the official images of Valkey and Redis do: options or a config
 // file mean the server, and anything else is a command.
 func containerCommand(args []string, getenv func(string) string) []string {
-	var server []string
-	switch {
-	case len(args) == 0 || strings.HasPrefix(args[0], "-") || strings.HasSuffix(args[0], ".conf"):
-		server = []string{"sigrun", "server"}
-	case path.Base(args[0]) == "valkey-server" || path.Base(args[0]) == "redis-server":
-		server, args = args[:1], args[1:]
-	case path.Base(args[0]) == "sigrun" && len(args) > 1 && args[1] == "server":
-		server, args = args[:2], args[2:]
-	default:
+	server, args := cutServerCommand(args)
+	if server == nil {
 		return args
 	}
 	args = slices.Concat(args, strings.Fields(getenv("VALKEY_EXTRA_FLAGS")), strings.Fields(getenv("REDIS_ARGS")))
-	// No client of a container comes from its loopback, so protected mode would refuse them all.
-	// An option would override a config file or a variable, though, and those must have their way.
-	onlySettings := len(args) == 0 || strings.HasPrefix(args[0], "--") &&
-		!slices.Contains([]string{"--version", "--help", "--check-system"}, args[0]) && args[len(args)-1] != "-"
-	if onlySettings && getenv("SIGRUN_PROTECTED_MODE")+getenv("SIGRUN_PROTECTED_MODE_FILE") == "" {
+
+	// No client of a container comes from its loopback, so protected mode would refuse them all. An option would
+	// override a config file or a variable, though, and those must decide if there are any.
+	setByVariable := getenv("SIGRUN_PROTECTED_MODE") != "" || getenv("SIGRUN_PROTECTED_MODE_FILE") != ""
+	if onlySettings(args) && !setByVariable {
 		args = slices.Insert(args, 0, "--protected-mode", "no")
 	}
 	return slices.Concat(server, args)
+}
+
+// cutServerCommand splits args into the words that start a server, and its arguments. server is nil for another
+// command.
+func cutServerCommand(args []string) (server, rest []string) {
+	if len(args) == 0 || strings.HasPrefix(args[0], "-") || strings.HasSuffix(args[0], ".conf") {
+		return []string{"sigrun", "server"}, args
+	}
+	switch program := path.Base(args[0]); {
+	case program == "valkey-server", program == "redis-server":
+		return args[:1], args[1:]
+	case program == "sigrun" && len(args) > 1 && args[1] == "server":
+		return args[:2], args[2:]
+	}
+	return nil, args
+}
+
+// onlySettings reports whether a server's arguments start it without a config file.
+func onlySettings(args []string) bool {
+	if len(args) == 0 {
+		return true
+	}
+	hasFile := !strings.HasPrefix(args[0], "--") || args[len(args)-1] == "-"
+	exitsAtOnce := slices.Contains([]string{"--version", "--help", "--check-system"}, args[0])
+	return !hasFile && !exitsAtOnce
 }

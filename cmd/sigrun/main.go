@@ -44,38 +44,41 @@ func main() {
 // run finds the applet that argv asks for and returns the exit status.
 func run(argv []string) int {
 	name := strings.TrimSuffix(filepath.Base(argv[0]), ".exe")
-	if _, called, ok := cutFamily(name); ok {
-		if a := find(called); a != nil {
-			return a.run(argv[0], argv[1:])
-		}
+	if a := appletOfLink(name); a != nil {
+		return a.run(argv[0], argv[1:])
 	}
-	if len(argv) > 1 {
-		if a := find(argv[1]); a != nil {
-			return a.run(argv[0]+" "+argv[1], argv[2:])
-		}
+	if len(argv) == 1 {
+		usage(os.Stderr)
+		return 1
 	}
-	if len(argv) > 1 {
-		switch {
-		case isVersion(argv[1]):
-			printVersion("Sigrun")
-			return 0
-		case argv[1] == "-h" || argv[1] == "--help":
-			usage(os.Stdout)
-			return 0
-		}
-		fmt.Fprintf(os.Stderr, "%s: unknown command %q\n", name, argv[1])
+
+	word := argv[1]
+	if a := findApplet(word); a != nil {
+		return a.run(argv[0]+" "+word, argv[2:])
 	}
+	switch {
+	case isVersion(word):
+		printVersion("Sigrun")
+		return 0
+	case isHelp(word):
+		usage(os.Stdout)
+		return 0
+	}
+	fmt.Fprintf(os.Stderr, "%s: unknown command %q\n", name, word)
 	usage(os.Stderr)
 	return 1
 }
 
-// cutFamily takes "valkey-" or "redis-" off a program's name.
-func cutFamily(name string) (family, rest string, ok bool) {
-	family, rest, ok = strings.Cut(name, "-")
-	return family, rest, ok && (family == "valkey" || family == "redis")
+// appletOfLink returns the applet for a program name such as valkey-cli or redis-server, or nil.
+func appletOfLink(name string) *applet {
+	family, rest, _ := strings.Cut(name, "-")
+	if family != "valkey" && family != "redis" {
+		return nil
+	}
+	return findApplet(rest)
 }
 
-func find(name string) *applet {
+func findApplet(name string) *applet {
 	for i := range applets {
 		if applets[i].name == name {
 			return &applets[i]
@@ -93,7 +96,10 @@ func usage(w io.Writer) {
 
 func isVersion(arg string) bool { return arg == "-v" || arg == "--version" }
 
+func isHelp(arg string) bool { return arg == "-h" || arg == "--help" }
+
 // printVersion prints what a program of Valkey prints about itself.
 func printVersion(program string) {
-	fmt.Printf("%s v=%s sha=00000000:0 malloc=offheap bits=%d build=0 sigrun=%s\n", program, version.Valkey, strconv.IntSize, version.Sigrun)
+	fmt.Printf("%s v=%s sha=00000000:0 malloc=offheap bits=%d build=0 sigrun=%s\n",
+		program, version.Valkey, strconv.IntSize, version.Sigrun)
 }

@@ -73,19 +73,24 @@ type migrateFlags struct {
 // sideFlags are the options that exist once for each server.
 type sideFlags struct{ name, address, caCert, cert, key string }
 
+// runMigrate moves or compares data, and returns one of the statuses in migrateUsage.
 func runMigrate(name string, args []string) int {
 	var f migrateFlags
-	if err := f.parse(args); errors.Is(err, flag.ErrHelp) {
+	err := f.parse(args)
+	if errors.Is(err, flag.ErrHelp) {
 		fmt.Printf(migrateUsage, name)
 		return 0
-	} else if err != nil {
+	}
+	if err != nil {
 		fmt.Fprintf(os.Stderr, "%[1]s: %[2]v\nTry '%[1]s --help'.\n", name, err)
 		return exitTrouble
 	}
+
 	// A closed terminal or pipe must not end the process in the middle of a cut-over.
 	signal.Ignore(syscall.SIGPIPE)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
+
 	f.options.Report = f.print
 	f.options.StateDir = migrateStateDir()
 	if !f.noCutOver {
@@ -95,11 +100,15 @@ func runMigrate(name string, args []string) int {
 	if f.verify {
 		run = migrate.Verify
 	}
-	err := run(ctx, f.options)
-	if err == nil {
-		return 0
+	if err := run(ctx, f.options); err != nil {
+		f.print(migrate.Event{Step: migrate.Failed, Message: err.Error()})
+		return migrateStatus(err)
 	}
-	f.print(migrate.Event{Step: migrate.Failed, Message: err.Error()})
+	return 0
+}
+
+// migrateStatus returns the exit status for a failure.
+func migrateStatus(err error) int {
 	switch {
 	case errors.Is(err, migrate.ErrDifferent):
 		return exitDifferent
@@ -109,7 +118,7 @@ func runMigrate(name string, args []string) int {
 	return exitTrouble
 }
 
-// migrateStateDir returns "" for a user without a home.
+// migrateStateDir follows the XDG Base Directory Specification. It returns "" for a user without a home.
 func migrateStateDir() string {
 	base := os.Getenv("XDG_STATE_HOME")
 	if base == "" {
@@ -123,13 +132,15 @@ func migrateStateDir() string {
 }
 
 func (f *migrateFlags) define() *flag.FlagSet {
-	o, set := &f.options, flag.NewFlagSet("", flag.ContinueOnError)
+	o := &f.options
+	set := flag.NewFlagSet("", flag.ContinueOnError)
 	set.SetOutput(io.Discard)
 	set.IntVar(&o.Sample, "sample", 0, "")
 	set.Func("accept", "", func(name string) error {
 		o.Accept = append(o.Accept, name)
 		return nil
 	})
+
 	set.BoolVar(&f.json, "json", false, "")
 	set.DurationVar(&o.Timeout, "timeout", 30*time.Second, "")
 	set.DurationVar(&o.MaxPause, "max-pause", 3*time.Second, "")
@@ -139,6 +150,7 @@ func (f *migrateFlags) define() *flag.FlagSet {
 		set.BoolVar(&o.Pause, "pause", false, "")
 		return set
 	}
+
 	set.BoolVar(&o.CheckOnly, "check", false, "")
 	set.BoolVar(&f.noCutOver, "no-cut-over", false, "")
 	set.BoolVar(&f.yes, "yes", false, "")
@@ -154,8 +166,11 @@ func (f *migrateFlags) parse(args []string) (err error) {
 	if f.verify {
 		args = args[1:]
 	}
+
+	// Package flag stops at the first URL, but options may follow it.
 	var urls []string
-	for set := f.define(); len(args) > 0; {
+	set := f.define()
+	for len(args) > 0 {
 		if err := set.Parse(args); err != nil {
 			if text := err.Error(); strings.Contains(text, "@") || strings.Contains(text, "://") {
 				return errors.New("an option before a URL lacks its value") // err would show the password
@@ -164,7 +179,8 @@ func (f *migrateFlags) parse(args []string) (err error) {
 		}
 		args = set.Args()
 		if len(args) > 0 {
-			urls, args = append(urls, args[0]), args[1:]
+			urls = append(urls, args[0])
+			args = args[1:]
 		}
 	}
 	o := &f.options
@@ -195,6 +211,7 @@ func (f *migrateFlags) print(e migrate.Event) {
 	}
 }
 
+// confirm asks whether to cut over. It does not wait for the answer, so that the copy can keep up meanwhile.
 func (f *migrateFlags) confirm() <-chan bool {
 	answer := make(chan bool, 1)
 	if f.yes {
@@ -221,14 +238,17 @@ func (s *sideFlags) define(set *flag.FlagSet, name string) {
 	set.StringVar(&s.key, name+"-key", "", "")
 }
 
+// side returns the server at url, with these options and the password from the environment.
 func (s *sideFlags) side(url string) (migrate.Side, error) {
 	e, err := remote.ParseURL(url)
 	if err != nil {
 		return migrate.Side{}, err
 	}
-	e.Password = cmp.Or(e.Password, os.Getenv("SIGRUN_"+strings.ToUpper(s.name)+"_PASSWORD"))
-	switch host, port, _ := net.SplitHostPort(s.address); {
-	case s.address != "" && (host == "" || port == "" || strings.ContainsAny(s.address, "@/")):
+	variable := "SIGRUN_" + strings.ToUpper(s.name) + "_PASSWORD"
+	e.Password = cmp.Or(e.Password, os.Getenv(variable))
+
+	switch {
+	case s.address != "" && !isHostPort(s.address):
 		err = errors.New("the address must be host:port")
 	case e.TLS != nil:
 		err = cmp.Or(s.loadAuthorities(e.TLS), s.loadCertificate(e.TLS))
@@ -236,6 +256,12 @@ func (s *sideFlags) side(url string) (migrate.Side, error) {
 		err = errors.New("certificates need a rediss:// URL")
 	}
 	return migrate.Side{Endpoint: e, PeerAddr: s.address}, err
+}
+
+// isHostPort refuses a URL too, because messages show the address and a URL may hold a password.
+func isHostPort(address string) bool {
+	host, port, _ := net.SplitHostPort(address)
+	return host != "" && port != "" && !strings.ContainsAny(address, "@/")
 }
 
 func (s *sideFlags) loadAuthorities(config *tls.Config) error {

@@ -12,22 +12,20 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// The times after which a tool says how far it has come with a file, at first and
-// from then on.
+// How long a tool reads a file before its first report of progress, and between later ones.
 const (
 	firstProgress = 3 * time.Second
 	nextProgress  = 2 * time.Second
 )
 
-// progressFS is an FS that says on out how far its files have been read when that
-// takes long.
+// progressFS is a file system that reports to out how far a file has been read, if that takes long.
 type progressFS struct {
 	vfs.FS
 	out io.Writer
 }
 
-// filesWithProgress is the machine's files, with progress on the error output, for what is
-// on the other is read by programs.
+// filesWithProgress returns the machine's files. Progress goes to standard error, because programs read
+// standard output.
 func filesWithProgress() vfs.FS { return progressFS{vfs.OS(""), os.Stderr} }
 
 // OpenFile implements vfs.FS.
@@ -36,7 +34,8 @@ func (w progressFS) OpenFile(path string, flag vfs.Flag, perm fs.FileMode) (vfs.
 	if err != nil {
 		return nil, err
 	}
-	return &progressFile{File: f, w: w.out, name: filepath.Base(path), due: clock.Real.Mono() + int64(firstProgress)}, nil
+	due := clock.Real.Mono() + int64(firstProgress)
+	return &progressFile{File: f, w: w.out, name: filepath.Base(path), due: due}, nil
 }
 
 type progressFile struct {

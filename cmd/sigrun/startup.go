@@ -43,8 +43,8 @@ func (r *startReport) end() string {
 	return strings.Join(r.warnings, "")
 }
 
-// checkRenames returns a check for the rename-command lines in their order, so that the
-// report of the config file shows the wrong line.
+// checkRenames returns a check for the rename-command lines in their order. The server would refuse a wrong one too,
+// but could not say which line it was.
 func checkRenames() func(from, to string) error {
 	changed := map[string]bool{} // whether a name exists after the earlier lines
 	exists := func(name string) bool {
@@ -66,7 +66,8 @@ func checkRenames() func(from, to string) error {
 		case exists(to):
 			return errors.New("Target command name already exists")
 		}
-		changed[from], changed[to] = false, to != ""
+		changed[from] = false
+		changed[to] = to != ""
 		return nil
 	}
 }
