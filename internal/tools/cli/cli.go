@@ -150,6 +150,7 @@ func (p *program) configure() (err error) {
 	if s.Endpoint, err = p.server.Endpoint(); err != nil {
 		return fmt.Errorf("Could not negotiate a TLS connection: %w", err)
 	}
+
 	if p.has("-a", "--pass", "--askpass") && p.server.Password == "" { // a user with "nopass" takes any
 		s.Endpoint.User = p.server.User
 	}
@@ -160,6 +161,7 @@ func (p *program) configure() (err error) {
 	} else if p.has("-6") {
 		s.Endpoint.Prefer = "tcp6"
 	}
+
 	s.Format = p.format
 	s.Options = session.Options{
 		Interval:      p.interval,

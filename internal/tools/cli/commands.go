@@ -43,6 +43,7 @@ func (p *program) runCommand() error {
 		p.plain.Help(p.command[1:])
 		return nil
 	}
+
 	if s.Conn == nil { // health checks rely on the command being sent even after a refused login
 		return err
 	}

@@ -52,6 +52,7 @@ func (p *program) checkHints() error {
 			s.Logf("Test case '%s' FAILED: expected '%s', got '%s'", input, want, got)
 		}
 	}
+
 	if passed < total {
 		s.Printf("FAILURE: %d/%d passed\n", passed, total)
 		return session.ErrReported

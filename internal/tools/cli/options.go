@@ -73,6 +73,7 @@ func (o *options) table() map[string]option {
 		"--quoted-pattern":    {true, o.setQuotedPattern},
 		"--show-pushes":       {true, o.setShowPushes},
 	}
+
 	for name := range strings.FieldsSeq("-X --rdb --functions-rdb --eval --test_hint --test_hint_file") {
 		table[name] = option{hasValue: true}
 	}

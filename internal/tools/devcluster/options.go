@@ -82,12 +82,14 @@ func parsePorts(text string, count int) (all []ports, err error) {
 		}
 		all = append(all, p)
 	}
+
 	if len(all) > 1 && len(all) != count {
 		return nil, fmt.Errorf("--port lists %d ports for %d nodes", len(all), count)
 	}
 	for i := len(all); i < count; i++ {
 		all = append(all, ports{all[0].client + i, all[0].bus + i})
 	}
+
 	for _, p := range all {
 		if min(p.client, p.bus) < 1 || max(p.client, p.bus) > math.MaxUint16 {
 			return nil, fmt.Errorf("--port %s: ports and bus ports (%d higher) must be from 1 to 65535",

@@ -121,6 +121,7 @@ func resultText(r *verify.Result) string {
 	if r.Busy > 0 {
 		text += fmt.Sprintf(", %d too busy to compare", r.Busy)
 	}
+
 	for _, e := range r.Examples {
 		text += fmt.Sprintf("\ndb %d, key %.200q: %s", e.DB, e.Key, e.Reason)
 	}

@@ -154,6 +154,7 @@ func Verify(ctx context.Context, o Options) error {
 	case src["cluster_enabled"] == "1" || dst["cluster_enabled"] == "1":
 		return errors.New("only standalone servers can be compared")
 	}
+
 	modules, err := listModules(ctx, j.Source)
 	if err != nil {
 		return err
@@ -165,6 +166,7 @@ func Verify(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
+
 	addUnknownModules(result.Gaps, modules)
 	if err := j.reportResult(Verifying, *result); err != nil {
 		return err

@@ -34,6 +34,7 @@ func (r *replicator) copy(ctx context.Context) error {
 	if err := r.attach(ctx, src, dst); err != nil {
 		return err
 	}
+
 	err = r.syncAndCompare(ctx, src, dst)
 	switch {
 	case !errors.Is(err, ErrDifferent):
@@ -43,6 +44,7 @@ func (r *replicator) copy(ctx context.Context) error {
 	case !dst.IsReplica():
 		return fmt.Errorf("%w; run the command again to copy again", err)
 	}
+
 	r.say(Copying, "The copy of an earlier run differs from the source. Copying again.")
 	if err := r.startOver(ctx); err != nil {
 		return err

@@ -145,6 +145,7 @@ func (c *settingChanges) finish(ctx context.Context, keepLogin bool) error {
 	if err != nil {
 		return fmt.Errorf("cannot restore %v: %w", slices.Sorted(maps.Keys(c.pending)), err)
 	}
+
 	info := client.ParseInfo(text.Text)
 	if !info.IsReplica() && !failingOver(info) {
 		return c.restore(ctx, nil)

@@ -80,6 +80,7 @@ func jsonMembers(n *node, problems int) []string {
 		fmt.Sprintf(`"flags": %q`, n.role()),
 		fmt.Sprintf(`"current_epoch": %d`, n.Epoch),
 	}
+
 	if problems > 0 {
 		members = append(members, fmt.Sprintf(`"cluster_errors": %d`, problems))
 	}

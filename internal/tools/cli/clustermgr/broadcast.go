@@ -42,6 +42,7 @@ func setTimeout(c *cluster, args []string) error {
 	if err := c.load(args[0]); err != nil {
 		return err
 	}
+
 	c.say(step, ">>> Reconfiguring node timeout in every cluster node...")
 	failed := 0
 	for _, n := range c.nodes {

@@ -117,6 +117,7 @@ func (in *inspection) sharedSlots() (shared []int, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	for slot := range hashslot.Slots {
 		involved := filter(in.nodes, func(n *node) bool {
 			return n.Slots.Has(slot) || slices.Contains(holders[slot], n)

@@ -58,11 +58,13 @@ func (c *cluster) login(n *node, e client.Endpoint) (clustered bool, err error) 
 	c.conns = append(c.conns, n.conn)
 	_ = socket.SetDeadline(clock.Deadline(e.DialTimeout)) // the next write reports a broken socket
 	defer socket.SetDeadline(time.Time{})
+
 	for _, command := range e.Login() {
 		if _, err := n.do(command...); err != nil {
 			return false, err
 		}
 	}
+
 	fields, err := n.info("INFO", "cluster")
 	if reply := refusal(err); reply != "" {
 		err = failf("[ERR] Node %s %s", n, reply)

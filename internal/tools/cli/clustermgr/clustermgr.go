@@ -64,6 +64,7 @@ func Run(s *session.Session, in *bufio.Reader, o Options, name string, args []st
 	case o.Pipeline < 1: // every slot would seem empty
 		return errors.New("[ERR] --cluster-pipeline must be at least 1")
 	}
+
 	c := &cluster{console: console{s, in}, options: o}
 	defer c.close()
 	err := sub.run(c, args)

@@ -13,6 +13,7 @@ func deleteNode(c *cluster, args []string) error {
 	if err := c.load(args[0]); err != nil {
 		return err
 	}
+
 	removed := find(slices.Concat(c.nodes, c.down), id)
 	switch {
 	case removed == nil:
@@ -22,6 +23,7 @@ func deleteNode(c *cluster, args []string) error {
 	case removed.isPrimary() && len(removed.openSlots(importing)) > 0: // it may have the only copy of some keys
 		return failf("[ERR] Node %s is importing a slot. Run --cluster fix and try again.", removed)
 	}
+
 	c.say(step, ">>> Sending CLUSTER FORGET messages to the cluster...")
 	if err := forget(c, removed); err != nil {
 		return err

@@ -69,6 +69,7 @@ func (r repair) slotBySlot(what string, slots []int, mend func(slot int, holders
 	if err := r.requireReachable(what); err != nil {
 		return err
 	}
+
 	for _, slot := range slots {
 		if err := r.refresh(); err != nil {
 			return err

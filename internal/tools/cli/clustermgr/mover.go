@@ -135,6 +135,7 @@ func (m *mover) moveBatch(keys []string) error {
 			err = m.migrate(keys)
 		}
 	}
+
 	if !strings.Contains(refusal(err), "BUSYKEY") {
 		return err
 	}

@@ -88,11 +88,13 @@ func computeSurpluses(shares []share) (imbalance float64) {
 			imbalance = max(imbalance, math.Abs(100-100*float64(due)/float64(has)))
 		}
 	}
+
 	// Rounding down has left some slots over. They go to nodes that give none away, if there are any.
 	takes := func(s share) bool { return s.weight > 0 && s.surplus <= 0 }
 	if !slices.ContainsFunc(shares, takes) {
 		takes = func(s share) bool { return s.weight > 0 }
 	}
+
 	for i := 0; spare > 0; i = (i + 1) % len(shares) {
 		if takes(shares[i]) {
 			shares[i].surplus--

@@ -112,6 +112,7 @@ func (r *resharding) run() error {
 	for _, n := range r.sources {
 		r.show(n, "    ")
 	}
+
 	r.say(plain, "  Destination node:")
 	r.show(r.target, "    ")
 	r.say(plain, "  Resharding plan:")
@@ -119,12 +120,14 @@ func (r *resharding) run() error {
 	for _, t := range plan {
 		r.say(plain, "    Moving slot range %s from %s", spaced(t.slots), t.source.ID)
 	}
+
 	if !r.options.Yes {
 		answer, _ := r.ask("Do you want to proceed with the proposed reshard plan (yes/no)? ")
 		if answer != "yes" {
 			return session.ErrReported
 		}
 	}
+
 	for _, t := range plan {
 		m := mover{cluster: r.cluster, source: t.source, target: t.target}
 		if err := m.move(t.slots); err != nil {

@@ -106,6 +106,7 @@ func (v *sizeScan) measureKeys(keys []string) error {
 			types = append(types, t)
 		}
 	}
+
 	sizes, err := askEach(v.s, len(measurable), func(i int) []string {
 		return slices.Concat(strings.Fields(types[i].command), []string{measurable[i]}, v.options)
 	})

@@ -25,6 +25,7 @@ func LRUTest(s *session.Session, o Options) error {
 		}
 		return []string{"GET", key}
 	}
+
 	for {
 		var hits, misses int64
 		for begun := now(); now()-begun < time.Second; {

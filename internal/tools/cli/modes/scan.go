@@ -79,6 +79,7 @@ func (v *keyScan) run(o Options, goal string, visit func(keys []string) error) e
 	if err != nil {
 		return err
 	}
+
 	if complete {
 		v.progress = ""
 	}

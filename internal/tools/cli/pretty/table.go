@@ -140,6 +140,7 @@ func (p Printer) draw(g grid) string {
 	for i := range heading {
 		heading[i] = g[0][i]
 	}
+
 	rows := make([][]string, len(g))
 	for i, row := range g {
 		rows[i] = row[:last]

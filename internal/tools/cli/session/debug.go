@@ -26,6 +26,7 @@ func (s *Session) showDebuggerReply(command []string) error {
 	if r.Kind != resp.Array { // the server has refused the script
 		return s.show(command, r)
 	}
+
 	s.State.Debugging = true
 	lines := r.Texts()
 	for i, line := range lines {
@@ -36,6 +37,7 @@ func (s *Session) showDebuggerReply(command []string) error {
 			lines[i] = "\x1b[" + debugColour(line) + ";49m" + line + "\x1b[0m"
 		}
 	}
+
 	s.Printf("%s%s", strings.Join(lines, s.Format.Between), s.Format.After)
 	if s.State.Debugging {
 		return nil

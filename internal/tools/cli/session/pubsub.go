@@ -46,6 +46,7 @@ func (st *State) observe(r client.Reply) bool {
 	if !mayBeMessage {
 		return false
 	}
+
 	switch kind, name := r.At(0).Text, r.At(1).Text; {
 	case isSubscribe(kind):
 		if st.subscriptions == nil {

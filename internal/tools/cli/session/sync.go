@@ -50,6 +50,7 @@ func (s *Session) SaveRDB(path string, onlyFunctions bool) error {
 	if err := s.Conn.Send([]string{"SYNC"}); err != nil {
 		return Failure(err)
 	}
+
 	t, err := s.awaitTransfer()
 	if err != nil {
 		return err
@@ -59,6 +60,7 @@ func (s *Session) SaveRDB(path string, onlyFunctions bool) error {
 	} else {
 		s.Logf("SYNC sent to primary, writing %d bytes to '%s'", t.size, path)
 	}
+
 	err = s.writeFile(path, func(w io.Writer) error { return t.copy(w, s.Conn.In) })
 	switch {
 	case vfs.Step(err) == "open":
@@ -83,12 +85,14 @@ func (s *Session) writeFile(path string, write func(io.Writer) error) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
 	}
+
 	fs := vfs.OS("")
 	temp := path + ".tmp-" + rng.Hex(8)
 	info, err := fs.Stat(path)
 	if err != nil {
 		return vfs.ReplaceFile(fs, path, temp, 0o644, write)
 	}
+
 	if info.Mode().IsRegular() {
 		return vfs.ReplaceFile(fs, path, temp, info.Mode().Perm(), write)
 	}

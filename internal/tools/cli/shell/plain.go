@@ -83,6 +83,7 @@ func (p *Plain) Listen() error {
 	if p.ShowNotice {
 		notice = Notice(p.Session)
 	}
+
 	err := p.Session.Listen(ctx, notice)
 	if interrupted.Err() == nil {
 		return err
@@ -120,6 +121,7 @@ func (p *Plain) Help(topic []string) {
 		s.Printf("%s\n%s", Banner(), Overview)
 		return
 	}
+
 	for _, spec := range p.Docs().About(topic) {
 		s.Printf("\r\n  \x1b[1m%s\x1b[0m \x1b[90m%s\x1b[0m\r\n", syntax.Title(spec), syntax.Synopsis(spec))
 		s.Printf(field, "summary", spec.Summary)

@@ -134,6 +134,7 @@ func Prompt(s *session.Session) string {
 	case s.State.Debugging:
 		return "lua debugger"
 	}
+
 	prompt := s.Endpoint.Addr
 	if s.Endpoint.Unix {
 		prompt = "valkey " + prompt
@@ -141,6 +142,7 @@ func Prompt(s *session.Session) string {
 	if s.State.DB != 0 {
 		prompt += "[" + strconv.Itoa(s.State.DB) + "]"
 	}
+
 	if s.State.InMulti {
 		prompt += "(TX)"
 	}

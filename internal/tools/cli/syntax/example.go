@@ -52,12 +52,14 @@ func (it item) sample() string {
 		"seconds": "60", "milliseconds": "1500", "min-idle-time": "60000", "username": "ada",
 		"unix-time-seconds": "2000000000", "unix-time-milliseconds": "2000000000000",
 	}
+
 	byType := map[command.ArgType]string{
 		command.ArgInteger:  "1",
 		command.ArgDouble:   "1.5",
 		command.ArgUnixTime: "2000000000",
 		command.ArgPattern:  "user:*",
 	}
+
 	name := cmp.Or(it.Display, it.Name)
 	value := derivative{item: it.at(afterToken)}
 	if sample := byName[name]; sample != "" && value.accepts(sample) {

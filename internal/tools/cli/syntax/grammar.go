@@ -111,6 +111,7 @@ func (it item) derivatives() (derivatives []derivative) {
 	default:
 		derivatives = []derivative{{item: it}}
 	}
+
 	if it.Flags&command.Multiple != 0 {
 		for i := range derivatives {
 			derivatives[i].rest = append(derivatives[i].rest, it.at(repeatable))
@@ -162,12 +163,14 @@ func (it item) synopsis() string {
 	case command.ArgOneOf:
 		text = it.children().join("|")
 	}
+
 	if it.tokenDue() {
 		text = strings.TrimSpace(cmp.Or(it.token(), `""`) + " " + text)
 	}
 	if it.stage == repeatable {
 		return "[" + text + " ...]"
 	}
+
 	if it.Flags&command.Multiple != 0 {
 		text += " " + it.at(repeatable).synopsis()
 	}

@@ -55,6 +55,7 @@ func (m *Match) take(word string) Role {
 		m.readings = []sequence{sequenceOf(s.Args, nil)}
 		return Name
 	}
+
 	if len(m.names) == 0 && len(m.Command.Args) == 0 { // DEBUG and many modules document no arguments
 		return Value
 	}
@@ -68,6 +69,7 @@ func (m *Match) take(word string) Role {
 			values = append(values, d)
 		}
 	}
+
 	if len(tokens)+len(values) == 0 {
 		return Mistake
 	}
@@ -78,6 +80,7 @@ func (m *Match) take(word string) Role {
 			m.readings = append(m.readings, d.rest)
 		}
 	}
+
 	switch {
 	case len(tokens) > 0:
 		return Token

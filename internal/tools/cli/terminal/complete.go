@@ -36,11 +36,13 @@ func (e *editor) complete(line []rune, cursor int) readline.Completions {
 	if e.kind != commandInput || a.Pipe > 0 {
 		return readline.Completions{}
 	}
+
 	_, partial := a.Finished()
 	typed := "" // partial with its quotes
 	if a.Typing {
 		typed = text[a.Spans[len(a.Spans)-1].Start:]
 	}
+
 	var found []readline.Completion
 	offer := func(word, summary string) {
 		if rest, ok := strings.CutPrefix(word, partial); ok {
@@ -51,12 +53,14 @@ func (e *editor) complete(line []rune, cursor int) readline.Completions {
 			})
 		}
 	}
+
 	for _, k := range a.before.Keywords(partial) {
 		if partial != strings.ToUpper(partial) { // keep to the case that the user types
 			k.Text = strings.ToLower(k.Text)
 		}
 		offer(partial+k.Text[min(len(partial), len(k.Text)):], k.Summary)
 	}
+
 	names, complete := e.names(a, partial)
 	for _, name := range names {
 		offer(name, "")
@@ -124,6 +128,7 @@ func (e *editor) names(a analysis, prefix string) (names []string, complete bool
 	if i := slices.IndexFunc(collections, func(c collection) bool { return c.group == m.Command.Group }); i >= 0 {
 		kind = collections[i]
 	}
+
 	key := slices.Index(m.Roles, syntax.Key)
 	for _, arg := range m.Values() {
 		isElement := arg.Name == "field" || strings.HasPrefix(arg.Name, "member")

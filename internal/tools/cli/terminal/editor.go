@@ -51,17 +51,20 @@ func newEditor(server *serverInfo, prefs *shell.Preferences, h *history) *editor
 	} {
 		line.Config.Vars[name] = value
 	}
+
 	line.Prompt.Primary(func() string { return e.prompt })
 	line.History.Add("history", h)
 	line.Hint.SetProvider(func(text []rune, cursor int) []rune {
 		e.reserveRows(string(text))
 		return []rune(e.hint(string(text[:min(cursor, len(text))])))
 	})
+
 	line.SyntaxHighlighter = e.highlight
 	line.Completer = e.complete
 	line.AcceptMultiline = func(text []rune) bool { // Enter inside quotes starts a new line
 		return e.kind != commandInput || !syntax.Parse(lastCommand(string(text))).Open
 	}
+
 	abort := line.Keymap.Commands()["abort"]
 	line.Keymap.Register(map[string]func(){
 		// The library's version misplaces the cursor after a wide character, and drops combining marks.
@@ -160,6 +163,7 @@ func (e *editor) hint(text string) string {
 	if e.kind != commandInput || e.prefs.NoHints {
 		return ""
 	}
+
 	a := e.analyse(lastCommand(text))
 	colour, hint := pretty.Grey, a.whole.Hint()
 	switch {

@@ -42,6 +42,7 @@ func (o *output) show(command []string, r client.Reply) {
 		o.program(f.Append(nil, r))
 		return
 	}
+
 	var text string
 	switch {
 	case o.prefs.NoPretty || s.Format.Style != format.Standard:
@@ -51,6 +52,7 @@ func (o *output) show(command []string, r client.Reply) {
 	default:
 		text = printer().Reply(command, r)
 	}
+
 	if o.paging && command != nil && !fits(text) {
 		o.long = text
 	} else {
@@ -118,6 +120,7 @@ func (o *output) pipe(ctx context.Context, line string, run func(context.Context
 	if err != nil {
 		return session.Failure(err)
 	}
+
 	var broken error
 	o.program = func(text []byte) {
 		if broken != nil { // not at the first failure: a single reply must not cost the connection
@@ -125,6 +128,7 @@ func (o *output) pipe(ctx context.Context, line string, run func(context.Context
 		}
 		_, broken = in.Write(text)
 	}
+
 	err = run(ctx)
 	if err == nil && o.session.State.Subscribed() {
 		err = o.session.Listen(ctx, "")

@@ -136,6 +136,7 @@ func (t *Terminal) Run(command []string, times int64) error {
 		t.output.paging = times == 1
 		err = run(ctx)
 	}
+
 	if ctx.Err() != nil {
 		s.Printf("\n")
 	}
@@ -178,6 +179,7 @@ func (t *Terminal) Listen() error {
 	if len(t.queued) > 0 {
 		return nil
 	}
+
 	cooked, err := term.MakeRaw(stdin)
 	if err != nil {
 		return err

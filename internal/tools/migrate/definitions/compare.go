@@ -82,6 +82,7 @@ func (c *Comparison) difference(name string) string {
 	case !onSource:
 		return "only on the target"
 	}
+
 	var parts []string
 	for _, part := range slices.Sorted(maps.Keys(ours.parts)) {
 		if ours.parts[part] != theirs.parts[part] {
@@ -104,6 +105,7 @@ func (c *Comparison) Copy(ctx context.Context, target *remote.Conn) (changed int
 			return 0, err
 		}
 	}
+
 	for _, name := range names {
 		wanted := c.source.Objects[name]
 		if err := c.run(ctx, target, name, wanted.db, wanted.create); err != nil {

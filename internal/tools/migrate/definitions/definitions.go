@@ -111,16 +111,19 @@ func (set *Set) addIndex(db int, s *schema.Schema) {
 		set.unreadable(db, s.Name, err)
 		return
 	}
+
 	options, fields := arguments(s)
 	create := []remote.Command{slices.Concat([]string{"FT.CREATE", s.Name}, options, fields[0])}
 	for _, field := range fields[1:] {
 		create = append(create, slices.Concat([]string{"FT.ALTER", s.Name, "SCHEMA", "ADD"}, field))
 	}
+
 	groups := map[string][]string{}
 	for _, group := range slices.Sorted(maps.Keys(s.Groups)) {
 		groups[group] = slices.Sorted(slices.Values(s.Groups[group]))
 		create = append(create, slices.Concat([]string{"FT.SYNUPDATE", s.Name, group}, groups[group]))
 	}
+
 	aliases := slices.Sorted(slices.Values(s.Aliases))
 	for _, alias := range aliases {
 		create = append(create, remote.Command{"FT.ALIASADD", alias, s.Name})

@@ -24,6 +24,7 @@ func (r *Reader) outline(ctx context.Context) (*Set, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	databases := info.Databases()
 	databases[0] = 0 // even without keys
 	var inDB0 []string

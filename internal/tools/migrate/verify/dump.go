@@ -39,6 +39,7 @@ func (q *queue) contentOf(payload client.Reply) (sum string, err error) {
 			return "", err
 		}
 	}
+
 	h := partHash{sha256.New()}
 	err = q.values.Payload([]byte(payload.Text), func(o value.Object) {
 		if stable := o.Class().StableDigest; stable != nil {

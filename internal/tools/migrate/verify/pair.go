@@ -154,6 +154,7 @@ func readValues(ctx context.Context, c *remote.Conn, side int, keys []string, st
 			readersByType[kind](&readers[i])
 		}
 	}
+
 	err := q.run(ctx)
 	for i, r := range readers {
 		s := &states[i][side]
