@@ -1,37 +1,17 @@
 # People and CI use the same targets. `make` builds; `make help` lists the rest.
 
-GO      ?= go
+GO       ?= go
 FUZZTIME ?= 20s
-PORT    ?= 6379
-ARGS    ?=
-SEEDS   ?= 10000
+PORT     ?= 6379
+ARGS     ?=
+SEEDS    ?= 10000
 
 export CGO_ENABLED = 0
 
-# Packages whose tests run again under the race detector: the concurrent ones, and
-# the root package, which joins them all. The list may name packages that do not
-# exist yet. The client tests also run against a server built with the detector.
-RACE := loadgen benchmark clock thread vfs offheap bigbuf netio keyspace feed rdb aof stats pubsub tracking config acl audit metrics \
-	family/searches snapshot persist exec exec/state exec/blocking exec/messages exec/reply exec/scripting ds/knn sentinel/scripts server testkit
-RACE_PKGS = $(patsubst %,./%,$(wildcard $(addprefix internal/,$(RACE))))
-# Clusters of Sigrun alone, which cover the bus, failover, migration and searches.
-RACE_CLUSTERS := '^Test(TLS|FailedMigrations|Handover|KeysLeftBehind|DirtySlots|SearchAnswersLikeOneServer)$$'
-
-# Packages whose tests run again with the net.Conn driver, the only driver outside
-# Linux.
-PORTABLE_PKGS = $(patsubst %,./%,$(wildcard internal/net/netio internal/tools/loadgen internal/exec internal/server test/compat test/e2e/replication))
-
-# Long tests that do not depend on the driver: they either start no Sigrun or send
-# it one command at a time.
-OF_NO_DRIVER := '^(TestPeerEqualsItself|TestFindsSeededDifference|TestEdges|TestReplay|TestStreamDumps)$$'
-
-# Long tests of file contents and of recall, in which the race detector has nothing to find.
-OF_FILES := '(GoBothWays|Flips|TestRecall)$$'
-
-CROSS := linux/arm64 darwin/arm64 windows/amd64
-
-.PHONY: build help run packages test-packages readme check fmt vet staticcheck lint cross \
-	peers test cover test-all test-unit test-invariants test-portable race compat faults fleets clusters sentinels sim clients bench profile fuzz clean
+.PHONY: build help run packages clean \
+	check fmt vet staticcheck lint cross workflows vuln \
+	test cover test-all needs peers test-unit test-invariants test-portable race test-removal test-packages \
+	compat faults fleets sentinels clusters sim fuzz clients readme bench profile
 
 # -w leaves out what only a debugger needs, a fifth of the file. Stack traces and profiles still work.
 build: ## build bin/sigrun
@@ -54,145 +34,198 @@ run: build ## build, then serve on PORT (6379) with ARGS
 packages: ## build packages, images and archives into dist/; TARGETS=linux/amd64 selects some
 	$(GO) run -C packaging . $(TARGETS)
 
-# --- static checks ------------------------------------------------------------
+clean: ## remove builds and downloads
+	rm -rf bin dist .cache
 
-check: fmt vet staticcheck lint cross ## run all static checks
+# --- flags for checks and tests -------------------------------------------------
 
-# With the compiler's profile, these checks would compile every package twice.
-vet staticcheck cross: export GOFLAGS += -pgo=off
+# With cold caches, compiling takes longer than testing. So all these targets use the same flags, and
+# compile a package only once between them. The flags save what they can:
+#   - the compiler's profile would compile every package a second time, and nobody needs debug information;
+#   - the compiler spends a fifth of its time collecting garbage unless it may use more memory;
+#   - the two client libraries are huge, and take less than half the time without optimization.
+QUICK_FLAGS := -trimpath -pgo=off -gcflags=all=-dwarf=false '-toolexec=env GOGC=400 GOMEMLIMIT=1GiB' \
+	$(foreach library,redis valkey-io,'-gcflags=github.com/$(library)/...=-dwarf=false -N -l')
+QUICK_TARGETS := vet staticcheck lint cross workflows vuln \
+	test test-unit test-invariants test-portable race test-removal test-packages
+$(QUICK_TARGETS): export GOFLAGS += $(QUICK_FLAGS)
+
+# Go's test cache cannot tell that the code of a server started by a test has changed, hence -count=1.
+# `make vet` does the vetting.
+GO_TEST = $(GO) test -count=1 -vet=off
+
+# $(call with_server,FLAGS) begins a command line. It builds the server once, for all test processes.
+with_server = set -e; dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; export SIGRUN_BIN=$$dir/sigrun; \
+	$(GO) build -buildvcs=false -ldflags=-w $(1) -o "$$SIGRUN_BIN" ./cmd/sigrun;
+
+# --- static checks --------------------------------------------------------------
+
+# test/tools is a module of its own, which pins the versions of these tools.
+TOOL       = $(GO) tool -modfile=test/tools/go.mod
+TYPECHECK := .cache/tools/typecheck
+build_typecheck = $(GO) build -C test/tools -buildvcs=false -o $(CURDIR)/$(TYPECHECK) ./typecheck
+
+CROSS := linux/arm64 darwin/arm64 windows/amd64
+
+check: fmt vet staticcheck lint cross workflows ## run all static checks
 
 fmt: ## check formatting with gofmt
-	@out=$$(gofmt -l $(wildcard *.go bench cmd internal packaging test)); \
+	@out=$$(gofmt -l *.go bench cmd internal packaging test) || exit; \
 	if [ -n "$$out" ]; then echo "not gofmt-ed:"; echo "$$out"; exit 1; fi
 
+# The tags are those of the test builds, which then find their packages compiled.
 vet: ## run go vet, also on code behind build tags
 	$(GO) vet ./...
-	$(GO) vet -tags 'invariants portable clients' ./...
+	$(GO) vet -tags invariants,clients,coverage ./...
+	$(GO) vet -tags portable $(PORTABLE_PKGS) ./internal/testkit
 
 staticcheck: ## find bugs and dead code that vet misses
 	$(GO) tool staticcheck ./...
 
 lint: ## check the project's style rules: layers, doors, sizes, comments
-	$(GO) test -count=1 ./internal/testkit/lint
+	$(GO_TEST) ./internal/testkit/lint
 
-# go vet type-checks the tests too, so that they stay portable.
-cross: ## type-check for the other supported systems
+# go vet would compile the whole tree for each system. It is needed only to check the assembly.
+ARM64_ASSEMBLY = $(addprefix ./,$(sort $(dir $(shell find internal -name '*_arm64.s'))))
+cross: ## type-check code and tests for the other supported systems
+	@$(build_typecheck)
 	@set -e; for target in $(CROSS); do \
 		echo "cross $$target"; \
-		GOOS=$${target%/*} GOARCH=$${target#*/} $(GO) vet ./...; \
+		GOOS=$${target%/*} GOARCH=$${target#*/} $(TYPECHECK); \
 	done
+	GOOS=linux GOARCH=arm64 $(GO) vet $(ARM64_ASSEMBLY)
 
-# --- tests --------------------------------------------------------------------
+workflows: ## check the workflows in .github with actionlint
+	$(TOOL) actionlint -shellcheck= -pyflakes= .github/workflows/*.yml
 
-# Go's test cache cannot tell that the code of a server started by a test has
-# changed, so every target passes -count=1.
-test: export GOFLAGS += -pgo=off
-test: ## run the quick tests, which need only Go
-	$(GO) test -count=1 -short -vet=off ./...
+# Its result changes with the database that it downloads, so it is no part of `make check`.
+vuln: ## look for known vulnerabilities in Go and the dependencies; needs the internet
+	$(TOOL) govulncheck ./...
+
+# --- the tests that need only Go --------------------------------------------------
+
+# Go takes packages in the order of its arguments. These come first, because their tests mostly wait for
+# servers, and the rest compiles meanwhile. For the same reason, twice as many run at once as there are cores.
+WAITING_PKGS := ./test/... ./cmd/... ./internal/server/... ./internal/tools/...
+JOBS         ?= $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
+
+test: ## run the tests that need only Go; PKGS selects some
+	@$(with_server) $(GO_TEST) -p $(JOBS) $(or $(PKGS),$(WAITING_PKGS) ./...) $(TESTFLAGS)
 	@echo 'The tests that need real servers, a C compiler or many minutes were left to `make test-all`.'
 
-# Counts the statements of the packages that the server or the library contains, in the tests and in the servers that
-# they start. To measure a part: make cover COVER=internal/module/json PKGS=./internal/module/json/...
+# Counts the statements of the packages that the server or the library contains, in the tests and in the servers
+# that they start. To measure a part: make cover COVER=internal/module/json PKGS=./internal/module/json/...
+comma     := ,
 COVER_DIR := $(abspath .cache/cover)
 SHIPPED    = $(shell $(GO) list -deps -f '{{if and .Module .Module.Main}}{{.ImportPath}}{{end}}' . ./cmd/sigrun)
 COUNTED    = $(if $(COVER),$(filter $(foreach f,$(COVER),sigrun/$(f) sigrun/$(f)/%),$(SHIPPED)),$(SHIPPED))
 cover: export GOFLAGS += -pgo=off
 cover: ## report what `make test` covers; PKGS selects tests, and COVER the folders that count
-	@rm -rf $(COVER_DIR)/counters && mkdir -p $(COVER_DIR)/counters
-	@set -e; counted=$$(echo $(COUNTED) | tr ' ' ,); \
-	$(GO) build -cover -coverpkg=$$counted,./cmd/sigrun -tags coverage -ldflags=-w -o $(COVER_DIR)/sigrun ./cmd/sigrun; \
-	SIGRUN_BIN=$(COVER_DIR)/sigrun SIGRUN_COVER=$(COVER_DIR)/counters \
-		$(GO) test -count=1 -vet=off -cover -coverpkg=$$counted $(or $(PKGS),./...) $(TESTFLAGS) \
+	@rm -rf $(COVER_DIR) && mkdir -p $(COVER_DIR)/counters
+	@counted=$$(echo $(COUNTED) | tr ' ' ,); \
+	$(call with_server,-tags coverage -cover -coverpkg="$$counted"$(comma)./cmd/sigrun) \
+	SIGRUN_COVER=$(COVER_DIR)/counters $(GO_TEST) -cover -coverpkg="$$counted" $(or $(PKGS),./...) $(TESTFLAGS) \
 		-args -test.gocoverdir=$(COVER_DIR)/counters >$(COVER_DIR)/tests.txt 2>&1 || \
 		{ grep -v 'coverage: ' $(COVER_DIR)/tests.txt; exit 1; }; \
-	$(GO) tool covdata textfmt -pkg=$$counted -i $(COVER_DIR)/counters -o $(COVER_DIR)/profile.txt
+	$(GO) tool covdata textfmt -pkg="$$counted" -i $(COVER_DIR)/counters -o $(COVER_DIR)/profile.txt
 	@$(GO) run ./test/coverage -packages <$(COVER_DIR)/profile.txt >$(COVER_DIR)/packages.txt
 	@$(GO) run ./test/coverage -uncovered <$(COVER_DIR)/profile.txt >$(COVER_DIR)/uncovered.txt
 	@$(GO) tool cover -func $(COVER_DIR)/profile.txt >$(COVER_DIR)/functions.txt
 	@echo 'Details are in .cache/cover: packages.txt, functions.txt and uncovered.txt.'
 	@$(GO) run ./test/coverage <$(COVER_DIR)/profile.txt
 
-test-all: test-unit test-invariants test-portable race ## run every test that a change has to pass
+# --- the whole suite --------------------------------------------------------------
 
-# Some machines cannot inject every fault or install every peer, and `go test` is
-# silent about skipped tests. This macro runs a command and then lists them.
+# These targets also run the tests that need real servers or much time.
+test-unit test-invariants test-portable race compat faults fleets sentinels clusters sim clients readme: \
+	export SIGRUN_TESTS = all
+
+test-all: needs ## run every test that a change has to pass; `make needs` says what that takes
+	@$(MAKE) --no-print-directory test-unit test-invariants test-portable race test-removal test-packages
+
+needs: ## name all that `make test-all` needs and this machine lacks
+	@test/needs peers race packages
+
+peers: ## download the Valkey and Redis servers that tests need into .cache/
+	@test/peers/install
+
+# Some machines cannot inject every fault or install every peer, and `go test` is silent about
+# skipped tests. $(call listing_skipped,COMMAND) runs a command and then lists them.
 NOT_RUN := $(abspath .cache/faults-not-run)
-define with_faults
-@rm -f $(NOT_RUN); echo "$(1)"; status=0; \
+listing_skipped = mkdir -p .cache; rm -f $(NOT_RUN); echo "$(1)"; status=0; \
 	env SIGRUN_NOT_RUN=$(NOT_RUN) $(1) || status=$$?; \
 	if [ -s $(NOT_RUN) ]; then echo "TESTS NOT RUN on this machine:"; cat $(NOT_RUN); fi; \
 	exit $$status
-endef
 
-test-unit: peers ## run all tests once
-	$(call with_faults,$(GO) test -count=1 -timeout 30m ./...)
+# Here the server is compiled with its profile, like the one that people run.
+test-unit: peers ## run all tests once, also those against real servers
+	@$(call with_server,-pgo=auto) $(call listing_skipped,$(GO_TEST) -timeout 30m $(WAITING_PKGS) ./...)
 
 test-invariants: peers ## run tests with all invariants checked
-	$(GO) test -count=1 -timeout 30m -tags invariants ./internal/... ./test/e2e/replication
+	$(GO_TEST) -timeout 30m -tags invariants ./test/e2e/replication ./internal/...
 
+# The net.Conn driver is the only one outside Linux. The tests that are skipped do not depend on the
+# driver: they either start no Sigrun or send it one command at a time.
+PORTABLE_PKGS := ./test/compat ./test/e2e/replication $(addprefix ./internal/,server exec net/netio tools/loadgen)
+PORTABLE_SKIP := '^(TestPeerEqualsItself|TestFindsSeededDifference|TestEdges|TestReplay|TestStreamDumps)$$'
 test-portable: peers ## run tests with the net.Conn driver
-	$(GO) test -count=1 -timeout 30m -tags portable -skip $(OF_NO_DRIVER) $(PORTABLE_PKGS)
+	$(GO_TEST) -timeout 30m -tags portable -skip $(PORTABLE_SKIP) $(PORTABLE_PKGS)
 
+# The concurrent packages, and the root package, which joins them all. The servers that their tests start
+# are built with the detector too.
+RACE_PKGS := . $(addprefix ./test/e2e/,clients replication sentinel) $(addprefix ./internal/, \
+	base/clock sys/thread sys/vfs sys/offheap sys/bigbuf net/netio net/peer \
+	storage/keyspace storage/feed storage/rdb storage/aof config acl notify/pubsub notify/tracking \
+	telemetry/stats telemetry/audit telemetry/metrics persist persist/snapshot \
+	exec exec/state exec/blocking exec/messages exec/reply exec/scripting sentinel/notifier \
+	module/search/knn module/search/searchcmd server tools/loadgen tools/benchmark testkit)
+# Long tests of file contents and of recall, in which the detector has nothing to find.
+RACE_SKIP := '(GoBothWays|Flips|TestRecall)$$'
+# Clusters of Sigrun alone, which cover the bus, failover, migration and searches.
+RACE_CLUSTERS := '^Test(TLS|FailedMigrations|Handover|KeysLeftBehind|DirtySlots|SearchAnswersLikeOneServer)$$'
+race: export CGO_ENABLED = 1
 race: peers ## run tests under the race detector
-	CGO_ENABLED=1 $(GO) test -count=1 -timeout 30m -race -skip $(OF_FILES) . $(RACE_PKGS) ./test/e2e/clients ./test/e2e/replication ./test/e2e/sentinel
-	CGO_ENABLED=1 $(GO) test -count=1 -timeout 30m -race -run $(RACE_CLUSTERS) ./test/e2e/cluster
+	@test/needs race
+	$(GO_TEST) -timeout 30m -race -skip $(RACE_SKIP) $(RACE_PKGS)
+	$(GO_TEST) -timeout 30m -race -run $(RACE_CLUSTERS) ./test/e2e/cluster
 
-# Downloads go into .cache/.
-peers: ## download the Valkey and Redis servers that tests need
-	@test/peers/install
+test-removal: ## type-check the tree without each removable module; THEN=test runs `make test` on it too
+	@$(build_typecheck)
+	@test/remove-modules $(CURDIR)/$(TYPECHECK) $(THEN)
 
-# Compares replies with a real Valkey byte for byte, using new commands in every run.
-# RAPID='-rapid.checks=5000' runs longer.
-compat: peers ## compare against Valkey; RAPID='-rapid.checks=5000' runs longer
-	SIGRUN_EXPLORE=1 $(GO) test -count=1 -timeout 60m -v ./test/compat $(RAPID)
+# It changes nothing outside temporary folders and .cache/. Without the compiler's profile, the packages
+# take minutes less to build, and have the same form.
+test-packages: ## install and run the packages, the image and the Helm chart; needs root
+	@packaging/test/install-tools
+	@$(call listing_skipped,$(GO) test -C packaging -count=1 -timeout 30m ./...)
 
-# The whole fault matrix; `make test-all` runs a sample of it.
-faults: peers ## run the whole fault matrix
-	$(call with_faults,SIGRUN_FAULTS=all $(GO) test -count=1 -timeout 120m -v ./test/robustness/faults ./test/robustness/linearizability)
-	SIGRUN_FAULTS=all $(GO) test -count=1 -timeout 60m -v -run 'Flips$$|^TestLongestStrings$$' ./internal/server
+# --- long runs, by hand or nightly ------------------------------------------------
+
+faults fleets sentinels clusters: export SIGRUN_FAULTS = all
+
+compat: peers ## compare against Valkey, with new commands in every run; RAPID='-rapid.checks=5000' runs longer
+	SIGRUN_EXPLORE=1 $(GO_TEST) -timeout 60m -v ./test/compat $(RAPID)
+
+faults: peers ## run the whole fault matrix, of which `make test-all` runs a sample
+	@$(call listing_skipped,$(GO_TEST) -timeout 120m -v ./test/robustness/faults ./test/robustness/linearizability)
+	$(GO_TEST) -timeout 60m -v -run 'Flips$$|^TestLongestStrings$$' ./internal/server
 
 fleets: peers ## run mixed fleets of Sigrun, Valkey and Redis through many faults
-	$(call with_faults,SIGRUN_FAULTS=all $(GO) test -count=1 -timeout 120m -v ./test/e2e/fleets)
+	@$(call listing_skipped,$(GO_TEST) -timeout 120m -v ./test/e2e/replication)
 
 # Needs root and iproute2, for network namespaces.
 sentinels: peers ## kill, pause and cut off primaries under mixed Sentinels
-	$(call with_faults,SIGRUN_FAULTS=all $(GO) test -count=1 -timeout 60m -v ./test/e2e/sentinel)
+	@$(call listing_skipped,$(GO_TEST) -timeout 60m -v ./test/e2e/sentinel)
 
 clusters: peers ## run all mixed clusters, and send 10 million hostile bus packets
-	$(call with_faults,SIGRUN_FAULTS=all $(GO) test -count=1 -v ./test/e2e/cluster)
-	$(GO) test -count=1 -v ./internal/cluster -packets 10000000
+	@$(call listing_skipped,$(GO_TEST) -timeout 60m -v ./test/e2e/cluster)
+	$(GO_TEST) -timeout 60m -v ./internal/cluster -packets 10000000
 
-# `make test-all` plays the first 200 seeds.
 sim: ## simulate fleets with SEEDS (10000) seeds; SEED=n prints the trace of one
-	$(GO) test -count=1 -timeout 120m -v -run '^Test(Fleets|Migrations)$$' ./test/sim/*/ -seeds $(SEEDS) $(if $(SEED),-seed $(SEED))
+	$(GO_TEST) -timeout 120m -v -run '^Test(Fleets|Migrations)$$' ./test/sim/*/ \
+		-seeds $(SEEDS) $(if $(SEED),-seed $(SEED))
 
-# Runs real client libraries against a real process, after downloading the non-Go
-# ones into .cache/. Needs python3 with pip, node with npm, and a JDK with mvn.
-clients: peers ## test client libraries, applications and redis_exporter; CLIENTS='-run TestClients/sigrun/Jedis' selects some
-	$(GO) test -count=1 -timeout 60m -v -tags clients -run 'TestClients|TestApplications|TestTimeSeries|TestSearch|TestSentinel|TestCluster|TestExporter' ./test/e2e/clients $(CLIENTS)
-
-# Needs root, mmdebstrap and bubblewrap. It changes nothing outside temporary folders and .cache/.
-# Building without the compiler's profile saves minutes, and gives packages of the same form.
-test-packages: ## install and run the packages, the image and the Helm chart
-	@packaging/test/install-tools
-	$(call with_faults,GOFLAGS='-trimpath -pgo=off' $(GO) test -C packaging -count=1 -timeout 30m ./...)
-
-# Needs the languages of `make clients`, and the ports that the README uses.
-readme: ## run the README's commands as they are printed
-	$(call with_faults,$(GO) test -count=1 -timeout 30m -v -tags clients ./test/e2e/readme)
-
-# BENCH='-scale 0.05 -rounds 2' gives a quick first look. BENCH=-check fails if a
-# bar is missed.
-bench: peers ## benchmark against Valkey; BENCH=-list describes the measurements
-	$(GO) run ./bench $(BENCH)
-
-# The profile guides the compiler's optimizations. Record it again on an idle
-# machine whenever the hot path changes.
-profile: peers ## record a new cmd/sigrun/default.pgo
-	$(GO) run ./bench -cells speed,types -profile cmd/sigrun/default.pgo
-
-# By default Go spends up to a minute minimizing each interesting input, hence
-# -fuzzminimizetime.
+# By default Go spends up to a minute minimizing each interesting input, hence -fuzzminimizetime.
 fuzz: ## run every fuzz target in turn, for FUZZTIME (20s) each
 	@set -e; for pkg in $$($(GO) list ./internal/... ./test/...); do \
 		for target in $$($(GO) test -list '^Fuzz' $$pkg | grep '^Fuzz' || true); do \
@@ -201,5 +234,19 @@ fuzz: ## run every fuzz target in turn, for FUZZTIME (20s) each
 		done; \
 	done
 
-clean: ## remove builds and downloads
-	rm -rf bin dist .cache
+# Downloads the libraries into .cache/. Needs python3 with pip, node with npm, and a JDK with mvn.
+CLIENT_TESTS := 'TestClients|TestApplications|TestTimeSeries|TestSearch|TestSentinel|TestCluster|TestExporter'
+clients: peers ## test client libraries, applications and redis_exporter; CLIENTS='-run TestClients/sigrun/Jedis' selects some
+	$(GO_TEST) -timeout 60m -v -tags clients -run $(CLIENT_TESTS) ./test/e2e/clients $(CLIENTS)
+
+# Needs the languages of `make clients`, and the ports that the README uses.
+readme: ## run the README's commands as they are printed
+	@$(call listing_skipped,$(GO_TEST) -timeout 30m -v -tags clients ./test/e2e/readme)
+
+# BENCH='-scale 0.05 -rounds 2' gives a quick first look. BENCH=-check fails if a bar is missed.
+bench: peers ## benchmark against Valkey; BENCH=-list describes the measurements
+	$(GO) run ./bench $(BENCH)
+
+# The profile guides the compiler's optimizations. Record it again on an idle machine whenever the hot path changes.
+profile: peers ## record a new cmd/sigrun/default.pgo
+	$(GO) run ./bench -cells speed,types -profile cmd/sigrun/default.pgo

@@ -1,0 +1,33 @@
+name: Nightly
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  long:
+    name: make ${{ matrix.target }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [sim, fuzz, faults, fleets, clusters, sentinels, compat]
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          check-latest: true
+      - run: sudo apt-get update # Redis 7.0 comes from the distribution
+      # Faults mount file systems and create network namespaces, which needs root.
+      - run: sudo env "PATH=$PATH" CI=true SIGRUN_FAULTS_REQUIRED=1 make ${{ matrix.target }}
+      - if: failure() && matrix.target == 'fuzz'
+        uses: actions/upload-artifact@v4
+        with:
+          name: failing-inputs
+          path: "**/testdata/fuzz"
