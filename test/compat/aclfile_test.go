@@ -37,7 +37,7 @@ func (d *duo) sameBut(files [2]string, args ...string) {
 	peer, ours := d.both(args...)
 	a, b := strings.ReplaceAll(peer.String(), files[0], aclFile), strings.ReplaceAll(ours.String(), files[1], aclFile)
 	if a != b {
-		d.t.Errorf("%s\nvalkey: %s\nsigrun: %s", showArgs(args), a, b)
+		d.t.Errorf("%s\nvalkey: %s\nsigrun: %s", testkit.ShowArgs(args), a, b)
 	}
 }
 

@@ -1,18 +1,14 @@
 package compat
 
 import (
-	"errors"
 	"flag"
-	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
 	"sigrun/internal/testkit"
-	"sigrun/internal/testkit/scripttest"
 
 	"pgregory.net/rapid"
 )
@@ -28,11 +24,9 @@ func TestMain(m *testing.M) {
 	// Defaults, which the command line overrides: more than rapid's hundred
 	// streams of each group; little shrinking, because reduce follows; and no
 	// files of failures beside the source: the seed that is printed repeats one.
-	for name, value := range map[string]string{
-		"rapid.checks": "300", "rapid.shrinktime": "1s", "rapid.nofailfile": "true",
-	} {
-		set(name, value)
-	}
+	set("rapid.checks", "300")
+	set("rapid.shrinktime", "1s")
+	set("rapid.nofailfile", "true")
 	if os.Getenv(exploring) == "" {
 		set("rapid.seed", "20261")
 	}
@@ -219,61 +213,6 @@ func checkLarge(t *testing.T, p *pair) {
 	}
 }
 
-// TestScripts compares conversations that people wrote.
-func TestScripts(t *testing.T) {
-	p := startPair(t, testkit.StartSigrun)
-	checkScripts(t, p)
-}
-
-func checkScripts(t *testing.T, p *pair) {
-	paths, err := filepath.Glob(filepath.Join("testdata", "*.txt"))
-	testkit.NoError(t, err)
-	if len(paths) == 0 {
-		t.Fatal("no scripts")
-	}
-	for _, path := range paths {
-		script, err := scripttest.Read(path)
-		testkit.NoError(t, err)
-		if slices.ContainsFunc(script.Steps, func(s *scripttest.Step) bool { return !isThere(s.Args) }) {
-			t.Logf("%s waits for commands of notYet", path)
-			continue
-		}
-		for proto := 2; proto <= 3; proto++ {
-			t.Run(strings.TrimSuffix(filepath.Base(path), ".txt")+map[int]string{2: "/resp2", 3: "/resp3"}[proto],
-				func(t *testing.T) {
-					testkit.Retry(t, 1+scriptRetries[filepath.Base(path)], func() error { return compareScript(t, p, script, proto) })
-				})
-		}
-	}
-}
-
-// scriptRetries are for the scripts whose replies change if a step is delayed.
-var scriptRetries = map[string]int{"latency.txt": 5, "watch_expired.txt": 10}
-
-// compareScript returns the differences.
-func compareScript(t *testing.T, p *pair, script *scripttest.Script, proto int) (found error) {
-	var outcomes [2][]scripttest.Outcome
-	var digests [2]string
-	for i, s := range []*side{p.peer, p.ours} {
-		testkit.NoError(t, s.reset(1, 2, true))
-		s.alone()
-		outcomes[i] = script.Play(t, s.addr, proto)
-		digest, err := s.digest()
-		testkit.NoError(t, err)
-		digests[i] = digest
-	}
-	rules := comparer{queued: map[string][][]string{}}
-	for i, step := range script.Steps {
-		if peer, ours := outcomes[0][i], outcomes[1][i]; !rules.same(step.Client, step.Args, peer, ours) {
-			found = errors.Join(found, fmt.Errorf("%s:%d: %s\n%s", script.Path, step.Line, showArgs(step.Args), showBoth(peer, ours)))
-		}
-	}
-	if digests[0] != digests[1] {
-		found = errors.Join(found, fmt.Errorf("%s: %s", digestDiffers, p.diffData()))
-	}
-	return found
-}
-
 // TestDifferences wants each intended difference to be there, and its rule to
 // cover it.
 func TestDifferences(t *testing.T) {
@@ -288,9 +227,9 @@ func TestDifferences(t *testing.T) {
 		}
 		peer, ours := p.peer.server.Do(d.example...), p.ours.server.Do(d.example...)
 		if sameReply(d.example, peer, ours) {
-			t.Errorf("%s is listed as different but is not", showArgs(d.example))
+			t.Errorf("%s is listed as different but is not", testkit.ShowArgs(d.example))
 		} else if !calls(d.example, d.command) || !d.same(peer, ours) {
-			t.Errorf("%s is not covered by its own rule:\nvalkey: %s\nsigrun: %s", showArgs(d.example), peer, ours)
+			t.Errorf("%s is not covered by its own rule:\nvalkey: %s\nsigrun: %s", testkit.ShowArgs(d.example), peer, ours)
 		}
 		if d.why == "" {
 			t.Errorf("%s: no reason", d.command)
@@ -316,7 +255,7 @@ func TestNotYet(t *testing.T) {
 	for _, g := range groups {
 		for _, c := range slices.Concat(g.there().commands, g.there().beside) {
 			if args := (step{words: c.root.forms()[0]}).args(0); !seen[c.name] && unknown(args) {
-				t.Errorf("%s is missing and not listed as such", showArgs(args))
+				t.Errorf("%s is missing and not listed as such", testkit.ShowArgs(args))
 			}
 			seen[c.name] = true
 		}

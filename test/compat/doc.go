@@ -17,6 +17,11 @@
 //   - streams after which Sigrun, and then Valkey, load Sigrun's AOF
 //     (replay_test.go).
 //
+// The comparison needs the peer, and so SIGRUN_TESTS=all. By default the tests compare
+// Sigrun with what the peer once replied: to the scripts in testdata, and to a sample of
+// the random streams in testdata/streams (sample_test.go). The scripts in testdata/live
+// have no recorded replies, which would be too long or depend on time.
+//
 // Some replies cannot be identical, such as times, IDs and hash table order. They are
 // compared by a rule in rules.go, never skipped. differences.go lists the intended
 // differences and the missing features, with reasons.

@@ -33,6 +33,9 @@ const maxUnstable = 3
 // replyTimeout is longer than any call of the tests takes.
 const replyTimeout = 30 * time.Second
 
+// frequentCron makes the real server notice soon that a blocked client's timeout has passed.
+var frequentCron = []string{"--hz", "500"}
+
 // side is one of the two servers.
 type side struct {
 	t       testing.TB
@@ -61,9 +64,8 @@ func newSide(t testing.TB, server *testkit.Server) *side {
 // test is of the rig itself.
 func startPair(t testing.TB, ours func(testing.TB, ...string) *testkit.Server, args ...string) *pair {
 	t.Helper()
-	// How often a second the real server looks whose time to wait is over.
-	often := append([]string{"--hz", "500"}, args...)
-	p := &pair{peer: newSide(t, testkit.StartPeer(t, often...)), ours: newSide(t, ours(t, often...))}
+	args = slices.Concat(frequentCron, args)
+	p := &pair{peer: newSide(t, testkit.StartPeer(t, args...)), ours: newSide(t, ours(t, args...))}
 	t.Cleanup(func() {
 		p.peer.close()
 		p.ours.close()
@@ -457,7 +459,7 @@ func diffTranscripts(st stream, peer, ours transcript) diff {
 		if !rules.same(clientName(st.steps[i].client), args, peer.outcomes[i], ours.outcomes[i]) {
 			call, _ := unwrap(args)
 			return diff{call: call, text: fmt.Sprintf("step %d, RESP%d, burst %v:\n%s\n%s\nin\n%s", i+1, st.proto, st.burst,
-				showArgs(args), showBoth(peer.outcomes[i], ours.outcomes[i]), st)}
+				testkit.ShowArgs(args), showBoth(peer.outcomes[i], ours.outcomes[i]), st)}
 		}
 	}
 	switch {
@@ -493,7 +495,7 @@ func (p *pair) diffData() string {
 			for _, question := range [][]string{{"TYPE", key}, {"DEBUG", "DIGEST-VALUE", key}, {"DUMP", key}, {"PEXPIRETIME", key}} {
 				a, b := peer.Do(question...), ours.Do(question...)
 				if !sameReply(question, a, b) {
-					diffs = append(diffs, fmt.Sprintf("db %d: %s: %s and %s", db, showArgs(question), a, b))
+					diffs = append(diffs, fmt.Sprintf("db %d: %s: %s and %s", db, testkit.ShowArgs(question), a, b))
 				}
 			}
 		}

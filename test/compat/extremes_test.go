@@ -281,7 +281,7 @@ func (e *extremist) choose(a *tried, forms [][]word) {
 		return
 	}
 	if !slices.Contains(heldBack, e.name+" "+a.name) {
-		e.t.Errorf("no call with %s %s is right, as in %s", e.name, a.name, showArgs(step{words: forms[0]}.args(0)))
+		e.t.Errorf("no call with %s %s is right, as in %s", e.name, a.name, testkit.ShowArgs(step{words: forms[0]}.args(0)))
 	}
 	a.calls = forms[:1]
 }

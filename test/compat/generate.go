@@ -60,11 +60,7 @@ type stream struct {
 func (s stream) String() string {
 	var b strings.Builder
 	for i, step := range s.steps {
-		b.WriteString(clientName(step.client) + ">")
-		for _, arg := range step.args(i) {
-			b.WriteString(" " + showArg(arg))
-		}
-		b.WriteByte('\n')
+		b.WriteString(clientName(step.client) + "> " + testkit.ShowArgs(step.args(i)) + "\n")
 	}
 	return b.String()
 }
@@ -73,14 +69,6 @@ func (s stream) String() string {
 func (s stream) GoString() string { return "\n" + s.String() }
 
 func clientName(i int) string { return string(rune('a' + i)) }
-
-// showArg quotes arg only if it has to be.
-func showArg(arg string) string {
-	if quoted := testkit.Quote(arg); arg == "" || len(quoted) != len(arg)+2 || strings.ContainsAny(arg, " '") {
-		return quoted
-	}
-	return arg
-}
 
 // A stream is made of up to maxParts parts of up to maxPart steps. One long slice
 // would not do: rapid makes slices of about six, whatever the limit.

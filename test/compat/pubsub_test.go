@@ -137,7 +137,7 @@ type remark struct {
 func (r remark) String() string {
 	var b strings.Builder
 	for _, call := range r.calls {
-		fmt.Fprintf(&b, "%s> %s\n", clientName(r.client), showArgs(call))
+		fmt.Fprintf(&b, "%s> %s\n", clientName(r.client), testkit.ShowArgs(call))
 	}
 	return b.String()
 }

@@ -174,44 +174,56 @@ func replayStream(looks []string) *rapid.Generator[stream] {
 	})
 }
 
-// replayTime is how long each kind of log is tried, unless -commands asks for more.
-const replayTime = 8 * time.Second
+const (
+	// replayTime is how long the whole suite tries each kind of log, unless -commands asks for more.
+	replayTime = 8 * time.Second
+	// replaySample is how many steps the default tests play on each.
+	replaySample = 600
+)
 
 // TestReplay wants an AOF and a snapshot to hold what the server does.
 func TestReplay(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct {
-		sync, preamble string
-		looks          []string
-	}{
-		{"always", "no", []string{loadAOF, loadAOF, loadAOF, reload, restart, peerLoads}},
-		{"no", "yes", []string{loadAOF, loadAOF, loadAOF, reload, restart, peerLoads}},
-	} {
+	for _, c := range []struct{ sync, preamble string }{{"always", "no"}, {"no", "yes"}} {
 		t.Run("appendfsync "+c.sync+" preamble "+c.preamble, func(t *testing.T) {
 			r := startReplayer(t, "--appendfsync", c.sync, "--aof-use-rdb-preamble", c.preamble)
 			r.worded = c.preamble == "no"
-			var failed *stream
-			defer func() { // also when rapid ends the test
-				if failed != nil {
-					_, diff := reduce(*failed, r.play)
-					t.Log("REDUCED: " + diff)
-				}
-			}()
-			sent, end := 0, time.Now().Add(replayTime)
-			rapid.Check(t, func(rt *rapid.T) {
-				if enough := sent >= *commandsWanted && time.Now().After(end); enough && failed == nil {
-					return
-				}
-				st := replayStream(c.looks).Draw(rt, "stream")
-				sent += len(st.steps)
-				if diff := r.play(st); diff != "" {
-					failed = &st
-					rt.Fatal("the data differ")
-				}
-			})
-			t.Logf("%d steps", sent)
+			checkReplay(t, r)
 		})
 	}
+}
+
+func checkReplay(t *testing.T, r *replayer) {
+	looks := []string{loadAOF, loadAOF, loadAOF, reload, restart}
+	minSteps := max(*commandsWanted, replaySample)
+	end := time.Now()
+	if testkit.All() {
+		looks = append(looks, peerLoads)
+		end = end.Add(replayTime)
+	}
+
+	var failed *stream
+	defer func() { // also when rapid ends the test
+		if failed != nil {
+			_, diff := reduce(*failed, r.play)
+			t.Log("REDUCED: " + diff)
+		}
+	}()
+
+	sent := 0
+	rapid.Check(t, func(rt *rapid.T) {
+		enough := sent >= minSteps && !time.Now().Before(end)
+		if enough && failed == nil {
+			return
+		}
+		st := replayStream(looks).Draw(rt, "stream")
+		sent += len(st.steps)
+		if diff := r.play(st); diff != "" {
+			failed = &st
+			rt.Fatal("the data differ")
+		}
+	})
+	t.Logf("%d steps", sent)
 }
 
 // replayer plays streams to one server of ours.
@@ -310,7 +322,7 @@ func (r *replayer) step(s step, at int) string {
 		r.reread = true
 	}
 	if _, err := r.ours.clients[s.client].TryDo(args...); err != nil {
-		return fmt.Sprintf("%s: %v", showArgs(args), err)
+		return fmt.Sprintf("%s: %v", testkit.ShowArgs(args), err)
 	}
 	return ""
 }
@@ -465,7 +477,7 @@ func (r *replayer) holdings() holdings {
 			switch {
 			case text == "": // a hash without fields
 			case stays:
-				h.keys[fmt.Sprintf("db %d: %s", db, showArg(key))] = text
+				h.keys[fmt.Sprintf("db %d: %s", db, testkit.Quote(key))] = text
 			default:
 				h.passing = true
 			}
@@ -495,7 +507,7 @@ func (h *holdings) describe(c *testkit.Client, key string, now int64) (text stri
 			if ends(end) {
 				return text, false
 			}
-			lines = append(lines, fmt.Sprintf("%s=%s ends %d", showArg(field), showArg(e.Elems[1].Text), end))
+			lines = append(lines, fmt.Sprintf("%s=%s ends %d", testkit.Quote(field), testkit.Quote(e.Elems[1].Text), end))
 		}
 		slices.Sort(lines)
 		text += strings.Join(lines, ", ")

@@ -28,7 +28,7 @@ func TestPeerEqualsItself(t *testing.T) {
 		})
 	}
 	checkLarge(t, p)
-	checkScripts(t, p)
+	checkLiveScripts(t, p)
 }
 
 // TestFindsSeededDifference puts a proxy that changes one reply before one of two
@@ -195,7 +195,7 @@ func TestForms(t *testing.T) {
 	} {
 		var got []string
 		for _, form := range parseCommand(c.pattern).root.forms() {
-			got = append(got, showArgs(step{words: form}.args(0)))
+			got = append(got, testkit.ShowArgs(step{words: form}.args(0)))
 		}
 		if text := strings.Join(got, "; "); text != c.want {
 			t.Errorf("%s: got %s, want %s", c.pattern, text, c.want)

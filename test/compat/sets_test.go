@@ -33,7 +33,7 @@ func (d *duo) same(args ...string) testkit.Reply {
 	d.t.Helper()
 	peer, ours := d.both(args...)
 	if !new(comparer).agree(args, peer, ours) {
-		d.t.Errorf("%.200s\n%s", showArgs(args), showBoth(scripttest.Outcome{Reply: peer}, scripttest.Outcome{Reply: ours}))
+		d.t.Errorf("%.200s\n%s", testkit.ShowArgs(args), showBoth(scripttest.Outcome{Reply: peer}, scripttest.Outcome{Reply: ours}))
 	}
 	return ours
 }
@@ -47,7 +47,7 @@ func (d *duo) sameQueue() {
 	peer, ours := d.clients[0].Pipeline(d.calls...), d.clients[1].Pipeline(d.calls...)
 	for i, args := range d.calls {
 		if !new(comparer).agree(args, peer[i], ours[i]) {
-			d.t.Fatalf("call %d: %.200s\n%s", i, showArgs(args), showBoth(scripttest.Outcome{Reply: peer[i]}, scripttest.Outcome{Reply: ours[i]}))
+			d.t.Fatalf("call %d: %.200s\n%s", i, testkit.ShowArgs(args), showBoth(scripttest.Outcome{Reply: peer[i]}, scripttest.Outcome{Reply: ours[i]}))
 		}
 	}
 	d.calls = d.calls[:0]
@@ -63,7 +63,7 @@ func (d *duo) both(args ...string) (peer, ours testkit.Reply) {
 	for i, c := range d.clients {
 		reply, err := c.Receive()
 		if err != nil {
-			d.t.Fatalf("%.200s: %v", showArgs(args), err)
+			d.t.Fatalf("%.200s: %v", testkit.ShowArgs(args), err)
 		}
 		replies[i] = reply
 	}

@@ -9,14 +9,6 @@ import (
 	"sigrun/internal/testkit/scripttest"
 )
 
-func showArgs(args []string) string {
-	shown := make([]string, len(args))
-	for i, arg := range args {
-		shown[i] = showArg(arg)
-	}
-	return strings.Join(shown, " ")
-}
-
 // showBoth shows two outcomes one above the other: of long texts, such as INFO,
 // only the fields that the other has not.
 func showBoth(peer, ours scripttest.Outcome) string {

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"sigrun/internal/testkit"
 )
 
 // value is a value of some type in one of its forms.
@@ -144,7 +146,7 @@ func TestTableStats(t *testing.T) {
 		for _, args := range [][]string{{"DEBUG", "HTSTATS-KEY", "k"}, {"DEBUG", "HTSTATS-KEY", "k", "full"}} {
 			peer, ours := d.both(args...)
 			if peer.Kind != ours.Kind || peer.IsError() && peer.Text != ours.Text {
-				t.Errorf("%s: %s\nvalkey: %s\nsigrun: %s", v.name, showArgs(args), peer, ours)
+				t.Errorf("%s: %s\nvalkey: %s\nsigrun: %s", v.name, testkit.ShowArgs(args), peer, ours)
 			}
 		}
 	}

@@ -64,4 +64,6 @@
 //	                       redis-8.2, redis-8.8, or none if they are written by hand from a specification
 //	@config hz 100         a setting for both servers
 //	@effects               the script has log and event lines
+//	@retry REASON          a delay can change the replies, so a script that fails is played again; @effects, @wait
+//	                       and timed imply this
 package scripttest

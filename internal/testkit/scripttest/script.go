@@ -21,6 +21,7 @@ type Script struct {
 	peer    string   // a key of peers, or noPeer
 	config  []string // as arguments of a server
 	effects bool
+	retry   bool
 	tail    []string // the comments and empty lines after the last step
 }
 
@@ -120,6 +121,11 @@ func (s *Script) addDirective(name, value string) error {
 		return err
 	case "@effects":
 		s.effects = true
+	case "@retry":
+		if value == "" {
+			return errors.New("@retry needs a reason")
+		}
+		s.retry = true
 	default:
 		return errors.New("neither a step nor a directive")
 	}

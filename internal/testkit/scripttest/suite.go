@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"sigrun/internal/base/invariant"
 	"sigrun/internal/testkit"
 )
 
@@ -91,9 +92,11 @@ func (s Suite) check(t *testing.T, script *Script) {
 	}
 	testkit.NoError(t, script.checkDifferences())
 
+	// What the peer does has nothing to do with how Sigrun was built, so one build asks it.
+	isPlainBuild := !testkit.Race && !testkit.Portable && !invariant.Enabled
 	for _, proto := range protocols {
 		t.Run(fmt.Sprint("RESP", proto), func(t *testing.T) { s.checkSigrun(t, script, proto) })
-		if testkit.All() && hasPeer {
+		if testkit.All() && hasPeer && isPlainBuild {
 			t.Run(fmt.Sprint("peer-RESP", proto), func(t *testing.T) { s.checkPeer(t, script, proto) })
 		}
 	}
@@ -105,14 +108,14 @@ func (s Suite) checkSigrun(t *testing.T, script *Script, proto int) {
 		testkit.NoError(t, comparer{script: script, rules: s.Rules}.checkSigrun(outcomes, proto))
 		return
 	}
-	testkit.Retry(t, script.tries(), func() error {
+	testkit.Retry(t, script.Tries(), func() error {
 		outcomes := script.normalize(script.playOnNew(t, testkit.StartSigrun, s.Args, proto))
 		return s.onRunningClock(script).checkSigrun(outcomes, proto)
 	})
 }
 
 func (s Suite) checkPeer(t *testing.T, script *Script, proto int) {
-	testkit.Retry(t, script.tries(), func() error {
+	testkit.Retry(t, script.Tries(), func() error {
 		return s.onRunningClock(script).checkPeer(s.askPeer(t, script, proto), proto)
 	})
 }
@@ -132,10 +135,10 @@ func (s Suite) record(t *testing.T, script *Script) {
 	s.onRunningClock(script).update(resp2, resp3)
 }
 
-// tries is how often the script may be played on a running clock until it matches.
-func (s *Script) tries() int {
+// Tries is how often the script may be played on a running clock until it matches.
+func (s *Script) Tries() int {
 	dependsOnTime := func(step *Step) bool { return step.Verb == VerbWait || step.leeway.timed }
-	if s.effects || slices.ContainsFunc(s.Steps, dependsOnTime) {
+	if s.retry || s.effects || slices.ContainsFunc(s.Steps, dependsOnTime) {
 		return timingTries
 	}
 	return 1
