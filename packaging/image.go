@@ -34,7 +34,10 @@ func (b *build) imageConfig() *v1.ConfigFile {
 			Volumes:      map[string]struct{}{"/data": {}},
 			ExposedPorts: map[string]struct{}{"6379/tcp": {}},
 			Healthcheck: &v1.HealthConfig{
-				Test: []string{"CMD", "sigrun", "cli", "ping"}, Interval: 10 * time.Second, Timeout: 5 * time.Second, Retries: 3,
+				Test:     []string{"CMD", "sigrun", "cli", "ping"},
+				Interval: 10 * time.Second,
+				Timeout:  5 * time.Second,
+				Retries:  3,
 			},
 			Labels: map[string]string{
 				"org.opencontainers.image.title":       "Sigrun",
@@ -52,7 +55,10 @@ func (b *build) imageFiles() []entry {
 		{name: "data/", mode: 0o1777, owner: imageUser}, // writable under any --user
 		{name: "etc/", mode: 0o755},
 		{name: "etc/group", mode: 0o644, content: fmt.Appendf(nil, "root:x:0:\nsigrun:x:%d:\n", imageUser)},
-		{name: "etc/passwd", mode: 0o644, content: fmt.Appendf(nil, "root:x:0:0::/:\nsigrun:x:%d:%[1]d::/tmp:\n", imageUser)},
+		{
+			name: "etc/passwd", mode: 0o644,
+			content: fmt.Appendf(nil, "root:x:0:0::/:\nsigrun:x:%d:%[1]d::/tmp:\n", imageUser),
+		},
 		{name: "tmp/", mode: 0o1777},
 		{name: "usr/", mode: 0o755},
 		{name: "usr/local/", mode: 0o755},
@@ -86,8 +92,11 @@ func (b *build) writeImage(w io.Writer) error {
 	}
 	tag, dir := "sigrun:"+b.version, filepath.Join(b.dir, "image")
 	index := mutate.AppendManifests(empty.Index, mutate.IndexAddendum{Add: image, Descriptor: v1.Descriptor{
-		Platform:    &v1.Platform{OS: b.os, Architecture: b.arch},
-		Annotations: map[string]string{"org.opencontainers.image.ref.name": b.version, "io.containerd.image.name": "docker.io/library/" + tag},
+		Platform: &v1.Platform{OS: b.os, Architecture: b.arch},
+		Annotations: map[string]string{
+			"org.opencontainers.image.ref.name": b.version,
+			"io.containerd.image.name":          "docker.io/library/" + tag,
+		},
 	}})
 	if _, err := layout.Write(dir, index); err != nil {
 		return err
@@ -109,7 +118,11 @@ func dockerManifest(image v1.Image, tag string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return json.Marshal(tarball.Manifest{{Config: blobs + m.Config.Digest.Hex, Layers: []string{blobs + m.Layers[0].Digest.Hex}, RepoTags: []string{tag}}})
+	return json.Marshal(tarball.Manifest{{
+		Config:   blobs + m.Config.Digest.Hex,
+		Layers:   []string{blobs + m.Layers[0].Digest.Hex},
+		RepoTags: []string{tag},
+	}})
 }
 
 func entriesOf(tree fs.FS) (entries []entry, err error) {

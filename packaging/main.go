@@ -135,7 +135,8 @@ func (b *build) artifacts() ([]artifact, error) {
 
 func (b *build) compile() (err error) {
 	path := filepath.Join(b.dir, "sigrun")
-	if _, err := b.goTool("build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", path, "./cmd/sigrun"); err != nil {
+	_, err = b.goTool("build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", path, "./cmd/sigrun")
+	if err != nil {
 		return err
 	}
 	if b.program, err = os.ReadFile(path); err != nil {
@@ -173,6 +174,8 @@ func sourceVersion() (string, error) {
 // 1980, the earliest year that a zip file can hold.
 func sourceDate() (time.Time, error) {
 	commit, _ := exec.Command("git", "log", "-1", "--no-show-signature", "--format=%ct").Output()
-	seconds, err := strconv.ParseInt(cmp.Or(os.Getenv("SOURCE_DATE_EPOCH"), strings.TrimSpace(string(commit)), "315532800"), 10, 64)
+	const start1980 = "315532800"
+	text := cmp.Or(os.Getenv("SOURCE_DATE_EPOCH"), strings.TrimSpace(string(commit)), start1980)
+	seconds, err := strconv.ParseInt(text, 10, 64)
 	return time.Unix(seconds, 0).UTC(), err
 }

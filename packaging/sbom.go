@@ -20,7 +20,9 @@ func (b *build) writeSBOM(w io.Writer) error {
 	add := func(path, version string) {
 		url := "pkg:golang/" + path + "@" + version
 		refs = append(refs, url)
-		components = append(components, cdx.Component{Type: cdx.ComponentTypeLibrary, Name: path, Version: version, BOMRef: url, PackageURL: url})
+		components = append(components, cdx.Component{
+			Type: cdx.ComponentTypeLibrary, Name: path, Version: version, BOMRef: url, PackageURL: url,
+		})
 	}
 	add("stdlib", strings.TrimPrefix(b.info.GoVersion, "go"))
 	for _, module := range b.info.Deps {

@@ -306,7 +306,8 @@ func (s *Server) LogTail() string {
 // WaitLog waits until text appears in the server's log.
 func (s *Server) WaitLog(text string) {
 	s.t.Helper()
-	Eventually(s.t, fmt.Sprintf("%q in the log of %s", text, s.name), func() bool { return strings.Contains(s.Log(), text) })
+	what := fmt.Sprintf("%q in the log of %s", text, s.name)
+	Eventually(s.t, what, func() bool { return strings.Contains(s.Log(), text) })
 }
 
 // Dial returns a new connection to s, closed when the test ends.

@@ -68,8 +68,11 @@ func TestReplyForms(t *testing.T) {
 			}
 		}
 	}
-	for _, wire := range []string{"", "+OK\n", "\r\n", "$2\r\nabc\r\n", "$5\r\nab", "*2\r\n:1\r\n", "?\r\n", "$-2\r\n", "$99999999999\r\n",
-		":\r\n", ":a\r\n", ":01\r\n", "#x\r\n", ",x\r\n", "_x\r\n", "%-1\r\n", "$01\r\na\r\n", "=1\r\na\r\n", "*99999999999\r\n"} {
+	for _, wire := range []string{
+		"", "+OK\n", "\r\n", "$2\r\nabc\r\n", "$5\r\nab", "*2\r\n:1\r\n", "?\r\n", "$-2\r\n", "$99999999999\r\n",
+		":\r\n", ":a\r\n", ":01\r\n", "#x\r\n", ",x\r\n", "_x\r\n", "%-1\r\n", "$01\r\na\r\n", "=1\r\na\r\n",
+		"*99999999999\r\n",
+	} {
 		if reply, err := ReadReply(bufio.NewReader(strings.NewReader(wire))); err == nil {
 			t.Errorf("%q: got %v, want an error", wire, reply)
 		}
@@ -98,7 +101,7 @@ func FuzzQuote(f *testing.F) {
 }
 
 func TestServerLife(t *testing.T) {
-	s := StartPeer(t, "--appendonly", "yes", "--appendfsync", "always")
+	s := StartSigrun(t, "--appendonly", "yes", "--appendfsync", "always")
 	c := s.Dial(t)
 	replies := c.Pipeline([]string{"SET", "k", "v"}, []string{"INCR", "k"}, []string{"GET", "k"})
 	if !replies[0].IsOK() || !replies[1].IsError() || replies[2].Text != "v" {

@@ -8,7 +8,7 @@ import (
 
 // TestServerOutlivesThreads ends threads, as a server in the test's own process does.
 func TestServerOutlivesThreads(t *testing.T) {
-	c := StartPeer(t).Dial(t)
+	c := StartSigrun(t).Dial(t)
 	for range 100 {
 		var ended sync.WaitGroup
 		ended.Go(runtime.LockOSThread)

@@ -33,7 +33,8 @@ func validation(t *testing.T, manifests string) *exec.Cmd {
 
 func TestChartIsValid(t *testing.T) {
 	t.Parallel()
-	output(t, exec.Command(helm, "lint", "--strict", chart, "--set=metrics.enabled=true,metrics.serviceMonitor.enabled=true"))
+	output(t,
+		exec.Command(helm, "lint", "--strict", chart, "--set=metrics.enabled=true,metrics.serviceMonitor.enabled=true"))
 	for _, values := range []string{chart + "/values.yaml", "testdata/replicated.yaml", "testdata/existing.yaml"} {
 		output(t, validation(t, output(t, render("-f", values))))
 	}
@@ -41,7 +42,8 @@ func TestChartIsValid(t *testing.T) {
 	if validation(t, strings.Replace(plain, "preStop:", "beforeStop:", 1)).Run() == nil {
 		t.Error("the validator accepts an unknown field, or the pod has no preStop")
 	}
-	if version := newContainer(t, "").Labels["org.opencontainers.image.version"]; !strings.Contains(plain, "image: sigrun:"+version+"\n") {
+	version := newContainer(t, "").Labels["org.opencontainers.image.version"]
+	if !strings.Contains(plain, "image: sigrun:"+version+"\n") {
 		t.Errorf("the chart's appVersion is not %s", version)
 	}
 }
@@ -109,7 +111,8 @@ func (p pod) start(t *testing.T, net network, ip string, sources map[string]file
 	}
 	for _, mount := range spec.Mounts {
 		for name, content := range volumes[mount.Name] {
-			c.write(mount.Path+"/"+name, strings.Replace(content, "metrics-bind * -::*", "metrics-bind "+ip+"\nbind "+ip, 1))
+			bound := strings.Replace(content, "metrics-bind * -::*", "metrics-bind "+ip+"\nbind "+ip, 1)
+			c.write(mount.Path+"/"+name, bound)
 		}
 	}
 	for _, variable := range spec.Env {
@@ -153,7 +156,8 @@ func TestChartRuns(t *testing.T) {
 		"certificates": {"ca.crt": cert, "server.crt": cert, "server.key": shell(t, "cat key.pem")},
 		"passwords":    {"default": password, "users.conf": "user copier off"},
 	}
-	for name, flags := range map[string][]string{"replicated": {"--tls", "--cacert", "/secrets/tls/ca.crt"}, "existing": nil} {
+	cliFlags := map[string][]string{"replicated": {"--tls", "--cacert", "/secrets/tls/ca.crt"}, "existing": nil}
+	for name, flags := range cliFlags {
 		t.Run(name, func(t *testing.T) {
 			net, sources := newNetwork(t), maps.Clone(existing)
 			pods := podsOf(t, "testdata/"+name+".yaml", sources)

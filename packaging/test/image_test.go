@@ -70,7 +70,8 @@ func (c *container) command(args ...string) *exec.Cmd {
 	user, group, _ := strings.Cut(c.User, ":")
 	unshare, err := exec.LookPath("unshare")
 	check(c.t, err)
-	cmd := c.net.command(append([]string{unshare, "--root", c.root, "--wd", c.WorkingDir, "--setuid", user, "--setgid", group}, args...)...)
+	enter := []string{unshare, "--root", c.root, "--wd", c.WorkingDir, "--setuid", user, "--setgid", group}
+	cmd := c.net.command(append(enter, args...)...)
 	cmd.Env = c.Env
 	return cmd
 }

@@ -87,7 +87,8 @@ func await(t *testing.T, want string, try func() string) {
 func TestLifecycle(t *testing.T) {
 	t.Parallel()
 	output(t, release("new", "-version", "999.0.0"))
-	out, err := script(`cp "$tests/lifecycle" .; chmod -R a+rX old new; chmod a+rx .; "$tests/fresh-root" ./lifecycle`).CombinedOutput()
+	const prepare = `cp "$tests/lifecycle" .; chmod -R a+rX old new; chmod a+rx .; `
+	out, err := script(prepare + `"$tests/fresh-root" ./lifecycle`).CombinedOutput()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == unsupported {
 		notRun(t, "this machine cannot boot a system in namespaces: "+string(out))
 	}

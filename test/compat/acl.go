@@ -20,15 +20,21 @@ var aclKinds = map[string]*kind{
 		"off", "resetpass", ">x", "<x", ">", "#" + hashOfX, "!" + hashOfX,
 		"~a", "~k:*", "%R~*", "%W~b", "%RW~c", "%R~k:?", "%wr~[a-d]", "resetkeys", "allkeys",
 		"&a", "&k:*", "allchannels", "resetchannels",
-		"-@all", "+@read", "-@write", "+@write", "-@dangerous", "+@keyspace", "-@keyspace", "-@string", "+@connection", "+@transaction",
-		"allcommands", "nocommands", "+get", "-get", "+set", "-set", "+config", "-config", "+config|get", "-config|get", "+client|id",
+		"-@all", "+@read", "-@write", "+@write", "-@dangerous", "+@keyspace",
+		"-@keyspace", "-@string", "+@connection", "+@transaction",
+		"allcommands", "nocommands", "+get", "-get", "+set", "-set",
+		"+config", "-config", "+config|get", "-config|get", "+client|id",
 		"-client", "+select|1", "-select", "+copy", "-sort", "+object|encoding",
-		"alldbs", "resetdbs", "db=0", "db=0,1", "db=9,3,3", "reset", "clearselectors", "sanitize-payload", "skip-sanitize-payload",
+		"alldbs", "resetdbs", "db=0", "db=0,1", "db=9,3,3", "reset",
+		"clearselectors", "sanitize-payload", "skip-sanitize-payload",
 		"(+get ~a)", "(~* +@all db=1)", "(%R~* +@read &x)", "(+set", "~b)", "()",
 	}, odd: []string{
-		"", " ", "%Q~a", "%RR~a", "~", "~a b", "~a\x00", "&", "&a b", "(", ")", "( )", "(on)", "((+get))", "(+get +nope)", "(\"+get\")",
-		"+", "-", "+@", "-@", "@all", "+@nope", "+nope", "-nope", "+get|", "+get|x", "-get|x", "+config|", "+config|nope", "+config|get|x", "+get|x|y",
-		"db=", "db=x", "db=-1", "db=1,", "db=2147483648", "db=1,,2", "db= 1", "db=1 ", "DB=1", "ALLDBS", "+GET", "-@READ", "+CONFIG|GET", "ON",
+		"", " ", "%Q~a", "%RR~a", "~", "~a b", "~a\x00", "&", "&a b", "(",
+		")", "( )", "(on)", "((+get))", "(+get +nope)", "(\"+get\")",
+		"+", "-", "+@", "-@", "@all", "+@nope", "+nope", "-nope", "+get|", "+get|x",
+		"-get|x", "+config|", "+config|nope", "+config|get|x", "+get|x|y",
+		"db=", "db=x", "db=-1", "db=1,", "db=2147483648", "db=1,,2", "db= 1",
+		"db=1 ", "DB=1", "ALLDBS", "+GET", "-@READ", "+CONFIG|GET", "ON",
 		"#abc", "!abc", "#" + strings.ToUpper(hashOfX), "<nope", "on\x00off", "junk", "RESET", "\xff",
 	}},
 }
@@ -40,7 +46,10 @@ const hashOfX = "2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a488
 // may be is random; so is what is denied.
 var aclGroup = func() *group {
 	maps.Copy(kinds, aclKinds)
-	g := &group{name: "acl", clients: 3, opening: [][]string{{"ACL", "DELUSER", "alice", "bob", "nobody", ""}, {"ACL", "LOG", "RESET"}}}
+	g := &group{
+		name: "acl", clients: 3,
+		opening: [][]string{{"ACL", "DELUSER", "alice", "bob", "nobody", ""}, {"ACL", "LOG", "RESET"}},
+	}
 	g.commands = parseCommands(`
 		ACL SETUSER someone rule...
 		ACL SETUSER someone ON NOPASS rule...
@@ -102,7 +111,8 @@ func maskDenials(r testkit.Reply) testkit.Reply {
 	for i, entry := range r.Elems {
 		fields := slices.Clone(entry.Elems)
 		for j := 0; j+1 < len(fields); j += 2 {
-			switch v := &fields[j+1]; fields[j].Text {
+			v := &fields[j+1]
+			switch fields[j].Text {
 			case "age-seconds", "entry-id", "timestamp-created", "timestamp-last-updated":
 				v.Text = "*"
 			case "client-info":

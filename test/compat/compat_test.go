@@ -15,7 +15,8 @@ import (
 
 // commandsWanted is how many random commands of each group to send, at least,
 // instead of those of rapid.checks streams.
-var commandsWanted = flag.Int("commands", 0, "random commands of each group, at least; 0: as many as -rapid.checks streams have")
+var commandsWanted = flag.Int("commands", 0,
+	"random commands of each group, at least; 0: as many as -rapid.checks streams have")
 
 // fewestPerStream is less than a stream has commands on the average of all groups.
 const fewestPerStream = 20
@@ -173,7 +174,8 @@ func arityDiff(p *pair, g *group, name string) string {
 	args := strings.Fields(name)
 	for range maxArity {
 		for proto := 2; proto <= 3; proto++ {
-			if diff := p.compare(stream{proto: proto, fresh: g.fresh, steps: append(g.opened(), call(args...))}, g.clients); diff != "" {
+			st := stream{proto: proto, fresh: g.fresh, steps: append(g.opened(), call(args...))}
+			if diff := p.compare(st, g.clients); diff != "" {
 				return diff
 			}
 		}
@@ -201,8 +203,10 @@ func checkLarge(t *testing.T, p *pair) {
 			many = append(many, "key:"+strconv.Itoa(i), text[:i%100])
 		}
 		steps := []step{
-			call("SET", "a", text), call("GET", "a"), call("ECHO", text), call("APPEND", "a", text[:100]), call("STRLEN", "a"),
-			call("GETRANGE", "a", "-200", "-1"), call("SET", "b", text, "GET"), call("MGET", "a", "b", "none"), call("COPY", "a", "c"),
+			call("SET", "a", text), call("GET", "a"), call("ECHO", text),
+			call("APPEND", "a", text[:100]), call("STRLEN", "a"),
+			call("GETRANGE", "a", "-200", "-1"), call("SET", "b", text, "GET"),
+			call("MGET", "a", "b", "none"), call("COPY", "a", "c"),
 			call(many...), call("DBSIZE"), call(append([]string{"DEL"}, many[1:]...)...),
 		}
 		for _, burst := range []bool{false, true} {
@@ -229,7 +233,8 @@ func TestDifferences(t *testing.T) {
 		if sameReply(d.example, peer, ours) {
 			t.Errorf("%s is listed as different but is not", testkit.ShowArgs(d.example))
 		} else if !calls(d.example, d.command) || !d.same(peer, ours) {
-			t.Errorf("%s is not covered by its own rule:\nvalkey: %s\nsigrun: %s", testkit.ShowArgs(d.example), peer, ours)
+			t.Errorf("%s is not covered by its own rule:\nvalkey: %s\nsigrun: %s",
+				testkit.ShowArgs(d.example), peer, ours)
 		}
 		if d.why == "" {
 			t.Errorf("%s: no reason", d.command)

@@ -31,66 +31,99 @@ type difference struct {
 // Differences that need a second server are listed in docs/replication.md. The main one: a
 // replica does not copy a primary that has come back empty (replica-refuse-empty-primary).
 var differences = slices.Concat(
-	helpDifferences("ACL", "CLIENT", "COMMAND", "COMMANDLOG", "CONFIG", "DEBUG", "FUNCTION", "LATENCY", "MEMORY", "MODULE", "OBJECT", "PUBSUB", "SCRIPT", "SLOWLOG", "XGROUP", "XINFO"),
+	helpDifferences("ACL", "CLIENT", "COMMAND", "COMMANDLOG", "CONFIG", "DEBUG", "FUNCTION", "LATENCY", "MEMORY",
+		"MODULE", "OBJECT", "PUBSUB", "SCRIPT", "SLOWLOG", "XGROUP", "XINFO"),
 	zeroDifferences(
-		"ZSCORE z a", "ZMSCORE z a", "ZADD z INCR -0 a", "ZINCRBY z -0 a", "ZRANK z a WITHSCORE", "ZREVRANK z a WITHSCORE",
-		"ZRANGE z 0 0 WITHSCORES", "ZREVRANGE z 0 0 WITHSCORES", "ZRANGEBYSCORE z 0 0 WITHSCORES", "ZREVRANGEBYSCORE z 0 0 WITHSCORES",
+		"ZSCORE z a", "ZMSCORE z a", "ZADD z INCR -0 a", "ZINCRBY z -0 a",
+		"ZRANK z a WITHSCORE", "ZREVRANK z a WITHSCORE",
+		"ZRANGE z 0 0 WITHSCORES", "ZREVRANGE z 0 0 WITHSCORES",
+		"ZRANGEBYSCORE z 0 0 WITHSCORES", "ZREVRANGEBYSCORE z 0 0 WITHSCORES",
 		"ZUNION 1 z WITHSCORES", "ZINTER 1 z WITHSCORES", "ZDIFF 1 z WITHSCORES",
 		"ZPOPMIN z", "ZPOPMAX z", "ZMPOP 1 z MIN", "BZPOPMIN z 1", "BZPOPMAX z 1", "BZMPOP 1 1 z MIN",
 	),
 	[]difference{
 		{
-			command: "HELLO", example: []string{"HELLO"}, same: pairsExcept("id", "modules"),
-			why: "Valkey lists its Lua engine as a module; Sigrun lists its built-in module types",
+			command: "HELLO",
+			example: []string{"HELLO"},
+			same:    pairsExcept("id", "modules"),
+			why:     "Valkey lists its Lua engine as a module; Sigrun lists its built-in module types",
 		},
 		{
-			command: "COMMAND DOCS", example: []string{"COMMAND", "DOCS", "get"}, same: sameDocsButProse,
-			why: "Sigrun words its own summaries, and does not list unimplemented commands",
+			command: "COMMAND DOCS",
+			example: []string{"COMMAND", "DOCS", "get"},
+			same:    sameDocsButProse,
+			why:     "Sigrun words its own summaries, and does not list unimplemented commands",
 		},
 		{
-			command: "COMMAND INFO", example: []string{"COMMAND", "INFO"}, same: sameCommandsThere,
-			why: "unimplemented commands are not listed",
+			command: "COMMAND INFO",
+			example: []string{"COMMAND", "INFO"},
+			same:    sameCommandsThere,
+			why:     "unimplemented commands are not listed",
 		},
 		{
-			command: "COMMAND LIST", example: []string{"COMMAND", "LIST"}, same: listedToo,
-			why: "unimplemented commands are not listed",
+			command: "COMMAND LIST",
+			example: []string{"COMMAND", "LIST"},
+			same:    listedToo,
+			why:     "unimplemented commands are not listed",
 		},
 		{
-			command: "COMMAND COUNT", example: []string{"COMMAND", "COUNT"}, same: notMore,
-			why: "unimplemented commands are not counted",
+			command: "COMMAND COUNT",
+			example: []string{"COMMAND", "COUNT"},
+			same:    notMore,
+			why:     "unimplemented commands are not counted",
 		},
 		{
-			command: "COMMAND", example: []string{"COMMAND"}, same: sameCommandsThere,
-			why: "unimplemented commands are not listed",
+			command: "COMMAND",
+			example: []string{"COMMAND"},
+			same:    sameCommandsThere,
+			why:     "unimplemented commands are not listed",
 		},
 		{
-			command: "KEYS " + manyStars, first: []string{"SET", strings.Repeat("a", len(manyStars)), "v"}, same: noneAndSome,
+			command: "KEYS " + manyStars,
+			first:   []string{"SET", strings.Repeat("a", len(manyStars)), "v"},
+			same:    noneAndSome,
 			example: []string{"KEYS", manyStars},
 			why:     "Valkey gives up when stars nest more than a thousand deep; Sigrun matches without recursion",
 		},
 		{
-			command: "SRANDMEMBER none", example: []string{"SRANDMEMBER", "none", "-134217729"}, same: noneAndRefused,
-			why: "Sigrun refuses to return more than 2^27 random elements, whatever the key holds",
+			command: "SRANDMEMBER none",
+			example: []string{"SRANDMEMBER", "none", "-134217729"},
+			same:    noneAndRefused,
+			why:     "Sigrun refuses to return more than 2^27 random elements, whatever the key holds",
 		},
 		{
-			command: "ZRANDMEMBER none", example: []string{"ZRANDMEMBER", "none", "-134217729"}, same: noneAndRefused,
-			why: "Sigrun refuses to return more than 2^27 random elements, whatever the key holds",
+			command: "ZRANDMEMBER none",
+			example: []string{"ZRANDMEMBER", "none", "-134217729"},
+			same:    noneAndRefused,
+			why:     "Sigrun refuses to return more than 2^27 random elements, whatever the key holds",
 		},
 		{
-			command: "HRANDFIELD none", example: []string{"HRANDFIELD", "none", "-134217729"}, same: noneAndRefused,
-			why: "Sigrun refuses to return more than 2^27 random elements, whatever the key holds",
+			command: "HRANDFIELD none",
+			example: []string{"HRANDFIELD", "none", "-134217729"},
+			same:    noneAndRefused,
+			why:     "Sigrun refuses to return more than 2^27 random elements, whatever the key holds",
 		},
 		{
-			command: "OBJECT ENCODING", first: []string{"EVAL", wrappers[0], "0", "SET", "a", "10"}, example: []string{"OBJECT", "ENCODING", "a"},
-			same: textAndNumber, scripted: true, why: "Valkey stores a number as text if a script holds it, until the key is written again",
+			command:  "OBJECT ENCODING",
+			first:    []string{"EVAL", wrappers[0], "0", "SET", "a", "10"},
+			example:  []string{"OBJECT", "ENCODING", "a"},
+			same:     textAndNumber,
+			scripted: true,
+			why:      "Valkey stores a number as text if a script holds it, until the key is written again",
 		},
 		{
-			command: "DEBUG OBJECT", first: []string{"EVAL", wrappers[0], "0", "SET", "a", "10"}, example: []string{"DEBUG", "OBJECT", "a"},
-			same: textAndNumber, scripted: true, why: "as OBJECT ENCODING",
+			command:  "DEBUG OBJECT",
+			first:    []string{"EVAL", wrappers[0], "0", "SET", "a", "10"},
+			example:  []string{"DEBUG", "OBJECT", "a"},
+			same:     textAndNumber,
+			scripted: true,
+			why:      "as OBJECT ENCODING",
 		},
 		{
-			command: "MODULE LIST", example: []string{"MODULE", "LIST"}, same: bothArrays,
-			why: "Valkey lists its Lua engine as a module; Sigrun lists its built-in module types",
+			command: "MODULE LIST",
+			example: []string{"MODULE", "LIST"},
+			same:    bothArrays,
+			why:     "Valkey lists its Lua engine as a module; Sigrun lists its built-in module types",
 		},
 	},
 )
@@ -100,8 +133,10 @@ func helpDifferences(containers ...string) []difference {
 	var list []difference
 	for _, container := range containers {
 		list = append(list, difference{
-			command: container + " HELP", example: []string{container, "HELP"}, same: bothHelp,
-			why: "Sigrun words its own help texts, which describe its own behaviour",
+			command: container + " HELP",
+			example: []string{container, "HELP"},
+			same:    bothHelp,
+			why:     "Sigrun words its own help texts, which describe its own behaviour",
 		})
 	}
 	return list
@@ -113,8 +148,11 @@ func zeroDifferences(examples ...string) []difference {
 	for _, example := range examples {
 		args := strings.Fields(example)
 		list = append(list, difference{
-			command: args[0], first: []string{"ZADD", "z", "-0", "a", "-0", longText}, example: args, same: sameButSignOfZero,
-			why: "Valkey shows a score of -0 with its sign only in large sets; Sigrun never shows the sign",
+			command: args[0],
+			first:   []string{"ZADD", "z", "-0", "a", "-0", longText},
+			example: args,
+			same:    sameButSignOfZero,
+			why:     "Valkey shows a score of -0 with its sign only in large sets; Sigrun never shows the sign",
 		})
 	}
 	return list
@@ -132,7 +170,8 @@ func bothArrays(peer, ours testkit.Reply) bool {
 // textAndNumber wants replies that are the same but for the encoding of a number.
 func textAndNumber(peer, ours testkit.Reply) bool {
 	number := strings.Replace(peer.Text, "embstr", "int", 1)
-	return number != peer.Text && debugObject.ReplaceAllString(number, "") == debugObject.ReplaceAllString(ours.Text, "")
+	stable := func(text string) string { return debugObject.ReplaceAllString(text, "") }
+	return number != peer.Text && stable(number) == stable(ours.Text)
 }
 
 func noneAndSome(peer, ours testkit.Reply) bool {

@@ -456,24 +456,31 @@ func diffTranscripts(st stream, peer, ours transcript) diff {
 	rules := comparer{queued: map[string][][]string{}}
 	for i := range min(len(peer.outcomes), len(ours.outcomes)) {
 		args := st.steps[i].args(i)
-		if !rules.same(clientName(st.steps[i].client), args, peer.outcomes[i], ours.outcomes[i]) {
-			call, _ := unwrap(args)
-			return diff{call: call, text: fmt.Sprintf("step %d, RESP%d, burst %v:\n%s\n%s\nin\n%s", i+1, st.proto, st.burst,
-				testkit.ShowArgs(args), showBoth(peer.outcomes[i], ours.outcomes[i]), st)}
+		if rules.same(clientName(st.steps[i].client), args, peer.outcomes[i], ours.outcomes[i]) {
+			continue
 		}
+		call, _ := unwrap(args)
+		where := fmt.Sprintf("step %d, RESP%d, burst %v:\n%s", i+1, st.proto, st.burst, testkit.ShowArgs(args))
+		replies := showBoth(peer.outcomes[i], ours.outcomes[i])
+		return diff{call: call, text: fmt.Sprintf("%s\n%s\nin\n%s", where, replies, st)}
+	}
+
+	sideBySide := func(what string, peer, ours any) diff {
+		return diff{text: fmt.Sprintf("%s:\nvalkey: %v\nsigrun: %v\nin\n%s", what, peer, ours, st)}
 	}
 	switch {
 	case peer.err != nil || ours.err != nil:
-		return diff{text: fmt.Sprintf("the conversation broke off:\nvalkey: %v\nsigrun: %v\nin\n%s", peer.err, ours.err, st)}
+		return sideBySide("the conversation broke off", peer.err, ours.err)
 	case peer.digest != ours.digest:
-		return diff{text: fmt.Sprintf("%s: %s and %s after\n%s", digestDiffers, peer.digest, ours.digest, st)}
+		return sideBySide(digestDiffers, peer.digest, ours.digest)
 	}
 	if i := firstDifference(peer.events, ours.events); i >= 0 {
-		return diff{text: fmt.Sprintf("the events differ from number %d on:\nvalkey: %q\nsigrun: %q\nin\n%s", i, peer.events[i:], ours.events[i:], st)}
+		what := fmt.Sprintf("the events differ from number %d on", i)
+		return sideBySide(what, testkit.ShowArgs(peer.events[i:]), testkit.ShowArgs(ours.events[i:]))
 	}
 	for i := range peer.pushes {
 		if !slices.EqualFunc(peer.pushes[i], ours.pushes[i], sameTree) {
-			return diff{text: fmt.Sprintf("pushes to %s differ:\nvalkey: %v\nsigrun: %v\nin\n%s", clientName(i), peer.pushes[i], ours.pushes[i], st)}
+			return sideBySide("the pushes to "+clientName(i)+" differ", peer.pushes[i], ours.pushes[i])
 		}
 	}
 	return diff{}
@@ -492,7 +499,8 @@ func (p *pair) diffData() string {
 		keys := append(peer.Do("KEYS", "*").Texts(), ours.Do("KEYS", "*").Texts()...)
 		slices.Sort(keys)
 		for _, key := range slices.Compact(keys) {
-			for _, question := range [][]string{{"TYPE", key}, {"DEBUG", "DIGEST-VALUE", key}, {"DUMP", key}, {"PEXPIRETIME", key}} {
+			questions := [][]string{{"TYPE", key}, {"DEBUG", "DIGEST-VALUE", key}, {"DUMP", key}, {"PEXPIRETIME", key}}
+			for _, question := range questions {
 				a, b := peer.Do(question...), ours.Do(question...)
 				if !sameReply(question, a, b) {
 					diffs = append(diffs, fmt.Sprintf("db %d: %s: %s and %s", db, testkit.ShowArgs(question), a, b))

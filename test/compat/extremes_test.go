@@ -20,7 +20,8 @@ import (
 // extremes are the edges of 32 and 64 bits, texts that are almost numbers, and
 // numbers that no machine has room for.
 var extremes = []string{
-	"0", "-0", "1", "-1", "2147483647", "-2147483647", "2147483648", "-2147483648", "-2147483649", "4294967295", "4294967296",
+	"0", "-0", "1", "-1", "2147483647", "-2147483647", "2147483648",
+	"-2147483648", "-2147483649", "4294967295", "4294967296",
 	"-4294967296", "9223372036854775807", "-9223372036854775807", "-9223372036854775808", "9223372036854775808",
 	"-9223372036854775809", "18446744073709551615", "18446744073709551616", "",
 	"1.5", " 1", "1 ", "+1", "01", "1e3", "0x10", "1\x00", "0.0", "-0.0", "inf", "-inf", "nan", "1e309", "-1e309",
@@ -48,17 +49,23 @@ var extremeGroups = map[string][][]string{
 // plains are what arguments hold while another one is tried, by name or by command
 // and name. Others are the key k, or 1.
 var plains = map[string]string{
-	"field": "f", "member": "a", "member1": "a", "member2": "b", "element": "a", "pivot": "a", "group": "g", "consumer": "c",
-	"encoding": "u8", "pattern": "*", "start": "0", "end": "-1", "id": "0", "unit": "km", "serialized-value": dumpString,
+	"field": "f", "member": "a", "member1": "a", "member2": "b",
+	"element": "a", "pivot": "a", "group": "g", "consumer": "c",
+	"encoding": "u8", "pattern": "*", "start": "0", "end": "-1",
+	"id": "0", "unit": "km", "serialized-value": dumpString,
 	"timeout": "0.001", "min-idle-time": "0", "numreplicas": "0", "numlocal": "0", "cursor": "0", "ms": "1000000",
-	"milliseconds": "100000000", "seconds": "100000", "unix-time-seconds": "7000000000", "unix-time-milliseconds": "7000000000000",
-	"longitude": "15", "latitude": "37", "by-pattern": "w*", "get-pattern": "#", "type": "list", "lastid": "1-1", "last-id": "9-9",
-	"max-deleted-id": "1-1", "entries-added": "10", "min": "1", "max": "2", "db": "1", "destination-db": "1", "newkey": "d",
+	"milliseconds": "100000000", "seconds": "100000",
+	"unix-time-seconds": "7000000000", "unix-time-milliseconds": "7000000000000",
+	"longitude": "15", "latitude": "37", "by-pattern": "w*",
+	"get-pattern": "#", "type": "list", "lastid": "1-1", "last-id": "9-9",
+	"max-deleted-id": "1-1", "entries-added": "10", "min": "1",
+	"max": "2", "db": "1", "destination-db": "1", "newkey": "d",
 	"destination": "d", "destkey": "d", "dst": "d", "storekey": "d", "storedistkey": "d",
 	"restore key": "d", "restore ttl": "100000000", "wait timeout": "1", "waitaof timeout": "1",
 	"xadd id": "9-9", "xclaim id": "1-1", "xgroup create group": "new", "xpending start": "-", "xpending end": "+",
 	"xrange start": "-", "xrange end": "+", "xrevrange start": "-", "xrevrange end": "+", "xreadgroup id": ">",
-	"zlexcount min": "-", "zlexcount max": "+", "zrangebylex min": "-", "zrangebylex max": "+", "zremrangebylex min": "-",
+	"zlexcount min": "-", "zlexcount max": "+", "zrangebylex min": "-",
+	"zrangebylex max": "+", "zremrangebylex min": "-",
 	"zremrangebylex max": "+", "zrevrangebylex min": "-", "zrevrangebylex max": "+",
 }
 
@@ -71,15 +78,29 @@ var unfair = []struct {
 	values            []string
 	why               string
 }{
-	{"setbit|bitfield|getbit", "offset", []string{"2147483647", "2147483648", "4294967295"}, "makes a value of up to 512 MB"},
-	{".*randmember|hrandfield|xautoclaim|lset|msetex|hsetex", "count|index|num.*", without(extremes, modest(extremes)...), "left to test/robustness/badinput"},
-	{"scan", "cursor", []string{"1", "-1", "01", "2147483647", "-2147483647", "2147483648", "-2147483648", "-2147483649", "4294967295",
-		"4294967296", "-4294967296", "9223372036854775807", "-9223372036854775807", "-9223372036854775808", "9223372036854775808",
-		"18446744073709551615", strings.Repeat("0", 300) + "1"},
-		"a cursor means something only to the server that gave it"},
+	{
+		"setbit|bitfield|getbit", "offset", []string{"2147483647", "2147483648", "4294967295"},
+		"makes a value of up to 512 MB",
+	},
+	{
+		".*randmember|hrandfield|xautoclaim|lset|msetex|hsetex", "count|index|num.*",
+		without(extremes, modest(extremes)...), "left to test/robustness/badinput",
+	},
+	{
+		"scan", "cursor",
+		[]string{
+			"1", "-1", "01", "2147483647", "-2147483647", "2147483648", "-2147483648", "-2147483649",
+			"4294967295", "4294967296", "-4294967296", "9223372036854775807", "-9223372036854775807",
+			"-9223372036854775808", "9223372036854775808", "18446744073709551615", strings.Repeat("0", 300) + "1",
+		},
+		"a cursor means something only to the server that gave it",
+	},
 	{".*", "seconds|milliseconds|ttl", []string{"1"}, "passes while the test looks"},
-	{"msetex", "unix-time-.*", []string{"1", "2147483647", "2147483648", "4294967295", "4294967296", strings.Repeat("0", 300) + "1"},
-		"leaves keys that have expired, until somebody comes by"},
+	{
+		"msetex", "unix-time-.*",
+		[]string{"1", "2147483647", "2147483648", "4294967295", "4294967296", strings.Repeat("0", 300) + "1"},
+		"leaves keys that have expired, until somebody comes by",
+	},
 	{"x.*", "min-idle-time|ms", []string{"1"}, "passes while the test looks"},
 	{"spop", "count", []string{"1"}, "chance decides what is left"},
 	{"b.*", "timeout", []string{"0", "-0", "0.0", "-0.0"}, "waits for ever where there is nothing to pop"},
@@ -87,13 +108,15 @@ var unfair = []struct {
 
 // besides are words without which some options of a command are wrong.
 var besides = map[string][]string{
-	"geosearch": {"FROMMEMBER", "a"}, "geosearchstore": {"FROMMEMBER", "a"}, "zrange": {"BYSCORE"}, "zrangestore": {"BYSCORE"},
+	"geosearch": {"FROMMEMBER", "a"}, "geosearchstore": {"FROMMEMBER", "a"},
+	"zrange": {"BYSCORE"}, "zrangestore": {"BYSCORE"},
 }
 
 // heldBack are arguments that stand in no call that is right when each option is
 // tried alone. The grammars have such calls.
 var heldBack = []string{
-	"xadd count", "xtrim count", "geosearch num-vertices", "geosearchstore num-vertices", "geosearch longitude", "geosearch latitude",
+	"xadd count", "xtrim count", "geosearch num-vertices",
+	"geosearchstore num-vertices", "geosearch longitude", "geosearch latitude",
 	"geosearchstore longitude", "geosearchstore latitude",
 }
 
@@ -281,7 +304,8 @@ func (e *extremist) choose(a *tried, forms [][]word) {
 		return
 	}
 	if !slices.Contains(heldBack, e.name+" "+a.name) {
-		e.t.Errorf("no call with %s %s is right, as in %s", e.name, a.name, testkit.ShowArgs(step{words: forms[0]}.args(0)))
+		e.t.Errorf("no call with %s %s is right, as in %s",
+			e.name, a.name, testkit.ShowArgs(step{words: forms[0]}.args(0)))
 	}
 	a.calls = forms[:1]
 }

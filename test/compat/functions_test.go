@@ -11,9 +11,16 @@ import (
 // into libraries that are in the way and into such as are not.
 func TestFunctionDumps(t *testing.T) {
 	d := startDuo(t)
-	for _, dumped := range [][]string{{}, someLibraries[:1], {someLibraries[1], someLibraries[2]}, {someLibraries[3], someLibraries[4]}} {
+	dumps := [][]string{
+		{}, someLibraries[:1], {someLibraries[1], someLibraries[2]}, {someLibraries[3], someLibraries[4]},
+	}
+	for _, dumped := range dumps {
 		dumps := d.dumpFunctions(dumped)
-		for _, there := range [][]string{{}, {someLibraries[0]}, {someLibraries[3]}, {someLibraries[4]}, {library("other", "server.register_function('o', function() end)")}} {
+		loadedBefore := [][]string{
+			{}, {someLibraries[0]}, {someLibraries[3]}, {someLibraries[4]},
+			{library("other", "server.register_function('o', function() end)")},
+		}
+		for _, there := range loadedBefore {
 			for _, policy := range [][]string{nil, {"APPEND"}, {"REPLACE"}, {"FLUSH"}} {
 				for _, dump := range dumps {
 					d.restoreFunctions(there, dump, policy)

@@ -14,7 +14,10 @@ func geoGrammar() group {
 		clients: 1,
 		before: [][]string{
 			{"DEL", "a", "b"},
-			{"GEOADD", "a", "13.361389", "38.115556", "a", "15.087269", "37.502669", "b", "2.35", "48.85", "c", "2.35", "48.85", "d"},
+			{
+				"GEOADD", "a", "13.361389", "38.115556", "a", "15.087269", "37.502669", "b", "2.35", "48.85", "c",
+				"2.35", "48.85", "d",
+			},
 			{"ZADD", "b", "-5", "a", "1e20", "b", "0.5", "c"},
 		},
 		commands: parseCommands(`
@@ -52,21 +55,37 @@ func geoGrammar() group {
 
 // addGeoKinds adds the kinds of arguments that only these commands take.
 func addGeoKinds() {
-	lons := []string{"0", "-0.0001", "13.361389", "15.087269", "2.35", "-73.98", "139.69", "180", "-180", "179.9999", "-122.42", "12.5", "13.4"}
-	lats := []string{"0", "0.0001", "38.115556", "37.502669", "48.85", "40.75", "35.68", "85.05112878", "-85.05112878", "-33.86", "84.9", "41.9", "52.52"}
+	lons := []string{
+		"0", "-0.0001", "13.361389", "15.087269", "2.35", "-73.98", "139.69", "180", "-180", "179.9999", "-122.42",
+		"12.5", "13.4",
+	}
+	lats := []string{
+		"0", "0.0001", "38.115556", "37.502669", "48.85", "40.75", "35.68", "85.05112878", "-85.05112878", "-33.86",
+		"84.9", "41.9", "52.52",
+	}
 	places := []string{"a", "b", "c", "d", "Palermo", "Catania", "12", "-7", "", longText[:65]}
 	for name, k := range map[string]*kind{
 		"lon": {plain: "15", usual: lons, odd: append([]string{"180.0001", "-181", "360"}, scoreEdges...)},
 		"lat": {plain: "37", usual: lats, odd: append([]string{"85.06", "-90", "90"}, scoreEdges...)},
 		// Polygons stay within one part of the world: see differences.
-		"cornerlon": {plain: "15", usual: []string{"0", "-0.0001", "13.361389", "15.087269", "2.35", "-73.98", "12.5", "13.4", "60"},
-			odd: append([]string{"180.0001", "-181", "360"}, scoreEdges...)},
+		"cornerlon": {
+			plain: "15",
+			usual: []string{"0", "-0.0001", "13.361389", "15.087269", "2.35", "-73.98", "12.5", "13.4", "60"},
+			odd:   append([]string{"180.0001", "-181", "360"}, scoreEdges...),
+		},
 		"cornerlat": {plain: "37", usual: lats[:5], odd: []string{"", "x", "-90", "90", "1e400", "nan"}},
 		"place":     {plain: "a", usual: places, odd: []string{"missing", "\x00\xff", longText}},
-		"radius":    {plain: "200", usual: []string{"0", "1", "200", "500", "5000", "1500.5", "30000", "0.001", "1e7"}, odd: scoreEdges},
-		"unit":      {plain: "km", usual: []string{"m", "km", "ft", "mi", "KM"}, odd: []string{"", "miles", "k"}},
-		"geoscore":  {plain: "1", usual: []string{"1", "3479099956230698", "-5", "1e20", "0.5", "9007199254740992", "0"}},
-		"vertices":  {plain: "4", usual: []string{"4"}, odd: append([]string{"3"}, integers...)},
+		"radius": {
+			plain: "200",
+			usual: []string{"0", "1", "200", "500", "5000", "1500.5", "30000", "0.001", "1e7"},
+			odd:   scoreEdges,
+		},
+		"unit": {plain: "km", usual: []string{"m", "km", "ft", "mi", "KM"}, odd: []string{"", "miles", "k"}},
+		"geoscore": {
+			plain: "1",
+			usual: []string{"1", "3479099956230698", "-5", "1e20", "0.5", "9007199254740992", "0"},
+		},
+		"vertices": {plain: "4", usual: []string{"4"}, odd: append([]string{"3"}, integers...)},
 	} {
 		kinds[name] = k
 	}

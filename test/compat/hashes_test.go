@@ -104,7 +104,10 @@ func TestHashScan(t *testing.T) {
 		}
 		d.same("DEL", "h")
 		d.same(line...)
-		for _, options := range [][]string{{}, {"COUNT", "1"}, {"COUNT", "1000"}, {"MATCH", "field:*1"}, {"NOVALUES", "COUNT", "50"}} {
+		optionSets := [][]string{
+			{}, {"COUNT", "1"}, {"COUNT", "1000"}, {"MATCH", "field:*1"}, {"NOVALUES", "COUNT", "50"},
+		}
+		for _, options := range optionSets {
 			peer, ours := scanned(d.peer, options), scanned(d.ours, options)
 			if len(peer) != len(ours) {
 				t.Errorf("%d fields, %v: %d were found, not %d", n, options, len(ours), len(peer))

@@ -61,7 +61,9 @@ var peerBugs = []peerBug{
 	{
 		why:      "an intersection takes zero times infinity for 0 only in its first set",
 		commands: []string{"ZINTER", "ZINTERSTORE"},
-		example:  []string{"ZADD a 5 m", "ZADD b inf m", "ZINTERSTORE c 2 a b WEIGHTS 0 1", "ZINTERSTORE c 2 a b WEIGHTS 1 0"},
+		example: []string{
+			"ZADD a 5 m", "ZADD b inf m", "ZINTERSTORE c 2 a b WEIGHTS 0 1", "ZINTERSTORE c 2 a b WEIGHTS 1 0",
+		},
 		meets: `
 			local at = option('ZINTERSTORE') and 3 or 2
 			local n = tonumber(ARGV[at])
@@ -74,9 +76,13 @@ var peerBugs = []peerBug{
 			end`,
 	},
 	{
-		why:      "a negative LIMIT offset counts from the end of the range, but only in large sorted sets",
-		commands: []string{"ZRANGE", "ZRANGESTORE", "ZRANGEBYSCORE", "ZREVRANGEBYSCORE", "ZRANGEBYLEX", "ZREVRANGEBYLEX"},
-		example:  []string{"ZADD z 1 a", "ZRANGEBYSCORE z 0 9 LIMIT -1 1", "ZADD z 2 " + longText, "ZRANGEBYSCORE z 0 9 LIMIT -1 1"},
+		why: "a negative LIMIT offset counts from the end of the range, but only in large sorted sets",
+		commands: []string{
+			"ZRANGE", "ZRANGESTORE", "ZRANGEBYSCORE", "ZREVRANGEBYSCORE", "ZRANGEBYLEX", "ZREVRANGEBYLEX",
+		},
+		example: []string{
+			"ZADD z 1 a", "ZRANGEBYSCORE z 0 9 LIMIT -1 1", "ZADD z 2 " + longText, "ZRANGEBYSCORE z 0 9 LIMIT -1 1",
+		},
 		meets: `
 			local key = ARGV[option('ZRANGESTORE') and 3 or 2]
 			return tonumber(ARGV[option('LIMIT') + 1]) < 0 and redis.call('OBJECT', 'ENCODING', key) == 'skiplist'`,

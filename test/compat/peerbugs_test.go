@@ -63,7 +63,8 @@ func TestWhatCountsAsChange(t *testing.T) {
 
 		"PFCOUNT p": {peer: both, ours: noticed{tracking: true}}, // GET returns other bytes afterwards
 	} {
-		if peer, ours := notice(t, p.peer.server, line), notice(t, p.ours.server, line); peer != want.peer || ours != want.ours {
+		peer, ours := notice(t, p.peer.server, line), notice(t, p.ours.server, line)
+		if peer != want.peer || ours != want.ours {
 			t.Errorf("%s: valkey %+v, sigrun %+v, want %+v", line, peer, ours, want)
 		}
 	}
@@ -74,8 +75,10 @@ func notice(t *testing.T, server *testkit.Server, line string) noticed {
 	c := server.Dial(t)
 	defer c.Close()
 	for _, setup := range []string{
-		"HELLO 3", "FLUSHALL", "PFADD p a", "XADD s 1 f v", "XADD s 2 f v", "XGROUP CREATE s g 0", "XGROUP CREATE s done $",
-		"XGROUP CREATECONSUMER s done c", "XREADGROUP GROUP g c COUNT 1 STREAMS s >", "CLIENT TRACKING on", "EXISTS s p", "WATCH s p",
+		"HELLO 3", "FLUSHALL", "PFADD p a", "XADD s 1 f v",
+		"XADD s 2 f v", "XGROUP CREATE s g 0", "XGROUP CREATE s done $",
+		"XGROUP CREATECONSUMER s done c", "XREADGROUP GROUP g c COUNT 1 STREAMS s >",
+		"CLIENT TRACKING on", "EXISTS s p", "WATCH s p",
 	} {
 		c.MustDo(strings.Fields(setup)...)
 	}

@@ -22,18 +22,26 @@ import (
 
 // pubsubCalls are what connections say in TestPubSub.
 var pubsubCalls = []string{
-	"SUBSCRIBE a", "SUBSCRIBE a b", "SUBSCRIBE b c b", "SUBSCRIBE", "PSUBSCRIBE a*", "PSUBSCRIBE * ?", "PSUBSCRIBE [bc] a",
-	"SSUBSCRIBE a", "SSUBSCRIBE b c", "UNSUBSCRIBE a", "UNSUBSCRIBE b b nope", "UNSUBSCRIBE", "PUNSUBSCRIBE a*", "PUNSUBSCRIBE", "PUNSUBSCRIBE nope",
-	"SUNSUBSCRIBE a", "SUNSUBSCRIBE", "SUNSUBSCRIBE nope", "PUBLISH a one", "PUBLISH a two", "PUBLISH b three", "PUBLISH c four", "PUBLISH abc five",
+	"SUBSCRIBE a", "SUBSCRIBE a b", "SUBSCRIBE b c b", "SUBSCRIBE",
+	"PSUBSCRIBE a*", "PSUBSCRIBE * ?", "PSUBSCRIBE [bc] a",
+	"SSUBSCRIBE a", "SSUBSCRIBE b c", "UNSUBSCRIBE a", "UNSUBSCRIBE b b nope",
+	"UNSUBSCRIBE", "PUNSUBSCRIBE a*", "PUNSUBSCRIBE", "PUNSUBSCRIBE nope",
+	"SUNSUBSCRIBE a", "SUNSUBSCRIBE", "SUNSUBSCRIBE nope", "PUBLISH a one",
+	"PUBLISH a two", "PUBLISH b three", "PUBLISH c four", "PUBLISH abc five",
 	"PUBLISH none six", "PUBLISH a", "SPUBLISH a seven", "SPUBLISH b eight", "SPUBLISH", "EXEC", "DISCARD", "RESET",
-	"PING", "PING x", "PING x y", "GET k", "SET k v", "DEL k", "INCR k", "NOPE", "HELLO 2", "HELLO 3", "SELECT 1", "ECHO x", "CLIENT NO-TOUCH on",
-	"CONFIG SET notify-keyspace-events KEA", "CONFIG SET notify-keyspace-events \"\"", "CONFIG SET notify-keyspace-events K$", "CONFIG SET notify-keyspace-events Egx",
+	"PING", "PING x", "PING x y", "GET k", "SET k v", "DEL k", "INCR k",
+	"NOPE", "HELLO 2", "HELLO 3", "SELECT 1", "ECHO x", "CLIENT NO-TOUCH on",
+	"CONFIG SET notify-keyspace-events KEA", "CONFIG SET notify-keyspace-events \"\"",
+	"CONFIG SET notify-keyspace-events K$", "CONFIG SET notify-keyspace-events Egx",
 	"PSUBSCRIBE __key*", "SUBSCRIBE __keyspace@0__:k", "SUBSCRIBE __keyevent@0__:set",
-	"PUBSUB NUMSUB a b none", "PUBSUB NUMPAT", "PUBSUB CHANNELS", "PUBSUB CHANNELS [ab]*", "PUBSUB SHARDCHANNELS", "PUBSUB SHARDNUMSUB a b",
-	"PUBSUB SHARDCHANNELS a", "PUBSUB", "PUBSUB NOPE", "PUBSUB NUMSUB", "PUBSUB SHARDNUMSUB", "PUBSUB CHANNELS a b", "PUBSUB NUMPAT x", "QUIT",
+	"PUBSUB NUMSUB a b none", "PUBSUB NUMPAT", "PUBSUB CHANNELS",
+	"PUBSUB CHANNELS [ab]*", "PUBSUB SHARDCHANNELS", "PUBSUB SHARDNUMSUB a b",
+	"PUBSUB SHARDCHANNELS a", "PUBSUB", "PUBSUB NOPE", "PUBSUB NUMSUB",
+	"PUBSUB SHARDNUMSUB", "PUBSUB CHANNELS a b", "PUBSUB NUMPAT x", "QUIT",
 	"CLIENT LIST TYPE pubsub SKIPME yes", "CLIENT KILL TYPE pubsub SKIPME yes",
 	"MONITOR", "AUTH secret", "AUTH user secret", "CLIENT SETNAME x", "LPUSH l 1", "FLUSHALL",
-	`EVAL "redis.call('set','k','v') return redis.call('nope')" 0`, `EVAL_RO "return redis.pcall('get','k')" 0`, `EVAL bad 0`,
+	`EVAL "redis.call('set','k','v') return redis.call('nope')" 0`,
+	`EVAL_RO "return redis.pcall('get','k')" 0`, `EVAL bad 0`,
 }
 
 // chatter is a connection whose every byte counts.
@@ -246,8 +254,13 @@ func (s *side) chat(conversation []remark, proto string) (heard [][][]byte, err 
 }
 
 // What of the bytes hangs on the moment, and on who else has connected.
-var moments = regexp.MustCompile(`\+\d+\.\d{6} \[(\d+) 127\.0\.0\.1:\d+\]|(\bid|\bredirect|\btracking-redir-broken)\r\n:[1-9]\d*|[$=]\d+\r\n(txt:)?(id=[^\r]*\r\n)|` +
-	`modules\r\n\*\d\r\n([*%]\d\r\n\$4\r\nname\r\n\$\d+\r\n\w+\r\n\$3\r\nver\r\n:\d+\r\n\$4\r\npath\r\n\$\d\r\n\w*\r\n\$4\r\nargs\r\n\*0\r\n)*`)
+var moments = regexp.MustCompile(strings.Join([]string{
+	`\+\d+\.\d{6} \[(\d+) 127\.0\.0\.1:\d+\]`, // the time and the client in a line of MONITOR
+	`(\bid|\bredirect|\btracking-redir-broken)\r\n:[1-9]\d*`,
+	`[$=]\d+\r\n(txt:)?(id=[^\r]*\r\n)`, // a list of clients
+	`modules\r\n\*\d\r\n([*%]\d\r\n\$4\r\nname\r\n\$\d+\r\n\w+\r\n\$3\r\nver\r\n:\d+\r\n` +
+		`\$4\r\npath\r\n\$\d\r\n\w*\r\n\$4\r\nargs\r\n\*0\r\n)*`,
+}, "|"))
 
 const closedMark = "<closed>"
 
@@ -291,7 +304,8 @@ func maskMoment(b []byte) []byte {
 		return []byte("modules\r\n*0\r\n") // each server lists its own
 	}
 	clients := clientFields.ReplaceAll(b[bytes.Index(b, []byte("id=")):], []byte("$1=*"))
-	return fmt.Appendf(nil, "+%d clients: %s", bytes.Count(clients, []byte("id=")), bytes.ReplaceAll(clients, []byte("\n"), nil))
+	return fmt.Appendf(nil, "+%d clients: %s",
+		bytes.Count(clients, []byte("id=")), bytes.ReplaceAll(clients, []byte("\n"), nil))
 }
 
 // appendChatter appends a reply: one line, or if it is a list of replies one for
@@ -308,11 +322,15 @@ func appendChatter(lines []string, r testkit.Reply) []string {
 		return lines
 	case len(r.Elems) == 3 && strings.HasSuffix(r.Elems[0].Text, "unsubscribe"):
 		r.Elems = r.Elems[:2]
-	case r.Kind == testkit.Array && !slices.ContainsFunc(r.Elems, func(e testkit.Reply) bool { return e.Kind != testkit.Bulk }) &&
-		!slices.ContainsFunc(r.Elems, func(e testkit.Reply) bool { return strings.HasSuffix(e.Text, "message") }):
+	case isListOfNames(r):
 		r.Elems = sorted(r.Elems)
 	}
 	return append(lines, fmt.Sprintf("%c %s", r.Kind, r))
+}
+
+func isListOfNames(r testkit.Reply) bool {
+	isNoName := func(e testkit.Reply) bool { return e.Kind != testkit.Bulk || strings.HasSuffix(e.Text, "message") }
+	return r.Kind == testkit.Array && !slices.ContainsFunc(r.Elems, isNoName)
 }
 
 // sortRuns sorts lines that follow each other and are of one sort.

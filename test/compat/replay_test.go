@@ -59,7 +59,11 @@ var replayGroups = func() (all []*group) {
 		XREADGROUP GROUP cg consumer STREAMS stream-key entry
 		DEBUG SET-ACTIVE-EXPIRE (0|1)
 	`)
-	for _, g := range append([]*group{&mixedGroup, &sortGroup, &hashGroup, &hashGroup, &hashGroup, &streamGroup, &streamGroup, &streamGroup}, mixedGroups...) {
+	// Hashes and streams come more often, because their effects differ most from their commands.
+	frequent := []*group{
+		&mixedGroup, &sortGroup, &hashGroup, &hashGroup, &hashGroup, &streamGroup, &streamGroup, &streamGroup,
+	}
+	for _, g := range append(frequent, mixedGroups...) {
 		own := *g
 		own.clients, own.beside = replayClients, append(slices.Clone(g.beside), beside...)
 		all = append(all, &own)
@@ -82,7 +86,8 @@ func heat(steps []step) []step {
 			if w.text == "-0" {
 				s.words[i].text = "0"
 			}
-			if to, is := hot[w.text]; is && !w.odd && (w.kind == kinds["key"] || w.kind == kinds["stream-key"] || w.kind == kinds["hash-field"]) {
+			isName := w.kind == kinds["key"] || w.kind == kinds["stream-key"] || w.kind == kinds["hash-field"]
+			if to, is := hot[w.text]; is && isName && !w.odd {
 				s.words[i].text = to
 			}
 		}
@@ -507,7 +512,8 @@ func (h *holdings) describe(c *testkit.Client, key string, now int64) (text stri
 			if ends(end) {
 				return text, false
 			}
-			lines = append(lines, fmt.Sprintf("%s=%s ends %d", testkit.Quote(field), testkit.Quote(e.Elems[1].Text), end))
+			lines = append(lines,
+				fmt.Sprintf("%s=%s ends %d", testkit.Quote(field), testkit.Quote(e.Elems[1].Text), end))
 		}
 		slices.Sort(lines)
 		text += strings.Join(lines, ", ")

@@ -70,15 +70,24 @@ var rules = []rule{
 	{"CLIENT GETREDIR", sameShape, "a connection's id"},
 	{"CLIENT TRACKINGINFO", pairsExcept("redirect"), "a connection's id"},
 
-	{"INFO", sameFields, "measured values; the sections and fields are the same, and what is counted of commands, errors and keys"},
+	{
+		"INFO", sameFields,
+		"measured values; the sections and fields are the same, and what is counted of commands, errors and keys",
+	},
 	{"MEMORY USAGE", sameShape, "a measure of this very server"},
 	{"MEMORY STATS", sameMemory, "measures of this very server"},
 	{"MEMORY DOCTOR", sameShape, "an opinion on this very server"},
-	{"DEBUG OBJECT", textsWithout(debugObject), "an address and times; a queued command holds its arguments, and so the value, a second time there"},
+	{
+		"DEBUG OBJECT", textsWithout(debugObject),
+		"an address and times; a queued command holds its arguments, and so the value, a second time there",
+	},
 	{"OBJECT REFCOUNT", shared, "a queued command holds its arguments, and so the value, a second time there"},
 	{"SLOWLOG GET", sameEntries(logID, logTime, logAmount, logAddr), "ids, times and ports"},
 	{"COMMANDLOG GET * LARGE-REQUEST", sameEntries(logID, logTime, logAddr), "ids, times and ports"},
-	{"COMMANDLOG GET", sameEntries(logID, logTime, logAmount, logAddr), "ids, times and ports; a reply may have such in it, and so another size"},
+	{
+		"COMMANDLOG GET", sameEntries(logID, logTime, logAmount, logAddr),
+		"ids, times and ports; a reply may have such in it, and so another size",
+	},
 	{"LATENCY HISTOGRAM", sameHistograms, "times"},
 	{"LATENCY LATEST", sameEntries(latestTime, latestLast, latestMax, latestSum), "times"},
 	{"LATENCY DOCTOR", anything, "an opinion on this very server"},
@@ -202,8 +211,8 @@ func pairs(r testkit.Reply) testkit.Reply {
 
 var (
 	debugObject  = regexp.MustCompile(`\b(at:0x[0-9a-f]+|refcount:2|refcount:1|lru:\d+|lru_seconds_idle:\d+)`)
-	clientFields = regexp.MustCompile(`\b(id|addr|laddr|fd|age|idle|qbuf|qbuf-free|argv-mem|multi-mem|rbs|rbp|obl|oll|omem|` +
-		`tot-mem|events|redir|tot-net-in|tot-net-out|tot-cmds)=[^ ]*`)
+	clientFields = regexp.MustCompile(`\b(id|addr|laddr|fd|age|idle|qbuf|qbuf-free|argv-mem|multi-mem|` +
+		`rbs|rbp|obl|oll|omem|tot-mem|events|redir|tot-net-in|tot-net-out|tot-cmds)=[^ ]*`)
 	// The portable driver has no main thread; that the other one tells its times is
 	// tested with INFO itself. Valkey has the sections of search only with that module.
 	infoOwn = regexp.MustCompile(`^(# Sigrun|sigrun_\w+|(# )?search_\w+|` +

@@ -37,8 +37,10 @@ var someScripts = []string{
 }
 
 var wrongScripts = []string{
-	"", "return", "this is wrong", "x = 1", "return x", "return redis.call()", "return redis.call({})", "return redis.call('GET')",
-	"return redis.call('EVAL', 'return 1', '0')", "return redis.call('MULTI')", "return redis.setresp(4)", "return unpack(nil)",
+	"", "return", "this is wrong", "x = 1", "return x", "return redis.call()",
+	"return redis.call({})", "return redis.call('GET')",
+	"return redis.call('EVAL', 'return 1', '0')", "return redis.call('MULTI')",
+	"return redis.setresp(4)", "return unpack(nil)",
 	"#!lua flags=nope\nreturn 1", "#!lua name=x\nreturn 1", "#!nope\nreturn 1", "#!lua", "\x1bLua", "return 1\x00",
 }
 
@@ -50,15 +52,20 @@ func library(name string, functions ...string) string {
 // Functions of libraries. A library has only one that another one may have, too: of
 // several names that are taken, the order of a hash table says which one an error tells.
 const (
-	functionF     = "server.register_function('f', function(keys, args) return redis.call('APPEND', keys[1] or 'a', args[1] or 'x') end)"
-	otherF        = "server.register_function{function_name='F', callback=function(keys, args) return {keys, args} end, flags={'no-writes'}}"
-	functionG     = "redis.register_function('g', function() return redis.pcall('INCR', 'a') end)"
-	functionH     = "server.register_function{function_name='h', callback=function() return redis.call('SET', 'a', 1) end, description='sets', flags={'no-writes', 'allow-oom'}}"
+	functionF = "server.register_function('f', " +
+		"function(keys, args) return redis.call('APPEND', keys[1] or 'a', args[1] or 'x') end)"
+	otherF = "server.register_function{function_name='F', " +
+		"callback=function(keys, args) return {keys, args} end, flags={'no-writes'}}"
+	functionG = "redis.register_function('g', function() return redis.pcall('INCR', 'a') end)"
+	functionH = "server.register_function{function_name='h', " +
+		"callback=function() return redis.call('SET', 'a', 1) end, " +
+		"description='sets', flags={'no-writes', 'allow-oom'}}"
 	wrongFunction = "server.register_function('w', 1)"
 )
 
 var someLibraries = []string{
-	library("l", functionF), library("l", functionH, otherF), library("m", functionG), library("n", otherF), library("long", functionG, "-- "+longText),
+	library("l", functionF), library("l", functionH, otherF), library("m", functionG),
+	library("n", otherF), library("long", functionG, "-- "+longText),
 }
 
 // payload is what FUNCTION DUMP would say of libraries of these codes.
@@ -80,28 +87,47 @@ func shas(scripts []string) (names []string) {
 }
 
 var scriptKinds = map[string]*kind{
-	"script":    {plain: someScripts[2], usual: someScripts, odd: wrongScripts},
-	"sha":       {plain: shas(someScripts)[2], usual: shas(someScripts), odd: append(shas(wrongScripts), "", "x", strings.ToUpper(shas(someScripts)[2]))},
-	"library":   {plain: someLibraries[1], usual: someLibraries, odd: []string{"", "return 1", library("l"), library("", functionF), library("l", functionF, functionF), library("l", wrongFunction), library("a b", functionF), "#!nope name=l\n" + functionF}},
+	"script": {plain: someScripts[2], usual: someScripts, odd: wrongScripts},
+	"sha": {
+		plain: shas(someScripts)[2],
+		usual: shas(someScripts),
+		odd:   append(shas(wrongScripts), "", "x", strings.ToUpper(shas(someScripts)[2])),
+	},
+	"library": {
+		plain: someLibraries[1], usual: someLibraries,
+		odd: []string{
+			"", "return 1", library("l"), library("", functionF), library("l", functionF, functionF),
+			library("l", wrongFunction), library("a b", functionF), "#!nope name=l\n" + functionF,
+		},
+	},
 	"libname":   {plain: "l", usual: []string{"l", "m", "n", "long"}, odd: []string{"", "L", "nope", "l\x00"}},
 	"libraries": {plain: "l*", usual: []string{"l", "m", "l*", "*", "?", "[l-m]"}, odd: []string{"", "[", "L", "nope"}},
 	"function":  {plain: "f", usual: []string{"f", "g", "h", "G"}, odd: []string{"", "w", "nope", "f\x00"}},
 	"functions": {plain: payload(someLibraries[0]), usual: []string{
-		payload(), payload(someLibraries[0]), payload(someLibraries[1]), payload(someLibraries[2]), payload(someLibraries[3]), payload(someLibraries[4]),
+		payload(), payload(someLibraries[0]), payload(someLibraries[1]),
+		payload(someLibraries[2]), payload(someLibraries[3]), payload(someLibraries[4]),
 	}, odd: []string{
-		"", "x", dumpString, payload(someLibraries[0])[1:], payload(someLibraries[0], someLibraries[1]), payload(someLibraries[0], someLibraries[3]),
+		"", "x", dumpString, payload(someLibraries[0])[1:],
+		payload(someLibraries[0], someLibraries[1]), payload(someLibraries[0], someLibraries[3]),
 		payload("return 1"), payload(someLibraries[0], library("l2", wrongFunction)),
 	}},
 	// Where they may be there already, an error would tell of one.
-	"several": {plain: payload(someLibraries[0], someLibraries[2]), usual: []string{payload(someLibraries[0], someLibraries[2]), payload(someLibraries[4], someLibraries[3])}},
-	"afresh":  {plain: "REPLACE", usual: []string{"FLUSH"}, fixed: true},
+	"several": {
+		plain: payload(someLibraries[0], someLibraries[2]),
+		usual: []string{payload(someLibraries[0], someLibraries[2]), payload(someLibraries[4], someLibraries[3])},
+	},
+	"afresh": {plain: "REPLACE", usual: []string{"FLUSH"}, fixed: true},
 }
 
 // scriptingGroup is scripts and functions, but for SCRIPT DEBUG, which test/compat/cli compares.
 var scriptingGroup = func() *group {
 	maps.Copy(kinds, scriptKinds)
 	g := &group{name: "scripting", clients: 2, opening: [][]string{{"FUNCTION", "FLUSH"}, {"SCRIPT", "FLUSH"}}}
-	g.before = append(slices.Clone(g.opening), []string{"SET", "a", "10"}, []string{"SCRIPT", "LOAD", someScripts[2]}, []string{"FUNCTION", "LOAD", someLibraries[1]})
+	g.before = append(slices.Clone(g.opening),
+		[]string{"SET", "a", "10"},
+		[]string{"SCRIPT", "LOAD", someScripts[2]},
+		[]string{"FUNCTION", "LOAD", someLibraries[1]},
+	)
 	g.commands = parseCommands(`
 		EVAL script 0 [text]
 		EVAL script 1 key [text]

@@ -3,13 +3,12 @@ package compat
 import (
 	"bytes"
 	"fmt"
-	"net"
 	"runtime"
 	"strings"
-	"sync"
 	"testing"
 
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
 // The tests of this file are of the rig: a real server must equal itself, and a
@@ -41,13 +40,15 @@ func TestFindsSeededDifference(t *testing.T) {
 		wantShown string // in the reduced stream, if it can be only one
 	}{
 		{&stringGroup, "$4\r\n3.25\r\n", "$4\r\n3.26\r\n", "3.25"},
-		{&stringGroup, "increment or decrement would overflow", "increment would overflow", "922337203685477580"}, // 7 or 8: either end
+		// 7 or 8: either end
+		{&stringGroup, "increment or decrement would overflow", "increment would overflow", "922337203685477580"},
 		{&genericGroup, "-ERR DB index is out of range\r\n", "-ERR value is not an integer or out of range\r\n", ""},
 		{&transactionGroup, "-EXECABORT ", "-ERR ", "EXEC"},
 	} {
 		t.Run(c.to, func(t *testing.T) {
 			p := startPair(t, testkit.StartPeer)
-			p.ours.addr = corrupt(t, p.ours.addr, c.from, c.to)
+			filters := harness.Filters{Replies: replacing(c.from, c.to)}
+			p.ours.addr = harness.NewFilteringProxy(t, p.ours.addr, filters).Addr
 			rec := record(t.Name(), func(tb *recorder) { checkStreams(tb, p, c.g) })
 			if !rec.failed {
 				t.Fatal("not found\n" + rec.text.String())
@@ -65,78 +66,17 @@ func TestFindsSeededDifference(t *testing.T) {
 // same.
 func TestFindsLostWrite(t *testing.T) {
 	p := startPair(t, testkit.StartPeer)
-	p.ours.addr = corruptRequests(t, p.ours.addr, "hello", "hellp")
+	filters := harness.Filters{Requests: replacing("hello", "hellp")}
+	p.ours.addr = harness.NewFilteringProxy(t, p.ours.addr, filters).Addr
 	diff := p.compare(stream{proto: 2, steps: []step{call("SET", "k", "hello")}}, 1)
 	if !strings.Contains(diff, digestDiffers) || !strings.Contains(diff, "DUMP k") {
 		t.Errorf("got %q", diff)
 	}
 }
 
-// corrupt starts a proxy before addr that replaces from by to in replies.
-func corrupt(t *testing.T, addr, from, to string) string {
-	return startProxy(t, addr, func(b []byte) []byte { return b },
-		func(b []byte) []byte { return bytes.ReplaceAll(b, []byte(from), []byte(to)) })
-}
-
-// corruptRequests is corrupt for what clients send.
-func corruptRequests(t *testing.T, addr, from, to string) string {
-	return startProxy(t, addr, func(b []byte) []byte { return bytes.ReplaceAll(b, []byte(from), []byte(to)) },
-		func(b []byte) []byte { return b })
-}
-
-func startProxy(t *testing.T, addr string, up, down func([]byte) []byte) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	testkit.NoError(t, err)
-	var all sync.WaitGroup
-	stop := make(chan struct{})
-	t.Cleanup(func() {
-		_ = l.Close()
-		close(stop)
-		all.Wait()
-	})
-	all.Go(func() {
-		for {
-			client, err := l.Accept()
-			if err != nil {
-				return
-			}
-			all.Go(func() { proxy(client, addr, stop, up, down) })
-		}
-	})
-	return l.Addr().String()
-}
-
-// proxy serves one connection until one of its ends closes, or stop.
-func proxy(client net.Conn, addr string, stop <-chan struct{}, up, down func([]byte) []byte) {
-	defer client.Close()
-	server, err := net.Dial("tcp", addr)
-	if err != nil {
-		return
-	}
-	ended := make(chan struct{}, 2)
-	go func() { pass(server, client, up); ended <- struct{}{} }()
-	go func() { pass(client, server, down); ended <- struct{}{} }()
-	select {
-	case <-ended:
-	case <-stop:
-	}
-	_ = client.Close()
-	_ = server.Close()
-}
-
-// pass copies what comes from src, changed piece by piece, until either closes.
-func pass(dst, src net.Conn, change func([]byte) []byte) {
-	buf := make([]byte, 1<<20)
-	for {
-		n, err := src.Read(buf)
-		if err != nil {
-			return
-		}
-		if _, err := dst.Write(change(buf[:n])); err != nil {
-			return
-		}
-	}
+// replacing returns a filter for a proxy that replaces from by to.
+func replacing(from, to string) harness.Filter {
+	return func(data []byte) []byte { return bytes.ReplaceAll(data, []byte(from), []byte(to)) }
 }
 
 // recorder is a test that may fail without harm.

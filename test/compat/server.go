@@ -10,7 +10,10 @@ var logAll = [][]string{
 }
 
 // logNone is the opposite: a server that logs is not as fast as others, nor in the same way.
-var logNone = []string{"CONFIG", "SET", "slowlog-log-slower-than", "-1", "commandlog-request-larger-than", "-1", "commandlog-reply-larger-than", "-1"}
+var logNone = []string{
+	"CONFIG", "SET", "slowlog-log-slower-than", "-1", "commandlog-request-larger-than", "-1",
+	"commandlog-reply-larger-than", "-1",
+}
 
 // serverGroup is what is deterministic of the group "server".
 var serverGroup = group{
@@ -96,10 +99,17 @@ var serverGroup = group{
 }
 
 // groups are all groups, in the order in which they are tested.
-var groups = []*group{&stringGroup, &listGroup, &zsetGroup, &geoGroup, &bitmapGroup, &hyperLogLogGroup, &setGroup, &hashGroup, &streamGroup, &sortGroup, &genericGroup, &transactionGroup, &connectionGroup, &serverGroup, scriptingGroup, aclGroup}
+var groups = []*group{
+	&stringGroup, &listGroup, &zsetGroup, &geoGroup, &bitmapGroup, &hyperLogLogGroup, &setGroup, &hashGroup,
+	&streamGroup, &sortGroup, &genericGroup, &transactionGroup, &connectionGroup, &serverGroup, scriptingGroup,
+	aclGroup,
+}
 
 // mixedGroups are the groups of one type of data each, and of keys of any.
-var mixedGroups = []*group{&stringGroup, &listGroup, &zsetGroup, &geoGroup, &bitmapGroup, &hyperLogLogGroup, &setGroup, &hashGroup, &streamGroup, &genericGroup}
+var mixedGroups = []*group{
+	&stringGroup, &listGroup, &zsetGroup, &geoGroup, &bitmapGroup, &hyperLogLogGroup, &setGroup, &hashGroup,
+	&streamGroup, &genericGroup,
+}
 
 // mixedGroup has the commands of all types work on the same keys.
 var mixedGroup = func() group {

@@ -33,7 +33,7 @@ func (d *duo) same(args ...string) testkit.Reply {
 	d.t.Helper()
 	peer, ours := d.both(args...)
 	if !new(comparer).agree(args, peer, ours) {
-		d.t.Errorf("%.200s\n%s", testkit.ShowArgs(args), showBoth(scripttest.Outcome{Reply: peer}, scripttest.Outcome{Reply: ours}))
+		d.t.Errorf("%.200s\n%s", testkit.ShowArgs(args), showReplies(peer, ours))
 	}
 	return ours
 }
@@ -47,7 +47,7 @@ func (d *duo) sameQueue() {
 	peer, ours := d.clients[0].Pipeline(d.calls...), d.clients[1].Pipeline(d.calls...)
 	for i, args := range d.calls {
 		if !new(comparer).agree(args, peer[i], ours[i]) {
-			d.t.Fatalf("call %d: %.200s\n%s", i, testkit.ShowArgs(args), showBoth(scripttest.Outcome{Reply: peer[i]}, scripttest.Outcome{Reply: ours[i]}))
+			d.t.Fatalf("call %d: %.200s\n%s", i, testkit.ShowArgs(args), showReplies(peer[i], ours[i]))
 		}
 	}
 	d.calls = d.calls[:0]
@@ -182,7 +182,8 @@ func TestPop(t *testing.T) {
 	for i := range texts {
 		texts[i] = "member:" + strconv.Itoa(i)
 	}
-	for _, members := range [][]string{integersFrom(1, 3), integersFrom(1, 500), integersFrom(1, 600), texts[:3], texts[:100], texts} {
+	sets := [][]string{integersFrom(1, 3), integersFrom(1, 500), integersFrom(1, 600), texts[:3], texts[:100], texts}
+	for _, members := range sets {
 		n := len(members)
 		for _, count := range []int{1, 2, n / 3, n - n/5, n - n/6 + 1, n - 1, n, n + 1} {
 			d.same("DEL", "k")
@@ -191,7 +192,8 @@ func TestPop(t *testing.T) {
 				popped := s.server.Do("SPOP", "k", strconv.Itoa(count)).Texts()
 				left := s.server.Do("SMEMBERS", "k").Texts()
 				all := slices.Sorted(slices.Values(append(popped, left...)))
-				if want := slices.Sorted(slices.Values(members)); len(popped) != min(n, count) || !slices.Equal(all, want) {
+				want := slices.Sorted(slices.Values(members))
+				if len(popped) != min(n, count) || !slices.Equal(all, want) {
 					t.Fatalf("SPOP %d of %d: %d popped, %d left", count, n, len(popped), len(left))
 				}
 			}
@@ -199,4 +201,8 @@ func TestPop(t *testing.T) {
 			d.same("OBJECT", "ENCODING", "k")
 		}
 	}
+}
+
+func showReplies(peer, ours testkit.Reply) string {
+	return showBoth(scripttest.Outcome{Reply: peer}, scripttest.Outcome{Reply: ours})
 }

@@ -14,7 +14,8 @@ import (
 func showBoth(peer, ours scripttest.Outcome) string {
 	only := func(a, b scripttest.Outcome) string {
 		others := fields(b.Reply)
-		return strings.Join(slices.DeleteFunc(fields(a.Reply), func(name string) bool { return slices.Contains(others, name) }), ", ")
+		shared := func(name string) bool { return slices.Contains(others, name) }
+		return strings.Join(slices.DeleteFunc(fields(a.Reply), shared), ", ")
 	}
 	if len(fields(peer.Reply)) > maxShown && len(fields(ours.Reply)) > 1 {
 		return fmt.Sprintf("only valkey: %s\nonly sigrun: %s", only(peer, ours), only(ours, peer))

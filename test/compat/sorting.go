@@ -39,4 +39,7 @@ var sortGroup = group{
 	`),
 }
 
-var sortValues = []string{"1", "2", "3", "5", "-1", "10", "a", "b", "c", "1.5", "-0", "0", "1e3", "inf", "", "aa", "a\x00b", "a\x00a", "B", longText}
+var sortValues = []string{
+	"1", "2", "3", "5", "-1", "10", "a", "b", "c", "1.5", "-0", "0", "1e3", "inf", "", "aa", "a\x00b", "a\x00a", "B",
+	longText,
+}

@@ -19,7 +19,8 @@ func someStream(s *testkit.Server, key string, seed uint64) {
 	for i := range entries {
 		args := []string{"XADD", key, fmt.Sprintf("%d-%d", 1+i/3, 1+i%3)}
 		for f := range 1 + r.Uint64n(3) {
-			args = append(args, "field"+strconv.FormatUint(f, 10), []string{"", "1", "-70000", "text", longText}[r.Uint64n(5)])
+			value := []string{"", "1", "-70000", "text", longText}[r.Uint64n(5)]
+			args = append(args, "field"+strconv.FormatUint(f, 10), value)
 		}
 		s.Do(args...)
 	}
@@ -34,7 +35,8 @@ func someStream(s *testkit.Server, key string, seed uint64) {
 		s.Do("XGROUP", "CREATE", key, group, strconv.FormatUint(r.Uint64n(uint64(entries+1)), 10))
 		for c := range r.Uint64n(4) {
 			name := "consumer" + strconv.FormatUint(c, 10)
-			s.Do("XREADGROUP", "GROUP", group, name, "COUNT", strconv.FormatUint(1+r.Uint64n(40), 10), "STREAMS", key, ">")
+			count := strconv.FormatUint(1+r.Uint64n(40), 10)
+			s.Do("XREADGROUP", "GROUP", group, name, "COUNT", count, "STREAMS", key, ">")
 			s.Do("XREADGROUP", "GROUP", group, name, "COUNT", "3", "STREAMS", key, "0")
 		}
 		s.Do("XACK", key, group, "1-1", "2-2", "7-1")
@@ -58,7 +60,11 @@ func TestStreamDumps(t *testing.T) {
 		if reply := to.Do("RESTORE", "k", "0", payload.Text); reply.Text != "OK" {
 			t.Fatalf("seed %d: %s", seed, reply)
 		}
-		for _, question := range [][]string{{"DUMP", "k"}, {"DEBUG", "DIGEST-VALUE", "k"}, {"XINFO", "STREAM", "k", "FULL", "COUNT", "0"}, {"XINFO", "STREAM", "k"}} {
+		questions := [][]string{
+			{"DUMP", "k"}, {"DEBUG", "DIGEST-VALUE", "k"}, {"XINFO", "STREAM", "k", "FULL", "COUNT", "0"},
+			{"XINFO", "STREAM", "k"},
+		}
+		for _, question := range questions {
 			a, b := from.Do(question...), to.Do(question...)
 			if p.meetsPeerBug(question) {
 				a, b = withoutFields([]string{"lag"}, a), withoutFields([]string{"lag"}, b)
@@ -158,7 +164,8 @@ func TestStreamBlocks(t *testing.T) {
 				d.queue("XTRIM", "s", []string{"MAXLEN", "MINID"}[r.Uint64n(2)], "~", n(last+1), "LIMIT", n(12))
 			case 4:
 				last++
-				d.queue("XADD", "s", "MAXLEN", []string{"=", "~"}[r.Uint64n(2)], n(40), strconv.Itoa(last)+"-1", "f", n(1000))
+				exactness := []string{"=", "~"}[r.Uint64n(2)]
+				d.queue("XADD", "s", "MAXLEN", exactness, n(40), strconv.Itoa(last)+"-1", "f", n(1000))
 			default:
 				for range r.Uint64n(12) {
 					last += 1 + int(r.Uint64n(3))

@@ -127,7 +127,9 @@ func docsThere(peer, ours testkit.Reply) testkit.Reply {
 // server does.
 func sameCommandsThere(peer, ours testkit.Reply) bool {
 	ours = withoutOwn(ours)
-	return peer.Kind == ours.Kind && sameTree(sortCommands(commandsThere(peer, ours)), sortCommands(commandsThere(ours, ours)))
+	want := sortCommands(commandsThere(peer, ours))
+	got := sortCommands(commandsThere(ours, ours))
+	return peer.Kind == ours.Kind && sameTree(want, got)
 }
 
 // commandsThere are the commands of peer that ours has, too, and so for their

@@ -37,7 +37,9 @@ func values(n int) []value {
 	scored := func(i int) []string { return []string{strconv.Itoa(i%1000) + ".5", short(i)} }
 	stream := [][]string{{"XGROUP", "CREATE", "k", "g", "0", "MKSTREAM"}}
 	for i := range n / 10 {
-		stream = append(stream, []string{"XADD", "k", fmt.Sprintf("%d-1", i+1), "field", short(i), "n", strconv.Itoa(i)})
+		stream = append(stream, []string{
+			"XADD", "k", fmt.Sprintf("%d-1", i+1), "field", short(i), "n", strconv.Itoa(i),
+		})
 	}
 	stream = append(stream, []string{"XREADGROUP", "GROUP", "g", "consumer", "COUNT", "5", "STREAMS", "k", ">"})
 	return []value{
@@ -51,8 +53,13 @@ func values(n int) []value {
 		{"set/hashtable", [][]string{elements("SADD", n, one)}, []string{"SADD", "renamed", "x"}},
 		{"hash/listpack", [][]string{elements("HSET", 100, pair)}, []string{"HSET", "renamed", "x", "y"}},
 		{"hash/hashtable", [][]string{elements("HSET", n, pair)}, []string{"HSET", "renamed", "x", "y"}},
-		{"hash/expiring", [][]string{elements("HSET", n, pair), {"HPEXPIREAT", "k", "7000000000000", "FIELDS", "2", short(1), short(2)}},
-			[]string{"HSET", "renamed", "x", "y"}},
+		{
+			"hash/expiring",
+			[][]string{
+				elements("HSET", n, pair), {"HPEXPIREAT", "k", "7000000000000", "FIELDS", "2", short(1), short(2)},
+			},
+			[]string{"HSET", "renamed", "x", "y"},
+		},
 		{"zset/listpack", [][]string{elements("ZADD", 100, scored)}, []string{"ZADD", "renamed", "7", "x"}},
 		{"zset/skiplist", [][]string{elements("ZADD", n, scored)}, []string{"ZADD", "renamed", "7", "x"}},
 		{"stream", stream, []string{"XADD", "renamed", "9999999-1", "a", "b"}},
@@ -87,7 +94,8 @@ func checkType(d *duo, v *value) {
 	look := func(key string) {
 		d.t.Helper()
 		for _, question := range [][]string{
-			{"TYPE", key}, {"OBJECT", "ENCODING", key}, {"DEBUG", "DIGEST-VALUE", key}, {"DEBUG", "OBJECT", key}, {"PTTL", key},
+			{"TYPE", key}, {"OBJECT", "ENCODING", key},
+			{"DEBUG", "DIGEST-VALUE", key}, {"DEBUG", "OBJECT", key}, {"PTTL", key},
 			{"MEMORY", "USAGE", key, "SAMPLES", "0"}, {"DEBUG", "DIGEST"},
 		} {
 			d.same(question...)

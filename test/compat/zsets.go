@@ -101,17 +101,40 @@ var (
 func addZSetKinds() {
 	for name, k := range map[string]*kind{
 		"member": {plain: "a", usual: someMembers, odd: append([]string{" "}, integers...)},
-		"score": {plain: "1", usual: []string{"1", "2", "2", "3", "0", "-0", "-1", "0.1", "1.5", "-2.75", "1e20", "1e-7", "inf", "-inf", "1700000000000", "4611686018427387904"},
-			odd: scoreEdges},
-		"min":    {plain: "-inf", usual: []string{"-inf", "0", "(0", "1", "(1", "-3", "0.1", "(inf"}, odd: append([]string{"(", "((1", "(1\x00x", "(nan"}, scoreEdges...)},
-		"max":    {plain: "+inf", usual: []string{"+inf", "inf", "2", "(2", "3", "1.5", "(-inf", "1e300"}, odd: append([]string{"(", "( 1", "(-nan"}, scoreEdges...)},
+		"score": {
+			plain: "1",
+			usual: []string{
+				"1", "2", "2", "3", "0", "-0", "-1", "0.1", "1.5", "-2.75", "1e20", "1e-7", "inf", "-inf",
+				"1700000000000", "4611686018427387904",
+			},
+			odd: scoreEdges,
+		},
+		"min": {
+			plain: "-inf",
+			usual: []string{"-inf", "0", "(0", "1", "(1", "-3", "0.1", "(inf"},
+			odd:   append([]string{"(", "((1", "(1\x00x", "(nan"}, scoreEdges...),
+		},
+		"max": {
+			plain: "+inf",
+			usual: []string{"+inf", "inf", "2", "(2", "3", "1.5", "(-inf", "1e300"},
+			odd:   append([]string{"(", "( 1", "(-nan"}, scoreEdges...),
+		},
 		"lexmin": {plain: "-", usual: []string{"-", "-", "[a", "(a", "[b", "[", "(", "+", "[1"}, odd: lexEdges},
 		"lexmax": {plain: "+", usual: []string{"+", "+", "[c", "(c", "(b", "[zz", "-", "[9"}, odd: lexEdges},
 		// Among different scores, what a range of members is in a large set hangs on
 		// the shape of a skip list.
 		"lexkey": {plain: "lex:1", usual: []string{"lex:1", "lex:2"}, odd: []string{"missing"}},
-		"draws":  {plain: "2", usual: []string{"0", "1", "2", "-1", "-5", "3", "100"}, odd: without(integers, "-2147483648", "-2147483649", "-9223372036854775807")},
-		"zwait":  {plain: "0.001", usual: []string{"0.001", "0.002"}, odd: []string{"", "abc", "-1", "1e400", "nan", "-inf", "1 "}, last: true},
+		"draws": {
+			plain: "2",
+			usual: []string{"0", "1", "2", "-1", "-5", "3", "100"},
+			odd:   without(integers, "-2147483648", "-2147483649", "-9223372036854775807"),
+		},
+		"zwait": {
+			plain: "0.001",
+			usual: []string{"0.001", "0.002"},
+			odd:   []string{"", "abc", "-1", "1e400", "nan", "-inf", "1 "},
+			last:  true,
+		},
 	} {
 		kinds[name] = k
 	}
