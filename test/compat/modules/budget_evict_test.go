@@ -6,9 +6,8 @@ import (
 	"sync"
 	"testing"
 
-	"sigrun/internal/testkit/moduletest"
-
 	"sigrun/internal/testkit"
+	"sigrun/internal/testkit/moduletest"
 )
 
 // startEvictingCache starts a server with a maxmemory of 40 MB, and nearly fills it with volatile
@@ -31,14 +30,15 @@ func wantOOM(t *testing.T, got testkit.Reply) {
 }
 
 func TestCacheEvictsForALargeWrite(t *testing.T) {
+	testkit.NeedModule(t, "bloom")
 	for _, g := range []greedy{
 		{"", "BF.RESERVE k 0.001 15000000"},
 		{"", "CMS.INITBYDIM k" + largeSketch},
 		{growingFilter, "BF.MADD k b c"},
-		{"JSON.SET k $ " + moduletest.JSONArray("0", 5000), "JSON.SET k $[*] " + moduletest.JSONString(5000)},
+		{"JSON.SET k $ " + jsonArray("0", 5000), "JSON.SET k $[*] " + jsonString(5000)},
 	} {
 		_, c := startEvictingCache(t, "volatile-lru")
-		moduletest.Converse(t, c, g.prepare+"; CONFIG RESETSTAT")
+		converse(t, c, g.prepare+"; CONFIG RESETSTAT")
 		got := c.Do(strings.Fields(g.command)...)
 		if strings.Contains(string(got.Raw), "OOM") || c.MustDo("MEMORY", "USAGE", "k").Int() < 24<<20 {
 			t.Fatalf("%.40s: got %.80q", g.command, got.Raw)
@@ -55,22 +55,24 @@ func TestCacheEvictsForALargeWrite(t *testing.T) {
 }
 
 func TestCacheEvictsNothingInVain(t *testing.T) {
+	testkit.NeedModule(t, "bloom")
 	_, c := startEvictingCache(t, "allkeys-lru")
-	moduletest.Converse(t, c, "BF.RESERVE grown 0.001 1 EXPANSION 90000000; BF.ADD grown a; "+oneLongText)
+	converse(t, c, "BF.RESERVE grown 0.001 1 EXPANSION 90000000; BF.ADD grown a; "+oneLongText)
 	before := c.MustDo("DEBUG", "DIGEST").Text
 	wantOOM(t, c.Do("CMS.INITBYDIM", "c", "11000000", "1"))
 	wantOOM(t, c.Do("BF.ADD", "grown", "b"))
 	wantOOM(t, c.Do("JSON.GET", "k", sameElement(350)))
 	wantOOM(t, c.Do("EVAL", "return server.call('CMS.INITBYDIM', 'c', 7500000, 1)", "0"))
-	moduletest.Converse(t, c, "MULTI; CMS.INITBYDIM c"+largeSketch)
+	converse(t, c, "MULTI; CMS.INITBYDIM c"+largeSketch)
 	wantOOM(t, c.MustDo("EXEC").Elems[0])
-	moduletest.Converse(t, c, "CONFIG SET sketch-max-allocation 1mb; CMS.INITBYDIM c"+largeSketch+" => -")
+	converse(t, c, "CONFIG SET sketch-max-allocation 1mb; CMS.INITBYDIM c"+largeSketch+" => -")
 	if c.MustDo("DEBUG", "DIGEST").Text != before {
 		t.Errorf("the data has changed, and %s keys were evicted", c.Info("evicted_keys"))
 	}
 }
 
 func TestCacheRefusesWhenNothingMayBeEvicted(t *testing.T) {
+	testkit.NeedModule(t, "bloom")
 	_, c := startEvictingCache(t, "volatile-lru")
 	c.MustDo("EVAL", "for i = 1, 3000 do server.call('PERSIST', 'f' .. i) end", "0")
 	create := strings.Fields("CMS.INITBYDIM k" + largeSketch)
@@ -82,6 +84,7 @@ func TestCacheRefusesWhenNothingMayBeEvicted(t *testing.T) {
 // TestCacheEvictsForSeveralClients also checks that the replies of a pipeline keep their order, and
 // that a replica gets each write once.
 func TestCacheEvictsForSeveralClients(t *testing.T) {
+	testkit.Long(t, "it replicates 120 MB")
 	s, c := startEvictingCache(t, "allkeys-lru",
 		"--io-threads", "4", "--io-threads-always-active", "yes", "--repl-diskless-sync-delay", "0")
 	replica := testkit.StartSigrun(t, "--replicaof", "127.0.0.1", strconv.Itoa(s.Port)).Dial(t)
@@ -107,9 +110,10 @@ func TestCacheEvictsForSeveralClients(t *testing.T) {
 
 // Only the first of these writes needs the room.
 func TestCacheEvictsOnceForTheSameWrite(t *testing.T) {
+	testkit.NeedModule(t, "bloom")
 	for _, loops := range []string{"1", "4"} {
 		s, c := startEvictingCache(t, "volatile-lru", "--io-threads", loops)
-		moduletest.Converse(t, c, growingFilter+"; CLIENT PAUSE 600000 WRITE")
+		converse(t, c, growingFilter+"; CLIENT PAUSE 600000 WRITE")
 		var writers []*testkit.Client
 		for i := range 4 {
 			writer := s.Dial(t)
@@ -123,7 +127,7 @@ func TestCacheEvictsOnceForTheSameWrite(t *testing.T) {
 				t.Errorf("got %q and %v", got.Raw, err)
 			}
 		}
-		moduletest.Converse(t, c, "BF.CARD k => :5")
+		converse(t, c, "BF.CARD k => :5")
 		if keys := c.MustDo("DBSIZE").Int(); keys < 100 {
 			t.Errorf("%d keys are left with %s loops", keys, loops)
 		}
@@ -134,24 +138,27 @@ func TestCacheEvictsOnceForTheSameWrite(t *testing.T) {
 const growingFilter = "BF.RESERVE k 0.001 1 EXPANSION 14000000; BF.ADD k a"
 
 func TestCacheSparesTheKeyOfTheWrite(t *testing.T) {
+	testkit.NeedModule(t, "bloom")
 	_, c := startEvictingCache(t, "volatile-ttl")
-	moduletest.Converse(t, c, growingFilter+"; EXPIRE k 1000") // so it is the first to go
-	moduletest.Converse(t, c, "BF.INSERT k NOCREATE ITEMS b => *[:1")
+	converse(t, c, growingFilter+"; EXPIRE k 1000") // so it is the first to go
+	converse(t, c, "BF.INSERT k NOCREATE ITEMS b => *[:1")
 }
 
 func TestFullCacheGroupsManyRows(t *testing.T) {
+	testkit.Long(t, "it indexes 60,000 keys")
 	_, c := startEvictingCache(t, "volatile-lru")
-	moduletest.Converse(t, c, "FT.CREATE i PREFIX 1 h SCHEMA n NUMERIC SORTABLE")
+	converse(t, c, "FT.CREATE i PREFIX 1 h SCHEMA n NUMERIC SORTABLE")
 	c.MustDo("EVAL", "for i = 1, 60000 do server.call('HSET', 'h' .. i, 'n', i) end", "0")
 	testkit.Eventually(t, "the end of the eviction", func() bool {
 		used, _ := strconv.Atoi(c.Info("used_memory"))
 		return used < 42<<20
 	})
-	moduletest.Converse(t, c, "FT.AGGREGATE i * GROUPBY 1 @n REDUCE COUNT 0 AS c SORTBY 1 @n MAX 1 TIMEOUT 0 => *[:60000")
+	converse(t, c, "FT.AGGREGATE i * GROUPBY 1 @n REDUCE COUNT 0 AS c SORTBY 1 @n MAX 1 TIMEOUT 0 => *[:60000")
 }
 
 // TestCacheEvictsAfterAPause mostly begins the pause while keys are being evicted.
 func TestCacheEvictsAfterAPause(t *testing.T) {
+	testkit.Long(t, "it writes 120,000 keys")
 	s, c := startEvictingCache(t, "volatile-lru")
 	c.MustDo("FLUSHALL", "SYNC") // small keys take longer to evict
 	c.MustDo("EVAL", "for i = 1, 120000 do server.call('SETEX', i, 9999, ARGV[1]) end", "0", repeat("x", 280))

@@ -1,14 +1,10 @@
 package modules
 
 import (
-	"runtime"
 	"strconv"
 	"strings"
 	"testing"
 
-	"sigrun/internal/testkit/moduletest"
-
-	"sigrun/internal/base/invariant"
 	"sigrun/internal/testkit"
 )
 
@@ -23,7 +19,7 @@ func startFullCache(t *testing.T, policy string) (*testkit.Server, *testkit.Clie
 // checkCachePeak checks the resident memory of a server from startFullCache.
 func checkCachePeak(t *testing.T, c *testkit.Client) {
 	t.Helper()
-	if runtime.GOOS != "linux" || testkit.Race || invariant.Enabled {
+	if !peakIsComparable {
 		t.Log("the peak is not checked: it is read from /proc, and holds for a plain build")
 		return
 	}
@@ -34,16 +30,17 @@ func checkCachePeak(t *testing.T, c *testkit.Client) {
 
 // TestBudgetAddsUpSmallCommands: each of them alone would pass in any server.
 func TestBudgetAddsUpSmallCommands(t *testing.T) {
+	testkit.NeedModule(t, "bloom")
 	const create = "server.call('CMS.INITBYDIM', ARGV[1] .. '-' .. i, 3500, 1)"
 	for name, queued := range map[string]string{
-		"data":    moduletest.Counting("CMS.INITBYDIM %d 3500 1;", 3000),
+		"data":    counting("CMS.INITBYDIM %d 3500 1;", 3000),
 		"replies": repeat("JSON.GET j;", 3000),
-		"scripts": moduletest.Counting("EVALSHA SHA 0 %d;", 300),
+		"scripts": counting("EVALSHA SHA 0 %d;", 300),
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, c := startFullCache(t, "noeviction")
 			sha := c.MustDo("SCRIPT", "LOAD", "for i = 1, 10 do "+create+" end").Text
-			moduletest.Converse(t, c, "JSON.SET j $ "+moduletest.JSONString(14_000)+"; MULTI;"+strings.ReplaceAll(queued, "SHA 0", sha+" 0"))
+			converse(t, c, "JSON.SET j $ "+jsonString(14_000)+"; MULTI;"+strings.ReplaceAll(queued, "SHA 0", sha+" 0"))
 			got := c.MustDo("EXEC").Elems
 			if got[len(got)/5].IsError() || !strings.HasPrefix(got[len(got)-1].Text, "OOM ") {
 				t.Errorf("got %.40q … %.40q", got[len(got)/5].Text, got[len(got)-1].Text)
@@ -64,7 +61,7 @@ func TestBudgetAddsUpSmallCommands(t *testing.T) {
 func TestBudgetKeepsTheCacheFromUnreadReplies(t *testing.T) {
 	for _, size := range []int{10_000, 500_000} {
 		s, c := startFullCache(t, "volatile-lru")
-		moduletest.Converse(t, c, "JSON.SET j $ "+moduletest.JSONString(size))
+		converse(t, c, "JSON.SET j $ "+jsonString(size))
 		deaf := s.Dial(t)
 		requests := repeat("JSON.GET j\r\n", 100_000_000/size) + "SET done 1\r\n"
 		testkit.NoError(t, deaf.SendRaw([]byte(requests)))
@@ -72,23 +69,26 @@ func TestBudgetKeepsTheCacheFromUnreadReplies(t *testing.T) {
 		if keys := c.MustDo("DBSIZE").Int(); keys < 600 {
 			t.Errorf("replies of %d bytes have left %d of 1200 keys", size, keys)
 		}
-		c.MustDo("JSON.SET", "other", "$", moduletest.JSONString(1_000_000))
+		c.MustDo("JSON.SET", "other", "$", jsonString(1_000_000))
 		c.MustDo("JSON.GET", "other")
 		checkCachePeak(t, c)
 	}
 }
 
 func TestBudgetAllowsDeletesAboveMaxMemory(t *testing.T) {
+	testkit.Long(t, "it builds large values")
+	testkit.NeedModule(t, "timeseries")
 	c := testkit.StartSigrun(t).Dial(t)
 	c.MustDo("SETRANGE", "filler", strconv.Itoa(40<<20), "x")
-	moduletest.Converse(t, c, "JSON.SET j $ "+moduletest.JSONArray(`{"a":[1,2,3],"b":1}`, 50_000)+`
-		TS.CREATE s; TS.MADD`+moduletest.Counting(" s %d 1", 50_000)+`
+	converse(t, c, "JSON.SET j $ "+jsonArray(`{"a":[1,2,3],"b":1}`, 50_000)+`
+		TS.CREATE s; TS.MADD`+counting(" s %d 1", 50_000)+`
 		CONFIG SET maxmemory 5mb
 		JSON.ARRPOP j $[*].a; JSON.ARRTRIM j $[*].a 0 0; JSON.CLEAR j $[*].a; JSON.DEL j $[*].a; JSON.FORGET j $[*].b
 		TS.DEL s 0 40000`)
 }
 
 func TestBudgetTakesExtraMemory(t *testing.T) {
+	testkit.NeedModule(t, "bloom")
 	_, c := startFullCache(t, "noeviction")
 	reserve := []string{"CMS.INITBYDIM", "k", "6000000", "1"}
 	if got := c.Do(reserve...); !strings.HasPrefix(got.Text, "OOM ") {
@@ -99,7 +99,8 @@ func TestBudgetTakesExtraMemory(t *testing.T) {
 }
 
 func TestSavingFullDictionariesStaysBounded(t *testing.T) {
-	if runtime.GOOS != "linux" || testkit.Race || invariant.Enabled {
+	testkit.Long(t, "it saves 25 MB")
+	if !peakIsComparable {
 		t.Skip("the peak is read from /proc, and holds for a plain build")
 	}
 	c := testkit.StartSigrun(t, "--maxmemory", "100mb").Dial(t)

@@ -5,32 +5,56 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/testkit/moduletest"
-
 	"sigrun/internal/testkit"
+	"sigrun/internal/testkit/moduletest"
 )
 
 // TestAnnouncements: every place that names the modules agrees with MODULE LIST.
 func TestAnnouncements(t *testing.T) {
-	moduletest.Suite{}.Run(t, func(p *moduletest.Pair) {
-		peer, ours := p.Both("MODULE", "LIST")
-		if hello := moduletest.Field(p.Ours.Hello(p.Proto), "modules"); testkit.Show(hello) != testkit.Show(ours) {
-			p.T.Errorf("HELLO has %s, MODULE LIST %s", testkit.Show(hello), testkit.Show(ours))
+	c := testkit.StartSigrun(t).Dial(t)
+	for _, proto := range []int{2, 3} {
+		hello := moduletest.Field(c.Hello(proto), "modules")
+		list := c.MustDo("MODULE", "LIST")
+		if len(list.Elems) == 0 || testkit.Show(hello) != testkit.Show(list) {
+			t.Errorf("HELLO has %s, MODULE LIST %s", testkit.Show(hello), testkit.Show(list))
 		}
-		for _, m := range ours.Elems {
-			name, version := moduletest.Field(m, "name").Text, moduletest.Field(m, "ver").Text
-			inPeer := slices.ContainsFunc(peer.Elems, func(o testkit.Reply) bool { return moduletest.Field(o, "name").Text == name })
-			inInfo := strings.Contains(p.Ours.Do("INFO", "modules").Text, "module:name="+name+",ver="+version+",")
-			commands := p.Ours.Do("COMMAND", "LIST", "FILTERBY", "MODULE", name).Texts()
-			if !inPeer && name != "vectorset" || !inInfo || len(commands) == 0 {
-				p.T.Errorf("%s: the peer has it: %v; INFO has it: %v; commands: %v", name, inPeer, inInfo, commands)
+
+		info := c.MustDo("INFO", "modules").Text
+		for _, m := range list.Elems {
+			name := moduletest.Field(m, "name").Text
+			version := moduletest.Field(m, "ver").Text
+			if !strings.Contains(info, "module:name="+name+",ver="+version+",") {
+				t.Errorf("INFO lacks version %s of %s", version, name)
+			}
+			if len(c.MustDo("COMMAND", "LIST", "FILTERBY", "MODULE", name).Elems) == 0 {
+				t.Errorf("%s has no commands", name)
 			}
 		}
-	})
+	}
+}
+
+// TestNamesAreThePeers: clients detect a module by its name. Only vector sets are newer than the peer.
+func TestNamesAreThePeers(t *testing.T) {
+	known := append(moduleNames(testkit.StartModulePeer(t)), "vectorset")
+	for _, name := range moduleNames(testkit.StartSigrun(t)) {
+		if !slices.Contains(known, name) {
+			t.Errorf("the peer has no module %s", name)
+		}
+	}
+}
+
+func moduleNames(s *testkit.Server) []string {
+	var names []string
+	for _, m := range s.Do("MODULE", "LIST").Elems {
+		names = append(names, moduletest.Field(m, "name").Text)
+	}
+	return names
 }
 
 func TestLoadModuleLines(t *testing.T) {
-	s := testkit.StartSigrun(t, "--loadmodule", "/opt/redis-stack/lib/rejson.so", "UNHEARD", "1", "--loadmodule", "/lib/other.so")
+	s := testkit.StartSigrun(t,
+		"--loadmodule", "/opt/redis-stack/lib/rejson.so", "UNHEARD", "1",
+		"--loadmodule", "/lib/other.so")
 	for _, want := range []string{"rejson.so is built in", "UNHEARD 1", "Modules can't be loaded"} {
 		if !strings.Contains(s.Log(), want) {
 			t.Errorf("the log lacks %q", want)
