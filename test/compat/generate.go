@@ -100,8 +100,10 @@ func call(args ...string) step {
 	return s
 }
 
-func (g *group) opened() (steps []step) {
-	for _, args := range g.opening {
+func (g *group) opened() []step { return callAll(g.opening) }
+
+func callAll(commands [][]string) (steps []step) {
+	for _, args := range commands {
 		steps = append(steps, call(args...))
 	}
 	return steps

@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,6 +16,7 @@ import (
 // The limits of a sample, which keep its file small.
 const (
 	sampleSteps   = 200  // of each group
+	sampleStream  = 12   // at least, in each stream
 	sampleCall    = 160  // bytes in one call
 	sampleReplies = 4000 // bytes in the replies to one stream
 )
@@ -36,23 +38,25 @@ func TestRecordedStreams(t *testing.T) {
 func drawSample(t *testing.T, g *group) string {
 	p := startPair(t, testkit.StartPeer)
 	var script strings.Builder
-	script.WriteString("# Random streams of the group " + g.name + ", which TestRecordedStreams has drawn.\n")
+	script.WriteString("# Random streams of the group " + g.name + ", which TestRecordedStreams has drawn.\n\n")
 
 	for seed, steps := 0, 0; steps < sampleSteps; seed++ {
-		st := recordable(g.stream().Example(seed))
+		st := g.stream().Example(seed)
+		st.steps = slices.Concat(callAll(g.before), st.steps) // otherwise most keys would be missing
+		st = recordable(st)
 		played := p.peer.play(st, g.clients)
 		testkit.NoError(t, played.err)
-		if len(st.steps) <= len(g.opening) || played.replyBytes() > sampleReplies {
+		if len(st.steps) < sampleStream+len(g.before) || played.replyBytes() > sampleReplies {
 			continue
 		}
 		st, _ = p.withoutPeerBugs(st, g.clients, played)
 		steps += len(st.steps)
 
-		script.WriteString("\n" + st.String())
-		for client := range g.clients {
-			script.WriteString(clientName(client) + "> RESET\n")
+		// Each stream has connections of its own, so that none inherits a transaction or a database.
+		for at, s := range st.steps {
+			fmt.Fprintf(&script, "%s%d> %s\n", clientName(s.client), seed, testkit.ShowArgs(s.args(at)))
 		}
-		script.WriteString("> DEBUG DIGEST\n> FLUSHALL\n")
+		script.WriteString("> DEBUG DIGEST\n> FLUSHALL\n\n")
 	}
 	return script.String()
 }
