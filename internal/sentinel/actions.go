@@ -62,14 +62,7 @@ func (Log) action()     {}
 func (Run) action()     {}
 func (Crash) action()   {}
 
-// Reply is a RESP2 reply or message from a link.
-type Reply struct {
-	Text   string // of a string, an integer or an error
-	Failed bool   // it is an error
-	Elems  []Reply
-}
-
-// Error is an error reply, with its code.
+// Error is the error reply to a command of an operator. It starts with its code, such as INPROG.
 type Error string
 
 // Error implements error.
@@ -80,6 +73,6 @@ type CrashPoints int
 
 // The bits of CrashPoints.
 const (
-	AfterElection CrashPoints = 1 << iota
-	AfterPromotion
+	AfterElection  CrashPoints = 1 << iota // before a replica is selected
+	AfterPromotion                         // before any other Sentinel hears of the new primary
 )

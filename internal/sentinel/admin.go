@@ -9,23 +9,30 @@ import (
 )
 
 // Groups returns all groups, oldest first. The caller must not change the slice.
-func (n *Node) Groups() []*Group { return n.c.groups }
+func (n *Node) Groups() []*Group { return n.core.groups }
 
 // Group returns the group with that name, or nil.
-func (n *Node) Group(name string) *Group { return n.c.group(name) }
+func (n *Node) Group(name string) *Group { return n.core.findGroup(name) }
 
 // Monitor adds a group. If its primary has a host name, call Resolved first. The error is a
 // conf.Error.
 func (n *Node) Monitor(saved conf.Group) error {
-	c := &n.c
+	c := &n.core
 	switch {
 	case !wire.IsWord(saved.Name):
 		return conf.ErrName
-	case c.group(saved.Name) != nil:
+	case c.findGroup(saved.Name) != nil:
 		return conf.ErrDuplicate
 	}
-	g := &Group{c: c, name: saved.Name, policy: saved.Policy, configEpoch: saved.ConfigEpoch, odownSince: never,
-		ballot: ballot{Vote: Vote{Nobody, saved.VoteEpoch}, holdUntil: never}}
+
+	g := &Group{
+		core:        c,
+		name:        saved.Name,
+		policy:      saved.Policy,
+		configEpoch: saved.ConfigEpoch,
+		odownSince:  never,
+	}
+	g.ballot = ballot{group: g, Vote: Vote{Nobody, saved.VoteEpoch}, delayUntil: never}
 	g.primary = newServer(g, wire.Primary, saved.Primary)
 	for _, a := range saved.Replicas {
 		if g.serverAt(a) == nil {
@@ -33,10 +40,12 @@ func (n *Node) Monitor(saved conf.Group) error {
 		}
 	}
 	for _, p := range saved.Peers {
-		if p.ID != c.id && !slices.ContainsFunc(g.peers, func(o *peer) bool { return o.runID == p.ID || c.same(o.addr, p.Addr) }) {
+		duplicate := func(other *peer) bool { return other.runID == p.ID || c.same(other.addr, p.Addr) }
+		if p.ID != c.id && !slices.ContainsFunc(g.peers, duplicate) {
 			g.addPeer(p.ID, p.Addr)
 		}
 	}
+
 	c.groups = append(c.groups, g)
 	g.changed()
 	g.emit(logs.Warning, "+monitor", g.primary.describe()+" quorum "+itoa(g.policy.Quorum))
@@ -52,30 +61,39 @@ func (g *Group) forget() {
 		p.cmd.release()
 	}
 	g.primary = newServer(g, wire.Primary, g.serving().addr)
-	g.replicas, g.peers, g.failover, g.odownSince, g.ballot.holdUntil = nil, nil, nil, never, never
+	g.replicas, g.peers = nil, nil
+	g.failover = nil
+	g.odownSince = never
+	g.ballot.delayUntil = never
 	g.changed()
 }
 
-// Remove is SENTINEL REMOVE.
+// Remove is SENTINEL REMOVE. The group must not be used afterwards.
 func (g *Group) Remove() {
 	g.primary.warn("-monitor")
-	g.touched = true // for good, so that a late answer cannot make it advance
+	g.awake = true // for good, so that a late answer cannot add it to core.awake again
 	g.forget()
+
+	c := g.core
 	isThis := func(other *Group) bool { return other == g }
-	g.c.groups, g.c.touched = slices.DeleteFunc(g.c.groups, isThis), slices.DeleteFunc(g.c.touched, isThis)
+	c.groups = slices.DeleteFunc(c.groups, isThis)
+	c.awake = slices.DeleteFunc(c.awake, isThis)
 }
 
-// Reset is SENTINEL RESET.
+// Reset is SENTINEL RESET: it forgets the replicas, the peers and any failover. Those that still exist are soon
+// discovered again.
 func (g *Group) Reset() {
 	g.forget()
-	g.primary.cmd.dialedAt, g.primary.subscription.dialedAt = g.c.now, g.c.now // so the client can see the empty group
+	// Delay the first dial, so that the client gets to see the empty group.
+	g.primary.cmd.dialedAt = g.core.now
+	g.primary.subscription.dialedAt = g.core.now
 	g.primary.warn("+reset-master")
 }
 
 // Policy returns a copy of the group's settings.
 func (g *Group) Policy() conf.Policy { return g.policy }
 
-// SetPolicy is SENTINEL SET. change describes it for the event.
+// SetPolicy is SENTINEL SET. change describes it for the event. New credentials take effect at once.
 func (g *Group) SetPolicy(p conf.Policy, change string) {
 	if p.User != g.policy.User || p.Password != g.policy.Password {
 		for _, s := range g.servers() {
@@ -87,7 +105,8 @@ func (g *Group) SetPolicy(p conf.Policy, change string) {
 	g.emit(logs.Warning, "+set", g.primary.describe()+" "+change)
 }
 
-// Failover is SENTINEL FAILOVER. The error is an Error.
+// Failover is SENTINEL FAILOVER. It only starts the failover, which may still be aborted. Forced also cuts short a
+// handover that is running. The error is an Error.
 func (g *Group) Failover(mode Mode) error {
 	switch f := g.failover; {
 	case mode == Forced && f.mayPause() && f.handover.wanted:
@@ -98,23 +117,23 @@ func (g *Group) Failover(mode Mode) error {
 		return Error("NOGOODPRIMARY Primary does not support FAILOVER command")
 	case f != nil:
 		return Error("INPROG Failover already in progress")
-	case g.bestReplica(nil) == nil:
+	case g.bestReplica(anyReplica) == nil:
 		return Error("NOGOODSLAVE No suitable replica to promote")
 	}
-	g.c.logf(logs.Notice, "Executing user requested FAILOVER of '%s'", g.name)
-	g.stand(mode)
+	g.core.logf(logs.Notice, "Executing user requested FAILOVER of '%s'", g.name)
+	g.startFailover(mode)
 	return nil
 }
 
 // ID returns the Sentinel's ID.
-func (n *Node) ID() string { return n.c.id }
+func (n *Node) ID() string { return n.core.id }
 
 // Settings returns a copy of the settings.
-func (n *Node) Settings() conf.Settings { return n.c.settings }
+func (n *Node) Settings() conf.Settings { return n.core.settings }
 
 // Configure replaces the settings, and has the file saved even if they are the same.
 func (n *Node) Configure(s conf.Settings) {
-	c := &n.c
+	c := &n.core
 	if s.User != c.settings.User || s.Password != c.settings.Password {
 		for _, g := range c.groups {
 			for _, p := range g.peers {
@@ -122,34 +141,16 @@ func (n *Node) Configure(s conf.Settings) {
 			}
 		}
 	}
-	c.settings, c.store.dirty = s, true
+	c.settings = s
+	c.saves.dirty = true
 }
 
 // Periods returns the periods, which the caller may change during this step.
-func (n *Node) Periods() *conf.Periods { return &n.c.periods }
+func (n *Node) Periods() *conf.Periods { return &n.core.periods }
 
 // CrashPoints returns the simulated failures, which the caller may change during this step.
-func (n *Node) CrashPoints() *CrashPoints { return &n.c.crashes }
+func (n *Node) CrashPoints() *CrashPoints { return &n.core.crashPoints }
 
 // WhenSaved calls done, in this step or a later one, once all changes so far are on disk or
 // have failed to get there.
-func (n *Node) WhenSaved(done func(saved bool)) { n.c.store.whenSaved(done) }
-
-// file returns what has to survive a restart.
-func (c *core) file() conf.File {
-	f := conf.File{Settings: c.settings, ID: c.id, CurrentEpoch: c.epoch}
-	for _, g := range c.groups {
-		saved := conf.Group{Policy: g.policy, Name: g.name, VoteEpoch: g.ballot.Epoch}
-		saved.Primary, saved.ConfigEpoch = g.Primary()
-		for _, s := range g.servers() {
-			if s != g.serving() {
-				saved.Replicas = append(saved.Replicas, c.shown(s.addr))
-			}
-		}
-		for _, p := range g.peers {
-			saved.Peers = append(saved.Peers, conf.Peer{Addr: c.shown(p.addr), ID: p.runID})
-		}
-		f.Groups = append(f.Groups, saved)
-	}
-	return f
-}
+func (n *Node) WhenSaved(done func(saved bool)) { n.core.saves.whenSaved(done) }

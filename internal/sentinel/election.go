@@ -8,246 +8,263 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
+// The election of a leader ("Quorum" and "Configuration epochs" in Valkey's description) is that of Raft, with epochs
+// for terms and without a log: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (2014),
+// section 5.2.
+//
+// A candidate raises its epoch, votes for itself, and asks each peer for its vote in that epoch. A Sentinel gives one
+// vote per epoch, to the first who asks, and saves it before it answers. The candidate wins with the votes of a
+// majority of all known Sentinels, and at least of the quorum. Any two majorities overlap, so an epoch has at most one
+// leader. The epoch becomes the config epoch of the primary that this leader promotes.
+//
+// A Sentinel that has voted for another one does not stand itself for twice failover-timeout, which gives the leader
+// time to finish. To avoid split votes, candidates stand one after the other, in the order of their IDs.
+
 const (
-	// stagger separates the candidacies of Sentinels that see ODOWN at the same moment. It
-	// leaves the first one time to save its vote and to ask for the others.
+	// stagger separates the candidacies of Sentinels that see ODOWN at the same moment. It leaves the first one time
+	// to save its vote and to ask for the others.
 	stagger = 100 * time.Millisecond
 	// rivalWait is how long an operator's failover waits to hear whether a peer runs one too.
 	rivalWait = 2 * stagger
-	// desync is the most that chance adds to the wait for another attempt.
-	desync = time.Second
+	// maxDelayJitter is the most that chance adds to the delay before another attempt.
+	maxDelayJitter = time.Second
+	// maxBackoffShift keeps the delay after many split votes from overflowing.
+	maxBackoffShift = 16
 )
+
+// Nobody stands for the leader in a question that asks for no vote, and in an answer that gives none.
+const Nobody = "*"
+
+// Vote names a Sentinel, by its ID, as the leader for an epoch.
+type Vote struct {
+	Leader string
+	Epoch  int64
+}
+
+var noVote = Vote{Leader: Nobody}
 
 // ballot is this Sentinel's part in the elections of a group.
 type ballot struct {
-	Vote                    // the last; the leader is Nobody after a restart
-	holdUntil time.Duration // no automatic failover starts before
-	logged    bool          // the log has told of holdUntil
-	splits    int           // elections in a row that nobody has won
+	group *Group
+
+	Vote                      // the last one given; after a restart only its epoch is known, and the leader is Nobody
+	delayUntil  time.Duration // no automatic failover starts before
+	delayLogged bool
+	splits      int // elections in a row that nobody has won
 }
 
-func (g *Group) hold(d time.Duration) {
-	g.ballot.holdUntil, g.ballot.logged = g.c.now+d+g.c.jitter(desync), false
+// delay keeps this Sentinel from standing for a little more than d.
+func (b *ballot) delay(d time.Duration) {
+	c := b.group.core
+	b.delayUntil = c.now + d + c.jitter(maxDelayJitter)
+	b.delayLogged = false
 }
 
-// leaderTime returns how long a voter leaves the field to its candidate. If the primary is well,
-// the election is an operator's, and must not stand in the way when the primary fails later.
-func (g *Group) leaderTime() time.Duration {
-	if g.primary.down() || g.primary.cmd.silentFor(g.policy.DownAfter.Duration()/2) {
-		return 2 * g.policy.FailoverTimeout.Duration()
+// delayAfterVote returns how long a voter waits for the leader that it has voted for. If the primary is well, an
+// operator has asked for the election. That one must not delay a failover when the primary fails later.
+func (b *ballot) delayAfterVote() time.Duration {
+	g := b.group
+	suspect := g.primary.down() || g.primary.cmd.silentFor(g.policy.DownAfter.Duration()/2)
+	if !suspect {
+		return 0
 	}
-	return 0
+	return 2 * g.policy.FailoverTimeout.Duration()
 }
 
-// insistsOnDisk reports whether a vote that cannot be saved is withheld. A restart would forget it,
-// and the epoch could have two leaders. That risk is taken only when the Sentinels that can save
-// have not managed to replace the primary.
-func (g *Group) insistsOnDisk() bool {
-	c := g.c
-	lastResort := g.primary.down() && c.reached(g.primary.downSince+c.periods.LastResort.Duration())
+// mustBeDurable reports whether a vote that cannot be saved is withheld. A restart would forget it, and the epoch could
+// have two leaders. The Sentinel takes that risk only as a last resort, when those that can save have not managed to
+// replace the primary.
+func (b *ballot) mustBeDurable() bool {
+	c, primary := b.group.core, b.group.primary
+	lastResort := primary.down() && c.reached(primary.downSince+c.periods.LastResort.Duration())
 	return c.settings.DurableVotes && !lastResort
 }
 
-// vote gives v if this epoch's vote is still free. Once the disk allows it, tell gets the
-// last vote given, or one for Nobody.
-func (g *Group) vote(v Vote, tell func(Vote)) {
-	c := g.c
-	g.adoptEpoch(v.Epoch)
-	if v.Epoch == c.epoch && v.Epoch > g.ballot.Epoch {
-		g.ballot.Vote = v
+// cast gives the proposed vote, unless its epoch is over or has a vote already. Once the disk allows it, report gets
+// the last vote given, or one for Nobody.
+func (b *ballot) cast(proposed Vote, report func(Vote)) {
+	c, g := b.group.core, b.group
+	g.adoptEpoch(proposed.Epoch)
+	if proposed.Epoch == c.epoch && proposed.Epoch > b.Epoch {
+		b.Vote = proposed
 		g.changed()
-		g.emit(logs.Warning, "+vote-for-leader", v.Leader+" "+itoa(v.Epoch))
-		if v.Leader != c.id {
-			g.hold(g.leaderTime())
+		g.emit(logs.Warning, "+vote-for-leader", proposed.Leader+" "+itoa(proposed.Epoch))
+		if proposed.Leader != c.id {
+			b.delay(b.delayAfterVote())
 		}
 	}
-	given := g.ballot.Vote
-	c.store.whenSaved(func(saved bool) {
-		if !saved && g.insistsOnDisk() {
-			given = Vote{Leader: Nobody}
+
+	given := b.Vote
+	c.saves.whenSaved(func(saved bool) {
+		if !saved && b.mustBeDurable() {
+			given = noVote
 		}
-		tell(given)
+		report(given)
 	})
 }
 
-// considerFailover stands for election if the primary is objectively down and it is this
-// Sentinel's turn.
-func (g *Group) considerFailover() {
-	c, b := g.c, &g.ballot
-	if g.odownSince == never || c.store.failing && g.insistsOnDisk() {
+// considerStanding stands for election if the primary is objectively down and it is this Sentinel's turn.
+func (b *ballot) considerStanding() {
+	c, g := b.group.core, b.group
+	if !g.odown() {
 		return
 	}
-	if !c.reached(b.holdUntil) {
-		if !b.logged {
-			c.logf(logs.Notice, "Next failover delay: I will not start a failover before %s", c.wall.Add(b.holdUntil-c.now).Format(time.ANSIC))
+	if c.saves.failing && b.mustBeDurable() { // it could not even vote for itself
+		return
+	}
+	if !c.reached(b.delayUntil) {
+		if !b.delayLogged {
+			b.delayLogged = true
+			until := c.wall.Add(b.delayUntil - c.now).Format(time.ANSIC)
+			c.logf(logs.Notice, "Next failover delay: I will not start a failover before %s", until)
 		}
-		b.logged = true
 		return
 	}
-	ahead := g.count(func(p *peer) bool { return p.usable() && p.runID < c.id }) - 1
-	if c.reached(g.odownSince + time.Duration(ahead)*stagger) {
-		g.stand(automatic)
+
+	place := g.countSentinels(func(p *peer) bool { return p.reachable() && p.runID < c.id })
+	turn := g.odownSince + time.Duration(place-1)*stagger
+	if c.reached(turn) {
+		g.startFailover(automatic)
 	}
 }
 
-func (g *Group) stand(mode Mode) {
-	c := g.c
-	f := &failover{c: c, g: g, mode: mode, epoch: c.epoch + 1, stageSince: c.now}
+// startFailover opens a new epoch, in which this Sentinel votes for itself.
+func (g *Group) startFailover(mode Mode) {
+	c := g.core
+	f := &failover{core: c, group: g, mode: mode, epoch: c.epoch + 1, stageSince: c.now}
 	g.failover = f
 	if mode == Coordinated || mode == Planned && c.settings.CoordinatedFailover {
 		f.prepareHandover()
 	}
+
 	g.adoptEpoch(f.epoch)
 	g.primary.warn("+try-failover")
 	if mode == automatic {
-		g.hold(2*f.timeout() + desync) // if this leader fails, one of its voters gets the next turn
+		// This is longer than the delay of its voters. So if this leader fails, one of them gets the next turn.
+		g.ballot.delay(2*f.timeout() + maxDelayJitter)
 	}
-	g.vote(f.candidacy(), f.onOwnVote)
+	g.ballot.cast(f.candidacy(), f.onOwnVote)
 }
 
+// candidacy is the vote that this Sentinel asks for.
+func (f *failover) candidacy() Vote { return Vote{f.core.id, f.epoch} }
+
+// onOwnVote continues the election once the Sentinel's vote for itself is on disk, or has failed to get there.
 func (f *failover) onOwnVote(v Vote) {
-	g := f.g
-	g.touch()
+	g := f.group
+	g.wake()
 	switch {
-	case g.failover != f:
+	case g.failover != f: // it has ended during the save
 	case !f.mode.needsVotes():
 		f.voted = true
-		f.enter(electing)
+		f.enter(electing) // rivalWait counts from here
 		for _, p := range g.peers {
 			p.helloAt = never
 			p.sendHello() // so that nobody else takes this epoch
-			p.answer.to = Vote{}
+			p.answer.proposed = Vote{}
 		}
 	case v == f.candidacy():
 		f.voted = true
 	default:
-		f.lose(0)
+		f.retryElectionAfter(0)
 	}
 }
 
-// lose ends an election that nobody has won. The next automatic one may start after retry.
-func (f *failover) lose(retry time.Duration) {
+// retryElectionAfter ends an election that nobody has won. The next automatic one may start after the delay.
+func (f *failover) retryElectionAfter(delay time.Duration) {
 	f.abort("not-elected")
 	if f.mode == automatic {
-		f.g.hold(retry)
+		f.group.ballot.delay(delay)
 	}
 }
 
-func (f *failover) candidacy() Vote { return Vote{f.c.id, f.epoch} }
-
-// overtaken reports whether this Sentinel has voted in a later election.
-func (f *failover) overtaken() bool { return f.g.ballot.Epoch > f.epoch }
-
-// tally returns the votes for this Sentinel, those for its best rival, and those that may still come.
-func (f *failover) tally() (own, rival, open int64) {
-	votes := map[string]int64{f.c.id: 1}
-	for _, p := range f.g.peers {
-		switch {
-		case p.vote.Epoch == f.epoch:
-			votes[p.vote.Leader]++
-			if p.vote.Leader != f.c.id {
-				rival = max(rival, votes[p.vote.Leader])
-			}
-		case p.answer.to != f.candidacy() && !p.down():
-			open++
-		}
-	}
-	return votes[f.c.id], rival, open
-}
-
+// elect is the step of the stage electing.
 func (f *failover) elect() {
 	switch {
 	case f.voted && f.mode.needsVotes():
 		f.countVotes()
 	case f.voted:
 		f.checkRivals()
-	case f.lasted(f.electionTimeout()):
+	case f.stageLasted(f.electionTimeout()):
 		f.abort("not-elected")
 	}
 }
 
 func (f *failover) countVotes() {
-	g := f.g
+	g := f.group
 	needed := max(g.policy.Quorum, g.majority())
 	own, rival, open := f.tally()
 	switch {
 	case own >= needed:
-		f.lead()
+		f.becomeLeader()
 	case max(own, rival)+open < needed:
-		// Nobody can win, so there is no leader whose work a new election could disturb.
-		f.lose(min((1<<min(g.ballot.splits, 16))*stagger, 2*f.timeout()))
+		// Nobody can win, so there is no leader whose work a new election could disturb. Retry soon, with an
+		// exponential backoff.
+		backoff := stagger << min(g.ballot.splits, maxBackoffShift)
+		f.retryElectionAfter(min(backoff, 2*f.timeout()))
 		g.ballot.splits++
-	case f.lasted(f.electionTimeout()):
+	case f.stageLasted(f.electionTimeout()):
 		f.abort("not-elected")
 	}
 }
 
-// checkRivals takes the place of an election. If operators have asked several Sentinels at once,
-// the latest epoch goes ahead, and within an epoch the smallest ID.
+// tally returns the votes for this Sentinel, those for its strongest rival, and those that may still come.
+func (f *failover) tally() (own, rival, open int64) {
+	self := f.core.id
+	votes := map[string]int64{self: 1}
+	for _, p := range f.group.peers {
+		switch {
+		case p.vote.Epoch == f.epoch:
+			votes[p.vote.Leader]++
+			if p.vote.Leader != self {
+				rival = max(rival, votes[p.vote.Leader])
+			}
+		case p.answer.proposed != f.candidacy() && !p.down():
+			open++
+		}
+	}
+	return votes[self], rival, open
+}
+
+// checkRivals replaces the election in the modes that need no votes. If operators have asked several Sentinels at
+// once, the latest epoch goes ahead, and within an epoch the smallest ID.
 func (f *failover) checkRivals() {
 	outranks := func(p *peer) bool {
-		return p.vote.Epoch > f.epoch || p.vote.Epoch == f.epoch && p.vote.Leader < f.c.id
+		return p.vote.Epoch > f.epoch || p.vote.Epoch == f.epoch && p.vote.Leader < f.core.id
 	}
-	unheard := func(p *peer) bool { return p.usable() && p.answer.to != f.c.lastVoteQuestion() }
+	owesAnswer := func(p *peer) bool { return p.reachable() && p.answer.proposed != f.core.lastVoteQuestion() }
+
+	peers := f.group.peers
 	switch {
-	case slices.ContainsFunc(f.g.peers, outranks):
+	case slices.ContainsFunc(peers, outranks):
 		f.abort("not-elected")
-	case !slices.ContainsFunc(f.g.peers, unheard) || f.lasted(rivalWait):
-		f.lead()
+	case !slices.ContainsFunc(peers, owesAnswer) || f.stageLasted(rivalWait):
+		f.becomeLeader()
 	}
 }
 
-// lastVoteQuestion asks a peer for its last vote, and gets no new one: nobody votes in epoch 0.
+// lastVoteQuestion makes a peer report its last vote. It cannot get a new one, because nobody votes in epoch 0.
 func (c *core) lastVoteQuestion() Vote { return Vote{c.id, 0} }
 
-var stageSteps = [...]func(*failover){
-	electing:          (*failover).elect,
-	selecting:         (*failover).choose,
-	promoting:         (*failover).promote,
-	awaitingPromotion: (*failover).awaitPromotion,
-	reconfiguring:     (*failover).reconfigure,
-}
-
-func (f *failover) advance() {
-	switch {
-	case f.overtaken() && f.stage < awaitingPromotion:
-		f.abort("not-elected")
-	case f.blocksAutomatic():
-		f.abort("master-timeout")
-		f.g.touch()
-	default:
-		stageSteps[f.stage](f)
-	}
-}
-
-// blocksAutomatic reports whether an operator's failover waits for a server that is gone, while
-// an automatic one is due.
-func (f *failover) blocksAutomatic() bool {
-	if f.mode == automatic || f.stage == reconfiguring || f.g.odownSince == never {
-		return false
-	}
-	if f.chosen == nil {
-		return f.mode == Coordinated
-	}
-	return f.chosen.down() || f.mode == Coordinated && !f.chosen.says(wire.Primary)
-}
-
-// canvass asks the peers for their votes, or whether the primary is down.
-func (g *Group) canvass() {
-	c, f, usual := g.c, g.failover, g.c.periods.Ask.Duration()
+// pollPeers asks the peers for their votes during an election, and for their opinions while the primary is down.
+func (g *Group) pollPeers() {
+	c, f := g.core, g.failover
+	usual := c.periods.Ask.Duration()
 	standing := f != nil && f.stage == electing && f.voted
-	// A handover is not worth any votes before the primary has shown that it is there.
-	wantsVotes := standing && (f.mode == automatic || f.mode == Coordinated && g.primary.says(wire.Primary))
+	// A coordinated failover asks for no votes before the primary has shown that it can take part.
+	wantsVotes := standing && (f.mode == automatic || f.mode == Coordinated && g.primary.reports(wire.Primary))
+	opinionOnly := Vote{Nobody, c.saves.savedEpoch}
+
 	for _, p := range g.peers {
 		switch {
 		case wantsVotes:
 			p.ask(f.candidacy(), usual)
 		case standing && !f.mode.needsVotes():
 			p.ask(c.lastVoteQuestion(), usual)
-		case g.odownSince != never:
-			p.ask(Vote{Nobody, c.store.savedEpoch}, usual)
-		case g.primary.down():
-			p.ask(Vote{Nobody, c.store.savedEpoch}, c.eagerly(g.primary.downSince, usual))
+		case g.odown():
+			p.ask(opinionOnly, usual)
+		case g.primary.down(): // the peers are about to notice it too
+			p.ask(opinionOnly, c.pollPeriod(g.primary.downSince, usual))
 		}
 	}
 }

@@ -2,59 +2,189 @@ package sentinel
 
 import (
 	"slices"
+	"time"
 
 	"sigrun/internal/repl/wire"
 	"sigrun/internal/sys/logs"
 )
 
-func (f *failover) lead() {
-	f.g.primary.warn("+elected-leader")
-	f.crashAt(AfterElection)
-	f.startSelection()
-	f.g.primary.warn("+failover-state-select-slave")
-	f.handover.deadline = max(f.handover.deadline, f.c.now+f.c.patience()/2) // a slow election is not its fault
+// Mode is the kind of a failover.
+type Mode uint8
+
+// The modes. All but the first are for operators.
+const (
+	automatic   Mode = iota // the primary is objectively down
+	Planned                 // with a handover, if the primary cooperates
+	Coordinated             // with votes and a handover, or not at all
+	Forced                  // without a handover, so recent writes may be lost
+)
+
+// needsVotes reports whether the leader has to be elected. The other modes do not even ask for votes, because a Valkey
+// Sentinel that has voted starts no failover itself for minutes.
+func (m Mode) needsVotes() bool { return m == automatic || m == Coordinated }
+
+// stage is how far a failover has come. The stages are Valkey's, and clients see them in events and in the field
+// failover-state. A failover passes them in order, except that a failed handover goes back to selecting or promoting.
+//
+// Up to awaitingPromotion a failover can be aborted, and the old primary stays. From reconfiguring on it cannot,
+// because hellos and clients have the new address.
+type stage uint8
+
+const (
+	electing          stage = iota // it waits for votes
+	selecting                      // it waits for the replicas' offsets, and chooses the best
+	promoting                      // it sends SLAVEOF NO ONE to that replica, or FAILOVER to the primary
+	awaitingPromotion              // it waits for an INFO in which the replica is a primary
+	reconfiguring                  // it points the other replicas to the new primary
+)
+
+var stageNames = [...]string{
+	electing:          "wait_start",
+	selecting:         "select_slave",
+	promoting:         "send_slaveof_noone",
+	awaitingPromotion: "wait_promotion",
+	reconfiguring:     "reconf_slaves",
 }
 
-// choose picks a replica by offsets that were read after the election.
-func (f *failover) choose() {
-	g := f.g
-	unheard := func(s *server) bool { return !s.down() && !(s.info.fresh() && s.connected()) }
-	if slices.ContainsFunc(g.replicas, unheard) && !f.lasted(stragglerWait) {
+// stageSteps has the function that runs in each stage, whenever the group advances.
+var stageSteps = [...]func(*failover){
+	electing:          (*failover).elect,
+	selecting:         (*failover).selectReplica,
+	promoting:         (*failover).promote,
+	awaitingPromotion: (*failover).awaitPromotion,
+	reconfiguring:     (*failover).reconfigureReplicas,
+}
+
+// stragglerWait is how long a failover waits for an answer that it can do without.
+const stragglerWait = time.Second
+
+// failover is one attempt of this Sentinel to replace a primary.
+type failover struct {
+	core  *core
+	group *Group
+	mode  Mode
+	epoch int64
+
+	stage      stage
+	stageSince time.Duration
+	voted      bool // this Sentinel's vote for itself counts
+
+	chosen   *server // the replica to promote; nil until it is selected
+	handover handover
+	reconfs  map[*server]reconf // nil before the stage reconfiguring
+}
+
+func (f *failover) advance() {
+	votedInLaterEpoch := f.group.ballot.Epoch > f.epoch
+	switch {
+	case votedInLaterEpoch && f.stage < awaitingPromotion:
+		f.abort("not-elected")
+	case f.blocksAutomatic():
+		f.abort("master-timeout")
+		f.group.wake()
+	default:
+		stageSteps[f.stage](f)
+	}
+}
+
+// blocksAutomatic reports whether an operator's failover waits for a server that is gone, while an automatic one
+// is due.
+func (f *failover) blocksAutomatic() bool {
+	if f.mode == automatic || f.stage == reconfiguring || !f.group.odown() {
+		return false
+	}
+	needsOldPrimary := f.mode == Coordinated
+	if f.chosen == nil {
+		return needsOldPrimary
+	}
+	return f.chosen.down() || needsOldPrimary && !f.chosen.reports(wire.Primary)
+}
+
+// enter begins a stage, or restarts the time of the present one.
+func (f *failover) enter(s stage) {
+	f.stage = s
+	f.stageSince = f.core.now
+	f.group.wake()
+}
+
+func (f *failover) stageLasted(d time.Duration) bool { return f.core.reached(f.stageSince + d) }
+
+func (f *failover) timeout() time.Duration { return f.group.policy.FailoverTimeout.Duration() }
+
+func (f *failover) electionTimeout() time.Duration {
+	return min(f.core.periods.Election.Duration(), f.timeout())
+}
+
+// elected reports whether f, which may be nil, has got past its election.
+func (f *failover) elected() bool { return f != nil && f.stage != electing }
+
+// abort ends the failover. reason completes the name of the event.
+func (f *failover) abort(reason string) {
+	f.group.primary.warn("-failover-abort-" + reason)
+	f.resumePrimary()
+	f.group.failover = nil
+}
+
+// crashAt carries out SENTINEL SIMULATE-FAILURE.
+func (c *core) crashAt(point CrashPoints) {
+	if c.crashPoints&point != 0 {
+		c.logf(logs.Warning, "Sentinel CRASH because of SENTINEL simulate-failure")
+		c.do(Crash{})
+	}
+}
+
+func (f *failover) becomeLeader() {
+	f.group.primary.warn("+elected-leader")
+	f.core.crashAt(AfterElection)
+	f.startSelection()
+	f.group.primary.warn("+failover-state-select-slave")
+
+	// A slow election must not use up the time that the primary has to answer.
+	f.handover.deadline = max(f.handover.deadline, f.core.now+f.core.handoverTimeout()/2)
+}
+
+// startSelection asks all servers for a new INFO. Offsets from before the election may be out of date.
+func (f *failover) startSelection() {
+	f.enter(selecting)
+	for _, s := range f.group.servers() {
+		s.info.invalidate()
+	}
+}
+
+// selectReplica is the step of the stage selecting.
+func (f *failover) selectReplica() {
+	g := f.group
+	owesInfo := func(s *server) bool { return !s.down() && (!s.info.fresh() || !s.connected()) }
+	if slices.ContainsFunc(g.replicas, owesInfo) && !f.stageLasted(stragglerWait) {
 		return
 	}
+
 	if f.handover.wanted {
-		f.chosen = f.chooseForHandover()
+		f.chosen = f.selectForHandover()
 	} else {
 		f.chosen = g.bestReplica(func(s *server) bool { return s.info.fresh() })
 	}
+
 	switch {
-	case g.failover != f:
+	case g.failover != f: // selectForHandover has aborted it
 	case f.chosen != nil:
 		f.chosen.warn("+selected-slave")
 		f.enter(promoting)
 		f.chosen.notice("+failover-state-send-slaveof-noone")
-	case g.bestReplica(nil) != nil && !f.lasted(f.electionTimeout()): // it is slow, or still syncing
+	case g.bestReplica(anyReplica) != nil && !f.stageLasted(f.electionTimeout()):
+		// There is a candidate, but it is slow or still syncing.
 	default:
 		f.abort("no-good-slave")
-		f.breakCircle()
+		g.breakReplicationLoop()
 	}
 }
 
-// breakCircle restores a primary that follows one of its own replicas, if that is no primary either.
-func (f *failover) breakCircle() {
-	primary := f.g.primary
-	followed := f.g.serverAt(primary.info.Follows)
-	if primary.info.Role == wire.Replica && followed != nil && followed.follows(primary) {
-		f.c.logf(logs.Warning, "%s and %s are replicas of each other. Making %[1]s the primary again.", primary.addr, followed.addr)
-		primary.follow(nil)
-	}
-}
-
+// promote is the step of the stage promoting.
 func (f *failover) promote() {
 	switch {
 	case f.handover.wanted:
-		f.handOver()
-	case f.chosen.cmd.greeted:
+		f.startHandover()
+	case f.chosen.cmd.loggedIn:
 		f.chosen.follow(nil)
 	default:
 		f.waitForChosen()
@@ -64,39 +194,41 @@ func (f *failover) promote() {
 	f.chosen.notice("+failover-state-wait-promotion")
 }
 
+// awaitPromotion is the step of the stage awaitingPromotion.
 func (f *failover) awaitPromotion() {
 	switch {
 	case f.handover.wanted:
-		if f.awaitHandover() {
-			f.announce()
-		}
-	case f.chosen.says(wire.Primary):
+		f.awaitHandover()
+	case f.chosen.reports(wire.Primary):
 		f.announce()
 	default:
 		f.waitForChosen()
 	}
 }
 
-// waitForChosen gives a slow replica its time. The old primary takes writes again meanwhile.
+// waitForChosen gives a slow replica until failover-timeout. The old primary takes writes again meanwhile.
 func (f *failover) waitForChosen() {
 	switch {
-	case f.lasted(f.timeout()):
+	case f.stageLasted(f.timeout()):
 		f.abort("slave-timeout")
-	case f.handover.paused && f.lasted(stragglerWait):
-		f.resume()
+	case f.handover.paused && f.stageLasted(stragglerWait):
+		f.resumePrimary()
 	}
 }
 
 // announce is the point of no return: from here on, hellos and clients get the new address.
 func (f *failover) announce() {
-	g := f.g
-	g.configEpoch, f.reconfs = f.epoch, map[*server]reconf{}
+	g := f.group
+	g.configEpoch = f.epoch
 	g.changed()
+	f.reconfs = map[*server]reconf{}
 	f.enter(reconfiguring)
+
 	f.chosen.warn("+promoted-slave")
-	f.crashAt(AfterPromotion)
+	f.core.crashAt(AfterPromotion)
 	g.primary.warn("+failover-state-reconf-slaves")
-	g.reconfigureClients("leader", g.primary.addr, f.chosen.addr)
+	g.runReconfigScript("leader", g.primary.addr, f.chosen.addr)
+
 	for _, p := range g.peers {
 		p.helloAt = never
 	}
@@ -104,63 +236,4 @@ func (f *failover) announce() {
 		s.helloAt = never
 	}
 	f.finishHandover()
-}
-
-// reconfigure points the other replicas to the chosen one, parallel-syncs at a time.
-func (f *failover) reconfigure() {
-	g := f.g
-	var left []*server
-	busy := int64(0)
-	for _, s := range g.replicas {
-		if s == f.chosen || s.down() || f.observe(s) == reconfDone {
-			continue
-		}
-		left = append(left, s)
-		if f.reconfs[s].flag != "" {
-			busy++
-		}
-	}
-	late := len(left) > 0 && f.lasted(f.timeout())
-	if late {
-		g.primary.warn("+failover-end-for-timeout")
-	}
-	for _, s := range left {
-		switch {
-		case f.reconfs[s].flag != "" || !s.reachable() || !s.identified(f.chosen) || f.chosen.down():
-		case late:
-			s.follow(f.chosen)
-			s.notice("+slave-reconf-sent-be")
-		case busy < g.policy.ParallelSyncs:
-			busy++
-			f.reconfs[s] = reconf{reconfSent, f.c.now}
-			s.follow(f.chosen)
-			s.notice("+slave-reconf-sent")
-		}
-	}
-	if len(left) == 0 || late || f.chosen.down() { // then the next failover must not wait for this one
-		if g.odownSince != never {
-			g.primary.warn("-odown")
-		}
-		g.primary.warn("+failover-end")
-		g.switchTo(f.chosen, f.chosen.addr)
-	}
-}
-
-// observe updates a replica's reconf from its INFO, and returns the flag.
-func (f *failover) observe(s *server) string {
-	r := f.reconfs[s]
-	if r.flag == reconfSent && s.info.fresh() && s.follows(f.chosen) {
-		r.flag = reconfSyncing
-		s.notice("+slave-reconf-inprog")
-	}
-	switch {
-	case r.flag == reconfSyncing && s.info.LinkUp:
-		r.flag = reconfDone
-		s.notice("+slave-reconf-done")
-	case r.flag == reconfSent && f.c.reached(r.sentAt+f.c.periods.Reconf.Duration()):
-		r.flag = reconfDone
-		s.notice("-slave-reconf-sent-timeout")
-	}
-	f.reconfs[s] = r
-	return r.flag
 }

@@ -9,10 +9,10 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// Group is one monitored primary with its replicas and peers. A driver may use it only during
-// the step in which it got it.
+// Group is one monitored primary with its replicas and peers. A driver may use it only during the step in which it
+// got it.
 type Group struct {
-	c           *core
+	core        *core
 	name        string
 	policy      conf.Policy
 	configEpoch int64
@@ -23,116 +23,8 @@ type Group struct {
 
 	odownSince time.Duration // or never
 	ballot     ballot
-	failover   *failover // the one that this Sentinel leads or wants to, or nil
-	touched    bool
-}
-
-// instance is what servers and peers have in common.
-type instance struct {
-	c         *core
-	g         *Group
-	addr      wire.Addr
-	cmd       *probe
-	kind      wire.Role // what the group takes it for
-	runID     string    // "" until a server has told it
-	downSince time.Duration
-	helloAt   time.Duration // when it was last sent a hello
-}
-
-func newInstance(g *Group, kind wire.Role, addr wire.Addr, p *probe) instance {
-	p.users++
-	return instance{c: g.c, g: g, addr: addr, cmd: p, kind: kind, downSince: never, helloAt: never}
-}
-
-func (i *instance) down() bool { return i.downSince != never }
-
-func (i *instance) name() string {
-	switch i.kind {
-	case wire.Primary:
-		return i.g.name
-	case wire.Sentinel:
-		return i.runID
-	}
-	return i.c.shown(i.addr).String()
-}
-
-// describe returns the instance as events name it.
-func (i *instance) describe() string {
-	text := string(i.kind) + " " + i.name() + " " + i.c.shown(i.addr).Words()
-	if i.kind != wire.Primary {
-		text += " @ " + i.g.name + " " + i.c.shown(i.g.primary.addr).Words()
-	}
-	return text
-}
-
-func (i *instance) warn(event string)   { i.g.emit(logs.Warning, event, i.describe()) }
-func (i *instance) notice(event string) { i.g.emit(logs.Notice, event, i.describe()) }
-
-// setDown reports whether that is a change.
-func (i *instance) setDown(down bool) bool {
-	switch {
-	case down == i.down():
-		return false
-	case down:
-		i.downSince = i.c.now
-		i.warn("+sdown")
-		if i.cmd.repliedAt > i.cmd.aliveAt {
-			i.c.logf(logs.Warning, "%s counts as down because it answers PING with the error %.40q.", i.addr, i.cmd.status)
-		}
-	default:
-		i.downSince = never
-		i.warn("-sdown")
-	}
-	return true
-}
-
-func (g *Group) emit(level logs.Level, event, text string) {
-	g.c.do(Event{level, event, text})
-	if script := g.policy.NotificationScript; script != "" && level == logs.Warning {
-		g.c.do(Run{[]string{script, event, text}})
-	}
-}
-
-// reconfigureClients runs the client-reconfig-script. part is "leader" or "observer".
-func (g *Group) reconfigureClients(part string, from, to wire.Addr) {
-	if script := g.policy.ReconfigScript; script != "" {
-		from, to = g.c.shown(from), g.c.shown(to)
-		g.c.do(Run{[]string{script, g.name, part, "start", from.Host, itoa(from.Port), to.Host, itoa(to.Port)}})
-	}
-}
-
-// touch has the group advance at the end of the step. A nil group ignores it.
-func (g *Group) touch() {
-	if g != nil && !g.touched {
-		g.touched = true
-		g.c.touched = append(g.c.touched, g)
-	}
-}
-
-// changed is touch for a change that belongs in the file.
-func (g *Group) changed() {
-	g.c.store.dirty = true
-	g.touch()
-}
-
-func (g *Group) adoptEpoch(epoch int64) {
-	if epoch > g.c.epoch {
-		g.c.epoch = epoch
-		g.changed()
-		g.emit(logs.Warning, "+new-epoch", itoa(epoch))
-	}
-}
-
-// servers returns a new slice of the replicas and, last, the primary.
-func (g *Group) servers() []*server { return append(slices.Clip(g.replicas), g.primary) }
-
-// serving returns the server that clients should write to. While the leader of a failover
-// reconfigures the replicas, that is not yet g.primary.
-func (g *Group) serving() *server {
-	if f := g.failover; f != nil && f.stage == reconfiguring {
-		return f.chosen
-	}
-	return g.primary
+	failover   *failover // the one that this Sentinel leads or stands for, or nil
+	awake      bool      // it is in core.awake
 }
 
 // Name returns the name under which the primary is monitored.
@@ -140,18 +32,158 @@ func (g *Group) Name() string { return g.name }
 
 // Primary returns where clients should write, and the config epoch of that choice.
 func (g *Group) Primary() (addr wire.Addr, epoch int64) {
-	return g.c.shown(g.serving().addr), g.configEpoch
+	return g.core.shown(g.serving().addr), g.configEpoch
 }
 
-// stage is how far a failover has come.
-type stage uint8
+// serving returns the server that clients should write to. While the leader of a failover reconfigures the replicas,
+// that is not yet g.primary.
+func (g *Group) serving() *server {
+	if f := g.failover; f != nil && f.stage == reconfiguring {
+		return f.chosen
+	}
+	return g.primary
+}
 
-const (
-	electing stage = iota
-	selecting
-	promoting
-	awaitingPromotion
-	reconfiguring
-)
+// servers returns a new slice of the replicas and, last, the primary.
+func (g *Group) servers() []*server { return append(slices.Clip(g.replicas), g.primary) }
 
-var stageNames = [...]string{"wait_start", "select_slave", "send_slaveof_noone", "wait_promotion", "reconf_slaves"}
+// wake makes the group advance at the end of the step. A nil group ignores it.
+func (g *Group) wake() {
+	if g != nil && !g.awake {
+		g.awake = true
+		g.core.awake = append(g.core.awake, g)
+	}
+}
+
+// changed follows each change that belongs in the file.
+func (g *Group) changed() {
+	g.core.saves.dirty = true
+	g.wake()
+}
+
+// advance draws all conclusions from what the group knows, and sends what is due.
+func (g *Group) advance() {
+	if !g.core.tilt.on {
+		g.detectFailures()
+		g.failOverOrRepair()
+		g.pollPeers()
+	}
+
+	for _, p := range g.peers {
+		p.monitor()
+	}
+	g.primary.monitor()
+	for _, s := range g.replicas {
+		s.monitor()
+	}
+}
+
+func (g *Group) failOverOrRepair() {
+	if g.failover == nil {
+		g.ballot.considerStanding()
+	}
+	if g.failover != nil {
+		g.failover.advance()
+		return
+	}
+	for _, s := range g.replicas {
+		s.repair()
+	}
+}
+
+// adoptEpoch raises the Sentinel's epoch to the given one, if that is higher.
+func (g *Group) adoptEpoch(epoch int64) {
+	if epoch > g.core.epoch {
+		g.core.epoch = epoch
+		g.changed()
+		g.emit(logs.Warning, "+new-epoch", itoa(epoch))
+	}
+}
+
+// emit publishes an event. As in Valkey, only warnings reach the notification script.
+func (g *Group) emit(level logs.Level, event, text string) {
+	g.core.do(Event{level, event, text})
+	if script := g.policy.NotificationScript; script != "" && level == logs.Warning {
+		g.core.do(Run{[]string{script, event, text}})
+	}
+}
+
+// runReconfigScript runs the client-reconfig-script. role is this Sentinel's in the failover: "leader" or "observer".
+func (g *Group) runReconfigScript(role string, from, to wire.Addr) {
+	script := g.policy.ReconfigScript
+	if script == "" {
+		return
+	}
+	from, to = g.core.shown(from), g.core.shown(to)
+	g.core.do(Run{[]string{script, g.name, role, "start", from.Host, itoa(from.Port), to.Host, itoa(to.Port)}})
+}
+
+// serverAt returns the primary or the replica at an address, or nil.
+func (g *Group) serverAt(a wire.Addr) *server {
+	if g.primary.isAt(a) {
+		return g.primary
+	}
+	for _, s := range g.replicas {
+		if s.isAt(a) {
+			return s
+		}
+	}
+	return nil
+}
+
+func (g *Group) addReplica(a wire.Addr) *server {
+	s := newServer(g, wire.Replica, a)
+	g.replicas = append(g.replicas, s)
+	g.changed()
+	return s
+}
+
+// removeReplica builds a new slice, so that callers may range over the old one.
+func (g *Group) removeReplica(s *server) {
+	g.replicas = slices.DeleteFunc(slices.Clone(g.replicas), func(r *server) bool { return r == s })
+	g.changed()
+}
+
+// switchTo makes next the primary, under the address addr, and lists the old primary as a replica. Unlike Valkey, it
+// keeps the links and what they have shown, so the group can act again at once.
+func (g *Group) switchTo(next *server, addr wire.Addr) {
+	c, old := g.core, g.primary
+	g.emit(logs.Warning, "+switch-master", g.name+" "+c.shown(old.addr).Words()+" "+c.shown(addr).Words())
+
+	next.moveTo(addr)
+	g.removeReplica(next)
+	if next != old {
+		g.replicas = append(g.replicas, old)
+	}
+	old.kind = wire.Replica
+	old.formerPrimary = true
+	old.reboot = nil
+	next.kind = wire.Primary
+	next.formerPrimary = false
+	g.primary = next
+
+	g.forgetOutage()
+	for _, s := range g.replicas {
+		s.notice("+slave")
+	}
+}
+
+// forgetOutage drops the conclusions that were drawn under the previous primary.
+func (g *Group) forgetOutage() {
+	g.failover = nil
+	g.odownSince = never
+	g.ballot.delayUntil = never
+	g.ballot.splits = 0
+
+	for _, s := range g.servers() {
+		s.role = s.kind
+		s.roleSince, s.followsSince = g.core.now, g.core.now
+		s.downSince = never
+		s.helloAt = never
+		s.info.invalidate()
+	}
+	for _, p := range g.peers {
+		p.answer = answer{}
+		p.askedAt = never
+	}
+}

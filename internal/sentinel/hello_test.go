@@ -4,18 +4,20 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"sigrun/internal/net/resp"
 )
 
-// overhear delivers a hello through the primary's channel, twice.
-func (r *rig) overhear(text string) {
+// helloOnChannel delivers a hello through the primary's channel, twice.
+func (r *rig) helloOnChannel(text string) {
 	for range 2 {
-		message := Reply{Elems: []Reply{{Text: "message"}, {}, {Text: text}}}
+		message := resp.Reply{Elems: []resp.Reply{{Text: "message"}, {}, {Text: text}}}
 		r.Received(r.Group("m").primary.subscription.id, message)
 		r.pass(2 * time.Second)
 	}
 }
 
-func TestOverheardPrimaryNeedsTheServersWord(t *testing.T) {
+func TestChannelHelloNeedsConfirmation(t *testing.T) {
 	for name, c := range map[string]struct {
 		named        string
 		bFollows     string
@@ -29,32 +31,33 @@ func TestOverheardPrimaryNeedsTheServersWord(t *testing.T) {
 		r := newRig(t)
 		r.b.follows = c.bFollows
 		r.pass(time.Second)
-		r.overhear("::7,1,other,1,m," + c.named + ",1,1")
+		r.helloOnChannel("::7,1,other,1,m," + c.named + ",1,1")
 		primary, _ := r.Group("m").Primary()
-		if adopted := primary == at(c.named); adopted != c.wantAdoption || slices.Contains(r.dialed, "::4") && !adopted {
+		adopted := primary == at(c.named)
+		if adopted != c.wantAdoption || slices.Contains(r.dialed, "::4") && !adopted {
 			t.Errorf("%s: the primary is %v, and the Sentinel has dialed %q", name, primary, r.dialed)
 		}
 	}
 }
 
-func TestOverheardHelloLeavesALivePeerAlone(t *testing.T) {
+func TestChannelHelloLeavesALivePeerAlone(t *testing.T) {
 	r := newRig(t)
-	r.hosts["::7"] = &puppet{}
-	r.overhear("::7,1,other,0,m,::1,1,0")
-	r.overhear("::8,1,other,0,m,::1,1,0")
-	r.overhear("::7,1,another,0,m,::1,1,0")
+	r.hosts["::7"] = &fakeServer{}
+	r.helloOnChannel("::7,1,other,0,m,::1,1,0")
+	r.helloOnChannel("::8,1,other,0,m,::1,1,0")
+	r.helloOnChannel("::7,1,another,0,m,::1,1,0")
 	if peers := r.file.Groups[0].Peers; len(peers) != 1 || peers[0].ID != "other" || peers[0].Addr != at("::7") {
 		t.Errorf("the peers are %v", peers)
 	}
 	r.kill("::7")
-	r.overhear("::8,1,other,0,m,::1,1,0")
+	r.helloOnChannel("::8,1,other,0,m,::1,1,0")
 	r.expect("+sentinel +sentinel-address-switch")
 }
 
-func TestOverheardEpochsAreBounded(t *testing.T) {
+func TestChannelEpochsAreBounded(t *testing.T) {
 	r := newRig(t)
-	r.overhear("::7,1,other,7,m,::1,1,0")
-	r.overhear("::7,1,other," + itoa(int64(maxOverheardEpoch+1)) + ",m,::1,1,0")
+	r.helloOnChannel("::7,1,other,7,m,::1,1,0")
+	r.helloOnChannel("::7,1,other," + itoa(int64(maxChannelEpoch+1)) + ",m,::1,1,0")
 	if r.file.CurrentEpoch != 7 {
 		t.Errorf("the epoch is %d", r.file.CurrentEpoch)
 	}

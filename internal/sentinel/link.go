@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"sigrun/internal/net/resp"
 	"sigrun/internal/repl/wire"
 	"sigrun/internal/sentinel/conf"
 )
@@ -12,127 +13,147 @@ import (
 const (
 	// MaxPending is how many commands may be unanswered before a link gets no periodic ones.
 	MaxPending = 100
-	// quickRedial is the least time between two dials if the first one worked. Each change
-	// of a role cuts all links to that server.
+	// quickRedial is the least time between two dials if the first connection worked. It is short because each
+	// change of a role cuts all links to that server.
 	quickRedial = 10 * time.Millisecond
+	// shortIDLength is how much of the Sentinel's ID appears in the names of its connections.
+	shortIDLength = 8
 )
 
-// link is a connection that is opened again whenever it ends.
+// replyHandler gets the reply to a command. If the connection ends first, it is never called.
+type replyHandler func(resp.Reply)
+
+// link is a connection that is opened again whenever it ends. It goes through the states closed, resolving, dialing,
+// up and logged in.
 type link struct {
-	c      *core
-	group  *Group       // hears of all that happens; nil for a link to a peer
+	core   *core
+	group  *Group       // is woken by the link's events; nil for a link to a peer, which groups share
 	policy *conf.Policy // renames commands; nil for a link to a peer
 
-	id        LinkID // 0 while it is closed
-	resolving bool   // it dials when a lookup has ended
+	id        LinkID // of the present connection; 0 while there is none
+	resolving bool   // it dials when the lookup has ended
 	up        bool
-	greeted   bool // the commands that open a connection have been sent
-	proven    bool // the last connection has served its purpose
+	loggedIn  bool // AUTH and CLIENT SETNAME have been sent, so other commands may follow
+	worked    bool // the last connection got a valid reply to PING or SUBSCRIBE
 	localIP   string
 
 	dialedAt, heardAt time.Duration
-	pending           []func(Reply) // one for each unanswered command; nil ignores the reply
-	message           func(Reply)   // gets what arrives unasked
+	pending           []replyHandler // one for each unanswered command; nil ignores the reply
+	onMessage         replyHandler   // gets the messages of a subscription
 }
 
-// maintain dials if it is time to. It returns true once for each new connection.
+// maintain dials if the link is closed and the pause since the last dial is over. It returns true once for each new
+// connection, and the caller then has to call logIn.
 func (l *link) maintain(to wire.Addr, pause time.Duration) (isNew bool) {
-	c := l.c
-	if l.proven {
+	c := l.core
+	if l.worked {
 		pause = quickRedial
 	}
-	if l.id == 0 && !l.resolving && c.reached(l.dialedAt+pause) {
-		l.dialedAt, l.proven, l.resolving = c.now, false, true
+	closed := l.id == 0 && !l.resolving
+	if closed && c.reached(l.dialedAt+pause) {
+		l.dialedAt = c.now
+		l.worked = false
+		l.resolving = true
 		c.resolveFor(l.group, to.Host)
 	}
 	if l.resolving && !c.awaitsLookup(to.Host) {
 		l.resolving = false
 		l.dial(to)
 	}
-	isNew, l.greeted = l.up && !l.greeted, l.up
-	return isNew
+	return l.up && !l.loggedIn
 }
 
 // dial does nothing if the host has no known address.
 func (l *link) dial(to wire.Addr) {
-	c := l.c
-	if addr := c.numeric(to); wire.IsIP(addr.Host) {
-		c.lastLink++
-		l.id, c.links[c.lastLink] = c.lastLink, l
-		c.do(Dial{l.id, addr, to.Host})
+	c := l.core
+	addr := c.numeric(to)
+	if !wire.IsIP(addr.Host) {
+		return
 	}
+	c.lastLink++
+	l.id = c.lastLink
+	c.links[l.id] = l
+	c.do(Dial{Link: l.id, Addr: addr, Name: to.Host})
 }
 
-func (l *link) greet(user, password, purpose string) {
+// logIn sends the first commands of a connection. purpose ends the name that CLIENT LIST shows for it.
+func (l *link) logIn(user, password, purpose string) {
+	l.loggedIn = true
 	switch {
 	case password != "" && user != "":
 		l.send(nil, "AUTH", user, password)
 	case password != "":
 		l.send(nil, "AUTH", password)
 	}
-	l.send(nil, "CLIENT", "SETNAME", "sentinel-"+l.c.id[:8]+"-"+purpose)
+	l.send(nil, "CLIENT", "SETNAME", "sentinel-"+l.core.id[:shortIDLength]+"-"+purpose)
 }
 
-// close forgets the unanswered commands.
+// close ends the present connection, if there is one, and forgets its unanswered commands.
 func (l *link) close() {
 	if l.id != 0 {
-		l.c.do(Hangup{l.id})
-		delete(l.c.links, l.id)
+		l.core.do(Hangup{l.id})
+		delete(l.core.links, l.id)
 	}
-	l.id, l.up, l.greeted, l.pending = 0, false, false, nil
+	l.id = 0
+	l.up, l.loggedIn = false, false
+	l.pending = nil
 }
 
-func (l *link) ready() bool { return l.greeted && len(l.pending) < MaxPending }
+// ready reports whether the link takes periodic commands.
+func (l *link) ready() bool { return l.loggedIn && len(l.pending) < MaxPending }
 
-func (l *link) working() bool { return l.greeted && l.proven }
+// oldEnoughToReplace keeps a slow instance from being dialed over and over.
+func (l *link) oldEnoughToReplace() bool {
+	return l.core.since(l.dialedAt) > l.core.periods.MinLinkAge.Duration()
+}
 
-// settled reports whether the connection is old enough to be replaced for its silence.
-func (l *link) settled() bool { return l.c.since(l.dialedAt) > l.c.periods.MinLinkAge.Duration() }
-
-// send drops the command unless the link is open. It keeps the slice.
-func (l *link) send(answered func(Reply), command ...string) {
-	if !l.greeted {
+// send drops the command unless the link is logged in. It takes ownership of the slice.
+func (l *link) send(onReply replyHandler, command ...string) {
+	if !l.loggedIn {
 		return
 	}
 	if l.policy != nil {
 		command[0] = l.policy.Command(command[0])
 	}
-	l.pending = append(l.pending, answered)
-	l.c.do(Send{l.id, command})
+	l.pending = append(l.pending, onReply)
+	l.core.do(Send{l.id, command})
 }
 
-// transact sends a transaction. answered gets the reply to EXEC, or the error that has
-// aborted the transaction.
-func (l *link) transact(answered func(Reply), commands ...[]string) {
-	var cause Reply
-	queued := func(r Reply) {
-		if !cause.Failed {
-			cause = r
+// transact sends commands between MULTI and EXEC. onReply gets the reply to EXEC, or the error that has aborted the
+// transaction.
+func (l *link) transact(onReply replyHandler, commands ...[]string) {
+	var refusal resp.Reply // the first error before EXEC
+	onQueued := func(r resp.Reply) {
+		if refusal.Err == nil {
+			refusal = r
 		}
 	}
-	l.send(queued, "MULTI")
-	for _, command := range commands {
-		l.send(queued, slices.Clone(command)...)
-	}
-	l.send(func(r Reply) {
+	onExec := func(r resp.Reply) {
 		switch {
-		case !r.Failed || !cause.Failed:
-			answered(r)
-		case strings.HasPrefix(cause.Text, "OOM"): // Redis 7.0 runs these commands then, but queues none
-			l.pipeline(answered, commands)
+		case r.Err == nil || refusal.Err == nil:
+			onReply(r)
+		case strings.HasPrefix(refusal.Err.Error(), "OOM"):
+			// Above maxmemory, Redis 7.0 queues no command at all. It still runs these ones outside a transaction.
+			l.pipeline(onReply, commands)
 		default:
-			answered(cause)
+			onReply(refusal)
 		}
-	}, "EXEC")
+	}
+
+	l.send(onQueued, "MULTI")
+	for _, command := range commands {
+		l.send(onQueued, slices.Clone(command)...)
+	}
+	l.send(onExec, "EXEC")
 }
 
-// pipeline sends commands. answered gets the array of their replies.
-func (l *link) pipeline(answered func(Reply), commands [][]string) {
-	var all Reply
-	collect := func(r Reply) {
+// pipeline sends commands without a transaction. onReply gets the array of their replies, as from EXEC.
+func (l *link) pipeline(onReply replyHandler, commands [][]string) {
+	all := resp.Reply{Kind: resp.Array}
+	collect := func(r resp.Reply) {
 		all.Elems = append(all.Elems, r)
 		if len(all.Elems) == len(commands) {
-			answered(all)
+			onReply(all)
 		}
 	}
 	for _, command := range commands {
@@ -140,76 +161,28 @@ func (l *link) pipeline(answered func(Reply), commands [][]string) {
 	}
 }
 
-func (l *link) receive(r Reply) {
-	l.heardAt = l.c.now
-	handle := l.message
-	if len(l.pending) > 0 {
-		handle = l.pending[0]
-		l.pending = append(l.pending[:0], l.pending[1:]...)
+// receive passes r to the handler of the oldest unanswered command. If there is no such command, r is a message.
+func (l *link) receive(r resp.Reply) {
+	l.heardAt = l.core.now
+	if len(l.pending) == 0 {
+		if l.onMessage != nil {
+			l.onMessage(r)
+		}
+		return
 	}
-	if handle != nil {
-		handle(r)
-	}
-}
 
-// probe is the link for commands to an instance, and the record of its PINGs. All groups that
-// have the same peer share one.
-type probe struct {
-	link
-	users int
-
-	pingedAt, repliedAt, aliveAt time.Duration
-	silentSince                  time.Duration // since when a valid reply is owed, or never
-	pinging                      LinkID        // the connection with an unanswered PING
-	status                       string        // the first word of the last reply
-}
-
-func newProbe(c *core) *probe {
-	return &probe{link: link{c: c, dialedAt: never}, repliedAt: c.now, aliveAt: c.now, silentSince: c.now}
-}
-
-func (p *probe) release() {
-	p.users--
-	if p.users == 0 {
-		p.close()
+	onReply := l.pending[0]
+	l.pending = slices.Delete(l.pending, 0, 1)
+	if onReply != nil {
+		l.group.wake()
+		onReply(r)
 	}
 }
 
-// keepAlive connects and pings. It returns true once for each new connection.
-func (p *probe) keepAlive(to wire.Addr, period, downAfter time.Duration, user, password string) (isNew bool) {
-	if p.stuckFor(downAfter/2) && p.settled() {
-		p.close()
+// replyText returns the text of a string or of an error.
+func replyText(r resp.Reply) string {
+	if r.Err != nil {
+		return r.Err.Error()
 	}
-	isNew = p.maintain(to, min(period, downAfter/4))
-	if isNew {
-		p.greet(user, password, "cmd")
-	}
-	due := p.ready() && p.pinging != p.id && (isNew || p.c.since(p.pingedAt) >= period)
-	if due {
-		p.pingedAt, p.pinging = p.c.now, p.id
-		p.send(p.onPong, "PING")
-	}
-	if (due || !p.up) && p.silentSince == never {
-		p.silentSince = p.c.now
-	}
-	return isNew
-}
-
-func (p *probe) stuckFor(d time.Duration) bool {
-	return p.up && p.pinging == p.id && p.c.since(p.pingedAt) > d
-}
-
-func (p *probe) onPong(r Reply) {
-	p.pinging, p.repliedAt = 0, p.c.now
-	p.status, _, _ = strings.Cut(r.Text, " ")
-	switch p.status {
-	case "PONG", "LOADING", "MASTERDOWN":
-		p.aliveAt, p.silentSince, p.proven = p.c.now, never, true
-	case "NOAUTH": // the password may work next time
-		p.close()
-	}
-}
-
-func (p *probe) silentFor(d time.Duration) bool {
-	return p.silentSince != never && p.c.reached(p.silentSince+d)
+	return r.Text
 }

@@ -28,7 +28,8 @@ type lookup struct {
 // resolve starts a lookup of host, unless one is running or there is no need.
 func (c *core) resolve(host string) {
 	l := c.names[host]
-	if wire.IsIP(host) || l == nil && !c.settings.ResolveHostnames {
+	forbidden := l == nil && !c.settings.ResolveHostnames // a name that is in use already stays in use
+	if wire.IsIP(host) || forbidden {
 		return
 	}
 	if l == nil {
@@ -36,7 +37,8 @@ func (c *core) resolve(host string) {
 		c.names[host] = l
 	}
 	if !l.running {
-		l.running, l.startedAt = true, c.now
+		l.running = true
+		l.startedAt = c.now
 		c.do(Resolve{host})
 	}
 }
@@ -49,16 +51,19 @@ func (c *core) resolveFor(g *Group, host string) {
 	}
 }
 
-// awaitsLookup reports whether it is worth waiting before host is dialed. Its last address may
-// belong to another machine by now.
+// awaitsLookup reports whether a dial should wait for the running lookup of host. The last known address may belong to
+// another machine by now, but a slow name server must not hold up the dial for long.
 func (c *core) awaitsLookup(host string) bool {
 	l := c.names[host]
-	return l != nil && l.running && (l.ip == "" || !c.reached(l.startedAt+lookupWait))
+	if l == nil || !l.running {
+		return false
+	}
+	return l.ip == "" || !c.reached(l.startedAt+lookupWait)
 }
 
-// knows reports whether a can be compared with other addresses. If not, it may be next time.
-// A name that does not resolve is compared as it is.
-func (c *core) knows(a wire.Addr) bool {
+// lookedUp reports whether a can be compared with other addresses. If its host has no IP address yet, it starts a
+// lookup, so that a later call succeeds. A name that does not resolve is compared as it is.
+func (c *core) lookedUp(a wire.Addr) bool {
 	l := c.names[a.Host]
 	if l == nil || l.ip == "" {
 		c.resolve(a.Host)
@@ -66,6 +71,7 @@ func (c *core) knows(a wire.Addr) bool {
 	return wire.IsIP(a.Host) || l != nil && l.answered
 }
 
+// forgetUnknownNames bounds the memory for names, which anybody can put into a hello.
 func (c *core) forgetUnknownNames() {
 	maps.DeleteFunc(c.names, func(_ string, l *lookup) bool {
 		return l.ip == "" && !l.running && c.since(l.startedAt) > unknownNameLife
@@ -80,11 +86,12 @@ func (c *core) numeric(a wire.Addr) wire.Addr {
 	return a
 }
 
+// same reports whether two addresses are equal, by their names or by their IP addresses.
 func (c *core) same(a, b wire.Addr) bool {
 	return a.Port == b.Port && (strings.EqualFold(a.Host, b.Host) || c.numeric(a) == c.numeric(b))
 }
 
-// shown returns a as others get to see it.
+// shown returns a as clients, servers and peers get to see it.
 func (c *core) shown(a wire.Addr) wire.Addr {
 	if c.settings.AnnounceHostnames {
 		return a

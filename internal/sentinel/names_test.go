@@ -9,7 +9,7 @@ import (
 )
 
 func TestPrimaryWhoseNameResolvesLater(t *testing.T) {
-	r, late := newRig(t), &puppet{id: "late"}
+	r, late := newRig(t), &fakeServer{id: "late"}
 	policy := conf.Policy{Quorum: 2, DownAfter: 1000, FailoverTimeout: 60_000}
 	if err := r.Monitor(conf.Group{Name: "n", Primary: at("late"), Policy: policy}); err != nil {
 		t.Fatal(err)

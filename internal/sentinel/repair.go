@@ -4,53 +4,95 @@ import (
 	"time"
 
 	"sigrun/internal/repl/wire"
+	"sigrun/internal/sys/logs"
 )
 
-// repair corrects a replica that claims to be a primary, or follows the wrong one. This
-// Sentinel may be the one that is wrong, so it first leaves time for a newer hello to arrive.
+// Between failovers, each Sentinel imposes its view on the servers ("Sentinel reconfiguration of instances outside the
+// failover procedure" in Valkey's description). That is how an old primary becomes a replica when it returns.
+//
+// The Sentinel may be the one that is wrong, because it has missed a failover. So it acts only while its own primary
+// looks healthy, and first leaves time for a newer hello to arrive.
+
+// demotionWait is how many hello periods a replica may claim to be a primary, unless there is proof against it.
+const demotionWait = 4
+
+// repair corrects a replica that claims to be a primary, or follows the wrong one.
 func (s *server) repair() {
-	c, g, primary := s.c, s.g, s.g.primary
-	if !primary.says(wire.Primary) || c.since(primary.info.at) > 2*c.periods.Info.Duration() ||
-		!s.identified(primary) || c.since(s.correctedAt) < c.periods.Ping.Duration() {
+	c, g := s.core, s.group
+	primary := g.primary
+	healthy := primary.reports(wire.Primary) && c.since(primary.info.receivedAt) <= 2*c.periods.Info.Duration()
+	justRepaired := c.since(s.repairedAt) < c.periods.Ping.Duration()
+	if !healthy || justRepaired || !s.distinctFrom(primary) {
 		return
 	}
-	steadyFor := func(since time.Duration) time.Duration { return c.since(max(since, s.upSince, s.correctedAt)) }
+
 	switch {
-	case s.says(wire.Primary) && (steadyFor(s.roleSince) > 4*c.periods.Hello.Duration() || s.superseded()):
+	case s.reports(wire.Primary):
+		waited := s.steadyFor(s.roleSince) > demotionWait*c.periods.Hello.Duration()
+		if !waited && !s.superseded() {
+			return
+		}
 		s.notice("+convert-to-slave")
-	case s.says(wire.Replica) && !s.follows(primary) && steadyFor(s.followsSince) > g.policy.FailoverTimeout.Duration():
+	case s.reports(wire.Replica) && !s.follows(primary):
+		// The leader of a failover may be reconfiguring the replicas one by one.
+		if s.steadyFor(s.followsSince) <= g.policy.FailoverTimeout.Duration() {
+			return
+		}
 		s.notice("+fix-slave-config")
 	default:
 		return
 	}
-	s.correctedAt = c.now
+	s.repairedAt = c.now
 	s.follow(primary)
 }
 
-// superseded reports whether a server that claims to be a primary is certainly an old one,
-// and not the choice of a failover that this Sentinel has missed.
+// steadyFor returns how long the server has been up, and been left alone, in a state that began at t.
+func (s *server) steadyFor(t time.Duration) time.Duration {
+	return s.core.since(max(t, s.upSince, s.repairedAt))
+}
+
+// superseded reports whether a server that claims to be a primary is certainly an old one, and not the choice of a
+// failover that this Sentinel has missed.
 //
-// Each promotion begins a new history. So the server is old if the primary's history branched
-// off from its present one. A restart begins a new history too. Then the proof is a majority
-// that has seen no later election since the claim.
+// Each promotion begins a new history. So the server is old if the primary's history branched off from its present
+// one. A restart begins a new history too, which hides that relation. Then only the peers can tell.
 func (s *server) superseded() bool {
-	c, g := s.c, s.g
 	switch {
-	case !c.settings.FastDemotion:
+	case !s.core.settings.FastDemotion:
 		return false
-	case g.primary.info.Succeeds(&s.info.Info):
+	case s.group.primary.info.Succeeds(&s.info.Info):
 		return true
-	case !s.deposed || s.tookOver():
+	case !s.formerPrimary || s.tookOver():
 		return false
 	}
-	// The epoch in the answer is 0 from a Sentinel that has another primary.
-	question := c.lastVoteQuestion()
+	return s.group.ballot.confirmNoLaterElection(s.info.receivedAt)
+}
+
+// confirmNoLaterElection asks the peers for their last votes. It reports whether a majority, asked at or after t, has
+// voted in no election later than the one that chose the present primary. Any later leader would have needed one of
+// their votes.
+func (b *ballot) confirmNoLaterElection(t time.Duration) bool {
+	g := b.group
+	question := g.core.lastVoteQuestion()
+	for _, p := range g.peers {
+		p.ask(question, g.core.periods.Ask.Duration())
+	}
 	confirms := func(p *peer) bool {
 		a := p.answer
-		return a.to == question && a.askedAt >= s.info.at && a.voteEpoch > 0 && a.voteEpoch <= g.configEpoch
+		current := a.proposed == question && a.askedAt >= t
+		samePrimary := a.voteEpoch > 0 // a Sentinel that has another primary answers with epoch 0
+		return current && samePrimary && a.voteEpoch <= g.configEpoch
 	}
-	for _, p := range g.peers {
-		p.ask(question, c.periods.Ask.Duration())
+	return b.Epoch <= g.configEpoch && g.countSentinels(confirms) >= g.majority()
+}
+
+// breakReplicationLoop restores a primary that follows one of its own replicas, if that one follows it in turn.
+func (g *Group) breakReplicationLoop() {
+	primary := g.primary
+	followed := g.serverAt(primary.info.Follows)
+	if primary.info.Role == wire.Replica && followed != nil && followed.follows(primary) {
+		g.core.logf(logs.Warning, "%s and %s are replicas of each other. Making %[1]s the primary again.",
+			primary.addr, followed.addr)
+		primary.follow(nil)
 	}
-	return g.ballot.Epoch <= g.configEpoch && g.count(confirms) >= g.majority()
 }

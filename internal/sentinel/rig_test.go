@@ -9,16 +9,17 @@ import (
 	"time"
 
 	"sigrun/internal/base/rng"
+	"sigrun/internal/net/resp"
 	"sigrun/internal/repl/wire"
 	"sigrun/internal/sentinel/conf"
 )
 
-// puppet is a server or a peer that answers at once.
-type puppet struct {
+// fakeServer is a server or a peer that answers at once.
+type fakeServer struct {
 	id      string
-	follows string           // host and port; "" on a primary
-	info    string           // lines that override the usual ones
-	replies map[string]Reply // by command, in place of obeying it
+	follows string                // host and port; "" on a primary
+	info    string                // lines that override the usual ones
+	replies map[string]resp.Reply // by command, in place of obeying it
 	heard   []string
 
 	onFailover string // joins info with FAILOVER TO
@@ -29,9 +30,9 @@ type rig struct {
 	*Node
 	t       *testing.T
 	at      Moment
-	a, b, c *puppet
-	hosts   map[string]*puppet // by IP address
-	refused string             // an IP address that takes no connections
+	a, b, c *fakeServer
+	hosts   map[string]*fakeServer // by IP address
+	refused string                 // an IP address that takes no connections
 	names   map[string]string
 	links   map[LinkID]string
 	dialed  []string
@@ -43,12 +44,18 @@ type rig struct {
 func at(host string) wire.Addr { return wire.Addr{Host: host, Port: 1} }
 
 func newRig(t *testing.T) *rig {
-	r := &rig{t: t, a: &puppet{id: "a", info: "slave0:::2,1,online\nslave1:::3,1,online\n"},
-		b: &puppet{id: "b", follows: "::1 1"}, c: &puppet{id: "c", follows: "::1 1"},
-		links: map[LinkID]string{}, names: map[string]string{"first": "::1"}}
-	r.hosts = map[string]*puppet{"::1": r.a, "::2": r.b, "::3": r.c}
-	f := conf.File{Settings: conf.DefaultSettings(), ID: "myself-0", Groups: []conf.Group{{Name: "m", Primary: at("first"),
-		Policy: conf.Policy{Quorum: 1, ParallelSyncs: 1, DownAfter: 1000, FailoverTimeout: 60_000}}}}
+	r := &rig{
+		t:     t,
+		a:     &fakeServer{id: "a", info: "slave0:::2,1,online\nslave1:::3,1,online\n"},
+		b:     &fakeServer{id: "b", follows: "::1 1"},
+		c:     &fakeServer{id: "c", follows: "::1 1"},
+		links: map[LinkID]string{},
+		names: map[string]string{"first": "::1"},
+	}
+	r.hosts = map[string]*fakeServer{"::1": r.a, "::2": r.b, "::3": r.c}
+	policy := conf.Policy{Quorum: 1, ParallelSyncs: 1, DownAfter: 1000, FailoverTimeout: 60_000}
+	group := conf.Group{Name: "m", Primary: at("first"), Policy: policy}
+	f := conf.File{Settings: conf.DefaultSettings(), ID: "myself-0", Groups: []conf.Group{group}}
 	f.ResolveHostnames = true
 	r.Node = New(f, Options{Random: rng.New(1)}, r.at)
 	r.pass(time.Second)
@@ -94,7 +101,7 @@ func (r *rig) perform(a Action) {
 	}
 }
 
-func (p *puppet) answer(c []string) Reply {
+func (p *fakeServer) answer(c []string) resp.Reply {
 	p.heard = append(p.heard, strings.Join(c, " "))
 	if r, ok := p.replies[c[0]]; ok {
 		return r
@@ -111,9 +118,9 @@ func (p *puppet) answer(c []string) Reply {
 		if host, port, ok := strings.Cut(p.follows, " "); ok {
 			role = fmt.Sprintf("slave\nmaster_host:%s\nmaster_port:%s\nmaster_link_status:up", host, port)
 		}
-		return Reply{Text: "master_failover_state:no-failover\nrun_id:" + p.id + "\nrole:" + role + "\n" + p.info}
+		return resp.Reply{Text: "master_failover_state:no-failover\nrun_id:" + p.id + "\nrole:" + role + "\n" + p.info}
 	}
-	return Reply{Text: "PONG"}
+	return resp.Reply{Text: "PONG"}
 }
 
 func (r *rig) kill(host string) { delete(r.hosts, host) }
@@ -140,7 +147,7 @@ func (r *rig) expectPrimary(host string) {
 	}
 }
 
-func (r *rig) expectHeard(p *puppet, commands string, times int) {
+func (r *rig) expectHeard(p *fakeServer, commands string, times int) {
 	r.t.Helper()
 	if n := strings.Count(strings.Join(p.heard, ";"), commands); n != times {
 		r.t.Fatalf("%s has heard %q %d times, want %d", p.id, commands, n, times)
@@ -158,7 +165,7 @@ func (r *rig) failover(m Mode) {
 // startStalled asks for a failover whose handover the primary accepts and never completes.
 func (r *rig) startStalled(m Mode) {
 	r.t.Helper()
-	r.a.replies = map[string]Reply{"EXEC": {Elems: []Reply{{}, {}}}}
+	r.a.replies = map[string]resp.Reply{"EXEC": {Elems: []resp.Reply{{}, {}}}}
 	r.a.onFailover = "master_failover_state:waiting-for-sync"
 	if err := r.Group("m").Failover(m); err != nil {
 		r.t.Fatal(err)

@@ -1,53 +1,86 @@
 package sentinel
 
-import "time"
+import (
+	"time"
+
+	"sigrun/internal/sentinel/conf"
+)
 
 // saveRetry is the pause after a failed save, unless somebody waits for the next.
 const saveRetry = time.Second
 
-// store tracks how much of the state is on disk. One save runs at a time, and the next one
-// covers all changes that were made meanwhile.
-type store struct {
-	dirty, saving bool
-	failing       bool
-	retryAt       time.Duration
+// saves tracks how much of the state is on disk. It works like a group commit: one save runs at a time, and the next
+// one covers all changes that were made meanwhile.
+type saves struct {
+	dirty   bool // there are changes that the running save lacks
+	running bool
+	failing bool // the last save has failed
+	retryAt time.Duration
 
-	waiting, next []func(saved bool) // for the running save, and for the one after it
+	awaitRunning []func(saved bool)
+	awaitNext    []func(saved bool)
 
-	savingEpoch, savedEpoch int64
+	runningEpoch int64 // in the file that is being written
+	savedEpoch   int64 // on disk
 }
 
 // whenSaved calls done once the present state is on disk, or has failed to get there.
-func (s *store) whenSaved(done func(saved bool)) {
+func (s *saves) whenSaved(done func(saved bool)) {
 	switch {
 	case s.dirty:
-		s.next = append(s.next, done)
-	case s.saving:
-		s.waiting = append(s.waiting, done)
+		s.awaitNext = append(s.awaitNext, done)
+	case s.running:
+		s.awaitRunning = append(s.awaitRunning, done)
 	default:
 		done(true)
 	}
 }
 
-// begin reports whether a save has to start now.
-func (s *store) begin(now time.Duration, epoch int64) bool {
-	if !s.dirty || s.saving || s.failing && now < s.retryAt && len(s.next) == 0 {
-		return false
-	}
-	s.dirty, s.saving, s.savingEpoch = false, true, epoch
-	s.waiting, s.next = s.next, nil
-	return true
+// due reports whether a save has to start now.
+func (s *saves) due(now time.Duration) bool {
+	backingOff := s.failing && now < s.retryAt && len(s.awaitNext) == 0
+	return s.dirty && !s.running && !backingOff
 }
 
-func (s *store) end(now time.Duration, saved bool) {
-	waiting := s.waiting
-	s.saving, s.failing, s.waiting = false, !saved, nil
+func (s *saves) begin(epoch int64) {
+	s.dirty = false
+	s.running = true
+	s.runningEpoch = epoch
+	s.awaitRunning, s.awaitNext = s.awaitNext, nil
+}
+
+func (s *saves) end(now time.Duration, saved bool) {
+	s.running = false
+	s.failing = !saved
 	if saved {
-		s.savedEpoch = s.savingEpoch
+		s.savedEpoch = s.runningEpoch
 	} else {
-		s.dirty, s.retryAt = true, now+saveRetry
+		s.dirty = true
+		s.retryAt = now + saveRetry
 	}
+
+	waiting := s.awaitRunning
+	s.awaitRunning = nil
 	for _, done := range waiting {
 		done(saved)
 	}
+}
+
+// file returns what has to survive a restart.
+func (c *core) file() conf.File {
+	f := conf.File{Settings: c.settings, ID: c.id, CurrentEpoch: c.epoch}
+	for _, g := range c.groups {
+		saved := conf.Group{Policy: g.policy, Name: g.name, VoteEpoch: g.ballot.Epoch}
+		saved.Primary, saved.ConfigEpoch = g.Primary()
+		for _, s := range g.servers() {
+			if s != g.serving() {
+				saved.Replicas = append(saved.Replicas, c.shown(s.addr))
+			}
+		}
+		for _, p := range g.peers {
+			saved.Peers = append(saved.Peers, conf.Peer{Addr: c.shown(p.addr), ID: p.runID})
+		}
+		f.Groups = append(f.Groups, saved)
+	}
+	return f
 }

@@ -9,65 +9,95 @@ import (
 	"sigrun/internal/repl/wire"
 )
 
+// The leader selects a replica in two steps ("Replica selection and priority" in Valkey's description). It drops those
+// that are unhealthy or have been cut off from the primary for long. It then sorts the rest by replica-priority, by how
+// much of the stream they have, and by run ID. The last criterion only makes the result the same on every Sentinel.
+
+const (
+	// neverPromote is the replica-priority of a replica that must not become the primary.
+	neverPromote = 0
+
+	// A candidate must have answered PING within maxMissedPings periods, and INFO within maxMissedInfos.
+	maxMissedPings = 5
+	maxMissedInfos = 3
+	// maxLinkDownFactor, times down-after-milliseconds, is how long before the primary's outage a candidate may have
+	// lost its link.
+	maxLinkDownFactor = 10
+)
+
+func anyReplica(*server) bool { return true }
+
+// bestReplica returns the best of the eligible replicas that match, or nil.
+func (g *Group) bestReplica(matches func(*server) bool) *server {
+	var candidates []*server
+	for _, s := range g.replicas {
+		if !s.eligible() || !matches(s) {
+			continue
+		}
+		if s.swappedRoles() { // the servers have made the choice
+			return s
+		}
+		candidates = append(candidates, s)
+	}
+	if len(candidates) == 0 {
+		return nil
+	}
+	return slices.MinFunc(candidates, compareCandidates)
+}
+
+// compareCandidates sorts the better replica first.
+func compareCandidates(a, b *server) int {
+	return cmp.Or(
+		cmp.Compare(a.info.Priority, b.info.Priority),
+		cmp.Compare(b.replicatedOffset(), a.replicatedOffset()),
+		strings.Compare(a.runID, b.runID),
+	)
+}
+
 // eligible reports whether a replica may become the primary.
 func (s *server) eligible() bool {
-	c, primary := s.c, s.g.primary
-	maxInfoAge, outage := 3*c.periods.Info.Duration(), time.Duration(0)
-	if primary.down() {
-		maxInfoAge, outage = 5*c.periods.Ping.Duration(), c.since(primary.downSince)
+	if !s.connected() || s.down() || s.info.Priority == neverPromote {
+		return false
 	}
-	if primary.role == wire.Replica { // it stopped serving long before it counted as down
-		outage = max(outage, c.since(primary.roleSince))
+	c, g := s.core, s.group
+	maxPingAge := maxMissedPings * c.periods.Ping.Duration()
+	maxInfoAge := maxMissedInfos * c.periods.Info.Duration()
+	if g.primary.down() { // the replicas then get INFO as often as PING
+		maxInfoAge = maxPingAge
 	}
-	return s.connected() && !s.down() && s.info.Priority != 0 &&
-		c.since(s.cmd.aliveAt) <= 5*c.periods.Ping.Duration() && c.since(s.info.at) <= maxInfoAge &&
-		s.info.LinkDownFor <= outage+10*s.g.policy.DownAfter.Duration()
+	maxLinkDown := g.outage() + maxLinkDownFactor*g.policy.DownAfter.Duration()
+
+	responsive := c.since(s.cmd.aliveAt) <= maxPingAge && c.since(s.info.receivedAt) <= maxInfoAge
+	return responsive && s.info.LinkDownFor <= maxLinkDown
 }
 
-// tookOver reports whether a server has been promoted from the present primary, by an
-// operator or by a leader that did not get to announce it.
-func (s *server) tookOver() bool {
-	return s.swappedRoles() || s.info.Role == wire.Primary && s.info.Succeeds(&s.g.primary.info.Info)
+// outage returns how long the primary has been out of service.
+func (g *Group) outage() (d time.Duration) {
+	if g.primary.down() {
+		d = g.core.since(g.primary.downSince)
+	}
+	if g.primary.role == wire.Replica { // it stopped serving long before it counted as down
+		d = max(d, g.core.since(g.primary.roleSince))
+	}
+	return d
 }
 
-// progress returns how much of the primary's stream a server has.
-func (s *server) progress() int64 {
+// replicatedOffset returns how much of the primary's stream a server has.
+func (s *server) replicatedOffset() int64 {
 	if s.tookOver() {
 		return s.info.BranchedAt
 	}
 	return s.info.Applied
 }
 
-// bestReplica returns the eligible replica with the lowest priority, then the highest offset,
-// then the smallest run ID; or nil. fit, unless nil, narrows the choice.
-func (g *Group) bestReplica(fit func(*server) bool) *server {
-	var candidates []*server
-	for _, s := range g.replicas {
-		switch {
-		case !s.eligible() || fit != nil && !fit(s):
-		case s.swappedRoles():
-			return s // the servers have made the choice
-		default:
-			candidates = append(candidates, s)
-		}
-	}
-	if len(candidates) == 0 {
-		return nil
-	}
-	return slices.MinFunc(candidates, func(a, b *server) int {
-		return cmp.Or(cmp.Compare(a.info.Priority, b.info.Priority), cmp.Compare(b.progress(), a.progress()), strings.Compare(a.runID, b.runID))
-	})
-}
-
-// online returns the address under which the primary streams to s. FAILOVER knows no other.
-func (s *server) online() (addr wire.Addr, ok bool) {
-	for _, listed := range s.g.primary.info.Replicas {
-		if listed.Online && s.isAt(listed.Addr) {
-			return listed.Addr, true
-		}
-	}
-	return addr, false
+// tookOver reports whether a replica has been promoted from the present primary, by an operator or by a leader that
+// did not get to announce it.
+func (s *server) tookOver() bool {
+	branchedOff := s.info.Role == wire.Primary && s.info.Succeeds(&s.group.primary.info.Info)
+	return branchedOff || s.swappedRoles()
 }
 
 // swappedRoles reports whether a replica has become a primary that the group's primary follows.
-func (s *server) swappedRoles() bool { return s.info.Role == wire.Primary && s.g.primary.follows(s) }
+func (s *server) swappedRoles() bool {
+	return s.info.Role == wire.Primary && s.group.primary.follows(s)
+}

@@ -7,12 +7,21 @@ import (
 	"testing"
 	"time"
 
+	"sigrun/internal/net/resp"
 	"sigrun/internal/repl/wire"
 	"sigrun/internal/sentinel/conf"
 )
 
-func refusing(command, text string) map[string]Reply {
-	return map[string]Reply{command: {Text: text, Failed: true}}
+// errorReply returns an error with that text, or success if it is "".
+func errorReply(text string) resp.Reply {
+	if text == "" {
+		return resp.Reply{}
+	}
+	return resp.Reply{Err: resp.ReplyError(text)}
+}
+
+func refusing(command, text string) map[string]resp.Reply {
+	return map[string]resp.Reply{command: errorReply(text)}
 }
 
 func TestEventsOfAFailover(t *testing.T) {
@@ -21,10 +30,10 @@ func TestEventsOfAFailover(t *testing.T) {
 	r.pass(time.Second)
 	r.expectPrimary("")
 	r.pass(200 * time.Millisecond)
-	want := strings.Fields(`+sdown +odown +new-epoch +try-failover +vote-for-leader +elected-leader +failover-state-select-slave
-		+selected-slave +failover-state-send-slaveof-noone +failover-state-wait-promotion -role-change +promoted-slave
-		+failover-state-reconf-slaves +slave-reconf-sent +slave-reconf-inprog +slave-reconf-done -odown +failover-end
-		+switch-master +slave +slave +sdown`)
+	want := strings.Fields(`+sdown +odown +new-epoch +try-failover +vote-for-leader +elected-leader
+		+failover-state-select-slave +selected-slave +failover-state-send-slaveof-noone +failover-state-wait-promotion
+		-role-change +promoted-slave +failover-state-reconf-slaves +slave-reconf-sent +slave-reconf-inprog
+		+slave-reconf-done -odown +failover-end +switch-master +slave +slave +sdown`)
 	if !slices.Equal(r.events, want) {
 		t.Errorf("got %q", r.events)
 	}
@@ -50,7 +59,8 @@ func TestChoice(t *testing.T) {
 }
 
 func TestRepliesToPing(t *testing.T) {
-	for reply, want := range map[string]string{"LOADING": "", "MASTERDOWN": "", "BUSY": "::2", "NOAUTH": "::2", "MISCONF": "::2"} {
+	successors := map[string]string{"LOADING": "", "MASTERDOWN": "", "BUSY": "::2", "NOAUTH": "::2", "MISCONF": "::2"}
+	for reply, want := range successors {
 		r := newRig(t)
 		r.a.replies = refusing("PING", reply+" and so on")
 		r.pass(5 * time.Second)
@@ -90,7 +100,7 @@ func TestReplicasThatDoNotObey(t *testing.T) {
 
 func TestParallelSyncs(t *testing.T) {
 	r := newRig(t)
-	d := &puppet{id: "d", follows: "::1 1"}
+	d := &fakeServer{id: "d", follows: "::1 1"}
 	r.hosts["::4"], r.a.info, r.c.info = d, "slave0:::4,1,online", "master_link_status:down"
 	r.pass(10 * time.Second)
 	r.kill("::1")
@@ -117,22 +127,22 @@ func TestHandoverWaitsForALostLink(t *testing.T) {
 }
 
 func TestHandoversThatFail(t *testing.T) {
-	aborted := Reply{Failed: true, Text: "EXECABORT"}
+	aborted := errorReply("EXECABORT")
 	for name, c := range map[string]struct {
 		refusal string // to queue FAILOVER
-		exec    Reply
+		exec    resp.Reply
 		paused  int // 1 if the primary has run CLIENT PAUSE
 	}{
 		"forbidden": {"NOPERM", aborted, 0},
 		"unknown":   {"ERR unknown command", aborted, 0},
 		"busy":      {"BUSY", aborted, 0},
-		"refused":   {"", Reply{Elems: []Reply{{}, {Failed: true}}}, 1},
-		"in vain":   {"", Reply{Elems: []Reply{{}, {}}}, 1},
+		"refused":   {"", resp.Reply{Elems: []resp.Reply{{}, errorReply("ERR")}}, 1},
+		"in vain":   {"", resp.Reply{Elems: []resp.Reply{{}, {}}}, 1},
 	} {
 		for mode, want := range map[Mode]string{Planned: "::2", Coordinated: ""} {
 			t.Run(name, func(t *testing.T) {
 				r := newRig(t)
-				r.a.replies = map[string]Reply{"FAILOVER": {Text: c.refusal, Failed: c.refusal != ""}, "EXEC": c.exec}
+				r.a.replies = map[string]resp.Reply{"FAILOVER": errorReply(c.refusal), "EXEC": c.exec}
 				r.failover(mode)
 				r.expectPrimary(want)
 				r.pass(maxHandover)
@@ -263,9 +273,10 @@ func TestAddressesThatChange(t *testing.T) {
 }
 
 func TestGroupsShareTheLinkToAPeer(t *testing.T) {
-	r, peer := newRig(t), &puppet{}
+	r, peer := newRig(t), &fakeServer{}
 	r.hosts["::8"] = peer
-	if err := r.Monitor(conf.Group{Name: "n", Primary: at("::4"), Policy: conf.NewPolicy(conf.DefaultPeriods(), 2)}); err != nil {
+	second := conf.Group{Name: "n", Primary: at("::4"), Policy: conf.NewPolicy(conf.DefaultPeriods(), 2)}
+	if err := r.Monitor(second); err != nil {
 		t.Fatal(err)
 	}
 	r.Hello("::7,1,other,0,m,::1,1,0")

@@ -42,32 +42,43 @@ type Peer struct {
 // Settings apply to the whole Sentinel. docs/high-availability.md explains them.
 type Settings struct {
 	ResolveHostnames, AnnounceHostnames bool
-	AnnounceHost                        string
-	AnnouncePort                        int64
+	AnnounceHost                        string // "" for the local address of each link
+	AnnouncePort                        int64  // 0 for the port that it listens on
 	User, Password                      string // for other Sentinels
 	DenyScriptsReconfig                 bool
 
-	CoordinatedFailover  bool
-	HandoverTimeout      Millis
-	DurableVotes         bool
-	IdentifyByRunID      bool
-	FastDemotion         bool
-	FailoverEmptyPrimary bool
+	// Valkey lacks the following.
+	CoordinatedFailover  bool   // a plain SENTINEL FAILOVER tries a handover first
+	HandoverTimeout      Millis // for each step of that handover
+	DurableVotes         bool   // a vote that cannot be saved is given only as a last resort
+	IdentifyByRunID      bool   // a server has one entry, however many addresses lead to it
+	FastDemotion         bool   // a server that is proven to be an old primary is demoted at once
+	FailoverEmptyPrimary bool   // a primary that restarts without its data counts as down
 }
 
 // DefaultSettings returns the settings of an empty file.
 func DefaultSettings() Settings {
-	return Settings{DenyScriptsReconfig: true, CoordinatedFailover: true, HandoverTimeout: 1000, DurableVotes: true,
-		IdentifyByRunID: true, FastDemotion: true, FailoverEmptyPrimary: true}
+	return Settings{
+		DenyScriptsReconfig:  true,
+		CoordinatedFailover:  true,
+		HandoverTimeout:      1000,
+		DurableVotes:         true,
+		IdentifyByRunID:      true,
+		FastDemotion:         true,
+		FailoverEmptyPrimary: true,
+	}
 }
 
 // Policy is the settings of one group.
 type Policy struct {
-	Quorum, ParallelSyncs              int64
-	DownAfter, FailoverTimeout         Millis
-	RebootDownAfter                    Millis // 0 lets a restarted primary load for any time
-	User, Password                     string
-	NotificationScript, ReconfigScript string
+	Quorum          int64 // how many Sentinels have to find the primary down
+	ParallelSyncs   int64 // how many replicas sync with a new primary at a time
+	DownAfter       Millis
+	FailoverTimeout Millis
+	RebootDownAfter Millis // 0 lets a restarted primary load for any time
+
+	User, Password                     string // for the group's servers
+	NotificationScript, ReconfigScript string // paths, or ""
 
 	renames []rename // never changed in place, so copies may share it
 }
@@ -86,7 +97,8 @@ func (p *Policy) Command(name string) string {
 
 // Rename sets the result of Command.
 func (p *Policy) Rename(from, to string) {
-	p.renames = slices.DeleteFunc(slices.Clone(p.renames), func(r rename) bool { return strings.EqualFold(r.from, from) })
+	sameCommand := func(r rename) bool { return strings.EqualFold(r.from, from) }
+	p.renames = slices.DeleteFunc(slices.Clone(p.renames), sameCommand)
 	if !strings.EqualFold(from, to) {
 		p.renames = append(p.renames, rename{from, to})
 	}
@@ -95,7 +107,7 @@ func (p *Policy) Rename(from, to string) {
 // Millis is a time span in milliseconds.
 type Millis int64
 
-// Duration returns at most ten years, so that small multiples do not overflow.
+// Duration converts m. It returns at most ten years, so that small multiples do not overflow.
 func (m Millis) Duration() time.Duration {
 	const tenYears = 10 * 365 * 24 * 3600 * 1000
 	return time.Duration(min(m, tenYears)) * time.Millisecond
@@ -103,19 +115,43 @@ func (m Millis) Duration() time.Duration {
 
 // Periods are the protocol's constants. SENTINEL DEBUG changes them until the next start.
 type Periods struct {
-	Info, Ping, Ask, Hello          Millis
-	DownAfter, FailoverTimeout      Millis // of new groups
-	TiltTrigger, Tilt               Millis
-	Reconf, MinLinkAge, Election    Millis
-	ScriptRuntime, ScriptRetryDelay Millis
-	LastResort                      Millis // how long a primary is down before votes are given that cannot be saved
+	Info  Millis // between INFOs to a healthy server
+	Ping  Millis // between PINGs, at most
+	Ask   Millis // between the same questions to a peer
+	Hello Millis // between hello messages
+
+	DownAfter       Millis // of new groups
+	FailoverTimeout Millis // of new groups
+
+	TiltTrigger Millis // a gap between two steps that starts TILT
+	Tilt        Millis // how long TILT lasts
+	Reconf      Millis // how long a failover waits for a replica to obey SLAVEOF
+	MinLinkAge  Millis // before which a silent connection is not replaced
+	Election    Millis // how long an election may take
+	LastResort  Millis // how long a primary is down before votes are given that cannot be saved
+
+	ScriptRuntime    Millis // after which a script is killed
+	ScriptRetryDelay Millis // before its second try
 }
 
 // DefaultPeriods returns Valkey's periods.
 func DefaultPeriods() Periods {
-	return Periods{Info: 10_000, Ping: 1000, Ask: 1000, Hello: 2000, DownAfter: 30_000, FailoverTimeout: 180_000,
-		TiltTrigger: 2000, Tilt: 30_000, Reconf: 10_000, MinLinkAge: 15_000, Election: 10_000,
-		ScriptRuntime: 60_000, ScriptRetryDelay: 30_000, LastResort: 1000}
+	return Periods{
+		Info:             10_000,
+		Ping:             1000,
+		Ask:              1000,
+		Hello:            2000,
+		DownAfter:        30_000,
+		FailoverTimeout:  180_000,
+		TiltTrigger:      2000,
+		Tilt:             30_000,
+		Reconf:           10_000,
+		MinLinkAge:       15_000,
+		Election:         10_000,
+		LastResort:       1000,
+		ScriptRuntime:    60_000,
+		ScriptRetryDelay: 30_000,
+	}
 }
 
 // NewPolicy returns the policy of a new group.

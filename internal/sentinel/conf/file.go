@@ -36,12 +36,14 @@ type Machine struct {
 	Executable func(path string) bool
 }
 
+// options returns all options that a file may set for the whole Sentinel.
 func (f *File) options() []Option {
 	id := text("myid", &f.ID, func(v string) bool { return len(v) == IDLength && wire.IsWord(v) })
-	id.complaint = "Malformed Sentinel id in myid option."
+	id.errorText = "Malformed Sentinel id in myid option."
 	return append(f.Options(), id, epoch("current-epoch", &f.CurrentEpoch))
 }
 
+// options returns all options that a file may set for a group.
 func (g *Group) options() []Option {
 	return append(g.Options(), epoch("config-epoch", &g.ConfigEpoch), epoch("leader-epoch", &g.VoteEpoch))
 }
@@ -55,13 +57,13 @@ type parser struct {
 // *config.FileError.
 func Parse(lines []config.SentinelLine, m Machine) (File, error) {
 	p := parser{File{Settings: DefaultSettings()}, m}
-	for pass, read := range []func(name string, args []string) error{p.global, p.monitor, p.detail} {
+	for _, stage := range []pass{globals, monitors, details} {
 		for _, l := range lines {
-			if name := strings.ToLower(l.Words[0]); passOf(name, l.Words[1:]) == pass {
-				if err := read(name, l.Words[1:]); err != nil {
-					return File{}, &config.FileError{Version: version.Valkey, Line: l.Line, Text: l.Text, Reason: err.Error()}
-				}
+			err := p.parseLine(stage, l.Words)
+			if err == nil {
+				continue
 			}
+			return File{}, &config.FileError{Version: version.Valkey, Line: l.Line, Text: l.Text, Reason: err.Error()}
 		}
 	}
 	for _, g := range p.Groups {
@@ -70,17 +72,42 @@ func Parse(lines []config.SentinelLine, m Machine) (File, error) {
 	return p.File, nil
 }
 
-func passOf(name string, args []string) int {
+// pass is one round over the lines. Each needs the results of those before it.
+type pass int
+
+const (
+	globals  pass = iota // "name value", such as resolve-hostnames
+	monitors             // "monitor group ...", which creates the group
+	details              // "name group ..."
+)
+
+func passOf(name string, args []string) pass {
 	switch {
 	case len(args) < 2:
-		return 0
+		return globals
 	case name == "monitor":
-		return 1
+		return monitors
 	}
-	return 2
+	return details
 }
 
-func (p *parser) global(name string, args []string) error { return p.set(p.options(), name, args) }
+// parseLine skips a line that belongs to another pass.
+func (p *parser) parseLine(stage pass, words []string) error {
+	name, args := strings.ToLower(words[0]), words[1:]
+	switch {
+	case passOf(name, args) != stage:
+		return nil
+	case stage == globals:
+		return p.set(p.options(), name, args)
+	case stage == monitors:
+		return p.monitor(args)
+	}
+	g := p.group(args[0])
+	if g == nil {
+		return errNoGroup
+	}
+	return p.detail(g, name, args[1:])
+}
 
 func (p *parser) set(options []Option, name string, args []string) error {
 	switch o, ok := Find(options, name); {
@@ -89,7 +116,7 @@ func (p *parser) set(options []Option, name string, args []string) error {
 	case o.Script != "" && !p.Executable(args[0]):
 		return Error(o.Script + " seems non existing or non executable.")
 	case !o.Set(args[0]):
-		return Error(o.complaint)
+		return Error(o.errorText)
 	}
 	return nil
 }
@@ -113,7 +140,8 @@ func (p *parser) addr(host, port string) (wire.Addr, error) {
 	return a, nil
 }
 
-func (p *parser) monitor(_ string, args []string) error {
+// monitor reads "monitor name host port quorum".
+func (p *parser) monitor(args []string) error {
 	if len(args) != 4 {
 		return errUnknown
 	}
@@ -131,10 +159,9 @@ func (p *parser) monitor(_ string, args []string) error {
 	return err
 }
 
-func (p *parser) detail(name string, args []string) error {
-	switch g, args := p.group(args[0]), args[1:]; {
-	case g == nil:
-		return errNoGroup
+// detail reads any other line about g. args follow the group's name.
+func (p *parser) detail(g *Group, name string, args []string) error {
+	switch {
 	case name == "rename-command" && len(args) == 2:
 		if g.Command(args[0]) != args[0] {
 			return Error("Same command renamed multiple times with rename-command.")
@@ -175,13 +202,15 @@ func Directives() []string {
 // Lines is the inverse of Parse. It leaves out settings that have their default, so Valkey
 // can read the file unless one of Sigrun's own was changed.
 func (f *File) Lines() []config.RewriteLine {
-	const always = -1 // a default that no epoch has
+	const always = -1 // a default that no epoch has, so that epochs are always written
+	defaultFile := File{Settings: DefaultSettings(), CurrentEpoch: always}
+	defaultGroup := Group{Policy: NewPolicy(DefaultPeriods(), 0), ConfigEpoch: always, VoteEpoch: always}
+
 	var out lines
-	out.addChanged(f.options(), (&File{Settings: DefaultSettings(), CurrentEpoch: always}).options())
-	defaults := (&Group{Policy: NewPolicy(DefaultPeriods(), 0), ConfigEpoch: always, VoteEpoch: always}).options()
+	out.addChanged(f.options(), defaultFile.options())
 	for _, g := range f.Groups {
 		out.add("monitor", g.Name, g.Primary.Host, strconv.Itoa(g.Primary.Port), strconv.FormatInt(g.Quorum, 10))
-		out.addChanged(g.options(), defaults, g.Name)
+		out.addChanged(g.options(), defaultGroup.options(), g.Name)
 		for _, a := range g.Replicas {
 			out.add("known-replica", g.Name, a.Host, strconv.Itoa(a.Port))
 		}
@@ -197,6 +226,7 @@ func (f *File) Lines() []config.RewriteLine {
 
 type lines []config.RewriteLine
 
+// addChanged adds the options whose values differ from defaults. group is empty, or the name of their group.
 func (l *lines) addChanged(options, defaults []Option, group ...string) {
 	for i, o := range options {
 		if !o.Is(unwritten) && o.Get() != defaults[i].Get() {

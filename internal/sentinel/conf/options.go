@@ -18,7 +18,7 @@ type Option struct {
 	Script string // what errors call the program that the value names, if it names one
 
 	traits    Trait
-	complaint string // about a bad value in a file
+	errorText string // for a bad value in a file
 }
 
 // Trait is something special about an option.
@@ -40,7 +40,7 @@ func (o Option) with(t Trait) Option {
 	return o
 }
 
-// Find looks for a name in any case.
+// Find returns the option with that name, in upper or lower case.
 func Find(options []Option, name string) (o Option, ok bool) {
 	for _, o := range options {
 		if strings.EqualFold(o.Name, name) {
@@ -105,16 +105,20 @@ func (p *Periods) Options() []Option {
 	}
 }
 
-func bind[T any](name string, field *T, format func(T) string, parse func(string) (T, bool), complaint string) Option {
-	return Option{Name: name, complaint: complaint,
-		Get: func() string { return format(*field) },
+// bind returns an option that reads and writes field.
+func bind[T any](name string, field *T, format func(T) string, parse func(string) (T, bool), errorText string) Option {
+	return Option{
+		Name:      name,
+		errorText: errorText,
+		Get:       func() string { return format(*field) },
 		Set: func(value string) bool {
 			v, ok := parse(value)
 			if ok {
 				*field = v
 			}
 			return ok
-		}}
+		},
+	}
 }
 
 func anyText(string) bool { return true }
@@ -144,12 +148,12 @@ func yesNo(name string, field *bool) Option {
 	return bind(name, field, format, parse, "Please specify yes or no for the "+name+" option.")
 }
 
-func number[T ~int64](name string, field *T, least, most int64, complaint string) Option {
+func number[T ~int64](name string, field *T, least, most int64, errorText string) Option {
 	parse := func(v string) (T, bool) {
 		n, ok := num.ParseInt([]byte(v))
 		return T(n), ok && n >= least && n <= most
 	}
-	return bind(name, field, func(v T) string { return strconv.FormatInt(int64(v), 10) }, parse, complaint)
+	return bind(name, field, func(v T) string { return strconv.FormatInt(int64(v), 10) }, parse, errorText)
 }
 
 func period(name string, field *Millis) Option {

@@ -57,19 +57,8 @@ func (l *link) run(to sentinel.Dial) error {
 		if err != nil {
 			return err
 		}
-		l.d.Step(func(n *sentinel.Node) { n.Received(to.Link, plain(r)) })
+		l.d.Step(func(n *sentinel.Node) { n.Received(to.Link, r) })
 	}
-}
-
-func plain(r client.Reply) sentinel.Reply {
-	if r.Err != nil {
-		return sentinel.Reply{Text: r.Err.Error(), Failed: true}
-	}
-	out := sentinel.Reply{Text: r.Text}
-	for _, e := range r.Elems {
-		out.Elems = append(out.Elems, plain(e))
-	}
-	return out
 }
 
 func (l *link) dial(to sentinel.Dial) (net.Conn, error) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/net/peer"
 )
 
 const (
@@ -49,7 +50,7 @@ type Queue struct {
 
 	ctx     context.Context
 	cancel  context.CancelFunc
-	wakeup  chan struct{}
+	wakeup  peer.Signal
 	running sync.WaitGroup
 
 	mu   sync.Mutex
@@ -58,7 +59,7 @@ type Queue struct {
 
 // New returns an empty queue. report gets the events about failed scripts, on any goroutine.
 func New(c clock.Clock, start Start, report func(event, text string)) *Queue {
-	q := &Queue{clock: c, start: start, report: report, wakeup: make(chan struct{}, 1)}
+	q := &Queue{clock: c, start: start, report: report, wakeup: peer.NewSignal()}
 	q.ctx, q.cancel = context.WithCancel(context.Background())
 	q.running.Go(q.dispatch)
 	return q
@@ -78,10 +79,11 @@ func (q *Queue) Add(argv []string, l Limits) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(q.jobs) == maxQueued {
-		q.remove(q.jobs[slices.IndexFunc(q.jobs, func(j *Job) bool { return !j.Running })])
+		oldest := slices.IndexFunc(q.jobs, func(j *Job) bool { return !j.Running })
+		q.remove(q.jobs[oldest])
 	}
 	q.jobs = append(q.jobs, &Job{Argv: argv, limits: l, stop: func() {}})
-	q.wake()
+	q.wakeup.Raise()
 }
 
 // Jobs returns a copy of the queue.
@@ -100,20 +102,9 @@ func (q *Queue) remove(j *Job) {
 	q.jobs = slices.DeleteFunc(q.jobs, func(other *Job) bool { return other == j })
 }
 
-func (q *Queue) wake() {
-	select {
-	case q.wakeup <- struct{}{}:
-	default:
-	}
-}
-
+// dispatch starts the jobs that are due, until Close.
 func (q *Queue) dispatch() {
-	for {
-		select {
-		case <-q.ctx.Done():
-			return
-		case <-q.wakeup:
-		}
+	for q.wakeup.Wait(q.ctx) {
 		for j := q.next(); j != nil; j = q.next() {
 			q.launch(j)
 		}
@@ -124,7 +115,8 @@ func (q *Queue) dispatch() {
 func (q *Queue) next() (due *Job) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	now, running := time.Duration(q.clock.Mono()), 0
+	now := time.Duration(q.clock.Mono())
+	running := 0
 	for _, j := range q.jobs {
 		if j.Running {
 			running++
@@ -135,20 +127,25 @@ func (q *Queue) next() (due *Job) {
 	if due == nil || running == maxRunning || q.ctx.Err() != nil {
 		return nil
 	}
-	due.Running, due.Start = true, now
+	due.Running = true
+	due.Start = now
 	due.Tries++
 	return due
 }
 
+// launch starts a job, and waits for it on another goroutine.
 func (q *Queue) launch(j *Job) {
 	ctx, kill := context.WithCancel(q.ctx)
 	pid, wait, err := q.start(ctx, j.Argv)
 	if err != nil {
 		wait = func() (int, int) { return 0, statusNotFound }
 	}
+
 	q.mu.Lock()
-	j.PID, j.stop = pid, clock.AfterFunc(q.clock, j.limits.Runtime, kill)
+	j.PID = pid
+	j.stop = clock.AfterFunc(q.clock, j.limits.Runtime, kill)
 	q.mu.Unlock()
+
 	q.running.Go(func() {
 		defer kill()
 		signal, status := wait()
@@ -158,24 +155,28 @@ func (q *Queue) launch(j *Job) {
 		if ctx.Err() != nil {
 			q.report("-script-timeout", fmt.Sprint(j.Argv[0], " ", pid))
 		}
-		if again := q.finish(j, signal != 0 || status == statusRetry); !again && signal+status != 0 {
+		failed := signal != 0 || status != 0
+		again := q.finish(j, signal != 0 || status == statusRetry)
+		if failed && !again {
 			q.report("-script-error", fmt.Sprint(j.Argv[0], " ", signal, status))
 		}
 	})
 }
 
-// finish reports whether the job will run again.
+// finish removes a job that has ended, or schedules its next try. It reports whether the job will run again.
 func (q *Queue) finish(j *Job, retry bool) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	defer q.wake()
+	defer q.wakeup.Raise()
 	if !retry || j.Tries == maxTries {
 		q.remove(j)
 		return false
 	}
 	j.stop()
 	pause := j.limits.RetryDelay << (j.Tries - 1)
-	j.Running, j.PID, j.Start = false, 0, time.Duration(q.clock.Mono())+pause
-	j.stop = clock.AfterFunc(q.clock, pause, q.wake)
+	j.Running = false
+	j.PID = 0
+	j.Start = time.Duration(q.clock.Mono()) + pause
+	j.stop = clock.AfterFunc(q.clock, pause, q.wakeup.Raise)
 	return true
 }

@@ -35,6 +35,7 @@ func pretend(starts *atomic.Int64) Start {
 
 func TestOutcomes(t *testing.T) {
 	const allPauses = 511 * 30 * time.Second
+	timeouts := slices.Repeat([]string{"-script-timeout hang 7"}, 10)
 	for program, want := range map[string]struct {
 		starts int64
 		took   time.Duration
@@ -44,7 +45,7 @@ func TestOutcomes(t *testing.T) {
 		"1":       {10, allPauses, []string{"-script-error 1 0 1"}},
 		"3":       {1, 0, []string{"-script-error 3 0 3"}},
 		"missing": {1, 0, []string{"-script-error missing 0 2"}},
-		"hang":    {10, allPauses + 10*time.Minute, append(slices.Repeat([]string{"-script-timeout hang 7"}, 10), "-script-error hang 9 0")},
+		"hang":    {10, allPauses + 10*time.Minute, append(timeouts, "-script-error hang 9 0")},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var starts atomic.Int64
@@ -73,7 +74,8 @@ func TestFullQueue(t *testing.T) {
 			q.Add([]string{fmt.Sprint("hang", i)}, limits)
 			synctest.Wait()
 		}
-		if jobs := q.Jobs(); starts.Load() != maxRunning || len(jobs) != maxQueued || jobs[maxRunning].Argv[0] != "hang20" {
+		jobs := q.Jobs()
+		if starts.Load() != maxRunning || len(jobs) != maxQueued || jobs[maxRunning].Argv[0] != "hang20" {
 			t.Errorf("%d of %d run, and the next is %v", starts.Load(), len(jobs), jobs[maxRunning].Argv)
 		}
 	})

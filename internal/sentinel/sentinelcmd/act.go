@@ -13,6 +13,7 @@ import (
 	"sigrun/internal/sentinel/conf"
 )
 
+// number parses the argument at index i.
 func (c call) number(i int) (n int64, ok bool) { return num.ParseInt([]byte(c.args[i])) }
 
 // PUBLISH __sentinel__:hello message
@@ -37,20 +38,25 @@ func isPrimaryDown(c call) error {
 	if !portOK || !epochOK {
 		return command.ErrNotInteger
 	}
+	primary := wire.Addr{Host: c.args[0], Port: int(port)}
+	proposed := sentinel.Vote{Leader: c.args[3], Epoch: epoch}
+
 	reply := c.suspend()
-	c.node.Ask(wire.Addr{Host: c.args[0], Port: int(port)}, sentinel.Vote{Leader: c.args[3], Epoch: epoch}, func(down bool, v sentinel.Vote) {
-		reply(func(w *resp.Writer) {
-			w.Array(3)
-			if down {
-				w.Int(1)
-			} else {
-				w.Int(0)
-			}
-			w.BulkString(v.Leader)
-			w.Int(v.Epoch)
-		})
+	c.node.Ask(primary, proposed, func(down bool, v sentinel.Vote) {
+		reply(func(w *resp.Writer) { writeAnswer(w, down, v) })
 	})
 	return nil
+}
+
+func writeAnswer(w *resp.Writer, down bool, v sentinel.Vote) {
+	w.Array(3)
+	if down {
+		w.Int(1)
+	} else {
+		w.Int(0)
+	}
+	w.BulkString(v.Leader)
+	w.Int(v.Epoch)
 }
 
 // SENTINEL MONITOR name host port quorum
@@ -72,15 +78,19 @@ func monitor(c call) error {
 	case !addrOK:
 		return command.ReplyError("ERR " + conf.ErrPort)
 	}
+
 	reply := c.suspend()
-	add := func(n *sentinel.Node, found bool) {
-		if !found {
+	add := func(n *sentinel.Node, resolved bool) {
+		if !resolved {
 			reply.fail(errHost)
-		} else if err := n.Monitor(conf.Group{Name: c.args[0], Primary: addr, Policy: conf.NewPolicy(*n.Periods(), quorum)}); err != nil {
-			reply.fail("ERR " + err.Error())
-		} else {
-			n.WhenSaved(reply.confirm)
+			return
 		}
+		group := conf.Group{Name: c.args[0], Primary: addr, Policy: conf.NewPolicy(*n.Periods(), quorum)}
+		if err := n.Monitor(group); err != nil {
+			reply.fail("ERR " + err.Error())
+			return
+		}
+		n.WhenSaved(reply.confirm)
 	}
 	if wire.IsIP(addr.Host) {
 		add(c.node, true)
@@ -147,7 +157,7 @@ func simulateFailure(c call) error {
 		case promotion:
 			*points |= sentinel.AfterPromotion
 		case "help":
-			c.list(election, promotion)
+			c.writeArray(election, promotion)
 			return nil
 		default:
 			return command.ReplyError("ERR Unknown failure simulation specified")

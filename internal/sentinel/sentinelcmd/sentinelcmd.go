@@ -10,6 +10,9 @@ import (
 	"sigrun/internal/sentinel/daemon"
 )
 
+// firstArg is the position of the first argument after SENTINEL and its subcommand.
+const firstArg = 2
+
 // call is a command that runs inside a step of the node.
 type call struct {
 	ctx    *command.Ctx
@@ -57,12 +60,15 @@ func Handlers(running func() *daemon.Daemon) map[string]command.Handler {
 	return all
 }
 
+// run calls h inside a step.
 func (h handler) run(ctx *command.Ctx, d *daemon.Daemon) (err error) {
 	var args []string
-	for _, arg := range ctx.Argv[min(2, len(ctx.Argv)):] {
+	for _, arg := range ctx.Argv[min(firstArg, len(ctx.Argv)):] {
 		args = append(args, string(arg))
 	}
-	d.Step(func(n *sentinel.Node) { err = h(call{ctx, ctx.W, args, d, n}) })
+	d.Step(func(n *sentinel.Node) {
+		err = h(call{ctx: ctx, w: ctx.W, args: args, daemon: d, node: n})
+	})
 	if refusal, ok := err.(sentinel.Error); ok {
 		return command.ReplyError(refusal)
 	}
@@ -84,7 +90,8 @@ type answer func(write func(w *resp.Writer))
 
 // suspend lets the command reply in a later step. The loop serves other clients meanwhile.
 func (c call) suspend() answer {
-	w, send := resp.Writer{Proto3: c.w.Proto3}, exec.Suspend(c.ctx)
+	w := resp.Writer{Proto3: c.w.Proto3}
+	send := exec.Suspend(c.ctx)
 	return func(write func(w *resp.Writer)) {
 		write(&w)
 		send(string(w.Buf))
@@ -102,7 +109,7 @@ func (a answer) confirm(saved bool) {
 	}
 }
 
-// commit ends a command that has changed the configuration.
+// commit ends a command that has changed the configuration. The reply waits for the save.
 func (c call) commit() error {
 	c.node.WhenSaved(c.suspend().confirm)
 	return nil
@@ -112,27 +119,47 @@ func (c call) commit() error {
 
 func help(c *command.Ctx) error {
 	c.Help(
-		"CKQUORUM <name>", "    Check whether enough Sentinels are up to fail this primary over.",
-		"CONFIG GET <pattern> [<pattern> ...]", "    Show settings of this Sentinel.",
-		"CONFIG SET <option> <value> [<option> <value> ...]", "    Change settings of this Sentinel. If one fails, none changes.",
-		"DEBUG [<period> <milliseconds> ...]", "    Show or change the periods of the protocol.",
-		"FAILOVER <name> [COORDINATED|FORCE]", "    Replace the primary. It hands its role over if it can. COORDINATED insists on",
+		"CKQUORUM <name>",
+		"    Check whether enough Sentinels are up to fail this primary over.",
+		"CONFIG GET <pattern> [<pattern> ...]",
+		"    Show settings of this Sentinel.",
+		"CONFIG SET <option> <value> [<option> <value> ...]",
+		"    Change settings of this Sentinel. If one fails, none changes.",
+		"DEBUG [<period> <milliseconds> ...]",
+		"    Show or change the periods of the protocol.",
+		"FAILOVER <name> [COORDINATED|FORCE]",
+		"    Replace the primary. It hands its role over if it can. COORDINATED insists on",
 		"    that. FORCE does without it, and may lose writes.",
-		"FLUSHCONFIG", "    Rewrite the config file.",
-		"GET-PRIMARY-ADDR-BY-NAME <name>", "    Show the host and port of a primary.",
-		"INFO-CACHE <name> [<name> ...]", "    Show the last INFO of these primaries and their replicas.",
-		"IS-PRIMARY-DOWN-BY-ADDR <ip> <port> <epoch> <id>", "    Ask whether a primary is down, and for a vote unless the id is *.",
-		"MONITOR <name> <host> <port> <quorum>", "    Start to monitor a primary.",
-		"MYID", "    Show the ID of this Sentinel.",
-		"PENDING-SCRIPTS", "    Show the scripts that run or wait.",
-		"PRIMARIES", "    Show all monitored primaries.",
-		"PRIMARY <name>", "    Show one primary.",
-		"REMOVE <name>", "    Stop monitoring a primary.",
-		"REPLICAS <name>", "    Show the replicas of a primary.",
-		"RESET <pattern>", "    Forget the replicas, Sentinels and failovers of the matching primaries.",
-		"SENTINELS <name>", "    Show the other Sentinels of a primary.",
-		"SET <name> <option> <value> [<option> <value> ...]", "    Change settings of a primary, one after the other.",
-		"SIMULATE-FAILURE [CRASH-AFTER-ELECTION] [CRASH-AFTER-PROMOTION] [HELP]", "    Exit at that point of the next failover.",
+		"FLUSHCONFIG",
+		"    Rewrite the config file.",
+		"GET-PRIMARY-ADDR-BY-NAME <name>",
+		"    Show the host and port of a primary.",
+		"INFO-CACHE <name> [<name> ...]",
+		"    Show the last INFO of these primaries and their replicas.",
+		"IS-PRIMARY-DOWN-BY-ADDR <ip> <port> <epoch> <id>",
+		"    Ask whether a primary is down, and for a vote unless the id is *.",
+		"MONITOR <name> <host> <port> <quorum>",
+		"    Start to monitor a primary.",
+		"MYID",
+		"    Show the ID of this Sentinel.",
+		"PENDING-SCRIPTS",
+		"    Show the scripts that run or wait.",
+		"PRIMARIES",
+		"    Show all monitored primaries.",
+		"PRIMARY <name>",
+		"    Show one primary.",
+		"REMOVE <name>",
+		"    Stop monitoring a primary.",
+		"REPLICAS <name>",
+		"    Show the replicas of a primary.",
+		"RESET <pattern>",
+		"    Forget the replicas, Sentinels and failovers of the matching primaries.",
+		"SENTINELS <name>",
+		"    Show the other Sentinels of a primary.",
+		"SET <name> <option> <value> [<option> <value> ...]",
+		"    Change settings of a primary, one after the other.",
+		"SIMULATE-FAILURE [CRASH-AFTER-ELECTION] [CRASH-AFTER-PROMOTION] [HELP]",
+		"    Exit at that point of the next failover.",
 	)
 	return nil
 }

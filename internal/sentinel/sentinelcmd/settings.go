@@ -30,7 +30,7 @@ func errInvalid(subcommand, option, value string) error {
 func (c call) hideSecrets(options []conf.Option) {
 	for i := 1; i < len(c.args); i++ {
 		if o, _ := conf.Find(options, c.args[i-1]); o.Is(conf.Secret) {
-			c.ctx.Hide(2 + i)
+			c.ctx.Hide(firstArg + i)
 		}
 	}
 }
@@ -107,32 +107,50 @@ func debug(c call) error {
 	return nil
 }
 
+// showOptions replies with the options that match any pattern, each once.
 func (c call) showOptions(options []conf.Option, patterns ...string) {
 	var f sentinel.Fields
 	shown := make([]bool, len(options))
 	for _, pattern := range patterns {
 		for i, o := range options {
-			if !shown[i] && (strings.EqualFold(pattern, o.Name) || !o.Is(conf.Own) && glob.MatchFold([]byte(pattern), []byte(o.Name))) {
-				f, shown[i] = append(f, o.Name, o.Get()), true
+			if !shown[i] && matches(pattern, o) {
+				shown[i] = true
+				f = append(f, o.Name, o.Get())
 			}
 		}
 	}
-	c.fields(f)
+	c.writeFields(f)
+}
+
+// matches reports whether pattern selects o. An option that Valkey lacks has to be named, so that "*" gives the same
+// list as there.
+func matches(pattern string, o conf.Option) bool {
+	if strings.EqualFold(pattern, o.Name) {
+		return true
+	}
+	return !o.Is(conf.Own) && glob.MatchFold([]byte(pattern), []byte(o.Name))
 }
 
 // SENTINEL CONFIG GET pattern [pattern ...] | SET option value [option value ...]
 
 func configure(c call) error {
 	store := exec.EngineOf(c.ctx).Config
-	settings, level := c.node.Settings(), store.Text(config.LogLevel)
-	options := append(slices.DeleteFunc(settings.Options(), func(o conf.Option) bool { return o.Is(conf.FileOnly) }), logLevel(&level))
+
+	// The options are bound to copies, so nothing changes unless all values are valid.
+	settings := c.node.Settings()
+	level := store.Text(config.LogLevel)
+	options := slices.DeleteFunc(settings.Options(), func(o conf.Option) bool { return o.Is(conf.FileOnly) })
+	options = append(options, logLevel(&level))
+
 	switch {
 	case strings.EqualFold(c.args[0], "get"):
 		c.showOptions(options, c.args[1:]...)
 		return nil
 	case !strings.EqualFold(c.args[0], "set") || len(c.args) < 3:
-		return errorf("Only SENTINEL CONFIG GET <param> [<param> <param> ...] / SET <param> <value> [<param> <value> ...] are supported.")
+		return errorf("Only SENTINEL CONFIG GET <param> [<param> <param> ...] / " +
+			"SET <param> <value> [<param> <value> ...] are supported.")
 	}
+
 	c.hideSecrets(options)
 	if err := setAll(options, c.args[1:]); err != nil {
 		return err
@@ -146,16 +164,24 @@ func configure(c call) error {
 	return c.commit()
 }
 
+var logLevels = []string{"debug", "verbose", "notice", "warning", "nothing"}
+
+// logLevel is the one setting of the server that SENTINEL CONFIG reaches. A Sentinel has no CONFIG command.
 func logLevel(level *string) conf.Option {
-	return conf.Option{Name: "loglevel", Get: func() string { return *level }, Set: func(value string) bool {
-		ok := slices.Contains([]string{"debug", "verbose", "notice", "warning", "nothing"}, strings.ToLower(value))
-		if ok {
-			*level = value
-		}
-		return ok
-	}}
+	return conf.Option{
+		Name: "loglevel",
+		Get:  func() string { return *level },
+		Set: func(value string) bool {
+			ok := slices.Contains(logLevels, strings.ToLower(value))
+			if ok {
+				*level = value
+			}
+			return ok
+		},
+	}
 }
 
+// setAll applies pairs of names and values, up to the first mistake.
 func setAll(options []conf.Option, args []string) error {
 	var seen []string
 	for pair := range slices.Chunk(args, 2) {

@@ -7,26 +7,26 @@ import (
 	"sigrun/internal/sentinel"
 )
 
-func (c call) strings(words ...string) {
+func (c call) writeStrings(words ...string) {
 	for _, word := range words {
 		c.w.BulkString(word)
 	}
 }
 
-func (c call) list(words ...string) {
+func (c call) writeArray(words ...string) {
 	c.w.Array(len(words))
-	c.strings(words...)
+	c.writeStrings(words...)
 }
 
-func (c call) fields(f sentinel.Fields) {
+func (c call) writeFields(f sentinel.Fields) {
 	c.w.Map(len(f) / 2)
-	c.strings(f...)
+	c.writeStrings(f...)
 }
 
-func (c call) instances(all []sentinel.Fields) error {
+func (c call) writeInstances(all []sentinel.Fields) error {
 	c.w.Array(len(all))
 	for _, f := range all {
-		c.fields(f)
+		c.writeFields(f)
 	}
 	return nil
 }
@@ -35,10 +35,10 @@ func (c call) instances(all []sentinel.Fields) error {
 
 func role(c call) error {
 	c.w.Array(2)
-	c.strings("sentinel")
+	c.writeStrings("sentinel")
 	c.w.Array(len(c.node.Groups()))
 	for _, g := range c.node.Groups() {
-		c.strings(g.Name())
+		c.writeStrings(g.Name())
 	}
 	return nil
 }
@@ -46,7 +46,7 @@ func role(c call) error {
 // SENTINEL MYID
 
 func myID(c call) error {
-	c.strings(c.node.ID())
+	c.writeStrings(c.node.ID())
 	return nil
 }
 
@@ -55,7 +55,7 @@ func myID(c call) error {
 func primaryAddr(c call) error {
 	if g := c.node.Group(c.args[0]); g != nil {
 		at, _ := g.Primary()
-		c.list(at.Host, strconv.Itoa(at.Port))
+		c.writeArray(at.Host, strconv.Itoa(at.Port))
 	} else {
 		c.w.NullArray()
 	}
@@ -67,7 +67,7 @@ func primaryAddr(c call) error {
 func primaries(c call) error {
 	c.w.Array(len(c.node.Groups()))
 	for _, g := range c.node.Groups() {
-		c.fields(g.View().Primary())
+		c.writeFields(g.View().Primary())
 	}
 	return nil
 }
@@ -75,13 +75,13 @@ func primaries(c call) error {
 // SENTINEL PRIMARY | REPLICAS | SENTINELS name
 
 func primary(c call, g *sentinel.Group) error {
-	c.fields(g.View().Primary())
+	c.writeFields(g.View().Primary())
 	return nil
 }
 
-func replicas(c call, g *sentinel.Group) error { return c.instances(g.View().Replicas()) }
+func replicas(c call, g *sentinel.Group) error { return c.writeInstances(g.View().Replicas()) }
 
-func peers(c call, g *sentinel.Group) error { return c.instances(g.View().Peers()) }
+func peers(c call, g *sentinel.Group) error { return c.writeInstances(g.View().Peers()) }
 
 // SENTINEL CKQUORUM name
 
@@ -96,11 +96,12 @@ func checkQuorum(c call, g *sentinel.Group) error {
 // SENTINEL INFO-CACHE name [name ...]
 
 func infoCache(c call) error {
-	groups := slices.DeleteFunc(slices.Clone(c.node.Groups()), func(g *sentinel.Group) bool { return !slices.Contains(c.args, g.Name()) })
+	unwanted := func(g *sentinel.Group) bool { return !slices.Contains(c.args, g.Name()) }
+	groups := slices.DeleteFunc(slices.Clone(c.node.Groups()), unwanted)
 	c.w.Array(2 * len(groups))
 	for _, g := range groups {
 		cache := g.View().InfoCache()
-		c.strings(g.Name())
+		c.writeStrings(g.Name())
 		c.w.Array(len(cache))
 		for _, info := range cache {
 			c.w.Array(2)
@@ -108,7 +109,7 @@ func infoCache(c call) error {
 			if info.Text == "" {
 				c.w.Null()
 			} else {
-				c.strings(info.Text)
+				c.writeStrings(info.Text)
 			}
 		}
 	}
@@ -126,9 +127,12 @@ func pendingScripts(c call) error {
 			flags, timeName, span = "running", "run-time", now-j.Start
 		}
 		c.w.Map(5)
-		c.strings("argv")
-		c.list(j.Argv...)
-		c.strings("flags", flags, "pid", strconv.Itoa(j.PID), timeName, strconv.FormatInt(span.Milliseconds(), 10), "retry-num", strconv.Itoa(j.Tries))
+		c.writeStrings("argv")
+		c.writeArray(j.Argv...)
+		c.writeStrings("flags", flags)
+		c.writeStrings("pid", strconv.Itoa(j.PID))
+		c.writeStrings(timeName, strconv.FormatInt(span.Milliseconds(), 10))
+		c.writeStrings("retry-num", strconv.Itoa(j.Tries))
 	}
 	return nil
 }

@@ -3,7 +3,7 @@ package sentinel
 import (
 	"time"
 
-	"sigrun/internal/sentinel"
+	"sigrun/internal/net/resp"
 	"sigrun/test/sim"
 )
 
@@ -92,11 +92,11 @@ func (s *session) proceed() {
 }
 
 var (
-	ok     = sentinel.Reply{Text: "OK"}
-	pong   = sentinel.Reply{Text: "PONG"}
-	failed = sentinel.Reply{Text: "ERR refused", Failed: true}
+	ok     = resp.Reply{Text: "OK"}
+	pong   = resp.Reply{Text: "PONG"}
+	failed = resp.Reply{Err: resp.ReplyError("ERR refused")}
 )
 
-func triple(a, b, c string) sentinel.Reply {
-	return sentinel.Reply{Elems: []sentinel.Reply{{Text: a}, {Text: b}, {Text: c}}}
+func triple(a, b, c string) resp.Reply {
+	return resp.Reply{Elems: []resp.Reply{{Text: a}, {Text: b}, {Text: c}}}
 }

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
+	"sigrun/internal/net/resp"
 	"sigrun/internal/repl/wire"
-	"sigrun/internal/sentinel"
 	"sigrun/test/sim"
 )
 
@@ -147,9 +147,9 @@ func (s *server) serve(from *session, command []string) {
 		if !from.aborted {
 			from.queued = nil
 		}
-		from.send(sentinel.Reply{Text: cmp.Or(s.refusal, "EXECABORT"), Failed: true})
+		from.send(resp.Reply{Err: resp.ReplyError(cmp.Or(s.refusal, "EXECABORT"))})
 	case name == "EXEC":
-		var all sentinel.Reply
+		var all resp.Reply
 		for _, queued := range from.queued {
 			all.Elems = append(all.Elems, s.execute(from, queued))
 		}
@@ -163,12 +163,12 @@ func (s *server) serve(from *session, command []string) {
 	}
 }
 
-func (s *server) execute(from *session, c []string) sentinel.Reply {
+func (s *server) execute(from *session, c []string) resp.Reply {
 	switch c[0] {
 	case "PING":
 		return pong
 	case "INFO":
-		return sentinel.Reply{Text: s.info()}
+		return resp.Reply{Text: s.info()}
 	case "MULTI":
 		from.queued = [][]string{}
 	case "SUBSCRIBE":
@@ -206,7 +206,7 @@ func millis(text string) time.Duration {
 	return time.Duration(n) * time.Millisecond
 }
 
-func (s *server) replicaOf(host, port string) sentinel.Reply {
+func (s *server) replicaOf(host, port string) resp.Reply {
 	var to wire.Addr
 	if host != "NO" {
 		to, _ = wire.ParseAddr(host, port)
@@ -222,7 +222,7 @@ func (s *server) replicaOf(host, port string) sentinel.Reply {
 	return ok
 }
 
-func (s *server) failover(c []string) sentinel.Reply {
+func (s *server) failover(c []string) resp.Reply {
 	if c[1] == "ABORT" {
 		if s.successor != nil && !s.isPrimary() {
 			s.follow(wire.Addr{})

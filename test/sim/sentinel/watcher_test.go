@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"sigrun/internal/net/resp"
 	"sigrun/internal/repl/wire"
 	"sigrun/internal/sentinel"
 	"sigrun/internal/sentinel/conf"
@@ -109,7 +110,7 @@ func (s *watcher) dial(a sentinel.Dial) {
 		case !wanted:
 			c.Close()
 		default:
-			s.links[a.Link] = s.f.newPipe(c, func(m any) { s.step(func(n *sentinel.Node) { n.Received(a.Link, m.(sentinel.Reply)) }) }, lost)
+			s.links[a.Link] = s.f.newPipe(c, func(m any) { s.step(func(n *sentinel.Node) { n.Received(a.Link, m.(resp.Reply)) }) }, lost)
 			s.step(func(n *sentinel.Node) { n.Connected(a.Link, s.Name) })
 		}
 	})
