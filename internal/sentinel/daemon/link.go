@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 	"net"
+	"sync"
 	"time"
 
 	"sigrun/internal/net/client"
@@ -15,77 +16,78 @@ import (
 )
 
 const (
-	// dialTimeout is short because TCP repeats its first packet less and less often. A new dial
-	// finds a server within a second of its return.
-	dialTimeout      = 2 * time.Second
 	handshakeTimeout = 10 * time.Second
 	maxReply         = 4 << 20 // bytes; INFO has a few thousand
 )
 
-// link is one connection, with a goroutine for each direction.
-type link struct {
-	d      *Daemon
-	ctx    context.Context // ending it closes the connection
-	cancel context.CancelFunc
-	unsent []byte // guarded by Daemon.mu; sentinel.MaxPending bounds it
-	wakeup peer.Signal
+// socketLink is a Link over TCP or TLS, with a goroutine for each direction.
+type socketLink struct {
+	process *process
+	ctx     context.Context // ending it closes the connection
+	cancel  context.CancelFunc
+	queued  peer.Signal
+
+	// step is the lock that the Driver holds during a step. It guards unsent, so that the commands of one step, such as
+	// a transaction, leave in one write.
+	step   *sync.Mutex
+	unsent []byte // sentinel.MaxPending bounds it
 }
 
-func (d *Daemon) open(to sentinel.Dial) *link {
-	l := &link{d: d, wakeup: peer.NewSignal()}
-	l.ctx, l.cancel = context.WithCancel(d.ctx)
-	d.running.Go(func() {
-		if err := l.run(to); l.ctx.Err() == nil {
-			d.opt.Logf(logs.Verbose, "The link to %s failed: %v", to.Addr, err)
+func (p *process) Dial(to sentinel.Dial, report LinkEvents) Link {
+	l := &socketLink{process: p, queued: peer.NewSignal(), step: &report.driver.mu}
+	l.ctx, l.cancel = context.WithCancel(p.ctx)
+	p.running.Go(func() {
+		err := l.run(to, report)
+		if l.ctx.Err() == nil {
+			p.opt.Logf(logs.Verbose, "The link to %s failed: %v", to.Addr, err)
 		}
-		d.Step(func(n *sentinel.Node) { n.Lost(to.Link) })
+		report.Lost()
 	})
 	return l
 }
 
-func (l *link) run(to sentinel.Dial) error {
-	conn, err := l.dial(to)
+// run connects, and reads replies until the connection ends.
+func (l *socketLink) run(to sentinel.Dial, report LinkEvents) error {
+	dialer := l.process.opt.Dialer
+	dialer.ServerName = to.Name
+	dialer.ConnectTimeout = DialTimeout
+	dialer.HandshakeTimeout = handshakeTimeout
+	dialer.ResetOnClose = true // see Link.Close
+	conn, err := dialer.Open(l.ctx, to.Addr.String())
 	if err != nil {
 		return err
 	}
-	l.d.running.Go(func() { l.write(conn) })
-	l.d.Step(func(n *sentinel.Node) { n.Connected(to.Link, conn.LocalAddr().(*net.TCPAddr).IP.String()) })
+	l.process.running.Go(func() { l.write(conn) })
+	report.Connected(conn.LocalAddr().(*net.TCPAddr).IP.String())
+
 	limited := &io.LimitedReader{R: conn}
-	for in := bufio.NewReader(limited); ; {
+	in := bufio.NewReader(limited)
+	for {
 		limited.N = maxReply
 		r, err := client.ReadReply(in)
 		if err != nil {
 			return err
 		}
-		l.d.Step(func(n *sentinel.Node) { n.Received(to.Link, r) })
+		report.Received(r)
 	}
 }
 
-func (l *link) dial(to sentinel.Dial) (net.Conn, error) {
-	dialer := l.d.opt.Dialer
-	dialer.ServerName = to.Name
-	dialer.ConnectTimeout = dialTimeout
-	dialer.HandshakeTimeout = handshakeTimeout
-	// An order that is stuck in a partition must not arrive long after the link was given up.
-	dialer.ResetOnClose = true
-	return dialer.Open(l.ctx, to.Addr.String())
-}
-
-// send never blocks. REQUIRES: Daemon.mu.
-func (l *link) send(command []string) {
+func (l *socketLink) Send(command []string) {
 	l.unsent = resp.AppendCommand(l.unsent, command...)
-	l.wakeup.Raise()
+	l.queued.Raise()
 }
 
-// write sends the commands of each step together. It leaves errors to the reader.
-func (l *link) write(conn net.Conn) {
-	var out []byte
-	for l.wakeup.Wait(l.ctx) {
-		l.d.mu.Lock()
-		out, l.unsent = l.unsent, out[:0]
-		l.d.mu.Unlock()
-		if len(out) > 0 {
-			_, _ = conn.Write(out)
+func (l *socketLink) Close() { l.cancel() }
+
+// write sends the queued commands until the link is closed. It leaves errors to the reader.
+func (l *socketLink) write(conn net.Conn) {
+	var batch []byte
+	for l.queued.Wait(l.ctx) {
+		l.step.Lock()
+		batch, l.unsent = l.unsent, batch[:0]
+		l.step.Unlock()
+		if len(batch) > 0 {
+			_, _ = conn.Write(batch)
 		}
 	}
 }
