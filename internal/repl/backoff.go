@@ -31,6 +31,7 @@ type backoff struct {
 
 func (b *backoff) reset() { *b = backoff{random: b.random} }
 
+// wasUpFor forgets the failures of each kind if the link has lasted for their longest pause.
 func (b *backoff) wasUpFor(d time.Duration) {
 	for kind, enough := range maxDelay {
 		if d >= enough {
@@ -39,11 +40,14 @@ func (b *backoff) wasUpFor(d time.Duration) {
 	}
 }
 
+// failed schedules the next attempt.
 func (b *backoff) failed(kind failure, now time.Duration) {
 	b.next = now
 	if n := b.failures[kind]; n > 0 {
-		delay := min(firstDelay<<min(n-1, 16), maxDelay[kind])
-		b.next += delay - time.Duration(b.random.Uint64n(uint64(delay/2)))
+		const maxShift = 16 // against an overflow
+		delay := min(firstDelay<<min(n-1, maxShift), maxDelay[kind])
+		jitter := time.Duration(b.random.Uint64n(uint64(delay / 2)))
+		b.next += delay - jitter
 	}
 	b.failures[kind]++
 }
@@ -53,14 +57,14 @@ func (b *backoff) due(now time.Duration) bool { return now >= b.next }
 // A command that fails again will probably keep failing, and each time costs the primary a
 // snapshot. The pause before the next full sync doubles between these bounds.
 const (
-	firstRelapseDelay = time.Minute
-	maxRelapseDelay   = 5 * time.Minute
+	firstRepeatDelay = time.Minute
+	maxRepeatDelay   = 5 * time.Minute
 )
 
 // maxFailedCommands bounds how many names a replica remembers.
 const maxFailedCommands = 16
 
-// divergences is what has failed in the stream since the link last stayed up for firstRelapseDelay.
+// divergences is what has failed in the stream since the link last stayed up for firstRepeatDelay.
 type divergences struct {
 	commands []string // the latest is last
 	delay    time.Duration
@@ -69,15 +73,15 @@ type divergences struct {
 // add notes a failed command. It returns the least pause before the next attempt, which is 0
 // unless that command has failed before.
 func (d *divergences) add(command string) time.Duration {
-	relapse := slices.Contains(d.commands, command)
+	repeated := slices.Contains(d.commands, command)
 	d.commands = append(d.commands, command)
 	if len(d.commands) > maxFailedCommands {
 		d.commands = d.commands[1:]
 	}
-	if !relapse {
+	if !repeated {
 		return 0
 	}
-	d.delay = min(max(2*d.delay, firstRelapseDelay), maxRelapseDelay)
+	d.delay = min(max(2*d.delay, firstRepeatDelay), maxRepeatDelay)
 	return d.delay
 }
 

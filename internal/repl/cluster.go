@@ -27,10 +27,11 @@ func (n *Node) Listeners(version int) (count int) {
 
 // Instruct appends a command that changes no data, and reports whether the stream could take it.
 func (n *Node) Instruct(words ...string) bool {
-	if n.mayAppend() {
-		n.c.append(encode(words...))
+	if !n.mayAppend() {
+		return false
 	}
-	return n.mayAppend()
+	n.core.append(encode(words...))
+	return true
 }
 
 // failoverOnShutdownSince is the major version of Valkey that introduced REPLICAID.
@@ -41,20 +42,21 @@ const failoverOnShutdownSince = 9
 func (n *Node) FailOverOnShutdown() bool {
 	d := n.drain
 	if !d.active {
-		d = drain{active: true, fence: n.c.at.End}
+		d = drain{active: true, fence: n.core.at.End}
 	}
-	i := slices.IndexFunc(n.Primary.peers, func(r *peer) bool { return r.acknowledges() && !d.waitsFor(r) && r.options.NodeID != "" })
+	canTakeOver := func(r *peer) bool { return r.acknowledges() && !d.waitsFor(r) && r.options.NodeID != "" }
+	i := slices.IndexFunc(n.Primary.peers, canTakeOver)
 	switch {
 	case n.IsReplica():
 	case i < 0:
-		n.c.noticef("Unable to find a replica to perform the auto failover on shutdown.")
+		n.core.noticef("Unable to find a replica to perform the auto failover on shutdown.")
 	case n.Listeners(failoverOnShutdownSince) == 0:
-		n.c.noticef("Unable to perform auto failover on shutdown since there are legacy replicas.")
+		n.core.noticef("Unable to perform auto failover on shutdown since there are legacy replicas.")
 	default:
 		id := n.Primary.peers[i].options.NodeID
 		n.drain = d
-		n.c.append(encode("CLUSTER", "FAILOVER", "FORCE", "REPLICAID", id))
-		n.c.noticef("Perform auto failover to replica %s on shutdown.", id)
+		n.core.append(encode("CLUSTER", "FAILOVER", "FORCE", "REPLICAID", id))
+		n.core.noticef("Perform auto failover to replica %s on shutdown.", id)
 		return true
 	}
 	return false

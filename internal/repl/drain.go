@@ -8,13 +8,13 @@ import (
 // drain is a shutdown that waits for the replicas.
 type drain struct {
 	active bool
-	fence  int64
+	fence  int64 // a replica that acknowledges this offset has caught up
 }
 
 // BeginDrain holds writes back so that the replicas can catch up before a shutdown. It
 // lasts until EndDrain.
 func (n *Node) BeginDrain() {
-	n.drain = drain{active: true, fence: n.c.at.End}
+	n.drain = drain{active: true, fence: n.core.at.End}
 	switch {
 	case n.Drained():
 		return
@@ -23,7 +23,7 @@ func (n *Node) BeginDrain() {
 	default:
 		n.drain.fence = n.fence()
 	}
-	n.c.noticef("Waiting for replicas before shutting down.")
+	n.core.noticef("Waiting for replicas before shutting down.")
 }
 
 // Drained reports whether all replicas that follow the stream have caught up.
@@ -34,20 +34,23 @@ func (d drain) waitsFor(r *peer) bool { return r.acknowledges() && r.acked < d.f
 // ReportDrain logs which replicas have not caught up. A shutdown that does not wait calls it
 // without BeginDrain.
 func (n *Node) ReportDrain() {
-	peers, inSync, d := n.Primary.peers, 0, n.drain
+	peers := n.Primary.peers
+	d := n.drain
 	if !d.active {
-		d.fence = n.c.at.End
+		d.fence = n.core.at.End
 	}
+
+	inSync := 0
 	for _, r := range peers {
 		if r.state == Online && !d.waitsFor(r) {
 			inSync++
 			continue
 		}
-		n.c.noticef("Lagging replica %s reported offset %d behind master, lag=%d, state=%s.",
-			r.name(), n.c.at.End-r.acked, n.c.since(r.lastAlive)/time.Second, r.state)
+		n.core.noticef("Lagging replica %s reported offset %d behind master, lag=%d, state=%s.",
+			r.name(), n.core.at.End-r.acked, n.core.since(r.lastAlive)/time.Second, r.state)
 	}
 	if len(peers) > 0 {
-		n.c.noticef("%d of %d replicas are in sync when shutting down.", inSync, len(peers))
+		n.core.noticef("%d of %d replicas are in sync when shutting down.", inSync, len(peers))
 	}
 }
 

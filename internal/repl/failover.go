@@ -6,6 +6,15 @@ import (
 	"time"
 )
 
+// FAILOVER swaps the roles of a primary and one of its replicas (https://valkey.io/commands/failover/):
+//
+//  1. The primary holds writes back, and waits until the target has acknowledged the end of the stream.
+//  2. It becomes a replica of the target, and adds the word FAILOVER to its PSYNC.
+//  3. That word makes the target promote itself. Its history branches off at the old primary's offset, so it answers
+//     with a partial sync.
+//
+// If the target refuses, or the operator aborts, the old primary promotes itself again.
+
 // FailoverState is how far a planned failover has come.
 type FailoverState uint8
 
@@ -48,19 +57,19 @@ func (n *Node) Failover(req FailoverRequest) error {
 	case req.Force && (req.Timeout == 0 || req.Target == nil):
 		return Error("ERR FAILOVER with force option requires both a timeout and target HOST and IP.")
 	case req.Target == nil:
-		n.c.noticef("FAILOVER requested to any replica.")
+		n.core.noticef("FAILOVER requested to any replica.")
 	case !slices.ContainsFunc(n.Primary.peers, req.targets):
 		return Error("ERR FAILOVER target HOST and PORT is not a replica.")
 	case n.successor(req, 0) == nil:
 		return Error("ERR FAILOVER target replica is not online.")
 	default:
-		n.c.noticef("FAILOVER requested to %s.", req.Target)
+		n.core.noticef("FAILOVER requested to %s.", req.Target)
 	}
-	n.failover = failover{state: WaitingForSync, request: req, began: n.c.at.Now, fence: n.c.at.End}
-	if n.successor(req, n.c.at.End) == nil {
+	n.failover = failover{state: WaitingForSync, request: req, began: n.core.at.Now, fence: n.core.at.End}
+	if n.successor(req, n.core.at.End) == nil {
 		n.failover.fence = n.fence()
 	}
-	n.failover.end = n.c.at.End
+	n.failover.end = n.core.at.End
 	return nil
 }
 
@@ -87,10 +96,10 @@ func (n *Node) successor(req FailoverRequest, offset int64) *peer {
 // That leaves only the rare case that the link stalls between the two.
 func (n *Node) fence() int64 {
 	if n.IsReplica() {
-		return n.c.at.End
+		return n.core.at.End
 	}
-	n.c.append(getAckCommand + getAckCommand)
-	return n.c.at.End - int64(len(getAckCommand))
+	n.core.append(getAckCommand + getAckCommand)
+	return n.core.at.End - int64(len(getAckCommand))
 }
 
 // advanceFailover hands over once a target has caught up, or the time is over.
@@ -99,25 +108,27 @@ func (n *Node) advanceFailover() {
 	if f.state != WaitingForSync {
 		return
 	}
-	if n.c.at.End > f.end { // FAILOVER was part of a transaction, whose writes came after it
+	if n.core.at.End > f.end { // FAILOVER was part of a transaction, whose writes came after it
 		f.fence = n.fence()
-		f.end = n.c.at.End
+		f.end = n.core.at.End
 	}
 	switch r := n.successor(f.request, f.fence); {
 	case r != nil && r.everAcked:
-		n.c.noticef("Failover target %s is synced, failing over.", r.name())
+		n.core.noticef("Failover target %s is synced, failing over.", r.name())
 		n.handOver(r.options.Addr)
-	case f.request.Timeout == 0 || n.c.since(f.began) < f.request.Timeout:
+	case f.request.Timeout == 0 || n.core.since(f.began) < f.request.Timeout: // keep waiting
 	case f.request.Force:
-		n.c.noticef("FAILOVER to %s time out exceeded, failing over.", f.request.Target)
+		n.core.noticef("FAILOVER to %s time out exceeded, failing over.", f.request.Target)
 		n.handOver(*f.request.Target)
 	default:
 		n.abortFailover("Replica never caught up before timeout")
 	}
 }
 
+// handOver makes the node a replica of target, whose PSYNC asks that server to take over.
 func (n *Node) handOver(target Addr) {
-	n.failover.state, n.failover.request.Target = HandingOver, &target
+	n.failover.state = HandingOver
+	n.failover.request.Target = &target
 	n.Replica.follow(target)
 	n.Replica.handover = func(accepted bool) {
 		if !accepted {
@@ -141,7 +152,7 @@ func (n *Node) abortFailover(reason string) {
 	if t := n.failover.request.Target; t != nil {
 		target = t.String()
 	}
-	n.c.noticef("FAILOVER to %s aborted: %s", target, reason)
+	n.core.noticef("FAILOVER to %s aborted: %s", target, reason)
 	if n.failover.state == HandingOver {
 		n.promote()
 	}
@@ -154,22 +165,25 @@ func (n *Node) abortFailover(reason string) {
 // has to accept. But one that has restarted may have lost writes that it had acknowledged.
 // If it took over, the old primary would copy it and lose them too.
 func (n *Node) takeOver(id string, offset int64) error {
-	h := &n.c.history
-	n.c.noticef("Failover request received for replid %s.", printable(id))
+	h := &n.core.history
+	n.core.noticef("Failover request received for replid %s.", printable(id))
+	branchedFromIt := h.PreviousID != "" && strings.EqualFold(id, h.PreviousID)
+	repeated := branchedFromIt && (offset <= h.BranchedAt || n.tookOverAs == h.ID)
 	switch {
-	case !n.IsReplica() && h.PreviousID != "" && strings.EqualFold(id, h.PreviousID) && (offset <= h.BranchedAt || n.tookOverAs == h.ID):
+	case !n.IsReplica() && repeated:
 		// Our first answer was lost. An error would now leave two primaries.
 	case !n.IsReplica():
 		return Error("ERR PSYNC FAILOVER can't be sent to a master.")
 	case !strings.EqualFold(id, h.ID):
 		return Error("ERR PSYNC FAILOVER replid must match my replid.")
-	case offset > n.c.at.End && !n.Replica.everUp:
-		n.c.warnf("Refusing the failover: this replica lacks %d bytes of the stream and has not been connected to its primary.", offset-n.c.at.End)
+	case offset > n.core.at.End && !n.Replica.everUp:
+		n.core.warnf("Refusing the failover: this replica lacks %d bytes of the stream "+
+			"and has not been connected to its primary.", offset-n.core.at.End)
 		return Error("ERR PSYNC FAILOVER can't be sent to a replica that has lost part of the stream.")
 	default:
 		n.promote()
 		n.tookOverAs = h.ID
-		n.c.noticef("PRIMARY MODE enabled (failover request from the old primary)")
+		n.core.noticef("PRIMARY MODE enabled (failover request from the old primary)")
 	}
 	return nil
 }

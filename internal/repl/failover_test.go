@@ -15,7 +15,8 @@ func TestFailoverErrors(t *testing.T) {
 	refused(r.AbortFailover(), "ERR No failover in progress.")
 	refused(r.Failover(FailoverRequest{}), "ERR FAILOVER requires connected replicas.")
 	r.fullSync(1, valkey9)
-	refused(r.Failover(FailoverRequest{Force: true}), "ERR FAILOVER with force option requires both a timeout and target HOST and IP.")
+	refused(r.Failover(FailoverRequest{Force: true}),
+		"ERR FAILOVER with force option requires both a timeout and target HOST and IP.")
 	refused(r.Failover(FailoverRequest{Target: &primaryAddr}), "ERR FAILOVER target HOST and PORT is not a replica.")
 	refused(r.Failover(FailoverRequest{Target: &replicaAddr}), "ERR FAILOVER target replica is not online.")
 	equal(t, "to any replica", r.Failover(FailoverRequest{}), nil)
@@ -36,14 +37,18 @@ func failingOver(t *testing.T, req FailoverRequest) *rig {
 }
 
 func TestFailoverFollowsAnswerOfTarget(t *testing.T) {
-	for answer, want := range map[string]Conditions{"+CONTINUE " + idB: {Replica: true, Primary: replicaAddr}, "-NOPERM no": {}} {
+	for answer, want := range map[string]Conditions{
+		"+CONTINUE " + idB: {Replica: true, Primary: replicaAddr},
+		"-NOPERM no":       {},
+	} {
 		r := failingOver(t, FailoverRequest{})
 		r.Primary.Ack(1, 1010, -1) // Valkey's answers to both GETACKs
 		equal(t, "impatient", r.WantsFastTick(), false)
 		r.Primary.Ack(1, 1010+int64(len(getAckCommand)), -1)
 		equal(t, "impatient", r.WantsFastTick(), true)
 		r.Tick()
-		equal(t, "handing over", r.Conditions(), Conditions{Replica: true, Primary: replicaAddr, LinkDown: true, FailingOver: true, HoldWrites: true})
+		equal(t, "handing over", r.Conditions(),
+			Conditions{Replica: true, Primary: replicaAddr, LinkDown: true, FailingOver: true, HoldWrites: true})
 		r.shakeHands(answer)
 		equal(t, answer, r.Conditions(), want)
 	}
@@ -90,18 +95,18 @@ func TestTakeOver(t *testing.T) {
 
 func TestFailoverWaitsForItsOwnTransaction(t *testing.T) {
 	r := failingOver(t, FailoverRequest{})
-	r.Primary.Ack(1, r.c.at.End, -1)
+	r.Primary.Ack(1, r.core.at.End, -1)
 	r.write(100)
 	r.Tick()
 	equal(t, "without the transaction", r.View().Failover, WaitingForSync)
-	r.Primary.Ack(1, r.c.at.End, -1)
+	r.Primary.Ack(1, r.core.at.End, -1)
 	r.Tick()
 	equal(t, "with it", r.View().Failover, HandingOver)
 }
 
 func TestFailoverIgnoresImpossibleAcknowledgement(t *testing.T) {
 	r := failingOver(t, FailoverRequest{})
-	r.Primary.Ack(1, r.c.at.End+1, -1)
+	r.Primary.Ack(1, r.core.at.End+1, -1)
 	r.Tick()
 	equal(t, "state", r.View().Failover, WaitingForSync)
 }

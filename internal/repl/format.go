@@ -42,15 +42,18 @@ func chooseFormat(o *Options, legacy bool, reads int, s *PrimarySettings) Format
 	default:
 		format.Version = rdbRedis74
 	}
-	format.ToDisk = !o.EOF || !s.Diskless && !o.NoKeys && !o.SnapshotChannel && format.Version == s.FileVersion
+
+	// The file replaces the one that SAVE writes, so it must have the same version and all keys.
+	fitsFile := !o.NoKeys && !o.SnapshotChannel && format.Version == s.FileVersion
+	format.ToDisk = !o.EOF || !s.Diskless && fitsFile
 	return format
 }
 
 // unnamed reports whether nothing says which format a peer reads. Redis 5 to 7.4 and Valkey 7.2
 // all introduce themselves alike, and so do the tools that imitate them.
 func unnamed(o *Options, legacy bool, s *PrimarySettings) bool {
-	isBackup := !o.EOF || o.SnapshotOnly || legacy
-	return s.RDBVersion == 0 && o.Version == 0 && !o.Redis8 && !isBackup
+	isTool := !o.EOF || o.SnapshotOnly || legacy
+	return s.RDBVersion == 0 && o.Version == 0 && !o.Redis8 && !isTool
 }
 
 // generations tell unnamed replicas apart, oldest first. Each command came with the first server
@@ -103,10 +106,10 @@ var losses = map[int]string{
 // attempts counts the full syncs of each unnamed replica since it last completed one.
 type attempts map[Addr]int
 
-// doubtEvery is how often a replica that completes no sync is treated as if its port had not
+// ignoreProbeEvery is how often a replica that completes no sync is treated as if its port had not
 // answered. The answer may come from another server behind the same address. But the syncs may also
-// fail for other reasons, so most attempts still believe it.
-const doubtEvery = 4
+// fail for other reasons, so most attempts still use it.
+const ignoreProbeEvery = 4
 
 func (a attempts) count(replica Addr) {
 	if len(a) >= maxRemembered {
@@ -115,8 +118,8 @@ func (a attempts) count(replica Addr) {
 	a[replica]++
 }
 
-// doubts reports whether the next attempt ignores what the replica's port says.
-func (a attempts) doubts(replica Addr) bool { return (a[replica]+1)%doubtEvery == 0 }
+// ignoresProbe reports whether the next attempt ignores what the replica's port says.
+func (a attempts) ignoresProbe(replica Addr) bool { return (a[replica]+1)%ignoreProbeEvery == 0 }
 
 // refusals holds the last reason that was logged for refusing each replica.
 type refusals map[Addr]string
@@ -124,12 +127,12 @@ type refusals map[Addr]string
 // maxRemembered bounds attempts and refusals, because clients choose their keys.
 const maxRemembered = 1024
 
-// note records a refusal, and reports whether it is news.
-func (r refusals) note(replica Addr, reason string) (news bool) {
-	news = r[replica] != reason
+// record notes a refusal, and reports whether its reason is new.
+func (r refusals) record(replica Addr, reason string) (isNew bool) {
+	isNew = r[replica] != reason
 	if len(r) >= maxRemembered {
 		clear(r)
 	}
 	r[replica] = reason
-	return news
+	return isNew
 }

@@ -167,7 +167,7 @@ func TestRefusalIsLoggedOnce(t *testing.T) {
 func TestMemoryOfRefusalsIsBounded(t *testing.T) {
 	r := refusals{}
 	for port := range 2*maxRemembered + 1 {
-		r.note(Addr{Port: port}, "why")
+		r.record(Addr{Port: port}, "why")
 	}
 	equal(t, "bounded", len(r) <= maxRemembered, true)
 }

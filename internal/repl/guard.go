@@ -13,18 +13,18 @@ const refusalLimit = 10 * time.Second
 // The replica may hold the last copy.
 //
 // A replica that refuses soon stops being a candidate for Sentinels, and it does not count for
-// min-replicas-to-write. Where either matters, and in a cluster, the guard yields after refusalLimit.
+// min-replicas-to-write. Where either matters, and in a cluster, the guard gives up after refusalLimit.
 // The replica then saves its data to a file and copies the primary.
 type emptyGuard struct {
-	armed     bool   // the data came from this primary, and no operator has spoken since
-	followed  string // the history in which it last did
+	armed     bool   // the data came from this primary, and there was no REPLICAOF since
+	followed  string // that primary's history at the time
 	refusedID string // the history of the empty primary
 	reason    string // "" unless a snapshot was refused
 
 	refusedAt time.Duration // the first time
 	needed    bool          // writes or failovers may depend on this replica
-	yielding  bool
-	saved     bool // the driver has been told to save the data
+	givingUp  bool          // the refusal has lasted too long, so the next snapshot is accepted
+	saved     bool          // the driver has been told to save the data
 }
 
 // arm protects the present data.
@@ -61,15 +61,17 @@ func (g *emptyGuard) refuses(c *core, id string, offset, oldKeys, newKeys int64)
 	if oldKeys == 0 || newKeys < 0 {
 		return false
 	}
-	if newKeys > 0 && (2*newKeys >= oldKeys || offset > c.at.End) {
+	keepsHalf := 2*newKeys >= oldKeys
+	isAhead := offset > c.at.End
+	if newKeys > 0 && (keepsHalf || isAhead) {
 		return false
 	}
 	if !g.refusing() {
 		g.refusedAt = c.at.Now
 	}
 	g.refusedID = id
-	g.reason = fmt.Sprintf("The primary seems to have restarted without its data: it has %d keys and this replica has %d. "+
-		"This replica keeps its data. Send REPLICAOF NO ONE to promote it. "+
+	g.reason = fmt.Sprintf("The primary seems to have restarted without its data: "+
+		"it has %d keys and this replica has %d. This replica keeps its data. Send REPLICAOF NO ONE to promote it. "+
 		"To copy the primary anyway repeat REPLICAOF or set replica-refuse-empty-primary to no.", newKeys, oldKeys)
 	return true
 }
@@ -77,16 +79,16 @@ func (g *emptyGuard) refuses(c *core, id string, offset, oldKeys, newKeys int64)
 // stillRefuses reports whether id was refused before. New writes do not bring back what the
 // primary has lost.
 func (g *emptyGuard) stillRefuses(c *core, id string) bool {
-	return g.refusing() && !g.yielding && id == g.refusedID && c.settings.Replica.KeepData
+	return g.refusing() && !g.givingUp && id == g.refusedID && c.settings.Replica.KeepData
 }
 
-// startsYielding reports, once, that a refusal has endangered the service for too long.
-func (g *emptyGuard) startsYielding(c *core, clustered bool) bool {
+// startsGivingUp reports, once, that a refusal has endangered the service for too long.
+func (g *emptyGuard) startsGivingUp(c *core, clustered bool) bool {
 	endangers := g.needed || clustered
-	if !g.refusing() || g.yielding || !endangers || c.since(g.refusedAt) < refusalLimit {
+	if !g.refusing() || g.givingUp || !endangers || c.since(g.refusedAt) < refusalLimit {
 		return false
 	}
-	g.yielding = true
+	g.givingUp = true
 	c.warnf("Nobody has replaced the primary that lost its data, and writes or failovers may depend on this replica. " +
 		"So it gives up its data and copies the primary.")
 	return true

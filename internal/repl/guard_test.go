@@ -35,7 +35,7 @@ func TestGuardJudgesSnapshots(t *testing.T) {
 func TestRefusalLastsUntilOperatorActs(t *testing.T) {
 	for name, confirm := range map[string]func(r *rig){
 		"REPLICAOF":  func(r *rig) { _, _ = r.Follow(primaryAddr) },
-		"CONFIG SET": func(r *rig) { r.c.settings.Replica.KeepData = false },
+		"CONFIG SET": func(r *rig) { r.core.settings.Replica.KeepData = false },
 	} {
 		r := newReplica(t)
 		equal(t, "empty", r.offerSnapshot(idB, 0, 100, 0), false)
@@ -86,7 +86,7 @@ func TestGuardAcceptsWhatOriginExplains(t *testing.T) {
 		r := newReplica(t)
 		link := r.shakeHands("+FULLRESYNC "+idB+" 0", "$10")
 		equal(t, name+": asks", r.Replica.NeedsOrigin(), true)
-		r.Replica.Explain(link, c.origin)
+		r.Replica.ReportOrigin(link, c.origin)
 		equal(t, name+": counts", r.Replica.NeedsKeyCount(), !c.accepted)
 		equal(t, name, r.Replica.Discard(link, 100, 0), c.accepted)
 	}
@@ -95,10 +95,10 @@ func TestGuardAcceptsWhatOriginExplains(t *testing.T) {
 func TestOriginCountsForOneAttempt(t *testing.T) {
 	r := newReplica(t)
 	link := r.shakeHands("+FULLRESYNC "+idB+" 0", "$10")
-	r.Replica.Explain(link, Origin{Replica: true})
+	r.Replica.ReportOrigin(link, Origin{Replica: true})
 	r.Replica.Lost(link, "it restarts as an empty primary")
 	next := r.shakeHands("+FULLRESYNC "+idB+" 0", "$10")
-	r.Replica.Explain(link, Origin{Replica: true})
+	r.Replica.ReportOrigin(link, Origin{Replica: true})
 	equal(t, "accepted", r.Replica.Discard(next, 100, 0), false)
 }
 
@@ -114,7 +114,7 @@ func TestRefusalEndsWhereItEndangersService(t *testing.T) {
 	} {
 		r := newReplica(t)
 		equal(t, name+": at first", r.offerSnapshot(idB, 0, 100, 0), false)
-		r.Replica.Needed(c.needed)
+		r.Replica.SetNeeded(c.needed)
 
 		r.tickAfter(refusalLimit - time.Second)
 		equal(t, name+": before the limit", r.offerSnapshot(idB, 0, 100, 0), false)
@@ -123,28 +123,28 @@ func TestRefusalEndsWhereItEndangersService(t *testing.T) {
 		r.tickAfter(time.Second)
 		r.Replica.NodeID = "" // shakeHands does not know the handshake of a cluster
 		link := r.shakeHands("+FULLRESYNC "+idB+" 0", "$10")
-		equal(t, name+": saves", r.Replica.GivesUpData(), c.yields)
+		equal(t, name+": saves", r.Replica.MustSaveData(), c.yields)
 		equal(t, name+": at the limit", r.Replica.Discard(link, 100, 0), c.yields)
 	}
 }
 
 func TestLastCopyIsSavedOnce(t *testing.T) {
 	r := newReplica(t)
-	r.Replica.Needed(true)
+	r.Replica.SetNeeded(true)
 	r.offerSnapshot(idB, 0, 100, 0)
 	r.tickAfter(refusalLimit)
 	link := r.shakeHands("+FULLRESYNC "+idB+" 0", "$10")
-	equal(t, "saves", r.Replica.GivesUpData(), true)
+	equal(t, "saves", r.Replica.MustSaveData(), true)
 	r.Replica.Lost(link, "the primary has lost patience")
 	link = r.shakeHands("+FULLRESYNC "+idB+" 0", "$10")
-	equal(t, "saves again", r.Replica.GivesUpData(), false)
+	equal(t, "saves again", r.Replica.MustSaveData(), false)
 	equal(t, "accepted", r.Replica.Discard(link, 100, 0), true)
 }
 
 // The driver has not saved the data for a snapshot that began before the limit.
 func TestRefusalDoesNotEndDuringLoad(t *testing.T) {
 	r := newReplica(t)
-	r.Replica.Needed(true)
+	r.Replica.SetNeeded(true)
 	r.offerSnapshot(idB, 0, 100, 0)
 	link := r.shakeHands("+FULLRESYNC "+NoID+" 0", "$10")
 	r.tickAfter(refusalLimit)

@@ -6,18 +6,32 @@ import (
 	"strings"
 )
 
+// The handshake of a replica. It sends the commands of each line together, and then waits for their replies:
+//
+//	PING
+//	AUTH, REPLCONF listening-port, REPLCONF capa, REPLCONF version
+//	PSYNC id offset
+//
+// In a dual-channel sync, the second connection then logs in and sends SYNC. Its reply has the position of the
+// snapshot, and the first connection goes on:
+//
+//	REPLCONF set-rdb-client-id
+//	PSYNC id offset
+
 // Connected reports that a link is open.
 func (r *Replica) Connected(link LinkID) {
 	a := &r.attempt
 	switch r.channel(link) {
 	case &a.main:
-		r.state, a.lastHeard = Handshaking, r.c.at.Now
-		r.c.noticef("Non blocking connect for SYNC fired the event.")
+		r.state = Handshaking
+		a.lastHeard = r.core.at.Now
+		r.core.noticef("Non blocking connect for SYNC fired the event.")
 		r.ask(&a.main, r.onPong, "PING")
 	case &a.snapshot:
-		s := &r.c.settings.Replica
+		s := &r.core.settings.Replica
 		r.introduce(&a.snapshot)
-		r.ask(&a.snapshot, r.required("REPLCONF"), "REPLCONF", "capa", "eof", "rdb-only", "1", "rdb-channel", "1", "version", s.Version)
+		r.ask(&a.snapshot, r.required("REPLCONF"),
+			"REPLCONF", "capa", "eof", "rdb-only", "1", "rdb-channel", "1", "version", s.Version)
 		r.whenAnswered(&a.snapshot, func() { r.ask(&a.snapshot, r.onEndOffset, "SYNC") })
 	}
 }
@@ -28,9 +42,9 @@ func (r *Replica) Line(link LinkID, line string) {
 	if ch == nil {
 		return
 	}
-	r.attempt.lastHeard = r.c.at.Now
+	r.attempt.lastHeard = r.core.at.Now
 	switch {
-	case line == "": // a sign of life
+	case line == "": // a keep-alive
 	case len(ch.pending) == 0:
 		r.fail(cheap, "Unexpected line from the PRIMARY: "+printable(line))
 	default:
@@ -42,18 +56,19 @@ func (r *Replica) Line(link LinkID, line string) {
 
 // ask sends a command. handle will get the first line of its reply.
 func (r *Replica) ask(ch *channel, handle func(line string), words ...string) {
-	r.c.do(Send{Link: ch.link, Text: encode(words...)})
+	r.core.do(Send{Link: ch.link, Text: encode(words...)})
 	ch.pending = append(ch.pending, handle)
 }
 
 // whenAnswered calls next once all commands so far have their replies. A primary refuses
 // PSYNC and SYNC while it has replies to send.
 func (r *Replica) whenAnswered(ch *channel, next func()) {
-	link, last := ch.link, &ch.pending[len(ch.pending)-1]
+	link := ch.link
+	last := &ch.pending[len(ch.pending)-1]
 	handle := *last
 	*last = func(line string) {
 		handle(line)
-		if ch.link == link {
+		if ch.link == link { // handle has not ended the attempt
 			next()
 		}
 	}
@@ -71,16 +86,17 @@ func (r *Replica) required(name string) func(line string) {
 
 // offer sends a REPLCONF that an older primary may not know.
 func (r *Replica) offer(ch *channel, words ...string) {
-	r.ask(ch, func(line string) {
+	onReply := func(line string) {
 		if line[0] == '-' {
-			r.c.noticef("(Non critical) Primary does not understand REPLCONF %s: %s", words[0], printable(line))
+			r.core.noticef("(Non critical) Primary does not understand REPLCONF %s: %s", words[0], printable(line))
 		}
-	}, append([]string{"REPLCONF"}, words...)...)
+	}
+	r.ask(ch, onReply, append([]string{"REPLCONF"}, words...)...)
 }
 
 // introduce logs in and says where this server listens.
 func (r *Replica) introduce(ch *channel) {
-	s := &r.c.settings.Replica
+	s := &r.core.settings.Replica
 	switch {
 	case s.Password != "" && s.User != "":
 		r.ask(ch, r.required("AUTH"), "AUTH", s.User, s.Password)
@@ -97,20 +113,21 @@ func hasAnyPrefix(line string, prefixes ...string) bool {
 	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(line, p) })
 }
 
+// onPong accepts an error that only asks for a login, which comes next.
 func (r *Replica) onPong(line string) {
 	if !hasAnyPrefix(line, "+", "-NOAUTH", "-NOPERM", "-ERR operation not permitted") {
 		r.fail(cheap, "Error reply to PING from primary: '"+printable(line)+"'")
 		return
 	}
-	r.c.noticef("Primary replied to PING, replication can continue...")
+	r.core.noticef("Primary replied to PING, replication can continue...")
 	ch := &r.attempt.main
 	r.introduce(ch)
 	capabilities := []string{"capa", "eof", "capa", "psync2"}
-	if r.c.settings.DualChannel {
+	if r.core.settings.DualChannel {
 		capabilities = append(capabilities, "capa", "dual-channel")
 	}
 	r.offer(ch, capabilities...)
-	r.offer(ch, "version", r.c.settings.Replica.Version)
+	r.offer(ch, "version", r.core.settings.Replica.Version)
 	if r.NodeID != "" {
 		r.offer(ch, "set-cluster-node-id", r.NodeID)
 	}
@@ -118,7 +135,7 @@ func (r *Replica) onPong(line string) {
 }
 
 func (r *Replica) askForStream() {
-	c := r.c
+	c := r.core
 	words := []string{"PSYNC", "?", "-1"}
 	if c.history.Shared {
 		words = []string{"PSYNC", c.history.ID, itoa(c.at.End + 1)}
@@ -143,20 +160,22 @@ func (r *Replica) onPsyncReply(line string) {
 		}
 	}
 	switch {
-	case word == "+CONTINUE" && r.c.history.Shared && (rest == "" || validID(rest)):
+	case word == "+CONTINUE" && r.core.history.Shared && (rest == "" || validID(rest)):
 		r.continueAs(rest)
 	case word == "+FULLRESYNC":
 		a.continued = true
 		id, offset, _ := strings.Cut(rest, " ")
 		r.expectSnapshot(&a.main, id, offset)
 	case word == "+DUALCHANNELSYNC":
-		r.c.noticef("PSYNC is not possible, initialize RDB channel.")
+		r.core.noticef("PSYNC is not possible, initialize RDB channel.")
 		r.dial(&a.snapshot)
 	case word == "-NOMASTERLINK" || word == "-LOADING":
 		r.fail(cheap, "Primary is currently unable to PSYNC but should be in the future: "+printable(line))
 	case word == "-ERR" || word == "-NOPERM":
-		r.c.noticef("Primary does not support PSYNC or is in error state (reply: %s). Retrying with SYNC...", printable(line))
-		r.state, a.continued = Syncing, true
+		r.core.noticef("Primary does not support PSYNC or is in error state (reply: %s). Retrying with SYNC...",
+			printable(line))
+		r.state = Syncing
+		a.continued = true
 		r.ask(&a.main, r.onSnapshotHeader(a.main.link), "SYNC")
 	default:
 		r.fail(cheap, "Unexpected reply to PSYNC from primary: "+printable(line))
@@ -165,7 +184,7 @@ func (r *Replica) onPsyncReply(line string) {
 
 // continueAs completes a partial sync. id is the primary's, or "" if it does not tell.
 func (r *Replica) continueAs(id string) {
-	c := r.c
+	c := r.core
 	c.noticef("Successful partial resynchronization with primary.")
 	if id != "" && id != c.history.ID {
 		c.noticef("Primary replication ID changed to %s", id)
@@ -184,33 +203,35 @@ func (r *Replica) expectSnapshot(ch *channel, id, offsetText string) bool {
 	case !ok || !validID(id):
 		r.fail(cheap, "Primary replied with wrong +FULLRESYNC syntax.")
 		return false
-	case r.guard.stillRefuses(r.c, id):
+	case r.guard.stillRefuses(r.core, id):
 		r.fail(costly, r.guard.reason)
 		return false
 	}
-	r.c.noticef("Full resync from primary: %s:%d", id, offset)
-	r.state, r.attempt.id, r.attempt.offset = Syncing, id, offset
+	r.core.noticef("Full resync from primary: %s:%d", id, offset)
+	r.state = Syncing
+	r.attempt.id, r.attempt.offset = id, offset
 	ch.pending = append(ch.pending, r.onSnapshotHeader(ch.link))
 	return true
 }
 
+// onSnapshotHeader returns the handler for the line before a snapshot: "$size", or "$EOF:mark" if the size is unknown.
 func (r *Replica) onSnapshotHeader(link LinkID) func(line string) {
 	return func(line string) {
 		mark, marked := strings.CutPrefix(line, "$EOF:")
 		size, sized := parseOffset(line[1:])
 		switch {
 		case marked && len(mark) == MarkLength:
-			r.c.noticef("PRIMARY <-> REPLICA sync: receiving streamed RDB from primary with EOF to parser")
-			r.c.do(Load{Link: link, Size: -1, Mark: mark})
+			r.core.noticef("PRIMARY <-> REPLICA sync: receiving streamed RDB from primary with EOF to parser")
+			r.core.do(Load{Link: link, Size: -1, Mark: mark})
 		case line[0] == '$' && sized:
-			r.c.noticef("PRIMARY <-> REPLICA sync: receiving %d bytes from primary to parser", size)
-			r.c.do(Load{Link: link, Size: size})
+			r.core.noticef("PRIMARY <-> REPLICA sync: receiving %d bytes from primary to parser", size)
+			r.core.do(Load{Link: link, Size: size})
 		default:
 			r.fail(cheap, "PRIMARY aborted replication with an error: "+printable(line))
 			return
 		}
 		r.attempt.loading = link
-		r.attempt.yielding = r.guard.yielding
+		r.attempt.givingUp = r.guard.givingUp
 	}
 }
 
@@ -225,12 +246,14 @@ func (r *Replica) onEndOffset(line string) {
 		r.fail(cheap, "PRIMARY aborted replication with an error: "+printable(line))
 		return
 	}
-	if r.expectSnapshot(&a.snapshot, fields[1], fields[0]) {
-		r.ask(&a.main, r.required("REPLCONF"), "REPLCONF", "set-rdb-client-id", fields[3])
+	offset, id, clientID := fields[0], fields[1], fields[3]
+	if r.expectSnapshot(&a.snapshot, id, offset) {
+		r.ask(&a.main, r.required("REPLCONF"), "REPLCONF", "set-rdb-client-id", clientID)
 		r.whenAnswered(&a.main, func() { r.ask(&a.main, r.onDualContinue, "PSYNC", a.id, itoa(a.offset+1)) })
 	}
 }
 
+// onDualContinue handles the reply to the second PSYNC. A small snapshot may be loaded before that arrives.
 func (r *Replica) onDualContinue(line string) {
 	a := &r.attempt
 	if line != "+CONTINUE "+a.id {
@@ -241,6 +264,6 @@ func (r *Replica) onDualContinue(line string) {
 	if a.loaded {
 		r.goOnline()
 	} else {
-		r.c.do(Buffer{Link: a.main.link})
+		r.core.do(Buffer{Link: a.main.link})
 	}
 }

@@ -8,12 +8,13 @@ import (
 
 func TestHandshake(t *testing.T) {
 	r := newReplica(t)
-	s := &r.c.settings.Replica
+	s := &r.core.settings.Replica
 	s.User, s.Password, s.AnnounceHost = "user", "secret", "outside"
 	r.Replica.Connected(1)
 	r.expect(send(1, "PING"))
 	r.hear(1, "-NOAUTH Authentication required.")
-	r.expect(send(1, "AUTH user secret"), send(1, "REPLCONF listening-port 6380"), send(1, "REPLCONF ip-address outside"),
+	r.expect(send(1, "AUTH user secret"),
+		send(1, "REPLCONF listening-port 6380"), send(1, "REPLCONF ip-address outside"),
 		send(1, "REPLCONF capa eof capa psync2"), send(1, "REPLCONF version 9.1.0"))
 	r.hear(1, "+OK", "+OK", "+OK", "+OK")
 	r.expect()
@@ -26,7 +27,7 @@ func TestHandshake(t *testing.T) {
 
 func TestWrongPasswordEndsAttempt(t *testing.T) {
 	r := newReplica(t)
-	r.c.settings.Replica.Password = "secret"
+	r.core.settings.Replica.Password = "secret"
 	r.Replica.Connected(1)
 	r.hear(1, "+PONG", "-WRONGPASS no", "+OK", "+OK", "+OK")
 	equal(t, "error", r.View().Link.LastError, "Unable to AUTH to PRIMARY: -WRONGPASS no")
@@ -36,7 +37,8 @@ func TestWrongPasswordEndsAttempt(t *testing.T) {
 func TestBadAnswersToPsyncChangeNothing(t *testing.T) {
 	full := "+FULLRESYNC " + idB
 	for _, lines := range [][]string{
-		{"-LOADING wait"}, {"-NOMASTERLINK wait"}, {"+OK"}, {"+CONTINUE short"}, {"+FULLRESYNC short 0"}, {full}, {full + " x"},
+		{"-LOADING wait"}, {"-NOMASTERLINK wait"}, {"+OK"}, {"+CONTINUE short"},
+		{"+FULLRESYNC short 0"}, {full}, {full + " x"},
 		{full + " 0", "-ERR BGSAVE failed"}, {full + " 0", "$EOF:short"}, {full + " 0", "$x"},
 	} {
 		r := newReplica(t)
@@ -73,7 +75,8 @@ func TestDualSyncBuffersUntilLoaded(t *testing.T) {
 	r.expect(Buffer{Link: 1})
 	r.Replica.Discard(2, 1, 1)
 	r.Replica.Loaded(2, 3)
-	r.expect(SetHistory{}, Rebase{Offset: 50, DB: 3}, SetHistory{ID: idB}, Hangup{Link: 2}, Apply{Link: 1}, send(1, "REPLCONF ACK 50"))
+	r.expect(SetHistory{}, Rebase{Offset: 50, DB: 3}, SetHistory{ID: idB},
+		Hangup{Link: 2}, Apply{Link: 1}, send(1, "REPLCONF ACK 50"))
 }
 
 func TestDualSyncEndsWithEitherLink(t *testing.T) {

@@ -41,10 +41,11 @@ type core struct {
 	settings Settings
 	history  History
 	newID    func() string
-	minted   string // the last ID that this node has made, until it follows a primary
+	ownID    string // the last ID that this node has made; "" once it follows a primary
 	actions  []Action
 }
 
+// do hands an action to the driver.
 func (c *core) do(a Action) { c.actions = append(c.actions, a) }
 
 func (c *core) noticef(format string, args ...any) {
@@ -57,14 +58,15 @@ func (c *core) warnf(format string, args ...any) {
 
 func (c *core) since(t time.Duration) time.Duration { return c.at.Now - t }
 
-// mint returns a new ID. Only this node may append to that history.
-func (c *core) mint() string {
-	c.minted = c.newID()
-	return c.minted
+// newOwnID returns a new ID. Only this node may append to that history.
+func (c *core) newOwnID() string {
+	c.ownID = c.newID()
+	return c.ownID
 }
 
+// append adds commands that change no data to the stream.
 func (c *core) append(commands string) {
-	invariant.Assert(c.history.ID == c.minted, "a node appends to the history of another")
+	invariant.Assert(c.history.ID == c.ownID, "a node appends to the history of another")
 	c.at.End += int64(len(commands))
 	c.do(Append{RESP: commands})
 }
@@ -77,7 +79,8 @@ func (c *core) startHistory(id string) {
 
 // adoptHistory takes over the position of data that was loaded.
 func (c *core) adoptHistory(id string, offset int64, db int) {
-	c.at.Start, c.at.End, c.at.Durable = offset, offset, -1
+	c.at.Start, c.at.End = offset, offset
+	c.at.Durable = -1
 	c.do(Rebase{Offset: offset, DB: db})
 	c.startHistory(id)
 }
@@ -85,7 +88,9 @@ func (c *core) adoptHistory(id string, offset int64, db int) {
 // branchHistory continues the stream under a new ID.
 func (c *core) branchHistory(id string) {
 	h := &c.history
-	h.PreviousID, h.BranchedAt, h.ID = h.ID, c.at.End, id
+	h.PreviousID = h.ID
+	h.BranchedAt = c.at.End
+	h.ID = id
 	if h.Shared {
 		c.do(SetHistory{ID: id})
 	}
@@ -93,6 +98,6 @@ func (c *core) branchHistory(id string) {
 
 // forgetHistory frees the backlog. The data may now change without the stream.
 func (c *core) forgetHistory() {
-	c.history = History{ID: c.mint()}
+	c.history = History{ID: c.newOwnID()}
 	c.do(SetHistory{})
 }

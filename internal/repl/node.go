@@ -7,11 +7,11 @@ type Node struct {
 	Primary Primary
 	Replica Replica
 
-	c          core
+	core       core
 	failover   failover
 	drain      drain
 	restraints Restraints
-	verdict    verdict
+	sentinels  sentinelView
 
 	tookOverAs string // the ID that the node took as the target of a failover
 }
@@ -19,23 +19,23 @@ type Node struct {
 // New returns a primary without replicas. newID returns a fresh replication ID, and random
 // spreads the reconnects.
 func New(newID func() string, random *rng.Source) *Node {
-	n := &Node{c: core{newID: newID}}
-	n.c.history.ID = n.c.mint()
-	n.Primary = Primary{c: &n.c, refusals: refusals{}, attempts: attempts{}, askedAt: -1}
-	n.Replica = Replica{c: &n.c, downstream: &n.Primary, backoff: backoff{random: random}}
+	n := &Node{core: core{newID: newID}}
+	n.core.history.ID = n.core.newOwnID()
+	n.Primary = Primary{core: &n.core, refusals: refusals{}, attempts: attempts{}, askedAt: -1}
+	n.Replica = Replica{core: &n.core, downstream: &n.Primary, backoff: backoff{random: random}}
 	return n
 }
 
 // Configure replaces the settings.
-func (n *Node) Configure(s Settings) { n.c.settings = s }
+func (n *Node) Configure(s Settings) { n.core.settings = s }
 
 // At begins a step.
-func (n *Node) At(m Moment) { n.c.at = m }
+func (n *Node) At(m Moment) { n.core.at = m }
 
 // Actions returns what the driver has to do since the last call. The caller owns the slice.
 func (n *Node) Actions() []Action {
-	actions := n.c.actions
-	n.c.actions = nil
+	actions := n.core.actions
+	n.core.actions = nil
 	return actions
 }
 
@@ -50,15 +50,15 @@ type Position struct {
 // primary is the configured primary, if there is one.
 func (n *Node) Start(restored *Position, primary *Addr) {
 	if restored != nil {
-		n.c.adoptHistory(restored.ID, restored.Offset, restored.DB)
+		n.core.adoptHistory(restored.ID, restored.Offset, restored.DB)
 	} else {
-		n.c.forgetHistory()
+		n.core.forgetHistory()
 	}
 	switch {
 	case primary != nil:
 		n.Replica.follow(*primary)
 		n.Replica.hasCopy = restored != nil
-		n.Replica.guard.arm(&n.c)
+		n.Replica.guard.arm(&n.core)
 	case restored != nil: // the old history may have gone on beyond what was saved
 		n.promote()
 	}
@@ -78,8 +78,10 @@ func (n *Node) Follow(primary Addr) (changed bool, err error) {
 	if n.failover.state != NoFailover {
 		return false, errFailingOver
 	}
-	if r := &n.Replica; n.IsReplica() && r.primary.equal(primary) && !r.awaitsOperator() {
-		n.c.noticef("REPLICAOF would result into synchronization with the primary we are already connected with. No operation performed.")
+	samePrimary := n.IsReplica() && n.Replica.primary.equal(primary)
+	if samePrimary && !n.Replica.awaitsOperator() {
+		n.core.noticef("REPLICAOF would result into synchronization with the primary " +
+			"we are already connected with. No operation performed.")
 		return false, nil
 	}
 	n.Replica.follow(primary)
@@ -98,12 +100,13 @@ func (n *Node) Promote() (changed bool, err error) {
 	return changed, nil
 }
 
+// promote makes a replica a primary, whose history branches off at the present offset.
 func (n *Node) promote() {
-	c := &n.c
+	c := &n.core
 	n.Replica.stop()
 	n.Replica.hasCopy = false
 	n.Primary.dropAll()
-	c.branchHistory(c.mint())
+	c.branchHistory(c.newOwnID())
 	if c.at.LocalWrites {
 		c.history.BranchedAt = -1
 		c.noticef("Clients have written to this server while it was a replica, so its replicas need a full sync.")
@@ -116,9 +119,10 @@ func (n *Node) promote() {
 // a full sync, and so does the node if it is a replica itself.
 func (n *Node) Abandon() {
 	n.Primary.dropAll()
-	n.c.forgetHistory()
+	n.core.forgetHistory()
 	if n.IsReplica() {
-		n.Replica.fail(cheap, "The data no longer matches the stream of the PRIMARY, so this replica needs a full sync.")
+		n.Replica.fail(cheap, "The data no longer matches the stream of the PRIMARY, "+
+			"so this replica needs a full sync.")
 	}
 }
 
@@ -144,9 +148,11 @@ func (n *Node) Sync(req Request) (accepted bool, err error) {
 
 // RequestAcks makes the replicas acknowledge the stream up to offset soon. Writes may go on.
 func (n *Node) RequestAcks(offset int64) {
-	if p := &n.Primary; n.mayAppend() && len(p.peers) > 0 && p.askedAt < offset {
-		p.askedAt = n.c.at.End
-		n.c.append(getAckCommand)
+	p := &n.Primary
+	alreadyAsked := p.askedAt >= offset
+	if n.mayAppend() && len(p.peers) > 0 && !alreadyAsked {
+		p.askedAt = n.core.at.End
+		n.core.append(getAckCommand)
 	}
 }
 
@@ -154,22 +160,23 @@ func (n *Node) holdsWrites() bool {
 	return n.failover.state != NoFailover || n.drain.active || n.restraints.HoldWrites
 }
 
+// mayAppend reports whether the node may add commands of its own to the stream.
 func (n *Node) mayAppend() bool { return !n.IsReplica() && !n.holdsWrites() }
 
 // Tick lets time pass. The driver calls it about ten times a second unless the node is
-// Idle, and right after a step that leaves the node Impatient.
+// Idle, and right after a step if it WantsFastTick.
 func (n *Node) Tick() {
 	n.advanceFailover()
 	n.Replica.tick()
 	if n.mayAppend() {
-		n.Primary.lead()
+		n.Primary.tickAsWriter()
 	}
 	n.Primary.tick()
 }
 
 // Idle reports whether Tick has nothing to do, however much time passes.
 func (n *Node) Idle() bool {
-	return !n.IsReplica() && !n.c.history.Shared && len(n.Primary.peers) == 0 && n.failover.state == NoFailover
+	return !n.IsReplica() && !n.core.history.Shared && len(n.Primary.peers) == 0 && n.failover.state == NoFailover
 }
 
 // WantsFastTick reports whether a failover can go on, and only waits for the next Tick.

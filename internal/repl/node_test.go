@@ -79,11 +79,11 @@ func equal[T comparable](t *testing.T, what string, got, want T) {
 }
 
 func (r *rig) tickAfter(d time.Duration) {
-	r.c.at.Now += d
+	r.core.at.Now += d
 	r.Tick()
 }
 
-func (r *rig) write(bytes int64) { r.c.at.End += bytes }
+func (r *rig) write(bytes int64) { r.core.at.End += bytes }
 
 func (r *rig) sync(req Request) {
 	r.t.Helper()
@@ -93,8 +93,8 @@ func (r *rig) sync(req Request) {
 
 // attach adds an online peer that has acknowledged everything.
 func (r *rig) attach(id PeerID) {
-	r.sync(Request{Peer: id, Options: valkey9, ID: r.c.history.ID, Next: r.c.at.End + 1})
-	r.Primary.Ack(id, r.c.at.End, -1)
+	r.sync(Request{Peer: id, Options: valkey9, ID: r.core.history.ID, Next: r.core.at.End + 1})
+	r.Primary.Ack(id, r.core.at.End, -1)
 	r.take()
 }
 
@@ -174,14 +174,14 @@ func TestWaitersShareOneGetAck(t *testing.T) {
 	r.RequestAcks(1020)
 	r.expect(Append{RESP: getAckCommand})
 	r.write(1)
-	r.RequestAcks(r.c.at.End)
+	r.RequestAcks(r.core.at.End)
 	r.expect(Append{RESP: getAckCommand})
 }
 
 func TestNobodyContinuesAfterLocalWrites(t *testing.T) {
 	for local, want := range map[bool]int64{false: 0, true: 1} {
 		r := newReplica(t)
-		r.c.at.LocalWrites = local
+		r.core.at.LocalWrites = local
 		_, _ = r.Promote()
 		r.sync(Request{Peer: 1, Options: valkey9, ID: idA, Next: 1001})
 		equal(t, "full syncs", r.Primary.stats.Full, want)
@@ -198,7 +198,7 @@ func TestEmptyStreamGetsPing(t *testing.T) {
 
 func TestEchoedPasswordIsNotLogged(t *testing.T) {
 	r := newReplica(t)
-	r.c.settings.Replica.Password = "secret"
+	r.core.settings.Replica.Password = "secret"
 	r.Replica.Connected(1)
 	r.hear(1, "+PONG", "-ERR unknown command 'AUTH', with args beginning with: 'secret' ")
 	r.expectLog("unknown command 'AUTH'\n")

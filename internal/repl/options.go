@@ -28,17 +28,38 @@ type Options struct {
 	SnapshotPeer    PeerID // on the first connection: the second one
 }
 
+// isBackup reports whether the peer wants a snapshot and will never ask for the stream, on any connection.
+func (o *Options) isBackup() bool { return o.SnapshotOnly && !o.SnapshotChannel }
+
 // maxHostLength bounds an announced host name, in bytes.
 const maxHostLength = 256
 
 // ValidHost reports whether a host name can appear in INFO and in a config file without
 // changing how they parse.
 func ValidHost(host string) bool {
-	return len(host) < maxHostLength && !strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || strings.ContainsRune(`,"'`, r) })
+	isSeparator := func(r rune) bool { return r <= ' ' || strings.ContainsRune(`,"'`, r) }
+	return len(host) < maxHostLength && !strings.ContainsFunc(host, isSeparator)
 }
 
-// Set applies one option of REPLCONF other than ACK, GETACK and SET-RDB-CLIENT-ID.
-func (o *Options) Set(name, value string) error {
+// SetOption applies one option of REPLCONF, other than ACK and GETACK, to the options of a connection. Writes may
+// go on.
+func (p *Primary) SetOption(o *Options, name, value string) error {
+	if !strings.EqualFold(name, "set-rdb-client-id") {
+		return o.set(name, value)
+	}
+	id, ok := num.ParseInt([]byte(value))
+	if !ok {
+		return errNotInteger
+	}
+	if !p.Pinned(PeerID(id)) {
+		return Error("ERR Unrecognized RDB client id " + value)
+	}
+	o.SnapshotPeer = PeerID(id)
+	return nil
+}
+
+// set applies an option that does not depend on other connections.
+func (o *Options) set(name, value string) error {
 	set, ok := optionSetters[strings.ToLower(name)]
 	if !ok {
 		return Error("ERR Unrecognized REPLCONF option: " + name)
@@ -54,10 +75,13 @@ var optionSetters = map[string]func(o *Options, value string) error{
 	"rdb-filter-only":     (*Options).setFilter,
 	"rdb-only":            func(o *Options, v string) error { return setFlag(&o.SnapshotOnly, v) },
 	"rdb-channel":         func(o *Options, v string) error { return setFlag(&o.SnapshotChannel, v) },
-	"set-cluster-node-id": func(*Options, string) error { return Error("ERR This instance has cluster support disabled") },
+	"set-cluster-node-id": func(*Options, string) error { return errNoCluster },
 }
 
-const errNotInteger = Error("ERR value is not an integer or out of range")
+const (
+	errNotInteger = Error("ERR value is not an integer or out of range")
+	errNoCluster  = Error("ERR This instance has cluster support disabled")
+)
 
 func setFlag(flag *bool, value string) error {
 	switch n, ok := num.ParseInt([]byte(value)); {
@@ -81,7 +105,8 @@ func (o *Options) setPort(value string) error {
 
 func (o *Options) setHost(value string) error {
 	if len(value) >= maxHostLength {
-		return Error(fmt.Sprintf("ERR REPLCONF ip-address provided by replica instance is too long: %d bytes", len(value)))
+		const format = "ERR REPLCONF ip-address provided by replica instance is too long: %d bytes"
+		return Error(fmt.Sprintf(format, len(value)))
 	}
 	if !ValidHost(value) {
 		return Error("ERR REPLCONF ip-address provided by replica instance is not a host name or address")
@@ -91,7 +116,12 @@ func (o *Options) setHost(value string) error {
 }
 
 func (o *Options) addCapability(name string) error {
-	known := map[string]*bool{"eof": &o.EOF, "psync2": &o.PSync2, "dual-channel": &o.DualChannel, "rdb-channel-repl": &o.Redis8}
+	known := map[string]*bool{
+		"eof":              &o.EOF,
+		"psync2":           &o.PSync2,
+		"dual-channel":     &o.DualChannel,
+		"rdb-channel-repl": &o.Redis8,
+	}
 	if flag := known[strings.ToLower(name)]; flag != nil {
 		*flag = true
 	}
@@ -100,7 +130,10 @@ func (o *Options) addCapability(name string) error {
 
 func (o *Options) setVersion(value string) error {
 	parts := strings.Split(value, ".")
-	invalid := func(part string) bool { _, err := strconv.ParseUint(part, 10, 8); return err != nil }
+	invalid := func(part string) bool {
+		_, err := strconv.ParseUint(part, 10, 8)
+		return err != nil
+	}
 	if len(parts) != 3 || slices.ContainsFunc(parts, invalid) {
 		return Error("ERR Unrecognized version format: " + value)
 	}
@@ -118,6 +151,7 @@ func (o *Options) setFilter(value string) error {
 			return Error("ERR Unsupported rdb-filter-only option: " + string(word))
 		}
 	}
-	o.NoKeys, o.NoFunctions = true, len(wanted) == 0
+	o.NoKeys = true
+	o.NoFunctions = len(wanted) == 0
 	return nil
 }

@@ -18,7 +18,14 @@ const (
 )
 
 var peerStateNames = [...]string{
-	"wait_bgsave", "wait_bgsave", "wait_bgsave", "send_bulk", "wait_bgsave", "bg_transfer", "online", "rdb_transmitted",
+	Identifying:  "wait_bgsave",
+	Waiting:      "wait_bgsave",
+	Saving:       "wait_bgsave",
+	SendingFile:  "send_bulk",
+	SendingLive:  "wait_bgsave",
+	Buffering:    "bg_transfer",
+	Online:       "online",
+	SnapshotDone: "rdb_transmitted",
 }
 
 // String returns the name that INFO shows.
@@ -63,13 +70,26 @@ func (p *peer) name() string {
 }
 
 func (p *peer) enter(state PeerState, now time.Duration) {
-	p.state, p.changed, p.lastAlive = state, now, now
+	p.state = state
+	p.changed, p.lastAlive = now, now
+}
+
+// awaitsSnapshot reports whether p gets nothing but keep-alives, because its snapshot is not ready.
+func (p *peer) awaitsSnapshot() bool {
+	return p.state == Identifying || p.state == Waiting || p.state == Saving
+}
+
+func (p *peer) getsSnapshot() bool { return p.state == SendingFile || p.state == SendingLive }
+
+// mayAcknowledge reports whether p can have its data. A quick replica acknowledges before SnapshotSent is reported.
+func (p *peer) mayAcknowledge() bool {
+	return p.state == Online || p.state == Buffering || p.getsSnapshot()
 }
 
 // acknowledges reports whether p follows the stream and reports its offset.
 func (p *peer) acknowledges() bool { return p.state == Online && !p.legacy }
 
-// observe updates the signs of life. An online peer has to send something. Any other peer
+// observe notes when the peer was last alive. An online peer has to send something. Any other peer
 // only has to take what it is sent.
 func (p *peer) observe(seen Progress, now time.Duration) {
 	reading := !seen.Stalled || seen.Sent != p.progress.Sent

@@ -8,7 +8,7 @@ import (
 // Primary is the side of a node that serves its replicas. Events about a peer that it has
 // dropped are ignored.
 type Primary struct {
-	c        *core
+	core     *core
 	peers    []*peer // oldest first
 	refusals refusals
 	attempts attempts
@@ -38,14 +38,14 @@ func (p *Primary) find(id PeerID) *peer {
 // Ack reports a REPLCONF ACK. durable is -1 if it had no FACK. Writes may go on.
 func (p *Primary) Ack(id PeerID, applied, durable int64) {
 	r := p.find(id)
-	if r == nil || r.state != Online && r.state != Buffering && r.state != SendingLive && r.state != SendingFile {
+	if r == nil || !r.mayAcknowledge() {
 		return
 	}
-	r.lastAlive = p.c.at.Now
-	if applied <= p.c.at.End { // or it would count for writes that are yet to come
+	r.lastAlive = p.core.at.Now
+	if applied <= p.core.at.End { // or it would count for writes that are yet to come
 		r.acked = max(r.acked, applied)
 	}
-	if durable <= p.c.at.End {
+	if durable <= p.core.at.End {
 		r.durable = max(r.durable, durable)
 	}
 	if !r.everAcked {
@@ -62,14 +62,14 @@ func (p *Primary) Ack(id PeerID, applied, durable int64) {
 }
 
 func (p *Primary) putOnline(r *peer) {
-	r.enter(Online, p.c.at.Now)
-	p.c.noticef("Synchronization with replica %s succeeded", r.name())
+	r.enter(Online, p.core.at.Now)
+	p.core.noticef("Synchronization with replica %s succeeded", r.name())
 }
 
 func (p *Primary) startStream(r *peer) {
 	if !r.streaming {
 		r.streaming = true
-		p.c.do(SendStream{Peer: r.id})
+		p.core.do(SendStream{Peer: r.id})
 	}
 }
 
@@ -93,7 +93,7 @@ func (p *Primary) Acked(offset int64) (applied, durable int) {
 // Observe reports the progress of a peer. The driver calls it for each peer before Tick.
 func (p *Primary) Observe(id PeerID, seen Progress) {
 	if r := p.find(id); r != nil {
-		r.observe(seen, p.c.at.Now)
+		r.observe(seen, p.core.at.Now)
 	}
 }
 
@@ -103,7 +103,7 @@ func (p *Primary) Closed(id PeerID) {
 	case r == nil || r.closed:
 	case r.pinned: // it may have loaded a small snapshot before its PSYNC arrives
 		r.closed = true
-		r.enter(SnapshotDone, p.c.at.Now)
+		r.enter(SnapshotDone, p.core.at.Now)
 	default:
 		p.drop(r, false)
 	}
@@ -112,7 +112,7 @@ func (p *Primary) Closed(id PeerID) {
 // Failed reports that the driver cannot serve a peer. Writes may go on.
 func (p *Primary) Failed(id PeerID, reason string) {
 	if r := p.find(id); r != nil {
-		p.c.warnf("SYNC failed for replica %s: %s", r.name(), reason)
+		p.core.warnf("SYNC failed for replica %s: %s", r.name(), reason)
 		p.giveUp(r)
 	}
 }
@@ -128,44 +128,47 @@ func (p *Primary) giveUp(r *peer) {
 }
 
 func (p *Primary) drop(r *peer, flush bool) {
-	p.c.noticef("Connection with replica %s lost.", r.name())
+	p.core.noticef("Connection with replica %s lost.", r.name())
 	p.remove(r, flush)
 }
 
 // remove builds a new slice, so that callers may range over the old one.
 func (p *Primary) remove(r *peer, flush bool) {
 	p.peers = slices.DeleteFunc(slices.Clone(p.peers), func(o *peer) bool { return o == r })
-	p.lastPeer = p.c.at.Now
-	p.c.do(Drop{Peer: r.id, Flush: flush})
+	p.lastPeer = p.core.at.Now
+	p.core.do(Drop{Peer: r.id, Flush: flush})
 }
 
-// dropAll goes with every change of the ID.
+// dropAll drops all peers. Every change of the ID needs that.
 func (p *Primary) dropAll() {
 	for _, r := range p.peers {
 		p.drop(r, false)
 	}
-	p.lastPeer, p.askedAt = p.c.at.Now, -1
+	p.lastPeer = p.core.at.Now
+	p.askedAt = -1
 }
 
 // pinGrace is how long the stream is kept for a replica's first connection after its
 // second one has received the snapshot.
 const pinGrace = 5 * time.Second
 
-// supervise drops a peer that is dead or too far behind.
-func (p *Primary) supervise(r *peer) {
-	c := p.c
+// dropIfUnhealthy drops a peer that is dead or too far behind.
+func (p *Primary) dropIfUnhealthy(r *peer) {
+	c := p.core
 	silent := c.since(r.lastAlive) > c.settings.Timeout
+	// While its other connection exists, that one shows whether a buffering replica is alive.
+	awaitsFirstAck := r.state == Buffering && p.find(r.options.SnapshotPeer) == nil
 	switch {
 	case r.overLimit(&c.settings.Primary, c.at.Now):
 		p.stats.OverLimit++
-		c.warnf("Client id=%d addr=%s flags=S omem=%d cmd=psync scheduled to be closed ASAP for overcoming of output buffer limits.",
-			r.id, r.name(), r.progress.Retained)
+		c.warnf("Client id=%d addr=%s flags=S omem=%d cmd=psync "+
+			"scheduled to be closed ASAP for overcoming of output buffer limits.", r.id, r.name(), r.progress.Retained)
 	case r.state == SnapshotDone && c.since(r.changed) > pinGrace:
-		c.noticef("Replica main channel failed to establish PSYNC within the grace period (%d seconds). Freeing RDB client %d.",
-			pinGrace/time.Second, r.id)
+		c.noticef("Replica main channel failed to establish PSYNC within the grace period (%d seconds). "+
+			"Freeing RDB client %d.", pinGrace/time.Second, r.id)
 	case silent && r.acknowledges():
 		c.warnf("Disconnecting timedout replica (streaming sync): %s", r.name())
-	case silent && (r.state == SendingFile || r.state == SendingLive || r.state == Buffering && p.find(r.options.SnapshotPeer) == nil):
+	case silent && (r.getsSnapshot() || awaitsFirstAck):
 		c.warnf("Disconnecting timedout replica (full sync): %s", r.name())
 	default:
 		return
@@ -174,14 +177,14 @@ func (p *Primary) supervise(r *peer) {
 }
 
 func (p *Primary) tick() {
-	c := p.c
+	c := p.core
 	for _, r := range p.peers {
-		p.supervise(r)
+		p.dropIfUnhealthy(r)
 	}
 	if c.since(p.lastKeepAlive) >= time.Second {
 		p.lastKeepAlive = c.at.Now
 		for _, r := range p.peers {
-			if r.state == Identifying || r.state == Waiting || r.state == Saving {
+			if r.awaitsSnapshot() {
 				c.do(Reply{Peer: r.id, Text: keepAlive})
 			}
 		}
@@ -189,24 +192,29 @@ func (p *Primary) tick() {
 	p.takeSnapshotIfDue()
 }
 
-// lead does the periodic work of the node that appends to the stream.
-func (p *Primary) lead() {
-	c, s := p.c, &p.c.settings.Primary
+// tickAsWriter does the periodic work of the node that appends to the stream.
+func (p *Primary) tickAsWriter() {
+	c, s := p.core, &p.core.settings.Primary
+	pingDue := len(p.peers) > 0 && c.since(p.lastPing) >= s.PingPeriod
+	// To a cluster, offset 0 means that a replica has never synced.
+	emptyStream := c.at.End == 0 && slices.ContainsFunc(p.peers, (*peer).acknowledges)
+	backlogExpired := len(p.peers) == 0 && s.BacklogTTL > 0 && c.since(p.lastPeer) > s.BacklogTTL
+
 	switch {
-	case len(p.peers) > 0 && c.since(p.lastPing) >= s.PingPeriod,
-		c.at.End == 0 && slices.ContainsFunc(p.peers, (*peer).acknowledges): // to a cluster, offset 0 means never synced
+	case pingDue || emptyStream:
 		p.lastPing = c.at.Now
 		c.append(pingCommand)
-	case len(p.peers) == 0 && c.history.Shared && s.BacklogTTL > 0 && c.since(p.lastPeer) > s.BacklogTTL:
+	case backlogExpired && c.history.Shared:
 		c.forgetHistory()
 		c.noticef("Replication backlog freed after %d seconds without connected replicas.", s.BacklogTTL/time.Second)
 	}
 }
 
-// good counts the replicas that min-replicas-to-write counts.
-func (p *Primary) good() (n int) {
+// goodReplicas counts the replicas that min-replicas-to-write counts.
+func (p *Primary) goodReplicas() (n int) {
 	for _, r := range p.peers {
-		if r.state == Online && p.c.since(r.lastAlive).Truncate(time.Second) <= p.c.settings.Primary.MaxLag {
+		lag := p.core.since(r.lastAlive).Truncate(time.Second) // Valkey counts whole seconds
+		if r.state == Online && lag <= p.core.settings.Primary.MaxLag {
 			n++
 		}
 	}
@@ -216,12 +224,12 @@ func (p *Primary) good() (n int) {
 // backlogStart is the lowest offset from which a replica can continue. The backlog reaches
 // further back than its size while a peer still needs that part.
 func (p *Primary) backlogStart() int64 {
-	length := p.c.settings.Primary.BacklogSize
+	length := p.core.settings.Primary.BacklogSize
 	for _, r := range p.peers {
 		length = max(length, r.progress.Retained)
 		if r.pinned {
-			length = p.c.at.End
+			length = p.core.at.End
 		}
 	}
-	return max(p.c.at.End-length, p.c.at.Start, p.c.history.first)
+	return max(p.core.at.End-length, p.core.at.Start, p.core.history.first)
 }

@@ -8,7 +8,7 @@ import (
 // survival returns for how many seconds, up to 100, peer 1 stays with this progress.
 func (r *rig) survival(progress func(second uint64) Progress) (seconds uint64) {
 	for ; seconds < 100; seconds++ {
-		r.c.at.Now += time.Second
+		r.core.at.Now += time.Second
 		r.Primary.Observe(1, progress(seconds+1))
 		r.Tick()
 		if len(r.View().Peers) == 0 {
@@ -60,10 +60,12 @@ func TestOutputLimits(t *testing.T) {
 		{"waiting for a disk that hangs", 500, 0, spillAllowance + 501, true, 0},
 	} {
 		r := newPrimary(t)
-		s := &r.c.settings.Primary
+		s := &r.core.settings.Primary
 		s.HardLimit, s.SoftLimit, s.SoftLimitFor = c.hard, c.soft, 10*time.Second
 		r.attach(1)
-		got := r.survival(func(s uint64) Progress { return Progress{Received: s, Retained: c.retained, Spilling: c.spilling} })
+		got := r.survival(func(s uint64) Progress {
+			return Progress{Received: s, Retained: c.retained, Spilling: c.spilling}
+		})
 		equal(t, c.name, got, c.want)
 		equal(t, c.name+": counted", r.View().Stats.OverLimit == 1, c.want < 100)
 	}
@@ -71,9 +73,9 @@ func TestOutputLimits(t *testing.T) {
 
 func TestMinReplicasCountsWholeSeconds(t *testing.T) {
 	r := newPrimary(t)
-	r.c.settings.Primary.MinReplicas = 1
+	r.core.settings.Primary.MinReplicas = 1
 	equal(t, "without a maximal lag", r.Conditions().TooFewReplicas, false)
-	r.c.settings.Primary.MaxLag = 10 * time.Second
+	r.core.settings.Primary.MaxLag = 10 * time.Second
 	equal(t, "alone", r.Conditions().TooFewReplicas, true)
 	r.attach(1)
 	r.tickAfter(11*time.Second - 1)
@@ -84,8 +86,8 @@ func TestMinReplicasCountsWholeSeconds(t *testing.T) {
 
 func TestBacklogExpiresWithItsID(t *testing.T) {
 	r := newPrimary(t)
-	r.c.settings.Primary.BacklogTTL = time.Hour
-	old := r.c.history.ID
+	r.core.settings.Primary.BacklogTTL = time.Hour
+	old := r.core.history.ID
 	r.tickAfter(time.Hour)
 	r.expect()
 	r.tickAfter(1)

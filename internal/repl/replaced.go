@@ -6,64 +6,85 @@ import (
 )
 
 const (
-	// verdictLife is how long a verdict counts unless a Sentinel repeats it. Each does so every
-	// two seconds.
-	verdictLife = 10 * time.Second
+	// helloLife is how long a hello counts unless a Sentinel repeats it. Each does so every two seconds.
+	helloLife = 10 * time.Second
 	// ackGap is the longest silence of a replica that still follows. It acknowledges every second.
 	ackGap = 1500 * time.Millisecond
-	// maxFormer bounds how many replicas a primary remembers.
-	maxFormer = 256
+	// maxKnownReplicas bounds how many replicas a primary remembers.
+	maxKnownReplicas = 256
 )
 
-// verdict is what the hello messages of Sentinels say about who is the primary. They pass
-// through every server that is monitored. A primary that was cut off or frozen can tell from
-// the first one that it has been replaced, ten seconds before a Valkey Sentinel demotes it.
+// sentinelView is what the hello messages of Sentinels say about who is the primary. They pass through every server
+// that is monitored. A primary that was cut off or frozen can tell from the first one that it has been replaced, ten
+// seconds before a Valkey Sentinel demotes it.
 //
-// A server cannot know all its own addresses. So the sign is not an unknown address. It is a
-// new epoch in which the role goes to one of this server's replicas, which has stopped following.
-type verdict struct {
-	primary Addr
-	epoch   int64
-	heardAt time.Duration
+// A server cannot know all its own addresses, so an unknown address proves nothing. The proof is a new epoch in which
+// the role goes to one of this server's replicas, and that replica has stopped following.
+type sentinelView struct {
+	primary   Addr
+	epoch     int64
+	heardAt   time.Duration
+	changedAt time.Duration // when a hello first named primary
 
-	history string // as whose primary the node has had the replicas in former
-	former  []Addr
-
-	against bool // primary is among former
-	since   time.Duration
+	history       string // the node's ID while it had knownReplicas
+	knownReplicas []Addr // the oldest first
+	namesReplica  bool   // primary is one of them
 }
 
-// Announced reports a Sentinel's hello, with its primary and config epoch. Writes may go on.
-func (n *Node) Announced(primary Addr, epoch int64) {
-	c, v := &n.c, &n.verdict
+// SentinelHello reports a Sentinel's hello, with its primary and config epoch. Writes may go on.
+func (n *Node) SentinelHello(primary Addr, epoch int64) {
+	c, v := &n.core, &n.sentinels
 	if v.history != c.history.ID || n.IsReplica() {
-		v.history, v.former, v.against = c.history.ID, nil, false
+		v.history = c.history.ID
+		v.knownReplicas = nil
+		v.namesReplica = false
 	}
-	switch stale := c.since(v.heardAt) > verdictLife; {
+
+	newer := epoch > v.epoch
+	hasNoView := v.primary == Addr{} || c.since(v.heardAt) > helloLife
+	switch {
 	case primary.equal(v.primary):
-		v.epoch, v.heardAt = max(v.epoch, epoch), c.at.Now
+		v.epoch = max(v.epoch, epoch)
+		v.heardAt = c.at.Now
 		// Behind NAT, a replica can seem to have the address that Sentinels use for its primary.
-		v.against = v.against && !(c.since(v.since) > 2*ackGap && n.Primary.followedBy(primary))
-	case epoch > v.epoch || stale || v.primary == Addr{}:
-		v.against = epoch > v.epoch && slices.ContainsFunc(v.former, primary.equal)
-		v.primary, v.epoch, v.heardAt, v.since = primary, epoch, c.at.Now, c.at.Now
-	}
-	for _, r := range n.Primary.peers {
-		if !slices.Contains(v.former, r.options.Addr) {
-			v.former = append(v.former[max(len(v.former)+1-maxFormer, 0):], r.options.Addr)
+		if c.since(v.changedAt) > 2*ackGap && n.Primary.followedBy(primary) {
+			v.namesReplica = false
 		}
+	case newer || hasNoView:
+		v.namesReplica = newer && slices.ContainsFunc(v.knownReplicas, primary.equal)
+		v.primary, v.epoch = primary, epoch
+		v.heardAt, v.changedAt = c.at.Now, c.at.Now
+	}
+
+	for _, r := range n.Primary.peers {
+		v.remember(r.options.Addr)
 	}
 }
 
+func (v *sentinelView) remember(replica Addr) {
+	if slices.Contains(v.knownReplicas, replica) {
+		return
+	}
+	if len(v.knownReplicas) == maxKnownReplicas {
+		v.knownReplicas = v.knownReplicas[1:]
+	}
+	v.knownReplicas = append(v.knownReplicas, replica)
+}
+
+// followedBy reports whether the replica at a syncs with this node, or has just acknowledged its stream.
 func (p *Primary) followedBy(a Addr) bool {
 	return slices.ContainsFunc(p.peers, func(r *peer) bool {
-		return !r.closed && r.options.Addr.equal(a) && (r.state != Online || p.c.since(r.lastAlive) < ackGap)
+		active := r.state != Online || p.core.since(r.lastAlive) < ackGap
+		return !r.closed && r.options.Addr.equal(a) && active
 	})
 }
 
 // replaced reports whether Sentinels have promoted a replica in place of this primary.
 func (n *Node) replaced() bool {
-	v := &n.verdict
-	return v.against && n.c.settings.Primary.StopWhenReplaced && !n.IsReplica() && v.history == n.c.history.ID &&
-		n.c.since(v.heardAt) <= verdictLife && !n.Primary.followedBy(v.primary)
+	c, v := &n.core, &n.sentinels
+	if !v.namesReplica || !c.settings.Primary.StopWhenReplaced || n.IsReplica() {
+		return false
+	}
+	current := v.history == c.history.ID && c.since(v.heardAt) <= helloLife
+	return current && !n.Primary.followedBy(v.primary)
 }

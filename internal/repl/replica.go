@@ -28,7 +28,7 @@ func (s LinkState) String() string { return linkStateNames[s] }
 type Replica struct {
 	NodeID string // of this server in a cluster, for its primary to know; the driver sets it
 
-	c          *core
+	core       *core
 	downstream *Primary
 	primary    Addr
 	state      LinkState
@@ -54,10 +54,11 @@ type attempt struct {
 	offset int64
 
 	loading   LinkID // the link whose snapshot is being loaded
-	explained bool   // the primary has not lost its data, however few keys it has
-	yielding  bool   // it may have, but the replica copies it anyway
 	loaded    bool
 	continued bool // the stream follows on the main channel
+
+	explained bool // the primary's Origin shows that it has not lost its data, however few keys it has
+	givingUp  bool // it may have, but the replica copies it anyway
 
 	received  uint64
 	lastHeard time.Duration
@@ -70,6 +71,7 @@ type channel struct {
 	pending []func(line string)
 }
 
+// channel returns the channel of a link, or nil if that was hung up.
 func (r *Replica) channel(link LinkID) *channel {
 	switch link {
 	case r.attempt.main.link:
@@ -83,44 +85,50 @@ func (r *Replica) channel(link LinkID) *channel {
 // follow makes the node a replica of primary.
 func (r *Replica) follow(primary Addr) {
 	r.stop()
-	r.primary, r.c.minted = primary, ""
+	r.primary = primary
+	r.core.ownID = ""
 	r.connect()
 }
 
 // stop makes the node a primary.
 func (r *Replica) stop() {
 	r.hangUp()
-	r.primary, r.state, r.lastError, r.everUp = Addr{}, NoPrimary, "", false
-	r.guard, r.handover = emptyGuard{}, nil
+	r.primary = Addr{}
+	r.state = NoPrimary
+	r.lastError = ""
+	r.everUp = false
+	r.guard = emptyGuard{}
+	r.handover = nil
 	r.backoff.reset()
 	r.diverged = divergences{}
 }
 
 func (r *Replica) connect() {
-	r.state, r.attempt = Connecting, attempt{lastHeard: r.c.at.Now}
-	r.c.noticef("Connecting to PRIMARY %s", r.primary)
+	r.state = Connecting
+	r.attempt = attempt{lastHeard: r.core.at.Now}
+	r.core.noticef("Connecting to PRIMARY %s", r.primary)
 	r.dial(&r.attempt.main)
-	r.c.noticef("PRIMARY <-> REPLICA sync started")
+	r.core.noticef("PRIMARY <-> REPLICA sync started")
 }
 
 func (r *Replica) dial(ch *channel) {
 	r.lastLink++
 	ch.link = r.lastLink
-	r.c.do(Dial{Link: ch.link, Addr: r.primary})
+	r.core.do(Dial{Link: ch.link, Addr: r.primary})
 }
 
 func (r *Replica) close(ch *channel) {
 	if ch.link != 0 {
-		r.c.do(Hangup{Link: ch.link})
+		r.core.do(Hangup{Link: ch.link})
 	}
 	*ch = channel{}
 }
 
 func (r *Replica) hangUp() {
 	if r.state == Connected {
-		r.c.noticef("Connection with primary lost.")
-		r.backoff.wasUpFor(r.c.since(r.changed))
-		r.changed = r.c.at.Now
+		r.core.noticef("Connection with primary lost.")
+		r.backoff.wasUpFor(r.core.since(r.changed))
+		r.changed = r.core.at.Now
 	}
 	r.close(&r.attempt.main)
 	r.close(&r.attempt.snapshot)
@@ -132,10 +140,11 @@ func (r *Replica) fail(kind failure, reason string) { r.failFor(0, kind, reason)
 
 // failFor is fail with a pause of at least d.
 func (r *Replica) failFor(d time.Duration, kind failure, reason string) {
-	now := r.c.at.Now
-	r.c.warnf("%s", reason)
+	now := r.core.at.Now
+	r.core.warnf("%s", reason)
 	r.hangUp()
-	r.state, r.lastError = Retrying, reason
+	r.state = Retrying
+	r.lastError = reason
 	r.backoff.failed(kind, now)
 	r.backoff.next = max(r.backoff.next, now+d)
 	if r.backoff.due(now) {
@@ -164,37 +173,37 @@ func (r *Replica) Lost(link LinkID, reason string) {
 }
 
 // NeedsOrigin reports whether Discard may refuse the snapshot that is about to be loaded. The
-// driver then asks the primary for its Origin, and calls Explain.
+// driver then asks the primary for its Origin, and calls ReportOrigin.
 func (r *Replica) NeedsOrigin() bool {
 	a := &r.attempt
-	return !a.explained && !a.yielding && r.guard.suspects(r.c, a.id)
+	return !a.explained && !a.givingUp && r.guard.suspects(r.core, a.id)
 }
 
-// Needed reports whether writes or failovers may depend on a replica that refuses its primary. The
+// SetNeeded reports whether writes or failovers may depend on a replica that refuses its primary. The
 // driver asks the primary before each attempt. Writes may go on.
-func (r *Replica) Needed(needed bool) { r.guard.needed = needed }
+func (r *Replica) SetNeeded(needed bool) { r.guard.needed = needed }
 
-// GivesUpData reports whether the snapshot that is about to be loaded replaces what may be the last
+// MustSaveData reports whether the snapshot that is about to be loaded replaces what may be the last
 // copy of the data. The driver then saves that first. It is true only once for each refusal, because
-// the primary may lose patience during the save, and would do so at every attempt.
-func (r *Replica) GivesUpData() bool {
-	if !r.attempt.yielding || r.guard.saved {
+// the primary may time the link out during the save, and would do so at every attempt.
+func (r *Replica) MustSaveData() bool {
+	if !r.attempt.givingUp || r.guard.saved {
 		return false
 	}
 	r.guard.saved = true
 	return true
 }
 
-// Explain reports the origin of the snapshot from link. Writes may go on.
-func (r *Replica) Explain(link LinkID, o Origin) {
+// ReportOrigin reports the origin of the snapshot from link. Writes may go on.
+func (r *Replica) ReportOrigin(link LinkID, o Origin) {
 	if r.attempt.loading == link {
-		r.attempt.explained = r.guard.explains(r.c, o)
+		r.attempt.explained = r.guard.explains(r.core, o)
 	}
 }
 
 // NeedsKeyCount reports whether Discard may refuse the snapshot that is being loaded even
 // if it has some keys. The driver then has to count them first.
-func (r *Replica) NeedsKeyCount() bool { return r.NeedsOrigin() && r.attempt.offset <= r.c.at.End }
+func (r *Replica) NeedsKeyCount() bool { return r.NeedsOrigin() && r.attempt.offset <= r.core.at.End }
 
 // Discard asks whether the old data may go, in favour of the snapshot from link. newKeys
 // is -1 if it is unknown. After a refusal the driver abandons the load.
@@ -203,12 +212,12 @@ func (r *Replica) Discard(link LinkID, oldKeys, newKeys int64) bool {
 	if a.loading != link {
 		return false
 	}
-	if r.NeedsOrigin() && r.guard.refuses(r.c, a.id, a.offset, oldKeys, newKeys) {
+	if r.NeedsOrigin() && r.guard.refuses(r.core, a.id, a.offset, oldKeys, newKeys) {
 		r.fail(costly, r.guard.reason)
 		return false
 	}
 	r.downstream.dropAll()
-	r.c.forgetHistory()
+	r.core.forgetHistory()
 	return true
 }
 
@@ -219,10 +228,11 @@ func (r *Replica) Loaded(link LinkID, db int) {
 	if a.loading != link {
 		return // the data belongs to no history, and the next attempt replaces it
 	}
-	a.loading, a.loaded = 0, true
-	r.c.adoptHistory(cmp.Or(a.id, r.c.history.ID), a.offset, db)
-	r.guard.arm(r.c)
-	r.c.noticef("PRIMARY <-> REPLICA sync: Finished with success")
+	a.loading = 0
+	a.loaded = true
+	r.core.adoptHistory(cmp.Or(a.id, r.core.history.ID), a.offset, db)
+	r.guard.arm(r.core)
+	r.core.noticef("PRIMARY <-> REPLICA sync: Finished with success")
 	r.close(&a.snapshot)
 	if a.continued {
 		r.goOnline()
@@ -241,7 +251,7 @@ func (r *Replica) LoadFailed(link LinkID, reason string) {
 // history, even if the link has ended meanwhile.
 func (r *Replica) Diverged(command, reason string) {
 	r.downstream.dropAll()
-	r.c.forgetHistory()
+	r.core.forgetHistory()
 	if r.state == NoPrimary {
 		return
 	}
@@ -255,56 +265,65 @@ func (r *Replica) Diverged(command, reason string) {
 	r.failFor(pause, costly, reason)
 }
 
+// goOnline ends a sync, and starts to apply the stream.
 func (r *Replica) goOnline() {
 	r.hasCopy = true
-	r.state, r.changed, r.everUp, r.lastError = Connected, r.c.at.Now, true, ""
-	r.attempt.lastHeard = r.c.at.Now
-	r.guard.arm(r.c)
-	r.c.do(Apply{Link: r.attempt.main.link})
-	r.sendSignOfLife()
+	r.everUp = true
+	r.state = Connected
+	r.changed = r.core.at.Now
+	r.lastError = ""
+	r.attempt.lastHeard = r.core.at.Now
+	r.guard.arm(r.core)
+	r.core.do(Apply{Link: r.attempt.main.link})
+	r.sendHeartbeat()
 }
 
 // Acknowledge tells the primary at once how far this replica has come, if the link is up.
 func (r *Replica) Acknowledge() {
 	if r.state == Connected {
-		r.sendSignOfLife()
+		r.sendHeartbeat()
 	}
 }
 
-func (r *Replica) sendSignOfLife() {
+// sendHeartbeat keeps the primary from timing the link out: with an acknowledgement, or with an empty line during
+// a load.
+func (r *Replica) sendHeartbeat() {
 	a := &r.attempt
-	a.lastSent = r.c.at.Now
+	a.lastSent = r.core.at.Now
 	switch {
 	case r.state == Connected:
-		r.c.do(Send{Link: a.main.link, Text: Ack(r.c.at.End, r.c.at.Durable)})
+		r.core.do(Send{Link: a.main.link, Text: Ack(r.core.at.End, r.core.at.Durable)})
 	case a.loading != 0:
-		r.c.do(Send{Link: a.main.link, Text: keepAlive})
+		r.core.do(Send{Link: a.main.link, Text: keepAlive})
 	}
 }
 
 // Observe reports how many bytes all links have received so far. busy says that the driver
 // is working on them instead of waiting for more. The driver calls it before Tick.
 func (r *Replica) Observe(received uint64, busy bool) {
-	if a := &r.attempt; busy || received != a.received {
-		a.received, a.lastHeard = received, r.c.at.Now
+	a := &r.attempt
+	if busy || received != a.received {
+		a.received = received
+		a.lastHeard = r.core.at.Now
 	}
 }
 
 var timeoutReasons = map[LinkState]string{
 	Connecting:  "Timeout connecting to the PRIMARY...",
 	Handshaking: "Timeout connecting to the PRIMARY...",
-	Syncing:     "Timeout receiving bulk data from PRIMARY... If the problem persists try to set the 'repl-timeout' parameter to a larger value.",
-	Connected:   "PRIMARY timeout: no data nor PING received...",
+	Syncing: "Timeout receiving bulk data from PRIMARY... If the problem persists " +
+		"try to set the 'repl-timeout' parameter to a larger value.",
+	Connected: "PRIMARY timeout: no data nor PING received...",
 }
 
 func (r *Replica) tick() {
-	if r.guard.startsYielding(r.c, r.NodeID != "") {
+	if r.guard.startsGivingUp(r.core, r.NodeID != "") {
 		r.backoff.reset()
 	}
-	if r.state == Connected && r.c.since(r.changed) >= firstRelapseDelay {
+	if r.state == Connected && r.core.since(r.changed) >= firstRepeatDelay {
 		r.diverged = divergences{}
 	}
-	switch c := r.c; {
+	switch c := r.core; {
 	case r.state == NoPrimary:
 	case r.state == Retrying:
 		if r.backoff.due(c.at.Now) || r.guard.lifted(c) {
@@ -313,6 +332,6 @@ func (r *Replica) tick() {
 	case c.since(r.attempt.lastHeard) > c.settings.Timeout:
 		r.fail(cheap, timeoutReasons[r.state])
 	case c.since(r.attempt.lastSent) >= time.Second:
-		r.sendSignOfLife()
+		r.sendHeartbeat()
 	}
 }

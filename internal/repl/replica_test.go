@@ -37,7 +37,7 @@ func TestReplicaSpeaksEverySecond(t *testing.T) {
 	r.Replica.Loaded(1, 0)
 	r.take()
 	r.write(5)
-	r.c.at.Durable = 50
+	r.core.at.Durable = 50
 	r.tickAfter(time.Second - 1)
 	r.expect()
 	r.tickAfter(1)

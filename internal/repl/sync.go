@@ -19,7 +19,7 @@ type Request struct {
 
 // sync serves a request, and reports whether its connection has become a peer.
 func (p *Primary) sync(req Request) (accepted bool) {
-	c := p.c
+	c := p.core
 	r := &peer{id: req.Peer, options: req.Options, legacy: req.Legacy, durable: -1, underSoft: c.at.Now}
 	c.noticef("Replica %s asks for synchronization", r.name())
 	if !req.Legacy {
@@ -39,8 +39,8 @@ func (p *Primary) sync(req Request) (accepted bool) {
 	}
 	p.stats.Full++
 	p.add(r, Identifying)
-	if !c.history.Shared && (!r.options.SnapshotOnly || r.options.SnapshotChannel) {
-		c.startHistory(c.mint())
+	if !c.history.Shared && !r.options.isBackup() {
+		c.startHistory(c.newOwnID())
 		c.noticef("Replication backlog created, my new replication IDs are '%s' and '%s'", c.history.ID, NoID)
 	}
 	if unnamed(&r.options, r.legacy, &c.settings.Primary) && r.options.Addr.Port > 0 {
@@ -61,21 +61,21 @@ func (p *Primary) Identified(id PeerID, errors []string) {
 	reads := versionRead(errors)
 	switch {
 	case reads == 0:
-		p.c.noticef("Replica %s does not name its version, and its port does not tell. "+
+		p.core.noticef("Replica %s does not name its version, and its port does not tell. "+
 			"Redis 6.2 needs repl-rdb-version %d.", r.name(), rdbRedis5)
-	case reads != rdbRedis70 && p.attempts.doubts(r.options.Addr):
-		p.c.noticef("Replica %s completes no sync. Another server may answer on its port, "+
+	case reads != rdbRedis70 && p.attempts.ignoresProbe(r.options.Addr):
+		p.core.noticef("Replica %s completes no sync. Another server may answer on its port, "+
 			"so this attempt ignores that answer.", r.name())
 		reads = 0
 	default:
-		p.c.noticef("Replica %s reads RDB version %d, going by the answer of its port", r.name(), reads)
+		p.core.noticef("Replica %s reads RDB version %d, going by the answer of its port", r.name(), reads)
 	}
 	p.awaitSnapshot(r, reads)
 }
 
-// awaitSnapshot lines r up for a snapshot. reads is as for chooseFormat.
+// awaitSnapshot queues r for a snapshot. reads is as for chooseFormat.
 func (p *Primary) awaitSnapshot(r *peer, reads int) {
-	c, s := p.c, &p.c.settings.Primary
+	c, s := p.core, &p.core.settings.Primary
 	r.format = chooseFormat(&r.options, r.legacy, reads, s)
 	r.state = Waiting // the delay counts from its request
 	r.guessed = unnamed(&r.options, r.legacy, s)
@@ -92,25 +92,28 @@ const NoID = "0000000000000000000000000000000000000000"
 
 func (p *Primary) add(r *peer, state PeerState) {
 	if len(p.peers) == 0 {
-		p.lastPing, p.lastKeepAlive = p.c.at.Now, p.c.at.Now
+		p.lastPing, p.lastKeepAlive = p.core.at.Now, p.core.at.Now
 	}
-	r.enter(state, p.c.at.Now)
+	r.enter(state, p.core.at.Now)
 	p.peers = append(p.peers, r)
 }
 
 // canContinue reports whether a replica at this position can do without a snapshot.
 func (p *Primary) canContinue(r *peer, id string, offset int64) bool {
-	c, h := p.c, &p.c.history
+	c, h := p.core, &p.core.history
 	switch {
 	case id == "?":
 		c.noticef("Full resync requested by replica %s", r.name())
 	case !h.contains(id, offset) && strings.EqualFold(id, h.PreviousID):
-		c.noticef("Partial resynchronization not accepted: Requested offset for second ID was %d, but I can reply up to %d", offset+1, h.BranchedAt+1)
+		c.noticef("Partial resynchronization not accepted: "+
+			"Requested offset for second ID was %d, but I can reply up to %d", offset+1, h.BranchedAt+1)
 	case !h.contains(id, offset):
-		c.noticef("Partial resynchronization not accepted: Replication ID mismatch (Replica asked for '%s', my replication IDs are '%s' and '%s')",
+		c.noticef("Partial resynchronization not accepted: Replication ID mismatch "+
+			"(Replica asked for '%s', my replication IDs are '%s' and '%s')",
 			printable(id), h.ID, cmp.Or(h.PreviousID, NoID))
 	case !h.Shared || offset < p.backlogStart() || offset > c.at.End:
-		c.noticef("Unable to partial resync with replica %s for lack of backlog (Replica request was: %d).", r.name(), offset+1)
+		c.noticef("Unable to partial resync with replica %s for lack of backlog (Replica request was: %d).",
+			r.name(), offset+1)
 	default:
 		return true
 	}
@@ -119,12 +122,13 @@ func (p *Primary) canContinue(r *peer, id string, offset int64) bool {
 
 // retain keeps the stream after offset for r, under the present ID.
 func (p *Primary) retain(r *peer, offset int64) {
-	r.history = p.c.history.ID
-	p.c.do(Retain{Peer: r.id, From: offset, Pin: r.pinned})
+	r.history = p.core.history.ID
+	p.core.do(Retain{Peer: r.id, From: offset, Pin: r.pinned})
 }
 
+// continueStream grants a partial sync.
 func (p *Primary) continueStream(r *peer, offset int64) {
-	c := p.c
+	c := p.core
 	p.stats.PartialOK++
 	p.add(r, Online)
 	text := "+CONTINUE\r\n"
@@ -134,10 +138,13 @@ func (p *Primary) continueStream(r *peer, offset int64) {
 	c.do(Reply{Peer: r.id, Text: text})
 	p.retain(r, offset)
 	p.startStream(r)
-	c.noticef("Partial resynchronization request from %s accepted. Sending %d bytes of backlog starting from offset %d.",
-		r.name(), c.at.End-offset, offset+1)
+	c.noticef("Partial resynchronization request from %s accepted. "+
+		"Sending %d bytes of backlog starting from offset %d.", r.name(), c.at.End-offset, offset+1)
+
+	// In a dual-channel sync, r now holds the stream that its other connection has pinned.
 	if second := p.find(r.options.SnapshotPeer); second != nil && second.pinned {
-		r.state, second.pinned = Buffering, false
+		r.state = Buffering
+		second.pinned = false
 		c.do(Release{Peer: second.id})
 		if second.state == SnapshotDone {
 			p.remove(second, true)
@@ -154,18 +161,20 @@ func (p *Primary) Pinned(id PeerID) bool {
 
 // waiting returns the peers that wait for a snapshot of this format.
 func (p *Primary) waiting(format Format) []*peer {
-	return slices.DeleteFunc(slices.Clone(p.peers), func(r *peer) bool { return r.state != Waiting || r.format != format })
+	other := func(r *peer) bool { return r.state != Waiting || r.format != format }
+	return slices.DeleteFunc(slices.Clone(p.peers), other)
 }
 
 // takeSnapshotIfDue asks for the snapshot of the oldest peer that has waited long enough.
 // The delay lets replicas that come together share one. A backup has nobody to wait for.
 func (p *Primary) takeSnapshotIfDue() bool {
-	s := &p.c.settings.Primary
+	s := &p.core.settings.Primary
 	waiting := slices.DeleteFunc(slices.Clone(p.peers), func(r *peer) bool { return r.state != Waiting })
+	batchFull := s.DisklessBatch > 0 && len(waiting) >= s.DisklessBatch
 	for _, r := range waiting {
-		if r.format.ToDisk || !s.Diskless || r.options.SnapshotOnly && !r.options.SnapshotChannel ||
-			p.c.since(r.changed) >= s.DisklessDelay || s.DisklessBatch > 0 && len(waiting) >= s.DisklessBatch {
-			p.c.do(TakeSnapshot{Format: r.format})
+		delayed := s.Diskless && !r.format.ToDisk && !r.options.isBackup()
+		if !delayed || batchFull || p.core.since(r.changed) >= s.DisklessDelay {
+			p.core.do(TakeSnapshot{Format: r.format})
 			return true
 		}
 	}
@@ -174,8 +183,9 @@ func (p *Primary) takeSnapshotIfDue() bool {
 
 // SnapshotTaken answers TakeSnapshot. db is the stream's selected database, or -1.
 func (p *Primary) SnapshotTaken(format Format, db int) {
-	c := p.c
-	state, target, method := SendingLive, "replicas sockets", "normal sync"
+	c := p.core
+	method := "normal sync"
+	state, target := SendingLive, "replicas sockets"
 	if format.ToDisk {
 		state, target = Saving, "disk"
 	}
@@ -189,7 +199,8 @@ func (p *Primary) SnapshotTaken(format Format, db int) {
 		}
 		switch {
 		case r.options.SnapshotChannel:
-			r.pinned, method = true, "dual-channel"
+			method = "dual-channel"
+			r.pinned = true
 			c.do(Reply{Peer: r.id, Text: fmt.Sprintf("$ENDOFF:%d %s %d %d\r\n", c.at.End, c.history.ID, db, r.id)})
 		case !r.legacy:
 			c.do(Reply{Peer: r.id, Text: fmt.Sprintf("+FULLRESYNC %s %d\r\n", c.history.ID, c.at.End)})
@@ -205,7 +216,7 @@ func (p *Primary) SnapshotTaken(format Format, db int) {
 // warnOfLoss tells the operator if the format that was guessed for r drops anything.
 func (p *Primary) warnOfLoss(r *peer) {
 	if loss, lossy := losses[r.format.Version]; lossy {
-		p.c.warnf("Replica %s gets RDB version %d, which lacks %s. If it reads a newer version, "+
+		p.core.warnf("Replica %s gets RDB version %d, which lacks %s. If it reads a newer version, "+
 			"set replica-announce-ip and replica-announce-port there, or repl-rdb-version here.",
 			r.name(), r.format.Version, loss)
 	}
@@ -215,16 +226,16 @@ func (p *Primary) warnOfLoss(r *peer) {
 func (p *Primary) SnapshotImpossible(format Format, reason string) {
 	reason = printable(reason)
 	for _, r := range p.waiting(format) {
-		if p.refusals.note(r.options.Addr, reason) {
-			p.c.warnf("Refusing to synchronize replica %s: %s", r.name(), reason)
+		if p.refusals.record(r.options.Addr, reason) {
+			p.core.warnf("Refusing to synchronize replica %s: %s", r.name(), reason)
 		}
-		if r.guessed && format.Version <= rdbRedis70 { // or else doubt would only lead to an older version
+		if r.guessed && format.Version <= rdbRedis70 { // ignoring the probe would not lower the version
 			p.attempts.count(r.options.Addr)
 		}
 		p.stats.Full = max(p.stats.Full-1, 0)
 		// With this code a replica logs the reason and asks again a second later. With any
 		// other it would fall back to SYNC, and then retry without a pause.
-		p.c.do(Reply{Peer: r.id, Text: "-NOMASTERLINK Can't SYNC: " + reason + "\r\n"})
+		p.core.do(Reply{Peer: r.id, Text: "-NOMASTERLINK Can't SYNC: " + reason + "\r\n"})
 		p.remove(r, true)
 	}
 }
@@ -233,7 +244,7 @@ func (p *Primary) SnapshotImpossible(format Format, reason string) {
 // it sends the file. Writes may go on.
 func (p *Primary) SnapshotSaved(id PeerID) {
 	if r := p.find(id); r != nil && r.state == Saving {
-		r.enter(SendingFile, p.c.at.Now)
+		r.enter(SendingFile, p.core.at.Now)
 	}
 }
 
@@ -242,15 +253,16 @@ func (p *Primary) SnapshotSent(id PeerID) {
 	switch r := p.find(id); {
 	case r == nil:
 	case r.pinned:
-		r.enter(SnapshotDone, p.c.at.Now)
+		r.enter(SnapshotDone, p.core.at.Now)
 	case r.options.SnapshotOnly || r.options.SnapshotChannel:
-		p.c.noticef("RDB transfer completed, rdb only replica (%s) should be disconnected asap", r.name())
+		p.core.noticef("RDB transfer completed, rdb only replica (%s) should be disconnected asap", r.name())
 		p.remove(r, true)
 	case r.format.ToDisk || r.everAcked:
 		p.putOnline(r)
 		p.startStream(r)
 	default: // the replica finds the mark only if nothing follows it
-		p.c.noticef("Streamed RDB transfer with replica %s succeeded (socket). Waiting for REPLCONF ACK from replica to enable streaming", r.name())
+		p.core.noticef("Streamed RDB transfer with replica %s succeeded (socket). "+
+			"Waiting for REPLCONF ACK from replica to enable streaming", r.name())
 		p.putOnline(r)
 	}
 }

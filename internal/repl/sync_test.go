@@ -7,7 +7,7 @@ import (
 )
 
 func TestBoundsOfPartialSync(t *testing.T) {
-	own := newPrimary(t).c.history.ID
+	own := newPrimary(t).core.history.ID
 	for _, c := range []struct {
 		name          string
 		id            string
@@ -33,7 +33,7 @@ func TestBoundsOfPartialSync(t *testing.T) {
 
 func TestReplicasShareDelayedSnapshot(t *testing.T) {
 	r, format := newPrimary(t), Format{Version: 80}
-	r.c.settings.Primary.DisklessDelay, r.c.settings.Primary.DisklessBatch = 5*time.Second, 3
+	r.core.settings.Primary.DisklessDelay, r.core.settings.Primary.DisklessBatch = 5*time.Second, 3
 	r.sync(Request{Peer: 1, Options: valkey9, ID: "?"})
 	r.tickAfter(time.Second)
 	r.sync(Request{Peer: 2, Options: Options{EOF: true, Version: 8}, ID: "?"})
@@ -41,7 +41,7 @@ func TestReplicasShareDelayedSnapshot(t *testing.T) {
 	r.sync(Request{Peer: 3, Options: valkey9, Legacy: true})
 	r.expect(TakeSnapshot{Format: format})
 	r.Primary.SnapshotTaken(format, 0)
-	r.expect(Reply{Peer: 1, Text: "+FULLRESYNC " + r.c.history.ID + " 1000\r\n"}, Retain{Peer: 1, From: 1000},
+	r.expect(Reply{Peer: 1, Text: "+FULLRESYNC " + r.core.history.ID + " 1000\r\n"}, Retain{Peer: 1, From: 1000},
 		Retain{Peer: 3, From: 1000}, SendSnapshot{Peers: []PeerID{1, 3}})
 	r.tickAfter(5 * time.Second)
 	r.expect(Reply{Peer: 2, Text: "\n"}, TakeSnapshot{Format: Format{Version: 11}})
@@ -73,7 +73,8 @@ var snapshotChannel = Options{EOF: true, SnapshotOnly: true, SnapshotChannel: tr
 func TestPinOutlastsItsConnectionBriefly(t *testing.T) {
 	r := newPrimary(t)
 	r.fullSync(2, snapshotChannel)
-	r.expect(Reply{Peer: 2, Text: "$ENDOFF:1000 " + r.c.history.ID + " 0 2\r\n"}, Retain{Peer: 2, From: 1000, Pin: true}, SendSnapshot{Peers: []PeerID{2}})
+	r.expect(Reply{Peer: 2, Text: "$ENDOFF:1000 " + r.core.history.ID + " 0 2\r\n"},
+		Retain{Peer: 2, From: 1000, Pin: true}, SendSnapshot{Peers: []PeerID{2}})
 	r.Primary.Closed(2)
 	r.tickAfter(pinGrace)
 	equal(t, "pinned", r.Primary.Pinned(2), true)
@@ -86,7 +87,7 @@ func TestFrozenReplicaLosesBothChannels(t *testing.T) {
 	r.fullSync(2, snapshotChannel)
 	r.take()
 	r.write(5000) // far more than the backlog
-	r.sync(Request{Peer: 1, Options: Options{SnapshotPeer: 2}, ID: r.c.history.ID, Next: 1001})
+	r.sync(Request{Peer: 1, Options: Options{SnapshotPeer: 2}, ID: r.core.history.ID, Next: 1001})
 	r.expect(Reply{Peer: 1, Text: "+CONTINUE\r\n"}, Retain{Peer: 1, From: 1000}, SendStream{Peer: 1}, Release{Peer: 2})
 	r.tickAfter(time.Minute + 1)
 	r.expect(Drop{Peer: 2}, Drop{Peer: 1})
@@ -95,7 +96,7 @@ func TestFrozenReplicaLosesBothChannels(t *testing.T) {
 func TestMainChannelTimesOutAfterTheSnapshot(t *testing.T) {
 	r := newPrimary(t)
 	r.fullSync(2, snapshotChannel)
-	r.sync(Request{Peer: 1, Options: Options{SnapshotPeer: 2}, ID: r.c.history.ID, Next: 1001})
+	r.sync(Request{Peer: 1, Options: Options{SnapshotPeer: 2}, ID: r.core.history.ID, Next: 1001})
 	r.Primary.SnapshotSent(2)
 	r.take()
 	r.tickAfter(time.Minute)

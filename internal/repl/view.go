@@ -16,13 +16,13 @@ type Conditions struct {
 
 // Conditions returns the present conditions.
 func (n *Node) Conditions() Conditions {
-	s := &n.c.settings.Primary
+	s := &n.core.settings.Primary
 	return Conditions{
 		Replica:        n.IsReplica(),
 		Primary:        n.Replica.primary,
 		LinkDown:       n.IsReplica() && n.Replica.state != Connected,
 		FailingOver:    n.failover.state == HandingOver,
-		TooFewReplicas: !n.IsReplica() && s.MaxLag > 0 && n.Primary.good() < s.MinReplicas,
+		TooFewReplicas: !n.IsReplica() && s.MaxLag > 0 && n.Primary.goodReplicas() < s.MinReplicas,
 		HoldWrites:     n.holdsWrites(),
 		Replaced:       n.replaced(),
 	}
@@ -67,18 +67,31 @@ type PeerView struct {
 
 // View describes the node as of the last At.
 func (n *Node) View() View {
-	c, r := &n.c, &n.Replica
-	v := View{
-		History: c.history, Offset: c.at.End, BacklogStart: n.Primary.backlogStart(), Failover: n.failover.state,
-		GoodPeers: n.Primary.good(), Stats: n.Primary.stats,
-		Link: LinkView{State: r.state, Primary: r.primary, Silence: c.since(r.attempt.lastHeard), DownFor: -time.Second,
-			LastError: r.lastError, Refusing: r.guard.refusing(), FailedCommand: r.diverged.latest()},
+	c, r := &n.core, &n.Replica
+	link := LinkView{
+		State:         r.state,
+		Primary:       r.primary,
+		Silence:       c.since(r.attempt.lastHeard),
+		DownFor:       -time.Second,
+		LastError:     r.lastError,
+		Refusing:      r.guard.refusing(),
+		FailedCommand: r.diverged.latest(),
 	}
 	if r.state == Retrying {
-		v.Link.RetryIn = max(r.backoff.next-c.at.Now, 0)
+		link.RetryIn = max(r.backoff.next-c.at.Now, 0)
 	}
 	if r.everUp {
-		v.Link.DownFor = c.since(r.changed)
+		link.DownFor = c.since(r.changed)
+	}
+
+	v := View{
+		History:      c.history,
+		Offset:       c.at.End,
+		BacklogStart: n.Primary.backlogStart(),
+		Failover:     n.failover.state,
+		Link:         link,
+		GoodPeers:    n.Primary.goodReplicas(),
+		Stats:        n.Primary.stats,
 	}
 	for _, p := range n.Primary.peers {
 		if p.pinned {
@@ -92,7 +105,14 @@ func (n *Node) View() View {
 }
 
 func (p *peer) view(now time.Duration) PeerView {
-	v := PeerView{ID: p.id, Addr: p.options.Addr, State: p.state, Kind: "replica", Acked: p.acked, Retained: p.progress.Retained}
+	v := PeerView{
+		ID:       p.id,
+		Addr:     p.options.Addr,
+		State:    p.state,
+		Kind:     "replica",
+		Acked:    p.acked,
+		Retained: p.progress.Retained,
+	}
 	switch {
 	case p.options.SnapshotChannel:
 		v.Kind = "rdb-channel"

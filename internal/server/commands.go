@@ -79,7 +79,7 @@ func (b *builder) handlers() map[string]command.Handler {
 	}
 	s.modules.addHandlers(all)
 	spread(s.core, all)
-	all["publish"] = replcmd.Overhearing(s, all["publish"])
+	all["publish"] = replcmd.WrapPublish(s, all["publish"])
 	return all
 }
 

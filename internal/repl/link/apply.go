@@ -10,6 +10,7 @@ import (
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/batch"
 	"sigrun/internal/repl"
+	"sigrun/internal/repl/drive"
 	"sigrun/internal/repl/spool"
 	"sigrun/internal/sys/logs"
 )
@@ -33,7 +34,12 @@ const bufferPoll = 10 * time.Millisecond
 // the primary keeps the rest.
 func (l *uplink) buffer() error {
 	queue, readers := spool.New(&l.u.d.disk, 1)
-	l.early = &earlyStream{queue: queue, reader: readers[0], rest: make([]byte, 0, spool.ChunkSize), chunk: make([]byte, spool.ChunkSize)}
+	l.early = &earlyStream{
+		queue:  queue,
+		reader: readers[0],
+		rest:   make([]byte, 0, spool.ChunkSize),
+		chunk:  make([]byte, spool.ChunkSize),
+	}
 	for len(l.jobs) == 0 && l.ctx.Err() == nil {
 		full, err := l.collect(bufferPoll)
 		if err != nil {
@@ -63,7 +69,8 @@ func (l *uplink) collect(d time.Duration) (full bool, err error) {
 		var n int
 		n, err = l.in.Read(e.rest[len(e.rest):spool.ChunkSize])
 		e.rest = e.rest[:len(e.rest)+n]
-		l.u.bufferedPeak.Store(max(l.u.bufferedPeak.Load(), l.u.buffered.Add(int64(n))))
+		buffered := l.u.buffered.Add(int64(n))
+		l.u.bufferedPeak.Store(max(l.u.bufferedPeak.Load(), buffered))
 	}
 	e.collected = clock.Real.Mono()
 	if full || errors.Is(err, os.ErrDeadlineExceeded) {
@@ -109,17 +116,14 @@ func (l *uplink) readStream(b []byte) (int, error) {
 	return n, err
 }
 
-// eagerAcks is how many reads a replica acknowledges from each GETACK on. Clients that used
-// WAIT tend to use it again, and the answer is then under way before they ask.
-const eagerAcks = 16
-
 // apply applies the stream until the link ends.
 func (l *uplink) apply() error {
 	d := l.u.d
 	defer l.u.readEnd.Store(0)
 	in := newInput()
 	defer in.free()
-	for acks := 0; ; {
+	var acks drive.AckPacer
+	for {
 		if n, err := in.fill(l.readStream); n == 0 && err != nil {
 			return err
 		}
@@ -128,11 +132,7 @@ func (l *uplink) apply() error {
 		if err != nil {
 			return l.applyFailed(err)
 		}
-		if ackWanted {
-			acks = eagerAcks
-		}
-		if acks > 0 && consumed > 0 {
-			acks--
+		if acks.Due(consumed, ackWanted) {
 			l.acknowledge(d.offset(d.Engine.Feed.End()), d.durable())
 		}
 		in.consume(consumed)
@@ -149,6 +149,7 @@ func (l *uplink) acknowledge(applied, durable int64) {
 	}
 }
 
+// applyFailed reports a command of the stream that has failed, and obeys propagation-error-behavior.
 func (l *uplink) applyFailed(err error) error {
 	if errors.Is(err, exec.ErrStopped) {
 		return err
@@ -159,7 +160,7 @@ func (l *uplink) applyFailed(err error) error {
 	if failed, ok := errors.AsType[*batch.CommandError](err); ok {
 		name = failed.Name
 	}
-	d.event(func(n *repl.Node) { n.Replica.Diverged(name, err.Error()) })
+	d.lockAndStep(func(n *repl.Node) { n.Replica.Diverged(name, err.Error()) })
 	cfg := d.Engine.Config
 	// On a writable replica any client can cause such a failure.
 	if how := cfg.Text(config.PropagationErrorBehavior); how != "ignore" && cfg.Bool(config.ReplicaReadOnly) {

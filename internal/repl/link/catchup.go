@@ -12,9 +12,9 @@ import (
 // spillPeriod is how often the feed is moved to disk while a replica cannot take it.
 const spillPeriod = 5 * time.Millisecond
 
-// backlog is the part of the stream that a replica has yet to read, oldest first: the spool,
+// unsentStream is the part of the stream that a replica has yet to read, oldest first: the spool,
 // then one chunk that the spool had no room for, then the feed.
-type backlog struct {
+type unsentStream struct {
 	stream   *stream
 	spool    *spool.Spool
 	reader   *spool.Reader
@@ -26,12 +26,14 @@ type backlog struct {
 // catchUp serves the replica until its loop can take over.
 func (s *stream) catchUp() {
 	queue, readers := spool.New(&s.peer.d.disk, 1)
-	b := &backlog{stream: s, spool: queue, reader: readers[0], ticker: clock.NewTicker(spillPeriod)}
+	b := &unsentStream{stream: s, spool: queue, reader: readers[0], ticker: clock.NewTicker(spillPeriod)}
 	defer b.reader.Close()
 	defer b.ticker.Stop()
 	defer s.spilling.Store(false)
 	buf := make([]byte, spool.ChunkSize)
-	for event := (<-chan struct{})(s.start); b.spillUntil(event); {
+
+	var mayContinue <-chan struct{} = s.start
+	for b.spillUntil(mayContinue) {
 		n, err := b.next(buf)
 		for n == 0 && err == nil && b.stillLoading() {
 			s.take(len(buf), func(v []byte) int {
@@ -43,17 +45,17 @@ func (s *stream) catchUp() {
 		case err != nil:
 			s.peer.fail(err)
 			return
-		case n == 0:
+		case n == 0: // it has caught up
 			s.rearm()
 			return
 		}
-		event = s.peer.send(buf[:n])
+		mayContinue = s.peer.send(buf[:n])
 	}
 }
 
 // stillLoading waits a moment for the replica to acknowledge that it has caught up. Until then
 // it may stop reading for as long as its snapshot takes, however little it lags now.
-func (b *backlog) stillLoading() bool {
+func (b *unsentStream) stillLoading() bool {
 	select {
 	case <-b.stream.peer.loaded:
 	case <-b.stream.peer.ctx.Done():
@@ -64,7 +66,7 @@ func (b *backlog) stillLoading() bool {
 }
 
 // next copies the oldest chunk into buf. It returns 0 when less than a chunk is left.
-func (b *backlog) next(buf []byte) (int, error) {
+func (b *unsentStream) next(buf []byte) (int, error) {
 	if n, err := b.reader.Next(buf); n > 0 || err != nil {
 		return n, err
 	}
@@ -76,7 +78,7 @@ func (b *backlog) next(buf []byte) (int, error) {
 
 // fill moves a chunk from the feed to overflow, if that is empty and at least keep bytes
 // stay behind. It reports whether overflow has a chunk.
-func (b *backlog) fill(keep int64) bool {
+func (b *unsentStream) fill(keep int64) bool {
 	if len(b.overflow) == 0 && b.stream.lag()-spool.ChunkSize >= keep {
 		b.stream.take(spool.ChunkSize, func(v []byte) int {
 			b.overflow = append(b.overflow, v...)
@@ -87,7 +89,7 @@ func (b *backlog) fill(keep int64) bool {
 }
 
 // spillUntil waits for event, and returns false if the connection ends first.
-func (b *backlog) spillUntil(event <-chan struct{}) bool {
+func (b *unsentStream) spillUntil(event <-chan struct{}) bool {
 	for {
 		select {
 		case <-event:
@@ -101,7 +103,7 @@ func (b *backlog) spillUntil(event <-chan struct{}) bool {
 }
 
 // spill moves to the spool what the feed would not keep anyway.
-func (b *backlog) spill() {
+func (b *unsentStream) spill() {
 	p := b.stream.peer
 	keep := p.d.Engine.Config.Int(config.ReplBacklogSize) / 2
 	for chunks := b.stream.lag() / spool.ChunkSize; chunks >= 0 && b.fill(keep); chunks-- {
@@ -115,10 +117,12 @@ func (b *backlog) spill() {
 	}
 }
 
-func (b *backlog) warn(err error) {
-	if p := b.stream.peer; !b.warned {
-		b.warned = true
-		p.d.Engine.Logf(logs.Warning, "Can't move the replication stream for client %d to disk: %v. "+
-			"It stays in memory, up to client-output-buffer-limit.", p.id, err)
+func (b *unsentStream) warn(err error) {
+	if b.warned {
+		return
 	}
+	b.warned = true
+	p := b.stream.peer
+	p.d.Engine.Logf(logs.Warning, "Can't move the replication stream for client %d to disk: %v. "+
+		"It stays in memory, up to client-output-buffer-limit.", p.id, err)
 }

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/persist"
 	"sigrun/internal/repl"
@@ -33,15 +32,15 @@ func (ds *downstream) peerOf(s *session.Session) *replicaConn {
 }
 
 // perform carries out an action if it is about peers. REQUIRES: driver.mu.
-func (ds *downstream) perform(w *exec.Worker, a repl.Action) bool {
+func (ds *downstream) perform(a repl.Action) bool {
 	switch a := a.(type) {
 	case repl.Reply:
-		ds.peers[a.Peer].say(a.Text)
+		ds.peers[a.Peer].sendText(a.Text)
 	case repl.Identify:
 		p := ds.peers[a.Peer]
 		ds.d.running.Go(func() { ds.identify(p, a) })
 	case repl.TakeSnapshot:
-		ds.takeSnapshot(w, a.Format)
+		ds.takeSnapshot(a.Format)
 	case repl.SendSnapshot:
 		for _, id := range a.Peers {
 			ds.taken.peers = append(ds.taken.peers, ds.peers[id])
@@ -70,6 +69,7 @@ func (ds *downstream) perform(w *exec.Worker, a repl.Action) bool {
 // a replica usually costs it no time.
 const identifyTimeout = 3 * time.Second
 
+// identify carries out repl.Identify. It runs on a goroutine of its own.
 func (ds *downstream) identify(p *replicaConn, a repl.Identify) {
 	var commands [][]string
 	for _, name := range a.Commands {
@@ -83,18 +83,18 @@ func (ds *downstream) identify(p *replicaConn, a repl.Identify) {
 			refusals = append(refusals, reply.Err.Error())
 		}
 	}
-	ds.d.event(func(n *repl.Node) { n.Primary.Identified(a.Peer, refusals) })
+	ds.d.lockAndStep(func(n *repl.Node) { n.Primary.Identified(a.Peer, refusals) })
 }
 
-func (ds *downstream) takeSnapshot(w *exec.Worker, format repl.Format) {
+// takeSnapshot gives no answer while another snapshot or a rewrite is running, and the node asks again.
+func (ds *downstream) takeSnapshot(format repl.Format) {
 	d := ds.d
-	export, err := d.Persist.Replication.Export(w.Tx, persist.ExportOptions(format))
+	export, err := d.Persist.Replication.Export(d.stepWorker.Tx, persist.ExportOptions(format))
 	var impossible persist.VersionError
 	switch {
 	case err == nil:
 		ds.taken = &transfer{d: d, export: export, toDisk: format.ToDisk}
-		d.reselect()
-		d.node.Primary.SnapshotTaken(format, d.Engine.Feed.Cut(nil).DB)
+		d.stepper.SnapshotTaken(format, d.Engine.Feed.Cut(nil).DB)
 	case errors.As(err, &impossible):
 		d.node.Primary.SnapshotImpossible(format, impossible.Error())
 	}
@@ -139,7 +139,7 @@ func (ds *downstream) streamOf(id repl.PeerID) *stream {
 	return nil
 }
 
-// notify has the feed sent up to offset end. Any goroutine may call it; it never blocks.
+// notify tells all streams that the feed has grown to offset end. Any goroutine may call it; it never blocks.
 func (ds *downstream) notify(end uint64) {
 	for _, s := range ds.allStreams() {
 		s.notify(end)
@@ -153,9 +153,14 @@ func (ds *downstream) observe(n *repl.Node) {
 			n.Primary.Closed(id)
 			continue
 		}
-		seen := repl.Progress{Received: p.session.Usage.NetIn, Sent: p.session.Usage.NetOut, Stalled: p.session.Backlog.Present}
+		seen := repl.Progress{
+			Received: p.session.Usage.NetIn,
+			Sent:     p.session.Usage.NetOut,
+			Stalled:  p.session.Backlog.Present,
+		}
 		if s := ds.streamOf(id); s != nil {
-			seen.Retained, seen.Spilling = s.lag(), s.spilling.Load()
+			seen.Retained = s.lag()
+			seen.Spilling = s.spilling.Load()
 		}
 		p.unsent = int(seen.Retained)
 		n.Primary.Observe(id, seen)

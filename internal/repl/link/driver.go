@@ -2,6 +2,7 @@ package link
 
 import (
 	"context"
+	"fmt"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -15,19 +16,22 @@ import (
 	"sigrun/internal/exec/state"
 	"sigrun/internal/net/peer"
 	"sigrun/internal/repl"
+	"sigrun/internal/repl/drive"
 	"sigrun/internal/repl/role"
 	"sigrun/internal/repl/spool"
 	"sigrun/internal/storage/aof"
 	"sigrun/internal/sys/logs"
 )
 
-// driver owns the node and makes its steps.
+// driver makes the node's steps under the right locks, and carries out the actions about the node itself. It implements
+// drive.Host.
 type driver struct {
 	Options
-	role    *role.Role
-	disk    spool.Disk
-	perform func(w *exec.Worker, a repl.Action) // called with mu held; w is nil in a note
-	shift   atomic.Int64                        // replication offset minus feed offset
+	role  *role.Role
+	disk  spool.Disk
+	down  *downstream
+	up    *upstream
+	shift atomic.Int64 // replication offset minus feed offset
 
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
@@ -40,22 +44,37 @@ type driver struct {
 
 	mu         sync.Mutex // guards what follows, and the maps of both sides
 	node       *repl.Node
-	conditions repl.Conditions // as clients see them
-	tenure     tenure
-	backlog    bool
-	asleep     bool // no tick is scheduled
-	closed     bool
+	stepper    *drive.Stepper
+	stepWorker *exec.Worker // that of the present step; nil in a concurrent step
+	term       primaryTerm
+	backlog    bool // the feed keeps one
 }
 
 func newDriver(o Options) *driver {
 	cfg := o.Engine.Config
+	newID := func() string { return rng.Hex(repl.IDLength) }
 	d := &driver{
-		Options: o, role: role.New(o.Engine), worker: o.Engine.NewBackground(), ready: make(chan struct{}), wakeup: peer.NewSignal(),
-		node: repl.New(func() string { return rng.Hex(repl.IDLength) }, rng.NewRandom()),
-		disk: spool.Disk{FS: o.FS, Dir: func() string { return cfg.String(config.Dir) },
-			Limit: func() int64 { return cfg.Int(config.ReplSpillLimit) }},
+		Options: o,
+		role:    role.New(o.Engine),
+		disk: spool.Disk{
+			FS:    o.FS,
+			Dir:   func() string { return cfg.String(config.Dir) },
+			Limit: func() int64 { return cfg.Int(config.ReplSpillLimit) },
+		},
+		ready:  make(chan struct{}),
+		wakeup: peer.NewSignal(),
+		worker: o.Engine.NewBackground(),
+		node:   repl.New(newID, rng.NewRandom()),
 	}
 	d.ctx, d.cancel = context.WithCancel(context.Background())
+	d.down = &downstream{d: d, peers: map[repl.PeerID]*replicaConn{}}
+	d.up = &upstream{d: d, applier: o.Engine.NewApplier(o.CPUs), links: map[repl.LinkID]*uplink{}}
+	d.up.applier.Failed = o.Persist.Replication.ForgetPosition
+
+	d.stepper = drive.NewStepper(d.node, d)
+	if invariant.Enabled {
+		d.stepper.OnViolation = func(err error) { invariant.Failf("replication: %v", err) }
+	}
 	return d
 }
 
@@ -70,52 +89,37 @@ func (d *driver) durable() int64 {
 	return -1
 }
 
-// step makes a step while w has entered all shards, and applies the new conditions.
+func (d *driver) moment() repl.Moment {
+	f := d.Engine.Feed
+	return repl.Moment{
+		Now:         time.Duration(clock.Real.Mono()),
+		Start:       d.offset(f.Start()),
+		End:         d.offset(f.End()),
+		Durable:     d.durable(),
+		LocalWrites: d.Engine.Local.Changed(),
+	}
+}
+
+// step makes a step while w has locked all shards, and applies the new conditions.
 func (d *driver) step(w *exec.Worker, event func(n *repl.Node)) {
 	d.mu.Lock()
-	d.node.Configure(settingsOf(d.Engine.Config, d.Port()))
-	d.advance(w, event)
-	before, now := d.conditions, d.node.Conditions()
-	d.conditions = now
+	d.stepWorker = w
+	before, now := d.stepper.Step(d.moment(), settingsOf(d.Engine.Config, d.Port()), event)
+	d.stepWorker = nil
 	d.mu.Unlock()
 	if now != before {
 		d.apply(w, before, now)
 	}
 }
 
-// note makes a step for an event during which writes may go on. It leaves any change of the
-// conditions to a tick, which follows at once.
-func (d *driver) note(event func(n *repl.Node)) {
+// concurrentStep makes a step for an event during which writes may go on. It needs no gate.
+func (d *driver) concurrentStep(event func(n *repl.Node)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.advance(nil, event)
-	if d.node.Conditions() != d.conditions {
-		d.wakeup.Raise()
-	}
+	d.stepper.ConcurrentStep(d.moment(), event)
 }
 
-// advance runs an event and its actions. REQUIRES: d.mu.
-func (d *driver) advance(w *exec.Worker, event func(n *repl.Node)) {
-	f := d.Engine.Feed
-	d.node.At(repl.Moment{Now: time.Duration(clock.Real.Mono()), Start: d.offset(f.Start()), End: d.offset(f.End()),
-		Durable: d.durable(), LocalWrites: d.Engine.Local.Changed()})
-	event(d.node)
-	for actions := d.node.Actions(); len(actions) > 0 && !d.closed; actions = d.node.Actions() {
-		for _, a := range actions {
-			d.perform(w, a)
-		}
-	}
-	if invariant.Enabled && !d.closed {
-		if err := d.node.Check(); err != nil {
-			invariant.Failf("replication: %v", err)
-		}
-	}
-	if d.node.WantsFastTick() || d.asleep && !d.node.Idle() {
-		d.wakeup.Raise()
-	}
-}
-
-// exclusively calls f with a worker that has entered all shards. The caller holds no gate.
+// exclusively calls f with a worker that has locked all shards. The caller holds no gate.
 func (d *driver) exclusively(f func(w *exec.Worker)) {
 	d.workerMu.Lock()
 	defer d.workerMu.Unlock()
@@ -147,8 +151,8 @@ func (d *driver) whenRunning(f func(w *exec.Worker)) {
 	}
 }
 
-// event is step for a goroutine that holds no gate. After Close it does nothing.
-func (d *driver) event(event func(n *repl.Node)) {
+// lockAndStep is step for a goroutine that holds no gate. After Close it does nothing.
+func (d *driver) lockAndStep(event func(n *repl.Node)) {
 	d.whenRunning(func(w *exec.Worker) {
 		if d.ctx.Err() == nil {
 			d.step(w, event)
@@ -158,30 +162,55 @@ func (d *driver) event(event func(n *repl.Node)) {
 
 // apply makes clients and the setting replicaof follow the node.
 func (d *driver) apply(w *exec.Worker, before, now repl.Conditions) {
-	c := role.Conditions{LinkDown: now.LinkDown, FailingOver: now.FailingOver, TooFewReplicas: now.TooFewReplicas, HoldWrites: now.HoldWrites}
-	c.Replaced = now.Replaced
 	if now.Replaced && !before.Replaced {
-		d.Engine.Logf(logs.Warning, "Sentinels have promoted a replica in place of this server. It refuses writes until they reconfigure it.")
+		d.Engine.Logf(logs.Warning, "Sentinels have promoted a replica in place of this server. "+
+			"It refuses writes until they reconfigure it.")
+	}
+	c := role.Conditions{
+		LinkDown:       now.LinkDown,
+		FailingOver:    now.FailingOver,
+		TooFewReplicas: now.TooFewReplicas,
+		HoldWrites:     now.HoldWrites,
+		Replaced:       now.Replaced,
 	}
 	words := []string{"no", "one"}
 	if now.Replica {
-		c.Primary, words = now.Primary.String(), []string{now.Primary.Host, strconv.Itoa(now.Primary.Port)}
+		c.Primary = now.Primary.String()
+		words = []string{now.Primary.Host, strconv.Itoa(now.Primary.Port)}
 	}
 	d.role.Set(w, c)
+
 	if now.Primary != before.Primary {
 		if err := d.Engine.Config.Assign(config.ReplicaOf, words...); err != nil {
 			d.Engine.Logf(logs.Warning, "CONFIG REWRITE will not record the primary %s: %v", now.Primary, err)
 		}
 	}
-	if !before.Replica || now.Replica {
-		return
+	if before.Replica && !now.Replica {
+		d.onPromotion()
 	}
+}
+
+func (d *driver) onPromotion() {
 	d.Persist.Replication.AcceptEmptiness()
 	// What clients wrote to a replica never went through the feed.
 	if d.role.TakeLocalWrites() && d.Persist.AOF.State() != aof.Off {
 		d.Persist.Rewriter.Schedule()
 	}
 }
+
+// Perform implements drive.Host.
+func (d *driver) Perform(a repl.Action) {
+	performed := d.performOwn(a) || d.down.perform(a) || d.up.perform(a)
+	if !performed {
+		panic(fmt.Sprintf("BUG: nobody performs a %T", a))
+	}
+}
+
+// Reselect implements drive.Host.
+func (d *driver) Reselect() { d.Engine.Feed.Reselect() }
+
+// RequestTick implements drive.Host.
+func (d *driver) RequestTick() { d.wakeup.Raise() }
 
 // performOwn carries out an action if it is about the node itself.
 func (d *driver) performOwn(a repl.Action) bool {
@@ -192,25 +221,17 @@ func (d *driver) performOwn(a repl.Action) bool {
 	case repl.Append:
 		f.AppendControl([]byte(a.RESP))
 	case repl.Rebase:
-		d.shift.Store(a.Offset - int64(f.Relay(a.DB, nil)))
+		end := f.Relay(a.DB, nil)
+		d.shift.Store(a.Offset - int64(end))
 	case repl.SetHistory:
 		d.backlog = a.ID != ""
 		d.resizeBacklog()
-		d.reselect()
-		d.newTenure()
+		d.newTerm()
 		d.Persist.Replication.SetHistory(a.ID, d.shift.Load())
 	default:
 		return false
 	}
 	return true
-}
-
-// reselect makes a primary name the database of its next write, for a reader that cannot
-// know which one is selected. REQUIRES: d.mu.
-func (d *driver) reselect() {
-	if !d.node.IsReplica() {
-		d.Engine.Feed.Reselect()
-	}
 }
 
 // resizeBacklog applies repl-backlog-size. REQUIRES: d.mu.

@@ -57,18 +57,23 @@ func (in *input) consume(n int) {
 
 // expect says that bytes from..to will be a value. If it is large, the input moves to a block.
 func (in *input) expect(space *offheap.Space, from, to int) {
-	if in.borrowed() || from > offheap.HeadMax || to < streamRead || to < len(in.bytes) {
+	fitsBlock := from <= offheap.HeadMax // what precedes the value has to fit into the block's head
+	worthIt := to >= streamRead && to >= len(in.bytes)
+	if in.borrowed() || !fitsBlock || !worthIt {
 		return
 	}
 	if b, pin, ok := space.BorrowFor(from, to); ok {
-		in.own, in.bytes, in.block = in.bytes[:0], append(b[:0], in.bytes...), pin
+		in.own = in.bytes[:0]
+		in.bytes = append(b[:0], in.bytes...)
+		in.block = pin
 	}
 }
 
 // leaveBlock releases the block, if there is one, and keeps a copy of rest.
 func (in *input) leaveBlock(rest []byte) {
 	if in.borrowed() {
-		in.bytes, in.own = append(bigbuf.Grow(in.own, len(rest)), rest...), nil
+		in.bytes = append(bigbuf.Grow(in.own, len(rest)), rest...)
+		in.own = nil
 		in.block.Release()
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"sigrun/internal/exec/state"
 	"sigrun/internal/persist"
 	"sigrun/internal/repl"
+	"sigrun/internal/repl/drive"
 	"sigrun/internal/storage/keyspace"
 )
 
@@ -22,8 +23,8 @@ func (l *uplink) load(a repl.Load) error {
 	u.loadMu.Lock()
 	defer u.loadMu.Unlock()
 	l.saveUnreplicated()
-	l.saveLastCopy()
-	expired := l.explain()
+	plan := drive.BeforeLoad(l, l.id)
+
 	u.syncSize.Store(max(a.Size, 0))
 	defer u.syncSize.Store(0)
 	defer u.syncReceived.Store(0)
@@ -31,16 +32,14 @@ func (l *uplink) load(a repl.Load) error {
 	if a.Size >= 0 {
 		src = io.LimitReader(l.in, a.Size)
 	}
-	countKeys := false
-	d.note(func(n *repl.Node) { countKeys = n.Replica.NeedsKeyCount() })
 	err := d.Persist.Replication.Import(countingReader{src, &u.syncReceived}, persist.ImportOptions{
 		Size:      a.Size,
-		CountKeys: countKeys,
+		CountKeys: plan.CountKeys,
 		Worker:    func(f func(t *keyspace.Txn)) { d.whenRunning(func(w *exec.Worker) { f(w.Tx) }) },
 		OpenSlots: u.openSlots,
-		Discard:   func(oldKeys, newKeys int64) error { return l.discard(max(oldKeys-expired, 0), newKeys) },
+		Discard:   func(oldKeys, newKeys int64) error { return l.discard(plan.LiveKeys(oldKeys), newKeys) },
 		Commit: func(db int) {
-			d.role.TakeLocalWrites() // they are gone
+			d.role.TakeLocalWrites() // the snapshot has replaced them
 			d.step(d.worker, func(n *repl.Node) { n.Replica.Loaded(l.id, db) })
 		},
 		Loading: func(on bool) {
@@ -54,14 +53,15 @@ func (l *uplink) load(a repl.Load) error {
 	case l.readErr != nil:
 		return l.readErr
 	default:
-		d.event(func(n *repl.Node) { n.Replica.LoadFailed(l.id, err.Error()) })
+		d.lockAndStep(func(n *repl.Node) { n.Replica.LoadFailed(l.id, err.Error()) })
 	}
 	return err
 }
 
 // discard is persist.ImportOptions.Discard. oldKeys leaves out keys that have expired.
 func (l *uplink) discard(oldKeys, newKeys int64) error {
-	d, allowed := l.u.d, false
+	d := l.u.d
+	allowed := false
 	if d.ctx.Err() == nil {
 		d.step(d.worker, func(n *repl.Node) { allowed = n.Replica.Discard(l.id, oldKeys, newKeys) })
 	}

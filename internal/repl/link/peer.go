@@ -72,13 +72,15 @@ const (
 // offer is write for a caller who can keep what is not taken. Where it can, it sends at once
 // and without a copy. If the socket fills up, it queues a little more, so that Drained follows.
 func (p *replicaConn) offer(b []byte) (taken int) {
-	c, room := p.session.Conn, queuedAtMost
+	c := p.session.Conn
+	room := queuedAtMost
 	for taken < len(b) {
 		n := c.Loop().Send(c, 0, 0, b[taken:], "")
 		if n == 0 {
 			break
 		}
-		taken, room = taken+n, queuedWhenFull
+		taken += n
+		room = queuedWhenFull
 	}
 	p.count(taken)
 	queued := min(len(b)-taken, max(room-c.Pending(), 0))
@@ -100,8 +102,8 @@ func (p *replicaConn) ifReady(f func()) {
 	f()
 }
 
-// say sends a short text. Any goroutine may call it; it never blocks.
-func (p *replicaConn) say(text string) { p.session.Conn.Post(func() { p.write([]byte(text)) }) }
+// sendText sends a short text. Any goroutine may call it; it never blocks.
+func (p *replicaConn) sendText(text string) { p.session.Conn.Post(func() { p.write([]byte(text)) }) }
 
 // send sends b. The result is closed when the caller may reuse b and send more. It is never
 // closed if the connection ends first.
@@ -126,11 +128,12 @@ func (p *replicaConn) await(event <-chan struct{}) bool {
 
 // fail reports an error of a goroutine that serves p.
 func (p *replicaConn) fail(err error) {
-	p.d.note(func(n *repl.Node) { n.Primary.Failed(p.id, err.Error()) })
+	p.d.concurrentStep(func(n *repl.Node) { n.Primary.Failed(p.id, err.Error()) })
 }
 
 var errDropped = errors.New("dropped by replication")
 
+// drop closes the connection: after the queued output if flush is set, and otherwise at once.
 func (p *replicaConn) drop(flush bool) {
 	p.cancel()
 	p.session.Conn.Post(func() {
@@ -142,6 +145,7 @@ func (p *replicaConn) drop(flush bool) {
 	})
 }
 
+// Drained implements session.Link.
 func (p *replicaConn) Drained() {
 	if f := p.whenReady; f != nil {
 		p.whenReady = nil
@@ -149,9 +153,11 @@ func (p *replicaConn) Drained() {
 	}
 }
 
+// Closed implements session.Link.
 func (p *replicaConn) Closed() {
 	p.cancel()
-	p.d.note(func(n *repl.Node) { n.Primary.Closed(p.id) })
+	p.d.concurrentStep(func(n *repl.Node) { n.Primary.Closed(p.id) })
 }
 
+// Unsent implements session.Link.
 func (p *replicaConn) Unsent() int { return p.unsent }

@@ -44,7 +44,8 @@ func (s *stream) take(limit int, f func(b []byte) (taken int)) {
 	if s.reader == nil {
 		return
 	}
-	for end := s.reader.Offset() + min(uint64(limit), s.reader.Lag()); s.reader.Offset() < end; {
+	end := s.reader.Offset() + min(uint64(limit), s.reader.Lag())
+	for s.reader.Offset() < end {
 		view := s.reader.View(end)
 		taken := f(view)
 		s.reader.Advance(taken)

@@ -1,20 +1,53 @@
 package link
 
-import "sigrun/internal/storage/feed"
+import (
+	"slices"
 
-// tenure is the server's time as the primary of its present history. It outlasts a demotion,
-// until the next sync.
-type tenure struct {
-	held    bool
+	"sigrun/internal/config"
+	"sigrun/internal/repl"
+	"sigrun/internal/repl/wire"
+	"sigrun/internal/storage/feed"
+)
+
+// marksPerBacklog bounds the number of a term's marks.
+const marksPerBacklog = 64
+
+// primaryTerm is the server's time as the primary of its present history. It outlasts a demotion, until the next sync,
+// so that the server can save the writes of that time which its successor lacks.
+type primaryTerm struct {
+	held    bool   // false if the history began while the server was a replica
 	watched bool   // a Sentinel has been heard since the server started
 	start   uint64 // in the feed
-	// marks are places in the backlog where a command starts and the database is known. The
-	// backlog itself starts anywhere.
+	// marks are places in the backlog where a command starts and the database is known. The backlog itself may start
+	// in the middle of a command.
 	marks []feed.Pos
 }
 
-// newTenure follows each change of the history. REQUIRES: d.mu.
-func (d *driver) newTenure() {
+// newTerm follows each change of the history. REQUIRES: d.mu.
+func (d *driver) newTerm() {
 	at := d.Engine.Feed.Cut(nil)
-	d.tenure = tenure{held: !d.node.IsReplica(), watched: d.tenure.watched, start: at.Offset, marks: []feed.Pos{at}}
+	d.term = primaryTerm{held: !d.node.IsReplica(), watched: d.term.watched, start: at.Offset, marks: []feed.Pos{at}}
+}
+
+// SentinelHello takes a message that was published on wire.HelloChannel. The caller runs in a tick.
+func (s *Service) SentinelHello(message []byte) {
+	h, ok := wire.ParseHello(string(message))
+	if !ok {
+		return
+	}
+	s.d.concurrentStep(func(n *repl.Node) {
+		n.SentinelHello(repl.Addr(h.Primary), h.ConfigEpoch)
+		s.d.term.watched = true
+		s.d.term.addMark(s.d.Engine.Feed, s.d.Engine.Config.Uint(config.ReplBacklogSize)/marksPerBacklog)
+	})
+}
+
+// addMark marks the end of the feed, unless the last mark is within spacing bytes. It drops those that the backlog no
+// longer reaches.
+func (t *primaryTerm) addMark(f *feed.Feed, spacing uint64) {
+	t.marks = slices.DeleteFunc(t.marks, func(p feed.Pos) bool { return p.Offset < f.Start() })
+	at := f.Cut(nil)
+	if len(t.marks) == 0 || at.Offset > t.marks[len(t.marks)-1].Offset+spacing {
+		t.marks = append(t.marks, at)
+	}
 }

@@ -44,7 +44,7 @@ func (t *transfer) forEachPeer(send func(i int, p *replicaConn) error) {
 		all.Go(func() {
 			switch err := send(i, p); {
 			case err == io.EOF:
-				t.d.note(func(n *repl.Node) { n.Primary.SnapshotSent(p.id) })
+				t.d.concurrentStep(func(n *repl.Node) { n.Primary.SnapshotSent(p.id) })
 			case err != nil:
 				p.fail(err)
 			}
@@ -78,8 +78,8 @@ func (t *transfer) sendFile() {
 	defer f.Close()
 	var mu sync.Mutex // a vfs.File has one user at a time
 	t.forEachPeer(func(_ int, p *replicaConn) error {
-		t.d.note(func(n *repl.Node) { n.Primary.SnapshotSaved(p.id) })
-		p.say("$" + strconv.FormatInt(size, 10) + "\r\n")
+		t.d.concurrentStep(func(n *repl.Node) { n.Primary.SnapshotSaved(p.id) })
+		p.sendText("$" + strconv.FormatInt(size, 10) + "\r\n")
 		buf := make([]byte, spool.ChunkSize)
 		for offset := int64(0); offset < size; offset += spool.ChunkSize {
 			chunk := buf[:min(size-offset, spool.ChunkSize)]
@@ -121,12 +121,12 @@ func (t *transfer) sendLive() {
 
 func sendSpool(p *replicaConn, r *spool.Reader, mark string) error {
 	defer r.Close()
-	p.say("$EOF:" + mark + "\r\n")
+	p.sendText("$EOF:" + mark + "\r\n")
 	buf := make([]byte, spool.ChunkSize)
 	for {
 		n, err := r.Next(buf)
 		if err == io.EOF {
-			p.say(mark)
+			p.sendText(mark)
 		}
 		if err != nil {
 			return err

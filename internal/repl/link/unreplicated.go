@@ -16,6 +16,7 @@ import (
 	"sigrun/internal/net/resp"
 	"sigrun/internal/persist"
 	"sigrun/internal/repl"
+	"sigrun/internal/repl/drive"
 	"sigrun/internal/repl/wire"
 	"sigrun/internal/storage/feed"
 	"sigrun/internal/storage/rdb"
@@ -23,44 +24,25 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-const (
-	marksPerBacklog = 64
-	busyPoll        = 100 * time.Millisecond // while another snapshot is being written
-)
-
-// Overhear takes a message that was published on wire.HelloChannel. The caller runs in a tick.
-func (s *Service) Overhear(message []byte) {
-	h, ok := wire.ParseHello(string(message))
-	if !ok {
-		return
-	}
-	s.d.note(func(n *repl.Node) {
-		n.Announced(repl.Addr(h.Primary), h.ConfigEpoch)
-		t, f := &s.d.tenure, s.d.Engine.Feed
-		t.watched = true
-		t.marks = slices.DeleteFunc(t.marks, func(p feed.Pos) bool { return p.Offset < f.Start() })
-		spacing := s.d.Engine.Config.Uint(config.ReplBacklogSize) / marksPerBacklog
-		if at := f.Cut(nil); len(t.marks) == 0 || at.Offset > t.marks[len(t.marks)-1].Offset+spacing {
-			t.marks = append(t.marks, at)
-		}
-	})
-}
+// busyPoll is how often a save looks whether another snapshot is still being written.
+const busyPoll = 100 * time.Millisecond
 
 // saveUnreplicated runs before a full sync. If Sentinels have replaced this server, it saves
 // the writes that the sync would erase: as commands if the backlog still has them, or else as
 // a snapshot of all data. A failure does not stop the sync, because the fleet needs its replica.
 func (l *uplink) saveUnreplicated() {
 	d := l.u.d
-	var t tenure
+	var t primaryTerm
 	var v repl.View
-	d.note(func(n *repl.Node) {
-		t, v = d.tenure, n.View()
+	d.concurrentStep(func(n *repl.Node) {
+		v = n.View()
+		t = d.term
 		t.marks = slices.Clone(t.marks)
 	})
 	if !t.held || !t.watched || !d.savesUnreplicated() {
 		return
 	}
-	successor, _ := l.askPrimary(v.Link.Primary)
+	successor, _ := drive.AskInfo(l, v.Link.Primary)
 	switch err := d.saveFor(successor, v.History, t); {
 	case err == nil:
 		d.removeOldFiles()
@@ -68,16 +50,13 @@ func (l *uplink) saveUnreplicated() {
 		d.Engine.Logf(logs.Warning, "Can't save unreplicated writes: %s. This server copies the new primary anyway. "+
 			"Any writes that only this server has accepted are lost.", vfs.Reason(err))
 	}
-	d.note(func(n *repl.Node) { d.tenure.held = !n.IsReplica() })
+	d.concurrentStep(func(n *repl.Node) { d.term.held = !n.IsReplica() })
 }
 
-// saveLastCopy runs before a full sync. If the replica has stopped refusing a primary that has lost
-// its data, it saves all data. A failure does not stop the sync.
-func (l *uplink) saveLastCopy() {
+// SaveLastCopy implements drive.Link. A failure does not stop the sync.
+func (l *uplink) SaveLastCopy() {
 	d := l.u.d
-	givesUp := false
-	d.note(func(n *repl.Node) { givesUp = n.Replica.GivesUpData() })
-	if !givesUp || !d.savesUnreplicated() {
+	if !d.savesUnreplicated() {
 		return
 	}
 	err := d.saveSnapshot("The primary has lost it. To get it back, restart the primary with this file.")
@@ -96,16 +75,18 @@ func (d *driver) savesUnreplicated() bool {
 }
 
 // saveFor saves what the new primary lacks of the history h.
-func (d *driver) saveFor(successor wire.Info, h repl.History, t tenure) error {
-	from, caveat := t.start, ""
+func (d *driver) saveFor(successor wire.Info, h repl.History, t primaryTerm) error {
+	from := t.start
+	caveat := ""
 	switch {
 	case !h.Shared:
 		return d.saveSnapshot(writesNotListed)
 	case successor.Role == "":
 		caveat = " It may have some of them, because it did not tell where the two histories parted."
 	case successor.PreviousHistory == h.ID:
-		from = uint64(max(successor.BranchedAt-d.shift.Load(), int64(t.start)))
-	case !successor.Has(h.PreviousID, h.BranchedAt): // it lacks writes from before the tenure
+		branchedInFeed := successor.BranchedAt - d.shift.Load()
+		from = uint64(max(branchedInFeed, int64(t.start)))
+	case !successor.Has(h.PreviousID, h.BranchedAt): // it lacks writes from before the term
 		return d.saveSnapshot(writesNotListed)
 	}
 	if err := d.saveCommands(t.marks, from, caveat); !errors.Is(err, errNotInBacklog) {
@@ -119,12 +100,14 @@ var (
 	errNothingToSave = errors.New("there is nothing to save")
 )
 
+// saveCommands saves the writes from an offset of the feed on. caveat ends the line in the log.
 func (d *driver) saveCommands(marks []feed.Pos, from uint64, caveat string) error {
 	marks = slices.DeleteFunc(marks, func(p feed.Pos) bool { return p.Offset > from })
 	if len(marks) == 0 {
 		return errNotInBacklog
 	}
-	mark, end := marks[len(marks)-1], d.Engine.Feed.End()
+	mark := marks[len(marks)-1]
+	end := d.Engine.Feed.End()
 	r, err := d.Engine.Feed.NewReader(mark.Offset)
 	if err != nil {
 		return errNotInBacklog
@@ -132,13 +115,15 @@ func (d *driver) saveCommands(marks []feed.Pos, from uint64, caveat string) erro
 	defer r.Close()
 	writes := 0
 	path, err := d.saveFile(commandsFile, func(w io.Writer) (err error) {
-		if writes, err = copyWrites(w, r, mark.DB, from, end); err == nil && writes == 0 {
+		writes, err = copyWrites(w, r, mark.DB, from, end)
+		if err == nil && writes == 0 {
 			return errNothingToSave
 		}
 		return err
 	})
 	if err == nil {
-		d.Engine.Logf(logs.Warning, "Saved %d writes to %s. This server accepted them as a primary, and the new primary lacks them.%s", writes, path, caveat)
+		d.Engine.Logf(logs.Warning, "Saved %d writes to %s. "+
+			"This server accepted them as a primary, and the new primary lacks them.%s", writes, path, caveat)
 	}
 	return err
 }
@@ -146,7 +131,8 @@ func (d *driver) saveCommands(marks []feed.Pos, from uint64, caveat string) erro
 // copyWrites copies the commands between two offsets, except those that change no data. r is at
 // the start of a command, at or before from, and db is selected there.
 func copyWrites(w io.Writer, r *feed.Reader, db int, from, end uint64) (writes int, err error) {
-	in, out := bufio.NewReader(feedUpTo{r, end}), bufio.NewWriter(w)
+	in := bufio.NewReader(feedUpTo{r, end})
+	out := bufio.NewWriter(w)
 	selected := -1
 	for at := r.Offset(); at < end; at = r.Offset() - uint64(in.Buffered()) {
 		parsed, err := client.ReadReply(in)
@@ -161,7 +147,8 @@ func copyWrites(w io.Writer, r *feed.Reader, db int, from, end uint64) (writes i
 		default:
 			b := out.AvailableBuffer()
 			if db != selected {
-				b, selected = feed.AppendSelect(b, db), db
+				b = feed.AppendSelect(b, db)
+				selected = db
 			}
 			_, _ = out.Write(resp.AppendCommand(b, parsed.Texts()...)) // Flush reports the error
 			if !is("multi") && !is("exec") {

@@ -11,10 +11,11 @@ import (
 
 	"sigrun/internal/exec"
 	"sigrun/internal/repl"
+	"sigrun/internal/repl/drive"
 )
 
 // uplink is a connection to the primary. Its goroutine reads lines and reports them, unless
-// the node has given it a job: to load a snapshot, or to buffer or apply the stream.
+// the node has given it a job: to load a snapshot, or to buffer or apply the stream. It implements drive.Link.
 type uplink struct {
 	u      *upstream
 	id     repl.LinkID
@@ -45,19 +46,19 @@ func newUplink(u *upstream, id repl.LinkID) *uplink {
 	return l
 }
 
-// run is the life of the link.
+// run connects, and then does the jobs and reads the lines until the link ends.
 func (l *uplink) run(addr repl.Addr) {
 	d := l.u.d
 	select {
 	case <-d.ready:
 	case <-l.ctx.Done():
 	}
-	l.askRefusedPrimary(addr)
+	drive.BeforeDial(l, addr)
 	var err error
 	l.conn, err = d.Dialer.Open(l.ctx, addr.HostPort())
 	if err == nil {
 		d.running.Go(l.writeOutbox)
-		d.event(func(n *repl.Node) { n.Replica.Connected(l.id) })
+		d.lockAndStep(func(n *repl.Node) { n.Replica.Connected(l.id) })
 	}
 	for err == nil {
 		select {
@@ -75,7 +76,7 @@ func (l *uplink) run(addr repl.Addr) {
 		l.early.reader.Close()
 		l.u.buffered.Store(0)
 	}
-	d.event(func(n *repl.Node) { n.Replica.Lost(l.id, err.Error()) })
+	d.lockAndStep(func(n *repl.Node) { n.Replica.Lost(l.id, err.Error()) })
 }
 
 var errHungUp = errors.New("the primary closed the connection")
@@ -98,8 +99,8 @@ func (l *uplink) readLine() error {
 	if err != nil {
 		return err
 	}
-	if text := strings.TrimRight(string(line), "\r\n"); text != "" { // Read has counted the sign of life
-		l.u.d.event(func(n *repl.Node) { n.Replica.Line(l.id, text) })
+	if text := strings.TrimRight(string(line), "\r\n"); text != "" { // Read has counted a keep-alive
+		l.u.d.lockAndStep(func(n *repl.Node) { n.Replica.Line(l.id, text) })
 	}
 	return l.ctx.Err()
 }

@@ -45,8 +45,13 @@ func (u *upstream) perform(a repl.Action) bool {
 		l.jobs <- l.buffer
 	case repl.Apply:
 		l := u.links[a.Link]
-		who := session.Peer{Addr: l.conn.RemoteAddr().String(), LocalAddr: l.conn.LocalAddr().String(), Kill: l.cancel}
-		l.stream = u.applier.Attach(who, max(u.d.Engine.Feed.Cut(nil).DB, 0))
+		primary := session.Peer{
+			Addr:      l.conn.RemoteAddr().String(),
+			LocalAddr: l.conn.LocalAddr().String(),
+			Kill:      l.cancel,
+		}
+		db := max(u.d.Engine.Feed.Cut(nil).DB, 0)
+		l.stream = u.applier.Attach(primary, db)
 		l.jobs <- l.apply
 	case repl.Hangup:
 		u.hangUp(a.Link)

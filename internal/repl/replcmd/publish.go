@@ -10,20 +10,20 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// Overhearing wraps the handler of PUBLISH, so that replication hears what Sentinels tell each other.
+// WrapPublish wraps the handler of PUBLISH, so that replication hears what Sentinels tell each other.
 //
 // A hello can make this server refuse writes. It can also make Sentinels of any make reconfigure
 // their servers, and log in at an address of the sender's choice. So it reaches nobody unless its
 // sender could have reconfigured the server itself.
-func Overhearing(s Server, publish command.Handler) command.Handler {
+func WrapPublish(s Server, publish command.Handler) command.Handler {
 	var warned sync.Once
 	return func(c *command.Ctx) error {
 		switch {
-		case string(c.Arg(1)) != wire.HelloChannel:
+		case string(c.Arg(1)) != wire.HelloChannel: // an ordinary message
 		case exec.SessionOf(c).Is(session.Primary): // the primary may not have checked the sender
 		case exec.MayRun(c, "replicaof", "no", "one") || exec.MayRun(c, "slaveof", "no", "one"):
 			if !hidesReplicaOf(c) {
-				s.Replication().Overhear(c.Arg(2))
+				s.Replication().SentinelHello(c.Arg(2))
 			}
 		default:
 			warned.Do(func() {

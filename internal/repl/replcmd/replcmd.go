@@ -50,29 +50,33 @@ func clustered(c *command.Ctx) bool { return exec.EngineOf(c).Config.Bool(config
 
 // REPLICAOF host port | NO ONE
 
-func (h handlers) replicaOf(c *command.Ctx) (err error) {
+func (h handlers) replicaOf(c *command.Ctx) error {
 	if clustered(c) {
 		return command.ReplyError("ERR REPLICAOF not allowed in cluster mode.")
 	}
-	event, what, unchanged := (*repl.Node).Promote, "PRIMARY MODE", "+OK\r\n"
-	if !command.Is(c.Arg(1), "no") || !command.Is(c.Arg(2), "one") {
-		primary, err := parsePrimary(c.Arg(1), c.Arg(2))
-		if err != nil {
-			return err
-		}
-		event = func(n *repl.Node) (bool, error) { return n.Follow(primary) }
-		what, unchanged = "REPLICAOF "+primary.String(), "+OK Already connected to specified master\r\n"
+	if command.Is(c.Arg(1), "no") && command.Is(c.Arg(2), "one") {
+		return h.changeRole(c, (*repl.Node).Promote, "PRIMARY MODE", "OK")
 	}
-	w, changed := exec.WorkerOf(c), false
-	h.Replication().Step(w, func(n *repl.Node) { changed, err = event(n) })
+	primary, err := parsePrimary(c.Arg(1), c.Arg(2))
+	if err != nil {
+		return err
+	}
+	follow := func(n *repl.Node) (bool, error) { return n.Follow(primary) }
+	return h.changeRole(c, follow, "REPLICAOF "+primary.String(), "OK Already connected to specified master")
+}
+
+// changeRole runs event, and logs the new role under that name. unchanged is the reply if the server had it already.
+func (h handlers) changeRole(c *command.Ctx, event func(*repl.Node) (bool, error), name, unchanged string) (err error) {
+	changed := false
+	h.Replication().Step(exec.WorkerOf(c), func(n *repl.Node) { changed, err = event(n) })
 	switch {
 	case err != nil:
 		return err
 	case !changed:
-		c.W.Raw(unchanged)
+		c.W.SimpleString(unchanged)
 		return nil
 	}
-	w.Engine().Logf(logs.Notice, "%s enabled (user request from '%s')", what, exec.SessionOf(c).Brief())
+	exec.EngineOf(c).Logf(logs.Notice, "%s enabled (user request from '%s')", name, exec.SessionOf(c).Brief())
 	c.W.OK()
 	return nil
 }
@@ -91,7 +95,8 @@ func parsePrimary(host, port []byte) (repl.Addr, error) {
 // ROLE
 
 func (h handlers) role(c *command.Ctx) error {
-	v, w := h.Replication().Info(exec.WorkerOf(c)).View, c.W
+	v := h.Replication().Info(exec.WorkerOf(c)).View
+	w := c.W
 	if v.Link.State != repl.NoPrimary {
 		writeReplicaRole(w, v.Link, v.Offset)
 		return nil
@@ -158,15 +163,18 @@ func parseFailover(args [][]byte) (req repl.FailoverRequest, err error) {
 			if millis <= 0 {
 				return req, command.ReplyError("ERR FAILOVER timeout must be greater than 0")
 			}
-			req.Timeout, args = min(time.Duration(millis), math.MaxInt64/time.Millisecond)*time.Millisecond, args[2:]
+			req.Timeout = min(time.Duration(millis), math.MaxInt64/time.Millisecond) * time.Millisecond
+			args = args[2:]
 		case command.Is(args[0], "to") && len(args) > 2 && req.Target == nil:
 			port, ok := num.ParseInt(args[2])
 			if !ok {
 				return req, command.ErrNotInteger
 			}
-			req.Target, args = &repl.Addr{Host: string(args[1]), Port: int(port)}, args[3:]
+			req.Target = &repl.Addr{Host: string(args[1]), Port: int(port)}
+			args = args[3:]
 		case command.Is(args[0], "force") && !req.Force:
-			req.Force, args = true, args[1:]
+			req.Force = true
+			args = args[1:]
 		default:
 			return req, command.ErrSyntax
 		}

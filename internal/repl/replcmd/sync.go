@@ -18,13 +18,15 @@ func (h handlers) psync(c *command.Ctx) error {
 			exec.SessionOf(c).Conn.RemoteAddr())
 		return command.ErrNotInteger
 	}
-	return h.serve(c, repl.Request{ID: string(c.Arg(1)), Next: next, Failover: len(c.Argv) > 3 && command.Is(c.Arg(3), "failover")})
+	failover := len(c.Argv) > 3 && command.Is(c.Arg(3), "failover")
+	return h.serve(c, repl.Request{ID: string(c.Arg(1)), Next: next, Failover: failover})
 }
 
 // SYNC
 
 func (h handlers) sync(c *command.Ctx) error { return h.serve(c, repl.Request{Legacy: true}) }
 
+// serve turns the connection into that of a replica. As in Valkey, one that is a replica already gets no reply.
 func (h handlers) serve(c *command.Ctx, req repl.Request) error {
 	s := exec.SessionOf(c)
 	switch {
@@ -52,12 +54,10 @@ func (h handlers) replconf(c *command.Ctx) error {
 		case command.Is(args[0], "getack"): // the answer goes to the primary, whoever asks
 			h.Replication().Acknowledge()
 			return noReply(c)
-		case command.Is(args[0], "set-rdb-client-id"):
-			err = h.setSnapshotPeer(s, args[1])
 		case command.Is(args[0], "set-cluster-node-id") && clustered(c):
 			err = h.setNodeID(s, command.Text(args[1]))
 		default:
-			err = h.Replication().OptionsOf(s).Set(string(args[0]), string(args[1]))
+			err = h.Replication().SetOption(s, string(args[0]), string(args[1]))
 		}
 		if err != nil {
 			return err
@@ -87,23 +87,11 @@ func (h handlers) ack(s *session.Session, args [][]byte) {
 	}
 }
 
-func (h handlers) setSnapshotPeer(s *session.Session, arg []byte) error {
-	id, ok := num.ParseInt(arg)
-	if !ok {
-		return command.ErrNotInteger
-	}
-	if !h.Replication().Pinned(repl.PeerID(id)) {
-		return command.ReplyError("ERR Unrecognized RDB client id " + string(arg))
-	}
-	h.Replication().OptionsOf(s).SnapshotPeer = repl.PeerID(id)
-	return nil
-}
-
 // setNodeID takes any valid ID, because a new replica may connect before the bus has told of it.
 func (h handlers) setNodeID(s *session.Session, id string) error {
 	if err := h.CheckNodeID(id); err != nil {
 		return err
 	}
-	h.Replication().OptionsOf(s).NodeID = id
+	h.Replication().SetNodeID(s, id)
 	return nil
 }

@@ -15,10 +15,11 @@ const (
 	errLocalRange = command.ReplyError("ERR value is out of range, value must between 0 and 1")
 	errNoAOF      = command.ReplyError("ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.")
 
-	errWaitOnReplica = command.ReplyError("ERR WAIT cannot be used with replica instances. Please also note that if a replica is configured " +
-		"to be writable (which is not the default) writes to replicas are just local and are not propagated.")
-	errWaitAOFOnReplica = command.ReplyError("ERR WAITAOF cannot be used with replica instances. Please also note that writes to replicas " +
-		"are just local and are not propagated.")
+	errWaitOnReplica = command.ReplyError("ERR WAIT cannot be used with replica instances. " +
+		"Please also note that if a replica is configured to be writable (which is not the default) " +
+		"writes to replicas are just local and are not propagated.")
+	errWaitAOFOnReplica = command.ReplyError("ERR WAITAOF cannot be used with replica instances. " +
+		"Please also note that writes to replicas are just local and are not propagated.")
 )
 
 // WAIT numreplicas timeout
@@ -64,7 +65,7 @@ func (h handlers) waitAOF(c *command.Ctx) error {
 		return command.ErrNotPositive
 	}
 	until, err := c.TimeoutMillis(c.Arg(3))
-	e, file, wrote := exec.EngineOf(c), h.Persist().AOF, exec.SessionOf(c).Wrote
+	e := exec.EngineOf(c)
 	impossible := func() bool { return local > 0 && !e.Config.Bool(config.AppendOnly) }
 	switch {
 	case err != nil:
@@ -74,6 +75,9 @@ func (h handlers) waitAOF(c *command.Ctx) error {
 	case impossible():
 		return errNoAOF
 	}
+
+	file := h.Persist().AOF
+	wrote := exec.SessionOf(c).Wrote
 	return h.await(c, until, func(w *resp.Writer, last bool) bool {
 		if impossible() {
 			w.Error(errNoAOF.Error())
@@ -94,8 +98,8 @@ func (h handlers) waitAOF(c *command.Ctx) error {
 	})
 }
 
-// await blocks the client until try has written the reply and returned true. It has to when
-// last is set.
+// await blocks the client until try has written the reply and returned true. try must do so when last is set: at the
+// timeout, or if the client may not block.
 func (h handlers) await(c *command.Ctx, until int64, try func(w *resp.Writer, last bool) bool) error {
 	if try(c.W, !c.MayBlock()) {
 		return nil

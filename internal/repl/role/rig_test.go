@@ -51,8 +51,11 @@ func newRig(t *testing.T, cpus int) *rig {
 		c.W.OK()
 		return nil
 	}}
-	for _, h := range []map[string]command.Handler{exec.Handlers(), clientcmd.Handlers(), servercmd.ConfigHandlers(nil, func(*exec.Worker) {}),
-		servercmd.DatabaseHandlers(nil), lua.Handlers(), keycmd.Handlers(), hashcmd.Handlers(), listcmd.Handlers(), pubsubcmd.Handlers(), streamcmd.Handlers(), stringcmd.Handlers()} {
+	for _, h := range []map[string]command.Handler{
+		exec.Handlers(), clientcmd.Handlers(), servercmd.ConfigHandlers(nil, func(*exec.Worker) {}),
+		servercmd.DatabaseHandlers(nil), lua.Handlers(), pubsubcmd.Handlers(),
+		keycmd.Handlers(), hashcmd.Handlers(), listcmd.Handlers(), streamcmd.Handlers(), stringcmd.Handlers(),
+	} {
 		maps.Copy(all, h)
 	}
 	table, err := command.NewTable(catalog.Specs(), all)
@@ -60,7 +63,8 @@ func newRig(t *testing.T, cpus int) *rig {
 	table.Rename("append", "renamed")
 	ks, err := keyspace.New(keyspace.Options{Databases: 16})
 	testkit.NoError(t, err)
-	r.Engine = exec.NewEngine(exec.Options{Keyspace: ks, Table: table, Config: config.New(config.Options{}), Feed: feed.New(0),
+	r.Engine = exec.NewEngine(exec.Options{Keyspace: ks, Table: table,
+		Config: config.New(config.Options{}), Feed: feed.New(0),
 		Clock: clock.Real, Loops: 3, Host: &stats.Host{Meter: new(stats.Meter)},
 		Hooks: exec.Hooks{ScriptAccess: lua.ScriptAccess, AOFBroken: func() bool { return true }}})
 	r.Feed.SetBacklog(1 << 20)
@@ -84,7 +88,8 @@ func newReplica(t *testing.T, cpus int) *rig {
 	r := newRig(t, cpus)
 	r.set(replica)
 	r.global(func() {
-		r.stream = r.applier.Attach(session.Peer{Addr: "10.0.0.1:1", LocalAddr: "10.0.0.2:2", Kill: func() { r.killed.Store(true) }}, 0)
+		primary := session.Peer{Addr: "10.0.0.1:1", LocalAddr: "10.0.0.2:2", Kill: func() { r.killed.Store(true) }}
+		r.stream = r.applier.Attach(primary, 0)
 	})
 	return r
 }

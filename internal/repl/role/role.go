@@ -34,16 +34,16 @@ func (c Conditions) settledPrimary() string {
 // Role is the role of one engine.
 type Role struct {
 	engine *exec.Engine
-	now    Conditions // changes only with all shards entered
+	now    Conditions // changes only with all shards locked
 }
 
 // New returns the role of e, which starts as a primary.
 func New(e *exec.Engine) *Role { return &Role{engine: e} }
 
-// Set puts c into effect. w has entered all shards.
+// Set puts c into effect. w has locked all shards.
 //
 // A transaction that demotes the server still ends as a transaction of the primary: all its
-// effects enter the feed before w leaves the shards.
+// effects enter the feed before w unlocks the shards.
 func (r *Role) Set(w *exec.Worker, c Conditions) {
 	before, e := r.now, r.engine
 	if c == before {
@@ -82,8 +82,9 @@ func (r *Role) install(step admission.Step, on bool, check admission.Check) {
 const (
 	errReadOnly      = command.ReplyError("READONLY You can't write against a read only replica.")
 	errNoReplicas    = command.ReplyError("NOREPLICAS Not enough good replicas to write.")
-	errStale         = command.ReplyError("MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.")
 	errStaleInScript = command.ReplyError("ERR Can not execute the command on a stale replica")
+
+	errStale = command.ReplyError("MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.")
 )
 
 // ErrUnblocked ends a wait that a change of the role has made pointless.
@@ -116,7 +117,11 @@ func (r *Role) mayKeepWaiting(s *session.Session) bool {
 
 func (r *Role) checkRedirect(q *admission.Request) error {
 	s := q.Session
-	if !s.Is(session.Redirects) || !q.Any(command.Write) && (s.Is(session.ReadOnly) || !q.Any(command.ReadOnly)) {
+	if !s.Is(session.Redirects) {
+		return nil
+	}
+	needsPrimary := q.Any(command.Write) || q.Any(command.ReadOnly) && !s.Is(session.ReadOnly)
+	if !needsPrimary {
 		return nil
 	}
 	if r.now.settledPrimary() == "" {

@@ -79,7 +79,10 @@ func TestHeldWrites(t *testing.T) {
 }
 
 func TestClientsWaitForTheOutcomeOfAFailover(t *testing.T) {
-	for outcome, want := range map[Conditions][3]string{{}: {":1", "$-1", "x"}, replica: {"-READONLY", "-REDIRECT", "-UNBLOCKED"}} {
+	for outcome, want := range map[Conditions][3]string{
+		{}:      {":1", "$-1", "x"},
+		replica: {"-READONLY", "-REDIRECT", "-UNBLOCKED"},
+	} {
 		r := newRig(t, 1)
 		blocked := r.dial().do("blpop l 0")
 		r.waiting(1)
@@ -102,7 +105,8 @@ func TestDemotionInATransaction(t *testing.T) {
 func TestLocalWrites(t *testing.T) {
 	r := newReplica(t, 1)
 	c := r.dial().do("config set replica-read-only no", "OK")
-	c.do(`set a 1 px 1; eval "redis.call('set','b',1,'px',1)" 0; hsetex h px 1 fields 1 f v; set theirs 1 px 1`, "OK", "$-1", ":1", "OK")
+	c.do(`set a 1 px 1; eval "redis.call('set','b',1,'px',1)" 0; hsetex h px 1 fields 1 f v; set theirs 1 px 1`,
+		"OK", "$-1", ":1", "OK")
 	r.apply("set theirs 2 pxat 1")
 	testkit.Eventually(t, "local keys expire", func() bool {
 		r.worker.Do(func() { r.Local.Expire(r.worker.Tx, new(keyspace.Sweeper)) })

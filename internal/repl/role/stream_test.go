@@ -62,7 +62,8 @@ func TestClientsObserveTheStream(t *testing.T) {
 func TestLinkIsAClient(t *testing.T) {
 	r := newReplica(t, 1)
 	c := r.dial().do("client list type master; client list ip 10.0.0.1", "flags=M", "laddr=10.0.0.2:2")
-	c.do("client kill type normal; client kill user default; client kill type primary; client list flags M", ":0", ":0", ":1", "$0")
+	c.do("client kill type normal; client kill user default; client kill type primary; client list flags M",
+		":0", ":0", ":1", "$0")
 	if !r.killed.Load() {
 		t.Error("the link is still open")
 	}
@@ -99,7 +100,11 @@ func TestStreamWaits(t *testing.T) {
 // Each unit adds one key and has the same length, so the feed's end gives the number of keys.
 func TestDataAndFeedAgreeInEveryCut(t *testing.T) {
 	const units = 10000
-	for _, unit := range []string{"set %05d 1", "multi; set x 1; rename x %05d; exec", `eval "redis.call('set',KEYS[1],1)" 1 %05d`} {
+	for _, unit := range []string{
+		"set %05d 1",
+		"multi; set x 1; rename x %05d; exec",
+		`eval "redis.call('set',KEYS[1],1)" 1 %05d`,
+	} {
 		r := newReplica(t, 8)
 		var input []byte
 		for i := range units {
@@ -141,7 +146,8 @@ func TestDividedBatchKeepsTheOrderPerKey(t *testing.T) {
 	}
 	// Only a divided batch fails as a whole.
 	r = newReplica(t, 8)
-	if n, _, err := r.stream.Apply(encode(t, "set a 1; lpush a 1;"+stream.String())); n != 0 || err == nil || !r.role.TakeLocalWrites() {
+	n, _, err := r.stream.Apply(encode(t, "set a 1; lpush a 1;"+stream.String()))
+	if n != 0 || err == nil || !r.role.TakeLocalWrites() {
 		t.Errorf("a failure in a divided batch: %d bytes, %v", n, err)
 	}
 }

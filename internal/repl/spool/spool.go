@@ -15,6 +15,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"sigrun/internal/net/peer"
 	"sigrun/internal/sys/vfs"
 )
 
@@ -72,7 +73,7 @@ type chunk struct {
 func New(disk *Disk, readers int) (*Spool, []*Reader) {
 	s := &Spool{file: file{disk: disk}}
 	for range readers {
-		s.readers = append(s.readers, &Reader{spool: s, ready: make(chan struct{}, 1)})
+		s.readers = append(s.readers, &Reader{spool: s, ready: peer.NewSignal()})
 	}
 	return s, slices.Clone(s.readers)
 }
@@ -87,7 +88,8 @@ func (s *Spool) Push(b []byte) (err error) {
 	case len(s.readers) == 0:
 		return ErrNoReaders
 	case n > 0:
-		c.data, s.spare = append(s.spare[n-1][:0], b...), s.spare[:n-1]
+		c.data = append(s.spare[n-1][:0], b...)
+		s.spare = s.spare[:n-1]
 	case s.buffers < memoryChunks:
 		s.buffers++
 		s.file.disk.memory.Add(ChunkSize)
@@ -113,10 +115,7 @@ func (s *Spool) End(err error) {
 
 func (s *Spool) wakeReaders() {
 	for _, r := range s.readers {
-		select {
-		case r.ready <- struct{}{}:
-		default:
-		}
+		r.ready.Raise()
 	}
 }
 
@@ -140,7 +139,7 @@ func (s *Spool) release() {
 type Reader struct {
 	spool *Spool
 	next  int64 // the number of its next chunk
-	ready chan struct{}
+	ready peer.Signal
 }
 
 // Next copies the next chunk into buf, which has ChunkSize bytes, and returns its size. It
@@ -150,7 +149,8 @@ func (r *Reader) Next(buf []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	i := int(r.next - s.first)
-	if i == len(s.chunks) || s.end != nil && s.end != io.EOF {
+	failed := s.end != nil && s.end != io.EOF
+	if i == len(s.chunks) || failed {
 		return 0, s.end
 	}
 	c := s.chunks[i]
@@ -176,7 +176,8 @@ func (r *Reader) Close() {
 	s.release()
 	if len(s.readers) == 0 {
 		s.file.disk.memory.Add(-int64(s.buffers) * ChunkSize)
-		s.chunks, s.spare, s.buffers = nil, nil, 0
+		s.chunks, s.spare = nil, nil
+		s.buffers = 0
 		s.file.close()
 	}
 }

@@ -101,7 +101,8 @@ func FuzzModel(f *testing.F) {
 		s, readers := New(disk, 2)
 		m, buf := model{next: map[*Reader]int{readers[0]: 0, readers[1]: 0}}, make([]byte, ChunkSize)
 		for _, op := range ops {
-			switch r := readers[op%2]; {
+			r := readers[op%2]
+			switch {
 			case op < 120:
 				failing[vfs.OpWrite], failing[vfs.OpOpen] = op < 20, op < 10
 				err := s.Push(content(m.pushed))

@@ -61,7 +61,9 @@ func (i *Info) Succeeds(other *Info) bool {
 
 // Has reports whether this server is known to have a history up to an offset.
 func (i *Info) Has(history string, offset int64) bool {
-	return history != "" && (i.History == history && i.Offset >= offset || i.PreviousHistory == history && i.BranchedAt >= offset)
+	inPresent := i.History == history && i.Offset >= offset
+	inPrevious := i.PreviousHistory == history && i.BranchedAt >= offset
+	return history != "" && (inPresent || inPrevious)
 }
 
 // ParseInfo reads the reply to INFO. It skips what it does not understand.
@@ -118,6 +120,7 @@ func (i *Info) set(name, value string) {
 	}
 }
 
+// addReplica reads "ip=a,port=1,state=online,...", or the old form "a,1,online".
 func (i *Info) addReplica(value string) {
 	host, port, state := part(value, "ip="), part(value, "port="), part(value, "state=")
 	if old := strings.Split(value, ","); host == "" && len(old) == 3 {

@@ -2,6 +2,7 @@
 package wire
 
 import (
+	"fmt"
 	"math"
 	"net"
 	"net/netip"
@@ -30,7 +31,8 @@ func ParseAddr(host, port string) (a Addr, ok bool) {
 			host = ip.String()
 		}
 	}
-	return Addr{host, n}, err == nil && n >= 0 && n <= math.MaxUint16 && IsWord(host)
+	validPort := err == nil && n >= 0 && n <= math.MaxUint16
+	return Addr{host, n}, validPort && IsWord(host)
 }
 
 // IsIP reports whether host needs no lookup.
@@ -68,8 +70,8 @@ type Hello struct {
 
 // String returns the message: eight fields with commas between them.
 func (h Hello) String() string {
-	return strings.Join([]string{h.From.Host, strconv.Itoa(h.From.Port), h.ID, strconv.FormatInt(h.CurrentEpoch, 10),
-		h.Name, h.Primary.Host, strconv.Itoa(h.Primary.Port), strconv.FormatInt(h.ConfigEpoch, 10)}, ",")
+	return fmt.Sprintf("%s,%d,%s,%d,%s,%s,%d,%d",
+		h.From.Host, h.From.Port, h.ID, h.CurrentEpoch, h.Name, h.Primary.Host, h.Primary.Port, h.ConfigEpoch)
 }
 
 // ParseHello is the inverse of Hello.String.
@@ -85,5 +87,6 @@ func ParseHello(text string) (h Hello, ok bool) {
 	current, currentOK := ParseEpoch(f[3])
 	primary, primaryOK := ParseAddr(f[5], f[6])
 	config, configOK := ParseEpoch(f[7])
-	return Hello{from, f[2], current, f[4], primary, config}, fromOK && currentOK && primaryOK && configOK && IsWord(f[2])
+	h = Hello{From: from, ID: f[2], CurrentEpoch: current, Name: f[4], Primary: primary, ConfigEpoch: config}
+	return h, fromOK && currentOK && primaryOK && configOK && IsWord(h.ID)
 }

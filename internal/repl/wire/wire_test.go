@@ -19,9 +19,11 @@ func FuzzTexts(f *testing.F) {
 }
 
 func TestListsInInfo(t *testing.T) {
-	i := ParseInfo("slave0:ip=::1,port=1,state=online,lag=0\r\nslave1:10.0.0.2,2,wait_bgsave\r\nslave2:ip=10.0.0.3,port=0\r\n" +
+	i := ParseInfo("slave0:ip=::1,port=1,state=online,lag=0\r\n" +
+		"slave1:10.0.0.2,2,wait_bgsave\r\nslave2:ip=10.0.0.3,port=0\r\n" +
 		"slave_read_only:1\r\ndb0:keys=2,expires=1\r\ndb12:keys=3\r\n")
-	if want := []Listed{{Addr{"::1", 1}, true}, {Addr{"10.0.0.2", 2}, false}}; !slices.Equal(i.Replicas, want) || i.Keys != 5 {
+	want := []Listed{{Addr{"::1", 1}, true}, {Addr{"10.0.0.2", 2}, false}}
+	if !slices.Equal(i.Replicas, want) || i.Keys != 5 {
 		t.Errorf("got %+v", i)
 	}
 }

@@ -92,14 +92,7 @@ func (d *downstream) serve(p *peer, words []string) (reply string, err error) {
 
 func (d *downstream) replconf(p *peer, args []string) (err error) {
 	for ; len(args) > 0 && err == nil; args = args[2:] {
-		switch id := repl.PeerID(atoi(args[1])); {
-		case args[0] != "set-rdb-client-id":
-			err = p.options.Set(args[0], args[1])
-		case d.s.node.Primary.Pinned(id):
-			p.options.SnapshotPeer = id
-		default:
-			err = repl.Error("ERR Unrecognized RDB client id " + args[1])
-		}
+		err = d.s.node.Primary.SetOption(&p.options, args[0], args[1])
 	}
 	return err
 }

@@ -120,12 +120,12 @@ func TestNeededReplicaSavesAndFollows(t *testing.T) {
 		}
 	}
 	neverSave := onAction(func(s *server, a repl.Load) repl.Action {
-		s.node.Replica.GivesUpData()
+		s.node.Replica.MustSaveData()
 		return a
 	})
 	sim.Control(t, keepsData, func(w *sim.World) { play(w, neverSave) })
 	neverNeeded := func(s *server, a repl.Action) repl.Action {
-		s.soon(func() { s.node.Replica.Needed(false) })
+		s.soon(func() { s.node.Replica.SetNeeded(false) })
 		return a
 	}
 	sim.Control(t, converges, func(w *sim.World) { play(w, neverNeeded) })
@@ -139,7 +139,7 @@ func TestStaleSnapshotDoesNotEmptyReplica(t *testing.T) {
 	}
 	trustAnyKeys := onAction(func(s *server, a repl.Load) repl.Action {
 		if s.f.at(s.conditions.Primary).server.store.data.keys() > 0 {
-			s.node.Replica.Explain(a.Link, repl.Origin{Replica: true})
+			s.node.Replica.ReportOrigin(a.Link, repl.Origin{Replica: true})
 		}
 		return a
 	})

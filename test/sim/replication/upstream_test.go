@@ -104,13 +104,13 @@ func (u *upstream) assign(a repl.Action, id repl.LinkID, next job) *link {
 func (u *upstream) askRefusedPrimary(addr repl.Addr) {
 	primary := u.s.f.at(addr)
 	if u.s.node.View().Link.Refusing && primary.server.Up() {
-		u.s.node.Replica.Needed(primary.settings.Primary.MinReplicas > 0)
+		u.s.node.Replica.SetNeeded(primary.settings.Primary.MinReplicas > 0)
 	}
 }
 
 func (u *upstream) saveLastCopy() {
 	needed := u.s.f.at(u.s.conditions.Primary).settings.Primary.MinReplicas > 0
-	if u.s.node.Replica.GivesUpData() && needed {
+	if u.s.node.Replica.MustSaveData() && needed {
 		u.saved = u.s.store.data.Last
 	}
 }
@@ -122,7 +122,7 @@ func (u *upstream) explain(l *link) {
 		return
 	}
 	l.fromReplica = sender.conditions.Replica
-	u.s.node.Replica.Explain(l.id, repl.Origin{
+	u.s.node.Replica.ReportOrigin(l.id, repl.Origin{
 		Replica: l.fromReplica, PreviousID: sender.store.previousID, BranchedAt: sender.store.branchedAt,
 	})
 }

@@ -1,0 +1,69 @@
+package link
+
+import (
+	"time"
+
+	"sigrun/internal/config"
+	"sigrun/internal/exec"
+	"sigrun/internal/repl"
+)
+
+// Info is what INFO and ROLE show. All sizes are in bytes.
+type Info struct {
+	repl.View
+	Unapplied              int64 // received from the primary
+	SyncSize, SyncReceived int64 // of the snapshot that is being loaded; the size is 0 if unknown
+	Buffered, BufferedPeak int64 // stream that waits for the end of a dual-channel sync
+	Spilled                int64 // in temporary files
+	Memory                 int64 // of the backlog and what replicas have yet to read
+	BacklogMemory          int64 // of that, what the feed would keep without replicas
+	ReplicaMemory          int64 // and the rest
+	Failures               int64 // commands of the stream that failed
+
+	DrainLeft time.Duration // how much longer a shutdown waits for the replicas; 0 if none does
+}
+
+// Info returns the present state.
+func (s *Service) Info(w *exec.Worker) Info {
+	u := s.d.up
+	f := s.d.Engine.Feed
+	i := Info{
+		Unapplied:    max(u.readEnd.Load()-int64(f.End()), 0),
+		SyncSize:     u.syncSize.Load(),
+		SyncReceived: u.syncReceived.Load(),
+		Buffered:     u.buffered.Load(),
+		BufferedPeak: u.bufferedPeak.Load(),
+		Spilled:      s.d.disk.Used(),
+		Failures:     u.failures.Load(),
+		DrainLeft:    s.drainLeft(),
+	}
+	s.d.step(w, func(n *repl.Node) {
+		s.d.down.observe(n)
+		i.View = n.View()
+	})
+
+	if i.History.Shared {
+		i.Memory = int64(f.End()-f.Start()) + s.d.disk.Memory()
+	}
+	i.BacklogMemory = min(i.Memory, s.d.Engine.Config.Int(config.ReplBacklogSize))
+	if len(i.Peers) > 0 {
+		i.ReplicaMemory = i.Memory - i.BacklogMemory
+	}
+	// A replica must not pass for a primary while it loads its files.
+	if primary := configuredPrimary(s.d.Engine.Config); primary != nil && !s.restored.Load() {
+		i.Link.State = repl.Retrying
+		i.Link.Primary = *primary
+	}
+	return i
+}
+
+// Traffic returns the bytes received from primaries and sent to replicas.
+func (s *Service) Traffic() (in, out uint64) { return s.d.up.received.Load(), s.d.down.sent.Load() }
+
+// ResetStats clears what CONFIG RESETSTAT clears.
+func (s *Service) ResetStats() {
+	s.d.concurrentStep((*repl.Node).ResetStats)
+	s.d.up.received.Store(0)
+	s.d.up.failures.Store(0)
+	s.d.down.sent.Store(0)
+}
