@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -9,19 +10,25 @@ import (
 )
 
 // serving reports whether s would answer a client.
-func (s *server) serving() bool { return s.Running() && !s.up.inPlace }
+func (s *Server) serving() bool { return s.Running() && !s.up.inPlace }
 
-func (s *server) writable() bool {
-	c := s.conditions
-	return s.serving() && !c.Replica && !c.HoldWrites && !c.TooFewReplicas && len(s.store.unwritten) == 0
+// Writable reports whether the server would accept a write now.
+func (s *Server) Writable() bool {
+	c := s.Conditions()
+	refuses := c.Replica || c.HoldWrites || c.TooFewReplicas || c.Replaced
+	diskFull := len(s.store.unwritten) > 0
+	return s.serving() && !refuses && !diskFull
 }
 
-// write runs a command or a transaction if s takes writes. Some clients then wait for replicas.
-func write(s *server) {
-	if !s.writable() {
-		return
+// Write runs a random command or transaction, and returns its last write. It returns 0 if the server refuses. Some
+// clients then wait for replicas.
+func (s *Server) Write() WriteID {
+	if !s.Writable() {
+		return 0
 	}
-	w, db, last := s.f.w, s.store.db, s.store.data.Last
+	w := s.f.w
+	db := s.store.db
+	last := s.store.data.Last
 	var unit []byte
 	count := sim.Pick(w, 1, 1, 1, 3)
 	for range count {
@@ -39,20 +46,15 @@ func write(s *server) {
 	if w.OneIn(4) {
 		wait(s)
 	}
-}
-
-func flushAll(s *server) {
-	if s.writable() {
-		s.execute(encode("FLUSHALL", itoa(s.f.newWrite(s.store.data.Last))))
-	}
+	return last
 }
 
 // wait is WAIT and WAITAOF for the last write, with a random timeout.
-func wait(s *server) {
+func wait(s *Server) {
 	f, wrote := s.f, s.store.state
-	s.note(func(n *repl.Node) { n.RequestAcks(wrote.offset) })
+	s.concurrentStep(func(n *repl.Node) { n.RequestAcks(wrote.offset) })
 	s.After(f.w.UpTo(2*time.Second), func() {
-		if s.conditions.Replica || s.store.id != wrote.id { // the client was unblocked
+		if s.Conditions().Replica || s.store.id != wrote.id { // the client was unblocked
 			return
 		}
 		applied, durable := s.node.Primary.Acked(wrote.offset)
@@ -73,76 +75,104 @@ func wait(s *server) {
 	})
 }
 
-// follow is REPLICAOF. Like the other commands of an operator, it may be refused.
-func follow(s *server, primary repl.Addr) {
+// Has reports whether the server's data includes a write.
+func (s *Server) Has(write WriteID) bool { return s.f.includes(s.store.data.Last, write) }
+
+// Follow is REPLICAOF host port.
+func (s *Server) Follow(primary repl.Addr) (err error) {
 	s.step(func(n *repl.Node) {
-		if changed, _ := n.Follow(primary); changed {
+		var changed bool
+		changed, err = n.Follow(primary)
+		if changed {
 			s.up.protected = false
 		}
 	})
+	return err
 }
 
-func promote(s *server) { s.step(func(n *repl.Node) { _, _ = n.Promote() }) }
-
-func failover(s *server, req repl.FailoverRequest) {
-	s.step(func(n *repl.Node) {
-		if n.Failover(req) == nil {
-			s.forced = req.Force
-		}
-	})
+// Promote is REPLICAOF NO ONE.
+func (s *Server) Promote() (err error) {
+	s.step(func(n *repl.Node) { _, err = n.Promote() })
+	return err
 }
 
-func abortFailover(s *server) { s.step(func(n *repl.Node) { _ = n.AbortFailover() }) }
-
-// drain waits for the replicas for a limited time, and then calls done.
-func drain(s *server, done func()) {
-	if s.draining {
-		return
+// Failover is FAILOVER.
+func (s *Server) Failover(req repl.FailoverRequest) (err error) {
+	s.step(func(n *repl.Node) { err = n.Failover(req) })
+	if err == nil {
+		s.forced = req.Force
 	}
-	s.draining = true
-	s.step((*repl.Node).BeginDrain)
-	began, deadline := s.store.state, s.Now()+2*time.Second
-	var poll func()
-	poll = func() {
-		switch drained := s.node.Drained(); {
-		case drained && s.store.id == began.id && s.store.offset >= began.offset:
-			checkDrained(s, began.data.Last)
-		case !drained && s.Now() < deadline:
-			s.After(20*time.Millisecond, poll)
-			return
-		}
-		s.note((*repl.Node).ReportDrain)
-		s.draining = false
-		done()
-	}
-	poll()
+	return err
 }
 
-func checkDrained(s *server, last writeID) {
-	for _, v := range s.view().Peers {
-		if v.State != repl.Online {
-			continue
-		}
-		s.f.reached["drained replica"]++
-		if l := s.f.links[s.down.find(nil, v.ID).conn.Other()]; !s.f.includes(l.applied, last) {
-			s.f.w.Failf(fullDrain, "%s stops although %s lacks write %d", s.Name, v.Addr, last)
-		}
+// AbortFailover is FAILOVER ABORT.
+func (s *Server) AbortFailover() (err error) {
+	s.step(func(n *repl.Node) { err = n.AbortFailover() })
+	return err
+}
+
+// RewriteConfig is CONFIG REWRITE: the next process starts in the present role.
+func (s *Server) RewriteConfig() {
+	s.ReplicaOf = nil
+	if c := s.Conditions(); c.Replica {
+		s.ReplicaOf = &c.Primary
 	}
 }
 
-// shutDown is SHUTDOWN SAVE. The server comes back a little later.
-func shutDown(s *server) {
-	drain(s, func() {
-		s.store.syncAOF()
-		s.store.save()
-		for _, c := range s.Conns() {
-			c.Close()
-		}
-		restartAfter(s, s.Kill)
-	})
+// SentinelHello passes on what a hello message says about the primary.
+func (s *Server) SentinelHello(primary repl.Addr, configEpoch int64) {
+	s.concurrentStep(func(n *repl.Node) { n.SentinelHello(primary, configEpoch) })
 }
 
-func restartAfter(s *server, stop func()) {
-	stop()
-	s.f.w.After(s.f.w.UpTo(2*time.Second), func() { s.f.start(s.machine) })
+// ReplicaConns returns this end of the connections from the server's replicas.
+func (s *Server) ReplicaConns() (conns []*sim.Conn) {
+	for _, p := range s.down.peers {
+		conns = append(conns, p.conn)
+	}
+	return conns
+}
+
+// Replicates reports whether the server applies the stream of primary's present history.
+func (s *Server) Replicates(primary *Server) bool {
+	c := s.Conditions()
+	return c.Primary.Host == primary.Name && !c.LinkDown && s.store.id == primary.store.id
+}
+
+// Info returns the fields of INFO about replication and keys, one in each line.
+func (s *Server) Info() string { return s.describe(s.view()) }
+
+func (s *Server) describe(v repl.View) string {
+	var b []byte
+	add := func(name string, value any) { b = fmt.Appendf(b, "%s:%v\n", name, value) }
+	add("master_failover_state", v.Failover)
+	add("master_replid", v.History.ID)
+	add("master_repl_offset", v.Offset)
+	if v.History.PreviousID != "" {
+		add("master_replid2", v.History.PreviousID)
+		add("second_repl_offset", v.History.BranchedAt+1)
+	}
+	if s.Settings.Primary.MinReplicas > 0 {
+		add("min_slaves_good_slaves", v.GoodPeers)
+	}
+	for i, p := range v.Peers {
+		add("slave"+itoa(i), fmt.Sprintf("ip=%s,port=%d,state=%s", p.Addr.Host, p.Addr.Port, p.State))
+	}
+	add("db0", "keys="+itoa(s.store.data.keys()))
+	if v.Link.State == repl.NoPrimary {
+		add("role", "master")
+		return string(b)
+	}
+
+	add("role", "slave")
+	add("master_host", v.Link.Primary.Host)
+	add("master_port", v.Link.Primary.Port)
+	if v.Link.State == repl.Connected {
+		add("master_link_status", "up")
+	} else {
+		add("master_link_down_since_seconds", int64(v.Link.DownFor/time.Second))
+	}
+	if v.History.Shared {
+		add("slave_repl_offset", v.Offset)
+	}
+	return string(b)
 }

@@ -11,13 +11,13 @@ import (
 
 const databases, keysPerDB = 3, 4
 
-// writeID numbers the writes of a whole run, from 1.
-type writeID int64
+// WriteID numbers the writes of a whole run, from 1.
+type WriteID int64
 
 // dataset is the model of a keyspace. It is small enough to be its own digest.
 type dataset struct {
 	Values [databases][keysPerDB]uint32 // a hash of the key's writes in their order; 0 if missing
-	Last   writeID
+	Last   WriteID
 }
 
 func (d *dataset) keys() (n int64) {
@@ -37,7 +37,7 @@ type state struct {
 	data   dataset
 }
 
-// execute runs a command of the stream. The last word of a write is its writeID.
+// execute runs a command of the stream. The last word of a write is its WriteID.
 func (s *state) execute(words []string) {
 	arg := atoi(words[len(words)-1])
 	switch words[0] {
@@ -45,9 +45,9 @@ func (s *state) execute(words []string) {
 		s.db = int(arg)
 	case "APPEND":
 		v := &s.data.Values[max(s.db, 0)][atoi(words[1])]
-		*v, s.data.Last = (*v*31+uint32(arg))|1<<31, writeID(arg)
+		*v, s.data.Last = (*v*31+uint32(arg))|1<<31, WriteID(arg)
 	case "FLUSHALL":
-		s.data = dataset{Last: writeID(arg)}
+		s.data = dataset{Last: WriteID(arg)}
 	}
 }
 

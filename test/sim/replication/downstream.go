@@ -12,7 +12,7 @@ import (
 
 // downstream serves the connections from replicas.
 type downstream struct {
-	s        *server
+	s        *Server
 	peers    []*peer
 	asking   *peer // whose PSYNC is being served
 	lastID   repl.PeerID
@@ -45,7 +45,8 @@ func (d *downstream) accept(c *sim.Conn) {
 
 func (d *downstream) read(p *peer) {
 	var err error
-	for p.input, err = p.conn.Read(p.input); !p.gone; {
+	p.input, err = p.conn.Read(p.input)
+	for !p.gone {
 		p.input = bytes.TrimLeft(p.input, "\n")
 		words, size := parseCommand(p.input)
 		if size == 0 {
@@ -62,7 +63,7 @@ func (d *downstream) read(p *peer) {
 	if err != nil {
 		p.gone = true
 		p.conn.Close()
-		d.s.note(func(n *repl.Node) { n.Primary.Closed(p.id) })
+		d.s.concurrentStep(func(n *repl.Node) { n.Primary.Closed(p.id) })
 	}
 }
 
@@ -74,7 +75,7 @@ func (d *downstream) serve(p *peer, words []string) (reply string, err error) {
 		if len(words) == 5 {
 			durable = atoi(words[4])
 		}
-		d.s.note(func(n *repl.Node) { n.Primary.Ack(p.id, atoi(words[2]), durable) })
+		d.s.concurrentStep(func(n *repl.Node) { n.Primary.Ack(p.id, atoi(words[2]), durable) })
 		return "", nil
 	case slices.Contains(d.peers, p):
 		d.s.f.w.Failf(contracts, "a peer of %s sends %q", d.s.Name, words)
@@ -98,7 +99,8 @@ func (d *downstream) replconf(p *peer, args []string) (err error) {
 }
 
 func (d *downstream) sync(p *peer, req repl.Request) (err error) {
-	req.Peer, req.Options, d.asking = p.id, p.options, p
+	req.Peer, req.Options = p.id, p.options
+	d.asking = p
 	d.s.step(func(n *repl.Node) {
 		d.observe(n)
 		var accepted bool
@@ -127,7 +129,7 @@ func (d *downstream) psync(p *peer, req repl.Request) error {
 	}
 	switch {
 	case p.options.SnapshotPeer == 0:
-		f.checkSync(s.store, s.settings.Primary.BacklogSize, from.asked, p.streaming)
+		f.checkSync(s.store, s.Settings.Primary.BacklogSize, from.asked, p.streaming)
 	case pinned && !p.streaming:
 		f.w.Failf(partialIfDue, "%s does not continue after its own snapshot", s.Name)
 	}
@@ -154,18 +156,23 @@ func (d *downstream) perform(action repl.Action) bool {
 	case repl.TakeSnapshot:
 		s.require(!s.up.inPlace, action, "the data is being loaded")
 		if d.snapshot == nil {
-			d.snapshot, d.cut, d.toDisk = s.store.snapshot(), s.store.offset, a.Format.ToDisk
-			s.reselect()
-			s.node.Primary.SnapshotTaken(a.Format, s.store.db)
+			d.snapshot = s.store.snapshot()
+			d.cut = s.store.offset
+			d.toDisk = a.Format.ToDisk
+			s.stepper.SnapshotTaken(a.Format, s.store.db)
 		}
 	case repl.SendSnapshot:
-		s.require(d.snapshot != nil && d.cut == s.store.offset && len(a.Peers) > 0, action, "none was just taken for anybody")
+		justTaken := d.snapshot != nil && d.cut == s.store.offset
+		s.require(justTaken && len(a.Peers) > 0, action, "none was just taken for anybody")
 		d.transfer(a)
 	case repl.Retain:
 		p := d.find(action, a.Peer)
 		s.require(!p.retained, action, "it is retained already")
-		s.require(s.store.id != "" && d.oldest() <= a.From && a.From <= s.store.offset, action, "that is outside of the backlog")
-		p.retained, p.pinned, p.position = true, a.Pin, a.From
+		inBacklog := s.store.id != "" && d.oldest() <= a.From && a.From <= s.store.offset
+		s.require(inBacklog, action, "that is outside of the backlog")
+		p.retained = true
+		p.pinned = a.Pin
+		p.position = a.From
 	case repl.Release:
 		p := d.find(action, a.Peer)
 		s.require(p.pinned, action, "it has no pin")
@@ -185,13 +192,14 @@ func (d *downstream) perform(action repl.Action) bool {
 
 func (d *downstream) drop(p *peer, flush bool) {
 	d.peers = slices.DeleteFunc(d.peers, func(o *peer) bool { return o == p })
-	p.gone, d.lastDrop = true, d.s.Now()
+	p.gone = true
+	d.lastDrop = d.s.Now()
 	if flush {
 		p.conn.Close()
 	} else {
 		p.conn.Abort()
 	}
-	d.s.soon(func() { d.s.note(func(n *repl.Node) { n.Primary.Closed(p.id) }) })
+	d.s.soon(func() { d.s.concurrentStep(func(n *repl.Node) { n.Primary.Closed(p.id) }) })
 }
 
 // transfer takes a while to write the snapshot, and sends it to each peer at its own pace.
@@ -201,7 +209,9 @@ func (d *downstream) transfer(a repl.SendSnapshot) {
 	for _, id := range a.Peers {
 		p := d.find(a, id)
 		s.require(!p.awaitsSnapshot && !p.inSnapshot && !p.streaming, a, "a peer has its data already")
-		p.awaitsSnapshot, p.awaitsAck, peers = true, !toDisk, append(peers, p)
+		p.awaitsSnapshot = true
+		p.awaitsAck = !toDisk
+		peers = append(peers, p)
 		if !toDisk {
 			d.sendFrame(p, fmt.Appendf(nil, "$EOF:%s\r\n%s%[1]s", s.f.newID(), snapshot))
 		}
@@ -223,11 +233,11 @@ func (d *downstream) sendFile(peers []*peer, snapshot []byte) {
 	for _, p := range peers {
 		if !saved {
 			s.f.reached["no room for the snapshot"]++
-			s.note(func(n *repl.Node) { n.Primary.Failed(p.id, "no space left on device") })
+			s.concurrentStep(func(n *repl.Node) { n.Primary.Failed(p.id, "no space left on device") })
 			continue
 		}
 		s.f.reached["snapshot from disk"]++
-		s.note(func(n *repl.Node) { n.Primary.SnapshotSaved(p.id) })
+		s.concurrentStep(func(n *repl.Node) { n.Primary.SnapshotSaved(p.id) })
 		d.sendFrame(p, fmt.Appendf(nil, "$%d\r\n%s", len(snapshot), snapshot))
 	}
 }
@@ -243,7 +253,7 @@ func (d *downstream) sendFrame(p *peer, frame []byte) {
 	s.After(s.f.w.UpTo(200*time.Millisecond), func() {
 		if len(frame) == 0 { // the replica's ACK may have come first
 			p.awaitsSnapshot = false
-			s.note(func(n *repl.Node) { n.Primary.SnapshotSent(p.id) })
+			s.concurrentStep(func(n *repl.Node) { n.Primary.SnapshotSent(p.id) })
 		} else if !p.gone {
 			d.sendFrame(p, frame)
 		}
@@ -252,7 +262,7 @@ func (d *downstream) sendFrame(p *peer, frame []byte) {
 
 // oldest is repl.Moment.Start: the feed keeps the backlog, and what peers have yet to read.
 func (d *downstream) oldest() int64 {
-	offset := d.s.store.offset - d.s.settings.Primary.BacklogSize
+	offset := d.s.store.offset - d.s.Settings.Primary.BacklogSize
 	for _, p := range d.peers {
 		if p.retained {
 			offset = min(offset, p.position)

@@ -23,18 +23,18 @@ const (
 // oracle knows what has really happened. It takes nothing from a node's own records.
 type oracle struct {
 	w       *sim.World
-	parents []writeID // for each write, the one before it on its primary
+	parents []WriteID // for each write, the one before it on its primary
 	seen    map[repl.Position]dataset
 	reached map[string]int // how often each situation of interest came up
 }
 
-func (o *oracle) newWrite(after writeID) writeID {
+func (o *oracle) newWrite(after WriteID) WriteID {
 	o.parents = append(o.parents, after)
-	return writeID(len(o.parents) - 1)
+	return WriteID(len(o.parents) - 1)
 }
 
 // includes reports whether a dataset whose last write is last has seen write.
-func (o *oracle) includes(last, write writeID) bool {
+func (o *oracle) includes(last, write WriteID) bool {
 	for last > write {
 		last = o.parents[last]
 	}

@@ -2,128 +2,130 @@ package replication
 
 import (
 	"cmp"
-	"fmt"
 	"time"
 
 	"sigrun/internal/base/rng"
 	"sigrun/internal/repl"
+	"sigrun/internal/repl/drive"
 	"sigrun/test/sim"
 )
 
-const tickPeriod = 100 * time.Millisecond
+// Server is one process. Like the driver in package repl/link, it owns a node and implements drive.Host.
+type Server struct {
+	*Machine
+	f       *Fleet
+	node    *repl.Node
+	stepper *drive.Stepper
+	store   *store
+	down    downstream
+	up      upstream
 
-// machine is what outlives a server's process. Its port is its place in the fleet, from 1.
-type machine struct {
-	*sim.Host
-	addr        repl.Addr
-	settings    repl.Settings
-	replicaOf   *repl.Addr // in the config file
-	useAOF      bool
-	loadInPlace bool
-	server      *server // the last process
-}
+	exclusive     bool // no write can happen during the present step
+	tickRequested bool
+	ticks         int // so far; a timer that was set before the last one is void
+	draining      bool
 
-// server is one process. Like link.driver, it owns a node and makes its steps.
-type server struct {
-	*machine
-	f     *fleet
-	node  *repl.Node
-	store *store
-	down  downstream
-	up    upstream
-
+	// What the oracle has to know.
 	lastHistory string // the ID stays here when the node gives that history up
-	conditions  repl.Conditions
-	ticking     bool
-	draining    bool
-	forced      bool // the last FAILOVER had FORCE
-	mayForget   bool // the present step has a reason to give up the history
+	forced      bool   // the last FAILOVER had FORCE
+	mayForget   bool   // the present step has a reason to give up the history
 }
 
-func (f *fleet) start(m *machine) {
-	s := &server{machine: m, f: f, node: repl.New(f.newID, rng.New(f.w.Rand.Uint64())), store: openStore(&m.Disk, m.useAOF)}
-	m.server, s.down.s, s.up.s = s, s, s
-	m.Start(s.down.accept)
+// Boot starts a new process, which loads the machine's files.
+func (m *Machine) Boot() {
+	f := m.fleet
+	s := &Server{Machine: m, f: f, store: openStore(&m.Disk, m.UseAOF)}
+	s.down.s, s.up.s = s, s
+	s.node = repl.New(f.newID, rng.New(f.w.Rand.Uint64()))
+	s.stepper = drive.NewStepper(s.node, s)
+	s.stepper.OnViolation = func(err error) { f.w.Failf(soundNode, "%s: %v", s.Name, err) }
+	m.Server = s
+	m.Start(s.accept)
 	f.w.Logf("%s starts at %s:%d", m.Name, s.store.id, s.store.offset)
+
 	var restored *repl.Position
 	if at := s.store.state; at.id != "" {
 		restored = &repl.Position{ID: at.id, Offset: at.offset, DB: at.db}
 		f.reached["restart with a position"]++
 	}
-	s.step(func(n *repl.Node) { n.Start(restored, m.replicaOf) })
+	s.step(func(n *repl.Node) { n.Start(restored, m.ReplicaOf) })
 	s.up.protected = true
 	s.syncEverySecond()
+	s.scheduleTick()
 }
 
-func (f *fleet) newID() string { return fmt.Sprintf("%040x", f.w.Rand.Uint64()) }
+func (s *Server) accept(c *sim.Conn) {
+	if fromServer := s.f.at(repl.Addr{Host: c.Other().Host().Name}) != nil; fromServer {
+		s.down.accept(c)
+	} else {
+		s.Sentinels.Accept(c)
+	}
+}
 
-func (s *server) syncEverySecond() {
+func (s *Server) syncEverySecond() {
 	s.store.syncAOF()
 	s.up.witness()
 	s.After(time.Second, s.syncEverySecond)
 }
 
+func (s *Server) moment() repl.Moment {
+	return repl.Moment{Now: s.Now(), Start: s.down.oldest(), End: s.store.offset, Durable: s.store.durable()}
+}
+
 // step reports an event while no write can happen, and applies the new conditions.
-func (s *server) step(event func(n *repl.Node)) {
-	s.node.Configure(s.settings)
-	s.advance(event, true)
-	now := s.node.Conditions()
-	if now.Primary != s.conditions.Primary {
+func (s *Server) step(event func(n *repl.Node)) {
+	s.exclusive = true
+	before, now := s.stepper.Step(s.moment(), s.Settings, event)
+	s.exclusive = false
+	s.mayForget = false
+	s.down.pump()
+
+	if now.Primary != before.Primary {
 		s.up.protected = false
-		if !s.f.staleConfigs {
-			s.rewriteConfig(now)
+		if !s.f.StaleConfigs {
+			s.RewriteConfig()
 		}
 	}
-	s.conditions, s.mayForget = now, false
 }
 
-func (s *server) rewriteConfig(c repl.Conditions) {
-	s.replicaOf = nil
-	if c.Replica {
-		s.replicaOf = &c.Primary
-	}
+// concurrentStep reports an event during which writes may go on.
+func (s *Server) concurrentStep(event func(n *repl.Node)) {
+	s.stepper.ConcurrentStep(s.moment(), event)
+	s.down.pump()
 }
 
-// note reports an event during which writes may go on. New conditions wait for a tick.
-func (s *server) note(event func(n *repl.Node)) {
-	s.advance(event, false)
-	if s.node.Conditions() != s.conditions {
-		s.soon(s.tick)
-	}
-}
+// Conditions returns what clients see of the server's role.
+func (s *Server) Conditions() repl.Conditions { return s.stepper.Conditions() }
 
 // soon runs f as another goroutine would, so that other events may come first.
-func (s *server) soon(f func()) { s.After(s.f.w.UpTo(5*time.Millisecond), f) }
+func (s *Server) soon(f func()) { s.After(s.f.w.UpTo(5*time.Millisecond), f) }
 
-func (s *server) advance(event func(n *repl.Node), exclusive bool) {
-	s.node.At(repl.Moment{Now: s.Now(), Start: s.down.oldest(), End: s.store.offset, Durable: s.store.durable()})
-	event(s.node)
-	for actions := s.node.Actions(); len(actions) > 0; actions = s.node.Actions() {
-		for _, a := range actions {
-			if s.f.tamper != nil {
-				a = s.f.tamper(s, a)
-			}
-			s.require(exclusive || allowedInNote(a), a, "writes may go on")
-			s.require(s.perform(a) || s.down.perform(a) || s.up.perform(a), a, "nobody performs it")
-		}
+// Perform implements drive.Host.
+func (s *Server) Perform(a repl.Action) {
+	if s.f.tamper != nil {
+		a = s.f.tamper(s, a)
 	}
-	if err := s.node.Check(); err != nil {
-		s.f.w.Failf(soundNode, "%s: %v", s.Name, err)
-	}
-	s.down.pump()
-	if s.node.WantsFastTick() {
-		s.soon(s.tick)
-	}
-	if !s.ticking && !s.node.Idle() {
-		s.ticking = true
-		s.After(tickPeriod, func() {
-			s.ticking = false
-			s.tick()
-		})
-	}
+	s.require(s.exclusive || allowedBesideWrites(a), a, "writes may go on")
+	performed := s.performOwn(a) || s.down.perform(a) || s.up.perform(a)
+	s.require(performed, a, "nobody performs it")
 }
 
-func allowedInNote(a repl.Action) bool {
+// Reselect implements drive.Host.
+func (s *Server) Reselect() { s.store.db = -1 }
+
+// RequestTick implements drive.Host.
+func (s *Server) RequestTick() {
+	if s.tickRequested {
+		return
+	}
+	s.tickRequested = true
+	s.soon(func() {
+		s.tickRequested = false
+		s.tick()
+	})
+}
+
+func allowedBesideWrites(a repl.Action) bool {
 	switch a.(type) {
 	case repl.Log, repl.Append, repl.Reply, repl.SendStream, repl.Release, repl.Drop:
 		return true
@@ -131,29 +133,46 @@ func allowedInNote(a repl.Action) bool {
 	return false
 }
 
-func (s *server) require(ok bool, a repl.Action, problem string) {
+// require checks the contract of an action.
+func (s *Server) require(ok bool, a repl.Action, problem string) {
 	if !ok {
 		s.f.w.Failf(contracts, "%s: %T%+v, but %s", s.Name, a, a, problem)
 	}
 }
 
-func (s *server) tick() {
-	ttl := s.settings.Primary.BacklogTTL
-	s.mayForget = !s.conditions.Replica && ttl > 0 && len(s.down.peers) == 0 && s.Now()-s.down.lastDrop > ttl
+func (s *Server) tick() {
+	ttl := s.Settings.Primary.BacklogTTL
+	backlogExpired := ttl > 0 && len(s.down.peers) == 0 && s.Now()-s.down.lastDrop > ttl
+	s.mayForget = backlogExpired && !s.Conditions().Replica
+
+	again := false
 	s.step(func(n *repl.Node) {
 		s.down.observe(n)
 		s.up.observe(n)
-		n.Tick()
+		again = s.stepper.Tick()
+	})
+	s.ticks++
+	if again {
+		s.scheduleTick()
+	}
+}
+
+func (s *Server) scheduleTick() {
+	ticks := s.ticks
+	s.After(drive.TickPeriod, func() {
+		if s.ticks == ticks {
+			s.tick()
+		}
 	})
 }
 
-func (s *server) view() (v repl.View) {
-	s.note(func(n *repl.Node) { v = n.View() })
+func (s *Server) view() (v repl.View) {
+	s.concurrentStep(func(n *repl.Node) { v = n.View() })
 	return v
 }
 
-// perform carries out an action if it is about the node itself.
-func (s *server) perform(action repl.Action) bool {
+// performOwn carries out an action if it is about the node itself.
+func (s *Server) performOwn(action repl.Action) bool {
 	switch a := action.(type) {
 	case repl.Log:
 		s.f.w.Logf("%s: %s", s.Name, a.Text)
@@ -172,7 +191,6 @@ func (s *server) perform(action repl.Action) bool {
 			s.f.w.Failf(partialIfDue, "%s gives up its history without a reason", s.Name)
 		}
 		s.store.setHistory(a.ID)
-		s.reselect()
 		s.f.checkState(s.Name, &s.store.state)
 	default:
 		return false
@@ -180,14 +198,8 @@ func (s *server) perform(action repl.Action) bool {
 	return true
 }
 
-func (s *server) reselect() {
-	if !s.node.IsReplica() {
-		s.store.db = -1
-	}
-}
-
 // execute runs the whole commands and transactions of b, and adds them to the stream.
-func (s *server) execute(b []byte) (rest []byte, ackWanted bool) {
+func (s *Server) execute(b []byte) (rest []byte, ackWanted bool) {
 	for commands, size := parseUnit(b); size > 0; commands, size = parseUnit(b) {
 		for _, words := range commands {
 			s.f.execute(s.Name, &s.store.state, words)

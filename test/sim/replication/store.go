@@ -55,12 +55,17 @@ func (s *store) extend(b []byte) {
 	s.writeAOF(b)
 }
 
-func (s *store) rebase(offset int64, db int) { s.id, s.offset, s.db, s.stale = "", offset, db, true }
+func (s *store) rebase(offset int64, db int) {
+	s.state = state{offset: offset, db: db, data: s.data}
+	s.stale = true
+}
 
 func (s *store) setHistory(id string) {
 	s.previousID, s.branchedAt = s.id, s.offset
 	if s.id == "" || id == "" {
-		s.previousID, s.feed, s.past = "", nil, map[int64]dataset{s.offset: s.data}
+		s.previousID = ""
+		s.feed = nil
+		s.past = map[int64]dataset{s.offset: s.data}
 	}
 	s.id = id
 	s.writeAOF(encode("HISTORY", id))

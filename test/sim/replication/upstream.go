@@ -6,13 +6,15 @@ import (
 	"strings"
 	"time"
 
+	"sigrun/internal/net/resp"
 	"sigrun/internal/repl"
+	"sigrun/internal/repl/drive"
 	"sigrun/test/sim"
 )
 
 // upstream runs the links to the primary.
 type upstream struct {
-	s         *server
+	s         *Server
 	links     []*link
 	lastLink  repl.LinkID
 	received  uint64
@@ -20,7 +22,7 @@ type upstream struct {
 	inPlace   bool  // that load has dropped the old data
 	protected bool  // the data came from the present primary
 
-	saved writeID // the last write of the copy that it saved for a primary that needs replicas
+	saved WriteID // the last write of the copy that it saved for a primary that needs replicas
 }
 
 // job is what a link does with its input.
@@ -35,18 +37,22 @@ const (
 	hungUp
 )
 
+// link is a connection to the primary. It implements drive.Link.
 type link struct {
+	u     *upstream
 	id    repl.LinkID
 	conn  *sim.Conn
 	input []byte
 	job   job
 	frame repl.Load
+	plan  drive.LoadPlan
+	acks  drive.AckPacer
 
 	// What the oracle has to know about the replica at this end.
 	asked           state // when it sent PSYNC
 	forced          bool
 	fromReplica     bool // its snapshot comes from the middle of a chain
-	applied, synced writeID
+	applied, synced WriteID
 }
 
 func (u *upstream) find(a repl.Action, id repl.LinkID) *link {
@@ -63,7 +69,6 @@ func (u *upstream) perform(action repl.Action) bool {
 	switch a := action.(type) {
 	case repl.Dial:
 		s.require(a.Link > u.lastLink && len(u.links) < 2, action, "it reuses an ID or has leaked a link")
-		u.askRefusedPrimary(a.Addr)
 		u.dial(a)
 	case repl.Send:
 		l := u.find(action, a.Link)
@@ -74,8 +79,6 @@ func (u *upstream) perform(action repl.Action) bool {
 	case repl.Load:
 		l := u.assign(action, a.Link, receiveSnapshot)
 		l.frame = a
-		u.saveLastCopy()
-		u.explain(l)
 	case repl.Buffer:
 		s.f.reached["dual channel"]++
 		u.assign(action, a.Link, bufferStream)
@@ -100,42 +103,69 @@ func (u *upstream) assign(a repl.Action, id repl.LinkID, next job) *link {
 	return l
 }
 
-// askRefusedPrimary stands for a question on another connection. These fleets have no Sentinels.
-func (u *upstream) askRefusedPrimary(addr repl.Addr) {
-	primary := u.s.f.at(addr)
-	if u.s.node.View().Link.Refusing && primary.server.Up() {
-		u.s.node.Replica.SetNeeded(primary.settings.Primary.MinReplicas > 0)
+func (l *link) ConcurrentStep(event func(n *repl.Node)) { l.u.s.concurrentStep(event) }
+
+// Ask stands for another connection. It gets its replies at once, unless the primary is down.
+func (l *link) Ask(addr repl.Addr, commands ...[]string) (replies []resp.Reply) {
+	primary := l.u.s.f.at(addr).Server
+	if !primary.Up() {
+		return nil
 	}
+	for _, command := range commands {
+		var r resp.Reply
+		switch command[0] {
+		case "INFO":
+			r.Text = primary.describe(primary.node.View())
+		case "PUBSUB":
+			r.Elems = []resp.Reply{{Text: command[2]}, {Text: itoa(primary.subscribers())}}
+		case "HELLO": // asked only for the origin of a snapshot; INFO has told the role
+			l.fromReplica = primary.Conditions().Replica
+		}
+		replies = append(replies, r)
+	}
+	return replies
 }
 
-func (u *upstream) saveLastCopy() {
-	needed := u.s.f.at(u.s.conditions.Primary).settings.Primary.MinReplicas > 0
-	if u.s.node.Replica.MustSaveData() && needed {
-		u.saved = u.s.store.data.Last
+func (s *Server) subscribers() int {
+	if s.Sentinels == nil {
+		return 0
 	}
+	return s.Sentinels.Subscribers()
 }
 
-// explain stands for the question on another connection, which a server that is down leaves open.
-func (u *upstream) explain(l *link) {
-	sender := u.s.f.at(u.s.conditions.Primary).server
-	if !u.s.node.Replica.NeedsOrigin() || !sender.Up() {
-		return
+func (l *link) CountKeys() int64 { return l.u.s.store.data.keys() }
+
+func (l *link) CountExpired() int64 { return 0 } // keys do not expire here
+
+// SaveLastCopy excuses the loss of the data before the oracle, but only if something really depends on this replica.
+func (l *link) SaveLastCopy() {
+	s := l.u.s
+	primary := s.f.at(s.Conditions().Primary)
+	if primary.Settings.Primary.MinReplicas > 0 || primary.Sentinels != nil {
+		l.u.saved = s.store.data.Last
 	}
-	l.fromReplica = sender.conditions.Replica
-	u.s.node.Replica.ReportOrigin(l.id, repl.Origin{
-		Replica: l.fromReplica, PreviousID: sender.store.previousID, BranchedAt: sender.store.branchedAt,
-	})
 }
 
 func (u *upstream) dial(a repl.Dial) {
-	s, l := u.s, &link{id: a.Link}
-	u.links, u.lastLink = append(u.links, l), a.Link
-	s.Dial(s.f.at(a.Addr).Host, func(c *sim.Conn) {
+	l := &link{u: u, id: a.Link}
+	u.links = append(u.links, l)
+	u.lastLink = a.Link
+	u.s.After(0, func() {
+		drive.BeforeDial(l, a.Addr)
+		u.connect(l, a.Addr)
+	})
+}
+
+func (u *upstream) connect(l *link, addr repl.Addr) {
+	s := u.s
+	s.Dial(s.f.at(addr).Host, func(c *sim.Conn) {
 		if c == nil {
 			s.step(func(n *repl.Node) { n.Replica.Lost(l.id, "connection refused") })
 			return
 		}
-		l.conn, s.f.links[c], c.Ready = c, l, func() { u.read(l) }
+		l.conn = c
+		s.f.links[c] = l
+		c.Ready = func() { u.read(l) }
 		if l.job == hungUp {
 			c.Close()
 		}
@@ -161,7 +191,8 @@ func (u *upstream) read(l *link) {
 	}
 	input, err := l.conn.Read(l.input)
 	u.received += uint64(len(input) - len(l.input))
-	for l.input = input; l.job == readLines; {
+	l.input = input
+	for l.job == readLines {
 		line, rest, whole := bytes.Cut(l.input, []byte("\n"))
 		if !whole {
 			break
@@ -183,10 +214,11 @@ func (u *upstream) read(l *link) {
 }
 
 func (u *upstream) apply(l *link) {
-	var ackWanted bool
-	l.input, ackWanted = u.s.execute(l.input)
+	rest, ackWanted := u.s.execute(l.input)
+	applied := len(l.input) - len(rest)
+	l.input = rest
 	u.witness()
-	if ackWanted {
+	if l.acks.Due(applied, ackWanted) {
 		l.conn.Write([]byte(repl.Ack(u.s.store.offset, u.s.store.durable())))
 	}
 }
@@ -203,7 +235,10 @@ func (u *upstream) witness() {
 // receive starts to load the snapshot once all of it has arrived.
 func (u *upstream) receive(l *link) {
 	s, size := u.s, int(l.frame.Size)
-	u.loader = l
+	if u.loader != l {
+		u.loader = l
+		l.plan = drive.BeforeLoad(l, l.id)
+	}
 	if size < 0 {
 		size = bytes.Index(l.input, []byte(l.frame.Mark))
 	}
@@ -212,7 +247,8 @@ func (u *upstream) receive(l *link) {
 	}
 	snapshot, parsed := parseSnapshot(l.input[:size])
 	s.require(parsed == size, l.frame, "that is no snapshot")
-	l.job, l.input = loadSnapshot, l.input[size+len(l.frame.Mark):]
+	l.job = loadSnapshot
+	l.input = l.input[size+len(l.frame.Mark):]
 	if s.loadInPlace {
 		u.inPlace = u.discard(l, snapshot)
 		if !u.inPlace {
@@ -236,7 +272,8 @@ func (u *upstream) commit(l *link, snapshot state, size int) {
 		s.f.loads++
 		s.store.replace(snapshot.data)
 		if l.job != hungUp {
-			l.job, u.protected = readLines, true
+			l.job = readLines
+			u.protected = true
 		}
 		u.endLoad(l, "")
 		s.step(func(n *repl.Node) { n.Replica.Loaded(l.id, snapshot.db) })
@@ -260,7 +297,11 @@ func (u *upstream) discard(l *link, snapshot state) (allowed bool) {
 	s, old := u.s, u.s.store.state
 	s.mayForget = true
 	owed := l.fromReplica && l.job != hungUp
-	s.step(func(n *repl.Node) { allowed = n.Replica.Discard(l.id, old.data.keys(), snapshot.data.keys()) })
+	newKeys := snapshot.data.keys()
+	if s.loadInPlace && !l.plan.CountKeys && newKeys > 0 { // a real server would have to download it first
+		newKeys = -1
+	}
+	s.step(func(n *repl.Node) { allowed = n.Replica.Discard(l.id, l.plan.LiveKeys(old.data.keys()), newKeys) })
 	if !allowed {
 		if owed {
 			s.f.w.Failf(converges, "%s refuses to follow the middle of a chain", s.Name)

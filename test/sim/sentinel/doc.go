@@ -1,14 +1,14 @@
 // Package sentinel simulates fleets of three or five Sentinels over one to three servers.
 //
-// The Sentinels are the real state machine. The servers are a small model of what Sentinels
-// see of replication, which has its own simulation. Messages travel as values, so a seed
-// costs a few milliseconds.
+// Each Sentinel is the real state machine under the real daemon.Driver; only its daemon.System is simulated. Each server
+// comes from the simulation of replication: a real repl.Node that exchanges real protocol bytes with the others. So the
+// invariants of that simulation are checked here too. What remains a model is how a server or a Sentinel runs the
+// commands of a Sentinel, such as MULTI and CLIENT PAUSE. Those commands and their replies travel as values.
 //
-// Each seed has four acts: random faults of every kind, a planned failover under writes, the loss
-// of the primary together with a minority of the Sentinels, and an operator's failover of a
-// primary that does not cooperate. After each act the fleet has to agree on one primary.
+// Each seed has four acts: random faults of every kind, a planned failover under writes, the loss of the primary
+// together with a minority of the Sentinels, and an operator's failover of a primary that does not cooperate. After
+// each act the fleet has to agree on one primary.
 //
-// A Sentinel that cannot save votes as a last resort. The invariants about votes excuse a vote only
-// if its save has really failed, after the primary had been down for a second. Only an epoch with
-// such a vote may have two primaries.
+// A Sentinel that cannot save votes as a last resort. The invariants about votes excuse a vote only if its save has
+// really failed, after the primary had been down for a second. Only an epoch with such a vote may have two primaries.
 package sentinel

@@ -15,15 +15,21 @@ var faults = []struct {
 	{"a machine fails", func(f *fleet, d time.Duration) { f.fail(sim.Pick(f.w, f.machines...), d) }},
 	{"a primary fails", (*fleet).failPrimary},
 	{"the network splits", (*fleet).split},
-	{"some routes fail", func(f *fleet, d time.Duration) { f.partition(d, func(_, _ machine) bool { return f.w.OneIn(3) }) }},
-	{"a machine hears but is not heard", func(f *fleet, d time.Duration) { f.eachConn(func(c *sim.Conn) { c.Freeze(d) }) }},
+	{"some routes fail", func(f *fleet, d time.Duration) {
+		f.partition(d, func(_, _ machine) bool { return f.w.OneIn(3) })
+	}},
+	{"a machine hears but is not heard", func(f *fleet, d time.Duration) {
+		f.eachConn(func(c *sim.Conn) { c.Freeze(d) })
+	}},
 	{"links are slow", func(f *fleet, d time.Duration) { f.eachConn(func(c *sim.Conn) { c.Slow(d) }) }},
 	{"links break", func(f *fleet, _ time.Duration) { f.eachConn((*sim.Conn).Cut) }},
 	{"a clock jumps", func(f *fleet, _ time.Duration) {
 		f.anyWatcher().skew += sim.Pick(f.w, time.Second, -time.Second, time.Hour, -time.Hour, 365*24*time.Hour)
 	}},
 	{"disks are slow", func(f *fleet, d time.Duration) {
-		f.anyWatcher().slowUntil, f.anyWatcher().slowUntil = f.w.Now()+d, f.w.Now()+d
+		for range 2 {
+			f.anyWatcher().slowUntil = f.w.Now() + d
+		}
 	}},
 	{"a disk is full", func(f *fleet, d time.Duration) { f.anyWatcher().fullUntil = f.w.Now() + d }},
 	{"operators ask for failovers", func(f *fleet, _ time.Duration) {
@@ -105,19 +111,19 @@ func (f *fleet) restart(m machine, after time.Duration) {
 	})
 }
 
-// ambush sometimes restarts a Sentinel at the worst moments, which random times would rarely hit.
-func (f *fleet) ambush(s *watcher, event string) {
+// restartAtEvent sometimes restarts a Sentinel at the worst moments, which random times would rarely hit.
+func (f *fleet) restartAtEvent(s *watcher, event string) {
 	switch event {
 	case "+sdown":
-		if f.defect.usurp {
-			s.After(0, func() { _ = s.askForFailover(sentinel.Forced) })
+		if f.defect.skipsElection {
+			s.Host.After(0, func() { _ = s.askForFailover(sentinel.Forced) })
 		}
 	case "+vote-for-leader", "told a vote", "+elected-leader", "+failover-state-wait-promotion", "+promoted-slave":
 		if f.w.OneIn(12) {
-			s.After(f.w.UpTo(10*time.Millisecond), func() {
+			s.Host.After(f.w.UpTo(10*time.Millisecond), func() {
 				f.w.Logf("=== %s restarts after %s", s.Name, event)
 				f.restart(machine{s.Host, s.start}, f.w.UpTo(500*time.Millisecond))
-				if f.defect.amnesia {
+				if f.defect.forgetsVotes {
 					s.file.CurrentEpoch, s.file.Groups[0].VoteEpoch = 0, 0
 				}
 			})

@@ -5,10 +5,12 @@ import (
 	"slices"
 	"time"
 
+	"sigrun/internal/repl"
 	"sigrun/internal/repl/wire"
 	"sigrun/internal/sentinel"
 	"sigrun/internal/sentinel/conf"
 	"sigrun/test/sim"
+	"sigrun/test/sim/replication"
 )
 
 const (
@@ -36,13 +38,13 @@ const (
 
 // defect is what a control breaks.
 type defect struct {
-	setting string // is turned off
-	patient bool   // a planned failover waits a minute for the primary
-	beg     bool   // it asks for votes
-	abstain bool   // no answer has a vote
-	usurp   bool   // Sentinels do not wait for a majority
-	amnesia bool   // a restart forgets the last vote
-	hasty   bool   // a vote that cannot be saved does not wait to be the last resort
+	setting              string // is turned off
+	waitsForPrimary      bool   // a planned failover waits a minute for the primary
+	operatorAsksForVotes bool   // it asks for votes
+	withholdsVotes       bool   // no answer has a vote
+	skipsElection        bool   // Sentinels do not wait for a majority
+	forgetsVotes         bool   // a restart forgets the last vote
+	votesUnsavedAtOnce   bool   // a vote that cannot be saved does not wait to be the last resort
 }
 
 type ballot struct {
@@ -59,10 +61,8 @@ type fleet struct {
 	hosts    map[string]*sim.Host
 	pipes    map[*sim.Conn]*pipe
 
-	announcedPort int // by replicas; every port of a host leads to its process
-	lastWrite     int
-	beggar        *watcher // to which defect.beg applies
-	onEvent       func(s *watcher, event string)
+	askedByOperator *watcher // to which defect.operatorAsksForVotes applies
+	onEvent         func(s *watcher, event string)
 
 	primaries map[int64]string
 	votes     map[ballot]string
@@ -77,38 +77,72 @@ type machine struct {
 
 func ignoreEvents(*watcher, string) {}
 
+// firstPrimary is where every fleet starts.
+var firstPrimary = wire.Addr{Host: "10.0.0.1", Port: serverPort}
+
+// newFleet starts a random fleet.
 func newFleet(w *sim.World, d defect) *fleet {
-	f := &fleet{w: w, defect: d, hosts: map[string]*sim.Host{}, pipes: map[*sim.Conn]*pipe{}, onEvent: ignoreEvents,
-		announcedPort: sim.Pick(w, serverPort, serverPort, serverPort, serverPort+1), primaries: map[int64]string{}, votes: map[ballot]string{}}
-	f.unsaved = map[ballot]bool{}
-	first := wire.Addr{Host: "10.0.0.1", Port: serverPort}
-	for i := range sim.Pick(w, 1, 2, 2, 3, 3, 3) {
-		s := &server{Host: sim.NewHost(w, fmt.Sprint("10.0.0.", i+1)), f: f, priority: sim.Pick(w, 100, 100, 50)}
-		if i > 0 {
-			s.configured = first
-		}
-		f.servers, f.machines = append(f.servers, s), append(f.machines, machine{s.Host, s.start})
+	f := &fleet{
+		w:         w,
+		defect:    d,
+		hosts:     map[string]*sim.Host{},
+		pipes:     map[*sim.Conn]*pipe{},
+		onEvent:   ignoreEvents,
+		primaries: map[int64]string{},
+		votes:     map[ballot]string{},
+		unsaved:   map[ballot]bool{},
 	}
-	count, settings := sim.Pick(w, 3, 3, 5), conf.DefaultSettings()
-	if o, found := conf.Find(settings.Options(), d.setting); found {
-		o.Set("no")
-	}
-	if d.patient {
-		settings.HandoverTimeout = millisOf(time.Minute)
-	}
-	policy := conf.Policy{Quorum: int64(1 + w.Intn(count/2+1)), ParallelSyncs: 1,
-		DownAfter: millisOf(downAfter), FailoverTimeout: millisOf(failoverTimeout)}
-	for i := range count {
-		s := &watcher{Host: sim.NewHost(w, fmt.Sprint("10.0.1.", i+1)), f: f,
-			file: conf.File{Settings: settings, ID: f.newID(), Groups: []conf.Group{{Name: "main", Primary: first, Policy: policy}}}}
-		f.watchers, f.machines = append(f.watchers, s), append(f.machines, machine{s.Host, s.start})
-	}
+	f.addServers(sim.Pick(w, 1, 2, 2, 3, 3, 3))
+	f.addWatchers(sim.Pick(w, 3, 3, 5))
 	for _, m := range f.machines {
 		f.hosts[m.Name] = m.Host
 		m.start()
 		w.Advance(30 * time.Millisecond)
 	}
 	return f
+}
+
+func (f *fleet) addServers(count int) {
+	w := f.w
+	servers := replication.NewFleet(w)
+	servers.StaleConfigs = true // Sentinels send CONFIG REWRITE
+	// As behind NAT, replicas may announce another port. The first primary then has two addresses.
+	announcedPort := sim.Pick(w, serverPort, serverPort, serverPort, serverPort+1)
+	for i := range count {
+		addr := repl.Addr{Host: fmt.Sprint("10.0.0.", i+1), Port: serverPort}
+		s := &server{Machine: servers.Add(addr, serverSettings(w, announcedPort)), f: f}
+		s.priority = sim.Pick(w, 100, 100, 50)
+		s.UseAOF = true
+		s.Sentinels = s
+		if i > 0 {
+			s.ReplicaOf = &f.servers[0].Addr
+		}
+		f.servers = append(f.servers, s)
+		f.machines = append(f.machines, machine{s.Host, s.start})
+	}
+}
+
+func (f *fleet) addWatchers(count int) {
+	settings := conf.DefaultSettings()
+	if o, found := conf.Find(settings.Options(), f.defect.setting); found {
+		o.Set("no")
+	}
+	if f.defect.waitsForPrimary {
+		settings.HandoverTimeout = millisOf(time.Minute)
+	}
+	policy := conf.Policy{
+		Quorum:          int64(1 + f.w.Intn(count/2+1)),
+		ParallelSyncs:   1,
+		DownAfter:       millisOf(downAfter),
+		FailoverTimeout: millisOf(failoverTimeout),
+	}
+	for i := range count {
+		group := conf.Group{Name: "main", Primary: firstPrimary, Policy: policy}
+		s := &watcher{Host: sim.NewHost(f.w, fmt.Sprint("10.0.1.", i+1)), f: f}
+		s.file = conf.File{Settings: settings, ID: f.newID(), Groups: []conf.Group{group}}
+		f.watchers = append(f.watchers, s)
+		f.machines = append(f.machines, machine{s.Host, s.start})
+	}
 }
 
 func millisOf(d time.Duration) conf.Millis { return conf.Millis(d.Milliseconds()) }
@@ -170,28 +204,34 @@ func (f *fleet) agreed() (primary *server) {
 		}
 		primary = s.primary()
 	}
-	if !primary.Running() || !primary.isPrimary() || primary.paused() {
+	if !primary.writable() {
 		return nil
 	}
 	return primary
 }
 
-// calm reports whether a Sentinel has saved all instances, and sees nothing wrong with any.
-func (s *watcher) calm() bool {
-	saved, v := s.file.Groups[0], s.group().View()
-	if tilted, _, _ := s.node.Tilt(); tilted || len(saved.Peers) < len(s.f.watchers)-1 || len(saved.Replicas) < len(s.f.servers)-1 {
+// seesAllWell reports whether a Sentinel has saved all instances, and sees nothing wrong with any.
+func (s *watcher) seesAllWell() bool {
+	saved := s.file.Groups[0]
+	knowsAll := len(saved.Peers) >= len(s.f.watchers)-1 && len(saved.Replicas) >= len(s.f.servers)-1
+	if inTilt, _, _ := s.node.Tilt(); inTilt || !knowsAll {
 		return false
 	}
-	return !slices.ContainsFunc(append(append(v.Replicas(), v.Primary()), v.Peers()...), func(f sentinel.Fields) bool {
-		field := func(name string) string { return f[slices.Index(f, name)+1] }
-		switch field("flags") {
-		case "master":
-			return field("role-reported") != "master"
-		case "slave":
-			return field("master-link-status") != "ok"
-		}
-		return field("flags") != "sentinel" && field("flags") != "sentinel,master_down"
-	})
+	v := s.group().View()
+	instances := slices.Concat(v.Replicas(), v.Peers(), []sentinel.Fields{v.Primary()})
+	return !slices.ContainsFunc(instances, looksUnwell)
+}
+
+func looksUnwell(instance sentinel.Fields) bool {
+	switch field(instance, "flags") {
+	case "master":
+		return field(instance, "role-reported") != "master"
+	case "slave":
+		return field(instance, "master-link-status") != "ok"
+	case "sentinel", "sentinel,master_down":
+		return false
+	}
+	return true
 }
 
 // settle restarts what is down, and waits for one primary that all other servers follow.
@@ -203,10 +243,12 @@ func (f *fleet) settle() (primary *server) {
 	}
 	f.await(converges, time.Minute, func() bool {
 		primary = f.agreed()
-		strays := func(s *server) bool {
-			return s != primary && (s.follows.Host != primary.Name || s.history != primary.history || !s.linkUp || s.paused())
+		if primary == nil {
+			return false
 		}
-		return primary != nil && !slices.ContainsFunc(f.servers, strays) && !slices.ContainsFunc(f.watchers, func(s *watcher) bool { return !s.calm() })
+		strays := func(s *server) bool { return s != primary && (!s.Server.Replicates(primary.Server) || s.paused()) }
+		worries := func(s *watcher) bool { return !s.seesAllWell() }
+		return !slices.ContainsFunc(f.servers, strays) && !slices.ContainsFunc(f.watchers, worries)
 	})
 	f.w.Logf("=== settled on %s", primary.Name)
 	return primary
@@ -214,13 +256,11 @@ func (f *fleet) settle() (primary *server) {
 
 // load writes for some time to the server that any Sentinel names. acknowledged gets the writes
 // that it accepts.
-func (f *fleet) load(span, pause time.Duration, acknowledged *[]int) {
+func (f *fleet) load(span, pause time.Duration, acknowledged *[]replication.WriteID) {
 	for at := time.Duration(0); at < span; at += pause {
 		f.w.After(at, func() {
-			if s := sim.Pick(f.w, f.watchers...).primary(); s.Running() && s.isPrimary() && !s.paused() {
-				f.lastWrite++
-				s.write(f.lastWrite)
-				*acknowledged = append(*acknowledged, f.lastWrite)
+			if s := f.anyWatcher().primary(); s.writable() {
+				*acknowledged = append(*acknowledged, s.Server.Write())
 			}
 		})
 	}

@@ -91,10 +91,10 @@ func (f *fleet) loseHinderedPrimary() {
 		old.Pause(limit)
 		f.w.Advance(downAfter * 3 / 4) // so voters could take the failover for an automatic one
 	}
-	f.beggar = leader
+	f.askedByOperator = leader
 	_ = leader.askForFailover(sim.Pick(f.w, sentinel.Planned, sentinel.Coordinated, sentinel.Forced)) // it may refuse
 	f.w.Advance(sim.Pick(f.w, f.w.UpTo(30*time.Millisecond), downAfter/5))
-	f.beggar, f.onEvent = nil, ignoreEvents
+	f.askedByOperator, f.onEvent = nil, ignoreEvents
 	if f.w.OneIn(2) {
 		f.restart(machine{leader.Host, leader.start}, 2*limit)
 	}

@@ -1,9 +1,8 @@
 package sentinel
 
 import (
-	"time"
-
 	"sigrun/internal/net/resp"
+	"sigrun/internal/sentinel/daemon"
 	"sigrun/test/sim"
 )
 
@@ -41,15 +40,12 @@ func (p *pipe) send(m any) {
 	p.conn.Write([]byte{0})
 }
 
-// close ignores a nil pipe.
 func (p *pipe) close() {
-	if p != nil {
-		p.closed = true
-		p.conn.Close()
-	}
+	p.closed = true
+	p.conn.Close()
 }
 
-// dial is Host.Dial with a timeout.
+// dial is Host.Dial with a Sentinel's timeout.
 func dial(from, to *sim.Host, done func(c *sim.Conn)) {
 	answered := false
 	answer := func(c *sim.Conn) {
@@ -61,7 +57,7 @@ func dial(from, to *sim.Host, done func(c *sim.Conn)) {
 		}
 	}
 	from.Dial(to, answer)
-	from.After(2*time.Second, func() { answer(nil) })
+	from.After(daemon.DialTimeout, func() { answer(nil) })
 }
 
 // session runs the commands of one connection in order. A command may hold up the later ones.
@@ -74,12 +70,15 @@ type session struct {
 	queued     [][]string // nil outside MULTI
 	aborted    bool       // a command of the transaction was refused
 	subscribed bool
-	follower   *server // nil unless a replica has asked for the stream
-	acked      int
 }
 
 func (s *session) receive(m any) {
 	s.input = append(s.input, m.([]string))
+	s.proceed()
+}
+
+func (s *session) resume() {
+	s.held = false
 	s.proceed()
 }
 
@@ -92,9 +91,8 @@ func (s *session) proceed() {
 }
 
 var (
-	ok     = resp.Reply{Text: "OK"}
-	pong   = resp.Reply{Text: "PONG"}
-	failed = resp.Reply{Err: resp.ReplyError("ERR refused")}
+	ok   = resp.Reply{Text: "OK"}
+	pong = resp.Reply{Text: "PONG"}
 )
 
 func triple(a, b, c string) resp.Reply {

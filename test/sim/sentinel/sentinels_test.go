@@ -1,20 +1,20 @@
 package sentinel
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"sigrun/internal/sentinel"
 	"sigrun/test/sim"
+	"sigrun/test/sim/replication"
 )
 
 func scenario(d defect) func(w *sim.World) {
 	return func(w *sim.World) {
 		f := newFleet(w, d)
 		f.settle()
-		f.storm()
+		f.injectFaults()
 		if len(f.servers) > 1 {
 			f.plannedFailover()
 			sim.Pick(w, f.losePrimary, f.losePrimary, f.losePrimary, f.wipePrimary)()
@@ -24,16 +24,18 @@ func scenario(d defect) func(w *sim.World) {
 	}
 }
 
-// storm injects overlapping faults, and waits until they are over.
-func (f *fleet) storm() {
+// injectFaults injects overlapping faults, and waits until they are over.
+func (f *fleet) injectFaults() {
 	const span, longest = 4 * time.Second, 6 * time.Second
-	f.onEvent = f.ambush
-	f.load(span, 200*time.Millisecond, new([]int))
-	end := downAfter + span*time.Duration(f.w.Intn(1000))/1000
+	f.onEvent = f.restartAtEvent
+	f.load(span, 200*time.Millisecond, new([]replication.WriteID))
+	end := downAfter + f.uniform(span)
 	f.failPrimary(end)
 	sim.Pick(f.w, f.split, f.divideOpinions, func(time.Duration) {})(end)
 	for range 1 + f.w.Intn(7) {
-		at, d, fault := span*time.Duration(f.w.Intn(1000))/1000, longest*time.Duration(f.w.Intn(1000))/1000, sim.Pick(f.w, faults...)
+		at := f.uniform(span)
+		d := f.uniform(longest)
+		fault := sim.Pick(f.w, faults...)
 		end = max(end, at+d)
 		f.w.After(at, func() {
 			f.w.Logf("=== %s for %v", fault.name, d)
@@ -45,15 +47,20 @@ func (f *fleet) storm() {
 	f.w.Advance(3 * time.Second) // for the last slow save
 }
 
+// uniform returns a duration below limit. Unlike World.UpTo, it does not favour short ones.
+func (f *fleet) uniform(limit time.Duration) time.Duration {
+	return limit * time.Duration(f.w.Intn(1000)) / 1000
+}
+
 // plannedFailover checks more than WAIT promises: writes survive even if no replica had them.
 func (f *fleet) plannedFailover() {
 	old, leader := f.settle(), f.anyWatcher()
-	for _, o := range old.sessions {
-		if isFollower(o) && f.w.OneIn(2) {
-			o.conn.Freeze(f.w.UpTo(time.Second))
+	for _, c := range old.Server.ReplicaConns() {
+		if f.w.OneIn(2) {
+			c.Freeze(f.w.UpTo(time.Second))
 		}
 	}
-	var acknowledged []int
+	var acknowledged []replication.WriteID
 	f.load(time.Second/2, 5*time.Millisecond, &acknowledged)
 	f.w.Advance(f.w.UpTo(100 * time.Millisecond))
 	if err := leader.askForFailover(sentinel.Planned); err != nil {
@@ -73,7 +80,7 @@ func (f *fleet) plannedFailover() {
 	}
 	primary := f.settle()
 	for _, n := range acknowledged {
-		if !slices.Contains(primary.writes, n) {
+		if !primary.Server.Has(n) {
 			f.w.Failf(losesNothing, "%s lacks write %d", primary.Name, n)
 		}
 	}
@@ -96,33 +103,36 @@ func (f *fleet) losePrimary() {
 	f.await(demotesAtOnce, 2*time.Second, func() bool { return !old.isPrimary() })
 }
 
+// wipePrimary restarts the primary without its data. Its replicas have to refuse it until one of them is promoted.
 func (f *fleet) wipePrimary() {
-	const syncDelay = 5 * time.Second // repl-diskless-sync-delay
+	const limit = 5 * time.Second
 	old := f.agreed()
-	old.write(0)
+	write := old.Server.Write()
 	f.w.Advance(100 * time.Millisecond)
+
 	f.w.Logf("=== %s restarts empty", old.Name)
+	old.Server.RewriteConfig()
 	old.Kill()
-	old.dataset, old.configured = dataset{}, old.follows
+	old.Disk.Wipe()
 	old.start()
-	for _, s := range f.servers {
-		s.Partition(old.Host, syncDelay)
-	}
-	f.await(keepsData, syncDelay, func() bool { return f.agreed() != nil && slices.Contains(f.agreed().writes, 0) })
+	f.await(keepsData, limit, func() bool {
+		primary := f.agreed()
+		return primary != nil && primary.Server.Has(write)
+	})
 }
 
 func TestFleets(t *testing.T) { sim.Explore(t, scenario(defect{})) }
 
 func TestControls(t *testing.T) {
 	for broken, d := range map[sim.Invariant]defect{
-		onePrimary:    {usurp: true},
-		failsOver:     {abstain: true},
-		oneVote:       {amnesia: true},
+		onePrimary:    {skipsElection: true},
+		failsOver:     {withholdsVotes: true},
+		oneVote:       {forgetsVotes: true},
 		durableVote:   {setting: "durable-votes"},
 		notOwnReplica: {setting: "identify-by-run-id"},
 		losesNothing:  {setting: "coordinated-failover"},
-		goesOn:        {patient: true},
-		neverDelays:   {beg: true},
+		goesOn:        {waitsForPrimary: true},
+		neverDelays:   {operatorAsksForVotes: true},
 		demotesAtOnce: {setting: "fast-demotion"},
 		keepsData:     {setting: "failover-empty-primary"},
 	} {
@@ -151,7 +161,7 @@ func fullDisks(d defect) func(w *sim.World) {
 
 func TestUnsavedVotesAreTheLastResort(t *testing.T) {
 	sim.Explore(t, fullDisks(defect{}))
-	sim.Control(t, durableVote, fullDisks(defect{hasty: true}))
+	sim.Control(t, durableVote, fullDisks(defect{votesUnsavedAtOnce: true}))
 }
 
 func TestSeedRepeatsRun(t *testing.T) {

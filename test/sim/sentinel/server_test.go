@@ -8,143 +8,92 @@ import (
 	"time"
 
 	"sigrun/internal/net/resp"
+	"sigrun/internal/repl"
 	"sigrun/internal/repl/wire"
 	"sigrun/test/sim"
+	"sigrun/test/sim/replication"
 )
 
-// dataset is a server's writes, by their numbers. Its length is the replication offset.
-type dataset struct {
-	history, previous string
-	branchedAt        int
-	writes            []int
-}
-
-// server models a server whose data survives a restart.
+// server adds to a machine of the replication simulation the commands that Sentinels send. It implements
+// replication.Sentinels.
 type server struct {
-	*sim.Host
-	dataset
+	*replication.Machine
 	f        *fleet
 	runID    string
 	priority int
 	sessions []*session
 
-	follows, configured wire.Addr // zero on a primary
-	uplink              *pipe
-	attempt             int
-	linkUp              bool
-	linkLostAt          time.Duration // 0 if the link was never up
-
-	pausedUntil time.Duration
-	refusal     string     // the error for each command of a transaction, or ""
-	successor   *wire.Addr // the target of a FAILOVER that is running
+	pausedUntil time.Duration // CLIENT PAUSE WRITE
+	refusal     string        // the error for each command of a transaction, or ""
 }
 
-func (s *server) isPrimary() bool { return s.follows == wire.Addr{} }
-
-func (s *server) paused() bool { return s.successor != nil || s.f.w.Now() < s.pausedUntil }
+// serverSettings are Sigrun's defaults, with some of the choices that change how a sync proceeds.
+func serverSettings(w *sim.World, announcedPort int) repl.Settings {
+	return repl.Settings{
+		Timeout:     time.Minute,
+		DualChannel: w.OneIn(2),
+		Primary: repl.PrimarySettings{
+			BacklogSize:      1 << 20,
+			BacklogTTL:       time.Hour,
+			PingPeriod:       10 * time.Second,
+			Diskless:         true,
+			DisklessDelay:    sim.Pick(w, 0, 5*time.Second),
+			FileVersion:      80,
+			MaxLag:           10 * time.Second,
+			StopWhenReplaced: true,
+		},
+		Replica: repl.ReplicaSettings{AnnouncePort: announcedPort, Version: "9.1.0", KeepData: true},
+	}
+}
 
 func (s *server) start() {
-	s.runID, s.sessions, s.pausedUntil, s.successor = s.f.newID(), nil, 0, nil
-	s.Start(func(c *sim.Conn) {
-		from := &session{}
-		from.run = func(command []string) { s.serve(from, command) }
-		from.pipe = s.f.newPipe(c, from.receive, func() { s.drop(func(*session) bool { return false }) })
-		s.sessions = append(s.sessions, from)
-	})
-	s.follow(s.configured)
+	s.runID = s.f.newID()
+	s.sessions = nil
+	s.pausedUntil = 0
+	s.Boot()
 }
 
-func (s *server) drop(which func(*session) bool) {
-	s.sessions = slices.DeleteFunc(slices.Clone(s.sessions), func(o *session) bool {
-		if which(o) {
-			o.close()
-		}
-		return o.closed
-	})
+func (s *server) isPrimary() bool { return !s.Server.Conditions().Replica }
+
+func (s *server) paused() bool {
+	return s.Server.Conditions().HoldWrites || s.f.w.Now() < s.pausedUntil
 }
 
-func isFollower(o *session) bool { return o.follower != nil }
+func (s *server) writable() bool { return s.Server.Writable() && !s.paused() }
 
-func (s *server) follow(to wire.Addr) {
-	s.f.w.Logf("%s follows %v", s.Name, to)
-	s.uplink.close()
-	s.follows, s.linkUp, s.linkLostAt = to, false, 0
-	s.attempt++
-	if s.isPrimary() {
-		s.history, s.previous, s.branchedAt = s.f.newID(), s.history, len(s.writes)
-		s.drop(isFollower)
-	} else {
-		s.connect(s.attempt)
-	}
+func (s *server) Accept(c *sim.Conn) {
+	from := &session{}
+	from.run = func(command []string) { s.serve(from, command) }
+	from.pipe = s.f.newPipe(c, from.receive, s.forgetClosed)
+	s.sessions = append(s.sessions, from)
 }
 
-func (s *server) connect(attempt int) {
-	if attempt != s.attempt {
-		return
-	}
-	retry := func() {
-		if s.linkUp {
-			s.linkUp, s.linkLostAt = false, s.f.w.Now()
-		}
-		s.After(s.f.w.UpTo(time.Second), func() { s.connect(attempt) })
-	}
-	dial(s.Host, s.f.hosts[s.follows.Host], func(c *sim.Conn) {
-		switch {
-		case attempt != s.attempt:
-		case c == nil:
-			retry()
-		default:
-			s.uplink = s.f.newPipe(c, s.apply, retry)
-			s.uplink.send([]string{"PSYNC", s.Name, strconv.FormatBool(s.successor != nil)})
-		}
-	})
-}
-
-// apply takes what the primary sends: all its data, or one write.
-func (s *server) apply(m any) {
-	switch m := m.(type) {
-	case dataset:
-		s.dataset, s.linkUp, s.successor = m, true, nil
-		s.drop(isFollower)
-	case int:
-		s.write(m)
-	}
-	s.uplink.send([]string{"ACK", strconv.Itoa(len(s.writes))})
-}
-
-func (s *server) write(n int) {
-	s.writes = append(s.writes, n)
+func (s *server) Subscribers() (count int) {
 	for _, o := range s.sessions {
-		if isFollower(o) {
-			o.send(n)
+		if o.subscribed {
+			count++
 		}
 	}
+	return count
 }
 
+func (s *server) forgetClosed() {
+	s.sessions = slices.DeleteFunc(s.sessions, func(o *session) bool { return o.closed })
+}
+
+// serve runs a command, holds it back, or queues it in a transaction.
 func (s *server) serve(from *session, command []string) {
-	switch name := command[0]; {
-	case name == "PSYNC":
-		if command[2] == "true" && !s.isPrimary() {
-			s.follow(wire.Addr{})
-		}
-		if !s.isPrimary() && !s.linkUp {
-			s.drop(func(o *session) bool { return o == from })
-			return
-		}
-		from.follower = s.f.server(command[1])
-		from.send(dataset{s.history, s.previous, s.branchedAt, slices.Clone(s.writes)})
-	case name == "ACK":
-		from.acked, _ = strconv.Atoi(command[1])
-		s.handOver()
+	name := command[0]
+	switch {
 	case name == "PUBLISH" && s.paused():
-		from.held, from.input = true, append([][]string{command}, from.input...)
-		s.After(50*time.Millisecond, func() {
-			from.held = false
-			from.proceed()
-		})
-	case from.queued != nil && s.refusal != "" || from.aborted:
+		from.held = true
+		from.input = slices.Insert(from.input, 0, command)
+		s.After(50*time.Millisecond, from.resume)
+	case from.queued == nil:
+		from.send(s.execute(from, command))
+	case s.refusal != "" || from.aborted:
 		from.aborted = name != "EXEC"
-		if !from.aborted {
+		if name == "EXEC" {
 			from.queued = nil
 		}
 		from.send(resp.Reply{Err: resp.ReplyError(cmp.Or(s.refusal, "EXECABORT"))})
@@ -155,126 +104,89 @@ func (s *server) serve(from *session, command []string) {
 		}
 		from.queued = nil
 		from.send(all)
-	case from.queued != nil:
+	default:
 		from.queued = append(from.queued, command)
 		from.send(ok)
-	default:
-		from.send(s.execute(from, command))
 	}
 }
 
-func (s *server) execute(from *session, c []string) resp.Reply {
-	switch c[0] {
+func (s *server) execute(from *session, command []string) resp.Reply {
+	name, args := command[0], command[1:]
+	switch name {
 	case "PING":
 		return pong
 	case "INFO":
-		return resp.Reply{Text: s.info()}
+		return resp.Reply{Text: fmt.Sprintf("run_id:%s\nslave_priority:%d\n%s", s.runID, s.priority, s.Server.Info())}
+	case "SLAVEOF":
+		return resp.Reply{Err: s.replicaOf(args[0], args[1])}
+	case "FAILOVER":
+		return resp.Reply{Err: s.failover(args)}
 	case "MULTI":
 		from.queued = [][]string{}
 	case "SUBSCRIBE":
 		from.subscribed = true
 	case "PUBLISH":
-		var message any = triple("message", c[1], c[2])
-		for _, o := range s.sessions {
-			if o.subscribed {
-				o.send(message)
-			}
-		}
+		s.publish(args[0], args[1])
 	case "CONFIG":
-		s.configured = s.follows
-	case "SLAVEOF":
-		return s.replicaOf(c[1], c[2])
-	case "FAILOVER":
-		return s.failover(c)
+		s.Server.RewriteConfig()
 	case "CLIENT":
-		switch c[1] {
-		case "KILL":
-			s.drop(func(o *session) bool { return o != from && !isFollower(o) && o.subscribed == (c[3] == "pubsub") })
-		case "PAUSE":
-			s.pausedUntil = max(s.pausedUntil, s.f.w.Now()+millis(c[2]))
-		case "UNPAUSE":
-			s.pausedUntil = 0
-		}
+		s.client(from, args)
 	default:
-		panic("unexpected command " + c[0])
+		panic("unexpected command " + name)
 	}
 	return ok
+}
+
+func (s *server) publish(channel, text string) {
+	hello, _ := wire.ParseHello(text)
+	s.Server.SentinelHello(repl.Addr(hello.Primary), hello.ConfigEpoch)
+
+	var message any = triple("message", channel, text)
+	for _, o := range s.sessions {
+		if o.subscribed {
+			o.send(message)
+		}
+	}
+}
+
+// client is CLIENT KILL TYPE type, CLIENT PAUSE milliseconds WRITE and CLIENT UNPAUSE. It ignores SETNAME.
+func (s *server) client(from *session, args []string) {
+	switch args[0] {
+	case "KILL":
+		for _, o := range s.sessions {
+			if o != from && o.subscribed == (args[2] == "pubsub") {
+				o.close()
+			}
+		}
+		s.forgetClosed()
+	case "PAUSE":
+		s.pausedUntil = max(s.pausedUntil, s.f.w.Now()+millis(args[1]))
+	case "UNPAUSE":
+		s.pausedUntil = 0
+	}
+}
+
+func (s *server) replicaOf(host, port string) error {
+	if host == "NO" {
+		return s.Server.Promote()
+	}
+	to, _ := wire.ParseAddr(host, port)
+	if host == s.Name {
+		s.f.w.Failf(notOwnReplica, "%s is told to follow %v", s.Name, to)
+	}
+	return s.Server.Follow(repl.Addr(to))
+}
+
+// failover is FAILOVER ABORT, or FAILOVER TO host port TIMEOUT milliseconds.
+func (s *server) failover(args []string) error {
+	if args[0] == "ABORT" {
+		return s.Server.AbortFailover()
+	}
+	to, _ := wire.ParseAddr(args[1], args[2])
+	return s.Server.Failover(repl.FailoverRequest{Target: (*repl.Addr)(&to), Timeout: millis(args[4])})
 }
 
 func millis(text string) time.Duration {
 	n, _ := strconv.Atoi(text)
 	return time.Duration(n) * time.Millisecond
-}
-
-func (s *server) replicaOf(host, port string) resp.Reply {
-	var to wire.Addr
-	if host != "NO" {
-		to, _ = wire.ParseAddr(host, port)
-	}
-	switch {
-	case host == s.Name:
-		s.f.w.Failf(notOwnReplica, "%s is told to follow %v", s.Name, to)
-	case s.successor != nil:
-		return failed
-	case to != s.follows:
-		s.follow(to)
-	}
-	return ok
-}
-
-func (s *server) failover(c []string) resp.Reply {
-	if c[1] == "ABORT" {
-		if s.successor != nil && !s.isPrimary() {
-			s.follow(wire.Addr{})
-		}
-		s.successor = nil
-		return ok
-	}
-	to, _ := wire.ParseAddr(c[2], c[3])
-	if !s.isPrimary() || s.successor != nil || !s.streamsTo(to, 0) {
-		return failed
-	}
-	s.successor = &to
-	s.After(0, s.handOver)
-	s.After(millis(c[5]), func() {
-		if s.successor == &to && s.isPrimary() {
-			s.successor = nil
-		}
-	})
-	return ok
-}
-
-func (s *server) streamsTo(a wire.Addr, acked int) bool {
-	return a.Port == s.f.announcedPort &&
-		slices.ContainsFunc(s.sessions, func(o *session) bool { return isFollower(o) && o.follower.Name == a.Host && o.acked >= acked })
-}
-
-func (s *server) handOver() {
-	if s.successor != nil && s.isPrimary() && s.streamsTo(*s.successor, len(s.writes)) {
-		s.follow(*s.successor)
-	}
-}
-
-func (s *server) info() string {
-	state := ""
-	if s.successor != nil {
-		state = "failover-in-progress"
-	}
-	b := fmt.Appendf(nil, "run_id:%s\nmaster_replid:%s\nmaster_replid2:%s\nsecond_repl_offset:%d\nmaster_failover_state:%s\ndb0:keys=%d\n",
-		s.runID, s.history, s.previous, s.branchedAt+1, cmp.Or(state, "no-failover"), len(s.writes))
-	for _, o := range s.sessions {
-		if isFollower(o) {
-			b = fmt.Appendf(b, "slave0:ip=%s,port=%d,state=online\n", o.follower.Name, s.f.announcedPort)
-		}
-	}
-	switch {
-	case s.isPrimary():
-		return string(b) + "role:master"
-	case s.linkUp:
-		b = append(b, "master_link_status:up\n"...)
-	case s.linkLostAt != 0:
-		b = fmt.Appendf(b, "master_link_down_since_seconds:%d\n", (s.f.w.Now()-s.linkLostAt)/time.Second)
-	}
-	return string(fmt.Appendf(b, "role:slave\nmaster_host:%s\nmaster_port:%d\nslave_repl_offset:%d\nslave_priority:%d",
-		s.follows.Host, s.follows.Port, len(s.writes), s.priority))
 }
