@@ -22,7 +22,8 @@ type upstream struct {
 	inPlace   bool  // that load has dropped the old data
 	protected bool  // the data came from the present primary
 
-	saved WriteID // the last write of the copy that it saved for a primary that needs replicas
+	needed bool    // the primary has depended on this replica, at some question since the last sync
+	saved  WriteID // the last write of the copy that the replica has saved for such a primary
 }
 
 // job is what a link does with its input.
@@ -86,6 +87,7 @@ func (u *upstream) perform(action repl.Action) bool {
 		s.require(s.store.id != "" && !u.inPlace && len(u.links) == 1, action, "the sync is not complete")
 		u.assign(action, a.Link, applyStream)
 		u.protected = true
+		u.needed = false
 		u.witness()
 	case repl.Hangup:
 		u.hangUp(u.find(action, a.Link))
@@ -116,7 +118,8 @@ func (l *link) Ask(addr repl.Addr, commands ...[]string) (replies []resp.Reply) 
 		switch command[0] {
 		case "INFO":
 			r.Text = primary.describe(primary.node.View())
-		case "PUBSUB":
+		case "PUBSUB": // asked only by a replica that refuses its primary
+			l.u.needed = l.u.needed || primary.Settings.Primary.MinReplicas > 0 || primary.subscribers() > 0
 			r.Elems = []resp.Reply{{Text: command[2]}, {Text: itoa(primary.subscribers())}}
 		case "HELLO": // asked only for the origin of a snapshot; INFO has told the role
 			l.fromReplica = primary.Conditions().Replica
@@ -137,12 +140,11 @@ func (l *link) CountKeys() int64 { return l.u.s.store.data.keys() }
 
 func (l *link) CountExpired() int64 { return 0 } // keys do not expire here
 
-// SaveLastCopy excuses the loss of the data before the oracle, but only if something really depends on this replica.
+// SaveLastCopy excuses the loss of the data before the oracle, but only if the primary has really depended on this
+// replica. It may have stopped doing so since it was asked.
 func (l *link) SaveLastCopy() {
-	s := l.u.s
-	primary := s.f.at(s.Conditions().Primary)
-	if primary.Settings.Primary.MinReplicas > 0 || primary.Sentinels != nil {
-		l.u.saved = s.store.data.Last
+	if l.u.needed {
+		l.u.saved = l.u.s.store.data.Last
 	}
 }
 
