@@ -26,7 +26,7 @@ var ReplicationBugs = []Edit{
 	},
 	{
 		File: "internal/repl/handshake.go",
-		Old:  `r.c.noticef("Full resync from primary: %s:%d", id, offset)`,
-		New:  "r.c.adoptHistory(id, offset, 0)",
+		Old:  `r.core.noticef("Full resync from primary: %s:%d", id, offset)`,
+		New:  "r.core.adoptHistory(id, offset, 0)",
 	},
 }
