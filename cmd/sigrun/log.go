@@ -106,8 +106,8 @@ func (p *process) announce() {
 	if p.cfg.Bool(config.AlwaysShowLogo) {
 		const logo = "\n    Sigrun %s (Valkey %s) %d bit\n    Running in %s mode\n    Port: %d\n    PID: %d\n\n"
 		p.log.Raw(fmt.Sprintf(logo,
-			version.Sigrun, version.Valkey, strconv.IntSize, config.Mode(p.cfg), port, os.Getpid()))
+			version.Sigrun, version.Valkey, strconv.IntSize, p.cfg.Mode(), port, os.Getpid()))
 		return
 	}
-	p.log.Logf(logs.Notice, "Running mode=%s, port=%d.", config.Mode(p.cfg), port)
+	p.log.Logf(logs.Notice, "Running mode=%s, port=%d.", p.cfg.Mode(), port)
 }

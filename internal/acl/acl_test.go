@@ -87,7 +87,8 @@ func TestPasswords(t *testing.T) {
 	if n := len(u.Passwords()); n != 2 {
 		t.Errorf("%d passwords", n)
 	}
-	if !login("alice", "one") || !login("alice", "two") || login("alice", "") || login("alice", "three") || login("bob", "one") {
+	if !login("alice", "one") || !login("alice", "two") || login("alice", "") || login("alice", "three") ||
+		login("bob", "one") {
 		t.Error("the wrong ones come in")
 	}
 	makeUser(t, us, "alice", "<one", "!"+hashPassword([]byte("two")))

@@ -202,8 +202,8 @@ func (us *Users) MayUseKey(u *User, r *Request, key []byte, write bool) bool {
 func (k keyPattern) covers(prefix string, write bool) bool {
 	text := string(k.text)
 	open := strings.HasSuffix(text, "*") && !strings.HasSuffix(text, `\*`) && !strings.Contains(text, "[")
-	return open && k.access&reads != 0 && (!write || k.access&writes != 0) && (text == "*" || glob.Match(k.text,
-		[]byte(prefix)))
+	permits := k.access&reads != 0 && (!write || k.access&writes != 0)
+	return open && permits && (text == "*" || glob.Match(k.text, []byte(prefix)))
 }
 
 // grantedBy reports whether a selector that suits permits r.

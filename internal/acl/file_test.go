@@ -35,7 +35,8 @@ func TestParse(t *testing.T) {
 	r, err = us.Parse([]byte("user a on"), "users.acl")
 	testkit.NoError(t, err)
 	us.Replace(r)
-	if got := us.Lines(); !slices.Equal(got, []string{"user a on resetchannels -@all", "user default on nopass ~* &* +@all"}) {
+	defaults := []string{"user a on resetchannels -@all", "user default on nopass ~* &* +@all"}
+	if got := us.Lines(); !slices.Equal(got, defaults) {
 		t.Errorf("without a line the default user is not as it was: %q", got)
 	}
 }

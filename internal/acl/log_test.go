@@ -13,7 +13,8 @@ func TestLogGroups(t *testing.T) {
 	e.Client, e.Updated = "second", 1000+groupMillis
 	l.Add(e, 128)
 	got := l.Latest(10)
-	if len(got) != 1 || got[0].Count != 2 || got[0].Client != "second" || got[0].Created != 1000 || got[0].Updated != 1000+groupMillis {
+	if len(got) != 1 || got[0].Count != 2 || got[0].Client != "second" || got[0].Created != 1000 ||
+		got[0].Updated != 1000+groupMillis {
 		t.Errorf("the entry is %+v", got)
 	}
 	for _, change := range []func(e *Entry){

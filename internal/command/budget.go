@@ -5,7 +5,7 @@ import (
 	"sigrun/internal/sys/budget"
 )
 
-// meter is the state behind Ctx.Budget.
+// meter charges one command to its budget. Its methods take the Ctx that it is a part of.
 type meter struct {
 	budget     budget.Budget
 	replyStart int // offset in W.Buf
@@ -44,29 +44,29 @@ const (
 // replaces what it has written so far.
 func budgeted(handler Handler) Handler {
 	return func(c *Ctx) error {
-		c.meter = meter{replyStart: c.W.Mark()}
+		m := &c.meter
+		*m = meter{replyStart: c.W.Mark()}
 		if !c.Replayed() {
-			c.openBudget()
+			m.open(c)
 		}
-		defer c.meter.budget.Close()
-		if !c.chargeScriptArguments() {
-			return c.meter.budget.Err()
+		defer m.budget.Close()
+		if !m.chargeScriptArguments(c) {
+			return m.budget.Err()
 		}
 		err := handler(c)
-		if c.postponeForEviction() {
+		if m.postponeForEviction(c) {
 			return nil
 		}
-		if err != nil && err == c.meter.budget.Err() {
-			c.W.Buf = c.W.Buf[:c.meter.replyStart]
+		if err != nil && err == m.budget.Err() {
+			c.W.Buf = c.W.Buf[:m.replyStart]
 		}
-		c.discardCutReply()
-		c.tallyReply()
+		m.discardCutReply(c)
+		m.tallyReply(c)
 		return err
 	}
 }
 
-func (c *Ctx) openBudget() {
-	m := &c.meter
+func (m *meter) open(c *Ctx) {
 	m.budget = c.Settings.Memory.Open(c.Settings.MaxSteps)
 	m.budget.Allow(stepsPerArgument * len(c.Argv))
 	if c.Nested() && c.Batch != nil {
@@ -82,7 +82,7 @@ func (c *Ctx) openBudget() {
 
 // chargeScriptArguments charges the arguments of a script's write as new data, and reports whether it
 // may run. A client's request is in memory already, but a script can store one value again and again.
-func (c *Ctx) chargeScriptArguments() bool {
+func (m *meter) chargeScriptArguments(c *Ctx) bool {
 	if c.Origin != FromScript || !c.Spec.Is(DenyOOM) {
 		return true
 	}
@@ -90,17 +90,17 @@ func (c *Ctx) chargeScriptArguments() bool {
 	for _, arg := range c.Argv {
 		size += len(arg)
 	}
-	return c.meter.budget.Keep(size)
+	return m.budget.Keep(size)
 }
 
 // postponeForEviction takes back the refusal of a write for which a cache can make room, and reports
 // whether it did. Keys must not vanish in the middle of a transaction or a script.
-func (c *Ctx) postponeForEviction() bool {
-	need, await := c.meter.budget.Need(), c.Settings.AwaitEviction
+func (m *meter) postponeForEviction(c *Ctx) bool {
+	need, await := m.budget.Need(), c.Settings.AwaitEviction
 	if need == 0 || await == nil || c.Nested() || c.Tx.Dirty > 0 || !await(c, need) {
 		return false
 	}
-	c.W.Buf = c.W.Buf[:c.meter.replyStart]
+	c.W.Buf = c.W.Buf[:m.replyStart]
 	c.Outcome.Postponed = true
 	return true
 }
@@ -112,24 +112,24 @@ func (c *Ctx) readsForClient() bool {
 
 // talliesReplies reports whether the command is a read of a transaction, whose replies all stay
 // in memory until its end.
-func (c *Ctx) talliesReplies() bool {
+func (m *meter) talliesReplies(c *Ctx) bool {
 	return c.Origin == FromTransaction && c.Batch != nil && c.readsForClient()
 }
 
 // tallyReply counts the finished reply, or starts again if all replies so far have been charged.
-func (c *Ctx) tallyReply() {
+func (m *meter) tallyReply(c *Ctx) {
 	switch {
-	case !c.talliesReplies() || c.meter.budget.Spent():
-	case c.meter.charged > 0:
+	case !m.talliesReplies(c) || m.budget.Spent():
+	case m.charged > 0:
 		c.Batch.replies.Reset()
 	default:
-		c.Batch.replies.Add(max(len(c.W.Buf)-c.meter.replyStart, 0))
+		c.Batch.replies.Add(max(len(c.W.Buf)-m.replyStart, 0))
 	}
 }
 
 // freeReply is the size in bytes up to which the reply is not charged.
-func (c *Ctx) freeReply() int {
-	if c.meter.backlogged || c.talliesReplies() && c.Batch.replies.Due() {
+func (m *meter) freeReply(c *Ctx) int {
+	if m.backlogged || m.talliesReplies(c) && c.Batch.replies.Due() {
 		return tinyReply
 	}
 	return smallReply
@@ -137,9 +137,9 @@ func (c *Ctx) freeReply() int {
 
 // discardCutReply frees the memory of a long reply that was taken back. The loop knows only of
 // what is left.
-func (c *Ctx) discardCutReply() {
+func (m *meter) discardCutReply(c *Ctx) {
 	buf := c.W.Buf
-	if end := min(c.meter.charged, cap(buf)); end-len(buf) > bigbuf.Min {
+	if end := min(m.charged, cap(buf)); end-len(buf) > bigbuf.Min {
 		bigbuf.Discard(buf[len(buf):end])
 	}
 }
@@ -155,7 +155,7 @@ func (c *Ctx) Budget() *budget.Budget { return &c.meter.budget }
 func (c *Ctx) ChargeReply(more int) bool {
 	m := &c.meter
 	size := len(c.W.Buf) + more
-	if size <= m.charged || size-m.replyStart <= c.freeReply() {
+	if size <= m.charged || size-m.replyStart <= m.freeReply(c) {
 		return !m.budget.Spent()
 	}
 	if m.backlogged && int64(size) > m.backlogRoom {

@@ -151,8 +151,8 @@ func (c *Ctx) Read(k keyspace.Key, is func(value.Object) bool) (o value.Object, 
 	return o, true, nil
 }
 
-// Mutate is Read for a command that may change the value, which it fills m with: that is
-// too large to be handed on. An absent key is no miss then.
+// Mutate opens k for writing into m, which is a parameter to avoid a copy. It returns ErrWrongType for another type,
+// and counts no miss.
 func (c *Ctx) Mutate(m *keyspace.Mutable, k keyspace.Key, is func(value.Object) bool) (ok bool, err error) {
 	if ok = m.Open(c.Tx, k); ok && !is(m.Object) {
 		return false, ErrWrongType

@@ -34,7 +34,8 @@ func simpleOf(specs []KeySpec) (k simpleKeys) {
 		return k
 	}
 	s := specs[0]
-	if len(specs) == 1 && s.Search == SearchIndex && s.Find == FindRange && s.Limit <= 1 && s.Flags&(KeyIncomplete|KeyNotKey) == 0 {
+	isPlainRange := s.Search == SearchIndex && s.Find == FindRange && s.Limit <= 1
+	if len(specs) == 1 && isPlainRange && s.Flags&(KeyIncomplete|KeyNotKey) == 0 {
 		k = simpleKeys{first: s.Pos, last: s.Last, step: max(s.Step, 1), exact: true}
 		if k.last >= 0 {
 			k.last += k.first

@@ -256,7 +256,14 @@ func (s *Spec) Everywhere(argv [][]byte) bool {
 // Replayed reports whether s has to run when it comes from a primary. Redis before 7.0 also
 // replicates its script cache, and a cluster node that shuts down may name its successor.
 func (s *Spec) Replayed() bool {
-	return s.Any(Write|MayReplicate) || s.Name == "script|load" || s.Name == "script|flush" || s.Name == "cluster|failover"
+	if s.Any(Write | MayReplicate) {
+		return true
+	}
+	switch s.Name {
+	case "script|load", "script|flush", "cluster|failover":
+		return true
+	}
+	return false
 }
 
 // Brief reports whether a command line of n words is too fast to be worth timing

@@ -262,7 +262,8 @@ func TestRewriteFails(t *testing.T) {
 		err := s.Rewrite()
 		var failed *RewriteError
 		// Without its mode the file gets that of a new one.
-		if hit && kind != vfs.OpRemove && kind != vfs.OpStat && (!errors.As(err, &failed) || err.Error() != "Rewriting config file: Permission denied") {
+		if hit && kind != vfs.OpRemove && kind != vfs.OpStat &&
+			(!errors.As(err, &failed) || err.Error() != "Rewriting config file: Permission denied") {
 			t.Errorf("%v fails: got %v", kind, err)
 		}
 		got := content(t, mem)

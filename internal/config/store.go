@@ -260,7 +260,7 @@ func isString(k kind) bool {
 }
 
 // Mode is "standalone", "cluster" or "sentinel", as INFO and HELLO show it.
-func Mode(s *Store) string {
+func (s *Store) Mode() string {
 	switch {
 	case s.Sentinel():
 		return "sentinel"

@@ -122,7 +122,8 @@ func (s *Stream) turn(b batch.Batch, input []byte) (relayed int, err error) {
 		return 0, err
 	}
 	run := a.crew.lead.run
-	switch tx := a.crew.lead.w.Tx; {
+	tx := a.crew.lead.w.Tx
+	switch {
 	case b.AllShards:
 		tx.LockAll()
 		defer tx.Unlock()

@@ -217,7 +217,8 @@ func TestUnblock(t *testing.T) {
 	equal(t, show(w.Do("BLPOP", "l", "k", "0")), popped("k", "x"))
 	r.within(func(*keyspace.Txn) {
 		sums := r.Stats.Totals()
-		if n := sums.Commands[r.Table.Find([]byte("blpop")).ID()]; n.Calls != 3 || n.Rejected != 1 || sums.Errors["ENOUGH"] != 1 {
+		n := sums.Commands[r.Table.Find([]byte("blpop")).ID()]
+		if n.Calls != 3 || n.Rejected != 1 || sums.Errors["ENOUGH"] != 1 {
 			t.Errorf("counted %+v, errors %v", n, sums.Errors)
 		}
 	})
@@ -486,7 +487,8 @@ func TestNoWakeUpIsLost(t *testing.T) {
 		clients = append(clients, c)
 		consumers.Go(func() { h.consume(c, uint64(i)) })
 	}
-	const rounds, each = 50, 30
+	const each = 30
+	rounds := testkit.Cases(10, 50)
 	for round := range rounds {
 		for i := range 4 {
 			c := r.dial()

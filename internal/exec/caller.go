@@ -81,8 +81,8 @@ func ResetSession(c *command.Ctx) {
 	w.Messages.Mailbox.Unsubscribed(s)
 	s.StopTracking()
 	s.DB, s.Name = 0, ""
-	s.Set(session.ReplyOff|session.ReplySkip|session.NoEvict|session.NoTouch|session.ImportSource|session.Node|session.ReadOnly, false)
-	s.Set(session.Unlimited, false)
+	s.Set(session.ReplyOff|session.ReplySkip|session.NoEvict|session.NoTouch, false)
+	s.Set(session.ImportSource|session.Node|session.ReadOnly|session.Unlimited, false)
 	SetProto(c, 2)
 	s.LogOut()
 }

@@ -64,7 +64,8 @@ func (c *crew) pays(commands []batch.Command) bool {
 		return false
 	}
 	for i := range commands {
-		if cmd := &commands[i]; cmd.Kind == batch.Multi || cmd.Kind == batch.Change && onlyKey(cmd.Spec, cmd.Argv) == 0 {
+		cmd := &commands[i]
+		if cmd.Kind == batch.Multi || cmd.Kind == batch.Change && onlyKey(cmd.Spec, cmd.Argv) == 0 {
 			return false
 		}
 	}
@@ -81,7 +82,11 @@ func (c *crew) orderShows() bool {
 // onlyKey returns the index of the key in a write that looks at nothing else, or 0.
 func onlyKey(spec *command.Spec, argv [][]byte) int {
 	first, last, step, ok := spec.Simple(len(argv))
-	if !ok || !spec.Is(command.Write) || spec.Everywhere(argv) || spec.Any(command.UndeclaredKeys|command.LinkedKeys) || first+step <= min(last, len(argv)-1) {
+	if !ok || !spec.Is(command.Write) {
+		return 0
+	}
+	hasSecondKey := first+step <= min(last, len(argv)-1)
+	if hasSecondKey || spec.Everywhere(argv) || spec.Any(command.UndeclaredKeys|command.LinkedKeys) {
 		return 0
 	}
 	return first

@@ -33,7 +33,7 @@ func (r *rig) transferAll(over *atomic.Bool) {
 // TestTrackersMove has clients that track, and one that monitors, move between loops
 // all the time: what they are told is whole.
 func TestTrackersMove(t *testing.T) {
-	const keys = 3_000
+	keys := testkit.Cases(300, 3000)
 	r := newRig(t, 3, clock.Real)
 	writer := r.dial()
 	watchers := map[string]*testkit.Client{"tracks": r.dial(), "tracks too": r.dial(), "monitors": r.dial()}
@@ -59,7 +59,8 @@ func TestTrackersMove(t *testing.T) {
 		for name, c := range watchers {
 			reply, err := c.ReceiveAny()
 			testkit.NoError(t, err)
-			whole := name == "monitors" && reply.Kind == '+' || len(reply.Elems) == 2 && reply.Elems[0].Text == "invalidate"
+			whole := name == "monitors" && reply.Kind == '+' ||
+				len(reply.Elems) == 2 && reply.Elems[0].Text == "invalidate"
 			if !whole {
 				t.Fatalf("who %s is told of key %d: %s", name, i, reply)
 			}

@@ -76,7 +76,7 @@ func TestUnsubscribeAmongMessages(t *testing.T) {
 			r.speak3(c)
 		}
 		all.Go(func() {
-			for range 200 {
+			for range testkit.Cases(20, 200) {
 				checkLeaving(t, c, i%3 == 0)
 			}
 		})

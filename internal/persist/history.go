@@ -77,7 +77,8 @@ func (h *history) at(pos feed.Pos) Position {
 func (h *history) restore(p Position, databases int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if len(p.ID) == idLen && strings.Trim(p.ID, "0123456789abcdefABCDEF") == "" && p.Offset >= 0 && p.DB >= 0 && p.DB < databases {
+	validID := len(p.ID) == idLen && strings.Trim(p.ID, "0123456789abcdefABCDEF") == ""
+	if validID && p.Offset >= 0 && p.DB >= 0 && p.DB < databases {
 		h.restored = p
 	}
 }

@@ -143,7 +143,8 @@ func (im *importer) room() int64 {
 	if im.opt.FreeMemory != nil {
 		room = im.opt.FreeMemory() - memoryReserve + im.opt.Keyspace.Idle()
 	}
-	if limit := int64(im.opt.Config.Uint(config.MaxMemory)); limit > 0 && !im.opt.Config.Bool(config.ReplicaIgnoreMaxMemory) {
+	limit := int64(im.opt.Config.Uint(config.MaxMemory))
+	if limit > 0 && !im.opt.Config.Bool(config.ReplicaIgnoreMaxMemory) {
 		room = min(room, limit-im.opt.Keyspace.Used())
 	}
 	return room

@@ -101,7 +101,7 @@ func (l *loader) loadRDB() error {
 	}
 	defer f.Close()
 	if size, err := f.Size(); err == nil && size == 0 && !isDir(l.FS, path) {
-		// made with touch, to be mounted into a container
+		// Somebody has made it with touch, to mount it into a container.
 		l.Logf(logs.Warning, "The RDB file %s is empty. Starting without data.", path)
 		return nil
 	}

@@ -254,7 +254,8 @@ func TestUnreadableSnapshot(t *testing.T) {
 			}
 			return f
 		}))
-		if err := r.Open(); !errors.Is(err, syscall.EIO) || !strings.Contains(err.Error(), "/dump.rdb") || !r.logged("/dump.rdb") {
+		err := r.Open()
+		if !errors.Is(err, syscall.EIO) || !strings.Contains(err.Error(), "/dump.rdb") || !r.logged("/dump.rdb") {
 			t.Errorf("%s fails: %v, log %q", kind, err, r.log)
 		}
 	}

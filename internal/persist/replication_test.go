@@ -239,7 +239,8 @@ func TestCancelledExportIsIncomplete(t *testing.T) {
 			cancel(x)
 			return b.Write(p)
 		}))
-		if _, loadErr := rdb.Load(&b, rdb.LoadOptions{}, rdb.Discard{}); err == nil || loadErr == nil || !x.Cancelled() {
+		_, loadErr := rdb.Load(&b, rdb.LoadOptions{}, rdb.Discard{})
+		if err == nil || loadErr == nil || !x.Cancelled() {
 			t.Errorf("%s: Stream returned %v, and loading %v", name, err, loadErr)
 		}
 		next, err := r.export(newest)

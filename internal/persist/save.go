@@ -367,10 +367,16 @@ func (s *Saver) info() Info {
 	defer s.mu.Unlock()
 	j := s.jobs.state()
 	i := Info{
-		Saving: j.running == backgroundSaving, Dirty: s.Dirty.Load(), LastSave: s.history.lastSave,
-		LastOK:      s.history.lastOK,
-		LastSeconds: s.history.lastSeconds, CurrentSeconds: -1, Saves: s.history.saves,
-		RewriteWaits: j.scheduled[rewriting], RewriteRunning: j.running == rewriting, SnapshotRunning: j.cut != nil,
+		Saving:          j.running == backgroundSaving,
+		Dirty:           s.Dirty.Load(),
+		LastSave:        s.history.lastSave,
+		LastOK:          s.history.lastOK,
+		LastSeconds:     s.history.lastSeconds,
+		CurrentSeconds:  -1,
+		Saves:           s.history.saves,
+		RewriteWaits:    j.scheduled[rewriting],
+		RewriteRunning:  j.running == rewriting,
+		SnapshotRunning: j.cut != nil,
 	}
 	if i.Saving {
 		i.CurrentSeconds = s.now() - s.history.lastTry

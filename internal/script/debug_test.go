@@ -98,7 +98,7 @@ func TestSandboxInCluster(t *testing.T) {
 		return strings.Contains(s.Do("CLUSTER", "INFO").Text, "state:ok")
 	})
 	for _, commands := range []string{coreCommands, seriesCommands, moduleCommands} {
-		compareWithRealRuns(t, s, strings.ReplaceAll(commands, "@", "{a}@"), 20)
+		compareWithRealRuns(t, s, strings.ReplaceAll(commands, "@", "{a}@"), testkit.Cases(4, 20))
 	}
 }
 
@@ -134,7 +134,7 @@ func TestSandboxLeavesSearchAlone(t *testing.T) {
 func TestSandbox(t *testing.T) {
 	s := startForDebugging(t, "--appendonly", "yes", "--appendfsync", "no", "--notify-keyspace-events", "EA")
 	for _, commands := range []string{seriesCommands, moduleCommands, coreCommands} {
-		compareWithRealRuns(t, s, commands, 150)
+		compareWithRealRuns(t, s, commands, testkit.Cases(30, 150))
 	}
 	c := s.Dial(t)
 	listener, digest := s.Dial(t), c.MustDo("DEBUG", "DIGEST").Text

@@ -103,7 +103,7 @@ func TestBusy(t *testing.T) {
 		},
 		{"function", "FUNCTION", "stay", ""},
 	}
-	for _, d := range busyDrivers {
+	for _, d := range busyDrivers[:testkit.Cases(2, len(busyDrivers))] {
 		t.Run(d.name, func(t *testing.T) {
 			r := startBusy(t, d.driver, d.threads)
 			r.dial().MustDo("FUNCTION", "LOAD", busyLibrary)
@@ -198,7 +198,8 @@ func (r *busyRig) refused(c *testkit.Client, kill string) {
 	if kill == "SCRIPT" {
 		wantText(r.t, c.Do("FUNCTION", "STATS"), busy)
 		wantText(r.t, c.Do("FUNCTION", "KILL"), busy)
-	} else if got, ok := c.Do("FUNCTION", "STATS").Get("running_script"); !ok || !strings.Contains(got.String(), "stay") {
+	} else if got, ok := c.Do("FUNCTION", "STATS").Get("running_script"); !ok ||
+		!strings.Contains(got.String(), "stay") {
 		r.t.Errorf("FUNCTION STATS knows of %s", got)
 	}
 }
@@ -292,7 +293,8 @@ func TestBusySameTick(t *testing.T) {
 	for i, c := range append(same, same[4:]...) {
 		reply, err := c.Receive()
 		testkit.NoError(t, err)
-		if known := map[string]bool{"x": true, "1": true, "": true}; !known[reply.Text] && !strings.HasPrefix(reply.Text, "BUSY ") {
+		known := map[string]bool{"x": true, "1": true, "": true}
+		if !known[reply.Text] && !strings.HasPrefix(reply.Text, "BUSY ") {
 			t.Errorf("client %d got %s", i, reply)
 		}
 	}

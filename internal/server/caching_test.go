@@ -41,7 +41,8 @@ func (r *cachingReader) get(key string) (int64, error) {
 // flag must not hold less of the key. Readers that lose one message in a hundred must
 // be found out, or the test would prove nothing.
 func TestCachesAreNeverBehind(t *testing.T) {
-	const loops, keys, readers, rounds = 4, 4, 6, 1_500
+	const loops, keys, readers = 4, 4, 6
+	rounds := testkit.Cases(200, 1500)
 	s := testkit.StartSigrun(t, "--io-threads", strconv.Itoa(loops))
 	for _, lossy := range []bool{false, true} {
 		s.Do("FLUSHALL")

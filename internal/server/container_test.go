@@ -48,7 +48,8 @@ func TestEnvironment(t *testing.T) {
 		}
 		d := json.NewDecoder(strings.NewReader(line))
 		d.DisallowUnknownFields()
-		if err := d.Decode(&entry); err != nil || entry.PID != s.Pid || entry.Role == "" || entry.Level == "" || len(entry.Timestamp) != 13 {
+		err := d.Decode(&entry)
+		if err != nil || entry.PID != s.Pid || entry.Role == "" || entry.Level == "" || len(entry.Timestamp) != 13 {
 			t.Errorf("%s: %v", line, err)
 		}
 		told = told || strings.Contains(entry.Message, "SIGRUN_TYPO")

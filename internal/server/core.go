@@ -64,7 +64,8 @@ func (o *Options) setDefaults() {
 	if o.Exit == nil {
 		o.Exit = func(int) {}
 	}
-	if exit := o.Exit; o.Abort == nil {
+	exit := o.Exit
+	if o.Abort == nil {
 		o.Abort = func(sig syscall.Signal) { exit(128 + int(sig)) }
 	}
 }

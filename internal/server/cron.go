@@ -126,8 +126,10 @@ func (k *keeper) period() time.Duration {
 func (k *keeper) rests() bool {
 	s := k.s
 	calls := s.engine.Stats.RecentCalls()
-	busy := calls != k.calls || k.untidy || k.sweeper.Volatile() || s.ks.PendingFrees() > 0 || !s.persist.Quiet() ||
-		s.engine.State.Load()&^(state.MemoryLimit|state.Replica) != 0 || s.engine.Local.Expiring() > 0 || s.host.Knobs.NoCron.Load()
+	hasGarbage := k.untidy || s.ks.PendingFrees() > 0
+	hasExpiries := k.sweeper.Volatile() || s.engine.Local.Expiring() > 0
+	unusual := s.engine.State.Load()&^(state.MemoryLimit|state.Replica) != 0 || s.host.Knobs.NoCron.Load()
+	busy := calls != k.calls || hasGarbage || hasExpiries || unusual || !s.persist.Quiet()
 	k.calls = calls
 	k.idle++
 	if busy {

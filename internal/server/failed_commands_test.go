@@ -102,7 +102,8 @@ func TestFirstFailureOfAllLanesIsReported(t *testing.T) {
 	const before = "SET a 1; SET b 1;"
 	fsys := diskWith(t, before+lines.String())
 	_, err := tryStart(t, fsys, clock.Real, "appendonly", "yes")
-	if want := fmt.Sprintf("at offset %d:", len(commandsOf(before))); err == nil || !strings.Contains(err.Error(), want) {
+	want := fmt.Sprintf("at offset %d:", len(commandsOf(before)))
+	if err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("the start ends with %v, want %s", err, want)
 	}
 	if report, _ := checkAOF(t, fsys); !strings.Contains(report, "count=200") {

@@ -49,7 +49,8 @@ func TestFullDisk(t *testing.T) {
 		testkit.Eventually(t, "a client that waits", func() bool {
 			return s.engine.Sessions.Counts.Blocked.Load() == 1
 		})
-		if write := []string{"RPUSH", "list", "a"}; round%2 == 0 {
+		write := []string{"RPUSH", "list", "a"}
+		if round%2 == 0 {
 			writer.Send(write...)
 		} else {
 			writer.Send("EVAL", "return redis.call(unpack(ARGV))", "0", write[0], write[1], write[2])
@@ -88,7 +89,8 @@ func TestFullDisk(t *testing.T) {
 		}
 		testkit.Eventually(t, "writes to be taken", func() bool { return !c.Do("SET", "k", "before").IsError() })
 	}
-	if got, want := digest(client(t, startOn(t, mem.Clone(), clock.Real, "appendonly", "yes"))), digest(c); got != want {
+	restarted := client(t, startOn(t, mem.Clone(), clock.Real, "appendonly", "yes"))
+	if got, want := digest(restarted), digest(c); got != want {
 		t.Errorf("a restart finds %s, not %s", got, want)
 	}
 }

@@ -55,10 +55,11 @@ func fill(c *testkit.Client, prefix string, n int, options ...string) (refused i
 func TestEvictionKeepsTheLimit(t *testing.T) {
 	s := testkit.StartSigrun(t)
 	c := s.Dial(t)
-	for _, policy := range []string{
+	policies := []string{
 		"allkeys-lru", "allkeys-lfu", "allkeys-random", "volatile-lru", "volatile-lfu", "volatile-random",
 		"volatile-ttl",
-	} {
+	}
+	for _, policy := range policies[:testkit.Cases(1, len(policies))] {
 		t.Run(policy, func(t *testing.T) {
 			c.MustDo("FLUSHALL", "SYNC")
 			c.MustDo("CONFIG", "RESETSTAT")
@@ -239,12 +240,13 @@ func TestMovesToAnotherPort(t *testing.T) {
 	s, taken := testkit.StartSigrun(t), testkit.StartSigrun(t)
 	c := s.Dial(t)
 	r := c.Do("CONFIG", "SET", "port", strconv.Itoa(taken.Port))
-	if want := "ERR CONFIG SET failed (possibly related to argument 'port') - Unable to listen on this port. Check server logs."; r.Text != want {
+	const failed = "ERR CONFIG SET failed (possibly related to argument "
+	if r.Text != failed+"'port') - Unable to listen on this port. Check server logs." {
 		t.Errorf("a port that is taken is answered with %v", r)
 	}
 	s.Dial(t).MustDo("PING") // still at the old one
 	r = c.Do("CONFIG", "SET", "bind", "192.0.2.1")
-	if want := "ERR CONFIG SET failed (possibly related to argument 'bind') - Failed to bind to specified addresses."; r.Text != want {
+	if r.Text != failed+"'bind') - Failed to bind to specified addresses." {
 		t.Errorf("an address of others is answered with %v", r)
 	}
 	port := testkit.FreePort(t)

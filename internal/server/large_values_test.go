@@ -212,7 +212,7 @@ func TestRewritesOfLargeValues(t *testing.T) {
 			c := client(t, s)
 			fillLarge(c)
 			stop := changeAll(t, s)
-			for range 3 {
+			for range testkit.Cases(1, 3) {
 				fillLarge(c)
 				c.MustDo("BGREWRITEAOF")
 				testkit.Eventually(t, "the rewrite", idle(s))
@@ -241,7 +241,7 @@ func TestSnapshotOfLargeValues(t *testing.T) {
 	control := client(t, s)
 	fillLarge(control)
 	defer changeAll(t, s)()
-	for round := range 3 {
+	for round := range testkit.Cases(1, 3) {
 		if round > 0 {
 			fillLarge(control) // what was shrunk and deleted is large again
 		}

@@ -68,7 +68,10 @@ func (l *listeners) listenUnix(path string) error {
 	}
 	l.clearSocketPath(path)
 	ln, err := l.net.Listen("unix", path, o)
-	for waited := time.Duration(0); errors.Is(err, syscall.EADDRINUSE) && waited < socketPatience; waited += socketPoll {
+	for waited := time.Duration(0); waited < socketPatience; waited += socketPoll {
+		if !errors.Is(err, syscall.EADDRINUSE) {
+			break
+		}
 		clock.Sleep(socketPoll)
 		ln, err = l.net.Listen("unix", path, o)
 	}
@@ -99,7 +102,7 @@ func (l *listeners) removeSocketFile() {
 func (l *listeners) clearSocketPath(path string) {
 	switch info, err := l.FS.Stat(path); {
 	case errors.Is(err, vfs.ErrNotExist), err == nil && info.Mode().IsRegular() && info.Size() == 0:
-		// the first may be a dangling link
+		// A file that does not exist may be a dangling link.
 		_ = l.FS.Remove(path)
 	case err == nil && info.Mode().IsRegular():
 		kept := path + ".replaced-" + strconv.FormatInt(clock.Millis(l.Clock), 10)
@@ -187,8 +190,8 @@ func listenOnAll[L io.Closer](
 // isMissing reports whether err means that the machine lacks an address, which may be
 // so if that is optional, or a whole family of them.
 func isMissing(err error, optional bool) bool {
-	return optional && errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, syscall.EAFNOSUPPORT) || errors.Is(err,
-		syscall.EPROTONOSUPPORT)
+	unsupported := errors.Is(err, syscall.EAFNOSUPPORT) || errors.Is(err, syscall.EPROTONOSUPPORT)
+	return unsupported || optional && errors.Is(err, syscall.EADDRNOTAVAIL)
 }
 
 // networkOf is what an address of the setting bind means to netio.

@@ -242,7 +242,8 @@ func TestAOFOfMoreDatabases(t *testing.T) {
 	if _, err := tryStart(t, fsys, clock.Real, "appendonly", "yes"); err == nil {
 		t.Error("the server starts with 16 databases")
 	}
-	if got := client(t, startOn(t, fsys, clock.Real, "appendonly", "yes", "databases", "32")).MustDo("GET", "k").Text; got != "v" {
+	got := client(t, startOn(t, fsys, clock.Real, "appendonly", "yes", "databases", "32")).MustDo("GET", "k").Text
+	if got != "v" {
 		t.Errorf("k is %q", got)
 	}
 }

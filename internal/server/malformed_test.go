@@ -24,7 +24,8 @@ func TestMalformedConfigSetHidesValues(t *testing.T) {
 	c := client(t, startOn(t, vfs.NewMem(), clock.Real))
 	c.MustDo("CONFIG", "SET", "slowlog-log-slower-than", "0")
 	c.Do("CONFIG", "SET", "requirepass", "open", "sesame")
-	if got := string(c.MustDo("SLOWLOG", "GET").Raw); !strings.Contains(got, "requirepass") || strings.Contains(got, "sesame") {
+	got := string(c.MustDo("SLOWLOG", "GET").Raw)
+	if !strings.Contains(got, "requirepass") || strings.Contains(got, "sesame") {
 		t.Errorf("the slow log has %q", got)
 	}
 }

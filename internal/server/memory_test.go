@@ -43,6 +43,7 @@ func TestMemoryReturnsByDefault(t *testing.T) {
 }
 
 func TestPurgeWhenDefragIsOff(t *testing.T) {
+	testkit.Long(t, "it fills two servers")
 	for _, off := range [][]string{{"--activedefrag", "no"}, {"--active-defrag-ignore-bytes", "100mb"}} {
 		c := testkit.StartSigrun(t, off...).Dial(t)
 		thin(c)
@@ -56,7 +57,8 @@ func TestPurgeWhenDefragIsOff(t *testing.T) {
 		if !compact(t, c) {
 			t.Error("MEMORY PURGE answered before memory was returned")
 		}
-		if got := c.Pipeline([]string{"MULTI"}, []string{"MEMORY", "PURGE"}, []string{"EXEC"})[2].String(); !strings.Contains(got, "OK") {
+		got := c.Pipeline([]string{"MULTI"}, []string{"MEMORY", "PURGE"}, []string{"EXEC"})[2].String()
+		if !strings.Contains(got, "OK") {
 			t.Errorf("MEMORY PURGE in a transaction: %s", got)
 		}
 	}

@@ -140,7 +140,8 @@ func (r *rightsRig) seed() {
 func (r *rightsRig) dataCommands() (found []*command.Spec) {
 	for id := range r.s.table.Len() {
 		spec := r.s.table.ByID(id)
-		const others = command.CatConnection | command.CatPubSub | command.CatTransaction | command.CatAdmin | command.CatScripting
+		const others = command.CatConnection | command.CatPubSub | command.CatTransaction | command.CatAdmin |
+			command.CatScripting
 		onData := spec.Any(command.Write|command.ReadOnly) || spec.Categories&command.CatKeyspace != 0 || hasKey(spec)
 		if spec.Run != nil && onData && spec.Categories&others == 0 {
 			found = append(found, spec)
@@ -181,7 +182,8 @@ func (r *rightsRig) try(spec *command.Spec) {
 	defer r.mu.Unlock()
 	r.on = false
 	r.judge(spec, line)
-	if strings.Contains(reply.String(), secret) && !slices.ContainsFunc(line, func(w string) bool { return strings.Contains(w, secret) }) {
+	if strings.Contains(reply.String(), secret) &&
+		!slices.ContainsFunc(line, func(w string) bool { return strings.Contains(w, secret) }) {
 		r.t.Errorf("%q tells what may not be read: %s", line, reply)
 	}
 }

@@ -84,6 +84,7 @@ func TestPinnedValueStaysWhereItWasReceived(t *testing.T) {
 // TestPinnedValuesUnderLoad has clients pipeline large values of many sizes while the AOF is
 // rewritten. All replies are right, and so is what a restart finds.
 func TestPinnedValuesUnderLoad(t *testing.T) {
+	testkit.Long(t, "it sends hundreds of megabytes")
 	for _, preamble := range []string{"yes", "no"} {
 		withLargeValues(t, func(t *testing.T, r *busyRig) {
 			var clients sync.WaitGroup

@@ -44,7 +44,7 @@ func TestKillTime(t *testing.T) {
 // TestManySubscribers: each of 10,000 subscribers of a channel gets all messages. Half of
 // them come over TCP if there may be as many open files.
 func TestManySubscribers(t *testing.T) {
-	many := 10_000
+	many := testkit.Cases(1000, 10_000)
 	if testkit.Race {
 		many /= 10
 	}

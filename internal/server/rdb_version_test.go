@@ -95,7 +95,8 @@ func TestRDBVersionTooOld(t *testing.T) {
 		c.MustDo("HSET", "h", "a", "1", "b", "2")
 		c.MustDo(x.create...)
 		want := c.MustDo(x.show...).String()
-		if !c.Do("SAVE").IsError() || vfs.Exists(fsys, "/dump.rdb") || !strings.Contains(c.Do(x.dump...).Text, "can't hold") {
+		if !c.Do("SAVE").IsError() || vfs.Exists(fsys, "/dump.rdb") ||
+			!strings.Contains(c.Do(x.dump...).Text, "can't hold") {
 			t.Errorf("version %s takes %v", x.old, x.create)
 		}
 		c.MustDo("CONFIG", "SET", "rdb-version", x.enough)

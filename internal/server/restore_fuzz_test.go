@@ -62,7 +62,8 @@ func restore(t testing.TB, c *testkit.Client, payloads ...[]byte) (taken int) {
 			if used := replies[i*(1+len(traffic))+1+memoryAsked].Int(); used > int64(4*len(p)+1<<20) {
 				t.Fatalf("payload %q of %d bytes takes %d bytes", p, len(p), used)
 			}
-		case !strings.HasPrefix(reply.Text, "ERR Bad data format") && !strings.HasPrefix(reply.Text, "ERR Unsupported foreign") &&
+		case !strings.HasPrefix(reply.Text, "ERR Bad data format") &&
+			!strings.HasPrefix(reply.Text, "ERR Unsupported foreign") &&
 			!strings.HasPrefix(reply.Text, "ERR DUMP payload version"):
 			t.Fatalf("payload %q: %s", p, reply)
 		}

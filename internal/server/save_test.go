@@ -156,7 +156,7 @@ func TestSnapshotIsThePrefixOfTheAOF(t *testing.T) {
 	fillKeys(client(t, s), 2000)
 	stop := writers(t, s, 6)
 	defer stop()
-	for range 5 {
+	for range testkit.Cases(1, 5) {
 		incr := aofAtCut(t, s)
 		testkit.Eventually(t, "the snapshot", idle(s))
 		rdb, err := vfs.ReadFile(fsys, "/dump.rdb")
@@ -317,7 +317,8 @@ func TestSaveOnBadDisk(t *testing.T) {
 		bad.Store(-1)
 		c.MustDo("SAVE")
 		testkit.Eventually(t, "writes to be taken", func() bool { return !c.Do("SET", "x", "1").IsError() })
-		if got, want := content(startOn(t, mem.Clone(), nil)), content(s); len(got) != len(want) && len(got)+1 != len(want) {
+		got, want := content(startOn(t, mem.Clone(), nil)), content(s)
+		if len(got) != len(want) && len(got)+1 != len(want) {
 			t.Errorf("after a failing %s the file has %d keys, want %d", kind, len(got), len(want))
 		}
 	}

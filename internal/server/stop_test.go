@@ -200,7 +200,7 @@ func TestReloadBesideRewrite(t *testing.T) {
 		}
 	})
 	c := client(t, s)
-	for range 3000 {
+	for range testkit.Cases(300, 3000) {
 		c.MustDo("DEBUG", "LOADAOF") // after a rewrite that is under way
 	}
 	stop.Store(true)

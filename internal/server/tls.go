@@ -42,16 +42,23 @@ var errTLS = errors.New("Unable to update TLS configuration. Check server logs."
 // settings are the settings for certs.Load.
 func (c *credentials) settings() tlsconfig.Options {
 	str, on := c.Config.String, c.Config.Bool
+	checksClients := c.Config.Int(config.TLSAuthClients) != config.TLSAuthNo
 	return tlsconfig.Options{
-		CertFile: str(config.TLSCertFile), KeyFile: str(config.TLSKeyFile), KeyPass: str(config.TLSKeyFilePass),
-		ClientCertFile: str(config.TLSClientCertFile), ClientKeyFile: str(config.TLSClientKeyFile),
-		ClientKeyPass: str(config.TLSClientKeyFilePass),
-		CACertFile:    str(config.TLSCACertFile), CACertDir: str(config.TLSCACertDir),
-		DHParamsFile: str(config.TLSDHParamsFile),
-		Protocols:    str(config.TLSProtocols), Ciphers: str(config.TLSCiphers),
-		Ciphersuites: str(config.TLSCiphersuites),
-		NeedCA:       c.Config.Int(config.TLSAuthClients) != config.TLSAuthNo || on(config.TLSCluster) || on(config.TLSReplication),
-		Resume:       on(config.TLSSessionCaching), ResumeSeconds: c.Config.Int(config.TLSSessionCacheTimeout),
+		CertFile:       str(config.TLSCertFile),
+		KeyFile:        str(config.TLSKeyFile),
+		KeyPass:        str(config.TLSKeyFilePass),
+		ClientCertFile: str(config.TLSClientCertFile),
+		ClientKeyFile:  str(config.TLSClientKeyFile),
+		ClientKeyPass:  str(config.TLSClientKeyFilePass),
+		CACertFile:     str(config.TLSCACertFile),
+		CACertDir:      str(config.TLSCACertDir),
+		DHParamsFile:   str(config.TLSDHParamsFile),
+		Protocols:      str(config.TLSProtocols),
+		Ciphers:        str(config.TLSCiphers),
+		Ciphersuites:   str(config.TLSCiphersuites),
+		NeedCA:         checksClients || on(config.TLSCluster) || on(config.TLSReplication),
+		Resume:         on(config.TLSSessionCaching),
+		ResumeSeconds:  c.Config.Int(config.TLSSessionCacheTimeout),
 	}
 }
 

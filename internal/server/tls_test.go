@@ -183,12 +183,14 @@ func TestTLSPorts(t *testing.T) {
 	c := testkit.Dial(t, s.plain)
 	_, port, _ := net.SplitHostPort(s.addr)
 	c.MustDo("CONFIG", "SET", "tls-port", "0")
-	if s.reaches(s.usual()) || info(c, "tls_server_cert_serial") != "none" || info(c, "tls_ca_cert_expires_in_seconds") != "0" {
+	if s.reaches(s.usual()) || info(c, "tls_server_cert_serial") != "none" ||
+		info(c, "tls_ca_cert_expires_in_seconds") != "0" {
 		t.Error("there still is TLS")
 	}
 	c.MustDo("CONFIG", "SET", "port", port)
 	testkit.Dial(t, s.addr).MustDo("PING")
-	if r := c.Do("CONFIG", "SET", "tls-port", port); !strings.HasSuffix(r.Text, "Unable to listen on this port. Check server logs.") {
+	const taken = "Unable to listen on this port. Check server logs."
+	if r := c.Do("CONFIG", "SET", "tls-port", port); !strings.HasSuffix(r.Text, taken) {
 		t.Errorf("a port that is taken: %s", r)
 	}
 	testkit.Dial(t, s.addr).MustDo("PING")
@@ -226,7 +228,8 @@ func TestTLSStart(t *testing.T) {
 	if err == nil {
 		_ = s.Close()
 	}
-	if err == nil || !log.has("Failed to load certificate: /nix: No such file or directory") || !log.has("Failed to configure TLS.") {
+	if err == nil || !log.has("Failed to load certificate: /nix: No such file or directory") ||
+		!log.has("Failed to configure TLS.") {
 		t.Errorf("started with %v and says %s", err, log.all.String())
 	}
 }
@@ -449,6 +452,7 @@ func TestTLSWithValkeyCLI(t *testing.T) {
 // that is there already is served meanwhile; how quickly is measured beside a server
 // with the machine to itself, not here, where clients and server are one process.
 func TestTLSStorm(t *testing.T) {
+	testkit.Long(t, "it makes thousands of handshakes")
 	storm := int64(2000)
 	switch {
 	case testkit.Race:

@@ -11,6 +11,14 @@ import (
 // tests that need nothing but Go run, and random tests try fewer cases.
 func All() bool { return os.Getenv("SIGRUN_TESTS") == "all" }
 
+// Cases returns how many cases, rounds or clients a test should use: all if [All] is true, and quick otherwise.
+func Cases(quick, all int) int {
+	if All() {
+		return all
+	}
+	return quick
+}
+
 // Long skips a test unless [All] is true. It is for tests that need more than Go, or take many seconds.
 func Long(t testing.TB, why string) {
 	t.Helper()

@@ -169,7 +169,8 @@ func (st *Store) save(c *command.Ctx) error {
 		return errNoFile
 	}
 	text := strings.Join(st.Users.Lines(), "\n") + "\n"
-	if err := vfs.WriteFileAtomic(st.fs, st.path(), []byte(text), cmp.Or(vfs.Perm(st.fs, st.path()), filePerm)); err != nil {
+	perm := cmp.Or(vfs.Perm(st.fs, st.path()), filePerm)
+	if err := vfs.WriteFileAtomic(st.fs, st.path(), []byte(text), perm); err != nil {
 		st.logf(logs.Warning, "Writing ACL file for ACL SAVE: %s", vfs.Reason(err))
 		return command.ReplyError(
 			"ERR There was an error trying to save the ACLs. Please check the server logs for more information")

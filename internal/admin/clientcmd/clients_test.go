@@ -87,11 +87,16 @@ func TestListTellsTheTruth(t *testing.T) {
 			t.Errorf("%s=%s, want %s", name, f[name], value)
 		}
 	}
-	if in := f.number(t, "tot-net-in") - first.number(t, "tot-net-in"); in != len("*2\r\n$6\r\nSELECT\r\n$1\r\n5\r\n"+
-		"*3\r\n$5\r\nWATCH\r\n$1\r\na\r\n$1\r\nb\r\n"+"*1\r\n$5\r\nMULTI\r\n"+"*3\r\n$3\r\nSET\r\n$1\r\na\r\n$3\r\nxyz\r\n"+"*2\r\n$3\r\nGET\r\n$5\r\nab") {
+	const sent = "*2\r\n$6\r\nSELECT\r\n$1\r\n5\r\n" +
+		"*3\r\n$5\r\nWATCH\r\n$1\r\na\r\n$1\r\nb\r\n" +
+		"*1\r\n$5\r\nMULTI\r\n" +
+		"*3\r\n$3\r\nSET\r\n$1\r\na\r\n$3\r\nxyz\r\n" +
+		"*2\r\n$3\r\nGET\r\n$5\r\nab"
+	if in := f.number(t, "tot-net-in") - first.number(t, "tot-net-in"); in != len(sent) {
 		t.Errorf("received %d bytes", in)
 	}
-	if out := f.number(t, "tot-net-out") - first.number(t, "tot-net-out"); out != len("+OK\r\n+OK\r\n+OK\r\n+QUEUED\r\n") {
+	out := f.number(t, "tot-net-out") - first.number(t, "tot-net-out")
+	if out != len("+OK\r\n+OK\r\n+OK\r\n+QUEUED\r\n") {
 		t.Errorf("sent %d bytes", out)
 	}
 	if f.number(t, "id") <= list(t, me)["me"].number(t, "id") {

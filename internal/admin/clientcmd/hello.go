@@ -150,7 +150,7 @@ func writeHello(c *command.Ctx, s *session.Session) {
 	w.BulkString("id")
 	w.Int(int64(s.ID))
 	w.BulkString("mode")
-	w.BulkString(config.Mode(exec.EngineOf(c).Config))
+	w.BulkString(exec.EngineOf(c).Config.Mode())
 	if hasRole {
 		w.BulkString("role")
 		if exec.EngineOf(c).State.Any(state.Replica) {

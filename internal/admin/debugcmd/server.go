@@ -137,7 +137,8 @@ func setSkipChecksum(_ *debugger, c *command.Ctx) error {
 // DEBUG SLOTMIGRATION PREVENT-PAUSE | PREVENT-FAILOVER 0 | 1
 
 func holdSlotMigration(_ *debugger, c *command.Ctx) error {
-	switch knobs := &exec.EngineOf(c).Host.Knobs; {
+	knobs := &exec.EngineOf(c).Host.Knobs
+	switch {
 	case command.Is(c.Arg(2), "prevent-pause"):
 		knobs.NoSlotPause.Store(isOn(c.Arg(3)))
 	case command.Is(c.Arg(2), "prevent-failover"):

@@ -87,7 +87,7 @@ func Text(w *exec.Worker, s Server, words ...string) string {
 // tell appends the sections that the words name.
 func (r *report) tell(words [][]byte) {
 	all := slices.Clone(sections)
-	for _, m := range r.modules {
+	for _, m := range r.modules.sections {
 		lines := func(r *report) { r.b = m.Append(r.b) }
 		all = append(all, section{name: m.Name, title: m.Title, scope: inEverything, lines: lines})
 	}

@@ -22,8 +22,7 @@ import (
 
 // report is what is known when the command runs, and the text that tells it.
 type report struct {
-	modules         []Section
-	leftOut         int64 // definitions that a module could not take
+	modules         moduleInfo
 	engine          *exec.Engine
 	cfg             *config.Store
 	host            *stats.Host
@@ -49,6 +48,12 @@ type report struct {
 	b []byte
 }
 
+// moduleInfo is what the modules have to tell.
+type moduleInfo struct {
+	sections []Section
+	leftOut  int64 // definitions that a module could not take
+}
+
 // certInfos are the certificates in use.
 type certInfos struct{ server, client, ca tlsconfig.Info }
 
@@ -72,7 +77,7 @@ func gather(w *exec.Worker, tx *keyspace.Txn, s Server) *report {
 		cpu: e.Host.Machine.CPU(), wall: e.Clock.Wall(), aof: s.Persist().AOF.Info(),
 		migrateSockets: s.MigrateSockets(),
 	}
-	r.modules, r.leftOut = s.ModuleSections(), s.Persist().Modules.LeftOut()
+	r.modules = moduleInfo{sections: s.ModuleSections(), leftOut: s.Persist().Modules.LeftOut()}
 	r.repl, r.slots = s.Replication().Info(w), s.Slots().Info(w)
 	r.replIn, r.replOut = s.Replication().Traffic()
 	r.in = r.replIn // no loop counts these

@@ -54,7 +54,7 @@ var serverRows = []row{
 // multiplexing is how sockets are waited for.
 var multiplexing = map[bool]string{true: "epoll", false: "net"}[runtime.GOOS == "linux"]
 
-var mode = text(func(r *report) string { return config.Mode(r.cfg) })
+var mode = text(func(r *report) string { return r.cfg.Mode() })
 
 // listeners are the lines about where clients may connect.
 func listeners(r *report) {

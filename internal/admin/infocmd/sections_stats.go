@@ -304,7 +304,7 @@ var sigrunRows = []row{
 	{"sigrun_audit_suppressed", num(func(r *report) int64 { return r.engine.Stats.AuditSuppressed() })},
 	{"sigrun_log_suppressed", num(func(r *report) int64 { return r.engine.ClientLog.Suppressed() })},
 	{"sigrun_contained_panics", num(func(r *report) int64 { return r.engine.Panics.Count() })},
-	{"sigrun_index_definitions_left_out", num(func(r *report) int64 { return r.leftOut })},
+	{"sigrun_index_definitions_left_out", num(func(r *report) int64 { return r.modules.leftOut })},
 	{"sigrun_cluster_dirty_keys", num(func(r *report) int64 { return r.slots.DirtyKeys })},
 	{"sigrun_repl_spill_bytes", num(func(r *report) int64 { return r.repl.Spilled })},
 	{"sigrun_repl_spill_limit", setting(config.ReplSpillLimit)},

@@ -218,7 +218,10 @@ func TestHelp(t *testing.T) {
 	help := tree(t, run(table, false, "command help")).Texts()
 	for _, sub := range table.Lookup([]byte("command")).Sub {
 		word := strings.ToUpper(sub.SubName())
-		if !slices.ContainsFunc(help, func(line string) bool { return line == word || strings.HasPrefix(line, word+" ") }) {
+		if !slices.ContainsFunc(help, func(line string) bool {
+			return line == word ||
+				strings.HasPrefix(line, word+" ")
+		}) {
 			t.Errorf("%s isn't told", word)
 		}
 	}

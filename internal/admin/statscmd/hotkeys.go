@@ -157,8 +157,9 @@ func bigKeys(c *command.Ctx, l *hotkeys.Largest, size func(o value.Object) int) 
 			}
 			f.Type, f.Size, f.Len = v.TypeName(), size(v), hotkeys.Len(v)
 		}
-		if (o.kind == "" || strings.EqualFold(o.kind, f.Type)) && !(o.second && o.kind == "" && f.Type == "string") {
-			// bytes are no elements
+		wanted := o.kind == "" || strings.EqualFold(o.kind, f.Type)
+		countsBytes := o.second && o.kind == "" && f.Type == "string" // bytes are no elements
+		if wanted && !countsBytes {
 			all = append(all, f)
 		}
 	}

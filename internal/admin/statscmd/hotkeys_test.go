@@ -49,7 +49,8 @@ func TestHotKeys(t *testing.T) {
 		t.Fatalf("there are %d hot keys", len(all))
 	}
 	first := all[0]
-	if text(first, "key") != "hot" || number(t, first, "db") != 2 || text(first, "type") != "string" || number(t, first, "memory") < 1000 {
+	if text(first, "key") != "hot" || number(t, first, "db") != 2 || text(first, "type") != "string" ||
+		number(t, first, "memory") < 1000 {
 		t.Errorf("the hottest key is %v", first)
 	}
 	if w := number(t, first, "writes-percent"); w > 5 {

@@ -48,7 +48,8 @@ func latencyDoctor(c *command.Ctx) error {
 		}
 	}
 	b = append(b, "\nWhat may help:\n\n"...)
-	if slow := exec.EngineOf(c).Config.Int(config.CommandLogExecutionSlowerThan); limit > 0 && (slow < 0 || slow > limit*1000) {
+	slow := exec.EngineOf(c).Config.Int(config.CommandLogExecutionSlowerThan)
+	if limit > 0 && (slow < 0 || slow > limit*1000) {
 		b = fmt.Appendf(b,
 			"- The slow log may miss these commands. To catch them, use CONFIG SET slowlog-log-slower-than %d.\n",
 			limit*1000)

@@ -90,7 +90,8 @@ func TestDelays(t *testing.T) {
 		c.MustDo("DEBUG", "SLEEP", "0.03")
 		c.MustDo("CONFIG", "SET", "latency-monitor-threshold", "0")
 		r := c.MustDo("LATENCY", "LATEST").Elems
-		if len(r) != 1 || len(r[0].Elems) != 6 || r[0].Elems[0].Text != "command" || r[0].Elems[3].Int() < 30 || r[0].Elems[5].Int() != 2 {
+		if len(r) != 1 || len(r[0].Elems) != 6 || r[0].Elems[0].Text != "command" || r[0].Elems[3].Int() < 30 ||
+			r[0].Elems[5].Int() != 2 {
 			return fmt.Errorf("LATEST is %v", r)
 		}
 		return nil

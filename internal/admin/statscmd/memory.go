@@ -144,9 +144,9 @@ func memoryDoctor(c *command.Ctx) error {
 	e := exec.EngineOf(c)
 	m := e.Host.Meter.Read()
 	if m.Used() < tooEmpty {
-		c.W.Verbatim("txt",
-			[]byte(
-				"This server holds hardly any data yet, so there is nothing to diagnose. Try again when it has more.\n"))
+		const empty = "This server holds hardly any data yet, so there is nothing to diagnose. " +
+			"Try again when it has more.\n"
+		c.W.Verbatim("txt", []byte(empty))
 		return nil
 	}
 	var advice []string
@@ -154,7 +154,8 @@ func memoryDoctor(c *command.Ctx) error {
 		advice = append(advice,
 			"At its peak this server used more than 150% of the memory that it uses now. Freed memory returns to the operating system over time; MEMORY PURGE returns it at once.")
 	}
-	if waste := m.Provided() - m.Used(); float64(m.Provided()) > highFragments*float64(m.Used()) && waste > muchFragments {
+	waste := m.Provided() - m.Used()
+	if float64(m.Provided()) > highFragments*float64(m.Used()) && waste > muchFragments {
 		advice = append(advice,
 			"The process holds "+strconv.FormatInt(waste, 10)+
 				" bytes more than it uses, an overhead of more than 40%. Free blocks are scattered among used ones. Defragmentation returns them unless activedefrag was set to no; MEMORY PURGE does it at once.")

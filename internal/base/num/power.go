@@ -82,7 +82,8 @@ func logPair(x float64) pair {
 	b := sum(a.hi, f)
 	c := sumOrdered(b.hi, -square.hi/2)
 	d := sumOrdered(c.hi, third)
-	lo := a.lo + b.lo + c.lo + d.lo + (e*ln2Lo + t.log.lo) + (p.lo - p.lo*f - square.lo/2 + rest + square.hi*square.hi*q)
+	lo := a.lo + b.lo + c.lo + d.lo + (e*ln2Lo + t.log.lo) +
+		(p.lo - p.lo*f - square.lo/2 + rest + square.hi*square.hi*q)
 	return sumOrdered(d.hi, lo)
 }
 

@@ -196,9 +196,8 @@ var stringRows = rows{
 			oneOf("condition",
 				token("NX").since("2.6.12"),
 				token("XX").since("2.6.12"),
-				text("comparison-value").after("IFEQ").summary(
-					"Sets the key's value only if the current value matches the specified comparison value.").since(
-					"8.1.0"),
+				text("comparison-value").after("IFEQ").since("8.1.0").
+					summary("Sets the key's value only if the current value matches the specified comparison value."),
 			).opt(),
 			token("GET").since("6.2.0").opt(),
 			oneOf("expiration",

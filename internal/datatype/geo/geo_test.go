@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"sigrun/internal/base/rng"
+	"sigrun/internal/testkit"
 )
 
 // exact is the sine (first = 1) or cosine (first = 0) of x by its series, with
@@ -34,6 +35,7 @@ func nearest(f *big.Float) float64 {
 // TestTrig wants the nearest doubles in nearly all cases, and never more than one
 // step from them.
 func TestTrig(t *testing.T) {
+	testkit.Long(t, "it computes thousands of exact values")
 	r := rng.New(1)
 	wrong := map[string]int{}
 	compare := func(name string, x, got, want float64) {

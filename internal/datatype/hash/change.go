@@ -43,7 +43,8 @@ func (h *Hash) Prepare(l *value.Limits, pairs [][]byte) {
 func (h *Hash) Set(l *value.Limits, field, b []byte, expiry int64) Outcome {
 	if h.packed() {
 		lp := h.pack()
-		if expiry < 0 && len(field) <= l.HashValue && len(b) <= l.HashValue && listpack.SafeToAdd(lp, len(field)+len(b)) {
+		isShort := len(field) <= l.HashValue && len(b) <= l.HashValue
+		if expiry < 0 && isShort && listpack.SafeToAdd(lp, len(field)+len(b)) {
 			return h.setPacked(l, lp, field, b)
 		}
 		h.convert()

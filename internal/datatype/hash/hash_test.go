@@ -15,6 +15,7 @@ import (
 	"sigrun/internal/ds/listpack"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
+	"sigrun/internal/testkit"
 	"sigrun/internal/testkit/heaptest"
 )
 
@@ -79,7 +80,8 @@ func (m *model) set(name, text string, expiry int64) {
 		m.t.Fatalf("setting %q: outcome %d, want %d", name, got, want)
 	}
 	m.want[name] = field{text, keep}
-	if expiry >= 0 || len(m.want) > m.limits.HashEntries || len(name) > m.limits.HashValue || len(text) > m.limits.HashValue {
+	if expiry >= 0 || len(m.want) > m.limits.HashEntries || len(name) > m.limits.HashValue ||
+		len(text) > m.limits.HashValue {
 		m.packed = false
 	}
 }
@@ -287,7 +289,7 @@ func TestLarge(t *testing.T) {
 func TestFreeSome(t *testing.T) {
 	heap := heaptest.New(t)
 	h := New(heap)
-	const fields = 30_000
+	fields := testkit.Cases(6000, 30_000)
 	for i := range fields {
 		h.Set(usual, fmt.Appendf(nil, "field:%d", i), []byte(strings.Repeat("v", i%30*200)), NoExpiry)
 	}
@@ -302,7 +304,8 @@ func TestFreeSome(t *testing.T) {
 
 // TestRandomIsFair draws from all forms, with and without dead fields.
 func TestRandomIsFair(t *testing.T) {
-	for _, n := range []int{1, 7, 500, 900} {
+	sizes := []int{1, 7, 900, 500}
+	for _, n := range sizes[:testkit.Cases(3, len(sizes))] {
 		heap := heaptest.New(t)
 		h := New(heap)
 		for i := range n {
@@ -405,7 +408,8 @@ func TestScanSeesAll(t *testing.T) {
 			t.Fatal("the scan doesn't end")
 		}
 	}
-	if n := len(slices.DeleteFunc(slices.Collect(maps.Keys(seen)), func(s string) bool { return s[0] != 's' })); n != 3000 {
+	n := len(slices.DeleteFunc(slices.Collect(maps.Keys(seen)), func(s string) bool { return s[0] != 's' }))
+	if n != 3000 {
 		t.Errorf("%d fields of 3000", n)
 	}
 	h.Free()

@@ -136,8 +136,8 @@ func (t table) setExpiry(p *dict.Pos, expiry int64) {
 	had := rec.HasExpiry()
 	if had != (expiry >= 0) {
 		v := rec.Value()
-		r, to := dict.NewRecord(t.Heap, offheap.Values, dict.Shape{Kind: rec.Kind(), Len: len(v), Expiry: expiry},
-			rec.Key())
+		shape := dict.Shape{Kind: rec.Kind(), Len: len(v), Expiry: expiry}
+		r, to := dict.NewRecord(t.Heap, offheap.Values, shape, rec.Key())
 		copy(to, v)
 		t.AddBytes(offheap.RoundUp(dict.At(t.Heap, r).Size()) - offheap.RoundUp(rec.Size()))
 		t.Dict().Renew(t.Heap, p, r)

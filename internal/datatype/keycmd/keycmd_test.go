@@ -228,7 +228,7 @@ func TestDumpRules(t *testing.T) {
 	if got := r.Do("restore", "l", "0", broken); got != "+OK\r\n" {
 		t.Errorf("unchecked: %q", got)
 	}
-	for _, damaged := range []string{"\x00\x20abc", "\x01\x01\x01a", "\xfe", "\x00"} {
+	for _, damaged := range []string{"\x00\x20abc", "\x01\x02\x01a", "\xfe", "\x00"} {
 		if got := r.Do("restore", "l", "0", damaged+dump[len(dump)-10:], "replace"); got != "-ERR Bad data format\r\n" {
 			t.Errorf("%q: %q", damaged, got)
 		}

@@ -23,8 +23,8 @@ var wordDel, wordRPush = []byte("DEL"), []byte("RPUSH")
 // command gives the same list. It may not if BY or GET read hash fields, because a
 // replay would also find the dead ones.
 func (s *sorter) pusher(name []byte) *pusher {
-	fields := s.by != nil && s.by.field != nil || slices.ContainsFunc(s.gets,
-		func(p pattern) bool { return p.field != nil })
+	hasField := func(p pattern) bool { return p.field != nil }
+	fields := s.by != nil && s.by.field != nil || slices.ContainsFunc(s.gets, hasField)
 	if !fields || !s.c.Propagating() {
 		return nil
 	}

@@ -19,6 +19,7 @@ import (
 	"sigrun/internal/storage/rdb"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/offheap"
+	"sigrun/internal/testkit"
 	"sigrun/internal/testkit/heaptest"
 )
 
@@ -296,7 +297,7 @@ func TestFit(t *testing.T) {
 func TestAddAll(t *testing.T) {
 	h := heaptest.New(t)
 	src := rng.New(5)
-	for range 300 {
+	for range testkit.Cases(60, 300) {
 		var sets [2]Set
 		var want [2]map[string]bool
 		for i := range sets {

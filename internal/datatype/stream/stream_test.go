@@ -219,7 +219,8 @@ func TestCommands(t *testing.T) {
 // redis7 is the payload of a stream that Redis 7.0 dumped, without what follows
 // the value: entries 1-1 and 3-1, entry 1-2 deleted, group g with consumers c, to
 // whom 1-1 is pending, and d, and group h that has read all.
-const redis7 = "13011000000000000000010000000000000001c3343b073b00000018000201400007816102000102010020010201010420034007" +
+const redis7 = "" +
+	"13011000000000000000010000000000000001c3343b073b00000018000201400007816102000102010020010201010420034007" +
 	"00024016200405620281780208200e4020201e0101ff0203010101010203020167010181ffffffffffffffff0100000000000000010000" +
 	"0000000000012be4df08a2010000010201632be4df08a2010000010000000000000001000000000000000101642be4df08a20100000001" +
 	"68030181ffffffffffffffff0000"
@@ -254,7 +255,8 @@ func TestOldForms(t *testing.T) {
 			added, deleted = 2, streamlog.ID{}
 		}
 		c, _ := g.FindConsumer([]byte("c"))
-		if s.Added() != added || s.MaxDeletedID() != deleted || c.Active() != c.Seen() || (s.FirstID() != streamlog.ID{Ms: 1, Seq: 1}) {
+		if s.Added() != added || s.MaxDeletedID() != deleted || c.Active() != c.Seen() ||
+			(s.FirstID() != streamlog.ID{Ms: 1, Seq: 1}) {
 			t.Errorf("type %d: %d added, %v deleted, active %d, seen %d",
 				typ, s.Added(), s.MaxDeletedID(), c.Active(), c.Seen())
 		}

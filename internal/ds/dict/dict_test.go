@@ -73,7 +73,8 @@ func (m *model) check() {
 			m.t.Fatalf("%q is lost", k)
 		}
 		rec := At(m.h, p.Ref())
-		if string(rec.Value()) != w.value || rec.HasExpiry() != (w.expiry >= 0) || rec.HasExpiry() && rec.Expiry() != w.expiry {
+		if string(rec.Value()) != w.value || rec.HasExpiry() != (w.expiry >= 0) ||
+			rec.HasExpiry() && rec.Expiry() != w.expiry {
 			m.t.Fatalf("%q: %q, want %v", k, rec.Value(), w)
 		}
 	}
@@ -248,8 +249,10 @@ func TestRecord(t *testing.T) {
 				rec := At(h, r)
 				rec.SetAccess(0xabcdef)
 				rec.SetEpoch(1)
-				if string(rec.Key()) != key || string(rec.Value()) != value || rec.Access() != 0xabcdef || rec.Epoch() != 1 ||
-					rec.HasExpiry() != (expiry >= 0) || rec.HasExpiry() && rec.Expiry() != expiry || rec.Kind() != KindRaw {
+				if string(rec.Key()) != key || string(rec.Value()) != value || rec.Access() != 0xabcdef ||
+					rec.Epoch() != 1 ||
+					rec.HasExpiry() != (expiry >= 0) || rec.HasExpiry() && rec.Expiry() != expiry ||
+					rec.Kind() != KindRaw {
 					t.Fatalf("record of %d, %d, %d reads differently", klen, vlen, expiry)
 				}
 				rec.SetEpoch(0)

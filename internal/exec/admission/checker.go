@@ -79,7 +79,7 @@ func (c *Checker) Admit(s *session.Session, spec *command.Spec, argv [][]byte, l
 			return err
 		}
 		if step == Memory && (changes != c.Services.changes || c.outdated()) {
-			// eviction may have let others enter all shards
+			// Eviction may have let others lock all shards.
 			return c.Admit(s, spec, argv, nil)
 		}
 	}

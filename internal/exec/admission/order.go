@@ -95,5 +95,6 @@ var anyTrigger = func() (all trigger) {
 // fires reports whether the check at step has to run under the conditions t.
 func (t trigger) fires(step Step) bool {
 	when := &rows[step].when
-	return t.server&when.server != 0 || t.session&when.session != 0 || t.command&when.command != 0 || t.services&(1<<step) != 0
+	return t.server&when.server != 0 || t.session&when.session != 0 || t.command&when.command != 0 ||
+		t.services&(1<<step) != 0
 }

@@ -156,7 +156,8 @@ func (d *Decoder) unit(input []byte, pos int) (allShards, ack bool, err error) {
 		}
 		switch c.Kind {
 		case Change:
-			allShards = allShards || c.Spec.Everywhere(c.Argv) || inMulti && c.Spec.Any(command.UndeclaredKeys|command.LinkedKeys)
+			usesOtherKeys := c.Spec.Any(command.UndeclaredKeys | command.LinkedKeys)
+			allShards = allShards || c.Spec.Everywhere(c.Argv) || inMulti && usesOtherKeys
 		case GetAck:
 			ack = true
 		case Multi, Exec:

@@ -37,7 +37,10 @@ func (b *Clients) Poll() {
 
 // mayResume lets a read finish during a pause, since it was admitted.
 func (b *Clients) mayResume(w *wait) bool {
-	return !b.State.Any(state.Busy|state.Stopping) && (w.spec.Is(command.ReadOnly) || !b.State.Any(state.Paused|state.WritesHeld))
+	if b.State.Any(state.Busy | state.Stopping) {
+		return false
+	}
+	return w.spec.Is(command.ReadOnly) || !b.State.Any(state.Paused|state.WritesHeld)
 }
 
 // Adopt takes over a session that comes from another worker. The caller has entered all

@@ -109,10 +109,7 @@ func (a *auditor) kind(c *command.Ctx, denied bool) string {
 		{config.AuditDenied, "denied", denied},
 		{config.AuditAuth, "auth", spec.Name == "auth" || spec.Name == "hello" && len(c.Argv) > 2},
 		{config.AuditAdmin, "admin", spec.Categories&command.CatAdmin != 0},
-		{
-			config.AuditWrite, "write",
-			spec.Is(command.Write) || spec.Categories&command.CatScripting != 0 && spec.Is(command.MayReplicate),
-		},
+		{config.AuditWrite, "write", mayWrite(spec)},
 		{config.AuditRead, "read", spec.Is(command.ReadOnly)},
 	} {
 		if k.fits && a.events&k.bit != 0 {
@@ -145,4 +142,9 @@ func requestedUser(c *command.Ctx) string {
 		}
 	}
 	return "default"
+}
+
+// mayWrite reports whether a command writes, or runs a script that may.
+func mayWrite(spec *command.Spec) bool {
+	return spec.Is(command.Write) || spec.Categories&command.CatScripting != 0 && spec.Is(command.MayReplicate)
 }

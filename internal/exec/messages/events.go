@@ -47,9 +47,8 @@ func (e *Events) KeyEvent(class command.EventClass, event string, key []byte, db
 // classBits has the bit of notify-keyspace-events for each bit of command.EventClass.
 var classBits = [...]int64{
 	config.NotifyGeneric, config.NotifyString, config.NotifyList, config.NotifySet, config.NotifyHash,
-	config.NotifyZSet,
-	config.NotifyExpired, config.NotifyEvicted, config.NotifyStream, config.NotifyKeyMiss, config.NotifyModule,
-	config.NotifyNew,
+	config.NotifyZSet, config.NotifyExpired, config.NotifyEvicted, config.NotifyStream, config.NotifyKeyMiss,
+	config.NotifyModule, config.NotifyNew,
 }
 
 func settingBits(classes command.EventClass) (bits int64) {

@@ -26,7 +26,7 @@ const (
 	Replica                      // the server follows a primary: keys expire only when that says so
 	WritesHeld                   // replication keeps the feed still; unlike Paused, clients cannot end it
 	Debugging                    // SCRIPT DEBUG SYNC has stopped a script halfway
-	// a replica without keys loads a snapshot; unlike Loading, it can be reconfigured meanwhile
+	// FirstLoad is a replica without keys that loads a snapshot. Unlike in Loading, it can be reconfigured meanwhile.
 	FirstLoad
 )
 

@@ -18,7 +18,8 @@ func TestReplyInPieces(t *testing.T) {
 	const wire = "%2\r\n+a name longer than the buffer\r\n*2\r\n:-7\r\n$-1\r\n$1\r\nb\r\n=24\r\n" +
 		"txt:01234567890123456789\r\n"
 	r, err := read(wire)
-	if list := r.At(1); err != nil || list.At(0).Int() != -7 || !list.At(1).Nil || r.Field("b").Text != "01234567890123456789" {
+	list := r.At(1)
+	if err != nil || list.At(0).Int() != -7 || !list.At(1).Nil || r.Field("b").Text != "01234567890123456789" {
 		t.Errorf("got %+v, %v", r, err)
 	}
 	for n := range len(wire) {

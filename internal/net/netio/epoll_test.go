@@ -31,7 +31,8 @@ func TestMoves(t *testing.T) {
 
 func moves(t *testing.T) {
 	s, h, addr := start(t, Options{Loops: 3, ActiveMax: 3, Fixed: true})
-	const clients, rounds = 24, 150
+	const clients = 24
+	rounds := testkit.Cases(30, 150)
 	stop := make(chan struct{})
 	var movers, wg sync.WaitGroup
 	movers.Go(func() {

@@ -342,7 +342,7 @@ func TestPost(t *testing.T) {
 }
 
 func TestManyConnections(t *testing.T) {
-	n := 2000
+	n := testkit.Cases(200, 2000)
 	if raceDetector {
 		n = 500 // each handshake takes ten times as long
 	}

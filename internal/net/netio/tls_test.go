@@ -356,7 +356,8 @@ func TestTLSState(t *testing.T) {
 		_, h, addr := start(t, o)
 		dial(t, addr)
 		state := h.only().TLS()
-		if secure := strings.HasPrefix(addr, "tls!"); secure != (state != nil) || secure && state.Version != tls.VersionTLS13 {
+		secure := strings.HasPrefix(addr, "tls!")
+		if secure != (state != nil) || secure && state.Version != tls.VersionTLS13 {
 			t.Errorf("%v over %s", state, addr)
 		}
 	})

@@ -290,7 +290,8 @@ func shake(t *testing.T, server, client *tls.Config) (state, seen tls.Connection
 		state = c.ConnectionState()
 		c.Close()
 	}
-	if failed := <-done; err == nil {
+	failed := <-done
+	if err == nil {
 		err = failed
 	}
 	return state, seen, err
@@ -359,7 +360,9 @@ func TestClientCertificates(t *testing.T) {
 	} {
 		// The client would otherwise not show what the server does not want.
 		for _, pair := range c.client.Certificates {
-			c.client.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
+			c.client.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+				return &pair, nil
+			}
 		}
 		for a := range numAuths {
 			if _, _, err := shake(t, set.Config(a), c.client); c.in[a] != (err == nil) {

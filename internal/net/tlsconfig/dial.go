@@ -15,7 +15,9 @@ func (s *Set) Dialing() *tls.Config { return s.dialing.Clone() }
 // cannot skip the name alone, so VerifyConnection checks the chain.
 func dialingConfig(server *tls.Config, own tls.Certificate) *tls.Config {
 	return &tls.Config{
-		MinVersion: server.MinVersion, MaxVersion: server.MaxVersion, CipherSuites: server.CipherSuites,
+		MinVersion:           server.MinVersion,
+		MaxVersion:           server.MaxVersion,
+		CipherSuites:         server.CipherSuites,
 		Time:                 server.Time,
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &own, nil },
 		InsecureSkipVerify:   true,

@@ -103,9 +103,10 @@ func decryptPKCS8(der []byte, pass string) ([]byte, error) {
 	var outer pbes2Params
 	var kdf pbkdf2Params
 	var iv []byte
-	if !unmarshal(der, &key) || !key.Algorithm.Algorithm.Equal(oidPBES2) || !unmarshal(key.Algorithm.Parameters.FullBytes, &outer) ||
-		!outer.KDF.Algorithm.Equal(oidPBKDF2) || !unmarshal(outer.KDF.Parameters.FullBytes, &kdf) ||
-		!unmarshal(outer.Cipher.Parameters.FullBytes, &iv) {
+	isPBES2 := unmarshal(der, &key) && key.Algorithm.Algorithm.Equal(oidPBES2) &&
+		unmarshal(key.Algorithm.Parameters.FullBytes, &outer)
+	isPBKDF2 := isPBES2 && outer.KDF.Algorithm.Equal(oidPBKDF2) && unmarshal(outer.KDF.Parameters.FullBytes, &kdf)
+	if !isPBKDF2 || !unmarshal(outer.Cipher.Parameters.FullBytes, &iv) {
 		return nil, errMethod
 	}
 	with, known := keyCiphers[outer.Cipher.Algorithm.String()]

@@ -92,7 +92,8 @@ func TestTimeoutSpares(t *testing.T) {
 
 // TestManyListeners has 10,000 clients listen to one channel.
 func TestManyListeners(t *testing.T) {
-	const many, messages = 10_000, 5
+	const messages = 5
+	many := testkit.Cases(500, 10_000)
 	s := testkit.StartSigrun(t, "--maxclients", "10100")
 	me := s.Dial(t)
 	var conns []net.Conn
@@ -113,7 +114,7 @@ func TestManyListeners(t *testing.T) {
 	want := confirmation
 	for i := range messages {
 		text := fmt.Sprint("message ", i)
-		if n := me.Do("PUBLISH", "all", text).Int(); n != many {
+		if n := me.Do("PUBLISH", "all", text).Int(); n != int64(many) {
 			t.Fatalf("PUBLISH reached %d", n)
 		}
 		want += fmt.Sprintf("*3\r\n$7\r\nmessage\r\n$3\r\nall\r\n$%d\r\n%s\r\n", len(text), text)

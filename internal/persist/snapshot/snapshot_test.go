@@ -155,7 +155,8 @@ func TestDamage(t *testing.T) {
 	to := newRig(t)
 	for n := range file {
 		var damage *rdb.Error
-		if _, err := to.load(file[:n], false); !errors.As(err, &damage) || damage.Offset > int64(n) || !strings.Contains(err.Error(), "at offset") {
+		_, err := to.load(file[:n], false)
+		if !errors.As(err, &damage) || damage.Offset > int64(n) || !strings.Contains(err.Error(), "at offset") {
 			t.Fatalf("of %d bytes %d were loaded: %v", len(file), n, err)
 		}
 	}

@@ -31,7 +31,8 @@ func compiledSize(t *testing.T, src string) (*lua.Chunk, int) {
 func TestCodeEstimates(t *testing.T) {
 	const usual = `do local n = tonumber(redis.call('hget', KEYS[1], 'count') or 0)
 		for i, v in ipairs(ARGV) do if n + i > 10 then return {err = 'full: ' .. v} end end end `
-	if chunk, size := compiledSize(t, strings.Repeat(usual, 1000)); size < chunk.Bytes()*2/3 || size > chunk.Bytes()*3/2 {
+	if chunk, size := compiledSize(t, strings.Repeat(usual, 1000)); size < chunk.Bytes()*2/3 ||
+		size > chunk.Bytes()*3/2 {
 		t.Errorf("usual code takes %d bytes, and is estimated at %d", size, chunk.Bytes())
 	}
 	for _, dense := range []string{

@@ -7,10 +7,12 @@ import (
 
 	"sigrun/internal/script/lua"
 	"sigrun/internal/script/lua/stdlib"
+	"sigrun/internal/testkit"
 )
 
 // Scripts that reach a limit of the compiler or the runtime end with a result or an error.
 func TestLimits(t *testing.T) {
+	slow := map[string]bool{"dead coroutine": true, "caught overflows": true, "long chain": true}
 	for name, c := range map[string]struct{ text, want string }{
 		"position capture": {`return tostring(string.find("abc", "()%1"))`, "nil"},
 		"position gsub":    {`return (string.gsub("abc", "()%1", "x"))`, "abc"},
@@ -38,6 +40,9 @@ func TestLimits(t *testing.T) {
 		"long number": {`return tostring(pcall(cjson.decode, "[" .. string.rep("1e", 300000) .. "]"))`, "false"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if slow[name] {
+				testkit.Long(t, "it allocates hundreds of megabytes")
+			}
 			if got := outcomeOf(t, c.text); !strings.Contains(got, c.want) {
 				t.Errorf("got %.200q, want %q", got, c.want)
 			}

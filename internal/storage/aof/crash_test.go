@@ -9,6 +9,7 @@ import (
 
 	"sigrun/internal/base/rng"
 	"sigrun/internal/sys/vfs"
+	"sigrun/internal/testkit"
 )
 
 // remains is what a crash before some operation left on the disk.
@@ -109,7 +110,7 @@ func life(t *testing.T, r *rig, c *crasher) {
 func TestCrashEverywhere(t *testing.T) {
 	for name, policy := range map[string]Policy{"everysec": EverySecond, "always": Always, "no": Never} {
 		t.Run(name, func(t *testing.T) {
-			for seed := range uint64(3) {
+			for seed := range uint64(testkit.Cases(1, 3)) {
 				mem := vfs.NewMem()
 				c := &crasher{mem: mem, chance: rng.New(seed)}
 				r := newRig(t, vfs.NewFaulty(mem, c.inject), Settings{Policy: policy}, nil)

@@ -103,7 +103,8 @@ func TestEveryTailCut(t *testing.T) {
 				if (serr == nil) == back.result.Truncated {
 					t.Fatalf("cut at %d: strictly %v, else truncated = %v", cut, serr, back.result.Truncated)
 				}
-				if serr != nil && strict.journal.has("Unexpected end of file reading the append only file "+c.last) != 1 {
+				if serr != nil &&
+					strict.journal.has("Unexpected end of file reading the append only file "+c.last) != 1 {
 					t.Fatalf("cut at %d: %s", cut, strict.journal.String())
 				}
 				again, err := recoverFrom(mem, false) // what is left is good
@@ -227,7 +228,8 @@ func TestOldTransactions(t *testing.T) {
 	push := func() string { n++; return string(command("PUSH", strconv.Itoa(n-1))) }
 	text := string(command("SELECT", "0")) + multi + push() + multi + push() + exec + exec + push()
 	back, err := recoverFrom(disk(t, "file i seq 1 type i\n", map[string]string{"i": text}), false)
-	if err != nil || back.next != 3 || back.journal.has("'EXEC without MULTI' after processing the command 'exec'") != 1 {
+	if err != nil || back.next != 3 ||
+		back.journal.has("'EXEC without MULTI' after processing the command 'exec'") != 1 {
 		t.Fatalf("%d effects, %v\n%s", back.next, err, back.journal.String())
 	}
 }
@@ -271,7 +273,8 @@ func TestAdoptOldFile(t *testing.T) {
 		if err != nil || back.next != 9 {
 			t.Fatalf("died before operation %d: %d effects, %v\n%s", at, back.next, err, back.journal.String())
 		}
-		if vfs.Exists(left, "appendonly.aof") || readFile(t, left, manifestPath) != "file appendonly.aof seq 1 type b\n" {
+		if vfs.Exists(left, "appendonly.aof") ||
+			readFile(t, left, manifestPath) != "file appendonly.aof seq 1 type b\n" {
 			t.Fatalf("died before operation %d: the file was not adopted", at)
 		}
 		r := newRig(t, left, Settings{}, back)
@@ -364,7 +367,8 @@ func FuzzLoad(f *testing.F) {
 		mem := disk(t, "file i seq 1 type i\n", map[string]string{"i": string(data)})
 		var back *recovered
 		var err error
-		if used := testkit.Allocated(func() { back, err = recoverFrom(mem, truncated) }); used > uint64(4*len(data)+1<<20) {
+		used := testkit.Allocated(func() { back, err = recoverFrom(mem, truncated) })
+		if used > uint64(4*len(data)+1<<20) {
 			t.Fatalf("%d bytes took %d bytes of memory", len(data), used)
 		}
 		left := readFile(t, mem, "appendonlydir/i")

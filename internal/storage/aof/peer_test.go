@@ -88,7 +88,9 @@ func TestDamageAsThePeer(t *testing.T) {
 					t.Errorf("log\n%q\nof the real server\n%q", gotLog, wantLog)
 				}
 				for name := range d.files {
-					if got, want := readFile(t, ours, "appendonlydir/"+name), readFile(t, vfs.OS(dir), "appendonlydir/"+name); got != want {
+					got, want := readFile(t, ours, "appendonlydir/"+
+						name), readFile(t, vfs.OS(dir), "appendonlydir/"+name)
+					if got != want {
 						t.Errorf("%s is left as %q, by the real server as %q", name, got, want)
 					}
 				}

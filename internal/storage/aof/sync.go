@@ -218,18 +218,17 @@ func (c *groupCommit) commit(w *Writer) {
 	w.commitRound()
 }
 
-// groupCommit has those who wait for a sync come together. Clients that have their replies
-// write again at once; were the first of them synced alone, the others would wait for
-// that one before theirs, and each would see two. But for expect it belongs to the
-// committer.
+// groupCommit delays an fsync briefly, so that more writes share it. Clients that get their replies write again at
+// once. If the first of them were synced alone, the others would wait for that sync and then for their own.
+//
+// Only the committer uses it, except that loops read expect.
 type groupCommit struct {
 	expect  atomic.Uint64 // loops need not call the committer before the feed ends here
-	skip    int           // syncs that wait for nobody,
-	penalty int           // and how many the next time that somebody does not come
+	skip    int           // how many of the next syncs are not delayed
+	penalty int           // the value of skip after the next delay that is in vain
 }
 
-// A sync is delayed by half of the last one's time at most, of which no more than
-// longSync counts, in nanoseconds.
+// A sync is delayed by at most half of the time that the last one took. That time counts up to longSync nanoseconds.
 const (
 	longSync    = 10e6
 	penaltyMost = 63

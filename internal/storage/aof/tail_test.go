@@ -42,7 +42,8 @@ func TestDamageIsNoTornEnd(t *testing.T) {
 	} {
 		mem := disk(t, oneIncr, map[string]string{"i": text})
 		back, err := recoverFrom(mem, true)
-		if !errors.Is(err, ErrDamaged) || back.journal.has("is damaged at offset") != 1 || readFile(t, mem, "appendonlydir/i") != text {
+		if !errors.Is(err, ErrDamaged) || back.journal.has("is damaged at offset") != 1 ||
+			readFile(t, mem, "appendonlydir/i") != text {
 			t.Errorf("%s: %v\n%s", name, err, back.journal.String())
 		}
 	}
@@ -152,7 +153,8 @@ func TestShortBaseIsDamage(t *testing.T) {
 		"a.1.base.aof": pushes(0, 9)[:50], "a.1.base.rdb": "", "a.2.base.rdb": "\x00\x00\x00",
 	} {
 		mem := disk(t, "file "+name+" seq 1 type b\n"+oneIncr, map[string]string{name: text, "i": ""})
-		if _, err := recoverFrom(mem, true); !errors.Is(err, ErrDamaged) || readFile(t, mem, "appendonlydir/"+name) != text {
+		_, err := recoverFrom(mem, true)
+		if !errors.Is(err, ErrDamaged) || readFile(t, mem, "appendonlydir/"+name) != text {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -38,7 +38,8 @@ func TestWriteRewriteLoad(t *testing.T) {
 			if got := readFile(t, mem, manifestPath); got != want {
 				t.Errorf("manifest\n%swant\n%s", got, want)
 			}
-			if got := names(t, mem); got != "appendonly.aof.2.base.rdb appendonly.aof.2.incr.aof appendonly.aof.manifest" {
+			const files = "appendonly.aof.2.base.rdb appendonly.aof.2.incr.aof appendonly.aof.manifest"
+			if got := names(t, mem); got != files {
 				t.Errorf("files %s", got)
 			}
 			back, err := recoverFrom(mem, false)

@@ -12,6 +12,7 @@ import (
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/storage/value"
+	"sigrun/internal/testkit"
 )
 
 // TestCutIsForgotten: what a cut held is not kept until the next one, though its
@@ -54,7 +55,8 @@ func TestCut(t *testing.T) { cutsUnder(t, newFixture(t), mutate) }
 // cutsUnder takes cuts of f while writers mutate, and returns how many elements of
 // large values the walker and the writers saved. Some cuts are given up halfway.
 func cutsUnder(t *testing.T, f *fixture, mutate func(tx *Txn, r *rng.Source, n int)) (walked, handed int64) {
-	const writers, rounds = 3, 12
+	const writers = 3
+	rounds := testkit.Cases(4, 12)
 	f.gate.Unlock()
 	defer f.gate.Lock()
 	var stop atomic.Bool

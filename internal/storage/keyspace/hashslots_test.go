@@ -86,7 +86,8 @@ func TestHiddenSlots(t *testing.T) {
 		db, scanned, listed := f.Database(), 0, 0
 		f.eachRaw(func(value.Object) { scanned++ })
 		db.Each(func(value.Object) { listed++ })
-		if got := [...]int{db.Len(), scanned, listed, f.Txn.HashSlots().Len(slot)}; got != [...]int{visible, visible, visible, inSlot} {
+		got := [...]int{db.Len(), scanned, listed, f.Txn.HashSlots().Len(slot)}
+		if got != [...]int{visible, visible, visible, inSlot} {
 			t.Fatalf("got %v, want %d visible keys and %d in the slot", got, visible, inSlot)
 		}
 		if !hide.Empty() {

@@ -17,7 +17,7 @@ func (ks *Keyspace) Prefetcher() Prefetcher { return Prefetcher{ks} }
 
 // Part starts loading what a command about a part of k's value will look at there:
 // the bucket of the part in the table of a large value (a field of a hash, a member of
-// a set), to be followed by PrefetchRecord; of another value its first block. It does
+// a set), to be followed by Record; of another value its first block. It does
 // nothing while the shard is locked. The caller holds its gate and has no shard
 // entered; the record of k should be on its way already.
 func (f Prefetcher) Part(db int, k Key, part []byte) (p Place) {
@@ -43,18 +43,15 @@ func (f Prefetcher) Part(db int, k Key, part []byte) (p Place) {
 	return p
 }
 
-// Place is where a key's record may be, found by Touch.
+// Place is where a key's record may be, found by Prefetcher.Bucket.
 type Place struct {
 	at  unsafe.Pointer // a bucket, then its child; nil if there is nothing to load
 	tag uint8
 }
 
-// Bucket starts loading the bucket of a key in database db, and PrefetchRecord, some
-// time later, the record; PrefetchChild, later still, that of the few records that
-// need one look more. They are called for a whole batch before it is executed,
-// so that the cache misses overlap each other and other work. The caller holds
-// its gate but has not entered the shard: what is found may be stale and serves
-// for nothing else.
+// Bucket starts loading the bucket of a key in database db. Some time later, Record loads the record. Child follows
+// later still, for the few records that lie in an overflow bucket. The caller holds its gate but has not locked the
+// shard, so the result may be stale and serves for nothing else.
 func (f Prefetcher) Bucket(db int, hash uint64) Place {
 	ks := f.ks
 	if db >= nearDatabases {
@@ -65,27 +62,27 @@ func (f Prefetcher) Bucket(db int, hash uint64) Place {
 	return Place{at: b, tag: tag}
 }
 
-// Prefetch is Keyspace.Touch for the database of s that t has selected.
+// Prefetch is Prefetcher.Bucket for the database of s that t has selected.
 func (s *Staging) Prefetch(t *Txn, hash uint64) {
 	i, sh := s.ks.shardOf(hash)
 	t.staged[i].d.For(hash).Prefetch(sh.heap, hash)
 }
 
-// Record starts loading the record at a place that Touch found.
+// Record starts loading the record at a place that Bucket found.
 func (f Prefetcher) Record(p *Place) {
 	if p.at != nil {
 		p.at = dict.PrefetchRecord(f.ks.space, p.at, p.tag)
 	}
 }
 
-// Child starts loading the record at a place that PrefetchRecord has seen.
+// Child starts loading the record at a place that Record has seen.
 func (f Prefetcher) Child(p *Place) {
 	if p.at != nil {
 		dict.PrefetchChild(f.ks.space, p.at, p.tag)
 	}
 }
 
-// SlotPrefetcher does what a Slotted keyspace needs before Touch. Its partitions are too many to stay in
+// SlotPrefetcher does what a Slotted keyspace needs before Prefetcher.Bucket. Its partitions are too many to stay in
 // the cache, so a key's header and directory are misses too. The zero value does nothing.
 type SlotPrefetcher struct {
 	ks     *Keyspace
@@ -143,7 +140,10 @@ func (f Prefetcher) Values(db int, keys []Key, part []byte, size int) {
 		if sh.mu.TryLock() {
 			held = append(held, sh)
 		}
-		if db >= nearDatabases || !slices.Contains(held, sh) || !sh.tables[db].d.For(k.Hash).Find(sh.heap, k.Hash, k.B, &pos) {
+		if db >= nearDatabases || !slices.Contains(held, sh) {
+			continue
+		}
+		if !sh.tables[db].d.For(k.Hash).Find(sh.heap, k.Hash, k.B, &pos) {
 			continue
 		}
 		if o := sh.object(pos.Ref()); o.Rec.Kind() > dict.KindBlob {

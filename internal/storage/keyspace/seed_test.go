@@ -12,7 +12,8 @@ func TestSeedStaysWhileAKeyspaceIsOpen(t *testing.T) {
 	}
 	defer ks.Close()
 	before := KeyOf([]byte("k")).Hash
-	if _, err := New(Options{Databases: 1, HashSeed: "other"}); !errors.Is(err, errSeedInUse) || KeyOf([]byte("k")).Hash != before {
+	if _, err := New(Options{Databases: 1, HashSeed: "other"}); !errors.Is(err, errSeedInUse) ||
+		KeyOf([]byte("k")).Hash != before {
 		t.Errorf("a second seed was not refused cleanly: %v", err)
 	}
 }

@@ -51,7 +51,8 @@ func (c *copier) len() uint64 {
 // lens reads n lengths, and copies them if keep is set.
 func (c *copier) lens(n int, keep bool) {
 	for range n {
-		if v := c.readLen(); keep {
+		v := c.readLen()
+		if keep {
 			c.buf = AppendLen(c.buf, v)
 		}
 	}

@@ -249,7 +249,8 @@ func (d *downgrader) stream(typ byte) {
 	consumer := func() {
 		d.string()
 		d.bytes(time)
-		if active := d.readMillis(); activeTime {
+		active := d.readMillis()
+		if activeTime {
 			d.buf = AppendMillis(d.buf, active)
 		}
 		d.each(func() { d.bytes(id) })

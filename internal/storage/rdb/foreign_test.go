@@ -19,7 +19,8 @@ func TestSkipModules(t *testing.T) {
 		t.Errorf("logged %s", got)
 	}
 	meta := "\xf3\x02\x28" + metaKMT1 + "\x05\x01v\x00\x29" + metaKMT1 + "\x00\x00\x01k\x01v"
-	if stats, err = Load(bytes.NewReader(summed("REDIS0013"+meta+"\xff")), o, sink); err != nil || stats.ModuleData != 2 || stats.Loaded != 1 {
+	stats, err = Load(bytes.NewReader(summed("REDIS0013"+meta+"\xff")), o, sink)
+	if err != nil || stats.ModuleData != 2 || stats.Loaded != 1 {
 		t.Errorf("%+v, %v", stats, err)
 	}
 	for cut := range len(body) {
@@ -62,7 +63,8 @@ func TestBlankModuleRecords(t *testing.T) {
 		"\x02\x01\x02\x00": false, "\x05\x01x": false, "\x04\x00\x00\x00\x00\x00\x00\xf0\x3f": false,
 	} {
 		file := summed("REDIS0012\xf7" + moduleID + "\x02\x01" + parts + "\x00\x00\x01k\x01v\xff")
-		if stats, err := Load(bytes.NewReader(file), LoadOptions{}, Discard{}); (err == nil && stats.Loaded == 1) != blank {
+		stats, err := Load(bytes.NewReader(file), LoadOptions{}, Discard{})
+		if (err == nil && stats.Loaded == 1) != blank {
 			t.Errorf("%q: %v", parts, err)
 		}
 	}

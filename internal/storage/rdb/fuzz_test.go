@@ -139,7 +139,8 @@ func FuzzParseDump(f *testing.F) {
 		if r.Offset() > int64(len(body)) {
 			t.Fatalf("read %d bytes of %d", r.Offset(), len(body))
 		}
-		if again, _, err := ParseDump(AppendDump(nil, typ, body), DumpOptions{Relaxed: relaxed}); err != nil || again != typ {
+		if again, _, err := ParseDump(AppendDump(nil, typ, body), DumpOptions{Relaxed: relaxed}); err != nil ||
+			again != typ {
 			t.Fatalf("framed again: type %d, %v", again, err)
 		}
 	})

@@ -244,7 +244,8 @@ func (l *loader) record() error {
 	}
 	typ, known := TypeOf(code, l.file.Version)
 	handle := l.handler(code)
-	if !l.file.Valkey && code >= FirstOwnType && code <= lastOwnOpcode && !((known || handle != nil) && l.file.Foreign()) {
+	inValkeysRange := code >= FirstOwnType && code <= lastOwnOpcode
+	if !l.file.Valkey && inValkeysRange && !((known || handle != nil) && l.file.Foreign()) {
 		return l.refuseType(code)
 	}
 	if handle != nil {

@@ -101,7 +101,9 @@ func TestCuts(t *testing.T) {
 		if !errors.As(err, &bad) || bad.Kind != Short || bad.Offset > int64(n) || !errors.Is(err, io.ErrUnexpectedEOF) {
 			t.Fatalf("%d bytes of %d: %v", n, len(file), err)
 		}
-		if !strings.Contains(sink.logged(), "Short read or OOM loading DB. Unrecoverable error, aborting now.\nInternal error in RDB reading offset ") {
+		const logged = "Short read or OOM loading DB. Unrecoverable error, aborting now.\n" +
+			"Internal error in RDB reading offset "
+		if !strings.Contains(sink.logged(), logged) {
 			t.Fatalf("%d bytes: log is %s", n, sink.logged())
 		}
 	}

@@ -152,7 +152,10 @@ func (r *Reader) refill(n int) error {
 		r.srcErr = err
 		if got > 0 {
 			idle = 0
-		} else if idle++; idle == 100 && err == nil {
+			continue
+		}
+		idle++
+		if idle == 100 && err == nil {
 			r.srcErr = io.ErrNoProgress
 		}
 	}

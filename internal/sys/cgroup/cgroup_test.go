@@ -114,7 +114,8 @@ func TestCPULimit(t *testing.T) {
 func files(t *testing.T, texts map[string]string) vfs.FS {
 	fs := vfs.NewMem()
 	for name, text := range texts {
-		if err := errors.Join(fs.MkdirAll(path.Dir(name), 0o755), vfs.WriteFileAtomic(fs, name, []byte(text), 0o644)); err != nil {
+		err := errors.Join(fs.MkdirAll(path.Dir(name), 0o755), vfs.WriteFileAtomic(fs, name, []byte(text), 0o644))
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -70,7 +70,8 @@ func TestPins(t *testing.T) {
 	for i := range users {
 		leave(&users[i], heaps[0])
 	}
-	if adopted == 0 || s.Pins() != 0 || s.InUse() != 0 || heaps[0].Used() != 0 || heaps[1].Used() != 0 || s.Check() != nil {
+	if adopted == 0 || s.Pins() != 0 || s.InUse() != 0 || heaps[0].Used() != 0 || heaps[1].Used() != 0 ||
+		s.Check() != nil {
 		t.Errorf("%d adopted; left: %d pins, %d bytes, in heaps %d and %d; %v",
 			adopted, s.Pins(), s.InUse(), heaps[0].Used(), heaps[1].Used(), s.Check())
 	}

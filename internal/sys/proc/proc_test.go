@@ -31,7 +31,9 @@ func TestLimits(t *testing.T) {
 		maps.Copy(all, c.files)
 		fs := vfs.NewMem()
 		for path, text := range all {
-			if err := errors.Join(fs.MkdirAll(filepath.Dir(path), 0o755), vfs.WriteFileAtomic(fs, path, []byte(text), 0o644)); err != nil {
+			err := errors.Join(fs.MkdirAll(filepath.Dir(path), 0o755),
+				vfs.WriteFileAtomic(fs, path, []byte(text), 0o644))
+			if err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -66,14 +66,13 @@ func (m *Mutex) wake() {
 	_, _, _ = syscall.RawSyscall(syscall.SYS_FUTEX, uintptr(unsafe.Pointer(&m.state)), futexWake, 1)
 }
 
-// spins is how often somebody looks at a lock that is held before he sleeps: for about a
-// microsecond, which is less than it takes to fall asleep and to wake up.
+// spins is how often a waiter looks at a held lock before it blocks. That takes about a microsecond, which is less than
+// falling asleep and waking up.
 const spins = 1000
 
-// goTurns is how often somebody lets other goroutines go first before he sleeps, if there is
-// no processor to spare: who sleeps in the kernel keeps his for up to 10 ms, and who has the
-// lock may need it.
-const goTurns = 100
+// maxYields is how often a waiter calls Gosched before it blocks, if no processor is spare. A thread in futex keeps its
+// P for up to 10 ms, which can starve the holder.
+const maxYields = 100
 
 func (m *Mutex) wait() {
 	for range spins {
@@ -104,7 +103,7 @@ func (m *Mutex) wait() {
 			m.passed.Add(1)
 		}
 		slept = true
-		if turns < goTurns && !Spare.Load() {
+		if turns < maxYields && !Spare.Load() {
 			runtime.Gosched()
 			continue
 		}

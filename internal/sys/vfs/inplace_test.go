@@ -15,8 +15,9 @@ func TestMountedFile(t *testing.T) {
 		for _, text := range []string{"short", "a new content that is much longer"} {
 			for fail, done := 1, false; !done; fail++ {
 				mem, ops := NewMem(), 0
+				mounts := []byte(`9 1 8:1 /x /a\040file rw`)
 				if err := errors.Join(WriteFileAtomic(mem, path, []byte(old), 0o600), mem.MkdirAll("/proc/self", 0o700),
-					WriteFileAtomic(mem, "/proc/self/mountinfo", []byte(`9 1 8:1 /x /a\040file rw`), 0o600)); err != nil {
+					WriteFileAtomic(mem, "/proc/self/mountinfo", mounts, 0o600)); err != nil {
 					t.Fatal(err)
 				}
 				err := WriteFileAtomic(NewFaulty(mem, func(op Op) Fault {

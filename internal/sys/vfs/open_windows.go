@@ -31,7 +31,8 @@ func access(mode int) uint32 {
 		rights = syscall.GENERIC_WRITE
 	}
 	if mode&os.O_APPEND != 0 {
-		rights = rights&^syscall.GENERIC_WRITE | syscall.FILE_APPEND_DATA | syscall.FILE_WRITE_ATTRIBUTES | syscall.SYNCHRONIZE
+		rights &^= syscall.GENERIC_WRITE
+		rights |= syscall.FILE_APPEND_DATA | syscall.FILE_WRITE_ATTRIBUTES | syscall.SYNCHRONIZE
 	}
 	return rights
 }

@@ -41,7 +41,8 @@ func ReplaceFile(fsys FS, path, temp string, perm fs.FileMode, write func(io.Wri
 	if err == nil {
 		err = f.Sync()
 	}
-	if cerr := f.Close(); err == nil {
+	cerr := f.Close()
+	if err == nil {
 		err = cerr
 	}
 	if err == nil {

@@ -47,7 +47,8 @@ func TestLines(t *testing.T) {
 	testkit.NoError(t, l.Close())
 	l.Add(&audit.Event{}) // too late, and dropped
 	m := lines(t, fs)[0]
-	if m["time"] != "2023-11-14T22:13:20.000001Z" || m["user"] != "a\"b\\\n\x00\u00ff\u00e9" || m["client"] != 7.0 || m["db"] != 3.0 || m["more_keys"] != 4.0 {
+	if m["time"] != "2023-11-14T22:13:20.000001Z" || m["user"] != "a\"b\\\n\x00\u00ff\u00e9" || m["client"] != 7.0 ||
+		m["db"] != 3.0 || m["more_keys"] != 4.0 {
 		t.Errorf("the line is %v", m)
 	}
 	if first := m["keys"].([]any)[0].(string); first != strings.Repeat("k", 128)+"..." {
@@ -88,7 +89,8 @@ func TestFullDisk(t *testing.T) {
 	testkit.NoError(t, l.Close())
 	b, err := vfs.ReadFile(mem, "/audit")
 	testkit.NoError(t, err)
-	if !strings.Contains(string(b), `{"event":"dropped","lines":10}`) || strings.Count(string(b), `"cmd":"set"}`+"\n") != 2 {
+	if !strings.Contains(string(b), `{"event":"dropped","lines":10}`) ||
+		strings.Count(string(b), `"cmd":"set"}`+"\n") != 2 {
 		t.Errorf("the file is %q", b)
 	}
 }

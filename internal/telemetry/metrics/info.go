@@ -152,8 +152,8 @@ func (p *page) engine(name, value string) {
 		p.field(name, value)
 		return
 	}
-	which := labels("engine", part(value, "name"), "module", part(value, "module"), "abi_version",
-		part(value, "abi_version"))
+	which := labels("engine", part(value, "name"), "module", part(value, "module"),
+		"abi_version", part(value, "abi_version"))
 	p.add("redis_scripting_engine_info", gauge, which, 1)
 	p.add("redis_scripting_engine_memory_used_bytes", gauge, which, number(part(value, "used_memory")))
 	p.add("redis_scripting_engine_memory_overhead_bytes", gauge, which, number(part(value, "memory_overhead")))
@@ -191,8 +191,8 @@ const maxEmpty = 1024
 // replication is a field about a replica, or about the primary of this server.
 func (p *page) replication(name, value string) {
 	if strings.HasPrefix(name, "slave") && strings.Contains(value, "offset=") {
-		who := labels("slave_ip", part(value, "ip"), "slave_port", part(value, "port"), "slave_state",
-			part(value, "state"))
+		who := labels("slave_ip", part(value, "ip"), "slave_port", part(value, "port"),
+			"slave_state", part(value, "state"))
 		p.add("redis_connected_slave_offset_bytes", gauge, who, number(part(value, "offset")))
 		p.add("redis_connected_slave_lag_seconds", gauge, who, number(part(value, "lag")))
 		return

@@ -187,7 +187,8 @@ func TestQuestions(t *testing.T) {
 			t.Errorf("%.40q: %q, %v, want %q", question, got, err, want)
 		}
 		rest, _ := io.ReadAll(in) // ends when it hangs up
-		if head, body, _ := strings.Cut(string(rest), "\r\n\r\n"); strings.HasPrefix(question, "HEAD") && (body != "" || head == "") {
+		head, body, _ := strings.Cut(string(rest), "\r\n\r\n")
+		if strings.HasPrefix(question, "HEAD") && (body != "" || head == "") {
 			t.Errorf("HEAD gets a body: %q", body)
 		}
 		_ = c.Close()

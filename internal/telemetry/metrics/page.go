@@ -38,7 +38,8 @@ func (p *page) sample(name string, kind dto.MetricType, labels []*dto.LabelPair)
 
 // add adds a sample of a gauge or counter.
 func (p *page) add(name string, kind dto.MetricType, labels []*dto.LabelPair, v float64) {
-	if m := p.sample(name, kind, labels); kind == counter {
+	m := p.sample(name, kind, labels)
+	if kind == counter {
 		m.Counter = &dto.Counter{Value: &v}
 	} else {
 		m.Gauge = &dto.Gauge{Value: &v}

@@ -75,7 +75,8 @@ func TestLatencyMonitor(t *testing.T) {
 	}
 	m.Note("other", 100, 1)
 	d, ok := m.Get("command")
-	if want := []stats.Delay{{100, 9}, {101, 3}}; !ok || !slices.Equal(d.Recent, want) || d.Max != 9 || d.Sum != 24 || d.Count != 4 {
+	want := []stats.Delay{{100, 9}, {101, 3}}
+	if !ok || !slices.Equal(d.Recent, want) || d.Max != 9 || d.Sum != 24 || d.Count != 4 {
 		t.Errorf("delays are %+v, recent ones wanted: %v", d, want)
 	}
 	for i := range int64(1000) {

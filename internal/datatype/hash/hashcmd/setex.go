@@ -151,7 +151,9 @@ func (p *setExArgs) propagate(t *target, at int64, dead [][]byte) {
 		return
 	}
 	relative := p.expiry.Timed() && !p.expiry.Millis()
-	if !c.Propagating() || !relative && p.key == whatever && p.field == whatever && (len(dead) == 0 || !p.expiry.Keeps()) {
+	unconditional := p.key == whatever && p.field == whatever
+	replaysAsSent := !relative && unconditional && (len(dead) == 0 || !p.expiry.Keeps())
+	if !c.Propagating() || replaysAsSent {
 		return
 	}
 	if p.expiry.Timed() && len(p.pairs) == 2 {

@@ -157,7 +157,14 @@ func TestFrozenAllocations(t *testing.T) {
 	f := l.Freeze()
 	h.Saving = func(unsafe.Pointer) any { return f }
 	b := []byte("some element")
-	if n := testing.AllocsPerRun(2000, func() { l.PushBack(b); l.PushFront(b); l.PushBack(b); l.DropFront(1); l.DropBack(1) }); n != 0 {
+	n := testing.AllocsPerRun(2000, func() {
+		l.PushBack(b)
+		l.PushFront(b)
+		l.PushBack(b)
+		l.DropFront(1)
+		l.DropBack(1)
+	})
+	if n != 0 {
 		t.Errorf("%v allocations", n)
 	}
 	for !f.Next(h, nil) {

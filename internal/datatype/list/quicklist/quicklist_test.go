@@ -260,7 +260,14 @@ func TestNoAllocations(t *testing.T) {
 	h := heaptest.New(t)
 	l := New(h, -2, 0)
 	b := []byte("some element")
-	if n := testing.AllocsPerRun(2000, func() { l.PushBack(b); l.PushFront(b); l.PushBack(b); l.DropFront(1); l.DropBack(1) }); n != 0 {
+	n := testing.AllocsPerRun(2000, func() {
+		l.PushBack(b)
+		l.PushFront(b)
+		l.PushBack(b)
+		l.DropFront(1)
+		l.DropBack(1)
+	})
+	if n != 0 {
 		t.Errorf("%v allocations", n)
 	}
 	l.Free()

@@ -53,7 +53,8 @@ func members(prefix string, n int) (all []string) {
 
 func sadd(t testing.TB, r *cmdtest.Rig, key string, members []string) {
 	t.Helper()
-	if got, want := r.Do(append([]string{"sadd", key}, members...)...), fmt.Sprintf(":%d\r\n", len(members)); got != want {
+	got, want := r.Do(append([]string{"sadd", key}, members...)...), fmt.Sprintf(":%d\r\n", len(members))
+	if got != want {
 		t.Fatalf("sadd of %d: %q", len(members), got)
 	}
 }
@@ -138,7 +139,8 @@ func TestSampleOfLarge(t *testing.T) {
 	sadd(t, r, "s", members("m", 5000))
 	for _, n := range []int{1, 100, 1600, 1700, 4999, 5000, 6000} {
 		found := texts(t, r, "srandmember", "s", strconv.Itoa(n))
-		if distinct := slices.Compact(slices.Sorted(slices.Values(found))); len(distinct) != min(n, 5000) || len(found) != len(distinct) {
+		distinct := slices.Compact(slices.Sorted(slices.Values(found)))
+		if len(distinct) != min(n, 5000) || len(found) != len(distinct) {
 			t.Errorf("%d: %d members, %d different ones", n, len(found), len(distinct))
 		}
 	}

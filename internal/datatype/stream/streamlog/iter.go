@@ -25,7 +25,10 @@ func (s Stream) Range(lo, hi ID, back bool) Iter {
 	}
 	if back {
 		it.node = s.r.nodes.seekBack(s.arena(), hi)
-	} else if it.node = s.r.nodes.seekBack(s.arena(), lo); !it.node.ok() {
+		return it
+	}
+	it.node = s.r.nodes.seekBack(s.arena(), lo)
+	if !it.node.ok() {
 		it.node = s.r.nodes.seek(s.arena(), lo)
 	}
 	return it

@@ -138,7 +138,8 @@ func (m *model) compare(t *rapid.T, lo, hi ID) {
 			}
 			for i := 0; i < len(e.pairs); i += 2 {
 				f, v := it.Pair()
-				if got := string(listpack.AppendText(nil, f)) + "=" + string(listpack.AppendText(nil, v)); got != e.pairs[i]+"="+e.pairs[i+1] {
+				got := string(listpack.AppendText(nil, f)) + "=" + string(listpack.AppendText(nil, v))
+				if got != e.pairs[i]+"="+e.pairs[i+1] {
 					t.Fatalf("%v: %s, want %s=%s", e.id, got, e.pairs[i], e.pairs[i+1])
 				}
 			}
@@ -149,7 +150,8 @@ func (m *model) compare(t *rapid.T, lo, hi ID) {
 		slices.Reverse(want)
 	}
 	m.compareFinder(t, want)
-	if all := m.entries(ID{}, MaxID); uint64(len(all)) != s.Len() || int(s.Nodes()) != len(m.nodes) || s.LastID() != m.last {
+	all := m.entries(ID{}, MaxID)
+	if uint64(len(all)) != s.Len() || int(s.Nodes()) != len(m.nodes) || s.LastID() != m.last {
 		t.Fatalf("%d entries in %d blocks up to %v, want %d in %d up to %v",
 			s.Len(), s.Nodes(), s.LastID(), len(all), len(m.nodes), m.last)
 	}
@@ -196,7 +198,8 @@ func (m *model) compareGroups(t *rapid.T) {
 		for p := g.PendingFrom(ID{}); p.Ok(); p.Next() {
 			n := p.Nack()
 			w, there := want.pending[p.ID()]
-			if !there || p.ID().Less(last) || string(n.Consumer().Name()) != string(nameOf(w.consumer)) || n.Time() != int64(w.time) || n.Count() != uint64(w.count) {
+			if !there || p.ID().Less(last) || string(n.Consumer().Name()) != string(nameOf(w.consumer)) ||
+				n.Time() != int64(w.time) || n.Count() != uint64(w.count) {
 				t.Fatalf("group %d: %v pending as %s %d %d, want %+v",
 					name, p.ID(), n.Consumer().Name(), n.Time(), n.Count(), w)
 			}

@@ -7,6 +7,7 @@ import (
 
 	"sigrun/internal/base/rng"
 	"sigrun/internal/ds/listpack"
+	"sigrun/internal/testkit"
 	"sigrun/internal/testkit/heaptest"
 )
 
@@ -166,6 +167,7 @@ func TestEdgeIDs(t *testing.T) {
 
 // TestCounts crosses the sizes at which the counts of a block need more bytes.
 func TestCounts(t *testing.T) {
+	testkit.Long(t, "it searches one long block thousands of times")
 	h := heaptest.New(t)
 	s, ref := New(h)
 	defer Free(h, ref)

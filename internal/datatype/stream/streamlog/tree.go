@@ -380,7 +380,8 @@ func (t *tree) seekBack(a arena, id ID) cursor {
 	}
 	last := func(n *treeNode) int { return n.len() - 1 }
 	for i := d - 1; i >= 0; i-- {
-		if n := a.node(p[i].ref); p[i].at > 0 {
+		n := a.node(p[i].ref)
+		if p[i].at > 0 {
 			c.n = t.down(a, n.child(p[i].at-1), i+1, last)
 			c.at = last(c.n)
 			return c

@@ -83,7 +83,8 @@ func (o *outcome) reply(c *command.Ctx, scores bool) {
 	}
 	beginPairs(c.W, o.n, scores)
 	for i := range o.n {
-		if e := &o.list[i]; scores {
+		e := &o.list[i]
+		if scores {
 			replyPair(c.W, e.Member, e.Score)
 		} else {
 			c.W.Bulk(e.Member)

@@ -18,7 +18,8 @@ func runZRem(c *command.Ctx) error {
 			}
 		}
 	}
-	if removed := keep(&m, &s, n); n > 0 && c.Notifying() {
+	removed := keep(&m, &s, n)
+	if n > 0 && c.Notifying() {
 		told(c, k, "zrem", removed)
 	}
 	c.W.Int(int64(n))
@@ -44,7 +45,8 @@ func removeSpan(c *command.Ctx, by selector, event string) error {
 	}
 	from, to := sp.ranks(&s, false)
 	s.DeleteRange(from, to)
-	if removed := keep(&m, &s, to-from); to > from {
+	removed := keep(&m, &s, to-from)
+	if to > from {
 		told(c, k, event, removed)
 	}
 	c.W.Int(int64(to - from))

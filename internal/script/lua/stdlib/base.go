@@ -9,13 +9,26 @@ import (
 )
 
 var baseFunctions = map[string]lua.Native{
-	"assert": baseAssert, "error": baseError, "gcinfo": baseGCInfo,
-	"getmetatable": baseGetMeta, "ipairs": baseIpairs, "load": baseLoad, "loadstring": baseLoadString,
-	"pairs": basePairs,
-	"pcall": basePCall, "rawequal": baseRawEqual, "rawget": baseRawGet, "rawset": baseRawSet, "select": baseSelect,
-	"setmetatable": baseSetMeta, "tonumber": baseToNumber, "tostring": baseToString, "type": baseType,
-	"unpack": baseUnpack,
-	"next":   baseNext, "xpcall": baseXPCall,
+	"assert":       baseAssert,
+	"error":        baseError,
+	"gcinfo":       baseGCInfo,
+	"getmetatable": baseGetMeta,
+	"ipairs":       baseIpairs,
+	"load":         baseLoad,
+	"loadstring":   baseLoadString,
+	"pairs":        basePairs,
+	"pcall":        basePCall,
+	"rawequal":     baseRawEqual,
+	"rawget":       baseRawGet,
+	"rawset":       baseRawSet,
+	"select":       baseSelect,
+	"setmetatable": baseSetMeta,
+	"tonumber":     baseToNumber,
+	"tostring":     baseToString,
+	"type":         baseType,
+	"unpack":       baseUnpack,
+	"next":         baseNext,
+	"xpcall":       baseXPCall,
 }
 
 var pairsStep = lua.NewNative(baseNext)

@@ -57,7 +57,8 @@ func (b *builder) key(s string) lua.Value {
 }
 
 func (b *builder) keep(d *draft, v lua.Value) {
-	if at := b.t.Keep(v); d.n == 0 {
+	at := b.t.Keep(v)
+	if d.n == 0 {
 		d.at = at
 	}
 	d.n++

@@ -77,7 +77,7 @@ func (d *jsonDecoder) expected(what string) {
 func (d *jsonDecoder) invalid(text string) { d.tok, d.text = jsonInvalid, text }
 
 func (d *jsonDecoder) next() {
-	for d.pos < len(d.s) && d.s[d.pos] <= ' ' && (d.s[d.pos] == ' ' || d.s[d.pos] == '\t' || d.s[d.pos] == '\n' || d.s[d.pos] == '\r') {
+	for d.pos < len(d.s) && isJSONSpace(d.s[d.pos]) {
 		d.pos++
 	}
 	d.start = d.pos
@@ -317,3 +317,5 @@ func (d *jsonDecoder) array() lua.Value {
 	d.depth--
 	return d.build.array(&tb)
 }
+
+func isJSONSpace(c byte) bool { return c <= ' ' && (c == ' ' || c == '\t' || c == '\n' || c == '\r') }

@@ -3,8 +3,12 @@ package stdlib
 import "sigrun/internal/script/lua"
 
 var coroutineFunctions = map[string]lua.Native{
-	"create": coCreate, "resume": coResume, "running": coRunning, "status": coStatus, "wrap": coWrap,
-	"yield": (*lua.Thread).Yield,
+	"create":  coCreate,
+	"resume":  coResume,
+	"running": coRunning,
+	"status":  coStatus,
+	"wrap":    coWrap,
+	"yield":   (*lua.Thread).Yield,
 }
 
 func checkCoroutine(t *lua.Thread, args []lua.Value) *lua.Coroutine {

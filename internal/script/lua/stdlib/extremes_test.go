@@ -96,7 +96,8 @@ func TestJSONDepthHasAFixedLimit(t *testing.T) {
 		if _, failure := st.Run(functions[c.function+"_max_depth"], lua.Number(2*depth)); failure != nil {
 			t.Fatal(failure)
 		}
-		if _, failure := st.Run(functions[c.function], c.arg); failure == nil || !strings.Contains(failure.Error(), c.want) {
+		if _, failure := st.Run(functions[c.function], c.arg); failure == nil ||
+			!strings.Contains(failure.Error(), c.want) {
 			t.Errorf("%s: got %v, want %q", c.function, failure, c.want)
 		}
 	}

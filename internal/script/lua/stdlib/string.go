@@ -7,11 +7,21 @@ import (
 )
 
 var stringFunctions = map[string]lua.Native{
-	"byte": strByte, "char": strChar, "dump": strDump, "find": strFind, "format": strFormat, "gfind": strGmatch,
-	"gmatch": strGmatch,
-	"gsub":   strGsub, "len": strLen, "lower": strLower, "match": strMatch, "rep": strRep, "reverse": strReverse,
-	"sub":   strSub,
-	"upper": strUpper,
+	"byte":    strByte,
+	"char":    strChar,
+	"dump":    strDump,
+	"find":    strFind,
+	"format":  strFormat,
+	"gfind":   strGmatch,
+	"gmatch":  strGmatch,
+	"gsub":    strGsub,
+	"len":     strLen,
+	"lower":   strLower,
+	"match":   strMatch,
+	"rep":     strRep,
+	"reverse": strReverse,
+	"sub":     strSub,
+	"upper":   strUpper,
 }
 
 func openString(st *lua.State) {

@@ -177,8 +177,11 @@ func (s *sorter) sort(l, u int) {
 		a, b := s.tb.GetInt(i), s.tb.GetInt(l)
 		if s.less(a, b) {
 			s.swap(i, l, a, b)
-		} else if b = s.tb.GetInt(u); s.less(b, a) {
-			s.swap(i, u, a, b)
+		} else {
+			b = s.tb.GetInt(u)
+			if s.less(b, a) {
+				s.swap(i, u, a, b)
+			}
 		}
 		if u-l == 2 {
 			return

@@ -43,11 +43,27 @@ const (
 )
 
 var keywords = map[string]token{
-	"and": tokAnd, "break": tokBreak, "do": tokDo, "else": tokElse, "elseif": tokElseif, "end": tokEnd,
-	"false": tokFalse,
-	"for":   tokFor, "function": tokFunction, "if": tokIf, "in": tokIn, "local": tokLocal, "nil": tokNil, "not": tokNot,
-	"or": tokOr, "repeat": tokRepeat, "return": tokReturn, "then": tokThen, "true": tokTrue, "until": tokUntil,
-	"while": tokWhile,
+	"and":      tokAnd,
+	"break":    tokBreak,
+	"do":       tokDo,
+	"else":     tokElse,
+	"elseif":   tokElseif,
+	"end":      tokEnd,
+	"false":    tokFalse,
+	"for":      tokFor,
+	"function": tokFunction,
+	"if":       tokIf,
+	"in":       tokIn,
+	"local":    tokLocal,
+	"nil":      tokNil,
+	"not":      tokNot,
+	"or":       tokOr,
+	"repeat":   tokRepeat,
+	"return":   tokReturn,
+	"then":     tokThen,
+	"true":     tokTrue,
+	"until":    tokUntil,
+	"while":    tokWhile,
 }
 
 var tokenNames = map[token]string{

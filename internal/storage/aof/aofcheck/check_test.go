@@ -107,11 +107,13 @@ func TestPreamble(t *testing.T) {
 	fs := vfs.NewMem()
 	put(t, fs, "f", empty+set[:20])
 	got, ok := examine(t, fs, "f", func(o *Options) { o.Fix = true })
-	if !ok || !strings.Contains(got, "RDB preamble is OK, proceeding with AOF tail...\n") || !strings.Contains(got, "size=38, ok_up_to=18,") {
+	if !ok || !strings.Contains(got, "RDB preamble is OK, proceeding with AOF tail...\n") ||
+		!strings.Contains(got, "size=38, ok_up_to=18,") {
 		t.Errorf("%t\n%s", ok, got)
 	}
 	put(t, fs, "f", empty[:9]+"\xaa")
-	if got, ok := examine(t, fs, "f", nil); ok || !strings.HasSuffix(got, "RDB preamble of AOF file is not sane, aborting.\n") {
+	if got, ok := examine(t, fs, "f", nil); ok ||
+		!strings.HasSuffix(got, "RDB preamble of AOF file is not sane, aborting.\n") {
 		t.Errorf("%t\n%s", ok, got)
 	}
 }
@@ -260,7 +262,8 @@ func TestCutIsKept(t *testing.T) {
 		}
 		unlock()
 		report, ok := examine(t, fs, "a.manifest", option)
-		if kept, _ := vfs.ReadFile(fs, incr+".cut-at-27"); !ok || string(kept) != rest || !strings.Contains(report, incr+".cut-at-27") {
+		kept, _ := vfs.ReadFile(fs, incr+".cut-at-27")
+		if !ok || string(kept) != rest || !strings.Contains(report, incr+".cut-at-27") {
 			t.Errorf("kept %q\n%s", kept, report)
 		}
 	}

@@ -181,7 +181,8 @@ func TestOwnFile(t *testing.T) {
 func TestReadError(t *testing.T) {
 	var out strings.Builder
 	src := io.MultiReader(strings.NewReader(v80), iotest.ErrReader(errors.New("broken disk")))
-	if Check(src, &out, Options{}).OK || !strings.Contains(out.String(), "[offset 9] Unexpected EOF reading RDB file: broken disk\n") {
+	if Check(src, &out, Options{}).OK ||
+		!strings.Contains(out.String(), "[offset 9] Unexpected EOF reading RDB file: broken disk\n") {
 		t.Errorf("got %s", out.String())
 	}
 }
@@ -203,14 +204,16 @@ func TestValues(t *testing.T) {
 		&out, Options{
 			Values: v, Counted: func() { counted = true },
 		})
-	if !strings.Contains(out.String(), "-> Listpack integrity check failed.\n") || !strings.Contains(out.String(), "[info] 1 lua scripts read\n") || !counted {
+	if !strings.Contains(out.String(), "-> Listpack integrity check failed.\n") ||
+		!strings.Contains(out.String(), "[info] 1 lua scripts read\n") || !counted {
 		t.Errorf("got %s", out.String())
 	}
 	if v.seen != "3k5000 0" {
 		t.Errorf("read %s", v.seen)
 	}
 	f := found.Finding
-	if found.OK || f == nil || f.Offset != found.Size || found.Size != 26 || string(f.Key) != "k" || f.Type != "string" || f.Doing != "read-object-value" {
+	if found.OK || f == nil || f.Offset != found.Size || found.Size != 26 || string(f.Key) != "k" ||
+		f.Type != "string" || f.Doing != "read-object-value" {
 		t.Errorf("found %+v, %+v", found, f)
 	}
 	if found.Version != 80 || fmt.Sprint(found.Aux) != "[{Lua x}]" || found.Counts != (Counts{Keys: 1, Scripts: 1}) {
