@@ -14,7 +14,7 @@
 // command means testing one bit. The rule's text is kept for display. A session whose
 // user may do everything (User.Free) skips all checks.
 //
-// Users change only while all shards are entered, so the holder of any gate may read
+// Users change only while all shards are locked, so the holder of any gate may read
 // them without a lock. The ACL log has its own lock, and its counters are atomic.
 package acl
 
@@ -128,7 +128,7 @@ type Edit struct {
 	p    profile
 }
 
-// Commit applies e and returns the user. The caller has entered all shards.
+// Commit applies e and returns the user. The caller has locked all shards.
 func (us *Users) Commit(e *Edit) *User {
 	e.p.settle()
 	u := us.byName[e.name]
@@ -141,7 +141,7 @@ func (us *Users) Commit(e *Edit) *User {
 }
 
 // Delete removes a user and returns it, or nil if there is none. The default user
-// cannot be deleted. The caller has entered all shards.
+// cannot be deleted. The caller has locked all shards.
 func (us *Users) Delete(name string) *User {
 	u := us.byName[name]
 	if u == nil || u == us.standard {
@@ -153,7 +153,7 @@ func (us *Users) Delete(name string) *User {
 
 // SetDefaultPassword makes password the default user's only password (requirepass). If
 // it is empty, the user needs none. Calling undo right afterwards reverts the change.
-// The caller has entered all shards.
+// The caller has locked all shards.
 func (us *Users) SetDefaultPassword(password string) (undo func()) {
 	p := &us.standard.profile
 	before := *p

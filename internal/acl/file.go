@@ -138,7 +138,7 @@ func (f *fileReader) wrong(format string, args ...any) { fmt.Fprintf(&f.errors, 
 
 // Replace replaces all users with those of r and returns the deleted ones. A user that
 // remains keeps its *User. If r has no default user, that user returns to its initial
-// state. The caller has entered all shards.
+// state. The caller has locked all shards.
 func (us *Users) Replace(r *Replacement) (gone []*User) {
 	for name, u := range us.byName {
 		if !r.Has(name) {

@@ -10,7 +10,7 @@ import (
 
 // User is an identity that clients authenticate as. Sessions hold the pointer, which
 // stays the same until the user is deleted. Its content changes only while all shards
-// are entered.
+// are locked.
 type User struct {
 	name string
 	profile

@@ -15,7 +15,7 @@ import (
 // Applier runs the replication stream of a primary on a replica.
 //
 // It holds its gate from the first command of a batch until the batch's bytes are in the
-// feed. Whoever enters all shards therefore finds that the data and the feed agree.
+// feed. Whoever locks all shards therefore finds that the data and the feed agree.
 type Applier struct {
 	// Failed is called when a command has failed and the data may be ahead of the feed, before
 	// anybody can take a snapshot of it. Set it before the first Attach.
@@ -50,7 +50,7 @@ func (e *Engine) NewApplier(cpus int) *Applier {
 }
 
 // Attach starts a stream from p in which database db is selected, and stops an earlier one.
-// The caller has entered all shards.
+// The caller has locked all shards.
 func (a *Applier) Attach(p session.Peer, db int) *Stream {
 	e := a.engine
 	if a.crew == nil {
@@ -63,7 +63,7 @@ func (a *Applier) Attach(p session.Peer, db int) *Stream {
 }
 
 // Stop makes Apply change nothing more and return ErrStopped, even if it is waiting. The
-// caller has entered all shards.
+// caller has locked all shards.
 func (s *Stream) Stop() {
 	if a := s.applier; a.current == s {
 		a.current = nil

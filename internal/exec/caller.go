@@ -73,7 +73,7 @@ func SetProto(c *command.Ctx, proto int) {
 }
 
 // ResetSession gives the session of a command the state of a new connection. No shard is
-// entered.
+// locked.
 func ResetSession(c *command.Ctx) {
 	s, w := SessionOf(c), WorkerOf(c)
 	w.multi.Reset(s)

@@ -35,7 +35,7 @@ func (e *Engine) Open(c *netio.Conn) {
 	s.Measure()
 }
 
-// Moved implements netio.Handler. It enters all shards, so nobody sees the session on
+// Moved implements netio.Handler. It locks all shards, so nobody sees the session on
 // both workers or on neither.
 func (e *Engine) Moved(c *netio.Conn, from *netio.Loop) {
 	s, old := session.Of(c), e.workers[from.Index]

@@ -10,18 +10,18 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// crew is the followers of an Applier. Usually the lead runs a batch alone.
+// crew is the lanes of an Applier. Usually the lead runs a batch alone.
 //
-// A replica that has fallen behind divides a batch among all followers, by the shards of
+// A replica that has fallen behind divides a batch among all lanes, by the shards of
 // its keys. That keeps the order per key, but not between keys. Clients must not see the
 // difference, so all loops wait meanwhile. The crew therefore helps only while clients
 // leave the server mostly idle.
 type crew struct {
-	lead      *follower
-	followers []*follower       // the lead is the first
-	shares    [][]batch.Command // by follower
-	errs      []error           // by follower
-	busy      sync.WaitGroup
+	lead   *applyLane
+	lanes  []*applyLane      // the lead is the first
+	shares [][]batch.Command // by lane
+	errs   []error           // by lane
+	busy   sync.WaitGroup
 
 	clientCalls uint64 // commands of all loops at the last divided batch
 	owed        uint64 // commands that the lead runs alone before the next one
@@ -36,22 +36,22 @@ const (
 	maxOwed       = 64 * crewBatch
 )
 
-// maxFollowers is how many followers one decoder can keep busy.
-const maxFollowers = 4
+// maxLanes is how many lanes one decoder can keep busy.
+const maxLanes = 4
 
-// newCrew takes up to half of the CPUs. The caller has entered all shards.
+// newCrew takes up to half of the CPUs. The caller has locked all shards.
 func newCrew(e *Engine, gate *keyspace.Gate, cpus int) *crew {
-	n := min(max(cpus/2, 1), maxFollowers)
+	n := min(max(cpus/2, 1), maxLanes)
 	c := &crew{shares: make([][]batch.Command, n), errs: make([]error, n)}
 	for range n {
-		c.followers = append(c.followers, newFollower(e, gate))
+		c.lanes = append(c.lanes, newApplyLane(e, gate))
 	}
-	c.lead = c.followers[0]
+	c.lead = c.lanes[0]
 	return c
 }
 
 func (c *crew) batchSize() int {
-	if len(c.followers) == 1 {
+	if len(c.lanes) == 1 {
 		return soloBatch
 	}
 	return crewBatch
@@ -60,7 +60,7 @@ func (c *crew) batchSize() int {
 // pays reports whether to divide a batch.
 func (c *crew) pays(commands []batch.Command) bool {
 	c.owed -= min(c.owed, uint64(len(commands)))
-	if len(c.followers) == 1 || len(commands) < minCrewBatch || c.owed > 0 || c.orderShows() {
+	if len(c.lanes) == 1 || len(commands) < minCrewBatch || c.owed > 0 || c.orderShows() {
 		return false
 	}
 	for i := range commands {
@@ -92,7 +92,7 @@ func onlyKey(spec *command.Spec, argv [][]byte) int {
 	return first
 }
 
-// run is follower.run for a batch that pays. The caller holds all gates.
+// run is applyLane.run for a batch that pays. The caller holds all gates.
 func (c *crew) run(commands []batch.Command) (done int, err error) {
 	c.countClients()
 	if c.orderShows() {
@@ -105,12 +105,12 @@ func (c *crew) run(commands []batch.Command) (done int, err error) {
 		}
 		c.shares[i] = append(c.shares[i], cmd)
 	}
-	for i := 1; i < len(c.followers); i++ {
+	for i := 1; i < len(c.lanes); i++ {
 		c.busy.Go(func() { c.runShare(i) })
 	}
 	c.runShare(0)
 	c.busy.Wait()
-	for _, f := range c.followers[1:] {
+	for _, f := range c.lanes[1:] {
 		c.lead.s.Calls, f.s.Calls = c.lead.s.Calls+f.s.Calls, 0
 	}
 	if err := cmp.Or(c.errs...); err != nil {
@@ -120,7 +120,7 @@ func (c *crew) run(commands []batch.Command) (done int, err error) {
 }
 
 func (c *crew) runShare(i int) {
-	_, c.errs[i] = c.followers[i].run(c.shares[i])
+	_, c.errs[i] = c.lanes[i].run(c.shares[i])
 	c.shares[i] = c.shares[i][:0]
 }
 

@@ -6,12 +6,12 @@
 //
 //	tick.go     parse the input of all ready connections, a window at a time
 //	request.go  admit one request, then notify and reply
-//	execute.go  enter its shards, call its handler, commit its effects
+//	execute.go  lock its shards, call its handler, commit its effects
 //
 // The commands of a primary take another way, without admission and replies:
 //
 //	applier.go   apply a batch of the stream, and relay it to the feed
-//	follower.go  run its commands
+//	applylane.go run its commands
 //	crew.go      divide it among several CPUs
 //
 // To add something:
@@ -23,6 +23,6 @@
 //	state of a connection          session/session.go
 //
 // A Worker executes for one loop and holds its gate of the keyspace during each turn.
-// Whoever has entered all shards holds all gates, and may therefore read or change
+// Whoever has locked all shards holds all gates, and may therefore read or change
 // any worker and any session.
 package exec

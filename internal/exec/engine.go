@@ -44,7 +44,7 @@ type Options struct {
 // Hooks are the calls from the engine into the rest of the server.
 type Hooks struct {
 	// Evict makes room before a command and reports whether there is enough. No shard is
-	// entered. It is needed while the state has MemoryLimit.
+	// locked. It is needed while the state has MemoryLimit.
 	Evict func(w *Worker) bool
 	// EvictFirst, unless nil, starts to make room for a write, and reports whether it has. If so,
 	// another goroutine calls the claim's Done later.
@@ -54,7 +54,7 @@ type Hooks struct {
 	// AOFBroken reports whether the AOF cannot be written. A replica needs it while the state
 	// has DiskError.
 	AOFBroken func() bool
-	// RoleChanged, unless nil, follows a promotion or demotion. All shards are entered.
+	// RoleChanged, unless nil, follows a promotion or demotion. All shards are locked.
 	RoleChanged func(replica bool)
 	// ScriptAccess is admission.Checker.ScriptAccess. It may be nil.
 	ScriptAccess func(spec *command.Spec, argv [][]byte) command.Flag
@@ -63,7 +63,7 @@ type Hooks struct {
 	// Published, unless nil, takes each published message to other servers, in place of the
 	// replication stream. It must not block or keep the slices.
 	Published func(k pubsub.Kind, channel, message []byte)
-	// Flushing, unless nil, precedes FLUSHALL and FLUSHDB. All shards are entered.
+	// Flushing, unless nil, precedes FLUSHALL and FLUSHDB. All shards are locked.
 	Flushing func(w *Worker)
 	// OneSlot is command.Settings.OneSlot.
 	OneSlot func() bool
@@ -88,7 +88,7 @@ type Engine struct {
 	Dirty      atomic.Int64  // changes since the last save; see PublishChanges
 
 	workers     []*Worker        // one per loop
-	allWorkers  []*Worker        // also those without a loop; it grows with all shards entered
+	allWorkers  []*Worker        // also those without a loop; it grows with all shards locked
 	loopGates   []*keyspace.Gate // of the workers with a loop
 	valueLimits atomic.Pointer[value.Limits]
 
@@ -143,34 +143,34 @@ func (e *Engine) addWorker(index int, gate *keyspace.Gate) *Worker {
 	return w
 }
 
-// Workers returns the workers of the loops, by index. Only a caller that has entered all
+// Workers returns the workers of the loops, by index. Only a caller that has locked all
 // shards may look into another worker than its own.
 func (e *Engine) Workers() []*Worker { return e.workers }
 
 // ConfigureValues applies the settings about the encodings of values.
 func (e *Engine) ConfigureValues() { e.valueLimits.Store(e.Config.Limits()) }
 
-// PublishChanges brings Dirty up to date. The caller has entered all shards.
+// PublishChanges brings Dirty up to date. The caller has locked all shards.
 func (e *Engine) PublishChanges() {
 	for _, w := range e.allWorkers {
 		w.effects.Publish()
 	}
 }
 
-// ResetStats clears what CONFIG RESETSTAT clears. The caller has entered all shards.
+// ResetStats clears what CONFIG RESETSTAT clears. The caller has locked all shards.
 func (e *Engine) ResetStats() {
 	e.Stats.Reset()
 	e.Sessions.Counts.Reset()
 }
 
-// Unpause ends a pause and resumes the postponed clients. The caller has entered all shards.
+// Unpause ends a pause and resumes the postponed clients. The caller has locked all shards.
 func (e *Engine) Unpause() {
 	e.State.EndPause()
 	e.ResumePostponed()
 }
 
 // ResumePostponed makes the postponed clients try again, unless CLIENT PAUSE is in effect. The
-// caller has entered all shards.
+// caller has locked all shards.
 func (e *Engine) ResumePostponed() {
 	for _, w := range e.Workers() {
 		if len(w.roster.Postponed) > 0 {
@@ -186,7 +186,7 @@ func (e *Engine) WakePostponed() {
 	}
 }
 
-// Track is messages.Tracker.Enable for all workers. The caller has entered all shards.
+// Track is messages.Tracker.Enable for all workers. The caller has locked all shards.
 func (e *Engine) Track(s *session.Session, mode tracking.Mode, prefixes []string, target *session.Session) {
 	e.workers[s.Worker].Messages.Tracker.Enable(s, mode, prefixes, target)
 	for _, w := range e.allWorkers {

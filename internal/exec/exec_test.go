@@ -80,7 +80,7 @@ func newRig(t *testing.T, loops int, clk clock.Clock) *rig {
 
 func (r *rig) dial() *testkit.Client { return testkit.Dial(r.t, r.addr) }
 
-// global calls f with all shards entered.
+// global calls f with all shards locked.
 func (r *rig) global(f func()) { r.within(func(*keyspace.Txn) { f() }) }
 
 // within is global for who needs the transaction.

@@ -7,7 +7,7 @@ import (
 	"sigrun/internal/exec/state"
 )
 
-// execute runs the admitted command in the frame: it enters the shards, calls the handler,
+// execute runs the admitted command in the frame: it locks the shards, calls the handler,
 // commits the effects, serves the clients that were blocked on the changed keys, and leaves.
 // An error means that nothing has happened: admission changed its mind, or keys are evicted first.
 func (w *Worker) execute() error {
@@ -16,7 +16,7 @@ func (w *Worker) execute() error {
 	if began != 0 {
 		w.effects.Publish()
 	}
-	entered, err := w.enter(c, s)
+	locked, err := w.lockShards(c, s)
 	if err != nil {
 		return err
 	}
@@ -26,7 +26,7 @@ func (w *Worker) execute() error {
 		w.Blocking.Block(&w.frame, w.Stats.Since(began))
 		began = 0 // its time counts when the wait ends
 	}
-	if entered {
+	if locked {
 		w.Blocking.Serve()
 		w.Tx.Unlock()
 		w.Blocking.ServeRest()
@@ -45,22 +45,22 @@ func (w *Worker) execute() error {
 	return nil
 }
 
-// enter enters the shards that the command needs, and reports whether it needs any.
-func (w *Worker) enter(c *command.Ctx, s *session.Session) (entered bool, err error) {
+// lockShards locks the shards that the command needs, and reports whether it needs any.
+func (w *Worker) lockShards(c *command.Ctx, s *session.Session) (locked bool, err error) {
 	tx := w.Tx
 	tx.Select(s.DB)
 	tx.NoTouch = s.Is(session.NoTouch)
 	tx.SeeExpired = s.Is(session.Internal) || s.Is(session.ImportSource) && w.engine.State.Any(state.Importing)
-	entered = true
+	locked = true
 	switch {
 	case c.Spec.Everywhere(c.Argv):
 		tx.Locks.LockAllOrBorrow()
 	case len(c.Keys) > 0:
 		tx.Lock(c.Keys)
 	default:
-		entered = s.Is(session.InMulti) && multi.IsExec(c.Spec) && w.multi.Enter(s)
+		locked = s.Is(session.InMulti) && multi.IsExec(c.Spec) && w.multi.Lock(s)
 	}
-	w.Messages.Entered(s)
+	w.Messages.Locked(s)
 	if tx.Locks.All() || w.Admission.Recheck {
 		err = w.Admission.AdmitAfterWait(s, c.Spec, c.Argv)
 		w.Admission.Recheck = false
@@ -69,5 +69,5 @@ func (w *Worker) enter(c *command.Ctx, s *session.Session) (entered bool, err er
 			return false, err
 		}
 	}
-	return entered, nil
+	return locked, nil
 }

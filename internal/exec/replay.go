@@ -198,7 +198,7 @@ func (l *lane) end() {
 }
 
 // Run runs a command of the server's own in database db, on a worker without a loop and inside
-// its Do, with all shards entered. The effects reach the feed, and the reply is dropped.
+// its Do, with all shards locked. The effects reach the feed, and the reply is dropped.
 func (w *Worker) Run(db int, argv ...[]byte) {
 	s := w.engine.Sessions.NewInternal()
 	s.DB = db

@@ -33,7 +33,7 @@ type Options struct {
 	Clock    clock.Clock
 	PID      int           // for the names of temporary files
 	Dirty    *atomic.Int64 // changes since the last save
-	Settle   func()        // brings Dirty up to date, with all shards entered
+	Settle   func()        // brings Dirty up to date, with all shards locked
 	Logf     func(level logs.Level, format string, args ...any)
 	// Modules is what is saved and loaded beside the keys. It may be nil.
 	Modules ModuleState
@@ -108,7 +108,7 @@ func (o *Options) withTxn(f func(t *keyspace.Txn)) {
 	f(o.Keyspace.NewTxn(gate, nil))
 }
 
-// withAllShards is withTxn with all shards entered.
+// withAllShards is withTxn with all shards locked.
 func (o *Options) withAllShards(f func(t *keyspace.Txn)) {
 	o.withTxn(func(t *keyspace.Txn) {
 		t.LockAll()

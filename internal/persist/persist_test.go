@@ -77,7 +77,7 @@ func (r *rig) logged(text string) bool {
 	return strings.Contains(strings.Join(r.log, "\n"), text)
 }
 
-// do calls f with all shards entered.
+// do calls f with all shards locked.
 func (r *rig) do(f func()) {
 	r.gate.Lock()
 	defer r.gate.Unlock()

@@ -49,7 +49,7 @@ type image struct {
 	options snapshot.Options
 }
 
-// capture makes the cut of the running job. t has entered all shards.
+// capture makes the cut of the running job. t has locked all shards.
 func (s *source) capture(t *keyspace.Txn, f form) image {
 	img := image{form: f, options: s.snapshotOptions(t, f != snapshotFile)}
 	if f == commandBase {
@@ -87,7 +87,7 @@ func (s *source) snapshotOptions(t *keyspace.Txn, base bool) snapshot.Options {
 	}
 }
 
-// position is that of the data now, or nil. The caller has entered all shards.
+// position is that of the data now, or nil. The caller has locked all shards.
 func (s *source) position() *rdb.ReplPosition {
 	p := s.history.at(s.Feed.Cut(nil))
 	if p.ID == "" {

@@ -18,7 +18,7 @@
 //
 // EVAL scripts share one Lua state, and functions share another. Anything through which
 // scripts could affect each other is read-only. Only one script runs at a time: all
-// state here belongs to the goroutine that has entered all shards. A script that
+// state here belongs to the goroutine that has locked all shards. A script that
 // exceeds busy-reply-threshold yields regularly, so that other clients get a BUSY reply
 // and can kill it.
 package script
@@ -103,7 +103,7 @@ func announced(h command.Handler) command.Handler {
 }
 
 // ScriptAccess returns what the script or function of a command line declares: ReadOnly, Write,
-// or 0 if it has no flags or there is none. The caller has entered all shards.
+// or 0 if it has no flags or there is none. The caller has locked all shards.
 func (e *Engine) ScriptAccess(spec *command.Spec, argv [][]byte) command.Flag {
 	if len(argv) < 2 {
 		return 0

@@ -104,7 +104,7 @@ func (s *Server) closeLinks() {
 	s.repl.Close()
 }
 
-// configureLinks applies changed settings to them. w has entered all shards.
+// configureLinks applies changed settings to them. w has locked all shards.
 func (s *Server) configureLinks(w *exec.Worker) {
 	s.repl.Configure(w)
 	if s.cluster != nil {

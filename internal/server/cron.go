@@ -296,7 +296,7 @@ func (k *keeper) evict() {
 }
 
 // do has the worker do f, and reports whether keys vanished by it. The counts that
-// tell belong to who has entered all shards too, who may set them to zero.
+// tell belong to who has locked all shards too, who may set them to zero.
 func (k *keeper) do(f func()) (vanished bool) {
 	k.worker.Do(func() {
 		before := k.worker.Tx.Stats

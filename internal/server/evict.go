@@ -48,7 +48,7 @@ func newEvictor(s *core, workers int) *evictor {
 	return &evictor{s: s, looks: make([]look, workers), kick: make(chan struct{}, 1)}
 }
 
-// configure takes over the settings. The caller has entered all shards, or
+// configure takes over the settings. The caller has locked all shards, or
 // nobody is served yet.
 func (v *evictor) configure() {
 	cfg := v.s.opt.Config
@@ -110,7 +110,7 @@ func (v *evictor) ignored() bool {
 }
 
 // roleChanged makes a promoted replica obey the limit that it may have ignored. The caller has
-// entered all shards.
+// locked all shards.
 func (v *evictor) roleChanged() {
 	v.turn.Add(1)
 	limit, used := v.limit.Load(), v.s.host.Meter.Limited()

@@ -38,7 +38,7 @@ func newVault(t testing.TB) *vault {
 	return v
 }
 
-// all calls f with all shards entered.
+// all calls f with all shards locked.
 func (v *vault) all(f func()) {
 	v.gate.Lock()
 	defer v.gate.Unlock()

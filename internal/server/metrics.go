@@ -102,7 +102,7 @@ func (m *metricsSource) setting(name string) string {
 	return ""
 }
 
-// latencies are those of all commands that were called. The worker has entered all
+// latencies are those of all commands that were called. The worker has locked all
 // shards.
 func (m *metricsSource) latencies() (all []metrics.Latency) {
 	add := func(spec *command.Spec) {

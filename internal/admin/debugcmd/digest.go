@@ -65,7 +65,7 @@ func (d *digest) mixObject(o value.Object) {
 	}
 }
 
-// digestAll is the digest of all databases. t has entered all shards.
+// digestAll is the digest of all databases. t has locked all shards.
 func digestAll(t *keyspace.Txn) *digest {
 	var all digest
 	here := t.DB()

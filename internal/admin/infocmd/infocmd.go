@@ -72,7 +72,7 @@ const (
 // scope up to its own.
 var words = map[string]scope{"default": byDefault, "all": inAll, "everything": inEverything}
 
-// Text returns INFO's reply for these section names. Worker w has entered all shards.
+// Text returns INFO's reply for these section names. Worker w has locked all shards.
 // If a command is running, w must not be the worker that runs it.
 func Text(w *exec.Worker, s Server, words ...string) string {
 	r := gather(w, w.Tx, s)

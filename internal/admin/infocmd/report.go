@@ -66,7 +66,7 @@ type clientSums struct {
 	watchedKeys int
 }
 
-// gather reads everything that a section may tell. The worker w has entered all
+// gather reads everything that a section may tell. The worker w has locked all
 // shards in tx.
 func gather(w *exec.Worker, tx *keyspace.Txn, s Server) *report {
 	e := w.Engine()

@@ -90,8 +90,10 @@ func (d *dirty) keep(slot, n int) bool {
 	seconds := d.engine.Config.Int(config.ClusterDirtySlotTTL)
 	if seconds > 0 {
 		d.kept[slot] = monotonic() + time.Duration(seconds)*time.Second
-		d.engine.Logf(logs.Warning, "Slot %d was given away while %d of its keys were still here. They are hidden, and will be deleted in %d seconds. "+
-			"To save them, run CLUSTER SETSLOT %[1]d IMPORTING <owner> here, and MIGRATE them in each database.", slot, n, seconds)
+		d.engine.Logf(logs.Warning,
+			"Slot %d was given away while %d of its keys were still here. They are hidden, and will be deleted in %d seconds. "+
+				"To save them, run CLUSTER SETSLOT %[1]d IMPORTING <owner> here, and MIGRATE them in each database.",
+			slot, n, seconds)
 	}
 	return seconds > 0
 }
@@ -136,7 +138,7 @@ func (d *dirty) deleteSome(w *exec.Worker) bool {
 		if !d.doomed.Has(d.next) || d.spared.Has(d.next) {
 			continue
 		}
-		w.Tx.HashSlots().Enter(d.next)
+		w.Tx.HashSlots().Lock(d.next)
 		some := d.erase(w, d.next)
 		w.Tx.Unlock()
 		if some {

@@ -17,10 +17,10 @@ import (
 type Rule struct {
 	// Part writes one shard's share of a query as one reply, and leaves out hidden keys. It has the
 	// client's arguments, database, protocol and user. nil stands for the ordinary handler.
-	// It may run several times, and enters the shards of the keyspace by itself.
+	// It may run several times, and locks the shards of the keyspace by itself.
 	Part command.Handler
 	// Merge writes the reply. Each key is in exactly one of the parts, and all nodes get the parts
-	// in the same order. There is at least one. No shard of the keyspace is entered.
+	// in the same order. There is at least one. No shard of the keyspace is locked.
 	Merge func(c *command.Ctx, parts []client.Reply) error
 
 	// Already is the beginning of the error by which a node says that it has made a change before.

@@ -13,7 +13,7 @@ import (
 // A command takes four steps: parse (this file), load the elements as views
 // (sort_elements.go), sort them (sort_order.go, sort_radix.go), and reply or store, with the lookups
 // for GET (sort_output.go). sort_pattern.go resolves the patterns of BY and GET to keys and
-// fields. A pattern can name any key, so a command that has one enters all shards.
+// fields. A pattern can name any key, so a command that has one locks all shards.
 //
 // The working memory belongs to a reusable sorter, so small sorts don't allocate.
 

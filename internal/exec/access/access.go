@@ -121,7 +121,7 @@ func (c *Checker) LogInByCertificate(s *session.Session, names []string) (name s
 
 // RulesChanged applies changed rules to all sessions. It closes those that are subscribed
 // to a channel that their user may no longer use. It also closes the links of other nodes: these
-// are kept for later clients, and so have to log in again. The caller has entered all shards.
+// are kept for later clients, and so have to log in again. The caller has locked all shards.
 func (c *Checker) RulesChanged(all *session.Registry) {
 	all.Each(func(s *session.Session) {
 		s.SetUser(s.User())

@@ -23,7 +23,7 @@ type Services struct {
 }
 
 // Set installs a check at its place in the order, or removes it if check is nil. The
-// caller has entered all shards, or no client is served yet.
+// caller has locked all shards, or no client is served yet.
 func (s *Services) Set(step Step, check Check) {
 	if rows[step].check != nil {
 		panic("BUG: a service replaces a built-in admission check")
@@ -47,7 +47,7 @@ type Checker struct {
 	// DiskError returns the reply to a write while the state has DiskError.
 	DiskError func() error
 	// ScriptAccess, unless nil, returns what the script of a command line declares: ReadOnly,
-	// Write or 0. It is called with all shards entered.
+	// Write or 0. It is called with all shards locked.
 	ScriptAccess func(spec *command.Spec, argv [][]byte) command.Flag
 
 	Routing
@@ -86,7 +86,7 @@ func (c *Checker) Admit(s *session.Session, spec *command.Spec, argv [][]byte, l
 	return nil
 }
 
-// AdmitAfterWait checks an admitted command again once it has entered all shards. Other
+// AdmitAfterWait checks an admitted command again once it has locked all shards. Other
 // loops ran while it waited for them.
 func (c *Checker) AdmitAfterWait(s *session.Session, spec *command.Spec, argv [][]byte) error {
 	if s.Is(session.Internal) {

@@ -12,7 +12,7 @@ const NoSlot = -1
 // Routing is what the check Cluster remembers about a worker's running request.
 type Routing struct {
 	Slot int // or NoSlot
-	// Recheck asks for AdmitAfterWait once the request has entered its shards, however few.
+	// Recheck asks for AdmitAfterWait once the request has locked its shards, however few.
 	Recheck bool
 	// SingleSlotScript says that the running script has promised to use only one slot.
 	SingleSlotScript bool

@@ -3,7 +3,7 @@
 //
 // A client that waits for keys has a keyspace.Waiter in their shards. The worker that
 // makes such a key ready runs the client's command again (serve.go), and sends the
-// reply to the client's own loop. Only a worker that has entered the shards of all the
+// reply to the client's own loop. Only a worker that has locked the shards of all the
 // command's keys may end a wait, so exactly one does.
 //
 // A client that waits for anything else is polled by its own worker (poll.go).
@@ -82,7 +82,7 @@ type result struct {
 }
 
 // Block makes the frame's session wait as its handler asked. The command's shards are
-// still entered, so no change can slip in. nanos is how long the handler took.
+// still locked, so no change can slip in. nanos is how long the handler took.
 func (b *Clients) Block(f *call.Frame, nanos int64) {
 	c, s := &f.Ctx, f.Session
 	w := &wait{how: *c.Outcome.Block, blockedBy: b, session: s, spec: c.Spec, secrets: c.Outcome.Secrets,
@@ -122,7 +122,7 @@ func (b *Clients) startTimer(w *wait) {
 	})
 }
 
-// ifWaiting enters the shards of w and calls f, unless the wait has ended.
+// ifWaiting locks the shards of w and calls f, unless the wait has ended.
 func (b *Clients) ifWaiting(w *wait, f func()) {
 	if len(w.keys) > 0 {
 		b.Turn.Tx.Lock(w.keys)
@@ -133,7 +133,7 @@ func (b *Clients) ifWaiting(w *wait, f func()) {
 	}
 }
 
-// KeysOf returns all keys of the command in which s waits for keys, or nil. The caller has entered
+// KeysOf returns all keys of the command in which s waits for keys, or nil. The caller has locked
 // all shards.
 func KeysOf(s *session.Session) []keyspace.Key {
 	if w, ok := s.Wait.(*wait); ok && !w.ended && !w.isPolled() {
@@ -143,7 +143,7 @@ func KeysOf(s *session.Session) []keyspace.Key {
 }
 
 // Unblock ends the wait of s with err, or like a timeout if err is nil. It reports whether
-// s was blocked. The caller has entered all shards.
+// s was blocked. The caller has locked all shards.
 func (b *Clients) Unblock(s *session.Session, err error) bool {
 	if !s.Blocked() {
 		return false
@@ -160,7 +160,7 @@ func (b *Clients) Unblock(s *session.Session, err error) bool {
 }
 
 // Dismiss ends the wait of s, which is blocked, with err and then closes its connection. The
-// caller has entered all shards.
+// caller has locked all shards.
 func (b *Clients) Dismiss(s *session.Session, err error) {
 	r := rejection(err)
 	r.uncounted, r.last = true, true
@@ -180,7 +180,7 @@ func (b *Clients) Closed(s *session.Session) {
 	b.stopPolling(s)
 }
 
-// finish ends a wait whose shards are entered, and sends the result to the session's loop.
+// finish ends a wait whose shards are locked, and sends the result to the session's loop.
 func (b *Clients) finish(w *wait, r result) {
 	w.end(b.Turn.Tx)
 	b.onLoopOf(w.session, func(home *Clients) { home.answer(w, r) })
@@ -258,7 +258,7 @@ func rejection(err error) result {
 	return result{reply: out.Buf, rejection: err.Error()}
 }
 
-// end ends the wait. tx has entered the shards of its keys.
+// end ends the wait. tx has locked the shards of its keys.
 func (w *wait) end(tx *keyspace.Txn) {
 	w.ended = true
 	if w.how.Ended != nil {

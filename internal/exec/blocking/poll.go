@@ -12,7 +12,7 @@ import (
 // Polling reports whether a session of this worker waits for something other than keys.
 func (b *Clients) Polling() bool { return len(b.polled) > 0 }
 
-// Poll checks whether those sessions can continue. No shard is entered.
+// Poll checks whether those sessions can continue. No shard is locked.
 func (b *Clients) Poll() {
 	for _, s := range slices.Clone(b.polled) {
 		if !s.Blocked() {
@@ -43,7 +43,7 @@ func (b *Clients) mayResume(w *wait) bool {
 	return w.spec.Is(command.ReadOnly) || !b.State.Any(state.Paused|state.WritesHeld)
 }
 
-// Adopt takes over a session that comes from another worker. The caller has entered all
+// Adopt takes over a session that comes from another worker. The caller has locked all
 // shards.
 func (b *Clients) Adopt(s *session.Session, from *Clients) {
 	if w, ok := s.Wait.(*wait); ok && w.isPolled() {

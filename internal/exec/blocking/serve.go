@@ -10,7 +10,7 @@ import (
 
 // Serve runs the commands that wait for keys which the worker's open transaction has
 // changed, oldest first. They may make further keys ready. If a command needs a shard
-// that is not entered, its key is left to ServeRest.
+// that is not locked, its key is left to ServeRest.
 func (b *Clients) Serve() {
 	if b.Turn.Tx.Waits().HasReady() {
 		b.serveReady()
@@ -39,7 +39,7 @@ func (b *Clients) serveReady() {
 }
 
 // ServeRest runs what Serve had to leave, each command in its own transaction. No shard
-// is entered.
+// is locked.
 func (b *Clients) ServeRest() {
 	if len(b.unserved) > 0 {
 		b.serveUnserved()
@@ -65,7 +65,7 @@ func (b *Clients) serveUnserved() {
 }
 
 // ServeVanished serves the clients that wait for keys which expired or were evicted
-// outside of a command. No shard is entered.
+// outside of a command. No shard is locked.
 func (b *Clients) ServeVanished() {
 	if tx := b.Turn.Tx; tx.Waits().HasReady() {
 		tx.LockAll()
@@ -87,7 +87,7 @@ func (b *Clients) waitsFor(k keyspace.ReadyKey) (all []*wait) {
 	return all
 }
 
-// runAgain runs a blocked command whose shards are entered. If it blocks again, the wait
+// runAgain runs a blocked command whose shards are locked. If it blocks again, the wait
 // goes on. The session may belong to another loop, so this touches only the fields that
 // its own loop leaves alone while it is blocked.
 func (b *Clients) runAgain(w *wait) {

@@ -1,4 +1,4 @@
-// Package call runs the handler of one command whose shards are entered.
+// Package call runs the handler of one command whose shards are locked.
 //
 // Runner.Run is the only place that calls a handler. A request gets there from the
 // worker. A transaction, a script and a blocked client that runs again come back

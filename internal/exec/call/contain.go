@@ -13,13 +13,13 @@ func containable(spec *command.Spec) bool {
 // read calls a handler that is containable. If it panics, only its command fails.
 func (r *Runner) read(f *Frame) (err error) {
 	c := &f.Ctx
-	mark, entered, returned := c.W.Mark(), c.Tx.Locks.Held(), false
+	mark, locked, returned := c.W.Mark(), c.Tx.Locks.Held(), false
 	defer func() {
 		if returned || r.Panics == nil || c.Tx.Changing() {
 			return
 		}
 		r.Panics.Record("the command '"+c.Spec.Name+"'", recover())
-		if !entered && c.Tx.Locks.Held() {
+		if !locked && c.Tx.Locks.Held() {
 			c.Tx.Unlock()
 		}
 		err = r.abandon(f, mark)

@@ -1,7 +1,7 @@
 // Package effects puts the changes of commands into the feed, and counts them for the
 // save points.
 //
-// A worker appends an effect while the command's shards are still entered. Effects
+// A worker appends an effect while the command's shards are still locked. Effects
 // on one key therefore stand in the feed in the order in which they happened. The
 // effects of a transaction or script go in as one unit when it ends.
 package effects

@@ -265,7 +265,7 @@ func (r *Rig) Load(s *session.Session, line string) *command.Ctx {
 	return &r.Frame.Ctx
 }
 
-// Run loads a command line, and runs and commits it with all shards entered.
+// Run loads a command line, and runs and commits it with all shards locked.
 func (r *Rig) Run(s *session.Session, line string) {
 	r.t.Helper()
 	c := r.Load(s, line)

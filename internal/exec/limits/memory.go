@@ -24,7 +24,7 @@ func (g *Guard) memoryLimit() int64 {
 }
 
 // EvictClients closes the largest clients of all loops until the rest fit into
-// maxmemory-clients. The worker has no shard entered.
+// maxmemory-clients. The worker has no shard locked.
 func (g *Guard) EvictClients() {
 	host, limit := g.Sessions.Host, g.memoryLimit()
 	if limit == 0 || host.Clients.Load() <= limit {

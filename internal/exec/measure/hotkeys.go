@@ -59,7 +59,7 @@ func (r *Recorder) chargeKeys(c *command.Ctx, s *session.Session, nanos int64) {
 }
 
 // HotKeys returns the keys that lead the samples of all loops, by calls or by nanoseconds,
-// and the milliseconds that the samples cover. The caller has entered all shards.
+// and the milliseconds that the samples cover. The caller has locked all shards.
 func (m *Server) HotKeys(byTime bool) (tops []hotkeys.Top, millis int64) {
 	var all []*hotkeys.Sketch
 	for _, r := range m.recorders() {
@@ -72,7 +72,7 @@ func (m *Server) HotKeys(byTime bool) (tops []hotkeys.Top, millis int64) {
 	return hotkeys.Merge(m.Clock.Wall()/1000, all...)
 }
 
-// ForgetHotKeys drops all samples. The caller has entered all shards.
+// ForgetHotKeys drops all samples. The caller has locked all shards.
 func (m *Server) ForgetHotKeys() {
 	for _, r := range m.recorders() {
 		r.hotKeys.byCalls.Reset()

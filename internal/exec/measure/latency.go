@@ -76,7 +76,7 @@ func (l *latencies) tracked(id int, calls uint64) uint64 {
 	return calls - l.untracked[id]
 }
 
-// ConfigureLatency applies latency-tracking. The caller has entered all shards.
+// ConfigureLatency applies latency-tracking. The caller has locked all shards.
 func (m *Server) ConfigureLatency() {
 	for _, r := range m.recorders() {
 		r.latencies.setTracking(m.Config.Bool(config.LatencyTracking), r.Commands)
@@ -84,7 +84,7 @@ func (m *Server) ConfigureLatency() {
 }
 
 // Latency returns the timed calls of the command with this Spec.ID, or nil, and the number
-// of calls that they stand for. The caller has entered all shards.
+// of calls that they stand for. The caller has locked all shards.
 func (m *Server) Latency(id int) (h *stats.Histogram, calls uint64) {
 	for _, r := range m.recorders() {
 		part := r.latencies.histograms[id]

@@ -23,7 +23,7 @@ type Server struct {
 	slots    atomic.Pointer[[hashslot.Slots]SlotUse] // nil until it is needed
 }
 
-// Include makes r count toward all sums. The caller has entered all shards, or no client is
+// Include makes r count toward all sums. The caller has locked all shards, or no client is
 // served yet.
 func (m *Server) Include(r *Recorder) {
 	all := append(m.recorders(), r)

@@ -14,7 +14,7 @@ type Totals struct {
 	Calls    uint64
 }
 
-// Totals adds up the counts. The caller has entered all shards.
+// Totals adds up the counts. The caller has locked all shards.
 func (m *Server) Totals() Totals {
 	t := Totals{Commands: make([]stats.Command, m.Table.Len()), Errors: map[string]uint64{}}
 	for _, r := range m.recorders() {
@@ -43,7 +43,7 @@ func (m *Server) RecentCalls() (n uint64) {
 	return n
 }
 
-// Reset clears what CONFIG RESETSTAT clears. The caller has entered all shards.
+// Reset clears what CONFIG RESETSTAT clears. The caller has locked all shards.
 func (m *Server) Reset() {
 	if all := m.slots.Load(); all != nil {
 		clear(all[:])

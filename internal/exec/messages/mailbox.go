@@ -90,7 +90,7 @@ func (m *Mailbox) Unsubscribed(s *session.Session) {
 }
 
 // Adopt takes over the subscriptions of a session that comes from another loop, and
-// sends the messages that waited for it there. The caller has entered all shards.
+// sends the messages that waited for it there. The caller has locked all shards.
 func (m *Mailbox) Adopt(s *session.Session, from *Mailbox) {
 	if s.Push.Listener == nil {
 		return

@@ -47,9 +47,9 @@ func (p *Parts) BeginTurn() {
 	p.Mailbox.Deliver()
 }
 
-// Entered is called when a command of s has entered its shards. It delivers what others
+// Locked is called when a command of s has locked its shards. It delivers what others
 // sent before they left these shards, so s never reads a change before its message.
-func (p *Parts) Entered(s *session.Session) {
+func (p *Parts) Locked(s *session.Session) {
 	if s.Push.Listener != nil {
 		p.Mailbox.Deliver()
 	}

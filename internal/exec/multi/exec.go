@@ -8,9 +8,9 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// Enter enters the shards that the EXEC of s needs. It returns false, and enters nothing,
+// Lock locks the shards that the EXEC of s needs. It returns false, and locks nothing,
 // if the transaction was aborted.
-func (x *Executor) Enter(s *session.Session) bool {
+func (x *Executor) Lock(s *session.Session) bool {
 	switch q := s.Multi.Queue; {
 	case q.Aborted:
 		return false
@@ -55,7 +55,7 @@ func (x *Executor) allKeys(t *session.Transaction) (keys []keyspace.Key) {
 	return keys
 }
 
-// exec runs after Enter.
+// exec runs after Lock.
 func (x *Executor) exec(c *command.Ctx, s *session.Session) error {
 	q := s.Multi.Queue
 	if q == nil {

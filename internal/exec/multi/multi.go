@@ -1,6 +1,6 @@
 // Package multi implements transactions: MULTI, EXEC, DISCARD, WATCH and UNWATCH.
 //
-// EXEC enters the shards of all queued and watched keys at once. It then checks the
+// EXEC locks the shards of all queued and watched keys at once. It then checks the
 // watched keys, runs the commands, and appends their effects as one unit.
 package multi
 
@@ -106,7 +106,7 @@ func (x *Executor) discard(c *command.Ctx, s *session.Session) error {
 	return nil
 }
 
-// Reset drops the transaction and the watched keys of s. No shard is entered.
+// Reset drops the transaction and the watched keys of s. No shard is locked.
 func (x *Executor) Reset(s *session.Session) {
 	leaveMulti(s)
 	x.forgetWatched(s)

@@ -11,7 +11,7 @@ import (
 const ShareMin = 256 << 10
 
 // SendLarge implements resp.Writer.Large. It writes a string from its value straight to
-// the socket, while its shard is entered. If the socket leaves much of it, the connection
+// the socket, while its shard is locked. If the socket leaves much of it, the connection
 // pins the string and sends the rest later.
 func (o *Output) SendLarge(b []byte, end string) (sent int) {
 	s, c, l := o.Turn.Session, o.Turn.Command, o.Turn.Loop

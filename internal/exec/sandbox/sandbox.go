@@ -63,7 +63,7 @@ func (b *Sandbox) view(db int) *view {
 	return b.views[db]
 }
 
-// Run runs the command in c, which has entered all shards of the real data, and writes its reply.
+// Run runs the command in c, which has locked all shards of the real data, and writes its reply.
 func (b *Sandbox) Run(c *command.Ctx) {
 	live, settings := c.Tx, c.Settings
 	c.Settings = new(*settings)

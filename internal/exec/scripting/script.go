@@ -2,7 +2,7 @@
 // admin/scripts hands it command lines and gets RESP back.
 //
 // The commands are parts of the command that runs the script, such as EVAL. That command
-// has entered all shards, and their effects become its effects.
+// has locked all shards, and their effects become its effects.
 package scripting
 
 import (

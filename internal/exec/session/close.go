@@ -14,7 +14,7 @@ func (s *Session) Abort(why error) {
 	s.Conn.Close(why)
 }
 
-// Kill is Abort for any loop that has entered all shards. why may be nil.
+// Kill is Abort for any loop that has locked all shards. why may be nil.
 func (s *Session) Kill(why error) {
 	if s.Is(Primary) {
 		s.flags |= Closing

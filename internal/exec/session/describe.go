@@ -9,7 +9,7 @@ import (
 )
 
 // View is the point from which a worker looks at sessions. To look at a session of
-// another worker, it must have entered all shards.
+// another worker, it must have locked all shards.
 type View struct {
 	Worker  int
 	Now     int64    // Unix milliseconds

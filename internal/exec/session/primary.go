@@ -7,7 +7,7 @@ type Peer struct {
 }
 
 // OpenPrimary returns the session that applies the stream from p, in place of an earlier one.
-// now is in Unix milliseconds. The caller has entered all shards.
+// now is in Unix milliseconds. The caller has locked all shards.
 func (r *Registry) OpenPrimary(p Peer, now int64) *Session {
 	s := r.NewInternal()
 	s.flags |= Primary
@@ -21,7 +21,7 @@ func (r *Registry) OpenPrimary(p Peer, now int64) *Session {
 	return s
 }
 
-// ClosePrimary forgets that session. The caller has entered all shards.
+// ClosePrimary forgets that session. The caller has locked all shards.
 func (r *Registry) ClosePrimary() {
 	if r.primary != nil {
 		r.Counts.Clients.Add(-1)
@@ -30,7 +30,7 @@ func (r *Registry) ClosePrimary() {
 }
 
 // Primary returns that session, or nil if there is none or it is closing. The caller has
-// entered all shards.
+// locked all shards.
 func (r *Registry) Primary() *Session {
 	if r.primary == nil || r.primary.Is(Closing) {
 		return nil

@@ -65,7 +65,7 @@ func (r *Registry) NewInternal() *Session {
 // NoWorker is the index of every worker that has no loop.
 const NoWorker = -1
 
-// Move hands s to another worker. The caller has entered all shards.
+// Move hands s to another worker. The caller has locked all shards.
 func (r *Registry) Move(s *Session, worker int) {
 	postponed := r.Rosters[s.Worker].remove(s)
 	s.Worker = worker
@@ -79,7 +79,7 @@ func (r *Registry) Move(s *Session, worker int) {
 // Remove forgets a session whose connection is gone. It runs on the loop of s.
 func (r *Registry) Remove(s *Session) { r.Rosters[s.Worker].remove(s) }
 
-// Each calls f for each session that is not closing. The caller has entered all shards.
+// Each calls f for each session that is not closing. The caller has locked all shards.
 func (r *Registry) Each(f func(s *Session)) {
 	for i := range r.Rosters {
 		for _, s := range r.Rosters[i].All {
@@ -91,7 +91,7 @@ func (r *Registry) Each(f func(s *Session)) {
 }
 
 // Postponed is the number of sessions that wait for the end of a pause. The caller has
-// entered all shards.
+// locked all shards.
 func (r *Registry) Postponed() (n int64) {
 	for i := range r.Rosters {
 		n += int64(len(r.Rosters[i].Postponed))

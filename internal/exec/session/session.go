@@ -3,7 +3,7 @@
 // line in CLIENT LIST. A session runs no commands.
 //
 // A session belongs to the worker of its connection's loop, which holds its gate
-// while it changes the session. Anyone who has entered all shards may therefore
+// while it changes the session. Anyone who has locked all shards may therefore
 // read or change any session.
 package session
 
@@ -87,7 +87,7 @@ type Session struct {
 type Wait interface {
 	// Ended reports whether the wait is over. The reply may not have arrived yet.
 	Ended() bool
-	// Cancel ends the wait without a reply. The caller has entered all shards.
+	// Cancel ends the wait without a reply. The caller has locked all shards.
 	Cancel()
 	// Memory is what the wait takes, in bytes.
 	Memory() int
@@ -148,7 +148,7 @@ func (s *Session) Proto() int {
 }
 
 // Blocked reports whether s waits in a blocking command. Any loop may end a wait for keys, so
-// the caller has entered their shards.
+// the caller has locked their shards.
 func (s *Session) Blocked() bool { return s.Wait != nil && !s.Wait.Ended() }
 
 // Class is the class of s in client-output-buffer-limit.

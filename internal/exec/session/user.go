@@ -2,7 +2,7 @@ package session
 
 import "sigrun/internal/acl"
 
-// User is the session's user. Another loop may ask only if it has entered all shards,
+// User is the session's user. Another loop may ask only if it has locked all shards,
 // or while the session is blocked.
 func (s *Session) User() *acl.User { return s.user }
 

@@ -74,7 +74,7 @@ func (s *State) Set(bits Bits, on bool) {
 }
 
 // Stop keeps all clients waiting until every Stop has had its Resume. The caller
-// has entered all shards.
+// has locked all shards.
 func (s *State) Stop() {
 	s.stopMu.Lock()
 	defer s.stopMu.Unlock()

@@ -69,13 +69,13 @@ type unlocked struct {
 func (u unlocked) Read(p []byte) (int, error) {
 	if u.of.inside {
 		u.of.leave()
-		defer u.of.enter()
+		defer u.of.lock()
 	}
 	return u.src.Read(p)
 }
 
-// enter enters the shard of l's key.
-func (l *Loader) enter() {
+// lock locks the shard of l's key.
+func (l *Loader) lock() {
 	l.gate.Lock()
 	l.tx.Locks.LockOne(l.key.Hash)
 	l.inside = true
@@ -123,7 +123,7 @@ func (l *Loader) Key(key []byte, m rdb.Meta, typ byte, r *rdb.Reader) error {
 		return skipDead(typ, r)
 	}
 	l.setKey(key, m)
-	l.enter()
+	l.lock()
 	err := l.store(m, typ, r)
 	l.leave()
 	return err
@@ -179,7 +179,7 @@ func (l *Loader) KeyAhead(key []byte) {
 	l.gate.Unlock()
 }
 
-// store reads the value of l's key, whose shard has been entered.
+// store reads the value of l's key, whose shard has been locked.
 func (l *Loader) store(m rdb.Meta, typ byte, r *rdb.Reader) error {
 	r.Borrow(l.tx.Keyspace().Space())
 	ok, err := value.Load(typ, r, l)

@@ -41,7 +41,7 @@ func newRig(t *testing.T) *rig {
 	return r
 }
 
-// do calls f with all shards entered.
+// do calls f with all shards locked.
 func (r *rig) do(f func()) {
 	r.gate.Lock()
 	defer r.gate.Unlock()

@@ -84,7 +84,7 @@ func Load(m *Manifest, o *LoadOptions) (LoadResult, error) {
 		l.result.Base = sizes[0]
 	}
 	l.report(0)
-	l.follower.base = sumBaseOf(&o.Config, m)
+	l.tracker.base = sumBaseOf(&o.Config, m)
 	last := lastWithBytes(sizes)
 	if m.Base != nil && len(m.Incrs) > 0 {
 		last = max(last, 1) // a base is durable before an increment follows it: no crash tears it
@@ -107,7 +107,7 @@ func Load(m *Manifest, o *LoadOptions) (LoadResult, error) {
 	l.judge.summarize()
 	l.result.Failures = l.judge.Failures
 	if l.judge.Count == 0 { // otherwise the data are not those of the history
-		l.result.Position = l.follower.position()
+		l.result.Position = l.tracker.position()
 	}
 	return l.result, nil
 }
@@ -165,7 +165,7 @@ func adopt(m *Manifest, c *Config) error {
 type loader struct {
 	*LoadOptions
 	result     LoadResult
-	follower   follower
+	tracker    positionTracker
 	judge      judge
 	done       int64   // bytes of the files before the present one
 	commands   uint64  // read so far
@@ -214,7 +214,7 @@ func (l *loader) file(name string, last bool) error {
 		l.Logf(logs.Warning, "Unrecoverable error reading the append only file %s: %s", name, vfs.Reason(err))
 		return err
 	}
-	s.sums, s.follower = &Sums{}, &l.follower
+	s.sums, s.tracker = &Sums{}, &l.tracker
 	good, err := l.run(s, name)
 	if err == nil {
 		l.done += s.size

@@ -146,8 +146,8 @@ func parseRun(text []byte) run {
 	return run{left: int64(size), crc: uint32(crc)}
 }
 
-// follower keeps track of the position while the files are read in order.
-type follower struct {
+// positionTracker keeps track of the position while the files are read in order.
+type positionTracker struct {
 	base      uint64 // checksum of the base that was loaded
 	baseNamed bool   // an anchor has named it
 
@@ -160,7 +160,7 @@ type follower struct {
 }
 
 // position is the position of the data after all that has been read.
-func (f *follower) position() Position {
+func (f *positionTracker) position() Position {
 	if !f.baseNamed || !f.intact() {
 		return Position{}
 	}
@@ -168,13 +168,13 @@ func (f *follower) position() Position {
 }
 
 // intact reports whether all commands since the last anchor belong to its history.
-func (f *follower) intact() bool {
+func (f *positionTracker) intact() bool {
 	suspectRun := f.run.left > 0 && f.run.selects
 	return !f.lost && !suspectRun
 }
 
 // marker takes a command if it is a marker, and reports whether it is.
-func (f *follower) marker(args [][]byte) bool {
+func (f *positionTracker) marker(args [][]byte) bool {
 	if len(args) != 2 || string(args[0]) != markerCommand {
 		return false
 	}
@@ -191,7 +191,7 @@ func (f *follower) marker(args [][]byte) bool {
 }
 
 // annotation takes a comment line.
-func (f *follower) annotation(line []byte) {
+func (f *positionTracker) annotation(line []byte) {
 	if text, ok := bytes.CutPrefix(line, []byte(oldRunPrefix)); ok {
 		f.beginRun(parseRun(text))
 	} else if text, ok := bytes.CutPrefix(line, []byte(oldAnchorPrefix)); ok {
@@ -200,19 +200,19 @@ func (f *follower) annotation(line []byte) {
 	}
 }
 
-func (f *follower) beginRun(r run) {
+func (f *positionTracker) beginRun(r run) {
 	f.lost = f.lost || f.run.left > 0
 	f.run = r
 }
 
 // anchor continues at p. Within one history, that must be where the commands have led.
-func (f *follower) anchor(p Position, namesBase bool) {
+func (f *positionTracker) anchor(p Position, namesBase bool) {
 	gap := p.ID == f.read.ID && (!f.intact() || f.applied.Offset != p.Offset)
-	*f = follower{base: f.base, baseNamed: f.baseNamed || namesBase, read: p, applied: p, lost: gap}
+	*f = positionTracker{base: f.base, baseNamed: f.baseNamed || namesBase, read: p, applied: p, lost: gap}
 }
 
 // command takes a command that is no marker, and its bytes.
-func (f *follower) command(args [][]byte, raw []byte) {
+func (f *positionTracker) command(args [][]byte, raw []byte) {
 	if f.read.ID == "" || f.lost {
 		return
 	}

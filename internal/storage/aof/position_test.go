@@ -105,10 +105,10 @@ func positionIn(t *testing.T, fsys vfs.FS) Position {
 	c := config(fsys, &journal{})
 	m, err := ReadManifest(&c)
 	must(t, err)
-	for s.follower = (&follower{base: sumBaseOf(&c, m)}); err == nil; {
+	for s.tracker = (&positionTracker{base: sumBaseOf(&c, m)}); err == nil; {
 		_, _, err = s.next()
 	}
-	return s.follower.position()
+	return s.tracker.position()
 }
 
 // annotated returns a file of four writes, and its position.

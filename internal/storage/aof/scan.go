@@ -25,8 +25,8 @@ type scanner struct {
 	start, end int
 	parser     resp.Parser
 	args       [][]byte
-	sums       *Sums     // nil to believe all that can be read
-	follower   *follower // nil if the position is of no interest
+	sums       *Sums            // nil to believe all that can be read
+	tracker    *positionTracker // nil if the position is of no interest
 	// renew, unless nil, takes over what the buffer holds and returns another one of
 	// size bytes, or at least of as many as the parser wants.
 	renew func(size int) []byte
@@ -111,13 +111,13 @@ func (s *scanner) command(args [][]byte, raw []byte) (isMarker bool) {
 	if s.sums != nil {
 		s.sums.Add(raw)
 	}
-	if s.follower == nil {
+	if s.tracker == nil {
 		return false
 	}
-	if s.follower.marker(args) {
+	if s.tracker.marker(args) {
 		return true
 	}
-	s.follower.command(args, raw)
+	s.tracker.command(args, raw)
 	return false
 }
 
@@ -128,8 +128,8 @@ func (s *scanner) annotation(line []byte) error {
 			return err
 		}
 	}
-	if s.follower != nil {
-		s.follower.annotation(line)
+	if s.tracker != nil {
+		s.tracker.annotation(line)
 	}
 	s.consume(len(line))
 	return nil
@@ -177,7 +177,7 @@ func (s *scanner) fill(need int) error {
 // HasEffects reports whether text, the content of a file of commands, has more than annotations
 // and markers of the replication position. A damaged file may have.
 func HasEffects(text []byte) bool {
-	s := scanner{size: int64(len(text)), buf: text, end: len(text), follower: &follower{}}
+	s := scanner{size: int64(len(text)), buf: text, end: len(text), tracker: &positionTracker{}}
 	_, _, err := s.next()
 	return !errors.Is(err, io.EOF)
 }

@@ -12,7 +12,7 @@ import (
 // offheap.Mover, a slice at a time, while commands and snapshots go on. The zero value is a
 // pass that has not begun.
 //
-// A block may move whenever its shard is entered, because nobody keeps a Ref after leaving a
+// A block may move whenever its shard is locked, because nobody keeps a Ref after leaving a
 // shard. That includes this pass, which remembers only positions and keys, and the walker of
 // a cut, whose epoch bits move with the records. The exception is a frozen value. The cut
 // knows it by its blocks, so the pass skips it.
@@ -44,7 +44,7 @@ type largeValue struct {
 
 // Step does one slice, of about budget blocks, and reports whether the pass is complete. The
 // shards take turns, so that a waiting command gets in between two slices. The owner of t
-// holds its gate and has no shard entered.
+// holds its gate and has no shard locked.
 func (c *Compaction) Step(t *Txn, budget int) (done bool) {
 	if len(c.shards) == 0 {
 		t.Locks.settleSlots()

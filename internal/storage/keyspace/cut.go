@@ -46,7 +46,7 @@ type Saver interface {
 // changing.
 //
 // Each record carries one epoch bit. Making a cut flips the keyspace's own bit
-// with all shards entered: from then on a record whose bit differs is older
+// with all shards locked: from then on a record whose bit differs is older
 // than the cut and not saved yet. The walker saves such records in the order of
 // their hashes and flips their bit; whoever is about to change or delete one
 // saves it first, into a buffer of its shard that the walker picks up. New

@@ -19,7 +19,7 @@ const cursorShift = 64 - dict.CursorBits - 8
 // It leaves out hidden hash slots.
 type Database struct{ t *Txn }
 
-// Database is that view of t, which has entered all shards. It follows Select.
+// Database is that view of t, which has locked all shards. It follows Select.
 func (t *Txn) Database() Database {
 	invariant.Assert(t.Locks.all, "a whole database needs all shards")
 	return Database{t}

@@ -72,7 +72,7 @@ func TestManyDatabases(t *testing.T) {
 	tx.Global().Swap(1_000_000, 2_000_000) // the latter is new
 	tx.Global().Flush(1<<31-2, false)
 	tx.Global().Flush(3_000_000, false) // was never used
-	tx.Select(4_000_000)                // is new while all shards are entered
+	tx.Select(4_000_000)                // is new while all shards are locked
 	if n := tx.Database().Len(); n != 0 {
 		t.Errorf("a new database has %d keys", n)
 	}

@@ -13,7 +13,7 @@ const eraseKeys = 64
 
 // Erase deletes some keys of a slot, expired or not. It returns their database and their names,
 // which are valid until the next call. There are none if the slot is empty in all databases.
-// t has entered the slot's shard.
+// t has locked the slot's shard.
 func (e *Eraser) Erase(t *Txn, slot int) (db int, keys [][]byte) {
 	defer func(db int, timeless bool) { t.db, t.Timeless = db, timeless }(t.db, t.Timeless)
 	hs := t.HashSlots()

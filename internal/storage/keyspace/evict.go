@@ -39,7 +39,7 @@ type Hashes map[uint64]bool
 
 // Evict deletes one key as the policy says and returns its size in bytes, with what
 // indexes have given back for it; 0 if there is none that may go. It spares the keys in
-// except, which may be nil. The owner of t holds its gate and has no shard entered.
+// except, which may be nil. The owner of t holds its gate and has no shard locked.
 func (e *Evictor) Evict(t *Txn, except Hashes) int64 {
 	p := t.ks.Policy()
 	here := t.db

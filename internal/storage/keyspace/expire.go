@@ -50,7 +50,7 @@ func (s *Sweeper) Sweep(t *Txn, more func() bool) (done bool) {
 }
 
 // Expire deletes k if it has expired, or else some expired parts of its value. It does so in
-// spite of KeepExpired. t has entered the shard of k.
+// spite of KeepExpired. t has locked the shard of k.
 func (s *Sweeper) Expire(t *Txn, k Key) {
 	var l location
 	if t.find(k, &l) {

@@ -56,7 +56,7 @@ type frozen struct {
 }
 
 // freeze makes o, which the cut needs, a value that is saved a little at a time,
-// if it is large enough. The caller has entered sh and set o's epoch bit.
+// if it is large enough. The caller has locked sh and set o's epoch bit.
 func (c *Cut) freeze(sh *shard, db int, o value.Object) bool {
 	if o.Rec.Kind() == dict.KindBlob {
 		return c.freezeText(db, o)
@@ -153,7 +153,7 @@ func (c *Cut) guard(sh *shard) func(structure unsafe.Pointer, r offheap.Ref) {
 	}
 }
 
-// frozenAt is the frozen value that o is, or nil. The caller has entered sh.
+// frozenAt is the frozen value that o is, or nil. The caller has locked sh.
 func (sh *shard) frozenAt(o value.Object) *frozen {
 	if len(sh.frozen) == 0 {
 		return nil
@@ -161,7 +161,7 @@ func (sh *shard) frozenAt(o value.Object) *frozen {
 	return sh.frozen[structureOf(o)]
 }
 
-// rehome follows a value that moves from one shard to another; both are entered.
+// rehome follows a value that moves from one shard to another; both are locked.
 func rehome(from, to *shard, o value.Object) {
 	if f := from.frozenAt(o); f != nil && from != to {
 		delete(from.frozen, f.structure)
@@ -170,7 +170,7 @@ func rehome(from, to *shard, o value.Object) {
 }
 
 // discard frees the value of a record that is about to vanish, or leaves it to
-// the walker who is saving it. The caller has entered sh.
+// the walker who is saving it. The caller has locked sh.
 func (sh *shard) discard(o value.Object) {
 	if f := sh.frozenAt(o); f != nil {
 		f.deserted = true

@@ -185,7 +185,7 @@ func (c *Cut) waiting() (n int) {
 	return n
 }
 
-// TestLargeValueLeavesEarly: the walker leaves the shard of a large value early if
+// TestLargeValueLeavesEarly: the walker unlocks the shard of a large value early if
 // somebody waits for it.
 func TestLargeValueLeavesEarly(t *testing.T) {
 	if runtime.GOOS != "linux" {

@@ -14,7 +14,7 @@ type Gate struct {
 	_  [56]byte // a cache line of its own
 }
 
-// Lock holds the gate. Between Enter and Leave its owner may open Txns.
+// Lock holds the gate. Between Lock and Unlock its owner may open Txns.
 func (g *Gate) Lock() { g.mu.Lock() }
 
 // Unlock lets global Txns pass.
@@ -51,7 +51,7 @@ func (ks *Keyspace) DropGate(g *Gate) {
 	ks.gates.remove(g)
 }
 
-// Exclude takes all gates for the holder of own, but enters no shard. Until Readmit, only Txns
+// Exclude takes all gates for the holder of own, but locks no shard. Until Readmit, only Txns
 // of that gate run, and several may do so at once. Others may run before Exclude returns.
 func (ks *Keyspace) Exclude(own *Gate) {
 	own.Unlock()

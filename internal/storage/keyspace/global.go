@@ -8,7 +8,7 @@ import (
 	"sigrun/internal/ds/dict"
 )
 
-// Global is what only a Txn that has entered all shards may do to the keyspace.
+// Global is what only a Txn that has locked all shards may do to the keyspace.
 type Global struct{ t *Txn }
 
 // Global is that view of t. It is valid until t leaves.

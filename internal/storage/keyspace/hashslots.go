@@ -33,10 +33,10 @@ func (t *Txn) Hidden(key []byte) bool {
 // Hidden reports whether a slot is hidden. The owner of the Txn holds its gate.
 func (hs HashSlots) Hidden(slot int) bool { return hs.t.ks.hidden != nil && hs.t.ks.hidden.Has(slot) }
 
-// Enter enters the shard that holds a slot in all databases.
-func (hs HashSlots) Enter(slot int) { hs.t.Locks.LockOne(uint64(slot)) }
+// Lock locks the shard that holds a slot in all databases.
+func (hs HashSlots) Lock(slot int) { hs.t.Locks.LockOne(uint64(slot)) }
 
-// Hide makes these slots the hidden ones. The Txn has entered all shards.
+// Hide makes these slots the hidden ones. The Txn has locked all shards.
 func (hs HashSlots) Hide(slots hashslot.SlotSet) {
 	invariant.Assert(hs.t.Locks.all, "hiding slots needs all shards")
 	hs.t.ks.hidden = nil
@@ -45,7 +45,7 @@ func (hs HashSlots) Hide(slots hashslot.SlotSet) {
 	}
 }
 
-// partition returns the table of a slot whose shard is entered.
+// partition returns the table of a slot whose shard is locked.
 func (hs HashSlots) partition(slot int) (*shard, *dict.Dict) {
 	_, sh := hs.t.ks.shardOf(uint64(slot))
 	if hs.t.db < len(sh.tables) {
@@ -54,13 +54,13 @@ func (hs HashSlots) partition(slot int) (*shard, *dict.Dict) {
 	return sh, sh.freshTable(hs.t.ks, hs.t.db).d.For(uint64(slot))
 }
 
-// Len is the number of keys in a slot, even if it is hidden. Its shard is entered.
+// Len is the number of keys in a slot, even if it is hidden. Its shard is locked.
 func (hs HashSlots) Len(slot int) int {
 	_, d := hs.partition(slot)
 	return d.Len()
 }
 
-// Total is Len for all databases together. The Txn has entered all shards.
+// Total is Len for all databases together. The Txn has locked all shards.
 func (hs HashSlots) Total(slot int) (n int) {
 	_, sh := hs.t.ks.shardOf(uint64(slot))
 	for _, tb := range sh.tables {
@@ -73,7 +73,7 @@ func (hs HashSlots) Total(slot int) (n int) {
 // bits, and it is exact for two billion keys.
 const slotCursorBits = 53 - hashslot.SlotBits
 
-// Scan is Database.Scan for one slot, even if it is hidden. Its shard is entered.
+// Scan is Database.Scan for one slot, even if it is hidden. Its shard is locked.
 func (hs HashSlots) Scan(slot int, cursor uint64, count int, visit func(o value.Object)) (next uint64) {
 	sh, d := hs.partition(slot)
 	var room [64]offheap.Ref
@@ -96,7 +96,7 @@ func (hs HashSlots) Scan(slot int, cursor uint64, count int, visit func(o value.
 }
 
 // ScanRange is Scan for the visible slots from slot to last. It returns where to go on, which
-// is last+1 in the end. The Txn has entered all shards.
+// is last+1 in the end. The Txn has locked all shards.
 func (hs HashSlots) ScanRange(
 	slot, last int, cursor uint64, count int, visit func(o value.Object),
 ) (nextSlot int, next uint64) {

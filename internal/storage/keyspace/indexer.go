@@ -9,7 +9,7 @@ import (
 type Indexer interface {
 	// Covers reports whether changes of the key matter. It is called concurrently.
 	Covers(db int, key []byte) bool
-	// Changed is called once for all changes of a Txn, before it leaves its shards.
+	// Changed is called once for all changes of a Txn, before it unlocks its shards.
 	Changed(Changes)
 	// Flushed reports that a database was emptied, or all for a negative one.
 	Flushed(g Global, db int)
@@ -17,13 +17,13 @@ type Indexer interface {
 	Swapped(g Global, a, b int)
 }
 
-// SetIndexer sets the follower, or none. It hears of the changes from now on, except for Replace.
+// SetIndexer sets the Indexer, or none. It hears of the changes from now on, except for Replace.
 func (g Global) SetIndexer(f Indexer) {
 	g.t.Journal().Flush()
 	g.t.ks.indexer = f
 }
 
-// Changes are the followed keys that a Txn has changed. A key may occur several times.
+// Changes are the indexed keys that a Txn has changed. A key may occur several times.
 type Changes struct{ t *Txn }
 
 // Now is the Txn's time in Unix milliseconds.
@@ -40,7 +40,7 @@ func (c Changes) Keys(yield func(db int, k Key) bool) {
 	}
 }
 
-// LookupRaw is Txn.Stored for one of the keys.
+// LookupRaw is Txn.LookupRaw for one of the keys.
 func (c Changes) LookupRaw(db int, k Key) (value.Object, bool) {
 	defer func(here int) { c.t.db = here }(c.t.db)
 	c.t.Select(db)
@@ -48,7 +48,7 @@ func (c Changes) LookupRaw(db int, k Key) (value.Object, bool) {
 }
 
 // Tagged visits the keys of the selected database that tagindex.Index.Candidates finds, unless
-// they are expired or hidden. t has entered each shard. visit must not change keys.
+// they are expired or hidden. t has locked each shard. visit must not change keys.
 func (t *Txn) Tagged(clauses [][]uint64, visit func(value.Object)) {
 	for _, sh := range t.ks.shards {
 		if index := sh.selected(t).tags; index != nil {
@@ -71,7 +71,7 @@ type Pass struct {
 }
 
 // Next visits the keys of one bucket, and returns the share of the database that is done: 1 at
-// the end. visit must not change keys. t has entered all shards, or none.
+// the end. visit must not change keys. t has locked all shards, or none.
 func (p *Pass) Next(t *Txn, visit func(value.Object)) (done float64) {
 	sh := t.ks.shards[p.shard]
 	if !t.Locks.all {

@@ -1,6 +1,6 @@
 package keyspace
 
-// journal lists the followed keys that a Txn has changed. The follower gets them later,
+// journal lists the indexed keys that a Txn has changed. The Indexer gets them later,
 // because a change is noted before it is made.
 type journal struct {
 	entries []journalEntry
@@ -48,7 +48,7 @@ func (v Journal) Flush() {
 	if len(j.entries) == 0 {
 		return
 	}
-	used := t.Used // the follower's reads are not the command's
+	used := t.Used // the Indexer's reads are not the command's
 	t.Used = nil
 	t.ks.indexer.Changed(Changes{t})
 	t.Used, j.entries, j.names = used, j.entries[:0], j.names[:0]
@@ -62,8 +62,8 @@ func (v Journal) Flush() {
 	}
 }
 
-// AfterFlush calls f as soon as the follower knows of t's changes so far: at once, or before t
-// leaves its shards. Queries read an index without entering a shard, so only then do they see the changes.
+// AfterFlush calls f as soon as the Indexer knows of t's changes so far: at once, or before t
+// unlocks its shards. Queries read an index without locking a shard, so only then do they see the changes.
 func (v Journal) AfterFlush(f func()) {
 	t := v.t
 	if len(t.journal.entries) == 0 {

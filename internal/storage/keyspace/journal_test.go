@@ -26,7 +26,7 @@ func (r *recorder) Changed(changes Changes) {
 	}
 }
 
-// followed returns a fixture and its follower.
+// followed returns a fixture and its Indexer.
 func followed(t *testing.T) (*fixture, *recorder) {
 	f := newFixture(t)
 	r := &recorder{t: t}
@@ -56,7 +56,7 @@ func TestJournalKeepsNamesApart(t *testing.T) {
 
 	want := []string{"0 doc", "1 doc", "1 doc:doc:1", "1 doc:1", "1 doc"}
 	if !slices.Equal(r.heard, want) {
-		t.Errorf("the follower heard %q, want %q", r.heard, want)
+		t.Errorf("the Indexer heard %q, want %q", r.heard, want)
 	}
 }
 
@@ -66,14 +66,14 @@ func TestJournalReleasesLargeArrays(t *testing.T) {
 	f.setMany("doc:%d", keys, NoExpiry)
 
 	if len(r.heard) != keys {
-		t.Errorf("the follower heard of %d keys, want %d", len(r.heard), keys)
+		t.Errorf("the Indexer heard of %d keys, want %d", len(r.heard), keys)
 	}
 	if kept := cap(f.journal.entries) + cap(f.journal.names); kept > 0 {
 		t.Errorf("the journal keeps arrays of %d elements", kept)
 	}
 }
 
-func TestAfterCatchUpWaitsForTheFollower(t *testing.T) {
+func TestAfterFlushWaitsForTheIndexer(t *testing.T) {
 	f, r := followed(t)
 	call := func(name string) { f.Txn.Journal().AfterFlush(func() { r.heard = append(r.heard, name) }) }
 	f.LockAll()

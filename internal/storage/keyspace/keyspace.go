@@ -2,11 +2,11 @@
 // only way to reach them.
 //
 // A key's hash selects its shard. Each shard has a lock, a heap and one table per
-// database. A Txn enters (locks) the shards of all its keys in ascending order, so
+// database. A Txn locks the shards of all its keys in ascending order, so
 // others see its work as one atomic step. The locks themselves are private to this
 // package.
 //
-// Scripts, FLUSHALL and the cut of a snapshot enter all shards without taking any shard
+// Scripts, FLUSHALL and the cut of a snapshot lock all shards without taking any shard
 // lock. Each event loop and background worker holds its own Gate while it uses shards,
 // and a global Txn takes all gates. A loop holds its gate for a whole batch of
 // commands, so it pays for one uncontended lock per batch.
@@ -14,7 +14,7 @@
 // Snapshots don't fork: see cut.go. Expiry and eviction: expire.go, evict.go.
 // In a cluster, the hash slot selects the shard: see hashslots.go.
 //
-// Invariants: (1) only a Txn that has entered a record's shard reads or changes the
+// Invariants: (1) only a Txn that has locked a record's shard reads or changes the
 // record; (2) a record older than the current cut is handed to the cut before it is
 // changed or deleted; (3) a Txn copies every key or value that it keeps, because
 // arguments are views into a read buffer.
@@ -51,18 +51,18 @@ type Keyspace struct {
 	shardShift uint // where those bits are in a hash
 	databases  int
 	slots      slots
-	dbs        int // slots for which all shards have tables; changes with all shards entered
+	dbs        int // slots for which all shards have tables; changes with all shards locked
 	clock      clock.Clock
 	gates      gates
 	policy     policy
 	cut        atomic.Pointer[Cut]
 	epoch      atomic.Uint32 // its lowest bit is the epoch bit of records that the current cut needs no more
 	trash      trash
-	indexer    Indexer     // changes with all shards entered
+	indexer    Indexer     // changes with all shards locked
 	keepDead   atomic.Bool // expired keys are hidden, not deleted (a replica, or writes are paused)
 
 	slotted bool
-	// These sets are nil at first. They are replaced, never changed, with all shards entered.
+	// These sets are nil at first. They are replaced, never changed, with all shards locked.
 	hidden   *hashslot.SlotSet // see HashSlots
 	inverted *hashslot.SlotSet // hash slots whose epoch bit is the opposite of the keyspace's
 

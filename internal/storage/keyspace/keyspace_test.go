@@ -35,7 +35,7 @@ func openFixture(t testing.TB, slotted bool) *fixture {
 	g.Lock()
 	t.Cleanup(func() {
 		if t.Failed() {
-			return // maybe with shards entered
+			return // maybe with shards locked
 		}
 		f.LockAll()
 		if err := f.Global().Check(); err != nil {

@@ -11,10 +11,10 @@ type parked struct {
 }
 
 // Lend lets the owners of these gates, including t's own, proceed until Retake,
-// although t still has all shards entered. They may use shards, even all of them
-// through Visit. They must not read or change data, because t's work is unfinished.
+// although t still has all shards locked. They may use shards, even all of them
+// through LockAllOrBorrow. They must not read or change data, because t's work is unfinished.
 // Workers with other gates, and callers of LockAll, keep waiting. Meanwhile t may be
-// used as if it had entered nothing.
+// used as if it had locked nothing.
 func (t *Txn) Lend(gates []*Gate) {
 	invariant.Assert(t.Locks.all && !t.Locks.borrowed, "lending gates that are not taken")
 	t.Journal().Flush()
@@ -26,7 +26,7 @@ func (t *Txn) Lend(gates []*Gate) {
 	t.ks.gates.lend(gates)
 }
 
-// Retake ends Lend: t has entered all shards again and is as it was.
+// Retake ends Lend: t has locked all shards again and is as it was.
 func (t *Txn) Retake() {
 	invariant.Assert(t.parked.lends && !t.Locks.open, "retaking gates that are not lent")
 	t.ks.gates.retake()

@@ -11,14 +11,14 @@ import (
 type Locks struct {
 	ks       *Keyspace
 	gate     *Gate // the owner's
-	open     bool  // between an Enter and its Leave
+	open     bool  // between a Lock and its Unlock
 	all      bool
-	borrowed bool                   // all, as Guest says
-	one      int                    // the only shard entered, or -1
-	set      [MaxShards / 64]uint64 // the shards entered, if there are several
+	borrowed bool                   // all, as Borrowed says
+	one      int                    // the only shard locked, or -1
+	set      [MaxShards / 64]uint64 // the shards locked, if there are several
 }
 
-// LockOne enters the shard of the key with the given hash. The owner holds its gate.
+// LockOne locks the shard of the key with the given hash. The owner holds its gate.
 func (l *Locks) LockOne(hash uint64) {
 	i, sh := l.ks.shardOf(hash)
 	sh.mu.Lock()
@@ -37,15 +37,15 @@ func (l *Locks) TryLockOne(hash uint64) bool {
 	return true
 }
 
-// lockShard is LockOne for who goes from shard to shard; that one has it written
-// out, as it is on the way of nearly every command.
+// lockShard is LockOne for work that goes from shard to shard. LockOne does not call it, because
+// nearly every command passes there.
 func (l *Locks) lockShard(sh *shard) {
 	sh.mu.Lock()
 	l.one, l.open = sh.index, true
 	sh.hold(l)
 }
 
-// Lock enters the shards of all keys. The owner holds its gate.
+// Lock locks the shards of all keys. The owner holds its gate.
 func (t *Txn) Lock(keys []Key) {
 	l := &t.Locks
 	if len(keys) == 1 {
@@ -71,7 +71,7 @@ func (l *Locks) lockSet() {
 	l.open = true
 }
 
-// LockAll enters every shard. The owner holds its gate; others may run between
+// LockAll locks every shard. The owner holds its gate; others may run between
 // the call and its effect, so nothing seen before in the same batch still holds.
 func (t *Txn) LockAll() {
 	l := &t.Locks
@@ -81,14 +81,14 @@ func (t *Txn) LockAll() {
 }
 
 // LockAllOrBorrow is LockAll that does not wait for a Txn that has lent gates, l's own among
-// them: then Guest is true, and what is said at Lend holds.
+// them: then Borrowed is true, and what is said at Lend holds.
 func (l *Locks) LockAllOrBorrow() {
 	l.gate.Unlock()
 	l.borrowed = l.ks.gates.visit(l.gate)
 	l.lockedAll()
 }
 
-// Borrowed reports whether l has entered all shards in the midst of another Txn.
+// Borrowed reports whether l has locked all shards in the midst of another Txn.
 func (l *Locks) Borrowed() bool { return l.borrowed }
 
 func (l *Locks) lockedAll() {
@@ -97,7 +97,7 @@ func (l *Locks) lockedAll() {
 	l.holdAll()
 }
 
-// LockEachShard enters all shards one by one. Unlike LockAll it keeps the gate, so no global Txn
+// LockEachShard locks all shards one by one. Unlike LockAll it keeps the gate, so no global Txn
 // comes in between, and it does not allow global operations.
 func (l *Locks) LockEachShard() {
 	for i := range l.ks.shards {
@@ -106,7 +106,7 @@ func (l *Locks) LockEachShard() {
 	l.lockSet()
 }
 
-// RelockEachShard is LockEachShard for a command that finds it needs more than the shards of its keys. It leaves
+// RelockEachShard is LockEachShard for a command that finds it needs more than the shards of its keys. It unlocks
 // those first, so the command must not have changed anything, and must look at its keys again.
 func (t *Txn) RelockEachShard() {
 	if !t.Locks.all {
@@ -117,7 +117,7 @@ func (t *Txn) RelockEachShard() {
 
 // Outside calls f, which may take long, without l's gate, so that global
 // transactions, even those that f itself opens, can run meanwhile. The owner
-// holds its gate and has no shard entered.
+// holds its gate and has no shard locked.
 func (l *Locks) Outside(f func()) {
 	invariant.Assert(!l.open, "a transaction is open")
 	l.gate.Unlock()
@@ -128,10 +128,10 @@ func (l *Locks) Outside(f func()) {
 // Held reports whether the Txn is between a Lock and its Unlock.
 func (l *Locks) Held() bool { return l.open }
 
-// All reports whether l has entered every shard.
+// All reports whether l has locked every shard.
 func (l *Locks) All() bool { return l.all }
 
-// HoldsAll reports whether l has entered the shards of all these keys.
+// HoldsAll reports whether l has locked the shards of all these keys.
 func (l *Locks) HoldsAll(keys []Key) bool {
 	return !slices.ContainsFunc(keys, func(k Key) bool { return !l.holds(k.Hash) })
 }
@@ -141,7 +141,7 @@ func (l *Locks) holds(hash uint64) bool {
 	return l.all || i == l.one || l.set[i/64]>>(i%64)&1 != 0
 }
 
-// Unlock leaves the shards that t has entered.
+// Unlock unlocks the shards that t has locked.
 func (t *Txn) Unlock() {
 	if len(t.journal.entries) > 0 {
 		t.Journal().Flush()
@@ -179,8 +179,8 @@ func (l *Locks) release() {
 	l.open = false
 }
 
-// settleSlots is settle for who visits databases one shard at a time. The owner of t holds
-// its gate and has no shard entered.
+// settleSlots is settle for work that visits databases one shard at a time. The owner of t holds
+// its gate and has no shard locked.
 func (l *Locks) settleSlots() {
 	if int(l.ks.slots.count.Load()) != l.ks.dbs {
 		l.LockAllOrBorrow()

@@ -19,7 +19,7 @@ func (ks *Keyspace) Prefetcher() Prefetcher { return Prefetcher{ks} }
 // the bucket of the part in the table of a large value (a field of a hash, a member of
 // a set), to be followed by Record; of another value its first block. It does
 // nothing while the shard is locked. The caller holds its gate and has no shard
-// entered; the record of k should be on its way already.
+// locked; the record of k should be on its way already.
 func (f Prefetcher) Part(db int, k Key, part []byte) (p Place) {
 	ks := f.ks
 	_, sh := ks.shardOf(k.Hash)

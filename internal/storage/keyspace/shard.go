@@ -16,7 +16,7 @@ import (
 // MaxShards is the largest number of shards.
 const MaxShards = 256
 
-// shard is a part of the keyspace. Its fields belong to whoever has entered it.
+// shard is a part of the keyspace. Its fields belong to whoever has locked it.
 type shard struct {
 	mu      thread.Mutex
 	heap    *offheap.Heap
@@ -25,7 +25,7 @@ type shard struct {
 	watched map[watchKey][]*watched
 	waiting map[watchKey]*queue
 	frozen  map[unsafe.Pointer]*frozen // values that are being saved, by their tables
-	holder  atomic.Pointer[Locks]      // in builds with invariants: who has entered
+	holder  atomic.Pointer[Locks]      // in builds with invariants: who has locked
 	index   int                        // its place among the shards; never changes
 	_       [8]byte
 }

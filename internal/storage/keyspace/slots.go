@@ -89,7 +89,7 @@ func (sh *shard) freshTable(ks *Keyspace, slot int) *table {
 	return sh.fresh[i]
 }
 
-// settle gives all shards their tables for all slots; all shards are entered.
+// settle gives all shards their tables for all slots; all shards are locked.
 func (ks *Keyspace) settle() {
 	n := int(ks.slots.count.Load())
 	if n == ks.dbs {

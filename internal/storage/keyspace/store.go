@@ -106,7 +106,7 @@ func (l *location) reshape(t *Txn, key []byte, s dict.Shape) []byte {
 
 // Reserve makes room for about n keys in t's database, where a shard has none yet,
 // so that they are stored without the growing of tables. The owner holds its gate
-// and has no shard entered.
+// and has no shard locked.
 func (t *Txn) Reserve(n int) {
 	each := n / len(t.ks.shards) * 4 / 5 // what a few segments lack they grow by
 	for _, sh := range t.ks.shards {

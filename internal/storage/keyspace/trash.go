@@ -13,7 +13,7 @@ import (
 
 // drain frees about n records, from position pos on, of a table that no database
 // holds any more, handing those that the cut needs to it, and returns the
-// position behind them; 0 when the table is empty. The caller has entered sh.
+// position behind them; 0 when the table is empty. The caller has locked sh.
 func (ks *Keyspace) drain(sh *shard, tb *table, pos uint64, n int) uint64 {
 	var room [64]offheap.Ref
 	c := ks.cut.Load()

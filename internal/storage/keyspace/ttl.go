@@ -43,7 +43,7 @@ func (e Expiry) Hides(o value.Object) bool {
 }
 
 // Due returns when k or the first part of its value expires, in Unix milliseconds. ok is false
-// if nothing does. t has entered the shard of k.
+// if nothing does. t has locked the shard of k.
 func (e Expiry) Due(k Key) (ms int64, ok bool) {
 	t := e.t
 	ms = math.MaxInt64

@@ -27,7 +27,7 @@ type Observer interface {
 	PartsVanished(t *Txn, key []byte, parts [][]byte, gone bool)
 }
 
-// Tracker is notified of every change to a key in the shards that a Txn has entered.
+// Tracker is notified of every change to a key in the shards that a Txn has locked.
 // The key is valid only during the call.
 type Tracker interface {
 	// Changed reports that a key was changed or deleted. asked is false if the key
@@ -136,7 +136,7 @@ func (l *location) object() value.Object { return l.sh.object(l.pos.Ref()) }
 func (t *Txn) home(k Key) (*shard, *table) {
 	_, sh := t.ks.shardOf(k.Hash)
 	if invariant.Enabled {
-		invariant.Assert(sh.holder.Load() == &t.Locks, "a key used without entering its shard")
+		invariant.Assert(sh.holder.Load() == &t.Locks, "a key used without locking its shard")
 		if t.Used != nil {
 			t.Used(t.DB(), k.B, false)
 		}

@@ -4,7 +4,7 @@ import "slices"
 
 // Waiter is a client that is blocked on some keys. It is queued in each key's shard,
 // where writers find it (see Waits.NextReady). Its fields don't change while it waits. To
-// serve or remove it, a transaction must enter the shards of all its keys, so only one
+// serve or remove it, a transaction must lock the shards of all its keys, so only one
 // can do so.
 type Waiter struct {
 	Keys  []Key  // the waiter's own
@@ -82,7 +82,7 @@ type Waits struct{ t *Txn }
 // Waits is that view of t.
 func (t *Txn) Waits() Waits { return Waits{t} }
 
-// Await makes b wait; the Txn has entered the shards of its keys.
+// Await makes b wait; the Txn has locked the shards of its keys.
 func (w Waits) Await(b *Waiter) {
 	b.spots = make([]spot, 0, len(b.Keys))
 	for _, k := range b.Keys {
@@ -108,7 +108,7 @@ func (w Waits) Await(b *Waiter) {
 	}
 }
 
-// Forget ends b's waiting; the Txn has entered the shards of its keys.
+// Forget ends b's waiting; the Txn has locked the shards of its keys.
 func (w Waits) Forget(b *Waiter) {
 	for i := range b.spots {
 		s := &b.spots[i]
@@ -129,8 +129,8 @@ func (w Waits) Forget(b *Waiter) {
 // HasReady reports whether any key with waiters has changed.
 func (w Waits) HasReady() bool { return len(w.t.ready.keys) > w.t.ready.served }
 
-// NextReady takes the first ready key among the shards that the Txn has entered. Ready keys
-// in other shards, which were evicted, are left for a transaction that enters those.
+// NextReady takes the first ready key among the shards that the Txn has locked. Ready keys
+// in other shards, which were evicted, are left for a transaction that locks those.
 func (w Waits) NextReady() (k ReadyKey, ok bool) {
 	i := slices.IndexFunc(w.t.ready.keys[w.t.ready.served:], func(k ReadyKey) bool { return w.t.Locks.holds(k.Hash) })
 	if i < 0 {
@@ -152,7 +152,7 @@ func (w Waits) NextReady() (k ReadyKey, ok bool) {
 }
 
 // EachWaiter calls f for each waiter of k that can use its current value, oldest first,
-// until f returns false. f may remove the waiter that it is given. The Txn has entered k's
+// until f returns false. f may remove the waiter that it is given. The Txn has locked k's
 // shard and works on k's database.
 func (w Waits) EachWaiter(k ReadyKey, f func(b *Waiter) bool) {
 	_, sh := w.t.ks.shardOf(k.Hash)
@@ -172,7 +172,7 @@ func (w Waits) EachWaiter(k ReadyKey, f func(b *Waiter) bool) {
 	}
 }
 
-// Useful reports whether b can use what its key k holds now. The Txn has entered k's
+// Useful reports whether b can use what its key k holds now. The Txn has locked k's
 // shard and works on k's database.
 func (w Waits) Useful(b *Waiter, k ReadyKey) bool {
 	var l location

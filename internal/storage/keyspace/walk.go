@@ -169,7 +169,7 @@ func (c *Cut) gather(h *offheap.Heap, scan scanner, pos uint64) {
 }
 
 // collect takes what writers handed over in shard i, and gives them an empty block
-// in exchange. The caller has entered the shard.
+// in exchange. The caller has locked the shard.
 func (c *Cut) collect(i int) {
 	h := &c.handed[i]
 	if len(h.buf) == 0 {
@@ -297,7 +297,7 @@ func (c *Cut) saveElements(f *frozen, put func(p []byte)) {
 }
 
 // saveParts saves the parts of f, which is a row. They are copied while its home is
-// entered, and encoded afterwards: whoever waits for the value all the while would
+// locked, and encoded afterwards: whoever waits for the value all the while would
 // hardly get in between two slices that take as long as that.
 func (c *Cut) saveParts(f *frozen, put func(p []byte)) {
 	var own []byte
@@ -346,7 +346,7 @@ func (c *Cut) freeDeserted(f *frozen) {
 	})
 }
 
-// enterHome enters the shard in which f lives.
+// enterHome locks the shard in which f lives.
 func (c *Cut) enterHome(f *frozen) *shard {
 	for {
 		c.gate.Lock()

@@ -18,7 +18,7 @@ type watchKey struct {
 }
 
 // watched is a key that a Watcher watches. What changes of it belongs to whoever
-// has entered the key's shard, for the watcher may be busy in another one.
+// has locked the key's shard, for the watcher may be busy in another one.
 type watched struct {
 	watchKey
 	w       *Watcher
@@ -53,7 +53,7 @@ func (w *Watcher) watches(id watchKey) bool {
 	return false
 }
 
-// Watch makes w learn of changes of k in t's database; t has entered k's shard.
+// Watch makes w learn of changes of k in t's database; t has locked k's shard.
 func (w *Watcher) Watch(t *Txn, k Key) {
 	id := watchKey{t.DB(), string(k.B)}
 	if w.watches(id) {
@@ -70,7 +70,7 @@ func (w *Watcher) Watch(t *Txn, k Key) {
 	w.bytes += len(k.B)
 }
 
-// Keys appends the keys that w watches, for Enter.
+// Keys appends the keys that w watches, for Txn.Lock.
 func (w *Watcher) Keys(dst []Key) []Key {
 	for i := range w.keys {
 		dst = append(dst, Key{[]byte(w.keys[i].key), w.keys[i].hash})
@@ -89,7 +89,7 @@ const watchedBytes = 192
 func (w *Watcher) Memory() int { return len(w.keys)*watchedBytes + w.bytes }
 
 // Changed reports whether a watched key changed, or expired after it was
-// watched; t has entered the shards of all of w's keys.
+// watched; t has locked the shards of all of w's keys.
 func (w *Watcher) Changed(t *Txn) bool {
 	if w.changed.Load() {
 		return true
@@ -112,7 +112,7 @@ func (w *Watcher) MayHaveChanged() bool { return w.changed.Load() }
 // replaced as a whole.
 func (w *Watcher) KeyHasChanged() bool { return w.byKey.Load() }
 
-// Unwatch ends all watches of w; t has entered the shards of all of w's keys.
+// Unwatch ends all watches of w; t has locked the shards of all of w's keys.
 func (w *Watcher) Unwatch(t *Txn) {
 	for _, k := range w.keys {
 		_, sh := t.ks.shardOf(k.hash)

@@ -10,8 +10,8 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// follower runs commands of the primary in their order, without admission and without replies.
-type follower struct {
+// applyLane runs commands of the primary in their order, without admission and without replies.
+type applyLane struct {
 	w *Worker
 	s *session.Session
 
@@ -19,9 +19,9 @@ type follower struct {
 	keys   []keyspace.Key // of a transaction
 }
 
-// newFollower returns a follower that works while gate is held. The caller has entered all shards.
-func newFollower(e *Engine, gate *keyspace.Gate) *follower {
-	f := &follower{w: e.addWorker(session.NoWorker, gate), s: e.Sessions.NewInternal()}
+// newApplyLane returns a lane that works while gate is held. The caller has locked all shards.
+func newApplyLane(e *Engine, gate *keyspace.Gate) *applyLane {
+	f := &applyLane{w: e.addWorker(session.NoWorker, gate), s: e.Sessions.NewInternal()}
 	f.w.becomeReplayer()
 	f.w.output.W.Large = func(b []byte, end string) int { return len(b) + len(end) }
 	f.s.Set(session.Primary, true)
@@ -29,7 +29,7 @@ func newFollower(e *Engine, gate *keyspace.Gate) *follower {
 }
 
 // run runs whole units. It returns the number of commands before the first unit that failed.
-func (f *follower) run(commands []batch.Command) (done int, err error) {
+func (f *applyLane) run(commands []batch.Command) (done int, err error) {
 	w := f.w
 	w.prepareTurn(nil)
 	w.trustInput()
@@ -49,7 +49,7 @@ func (f *follower) run(commands []batch.Command) (done int, err error) {
 }
 
 // runWindow runs as many single commands as fit into a window.
-func (f *follower) runWindow(commands []batch.Command) (done int, err error) {
+func (f *applyLane) runWindow(commands []batch.Command) (done int, err error) {
 	w := f.w
 	w.window.Clear()
 	for i := 0; i < len(commands) && commands[i].Kind != batch.Multi && !w.window.Full(); i++ {
@@ -66,9 +66,9 @@ func (f *follower) runWindow(commands []batch.Command) (done int, err error) {
 		if !r.Hashed {
 			keys = f.findKeys(c)
 		}
-		f.enter(keys)
+		f.lock(keys)
 		err := f.call(c, keys)
-		f.leave()
+		f.unlock()
 		if err != nil {
 			return i, err
 		}
@@ -77,7 +77,7 @@ func (f *follower) runWindow(commands []batch.Command) (done int, err error) {
 }
 
 // runTransaction runs the transaction that commands begins with.
-func (f *follower) runTransaction(commands []batch.Command) (done int, err error) {
+func (f *applyLane) runTransaction(commands []batch.Command) (done int, err error) {
 	unit := commands[:batch.UnitLen(commands)]
 	f.keys = f.keys[:0]
 	for i := range unit {
@@ -86,8 +86,8 @@ func (f *follower) runTransaction(commands []batch.Command) (done int, err error
 			f.keys = append(f.keys, keyspace.Key{Hash: k.Hash})
 		}
 	}
-	f.enter(f.keys)
-	defer f.leave()
+	f.lock(f.keys)
+	defer f.unlock()
 	for i := range unit {
 		if err := f.call(&unit[i], f.findKeys(&unit[i])); err != nil {
 			return 0, err
@@ -97,22 +97,22 @@ func (f *follower) runTransaction(commands []batch.Command) (done int, err error
 }
 
 // findKeys returns the keys that c changes or reads. They are valid until the next call.
-func (f *follower) findKeys(c *batch.Command) []keyspace.Key {
+func (f *applyLane) findKeys(c *batch.Command) []keyspace.Key {
 	if c.Kind != batch.Change {
 		return nil
 	}
 	return f.finder.Find(c.Spec, c.Argv)
 }
 
-// enter enters the shards of a unit, unless the batch has entered all.
-func (f *follower) enter(keys []keyspace.Key) {
+// lock locks the shards of a unit, unless the batch has locked all.
+func (f *applyLane) lock(keys []keyspace.Key) {
 	if !f.w.Tx.Locks.All() {
 		f.w.Tx.Lock(keys)
 	}
 }
 
-// leave serves the clients that waited for the unit's keys, and undoes enter.
-func (f *follower) leave() {
+// unlock serves the clients that waited for the unit's keys, and undoes lock.
+func (f *applyLane) unlock() {
 	w := f.w
 	w.Blocking.Serve()
 	if !w.Tx.Locks.All() {
@@ -121,8 +121,8 @@ func (f *follower) leave() {
 	}
 }
 
-// call runs a command whose shards are entered. An error reply becomes its error.
-func (f *follower) call(cmd *batch.Command, keys []keyspace.Key) error {
+// call runs a command whose shards are locked. An error reply becomes its error.
+func (f *applyLane) call(cmd *batch.Command, keys []keyspace.Key) error {
 	if cmd.Spec == nil {
 		return nil
 	}
@@ -150,7 +150,7 @@ func (f *follower) call(cmd *batch.Command, keys []keyspace.Key) error {
 }
 
 // trim frees the room that a huge unit needed.
-func (f *follower) trim() {
+func (f *applyLane) trim() {
 	const maxKept = 16 << 10
 	if out := &f.w.output.W; cap(out.Buf) > maxKept || cap(f.keys) > maxKept {
 		out.Buf, f.keys = nil, nil
