@@ -2,7 +2,6 @@ package harness
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -35,7 +34,7 @@ func StartClusterNode(t testing.TB, k Kind, settings ...string) *Node {
 		"repl-diskless-sync-delay 0",
 		"repl-ping-replica-period 1", // a replica whose offset is still 0 counts as loading
 	)
-	if strings.HasPrefix(k.Name, "Redis") {
+	if k.IsRedis() {
 		k = k.withDefaults("cluster-node-timeout 30000") // it pings after half of that, and has no other setting
 	} else {
 		k = k.withDefaults(
@@ -46,7 +45,7 @@ func StartClusterNode(t testing.TB, k Kind, settings ...string) *Node {
 		)
 	}
 
-	busPort := strconv.Itoa(testkit.FreePort(t))
+	busPort := FreePort(t)
 	n := k.Start(t, slices.Concat([]string{"cluster-enabled yes", "cluster-port " + busPort}, settings)...)
 	n.ID, n.BusPort = n.Do("CLUSTER", "MYID").Text, busPort
 	t.Cleanup(func() {
@@ -61,6 +60,7 @@ func StartClusterNode(t testing.TB, k Kind, settings ...string) *Node {
 // replicas. Later nodes have higher epochs. It takes at least two seconds, which a new primary waits before it serves.
 func StartCluster(t testing.TB, shards int, kinds ...Kind) *Cluster {
 	t.Helper()
+	Need(t, kinds...)
 	c := &Cluster{Shards: shards}
 	for i, k := range kinds {
 		n := StartClusterNode(t, k)

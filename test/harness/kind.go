@@ -61,6 +61,17 @@ func Peer() Kind {
 // IsSigrun reports whether k derives from [Sigrun].
 func (k Kind) IsSigrun() bool { return k.Name == Sigrun.Name }
 
+// IsRedis reports whether k derives from one of the releases of Redis.
+func (k Kind) IsRedis() bool { return strings.HasPrefix(k.Name, "Redis") }
+
+// Need skips the test at once, before it has started anything, if it cannot have one of the kinds.
+func Need(t testing.TB, kinds ...Kind) {
+	t.Helper()
+	for _, k := range kinds {
+		k.Command(t)
+	}
+}
+
 // String returns the name.
 func (k Kind) String() string { return k.Name }
 

@@ -3,7 +3,6 @@ package harness
 import (
 	"math"
 	"net"
-	"strconv"
 	"sync"
 	"testing"
 
@@ -51,7 +50,7 @@ func NewProxy(t testing.TB, addr string) *Proxy {
 func NewFilteringProxy(t testing.TB, addr string, filters Filters) *Proxy {
 	t.Helper()
 	p := &Proxy{t: t, target: addr, filters: filters, limit: math.MaxInt, routes: map[*route]bool{}}
-	p.Port = strconv.Itoa(testkit.FreePort(t))
+	p.Port = FreePort(t)
 	p.Addr = net.JoinHostPort(Host, p.Port)
 	p.changed.L = &p.mu
 

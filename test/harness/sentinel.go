@@ -95,6 +95,7 @@ type SentinelGroup struct {
 // StartSentinelGroup returns a settled group, which fails over only when it is told to. The quorum is a majority.
 func StartSentinelGroup(t testing.TB, servers, sentinels []Kind) *SentinelGroup {
 	t.Helper()
+	Need(t, slices.Concat(servers, sentinels)...)
 	primary := StartMonitored(t, servers[0], "appendonly yes")
 	g := &SentinelGroup{Servers: []*Node{primary}}
 	for _, k := range servers[1:] {

@@ -1,8 +1,6 @@
 package harness
 
 import (
-	"flag"
-	"strconv"
 	"testing"
 	"time"
 )
@@ -32,18 +30,5 @@ func await(t testing.TB, patience time.Duration, what string, cond func() bool) 
 			t.Fatalf("not within %v: %s", patience, what)
 		}
 		time.Sleep(min(max(waited/8, shortestPause), longestPause))
-	}
-}
-
-// SetParallelism lets at least n parallel tests run at once, unless -parallel says otherwise. Go's default is one per
-// core, which is too few for tests that mostly wait for a server's timers. Call it in TestMain.
-func SetParallelism(n int) {
-	flag.Parse()
-	given := false
-	flag.Visit(func(f *flag.Flag) { given = given || f.Name == "test.parallel" })
-
-	parallel := flag.Lookup("test.parallel").Value.(flag.Getter)
-	if !given && parallel.Get().(int) < n {
-		_ = parallel.Set(strconv.Itoa(n)) // it takes any number
 	}
 }

@@ -1,18 +1,20 @@
 package replication
 
 import (
-	"strconv"
+	"net"
 	"testing"
 
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/test/e2e/fleets"
+	"sigrun/test/harness"
+	"sigrun/test/harness/workload"
 )
 
 // startTLS runs a server whose certificate comes from issuer, and returns its TLS port too.
 func startTLS(t *testing.T, issuer, trusted *testkit.Authority, settings ...string) (*instance, string) {
-	port := strconv.Itoa(testkit.FreePort(t))
-	in := prepare(t, "tls-port "+port, "tls-replication yes", "tls-cert-file /crt", "tls-key-file /key", "tls-ca-cert-file /ca")
+	port := harness.FreePort(t)
+	in := prepare(t, "tls-port "+port, "tls-replication yes",
+		"tls-cert-file /crt", "tls-key-file /key", "tls-ca-cert-file /ca")
 	cert, key := issuer.Issue(testkit.Cert{Name: "server"})
 	for path, content := range map[string][]byte{"/crt": cert, "/key": key, "/ca": trusted.PEM} {
 		testkit.NoError(t, vfs.WriteFileAtomic(in.files, path, content, 0o600))
@@ -25,12 +27,12 @@ func TestTLS(t *testing.T) {
 		ca := testkit.NewAuthority(t, testkit.Cert{Name: "CA"})
 		primary, port := startTLS(t, ca, ca, m.setting)
 		replica, replicaPort := startTLS(t, ca, ca, m.setting)
-		p := &pair{primary, replica, fleets.NewProxy(t, port), fleets.NewLoad(t)}
+		p := &pair{primary, replica, harness.NewProxy(t, net.JoinHostPort(harness.Host, port)), workload.New(t)}
 		p.load.During(primary.Node, func() {
 			p.stallInSnapshot(2)
 			p.load.WriteLarge(primary.Node)
 			p.proxy.Release()
-			replica.Await("master_link_status", "up")
+			replica.AwaitLink()
 		})
 		p.proxy.Hold()
 		for range 24 { // enough to fill the socket
@@ -39,14 +41,15 @@ func TestTLS(t *testing.T) {
 		p.proxy.Release()
 		p.converge(1)
 		primary.AwaitReplicas(1)
-		primary.Do("FAILOVER", "TO", fleets.Host, replicaPort)
+		primary.Do("FAILOVER", "TO", harness.Host, replicaPort)
 		p.swap()
 		p.converge(0)
 	})
 }
 
 func TestTLSNeedsTrust(t *testing.T) {
-	each(t, map[string]bool{"untrusted primary": true, "untrusted replica": false}, func(t *testing.T, primaryIsStranger bool) {
+	cases := map[string]bool{"untrusted primary": true, "untrusted replica": false}
+	each(t, cases, func(t *testing.T, primaryIsStranger bool) {
 		ca := testkit.NewAuthority(t, testkit.Cert{Name: "CA"})
 		ofPrimary, ofReplica := ca, testkit.NewAuthority(t, testkit.Cert{Name: "stranger"})
 		if primaryIsStranger {
@@ -55,9 +58,9 @@ func TestTLSNeedsTrust(t *testing.T) {
 		primary, port := startTLS(t, ofPrimary, ca)
 		replica, _ := startTLS(t, ofReplica, ca)
 		replica.Do("SET", "k", "v")
-		replica.Follow(port)
+		replica.ReplicaOf(port)
 		replica.awaitLog("certificate")
-		testkit.Eventually(t, "a failed attempt", func() bool { return replica.Info("master_link_down_reason") != "" })
+		harness.Await(t, "a failed attempt", func() bool { return replica.Field("master_link_down_reason") != "" })
 		replica.Expect("$1\r\nv", "GET", "k")
 		primary.ExpectNumber("sync_full", 0)
 	})

@@ -1,41 +1,42 @@
-package fleets
+package replication
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 	"testing"
-	"time"
+
+	"sigrun/test/harness"
+	"sigrun/test/harness/workload"
 )
 
 // chain is a fleet in which each member replicates the one before it.
 type chain struct {
 	t       *testing.T
 	members []*member
-	load    *Load
+	load    *workload.Load
 }
 
 func TestChains(t *testing.T) {
-	const dual, disk = "dual-channel-replication-enabled yes", "repl-diskless-sync no"
+	t.Parallel()
+	const disk = "repl-diskless-sync no"
 	for _, c := range []struct {
-		kinds    []kind
+		kinds    []harness.Kind
 		settings []string
 	}{
-		{[]kind{valkey, sigrun, valkey}, nil},
-		{[]kind{sigrunAOF, valkey, sigrun}, []string{dual}},
-		{[]kind{redis70, sigrun}, []string{disk}},
-		{[]kind{sigrun, redis70, sigrunAOF}, nil},
-		{[]kind{sigrun, redis82, sigrun}, nil},
-		{[]kind{sigrunAOF, sigrunAOF, sigrunAOF}, []string{disk}},
+		{[]harness.Kind{valkey, sigrun, valkey}, nil},
+		{[]harness.Kind{sigrunAOF, valkey, sigrun}, []string{dualChannel}},
+		{[]harness.Kind{harness.Redis70, sigrun}, []string{disk}},
+		{[]harness.Kind{sigrun, harness.Redis70, sigrunAOF}, nil},
+		{[]harness.Kind{sigrun, harness.Redis82, sigrun}, nil},
+		{[]harness.Kind{sigrunAOF, sigrunAOF, sigrunAOF}, []string{disk}},
 	} {
-		t.Run(strings.Trim(fmt.Sprint(c.kinds), "[]"), func(t *testing.T) {
+		t.Run(describe(c.kinds...), func(t *testing.T) {
 			t.Parallel()
 			fleet := newChain(t, c.kinds, c.settings)
 			for _, f := range faults {
 				fleet.suffer(f)
 			}
-			for range count(0, 200) {
-				fleet.suffer(faults[fleet.load.random.Uint64n(uint64(len(faults)))])
+			for range harness.Repeats(0, 200) {
+				fleet.suffer(faults[fleet.load.Random.Uint64n(uint64(len(faults)))])
 			}
 		})
 	}
@@ -55,13 +56,15 @@ var faults = []fault{
 	{"the primary is killed", (*chain).killPrimary},
 }
 
-func newChain(t *testing.T, kinds []kind, settings []string) *chain {
-	c := &chain{t: t, load: NewLoad(t)}
-	if slices.Contains(kinds, redis70) || slices.Contains(kinds, redis82) {
-		c.load.patterns = commonWrites
+func newChain(t *testing.T, kinds []harness.Kind, settings []string) *chain {
+	harness.Need(t, kinds...)
+	newLoad := workload.New
+	if slices.ContainsFunc(kinds, harness.Kind.IsRedis) {
+		newLoad = workload.NewForRedis
 	}
+	c := &chain{t: t, load: newLoad(t)}
 	for _, k := range kinds {
-		c.members = append(c.members, start(t, k, settings...))
+		c.members = append(c.members, startMember(t, k, settings...))
 	}
 	primary := c.members[0]
 	// With these keys no primary looks as if it had lost its data.
@@ -70,8 +73,8 @@ func newChain(t *testing.T, kinds []kind, settings []string) *chain {
 	c.load.WriteLarge(primary.Node)
 	c.load.During(primary.Node, func() {
 		for i, m := range c.members[1:] {
-			m.Follow(c.members[i].proxy.Port)
-			m.Await("master_link_status", "up")
+			m.ReplicaOf(c.members[i].proxy.Port)
+			m.AwaitLink()
 		}
 	})
 	c.settle(len(kinds) - 1)
@@ -89,24 +92,24 @@ func (c *chain) settle(fullSyncs int) {
 	c.t.Helper()
 	primary := c.members[0].Node
 	c.load.Write(primary)
-	var replicas []*Node
+	var replicas []*harness.Node
 	for _, m := range c.members[1:] {
 		replicas = append(replicas, m.Node)
 	}
-	Converge(primary, replicas...)
+	workload.Converge(primary, replicas...)
 	for _, m := range c.members {
 		fullSyncs -= m.Number("sync_full")
 		if fullSyncs < 0 {
-			c.t.Fatalf("%s on port %s served a full sync where a partial one was due", m.kind, m.Port)
+			c.t.Fatalf("%s on port %s served a full sync where a partial one was due", m.Kind, m.Port)
 		}
 		m.ExpectNumber("unexpected_error_replies", 0)
 		m.Do("CONFIG", "RESETSTAT")
-		m.AwaitFiles()
+		m.AwaitSaves()
 	}
 }
 
 // anyReplica returns the index of a replica.
-func (c *chain) anyReplica() int { return 1 + int(c.load.random.Uint64n(uint64(len(c.members)-1))) }
+func (c *chain) anyReplica() int { return 1 + int(c.load.Random.Uint64n(uint64(len(c.members)-1))) }
 
 func (c *chain) cutLinks() {
 	primary := c.members[0].Node
@@ -115,7 +118,9 @@ func (c *chain) cutLinks() {
 		for _, m := range slices.Backward(c.members[:len(c.members)-1]) {
 			c.load.WriteLarge(primary)
 			m.proxy.Cut()
-			m.await("a replica to return", func() bool { return m.Number("sync_partial_ok")+m.Number("sync_full") > 0 })
+			m.Await("a replica to return", func() bool {
+				return m.Number("sync_partial_ok")+m.Number("sync_full") > 0
+			})
 		}
 	})
 	c.settle(0)
@@ -124,8 +129,8 @@ func (c *chain) cutLinks() {
 func (c *chain) killIdleReplica() {
 	i := c.anyReplica()
 	c.members[i].persist()
-	c.members[i].process.Kill9()
-	c.load.During(c.members[0].Node, func() { c.members[i].restart(c.members[i-1]) })
+	c.members[i].Kill()
+	c.load.During(c.members[0].Node, func() { c.members[i].restartBehind(c.members[i-1]) })
 	c.settle(0)
 }
 
@@ -135,11 +140,11 @@ func (c *chain) killBusyReplica() {
 	victim.persist()
 	c.load.During(c.members[0].Node, func() {
 		c.load.WriteLarge(c.members[0].Node)
-		victim.process.Kill9()
-		victim.restart(c.members[i-1])
+		victim.Kill()
+		victim.restartBehind(c.members[i-1])
 	})
 	fullSyncs := len(c.members) - 1 - i // its own replicas may be ahead of its files
-	if victim.kind == sigrunAOF {
+	if hasAOF(victim.Kind) {
 		fullSyncs++ // a torn write can cost the AOF its position
 	}
 	c.settle(fullSyncs)
@@ -148,13 +153,8 @@ func (c *chain) killBusyReplica() {
 func (c *chain) restartPrimary() {
 	primary := c.members[0]
 	primary.AwaitReplicas(1)
-	c.load.During(primary.Node, func() {
-		primary.client.Send("SHUTDOWN", "SAVE")
-		if code := primary.process.WaitExit(time.Minute); code != 0 {
-			c.t.Fatalf("exit code %d", code)
-		}
-	})
-	primary.restart(nil)
+	c.load.During(primary.Node, func() { primary.Shutdown("SAVE") })
+	primary.Restart()
 	c.settle(0)
 }
 
@@ -164,26 +164,26 @@ func (c *chain) failOver() {
 	old.AwaitReplicas(1)
 	lostBefore := c.load.Lost(old.Node)
 	c.load.During(old.Node, func() {
-		old.Do("FAILOVER", "TO", Host, next.Port)
-		old.Await("master_link_status", "up")
+		old.Do("FAILOVER", "TO", harness.Host, next.Port)
+		old.AwaitLink()
 	})
 	if lost := c.load.Lost(next.Node) - lostBefore; lost != 0 {
 		c.t.Fatalf("the failover lost %d acknowledged writes", lost)
 	}
 	c.members = append(c.members[1:], old)
 	c.settle(0)
-	old.Follow(c.members[len(c.members)-2].proxy.Port)
+	old.ReplicaOf(c.members[len(c.members)-2].proxy.Port)
 	c.settle(0)
 }
 
 // killPrimary promotes the first replica. The old primary returns at the end of the chain.
 func (c *chain) killPrimary() {
 	old := c.members[0]
-	c.load.During(old.Node, old.process.Kill9)
+	c.load.During(old.Node, old.Kill)
 	c.members = c.members[1:]
 	c.members[0].Do("REPLICAOF", "NO", "ONE")
 	c.settle(0)
-	c.load.During(c.members[0].Node, func() { old.restart(c.members[len(c.members)-1]) })
+	c.load.During(c.members[0].Node, func() { old.restartBehind(c.members[len(c.members)-1]) })
 	c.members = append(c.members, old)
 	c.settle(1) // it may have writes that nobody else got
 }

@@ -7,7 +7,8 @@ import (
 	"testing"
 
 	"sigrun/internal/testkit"
-	"sigrun/test/e2e/fleets"
+	"sigrun/test/harness"
+	"sigrun/test/harness/workload"
 )
 
 // After a dual-channel sync a replica acknowledges while it is far behind, and works through its
@@ -37,9 +38,9 @@ func TestReplicaHeldByItsDiskGivesUpTheLink(t *testing.T) {
 	t.Parallel()
 	p := syncedPair(t, "appendonly yes")
 	p.replica.diskFull.Store(true)
-	testkit.Eventually(t, "the replica to stop", func() bool {
+	harness.Await(t, "the replica to stop", func() bool {
 		p.primary.Do("INCR", "n")
-		broken := p.replica.Info("aof_last_write_status") == "err"
+		broken := p.replica.Field("aof_last_write_status") == "err"
 		return broken && p.primary.Do("WAIT", "1", "200").Int() == 0
 	})
 	p.replica.set("repl-timeout", "1")
@@ -78,10 +79,10 @@ func TestFilesOutlastFailedLoadInPlace(t *testing.T) {
 		p.replica.set("save", "3600 1")
 		p.cramp()
 		p.stallInSnapshot(4)
-		p.replica.Await("loading", "1")
+		p.replica.AwaitField("loading", "1")
 		p.proxy.Hold()
 		p.proxy.Cut()
-		p.replica.Await("loading", "0")
+		p.replica.AwaitField("loading", "0")
 		want := "*2\r\n$1\r\nv\r\n$-1"
 		if promoted {
 			p.replica.set("maxmemory", "0")
@@ -108,8 +109,8 @@ func TestLocalWritesCostAFullSyncAfterPromotion(t *testing.T) {
 			p.replica.Do("SET", "local", "v")
 		}
 		p.replica.Do("REPLICAOF", "NO", "ONE")
-		p.primary.Follow(p.replica.Port)
-		fleets.Converge(p.replica.Node, p.primary.Node)
+		p.primary.ReplicaOf(p.replica.Port)
+		workload.Converge(p.replica.Node, p.primary.Node)
 		p.replica.ExpectNumber("sync_full", fullSyncs)
 	})
 }

@@ -7,15 +7,17 @@ import (
 
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/test/e2e/fleets"
+	"sigrun/test/harness"
+	"sigrun/test/harness/workload"
 )
 
 func (in *instance) expectNoTemporaryFiles() {
 	in.t.Helper()
-	testkit.Eventually(in.t, "temporary files to be removed", func() bool {
+	harness.Await(in.t, "temporary files to be removed", func() bool {
 		files, err := in.files.List("/")
 		testkit.NoError(in.t, err)
-		return !slices.ContainsFunc(files, func(f vfs.FileInfo) bool { return strings.HasPrefix(f.Name(), "temp-") })
+		isTemporary := func(f vfs.FileInfo) bool { return strings.HasPrefix(f.Name(), "temp-") }
+		return !slices.ContainsFunc(files, isTemporary)
 	})
 }
 
@@ -29,7 +31,7 @@ func TestFullDiskOnPrimaryDelaysDiskBasedSync(t *testing.T) {
 	p.replica.Expect("$1\r\nv", "GET", "old")
 	p.write()
 	p.primary.diskFull.Store(false)
-	fleets.Converge(p.primary.Node, p.replica.Node)
+	workload.Converge(p.primary.Node, p.replica.Node)
 	p.primary.expectNoTemporaryFiles()
 }
 
@@ -49,15 +51,16 @@ func TestFailingCallsOnPrimary(t *testing.T) {
 		} else {
 			p.stallInSnapshot(1)
 			p.primary.pourUntil("the stream to spill", func() bool {
-				return p.primary.Number(spilled) > 256<<10 || p.primary.failNext.Load() == nil // the snapshot may spill first
+				failed := p.primary.failNext.Load() == nil // the snapshot may spill first
+				return failed || p.primary.Number(spilled) > 256<<10
 			})
 			p.proxy.Release()
 		}
-		fleets.Converge(p.primary.Node, p.replica.Node)
+		workload.Converge(p.primary.Node, p.replica.Node)
 		if p.primary.failNext.Load() != nil {
 			t.Error("the call was never made")
 		}
-		p.primary.Await(spilled, "0")
+		p.primary.AwaitField(spilled, "0")
 		p.primary.expectNoTemporaryFiles()
 	})
 }
@@ -70,7 +73,7 @@ func TestDisklessSyncNeedsNeitherDisk(t *testing.T) {
 	p.primary.populate(12)
 	p.load.During(p.primary.Node, func() {
 		p.follow()
-		p.replica.Await("master_link_status", "up")
+		p.replica.AwaitLink()
 	})
 	p.converge(1)
 	p.primary.expectNoTemporaryFiles()
@@ -83,15 +86,15 @@ func TestFullDiskOnReplica(t *testing.T) {
 	each(t, map[string]string{"waits": "no", "control": "yes"}, func(t *testing.T, ignore string) {
 		p := syncedPair(t, "appendonly yes", "replica-ignore-disk-write-errors "+ignore)
 		p.replica.diskFull.Store(true)
-		testkit.Eventually(t, "the replica to notice", func() bool {
+		harness.Await(t, "the replica to notice", func() bool {
 			p.primary.Do("INCR", "n")
-			return p.replica.Info("aof_last_write_status") == "err"
+			return p.replica.Field("aof_last_write_status") == "err"
 		})
 		p.write()
 		if ignore == "yes" {
 			p.primary.Expect(":1\r\n", "WAIT", "1", "0")
 		} else {
-			testkit.Eventually(t, "the replica to stop", func() bool {
+			harness.Await(t, "the replica to stop", func() bool {
 				p.primary.Do("INCR", "n")
 				return p.primary.Do("WAIT", "1", "200").Int() == 0
 			})
@@ -101,9 +104,9 @@ func TestFullDiskOnReplica(t *testing.T) {
 		}
 		p.replica.diskFull.Store(false)
 		p.converge(1)
-		p.replica.Await("aof_last_write_status", "ok")
+		p.replica.AwaitField("aof_last_write_status", "ok")
 		p.replica.close()
-		p.replica.run("replicaof " + fleets.Host + " " + p.proxy.Port)
+		p.replica.run(replicaOf(p.proxy.Port))
 		p.converge(1)
 	})
 }

@@ -3,7 +3,8 @@ package replication
 import (
 	"testing"
 
-	"sigrun/test/e2e/fleets"
+	"sigrun/test/harness"
+	"sigrun/test/harness/workload"
 )
 
 const failoverState = "master_failover_state"
@@ -24,9 +25,9 @@ func (p *pair) expectNoLoss() {
 
 // swap waits for the end of a successful failover.
 func (p *pair) swap() {
-	p.primary.Await("master_link_status", "up")
+	p.primary.AwaitLink()
 	p.primary, p.replica = p.replica, p.primary
-	p.replica.Await(failoverState, "no-failover")
+	p.replica.AwaitField(failoverState, "no-failover")
 	p.replica.Expect("-READONLY", "SET", "k", "v")
 }
 
@@ -37,8 +38,8 @@ func TestFailoverBackAndForth(t *testing.T) {
 	first, second := p.primary.Port, p.replica.Port
 	for _, command := range [][]string{
 		{"FAILOVER"},
-		{"FAILOVER", "TO", fleets.Host, first},
-		{"FAILOVER", "TO", fleets.Host, second, "TIMEOUT", "600000", "FORCE"},
+		{"FAILOVER", "TO", harness.Host, first},
+		{"FAILOVER", "TO", harness.Host, second, "TIMEOUT", "600000", "FORCE"},
 		{"FAILOVER", "TIMEOUT", "600000"},
 	} {
 		p.load.During(p.primary.Node, func() {
@@ -63,7 +64,7 @@ func TestFailoverTakesReplicaThatCatchesUp(t *testing.T) {
 	p.expectNoLoss()
 	p.proxy.Release()
 	p.converge(0)
-	fleets.Converge(p.primary.Node, lagging.Node) // now through the old primary
+	workload.Converge(p.primary.Node, lagging.Node) // now through the old primary
 	p.replica.ExpectNumber("sync_full", 2)
 }
 
@@ -76,11 +77,11 @@ func TestFailoverRedirectsHeldWrites(t *testing.T) {
 	capable.MustDo("CLIENT", "CAPA", "redirect")
 	plain.Send("SET", "k", "v")
 	capable.Send("SET", "k", "v")
-	p.primary.Await("blocked_clients", "2")
+	p.primary.AwaitField("blocked_clients", "2")
 	p.primary.Expect("$-1", "GET", "k")
 	p.proxy.Release()
 	expectReply(t, plain, "-READONLY")
-	expectReply(t, capable, "-REDIRECT "+fleets.Host+":"+p.replica.Port+"\r\n")
+	expectReply(t, capable, "-REDIRECT "+harness.Host+":"+p.replica.Port+"\r\n")
 }
 
 func TestForcedFailoverDropsWhatTargetLacks(t *testing.T) {
@@ -88,7 +89,7 @@ func TestForcedFailoverDropsWhatTargetLacks(t *testing.T) {
 	p := syncedPair(t)
 	p.lag()
 	p.load.During(p.primary.Node, func() {
-		p.primary.Do("FAILOVER", "TO", fleets.Host, p.replica.Port, "TIMEOUT", "1", "FORCE")
+		p.primary.Do("FAILOVER", "TO", harness.Host, p.replica.Port, "TIMEOUT", "1", "FORCE")
 		p.swap()
 	})
 	p.converge(1)
@@ -107,13 +108,13 @@ func TestFailoverIsCalledOff(t *testing.T) {
 		"abort while waiting": func(p *pair) {
 			p.lag()
 			p.primary.Do("FAILOVER")
-			p.primary.Await(failoverState, "waiting-for-sync")
+			p.primary.AwaitField(failoverState, "waiting-for-sync")
 			p.primary.Do("FAILOVER", "ABORT")
 		},
 		"abort while handing over": func(p *pair) {
 			p.primary.set("primaryauth", "the target has no password")
 			p.primary.Do("FAILOVER")
-			p.primary.Await(failoverState, "failover-in-progress")
+			p.primary.AwaitField(failoverState, "failover-in-progress")
 			p.primary.Do("FAILOVER", "ABORT")
 		},
 		"target refuses": func(p *pair) {
@@ -124,7 +125,7 @@ func TestFailoverIsCalledOff(t *testing.T) {
 	}, func(t *testing.T, attempt func(p *pair)) {
 		p := syncedPair(t)
 		p.load.During(p.primary.Node, func() { attempt(p) })
-		p.primary.Await(failoverState, "no-failover")
+		p.primary.AwaitField(failoverState, "no-failover")
 		p.write()
 		p.proxy.Release()
 		p.expectNoLoss()

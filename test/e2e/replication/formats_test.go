@@ -10,7 +10,8 @@ import (
 
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/test/e2e/fleets"
+	"sigrun/test/harness"
+	"sigrun/test/harness/workload"
 )
 
 // tool plays a replica or a backup tool by hand.
@@ -21,7 +22,7 @@ type tool struct {
 }
 
 // request sends REPLCONF with options and then command, each written as in a shell.
-func request(t *testing.T, n *fleets.Node, options, command string) tool {
+func request(t *testing.T, n *harness.Node, options, command string) tool {
 	t.Helper()
 	c := n.Dial()
 	c.MustDo(words(t, "REPLCONF "+options)...)
@@ -90,7 +91,7 @@ func TestSnapshotOnly(t *testing.T) {
 	}, func(t *testing.T, f filter) {
 		primary := start(t)
 		primary.Do("DEBUG", "POPULATE", "512", "key", "600")
-		primary.Do("FUNCTION", "LOAD", fleets.Library("1"))
+		primary.Do("FUNCTION", "LOAD", workload.Library("1"))
 		c := request(t, primary.Node, "rdb-only 1 "+f.options, "SYNC")
 		primary.awaitLog("Starting BGSAVE for SYNC")
 		primary.Do("SET", "too late", "v")
@@ -115,8 +116,10 @@ func TestRDBVersionFollowsReplica(t *testing.T) {
 		"configured": {"9", "version 9.1.2", "REDIS0009"},
 	}, func(t *testing.T, c choice) {
 		primary := start(t, "repl-rdb-version "+c.setting)
-		for _, write := range []string{"SADD set a b", "RPUSH list a 1", "HSET hash f v", "ZADD zset 1 a", "XADD stream * f v"} {
-			primary.Do(words(t, write)...)
+		for _, write := range []string{
+			"SADD set a b", "RPUSH list a 1", "HSET hash f v", "ZADD zset 1 a", "XADD stream * f v",
+		} {
+			primary.Run("%s", write)
 		}
 		_, file := request(t, primary.Node, "capa eof capa psync2 "+c.options, "PSYNC ? -1").snapshot()
 		if !bytes.HasPrefix(file, []byte(c.magic)) {
@@ -132,22 +135,23 @@ func TestDataTooNewForReplica(t *testing.T) {
 	t.Parallel()
 	primary, replica := start(t, "repl-rdb-version 10"), start(t)
 	primary.Do("HSETEX", "h", "EX", "100000", "FIELDS", "1", "f", "v")
-	replica.Follow(primary.Port)
-	testkit.Eventually(t, "three refusals", func() bool { return replica.logged("Can't SYNC: ") >= 3 })
-	if why := replica.Info("master_link_down_reason"); !strings.Contains(why, "field") {
+	replica.ReplicaOf(primary.Port)
+	harness.Await(t, "three refusals", func() bool { return replica.logged("Can't SYNC: ") >= 3 })
+	if why := replica.Field("master_link_down_reason"); !strings.Contains(why, "field") {
 		t.Errorf("the replica gives the reason %q", why)
 	}
-	if warnings, snapshots := primary.logged("Refusing to synchronize"), primary.logged("Starting BGSAVE"); warnings != 1 || snapshots != 0 {
+	warnings, snapshots := primary.logged("Refusing to synchronize"), primary.logged("Starting BGSAVE")
+	if warnings != 1 || snapshots != 0 {
 		t.Errorf("%d warnings and %d snapshots, want 1 and 0", warnings, snapshots)
 	}
 	primary.Do("HPERSIST", "h", "FIELDS", "1", "f")
-	fleets.Converge(primary.Node, replica.Node)
+	workload.Converge(primary.Node, replica.Node)
 }
 
 func TestToolThatHangsUpKeepsItsFormat(t *testing.T) {
 	t.Parallel()
 	primary := start(t)
-	primary.Do("FUNCTION", "LOAD", fleets.Library("1"))
+	primary.Do("FUNCTION", "LOAD", workload.Library("1"))
 	// Nobody listens on the first port. The second is what a replica behind NAT may seem to have.
 	for _, port := range []string{"0", prepare(t).Port, primary.Port} {
 		for range 3 {

@@ -3,6 +3,7 @@ package replication
 import (
 	"cmp"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -18,14 +19,21 @@ import (
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/test/e2e/fleets"
+	"sigrun/test/harness"
+	"sigrun/test/harness/workload"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	harness.SetParallelism(8)
+	goleak.VerifyTestMain(m)
+}
+
+// replicaOf returns the setting that makes a server a replica of whatever listens on port.
+func replicaOf(port string) string { return "replicaof " + harness.Host + " " + port }
 
 // instance is a server whose files are in memory.
 type instance struct {
-	*fleets.Node
+	*harness.Node
 	t         *testing.T
 	server    *server.Server
 	files     *vfs.Mem
@@ -38,7 +46,7 @@ type instance struct {
 	log []string
 }
 
-// start runs a server with more config lines than fleets.Settings.
+// start runs a server with more config lines than harness.ReplicationSettings.
 func start(t *testing.T, settings ...string) *instance {
 	t.Helper()
 	return prepare(t, settings...).run()
@@ -46,9 +54,10 @@ func start(t *testing.T, settings ...string) *instance {
 
 // prepare returns a server that does not run yet.
 func prepare(t *testing.T, settings ...string) *instance {
-	in := &instance{Node: fleets.NewNode(t, testkit.FreePort(t)), t: t, files: vfs.NewMem()}
-	own := []string{"bind " + fleets.Host, "port " + in.Port, `save ""`, "enable-debug-command yes", "rdbcompression no"}
-	in.settings = slices.Concat(fleets.Settings, own, settings)
+	addr := net.JoinHostPort(harness.Host, harness.FreePort(t))
+	in := &instance{Node: harness.Attach(t, addr), t: t, files: vfs.NewMem()}
+	own := []string{"bind " + in.Host, "port " + in.Port, `save ""`, "enable-debug-command yes", "rdbcompression no"}
+	in.settings = slices.Concat(harness.ReplicationSettings, own, settings)
 	t.Cleanup(func() {
 		if in.server != nil {
 			_ = in.server.Close() // the test may have left its disk full
@@ -78,7 +87,7 @@ func (in *instance) run(settings ...string) *instance {
 	fs := smallDisk{vfs.NewFaulty(in.files, in.inject), &in.available}
 	in.server, err = server.Start(server.Options{Config: cfg, FS: fs, Logf: in.logf})
 	testkit.NoError(in.t, err)
-	in.Connect()
+	in.Disconnect()
 	return in
 }
 
@@ -95,7 +104,9 @@ func (in *instance) inject(op vfs.Op) vfs.Fault {
 	if op.Kind == vfs.OpWrite && in.diskFull.Load() {
 		return vfs.Fault{Err: syscall.ENOSPC, Short: op.Size / 2}
 	}
-	if f := in.failNext.Load(); f != nil && f.Kind == op.Kind && strings.Contains(op.Path, f.Path) && in.failNext.CompareAndSwap(f, nil) {
+	doomed := in.failNext.Load()
+	matches := doomed != nil && doomed.Kind == op.Kind && strings.Contains(op.Path, doomed.Path)
+	if matches && in.failNext.CompareAndSwap(doomed, nil) {
 		return vfs.Fault{Err: syscall.EIO}
 	}
 	return vfs.Fault{}
@@ -130,7 +141,7 @@ func (in *instance) logged(text string) int {
 
 func (in *instance) awaitLog(text string) {
 	in.t.Helper()
-	testkit.Eventually(in.t, fmt.Sprintf("%q in the log of port %s", text, in.Port), func() bool { return in.logged(text) > 0 })
+	in.Await(fmt.Sprintf("%q in the log", text), func() bool { return in.logged(text) > 0 })
 }
 
 // populate adds so many megabytes of strings. They do not enter the stream.
@@ -158,16 +169,16 @@ func (in *instance) pourUntil(what string, cond func() bool) {
 // pair is a primary and a replica that reaches it through a proxy.
 type pair struct {
 	primary, replica *instance
-	proxy            *fleets.Proxy
-	load             *fleets.Load
+	proxy            *harness.Proxy
+	load             *workload.Load
 }
 
 // newPair starts two servers with the same settings and writes to the primary. The other one
 // does not follow it yet.
 func newPair(t *testing.T, settings ...string) *pair {
 	t.Helper()
-	p := &pair{primary: start(t, settings...), replica: start(t, settings...), load: fleets.NewLoad(t)}
-	p.proxy = fleets.NewProxy(t, p.primary.Port)
+	p := &pair{primary: start(t, settings...), replica: start(t, settings...), load: workload.New(t)}
+	p.proxy = harness.NewProxy(t, p.primary.Addr)
 	p.write()
 	return p
 }
@@ -179,11 +190,11 @@ func syncedPair(t *testing.T, settings ...string) *pair {
 	p.follow()
 	p.converge(1)
 	p.primary.AwaitReplicas(1)
-	p.replica.AwaitFiles()
+	p.replica.AwaitSaves()
 	return p
 }
 
-func (p *pair) follow() { p.replica.Follow(p.proxy.Port) }
+func (p *pair) follow() { p.replica.ReplicaOf(p.proxy.Port) }
 
 func (p *pair) write() { p.load.Write(p.primary.Node) }
 
@@ -191,16 +202,16 @@ func (p *pair) write() { p.load.Write(p.primary.Node) }
 // syncs the primary has served since its start.
 func (p *pair) converge(fullSyncs int) {
 	p.primary.t.Helper()
-	fleets.Converge(p.primary.Node, p.replica.Node)
+	workload.Converge(p.primary.Node, p.replica.Node)
 	p.primary.Do("INCR", "checks")
-	fleets.Converge(p.primary.Node, p.replica.Node)
+	workload.Converge(p.primary.Node, p.replica.Node)
 	p.primary.ExpectNumber("sync_full", fullSyncs)
 }
 
 // addReplica returns another replica, which is connected to the primary directly.
 func (p *pair) addReplica() *instance {
-	r := start(p.primary.t, "replicaof "+fleets.Host+" "+p.primary.Port)
-	fleets.Converge(p.primary.Node, r.Node)
+	r := start(p.primary.t, replicaOf(p.primary.Port))
+	workload.Converge(p.primary.Node, r.Node)
 	p.primary.AwaitReplicas(2)
 	return r
 }

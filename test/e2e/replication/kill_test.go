@@ -1,4 +1,4 @@
-package fleets
+package replication
 
 import (
 	"fmt"
@@ -9,13 +9,18 @@ import (
 	"testing"
 
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
+	"sigrun/test/harness/workload"
 )
 
 func TestWaitSurvivesFailover(t *testing.T) {
 	t.Parallel()
-	for _, kinds := range [][2]kind{{sigrun, sigrun}, {sigrun, valkey}, {valkey, sigrun}} {
-		for range count(1, 50) {
-			t.Run(fmt.Sprint(kinds[0], " ", kinds[1]), func(t *testing.T) { testkit.NoError(t, killAfterWait(t, kinds[0], kinds[1])) })
+	for _, kinds := range [][2]harness.Kind{{sigrun, sigrun}, {sigrun, valkey}, {valkey, sigrun}} {
+		for range harness.Repeats(1, 50) {
+			t.Run(describe(kinds[:]...), func(t *testing.T) {
+				harness.Need(t, kinds[:]...)
+				testkit.NoError(t, killAfterWait(t, kinds[0], kinds[1]))
+			})
 		}
 	}
 }
@@ -23,16 +28,16 @@ func TestWaitSurvivesFailover(t *testing.T) {
 // killAfterWait has clients confirm their writes with WAIT 1 while two replicas are cut off,
 // one after the other. It then kills the primary and promotes the replica that is further
 // ahead. It returns an error if that one lacks a confirmed write.
-func killAfterWait(t *testing.T, primaryKind, replicaKind kind) error {
-	primary := start(t, primaryKind, "repl-diskless-sync no")
-	replicas := []*member{start(t, replicaKind), start(t, replicaKind)}
-	proxies := []*Proxy{primary.proxy, NewProxy(t, primary.Port)}
+func killAfterWait(t *testing.T, primaryKind, replicaKind harness.Kind) error {
+	primary := startMember(t, primaryKind, "repl-diskless-sync no")
+	replicas := []*member{startMember(t, replicaKind), startMember(t, replicaKind)}
+	proxies := []*harness.Proxy{primary.proxy, harness.NewProxy(t, primary.Addr)}
 	for i, r := range replicas {
-		r.Follow(proxies[i].Port)
-		r.Await("master_link_status", "up")
+		r.ReplicaOf(proxies[i].Port)
+		r.AwaitLink()
 	}
 	primary.Do("SET", "k", "v")
-	Converge(primary.Node, replicas[0].Node, replicas[1].Node)
+	workload.Converge(primary.Node, replicas[0].Node, replicas[1].Node)
 	var clients [4]waiter
 	var running sync.WaitGroup
 	for i := range clients {
@@ -44,17 +49,19 @@ func killAfterWait(t *testing.T, primaryKind, replicaKind kind) error {
 		p.Hold()
 	}
 	awaitGrowth(t, &clients[0].written, 3)
-	primary.process.Kill9()
+	primary.Kill()
 	running.Wait()
 	for i, r := range replicas {
 		proxies[i].Cut()
-		r.Await("master_link_status", "down")
+		r.AwaitField("master_link_status", "down")
 	}
-	slices.SortFunc(replicas, func(a, b *member) int { return b.Number("master_repl_offset") - a.Number("master_repl_offset") })
 	heir, other := replicas[0], replicas[1]
+	if other.Number("master_repl_offset") > heir.Number("master_repl_offset") {
+		heir, other = other, heir
+	}
 	heir.Do("REPLICAOF", "NO", "ONE")
-	other.Follow(heir.Port)
-	Converge(heir.Node, other.Node)
+	other.ReplicaOf(heir.Port)
+	workload.Converge(heir.Node, other.Node)
 	heir.ExpectNumber("sync_full", 0)
 	for i := range clients {
 		if have, want := heir.Do("GET", strconv.Itoa(i)).Int(), clients[i].confirmed.Load(); have < want {
@@ -83,7 +90,7 @@ func (w *waiter) run(c *testkit.Client, key string) {
 func awaitGrowth(t *testing.T, counter *atomic.Int64, by int64) {
 	t.Helper()
 	goal := counter.Load() + by
-	testkit.Eventually(t, "more writes", func() bool { return counter.Load() >= goal })
+	harness.Await(t, "more writes", func() bool { return counter.Load() >= goal })
 }
 
 // syncBytes is more than an interruptedSync takes, from the handshake to the end of the snapshot.
@@ -91,11 +98,15 @@ const syncBytes = 700
 
 func TestKillAtAnyByteOfSync(t *testing.T) {
 	t.Parallel()
-	for _, k := range []kind{sigrun, sigrunAOF} {
-		for _, setting := range []string{"repl-diskless-sync yes", "repl-diskless-sync no", "dual-channel-replication-enabled yes"} {
-			t.Run(fmt.Sprint(k, " ", setting), func(t *testing.T) {
-				s, stride := newInterruptedSync(t, k, setting), count(80, 1)
-				for at := syncBytes; at >= 0; at -= 1 + int(s.load.random.Uint64n(uint64(2*stride-1))) {
+	for _, k := range []harness.Kind{sigrun, sigrunAOF} {
+		for name, m := range methods {
+			t.Run(describe(k)+" "+name, func(t *testing.T) {
+				if name != "diskless" {
+					testkit.Long(t, "each kill costs a start")
+				}
+				s := newInterruptedSync(t, k, m.setting)
+				meanStride := uint64(harness.Repeats(80, 1))
+				for at := syncBytes; at >= 0; at -= 1 + int(s.load.Random.Uint64n(2*meanStride-1)) {
 					if err := s.killAt(at); err != nil {
 						t.Fatalf("killed after %d bytes: %v", at, err)
 					}
@@ -108,11 +119,11 @@ func TestKillAtAnyByteOfSync(t *testing.T) {
 // interruptedSync is a replica that is killed again and again while it copies a primary.
 type interruptedSync struct {
 	primary, replica *member
-	load             *Load
+	load             *workload.Load
 }
 
-func newInterruptedSync(t *testing.T, k kind, settings ...string) interruptedSync {
-	s := interruptedSync{start(t, sigrun, settings...), start(t, k, settings...), NewLoad(t)}
+func newInterruptedSync(t *testing.T, k harness.Kind, settings ...string) interruptedSync {
+	s := interruptedSync{startMember(t, sigrun, settings...), startMember(t, k, settings...), workload.New(t)}
 	s.primary.Do("DEBUG", "POPULATE", "8")
 	return s
 }
@@ -120,7 +131,8 @@ func newInterruptedSync(t *testing.T, k kind, settings ...string) interruptedSyn
 // killAt kills the replica once so many bytes of a full sync have been sent to it. Its files
 // must then hold either the old data or the new, and it must become equal to the primary.
 func (s interruptedSync) killAt(at int) error {
-	primary, replica, proxy := s.primary, s.replica, s.primary.proxy
+	primary, replica := s.primary, s.replica
+	proxy := primary.proxy
 	replica.Do("REPLICAOF", "NO", "ONE")
 	replica.Do("INCR", "only on the replica")
 	primary.Do("INCR", "round")
@@ -130,21 +142,21 @@ func (s interruptedSync) killAt(at int) error {
 	primary.AwaitReplicas(0)
 	proxy.HoldAfter(at)
 	before := replica.Number("total_net_repl_input_bytes")
-	replica.Follow(proxy.Port)
-	replica.await("the sync to stall or end", func() bool {
+	replica.ReplicaOf(proxy.Port)
+	replica.Await("the sync to stall or end", func() bool {
 		stalled := at < syncBytes && proxy.Holding() && replica.Number("total_net_repl_input_bytes") >= before+at
-		return stalled || replica.Info("master_link_status") == "up"
+		return stalled || replica.Field("master_link_status") == "up"
 	})
-	if at%2 == 1 && replica.kind == sigrun { // as a save point may do at any time
+	if at%2 == 1 && !hasAOF(replica.Kind) { // as a save point may do at any time
 		replica.Try("SAVE")
 	}
-	replica.process.Kill9()
+	replica.Kill()
 
 	proxy.Hold()
-	replica.restart(primary)
+	replica.restartBehind(primary)
 	if !slices.Contains(states, replica.Digest()) {
 		return fmt.Errorf("the files hold neither the old data nor the new: %q", replica.Do("KEYS", "*").Texts())
 	}
 	proxy.Release()
-	return Compare(primary.Node, replica.Node)
+	return workload.Compare(primary.Node, replica.Node)
 }

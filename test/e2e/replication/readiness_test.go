@@ -3,23 +3,23 @@ package replication
 import (
 	"io"
 	"net/http"
-	"strconv"
 	"strings"
 	"testing"
 
 	"sigrun/internal/testkit"
-	"sigrun/test/e2e/fleets"
+	"sigrun/test/harness"
+	"sigrun/test/harness/workload"
 )
 
 // withProbes returns the setting that makes a server answer probes.
-func withProbes(t *testing.T) string { return "metrics-port " + strconv.Itoa(testkit.FreePort(t)) }
+func withProbes(t *testing.T) string { return "metrics-port " + harness.FreePort(t) }
 
 // awaitProbe waits until the body of /readyz contains text, which is "ok" or a reason.
 func (in *instance) awaitProbe(text string) {
 	in.t.Helper()
-	url := "http://" + fleets.Host + ":" + in.Do("CONFIG", "GET", "metrics-port").Elems[1].Text + "/readyz"
+	url := "http://" + harness.Host + ":" + in.Do("CONFIG", "GET", "metrics-port").Elems[1].Text + "/readyz"
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	testkit.Eventually(in.t, "/readyz to say "+text, func() bool {
+	harness.Await(in.t, "/readyz to say "+text, func() bool {
 		response, err := client.Get(url)
 		testkit.NoError(in.t, err)
 		defer response.Body.Close()
@@ -30,8 +30,8 @@ func (in *instance) awaitProbe(text string) {
 }
 
 func probedPair(t *testing.T) *pair {
-	p := &pair{primary: start(t), replica: start(t, withProbes(t)), load: fleets.NewLoad(t)}
-	p.proxy = fleets.NewProxy(t, p.primary.Port)
+	p := &pair{primary: start(t), replica: start(t, withProbes(t)), load: workload.New(t)}
+	p.proxy = harness.NewProxy(t, p.primary.Addr)
 	p.write()
 	return p
 }
@@ -50,7 +50,7 @@ func TestReadinessOfAReplica(t *testing.T) {
 
 	p.proxy.Hold()
 	p.proxy.Cut()
-	p.replica.Await("master_link_status", "down")
+	p.replica.AwaitField("master_link_status", "down")
 	p.replica.awaitProbe("ok")
 	p.replica.set("replica-serve-stale-data", "no")
 	p.replica.awaitProbe("link to the primary is down")
@@ -58,7 +58,7 @@ func TestReadinessOfAReplica(t *testing.T) {
 	p.replica.set("replica-serve-stale-data", "yes")
 	p.replica.Do("SAVE")
 	p.replica.close()
-	p.replica.run("replicaof " + fleets.Host + " " + p.proxy.Port)
+	p.replica.run(replicaOf(p.proxy.Port))
 	p.replica.awaitProbe("ok")
 }
 
@@ -66,14 +66,14 @@ func TestEmptyReplicaSaysThatItLoads(t *testing.T) {
 	t.Parallel()
 	p := probedPair(t)
 	p.stallInSnapshot(3)
-	p.replica.Await("loading", "1")
+	p.replica.AwaitField("loading", "1")
 	p.replica.Expect("-LOADING", "PING")
 	p.replica.Expect("-LOADING", "GET", "n")
 	p.replica.ExpectNumber("async_loading", 0)
 	p.replica.awaitProbe("loading")
 
 	p.replica.Do("REPLICAOF", "NO", "ONE")
-	p.replica.Await("loading", "0")
+	p.replica.AwaitField("loading", "0")
 	p.replica.Expect("+OK", "SET", "k", "v")
 	p.replica.awaitProbe("ok")
 }
@@ -84,7 +84,7 @@ func TestReadyWhileOnlyWritesFail(t *testing.T) {
 	in.diskFull.Store(true)
 	in.Do("BGSAVE")
 	writer := in.Dial()
-	testkit.Eventually(t, "writes to be refused", func() bool { return writer.Do("SET", "k", "v").IsError() })
+	harness.Await(t, "writes to be refused", func() bool { return writer.Do("SET", "k", "v").IsError() })
 	in.awaitProbe("ok")
 	in.diskFull.Store(false)
 }

@@ -1,27 +1,33 @@
-package fleets
+package replication
 
 import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
+
+// startRedisPair returns a Sigrun and a Redis 7.0, which does not replicate it yet.
+func startRedisPair(t *testing.T) (primary, replica *member) {
+	replica = startMember(t, harness.Redis70)
+	return startMember(t, sigrun), replica
+}
 
 // RDB version 9 would lose the counters of the stream.
 func TestInterruptedRedisReplicaKeepsItsFormat(t *testing.T) {
 	t.Parallel()
-	primary, replica := start(t, sigrun), start(t, redis70)
+	primary, replica := startRedisPair(t)
 	for _, line := range []string{
 		"XADD s 1 f v", "XADD s 2 f v", "XADD s 3 f v", "XTRIM s MAXLEN 1", "DEBUG POPULATE 10000",
 	} {
-		primary.Do(strings.Fields(line)...)
+		primary.Run("%s", line)
 	}
 	primary.proxy.HoldAfter(2000)
-	replica.Follow(primary.proxy.Port)
+	replica.ReplicaOf(primary.proxy.Port)
 	primary.proxy.AwaitHolding()
 	primary.proxy.Cut()
 	primary.proxy.Release()
-	replica.Await("master_link_status", "up")
+	replica.AwaitLink()
 	if added, _ := replica.Do("XINFO", "STREAM", "s").Get("entries-added"); added.Int() != 3 {
 		t.Errorf("entries-added is %s", added)
 	}
@@ -29,14 +35,14 @@ func TestInterruptedRedisReplicaKeepsItsFormat(t *testing.T) {
 
 func TestRedisReplicaTellsItsVersionWithoutPassword(t *testing.T) {
 	t.Parallel()
-	primary, replica := start(t, sigrun), start(t, redis70)
+	primary, replica := startRedisPair(t)
 	replica.Do("CONFIG", "SET", "requirepass", "unknown to the primary")
 	// A starved replica may miss the time for its answer.
-	testkit.Eventually(t, "the replica to tell its version", func() bool {
+	harness.Await(t, "the replica to tell its version", func() bool {
 		replica.Do("REPLICAOF", "NO", "ONE")
 		replica.Do("INCR", "needs a full sync")
-		replica.Follow(primary.Port)
-		replica.Await("master_link_status", "up")
-		return strings.Contains(primary.process.Log(), "reads RDB version 10")
+		replica.ReplicaOf(primary.Port)
+		replica.AwaitLink()
+		return strings.Contains(primary.Process.Log(), "reads RDB version 10")
 	})
 }

@@ -2,19 +2,16 @@ package replication
 
 import (
 	"fmt"
-	"net"
 	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 
-	"sigrun/internal/testkit"
-	"sigrun/test/e2e/fleets"
+	"sigrun/test/harness"
 )
 
 // transcript is what one server has answered.
 type transcript struct {
-	*fleets.Node
+	*harness.Node
 	t     *testing.T
 	lines []string
 }
@@ -37,10 +34,9 @@ func (tr *transcript) ask(commands string) {
 // likeValkey holds the same conversation with Valkey and Sigrun, in RESP2 and RESP3.
 func likeValkey(t *testing.T, converse func(tr *transcript)) {
 	each(t, map[string]string{"RESP2": "2", "RESP3": "3"}, func(t *testing.T, protocol string) {
-		peer := testkit.StartPeer(t, strings.Fields("--"+strings.Join(fleets.Settings, " --"))...)
-		want, got := &transcript{Node: fleets.NewNode(t, peer.Port), t: t}, &transcript{Node: start(t).Node, t: t}
+		want := &transcript{Node: harness.StartMember(t, valkey), t: t}
+		got := &transcript{Node: start(t).Node, t: t}
 		for _, tr := range []*transcript{want, got} {
-			tr.Connect()
 			tr.Do("HELLO", protocol)
 			converse(tr)
 		}
@@ -72,16 +68,11 @@ func TestRepliesOfLonePrimary(t *testing.T) {
 }
 
 func TestRepliesOfReplicaWithoutLink(t *testing.T) {
-	// The kernel accepts connections, and nobody answers. This runs before the test becomes
-	// parallel, so it must start no goroutine: TestCloseInEveryPhase would count it.
-	port := strconv.Itoa(testkit.FreePort(t))
-	silent, err := net.Listen("tcp", net.JoinHostPort(fleets.Host, port))
-	testkit.NoError(t, err)
-	t.Cleanup(func() { testkit.NoError(t, silent.Close()) })
+	port := harness.SilentPort(t)
 	likeValkey(t, func(tr *transcript) {
-		follow := "REPLICAOF " + fleets.Host + " " + port
+		follow := "REPLICAOF " + harness.Host + " " + port
 		tr.ask("SET k v;" + follow + ";" + follow)
-		testkit.Eventually(tr.t, "the handshake", func() bool { return tr.Do("ROLE").Elems[3].Text == "handshake" })
+		harness.Await(tr.t, "the handshake", func() bool { return tr.Do("ROLE").Elems[3].Text == "handshake" })
 		tr.ask(`ROLE; CONFIG GET replicaof; GET k; SET k w; FLUSHALL; FUNCTION FLUSH; PUBLISH c m; MULTI; SET k w; EXEC
 			WAIT 0 0; WAITAOF 0 0 0; FAILOVER; SYNC; PSYNC ? -1; PSYNC id 1 FAILOVER
 			EVAL "return redis.call('DEL', 'k')" 0; EVAL "#!lua\nreturn 1" 0; EVAL "#!lua flags=no-writes\nreturn 1" 0
@@ -98,7 +89,7 @@ func TestRepliesToReplica(t *testing.T) {
 		const options = "listening-port 1 capa eof capa psync2 version 9.1.2"
 		tr.ask("CONFIG SET repl-diskless-sync-delay 1000")
 		request(tr.t, tr.Node, options, "PSYNC ? -1")
-		tr.Await("connected_slaves", "1")
+		tr.AwaitField("connected_slaves", "1")
 		tr.ask("SET k v") // Valkey would add a ping to an empty stream
 		tr.ask("ROLE; FAILOVER TO 127.0.0.1 1; CLIENT KILL TYPE replica; CONFIG SET repl-diskless-sync-delay 0")
 		base := tr.Number("master_repl_offset")
@@ -118,14 +109,16 @@ func TestRepliesToReplica(t *testing.T) {
 		}
 		recordStream(c)
 		tr.record("offset", fmt.Sprint(tr.Number("master_repl_offset")-base))
-		id := tr.Info("master_replid")
+		id := tr.Field("master_replid")
 		for _, options := range []string{options, "listening-port 2"} {
 			recordStream(request(tr.t, tr.Node, options, fmt.Sprint("PSYNC ", id, " ", base+24)))
 		}
 		tr.ask(`ROLE; CONFIG SET dual-channel-replication-enabled yes`)
 		tr.record("dual channel", request(tr.t, tr.Node, options+" capa dual-channel", "PSYNC ? -1").line())
-		for _, field := range []string{"sync_full", "sync_partial_ok", "sync_partial_err", "second_repl_offset", "repl_backlog_first_byte_offset"} {
-			tr.record(field, tr.Info(field))
+		for _, field := range []string{
+			"sync_full", "sync_partial_ok", "sync_partial_err", "second_repl_offset", "repl_backlog_first_byte_offset",
+		} {
+			tr.record(field, tr.Field(field))
 		}
 		tr.ask(`WAIT 1 1; FAILOVER FORCE; FAILOVER TIMEOUT 1 FORCE; FAILOVER TO 127.0.0.1 3; FAILOVER TO 127.0.0.1 1
 			FAILOVER; REPLICAOF NO ONE; REPLICAOF h 1; SYNC; GET k; FAILOVER ABORT; CLIENT KILL TYPE replica; FAILOVER`)

@@ -4,14 +4,14 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
 func TestDualChannelHandshakeLastsUntilSnapshot(t *testing.T) {
 	t.Parallel()
 	p := newPair(t, "dual-channel-replication-enabled yes", "repl-diskless-sync-delay 1000")
 	p.follow()
-	p.primary.Await("connected_slaves", "1")
+	p.primary.AwaitField("connected_slaves", "1")
 	if state := p.replica.Do("ROLE").Elems[3].Text; state != "handshake" {
 		t.Errorf("the link is in state %q", state)
 	}
@@ -25,7 +25,7 @@ func TestPausedReplicaShowsWhatItHasRead(t *testing.T) {
 	applied := p.replica.Number("slave_repl_offset")
 	p.replica.Do("CLIENT", "PAUSE", "600000", "WRITE")
 	p.primary.Do("SET", "k", "v")
-	testkit.Eventually(t, "the replica to read", func() bool { return p.replica.Number("slave_read_repl_offset") > applied })
+	p.replica.Await("the read", func() bool { return p.replica.Number("slave_read_repl_offset") > applied })
 	p.replica.ExpectNumber("slave_repl_offset", applied)
 	p.replica.Do("CLIENT", "UNPAUSE")
 	p.converge(1)
@@ -35,7 +35,7 @@ func TestPausedReplicaShowsWhatItHasRead(t *testing.T) {
 func TestInfoShowsWaitingShutdown(t *testing.T) {
 	t.Parallel()
 	p := syncedPair(t)
-	shown := func() bool { return strings.Contains(p.primary.Do("INFO", "server").Text, "shutdown_in_milliseconds:") }
+	shown := func() bool { return p.primary.Field("shutdown_in_milliseconds") != "" }
 	waiting := p.beginShutdown()
 	if !shown() {
 		t.Error("INFO does not show the shutdown")
@@ -58,9 +58,9 @@ func TestReplicaWaitsAfterTheSameFailure(t *testing.T) {
 		for failures := 1; failures <= 2; failures++ {
 			p.converge(failures)
 			p.primary.Do(append([]string{"DEBUG", "REPLICATE"}, command...)...)
-			testkit.Eventually(t, "the failure", func() bool { return p.replica.logged("CRITICAL") == failures })
+			harness.Await(t, "the failure", func() bool { return p.replica.logged("CRITICAL") == failures })
 		}
-		p.replica.Await("sigrun_repl_failed_command", strings.ToLower(command[0]))
+		p.replica.AwaitField("sigrun_repl_failed_command", strings.ToLower(command[0]))
 		p.replica.awaitLog("the next attempt follows in 60 seconds")
 		if wait := p.replica.Number("sigrun_repl_retry_in_seconds"); wait == 0 {
 			t.Error("the replica does not wait")

@@ -1,13 +1,13 @@
-package fleets
+package replication
 
 import (
 	"cmp"
-	"net"
-	"strconv"
 	"strings"
 	"testing"
 
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
+	"sigrun/test/harness/workload"
 )
 
 // outcome is what a client sees at one step: the start of a reply, or else one of these.
@@ -87,7 +87,7 @@ type roleChange struct {
 func killClients(m *member, commands ...string) {
 	m.Do("MULTI")
 	for _, line := range append(commands, "CLIENT KILL TYPE normal", "CLIENT KILL TYPE pubsub", "CLIENT UNPAUSE") {
-		m.Do(strings.Fields(line)...)
+		m.Run("%s", line)
 	}
 	m.Do("EXEC")
 }
@@ -96,32 +96,32 @@ func promoteReplica(_, replica *member) { replica.Do("REPLICAOF", "NO", "ONE") }
 
 func failOver(primary, _ *member) {
 	primary.Do("FAILOVER")
-	primary.Await("master_link_status", "up")
+	primary.AwaitLink()
 }
 
 func clusterFailover(options ...string) func(primary, replica *member) {
 	return func(primary, replica *member) {
 		replica.Do(append([]string{"CLUSTER", "FAILOVER"}, options...)...)
-		primary.Await("master_link_status", "up")
+		primary.AwaitLink()
 	}
 }
 
 var roleChanges = map[string]roleChange{
 	"REPLICAOF": {run: func(primary, replica *member) {
 		promoteReplica(primary, replica)
-		primary.Follow(replica.Port)
-		primary.Await("master_link_status", "up")
+		primary.ReplicaOf(replica.Port)
+		primary.AwaitLink()
 	}},
 	"REPLICAOF NO ONE": {onReplica: true, run: promoteReplica},
 	"REPLICAOF on a replica": {onReplica: true, run: func(primary, replica *member) {
-		replica.Follow(primary.proxy.Port)
-		replica.Await("master_link_status", "up")
+		replica.ReplicaOf(primary.proxy.Port)
+		replica.AwaitLink()
 	}},
 	"FAILOVER":                        {run: failOver},
 	"Sentinel's coordinated failover": {run: failOver, lateKill: true},
 	"Sentinel's transaction": {kills: true, run: func(primary, replica *member) {
 		promoteReplica(primary, replica)
-		killClients(primary, "REPLICAOF "+Host+" "+replica.Port)
+		killClients(primary, "REPLICAOF "+harness.Host+" "+replica.Port)
 	}},
 	"CLUSTER FAILOVER":                {cluster: true, run: clusterFailover()},
 	"CLUSTER FAILOVER on the replica": {cluster: true, onReplica: true, run: clusterFailover()},
@@ -144,9 +144,9 @@ func (c roleChange) fateOf(w clientKind) fate {
 // Valkey runs the same table, so the table says what Valkey does.
 func TestWaitingClientsAtRoleChanges(t *testing.T) {
 	t.Parallel()
-	for _, k := range []kind{sigrun, valkey} {
+	for _, k := range []harness.Kind{sigrun, valkey} {
 		for name, change := range roleChanges {
-			t.Run(string(k)+"/"+name, func(t *testing.T) {
+			t.Run(k.Name+"/"+name, func(t *testing.T) {
 				t.Parallel()
 				change.play(t, k)
 			})
@@ -154,7 +154,7 @@ func TestWaitingClientsAtRoleChanges(t *testing.T) {
 	}
 }
 
-func (c roleChange) play(t *testing.T, k kind) {
+func (c roleChange) play(t *testing.T, k harness.Kind) {
 	primary, replica := startShard(t, k, c.cluster)
 	server := primary
 	if c.onReplica {
@@ -171,7 +171,7 @@ func (c roleChange) play(t *testing.T, k kind) {
 		client.block(client.paused)
 	}
 	// WAIT has added to the stream. A replica that lacked that would cause a full sync.
-	replica.await("the primary's offset", func() bool { return replica.position() == primary.position() })
+	replica.AwaitOffsetOf(primary.Node)
 
 	c.run(primary, replica)
 	for _, client := range clients {
@@ -192,33 +192,23 @@ func (c roleChange) play(t *testing.T, k kind) {
 }
 
 // startShard returns a primary and a replica that has all of its stream.
-func startShard(t *testing.T, k kind, cluster bool) (primary, replica *member) {
+func startShard(t *testing.T, k harness.Kind, cluster bool) (primary, replica *member) {
 	if cluster {
 		primary, replica = startCluster(t, k)
 	} else {
-		primary, replica = start(t, k), start(t, k)
-		replica.Follow(primary.Port)
+		primary, replica = startMember(t, k), startMember(t, k)
+		replica.ReplicaOf(primary.Port)
 	}
-	replica.Await("master_link_status", "up")
+	replica.AwaitLink()
 	primary.Do("SET", "other", "v")
 	primary.Expect(":1", "WAIT", "1", "0")
 	return primary, replica
 }
 
-func startCluster(t *testing.T, k kind) (primary, replica *member) {
-	const patience = "cluster-manual-failover-timeout 600000"
-	bus := strconv.Itoa(testkit.FreePort(t))
-	primary = start(t, k, "cluster-enabled yes", patience, "cluster-port "+bus)
-	replica = start(t, k, "cluster-enabled yes", patience, "cluster-port "+strconv.Itoa(testkit.FreePort(t)))
-	primary.Do("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
-	replica.Do("CLUSTER", "MEET", Host, primary.Port, bus)
-	id := primary.Do("CLUSTER", "MYID").Text
-	replica.await("the primary", func() bool { return replica.Try("CLUSTER", "REPLICATE", id).IsOK() })
-	primary.await("the replica", func() bool { return len(primary.Do("CLUSTER", "REPLICAS", id).Elems) == 1 })
-	for _, m := range []*member{primary, replica} {
-		m.await("all slots", func() bool { return strings.Contains(m.Do("CLUSTER", "INFO").Text, "cluster_state:ok") })
-	}
-	return primary, replica
+func startCluster(t *testing.T, k harness.Kind) (primary, replica *member) {
+	k = k.With(harness.ReplicationSettings...)
+	c := harness.StartCluster(t, 1, k, k)
+	return &member{Node: c.Nodes[0]}, &member{Node: c.Nodes[1]}
 }
 
 // waitingClient is a connection that plays a kind of client.
@@ -246,7 +236,7 @@ func connectClient(t *testing.T, server *member, w clientKind) *waitingClient {
 func (c *waitingClient) block(line string) {
 	if line != "" {
 		c.Send(strings.Fields(line)...)
-		c.server.await(line+" to wait", func() bool { return c.state() == waits })
+		c.server.Await(line+" to wait", func() bool { return c.state() == waits })
 	}
 }
 
@@ -288,26 +278,22 @@ func (c *waitingClient) expect(want outcome) {
 // Valkey has no such case, because its MIGRATE stalls the server.
 func TestDemotionInterruptsMigrate(t *testing.T) {
 	t.Parallel()
-	silent, err := net.Listen("tcp", net.JoinHostPort(Host, "0"))
-	testkit.NoError(t, err)
-	defer silent.Close()
-	_, port, _ := net.SplitHostPort(silent.Addr().String())
-
+	port := harness.SilentPort(t)
 	primary, replica := startShard(t, sigrun, false)
-	c := connectClient(t, primary, clientKind{blocks: "MIGRATE " + Host + " " + port + " other 0 600000"})
+	c := connectClient(t, primary, clientKind{blocks: "MIGRATE " + harness.Host + " " + port + " other 0 600000"})
 	failOver(primary, replica)
 	c.expect(dismissed)
 	replica.Expect("$1\r\nv", "GET", "other")
-	Converge(replica.Node, primary.Node)
+	workload.Converge(replica.Node, primary.Node)
 }
 
 func TestFullSyncEndsWaitThatOutlastedDemotion(t *testing.T) {
 	t.Parallel()
-	old, next := start(t, sigrun), start(t, sigrun)
+	old, next := startMember(t, sigrun), startMember(t, sigrun)
 	c := connectClient(t, old, clientKind{before: "READONLY;SET erased v", blocks: "WAIT 1 0"})
-	old.Follow(next.Port)
-	old.Await("master_link_status", "up")
+	old.ReplicaOf(next.Port)
+	old.AwaitLink()
 	old.Do("REPLICAOF", "NO", "ONE")
-	next.Follow(old.Port)
+	next.ReplicaOf(old.Port)
 	c.expect("-UNBLOCKED")
 }

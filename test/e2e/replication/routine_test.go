@@ -8,28 +8,29 @@ import (
 
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
-	"sigrun/test/e2e/fleets"
+	"sigrun/test/harness"
+	"sigrun/test/harness/workload"
 )
 
 // expectCopy checks that the replica comes to equal its primary, and never refuses to.
 func (p *pair) expectCopy() {
 	t := p.primary.t
 	t.Helper()
-	testkit.Eventually(t, "a copy or a refusal", func() bool {
+	harness.Await(t, "a copy or a refusal", func() bool {
 		if p.replica.logged("restarted without its data") > 0 {
 			t.Fatal("the replica refuses its primary")
 		}
-		return p.replica.Info("master_replid") == p.primary.Info("master_replid")
+		return p.replica.Field("master_replid") == p.primary.Field("master_replid")
 	})
-	fleets.Converge(p.primary.Node, p.replica.Node)
+	workload.Converge(p.primary.Node, p.replica.Node)
 }
 
 // repoint makes the primary of the pair follow a new server with so many keys.
 func (p *pair) repoint(keys string) {
 	top := start(p.primary.t)
 	top.Do("DEBUG", "POPULATE", keys)
-	p.primary.Follow(top.Port)
-	fleets.Converge(top.Node, p.primary.Node)
+	p.primary.ReplicaOf(top.Port)
+	workload.Converge(top.Node, p.primary.Node)
 }
 
 // In each of these routines a primary gets a new history and fewer keys, and nobody misses the others.
@@ -73,8 +74,8 @@ func TestExpiredKeysAreNotMissed(t *testing.T) {
 	p.primary.Do("FLUSHALL")
 	p.primary.Do("DEBUG", "SET-ACTIVE-EXPIRE", "0")
 	p.primary.Do("EVAL", write, "0")
-	testkit.Eventually(t, "the last write", func() bool { return p.replica.Do("DBSIZE").Int() == 333 })
-	testkit.Eventually(t, "the expiry", func() bool { return p.replica.Do("EXISTS", "999").Int() == 0 })
+	harness.Await(t, "the last write", func() bool { return p.replica.Do("DBSIZE").Int() == 333 })
+	harness.Await(t, "the expiry", func() bool { return p.replica.Do("EXISTS", "999").Int() == 0 })
 	p.primary.close()
 	p.primary.run()
 	p.expectCopy()
@@ -92,7 +93,7 @@ func TestRefusalEndsWhereItEndangersService(t *testing.T) {
 		p.primary.run()
 		p.replica.awaitLog("restarted without its data")
 		depend(p)
-		testkit.Eventually(t, "a copy", func() bool { return p.replica.Info("master_link_status") == "up" })
+		harness.Await(t, "a copy", func() bool { return p.replica.Field("master_link_status") == "up" })
 
 		files := p.replica.unreplicatedFiles()
 		if len(files) != 1 || p.replica.logged(files[0]) != 1 {
@@ -110,16 +111,16 @@ func TestLastCopyIsSavedAfterARunningSave(t *testing.T) {
 	t.Parallel()
 	p := syncedPair(t)
 	p.primary.Do("EVAL", "for i = 1, 9999 do redis.call('SET', i, 1) end", "0")
-	fleets.Converge(p.primary.Node, p.replica.Node)
+	workload.Converge(p.primary.Node, p.replica.Node)
 	p.replica.set("rdb-key-save-delay", "100000")
 	p.replica.Do("BGSAVE")
 	p.primary.close()
 	p.primary.run("min-replicas-to-write 1")
-	testkit.Eventually(t, "an attempt to save", func() bool {
+	harness.Await(t, "an attempt to save", func() bool {
 		return p.replica.logged("Waiting for a running save")+p.replica.logged("Can't save") > 0
 	})
 	p.replica.set("rdb-key-save-delay", "0")
-	testkit.Eventually(t, "a copy", func() bool { return p.replica.Info("master_link_status") == "up" })
+	harness.Await(t, "a copy", func() bool { return p.replica.Field("master_link_status") == "up" })
 	if files := p.replica.unreplicatedFiles(); len(files) != 1 {
 		t.Errorf("want one file, got %q", files)
 	}
@@ -132,7 +133,7 @@ func TestSmallerPrimaryNeedsConfirmation(t *testing.T) {
 		source.Do("SET", "k", "v")
 		_, file := request(source.t, source.Node, "rdb-only 1", "SYNC").snapshot()
 		p.primary.Do("MSET", "a", "1", "b", "2", "c", "3")
-		fleets.Converge(p.primary.Node, p.replica.Node)
+		workload.Converge(p.primary.Node, p.replica.Node)
 		p.proxy.Hold()
 		p.primary.close()
 		testkit.NoError(source.t, vfs.WriteFileAtomic(p.primary.files, "/dump.rdb", file, 0o600))
@@ -146,13 +147,13 @@ func TestSmallerPrimaryNeedsConfirmation(t *testing.T) {
 		restart(p)
 		p.proxy.Cut()
 		p.proxy.Release()
-		testkit.Eventually(t, "a copy or a refusal", func() bool {
-			copied := p.replica.Info("master_replid") == p.primary.Info("master_replid")
+		harness.Await(t, "a copy or a refusal", func() bool {
+			copied := p.replica.Field("master_replid") == p.primary.Field("master_replid")
 			return copied || p.replica.logged("restarted without its data") > 0
 		})
 		p.replica.Expect(":3", "EXISTS", "a", "b", "c")
 		p.follow()
-		fleets.Converge(p.primary.Node, p.replica.Node)
+		workload.Converge(p.primary.Node, p.replica.Node)
 	})
 }
 
@@ -179,15 +180,15 @@ func (p *pair) replace(commonHistory bool) {
 		p.replica.Do("DEBUG", "CHANGE-REPL-ID")
 	}
 	p.primary.Do("INCR", "late")
-	p.primary.Follow(p.replica.Port)
-	fleets.Converge(p.replica.Node, p.primary.Node)
+	p.primary.ReplicaOf(p.replica.Port)
+	workload.Converge(p.replica.Node, p.primary.Node)
 }
 
 // restore gives the old primary its role back.
 func (p *pair) restore() {
 	p.primary.Do("REPLICAOF", "NO", "ONE")
 	p.follow()
-	fleets.Converge(p.primary.Node, p.replica.Node)
+	workload.Converge(p.primary.Node, p.replica.Node)
 }
 
 func (in *instance) unreplicatedFiles() (names []string) {

@@ -3,7 +3,7 @@ package replication
 import (
 	"testing"
 
-	"sigrun/test/e2e/fleets"
+	"sigrun/test/harness/workload"
 )
 
 const (
@@ -22,7 +22,7 @@ func TestSlowReplicaBesideQuickOne(t *testing.T) {
 	p.primary.populate(16)
 	p.proxy.HoldAfter(1000)
 	p.follow()
-	quick.Follow(p.primary.Port)
+	quick.ReplicaOf(p.primary.Port)
 	for megabytes := 1; megabytes < 16; megabytes += 3 {
 		p.write()
 		p.primary.Expect(":1\r\n", "WAIT", "1", "0")
@@ -30,11 +30,11 @@ func TestSlowReplicaBesideQuickOne(t *testing.T) {
 		p.proxy.AwaitHolding()
 	}
 	p.proxy.Release()
-	fleets.Converge(p.primary.Node, p.replica.Node, quick.Node)
+	workload.Converge(p.primary.Node, p.replica.Node, quick.Node)
 	if n := p.primary.logged("Starting BGSAVE for SYNC"); n != 1 {
 		t.Errorf("%d snapshots, want 1", n)
 	}
-	p.primary.Await(spilled, "0")
+	p.primary.AwaitField(spilled, "0")
 }
 
 func TestStreamSpillsDuringFullSync(t *testing.T) {
@@ -42,13 +42,15 @@ func TestStreamSpillsDuringFullSync(t *testing.T) {
 		p := newPair(t, m.setting, smallBacklog, tightLimit)
 		p.stallInSnapshot(1)
 		if m.setting == dualChannel {
-			p.primary.Await("sync_partial_ok", "1")
+			p.primary.AwaitField("sync_partial_ok", "1")
 		}
-		p.primary.pourUntil("the stream to spill", func() bool { return p.primary.Number(spilled) > 3<<20 || p.primary.Number(overLimit) > 0 })
+		p.primary.pourUntil("the stream to spill", func() bool {
+			return p.primary.Number(spilled) > 3<<20 || p.primary.Number(overLimit) > 0
+		})
 		p.proxy.Release()
 		p.converge(1)
 		p.primary.ExpectNumber(overLimit, 0)
-		p.primary.Await(spilled, "0")
+		p.primary.AwaitField(spilled, "0")
 	})
 }
 
@@ -70,12 +72,12 @@ func TestNoRoomToSpill(t *testing.T) {
 		fullSyncs := 1
 		if r.limited {
 			p.primary.set("client-output-buffer-limit", "replica 1mb 0 0")
-			p.primary.Await(overLimit, "1")
+			p.primary.AwaitField(overLimit, "1")
 			fullSyncs++
 		}
 		p.proxy.Release()
 		p.converge(fullSyncs)
-		p.primary.Await(spilled, "0")
+		p.primary.AwaitField(spilled, "0")
 	})
 }
 
@@ -91,7 +93,7 @@ func TestOutputLimitDropsFrozenReplica(t *testing.T) {
 		})
 		p.proxy.Release()
 		p.converge(3)
-		fleets.Converge(p.primary.Node, quick.Node)
+		workload.Converge(p.primary.Node, quick.Node)
 		p.primary.ExpectNumber(overLimit, 1)
 	})
 }

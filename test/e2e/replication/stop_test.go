@@ -39,7 +39,7 @@ func TestShutdownAbort(t *testing.T) {
 	p := syncedPair(t)
 	waiting, writer := p.beginShutdown(), p.primary.Dial()
 	writer.Send("SET", "k", "v")
-	p.primary.Await("blocked_clients", "2")
+	p.primary.AwaitField("blocked_clients", "2")
 	p.primary.Expect("$-1", "GET", "k")
 	p.primary.Do("SHUTDOWN", "ABORT")
 	expectReply(t, waiting, "-ERR Errors trying to SHUTDOWN")
@@ -74,7 +74,7 @@ func TestShutdownLeavesReplicaBehind(t *testing.T) {
 // phases bring a new pair into each state in which replication waits for something.
 var phases = map[string]func(p *pair){
 	"connecting": func(p *pair) {
-		p.replica.Follow(prepare(p.replica.t).Port)
+		p.replica.ReplicaOf(prepare(p.replica.t).Port)
 		p.replica.awaitLog("Error condition on socket for SYNC")
 	},
 	"handshake": func(p *pair) {
@@ -85,7 +85,7 @@ var phases = map[string]func(p *pair){
 	"waiting for the snapshot": func(p *pair) {
 		p.primary.set("repl-diskless-sync-delay", "1000")
 		p.follow()
-		p.primary.Await("connected_slaves", "1")
+		p.primary.AwaitField("connected_slaves", "1")
 	},
 	"saving": func(p *pair) {
 		p.primary.populate(1)
@@ -105,7 +105,9 @@ var phases = map[string]func(p *pair){
 		p.primary.set("dual-channel-replication-enabled", "yes")
 		p.replica.set("dual-channel-replication-enabled", "yes")
 		p.stallInSnapshot(3)
-		p.primary.pourUntil("the replica to buffer", func() bool { return p.replica.Number("replicas_repl_buffer_size") > 0 })
+		p.primary.pourUntil("the replica to buffer", func() bool {
+			return p.replica.Number("replicas_repl_buffer_size") > 0
+		})
 	},
 	"paused replica": func(p *pair) {
 		p.follow()
@@ -164,9 +166,9 @@ func TestSnapshotEndsWithItsLastReplica(t *testing.T) {
 		p := newPair(t, "repl-diskless-sync "+diskless, "rdb-key-save-delay 100000")
 		p.primary.Do("DEBUG", "POPULATE", "20000")
 		p.follow()
-		p.primary.Await("rdb_bgsave_in_progress", "1")
+		p.primary.AwaitField("rdb_bgsave_in_progress", "1")
 		p.replica.Do("REPLICAOF", "NO", "ONE")
-		p.primary.Await("rdb_bgsave_in_progress", "0")
+		p.primary.AwaitField("rdb_bgsave_in_progress", "0")
 		if diskless == "yes" {
 			p.primary.awaitLog("the last replica has disconnected")
 		}

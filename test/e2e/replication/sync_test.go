@@ -5,7 +5,8 @@ import (
 	"testing"
 
 	"sigrun/internal/testkit"
-	"sigrun/test/e2e/fleets"
+	"sigrun/test/harness"
+	"sigrun/test/harness/workload"
 )
 
 const dualChannel = "dual-channel-replication-enabled yes"
@@ -28,7 +29,7 @@ func TestFullSyncUnderLoad(t *testing.T) {
 			p.stallInSnapshot(2)
 			p.load.WriteLarge(p.primary.Node)
 			p.proxy.Release()
-			p.replica.Await("master_link_status", "up")
+			p.replica.AwaitLink()
 		})
 		p.converge(1)
 		p.primary.awaitLog(m.logged)
@@ -40,11 +41,11 @@ func TestBrokenFullSyncKeepsOldData(t *testing.T) {
 		p := newPair(t, m.setting, "repl-diskless-load swapdb")
 		p.replica.Do("SET", "old", "v")
 		p.stallInSnapshot(3)
-		p.replica.Await("async_loading", "1")
+		p.replica.AwaitField("async_loading", "1")
 		p.replica.Expect("$1\r\nv", "GET", "old")
 		p.proxy.Hold()
 		p.proxy.Cut()
-		p.replica.Await("async_loading", "0")
+		p.replica.AwaitField("async_loading", "0")
 		p.replica.Expect(":1\r\n", "DBSIZE")
 		p.proxy.Release()
 		p.converge(2)
@@ -56,13 +57,13 @@ func TestPromotionDuringFullSync(t *testing.T) {
 		p := newPair(t, m.setting, "repl-diskless-load swapdb")
 		p.replica.Do("SET", "old", "v")
 		p.stallInSnapshot(3)
-		p.replica.Await("async_loading", "1")
+		p.replica.AwaitField("async_loading", "1")
 		p.replica.Do("REPLICAOF", "NO", "ONE")
 		p.replica.Do("SET", "new", "v")
 		p.proxy.Release()
-		p.replica.Await("async_loading", "0")
+		p.replica.AwaitField("async_loading", "0")
 		p.replica.Expect(":2\r\n", "DBSIZE")
-		p.primary.Await("rdb_bgsave_in_progress", "0")
+		p.primary.AwaitField("rdb_bgsave_in_progress", "0")
 	})
 }
 
@@ -74,7 +75,7 @@ func TestDualChannelBuffersOnReplica(t *testing.T) {
 		for range 11 { // more than a spool keeps in memory, and less than the proxy lets pass
 			p.primary.pour()
 		}
-		testkit.Eventually(t, "the replica to buffer the stream", func() bool {
+		harness.Await(t, "the replica to buffer the stream", func() bool {
 			return p.replica.Number("replicas_repl_buffer_size") > 2<<20 && p.replica.Number(spilled) > 0
 		})
 		p.proxy.Release()
@@ -100,7 +101,8 @@ func TestPartialSyncNeedsBacklog(t *testing.T) {
 }
 
 func TestClientKillByType(t *testing.T) {
-	each(t, map[string]string{"replica": "replica", "slave": "slave", "primary": "primary", "master": "master"}, func(t *testing.T, kind string) {
+	kinds := map[string]string{"replica": "replica", "slave": "slave", "primary": "primary", "master": "master"}
+	each(t, kinds, func(t *testing.T, kind string) {
 		p := syncedPair(t)
 		owner, other, flags := p.primary, p.replica, " flags=S "
 		if kind == "primary" || kind == "master" {
@@ -108,12 +110,13 @@ func TestClientKillByType(t *testing.T) {
 		}
 		owner.Expect(":0\r\n", "CLIENT", "KILL", "TYPE", "normal")
 		other.Expect(":0\r\n", "CLIENT", "KILL", "TYPE", kind)
-		if list := owner.Do("CLIENT", "LIST", "TYPE", kind).Text; strings.Count(list, "\n") != 1 || !strings.Contains(list, flags) {
+		list := owner.Do("CLIENT", "LIST", "TYPE", kind).Text
+		if strings.Count(list, "\n") != 1 || !strings.Contains(list, flags) {
 			t.Errorf("CLIENT LIST: %q", list)
 		}
 		p.load.During(p.primary.Node, func() {
 			owner.Expect(":1\r\n", "CLIENT", "KILL", "TYPE", kind)
-			p.primary.Await("sync_partial_ok", "1")
+			p.primary.AwaitField("sync_partial_ok", "1")
 		})
 		p.converge(1)
 	})
@@ -124,7 +127,7 @@ func TestPartialSyncAfterRestart(t *testing.T) {
 		p := syncedPair(t, setting)
 		p.load.During(p.primary.Node, func() {
 			testkit.NoError(t, p.replica.server.SaveAndClose())
-			p.replica.run("replicaof " + fleets.Host + " " + p.proxy.Port)
+			p.replica.run(replicaOf(p.proxy.Port))
 		})
 		p.converge(1)
 		p.primary.AwaitReplicas(1)
@@ -151,13 +154,17 @@ func TestEmptyPrimaryIsRefused(t *testing.T) {
 		p.replica.awaitLog(reason)
 		p.primary.populate(1) // new keys are no substitute
 		refusals := p.replica.logged(reason)
-		testkit.Eventually(t, "another refusal", func() bool { return p.replica.logged(reason) > refusals })
-		state, why := p.replica.Do("ROLE").Elems[3].Text, p.replica.Info("master_link_down_reason")
-		if state != "refused-empty-primary" || !strings.Contains(why, reason) || p.replica.Digest() != before {
-			t.Fatalf("ROLE says %q, INFO says %q, and the digest went from %s to %s", state, why, before, p.replica.Digest())
+		harness.Await(t, "another refusal", func() bool { return p.replica.logged(reason) > refusals })
+		state := p.replica.Do("ROLE").Elems[3].Text
+		why := p.replica.Field("master_link_down_reason")
+		if state != "refused-empty-primary" || !strings.Contains(why, reason) {
+			t.Fatalf("ROLE says %q, and INFO says %q", state, why)
+		}
+		if after := p.replica.Digest(); after != before {
+			t.Fatalf("the digest went from %s to %s", before, after)
 		}
 		consent(p)
-		fleets.Converge(p.primary.Node, p.replica.Node)
+		workload.Converge(p.primary.Node, p.replica.Node)
 	})
 }
 
@@ -177,19 +184,20 @@ func TestTooFewDatabases(t *testing.T) {
 	t.Parallel()
 	primary, replica := start(t, "databases 32"), start(t)
 	primary.Do("SET", "k", "in 0")
-	replica.Follow(primary.Port)
-	fleets.Converge(primary.Node, replica.Node)
+	replica.ReplicaOf(primary.Port)
+	workload.Converge(primary.Node, replica.Node)
 	before := replica.Digest()
 
 	primary.Do("SELECT", "20")
 	primary.Do("SET", "k", "in 20")
 	replica.awaitLog("cannot apply the stream")
 	replica.awaitLog("Failed trying to load the PRIMARY synchronization DB")
-	if why := replica.Info("master_link_down_reason"); !strings.Contains(why, "databases") || replica.Digest() != before {
+	why := replica.Field("master_link_down_reason")
+	if !strings.Contains(why, "databases") || replica.Digest() != before {
 		t.Fatalf("the link is down because of %q, and k is %s", why, replica.Do("GET", "k"))
 	}
 	primary.Do("FLUSHDB")
 	primary.Do("SELECT", "0")
 	primary.Do("SET", "k", "back in 0")
-	fleets.Converge(primary.Node, replica.Node)
+	workload.Converge(primary.Node, replica.Node)
 }

@@ -4,7 +4,8 @@ import (
 	"testing"
 
 	"sigrun/internal/testkit"
-	"sigrun/test/e2e/fleets"
+	"sigrun/test/harness"
+	"sigrun/test/harness/workload"
 )
 
 // blockIn returns a client that has written, and now waits in the command args.
@@ -13,7 +14,7 @@ func (in *instance) blockIn(args ...string) *testkit.Client {
 	c := in.Dial()
 	c.MustDo("INCR", "n")
 	c.Send(args...)
-	in.Await("blocked_clients", "1")
+	in.AwaitField("blocked_clients", "1")
 	return c
 }
 
@@ -35,7 +36,7 @@ func TestWait(t *testing.T) {
 	expectReply(t, blocked, ":2\r\n")
 
 	blocked = p.primary.blockIn("WAIT", "3", "0")
-	p.primary.Follow(start(t).Port)
+	p.primary.ReplicaOf(start(t).Port)
 	expectReply(t, blocked, "-UNBLOCKED")
 }
 
@@ -69,7 +70,9 @@ func TestMinReplicas(t *testing.T) {
 	p := newPair(t, "min-replicas-max-lag 1000")
 	awaitWritable := func(want bool) {
 		t.Helper()
-		testkit.Eventually(t, "writes to be accepted or refused", func() bool { return p.primary.Try("INCR", "n").IsError() != want })
+		harness.Await(t, "writes to be accepted or refused", func() bool {
+			return p.primary.Try("INCR", "n").IsError() != want
+		})
 	}
 	p.primary.set("min-replicas-to-write", "1")
 	p.replica.set("min-replicas-to-write", "1") // must not stop the stream
@@ -79,7 +82,7 @@ func TestMinReplicas(t *testing.T) {
 	p.follow()
 	awaitWritable(true)
 	p.primary.ExpectNumber("min_slaves_good_slaves", 1)
-	fleets.Converge(p.primary.Node, p.replica.Node)
+	workload.Converge(p.primary.Node, p.replica.Node)
 
 	queued := p.primary.Dial()
 	queued.Pipeline([]string{"MULTI"}, []string{"SET", "k", "v"})

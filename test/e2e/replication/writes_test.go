@@ -1,18 +1,16 @@
 package replication
 
 import (
-	"strings"
 	"testing"
-
-	"sigrun/internal/testkit"
 )
 
 func TestScriptChoosesWhoGetsItsWrites(t *testing.T) {
 	t.Parallel()
 	p := syncedPair(t)
-	for target, want := range map[string]string{"REPL_NONE": ":0", "REPL_AOF": ":0", "REPL_REPLICA": ":1", "REPL_ALL": ":1"} {
+	onReplica := map[string]string{"REPL_NONE": ":0", "REPL_AOF": ":0", "REPL_REPLICA": ":1", "REPL_ALL": ":1"}
+	for target, want := range onReplica {
 		p.primary.Do("EVAL", "server.set_repl(server[KEYS[1]]) server.call('INCR', KEYS[1])", "1", target)
-		p.replica.Await("slave_repl_offset", p.primary.Info("master_repl_offset"))
+		p.replica.AwaitField("slave_repl_offset", p.primary.Field("master_repl_offset"))
 		p.replica.Expect(want, "EXISTS", target)
 	}
 }
@@ -32,12 +30,12 @@ func TestConflictDoesNotEndWritableReplica(t *testing.T) {
 func TestScriptFinishesAfterLosingReplica(t *testing.T) {
 	t.Parallel()
 	p := syncedPair(t)
-	p.primary.Do("CONFIG", "SET", "min-replicas-to-write", "1", "min-replicas-max-lag", "3600", "busy-reply-threshold", "1")
+	p.primary.Run("CONFIG SET min-replicas-to-write 1 min-replicas-max-lag 3600 busy-reply-threshold 1")
 	c := p.primary.Dial()
 	c.Send("EVAL", `server.call('INCR', 'steps')
 		repeat until #server.call('INFO', 'replication'):match('connected_slaves:(1?)') == 0
 		return server.call('INCR', 'steps')`, "0")
-	testkit.Eventually(t, "the script to run", func() bool { return strings.HasPrefix(p.primary.Try("PING").Text, "BUSY") })
+	p.primary.AwaitReply("PING", "-BUSY")
 	p.replica.Do("REPLICAOF", "NO", "ONE")
 	expectReply(t, c, ":2")
 	p.primary.Expect("-NOREPLICAS", "EVAL", "return server.call('INCR', 'steps')", "0")

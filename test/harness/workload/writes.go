@@ -1,4 +1,4 @@
-package fleets
+package workload
 
 import (
 	"encoding/binary"
@@ -11,7 +11,7 @@ import (
 // The keys that a Load writes are named type:number.
 var (
 	databases = []string{"0", "1", "9", "15"}
-	keyTypes  = []string{"string", "number", "float", "bits", "log", "list", "set", "ints", "hash", "zset", "geo", "stream", "large"}
+	keyTypes  = strings.Fields("string number float bits log list set ints hash zset geo stream large")
 )
 
 const keysPerType = 3
@@ -33,13 +33,15 @@ var commonWrites = []string{
 	"SMOVE ints:# set:? $n", "SUNIONSTORE set:# set:? ints:?",
 	"HSET hash:# $n $text", "HSET hash:# $many", "HDEL hash:# $n $n", "HINCRBY hash:# count $n", "HSETNX hash:# $n $n",
 	"HINCRBYFLOAT hash:# float 0.25",
-	"ZADD zset:# $n $text", "ZADD zset:# GT $many", "ZINCRBY zset:# 0.5 $n", "ZPOPMIN zset:# 2", "ZREMRANGEBYRANK zset:# 150 -1",
-	"ZUNIONSTORE zset:# 2 zset:? ints:? AGGREGATE MAX", "ZRANGESTORE zset:# zset:? 0 50", "MULTI; BZMPOP 0 1 zset:# MAX; EXEC",
+	"ZADD zset:# $n $text", "ZADD zset:# GT $many", "ZINCRBY zset:# 0.5 $n", "ZPOPMIN zset:# 2",
+	"ZREMRANGEBYRANK zset:# 150 -1", "ZUNIONSTORE zset:# 2 zset:? ints:? AGGREGATE MAX",
+	"ZRANGESTORE zset:# zset:? 0 50", "MULTI; BZMPOP 0 1 zset:# MAX; EXEC",
 	"GEOADD geo:# 13.4 52.5 $n -70.6 -33.4 $n",
 	"XADD stream:# * field $text", "XADD stream:# MAXLEN ~ 20 * a $n b $text", "XTRIM stream:# MAXLEN 30",
 	"XGROUP CREATE stream:# group 0 MKSTREAM; XADD stream:# * a $n; XREADGROUP GROUP group reader:? COUNT 2 STREAMS stream:# >",
 	"XGROUP CREATE stream:# group 0 MKSTREAM; XAUTOCLAIM stream:# group reader:? 0 0 COUNT 2",
-	"EXPIRE hash:# 70000", "PEXPIRE zset:# 60000000 NX", "PERSIST hash:#", "EXPIRE list:# -1", "DEL set:# string:?", "UNLINK zset:#",
+	"EXPIRE hash:# 70000", "PEXPIRE zset:# 60000000 NX", "PERSIST hash:#", "EXPIRE list:# -1",
+	"DEL set:# string:?", "UNLINK zset:#",
 	"MULTI; SADD moving $n; RENAME moving set:#; EXEC", "COPY hash:# hash:? DB 2 REPLACE", "MOVE list:# 3",
 	"SWAPDB 2 3", "SELECT 3; FLUSHDB ASYNC; SELECT $db", // why ASYNC: findings/redis8-flush-forgets-primary.sh
 	"MULTI; INCR number:#; SELECT $db; INCR number:#; EXEC", "PUBLISH channel $text",
@@ -48,8 +50,9 @@ var commonWrites = []string{
 
 // valkeyWrites need Valkey 9.
 var valkeyWrites = []string{
-	"HSETEX hash:# EX 50000 FIELDS 2 $n $text a $n", "HEXPIRE hash:# 40000 FIELDS 2 $n float", "HPERSIST hash:# FIELDS 1 a",
-	"HGETEX hash:# PX 30000000 FIELDS 1 a", "SET number:# 1; SET number:# $n IFEQ 1", "SET string:# x; DELIFEQ string:# x",
+	"HSETEX hash:# EX 50000 FIELDS 2 $n $text a $n", "HEXPIRE hash:# 40000 FIELDS 2 $n float",
+	"HPERSIST hash:# FIELDS 1 a", "HGETEX hash:# PX 30000000 FIELDS 1 a",
+	"SET number:# 1; SET number:# $n IFEQ 1", "SET string:# x; DELIFEQ string:# x",
 }
 
 // largeWrites each put one value of more than a megabyte into the stream.
@@ -63,7 +66,8 @@ return redis.call('RPUSH', KEYS[2], redis.call('SPOP', KEYS[1]), redis.call('TIM
 
 // Library returns a library whose function count adds step to its key.
 func Library(step string) string {
-	return "#!lua name=fleet\nredis.register_function('count', function(keys) return redis.call('INCRBY', keys[1], " + step + ") end)"
+	return `#!lua name=fleet
+redis.register_function('count', function(keys) return redis.call('INCRBY', keys[1], ` + step + `) end)`
 }
 
 // generator turns patterns into commands.
