@@ -63,7 +63,8 @@ func prepare(t *testing.T, settings ...string) *instance {
 			_ = in.server.Close() // the test may have left its disk full
 		}
 		in.server, in.files = nil, nil // package testing keeps parallel tests alive until all have ended
-		if lines := in.lines(); t.Failed() {
+		if t.Failed() {
+			lines := in.lines()
 			t.Logf("end of the log of port %s:\n%s", in.Port, strings.Join(lines[max(0, len(lines)-30):], "\n"))
 		}
 	})

@@ -14,13 +14,19 @@ type transcript struct {
 	*harness.Node
 	t     *testing.T
 	lines []string
+	// silentPort differs from run to run, so the lines have a word in its place.
+	silentPort string
 }
 
 // arbitrary matches replication IDs, the marks around a snapshot, and absolute offsets.
 var arbitrary = regexp.MustCompile(`[0-9a-f]{40}( \d+)?|(master\r\n:)\d+`)
 
 func (tr *transcript) record(question, answer string) {
-	tr.lines = append(tr.lines, fmt.Sprintf("%s -> %q", question, arbitrary.ReplaceAllString(answer, "${2}...")))
+	line := fmt.Sprintf("%s -> %q", question, arbitrary.ReplaceAllString(answer, "${2}..."))
+	if tr.silentPort != "" {
+		line = strings.ReplaceAll(line, tr.silentPort, "SILENT")
+	}
+	tr.lines = append(tr.lines, line)
 }
 
 // ask records the replies to commands, which end at a semicolon or with the line.
@@ -31,26 +37,28 @@ func (tr *transcript) ask(commands string) {
 	}
 }
 
-// likeValkey holds the same conversation with Valkey and Sigrun, in RESP2 and RESP3.
-func likeValkey(t *testing.T, converse func(tr *transcript)) {
+// likeValkey holds a conversation in RESP2 and in RESP3, and compares it with the recordings of that name.
+func likeValkey(t *testing.T, name string, converse func(tr *transcript)) {
 	each(t, map[string]string{"RESP2": "2", "RESP3": "3"}, func(t *testing.T, protocol string) {
-		want := &transcript{Node: harness.StartMember(t, valkey), t: t}
-		got := &transcript{Node: start(t).Node, t: t}
-		for _, tr := range []*transcript{want, got} {
+		recording := "testdata/" + name + "-resp" + protocol + ".valkey.txt"
+		harness.LikeValkey(t, recording, func(t *testing.T, k harness.Kind) []string {
+			tr := &transcript{t: t}
+			if k.IsSigrun() {
+				tr.Node = start(t).Node
+			} else {
+				tr.Node = harness.StartMember(t, k)
+			}
 			tr.Do("HELLO", protocol)
 			converse(tr)
-		}
-		for i := range want.lines {
-			if got.lines[i] != want.lines[i] {
-				t.Errorf("\nValkey: %s\nSigrun: %s", want.lines[i], got.lines[i])
-			}
-		}
+			return tr.lines
+		})
 	})
 }
 
 func TestRepliesOfLonePrimary(t *testing.T) {
-	likeValkey(t, func(tr *transcript) {
-		tr.ask(`ROLE; ROLE x; REPLICAOF NO ONE; SLAVEOF no one; REPLICAOF no; REPLICAOF h x; REPLICAOF h -1; REPLICAOF h 65536
+	likeValkey(t, "lone-primary", func(tr *transcript) {
+		tr.ask(`ROLE; ROLE x; REPLICAOF NO ONE; SLAVEOF no one; REPLICAOF no
+			REPLICAOF h x; REPLICAOF h -1; REPLICAOF h 65536
 			REPLCONF; REPLCONF capa; REPLCONF capa unknown; REPLCONF Unknown 1; REPLCONF listening-port x; REPLCONF LISTENING-PORT 1 capa eof
 			REPLCONF ip-address example.com; REPLCONF ip-address ` + strings.Repeat("x", 256) + `
 			REPLCONF rdb-only 2; REPLCONF rdb-only x; REPLCONF rdb-only 0; REPLCONF rdb-channel 2; REPLCONF rdb-channel 0
@@ -68,9 +76,9 @@ func TestRepliesOfLonePrimary(t *testing.T) {
 }
 
 func TestRepliesOfReplicaWithoutLink(t *testing.T) {
-	port := harness.SilentPort(t)
-	likeValkey(t, func(tr *transcript) {
-		follow := "REPLICAOF " + harness.Host + " " + port
+	likeValkey(t, "replica-without-link", func(tr *transcript) {
+		tr.silentPort = harness.SilentPort(tr.t)
+		follow := "REPLICAOF " + harness.Host + " " + tr.silentPort
 		tr.ask("SET k v;" + follow + ";" + follow)
 		harness.Await(tr.t, "the handshake", func() bool { return tr.Do("ROLE").Elems[3].Text == "handshake" })
 		tr.ask(`ROLE; CONFIG GET replicaof; GET k; SET k w; FLUSHALL; FUNCTION FLUSH; PUBLISH c m; MULTI; SET k w; EXEC
@@ -85,7 +93,7 @@ func TestRepliesOfReplicaWithoutLink(t *testing.T) {
 }
 
 func TestRepliesToReplica(t *testing.T) {
-	likeValkey(t, func(tr *transcript) {
+	likeValkey(t, "to-replica", func(tr *transcript) {
 		const options = "listening-port 1 capa eof capa psync2 version 9.1.2"
 		tr.ask("CONFIG SET repl-diskless-sync-delay 1000")
 		request(tr.t, tr.Node, options, "PSYNC ? -1")
