@@ -1,45 +1,49 @@
 package cluster
 
-import "testing"
+import (
+	"testing"
+
+	"sigrun/test/harness"
+)
 
 // The source and the third primary hear nothing on the bus, so the target's claim stays its own opinion.
 func TestUnheardClaimTakesNoWrites(t *testing.T) {
 	t.Parallel()
 	c := create(t, 3, sigrun, sigrun, sigrun)
-	from, to, third := c.nodes[0], c.nodes[1], c.nodes[2]
-	from.do("SET b 1")
-	to.do("DEBUG SLOTMIGRATION PREVENT-FAILOVER 1")
-	from.startExport(to)
-	to.awaitJob("failover-granted", "")
+	from, to, third := c.Nodes[0], c.Nodes[1], c.Nodes[2]
+	from.Run("SET b 1")
+	to.Run("DEBUG SLOTMIGRATION PREVENT-FAILOVER 1")
+	startExport(from, to)
+	awaitJob(to, "failover-granted", "")
 	const allPackets, noPackets = -2, -1
-	for _, n := range []*node{from, third} {
-		n.do("DEBUG DROP-CLUSTER-PACKET-FILTER %d", allPackets)
+	for _, n := range []*harness.Node{from, third} {
+		n.Run("DEBUG DROP-CLUSTER-PACKET-FILTER %d", allPackets)
 	}
-	to.do("DEBUG SLOTMIGRATION PREVENT-FAILOVER 0")
-	to.awaitJob("success", "")
+	to.Run("DEBUG SLOTMIGRATION PREVENT-FAILOVER 0")
+	awaitJob(to, "success", "")
 
-	writer := to.Dial(t)
+	writer := to.Dial()
 	writer.Send("INCR", "b")
-	to.await("INFO clients", "blocked_clients:1")
-	to.expect("$1\r\n1", "GET", "b")
-	for _, n := range []*node{from, third} {
-		n.do("DEBUG DROP-CLUSTER-PACKET-FILTER %d", noPackets)
-		n.do("DEBUG CLUSTERLINK KILL FROM %s", to.id) // or the target waits long for the lost answers
+	to.AwaitField("blocked_clients", "1")
+	to.Expect("$1\r\n1", "GET", "b")
+	for _, n := range []*harness.Node{from, third} {
+		n.Run("DEBUG DROP-CLUSTER-PACKET-FILTER %d", noPackets)
+		n.Run("DEBUG CLUSTERLINK KILL FROM %s", to.ID) // or the target waits long for the lost answers
 	}
 	if reply, err := writer.Receive(); err != nil || reply.Int() != 2 {
 		t.Errorf("got %q, %v", reply.Raw, err)
 	}
-	from.awaitJob("success", "")
+	awaitJob(from, "success", "")
 }
 
 // Tools reset a node as soon as its last slot has left. Its keys may not be deleted yet.
 func TestResetWithHiddenKeys(t *testing.T) {
 	t.Parallel()
 	c := create(t, 2, sigrun, sigrun)
-	from, to := c.nodes[0], c.nodes[1]
-	from.do("SET b left-behind")
-	from.do("CLUSTER SETSLOT %d MIGRATING %s", movedSlot, to.id)
-	to.do("CLUSTER SETSLOT %d NODE %s", movedSlot, to.id) // it has the higher epoch
-	from.await("INFO sigrun", "cluster_dirty_keys:1")
-	from.do("CLUSTER RESET")
+	from, to := c.Nodes[0], c.Nodes[1]
+	from.Run("SET b left-behind")
+	from.Run("CLUSTER SETSLOT %d MIGRATING %s", movedSlot, to.ID)
+	to.Run("CLUSTER SETSLOT %d NODE %s", movedSlot, to.ID) // it has the higher epoch
+	from.AwaitField("cluster_dirty_keys", "1")
+	from.Run("CLUSTER RESET")
 }

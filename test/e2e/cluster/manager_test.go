@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
 func ourCLI(t *testing.T) []string   { return []string{testkit.SigrunBinary(t), "cli"} }
@@ -23,17 +24,21 @@ func theirCLI(t *testing.T) []string { return []string{testkit.Tool(t, "valkey-c
 // node 0, and $0 for the ID.
 type operator struct {
 	t           *testing.T
-	nodes       []*node
+	nodes       []*harness.Node
 	dir         string
 	fill, blank *strings.Replacer
 }
 
-func operate(t *testing.T, nodes ...*node) *operator {
+func operate(t *testing.T, nodes ...*harness.Node) *operator {
 	var fill, blank []string
 	for i, n := range nodes {
-		address, at, id := fmt.Sprint("127.0.0.1:", n.Port), fmt.Sprint("@", i), fmt.Sprint("$", i)
-		fill = append(fill, at, address, id, n.id)
-		blank = append(blank, address, at, n.id, id, n.id[:8], id)
+		at, id := fmt.Sprint("@", i), fmt.Sprint("$", i)
+		fill = append(fill, at, n.Addr)
+		blank = append(blank, n.Addr, at)
+		if n.ID != "" {
+			fill = append(fill, id, n.ID)
+			blank = append(blank, n.ID, id, n.ID[:8], id)
+		}
 	}
 	return &operator{t, nodes, t.TempDir(), strings.NewReplacer(fill...), strings.NewReplacer(blank...)}
 }
@@ -46,8 +51,11 @@ func (o *operator) run(tool []string, line string, env ...string) string {
 	var stdout, stderr strings.Builder
 	cmd := exec.CommandContext(ctx, tool[0], slices.Concat(tool[1:], strings.Fields(args))...)
 	cmd.Stdin = strings.NewReader(strings.ReplaceAll(answers, " ", "\n") + "\n")
-	cmd.Stdout, cmd.Stderr, cmd.Dir, cmd.Env = &stdout, &stderr, o.dir, append(env, "GORACE=atexit_sleep_ms=0")
-	if err := cmd.Run(); cmd.ProcessState == nil {
+	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	cmd.Dir = o.dir
+	cmd.Env = append(env, "GORACE=atexit_sleep_ms=0")
+	err := cmd.Run()
+	if cmd.ProcessState == nil {
 		o.t.Fatal(err)
 	}
 	return o.blank.Replace(fmt.Sprintf("%s\n<stderr>%s\n<status %d>", &stdout, &stderr, cmd.ProcessState.ExitCode()))
@@ -69,7 +77,7 @@ func (o *operator) tell(commands string) {
 	o.t.Helper()
 	for command := range strings.SplitSeq(commands, ";") {
 		command = strings.TrimSpace(command)
-		o.nodes[command[0]-'0'].do("%s", o.fill.Replace(command[1:]))
+		o.nodes[command[0]-'0'].Run("%s", o.fill.Replace(command[1:]))
 	}
 }
 
@@ -96,12 +104,11 @@ func (o *operator) compare(line string) {
 
 // playManager follows testdata/manager.txt, and returns what the tool said of each change.
 func playManager(t *testing.T, tool []string, compare bool) (transcript []string) {
-	var nodes []*node
-	for _, k := range []kind{sigrun, valkey, sigrun, valkey, sigrun} {
-		nodes = append(nodes, start(t, withSlotSettings(k)))
+	var nodes []*harness.Node
+	for _, k := range []harness.Kind{sigrun, peer, sigrun, peer, sigrun} {
+		nodes = append(nodes, harness.StartClusterNode(t, withDatabases(k)))
 	}
-	single := sigrun(t)
-	o := operate(t, append(nodes, &node{Server: single, t: t, client: single.Dial(t), id: "standalone"})...)
+	o := operate(t, append(nodes, sigrun.Start(t))...)
 	script, err := os.ReadFile("testdata/manager.txt")
 	testkit.NoError(t, err)
 	for line := range strings.Lines(string(script)) {
@@ -118,13 +125,13 @@ func playManager(t *testing.T, tool []string, compare bool) (transcript []string
 			}
 			transcript = append(transcript, line+strings.Join(slices.Sorted(strings.SplitSeq(output, "\n")), "\n"))
 		case "members":
-			c := &cluster{t: t, nodes: nodes[:rest[0]-'0']}
-			c.agree()
-			c.drain() // slots move straight back
-			c.agree()
+			c := &harness.Cluster{Nodes: nodes[:rest[0]-'0']}
+			c.Agree()
+			c.Drain() // slots move straight back
+			c.Agree()
 		case "await":
 			command, text, _ := strings.Cut(rest[1:], " -> ")
-			o.nodes[rest[0]-'0'].await(command, text)
+			o.nodes[rest[0]-'0'].AwaitReply(command, text)
 		default:
 			o.tell(line)
 		}
@@ -135,6 +142,7 @@ func playManager(t *testing.T, tool []string, compare bool) (transcript []string
 // TestManager takes a mixed cluster through its life with valkey-cli, and another with sigrun cli.
 func TestManager(t *testing.T) {
 	t.Parallel()
+	testkit.Long(t, "it needs valkey-cli")
 	var got, want []string
 	var ours sync.WaitGroup
 	ours.Go(func() { t.Run("sigrun", func(t *testing.T) { got = playManager(t, ourCLI(t), true) }) })
@@ -150,12 +158,11 @@ func TestManager(t *testing.T) {
 func TestManagerKeepsAnImportingNode(t *testing.T) {
 	t.Parallel()
 	c := create(t, 1, sigrun)
-	owner, empty := c.nodes[0], start(t, sigrun)
-	empty.do("CLUSTER MEET 127.0.0.1 %d %s", owner.Port, owner.bus)
-	c.nodes = append(c.nodes, empty)
-	c.agree()
-	o := operate(t, c.nodes...)
+	owner, empty := c.Nodes[0], harness.StartClusterNode(t, sigrun)
+	c.Add(empty)
+	c.Agree()
+	o := operate(t, c.Nodes...)
 	o.tell("1 CLUSTER SETSLOT 0 IMPORTING $0; 0 CLUSTER SETSLOT 0 MIGRATING $1; 1 ASKING; 1 SET {06S} moved")
 	o.expect("--cluster del-node @0 $1", 1, "is importing a slot")
-	o.expect(fmt.Sprintf("-c -p %d GET {06S}", owner.Port), 0, "moved")
+	o.expect(fmt.Sprintf("-c -p %s GET {06S}", owner.Port), 0, "moved")
 }

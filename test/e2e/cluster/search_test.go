@@ -4,16 +4,15 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
-	"net"
 	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
 
-	"sigrun/internal/base/hashslot"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
 const documents = 240
@@ -67,7 +66,8 @@ FT.HYBRID i SEARCH fox|red YIELD_SCORE_AS s VSIM @v $v COMBINE LINEAR 0
 FT.SPELLCHECK i "fix owl rad only7" TERMS INCLUDE words
 `
 
-const definitions = `FT.CREATE i PREFIX 1 d: SCORE_FIELD rank SCHEMA t TEXT n NUMERIC SORTABLE name TAG v VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2
+const definitions = `FT.CREATE i PREFIX 1 d: SCORE_FIELD rank SCHEMA t TEXT n NUMERIC SORTABLE name TAG ` +
+	`v VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2
 FT.ALTER i SCHEMA ADD g TAG
 FT.CREATE j ON JSON PREFIX 1 j: SCHEMA $.n AS n NUMERIC
 FT.ALIASADD alias i
@@ -75,26 +75,25 @@ FT.SYNUPDATE i colours red crimson
 FT.DICTADD words fax rod
 `
 
-func searchNode(t testing.TB, args ...string) *testkit.Server {
-	return sigrun(t, append(args, "--search-timeout", "0", "--search-default-dialect", "2")...)
-}
+var searchNode = sigrun.With("search-timeout 0", "search-default-dialect 2")
 
 func point(x, y float32) string {
-	return string(binary.LittleEndian.AppendUint64(nil, uint64(math.Float32bits(x))<<32|uint64(math.Float32bits(y))))
+	bytes := binary.LittleEndian.AppendUint32(nil, math.Float32bits(x))
+	return string(binary.LittleEndian.AppendUint32(bytes, math.Float32bits(y)))
 }
 
 // twins are a cluster and a single server with the same documents.
 type twins struct {
 	*cluster
-	single *testkit.Server
+	single *harness.Node
 }
 
 func newTwins(t *testing.T, shards, nodes int) twins {
-	w := twins{create(t, shards, slices.Repeat([]kind{searchNode}, nodes)...), searchNode(t)}
-	single, random := w.single.Dial(t), rng.New(1)
+	w := twins{create(t, shards, slices.Repeat([]harness.Kind{searchNode}, nodes)...), searchNode.Start(t)}
+	single, random := w.single.Dial(), rng.New(1)
 	for i, line := range slices.Collect(strings.Lines(definitions)) {
 		single.MustDo(strings.Fields(line)...)
-		w.nodes[i%shards].do("%s", line)
+		w.Nodes[i%shards].Run("%s", line)
 	}
 	share := func() float32 { return float32(random.Uint64n(1<<20)) / (1 << 20) }
 	var writes [][]string
@@ -107,21 +106,24 @@ func newTwins(t *testing.T, shards, nodes int) twins {
 		if i%4 == 0 {
 			key = "d:{b}" + n // on the first shard
 		}
-		writes = append(writes, []string{"JSON.SET", "j:" + n, "$", fmt.Sprintf(`{"n":%d,"list":[%[1]d,null]}`, i)},
-			[]string{"HSET", key, "t", text, "n", n, "name", "n" + n, "g", string(rune('a' + i%7)), "rank", fmt.Sprint(share()), "v", point(share(), share())})
+		group, rank := string(rune('a'+i%7)), fmt.Sprint(share())
+		vector := point(share(), share())
+		writes = append(writes,
+			[]string{"JSON.SET", "j:" + n, "$", fmt.Sprintf(`{"n":%d,"list":[%[1]d,null]}`, i)},
+			[]string{"HSET", key, "t", text, "n", n, "name", "n" + n, "g", group, "rank", rank, "v", vector})
 	}
 	single.Pipeline(writes...)
-	for _, n := range w.nodes[:shards] {
-		n.client.Pipeline(writes...) // each takes its own
+	for _, n := range w.Nodes[:shards] {
+		n.Client().Pipeline(writes...) // each takes its own
 	}
 	return w
 }
 
 // compare checks that a node answers as the single server does, in both protocols.
-func (w twins) compare(n *node, queries string) {
+func (w twins) compare(n *harness.Node, queries string) {
 	w.t.Helper()
 	for _, proto := range []int{2, 3} {
-		ours, single := n.Dial(w.t), w.single.Dial(w.t)
+		ours, single := n.Dial(), w.single.Dial()
 		ours.Hello(proto)
 		single.Hello(proto)
 		for line := range strings.Lines(queries) {
@@ -155,24 +157,18 @@ func pages(c *testkit.Client) (all []string) {
 
 var countAll = strings.Fields("FT.SEARCH i * LIMIT 0 0")
 
-func expect(t *testing.T, r testkit.Reply, text string) {
-	t.Helper()
-	if !strings.Contains(string(r.Raw), text) {
-		t.Errorf("got %q, want %q in it", r.Raw, text)
-	}
-}
-
 // counting keeps counting the documents on a node while move runs.
-func counting(n *node, move func()) {
+func counting(n *harness.Node, move func()) {
 	var stop atomic.Bool
-	c, done := n.Dial(n.t), make(chan struct{})
-	defer func() { stop.Store(true); <-done }()
+	c, done := n.Dial(), make(chan struct{})
+	defer func() { <-done }()
+	defer stop.Store(true)
 	go func() {
 		defer close(done)
 		for !stop.Load() {
 			r, err := c.TryDo(countAll...)
 			if err != nil || r.IsError() || r.Elems[0].Int() != documents {
-				n.t.Errorf("counted %v, %v", r, err)
+				n.T().Errorf("counted %v, %v", r, err)
 				return
 			}
 		}
@@ -183,63 +179,65 @@ func counting(n *node, move func()) {
 func TestSearchAnswersLikeOneServer(t *testing.T) {
 	t.Parallel()
 	w := newTwins(t, 3, 4)
-	w.nodes[3].await("FT.DICTDUMP words", "fax")
-	w.compare(w.nodes[1], searchQueries+scoredQueries+wrongQueries)
-	w.compare(w.nodes[3], searchQueries+scoredQueries)
-	expect(t, w.nodes[0].do("FT.PROFILE i SEARCH QUERY * NOCONTENT"), fmt.Sprintf(":%d\r\n", documents))
+	w.Nodes[3].AwaitReply("FT.DICTDUMP words", "fax")
+	w.compare(w.Nodes[1], searchQueries+scoredQueries+wrongQueries)
+	w.compare(w.Nodes[3], searchQueries+scoredQueries)
+	expect(t, w.Nodes[0].Run("FT.PROFILE i SEARCH QUERY * NOCONTENT"), fmt.Sprintf(":%d\r\n", documents))
 
 	var inScripts, inTransactions int64
-	for _, n := range w.nodes[:w.shards] {
-		inScripts += n.client.MustDo("EVAL", "return server.call('FT.SEARCH', 'i', '*')[1]", "0").Int()
-		inTransactions += n.client.Pipeline([]string{"MULTI"}, countAll, []string{"EXEC"})[2].Elems[0].Elems[0].Int()
+	for _, n := range w.Primaries() {
+		inScripts += n.Do("EVAL", "return server.call('FT.SEARCH', 'i', '*')[1]", "0").Int()
+		replies := n.Client().Pipeline([]string{"MULTI"}, countAll, []string{"EXEC"})
+		inTransactions += replies[2].Elems[0].Elems[0].Int()
 	}
 	if inScripts != documents || inTransactions != documents {
 		t.Errorf("the shards have %d documents in scripts, and %d in transactions", inScripts, inTransactions)
 	}
 
-	w.nodes[0].do("FT.DROPINDEX i DD")
-	w.nodes[1].do("FT.DROPINDEX j DD")
-	for _, n := range w.nodes {
-		n.await("DBSIZE", ":0")
+	w.Nodes[0].Run("FT.DROPINDEX i DD")
+	w.Nodes[1].Run("FT.DROPINDEX j DD")
+	for _, n := range w.Nodes {
+		n.AwaitReply("DBSIZE", ":0")
 	}
 }
 
 func TestSearchFollowsSlots(t *testing.T) {
 	t.Parallel()
 	w := newTwins(t, 2, 2)
-	from, other, to, slot := w.nodes[0], w.nodes[1], start(t, searchNode), hashslot.Slot([]byte("b"))
-	to.do("CLUSTER SET-CONFIG-EPOCH 3")
-	to.do("CLUSTER MEET 127.0.0.1 %d %s", from.Port, from.bus)
-	w.nodes = append(w.nodes, to)
-	w.agree()
-	to.await("FT.DICTDUMP words", "fax")
+	const slot = movedSlot
+	from, other := w.Nodes[0], w.Nodes[1]
+	to := harness.StartClusterNode(t, searchNode)
+	to.Run("CLUSTER SET-CONFIG-EPOCH 3")
+	w.Add(to)
+	w.Agree()
+	to.AwaitReply("FT.DICTDUMP words", "fax")
 
-	to.do("CLUSTER SETSLOT %d IMPORTING %s", slot, from.id)
-	from.do("CLUSTER SETSLOT %d MIGRATING %s", slot, to.id)
+	to.Run("CLUSTER SETSLOT %d IMPORTING %s", slot, from.ID)
+	from.Run("CLUSTER SETSLOT %d MIGRATING %s", slot, to.ID)
 	migrate := func(n int) {
-		for _, key := range from.do("CLUSTER GETKEYSINSLOT %d %d", slot, n).Texts() {
-			from.do("MIGRATE 127.0.0.1 %d %s 0 60000", to.Port, key)
+		for _, key := range from.Run("CLUSTER GETKEYSINSLOT %d %d", slot, n).Texts() {
+			from.Run("MIGRATE 127.0.0.1 %s %s 0 60000", to.Port, key)
 		}
 	}
 	counting(other, func() { migrate(30) })
 	w.compare(other, searchQueries)
 	counting(other, func() { migrate(documents) })
-	for _, n := range []*node{to, other, from} {
-		n.do("CLUSTER SETSLOT %d NODE %s", slot, to.id)
+	for _, n := range []*harness.Node{to, other, from} {
+		n.Run("CLUSTER SETSLOT %d NODE %s", slot, to.ID)
 	}
-	w.agree()
+	w.Agree()
 
-	from.do("DEBUG SLOTMIGRATION PREVENT-PAUSE 1")
-	from.do("CLUSTER MIGRATESLOTS SLOTSRANGE 4000 8000 NODE %s", to.id)
-	to.await("CLUSTER GETSLOTMIGRATIONS", "waiting-for-paused") // both nodes have the keys
+	from.Run("DEBUG SLOTMIGRATION PREVENT-PAUSE 1")
+	from.Run("CLUSTER MIGRATESLOTS SLOTSRANGE 4000 8000 NODE %s", to.ID)
+	to.AwaitReply("CLUSTER GETSLOTMIGRATIONS", "waiting-for-paused") // both nodes have the keys
 	w.compare(to, searchQueries)
 	counting(other, func() {
-		from.do("DEBUG SLOTMIGRATION PREVENT-PAUSE 0")
-		from.await("CLUSTER GETSLOTMIGRATIONS", "success")
-		w.agree()
+		from.Run("DEBUG SLOTMIGRATION PREVENT-PAUSE 0")
+		from.AwaitReply("CLUSTER GETSLOTMIGRATIONS", "success")
+		w.Agree()
 	})
 	w.compare(from, searchQueries)
-	if strings.Contains(from.Log(), "already exists") {
+	if strings.Contains(from.Process.Log(), "already exists") {
 		t.Error("a node that has the indexes seems to refuse them")
 	}
 }
@@ -248,108 +246,106 @@ func TestSearchFollowsSlots(t *testing.T) {
 func TestSearchDuringMigrateInATransaction(t *testing.T) {
 	t.Parallel()
 	w := newTwins(t, 2, 2)
-	from, to, slot := w.nodes[0], w.nodes[1], hashslot.Slot([]byte("b"))
-	to.do("CLUSTER SETSLOT %d IMPORTING %s", slot, from.id)
-	from.do("CLUSTER SETSLOT %d MIGRATING %s", slot, to.id)
-	silent, err := net.Listen("tcp", "127.0.0.1:0")
-	testkit.NoError(t, err)
-	defer silent.Close()
+	const slot = movedSlot
+	from, to := w.Nodes[0], w.Nodes[1]
+	to.Run("CLUSTER SETSLOT %d IMPORTING %s", slot, from.ID)
+	from.Run("CLUSTER SETSLOT %d MIGRATING %s", slot, to.ID)
+	silent := harness.SilentPort(t)
 
-	keys := from.do("CLUSTER GETKEYSINSLOT %d 5", slot).Texts()
+	keys := from.Run("CLUSTER GETKEYSINSLOT %d 5", slot).Texts()
 	stays, moved := keys[0], keys[1:]
 	counting(to, func() {
 		for _, key := range moved {
-			mover := from.Dial(t) // on each loop in turn, so not always on the one that answers queries
-			move := fmt.Sprintf("MIGRATE 127.0.0.1 %d %s 0 60000", to.Port, key)
-			linger := fmt.Sprintf("MIGRATE 127.0.0.1 %d %s 0 100", silent.Addr().(*net.TCPAddr).Port, stays)
-			replies := mover.Pipeline([]string{"MULTI"}, strings.Fields(move), strings.Fields(linger), []string{"EXEC"})
+			mover := from.Dial() // on each loop in turn, so not always on the one that answers queries
+			move := fmt.Sprintf("MIGRATE 127.0.0.1 %s %s 0 60000", to.Port, key)
+			linger := fmt.Sprintf("MIGRATE 127.0.0.1 %s %s 0 100", silent, stays)
+			replies := pipeline(mover, "MULTI", move, linger, "EXEC")
 			expect(t, replies[3], "+OK\r\n-IOERR")
 		}
 	})
-	expect(t, to.client.Do(countAll...), fmt.Sprintf(":%d\r\n", documents))
+	expect(t, to.Try(countAll...), fmt.Sprintf(":%d\r\n", documents))
 }
 
 func TestSearchIsCompleteOrFails(t *testing.T) {
 	t.Parallel()
 	w := newTwins(t, 2, 2)
-	near, far, all := w.nodes[0], w.nodes[1], fmt.Sprintf(":%d\r\n", documents)
-	locally := func(n *node, line string) {
-		n.client.Pipeline([]string{"MULTI"}, strings.Fields(line), []string{"EXEC"})
-	}
+	near, far := w.Nodes[0], w.Nodes[1]
+	all := fmt.Sprintf(":%d\r\n", documents)
+	locally := func(n *harness.Node, line string) { pipeline(n.Client(), "MULTI", line, "EXEC") }
 
 	locally(near, "FT.ALTER i SCHEMA ADD x TAG")
-	expect(t, near.client.Do(countAll...), "differs between the nodes")
-	near.do("FT.ALTER i SCHEMA ADD x TAG")
-	expect(t, near.client.Do(countAll...), all)
+	expect(t, near.Try(countAll...), "differs between the nodes")
+	near.Run("FT.ALTER i SCHEMA ADD x TAG")
+	expect(t, near.Try(countAll...), all)
 	locally(far, "FT.DROPINDEX j")
-	expect(t, near.client.Do("FT.SEARCH", "j", "*"), "no such index (on node "+far.id)
+	expect(t, near.Try("FT.SEARCH", "j", "*"), "no such index (on node "+far.ID)
 
-	near.do("CLIENT PAUSE 600000 WRITE")
-	far.do("CLIENT KILL TYPE normal")
-	expect(t, near.client.Do(countAll...), all)
-	near.do("CLIENT UNPAUSE")
+	near.Run("CLIENT PAUSE 600000 WRITE")
+	far.Run("CLIENT KILL TYPE normal")
+	expect(t, near.Try(countAll...), all)
+	near.Run("CLIENT UNPAUSE")
 
-	near.do("ACL SETUSER ann on >a +ft.search +ft._fanout ~d:*")
-	ann := near.Dial(t)
+	near.Run("ACL SETUSER ann on >a +ft.search +ft._fanout ~d:*")
+	ann := near.Dial()
 	ann.MustDo("AUTH", "ann", "a")
 	expect(t, ann.Do("FT._FANOUT", "default"), "-NOPERM")
-	far.do("CONFIG SET requirepass secret")
+	far.Run("CONFIG SET requirepass secret")
 	expect(t, ann.Do(countAll...), "primaryauth: NOAUTH")
-	far.do("ACL SETUSER node on >n +ft._fanout +acl|setuser")
-	near.do("CONFIG SET primaryuser node primaryauth n")
+	far.Run("ACL SETUSER node on >n +ft._fanout +acl|setuser")
+	near.Run("CONFIG SET primaryuser node primaryauth n")
 	expect(t, ann.Do(countAll...), "does not exist")
-	far.do("ACL SETUSER ann on +ft.search ~other:*")
+	far.Run("ACL SETUSER ann on +ft.search ~other:*")
 	expect(t, ann.Do(countAll...), "-NOPERM")
-	far.do("ACL SETUSER ann ~d:*")
+	far.Run("ACL SETUSER ann ~d:*")
 	expect(t, ann.Do(countAll...), all)
 
-	far.do("CLIENT PAUSE 600000 ALL")
+	far.Run("CLIENT PAUSE 600000 ALL")
 	ann.Send(countAll...)
-	near.await("INFO clients", "blocked_clients:1") // and its loop serves others
-	near.do("CONFIG SET cluster-node-timeout 300")
-	expect(t, near.client.Do(countAll...), "-CLUSTERDOWN")
-	far.Kill9()
+	near.AwaitField("blocked_clients", "1") // and its loop serves others
+	near.Run("CONFIG SET cluster-node-timeout 300")
+	expect(t, near.Try(countAll...), "-CLUSTERDOWN")
+	far.Kill()
 	r, err := ann.Receive()
 	testkit.NoError(t, err)
-	expect(t, r, "-CLUSTERDOWN Node "+far.id)
+	expect(t, r, "-CLUSTERDOWN Node "+far.ID)
 }
 
 func TestSearchOverTLS(t *testing.T) {
 	t.Parallel()
 	secure, _ := withTLS(t)
-	c := create(t, 2, secure, secure)
-	near, far := c.nodes[0], c.nodes[1]
-	near.do("FT.CREATE i SCHEMA g TAG")
-	far.do("HSET a g found")
-	expect(t, near.do("FT.TAGVALS i g"), "found")
-	expect(t, far.do("CLIENT LIST"), "laddr=127.0.0.1:"+far.do("CONFIG GET tls-port").Elems[1].Text)
+	c := create(t, 2, secure(), secure())
+	near, far := c.Nodes[0], c.Nodes[1]
+	near.Run("FT.CREATE i SCHEMA g TAG")
+	far.Run("HSET a g found")
+	expect(t, near.Run("FT.TAGVALS i g"), "found")
+	expect(t, far.Run("CLIENT LIST"), "laddr=127.0.0.1:"+far.Run("CONFIG GET tls-port").Elems[1].Text)
 }
 
 func TestLinksFollowChangesOfUsers(t *testing.T) {
 	t.Parallel()
 	c := create(t, 2, searchNode, searchNode)
-	near, far := c.nodes[0], c.nodes[1]
-	near.do("FT.CREATE i SCHEMA g TAG")
-	near.do("ACL SETUSER ann on >a +ft.search ~*")
-	ann := near.Dial(t)
+	near, far := c.Nodes[0], c.Nodes[1]
+	near.Run("FT.CREATE i SCHEMA g TAG")
+	near.Run("ACL SETUSER ann on >a +ft.search ~*")
+	ann := near.Dial()
 	ann.MustDo("AUTH", "ann", "a")
-	far.do("CONFIG SET requirepass secret")
-	far.do("AUTH secret")
+	far.Run("CONFIG SET requirepass secret")
+	far.Run("AUTH secret")
 	for _, change := range []string{
 		"ACL SETUSER ann off", "ACL DELUSER ann",
 		"ACL SETUSER node off", "ACL DELUSER node", "ACL SETUSER node resetpass >new", "ACL SETUSER node -acl|setuser",
 	} {
-		far.do("ACL SETUSER ann reset on +ft.search ~*")
-		far.do("ACL SETUSER node reset on >n +ft._fanout +acl|setuser")
-		near.do("CONFIG SET primaryuser node primaryauth n")
+		far.Run("ACL SETUSER ann reset on +ft.search ~*")
+		far.Run("ACL SETUSER node reset on >n +ft._fanout +acl|setuser")
+		near.Run("CONFIG SET primaryuser node primaryauth n")
 		expect(t, ann.Do(countAll...), ":0")
-		far.do("%s", change)
+		far.Run("%s", change)
 		if r := ann.Do(countAll...); !r.IsError() {
 			t.Errorf("after %s the query gives %v", change, r)
 		}
 	}
-	near.do("CONFIG SET primaryuser default primaryauth secret")
-	expect(t, near.client.Do(countAll...), ":0")
-	far.do("CONFIG SET requirepass other")
-	expect(t, near.client.Do(countAll...), "WRONGPASS")
+	near.Run("CONFIG SET primaryuser default primaryauth secret")
+	expect(t, near.Try(countAll...), ":0")
+	far.Run("CONFIG SET requirepass other")
+	expect(t, near.Try(countAll...), "WRONGPASS")
 }

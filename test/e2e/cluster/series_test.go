@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"sigrun/internal/testkit"
 )
 
 const seriesQueries = `TS.QUERYINDEX zone=(0,2)
@@ -17,7 +19,9 @@ TS.MRANGE - + FILTER zone=none
 
 func TestTimeSeriesAnswerLikeOneServer(t *testing.T) {
 	t.Parallel()
-	c, single := create(t, 3, sigrun, sigrun, sigrun), sigrun(t).Dial(t)
+	testkit.NeedModule(t, "timeseries")
+	c := create(t, 3, sigrun, sigrun, sigrun)
+	single := sigrun.Start(t).Client()
 	var writes [][]string
 	for i := range 30 {
 		for line := range strings.Lines(fmt.Sprintf(`TS.CREATE {%d} LABELS zone %d
@@ -28,16 +32,17 @@ func TestTimeSeriesAnswerLikeOneServer(t *testing.T) {
 		}
 	}
 	single.Pipeline(writes...)
-	for _, n := range c.nodes {
-		n.client.Pipeline(writes...) // each takes its own
+	for _, n := range c.Nodes {
+		n.Client().Pipeline(writes...) // each takes its own
 	}
 	for i, proto := range []int{2, 3} {
-		ours := c.nodes[i].Dial(t)
+		ours := c.Nodes[i].Dial()
 		ours.Hello(proto)
 		single.Hello(proto)
 		for line := range strings.Lines(seriesQueries) {
 			got, want := ours.Do(strings.Fields(line)...), single.MustDo(strings.Fields(line)...)
-			if string(got.Raw) != string(want.Raw) || len(want.Elems) == 0 != strings.Contains(line, "none") {
+			isEmpty, mustBeEmpty := len(want.Elems) == 0, strings.Contains(line, "none")
+			if string(got.Raw) != string(want.Raw) || isEmpty != mustBeEmpty {
 				t.Errorf("RESP%d: %s got %.600q\nwant %.600q", proto, line, got.Raw, want.Raw)
 			}
 		}

@@ -10,37 +10,31 @@ import (
 	"time"
 
 	"sigrun/internal/testkit"
-	"sigrun/test/e2e/fleets"
+	"sigrun/test/harness"
+	"sigrun/test/harness/workload"
 )
 
 // The tests move the slot of the tag {b}, which the first of two shards has.
 const movedSlot = 3300
 
-// data is n as package fleets sees it.
-func (n *node) data() *fleets.Node {
-	d := fleets.NewNode(n.t, n.Port)
-	d.Connect()
-	return d
-}
-
-func (n *node) startExport(to *node) {
-	n.t.Helper()
-	n.do("CLUSTER MIGRATESLOTS SLOTSRANGE %d %d 7 7 NODE %s", movedSlot-100, movedSlot, to.id)
+func startExport(n *harness.Node, to *harness.Node) {
+	n.T().Helper()
+	n.Run("CLUSTER MIGRATESLOTS SLOTSRANGE %d %d 7 7 NODE %s", movedSlot-100, movedSlot, to.ID)
 }
 
 // holdExport starts a migration and lets it get as far as the handover.
-func (n *node) holdExport(to *node) {
-	n.t.Helper()
-	n.do("DEBUG SLOTMIGRATION PREVENT-PAUSE 1")
-	n.startExport(to)
-	n.awaitJob("waiting-to-pause", "")
+func holdExport(n *harness.Node, to *harness.Node) {
+	n.T().Helper()
+	n.Run("DEBUG SLOTMIGRATION PREVENT-PAUSE 1")
+	startExport(n, to)
+	awaitJob(n, "waiting-to-pause", "")
 }
 
 // awaitJob waits until the newest migration has a state, and a message that begins with a text.
-func (n *node) awaitJob(state, message string) {
-	n.t.Helper()
-	testkit.Eventually(n.t, fmt.Sprintf("a migration in the state %s (%s) on %s", state, message, n.id), func() bool {
-		jobs := n.client.Do("CLUSTER", "GETSLOTMIGRATIONS").Elems
+func awaitJob(n *harness.Node, state, message string) {
+	n.T().Helper()
+	n.Await(fmt.Sprintf("a migration in the state %s (%s)", state, message), func() bool {
+		jobs := n.Try("CLUSTER", "GETSLOTMIGRATIONS").Elems
 		if len(jobs) == 0 {
 			return false
 		}
@@ -50,34 +44,34 @@ func (n *node) awaitJob(state, message string) {
 	})
 }
 
-func (n *node) awaitKeysInSlot(count int) {
-	n.t.Helper()
-	n.await(fmt.Sprint("CLUSTER COUNTKEYSINSLOT ", movedSlot), fmt.Sprintf(":%d\r", count))
+func awaitKeysInSlot(n *harness.Node, count int) {
+	n.T().Helper()
+	n.AwaitReply(fmt.Sprint("CLUSTER COUNTKEYSINSLOT ", movedSlot), fmt.Sprintf(":%d\r", count))
 }
 
 // contents returns the digest of each key.
-func (n *node) contents() map[string]string {
+func contents(n *harness.Node) map[string]string {
 	all := map[string]string{}
 	for db := 15; db >= 0; db-- {
-		n.do("SELECT %d", db)
-		keys := n.do("KEYS *").Texts()
-		for i, digest := range n.do("DEBUG DIGEST-VALUE %s", strings.Join(keys, " ")).Texts() {
+		n.Run("SELECT %d", db)
+		keys := n.Run("KEYS *").Texts()
+		for i, digest := range n.Run("DEBUG DIGEST-VALUE %s", strings.Join(keys, " ")).Texts() {
 			all[fmt.Sprint(keys[i], " in database ", db)] = digest
 		}
 	}
 	return all
 }
 
-func (n *node) expectContents(want map[string]string) {
-	n.t.Helper()
-	got := n.contents()
+func expectContents(n *harness.Node, want map[string]string) {
+	n.T().Helper()
+	got := contents(n)
 	for key := range want {
 		if got[key] != want[key] {
-			n.t.Errorf("%s has the digest %q, want %q", key, got[key], want[key])
+			n.T().Errorf("%s has the digest %q, want %q", key, got[key], want[key])
 		}
 	}
 	if len(got) != len(want) {
-		n.t.Errorf("got %d keys, want %d", len(got), len(want))
+		n.T().Errorf("got %d keys, want %d", len(got), len(want))
 	}
 }
 
@@ -85,158 +79,187 @@ func (n *node) expectContents(want map[string]string) {
 // primary has a replica of the other kind.
 func TestAtomicMigration(t *testing.T) {
 	t.Parallel()
-	s, v := withSlotSettings(sigrun), withSlotSettings(valkey)
-	c := create(t, 2, s, v, v, s)
-	load := fleets.NewSlotLoad(t, "{b}")
+	ours, theirs := withDatabases(sigrun), withDatabases(peer)
+	c := create(t, 2, ours, theirs, theirs, ours)
+	load := workload.NewForSlot(t, "{b}")
 	for round := range 4 {
-		i, j := round%2, 1-round%2
-		from, to, source := c.nodes[i], c.nodes[j], c.nodes[i].data()
-		load.Write(source)
+		source, target := round%2, 1-round%2
+		from, to := c.Nodes[source], c.Nodes[target]
+		load.Write(from)
 		if round < 2 { // the writers end first, so that the result is known
-			load.WriteLarge(source)
-			load.During(source, func() { from.holdExport(to) })
-			load.Write(source)
-			load.WriteLarge(source)
-			to.expect(":0", "DBSIZE")
-			c.nodes[j+2].expect("*0", "KEYS", "*")
-			want := from.contents()
-			from.do("DEBUG SLOTMIGRATION PREVENT-PAUSE 0")
-			from.awaitJob("success", "")
-			to.expectContents(want)
+			load.WriteLarge(from)
+			load.During(from, func() { holdExport(from, to) })
+			load.Write(from)
+			load.WriteLarge(from)
+			to.Expect(":0", "DBSIZE")
+			c.Replica(target).Expect("*0", "KEYS", "*")
+			want := contents(from)
+			from.Run("DEBUG SLOTMIGRATION PREVENT-PAUSE 0")
+			awaitJob(from, "success", "")
+			expectContents(to, want)
 		} else {
-			load.During(source, func() { from.startExport(to); from.awaitJob("success", "") })
+			load.During(from, func() {
+				startExport(from, to)
+				awaitJob(from, "success", "")
+			})
 		}
+
 		// A write to a new database: findings/valkey-slot-import-misleads-replica.sh
-		to.client.Pipeline([]string{"SELECT", strconv.Itoa(4 + round)}, []string{"SET", "b", "x"}, []string{"DEL", "b"}, []string{"SELECT", "0"})
-		if lost := load.Lost(to.data()); lost != 0 {
+		pipeline(to.Client(), fmt.Sprint("SELECT ", 4+round), "SET b x", "DEL b", "SELECT 0")
+		if lost := load.Lost(to); lost != 0 {
 			t.Fatalf("round %d: %d acknowledged batches are lost", round, lost)
 		}
-		for _, offset := range []int{0, 2} {
-			c.nodes[j+offset].awaitJob("success", "")
-			c.nodes[j+offset].await("DEBUG DIGEST", to.do("DEBUG DIGEST").Text)
-			c.nodes[i+offset].await("DEBUG DIGEST", strings.Repeat("0", 40))
+		for _, n := range []*harness.Node{to, c.Replica(target)} {
+			awaitJob(n, "success", "")
+			n.AwaitReply("DEBUG DIGEST", to.Digest())
 		}
-		c.agree()
+		for _, n := range []*harness.Node{from, c.Replica(source)} {
+			n.AwaitReply("DEBUG DIGEST", emptyDigest)
+		}
+		c.Agree()
 	}
+}
+
+var emptyDigest = strings.Repeat("0", 40)
+
+// moduleValues are commands that each make a key in the moved slot, by the folder of their module.
+var moduleValues = map[string][]string{
+	"timeseries": {"TS.ADD {b}ts 1 2"},
+	"vectorset":  {"VADD {b}vectors VALUES 2 1 0.5 element"},
+	"json":       {`JSON.SET {b}doc $ {"a":[1,2]}`},
+	"bloom": {
+		"BF.ADD {b}bf x", "CF.ADD {b}cf x", "CMS.INITBYDIM {b}cms 4 4", "TOPK.RESERVE {b}top 2", "TDIGEST.CREATE {b}td",
+	},
 }
 
 // TestFailedMigrations checks that the source keeps its keys, and that the target and its replica
 // keep none.
 func TestFailedMigrations(t *testing.T) {
 	t.Parallel()
-	k := withSlotSettings(sigrun, "--appendonly", "yes", "--replica-refuse-empty-primary", "no")
+	k := withDatabases(sigrun).With("appendonly yes", "replica-refuse-empty-primary no")
 	c := create(t, 2, k, k, k, k)
-	from, to, replica := c.nodes[0], c.nodes[1], c.nodes[3]
-	from.do("DEBUG POPULATE 492 {b}")
-	for _, line := range []string{"TS.ADD {b}ts 1 2", "BF.ADD {b}bf x", "CF.ADD {b}cf x", "CMS.INITBYDIM {b}cms 4 4", "TOPK.RESERVE {b}top 2", "TDIGEST.CREATE {b}td"} {
-		from.do("%s", line)
+	from, to, replica := c.Nodes[0], c.Nodes[1], c.Replica(1)
+	keys := 492
+	from.Run("DEBUG POPULATE %d {b}", keys)
+	for module, lines := range moduleValues {
+		if !testkit.HasModule(module) {
+			continue
+		}
+		for _, line := range lines {
+			from.Run("%s", line)
+			keys++
+		}
 	}
-	from.do("VADD {b}vectors VALUES 2 1 0.5 element")
-	from.do(`JSON.SET {b}doc $ {"a":[1,2]}`)
-	want := from.do("DEBUG DIGEST").Text
+	want := from.Digest()
+
 	restart := func(preamble string) {
 		if preamble != "" {
-			to.do("CONFIG SET aof-use-rdb-preamble %s", preamble)
-			to.do("BGREWRITEAOF")
-			to.data().AwaitFiles()
+			to.Run("CONFIG SET aof-use-rdb-preamble %s", preamble)
+			to.Run("BGREWRITEAOF")
+			to.AwaitSaves()
 		}
-		to.Kill9()
+		to.Kill()
 		to.Restart()
-		to.client = to.Dial(t)
 	}
 	for _, f := range []struct {
 		message string
 		fault   func()
 	}{
-		{"Connection lost", func() { from.do("CLUSTER CANCELSLOTMIGRATIONS") }},
-		{"Data was flushed", func() { to.do("FLUSHALL") }},
+		{"Connection lost", func() { from.Run("CLUSTER CANCELSLOTMIGRATIONS") }},
+		{"Data was flushed", func() { to.Run("FLUSHALL") }},
 		{"Ran out of memory", func() {
-			to.do("CONFIG SET maxmemory-policy allkeys-random maxmemory 1")
-			from.do("SET {b}:0 value:0")
-			to.awaitJob("failed", "")
-			to.do("CONFIG SET maxmemory 0")
+			to.Run("CONFIG SET maxmemory-policy allkeys-random maxmemory 1")
+			from.Run("SET {b}:0 value:0")
+			awaitJob(to, "failed", "")
+			to.Run("CONFIG SET maxmemory 0")
 		}},
 		{"Process restarted", func() { restart("") }},
 		{"Process restarted", func() { restart("yes") }},
 		{"Process restarted", func() { restart("no") }},
-		{"A failover occurred", func() { replica.do("CLUSTER FAILOVER TAKEOVER"); to, replica = replica, to }},
+		{"A failover occurred", func() { replica.Run("CLUSTER FAILOVER TAKEOVER") }},
 	} {
-		from.holdExport(to)
-		replica.awaitKeysInSlot(500)
-		to.expect("$-1", "RANDOMKEY")
-		from.expect("-ERR Slot export in progress", "CLUSTER", "SETSLOT", "1", "STABLE")
+		holdExport(from, to)
+		awaitKeysInSlot(replica, keys)
+		to.Expect("$-1", "RANDOMKEY")
+		from.Expect("-ERR Slot export in progress", "CLUSTER", "SETSLOT", "1", "STABLE")
 		f.fault()
-		to.awaitJob("failed", f.message)
-		replica.awaitJob("failed", "")
-		replica.awaitKeysInSlot(0)
-		to.awaitKeysInSlot(0)
-		from.await("CLUSTER CANCELSLOTMIGRATIONS", "No migrations ongoing")
+		if f.message == "A failover occurred" {
+			to, replica = replica, to
+		}
+		awaitJob(to, "failed", f.message)
+		awaitJob(replica, "failed", "")
+		awaitKeysInSlot(replica, 0)
+		awaitKeysInSlot(to, 0)
+		from.AwaitReply("CLUSTER CANCELSLOTMIGRATIONS", "No migrations ongoing")
 	}
-	c.agree()
-	to.do("CONFIG SET requirepass secret")
-	from.startExport(to)
-	from.awaitJob("failed", "Received error during handshake to target")
-	from.do("CONFIG SET primaryauth secret")
-	from.do("DEBUG SLOTMIGRATION PREVENT-PAUSE 0")
-	from.startExport(to)
-	to.await("DEBUG DIGEST", want)
+	c.Agree()
+
+	to.Run("CONFIG SET requirepass secret")
+	startExport(from, to)
+	awaitJob(from, "failed", "Received error during handshake to target")
+	from.Run("CONFIG SET primaryauth secret")
+	from.Run("DEBUG SLOTMIGRATION PREVENT-PAUSE 0")
+	startExport(from, to)
+	to.AwaitReply("DEBUG DIGEST", want)
 }
 
 // TestImportWaitsForTheAOF has a target whose first AOF is never complete.
 func TestImportWaitsForTheAOF(t *testing.T) {
+	testkit.Long(t, "it waits for a timeout")
 	t.Parallel()
-	k := withSlotSettings(sigrun)
+	k := withDatabases(sigrun)
 	c := create(t, 2, k, k)
-	from, to := c.nodes[0], c.nodes[1]
-	from.do("SET b old")
-	to.do("DEBUG POPULATE 10000 {a}")
-	to.do("CONFIG SET rdb-key-save-delay 100000 repl-timeout 2")
-	to.do("CONFIG SET appendonly yes")
-	from.startExport(to)
-	from.awaitJob("failed", "")
-	from.expect("$3\r\nold", "GET", "b")
+	from, to := c.Nodes[0], c.Nodes[1]
+	from.Run("SET b old")
+	to.Run("DEBUG POPULATE 10000 {a}")
+	to.Run("CONFIG SET rdb-key-save-delay 100000 repl-timeout 2")
+	to.Run("CONFIG SET appendonly yes")
+	startExport(from, to)
+	awaitJob(from, "failed", "")
+	from.Expect("$3\r\nold", "GET", "b")
 }
 
 // TestFullSyncDuringImport needs the import's record in the snapshot, written and read by each kind.
 func TestFullSyncDuringImport(t *testing.T) {
 	t.Parallel()
-	s, v := withSlotSettings(sigrun), withSlotSettings(valkey)
-	c := create(t, 2, s, v, s, v)
-	c.nodes[0].do("MSET {b}1 x {b}2 y")
+	ours, theirs := withDatabases(sigrun), withDatabases(peer)
+	c := create(t, 2, ours, theirs, ours, theirs)
+	c.Nodes[0].Run("MSET {b}1 x {b}2 y")
 	for i := range 2 {
-		from, to, replica := c.nodes[i], c.nodes[1-i], c.nodes[2+i]
-		from.holdExport(to)
-		replica.do("CLUSTER REPLICATE %s", to.id)
-		replica.await("CLUSTER GETSLOTMIGRATIONS", "occurring-on-primary")
-		replica.await("DBSIZE", ":0")
-		replica.awaitKeysInSlot(2)
-		from.do("DEBUG SLOTMIGRATION PREVENT-PAUSE 0")
-		replica.await("DBSIZE", ":2")
-		from.awaitJob("success", "")
-		c.agree()
+		from, to, replica := c.Nodes[i], c.Nodes[1-i], c.Nodes[2+i]
+		holdExport(from, to)
+		replica.Run("CLUSTER REPLICATE %s", to.ID)
+		replica.AwaitReply("CLUSTER GETSLOTMIGRATIONS", "occurring-on-primary")
+		replica.AwaitReply("DBSIZE", ":0")
+		awaitKeysInSlot(replica, 2)
+		from.Run("DEBUG SLOTMIGRATION PREVENT-PAUSE 0")
+		replica.AwaitReply("DBSIZE", ":2")
+		awaitJob(from, "success", "")
+		c.Agree()
 	}
 }
 
 // TestHandover stops a migration at its last step. Only writers of the moving slots wait.
 func TestHandover(t *testing.T) {
 	t.Parallel()
-	k := withSlotSettings(sigrun)
+	k := withDatabases(sigrun)
 	c := create(t, 2, k, k)
-	from, to := c.nodes[0], c.nodes[1]
-	from.do("SET b 1")
-	writer, script, cache := from.Dial(t), from.Dial(t), from.Dial(t)
+	from, to := c.Nodes[0], c.Nodes[1]
+	from.Run("SET b 1")
+	writer, script, cache := from.Dial(), from.Dial(), from.Dial()
 	cache.Hello(3)
-	cache.Pipeline([]string{"CLIENT", "TRACKING", "ON"}, []string{"GET", "b"}, []string{"WATCH", "b"}, []string{"MULTI"})
-	to.do("DEBUG SLOTMIGRATION PREVENT-FAILOVER 1")
-	from.startExport(to)
-	to.awaitJob("failover-granted", "")
+	pipeline(cache, "CLIENT TRACKING ON", "GET b", "WATCH b", "MULTI")
+	to.Run("DEBUG SLOTMIGRATION PREVENT-FAILOVER 1")
+	startExport(from, to)
+	awaitJob(to, "failover-granted", "")
 	writer.Send("INCR", "b")
 	script.Send("EVAL", "return redis.call('incr','b')", "1", "c")
-	from.await("INFO clients", "blocked_clients:2")
-	from.expect("$1\r\n1", "GET", "b")
-	from.expect("+OK", "SET", "c", "1")
-	to.do("DEBUG SLOTMIGRATION PREVENT-FAILOVER 0")
-	for client, want := range map[*testkit.Client]string{writer: "-MOVED", script: "non local key", cache: "invalidate"} {
+	from.AwaitField("blocked_clients", "2")
+	from.Expect("$1\r\n1", "GET", "b")
+	from.Expect("+OK", "SET", "c", "1")
+	to.Run("DEBUG SLOTMIGRATION PREVENT-FAILOVER 0")
+	news := map[*testkit.Client]string{writer: "-MOVED", script: "non local key", cache: "invalidate"}
+	for client, want := range news {
 		if reply, _ := client.ReceiveAny(); !strings.Contains(string(reply.Raw), want) {
 			t.Errorf("got %q, want %q", reply.Raw, want)
 		}
@@ -244,21 +267,26 @@ func TestHandover(t *testing.T) {
 	if reply := cache.Do("EXEC"); !reply.Nil {
 		t.Errorf("EXEC after a watched key has moved: %v", reply)
 	}
-	to.expect("$1\r\n1", "GET", "b")
+	to.Expect("$1\r\n1", "GET", "b")
 }
 
 // TestKeyByKey moves a slot with MIGRATE, while clients count up and delete the keys in flight.
 // A lost write or a key that comes back shows in the next count.
 func TestKeyByKey(t *testing.T) {
 	t.Parallel()
-	c := create(t, 2, withSlotSettings(sigrun), withSlotSettings(valkey))
+	c := create(t, 2, withDatabases(sigrun), withDatabases(peer))
+	rounds, burst := 2, int64(4)
+	if testkit.All() {
+		rounds, burst = 12, 64
+	}
 	var stop atomic.Bool
 	var counted [4]atomic.Int64
 	var writers sync.WaitGroup
 	defer writers.Wait()
 	defer stop.Store(true)
 	for i := range counted {
-		clients, key := [2]*testkit.Client{c.nodes[0].Dial(t), c.nodes[1].Dial(t)}, fmt.Sprint("{b}", i)
+		clients := [2]*testkit.Client{c.Nodes[0].Dial(), c.Nodes[1].Dial()}
+		key := fmt.Sprint("{b}", i)
 		writers.Go(func() {
 			for n := 0; !stop.Load(); n++ {
 				want, args := n%4+1, []string{"INCR", key}
@@ -268,25 +296,26 @@ func TestKeyByKey(t *testing.T) {
 				if got := followRedirects(clients, args, &stop); got != strconv.Itoa(want) && !stop.Swap(true) {
 					t.Errorf("%q gives %s, want %d", args, got, want)
 				}
-				if counted[i].Add(1)%64 == 0 {
+				if counted[i].Add(1)%burst == 0 {
 					time.Sleep(time.Millisecond) // a long wait need not burn the CPU
 				}
 			}
 		})
 	}
-	for round := 0; round < 12 && !stop.Load(); round++ {
-		from, to := c.nodes[round%2], c.nodes[1-round%2]
+	for round := 0; round < rounds && !stop.Load(); round++ {
+		from, to := c.Nodes[round%2], c.Nodes[1-round%2]
 		for i := range counted { // nobody may carry an ASK over to a later round
 			before := counted[i].Load()
-			testkit.Eventually(t, "a write", func() bool { return counted[i].Load() > before || stop.Load() })
+			harness.Await(t, "a write", func() bool { return counted[i].Load() > before || stop.Load() })
 		}
-		to.do("CLUSTER SETSLOT %d IMPORTING %s", movedSlot, from.id)
-		from.client.Pipeline(strings.Fields(fmt.Sprintf("CLUSTER SETSLOT %d MIGRATING %s", movedSlot, to.id)),
-			strings.Fields(fmt.Sprintf("MIGRATE 127.0.0.1 %d {b}0 0 60000", to.Port)))
-		from.client.MustDo("MIGRATE", "127.0.0.1", strconv.Itoa(to.Port), "", "0", "60000", "KEYS", "{b}1", "{b}2", "{b}3")
-		to.do("CLUSTER SETSLOT %d NODE %s", movedSlot, to.id)
-		c.agree()
-		c.drain()
+		to.Run("CLUSTER SETSLOT %d IMPORTING %s", movedSlot, from.ID)
+		pipeline(from.Client(),
+			fmt.Sprintf("CLUSTER SETSLOT %d MIGRATING %s", movedSlot, to.ID),
+			"MIGRATE "+to.HostPort()+" {b}0 0 60000")
+		from.Do("MIGRATE", to.Host, to.Port, "", "0", "60000", "KEYS", "{b}1", "{b}2", "{b}3")
+		to.Run("CLUSTER SETSLOT %d NODE %s", movedSlot, to.ID)
+		c.Agree()
+		c.Drain()
 	}
 }
 
@@ -307,68 +336,78 @@ func followRedirects(clients [2]*testkit.Client, args []string, stop *atomic.Boo
 // TestKeysLeftBehind reshards like a tool that knows only database 0, and then saves the rest.
 func TestKeysLeftBehind(t *testing.T) {
 	t.Parallel()
-	k := withSlotSettings(sigrun)
+	k := withDatabases(sigrun)
 	c := create(t, 2, k, k)
-	reshard := func(from, to *node) {
-		to.do("CLUSTER SETSLOT %d IMPORTING %s", movedSlot, from.id)
-		from.do("CLUSTER SETSLOT %d MIGRATING %s", movedSlot, to.id)
-		to.do("CLUSTER SETSLOT %d NODE %s", movedSlot, to.id)
-		c.agree()
-		c.drain()
-		from.await("DBSIZE", ":0")
+	reshard := func(from, to *harness.Node) {
+		to.Run("CLUSTER SETSLOT %d IMPORTING %s", movedSlot, from.ID)
+		from.Run("CLUSTER SETSLOT %d MIGRATING %s", movedSlot, to.ID)
+		to.Run("CLUSTER SETSLOT %d NODE %s", movedSlot, to.ID)
+		c.Agree()
+		c.Drain()
+		from.AwaitReply("DBSIZE", ":0")
 	}
-	a, b := c.nodes[0], c.nodes[1]
-	a.do("SELECT 1")
-	b.do("SELECT 1")
-	a.do("SET b precious")
+	a, b := c.Nodes[0], c.Nodes[1]
+	a.Run("SELECT 1")
+	b.Run("SELECT 1")
+	a.Run("SET b precious")
 	reshard(a, b)
-	a.await("INFO sigrun", "cluster_dirty_keys:1")
-	a.do("CLUSTER SETSLOT %d IMPORTING %s", movedSlot, b.id)
-	a.do("MIGRATE 127.0.0.1 %d b 1 60000", b.Port)
-	a.do("CLUSTER SETSLOT %d STABLE", movedSlot)
-	b.expect("$8\r\nprecious", "GET", "b")
+	a.AwaitField("cluster_dirty_keys", "1")
+	a.Run("CLUSTER SETSLOT %d IMPORTING %s", movedSlot, b.ID)
+	a.Run("MIGRATE 127.0.0.1 %s b 1 60000", b.Port)
+	a.Run("CLUSTER SETSLOT %d STABLE", movedSlot)
+	b.Expect("$8\r\nprecious", "GET", "b")
 
-	b.do("CONFIG SET cluster-dirty-slot-ttl 1")
+	b.Run("CONFIG SET cluster-dirty-slot-ttl 1")
 	reshard(b, a)
-	b.await("INFO sigrun", "cluster_dirty_keys:0")
-	b.awaitKeysInSlot(0)
+	b.AwaitField("cluster_dirty_keys", "0")
+	awaitKeysInSlot(b, 0)
 }
 
 // TestDirtySlots loses a slot with its keys, and then starts from a snapshot that still has them.
 func TestDirtySlots(t *testing.T) {
 	t.Parallel()
-	k := withSlotSettings(sigrun)
+	k := withDatabases(sigrun)
 	c := create(t, 2, k, k, k)
-	a, b, replica := c.nodes[0], c.nodes[1], c.nodes[2]
-	a.do("DEBUG POPULATE 3000 {b}")
-	a.do("SET b lost")
-	a.do("SET c stays")
-	a.do("SAVE")
-	replica.await("DBSIZE", ":2")
-	b.do("CLUSTER SETSLOT %d NODE %s", movedSlot, b.id) // b has the higher epoch
-	replica.await("DBSIZE", ":1")
-	a.do("CLUSTER SAVECONFIG")
-	a.Kill9()
+	a, b, replica := c.Nodes[0], c.Nodes[1], c.Nodes[2]
+	a.Run("DEBUG POPULATE 3000 {b}")
+	a.Run("SET b lost")
+	a.Run("SET c stays")
+	a.Run("SAVE")
+	replica.AwaitReply("DBSIZE", ":2")
+	b.Run("CLUSTER SETSLOT %d NODE %s", movedSlot, b.ID) // b has the higher epoch
+	replica.AwaitReply("DBSIZE", ":1")
+	a.Run("CLUSTER SAVECONFIG")
+	a.Kill()
 	a.Restart()
-	a.client = a.Dial(t)
-	a.await("DBSIZE", ":1\r")
-	a.await("INFO sigrun", "cluster_dirty_keys:0")
+	a.AwaitReply("DBSIZE", ":1\r")
+	a.AwaitField("cluster_dirty_keys", "0")
+}
+
+// playSource begins to export a slot from the first node to the second, and returns the connection of the source.
+func (c *cluster) playSource(slot int) *testkit.Client {
+	from, to := c.Nodes[0], c.Nodes[1]
+	source := to.Dial()
+	line := fmt.Sprintf("CLUSTER SYNCSLOTS ESTABLISH SOURCE %s NAME %s SLOTSRANGE %d %[3]d", from.ID, to.ID, slot)
+	source.MustDo(strings.Fields(line)...)
+	return source
 }
 
 // TestOnlyTheSourceExpiresKeys plays a source whose PERSIST arrives after the key's time.
 func TestOnlyTheSourceExpiresKeys(t *testing.T) {
 	t.Parallel()
-	k := withSlotSettings(sigrun)
+	k := withDatabases(sigrun)
 	c := create(t, 2, k, k)
-	to, source := c.nodes[1], c.nodes[1].Dial(t)
-	source.MustDo("CLUSTER", "SYNCSLOTS", "ESTABLISH", "SOURCE", c.nodes[0].id, "NAME", to.id, "SLOTSRANGE", "3300", "3300")
-	for _, line := range []string{"SET b x PXAT 1", "HSET {b}h f x", "HPEXPIREAT {b}h 1 FIELDS 1 f", "PERSIST b", "HPERSIST {b}h FIELDS 1 f",
-		"CLUSTER SYNCSLOTS ACK", "CLUSTER SYNCSLOTS SNAPSHOT-EOF", "CLUSTER SYNCSLOTS PAUSED"} {
+	to := c.Nodes[1]
+	source := c.playSource(movedSlot)
+	for _, line := range []string{
+		"SET b x PXAT 1", "HSET {b}h f x", "HPEXPIREAT {b}h 1 FIELDS 1 f", "PERSIST b", "HPERSIST {b}h FIELDS 1 f",
+		"CLUSTER SYNCSLOTS ACK", "CLUSTER SYNCSLOTS SNAPSHOT-EOF", "CLUSTER SYNCSLOTS PAUSED",
+	} {
 		source.Send(strings.Fields(line)...)
 	}
-	to.awaitJob("failover-requested", "")
+	awaitJob(to, "failover-requested", "")
 	source.Send("CLUSTER", "SYNCSLOTS", "FAILOVER-GRANTED")
-	to.awaitJob("success", "")
-	to.expect("$1\r\nx", "GET", "b")
-	to.expect("$1\r\nx", "HGET", "{b}h", "f")
+	awaitJob(to, "success", "")
+	to.Expect("$1\r\nx", "GET", "b")
+	to.Expect("$1\r\nx", "HGET", "{b}h", "f")
 }

@@ -25,8 +25,14 @@ func clusterUp(t *testing.T, args string) (stop func() error) {
 	testkit.NoError(t, err)
 	cmd.Stderr = cmd.Stdout
 	testkit.NoError(t, cmd.Start())
-	stop = sync.OnceValue(func() error { _ = cmd.Process.Signal(os.Interrupt); return cmd.Wait() })
-	t.Cleanup(func() { _ = stop(); cancel() })
+	stop = sync.OnceValue(func() error {
+		_ = cmd.Process.Signal(os.Interrupt)
+		return cmd.Wait()
+	})
+	t.Cleanup(func() {
+		_ = stop()
+		cancel()
+	})
 	for lines := bufio.NewScanner(out); !strings.HasPrefix(lines.Text(), "The cluster is ready"); t.Log(lines.Text()) {
 		if !lines.Scan() {
 			t.Fatal("the cluster did not come up")
@@ -43,12 +49,16 @@ func TestClusterUp(t *testing.T) {
 		ports = append(ports, fmt.Sprint(testkit.FreePort(t), "@", testkit.FreePort(t)))
 	}
 	first, _, _ := strings.Cut(ports[0], "@")
-	o, binary, login := operate(t), []string{testkit.SigrunBinary(t)}, " -a secret -p "+first+" "
+	o := operate(t)
+	binary := []string{testkit.SigrunBinary(t)}
+	login := " -a secret -p " + first + " "
 	up := "cluster up --replicas 0 --password secret --dir " + o.dir
-	whole := up + " --shards 2 --port " + strings.Join(ports, ",") + " -- --cluster-node-timeout 600000 --cluster-ping-interval 200"
+	const settings = " -- --cluster-node-timeout 600000 --cluster-ping-interval 200"
+	whole := up + " --shards 2 --port " + strings.Join(ports, ",") + settings
 	says := func(line, text string, status int) {
 		t.Helper()
-		if got := o.run(binary, line); !strings.Contains(got, text) || !strings.HasSuffix(got, fmt.Sprintf("<status %d>", status)) {
+		got := o.run(binary, line)
+		if !strings.Contains(got, text) || !strings.HasSuffix(got, fmt.Sprintf("<status %d>", status)) {
 			t.Errorf("%s: want %q and status %d in\n%s", line, text, status, got)
 		}
 	}
@@ -59,7 +69,8 @@ func TestClusterUp(t *testing.T) {
 	o.expect(login+"GET a", 0, "MOVED")
 	says("benchmark"+login+"--cluster -n 200 -c 2 -t set,mset -q", "requests per second", 0)
 	id, _, _ := strings.Cut(o.run(ourCLI(t), login+"CLUSTER MYID"), "\n")
-	o.expect(login+"--cluster rebalance 127.0.0.1 "+first+" --cluster-threshold 0.001 --cluster-weight "+id+"=0.9999", 0, "Moving 1 slots")
+	weight := " --cluster-threshold 0.001 --cluster-weight " + id + "=0.9999"
+	o.expect(login+"--cluster rebalance 127.0.0.1 "+first+weight, 0, "Moving 1 slots")
 	o.expect(login+"GET {06S}", 0, "MOVED")
 	says(up+"/other --shards 1 --port "+ports[0], "has ended", 1)
 	testkit.NoError(t, stop())
