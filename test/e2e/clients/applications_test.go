@@ -61,7 +61,7 @@ var faults = map[string]func(t *testing.T, s *testkit.Server){
 		admin := dialAdmin(t, s)
 		admin.MustDo("BGREWRITEAOF")
 		testkit.Eventually(t, "the end of the rewrite", func() bool {
-			return strings.Contains(admin.MustDo("INFO", "persistence").Text, "aof_rewrite_in_progress:0")
+			return admin.Info("aof_rewrite_in_progress") == "0"
 		})
 	},
 	"full": func(t *testing.T, s *testkit.Server) { dialAdmin(t, s).MustDo("CONFIG", "SET", "maxmemory", "1") },

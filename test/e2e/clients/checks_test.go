@@ -24,10 +24,9 @@ type worker interface {
 	checks() map[string]func(t *testing.T)
 }
 
-// workers make one for each Go library.
+// workers make one for each Go library. The build tag clients adds valkey-go.
 var workers = map[string]func(t *testing.T, addr string, protocol int) worker{
-	"go-redis":  newGoRedis,
-	"valkey-go": newValkeyGo,
+	"go-redis": newGoRedis,
 }
 
 // TestGoLibraries runs in every test run: it needs nothing but Go.

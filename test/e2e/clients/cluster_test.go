@@ -5,13 +5,14 @@ package clients
 import (
 	"fmt"
 	"os/exec"
-	"strconv"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
 
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
 // In each stage a program asks for the change of that name. Then it increments the counters
@@ -30,75 +31,60 @@ func TestCluster(t *testing.T) {
 	} {
 		t.Run(library, func(t *testing.T) {
 			c := startCluster(t)
-			judge(t, clusterStages, follow(t, c.change, append([]string{strconv.Itoa(c.nodes[0].Port)}, clusterStages...)...))
+			args := append([]string{c.Nodes[0].Port}, clusterStages...)
+			judge(t, clusterStages, follow(t, c.change, args...))
 		})
 	}
 }
 
-// cluster begins with three primaries, followed by their replicas.
+// cluster has three shards with a replica each. It has the node timeout of a real one, because a primary gets killed.
 type cluster struct {
-	t     *testing.T
-	nodes []*testkit.Server
+	*harness.Cluster
+	t *testing.T
 }
 
-func startCluster(t *testing.T) *cluster {
-	c, addresses := &cluster{t: t}, ""
-	for range 6 {
-		n := testkit.StartSigrun(t, "--cluster-enabled", "yes", "--cluster-port", strconv.Itoa(testkit.FreePort(t)),
-			"--cluster-node-timeout", "5000", "--repl-diskless-sync-delay", "0")
-		c.nodes, addresses = append(c.nodes, n), addresses+" "+n.Addr
-	}
-	c.manage("create %s --cluster-replicas 1", addresses)
-	return c
+func startCluster(t *testing.T) cluster {
+	k := harness.Sigrun.With("cluster-node-timeout 5000")
+	return cluster{harness.StartCluster(t, 3, slices.Repeat([]harness.Kind{k}, 6)...), t}
 }
 
-func (c *cluster) manage(format string, args ...any) {
+func (c cluster) manage(format string, args ...any) {
 	words := strings.Fields("cli --cluster-yes --cluster " + fmt.Sprintf(format, args...))
 	if out, err := exec.Command(testkit.SigrunBinary(c.t), words...).CombinedOutput(); err != nil {
 		c.t.Fatalf("%s: %v\n%s", words, err, out)
 	}
 }
 
-func nodeID(n *testkit.Server) string { return n.Do("CLUSTER", "MYID").Text }
-
-func (c *cluster) change(stage string) {
-	first, second, third := c.nodes[0], c.nodes[1], c.nodes[2]
+func (c cluster) change(stage string) {
+	first, second, third := c.Nodes[0], c.Nodes[1], c.Nodes[2]
 	switch stage {
 	case "half-moved":
-		slot := first.Do("CLUSTER", "KEYSLOT", "key:0").Text
-		second.Do("CLUSTER", "SETSLOT", slot, "IMPORTING", nodeID(first))
-		first.Do("CLUSTER", "SETSLOT", slot, "MIGRATING", nodeID(second))
-		first.Do("MIGRATE", "127.0.0.1", strconv.Itoa(second.Port), "key:0", "0", "60000")
-		if r := first.Dial(c.t).Do("GET", "key:0"); !strings.HasPrefix(r.Text, "ASK ") {
-			c.t.Fatalf("the source says %s", r)
-		}
+		slot := first.Run("CLUSTER KEYSLOT key:0").Text
+		second.Do("CLUSTER", "SETSLOT", slot, "IMPORTING", first.ID)
+		first.Do("CLUSTER", "SETSLOT", slot, "MIGRATING", second.ID)
+		first.Run("MIGRATE %s key:0 0 60000", second.HostPort())
+		first.Expect("-ASK ", "GET", "key:0")
 	case "resharded":
 		c.manage("fix %s", first.Addr)
-		c.manage("rebalance %s --cluster-weight %s=3 --cluster-use-atomic-slot-migration", first.Addr, nodeID(third))
+		c.manage("rebalance %s --cluster-weight %s=3 --cluster-use-atomic-slot-migration", first.Addr, third.ID)
 	case "planned":
-		c.failOver(second, func(replica *testkit.Server) { replica.Do("CLUSTER", "FAILOVER") })
+		c.FailOver(1)
 	case "killed":
-		c.failOver(third, func(*testkit.Server) { third.Kill9() })
+		c.killPrimary(2)
 	}
 }
 
-// failOver calls cause when the primary's replica has all data, and waits until it has taken over.
-func (c *cluster) failOver(primary *testkit.Server, cause func(replica *testkit.Server)) {
-	for _, replica := range c.nodes[3:] {
-		if role := replica.Do("ROLE").Texts(); role[0] != "slave" || role[2] != strconv.Itoa(primary.Port) {
-			continue
+// killPrimary kills the primary of a shard when its replica has all data, and waits until that has taken over.
+func (c cluster) killPrimary(shard int) {
+	primary, replica := c.Nodes[shard], c.Replica(shard)
+	replica.AwaitOffsetOf(primary)
+	primary.Kill()
+	for _, n := range c.Nodes {
+		if n != primary {
+			n.Await("the failover", func() bool { return !n.Try("CLUSTER", "REPLICAS", replica.ID).IsError() })
+			n.AwaitReply("CLUSTER INFO", "cluster_state:ok")
 		}
-		testkit.Eventually(c.t, "equal offsets", func() bool { return primary.Do("ROLE").Texts()[1] == replica.Do("ROLE").Texts()[4] })
-		cause(replica)
-		for _, n := range c.nodes {
-			testkit.Eventually(c.t, "the failover", func() bool {
-				return n.Exited() || !n.Dial(c.t).Do("CLUSTER", "REPLICAS", nodeID(replica)).IsError() &&
-					strings.Contains(n.Do("CLUSTER", "INFO").Text, "cluster_state:ok")
-			})
-		}
-		return
 	}
-	c.t.Fatalf("%s has no replica", primary.Addr)
 }
 
 func followClusterWithGoRedis(t *testing.T, answer func(stage string), args ...string) map[string]string {
@@ -108,7 +94,10 @@ func followClusterWithGoRedis(t *testing.T, answer func(stage string), args ...s
 	for round, stage := range args[1:] {
 		answer(stage)
 		if stage == "killed" { // a dead node sends no MOVED, and go-redis renews its map only now and then
-			testkit.Eventually(t, "a new map", func() bool { c.ReloadState(ctx); return c.Exists(ctx, "a").Err() == nil })
+			testkit.Eventually(t, "a new map", func() bool {
+				c.ReloadState(ctx)
+				return c.Exists(ctx, "a").Err() == nil
+			})
 		}
 		var replies []*redis.Cmd
 		pipeline := c.Pipeline()

@@ -17,8 +17,8 @@
 //	concurrent   8 workers with 100 increments each: all are counted
 //	reconnect    the library goes on after CLIENT KILL
 //
-// The Go libraries run in every test run. With the build tag clients (make clients),
-// TestClients also downloads libraries for other languages and runs the programs in
+// go-redis runs in every test run, and valkey-go in `make test-all`. With the build tag clients
+// (make clients), TestClients also downloads libraries for other languages and runs the programs in
 // python/, javascript/ and java/. Each program takes a host, a port and a protocol, and
 // prints "ok NAME" or "failed NAME: why" for each check above. Everything runs against
 // Valkey first, to show that a failure is Sigrun's.

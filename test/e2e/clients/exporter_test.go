@@ -30,7 +30,8 @@ var exported = []string{"CONFIG SET latency-monitor-threshold 1", "CONFIG SET co
 	"DEBUG SLEEP 0.01", "SET k v EX 1000", "HSETEX h EX 1000 FIELDS 1 f v", "GET", "EVAL return(1) 0", "SAVE"}
 
 // aboutItself are the metrics that only an exporter can have: they tell of itself.
-var aboutItself = regexp.MustCompile(`^redis_(exporter_|target_scrape_request_errors_total|last_key_groups_scrape_duration)`)
+var aboutItself = regexp.MustCompile(
+	`^redis_(exporter_|target_scrape_request_errors_total|last_key_groups_scrape_duration)`)
 
 // TestExporter: redis_exporter tells of our server what it tells of the real one, and
 // /metrics has all of that without it.
@@ -73,7 +74,8 @@ func compareExports(t *testing.T, args func() []string) {
 	t.Logf("%d series of the real server, %d of ours, %d in /metrics", len(ofPeer), len(ofOurs), len(own))
 	lacks(t, "redis_exporter beside our server", shapes(ofOurs), shapes(ofPeer))
 	// Without a certificate /metrics reports no expiry.
-	lacks(t, "/metrics", own, slices.DeleteFunc(slices.Clone(ofOurs), func(s string) bool { return strings.Contains(s, "_cert_expires_") }))
+	isExpiry := func(series string) bool { return strings.Contains(series, "_cert_expires_") }
+	lacks(t, "/metrics", own, slices.DeleteFunc(slices.Clone(ofOurs), isExpiry))
 	lacks(t, "redis_exporter, whose names /metrics has,", shapes(ofOurs), shapes(own))
 }
 

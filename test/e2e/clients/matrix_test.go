@@ -31,7 +31,13 @@ var servers = []struct {
 	start func(t testing.TB, args ...string) *testkit.Server
 }{{"peer", testkit.StartPeer}, {"sigrun", testkit.StartSigrun}}
 
-// libraries are its lines.
+// moduleServers have the commands of modules.
+var moduleServers = map[string]func(testing.TB, ...string) *testkit.Server{
+	"peer":   testkit.StartModulePeer,
+	"sigrun": testkit.StartSigrun,
+}
+
+// libraries are the lines of the table.
 var libraries = slices.Concat(slices.Sorted(maps.Keys(workers)), slices.Sorted(maps.Keys(programs)))
 
 // figure is the place of one verdict in the table.

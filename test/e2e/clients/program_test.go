@@ -38,7 +38,7 @@ const (
 func python(words ...string) program {
 	return program{
 		manifest: "python/requirements.txt",
-		fetch:    []string{"python3", "-m", "pip", "install", "--quiet", "--upgrade", "--target", ".", "-r", "requirements.txt"},
+		fetch:    strings.Fields("python3 -m pip install --quiet --upgrade --target . -r requirements.txt"),
 		env:      []string{"PYTHONPATH=DIR:SRC", "PYTHONDONTWRITEBYTECODE=1"},
 		command:  append([]string{"python3", "SRC/" + words[0]}, words[1:]...),
 	}
@@ -87,7 +87,11 @@ func (p program) places(words []string) []string {
 	if err != nil {
 		panic(fmt.Sprintf("BUG: the working folder is gone: %v", err))
 	}
-	dir := filepath.Join(filepath.Dir(filepath.Dir(filepath.Dir(src))), ".cache", "clients", filepath.Base(src))
+	root, err := testkit.FindRoot()
+	if err != nil {
+		panic(fmt.Sprintf("BUG: %v", err))
+	}
+	dir := filepath.Join(root, ".cache", "clients", filepath.Base(src))
 	replaced := make([]string, len(words))
 	for i, word := range words {
 		replaced[i] = strings.NewReplacer("SRC", src, "DIR", dir).Replace(word)
@@ -136,7 +140,8 @@ func (p program) run(t *testing.T, answer func(fault string), args ...string) (s
 	cmd.Env = append(os.Environ(), p.places(p.env)...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	stderr, err := os.Create(filepath.Join(t.TempDir(), "stderr")) // a file: Wait doesn't wait until all have closed it
+	// With a pipe, Wait would wait until all children have closed it.
+	stderr, err := os.Create(filepath.Join(t.TempDir(), "stderr"))
 	testkit.NoError(t, err)
 	defer stderr.Close()
 	cmd.Stderr = stderr
@@ -151,7 +156,8 @@ func (p program) run(t *testing.T, answer func(fault string), args ...string) (s
 	})
 	err = cmd.Wait()
 	_ = cmd.Cancel() // the others of its group; mostly there are none
-	if text, _ := os.ReadFile(stderr.Name()); err != nil {
+	if err != nil {
+		text, _ := os.ReadFile(stderr.Name())
 		t.Errorf("%s: %v", words[0], err)
 		t.Logf("its standard error:\n%s", text)
 	}

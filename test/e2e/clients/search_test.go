@@ -16,7 +16,7 @@ import (
 func searching(words ...string) program {
 	p := python(words...)
 	p.manifest = "search/requirements.txt"
-	p.env = append(p.env, "PYTHONPATH=DIR:SRC:SRC/../python:SRC/../../../examples/agent-memory")
+	p.env = append(p.env, "PYTHONPATH=DIR:SRC:SRC/../python:SRC/../../../../examples/agent-memory")
 	return p
 }
 

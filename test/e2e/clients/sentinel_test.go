@@ -4,13 +4,13 @@ package clients
 
 import (
 	"fmt"
-	"strconv"
+	"slices"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
 
 	"sigrun/internal/testkit"
-	"sigrun/test/e2e/sentinel"
+	"sigrun/test/harness"
 )
 
 // In each stage a program sets the key of that name. Before all but the first, it asks for
@@ -28,20 +28,20 @@ func TestSentinel(t *testing.T) {
 		"Lettuce":  java("LettuceSentinel.java").run,
 	} {
 		t.Run(library, func(t *testing.T) {
-			const ours = sentinel.Sigrun
-			f := sentinel.Start(t, ours, [3]sentinel.Make{ours, ours, ours})
+			three := slices.Repeat([]harness.Kind{harness.Sigrun}, 3)
+			g := harness.StartSentinelGroup(t, three, three)
 			var ports []string
-			for _, s := range f.Sentinels {
-				ports = append(ports, strconv.Itoa(s.Port))
+			for _, s := range g.Sentinels {
+				ports = append(ports, s.Port)
 			}
 			judge(t, failoverStages, follow(t, func(fault string) {
 				if fault == "planned" {
-					f.Failover("")
+					g.FailOver("")
 				} else {
-					f.KillPrimary()
+					g.KillPrimary()
 				}
 			}, ports...))
-			if keys := f.Settle().Ask("KEYS *").Texts(); len(keys) != len(failoverStages) {
+			if keys := g.Settle().Ask("KEYS *").Texts(); len(keys) != len(failoverStages) {
 				t.Errorf("the last primary has the keys %q", keys)
 			}
 		})
@@ -49,7 +49,7 @@ func TestSentinel(t *testing.T) {
 }
 
 func followWithGoRedis(t *testing.T, answer func(fault string), ports ...string) map[string]string {
-	options := &redis.FailoverOptions{MasterName: sentinel.Name}
+	options := &redis.FailoverOptions{MasterName: harness.MonitoredName}
 	for _, port := range ports {
 		options.SentinelAddrs = append(options.SentinelAddrs, fmt.Sprint("127.0.0.1:", port))
 	}

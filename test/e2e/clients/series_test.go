@@ -9,8 +9,9 @@ import (
 )
 
 func TestTimeSeries(t *testing.T) {
+	testkit.NeedModule(t, "timeseries")
 	checks := []string{"samples", "rules", "labels"}
-	for name, start := range map[string]func(testing.TB, ...string) *testkit.Server{"peer": testkit.StartModulePeer, "sigrun": testkit.StartSigrun} {
+	for name, start := range moduleServers {
 		t.Run(name, func(t *testing.T) {
 			said := python("time_series.py").run(t, nil, "redis://"+start(t).Addr)
 			t.Log(verdict(t, len(checks), judge(t, checks, said)))

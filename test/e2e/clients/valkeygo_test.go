@@ -1,3 +1,5 @@
+//go:build clients
+
 package clients
 
 import (
@@ -20,6 +22,8 @@ type valkeyGo struct {
 	protocol int
 	c        valkey.Client
 }
+
+func init() { workers["valkey-go"] = newValkeyGo }
 
 func newValkeyGo(t *testing.T, addr string, protocol int) worker {
 	g := &valkeyGo{addr: addr, protocol: protocol}
@@ -278,7 +282,9 @@ func (g *valkeyGo) reconnect(t *testing.T) {
 	before, err := on(t, own, "CLIENT", "ID").AsInt64()
 	testkit.NoError(t, err)
 	g.number(t, 1, "CLIENT", "KILL", "ID", strconv.FormatInt(before, 10))
-	testkit.Eventually(t, "SET after CLIENT KILL", func() bool { return on(t, own, "SET", "back", "again").Error() == nil })
+	testkit.Eventually(t, "SET after CLIENT KILL", func() bool {
+		return on(t, own, "SET", "back", "again").Error() == nil
+	})
 	got, err := on(t, own, "GET", "back").ToString()
 	equal(t, "GET after CLIENT KILL", got, err, "again")
 	if after, err := on(t, own, "CLIENT", "ID").AsInt64(); err != nil || after == before {

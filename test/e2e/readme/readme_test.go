@@ -87,7 +87,8 @@ func (r *reader) enter(command, want string) {
 	case os.Geteuid() == 0: // it must not change this machine
 		r.run("packaging/test/fresh-root "+command, want)
 	default:
-		r.t.Run("sudo", func(t *testing.T) { testkit.NotRun(t, errors.New("only root can make a fresh system for: "+command)) })
+		why := errors.New("only root can make a fresh system for: " + command)
+		r.t.Run("sudo", func(t *testing.T) { testkit.NotRun(t, why) })
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
 const insideMark = "SIGRUN_IN_NAMESPACE"
@@ -26,11 +27,28 @@ func inNamespace(t *testing.T) bool {
 	if out, err := exec.Command("unshare", "--net", "ip", "link", "add", "type", "veth").CombinedOutput(); err != nil {
 		testkit.NotRun(t, fmt.Errorf("no network namespaces: %w: %s", err, out))
 	}
-	again := exec.Command("unshare", "--net", os.Args[0], "-test.v", "-test.run", "^"+strings.ReplaceAll(t.Name(), "/", "$/^")+"$")
+	thisTest := "^" + strings.ReplaceAll(t.Name(), "/", "$/^") + "$"
+	again := exec.Command("unshare", "--net", os.Args[0], "-test.v", "-test.run", thisTest)
 	again.Env = append(os.Environ(), insideMark+"=1", "SIGRUN_BIN="+testkit.SigrunBinary(t))
 	again.Stdout, again.Stderr = t.Output(), t.Output()
 	testkit.NoError(t, again.Run())
 	return false
+}
+
+// machine is a network namespace. The zero value is the test's own.
+type machine struct {
+	host  string
+	enter []string // a command that runs another one there
+}
+
+var here machine
+
+// hosting returns k as it runs on the machine.
+func (m machine) hosting(k harness.Kind) harness.Kind {
+	command := k.Command
+	k.Command = func(t testing.TB) []string { return slices.Concat(m.enter, command(t)) }
+	k.Host = m.host
+	return k
 }
 
 func (m machine) ip(t *testing.T, format string, args ...any) {
@@ -50,7 +68,10 @@ func newMachines(t *testing.T) (machines [3]machine) {
 		holder := exec.CommandContext(t.Context(), "sleep", "3600")
 		holder.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
 		testkit.NoError(t, holder.Start())
-		m := machine{fmt.Sprint("10.0.0.", i+1), []string{"nsenter", "--net", "--target", strconv.Itoa(holder.Process.Pid)}}
+		m := machine{
+			host:  fmt.Sprint("10.0.0.", i+1),
+			enter: []string{"nsenter", "--net", "--target", strconv.Itoa(holder.Process.Pid)},
+		}
 		here.ip(t, "link add name port%d master switch up type veth peer name eth netns %d", i, holder.Process.Pid)
 		m.ip(t, "address add %s/24 dev eth", m.host)
 		m.ip(t, "link set eth up")
@@ -77,7 +98,7 @@ func cutOff(t *testing.T, machines [3]machine, host string) (heal func()) {
 }
 
 func TestFaults(t *testing.T) {
-	if os.Getenv("SIGRUN_FAULTS") != "all" {
+	if !harness.Exhaustive() {
 		t.Skip("`make sentinels` runs this")
 	}
 	for _, mix := range mixes {
@@ -87,20 +108,27 @@ func TestFaults(t *testing.T) {
 				return
 			}
 			machines := newMachines(t)
-			f := startOn(t, machines, mix.servers, mix.sentinels)
-			if mix.planned != noHandover {
-				failOverUnderWrites(t, f, mix.planned)
+			var servers, sentinels []harness.Kind
+			for i, m := range machines {
+				servers = append(servers, m.hosting(mix.servers))
+				sentinels = append(sentinels, m.hosting(mix.sentinels[i]))
 			}
-			f.Settle()
-			f.tellAll("SENTINEL SET main down-after-milliseconds 2000 failover-timeout 6000")
+			g := harness.StartSentinelGroup(t, servers, sentinels)
+			g.TellAll("SENTINEL DEBUG publish-period 2000 info-period 10000") // the bounds hold with the defaults
+			if mix.planned != noHandover {
+				failOverUnderWrites(t, g, mix.planned)
+			}
+			g.Settle()
+			g.TellAll("SENTINEL SET main down-after-milliseconds 2000 failover-timeout 6000")
 			// A partition takes one Sentinel with it, so a second one has to be Sigrun's.
-			ours := mix.sentinels[0] == Sigrun && mix.sentinels[1] == Sigrun
+			ours := mix.sentinels[0].IsSigrun() && mix.sentinels[1].IsSigrun()
+			isolate := func(n *harness.Node) func() { return cutOff(t, machines, n.Host) }
 			for _, o := range []outage{
-				{"paused", ours || mix.servers == Sigrun, func(s *Process) func() { s.Pause(); return s.Resume }},
-				{"cut off", ours, func(s *Process) func() { return cutOff(t, machines, s.Host) }},
-				{"killed", ours, func(s *Process) func() { s.Kill9(); return func() { s.Restart() } }},
+				{"paused", ours || mix.servers.IsSigrun(), pause},
+				{"cut off", ours, isolate},
+				{"killed", ours, kill},
 			} {
-				o.play(t, f, mix.servers == Sigrun)
+				o.play(t, g, mix.servers.IsSigrun())
 			}
 		})
 	}
@@ -110,20 +138,33 @@ func TestFaults(t *testing.T) {
 type outage struct {
 	name   string
 	prompt bool // the primary has to refuse writes within two seconds of its return
-	begin  func(primary *Process) (end func())
+	begin  func(primary *harness.Node) (end func())
 }
 
-func (o outage) play(t *testing.T, f *Fleet, savesWrites bool) {
-	old := f.Settle()
-	witness := f.Sentinels[(slices.Index(f.servers, old)+1)%len(f.servers)]
+func pause(n *harness.Node) (end func()) {
+	n.Process.Pause()
+	return n.Process.Resume
+}
+
+func kill(n *harness.Node) (end func()) {
+	n.Kill()
+	return func() { n.Restart() }
+}
+
+func (o outage) play(t *testing.T, g *harness.SentinelGroup, savesWrites bool) {
+	old := g.Settle()
+	witness := g.Sentinels[(slices.Index(g.Servers, old)+1)%len(g.Servers)]
 	count := old.Ask("INCR replicated").Text
-	f.awaitSameData(old)
-	for _, s := range f.Sentinels { // or one that gets cut off may later act on what it saw of the last outage
-		await(t, "news of the last demotion", func() bool { return !s.shows("SENTINEL SLAVES main", "role-reported\r\n$6\r\nmaster") })
+	g.AwaitSameData(old)
+	for _, s := range g.Sentinels { // or one that gets cut off may later act on what it saw of the last outage
+		s.Await("news of the last demotion", func() bool {
+			return !s.Shows("SENTINEL SLAVES main", "role-reported\r\n$6\r\nmaster")
+		})
 	}
 	time.Sleep(2500 * time.Millisecond) // a round of hellos
-	end, began := o.begin(old), time.Now()
-	await(t, "a new primary", func() bool { return f.named(witness) != old })
+	end := o.begin(old)
+	began := time.Now()
+	harness.Await(t, "a new primary", func() bool { return g.NamedBy(witness) != old })
 	replaced := time.Since(began)
 
 	key := "late:" + strings.ReplaceAll(o.name, " ", "-")
@@ -132,9 +173,9 @@ func (o outage) play(t *testing.T, f *Fleet, savesWrites bool) {
 	end()
 	returned := time.Now()
 	var accepted time.Duration // when the last write was sent that it did not refuse
-	await(t, "the old primary to refuse writes", func() bool {
+	harness.Await(t, "the old primary to refuse writes", func() bool {
 		sent := time.Since(returned)
-		refuses := old.shows("DEL nothing", "READONLY")
+		refuses := old.Shows("DEL nothing", "READONLY")
 		if !refuses {
 			accepted = sent
 		}
@@ -147,8 +188,8 @@ func (o outage) play(t *testing.T, f *Fleet, savesWrites bool) {
 		t.Errorf("%s: the old primary took writes for too long", o.name)
 	}
 
-	primary := f.Settle()
-	f.awaitSameData(primary)
+	primary := g.Settle()
+	g.AwaitSameData(primary)
 	if primary == old || primary.Ask("GET replicated").Text != count {
 		t.Errorf("%s: the failover was undone, or lost a replicated write", o.name)
 	}

@@ -2,29 +2,33 @@ package sentinel
 
 import (
 	"context"
-	"strconv"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"sigrun/internal/net/client"
+	"sigrun/test/harness"
 )
 
-var mixes = []struct {
+// mix is three machines, each with a server and a Sentinel.
+type mix struct {
 	name      string
-	servers   Make
-	sentinels [3]Make
+	servers   harness.Kind
+	sentinels []harness.Kind
 	planned   string // the option with which the first Sentinel loses no write
-	always    bool   // every test run has it
-}{
-	{"Valkey over Sigrun", Sigrun, [3]Make{Valkey, Valkey, Valkey}, "COORDINATED", false},
-	{"Sigrun over Valkey", Valkey, [3]Make{Sigrun, Sigrun, Sigrun}, "", true},
-	{"Sigrun and Valkey over Sigrun", Sigrun, [3]Make{Sigrun, Sigrun, Valkey}, "", true},
-	{"Sigrun over Sigrun", Sigrun, [3]Make{Sigrun, Sigrun, Sigrun}, "", false},
-	{"all three over Redis", Redis, [3]Make{Sigrun, Valkey, Redis}, "", false},
-	{"all three over Sigrun", Sigrun, [3]Make{Valkey, Sigrun, Redis}, "COORDINATED", false},
-	{"Redis over Sigrun", Sigrun, [3]Make{Redis, Redis, Redis}, noHandover, false},
+	always    bool   // it also runs without `make sentinels`
+}
+
+var mixes = []mix{
+	{"Valkey over Sigrun", sigrun, []harness.Kind{valkey, valkey, valkey}, "COORDINATED", false},
+	{"Sigrun over Valkey", valkey, []harness.Kind{sigrun, sigrun, sigrun}, "", true},
+	{"Sigrun and Valkey over Sigrun", sigrun, []harness.Kind{sigrun, sigrun, valkey}, "", true},
+	{"Sigrun over Sigrun", sigrun, []harness.Kind{sigrun, sigrun, sigrun}, "", true},
+	{"all three over Redis", redis, []harness.Kind{sigrun, valkey, redis}, "", false},
+	{"all three over Sigrun", sigrun, []harness.Kind{valkey, sigrun, redis}, "COORDINATED", false},
+	{"Redis over Sigrun", sigrun, []harness.Kind{redis, redis, redis}, noHandover, false},
 }
 
 const noHandover = "none"
@@ -39,10 +43,13 @@ type writer struct {
 	stop         func()
 }
 
-func startWriter(t *testing.T, key string, servers ...*Process) *writer {
+func startWriter(t *testing.T, key string, servers ...*harness.Node) *writer {
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
-	w := &writer{stop: func() { cancel(); running.Wait() }}
+	w := &writer{stop: func() {
+		cancel()
+		running.Wait()
+	}}
 	t.Cleanup(w.stop)
 	for _, s := range servers {
 		running.Go(func() {
@@ -72,23 +79,22 @@ func (w *writer) writeUntilRefused(ctx context.Context, addr, key string) {
 func (w *writer) awaitMore(t *testing.T) {
 	t.Helper()
 	before := w.acknowledged.Load()
-	await(t, "more writes", func() bool { return w.acknowledged.Load() > before+10 })
+	harness.Await(t, "more writes", func() bool { return w.acknowledged.Load() > before+10 })
 }
 
 // check needs a stopped writer. It waits, because after a stall the server may be syncing
 // with yet another primary.
-func (w *writer) check(t *testing.T, primary *Process) {
+func (w *writer) check(t *testing.T, primary *harness.Node) {
 	t.Helper()
-	await(t, "all acknowledged writes on the primary", func() bool {
-		got, _ := strconv.ParseInt(primary.Ask("GET counter").Text, 10, 64)
-		return got >= w.acknowledged.Load()
+	harness.Await(t, "all acknowledged writes on the primary", func() bool {
+		return primary.Ask("GET counter").Int() >= w.acknowledged.Load()
 	})
 }
 
-func failOverUnderWrites(t *testing.T, f *Fleet, option string) *writer {
-	w := startWriter(t, "counter", f.servers...)
+func failOverUnderWrites(t *testing.T, g *harness.SentinelGroup, option string) *writer {
+	w := startWriter(t, "counter", g.Servers...)
 	w.awaitMore(t)
-	primary := f.Failover(option)
+	primary := g.FailOver(option)
 	w.awaitMore(t)
 	w.stop()
 	w.check(t, primary)
@@ -103,11 +109,12 @@ func TestPlannedFailoverAndCrash(t *testing.T) {
 		}
 		t.Run(mix.name, func(t *testing.T) {
 			t.Parallel()
-			f := Start(t, mix.servers, mix.sentinels)
-			f.tellAll(rareHellos)
-			w := failOverUnderWrites(t, f, mix.planned)
-			f.tellAll("SENTINEL DEBUG publish-period 1000")
-			w.check(t, f.KillPrimary())
+			servers := slices.Repeat([]harness.Kind{mix.servers}, len(mix.sentinels))
+			g := harness.StartSentinelGroup(t, servers, mix.sentinels)
+			g.TellAll(rareHellos)
+			w := failOverUnderWrites(t, g, mix.planned)
+			g.TellAll("SENTINEL DEBUG publish-period 1000")
+			w.check(t, g.KillPrimary())
 		})
 	}
 }

@@ -3,24 +3,24 @@ package sentinel
 import (
 	"io"
 	"net/http"
-	"strconv"
 	"strings"
 	"testing"
 
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
 func TestMetricsShowAnOutage(t *testing.T) {
 	t.Parallel()
-	port := strconv.Itoa(testkit.FreePort(t))
-	s := here.startSentinel(t, Sigrun, `metrics-port `+port+`
+	port := harness.FreePort(t)
+	s := harness.StartSentinel(t, sigrun, `metrics-port `+port+`
 		sentinel monitor main 127.0.0.1 1 2
 		sentinel down-after-milliseconds main 10
 		sentinel known-replica main 127.0.0.1 2
 		sentinel known-sentinel main 127.0.0.1 3 other`)
-	await(t, "the outage", func() bool {
-		return s.shows("SENTINEL MASTERS", "s_down") && s.shows("SENTINEL SLAVES main", "s_down") &&
-			s.shows("SENTINEL SENTINELS main", "s_down")
+	harness.Await(t, "the outage", func() bool {
+		return s.Shows("SENTINEL MASTERS", "s_down") && s.Shows("SENTINEL SLAVES main", "s_down") &&
+			s.Shows("SENTINEL SENTINELS main", "s_down")
 	})
 
 	answer, err := http.Get("http://127.0.0.1:" + port + "/metrics")

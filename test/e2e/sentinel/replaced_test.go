@@ -8,35 +8,20 @@ import (
 	"testing"
 
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
-var here machine
-
-func readFile(t *testing.T, path string) string {
-	t.Helper()
-	b, err := os.ReadFile(path)
-	testkit.NoError(t, err)
-	return string(b)
-}
-
-func (p *Process) expect(line, text string) {
-	p.t.Helper()
-	if got := p.Ask(line); !strings.Contains(string(got.Raw), text) {
-		p.t.Fatalf("%s: got %q, want %q in it", line, got.Raw, text)
-	}
-}
-
 // savedFiles returns the files of unreplicated writes. The log has to name each.
-func savedFiles(t *testing.T, s *Process, extension string) []string {
-	paths, err := filepath.Glob(filepath.Join(s.Dir, "unreplicated-*"+extension))
+func savedFiles(t *testing.T, s *harness.Node, extension string) []string {
+	paths, err := filepath.Glob(filepath.Join(s.Process.Dir, "unreplicated-*"+extension))
 	testkit.NoError(t, err)
 	for _, path := range paths {
-		s.WaitLog(path)
+		s.Process.WaitLog(path)
 	}
 	return paths
 }
 
-func savedWrites(t *testing.T, s *Process) (text string) {
+func savedWrites(t *testing.T, s *harness.Node) (text string) {
 	for _, path := range savedFiles(t, s, ".aof") {
 		text += readFile(t, path)
 	}
@@ -45,20 +30,21 @@ func savedWrites(t *testing.T, s *Process) (text string) {
 
 // succession is a primary whose replica has just been promoted. The test plays the Sentinel.
 type succession struct {
-	old, next *Process
+	old, next *harness.Node
 	client    *testkit.Client // of old, in database 3
 }
 
 func newSuccession(t *testing.T, config string) succession {
 	t.Parallel()
-	old := here.startServer(t, Sigrun, config)
-	s := succession{old, here.startServer(t, Valkey, "replicaof "+old.words()), old.Dial(t)}
-	await(t, "the first sync", func() bool { return s.next.follows(old) })
+	old := harness.StartMonitored(t, sigrun, config)
+	next := harness.StartMonitored(t, peer, "replicaof "+old.HostPort())
+	s := succession{old, next, old.Dial()}
+	s.next.AwaitLink()
 	s.announce(old, 0)
 	s.run("SELECT 3", "INCR n")
-	await(t, "the write", func() bool { return s.next.shows("INFO keyspace", "db3") })
-	s.next.expect("REPLICAOF NO ONE", "OK")
-	await(t, "the end of the link", func() bool { return old.shows("INFO replication", "connected_slaves:0") })
+	s.next.AwaitReply("INFO keyspace", "db3")
+	expect(s.next, "REPLICAOF NO ONE", "OK")
+	old.AwaitReplicas(0)
 	return s
 }
 
@@ -68,22 +54,23 @@ func (s succession) run(lines ...string) {
 	}
 }
 
-func (s succession) announce(primary *Process, epoch int) {
-	s.run(fmt.Sprintf("PUBLISH __sentinel__:hello 127.0.0.1,1,id,%d,main,%s,%d,%[1]d", epoch, primary.Host, primary.Port))
+func (s succession) announce(primary *harness.Node, epoch int) {
+	hello := fmt.Sprintf("127.0.0.1,1,id,%d,main,%s,%s,%[1]d", epoch, primary.Host, primary.Port)
+	s.run("PUBLISH __sentinel__:hello " + hello)
 }
 
 func (s succession) demote(t *testing.T) {
-	s.run("REPLICAOF " + s.next.words())
-	await(t, "the sync of the old primary", func() bool { return s.old.follows(s.next) })
+	s.run("REPLICAOF " + s.next.HostPort())
+	harness.Await(t, "the sync of the old primary", func() bool { return s.old.Replicates(s.next) })
 }
 
 func TestReplacedPrimaryStopsAndSavesItsWrites(t *testing.T) {
 	s := newSuccession(t, "")
 	late := []string{"SELECT 3", "INCR n", "MULTI", "SET a 1", "SELECT 5", "SET b 2", "EXEC"}
 	s.run(late...)
-	await(t, "a refusal", func() bool {
+	harness.Await(t, "a refusal", func() bool {
 		s.announce(s.next, 1)
-		return s.old.shows("DEL nothing", "READONLY")
+		return s.old.Shows("DEL nothing", "READONLY")
 	})
 	s.demote(t)
 	var want []byte
@@ -113,7 +100,7 @@ func TestReplacedPrimarySavesAllAfterARestart(t *testing.T) {
 
 func TestReplacedPrimarySavesAllForAStranger(t *testing.T) {
 	s := newSuccession(t, "")
-	s.next.expect("DEBUG CHANGE-REPL-ID", "OK")
+	expect(s.next, "DEBUG CHANGE-REPL-ID", "OK")
 	s.demoteWithSnapshot(t)
 }
 
@@ -128,20 +115,21 @@ func TestRestartedPrimarySavesOnlyNewWrites(t *testing.T) {
 }
 
 func (s *succession) restart(t *testing.T) {
-	s.old.Stop()
+	s.old.Process.Stop()
 	s.old.Restart()
-	s.client = s.old.Dial(t)
+	s.client = s.old.Dial()
 	s.announce(s.next, 1)
 }
 
 func (s succession) demoteWithSnapshot(t *testing.T) {
-	digest := s.old.Ask("DEBUG DIGEST").Text
+	digest := s.old.Digest()
 	s.demote(t)
 	files := savedFiles(t, s.old, ".rdb")
 	if len(files) != 1 {
 		t.Fatalf("snapshots: %q", files)
 	}
-	here.start(t, Valkey, "", "--dir", s.old.Dir, "--dbfilename", filepath.Base(files[0])).expect("DEBUG DIGEST", digest)
+	loaded := peer.Start(t, "dir "+testkit.Quote(s.old.Process.Dir), "dbfilename "+filepath.Base(files[0]))
+	expect(loaded, "DEBUG DIGEST", digest)
 }
 
 func TestReplacedPrimaryRejoinsIfItCannotSave(t *testing.T) {
@@ -149,7 +137,7 @@ func TestReplacedPrimaryRejoinsIfItCannotSave(t *testing.T) {
 	s.run("INCR n", "CONFIG SET dir "+gone)
 	testkit.NoError(t, os.RemoveAll(gone))
 	s.demote(t)
-	s.old.WaitLog("Can't save unreplicated writes")
+	s.old.Process.WaitLog("Can't save unreplicated writes")
 }
 
 func TestReplacedPrimarySavesNothing(t *testing.T) {
@@ -171,17 +159,17 @@ func TestReplacedPrimarySavesNothing(t *testing.T) {
 
 func TestHellosTakeTheRightToReconfigure(t *testing.T) {
 	s := newSuccession(t, "user app on nopass ~* &* +@all -@admin\nuser watcher on nopass &* +publish +slaveof")
-	listener := s.old.Dial(t)
+	listener := s.old.Dial()
 	listener.MustDo("SUBSCRIBE", "__sentinel__:hello")
 	s.run("AUTH app any")
 	s.announce(s.next, 1)
 	s.run("EVAL return(server.call('publish','__sentinel__:hello','scripted')) 0")
-	s.old.WaitLog("Dropping messages")
+	s.old.Process.WaitLog("Dropping messages")
 
 	s.run("AUTH watcher any")
-	await(t, "a refusal", func() bool {
+	harness.Await(t, "a refusal", func() bool {
 		s.announce(s.next, 2)
-		return s.old.shows("DEL nothing", "READONLY")
+		return s.old.Shows("DEL nothing", "READONLY")
 	})
 	first, err := listener.Receive()
 	testkit.NoError(t, err)
@@ -193,8 +181,8 @@ func TestHellosTakeTheRightToReconfigure(t *testing.T) {
 func TestHellosDoNotStandInForARenamedReplicaOf(t *testing.T) {
 	s := newSuccession(t, "rename-command replicaof hidden\nrename-command slaveof \"\"")
 	s.announce(s.next, 1)
-	s.run("INCR n", "HIDDEN "+s.next.words())
-	await(t, "the sync of the old primary", func() bool { return s.old.follows(s.next) })
+	s.run("INCR n", "HIDDEN "+s.next.HostPort())
+	harness.Await(t, "the sync of the old primary", func() bool { return s.old.Replicates(s.next) })
 	if len(savedFiles(t, s.old, "")) > 0 {
 		t.Error("the server has heeded the hello")
 	}
@@ -202,12 +190,12 @@ func TestHellosDoNotStandInForARenamedReplicaOf(t *testing.T) {
 
 func TestSentinelTakesHellosOnlyFromPeers(t *testing.T) {
 	t.Parallel()
-	s := here.startSentinel(t, Sigrun, "sentinel monitor main 127.0.0.1 1 2\nuser app on nopass &* +@pubsub")
+	s := harness.StartSentinel(t, sigrun, "sentinel monitor main 127.0.0.1 1 2\nuser app on nopass &* +@pubsub")
 	const hello = "127.0.0.1,3,id,1,main,127.0.0.1,2,1"
-	app := s.Dial(t)
+	app := s.Dial()
 	app.MustDo("AUTH", "app", "any")
 	app.MustDo("PUBLISH", "__sentinel__:hello", hello)
-	s.expect("INFO sentinel", "address=127.0.0.1:1,slaves=0,sentinels=1")
-	s.expect("PUBLISH __sentinel__:hello "+hello, ":1")
-	s.expect("INFO sentinel", "address=127.0.0.1:2,slaves=1,sentinels=2")
+	expect(s, "INFO sentinel", "address=127.0.0.1:1,slaves=0,sentinels=1")
+	expect(s, "PUBLISH __sentinel__:hello "+hello, ":1")
+	expect(s, "INFO sentinel", "address=127.0.0.1:2,slaves=1,sentinels=2")
 }
