@@ -39,6 +39,12 @@ func FindPeer() (string, error) {
 	return path, nil
 }
 
+// ModulePeerBinary is the path of the server that StartModulePeer starts, on the same terms.
+func ModulePeerBinary(t testing.TB) string {
+	t.Helper()
+	return installed(t, "the peer with modules", "redis-stack/bin/valkey-server")
+}
+
 // RedisBinary is the path of the server that StartRedis starts, on the same terms.
 func RedisBinary(t testing.TB, series string) string {
 	t.Helper()

@@ -1,9 +1,13 @@
 package testkit
 
 import (
+	"errors"
 	"os/exec"
 	"testing"
 )
+
+// ErrExited is why TryStart fails for a server that has ended by itself.
+var ErrExited = errors.New("exited")
 
 // Program says how to run a server that StartSigrun and StartPeer do not cover. Only Name and Command are required.
 type Program struct {

@@ -77,21 +77,14 @@ func StartPeer(t testing.TB, args ...string) *Server {
 // If `make peers` could not install it, the test is NotRun, or fails if CI=true.
 func StartRedis(t testing.TB, series string, args ...string) *Server {
 	t.Helper()
-	return startInstalled(t, "Redis "+series, "redis-"+series+"/bin/redis-server", args)
+	return start(t, &Server{name: "Redis " + series, binary: RedisBinary(t, series)}, args)
 }
 
 // StartModulePeer is StartPeer with the JSON, search, time series and Bloom modules of Redis
 // Stack loaded. If they are missing, it behaves like StartRedis.
 func StartModulePeer(t testing.TB, args ...string) *Server {
 	t.Helper()
-	return startInstalled(t, "the peer with modules", "redis-stack/bin/valkey-server", args)
-}
-
-// startInstalled starts the server at a path below .cache.
-func startInstalled(t testing.TB, name, path string, args []string) *Server {
-	t.Helper()
-	binary := installed(t, name, path)
-	return start(t, &Server{name: name, binary: binary}, args)
+	return start(t, &Server{name: "the peer with modules", binary: ModulePeerBinary(t)}, args)
 }
 
 // StartSigrun starts a sigrun built from this tree, with args as in StartPeer. Unless args
@@ -203,7 +196,7 @@ func (s *Server) run() error {
 		return fmt.Errorf("no answer to PING within %v", startTimeout)
 	}
 	if s.Exited() {
-		return fmt.Errorf("exited with %v", cmd.ProcessState)
+		return fmt.Errorf("%w with %v", ErrExited, cmd.ProcessState)
 	}
 	s.Startup = time.Since(began)
 	return nil

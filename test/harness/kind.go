@@ -39,10 +39,14 @@ var (
 	Redis70 = redis("7.0")
 	Redis82 = redis("8.2")
 	Redis88 = redis("8.8")
+	// ValkeyWithModules has the JSON, search, time series and Bloom modules of Redis Stack.
+	ValkeyWithModules = Kind{Name: "Valkey with modules", Command: modulesCommand}
 )
 
 func sigrunCommand(t testing.TB) []string { return []string{testkit.SigrunBinary(t), "server"} }
 func valkeyCommand(t testing.TB) []string { return []string{testkit.PeerBinary(t)} }
+
+func modulesCommand(t testing.TB) []string { return []string{testkit.ModulePeerBinary(t)} }
 
 func redis(series string) Kind {
 	command := func(t testing.TB) []string { return []string{testkit.RedisBinary(t, series)} }
@@ -51,11 +55,14 @@ func redis(series string) Kind {
 
 // Peer is Valkey if SIGRUN_TESTS=all, and otherwise Sigrun. It suits a member whose kind adds to a test, but is not
 // its point.
-func Peer() Kind {
+func Peer() Kind { return Valkey.OrSigrun() }
+
+// OrSigrun returns k if SIGRUN_TESTS=all, and otherwise Sigrun with the same settings.
+func (k Kind) OrSigrun() Kind {
 	if testkit.All() {
-		return Valkey
+		return k
 	}
-	return Sigrun
+	return Sigrun.With(k.Settings...)
 }
 
 // IsSigrun reports whether k derives from [Sigrun].

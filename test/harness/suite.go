@@ -4,18 +4,23 @@ import (
 	"flag"
 	"os"
 	"strconv"
+
+	"sigrun/internal/testkit"
 )
 
 // Exhaustive reports whether the long form of the suites runs, for which targets such as `make faults` set
 // SIGRUN_FAULTS=all.
 func Exhaustive() bool { return os.Getenv("SIGRUN_FAULTS") == "all" }
 
-// Repeats returns all if the run is Exhaustive, and sample otherwise.
-func Repeats(sample, all int) int {
-	if Exhaustive() {
+// Repeats returns how much to do: quick in `make test`, sample in `make test-all`, and all if the run is Exhaustive.
+func Repeats(quick, sample, all int) int {
+	switch {
+	case Exhaustive():
 		return all
+	case testkit.All():
+		return sample
 	}
-	return sample
+	return quick
 }
 
 // SetParallelism lets at least n parallel tests run at once, unless -parallel says otherwise. Go's default is one per

@@ -44,6 +44,6 @@ func TestResetWithHiddenKeys(t *testing.T) {
 	from.Run("SET b left-behind")
 	from.Run("CLUSTER SETSLOT %d MIGRATING %s", movedSlot, to.ID)
 	to.Run("CLUSTER SETSLOT %d NODE %s", movedSlot, to.ID) // it has the higher epoch
-	from.AwaitField("cluster_dirty_keys", "1")
+	from.AwaitField("sigrun_cluster_dirty_keys", "1")
 	from.Run("CLUSTER RESET")
 }

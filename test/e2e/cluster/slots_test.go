@@ -275,10 +275,8 @@ func TestHandover(t *testing.T) {
 func TestKeyByKey(t *testing.T) {
 	t.Parallel()
 	c := create(t, 2, withDatabases(sigrun), withDatabases(peer))
-	rounds, burst := 2, int64(4)
-	if testkit.All() {
-		rounds, burst = 12, 64
-	}
+	rounds := harness.Repeats(2, 12, 12)
+	burst := int64(harness.Repeats(1, 64, 64)) // writes between two pauses
 	var stop atomic.Bool
 	var counted [4]atomic.Int64
 	var writers sync.WaitGroup
@@ -351,7 +349,7 @@ func TestKeysLeftBehind(t *testing.T) {
 	b.Run("SELECT 1")
 	a.Run("SET b precious")
 	reshard(a, b)
-	a.AwaitField("cluster_dirty_keys", "1")
+	a.AwaitField("sigrun_cluster_dirty_keys", "1")
 	a.Run("CLUSTER SETSLOT %d IMPORTING %s", movedSlot, b.ID)
 	a.Run("MIGRATE 127.0.0.1 %s b 1 60000", b.Port)
 	a.Run("CLUSTER SETSLOT %d STABLE", movedSlot)
@@ -359,7 +357,7 @@ func TestKeysLeftBehind(t *testing.T) {
 
 	b.Run("CONFIG SET cluster-dirty-slot-ttl 1")
 	reshard(b, a)
-	b.AwaitField("cluster_dirty_keys", "0")
+	b.AwaitField("sigrun_cluster_dirty_keys", "0")
 	awaitKeysInSlot(b, 0)
 }
 
@@ -380,7 +378,7 @@ func TestDirtySlots(t *testing.T) {
 	a.Kill()
 	a.Restart()
 	a.AwaitReply("DBSIZE", ":1\r")
-	a.AwaitField("cluster_dirty_keys", "0")
+	a.AwaitField("sigrun_cluster_dirty_keys", "0")
 }
 
 // playSource begins to export a slot from the first node to the second, and returns the connection of the source.

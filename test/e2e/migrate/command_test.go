@@ -5,18 +5,20 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"sigrun/internal/testkit"
 	"sigrun/internal/tools/migrate"
+	"sigrun/test/harness"
 )
 
 // runMigrate runs the command. Every password in these tests contains "s3cret".
 func runMigrate(t *testing.T, status int, input string, args ...string) string {
 	t.Helper()
-	cmd := exec.Command(testkit.SigrunBinary(t), append(append([]string{"migrate"}, args...), "--max-pause", patience.String())...)
+	args = slices.Concat([]string{"migrate"}, args, []string{"--max-pause", patience.String()})
+	cmd := exec.Command(testkit.SigrunBinary(t), args...)
 	cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+t.TempDir())
 	cmd.Stdin = strings.NewReader(input)
 	out, err := cmd.CombinedOutput()
@@ -27,7 +29,7 @@ func runMigrate(t *testing.T, status int, input string, args ...string) string {
 }
 
 func TestCommandWithPasswords(t *testing.T) {
-	from, to := valkey(t), sigrun(t)
+	from, to := peer(t), sigrun(t)
 	do(t, from, "SET k v; ACL SETUSER mover on >s3cret/@ ~* &* +@all; ACL SETUSER default off")
 	do(t, to, "CONFIG SET requirepass s3cret2")
 	t.Setenv("SIGRUN_TARGET_PASSWORD", "s3cret2")
@@ -48,32 +50,29 @@ func TestCommandWithPasswords(t *testing.T) {
 }
 
 func TestMistakesShowNoPassword(t *testing.T) {
+	t.Parallel()
 	for _, args := range []string{
-		"redis://u:s3cret%zz@h h", "redis://u:s3cret/x@h h", "redis://s3cret#x@h h", "redis://s3cret/x@h h", "redis://u:s3cret h",
-		"http://:s3cret@h h", "redis://:s3cret@h/3 h", "--sample redis://:s3cret@h h", "redis://:s3cret@h", "--password=s3cret h h",
+		"redis://u:s3cret%zz@h h", "redis://u:s3cret/x@h h", "redis://s3cret#x@h h", "redis://s3cret/x@h h",
+		"redis://u:s3cret h", "http://:s3cret@h h", "redis://:s3cret@h/3 h", "--sample redis://:s3cret@h h",
+		"redis://:s3cret@h", "--password=s3cret h h",
 	} {
 		contains(t, runMigrate(t, 2, "", strings.Fields(args)...), "--help")
 	}
-	noAuth := valkey(t, "--rename-command", "AUTH", "LOGIN")
+	noAuth := peer(t, "rename-command AUTH LOGIN")
 	contains(t, runMigrate(t, 2, "", ":s3cret@"+noAuth.Addr, noAuth.Addr), "unknown command")
 }
 
 func TestCommandWithTLS(t *testing.T) {
-	authority, dir := testkit.NewAuthority(t, testkit.Cert{Name: "authority"}), t.TempDir()
-	file := func(name string, data []byte) string {
-		path := filepath.Join(dir, name)
-		testkit.NoError(t, os.WriteFile(path, data, 0o600))
-		return path
-	}
-	certPEM, keyPEM := authority.Issue(testkit.Cert{Name: "node"})
-	ca, cert, key := file("ca", authority.PEM), file("cert", certPEM), file("key", keyPEM)
-	var servers []*testkit.Server
-	urls, flags := []string{}, []string{"--yes"}
+	t.Parallel()
+	files := harness.NewTLSFiles(t)
+	var servers []*harness.Node
+	var urls []string
+	flags := []string{"--yes"}
 	for _, side := range []string{"--source", "--target"} {
-		addr := unusedAddr(t)
-		_, port, _ := net.SplitHostPort(addr)
-		servers = append(servers, sigrun(t, "--tls-port", port, "--tls-ca-cert-file", ca, "--tls-cert-file", cert, "--tls-key-file", key))
-		urls, flags = append(urls, "rediss://"+addr), append(flags, side+"-cacert", ca, side+"-cert", cert, side+"-key", key)
+		port := harness.FreePort(t)
+		servers = append(servers, sigrun(t, append(files.Settings(), "tls-port "+port)...))
+		urls = append(urls, "rediss://"+net.JoinHostPort(harness.Host, port))
+		flags = append(flags, side+"-cacert", files.CA, side+"-cert", files.Cert, side+"-key", files.Key)
 	}
 	contains(t, runMigrate(t, 2, "", urls...), "certificate")
 	w := write(t, servers[0], "n")

@@ -6,14 +6,11 @@ import (
 
 	"sigrun/internal/testkit"
 	"sigrun/internal/tools/migrate"
+	"sigrun/test/harness"
 )
 
-func stack(t *testing.T, args ...string) *testkit.Server {
-	return testkit.StartModulePeer(t, append(args, "--repl-diskless-sync-delay", "0")...)
-}
-
 // define makes indexes with all kinds of options, and all that goes with them.
-func define(t *testing.T, s *testkit.Server) {
+func define(t *testing.T, s *harness.Node) {
 	do(t, s, `FT.CREATE people ON HASH PREFIX 2 p: q: FILTER "@age>1" LANGUAGE german SCORE 0.5 SCORE_FIELD s
 			PAYLOAD_FIELD pl TEMPORARY 100000 STOPWORDS 1 und NOHL MAXTEXTFIELDS SCHEMA
 			name AS n TEXT WEIGHT 2 PHONETIC dm:en SORTABLE UNF age NUMERIC SORTABLE at GEO
@@ -26,18 +23,19 @@ func define(t *testing.T, s *testkit.Server) {
 		HSET p:1 name Meier age 30 bio auto; JSON.SET d $ '{"t":"a"}'`)
 }
 
-func requireDefinitions(t *testing.T, s *testkit.Server) {
+func requireDefinitions(t *testing.T, s *harness.Node) {
 	t.Helper()
 	for _, query := range []string{"folks @n:mayer", "people wagen", "docs @t:{a}"} {
-		testkit.Eventually(t, query, func() bool { return do(t, s, "FT.SEARCH "+query).Elems[0].Int() == 1 })
+		harness.Await(t, query, func() bool { return do(t, s, "FT.SEARCH "+query).Elems[0].Int() == 1 })
 	}
 	contains(t, do(t, s, "FT.DICTDUMP slang").String(), "yo", "sup")
 }
 
 func TestScanCopiesSearch(t *testing.T) {
+	t.Parallel()
 	from := stack(t)
 	define(t, from)
-	for _, to := range []*testkit.Server{sigrun(t), sigrun(t), stack(t)} {
+	for _, to := range []*harness.Node{sigrun(t), sigrun(t), stack(t)} {
 		do(t, to, "FT.CREATE stale SCHEMA a TEXT; FT.ALIASADD folks stale; FT.DICTADD slang old")
 		m := between(t, from, to)
 		m.Scan = true
@@ -47,7 +45,7 @@ func TestScanCopiesSearch(t *testing.T) {
 		m.succeeds(t)
 		requireDefinitions(t, to)
 		contains(t, do(t, to, "FT.DICTDUMP late").String(), "word")
-		contains(t, to.Do("FT.INFO", "stale").Text, "Unknown")
+		contains(t, to.Try("FT.INFO", "stale").Text, "Unknown")
 		m.verifies(t, nil)
 		do(t, to, "FT.DICTDEL late word")
 		from = to
@@ -55,6 +53,7 @@ func TestScanCopiesSearch(t *testing.T) {
 }
 
 func TestScanCopiesIndexesOfAllDatabases(t *testing.T) {
+	t.Parallel()
 	from, to := sigrun(t), sigrun(t)
 	do(t, from, "SELECT 3; FT.CREATE i SCHEMA a TEXT; FT.ALIASADD b i")
 	m := between(t, from, to)
@@ -66,6 +65,7 @@ func TestScanCopiesIndexesOfAllDatabases(t *testing.T) {
 
 // Nothing but a snapshot shows a dictionary once the statistics are gone.
 func TestLoneDictionary(t *testing.T) {
+	t.Parallel()
 	for _, scan := range []bool{false, true} {
 		from, to := stack(t), sigrun(t)
 		do(t, from, "FT.DICTADD slang yo; CONFIG RESETSTAT")
@@ -77,6 +77,7 @@ func TestLoneDictionary(t *testing.T) {
 }
 
 func TestReplicationComparesSearch(t *testing.T) {
+	t.Parallel()
 	from, to := stack(t), sigrun(t)
 	m := between(t, from, to)
 	confirm := m.Confirm
@@ -89,6 +90,7 @@ func TestReplicationComparesSearch(t *testing.T) {
 }
 
 func TestVerifyFindsEachDifferenceOfSearch(t *testing.T) {
+	t.Parallel()
 	a, b := stack(t), sigrun(t)
 	define(t, a)
 	define(t, b)
@@ -109,6 +111,7 @@ func TestVerifyFindsEachDifferenceOfSearch(t *testing.T) {
 }
 
 func TestSearchWithoutSnapshot(t *testing.T) {
+	t.Parallel()
 	from, to := stack(t), sigrun(t)
 	define(t, from)
 	do(t, from, "ACL SETUSER default -psync")
@@ -124,6 +127,7 @@ func TestSearchWithoutSnapshot(t *testing.T) {
 }
 
 func TestTargetWithoutSearch(t *testing.T) {
+	t.Parallel()
 	from, to := sigrun(t), valkey(t)
 	do(t, from, "FT.CREATE i SCHEMA a TEXT; SET k v")
 	m := between(t, from, to)
@@ -131,12 +135,14 @@ func TestTargetWithoutSearch(t *testing.T) {
 	m.fails(t, `--accept "index:i"`)
 	m.Accept = []string{"index:i", "command:FT.CREATE"}
 	m.succeeds(t)
-	contains(t, to.Do("GET", "k").Text, "v")
+	contains(t, to.Try("GET", "k").Text, "v")
 }
 
 func TestScanCopiesRules(t *testing.T) {
+	testkit.NeedModule(t, "timeseries")
+	t.Parallel()
 	from, witness := stack(t), stack(t)
-	for _, s := range []*testkit.Server{from, witness} {
+	for _, s := range []*harness.Node{from, witness} {
 		do(t, s, `TS.CREATE raw DUPLICATE_POLICY last IGNORE 1 1; TS.CREATE mean; TS.CREATE total; TS.CREATE weighted;
 			TS.CREATERULE raw mean AGGREGATION avg 100; TS.CREATERULE raw total AGGREGATION sum 1000 5;
 			TS.CREATERULE raw weighted AGGREGATION twa 100;
@@ -155,7 +161,7 @@ func TestScanCopiesRules(t *testing.T) {
 	m.Scan, m.Accept = true, []string{"open-buckets"} // RedisTimeSeries recomputes twa in its own way
 	m.succeeds(t)
 	do(t, to, "CONFIG SET min-replicas-to-write 0")
-	for s, keys := range map[*testkit.Server]string{to: "raw mean total weighted", back: "raw mean total"} {
+	for s, keys := range map[*harness.Node]string{to: "raw mean total weighted", back: "raw mean total"} {
 		do(t, s, next)
 		for key := range strings.FieldsSeq(keys) {
 			contains(t, do(t, s, "TS.RANGE "+key+" - +").String(), do(t, witness, "TS.RANGE "+key+" - +").String())
@@ -164,7 +170,9 @@ func TestScanCopiesRules(t *testing.T) {
 }
 
 func TestScanFollowsChangesThatOnlyDumpShows(t *testing.T) {
-	from, to := stack(t, "--notify-keyspace-events", "Ex"), sigrun(t)
+	testkit.NeedModule(t, "bloom")
+	t.Parallel()
+	from, to := stack(t, "notify-keyspace-events Ex"), sigrun(t)
 	do(t, from, "TOPK.RESERVE top 3; TOPK.ADD top a; TDIGEST.CREATE digest; TDIGEST.ADD digest 1 9")
 	m := between(t, from, to)
 	m.Scan = true
@@ -175,7 +183,8 @@ func TestScanFollowsChangesThatOnlyDumpShows(t *testing.T) {
 }
 
 func TestWhatOnlyRedis8Has(t *testing.T) {
-	from, to := testkit.StartRedis(t, "8.8", "--repl-diskless-sync-delay", "0"), sigrun(t)
+	t.Parallel()
+	from, to := start(t, harness.Redis88), sigrun(t)
 	do(t, from, `EVAL "for i = 1, 5000 do redis.call('SET', i, i) end" 0;
 		XADD orders IDMP shop 1 * n 1; ARSET rare 0 x; CONFIG RESETSTAT; XCFGSET orders IDMP-DURATION 9`)
 	m := between(t, from, to)
@@ -191,7 +200,8 @@ func TestWhatOnlyRedis8Has(t *testing.T) {
 }
 
 func TestNewCommandBeforeTheCutOver(t *testing.T) {
-	from, to := valkey(t), sigrun(t, "--rename-command", "MSETNX", "")
+	t.Parallel()
+	from, to := peer(t), sigrun(t, "rename-command MSETNX ''")
 	do(t, from, "SET k v")
 	m := between(t, from, to)
 	m.onAsk = func() { do(t, from, "MSETNX k other") }
@@ -200,7 +210,8 @@ func TestNewCommandBeforeTheCutOver(t *testing.T) {
 }
 
 func TestSampleCouldMissSkippedModules(t *testing.T) {
-	m := between(t, valkey(t), sigrun(t, "--rdb-skip-modules", "yes"))
+	t.Parallel()
+	m := between(t, peer(t), sigrun(t, "rdb-skip-modules yes"))
 	m.Sample = 10
 	m.fails(t, `--accept "skipped-modules"`)
 }

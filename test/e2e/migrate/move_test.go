@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -10,15 +11,17 @@ import (
 
 	"sigrun/internal/testkit"
 	"sigrun/internal/tools/migrate"
+	"sigrun/test/harness"
 )
 
-func sameDigest(t *testing.T, a, b *testkit.Server) {
+func sameDigest(t *testing.T, a, b *harness.Node) {
 	t.Helper()
-	testkit.Eventually(t, "equal digests", func() bool { return do(t, a, "DEBUG DIGEST").Text == do(t, b, "DEBUG DIGEST").Text })
+	harness.Await(t, "equal digests", func() bool { return a.Digest() == b.Digest() })
 }
 
 func TestInAndBackOut(t *testing.T) {
-	from, to := valkey(t), sigrun(t)
+	t.Parallel()
+	from, to := peer(t), sigrun(t)
 	fill(t, from)
 	for _, direction := range []string{"in", "out"} {
 		w, m := write(t, from, direction), between(t, from, to)
@@ -26,7 +29,7 @@ func TestInAndBackOut(t *testing.T) {
 		m.succeeds(t)
 		w.requireAll(t, to)
 		inCharge(t, to)
-		contains(t, from.Do("SET", "late", "1").Text, "READONLY")
+		contains(t, from.Try("SET", "late", "1").Text, "READONLY")
 		do(t, to, "INCR afterwards")
 		sameDigest(t, from, to)
 
@@ -35,13 +38,14 @@ func TestInAndBackOut(t *testing.T) {
 		contains(t, m.output.String(), "Nothing to do")
 		from, to = to, from
 	}
-	contains(t, do(t, from, "INFO").Text, "sync_full:1\r")
-	contains(t, do(t, to, "INFO").Text, "sync_full:0\r")
+	from.ExpectNumber("sync_full", 1)
+	to.ExpectNumber("sync_full", 0)
 }
 
 // The control: without the fence, the same check must find lost writes.
 func TestControlLosesWrites(t *testing.T) {
-	from, to := valkey(t), sigrun(t)
+	t.Parallel()
+	from, to := peer(t), sigrun(t)
 	w, m := write(t, from, "n"), between(t, from, to)
 	do(t, from, "ACL SETUSER default -config|set")
 	m.NoWayBack, m.WritersStopped = true, true
@@ -53,9 +57,11 @@ func TestControlLosesWrites(t *testing.T) {
 }
 
 func TestOneWay(t *testing.T) {
+	t.Parallel()
 	for forbidden, method := range map[string]string{"FAILOVER": "replication", "PSYNC": "scan"} {
 		t.Run(method, func(t *testing.T) {
-			from, to := valkey(t), sigrun(t)
+			t.Parallel()
+			from, to := peer(t), sigrun(t)
 			fill(t, from)
 			do(t, from, "ACL SETUSER default -"+forbidden)
 			do(t, to, "SET list stale; SELECT 9; SET stale 1")
@@ -68,7 +74,7 @@ func TestOneWay(t *testing.T) {
 			inCharge(t, to)
 			sameDigest(t, from, to)
 			testkit.NoError(t, migrate.Verify(t.Context(), m.Options))
-			contains(t, from.Do("SET", "late", "1").Text, "NOREPLICAS")
+			contains(t, from.Try("SET", "late", "1").Text, "NOREPLICAS")
 			contains(t, do(t, from, "CONFIG GET notify-keyspace-events").String(), `""`)
 			m.fails(t, "already handed over")
 		})
@@ -76,7 +82,8 @@ func TestOneWay(t *testing.T) {
 }
 
 func TestManagedSource(t *testing.T) {
-	from, to := valkey(t, "--notify-keyspace-events", "EA"), sigrun(t)
+	t.Parallel()
+	from, to := peer(t, "notify-keyspace-events EA"), sigrun(t)
 	do(t, from, "ACL SETUSER default -@admin; SET k 1")
 	m := between(t, from, to)
 	m.fails(t, "--writers-stopped")
@@ -84,27 +91,32 @@ func TestManagedSource(t *testing.T) {
 	m.WritersStopped, m.Replace = true, true
 	m.onAsk = func() { do(t, from, "SET k 2") }
 	m.succeeds(t)
-	contains(t, to.Do("GET", "k").Text, "2")
+	contains(t, to.Try("GET", "k").Text, "2")
 	if strings.Count(m.output.String(), "copied 1") != 1 {
 		t.Error("the second write was left to a pass, although it had an event")
 	}
 
 	m.fails(t, "has taken over") // the same command once more
 	do(t, to, "FLUSHALL")
-	m.Source.Addr = intercept(t, from, keepBusy(t, from))
+	m.Source.Addr = intercept(t, from, keepBusy(from))
 	m.fails(t, "a client still writes")
 }
 
 func TestChecks(t *testing.T) {
-	from, to := valkey(t, "--maxmemory-policy", "allkeys-lru"), sigrun(t, "--databases", "4", "--rename-command", "LOLWUT", "ART")
+	t.Parallel()
+	from := peer(t, "maxmemory-policy allkeys-lru")
+	to := sigrun(t, "databases 4", "rename-command LOLWUT ART")
 	do(t, from, "ACL SETUSER app on >secret; ACL SETUSER default -failover; LOLWUT; SELECT 4; SET k v")
-	from.Dial(t).MustDo("SUBSCRIBE", "__sentinel__:hello")
+	from.Dial().MustDo("SUBSCRIBE", "__sentinel__:hello")
 	do(t, to, "SET precious data")
 	m := between(t, from, to)
 	m.fails(t, "nothing was changed")
-	contains(t, m.output.String(), "Valkey 9", "Sigrun ", "1 string", "not empty", "only 4 databases", "--no-way-back",
+	contains(t, m.output.String(), "Sigrun ", "1 string", "not empty", "only 4 databases", "--no-way-back",
 		"Sentinel", `User "app"`, `User "default"`, "LOLWUT", "allkeys-lru")
-	contains(t, to.Do("GET", "precious").Text, "data")
+	if !from.Kind.IsSigrun() {
+		contains(t, m.output.String(), "Valkey 9")
+	}
+	contains(t, to.Try("GET", "precious").Text, "data")
 	inCharge(t, to)
 	between(t, to, to).fails(t, "same server")
 
@@ -114,7 +126,8 @@ func TestChecks(t *testing.T) {
 }
 
 func TestReplaceSparesWhatLooksLive(t *testing.T) {
-	from, to := valkey(t), sigrun(t)
+	t.Parallel()
+	from, to := peer(t), sigrun(t)
 	do(t, from, "SET k old")
 	m := between(t, from, to)
 	m.NoWayBack, m.Replace = true, true
@@ -127,26 +140,29 @@ func TestReplaceSparesWhatLooksLive(t *testing.T) {
 	m.fails(t, "far more keys")
 
 	do(t, from, "FLUSHALL; DEBUG CHANGE-REPL-ID")
-	do(t, to, "CONFIG SET masterauth wrong; REPLICAOF "+strings.Replace(m.Source.Addr, ":", " ", 1))
+	do(t, to, "CONFIG SET masterauth wrong; REPLICAOF "+from.HostPort())
 	m.fails(t, "source is empty")
-	contains(t, to.Do("GET", "k").Text, "new")
+	contains(t, to.Try("GET", "k").Text, "new")
 }
 
 func TestUnreachableSource(t *testing.T) {
-	from, to := valkey(t), sigrun(t)
+	t.Parallel()
+	from, to := peer(t), sigrun(t)
 	m := between(t, from, to)
 	m.Source.PeerAddr, m.Timeout = unusedAddr(t), 100*time.Millisecond
-	testkit.Eventually(t, "a run that the short timeout ends nowhere else", func() bool {
+	harness.Await(t, "a run that the short timeout ends nowhere else", func() bool {
 		do(t, to, "REPLICAOF NO ONE")
 		m.Timeout *= 2
 		err := migrate.Run(t.Context(), m.Options)
-		return err != nil && strings.Contains(err.Error(), "cannot copy the source") && !strings.Contains(err.Error(), "\n")
+		reason := fmt.Sprint(err)
+		return strings.Contains(reason, "cannot copy the source") && !strings.Contains(reason, "\n")
 	})
 	inCharge(t, to)
 }
 
 func TestDifferenceStopsTheCutOver(t *testing.T) {
-	from, to := valkey(t), sigrun(t, "--replica-read-only", "no")
+	t.Parallel()
+	from, to := peer(t), sigrun(t, "replica-read-only no")
 	m := between(t, from, to)
 	m.onEvent = func(text string) {
 		if strings.Contains(text, "has the data") {
@@ -158,24 +174,28 @@ func TestDifferenceStopsTheCutOver(t *testing.T) {
 }
 
 func TestFailedCutOver(t *testing.T) {
-	lag := func(t *testing.T, to *testkit.Server) { do(t, to, "CLIENT PAUSE 600000 WRITE") }
+	t.Parallel()
+	kill := func(_ *testing.T, to *harness.Node) { to.Kill() }
+	lag := func(t *testing.T, to *harness.Node) { do(t, to, "CLIENT PAUSE 600000 WRITE") }
+	lockOut := func(t *testing.T, to *harness.Node) { do(t, to, "ACL SETUSER default resetpass >changed") }
 	for name, c := range map[string]struct {
 		oneWay bool
-		harm   func(t *testing.T, to *testkit.Server)
+		harm   func(t *testing.T, to *harness.Node)
 	}{
-		"target dies":     {harm: func(_ *testing.T, to *testkit.Server) { to.Kill9() }},
+		"target dies":     {harm: kill},
 		"target lags":     {harm: lag},
-		"no way back":     {harm: func(t *testing.T, to *testkit.Server) { do(t, to, "ACL SETUSER default resetpass >changed") }},
-		"dies in a fence": {oneWay: true, harm: func(_ *testing.T, to *testkit.Server) { to.Kill9() }},
+		"no way back":     {harm: lockOut},
+		"dies in a fence": {oneWay: true, harm: kill},
 	} {
 		t.Run(name, func(t *testing.T) {
-			from, to := valkey(t, "--masterauth", "earlier"), sigrun(t)
+			t.Parallel()
+			from, to := peer(t, "masterauth earlier"), sigrun(t)
 			m, harmed := between(t, from, to), false
 			m.NoWayBack, m.MaxPause = c.oneWay, 100*time.Millisecond
 			m.onEvent = func(text string) {
 				if strings.Contains(text, "swap the roles") || strings.Contains(text, "now refuses writes") {
 					c.harm(t, to)
-					from.Do("SET", "last", "write")
+					from.Try("SET", "last", "write")
 					harmed = true
 				}
 			}
@@ -189,11 +209,14 @@ func TestFailedCutOver(t *testing.T) {
 	}
 }
 
-// Each run is stopped one request later than the one before, until one gets through.
+// Each run is stopped one request later than the one before, until one gets through. The quick tests skip
+// most requests.
 func TestStoppedAtEveryRequest(t *testing.T) {
+	t.Parallel()
 	for _, name := range []string{"interrupted", "disconnected", "interrupted scan", "disconnected scan"} {
 		t.Run(name, func(t *testing.T) {
-			from, to := valkey(t, "--masterauth", "a"), sigrun(t, "--masterauth", "b")
+			t.Parallel()
+			from, to := peer(t, "masterauth a"), sigrun(t, "masterauth b")
 			fromBefore, toBefore := settings(from), settings(to)
 			var left atomic.Int64
 			var cancel atomic.Value
@@ -209,7 +232,8 @@ func TestStoppedAtEveryRequest(t *testing.T) {
 				cancel.Load().(context.CancelFunc)()
 				return true
 			})
-			for n := int64(1); ; n++ {
+			stride := int64(harness.Repeats(11, 1, 1))
+			for n := int64(1); ; n += stride {
 				want := do(t, from, "INCR runs").Text
 				ctx, stop := context.WithCancel(t.Context())
 				cancel.Store(stop)
@@ -218,7 +242,7 @@ func TestStoppedAtEveryRequest(t *testing.T) {
 				stop()
 				if err == nil {
 					inCharge(t, to)
-					contains(t, to.Do("GET", "runs").Text, want)
+					contains(t, to.Try("GET", "runs").Text, want)
 					if !m.Scan || left.Load() > 0 {
 						return
 					}
@@ -228,7 +252,7 @@ func TestStoppedAtEveryRequest(t *testing.T) {
 				requireSettings(t, from, fromBefore)
 				requireSettings(t, to, toBefore)
 				inCharge(t, from)
-				if n == 1000 {
+				if n >= 1000 {
 					t.Fatal(err)
 				}
 			}
@@ -238,28 +262,30 @@ func TestStoppedAtEveryRequest(t *testing.T) {
 
 // The cut-over relies on this. Without it, writes would wait for the next periodic acknowledgement.
 func TestClientCanRequestAnAcknowledgement(t *testing.T) {
-	for _, replica := range []*testkit.Server{valkey(t), sigrun(t)} {
-		primary := valkey(t)
+	t.Parallel()
+	for _, replica := range []*harness.Node{peer(t), sigrun(t)} {
+		primary := peer(t)
 		m := between(t, primary, replica)
 		m.Confirm = nil
 		m.succeeds(t)
-		c := replica.Dial(t)
-		testkit.Eventually(t, "far more acknowledgements than one a second", func() bool {
+		c := replica.Dial()
+		harness.Await(t, "far more acknowledgements than one a second", func() bool {
 			for range 20 {
 				testkit.NoError(t, c.SendRaw([]byte(strings.Repeat("REPLCONF GETACK *\r\n", 100))))
 				c.MustDo("PING")
 			}
-			_, stats, _ := strings.Cut(do(t, primary, "INFO commandstats").Text, "cmdstat_replconf:calls=")
-			calls, _, _ := strings.Cut(stats, ",")
-			return testkit.Reply{Text: calls}.Int() > 200
+			return primary.Info("commandstats").Parts("cmdstat_replconf").Int(t, "calls") > 200
 		})
-		contains(t, do(t, primary, "INFO").Text, "connected_slaves:1\r", "sync_partial_ok:0\r")
+		primary.ExpectNumber("connected_slaves", 1)
+		primary.ExpectNumber("sync_partial_ok", 0)
 	}
 }
 
 func TestFenceWaitsForTheLastWrite(t *testing.T) {
-	from, to := valkey(t), sigrun(t)
-	m, source, target := between(t, from, to), from.Dial(t), to.Dial(t)
+	t.Parallel()
+	from, to := peer(t), sigrun(t)
+	m := between(t, from, to)
+	source, target := from.Dial(), to.Dial()
 	m.NoWayBack, m.MaxPause = true, 100*time.Millisecond
 	var once sync.Once
 	m.Source.Addr = intercept(t, from, func(request []byte) bool {
@@ -277,5 +303,5 @@ func TestFenceWaitsForTheLastWrite(t *testing.T) {
 	do(t, to, "CLIENT UNPAUSE")
 	m.MaxPause = patience
 	m.succeeds(t)
-	contains(t, to.Do("GET", "last").Text, "write")
+	contains(t, to.Try("GET", "last").Text, "write")
 }

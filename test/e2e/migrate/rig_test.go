@@ -2,9 +2,9 @@ package migrate
 
 import (
 	"bytes"
-	"io"
 	"net"
-	"strconv"
+	"os"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -14,22 +14,49 @@ import (
 	"sigrun/internal/net/client"
 	"sigrun/internal/testkit"
 	"sigrun/internal/tools/migrate"
+	"sigrun/test/harness"
 )
 
 const patience = time.Minute
 
-func valkey(t *testing.T, args ...string) *testkit.Server {
-	return testkit.StartPeer(t, append(args, "--repl-diskless-sync-delay", "0", "--repl-diskless-load", "swapdb", "--hz", "100")...)
+func TestMain(m *testing.M) {
+	harness.SetParallelism(8)
+	os.Exit(m.Run())
 }
 
-func sigrun(t *testing.T, args ...string) *testkit.Server {
-	return testkit.StartSigrun(t, append(args, "--repl-diskless-sync-delay", "0")...)
+func start(t *testing.T, k harness.Kind, settings ...string) *harness.Node {
+	t.Helper()
+	n := k.With("repl-diskless-sync-delay 0").Start(t, settings...)
+	n.Reconnects = true
+	return n
+}
+
+func sigrun(t *testing.T, settings ...string) *harness.Node {
+	return start(t, harness.Sigrun, settings...)
+}
+
+// valkey starts a real Valkey, or skips the test.
+func valkey(t *testing.T, settings ...string) *harness.Node {
+	return start(t, harness.Valkey.With("repl-diskless-load swapdb", "hz 100"), settings...)
+}
+
+// peer starts a Valkey, or a Sigrun in its place.
+func peer(t *testing.T, settings ...string) *harness.Node {
+	if testkit.All() {
+		return valkey(t, settings...)
+	}
+	return sigrun(t, settings...)
+}
+
+// stack starts a Valkey with modules, or a Sigrun in its place.
+func stack(t *testing.T, settings ...string) *harness.Node {
+	return start(t, harness.ValkeyWithModules.OrSigrun(), settings...)
 }
 
 // do runs commands that are separated by semicolons, on a new connection.
-func do(t *testing.T, s *testkit.Server, commands string) (last testkit.Reply) {
+func do(t *testing.T, s *harness.Node, commands string) (last testkit.Reply) {
 	t.Helper()
-	c := s.Dial(t)
+	c := s.Dial()
 	defer c.Close()
 	for line := range strings.SplitSeq(commands, ";") {
 		args, err := testkit.SplitArgs(strings.Join(strings.Fields(line), " "))
@@ -40,7 +67,7 @@ func do(t *testing.T, s *testkit.Server, commands string) (last testkit.Reply) {
 }
 
 // fill stores a value of each type that takes several pages to read.
-func fill(t *testing.T, s *testkit.Server) {
+func fill(t *testing.T, s *harness.Node) {
 	do(t, s, `EVAL "for i = 1, 600 do
 			redis.call('RPUSH', 'list', i) redis.call('SADD', 'set', 'm' .. i) redis.call('HSET', 'hash', i, i)
 			redis.call('ZADD', 'zset', i / 10, i) redis.call('XADD', 'stream', i, 'f', i) redis.call('PFADD', 'hll', i)
@@ -59,8 +86,8 @@ type migration struct {
 	onEvent func(text string)
 }
 
-func between(t *testing.T, source, target *testkit.Server) *migration {
-	side := func(s *testkit.Server) migrate.Side {
+func between(t *testing.T, source, target *harness.Node) *migration {
+	side := func(s *harness.Node) migrate.Side {
 		return migrate.Side{Endpoint: client.Endpoint{Addr: s.Addr}, PeerAddr: s.Addr}
 	}
 	m := &migration{onAsk: func() {}, onEvent: func(string) {}}
@@ -104,11 +131,18 @@ func contains(t *testing.T, text string, parts ...string) {
 }
 
 // inCharge requires a primary that takes writes and is not paused.
-func inCharge(t *testing.T, s *testkit.Server) {
+func inCharge(t *testing.T, s *harness.Node) {
 	t.Helper()
-	contains(t, do(t, s, "INFO").Text, "role:master", "paused_actions:none", "master_failover_state:no-failover")
+	info := s.Info()
+	state := []string{info["role"], info["paused_actions"], info["master_failover_state"]}
+	if !slices.Equal(state, []string{"master", "none", "no-failover"}) {
+		t.Fatalf("the role, the pause and the failover on port %s are %q", s.Port, state)
+	}
 	do(t, s, "DEL nothing")
 }
+
+// writerPause keeps a writer from burning the CPU. The long tests want the most writes in flight.
+var writerPause = time.Duration(harness.Repeats(1, 0, 0)) * time.Millisecond
 
 // writer increments a counter on one server for as long as that accepts it.
 type writer struct {
@@ -118,8 +152,8 @@ type writer struct {
 	done  sync.WaitGroup
 }
 
-func write(t *testing.T, s *testkit.Server, key string) *writer {
-	w, c := &writer{key: key}, s.Dial(t)
+func write(t *testing.T, s *harness.Node, key string) *writer {
+	w, c := &writer{key: key}, s.Dial()
 	c.Timeout = 2 * patience
 	w.done.Go(func() {
 		for !w.quit.Load() {
@@ -128,9 +162,13 @@ func write(t *testing.T, s *testkit.Server, key string) *writer {
 				return
 			}
 			w.acked.Store(r.Int())
+			time.Sleep(writerPause)
 		}
 	})
-	t.Cleanup(func() { c.Conn().Close(); w.done.Wait() })
+	t.Cleanup(func() {
+		c.Close()
+		w.done.Wait()
+	})
 	w.advance(t)
 	return w
 }
@@ -138,17 +176,17 @@ func write(t *testing.T, s *testkit.Server, key string) *writer {
 // advance waits for a write that began after the call.
 func (w *writer) advance(t *testing.T) {
 	before := w.acked.Load()
-	testkit.Eventually(t, "more writes", func() bool { return w.acked.Load() > before+1 })
+	harness.Await(t, "more writes", func() bool { return w.acked.Load() > before+1 })
 }
 
 // lost stops the writer and counts the acknowledged writes that s lacks.
-func (w *writer) lost(s *testkit.Server) int64 {
+func (w *writer) lost(s *harness.Node) int64 {
 	w.quit.Store(true)
 	w.done.Wait()
-	return w.acked.Load() - s.Do("GET", w.key).Int()
+	return w.acked.Load() - s.Try("GET", w.key).Int()
 }
 
-func (w *writer) requireAll(t *testing.T, s *testkit.Server) {
+func (w *writer) requireAll(t *testing.T, s *harness.Node) {
 	t.Helper()
 	if n := w.lost(s); n != 0 {
 		t.Fatalf("%d acknowledged writes are lost", n)
@@ -157,45 +195,21 @@ func (w *writer) requireAll(t *testing.T, s *testkit.Server) {
 
 // intercept returns the address of a proxy for s. It calls hook before it forwards a request,
 // and cuts the connection instead if hook returns false.
-func intercept(t *testing.T, s *testkit.Server, hook func(request []byte) bool) string {
-	listener, err := net.Listen("tcp", unusedAddr(t))
-	testkit.NoError(t, err)
-	var running sync.WaitGroup
-	t.Cleanup(func() { listener.Close(); running.Wait() })
-	running.Go(func() {
-		for {
-			client, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			running.Go(func() { forward(client, s.Addr, hook) })
+func intercept(t *testing.T, s *harness.Node, hook func(request []byte) bool) string {
+	filter := func(request []byte) []byte {
+		if !hook(request) {
+			return nil
 		}
-	})
-	return listener.Addr().String()
-}
-
-func forward(client net.Conn, addr string, hook func([]byte) bool) {
-	defer client.Close()
-	server, err := net.Dial("tcp", addr)
-	if err != nil {
-		return
+		return request
 	}
-	defer server.Close()
-	go io.Copy(client, server)
-	for buf := make([]byte, 64<<10); ; {
-		n, err := client.Read(buf)
-		if err != nil || !hook(buf[:n]) {
-			return
-		}
-		server.Write(buf[:n])
-	}
+	return harness.NewFilteringProxy(t, s.Addr, harness.Filters{Requests: filter}).Addr
 }
 
 // keepBusy returns a proxy hook that changes the key "hot" before each read of a string, until
 // writes are paused.
-func keepBusy(t *testing.T, s *testkit.Server) func([]byte) bool {
+func keepBusy(s *harness.Node) func([]byte) bool {
 	var mu sync.Mutex
-	c, paused := s.Dial(t), false
+	c, paused := s.Dial(), false
 	c.MustDo("INCR", "hot")
 	return func(request []byte) bool {
 		mu.Lock()
@@ -208,4 +222,4 @@ func keepBusy(t *testing.T, s *testkit.Server) func([]byte) bool {
 	}
 }
 
-func unusedAddr(t *testing.T) string { return "127.0.0.1:" + strconv.Itoa(testkit.FreePort(t)) }
+func unusedAddr(t *testing.T) string { return net.JoinHostPort(harness.Host, harness.FreePort(t)) }

@@ -7,19 +7,20 @@ import (
 
 	"sigrun/internal/testkit"
 	"sigrun/internal/tools/migrate"
+	"sigrun/test/harness"
 )
 
 // settings returns all that the tool may change.
-func settings(s *testkit.Server) (text string) {
+func settings(s *harness.Node) (text string) {
 	const names = `masteruser masterauth tls-replication replica-announce-ip replica-announce-port
 		notify-keyspace-events min-replicas-to-write min-replicas-max-lag`
 	for name := range strings.FieldsSeq(names) {
-		text += s.Do("CONFIG", "GET", name).String()
+		text += s.Try("CONFIG", "GET", name).String()
 	}
 	return text
 }
 
-func requireSettings(t *testing.T, s *testkit.Server, want string) {
+func requireSettings(t *testing.T, s *harness.Node, want string) {
 	t.Helper()
 	if got := settings(s); got != want {
 		t.Fatalf("the settings are\n%s\nand were\n%s", got, want)
@@ -27,7 +28,7 @@ func requireSettings(t *testing.T, s *testkit.Server, want string) {
 }
 
 // withLogins returns a migration in which each server has a user with a password of its own.
-func withLogins(t *testing.T, from, to *testkit.Server) *migration {
+func withLogins(t *testing.T, from, to *harness.Node) *migration {
 	do(t, from, "ACL SETUSER old on >old-password ~* &* +@all")
 	do(t, to, "ACL SETUSER new on >new-password ~* &* +@all")
 	m := between(t, from, to)
@@ -37,16 +38,17 @@ func withLogins(t *testing.T, from, to *testkit.Server) *migration {
 }
 
 // reconnects requires that a replica can log in to its primary again.
-func reconnects(t *testing.T, replica, primary *testkit.Server) {
+func reconnects(t *testing.T, replica, primary *harness.Node) {
 	t.Helper()
 	do(t, replica, "CLIENT KILL TYPE master")
 	want := do(t, primary, "INCR reconnections").Text
-	testkit.Eventually(t, "the write", func() bool { return replica.Do("GET", "reconnections").Text == want })
+	harness.Await(t, "the write", func() bool { return replica.Try("GET", "reconnections").Text == want })
 }
 
 func TestSettingsAreRestored(t *testing.T) {
-	from := valkey(t, "--masterauth", "of-the-old-group")
-	to := sigrun(t, "--masterauth", "of-the-new-group", "--replica-announce-ip", "new.example")
+	t.Parallel()
+	from := peer(t, "masterauth of-the-old-group")
+	to := sigrun(t, "masterauth of-the-new-group", "replica-announce-ip new.example")
 	fromBefore, toBefore := settings(from), settings(to)
 	m := withLogins(t, from, to)
 	confirm := m.Confirm
@@ -79,7 +81,8 @@ func TestSettingsAreRestored(t *testing.T) {
 }
 
 func TestLaterChangesOfTheUserStay(t *testing.T) {
-	from, to := valkey(t), sigrun(t)
+	t.Parallel()
+	from, to := peer(t), sigrun(t)
 	m := withLogins(t, from, to)
 	m.onAsk = func() { do(t, to, "CONFIG SET masterauth rotated") }
 	m.succeeds(t)
@@ -87,7 +90,8 @@ func TestLaterChangesOfTheUserStay(t *testing.T) {
 }
 
 func TestSourcePasswordGoesWithoutNotes(t *testing.T) {
-	from, to := valkey(t), sigrun(t)
+	t.Parallel()
+	from, to := peer(t), sigrun(t)
 	m := withLogins(t, from, to)
 	first := m.Options
 	first.Confirm, first.StateDir = nil, ""
@@ -97,9 +101,11 @@ func TestSourcePasswordGoesWithoutNotes(t *testing.T) {
 }
 
 func TestSecondRunCopiesAgain(t *testing.T) {
-	for name, start := range map[string]func(*testing.T, ...string) *testkit.Server{"sigrun": sigrun, "valkey": valkey} {
+	t.Parallel()
+	targets := map[string]func(*testing.T, ...string) *harness.Node{"sigrun": sigrun, "valkey": valkey}
+	for name, startTarget := range targets {
 		t.Run(name, func(t *testing.T) {
-			from, to := valkey(t), start(t, "--replica-read-only", "no")
+			from, to := peer(t), startTarget(t, "--replica-read-only", "no")
 			do(t, from, "SET k right")
 			m := between(t, from, to)
 			m.onEvent = func(text string) {
@@ -111,7 +117,7 @@ func TestSecondRunCopiesAgain(t *testing.T) {
 
 			m.onEvent = func(string) {}
 			m.fails(t, "needs --replace")
-			contains(t, to.Do("GET", "k").Text, "wrong")
+			contains(t, to.Try("GET", "k").Text, "wrong")
 
 			if name == "sigrun" {
 				m.Replace = true
@@ -120,7 +126,7 @@ func TestSecondRunCopiesAgain(t *testing.T) {
 			}
 			m.succeeds(t)
 			inCharge(t, to)
-			contains(t, to.Do("GET", "k").Text, "right")
+			contains(t, to.Try("GET", "k").Text, "right")
 		})
 	}
 }

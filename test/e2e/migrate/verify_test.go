@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"strings"
 	"testing"
 
 	"sigrun/internal/testkit"
 	"sigrun/internal/tools/migrate"
+	"sigrun/test/harness"
 )
 
 func (m *migration) verifies(t *testing.T, want error, says ...string) {
@@ -20,7 +22,9 @@ func (m *migration) verifies(t *testing.T, want error, says ...string) {
 }
 
 func TestVerifyFindsEachDifference(t *testing.T) {
-	a, b := valkey(t, "--hll-sparse-max-bytes", "0", "--hash-max-listpack-entries", "1000", "--zset-max-listpack-entries", "1000"), sigrun(t)
+	t.Parallel()
+	a := peer(t, "hll-sparse-max-bytes 0", "hash-max-listpack-entries 1000", "zset-max-listpack-entries 1000")
+	b := sigrun(t)
 	fill(t, a)
 	fill(t, b)
 	do(t, b, "PFCOUNT hll")
@@ -53,8 +57,20 @@ func TestVerifyFindsEachDifference(t *testing.T) {
 	}
 }
 
+// served reports whether the tree still has the module of a command line.
+func served(line string) bool {
+	switch prefix, _, _ := strings.Cut(line, "."); prefix {
+	case "TS":
+		return testkit.HasModule("timeseries")
+	case "BF", "CF", "CMS", "TOPK", "TDIGEST":
+		return testkit.HasModule("bloom")
+	}
+	return true
+}
+
 func TestVerifyModuleTypes(t *testing.T) {
-	a, b := testkit.StartModulePeer(t), sigrun(t)
+	t.Parallel()
+	a, b := stack(t), sigrun(t)
 	m := between(t, a, b)
 	for _, c := range [][2]string{
 		{"JSON.SET json $ [1]", "JSON.ARRAPPEND json $ 2"},
@@ -72,6 +88,9 @@ func TestVerifyModuleTypes(t *testing.T) {
 		{"TDIGEST.CREATE digest; TDIGEST.ADD digest 0.1", "TDIGEST.ADD digest 2"},
 		{"FT.SUGADD words a 1", "FT.SUGADD words b 1"},
 	} {
+		if !served(c[0]) {
+			continue
+		}
 		do(t, a, c[0])
 		do(t, b, c[0]+";"+c[1])
 		m.verifies(t, migrate.ErrDifferent, "the value")
@@ -81,7 +100,9 @@ func TestVerifyModuleTypes(t *testing.T) {
 }
 
 func TestVerifyNamesWhatItCannotDecide(t *testing.T) {
-	a, b := testkit.StartModulePeer(t), sigrun(t)
+	testkit.NeedModule(t, "bloom")
+	t.Parallel()
+	a, b := stack(t), sigrun(t)
 	do(t, a, "TOPK.RESERVE top 3; TOPK.ADD top a; TDIGEST.CREATE digest; TDIGEST.ADD digest 1 2 9")
 	do(t, b, "TOPK.RESERVE top 3; TOPK.ADD top b; TDIGEST.CREATE digest; TDIGEST.ADD digest 1 8 9")
 	m := between(t, a, b)
@@ -96,7 +117,8 @@ func TestVerifyNamesWhatItCannotDecide(t *testing.T) {
 }
 
 func TestVerifySample(t *testing.T) {
-	a, b := valkey(t), sigrun(t)
+	t.Parallel()
+	a, b := peer(t), sigrun(t)
 	do(t, a, "DEBUG POPULATE 1000; SELECT 1; SET lonely 1")
 	do(t, b, "DEBUG POPULATE 1000")
 	m := between(t, a, b)
@@ -106,10 +128,11 @@ func TestVerifySample(t *testing.T) {
 }
 
 func TestVerifyBusyKeys(t *testing.T) {
-	a, b := valkey(t), sigrun(t)
+	t.Parallel()
+	a, b := peer(t), sigrun(t)
 	do(t, b, "SET hot 0")
 	m := between(t, a, b)
-	busy := keepBusy(t, a)
+	busy := keepBusy(a)
 	m.Source.Addr = intercept(t, a, busy)
 	m.verifies(t, migrate.ErrBusy, "0 different, 1 too busy")
 	do(t, a, "SET neighbour 1")
@@ -121,7 +144,7 @@ func TestVerifyBusyKeys(t *testing.T) {
 
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
-	busy = keepBusy(t, a)
+	busy = keepBusy(a)
 	m.Source.Addr = intercept(t, a, func(request []byte) bool {
 		if bytes.Contains(request, []byte("PAUSE")) {
 			interrupt()
@@ -135,9 +158,10 @@ func TestVerifyBusyKeys(t *testing.T) {
 }
 
 func TestVerifyVectorSets(t *testing.T) {
-	source, target := testkit.StartRedis(t, "8.2"), sigrun(t) // only the target has VRANGE
-	for _, s := range []*testkit.Server{source, target} {
-		s.Dial(t).MustDo("EVAL", "for i = 1, 600 do redis.call('VADD', 'v', 'VALUES', 2, i, 300, i, 'EF', 10) end", "0")
+	t.Parallel()
+	source, target := start(t, harness.Redis82.OrSigrun()), sigrun(t) // Redis 8.2 lacks VRANGE
+	for _, s := range []*harness.Node{source, target} {
+		s.Do("EVAL", "for i = 1, 600 do redis.call('VADD', 'v', 'VALUES', 2, i, 300, i, 'EF', 10) end", "0")
 	}
 	for _, change := range []string{"VADD v VALUES 2 -1 0 99", "VSETATTR v 1 {}", "VREM v 400"} {
 		between(t, source, target).verifies(t, nil)

@@ -35,7 +35,7 @@ func TestChains(t *testing.T) {
 			for _, f := range faults {
 				fleet.suffer(f)
 			}
-			for range harness.Repeats(0, 200) {
+			for range harness.Repeats(0, 0, 200) {
 				fleet.suffer(faults[fleet.load.Random.Uint64n(uint64(len(faults)))])
 			}
 		})

@@ -16,7 +16,7 @@ import (
 func TestWaitSurvivesFailover(t *testing.T) {
 	t.Parallel()
 	for _, kinds := range [][2]harness.Kind{{sigrun, sigrun}, {sigrun, valkey}, {valkey, sigrun}} {
-		for range harness.Repeats(1, 50) {
+		for range harness.Repeats(1, 1, 50) {
 			t.Run(describe(kinds[:]...), func(t *testing.T) {
 				harness.Need(t, kinds[:]...)
 				testkit.NoError(t, killAfterWait(t, kinds[0], kinds[1]))
@@ -105,7 +105,7 @@ func TestKillAtAnyByteOfSync(t *testing.T) {
 					testkit.Long(t, "each kill costs a start")
 				}
 				s := newInterruptedSync(t, k, m.setting)
-				meanStride := uint64(harness.Repeats(80, 1))
+				meanStride := uint64(harness.Repeats(200, 80, 1))
 				for at := syncBytes; at >= 0; at -= 1 + int(s.load.Random.Uint64n(2*meanStride-1)) {
 					if err := s.killAt(at); err != nil {
 						t.Fatalf("killed after %d bytes: %v", at, err)

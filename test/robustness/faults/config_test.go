@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"sigrun/test/harness"
 )
 
 // longComment makes the file of settings take several pages.
@@ -18,7 +20,7 @@ const maxRewriting = 5 * time.Millisecond
 // TestKillInConfigRewrite is P12: whenever the server dies, the file of settings is
 // the old one or the new one, whole.
 func TestKillInConfigRewrite(t *testing.T) {
-	if err := killsInRewrite(t, count(10, 1000)); err != nil {
+	if err := killsInRewrite(t, harness.Repeats(3, 10, 1000)); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -34,26 +36,24 @@ func TestControlConfigRewrite(t *testing.T) {
 // killsInRewrite kills servers while they rewrite two settings that are always the
 // same number.
 func killsInRewrite(t *testing.T, kills int) error {
-	chance := source(t)
-	l := &life{t: t, dir: quickDir(t, 64<<20), args: []string{"conf", "--save", ""}}
+	random := source(t)
+	l := &life{t: t, dir: quickDir(t, lifeBytes), args: []string{"conf"}}
 	l.file("conf", "hash-max-listpack-entries 1\n"+longComment+"set-max-intset-entries 1\n")
 	latest, rewritten := 1, 1 // the last number that was set, and that is known to be in the file
 	for kill := range kills {
 		if err := l.start(); err != nil {
 			return err
 		}
-		if l.p.gone() {
+		if l.p.Exited() {
 			return fmt.Errorf("kill %d: the server does not start any more", kill)
 		}
-		timer := time.AfterFunc(time.Duration(chance.Uint64n(uint64(maxRewriting))), func() { _ = l.p.cmd.Process.Kill() })
-		for err := error(nil); err == nil; {
+		timer := time.AfterFunc(time.Duration(random.Uint64n(uint64(maxRewriting))), l.p.Kill9)
+		for {
 			latest++
-			if err = l.do("CONFIG", "SET", "hash-max-listpack-entries", fmt.Sprint(latest), "set-max-intset-entries", fmt.Sprint(latest)); err == nil {
-				err = l.do("CONFIG", "REWRITE")
+			if l.rewriteNumbers(latest) != nil {
+				break
 			}
-			if err == nil {
-				rewritten = latest
-			}
+			rewritten = latest
 		}
 		timer.Stop()
 		l.p.kill()
@@ -63,6 +63,15 @@ func killsInRewrite(t *testing.T, kills int) error {
 		}
 	}
 	return nil
+}
+
+// rewriteNumbers sets both settings to n, and rewrites the file.
+func (l *life) rewriteNumbers(n int) error {
+	number := fmt.Sprint(n)
+	if err := l.do("CONFIG", "SET", "hash-max-listpack-entries", number, "set-max-intset-entries", number); err != nil {
+		return err
+	}
+	return l.do("CONFIG", "REWRITE")
 }
 
 var bothNumbers = regexp.MustCompile(`(?m)^(hash-max-listpack-entries|set-max-intset-entries) (\d+)$`)

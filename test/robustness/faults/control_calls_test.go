@@ -40,8 +40,8 @@ func TestControlCalls(t *testing.T) {
 func failingWrite(t *testing.T) error {
 	inject(t, fault{kind: "write", place: variants.AppendToAOF, nth: 5, errno: syscall.EIO})
 	defer noInjection()
-	l := &life{t: t, dir: quickDir(t, 64<<20), args: append(mode("always"), "--save", ""), logged: true}
-	if err := steps(func() error { return l.start() }, func() error { return l.set(5) }); err != nil {
+	l := &life{t: t, dir: quickDir(t, lifeBytes), args: mode("always"), logged: true}
+	if err := steps(l.starting(), l.setting(5)); err != nil {
 		return err
 	}
 	l.p.kill()

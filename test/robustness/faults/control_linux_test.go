@@ -2,6 +2,7 @@ package faults
 
 import (
 	"testing"
+	"time"
 )
 
 // controlCuts is how often a control's power may be cut before it has to have failed.
@@ -47,7 +48,7 @@ func TestControlFull(t *testing.T) {
 	})
 	t.Run("always", func(t *testing.T) {
 		lack(t, "exit")
-		if f := fullAlways(t); len(f.complaints) == 0 {
+		if f := fullAlways(t, 5*time.Second); len(f.complaints) == 0 {
 			t.Error("that the server went on was not noticed")
 		}
 	})

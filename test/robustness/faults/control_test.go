@@ -19,7 +19,7 @@ func TestControlKill(t *testing.T) {
 			v := killRepeatedly(t, testkit.StartSigrun(t, mode(policy)...), controlKills)
 			t.Log(v)
 			if v.lost == 0 {
-				t.Errorf("no acknowledged write was lost in %d kills of a server that does not write them first", v.kills)
+				t.Errorf("no acknowledged write was lost in %d kills", v.kills)
 			}
 		})
 	}
@@ -28,7 +28,9 @@ func TestControlKill(t *testing.T) {
 // TestControlJudge: each kind of trouble is told from the others.
 func TestControlJudge(t *testing.T) {
 	h := &history{name: "h"}
-	for _, w := range []write{{state: acked}, {state: acked}, {state: refused}, {multi: true, state: unknown}, {state: unknown}} {
+	for _, w := range []write{
+		{state: acked}, {state: acked}, {state: refused}, {multi: true, state: unknown}, {state: unknown},
+	} {
 		h.add(w)
 	}
 	for _, c := range []struct {

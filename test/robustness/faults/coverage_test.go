@@ -2,12 +2,13 @@ package faults
 
 import (
 	"maps"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
+
+	"sigrun/test/harness"
 )
 
 // maxFaults is how many calls fail in one life at most.
@@ -24,13 +25,26 @@ var unreached = []string{
 
 // needSpecialFiles are calls that take a file that is a mount point, one that no manifest
 // lists, or a snapshot in doubt. No life has these. The tests of packages vfs, persist and aof have.
-var needSpecialFiles = regexp.MustCompile(`^internal/sys/vfs/inplace.go|^internal/sys/vfs.FinishStaged|^internal/storage/aof/directory.go.*kept|` +
-	`^internal/persist/survey.go.*(kept|fsys|Available)|^internal/persist.sumOfFile|` +
-	`IsMountPoint|replaceWithin|replaceStaged|^internal/persist/open.go.*(OpenData|f.Close|FinishStaged)|^internal/persist/load.go.*fsys.Stat`)
+var needSpecialFiles = anyOf(
+	`^internal/sys/vfs/inplace.go`,
+	`^internal/sys/vfs.FinishStaged`,
+	`^internal/storage/aof/directory.go.*kept`,
+	`^internal/persist/survey.go.*(kept|fsys|Available)`,
+	`^internal/persist.sumOfFile`,
+	`^internal/persist/open.go.*(OpenData|f.Close|FinishStaged)`,
+	`^internal/persist/load.go.*fsys.Stat`,
+	`IsMountPoint|replaceWithin|replaceStaged`,
+)
 
 // needReplication are calls that only a full sync makes, and no life has a second server.
 // Package persist and test/e2e/replication inject faults into full syncs.
-var needReplication = regexp.MustCompile(`^internal/repl/|^internal/persist(/(download|export|import)\.go|\..*(download|importer))`)
+var needReplication = anyOf(
+	`^internal/repl/`,
+	`^internal/persist/(download|export|import)\.go`,
+	`^internal/persist\..*(download|importer)`,
+)
+
+func anyOf(patterns ...string) *regexp.Regexp { return regexp.MustCompile(strings.Join(patterns, "|")) }
 
 // target is a call to be made to fail, and how to get to it.
 type target struct {
@@ -64,7 +78,8 @@ func (c *coverage) note(life string, in *injection, faults ...fault) {
 		}
 		if key := kind + way; !c.found[key] {
 			c.found[key] = true
-			c.queue = append(c.queue, target{fault: fault{kind: kind, place: way, nth: 1, errno: syscall.EIO}, life: life, first: faults})
+			failure := fault{kind: kind, place: way, nth: 1, errno: syscall.EIO}
+			c.queue = append(c.queue, target{fault: failure, life: life, first: faults})
 		}
 	}
 	for _, line := range lines(in.hits) {
@@ -94,6 +109,15 @@ func (c *coverage) try(to target) {
 	}
 }
 
+// TestLives is the baseline of P6, with the server as it is shipped: without a fault, no life loses anything.
+func TestLives(t *testing.T) {
+	for _, name := range slices.Sorted(maps.Keys(lives)) {
+		if _, err := live(t, name); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
 // TestFailingCalls is P6: each call to the file system fails once. Nothing that
 // was promised is lost, nothing crashes, and what can go on does. Some calls are
 // made only when another one has failed: then both fail.
@@ -113,9 +137,9 @@ func TestFailingCalls(t *testing.T) {
 		}
 		c.note(name, in)
 	}
-	chance := source(t)
-	for tries := count(12, 1<<20); tries > 0 && len(c.queue) > 0; tries-- {
-		i := int(chance.Uint64n(uint64(len(c.queue))))
+	random := source(t)
+	for tries := harness.Repeats(12, 12, 1<<20); tries > 0 && len(c.queue) > 0; tries-- {
+		i := int(random.Uint64n(uint64(len(c.queue))))
 		to := c.queue[i]
 		c.queue = slices.Delete(c.queue, i, i+1)
 		c.try(to)
@@ -124,10 +148,11 @@ func TestFailingCalls(t *testing.T) {
 	for s, hit := range c.sites {
 		if !hit {
 			missed++
-			if os.Getenv("SIGRUN_FAULTS") == "all" {
+			if harness.Exhaustive() {
 				t.Errorf("no fault has hit %s", s)
 			}
 		}
 	}
-	t.Logf("%d of %d ways to a call, %d of %d calls in the source have failed", c.tried, len(c.found), len(c.sites)-missed, len(c.sites))
+	t.Logf("%d of %d ways to a call have failed, and %d of %d calls in the source",
+		c.tried, len(c.found), len(c.sites)-missed, len(c.sites))
 }

@@ -14,6 +14,7 @@ import (
 
 	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
 const (
@@ -37,10 +38,10 @@ type syncer struct {
 // cut began, which is what silence is for.
 func TestCut(t *testing.T) {
 	d := newDisk(t, diskSize)
-	chance := source(t)
+	random := source(t)
 	late, vanished := 0, 0
-	for round := range count(20, 1000) {
-		for _, s := range syncUntilCut(t, d, round, chance) {
+	for round := range harness.Repeats(20, 20, 1000) {
+		for _, s := range syncUntilCut(t, d, round, random) {
 			info, err := os.Stat(s.path)
 			size := int64(0)
 			if err == nil {
@@ -74,7 +75,7 @@ func TestNotMounted(t *testing.T) {
 }
 
 // syncUntilCut has all syncers work on d until its power is cut, and restores it.
-func syncUntilCut(t *testing.T, d *disk, round int, chance *rng.Source) []*syncer {
+func syncUntilCut(t *testing.T, d *disk, round int, random *rng.Source) []*syncer {
 	var all []*syncer
 	var cutting atomic.Bool
 	var done sync.WaitGroup
@@ -83,7 +84,7 @@ func syncUntilCut(t *testing.T, d *disk, round int, chance *rng.Source) []*synce
 		all = append(all, s)
 		done.Go(func() { s.work(&cutting) })
 	}
-	time.Sleep(time.Duration(chance.Uint64n(uint64(longestLife))))
+	time.Sleep(time.Duration(random.Uint64n(uint64(longestLife))))
 	cutting.Store(true)
 	d.cut()
 	done.Wait()

@@ -7,18 +7,23 @@ import (
 	"testing"
 
 	"sigrun/internal/base/clock"
+	"sigrun/internal/base/rng"
 	"sigrun/internal/storage/aof"
 	"sigrun/internal/sys/logs"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
 const (
 	aofBytes   = 64 << 10
 	aofDir     = "appendonlydir"
 	aofName    = "appendonly.aof"
-	twoIncrs   = "file appendonly.aof.1.base.aof seq 1 type b\nfile appendonly.aof.1.incr.aof seq 1 type i\nfile appendonly.aof.2.incr.aof seq 2 type i\n"
 	keysBefore = 3 // in each of the files before the last
+
+	twoIncrs = "file appendonly.aof.1.base.aof seq 1 type b\n" +
+		"file appendonly.aof.1.incr.aof seq 1 type i\n" +
+		"file appendonly.aof.2.incr.aof seq 2 type i\n"
 )
 
 // madeAOF is the bytes of an append-only file that sets key:from, key:from+1 and so
@@ -123,10 +128,11 @@ func loadAOF(disk vfs.FS, truncated bool) (keys int, wrong string, err error) {
 // command or transaction, and shortened to it, or refused if that is wanted; and
 // if it is not the last file it is always refused.
 func TestTailCut(t *testing.T) {
-	base, incr, last := someKeys(0), someKeys(keysBefore), makeAOF(aofBytes, 2*keysBefore)
-	chance := source(t)
-	step := uint64(count(100, 1))
-	for off := int(chance.Uint64n(step)); off < len(last.text); off += 1 + int(chance.Uint64n(2*step-1)) {
+	base, incr := someKeys(0), someKeys(keysBefore)
+	last := makeAOF(aofBytes, 2*keysBefore)
+	random := source(t)
+	step := uint64(harness.Repeats(1000, 100, 1))
+	for off := int(random.Uint64n(step)); off < len(last.text); off += 1 + int(random.Uint64n(2*step-1)) {
 		end, sets := last.at(off)
 		disk := onDisk(t, twoIncrs, base.text, incr.text, last.text[:off])
 		_, wrong, err := loadAOF(disk, false)
@@ -164,12 +170,13 @@ func someKeys(from int) *madeAOF {
 // TestFlips is P10: a bit that is not what it was is noticed wherever it changes
 // the form of a command; nothing panics.
 func TestFlips(t *testing.T) {
-	base, incr, last := someKeys(0), someKeys(keysBefore), makeAOF(8<<10, 2*keysBefore)
+	base, incr := someKeys(0), someKeys(keysBefore)
+	last := makeAOF(8<<10, 2*keysBefore)
 	whole := 2*keysBefore + last.sets[len(last.sets)-1]
-	chance := source(t)
+	random := source(t)
 	loaded := 0
-	for range count(2000, 10_000) {
-		at, bit := int(chance.Uint64n(uint64(len(last.text)))), byte(1)<<chance.Uint64n(8)
+	for range harness.Repeats(200, 2000, 10_000) {
+		at, bit := int(random.Uint64n(uint64(len(last.text)))), byte(1)<<random.Uint64n(8)
 		text := []byte(last.text)
 		text[at] ^= bit
 		keys, _, err := loadAOF(onDisk(t, twoIncrs, base.text, incr.text, string(text)), false)
@@ -180,8 +187,9 @@ func TestFlips(t *testing.T) {
 			loaded++
 		}
 		manifest := []byte(twoIncrs)
-		manifest[chance.Uint64n(uint64(len(manifest)))] ^= bit
-		if keys, _, err := loadAOF(onDisk(t, string(manifest), base.text, incr.text, last.text), false); err == nil && keys > whole {
+		manifest[random.Uint64n(uint64(len(manifest)))] ^= bit
+		keys, _, err = loadAOF(onDisk(t, string(manifest), base.text, incr.text, last.text), false)
+		if err == nil && keys > whole {
 			t.Errorf("manifest %q: %d keys of %d", manifest, keys, whole)
 		}
 	}
@@ -190,8 +198,9 @@ func TestFlips(t *testing.T) {
 
 // TestTailCutStarts is P9 with real servers, each started twice on what was left.
 func TestTailCutStarts(t *testing.T) {
-	for range count(2, 200) {
-		if err := tailCutStart(t); err != nil {
+	random := source(t)
+	for range harness.Repeats(2, 2, 200) {
+		if err := tailCutStart(t, random); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -200,20 +209,20 @@ func TestTailCutStarts(t *testing.T) {
 // TestControlTailCut: a server that cuts too much off is found out.
 func TestControlTailCut(t *testing.T) {
 	lack(t, "aim")
+	random := source(t)
 	for range 20 {
-		if tailCutStart(t) != nil {
+		if tailCutStart(t, random) != nil {
 			return
 		}
 	}
 	t.Error("a byte too many was cut off, and nobody noticed")
 }
 
-func tailCutStart(t *testing.T) error {
-	chance := source(t)
+func tailCutStart(t *testing.T, random *rng.Source) error {
 	log := makeAOF(8<<10, 0)
-	off := 1 + int(chance.Uint64n(uint64(len(log.text)-1)))
+	off := 1 + int(random.Uint64n(uint64(len(log.text)-1)))
 	_, sets := log.at(off)
-	l := &life{t: t, dir: quickDir(t, 64<<20), args: append(mode("always"), "--save", "")}
+	l := &life{t: t, dir: quickDir(t, lifeBytes), args: mode("always")}
 	l.file(aofDir+"/"+aofName+".1.incr.aof", log.text[:off])
 	l.file(aofDir+"/"+aofName+".manifest", oneIncrement)
 	for start := range 2 {

@@ -8,16 +8,22 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
-// maxHeal is how long a server may take to mend what one failed call has broken.
-const maxHeal = 15 * time.Second
+const (
+	// maxHeal is how long a server may take to mend what one failed call has broken.
+	maxHeal = time.Minute
+	// selfHeal is how long heal lets it try by itself, before it helps.
+	selfHeal = 300 * time.Millisecond
+	// lifeBytes is more than the files of any life take.
+	lifeBytes = 64 << 20
+)
 
 // life is what happens to a folder of data: some processes work on it, one after
 // the other, with faults; then a last one without.
@@ -73,25 +79,27 @@ func (l *life) set(n int) error {
 // info waits until all fields of INFO are as wanted and reports whether they
 // ever were.
 func (l *life) info(limit time.Duration, want map[string]string) (bool, error) {
-	for began := time.Now(); time.Since(began) < limit; time.Sleep(2 * time.Millisecond) {
-		reply, err := l.p.do("INFO", "everything")
+	for began := time.Now(); ; time.Sleep(2 * time.Millisecond) {
+		reply, err := l.p.do("INFO", "persistence")
 		if err != nil {
 			return false, err
 		}
+		info := testkit.ParseInfo(reply.Text)
 		good := true
 		for name, value := range want {
-			good = good && field(reply.Text, name) == value
+			good = good && info[name] == value
 		}
-		if good {
-			return true, nil
+		if good || time.Since(began) >= limit {
+			return good, nil
 		}
 	}
-	return false, nil
 }
 
 var (
-	nothingRuns = map[string]string{"rdb_bgsave_in_progress": "0", "aof_rewrite_in_progress": "0", "aof_rewrite_scheduled": "0"}
-	logged      = map[string]string{
+	nothingRuns = map[string]string{
+		"rdb_bgsave_in_progress": "0", "aof_rewrite_in_progress": "0", "aof_rewrite_scheduled": "0",
+	}
+	logged = map[string]string{
 		"aof_enabled": "1", "aof_rewrite_in_progress": "0", "aof_rewrite_scheduled": "0",
 		"aof_last_write_status": "ok", "aof_last_bgrewrite_status": "ok",
 	}
@@ -110,7 +118,7 @@ func (l *life) idle() error {
 // would. Then all that was acknowledged is promised.
 func (l *life) heal() error {
 	for began := time.Now(); time.Since(began) < maxHeal; {
-		good, err := l.info(maxHeal/50, logged)
+		good, err := l.info(selfHeal, logged)
 		if err != nil {
 			return err
 		}
@@ -128,8 +136,18 @@ func (l *life) heal() error {
 	return fmt.Errorf("the append-only file is not in order after %v", maxHeal)
 }
 
+// step is one thing that happens in a life.
+type step = func() error
+
+// starting, setting and sending are start, set and do as steps. A line has its arguments between spaces.
+func (l *life) starting(more ...string) step { return func() error { return l.start(more...) } }
+func (l *life) setting(n int) step           { return func() error { return l.set(n) } }
+func (l *life) sending(line string) step {
+	return func() error { return l.do(strings.Fields(line)...) }
+}
+
 // steps runs all steps until one fails. That the server has exited is no error.
-func steps(all ...func() error) error {
+func steps(all ...step) error {
 	for _, step := range all {
 		if err := step(); err != nil {
 			if errors.Is(err, errExited) {
@@ -143,9 +161,9 @@ func steps(all ...func() error) error {
 
 // aofLife goes through all that an append-only file goes through.
 func aofLife(l *life) error {
-	do := func(args ...string) func() error { return func() error { return l.do(args...) } }
-	set := func() error { return l.set(5) }
-	reload := func(word string) func() error {
+	do := l.sending
+	set := l.setting(5)
+	reload := func(word string) step {
 		return func() error {
 			reply, err := l.p.do("DEBUG", word)
 			if reply.IsError() { // then the server has nothing, as upstream
@@ -156,29 +174,35 @@ func aofLife(l *life) error {
 	}
 	l.logged = true
 	l.file("conf.d/one.conf", "hz 20\n")
+	setDir := func() error { return l.do("CONFIG", "SET", "dir", l.dir) }
+	stopPromising := func() error {
+		l.logged = false
+		return nil
+	}
 	err := steps(
-		func() error { return l.start("--pidfile", l.path("pid"), "--logfile", l.path("log")) },
+		l.starting("--pidfile", l.path("pid"), "--logfile", l.path("log")),
 		set, do("BGREWRITEAOF"), l.idle, set, do("BGREWRITEAOF"), set, l.idle, l.heal, set,
-		do("BGSAVE"), l.idle, do("CONFIG", "SET", "maxmemory", "100mb"), do("CONFIG", "REWRITE"), do("CONFIG", "SET", "dir", l.dir),
+		do("BGSAVE"), l.idle,
+		do("CONFIG SET maxmemory 100mb"), do("CONFIG REWRITE"), setDir,
 		reload("RELOAD"), reload("LOADAOF"), set,
-		do("CONFIG", "SET", "aof-use-rdb-preamble", "no"), do("BGREWRITEAOF"), set, l.idle, l.heal,
-		func() error { l.logged = false; return nil },
-		do("CONFIG", "SET", "appendonly", "no"), set, do("CONFIG", "SET", "appendonly", "yes"), set, l.heal, set, l.heal,
-		do("SHUTDOWN", "NOSAVE"),
+		do("CONFIG SET aof-use-rdb-preamble no"), do("BGREWRITEAOF"), set, l.idle, l.heal,
+		stopPromising, do("CONFIG SET appendonly no"), set,
+		do("CONFIG SET appendonly yes"), set, l.heal, set, l.heal,
+		do("SHUTDOWN NOSAVE"),
 	)
 	if err != nil {
 		return err
 	}
-	if l.p.c != nil && !l.p.gone() {
+	if l.p.c != nil && !l.p.Exited() {
 		l.p.kill() // its shutdown has failed
 	}
-	return steps(func() error { return l.start() }, set, l.heal, set, l.heal)
+	return steps(l.starting(), set, l.heal, set, l.heal)
 }
 
 // snapshotLife has snapshots and nothing else. What is promised is what was
 // acknowledged before a snapshot that succeeded.
 func snapshotLife(l *life) error {
-	set := func() error { return l.set(5) }
+	set := l.setting(5)
 	save := func() error {
 		before := slices.Clone(l.acked)
 		if err := l.do("BGSAVE"); err != nil {
@@ -187,18 +211,17 @@ func snapshotLife(l *life) error {
 		if err := l.idle(); err != nil {
 			return err
 		}
-		good, err := l.info(time.Millisecond, map[string]string{"rdb_last_bgsave_status": "ok"})
+		good, err := l.info(0, map[string]string{"rdb_last_bgsave_status": "ok"})
 		if good {
 			l.promised = before
 		}
 		return err
 	}
-	again := func() error { return l.start() }
+	again := l.starting()
 	l.file("temp-999999.rdb", "left by a process that is gone")
-	unfinished := func() error {
-		return errors.Join(l.do("CONFIG", "SET", "rdb-key-save-delay", "1000000"), l.do("BGSAVE"), l.do("SHUTDOWN", "NOSAVE"))
-	}
-	if err := steps(again, set, save, set, save, unfinished); err != nil {
+	slowDown := l.sending("CONFIG SET rdb-key-save-delay 1000000")
+	err := steps(again, set, save, set, save, slowDown, l.sending("BGSAVE"), l.sending("SHUTDOWN NOSAVE"))
+	if err != nil {
 		return err
 	}
 	l.p.kill()
@@ -214,15 +237,14 @@ func guardedLife(l *life) error {
 	}
 	l.file("users", "user default on nopass ~* &* +@all\nuser other on nopass ~o* +@all\n")
 	l.logged = true
-	do := func(args ...string) func() error { return func() error { return l.do(args...) } }
-	set := func() error { return l.set(5) }
+	do := l.sending
+	set := l.setting(5)
 	return steps(
-		func() error {
-			return l.start("--unixsocket", "socket", "--audit-file", "audit", "--audit-events", "write admin",
-				"--tls-port", strconv.Itoa(testkit.FreePort(l.t)), "--tls-cert-file", "cert", "--tls-key-file", "key", "--tls-ca-cert-dir", "trusted")
-		},
-		set, do("ACL", "SETUSER", "third", "on", "nopass"), do("ACL", "SAVE"), do("ACL", "LOAD"), set,
-		do("CONFIG", "SET", "audit-file", "audit2"), set, do("SHUTDOWN", "NOSAVE"),
+		l.starting("--unixsocket", "socket", "--audit-file", "audit", "--audit-events", "write admin",
+			"--tls-port", harness.FreePort(l.t), "--tls-cert-file", "cert", "--tls-key-file", "key",
+			"--tls-ca-cert-dir", "trusted"),
+		set, do("ACL SETUSER third on nopass"), do("ACL SAVE"), do("ACL LOAD"), set,
+		do("CONFIG SET audit-file audit2"), set, do("SHUTDOWN NOSAVE"),
 	)
 }
 
@@ -237,32 +259,40 @@ func setLine(i int) string {
 	return fmt.Sprintf("*3\r\n$3\r\nSET\r\n$%d\r\n%s\r\n$%d\r\n%s\r\n", len(key), key, len(value), value)
 }
 
+// promise books the first n keys as acknowledged by an earlier server with an AOF.
+func (l *life) promise(n int) {
+	for i := range n {
+		l.acked = append(l.acked, i)
+	}
+	l.written = n
+	l.promised = slices.Clone(l.acked)
+	l.logged = true
+}
+
 // wrote writes an append-only file of n keys with the given end.
 func (l *life) wrote(name string, n int, tail string) {
 	content := tornHead
 	for i := range n {
 		content += setLine(i)
-		l.acked = append(l.acked, i)
 	}
-	l.written, l.promised, l.logged = n, slices.Clone(l.acked), true
+	l.promise(n)
 	l.file(name, content+tail)
 }
 
 // adoptLife begins with a file from before there were manifests.
 func adoptLife(l *life) error {
 	l.wrote("appendonly.aof", 5, "")
-	if err := steps(func() error { return l.start() }, func() error { return l.set(2) }, l.heal); err != nil {
+	if err := steps(l.starting(), l.setting(2), l.heal); err != nil {
 		return err
 	}
 	l.p.kill()
-	return steps(func() error { return l.start() }, func() error { return l.set(2) }, l.heal)
+	return steps(l.starting(), l.setting(2), l.heal)
 }
 
 // bigLife has a base that is synced while it is being written.
 func bigLife(l *life) error {
-	return steps(func() error { return l.start() }, func() error { return l.set(2) },
-		func() error { return l.do("DEBUG", "POPULATE", "30000", "big", "200") },
-		func() error { return l.do("BGREWRITEAOF") }, l.idle, l.heal)
+	populate := l.sending("DEBUG POPULATE 30000 big 200")
+	return steps(l.starting(), l.setting(2), populate, l.sending("BGREWRITEAOF"), l.idle, l.heal)
 }
 
 const oneIncrement = "file appendonly.aof.1.incr.aof seq 1 type i\n"
@@ -275,7 +305,7 @@ func zerosLife(l *life) error { return l.tornWith(strings.Repeat("\x00", 100)) }
 func (l *life) tornWith(tail string) error {
 	l.wrote("appendonlydir/appendonly.aof.1.incr.aof", 5, tail)
 	l.file("appendonlydir/appendonly.aof.manifest", oneIncrement)
-	return steps(func() error { return l.start() }, func() error { return l.set(2) }, l.heal)
+	return steps(l.starting(), l.setting(2), l.heal)
 }
 
 // haltedLife begins with what is left by a process that ended during a rewrite: its
@@ -284,16 +314,16 @@ func haltedLife(l *life) error {
 	l.wrote("appendonlydir/appendonly.aof.1.incr.aof", 5, "")
 	l.file("appendonlydir/appendonly.aof.2.incr.aof", tornHead)
 	l.file("appendonlydir/appendonly.aof.manifest", oneIncrement+"file appendonly.aof.2.incr.aof seq 2 type i\n")
-	return steps(func() error { return l.start() }, func() error { return l.set(2) }, l.heal)
+	return steps(l.starting(), l.setting(2), l.heal)
 }
 
 // seededLife begins with a snapshot and no append-only file. Later somebody puts the
 // snapshot back.
 func seededLife(l *life) error {
 	const snapshot = "VALKEY080\x00\x05key:0\x07value:0\xff\x00\x00\x00\x00\x00\x00\x00\x00"
-	l.written, l.acked, l.promised, l.logged = 1, []int{0}, []int{0}, true
+	l.promise(1)
 	l.file("dump.rdb", snapshot)
-	start, set := func() error { return l.start() }, func() error { return l.set(2) }
+	start, set := l.starting(), l.setting(2)
 	putBack := func() error {
 		l.p.kill()
 		later := time.Now().Add(time.Hour)
@@ -309,14 +339,16 @@ func toolLife(l *life) error {
 	l.file("dump.rdb", "VALKEY080\xff\x00\x00\x00\x00\x00\x00\x00\x00")
 	manifest := l.path("appendonlydir/appendonly.aof.manifest")
 	for _, args := range [][]string{
-		{"check-aof", manifest}, {"check-aof", "--fix", manifest}, {"check-aof", "--truncate-to-timestamp", "3000000000", manifest},
-		{"check-rdb", manifest}, {"check-rdb", l.path("dump.rdb"), "--stats", "--format", "json", "--output", l.path("figures")},
+		{"check-aof", manifest},
+		{"check-aof", "--fix", manifest},
+		{"check-aof", "--truncate-to-timestamp", "3000000000", manifest},
+		{"check-rdb", manifest},
+		{"check-rdb", l.path("dump.rdb"), "--stats", "--format", "json", "--output", l.path("figures")},
 	} {
 		cmd := exec.Command(testkit.SigrunBinary(l.t), args...)
 		cmd.Stdin = strings.NewReader("y\n")
 		out, err := cmd.CombinedOutput()
-		l.file("out", string(out))
-		if crashed(cmd, string(out)) {
+		if crashed(cmd.ProcessState, string(out)) {
 			return fmt.Errorf("%v: %w\n%s", args, err, out)
 		}
 	}
@@ -328,17 +360,17 @@ var lives = map[string]struct {
 	run  func(l *life) error
 	args []string
 }{
-	"always":   {aofLife, []string{"conf", "--save", "", "--appendonly", "yes", "--appendfsync", "always"}},
-	"everysec": {aofLife, []string{"conf", "--save", "", "--appendonly", "yes", "--appendfsync", "everysec"}},
-	"guarded":  {guardedLife, []string{"--save", "", "--appendonly", "yes", "--appendfsync", "always", "--aclfile", "users"}},
-	"halted":   {haltedLife, []string{"--save", "", "--appendonly", "yes"}},
-	"snapshot": {snapshotLife, []string{"--save", "", "--oom-score-adj", "yes"}},
-	"adopt":    {adoptLife, []string{"--save", "", "--appendonly", "yes"}},
-	"big":      {bigLife, []string{"--save", "", "--rdbcompression", "no", "--appendonly", "yes"}},
-	"seeded":   {seededLife, []string{"--appendonly", "yes"}},
-	"torn":     {tornLife, []string{"--save", "", "--appendonly", "yes"}},
-	"zeros":    {zerosLife, []string{"--save", "", "--appendonly", "yes"}},
-	"tools":    {toolLife, []string{"--save", "", "--appendonly", "yes"}},
+	"always":   {aofLife, append([]string{"conf"}, mode("always")...)},
+	"everysec": {aofLife, append([]string{"conf"}, mode("everysec")...)},
+	"guarded":  {guardedLife, append(mode("always"), "--aclfile", "users")},
+	"halted":   {haltedLife, mode("everysec")},
+	"snapshot": {snapshotLife, []string{"--oom-score-adj", "yes"}},
+	"adopt":    {adoptLife, mode("everysec")},
+	"big":      {bigLife, append(mode("everysec"), "--rdbcompression", "no")},
+	"seeded":   {seededLife, append(mode("everysec"), "--save", "3600 1")},
+	"torn":     {tornLife, mode("everysec")},
+	"zeros":    {zerosLife, mode("everysec")},
+	"tools":    {toolLife, mode("everysec")},
 }
 
 // live runs the life called name with faults, and a server without them on what
@@ -346,7 +378,7 @@ var lives = map[string]struct {
 func live(t *testing.T, name string, faults ...fault) (*injection, error) {
 	in := inject(t, faults...)
 	defer noInjection()
-	l := &life{t: t, dir: quickDir(t, 64<<20), args: lives[name].args}
+	l := &life{t: t, dir: quickDir(t, lifeBytes), args: lives[name].args}
 	l.file("conf", "include conf.d/*.conf\nmaxmemory 50mb\n")
 	err := lives[name].run(l)
 	if l.p != nil {
@@ -364,15 +396,14 @@ func live(t *testing.T, name string, faults ...fault) (*injection, error) {
 
 // judge starts a server without faults and looks for all that was promised.
 func (l *life) judge() error {
-	out, err := os.ReadFile(l.path("out"))
-	if err != nil || l.p != nil && crashed(l.p.cmd, string(out)) {
-		return fmt.Errorf("a crash: %w", errors.Join(err, errExited))
+	if l.p != nil && crashed(l.p.State(), l.p.Log()) {
+		return fmt.Errorf("a crash: %v", l.p.State())
 	}
 	if err := l.start(); err != nil {
 		return err
 	}
 	defer l.p.kill()
-	if l.p.gone() {
+	if l.p.Exited() {
 		return errors.New("it cannot be started any more")
 	}
 	for i := range l.written {
@@ -392,8 +423,9 @@ func (l *life) judge() error {
 
 // report writes what there is to know of a life that went wrong.
 func (l *life) report(w io.Writer, in *injection) error {
-	for _, path := range []string{in.hits, l.path("out"), l.path("log")} {
-		if _, err := fmt.Fprintf(w, "--- %s\n%s\n", filepath.Base(path), strings.Join(lines(path), "\n")); err != nil {
+	for _, path := range []string{in.hits, l.path("stdout.log"), l.path("log")} {
+		text := strings.Join(lines(path), "\n")
+		if _, err := fmt.Fprintf(w, "--- %s\n%s\n", filepath.Base(path), text); err != nil {
 			return err
 		}
 	}

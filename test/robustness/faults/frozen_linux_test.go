@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
 const (
@@ -20,7 +21,7 @@ func TestFrozenDisk(t *testing.T) {
 			d := newDisk(t, diskSize)
 			s := testkit.StartSigrun(t, append(mode(policy), "--dir", d.path)...)
 			v := &verdict{}
-			for range count(1, 10) {
+			for range harness.Repeats(1, 1, 10) {
 				testkit.Retry(t, 4, func() error {
 					return testkit.AtMost("going on after the thaw", frozenRound(t, d, s, v), maxThaw)
 				})
@@ -35,9 +36,9 @@ func frozenRound(t *testing.T, d *disk, s *testkit.Server, v *verdict) time.Dura
 	l := newLoad(s.Addr, v.kills)
 	l.pause = fullWriters
 	ended := make(chan error, 1)
-	chance := source(t)
+	random := source(t)
 	go func() {
-		ended <- l.run(chance, ending{after: 1 << 40, rewrite: 1 << 41, kill: s.Kill9, dump: func() { dump(t, s) }})
+		ended <- l.run(random, ending{after: never, rewrite: never, kill: s.Kill9, dump: func() { dump(t, s) }})
 	}()
 	testkit.Eventually(t, "2000 writes", func() bool { return l.acked.Load() > 2000 })
 	d.freeze()

@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
 const (
 	smallDisk   = 32 << 20
 	maxResume   = time.Second // from when there is room until writes work
-	maxExit     = 5 * time.Second
 	settings    = "dir .\nmaxmemory 100mb\n# a comment that makes the file longer than what a full disk may have left\n"
 	fullWriters = 5 * time.Millisecond // a writer's pause
 )
@@ -61,9 +61,9 @@ func (f *fullDisk) load(work func(l *load)) {
 	l := newLoad(f.s.Addr, f.v.kills)
 	l.pause = fullWriters
 	ended := make(chan error, 1)
-	end := ending{after: 1 << 40, rewrite: 1 << 41, kill: f.s.Kill9, dump: func() { dump(f.t, f.s) }, dies: f.dies}
-	chance := source(f.t)
-	go func() { ended <- l.run(chance, end) }()
+	end := ending{after: never, rewrite: never, kill: f.s.Kill9, dump: func() { dump(f.t, f.s) }, dies: f.dies}
+	random := source(f.t)
+	go func() { ended <- l.run(random, end) }()
 	testkit.Eventually(f.t, "2000 writes", func() bool { return l.acked.Load() > 2000 })
 	work(l)
 	l.over.Store(true)
@@ -117,8 +117,8 @@ func (f *fullDisk) job(command, running, status, want string) {
 	c := f.s.Dial(f.t)
 	defer c.Close()
 	c.Do(command)
-	testkit.Eventually(f.t, command, func() bool { return field(c.Do("INFO", "persistence").Text, running) == "0" })
-	if got := field(c.Do("INFO", "persistence").Text, status); got != want {
+	testkit.Eventually(f.t, command, func() bool { return c.Info(running) == "0" })
+	if got := c.Info(status); got != want {
 		f.complain("%s ended with %s, not %s", command, got, want)
 	}
 }
@@ -127,7 +127,7 @@ func (f *fullDisk) job(command, running, status, want string) {
 // without a trace, and once there is room all goes on by itself.
 func TestFullEverySecond(t *testing.T) {
 	f := newFullDisk(t, mode("everysec")...)
-	f.everySecond(count(2, 100))
+	f.everySecond(harness.Repeats(2, 2, 100))
 	if f.v.refusedReplies == 0 {
 		t.Error("no write was refused")
 	}
@@ -194,7 +194,7 @@ func (f *fullDisk) probe() state {
 // TestFullKilled kills a server whose disk is full: nothing is lost that was
 // acknowledged. Reads are served meanwhile, also of what could not be written.
 func TestFullKilled(t *testing.T) {
-	for range count(2, 100) {
+	for range harness.Repeats(2, 2, 100) {
 		f := newFullDisk(t, mode("everysec")...)
 		f.dies, f.v.blind = true, true
 		f.load(func(*load) {
@@ -232,23 +232,21 @@ func (f *fullDisk) rewriteConfig(c *testkit.Client) {
 // TestFullAlways is P5 with appendfsync always: the server ends, and all that it
 // has acknowledged is there.
 func TestFullAlways(t *testing.T) {
-	for range count(2, 100) {
-		if f := fullAlways(t); f.broken() {
+	for range harness.Repeats(2, 2, 100) {
+		if f := fullAlways(t, ioTimeout/2); f.broken() {
 			f.mustHold()
 			return
 		}
 	}
 }
 
-func fullAlways(t *testing.T) *fullDisk {
+// fullAlways gives the server some time to end.
+func fullAlways(t *testing.T, patience time.Duration) *fullDisk {
 	f := newFullDisk(t, mode("always")...)
 	f.dies = true
 	f.load(func(*load) {
 		f.disk.fill()
-		for began := time.Now(); !f.s.Exited() && time.Since(began) < maxExit; {
-			time.Sleep(time.Millisecond)
-		}
-		if !f.s.Exited() {
+		if !endsWithin(f.s, patience) {
 			f.complain("the server goes on though it cannot keep its promise")
 		} else if code := f.s.WaitExit(time.Second); code != 1 {
 			f.complain("exit code %d", code)

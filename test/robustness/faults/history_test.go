@@ -85,7 +85,7 @@ func (v *verdict) String() string {
 		v.kills, v.acked, v.unknown, v.lost, v.seen, v.ghost, v.hole, v.torn)
 	if len(v.losses) > 0 {
 		sorted := slices.Sorted(slices.Values(v.losses))
-		s += fmt.Sprintf("; gone from the end: %v at most, %v in the middle", sorted[len(sorted)-1], sorted[len(sorted)/2])
+		s += fmt.Sprintf("; gone from the end: at most %v, median %v", slices.Max(sorted), sorted[len(sorted)/2])
 	}
 	if v.first != "" {
 		s += "; first: " + v.first

@@ -14,9 +14,11 @@ import (
 
 // fault is what befalls a call of one kind from one place.
 type fault struct {
-	kind  string // as vfs.OpKind has it, * for any
-	place string // how the way to it ends, "file:line<file:line<", the call first, or a function on it; * for any
-	nth   int    // such call of a process; 0 for each
+	kind string // as vfs.OpKind has it, * for any
+	// place is a function on the call path, or * for any. It may also be the end of that path, as
+	// "file:line<file:line<" with the call first.
+	place string
+	nth   int // which such call of a process fails; 0 for each
 	errno syscall.Errno
 	delay time.Duration
 }
@@ -34,7 +36,8 @@ func inject(t *testing.T, faults ...fault) *injection {
 	for _, f := range faults {
 		lines = append(lines, fmt.Sprintf("%s %s %d %d %v", f.kind, f.place, f.nth, int(f.errno), f.delay))
 	}
-	for name, value := range map[string]string{"FAULTS": strings.Join(lines, "\n"), "TRACE": in.trace, "HITS": in.hits} {
+	env := map[string]string{"FAULTS": strings.Join(lines, "\n"), "TRACE": in.trace, "HITS": in.hits}
+	for name, value := range env {
 		testkit.NoError(t, os.Setenv("SIGRUN_INJECT_"+name, value))
 	}
 	return in

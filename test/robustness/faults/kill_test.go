@@ -1,41 +1,33 @@
 package faults
 
 import (
+	"cmp"
 	"flag"
 	"io"
 	"os"
-	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
 var (
-	kills    = flag.Int("kills", 20, "kills for each mode")
-	seedFlag = flag.Uint64("seed", 0, "repeats a run; 0 takes a new seed")
+	kills    = flag.Int("kills", harness.Repeats(3, 20, 200), "kills for each mode")
+	seedFlag = flag.Uint64("seed", 0, "repeats a run; the default is 1, or a new seed with SIGRUN_TESTS=all")
 )
 
-const maxKillAfter = 10_000 // acknowledged writes between two starts
+// maxKillAfter is the most acknowledged writes between two starts.
+var maxKillAfter = uint64(harness.Repeats(4000, 10_000, 10_000))
 
-// count is how often a fault is to come: all times with SIGRUN_FAULTS=all.
-func count(some, all int) int {
-	if os.Getenv("SIGRUN_FAULTS") == "all" {
-		return all
-	}
-	return some
-}
-
-func killCount() int { return max(*kills, count(0, 200)) }
-
-// source returns the chance of a test, and prints its seed.
+// source returns the random numbers of a test, and prints their seed.
 func source(t *testing.T) *rng.Source {
-	seed := *seedFlag
-	if seed == 0 {
+	seed := uint64(1)
+	if testkit.All() {
 		seed = rng.NewRandom().Uint64()
 	}
+	seed = cmp.Or(*seedFlag, seed)
 	t.Logf("-seed %d", seed)
 	return rng.New(seed)
 }
@@ -47,12 +39,17 @@ func mode(policy string) []string {
 
 // TestKillAlways is P1.
 func TestKillAlways(t *testing.T) {
-	mustKeep(t, testkit.StartSigrun(t, mode("always")...), killCount())
+	mustKeep(t, testkit.StartSigrun(t, mode("always")...), *kills)
 }
 
 // TestKillEverySecond is P2.
 func TestKillEverySecond(t *testing.T) {
-	mustKeep(t, testkit.StartSigrun(t, mode("everysec")...), killCount())
+	mustKeep(t, testkit.StartSigrun(t, mode("everysec")...), *kills)
+}
+
+// TestKillWithoutSyncs: the death of the process loses nothing that the kernel has got.
+func TestKillWithoutSyncs(t *testing.T) {
+	mustKeep(t, testkit.StartSigrun(t, mode("no")...), min(5, *kills))
 }
 
 // TestPeerAlways shows that the rig itself is right: the real server keeps the
@@ -82,17 +79,15 @@ func (v *verdict) mustHold(t *testing.T) {
 // killRepeatedly kills s n times under load, and judges after each restart what
 // is left of all rounds.
 func killRepeatedly(t *testing.T, s *testkit.Server, n int) *verdict {
-	chance := source(t)
+	random := source(t)
 	v := &verdict{}
 	for round := range n {
 		l := newLoad(s.Addr, round)
-		err := l.run(chance, randomEnding(chance, s, func() { dump(t, s) }))
+		err := l.run(random, randomEnding(random, s, func() { dump(t, s) }))
 		if err != nil {
 			t.Fatalf("round %d: %v", round, err)
 		}
-		began := time.Now()
 		s.Restart()
-		ready := time.Since(began)
 		v.kills++
 		l.judge(t, v)
 		if size := s.Do("DBSIZE").Int(); size != int64(v.present) {
@@ -102,26 +97,14 @@ func killRepeatedly(t *testing.T, s *testkit.Server, n int) *verdict {
 			return v
 		}
 		if round == n-1 {
-			t.Logf("the last start took %v with %d keys", ready.Round(time.Millisecond), v.present)
+			t.Logf("the last start took %v with %d keys", s.Startup.Round(time.Millisecond), v.present)
 		}
 	}
 	return v
 }
 
 // dump logs what all goroutines of s are doing, which ends it.
-func dump(t *testing.T, s *testkit.Server) {
-	p, err := os.FindProcess(s.Pid)
-	if err == nil {
-		err = p.Signal(syscall.SIGQUIT)
-	}
-	if err != nil {
-		t.Logf("no dump of the stalled server: %v", err)
-		return
-	}
-	s.WaitExit(ioTimeout)
-	_, goroutines, _ := strings.Cut(s.Log(), "SIGQUIT")
-	t.Log(goroutines)
-}
+func dump(t *testing.T, s *testkit.Server) { t.Log(goroutinesOf(s)) }
 
 // judge reads back all that the round may have written.
 func (l *load) judge(t *testing.T, v *verdict) {

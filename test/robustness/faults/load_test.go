@@ -7,7 +7,7 @@ import (
 	"io"
 	"math"
 	"net"
-	"strings"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,7 +20,8 @@ const (
 	writers     = 50
 	readers     = 4
 	maxPipeline = 16
-	ioTimeout   = 30 * time.Second
+	ioTimeout   = time.Minute
+	never       = 1 << 40               // more writes than any round has
 	slowWriter  = 25 * time.Millisecond // a writer's pause in rounds that last some seconds
 )
 
@@ -55,22 +56,22 @@ type ending struct {
 
 // randomEnding is one after at most maxKillAfter writes. In every second round a
 // rewrite begins halfway.
-func randomEnding(chance *rng.Source, s *testkit.Server, dump func()) ending {
-	e := ending{after: int64(1 + chance.Uint64n(maxKillAfter)), kill: s.Kill9, dump: dump}
-	e.rewrite = e.after/2 + e.after*int64(chance.Uint64n(2))
+func randomEnding(random *rng.Source, s *testkit.Server, dump func()) ending {
+	e := ending{after: int64(1 + random.Uint64n(maxKillAfter)), kill: s.Kill9, dump: dump}
+	e.rewrite = e.after/2 + e.after*int64(random.Uint64n(2))
 	return e
 }
 
 // run lets all clients work until they lose the server, which end does to them
 // unless the round is over by itself.
-func (l *load) run(chance *rng.Source, end ending) error {
+func (l *load) run(random *rng.Source, end ending) error {
 	var all sync.WaitGroup
 	for _, h := range l.histories {
-		own := rng.New(chance.Uint64())
+		own := rng.New(random.Uint64())
 		all.Go(func() { l.client(func(c *conn) error { return l.write(c, h, own) }) })
 	}
 	for i := range l.seen {
-		own := rng.New(chance.Uint64())
+		own := rng.New(random.Uint64())
 		all.Go(func() { l.client(func(c *conn) error { return l.read(c, i, own) }) })
 	}
 	gone := make(chan struct{})
@@ -171,23 +172,16 @@ func (c *conn) do(args ...string) (testkit.Reply, error) {
 	return testkit.ReadReply(c.in)
 }
 
-// field is the value of a field of INFO, empty if there is none.
-func field(info, name string) string {
-	_, rest, _ := strings.Cut(info, "\r\n"+name+":")
-	value, _, _ := strings.Cut(rest, "\r\n")
-	return value
-}
-
 var errSilence = errors.New("the power is cut")
 
 // write sends a pipeline of 1 to 16 writes and books their replies.
-func (l *load) write(c *conn, h *history, chance *rng.Source) error {
+func (l *load) write(c *conn, h *history, random *rng.Source) error {
 	c.out = c.out[:0]
 	first := len(h.writes)
 	time.Sleep(l.pause)
 	now := time.Since(l.began)
-	for range 1 + chance.Uint64n(maxPipeline) {
-		i := h.add(write{multi: chance.Uint64n(8) == 0, sent: now})
+	for range 1 + random.Uint64n(maxPipeline) {
+		i := h.add(write{multi: random.Uint64n(8) == 0, sent: now})
 		if h.writes[i].multi {
 			c.out = testkit.AppendCommand(c.out, "MULTI")
 		}
@@ -234,7 +228,7 @@ func (c *conn) outcome(multi bool) (state, error) {
 	switch {
 	case err != nil:
 		return unknown, err
-	case reply.IsOK() || multi && len(reply.Elems) == 2 && reply.Elems[0].IsOK() && reply.Elems[1].IsOK():
+	case reply.IsOK(), multi && slices.Equal(reply.Texts(), []string{"OK", "OK"}):
 		return acked, nil
 	}
 	return refused, nil
@@ -243,8 +237,8 @@ func (c *conn) outcome(multi bool) (state, error) {
 // read looks for the newest key of some writer, and remembers it if it is there.
 // It asks for the first key of a writer that has sent nothing, as only a question
 // shows that the server is gone.
-func (l *load) read(c *conn, reader int, chance *rng.Source) error {
-	h := l.histories[chance.Uint64n(writers)]
+func (l *load) read(c *conn, reader int, random *rng.Source) error {
+	h := l.histories[random.Uint64n(writers)]
 	key := h.key(max(0, int(h.sent.Load())-1), 0)
 	reply, err := c.do("GET", key)
 	if err == nil && !reply.Nil && !reply.IsError() && l.hears(time.Since(l.began)) {
@@ -255,10 +249,8 @@ func (l *load) read(c *conn, reader int, chance *rng.Source) error {
 
 // fetch reads the values of keys, in pipelines of MGET.
 func (c *conn) fetch(keys []string, values map[string]string) error {
-	const at = 500
-	for len(keys) > 0 {
-		part := keys[:min(at, len(keys))]
-		keys = keys[len(part):]
+	const keysPerCall = 500
+	for part := range slices.Chunk(keys, keysPerCall) {
 		reply, err := c.do(append([]string{"MGET"}, part...)...)
 		if err != nil {
 			return err

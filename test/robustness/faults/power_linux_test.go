@@ -13,6 +13,7 @@ import (
 	"sigrun/internal/base/rng"
 	"sigrun/internal/sys/vfs"
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
 const (
@@ -31,7 +32,7 @@ type cutter struct {
 	t      *testing.T
 	disk   *disk
 	s      *testkit.Server
-	chance *rng.Source
+	random *rng.Source
 	v      *verdict
 	watch  string        // the folder of the files
 	slow   bool          // rounds last some seconds, with a steady load
@@ -42,7 +43,7 @@ type cutter struct {
 func newCutter(t *testing.T, args ...string) *cutter {
 	d := newDisk(t, diskSize)
 	return &cutter{
-		t: t, disk: d, chance: source(t), v: &verdict{}, watch: filepath.Join(d.path, "appendonlydir"),
+		t: t, disk: d, random: source(t), v: &verdict{}, watch: filepath.Join(d.path, "appendonlydir"),
 		s: testkit.StartSigrun(t, append([]string{"--dir", d.path}, args...)...),
 	}
 }
@@ -62,13 +63,13 @@ func snapshotCutter(t *testing.T) *cutter {
 }
 
 // TestPowerAlways is P3.
-func TestPowerAlways(t *testing.T) { alwaysCutter(t).mustKeep(count(10, 100)) }
+func TestPowerAlways(t *testing.T) { alwaysCutter(t).mustKeep(harness.Repeats(10, 10, 100)) }
 
 // TestPowerEverySecond is P4 with an append-only file.
-func TestPowerEverySecond(t *testing.T) { everySecondCutter(t).mustKeep(count(3, 100)) }
+func TestPowerEverySecond(t *testing.T) { everySecondCutter(t).mustKeep(harness.Repeats(3, 3, 100)) }
 
 // TestPowerSnapshots is P4 with snapshots alone.
-func TestPowerSnapshots(t *testing.T) { snapshotCutter(t).mustKeep(count(3, 100)) }
+func TestPowerSnapshots(t *testing.T) { snapshotCutter(t).mustKeep(harness.Repeats(3, 3, 100)) }
 
 func (c *cutter) mustKeep(n int) { c.cutRepeatedly(n).mustHold(c.t) }
 
@@ -86,12 +87,13 @@ func (c *cutter) cutRepeatedly(n int) *verdict {
 // changed or lost its name.
 func (c *cutter) round() error {
 	l := newLoad(c.s.Addr, c.v.kills)
-	end := randomEnding(c.chance, c.s, func() { dump(c.t, c.s) })
+	end := randomEnding(c.random, c.s, func() { dump(c.t, c.s) })
 	if c.slow {
-		l.pause, end.after = slowWriter, 1<<40
-		timer := time.AfterFunc(c.least+time.Duration(c.chance.Uint64n(uint64(longRound))), func() { l.over.Store(true) })
+		l.pause, end.after = slowWriter, never
+		length := c.least + time.Duration(c.random.Uint64n(uint64(longRound)))
+		timer := time.AfterFunc(length, func() { l.over.Store(true) })
 		defer timer.Stop()
-		end.rewrite = int64(c.chance.Uint64n(5000))
+		end.rewrite = int64(c.random.Uint64n(5000))
 	}
 	var once sync.Once
 	cut := func() { // silence first: see TestCut
@@ -107,16 +109,16 @@ func (c *cutter) round() error {
 		c.s.Kill9()
 	}
 	stop := func() {}
-	if c.chance.Uint64n(2) == 0 {
+	if c.random.Uint64n(2) == 0 {
 		end.rewrite = min(end.rewrite, end.after/2)
 		stop = c.aim(cut)
 	}
 	var saved atomic.Int64 // when the last snapshot that is there began, in ns since the round began
 	if c.saves {
-		end.rewrite = 1 << 41
+		end.rewrite = never
 		go l.client(func(conn *conn) error { return save(conn, l, &saved) })
 	}
-	err := l.run(c.chance, end)
+	err := l.run(c.random, end)
 	stop()
 	if err != nil {
 		return err
@@ -154,8 +156,8 @@ func (c *cutter) loadable() bool {
 
 // aim has cut called at, or soon after, one of the next changes of names.
 func (c *cutter) aim(cut func()) (stop func()) {
-	left := 1 + c.chance.Uint64n(eventsOfJob)
-	delay := time.Duration(c.chance.Uint64n(2)) * time.Duration(c.chance.Uint64n(uint64(lateCut)))
+	left := 1 + c.random.Uint64n(eventsOfJob)
+	delay := time.Duration(c.random.Uint64n(2)) * time.Duration(c.random.Uint64n(uint64(lateCut)))
 	return watch(c.t, c.watch, func(string, uint32) bool {
 		left--
 		return left == 0
@@ -200,8 +202,8 @@ func save(c *conn, l *load, saved *atomic.Int64) error {
 		if err != nil {
 			return err
 		}
-		if field(reply.Text, "rdb_bgsave_in_progress") == "0" {
-			if field(reply.Text, "rdb_last_bgsave_status") == "ok" && !l.over.Load() {
+		if info := testkit.ParseInfo(reply.Text); info["rdb_bgsave_in_progress"] == "0" {
+			if info["rdb_last_bgsave_status"] == "ok" && !l.over.Load() {
 				saved.Store(int64(began))
 			}
 			break

@@ -3,80 +3,41 @@ package faults
 import (
 	"errors"
 	"fmt"
-	"net"
 	"os"
-	"os/exec"
-	"path/filepath"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
-// process is a server that may well not start, or end at any time: unlike
-// testkit's that is no failure of the test. It is good for one client.
+// process is a server that may well refuse to start, or end at any time. That is no failure of the test. It is good
+// for one client.
 type process struct {
-	cmd    *exec.Cmd
-	addr   string
-	c      *conn
-	exited chan struct{}
+	*testkit.Server
+	c *conn // nil if it did not start
 }
 
 var errExited = errors.New("the server has exited")
 
-// maxSilence is how long a server may take for a start or a reply.
-const maxSilence = 60 * time.Second
+// maxSilence is how long a server may take for a reply, or for its exit.
+const maxSilence = time.Minute
 
-// startProcess starts a server in dir, which is also its folder. What it prints
-// goes to the file out there. The server has exited if it could not start.
+// startProcess starts a server in dir. If it could not start, it has exited. The error is about one that hangs.
 func startProcess(t *testing.T, dir string, args ...string) (*process, error) {
-	out, err := os.OpenFile(filepath.Join(dir, "out"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
-	testkit.NoError(t, err)
-	defer out.Close()
-	port := testkit.FreePort(t)
-	p := &process{addr: net.JoinHostPort("127.0.0.1", strconv.Itoa(port)), exited: make(chan struct{})}
-	p.cmd = exec.Command(testkit.SigrunBinary(t), append(append([]string{"server"}, args...),
-		"--dir", dir, "--port", strconv.Itoa(port), "--bind", "127.0.0.1", "--enable-debug-command", "yes",
-		"--io-threads-always-active", "yes")...)
-	p.cmd.Dir, p.cmd.Stdout, p.cmd.Stderr = dir, out, out
-	testkit.NoError(t, p.cmd.Start())
-	go func() {
-		_ = p.cmd.Wait() // its state tells
-		close(p.exited)
-	}()
-	t.Cleanup(p.kill)
-	for began := time.Now(); time.Since(began) < maxSilence; time.Sleep(time.Millisecond) {
-		if p.gone() {
-			return p, nil
-		}
-		if p.c, err = dial(p.addr); err != nil {
-			continue
-		}
-		if reply, err := p.do("PING"); err == nil && !reply.IsError() {
-			return p, nil
-		}
+	program := testkit.Program{Name: "sigrun", Command: harness.Sigrun.Command(t), Dir: dir}
+	s, err := program.TryStart(t, append(args, "--io-threads-always-active", "yes")...)
+	p := &process{Server: s}
+	switch {
+	case errors.Is(err, testkit.ErrExited):
+		return p, nil
+	case err != nil:
+		return p, fmt.Errorf("%w\n%s", err, s.Log())
 	}
-	return p, fmt.Errorf("no answer to PING within %v\n%s", maxSilence, p.dump())
-}
-
-// dump has a process that is stuck tell what its goroutines are doing, which ends
-// it, and returns all that it has printed.
-func (p *process) dump() string {
-	_ = p.cmd.Process.Signal(syscall.SIGQUIT)
-	<-p.exited
-	return strings.Join(lines(filepath.Join(p.cmd.Dir, "out")), "\n")
-}
-
-func (p *process) gone() bool {
-	select {
-	case <-p.exited:
-		return true
-	default:
-		return false
-	}
+	p.c, _ = dial(s.Addr) // it may have exited since, which do reports
+	return p, nil
 }
 
 // do runs a command. errExited is the only error that a server may cause.
@@ -88,24 +49,20 @@ func (p *process) do(args ...string) (testkit.Reply, error) {
 		return testkit.Reply{}, err
 	}
 	reply, err := p.c.do(args...)
-	if err == nil {
+	switch {
+	case err == nil:
 		return reply, nil
-	}
-	if errors.Is(err, os.ErrDeadlineExceeded) {
-		return reply, fmt.Errorf("no reply to %v within %v\n%s", args, maxSilence, p.dump())
-	}
-	select { // the connection goes a moment before the process
-	case <-p.exited:
-		return reply, errExited
-	case <-time.After(maxSilence):
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		return reply, fmt.Errorf("no reply to %v within %v\n%s", args, maxSilence, goroutinesOf(p.Server))
+	case p.await() != nil: // the connection goes a moment before the process
 		return reply, fmt.Errorf("%v: %w, but the server goes on", args, err)
 	}
+	return reply, errExited
 }
 
 // kill ends the process, if it has not ended.
 func (p *process) kill() {
-	_ = p.cmd.Process.Kill()
-	<-p.exited
+	p.Kill9()
 	if p.c != nil {
 		_ = p.c.Close()
 	}
@@ -113,18 +70,39 @@ func (p *process) kill() {
 
 // await waits until the process has ended by itself.
 func (p *process) await() error {
-	select {
-	case <-p.exited:
-		return nil
-	case <-time.After(maxSilence):
+	if !endsWithin(p.Server, maxSilence) {
 		return fmt.Errorf("still there after %v", maxSilence)
 	}
+	return nil
 }
 
-// crashed tells whether the process came to an end that no server may come to.
-func crashed(cmd *exec.Cmd, out string) bool {
-	status, ok := cmd.ProcessState.Sys().(syscall.WaitStatus)
+// endsWithin waits until s has exited, and reports whether that happened in time.
+func endsWithin(s *testkit.Server, limit time.Duration) bool {
+	for began := time.Now(); !s.Exited() && time.Since(began) < limit; {
+		time.Sleep(time.Millisecond)
+	}
+	return s.Exited()
+}
+
+// goroutinesOf has a server that is stuck tell what its goroutines are doing, which ends it.
+func goroutinesOf(s *testkit.Server) string {
+	p, err := os.FindProcess(s.Pid)
+	if err == nil {
+		err = p.Signal(syscall.SIGQUIT)
+	}
+	if err != nil {
+		return fmt.Sprint("no dump of the stalled server: ", err)
+	}
+	endsWithin(s, maxSilence)
+	_, goroutines, _ := strings.Cut(s.Log(), "SIGQUIT")
+	return goroutines
+}
+
+// crashed reports whether a process has ended in a way that no server may, given its state and its output.
+func crashed(state *os.ProcessState, output string) bool {
+	status, ok := state.Sys().(syscall.WaitStatus)
 	killed := ok && status.Signaled() && status.Signal() == syscall.SIGKILL
-	return !killed && cmd.ProcessState.ExitCode() != 0 && cmd.ProcessState.ExitCode() != 1 ||
-		strings.Contains(out, "goroutine ") || strings.Contains(out, "BUG:")
+	orderly := state.ExitCode() == 0 || state.ExitCode() == 1
+	panicked := strings.Contains(output, "goroutine ") || strings.Contains(output, "BUG:")
+	return panicked || !killed && !orderly
 }

@@ -50,7 +50,8 @@ type listed struct {
 // their types, with the lines that they stand in.
 func allSites(t *testing.T) map[site]string {
 	root := testkit.Root(t)
-	list := exec.Command("go", "list", "-deps", "-export", "-json=ImportPath,Dir,Export,GoFiles,Standard,Module", "./cmd/sigrun")
+	const fields = "ImportPath,Dir,Export,GoFiles,Standard,Module"
+	list := exec.Command("go", "list", "-deps", "-export", "-json="+fields, "./cmd/sigrun")
 	list.Dir = root
 	out, err := list.Output()
 	testkit.NoError(t, err)
@@ -58,11 +59,11 @@ func allSites(t *testing.T) map[site]string {
 	var own []listed
 	for d := json.NewDecoder(bytes.NewReader(out)); ; {
 		var p listed
-		if err := d.Decode(&p); errors.Is(err, io.EOF) {
+		err := d.Decode(&p)
+		if errors.Is(err, io.EOF) {
 			break
-		} else {
-			testkit.NoError(t, err)
 		}
+		testkit.NoError(t, err)
 		exports[p.ImportPath] = p.Export
 		if p.Module != nil && p.Module.Main {
 			own = append(own, p)
@@ -171,7 +172,8 @@ func helperKind(o types.Object) string {
 		return ""
 	}
 	params := f.Signature().Params()
-	if f.Signature().Recv() == nil && params.Len() > 0 && isDoor(params.At(0).Type()) && f.Name() != "SetCrashOutput" && f.Name() != "NewFaulty" {
+	takesDoor := f.Signature().Recv() == nil && params.Len() > 0 && isDoor(params.At(0).Type())
+	if takesDoor && f.Name() != "SetCrashOutput" && f.Name() != "NewFaulty" {
 		return "*"
 	}
 	return ""

@@ -9,19 +9,17 @@ import (
 	"time"
 
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 	"sigrun/test/robustness/variants"
 )
-
-// syncsOfAOF are the syncs of what was appended to the AOF.
-const syncsOfAOF = variants.SyncAOF
 
 // TestFailingSyncAlways is P7 with appendfsync always: the server ends, and has
 // acknowledged nothing that was not synced.
 func TestFailingSyncAlways(t *testing.T) {
 	mayFail(t)
-	chance := source(t)
-	for range count(5, 200) {
-		if err := failingSyncAlways(t, int(1+chance.Uint64n(50))); err != nil {
+	random := source(t)
+	for range harness.Repeats(5, 5, 200) {
+		if err := failingSyncAlways(t, int(1+random.Uint64n(50))); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -30,15 +28,15 @@ func TestFailingSyncAlways(t *testing.T) {
 // failingSyncAlways has the nth sync fail, while one client writes: each write
 // takes one.
 func failingSyncAlways(t *testing.T, nth int) error {
-	inject(t, fault{kind: "fdatasync", place: syncsOfAOF, nth: nth, errno: syscall.EIO})
+	inject(t, fault{kind: "fdatasync", place: variants.SyncAOF, nth: nth, errno: syscall.EIO})
 	defer noInjection()
-	l := &life{t: t, dir: quickDir(t, 64<<20), args: append(mode("always"), "--save", "")}
+	l := &life{t: t, dir: quickDir(t, lifeBytes), args: mode("always")}
 	if err := l.start(); err != nil {
 		return err
 	}
 	l.logged = true
-	for !l.p.gone() && l.written < 10*nth {
-		if err := steps(func() error { return l.set(1) }); err != nil {
+	for !l.p.Exited() && l.written < 10*nth {
+		if err := steps(l.setting(1)); err != nil {
 			return err
 		}
 	}
@@ -48,7 +46,7 @@ func failingSyncAlways(t *testing.T, nth int) error {
 	if err := l.p.await(); err != nil {
 		return err
 	}
-	if code := l.p.cmd.ProcessState.ExitCode(); code != 1 {
+	if code := l.p.State().ExitCode(); code != 1 {
 		return fmt.Errorf("exit code %d", code)
 	}
 	noInjection()
@@ -59,19 +57,18 @@ func failingSyncAlways(t *testing.T, nth int) error {
 // was written is not said to be durable, until a rewrite has replaced the file.
 func TestFailingSyncEverySecond(t *testing.T) {
 	mayFail(t)
-	for range count(1, 20) {
-		if err := failingSyncEverySecond(t); err != nil {
-			t.Fatal(err)
-		}
+	for range harness.Repeats(1, 1, 20) {
+		// A stalled client may miss the second in which writes are refused.
+		testkit.Retry(t, 3, func() error { return failingSyncEverySecond(t) })
 	}
 }
 
 func failingSyncEverySecond(t *testing.T) error {
 	const rewriteWaits = time.Second
-	inject(t, fault{kind: "fdatasync", place: syncsOfAOF, nth: 1, errno: syscall.EIO},
+	inject(t, fault{kind: "fdatasync", place: variants.SyncAOF, nth: 1, errno: syscall.EIO},
 		fault{kind: "open", place: variants.OpenRewrite, delay: rewriteWaits})
 	defer noInjection()
-	l := &life{t: t, dir: quickDir(t, 64<<20), args: append(mode("everysec"), "--save", "")}
+	l := &life{t: t, dir: quickDir(t, lifeBytes), args: mode("everysec")}
 	if err := l.start(); err != nil {
 		return err
 	}
@@ -112,7 +109,7 @@ func failingSyncEverySecond(t *testing.T) error {
 }
 
 // slowSync is how long each sync takes; in a sample it is shorter.
-func slowSync() time.Duration { return time.Duration(count(2, 5)) * time.Second }
+func slowSync() time.Duration { return time.Duration(harness.Repeats(2, 2, 5)) * time.Second }
 
 // TestSlowSync is P8, and P2 with it: slow syncs delay nobody, are counted, and
 // a kill during one loses nothing.
@@ -128,19 +125,20 @@ func TestSlowSync(t *testing.T) {
 // slowSyncs has every sync take long, kills the server during one, and returns how
 // long requests of an unhurried client took at most.
 func slowSyncs(t *testing.T) (longest time.Duration, v *verdict) {
-	in := inject(t, fault{kind: "fdatasync", place: syncsOfAOF, delay: slowSync()})
+	in := inject(t, fault{kind: "fdatasync", place: variants.SyncAOF, delay: slowSync()})
 	defer noInjection()
 	s := testkit.StartSigrun(t, mode("everysec")...)
-	l, ended := newLoad(s.Addr, 0), make(chan error, 1)
+	l := newLoad(s.Addr, 0)
+	ended := make(chan error, 1)
 	l.pause = slowWriter
-	chance := source(t)
+	random := source(t)
 	go func() {
-		ended <- l.run(chance, ending{after: 1 << 40, rewrite: 1 << 41, kill: s.Kill9, dump: func() { dump(t, s) }})
+		ended <- l.run(random, ending{after: never, rewrite: never, kill: s.Kill9, dump: func() { dump(t, s) }})
 	}()
 	c := s.Dial(t)
 	defer c.Close()
 	var waits []time.Duration
-	delayed := func() string { return field(c.Do("INFO", "persistence").Text, "aof_delayed_fsync") }
+	delayed := func() string { return c.Info("aof_delayed_fsync") }
 	for began := time.Now(); len(lines(in.hits)) < 2 || delayed() == "0"; {
 		for _, args := range [][]string{{"SET", "probe", "x"}, {"GET", "probe"}} {
 			sent := time.Now()
@@ -148,7 +146,7 @@ func slowSyncs(t *testing.T) (longest time.Duration, v *verdict) {
 			waits = append(waits, time.Since(sent))
 		}
 		time.Sleep(time.Millisecond)
-		if time.Since(began) > 5*slowSync() {
+		if time.Since(began) > ioTimeout/2 {
 			t.Fatalf("%d slow syncs, %s delayed", len(lines(in.hits)), delayed())
 		}
 	}

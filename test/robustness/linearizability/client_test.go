@@ -66,7 +66,8 @@ func (c *client) timed(args ...string) (reply testkit.Reply, sent, answered int6
 }
 
 func (c *client) book(input, output any, sent, answered int64) {
-	c.history = append(c.history, porcupine.Operation{ClientId: c.id, Input: input, Output: output, Call: sent, Return: answered})
+	o := porcupine.Operation{ClientId: c.id, Input: input, Output: output, Call: sent, Return: answered}
+	c.history = append(c.history, o)
 }
 
 // --- calls on one key ----------------------------------------------------------
@@ -213,7 +214,8 @@ func (c *client) transfer() {
 		return
 	}
 	c.book(reads, seen, sent, answered)
-	c.exec(reads, seen, []action{{kind: actSet, key: a, value: seen[1] + 1}, {kind: actSet, key: b, value: seen[0] + 1}})
+	swap := []action{{kind: actSet, key: a, value: seen[1] + 1}, {kind: actSet, key: b, value: seen[0] + 1}}
+	c.exec(reads, seen, swap)
 }
 
 // exec runs a transaction and books it, unless it was refused. What was seen

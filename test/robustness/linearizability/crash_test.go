@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -33,6 +32,12 @@ type crashHistory struct {
 	all   []porcupine.Operation
 }
 
+// death is the end of one process.
+type death struct {
+	done chan struct{}
+	at   int64 // when the server was gone; valid once done is closed
+}
+
 func (h *crashHistory) now() int64 { return int64(time.Since(h.began)) }
 
 func startCrashing(t *testing.T, edits ...variants.Edit) *testkit.Server {
@@ -49,19 +54,18 @@ func recordCrashes(t *testing.T, s *testkit.Server, seed uint64) []porcupine.Ope
 	chance := rng.New(seed)
 	for life := range crashes + 1 {
 		var all sync.WaitGroup
-		var killed atomic.Int64 // when the server was gone
-		dead := make(chan struct{})
+		end := &death{done: make(chan struct{})}
 		for i := range crashClients {
 			own := rng.New(chance.Uint64())
 			c := testkit.Dial(t, s.Addr)
-			all.Go(func() { h.client(c, i, own, int64(life*crashClients+i+1)*1_000_000, &killed, dead) })
+			all.Go(func() { h.client(c, i, own, int64(life*crashClients+i+1)*1_000_000, end) })
 		}
 		if life < crashes {
 			time.Sleep(time.Duration(chance.Uint64n(uint64(maxLife))))
 			s.Kill9()
-			killed.Store(h.now())
+			end.at = h.now()
 		}
-		close(dead)
+		close(end.done)
 		all.Wait()
 		if life < crashes {
 			s.Restart()
@@ -72,7 +76,7 @@ func recordCrashes(t *testing.T, s *testkit.Server, seed uint64) []porcupine.Ope
 
 // client calls until the server is gone. What it has not been told then is booked
 // as unknown, and as over when the server was gone.
-func (h *crashHistory) client(c *testkit.Client, id int, chance *rng.Source, unique int64, killed *atomic.Int64, dead chan struct{}) {
+func (h *crashHistory) client(c *testkit.Client, id int, chance *rng.Source, unique int64, end *death) {
 	defer c.Close()
 	for range crashSteps {
 		calls := 1
@@ -86,14 +90,16 @@ func (h *crashHistory) client(c *testkit.Client, id int, chance *rng.Source, uni
 				kinds-- // the last one blocks
 			}
 			unique++
-			steps = append(steps, crashStep{int(chance.Uint64n(uint64(kinds))), int(chance.Uint64n(crashKeys)), unique})
+			kind := int(chance.Uint64n(uint64(kinds)))
+			key := int(chance.Uint64n(crashKeys))
+			steps = append(steps, crashStep{kind, key, unique})
 		}
 		o := porcupine.Operation{ClientId: id, Input: steps, Call: h.now()}
 		output, err := callSteps(c, steps)
 		o.Output, o.Return = output, h.now()
 		if err != nil {
-			<-dead
-			o.Output, o.Return = lostReply, killed.Load()
+			<-end.done
+			o.Output, o.Return = lostReply, end.at
 			if o.Call >= o.Return {
 				return // there was nobody to do it
 			}
@@ -158,12 +164,9 @@ func plain(r testkit.Reply) string {
 
 // TestCrashes is L1 with kills inside of the histories, with appendfsync always.
 func TestCrashes(t *testing.T) {
-	s, n := startCrashing(t), *seeds
-	if os.Getenv("SIGRUN_FAULTS") == "all" {
-		n = max(n, manyCrashes)
-	}
+	s := startCrashing(t)
 	first := firstSeed(t)
-	for i := range n {
+	for i := range seedCount(manyCrashes) {
 		seed := first + uint64(i)
 		history := recordCrashes(t, s, seed)
 		if result := porcupine.CheckOperationsTimeout(crashModel, history, checkLimit); result != porcupine.Ok {
@@ -181,8 +184,8 @@ func keepHistory(t *testing.T, history []porcupine.Operation) string {
 	_, err = fmt.Fprintf(f, "cannot be explained from %v on\n", time.Duration(unexplained(history)))
 	testkit.NoError(t, err)
 	for _, o := range history {
-		_, err := fmt.Fprintf(f, "%v to %v, client %d: %s\n", time.Duration(o.Call), time.Duration(o.Return), o.ClientId,
-			crashModel.DescribeOperation(o.Input, o.Output))
+		_, err := fmt.Fprintf(f, "%v to %v, client %d: %s\n",
+			time.Duration(o.Call), time.Duration(o.Return), o.ClientId, crashModel.DescribeOperation(o.Input, o.Output))
 		testkit.NoError(t, err)
 	}
 	testkit.NoError(t, f.Close())

@@ -40,7 +40,9 @@ var crashKinds = []struct {
 	{"RPUSH l:K V", func(s *crashState, key int, v string, _ int64) string { return s.push(key, s.list[key]+v+",") }},
 	{"LPUSH l:K V", func(s *crashState, key int, v string, _ int64) string { return s.push(key, v+","+s.list[key]) }},
 	{"LPOP l:K", func(s *crashState, key int, _ string, _ int64) string { return s.pop(key) }},
-	{"LRANGE l:K 0 -1", func(s *crashState, key int, _ string, _ int64) string { return strings.TrimSuffix(s.list[key], ",") }},
+	{"LRANGE l:K 0 -1", func(s *crashState, key int, _ string, _ int64) string {
+		return strings.TrimSuffix(s.list[key], ",")
+	}},
 	{"HINCRBY h f:K V", func(s *crashState, key int, _ string, n int64) string {
 		s.field[key] += n
 		return strconv.FormatInt(s.field[key], 10)

@@ -1,9 +1,9 @@
 package linearizability
 
 import (
+	"cmp"
 	"flag"
 	"os"
-	"strings"
 	"testing"
 	"time"
 
@@ -11,18 +11,20 @@ import (
 
 	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 	"sigrun/test/robustness/variants"
 )
 
 var (
-	seeds    = flag.Int("seeds", 20, "histories of each kind")
-	seedFlag = flag.Uint64("seed", 0, "the first seed; 0 takes a new one")
+	seeds    = flag.Int("seeds", 0, "histories of each kind; the default depends on the make target")
+	seedFlag = flag.Uint64("seed", 0, "the first seed; the default is 1, or a new one with SIGRUN_TESTS=all")
 )
 
 const (
 	clients    = 8
 	keyOps     = 200 // of each client
 	groupOps   = 60
+	manySeeds  = 200         // if the whole fault matrix is wanted
 	checkLimit = time.Minute // to explain one history
 )
 
@@ -31,25 +33,21 @@ func start(t *testing.T, edits ...variants.Edit) *testkit.Server {
 		variants.Use(t, edits...)
 	}
 	s := testkit.StartSigrun(t, "--io-threads", "4")
-	if info := s.Do("INFO", "everything").Text; !strings.Contains(info, "sigrun_loops_active:4\r\n") {
+	if s.Dial(t).InfoInt("sigrun_loops_active") != 4 {
 		t.Fatal("the server does not use four loops")
 	}
 	return s
 }
 
-// seedCount is -seeds, or 200 if the whole fault matrix is wanted.
-func seedCount() int {
-	if os.Getenv("SIGRUN_FAULTS") == "all" {
-		return max(*seeds, 200)
-	}
-	return *seeds
-}
+// seedCount is -seeds, or else the usual number, which is all if the whole fault matrix is wanted.
+func seedCount(all int) int { return cmp.Or(*seeds, harness.Repeats(3, 20, all)) }
 
 func firstSeed(t *testing.T) uint64 {
-	seed := *seedFlag
-	if seed == 0 {
+	seed := uint64(1)
+	if testkit.All() {
 		seed = rng.NewRandom().Uint64n(1 << 40)
 	}
+	seed = cmp.Or(*seedFlag, seed)
 	t.Logf("-seed %d", seed)
 	return seed
 }
@@ -62,15 +60,17 @@ type kind struct {
 }
 
 var (
-	keys = kind{model: keyModel, work: func(c *client) { c.keyCalls(keyOps) }, after: func(c *client) {
-		// By now every time to live has passed, also by the slack of the model.
-		time.Sleep(maxTTL*time.Millisecond + 2*clockSlack*time.Microsecond)
-		for key := range keyCount {
-			c.keyCall(call{op: get, key: key})
-		}
-	}}
-	groups = kind{model: groupModel, work: func(c *client) { c.groupCalls(groupOps) }, after: func(c *client) { c.readAll() }}
+	keys   = kind{model: keyModel, work: func(c *client) { c.keyCalls(keyOps) }, after: (*client).readAfterExpiry}
+	groups = kind{model: groupModel, work: func(c *client) { c.groupCalls(groupOps) }, after: (*client).readAll}
 )
+
+// readAfterExpiry reads each key once every time to live has passed, also by the slack of the model.
+func (c *client) readAfterExpiry() {
+	time.Sleep(maxTTL*time.Millisecond + 2*clockSlack*time.Microsecond)
+	for key := range keyCount {
+		c.keyCall(call{op: get, key: key})
+	}
+}
 
 // record makes one history on an empty server.
 func (k kind) record(t *testing.T, s *testkit.Server, seed uint64) []porcupine.Operation {
@@ -103,14 +103,14 @@ func (k kind) mustHold(t *testing.T, s *testkit.Server, seeds int) {
 	}
 }
 
-func TestKeys(t *testing.T)  { keys.mustHold(t, start(t), seedCount()) }
-func TestGroup(t *testing.T) { groups.mustHold(t, start(t), seedCount()) }
+func TestKeys(t *testing.T)  { keys.mustHold(t, start(t), seedCount(manySeeds)) }
+func TestGroup(t *testing.T) { groups.mustHold(t, start(t), seedCount(manySeeds)) }
 
 // TestPeer shows that the models are right: the real server fits them.
 func TestPeer(t *testing.T) {
 	s := testkit.StartPeer(t)
-	keys.mustHold(t, s, min(3, *seeds))
-	groups.mustHold(t, s, min(3, *seeds))
+	keys.mustHold(t, s, min(3, seedCount(manySeeds)))
+	groups.mustHold(t, s, min(3, seedCount(manySeeds)))
 }
 
 // TestControlWatch: without the check of WATCH the histories cannot be explained.
@@ -132,7 +132,8 @@ func TestControlModel(t *testing.T) {
 		in.sent, in.answered = sent, answered
 		return porcupine.Operation{ClientId: client, Input: in, Output: out, Call: sent * 1000, Return: answered * 1000}
 	}
-	gone, holds := reply{told: true, exact: true}, func(v int64) reply { return reply{told: true, there: true, value: v, exact: true} }
+	gone := reply{told: true, exact: true}
+	holds := func(v int64) reply { return reply{told: true, there: true, value: v, exact: true} }
 	const late = int64(2*clockSlack) + maxTTL*1000
 	for name, c := range map[string]struct {
 		want    porcupine.CheckResult
@@ -163,9 +164,11 @@ func TestControlModel(t *testing.T) {
 			t.Errorf("%s: %s, want %s", name, got, c.want)
 		}
 	}
+	setBoth := []action{{kind: actSet, value: 1}, {kind: actSet, key: 1, value: 1}}
+	getBoth := []action{{kind: actGet}, {kind: actGet, key: 1}}
 	half := []porcupine.Operation{
-		{ClientId: 0, Input: []action{{kind: actSet, value: 1}, {kind: actSet, key: 1, value: 1}}, Output: []int64{0, 0}, Call: 0, Return: 50},
-		{ClientId: 1, Input: []action{{kind: actGet}, {kind: actGet, key: 1}}, Output: []int64{1, 0}, Call: 10, Return: 20},
+		{ClientId: 0, Input: setBoth, Output: []int64{0, 0}, Call: 0, Return: 50},
+		{ClientId: 1, Input: getBoth, Output: []int64{1, 0}, Call: 10, Return: 20},
 	}
 	if porcupine.CheckOperations(groupModel, half) {
 		t.Error("half a transaction was read, and explained")
