@@ -1,14 +1,7 @@
 package main
 
 import (
-	"encoding/json"
-	"errors"
 	"math"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"runtime"
-	"slices"
 	"strings"
 	"testing"
 
@@ -117,51 +110,5 @@ func TestChooseCells(t *testing.T) {
 			t.Errorf("two cells are named %s", c.name)
 		}
 		seen[c.name] = true
-	}
-}
-
-// TestEveryCell measures everything once on next to nothing: each cell has to
-// come to figures for both servers, whatever they are worth at that size.
-func TestEveryCell(t *testing.T) {
-	testkit.Long(t, "it runs every benchmark against a real Valkey")
-	if runtime.GOOS != "linux" {
-		t.Log("measuring needs Linux")
-		return
-	}
-	file := filepath.Join(t.TempDir(), "figures.json")
-	testkit.NoError(t, run(options{cells: "all", rounds: 1, scale: 0.001, keys: 1000, jsonFile: file,
-		peer: testkit.PeerBinary(t), ours: testkit.SigrunBinary(t)}))
-	text, err := os.ReadFile(file)
-	testkit.NoError(t, err)
-	var figures struct {
-		Environment map[string]string
-		Cells       []row
-	}
-	testkit.NoError(t, json.Unmarshal(text, &figures))
-	if figures.Environment["kernel"] == "" || figures.Environment["peer"] == "" {
-		t.Errorf("the environment is missing: %v", figures.Environment)
-	}
-	if len(figures.Cells) != len(cells) {
-		t.Fatalf("%d of %d cells", len(figures.Cells), len(cells))
-	}
-	alone := []string{"heap-10m", "insight-p16"}
-	withoutPeer := func(why string, names ...string) {
-		alone = append(alone, names...)
-		for _, name := range names {
-			t.Run(name, func(t *testing.T) { testkit.NotRun(t, errors.New("the peer's figure needs "+why)) })
-		}
-	}
-	if _, err := exec.LookPath("redis-server"); err != nil && !hasTLS(testkit.PeerBinary(t)) {
-		withoutPeer("a server that was built with TLS", "tls-get-p1", "tls-get-p16", "set-tls-1m", "get-tls-1m")
-	}
-	if peerTool("valkey-benchmark") == "" {
-		withoutPeer("Valkey's own tools", "generator-p1", "generator-p16", "cli-ping")
-	}
-	for _, got := range figures.Cells {
-		if got.Ours != nil && got.More[noModules] != 0 && os.Getenv("CI") != "true" {
-			t.Run(got.Cell, func(t *testing.T) { testkit.NotRun(t, errors.New("`make peers` has not installed the modules")) })
-		} else if got.Ours == nil || got.Peer == nil && !slices.Contains(alone, got.Cell) {
-			t.Errorf("%s lacks a figure: %+v", got.Cell, got)
-		}
 	}
 }

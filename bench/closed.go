@@ -14,6 +14,8 @@ const (
 	loadTimeout = 15 * time.Minute // for a whole run: a server that hangs must not hang us
 )
 
+type dialer = func(addr string) (net.Conn, error)
+
 // closedLoop is load in which each connection sends a pipeline, waits for all of
 // its replies, and sends the next one.
 type closedLoop struct {
@@ -22,10 +24,10 @@ type closedLoop struct {
 	pipeline int
 	total    int64
 	numbers  func(conn int) numbers
-	dial     func(addr string) (net.Conn, error) // nil: over TCP
-	noNils   bool                                // a nil reply is a mistake of the cell: the keys are there
-	refusals bool                                // error replies count as replies
-	done     func() bool                         // if set, it says after replies whether to stop
+	dial     dialer      // nil: over TCP
+	noNils   bool        // a nil reply is a mistake of the cell: the keys are there
+	refusals bool        // error replies count as replies
+	done     func() bool // if set, it says after replies whether to stop
 }
 
 // run sends load.total commands to addr, rounded up to whole pipelines, and
@@ -70,6 +72,25 @@ func (load closedLoop) run(addr string, ready func()) (int64, time.Duration, err
 		return 0, 0, fmt.Errorf("%s: %w", load.args[0], err)
 	}
 	return got.Replies, got.Elapsed, nil
+}
+
+// sendTo runs the load on s, and returns how many commands were answered.
+func (load closedLoop) sendTo(s *server) int64 {
+	replies, _, err := load.run(s.Addr, func() {})
+	must(err)
+	return replies
+}
+
+// rate runs the load on s, and returns the commands per second.
+func (load closedLoop) rate(s *server) float64 {
+	replies, took, err := load.run(s.Addr, func() {})
+	must(err)
+	return float64(replies) / took.Seconds()
+}
+
+// filling returns the load of one client, whose numbers come from src.
+func filling(args []string, pipeline int, total int64, src numbers) closedLoop {
+	return closedLoop{args: args, conns: 1, pipeline: pipeline, total: total, numbers: func(int) numbers { return src }}
 }
 
 // failAfter returns a check that fails once the time is up.

@@ -2,8 +2,6 @@ package main
 
 import (
 	"os/exec"
-	"slices"
-	"time"
 
 	"sigrun/bench/host"
 	"sigrun/internal/testkit"
@@ -16,31 +14,23 @@ const (
 
 // crowdedSave is the median time of BGSAVE while two other processes want the server's cores.
 // They are children of this process, like the server, and so in its scheduling group.
-func crowdedSave(r *rig) (outcome, error) {
-	return r.each(1, nil, func(s *server) (float64, error) {
-		if err := fillKeys(s, "key:############", value64, r.scaled(crowdedKeys)); err != nil {
-			return 0, err
-		}
+func crowdedSave(r *rig) outcome {
+	return r.each(1, nil, func(_ int, s *server) float64 {
+		fillKeys(s, "key:############", value64, r.scaled(crowdedKeys))
 		for range 2 {
 			busy := exec.Command("sh", "-c", "while :; do :; done")
 			testkit.DieWithUs(busy)
-			if err := host.StartPinned(busy, r.makers[whose(s)].cores); err != nil {
-				return 0, err
-			}
-			defer func() { _, _ = busy.Process.Kill(), busy.Wait() }()
+			must(host.StartPinned(busy, r.cores.server))
+			defer func() {
+				_ = busy.Process.Kill()
+				_ = busy.Wait()
+			}()
 		}
 		var seconds []float64
 		for range crowdedSaves {
-			begin := time.Now()
-			if _, err := s.control.do(bgsave.command); err != nil {
-				return 0, err
-			}
-			if err := <-bgsave.watch(s, func() {}); err != nil {
-				return 0, err
-			}
-			seconds = append(seconds, time.Since(begin).Seconds())
+			took, _ := bgsave.alone(s)
+			seconds = append(seconds, took)
 		}
-		slices.Sort(seconds)
-		return seconds[crowdedSaves/2], nil
+		return median(seconds)
 	})
 }

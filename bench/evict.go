@@ -1,16 +1,11 @@
 package main
 
 import (
-	"bufio"
 	"fmt"
 	"math"
-	"net"
-	"strconv"
-	"time"
 
 	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
-	"sigrun/internal/tools/loadgen"
 )
 
 const (
@@ -25,102 +20,36 @@ const (
 
 // eviction is the hit ratio of a cache in front of a slow store: GET, and SET
 // after a miss. The first half of the trace only warms it up.
-func eviction(policy string) func(r *rig) (outcome, error) {
-	return func(r *rig) (outcome, error) {
-		return r.each(1, []string{"--maxmemory-policy", policy}, func(s *server) (float64, error) {
-			used, err := s.control.infoFloat("memory", "used_memory")
-			if err != nil {
-				return 0, err
-			}
-			limit := int64(used) + max(evictLeast, r.scaled(evictBudget))
-			if _, err := s.control.do("CONFIG", "SET", "maxmemory", strconv.FormatInt(limit, 10)); err != nil {
-				return 0, err
-			}
-			c, err := newCache(s.addr)
-			if err != nil {
-				return 0, err
-			}
-			defer c.conn.Close()
+func eviction(policy string) runner {
+	return func(r *rig) outcome {
+		return r.each(1, []string{"maxmemory-policy " + policy}, func(_ int, s *server) float64 {
+			limit := int64(usedMemory(s)) + max(evictLeast, r.scaled(evictBudget))
+			s.Run("CONFIG SET maxmemory %d", limit)
 			trace := newZipf(rng.New(seed), float64(r.scaled(evictKeys)), evictSkew)
 			n := r.scaled(evictAccesses) / 2
-			if _, err := c.access(trace, n); err != nil {
-				return 0, err
-			}
-			hits, err := c.access(trace, n)
-			return float64(hits) / float64(n), err
+			useAsCache(s.Client(), trace, n)
+			return float64(useAsCache(s.Client(), trace, n)) / float64(n)
 		})
 	}
 }
 
-// cache is one connection that uses the server as a cache, in batches.
-type cache struct {
-	conn net.Conn
-	in   *bufio.Reader
-	out  []byte
-	keys []string
-	buf  []byte
-}
-
-func newCache(addr string) (*cache, error) {
-	conn, err := net.Dial("tcp", addr)
-	if err != nil {
-		return nil, err
-	}
-	value := make([]byte, evictValue)
-	return &cache{conn: conn, in: bufio.NewReaderSize(conn, readBuffer), buf: value}, conn.SetDeadline(time.Now().Add(loadTimeout))
-}
-
-// access looks up n keys of the trace, and returns how many were there.
-func (c *cache) access(trace *zipf, n int64) (hits int64, err error) {
+// useAsCache looks up n keys of the trace in batches, sets those that are missing, and returns how many were there.
+func useAsCache(c *testkit.Client, trace *zipf, n int64) (hits int64) {
+	value := string(make([]byte, evictValue))
 	for done := int64(0); done < n; done += evictBatch {
-		c.keys, c.out = c.keys[:0], c.out[:0]
+		var gets, sets [][]string
 		for range min(evictBatch, n-done) {
-			key := fmt.Sprintf("key:%09d", trace.next())
-			c.keys = append(c.keys, key)
-			c.out = testkit.AppendCommand(c.out, "GET", key)
+			gets = append(gets, []string{"GET", fmt.Sprintf("key:%09d", trace.next())})
 		}
-		missed, err := c.lookUp()
-		if err != nil {
-			return 0, err
+		for i, reply := range pipelineOK(c, gets) {
+			if reply.Nil {
+				sets = append(sets, []string{"SET", gets[i][1], value})
+			}
 		}
-		hits += int64(len(c.keys) - missed)
+		pipelineOK(c, sets)
+		hits += int64(len(gets) - len(sets))
 	}
-	return hits, nil
-}
-
-// lookUp sends the GETs in c.out, and SETs for the keys that were missing.
-func (c *cache) lookUp() (missed int, err error) {
-	if _, err := c.conn.Write(c.out); err != nil {
-		return 0, err
-	}
-	c.out = c.out[:0]
-	for _, key := range c.keys {
-		reply, err := c.reply()
-		if err != nil {
-			return 0, err
-		}
-		if reply.Nil {
-			c.out = testkit.AppendCommand(c.out, "SET", key, string(c.buf))
-			missed++
-		}
-	}
-	if _, err := c.conn.Write(c.out); err != nil {
-		return 0, err
-	}
-	for range missed {
-		if _, err := c.reply(); err != nil {
-			return 0, err
-		}
-	}
-	return missed, nil
-}
-
-func (c *cache) reply() (testkit.Reply, error) {
-	reply, err := testkit.ReadReply(c.in)
-	if err == nil && reply.IsError() {
-		err = loadgen.ReplyError{Text: reply.Text}
-	}
-	return reply, err
+	return hits
 }
 
 // zipf draws ranks from 0 to n-1, rank k with a probability in proportion to

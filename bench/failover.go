@@ -1,11 +1,12 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"sync"
 	"time"
+
+	"sigrun/test/harness"
 )
 
 const (
@@ -13,51 +14,46 @@ const (
 	failoverLoad  = 300 * time.Millisecond // before the failover, and again after it
 )
 
-func failoverGap(r *rig) (outcome, error) {
-	return trial{replicas: 1, allCores: true, measure: r.failOver}.median(r)
+func failoverGap(r *rig) outcome {
+	measure := func(_ int, f *harness.Fleet) float64 { return failOver(f, r.options) }
+	return trial{replicas: 1, allCores: true, measure: measure}.run(r).medians()
 }
 
 // failOver swaps the roles in f under load, and returns the longest gap in milliseconds.
-func (r *rig) failOver(f *fleet) (float64, error) {
-	old, next := f.primary, f.replicas[0]
-	f.primary, f.replicas[0] = next, old
-	span := time.Duration(min(1, 10*r.opts.scale) * float64(failoverLoad))
+func failOver(f *harness.Fleet, o options) float64 {
+	old, next := f.Primary, f.Replicas[0]
+	f.Primary, f.Replicas[0] = next, old
+	span := o.shortened(failoverLoad)
 	var acks gaps
-	load := r.loop(loads["set-p16"])
+	load := loads["set-p16"].loop(o)
 	load.conns, load.total = failoverConns, math.MaxInt64
 
-	ordered := make(chan error, 1)
-	order := sync.OnceFunc(func() {
-		time.AfterFunc(span, func() {
-			_, err := old.control.do("FAILOVER")
-			ordered <- err
-			if err != nil {
-				_ = old.cmd.Process.Kill() // or the load would never end
-			}
+	// The order follows some time after the first reply. Clients move when the old primary refuses their writes.
+	order := sync.OnceValue(func() *job {
+		return inBackground(func() {
+			time.Sleep(span)
+			old.Do("FAILOVER")
 		})
 	})
 	load.done = func() bool {
 		acks.note()
-		order()
-		return false
+		return order().ended() && order().err != nil
 	}
-	// Clients move to the new primary when the old one refuses their writes.
-	_, _, refusal := load.run(old.addr, func() {})
-	order()
-	if err := <-ordered; err != nil {
-		return 0, err
-	}
+	_, _, refusal := load.run(old.Addr, func() {})
+	order().wait()
+
 	moved := time.Now()
 	load.done = func() bool {
 		acks.note()
 		return time.Since(moved) > span
 	}
-	for err := refusal; err != nil; _, _, err = load.run(next.addr, func() {}) {
-		if time.Since(moved) > startTimeout {
-			return 0, fmt.Errorf("after %w, the new primary takes no writes: %w", refusal, err)
-		}
-	}
-	return acks.longest.Seconds() * 1000, errors.Join(old.awaitInfo("replication", "master_link_status", "up"), f.catchUp())
+	pollUntil(0, replyTimeout, fmt.Sprint("writes on the new primary, after ", refusal), func() bool {
+		_, _, err := load.run(next.Addr, func() {})
+		return err == nil
+	})
+	old.AwaitLink()
+	catchUp(f)
+	return acks.longest.Seconds() * 1000
 }
 
 // gaps finds the longest time between two events. Any goroutine may call note.

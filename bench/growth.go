@@ -2,6 +2,8 @@ package main
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -80,72 +82,61 @@ func growthLoad(name string, n int64) []string {
 	return strings.Fields(strings.NewReplacer("{rank}", rank, "{same}", same).Replace(growthLoads[name]))
 }
 
-// grownPair is both servers with a value of one size.
-type grownPair [2]*server
-
-// grown returns pairs of servers that hold the set, one of each size. They stay up
-// for the cells that follow and need the same.
-func (r *rig) grown(set string) ([]grownPair, error) {
-	if r.grownSet == set {
-		return r.grownPairs, nil
+// growthCells follow from the tables, sorted by set: the cells of a set share their servers.
+func growthCells() (cells []cell) {
+	for _, name := range slices.Sorted(maps.Keys(growthLoads)) {
+		about := growthLoads[name]
+		cells = append(cells, cell{name, "growth", cpuPerOpUnit, low, times(1.00), times(0.65), growth(name), about})
 	}
-	r.dropGrown()
-	r.grownSet = set
-	for _, size := range growthSizes {
-		r.grownPairs = append(r.grownPairs, grownPair{})
-		pair := &r.grownPairs[len(r.grownPairs)-1]
-		for who, m := range r.makers {
-			s, err := m.start()
-			if err != nil {
-				return nil, err
-			}
-			pair[who] = s
-			if err := fillWith(s, growthSets[set], r.scaled(size)); err != nil {
-				return nil, fmt.Errorf("%s: %w", s.name, err)
-			}
-		}
-	}
-	return r.grownPairs, nil
+	return cells
 }
 
-func (r *rig) dropGrown() {
-	for _, pair := range r.grownPairs {
-		for _, s := range pair {
-			if s != nil {
-				s.stop()
-			}
-		}
+// grownPairs are servers that hold one set, a pair for each size.
+type grownPairs struct {
+	lastingServers
+	set   string
+	pairs [len(growthSizes)][2]*server
+}
+
+// hold makes sure that the pairs hold the set.
+func (g *grownPairs) hold(r *rig, set string) {
+	if g.set == set {
+		return
 	}
-	r.grownPairs, r.grownSet = nil, ""
+	g.drop()
+	for i, size := range growthSizes {
+		g.pairs[i] = g.startPair(r)
+		forBoth(func(who int) { fillWith(g.pairs[i][who], growthSets[set], r.scaled(size)) })
+	}
+	g.set = set
+}
+
+func (g *grownPairs) drop() {
+	g.stop()
+	g.set = ""
 }
 
 // growth is the CPU time that a command takes where there are most elements; the
 // note says what it takes where there are fewer, and how much more that is.
-func growth(name string) func(r *rig) (outcome, error) {
-	return func(r *rig) (outcome, error) {
+func growth(name string) runner {
+	return func(r *rig) (out outcome) {
 		set, _, _ := strings.Cut(name, "-")
-		pairs, err := r.grown(set)
-		if err != nil {
-			r.dropGrown()
-			return outcome{}, err
-		}
-		var costs [2][len(growthSizes)]float64
-		more := map[string]float64{}
+		r.grown.hold(r, set)
+		var costs [2][]float64
 		for i, size := range growthSizes {
 			n := r.scaled(size)
-			load := closedLoop{args: growthLoad(name, n), conns: 1, pipeline: 48, total: r.scaled(growthOps), numbers: random(n)}
-			for who, s := range pairs[i] {
-				micros, _, err := cpuPerOp(s, load)
-				if err != nil {
-					r.dropGrown() // a server may be gone
-					return outcome{}, err
-				}
-				costs[who][i] = micros
-				more[fmt.Sprintf("%s_us_at_%d", [2]string{peer: "peer", ours: "ours"}[who], n)] = micros
-			}
+			load := closedLoop{args: growthLoad(name, n), conns: 1, pipeline: 48, numbers: random(n)}
+			load.total = r.scaled(growthOps)
+			var micros [2]float64
+			forBoth(func(who int) {
+				micros[who], _ = cpuPerOp(r.grown.pairs[i][who], load)
+				costs[who] = append(costs[who], micros[who])
+			})
+			out.add(fmt.Sprint("us_at_", n), micros)
+			out.peer, out.ours = micros[peer], micros[ours]
 		}
-		return outcome{peer: costs[peer][len(growthSizes)-1], ours: costs[ours][len(growthSizes)-1],
-			note: growthNote(costs[peer][:]) + "; " + growthNote(costs[ours][:]), more: more}, nil
+		out.note = growthNote(costs[peer]) + "; " + growthNote(costs[ours])
+		return out
 	}
 }
 

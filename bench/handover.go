@@ -1,12 +1,10 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"net"
 	"time"
 
-	"sigrun/bench/host"
 	"sigrun/internal/testkit"
 	"sigrun/internal/tools/loadgen"
 )
@@ -21,94 +19,62 @@ type player struct {
 	replies loadgen.Counter
 }
 
-func newPlayer(addr, own, other string) (*player, error) {
-	conn, err := net.Dial("tcp", addr)
-	if err != nil {
-		return nil, err
-	}
-	pass := testkit.AppendCommand(testkit.AppendCommand(nil, "LPUSH", other, "x"), "BLPOP", own, "0")
-	return &player{conn: conn, pass: pass, in: make([]byte, readBuffer)}, conn.SetDeadline(time.Now().Add(loadTimeout))
+func newPlayer(s *server, own, other string) *player {
+	conn := s.Dial().Conn()
+	must(conn.SetDeadline(time.Now().Add(loadTimeout)))
+	pass := testkit.AppendCommand(nil, "LPUSH", other, "x")
+	pass = testkit.AppendCommand(pass, "BLPOP", own, "0")
+	return &player{conn: conn, pass: pass, in: make([]byte, readBuffer)}
 }
+
+func (p *player) send(request []byte) { checked(p.conn.Write(request)) }
 
 // await reads until the server has answered n requests in all.
-func (p *player) await(n int64) error {
+func (p *player) await(n int64) {
 	for p.replies.Replies < n {
-		read, err := p.conn.Read(p.in)
-		if err == nil {
-			err = p.replies.Add(p.in[:read])
-		}
-		if err != nil {
-			return err
-		}
+		read := checked(p.conn.Read(p.in))
+		must(p.replies.Add(p.in[:read]))
 	}
-	return nil
 }
 
-// rally has two clients pass an element to and fro n times, and returns the median
-// of the times for one way, in microseconds, and the 99th percentile. Who passes it
-// on waits for it with the same write, and so always waits before it comes back.
-func rally(addr string, n int64) (median, p99 float64, err error) {
-	a, err := newPlayer(addr, "a", "b")
-	if err != nil {
-		return 0, 0, err
-	}
-	defer a.conn.Close()
-	b, err := newPlayer(addr, "b", "a")
-	if err != nil {
-		return 0, 0, err
-	}
-	defer b.conn.Close()
-	if _, err := b.conn.Write(testkit.AppendCommand(nil, "BLPOP", "b", "0")); err != nil {
-		return 0, 0, err
-	}
+// rally has two clients pass an element to and fro n times. It returns the median and the 99th percentile of the times
+// for one way, in microseconds. A client blocks in the same write with which it passes the element on, so it is always
+// waiting when that comes back.
+func rally(s *server, n int64) (p50, p99 float64) {
+	const tick = 100 * time.Nanosecond // the unit of the histogram
+	a, b := newPlayer(s, "a", "b"), newPlayer(s, "b", "a")
+	b.send(testkit.AppendCommand(nil, "BLPOP", "b", "0"))
 	times := newTimes()
 	for i := range n {
 		begin := time.Now()
-		_, err1 := a.conn.Write(a.pass)
-		err2 := b.await(2*i + 1)
-		_, err3 := b.conn.Write(b.pass)
-		err4 := a.await(2*i + 2)
-		if err := errors.Join(err1, err2, err3, err4); err != nil {
-			return 0, 0, err
-		}
-		if err := times.RecordValue(max(1, time.Since(begin).Nanoseconds()/100)); err != nil { // in tenths of a microsecond
-			return 0, 0, err
-		}
+		a.send(a.pass)
+		b.await(2*i + 1)
+		b.send(b.pass)
+		a.await(2*i + 2)
+		must(times.RecordValue(max(1, int64(time.Since(begin)/tick))))
 	}
-	return float64(times.ValueAtQuantile(50)) / 20, float64(times.ValueAtQuantile(99)) / 20, nil
+	oneWay := func(quantile float64) float64 {
+		return float64(times.ValueAtQuantile(quantile)) / float64(time.Microsecond/tick) / 2
+	}
+	return oneWay(50), oneWay(99)
 }
 
-// handOver measures how long an element takes from the one who pushes it to the
-// one who waits for it, with a server that may use all cores. Ours may have two
-// loops; the peer is as it comes, for one that has I/O threads keeps a core busy
-// looking for work.
-func handOver(r *rig) (outcome, error) {
-	if err := host.PinSelf(r.all); err != nil {
-		return outcome{}, err
-	}
-	defer host.PinSelf(r.client)
+// handOver measures how long an element takes from the client that pushes it to the one that waits for it. The server
+// may use all cores, and ours has two loops. The peer keeps its default, because its I/O threads would spin on a core.
+func handOver(r *rig) outcome {
+	defer r.cores.freeGenerator()()
+	settings := [2][]string{ours: {"io-threads 2"}}
 	var best, tails [2]float64
-	err := inTurns(r.opts.rounds, func(who int) error {
-		m := *r.makers[who]
-		m.cores = r.all
-		var settings []string
-		if who == ours {
-			settings = []string{"--io-threads", "2"}
+	out := sample(r.rounds, func(who int) float64 {
+		s := r.start(r.kindOnAll(who), settings[who]...)
+		defer stop(s)
+		p50, p99 := rally(s, r.scaled(handOvers))
+		if best[who] == 0 || p50 < best[who] {
+			best[who], tails[who] = p50, p99
 		}
-		s, err := m.start(settings...)
-		if err != nil {
-			return err
-		}
-		defer s.stop()
-		median, p99, err := rally(s.addr, r.scaled(handOvers))
-		if err != nil {
-			return fmt.Errorf("%s: %w", s.name, err)
-		}
-		if best[who] == 0 || median < best[who] {
-			best[who], tails[who] = median, p99
-		}
-		return nil
-	})
-	return outcome{peer: best[peer], ours: best[ours], note: fmt.Sprintf("p99 %s, %s µs", number(tails[peer]), number(tails[ours])),
-		more: map[string]float64{"peer_p99_us": tails[peer], "ours_p99_us": tails[ours]}}, err
+		return p50
+	}).least()
+	out.note = fmt.Sprintf("p99 %s, %s µs", number(tails[peer]), number(tails[ours]))
+	out.add("p99_us", tails)
+	return out
 }

@@ -2,10 +2,6 @@ package main
 
 import (
 	"fmt"
-	"net"
-	"os"
-	"slices"
-	"strconv"
 	"strings"
 
 	"sigrun/bench/pipelines"
@@ -15,29 +11,27 @@ import (
 // largeLoad is a load whose requests or replies are large. In its commands the word V stands
 // for a value of size bytes.
 type largeLoad struct {
-	name    string
-	size    int
-	bytes   int    // of one request or reply
-	fill    string // is run for each key before the load
-	command string
-	args    []string // of the server
+	name     string
+	size     int
+	bytes    int    // of one request or reply
+	fill     string // is run for each key before the load
+	command  string
+	settings []string
 }
-
-var withAOF = []string{"--appendonly", "yes", "--appendfsync", "no", "--auto-aof-rewrite-percentage", "0"}
 
 var largeLoads = []largeLoad{
 	{"setex-80k", 80e3, 80e3, "", "SETEX k## 1000 V", nil},
 	{"set-300k", 300e3, 300e3, "", "SET k## V", nil},
 	{"set-1m", 1e6, 1e6, "", "SET k## V", nil},
 	{"set-10m", 10e6, 10e6, "", "SET k## V", nil},
-	{"setex-aof-2m", 2e6, 2e6, "", "SETEX k## 1000 V", withAOF},
+	{"setex-aof-2m", 2e6, 2e6, "", "SETEX k## 1000 V", withAOF("no")},
 	{"set-multi-1m", 1e6, 1e6, "", "MULTI ; SET k## V ; EXEC", nil},
 	{"set-tls-1m", 1e6, 1e6, "", "SET k## V", nil},
 	{"mset-20x50k", 50e3, 1e6, "", "MSET" + strings.Repeat(" k## V", 20), nil},
 	{"hset-1m", 1e6, 1e6, "", "HSET k## field V", nil},
 	{"rpush-1m", 1e6, 1e6, "", "RPUSH k## V ; LTRIM k%% -1 -1", nil},
 	{"xadd-1m", 1e6, 1e6, "", "XADD k## MAXLEN 1 * field V", nil},
-	{"publish-1m", 1e6, 1e6, "", "PUBLISH news V", []string{"--client-output-buffer-limit", "pubsub 0 0 0"}},
+	{"publish-1m", 1e6, 1e6, "", "PUBLISH news V", []string{"client-output-buffer-limit pubsub 0 0 0"}},
 	{"get-80k", 80e3, 80e3, "SET k## V", "GET k##", nil},
 	{"get-1m", 1e6, 1e6, "SET k## V", "GET k##", nil},
 	{"get-10m", 10e6, 10e6, "SET k## V", "GET k##", nil},
@@ -59,34 +53,36 @@ const (
 type peakLoad struct {
 	name     string
 	commands string
-	args     []string // of the server
-	restart  bool     // what counts is a second server that loads the files
+	settings []string
+	restart  bool // what counts is a second server that loads the files
 }
 
 var peakLoads = []peakLoad{
 	{"peak-set-get", "SET k V ; GET k", nil, false},
 	{"peak-multi", "MULTI ; SET k V ; GET k ; EXEC", nil, false},
-	{"peak-aof", "SET k V EX 1000", withAOF, false},
+	{"peak-aof", "SET k V EX 1000", withAOF("no"), false},
 	{"peak-save", "SET k V ; SAVE", nil, false},
 	{"peak-load", "SET k V ; SAVE", nil, true},
-	{"peak-load-aof", "SET k V", withAOF, true},
+	{"peak-load-aof", "SET k V", withAOF("no"), true},
 }
 
-func init() {
+func largeCells() (cells []cell) {
 	for _, l := range largeLoads {
 		about := fmt.Sprintf("%.32s, where V has %d bytes", l.command, l.size)
-		cells = append(cells, cell{l.name, "large", "µs CPU/op", false, times(1), times(0.7), l.run, about})
+		cells = append(cells, cell{l.name, "large", cpuPerOpUnit, low, times(1), times(0.7), l.run, about})
 	}
 	for _, l := range peakLoads {
 		about := "peak resident growth ÷ a value of 200 MB: " + l.commands
 		if l.restart {
 			about += ", in a server that loads it"
 		}
-		cells = append(cells, cell{l.name, "peaks", "× value", false, flat(1.2), flat(1.1), l.run, about})
+		cells = append(cells, cell{l.name, "peaks", "× value", low, flat(1.2), flat(1.1), l.run, about})
 	}
-	cells = append(cells,
-		cell{"peak-lrange", "peaks", "× reply", false, flat(1.2), flat(1.1), peakOfReply, "the same for LRANGE of 100 MB"},
-		cell{"peak-flood", "peaks", "× limit", false, flat(1.5), flat(1.25), flood, "peak resident size ÷ maxmemory of 100 MB while 200 clients set values of 1 MB"})
+	return append(cells,
+		cell{"peak-lrange", "peaks", "× reply", low, flat(1.2), flat(1.1), peakOfReply,
+			"the same for LRANGE of 100 MB"},
+		cell{"peak-flood", "peaks", "× limit", low, flat(1.5), flat(1.25), flood,
+			"peak resident size ÷ maxmemory of 100 MB while 200 clients set values of 1 MB"})
 }
 
 // withValue splits command into words and replaces V by size bytes of text that LZF
@@ -113,105 +109,66 @@ func repeated(commands string, size, conns int, n int64) closedLoop {
 		numbers: random(largeKeys)}
 }
 
-func (l largeLoad) run(r *rig) (outcome, error) {
+func (l largeLoad) run(r *rig) outcome {
 	if strings.Contains(l.name, "tls") {
-		return r.eachWithTLS(func(s *server, addr string) (float64, error) {
-			s.addr = addr
-			return l.measure(r, s, dialTLS)
-		})
+		return withTLS(l.measure)(r)
 	}
-	return r.each(r.opts.rounds, l.args, func(s *server) (float64, error) {
-		listen, err := subscribe(s.addr, strings.Count(l.command, "PUBLISH"), readBuffer*16)
-		if err != nil {
-			return 0, err
-		}
-		defer listen.close()
-		return l.measure(r, s, nil)
+	return r.each(r.rounds, l.settings, func(_ int, s *server) float64 {
+		subscribe(s, strings.Count(l.command, "PUBLISH"), readBuffer*16)
+		return l.measure(s, nil, r.options)
 	})
 }
 
 // measure returns the CPU microseconds per request, once the server has the memory that it needs.
-func (l largeLoad) measure(r *rig, s *server, dial func(string) (net.Conn, error)) (float64, error) {
-	keys := min(largeKeys, r.scaled(100))
+func (l largeLoad) measure(s *server, dial dialer, o options) float64 {
+	keys := min(largeKeys, o.scaled(100))
 	for i := int64(0); i < keys && l.fill != ""; i++ {
 		fill := strings.Replace(l.fill, "##", fmt.Sprintf("%02d", i), 1)
-		if _, err := s.control.do(withValue(fill, l.size)...); err != nil {
-			return 0, err
-		}
+		s.Do(withValue(fill, l.size)...)
 	}
-	load := repeated(l.command, l.size, largeConns, r.scaled(largeTraffic/int64(l.bytes)))
-	load.dial, load.numbers = dial, random(keys)
-	warm := load
-	warm.total = 3 * keys * int64(load.pipeline)
-	if _, _, err := warm.run(s.addr, func() {}); err != nil {
-		return 0, err
-	}
-	micros, _, err := cpuPerOp(s, load)
-	return micros * float64(load.pipeline), err
+	load := repeated(l.command, l.size, largeConns, o.scaled(largeTraffic/int64(l.bytes)))
+	load.dial = dial
+	load.numbers = random(keys)
+
+	warmUp := load
+	warmUp.total = 3 * keys * int64(load.pipeline)
+	warmUp.sendTo(s)
+	micros, _ := cpuPerOp(s, load)
+	return micros * float64(load.pipeline)
 }
 
-func (l peakLoad) run(r *rig) (outcome, error) {
+func (l peakLoad) run(r *rig) outcome {
 	size := int(r.scaled(hugeValue))
-	return r.each(1, l.args, func(s *server) (float64, error) {
-		before, err := resident(s.pid)
-		if err != nil {
-			return 0, err
+	return r.each(1, l.settings, func(_ int, s *server) float64 {
+		before := resident(s)
+		repeated(l.commands, size, 1, 1).sendTo(s)
+		if l.restart {
+			s.Kill()
+			s.Restart()
 		}
-		peak, err := peakUnder(s, repeated(l.commands, size, 1, 1))
-		if l.restart && err == nil {
-			peak, err = r.peakOfRestart(s, l.args)
-		}
-		return (peak - before) / float64(size), err
+		return (peakResident(s) - before) / float64(size)
 	})
 }
 
-// peakOfRestart stops s and returns the peak resident size of a server that has loaded its files.
-func (r *rig) peakOfRestart(s *server, args []string) (float64, error) {
-	dir := s.dir + "-kept"
-	if err := os.Rename(s.dir, dir); err != nil {
-		return 0, err
-	}
-	defer os.RemoveAll(dir)
-	s.stop()
-	next, err := r.makers[whose(s)].start(slices.Concat(args, []string{"--dir", dir})...)
-	if err != nil {
-		return 0, err
-	}
-	defer next.stop()
-	return peakResident(next.pid)
-}
-
-// peakUnder puts load on s and returns the peak resident size of s.
-func peakUnder(s *server, load closedLoop) (float64, error) {
-	if _, _, err := load.run(s.addr, func() {}); err != nil {
-		return 0, err
-	}
-	return peakResident(s.pid)
-}
-
-func peakOfReply(r *rig) (outcome, error) {
+func peakOfReply(r *rig) outcome {
 	const size = 1000
 	n := r.scaled(100_000)
-	return r.each(1, nil, func(s *server) (float64, error) {
-		if err := fillWith(s, "RPUSH k "+strings.Repeat("v", size), n); err != nil {
-			return 0, err
-		}
-		before, err := resident(s.pid)
-		if err != nil {
-			return 0, err
-		}
-		peak, err := peakUnder(s, repeated("LRANGE k 0 -1", 1, 1, 1))
-		return (peak - before) / float64(n*size), err
+	return r.each(1, nil, func(_ int, s *server) float64 {
+		fillWith(s, "RPUSH k "+strings.Repeat("v", size), n)
+		before := resident(s)
+		repeated("LRANGE k 0 -1", 1, 1, 1).sendTo(s)
+		return (peakResident(s) - before) / float64(n*size)
 	})
 }
 
-func flood(r *rig) (outcome, error) {
-	args := []string{"--maxmemory", strconv.Itoa(floodLimit), "--maxmemory-policy", "allkeys-lru"}
+func flood(r *rig) outcome {
+	settings := []string{fmt.Sprint("maxmemory ", floodLimit), "maxmemory-policy allkeys-lru"}
 	n := r.scaled(10 * floodWriters)
-	return r.each(1, args, func(s *server) (float64, error) {
+	return r.each(1, settings, func(_ int, s *server) float64 {
 		load := repeated("SET k######## V", 1<<20, int(min(n, floodWriters)), n)
-		load.numbers, load.refusals = random(1e8), true
-		peak, err := peakUnder(s, load)
-		return peak / floodLimit, err
+		load.numbers = random(1e8)
+		load.refusals = true
+		load.sendTo(s)
+		return peakResident(s) / floodLimit
 	})
 }

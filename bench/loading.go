@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"sigrun/internal/testkit"
 )
 
 const loadedKeys = 5_000_000
@@ -24,63 +26,36 @@ var mixture = []struct {
 	{"SADD ints:############ 1 20 300 4000 50000 %%%%%%%", 1},
 }
 
-func (r *rig) fillMixture(s *server) error {
+func fillMixture(s *server, o options) {
 	for _, part := range mixture {
-		if err := fillWith(s, part.command, r.scaled(loadedKeys*part.share/20)); err != nil {
-			return err
-		}
+		fillWith(s, part.command, o.scaled(loadedKeys*part.share/20))
 	}
-	return nil
 }
 
 // loading measures how long a server takes from its start to PONG with files that
 // the peer has written: an RDB file, or an append-only file of commands.
-func loading(aof bool) func(r *rig) (outcome, error) {
-	return func(r *rig) (outcome, error) {
-		dir, err := os.MkdirTemp(r.dir, "files")
-		if err != nil {
-			return outcome{}, err
-		}
-		defer os.RemoveAll(dir)
-		args := []string{"--dir", dir, "--auto-aof-rewrite-percentage", "0"}
+func loading(aof bool) runner {
+	return func(r *rig) outcome {
+		dir := r.cell.TempDir()
+		settings := []string{"dir " + testkit.Quote(dir)}
 		if aof {
-			args = append(args, "--appendonly", "yes", "--appendfsync", "no")
+			settings = append(settings, withAOF("no")...)
 		}
-		if err := r.writeFiles(args, aof); err != nil {
-			return outcome{}, err
+		writer := r.start(r.kind(peer), settings...)
+		fillMixture(writer, r.options)
+		if !aof {
+			writer.Do("SAVE")
 		}
-		best := [2]float64{none, none}
-		err = inTurns(r.opts.rounds, func(who int) error {
-			m := *r.makers[who]
-			m.cores = r.all
-			s, err := m.start(args...)
-			if err != nil {
-				return err
-			}
-			defer s.stop()
-			if took := s.toPong.Seconds(); best[who] < 0 || took < best[who] {
-				best[who] = took
-			}
-			return nil
-		})
-		return outcome{peer: best[peer], ours: best[ours], note: sizeOf(dir)}, err
-	}
-}
+		stop(writer)
 
-// writeFiles has the peer write the files of a mixture of keys.
-func (r *rig) writeFiles(args []string, aof bool) error {
-	s, err := r.makers[peer].start(args...)
-	if err != nil {
-		return err
+		out := sample(r.rounds, func(who int) float64 {
+			s := r.start(r.kindOnAll(who), settings...)
+			defer stop(s)
+			return s.Process.Startup.Seconds()
+		}).least()
+		out.note = sizeOf(dir)
+		return out
 	}
-	defer s.stop()
-	if err := r.fillMixture(s); err != nil {
-		return err
-	}
-	if !aof {
-		_, err = s.control.do("SAVE")
-	}
-	return err
 }
 
 // sizeOf tells how large the files in dir are.
@@ -91,7 +66,7 @@ func sizeOf(dir string) string {
 			return err
 		}
 		info, err := d.Info()
-		if err == nil && info.Name() != "log" {
+		if err == nil {
 			bytes += info.Size()
 		}
 		return err

@@ -28,6 +28,9 @@
 //     dual-channel syncs. Where a cell measures how a full sync affects the primary, the
 //     generator plays the replica and discards the data.
 //
+// The servers come from test/harness. A step that fails ends its cell, much as t.Fatal ends a
+// test, and the run goes on with the next cell.
+//
 // The servers keep their files under TMPDIR. On a virtual machine, disk writes often
 // stall the cores too. Set TMPDIR=/dev/shm to see only the servers' own latency during
 // snapshots.
@@ -45,6 +48,7 @@ import (
 	"os"
 	"os/signal"
 	"strings"
+	"time"
 
 	"sigrun/bench/witness"
 )
@@ -65,14 +69,31 @@ type options struct {
 	clientCores string
 }
 
+// scaled is n times -scale, at least 1.
+func (o options) scaled(n int64) int64 { return max(1, int64(float64(n)*o.scale)) }
+
+// shortened is how long a load of some seconds runs. It shrinks below -scale 0.1.
+func (o options) shortened(d time.Duration) time.Duration {
+	return time.Duration(min(1, 10*o.scale) * float64(d))
+}
+
+// settling is how long a wait for the server to come to rest takes. It shrinks only below -scale 0.01, where the
+// figures mean nothing anyway.
+func (o options) settling(d time.Duration) time.Duration {
+	return time.Duration(min(1, 100*o.scale) * float64(d))
+}
+
 func parseFlags() options {
 	var o options
 	flag.StringVar(&o.cells, "cells", "all", "what to measure: names or groups, comma-separated")
 	flag.IntVar(&o.rounds, "rounds", 5, "rounds per server; the best one counts")
-	flag.Float64Var(&o.scale, "scale", 1, "scale factor for operation counts, and for key counts in memory and latency cells")
-	flag.Int64Var(&o.keys, "keys", 1_000_000, "number of keys in the speed cells; too few fit in the CPU caches and flatter both servers")
+	flag.Float64Var(&o.scale, "scale", 1,
+		"scale factor for operation counts, and for key counts in memory and latency cells")
+	flag.Int64Var(&o.keys, "keys", 1_000_000,
+		"number of keys in the speed cells; too few fit in the CPU caches and flatter both servers")
 	flag.StringVar(&o.jsonFile, "json", "", "also write figures and environment to this `file`")
-	flag.StringVar(&o.profile, "profile", "", "instead of measuring, write Sigrun's CPU profile under the chosen cells' loads to this `file`")
+	flag.StringVar(&o.profile, "profile", "",
+		"instead of measuring, write Sigrun's CPU profile under the chosen cells' loads to this `file`")
 	flag.BoolVar(&o.check, "check", false, "exit with status 1 if a bar is missed")
 	flag.BoolVar(&o.list, "list", false, "list the cells and exit")
 	flag.StringVar(&o.peer, "peer", "", "valkey-server to compare with (default: the one that test/peers installs)")
@@ -126,7 +147,7 @@ func run(o options) error {
 	defer r.close()
 	go cleanUpOn(os.Interrupt, r)
 	if o.profile != "" {
-		return r.recordProfile(chosen, o.profile)
+		return r.try(func() { recordProfile(r, chosen) })
 	}
 	rep := newReport(r, os.Stdout)
 	rep.head()
@@ -149,7 +170,7 @@ func cleanUpOn(sig os.Signal, r *rig) {
 	interrupted := make(chan os.Signal, 1)
 	signal.Notify(interrupted, sig)
 	<-interrupted
-	r.back()
+	r.restoreHost()
 	_ = os.RemoveAll(r.dir)
 	os.Exit(1)
 }

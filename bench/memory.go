@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"strings"
@@ -15,30 +14,28 @@ const (
 	settleStep = 300 * time.Millisecond
 )
 
-// shapes are the entries whose memory is measured. A number with a leading 1
-// fills its width without leading zeros, so that it is stored as a number.
-var shapes = map[string][]string{
-	"16+16":     {"SET", "k###############", "v###############"},
-	"16+16-ttl": {"SET", "k###############", "v###############", "EX", "100000"},
-	"16+int":    {"SET", "k###############", "1#########"},
-	"16+100":    {"SET", "k###############", "v" + strings.Repeat("#", 99)},
-	"zset":      {"ZADD", "z", "1#########", "m###############"},
-	"hash":      {"HSET", "h", "f###############", "v###############"},
-	"set":       {"SADD", "s", "m###############"},
-	"list":      {"RPUSH", "l", "m###############"},
-	"stream":    {"XADD", "x", "*", "f", "v###############"},
-}
+// The commands that write the entries whose memory is measured. A number with a leading 1 fills its width without
+// leading zeros, so that it is stored as a number.
+const (
+	shortString = "SET k############### v###############"
+	withTTL     = shortString + " EX 100000"
+	integer     = "SET k############### 1#########"
+	zsetMember  = "ZADD z 1######### m###############"
+	hashField   = "HSET h f############### v###############"
+	setMember   = "SADD s m###############"
+	listElement = "RPUSH l m###############"
+	streamEntry = "XADD x * f v###############"
+)
 
-// fill writes n entries of a shape and returns how many it wrote.
-func fill(s *server, shape string, n int64) (int64, error) {
+var longString = "SET k############### v" + strings.Repeat("#", 99)
+
+// fill writes n entries with a command, and returns how many it wrote.
+func fill(s *server, command string, n int64) int64 {
 	var src numbers = &pairs{}
-	if strings.Count(strings.Join(shapes[shape], " ")+" ", "# ") == 1 { // numbers an entry
+	if numbersPerEntry := strings.Count(command+" ", "# "); numbersPerEntry == 1 {
 		src = &counting{}
 	}
-	load := closedLoop{args: shapes[shape], conns: 1, pipeline: 500, total: n,
-		numbers: func(int) numbers { return src }}
-	wrote, _, err := load.run(s.addr, func() {})
-	return wrote, err
+	return filling(strings.Fields(command), 500, n, src).sendTo(s)
 }
 
 // pairs goes through 0, 0, 1, 1, 2, 2, …: a key and its value hold one number.
@@ -50,68 +47,51 @@ func (p *pairs) next() uint64 {
 }
 
 // bytesPerKey is the resident growth of a fresh server per key.
-func bytesPerKey(shape string) func(r *rig) (outcome, error) {
-	return func(r *rig) (outcome, error) {
-		n := r.scaled(memoryKeys)
-		return r.each(1, nil, func(s *server) (float64, error) {
-			idle, err := settled(s)
-			if err != nil {
-				return 0, err
-			}
-			wrote, err := fill(s, shape, n)
-			if err != nil {
-				return 0, err
-			}
-			full, err := settled(s)
-			return (full - idle) / float64(wrote), err
+func bytesPerKey(command string) runner {
+	return func(r *rig) outcome {
+		return r.each(1, nil, func(_ int, s *server) float64 {
+			idle := settled(s, r.options)
+			wrote := fill(s, command, r.scaled(memoryKeys))
+			return (settled(s, r.options) - idle) / float64(wrote)
 		})
 	}
 }
 
-// settled waits until the resident size of s stands still and returns it.
-func settled(s *server) (float64, error) {
+// settled waits until the resident size of s stands still, and returns it.
+func settled(s *server, o options) float64 {
+	const stillness = 64 << 10 // bytes
 	last := math.Inf(1)
-	for deadline := time.Now().Add(settleFor); ; {
-		time.Sleep(settleStep)
-		now, err := resident(s.pid)
-		if err != nil || math.Abs(now-last) < 64<<10 || time.Now().After(deadline) {
-			return now, err
+	deadline := time.Now().Add(o.settling(settleFor))
+	for {
+		time.Sleep(o.settling(settleStep))
+		now := resident(s)
+		if math.Abs(now-last) < stillness || time.Now().After(deadline) {
+			return now
 		}
 		last = now
 	}
 }
 
-func idleResident(r *rig) (outcome, error) {
-	return r.each(1, nil, func(s *server) (float64, error) {
-		size, err := settled(s)
-		return size / 1e6, err
-	})
+func idleResident(r *rig) outcome {
+	return r.each(1, nil, func(_ int, s *server) float64 { return settled(s, r.options) / 1e6 })
 }
 
-func startToPong(r *rig) (outcome, error) {
-	return r.each(r.opts.rounds, nil, func(s *server) (float64, error) {
-		return s.toPong.Seconds() * 1000, nil
-	})
+func startToPong(r *rig) outcome {
+	return r.each(r.rounds, nil, func(_ int, s *server) float64 { return s.Process.Startup.Seconds() * 1000 })
 }
 
 // goHeap fills ours with 10 M keys and asks it what the Go runtime holds, and
 // how much CPU the collector took.
-func goHeap(r *rig) (outcome, error) {
-	s, err := r.makers[ours].start()
-	if err != nil {
-		return outcome{}, err
+func goHeap(r *rig) outcome {
+	s := r.start(r.kind(ours))
+	wrote := fill(s, shortString, r.scaled(heapKeys))
+	info := s.Info("everything")
+	share := info.Float(r.cell, "sigrun_gc_cpu_percent")
+	perKey := resident(s) / float64(wrote)
+	return outcome{
+		peer: none,
+		ours: info.Float(r.cell, "sigrun_go_heap_bytes") / 1e6,
+		note: fmt.Sprintf("GC %s %% of the CPU; %s resident bytes per key", number(share), number(perKey)),
+		more: map[string]float64{"ours_gc_cpu_percent": share, "ours_resident_bytes_per_key": perKey},
 	}
-	defer s.stop()
-	wrote, err := fill(s, "16+16", r.scaled(heapKeys))
-	if err != nil {
-		return outcome{}, err
-	}
-	heap, err1 := s.control.infoFloat("everything", "sigrun_go_heap_bytes")
-	share, err2 := s.control.infoFloat("everything", "sigrun_gc_cpu_percent")
-	size, err3 := resident(s.pid)
-	each := size / float64(wrote)
-	return outcome{peer: none, ours: heap / 1e6,
-		note: fmt.Sprintf("GC %s %% of the CPU; %s resident bytes per key", number(share), number(each)),
-		more: map[string]float64{"ours_gc_cpu_percent": share, "ours_resident_bytes_per_key": each},
-	}, errors.Join(err1, err2, err3)
 }

@@ -2,116 +2,77 @@ package main
 
 import (
 	"fmt"
-	"net"
 	"slices"
-	"strings"
-	"sync"
 	"time"
 
-	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
 // published measures the CPU time of PUBLISH per message that reaches one of so many
 // subscribers of the channel.
-func published(subscribers int, messages int64) func(r *rig) (outcome, error) {
-	return func(r *rig) (outcome, error) {
-		return r.each(r.opts.rounds, nil, func(s *server) (float64, error) {
-			listen, err := subscribe(s.addr, subscribers, readBuffer/16)
-			if err != nil {
-				return 0, err
-			}
-			defer listen.close()
-			load := closedLoop{args: []string{"PUBLISH", "news", value64}, conns: speedConns, pipeline: 16,
-				total: r.scaled(messages), numbers: random(1)}
-			micros, _, err := cpuPerOp(s, load)
-			return micros / float64(subscribers), err
+func published(subscribers int, messages int64) runner {
+	return func(r *rig) outcome {
+		return r.each(r.rounds, nil, func(_ int, s *server) float64 {
+			subscribe(s, subscribers, readBuffer/16)
+			publishing := loadSpec{command: "PUBLISH news " + value64, keys: 1, pipeline: 16, ops: messages}
+			micros, _ := cpuPerOp(s, publishing.loop(r.options))
+			return micros / float64(subscribers)
 		})
 	}
 }
 
-// listeners read what comes, and throw it away.
-type listeners struct {
-	conns []net.Conn
-	all   sync.WaitGroup
-}
-
-// subscribe has n clients subscribe to the channel. Each reads buffer bytes at a time.
-func subscribe(addr string, n, buffer int) (*listeners, error) {
-	l := &listeners{}
-	confirmed := make([]byte, len("*3\r\n$9\r\nsubscribe\r\n$4\r\nnews\r\n:1\r\n"))
+// subscribe has n clients subscribe to the channel. Each reads so many bytes at a time and throws them away, until s
+// is stopped.
+func subscribe(s *server, n, buffer int) {
 	for range n {
-		conn, err := net.Dial("tcp", addr)
-		if err == nil {
-			l.conns = append(l.conns, conn)
-			err = conn.SetDeadline(time.Now().Add(loadTimeout))
-		}
-		if err == nil {
-			_, err = conn.Write([]byte("SUBSCRIBE news\r\n"))
-		}
-		if err == nil {
-			_, err = conn.Read(confirmed)
-		}
-		if err != nil {
-			l.close()
-			return nil, fmt.Errorf("subscribing: %w", err)
-		}
-		l.all.Go(func() {
-			for in := make([]byte, buffer); err == nil; {
-				_, err = conn.Read(in)
+		c := s.Dial()
+		c.MustDo("SUBSCRIBE", "news")
+		must(c.Conn().SetDeadline(time.Time{}))
+		go func() {
+			in := make([]byte, buffer)
+			for {
+				if _, err := c.Conn().Read(in); err != nil {
+					return
+				}
 			}
-		})
+		}()
 	}
-	return l, nil
 }
 
-func (l *listeners) close() {
-	for _, c := range l.conns {
-		_ = c.Close() // its reader ends
+// The settings that let one see inside, all off and all on.
+var (
+	instrumentsOff = []string{
+		"latency-tracking no",
+		"commandlog-execution-slower-than -1",
+		"commandlog-request-larger-than -1",
+		"commandlog-reply-larger-than -1",
 	}
-	l.all.Wait()
-}
-
-// instruments are the settings that let one see inside, all on and all off.
-var instruments = [2][]string{
-	strings.Fields("--latency-tracking no --commandlog-execution-slower-than -1 --commandlog-request-larger-than -1 --commandlog-reply-larger-than -1"),
-	strings.Fields("--latency-tracking yes --commandlog-execution-slower-than 10000 --latency-monitor-threshold 100 --metrics-port"),
-}
+	instrumentsOn = []string{
+		"latency-tracking yes",
+		"commandlog-execution-slower-than 10000",
+		"latency-monitor-threshold 100",
+	}
+)
 
 // insight measures what GET costs our server with all instruments on, and rules for
 // the user, as a multiple of what it costs without.
-func insight(r *rig) (outcome, error) {
-	var micros [2][]float64
-	err := inTurns(r.opts.rounds, func(on int) error {
-		args := instruments[on]
-		if on == 1 {
-			port, release, err := testkit.ReservePort()
-			if err != nil {
-				return err
-			}
-			defer release()
-			args = append(slices.Clone(args), fmt.Sprint(port))
-		}
-		s, err := r.makers[ours].start(args...)
-		if err != nil {
-			return err
-		}
-		defer s.stop()
-		if on == 1 {
-			if _, err := s.control.do(strings.Fields("ACL SETUSER default resetkeys ~key:* ~other:* -@all +@all -flushall")...); err != nil {
-				return err
-			}
-		}
-		l := loads["get-p16"]
-		if err := dataSets[l.needs](r, s); err != nil {
-			return err
-		}
-		us, _, err := cpuPerOp(s, r.loop(l))
-		micros[on] = append(micros[on], us)
-		return err
-	})
-	if err != nil {
-		return outcome{}, err
+func insight(r *rig) outcome {
+	const off, on = 0, 1
+	kinds := [2]harness.Kind{
+		off: r.kind(ours).With(instrumentsOff...),
+		on:  r.kind(ours).With(instrumentsOn...).With("metrics-port " + harness.FreePort(r.cell)),
 	}
-	off, on := slices.Min(micros[0]), slices.Min(micros[1])
-	return outcome{peer: none, ours: on / off, note: fmt.Sprintf("%s, %s µs", number(off), number(on))}, nil
+	gets := loads["get-p16"]
+	micros := alternate(r.rounds, func(which int) float64 {
+		s := r.start(kinds[which])
+		defer stop(s)
+		if which == on {
+			s.Run("ACL SETUSER default resetkeys ~key:* ~other:* -@all +@all -flushall")
+		}
+		gets.prepare(s, r.options)
+		cost, _ := cpuPerOp(s, gets.loop(r.options))
+		return cost
+	})
+	without, with := slices.Min(micros[off]), slices.Min(micros[on])
+	return outcome{peer: none, ours: with / without, note: fmt.Sprintf("%s, %s µs", number(without), number(with))}
 }

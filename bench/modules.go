@@ -10,8 +10,13 @@ import (
 // noModules marks the figures of a cell that had no peer.
 const noModules = "peer_lacks_modules"
 
-// runner measures a cell.
-type runner = func(r *rig) (outcome, error)
+// ofModule returns the cells, or none if the module in that folder has been removed from the tree.
+func ofModule(folder string, cells []cell) []cell {
+	if !testkit.HasModule(folder) {
+		return nil
+	}
+	return cells
+}
 
 // withModules runs a cell beside the peer that has the modules of Redis Stack loaded, and
 // withRedis beside Redis 8. If that is missing, Sigrun takes its turns, and it gets no figure.
@@ -19,22 +24,23 @@ func withModules(run runner) runner { return withInstalled("redis-stack/bin/valk
 func withRedis(run runner) runner   { return withInstalled("redis-8.8/bin/redis-server", run) }
 
 func withInstalled(path string, run runner) runner {
-	return func(r *rig) (outcome, error) {
-		root, err := testkit.FindRoot()
-		if err != nil {
-			return outcome{}, err
-		}
-		loaded := *r.makers[peer]
-		loaded.env = append([]string{"SIGRUN_PEER=" + loaded.command[0]}, loaded.env...)
-		loaded.command = []string{filepath.Join(root, ".cache", path)}
+	return func(r *rig) outcome {
 		own := *r
-		own.makers[peer], own.pair, own.loaded = &loaded, [2]*server{}, map[string]bool{}
-		defer own.dropPair()
-		if _, err := os.Stat(loaded.command[0]); err == nil {
-			return run(&own)
+		own.warm = warmPair{}
+		defer own.warm.drop()
+
+		binary := filepath.Join(checked(testkit.FindRoot()), ".cache", path)
+		if _, err := os.Stat(binary); err != nil {
+			own.kinds[peer] = r.kinds[ours]
+			return outcome{
+				peer: none,
+				ours: run(&own).ours,
+				note: "`make peers` has not installed the modules",
+				more: map[string]float64{noModules: 1},
+			}
 		}
-		own.makers[peer] = r.makers[ours]
-		out, err := run(&own)
-		return outcome{peer: none, ours: out.ours, note: "`make peers` has not installed the modules", more: map[string]float64{noModules: 1}}, err
+		own.kinds[peer] = newKind(contenderNames[peer], binary)
+		own.kinds[peer].Env = append([]string{"SIGRUN_PEER=" + binaryOf(r.kinds[peer])}, r.kinds[peer].Env...)
+		return run(&own)
 	}
 }

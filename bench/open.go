@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
@@ -90,19 +91,24 @@ type absent struct{ at, length time.Duration }
 // newTimes returns a histogram from 1 µs to 10 minutes, true to 0.1 %.
 func newTimes() *hdrhistogram.Histogram { return hdrhistogram.New(1, 600_000_000, 3) }
 
-// open returns a connected load of that many requests a second. The caller closes it.
-func (r *rig) open(addr string, rate float64, kinds ...openKind) (*openLoop, error) {
-	g := &openLoop{conns: openConns, rate: rate, sharing: r.sharing(), kinds: kinds}
-	if !g.sharing && len(r.server) == 1 {
-		// Without the right to have one it goes without, and says so.
-		g.witness, _ = witness.Call(r.server[0])
+// timed returns a kind of request whose latencies are wanted.
+func timed(command string, src numbers) openKind {
+	return openKind{args: strings.Fields(command), numbers: src, times: newTimes()}
+}
+
+// openLoop returns a load of that many requests a second, connected to s. The caller closes it.
+func (p placement) openLoop(s *server, rate float64, kinds ...openKind) *openLoop {
+	g := &openLoop{conns: openConns, rate: rate, sharing: p.sharing(), kinds: kinds}
+	if !g.sharing && len(p.server) == 1 {
+		// A witness needs the right to raise its priority. Without one, the note says so.
+		g.witness, _ = witness.Call(p.server[0])
 	}
 	g.stops.unwatched = g.witness == nil
-	if err := g.connect(addr); err != nil {
+	if err := g.connect(s.Addr); err != nil {
 		g.close()
-		return nil, err
+		must(err)
 	}
-	return g, nil
+	return g
 }
 
 // connect opens the connections. The caller closes them with close.
@@ -148,7 +154,9 @@ func (g *openLoop) close() {
 // answered.
 func (g *openLoop) run(total int64, done func() bool) error {
 	const askEvery = 5 * time.Millisecond
-	g.begin, g.last, g.absences = time.Now(), 0, nil
+	g.begin = time.Now()
+	g.last = 0
+	g.absences = nil
 	ask, stopped := askEvery, false
 	overdue := failAfter(loadTimeout + time.Duration(float64(total)/g.rate)*time.Second)
 	g.check = func() error {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"net"
 	"os"
 	"path/filepath"
@@ -23,39 +22,26 @@ const profiledEnv = "SIGRUN_BENCH_PROFILE"
 const profileScale = 0.5
 
 // recordProfile writes a profile of ours under the loads of the chosen cells.
-func (r *rig) recordProfile(chosen []*cell, file string) error {
-	self, err := os.Executable()
-	if err != nil {
-		return err
-	}
-	if file, err = filepath.Abs(file); err != nil { // the server has another working directory
-		return err
-	}
-	r.opts.scale *= profileScale
-	m := maker{name: "ours", command: []string{self}, env: []string{profiledEnv + "=" + file}, cores: r.server, dir: r.dir}
-	s, err := m.start()
-	if err != nil {
-		return err
-	}
-	defer s.stop()
+func recordProfile(r *rig, chosen []*cell) {
+	o := r.options
+	o.scale *= profileScale
+	self := newKind(contenderNames[ours], checked(os.Executable()))
+	self.Env = []string{profiledEnv + "=" + checked(filepath.Abs(o.profile))} // the server works in another folder
+	s := r.start(pinned(self, r.cores.server))
+
 	loaded := map[string]bool{}
 	for _, c := range chosen {
 		l, ok := loads[c.name]
 		if !ok {
 			continue
 		}
-		if l.needs != "" && !loaded[l.needs] {
-			if err := dataSets[l.needs](r, s); err != nil {
-				return err
-			}
+		if !loaded[l.needs] {
+			l.prepare(s, o)
 			loaded[l.needs] = true
 		}
-		if _, _, err := r.loop(l).run(s.addr, func() {}); err != nil {
-			return fmt.Errorf("%s: %w", c.name, err)
-		}
+		l.loop(o).sendTo(s)
 	}
-	_, _ = s.control.do("SHUTDOWN", "NOSAVE") // its reply is the end of the connection
-	return s.cmd.Wait()
+	s.Shutdown("NOSAVE")
 }
 
 // serveProfiled is the server that recordProfile starts. args are those of the
@@ -66,7 +52,7 @@ func serveProfiled(file string, args []string) error {
 		settings[strings.TrimPrefix(args[i], "--")] = args[i+1]
 	}
 	addr := net.JoinHostPort(settings["bind"], settings["port"])
-	for _, embedded := range []string{"bind", "port", "dir", "logfile"} {
+	for _, embedded := range []string{"bind", "port", "dir"} {
 		delete(settings, embedded)
 	}
 	f, err := os.Create(file)

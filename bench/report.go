@@ -44,12 +44,13 @@ func newReport(r *rig, out io.Writer) *report {
 	facts := host.SystemFacts()
 	maps.Copy(facts, r.versions)
 	facts["cores"] = strconv.Itoa(runtime.NumCPU())
-	facts["server on cores"], facts["generator on cores"] = coreList(r.server), coreList(r.client)
-	if r.sharing() {
+	facts["server on cores"] = coreList(r.cores.server)
+	facts["generator on cores"] = coreList(r.cores.generator)
+	if r.cores.sharing() {
 		facts["generator on cores"] += " (shared with the server)"
 	}
-	facts["rounds"] = strconv.Itoa(r.opts.rounds)
-	facts["scale"] = strconv.FormatFloat(r.opts.scale, 'g', -1, 64)
+	facts["rounds"] = strconv.Itoa(r.rounds)
+	facts["scale"] = strconv.FormatFloat(r.scale, 'g', -1, 64)
 	facts["began"] = time.Now().UTC().Format(time.RFC3339)
 	facts["load average before"] = host.LoadAverage()
 	return &report{out: out, facts: facts}

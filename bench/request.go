@@ -22,6 +22,13 @@ type uniform struct {
 	n      uint64
 }
 
+func newUniform(seed uint64, n int64) *uniform { return &uniform{chance: rng.New(seed), n: uint64(n)} }
+
+// random returns a source of numbers below n for each connection.
+func random(n int64) func(conn int) numbers {
+	return func(conn int) numbers { return newUniform(seed+uint64(conn), n) }
+}
+
 func (u *uniform) next() uint64 {
 	hi, _ := bits.Mul64(u.chance.Uint64(), u.n)
 	return hi

@@ -2,13 +2,18 @@ package main
 
 import (
 	"fmt"
-	"net"
 	"os"
-	"path/filepath"
-	"slices"
-	"strings"
 	"time"
+
+	"sigrun/test/harness"
 )
+
+var sentinelCells = []cell{
+	{"sentinel-crash", "sentinel", "ms", low, times(1), times(0.5), crashTrial.run,
+		"from the primary's death until three Sentinels name a new one that takes a write; down-after is 1 s"},
+	{"sentinel-planned", "sentinel", "ms", low, times(1), times(0.5), plannedTrial.run,
+		"the same from SENTINEL FAILOVER COORDINATED"},
+}
 
 const (
 	sentinelCount   = 3
@@ -16,106 +21,70 @@ const (
 	sentinelTries   = 5 // a stall of the machine can cause a failover of its own
 )
 
-func sentinelCrash(r *rig) (outcome, error) {
-	return sentinelTrial(r, time.Second, func(f *fleet, _ *server) error { return f.primary.cmd.Process.Kill() })
+const sentinelConfig = `sentinel monitor main %s 2
+sentinel down-after-milliseconds main %d
+sentinel failover-timeout main 5000`
+
+var (
+	crashTrial = sentinelTrial{time.Second, killPrimary}
+	// The primary gets the default time to answer, because the handover pauses it.
+	plannedTrial = sentinelTrial{30 * time.Second, orderFailover}
+)
+
+func killPrimary(primary *server, _ harness.Sentinel) { primary.Kill() }
+func orderFailover(_ *server, s harness.Sentinel)     { s.Run("SENTINEL FAILOVER main COORDINATED") }
+
+// sentinelTrial measures the milliseconds from a cause to the first write on the new primary. Each round has new
+// servers and Sentinels, all of one kind.
+type sentinelTrial struct {
+	downAfter time.Duration
+	cause     func(primary *server, s harness.Sentinel)
 }
 
-// sentinelPlanned leaves the primary the default time to answer, because the handover pauses it.
-func sentinelPlanned(r *rig) (outcome, error) {
-	return sentinelTrial(r, 30*time.Second, func(_ *fleet, sentinel *server) error {
-		_, err := sentinel.control.do("SENTINEL", "FAILOVER", "main", "COORDINATED")
-		return err
-	})
-}
-
-// sentinelTrial measures the milliseconds from cause to the first write on the new primary.
-// Each round has new servers and Sentinels, all of one kind.
-func sentinelTrial(r *rig, downAfter time.Duration, cause func(f *fleet, sentinel *server) error) (outcome, error) {
-	var figures [2][]float64
-	err := inTurns(r.opts.rounds, func(who int) (err error) {
+func (t sentinelTrial) run(r *rig) outcome {
+	return sample(r.rounds, func(who int) float64 {
+		var took time.Duration
+		var err error
 		for range sentinelTries {
-			var took time.Duration
-			if took, err = r.underSentinels(who, downAfter, cause); err == nil {
-				figures[who] = append(figures[who], took.Seconds()*1000)
-				slices.Sort(figures[who])
+			if err = harness.Try(func() { took = t.round(r, who) }); err == nil {
 				break
 			}
-			fmt.Fprintf(os.Stderr, "%s: this round does not count: %v\n", r.makers[who].name, err)
+			fmt.Fprintf(os.Stderr, "%s: this round does not count: %v\n", contenderNames[who], err)
 		}
-		return err
-	})
-	if err != nil {
-		return outcome{}, err
-	}
-	return medians(figures), nil
+		must(err)
+		return took.Seconds() * 1000
+	}).medians()
 }
 
-func (r *rig) underSentinels(who int, downAfter time.Duration, cause func(f *fleet, sentinel *server) error) (time.Duration, error) {
-	f, err := r.startFleet(who, r.all, r.all, 1)
-	if err != nil {
-		return 0, err
+func (t sentinelTrial) round(r *rig, who int) time.Duration {
+	f := trial{replicas: 1, allCores: true}.start(r, who)
+	primary, replica := f.Primary, f.Replicas[0]
+	defer stop(primary)
+	replica.Reconnects = true
+
+	var sentinels []harness.Sentinel
+	config := fmt.Sprintf(sentinelConfig, primary.HostPort(), t.downAfter.Milliseconds())
+	for range sentinelCount {
+		sentinels = append(sentinels, harness.StartSentinel(primary.T(), r.kindOnAll(who), config))
 	}
-	defer f.stop()
-	var sentinels []*server
-	for i := range sentinelCount {
-		s, err := f.startSentinel(i, downAfter)
-		if err != nil {
-			return 0, err
-		}
-		defer s.stop()
-		sentinels = append(sentinels, s)
-	}
-	complete := fmt.Sprintf("status=ok,address=%s,slaves=1,sentinels=%d", f.primary.addr, sentinelCount)
-	if err := awaitReplies(sentinels, complete, "INFO", "sentinel"); err != nil {
-		return 0, err
-	}
-	if err := awaitReplies(sentinels, "master-link-status\r\n$2\r\nok", "SENTINEL", "REPLICAS", "main"); err != nil {
-		return 0, err
+	complete := fmt.Sprintf("status=ok,address=%s,slaves=1,sentinels=%d", primary.Addr, sentinelCount)
+	for _, s := range sentinels {
+		pollReply(s.Node, "INFO sentinel", complete)
+		pollReply(s.Node, "SENTINEL REPLICAS main", "master-link-status\r\n$2\r\nok")
 	}
 	time.Sleep(time.Second / 2) // until they have connected to each other
+
 	begin := time.Now()
-	if err := cause(f, sentinels[0]); err != nil {
-		return 0, err
+	t.cause(primary, sentinels[0])
+	for _, s := range sentinels {
+		pollReply(s.Node, "SENTINEL GET-MASTER-ADDR-BY-NAME main", replica.Port)
 	}
-	_, port, _ := net.SplitHostPort(f.replicas[0].addr)
-	if err := awaitReplies(sentinels, port, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "main"); err != nil {
-		return 0, err
-	}
-	err = awaitReplies(f.replicas, "+OK", "SET", "key", "value")
-	return time.Since(begin), err
+	pollReply(replica, "SET key value", "+OK")
+	return time.Since(begin)
 }
 
-func (f *fleet) startSentinel(i int, downAfter time.Duration) (*server, error) {
-	host, port, _ := net.SplitHostPort(f.primary.addr)
-	file := filepath.Join(f.primary.dir, fmt.Sprint("sentinel", i, ".conf"))
-	text := fmt.Sprintf("sentinel monitor main %s %s 2\nsentinel down-after-milliseconds main %d\nsentinel failover-timeout main 5000\n",
-		host, port, downAfter.Milliseconds())
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		return nil, err
-	}
-	m := f.maker
-	m.command = slices.Concat(m.command, []string{file, "--sentinel"})
-	return m.start()
-}
-
-// awaitReplies repeats a command until each server's reply contains want. It connects again
-// after an error, because a failover disconnects all clients.
-func awaitReplies(servers []*server, want string, command ...string) error {
-	for begin := time.Now(); len(servers) > 0; {
-		s := servers[0]
-		switch r, err := s.control.do(command...); {
-		case strings.Contains(string(r.Raw), want):
-			servers = servers[1:]
-		case time.Since(begin) > sentinelTimeout:
-			return fmt.Errorf("no %q in the reply to %s within %v", want, command, sentinelTimeout)
-		case err != nil:
-			s.control.close()
-			if err := s.awaitPong(begin); err != nil {
-				return err
-			}
-		default:
-			time.Sleep(pollEvery)
-		}
-	}
-	return nil
+// pollReply repeats a command line until the reply contains want.
+func pollReply(s *server, line, want string) {
+	what := fmt.Sprintf("%q in the reply to %s", want, line)
+	pollUntil(pollEvery, sentinelTimeout, what, func() bool { return s.Shows(line, want) })
 }

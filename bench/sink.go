@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"bytes"
 	"fmt"
 	"io"
@@ -8,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"sigrun/internal/testkit"
 )
 
 // sink stands for a replica on another machine. It makes a dual-channel full sync and discards
@@ -21,72 +24,53 @@ type sink struct {
 // sinkRead is the size of one read, in bytes.
 const sinkRead = 256 << 10
 
-// fullSync returns when a sink has read the whole snapshot of the server at addr.
-func fullSync(addr string, rate float64) error {
-	k := &sink{rate: rate, begin: time.Now()}
-	var reading sync.WaitGroup
-	defer reading.Wait()
-	stream, err := dial(addr)
-	if err != nil {
-		return err
-	}
-	defer stream.close()
-	snapshot, err := dial(addr)
-	if err != nil {
-		return err
-	}
-	defer snapshot.close()
-	if err := openChannels(stream, snapshot); err != nil {
-		return err
-	}
-	reading.Go(func() { _ = k.discard(stream.in, nil) }) // it ends with the connection
-	mark, err := expectLine(snapshot, "$EOF:")
-	if err != nil {
-		return err
-	}
-	return k.discard(snapshot.in, []byte(mark))
+// channel is one of the two connections of a sync. What the primary sends there is not RESP.
+type channel struct {
+	*testkit.Client
+	in *bufio.Reader
 }
 
-// openChannels makes the handshake. Afterwards the primary sends on both connections.
-func openChannels(stream, snapshot *control) error {
-	const about = "REPLCONF listening-port 1 version 9.1.2 capa eof "
-	if _, err := snapshot.do(strings.Fields(about + "rdb-only 1 rdb-channel 1")...); err != nil {
-		return err
-	}
-	if _, err := io.WriteString(snapshot.conn, "SYNC\r\n"); err != nil {
-		return err
-	}
-	position, err := expectLine(snapshot, "$ENDOFF:")
-	if err != nil {
-		return err
-	}
-	var offset, db int64
-	var history, client string
-	if _, err := fmt.Sscan(position, &offset, &history, &db, &client); err != nil {
-		return fmt.Errorf("$ENDOFF:%s: %w", position, err)
-	}
-	if _, err := stream.do(strings.Fields(about + "capa psync2 capa dual-channel set-rdb-client-id " + client)...); err != nil {
-		return err
-	}
-	if _, err := fmt.Fprintf(stream.conn, "PSYNC %s %d\r\n", history, offset+1); err != nil {
-		return err
-	}
-	_, err = expectLine(stream, "+CONTINUE")
-	return err
+// openChannel sends REPLCONF with options, and then a command whose answer is left to the caller.
+func openChannel(s *server, options string, command ...string) channel {
+	c := s.Dial()
+	c.MustDo(strings.Fields("REPLCONF listening-port 1 version 9.1.2 capa eof " + options)...)
+	c.Send(command...)
+	return channel{c, bufio.NewReader(c.Conn())}
 }
 
 // expectLine skips empty lines, and returns what follows prefix in the next one.
-func expectLine(c *control, prefix string) (string, error) {
-	for {
-		line, err := c.in.ReadString('\n')
-		rest, found := strings.CutPrefix(strings.TrimSpace(line), prefix)
-		if err != nil || found {
-			return rest, err
-		}
-		if rest != "" {
-			return "", fmt.Errorf("got %q instead of %s", rest, prefix)
-		}
+func (c channel) expectLine(prefix string) string {
+	line := ""
+	for line == "" {
+		line = strings.TrimSpace(checked(c.in.ReadString('\n')))
 	}
+	rest, found := strings.CutPrefix(line, prefix)
+	if !found {
+		failf("got %q instead of %s", line, prefix)
+	}
+	return rest
+}
+
+// fullSync returns when a sink has read the whole snapshot of s.
+func fullSync(s *server, rate float64) {
+	k := &sink{rate: rate, begin: time.Now()}
+	var reading sync.WaitGroup
+	defer reading.Wait()
+
+	snapshot := openChannel(s, "rdb-only 1 rdb-channel 1", "SYNC")
+	defer snapshot.Close()
+	var offset, db int64
+	var history, client string
+	checked(fmt.Sscan(snapshot.expectLine("$ENDOFF:"), &offset, &history, &db, &client))
+
+	options := "capa psync2 capa dual-channel set-rdb-client-id " + client
+	stream := openChannel(s, options, "PSYNC", history, fmt.Sprint(offset+1))
+	defer stream.Close()
+	stream.expectLine("+CONTINUE")
+	reading.Go(func() { _ = k.discard(stream.in, nil) }) // it ends with the connection
+
+	mark := snapshot.expectLine("$EOF:")
+	must(k.discard(snapshot.in, []byte(mark)))
 }
 
 // discard reads until the input ends with mark. Without a mark it reads until an error.

@@ -1,100 +1,82 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"sigrun/internal/base/hashslot"
-	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
-func init() {
-	const group = "slots"
-	cells = append(cells, []cell{
-		{"slots-memory", group, "× standalone", false, flat(1.02), flat(1), slotMemory("k###############"), "memory per key of a node with all slots, 16-byte keys and values"},
-		{"slots-memory-tag", group, "× standalone", false, flat(1.02), flat(1), slotMemory("{t}#############"), "the same with all keys in one slot"},
-		{"slots-get-p1", group, "× standalone", false, flat(1.03), flat(1), slotSpeed("get-p1"), "CPU per GET of such a node, median"},
-		{"slots-get-p16", group, "× standalone", false, flat(1.03), flat(1), slotSpeed("get-p16"), "the same in pipelines of 16"},
-		{"slots-set-p16", group, "× standalone", false, flat(1.03), flat(1), slotSpeed("set-p16"), "the same for SET"},
-		{"slots-move", group, "s", false, times(0.7), times(0.4), slotMove(false), "atomic migration of 1 M keys under writes, between shards with a replica each"},
-		{"slots-move-p99", group, "× before", false, flat(1.5), flat(1.2), slotMove(true), "p99 of those writes meanwhile ÷ before"},
-	}...)
+var slotCells = []cell{
+	{"slots-memory", "slots", "× standalone", low, flat(1.02), flat(1), slotMemory("k###############"),
+		"memory per key of a node with all slots, 16-byte keys and values"},
+	{"slots-memory-tag", "slots", "× standalone", low, flat(1.02), flat(1), slotMemory("{t}#############"),
+		"the same with all keys in one slot"},
+	{"slots-get-p1", "slots", "× standalone", low, flat(1.03), flat(1), slotSpeed("get-p1"),
+		"CPU per GET of such a node, median"},
+	{"slots-get-p16", "slots", "× standalone", low, flat(1.03), flat(1), slotSpeed("get-p16"),
+		"the same in pipelines of 16"},
+	{"slots-set-p16", "slots", "× standalone", low, flat(1.03), flat(1), slotSpeed("set-p16"), "the same for SET"},
+	{"slots-move", "slots", "s", low, times(0.7), times(0.4), slotMove(false),
+		"atomic migration of 1 M keys under writes, between shards with a replica each"},
+	{"slots-move-p99", "slots", "× before", low, flat(1.5), flat(1.2), slotMove(true),
+		"p99 of those writes meanwhile ÷ before"},
 }
+
+// The two servers of besideStandalone.
+const (
+	standalone = iota
+	clustered
+)
 
 // besideStandalone returns what compare says of a standalone server and a cluster of one node.
-func (r *rig) besideStandalone(compare func(pair [2]*server) (float64, error)) (outcome, error) {
-	var pairs [2][2]*server
-	for who, m := range r.makers { // together, because a new node waits two seconds
-		busPort, release, err := testkit.ReservePort()
-		if err != nil {
-			return outcome{}, err
-		}
-		defer release()
-		for i, mode := range []string{"no", "yes"} {
-			if pairs[who][i], err = m.start("--cluster-enabled", mode, "--cluster-port", strconv.Itoa(busPort)); err != nil {
-				return outcome{}, err
-			}
-			defer pairs[who][i].stop()
-		}
+func besideStandalone(compare func(pair [2]*server, o options) float64) runner {
+	return func(r *rig) outcome {
+		var pairs [2][2]*server
+		forBoth(func(who int) { // together, because a new node waits two seconds
+			pairs[who][standalone] = r.start(r.kind(who))
+			pairs[who][clustered] = harness.StartClusterNode(r.newScope(), r.kind(who))
+			pairs[who][clustered].Run("CLUSTER ADDSLOTSRANGE 0 %d", hashslot.Slots-1)
+		})
+		return sample(1, func(who int) float64 {
+			pairs[who][clustered].AwaitReply("CLUSTER INFO", "cluster_state:ok")
+			return compare(pairs[who], r.options)
+		}).least()
 	}
-	var ratios [2]float64
-	err := inTurns(1, func(who int) (err error) {
-		node := pairs[who][1]
-		if err = errors.Join(node.insist("OK", "CLUSTER", "ADDSLOTSRANGE", "0", "16383"), node.insist("state:ok", "CLUSTER", "INFO")); err == nil {
-			ratios[who], err = compare(pairs[who])
+}
+
+func slotMemory(key string) runner {
+	return besideStandalone(func(pair [2]*server, o options) float64 {
+		var growth [2]float64
+		for i, s := range pair {
+			idle := resident(s)
+			fillKeys(s, key, value64[:16], o.scaled(memoryKeys))
+			growth[i] = max(settled(s, o)-idle, 1)
 		}
-		return err
+		return growth[clustered] / growth[standalone]
 	})
-	return outcome{peer: ratios[peer], ours: ratios[ours]}, err
 }
 
-func slotMemory(key string) func(r *rig) (outcome, error) {
-	return func(r *rig) (outcome, error) {
-		return r.besideStandalone(func(pair [2]*server) (float64, error) {
-			var growth [2]float64
-			for i, s := range pair {
-				idle, err1 := resident(s.pid)
-				err2 := fillKeys(s, key, value64[:16], r.scaled(memoryKeys))
-				full, err3 := settled(s)
-				if err := errors.Join(err1, err2, err3); err != nil {
-					return 0, err
-				}
-				growth[i] = max(full-idle, 1)
-			}
-			return growth[1] / growth[0], nil
+func slotSpeed(name string) runner {
+	return besideStandalone(func(pair [2]*server, o options) float64 {
+		for _, s := range pair {
+			loads[name].prepare(s, o)
+		}
+		micros := alternate(o.rounds, func(i int) float64 {
+			cost, _ := cpuPerOp(pair[i], loads[name].loop(o))
+			return cost
 		})
-	}
-}
-
-func slotSpeed(name string) func(r *rig) (outcome, error) {
-	return func(r *rig) (outcome, error) {
-		return r.besideStandalone(func(pair [2]*server) (float64, error) {
-			if err := errors.Join(dataSets["strings"](r, pair[0]), dataSets["strings"](r, pair[1])); err != nil {
-				return 0, err
-			}
-			var micros [2][]float64
-			err := inTurns(r.opts.rounds, func(i int) error {
-				us, _, err := cpuPerOp(pair[i], r.loop(loads[name]))
-				micros[i] = append(micros[i], us)
-				return err
-			})
-			if err != nil {
-				return 0, err
-			}
-			ratios := micros[1]
-			for round, standalone := range micros[0] {
-				ratios[round] /= max(standalone, 0.001)
-			}
-			slices.Sort(ratios)
-			return ratios[len(ratios)/2], nil
-		})
-	}
+		var ratios []float64
+		for round, cost := range micros[clustered] {
+			ratios = append(ratios, cost/max(micros[standalone][round], 0.001))
+		}
+		return median(ratios)
+	})
 }
 
 const (
@@ -103,31 +85,38 @@ const (
 )
 
 // slotMove moves slots back and forth between the first two shards.
-func slotMove(latency bool) func(r *rig) (outcome, error) {
-	return func(r *rig) (outcome, error) {
-		var keys []string
-		for i := 0; int64(len(keys)) < r.scaled(memoryKeys); i++ {
-			if key := strconv.AppendInt([]byte("key:"), 1e11+int64(i), 10); hashslot.Slot(key) < movedSlots {
-				keys = append(keys, string(key))
-			}
-		}
+func slotMove(latency bool) runner {
+	return func(r *rig) outcome {
+		keys := keysOfMovedSlots(r.scaled(memoryKeys))
 		var notes []string
-		out, err := onClusters(func(c *sixNodes, round int) (float64, error) {
-			m := slotMover{from: c.nodes[round%2], to: c.nodes[1-round%2], keys: keys}
-			if err := m.prepare(round == 0); err != nil {
-				return 0, err
+		out := onClusters(func(c *harness.Cluster, round int, o options) float64 {
+			m := slotMover{from: c.Nodes[round%2], to: c.Nodes[1-round%2], keys: keys}
+			if round == 0 {
+				m.fill()
 			}
-			before, err1 := m.p99While(func() error { time.Sleep(time.Duration(r.scaled(1e9))); return nil })
-			during, err2 := m.p99While(m.move)
-			notes = append(notes, fmt.Sprintf("%s %.2f s, p99 %.0f → %.0f µs", m.from.name, m.took.Seconds(), before, during))
-			if err := errors.Join(err1, err2, m.awaitCleanUp()); err != nil || latency {
-				return during / before, err
+			before := m.p99While(func() { time.Sleep(time.Duration(o.scaled(int64(time.Second)))) })
+			during := m.p99While(m.move)
+			m.awaitCleanUp()
+
+			seconds := m.took.Seconds()
+			notes = append(notes, fmt.Sprintf("%s %.2f s, p99 %.0f → %.0f µs", m.from.Kind, seconds, before, during))
+			if latency {
+				return during / before
 			}
-			return m.took.Seconds(), nil
+			return seconds
 		})(r)
 		out.note = strings.Join(notes, "; ")
-		return out, err
+		return out
 	}
+}
+
+func keysOfMovedSlots(n int64) (keys []string) {
+	for number := int64(1e11); int64(len(keys)) < n; number++ {
+		if key := strconv.AppendInt([]byte("key:"), number, 10); hashslot.Slot(key) < movedSlots {
+			keys = append(keys, string(key))
+		}
+	}
+	return keys
 }
 
 // slotMover is one migration.
@@ -137,86 +126,75 @@ type slotMover struct {
 	took     time.Duration
 }
 
-func (m *slotMover) prepare(fill bool) error {
-	if !fill {
-		return nil
-	}
-	wire := testkit.AppendCommand(nil, "CLIENT", "REPLY", "OFF")
-	for batch := range slices.Chunk(m.keys, 1000) {
-		for _, key := range batch {
-			wire = testkit.AppendCommand(wire, "SET", key, value64)
+func (m *slotMover) fill() {
+	for keys := range slices.Chunk(m.keys, 1000) {
+		var batch [][]string
+		for _, key := range keys {
+			batch = append(batch, []string{"SET", key, value64})
 		}
-		if _, err := m.from.control.conn.Write(wire); err != nil {
-			return err
-		}
-		wire = wire[:0]
+		pipelineOK(m.from.Client(), batch)
 	}
-	return errors.Join(m.from.insist("OK", "CLIENT", "REPLY", "ON"), m.from.insist(":1", "WAIT", "1", "0"))
+	m.from.Do("WAIT", "1", "0")
 }
 
-func (m *slotMover) move() error {
-	id, err := m.to.control.do("CLUSTER", "MYID")
+func (m *slotMover) move() {
 	begin := time.Now()
-	err = errors.Join(err, m.from.insist("OK", "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "0", strconv.Itoa(movedSlots-1), "NODE", id.Text))
-	for ; err == nil; time.Sleep(infoEvery) {
-		var jobs testkit.Reply
-		if jobs, err = m.from.control.do("CLUSTER", "GETSLOTMIGRATIONS"); err != nil {
-			break
+	order := fmt.Sprintf("CLUSTER MIGRATESLOTS SLOTSRANGE 0 %d NODE %s", movedSlots-1, m.to.ID)
+	pollUntil(infoEvery, replyTimeout, "the start of the migration", func() bool { return m.from.Ask(order).IsOK() })
+	pollUntil(infoEvery, replyTimeout, "the end of the migration", func() bool {
+		newest := m.from.Do("CLUSTER", "GETSLOTMIGRATIONS").Elems[0]
+		state, _ := newest.Get("state")
+		if state.Text == "failed" {
+			failf("the migration failed: %v", newest)
 		}
-		switch state, _ := jobs.Elems[0].Get("state"); state.Text {
-		case "success":
-			m.took = time.Since(begin)
-			return nil
-		case "failed":
-			err = fmt.Errorf("the migration failed: %v", jobs.Elems[0])
-		}
-	}
-	return err
+		return state.Text == "success"
+	})
+	m.took = time.Since(begin)
 }
 
 // awaitCleanUp keeps the deletion of the source's keys out of the next round.
-func (m *slotMover) awaitCleanUp() error {
+func (m *slotMover) awaitCleanUp() {
 	time.Sleep(m.took / 2) // for the replica
-	if m.from.name == "peer" {
-		return nil
+	if m.from.Kind.Name == contenderNames[ours] {
+		m.from.AwaitField("sigrun_cluster_dirty_keys", "0")
 	}
-	return m.from.insist("dirty_keys:0", "INFO", "sigrun")
 }
 
 // p99While returns the p99 of writes to the keys while f runs, in microseconds.
-func (m *slotMover) p99While(f func() error) (float64, error) {
-	var stop atomic.Bool
-	var writers sync.WaitGroup
+func (m *slotMover) p99While(f func()) float64 {
+	var over atomic.Bool
+	defer over.Store(true)
 	var times [slotWriters][]time.Duration
-	var errs [slotWriters + 1]error
+	var writers []*job
 	for i := range slotWriters {
-		writers.Go(func() { times[i], errs[i] = m.write(random(int64(len(m.keys)))(i), &stop) })
+		keys := random(int64(len(m.keys)))(i)
+		writers = append(writers, inBackground(func() { times[i] = m.write(keys, &over) }))
 	}
-	errs[slotWriters] = f()
-	stop.Store(true)
-	writers.Wait()
-	if err := errors.Join(errs[:]...); err != nil {
-		return 0, err
+	f()
+	over.Store(true)
+	for _, writer := range writers {
+		writer.wait()
 	}
-	all := slices.Sorted(slices.Values(slices.Concat(times[:]...)))
-	return all[len(all)*99/100].Seconds() * 1e6, nil
+	all := slices.Concat(times[:]...)
+	slices.Sort(all)
+	return all[len(all)*99/100].Seconds() * 1e6
 }
 
-// write writes until it is stopped or redirected.
-func (m *slotMover) write(src numbers, stop *atomic.Bool) (times []time.Duration, err error) {
-	c, err := dial(m.from.addr)
-	if err != nil {
-		return nil, err
-	}
-	defer c.close()
-	for ; err == nil && (len(times) == 0 || !stop.Load()); time.Sleep(time.Millisecond) {
+// write writes at least once, and then until it is over or redirected.
+func (m *slotMover) write(keys numbers, over *atomic.Bool) (times []time.Duration) {
+	c := m.from.Dial()
+	defer c.Close()
+	for len(times) == 0 || !over.Load() {
 		begin := time.Now()
-		var reply testkit.Reply
-		reply, err = c.do("SET", m.keys[src.next()], value64)
+		reply := c.Do("SET", m.keys[keys.next()], value64)
 		times = append(times, time.Since(begin))
 		if strings.HasPrefix(reply.Text, "MOVED") {
-			return times, nil
+			break
 		}
+		if reply.IsError() {
+			failf("SET: %s", reply)
+		}
+		time.Sleep(time.Millisecond)
 	}
-	return times, err
+	return times
 }

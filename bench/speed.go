@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"sigrun/bench/host"
 )
 
 const (
@@ -30,14 +28,14 @@ type loadSpec struct {
 }
 
 var loads = map[string]loadSpec{
-	"set-p1":            {"SET key:############ " + value64, manyKeys, 1, 400_000, "strings", false},
+	"set-p1":            {setKey, manyKeys, 1, 400_000, "strings", false},
 	"get-p1":            {"GET key:############", manyKeys, 1, 400_000, "strings", true},
-	"set-p16":           {"SET key:############ " + value64, manyKeys, 16, 3_000_000, "strings", false},
+	"set-p16":           {setKey, manyKeys, 16, 3_000_000, "strings", false},
 	"get-p16":           {"GET key:############", manyKeys, 16, 3_000_000, "strings", true},
-	"set-p50":           {"SET key:############ " + value64, manyKeys, 50, 4_000_000, "strings", false},
+	"set-p50":           {setKey, manyKeys, 50, 4_000_000, "strings", false},
 	"get-p50":           {"GET key:############", manyKeys, 50, 5_000_000, "strings", true},
 	"incr-p16":          {"INCR ctr:############", manyKeys, 16, 2_000_000, "", false},
-	"mset10-p16":        {"MSET" + strings.Repeat(" key:############ "+value64, 10), manyKeys, 16, 300_000, "strings", false},
+	"mset10-p16":        {setTen, manyKeys, 16, 300_000, "strings", false},
 	"mget10-p16":        {"MGET" + strings.Repeat(" key:############", 10), manyKeys, 16, 300_000, "strings", true},
 	"mget100-p16":       {"MGET" + strings.Repeat(" key:############", 100), manyKeys, 16, 60_000, "strings", true},
 	"set-ex-p16":        {"SET ttl:############ v EX 1000", manyKeys, 16, 2_000_000, "", false},
@@ -56,15 +54,27 @@ var loads = map[string]loadSpec{
 	"zrank-p16":         {"ZRANK zset element:############", manyKeys, 16, 1_000_000, "", false},
 	"zrangebyscore-p16": {"ZRANGEBYSCORE zset ############ +inf LIMIT 0 10", manyKeys, 16, 500_000, "", false},
 	"zrange100-p16":     {"ZRANGE zmix 1###00 1%%%99", manyKeys, 16, 200_000, "zmix", false},
-	"zset-mix-p16": {"ZADD zmix ############ element:%%%%%%%%%%%% ; ZREM zmix element:############ ; ZRANK zmix element:############ ; ZRANGE zmix 1###00 1%%%99",
-		manyKeys, 16, 400_000, "zmix", false},
-	"xadd-p16":       {"XADD stream * field 0123456789abcdef", manyKeys, 16, 1_000_000, "", false},
-	"xrange10-p16":   {"XRANGE stream - + COUNT 10", manyKeys, 16, 300_000, "", false},
-	"eval-incr-p16":  {evalSHA("incr", "1 called:############"), manyKeys, 16, 1_000_000, "scripts", false},
-	"eval-limit-p16": {evalSHA("limit", "1 called:############"), manyKeys, 16, 1_000_000, "scripts", false},
-	"eval-loop-p1":   {evalSHA("loop", "0"), manyKeys, 1, 40_000, "scripts", false},
-	"lcs-p1":         {"LCS lcs:############ lcs:000000000000", lcsKeys, 1, 60_000, "lcs", true},
-	"sort-p1":        {"SORT numbers:############ LIMIT 0 1", sortKeys, 1, 20_000, "numbers", true},
+	"zset-mix-p16":      {zsetMix, manyKeys, 16, 400_000, "zmix", false},
+	"xadd-p16":          {"XADD stream * field 0123456789abcdef", manyKeys, 16, 1_000_000, "", false},
+	"xrange10-p16":      {"XRANGE stream - + COUNT 10", manyKeys, 16, 300_000, "", false},
+	"eval-incr-p16":     {evalSHA("incr", "1 called:############"), manyKeys, 16, 1_000_000, "scripts", false},
+	"eval-limit-p16":    {evalSHA("limit", "1 called:############"), manyKeys, 16, 1_000_000, "scripts", false},
+	"eval-loop-p1":      {evalSHA("loop", "0"), manyKeys, 1, 40_000, "scripts", false},
+	"lcs-p1":            {"LCS lcs:############ lcs:000000000000", lcsKeys, 1, 60_000, "lcs", true},
+	"sort-p1":           {"SORT numbers:############ LIMIT 0 1", sortKeys, 1, 20_000, "numbers", true},
+
+	"json-set":      {setUser, manyKeys, 50, 1_000_000, "json", true},
+	"json-get-path": {"JSON.GET user:############ $.address.city", manyKeys, 50, 1_000_000, "json", true},
+	"json-get":      {"JSON.GET user:############", manyKeys, 50, 1_000_000, "json", true},
+	"json-incr":     {"JSON.NUMINCRBY user:############ $.visits 1", manyKeys, 50, 1_000_000, "json", true},
+	"json-large":    {"JSON.ARRAPPEND users $.u############.tags 1", manyKeys, 50, 1_000_000, "json-large", true},
+
+	"ts-avg":    {"TS.RANGE k - + AGGREGATION avg 3600000", 1, 1, 300, "ts-long", false},
+	"ts-mrange": {"TS.MRANGE - + AGGREGATION max 10000 FILTER metric=cpu zone!=z0", 1, 1, 50, "ts-many", false},
+
+	"bf-add":    {"BF.ADD new ############:############", manyKeys, 50, 1_000_000, "sketches", true},
+	"bf-exists": {"BF.EXISTS known item:############", manyKeys, 50, 1_000_000, "sketches", true},
+	"cf-add":    {"CF.ADD cuckoo ############:############", manyKeys, 50, 1_000_000, "sketches", true},
 }
 
 // scripts are what the server has got before they are called.
@@ -79,184 +89,155 @@ func evalSHA(name, args string) string {
 	return fmt.Sprintf("EVALSHA %x %s", sha1.Sum([]byte(scripts[name])), args)
 }
 
-var value64 = strings.Repeat("x", 64)
+var (
+	value64 = strings.Repeat("x", 64)
+	setKey  = "SET key:############ " + value64
+	setTen  = "MSET" + strings.Repeat(" key:############ "+value64, 10)
+)
+
+const zsetMix = "ZADD zmix ############ element:%%%%%%%%%%%% ; ZREM zmix element:############ ; " +
+	"ZRANK zmix element:############ ; ZRANGE zmix 1###00 1%%%99"
 
 // dataSets load what cells read.
-var dataSets = map[string]func(r *rig, s *server) error{
-	"strings": func(r *rig, s *server) error { return fillKeys(s, "key:############", value64, r.opts.keys) },
-	"big": func(r *rig, s *server) error {
-		return fillKeys(s, "big:############", strings.Repeat("x", 4096), bigKeys)
-	},
-	"lcs":     fillLCS,
-	"list":    fillList,
-	"numbers": fillNumbers,
-	"scripts": loadScripts,
-	"zmix": func(r *rig, s *server) error {
-		return fillWith(s, "ZADD zmix ############ element:%%%%%%%%%%%%", r.opts.keys)
-	},
+var dataSets = map[string]func(s *server, o options){
+	"strings":    func(s *server, o options) { fillKeys(s, "key:############", value64, o.keys) },
+	"big":        func(s *server, _ options) { fillKeys(s, "big:############", strings.Repeat("x", 4096), bigKeys) },
+	"zmix":       func(s *server, o options) { fillWith(s, "ZADD zmix ############ element:%%%%%%%%%%%%", o.keys) },
+	"lcs":        fillLCS,
+	"list":       func(s *server, _ options) { fillWith(s, "LPUSH list abc", 1000) },
+	"numbers":    fillNumbers,
+	"scripts":    loadScripts,
+	"json":       fillUsers,
+	"json-large": fillLargeDocument,
+	"ts-long":    fillLongSeries,
+	"ts-many":    fillManySeries,
+	"sketches":   fillSketches,
 }
 
 // fillKeys sets the keys 0 to n-1, all to one value.
-func fillKeys(s *server, key, value string, n int64) error {
-	src := &counting{}
-	load := closedLoop{args: []string{"SET", key, value}, conns: 1, pipeline: 100, total: n,
-		numbers: func(int) numbers { return src }}
-	_, _, err := load.run(s.addr, func() {})
-	return err
+func fillKeys(s *server, key, value string, n int64) {
+	filling([]string{"SET", key, value}, 100, n, &counting{}).sendTo(s)
 }
 
 // fillWith sends a command n times, with 0, 1, 2, … for its numbers.
-func fillWith(s *server, command string, n int64) error {
-	src := &counting{}
-	load := closedLoop{args: strings.Fields(command), conns: 1, pipeline: int(min(n, 100)), total: n,
-		numbers: func(int) numbers { return src }}
-	_, _, err := load.run(s.addr, func() {})
-	return err
+func fillWith(s *server, command string, n int64) {
+	filling(strings.Fields(command), int(min(n, 100)), n, &counting{}).sendTo(s)
 }
 
 // fillLCS sets strings whose longest common subsequences are short of the whole:
 // thirty times one number, a different one for each key.
-func fillLCS(_ *rig, s *server) error {
+func fillLCS(s *server, _ options) {
 	for i := range lcsKeys {
-		value := strings.Repeat(fmt.Sprint(i*7919+104729), 30)
-		if _, err := s.control.do("SET", fmt.Sprintf("lcs:%012d", i), value); err != nil {
-			return err
-		}
+		s.Do("SET", fmt.Sprintf("lcs:%012d", i), strings.Repeat(fmt.Sprint(i*7919+104729), 30))
 	}
-	return nil
 }
 
-func loadScripts(_ *rig, s *server) error {
+func loadScripts(s *server, _ options) {
 	for _, text := range scripts {
-		if _, err := s.control.do("SCRIPT", "LOAD", text); err != nil {
-			return err
-		}
+		s.Do("SCRIPT", "LOAD", text)
 	}
-	return nil
 }
 
 // fillNumbers makes lists of 600 numbers in disorder.
-func fillNumbers(_ *rig, s *server) error {
+func fillNumbers(s *server, _ options) {
 	push := "RPUSH numbers:############"
 	for i := range 600 {
 		push += " " + fmt.Sprint(i*7919%1000)
 	}
-	return fillWith(s, push, sortKeys)
+	fillWith(s, push, sortKeys)
 }
 
-// fillList makes the list that is read.
-func fillList(_ *rig, s *server) error {
-	for range 1000 {
-		if _, err := s.control.do("LPUSH", "list", "abc"); err != nil {
-			return err
-		}
+// prepare gives s the data set that l needs.
+func (l loadSpec) prepare(s *server, o options) {
+	if l.needs != "" {
+		dataSets[l.needs](s, o)
 	}
-	return nil
 }
 
 // loop is the closed loop that l stands for.
-func (r *rig) loop(l loadSpec) closedLoop {
-	return closedLoop{args: strings.Fields(l.command), conns: speedConns, pipeline: l.pipeline,
-		total: r.scaled(l.ops), numbers: random(cmp.Or(l.keys, r.opts.keys)), noNils: l.noNils}
+func (l loadSpec) loop(o options) closedLoop {
+	return closedLoop{
+		args:     strings.Fields(l.command),
+		conns:    speedConns,
+		pipeline: l.pipeline,
+		total:    o.scaled(l.ops),
+		numbers:  random(cmp.Or(l.keys, o.keys)),
+		noNils:   l.noNils,
+	}
+}
+
+// warmPair is the servers of the cells that only measure speed. Later cells work on what earlier ones have written.
+type warmPair struct {
+	lastingServers
+	pair   [2]*server
+	loaded map[string]bool // the data sets that they hold; nil if they do not run
+}
+
+// readyFor returns the servers with the data set that l needs.
+func (w *warmPair) readyFor(r *rig, l loadSpec) [2]*server {
+	if w.loaded == nil {
+		w.pair = w.startPair(r)
+		w.loaded = map[string]bool{}
+	}
+	if !w.loaded[l.needs] {
+		forBoth(func(who int) { l.prepare(w.pair[who], r.options) })
+		w.loaded[l.needs] = true
+	}
+	return w.pair
+}
+
+func (w *warmPair) drop() {
+	w.stop()
+	w.loaded = nil
 }
 
 // speed measures the CPU time of the servers per operation.
-func speed(name string) func(r *rig) (outcome, error) {
-	return func(r *rig) (outcome, error) {
+func speed(name string) runner {
+	return func(r *rig) outcome {
 		l := loads[name]
-		servers, err := r.servers()
-		if err != nil {
-			return outcome{}, err
-		}
-		if l.needs != "" && !r.loaded[l.needs] {
-			for _, s := range servers {
-				if err := dataSets[l.needs](r, s); err != nil {
-					return outcome{}, fmt.Errorf("%s: %w", s.name, err)
-				}
-			}
-			r.loaded[l.needs] = true
-		}
-		var micros, rates [2][]float64
-		err = inTurns(r.opts.rounds, func(who int) error {
-			us, rate, err := cpuPerOp(servers[who], r.loop(l))
-			micros[who], rates[who] = append(micros[who], us), append(rates[who], rate)
-			return err
-		})
-		if err != nil {
-			return outcome{}, err
-		}
-		out := outcome{peer: slices.Min(micros[peer]), ours: slices.Min(micros[ours])}
-		peerRate, oursRate := slices.Max(rates[peer]), slices.Max(rates[ours])
-		out.note = fmt.Sprintf("op/s %s, %s: ×%.2f", count(peerRate), count(oursRate), oursRate/peerRate)
-		out.more = map[string]float64{"peer_ops_per_second": peerRate, "ours_ops_per_second": oursRate}
-		return out, nil
+		servers := r.warm.readyFor(r, l)
+		var rates [2]float64
+		out := sample(r.rounds, func(who int) float64 {
+			micros, rate := cpuPerOp(servers[who], l.loop(r.options))
+			rates[who] = max(rates[who], rate)
+			return micros
+		}).least()
+		out.note = fmt.Sprintf("op/s %s, %s: ×%.2f", count(rates[peer]), count(rates[ours]), rates[ours]/rates[peer])
+		out.add("ops_per_second", rates)
+		return out
 	}
 }
 
-// cpuPerOp puts load on s and returns the CPU microseconds of s per operation
-// and the operations per second.
-func cpuPerOp(s *server, load closedLoop) (micros, rate float64, err error) {
+// cpuPerOp puts load on s, and returns the CPU microseconds of s per operation and the operations per second.
+func cpuPerOp(s *server, load closedLoop) (micros, rate float64) {
 	var before int64
-	var beforeErr error
-	ops, took, err := load.run(s.addr, func() { before, beforeErr = cpuNanos(s.pid) })
-	if err == nil {
-		err = beforeErr
-	}
-	if err != nil {
-		return 0, 0, fmt.Errorf("%s: %w", s.name, err)
-	}
-	after, err := cpuNanos(s.pid)
-	return float64(after-before) / float64(ops) / 1000, float64(ops) / took.Seconds(), err
+	ops, took, err := load.run(s.Addr, func() { before = cpuNanos(s) })
+	must(err)
+	return float64(cpuNanos(s)-before) / float64(ops) / 1000, float64(ops) / took.Seconds()
 }
 
 // threads compares operations per second with the server and the generator free
 // on all cores: default settings against one thread.
-func threads(name string) func(r *rig) (outcome, error) {
-	return func(r *rig) (outcome, error) {
-		if len(r.all) < 2 {
-			return outcome{}, fmt.Errorf("needs two cores")
+func threads(name string) runner {
+	return func(r *rig) outcome {
+		if len(r.cores.all) < 2 {
+			failf("needs two cores")
 		}
-		if err := host.PinSelf(r.all); err != nil {
-			return outcome{}, err
-		}
-		defer host.PinSelf(r.client)
-		out := outcome{}
-		for who, many := range [2][]string{peer: {"--io-threads", "2"}, ours: nil} {
-			ratio, err := r.speedup(who, many, loads[name])
-			if err != nil {
-				return outcome{}, err
-			}
-			*[2]*float64{&out.peer, &out.ours}[who] = ratio
-		}
-		return out, nil
+		defer r.cores.freeGenerator()()
+		const single, several = 0, 1
+		withThreads := [2][]string{peer: {"io-threads 2"}}
+		l := loads[name]
+		return sample(1, func(who int) float64 {
+			settings := [2][]string{single: {"io-threads 1"}, several: withThreads[who]}
+			rates := alternate(r.rounds, func(which int) float64 {
+				s := r.start(r.kindOnAll(who), settings[which]...)
+				defer stop(s)
+				l.prepare(s, r.options)
+				return l.loop(r.options).rate(s)
+			})
+			return slices.Max(rates[several]) / slices.Max(rates[single])
+		}).least()
 	}
-}
-
-// speedup is the best rate of a server with args over that with --io-threads 1.
-func (r *rig) speedup(who int, args []string, l loadSpec) (float64, error) {
-	m := *r.makers[who]
-	m.cores = r.all
-	var best [2]float64 // with one thread, with args
-	err := inTurns(r.opts.rounds, func(variant int) error {
-		s, err := m.start([][]string{{"--io-threads", "1"}, args}[variant]...)
-		if err != nil {
-			return err
-		}
-		defer s.stop()
-		if l.needs != "" {
-			if err := dataSets[l.needs](r, s); err != nil {
-				return err
-			}
-		}
-		load := r.loop(l)
-		ops, took, err := load.run(s.addr, func() {})
-		if err != nil {
-			return err
-		}
-		best[variant] = max(best[variant], float64(ops)/took.Seconds())
-		return nil
-	})
-	return best[1] / best[0], err
 }
 
 // count writes a large number shortly.

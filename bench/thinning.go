@@ -1,14 +1,13 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"strings"
 	"time"
 
+	"sigrun/bench/host"
 	"sigrun/bench/pipelines"
-	"sigrun/internal/base/rng"
 )
 
 const (
@@ -37,10 +36,10 @@ func geometric(least, most float64, n int) (sizes []int) {
 	return sizes
 }
 
-func (t thinning) fill(r *rig, s *server) error {
-	if whose(s) == peer {
+func (t thinning) fill(who int, s *server, o options) {
+	if who == peer {
 		// A peer that was built without jemalloc refuses, and is measured as it is.
-		_, _ = s.control.do("CONFIG", "SET", "activedefrag", "yes", "active-defrag-ignore-bytes", "1mb")
+		s.Ask("CONFIG SET activedefrag yes active-defrag-ignore-bytes 1mb")
 	}
 	var args []string
 	for _, size := range t.sizes {
@@ -48,81 +47,73 @@ func (t thinning) fill(r *rig, s *server) error {
 			args = append(args, "SET", thinKey+"#", strings.Repeat("v", size), pipelines.AndThen)
 		}
 	}
-	src := &counting{}
-	load := closedLoop{args: args, conns: 1, pipeline: max(100, 10*len(t.sizes)), total: r.scaled(t.keys),
-		numbers: func(int) numbers { return src }}
-	_, _, err := load.run(s.addr, func() {})
-	return err
+	filling(args, max(100, 10*len(t.sizes)), o.scaled(t.keys), &counting{}).sendTo(s)
 }
 
-func (t thinning) thin(r *rig, s *server) error {
+func (t thinning) thin(s *server, o options) {
 	command := "DEL " + thinKey + "1"
 	for last := 2; last <= 9; last++ {
 		command += fmt.Sprint(" ", strings.ReplaceAll(thinKey, "#", "%"), last)
 	}
-	return fillWith(s, command, r.scaled(t.keys/10))
+	fillWith(s, command, o.scaled(t.keys/10))
 }
 
 // thinResident compares what a thinned server has resident with what it uses, both beyond the
 // figures of the empty server.
-func thinResident(name string) func(r *rig) (outcome, error) {
-	return func(r *rig) (outcome, error) {
+func thinResident(name string) runner {
+	return func(r *rig) outcome {
 		var notes [2]string
-		out, err := r.each(1, nil, func(s *server) (float64, error) {
-			empty, err1 := settled(s)
-			own, err2 := s.control.infoFloat("memory", "used_memory")
-			if err := errors.Join(err1, err2, thinnings[name].fill(r, s), thinnings[name].thin(r, s)); err != nil {
-				return 0, err
-			}
-			time.Sleep(time.Duration(min(1, r.opts.scale) * float64(thinWait)))
-			size, err1 := resident(s.pid)
-			used, err2 := s.control.infoFloat("memory", "used_memory")
-			notes[whose(s)] = fmt.Sprintf("%.0f MB resident (%.0f empty) for %.0f", size/1e6, empty/1e6, (used-own)/1e6)
-			return max(size-empty, 0) / max(used-own, 1), errors.Join(err1, err2)
+		out := r.each(1, nil, func(who int, s *server) float64 {
+			empty := settled(s, r.options)
+			usedEmpty := usedMemory(s)
+			thinnings[name].fill(who, s, r.options)
+			thinnings[name].thin(s, r.options)
+			time.Sleep(time.Duration(min(1, r.scale) * float64(thinWait)))
+
+			size := resident(s)
+			live := usedMemory(s) - usedEmpty
+			notes[who] = fmt.Sprintf("%.0f MB resident (%.0f empty) for %.0f", size/1e6, empty/1e6, live/1e6)
+			return max(size-empty, 0) / max(live, 1)
 		})
 		out.note = strings.Join(notes[:], ", ")
-		return out, err
+		return out
 	}
 }
 
 // thinLatency compares the p99 of GET before the deletions with that from their end until the
 // resident size has fallen to a quarter. Quiet seconds after that would flatter the figure.
-func thinLatency(r *rig) (outcome, error) {
+func thinLatency(r *rig) outcome {
 	t := thinnings["700"]
 	var notes [2]string
-	out, err := r.each(1, nil, func(s *server) (float64, error) {
-		if err := t.fill(r, s); err != nil {
-			return 0, err
-		}
-		full, err1 := settled(s)
-		before, err2 := t.p99(r, s, saveFor, 0)
-		err3 := t.thin(r, s)
+	out := r.each(1, nil, func(who int, s *server) float64 {
+		t.fill(who, s, r.options)
+		full := settled(s, r.options)
+		before := t.p99(r, s, saveFor, 0)
+		t.thin(s, r.options)
 		begin := time.Now()
-		during, err4 := t.p99(r, s, thinWait, full/4)
-		notes[whose(s)] = fmt.Sprintf("%s → %s ms for %.1f s", number(before), number(during), time.Since(begin).Seconds())
-		return during / before, errors.Join(err1, err2, err3, err4)
+		during := t.p99(r, s, thinWait, full/4)
+		notes[who] = fmt.Sprintf("%s → %s ms for %.1f s", number(before), number(during), time.Since(begin).Seconds())
+		return during / before
 	})
 	out.note = strings.Join(notes[:], ", ")
-	return out, err
+	return out
 }
 
 // p99 times GET, in milliseconds, until the time is up or fewer than target bytes are resident.
-func (t thinning) p99(r *rig, s *server, limit time.Duration, target float64) (float64, error) {
-	kept := &uniform{rng.New(seed), uint64(r.scaled(t.keys / 10))}
-	load, err := r.open(s.addr, saveRate, openKind{args: []string{"GET", thinKey + "0"}, numbers: kept, times: newTimes()})
-	if err != nil {
-		return 0, err
-	}
+func (t thinning) p99(r *rig, s *server, limit time.Duration, target float64) float64 {
+	gets := timed("GET "+thinKey+"0", newUniform(seed, r.scaled(t.keys/10)))
+	load := r.cores.openLoop(s, saveRate, gets)
 	defer load.close()
 	looked := time.Now()
-	end := looked.Add(time.Duration(min(1, r.opts.scale) * float64(limit)))
-	err = load.run(0, func() bool {
+	end := looked.Add(time.Duration(min(1, r.scale) * float64(limit)))
+	must(load.run(0, func() bool {
 		if time.Since(looked) < lookEvery {
 			return false
 		}
 		looked = time.Now()
-		size, err := resident(s.pid)
-		return load.timed() > 0 && (err != nil || size < target || looked.After(end))
-	})
-	return millis(load.kinds[0].times.ValueAtQuantile(99)), err
+		size, err := host.Resident(s.Process.Pid) // the generator's thread cannot end the cell
+		over := err != nil || size < target || looked.After(end)
+		return over && load.timed() > 0
+	}))
+	return millis(gets.times.ValueAtQuantile(99))
 }

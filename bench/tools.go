@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -11,73 +12,62 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// generatorCPU compares the CPU time of sigrun benchmark with that of valkey-benchmark, in
-// microseconds per request. Both send SET and GET to the peer, from the generator's cores.
-func generatorCPU(pipeline int, requests int64) func(r *rig) (outcome, error) {
-	return func(r *rig) (outcome, error) {
-		s, err := r.makers[peer].start()
-		if err != nil {
-			return outcome{}, err
-		}
-		defer s.stop()
-		tools := [2][]string{
-			peer: {peerTool("valkey-benchmark")},
-			ours: {r.makers[ours].command[0], "benchmark"},
-		}
-		n := r.scaled(requests)
-		options := strings.Fields(fmt.Sprintf("-u valkey://%s -q -t set,get -d 64 -r 100000 -P %d -n %d", s.addr, pipeline, n))
-		best := [2]float64{none, none}
-		err = inTurns(r.opts.rounds, func(who int) error {
-			if tools[who][0] == "" {
-				return nil
-			}
-			cmd := exec.Command(tools[who][0], slices.Concat(tools[who][1:], options)...)
-			if out, err := cmd.CombinedOutput(); err != nil {
-				return fmt.Errorf("%s: %w\n%s", cmd, err, out)
-			}
-			used := cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
-			if micros := used.Seconds() * 1e6 / float64(2*n); best[who] == none || micros < best[who] {
-				best[who] = micros
-			}
-			return nil
-		})
-		return outcome{peer: best[peer], ours: best[ours]}, err
+// toolsOf returns the command of a tool for each contender. The peer's is nil if `make peers` could not install it.
+func toolsOf(c contenders, name string) (tools [2][]string) {
+	tools[ours] = []string{binaryOf(c.kinds[ours]), name}
+	if path := peerTool("valkey-" + name); path != "" {
+		tools[peer] = []string{path}
 	}
+	return tools
 }
 
-// cliPing times whole runs of each cli against the same server.
-func cliPing(r *rig) (outcome, error) {
-	const runs = 101
-	s, err := r.makers[ours].start()
-	if err != nil {
-		return outcome{}, err
-	}
-	defer s.stop()
-	tools := [2][]string{peer: {peerTool("valkey-cli")}, ours: {r.makers[ours].command[0], "cli"}}
-	var samples [2][]float64
-	err = inTurns(runs, func(who int) error {
-		took := float64(none)
-		if tools[who][0] != "" {
-			cmd := exec.Command(tools[who][0], append(tools[who][1:], "-u", "valkey://"+s.addr, "PING")...)
-			start := time.Now()
-			if out, err := cmd.CombinedOutput(); err != nil {
-				return fmt.Errorf("%s: %w\n%s", cmd, err, out)
-			}
-			took = time.Since(start).Seconds() * 1000
-		}
-		samples[who] = append(samples[who], took)
-		slices.Sort(samples[who])
-		return nil
-	})
-	if err != nil {
-		return outcome{}, err
-	}
-	return outcome{peer: samples[peer][runs/2], ours: samples[ours][runs/2]}, nil
-}
-
-// peerTool returns the path of one of Valkey's tools, or "" if `make peers` could not install it.
+// peerTool returns the path of one of Valkey's tools, or "" if it is missing.
 func peerTool(name string) string {
 	root, _ := testkit.FindRoot() // the rig has found it before
 	path, _ := exec.LookPath(filepath.Join(root, ".cache", "valkey-tools", "bin", name))
 	return path
+}
+
+// runTool runs a tool against s.
+func runTool(tool []string, s *server, args ...string) *os.ProcessState {
+	cmd := exec.Command(tool[0], slices.Concat(tool[1:], []string{"-u", "valkey://" + s.Addr}, args)...)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		failf("%s: %w\n%s", cmd, err, out)
+	}
+	return cmd.ProcessState
+}
+
+// generatorCPU compares the CPU time of sigrun benchmark with that of valkey-benchmark, in
+// microseconds per request. Both send SET and GET to the peer, from the generator's cores.
+func generatorCPU(pipeline int, requests int64) runner {
+	return func(r *rig) outcome {
+		s := r.start(r.kind(peer))
+		tools := toolsOf(r.contenders, "benchmark")
+		n := r.scaled(requests)
+		args := strings.Fields(fmt.Sprintf("-q -t set,get -d 64 -r 100000 -P %d -n %d", pipeline, n))
+		return sample(r.rounds, func(who int) float64 {
+			if tools[who] == nil {
+				return none
+			}
+			state := runTool(tools[who], s, args...)
+			used := state.UserTime() + state.SystemTime()
+			return used.Seconds() * 1e6 / float64(2*n)
+		}).least()
+	}
+}
+
+// cliPing times whole runs of each cli against the same server.
+func cliPing(r *rig) outcome {
+	runs := int(min(101, r.scaled(10_000)))
+	s := r.start(r.kind(ours))
+	tools := toolsOf(r.contenders, "cli")
+	took := sample(runs, func(who int) float64 {
+		if tools[who] == nil {
+			return none
+		}
+		begin := time.Now()
+		runTool(tools[who], s, "PING")
+		return time.Since(begin).Seconds() * 1000
+	})
+	return outcome{peer: median(took[peer]), ours: median(took[ours])}
 }

@@ -9,9 +9,12 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// TestMain lets a witness be what the program makes of itself: here that is this test.
+// asProgramEnv makes the test binary behave as the program.
+const asProgramEnv = "SIGRUN_BENCH_AS_PROGRAM"
+
+// TestMain is the program when a test asks for that, or when the program starts itself as a witness.
 func TestMain(m *testing.M) {
-	if os.Getenv(witness.Env) != "" {
+	if os.Getenv(witness.Env) != "" || os.Getenv(asProgramEnv) != "" {
 		main()
 		return
 	}
@@ -49,7 +52,8 @@ func TestOpenLoopAsksTheWitness(t *testing.T) {
 		testkit.NoError(t, err)
 		testkit.NoError(t, load.settle())
 		if times.TotalCount() != step.timed || load.stops.lost != step.lost {
-			t.Errorf("after %v: %d timed, %d lost; want %d, %d", step.said, times.TotalCount(), load.stops.lost, step.timed, step.lost)
+			t.Errorf("after %v: %d timed, %d lost; want %d, %d",
+				step.said, times.TotalCount(), load.stops.lost, step.timed, step.lost)
 		}
 	}
 	if longest := times.Max(); longest/100 != 180 || load.stops.server != 2*time.Millisecond {

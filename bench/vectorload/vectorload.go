@@ -7,13 +7,13 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
-	"net"
 	"slices"
 	"strings"
 	"time"
 
 	"sigrun/internal/base/rng"
-	"sigrun/internal/net/client"
+	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
 // Load is what to send. In its commands "~" is a blank within a word, and BLOB a new vector.
@@ -66,61 +66,70 @@ func (l Load) Note(which Figure, peer, ours Figures) string {
 	return fmt.Sprintf("recall %.3f, %.3f", peer[recall], ours[recall])
 }
 
-// run keeps its first error, and does nothing after it.
+const (
+	dimensions  = 128
+	clusterSize = 100
+	spread      = 0.35 // the standard deviation within a cluster; that of the centres is 1
+	pipeline    = 16
+)
+
 type run struct {
 	Load
-	conn    *client.Conn
-	cpu     func() (int64, error)
+	server  *harness.Node
+	cpu     func() int64
 	src     *rng.Source
-	centres [][128]float64
-	err     error
+	centres [][dimensions]float64
 }
 
-func dial(addr string) (*client.Conn, error) {
-	socket, err := net.Dial("tcp", addr)
-	if err != nil {
-		return nil, err
+// Run puts size entries into an empty server, and takes the best of some rounds of queries. cpu reads the server's CPU
+// time in nanoseconds. It must run under harness.Try.
+func (l Load) Run(server *harness.Node, cpu func() int64, size int64, rounds int) (f Figures) {
+	r := &run{Load: l, server: server, cpu: cpu, src: rng.New(1)}
+	r.centres = make([][dimensions]float64, max(size/clusterSize, 1))
+	for i := range r.centres {
+		for j := range dimensions {
+			r.centres[i][j] = r.normal()
+		}
 	}
-	return client.NewConn(socket), nil
-}
 
-// Run puts size entries into the empty server at addr, and takes the best of some rounds of
-// queries. cpu reads the server's CPU time in nanoseconds.
-func (l Load) Run(addr string, cpu func() (int64, error), size int64, rounds int) (f Figures, err error) {
-	r := &run{Load: l, cpu: cpu, src: rng.New(1), centres: make([][128]float64, max(size/100, 1))}
-	if r.conn, err = dial(addr); err != nil {
-		return f, err
-	}
-	defer r.conn.Close()
-	for i := range len(r.centres) * 128 {
-		r.centres[i/128][i%128] = r.normal()
-	}
-	empty, queries := r.memory(), min(size, l.queries)
-	f[Longest], err = longestPing(addr, func() { f[Add] = r.micros(func() { r.fill(size) }) / float64(size) })
-	f[Bytes], f[Search] = (r.memory()-empty)/float64(size), math.Inf(1)
+	empty := r.memory()
+	f[Longest] = longestPing(server.Dial(), func() {
+		f[Add] = r.micros(func() { r.fill(size) }) / float64(size)
+	})
+	f[Bytes] = (r.memory() - empty) / float64(size)
+
+	queries := min(size, l.queries)
+	f[Search] = math.Inf(1)
 	for range rounds {
-		f[Search] = min(f[Search], r.micros(func() { r.send(l.search, queries) })/float64(queries))
+		micros := r.micros(func() { r.send(l.search, queries) })
+		f[Search] = min(f[Search], micros/float64(queries))
 	}
 	if l.exact != "" {
 		f[recall] = r.recall(min(size, 100))
 	}
-	return f, cmp.Or(r.err, err)
+	return f
 }
 
+// normal draws from the standard normal distribution, by the Box-Muller transform.
 func (r *run) normal() float64 {
 	return math.Sqrt(-2*math.Log(1-r.src.Float64())) * math.Cos(2*math.Pi*r.src.Float64())
 }
 
 func (r *run) vector() string {
-	blob := make([]byte, 0, 512)
+	blob := make([]byte, 0, 4*dimensions)
 	for _, x := range &r.centres[r.src.Uint64n(uint64(len(r.centres)))] {
-		blob = binary.LittleEndian.AppendUint32(blob, math.Float32bits(float32(x+0.35*r.normal())))
+		blob = binary.LittleEndian.AppendUint32(blob, math.Float32bits(float32(x+spread*r.normal())))
 	}
 	return string(blob)
 }
 
 func command(template string, i int64, blob string) []string {
-	values := map[string]string{"BLOB": blob, "NAME": fmt.Sprint("doc:", i), "HALF": fmt.Sprint(i % 2), "GROUP": fmt.Sprint("g", i%100)}
+	values := map[string]string{
+		"BLOB":  blob,
+		"NAME":  fmt.Sprint("doc:", i),
+		"HALF":  fmt.Sprint(i % 2),
+		"GROUP": fmt.Sprint("g", i%100),
+	}
 	words := strings.Fields(template)
 	for at, word := range words {
 		words[at] = cmp.Or(values[word], strings.ReplaceAll(word, "~", " "))
@@ -128,70 +137,66 @@ func command(template string, i int64, blob string) []string {
 	return words
 }
 
-func (r *run) do(words ...string) (reply client.Reply) {
-	if r.err == nil {
-		reply, r.err = r.conn.Do(words...)
-	}
-	return reply
-}
-
-// send sends n commands in pipelines of 16.
+// send sends n commands in pipelines.
 func (r *run) send(template string, n int64) {
 	var batch [][]string
-	for i := int64(0); i < n && r.err == nil; i++ {
+	for i := range n {
 		batch = append(batch, command(template, i, r.vector()))
-		if len(batch) == 16 || i == n-1 {
-			replies, err := r.conn.Pipeline(batch...)
-			for _, reply := range replies {
-				err = cmp.Or(err, reply.Err)
-			}
-			batch, r.err = nil, err
+		if len(batch) < pipeline && i < n-1 {
+			continue
 		}
+		for _, reply := range r.server.Client().Pipeline(batch...) {
+			if reply.IsError() {
+				r.server.T().Fatalf("%s: %s", batch[0][0], reply)
+			}
+		}
+		batch = nil
 	}
 }
 
-func (r *run) memory() float64 {
-	return float64(client.ParseInfo(r.do("INFO", "memory").Text).Int("used_memory"))
-}
+func (r *run) memory() float64 { return r.server.Info("memory").Float(r.server.T(), "used_memory") }
 
 // micros is the server's CPU time during f.
 func (r *run) micros(f func()) float64 {
-	before, err1 := r.cpu()
+	before := r.cpu()
 	f()
-	after, err2 := r.cpu()
-	r.err = cmp.Or(r.err, err1, err2)
-	return float64(after-before) / 1000
+	return float64(r.cpu()-before) / 1000
 }
 
 // fill returns when the server has come to rest.
 func (r *run) fill(size int64) {
-	const step, idleMicros = 50 * time.Millisecond, 10_000
-	if r.create != "" {
-		r.do(strings.Fields(r.create)...)
+	if r.create == "" {
+		r.send(r.add, size)
+		return
 	}
+	r.server.Run("%s", r.create)
 	r.send(r.add, size)
-	for busy := r.create != ""; busy && r.err == nil; {
-		busy = r.micros(func() { time.Sleep(step) }) > idleMicros || r.do("FT.INFO", "i").Field("indexing").Text != "0"
+	for r.indexes() {
 	}
 }
 
-// longestPing is the longest reply, in milliseconds, that another client gets during f.
-func longestPing(addr string, f func()) (longest float64, err error) {
-	c, err := dial(addr)
-	if err != nil {
-		return 0, err
+// indexes watches the server for a moment, and reports whether it is still at work on the index.
+func (r *run) indexes() bool {
+	const moment, idleMicros = 50 * time.Millisecond, 10_000
+	if r.micros(func() { time.Sleep(moment) }) > idleMicros {
+		return true
 	}
-	defer c.Close()
-	done := make(chan bool, 1)
-	go func() { f(); done <- true }()
-	for more := true; more; more = err == nil && len(done) == 0 {
+	indexing, _ := r.server.Do("FT.INFO", "i").Get("indexing")
+	return indexing.Text != "0"
+}
+
+// longestPing is the longest reply, in milliseconds, that c gets during f.
+func longestPing(c *testkit.Client, f func()) (longest float64) {
+	done := make(chan error, 1)
+	go func() { done <- harness.Try(f) }()
+	for more := true; more; more = len(done) == 0 {
 		began := time.Now()
-		_, err = c.Do("PING")
+		c.MustDo("PING")
 		longest = max(longest, time.Since(began).Seconds()*1000)
 		time.Sleep(time.Millisecond)
 	}
-	<-done
-	return longest, err
+	harness.Must(<-done)
+	return longest
 }
 
 // recall is the share of the exact answers that the measured query finds.
@@ -199,8 +204,8 @@ func (r *run) recall(queries int64) float64 {
 	var found, wanted float64
 	for range queries {
 		blob := r.vector()
-		got := r.do(command(r.search, 0, blob)...).Texts()
-		for _, name := range r.do(command(r.exact, 0, blob)...).Texts() {
+		got := r.server.Do(command(r.search, 0, blob)...).Texts()
+		for _, name := range r.server.Do(command(r.exact, 0, blob)...).Texts() {
 			if !strings.HasPrefix(name, "doc:") {
 				continue
 			}

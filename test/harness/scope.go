@@ -28,7 +28,14 @@ func NewScope(dir string) *Scope { return &Scope{dir: dir} }
 // fatalError carries the reason for a Fatal to the nearest Try.
 type fatalError struct{ error }
 
-// Try calls f. If f ends with a Fatal of any Scope, Try returns the reason.
+// Must ends the function that Try has called, unless err is nil.
+func Must(err error) {
+	if err != nil {
+		panic(fatalError{err})
+	}
+}
+
+// Try calls f. If f ends in Must, or in a Fatal of any Scope, Try returns the reason.
 func Try(f func()) (err error) {
 	defer func() {
 		switch reason := recover().(type) {
@@ -95,7 +102,7 @@ func (s *Scope) Errorf(format string, args ...any) {
 }
 
 // Fatalf ends the function that Try has called.
-func (s *Scope) Fatalf(format string, args ...any) { panic(fatalError{fmt.Errorf(format, args...)}) }
+func (s *Scope) Fatalf(format string, args ...any) { Must(fmt.Errorf(format, args...)) }
 
 // Fatal is Fatalf with the formatting of fmt.Sprint.
 func (s *Scope) Fatal(args ...any) { s.Fatalf("%s", fmt.Sprint(args...)) }

@@ -1,0 +1,125 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"sigrun/bench/host"
+	"sigrun/internal/testkit"
+	"sigrun/test/harness"
+)
+
+// tiny measures everything once, on next to nothing. The figures are worth nothing.
+var tiny = options{rounds: 1, scale: 0.001, keys: 1000}
+
+// TestSomeCells needs no peer: Sigrun plays both parts. It takes a cell for each way to start servers.
+func TestSomeCells(t *testing.T) {
+	allowed, err := host.AllowedCores()
+	testkit.NoError(t, err)
+	r := &rig{options: tiny, dir: t.TempDir(), restoreHost: func() {}}
+	r.cores = placement{server: allowed, generator: allowed, all: allowed}
+	for who, name := range contenderNames {
+		r.kinds[who] = newKind(name, harness.Sigrun.Command(t)...)
+	}
+	defer r.close()
+
+	chosen, err := chooseCells("get-p16,list-index,mem-16+16,load-rdb,evict-lru,wait-1")
+	testkit.NoError(t, err)
+	for _, c := range chosen {
+		res := r.measure(c)
+		if res.err != nil || res.peer == none || res.ours == none || math.IsNaN(res.peer+res.ours) {
+			t.Errorf("%s: %+v", c.name, res)
+		}
+	}
+
+	broken := &cell{run: func(r *rig) outcome {
+		return r.each(1, nil, func(_ int, s *server) float64 { return float64(s.Do("NOSUCH").Int()) })
+	}}
+	if res := r.measure(broken); res.err == nil || !strings.HasPrefix(res.err.Error(), "peer: ") {
+		t.Errorf("a failing command gives %+v", res)
+	}
+}
+
+// waitingGroups mostly wait for the timers of their servers, so they can run beside the others.
+var waitingGroups = []string{"cluster", "sentinel", "slots"}
+
+// TestEveryCell runs the program: each cell has to come to figures for both servers.
+func TestEveryCell(t *testing.T) {
+	testkit.Long(t, "it runs every benchmark against a real Valkey")
+	lanes := map[bool][]string{}
+	for _, c := range cells {
+		waits := slices.Contains(waitingGroups, c.group)
+		lanes[waits] = append(lanes[waits], c.name)
+	}
+	for waits, names := range lanes {
+		t.Run(fmt.Sprint("waiting=", waits), func(t *testing.T) {
+			t.Parallel()
+			rows := runProgram(t, names)
+			if len(rows) != len(names) {
+				t.Fatalf("%d of %d cells", len(rows), len(names))
+			}
+			for _, got := range rows {
+				checkRow(t, got)
+			}
+		})
+	}
+}
+
+// runProgram measures the cells in a process of its own, because the rig pins the process that it is in.
+func runProgram(t *testing.T, names []string) []row {
+	file := filepath.Join(t.TempDir(), "figures.json")
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-cells", strings.Join(names, ","), "-json", file,
+		"-rounds", fmt.Sprint(tiny.rounds), "-scale", fmt.Sprint(tiny.scale), "-keys", fmt.Sprint(tiny.keys),
+		"-peer", testkit.PeerBinary(t), "-ours", testkit.SigrunBinary(t))
+	cmd.Env = append(os.Environ(), asProgramEnv+"=1")
+	cmd.Stdout, cmd.Stderr = t.Output(), t.Output()
+	testkit.NoError(t, cmd.Run())
+
+	text, err := os.ReadFile(file)
+	testkit.NoError(t, err)
+	var figures struct {
+		Environment map[string]string
+		Cells       []row
+	}
+	testkit.NoError(t, json.Unmarshal(text, &figures))
+	if figures.Environment["kernel"] == "" || figures.Environment["peer"] == "" {
+		t.Errorf("the environment is missing: %v", figures.Environment)
+	}
+	return figures.Cells
+}
+
+func checkRow(t *testing.T, got row) {
+	hasNoPeer := got.Cell == "heap-10m" || got.Cell == "insight-p16"
+	if got.Ours != nil && (got.Peer != nil || hasNoPeer) {
+		return
+	}
+	t.Run(got.Cell, func(t *testing.T) {
+		if lack := whatThePeerLacks(t, got); got.Ours != nil && lack != "" {
+			testkit.NotRun(t, errors.New("the peer's figure needs "+lack))
+		}
+		t.Errorf("a figure is missing: %+v", got)
+	})
+}
+
+// whatThePeerLacks returns why this machine cannot measure a cell on the peer, or "" if it can.
+func whatThePeerLacks(t *testing.T, got row) string {
+	_, noRedis := exec.LookPath("redis-server")
+	needsTools := strings.HasPrefix(got.Cell, "generator-") || got.Cell == "cli-ping"
+	switch {
+	case strings.Contains(got.Cell, "tls") && noRedis != nil && !hasTLS(testkit.PeerBinary(t)):
+		return "a server that was built with TLS"
+	case needsTools && peerTool("valkey-benchmark") == "":
+		return "Valkey's own tools"
+	case got.More[noModules] != 0 && os.Getenv("CI") != "true":
+		return "the modules, which `make peers` has not installed"
+	}
+	return ""
+}

@@ -1,0 +1,68 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"sigrun/bench/host"
+)
+
+// placement says who runs on which cores.
+type placement struct {
+	server, generator []int
+	all               []int // both
+}
+
+// placeCores gives the server the first core and the generator the others, unless the options say otherwise.
+func placeCores(o options) (p placement, err error) {
+	allowed, err := host.AllowedCores()
+	if err != nil {
+		return p, err
+	}
+	p.server = allowed[:1]
+	if o.serverCores != "" {
+		if p.server, err = parseCores(o.serverCores); err != nil {
+			return p, err
+		}
+	}
+
+	p.generator = slices.DeleteFunc(slices.Clone(allowed), p.runsServer)
+	if len(p.generator) == 0 {
+		p.generator = allowed[min(1, len(allowed)-1):]
+	}
+	if o.clientCores != "" {
+		if p.generator, err = parseCores(o.clientCores); err != nil {
+			return p, err
+		}
+	}
+
+	p.all = slices.Concat(p.server, p.generator)
+	slices.Sort(p.all)
+	p.all = slices.Compact(p.all)
+	return p, nil
+}
+
+func parseCores(text string) ([]int, error) {
+	var cores []int
+	for word := range strings.SplitSeq(text, ",") {
+		core, err := strconv.Atoi(word)
+		if err != nil || core < 0 {
+			return nil, fmt.Errorf("%q is not a list of cores", text)
+		}
+		cores = append(cores, core)
+	}
+	return cores, nil
+}
+
+func (p placement) runsServer(core int) bool { return slices.Contains(p.server, core) }
+
+// sharing reports whether server and generator compete for a core.
+func (p placement) sharing() bool { return slices.ContainsFunc(p.generator, p.runsServer) }
+
+// freeGenerator lets this process use all cores, until it calls the result.
+func (p placement) freeGenerator() (confine func()) {
+	must(host.PinSelf(p.all))
+	return func() { must(host.PinSelf(p.generator)) }
+}
