@@ -23,6 +23,13 @@ func define(t *testing.T, s *harness.Node) {
 		HSET p:1 name Meier age 30 bio auto; JSON.SET d $ '{"t":"a"}'`)
 }
 
+// hideDefinitions takes away what only a Sigrun has, if one stands in for the peer with modules.
+func hideDefinitions(t *testing.T, s *harness.Node) {
+	if s.Kind.IsSigrun() {
+		do(t, s, "ACL SETUSER default -ft._definitions")
+	}
+}
+
 func requireDefinitions(t *testing.T, s *harness.Node) {
 	t.Helper()
 	for _, query := range []string{"folks @n:mayer", "people wagen", "docs @t:{a}"} {
@@ -115,6 +122,7 @@ func TestSearchWithoutSnapshot(t *testing.T) {
 	from, to := stack(t), sigrun(t)
 	define(t, from)
 	do(t, from, "ACL SETUSER default -psync")
+	hideDefinitions(t, from)
 	m := between(t, from, to)
 	m.CheckOnly = true
 	m.fails(t, `--accept "search-details"`)

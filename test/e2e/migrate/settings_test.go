@@ -105,7 +105,7 @@ func TestSecondRunCopiesAgain(t *testing.T) {
 	targets := map[string]func(*testing.T, ...string) *harness.Node{"sigrun": sigrun, "valkey": valkey}
 	for name, startTarget := range targets {
 		t.Run(name, func(t *testing.T) {
-			from, to := peer(t), startTarget(t, "--replica-read-only", "no")
+			from, to := peer(t), startTarget(t, "replica-read-only no")
 			do(t, from, "SET k right")
 			m := between(t, from, to)
 			m.onEvent = func(text string) {

@@ -113,6 +113,7 @@ func TestVerifyNamesWhatItCannotDecide(t *testing.T) {
 	m.verifies(t, nil, "2 not fully compared")
 
 	do(t, a, "ACL SETUSER default -function -ft._list")
+	hideDefinitions(t, a)
 	m.verifies(t, migrate.ErrIncomplete, `--accept "functions"`, `--accept "search"`)
 }
 

@@ -89,6 +89,9 @@ func (g *generator) appendArgs(c call, args []command.Arg) call {
 	return c
 }
 
+// fractions are the arguments that lie between 0 and 1.
+var fractions = []string{"error", "error_rate", "probability", "rate", "ratio"}
+
 func (g *generator) appendValue(c call, a *command.Arg) call {
 	text := "1" // the samples use this name for a field, a member, an entry, a group and a function
 	switch {
@@ -104,7 +107,7 @@ func (g *generator) appendValue(c call, a *command.Arg) call {
 		text = g.pick("*", "1", "#", "*->1", "[0-9]?")
 	case a.Name == "links":
 		text = "4"
-	case a.Type == command.ArgDouble && slices.Contains([]string{"error", "error_rate", "probability", "rate", "ratio"}, a.Name):
+	case a.Type == command.ArgDouble && slices.Contains(fractions, a.Name):
 		text = "0.5"
 	case a.Name == "chunk-bytes":
 		text = "48"

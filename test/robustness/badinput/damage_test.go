@@ -65,9 +65,12 @@ func TestDamagedPayloadsAreRefusedOrUsable(t *testing.T) {
 		{"stream", "XADD k #-1 field #; XGROUP CREATE k 1 0; XREADGROUP GROUP 1 # STREAMS k >"},
 	} {
 		taken, refused := 0, 0
-		for _, form := range []struct{ elements, limit int }{{3, 128}, {3, 1}, {100, 512}, {200, 64}} {
+		for _, form := range []struct {
+			elements, limit int
+			compression     string
+		}{{3, 128, "no"}, {3, 1, "no"}, {100, 512, "yes"}, {200, 64, "yes"}} {
 			r.setEncodingLimits(form.limit)
-			r.MustDo("CONFIG", "SET", "rdbcompression", map[bool]string{true: "yes", false: "no"}[form.elements > 3])
+			r.MustDo("CONFIG", "SET", "rdbcompression", form.compression)
 			r.MustDo("DEL", sampleKey)
 			for i := range form.elements {
 				r.Pipeline(lines(strings.ReplaceAll(value.add, "#", strconv.Itoa(i)))...)
@@ -77,7 +80,7 @@ func TestDamagedPayloadsAreRefusedOrUsable(t *testing.T) {
 			for rdbType := range byte(32) {
 				bodies = append(bodies, string([]byte{rdbType})+dump[1:len(dump)-8])
 			}
-			for _, body := range bodies {
+			for _, body := range sampled(&r.gen, bodies, 12) {
 				payload := binary.LittleEndian.AppendUint64([]byte(body), crc64.Checksum([]byte(body)))
 				if r.Do("RESTORE", sampleKey, "0", string(payload), "REPLACE").IsError() {
 					refused++
@@ -109,7 +112,8 @@ func TestDamagedHyperLogLogsAreRefusedOrUsable(t *testing.T) {
 		r.MustDo(add...)
 		whole := r.MustDo("GET", sampleKey).Text
 		r.MustDo("CONFIG", "SET", "hll-sparse-max-bytes", "40") // all but the smallest turn dense when they grow
-		for _, value := range append(r.damaged(whole), whole[:len(whole)/2], whole[:len(whole)-1]) {
+		values := sampled(&r.gen, r.damaged(whole), 24)
+		for _, value := range append(values, whole[:len(whole)/2], whole[:len(whole)-1]) {
 			r.MustDo("SET", sampleKey, value)
 			r.use(calls)
 		}

@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"testing"
 
 	"github.com/cespare/xxhash/v2"
@@ -16,13 +15,13 @@ import (
 )
 
 func (r *rig) readFile(name string) []byte {
-	content, err := os.ReadFile(filepath.Join(r.server.Dir, name))
+	content, err := os.ReadFile(filepath.Join(r.server.Process.Dir, name))
 	testkit.NoError(r.t, err)
 	return content
 }
 
 func (r *rig) writeFile(name string, content []byte) {
-	testkit.NoError(r.t, os.WriteFile(filepath.Join(r.server.Dir, name), content, 0o600))
+	testkit.NoError(r.t, os.WriteFile(filepath.Join(r.server.Process.Dir, name), content, 0o600))
 }
 
 // recordID returns the bytes with which a module's record begins.
@@ -31,9 +30,9 @@ func recordID(name string, version int) string {
 }
 
 func TestUnusableDefinitionsAreLeftOut(t *testing.T) {
-	r := start(t, "--rdbchecksum", "no", "--rdbcompression", "no")
-	r.run("FT.CREATE first SCHEMA t TEXT; FT.CREATE second FILTER abs(1) SCHEMA n NUMERIC; FT.CREATE third SCHEMA t TEXT")
-	r.run("HSET a t word; SAVE")
+	r := start(t, "rdbchecksum no", "rdbcompression no")
+	r.run("FT.CREATE first SCHEMA t TEXT; FT.CREATE second FILTER abs(1) SCHEMA n NUMERIC")
+	r.run("FT.CREATE third SCHEMA t TEXT; HSET a t word; SAVE")
 	whole := r.readFile("dump.rdb")
 	const numeric = "\x02n\x00\x02\x00\x02\x02" // the field's name, no path, and its type
 	for name, edit := range map[string]struct {
@@ -49,12 +48,12 @@ func TestUnusableDefinitionsAreLeftOut(t *testing.T) {
 		r.writeFile("dump.rdb", bytes.Replace(whole, []byte(edit.old), []byte(edit.new), 1))
 		r.restart()
 		r.want("HGET a t", "word")
-		r.want("INFO sigrun", "sigrun_index_definitions_left_out:1\r")
+		r.server.ExpectNumber("sigrun_index_definitions_left_out", 1)
 		if got := r.run("FT._LIST").Texts(); len(got) != edit.left {
 			t.Errorf("%s leaves the indexes %q", name, got)
 		}
 	}
-	r.server.WaitLog(`Leaving out the search index "second": "Unknown function name 'new'"`)
+	r.server.Process.WaitLog(`Leaving out the search index "second": "Unknown function name 'new'"`)
 }
 
 // unusableCommands are what a server with a newer search module might propagate.
@@ -63,7 +62,7 @@ var unusableCommands = lines(`FT._CREATEIFNX i NEWOPTION SCHEMA t TEXT; FT._ALTE
 
 func (r *rig) wantUnusableCommandsLeftOut() {
 	r.want("FT.SEARCH j word NOCONTENT", ":1\r\n$1\r\na")
-	r.want("INFO sigrun", "sigrun_index_definitions_left_out:4\r")
+	r.server.ExpectNumber("sigrun_index_definitions_left_out", 4)
 }
 
 func TestUnusableDefinitionsInAnAOF(t *testing.T) {
@@ -73,14 +72,14 @@ func TestUnusableDefinitionsInAnAOF(t *testing.T) {
 		aof = testkit.AppendCommand(aof, words...)
 	}
 	r.writeFile("appendonly.aof", aof)
-	r.restart("--appendonly", "yes")
+	r.restart("appendonly yes")
 	r.wantUnusableCommandsLeftOut()
 	r.want("FT._CREATEIFNX i NEWOPTION SCHEMA t TEXT", "-") // a client is still told
 }
 
 func TestUnusableDefinitionsFromAPrimary(t *testing.T) {
-	r, primary := start(t), start(t, "--repl-diskless-sync-delay", "0")
-	r.run("REPLICAOF 127.0.0.1 " + strconv.Itoa(primary.server.Port))
+	r, primary := start(t), start(t, "repl-diskless-sync-delay 0")
+	r.server.ReplicaOf(primary.server.Port)
 	primary.run("SET synced 1")
 	testkit.Eventually(t, "the first sync", func() bool { return r.Do("GET", "synced").Text == "1" })
 	for _, words := range unusableCommands {
@@ -92,17 +91,19 @@ func TestUnusableDefinitionsFromAPrimary(t *testing.T) {
 
 func TestStartWithoutIndexing(t *testing.T) {
 	for _, appendOnly := range []string{"no", "yes"} {
-		r := start(t, "--appendonly", appendOnly)
+		r := start(t, "appendonly "+appendOnly)
 		r.run("FT.CREATE bad SCHEMA t TEXT; FT.CREATE brief TEMPORARY 1000 SCHEMA t TEXT; FT.CREATE good SCHEMA t TEXT")
 		r.run("HSET a t word; SAVE")
-		r.restart("--appendonly", appendOnly, "--search-indexing", "no")
+		r.restart("search-indexing no")
 		r.run("HSET b t word; FT.ALTER good SCHEMA ADD g TAG")
-		for _, line := range []string{"FT.SEARCH good word", "FT.SPELLCHECK good ward", "FT.INFO good", "FT.DROPINDEX bad DD"} {
+		for _, line := range []string{
+			"FT.SEARCH good word", "FT.SPELLCHECK good ward", "FT.INFO good", "FT.DROPINDEX bad DD",
+		} {
 			r.want(line, "search-indexing no")
 		}
 		r.want("FT.INFO good", "num_docs\r\n:0")
 		r.run("FT.DROPINDEX bad; FT.DROPINDEX brief; SAVE")
-		r.restart("--appendonly", appendOnly)
+		r.restart()
 		r.want("FT._LIST", "*1\r\n+good")
 		r.want("FT.SEARCH good word LIMIT 0 0", ":2")
 	}

@@ -23,7 +23,8 @@ func moduleCommands(match func(*command.Spec) bool) []*command.Spec {
 
 // ways returns the ways to send a command line: alone, in a transaction and from a script.
 func ways(line []string) [][][]string {
-	return [][][]string{{line}, atOnce(line), {append([]string{"EVAL", "return server.call(unpack(ARGV))", "0"}, line...)}}
+	scripted := append([]string{"EVAL", "return server.call(unpack(ARGV))", "0"}, line...)
+	return [][][]string{{line}, atOnce(line), {scripted}}
 }
 
 func anyHas(replies []testkit.Reply, text string) bool {
@@ -51,7 +52,7 @@ func TestClientsCannotSendFormsForReplicas(t *testing.T) {
 
 // People restore an AOF by piping it into a server, so no effect may need the rights of a replay.
 func TestClientCanSendTheEffectsOfModules(t *testing.T) {
-	writer, reader := start(t, "--appendonly", "yes"), start(t)
+	writer, reader := start(t, "appendonly yes"), start(t)
 	const temporary = "FT.CREATE brief TEMPORARY 1000 SCHEMA t TEXT; FT.ALIASADD a brief; FT.DROPINDEX a"
 	for _, words := range moduleExamples {
 		if moduleSpecs[strings.ToLower(words[0])].Is(command.Write) {
@@ -128,7 +129,8 @@ func TestKeylessCommandsRespectKeyPatterns(t *testing.T) {
 			t.Errorf("%s names no key, so it needs a line in keylessCalls", spec.Name)
 		}
 		for _, line := range lines(calls) {
-			for user, allowed := range map[string]bool{"owner": true, "reader": !spec.Is(command.Write), "stranger": false} {
+			mayRun := map[string]bool{"owner": true, "reader": !spec.Is(command.Write), "stranger": false}
+			for user, allowed := range mayRun {
 				for _, way := range ways(line) {
 					r.Pipeline(lines(foreignSetup + "; AUTH " + user + " x")...)
 					replies := r.Pipeline(way...)
@@ -153,7 +155,8 @@ func TestDefinitionsNeedAllKeys(t *testing.T) {
 func TestIndexesAndAliasesShareOneNamespace(t *testing.T) {
 	r := start(t)
 	r.Pipeline(lines(foreignSetup)...)
-	for _, line := range lines("FT.CREATE their:alias SCHEMA t TEXT; FT.ALIASADD theirs mine; FT.ALIASUPDATE theirs mine") {
+	const clashes = "FT.CREATE their:alias SCHEMA t TEXT; FT.ALIASADD theirs mine; FT.ALIASUPDATE theirs mine"
+	for _, line := range lines(clashes) {
 		if reply := r.Do(line...); !strings.Contains(reply.Text, "conflicts with an existing") {
 			t.Errorf("%q: %s", line, reply)
 		}
@@ -162,7 +165,7 @@ func TestIndexesAndAliasesShareOneNamespace(t *testing.T) {
 
 // Commands that take another command line never run it, so it cannot mark its secrets.
 func TestQuotedCommandsHideTheirSecrets(t *testing.T) {
-	r := start(t, "--slowlog-log-slower-than", "0", "--audit-file", "audit.log", "--audit-events", "admin")
+	r := start(t, "slowlog-log-slower-than 0", "audit-file audit.log", "audit-events admin")
 	const secretLines = "AUTH hush; HELLO 3 AUTH default hush; ACL SETUSER u >hush; CONFIG SET requirepass hush;" +
 		"MIGRATE host 1 k 0 1 AUTH hush; MISSPELT hush; ACL DRYRUN default AUTH hush"
 	for _, quoting := range lines("ACL DRYRUN default; ACL DRYRUN nobody; COMMAND GETKEYS; COMMAND GETKEYSANDFLAGS") {
@@ -171,8 +174,8 @@ func TestQuotedCommandsHideTheirSecrets(t *testing.T) {
 		}
 	}
 	slowLog := r.MustDo("SLOWLOG", "GET", "-1").String()
-	r.server.Stop()
-	audit, err := os.ReadFile(filepath.Join(r.server.Dir, "audit.log"))
+	r.server.Process.Stop()
+	audit, err := os.ReadFile(filepath.Join(r.server.Process.Dir, "audit.log"))
 	testkit.NoError(t, err)
 	for name, text := range map[string]string{"slow log": slowLog, "audit file": string(audit)} {
 		if strings.Contains(text, "hush") || !strings.Contains(text, "MIGRATE") {

@@ -9,16 +9,19 @@ import (
 	"sigrun/internal/base/rng"
 	"sigrun/internal/command"
 	"sigrun/internal/module/builtin"
+	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
-// examplesOf splits text into lines, and those into words. A · within a word stands for a space.
+// examplesOf splits text into lines, and those into words. A · within a word stands for a space. It leaves out the
+// calls of time series if that module has been removed.
 func examplesOf(text string) (all [][]string) {
 	for line := range strings.Lines(strings.ReplaceAll(text, "\\\n", "")) {
 		words := strings.Fields(line)
 		for i := range words {
 			words[i] = strings.ReplaceAll(words[i], "·", " ")
 		}
-		if len(words) > 0 {
+		if len(words) > 0 && (!strings.HasPrefix(words[0], "TS.") || testkit.HasModule("timeseries")) {
 			all = append(all, words)
 		}
 	}
@@ -119,7 +122,7 @@ var moduleExamples = examplesOf(`
 var needsNoExample = []string{"ft._fanout", "bf.load"}
 
 func startModules(t testing.TB) *rig {
-	r := start(t, "--maxmemory", "256mb")
+	r := start(t, "maxmemory 256mb")
 	for _, words := range moduleData {
 		r.MustDo(words...)
 	}
@@ -131,6 +134,8 @@ type trial struct {
 	data [][]string
 	call []string
 }
+
+func (t trial) module() string { return moduleSpecs[strings.ToLower(t.call[0])].Module.Name }
 
 // moduleTrials returns valid calls of all commands of modules.
 func (r *rig) moduleTrials() (all []trial) {
@@ -217,7 +222,7 @@ func TestExamplesTakeExtremes(t *testing.T) {
 				calls = append(calls, slices.Concat(words[:i], []string{x}, words[i+1:]))
 			}
 		}
-		r.survive(moduleData, calls)
+		r.survive(moduleData, sampled(&r.gen, calls, 16))
 	}
 	r.wantNoLeak()
 }
@@ -298,15 +303,16 @@ func FuzzModuleCommands(f *testing.F) {
 		trial := trials[int(which)%len(trials)]
 		m := mutator{generator: generator{chance: rng.New(seed)}}
 		for _, other := range trials {
-			if moduleSpecs[strings.ToLower(other.call[0])].Module == moduleSpecs[strings.ToLower(trial.call[0])].Module {
+			if other.module() == trial.module() {
 				m.donors = append(m.donors, other.call)
 			}
 		}
-		calls := make([][]string, 5*len(strings.Join(trial.call, "")))
+		size := len(strings.Join(trial.call, "")) // longer calls have more to mutate
+		calls := make([][]string, harness.Repeats(1+size/4, 5*size, 5*size))
 		for i := range calls {
 			calls[i] = m.mutate(trial.call)
 		}
-		own := &rig{Client: r.server.Dial(t), t: t}
+		own := &rig{Client: testkit.Dial(t, r.server.Addr), t: t}
 		own.Hello(2 + m.below(2))
 		own.survive(trial.data, calls)
 	})

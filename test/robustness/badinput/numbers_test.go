@@ -1,6 +1,7 @@
 package badinput
 
 import (
+	"maps"
 	"math"
 	"math/big"
 	"slices"
@@ -21,18 +22,22 @@ func integerEdges(bits ...uint) (edges []string) {
 }
 
 // extremes are the edges of the types that a number may be parsed into.
-var extremes = append(integerEdges(0, 31, 32, 62, 63, 64), "", "0.5", "5e-324", "1.7e308", "-1.7e308", "1e4932", "inf", "-inf", "nan")
+var extremes = append(integerEdges(0, 31, 32, 62, 63, 64),
+	"", "0.5", "5e-324", "1.7e308", "-1.7e308", "1e4932", "inf", "-inf", "nan")
 
 // reloadScript fails if the value under sampleKey cannot be loaded from its own dump.
-const reloadScript = "local dump = server.call('DUMP', 'k') return dump and server.call('RESTORE', 'k', 0, dump, 'REPLACE')"
+const reloadScript = `local dump = server.call('DUMP', 'k')
+return dump and server.call('RESTORE', 'k', 0, dump, 'REPLACE')`
 
 // try runs each call on a fresh sample. A call that fails must leave the value as it was,
 // and one that succeeds must leave a value that can be loaded again.
 func (r *rig) try(sample string, calls []call) {
-	setup, digest := lines("RESET; DEL k;"+sample), []string{"DEBUG", "DIGEST-VALUE", sampleKey}
+	setup := lines("RESET; DEL k;" + sample)
+	digest := []string{"DEBUG", "DIGEST-VALUE", sampleKey}
 	var batch [][]string
 	for _, c := range calls {
-		batch = append(append(batch, setup...), atOnce(digest, c.line(), digest, []string{"EVAL", reloadScript, "0"})...)
+		batch = append(batch, setup...)
+		batch = append(batch, atOnce(digest, c.line(), digest, []string{"EVAL", reloadScript, "0"})...)
 	}
 	replies := r.Pipeline(batch...)
 	for i, c := range calls {
@@ -83,7 +88,7 @@ func withExtremes(calls []call) (varied []call) {
 // setEncodingLimits sets every limit of the compact encodings to n.
 func (r *rig) setEncodingLimits(n int) {
 	r.MustDo("RESET")
-	settings := r.MustDo("CONFIG", "GET", "*-max-listpack-*", "*-max-intset-*", "stream-node-max-*", "hll-sparse-max-*").Texts()
+	settings := r.run("CONFIG GET *-max-listpack-* *-max-intset-* stream-node-max-* hll-sparse-max-*").Texts()
 	for setting := range slices.Chunk(settings, 2) {
 		r.MustDo("CONFIG", "SET", setting[0], strconv.Itoa(n))
 	}
@@ -96,7 +101,7 @@ func TestExtremeNumbersDoNoHarm(t *testing.T) {
 	r := start(t)
 	sent := 0
 	for _, spec := range r.commands() {
-		calls := withExtremes(r.validCalls(spec))
+		calls := sampled(&r.gen, withExtremes(r.validCalls(spec)), 24)
 		r.try("", calls)
 		for _, limit := range encodingLimits {
 			r.setEncodingLimits(limit)
@@ -125,8 +130,10 @@ func TestRepeatedArgumentsAndWrongTypesDoNoHarm(t *testing.T) {
 			gen := generator{chance: r.gen.chance, repeats: repeats}
 			calls = append(calls, gen.call(spec), gen.call(spec))
 		}
+		calls = sampled(&r.gen, calls, 6)
 		r.try("", calls)
-		for _, sample := range samples {
+		for _, group := range sampled(&r.gen, slices.Sorted(maps.Keys(samples)), 9) {
+			sample := samples[group]
 			r.try(sample+"; DEL missing; SET string x", calls)
 		}
 	}

@@ -1,7 +1,6 @@
 package badinput
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,6 +9,7 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 	"sigrun/test/robustness/variants"
 )
 
@@ -31,9 +31,9 @@ func TestInjectedPanics(t *testing.T) {
 	}
 }
 
-func startPanicking(t *testing.T, args ...string) *rig {
-	r := start(t, args...)
-	r.server.ExpectPanics()
+func startPanicking(t *testing.T, settings ...string) *rig {
+	r := start(t, settings...)
+	r.server.Process.ExpectPanics()
 	return r
 }
 
@@ -54,23 +54,20 @@ func (r *rig) want(line, part string) {
 	}
 }
 
-// restart kills the server and starts it again, with other arguments if there are any.
-func (r *rig) restart(args ...string) {
-	if len(args) > 0 {
-		args = slices.Concat(args, noTimeouts)
-	}
-	r.server.Kill9()
-	r.server.Restart(args...)
-	r.Client = r.server.Dial(r.t)
+// restart kills the server and starts it again. The settings apply to this run only.
+func (r *rig) restart(settings ...string) {
+	r.server.Kill()
+	r.server.Restart(settings...)
+	r.Client = r.server.Dial()
 }
 
 // wantPanics checks the count in INFO, and how many stacks the log has.
 func (r *rig) wantPanics(counted, logged int) {
 	r.t.Helper()
-	r.want("INFO sigrun", fmt.Sprintf("sigrun_contained_panics:%d\r", counted))
+	r.server.ExpectNumber("sigrun_contained_panics", counted)
 	r.run("DEBUG LOG panics-end-" + strconv.Itoa(counted))
-	r.server.WaitLog("panics-end-" + strconv.Itoa(counted))
-	if got := strings.Count(r.server.Log(), "Contained a panic"); got != logged {
+	r.server.Process.WaitLog("panics-end-" + strconv.Itoa(counted))
+	if got := strings.Count(r.server.Process.Log(), "Contained a panic"); got != logged {
 		r.t.Errorf("the log has %d stacks, want %d", got, logged)
 	}
 }
@@ -98,7 +95,7 @@ func everyReadFailsAlone(t *testing.T) {
 }
 
 func nestedReadsFailAlone(t *testing.T) {
-	r := startPanicking(t, "--appendonly", "yes")
+	r := startPanicking(t, "appendonly yes")
 	r.run("CLIENT SETNAME read; MULTI; SET a 1; GET a; SET b 2")
 	r.want("EXEC", "*3\r\n+OK\r\n"+panicReply+"+OK\r\n")
 	r.want("GET a", panicReply)
@@ -109,9 +106,7 @@ func nestedReadsFailAlone(t *testing.T) {
 	r.want("EVAL return{pcall(error,'x')} 0", "$1\r\nx\r\n")
 
 	r.Send("XREAD", "BLOCK", "0", "STREAMS", "s", "$")
-	testkit.Eventually(t, "the reader to wait", func() bool {
-		return strings.Contains(r.server.Do("INFO", "clients").Text, "blocked_clients:1\r")
-	})
+	r.server.AwaitField("blocked_clients", "1")
 	r.server.Do("XADD", "s", "1", "f", "v")
 	if reply, err := r.Receive(); err != nil || string(reply.Raw) != panicReply {
 		t.Errorf("the blocked reader got %q, %v", reply.Raw, err)
@@ -127,7 +122,7 @@ func replyThatHasLeftIsCutOff(t *testing.T) {
 	if reply, err := r.Receive(); err == nil {
 		t.Errorf("got a whole reply: %.80q", reply.Raw)
 	}
-	r.Client = r.server.Dial(t)
+	r.Client = r.server.Dial()
 	r.want("DEL big small", ":2")
 }
 
@@ -148,23 +143,11 @@ func queriesReleaseTheirLocks(t *testing.T) {
 }
 
 func queryFailsAloneInACluster(t *testing.T) {
-	var nodes [2]*rig
-	var buses [2]string
-	for i := range nodes {
-		buses[i] = strconv.Itoa(testkit.FreePort(t))
-		args := []string{"--cluster-enabled", "yes", "--cluster-port", buses[i]}
-		s := testkit.StartSigrun(t, slices.Concat(args, noTimeouts)...)
-		s.ExpectPanics()
-		nodes[i] = &rig{Client: s.Dial(t), t: t, server: s}
-		nodes[i].run(fmt.Sprintf("CLUSTER ADDSLOTSRANGE %d %d", i*8192, i*8192+8191))
+	c := harness.StartCluster(t, 2, patient, patient)
+	for _, n := range c.Nodes {
+		n.Process.ExpectPanics()
 	}
-	here, there := nodes[0], nodes[1]
-	here.run(fmt.Sprintf("CLUSTER MEET 127.0.0.1 %d %s", there.server.Port, buses[1]))
-	for _, node := range nodes {
-		testkit.Eventually(t, "the cluster", func() bool {
-			return strings.Contains(node.run("CLUSTER INFO").Text, "state:ok")
-		})
-	}
+	here, there := attach(t, c.Nodes[0]), attach(t, c.Nodes[1])
 	here.run("FT.CREATE i SCHEMA n NUMERIC SORTABLE; HSET b n 1")
 	there.run("HSET a n 2")
 	failure := strings.TrimSpace(panicReply)
@@ -177,9 +160,9 @@ func queryFailsAloneInACluster(t *testing.T) {
 }
 
 func documentFailsAlone(t *testing.T) {
-	r := startPanicking(t, "--appendonly", "yes", "--repl-diskless-sync-delay", "0")
+	r := startPanicking(t, "appendonly yes", "repl-diskless-sync-delay 0")
 	replica := startPanicking(t)
-	replica.run("REPLICAOF 127.0.0.1 " + strconv.Itoa(r.server.Port))
+	replica.server.ReplicaOf(r.server.Port)
 	const create = " FILTER @t!='filtered'||panic() SCHEMA g TAG t TEXT"
 	r.run("FT.CREATE live" + create + "; HSET good t word; HSET half t word g x; HSET none t word")
 	r.run("HSET half t word,new,poison; HSET none t filtered; DEBUG POPULATE 1000; FT.CREATE scanned" + create)
@@ -205,7 +188,9 @@ func damagedIndexIsDisabled(t *testing.T) {
 	r := startPanicking(t)
 	r.run("FT.CREATE i SCHEMA g TAG; FT.CREATE other PREFIX 1 a SCHEMA g TAG; HSET a g x; HSET fatal g x; HSET a g y")
 	for range 2 {
-		for _, line := range []string{"FT.SEARCH i *", "FT.AGGREGATE i *", "FT.TAGVALS i g", "FT.INFO i", "FT.DROPINDEX i DD"} {
+		for _, line := range []string{
+			"FT.SEARCH i *", "FT.AGGREGATE i *", "FT.TAGVALS i g", "FT.INFO i", "FT.DROPINDEX i DD",
+		} {
 			r.want(line, "disabled after an internal error")
 		}
 		r.want("FT.SEARCH other @g:{y} NOCONTENT", ":1")
@@ -214,7 +199,7 @@ func damagedIndexIsDisabled(t *testing.T) {
 	}
 	r.run("FT.DROPINDEX i; DEL fatal; FT.CREATE i SCHEMA g TAG")
 	r.want("FT.SEARCH i @g:{y} NOCONTENT", ":1")
-	if code := r.server.Stop(); code != 0 {
+	if code := r.server.Process.Stop(); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
 }
@@ -226,7 +211,7 @@ func vectorsOutliveTheirGraph(t *testing.T) {
 	for n := range 600 {
 		r.MustDo("HSET", vector(n), "v", vector(n))
 	}
-	r.server.WaitLog("Contained a panic in building a vector graph")
+	r.server.Process.WaitLog("Contained a panic in building a vector graph")
 	for n := 0; n < 600; n += 2 {
 		r.MustDo("DEL", vector(n))
 	}

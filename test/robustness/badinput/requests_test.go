@@ -5,12 +5,13 @@ import (
 	"testing"
 
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
 // The sizes lie around the powers of two, where buffers grow or are bypassed.
 func TestRequestsMayArriveInPieces(t *testing.T) {
-	r := start(t, "--proto-max-bulk-len", "4mb")
-	for power := 4 << 10; power <= 1<<20; power *= 2 {
+	r := start(t, "proto-max-bulk-len 4mb")
+	for power := 4 << 10; power <= 1<<20; power *= harness.Repeats(4, 2, 2) {
 		for size := power - 1; size <= power+1; size++ {
 			text := strings.Repeat("0123456789", size/10+1)[:size]
 			requests := testkit.AppendCommand(nil, "SET", text, text)

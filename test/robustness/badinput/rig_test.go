@@ -12,10 +12,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cespare/xxhash/v2"
+
 	"sigrun/internal/base/rng"
 	"sigrun/internal/command"
 	"sigrun/internal/module/builtin"
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
 var seed = flag.Uint64("seed", 1, "seed of the generated calls")
@@ -47,7 +50,9 @@ var samples = map[command.Group]string{
 }
 
 // needNoKey are the commands that refuse a key that exists.
-var needNoKey = []string{"bf.reserve", "cf.reserve", "cms.initbydim", "cms.initbyprob", "topk.reserve", "tdigest.create", "ts.create"}
+var needNoKey = []string{
+	"bf.reserve", "cf.reserve", "cms.initbydim", "cms.initbyprob", "topk.reserve", "tdigest.create", "ts.create",
+}
 
 // sampleFor picks the sample of a module's command by the part of its name before the dot, or
 // else by the module's name.
@@ -66,17 +71,23 @@ const hasExample = "its arguments must fit each other, so moduleExamples has cal
 
 // leftOut are the commands with keys or numbers that cannot run in a generated series.
 var leftOut = map[string]string{
-	"migrate": "connects to another server", "replicaof": "connects to another server", "slaveof": "connects to another server",
-	"ft.create": hasExample, "ft._createifnx": hasExample, "ft.search": hasExample,
-	"ft.explain": hasExample, "ft.explaincli": hasExample,
-	"ft.spellcheck": hasExample, "ft.cursor": hasExample,
-	"ft.aggregate": hasExample, "ft.hybrid": hasExample,
-	"failover": "needs a replica", "psync": "takes over the connection", "waitaof": "needs an AOF",
-	"bf.load":     "needs a dump; FuzzDecode in types/sketches damages one",
-	"client|kill": "closes the connection", "client|pause": "holds the connection",
-	"client|tracking": "needs the ID of a client", "watch": "is not allowed in a transaction", "object|freq": "needs an LFU policy",
-	"ts.createrule": hasExample, "ts.deleterule": hasExample,
-	"ft._fanout": "needs a cluster",
+	"migrate":         "connects to another server",
+	"replicaof":       "connects to another server",
+	"slaveof":         "connects to another server",
+	"failover":        "needs a replica",
+	"psync":           "takes over the connection",
+	"waitaof":         "needs an AOF",
+	"watch":           "is not allowed in a transaction",
+	"client|kill":     "closes the connection",
+	"client|pause":    "holds the connection",
+	"client|tracking": "needs the ID of a client",
+	"object|freq":     "needs an LFU policy",
+	"bf.load":         "needs a dump; FuzzDecode in module/bloom damages one",
+	"ft._fanout":      "needs a cluster",
+
+	"ft.create": hasExample, "ft._createifnx": hasExample, "ft.search": hasExample, "ft.aggregate": hasExample,
+	"ft.hybrid": hasExample, "ft.explain": hasExample, "ft.explaincli": hasExample, "ft.spellcheck": hasExample,
+	"ft.cursor": hasExample, "ts.createrule": hasExample, "ts.deleterule": hasExample,
 }
 
 // lines splits text into commands at semicolons, and those into words.
@@ -98,20 +109,29 @@ func atOnce(commands ...[]string) [][]string {
 type rig struct {
 	*testkit.Client
 	t      testing.TB
-	server *testkit.Server
+	server *harness.Node
 	gen    generator
 }
 
-// noTimeouts keeps a busy machine from failing a query.
-var noTimeouts = []string{"--search-timeout", "0", "--search-max-timeout", "0"}
+// patient is a server whose queries do not fail on a busy machine.
+var patient = harness.Sigrun.With("search-timeout 0", "search-max-timeout 0")
 
-func start(t testing.TB, args ...string) *rig {
+func attach(t testing.TB, n *harness.Node) *rig {
+	return &rig{Client: n.Dial(), t: t, server: n, gen: generator{chance: rng.New(*seed)}}
+}
+
+const emptyFunction = `#!lua name=l
+server.register_function{function_name='1', callback=function() end, flags={'no-writes'}}`
+
+func start(t testing.TB, settings ...string) *rig {
 	t.Logf("seed %d", *seed)
 	// With short strings, no valid call needs much memory.
-	limits := []string{"--proto-max-bulk-len", "1mb", "--sketch-max-allocation", "1mb"}
-	s := testkit.StartSigrun(t, slices.Concat(limits, noTimeouts, args)...)
-	r := &rig{Client: s.Dial(t), t: t, server: s, gen: generator{chance: rng.New(*seed)}}
-	r.MustDo("FUNCTION", "LOAD", "#!lua name=l\nserver.register_function{function_name='1', callback=function() end, flags={'no-writes'}}")
+	limited := patient.With("proto-max-bulk-len 1mb")
+	if testkit.HasModule("bloom") {
+		limited = limited.With("sketch-max-allocation 1mb")
+	}
+	r := attach(t, limited.Start(t, settings...))
+	r.MustDo("FUNCTION", "LOAD", emptyFunction)
 	r.MustDo("SET", sampleKey, "1")
 	r.gen.texts = []string{"0", "9", "-", "+", ">", "u8", "encoding", "todense", "slow", "return",
 		r.MustDo("SCRIPT", "LOAD", "return").Text, r.MustDo("DUMP", sampleKey).Text}
@@ -119,13 +139,27 @@ func start(t testing.TB, args ...string) *rig {
 	return r
 }
 
+// sampled returns all items if all tests are asked for, and otherwise about one in n, at least one.
+func sampled[T any](g *generator, items []T, n int) []T {
+	if testkit.All() {
+		return items
+	}
+	var some []T
+	for chunk := range slices.Chunk(items, n) {
+		some = append(some, chunk[g.below(len(chunk))])
+	}
+	return some
+}
+
+func isKeyOrNumber(a *command.Arg) bool { return isNumber(a) || a.Type == command.ArgKey }
+
 // commands returns the served commands that take a key or a number.
 func (r *rig) commands() (found []*command.Spec) {
 	served := r.MustDo("COMMAND", "LIST").Texts()
 	for _, top := range builtin.Commands() {
 		for _, spec := range append([]*command.Spec{top}, top.Sub...) {
-			takes := slices.ContainsFunc(leaves(spec.Args), func(a *command.Arg) bool { return isNumber(a) || a.Type == command.ArgKey })
-			if takes && slices.Contains(served, spec.Name) && leftOut[spec.Name] == "" && top.Group != "cluster" {
+			canRun := slices.Contains(served, spec.Name) && leftOut[spec.Name] == "" && top.Group != "cluster"
+			if canRun && slices.ContainsFunc(leaves(spec.Args), isKeyOrNumber) {
 				found = append(found, spec)
 			}
 		}
@@ -136,14 +170,26 @@ func (r *rig) commands() (found []*command.Spec) {
 	return found
 }
 
-// validCalls searches for calls that succeed on the command's sample, and that together
-// have every argument. A call that fails anyway would say little about its numbers.
-func (r *rig) validCalls(spec *command.Spec) (calls []call) {
+// knownCalls has the results of validCalls, which are the same on every server. No test of this package is parallel.
+var knownCalls = map[*command.Spec][]call{}
+
+// validCalls returns calls that succeed on the command's sample, and that together have every argument. A call that
+// fails anyway would say little about its numbers.
+func (r *rig) validCalls(spec *command.Spec) []call {
+	if knownCalls[spec] == nil {
+		knownCalls[spec] = r.findValidCalls(spec)
+	}
+	return slices.Clone(knownCalls[spec])
+}
+
+func (r *rig) findValidCalls(spec *command.Spec) (calls []call) {
+	// Each command has its own seed, so that its calls do not depend on which other commands and tests there are.
+	gen := generator{chance: rng.New(*seed + xxhash.Sum64String(spec.Name)), texts: r.gen.texts}
 	missing := leaves(spec.Args)
 	setup := lines("RESET; DEL k;" + sampleFor(spec))
 	for try := 0; try < 5000 && len(missing) > 0; try++ {
-		r.gen.repeats = 1 + try%3
-		c := r.gen.call(spec)
+		gen.repeats = 1 + try%3
+		c := gen.call(spec)
 		has := func(a *command.Arg) bool { return slices.ContainsFunc(c, func(w word) bool { return w.arg == a }) }
 		if !slices.ContainsFunc(missing, has) {
 			continue
@@ -188,7 +234,7 @@ func (r *rig) wantPeakBelow(limit int) {
 	if runtime.GOOS != "linux" || testkit.Race {
 		return
 	}
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", r.server.Pid))
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", r.server.Process.Pid))
 	testkit.NoError(r.t, err)
 	_, rest, _ := strings.Cut(string(status), "VmHWM:")
 	kb, err := strconv.Atoi(strings.Fields(rest)[0])

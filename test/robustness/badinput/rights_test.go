@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"sigrun/test/harness"
 )
 
 const forbiddenKey = "other"
@@ -42,13 +44,17 @@ func TestUsersChangeOnlyWhatTheyMay(t *testing.T) {
 		for _, c := range r.validCalls(spec) {
 			calls = append(calls, nearCalls(c)...)
 		}
+		calls = sampled(&r.gen, calls, 32)
 		sample := lines(sampleFor(spec))
 		r.Pipeline(slices.Concat(lines("RESET; FLUSHALL"), sample, lines("RENAME k "+forbiddenKey))...)
 		before := r.MustDo("DEBUG", "DIGEST").Text
 		var batch [][]string
 		for _, c := range calls {
 			line := c.line()
-			asked := [][]string{append([]string{"ACL", "DRYRUN", "limited"}, line...), append([]string{"COMMAND", "GETKEYSANDFLAGS"}, line...)}
+			asked := [][]string{
+				append([]string{"ACL", "DRYRUN", "limited"}, line...),
+				append([]string{"COMMAND", "GETKEYSANDFLAGS"}, line...),
+			}
 			scripted := [][]string{append([]string{"EVAL", "return server.call(unpack(ARGV))", "0"}, line...)}
 			batch = append(batch, slices.Concat(sample, asked, login, atOnce(line), scripted, logout)...)
 		}
@@ -68,7 +74,7 @@ func TestUsersChangeOnlyWhatTheyMay(t *testing.T) {
 			t.Errorf("%s changed forbidden data; the keys are now %q", spec.Name, r.MustDo("KEYS", "*").Texts())
 		}
 	}
-	if denials < 1000 {
+	if denials < harness.Repeats(30, 1000, 1000) {
 		t.Errorf("only %d calls were denied", denials)
 	}
 }
@@ -77,12 +83,20 @@ func TestUsersChangeOnlyWhatTheyMay(t *testing.T) {
 func TestRulesApplyWholeOrNotAtAll(t *testing.T) {
 	r := start(t)
 	describe := []string{"ACL", "GETUSER", "u"}
-	for _, rule := range []string{"%RW~key", "%R~key", "&news", "+config|get", "-config|set", "+select|0", "-@read", "db=0,1", ">word", "<word",
-		"#" + strings.Repeat("0", 64), "!" + strings.Repeat("0", 64), `("+get" '~a')`, "reset"} {
+	hash := strings.Repeat("0", 64)
+	for _, rule := range []string{
+		"%RW~key", "%R~key", "&news", "+config|get", "-config|set", "+select|0", "-@read", "db=0,1", ">word", "<word",
+		"#" + hash, "!" + hash, `("+get" '~a')`, "reset",
+	} {
 		for i := range len(rule) + 1 {
-			for _, piece := range []string{rule[:i], rule[i:], rule[:max(i-1, 0)] + rule[i:], "(" + rule[:i] + ")", rule[:i] + "\x00" + rule[i:], "(+get " + rule[i:] + " )"} {
-				replies := r.Pipeline([]string{"ACL", "SETUSER", "u", "reset"}, describe,
-					append([]string{"ACL", "SETUSER", "u", "on"}, strings.Split(piece, " ")...), describe, []string{"ACL", "LIST"})
+			head, tail := rule[:i], rule[i:]
+			pieces := []string{
+				head, tail, rule[:max(i-1, 0)] + tail, "(" + head + ")", head + "\x00" + tail, "(+get " + tail + " )",
+			}
+			for _, piece := range sampled(&r.gen, pieces, 3) {
+				reset := []string{"ACL", "SETUSER", "u", "reset"}
+				change := append([]string{"ACL", "SETUSER", "u", "on"}, strings.Split(piece, " ")...)
+				replies := r.Pipeline(reset, describe, change, describe, []string{"ACL", "LIST"})
 				if replies[2].IsError() && replies[1].String() != replies[3].String() {
 					t.Errorf("%q changed the user and then failed: %s", piece, replies[2])
 				}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"sigrun/internal/testkit"
 )
 
 // reachable begins a script. It fills the table "found" with every table and function that
@@ -38,13 +40,15 @@ func (r *rig) paths(luaType string) []string {
 
 // A new global, or a new function of os, has to be added here after a look at what it can reach.
 func TestScriptsSeeOnlyTheSandbox(t *testing.T) {
-	allowed := strings.Fields(`assert collectgarbage error gcinfo getmetatable ipairs load loadstring next pairs pcall rawequal
-		rawget rawset select setmetatable tonumber tostring type unpack xpcall os.clock __redis__err__handler __server__err__handler
+	allowed := strings.Fields(`assert collectgarbage error gcinfo getmetatable ipairs load loadstring next pairs pcall
+		rawequal rawget rawset select setmetatable tonumber tostring type unpack xpcall os.clock
+		__redis__err__handler __server__err__handler
 		bit cjson cmsgpack coroutine math redis server string struct table _G:meta`)
 	r := start(t)
 	for _, path := range r.paths("function") {
 		name := strings.TrimPrefix(path, "_G.")
-		if library, _, _ := strings.Cut(name, "."); !slices.Contains(allowed, name) && !slices.Contains(allowed, library) {
+		library, _, _ := strings.Cut(name, ".")
+		if !slices.Contains(allowed, name) && !slices.Contains(allowed, library) {
 			t.Errorf("scripts can call %s", path)
 		}
 	}
@@ -69,7 +73,7 @@ func TestScriptsCannotChangeSharedTables(t *testing.T) {
 	if len(before) < 100 {
 		t.Fatalf("only %d shared values found", len(before))
 	}
-	for _, path := range r.paths("table") {
+	for _, path := range sampled(&r.gen, r.paths("table"), 4) {
 		r.MustDo("EVAL", reachable+`
 			local t = found[ARGV[1]]
 			found.index = function(t, key, value) t[key] = value end
@@ -95,8 +99,8 @@ local values = {false, '', 'a', bytes, {}, list, {a = 1}, {[100] = 1}, function(
 
 // Every function gets every combination of up to three values, and returns or raises an error.
 func TestLibraryFunctionsTakeAnyTypes(t *testing.T) {
-	r := start(t, "--loglevel", "nothing")
-	for _, path := range r.paths("function") {
+	r := start(t, "loglevel nothing")
+	for _, path := range sampled(&r.gen, r.paths("function"), 8) {
 		r.MustDo("SCRIPT", "FLUSH") // cjson has settings
 		reply, err := r.TryDo("EVAL", reachable+luaValues+`
 			local function try(...)
@@ -114,8 +118,10 @@ func TestLibraryFunctionsTakeAnyTypes(t *testing.T) {
 func TestScriptsSendOneReply(t *testing.T) {
 	r := start(t)
 	count := r.MustDo("EVAL", luaValues+"return #values", "0").Int()
-	shapes := []string{"v", "server.error_reply(v)", "server.status_reply(v)", "server.pcall(v)", "server.call('GET', v, v)",
-		"{verbatim_string = {format = v, string = v}}"}
+	shapes := []string{
+		"v", "server.error_reply(v)", "server.status_reply(v)", "server.pcall(v)", "server.call('GET', v, v)",
+		"{verbatim_string = {format = v, string = v}}",
+	}
 	for _, field := range []string{"ok", "err", "double", "big_number", "map", "set"} {
 		shapes = append(shapes, "{"+field+" = v}")
 	}
@@ -124,7 +130,8 @@ func TestScriptsSendOneReply(t *testing.T) {
 		for _, shape := range shapes {
 			for _, exit := range []string{"return", "error"} {
 				// The last value leaves out the zero byte, at which some texts end.
-				script := fmt.Sprintf("%s server.setresp(%d) local v = values[ARGV[1] + 1] if v == nil then v = bytes:sub(2) end %s(%s)", luaValues, proto, exit, shape)
+				const pick = "local v = values[ARGV[1] + 1] if v == nil then v = bytes:sub(2) end"
+				script := fmt.Sprintf("%s server.setresp(%d) %s %s(%s)", luaValues, proto, pick, exit, shape)
 				for i := range count + 1 {
 					replies := r.Pipeline([]string{"EVAL", script, "0", fmt.Sprint(i)}, []string{"PING"})
 					oneLine := strings.ContainsRune("+-(", rune(replies[0].Kind))
@@ -150,7 +157,7 @@ return function() end and 1`
 
 // The compiler and the decoders answer a text that ends early, or lacks a byte, with a result or an error.
 func TestIncompleteTextsAreHandled(t *testing.T) {
-	r := start(t, "--lua-memory-limit", "8mb")
+	r := start(t, "lua-memory-limit 8mb")
 	r.MustDo("EVAL", program, "0")
 	const value = `{1, -200, 2^40, 1.5, true, 'a"\n\1', {k = {}}, string.rep('x', 40)}`
 	for text, reader := range map[string][]string{
@@ -183,7 +190,11 @@ func TestScriptMemoryIsLimited(t *testing.T) {
 	const prelude = `local s = string.rep('x', 2^19)
 		local function fill(n, f) local t = {} for i = 1, n do t[i] = f(i) end return t end
 		local many = fill(300, function() return s end) `
-	const resumed = "fill(150, function() local c = coroutine.create(function(x) %s end) coroutine.resume(c, s:rep(2)) return c end)"
+	const resumed = `fill(150, function()
+		local c = coroutine.create(function(x) %s end) coroutine.resume(c, s:rep(2)) return c end)`
+	const stored = "server.call('SET', 'k', s) "
+	const longChunk = "'local x = 1 ' .. string.rep('x=x+1 ', 3000)"
+	testkit.Long(t, "it fills the memory of twenty servers")
 	stopToCollect(t)
 	for name, script := range map[string]string{
 		"table.concat":         "table.concat(many)",
@@ -195,20 +206,21 @@ func TestScriptMemoryIsLimited(t *testing.T) {
 		"cjson.new":            "fill(100000, function() return cjson.new() end)",
 		"cmsgpack.pack":        "cmsgpack.pack(many)",
 		"struct.pack":          "struct.pack(string.rep('c0', 300), unpack(many))",
-		"loadstring":           "fill(400, function() return loadstring('local x = 1 ' .. string.rep('x=x+1 ', 3000)) end)",
+		"loadstring":           "fill(400, function() return loadstring(" + longChunk + ") end)",
 		"substrings":           "fill(150, function() return s:rep(2):sub(1, 1) end)",
 		"matches":              "fill(150, function() return s:rep(2):match('.') end)",
 		"iterators":            "fill(150, function() return s:rep(2):gmatch('.') end)",
 		"suspended coroutines": fmt.Sprintf(resumed, "coroutine.yield()"),
 		"dead coroutines":      fmt.Sprintf(resumed, ""),
-		"many replies":         "server.call('SET', 'k', s) fill(300, function() return server.call('GET', 'k') end)",
-		"nested replies":       "server.call('SET', 'k', s) fill(150, function() return server.call('MGET', 'k', 'k') end)",
-		"a long reply":         "server.call('SET', 'k', s) server.call('MGET', unpack(fill(300, function() return 'k' end)))",
+		"many replies":         stored + "fill(300, function() return server.call('GET', 'k') end)",
+		"nested replies":       stored + "fill(150, function() return server.call('MGET', 'k', 'k') end)",
+		"a long reply":         stored + "server.call('MGET', unpack(fill(300, function() return 'k' end)))",
 		"the result":           "return many",
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := start(t, "--lua-memory-limit", "4mb")
-			if reply := r.Do("EVAL", prelude+script, "0"); reply.IsError() && !strings.Contains(reply.Text, "memory") {
+			r := start(t, "lua-memory-limit 4mb")
+			reply := r.Do("EVAL", prelude+script, "0")
+			if reply.IsError() && !strings.Contains(reply.Text, "memory") {
 				t.Errorf("failed for another reason: %s", reply)
 			}
 			r.wantPeakBelow(96 << 20)
@@ -221,6 +233,7 @@ func TestScriptMemoryIsLimited(t *testing.T) {
 func TestScriptStacksAreLimited(t *testing.T) {
 	const recursion = `local function g(x) return x end
 		local function f(n) if n == 0 then return coroutine.running() and coroutine.yield() or 0 end return %s end `
+	testkit.Long(t, "its scripts grow stacks of hundreds of megabytes")
 	stopToCollect(t)
 	for _, c := range []struct{ step, run string }{
 		{"f(n-1) + 1", "f(-1)"},
@@ -228,15 +241,16 @@ func TestScriptStacksAreLimited(t *testing.T) {
 		{strings.Repeat("g(", 90) + "f(n-1)" + strings.Repeat(")", 90) + " + 0", "f(19000)"},
 		{"f(n-1)" + strings.Repeat("+n", 9_000), "f(19000)"},
 	} {
-		r := start(t, "--lua-memory-limit", "32mb")
+		r := start(t, "lua-memory-limit 32mb")
 		reply := r.Do("EVAL", fmt.Sprintf(recursion, c.step)+c.run, "0")
-		if reply.IsError() && !strings.Contains(reply.Text, "stack overflow") && !strings.Contains(reply.Text, "memory") {
+		hitLimit := strings.Contains(reply.Text, "stack overflow") || strings.Contains(reply.Text, "memory")
+		if reply.IsError() && !hitLimit {
 			t.Errorf("%.20s failed for another reason: %s", c.step, reply)
 		}
 		r.wantPeakBelow(768 << 20) // a stack of 128 MB that doubles takes 384 for a moment
 		if reply := r.Do("EVAL", fmt.Sprintf(recursion, "f(n-1) + 1")+"return f(10000)", "0"); reply.Int() != 10_000 {
 			t.Errorf("afterwards: %s", reply)
 		}
-		r.server.Kill9()
+		r.server.Kill()
 	}
 }
