@@ -4,8 +4,9 @@
 //	id ip:port@bus,hostname,name=value... flags primary ping pong epoch link slots...
 //	vars currentEpoch 7 lastVoteEpoch 5
 //
-// Valkey refuses a file with a name or flag that it does not know, so Sigrun adds none. It skips
-// an unknown variable. Sigrun adds "disputed 0-5 disputed 9-9" while a migration hands these slots over.
+// Valkey refuses a file with a name or flag that it does not know, so Sigrun adds none. But
+// Valkey skips an unknown variable. So Sigrun can add "disputed 0-5 disputed 9-9" to the last line
+// while a migration hands these slots over.
 package nodesconf
 
 import (
@@ -22,6 +23,16 @@ type File struct {
 	Nodes                       []Node
 	CurrentEpoch, LastVoteEpoch uint64
 	Disputed                    topology.SlotSet // the other side of a migration may come to own them
+}
+
+// Myself returns the line of the node itself. A file from Parse always has one; otherwise it may be nil.
+func (f *File) Myself() *Node {
+	for i := range f.Nodes {
+		if f.Nodes[i].Flags.Any(wire.Myself) {
+			return &f.Nodes[i]
+		}
+	}
+	return nil
 }
 
 // Node is one line.
@@ -44,7 +55,11 @@ type OpenSlot struct {
 	Peer      string // the ID of the node at the other end
 }
 
-const migratingArrow, importingArrow = "->-", "-<-"
+// An open slot is written as "[5->-peer]" or "[5-<-peer]".
+const (
+	migratingArrow = "->-"
+	importingArrow = "-<-"
+)
 
 type namedFlag struct {
 	flag wire.Flags
@@ -52,8 +67,15 @@ type namedFlag struct {
 }
 
 var flagNames = []namedFlag{
-	{wire.Myself, "myself"}, {wire.Primary, "master"}, {wire.Replica, "slave"}, {wire.Suspected, "fail?"}, {wire.Failed, "fail"},
-	{wire.Handshake, "handshake"}, {wire.NoAddress, "noaddr"}, {wire.NoFailover, "nofailover"}, {0, "noflags"},
+	{wire.Myself, "myself"},
+	{wire.Primary, "master"},
+	{wire.Replica, "slave"},
+	{wire.Suspected, "fail?"},
+	{wire.Failed, "fail"},
+	{wire.Handshake, "handshake"},
+	{wire.NoAddress, "noaddr"},
+	{wire.NoFailover, "nofailover"},
+	{0, "noflags"},
 }
 
 // field is a name=value after the address. It is a port, or else a text.
@@ -83,19 +105,12 @@ func (n *Node) fields() []field {
 // Format returns the bytes of the file.
 func (f *File) Format() (b []byte) {
 	for i := range f.Nodes {
-		n, a := &f.Nodes[i], &f.Nodes[i].Address
-		b = fmt.Appendf(b, "%s %s:%d@%d,%s", n.ID, a.IP, a.Port, a.BusPort, a.Hostname)
-		for _, f := range n.fields() {
-			switch {
-			case f.port == &a.Port: // it stands in the address
-			case f.port == &a.TLSPort, f.port != nil && *f.port != 0:
-				b = fmt.Appendf(b, ",%s=%d", f.name, *f.port)
-			case f.text != nil && *f.text != "" && f.valid(*f.text):
-				b = fmt.Appendf(b, ",%s=%s", f.name, *f.text)
-			}
-		}
-		b = append(n.appendState(b), '\n')
+		n := &f.Nodes[i]
+		b = n.appendFullAddress(b)
+		b = n.appendState(b)
+		b = append(b, '\n')
 	}
+
 	b = fmt.Appendf(b, "vars currentEpoch %d lastVoteEpoch %d", f.CurrentEpoch, f.LastVoteEpoch)
 	for first, last := range f.Disputed.Ranges() {
 		b = fmt.Appendf(b, " disputed %d-%d", first, last)
@@ -103,16 +118,34 @@ func (f *File) Format() (b []byte) {
 	return append(b, '\n')
 }
 
+// appendFullAddress appends the ID and the address with all its fields, as the file has them.
+func (n *Node) appendFullAddress(b []byte) []byte {
+	a := &n.Address
+	b = fmt.Appendf(b, "%s %s:%d@%d,%s", n.ID, a.IP, a.Port, a.BusPort, a.Hostname)
+	for _, f := range n.fields() {
+		switch {
+		case f.port == &a.Port: // it is part of the address
+		case f.port == &a.TLSPort, f.port != nil && *f.port != 0: // Valkey writes tls-port even if it is 0
+			b = fmt.Appendf(b, ",%s=%d", f.name, *f.port)
+		case f.text != nil && *f.text != "" && f.valid(*f.text):
+			b = fmt.Appendf(b, ",%s=%s", f.name, *f.text)
+		}
+	}
+	return b
+}
+
 // AppendFor appends the line that CLUSTER NODES shows to c, without a line end.
 func (n *Node) AppendFor(dst []byte, c topology.Client) []byte {
 	a := &n.Address
 	dst = fmt.Appendf(dst, "%s %s:%d@%d", n.ID, a.IPFor(c), a.PortFor(c), a.BusPort)
 	if a.Hostname != "" {
-		dst = append(append(dst, ','), a.Hostname...)
+		dst = append(dst, ',')
+		dst = append(dst, a.Hostname...)
 	}
 	return n.appendState(dst)
 }
 
+// appendState appends all that follows the address.
 func (n *Node) appendState(b []byte) []byte {
 	var flags []string
 	for _, f := range flagNames {
@@ -124,8 +157,10 @@ func (n *Node) appendState(b []byte) []byte {
 	if n.Connected {
 		link = "connected"
 	}
-	b = fmt.Appendf(b, " %s %s %d %d %d %s", cmp.Or(strings.Join(flags, ","), "noflags"), cmp.Or(n.Primary, "-"),
-		n.PingSent, n.PongReceived, n.Epoch, link)
+	flagList := cmp.Or(strings.Join(flags, ","), "noflags")
+	primary := cmp.Or(n.Primary, "-")
+	b = fmt.Appendf(b, " %s %s %d %d %d %s", flagList, primary, n.PingSent, n.PongReceived, n.Epoch, link)
+
 	for first, last := range n.Slots.Ranges() {
 		b = fmt.Appendf(b, " %d", first)
 		if last > first {

@@ -9,10 +9,11 @@ import (
 
 var withIDs = strings.NewReplacer("<a>", strings.Repeat("a", 40), "<b>", strings.Repeat("b", 40)).Replace
 
-const sample = `<a> 10.0.0.1:7000@17000,,tls-port=0,shard-id=<a> myself,master - 0 0 3 connected 0-63 65 127-16383 [5->-<b>] [64-<-<b>]
+var sample = strings.TrimPrefix(`
+<a> 10.0.0.1:7000@17000,,tls-port=0,shard-id=<a> myself,master - 0 0 3 connected 0-63 65 127-16383 [5->-<b>] [64-<-<b>]
 <b> ::1:0@9,host,availability-zone=z,client-tcp-port=1,client-ipv4=1.2.3.4,tls-port=8,nodename=n,shard-id=<a> slave,fail? <a> 1 2 3 disconnected
 vars currentEpoch 7 lastVoteEpoch 5
-`
+`, "\n")
 
 func TestRoundTrip(t *testing.T) {
 	f, err := Parse(withIDs(sample), false)
@@ -49,7 +50,8 @@ func TestDamageIsNamed(t *testing.T) {
 		{"myself,", "", "0 lines have the flag myself"},
 		{"Epoch 5", "Epoch x", `line 3: invalid epoch "x"`},
 	} {
-		if _, err := Parse(withIDs(strings.Replace(sample, c[0], c[1], 1)), false); err == nil || err.Error() != c[2] {
+		damaged := strings.Replace(sample, c[0], c[1], 1)
+		if _, err := Parse(withIDs(damaged), false); err == nil || err.Error() != c[2] {
 			t.Errorf("got %v, want %s", err, c[2])
 		}
 	}

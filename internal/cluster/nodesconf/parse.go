@@ -20,7 +20,8 @@ const BusPortOffset = 10000
 // the syntax, so the lines may contradict each other. tls says that an address with just one
 // port names the TLS port. An error names the line.
 func Parse(text string, tls bool) (*File, error) {
-	f, myself := &File{}, 0
+	f := &File{}
+	ownLines := 0
 	for i, line := range strings.Split(text, "\n") {
 		p := parser{tls: tls}
 		switch words := strings.FieldsFunc(line, isBlank); {
@@ -33,15 +34,15 @@ func Parse(text string, tls bool) (*File, error) {
 			n := p.node(words)
 			f.Nodes = append(f.Nodes, n)
 			if n.Flags.Any(wire.Myself) {
-				myself++
+				ownLines++
 			}
 		}
 		if p.err != nil {
 			return nil, fmt.Errorf("line %d: %w", i+1, p.err)
 		}
 	}
-	if myself != 1 {
-		return nil, fmt.Errorf("%d lines have the flag myself", myself)
+	if ownLines != 1 {
+		return nil, fmt.Errorf("%d lines have the flag myself", ownLines)
 	}
 	return f, nil
 }
@@ -49,8 +50,18 @@ func Parse(text string, tls bool) (*File, error) {
 // isBlank leaves out the spaces beyond ASCII, which a name may contain.
 func isBlank(r rune) bool { return r <= ' ' }
 
-// fixedWords is how many words precede the slots of a line.
-const fixedWords = 8
+// The words of a node's line. Its slots follow them.
+const (
+	idWord = iota
+	addressWord
+	flagsWord
+	primaryWord
+	pingWord
+	pongWord
+	epochWord
+	linkWord
+	fixedWords
+)
 
 // parser reads one line and keeps its first error.
 type parser struct {
@@ -58,6 +69,7 @@ type parser struct {
 	err error
 }
 
+// check returns ok. If that is false, word is not a valid what.
 func (p *parser) check(ok bool, what, word string) bool {
 	if !ok && p.err == nil {
 		p.err = fmt.Errorf("invalid %s %.100q", what, word)
@@ -66,10 +78,11 @@ func (p *parser) check(ok bool, what, word string) bool {
 }
 
 func (p *parser) number(what, word string, limit uint64) uint64 {
-	if n, err := strconv.ParseUint(word, 10, 64); p.check(err == nil && n <= limit, what, word) {
-		return n
+	n, err := strconv.ParseUint(word, 10, 64)
+	if !p.check(err == nil && n <= limit, what, word) {
+		return 0
 	}
-	return 0
+	return n
 }
 
 func (p *parser) port(word string) int     { return int(p.number("port", word, math.MaxUint16)) }
@@ -82,30 +95,36 @@ func (p *parser) id(word string) string {
 	return word
 }
 
+// vars reads pairs of a name and a value, and skips those that it does not know.
 func (p *parser) vars(f *File, words []string) {
-	for ; len(words) > 0 && p.check(len(words) > 1, "variable", words[0]); words = words[2:] {
-		switch words[0] {
+	for pair := range slices.Chunk(words, 2) {
+		if !p.check(len(pair) == 2, "variable", pair[0]) {
+			return
+		}
+		switch name, value := pair[0], pair[1]; name {
 		case "currentEpoch":
-			f.CurrentEpoch = p.epoch(words[1])
+			f.CurrentEpoch = p.epoch(value)
 		case "lastVoteEpoch":
-			f.LastVoteEpoch = p.epoch(words[1])
+			f.LastVoteEpoch = p.epoch(value)
 		case "disputed":
-			p.slotRange(&f.Disputed, words[1])
+			p.slotRange(&f.Disputed, value)
 		}
 	}
 }
 
 func (p *parser) node(words []string) Node {
-	n := Node{ID: p.id(words[0]), PingSent: p.time(words[4]), PongReceived: p.time(words[5]), Epoch: p.epoch(words[6]),
-		Connected: words[7] == "connected", Slots: new(topology.SlotSet)}
-	p.address(&n, words[1])
-	for name := range strings.SplitSeq(words[2], ",") {
-		if i := slices.IndexFunc(flagNames, func(f namedFlag) bool { return f.name == name }); p.check(i >= 0, "flag", name) {
-			n.Flags |= flagNames[i].flag
-		}
+	n := Node{
+		ID:           p.id(words[idWord]),
+		PingSent:     p.time(words[pingWord]),
+		PongReceived: p.time(words[pongWord]),
+		Epoch:        p.epoch(words[epochWord]),
+		Connected:    words[linkWord] == "connected",
+		Slots:        new(topology.SlotSet),
 	}
-	if words[3] != "-" {
-		n.Primary = p.id(words[3])
+	p.address(&n, words[addressWord])
+	n.Flags = p.flags(words[flagsWord])
+	if words[primaryWord] != "-" {
+		n.Primary = p.id(words[primaryWord])
 	}
 	for _, word := range words[fixedWords:] {
 		p.slots(&n, word)
@@ -113,23 +132,42 @@ func (p *parser) node(words []string) Node {
 	return n
 }
 
+func (p *parser) flags(word string) (flags wire.Flags) {
+	for name := range strings.SplitSeq(word, ",") {
+		i := slices.IndexFunc(flagNames, func(f namedFlag) bool { return f.name == name })
+		if p.check(i >= 0, "flag", name) {
+			flags |= flagNames[i].flag
+		}
+	}
+	return flags
+}
+
+// address reads ip:port[@bus][,hostname[,name=value...]]. An IPv6 address has no brackets.
 func (p *parser) address(n *Node, word string) {
-	a, parts := &n.Address, strings.Split(word, ",")
-	colon := strings.LastIndexByte(parts[0], ':')
-	if !p.check(colon >= 0 && wire.ValidText(parts[0][:colon]), "address", parts[0]) {
+	a := &n.Address
+	parts := strings.Split(word, ",")
+	endpoint := parts[0]
+	colon := strings.LastIndexByte(endpoint, ':')
+	if !p.check(colon >= 0 && wire.ValidText(endpoint[:colon]), "address", endpoint) {
 		return
 	}
-	portText, busText, hasBus := strings.Cut(parts[0][colon+1:], "@")
+	a.IP = endpoint[:colon]
+
+	portText, busText, hasBus := strings.Cut(endpoint[colon+1:], "@")
 	port := p.port(portText)
-	a.IP, a.BusPort = parts[0][:colon], min(port+BusPortOffset, math.MaxUint16)
+	a.BusPort = min(port+BusPortOffset, math.MaxUint16)
 	if hasBus {
 		a.BusPort = p.port(busText)
 	}
-	if strings.Contains(word, ",tcp-port=") || p.tls && !strings.Contains(word, ",tls-port=") {
+
+	// A field names the other port. Without one, tls-cluster says which this is.
+	isTLSPort := strings.Contains(word, ",tcp-port=") || p.tls && !strings.Contains(word, ",tls-port=")
+	if isTLSPort {
 		a.TLSPort = port
 	} else {
 		a.Port = port
 	}
+
 	if len(parts) > 1 && p.check(wire.ValidText(parts[1]), "host name", parts[1]) {
 		a.Hostname = parts[1]
 		for _, part := range parts[2:] {
@@ -138,8 +176,8 @@ func (p *parser) address(n *Node, word string) {
 	}
 }
 
-// field drops an invalid text, which the node will announce again. Valkey writes one when it
-// has mistaken the secret of Redis 8 for an address.
+// field reads name=value. It drops an invalid text, which the node will announce again. Valkey
+// writes one when it has mistaken the secret of Redis 8 for an address.
 func (p *parser) field(n *Node, part string) {
 	name, value, _ := strings.Cut(part, "=")
 	fields := n.fields()
@@ -152,10 +190,12 @@ func (p *parser) field(n *Node, part string) {
 	}
 }
 
+// slots reads a range of slots, or an open slot.
 func (p *parser) slots(n *Node, word string) {
 	for _, arrow := range []string{migratingArrow, importingArrow} {
 		if slot, peer, ok := strings.Cut(strings.Trim(word, "[]"), arrow); ok {
-			n.Open = append(n.Open, OpenSlot{p.slot(slot), arrow == importingArrow, p.id(peer)})
+			open := OpenSlot{Slot: p.slot(slot), Importing: arrow == importingArrow, Peer: p.id(peer)}
+			n.Open = append(n.Open, open)
 			return
 		}
 	}
@@ -164,10 +204,13 @@ func (p *parser) slots(n *Node, word string) {
 
 // slotRange adds "7" or "0-5" to a set.
 func (p *parser) slotRange(set *topology.SlotSet, word string) {
-	first, last, isRange := strings.Cut(word, "-")
-	if !isRange {
-		last = first
+	firstText, lastText, isRange := strings.Cut(word, "-")
+	first := p.slot(firstText)
+	last := first
+	if isRange {
+		last = p.slot(lastText)
 	}
-	p.check(p.slot(first) <= p.slot(last), "range", word)
-	set.AddRange(p.slot(first), p.slot(last))
+	if p.check(first <= last, "range", word) {
+		set.AddRange(first, last)
+	}
 }

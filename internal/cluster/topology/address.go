@@ -12,10 +12,10 @@ type Address struct {
 // Labels are the parts of an address that only clients and people use.
 type Labels struct {
 	Hostname                  string
-	Name                      string // for logs
-	Zone                      string
-	ClientIPv4, ClientIPv6    string
-	ClientPort, ClientTLSPort int
+	Name                      string // cluster-announce-human-nodename, for logs
+	Zone                      string // availability-zone
+	ClientIPv4, ClientIPv6    string // what clients are told instead of IP
+	ClientPort, ClientTLSPort int    // and instead of Port and TLSPort
 }
 
 // EndpointType is the setting cluster-preferred-endpoint-type.

@@ -31,22 +31,30 @@ type View struct {
 	Migrating, Importing map[int]*Node
 
 	owners [hashslot.Slots]uint16 // indexes into owning
-	owning []*Node                // nil first
+	owning []*Node                // the primaries with slots, after a nil for "nobody"
 }
 
 // NewView returns a view of nodes, of which myself is one. No two have a slot in common.
 func NewView(myself *Node, nodes ...*Node) *View {
-	v := &View{Myself: myself, Nodes: make(map[string]*Node, len(nodes)), owning: []*Node{nil},
-		Migrating: map[int]*Node{}, Importing: map[int]*Node{}}
+	v := &View{
+		Myself:    myself,
+		Nodes:     make(map[string]*Node, len(nodes)),
+		Migrating: map[int]*Node{},
+		Importing: map[int]*Node{},
+		owning:    []*Node{nil},
+	}
 	for _, n := range nodes {
 		v.Nodes[n.ID] = n
 		if n.Slots.Empty() {
 			continue
 		}
-		for slot := range n.Slots.All() {
-			v.owners[slot] = uint16(len(v.owning))
-		}
+		index := uint16(len(v.owning))
 		v.owning = append(v.owning, n)
+		for first, last := range n.Slots.Ranges() {
+			for slot := first; slot <= last; slot++ {
+				v.owners[slot] = index
+			}
+		}
 	}
 	return v
 }
@@ -54,10 +62,13 @@ func NewView(myself *Node, nodes ...*Node) *View {
 // Owner returns the primary that serves slot, or nil.
 func (v *View) Owner(slot int) *Node { return v.owning[v.owners[slot]] }
 
-// ShardSlots returns the slots of this node, or of its primary if it has one.
+// ShardSlots returns the slots of this node, or of its primary if it has one. The set is read-only.
 func (v *View) ShardSlots() *SlotSet {
 	if p := v.Myself.Primary; p != nil {
 		return &p.Slots
 	}
 	return &v.Myself.Slots
 }
+
+// HasOpenSlots reports whether CLUSTER SETSLOT has opened any slot here, in either direction.
+func (v *View) HasOpenSlots() bool { return len(v.Migrating)+len(v.Importing) > 0 }

@@ -6,16 +6,20 @@ var be = binary.BigEndian
 
 // Append appends the bytes of p to dst. p is not of type Module, and shorter than 4 GB.
 func Append(dst []byte, p *Packet) []byte {
-	start, kind := len(dst), uint16(p.Type)
+	start := len(dst)
+	kind := uint16(p.Type)
 	if p.Light {
 		kind |= lightBit
 	}
-	dst = appendPadded(dst, signature, 8)
-	dst = appendShorts(dst, version, p.Endpoint.Port, kind, uint16(len(p.Gossip)))
+	dst = append(dst, signature...)
+	dst = be.AppendUint32(dst, 0) // the length, which is known at the end
+	dst = appendUint16s(dst, version, p.Endpoint.Port, kind, uint16(len(p.Gossip)))
+
 	extensions := encodeExtensions(&p.Extensions)
 	if !p.Light {
 		dst = appendHeader(dst, &p.Header, extensions.count)
 	}
+
 	switch p.Type {
 	case Ping, Pong, Meet:
 		for i := range p.Gossip {
@@ -25,13 +29,17 @@ func Append(dst []byte, p *Packet) []byte {
 	case Fail:
 		dst = appendPadded(dst, p.Failing, IDLength)
 	case Update:
-		dst = appendPadded(be.AppendUint64(dst, p.Claim.Epoch), p.Claim.ID, IDLength)
+		dst = be.AppendUint64(dst, p.Claim.Epoch)
+		dst = appendPadded(dst, p.Claim.ID, IDLength)
 		dst = append(dst, p.Claim.Slots[:]...)
 	case Publish, PublishShard:
-		dst = be.AppendUint32(be.AppendUint32(dst, uint32(len(p.Channel))), uint32(len(p.Message)))
-		dst = append(append(dst, p.Channel...), p.Message...)
+		dst = be.AppendUint32(dst, uint32(len(p.Channel)))
+		dst = be.AppendUint32(dst, uint32(len(p.Message)))
+		dst = append(dst, p.Channel...)
+		dst = append(dst, p.Message...)
 	}
-	be.PutUint32(dst[start+len(signature):], uint32(len(dst)-start))
+
+	be.PutUint32(dst[start+lengthAt:], uint32(len(dst)-start))
 	return dst
 }
 
@@ -42,7 +50,7 @@ func appendPadded(dst []byte, text string, size int) []byte {
 	return dst
 }
 
-func appendShorts(dst []byte, values ...uint16) []byte {
+func appendUint16s(dst []byte, values ...uint16) []byte {
 	for _, v := range values {
 		dst = be.AppendUint16(dst, v)
 	}
@@ -57,20 +65,23 @@ func appendHeader(dst []byte, h *Header, extensions uint16) []byte {
 	dst = append(dst, h.Slots[:]...)
 	dst = appendPadded(dst, h.Primary, IDLength)
 	dst = appendPadded(dst, h.Endpoint.IP, ipLength)
-	dst = appendPadded(appendShorts(dst, extensions), "", reservedLength)
-	dst = appendShorts(dst, h.Endpoint.SecondPort, h.Endpoint.BusPort, uint16(h.Flags))
+	dst = appendUint16s(dst, extensions)
+	dst = appendPadded(dst, "", reservedLength)
+	dst = appendUint16s(dst, h.Endpoint.SecondPort, h.Endpoint.BusPort, uint16(h.Flags))
+
 	down := byte(0)
 	if h.Down {
 		down = 1
 	}
-	return append(dst, down, byte(h.Marks), 0, 0)
+	return append(dst, down, byte(h.Marks), 0, 0) // two bytes of marks are unused
 }
 
 func appendGossip(dst []byte, g *Gossip) []byte {
 	dst = appendPadded(dst, g.ID, IDLength)
-	dst = be.AppendUint32(be.AppendUint32(dst, g.PingSent), g.PongReceived)
+	dst = be.AppendUint32(dst, g.PingSent)
+	dst = be.AppendUint32(dst, g.PongReceived)
 	dst = appendPadded(dst, g.Endpoint.IP, ipLength)
-	return appendShorts(dst, g.Endpoint.Port, g.Endpoint.BusPort, uint16(g.Flags), g.Endpoint.SecondPort, 0)
+	return appendUint16s(dst, g.Endpoint.Port, g.Endpoint.BusPort, uint16(g.Flags), g.Endpoint.SecondPort, 0)
 }
 
 // extensionList is encoded extensions. Each has a length u32, a type u16, two unused bytes,
@@ -89,7 +100,8 @@ func encodeExtensions(e *Extensions) (l extensionList) {
 	l.addPort(extClientTLSPort, e.Labels.ClientTLSPort)
 	l.addText(extZone, e.Labels.Zone)
 	for _, ban := range e.Bans {
-		l.add(extBan, string(be.AppendUint64([]byte(ban.ID), ban.Seconds)))
+		data := be.AppendUint64([]byte(ban.ID), ban.Seconds)
+		l.add(extBan, string(data))
 	}
 	if e.ShardID != "" {
 		l.add(extShardID, e.ShardID)
@@ -99,7 +111,8 @@ func encodeExtensions(e *Extensions) (l extensionList) {
 
 func (l *extensionList) add(kind uint16, data string) {
 	padded := (len(data) + extensionHeader - 1) &^ (extensionHeader - 1)
-	l.bytes = appendShorts(be.AppendUint32(l.bytes, uint32(extensionHeader+padded)), kind, 0)
+	l.bytes = be.AppendUint32(l.bytes, uint32(extensionHeader+padded))
+	l.bytes = appendUint16s(l.bytes, kind, 0)
 	l.bytes = appendPadded(l.bytes, data, padded)
 	l.count++
 }
@@ -112,6 +125,6 @@ func (l *extensionList) addText(kind uint16, text string) {
 
 func (l *extensionList) addPort(kind uint16, port int) {
 	if port != 0 {
-		l.add(kind, string(appendShorts(nil, uint16(port))))
+		l.add(kind, string(appendUint16s(nil, uint16(port))))
 	}
 }

@@ -22,21 +22,33 @@ type Type uint16
 
 // The types of packets.
 const (
-	Ping Type = iota
-	Pong
-	Meet
-	Fail
-	Publish
-	AuthRequest
-	AuthAck
-	Update
-	ManualStart
-	Module
-	PublishShard
-	Types // how many there are
+	Ping         Type = iota // a heartbeat that asks for a Pong
+	Pong                     // a heartbeat that gets no answer
+	Meet                     // a Ping that also asks the receiver to add the sender
+	Fail                     // a majority cannot reach a node
+	Publish                  // a message of PUBLISH
+	AuthRequest              // a replica asks for votes
+	AuthAck                  // a vote
+	Update                   // the receiver's idea of some slots is outdated
+	ManualStart              // MFSTART: a replica asks its primary to pause for a manual failover
+	Module                   // a message between Valkey's modules, which Sigrun ignores
+	PublishShard             // a message of SPUBLISH
+	Types                    // how many there are
 )
 
-var typeNames = [Types]string{"ping", "pong", "meet", "fail", "publish", "auth-req", "auth-ack", "update", "mfstart", "module", "publishshard"}
+var typeNames = [Types]string{
+	Ping:         "ping",
+	Pong:         "pong",
+	Meet:         "meet",
+	Fail:         "fail",
+	Publish:      "publish",
+	AuthRequest:  "auth-req",
+	AuthAck:      "auth-ack",
+	Update:       "update",
+	ManualStart:  "mfstart",
+	Module:       "module",
+	PublishShard: "publishshard",
+}
 
 // String returns the name in CLUSTER INFO. t is below Types.
 func (t Type) String() string { return typeNames[t] }
@@ -57,15 +69,15 @@ const (
 	Suspected // PFAIL: one node cannot reach it
 	Failed    // FAIL: a majority cannot
 	Myself
-	Handshake
-	NoAddress
-	MustMeet
-	HadReplicas // replicas may migrate to it
-	NoFailover
-	ReadsExtensions
-	ReadsLight    // Valkey 8.0 and later; no Redis
-	MeetsAgain    // it accepts a repeated MEET, and light MODULE packets
-	PrimaryFailed // it regards its primary as Failed
+	Handshake       // we have only its address, and have yet to learn its ID
+	NoAddress       // we have only its ID
+	MustMeet        // it gets a MEET instead of a PING
+	HadReplicas     // replicas may migrate to it
+	NoFailover      // it never starts an election by itself
+	ReadsExtensions // it accepts heartbeats with extensions
+	ReadsLight      // it accepts light packets: Valkey 8.0 and later; no Redis
+	MeetsAgain      // it accepts a repeated MEET, and light MODULE packets
+	PrimaryFailed   // it regards its primary as Failed
 )
 
 // Any reports whether f has at least one of the flags.
@@ -155,12 +167,18 @@ const (
 	slotsLength     = len(topology.SlotSet{})
 	reservedLength  = 30
 	extensionHeader = 8 // also their alignment
+	moduleIDLength  = 8
 )
 
 const (
 	signature = "RCmb"
 	version   = 1
-	lightBit  = 0x8000
+	lightBit  = 0x8000 // in the type
+
+	// Offsets in the prefix.
+	lengthAt  = 4
+	versionAt = 8
+	typeAt    = 12
 )
 
 // The types of extensions.

@@ -22,11 +22,12 @@ var (
 
 // Length returns the total length of the packet that begins with prefix, or ErrFraming.
 func Length(prefix [PrefixLength]byte) (int64, error) {
-	length, least := int64(be.Uint32(prefix[4:])), int64(HeaderLength)
-	if be.Uint16(prefix[12:])&lightBit != 0 {
-		least = PrefixLength
+	shortest := int64(HeaderLength)
+	if be.Uint16(prefix[typeAt:])&lightBit != 0 {
+		shortest = PrefixLength
 	}
-	if string(prefix[:4]) != signature || length < least {
+	length := int64(be.Uint32(prefix[lengthAt:]))
+	if string(prefix[:len(signature)]) != signature || length < shortest {
 		return 0, ErrFraming
 	}
 	return length, nil
@@ -45,7 +46,8 @@ func ValidID(id string) bool {
 // ValidText reports whether text can stand in nodes.conf and in a redirection without changing
 // how they parse.
 func ValidText(text string) bool {
-	return !strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || strings.ContainsRune("\x7f,=@\"'\\", r) })
+	const special = "\x7f,=@\"'\\"
+	return !strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || strings.ContainsRune(special, r) })
 }
 
 func validIP(ip string) bool { return len(ip) < ipLength && ValidText(ip) }
@@ -58,13 +60,15 @@ type reader struct {
 
 func (r *reader) take(n uint64) (b []byte) {
 	if n > uint64(len(r.rest)) {
-		r.rest, r.short = nil, true
+		r.rest = nil
+		r.short = true
 		return nil
 	}
 	b, r.rest = r.rest[:n:n], r.rest[n:]
 	return b
 }
 
+// uint reads a number of size bytes.
 func (r *reader) uint(size uint64) (v uint64) {
 	for _, b := range r.take(size) {
 		v = v<<8 | uint64(b)
@@ -72,7 +76,10 @@ func (r *reader) uint(size uint64) (v uint64) {
 	return v
 }
 
+func (r *reader) uint8() uint8   { return uint8(r.uint(1)) }
 func (r *reader) uint16() uint16 { return uint16(r.uint(2)) }
+func (r *reader) uint32() uint32 { return uint32(r.uint(4)) }
+func (r *reader) uint64() uint64 { return r.uint(8) }
 
 // text reads a field whose text ends at the first zero byte.
 func (r *reader) text(size int) string {
@@ -96,89 +103,135 @@ func Parse(b []byte) (*Packet, error) {
 	if length, err := Length([PrefixLength]byte(b)); err != nil || length != int64(len(b)) {
 		return nil, ErrFraming
 	}
-	r := reader{rest: b[8:]}
+
+	r := reader{rest: b[versionAt:]}
 	if r.uint16() != version {
 		return nil, errVersion
 	}
-	port, kind, gossip := r.uint16(), r.uint16(), r.uint16()
+	port := r.uint16()
+	kind := r.uint16()
+	gossipCount := r.uint16()
+
 	p := &Packet{Type: Type(kind &^ lightBit), Light: kind&lightBit != 0}
-	if p.Type >= Types || p.Light && !p.Type.Publishes() && p.Type != Module {
+	mayBeLight := p.Type.Publishes() || p.Type == Module
+	if p.Type >= Types || p.Light && !mayBeLight {
 		return nil, errType
 	}
-	var extensions uint16
+
+	var extensionCount uint16
 	if !p.Light {
 		p.Endpoint.Port = port
-		extensions = r.header(&p.Header)
+		extensionCount = r.header(&p.Header)
 	}
-	r.body(p, gossip, extensions)
+	r.body(p, gossipCount, extensionCount)
 	switch {
 	case r.short || len(r.rest) > 0:
 		return nil, errLength
-	case !p.Light && !p.Header.valid(), p.Type == Fail && !ValidID(p.Failing), p.Type == Update && !ValidID(p.Claim.ID):
+	case !p.validText():
 		return nil, errText
 	}
 	return p, nil
 }
 
-func (h *Header) valid() bool {
-	return ValidID(h.Sender) && validIP(h.Endpoint.IP) && (h.Primary == "" || ValidID(h.Primary) && h.Primary != h.Sender)
-}
-
-func (r *reader) header(h *Header) (extensions uint16) {
-	h.CurrentEpoch, h.ConfigEpoch, h.Offset = r.uint(8), r.uint(8), int64(r.uint(8))
-	h.Sender, h.Slots, h.Primary, h.Endpoint.IP = r.text(IDLength), r.slots(), r.text(IDLength), r.text(ipLength)
-	extensions = r.uint16()
-	r.take(reservedLength)
-	h.Endpoint.SecondPort, h.Endpoint.BusPort, h.Flags = r.uint16(), r.uint16(), Flags(r.uint16())
-	h.Down, h.Marks = r.uint(1) != 0, Marks(r.uint(1))
-	r.take(2)
-	if h.Marks&Extended == 0 {
-		return 0
+// validText checks the IDs and the address without which p makes no sense.
+func (p *Packet) validText() bool {
+	switch {
+	case p.Light:
+		return true
+	case p.Type == Fail && !ValidID(p.Failing), p.Type == Update && !ValidID(p.Claim.ID):
+		return false
 	}
-	return extensions
+	validPrimary := p.Primary == "" || ValidID(p.Primary) && p.Primary != p.Sender
+	return validPrimary && ValidID(p.Sender) && validIP(p.Endpoint.IP)
 }
 
-func (r *reader) body(p *Packet, gossip, extensions uint16) {
+func (r *reader) header(h *Header) (extensionCount uint16) {
+	h.CurrentEpoch = r.uint64()
+	h.ConfigEpoch = r.uint64()
+	h.Offset = int64(r.uint64())
+	h.Sender = r.text(IDLength)
+	h.Slots = r.slots()
+	h.Primary = r.text(IDLength)
+	h.Endpoint.IP = r.text(ipLength)
+	extensionCount = r.uint16()
+	r.take(reservedLength)
+	h.Endpoint.SecondPort = r.uint16()
+	h.Endpoint.BusPort = r.uint16()
+	h.Flags = Flags(r.uint16())
+	h.Down = r.uint8() != 0
+	h.Marks = Marks(r.uint8())
+	r.uint16() // unused marks
+
+	if h.Marks&Extended == 0 {
+		return 0 // to an older node, the count is reserved space
+	}
+	return extensionCount
+}
+
+func (r *reader) body(p *Packet, gossipCount, extensionCount uint16) {
 	switch p.Type {
 	case Ping, Pong, Meet:
-		p.Gossip = parseGossip(r.take(uint64(gossip) * GossipLength))
-		for ; extensions > 0 && !r.short; extensions-- {
-			length, kind, _ := r.uint(4), r.uint16(), r.uint16()
-			if length == 0 || length%extensionHeader != 0 {
-				r.short = true
-				return
-			}
-			p.Extensions.parse(kind, reader{rest: r.take(length - extensionHeader)})
-		}
+		p.Gossip = parseGossip(r.take(uint64(gossipCount) * GossipLength))
+		r.extensions(&p.Extensions, extensionCount)
 	case Fail:
 		p.Failing = r.text(IDLength)
 	case Update:
-		p.Claim = Claim{Epoch: r.uint(8), ID: r.text(IDLength), Slots: r.slots()}
+		p.Claim.Epoch = r.uint64()
+		p.Claim.ID = r.text(IDLength)
+		p.Claim.Slots = r.slots()
 	case Publish, PublishShard:
-		channel, message := r.uint(4), r.uint(4)
-		p.Channel, p.Message = r.take(channel), r.take(message)
-	case Module: // module ID u64, length u32, type u8, payload
-		r.take(8)
-		r.take(r.uint(4) + 1)
+		channelLength := r.uint32()
+		messageLength := r.uint32()
+		p.Channel = r.take(uint64(channelLength))
+		p.Message = r.take(uint64(messageLength))
+	case Module:
+		r.take(moduleIDLength)
+		payloadLength := r.uint32()
+		r.uint8() // the module's own type
+		r.take(uint64(payloadLength))
 	}
 }
 
+// parseGossip returns nil if an entry is invalid.
 func parseGossip(b []byte) []Gossip {
-	r, all := reader{rest: b}, make([]Gossip, len(b)/GossipLength)
+	r := reader{rest: b}
+	all := make([]Gossip, len(b)/GossipLength)
 	for i := range all {
-		g, e := &all[i], &all[i].Endpoint
-		g.ID, g.PingSent, g.PongReceived, e.IP = r.text(IDLength), uint32(r.uint(4)), uint32(r.uint(4)), r.text(ipLength)
-		e.Port, e.BusPort, g.Flags, e.SecondPort = r.uint16(), r.uint16(), Flags(r.uint16()), r.uint16()
-		r.take(2)
-		if !ValidID(g.ID) || !validIP(e.IP) {
+		g := &all[i]
+		g.ID = r.text(IDLength)
+		g.PingSent = r.uint32()
+		g.PongReceived = r.uint32()
+		g.Endpoint.IP = r.text(ipLength)
+		g.Endpoint.Port = r.uint16()
+		g.Endpoint.BusPort = r.uint16()
+		g.Flags = Flags(r.uint16())
+		g.Endpoint.SecondPort = r.uint16()
+		r.uint16() // unused
+		if !ValidID(g.ID) || !validIP(g.Endpoint.IP) {
 			return nil
 		}
 	}
 	return all
 }
 
+func (r *reader) extensions(e *Extensions, count uint16) {
+	for ; count > 0 && !r.short; count-- {
+		length := r.uint32()
+		kind := r.uint16()
+		r.uint16() // unused
+		if length == 0 || length%extensionHeader != 0 {
+			r.short = true
+			return
+		}
+		data := r.take(uint64(length - extensionHeader))
+		e.parse(kind, reader{rest: data})
+	}
+}
+
+// parse reads the data of one extension. It ignores an unknown kind.
 func (e *Extensions) parse(kind uint16, r reader) {
-	switch l := &e.Labels; kind {
+	l := &e.Labels
+	switch kind {
 	case extHostname:
 		l.Hostname = r.textIf(ValidText)
 	case extName:
@@ -196,7 +249,10 @@ func (e *Extensions) parse(kind uint16, r reader) {
 	case extShardID:
 		e.ShardID = r.textIf(ValidID)
 	case extBan:
-		if ban := (Ban{r.text(IDLength), r.uint(8)}); ValidID(ban.ID) && !r.short {
+		var ban Ban
+		ban.ID = r.text(IDLength)
+		ban.Seconds = r.uint64()
+		if ValidID(ban.ID) && !r.short {
 			e.Bans = append(e.Bans, ban)
 		}
 	}

@@ -13,17 +13,31 @@ import (
 var idA, idB = strings.Repeat("a", IDLength), strings.Repeat("b", IDLength)
 
 func header() Header {
-	return Header{Sender: idA, Primary: idB, Endpoint: Endpoint{"10.0.0.1", 1, 2, 3}, CurrentEpoch: 4, ConfigEpoch: 5, Offset: 6,
-		Slots: &topology.SlotSet{1: 2}, Flags: Replica | Myself, Marks: Extended, Down: true}
+	return Header{
+		Sender:       idA,
+		Primary:      idB,
+		Endpoint:     Endpoint{"10.0.0.1", 1, 2, 3},
+		CurrentEpoch: 4,
+		ConfigEpoch:  5,
+		Offset:       6,
+		Slots:        &topology.SlotSet{1: 2},
+		Flags:        Replica | Myself,
+		Marks:        Extended,
+		Down:         true,
+	}
 }
 
 // samples has packets by the lengths that the protocol gives them.
 func samples() map[int]*Packet {
 	g := Gossip{idB, Endpoint{"::1", 7, 8, 9}, 10, 11, Primary}
-	labels := topology.Labels{Hostname: "h", Name: "n", Zone: "z", ClientIPv4: "1.1.1.1", ClientIPv6: "::2", ClientPort: 1, ClientTLSPort: 2}
+	labels := topology.Labels{
+		Hostname: "h", Name: "n", Zone: "z",
+		ClientIPv4: "1.1.1.1", ClientIPv6: "::2", ClientPort: 1, ClientTLSPort: 2,
+	}
+	extensions := Extensions{Labels: labels, Bans: []Ban{{idB, 60}}}
 	return map[int]*Packet{
 		2616: {Type: Ping, Header: header(), Gossip: []Gossip{g, g, g}, Extensions: Extensions{ShardID: idA}},
-		2528: {Type: Meet, Header: header(), Gossip: []Gossip{g}, Extensions: Extensions{Labels: labels, Bans: []Ban{{idB, 60}}}},
+		2528: {Type: Meet, Header: header(), Gossip: []Gossip{g}, Extensions: extensions},
 		2296: {Type: Fail, Header: header(), Failing: idB},
 		2256: {Type: AuthAck, Header: header()},
 		4352: {Type: Update, Header: header(), Claim: Claim{idB, 9, &topology.SlotSet{7}}},
@@ -54,12 +68,17 @@ func TestLengthMustBeExact(t *testing.T) {
 }
 
 func TestInvalidPartsAreLeftOut(t *testing.T) {
-	b := Append(nil, &Packet{Header: header(), Gossip: []Gossip{{ID: idB}, {ID: "short"}},
-		Extensions: Extensions{Labels: topology.Labels{Hostname: "two words", ClientIPv4: "no-address", Name: "kept"}, ShardID: idA}})
+	labels := topology.Labels{Hostname: "two words", ClientIPv4: "no-address", Name: "kept"}
+	b := Append(nil, &Packet{
+		Header:     header(),
+		Gossip:     []Gossip{{ID: idB}, {ID: "short"}},
+		Extensions: Extensions{Labels: labels, ShardID: idA},
+	})
 	be.PutUint16(b[len(b)-IDLength-4:], 999) // the shard ID becomes an unknown extension
 	p, err := Parse(b)
 	testkit.NoError(t, err)
-	if want := (Extensions{Labels: topology.Labels{Name: "kept"}}); p.Gossip != nil || !reflect.DeepEqual(p.Extensions, want) {
+	want := Extensions{Labels: topology.Labels{Name: "kept"}}
+	if p.Gossip != nil || !reflect.DeepEqual(p.Extensions, want) {
 		t.Errorf("got %+v and %+v", p.Gossip, p.Extensions)
 	}
 }
