@@ -1,6 +1,10 @@
 // Package migration is Valkey's atomic slot migration, both roles, as a pure state machine.
 // Events go in through the methods of [Machine], and [Action]s come out.
 //
+// Valkey 9.0 introduced the protocol, and its behaviour is the source of this package. The target
+// copies the slots much as a replica would: a snapshot, and then the stream of later writes. When it
+// has nearly caught up, the source pauses their writers and hands the slots over in one step.
+//
 // The source connects to the target as a client. All messages are CLUSTER SYNCSLOTS commands:
 //
 //	source                                        target
@@ -103,9 +107,10 @@ type Job struct {
 	// Times on the clock of Conditions.Now.
 	Created, Updated, Acked time.Duration
 
-	heard, ackSent time.Duration
-	deadline       time.Duration // of the present state; 0 if it has none
-	lowest         int64         // the smallest Backlog while waiting to pause
+	heardAt       time.Duration // when data last came from the other side
+	ackSentAt     time.Duration
+	deadline      time.Duration // of the present state; 0 if it has none
+	lowestBacklog int64         // while waiting to pause
 }
 
 // Finished reports whether j is in a final state.
@@ -124,6 +129,26 @@ func (j *Job) String() string {
 		other = "unknown"
 	}
 	return fmt.Sprintf("{name: %s, operation: %s, %s_node_id: %s, slots: %s}", j.Name, operation, role, other, j.Ranges)
+}
+
+// The messages that follow ESTABLISH. Each is a word after CLUSTER SYNCSLOTS.
+const (
+	msgAck = "ACK"
+	// MsgSnapshotEOF ends the keys of the snapshot.
+	MsgSnapshotEOF     = "SNAPSHOT-EOF"
+	msgRequestPause    = "REQUEST-PAUSE"
+	msgPaused          = "PAUSED"
+	msgRequestFailover = "REQUEST-FAILOVER"
+	msgFailoverGranted = "FAILOVER-GRANTED"
+)
+
+// IsMessage reports whether word, in upper case, is for the connection of a migration only.
+func IsMessage(word string) bool {
+	switch word {
+	case msgAck, MsgSnapshotEOF, msgRequestPause, msgPaused, msgRequestFailover, msgFailoverGranted:
+		return true
+	}
+	return false
 }
 
 // message returns a command of the protocol.

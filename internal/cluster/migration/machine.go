@@ -17,15 +17,26 @@ type Kind int
 
 // The kinds of actions.
 const (
-	Dial          Kind = iota // connect to the target, and report Connected or Fail
-	Send                      // send Command to the other side, behind all writes so far
-	Snapshot                  // if a cut can be made now, queue its keys and then all later writes, and report SnapshotBegan
-	Reserve                   // set an epoch aside for the claim, and tell the cluster
-	AwaitReplicas             // report Replicated when replicas and AOF have the stream so far, and Reserve is done
-	Grant                     // offer the slots on the bus, durably; they take no writes until that is settled
-	Claim                     // take the slots over; SetView tells the result
-	Close                     // end the connection, and take back a Reserve or Grant
-	Propagate                 // put Command into the replication stream
+	// Dial connects to the target. The driver reports Connected or Fail.
+	Dial Kind = iota
+	// Send sends Command to the other side, behind all writes so far.
+	Send
+	// Snapshot queues the keys of a cut and then all later writes. The driver reports SnapshotBegan,
+	// or does nothing if it cannot make a cut now.
+	Snapshot
+	// Reserve sets an epoch aside for the claim, and tells the cluster.
+	Reserve
+	// AwaitReplicas asks for Replicated, once the replicas and the AOF have the stream so far and
+	// Reserve is done.
+	AwaitReplicas
+	// Grant offers the slots on the bus, durably. They take no writes until that is settled.
+	Grant
+	// Claim takes the slots over. SetView tells the result.
+	Claim
+	// Close ends the connection, and takes back a Reserve or Grant.
+	Close
+	// Propagate puts Command into the replication stream.
+	Propagate
 )
 
 // Action is one thing to do for a job.
@@ -73,7 +84,8 @@ func (m *Machine) Next() (a Action, ok bool) {
 		}
 		return a, false
 	}
-	a, m.actions = m.actions[0], m.actions[1:]
+	a = m.actions[0]
+	m.actions = m.actions[1:]
 	return a, true
 }
 
@@ -126,18 +138,34 @@ func (m *Machine) Tick() {
 		switch {
 		case j.Finished():
 			continue
-		case j.Running() && j.State != FailoverGranted && m.Now-j.heard > m.Timeout:
+		case m.timedOut(j):
 			m.Fail(j, "Timed out after too long with no interaction")
 		case j.Export:
 			source{m, j}.proceed()
 		default:
 			target{m, j}.proceed()
 		}
-		if j.Running() && !slices.Contains(silentStates, j.State) && m.Now-j.ackSent >= ackPeriod {
-			j.ackSent = m.Now
-			m.send(j, "ACK")
-		}
+		m.ackIfDue(j)
 	}
+	m.forgetOldJobs()
+}
+
+// timedOut reports whether the other side has been silent for too long. After the grant, only the
+// bus decides how the job ends.
+func (m *Machine) timedOut(j *Job) bool {
+	return j.Running() && j.State != FailoverGranted && m.Now-j.heardAt > m.Timeout
+}
+
+func (m *Machine) ackIfDue(j *Job) {
+	sendsAcks := j.Running() && !slices.Contains(silentStates, j.State)
+	if sendsAcks && m.Now-j.ackSentAt >= ackPeriod {
+		j.ackSentAt = m.Now
+		m.send(j, msgAck)
+	}
+}
+
+// forgetOldJobs drops the oldest finished jobs while there are more than MaxJobs.
+func (m *Machine) forgetOldJobs() {
 	excess := len(m.jobs) - m.MaxJobs
 	m.jobs = slices.DeleteFunc(m.jobs, func(j *Job) bool {
 		if !j.Finished() {
@@ -152,7 +180,7 @@ func (m *Machine) Tick() {
 var silentStates = []State{Connecting, Authenticating, Establishing, Snapshotting, FailoverGranted, WaitingForAck}
 
 // Heard reports that data has arrived from the other side.
-func (m *Machine) Heard(j *Job) { j.heard = m.Now }
+func (m *Machine) Heard(j *Job) { j.heardAt = m.Now }
 
 // Received reports the message CLUSTER SYNCSLOTS word from the other side.
 func (m *Machine) Received(j *Job, word string) {
@@ -162,23 +190,27 @@ func (m *Machine) Received(j *Job, word string) {
 	m.Heard(j)
 	word = strings.ToUpper(word)
 	switch {
-	case word == "CAPA": // there are none yet
-	case word == "ACK":
+	case word == "CAPA": // no capabilities are defined yet
+	case word == msgAck:
 		j.Acked = m.Now
 		if j.State == WaitingForAck {
 			m.enter(j, ReceivingSnapshot, 0)
 		}
 	case !IsMessage(word):
 		m.Fail(j, "Unknown SYNCSLOTS subcommand used")
-	case j.Export && source{m, j}.receive(word), !j.Export && target{m, j}.receive(word):
 	default:
-		m.Fail(j, "Unexpected state machine transition")
+		if fits := m.receive(j, word); !fits {
+			m.Fail(j, "Unexpected state machine transition")
+		}
 	}
 }
 
-// IsMessage reports whether word, in upper case, is for the connection of a migration only.
-func IsMessage(word string) bool {
-	return slices.Contains([]string{"ACK", "SNAPSHOT-EOF", "REQUEST-PAUSE", "PAUSED", "REQUEST-FAILOVER", "FAILOVER-GRANTED"}, word)
+// receive handles a message, and reports whether it fits the state of j.
+func (m *Machine) receive(j *Job, word string) bool {
+	if j.Export {
+		return source{m, j}.receive(word)
+	}
+	return target{m, j}.receive(word)
 }
 
 // Disconnected reports that the connection of j is gone.
@@ -187,7 +219,8 @@ func (m *Machine) Disconnected(j *Job) {
 	if j.Export {
 		other = "target"
 	}
-	m.Fail(j, fmt.Sprintf("Connection lost to %s. Check CLUSTER GETSLOTMIGRATIONS on the %[1]s node for more information.", other))
+	const format = "Connection lost to %s. Check CLUSTER GETSLOTMIGRATIONS on the %[1]s node for more information."
+	m.Fail(j, fmt.Sprintf(format, other))
 }
 
 // Flushed reports that the keys of these slots are about to be deleted; nil means all.
@@ -212,7 +245,11 @@ func (m *Machine) Fail(j *Job, why string) {
 
 func (m *Machine) add(j Job) *Job {
 	j.Slots = j.Ranges.Set()
-	j.Created, j.Updated, j.Acked, j.heard, j.ackSent = m.Now, m.Now, m.Now, m.Now, m.Now
+	j.Created = m.Now
+	j.Updated = m.Now
+	j.Acked = m.Now
+	j.heardAt = m.Now
+	j.ackSentAt = m.Now
 	m.jobs = append(m.jobs, &j)
 	return &j
 }
@@ -229,7 +266,9 @@ func (m *Machine) send(j *Job, word string) { m.do(Send, j, message(word)...) }
 func (m *Machine) enter(j *Job, state State, limit time.Duration) {
 	m.expect(mayEnter(j, state), "a job has entered a state out of order")
 	m.Logf(logs.Notice, "Slot migration %s state transition: %s -> %s", j, j.State, state)
-	j.State, j.Updated, j.deadline = state, m.Now, 0
+	j.State = state
+	j.Updated = m.Now
+	j.deadline = 0
 	if limit > 0 {
 		j.deadline = m.Now + limit
 	}
@@ -240,15 +279,18 @@ func (m *Machine) overdue(j *Job) bool { return j.deadline != 0 && m.Now >= j.de
 func (m *Machine) finish(j *Job, state State, why string) {
 	m.enter(j, state, 0)
 	m.do(Close, j)
-	j.Message, j.Backlog = why, 0
+	j.Message = why
+	j.Backlog = 0
+
 	level := logs.Warning
 	if why == "" {
-		level, why = logs.Notice, "none"
+		level = logs.Notice
+		why = "none"
 	}
 	m.Logf(level, "Slot migration %s finished. State: %s, Message: %s", j, state, why)
 }
 
-// owns reports whether a node owns all slots of j.
+// owns reports whether the node with this ID owns all slots of j.
 func (m *Machine) owns(id string, j *Job) bool {
 	n := m.view.Nodes[id]
 	return n != nil && j.Slots.Without(&n.Slots).Empty()

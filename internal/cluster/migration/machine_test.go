@@ -15,8 +15,16 @@ var oneSlot = Ranges{{First: 5, Last: 5}}
 
 // newMachine returns the machine of the node "source" or "target".
 func newMachine(me string) *Machine {
-	m := &Machine{Logf: func(logs.Level, string, ...any) {}, Reachable: func(string) bool { return true },
-		Conditions: Conditions{Timeout: time.Minute, HandoverTimeout: 5 * time.Second, NodeTimeout: 15 * time.Second, MaxJobs: 2}}
+	m := &Machine{
+		Logf:      func(logs.Level, string, ...any) {},
+		Reachable: func(string) bool { return true },
+		Conditions: Conditions{
+			Timeout:         time.Minute,
+			HandoverTimeout: 5 * time.Second,
+			NodeTimeout:     15 * time.Second,
+			MaxJobs:         2,
+		},
+	}
 	nodes := map[string]*topology.Node{"source": {ID: "source", Slots: *oneSlot.Set()}, "target": {ID: "target"}}
 	m.SetView(topology.NewView(nodes[me], nodes["source"], nodes["target"]))
 	return m
@@ -46,10 +54,10 @@ func TestPausesWhenTheBacklogStopsShrinking(t *testing.T) {
 	m, j := exportWith(1 << 30)
 	for range 5 {
 		m.SetBacklog(j, j.Backlog/2)
-		m.expectAfter(t, patience, j, WaitingToPause)
+		m.expectAfter(t, shrinkTime, j, WaitingToPause)
 	}
 	m.SetBacklog(j, j.Backlog-1)
-	m.expectAfter(t, patience, j, FailoverPaused)
+	m.expectAfter(t, shrinkTime, j, FailoverPaused)
 	m.expectAfter(t, 10*time.Second, j, Failed)
 }
 
@@ -82,7 +90,8 @@ func TestLateGrantIsNotUsed(t *testing.T) {
 
 func TestWrongMessagesAndSilence(t *testing.T) {
 	m := newMachine("target")
-	for word, wait := range map[string]time.Duration{"FAILOVER-GRANTED": 0, "REQUEST-PAUSE": 0, "PAUSED": 0, "?": 0, "ACK": time.Hour} {
+	waits := map[string]time.Duration{"FAILOVER-GRANTED": 0, "REQUEST-PAUSE": 0, "PAUSED": 0, "?": 0, "ACK": time.Hour}
+	for word, wait := range waits {
 		j := m.Import(word, "source", oneSlot)
 		m.Received(j, word)
 		m.expectAfter(t, wait, j, CleaningUp)

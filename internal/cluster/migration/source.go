@@ -50,7 +50,7 @@ func (m *Machine) Replied(j *Job, line string) {
 		m.Fail(j, "Received error during handshake to target: "+line+"\r\n")
 	default:
 		m.Heard(j)
-		m.send(j, "ACK")
+		m.send(j, msgAck)
 		m.enter(j, WaitingToSnapshot, 0)
 		m.do(Snapshot, j)
 	}
@@ -62,7 +62,7 @@ const CommandFailed = "Failed to process command during slot migration. Check lo
 // SnapshotBegan reports that the action Snapshot has made its cut.
 func (m *Machine) SnapshotBegan(j *Job) {
 	m.enter(j, Snapshotting, 0)
-	m.send(j, "SNAPSHOT-EOF")
+	m.send(j, MsgSnapshotEOF)
 }
 
 // SnapshotSent reports that all keys of the cut are on their way.
@@ -93,11 +93,11 @@ func (s source) pauseLimit() time.Duration { return 2 * s.m.HandoverTimeout }
 func (s source) receive(word string) bool {
 	m, j := s.m, s.j
 	switch {
-	case word == "REQUEST-PAUSE" && (j.State == Snapshotting || j.State == Replicating):
-		j.lowest = math.MaxInt64
+	case word == msgRequestPause && (j.State == Snapshotting || j.State == Replicating):
+		j.lowestBacklog = math.MaxInt64
 		m.enter(j, WaitingToPause, 0)
 		s.tryPause()
-	case word != "REQUEST-FAILOVER" || j.State != FailoverPaused:
+	case word != msgRequestFailover || j.State != FailoverPaused:
 		return false
 	case m.WritesHeld: // a replica that is about to take over would claim the slots too
 		m.Fail(j, "A failover or shutdown began during the handover")
@@ -105,7 +105,7 @@ func (s source) receive(word string) bool {
 		m.Fail(j, "The target has failed during the handover")
 	default:
 		m.do(Grant, j)
-		m.send(j, "FAILOVER-GRANTED")
+		m.send(j, msgFailoverGranted)
 		m.enter(j, FailoverGranted, s.pauseLimit())
 	}
 	return true
@@ -117,32 +117,43 @@ func (s source) targetReplaced() bool {
 	if target == nil || target.Replica || !s.m.Reachable(target.ID) {
 		return true
 	}
+	if !target.Slots.Empty() {
+		return false
+	}
 	for _, n := range s.m.view.Nodes {
-		if n.ShardID == target.ShardID && target.Slots.Empty() && !n.Slots.Empty() && n != s.m.view.Myself {
+		servesTargetShard := n.ShardID == target.ShardID && !n.Slots.Empty()
+		if servesTargetShard && n != s.m.view.Myself {
 			return true
 		}
 	}
 	return false
 }
 
-// patience is how long a backlog gets to shrink by an eighth. If it does not, clients write
+// shrinkTime is how long a backlog gets to shrink by an eighth. If it does not, clients write
 // about as fast as the target reads, and only a pause lets the migration end.
-const patience = 500 * time.Millisecond
+const shrinkTime = 500 * time.Millisecond
 
+// tryPause holds the writers back if the target has caught up, or never will.
 func (s source) tryPause() {
 	m, j := s.m, s.j
-	if j.Backlog < j.lowest-j.lowest/8 {
-		j.lowest, j.deadline = j.Backlog, m.Now+patience
+	shrunk := j.Backlog < j.lowestBacklog-j.lowestBacklog/8
+	if shrunk {
+		j.lowestBacklog = j.Backlog
+		j.deadline = m.Now + shrinkTime
 	}
+
 	caughtUp := m.MaxBacklog < 0 || j.Backlog <= m.MaxBacklog
-	if m.PreventPause || m.WritesHeld || !caughtUp && !m.overdue(j) {
+	due := caughtUp || m.overdue(j)
+	if !due || m.PreventPause || m.WritesHeld {
 		return
 	}
-	m.Logf(logs.Notice, "Pausing writes (remaining_repl_size is %d) to allow slot migration %s to finalize failover.", j.Backlog, j)
-	m.send(j, "PAUSED")
+	m.Logf(logs.Notice, "Pausing writes (remaining_repl_size is %d) to allow slot migration %s to finalize failover.",
+		j.Backlog, j)
+	m.send(j, msgPaused)
 	m.enter(j, FailoverPaused, s.pauseLimit())
 }
 
+// proceed takes the steps that depend on time.
 func (s source) proceed() {
 	m, j := s.m, s.j
 	switch {
@@ -160,8 +171,10 @@ func (s source) proceed() {
 	}
 }
 
+// checkOwner ends the job when the slots have left this node.
 func (s source) checkOwner() {
-	switch m, j := s.m, s.j; {
+	m, j := s.m, s.j
+	switch {
 	case m.owns(j.Source, j):
 	case m.owns(j.Target, j):
 		m.finish(j, Success, "")

@@ -18,7 +18,8 @@ func (m *Machine) Import(name, from string, ranges Ranges) *Job {
 
 // Track reports an import that the primary's stream or a file tells of.
 func (m *Machine) Track(name string, ranges Ranges) {
-	if !slices.ContainsFunc(m.jobs, func(j *Job) bool { return j.Name == name && !j.Finished() }) {
+	known := slices.ContainsFunc(m.jobs, func(j *Job) bool { return j.Name == name && !j.Finished() })
+	if !known {
 		m.add(Job{Name: name, Ranges: ranges, State: OnPrimary})
 	}
 }
@@ -36,10 +37,10 @@ func (m *Machine) Untrack(name string, result State, why string) {
 func (m *Machine) Replicated(j *Job) {
 	switch j.State {
 	case ReceivingSnapshot:
-		m.send(j, "REQUEST-PAUSE")
+		m.send(j, msgRequestPause)
 		m.enter(j, WaitingForPaused, 0)
 	case WaitingForPaused:
-		m.send(j, "REQUEST-FAILOVER")
+		m.send(j, msgRequestFailover)
 		// A later claim might come after the source's pause, or after a replica has replaced this node.
 		m.enter(j, FailoverRequested, min(m.HandoverTimeout, m.NodeTimeout/2))
 	}
@@ -57,16 +58,18 @@ type target struct {
 
 // receive handles a message, and reports whether it fits the state.
 func (t target) receive(word string) bool {
-	switch m, j := t.m, t.j; {
-	case word == "SNAPSHOT-EOF" && j.State == ReceivingSnapshot && j.deadline == 0:
+	m, j := t.m, t.j
+	awaitsReplicas := j.deadline != 0 // then the message is a repetition
+	switch {
+	case word == MsgSnapshotEOF && j.State == ReceivingSnapshot && !awaitsReplicas:
 		t.awaitReplicas(m.Timeout) // most of the waiting, while writers still go on
-	case word == "PAUSED" && j.State == WaitingForPaused && j.deadline == 0:
+	case word == msgPaused && j.State == WaitingForPaused && !awaitsReplicas:
 		m.do(Reserve, j)
 		t.awaitReplicas(m.HandoverTimeout)
-	case word == "FAILOVER-GRANTED" && j.State == FailoverRequested:
+	case word == msgFailoverGranted && j.State == FailoverRequested:
 		deadline := j.deadline
 		m.enter(j, FailoverGranted, 0)
-		j.deadline = deadline
+		j.deadline = deadline // it covers the claim too
 		t.proceed()
 	default:
 		return false
@@ -80,8 +83,10 @@ func (t target) awaitReplicas(limit time.Duration) {
 	t.m.do(AwaitReplicas, t.j)
 }
 
+// proceed takes the steps that depend on time or on the Conditions.
 func (t target) proceed() {
-	switch m, j := t.m, t.j; {
+	m, j := t.m, t.j
+	switch {
 	case j.State == OnPrimary && !m.view.Myself.Replica && !m.Loading:
 		t.abandon("Process restarted")
 	case m.overdue(j) && j.State == ReceivingSnapshot:
@@ -95,8 +100,10 @@ func (t target) proceed() {
 	}
 }
 
+// checkOwner ends the job when the slots have left the source, or this node has changed its role.
 func (t target) checkOwner(promoted bool) {
-	m, j, me := t.m, t.j, t.m.view.Myself
+	m, j := t.m, t.j
+	me := m.view.Myself
 	switch {
 	case me.Replica && j.State != OnPrimary: // only the new primary may delete the keys
 		m.enter(j, OnPrimary, 0)
@@ -114,6 +121,7 @@ func (t target) checkOwner(promoted bool) {
 	}
 }
 
+// abandon gives the job up. It ends when its keys are gone.
 func (t target) abandon(why string) {
 	t.j.Message = why
 	t.m.enter(t.j, CleaningUp, 0)

@@ -9,8 +9,11 @@ import (
 
 // The states that a job passes before its end, in order.
 var (
-	exportStates = []State{Connecting, Authenticating, Establishing, WaitingToSnapshot, Snapshotting, Replicating,
-		WaitingToPause, FailoverPaused, FailoverGranted}
+	exportStates = []State{
+		Connecting, Authenticating, Establishing,
+		WaitingToSnapshot, Snapshotting, Replicating,
+		WaitingToPause, FailoverPaused, FailoverGranted,
+	}
 	importStates = []State{WaitingForAck, ReceivingSnapshot, WaitingForPaused, FailoverRequested, FailoverGranted}
 )
 
@@ -20,7 +23,8 @@ func mayEnter(j *Job, next State) bool {
 	if j.Export {
 		states = exportStates
 	}
-	from, to := slices.Index(states, j.State), slices.Index(states, next)
+	from := slices.Index(states, j.State)
+	to := slices.Index(states, next)
 	switch {
 	case j.Finished():
 		return false
