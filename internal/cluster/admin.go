@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"fmt"
-	"maps"
 
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/cluster/wire"
@@ -11,11 +10,13 @@ import (
 // Admin holds the events that operators and slot migrations cause. A method that returns an
 // [Error] has changed nothing. The machine keeps the slot sets that it is given.
 type Admin struct {
-	c        *core
-	members  *membership
-	slots    *ownership
-	election *election
-	handover *handover
+	c         *core
+	net       *network
+	transfers *transfers
+	ownership *ownership
+	members   *membership
+	election  *election
+	manual    *manualFailover
 }
 
 func errorf(format string, args ...any) error { return Error("ERR " + fmt.Sprintf(format, args...)) }
@@ -23,14 +24,15 @@ func errorf(format string, args ...any) error { return Error("ERR " + fmt.Sprint
 // UnknownNode returns the error for an ID that is not in the table.
 func UnknownNode(id string) error { return errorf("Unknown node %s", id) }
 
-// Meet is CLUSTER MEET.
+// Meet is CLUSTER MEET. It only begins the handshake.
 func (a *Admin) Meet(ip string, port, busPort uint16) {
 	a.members.beginHandshake(wire.Endpoint{IP: ip, Port: port, BusPort: busPort}, wire.MustMeet)
 }
 
-// Forget is CLUSTER FORGET.
+// Forget is CLUSTER FORGET. Heartbeats pass the ban on to the other nodes.
 func (a *Admin) Forget(id string) error {
-	switch c, n := a.c, a.c.byID[id]; {
+	c := a.c
+	switch n := c.byID[id]; {
 	case n == nil && c.banned(id): // gossip was faster than the operator
 	case n == nil:
 		return UnknownNode(id)
@@ -47,17 +49,18 @@ func (a *Admin) Forget(id string) error {
 
 // Replicate is CLUSTER REPLICATE id.
 func (a *Admin) Replicate(id string, hasKeys bool) error {
-	switch me, n := a.c.myself, a.c.member(id); {
+	me := a.c.myself
+	switch n := a.c.member(id); {
 	case n == nil:
 		return UnknownNode(id)
 	case n == me:
 		return errorf("Can't replicate myself")
 	case n.is(wire.Replica):
 		return errorf("I can only replicate a master, not a replica.")
-	case me.is(wire.Primary) && (me.votes() || hasKeys):
+	case me.is(wire.Primary) && (me.isVoter() || hasKeys):
 		return errorf("To set a master the node must be empty and without assigned slots.")
 	case n != me.primary:
-		a.slots.follow(n)
+		a.ownership.follow(n)
 	}
 	return nil
 }
@@ -66,16 +69,16 @@ func (a *Admin) Replicate(id string, hasKeys bool) error {
 // deletes its data.
 func (a *Admin) Detach() (wasReplica bool) {
 	c := a.c
-	wasReplica = c.myself.is(wire.Replica)
-	if wasReplica {
-		a.slots.lead()
-		c.myself.flags &^= wire.HadReplicas
-		c.myself.shard = c.newID()
-		clear(c.migrating)
-		clear(c.importing)
-		c.noticef("Moving myself to a new shard %s.", c.myself.shard)
+	if !c.myself.is(wire.Replica) {
+		return false
 	}
-	return wasReplica
+	a.ownership.becomePrimary()
+	c.myself.flags &^= wire.HadReplicas
+	c.myself.shard = c.newID()
+	clear(c.migrating)
+	clear(c.importing)
+	c.noticef("Moving myself to a new shard %s.", c.myself.shard)
+	return true
 }
 
 // Reset is CLUSTER RESET. The caller deletes the data of a replica.
@@ -84,6 +87,7 @@ func (a *Admin) Reset(hard, hasKeys bool) (wasReplica bool, err error) {
 	if me.is(wire.Primary) && hasKeys {
 		return false, errorf("CLUSTER RESET can't be called with master nodes containing keys")
 	}
+
 	wasReplica = a.Detach()
 	for _, n := range c.nodes {
 		if n != me {
@@ -93,12 +97,14 @@ func (a *Admin) Reset(hard, hasKeys bool) (wasReplica bool, err error) {
 	c.move(me.slots, me, nil)
 	clear(c.bans)
 	c.paused = false
+
 	if hard {
-		c.currentEpoch, c.lastVoteEpoch, me.epoch, me.shard = 0, 0, 0, c.newID()
+		c.currentEpoch, c.lastVoteEpoch, me.epoch = 0, 0, 0
+		me.shard = c.newID()
 		c.rename(me, c.newID())
 		c.noticef("Node hard reset, now I'm %s", me.id)
 	}
-	c.promise()
+	c.saveBeforeSending()
 	return wasReplica, nil
 }
 
@@ -106,7 +112,7 @@ func (a *Admin) Reset(hard, hasKeys bool) (wasReplica bool, err error) {
 func (a *Admin) Assigned() *topology.SlotSet {
 	all := noSlots
 	for _, n := range a.c.nodes {
-		if n.votes() {
+		if n.isVoter() {
 			all = all.Union(n.slots)
 		}
 	}
@@ -119,14 +125,14 @@ func (a *Admin) AddSlots(slots *topology.SlotSet) error {
 	if c.myself.is(wire.Replica) {
 		return errorf("Please use ADDSLOTS only with masters.")
 	}
-	maps.DeleteFunc(c.importing, func(slot int, _ *node) bool { return slots.Has(slot) })
+	c.importing.close(slots)
 	c.assign(slots, c.myself)
 	return nil
 }
 
 // DeleteSlots is CLUSTER DELSLOTS.
 func (a *Admin) DeleteSlots(slots *topology.SlotSet) {
-	maps.DeleteFunc(a.c.importing, func(slot int, _ *node) bool { return slots.Has(slot) })
+	a.c.importing.close(slots)
 	a.c.assign(slots, nil)
 }
 
@@ -177,18 +183,19 @@ const (
 
 // Failover is CLUSTER FAILOVER. Success means that it has begun.
 func (a *Admin) Failover(mode FailoverMode) error {
-	switch primary := a.c.myself.primary; {
+	primary := a.c.myself.primary
+	switch {
 	case primary == nil:
 		return errorf("You should send CLUSTER FAILOVER to a replica")
 	case mode == Takeover:
-		a.slots.succeed(a.c.currentEpoch + 1)
+		a.ownership.replacePrimary(a.c.currentEpoch + 1)
 	case mode == Graceful && (primary.is(wire.Failed) || !primary.connected()):
 		return errorf("Master is down or failed, please use CLUSTER FAILOVER FORCE")
-	case mode == Graceful && a.handover.standing() && a.election.campaign.epoch != 0:
+	case mode == Graceful && a.manual.isCandidate() && a.election.campaign.requestedVotes():
 		// The votes for the first request are on their way, and a new campaign would throw them away.
 	default:
-		a.election.campaign = campaign{}
-		a.handover.request(mode == Force)
+		a.election.endCampaign()
+		a.manual.request(mode == Force)
 	}
 	return nil
 }
@@ -196,30 +203,30 @@ func (a *Admin) Failover(mode FailoverMode) error {
 // Grant offers slots to the target of a migration. They are Unsettled from now on. The grant has
 // to be on disk before the target hears of it.
 func (a *Admin) Grant(target string, slots *topology.SlotSet) {
-	a.slots.moves.grant(a.c.member(target), slots)
+	a.transfers.grant(a.c.member(target), slots)
 }
 
 // Reserve prepares the Claim on slots that the node source is going to grant. The target may ask for
 // the grant once the machine is no longer Reserving.
 func (a *Admin) Reserve(source string, slots *topology.SlotSet) {
 	if n := a.c.member(source); n != nil {
-		a.slots.moves.reserve(slots, n)
+		a.transfers.reserve(slots, n)
 	}
 }
 
 // Claim takes slots that a migration's source has granted. They are Unsettled until a majority has
 // heard of it. Claim does nothing on a replica, or without Reserve.
 func (a *Admin) Claim(slots *topology.SlotSet) {
-	r := a.slots.moves.reservation(slots)
+	r := a.transfers.openReservation(slots)
 	if r == nil || a.c.myself.is(wire.Replica) {
 		return
 	}
-	maps.DeleteFunc(a.c.importing, func(slot int, _ *node) bool { return slots.Has(slot) })
-	a.slots.moves.claim(r)
+	a.c.importing.close(slots)
+	a.transfers.claim(r)
 }
 
 // EndMigration drops a reservation that was not claimed, and begins to take a Grant back.
-func (a *Admin) EndMigration(slots *topology.SlotSet) { a.slots.moves.end(slots) }
+func (a *Admin) EndMigration(slots *topology.SlotSet) { a.transfers.end(slots) }
 
 // KillLinks is DEBUG CLUSTERLINK KILL.
 func (a *Admin) KillLinks(id string, outbound, inbound bool) error {
@@ -231,10 +238,10 @@ func (a *Admin) KillLinks(id string, outbound, inbound bool) error {
 		return errorf("Cannot free cluster link(s) to myself")
 	}
 	if outbound {
-		a.members.net.close(n.out)
+		a.net.close(n.out)
 	}
 	if inbound {
-		a.members.net.close(n.in)
+		a.net.close(n.in)
 	}
 	return nil
 }

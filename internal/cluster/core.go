@@ -11,7 +11,7 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// core is the state that all parts of a machine share.
+// core is the state that all parts of a machine share: the table of nodes, and the epochs.
 type core struct {
 	settings Settings
 	random   *rng.Source
@@ -21,21 +21,21 @@ type core struct {
 	data     dataset
 
 	myself *node
-	nodes  []*node // in a repeatable order
+	nodes  []*node // myself first, and then in the order of their arrival, so that runs repeat
 	byID   map[string]*node
 	bans   map[string]ban
 
 	currentEpoch, lastVoteEpoch uint64
 
-	migrating, importing map[int]*node
-	disowned             slotSet // their owners no longer claim them, so anybody may
-	down                 bool
-	paused               bool   // this primary waits for a replica to take over
-	term                 uint32 // see Lease
+	migrating, importing openSlots
+	disowned             slotSet // their owners no longer claim them, so anybody may; noSlots if empty
+	down                 bool    // cluster_state is fail
+	paused               bool    // this primary waits for a replica to take over
+	term                 uint32  // see Lease
 
-	actions   []Action
-	revisions Revisions
-	news      urgency // of telling all nodes about this one
+	actions      []Action
+	revisions    Revisions
+	announcement urgency // how soon all nodes must get a heartbeat with this node's new state
 }
 
 // dataset is how good the server's data is.
@@ -47,19 +47,35 @@ type dataset struct {
 	lost      bool    // this primary has started without it, and a replica may still have it
 }
 
-// ban keeps a forgotten node out.
+// ban keeps a forgotten node out. Valkey calls the bans its blacklist.
 type ban struct {
 	until  instant
 	lifted bool // an operator has brought the node back, but gossip may still repeat the ban
 }
 
+// openSlots are slots that move key by key, each with the node at the other end.
+type openSlots map[int]*node
+
+// close forgets those that are in slots.
+func (open openSlots) close(slots slotSet) {
+	maps.DeleteFunc(open, func(slot int, _ *node) bool { return slots.Has(slot) })
+}
+
+// closeWith forgets those that have n at the other end.
+func (open openSlots) closeWith(n *node) {
+	maps.DeleteFunc(open, func(_ int, peer *node) bool { return peer == n })
+}
+
 type urgency uint8
 
 const (
-	noNews urgency = iota
+	notNeeded urgency = iota
 	nextTick
 	atOnce
 )
+
+// minLeaseTime leaves room for a few ticks, however short the node timeout is.
+const minLeaseTime = 5 * TickPeriod
 
 func (c *core) do(a Action) { c.actions = append(c.actions, a) }
 
@@ -73,7 +89,7 @@ func (c *core) warnf(format string, args ...any) {
 
 func (c *core) since(t instant) time.Duration { return c.now - t }
 
-// wall converts t to the time since 1970. Never stays 0.
+// wall converts t to the time since 1970. The zero instant stays 0.
 func (c *core) wall(t instant) time.Duration {
 	if t == 0 {
 		return 0
@@ -81,6 +97,7 @@ func (c *core) wall(t instant) time.Duration {
 	return max(t+c.toWall, 0)
 }
 
+// intn returns a random number from 0 to n-1.
 func (c *core) intn(n int) int { return int(c.random.Uint64n(uint64(n))) }
 
 // changed records a change of the table.
@@ -89,13 +106,14 @@ func (c *core) changed() {
 	c.revisions.View++
 }
 
-// promise records a change that must be durable before the next packet leaves.
-func (c *core) promise() {
+// saveBeforeSending records a change that must be durable before the next packet leaves.
+func (c *core) saveBeforeSending() {
 	c.revisions.File++
-	c.revisions.Promised = c.revisions.File
+	c.revisions.MustSave = c.revisions.File
 }
 
-func (c *core) announce(u urgency) { c.news = max(c.news, u) }
+// announce has a heartbeat sent to all nodes.
+func (c *core) announce(u urgency) { c.announcement = max(c.announcement, u) }
 
 // member returns the node with this ID, or nil. A node in a handshake has no real ID yet.
 func (c *core) member(id string) *node {
@@ -105,32 +123,37 @@ func (c *core) member(id string) *node {
 	return nil
 }
 
+// contains reports whether n is still in the table.
+func (c *core) contains(n *node) bool { return c.byID[n.id] == n }
+
 func (c *core) add(id string, flags wire.Flags) *node {
 	// Until the node names its shard, its own ID is as good as a random one.
-	n := &node{id: id, shard: id, flags: flags, slots: noSlots, addedAt: c.now, greetedAt: c.now}
-	c.nodes, c.byID[id] = append(c.nodes, n), n
+	n := &node{id: id, shard: id, flags: flags, slots: noSlots, addedAt: c.now, lastMeetAt: c.now}
+	c.nodes = append(c.nodes, n)
+	c.byID[id] = n
 	c.changed()
 	return n
 }
 
 func (c *core) rename(n *node, id string) {
 	delete(c.byID, n.id)
-	n.id, c.byID[id] = id, n
+	n.id = id
+	c.byID[id] = n
 	c.changed()
 }
 
-// remove takes n out of the table. Its links are closed.
+// remove takes n out of the table. The caller has closed its links.
 func (c *core) remove(n *node) {
 	c.move(n.slots, n, nil)
 	c.setRole(n, wire.Primary, nil)
 	for _, r := range n.replicas {
 		r.primary = nil
 	}
-	for _, open := range []map[int]*node{c.migrating, c.importing} {
-		maps.DeleteFunc(open, func(_ int, peer *node) bool { return peer == n })
-	}
-	// The copy lets a loop over the nodes go on.
-	c.nodes = slices.DeleteFunc(slices.Clone(c.nodes), func(o *node) bool { return o == n })
+	c.migrating.closeWith(n)
+	c.importing.closeWith(n)
+
+	// The caller may be in a loop over the nodes, so leave that slice as it is.
+	c.nodes = slices.DeleteFunc(slices.Clone(c.nodes), func(other *node) bool { return other == n })
 	delete(c.byID, n.id)
 }
 
@@ -141,10 +164,13 @@ func (c *core) setRole(n *node, role wire.Flags, primary *node) {
 		if len(old.replicas) == 0 {
 			old.flags &^= wire.HadReplicas
 		}
-		n.flags |= wire.HadReplicas // a promoted replica stands for a shard that had one
+		n.flags |= wire.HadReplicas // a promoted replica leads a shard that had one
 	}
-	n.flags, n.primary = n.flags&^(wire.Primary|wire.Replica)|role, primary
-	n.stoodAt = 0
+
+	n.flags = n.flags&^(wire.Primary|wire.Replica) | role
+	n.primary = primary
+	n.requestedVotesAt = 0
+
 	if primary != nil {
 		n.flags &^= wire.HadReplicas
 		primary.flags |= wire.HadReplicas
@@ -156,7 +182,8 @@ func (c *core) setRole(n *node, role wire.Flags, primary *node) {
 
 // setShard puts a primary and its replicas into a shard.
 func (c *core) setShard(n *node, shard string) {
-	if n.shard == shard && !slices.ContainsFunc(n.replicas, func(r *node) bool { return r.shard != shard }) {
+	elsewhere := func(r *node) bool { return r.shard != shard }
+	if !elsewhere(n) && !slices.ContainsFunc(n.replicas, elsewhere) {
 		return
 	}
 	n.shard = shard
@@ -171,6 +198,7 @@ func (c *core) move(slots slotSet, from, to *node) {
 	if from == to || slots.Empty() {
 		return
 	}
+
 	if from != nil {
 		from.setSlots(from.slots.Without(slots))
 	}
@@ -184,9 +212,10 @@ func (c *core) move(slots slotSet, from, to *node) {
 	if c.disowned != noSlots {
 		c.setDisowned(c.disowned.Without(slots))
 	}
+
 	c.changed()
 	if from == c.myself || to == c.myself {
-		c.promise()
+		c.saveBeforeSending()
 		c.announce(nextTick)
 	}
 }
@@ -204,27 +233,30 @@ type share struct {
 	slots slotSet
 }
 
-// shares divides slots by their owners.
-func (c *core) shares(slots slotSet) (all []share) {
+// splitByOwner divides slots among their owners.
+func (c *core) splitByOwner(slots slotSet) (shares []share) {
+	// A failover passes on exactly the slots of one node. Then the set can be shared, not copied.
 	for _, n := range c.nodes {
-		if n.votes() && *n.slots == *slots { // as in every failover
+		if n.isVoter() && *n.slots == *slots {
 			return []share{{n, n.slots}}
 		}
 	}
+
 	for _, n := range c.nodes {
-		if n.votes() && n.slots.Overlaps(slots) {
-			all, slots = append(all, share{n, slots.Intersect(n.slots)}), slots.Without(n.slots)
+		if n.isVoter() && n.slots.Overlaps(slots) {
+			shares = append(shares, share{n, slots.Intersect(n.slots)})
+			slots = slots.Without(n.slots)
 		}
 	}
 	if !slots.Empty() {
-		all = append(all, share{nil, slots})
+		shares = append(shares, share{nil, slots})
 	}
-	return all
+	return shares
 }
 
 // assign gives slots to a primary or to nobody, whoever has them now.
 func (c *core) assign(slots slotSet, to *node) {
-	for _, s := range c.shares(slots) {
+	for _, s := range c.splitByOwner(slots) {
 		c.move(s.slots, s.owner, to)
 	}
 }
@@ -232,7 +264,7 @@ func (c *core) assign(slots slotSet, to *node) {
 func (c *core) raiseCurrentEpoch(epoch uint64) {
 	if epoch > c.currentEpoch {
 		c.currentEpoch = epoch
-		c.promise()
+		c.saveBeforeSending()
 	}
 }
 
@@ -241,11 +273,11 @@ func (c *core) raiseEpoch(n *node, epoch uint64) {
 	c.raiseCurrentEpoch(epoch)
 	if epoch > n.epoch {
 		n.epoch = epoch
-		c.promise()
+		c.saveBeforeSending()
 	}
 }
 
-// bumpEpoch gives this node the highest epoch, without asking anybody.
+// bumpEpoch gives this node the highest epoch, without an election.
 func (c *core) bumpEpoch() {
 	c.raiseEpoch(c.myself, c.currentEpoch+1)
 	c.announce(atOnce)
@@ -259,6 +291,9 @@ func (c *core) offset() int64 {
 	}
 	return c.data.Offset
 }
+
+// offsetIsFinal reports whether this primary has stopped its writes for a manual failover.
+func (c *core) offsetIsFinal() bool { return c.paused && c.data.WritesHeld }
 
 func (c *core) banned(id string) bool {
 	b := c.bans[id]
@@ -277,6 +312,3 @@ func (c *core) pingInterval() time.Duration {
 func (c *core) leaseTime() time.Duration {
 	return max(c.settings.NodeTimeout, 2*c.pingInterval(), minLeaseTime)
 }
-
-// minLeaseTime leaves room for a few ticks, however short the node timeout is.
-const minLeaseTime = 5 * TickPeriod

@@ -9,6 +9,12 @@ import (
 )
 
 // detector decides which nodes have failed, and whether this node may serve clients.
+//
+// It has the two stages of the Redis Cluster specification ("Failure detection"). A node that leaves
+// a ping unanswered for the node timeout is a suspect (PFAIL). That is only this node's opinion, and
+// gossip spreads it as a report. When a majority of the voters has reported a suspect recently, it
+// has failed (FAIL). The node that notices tells all others, which believe it without a check.
+// Only FAIL starts an election.
 type detector struct {
 	c   *core
 	net *network
@@ -19,79 +25,101 @@ type detector struct {
 	downUntil instant // a primary waits this long for news that it was replaced
 }
 
+// These times are Valkey's.
 const (
-	startDelay     = 2 * time.Second // a primary neither serves nor votes so soon after its start
+	// startDelay is how long a primary neither serves nor votes after its start.
+	startDelay = 2 * time.Second
+	// After a partition, a primary waits for the node timeout, but within these bounds.
 	minRejoinDelay = 500 * time.Millisecond
 	maxRejoinDelay = 5 * time.Second
-	minVoteTime    = 2 * time.Second // votes count for at least so long
+	// A report of a failure counts for this many node timeouts.
+	reportTimeouts = 2
+	// A primary with slots stays FAIL for this many node timeouts, so that an election can finish.
+	failTimeouts = 2
 )
 
-// watch suspects n if it has been silent for too long.
-func (d *detector) watch(n *node) {
+// Why the cluster is down, for the log.
+const (
+	inMinority   = "I am part of a minority partition."
+	slotUnserved = "At least one hash slot is not served by any available node. " +
+		"Please check the 'cluster-require-full-coverage' configuration."
+)
+
+// check suspects n if it has been silent for too long, and passes the suspicion on.
+func (d *detector) check(n *node) {
 	c := d.c
-	if !n.failing() && n.pingSent != 0 && c.since(max(n.pingSent, n.heardAt)) > c.settings.NodeTimeout {
+	timedOut := n.pingSent != 0 && c.since(max(n.pingSent, n.heardAt)) > c.settings.NodeTimeout
+	if timedOut && !n.failing() {
 		c.noticef("NODE %s possibly failing.", n)
 		n.flags |= wire.Suspected
 	}
-	d.confirm(n)
+	d.failIfMajorityAgrees(n)
 	if n.is(wire.Suspected) {
 		d.net.suspects = append(d.net.suspects, n)
 	}
+
 	// Random gossip takes seconds to gather a majority, and in a large cluster the first reports
 	// may expire meanwhile. So each voter reports directly to the nodes that have to act.
-	if n.failing() && n.votes() && c.myself.votes() && c.since(n.alertedAt) > c.settings.NodeTimeout/2 {
-		n.alertedAt = c.now
-		d.net.tell(n.replicas, n)
+	needsFailover := n.failing() && n.isVoter()
+	if needsFailover && c.myself.isVoter() && c.since(n.reportedAt) > c.settings.NodeTimeout/2 {
+		n.reportedAt = c.now
+		d.net.sendPongs(n.replicas, n)
 	}
 }
 
-// report records what a voter says about n.
-func (d *detector) report(voter, n *node, failing bool) {
-	switch _, known := n.reports[voter]; {
+// onReport records what a voter says about n.
+func (d *detector) onReport(voter, n *node, failing bool) {
+	_, reportedBefore := n.reports[voter]
+	switch {
 	case failing && !n.is(wire.Failed):
 		if n.reports == nil {
 			n.reports = map[*node]instant{}
 		}
 		n.reports[voter] = d.c.now
-		if !known {
+		if !reportedBefore {
 			d.c.noticef("Node %s reported node %s as not reachable.", voter, n)
 		}
-		d.confirm(n)
-	case !failing && known:
+		d.failIfMajorityAgrees(n)
+	case !failing && reportedBefore:
 		delete(n.reports, voter)
 		d.c.noticef("Node %s reported node %s is back online.", voter, n)
 	}
 }
 
-// countReports returns how many other voters have recently reported n.
+// countReports drops the reports about n that no longer count, and returns how many are left.
 func (d *detector) countReports(n *node) int {
 	if len(n.reports) > 0 {
 		maps.DeleteFunc(n.reports, func(voter *node, at instant) bool {
-			return !voter.votes() || d.c.since(at) > 2*d.c.settings.NodeTimeout
+			return !voter.isVoter() || d.c.since(at) > reportTimeouts*d.c.settings.NodeTimeout
 		})
 	}
 	return len(n.reports)
 }
 
-// confirm declares a suspect failed if a majority agrees.
-func (d *detector) confirm(n *node) {
-	needed := d.quorum
-	if d.c.myself.votes() {
-		needed--
+// failIfMajorityAgrees turns PFAIL into FAIL.
+func (d *detector) failIfMajorityAgrees(n *node) {
+	if !n.is(wire.Suspected) {
+		return
 	}
-	if n.is(wire.Suspected) && len(n.reports) >= needed && d.countReports(n) >= needed {
+	needed := d.quorum
+	if d.c.myself.isVoter() {
+		needed-- // its own suspicion counts
+	}
+	// The first test spares a walk over the reports while there are too few anyway.
+	if len(n.reports) >= needed && d.countReports(n) >= needed {
 		d.c.noticef("Marking node %s as failing (quorum reached).", n)
 		d.markFailed(n)
-		d.declareFailed(n)
+		d.broadcastFail(n)
 	}
 }
 
 func (d *detector) markFailed(n *node) {
-	n.flags, n.failedAt = n.flags&^wire.Suspected|wire.Failed, d.c.now
+	n.flags = n.flags&^wire.Suspected | wire.Failed
+	n.failedAt = d.c.now
 	d.c.changed()
 }
 
-func (d *detector) declareFailed(n *node) {
+func (d *detector) broadcastFail(n *node) {
 	p := d.net.packet(wire.Fail)
 	p.Failing = n.id
 	d.net.broadcast(p)
@@ -104,58 +132,65 @@ func (d *detector) onFail(sender *node, id string) {
 	}
 }
 
-// onPong clears the suspicion of n. A failed primary with slots stays failed for a while, so
-// that an election under way can finish.
+// onPong clears PFAIL, and also FAIL unless an election may be under way.
 func (d *detector) onPong(n *node) {
 	c := d.c
-	n.pongAt, n.pingSent, n.unanswered = c.now, 0, false
+	n.pongAt = c.now
+	n.pingSent = 0
+	n.unanswered = false
 	n.flags &^= wire.Suspected | wire.MustMeet
-	if n.is(wire.Failed) && (!n.votes() || c.since(n.failedAt) > 2*c.settings.NodeTimeout) {
+
+	mayBeReplaced := n.isVoter() && c.since(n.failedAt) <= failTimeouts*c.settings.NodeTimeout
+	if n.is(wire.Failed) && !mayBeReplaced {
 		c.noticef("Clear FAIL state for node %s: it is reachable again.", n)
 		n.flags &^= wire.Failed
 		c.changed()
 	}
 }
 
-// census counts the voters.
-type census struct {
-	voters    int
-	reachable int // not failing
-	served    int // slots whose owner has not failed
+// voterCount is what cluster_state depends on.
+type voterCount struct {
+	all         int
+	reachable   int // neither PFAIL nor FAIL
+	servedSlots int // of those that are not FAIL
 }
 
-func (d *detector) count() (s census) {
-	c := d.c
-	for _, n := range c.nodes {
-		if !n.votes() {
+func (d *detector) countVoters() (count voterCount) {
+	for _, n := range d.c.nodes {
+		if !n.isVoter() {
 			continue
 		}
-		s.voters++
+		count.all++
 		if !n.is(wire.Failed) {
-			s.served += n.slotCount
+			count.servedSlots += n.slotCount
 		}
 		if !n.failing() {
-			s.reachable++
+			count.reachable++
 		}
 	}
-	return s
+	return count
 }
 
-// assess updates cluster_state.
+// assess updates cluster_state. The cluster is down for a node that cannot reach a majority of the
+// voters, and with cluster-require-full-coverage also while a slot has no living owner.
 func (d *detector) assess() {
-	c, s := d.c, d.count()
-	d.quorum = s.voters/2 + 1
-	reason, delay := "", time.Duration(0)
+	c := d.c
+	voters := d.countVoters()
+	d.quorum = voters.all/2 + 1
+
+	reason := ""
 	switch {
-	case s.voters > 0 && s.reachable < d.quorum:
-		reason, delay = "I am part of a minority partition.", min(max(c.settings.NodeTimeout, minRejoinDelay), maxRejoinDelay)
-	case s.voters == 0 || c.settings.FullCoverage && s.served < hashslot.Slots:
-		reason = "At least one hash slot is not served by any available node. Please check the 'cluster-require-full-coverage' configuration."
+	case voters.all > 0 && voters.reachable < d.quorum:
+		reason = inMinority
+		rejoinDelay := min(max(c.settings.NodeTimeout, minRejoinDelay), maxRejoinDelay)
+		d.cutOffAt = c.now
+		d.downUntil = max(d.downUntil, c.now+rejoinDelay)
+	case voters.all == 0, c.settings.FullCoverage && voters.servedSlots < hashslot.Slots:
+		reason = slotUnserved
 	}
-	if delay > 0 {
-		d.cutOffAt, d.downUntil = c.now, max(d.downUntil, c.now+delay)
-	}
-	down := reason != "" || c.down && c.myself.is(wire.Primary) && (c.now < d.downUntil || c.data.lost)
+
+	mayBeReplaced := c.myself.is(wire.Primary) && (c.now < d.downUntil || c.data.lost)
+	down := reason != "" || c.down && mayBeReplaced
 	if down == c.down {
 		return
 	}

@@ -8,45 +8,74 @@ import (
 	"sigrun/internal/cluster/wire"
 )
 
-// election lets a replica stand for its primary, and a primary vote.
+// election lets a replica run for the place of its primary, and lets a primary vote.
+//
+// It follows the Redis Cluster specification ("Replica election and promotion"), whose epochs work
+// like the terms of Raft. When its primary is FAIL, a replica waits for a time that grows with its
+// rank, so the one with the most data goes first. It then raises the currentEpoch and asks all nodes
+// for their votes. Each voter has one vote per epoch, which it saves before it answers. With a
+// majority, the replica claims the slots of its primary with that epoch, which beats all older claims.
+//
+// Two refinements are Valkey's. Shards whose primaries fail together take turns, and a replica that
+// is sure to rank first does not wait at all.
 type election struct {
-	c      *core
-	net    *network
-	health *detector
-	slots  *ownership
+	c         *core
+	net       *network
+	detector  *detector
+	ownership *ownership
 
 	campaign campaign
-	obstacle string // why this replica cannot stand, as last logged
+	obstacle string // why this replica cannot be elected, as last logged
 }
 
-// campaign is one attempt to be elected.
+// campaign is one attempt to be elected. The zero value means none.
 type campaign struct {
-	against   *node // the primary; nil without a campaign
+	primary   *node // the node to replace
 	plannedAt instant
-	jitter    time.Duration
-	startAt   instant
-	repeated  bool // the last attempt split the vote
+	jitter    time.Duration // a random part of the delay, which keeps candidates apart
+	startAt   instant       // when the votes are, or were, requested
+	isRetry   bool          // the last attempt could not win
 
 	epoch     uint64  // 0 until the votes are requested
 	slots     slotSet // of the primary at that time
-	voters    []*node
-	contested bool // another replica has asked for votes in the same epoch
+	voters    []*node // who has voted for this node
+	contested bool    // another replica has asked for votes in the same epoch
 }
 
-const maxDelayUnit = 500 * time.Millisecond
+func (cp *campaign) requestedVotes() bool { return cp.epoch != 0 }
+
+const (
+	maxDelayUnit = 500 * time.Millisecond
+	// delayUnitsPerTimeout shortens the delays where the node timeout is below the default of 15 s.
+	delayUnitsPerTimeout = 30
+	// minVoteTime is the shortest time for which votes count.
+	minVoteTime = 2 * time.Second
+)
+
+// Why a replica does not run, for the log.
+const (
+	hasNoData    = "This replica has none of its primary's data. To promote it anyway, send CLUSTER FAILOVER FORCE."
+	hasStaleData = "Disconnected from primary for longer than allowed. " +
+		"Please check the 'cluster-replica-validity-factor' configuration option."
+)
 
 // delayUnit is about how long an election takes at worst. Candidates start that far apart.
-func (e *election) delayUnit() time.Duration { return min(e.c.settings.NodeTimeout/30, maxDelayUnit) }
+func (e *election) delayUnit() time.Duration {
+	return min(e.c.settings.NodeTimeout/delayUnitsPerTimeout, maxDelayUnit)
+}
 
 // voteTime is how long votes count.
 func (e *election) voteTime() time.Duration { return max(2*e.c.settings.NodeTimeout, minVoteTime) }
 
+// eligible reports whether a replica could take over.
 func eligible(n *node) bool { return !n.failing() && !n.is(wire.NoFailover) }
 
-// rank counts the siblings that should stand first. agreed says that all know of the failure,
-// so their offsets are final.
-func (e *election) rank() (rank int, agreed bool) {
-	me, offset, agreed := e.c.myself, e.c.offset(), true
+// rank counts the other replicas of the shard that should run first. final says that all of them
+// know of the failure, so their offsets no longer change.
+func (e *election) rank() (rank int, final bool) {
+	me := e.c.myself
+	offset := e.c.offset()
+	final = true
 	for _, n := range me.primary.replicas {
 		if n == me || n.is(wire.Failed|wire.NoFailover) {
 			continue
@@ -54,37 +83,43 @@ func (e *election) rank() (rank int, agreed bool) {
 		if n.offset > offset || n.offset == offset && n.id < me.id {
 			rank++
 		}
-		agreed = agreed && n.is(wire.PrimaryFailed)
+		final = final && n.is(wire.PrimaryFailed)
 	}
-	return rank, agreed
+	return rank, final
 }
 
 // shardRank counts the shards that should hold their election first, because a voter has one
 // vote per epoch for all of them.
 func (e *election) shardRank() (rank int) {
 	for _, n := range e.c.nodes {
-		if n.failing() && n.votes() && n.shard < e.c.myself.shard && slices.ContainsFunc(n.replicas, eligible) {
+		needsElection := n.failing() && n.isVoter() && slices.ContainsFunc(n.replicas, eligible)
+		if needsElection && n.shard < e.c.myself.shard {
 			rank++
 		}
 	}
 	return rank
 }
 
-// unfit returns why this replica's data rules out an automatic failover, or "".
-func (e *election) unfit() string {
+// dataProblem returns why this replica's data rules out an automatic failover, or "".
+func (e *election) dataProblem() string {
 	c, s := e.c, &e.c.settings
+	empty := c.data.foreign || !c.data.HasHistory
+	if empty && c.myself.primary.isVoter() && !s.EmptyFailover {
+		return hasNoData
+	}
+
+	// Noticing the failure takes a timeout, and a healthy link may be silent for a ping period.
 	age := c.since(c.data.currentAt) - s.NodeTimeout - s.ReplPingPeriod
-	switch {
-	case (c.data.foreign || !c.data.HasHistory) && c.myself.primary.votes() && !s.EmptyFailover:
-		return "This replica has none of its primary's data. To promote it anyway, send CLUSTER FAILOVER FORCE."
-	case s.ValidityFactor > 0 && age/time.Duration(s.ValidityFactor) > s.NodeTimeout:
-		return "Disconnected from primary for longer than allowed. Please check the 'cluster-replica-validity-factor' configuration option."
+	// Dividing cannot overflow, as multiplying the timeout could.
+	if s.ValidityFactor > 0 && age/time.Duration(s.ValidityFactor) > s.NodeTimeout {
+		return hasStaleData
 	}
 	return ""
 }
 
-func (e *election) explain(obstacle string) {
-	if obstacle != e.obstacle && obstacle != "" {
+// logObstacle logs why this replica cannot take over, unless it has just done so.
+func (e *election) logObstacle(obstacle string) {
+	if obstacle != e.obstacle {
 		e.c.noticef("Currently unable to failover: %s", obstacle)
 	}
 	e.obstacle = obstacle
@@ -93,89 +128,131 @@ func (e *election) explain(obstacle string) {
 // due reports whether this replica should replace its primary without being asked.
 func (e *election) due() bool {
 	c := e.c
-	emptied := c.data.Refusing && c.data.currentAt != 0
-	if c.settings.NoFailover || !c.myself.primary.is(wire.Failed) && !emptied {
+	primaryIsEmpty := c.data.Refusing && c.data.currentAt != 0
+	needed := c.myself.primary.is(wire.Failed) || primaryIsEmpty
+	if !needed || c.settings.NoFailover {
 		e.obstacle = ""
 		return false
 	}
-	obstacle := e.unfit()
-	if obstacle != "" {
-		e.explain(obstacle)
+	if problem := e.dataProblem(); problem != "" {
+		e.logObstacle(problem)
+		return false
 	}
-	return obstacle == ""
+	return true
 }
 
 // advance takes the campaign as far as it can go. manual says that an operator wants it now.
 func (e *election) advance(manual bool) {
-	c, k, primary := e.c, &e.campaign, e.c.myself.primary
+	c, cp := e.c, &e.campaign
+	primary := c.myself.primary
 	if primary == nil || !manual && !e.due() {
-		*k = campaign{}
+		e.endCampaign()
 		return
 	}
-	switch age := c.since(k.startAt); {
-	case k.against != primary || k.epoch != 0 && age > 2*e.voteTime():
+
+	age := c.since(cp.startAt)
+	switch {
+	case cp.primary != primary, cp.requestedVotes() && age > 2*e.voteTime():
 		e.plan(manual, false)
-	case k.epoch == 0:
-	case age <= e.voteTime() && len(k.voters) >= e.health.quorum:
-		c.noticef("Failover election won: I'm the new primary.")
-		c.noticef("configEpoch set to %d after successful failover", k.epoch)
-		e.slots.succeed(k.epoch)
-		*k = campaign{}
+	case !cp.requestedVotes():
+	case age <= e.voteTime() && len(cp.voters) >= e.detector.quorum:
+		e.win()
 		return
-	case k.slots != primary.slots && age > maxDelayUnit:
-		e.plan(manual, true) // voters refuse a candidate that has missed a migration, and tell it of that
-	case (k.contested || c.currentEpoch > k.epoch) && age > maxDelayUnit+k.jitter:
-		e.plan(manual, true) // the missing votes have gone elsewhere
+	case e.cannotWin(age):
+		e.plan(manual, true)
 	case age > e.voteTime():
-		e.explain("Failover attempt expired.")
+		e.logObstacle("Failover attempt expired.")
 	}
-	if k.epoch == 0 {
+	if !cp.requestedVotes() {
 		e.startIfDue(manual)
 	}
 }
 
-func (e *election) plan(manual, repeated bool) {
-	c, k := e.c, &e.campaign
-	*k = campaign{against: c.myself.primary, plannedAt: c.now, startAt: c.now, repeated: repeated,
-		jitter: time.Duration(e.c.intn(int(e.delayUnit()) + 1))}
+func (e *election) endCampaign() { e.campaign = campaign{} }
+
+func (e *election) win() {
+	epoch := e.campaign.epoch
+	e.c.noticef("Failover election won: I'm the new primary.")
+	e.c.noticef("configEpoch set to %d after successful failover", epoch)
+	e.ownership.replacePrimary(epoch)
+	e.endCampaign()
+}
+
+// cannotWin reports whether the votes that are still missing at this age will never come. The
+// specification would wait for four node timeouts before the next attempt.
+func (e *election) cannotWin(age time.Duration) bool {
+	cp := &e.campaign
+	// Voters refuse a candidate that has missed a migration, and tell it of that.
+	missedMigration := cp.slots != cp.primary.slots
+	splitVote := cp.contested || e.c.currentEpoch > cp.epoch
+	return missedMigration && age > maxDelayUnit || splitVote && age > maxDelayUnit+cp.jitter
+}
+
+// plan begins a campaign, and tells the other replicas this one's offset for their ranks.
+func (e *election) plan(manual, isRetry bool) {
+	c, cp := e.c, &e.campaign
+	*cp = campaign{
+		primary:   c.myself.primary,
+		plannedAt: c.now,
+		startAt:   c.now,
+		isRetry:   isRetry,
+		jitter:    time.Duration(c.intn(int(e.delayUnit()) + 1)),
+	}
+
 	rank, shardRank := 0, 0
 	if !manual {
 		rank, _ = e.rank()
 		shardRank = e.shardRank()
-		k.startAt += e.delay(rank, shardRank)
+		cp.startAt += e.delay(rank, shardRank)
 	}
 	c.noticef("Start of election delayed for %d milliseconds (rank #%d, primary rank #%d, offset %d).",
-		(k.startAt - c.now).Milliseconds(), rank, shardRank, c.offset())
-	e.net.tell(k.against.replicas)
+		(cp.startAt - c.now).Milliseconds(), rank, shardRank, c.offset())
+	e.net.sendPongs(cp.primary.replicas)
 }
 
+// delay is how long a candidate waits. The first unit lets the FAIL reach the voters.
 func (e *election) delay(rank, shardRank int) time.Duration {
-	delay := e.delayUnit()*time.Duration(1+2*rank+shardRank) + e.campaign.jitter
+	units := 1 + 2*rank + shardRank
+	delay := time.Duration(units)*e.delayUnit() + e.campaign.jitter
 	if e.c.offset() == 0 {
-		delay += maxDelayUnit
+		delay += maxDelayUnit // a replica with data may be yet to tell its offset
 	}
 	return delay
 }
 
+// startIfDue asks for the votes once the delay is over. The ranks may have got worse since plan.
 func (e *election) startIfDue(manual bool) {
-	c, k := e.c, &e.campaign
-	rank, agreed := e.rank()
+	c, cp := e.c, &e.campaign
+	rank, final := e.rank()
 	shardRank := e.shardRank()
-	k.startAt = max(k.startAt, k.plannedAt+e.delay(rank, shardRank))
-	best := rank == 0 && shardRank == 0 && agreed && c.offset() != 0 && !k.repeated
+	cp.startAt = max(cp.startAt, cp.plannedAt+e.delay(rank, shardRank))
+
+	ranksFirst := rank == 0 && shardRank == 0 && final
+	best := ranksFirst && c.offset() != 0 && !cp.isRetry
 	switch {
 	case manual:
 	case best:
 		c.noticef("This is the best ranked replica and can initiate the election immediately.")
-	case c.now < k.startAt:
+	case c.now < cp.startAt:
 		return
 	}
-	c.raiseCurrentEpoch(c.currentEpoch + 1)
-	k.epoch, k.slots, k.startAt = c.currentEpoch, k.against.slots, c.now
-	c.noticef("Starting a failover election for epoch %d, node config epoch is %d", k.epoch, k.against.epoch)
-	p := e.net.packet(wire.AuthRequest)
+
 	// A fresh FAIL may not have reached the voters yet. An old one may no longer be true.
-	if manual || c.data.Refusing || best && c.since(k.against.failedAt) < maxDelayUnit {
+	aheadOfFail := best && c.since(cp.primary.failedAt) < maxDelayUnit
+	e.requestVotes(manual || c.data.Refusing || aheadOfFail)
+}
+
+// requestVotes opens a new epoch. With force, a voter need not regard the primary as failed.
+func (e *election) requestVotes(force bool) {
+	c, cp := e.c, &e.campaign
+	c.raiseCurrentEpoch(c.currentEpoch + 1)
+	cp.epoch = c.currentEpoch
+	cp.slots = cp.primary.slots
+	cp.startAt = c.now
+	c.noticef("Starting a failover election for epoch %d, node config epoch is %d", cp.epoch, cp.primary.epoch)
+
+	p := e.net.packet(wire.AuthRequest)
+	if force {
 		p.Marks |= wire.ForceAck
 	}
 	e.net.broadcast(p)
@@ -183,36 +260,42 @@ func (e *election) startIfDue(manual bool) {
 
 // onClaim ends a campaign that a primary's epoch has overtaken. The next one begins at once.
 func (e *election) onClaim(sender *node) {
-	if k := &e.campaign; k.epoch != 0 && sender.epoch >= k.epoch {
-		e.c.noticef("Node %s has claimed epoch %d. Resetting the election for epoch %d.", sender, sender.epoch, k.epoch)
-		*k = campaign{}
+	cp := &e.campaign
+	if cp.requestedVotes() && sender.epoch >= cp.epoch {
+		e.c.noticef("Node %s has claimed epoch %d. Resetting the election for epoch %d.",
+			sender, sender.epoch, cp.epoch)
+		e.endCampaign()
 	}
 }
 
 func (e *election) onVote(voter *node, p *wire.Packet) {
-	if k := &e.campaign; k.epoch != 0 && p.CurrentEpoch == k.epoch && voter.votes() && !slices.Contains(k.voters, voter) {
-		k.voters = append(k.voters, voter)
+	cp := &e.campaign
+	forThisCampaign := cp.requestedVotes() && p.CurrentEpoch == cp.epoch
+	if forThisCampaign && voter.isVoter() && !slices.Contains(cp.voters, voter) {
+		cp.voters = append(cp.voters, voter)
 	}
 }
 
-func (e *election) onRequest(l *Link, candidate *node, p *wire.Packet) {
+// onVoteRequest votes for candidate if this node can. A refusal gets no packet.
+func (e *election) onVoteRequest(l *Link, candidate *node, p *wire.Packet) {
 	c := e.c
 	if candidate.is(wire.Replica) {
-		candidate.stoodAt = c.now
+		candidate.requestedVotesAt = c.now
 	}
 	if p.CurrentEpoch == e.campaign.epoch {
 		e.campaign.contested = true
 	}
-	if !c.myself.votes() {
+	if !c.myself.isVoter() {
 		return
 	}
-	if objection := e.object(l, candidate, p); objection != "" {
+	if objection := e.objection(l, candidate, p); objection != "" {
 		c.warnf("Failover auth denied to %s for epoch %d: %s", candidate, p.CurrentEpoch, objection)
 		return
 	}
+
 	invariant.Assert(c.lastVoteEpoch < c.currentEpoch, "cluster: a second vote in one epoch")
 	c.lastVoteEpoch = c.currentEpoch
-	c.promise()
+	c.saveBeforeSending()
 	if candidate.connected() {
 		l = candidate.out
 	}
@@ -220,10 +303,16 @@ func (e *election) onRequest(l *Link, candidate *node, p *wire.Packet) {
 	c.noticef("Failover auth granted to %s for epoch %d", candidate, c.currentEpoch)
 }
 
-// object returns why candidate gets no vote, or "". It corrects an outdated candidate over l.
-func (e *election) object(l *Link, candidate *node, p *wire.Packet) string {
-	switch c := e.c; {
-	case c.down && c.since(e.health.startedAt) < startDelay && candidate.primary != c.myself:
+// objection returns why candidate gets no vote, or "". It corrects an outdated candidate over l.
+func (e *election) objection(l *Link, candidate *node, p *wire.Packet) string {
+	c := e.c
+	justStarted := c.down && c.since(e.detector.startedAt) < startDelay
+	isOurReplica := candidate.primary == c.myself
+	// A primary that has lost its data wants to be replaced.
+	needsNoFail := p.Marks&wire.ForceAck != 0 || isOurReplica && c.data.lost
+
+	switch {
+	case justStarted && !isOurReplica:
 		return "it is not safe to vote so soon after the start"
 	case p.CurrentEpoch < c.currentEpoch:
 		return "that epoch is over"
@@ -233,9 +322,10 @@ func (e *election) object(l *Link, candidate *node, p *wire.Packet) string {
 		return "it is a primary node"
 	case candidate.primary == nil:
 		return "I don't know its primary"
-	case !candidate.primary.is(wire.Failed) && p.Marks&wire.ForceAck == 0 && (candidate.primary != c.myself || !c.data.lost):
+	case !candidate.primary.is(wire.Failed) && !needsNoFail:
 		return "its primary is up"
-	case e.slots.correct(l, candidate.primary, p):
+	}
+	if outdated := e.ownership.correct(l, candidate.primary, p); outdated {
 		return "its slots have an owner with a newer epoch"
 	}
 	return ""

@@ -43,12 +43,28 @@ func (s source) sparse(n int) uint64 {
 
 func (s source) packet(sender string, epoch uint64) *wire.Packet {
 	at := wire.Endpoint{IP: "10.0.0.1", BusPort: uint16(s.intn(20) / 19)}
-	p := &wire.Packet{Type: wire.Type(s.intn(int(wire.Module))), Failing: s.id(), Claim: wire.Claim{ID: s.id(), Epoch: s.Uint64n(epoch + 2), Slots: s.slots()},
-		Header: wire.Header{Sender: sender, Primary: s.idOrNone(), Endpoint: at, CurrentEpoch: epoch, ConfigEpoch: s.Uint64n(epoch + 2),
-			Offset: int64(s.intn(2)), Slots: s.slots(), Flags: wire.Flags(s.Uint64()), Marks: wire.Marks(s.Uint64()) | wire.Extended}}
+	p := &wire.Packet{
+		Type:    wire.Type(s.intn(int(wire.Module))),
+		Failing: s.id(),
+		Claim:   wire.Claim{ID: s.id(), Epoch: s.Uint64n(epoch + 2), Slots: s.slots()},
+		Header: wire.Header{
+			Sender:       sender,
+			Primary:      s.idOrNone(),
+			Endpoint:     at,
+			CurrentEpoch: epoch,
+			ConfigEpoch:  s.Uint64n(epoch + 2),
+			Offset:       int64(s.intn(2)),
+			Slots:        s.slots(),
+			Flags:        wire.Flags(s.Uint64()),
+			Marks:        wire.Marks(s.Uint64()) | wire.Extended,
+		},
+	}
 	if p.Type.Heartbeat() {
-		p.Gossip = []wire.Gossip{{ID: s.id(), Endpoint: at, PongReceived: uint32(s.Uint64()), Flags: wire.Flags(s.sparse(2))}}
-		p.Extensions = wire.Extensions{ShardID: s.idOrNone(), Labels: topology.Labels{Hostname: string(rune(0x80 + s.intn(64)))}}
+		p.Gossip = []wire.Gossip{
+			{ID: s.id(), Endpoint: at, PongReceived: uint32(s.Uint64()), Flags: wire.Flags(s.sparse(2))},
+		}
+		p.Extensions.ShardID = s.idOrNone()
+		p.Extensions.Labels.Hostname = string(rune(0x80 + s.intn(64))) // some of these are spaces in Unicode
 		if s.intn(30) == 0 {
 			p.Extensions.Bans = []wire.Ban{{ID: s.id(), Seconds: s.Uint64() >> s.intn(64)}}
 		}
@@ -73,12 +89,24 @@ func (s source) damage(b []byte) []byte {
 func (s source) machine() *Machine {
 	f := &nodesconf.File{}
 	for i := range members + 1 {
-		f.Nodes = append(f.Nodes, nodesconf.Node{ID: idOf(i % members), ShardID: s.idOrNone(), Primary: s.idOrNone(), Epoch: s.Uint64n(3),
-			Flags: wire.Flags(s.intn(int(wire.Myself))), Slots: s.slots(), Address: topology.Address{IP: "10.0.0.1"},
-			Open: []nodesconf.OpenSlot{{Slot: s.intn(8), Importing: s.intn(2) == 0, Peer: s.id()}}})
+		f.Nodes = append(f.Nodes, nodesconf.Node{
+			ID:      idOf(i % members),
+			ShardID: s.idOrNone(),
+			Primary: s.idOrNone(),
+			Epoch:   s.Uint64n(3),
+			Flags:   wire.Flags(s.intn(int(wire.Myself))),
+			Slots:   s.slots(),
+			Address: topology.Address{IP: "10.0.0.1"},
+			Open:    []nodesconf.OpenSlot{{Slot: s.intn(8), Importing: s.intn(2) == 0, Peer: s.id()}},
+		})
 	}
 	f.Nodes[0].Flags |= wire.Myself
-	settings := Settings{NodeTimeout: time.Second, ManualTimeout: time.Second, ReplicaMigration: true, EmptyFailover: true}
+	settings := Settings{
+		NodeTimeout:      time.Second,
+		ManualTimeout:    time.Second,
+		ReplicaMigration: true,
+		EmptyFailover:    true,
+	}
 	m := New(f, settings, func() string { return fmt.Sprintf("%040x", s.Uint64()) }, s.Source)
 	m.Start(s.intn(2) == 0)
 	m.Actions()
@@ -109,7 +137,7 @@ func TestHostilePackets(t *testing.T) {
 	changed, parsed := attack(idOf(20), *packets)
 	t.Logf("%d of %d packets were sound enough to reach the machine", parsed, *packets)
 	if changed || parsed == 0 {
-		t.Error("a stranger has changed the state, or never got that far")
+		t.Error("an unknown node has changed the state, or never got that far")
 	}
 	if changed, _ := attack(idOf(1), 100); !changed {
 		t.Error("the control has not failed: the same packets from a member change nothing either")
@@ -155,7 +183,8 @@ func (s source) confuse(m *Machine) {
 		},
 	}
 	link, sender := m.Accept("10.0.0.1", "10.0.0.1"), s.id()
-	switch links, choice := m.Links(), s.intn(8); {
+	links := m.Links()
+	switch choice := s.intn(8); {
 	case choice == 0:
 		commands[s.intn(len(commands))]()
 	case choice == 1:
@@ -180,7 +209,10 @@ func TestVerifyNoticesDamage(t *testing.T) {
 			}
 		},
 		"an epoch that is not saved": func(c *core) { c.currentEpoch++ },
-		"an epoch that goes back":    func(c *core) { c.lastVoteEpoch = 0; c.promise() },
+		"an epoch that goes back": func(c *core) {
+			c.lastVoteEpoch = 0
+			c.saveBeforeSending()
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := source{rng.New(1)}.machine()

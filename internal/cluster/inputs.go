@@ -37,14 +37,14 @@ type Replication struct {
 	HasHistory bool          // the data is a complete state of some stream
 	LinkUp     bool          // a replica is applying its primary's stream
 	Silence    time.Duration // since it last heard from that primary
-	Refusing   bool          // it keeps its data, because the primary has come back empty
+	Refusing   bool          // a replica keeps its data, because its primary has come back empty
 	WritesHeld bool          // Role.HoldWrites is in effect, so Offset stands still
 }
 
 // Debug holds the switches of the command DEBUG. The zero value is normal operation.
 type Debug struct {
 	Drop         uint32 // bit t drops incoming packets of type t
-	CloseOnDrop  bool
-	NoRandomPing bool
-	NoReconnect  bool
+	CloseOnDrop  bool   // a dropped packet also closes its link
+	NoRandomPing bool   // ping a node only when its last answer is too old
+	NoReconnect  bool   // dial no node
 }

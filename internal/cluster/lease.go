@@ -9,6 +9,7 @@ import (
 
 // lease knows until when this primary cannot have been replaced. The majority needs a node timeout
 // of silence to declare it failed, so that is a node timeout after it has last heard the majority.
+// Valkey has no such rule. The idea is that of Gray and Cheriton's "Leases" (1989).
 //
 // The driver compares that time with its clock before it acknowledges a write. That works even
 // when the whole process was frozen, and the machine has yet to notice.
@@ -17,81 +18,99 @@ type lease struct {
 	net *network
 
 	until instant
-	doubt *poll // not nil after a stall or a lapse; only its answers renew the lease
-	down  bool  // as of the last review
+	// confirmation is not nil after a stall, and after the lease has run out. Only the answers to
+	// this poll renew the lease then.
+	confirmation *poll
+	wasDown      bool // cluster_state at the last review
 }
 
-// needsVotes reports whether the other voters could elect a replica without this one.
-func (l *lease) needsVotes() bool {
+// unlimited is Forever on the machine's own clock.
+const unlimited instant = clockBase + Forever
+
+// othersCanElect reports whether the other voters are a majority without this one.
+func (l *lease) othersCanElect() bool {
 	voters := 0
 	for _, n := range l.c.nodes {
-		if n.votes() {
+		if n.isVoter() {
 			voters++
 		}
 	}
 	return voters > 2
 }
 
-func (l *lease) beginDoubt() {
-	voter := (*node).votes
-	if !l.needsVotes() {
-		voter = nobody
+// askForConfirmation asks the nodes that would know if this primary had been replaced.
+func (l *lease) askForConfirmation() {
+	voters := allVoters
+	if !l.othersCanElect() {
+		voters = noVoters
 	}
-	l.doubt = l.net.poll(voter, l.c.myself.replicas...)
+	l.confirmation = l.net.poll(voters, l.c.myself.replicas...)
 }
 
 // onStall reports that the process has not run for some time. The packets that have piled up
 // meanwhile must not pass for fresh signs of life.
 func (l *lease) onStall(stall time.Duration) {
-	limit := l.c.leaseTime() / 10
-	if l.doubt != nil {
-		limit = l.c.leaseTime() / 2 // or short stalls in a row could keep every poll from ending
+	harmless := l.c.leaseTime() / 10
+	if l.confirmation != nil {
+		harmless = l.c.leaseTime() / 2 // or short stalls in a row could keep every poll from ending
 	}
-	if stall > limit && l.until != clockBase+Forever {
-		l.beginDoubt()
+	if stall > harmless && l.until != unlimited {
+		l.askForConfirmation()
 	}
 }
 
+// confirmed reports whether the poll has ended. A replica that takes this node for failed may be
+// in an election, so it gets a moment to report its victory.
 func (l *lease) confirmed() bool {
-	mayStand := func(n *node) bool { return n.is(wire.PrimaryFailed) && !n.failing() }
-	if l.doubt.waitsForWitnesses() && slices.ContainsFunc(l.doubt.witnesses, mayStand) {
+	p := l.confirmation
+	mayBeCandidate := func(n *node) bool { return n.is(wire.PrimaryFailed) && !n.failing() }
+	if p.waitsForWitnesses() && slices.ContainsFunc(p.witnesses, mayBeCandidate) {
 		return false
 	}
-	return l.doubt.done()
+	return p.done()
 }
 
 // majorityHeardAt returns the last instant since which a majority has shown signs of life.
 func (l *lease) majorityHeardAt() instant {
-	if !l.needsVotes() {
+	if !l.othersCanElect() {
 		return l.c.now
 	}
+
 	var heard []instant
 	for _, n := range l.c.nodes {
 		switch {
 		case n == l.c.myself:
 			heard = append(heard, l.c.now)
-		case n.votes():
+		case n.isVoter():
 			heard = append(heard, max(n.heardAt, n.pongAt, n.addedAt))
 		}
 	}
 	slices.Sort(heard)
-	return heard[(len(heard)-1)/2]
+	lowerMedian := (len(heard) - 1) / 2
+	return heard[lowerMedian]
 }
 
 // review renews the lease if it can.
 func (l *lease) review() {
 	c := l.c
-	lapsed := c.now >= l.until
-	if lapsed && c.down && !l.down {
+	expired := c.now >= l.until
+	if expired && c.down && !l.wasDown {
 		c.term++ // the writers that wait would otherwise do so for as long as the partition lasts
 	}
-	l.down = c.down
+	l.wasDown = c.down
+
+	replaceable := c.myself.isVoter() && len(c.myself.replicas) > 0
 	switch {
-	case !c.myself.votes() || len(c.myself.replicas) == 0:
-		l.until, l.doubt = clockBase+Forever, nil
-	case l.doubt == nil && lapsed:
-		l.beginDoubt()
-	case l.doubt == nil || l.confirmed():
-		l.until, l.doubt = l.majorityHeardAt()+c.leaseTime(), nil
+	case !replaceable:
+		l.renew(unlimited)
+	case l.confirmation == nil && expired:
+		l.askForConfirmation()
+	case l.confirmation == nil || l.confirmed():
+		l.renew(l.majorityHeardAt() + c.leaseTime())
 	}
+}
+
+func (l *lease) renew(until instant) {
+	l.until = until
+	l.confirmation = nil
 }

@@ -14,36 +14,41 @@ import (
 type Machine struct {
 	Admin Admin
 
-	c        core
-	net      network
-	health   detector
-	lease    lease
-	moves    transfers
-	slots    ownership
-	members  membership
-	election election
-	handover handover
+	c         core
+	net       network
+	detector  detector
+	lease     lease
+	transfers transfers
+	ownership ownership
+	members   membership
+	election  election
+	manual    manualFailover
 
-	assessed   uint64 // the revision of the view that the detector has seen
-	assessedAt instant
-	verified   promises
+	assessedView uint64 // the revision of the view at the last assess
+	assessedAt   instant
+	verified     durableState
 }
+
+// minStall is the shortest gap between steps that shows that the process has not run.
+const minStall = 2 * TickPeriod
 
 // New returns the node that saved describes, or a new one if saved is nil. newID returns a fresh
 // random ID.
 func New(saved *nodesconf.File, s Settings, newID func() string, random *rng.Source) *Machine {
-	m := &Machine{c: core{random: random, newID: newID, now: clockBase, down: true, disowned: noSlots,
-		byID: map[string]*node{}, bans: map[string]ban{}, migrating: map[int]*node{}, importing: map[int]*node{}}}
-	c, net, health := &m.c, &m.net, &m.health
-	m.net = network{c: c}
-	m.health = detector{c: c, net: net}
-	m.lease = lease{c: c, net: net, until: clockBase + Forever, down: true}
-	m.moves = transfers{c: c, net: net}
-	m.slots = ownership{c: c, net: net, health: health, lease: &m.lease, moves: &m.moves}
-	m.members = membership{c: c, net: net, health: health}
-	m.election = election{c: c, net: net, health: health, slots: &m.slots}
-	m.handover = handover{c: c, net: net, health: health}
-	m.Admin = Admin{c: c, members: &m.members, slots: &m.slots, election: &m.election, handover: &m.handover}
+	m := &Machine{c: core{
+		random:    random,
+		newID:     newID,
+		now:       clockBase,
+		down:      true,
+		disowned:  noSlots,
+		byID:      map[string]*node{},
+		bans:      map[string]ban{},
+		migrating: openSlots{},
+		importing: openSlots{},
+	}}
+	m.connectParts()
+
+	c := &m.c
 	if saved == nil {
 		c.myself = c.add(newID(), wire.Myself|wire.Primary)
 		c.myself.shard = newID()
@@ -52,62 +57,97 @@ func New(saved *nodesconf.File, s Settings, newID func() string, random *rng.Sou
 		restore(c, saved)
 		c.noticef("Node configuration loaded, I'm %s", c.myself.id)
 	}
+
 	m.Configure(s)
 	if saved != nil && !saved.Disputed.Empty() {
-		m.moves.grant(nil, new(saved.Disputed))
+		m.transfers.grant(nil, new(saved.Disputed))
 	}
-	c.promise()
+	c.saveBeforeSending()
 	return m
+}
+
+// connectParts gives each part the others that it uses.
+func (m *Machine) connectParts() {
+	c := &m.c
+	m.net = network{c: c}
+	m.detector = detector{c: c, net: &m.net}
+	m.lease = lease{c: c, net: &m.net, until: unlimited, wasDown: true}
+	m.transfers = transfers{c: c, net: &m.net}
+	m.ownership = ownership{c: c, net: &m.net, detector: &m.detector, lease: &m.lease, transfers: &m.transfers}
+	m.members = membership{c: c, net: &m.net, detector: &m.detector}
+	m.election = election{c: c, net: &m.net, detector: &m.detector, ownership: &m.ownership}
+	m.manual = manualFailover{c: c, net: &m.net, detector: &m.detector}
+	m.Admin = Admin{
+		c:         c,
+		net:       &m.net,
+		transfers: &m.transfers,
+		ownership: &m.ownership,
+		members:   &m.members,
+		election:  &m.election,
+		manual:    &m.manual,
+	}
 }
 
 // Configure replaces the settings.
 func (m *Machine) Configure(s Settings) {
 	c, me := &m.c, m.c.myself
-	addr, flags := s.Address, me.flags&^wire.NoFailover
+
+	addr := s.Address
 	if c.settings.Address.IP == "" {
-		addr.IP = cmp.Or(addr.IP, me.addr.IP)
+		addr.IP = cmp.Or(addr.IP, me.addr.IP) // keep the IP that the node has learned from others
 	}
+	flags := me.flags &^ wire.NoFailover
 	if s.NoFailover {
 		flags |= wire.NoFailover
 	}
 	if addr != me.addr || flags != me.flags {
-		me.addr, me.flags = addr, flags
+		me.addr = addr
+		me.flags = flags
 		c.changed()
 		c.announce(nextTick)
 	}
+
 	if s != c.settings {
-		c.settings, m.assessed = s, 0
+		c.settings = s
+		m.assessedView = 0 // cluster_state depends on the settings
 	}
 }
 
 // At begins a step. now is on a monotonic clock, and wall is the time since 1970.
 func (m *Machine) At(now, wall time.Duration) {
 	c := &m.c
-	c.now, c.toWall = clockBase+now, wall-now-clockBase
-	if stall := c.since(m.assessedAt); stall > 2*TickPeriod {
+	c.now = clockBase + now
+	c.toWall = wall - c.now
+	if stall := c.since(m.assessedAt); stall > minStall {
 		m.lease.onStall(stall)
 		m.assess()
 	}
 }
 
+func (m *Machine) started() bool { return m.detector.startedAt != 0 }
+
+// assess updates cluster_state and the lease.
 func (m *Machine) assess() {
-	if m.health.startedAt != 0 {
-		m.health.assess()
-		m.lease.review()
-		m.assessed, m.assessedAt = m.c.revisions.View, m.c.now
+	if !m.started() {
+		return
 	}
+	m.detector.assess()
+	m.lease.review()
+	m.assessedView = m.c.revisions.View
+	m.assessedAt = m.c.now
 }
 
 // Start precedes the first Tick and the first link. dataLost says that the server found nothing
 // to load.
 func (m *Machine) Start(dataLost bool) {
 	c := &m.c
-	m.health.startedAt, m.health.downUntil = c.now, c.now+startDelay
-	m.moves.start()
+	m.detector.startedAt = c.now
+	m.detector.downUntil = c.now + startDelay
+	m.transfers.start()
 	m.lease.until = 0 // it may have been replaced while it was down
-	c.data.lost = dataLost && c.myself.votes() && len(c.myself.replicas) > 0
+	c.data.lost = dataLost && c.myself.isVoter() && len(c.myself.replicas) > 0
 	for _, n := range c.nodes {
-		n.greetedAt = c.now
+		n.lastMeetAt = c.now
 	}
 	m.assess()
 }
@@ -125,83 +165,99 @@ func (m *Machine) Role() Role {
 func (m *Machine) Lease() Lease { return Lease{Until: m.lease.until - clockBase, Term: m.c.term} }
 
 // Observe reports the state of replication. The driver calls it about once per tick, after it has
-// applied a new Role, and as often as it can while the machine is Impatient.
+// applied a new Role, and as often as it can while WantsFastTick is true.
 func (m *Machine) Observe(r Replication) {
 	c := &m.c
 	if r.Following != m.Role().Primary {
 		return // the driver has yet to apply the role
 	}
-	wasHeld, offset := c.data.WritesHeld, c.offset()
+
+	wasHeld := c.data.WritesHeld
+	oldOffset := c.offset()
 	c.data.Replication = r
 	switch {
 	case r.LinkUp:
-		c.data.currentAt, c.data.foreign, c.data.diverged = c.now-r.Silence, false, false
+		c.data.currentAt = c.now - r.Silence
+		c.data.foreign = false
+		c.data.diverged = false
 	case r.Following == "" && !c.down:
 		c.data.currentAt = c.now
 	}
+
 	if !wasHeld {
-		m.handover.sendOffset()
+		m.manual.sendOffset()
 	}
-	if r.LinkUp && offset == 0 && c.offset() != 0 {
+	if r.LinkUp && oldOffset == 0 && c.offset() != 0 {
 		c.announce(nextTick) // CLUSTER SLOTS lists a replica from now on
 	}
 }
 
 // WantsFastTick reports whether a primary holds writes back until this replica has caught up.
-func (m *Machine) WantsFastTick() bool {
-	h := &m.handover
-	return h.standing() && h.target >= 0 && !h.ready()
+func (m *Machine) WantsFastTick() bool { return m.manual.catchingUp() }
+
+// Tick lets time pass. The driver calls it every TickPeriod.
+func (m *Machine) Tick() {
+	c := &m.c
+	m.checkNodes()
+	m.net.pingRandomNode()
+	m.members.expireBans()
+	m.manual.sendOffset()
+	m.manual.resignIfEmpty()
+	m.assess()
+	m.ownership.leaveReplicaChain()
+	m.ownership.resolveCollision()
+
+	if orphan := orphanToJoin(c); orphan != nil && !m.manual.isCandidate() {
+		c.noticef("Migrating to orphaned primary %s in shard %s", orphan, orphan.shard)
+		m.ownership.follow(orphan)
+	}
+	if c.announcement == nextTick {
+		c.announcement = atOnce
+	}
 }
 
-// Tick lets time pass.
-func (m *Machine) Tick() {
+// checkNodes looks after the handshake, the link and the health of each other node.
+func (m *Machine) checkNodes() {
 	c := &m.c
 	m.net.suspects = m.net.suspects[:0]
 	for _, n := range c.nodes {
-		if n == c.myself || !m.members.tend(n) {
+		if n == c.myself {
 			continue
 		}
-		m.net.tend(n)
-		if !n.is(wire.Handshake) {
-			m.health.watch(n)
+		if m.members.handshakeOverdue(n) {
+			m.members.abandonHandshake(n)
+			continue
 		}
-	}
-	m.net.tick()
-	m.members.expireBans()
-	m.handover.sendOffset()
-	m.handover.resignIfEmpty()
-	m.assess()
-	m.slots.flatten()
-	m.slots.resolveCollision()
-	if orphan := orphanToJoin(c); orphan != nil && !m.handover.standing() {
-		c.noticef("Migrating to orphaned primary %s in shard %s", orphan, orphan.shard)
-		m.slots.follow(orphan)
-	}
-	if c.news == nextTick {
-		c.news = atOnce
+		m.members.meetAgainIfUnknown(n)
+		m.net.maintainLink(n)
+		if !n.is(wire.Handshake) {
+			m.detector.check(n)
+		}
 	}
 }
 
 // Actions ends a step, and returns what the driver has to do. The caller owns the slice.
 func (m *Machine) Actions() []Action {
 	c := &m.c
-	if m.health.startedAt != 0 {
-		m.handover.review()
-		m.election.advance(m.handover.ready())
+	if m.started() {
+		m.manual.review()
+		m.election.advance(m.manual.ready())
 	}
-	m.moves.review()
-	if m.assessed != c.revisions.View {
+	m.transfers.review()
+
+	if m.assessedView != c.revisions.View {
 		m.assess()
-	} else if m.lease.doubt != nil {
+	} else if m.lease.confirmation != nil {
 		m.lease.review()
 	}
-	if c.news == atOnce {
-		c.news = noNews
-		m.net.tell(c.nodes)
+	if c.announcement == atOnce {
+		c.announcement = notNeeded
+		m.net.sendPongs(c.nodes)
 	}
 	if invariant.Enabled {
 		m.Verify()
 	}
+
 	actions := c.actions
 	c.actions = nil
 	return actions
@@ -209,7 +265,7 @@ func (m *Machine) Actions() []Action {
 
 // Verify panics unless the invariants in the package comment hold. It may follow Actions, which
 // calls it by itself in builds with invariants. It takes time only after a change.
-func (m *Machine) Verify() { m.verified = verify(&m.c, &m.moves, m.verified) }
+func (m *Machine) Verify() { m.verified = verify(&m.c, &m.transfers, m.verified) }
 
 // Accept returns the link for a connection that another node has opened.
 func (m *Machine) Accept(remoteIP, localIP string) *Link {

@@ -6,105 +6,128 @@ import (
 	"sigrun/internal/cluster/wire"
 )
 
-// handover is a failover in which the primary takes part.
+// manualFailover is a failover in which the primary takes part.
 //
-// For CLUSTER FAILOVER, the replica sends MFSTART. The primary holds writes back and announces its
-// offset. The replica stands once it has reached that offset, so no write is lost.
+// CLUSTER FAILOVER works as in Valkey. The replica sends MFSTART. The primary holds writes back, and
+// announces its offset in heartbeats that are marked as paused. The replica asks for votes once it
+// has reached that offset, so no write is lost. With FORCE it asks at once.
 //
-// A primary that has restarted without its data declares itself failed, so that a replica takes
-// over instead of copying the empty data set.
-type handover struct {
-	c      *core
-	net    *network
-	health *detector
+// In Sigrun, a primary that has restarted without its data also declares itself failed, so that a
+// replica takes over instead of copying the empty data set.
+type manualFailover struct {
+	c        *core
+	net      *network
+	detector *detector
 
-	peer      *node // the other side of a manual failover; nil without one
+	peer      *node // the other side; nil without a manual failover
 	asPrimary bool
 	deadline  instant
-	target    int64 // the offset of the paused primary; -1 until it is known
-	forced    bool  // the replica stands without catching up
+	target    int64 // the offset of the paused primary, or unknownOffset
+	forced    bool  // the replica does not catch up first
 
-	resigned bool
+	resigned bool // this primary has logged that it has no data
 }
 
+const unknownOffset = -1
+
 // request begins a manual failover on a replica.
-func (h *handover) request(forced bool) {
-	c := h.c
-	h.peer, h.deadline, h.target, h.forced = c.myself.primary, c.now+c.settings.ManualTimeout, -1, forced
-	h.asPrimary = false
+func (f *manualFailover) request(forced bool) {
+	c := f.c
+	f.peer = c.myself.primary
+	f.asPrimary = false
+	f.deadline = c.now + c.settings.ManualTimeout
+	f.target = unknownOffset
+	f.forced = forced
 	if !forced {
-		h.net.send(h.peer.out, h.net.packet(wire.ManualStart))
+		f.net.send(f.peer.out, f.net.packet(wire.ManualStart))
 	}
 }
 
 // onRequest begins a manual failover on a primary. The pause lasts twice as long as the replica
 // tries, so that the news of a late victory still arrives in time.
-func (h *handover) onRequest(replica *node) {
-	c := h.c
+func (f *manualFailover) onRequest(replica *node) {
+	c := f.c
 	if replica.primary != c.myself || !c.myself.is(wire.Primary) {
 		return
 	}
-	if c.paused && replica != h.peer && h.deadline-c.now > c.settings.ManualTimeout {
-		c.noticef("Manual failover requested by replica %s, but one to %s is in progress.", replica, h.peer)
+	peerStillTries := c.paused && f.deadline-c.now > c.settings.ManualTimeout
+	if peerStillTries && replica != f.peer {
+		c.noticef("Manual failover requested by replica %s, but one to %s is in progress.", replica, f.peer)
 		return
 	}
+
 	c.noticef("Manual failover requested by replica %s.", replica)
-	h.peer, h.deadline, h.asPrimary, c.paused = replica, c.now+2*c.settings.ManualTimeout, true, true
-	h.sendOffset()
+	f.peer = replica
+	f.asPrimary = true
+	f.deadline = c.now + 2*c.settings.ManualTimeout
+	c.paused = true
+	f.sendOffset()
 }
 
-func (h *handover) sendOffset() {
-	if h.c.paused && h.c.data.WritesHeld {
-		h.net.ping(h.peer)
+// sendOffset tells the replica how far it has to get, once that is known.
+func (f *manualFailover) sendOffset() {
+	if f.c.offsetIsFinal() {
+		f.net.ping(f.peer)
 	}
 }
 
-func (h *handover) onPaused(sender *node, offset int64) {
-	if h.standing() && sender == h.peer && offset > h.target {
-		h.target = offset
-		h.c.noticef("Received replication offset for paused primary manual failover: %d", offset)
+func (f *manualFailover) onPaused(sender *node, offset int64) {
+	if f.isCandidate() && sender == f.peer && offset > f.target {
+		f.target = offset
+		f.c.noticef("Received replication offset for paused primary manual failover: %d", offset)
 	}
 }
 
-// standing reports whether this replica is in a manual failover.
-func (h *handover) standing() bool {
-	return h.peer != nil && h.peer == h.c.myself.primary && !h.asPrimary
+// isCandidate reports whether this node is the replica in a manual failover.
+func (f *manualFailover) isCandidate() bool {
+	return f.peer != nil && f.peer == f.c.myself.primary && !f.asPrimary
 }
 
 // ready reports whether this replica may ask for votes.
-func (h *handover) ready() bool {
-	d := &h.c.data
-	return h.standing() && (h.forced || d.LinkUp && d.Offset == h.target)
+func (f *manualFailover) ready() bool {
+	caughtUp := f.c.data.LinkUp && f.c.data.Offset == f.target
+	return f.isCandidate() && (f.forced || caughtUp)
+}
+
+// catchingUp reports whether the primary has paused, and waits for this replica.
+func (f *manualFailover) catchingUp() bool {
+	return f.isCandidate() && f.target != unknownOffset && !f.ready()
 }
 
 // review ends a manual failover that is done or has timed out.
-func (h *handover) review() {
-	switch c := h.c; {
-	case h.peer == nil:
-	case h.asPrimary && !c.paused || !h.asPrimary && !h.standing():
-		h.peer = nil
-	case c.now > h.deadline:
+func (f *manualFailover) review() {
+	c := f.c
+	if f.peer == nil {
+		return
+	}
+	running := f.isCandidate() || f.asPrimary && c.paused
+	switch {
+	case !running:
+		f.peer = nil
+	case c.now > f.deadline:
 		c.warnf("Manual failover timed out.")
-		h.peer, c.paused = nil, false
+		f.peer = nil
+		c.paused = false
 	}
 }
 
 // resignIfEmpty offers the slots of a primary without data to its replicas, for a limited time.
-func (h *handover) resignIfEmpty() {
-	c, me := h.c, h.c.myself
+func (f *manualFailover) resignIfEmpty() {
+	c, me := f.c, f.c.myself
 	if !c.data.lost {
 		return
 	}
-	hasData := slices.ContainsFunc(me.replicas, func(r *node) bool { return eligible(r) && r.offset > 0 })
-	unknown := slices.ContainsFunc(me.replicas, func(r *node) bool { return r.unanswered })
-	switch age := c.since(h.health.startedAt); {
-	case hasData && age < startDelay+c.settings.NodeTimeout:
-		if !h.resigned {
+
+	replicaHasData := slices.ContainsFunc(me.replicas, func(r *node) bool { return eligible(r) && r.offset > 0 })
+	allAnswered := !slices.ContainsFunc(me.replicas, func(r *node) bool { return r.unanswered })
+	switch uptime := c.since(f.detector.startedAt); {
+	case replicaHasData && uptime < startDelay+c.settings.NodeTimeout:
+		if !f.resigned {
 			c.warnf("This primary has started without data, but a replica still has it. Asking for a failover.")
 		}
-		h.resigned = true
-		h.health.declareFailed(me)
-	case !unknown || age > startDelay:
+		f.resigned = true
+		f.detector.broadcastFail(me)
+	case allAnswered || uptime > startDelay:
 		c.data.lost = false
 	}
 }

@@ -12,10 +12,16 @@ import (
 )
 
 // membership decides which nodes belong to the cluster, and where they are.
+//
+// As in the Redis Cluster specification ("Node handshake"), a node joins in one of two ways. An
+// operator's CLUSTER MEET starts a handshake: we know only an address, send a MEET there, and learn
+// the node's ID from its PONG. Its side does the same with our address. Or a member gossips about
+// the node, and we believe that. A PING from an unknown node gets a PONG and nothing else, so two
+// clusters never merge by accident.
 type membership struct {
-	c      *core
-	net    *network
-	health *detector
+	c        *core
+	net      *network
+	detector *detector
 
 	knowsOwnIP bool // it was confirmed since the start; a container may come back with another
 }
@@ -35,20 +41,23 @@ func (m *membership) handshakeTimeout() time.Duration {
 	return max(m.c.settings.NodeTimeout, time.Second)
 }
 
-func (m *membership) locate(n *node, e wire.Endpoint) {
+// setEndpoint is the reverse of network.endpoint.
+func (m *membership) setEndpoint(n *node, e wire.Endpoint) {
 	a := &n.addr
-	a.IP, a.Port, a.TLSPort, a.BusPort = e.IP, int(e.Port), int(e.SecondPort), int(e.BusPort)
+	a.IP = e.IP
+	a.BusPort = int(e.BusPort)
+	a.Port, a.TLSPort = int(e.Port), int(e.SecondPort)
 	if m.c.settings.TLS {
 		a.Port, a.TLSPort = a.TLSPort, a.Port
 	}
 }
 
-// relocate gives a known node the address e.
+// relocate gives a known node the address e, and connects to it there.
 func (m *membership) relocate(n *node, e wire.Endpoint) {
 	if e == m.net.endpoint(n) || e.IP == "" {
 		return
 	}
-	m.locate(n, e)
+	m.setEndpoint(n, e)
 	n.flags &^= wire.NoAddress
 	m.net.close(n.out)
 	n.dialedAt = 0
@@ -56,18 +65,18 @@ func (m *membership) relocate(n *node, e wire.Endpoint) {
 	m.c.noticef("Address updated for node %s, now %s:%d", n, e.IP, e.Port)
 }
 
-// admit adds a node and dials it. It returns nil if the table is full.
-func (m *membership) admit(id string, flags wire.Flags, e wire.Endpoint) *node {
+// add adds a node and dials it. It returns nil if the table is full.
+func (m *membership) add(id string, flags wire.Flags, e wire.Endpoint) *node {
 	if len(m.c.nodes) >= maxNodes {
 		return nil
 	}
 	n := m.c.add(id, flags)
-	m.locate(n, e)
+	m.setEndpoint(n, e)
 	m.net.dial(n)
 	return n
 }
 
-// beginHandshake adds a nameless node at e. It returns nil if there already is one.
+// beginHandshake adds a node at e, with a random ID for now. It returns nil if there already is one.
 func (m *membership) beginHandshake(e wire.Endpoint, flags wire.Flags) *node {
 	same := func(n *node) bool {
 		return n.is(wire.Handshake) && n.addr.IP == e.IP && n.addr.BusPort == int(e.BusPort)
@@ -75,7 +84,7 @@ func (m *membership) beginHandshake(e wire.Endpoint, flags wire.Flags) *node {
 	if slices.ContainsFunc(m.c.nodes, same) {
 		return nil
 	}
-	return m.admit(m.c.newID(), wire.Handshake|flags, e)
+	return m.add(m.c.newID(), wire.Handshake|flags, e)
 }
 
 func (m *membership) remove(n *node) {
@@ -94,25 +103,33 @@ func (m *membership) learnOwnIP(ip string) {
 	}
 }
 
-// onGreeting handles a PING or MEET on an inbound link. sender is nil for a stranger.
-func (m *membership) onGreeting(l *Link, sender *node, p *wire.Packet) {
-	c, me, e := m.c, m.c.myself, p.Endpoint
-	e.IP = cmp.Or(e.IP, l.remoteIP)
-	meets := p.Type == wire.Meet
+// onPingOrMeet handles a PING or MEET on an inbound link. sender is nil for an unknown node.
+func (m *membership) onPingOrMeet(l *Link, sender *node, p *wire.Packet) {
+	c, me := m.c, m.c.myself
+
 	// A forgotten node that still runs sends MEET by itself. If it was reset, an operator did.
-	if wasReset := len(p.Gossip) == 0 && p.Primary == "" && p.Slots.Empty(); c.banned(p.Sender) && !wasReset {
+	wasReset := len(p.Gossip) == 0 && p.Primary == "" && p.Slots.Empty()
+	if c.banned(p.Sender) && !wasReset {
 		return
 	}
-	if meets || !m.knowsOwnIP && sender != nil || me.addr.IP == "" && len(c.nodes) > 1 {
+
+	// The address at which others reach this node is the local end of their links.
+	isMeet := p.Type == wire.Meet
+	firstFromMember := sender != nil && !m.knowsOwnIP
+	lacksIP := me.addr.IP == "" && len(c.nodes) > 1
+	if isMeet || firstFromMember || lacksIP {
 		m.learnOwnIP(l.localIP)
 	}
+
+	e := p.Endpoint
+	e.IP = cmp.Or(e.IP, l.remoteIP)
 	switch {
 	case sender != nil:
 		m.relocate(sender, e)
-		if meets && sender.out != nil && c.since(sender.out.createdAt) > m.handshakeTimeout() {
+		if isMeet && sender.out != nil && c.since(sender.out.createdAt) > m.handshakeTimeout() {
 			m.net.close(sender.out) // it sees no link from us
 		}
-	case meets && l.node == nil && p.Sender != me.id:
+	case isMeet && l.node == nil && p.Sender != me.id:
 		if n := m.beginHandshake(e, l.abilities); n != nil {
 			m.net.bind(l, n)
 		}
@@ -120,79 +137,115 @@ func (m *membership) onGreeting(l *Link, sender *node, p *wire.Packet) {
 	}
 }
 
-// identify checks who has answered on an outbound link. It returns nil if that ends the link.
+// identify checks who has sent a PONG on an outbound link. It returns nil if that ends the link.
 func (m *membership) identify(l *Link, p *wire.Packet) *node {
-	c, n := m.c, l.node
-	switch known := c.byID[p.Sender]; {
+	n := l.node
+	known := m.c.byID[p.Sender]
+	switch {
 	case n.is(wire.Handshake) && known != nil:
-		if known != c.myself {
-			e := p.Endpoint
-			e.IP = cmp.Or(e.IP, n.addr.IP)
-			m.relocate(known, e)
-		}
-		m.remove(n)
+		m.mergeHandshake(n, known, p.Endpoint)
 		return nil
 	case n.is(wire.Handshake):
-		c.rename(n, p.Sender)
-		n.flags = n.flags&^wire.Handshake | p.Flags&wire.Primary
-		if b, ok := c.bans[n.id]; ok {
-			c.bans[n.id] = ban{until: b.until, lifted: true}
-		}
-		c.noticef("Successfully completed handshake with %s", n)
-		m.net.tell(c.nodes, n)
+		m.completeHandshake(n, p)
 	case known != n:
-		c.noticef("PONG contains mismatching sender ID. About node %s in shard %s", n, n.shard)
-		n.flags |= wire.NoAddress
-		m.locate(n, wire.Endpoint{})
-		m.net.close(l)
-		m.health.markFailed(n)
-		m.health.declareFailed(n)
+		m.dropAddress(l)
 		return nil
 	}
 	return n
 }
 
-// onGossip handles what sender says about others. sender is nil for a stranger's MEET.
-func (m *membership) onGossip(sender *node, entries []wire.Gossip) {
+// mergeHandshake ends the handshake n, which has reached a node that is in the table already.
+func (m *membership) mergeHandshake(n, known *node, e wire.Endpoint) {
+	if known != m.c.myself {
+		e.IP = cmp.Or(e.IP, n.addr.IP)
+		m.relocate(known, e)
+	}
+	m.remove(n)
+}
+
+// completeHandshake makes n a member, and tells all nodes of it.
+func (m *membership) completeHandshake(n *node, p *wire.Packet) {
 	c := m.c
+	c.rename(n, p.Sender)
+	n.flags &^= wire.Handshake
+	n.flags |= p.Flags & wire.Primary
+	if b, ok := c.bans[n.id]; ok {
+		c.bans[n.id] = ban{until: b.until, lifted: true}
+	}
+	c.noticef("Successfully completed handshake with %s", n)
+	m.net.sendPongs(c.nodes, n)
+}
+
+// dropAddress gives up the address that l leads to, because another node answers there now.
+func (m *membership) dropAddress(l *Link) {
+	n := l.node
+	m.c.noticef("PONG contains mismatching sender ID. About node %s in shard %s", n, n.shard)
+	n.flags |= wire.NoAddress
+	m.setEndpoint(n, wire.Endpoint{})
+	m.net.close(l)
+	m.detector.markFailed(n)
+	m.detector.broadcastFail(n)
+}
+
+// onGossip handles what sender says about others. sender is nil for the MEET of an unknown node,
+// which can only introduce further nodes.
+func (m *membership) onGossip(sender *node, entries []wire.Gossip) {
 	for i := range entries {
 		g := &entries[i]
-		switch n := c.byID[g.ID]; {
+		switch n := m.c.byID[g.ID]; {
 		case n == nil:
-			if !g.Flags.Any(wire.NoAddress|wire.Handshake) && g.Endpoint.IP != "" && !c.banned(g.ID) {
-				m.admit(g.ID, g.Flags&(wire.Primary|wire.Replica|wire.Failed|wire.NoFailover), g.Endpoint)
-			}
+			m.addFromGossip(g)
 		case sender != nil && !n.is(wire.Myself|wire.Handshake):
-			m.compare(sender, n, g)
+			m.updateFromGossip(sender, n, g)
 		}
 	}
 }
 
-// compare takes over what sender knows better about n.
-func (m *membership) compare(sender, n *node, g *wire.Gossip) {
-	c, failing := m.c, g.Flags.Any(wire.Suspected|wire.Failed)
-	if sender.votes() {
-		m.health.report(sender, n, failing)
+func (m *membership) addFromGossip(g *wire.Gossip) {
+	const believed = wire.Primary | wire.Replica | wire.Failed | wire.NoFailover
+	reachable := !g.Flags.Any(wire.NoAddress|wire.Handshake) && g.Endpoint.IP != ""
+	if reachable && !m.c.banned(g.ID) {
+		m.add(g.ID, g.Flags&believed, g.Endpoint)
 	}
-	switch {
-	case failing || g.Flags.Any(wire.NoAddress):
-	case n.failing(), n.heardAt == 0 && !n.connected() && g.PingSent == 0 && g.PongReceived != 0:
-		// Two nodes that have both moved can find each other only through a third.
+}
+
+// updateFromGossip takes over what sender knows better about n.
+func (m *membership) updateFromGossip(sender, n *node, g *wire.Gossip) {
+	c := m.c
+	failing := g.Flags.Any(wire.Suspected | wire.Failed)
+	if sender.isVoter() {
+		m.detector.onReport(sender, n, failing)
+	}
+	if failing || g.Flags.Any(wire.NoAddress) {
+		return
+	}
+
+	// Two nodes that have both moved can find each other only through a third.
+	neverReached := n.heardAt == 0 && !n.connected()
+	senderReaches := g.PingSent == 0 && g.PongReceived != 0
+	if n.failing() || neverReached && senderReaches {
 		m.relocate(n, g.Endpoint)
-	case n.pingSent == 0 && m.health.countReports(n) == 0 && c.since(n.heardAt) < m.hearsayLimit():
-		if at := time.Duration(g.PongReceived)*time.Second - c.toWall; at <= c.now+clockTolerance {
-			n.pongAt = max(n.pongAt, min(at, c.now)) // this saves a ping
+		return
+	}
+
+	// If nobody doubts n, its answer to the sender counts as one to us. That saves a ping.
+	undoubted := n.pingSent == 0 && m.detector.countReports(n) == 0
+	if undoubted && c.since(n.heardAt) < m.gossipTrustTime() {
+		pongAt := time.Duration(g.PongReceived)*time.Second - c.toWall
+		if pongAt <= c.now+clockTolerance {
+			n.pongAt = max(n.pongAt, min(pongAt, c.now))
 		}
 	}
 }
 
-// hearsayLimit is how long gossip can stand in for a node's own word. Gossip says nothing about
-// roles and slots, so a missed announcement would otherwise be made up for only by chance.
-func (m *membership) hearsayLimit() time.Duration {
+// gossipTrustTime is how long gossip can replace a node's own heartbeats. Gossip says nothing about
+// roles and slots, so without a limit we would catch up on a missed change only by chance.
+func (m *membership) gossipTrustTime() time.Duration {
+	const perNode = time.Second / 2
 	if len(m.c.nodes) <= smallCluster {
 		return 0
 	}
-	return m.c.settings.NodeTimeout + time.Duration(len(m.c.nodes))*time.Second/2
+	return m.c.settings.NodeTimeout + time.Duration(len(m.c.nodes))*perNode
 }
 
 // onExtensions takes over the labels and the shard of sender.
@@ -201,6 +254,7 @@ func (m *membership) onExtensions(sender *node, p *wire.Packet) {
 	if e.ShardID != "" && p.Primary == "" {
 		m.c.setShard(sender, e.ShardID)
 	}
+
 	// A node sends no extensions at all until it has learned that we read them.
 	withheld := p.Marks&wire.Extended != 0 && e.ShardID == "" && e.Labels == topology.Labels{}
 	if !withheld && sender.addr.Labels != e.Labels {
@@ -209,12 +263,17 @@ func (m *membership) onExtensions(sender *node, p *wire.Packet) {
 	}
 }
 
+// onBans forgets the nodes that another node has forgotten, so one CLUSTER FORGET reaches all.
 func (m *membership) onBans(bans []wire.Ban) {
 	c := m.c
 	for _, b := range bans {
-		until := c.now + time.Duration(min(b.Seconds, math.MaxInt32))*time.Second
 		n := c.member(b.ID)
-		if n != nil && n != c.myself && n != c.myself.primary && until > c.bans[b.ID].until+banTolerance {
+		if n == nil || n == c.myself || n == c.myself.primary {
+			continue
+		}
+		until := c.now + time.Duration(min(b.Seconds, math.MaxInt32))*time.Second
+		isNew := until > c.bans[b.ID].until+banTolerance // and not the echo of a ban that was lifted
+		if isNew {
 			m.forget(n, until)
 		}
 	}
@@ -227,22 +286,26 @@ func (m *membership) forget(n *node, until instant) {
 	m.remove(n)
 }
 
-// tend gives up a handshake that takes too long, and greets a node that does not seem to know
-// us. It reports whether n is still in the table.
-func (m *membership) tend(n *node) bool {
-	switch c := m.c; {
-	case n.is(wire.Handshake) && c.since(n.addedAt) > m.handshakeTimeout():
-		c.warnf("Clusterbus handshake timeout %s:%d", n.addr.IP, n.addr.BusPort)
-		m.remove(n)
-		return false
-	case n.in == nil && n.connected() && n.is(wire.MeetsAgain) && !n.failing() && c.since(n.greetedAt) > m.handshakeTimeout():
-		c.noticef("Sending MEET packet to node %s because there is no inbound link for it", n)
+func (m *membership) expireBans() {
+	maps.DeleteFunc(m.c.bans, func(_ string, b ban) bool { return m.c.since(b.until) > banTolerance })
+}
+
+func (m *membership) handshakeOverdue(n *node) bool {
+	return n.is(wire.Handshake) && m.c.since(n.addedAt) > m.handshakeTimeout()
+}
+
+func (m *membership) abandonHandshake(n *node) {
+	m.c.warnf("Clusterbus handshake timeout %s:%d", n.addr.IP, n.addr.BusPort)
+	m.remove(n)
+}
+
+// meetAgainIfUnknown repeats the MEET if n answers but opens no link to us. Its side of the
+// handshake may have timed out.
+func (m *membership) meetAgainIfUnknown(n *node) {
+	oneSided := n.in == nil && n.connected() && !n.failing()
+	if oneSided && n.is(wire.MeetsAgain) && m.c.since(n.lastMeetAt) > m.handshakeTimeout() {
+		m.c.noticef("Sending MEET packet to node %s because there is no inbound link for it", n)
 		n.flags |= wire.MustMeet
 		m.net.ping(n)
 	}
-	return true
-}
-
-func (m *membership) expireBans() {
-	maps.DeleteFunc(m.c.bans, func(_ string, b ban) bool { return m.c.since(b.until) > banTolerance })
 }

@@ -10,21 +10,28 @@ import (
 )
 
 // network keeps a link to every node, and builds the packets that go out.
+//
+// It sends heartbeats as the Redis Cluster specification describes under "Heartbeat and gossip
+// messages". Once a second it pings a random node, and it pings any node whose last answer is older
+// than half the node timeout. The receiver answers with a PONG. Both packets say what the sender is
+// and which slots it claims. Both also carry gossip: the address and health of about a tenth of the
+// other nodes. So news of a node spreads without each node asking each other one.
 type network struct {
 	c        *core
 	debug    Debug
-	suspects []*node // as of the last tick
+	suspects []*node // the nodes that were PFAIL at the last tick
 	ticks    int
-	pings    uint64 // how many were sent
+	pings    uint64 // how many were sent; it also numbers them
 }
 
 const (
+	// abilities are the optional parts of the protocol, all of which Sigrun knows.
 	abilities = wire.ReadsExtensions | wire.ReadsLight | wire.MeetsAgain
 
-	leastGossip     = 3  // entries in a heartbeat
+	minGossip       = 3  // entries in a heartbeat
 	randomPingTicks = 10 // between two pings of a random node
-	randomPingDraws = 5
-	dialsPerTimeout = 20
+	randomPingDraws = 5  // nodes among which such a ping picks the one that has been silent longest
+	dialsPerTimeout = 20 // attempts to reach a node within one node timeout
 )
 
 // close closes l, which may be nil.
@@ -32,32 +39,40 @@ func (t *network) close(l *Link) {
 	if l == nil || l.closed {
 		return
 	}
-	l.open, l.closed = false, true
+	l.open = false
+	l.closed = true
 	t.c.do(Hangup{l})
+
 	switch n := l.node; {
 	case n == nil:
 	case l.inbound:
-		n.in, n.greetedAt = nil, t.c.now
+		n.in = nil
+		n.lastMeetAt = t.c.now
 	default:
-		// A node that cannot be pinged must time out like one that does not answer.
-		n.out, n.pingSent = nil, cmp.Or(n.pingSent, t.c.now)
+		n.out = nil
+		t.expectAnswer(n) // a node that cannot be pinged must time out like one that does not answer
 	}
 }
+
+// expectAnswer starts the timeout of n, unless it is running.
+func (t *network) expectAnswer(n *node) { n.pingSent = cmp.Or(n.pingSent, t.c.now) }
 
 // bind records that an inbound link comes from n.
 func (t *network) bind(l *Link, n *node) {
 	t.close(n.in)
-	l.node, n.in = n, l
+	l.node = n
+	n.in = l
 	n.dialedAt = 0 // it is back, so dial it at the next tick
 }
 
 func (t *network) dial(n *node) {
-	c := t.c
 	if n.is(wire.NoAddress) || t.debug.NoReconnect {
 		return
 	}
-	n.out, n.dialedAt, n.pingSent = &Link{node: n, createdAt: c.now}, c.now, cmp.Or(n.pingSent, c.now)
-	c.do(Dial{n.out, n.addr.IP, n.addr.BusPort})
+	n.out = &Link{node: n, createdAt: t.c.now}
+	n.dialedAt = t.c.now
+	t.expectAnswer(n)
+	t.c.do(Dial{n.out, n.addr.IP, n.addr.BusPort})
 }
 
 // send drops p unless l is open.
@@ -75,24 +90,39 @@ func (t *network) broadcast(p *wire.Packet) {
 	}
 }
 
+// endpoint returns the address of n as packets carry it.
 func (t *network) endpoint(n *node) wire.Endpoint {
-	a, tls := &n.addr, t.c.settings.TLS
-	return wire.Endpoint{IP: a.IP, Port: uint16(a.NodePort(tls)), SecondPort: uint16(a.NodePort(!tls)), BusPort: uint16(a.BusPort)}
+	tls := t.c.settings.TLS
+	return wire.Endpoint{
+		IP:         n.addr.IP,
+		Port:       uint16(n.addr.NodePort(tls)),
+		SecondPort: uint16(n.addr.NodePort(!tls)),
+		BusPort:    uint16(n.addr.BusPort),
+	}
 }
 
 // packet returns a packet with this node's header.
 func (t *network) packet(kind wire.Type) *wire.Packet {
 	c, me := t.c, t.c.myself
-	p := &wire.Packet{Type: kind, Header: wire.Header{Sender: me.id, Endpoint: t.endpoint(me), Flags: me.flags | abilities,
-		CurrentEpoch: c.currentEpoch, ConfigEpoch: me.leader().epoch, Slots: me.leader().slots, Offset: c.offset(), Down: c.down}}
-	p.Endpoint.IP = c.settings.Address.IP
+	p := &wire.Packet{Type: kind, Header: wire.Header{
+		Sender:       me.id,
+		Endpoint:     t.endpoint(me),
+		Flags:        me.flags | abilities,
+		CurrentEpoch: c.currentEpoch,
+		ConfigEpoch:  me.primaryOrSelf().epoch,
+		Slots:        me.primaryOrSelf().slots,
+		Offset:       c.offset(),
+		Down:         c.down,
+	}}
+	p.Endpoint.IP = c.settings.Address.IP // only a configured IP; without one, the receiver takes the socket's
+
 	if me.primary != nil {
 		p.Primary = me.primary.id
 		if me.primary.is(wire.Failed) {
 			p.Flags |= wire.PrimaryFailed
 		}
 	}
-	if c.paused && c.data.WritesHeld {
+	if c.offsetIsFinal() {
 		p.Marks |= wire.Paused
 	}
 	return p
@@ -106,22 +136,25 @@ func (t *network) heartbeat(l *Link, kind wire.Type, about ...*node) {
 	p := t.packet(kind)
 	p.Marks |= wire.Extended
 	p.Gossip = t.gossip(l.node, about)
-	able := l.abilities
+
+	receiver := l.abilities
 	if l.node != nil {
-		able |= l.node.flags
+		receiver |= l.node.flags
 	}
-	if able.Any(wire.ReadsExtensions) {
-		p.Extensions = t.extensions(able)
+	if receiver.Any(wire.ReadsExtensions) {
+		p.Extensions = t.extensions(receiver)
 	}
 	t.send(l, p)
 }
 
+// ping sends a PING, or a MEET if n may not know this node.
 func (t *network) ping(n *node) {
 	kind := wire.Ping
 	if n.is(wire.MustMeet) {
-		kind, n.greetedAt = wire.Meet, t.c.now
+		kind = wire.Meet
+		n.lastMeetAt = t.c.now
 	}
-	n.pingSent = cmp.Or(n.pingSent, t.c.now)
+	t.expectAnswer(n)
 	if n.connected() {
 		t.pings++
 		n.out.pings = append(n.out.pings, t.pings)
@@ -129,8 +162,8 @@ func (t *network) ping(n *node) {
 	}
 }
 
-// tell sends this node's state to others, without asking for an answer.
-func (t *network) tell(nodes []*node, about ...*node) {
+// sendPongs tells nodes this node's state. A PONG that nobody has asked for gets no answer.
+func (t *network) sendPongs(nodes []*node, about ...*node) {
 	for _, n := range nodes {
 		if !n.is(wire.Handshake) {
 			t.heartbeat(n.out, wire.Pong, about...)
@@ -138,31 +171,35 @@ func (t *network) tell(nodes []*node, about ...*node) {
 	}
 }
 
-// update tells the other end of l which slots owner has.
-func (t *network) update(l *Link, owner *node) {
+// sendUpdate tells the other end of l which slots owner has.
+func (t *network) sendUpdate(l *Link, owner *node) {
 	p := t.packet(wire.Update)
 	p.Claim = wire.Claim{ID: owner.id, Epoch: owner.epoch, Slots: owner.slots.Without(t.c.disowned)}
 	t.send(l, p)
 }
 
-// gossip describes a run of nodes that begins at a random one, and all suspects.
+// gossip describes a run of nodes that begins at a random one, and the nodes in about. It also has
+// all suspects, because a FAIL needs recent reports from a majority.
 func (t *network) gossip(to *node, about []*node) []wire.Gossip {
 	c := t.c
-	wanted := max(leastGossip, len(c.nodes)*c.settings.GossipPercent/100)
+	wanted := max(minGossip, len(c.nodes)*c.settings.GossipPercent/100)
 	entries := make([]wire.Gossip, 0, wanted+len(t.suspects)+len(about))
 	add := func(n *node) {
 		if n != to && !n.is(wire.Myself|wire.Handshake|wire.NoAddress) {
-			entries = append(entries, wire.Gossip{ID: n.id, Endpoint: t.endpoint(n), Flags: n.flags,
-				PingSent: uint32(c.wall(n.pingSent) / time.Second), PongReceived: uint32(c.wall(n.pongAt) / time.Second)})
+			entries = append(entries, t.gossipAbout(n))
 		}
 	}
-	for i, start := 0, c.intn(len(c.nodes)); i < len(c.nodes) && len(entries) < wanted; i++ {
-		if n := c.nodes[(start+i)%len(c.nodes)]; !n.is(wire.Suspected) && (n.out != nil || n.votes()) {
+
+	start := c.intn(len(c.nodes))
+	for i := 0; i < len(c.nodes) && len(entries) < wanted; i++ {
+		n := c.nodes[(start+i)%len(c.nodes)]
+		matters := n.out != nil || n.isVoter()
+		if matters && !n.is(wire.Suspected) {
 			add(n)
 		}
 	}
 	for _, n := range t.suspects {
-		if c.byID[n.id] == n {
+		if c.contains(n) {
 			add(n)
 		}
 	}
@@ -172,18 +209,29 @@ func (t *network) gossip(to *node, about []*node) []wire.Gossip {
 	return entries
 }
 
+func (t *network) gossipAbout(n *node) wire.Gossip {
+	return wire.Gossip{
+		ID:           n.id,
+		Endpoint:     t.endpoint(n),
+		Flags:        n.flags,
+		PingSent:     uint32(t.c.wall(n.pingSent) / time.Second),
+		PongReceived: uint32(t.c.wall(n.pongAt) / time.Second),
+	}
+}
+
 func (t *network) extensions(receiver wire.Flags) wire.Extensions {
 	c := t.c
 	e := wire.Extensions{Labels: c.myself.addr.Labels, ShardID: c.myself.shard}
 	if !receiver.Any(wire.ReadsLight) {
-		e.Labels.ClientIPv4 = "" // this extension means something else to Redis 8
+		e.Labels.ClientIPv4 = "" // it may be Redis 8, to which this extension means something else
 	}
 	if len(c.bans) == 0 {
 		return e
 	}
 	for _, id := range slices.Sorted(maps.Keys(c.bans)) {
-		if left := (c.bans[id].until - c.now) / time.Second; left > 0 && c.banned(id) {
-			e.Bans = append(e.Bans, wire.Ban{ID: id, Seconds: uint64(left)})
+		secondsLeft := (c.bans[id].until - c.now) / time.Second
+		if secondsLeft > 0 && c.banned(id) {
+			e.Bans = append(e.Bans, wire.Ban{ID: id, Seconds: uint64(secondsLeft)})
 		}
 	}
 	return e
@@ -194,52 +242,73 @@ func (t *network) publish(kind wire.Type, channel, message []byte) {
 	light := &wire.Packet{Type: kind, Light: true, Channel: channel, Message: message}
 	var full *wire.Packet
 	for _, n := range t.c.nodes {
-		switch {
-		case !n.connected() || n.is(wire.Handshake) || kind == wire.PublishShard && n.shard != t.c.myself.shard:
-		case n.out.abilities.Any(wire.ReadsLight) && n.in != nil && n.out.pongAt > n.in.createdAt:
-			t.send(n.out, light) // it has answered since it knows us, so it knows whose link this is
-		default:
-			if full == nil {
-				full = t.packet(kind)
-				full.Channel, full.Message = channel, message
-			}
-			t.send(n.out, full)
+		inScope := kind != wire.PublishShard || n.shard == t.c.myself.shard
+		if !inScope || !n.connected() || n.is(wire.Handshake) {
+			continue
 		}
+		if takesLightPackets(n) {
+			t.send(n.out, light)
+			continue
+		}
+		if full == nil {
+			full = t.packet(kind)
+			full.Channel = channel
+			full.Message = message
+		}
+		t.send(n.out, full)
 	}
 }
 
-// tend dials n, pings it, or replaces a link that seems stuck.
-func (t *network) tend(n *node) {
-	c, timeout := t.c, t.c.settings.NodeTimeout
+// takesLightPackets reports whether n, which is connected, can tell who sends a packet without a
+// header. It can if it has answered on this link since it learned of us.
+func takesLightPackets(n *node) bool {
+	return n.out.abilities.Any(wire.ReadsLight) && n.in != nil && n.out.pongAt > n.in.createdAt
+}
+
+// maintainLink dials n, pings it, or replaces a link that seems stuck.
+func (t *network) maintainLink(n *node) {
+	c := t.c
 	switch {
 	case n.out == nil:
-		if c.since(n.dialedAt) >= timeout/dialsPerTimeout {
+		if c.since(n.dialedAt) >= c.settings.NodeTimeout/dialsPerTimeout {
 			t.dial(n)
 		}
 	case n.pingSent == 0:
 		if c.since(n.pongAt) > c.pingInterval() {
 			t.ping(n)
 		}
-	case c.since(n.out.createdAt) <= timeout:
-	case c.since(max(n.pingSent, n.heardAt)) > timeout/2, !n.out.open:
+	case c.since(n.out.createdAt) > c.settings.NodeTimeout:
+		t.chaseAnswer(n)
+	}
+}
+
+// chaseAnswer deals with a ping that has no answer yet. The fault may lie with the link alone, so
+// that is replaced halfway to the timeout.
+func (t *network) chaseAnswer(n *node) {
+	c := t.c
+	silence := c.since(max(n.pingSent, n.heardAt))
+	switch {
+	case silence > c.settings.NodeTimeout/2 || !n.out.open:
 		t.close(n.out)
-	case c.since(max(n.pingSent, n.dialedAt)) > timeout:
+	case c.since(max(n.pingSent, n.dialedAt)) > c.settings.NodeTimeout:
 		// It talks, but has not answered. If it has restarted unnoticed, a write ends the old link.
 		n.dialedAt = c.now
 		t.ping(n)
 	}
 }
 
-// tick pings, once a second, the longest silent of a few random nodes.
-func (t *network) tick() {
+// pingRandomNode is called every tick. Once a second, it pings one of a few random nodes.
+func (t *network) pingRandomNode() {
 	t.ticks++
 	if t.ticks%randomPingTicks != 0 || t.debug.NoRandomPing {
 		return
 	}
+
 	var oldest *node
 	for range randomPingDraws {
 		n := t.c.nodes[t.c.intn(len(t.c.nodes))]
-		if n.connected() && n.pingSent == 0 && (oldest == nil || n.pongAt < oldest.pongAt) {
+		idle := n.connected() && n.pingSent == 0
+		if idle && (oldest == nil || n.pongAt < oldest.pongAt) {
 			oldest = n
 		}
 	}

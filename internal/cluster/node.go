@@ -18,14 +18,16 @@ const clockBase = 1 << 60
 // slotSet is never changed in place, so nodes, packets and files can share one.
 type slotSet = *topology.SlotSet
 
+// noSlots is the empty set. Where a field says so, comparing with it is a quick test for emptiness.
 var noSlots = new(topology.SlotSet)
 
-// node is what this node knows about a member of the cluster, or about itself.
+// node is what this node knows about a member of the cluster, or about itself. The fields that
+// every tick reads come first.
 type node struct {
 	flags      wire.Flags
 	unanswered bool // it comes from nodes.conf, and has not answered since the start
 	slotCount  int
-	out, in    *Link // either may be nil
+	out, in    *Link // the link that we have dialed, and the one that it has; either may be nil
 
 	pingSent instant // the oldest ping without an answer
 	pongAt   instant // its last answer to us, or to another node as gossip tells
@@ -37,41 +39,43 @@ type node struct {
 	addr      topology.Address
 	epoch     uint64 // its configEpoch; a replica keeps the one that it had as a primary
 	slots     slotSet
-	primary   *node
+	primary   *node // nil for a primary, and for a replica whose primary is unknown
 	replicas  []*node
-	offset    int64
+	offset    int64 // of replication
 
-	reports map[*node]instant // who says that it is failing, and when they last did
+	reports map[*node]instant // the voters that say it is failing, and when they last did
 
-	addedAt    instant
-	dialedAt   instant
-	greetedAt  instant // when we last sent it a MEET, or lost its inbound link
-	failedAt   instant
-	stoodAt    instant // when it last asked for votes, in its present role
-	alertedAt  instant // when we last told its replicas that it is failing
-	orphanedAt instant // since when it has had no working replica
+	addedAt          instant
+	dialedAt         instant
+	lastMeetAt       instant // when we last sent it a MEET, or lost its inbound link
+	failedAt         instant
+	requestedVotesAt instant // when it last asked for votes, in its present role
+	reportedAt       instant // when we last told its replicas that it is failing
+	orphanedAt       instant // since when it has had no working replica
 }
 
-// pingNumbers name pings to a node, as network.pings counts them.
+// pingNumbers identify pings to one node, in the numbering of network.pings.
 type pingNumbers struct {
 	answered    uint64 // the last one that it has answered
 	polledAfter uint64 // a poll waits for its answer to a later one
 }
 
+// is reports whether n has at least one of the flags.
 func (n *node) is(flags wire.Flags) bool { return n.flags.Any(flags) }
 
+// failing reports whether n is PFAIL or FAIL.
 func (n *node) failing() bool { return n.is(wire.Suspected | wire.Failed) }
 
-// votes reports whether n counts towards majorities, as all primaries with slots do.
-func (n *node) votes() bool { return n.slotCount > 0 }
+// isVoter reports whether n counts towards majorities, as all primaries with slots do.
+func (n *node) isVoter() bool { return n.slotCount > 0 }
 
-// leader returns the primary of n, or else n itself.
-func (n *node) leader() *node { return cmp.Or(n.primary, n) }
+func (n *node) primaryOrSelf() *node { return cmp.Or(n.primary, n) }
 
 func (n *node) connected() bool { return n.out != nil && n.out.open }
 
 func (n *node) setSlots(slots slotSet) {
-	n.slots, n.slotCount = slots, slots.Len()
+	n.slots = slots
+	n.slotCount = slots.Len()
 	if n.slotCount == 0 {
 		n.slots = noSlots
 	}
@@ -79,11 +83,16 @@ func (n *node) setSlots(slots slotSet) {
 
 // String names n in the log.
 func (n *node) String() string {
-	return n.id + " (" + cmp.Or(n.addr.Name, n.addr.IP+":"+strconv.Itoa(cmp.Or(n.addr.Port, n.addr.TLSPort))) + ")"
+	name := n.addr.Name
+	if name == "" {
+		port := cmp.Or(n.addr.Port, n.addr.TLSPort)
+		name = n.addr.IP + ":" + strconv.Itoa(port)
+	}
+	return n.id + " (" + name + ")"
 }
 
-// Link is a connection on the bus. A node sends its requests over the link that it has dialed,
-// and gets the answers there.
+// Link is a connection on the bus. Two nodes have two links between them. Each sends its requests
+// over the link that it has dialed, and gets the answers there.
 type Link struct {
 	Conn any // belongs to the driver
 
@@ -93,9 +102,9 @@ type Link struct {
 	createdAt         instant
 	pongAt            instant
 	pings             []uint64   // the numbers of those without an answer, oldest first
-	abilities         wire.Flags // of the other end
+	abilities         wire.Flags // the optional parts of the protocol that the other end knows
 	inbound           bool
-	open, closed      bool
+	open, closed      bool // neither is set while the link is being dialed
 }
 
 // Trusted reports whether l leads to a member of the cluster.

@@ -17,7 +17,7 @@ type Dial struct {
 	Port int
 }
 
-// Send queues a packet. It must not leave before nodes.conf is durable up to Revisions.Promised.
+// Send queues a packet. It must not leave before nodes.conf is durable up to Revisions.MustSave.
 type Send struct {
 	Link   *Link
 	Packet *wire.Packet
@@ -37,10 +37,10 @@ func (Send) action()   {}
 func (Hangup) action() {}
 func (Log) action()    {}
 
-// Revisions count the changes of a machine's state.
+// Revisions count the changes of a machine's state. They only grow.
 type Revisions struct {
 	File     uint64 // of Machine.File
-	Promised uint64 // the last revision of the file that others will rely on
+	MustSave uint64 // the last revision of the file that has a new epoch, vote or claim
 	View     uint64 // of Machine.View
 }
 

@@ -8,14 +8,22 @@ import (
 	"sigrun/internal/cluster/wire"
 )
 
-// ownership decides who serves which slot, and whom this node follows. Of two claims on a slot,
-// the one with the higher epoch wins.
+// ownership decides who serves which slot, and whom this node follows.
+//
+// The rules are those of the Redis Cluster specification ("Hash slots configuration propagation").
+// Every heartbeat of a primary claims its slots with its configEpoch. A slot without an owner goes
+// to any claim, and otherwise to a claim with a higher epoch than its owner has. A node whose claim
+// is outdated gets an UPDATE that names the owner. A primary that loses its last slot becomes a
+// replica of the winner, which is how an old primary rejoins after a failover.
+//
+// As in Valkey, a slot that its owner no longer claims stays with it in our table, so that clients
+// see no gap. It is then in core.disowned, and any claim wins it.
 type ownership struct {
-	c      *core
-	net    *network
-	health *detector
-	lease  *lease
-	moves  *transfers
+	c         *core
+	net       *network
+	detector  *detector
+	lease     *lease
+	transfers *transfers
 
 	rival      *node // a primary with the same epoch as this one
 	rivalSince instant
@@ -24,79 +32,79 @@ type ownership struct {
 // follow makes this node, which has no slots, a replica.
 func (o *ownership) follow(primary *node) {
 	c, me := o.c, o.c.myself
+	data := &c.data
 	if primary.shard != me.shard {
-		c.data.foreign, c.data.currentAt = true, 0
+		data.foreign = true
+		data.currentAt = 0
 		clear(c.migrating)
 		clear(c.importing)
-	}
-	handedOver := c.paused && c.data.WritesHeld
-	if me.is(wire.Primary) && primary.shard == me.shard && !handedOver {
+	} else if me.is(wire.Primary) && !c.offsetIsFinal() {
 		c.term++ // the successor may lack the last writes
 	}
-	c.data.foreign = c.data.foreign || c.data.lost
-	c.data.diverged = c.data.diverged || c.data.foreign || me.is(wire.Primary)
-	c.paused, c.data.lost, c.data.LinkUp, c.data.Refusing = false, false, false, false
-	// An old FAIL would make this node stand before it has synchronized. A true one comes back soon.
+
+	data.foreign = data.foreign || data.lost
+	data.diverged = data.diverged || data.foreign || me.is(wire.Primary)
+	data.lost = false
+	data.LinkUp = false
+	data.Refusing = false
+	c.paused = false
+
+	// An old FAIL would start an election before this node has synchronized. A true one comes back soon.
 	primary.flags &^= wire.Failed
 	c.setRole(me, wire.Replica, primary)
-	c.promise()
+	c.saveBeforeSending()
 	c.announce(atOnce)
 }
 
-// lead makes this node a primary.
-func (o *ownership) lead() {
+// becomePrimary makes this node a primary, so far without slots.
+func (o *ownership) becomePrimary() {
 	c := o.c
 	c.setRole(c.myself, wire.Primary, nil)
 	c.setShard(c.myself, c.myself.shard) // it may have replicas from an earlier time
-	c.data.foreign, c.data.diverged = false, false
-	c.promise()
+	c.data.foreign = false
+	c.data.diverged = false
+	c.saveBeforeSending()
 	c.announce(atOnce)
 }
 
-// succeed makes this replica the primary of its shard.
-func (o *ownership) succeed(epoch uint64) {
-	c, old := o.c, o.c.myself.primary
+// replacePrimary makes this replica the primary of its shard, with a new epoch.
+func (o *ownership) replacePrimary(epoch uint64) {
+	c := o.c
+	old := c.myself.primary
 	c.noticef("Setting myself to primary in shard %s after failover; my old primary is %s", old.shard, old)
-	o.lead()
+	o.becomePrimary()
 	c.raiseEpoch(c.myself, epoch)
 	c.move(old.slots, old, c.myself)
 }
 
-// take makes this primary the owner of slots that it has imported.
-func (o *ownership) take(slots slotSet) {
-	c := o.c
-	maps.DeleteFunc(c.importing, func(slot int, _ *node) bool { return slots.Has(slot) })
-	c.assign(slots, c.myself)
-	c.bumpEpoch()
-}
-
 // onPrimary handles the heartbeat of a primary.
 func (o *ownership) onPrimary(l *Link, sender *node, p *wire.Packet) {
-	c := o.c
-	if p.ConfigEpoch < sender.epoch && sender.votes() {
+	c, me := o.c, o.c.myself
+	if p.ConfigEpoch < sender.epoch && sender.isVoter() {
 		return // a newer packet has overtaken it on the other link
 	}
-	o.moves.onClaim(sender, p.ConfigEpoch, p.Slots)
-	if p.ConfigEpoch > sender.epoch || !sender.is(wire.Primary) || c.disowned != noSlots || *sender.slots != *p.Slots {
-		o.claim(sender, p.ConfigEpoch, p.Slots)
+
+	o.transfers.onClaim(sender, p.ConfigEpoch, p.Slots)
+	differs := p.ConfigEpoch > sender.epoch || !sender.is(wire.Primary) || *sender.slots != *p.Slots
+	if differs || c.disowned != noSlots {
+		o.applyClaim(sender, p.ConfigEpoch, p.Slots)
 		o.finishImports(sender, sender.slots.Without(p.Slots))
 		o.correct(l, sender, p)
 	}
-	if me := c.myself; me.is(wire.Primary) && sender.epoch == me.epoch && me.id < sender.id && o.rival == nil {
-		o.rival, o.rivalSince = sender, c.now
-		for _, n := range o.witnesses() {
-			o.net.ping(n)
-		}
+
+	// Of two primaries with the same epoch, the one with the smaller ID takes a new one.
+	collides := me.is(wire.Primary) && sender.epoch == me.epoch
+	if collides && me.id < sender.id && o.rival == nil {
+		o.beginCollision(sender)
 	}
 }
 
-// onReplica handles the heartbeat of a replica.
+// onReplica handles the heartbeat of a replica, which repeats the claim of its primary.
 func (o *ownership) onReplica(l *Link, sender *node, p *wire.Packet) {
 	primary := o.c.member(p.Primary)
 	if !sender.is(wire.Replica) || sender.primary != primary {
-		sameShard := primary != nil && primary.shard == sender.shard
-		if sameShard && p.ConfigEpoch < sender.epoch && (sender.votes() || primary.primary == sender) {
-			return // it has been elected since it sent this
+		if electedSince(sender, primary, p) {
+			return
 		}
 		o.demote(sender, primary, p)
 	}
@@ -105,26 +113,45 @@ func (o *ownership) onReplica(l *Link, sender *node, p *wire.Packet) {
 	}
 }
 
+// electedSince reports whether sender has replaced primary since it sent p as its replica.
+func electedSince(sender, primary *node, p *wire.Packet) bool {
+	if primary == nil || primary.shard != sender.shard {
+		return false
+	}
+	leadsShard := sender.isVoter() || primary.primary == sender
+	return leadsShard && p.ConfigEpoch < sender.epoch
+}
+
 // demote records that n follows primary, which is nil if it is unknown.
 func (o *ownership) demote(n, primary *node, p *wire.Packet) {
 	c := o.c
-	if primary == c.myself {
+	switch {
+	case primary == c.myself:
 		o.finishImports(n, n.slots)
-	} else if primary != nil && n.is(wire.Primary) && p.ConfigEpoch >= primary.epoch && (n.votes() || primary.primary == n) {
+	case primary != nil && showsFailover(n, primary, p):
 		// The successor's own claim is still under way. Clients should see no gap until then.
 		c.setDisowned(c.disowned.Union(n.slots))
-		o.claim(primary, p.ConfigEpoch, primary.slots.Union(n.slots.Intersect(p.Slots)))
+		inherited := n.slots.Intersect(p.Slots)
+		o.applyClaim(primary, p.ConfigEpoch, primary.slots.Union(inherited))
 	}
+
 	c.move(n.slots, n, nil)
 	c.setRole(n, wire.Replica, primary)
 	if primary != nil {
 		c.noticef("Node %s is now a replica of node %s in shard %s", n, primary, primary.shard)
 	}
-	o.flatten()
+	o.leaveReplicaChain()
 }
 
-// flatten moves this replica up if its primary has become a replica too.
-func (o *ownership) flatten() {
+// showsFailover reports whether p, in which n follows successor, is the first news that successor
+// has replaced n.
+func showsFailover(n, successor *node, p *wire.Packet) bool {
+	ledShard := n.is(wire.Primary) && (n.isVoter() || successor.primary == n)
+	return ledShard && p.ConfigEpoch >= successor.epoch
+}
+
+// leaveReplicaChain moves this replica up if its primary has become a replica too.
+func (o *ownership) leaveReplicaChain() {
 	c, me := o.c, o.c.myself
 	if me.primary == nil || me.primary.primary == nil {
 		return
@@ -135,14 +162,16 @@ func (o *ownership) flatten() {
 		o.follow(top)
 	case top == me && me.id < me.primary.id:
 		c.warnf("Node %s and I replicate each other. I am now an empty primary.", me.primary)
-		o.lead()
+		o.becomePrimary()
 	}
 }
 
+// onUpdate handles an UPDATE, in which a third node passes on a claim.
 func (o *ownership) onUpdate(claim wire.Claim) {
-	if n := o.c.member(claim.ID); n != nil && n != o.c.myself && claim.Epoch > n.epoch {
-		o.moves.onClaim(n, claim.Epoch, claim.Slots)
-		o.claim(n, claim.Epoch, claim.Slots)
+	n := o.c.member(claim.ID)
+	if n != nil && n != o.c.myself && claim.Epoch > n.epoch {
+		o.transfers.onClaim(n, claim.Epoch, claim.Slots)
+		o.applyClaim(n, claim.Epoch, claim.Slots)
 	}
 }
 
@@ -152,39 +181,47 @@ func (o *ownership) correct(l *Link, claimant *node, p *wire.Packet) (outdated b
 	if *claimant.slots == *p.Slots && claimant.epoch <= p.ConfigEpoch {
 		return false
 	}
-	for _, s := range o.c.shares(p.Slots.Without(o.c.disowned)) {
+	for _, s := range o.c.splitByOwner(p.Slots.Without(o.c.disowned)) {
 		if s.owner != nil && s.owner.epoch > p.ConfigEpoch {
-			o.net.update(l, s.owner)
+			o.net.sendUpdate(l, s.owner)
 			outdated = true
 		}
 	}
 	return outdated
 }
 
-// claim handles the news that n, another node, is a primary and serves exactly these slots.
-func (o *ownership) claim(n *node, epoch uint64, slots slotSet) {
-	c, leader, predecessor := o.c, o.c.myself.leader(), n.primary
+// applyClaim handles the news that n, another node, is a primary and serves exactly these slots.
+func (o *ownership) applyClaim(n *node, epoch uint64, slots slotSet) {
+	c := o.c
+	ourPrimary := c.myself.primaryOrSelf()
+	hadSlots := ourPrimary.isVoter()
+	predecessor := n.primary
+
 	if !n.is(wire.Primary) {
 		c.noticef("Reconfiguring node %s as primary for shard %s", n, n.shard)
 		c.setRole(n, wire.Primary, nil)
 	}
 	c.raiseEpoch(n, epoch)
-	hadSlots := leader.votes()
-	for _, s := range c.shares(slots) {
+
+	for _, s := range c.splitByOwner(slots) {
 		switch {
 		case s.owner == n:
-		case s.owner == nil || s.owner.epoch < epoch || s.owner == predecessor && s.owner.epoch == epoch:
+		case s.owner == nil, s.owner.epoch < epoch, s.owner == predecessor && s.owner.epoch == epoch:
 			o.transfer(s.slots, s.owner, n)
-		case s.owner == c.myself:
-			o.transfer(s.slots.Intersect(o.moves.owedTo(n)), s.owner, n)
-		default:
+		case s.owner == c.myself: // a lower epoch wins only what we have granted
+			o.transfer(s.slots.Intersect(o.transfers.owedTo(n)), s.owner, n)
+		default: // or what its owner has given up
 			o.transfer(s.slots.Intersect(c.disowned), s.owner, n)
 		}
 	}
-	c.setDisowned(c.disowned.Without(n.slots).Union(n.slots.Without(slots)))
+	givenUp := n.slots.Without(slots)
+	c.setDisowned(c.disowned.Without(n.slots).Union(givenUp))
 	o.redirectOpenSlots(n)
-	if leader != n && !leader.votes() && (hadSlots || n.shard == leader.shard && epoch > leader.epoch) {
-		o.replacedBy(n)
+
+	// A primary that never had slots is replaced by a newer one of its own shard.
+	newerInShard := n.shard == ourPrimary.shard && epoch > ourPrimary.epoch
+	if n != ourPrimary && !ourPrimary.isVoter() && (hadSlots || newerInShard) {
+		o.onLastSlotLost(n)
 	}
 }
 
@@ -193,15 +230,19 @@ func (o *ownership) transfer(slots slotSet, from, to *node) {
 	c := o.c
 	c.move(slots, from, to)
 	if from == c.myself {
-		o.moves.onLost(slots, to)
+		o.transfers.onLost(slots, to)
 	}
-	maps.DeleteFunc(c.migrating, func(slot int, _ *node) bool { return slots.Has(slot) && to.shard != c.myself.shard })
-	maps.DeleteFunc(c.importing, func(slot int, source *node) bool { return slots.Has(slot) && to.shard != source.shard })
+	if to.shard != c.myself.shard {
+		c.migrating.close(slots)
+	}
+	maps.DeleteFunc(c.importing, func(slot int, source *node) bool {
+		return slots.Has(slot) && to.shard != source.shard
+	})
 }
 
 // redirectOpenSlots lets migrations go on with the new primary of the other shard.
 func (o *ownership) redirectOpenSlots(primary *node) {
-	for _, open := range []map[int]*node{o.c.migrating, o.c.importing} {
+	for _, open := range []openSlots{o.c.migrating, o.c.importing} {
 		for slot, peer := range open {
 			if peer.shard == primary.shard && peer.epoch < primary.epoch {
 				open[slot] = primary
@@ -214,52 +255,86 @@ func (o *ownership) redirectOpenSlots(primary *node) {
 // finishImports takes those of the slots that this primary is importing from source, which has
 // given them up. Otherwise the two would send clients back and forth.
 func (o *ownership) finishImports(source *node, slots slotSet) {
+	c := o.c
 	var done topology.SlotSet
-	for slot, from := range o.c.importing {
+	for slot, from := range c.importing {
 		if from == source && slots.Has(slot) {
 			done.Add(slot)
 		}
 	}
-	if o.c.myself.is(wire.Primary) && !done.Empty() {
-		o.c.noticef("Node %s has given up %d slot(s) that I was importing. Taking them over.", source, done.Len())
-		o.take(&done)
+	if !c.myself.is(wire.Primary) || done.Empty() {
+		return
 	}
+
+	c.noticef("Node %s has given up %d slot(s) that I was importing. Taking them over.", source, done.Len())
+	c.importing.close(&done)
+	c.assign(&done, c.myself)
+	c.bumpEpoch()
 }
 
-// replacedBy reacts to the loss of the last slot that this node or its primary had.
-func (o *ownership) replacedBy(n *node) {
+// onLastSlotLost reacts when winner has taken the last slot of this node or of its primary.
+func (o *ownership) onLastSlotLost(winner *node) {
 	c, me := o.c, o.c.myself
-	if i := slices.IndexFunc(c.nodes, func(p *node) bool { return p.votes() && p.shard == me.shard }); i >= 0 {
-		n = c.nodes[i]
+	servesOurShard := func(n *node) bool { return n.isVoter() && n.shard == me.shard }
+	if i := slices.IndexFunc(c.nodes, servesOurShard); i >= 0 {
+		winner = c.nodes[i] // the shard lives on under a new primary, so stay in it
 	}
+
 	switch {
-	case n.shard == me.shard || c.settings.ReplicaMigration:
-		c.noticef("Configuration change detected. Reconfiguring myself as a replica of node %s in shard %s", n, n.shard)
-		o.follow(n)
+	case winner.shard == me.shard || c.settings.ReplicaMigration:
+		c.noticef("Configuration change detected. Reconfiguring myself as a replica of node %s in shard %s",
+			winner, winner.shard)
+		o.follow(winner)
 	case me.is(wire.Primary):
-		c.noticef("My last slot was migrated to node %s in shard %s. I am now an empty primary.", n, n.shard)
+		c.noticef("My last slot was migrated to node %s in shard %s. I am now an empty primary.", winner, winner.shard)
 	}
 }
 
-// witnesses are the nodes that would know if this primary had been replaced.
-func (o *ownership) witnesses() []*node { return append([]*node{o.rival}, o.c.myself.replicas...) }
+// beginCollision notes that rival has the same epoch as this primary.
+func (o *ownership) beginCollision(rival *node) {
+	o.rival = rival
+	o.rivalSince = o.c.now
+	for _, n := range o.collisionWitnesses() {
+		o.net.ping(n)
+	}
+}
 
-// resolveCollision gives this primary an epoch of its own. That renews its claim on all its
-// slots, and would take them back from a successor that it has not heard of. So it first waits
-// for answers from the witnesses, for a majority to be in reach, and for migrations to settle.
+// collisionWitnesses are the nodes that would know if this primary had been replaced.
+func (o *ownership) collisionWitnesses() []*node {
+	return append([]*node{o.rival}, o.c.myself.replicas...)
+}
+
+// resolveCollision gives this primary an epoch of its own, so that no two claims can tie. This is the
+// specification's "configEpoch conflicts resolution algorithm", but with a wait. The new epoch renews
+// the claim on all slots, and would take them back from a successor that this node has not heard of.
 func (o *ownership) resolveCollision() {
 	c, me := o.c, o.c.myself
-	silent := func(n *node) bool { return !n.failing() && (n.out == nil || n.out.pongAt < o.rivalSince) }
-	unsure := c.since(o.health.cutOffAt) < minRejoinDelay || o.lease.doubt != nil || !o.moves.unsettled().Empty()
-	switch {
-	case o.rival == nil:
-	case !me.is(wire.Primary) || me.epoch != o.rival.epoch || c.since(o.rivalSince) > max(2*c.settings.NodeTimeout, startDelay):
-		o.rival = nil
-	case me.votes() && (unsure || slices.ContainsFunc(o.witnesses(), silent)):
-	default:
-		c.raiseEpoch(me, c.currentEpoch+1)
-		c.announce(nextTick)
-		c.noticef("configEpoch collision with node %s. configEpoch set to %d", o.rival, me.epoch)
-		o.rival = nil
+	if o.rival == nil {
+		return
 	}
+
+	collides := me.is(wire.Primary) && me.epoch == o.rival.epoch
+	outdated := c.since(o.rivalSince) > max(2*c.settings.NodeTimeout, startDelay)
+	if !collides || outdated {
+		o.rival = nil
+		return
+	}
+	if me.isVoter() && o.mayHaveLostSlots() {
+		return
+	}
+
+	c.raiseEpoch(me, c.currentEpoch+1)
+	c.announce(nextTick)
+	c.noticef("configEpoch collision with node %s. configEpoch set to %d", o.rival, me.epoch)
+	o.rival = nil
+}
+
+// mayHaveLostSlots reports whether a claim on this primary's slots may exist that it has not heard.
+func (o *ownership) mayHaveLostSlots() bool {
+	wasCutOff := o.c.since(o.detector.cutOffAt) < minRejoinDelay
+	if wasCutOff || o.lease.confirmation != nil || !o.transfers.unsettled().Empty() {
+		return true
+	}
+	owesAnswer := func(n *node) bool { return !n.failing() && (n.out == nil || n.out.pongAt < o.rivalSince) }
+	return slices.ContainsFunc(o.collisionWitnesses(), owesAnswer)
 }

@@ -6,29 +6,34 @@ import (
 )
 
 // poll asks other nodes what they think of this node's claim, by pinging them. A node that knows a
-// newer claim sends that along with its answer. Only answers to the poll's own pings, or to later
-// ones, count: older packets may have waited in a socket for any time.
+// newer claim sends an UPDATE ahead of its PONG, as the protocol has always required. So a PONG
+// alone means that it knows none. Only answers to the poll's own pings, or to later ones, count:
+// older packets may have waited in a socket for any time.
 type poll struct {
 	c       *core
 	after   uint64 // the number of the last ping before the poll
 	beganAt instant
 
-	// voter says of which nodes a majority has to answer.
-	voter func(*node) bool
-	// witnesses may know of a failover before the voters do.
+	// voters are the nodes of which a majority has to answer.
+	voters electorate
+	// witnesses may know of a failover before the voters do, so the poll waits for all of them.
 	witnesses []*node
 }
+
+// electorate reports whether a node has a vote in a poll.
+type electorate func(*node) bool
+
+func allVoters(n *node) bool { return n.isVoter() }
+func noVoters(*node) bool    { return false }
 
 // witnessTime is how long a poll waits for its witnesses. They may be dead, and not yet suspected.
 const witnessTime = 500 * time.Millisecond
 
-// nobody is the electorate of a poll that needs only its witnesses.
-func nobody(*node) bool { return false }
-
-func (t *network) poll(voter func(*node) bool, witnesses ...*node) *poll {
-	p := &poll{c: t.c, after: t.pings, beganAt: t.c.now, voter: voter, witnesses: slices.Clone(witnesses)}
+// poll begins a poll.
+func (t *network) poll(voters electorate, witnesses ...*node) *poll {
+	p := &poll{c: t.c, after: t.pings, beganAt: t.c.now, voters: voters, witnesses: slices.Clone(witnesses)}
 	for _, n := range t.c.nodes {
-		if n != t.c.myself && (voter(n) || slices.Contains(witnesses, n)) {
+		if n != t.c.myself && (voters(n) || slices.Contains(witnesses, n)) {
 			n.pings.polledAfter = p.after
 			t.ping(n)
 		}
@@ -42,7 +47,8 @@ func (t *network) onAnswer(l *Link) {
 		return
 	}
 	n := l.node
-	n.pings.answered, l.pings = l.pings[0], l.pings[1:]
+	n.pings.answered = l.pings[0]
+	l.pings = l.pings[1:]
 	if n.pings.answered <= n.pings.polledAfter {
 		t.ping(n) // a ping may have been dropped, and then all later answers seem one too old
 	}
@@ -53,7 +59,7 @@ func (p *poll) answeredBy(n *node) bool { return n == p.c.myself || n.pings.answ
 func (p *poll) hasMajority() bool {
 	voters, answers := 0, 0
 	for _, n := range p.c.nodes {
-		if !p.voter(n) {
+		if !p.voters(n) {
 			continue
 		}
 		voters++
@@ -66,10 +72,10 @@ func (p *poll) hasMajority() bool {
 
 func (p *poll) waitsForWitnesses() bool { return p.c.since(p.beganAt) < witnessTime }
 
-// done reports whether a majority and the witnesses have had their say.
+// done reports whether a majority and the witnesses have answered.
 func (p *poll) done() bool {
-	silent := func(n *node) bool { return !n.failing() && !p.answeredBy(n) }
-	if p.waitsForWitnesses() && slices.ContainsFunc(p.witnesses, silent) {
+	owesAnswer := func(n *node) bool { return !n.failing() && !p.answeredBy(n) }
+	if p.waitsForWitnesses() && slices.ContainsFunc(p.witnesses, owesAnswer) {
 		return false
 	}
 	return p.hasMajority()

@@ -41,19 +41,34 @@ func (m *Machine) Myself() Member { return m.describe(m.c.myself) }
 
 func (m *Machine) describe(n *node) Member {
 	c := &m.c
-	d := Member{Offset: n.offset, Reports: m.health.countReports(n), Node: nodesconf.Node{
-		ID: n.id, ShardID: n.shard, Address: n.addr, Flags: n.flags, Epoch: n.leader().epoch, Slots: n.slots, Connected: n.connected(),
-		PingSent: c.wall(n.pingSent).Milliseconds(), PongReceived: c.wall(n.pongAt).Milliseconds()}}
+	d := Member{
+		Node: nodesconf.Node{
+			ID:           n.id,
+			ShardID:      n.shard,
+			Address:      n.addr,
+			Flags:        n.flags,
+			Epoch:        n.primaryOrSelf().epoch,
+			Slots:        n.slots,
+			Connected:    n.connected(),
+			PingSent:     c.wall(n.pingSent).Milliseconds(),
+			PongReceived: c.wall(n.pongAt).Milliseconds(),
+		},
+		Offset:  n.offset,
+		Reports: m.detector.countReports(n),
+	}
 	if n.primary != nil {
 		d.Primary = n.primary.id
 	}
 	if n == c.myself {
-		d.Connected, d.Offset, d.Open = true, c.offset(), openSlots(c)
+		d.Connected = true
+		d.Offset = c.offset()
+		d.Open = listOpenSlots(c)
 	}
 	return d
 }
 
-func openSlots(c *core) (open []nodesconf.OpenSlot) {
+// listOpenSlots returns the open slots in ascending order. One that is open both ways counts as migrating.
+func listOpenSlots(c *core) (open []nodesconf.OpenSlot) {
 	for slot, peer := range c.migrating {
 		open = append(open, nodesconf.OpenSlot{Slot: slot, Peer: peer.id})
 	}
@@ -68,8 +83,12 @@ func openSlots(c *core) (open []nodesconf.OpenSlot) {
 
 // File returns the content of nodes.conf.
 func (m *Machine) File() *nodesconf.File {
-	f := &nodesconf.File{CurrentEpoch: m.c.currentEpoch, LastVoteEpoch: m.c.lastVoteEpoch, Nodes: make([]nodesconf.Node, 0, len(m.c.nodes))}
-	f.Disputed = *m.moves.disputed()
+	f := &nodesconf.File{
+		Nodes:         make([]nodesconf.Node, 0, len(m.c.nodes)),
+		CurrentEpoch:  m.c.currentEpoch,
+		LastVoteEpoch: m.c.lastVoteEpoch,
+		Disputed:      *m.transfers.disputed(),
+	}
 	for _, n := range m.c.nodes {
 		if !n.is(wire.Handshake) {
 			f.Nodes = append(f.Nodes, m.describe(n).Node)
@@ -83,12 +102,22 @@ func (m *Machine) View() *topology.View {
 	c := &m.c
 	var nodes []*topology.Node
 	for _, n := range c.nodes {
-		if !n.is(wire.Handshake) {
-			nodes = append(nodes, &topology.Node{ID: n.id, ShardID: n.shard, Address: n.addr, Replica: n.is(wire.Replica), Slots: *n.slots})
+		if n.is(wire.Handshake) {
+			continue
 		}
+		nodes = append(nodes, &topology.Node{
+			ID:      n.id,
+			ShardID: n.shard,
+			Address: n.addr,
+			Replica: n.is(wire.Replica),
+			Slots:   *n.slots,
+		})
 	}
-	v := topology.NewView(nodes[0], nodes...)
-	v.Down, v.Unsettled = c.down, *m.Unsettled()
+
+	myself := nodes[0]
+	v := topology.NewView(myself, nodes...)
+	v.Down = c.down
+	v.Unsettled = *m.Unsettled()
 	for _, n := range c.nodes {
 		if n.primary != nil {
 			v.Nodes[n.id].Primary = v.Nodes[n.primary.id]
@@ -104,10 +133,16 @@ func (m *Machine) View() *topology.View {
 }
 
 // Unsettled returns topology.View.Unsettled. The set is read-only.
-func (m *Machine) Unsettled() *topology.SlotSet { return m.moves.unsettled() }
+func (m *Machine) Unsettled() *topology.SlotSet { return m.transfers.unsettled() }
 
 // Reserving reports whether Admin.Reserve still waits for other nodes.
-func (m *Machine) Reserving(slots *topology.SlotSet) bool { return m.moves.reserving(slots) }
+func (m *Machine) Reserving(slots *topology.SlotSet) bool { return m.transfers.reserving(slots) }
+
+// Reachable reports whether a node is known, and neither PFAIL nor FAIL.
+func (m *Machine) Reachable(id string) bool {
+	n := m.c.byID[id]
+	return n != nil && !n.failing()
+}
 
 // Down reports whether cluster_state is fail.
 func (m *Machine) Down() bool { return m.c.down }
@@ -117,7 +152,7 @@ type Tally struct{ Nodes, Voters, Slots int }
 
 func (t *Tally) add(n *node) {
 	t.Nodes++
-	if n.votes() {
+	if n.isVoter() {
 		t.Voters++
 		t.Slots += n.slotCount
 	}
@@ -131,7 +166,7 @@ type Summary struct {
 
 // Summary counts the nodes.
 func (m *Machine) Summary() Summary {
-	s := Summary{CurrentEpoch: m.c.currentEpoch, MyEpoch: m.c.myself.leader().epoch}
+	s := Summary{CurrentEpoch: m.c.currentEpoch, MyEpoch: m.c.myself.primaryOrSelf().epoch}
 	for _, n := range m.c.nodes {
 		s.All.add(n)
 		switch {
@@ -157,7 +192,8 @@ func (m *Machine) Links() (all []LinkInfo) {
 	for _, n := range m.c.nodes {
 		for _, l := range []*Link{n.out, n.in} {
 			if l != nil {
-				all = append(all, LinkInfo{l, n.id, l.inbound, m.c.wall(l.createdAt).Milliseconds()})
+				created := m.c.wall(l.createdAt).Milliseconds()
+				all = append(all, LinkInfo{Link: l, Node: n.id, Inbound: l.inbound, Created: created})
 			}
 		}
 	}

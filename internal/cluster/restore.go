@@ -11,37 +11,89 @@ import (
 // restore fills an empty table from nodes.conf. Where the file contradicts itself, it logs what it
 // believes and goes on; the other nodes will correct the rest.
 func restore(c *core, f *nodesconf.File) {
-	c.currentEpoch, c.lastVoteEpoch = max(f.CurrentEpoch, f.LastVoteEpoch), f.LastVoteEpoch
-	mine := &f.Nodes[slices.IndexFunc(f.Nodes, func(l nodesconf.Node) bool { return l.Flags.Any(wire.Myself) })]
+	c.currentEpoch = max(f.CurrentEpoch, f.LastVoteEpoch)
+	c.lastVoteEpoch = f.LastVoteEpoch
+
+	mine := f.Myself()
 	c.myself = restoreNode(c, mine)
 	c.myself.flags &= wire.Myself | wire.Primary | wire.Replica
+
 	lines := []*nodesconf.Node{mine}
 	for i := range f.Nodes {
-		switch l := &f.Nodes[i]; {
-		case l == mine || l.Flags.Any(wire.Handshake):
-		case c.byID[l.ID] != nil:
-			c.warnf("The cluster config file lists node %s twice. Ignoring one line.", l.ID)
+		switch line := &f.Nodes[i]; {
+		case line == mine || line.Flags.Any(wire.Handshake):
+		case c.byID[line.ID] != nil:
+			c.warnf("The cluster config file lists node %s twice. Ignoring one line.", line.ID)
 		default:
-			restoreNode(c, l)
-			lines = append(lines, l)
+			restoreNode(c, line)
+			lines = append(lines, line)
 		}
 	}
+
+	restoreRoles(c, lines)
+	restoreOpenSlots(c, mine.Open)
+	if c.myself.primary == nil {
+		c.setRole(c.myself, wire.Primary, nil)
+	}
+}
+
+func restoreNode(c *core, line *nodesconf.Node) *node {
+	n := c.add(line.ID, line.Flags&^wire.Suspected)
+	n.addr = line.Address
+	n.shard = cmp.Or(line.ShardID, n.shard)
+	n.unanswered = true
+	c.raiseCurrentEpoch(line.Epoch)
+	if line.Primary == "" { // a replica's line has the epoch of its primary
+		n.epoch = line.Epoch
+	}
+	return n
+}
+
+// restoreRoles gives each node its primary or its slots. The highest epoch comes first, so it wins a
+// slot that two lines have.
+func restoreRoles(c *core, lines []*nodesconf.Node) {
 	slices.SortStableFunc(lines, func(a, b *nodesconf.Node) int { return cmp.Compare(b.Epoch, a.Epoch) })
 	taken := noSlots
-	for _, l := range lines {
-		if n := c.byID[l.ID]; l.Primary != "" && l.Primary != l.ID {
-			restoreReplica(c, n, l)
-		} else if slots := l.Slots; !slots.Empty() {
-			if slots.Overlaps(taken) {
-				c.warnf("The cluster config file gives slots of node %s to another node too. The higher epoch counts.", n)
-				slots = slots.Without(taken)
-			}
-			c.setRole(n, wire.Primary, nil)
-			c.move(slots, nil, n)
-			taken = taken.Union(slots)
+	for _, line := range lines {
+		n := c.byID[line.ID]
+		if line.Primary != "" && line.Primary != line.ID {
+			restoreReplica(c, n, line)
+			continue
 		}
+		if line.Slots.Empty() {
+			continue
+		}
+
+		slots := line.Slots
+		if slots.Overlaps(taken) {
+			c.warnf("The cluster config file gives slots of node %s to another node too. The higher epoch counts.", n)
+			slots = slots.Without(taken)
+		}
+		c.setRole(n, wire.Primary, nil)
+		c.move(slots, nil, n)
+		taken = taken.Union(slots)
 	}
-	for _, o := range mine.Open {
+}
+
+func restoreReplica(c *core, n *node, line *nodesconf.Node) {
+	primary := c.byID[line.Primary]
+	if primary == nil {
+		c.warnf("The cluster config file has no line for %s, the primary of node %s. Waiting for its address.",
+			line.Primary, n)
+		primary = c.add(line.Primary, wire.Primary|wire.NoAddress|wire.Suspected)
+		primary.shard = n.shard
+	}
+
+	hasOwnShard := line.ShardID != "" && line.ShardID != primary.shard
+	if hasOwnShard || !line.Slots.Empty() {
+		c.warnf("The cluster config file gives the replica %s slots or a shard of its own. "+
+			"Those of its primary count.", n)
+	}
+	c.setRole(n, wire.Replica, primary)
+}
+
+func restoreOpenSlots(c *core, open []nodesconf.OpenSlot) {
+	for _, o := range open {
 		switch peer := c.byID[o.Peer]; {
 		case peer == nil:
 			c.warnf("The cluster config file has slot %d open with the unknown node %s. Closing it.", o.Slot, o.Peer)
@@ -51,30 +103,4 @@ func restore(c *core, f *nodesconf.File) {
 			c.migrating[o.Slot] = peer
 		}
 	}
-	if c.myself.primary == nil {
-		c.setRole(c.myself, wire.Primary, nil)
-	}
-}
-
-func restoreNode(c *core, l *nodesconf.Node) *node {
-	n := c.add(l.ID, l.Flags&^wire.Suspected)
-	n.addr, n.shard, n.unanswered = l.Address, cmp.Or(l.ShardID, n.shard), true
-	c.raiseCurrentEpoch(l.Epoch)
-	if l.Primary == "" { // a replica's line has the epoch of its primary
-		n.epoch = l.Epoch
-	}
-	return n
-}
-
-func restoreReplica(c *core, n *node, l *nodesconf.Node) {
-	primary := c.byID[l.Primary]
-	if primary == nil {
-		c.warnf("The cluster config file has no line for %s, the primary of node %s. Waiting for its address.", l.Primary, n)
-		primary = c.add(l.Primary, wire.Primary|wire.NoAddress|wire.Suspected)
-		primary.shard = n.shard
-	}
-	if !l.Slots.Empty() || l.ShardID != "" && l.ShardID != primary.shard {
-		c.warnf("The cluster config file gives the replica %s slots or a shard of its own. Those of its primary count.", n)
-	}
-	c.setRole(n, wire.Replica, primary)
 }

@@ -17,6 +17,10 @@ const (
 )
 
 // SlotChange is a CLUSTER SETSLOT, from an operator or from this node's primary.
+//
+// It serves the migration of a slot key by key, which the Redis Cluster specification calls "Live
+// reconfiguration". A tool opens the slot as Importing on the target and as Migrating on the source.
+// It moves the keys with MIGRATE, and then uses Assign on both.
 type SlotChange struct {
 	Slot    int
 	Action  SlotAction
@@ -26,8 +30,9 @@ type SlotChange struct {
 
 // CheckSlot returns the error that SetSlot would return.
 func (a *Admin) CheckSlot(s SlotChange) error {
-	me, n := a.c.myself, a.c.member(s.Node)
-	switch mine := me.slots.Has(s.Slot); {
+	me := a.c.myself
+	mine := me.slots.Has(s.Slot)
+	switch n := a.c.member(s.Node); {
 	case s.Action == Stable:
 	case s.Action == Migrating && !mine && me.is(wire.Primary):
 		return errorf("I'm not the owner of hash slot %d", s.Slot)
@@ -42,7 +47,8 @@ func (a *Admin) CheckSlot(s SlotChange) error {
 	case n == me && s.Action != Assign:
 		return errorf("Target node is myself")
 	case s.Action == Assign && mine && n != me && s.HasKeys:
-		return errorf("Can't assign hashslot %d to a different node while I still hold keys for this hash slot.", s.Slot)
+		return errorf("Can't assign hashslot %d to a different node while I still hold keys for this hash slot.",
+			s.Slot)
 	}
 	return nil
 }
@@ -52,7 +58,9 @@ func (a *Admin) SetSlot(s SlotChange) error {
 	if err := a.CheckSlot(s); err != nil {
 		return err
 	}
-	c, n := a.c, a.c.member(s.Node)
+
+	c := a.c
+	n := c.member(s.Node)
 	switch s.Action {
 	case Stable:
 		delete(c.migrating, s.Slot)
@@ -76,18 +84,20 @@ func (a *Admin) assignSlot(s SlotChange, to *node) {
 	if !s.HasKeys {
 		delete(c.migrating, s.Slot)
 	}
+
 	var slot topology.SlotSet
 	slot.Add(s.Slot)
-	hadSlots := me.leader().votes()
+	hadSlots := me.primaryOrSelf().isVoter()
 	c.assign(&slot, to)
-	if hadSlots && !me.leader().votes() {
-		a.slots.replacedBy(to)
+	if hadSlots && !me.primaryOrSelf().isVoter() {
+		a.ownership.onLastSlotLost(to)
 	}
-	if to != me.leader() || c.importing[s.Slot] == nil {
+
+	if to != me.primaryOrSelf() || c.importing[s.Slot] == nil {
 		return
 	}
 	delete(c.importing, s.Slot)
-	if to == me {
+	if to == me { // the import is complete, and the claim has to beat that of the source
 		a.BumpEpoch()
 		c.announce(atOnce)
 	}

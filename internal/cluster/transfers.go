@@ -7,10 +7,11 @@ import (
 	"sigrun/internal/cluster/wire"
 )
 
-// transfers settles who has the slots at the end of an atomic migration.
+// transfers settles who has the slots at the end of an atomic migration (see package migration).
 //
-// The target claims them without an election, so a failure at that moment can leave two claims in
-// the cluster. Whichever loses must have taken no write, and the winner must still have the keys:
+// In Valkey's protocol the source grants the slots, and the target claims them with a new epoch but
+// without an election. So a failure at that moment can leave two claims in the cluster. Sigrun adds
+// these rules, by which the loser has taken no write and the winner still has the keys:
 //
 //   - The target reserves the epoch of its claim, and tells a majority before it asks for the grant.
 //     So any later election has a higher epoch, and a claim that nobody has heard loses against it.
@@ -25,9 +26,9 @@ type transfers struct {
 	c   *core
 	net *network
 
-	grants   []*grant
-	releases []*release
-	receipts []*receipt
+	grants       []*grant       // on a source, until the claim
+	releases     []*release     // on a source, after the claim
+	reservations []*reservation // on a target
 }
 
 // grant is slots that this node has offered to a target, and still owns.
@@ -37,23 +38,28 @@ type grant struct {
 	givenAt instant
 	stage   grantStage
 
-	poll   *poll   // of the present stage, or nil
-	waitTo instant // the next poll begins no sooner
-	epoch  uint64  // currentEpoch when the last poll ended
+	poll      *poll   // of the present stage, or nil
+	waitUntil instant // the next poll begins no sooner
+	epoch     uint64  // currentEpoch when the last poll ended
 }
 
+// grantStage is how far a source has come in taking back a grant that nobody claims.
 type grantStage uint8
 
 const (
 	offered   grantStage = iota // the migration waits for the claim
-	revoked                     // it has given up; does anybody know a claim?
-	unclaimed                   // nobody did; is that still so, and has no election begun?
-	outbid                      // this node has a higher epoch; does a majority know it?
+	revoked                     // it has given up, and asks whether anybody knows a claim
+	unclaimed                   // nobody did; it asks again, and checks that no election has begun
+	outbid                      // it has taken a higher epoch, and waits until a majority knows that
 )
 
-// outbidBy is how far a source raises its epoch. A target that has reserved none, as in Valkey,
-// claims with one more than any epoch that it knows.
-const outbidBy = 3
+const (
+	// outbidBy is how far a source raises its epoch. A target that has reserved none, as in Valkey,
+	// claims with one more than any epoch that it knows.
+	outbidBy = 3
+	// electionTime is how long it may take from the votes until the voters hear of the winner.
+	electionTime = time.Second
+)
 
 // release is granted slots that the target has claimed. Their keys stay until the poll is done.
 type release struct {
@@ -61,28 +67,36 @@ type release struct {
 	poll  *poll
 }
 
-// receipt is slots that this node is about to claim, or has just claimed.
-type receipt struct {
-	slots    slotSet
-	source   *node
-	epoch    uint64  // reserved for the claim
-	until    instant // the source is sure to hold writes back for so long
-	poll     *poll   // about the epoch, and then about the claim; nil once writes may begin
-	claimed  bool
-	disowned bool // the source no longer claims the slots
+// reservation is slots that this node is about to claim, or has just claimed.
+type reservation struct {
+	slots       slotSet
+	source      *node
+	epoch       uint64  // set aside for the claim
+	pausedUntil instant // the source is sure to hold writes back for so long
+	poll        *poll   // about the epoch, and then about the claim; nil once writes may begin
+	claimed     bool
+	disowned    bool // the source no longer claims the slots
 }
+
+// unconfirmed reports whether this node has claimed the slots, but may not take writes yet.
+func (r *reservation) unconfirmed() bool { return r.claimed && r.poll != nil }
 
 // unsettled returns the slots that take no writes, and whose keys must stay.
 func (t *transfers) unsettled() slotSet {
-	all := noSlots
+	all := t.unconfirmedClaims()
 	for _, g := range t.grants {
 		all = all.Union(g.slots)
 	}
 	for _, r := range t.releases {
 		all = all.Union(r.slots)
 	}
-	for _, r := range t.receipts {
-		if r.claimed && r.poll != nil {
+	return all
+}
+
+func (t *transfers) unconfirmedClaims() slotSet {
+	all := noSlots
+	for _, r := range t.reservations {
+		if r.unconfirmed() {
 			all = all.Union(r.slots)
 		}
 	}
@@ -102,32 +116,27 @@ func (t *transfers) granted() slotSet {
 
 // disputed returns the slots that the other side of a migration may come to own. After a restart,
 // source and target alike treat them as a grant that was revoked.
-func (t *transfers) disputed() slotSet {
-	all := t.granted()
-	for _, r := range t.receipts {
-		if r.claimed && r.poll != nil {
-			all = all.Union(r.slots)
-		}
-	}
-	return all
-}
+func (t *transfers) disputed() slotSet { return t.granted().Union(t.unconfirmedClaims()) }
+
+// pauseTime is how long a source waits for the claim. Valkey waits as long.
+func (t *transfers) pauseTime() time.Duration { return 2 * t.c.settings.ManualTimeout }
 
 // grant offers slots to a target. Without one, it takes up the disputed slots after a restart.
 func (t *transfers) grant(target *node, slots slotSet) {
 	c := t.c
-	g := &grant{slots: slots, target: target, givenAt: c.now, waitTo: c.now + 2*c.settings.ManualTimeout}
+	g := &grant{slots: slots, target: target, givenAt: c.now, waitUntil: c.now + t.pauseTime()}
 	if target == nil {
 		g.stage = revoked
 	}
 	t.grants = append(t.grants, g)
 	c.changed()
-	c.promise()
+	c.saveBeforeSending()
 }
 
 // start begins the pause of the grants from before a restart. Nobody knows how much of it has passed.
 func (t *transfers) start() {
 	for _, g := range t.grants {
-		g.waitTo = t.c.now + 2*t.c.settings.ManualTimeout
+		g.waitUntil = t.c.now + t.pauseTime()
 	}
 }
 
@@ -136,7 +145,8 @@ func (t *transfers) start() {
 func (t *transfers) owedTo(n *node) slotSet {
 	all := noSlots
 	for _, g := range t.grants {
-		if g.target == n && g.stage == offered && t.c.since(g.givenAt) < t.c.settings.ManualTimeout {
+		recent := t.c.since(g.givenAt) < t.c.settings.ManualTimeout
+		if g.target == n && g.stage == offered && recent {
 			all = all.Union(g.slots)
 		}
 	}
@@ -150,40 +160,49 @@ func (t *transfers) end(slots slotSet) {
 			g.stage = revoked
 		}
 	}
-	t.receipts = slices.DeleteFunc(t.receipts, func(r *receipt) bool { return !r.claimed && r.slots.Overlaps(slots) })
+	t.reservations = slices.DeleteFunc(t.reservations, func(r *reservation) bool {
+		return !r.claimed && r.slots.Overlaps(slots)
+	})
 }
 
-// onLost reports that heir has taken slots from this node.
-func (t *transfers) onLost(slots slotSet, heir *node) {
-	replicas := t.c.myself.replicas
-	if !slots.Overlaps(t.granted()) || heir.shard == t.c.myself.shard {
+// onLost reports that winner has taken slots from this node. If they were granted, the replicas
+// have to hear of that before the keys go.
+func (t *transfers) onLost(slots slotSet, winner *node) {
+	me := t.c.myself
+	if !slots.Overlaps(t.granted()) || winner.shard == me.shard {
 		return
 	}
-	for _, r := range replicas {
-		t.net.update(r.out, heir)
+	for _, r := range me.replicas {
+		t.net.sendUpdate(r.out, winner)
 	}
-	t.releases = append(t.releases, &release{slots, t.net.poll(nobody, replicas...)})
+	heard := t.net.poll(noVoters, me.replicas...)
+	t.releases = append(t.releases, &release{slots, heard})
 }
 
 // reserve sets an epoch aside for a claim on slots, which source owns. It skips the next epoch: a
-// replica that we cannot hear may be standing in that one. Voters now refuse it, and it has to stand
-// again with a higher epoch than the claim, instead of an equal one.
+// replica that we cannot hear may be asking for votes in that one. Voters now refuse it, and it has
+// to try again with a higher epoch than the claim, instead of an equal one.
 func (t *transfers) reserve(slots slotSet, source *node) {
 	c := t.c
 	c.raiseCurrentEpoch(c.currentEpoch + 2)
-	r := &receipt{slots: slots, source: source, epoch: c.currentEpoch, until: c.now + c.settings.ManualTimeout*3/2}
-	r.poll = t.net.poll((*node).votes, t.witnesses(r)...)
-	t.receipts = append(t.receipts, r)
+	r := &reservation{
+		slots:       slots,
+		source:      source,
+		epoch:       c.currentEpoch,
+		pausedUntil: c.now + t.pauseTime()*3/4, // a margin for clocks that drift
+	}
+	r.poll = t.net.poll(allVoters, t.witnesses(r)...)
+	t.reservations = append(t.reservations, r)
 }
 
 // witnesses are the nodes that may come to own the slots of r, other than this one.
-func (t *transfers) witnesses(r *receipt) []*node {
+func (t *transfers) witnesses(r *reservation) []*node {
 	return slices.Concat([]*node{r.source}, r.source.replicas, t.c.myself.replicas)
 }
 
-// reservation returns the receipt of slots that have yet to be claimed, or nil.
-func (t *transfers) reservation(slots slotSet) *receipt {
-	for _, r := range t.receipts {
+// openReservation returns the reservation of slots that have yet to be claimed, or nil.
+func (t *transfers) openReservation(slots slotSet) *reservation {
+	for _, r := range t.reservations {
 		if !r.claimed && r.slots.Overlaps(slots) {
 			return r
 		}
@@ -194,15 +213,18 @@ func (t *transfers) reservation(slots slotSet) *receipt {
 // reserving reports whether a reservation for the slots is not safe to use yet. An election that
 // began before it has a lower epoch, so the claim would undo its result.
 func (t *transfers) reserving(slots slotSet) bool {
-	standing := func(n *node) bool { return t.c.since(n.stoodAt) < minVoteTime }
-	r := t.reservation(slots)
-	return r != nil && (!r.poll.done() || slices.ContainsFunc(t.witnesses(r), standing))
+	r := t.openReservation(slots)
+	if r == nil {
+		return false
+	}
+	inElection := func(n *node) bool { return t.c.since(n.requestedVotesAt) < minVoteTime }
+	return !r.poll.done() || slices.ContainsFunc(t.witnesses(r), inElection)
 }
 
 // claim takes the slots of a reservation.
-func (t *transfers) claim(r *receipt) {
+func (t *transfers) claim(r *reservation) {
 	c, me := t.c, t.c.myself
-	wasVoter := me.votes()
+	wasVoter := me.isVoter()
 	c.assign(r.slots, me)
 	if r.epoch > max(me.epoch, r.source.epoch) {
 		c.raiseEpoch(me, r.epoch)
@@ -210,14 +232,17 @@ func (t *transfers) claim(r *receipt) {
 	} else {
 		c.bumpEpoch()
 	}
+
 	// The source may go on with a majority of the voters from before the claim, so ask these.
-	voter := func(n *node) bool {
+	earlierVoters := func(n *node) bool {
 		if n == me {
 			return wasVoter
 		}
-		return n.votes() || n == r.source && n.is(wire.Primary) && !r.disowned
+		sourceStillVotes := n == r.source && n.is(wire.Primary) && !r.disowned
+		return n.isVoter() || sourceStillVotes
 	}
-	r.claimed, r.poll = true, t.net.poll(voter, t.witnesses(r)...)
+	r.claimed = true
+	r.poll = t.net.poll(earlierVoters, t.witnesses(r)...)
 }
 
 // onClaim handles the news that n serves exactly these slots. If a source has granted some of
@@ -225,22 +250,24 @@ func (t *transfers) claim(r *receipt) {
 func (t *transfers) onClaim(n *node, epoch uint64, slots slotSet) {
 	c := t.c
 	c.raiseCurrentEpoch(epoch)
-	for _, r := range t.receipts {
+	for _, r := range t.reservations {
+		if r.source != n || !r.claimed || r.disowned {
+			continue
+		}
 		switch {
-		case r.source != n || !r.claimed || r.disowned:
 		case !r.slots.Overlaps(slots):
 			r.disowned = true
-		case c.now < r.until && epoch >= c.myself.epoch:
+		case c.now < r.pausedUntil && epoch >= c.myself.epoch:
 			c.bumpEpoch()
 		}
 	}
 }
 
-// review takes each transfer as far as it can go.
+// review takes each transfer as far as it can go, and forgets those that are over.
 func (t *transfers) review() {
 	t.grants = slices.DeleteFunc(t.grants, t.advanceGrant)
 	t.releases = slices.DeleteFunc(t.releases, t.advanceRelease)
-	t.receipts = slices.DeleteFunc(t.receipts, t.advanceReceipt)
+	t.reservations = slices.DeleteFunc(t.reservations, t.advanceReservation)
 }
 
 func (t *transfers) advanceGrant(g *grant) (over bool) {
@@ -249,13 +276,23 @@ func (t *transfers) advanceGrant(g *grant) (over bool) {
 		g.slots = kept
 		c.changed()
 	}
+
 	switch {
 	case g.slots.Empty():
 		return true
-	case g.stage == offered || c.now < g.waitTo:
+	case g.stage == offered || c.now < g.waitUntil:
 	case g.poll == nil:
-		g.poll = t.pollShard()
-	case !g.poll.done() || c.paused:
+		g.poll = t.pollVotersAndReplicas()
+	case g.poll.done() && !c.paused:
+		return t.nextStage(g)
+	}
+	return false
+}
+
+// nextStage goes on after a poll in which nobody has told of a claim.
+func (t *transfers) nextStage(g *grant) (over bool) {
+	c := t.c
+	switch {
 	case g.stage == outbid:
 		c.noticef("Taking writes again for %d slot(s) that the target of a migration has not claimed.", g.slots.Len())
 		c.changed()
@@ -263,18 +300,19 @@ func (t *transfers) advanceGrant(g *grant) (over bool) {
 	case g.stage == unclaimed && g.epoch == c.currentEpoch:
 		c.raiseEpoch(c.myself, c.currentEpoch+outbidBy)
 		c.announce(atOnce)
-		g.stage, g.poll = outbid, t.pollShard()
+		g.stage = outbid
+		g.poll = t.pollVotersAndReplicas()
 	default: // the higher epoch would undo an election, so give one the time to show
-		g.stage, g.poll, g.epoch, g.waitTo = unclaimed, nil, c.currentEpoch, c.now+electionTime
+		g.stage = unclaimed
+		g.poll = nil
+		g.epoch = c.currentEpoch
+		g.waitUntil = c.now + electionTime
 	}
 	return false
 }
 
-// electionTime is how long it may take from the votes until the voters hear of the winner.
-const electionTime = time.Second
-
-func (t *transfers) pollShard() *poll {
-	return t.net.poll((*node).votes, t.c.myself.replicas...)
+func (t *transfers) pollVotersAndReplicas() *poll {
+	return t.net.poll(allVoters, t.c.myself.replicas...)
 }
 
 func (t *transfers) advanceRelease(r *release) (over bool) {
@@ -285,17 +323,22 @@ func (t *transfers) advanceRelease(r *release) (over bool) {
 	return true
 }
 
-func (t *transfers) advanceReceipt(r *receipt) (over bool) {
+func (t *transfers) advanceReservation(r *reservation) (over bool) {
 	c := t.c
 	if !r.claimed {
 		return false
 	}
-	sourceGone := r.source.is(wire.Failed|wire.Replica) || c.byID[r.source.id] != r.source
-	sourceWaits := r.disowned || sourceGone || c.now < r.until
+
+	// After its pause, a source that has not heard the claim may be taking writes again.
+	sourcePaused := c.now < r.pausedUntil
+	sourceGone := r.source.is(wire.Failed|wire.Replica) || !c.contains(r.source)
+	sourceTakesNoWrites := r.disowned || sourceGone || sourcePaused
 	lost := !r.slots.Overlaps(c.myself.slots)
-	if r.poll != nil && (lost || sourceWaits && r.poll.done()) {
+	if r.poll != nil && (lost || sourceTakesNoWrites && r.poll.done()) {
 		r.poll = nil
 		c.changed()
 	}
-	return r.poll == nil && (lost || r.disowned || c.now >= r.until)
+
+	mustInsist := sourcePaused && !r.disowned && !lost // see onClaim
+	return r.poll == nil && !mustInsist
 }

@@ -67,8 +67,8 @@ func (d *driver) step(event func(m *cluster.Machine)) {
 	event(m)
 	actions := m.Actions()
 	revisions := m.Revisions()
-	d.perform(actions, revisions.Promised)
-	if revisions.Promised > d.saved && len(d.waiting) > 0 { // anything else can wait for the tick
+	d.perform(actions, revisions.MustSave)
+	if revisions.MustSave > d.saved && len(d.waiting) > 0 { // anything else can wait for the tick
 		d.mustSave.Raise()
 	}
 	d.publishLease()

@@ -143,7 +143,7 @@ func (s *server) step(event func()) {
 		case cluster.Hangup:
 			a.Link.Conn.(*socket).close()
 		case cluster.Send:
-			s.waiting = append(s.waiting, pending{a, s.m.Revisions().Promised})
+			s.waiting = append(s.waiting, pending{a, s.m.Revisions().MustSave})
 		}
 	}
 	s.release()
