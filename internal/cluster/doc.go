@@ -21,9 +21,9 @@
 // # Driving the machine
 //
 // A step is [Machine.At], one or more events, and then [Machine.Actions]. Besides performing
-// those, the driver keeps three things up to date: nodes.conf ([Machine.File]), routing
-// ([Machine.View]) and replication ([Machine.Role]). [Revisions] tell it when. It
-// acknowledges a write only within the [Machine.Lease].
+// those, a driver keeps three things up to date: nodes.conf ([Machine.File]), routing
+// ([Machine.View]) and replication ([Machine.Role]). It acknowledges a write only within the lease.
+// The order of all that matters for safety, so every driver leaves it to a [Stepper].
 //
 // # Parts
 //

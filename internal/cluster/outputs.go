@@ -60,8 +60,12 @@ type Lease struct {
 	Term uint32
 }
 
-// Forever is the end of the lease of a node that nobody can replace.
-const Forever time.Duration = 1 << 62
+const (
+	// Forever is the end of the lease of a node that nobody can replace.
+	Forever time.Duration = 1 << 62
+	// Expired is the end of a lease that is over on any clock.
+	Expired = -Forever
+)
 
 // Error is the reply to a command that was refused.
 type Error string

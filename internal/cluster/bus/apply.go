@@ -33,16 +33,16 @@ type applier struct {
 
 	workerMu     sync.Mutex // guards worker
 	worker       *exec.Worker
-	waitingSince atomic.Int64 // for all shards, in monotonic nanoseconds; 0 if it is not
+	waitingSince atomic.Int64 // for the locks of all shards, in monotonic nanoseconds; 0 if it has them
 
-	// These change only while all shards are entered.
+	// These change only while all shards are locked.
 	view     *topology.View
 	down     atomic.Bool   // view.Down, for readers that hold no gate
 	started  bool          // the data is loaded, and replication has its first role
 	informed []repl.PeerID // the replicas that know the open slots
 }
 
-// exclusively calls f with a worker that has entered all shards. The caller holds no gate.
+// exclusively calls f with a worker that has locked all shards. The caller holds no gate.
 func (a *applier) exclusively(f func(w *exec.Worker)) {
 	a.workerMu.Lock()
 	defer a.workerMu.Unlock()
@@ -55,19 +55,28 @@ func (a *applier) exclusively(f func(w *exec.Worker)) {
 	})
 }
 
+// engineHangs reports whether clients get no replies. As in Valkey, loading and slow scripts do not
+// count, because clients get errors then.
+func (a *applier) engineHangs() bool {
+	if a.d.Engine.State.Any(state.Busy | state.Loading) {
+		return false
+	}
+	since := a.waitingSince.Load()
+	return since != 0 && time.Duration(clock.Real.Mono()-since) >= hangLimit
+}
+
 // awaitEngine waits while the server hangs. A node that answers pings but no clients would never
-// be replaced. As in Valkey, loading and slow scripts do not count, because clients get errors.
+// be replaced.
 func (a *applier) awaitEngine() {
-	for a.d.ctx.Err() == nil && !a.d.Engine.State.Any(state.Busy|state.Loading) {
-		if since := a.waitingSince.Load(); since == 0 || time.Duration(clock.Real.Mono()-since) < hangLimit {
-			return
-		}
+	for a.d.ctx.Err() == nil && a.engineHangs() {
 		clock.Sleep(hangPoll)
 	}
 }
 
+// run applies each update that the driver asks for, until Close.
 func (a *applier) run() {
-	for d := a.d; d.mustApply.Wait(d.ctx); {
+	d := a.d
+	for d.mustApply.Wait(d.ctx) {
 		a.exclusively(func(w *exec.Worker) {
 			if !d.Engine.State.Any(state.Stopping) { // the last save must see no change
 				a.apply(w)
@@ -80,79 +89,88 @@ func (a *applier) run() {
 	}
 }
 
-// apply brings the server up to date. w has entered all shards.
+// apply brings the server up to date. w has locked all shards.
 func (a *applier) apply(w *exec.Worker) {
-	d, old, view := a.d, a.view, a.view
-	d.mu.Lock()
-	before, now := d.applied, toApply(d.machine)
-	if old == nil || now.view != before.view {
-		view = d.machine.View()
-	}
-	d.applied = now
-	d.publishLease()
-	d.mu.Unlock()
-	// After a crash the node must still know that it has taken writes for new slots.
-	if old != nil && view != old && !view.Myself.Slots.Without(&old.Myself.Slots).Empty() && d.save(false) != nil {
+	update := a.d.nextUpdate(a.view == nil)
+	update.Apply(lockedServer{a, w})
+}
+
+// lockedServer implements cluster.Server with a worker that has locked all shards.
+type lockedServer struct {
+	*applier
+	w *exec.Worker
+}
+
+func (s lockedServer) View() *topology.View { return s.view }
+
+func (s lockedServer) Save() error { return s.d.saveChanges() }
+
+func (s lockedServer) SetView(v *topology.View) {
+	s.view = v
+	s.down.Store(v.Down)
+	s.d.Keys.SetView(s.w, v)
+}
+
+func (s lockedServer) SetRole(old, role cluster.Role, v *topology.View) {
+	if !s.started {
 		return
 	}
-	a.down.Store(view.Down)
-	// Clients are redirected before a demotion, and served only after a promotion.
-	a.view = view
-	if view != old && view.Myself.Replica {
-		d.Keys.SetView(w, view)
-	}
-	if a.started {
-		a.replicate(w, before.role, now.role)
-	}
-	if view != old && !view.Myself.Replica {
-		d.Keys.SetView(w, view)
-	}
-}
 
-func (a *applier) primaryAddr() repl.Addr {
-	p := a.view.Myself.Primary
-	return repl.Addr{Host: p.IP, Port: p.NodePort(a.d.Engine.Config.Bool(config.TLSReplication))}
-}
-
-func (a *applier) replicate(w *exec.Worker, before, role cluster.Role) {
-	var v repl.View
-	a.d.Replication.Step(w, func(n *repl.Node) {
+	var result repl.View
+	s.d.Replication.Step(s.w, func(n *repl.Node) {
 		n.Restrain(repl.Restraints{HoldWrites: role.HoldWrites, RefuseSync: role.RefuseSync})
-		n.Replica.NodeID = a.view.Myself.ID
+		n.Replica.NodeID = v.Myself.ID
 		// These fail only during the command FAILOVER, which a cluster refuses.
 		switch {
 		case role.Primary == "":
 			_, _ = n.Promote()
-		case role.Primary == before.Primary:
-			n.Relocate(a.primaryAddr())
+		case role.Primary == old.Primary:
+			n.Relocate(s.primaryAddr(v))
 		default:
-			_, _ = n.Follow(a.primaryAddr())
+			_, _ = n.Follow(s.primaryAddr(v))
 		}
-		v = n.View()
-		a.shareOpenSlots(n, v.Peers)
+		result = n.View()
+		s.shareOpenSlots(n, result.Peers, v)
 	})
-	a.d.step(func(m *cluster.Machine) {
-		m.Observe(cluster.Replication{Following: role.Primary, WritesHeld: role.HoldWrites, Offset: v.Offset,
-			HasHistory: v.History.Shared, LinkUp: v.Link.State == repl.Connected, Silence: v.Link.Silence, Refusing: v.Link.Refusing})
-	})
+
+	observed := cluster.Replication{
+		Following:  role.Primary,
+		WritesHeld: role.HoldWrites,
+		Offset:     result.Offset,
+		HasHistory: result.History.Shared,
+		LinkUp:     result.Link.State == repl.Connected,
+		Silence:    result.Link.Silence,
+		Refusing:   result.Link.Refusing,
+	}
+	s.d.step(func(m *cluster.Machine) { m.Observe(observed) })
+}
+
+// primaryAddr returns where this node, a replica in v, finds its primary.
+func (a *applier) primaryAddr(v *topology.View) repl.Addr {
+	primary := v.Myself.Primary
+	tls := a.d.Engine.Config.Bool(config.TLSReplication)
+	return repl.Addr{Host: primary.IP, Port: primary.NodePort(tls)}
 }
 
 // shareOpenSlots repeats CLUSTER SETSLOT when a replica has come online, which may have missed it.
-func (a *applier) shareOpenSlots(n *repl.Node, peers []repl.PeerView) {
+func (a *applier) shareOpenSlots(n *repl.Node, peers []repl.PeerView, v *topology.View) {
 	var online []repl.PeerID
-	news := false
+	anyNew := false
 	for _, p := range peers {
 		if p.State == repl.Online {
-			online, news = append(online, p.ID), news || !slices.Contains(a.informed, p.ID)
+			online = append(online, p.ID)
+			anyNew = anyNew || !slices.Contains(a.informed, p.ID)
 		}
 	}
 	a.informed = online
-	if !news || n.Listeners(SetSlotSince) == 0 {
+	if !anyNew || n.Listeners(SetSlotSince) == 0 {
 		return
 	}
-	for action, open := range map[string]map[int]*topology.Node{"MIGRATING": a.view.Migrating, "IMPORTING": a.view.Importing} {
-		for slot, peer := range open {
-			n.Instruct("CLUSTER", "SETSLOT", strconv.Itoa(slot), action, peer.ID)
-		}
+
+	for slot, target := range v.Migrating {
+		n.Instruct("CLUSTER", "SETSLOT", strconv.Itoa(slot), "MIGRATING", target.ID)
+	}
+	for slot, source := range v.Importing {
+		n.Instruct("CLUSTER", "SETSLOT", strconv.Itoa(slot), "IMPORTING", source.ID)
 	}
 }

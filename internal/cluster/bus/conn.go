@@ -23,10 +23,10 @@ import (
 )
 
 const (
-	// strangerLimit bounds a packet from an unknown node, and the answers that wait for one, in bytes.
-	strangerLimit = 1 << 20
-	// strangerPatience is how long an unknown node may stay silent.
-	strangerPatience = time.Minute
+	// untrustedLimit bounds a packet from an unknown node, and the answers that wait for one, in bytes.
+	untrustedLimit = 1 << 20
+	// untrustedTimeout is how long an unknown node may stay silent.
+	untrustedTimeout = time.Minute
 	// readChunk is how many bytes a packet may take before they have arrived.
 	readChunk = 64 << 10
 	// acceptPause follows a failed accept, which usually means that files have run out.
@@ -36,7 +36,7 @@ const (
 // conn is the socket of a link. One goroutine reads it, and one writes.
 type conn struct {
 	link  *cluster.Link
-	peer  string // its address
+	addr  string // of the other end
 	ctx   context.Context
 	close context.CancelFunc
 
@@ -53,7 +53,7 @@ func connOf(l *cluster.Link) *conn { return l.Conn.(*conn) }
 // Unsent returns how many bytes wait to be sent over a link of a Service.
 func Unsent(l *cluster.Link) int64 { return connOf(l).unsent.Load() }
 
-// sockets opens and serves the connections.
+// sockets opens and serves the connections. As the cluster.Transport, it is called with driver.mu held.
 type sockets struct {
 	d           *driver
 	awaitEngine func()
@@ -61,19 +61,20 @@ type sockets struct {
 
 // attach gives l its conn. REQUIRES: d.mu.
 func (s sockets) attach(l *cluster.Link, addr string) *conn {
-	c := &conn{link: l, peer: addr, ready: peer.NewSignal()}
+	c := &conn{link: l, addr: addr, ready: peer.NewSignal()}
 	c.ctx, c.close = context.WithCancel(s.d.ctx)
 	l.Conn = c
 	return c
 }
 
-func (s sockets) dial(a cluster.Dial) {
+// Dial implements cluster.Transport.
+func (s sockets) Dial(a cluster.Dial) {
 	c := s.attach(a.Link, net.JoinHostPort(a.Host, strconv.Itoa(a.Port)))
 	if c.ctx.Err() != nil {
 		return
 	}
 	s.d.running.Go(func() {
-		nc, err := s.d.Dialer.Open(c.ctx, c.peer)
+		nc, err := s.d.Dialer.Open(c.ctx, c.addr)
 		if err == nil {
 			s.d.step(func(m *cluster.Machine) { m.Connected(c.link) })
 			err = s.serve(c, nc)
@@ -82,12 +83,57 @@ func (s sockets) dial(a cluster.Dial) {
 	})
 }
 
+// Log implements cluster.Transport.
+func (s sockets) Log(a cluster.Log) { s.d.Engine.Logf(a.Level, "%s", a.Text) }
+
+// Hangup implements cluster.Transport.
+func (sockets) Hangup(a cluster.Hangup) { connOf(a.Link).close() }
+
+// encodedPacket lets a broadcast encode its packet only once.
+type encodedPacket struct {
+	packet *wire.Packet
+	bytes  []byte
+}
+
+// Encode implements cluster.Transport.
+func (s sockets) Encode(a cluster.Send) []byte {
+	last := &s.d.lastEncoded
+	if a.Packet != last.packet {
+		*last = encodedPacket{a.Packet, wire.Append(nil, a.Packet)}
+	}
+	s.d.stats.sent.count(a.Packet.Type, len(last.bytes))
+	connOf(a.Link).unsent.Add(int64(len(last.bytes)))
+	return last.bytes
+}
+
+// Transmit implements cluster.Transport. It closes a link whose other end does not read.
+func (s sockets) Transmit(out cluster.Outgoing) {
+	c := connOf(out.Link)
+	if c.ctx.Err() != nil {
+		return
+	}
+
+	unsent := uint64(c.unsent.Load())
+	limit := s.d.Engine.Config.Uint(config.ClusterLinkSendBufLimit)
+	overflows := limit > 0 && unsent > limit || !c.link.Trusted() && unsent > untrustedLimit
+	if overflows {
+		s.d.Engine.Logf(logs.Warning,
+			"Freeing cluster link (%s, used memory: %d) due to exceeding send buffer memory limit.", c.addr, unsent)
+		s.d.stats.overflows++
+		c.close()
+		return
+	}
+	c.queue = append(c.queue, out.Bytes)
+	c.ready.Raise()
+}
+
 // accept serves ln until it is closed.
 func (s sockets) accept(ln net.Listener) {
 	for {
-		switch nc, err := ln.Accept(); {
+		nc, err := ln.Accept()
+		switch {
 		case err == nil:
-			s.d.running.Go(func() { s.welcome(nc) })
+			s.d.running.Go(func() { s.serveInbound(nc) })
 		case errors.Is(err, net.ErrClosed):
 			return
 		default:
@@ -99,30 +145,41 @@ func (s sockets) accept(ln net.Listener) {
 
 func ipOf(a net.Addr) string { return a.(*net.TCPAddr).IP.String() }
 
-func (s sockets) welcome(nc net.Conn) {
+func (s sockets) serveInbound(nc net.Conn) {
 	var c *conn
 	s.d.step(func(m *cluster.Machine) {
-		c = s.attach(m.Accept(ipOf(nc.RemoteAddr()), ipOf(nc.LocalAddr())), nc.RemoteAddr().String())
+		link := m.Accept(ipOf(nc.RemoteAddr()), ipOf(nc.LocalAddr()))
+		c = s.attach(link, nc.RemoteAddr().String())
 	})
 	context.AfterFunc(c.ctx, func() { _ = nc.Close() })
-	if !s.d.Engine.Config.Bool(config.TLSCluster) {
-		s.end(c, s.serve(c, nc))
-		return
-	}
-	settings, err := s.d.AcceptTLS()
+
+	stream, err := s.secure(nc)
 	if err == nil {
-		err = s.serve(c, tls.Server(nc, settings))
+		err = s.serve(c, stream)
 	}
 	s.end(c, err)
 }
 
+// secure wraps an inbound connection in TLS, if tls-cluster is set.
+func (s sockets) secure(nc net.Conn) (net.Conn, error) {
+	if !s.d.Engine.Config.Bool(config.TLSCluster) {
+		return nc, nil
+	}
+	settings, err := s.d.AcceptTLS()
+	if err != nil {
+		return nil, err
+	}
+	return tls.Server(nc, settings), nil
+}
+
+// end tells the machine that c is gone. It logs err unless this side has closed the link.
 func (s sockets) end(c *conn, err error) {
 	level := logs.Verbose
 	if errors.Is(err, wire.ErrFraming) {
 		level = logs.Warning
 	}
 	if c.ctx.Err() == nil {
-		s.d.Engine.ClientLog.Logf(level, "The cluster bus link with %s has ended: %v", c.peer, err)
+		s.d.Engine.ClientLog.Logf(level, "The cluster bus link with %s has ended: %v", c.addr, err)
 	}
 	s.d.step(func(m *cluster.Machine) { m.Lost(c.link) })
 }
@@ -134,18 +191,20 @@ func (s sockets) serve(c *conn, nc net.Conn) error {
 	for {
 		var deadline time.Time
 		if !c.trusted {
-			deadline = clock.Deadline(strangerPatience)
+			deadline = clock.Deadline(untrustedTimeout)
 		}
 		_ = nc.SetReadDeadline(deadline) // if this fails, so does the read
 		b, err := s.read(c, in)
 		if err != nil {
 			return err
 		}
-		if p, err := wire.Parse(b); err != nil {
-			s.d.Engine.Logf(logs.Verbose, "Dropping a cluster bus packet from %s: %v", c.peer, err)
-		} else {
-			s.deliver(c, p, len(b))
+
+		p, err := wire.Parse(b)
+		if err != nil {
+			s.d.Engine.Logf(logs.Verbose, "Dropping a cluster bus packet from %s: %v", c.addr, err)
+			continue
 		}
+		s.deliver(c, p, len(b))
 	}
 }
 
@@ -165,9 +224,15 @@ func (s sockets) read(c *conn, in *bufio.Reader) ([]byte, error) {
 		b := make([]byte, length)
 		_, err := io.ReadFull(in, b)
 		return b, err
-	case length > strangerLimit && !c.trusted:
+	case length > untrustedLimit && !c.trusted:
 		return nil, errTooLong
 	}
+	return s.readLong(c, in, length)
+}
+
+// readLong takes memory only as the bytes arrive. Each part counts as a sign of life, because the
+// sender's heartbeats wait behind the packet.
+func (s sockets) readLong(c *conn, in *bufio.Reader, length int64) (_ []byte, err error) {
 	var long bytes.Buffer
 	for ; length > 0 && err == nil; length -= readChunk {
 		s.d.step(func(m *cluster.Machine) { m.Arriving(c.link) })
@@ -176,6 +241,7 @@ func (s sockets) read(c *conn, in *bufio.Reader) ([]byte, error) {
 	return long.Bytes(), err
 }
 
+// deliver gives a packet to the machine, and a published message to the subscribers here.
 func (s sockets) deliver(c *conn, p *wire.Packet, length int) {
 	s.awaitEngine()
 	fromMember := false
@@ -187,6 +253,7 @@ func (s sockets) deliver(c *conn, p *wire.Packet, length int) {
 	if !fromMember || !p.Type.Publishes() {
 		return
 	}
+
 	if c.publisher == nil {
 		c.publisher = s.d.Engine.Sessions.Hub.NewPublisher(session.NoWorker)
 	}
@@ -197,6 +264,7 @@ func (s sockets) deliver(c *conn, p *wire.Packet, length int) {
 	c.publisher.Publish(kind, p.Channel, p.Message)
 }
 
+// write sends the queue of c until the connection ends.
 func (s sockets) write(c *conn, nc net.Conn) {
 	defer c.close()
 	for c.ready.Wait(c.ctx) {

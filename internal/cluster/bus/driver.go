@@ -8,7 +8,6 @@ import (
 	"sigrun/internal/base/clock"
 	"sigrun/internal/cluster"
 	"sigrun/internal/cluster/nodesconf"
-	"sigrun/internal/cluster/wire"
 	"sigrun/internal/config"
 	"sigrun/internal/net/netio"
 	"sigrun/internal/net/peer"
@@ -16,10 +15,9 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// driver owns the machine, makes its steps, and keeps nodes.conf ahead of the packets.
+// driver lets any goroutine use the stepper. It gives it the real clock, and saves nodes.conf.
 type driver struct {
 	Options
-	dial func(a cluster.Dial) // called with mu held
 
 	ctx       context.Context // ends with Close
 	cancel    context.CancelFunc
@@ -31,135 +29,90 @@ type driver struct {
 	file       configFile
 	saveFailed bool
 
-	mu      sync.Mutex // guards what follows, and the queues of all connections
-	machine *cluster.Machine
-	saved   uint64     // the revision on disk
-	waiting []outgoing // for a save, in order
-	applied applied
-	stats   stats
-}
-
-// applied is what the rest of the server has been told.
-type applied struct {
-	view uint64 // its revision
-	role cluster.Role
-	down bool
-	term uint32 // of the lease
-}
-
-func toApply(m *cluster.Machine) applied {
-	return applied{view: m.Revisions().View, role: m.Role(), down: m.Down(), term: m.Lease().Term}
-}
-
-// outgoing is a packet that may leave once a revision of nodes.conf is durable.
-type outgoing struct {
-	to       *conn
-	bytes    []byte
-	revision uint64
+	mu          sync.Mutex // guards what follows, and the queues of all connections
+	stepper     *cluster.Stepper
+	lastEncoded encodedPacket
+	stats       stats
 }
 
 // step runs an event and its actions. It never blocks.
 func (d *driver) step(event func(m *cluster.Machine)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	m := d.machine
-	m.At(time.Duration(clock.Real.Mono()), time.Duration(clock.Real.Wall())*time.Microsecond)
-	event(m)
-	actions := m.Actions()
-	revisions := m.Revisions()
-	d.perform(actions, revisions.MustSave)
-	if revisions.MustSave > d.saved && len(d.waiting) > 0 { // anything else can wait for the tick
+	now := time.Duration(clock.Real.Mono())
+	wall := time.Duration(clock.Real.Wall()) * time.Microsecond
+	pending := d.stepper.Step(now, wall, event)
+	d.lastEncoded = encodedPacket{} // it may be large
+
+	if pending.Save {
 		d.mustSave.Raise()
 	}
 	d.publishLease()
-	if toApply(m) != d.applied || m.WantsFastTick() {
+	if pending.Update {
 		d.mustApply.Raise()
 	}
 }
 
+// nextUpdate is cluster.Stepper.NextUpdate. The caller has locked all shards.
+func (d *driver) nextUpdate(forceView bool) cluster.Update {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	update := d.stepper.NextUpdate(forceView)
+	d.publishLease()
+	return update
+}
+
 // publishLease tells the loops until when they may acknowledge writes. REQUIRES: d.mu.
 func (d *driver) publishLease() {
-	lease := d.machine.Lease()
-	var until int64
-	switch {
-	case lease.Term != d.applied.term:
-		until = 0 // routing still admits writes, and a slow script can keep it from changing
-	case d.applied.down || lease.Until == cluster.Forever:
+	lease := d.stepper.Lease()
+	var until int64 // on the clock of the engine
+	switch lease.Until {
+	case cluster.Expired:
+		until = 0
+	case cluster.Forever:
 		until = netio.NoLease
 	default:
 		now := d.Engine.Clock.Mono() // first, so that a freeze in between shortens the lease
 		until = now + int64(lease.Until) - clock.Real.Mono()
 	}
-	if d.Net.SetLease(d.applied.term, until) {
+	if d.Net.SetLease(lease.Term, until) {
 		d.Engine.WakePostponed()
 	}
 }
 
-// perform carries out actions. REQUIRES: d.mu.
-func (d *driver) perform(actions []cluster.Action, promised uint64) {
-	var last *wire.Packet
-	var bytes []byte // of last, which a broadcast repeats
-	for _, action := range actions {
-		switch a := action.(type) {
-		case cluster.Log:
-			d.Engine.Logf(a.Level, "%s", a.Text)
-		case cluster.Dial:
-			d.dial(a)
-		case cluster.Hangup:
-			connOf(a.Link).close()
-		case cluster.Send:
-			if a.Packet != last {
-				last, bytes = a.Packet, wire.Append(nil, a.Packet)
-			}
-			d.stats.sent.count(last.Type, len(bytes))
-			connOf(a.Link).unsent.Add(int64(len(bytes)))
-			d.waiting = append(d.waiting, outgoing{connOf(a.Link), bytes, promised})
-		}
-	}
-	d.release()
-}
+// saveChanges writes nodes.conf if it has changed. It returns an error only if that ends the server.
+func (d *driver) saveChanges() error { return d.save(false) }
 
-// release hands packets to their connections, as far as the saved file allows. REQUIRES: d.mu.
-func (d *driver) release() {
-	limit := d.Engine.Config.Uint(config.ClusterLinkSendBufLimit)
-	for len(d.waiting) > 0 && d.waiting[0].revision <= d.saved {
-		c, bytes := d.waiting[0].to, d.waiting[0].bytes
-		d.waiting[0], d.waiting = outgoing{}, d.waiting[1:]
-		switch unsent := uint64(c.unsent.Load()); {
-		case c.ctx.Err() != nil:
-		case limit > 0 && unsent > limit, !c.link.Trusted() && unsent > strangerLimit:
-			d.Engine.Logf(logs.Warning, "Freeing cluster link (%s, used memory: %d) due to exceeding send buffer memory limit.", c.peer, unsent)
-			d.stats.overflows++
-			c.close()
-		default:
-			c.queue = append(c.queue, bytes)
-			c.ready.Raise()
-		}
-	}
-}
-
-// save writes nodes.conf if it has changed, or if an operator has asked.
-func (d *driver) save(asked bool) error {
+// save writes nodes.conf. If forced, it does so even without a change, and returns any error.
+func (d *driver) save(forced bool) error {
 	d.saveMu.Lock()
 	defer d.saveMu.Unlock()
-	d.mu.Lock()
-	revision := d.machine.Revisions().File
-	if revision == d.saved && !asked && !d.saveFailed {
-		d.mu.Unlock()
+	content, revision := d.contentToSave(forced || d.saveFailed)
+	if content == nil {
 		return nil
 	}
-	content := d.machine.File()
-	d.mu.Unlock()
+
 	err := d.file.save(content)
-	if err != nil && (asked || !d.tolerate(content, err)) {
+	if err != nil && (forced || !d.tolerate(content, err)) {
 		return err
 	}
 	d.saveFailed = err != nil
+
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.saved = revision
-	d.release()
+	d.stepper.Saved(revision)
 	return nil
+}
+
+// contentToSave returns nodes.conf and its revision. Unless forced, the content is nil if the disk has it.
+func (d *driver) contentToSave(forced bool) (*nodesconf.File, uint64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	revision, unsaved := d.stepper.Unsaved()
+	if !unsaved && !forced {
+		return nil, revision
+	}
+	return d.stepper.Machine.File(), revision
 }
 
 // needsNoSave reports whether the server may go on if it cannot write content. REQUIRES: d.saveMu.
@@ -171,9 +124,8 @@ func (d *driver) needsNoSave(content *nodesconf.File) bool {
 func (d *driver) mayStartUnsaved() bool {
 	d.saveMu.Lock()
 	defer d.saveMu.Unlock()
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.needsNoSave(d.machine.File())
+	content, _ := d.contentToSave(true)
+	return d.needsNoSave(content)
 }
 
 // tolerate reports whether the server goes on after a failed save, and otherwise ends it.
@@ -190,9 +142,10 @@ func (d *driver) tolerate(content *nodesconf.File, err error) bool {
 	return false
 }
 
+// keepSaving makes each save that a step or a tick asks for, until Close.
 func (d *driver) keepSaving() {
 	for d.mustSave.Wait(d.ctx) {
-		if d.save(false) != nil {
+		if err := d.saveChanges(); err != nil {
 			return
 		}
 	}

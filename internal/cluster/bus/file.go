@@ -25,15 +25,18 @@ type configFile struct {
 func lockConfigFile(o Options) (f configFile, err error) {
 	fs, cfg := o.FS, o.Engine.Config
 	name := cfg.String(config.ClusterConfigFile)
-	f = (configFile{fs: fs, path: name})
+	f = configFile{fs: fs, path: name}
 	if !filepath.IsAbs(name) {
 		f.path = filepath.Join(cfg.String(config.Dir), name)
 	}
-	switch f.unlock, err = fs.Lock(f.path + ".lock"); {
+
+	f.unlock, err = fs.Lock(f.path + ".lock")
+	switch {
 	case errors.Is(err, vfs.ErrLocked):
-		return f, fmt.Errorf("Sorry, the cluster configuration file %s is already used by a different Cluster node. "+
-			"Please make sure that different nodes use different cluster configuration files.", name)
-	case err != nil && vfs.Exists(fs, f.path): // Valkey needs no new file to start, so a full disk must not stop us
+		return f, fmt.Errorf("Sorry, the cluster configuration file %s is already used by a different "+
+			"Cluster node. Please make sure that different nodes use different cluster configuration files.", name)
+	case err != nil && vfs.Exists(fs, f.path):
+		// Valkey needs no new file to start, so a full disk must not stop us.
 		o.Engine.Logf(logs.Warning, "Going on without a lock on the cluster config file: %v", err)
 		f.unlock = func() {}
 	case err != nil:
@@ -74,16 +77,17 @@ func (f *configFile) save(content *nodesconf.File) error {
 
 // holds reports whether the file on disk says all that a restart would need of content.
 func (f *configFile) holds(content *nodesconf.File) bool {
-	return f.onDisk != nil && essenceOf(f.onDisk) == essenceOf(content)
+	return f.onDisk != nil && canonicalForm(f.onDisk) == canonicalForm(content)
 }
 
-// essenceOf formats a file without the order of its lines, and without what only tells of the links.
-func essenceOf(content *nodesconf.File) string {
+// canonicalForm formats a file without the order of its lines, and without what only tells of the links.
+func canonicalForm(content *nodesconf.File) string {
 	plain := *content
 	plain.Nodes = slices.Clone(content.Nodes)
 	for i := range plain.Nodes {
 		n := &plain.Nodes[i]
-		n.PingSent, n.PongReceived, n.Connected = 0, 0, false
+		n.PingSent, n.PongReceived = 0, 0
+		n.Connected = false
 		n.Flags &^= wire.Suspected | wire.Failed
 	}
 	slices.SortFunc(plain.Nodes, func(a, b nodesconf.Node) int { return strings.Compare(a.ID, b.ID) })

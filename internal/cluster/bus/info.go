@@ -13,6 +13,7 @@ type stats struct {
 	overflows      int64 // links closed because too much waited to be sent
 }
 
+// traffic counts by the type of packet.
 type traffic struct{ packets, bytes [wire.Types]int64 }
 
 func (t *traffic) count(kind wire.Type, bytes int) {
@@ -33,13 +34,15 @@ func (s *Service) ResetStats() { s.d.step(func(*cluster.Machine) { s.d.stats = s
 // Usage returns how many links there are, and how many bytes wait to be sent over them. A nil
 // Service has none.
 func (s *Service) Usage() (links, bytes int64) {
-	if s != nil {
-		s.d.step(func(m *cluster.Machine) {
-			for _, l := range m.Links() {
-				links, bytes = links+1, bytes+Unsent(l.Link)
-			}
-		})
+	if s == nil {
+		return 0, 0
 	}
+	s.d.step(func(m *cluster.Machine) {
+		for _, l := range m.Links() {
+			links++
+			bytes += Unsent(l.Link)
+		}
+	})
 	return links, bytes
 }
 
@@ -50,11 +53,15 @@ func (s *Service) Down() bool { return s.applier.down.Load() }
 func (s *Service) AppendInfo(b []byte) []byte {
 	var nodes cluster.Summary
 	var t stats
-	s.d.step(func(m *cluster.Machine) { nodes, t = m.Summary(), s.d.stats })
+	s.d.step(func(m *cluster.Machine) {
+		nodes = m.Summary()
+		t = s.d.stats
+	})
 	state := "ok"
 	if s.Down() { // what clients get, which the machine may be a moment ahead of
 		state = "fail"
 	}
+
 	line := func(name string, value any) { b = fmt.Appendf(b, "cluster_%s:%v\r\n", name, value) }
 	line("state", state)
 	line("slots_assigned", nodes.All.Slots)
@@ -69,6 +76,7 @@ func (s *Service) AppendInfo(b []byte) []byte {
 	line("size", nodes.All.Voters)
 	line("current_epoch", nodes.CurrentEpoch)
 	line("my_epoch", nodes.MyEpoch)
+
 	packets := func(direction string, counts [wire.Types]int64) {
 		for kind, n := range counts {
 			if n > 0 {
@@ -79,6 +87,7 @@ func (s *Service) AppendInfo(b []byte) []byte {
 	}
 	packets("sent", t.sent.packets)
 	packets("received", t.received.packets)
+
 	sent, received := t.sent.bytes, t.received.bytes
 	line("stats_bytes_sent", sum(sent))
 	line("stats_bytes_received", sum(received))

@@ -1,8 +1,9 @@
 // Package bus drives the state machine of package cluster in a real server. It turns packets,
-// commands and ticks into steps, and makes no decision about the protocol.
+// commands and ticks into steps. It has the sockets, the file and the goroutines, and leaves the
+// decisions to the machine and its cluster.Stepper.
 //
 // Any goroutine can make a step, and a step never blocks (driver.go). What takes time has its own
-// goroutines: two for each connection (conn.go), one that saves nodes.conf, and one that enters
+// goroutines: two for each connection (conn.go), one that saves nodes.conf, and one that locks
 // all shards to update routing and replication (apply.go).
 //
 // Locks are taken in this order: applier.workerMu, the keyspace's gates, driver.saveMu, driver.mu.
@@ -36,7 +37,7 @@ import (
 )
 
 // Keys is the part of a cluster node that routes commands and holds the slots' keys. Its methods
-// run while all shards are entered, and may call the Service.
+// run while all shards are locked, and may call the Service.
 type Keys interface {
 	// SetView installs a view. The first comes before the data is loaded, and the next right after.
 	SetView(w *exec.Worker, v *topology.View)
@@ -61,7 +62,7 @@ type Options struct {
 }
 
 // Service is the cluster membership of one server. It is safe for concurrent use. A method that
-// takes a worker needs that worker to have entered all shards.
+// takes a worker needs that worker to have locked all shards.
 type Service struct {
 	d         *driver
 	applier   *applier
@@ -82,13 +83,16 @@ func Open(o Options) (*Service, error) {
 		file.unlock()
 		return nil, err
 	}
+
 	d := &driver{Options: o, file: file, mustSave: peer.NewSignal(), mustApply: peer.NewSignal()}
 	s := &Service{d: d, applier: &applier{d: d, worker: o.Engine.NewBackground()}, port: Port(cfg)}
 	s.sockets = sockets{d, s.applier.awaitEngine}
-	d.dial = s.sockets.dial
 	d.ctx, d.cancel = context.WithCancel(context.Background())
-	d.machine = cluster.New(saved, settingsOf(cfg, s.port), func() string { return rng.Hex(wire.IDLength) }, rng.NewRandom())
-	d.step(func(*cluster.Machine) {})
+
+	newID := func() string { return rng.Hex(wire.IDLength) }
+	machine := cluster.New(saved, settingsOf(cfg, s.port), newID, rng.NewRandom())
+	d.stepper = cluster.NewStepper(machine, s.sockets)
+	d.step(func(*cluster.Machine) {}) // it logs what the machine has found in the file
 	return s, nil
 }
 
@@ -103,7 +107,7 @@ func (s *Service) Prepare(listeners []net.Listener) error {
 	if !s.applier.view.Myself.Replica {
 		return nil
 	}
-	addr := s.applier.primaryAddr()
+	addr := s.applier.primaryAddr(s.applier.view)
 	return s.d.Engine.Config.Assign(config.ReplicaOf, cmp.Or(addr.Host, "?"), strconv.Itoa(addr.Port))
 }
 
@@ -112,15 +116,18 @@ func (s *Service) Start() {
 	d, cfg := s.d, s.d.Engine.Config
 	s.applier.exclusively(func(w *exec.Worker) {
 		keys, _ := w.Tx.Global().Count()
-		lost := keys == 0 && !d.Replication.Info(w).History.Shared && cfg.Bool(config.ReplicaRefuseEmptyPrimary)
-		orphans := s.unassignedWithKeys(w)
+		foundNothing := keys == 0 && !d.Replication.Info(w).History.Shared
+		dataLost := foundNothing && cfg.Bool(config.ReplicaRefuseEmptyPrimary)
+		unassigned := s.unassignedWithKeys(w)
+
 		s.applier.view = nil // Keys gets it again, now with the data
 		s.applier.started = true
 		s.Change(w, func(m *cluster.Machine) {
-			_ = m.Admin.AddSlots(orphans) // a replica has none
-			m.Start(lost)
+			_ = m.Admin.AddSlots(unassigned) // a replica has none
+			m.Start(dataLost)
 		})
 	})
+
 	for _, ln := range s.listeners {
 		d.running.Go(func() { s.sockets.accept(ln) })
 	}
@@ -129,9 +136,15 @@ func (s *Service) Start() {
 	d.running.Go(s.keepTicking)
 }
 
+// unassignedWithKeys returns the slots without an owner in which this primary has loaded keys. As in
+// Valkey, it takes them.
 func (s *Service) unassignedWithKeys(w *exec.Worker) *topology.SlotSet {
 	var slots topology.SlotSet
-	for v, slot := s.applier.view, 0; slot < hashslot.Slots && !v.Myself.Replica; slot++ {
+	v := s.applier.view
+	if v.Myself.Replica {
+		return &slots
+	}
+	for slot := range hashslot.Slots {
 		if v.Owner(slot) == nil && v.Importing[slot] == nil && s.d.Keys.CountKeys(w, slot) > 0 {
 			s.d.Engine.Logf(logs.Notice, "I have keys for unassigned slot %d. Taking responsibility for it.", slot)
 			slots.Add(slot)
@@ -164,7 +177,7 @@ func (s *Service) Close() {
 	}
 	s.d.running.Wait()
 	if s.applier.started {
-		_ = s.d.save(false) // it logs a failure
+		_ = s.d.saveChanges() // it logs a failure
 	}
 	s.d.file.unlock()
 }
@@ -176,7 +189,7 @@ func (s *Service) Step(event func(m *cluster.Machine)) { s.d.step(event) }
 // Change is Step, but routing, replication and nodes.conf have followed when it returns.
 func (s *Service) Change(w *exec.Worker, event func(m *cluster.Machine)) {
 	s.d.step(event)
-	if s.d.save(false) == nil {
+	if err := s.d.saveChanges(); err == nil {
 		s.applier.apply(w)
 	}
 }
@@ -202,38 +215,9 @@ func (s *Service) Publish(k pubsub.Kind, channel, message []byte) {
 	s.d.step(func(m *cluster.Machine) { m.Publish(kind, channel, message) })
 }
 
-// Claim is cluster.Admin.Claim as a Change.
-func (s *Service) Claim(w *exec.Worker, slots *topology.SlotSet) {
-	s.Change(w, func(m *cluster.Machine) { m.Admin.Claim(new(*slots)) })
-}
-
-// Grant is cluster.Admin.Grant as a Change.
-func (s *Service) Grant(w *exec.Worker, target string, slots *topology.SlotSet) {
-	s.Change(w, func(m *cluster.Machine) { m.Admin.Grant(target, new(*slots)) })
-}
-
-// Reserve is cluster.Admin.Reserve.
-func (s *Service) Reserve(source string, slots *topology.SlotSet) {
-	s.d.step(func(m *cluster.Machine) { m.Admin.Reserve(source, new(*slots)) })
-}
-
-// Reserving is cluster.Machine.Reserving.
-func (s *Service) Reserving(slots *topology.SlotSet) (reserving bool) {
-	s.d.step(func(m *cluster.Machine) { reserving = m.Reserving(slots) })
-	return reserving
-}
-
-// EndMigration is cluster.Admin.EndMigration.
-func (s *Service) EndMigration(slots *topology.SlotSet) {
-	s.d.step(func(m *cluster.Machine) { m.Admin.EndMigration(slots) })
-}
-
 // Reachable reports whether a node is known, and neither PFAIL nor FAIL.
 func (s *Service) Reachable(id string) (reachable bool) {
-	s.d.step(func(m *cluster.Machine) {
-		n, known := m.Member(id)
-		reachable = known && !n.Flags.Any(wire.Suspected|wire.Failed)
-	})
+	s.d.step(func(m *cluster.Machine) { reachable = m.Reachable(id) })
 	return reachable
 }
 
@@ -243,39 +227,51 @@ func (s *Service) Myself() (me cluster.Member) {
 	return me
 }
 
-// abdicationPoll is how often a shutdown looks whether a replica has taken over.
-const abdicationPoll = 2 * time.Millisecond
+// takeoverPoll is how often a shutdown looks whether a replica has taken over.
+const takeoverPoll = 2 * time.Millisecond
 
-// FailOverOnShutdown is the FAILOVER of SHUTDOWN. It waits for a replica to take over, so that this node
-// can vote for it and redirect the waiting clients. The caller holds no gate.
+// FailOverOnShutdown is the FAILOVER of SHUTDOWN. It waits for a replica to take over, so that this
+// node can vote for it and redirect the waiting clients. The caller holds no gate.
 func (s *Service) FailOverOnShutdown() {
 	waiting := false
-	s.applier.exclusively(func(w *exec.Worker) { s.d.Replication.Step(w, func(n *repl.Node) { waiting = n.FailOverOnShutdown() }) })
+	s.applier.exclusively(func(w *exec.Worker) {
+		s.d.Replication.Step(w, func(n *repl.Node) { waiting = n.FailOverOnShutdown() })
+	})
 	s.d.Engine.Durability.Flush()
-	deadline := clock.Real.Mono() + int64(settingsOf(s.d.Engine.Config, s.port).ManualTimeout)
+
+	timeout := settingsOf(s.d.Engine.Config, s.port).ManualTimeout
+	deadline := clock.Real.Mono() + int64(timeout)
 	for waiting && clock.Real.Mono() < deadline {
-		clock.Sleep(abdicationPoll)
+		clock.Sleep(takeoverPoll)
 		s.applier.exclusively(func(*exec.Worker) { waiting = !s.applier.view.Myself.Replica })
 	}
 }
 
-// InheritOpenSlots takes over the open slots that the snapshot of a Valkey primary lists, as
-// "slot>target,slot<source,".
+// InheritOpenSlots takes over the open slots that the snapshot of a Valkey primary lists.
 func (s *Service) InheritOpenSlots(list string) {
-	for entry := range strings.SplitSeq(list, ",") {
-		for arrow, action := range map[string]cluster.SlotAction{">": cluster.Migrating, "<": cluster.Importing} {
-			number, peer, _ := strings.Cut(entry, arrow)
-			if slot, err := strconv.Atoi(number); err == nil && slot >= 0 && slot < hashslot.Slots {
-				s.ApplyFromPrimary(func(a *cluster.Admin) error {
-					return a.SetSlot(cluster.SlotChange{Slot: slot, Action: action, Node: peer})
-				})
-			}
-		}
+	for _, change := range parseOpenSlots(list) {
+		s.ApplyFromPrimary(func(a *cluster.Admin) error { return a.SetSlot(change) })
 	}
 }
 
-// ApplyFromPrimary is Step for an event that this replica's primary has sent. A refusal is only logged: it says
-// nothing about the data, so it must not end replication.
+// parseOpenSlots reads "slot>target,slot<source,". It skips an entry without a valid slot.
+func parseOpenSlots(list string) (changes []cluster.SlotChange) {
+	for entry := range strings.SplitSeq(list, ",") {
+		action := cluster.Migrating
+		number, node, found := strings.Cut(entry, ">")
+		if !found {
+			action = cluster.Importing
+			number, node, _ = strings.Cut(entry, "<")
+		}
+		if slot, err := strconv.Atoi(number); err == nil && slot >= 0 && slot < hashslot.Slots {
+			changes = append(changes, cluster.SlotChange{Slot: slot, Action: action, Node: node})
+		}
+	}
+	return changes
+}
+
+// ApplyFromPrimary is Step for an event that this replica's primary has sent. A refusal is only
+// logged: it says nothing about the data, so it must not end replication.
 func (s *Service) ApplyFromPrimary(event func(a *cluster.Admin) error) {
 	s.d.step(func(m *cluster.Machine) {
 		if m.Role().Primary == "" {

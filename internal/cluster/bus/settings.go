@@ -20,14 +20,14 @@ func Port(cfg *config.Store) int {
 	return int(cmp.Or(cfg.Int(config.ClusterPort), cfg.Int(base)+nodesconf.BusPortOffset))
 }
 
-// longest is the longest duration that the machine takes.
-const longest = 365 * 24 * time.Hour
+// maxDuration is the longest duration that the machine takes.
+const maxDuration = 365 * 24 * time.Hour
 
 // settingsOf translates the configuration. busPort is where the bus listens.
 func settingsOf(cfg *config.Store, busPort int) cluster.Settings {
 	number := func(id config.ID) int { return int(min(cfg.Int(id), math.MaxInt32)) }
 	duration := func(id config.ID, unit time.Duration) time.Duration {
-		return time.Duration(min(cfg.Uint(id), uint64(longest/unit))) * unit
+		return time.Duration(min(cfg.Uint(id), uint64(maxDuration/unit))) * unit
 	}
 	return cluster.Settings{
 		Address: topology.Address{

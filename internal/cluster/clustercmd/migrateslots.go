@@ -17,15 +17,15 @@ import (
 
 // mayMigrate says why this node cannot take part in an atomic migration, if so.
 func mayMigrate(v *topology.View) error {
-	switch {
-	case v.Myself.Replica:
-		return errorf("Slot migration can only be used on primary nodes.")
-	case len(v.Importing) > 0:
-		return errorf("Slots are being manually imported")
-	case len(v.Migrating) > 0:
-		return errorf("Slots are being manually migrated")
+	return asReply(migration.CheckReady(v))
+}
+
+// asReply adds the code ERR to an error of package migration. nil stays nil.
+func asReply(err error) error {
+	if err == nil {
+		return nil
 	}
-	return nil
+	return errorf("%v", err)
 }
 
 // parseRanges reads pairs of slots up to the next word. Unless v is nil, they must all have the

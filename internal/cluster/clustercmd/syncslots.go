@@ -49,7 +49,6 @@ func parseName(a *command.Args) string {
 type announcement struct {
 	source, name string
 	ranges       migration.Ranges
-	owner        *topology.Node
 }
 
 // parseAnnouncement checks the source and the slots against v, unless that is nil.
@@ -67,7 +66,7 @@ func parseAnnouncement(c *command.Ctx, v *topology.View) (an announcement, err e
 		case an.name == "" && a.Option("name"):
 			an.name = parseName(&a)
 		case an.ranges == nil && a.Flag("slotsrange"):
-			an.ranges, an.owner = parseRanges(c, &a, v)
+			an.ranges, _ = parseRanges(c, &a, v)
 		default:
 			a.Fail(command.ErrSyntax)
 		}
@@ -82,16 +81,15 @@ func establish(s *slots.Service, c *command.Ctx) error {
 	if err := mayMigrate(s.View()); err != nil {
 		return err
 	}
-	from := exec.SessionOf(c)
 	an, err := parseAnnouncement(c, s.View())
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case s.Moving(migration.Hidden).Overlaps(an.ranges.Set()):
-		return errorf("Slot is already being imported on the target by a different migration")
-	case an.owner.ID != an.source:
-		return errorf("Target node does not agree about current slot ownership")
-	case c.Nested() || from.Link != nil || from.Is(session.Muted):
+	}
+	if err := s.CheckImport(an.source, an.ranges.Set()); err != nil {
+		return asReply(err)
+	}
+	from := exec.SessionOf(c)
+	if c.Nested() || from.Link != nil || from.Is(session.Muted) {
 		return errorf("A slot migration needs a connection of its own")
 	}
 	s.Import(exec.WorkerOf(c), from, an.name, an.source, an.ranges)

@@ -1,5 +1,6 @@
 // Package migration is Valkey's atomic slot migration, both roles, as a pure state machine.
-// Events go in through the methods of [Machine], and [Action]s come out.
+// Events go in through the methods of [Machine], and [Action]s come out. A [Stepper] performs them
+// on a [Host], and also keeps track of the keys in lost slots.
 //
 // Valkey 9.0 introduced the protocol, and its behaviour is the source of this package. The target
 // copies the slots much as a replica would: a snapshot, and then the stream of later writes. When it
@@ -107,11 +108,15 @@ type Job struct {
 	// Times on the clock of Conditions.Now.
 	Created, Updated, Acked time.Duration
 
+	link          Link          // nil unless a Stepper runs the job
 	heardAt       time.Duration // when data last came from the other side
 	ackSentAt     time.Duration
 	deadline      time.Duration // of the present state; 0 if it has none
 	lowestBacklog int64         // while waiting to pause
 }
+
+// Link returns the connection of j, or nil if it has none.
+func (j *Job) Link() Link { return j.link }
 
 // Finished reports whether j is in a final state.
 func (j *Job) Finished() bool { return j.State == Success || j.State == Cancelled || j.State == Failed }

@@ -54,21 +54,24 @@ type Conditions struct {
 	NodeTimeout     time.Duration // cluster-node-timeout
 	MaxBacklog      int64         // bytes with which an export may pause; negative for any
 	MaxJobs         int           // finished jobs are forgotten beyond this number
+	DirtySlotTTL    int64         // cluster-dirty-slot-ttl, in seconds
 	Auth            []string      // the arguments of AUTH, if any
 	Loading         bool
 	WritesHeld      bool // a failover or a shutdown is under way
+	Closed          bool // the driver is ending, and opens or uses no more connections
 
 	PreventPause, PreventFailover bool // DEBUG SLOTMIGRATION
 }
 
 // Machine is the migrations of one node. Before each event the driver updates the Conditions.
-// Afterwards it takes all actions, and applies Hidden and Paused. No write may run in between.
-// The first event is SetView.
+// Afterwards its Stepper takes all actions. No write may run in between. The first event is SetView.
 type Machine struct {
 	Conditions
 	Logf func(level logs.Level, format string, args ...any)
-	// Reachable reports whether the cluster bus takes a node to be alive.
+	// Reachable and Reserving are those of cluster.Machine. They are safe for concurrent use if the
+	// driver polls a ReplicaWait outside its steps.
 	Reachable func(id string) bool
+	Reserving func(slots *hashslot.SlotSet) bool
 
 	view    *topology.View
 	jobs    []*Job // oldest first
@@ -232,6 +235,13 @@ func (m *Machine) Flushed(slots *hashslot.SlotSet) {
 	}
 }
 
+// DataReplaced reports that a full sync or a reload has replaced all keys. Track follows for each
+// import that the new data tells of.
+func (m *Machine) DataReplaced() {
+	m.Flushed(nil)
+	m.Untrack("", Failed, "Full resynchronization occurred")
+}
+
 // Fail gives up a running job. A grant cannot be taken back, so such an export goes on.
 func (m *Machine) Fail(j *Job, why string) {
 	switch {
@@ -290,8 +300,8 @@ func (m *Machine) finish(j *Job, state State, why string) {
 	m.Logf(level, "Slot migration %s finished. State: %s, Message: %s", j, state, why)
 }
 
-// owns reports whether the node with this ID owns all slots of j.
-func (m *Machine) owns(id string, j *Job) bool {
+// owns reports whether the node with this ID owns all the slots.
+func (m *Machine) owns(id string, slots *hashslot.SlotSet) bool {
 	n := m.view.Nodes[id]
-	return n != nil && j.Slots.Without(&n.Slots).Empty()
+	return n != nil && slots.Without(&n.Slots).Empty()
 }

@@ -175,8 +175,8 @@ func (s source) proceed() {
 func (s source) checkOwner() {
 	m, j := s.m, s.j
 	switch {
-	case m.owns(j.Source, j):
-	case m.owns(j.Target, j):
+	case m.owns(j.Source, j.Slots):
+	case m.owns(j.Target, j.Slots):
 		m.finish(j, Success, "")
 	default:
 		m.finish(j, Failed, "Slots are no longer owned by myself")

@@ -1,14 +1,45 @@
 package migration
 
 import (
+	"errors"
 	"slices"
 	"time"
 
+	"sigrun/internal/base/hashslot"
+	"sigrun/internal/cluster/topology"
 	"sigrun/internal/sys/logs"
 )
 
-// Import accepts the ESTABLISH of the node with the ID from, which owns the slots. No other
-// job has them, and they hold no keys here.
+// CheckReady returns why a node with the view v cannot take part in any atomic migration, or nil.
+// The text is Valkey's reply, without the code ERR.
+func CheckReady(v *topology.View) error {
+	switch {
+	case v.Myself.Replica:
+		return errors.New("Slot migration can only be used on primary nodes.")
+	case len(v.Importing) > 0:
+		return errors.New("Slots are being manually imported")
+	case len(v.Migrating) > 0:
+		return errors.New("Slots are being manually migrated")
+	}
+	return nil
+}
+
+// CheckImport returns why this node refuses an ESTABLISH of the node with the ID from, as
+// CheckReady does.
+func (m *Machine) CheckImport(from string, slots *hashslot.SlotSet) error {
+	if err := CheckReady(m.view); err != nil {
+		return err
+	}
+	switch {
+	case m.Slots(Hidden).Overlaps(slots):
+		return errors.New("Slot is already being imported on the target by a different migration")
+	case !m.owns(from, slots):
+		return errors.New("Target node does not agree about current slot ownership")
+	}
+	return nil
+}
+
+// Import begins an import that CheckImport has accepted. The slots hold no keys here.
 func (m *Machine) Import(name, from string, ranges Ranges) *Job {
 	j := m.add(Job{Name: name, Source: from, Target: m.view.Myself.ID, Ranges: ranges, State: WaitingForAck})
 	m.Logf(logs.Notice, "New slot import job created: %s.", j)
@@ -111,8 +142,8 @@ func (t target) checkOwner(promoted bool) {
 		j.Source, j.Target = "", ""
 	case promoted:
 		t.abandon("A failover occurred during slot import")
-	case !j.Running() || m.owns(j.Source, j):
-	case !m.owns(me.ID, j):
+	case !j.Running() || m.owns(j.Source, j.Slots):
+	case !m.owns(me.ID, j.Slots):
 		t.abandon("Slots are no longer owned by source node")
 	case j.State == FailoverGranted:
 		t.finish(Success, "")

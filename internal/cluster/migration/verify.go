@@ -55,7 +55,7 @@ func (m *Machine) Verify() {
 		}
 		invariant.Assert(!moving.Overlaps(j.Slots), "migration: two running jobs have the same slot")
 		invariant.Assert(!m.view.Myself.Replica, "migration: a replica runs a job")
-		invariant.Assert(m.owns(j.Source, j), "migration: a job runs although its source has lost a slot")
+		invariant.Assert(m.owns(j.Source, j.Slots), "migration: a job runs although its source has lost a slot")
 		moving = *moving.Union(j.Slots)
 	}
 }

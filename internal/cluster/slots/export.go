@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"context"
 	"net"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -16,14 +15,16 @@ import (
 	"sigrun/internal/config"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/state"
+	"sigrun/internal/net/resp"
 	"sigrun/internal/persist"
 	"sigrun/internal/storage/feed"
 	"sigrun/internal/sys/logs"
 )
 
-// export is the connection to a target. One goroutine reads it, one writes it, and one copies the
-// slots' writes from the feed to the queue, so that the feed keeps nothing for a slow target.
-type export struct {
+// exporter is the connection to a target. One goroutine reads it, one writes it, and one copies the
+// slots' writes from the feed to the queue, so that the feed keeps nothing for a slow target. It
+// implements migration.Link.
+type exporter struct {
 	s      *Service
 	job    *migration.Job
 	ctx    context.Context
@@ -31,85 +32,113 @@ type export struct {
 
 	mu      sync.Mutex // guards what follows
 	queued  sync.Cond
-	queue   []parcel
+	queue   []queueItem
 	backlog int64        // bytes in the queue
 	reader  *feed.Reader // from the cut on
 	filter  filter
-	failure string
-	ended   bool // nobody takes from the queue any more
+	failure string // why this side has ended the connection
+	ended   bool   // nobody takes from the queue any more
 }
 
-// parcel is commands or a snapshot.
-type parcel struct {
+// queueItem is either commands or a snapshot.
+type queueItem struct {
 	commands []byte
 	snapshot *persist.Export
 }
 
-func newExport(s *Service, j *migration.Job) *export {
-	x := &export{s: s, job: j}
+// newExporter begins to connect to the target of j.
+func newExporter(s *Service, j *migration.Job) *exporter {
+	x := &exporter{s: s, job: j}
 	x.queued.L = &x.mu
 	x.ctx, x.cancel = context.WithCancel(s.ctx)
-	target := s.view.Nodes[j.Target]
-	port := target.NodePort(s.Engine.Config.Bool(config.TLSReplication))
-	s.running.Go(func() {
-		conn, err := s.Dialer.Open(x.ctx, net.JoinHostPort(target.IP, strconv.Itoa(port)))
-		if err != nil {
-			s.event(func(m *migration.Machine) { m.Fail(j, "Unable to connect to target node: "+err.Error()) })
-			return
-		}
-		s.running.Go(func() { x.write(countedConn{conn, &s.exported}) })
-		s.event(func(m *migration.Machine) { m.Connected(j) })
-		x.read(bufio.NewReader(conn))
-		x.end()
-		s.event(func(m *migration.Machine) { m.Disconnected(j) })
-	})
+
+	addr := s.view.Nodes[j.Target].DialAddr(s.Engine.Config.Bool(config.TLSReplication))
+	s.running.Go(func() { x.run(addr) })
 	return x
 }
 
-// read reports the target's replies and messages until the connection ends. No word of a message
-// holds a line break, so each takes two lines.
-func (x *export) read(r *bufio.Reader) {
-	var err error
-	line := func() string {
-		var b []byte
-		if err == nil {
-			b, err = r.ReadSlice('\n')
-		}
-		return strings.TrimRight(string(b), "\r\n")
+// run connects, and then reads until the connection ends.
+func (x *exporter) run(addr string) {
+	s, j := x.s, x.job
+	conn, err := s.Dialer.Open(x.ctx, addr)
+	if err != nil {
+		s.event(func(m *migration.Machine) { m.Fail(j, "Unable to connect to target node: "+err.Error()) })
+		return
 	}
+	s.running.Go(func() { x.write(countedConn{conn, &s.exported}) })
+	s.event(func(m *migration.Machine) { m.Connected(j) })
+
+	x.read(bufio.NewReader(conn))
+	x.Close()
+	s.event(func(m *migration.Machine) { m.Disconnected(j) })
+}
+
+// read reports the target's replies and messages until the connection ends.
+func (x *exporter) read(in *bufio.Reader) {
 	for {
-		head, word := line(), ""
-		count, isMessage := strings.CutPrefix(head, "*")
-		n, _ := num.ParseInt([]byte(count))
-		for i := int64(0); isMessage && i < n && err == nil; i++ {
-			if _, arg := line(), line(); i == 2 { // after CLUSTER SYNCSLOTS
-				word = arg
-			}
-		}
-		switch {
-		case err != nil:
+		line, err := readLine(in)
+		if err != nil {
 			return
-		case isMessage:
-			x.s.event(func(m *migration.Machine) { m.Received(x.job, word) })
-		default:
-			x.s.event(func(m *migration.Machine) { m.Replied(x.job, head) })
+		}
+		length, isMessage := strings.CutPrefix(line, "*")
+		if !isMessage {
+			x.s.event(func(m *migration.Machine) { m.Replied(x.job, line) })
+			continue
+		}
+
+		words, _ := num.ParseInt([]byte(length))
+		word, err := readMessage(in, words)
+		if err != nil {
+			return
+		}
+		x.s.event(func(m *migration.Machine) { m.Received(x.job, word) })
+	}
+}
+
+// readMessage reads the words of a message, and returns the one after CLUSTER SYNCSLOTS. No word holds
+// a line break, so each is a line with its length and a line with its text. Unlike a general parser,
+// this needs no more memory than the buffer of in, whatever the target sends.
+func readMessage(in *bufio.Reader, words int64) (subcommand string, err error) {
+	const subcommandAt = 2
+	for i := range words {
+		if _, err := readLine(in); err != nil {
+			return "", err
+		}
+		word, err := readLine(in)
+		if err != nil {
+			return "", err
+		}
+		if i == subcommandAt {
+			subcommand = word
+		}
+	}
+	return subcommand, nil
+}
+
+func readLine(in *bufio.Reader) (string, error) {
+	b, err := in.ReadSlice('\n')
+	return strings.TrimRight(string(b), "\r\n"), err
+}
+
+// write sends the queue. It goes on after an error, because a queued cut must be walked.
+func (x *exporter) write(conn net.Conn) {
+	for item, ok := x.take(); ok; item, ok = x.take() {
+		if err := x.writeItem(conn, item); err != nil {
+			_ = conn.Close() // at once, so that nothing follows the gap
 		}
 	}
 }
 
-// write sends the queue. It goes on after an error, because a queued cut must be walked.
-func (x *export) write(conn net.Conn) {
-	for p, ok := x.take(); ok; p, ok = x.take() {
-		var err error
-		if p.snapshot == nil {
-			_, err = conn.Write(p.commands)
-		} else if err = p.snapshot.StreamSlots(conn); err == nil {
-			x.s.event(func(m *migration.Machine) { m.SnapshotSent(x.job) })
-		}
-		if err != nil {
-			_ = conn.Close() // at once, so that nothing follows the gap
-		}
+func (x *exporter) writeItem(conn net.Conn, item queueItem) error {
+	if item.snapshot == nil {
+		_, err := conn.Write(item.commands)
+		return err
 	}
+	if err := item.snapshot.StreamSlots(conn); err != nil {
+		return err
+	}
+	x.s.event(func(m *migration.Machine) { m.SnapshotSent(x.job) })
+	return nil
 }
 
 // countedConn counts the bytes that are written to it.
@@ -124,39 +153,42 @@ func (c countedConn) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// take waits for the next parcel.
-func (x *export) take() (p parcel, ok bool) {
+// take waits for the next item.
+func (x *exporter) take() (item queueItem, ok bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	for len(x.queue) == 0 {
 		if x.ended {
-			return p, false
+			return item, false
 		}
 		x.queued.Wait()
 	}
-	p, x.queue[0], x.queue = x.queue[0], parcel{}, x.queue[1:]
-	x.backlog -= int64(len(p.commands))
-	return p, true
+	item = x.queue[0]
+	x.queue[0] = queueItem{}
+	x.queue = x.queue[1:]
+	x.backlog -= int64(len(item.commands))
+	return item, true
 }
 
-// put adds a parcel to the queue. REQUIRES: x.mu.
-func (x *export) put(p parcel) {
-	x.queue = append(x.queue, p)
-	x.backlog += int64(len(p.commands))
+// put adds an item to the queue. REQUIRES: x.mu.
+func (x *exporter) put(item queueItem) {
+	x.queue = append(x.queue, item)
+	x.backlog += int64(len(item.commands))
 	x.queued.Signal()
 }
 
-func (x *export) send(command []byte) {
+// Send implements migration.Link.
+func (x *exporter) Send(command []string) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.pump()
+	x.pump() // the writes so far come first
 	if x.failure == "" && !x.ended {
-		x.put(parcel{commands: command})
+		x.put(queueItem{commands: resp.AppendCommand(nil, command...)})
 	}
 }
 
 // snapshot makes the cut, unless the server is busy with another.
-func (x *export) snapshot(w *exec.Worker) {
+func (x *exporter) snapshot(w *exec.Worker) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	e := x.s.Engine
@@ -165,42 +197,46 @@ func (x *export) snapshot(w *exec.Worker) {
 	}
 	snapshot, err := x.s.Persist.Replication.ExportSlots(w.Tx, x.job.Slots)
 	if err != nil {
-		return
+		return // the next tick tries again
 	}
+
 	reader, at := e.Feed.Tail()
-	x.reader, x.filter = reader, filter{table: e.Table, slots: x.job.Slots, db: at.DB, sentDB: -1}
-	x.put(parcel{snapshot: snapshot})
-	x.s.machine.SnapshotBegan(x.job)
+	x.reader = reader
+	x.filter = filter{table: e.Table, slots: x.job.Slots, db: at.DB, sentDB: unknownDB}
+	x.put(queueItem{snapshot: snapshot})
+	x.s.stepper.Machine.SnapshotBegan(x.job)
 	x.s.running.Go(func() { x.keepPumping(snapshot) })
 }
 
 // pumpPeriod is how often an export looks at the feed. The handover does not wait for it.
 const pumpPeriod = 2 * time.Millisecond
 
-func (x *export) keepPumping(snapshot *persist.Export) {
+func (x *exporter) keepPumping(snapshot *persist.Export) {
 	defer snapshot.Cancel()
-	for ; x.ctx.Err() == nil; clock.Sleep(pumpPeriod) {
+	for x.ctx.Err() == nil {
 		x.mu.Lock()
 		x.pump()
 		if snapshot.Cancelled() {
 			x.fail("Failed to perform snapshot")
 		}
 		x.mu.Unlock()
+		clock.Sleep(pumpPeriod)
 	}
 }
 
 // pump queues the writes that the feed has for the slots. REQUIRES: x.mu.
-func (x *export) pump() {
+func (x *exporter) pump() {
 	if x.reader == nil {
 		return
 	}
 	e := x.s.Engine
-	for end := e.Feed.End(); x.reader.Offset() < end && x.failure == ""; {
+	end := e.Feed.End()
+	for x.reader.Offset() < end && x.failure == "" {
 		view := x.reader.View(end)
 		commands, err := x.filter.pass(view)
 		x.reader.Advance(len(view))
 		if len(commands) > 0 {
-			x.put(parcel{commands: commands})
+			x.put(queueItem{commands: commands})
 		}
 		if err != nil {
 			e.Logf(logs.Warning, "Slot migration %s cannot send a write: %v", x.job, err)
@@ -213,12 +249,13 @@ func (x *export) pump() {
 }
 
 // fail ends the connection for a reason of this side. REQUIRES: x.mu.
-func (x *export) fail(why string) {
+func (x *exporter) fail(why string) {
 	x.failure = why
 	x.cancel()
 }
 
-func (x *export) observe(m *migration.Machine) {
+// Observe implements migration.Link.
+func (x *exporter) Observe(m *migration.Machine) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	m.SetBacklog(x.job, x.backlog)
@@ -227,16 +264,15 @@ func (x *export) observe(m *migration.Machine) {
 	}
 }
 
-// end lets go of the connection and the feed.
-func (x *export) end() {
+// Close lets go of the connection and the feed. It may be called again.
+func (x *exporter) Close() {
 	x.cancel()
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if x.reader != nil {
 		x.reader.Close()
 	}
-	x.reader, x.ended = nil, true
+	x.reader = nil
+	x.ended = true
 	x.queued.Signal()
 }
-
-func (x *export) close() { x.end() }

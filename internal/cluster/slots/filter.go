@@ -17,7 +17,7 @@ type filter struct {
 	table  *command.Table
 	slots  *hashslot.SlotSet
 	db     int // selected in the feed
-	sentDB int // selected at the target; -1 if unknown
+	sentDB int // selected at the target, or unknownDB
 
 	parser resp.Parser
 	rest   []byte // the beginning of a command
@@ -25,24 +25,29 @@ type filter struct {
 	keys   command.KeyFinder
 }
 
+const unknownDB = -1
+
 // pass takes the next bytes of the feed, which may end anywhere. The result is the caller's.
 func (f *filter) pass(in []byte) (out []byte, err error) {
-	carried := len(f.rest) > 0
-	if carried {
+	inRest := len(f.rest) > 0 // then in is all of f.rest, which need not be copied again
+	if inRest {
 		f.rest = append(f.rest, in...)
 		in = f.rest
 	}
 	for len(in) > 0 {
 		var n int
-		if f.argv, n, err = f.parser.Next(in, f.argv[:0], resp.Limits{MaxBulk: math.MaxInt}); n == 0 || err != nil {
+		f.argv, n, err = f.parser.Next(in, f.argv[:0], resp.Limits{MaxBulk: math.MaxInt})
+		if n == 0 || err != nil {
 			break
 		}
-		if out, err = f.appendIfWanted(out, in[:n]); err != nil {
+		out, err = f.appendIfWanted(out, in[:n])
+		if err != nil {
 			break
 		}
-		in, carried = in[n:], false
+		in = in[n:]
+		inRest = false
 	}
-	if !carried {
+	if !inRest {
 		f.rest = append([]byte(nil), in...)
 	}
 	return out, err
@@ -58,7 +63,9 @@ func (f *filter) appendIfWanted(out, text []byte) ([]byte, error) {
 		db, _ := num.ParseInt(f.argv[1])
 		f.db = int(db)
 	}
-	keys, wanted := f.keys.Find(spec, f.argv), 0
+
+	keys := f.keys.Find(spec, f.argv)
+	wanted := 0
 	for _, k := range keys {
 		if f.slots.Has(k.Slot()) {
 			wanted++
@@ -70,7 +77,8 @@ func (f *filter) appendIfWanted(out, text []byte) ([]byte, error) {
 	case wanted < len(keys):
 		return out, fmt.Errorf("%s also has keys in other slots", spec.Name)
 	case f.sentDB != f.db:
-		out, f.sentDB = feed.AppendSelect(out, f.db), f.db
+		out = feed.AppendSelect(out, f.db)
+		f.sentDB = f.db
 	}
 	return append(out, text...), nil
 }

@@ -36,7 +36,7 @@ func TestFilter(t *testing.T) {
 	in := encode("SET b 1; PING; MULTI; SELECT 1; SET a b; SELECT 2; DEL b {b}c; EXEC; SELECT 1; SELECT 2; SET b 2")
 	want := encode("SELECT 0; SET b 1; SELECT 2; DEL b {b}c; SET b 2")
 	for size := 1; size <= len(in); size++ {
-		f := filter{table: table, slots: &slots, sentDB: -1}
+		f := filter{table: table, slots: &slots, sentDB: unknownDB}
 		var got []byte
 		for chunk := range slices.Chunk(slices.Clone(in), size) {
 			out, err := f.pass(chunk)

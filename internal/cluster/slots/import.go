@@ -7,7 +7,6 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/cluster/migration"
-	"sigrun/internal/cluster/topology"
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/admission"
@@ -20,7 +19,8 @@ import (
 )
 
 // importer is the connection from a source. It stays an ordinary session on its loop, so its
-// writes reach the AOF and the replicas like any others. It implements session.Import.
+// writes reach the AOF and the replicas like any others. It implements session.Import,
+// route.Import and migration.Link.
 type importer struct {
 	s        *Service
 	job      *migration.Job
@@ -36,19 +36,18 @@ type importer struct {
 
 // Import makes a session the connection over which the node source sends slots, and replies.
 func (s *Service) Import(w *exec.Worker, from *session.Session, name, source string, ranges migration.Ranges) {
-	s.dirty.doom(ranges.Set())
-	s.dirty.purge(w, ranges.Set())
-	s.Step(w, func(m *migration.Machine) {
-		im := &importer{s: s, job: m.Import(name, source, ranges), session: from}
-		s.links[im.job], from.Link = im, im
+	im := &importer{s: s, session: from}
+	s.Step(w, func(*migration.Machine) {
+		im.job = s.stepper.Import(host{s, w}, name, source, ranges, im)
+		from.Link = im
 		from.Set(session.SlotImport|session.ReplyOff|session.NoEvict|session.Unlimited, true)
-		im.send([]byte("+OK\r\n"))
+		im.write([]byte("+OK\r\n"))
 	})
 }
 
 // Received passes on a message, in upper case, from a session that has the flag SlotImport.
 func (s *Service) Received(w *exec.Worker, from *session.Session, word string) {
-	if word == "SNAPSHOT-EOF" {
+	if word == migration.MsgSnapshotEOF {
 		from.DB = 0 // Valkey assumes that: findings/valkey-slot-migration-changes-database.sh
 	}
 	s.Step(w, func(m *migration.Machine) { m.Received(from.Link.(*importer).job, word) })
@@ -56,7 +55,7 @@ func (s *Service) Received(w *exec.Worker, from *session.Session, word string) {
 
 const errNotImported = command.ReplyError("ERR The command is not part of this slot migration")
 
-// Admit implements route.Import.
+// Admit implements route.Import. A source may only write to the slots of its job.
 func (im *importer) Admit(r *admission.Request, slot int) error {
 	switch name := r.Spec.Name; {
 	case im.s.Engine.State.Any(state.Busy):
@@ -72,19 +71,20 @@ func (im *importer) Admit(r *admission.Request, slot int) error {
 
 // Failed implements session.Import.
 func (im *importer) Failed(reply []byte) {
-	im.s.Engine.Logf(logs.Warning, "A command of slot migration %s failed: %.200s", im.job, bytes.TrimSpace(reply[1:]))
+	text := bytes.TrimSpace(reply[len("-"):])
+	im.s.Engine.Logf(logs.Warning, "A command of slot migration %s failed: %.200s", im.job, text)
 	im.failure = migration.CommandFailed
 	if bytes.HasPrefix(reply, []byte("-OOM")) {
 		im.failure = "Ran out of memory (OOM) during slot import"
 	}
 	im.session.Quit()
-	im.s.wake()
+	im.s.wakeup.Raise()
 }
 
 // Closed implements session.Link.
 func (im *importer) Closed() {
 	im.hungUp = true
-	im.s.wake()
+	im.s.wakeup.Raise()
 }
 
 // Drained implements session.Link.
@@ -93,8 +93,10 @@ func (*importer) Drained() {}
 // Unsent implements session.Link.
 func (*importer) Unsent() int { return 0 }
 
-func (im *importer) observe(m *migration.Machine) {
-	switch received := im.session.Usage.NetIn + uint64(im.session.Usage.Unread); {
+// Observe implements migration.Link.
+func (im *importer) Observe(m *migration.Machine) {
+	received := im.session.Usage.NetIn + uint64(im.session.Usage.Unread)
+	switch {
 	case im.failure != "":
 		m.Fail(im.job, im.failure)
 	case im.hungUp:
@@ -106,12 +108,17 @@ func (im *importer) observe(m *migration.Machine) {
 	}
 }
 
-func (im *importer) send(command []byte) {
+// Send implements migration.Link.
+func (im *importer) Send(command []string) { im.write(resp.AppendCommand(nil, command...)) }
+
+// write sends bytes to the source. Only the session's own loop may write to its connection.
+func (im *importer) write(b []byte) {
 	conn := im.session.Conn
-	conn.Post(func() { conn.Write(command) })
+	conn.Post(func() { conn.Write(b) })
 }
 
-func (im *importer) close() {
+// Close implements migration.Link.
+func (im *importer) Close() {
 	im.ended.Store(true)
 	if !im.session.Is(session.Closing) {
 		im.session.Kill(nil)
@@ -121,42 +128,38 @@ func (im *importer) close() {
 // ackPoll is how often the handover looks whether the replicas have caught up.
 const ackPoll = time.Millisecond
 
-// awaitReplicas also waits for the AOF. The claim goes to disk at once, so under everysec a power
-// cut could otherwise leave this node with the slots but without their keys, however old these are.
-func (im *importer) awaitReplicas(w *exec.Worker) {
-	s, online := im.s, 0
+// awaitReplicas polls until the wait is over. It has the AOF synced even under everysec: the claim goes
+// to disk at once, so a power cut could otherwise leave this node with the slots but without their keys.
+func (im *importer) awaitReplicas(w *exec.Worker, wait migration.ReplicaWait) {
+	s := im.s
+	online := 0
 	for _, p := range s.Replication.Info(w).Peers {
 		if p.State == repl.Online {
 			online++
 		}
 	}
-	end, view, file := s.Engine.Feed.End(), s.view, s.Persist.AOF
-	prepared := func() bool { return file.Hasten(end) && !s.bus.Reserving(im.job.Slots) }
-	if prepared() && online == 0 {
-		s.machine.Replicated(im.job)
-		return
-	}
+	end := s.Engine.Feed.End()
+	aof := s.Persist.AOF
+
+	synced := aof.Hasten(end)
 	if online > 0 {
 		s.Replication.RequestAcks(end)
+	} else if wait.Over(migration.Progress{Synced: synced}) {
+		s.stepper.Machine.Replicated(im.job)
+		return
 	}
+
 	s.running.Go(func() {
-		for ; !im.ended.Load() && s.ctx.Err() == nil; clock.Sleep(ackPoll) {
-			if applied, _ := s.Replication.Acked(end); applied >= min(online, s.reachableReplicas(view)) && prepared() {
+		for !im.ended.Load() && s.ctx.Err() == nil {
+			acked, _ := s.Replication.Acked(end)
+			synced := aof.Hasten(end)
+			if wait.Over(migration.Progress{Online: online, Acked: acked, Synced: synced}) {
 				s.event(func(m *migration.Machine) { m.Replicated(im.job) })
 				return
 			}
+			clock.Sleep(ackPoll)
 		}
 	})
-}
-
-// reachableReplicas counts the replicas of this node that the bus takes to be alive.
-func (s *Service) reachableReplicas(v *topology.View) (n int) {
-	for _, node := range v.Nodes {
-		if node.Primary == v.Myself && s.bus.Reachable(node.ID) {
-			n++
-		}
-	}
-	return n
 }
 
 // AppendCommands implements persist.SlotImports.
@@ -173,7 +176,7 @@ func (s *Service) Unfinished() (imports []rdb.SlotImport) {
 	if loaded := s.loaded.Load(); loaded != nil {
 		return *loaded
 	}
-	for _, j := range s.machine.Jobs() {
+	for _, j := range s.stepper.Machine.Jobs() {
 		if !j.Export && !j.Finished() {
 			imports = append(imports, rdb.SlotImport{Name: j.Name, Ranges: j.Ranges})
 		}
@@ -184,16 +187,18 @@ func (s *Service) Unfinished() (imports []rdb.SlotImport) {
 // Loaded implements persist.SlotImports.
 func (s *Service) Loaded(imports []rdb.SlotImport) {
 	s.loaded.Store(&imports)
-	s.wake()
+	s.wakeup.Raise()
 }
 
 // trackLoaded replaces the jobs of the old data set by those of a new one.
 func (s *Service) trackLoaded() {
-	if loaded := s.loaded.Swap(nil); loaded != nil {
-		s.machine.Flushed(nil)
-		s.machine.Untrack("", migration.Failed, "Full resynchronization occurred")
-		for _, job := range *loaded {
-			s.machine.Track(job.Name, job.Ranges)
-		}
+	loaded := s.loaded.Swap(nil)
+	if loaded == nil {
+		return
+	}
+	m := &s.stepper.Machine
+	m.DataReplaced()
+	for _, job := range *loaded {
+		m.Track(job.Name, job.Ranges)
 	}
 }

@@ -1,6 +1,10 @@
 package topology
 
-import "cmp"
+import (
+	"cmp"
+	"net"
+	"strconv"
+)
 
 // Address is what a node announces about where it is. Strings may be empty and ports 0.
 type Address struct {
@@ -40,6 +44,11 @@ func (a *Address) NodePort(tls bool) int {
 		return a.TLSPort
 	}
 	return a.Port
+}
+
+// DialAddr returns host:port for a connection to the NodePort.
+func (a *Address) DialAddr(tls bool) string {
+	return net.JoinHostPort(a.IP, strconv.Itoa(a.NodePort(tls)))
 }
 
 // PortFor returns the port that c is told.

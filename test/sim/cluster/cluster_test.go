@@ -1,8 +1,7 @@
 package cluster
 
 import (
-	"maps"
-	"slices"
+	"runtime/debug"
 	"strings"
 	"testing"
 
@@ -10,6 +9,11 @@ import (
 	"sigrun/internal/cluster/wire"
 	"sigrun/test/sim"
 )
+
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(800) // a run keeps little, but each packet and each view is garbage soon
+	m.Run()
+}
 
 // randomFleet has 6 to 60 hosts. Most are small, because the cost grows with the square.
 func randomFleet(w *sim.World) *fleet {
@@ -31,15 +35,26 @@ func (f *fleet) play() {
 }
 
 func TestFleets(t *testing.T) {
-	// The default seeds must reach these lines of the log, or they prove too little.
-	reached := map[string]int{"election won": 0, "best ranked": 0, "rank #1,": 0, "already voted": 0, "minority partition": 0,
-		"collision": 0, "sub-replica": 0, "orphaned primary": 0, "paused primary": 0, "failover timed out": 0, "without data": 0}
-	seeds := sim.Explore(t, func(w *sim.World) {
+	situations := []string{
+		"election won", "best ranked", "rank #1,", "already voted", "minority partition", "collision",
+		"sub-replica", "orphaned primary", "paused primary", "failover timed out", "without data",
+	}
+	explore(t, situations, func(w *sim.World, reached map[string]int) {
 		f := randomFleet(w)
 		f.reached = reached
 		f.play()
 	})
-	for _, text := range slices.Sorted(maps.Keys(reached)) {
+}
+
+// explore is sim.Explore for a scenario that counts some texts in its logs. A full run must reach each
+// of them, or it proves too little.
+func explore(t *testing.T, situations []string, scenario func(w *sim.World, reached map[string]int)) {
+	reached := map[string]int{}
+	for _, text := range situations {
+		reached[text] = 0
+	}
+	seeds := sim.Explore(t, func(w *sim.World) { scenario(w, reached) })
+	for _, text := range situations {
 		t.Logf("%8d %s", reached[text], text)
 		if reached[text] == 0 && seeds >= sim.DefaultSeeds {
 			t.Errorf("no seed has reached %q", text)
@@ -61,7 +76,9 @@ func TestSeedRepeatsRun(t *testing.T) {
 }
 
 func TestControls(t *testing.T) {
-	deafToNewEpochs := func(to *server, p *wire.Packet) bool { return to.host == to.fleet.hosts[5] && p.ConfigEpoch > 3 }
+	deafToNewEpochs := func(to *server, p *wire.Packet) bool {
+		return to.host == to.fleet.hosts[5] && p.ConfigEpoch > 3
+	}
 	for name, c := range map[string]struct {
 		flaws    flaws
 		scenario func(f *fleet)

@@ -1,8 +1,20 @@
-// Package cluster runs the real state machine of the cluster bus on many simulated hosts.
+// Package cluster runs a cluster on simulated hosts, under faults.
 //
-// A server's data is only a history and an offset, and links carry whole packets. A sample of the
-// packets goes through the wire format, and every restart goes through the text of nodes.conf.
+// These parts are the server's own code:
 //
-// TestFleets plays random faults and checks invariants. The scenarios each pin down one rule of
-// the protocol. TestScale measures a large cluster.
+//   - cluster.Machine, the protocol of the bus;
+//   - cluster.Stepper, which holds packets back for nodes.conf, decides when routing and replication
+//     change and in which order, and limits the lease meanwhile;
+//   - migration.Machine and migration.Stepper: atomic slot migration, the checks of ESTABLISH, the wait
+//     for replicas, and which keys are hidden, paused and deleted;
+//   - the text of nodes.conf at every restart, and the wire format for a sample of the packets.
+//
+// The simulation models the input and output around them. Links carry whole packets. A save and an
+// update of routing each take a random time, as they do on their goroutines in package bus. A node
+// takes a write if its view has the slot and nothing restricts it. Replication copies an offset, and
+// in TestMigrations also a list of commands.
+//
+// TestFleets and TestMigrations play random faults and check invariants. Each control breaks one rule
+// in the model, and must end in a violation. The scenarios each pin down one rule of the protocol.
+// TestScale measures a large cluster.
 package cluster

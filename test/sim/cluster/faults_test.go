@@ -16,7 +16,7 @@ const (
 )
 
 func (s *server) meet(other *host) {
-	s.step(func() { s.m.Admin.Meet(other.Name, port, busPort) })
+	s.change(func() { s.m.Admin.Meet(other.Name, port, busPort) })
 }
 
 func (s *server) replicate(primary *host) error {
@@ -48,6 +48,7 @@ var faults = []func(s *server){
 	manualFailover,
 	func(s *server) { _ = s.failover(cluster.Graceful) },
 	cutLinks,
+	chainReplicas,
 }
 
 // storm injects random faults, and returns when the last one has ended.
@@ -63,6 +64,7 @@ func (f *fleet) storm() {
 	f.run(longestFault)
 }
 
+// crash kills s for some time. It may come back without its data.
 func crash(s *server) {
 	s.kill(s.w.OneIn(2))
 	if s.w.OneIn(4) {
@@ -83,14 +85,16 @@ func (f *fleet) isolate(d time.Duration, group ...*host) {
 	}
 }
 
+// split cuts about a third of the hosts off.
 func split(s *server) {
-	s.fleet.isolate(faultTime(s.w), slices.DeleteFunc(slices.Clone(s.fleet.hosts), func(*host) bool { return !s.w.OneIn(3) })...)
+	group := slices.DeleteFunc(slices.Clone(s.fleet.hosts), func(*host) bool { return !s.w.OneIn(3) })
+	s.fleet.isolate(faultTime(s.w), group...)
 }
 
 // cutLinks resets the connections of s, and loses the packets on their way.
 func cutLinks(s *server) {
 	for _, l := range s.m.Links() {
-		if k := l.Link.Conn.(*socket); k.other != nil {
+		if k := socketOf(l.Link); k.other != nil {
 			clear(k.queue)
 		}
 		s.step(func() { s.m.Lost(l.Link) })
@@ -98,23 +102,46 @@ func cutLinks(s *server) {
 }
 
 func manualFailover(s *server) {
-	mode, primary := sim.Pick(s.w, cluster.Graceful, cluster.Force, cluster.Takeover), s.fleet.byID[s.role.Primary]
-	if s.failover(mode) == nil && mode == cluster.Takeover && primary != nil && s.ApartFor(primary.Host) > 0 {
+	mode := sim.Pick(s.w, cluster.Graceful, cluster.Force, cluster.Takeover)
+	primary := s.fleet.byID[s.role.Primary]
+	err := s.failover(mode)
+	if err == nil && mode == cluster.Takeover && primary != nil && s.ApartFor(primary.Host) > 0 {
 		primary.deposedUnheard = true
 	}
+}
+
+// chainReplicas is an operator's mistake. The replica s leaves its shard, gets a replica of its own,
+// and then returns.
+func chainReplicas(s *server) {
+	primary := s.fleet.byID[s.role.Primary]
+	other := sim.Pick(s.w, s.fleet.hosts...)
+	if primary == nil || other == s.host || other.server.role.Primary == "" {
+		return
+	}
+	s.w.Logf("%s leaves its shard", s.Name)
+	s.offset = 0
+	s.change(func() { s.m.Admin.Detach() })
+	s.After(cluster.TickPeriod, func() {
+		if other.Running() {
+			_ = other.server.replicate(s.host) // it may not have heard yet
+		}
+		_ = s.replicate(primary) // that may have been replaced
+	})
 }
 
 // migrate plays the end of an atomic slot migration from the shard of s, often with a failure of
 // either side at the worst moment.
 func migrate(s *server) {
-	leader := func(h *host) *server {
+	primaryOf := func(h *host) *server {
 		if p := s.fleet.byID[h.server.role.Primary]; p != nil {
 			return p.server
 		}
 		return h.server
 	}
-	source, target, w := leader(s.host), leader(sim.Pick(s.w, s.fleet.hosts...)), s.w
-	if source == target || source.ApartFor(target.Host) > 0 || source.writable().Empty() || target.writable().Empty() {
+	w := s.w
+	source := primaryOf(s.host)
+	target := primaryOf(sim.Pick(w, s.fleet.hosts...))
+	if source == target || source.ApartFor(target.Host) > 0 || !source.serves() || !target.serves() {
 		return
 	}
 	var slots *topology.SlotSet
@@ -136,14 +163,14 @@ func handOver(source, target *server, slots *topology.SlotSet) {
 		return
 	}
 	w.Logf("%s migrates %d slots to %s", source.Name, slots.Len(), target.Name)
-	source.step(func() { source.m.Admin.Grant(target.id, slots) })
-	source.file = source.snapshot()
+	source.change(func() { source.m.Admin.Grant(target.id, slots) })
 	source.After(2*source.settings.ManualTimeout, func() { end(source) })
 	target.After(w.UpTo(latency), func() {
-		target.step(func() { target.m.Admin.Claim(slots) })
+		target.change(func() { target.m.Admin.Claim(slots) })
 		end(target)
 	})
-	if victim := sim.Pick(w, source, target); w.OneIn(2) {
+	if w.OneIn(2) {
+		victim := sim.Pick(w, source, target)
 		victim.After(w.UpTo(4*saveTime), func() { sim.Pick(w, crash, split, cutLinks)(victim) })
 	}
 }

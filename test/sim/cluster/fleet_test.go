@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -27,9 +28,27 @@ const (
 	port, busPort = 6379, 16379
 )
 
+// defaultSettings are Valkey's, but with a short node timeout.
+var defaultSettings = cluster.Settings{
+	Address:          topology.Address{Port: port, BusPort: busPort},
+	NodeTimeout:      nodeTimeout,
+	ManualTimeout:    5 * time.Second,
+	BanFor:           time.Minute,
+	ReplPingPeriod:   10 * time.Second,
+	GossipPercent:    10,
+	ValidityFactor:   10,
+	MigrationBarrier: 1,
+	FullCoverage:     true,
+	ReplicaMigration: true,
+}
+
 // flaws are deliberate faults of the driver, for the controls.
 type flaws struct {
-	serveWhenDown, neverPause, sendBeforeSave, hideLoss, ignoreLease, ignoreUnsettled bool
+	serveWhenDown  bool
+	neverPause     bool // for a manual failover
+	sendBeforeSave bool // a save counts as durable when it begins
+	hideLoss       bool // a node that starts empty does not say so
+	ignoreLease    bool
 
 	drop func(to *server, p *wire.Packet) bool
 }
@@ -40,24 +59,23 @@ type fleet struct {
 	hosts      []*host
 	byIP, byID map[string]*host
 	flaws      flaws
-	afterStep  func(s *server) // may be nil
-	stormy     bool            // faults are being injected
-	diskless   bool            // nobody restarts, so nodes.conf need not be kept
+	newStore   func(s *server) *store // nil if the nodes have no keys
+	stormy     bool                   // faults are being injected
+	large      bool                   // to save memory, the nodes keep no nodes.conf and no view; none restarts or takes writes
 
 	reached        map[string]int // how often the log had each of these texts
 	packets, bytes int
-	acknowledged   int64
-	rivalsSince    map[[2]*host]time.Duration
+	acknowledged   int64                      // writes
+	rivalsSince    map[[2]*host]time.Duration // the pairs that take writes for the same slot
 }
 
 func newFleet(w *sim.World, size int) *fleet {
 	f := &fleet{w: w, byIP: map[string]*host{}, byID: map[string]*host{}}
 	for i := range size {
-		h := &host{Host: sim.NewHost(w, fmt.Sprintf("10.0.%d.%d", i/256, i%256)), w: w, fleet: f, settings: cluster.Settings{
-			Address: topology.Address{Port: port, BusPort: busPort}, NodeTimeout: nodeTimeout, ManualTimeout: 5 * time.Second,
-			BanFor: time.Minute, ReplPingPeriod: 10 * time.Second, GossipPercent: 10, ValidityFactor: 10, MigrationBarrier: 1,
-			FullCoverage: true, ReplicaMigration: true}}
-		f.hosts, f.byIP[h.Name] = append(f.hosts, h), h
+		ip := fmt.Sprintf("10.0.%d.%d", i/256, i%256)
+		h := &host{Host: sim.NewHost(w, ip), w: w, fleet: f, settings: defaultSettings}
+		f.hosts = append(f.hosts, h)
+		f.byIP[ip] = h
 	}
 	return f
 }
@@ -89,7 +107,8 @@ func (f *fleet) create(shards int) {
 	for i, h := range f.hosts {
 		h.start(f.w.UpTo(cluster.TickPeriod))
 		if i < shards {
-			f.must(h.server.admin("ADDSLOTS", func(a *cluster.Admin) error { return a.AddSlots(slotsOfShard(i, shards)) }))
+			slots := slotsOfShard(i, shards)
+			f.must(h.server.admin("ADDSLOTS", func(a *cluster.Admin) error { return a.AddSlots(slots) }))
 		}
 		if i > 0 {
 			h.server.meet(f.hosts[f.w.Intn(i)])
@@ -111,13 +130,16 @@ func (f *fleet) restore(shards int, spread time.Duration) {
 		*l = nodesconf.Node{ID: f.newID(), Address: h.settings.Address, Flags: wire.Replica, Slots: none}
 		l.Address.IP = h.Name
 		if i < shards {
-			l.Flags, l.Epoch, l.Slots = wire.Primary, uint64(i+1), slotsOfShard(i, shards)
+			l.Flags = wire.Primary
+			l.Epoch = uint64(i + 1)
+			l.Slots = slotsOfShard(i, shards)
 		} else {
 			l.Primary = lines[i%shards].ID
 		}
 	}
 	for i, h := range f.hosts {
-		h.file, h.offset = &nodesconf.File{Nodes: slices.Clone(lines)}, 1
+		h.offset = 1
+		h.file = &nodesconf.File{Nodes: slices.Clone(lines)}
 		h.file.Nodes[i].Flags |= wire.Myself
 		h.start(time.Duration(f.w.Intn(int(spread))))
 	}
@@ -148,38 +170,55 @@ func (f *fleet) mayFork() bool {
 	return slices.ContainsFunc(f.hosts, func(h *host) bool { return h.deposedUnheard })
 }
 
-// run lets time pass, and watches for two writers of a slot. An old owner stops when it has heard
-// no majority for the node timeout, or when a ping brings it the news.
+// run lets time pass, and watches for two writers of a slot.
 func (f *fleet) run(d time.Duration) {
-	const window = nodeTimeout + nodeTimeout/2
-	for end := f.w.Now() + d; f.w.Now() < end; {
+	end := f.w.Now() + d
+	for f.w.Now() < end {
 		f.w.Advance(2 * cluster.TickPeriod)
-		rivals, taken := map[[2]*host]time.Duration{}, none
-		for i, a := range f.hosts {
-			slots := a.server.writable()
-			if slots == none {
-				continue
-			}
-			for j := 0; j < i && slots.Overlaps(taken); j++ {
-				pair := [2]*host{a, f.hosts[j]}
-				if !slots.Overlaps(pair[1].server.writable()) || a.ApartFor(pair[1].Host) > 0 && f.mayFork() {
-					continue
-				}
-				rivals[pair] = f.rivalsSince[pair]
-				if rivals[pair] == 0 {
-					rivals[pair] = f.w.Now()
-				} else if f.w.Now()-rivals[pair] > window {
-					f.w.Failf(oneWriter, "%s and %s since %v", a.Name, pair[1].Name, rivals[pair])
-				}
-			}
-			taken = taken.Union(slots)
-		}
-		f.rivalsSince = rivals
+		f.checkWriters()
 	}
 }
 
+// checkWriters checks the invariant oneWriter. An old owner stops when it has heard no majority for
+// the node timeout, or when a ping brings it the news.
+func (f *fleet) checkWriters() {
+	const window = nodeTimeout + nodeTimeout/2
+	rivalsSince := map[[2]*host]time.Duration{}
+	for _, pair := range f.rivals() {
+		since := cmp.Or(f.rivalsSince[pair], f.w.Now())
+		if f.w.Now()-since > window {
+			f.w.Failf(oneWriter, "%s and %s since %v", pair[0].Name, pair[1].Name, since)
+		}
+		rivalsSince[pair] = since
+	}
+	f.rivalsSince = rivalsSince
+}
+
+// rivals returns the pairs of hosts that take writes for the same slot, unless an operator has caused that.
+func (f *fleet) rivals() (pairs [][2]*host) {
+	taken := none
+	for i, a := range f.hosts {
+		slots := a.server.writable()
+		if slots == none {
+			continue
+		}
+		if slots.Overlaps(taken) {
+			for _, b := range f.hosts[:i] {
+				excused := a.ApartFor(b.Host) > 0 && f.mayFork()
+				if slots.Overlaps(b.server.writable()) && !excused {
+					pairs = append(pairs, [2]*host{a, b})
+				}
+			}
+		}
+		taken = taken.Union(slots)
+	}
+	return pairs
+}
+
+// settle waits until all nodes agree, which is the invariant converges.
 func (f *fleet) settle() {
-	for deadline := f.w.Now() + 30*nodeTimeout; ; f.run(nodeTimeout / 4) {
+	deadline := f.w.Now() + 30*nodeTimeout
+	for {
 		h, problem := f.disagreement()
 		if h == nil {
 			return
@@ -187,6 +226,7 @@ func (f *fleet) settle() {
 		if f.w.Now() > deadline {
 			f.w.Failf(converges, "%s %s:\n%s", h.Name, problem, h.server.m.File().Format())
 		}
+		f.run(nodeTimeout / 4)
 	}
 }
 
@@ -201,6 +241,8 @@ func (f *fleet) disagreement() (_ *host, problem string) {
 		switch p := f.byID[me.Primary]; {
 		case h.server.m.Down() || h.server.role.HoldWrites:
 			return h, "takes no writes"
+		case h.server.role != h.server.m.Role() || h.server.view.Down || h.server.view.Myself.Slots != *me.Slots:
+			return h, "has yet to update its routing"
 		case p != nil && p.server.role.Primary != "":
 			return h, "follows a replica"
 		case p == nil && epochs[me.Epoch]:
@@ -208,13 +250,20 @@ func (f *fleet) disagreement() (_ *host, problem string) {
 		case p == nil:
 			epochs[me.Epoch] = true
 		}
-		for _, o := range f.hosts {
-			seen, known := o.server.m.Member(h.id)
-			if o.Up() && (!known || seen.Primary != me.Primary || *seen.Slots != *me.Slots || seen.Epoch != me.Epoch ||
-				seen.ShardID != me.ShardID || seen.Flags.Any(wire.Suspected|wire.Failed) || !seen.Connected) {
-				return o, fmt.Sprintf("is wrong about %s", me.AppendFor(nil, topology.Client{}))
+		for _, other := range f.hosts {
+			if other.Up() && !other.server.agreesWith(me) {
+				return other, fmt.Sprintf("is wrong about %s", me.AppendFor(nil, topology.Client{}))
 			}
 		}
 	}
 	return nil, ""
+}
+
+// agreesWith reports whether s has a working link to a node, and sees it as that sees itself.
+func (s *server) agreesWith(n cluster.Member) bool {
+	seen, known := s.m.Member(n.ID)
+	if !known || !seen.Connected || seen.Flags.Any(wire.Suspected|wire.Failed) {
+		return false
+	}
+	return seen.Primary == n.Primary && seen.ShardID == n.ShardID && seen.Epoch == n.Epoch && *seen.Slots == *n.Slots
 }

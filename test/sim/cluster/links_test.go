@@ -20,8 +20,12 @@ type socket struct {
 	closed bool
 }
 
-func (s *server) dial(a cluster.Dial) {
-	near, to := &socket{server: s, link: a.Link}, s.fleet.byIP[a.Host]
+func socketOf(l *cluster.Link) *socket { return l.Conn.(*socket) }
+
+// Dial implements cluster.Transport.
+func (s *server) Dial(a cluster.Dial) {
+	near := &socket{server: s, link: a.Link}
+	to := s.fleet.byIP[a.Host]
 	a.Link.Conn = near
 	s.After(s.w.UpTo(latency)+s.ApartFor(to.Host), func() {
 		switch {
@@ -54,6 +58,7 @@ func (k *socket) close() {
 	k.closed = true
 }
 
+// deliver hands all packets to the other end, or waits while that is cut off or frozen.
 func (k *socket) deliver() {
 	from, to := k.server, k.other.server
 	switch wait := from.ApartFor(to.Host); {

@@ -12,50 +12,44 @@ import (
 	"sigrun/internal/cluster"
 	"sigrun/internal/cluster/migration"
 	"sigrun/internal/cluster/topology"
-	"sigrun/internal/cluster/wire"
 	"sigrun/internal/sys/logs"
 	"sigrun/test/sim"
 )
 
-// store is the data of a process. It does what package slots does. Each slot has one key, a list
-// to which clients add unique numbers.
+// store is the data of a process. It takes the place of package slots around the real
+// migration.Stepper, as its migration.Host. Each slot has one key, a list to which clients add unique
+// numbers.
 type store struct {
-	*server
-	run *migrations
+	node *server
+	run  *migrations
 	// stream is the AOF and the replication stream: "ADD slot n", "DEL slot" and SYNCSLOTS commands.
 	stream []string
-	acked  int // how much of it the replica has
+	acked  map[*host]int // how much of it each replica has
 	lists  map[int][]int
 
-	jobs     migration.Machine
-	view     *topology.View
-	revision uint64
-	pipes    map[*migration.Job]*pipe
+	stepper migration.Stepper
+	jobs    *migration.Machine // that of the stepper
+	view    *topology.View
 }
 
-// pipe is one end of the connection of a job.
-type pipe struct {
-	*sim.Conn
-	job       *migration.Job
-	input     []byte
-	streaming bool
-	awaited   int // the replica has to get this far; 0 if nobody waits
-}
-
-func (r *migrations) open(s *server, stream []string) *store {
-	st := &store{server: s, run: r, pipes: map[*migration.Job]*pipe{}, lists: map[int][]int{}, view: s.m.View()}
+func (r *migrations) newStore(s *server) *store {
+	st := &store{node: s, run: r, acked: map[*host]int{}, lists: map[int][]int{}}
+	st.jobs = &st.stepper.Machine
 	st.jobs.Logf = func(_ logs.Level, format string, args ...any) { s.fleet.log(s, fmt.Sprintf(format, args...)) }
-	st.jobs.Reachable = func(id string) bool {
-		n, known := s.m.Member(id)
-		return known && !n.Flags.Any(wire.Suspected|wire.Failed)
-	}
-	st.jobs.SetView(st.view)
-	for _, command := range stream {
-		st.replay(command)
-	}
+	st.jobs.Reachable = s.m.Reachable
+	st.jobs.Reserving = s.m.Reserving
 	s.After(0, st.tick)
 	return st
 }
+
+// The words of the SYNCSLOTS commands, as package migration writes them.
+const (
+	wordSubcommand = 2
+	wordSource     = 4 // of ESTABLISH
+	wordState      = 4 // of FINISH
+	wordName       = 6
+	wordFirstSlot  = 8
+)
 
 func number(word string) int {
 	n, _ := strconv.Atoi(word)
@@ -64,219 +58,309 @@ func number(word string) int {
 
 // rangesIn returns the slots of ESTABLISH.
 func rangesIn(words []string) migration.Ranges {
-	return migration.Ranges{{First: number(words[8]), Last: number(words[9])}}
+	return migration.Ranges{{First: number(words[wordFirstSlot]), Last: number(words[wordFirstSlot+1])}}
 }
 
+// load replays the AOF of the last process.
+func (st *store) load(stream []string) {
+	for _, command := range stream {
+		st.replay(command)
+	}
+}
+
+// replay runs a command, and appends it to the stream.
 func (st *store) replay(command string) {
 	st.stream = append(st.stream, command)
-	switch w := strings.Fields(command); {
-	case w[0] == "ADD":
-		st.lists[number(w[1])] = append(st.lists[number(w[1])], number(w[2]))
-	case w[0] == "DEL":
-		delete(st.lists, number(w[1]))
-	case w[2] == "ESTABLISH":
-		st.jobs.Track(w[6], rangesIn(w))
+	switch words := strings.Fields(command); {
+	case words[0] == "ADD":
+		slot := number(words[1])
+		st.lists[slot] = append(st.lists[slot], number(words[2]))
+	case words[0] == "DEL":
+		delete(st.lists, number(words[1]))
+	case words[wordSubcommand] == "ESTABLISH":
+		st.event(func() { st.jobs.Track(words[wordName], rangesIn(words)) })
 	default:
-		st.jobs.Untrack(w[6], migration.State(w[4]), "")
+		st.event(func() { st.jobs.Untrack(words[wordName], migration.State(words[wordState]), "") })
 	}
 }
 
 // add serves a client, and reports whether the write is acknowledged.
 func (st *store) add(slot, n int) bool {
-	if !st.writable().Has(slot) {
+	if !st.node.writable().Has(slot) {
 		return false
 	}
 	command := fmt.Sprint("ADD ", slot, n)
 	st.replay(command)
-	for _, j := range st.jobs.Jobs() {
-		if p := st.pipes[j]; p != nil && p.streaming && j.Slots.Has(slot) {
+	for _, p := range st.pipes() {
+		if p.streaming && p.job.Slots.Has(slot) {
 			p.Write([]byte(command + "\n"))
 		}
 	}
 	return true
 }
 
-func (st *store) tick() {
-	st.event(func() {
-		for _, j := range st.jobs.Jobs() {
-			if p := st.pipes[j]; p != nil && j.Export {
-				st.jobs.SetBacklog(j, int64(p.Unsent()))
-			}
+// pipes returns the connections of the running jobs.
+func (st *store) pipes() (all []*pipe) {
+	for _, j := range st.jobs.Jobs() {
+		if p, ok := j.Link().(*pipe); ok {
+			all = append(all, p)
 		}
-		st.jobs.Tick()
-	})
-	st.pull()
-	st.checkReplica()
-	st.After(cluster.TickPeriod, st.tick)
+	}
+	return all
+}
+
+func (st *store) tick() {
+	if !st.stepper.Idle() {
+		st.event(st.jobs.Tick)
+	}
+	st.pollReplicas()
+	st.node.After(cluster.TickPeriod, st.tick)
+}
+
+// event is slots.Service.Step.
+func (st *store) event(f func()) {
+	s := st.node
+	st.jobs.Conditions = migration.Conditions{
+		Now:             s.Now(),
+		Timeout:         20 * time.Second,
+		HandoverTimeout: s.settings.ManualTimeout,
+		NodeTimeout:     nodeTimeout,
+		MaxJobs:         10,
+		Loading:         !s.started,
+		WritesHeld:      s.role.HoldWrites,
+	}
+	paused := st.stepper.Step(st, func(*migration.Machine) { f() }).Paused
+	st.jobs.Verify()
+
+	switch {
+	case st.run.flaws.neverPause:
+		paused = &st.view.Unsettled
+	case st.run.flaws.ignoreUnsettled:
+		paused = st.jobs.Slots(migration.Paused)
+	}
+	s.route(paused)
+
+	if _, dirty := st.stepper.Dirty.NextToDelete(0); dirty && !st.run.flaws.keepStrays {
+		s.After(0, st.sweep)
+	}
+}
+
+// sweep deletes dirty keys as soon as it may, which is the worst case.
+func (st *store) sweep() {
+	dirty := &st.stepper.Dirty
+	for slot, ok := dirty.NextToDelete(0); ok && st.MayDelete(); slot, ok = dirty.NextToDelete(slot + 1) {
+		st.DeleteKeys(slot)
+	}
+}
+
+func (st *store) setView(v *topology.View) {
+	if st.view != nil && st.view.Myself.Replica && !v.Myself.Replica {
+		st.run.replaced[st.run.byID[st.view.Myself.Primary.ID]] = true
+	}
+	st.view = v
+	st.event(func() { st.stepper.SetView(st, v) })
 }
 
 // pull brings a replica up to date.
-func (st *store) pull() {
-	h := st.fleet.byID[st.role.Primary]
-	if h == nil || !h.Running() || h.server.role.Primary != "" || st.ApartFor(h.Host) > 0 || st.w.Now() < st.lagUntil {
-		return
+func (st *store) pull(primary *store) {
+	n := len(st.stream)
+	sameHistory := n <= len(primary.stream) && slices.Equal(st.stream, primary.stream[:n])
+	if !sameHistory {
+		st.stream = nil
+		clear(st.lists)
+		st.event(st.jobs.DataReplaced)
 	}
-	primary := st.run.stores[h]
-	if n := len(st.stream); n > len(primary.stream) || !slices.Equal(st.stream, primary.stream[:n]) {
-		st.stream, st.lists = nil, map[int][]int{}
-		st.jobs.Untrack("", migration.Failed, "Full resynchronization occurred")
-	}
+	clear(st.acked)
+
 	for _, command := range primary.stream[len(st.stream):] {
 		st.replay(command)
-		st.run.replicated(h, command)
+		st.run.replicated(primary.node.host, command)
 	}
-	primary.acked = len(st.stream)
-	primary.checkReplica()
+	primary.acked[st.node.host] = len(st.stream)
+	primary.pollReplicas()
 }
 
-// checkReplica answers AwaitReplicas. Nobody waits for a replica that seems dead.
-func (st *store) checkReplica() {
-	for _, j := range st.jobs.Jobs() {
-		p := st.pipes[j]
-		if p == nil || p.awaited == 0 || st.m.Reserving(j.Slots) {
+// AwaitReplicas implements migration.Host.
+func (st *store) AwaitReplicas(wait migration.ReplicaWait) {
+	p := wait.Job.Link().(*pipe)
+	p.wait = &wait
+	p.awaited = len(st.stream)
+}
+
+// pollReplicas ends the waits that are over. The simulated AOF is always durable.
+func (st *store) pollReplicas() {
+	for _, p := range st.pipes() {
+		if p.wait == nil {
 			continue
 		}
-		alive := func(n *topology.Node) bool { return n.Primary == st.view.Myself && st.jobs.Reachable(n.ID) }
-		stored := p.awaited <= st.acked || st.run.flaws.ignoreReplicas
-		if stored || !slices.ContainsFunc(slices.Collect(maps.Values(st.view.Nodes)), alive) {
-			p.awaited = 0
-			st.event(func() { st.jobs.Replicated(j) })
-		}
-	}
-}
-
-// follow runs after each step of the cluster's machine.
-func (st *store) follow() {
-	if now := st.m.Revisions().View; now != st.revision {
-		before := st.view.Myself.Primary
-		st.revision, st.view = now, st.m.View()
-		if before != nil && !st.view.Myself.Replica {
-			st.run.replaced[st.fleet.byID[before.ID]] = true
-		}
-		st.event(func() { st.jobs.SetView(st.view) })
-	}
-	if p := st.fleet.byID[st.role.Primary]; p != nil && p.server.role.HoldWrites {
-		st.pull() // the offset that it reports says that it has all writes
-	}
-}
-
-func (st *store) event(f func()) {
-	st.jobs.Conditions = migration.Conditions{Now: st.Now(), Timeout: 20 * time.Second, HandoverTimeout: st.settings.ManualTimeout,
-		NodeTimeout: nodeTimeout, MaxJobs: 10, WritesHeld: st.role.HoldWrites}
-	f()
-	st.cleanUp()
-	for a, ok := st.jobs.Next(); ok; a, ok = st.jobs.Next() {
-		st.perform(a)
-	}
-	st.jobs.Verify()
-	if !st.run.flaws.neverPause {
-		st.frozen = st.jobs.Slots(migration.Paused)
-	}
-}
-
-func (st *store) cleanUp() {
-	if st.view.Myself.Replica || st.role.HoldWrites {
-		return
-	}
-	arriving := st.jobs.Slots(func(j *migration.Job) bool { return !j.Export && j.State != migration.CleaningUp })
-	spared := arriving.Union(&st.view.Unsettled)
-	for _, slot := range slices.Sorted(maps.Keys(st.lists)) {
-		owner := st.view.Owner(slot)
-		if owner != nil && owner != st.view.Myself && !spared.Has(slot) && !st.run.flaws.keepStrays {
-			st.w.Logf("%s deletes slot %d", st.Name, slot)
-			st.replay(fmt.Sprint("DEL ", slot))
-		}
-	}
-	for _, j := range st.jobs.Jobs() {
-		if j.State == migration.CleaningUp {
-			st.jobs.CleanedUp(j)
-		}
-	}
-}
-
-func (st *store) perform(a migration.Action) {
-	j, p := a.Job, st.pipes[a.Job]
-	switch {
-	case a.Kind == migration.Propagate:
-		st.stream = append(st.stream, strings.Join(a.Command, " "))
-	case a.Kind == migration.Dial:
-		st.connect(j)
-	case p == nil:
-	case a.Kind == migration.Send:
-		p.Write([]byte(strings.Join(a.Command, " ") + "\n"))
-		st.run.sent(st, p)
-	case a.Kind == migration.Snapshot:
-		for _, slot := range slices.Sorted(maps.Keys(st.lists)) {
-			for i := 0; j.Slots.Has(slot) && i < len(st.lists[slot]); i++ {
-				p.Write(fmt.Appendln(nil, "ADD", slot, st.lists[slot][i]))
+		progress := migration.Progress{Synced: true}
+		for _, h := range st.run.hosts {
+			if h.server.role.Primary != st.node.id || st.run.flaws.ignoreReplicas {
+				continue
+			}
+			progress.Online++
+			if st.acked[h] >= p.awaited {
+				progress.Acked++
 			}
 		}
-		p.streaming = !st.run.flaws.snapshotOnly
-		st.jobs.SnapshotBegan(j)
-	case a.Kind == migration.AwaitReplicas:
-		p.awaited = len(st.stream)
-	case a.Kind == migration.Grant:
-		st.step(func() { st.m.Admin.Grant(j.Target, j.Slots) })
-		st.file = st.snapshot()
-	case a.Kind == migration.Reserve:
-		st.step(func() { st.m.Admin.Reserve(j.Source, j.Slots) })
-	case a.Kind == migration.Claim:
-		st.step(func() { st.m.Admin.Claim(j.Slots) })
-		st.file = st.snapshot()
-		st.run.sent(st, p)
-	case a.Kind == migration.Close:
-		delete(st.pipes, j)
-		p.Close()
-		st.step(func() { st.m.Admin.EndMigration(j.Slots) })
+		if p.wait.Over(progress) {
+			p.wait = nil
+			st.event(func() { st.jobs.Replicated(p.job) })
+		}
 	}
 }
 
-func (st *store) connect(j *migration.Job) {
-	target := st.fleet.byID[j.Target]
-	st.Dial(target.Host, func(c *sim.Conn) {
+// CountKeys implements migration.Keys.
+func (st *store) CountKeys(slot int) int { return len(st.lists[slot]) }
+
+// DeleteKeys implements migration.Keys.
+func (st *store) DeleteKeys(slot int) {
+	if st.CountKeys(slot) > 0 {
+		st.node.w.Logf("%s deletes slot %d", st.node.Name, slot)
+		st.replay(fmt.Sprint("DEL ", slot))
+	}
+}
+
+// MayDelete implements migration.Keys.
+func (st *store) MayDelete() bool {
+	s := st.node
+	return s.started && s.role.Primary == "" && !s.role.HoldWrites
+}
+
+// Propagate implements migration.Host.
+func (st *store) Propagate(command []string) {
+	st.stream = append(st.stream, strings.Join(command, " "))
+}
+
+// Snapshot implements migration.Host.
+func (st *store) Snapshot(j *migration.Job) {
+	p := j.Link().(*pipe)
+	for _, slot := range slices.Sorted(maps.Keys(st.lists)) {
+		if !j.Slots.Has(slot) {
+			continue
+		}
+		for _, n := range st.lists[slot] {
+			p.Write(fmt.Appendln(nil, "ADD", slot, n))
+		}
+	}
+	p.streaming = !st.run.flaws.snapshotOnly
+	st.jobs.SnapshotBegan(j)
+	st.jobs.SnapshotSent(j)
+}
+
+// Reserve implements migration.Host.
+func (st *store) Reserve(source string, slots *topology.SlotSet) {
+	st.node.step(func() { st.node.m.Admin.Reserve(source, slots) })
+}
+
+// Grant implements migration.Host.
+func (st *store) Grant(target string, slots *topology.SlotSet) {
+	st.node.change(func() { st.node.m.Admin.Grant(target, slots) })
+}
+
+// Claim implements migration.Host.
+func (st *store) Claim(slots *topology.SlotSet) {
+	p := st.pipes()[0] // a round has one job
+	st.node.change(func() { st.node.m.Admin.Claim(slots) })
+	st.run.sent(st, p)
+}
+
+// EndMigration implements migration.Host.
+func (st *store) EndMigration(slots *topology.SlotSet) {
+	st.node.step(func() { st.node.m.Admin.EndMigration(slots) })
+}
+
+// pipe is one end of the connection of a job. It carries one command per line.
+type pipe struct {
+	*sim.Conn // nil while it is being dialed
+	store     *store
+	job       *migration.Job // nil until ESTABLISH has arrived
+	input     []byte
+
+	streaming bool                   // an export passes new writes on
+	wait      *migration.ReplicaWait // of an import, or nil
+	awaited   int                    // the replicas have to get this far in the stream
+}
+
+// Dial implements migration.Host.
+func (st *store) Dial(j *migration.Job) migration.Link {
+	near := &pipe{store: st, job: j}
+	target := st.run.byID[j.Target]
+	st.node.Host.Dial(target.Host, func(c *sim.Conn) {
 		if c == nil || !j.Running() {
 			st.event(func() { st.jobs.Disconnected(j) })
 			return
 		}
-		st.pipes[j] = st.listen(&pipe{Conn: c, job: j})
-		st.run.stores[target].listen(&pipe{Conn: c.Other()})
+		far := &pipe{store: target.server.store}
+		far.attach(c.Other())
+		near.attach(c)
 		st.event(func() { st.jobs.Connected(j) })
 	})
+	return near
 }
 
-func (st *store) listen(p *pipe) *pipe {
-	p.Ready = func() {
-		var err error
-		p.input, err = p.Read(p.input)
-		whole := bytes.LastIndexByte(p.input, '\n') + 1
-		for line := range strings.Lines(string(p.input[:whole])) {
-			st.receive(p, strings.TrimSpace(line))
-		}
-		p.input = p.input[whole:]
-		if err != nil && p.job != nil {
-			st.event(func() { st.jobs.Disconnected(p.job) })
-		}
+// Send implements migration.Link.
+func (p *pipe) Send(command []string) {
+	p.Write([]byte(strings.Join(command, " ") + "\n"))
+	p.store.run.sent(p.store, p)
+}
+
+// Observe implements migration.Link.
+func (p *pipe) Observe(m *migration.Machine) {
+	if p.job.Export && p.Conn != nil {
+		m.SetBacklog(p.job, int64(p.Unsent()))
 	}
-	return p
 }
 
-func (st *store) receive(p *pipe, line string) {
-	switch w := strings.Fields(line); {
+// Close implements migration.Link.
+func (p *pipe) Close() {
+	if p.Conn != nil {
+		p.Conn.Close()
+	}
+}
+
+func (p *pipe) attach(c *sim.Conn) {
+	p.Conn = c
+	c.Ready = p.read
+}
+
+func (p *pipe) read() {
+	var err error
+	p.input, err = p.Read(p.input)
+	whole := bytes.LastIndexByte(p.input, '\n') + 1
+	for line := range strings.Lines(string(p.input[:whole])) {
+		p.receive(strings.TrimSpace(line))
+	}
+	p.input = p.input[whole:]
+	if st := p.store; err != nil && p.job != nil {
+		st.event(func() { st.jobs.Disconnected(p.job) })
+	}
+}
+
+func (p *pipe) receive(line string) {
+	st := p.store
+	switch words := strings.Fields(line); {
 	case p.job == nil:
-		slots := rangesIn(w).Set()
-		if st.view.Myself.Replica || !slots.Without(&st.view.Nodes[w[4]].Slots).Empty() || slots.Overlaps(st.jobs.Slots(migration.Hidden)) {
-			p.Write([]byte("-ERR\n"))
-			return
-		}
-		p.Write([]byte("+OK\n"))
-		st.event(func() { p.job = st.jobs.Import(w[6], w[4], rangesIn(w)); st.pipes[p.job] = p })
+		p.establish(words)
 	case !p.job.Running():
-	case w[0] == "ADD":
+	case words[0] == "ADD":
 		st.jobs.Heard(p.job)
 		st.replay(line)
-	case w[0] == "CLUSTER":
-		st.event(func() { st.jobs.Received(p.job, w[2]) })
+	case words[0] == "CLUSTER":
+		st.event(func() { st.jobs.Received(p.job, words[wordSubcommand]) })
 	default:
 		st.event(func() { st.jobs.Replied(p.job, line) })
 	}
+}
+
+func (p *pipe) establish(words []string) {
+	st := p.store
+	source := words[wordSource]
+	ranges := rangesIn(words)
+	if err := st.jobs.CheckImport(source, ranges.Set()); err != nil {
+		p.Write(fmt.Appendln(nil, "-ERR", err))
+		return
+	}
+	p.Write([]byte("+OK\n"))
+	st.event(func() { p.job = st.stepper.Import(st, words[wordName], source, ranges, p) })
 }

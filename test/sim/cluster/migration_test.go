@@ -16,6 +16,7 @@ const oneCopy sim.Invariant = "a write is applied once, and only the owner's sha
 // movingSlots is how many slots move, from 0 on.
 const movingSlots = 2
 
+// migrationFlaws are deliberate faults of the store, for the controls.
 type migrationFlaws struct{ neverPause, snapshotOnly, keepStrays, ignoreReplicas, ignoreUnsettled bool }
 
 // migrations moves slots around a fleet under writes. Most rounds have a fault, which strikes right
@@ -26,7 +27,6 @@ type migrationFlaws struct{ neverPause, snapshotOnly, keepStrays, ignoreReplicas
 type migrations struct {
 	*fleet
 	flaws  migrationFlaws
-	stores map[*host]*store
 	writes []write
 
 	// The present round.
@@ -44,8 +44,9 @@ type write struct {
 }
 
 func playMigrations(w *sim.World, flaws migrationFlaws, reached map[string]int) {
-	r := &migrations{fleet: newFleet(w, 6), flaws: flaws, stores: map[*host]*store{}, replaced: map[*host]bool{}}
-	r.reached, r.afterStep, r.fleet.flaws.ignoreUnsettled = reached, r.follow, flaws.ignoreUnsettled
+	r := &migrations{fleet: newFleet(w, 6), flaws: flaws, replaced: map[*host]bool{}}
+	r.reached = reached
+	r.fleet.newStore = r.newStore
 	r.restore(3, cluster.TickPeriod)
 	r.settle()
 	for i := 0; i < 3 && r.paired(); i++ {
@@ -56,7 +57,8 @@ func playMigrations(w *sim.World, flaws migrationFlaws, reached map[string]int) 
 // paired reports whether each primary has a replica. A target that is replaced before its claim
 // gets out may come back as a shard of its own.
 func (r *migrations) paired() bool {
-	return !slices.ContainsFunc(r.hosts, func(h *host) bool { return h.server.role.Primary == "" && r.replicaOf(h) == nil })
+	alone := func(h *host) bool { return h.server.role.Primary == "" && r.replicaOf(h) == nil }
+	return !slices.ContainsFunc(r.hosts, alone)
 }
 
 func (r *migrations) replicaOf(primary *host) *server {
@@ -68,52 +70,54 @@ func (r *migrations) replicaOf(primary *host) *server {
 	return nil
 }
 
-func (r *migrations) follow(s *server) {
-	switch old := r.stores[s.host]; {
-	case old == nil:
-		r.stores[s.host] = r.open(s, nil)
-	case old.server != s:
-		r.stores[s.host] = r.open(s, old.stream)
-	}
-	r.stores[s.host].follow()
-}
+// owner returns the primary that has the moving slots, as the first host sees it.
+func (r *migrations) owner() *server { return r.byID[r.hosts[0].server.view.Owner(0).ID].server }
 
-func (r *migrations) owner() *store { return r.stores[r.byID[r.stores[r.hosts[0]].view.Owner(0).ID]] }
-
+// round plays one migration to its end, and checks the writes.
 func (r *migrations) round() {
 	source := r.owner()
-	target := sim.Pick(r.w, slices.DeleteFunc(slices.Clone(r.hosts), func(h *host) bool { return h == source.host || h.server.role.Primary != "" })...)
-	r.sides, r.countdown = [2]*host{source.host, target}, 1+r.w.Intn(10)
-	r.writing, r.replaced = true, map[*host]bool{}
+	unsuitable := func(h *host) bool { return h == source.host || h.server.role.Primary != "" }
+	target := sim.Pick(r.w, slices.DeleteFunc(slices.Clone(r.hosts), unsuitable)...)
+	r.sides = [2]*host{source.host, target}
+	r.countdown = 1 + r.w.Intn(10)
+	clear(r.replaced)
 	if r.w.OneIn(2) {
 		r.replicaOf(sim.Pick(r.w, r.sides[:]...)).lagUntil = r.w.Now() + nodeTimeout/2
 	}
+
+	r.writing = true
 	r.keepWriting(10 * time.Millisecond)
 	r.w.Advance(2 * cluster.TickPeriod)
+
 	var job *migration.Job
-	source.event(func() { job = source.jobs.Export(r.newID(), target.id, migration.Ranges{{Last: movingSlots - 1}}) })
-	r.await(time.Minute, "the end of all jobs", func() bool {
-		return !slices.ContainsFunc(r.hosts, func(h *host) bool {
-			return !h.Running() || !r.stores[h].jobs.Slots(func(*migration.Job) bool { return true }).Empty()
-		})
+	st := source.store
+	st.event(func() { job = st.jobs.Export(r.newID(), target.id, migration.Ranges{{Last: movingSlots - 1}}) })
+	r.awaitAll("the end of all jobs", func(s *server) bool {
+		return s.Running() && s.store.jobs.Slots(func(*migration.Job) bool { return true }).Empty()
 	})
 	r.expect(r.countdown <= 0 || job.State == migration.Success, "without a fault the job ends with %q", job.Message)
+
 	r.w.Advance(2 * saveTime) // the fault may be yet to come
 	r.w.Advance(max(r.healedAt-r.w.Now(), 0) + nodeTimeout)
 	r.writing = false
 	r.settle()
-	r.await(time.Minute, "the slots to settle", func() bool {
-		return !slices.ContainsFunc(r.hosts, func(h *host) bool { return !h.server.m.Unsettled().Empty() })
-	})
+	r.awaitAll("the slots to settle", func(s *server) bool { return s.m.Unsettled().Empty() })
 	r.settle()
 	r.w.Advance(time.Second)
 	r.check()
 }
 
+func (r *migrations) awaitAll(what string, done func(s *server) bool) {
+	r.await(time.Minute, what, func() bool {
+		return !slices.ContainsFunc(r.hosts, func(h *host) bool { return !done(h.server) })
+	})
+}
+
 // offerWrite offers a write to every node.
 func (r *migrations) offerWrite() {
 	for _, h := range r.hosts {
-		if n := len(r.writes); r.writing && r.stores[h].add(n%movingSlots, n) {
+		n := len(r.writes)
+		if r.writing && h.server.store.add(n%movingSlots, n) {
 			r.writes = append(r.writes, write{by: h})
 		}
 	}
@@ -142,9 +146,10 @@ func (r *migrations) sent(by *store, p *pipe) {
 		return
 	}
 	for range 1 + r.w.Intn(2) {
-		h, fault := sim.Pick(r.w, r.sides[:]...), r.w.Intn(len(migrationFaults))
+		h := sim.Pick(r.w, r.sides[:]...)
+		fault := r.w.Intn(len(migrationFaults))
 		r.w.After(r.w.UpTo(2*saveTime), func() {
-			r.w.Logf("fault %d at %s after a message of %s", fault, h.Name, by.Name)
+			r.w.Logf("fault %d at %s after a message of %s", fault, h.Name, by.node.Name)
 			if h.Running() {
 				migrationFaults[fault](r, h.server, p)
 			}
@@ -190,15 +195,19 @@ func (r *migrations) crash(s *server, _ *pipe) {
 	r.w.After(r.lasting(), func() { s.start(0) })
 }
 
+// check checks the invariants oneCopy and losesNothing.
 func (r *migrations) check() {
-	owner, copies := r.owner(), make([]int, len(r.writes))
+	owner := r.owner()
 	for _, h := range r.hosts {
-		if st := r.stores[h]; st != owner && st.role.Primary != owner.id && len(st.lists) > 0 {
+		inShard := h.server == owner || h.server.role.Primary == owner.id
+		if !inShard && len(h.server.store.lists) > 0 {
 			r.w.Failf(oneCopy, "%s has keys of %s", h.Name, owner.Name)
 		}
 	}
+
+	copies := make([]int, len(r.writes))
 	for slot := range movingSlots {
-		for _, n := range owner.lists[slot] {
+		for _, n := range owner.store.lists[slot] {
 			copies[n]++
 		}
 	}
@@ -217,15 +226,11 @@ func (r *migrations) check() {
 }
 
 func TestMigrations(t *testing.T) {
-	reached := map[string]int{"State: success": 0, "Connection lost to source": 0, "Process restarted": 0, "during slot import": 0,
-		"Taking writes again": 0, "no longer owned by myself": 0}
-	seeds := sim.Explore(t, func(w *sim.World) { playMigrations(w, migrationFlaws{}, reached) })
-	for text, n := range reached {
-		t.Logf("%8d %s", n, text)
-		if n == 0 && seeds >= sim.DefaultSeeds {
-			t.Errorf("no seed has reached %q", text)
-		}
+	situations := []string{
+		"State: success", "Connection lost to source", "Process restarted", "during slot import",
+		"Taking writes again", "no longer owned by myself", "dirty slot",
 	}
+	explore(t, situations, func(w *sim.World, reached map[string]int) { playMigrations(w, migrationFlaws{}, reached) })
 }
 
 func TestMigrationControls(t *testing.T) {

@@ -33,9 +33,10 @@ func TestScale(t *testing.T) {
 func measureScale(t *testing.T, f *fleet) {
 	const timeout, calm = 15 * time.Second, 14 * time.Second
 	n := len(f.hosts)
-	f.diskless = true
+	f.large = true
 	for _, h := range f.hosts {
-		h.settings.NodeTimeout, h.settings.GossipPercent = timeout, 1 // less gossip makes the start cheaper
+		h.settings.NodeTimeout = timeout
+		h.settings.GossipPercent = 1 // less gossip makes the start cheaper
 	}
 	f.restore(n/2, timeout/3)
 	for _, h := range f.hosts {
@@ -45,7 +46,8 @@ func measureScale(t *testing.T, f *fleet) {
 	f.w.Advance(timeout / 2)
 	f.packets, f.bytes = 0, 0
 	// Nobody reacts to a death before the timeout, so the traffic until then is the usual one.
-	waves, began := [][]*host{f.hosts[:1], f.hosts[1 : 1+n/20]}, f.w.Now()
+	waves := [][]*host{f.hosts[:1], f.hosts[1 : 1+n/20]}
+	began := f.w.Now()
 	const apart = 2 * time.Second
 	for _, dead := range waves {
 		for _, h := range dead {
@@ -58,8 +60,9 @@ func measureScale(t *testing.T, f *fleet) {
 	// A ping and a pong for each other node per half timeout, and for a random one each second.
 	packetLimit := 2 * (float64(n-1)/(timeout/2).Seconds() + 1)
 	perNode := func(total int) float64 { return float64(total) / float64(n-1-n/20) / calm.Seconds() }
-	t.Logf("%d nodes each send %.1f packets/s and %.0f KB/s; the formula gives %.1f and %.0f", n, perNode(f.packets), perNode(f.bytes)/1000,
-		packetLimit, packetLimit*float64(wire.HeaderLength+n/10*wire.GossipLength)/1000)
+	byteLimit := packetLimit * float64(wire.HeaderLength+n/10*wire.GossipLength)
+	t.Logf("%d nodes each send %.1f packets/s and %.0f KB/s; the formula gives %.1f and %.0f",
+		n, perNode(f.packets), perNode(f.bytes)/1000, packetLimit, byteLimit/1000)
 	f.expect(perNode(f.packets) <= packetLimit, "too many packets")
 
 	for i, dead := range waves {

@@ -7,10 +7,15 @@ import (
 	"sigrun/internal/cluster"
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/cluster/wire"
+	"sigrun/internal/testkit"
 	"sigrun/test/sim"
 )
 
 func TestScenarios(t *testing.T) {
+	seeds := uint64(3)
+	if testkit.All() {
+		seeds = 10
+	}
 	for name, c := range map[string]struct {
 		hosts int
 		play  func(f *fleet)
@@ -39,7 +44,7 @@ func TestScenarios(t *testing.T) {
 		"many primaries fail at once":                           {22, massFailure},
 	} {
 		t.Run(name, func(t *testing.T) {
-			for seed := range uint64(10) {
+			for seed := range seeds {
 				if v := sim.Run(seed, nil, func(w *sim.World) { c.play(newFleet(w, c.hosts)) }); v != nil {
 					t.Fatalf("seed %d: %v", seed, v)
 				}
@@ -55,8 +60,6 @@ func (f *fleet) threeShards() (primary, replica *server) {
 	f.run(nodeTimeout + f.w.UpTo(nodeTimeout))
 	return f.hosts[0].server, f.hosts[3].server
 }
-
-func (s *server) serves() bool { return !s.writable().Empty() }
 
 func (s *server) knows(other *host) bool {
 	_, known := s.m.Member(other.id)
@@ -135,7 +138,8 @@ func thawAfterFailover(f *fleet) {
 
 func harmlessStall(f *fleet) {
 	primary, _ := f.threeShards()
-	term, stall := primary.m.Lease().Term, nodeTimeout*9/10
+	term := primary.m.Lease().Term
+	stall := nodeTimeout * 9 / 10
 	if f.w.OneIn(2) {
 		stall = 3 * nodeTimeout
 		for _, h := range f.hosts {
@@ -204,7 +208,7 @@ func plannedFailoverTimesOut(f *fleet) {
 
 func emptyRestart(f *fleet) {
 	primary, replica := f.threeShards()
-	replica.observe()
+	replica.updateNow()
 	primary.kill(false)
 	primary.offset = 0
 	primary.start(0)
@@ -215,7 +219,8 @@ func emptyReplica(f *fleet) {
 	primary, replica := f.threeShards()
 	primary.kill(false)
 	replica.kill(false)
-	replica.offset, replica.settings.ValidityFactor = 0, 0
+	replica.offset = 0
+	replica.settings.ValidityFactor = 0
 	replica.start(0)
 	f.run(5 * nodeTimeout)
 	replica = replica.server
@@ -234,7 +239,7 @@ func collisionAfterTakeover(f *fleet) {
 	f.isolate(2*nodeTimeout, primary.host)
 	primary.Partition(replica.Host, 4*nodeTimeout)
 	for _, s := range []*server{primary, f.hosts[1].server} {
-		s.step(func() { s.m.Admin.BumpEpoch() })
+		s.change(func() { s.m.Admin.BumpEpoch() })
 	}
 	f.run(time.Second)
 	f.must(replica.failover(cluster.Takeover))
@@ -254,7 +259,7 @@ func forgottenNode(f *fleet) {
 	if f.w.OneIn(2) {
 		primary.meet(replica.host)
 	} else {
-		replica.step(func() { _, _ = replica.m.Admin.Reset(false, false) })
+		replica.change(func() { _, _ = replica.m.Admin.Reset(false, false) })
 		replica.meet(primary.host)
 	}
 	for range 20 {
@@ -281,7 +286,8 @@ func openSlot(f *fleet) {
 	source.kill(false)
 	f.await(2*nodeTimeout, "the failover", heir.serves)
 	f.settle()
-	f.expect(target.m.View().Importing[7].ID == heir.id && heir.m.View().Migrating[7].ID == target.id, "the slot is no longer open")
+	f.expect(target.m.View().Importing[7].ID == heir.id, "the target does not import from the new primary")
+	f.expect(heir.m.View().Migrating[7].ID == target.id, "the new primary does not migrate the slot")
 	f.must(heir.setSlot(7, cluster.Assign, target.host)) // and nobody tells the target
 	f.settle()
 	f.expect(target.writable().Has(7) && len(target.m.Myself().Open) == 0, "the target has not taken the slot")
@@ -289,7 +295,7 @@ func openSlot(f *fleet) {
 
 func lastSlot(f *fleet) {
 	primary, replica := f.threeShards()
-	replica.step(func() { replica.m.Admin.DeleteSlots(primary.writable().Without(slotRange(0, 0))) })
+	replica.change(func() { replica.m.Admin.DeleteSlots(primary.writable().Without(slotRange(0, 0))) })
 	f.must(replica.setSlot(0, cluster.Assign, f.hosts[1]))
 	f.expect(replica.role.Primary == f.hosts[1].id, "the replica stays with an empty primary")
 }
@@ -310,7 +316,8 @@ func newAddress(f *fleet) {
 		f.byIP[s.Name] = &host{Host: sim.NewHost(f.w, s.Name)}
 		s.Name = "1" + s.Name
 		f.byIP[s.Name] = s.host
-		s.settings.NodeTimeout, s.settings.PingInterval = time.Hour, time.Second // they must not need a suspicion
+		s.settings.NodeTimeout = time.Hour // they must not need a suspicion
+		s.settings.PingInterval = time.Second
 		s.start(0)
 	}
 	f.settle()
@@ -331,8 +338,7 @@ func (f *fleet) grant(source, target *server) *topology.SlotSet {
 	slots := slotRange(0, 0)
 	target.step(func() { target.m.Admin.Reserve(source.id, slots) })
 	f.await(nodeTimeout, "the reservation", func() bool { return !target.m.Reserving(slots) })
-	source.step(func() { source.m.Admin.Grant(target.id, slots) })
-	source.file = source.snapshot()
+	source.change(func() { source.m.Admin.Grant(target.id, slots) })
 	return slots
 }
 
@@ -347,7 +353,7 @@ func missedMigration(f *fleet) {
 		tells := p.Type == wire.Update || p.Sender == target.id && p.Type.Heartbeat()
 		return to == heir && tells && !standing
 	}
-	target.step(func() { target.m.Admin.Claim(slots) })
+	target.change(func() { target.m.Admin.Claim(slots) })
 	f.await(2*nodeTimeout, "the failover", func() bool { return heir.role.Primary == "" })
 	f.settle()
 	f.expect(target.writable().Has(0), "the slot has gone back")
@@ -367,7 +373,7 @@ func grantAfterRestart(f *fleet) {
 	}
 	slots := f.grant(source, target)
 	f.isolate(10*nodeTimeout, target.host)
-	target.step(func() { target.m.Admin.Claim(slots) })
+	target.change(func() { target.m.Admin.Claim(slots) })
 	source.kill(false)
 	source.start(0)
 	source = source.server
@@ -388,6 +394,6 @@ func electionDuringReservation(f *fleet) {
 	slots := f.grant(source, target)
 	f.flaws.drop = func(to *server, p *wire.Packet) bool { return to == target && p.Sender == heir.id }
 	f.await(nodeTimeout, "the failover", func() bool { return heir.role.Primary == "" })
-	target.step(func() { target.m.Admin.Claim(slots) })
+	target.change(func() { target.m.Admin.Claim(slots) })
 	f.expect(target.m.Myself().Epoch != heir.m.Myself().Epoch, "neither claim beats the other")
 }

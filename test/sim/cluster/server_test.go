@@ -12,8 +12,10 @@ import (
 )
 
 const (
-	saveTime  = 10 * time.Millisecond // at most
-	wallStart = 1_700_000_000 * time.Second
+	saveTime    = 10 * time.Millisecond // the most that a save of nodes.conf takes
+	updateTime  = 2 * time.Millisecond  // the most that routing lags behind the machine
+	catchUpPoll = 10 * time.Millisecond // between updates while the machine wants fast ticks
+	wallStart   = 1_700_000_000 * time.Second
 )
 
 // host is what outlives a process.
@@ -33,175 +35,271 @@ type host struct {
 	deposedUnheard bool // see fleet.mayFork
 }
 
-// server is a process. It does what package bus does.
+// server is a process. It takes the place of package bus around the real cluster.Stepper, as its
+// cluster.Transport and its cluster.Server.
 type server struct {
 	*host
-	m    *cluster.Machine
-	dead bool
+	stepper *cluster.Stepper
+	m       *cluster.Machine
+	store   *store // nil unless the fleet has keys
+	started bool   // the data is loaded
+	dead    bool
 
-	role    cluster.Role
-	saved   uint64
-	saving  bool
-	waiting []pending
-	frozen  *topology.SlotSet // a migration holds back their writes; may be nil
+	// What the last update has put into effect.
+	view   *topology.View
+	role   cluster.Role
+	served *topology.SlotSet // the slots for which routing admits writes
+
+	saved            uint64 // the revision in host.file
+	saving, updating bool   // one is scheduled
 }
 
-// pending is a packet that waits for a revision of nodes.conf.
-type pending struct {
-	cluster.Send
-	revision uint64
-}
+var none = new(topology.SlotSet)
 
+// start begins a process, in the order of bus.Open, Prepare and Start.
 func (h *host) start(firstTick time.Duration) {
 	h.Start(func(*sim.Conn) {})
-	if h.server != nil {
-		var err error
-		if h.file, err = nodesconf.Parse(string(h.file.Format()), false); err != nil {
-			h.w.Failf(sim.NoPanic, "nodes.conf does not parse: %v", err)
-		}
-		if h.file.CurrentEpoch < h.told || h.file.LastVoteEpoch < h.voted {
-			h.w.Failf(keepsPromises, "%s has told epoch %d and voted in %d, but starts with\n%s", h.Name, h.told, h.voted, h.file.Format())
-		}
+	previous := h.server
+	if previous != nil {
+		h.rereadFile()
 	}
-	s := &server{host: h, m: cluster.New(h.file, h.settings, h.fleet.newID, rng.New(h.w.Rand.Uint64()))}
-	h.server, h.id, h.file = s, s.m.Myself().ID, s.snapshot()
+
+	s := &server{host: h, served: none}
+	s.m = cluster.New(h.file, h.settings, h.fleet.newID, rng.New(h.w.Rand.Uint64()))
+	s.stepper = cluster.NewStepper(s.m, s)
+	h.server = s
+	h.id = s.m.Myself().ID
 	h.fleet.byID[h.id] = h
+	if h.fleet.newStore != nil {
+		s.store = h.fleet.newStore(s)
+	}
+	s.change(func() {})
+
+	if s.store != nil && previous != nil {
+		s.store.load(previous.store.stream)
+	}
+
+	s.started = true
 	s.step(func() { s.m.Start(h.offset == 0 && !h.fleet.flaws.hideLoss) })
-	s.observe()
+	s.saveNow()
+	s.stepper.NextUpdate(true).Apply(s)
 	s.After(firstTick, s.tick)
+}
+
+// rereadFile passes nodes.conf through its text, and checks that it has all that the node has told.
+func (h *host) rereadFile() {
+	text := h.file.Format()
+	var err error
+	if h.file, err = nodesconf.Parse(string(text), false); err != nil {
+		h.w.Failf(sim.NoPanic, "nodes.conf does not parse: %v", err)
+	}
+	if h.file.CurrentEpoch < h.told || h.file.LastVoteEpoch < h.voted {
+		h.w.Failf(keepsPromises, "%s has told epoch %d and voted in %d, but starts with\n%s",
+			h.Name, h.told, h.voted, text)
+	}
 }
 
 // kill ends the process. Unless silently, its connections close.
 func (s *server) kill(silently bool) {
 	s.w.Logf("%s dies", s.Name)
-	for _, l := range s.m.Links() {
-		if !silently {
-			l.Link.Conn.(*socket).close()
+	if !silently {
+		for _, l := range s.m.Links() {
+			socketOf(l.Link).close()
 		}
 	}
 	s.dead = true
 	s.Kill()
 }
 
+// tick also offers the node one write.
 func (s *server) tick() {
 	s.step(s.m.Tick)
-	if !s.writable().Empty() {
+	if s.serves() {
 		s.offset++
 		s.fleet.acknowledged++
 	}
-	s.observe()
-	s.save()
+	s.updateSoon()
+	s.saveSoon()
 	s.After(cluster.TickPeriod, s.tick)
 }
 
-var none = new(topology.SlotSet)
-
-// writable returns the slots for which s acknowledges writes right now.
-func (s *server) writable() *topology.SlotSet {
-	flaws := &s.fleet.flaws
-	if !s.Running() || s.role.Primary != "" || s.m.Down() && !flaws.serveWhenDown || s.role.HoldWrites && !flaws.neverPause {
-		return none
-	}
-	if s.Now() >= s.m.Lease().Until && !flaws.serveWhenDown && !flaws.ignoreLease {
-		return none
-	}
-	slots := s.m.Myself().Slots
-	if s.frozen != nil {
-		slots = slots.Without(s.frozen)
-	}
-	if unsettled := s.m.Unsettled(); !unsettled.Empty() && !flaws.ignoreUnsettled {
-		slots = slots.Without(unsettled)
-	}
-	return slots
-}
-
-// observe replicates, and reports the result to the machine.
-func (s *server) observe() {
-	s.role = s.m.Role()
-	p := s.fleet.byID[s.role.Primary]
-	linkUp := p != nil && p.Running() && s.ApartFor(p.Host) == 0 && p.server.role.Primary == "" && !p.server.role.RefuseSync && s.w.Now() >= s.lagUntil
-	if linkUp {
-		p.offset = max(p.offset, 1) // a stream has pings, at least
-		s.offset = p.offset
-	}
-	s.step(func() {
-		s.m.Observe(cluster.Replication{Following: s.role.Primary, Offset: s.offset, HasHistory: s.offset > 0, LinkUp: linkUp, WritesHeld: s.role.HoldWrites})
-	})
-}
-
+// step is bus.Service.Step.
 func (s *server) step(event func()) {
-	s.m.At(s.Now(), wallStart+s.w.Now())
-	event()
-	actions := s.m.Actions()
+	pending := s.stepper.Step(s.Now(), wallStart+s.w.Now(), func(*cluster.Machine) { event() })
 	s.m.Verify()
-	for _, action := range actions {
-		switch a := action.(type) {
-		case cluster.Log:
-			s.fleet.log(s, a.Text)
-		case cluster.Dial:
-			s.dial(a)
-		case cluster.Hangup:
-			a.Link.Conn.(*socket).close()
-		case cluster.Send:
-			s.waiting = append(s.waiting, pending{a, s.m.Revisions().MustSave})
-		}
+	if pending.Save {
+		s.saveSoon()
 	}
-	s.release()
-	if len(s.waiting) > 0 {
-		s.save()
+	if pending.Update {
+		s.updateSoon()
 	}
-	if s.m.Role() != s.role {
-		s.observe()
-	}
-	if s.fleet.afterStep != nil {
-		s.fleet.afterStep(s)
-	}
+}
+
+// change is bus.Service.Change.
+func (s *server) change(event func()) {
+	s.step(event)
+	s.saveNow()
+	s.updateNow()
 }
 
 // admin runs an operator's command.
 func (s *server) admin(what string, event func(a *cluster.Admin) error) (err error) {
-	s.step(func() { err = event(&s.m.Admin) })
+	s.change(func() { err = event(&s.m.Admin) })
 	s.w.Logf("%s %s: %v", s.Name, what, err)
 	return err
 }
 
+// snapshot returns what a save that begins now will write.
 func (s *server) snapshot() *nodesconf.File {
-	if s.fleet.diskless {
+	if s.fleet.large {
 		return nil
 	}
 	return s.m.File()
 }
 
-func (s *server) save() {
-	revision := s.m.Revisions().File
-	if s.saving || revision == s.saved {
+func (s *server) saveNow() {
+	if revision, unsaved := s.stepper.Unsaved(); unsaved || s.fleet.flaws.sendBeforeSave {
+		s.finishSave(s.snapshot(), revision)
+	}
+}
+
+// saveSoon begins a save in the background. A crash before its end leaves the old file.
+func (s *server) saveSoon() {
+	revision, unsaved := s.stepper.Unsaved()
+	if s.fleet.flaws.sendBeforeSave {
+		s.stepper.Saved(revision)
+		unsaved = revision != s.saved
+	}
+	if s.saving || !unsaved {
 		return
 	}
+
 	file := s.snapshot()
 	s.saving = true
 	s.After(s.w.UpTo(saveTime), func() {
-		s.file, s.saved, s.saving = file, revision, false
+		s.saving = false
+		if revision > s.saved { // or else saveNow has overtaken it
+			s.finishSave(file, revision)
+		}
 		s.step(func() {})
 	})
 }
 
-func (s *server) release() {
-	sent := 0
-	for _, out := range s.waiting {
-		if out.revision > s.saved && !s.fleet.flaws.sendBeforeSave {
-			break
-		}
-		s.audit(out.Packet)
-		out.Link.Conn.(*socket).write(out.Packet)
-		sent++
+func (s *server) finishSave(file *nodesconf.File, revision uint64) {
+	s.file = file
+	s.saved = revision
+	s.stepper.Saved(revision)
+}
+
+func (s *server) updateNow() { s.stepper.NextUpdate(false).Apply(s) }
+
+// updateSoon makes an update in the background. Until then, clients get the old routing.
+func (s *server) updateSoon() {
+	if s.updating {
+		return
 	}
-	s.waiting = s.waiting[sent:]
-	if len(s.waiting) == 0 {
-		s.waiting = nil
+	delay := s.w.UpTo(updateTime)
+	if s.m.WantsFastTick() {
+		delay = catchUpPoll
+	}
+	s.updating = true
+	s.After(delay, func() {
+		s.updating = false
+		s.updateNow()
+	})
+}
+
+// View implements cluster.Server.
+func (s *server) View() *topology.View { return s.view }
+
+// Save implements cluster.Server.
+func (s *server) Save() error {
+	s.saveNow()
+	return nil
+}
+
+// SetView implements cluster.Server.
+func (s *server) SetView(v *topology.View) {
+	if s.fleet.large {
+		return
+	}
+	s.view = v
+	if s.store != nil {
+		s.store.setView(v)
+	} else {
+		s.route(&v.Unsettled)
 	}
 }
 
-// audit sees each packet that leaves.
+// route models route.Router.Set.
+func (s *server) route(paused *topology.SlotSet) {
+	s.served = s.view.Myself.Slots.Without(paused)
+	if s.served.Empty() || s.view.Down && !s.fleet.flaws.serveWhenDown {
+		s.served = none
+	}
+}
+
+// SetRole implements cluster.Server. A replica whose link is up catches up at once.
+func (s *server) SetRole(_, role cluster.Role, _ *topology.View) {
+	if !s.started {
+		return
+	}
+	s.role = role
+
+	primary := s.fleet.byID[role.Primary]
+	linkUp := primary != nil && s.canReplicate(primary.server)
+	if linkUp {
+		primary.offset = max(primary.offset, 1) // a stream has pings, at least
+		s.offset = primary.offset
+		if s.store != nil {
+			s.store.pull(primary.server.store)
+		}
+	}
+
+	observed := cluster.Replication{
+		Following:  role.Primary,
+		WritesHeld: role.HoldWrites,
+		Offset:     s.offset,
+		HasHistory: s.offset > 0,
+		LinkUp:     linkUp,
+	}
+	s.step(func() { s.m.Observe(observed) })
+}
+
+func (s *server) canReplicate(primary *server) bool {
+	reaches := primary.Running() && s.ApartFor(primary.Host) == 0 && s.w.Now() >= s.lagUntil
+	return reaches && primary.role.Primary == "" && !primary.role.RefuseSync
+}
+
+// writable returns the slots for which s acknowledges writes right now.
+func (s *server) writable() *topology.SlotSet {
+	flaws := &s.fleet.flaws
+	held := s.role.HoldWrites && !flaws.neverPause
+	leaseOver := s.Now() >= s.stepper.Lease().Until && !flaws.ignoreLease
+	if !s.Running() || held || leaseOver {
+		return none
+	}
+	return s.served
+}
+
+func (s *server) serves() bool { return s.writable() != none }
+
+// Log implements cluster.Transport.
+func (s *server) Log(a cluster.Log) { s.fleet.log(s, a.Text) }
+
+// Hangup implements cluster.Transport.
+func (s *server) Hangup(a cluster.Hangup) { socketOf(a.Link).close() }
+
+// Encode implements cluster.Transport. Links carry packets as they are.
+func (s *server) Encode(cluster.Send) []byte { return nil }
+
+// Transmit implements cluster.Transport.
+func (s *server) Transmit(out cluster.Outgoing) {
+	s.audit(out.Packet)
+	socketOf(out.Link).write(out.Packet)
+}
+
+// audit sees each packet that leaves. During a storm, a node often crashes right after its vote.
 func (s *server) audit(p *wire.Packet) {
 	s.fleet.packets++
 	s.fleet.bytes += wire.HeaderLength + len(p.Gossip)*wire.GossipLength
@@ -209,6 +307,7 @@ func (s *server) audit(p *wire.Packet) {
 	if p.Type != wire.AuthAck {
 		return
 	}
+
 	if p.CurrentEpoch <= s.voted {
 		s.w.Failf(keepsPromises, "%s votes in epoch %d after epoch %d", s.Name, p.CurrentEpoch, s.voted)
 	}
