@@ -32,7 +32,7 @@ func (s *Service) Closed() bool { return s.ctx.Err() != nil }
 // holds a gate.
 func (s *Service) Nodes() (me *topology.Node, others []*topology.Node) {
 	me = s.view.Myself
-	for _, a := range s.nodes(s.counts) {
+	for _, a := range s.nodes(s.mustAnswer) {
 		if a.node.ID != me.ID {
 			others = append(others, a.node)
 		}

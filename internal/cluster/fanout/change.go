@@ -3,8 +3,8 @@ package fanout
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,44 +13,53 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/command/gather"
 	"sigrun/internal/net/client"
-	"sigrun/internal/net/resp"
 	"sigrun/internal/sys/logs"
 )
 
 // change makes a change here and, unless it is wrong, on the other primaries. It goes on even
 // if the client leaves.
 func (s *Service) change(c *command.Ctx, rule gather.Rule) error {
-	others := s.primaries(func(n *topology.Node) bool { return n != s.view.Myself && s.counts(n) })
+	others := s.primaries(func(n *topology.Node) bool { return n != s.view.Myself && s.mustAnswer(n) })
 	switch {
 	case len(others) == 0:
 		return rule.Part(c)
 	case s.view.Down:
 		return errDown
 	}
-	refused := func(a *answer) bool { return !rule.Repeated(a.reply) && a.failure() != nil }
+
 	own := &answer{node: s.view.Myself, own: true}
 	own.record(c, rule.Part)
-	if refused(own) {
+	if own.refuses(rule) {
 		return own.failure()
 	}
-	return s.send(c, others, s.timeout()).await(c, nil, func(c *command.Ctx) error {
-		best := own
-		for _, a := range others {
-			if refused(a) && !a.node.Slots.Empty() { // one without slots catches up when it gets some
-				return command.ReplyError(a.failure().Error() + ". Other nodes have made the change; repeat the command to complete it")
-			}
-			if best.failure() != nil && a.failure() == nil {
-				best = a
-			}
-		}
-		if best.failure() == nil {
-			gather.Write(c.W, best.reply)
-		}
-		return best.failure()
-	})
+	r := s.send(c, others, s.timeout())
+	return r.await(c, nil, func(c *command.Ctx) error { return concludeChange(c, rule, own, others) })
 }
 
-// SetView puts a new view of the cluster into effect. The caller has entered all shards.
+// refuses reports whether a node has neither made a change now, nor had made it before.
+func (a *answer) refuses(rule gather.Rule) bool { return a.failure() != nil && !rule.Repeated(a.reply) }
+
+// concludeChange gives the client the reply of the first node that has made the change now. If all had
+// made it before, the client gets the error that says so.
+func concludeChange(c *command.Ctx, rule gather.Rule, own *answer, others []*answer) error {
+	const advice = ". Other nodes have made the change; repeat the command to complete it"
+	chosen := own
+	for _, a := range others {
+		if a.refuses(rule) && !a.node.Slots.Empty() { // one without slots catches up when it gets some
+			return command.ReplyError(a.failure().Error() + advice)
+		}
+		if chosen.failure() != nil && a.failure() == nil {
+			chosen = a
+		}
+	}
+	if err := chosen.failure(); err != nil {
+		return err
+	}
+	gather.Write(c.W, chosen.reply)
+	return nil
+}
+
+// SetView puts a new view of the cluster into effect. The caller has locked all shards.
 //
 // A primary gets the definitions when it joins, so that they are there before its keys. It gets
 // them again with its first slot, in case it has missed a change.
@@ -61,33 +70,66 @@ func (s *Service) SetView(v *topology.View) {
 		return
 	}
 	for id, n := range v.Nodes {
-		old := before.Nodes[id]
-		if !n.Replica && (old == nil || !old.Replica && old.Slots.Empty() && !n.Slots.Empty()) && len(s.Definitions()) > 0 {
-			go s.teach(id, time.Second)
+		if needsDefinitions(before.Nodes[id], n) && len(s.Definitions()) > 0 {
+			go s.sendDefinitions(id, firstRetry)
 		}
 	}
 }
 
-// teach sends the definitions to a node. It tries again for as long as that is a primary.
-func (s *Service) teach(id string, pause time.Duration) {
+// needsDefinitions reports whether n is a primary that has just joined, or has got its first slot. old
+// is the same node in the view before, or nil.
+func needsDefinitions(old, n *topology.Node) bool {
+	switch {
+	case n.Replica:
+		return false
+	case old == nil:
+		return true
+	}
+	return !old.Replica && old.Slots.Empty() && !n.Slots.Empty()
+}
+
+// The pause between attempts to send the definitions doubles from the first to the longest.
+const (
+	firstRetry   = time.Second
+	longestRetry = time.Minute
+)
+
+// sendDefinitions sends the definitions to a node. It tries again for as long as that is a primary.
+func (s *Service) sendDefinitions(id string, pause time.Duration) {
 	var to destination
 	var definitions []byte
 	s.withWorker(func() {
 		if n := s.view.Nodes[id]; n != nil && !n.Replica {
-			to.addr, definitions = s.addrOf(n), s.Definitions()
+			to.addr = s.addrOf(n)
+			definitions = s.Definitions()
 		}
 	})
 	if len(definitions) == 0 {
 		return
 	}
-	if err := s.transact(to, definitions); err != nil && s.ctx.Err() == nil {
-		s.Engine.Logf(logs.Warning, "Could not send the search indexes to node %s, trying again in %v: %v", id, pause, err)
-		clock.AfterFunc(clock.Real, pause, func() { s.teach(id, min(2*pause, time.Minute)) })
+
+	if err := s.transact(to, splitCommands(definitions)); err != nil && s.ctx.Err() == nil {
+		s.Engine.Logf(logs.Warning, "Could not send the search indexes to node %s, trying again in %v: %v",
+			id, pause, err)
+		clock.AfterFunc(clock.Real, pause, func() { s.sendDefinitions(id, min(2*pause, longestRetry)) })
 	}
 }
 
-// transact runs commands, given in RESP, as one transaction. The node may have made some of the changes before.
-func (s *Service) transact(to destination, commands []byte) error {
+// splitCommands returns the words of commands that are given in RESP.
+func splitCommands(encoded []byte) (commands [][]string) {
+	in := bufio.NewReader(bytes.NewReader(encoded))
+	for {
+		words, err := client.ReadReply(in)
+		if err != nil {
+			return commands
+		}
+		commands = append(commands, words.Texts())
+	}
+}
+
+// transact runs commands as one transaction, and returns the first error. A change that the node has made
+// before is no error.
+func (s *Service) transact(to destination, commands [][]string) error {
 	ctx, cancel := context.WithTimeout(s.ctx, s.timeout())
 	defer cancel()
 	c, err := s.links.connect(ctx, to)
@@ -95,23 +137,24 @@ func (s *Service) transact(to destination, commands []byte) error {
 		return err
 	}
 	context.AfterFunc(ctx, c.hangUp)
-	batch := [][]string{{"MULTI"}}
-	in := bufio.NewReader(bytes.NewReader(resp.AppendCommand(commands, "EXEC")))
-	for words, err := client.ReadReply(in); err == nil; words, err = client.ReadReply(in) {
-		batch = append(batch, words.Texts())
-	}
+
+	batch := slices.Concat([][]string{{"MULTI"}}, commands, [][]string{{"EXEC"}})
 	replies, err := c.Pipeline(batch...)
 	if err != nil {
 		return err
 	}
 	for _, r := range replies {
-		err = cmp.Or(err, r.Err)
-	}
-	results := replies[len(replies)-1]
-	for i, words := range batch[1 : len(batch)-1] {
-		if r := results.At(i); !s.Rules[strings.ToLower(words[0])].Repeated(r) {
-			err = cmp.Or(err, r.Err)
+		if r.Err != nil {
+			return r.Err
 		}
 	}
-	return err
+
+	results := replies[len(replies)-1]
+	for i, words := range commands {
+		rule := s.Rules[strings.ToLower(words[0])]
+		if r := results.At(i); r.Err != nil && !rule.Repeated(r) {
+			return r.Err
+		}
+	}
+	return nil
 }

@@ -1,5 +1,10 @@
 // Package fanout runs commands on all primaries of a cluster, by the rules of package gather.
 //
+// The pattern is scatter-gather. The node that gets a query sends it to the primary of each shard,
+// computes its own part meanwhile, and merges the parts. Valkey Cluster has no such protocol, so all
+// primaries must run Sigrun. The nodes answer at different instants, and slots may move in between. So
+// each part says which slots it covers, and the query is repeated until they add up.
+//
 //	links.go   connections to the other nodes
 //	round.go   asking each node once, while the client is blocked and its loop is free
 //	query.go   repeating rounds until their parts hold each key exactly once
@@ -32,23 +37,24 @@ import (
 
 // Options are what a Service needs.
 type Options struct {
-	Engine    *exec.Engine
-	Dialer    peer.Dialer // connects to the other primaries
-	Router    *route.Router
+	Engine *exec.Engine
+	Dialer peer.Dialer // connects to the other primaries
+	Router *route.Router
+	// Reachable reports whether the cluster bus takes a node to be alive.
 	Reachable func(id string) bool
 	// Definitions returns the commands, in RESP, that a new primary needs to answer queries.
 	// The caller holds a gate.
 	Definitions func() []byte
-	// Rules has those of these commands, by their names in lower case.
+	// Rules has the rule of each command, by its name in lower case.
 	Rules map[string]gather.Rule
 }
 
 // Service asks the other nodes for one server.
 type Service struct {
 	Options
-	view     *topology.View // changes with all shards entered
+	view     *topology.View // changes with all shards locked
 	links    links
-	password string // requirepass; changes with all shards entered
+	password string // requirepass; changes with all shards locked
 
 	workerMu sync.Mutex // guards worker; it comes before the gates
 	worker   *exec.Worker
@@ -58,7 +64,8 @@ type Service struct {
 
 // New returns a service that needs SetView before its first command.
 func New(o Options) *Service {
-	s := &Service{Options: o, worker: o.Engine.NewBackground(), password: o.Engine.Config.String(config.RequirePass)}
+	s := &Service{Options: o, worker: o.Engine.NewBackground()}
+	s.password = o.Engine.Config.String(config.RequirePass)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.links = links{ctx: s.ctx, dial: o.Dialer.Open, config: o.Engine.Config, pools: map[destination]*pool{}}
 	return s
@@ -71,7 +78,7 @@ func (s *Service) Close() {
 	s.cancel()
 }
 
-// Configure follows a change of the settings. w has entered all shards.
+// Configure closes the connections from other nodes if requirepass has changed. w has locked all shards.
 func (s *Service) Configure(w *exec.Worker) {
 	if password := s.Engine.Config.String(config.RequirePass); password != s.password {
 		s.password = password
@@ -101,20 +108,30 @@ func (s *Service) Run(c *command.Ctx, rule gather.Rule, local command.Handler) e
 	}
 	if c.Resumed != nil {
 		if r, ok := c.Resumed.Job.(*round); ok {
-			return r.then(c)
+			return r.resume(c)
 		}
 	}
-	switch from := exec.SessionOf(c); {
-	case !c.MayBlock() || from.Is(session.Internal), from.Is(session.Node) && rule.Merge == nil:
+
+	from := exec.SessionOf(c)
+	isChange := rule.Merge == nil
+	switch {
+	case !c.MayBlock() || from.Is(session.Internal): // a transaction, a script, the AOF or the primary
+		return local(c)
+	case from.Is(session.Node) && isChange:
 		return local(c)
 	case from.Is(session.Node):
 		return s.writePart(c, rule.Part)
-	case rule.Merge == nil:
+	case isChange:
 		return s.change(c, rule)
-	case len(s.view.Migrating) == 0 && s.view.ShardSlots().Len() == hashslot.Slots:
+	case s.hasAllKeys():
 		return local(c)
 	}
 	return s.newQuery(rule).ask(c)
+}
+
+// hasAllKeys reports whether this node's shard of the cluster is the only one with keys.
+func (s *Service) hasAllKeys() bool {
+	return len(s.view.Migrating) == 0 && s.view.ShardSlots().Len() == hashslot.Slots
 }
 
 // Handlers returns the handler of FT._FANOUT user.
@@ -124,31 +141,42 @@ func Handlers() map[string]command.Handler {
 
 var errUserOff = access.NoPermission("The user does not exist or is disabled")
 
-// actFor needs no password of the user. So it is only for those who could set one anyway.
+// actFor marks a connection as that of another node, and gives it the rights of a user.
 func actFor(c *command.Ctx) error {
-	e, from := exec.EngineOf(c), exec.SessionOf(c)
-	if !e.Config.Bool(config.ClusterEnabled) {
+	from := exec.SessionOf(c)
+	switch {
+	case !exec.EngineOf(c).Config.Bool(config.ClusterEnabled):
 		return command.ReplyError("ERR This instance has cluster support disabled")
-	}
-	if !from.User().On() {
+	case !from.User().On():
 		return errUserOff
 	}
-	if from.User().Name() != string(c.Arg(1)) {
-		argv := [][]byte{[]byte("acl"), []byte("setuser"), c.Arg(1)}
-		setUser := e.Table.Find([]byte("acl|setuser"))
-		if setUser == nil {
-			return access.NoPermission("Acting for another user needs ACL SETUSER, which is renamed")
+	if name := c.Arg(1); from.User().Name() != string(name) {
+		if err := switchUser(c, name); err != nil {
+			return err
 		}
-		if d, ok := exec.WorkerOf(c).Access.Authorize(from, setUser, argv, from.DB, acl.TopLevel); !ok {
-			return access.NoPermission(d.Message(from.User(), setUser))
-		}
-		u := e.ACL.Get(string(c.Arg(1)))
-		if u == nil || !u.On() {
-			return errUserOff
-		}
-		from.LogIn(u)
 	}
 	from.Set(session.Node, true)
 	c.W.OK()
+	return nil
+}
+
+// switchUser needs no password of the user. So it is only for those who could set one anyway.
+func switchUser(c *command.Ctx, name []byte) error {
+	e := exec.EngineOf(c)
+	from := exec.SessionOf(c)
+	setUser := e.Table.Find([]byte("acl|setuser"))
+	if setUser == nil {
+		return access.NoPermission("Acting for another user needs ACL SETUSER, which is renamed")
+	}
+	argv := [][]byte{[]byte("acl"), []byte("setuser"), name}
+	if denial, ok := exec.WorkerOf(c).Access.Authorize(from, setUser, argv, from.DB, acl.TopLevel); !ok {
+		return access.NoPermission(denial.Message(from.User(), setUser))
+	}
+
+	user := e.ACL.Get(string(name))
+	if user == nil || !user.On() {
+		return errUserOff
+	}
+	from.LogIn(user)
 	return nil
 }

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	maxConns = 16 // for one destination; further requests wait for their turn
-	maxIdle  = time.Minute
+	maxConns = 16          // for one destination; further requests wait for their turn
+	maxIdle  = time.Minute // after so long without a request, a connection closes
 	// maxAttempts is how often a request is sent. A node closes its links whenever a user changes,
 	// and tools change several users in a row.
 	maxAttempts = 8
@@ -27,7 +27,7 @@ const (
 // destination is a node, and the state that a connection to it needs.
 type destination struct {
 	addr  string // host:port
-	user  string
+	user  string // "" for primaryuser
 	db    int
 	resp3 bool
 }
@@ -42,21 +42,22 @@ type links struct {
 	pools map[destination]*pool
 }
 
+// pool is the connections to one destination.
 type pool struct {
-	turns chan struct{}
-	idle  []*conn
-	users int // requests and idle connections; the pool goes with the last
+	turns chan struct{} // a semaphore with maxConns places
+	idle  []*conn       // the one that was used last is at the end
+	users int           // requests and idle connections; the pool goes with the last
 }
 
 type conn struct {
 	*client.Conn
 	hangUp    context.CancelFunc
-	stopTimer func()
+	stopTimer func() // of an idle connection
 }
 
 // do sends one command, maybe several times, and returns its reply. That may be an error reply.
 func (l *links) do(ctx context.Context, to destination, request []byte) (client.Reply, error) {
-	p := l.enter(to)
+	p := l.acquire(to)
 	defer l.update(to, p, func() { p.users-- })
 	select {
 	case p.turns <- struct{}{}:
@@ -64,7 +65,9 @@ func (l *links) do(ctx context.Context, to destination, request []byte) (client.
 	case <-ctx.Done():
 		return client.Reply{}, ctx.Err()
 	}
-	reply, err := l.try(ctx, to, p, l.take(to, p), request)
+
+	idle := l.take(to, p)
+	reply, err := l.try(ctx, to, p, idle, request)
 	for attempt := 1; attempt < maxAttempts && hungUp(err); attempt++ {
 		reply, err = l.try(ctx, to, p, nil, request)
 	}
@@ -96,7 +99,8 @@ func hungUp(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }
 
-func (l *links) enter(to destination) *pool {
+// acquire returns the pool of a destination, and counts the caller among its users.
+func (l *links) acquire(to destination) *pool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.pools[to] == nil {
@@ -106,6 +110,7 @@ func (l *links) enter(to destination) *pool {
 	return l.pools[to]
 }
 
+// update changes p under the lock, and forgets it if that leaves it without users.
 func (l *links) update(to destination, p *pool, change func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -119,22 +124,27 @@ func (l *links) update(to destination, p *pool, change func()) {
 func (l *links) take(to destination, p *pool) (c *conn) {
 	l.update(to, p, func() {
 		if last := len(p.idle) - 1; last >= 0 {
-			c, p.idle, p.users = p.idle[last], p.idle[:last], p.users-1
+			c = p.idle[last]
+			p.idle = p.idle[:last]
+			p.users--
 			c.stopTimer()
 		}
 	})
 	return c
 }
 
+// keep makes c an idle connection.
 func (l *links) keep(to destination, p *pool, c *conn) {
 	expire := func() {
 		if i := slices.Index(p.idle, c); i >= 0 {
-			p.idle, p.users = slices.Delete(p.idle, i, i+1), p.users-1
+			p.idle = slices.Delete(p.idle, i, i+1)
+			p.users--
 			c.hangUp()
 		}
 	}
 	l.update(to, p, func() {
-		p.idle, p.users = append(p.idle, c), p.users+1
+		p.idle = append(p.idle, c)
+		p.users++
 		c.stopTimer = clock.AfterFunc(clock.Real, maxIdle, func() { l.update(to, p, expire) })
 	})
 }
@@ -142,18 +152,23 @@ func (l *links) keep(to destination, p *pool, c *conn) {
 // connect opens a connection and logs in. ctx only limits these steps.
 func (l *links) connect(ctx context.Context, to destination) (*conn, error) {
 	life, hangUp := context.WithCancel(l.ctx)
-	defer context.AfterFunc(ctx, hangUp)()
+	stopWatching := context.AfterFunc(ctx, hangUp)
+	defer stopWatching()
 	socket, err := l.dial(life, to.addr)
 	if err != nil {
 		hangUp()
 		return nil, err
 	}
+
 	login := client.Endpoint{Password: l.config.String(config.PrimaryAuth), DB: to.db, RESP3: to.resp3}
 	if login.Password != "" {
 		login.User = l.config.String(config.PrimaryUser)
 	}
+	user := cmp.Or(to.user, login.User, "default")
+	commands := append(login.Login(), []string{"FT._FANOUT", user})
+
 	c := &conn{Conn: client.NewConn(socket), hangUp: hangUp}
-	for _, words := range append(login.Login(), []string{"FT._FANOUT", cmp.Or(to.user, login.User, "default")}) {
+	for _, words := range commands {
 		if _, err := c.Do(words...); err != nil {
 			hangUp()
 			return nil, fmt.Errorf("logging in with primaryuser and primaryauth: %w", err)
@@ -162,13 +177,14 @@ func (l *links) connect(ctx context.Context, to destination) (*conn, error) {
 	return c, nil
 }
 
-// exchange hangs up if it fails.
+// exchange sends a request and reads its reply. It hangs up if that fails.
 func (c *conn) exchange(ctx context.Context, request []byte) (reply client.Reply, err error) {
 	stop := context.AfterFunc(ctx, c.hangUp)
-	if _, err = c.Socket.Write(request); err == nil {
+	_, err = c.Socket.Write(request)
+	if err == nil {
 		reply, err = c.Receive()
 	}
-	if !stop() {
+	if inTime := stop(); !inTime {
 		err = ctx.Err()
 	}
 	if err != nil {

@@ -9,19 +9,21 @@ import (
 
 	"sigrun/internal/base/clock"
 	"sigrun/internal/base/hashslot"
+	"sigrun/internal/cluster/route"
 	"sigrun/internal/cluster/topology"
 	"sigrun/internal/command"
 	"sigrun/internal/command/gather"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
 	"sigrun/internal/net/client"
+	"sigrun/internal/net/resp"
 )
 
 // The elements of a node's reply to a query.
 const (
 	atSlots   = iota // the first and last slot of each range that it serves
 	atTargets        // the nodes to which SETSLOT has opened slots
-	atMoves          // route.Router.Lull
+	atMoves          // route.Router.PauseMoves
 	atPart
 	elements
 )
@@ -33,35 +35,46 @@ const (
 
 // writePart writes this node's part, and says which keys that covers.
 func (s *Service) writePart(c *command.Ctx, part command.Handler) error {
-	v, w, start := s.view, c.W, c.W.Mark()
+	v, w := s.view, c.W
 	if v.Down {
 		return errDown
 	}
+	start := w.Mark()
 	w.Array(elements)
-	mark, n := w.Mark(), 0
+
 	// A node that has become a replica is asked by mistake, and may be far behind.
-	if !v.Myself.Replica || !exec.SessionOf(c).Is(session.Node) {
-		for first, last := range v.ShardSlots().Ranges() {
-			w.Int(int64(first))
-			w.Int(int64(last))
-			n += 2
-		}
+	if askedByMistake := v.Myself.Replica && exec.SessionOf(c).Is(session.Node); askedByMistake {
+		w.Array(0)
+	} else {
+		writeRanges(w, v.ShardSlots())
 	}
-	w.PatchArray(mark, n)
 	w.Array(len(v.Migrating))
 	for _, target := range v.Migrating {
 		w.BulkString(target.ID)
 	}
-	if len(v.Migrating)+len(v.Importing) == 0 {
-		w.Null()
+	if v.HasOpenSlots() {
+		w.Int(s.Router.PauseMoves())
 	} else {
-		w.Int(s.Router.Lull())
+		w.Null()
 	}
+
 	err := part(c)
 	if err != nil || c.Outcome.Block != nil {
 		w.Buf = w.Buf[:start]
 	}
 	return err
+}
+
+// writeRanges writes the first and the last slot of each range, in one flat array.
+func writeRanges(w *resp.Writer, slots *hashslot.SlotSet) {
+	mark := w.Mark()
+	count := 0
+	for first, last := range slots.Ranges() {
+		w.Int(int64(first))
+		w.Int(int64(last))
+		count += 2
+	}
+	w.PatchArray(mark, count)
 }
 
 // query is a running query. The nodes answer at different instants. If a slot changes hands in
@@ -75,15 +88,16 @@ type query struct {
 	deadline int64           // on the monotonic clock
 	extra    gather.Again    // follows the client's arguments
 	targets  map[string]bool // they may have keys without having slots
-	pause    time.Duration
-	calm     calm
+	pause    time.Duration   // before the last retry
+	tracker  moveTracker
 }
 
 func (s *Service) newQuery(rule gather.Rule) *query {
-	return &query{Service: s, rule: rule, deadline: clock.Real.Mono() + int64(s.timeout()), targets: map[string]bool{}}
+	deadline := clock.Real.Mono() + int64(s.timeout())
+	return &query{Service: s, rule: rule, deadline: deadline, targets: map[string]bool{}}
 }
 
-func (q *query) left() time.Duration { return time.Duration(q.deadline - clock.Real.Mono()) }
+func (q *query) timeLeft() time.Duration { return time.Duration(q.deadline - clock.Real.Mono()) }
 
 // ask starts a round. This node computes its own part while the others compute theirs.
 func (q *query) ask(c *command.Ctx) error {
@@ -92,16 +106,19 @@ func (q *query) ask(c *command.Ctx) error {
 	if v.Down || len(answers) == 0 {
 		return errDown
 	}
+
+	// After READONLY, a replica answers in place of its primary.
 	here := v.Myself
-	if here.Replica && exec.SessionOf(c).Is(session.ReadOnly) && len(v.Migrating)+len(v.Importing) == 0 {
+	if here.Replica && exec.SessionOf(c).Is(session.ReadOnly) && !v.HasOpenSlots() {
 		here = here.Primary
 	}
 	own := slices.IndexFunc(answers, func(a *answer) bool { return a.node == here })
 	if own >= 0 {
 		answers[own].own = true
 	}
+
 	r := q.startRound(c, answers, own)
-	if c.Outcome.Block != nil {
+	if c.Outcome.Block != nil { // the own part wants to wait
 		r.cancel()
 		c.Outcome.Block = nil
 		return q.retry(c, command.ReplyError("TRYAGAIN The index is still being built"))
@@ -119,7 +136,7 @@ func (q *query) startRound(c *command.Ctx, answers []*answer, own int) *round {
 	argv := c.Argv
 	c.Argv = slices.Concat(argv, q.extra)
 	defer func() { c.Argv = argv }()
-	r := q.send(c, answers, q.left())
+	r := q.send(c, answers, q.timeLeft())
 	if own >= 0 {
 		answers[own].record(c, func(c *command.Ctx) error { return q.writePart(c, q.rule.Part) })
 	}
@@ -131,16 +148,20 @@ const maxPause = 100 * time.Millisecond
 // retry asks again after a pause, or returns why when the time is over.
 func (q *query) retry(c *command.Ctx, why error) error {
 	q.pause = min(2*q.pause+time.Millisecond, maxPause)
-	if q.left() < 2*q.pause {
+	if q.timeLeft() < 2*q.pause {
 		return why
 	}
+
+	// The pause is a round whose only answer comes from a timer.
 	r := &round{cancel: func() {}}
 	r.pending.Store(1)
-	return r.await(c, clock.AfterFunc(clock.Real, q.pause, func() { q.arrived(r) }), q.ask)
+	stopTimer := clock.AfterFunc(clock.Real, q.pause, func() { q.arrived(r) })
+	return r.await(c, stopTimer, q.ask)
 }
 
+// conclude ends a round. It replies to the client if the answers count, and otherwise asks again.
 func (q *query) conclude(c *command.Ctx, answers []*answer) error {
-	known := len(q.targets)
+	knownTargets := len(q.targets)
 	for _, a := range answers {
 		if err := a.failure(); err != nil {
 			return err
@@ -149,28 +170,35 @@ func (q *query) conclude(c *command.Ctx, answers []*answer) error {
 			q.targets[id] = true
 		}
 	}
+
 	if !covers(answers, q.view) {
-		q.calm = calm{}
-		foundNewTargets := len(q.targets) > known
+		q.tracker = moveTracker{}
+		foundNewTargets := len(q.targets) > knownTargets
 		if foundNewTargets {
 			return q.ask(c)
 		}
 		return q.retry(c, errMoving)
 	}
-	answers = q.calm.confirm(answers)
+
+	answers = q.tracker.confirm(answers)
 	switch {
-	case answers == nil && q.calm.disturbed:
+	case answers == nil && q.tracker.disturbed:
 		return q.retry(c, errMoving)
 	case answers == nil:
 		return q.ask(c)
 	}
+	return q.merge(c, answers)
+}
+
+// merge replies to the client, unless the rule wants the parts again with further arguments.
+func (q *query) merge(c *command.Ctx, answers []*answer) error {
 	parts := make([]client.Reply, len(answers))
 	for i, a := range answers {
 		parts[i] = a.reply.At(atPart)
 	}
 	err := q.rule.Merge(c, parts)
 	if q.extra == nil && errors.As(err, &q.extra) {
-		q.calm.candidate = nil
+		q.tracker.candidate = nil
 		return q.ask(c)
 	}
 	return err
@@ -179,56 +207,74 @@ func (q *query) conclude(c *command.Ctx, answers []*answer) error {
 // covers reports whether each slot in use is in exactly one answer, and whether all nodes that
 // receive keys have answered.
 func covers(answers []*answer, v *topology.View) bool {
-	var ranges [][2]int64
+	var ranges []slotRange
 	for _, a := range answers {
 		for bounds := a.reply.At(atSlots).Elems; len(bounds) > 1; bounds = bounds[2:] {
-			ranges = append(ranges, [2]int64{bounds[0].Int(), bounds[1].Int()})
+			ranges = append(ranges, slotRange{bounds[0].Int(), bounds[1].Int()})
 		}
 		for _, id := range a.reply.At(atTargets).Texts() {
-			if !slices.ContainsFunc(answers, func(b *answer) bool { return b.node.ID == id }) {
+			answered := slices.ContainsFunc(answers, func(other *answer) bool { return other.node.ID == id })
+			if !answered {
 				return false
 			}
 		}
 	}
-	slices.SortFunc(ranges, func(a, b [2]int64) int { return cmp.Compare(a[0], b[0]) })
-	next := int64(0)
-	for _, r := range append(ranges, [2]int64{hashslot.Slots, hashslot.Slots}) {
-		for next < min(r[0], hashslot.Slots) && v.Owner(int(next)) == nil {
-			next++
-		}
-		if r[0] != next || r[1] < r[0] || r[1] > hashslot.Slots {
-			return false
-		}
-		next = r[1] + 1
-	}
-	return true
+	return partitions(ranges, v)
 }
 
-// calm follows the rounds since keys last moved.
-type calm struct {
+// slotRange is a range of slots as another node reports it, so it may be invalid.
+type slotRange struct{ first, last int64 }
+
+// partitions reports whether the ranges do not overlap, and leave out only slots that have no owner in v.
+// It sorts them.
+func partitions(ranges []slotRange, v *topology.View) bool {
+	next := int64(0) // all slots below it are accounted for
+	skipUnowned := func(end int64) {
+		for next < end && v.Owner(int(next)) == nil {
+			next++
+		}
+	}
+
+	slices.SortFunc(ranges, func(a, b slotRange) int { return cmp.Compare(a.first, b.first) })
+	for _, r := range ranges {
+		if r.last < r.first || r.last >= hashslot.Slots {
+			return false
+		}
+		skipUnowned(r.first)
+		if r.first != next {
+			return false
+		}
+		next = r.last + 1
+	}
+	skipUnowned(hashslot.Slots)
+	return next == hashslot.Slots
+}
+
+// moveTracker follows the rounds since keys last moved.
+type moveTracker struct {
 	moves     map[string]int64 // of the nodes with open slots
-	candidate []*answer
-	disturbed bool // keys moved before or during the last round
+	candidate []*answer        // they count if the next round shows no move either
+	disturbed bool             // keys moved before or during the last round
 }
 
 // confirm takes the answers of a round. It returns those that count, or nil.
-func (c *calm) confirm(answers []*answer) []*answer {
+func (t *moveTracker) confirm(answers []*answer) []*answer {
 	moves, moving := movesOf(answers)
-	firstRound := c.moves == nil
-	moved := !firstRound && !maps.Equal(moves, c.moves)
+	firstRound := t.moves == nil
+	moved := !firstRound && !maps.Equal(moves, t.moves)
 	switch {
 	case len(moves) == 0:
 		return answers
 	case moving, moved:
-		*c = calm{disturbed: true} // a pause follows, and what moves in that must not cause another
+		*t = moveTracker{disturbed: true} // a pause follows, and what moves in that must not cause another
 		return nil
 	case firstRound:
-		*c = calm{moves: moves}
+		*t = moveTracker{moves: moves}
 		return nil
 	}
-	confirmed := c.candidate // no key has moved from the round before it to this one
-	c.candidate = answers
-	c.disturbed = false
+	confirmed := t.candidate // no key has moved from the round before it to this one
+	t.candidate = answers
+	t.disturbed = false
 	return confirmed
 }
 
@@ -241,7 +287,7 @@ func movesOf(answers []*answer) (moves map[string]int64, moving bool) {
 			continue
 		}
 		moves[a.node.ID] = n.Int()
-		moving = moving || n.Int() < 0
+		moving = moving || n.Int() == route.KeysMoving
 	}
 	return moves, moving
 }

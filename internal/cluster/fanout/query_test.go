@@ -47,8 +47,10 @@ func TestCovers(t *testing.T) {
 }
 
 func TestOnlyARoundBetweenCalmOnesCounts(t *testing.T) {
-	for moves, want := range map[string]int{"closed": 0, "5 5 5": 1, "5 5 6 6 6 6": 4, "-1 -1 -1 7 7 7": 4, "5 5 closed": 2} {
-		var c calm
+	// Each key has the count of moves that a node reports in each round.
+	roundThatCounts := map[string]int{"closed": 0, "5 5 5": 1, "5 5 6 6 6 6": 4, "-1 -1 -1 7 7 7": 4, "5 5 closed": 2}
+	for moves, want := range roundThatCounts {
+		var c moveTracker
 		var rounds, got []*answer
 		for n := range strings.FieldsSeq(moves) {
 			if got != nil {
@@ -65,7 +67,7 @@ func TestOnlyARoundBetweenCalmOnesCounts(t *testing.T) {
 
 // Otherwise a steady trickle of moves would keep a query pausing for ever.
 func TestMovesDuringAPauseCauseNoOther(t *testing.T) {
-	var c calm
+	var c moveTracker
 	for i, pauses := range []bool{false, true, false, true} {
 		c.confirm([]*answer{answerOf(0, "", "", strconv.Itoa(i))})
 		if c.disturbed != pauses {

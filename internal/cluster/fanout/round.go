@@ -7,9 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"slices"
-	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -33,7 +31,7 @@ type answer struct {
 func (a *answer) failure() error {
 	switch {
 	case errors.Is(a.err, context.DeadlineExceeded):
-		return command.ReplyError(fmt.Sprintf("CLUSTERDOWN Node %s did not answer within cluster-node-timeout", a.node.ID))
+		return command.ReplyError("CLUSTERDOWN Node " + a.node.ID + " did not answer within cluster-node-timeout")
 	case a.err != nil:
 		return command.ReplyError(fmt.Sprintf("CLUSTERDOWN Node %s did not answer: %v", a.node.ID, a.err))
 	case a.reply.Err == nil:
@@ -44,28 +42,33 @@ func (a *answer) failure() error {
 	return command.ReplyError(fmt.Sprintf("%v (on node %s)", a.reply.Err, a.node.ID))
 }
 
-// record runs a handler here, and keeps its reply from the client.
+// record runs a handler here. Its reply goes into a, and not to the client.
 func (a *answer) record(c *command.Ctx, run command.Handler) {
-	out, scratch := c.W, resp.Writer{Proto3: c.W.Proto3}
+	out := c.W
+	scratch := resp.Writer{Proto3: out.Proto3}
 	c.W = &scratch
 	defer func() { c.W = out }()
-	a.reply.Err = run(c)
-	if a.reply.Err == nil {
-		a.reply, a.err = client.ReadReply(bufio.NewReaderSize(bytes.NewReader(scratch.Buf), min(len(scratch.Buf), 64<<10)))
+	if err := run(c); err != nil {
+		a.reply.Err = err
+		return
 	}
+
+	const maxBuffer = 64 << 10
+	in := bufio.NewReaderSize(bytes.NewReader(scratch.Buf), min(len(scratch.Buf), maxBuffer))
+	a.reply, a.err = client.ReadReply(in)
 }
 
 // round is what a blocked client waits for.
 type round struct {
-	pending atomic.Int32
-	cancel  func()
-	then    command.Handler // runs on the client's loop when nothing is pending
+	pending atomic.Int32    // answers that have yet to arrive
+	cancel  func()          // gives them up
+	resume  command.Handler // runs on the client's loop when nothing is pending
 }
 
-// counts reports whether n has to answer. A node without slots may be gone for good.
-func (s *Service) counts(n *topology.Node) bool { return !n.Slots.Empty() || s.Reachable(n.ID) }
+// mustAnswer reports whether n has to answer. A node without slots may be gone for good.
+func (s *Service) mustAnswer(n *topology.Node) bool { return !n.Slots.Empty() || s.Reachable(n.ID) }
 
-// primaries is nodes for the primaries.
+// primaries is like nodes, but leaves out all replicas.
 func (s *Service) primaries(wanted func(*topology.Node) bool) []*answer {
 	return s.nodes(func(n *topology.Node) bool { return !n.Replica && wanted(n) })
 }
@@ -81,21 +84,23 @@ func (s *Service) nodes(wanted func(*topology.Node) bool) (all []*answer) {
 }
 
 func (s *Service) addrOf(n *topology.Node) string {
-	port := n.NodePort(s.Engine.Config.Bool(config.TLSReplication))
-	return net.JoinHostPort(n.IP, strconv.Itoa(port))
+	return n.DialAddr(s.Engine.Config.Bool(config.TLSReplication))
 }
 
 // send sends the command line to the other nodes, and does not wait.
 func (s *Service) send(c *command.Ctx, answers []*answer, timeout time.Duration) *round {
 	ctx, cancel := context.WithTimeout(s.ctx, timeout)
-	r, request, from := &round{cancel: cancel}, resp.AppendCommand(nil, c.Argv...), exec.SessionOf(c)
-	r.pending.Store(1)
+	r := &round{cancel: cancel}
+	r.pending.Store(1) // so that an early answer cannot end the round while we still send
 	defer s.arrived(r)
+
+	request := resp.AppendCommand(nil, c.Argv...)
+	from := exec.SessionOf(c)
 	for _, a := range answers {
 		if a.own {
 			continue
 		}
-		to := destination{s.addrOf(a.node), from.User().Name(), from.DB, c.W.Proto3}
+		to := destination{addr: s.addrOf(a.node), user: from.User().Name(), db: from.DB, resp3: c.W.Proto3}
 		r.pending.Add(1)
 		go func() {
 			a.reply, a.err = s.links.do(ctx, to, request)
@@ -105,6 +110,7 @@ func (s *Service) send(c *command.Ctx, answers []*answer, timeout time.Duration)
 	return r
 }
 
+// arrived counts an answer. The last one wakes the client.
 func (s *Service) arrived(r *round) {
 	if r.pending.Add(-1) == 0 {
 		r.cancel()
@@ -112,11 +118,14 @@ func (s *Service) arrived(r *round) {
 	}
 }
 
-// await blocks the client. gone, unless nil, is called if the client stops waiting.
-func (r *round) await(c *command.Ctx, gone func(), then command.Handler) error {
-	r.then = then
+// await blocks the client until the round is over, and then runs resume. gone, unless nil, is called
+// if the client stops waiting.
+func (r *round) await(c *command.Ctx, gone func(), resume command.Handler) error {
+	r.resume = resume
 	b := command.Block{
-		Job: r, Ready: func() bool { return r.pending.Load() == 0 }, Ended: gone,
+		Job:     r,
+		Ready:   func() bool { return r.pending.Load() == 0 },
+		Ended:   gone,
 		Timeout: func(w *resp.Writer) { w.Error("UNBLOCKED Not all nodes have answered") },
 	}
 	if c.Resumed != nil { // the wait goes on, for something else

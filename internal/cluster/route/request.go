@@ -16,7 +16,7 @@ import (
 // request is a command, or an EXEC with all of its commands.
 type request struct{ *admission.Request }
 
-// commands yields them.
+// commands yields the command, or each command of the EXEC.
 func (q request) commands(yield func(*command.Spec, [][]byte) bool) {
 	queue := q.Queue()
 	if queue == nil {
@@ -43,7 +43,8 @@ func (q request) queues() bool { return !q.InScript && multi.Queues(q.Session, q
 
 // slot returns the slot of the first key or admission.NoSlot, and whether all keys are in it.
 func (q request) slot() (first int, single bool) {
-	first, single = admission.NoSlot, true
+	first = admission.NoSlot
+	single = true
 	if q.Queue() != nil && q.Session.Multi.WatchChanged() { // it will run nothing
 		return first, single
 	}
@@ -76,42 +77,53 @@ func routedNames(spec *command.Spec, argv [][]byte) [][]byte {
 }
 
 // writes reports whether a command writes, or runs a script that declares writes. Scripts can be
-// looked up only with all shards entered, and are checked again then.
+// looked up only with all shards locked, and are checked again then.
 func (q request) writes() bool {
 	c := q.Checker
+	knowsScripts := c.Turn.Tx.Locks.All() && c.ScriptAccess != nil
 	for spec, argv := range q.commands {
-		if spec.Is(command.Write) || c.Turn.Tx.Locks.All() && c.ScriptAccess != nil && c.ScriptAccess(spec, argv) == command.Write {
+		if spec.Is(command.Write) || knowsScripts && c.ScriptAccess(spec, argv) == command.Write {
 			return true
 		}
 	}
 	return false
+}
+
+// suitsReplica reports whether a replica serves the request for its primary.
+func (q request) suitsReplica() bool {
+	return (q.Session.Is(session.ReadOnly) || q.Any(command.PubSub)) && !q.writes()
 }
 
 // writesAnywhere reports whether a command may change keys that it does not name.
 func (q request) writesAnywhere() bool {
 	for spec := range q.commands {
-		if spec.Is(command.MayReplicate) && spec.Categories&command.CatScripting != 0 || spec.Is(command.Write) && len(spec.Keys) == 0 {
+		runsScript := spec.Is(command.MayReplicate) && spec.Categories&command.CatScripting != 0
+		writesWithoutKeys := spec.Is(command.Write) && len(spec.Keys) == 0
+		if runsScript || writesWithoutKeys {
 			return true
 		}
 	}
 	return false
 }
 
-// census is what matters about the keys of a request while their slot moves key by key.
-type census struct {
+// keyFacts is what matters about the keys of a request while their slot moves key by key.
+type keyFacts struct {
 	present, missing bool // at least one is
 	several          bool // they are not all the same
 	changesDB        bool // the other database may have its key on either node
 }
 
-func (q request) census() (c census) {
-	tx, db := q.Checker.Turn.Tx, q.Session.DB
+// findKeys looks for the keys of all commands, each in the database that it will run in.
+func (q request) findKeys() (f keyFacts) {
+	tx := q.Checker.Turn.Tx
 	defer tx.Select(tx.DB())
-	// EXEC looks for the keys of a queued command. A slow script owns all data.
-	lookUp := q.InScript || !q.queues() && !q.Checker.State.Any(state.Busy)
+	db := q.Session.DB
 	if q.queues() {
 		db = q.Session.Multi.DB
 	}
+	// EXEC looks for the keys of a queued command. A slow script owns all data.
+	mayLookUp := q.InScript || !q.queues() && !q.Checker.State.Any(state.Busy)
+
 	var first []byte
 	for spec, argv := range q.commands {
 		if spec.Name == "select" {
@@ -120,39 +132,46 @@ func (q request) census() (c census) {
 			}
 		}
 		tx.Select(db)
-		c.changesDB = c.changesDB || spec.Name == "move" || spec.Name == "copy" && copiesElsewhere(argv, db)
+		if spec.Name == "move" || spec.Name == "copy" && copiesElsewhere(argv, db) {
+			f.changesDB = true
+		}
+
 		keys := q.keys(spec, argv)
 		for _, k := range keys {
 			if first == nil {
 				first = k.B
 			}
-			c.several = c.several || !bytes.Equal(k.B, first)
+			f.several = f.several || !bytes.Equal(k.B, first)
 		}
-		if lookUp {
-			c.lookUp(tx, keys)
+		if mayLookUp {
+			f.lookUp(tx, keys)
 		}
 	}
-	return c
+	return f
 }
 
-func (c *census) lookUp(tx *keyspace.Txn, keys []keyspace.Key) {
+func (f *keyFacts) lookUp(tx *keyspace.Txn, keys []keyspace.Key) {
 	if !tx.Locks.HoldsAll(keys) {
 		tx.Lock(keys)
 		defer tx.Unlock()
 	}
 	for _, k := range keys {
 		if o, ok := tx.LookupRaw(k); ok && !tx.Expiry().Hides(o) {
-			c.present = true
+			f.present = true
 		} else {
-			c.missing = true
+			f.missing = true
 		}
 	}
 }
 
 // copiesElsewhere reports whether COPY names another database than db.
 func copiesElsewhere(argv [][]byte, db int) bool {
-	for i := 3; i+1 < len(argv); i++ {
-		if n, ok := num.ParseInt(argv[i+1]); command.Is(argv[i], "db") && (!ok || n != int64(db)) {
+	const firstOption = 3
+	for i := firstOption; i+1 < len(argv); i++ {
+		if !command.Is(argv[i], "db") {
+			continue
+		}
+		if n, ok := num.ParseInt(argv[i+1]); !ok || n != int64(db) {
 			return true
 		}
 	}

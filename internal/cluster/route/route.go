@@ -1,6 +1,11 @@
 // Package route decides whether this node of a cluster serves a request, and where the client
 // has to go if not. It is the admission check admission.Cluster. Clients can see which of several
 // reasons wins, so the order is Valkey's.
+//
+// The rules are those of the Redis Cluster specification ("Redirection and resharding"). A node never
+// forwards a command. MOVED names the owner of a slot, and the client remembers it. While a slot moves
+// key by key, the source serves the keys that it still has. For the others it says ASK, which holds for
+// one command only, and the target serves them after ASKING.
 package route
 
 import (
@@ -34,30 +39,33 @@ type State struct {
 	Paused   hashslot.SlotSet // their writers wait for the end of that
 }
 
-// Router routes the requests of one server. Its state changes only while all shards are entered,
+// Router routes the requests of one server. Its state changes only while all shards are locked,
 // so a request that was admitted runs under the same state.
 type Router struct {
 	engine *exec.Engine
 	now    State
 	plain  hashslot.SlotSet // served here without any further condition
-	alone  bool             // this shard has all slots, and none is moving
-	paused bool
+	alone  bool             // this shard of the cluster has all slots, and none is moving
+	paused bool             // now.Paused is not empty
 
 	sending    [hashslot.Slots]atomic.Bool // see HoldWrites
-	sendingAny atomic.Int32
-	lull       lull
+	sendingAny atomic.Int32                // how many MIGRATE commands are under way
+	movePause  movePause
 }
 
 // New returns the router of e. It takes effect with the first Set.
 func New(e *exec.Engine) *Router { return &Router{engine: e} }
 
-// Set puts a state into effect, also for the clients that are waiting. w has entered all shards.
+// Set puts a state into effect, also for the clients that are waiting. w has locked all shards.
 func (r *Router) Set(w *exec.Worker, now State) {
 	if now == r.now {
 		return
 	}
 	before, v := r.now.View, now.View
-	r.now, r.paused, r.plain = now, !now.Paused.Empty(), hashslot.SlotSet{}
+	r.now = now
+	r.paused = !now.Paused.Empty()
+
+	r.plain = hashslot.SlotSet{}
 	if !v.Down {
 		r.plain = *v.Myself.Slots.Without(&now.Paused)
 	}
@@ -65,6 +73,7 @@ func (r *Router) Set(w *exec.Worker, now State) {
 		r.plain.Remove(slot)
 	}
 	r.alone = v.ShardSlots().Len() == hashslot.Slots && len(v.Migrating) == 0 && now.Exported.Empty()
+
 	r.engine.Admission.SetRouting(r.check, &r.plain)
 	if before != nil {
 		r.redirectWaiting(w, before)
@@ -74,13 +83,13 @@ func (r *Router) Set(w *exec.Worker, now State) {
 
 // HoldWrites keeps writers out of a slot while MIGRATE sends some of its keys. Otherwise a key
 // that is deleted meanwhile would live on at the target. It matters only if SETSLOT has opened the
-// slot. For Lull, the keys are on their way until release.
+// slot. For PauseMoves, the keys are on their way until release.
 //
-// The caller has entered the slot's shard, and any goroutine calls release once.
+// The caller has locked the slot's shard of the keyspace, and any goroutine calls release once.
 func (r *Router) HoldWrites(slot int) (release func()) {
 	r.sendingAny.Add(1)
-	r.lull.moves.Add(1)
-	if r.sending[slot].Swap(true) {
+	r.movePause.moves.Add(1)
+	if held := r.sending[slot].Swap(true); held {
 		return func() { r.sendingAny.Add(-1) }
 	}
 	return func() {
@@ -99,12 +108,14 @@ type Import interface {
 	Admit(r *admission.Request, slot int) error
 }
 
+// check is the admission check.
 func (r *Router) check(a *admission.Request) error {
 	q := request{a}
 	slot, single := q.slot()
 	if !a.InScript {
 		a.Checker.Slot = slot
 	}
+
 	var err error
 	switch {
 	case !single && !r.CrossSlot():
@@ -114,6 +125,7 @@ func (r *Router) check(a *admission.Request) error {
 	case slot != admission.NoSlot && !r.plain.Has(slot):
 		err = r.locate(q, slot)
 	}
+
 	switch {
 	case a.InScript:
 		return r.inScript(q, slot, err)
@@ -135,22 +147,26 @@ func (r *Router) locate(q request, slot int) error {
 			return err
 		}
 	}
-	ours := owner == me || owner == me.Primary
-	to, from := v.Migrating[slot], v.Importing[slot]
-	if !ours {
-		to = nil
+
+	inOurShard := owner == me || owner == me.Primary
+	var target *topology.Node
+	if inOurShard {
+		target = v.Migrating[slot]
 	}
-	if (to != nil || from != nil) && (!me.Replica || s.Is(session.ReadOnly)) {
-		if decided, err := r.inOpenSlot(q, slot, to); decided {
+	open := target != nil || v.Importing[slot] != nil
+	if open && (!me.Replica || s.Is(session.ReadOnly)) {
+		if decided, err := r.inOpenSlot(q, slot, target); decided {
 			return err
 		}
 	}
-	if owner == me || ours && (s.Is(session.ReadOnly) || q.Any(command.PubSub)) && !q.writes() {
+
+	if owner == me || inOurShard && q.suitsReplica() {
 		return nil
 	}
 	return r.redirection("MOVED", slot, owner, s)
 }
 
+// whileDown returns nil if the request may run although the cluster is down.
 func (r *Router) whileDown(q request) error {
 	allowed := config.ClusterAllowReadsWhenDown
 	if q.Any(command.PubSub) {
@@ -165,20 +181,25 @@ func (r *Router) whileDown(q request) error {
 	return nil
 }
 
-// inOpenSlot applies the rules for a slot that is migrating to a node, or importing if to is nil.
-func (r *Router) inOpenSlot(q request, slot int, to *topology.Node) (decided bool, err error) {
-	q.Checker.Recheck = true // until the shard is entered, another loop may move the keys
+// inOpenSlot applies the rules for a slot that is migrating to target, or importing if that is nil.
+// Unless they decide, the request is routed as for any other slot.
+func (r *Router) inOpenSlot(q request, slot int, target *topology.Node) (decided bool, err error) {
+	q.Checker.Recheck = true // until the shard is locked, another loop may move the keys
 	if q.Spec.Name == "migrate" && !r.now.View.Myself.Replica {
 		return true, nil
 	}
-	switch c := q.census(); {
-	case c.changesDB, to != nil && c.missing && c.present:
+
+	keys := q.findKeys()
+	migrating := target != nil
+	asking := q.Session.Is(session.Asking) || q.Spec.Is(command.Asking)
+	switch {
+	case keys.changesDB, migrating && keys.missing && keys.present:
 		return true, errTryAgain
-	case to != nil && c.missing:
-		return true, r.redirection("ASK", slot, to, q.Session)
-	case to != nil || !q.Session.Is(session.Asking) && !q.Spec.Is(command.Asking):
+	case migrating && keys.missing:
+		return true, r.redirection("ASK", slot, target, q.Session)
+	case migrating || !asking:
 		return false, nil
-	case c.several && c.missing:
+	case keys.several && keys.missing:
 		return true, errTryAgain
 	}
 	return true, nil
@@ -188,29 +209,33 @@ func (r *Router) inOpenSlot(q request, slot int, to *topology.Node) (decided boo
 // script or a write without keys might change any. Without the lease, no slot takes writes.
 func (r *Router) mustWait(q request, slot int) bool {
 	v := r.now.View
-	if len(v.Migrating) > 0 && r.lull.holding.Load() && q.Spec.Name == "migrate" && !q.queues() {
+	movesPaused := len(v.Migrating) > 0 && r.movePause.active.Load()
+	if movesPaused && q.Spec.Name == "migrate" && !q.queues() {
 		return true
 	}
-	sending := len(v.Migrating)+len(v.Importing) > 0 && r.sendingAny.Load() > 0
-	lapsed := !q.Checker.Leased(q.Session)
-	anyWaits := r.paused || sending || lapsed
-	if !anyWaits || !q.Any(command.Write|command.MayReplicate) || q.queues() {
+
+	sending := v.HasOpenSlots() && r.sendingAny.Load() > 0
+	leaseOver := !q.Checker.Leased(q.Session)
+	anySlotWaits := r.paused || sending || leaseOver
+	if !anySlotWaits || !q.Any(command.Write|command.MayReplicate) || q.queues() {
 		return false
 	}
 	if q.writesAnywhere() {
 		return true
 	}
-	return slot != admission.NoSlot && (lapsed || r.now.Paused.Has(slot) || r.sending[slot].Load())
+	return slot != admission.NoSlot && (leaseOver || r.now.Paused.Has(slot) || r.sending[slot].Load())
 }
 
-// inScript turns the verdict on a command of a script into the script's error.
+// inScript turns the verdict on a command of a script into the script's error. A script that has to
+// stay in one slot is bound to the slot of its first key.
 func (r *Router) inScript(q request, slot int, verdict error) error {
 	c := q.Checker
 	switch {
 	case verdict == errDown:
 		return command.ReplyError("ERR Can not execute a command '" + q.Spec.Name + "' while the cluster is down")
 	case verdict == errDownReadOnly:
-		return command.ReplyError("ERR Can not execute a write command '" + q.Spec.Name + "' while the cluster is down and readonly")
+		return command.ReplyError("ERR Can not execute a write command '" + q.Spec.Name +
+			"' while the cluster is down and readonly")
 	case verdict != nil:
 		return errScriptNotLocal
 	case slot == admission.NoSlot || !c.SingleSlotScript || r.CrossSlot():
@@ -222,6 +247,7 @@ func (r *Router) inScript(q request, slot int, verdict error) error {
 	return nil
 }
 
+// redirection returns the error MOVED or ASK.
 func (r *Router) redirection(word string, slot int, to *topology.Node, s *session.Session) error {
 	client := ClientOf(s, r.engine.Config)
 	return command.RouteError(fmt.Sprintf("%s %d %s:%d", word, slot, to.HostFor(client), to.PortFor(client)))
@@ -231,7 +257,8 @@ func (r *Router) redirection(word string, slot int, to *topology.Node, s *sessio
 func ClientOf(s *session.Session, cfg *config.Store) topology.Client {
 	c := topology.Client{Prefers: topology.EndpointType(cfg.Int(config.ClusterPreferredEndpointType))}
 	if s.Conn != nil {
-		c.TLS, c.IPv6 = s.Conn.TLS() != nil, s.Conn.Remote().Addr().Unmap().Is6()
+		c.TLS = s.Conn.TLS() != nil
+		c.IPv6 = s.Conn.Remote().Addr().Unmap().Is6()
 	}
 	return c
 }

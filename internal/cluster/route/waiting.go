@@ -26,6 +26,7 @@ func (r *Router) redirectWaiting(w *exec.Worker, before *topology.View) {
 	if !anyLost && r.engine.Sessions.Counts.Blocked.Load() == 0 {
 		return
 	}
+
 	r.engine.Sessions.Each(func(s *session.Session) {
 		if err := r.checkBlocked(s); err != nil {
 			w.Blocking.Unblock(s, err)
@@ -36,20 +37,26 @@ func (r *Router) redirectWaiting(w *exec.Worker, before *topology.View) {
 	})
 }
 
+// checkBlocked returns the error that ends the wait of s, or nil if s may go on waiting here.
 func (r *Router) checkBlocked(s *session.Session) error {
-	v, keys := r.now.View, blocking.KeysOf(s)
+	keys := blocking.KeysOf(s)
 	if len(keys) == 0 {
 		return nil
 	}
+
+	v := r.now.View
+	me := v.Myself
 	slot := keys[0].Slot()
+	inOtherSlot := func(k keyspace.Key) bool { return k.Slot() != slot }
+	importsSlot := v.Importing[slot] != nil && !me.Replica
 	switch owner := v.Owner(slot); {
 	case v.Down:
 		return errDown
 	case owner == nil:
 		return errUnserved
-	case !r.alone && slices.ContainsFunc(keys, func(k keyspace.Key) bool { return k.Slot() != slot }):
+	case !r.alone && slices.ContainsFunc(keys, inOtherSlot):
 		return errCrossSlot
-	case owner == v.Myself, v.Importing[slot] != nil && !v.Myself.Replica, owner == v.Myself.Primary && readsReplica(s):
+	case owner == me, importsSlot, owner == me.Primary && readsReplica(s):
 		return nil
 	default:
 		return r.redirection("MOVED", slot, owner, s)
@@ -67,6 +74,7 @@ func unsubscribe(w *exec.Worker, s *session.Session, slots *hashslot.SlotSet) {
 		}
 		return false
 	})
+
 	for _, name := range names {
 		l.Unsubscribe(pubsub.Shard, name)
 		w.Messages.Mailbox.Unsubscribed(s)
