@@ -13,6 +13,7 @@ package migratecmd
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"sync/atomic"
@@ -20,6 +21,7 @@ import (
 
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
+	"sigrun/internal/net/client"
 	"sigrun/internal/net/resp"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/rdb"
@@ -29,65 +31,81 @@ import (
 const (
 	// defaultTimeout replaces timeouts that are not positive.
 	defaultTimeout = time.Second
-	// maxRounds is how often values are sent at most while others may change them.
+	// maxTimeout is about a hundred days. Longer ones could overflow.
+	maxTimeout = (1 << 53) * time.Nanosecond
+	// maxRounds is how often values are sent while other clients may change them.
 	maxRounds = 3
 )
 
 const (
-	errKeys    = command.ReplyError("ERR When using MIGRATE KEYS option, the key argument must be set to the empty string")
+	errKeyWithKeys = command.ReplyError(
+		"ERR When using MIGRATE KEYS option, the key argument must be set to the empty string")
 	errTimeout = command.ReplyError("IOERR error or timeout reading to target instance")
+)
+
+// The positions of the fixed arguments.
+const (
+	argHost = 1 + iota
+	argPort
+	argKey
+	argDB
+	argTimeout
+	argOptions
 )
 
 // Options are what MIGRATE needs from the server.
 type Options struct {
 	Pool *Pool
-	Wake func() // has clients looked at that wait for something else than keys
+	Wake func() // makes the loops look at their blocked clients
 	Logf func(level logs.Level, format string, args ...any)
 	// HoldWrites is route.Router.HoldWrites, or nil outside of a cluster.
 	HoldWrites func(slot int) (release func())
 }
 
-// Handlers are the commands by their names.
+// Handlers returns the commands of this package by their names.
 func Handlers(o Options) map[string]command.Handler {
-	return map[string]command.Handler{"migrate": o.run, "liftlimits": liftLimits}
+	return map[string]command.Handler{"migrate": o.migrate, "liftlimits": liftLimits}
 }
 
-// job is one MIGRATE under way. Its goroutine owns it until done is set.
+// job is one MIGRATE under way. While it sends, its goroutine owns it until done is set.
 type job struct {
-	options  Options
-	request  Request
-	copies   bool
-	replaces bool
-	values   []sent
-	pending  []int // the values that request.Items holds, by index
-	rounds   int
-	alive    context.Context // until the client waits no more
-	cancel   func()          // ends that
-	release  func()          // from Options.HoldWrites; nil once it is taken care of
-	done     atomic.Bool
-	err      error // the first one
+	options Options
+	request request
+	copy    bool // the option COPY
+	replace bool // the option REPLACE
+
+	values  []dumped
+	pending []int // the indexes of the values that the next round sends
+	rounds  int
+	err     error // the first one
+	done    atomic.Bool
+
+	ctx     context.Context // ends when the client waits no more
+	cancel  func()
+	release func() // from Options.HoldWrites; nil once it is taken care of
 }
 
-// sent is a value as it was when it was sent.
-type sent struct {
+// dumped is a key as it was when it was last serialized.
+type dumped struct {
 	key     []byte
-	expiry  int64
+	expiry  int64 // in Unix milliseconds, or keyspace.NoExpiry
 	payload []byte
-	taken   bool // by the target
+	stored  bool // the target has it
 }
 
-// run answers MIGRATE: OK, or NOKEY if none of the keys is there.
-func (o Options) run(c *command.Ctx) error {
+// migrate is MIGRATE. It replies OK, or NOKEY if none of the keys exists.
+func (o Options) migrate(c *command.Ctx) error {
 	if c.Resumed != nil {
-		return c.Resumed.Job.(*job).goOn(c)
+		return c.Resumed.Job.(*job).resume(c)
 	}
-	j := &job{options: o, request: Request{Asking: o.HoldWrites != nil}}
+
+	inCluster := o.HoldWrites != nil
+	j := &job{options: o, request: request{asking: inCluster, compress: !c.Settings.Dump.Plain, logf: o.Logf}}
 	if err := j.parse(c); err != nil {
 		return err
 	}
-	j.request.Older, j.request.Downgraded = downgrades(!c.Settings.Dump.Plain), j.logDowngrade
 	for _, k := range c.Keys {
-		if v, ok := read(c, k); ok {
+		if v, ok := dump(c, k); ok {
 			v.key = bytes.Clone(k.B)
 			j.pending = append(j.pending, len(j.values))
 			j.values = append(j.values, v)
@@ -98,20 +116,21 @@ func (o Options) run(c *command.Ctx) error {
 		c.W.SimpleString("NOKEY")
 		return nil
 	}
-	if o.HoldWrites != nil {
+
+	if inCluster {
 		j.release = o.HoldWrites(c.Keys[0].Slot())
 	}
-	j.alive, j.cancel = context.WithCancel(context.Background())
+	j.ctx, j.cancel = context.WithCancel(context.Background())
 	if c.MayBlock() {
-		return j.start(c)
+		return j.sendInBackground(c)
 	}
-	defer j.leave()
+	defer j.close()
 	j.send(c.Now())
-	return j.end(c)
+	return j.finish(c)
 }
 
-// leave gives up whatever is still under way. The shards of the keys are entered.
-func (j *job) leave() {
+// close gives up whatever is still under way. The shards of the keys are locked.
+func (j *job) close() {
 	j.cancel()
 	if j.release != nil {
 		j.release()
@@ -119,50 +138,58 @@ func (j *job) leave() {
 }
 
 // parse reads MIGRATE host port key|"" db timeout [COPY] [REPLACE] [AUTH password |
-// AUTH2 user password] [KEYS key [key …]].
+// AUTH2 user password] [KEYS key [key …]]. The keys are in c.Keys already.
 func (j *job) parse(c *command.Ctx) error {
+	if err := j.parseOptions(c); err != nil {
+		return err
+	}
+
 	r := &j.request
-	a := c.Args(6)
-options:
+	numbers := c.ArgsTo(argDB, argOptions)
+	r.db = numbers.Int()
+	millis := numbers.Int()
+	if err := numbers.Err(); err != nil {
+		return err
+	}
+	r.timeout = defaultTimeout
+	if millis > 0 {
+		r.timeout = time.Duration(min(millis, maxTimeout.Milliseconds())) * time.Millisecond
+	}
+
+	r.host = string(c.Arg(argHost))
+	port, _ := num.ParseInt(c.Arg(argPort)) // as in Valkey, a bad port shows only when the dial fails
+	r.port = uint16(port)
+	return nil
+}
+
+func (j *job) parseOptions(c *command.Ctx) error {
+	a := c.Args(argOptions)
 	for a.More() {
 		switch {
 		case a.Flag("copy"):
-			j.copies = true
+			j.copy = true
 		case a.Flag("replace"):
-			j.replaces = true
+			j.replace = true
 		case a.Flag("auth"):
 			hideNext(c, &a, 1)
-			r.Auth = [][]byte{bytes.Clone(a.Next())}
+			password := string(a.Next())
+			j.request.auth = []string{password}
 		case a.Flag("auth2"):
 			hideNext(c, &a, 2)
-			user := bytes.Clone(a.Next())
-			r.Auth = [][]byte{user, bytes.Clone(a.Next())}
+			user := string(a.Next())
+			password := string(a.Next())
+			j.request.auth = []string{user, password}
 		case a.Flag("keys"):
-			if len(c.Arg(3)) > 0 {
-				return errKeys
+			if len(c.Arg(argKey)) > 0 {
+				return errKeyWithKeys
 			}
-			break options
+			return nil
 		default:
 			hideNext(c, &a, a.Left()) // a password may follow
 			return command.ErrSyntax
 		}
 	}
-	if err := a.Err(); err != nil {
-		return err
-	}
-	numbers := c.ArgsTo(4, 6)
-	r.DB = numbers.Int()
-	timeout := numbers.Int()
-	if err := numbers.Err(); err != nil {
-		return err
-	}
-	r.Timeout = defaultTimeout
-	if timeout > 0 {
-		r.Timeout = time.Duration(min(timeout, int64(1<<53)/int64(time.Millisecond))) * time.Millisecond
-	}
-	port, _ := num.ParseInt(c.Arg(2)) // as Valkey does, which finds out that nobody is there
-	r.Host, r.Port = string(c.Arg(1)), uint16(port)
-	return nil
+	return a.Err()
 }
 
 // hideNext keeps the next n arguments out of all logs.
@@ -172,8 +199,8 @@ func hideNext(c *command.Ctx, a *command.Args, n int) {
 	}
 }
 
-// read is the value of k as it is sent.
-func read(c *command.Ctx, k keyspace.Key) (v sent, ok bool) {
+// dump serializes the value of k as DUMP does, if it exists. It leaves the key to the caller.
+func dump(c *command.Ctx, k keyspace.Key) (v dumped, ok bool) {
 	o, ok := c.Tx.LookupNoTouch(k)
 	if !ok {
 		return v, false
@@ -182,17 +209,16 @@ func read(c *command.Ctx, k keyspace.Key) (v sent, ok bool) {
 	if o.Rec.HasExpiry() {
 		v.expiry = o.Rec.Expiry()
 	}
-	pack := new(rdb.Packer)
-	if c.Settings.Dump.Plain {
-		pack = nil
-	}
+
 	class := o.Class()
-	v.payload = rdb.AppendDumpFooter(class.AppendRDB([]byte{class.RDBType(o)}, o, pack), 0)
+	v.payload = []byte{class.RDBType(o)}
+	v.payload = class.AppendRDB(v.payload, o, packerIf(!c.Settings.Dump.Plain))
+	v.payload = rdb.AppendDumpFooter(v.payload, 0)
 	return v, true
 }
 
-// start sends what is pending, while the client waits.
-func (j *job) start(c *command.Ctx) error {
+// sendInBackground sends the pending values, and blocks the client meanwhile.
+func (j *job) sendInBackground(c *command.Ctx) error {
 	j.done.Store(false)
 	now := c.Now()
 	go func() {
@@ -204,68 +230,69 @@ func (j *job) start(c *command.Ctx) error {
 		Timeout: func(w *resp.Writer) { w.Error(errTimeout.Error()) },
 		Ready:   j.done.Load,
 		Job:     j,
-		Ended:   j.leave,
+		Ended:   j.close,
 	})
 }
 
-// send sends what is pending and notes what became of it.
+// send sends the pending values, and notes which the target has stored. now is in Unix milliseconds.
 func (j *job) send(now int64) {
 	r := &j.request
-	r.Replace = j.replaces || j.rounds > 0
-	r.Items = r.Items[:0]
+	r.replace = j.replace || j.rounds > 0 // a later round overwrites our own copies
+	r.items = r.items[:0]
 	for _, i := range j.pending {
 		v := &j.values[i]
 		ttl := int64(0)
 		if v.expiry >= 0 {
 			ttl = max(v.expiry-now, 1)
 		}
-		r.Items = append(r.Items, Item{Key: v.key, TTL: ttl, Payload: v.payload})
-		r.Large = r.Large || mayExceedLimits(v.payload)
+		r.items = append(r.items, item{key: v.key, ttl: ttl, payload: v.payload})
+		r.large = r.large || mayExceedLimits(v.payload)
 	}
-	taken, err := j.options.Pool.Store(j.alive, r)
+
+	stored, err := j.options.Pool.store(j.ctx, r)
 	for n, i := range j.pending {
-		j.values[i].taken = taken[n]
+		j.values[i].stored = stored[n]
 	}
-	if j.err == nil {
-		j.err = err
-	}
+	j.err = cmp.Or(j.err, err)
 	j.rounds++
 }
 
-// goOn looks at what has changed while it was sent. That is sent again.
-func (j *job) goOn(c *command.Ctx) error {
+// resume runs when a round has ended. It sends the values again that have changed meanwhile.
+func (j *job) resume(c *command.Ctx) error {
 	c.NoEffect()
+	j.findChanges(c)
+	switch {
+	case len(j.pending) == 0:
+	case j.rounds < maxRounds:
+		return j.sendInBackground(c)
+	default:
+		j.send(c.Now()) // with the shards locked, so that nothing can change again
+	}
+	return j.finish(c)
+}
+
+// findChanges makes those values pending that are about to be deleted, but differ from the target's copy.
+func (j *job) findChanges(c *command.Ctx) {
 	j.pending = j.pending[:0]
 	for i := range j.values {
 		v := &j.values[i]
-		if !v.taken || j.copies {
+		if !v.stored || j.copy {
 			continue
 		}
-		if now, ok := read(c, keyspace.KeyOf(v.key)); ok && !(now.expiry == v.expiry && bytes.Equal(now.payload, v.payload)) {
-			v.expiry, v.payload = now.expiry, now.payload
+		current, exists := dump(c, keyspace.KeyOf(v.key))
+		changed := current.expiry != v.expiry || !bytes.Equal(current.payload, v.payload)
+		if exists && changed {
+			v.expiry = current.expiry
+			v.payload = current.payload
 			j.pending = append(j.pending, i)
 		}
 	}
-	if len(j.pending) > 0 {
-		if j.rounds < maxRounds {
-			return j.start(c)
-		}
-		j.send(c.Now())
-	}
-	return j.end(c)
 }
 
-// end deletes what the target has, and answers.
-func (j *job) end(c *command.Ctx) error {
-	effect := [][]byte{[]byte("DEL")}
-	for _, v := range j.values {
-		if v.taken && !j.copies && c.Tx.Delete(keyspace.KeyOf(v.key)) {
-			effect = append(effect, v.key)
-			c.Event(command.EventGeneric, "del", v.key)
-		}
-	}
-	if len(effect) > 1 {
-		c.Effect(effect...)
+// finish deletes what the target has stored, and replies.
+func (j *job) finish(c *command.Ctx) error {
+	if !j.copy {
+		j.deleteStored(c)
 	}
 	if j.release != nil {
 		// Until the search indexes have dropped the keys, a query would find them on both nodes.
@@ -273,24 +300,40 @@ func (j *job) end(c *command.Ctx) error {
 		j.release = nil
 	}
 	if j.err != nil {
-		return replyOf(j.err)
+		return replyFor(j.err)
 	}
 	c.W.OK()
 	return nil
 }
 
-// replyOf is what Valkey says of err.
-func replyOf(err error) command.ReplyError {
-	var said TargetError
+func (j *job) deleteStored(c *command.Ctx) {
+	effect := [][]byte{[]byte("DEL")}
+	for _, v := range j.values {
+		if !v.stored {
+			continue
+		}
+		if existed := c.Tx.Delete(keyspace.KeyOf(v.key)); existed {
+			effect = append(effect, v.key)
+			c.Event(command.EventGeneric, "del", v.key)
+		}
+	}
+	if len(effect) > 1 {
+		c.Effect(effect...)
+	}
+}
+
+// replyFor returns Valkey's words for an error of Pool.store.
+func replyFor(err error) command.ReplyError {
+	var refusal client.Error
 	var unfit *rdb.UnfitError
 	switch {
 	case errors.As(err, &unfit):
 		return command.ReplyError("ERR Target instance is too old for " + unfit.What)
-	case errors.As(err, &said):
-		return command.ReplyError("ERR Target instance replied with error: " + string(said))
-	case errors.Is(err, ErrConnect):
+	case errors.As(err, &refusal):
+		return command.ReplyError("ERR Target instance replied with error: " + string(refusal))
+	case errors.Is(err, errConnect):
 		return "IOERR error or timeout connecting to the client"
-	case errors.Is(err, ErrWrite):
+	case errors.Is(err, errWrite):
 		return "IOERR error or timeout writing to target instance"
 	default:
 		return errTimeout

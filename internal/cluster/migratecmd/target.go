@@ -1,6 +1,8 @@
 package migratecmd
 
 import (
+	"strings"
+
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
 	"sigrun/internal/exec/session"
@@ -8,36 +10,44 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// olderVersions are those to try if a target refuses ours. A value that a version cannot hold
-// stays here. What a version lacks is bookkeeping that its servers do not have at all.
-var olderVersions = []struct {
+// This file adapts to what a target can take: older versions of RDB, and limits on the size of requests.
+
+// olderVersion is a version of RDB to try if a target refuses ours. A value that it cannot hold stays
+// here. What it lacks is bookkeeping that its servers do not have at all.
+type olderVersion struct {
 	version int
-	lacks   string
-}{
+	lacks   string // of a stream
+}
+
+// olderVersions are tried from the newest on.
+var olderVersions = []olderVersion{
 	{rdb.VersionRedis74, ""},
 	{rdb.VersionRedis72, ""},
 	{rdb.VersionRedis70, "the times at which consumers were last active"},
 	{rdb.VersionRedis5, "the times at which consumers were last active, and the counters behind a group's lag"},
 }
 
-// downgrades returns a conversion for each of the olderVersions.
-func downgrades(compress bool) (all []func([]byte) ([]byte, error)) {
-	for _, older := range olderVersions {
-		all = append(all, func(payload []byte) ([]byte, error) {
-			var pack *rdb.Packer
-			if compress {
-				pack = new(rdb.Packer)
-			}
-			return rdb.DowngradeDump(payload, older.version, pack)
-		})
-	}
-	return all
+// refusesVersion reports whether the reply to a RESTORE complains of the payload's version.
+func refusesVersion(refusal error) bool {
+	return strings.Contains(refusal.Error(), "DUMP payload version")
 }
 
-func (j *job) logDowngrade(i int) {
-	if older := olderVersions[i]; older.lacks != "" {
-		j.options.Logf(logs.Warning, "MIGRATE: %s:%d reads only RDB version %d, so streams arrive there without %s",
-			j.request.Host, j.request.Port, older.version, older.lacks)
+func (v olderVersion) convert(payload []byte, compress bool) ([]byte, error) {
+	return rdb.DowngradeDump(payload, v.version, packerIf(compress))
+}
+
+// packerIf returns the packer for a payload. nil leaves its strings as they are.
+func packerIf(compress bool) *rdb.Packer {
+	if !compress {
+		return nil
+	}
+	return new(rdb.Packer)
+}
+
+func (v olderVersion) logLoss(r *request) {
+	if v.lacks != "" {
+		r.logf(logs.Warning, "MIGRATE: %s:%d reads only RDB version %d, so streams arrive there without %s",
+			r.host, r.port, v.version, v.lacks)
 	}
 }
 
@@ -48,8 +58,8 @@ func mayExceedLimits(payload []byte) bool {
 	return len(payload) > lowestLimit/2 || payload[0] == rdb.TypeModule2
 }
 
-// liftLimits answers LIFTLIMITS. A value can grow far beyond the size of one request, but it has
-// to travel as one RESTORE.
+// liftLimits is LIFTLIMITS, which only Sigrun has. A value can grow far beyond the size of one
+// request, but it has to travel as one RESTORE.
 func liftLimits(c *command.Ctx) error {
 	exec.SessionOf(c).Set(session.Unlimited, true)
 	c.W.OK()

@@ -2,156 +2,203 @@ package migratecmd
 
 import (
 	"cmp"
+	"errors"
 	"strconv"
-	"strings"
+	"time"
 
 	"sigrun/internal/net/resp"
+	"sigrun/internal/sys/logs"
 )
 
-// noDB is the database of a connection of which it is not known.
-const noDB = -1
+// request is keys to store on a target. It has only their payloads, so it needs no lock.
+type request struct {
+	host    string
+	port    uint16
+	db      int64
+	auth    []string      // the arguments of AUTH: none, a password, or a user and a password
+	timeout time.Duration // for the dial, and for each write and read
+
+	items    []item
+	replace  bool
+	asking   bool // send RESTORE-ASKING, for a node that imports the slot
+	large    bool // the target should lift its limits on the size of requests first
+	compress bool // in payloads that are converted to an older version
+
+	logf func(level logs.Level, format string, args ...any)
+}
+
+// item is the arguments of one RESTORE.
+type item struct {
+	key     []byte
+	ttl     int64 // in milliseconds; 0 if the key never expires
+	payload []byte
+}
 
 // transfer is one request on one connection.
 type transfer struct {
-	*conn
-	request *Request
+	conn    *conn
+	request *request
+	reused  bool // the connection has logged in for an earlier request
 
-	taken    []bool // by item
+	stored   []bool // by item
 	answered bool   // the target has sent a reply
 	refusal  error  // the first one that is final
+}
+
+// errLoginRefused ends a transfer on a reused connection before it has sent a key.
+var errLoginRefused = errors.New("the connection cannot log in again")
+
+func newTransfer(c *conn, r *request) *transfer {
+	return &transfer{conn: c, request: r, stored: make([]bool, len(r.items))}
 }
 
 // run stores all items, in older versions as far as the target needs that. Only the target's
 // refusal shows that, so no value is downgraded by a guess.
 func (t *transfer) run() error {
+	if t.reused && !t.conn.logInAgain(t.request) {
+		return errLoginRefused
+	}
 	if err := t.liftLimits(); err != nil {
 		return err
 	}
-	pending := make([]int, len(t.request.Items))
+
+	pending := make([]int, len(t.request.items))
 	for i := range pending {
 		pending[i] = i
 	}
-	before := t.refusedVersions
+	refusedBefore := t.conn.refusedVersions
 	for len(pending) > 0 {
 		tooNew, err := t.round(pending)
 		if err != nil {
 			return err
 		}
 		if len(tooNew) > 0 {
-			t.refusedVersions++
+			t.conn.refusedVersions++
 		}
 		pending = tooNew
 	}
-	if t.refusedVersions > before && t.request.Downgraded != nil {
-		t.request.Downgraded(t.refusedVersions - 1)
+
+	if t.conn.refusedVersions > refusedBefore {
+		t.olderVersion().logLoss(t.request)
 	}
 	return t.refusal
 }
 
-// liftLimits waits for the reply, because the target parses ahead. After a refusal the limits may
-// still be high enough.
+// olderVersion returns the version to send, once the target has refused ours.
+func (t *transfer) olderVersion() olderVersion { return olderVersions[t.conn.refusedVersions-1] }
+
+// liftLimits waits for the reply, because the target parses ahead. It ignores a refusal, since the
+// limits may be high enough anyway.
 func (t *transfer) liftLimits() error {
-	if !t.request.Large || t.askedForLarge {
+	if !t.request.large || t.conn.liftedLimits {
 		return nil
 	}
-	t.askedForLarge = true
-	b, logins := t.appendLogin(nil)
-	if err := t.write(resp.AppendCommand(b, "LIFTLIMITS"), t.request.Timeout); err != nil {
+	t.conn.liftedLimits = true
+	b, commands := t.login()
+	b = resp.AppendCommand(b, "LIFTLIMITS")
+	if err := t.conn.write(b, t.request.timeout); err != nil {
 		return err
 	}
-	_, err := t.replies(logins + 1)
+	_, err := t.readReplies(commands + 1)
 	return err
 }
 
-// appendLogin returns how many commands it has appended.
-func (t *transfer) appendLogin(b []byte) (_ []byte, commands int) {
-	if len(t.request.Auth) == 0 {
-		return b, 0
+// login returns the AUTH that the connection needs, if any, and the number of commands in it.
+func (t *transfer) login() (b []byte, commands int) {
+	if t.reused || len(t.request.auth) == 0 {
+		return nil, 0
 	}
-	return appendAuth(b, t.request), 1
+	return appendAuth(nil, t.request.auth), 1
 }
 
-// replies reads n replies, and returns the first refusal among them.
-func (t *transfer) replies(n int) (refusal, err error) {
+// readReplies reads n replies, and returns the first refusal among them.
+func (t *transfer) readReplies(n int) (first, err error) {
 	for range n {
-		said, err := t.reply(t.request.Timeout)
+		refusal, err := t.conn.readStatus(t.request.timeout)
 		if err != nil {
 			return nil, err
 		}
 		t.answered = true
-		refusal = cmp.Or(refusal, said)
+		first = cmp.Or(first, refusal)
 	}
-	return refusal, nil
+	return first, nil
 }
 
-// round sends the items with these indexes, and returns those that are worth sending in an older version.
+// round sends the items with these indexes in one pipeline. It returns those that are worth sending
+// in an older version.
 func (t *transfer) round(items []int) (tooNew []int, err error) {
-	head, commands := t.appendLogin(nil)
-	if t.db != t.request.DB {
-		head = resp.AppendCommand(head, "SELECT", strconv.FormatInt(t.request.DB, 10))
+	setup, commands := t.login()
+	if t.conn.db != t.request.db {
+		setup = resp.AppendCommand(setup, "SELECT", strconv.FormatInt(t.request.db, 10))
 		commands++
 	}
-	t.db = noDB
-	sent, err := t.send(head, items)
+	t.conn.db = unknownDB
+	sent, err := t.send(setup, items)
 	if err != nil {
 		return nil, err
 	}
-	misplaced, err := t.replies(commands) // without AUTH and SELECT the items go to the wrong place
+
+	setupRefusal, err := t.readReplies(commands)
 	if err != nil {
 		return nil, err
 	}
-	t.refusal = cmp.Or(t.refusal, misplaced)
+	if setupRefusal != nil { // without AUTH and SELECT, the items have gone to the wrong place
+		t.refusal = cmp.Or(t.refusal, setupRefusal)
+		_, err = t.readReplies(len(sent))
+		return nil, err
+	}
+
 	for _, i := range sent {
-		said, err := t.replies(1)
+		refusal, err := t.readReplies(1)
 		switch {
 		case err != nil:
 			return nil, err
-		case misplaced != nil:
-		case refusesVersion(said) && t.refusedVersions < len(t.request.Older):
+		case refusal == nil:
+			t.stored[i] = true
+		case refusesVersion(refusal) && t.conn.refusedVersions < len(olderVersions):
 			tooNew = append(tooNew, i)
 		default:
-			t.taken[i], t.refusal = said == nil, cmp.Or(t.refusal, said)
+			t.refusal = cmp.Or(t.refusal, refusal)
 		}
 	}
-	if misplaced == nil {
-		t.db = t.request.DB
-	}
+	t.conn.db = t.request.db
 	return tooNew, nil
 }
 
-func refusesVersion(said error) bool {
-	return said != nil && strings.Contains(said.Error(), "DUMP payload version")
-}
-
-// send writes b and then the items, and returns those that the target's version can hold.
+// send writes b and then the items. It leaves out those that the target's version cannot hold, and
+// returns the others.
 func (t *transfer) send(b []byte, items []int) (sent []int, err error) {
+	r := t.request
 	for _, i := range items {
-		item := t.request.Items[i]
-		if t.refusedVersions > 0 {
-			if item.Payload, err = t.request.Older[t.refusedVersions-1](item.Payload); err != nil {
+		it := r.items[i]
+		if t.conn.refusedVersions > 0 {
+			it.payload, err = t.olderVersion().convert(it.payload, r.compress)
+			if err != nil {
 				t.refusal = cmp.Or(t.refusal, err)
 				continue
 			}
 		}
-		b, sent = item.append(b, t.request), append(sent, i)
-		if len(b) < writeSize {
-			continue
+		b = appendRestore(b, it, r)
+		sent = append(sent, i)
+
+		if len(b) >= writeSize {
+			if err := t.conn.write(b, r.timeout); err != nil {
+				return nil, err
+			}
+			b = b[:0]
 		}
-		if err := t.write(b, t.request.Timeout); err != nil {
-			return nil, err
-		}
-		b = b[:0]
 	}
-	return sent, t.write(b, t.request.Timeout)
+	return sent, t.conn.write(b, r.timeout)
 }
 
-func (it *Item) append(b []byte, r *Request) []byte {
-	args := [][]byte{[]byte("RESTORE"), it.Key, strconv.AppendInt(nil, it.TTL, 10), it.Payload, []byte("REPLACE")}
-	if r.Asking {
-		args[0] = []byte("RESTORE-ASKING")
+func appendRestore(b []byte, it item, r *request) []byte {
+	name := "RESTORE"
+	if r.asking {
+		name = "RESTORE-ASKING"
 	}
-	if !r.Replace {
-		args = args[:4]
+	ttl := strconv.AppendInt(nil, it.ttl, 10)
+	if r.replace {
+		return resp.AppendCommand(b, []byte(name), it.key, ttl, it.payload, []byte("REPLACE"))
 	}
-	return resp.AppendCommand(b, args...)
+	return resp.AppendCommand(b, []byte(name), it.key, ttl, it.payload)
 }
