@@ -40,7 +40,6 @@ func (b *builder) handlers() map[string]command.Handler {
 		exec.Handlers(),
 		clientcmd.Handlers(),
 		clustercmd.Handlers(s),
-		clustercmd.SlotHandlers(s.Slots),
 		s.acls.Handlers(),
 		bitmapcmd.Handlers(),
 		keycmd.Handlers(),

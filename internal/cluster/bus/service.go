@@ -43,8 +43,6 @@ type Keys interface {
 	SetView(w *exec.Worker, v *topology.View)
 	// CountKeys counts the keys of a slot in all databases.
 	CountKeys(w *exec.Worker, slot int) int64
-	// Migrations reports whether atomic slot migrations are under way.
-	Migrations() (importing, exporting bool)
 }
 
 // Options are what a Service needs.
@@ -202,9 +200,6 @@ func (s *Service) Configure(w *exec.Worker) {
 
 // Save is CLUSTER SAVECONFIG.
 func (s *Service) Save() error { return s.d.save(true) }
-
-// Keys returns Options.Keys.
-func (s *Service) Keys() Keys { return s.d.Keys }
 
 // Publish sends a message to the subscribers on other nodes. It copies channel and message.
 func (s *Service) Publish(k pubsub.Kind, channel, message []byte) {

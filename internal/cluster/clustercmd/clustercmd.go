@@ -1,11 +1,21 @@
-// Package clustercmd implements the subcommands of CLUSTER that are about nodes and about who
-// owns which slot. They parse and reply; package cluster decides.
+// Package clustercmd implements CLUSTER, CLUSTERSCAN and ASKING. The handlers only parse and reply.
+// Package cluster decides about nodes and the owners of slots, and package migration about moving them.
+//
+//	describe.go      the commands that show the cluster
+//	membership.go    joining and leaving, roles and epochs
+//	ownership.go     assigning slots, and opening them for MIGRATE
+//	keys.go          the keys in a slot; scan.go and slotstats.go belong to it
+//	migrateslots.go  starting and listing atomic migrations
+//	syncslots.go     the messages between their source and their target
 package clustercmd
 
 import (
+	"fmt"
+
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/cluster"
 	"sigrun/internal/cluster/bus"
+	"sigrun/internal/cluster/slots"
 	"sigrun/internal/command"
 	"sigrun/internal/exec"
 	"sigrun/internal/repl/link"
@@ -15,44 +25,18 @@ import (
 // Server is what the commands need. They call it only once the server runs.
 type Server interface {
 	Cluster() *bus.Service // nil without cluster-enabled
+	Slots() *slots.Service // the same
 	Replication() *link.Service
 }
 
-type handlers struct{ Server }
-
 const errDisabled = command.ReplyError("ERR This instance has cluster support disabled")
 
-// Handlers returns the commands of this package.
+// Handlers returns the commands of this package by their names.
 func Handlers(s Server) map[string]command.Handler {
-	h, all := handlers{s}, map[string]command.Handler{}
-	for name, run := range map[string]command.Handler{
-		"addslots":              h.changeSlots(true, 1),
-		"addslotsrange":         h.changeSlots(true, 2),
-		"bumpepoch":             h.bumpEpoch,
-		"count-failure-reports": h.countFailureReports,
-		"delslots":              h.changeSlots(false, 1),
-		"delslotsrange":         h.changeSlots(false, 2),
-		"failover":              h.failover,
-		"flushslots":            h.flushSlots,
-		"forget":                h.forget,
-		"help":                  help,
-		"info":                  h.info,
-		"links":                 h.links,
-		"meet":                  h.meet,
-		"myid":                  h.myID,
-		"myshardid":             h.myShardID,
-		"nodes":                 h.nodes,
-		"replicas":              h.replicas,
-		"replicate":             h.replicate,
-		"reset":                 h.reset,
-		"saveconfig":            h.saveConfig,
-		"set-config-epoch":      h.setConfigEpoch,
-		"setslot":               h.setSlot,
-		"shards":                h.shards,
-		"slaves":                h.replicas,
-		"slots":                 h.slots,
-	} {
-		all["cluster|"+name] = func(c *command.Ctx) error {
+	h := handlers{s}
+	all := map[string]command.Handler{"cluster|keyslot": keySlot} // it works without a cluster too
+	for name, run := range h.nodeCommands() {
+		all[name] = func(c *command.Ctx) error {
 			switch {
 			case s.Cluster() != nil:
 				return run(c)
@@ -62,10 +46,70 @@ func Handlers(s Server) map[string]command.Handler {
 			return errDisabled
 		}
 	}
+	for name, run := range slotCommands {
+		all[name] = func(c *command.Ctx) error {
+			if service := s.Slots(); service != nil {
+				return run(service, c)
+			}
+			return errDisabled
+		}
+	}
 	return all
 }
 
-// change runs an event of a command that has entered all shards, and replies OK unless it fails.
+// handlers has the commands that read or change the table of nodes.
+type handlers struct{ Server }
+
+func (h handlers) nodeCommands() map[string]command.Handler {
+	return map[string]command.Handler{
+		"cluster|addslots":              h.changeSlots(slotList{add: true}),
+		"cluster|addslotsrange":         h.changeSlots(slotList{add: true, ranges: true}),
+		"cluster|bumpepoch":             h.bumpEpoch,
+		"cluster|count-failure-reports": h.countFailureReports,
+		"cluster|delslots":              h.changeSlots(slotList{}),
+		"cluster|delslotsrange":         h.changeSlots(slotList{ranges: true}),
+		"cluster|failover":              h.failover,
+		"cluster|flushslots":            h.flushSlots,
+		"cluster|forget":                h.forget,
+		"cluster|help":                  help,
+		"cluster|info":                  h.info,
+		"cluster|links":                 h.links,
+		"cluster|meet":                  h.meet,
+		"cluster|myid":                  h.myID,
+		"cluster|myshardid":             h.myShardID,
+		"cluster|nodes":                 h.nodes,
+		"cluster|replicas":              h.replicas,
+		"cluster|replicate":             h.replicate,
+		"cluster|reset":                 h.reset,
+		"cluster|saveconfig":            h.saveConfig,
+		"cluster|set-config-epoch":      h.setConfigEpoch,
+		"cluster|setslot":               h.setSlot,
+		"cluster|shards":                h.shards,
+		"cluster|slaves":                h.replicas,
+		"cluster|slots":                 h.slotRanges,
+	}
+}
+
+// slotCommands are the commands about the keys in slots.
+var slotCommands = map[string]func(*slots.Service, *command.Ctx) error{
+	"asking":                       asking,
+	"cluster|cancelslotmigrations": cancelMigrations,
+	"cluster|countkeysinslot":      countKeys,
+	"cluster|flushslot":            flushSlot,
+	"cluster|getkeysinslot":        getKeys,
+	"cluster|getslotmigrations":    listMigrations,
+	"cluster|migrateslots":         migrateSlots,
+	"cluster|slot-stats":           slotStats,
+	"cluster|syncslots":            syncSlots,
+	"clusterscan":                  clusterScan,
+}
+
+// errorf returns an error reply with the code ERR.
+func errorf(format string, args ...any) error {
+	return command.ReplyError("ERR " + fmt.Sprintf(format, args...))
+}
+
+// change runs an event of a command that has locked all shards, and replies OK unless it fails.
 func (h handlers) change(c *command.Ctx, event func(a *cluster.Admin) error) (err error) {
 	h.Cluster().Change(exec.WorkerOf(c), func(m *cluster.Machine) { err = event(&m.Admin) })
 	if err == nil {
@@ -74,8 +118,8 @@ func (h handlers) change(c *command.Ctx, event func(a *cluster.Admin) error) (er
 	return err
 }
 
-// request is change, and logs who has asked for what.
-func (h handlers) request(c *command.Ctx, what string, event func(a *cluster.Admin) error) error {
+// loggedChange is change, and logs who has asked for what.
+func (h handlers) loggedChange(c *command.Ctx, what string, event func(a *cluster.Admin) error) error {
 	return h.change(c, func(a *cluster.Admin) error {
 		err := event(a)
 		if err == nil {
@@ -85,11 +129,11 @@ func (h handlers) request(c *command.Ctx, what string, event func(a *cluster.Adm
 	})
 }
 
-// hasKeys leaves out the keys of lost slots. Valkey has deleted those by the time that a tool sees the
-// slots move, so tools go on at once to reset the node.
+// hasKeys reports whether the node has keys, apart from those of lost slots. Valkey has deleted those
+// by the time that a tool sees the slots move, so tools go on at once to reset the node.
 func (h handlers) hasKeys(c *command.Ctx) bool {
 	for slot := range hashslot.Slots {
-		if h.Cluster().Keys().CountKeys(exec.WorkerOf(c), slot) > 0 {
+		if h.Slots().CountKeys(exec.WorkerOf(c), slot) > 0 {
 			return true
 		}
 	}

@@ -56,25 +56,25 @@ func (f *fields) unlessEmpty(name, value string) {
 
 func (f *fields) end() { f.w.PatchMap(f.mark, f.count) }
 
-// CLUSTER INFO, MYID, MYSHARDID
-
+// info is CLUSTER INFO.
 func (h handlers) info(c *command.Ctx) error {
 	c.W.Verbatim("txt", h.Cluster().AppendInfo(nil))
 	return nil
 }
 
+// myID is CLUSTER MYID.
 func (h handlers) myID(c *command.Ctx) error {
 	c.W.BulkString(h.Cluster().Myself().ID)
 	return nil
 }
 
+// myShardID is CLUSTER MYSHARDID.
 func (h handlers) myShardID(c *command.Ctx) error {
 	c.W.BulkString(h.Cluster().Myself().ShardID)
 	return nil
 }
 
-// CLUSTER COUNT-FAILURE-REPORTS node-id
-
+// countFailureReports is CLUSTER COUNT-FAILURE-REPORTS node-id.
 func (h handlers) countFailureReports(c *command.Ctx) error {
 	n, err := h.named(c)
 	if err == nil {
@@ -83,20 +83,19 @@ func (h handlers) countFailureReports(c *command.Ctx) error {
 	return err
 }
 
-// CLUSTER NODES
-
+// nodes is CLUSTER NODES.
 func (h handlers) nodes(c *command.Ctx) error {
 	var text []byte
 	client := clientOf(c)
 	for _, n := range h.members() {
-		text = append(n.AppendFor(text, client), '\n')
+		text = n.AppendFor(text, client)
+		text = append(text, '\n')
 	}
 	c.W.Verbatim("txt", text)
 	return nil
 }
 
-// CLUSTER REPLICAS node-id
-
+// replicas is CLUSTER REPLICAS node-id.
 func (h handlers) replicas(c *command.Ctx) error {
 	primary, err := h.named(c)
 	if err != nil {
@@ -113,17 +112,17 @@ func (h handlers) replicas(c *command.Ctx) error {
 	return nil
 }
 
-// CLUSTER SLOTS
-
 func byID(a, b cluster.Member) int { return cmp.Compare(a.ID, b.ID) }
 
-func (h handlers) slots(c *command.Ctx) error {
+// slotRanges is CLUSTER SLOTS. Each range of slots has its primary, and the replicas that can serve reads.
+func (h handlers) slotRanges(c *command.Ctx) error {
 	type run struct {
 		first, last int
 		owner       *cluster.Member
 	}
 	var runs []run
-	members, readable, client := h.members(), map[string][]*cluster.Member{}, clientOf(c)
+	readable := map[string][]*cluster.Member{} // replicas, by the ID of their primary
+	members := h.members()
 	slices.SortFunc(members, byID)
 	for i := range members {
 		n := &members[i]
@@ -135,13 +134,16 @@ func (h handlers) slots(c *command.Ctx) error {
 		}
 	}
 	slices.SortFunc(runs, func(a, b run) int { return cmp.Compare(a.first, b.first) })
+
+	client := clientOf(c)
 	c.W.Array(len(runs))
 	for _, r := range runs {
-		c.W.Array(3 + len(readable[r.owner.ID]))
+		replicas := readable[r.owner.ID]
+		c.W.Array(3 + len(replicas))
 		c.W.Int(int64(r.first))
 		c.W.Int(int64(r.last))
 		writeEndpoint(c.W, r.owner, client)
-		for _, n := range readable[r.owner.ID] {
+		for _, n := range replicas {
 			writeEndpoint(c.W, n, client)
 		}
 	}
@@ -158,6 +160,7 @@ func healthOf(n *cluster.Member) string {
 	return "online"
 }
 
+// writeEndpoint writes host, port and ID of a node, and a map of the addresses that the host leaves out.
 func writeEndpoint(w *resp.Writer, n *cluster.Member, client topology.Client) {
 	a := &n.Address
 	w.Array(4)
@@ -168,6 +171,7 @@ func writeEndpoint(w *resp.Writer, n *cluster.Member, client topology.Client) {
 	}
 	w.Int(int64(a.PortFor(client)))
 	w.BulkString(n.ID)
+
 	f := beginFields(w)
 	if client.Prefers != topology.ByIP {
 		f.key("ip").BulkString(a.IPFor(client))
@@ -179,33 +183,44 @@ func writeEndpoint(w *resp.Writer, n *cluster.Member, client topology.Client) {
 	f.end()
 }
 
-// CLUSTER SHARDS
-
+// shards is CLUSTER SHARDS.
 func (h handlers) shards(c *command.Ctx) error {
 	members := slices.DeleteFunc(h.members(), func(n cluster.Member) bool { return n.Flags.Any(wire.Handshake) })
-	slices.SortFunc(members, func(a, b cluster.Member) int { // by shard, and its owner first
-		return cmp.Or(cmp.Compare(a.ShardID, b.ShardID), cmp.Compare(a.Primary, b.Primary), cmp.Compare(b.Epoch, a.Epoch), byID(a, b))
-	})
-	mark, count := c.W.Mark(), 0
-	for ; len(members) > 0; count++ {
+	slices.SortFunc(members, byClusterShard)
+
+	mark := c.W.Mark()
+	count := 0
+	for len(members) > 0 {
 		size := 1
 		for size < len(members) && members[size].ShardID == members[0].ShardID {
 			size++
 		}
-		writeShard(c.W, members[:size], clientOf(c))
+		writeClusterShard(c.W, members[:size], clientOf(c))
 		members = members[size:]
+		count++
 	}
 	c.W.PatchArray(mark, count)
 	return nil
 }
 
-func writeShard(w *resp.Writer, nodes []cluster.Member, client topology.Client) {
+// byClusterShard orders nodes by their shard. Within one, the primary with the newest epoch comes first.
+func byClusterShard(a, b cluster.Member) int {
+	return cmp.Or(
+		cmp.Compare(a.ShardID, b.ShardID),
+		cmp.Compare(a.Primary, b.Primary),
+		cmp.Compare(b.Epoch, a.Epoch),
+		byID(a, b),
+	)
+}
+
+func writeClusterShard(w *resp.Writer, nodes []cluster.Member, client topology.Client) {
 	var bounds []int
 	for _, n := range nodes {
 		for first, last := range n.Slots.Ranges() {
 			bounds = append(bounds, first, last)
 		}
 	}
+
 	f := beginFields(w)
 	f.key("slots").Array(len(bounds))
 	for _, slot := range bounds {
@@ -220,10 +235,13 @@ func writeShard(w *resp.Writer, nodes []cluster.Member, client topology.Client) 
 }
 
 func writeShardNode(w *resp.Writer, n *cluster.Member, client topology.Client) {
-	a, f, role := &n.Address, beginFields(w), "master"
+	a := &n.Address
+	role := "master"
 	if n.Flags.Any(wire.Replica) {
 		role = "replica"
 	}
+
+	f := beginFields(w)
 	f.key("id").BulkString(n.ID)
 	if a.Port != 0 {
 		f.key("port").Int(int64(a.PortFor(topology.Client{})))
@@ -241,20 +259,22 @@ func writeShardNode(w *resp.Writer, n *cluster.Member, client topology.Client) {
 	f.end()
 }
 
-// CLUSTER LINKS
-
+// links is CLUSTER LINKS.
 func (h handlers) links(c *command.Ctx) error {
 	var links []cluster.LinkInfo
 	h.Cluster().Step(func(m *cluster.Machine) { links = m.Links() })
 	c.W.Array(len(links))
 	for _, l := range links {
-		direction, events, unsent := "to", "r", bus.Unsent(l.Link)
+		direction := "to"
 		if l.Inbound {
 			direction = "from"
 		}
+		unsent := bus.Unsent(l.Link)
+		events := "r" // what Valkey's event loop would wait for
 		if unsent > 0 {
 			events = "rw"
 		}
+
 		f := beginFields(c.W)
 		f.key("direction").BulkString(direction)
 		f.key("node").BulkString(l.Node)

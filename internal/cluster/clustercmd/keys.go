@@ -11,34 +11,6 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// This file has the commands about the keys in hash slots: counting, listing and deleting
-// them, and moving them to another node.
-
-// SlotHandlers returns the commands of this package. service returns nil without cluster-enabled.
-func SlotHandlers(service func() *slots.Service) map[string]command.Handler {
-	all := map[string]command.Handler{"cluster|keyslot": keySlot}
-	for name, h := range map[string]func(*slots.Service, *command.Ctx) error{
-		"asking":                       asking,
-		"cluster|cancelslotmigrations": cancelMigrations,
-		"cluster|countkeysinslot":      countKeys,
-		"cluster|flushslot":            flushSlot,
-		"cluster|getkeysinslot":        getKeys,
-		"cluster|getslotmigrations":    listMigrations,
-		"cluster|migrateslots":         migrateSlots,
-		"cluster|slot-stats":           slotStats,
-		"cluster|syncslots":            syncSlots,
-		"clusterscan":                  newScanner().scan,
-	} {
-		all[name] = func(c *command.Ctx) error {
-			if s := service(); s != nil {
-				return h(s, c)
-			}
-			return command.ReplyError("ERR This instance has cluster support disabled")
-		}
-	}
-	return all
-}
-
 // asking is ASKING.
 func asking(_ *slots.Service, c *command.Ctx) error {
 	exec.SessionOf(c).Set(session.Asking, true)
@@ -76,18 +48,20 @@ func countKeys(s *slots.Service, c *command.Ctx) error {
 // getKeys is CLUSTER GETKEYSINSLOT slot count.
 func getKeys(s *slots.Service, c *command.Ctx) error {
 	a := c.Args(2)
-	slot, count := a.Int(), a.Int()
+	slot := a.Int()
+	count := a.Int()
 	if slot < 0 || slot >= hashslot.Slots || count < 0 {
 		a.Fail(command.ReplyError("ERR Invalid slot or number of keys"))
 	}
 	if a.Err() != nil {
 		return a.Err()
 	}
+
 	left := min(int(count), keysIn(s, c, int(slot)))
 	c.W.Array(left)
 	c.Tx.HashSlots().Scan(int(slot), 0, left, func(o value.Object) {
 		left--
-		if left >= 0 {
+		if left >= 0 { // a scan may visit more than it was asked for
 			c.W.Bulk(o.Rec.Key())
 		}
 	})
@@ -107,13 +81,27 @@ func flushSlot(s *slots.Service, c *command.Ctx) error {
 	if a.Err() != nil {
 		return a.Err()
 	}
-	s.Step(exec.WorkerOf(c), func(m *migration.Machine) { m.Flushed(migration.Ranges{{First: slot, Last: slot}}.Set()) })
-	var eraser keyspace.Eraser
-	for db, keys := eraser.Erase(c.Tx, slot); len(keys) > 0; db, keys = eraser.Erase(c.Tx, slot) {
-		for i := 0; c.Notifying() && i < len(keys); i++ {
-			c.Settings.Events.KeyEvent(command.EventGeneric, "del", keys[i], db)
-		}
-	}
+
+	var flushed hashslot.SlotSet
+	flushed.Add(slot)
+	s.Step(exec.WorkerOf(c), func(m *migration.Machine) { m.Flushed(&flushed) })
+	eraseSlot(c, slot)
 	c.W.OK()
 	return nil
+}
+
+// eraseSlot deletes the keys of a slot in all databases, each with its event.
+func eraseSlot(c *command.Ctx, slot int) {
+	var eraser keyspace.Eraser
+	for {
+		db, keys := eraser.Erase(c.Tx, slot)
+		if len(keys) == 0 {
+			return
+		}
+		if c.Notifying() {
+			for _, key := range keys {
+				c.Settings.Events.KeyEvent(command.EventGeneric, "del", key, db)
+			}
+		}
+	}
 }

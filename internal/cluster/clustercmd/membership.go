@@ -15,8 +15,7 @@ import (
 	"sigrun/internal/sys/vfs"
 )
 
-// CLUSTER MEET ip port [bus-port]
-
+// meet is CLUSTER MEET ip port [bus-port]. It checks the arguments in Valkey's order.
 func (h handlers) meet(c *command.Ctx) error {
 	if len(c.Argv) > 5 {
 		return c.ErrUsage()
@@ -29,6 +28,7 @@ func (h handlers) meet(c *command.Ctx) error {
 	if len(c.Argv) == 5 {
 		busPort, ok = num.ParseInt(c.Arg(4))
 	}
+
 	ip, err := netip.ParseAddr(string(c.Arg(2)))
 	switch {
 	case port <= 0 || port > math.MaxUint16:
@@ -38,35 +38,39 @@ func (h handlers) meet(c *command.Ctx) error {
 	case busPort <= 0 || busPort > math.MaxUint16:
 		return command.ReplyError("ERR Cluster bus port number is out of range")
 	case err != nil || ip.Zone() != "":
-		return command.ReplyError("ERR Invalid node address specified: " + command.Text(c.Arg(2)) + ":" + command.Text(c.Arg(3)))
+		return errorf("Invalid node address specified: %s:%s", command.Text(c.Arg(2)), command.Text(c.Arg(3)))
 	}
-	return h.request(c, fmt.Sprintf("Cluster meet %s:%d", ip, port), func(a *cluster.Admin) error {
+	return h.loggedChange(c, fmt.Sprintf("Cluster meet %s:%d", ip, port), func(a *cluster.Admin) error {
 		a.Meet(ip.String(), uint16(port), uint16(busPort))
 		return nil
 	})
 }
 
-// CLUSTER FORGET node-id
-
+// forget is CLUSTER FORGET node-id.
 func (h handlers) forget(c *command.Ctx) error {
 	id := command.Text(c.Arg(2))
-	return h.request(c, "Cluster forget "+id, func(a *cluster.Admin) error { return a.Forget(id) })
+	return h.loggedChange(c, "Cluster forget "+id, func(a *cluster.Admin) error { return a.Forget(id) })
 }
 
-// CLUSTER REPLICATE node-id | NO ONE
-
+// replicate is CLUSTER REPLICATE node-id | NO ONE.
 func (h handlers) replicate(c *command.Ctx) error {
-	switch id := command.Text(c.Arg(2)); {
-	case len(c.Argv) == 3:
-		return h.request(c, "Cluster replicate "+id, func(a *cluster.Admin) error { return a.Replicate(id, h.hasKeys(c)) })
-	case len(c.Argv) > 4 || !command.Is(c.Arg(2), "no") || !command.Is(c.Arg(3), "one"):
+	if len(c.Argv) == 3 {
+		id := command.Text(c.Arg(2))
+		return h.loggedChange(c, "Cluster replicate "+id, func(a *cluster.Admin) error {
+			return a.Replicate(id, h.hasKeys(c))
+		})
+	}
+
+	noOne := len(c.Argv) == 4 && command.Is(c.Arg(2), "no") && command.Is(c.Arg(3), "one")
+	if !noOne {
 		return c.ErrUsage()
 	}
-	return h.leaveShard(c, "Cluster replicate no one", func(a *cluster.Admin) (bool, error) { return a.Detach(), nil })
+	return h.leaveClusterShard(c, "Cluster replicate no one", func(a *cluster.Admin) (bool, error) {
+		return a.Detach(), nil
+	})
 }
 
-// CLUSTER RESET [HARD | SOFT]
-
+// reset is CLUSTER RESET [HARD | SOFT].
 func (h handlers) reset(c *command.Ctx) error {
 	args := c.Args(2)
 	hard := args.Flag("hard")
@@ -76,16 +80,20 @@ func (h handlers) reset(c *command.Ctx) error {
 	case args.More() && !args.Flag("soft"):
 		return command.ErrSyntax
 	}
-	return h.leaveShard(c, "Cluster reset", func(a *cluster.Admin) (bool, error) { return a.Reset(hard, h.hasKeys(c)) })
+	return h.leaveClusterShard(c, "Cluster reset", func(a *cluster.Admin) (bool, error) {
+		return a.Reset(hard, h.hasKeys(c))
+	})
 }
 
 const allDBs = -1
 
-// leaveShard runs an event that may turn a replica into a primary without slots, and then deletes
-// its data.
-func (h handlers) leaveShard(c *command.Ctx, what string, event func(a *cluster.Admin) (wasReplica bool, err error)) error {
+// leaving is an event that may turn a replica into a primary without slots.
+type leaving func(a *cluster.Admin) (wasReplica bool, err error)
+
+// leaveClusterShard runs such an event, and then deletes the data of a former replica.
+func (h handlers) leaveClusterShard(c *command.Ctx, what string, event leaving) error {
 	wasReplica := false
-	err := h.request(c, what, func(a *cluster.Admin) (err error) {
+	err := h.loggedChange(c, what, func(a *cluster.Admin) (err error) {
 		wasReplica, err = event(a)
 		return err
 	})
@@ -96,50 +104,54 @@ func (h handlers) leaveShard(c *command.Ctx, what string, event func(a *cluster.
 	return err
 }
 
-// CLUSTER FAILOVER [FORCE | TAKEOVER]
-
+// failoverRequests are the lines of the log.
 var failoverRequests = [...]string{
 	cluster.Graceful: "Manual failover user request accepted",
 	cluster.Force:    "Forced failover user request accepted",
 	cluster.Takeover: "Taking over the primary",
 }
 
+// failover is CLUSTER FAILOVER [FORCE | TAKEOVER]. For SHUTDOWN FAILOVER, a primary sends it to all its
+// replicas, and names one of them with REPLICAID.
 func (h handlers) failover(c *command.Ctx) error {
-	mode, chosen := cluster.Graceful, ""
-	for args := c.Args(2); args.More(); {
+	mode := cluster.Graceful
+	chosenID := ""
+	args := c.Args(2)
+	for args.More() {
 		switch {
 		case args.Flag("force"):
 			mode = max(mode, cluster.Force)
 		case args.Flag("takeover"):
 			mode = cluster.Takeover
 		case c.Origin == command.FromReplay && args.Option("replicaid"):
-			chosen = string(args.Next())
+			chosenID = string(args.Next())
 		default:
 			return command.ErrSyntax
 		}
 	}
+
 	event := func(a *cluster.Admin) error { return a.Failover(mode) }
 	if c.Origin != command.FromReplay {
-		return h.request(c, failoverRequests[mode], event)
+		return h.loggedChange(c, failoverRequests[mode], event)
 	}
-	if chosen == h.Cluster().Myself().ID {
-		h.obey(c, event)
+	if chosenID == h.Cluster().Myself().ID {
+		h.applyFromPrimary(c, event)
 	}
 	return nil
 }
 
-// obey runs an event that this node's primary has sent. The same command in the AOF is ignored,
+// applyFromPrimary runs an event that this node's primary has sent. The same command in the AOF is ignored,
 // because nodes.conf is newer.
-func (h handlers) obey(c *command.Ctx, event func(a *cluster.Admin) error) {
+func (h handlers) applyFromPrimary(c *command.Ctx, event func(a *cluster.Admin) error) {
 	if !exec.EngineOf(c).State.Any(state.Replaying) {
 		h.Cluster().ApplyFromPrimary(event)
 	}
 }
 
-// CLUSTER BUMPEPOCH
-
+// bumpEpoch is CLUSTER BUMPEPOCH.
 func (h handlers) bumpEpoch(c *command.Ctx) error {
-	epoch, bumped := uint64(0), false
+	var epoch uint64
+	var bumped bool
 	h.Cluster().Change(exec.WorkerOf(c), func(m *cluster.Machine) { epoch, bumped = m.Admin.BumpEpoch() })
 	word := "STILL"
 	if bumped {
@@ -149,8 +161,7 @@ func (h handlers) bumpEpoch(c *command.Ctx) error {
 	return nil
 }
 
-// CLUSTER SET-CONFIG-EPOCH epoch
-
+// setConfigEpoch is CLUSTER SET-CONFIG-EPOCH epoch.
 func (h handlers) setConfigEpoch(c *command.Ctx) error {
 	epoch, ok := num.ParseInt(c.Arg(2))
 	if !ok {
@@ -159,8 +170,7 @@ func (h handlers) setConfigEpoch(c *command.Ctx) error {
 	return h.change(c, func(a *cluster.Admin) error { return a.SetEpoch(epoch) })
 }
 
-// CLUSTER SAVECONFIG
-
+// saveConfig is CLUSTER SAVECONFIG.
 func (h handlers) saveConfig(c *command.Ctx) error {
 	if err := h.Cluster().Save(); err != nil {
 		return command.ReplyError("ERR error saving the cluster node config: " + vfs.Reason(err))

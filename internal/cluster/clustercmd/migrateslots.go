@@ -15,45 +15,19 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// mayMigrate says why this node cannot take part in an atomic migration, if so.
-func mayMigrate(v *topology.View) error {
-	return asReply(migration.CheckReady(v))
-}
-
-// asReply adds the code ERR to an error of package migration. nil stays nil.
-func asReply(err error) error {
-	if err == nil {
-		return nil
-	}
-	return errorf("%v", err)
-}
+// asReply adds the code ERR to a refusal of package migration.
+func asReply(err error) error { return errorf("%v", err) }
 
 // parseRanges reads pairs of slots up to the next word. Unless v is nil, they must all have the
 // same owner in it.
 func parseRanges(c *command.Ctx, a *command.Args, v *topology.View) (ranges migration.Ranges, owner *topology.Node) {
-	for a.More() {
-		if _, ok := num.ParseInt(c.Arg(len(c.Argv) - a.Left())); !ok {
-			break
+	for a.More() && nextIsNumber(c, a) {
+		r := parseRange(a)
+		if v != nil && a.Err() == nil {
+			owner = commonOwner(a, v, r, owner)
 		}
-		r := hashslot.SlotRange{First: a.Slot()}
-		if !a.More() {
-			a.Fail(errorf("No end slot for final slot range"))
-		}
-		r.Last = a.Slot()
-		if r.First > r.Last {
-			a.Fail(errorf("Start slot number %d is greater than end slot number %d.", r.First, r.Last))
-		}
-		for slot := r.First; v != nil && slot <= r.Last && a.Err() == nil; slot++ {
-			switch n := v.Owner(slot); {
-			case n == nil:
-				a.Fail(errorf("Slot %d has no node served.", slot))
-			case owner != nil && n != owner:
-				a.Fail(errorf("Requested slots span multiple shards"))
-			default:
-				owner = n
-			}
-		}
-		if i := slices.IndexFunc(ranges, func(p hashslot.SlotRange) bool { return p.First <= r.Last && r.First <= p.Last }); i >= 0 {
+		overlaps := func(other hashslot.SlotRange) bool { return other.First <= r.Last && r.First <= other.Last }
+		if i := slices.IndexFunc(ranges, overlaps); i >= 0 {
 			a.Fail(errorf("Slot range %s overlaps with previous range %s.", migration.Ranges{r}, ranges[i:i+1]))
 		}
 		ranges = append(ranges, r)
@@ -62,6 +36,39 @@ func parseRanges(c *command.Ctx, a *command.Args, v *topology.View) (ranges migr
 		a.Fail(errorf("No slot ranges specified"))
 	}
 	return ranges, owner
+}
+
+func nextIsNumber(c *command.Ctx, a *command.Args) bool {
+	next := c.Arg(len(c.Argv) - a.Left())
+	_, ok := num.ParseInt(next)
+	return ok
+}
+
+func parseRange(a *command.Args) (r hashslot.SlotRange) {
+	r.First = a.Slot()
+	if !a.More() {
+		a.Fail(errorf("No end slot for final slot range"))
+	}
+	r.Last = a.Slot()
+	if r.First > r.Last {
+		a.Fail(errorf("Start slot number %d is greater than end slot number %d.", r.First, r.Last))
+	}
+	return r
+}
+
+// commonOwner returns the node that has all slots of r. It must be owner, unless that is nil.
+func commonOwner(a *command.Args, v *topology.View, r hashslot.SlotRange, owner *topology.Node) *topology.Node {
+	for slot := r.First; slot <= r.Last && a.Err() == nil; slot++ {
+		switch n := v.Owner(slot); {
+		case n == nil:
+			a.Fail(errorf("Slot %d has no node served.", slot))
+		case owner != nil && n != owner:
+			a.Fail(errorf("Requested slots span multiple shards"))
+		default:
+			owner = n
+		}
+	}
+	return owner
 }
 
 // parseTarget reads NODE id.
@@ -81,37 +88,56 @@ func parseTarget(a *command.Args, v *topology.View) string {
 	return string(id)
 }
 
-// migrateSlots is CLUSTER MIGRATESLOTS SLOTSRANGE first last [first last ...] NODE id [SLOTSRANGE ...].
-func migrateSlots(s *slots.Service, c *command.Ctx) error {
-	type move struct {
-		ranges migration.Ranges
-		to     string
-	}
-	var moves []move
-	a, v, busy, named := c.Args(2), s.View(), s.Moving(migration.Exported), new(hashslot.SlotSet)
-	for a.Fail(mayMigrate(v)); a.More(); {
-		if !a.Flag("slotsrange") && !a.Flag("slotsrange\x00") { // valkey-cli 9.1.0 sends the end of its C string too
-			return command.ErrSyntax
+// export is one group of arguments of CLUSTER MIGRATESLOTS.
+type export struct {
+	ranges migration.Ranges
+	target string
+}
+
+func parseExports(s *slots.Service, c *command.Ctx) (exports []export, err error) {
+	v := s.View()
+	leaving := s.Moving(migration.Exported)
+	named := new(hashslot.SlotSet)
+	a := c.Args(2)
+	for a.More() {
+		// valkey-cli 9.1.0 sends the end of its C string too.
+		if !a.Flag("slotsrange") && !a.Flag("slotsrange\x00") {
+			return nil, command.ErrSyntax
 		}
 		ranges, owner := parseRanges(c, &a, v)
 		set := ranges.Set()
-		switch slot, taken := set.Intersect(busy).First(); {
+		busySlot, busy := set.Intersect(leaving).First()
+		switch {
 		case owner != v.Myself:
 			a.Fail(errorf("Slots are not served by this node."))
-		case taken:
-			a.Fail(errorf("I am already migrating slot %d.", slot))
+		case busy:
+			a.Fail(errorf("I am already migrating slot %d.", busySlot))
 		case set.Overlaps(named):
 			a.Fail(errorf("Slot ranges in migrations overlap"))
 		}
-		moves, named = append(moves, move{ranges, parseTarget(&a, v)}), named.Union(set)
+		named = named.Union(set)
+		exports = append(exports, export{ranges, parseTarget(&a, v)})
 	}
-	if a.Err() != nil {
-		return a.Err()
+	return exports, a.Err()
+}
+
+// migrateSlots is CLUSTER MIGRATESLOTS SLOTSRANGE first last [first last ...] NODE id [SLOTSRANGE ...].
+// Its OK says only that the jobs have begun.
+func migrateSlots(s *slots.Service, c *command.Ctx) error {
+	if err := migration.CheckReady(s.View()); err != nil {
+		return asReply(err)
 	}
+	exports, err := parseExports(s, c)
+	if err != nil {
+		return err
+	}
+
 	s.Step(exec.WorkerOf(c), func(m *migration.Machine) {
-		for _, mv := range slices.Backward(moves) { // GETSLOTMIGRATIONS lists the newest first
-			m.Logf(logs.Notice, "Slot migration initiated through CLUSTER MIGRATESLOTS command: %s (user request from '%s')",
-				m.Export(rng.Hex(migration.NameLength), mv.to, mv.ranges), exec.SessionOf(c).Brief())
+		for _, x := range slices.Backward(exports) { // GETSLOTMIGRATIONS lists the newest first
+			job := m.Export(rng.Hex(migration.NameLength), x.target, x.ranges)
+			m.Logf(logs.Notice,
+				"Slot migration initiated through CLUSTER MIGRATESLOTS command: %s (user request from '%s')",
+				job, exec.SessionOf(c).Brief())
 		}
 	})
 	c.W.OK()
@@ -138,28 +164,31 @@ func listMigrations(s *slots.Service, c *command.Ctx) error {
 	return nil
 }
 
+// writeJob describes j. now is the present time on its clock.
 func writeJob(c *command.Ctx, j *migration.Job, now time.Duration) {
-	mark, fields := c.W.Mark(), 0
-	text := func(name, value string) { fields++; c.W.BulkString(name); c.W.BulkString(value) }
-	number := func(name string, value int64) { fields++; c.W.BulkString(name); c.W.Int(value) }
-	unixTime := func(name string, at time.Duration) { number(name, (c.Now()-(now-at).Milliseconds())/1000) }
-	text("name", j.Name)
+	unixSeconds := func(at time.Duration) int64 {
+		age := now - at
+		return time.UnixMilli(c.Now() - age.Milliseconds()).Unix()
+	}
+	operation := "IMPORT"
 	if j.Export {
-		text("operation", "EXPORT")
-	} else {
-		text("operation", "IMPORT")
+		operation = "EXPORT"
 	}
-	text("slot_ranges", j.Ranges.String())
+
+	f := beginFields(c.W)
+	f.key("name").BulkString(j.Name)
+	f.key("operation").BulkString(operation)
+	f.key("slot_ranges").BulkString(j.Ranges.String())
 	if j.Source != "" {
-		text("target_node", j.Target)
-		text("source_node", j.Source)
+		f.key("target_node").BulkString(j.Target)
+		f.key("source_node").BulkString(j.Source)
 	}
-	unixTime("create_time", j.Created)
-	unixTime("last_update_time", j.Updated)
-	unixTime("last_ack_time", j.Acked)
-	text("state", string(j.State))
-	text("message", j.Message)
-	number("cow_size", 0) // nothing forks
-	number("remaining_repl_size", j.Backlog)
-	c.W.PatchMap(mark, fields)
+	f.key("create_time").Int(unixSeconds(j.Created))
+	f.key("last_update_time").Int(unixSeconds(j.Updated))
+	f.key("last_ack_time").Int(unixSeconds(j.Acked))
+	f.key("state").BulkString(string(j.State))
+	f.key("message").BulkString(j.Message)
+	f.key("cow_size").Int(0) // nothing forks
+	f.key("remaining_repl_size").Int(j.Backlog)
+	f.end()
 }

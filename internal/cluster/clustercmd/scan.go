@@ -8,6 +8,7 @@ import (
 
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/cluster/slots"
+	"sigrun/internal/cluster/topology"
 	"sigrun/internal/command"
 	"sigrun/internal/ds/dict"
 	"sigrun/internal/storage/value"
@@ -17,27 +18,34 @@ import (
 // route the cursor like a key. The position counts only on a server with that fingerprint. Any
 // other starts the slot again.
 
-// anySlot stands for a missing option SLOT, or a pattern that matches keys in several slots.
-const anySlot = -1
+const (
+	// anySlot stands for a missing option SLOT, or a pattern that matches keys in several slots.
+	anySlot = -1
+	// endOfScan is the slot of the cursor "0", with which a scan ends.
+	endOfScan = hashslot.Slots
 
-// scanner makes cursors.
-type scanner struct{ tags func() []string }
+	defaultScanCount = 10
+)
 
-func newScanner() scanner { return scanner{sync.OnceValue(shortestTags)} }
+// slotTags returns a hash tag for each slot. It computes them when it is first called.
+var slotTags = sync.OnceValue(shortestTags)
 
 // shortestTags returns the first of the shortest alphanumeric strings that hash to each slot.
 func shortestTags() []string {
 	const digits = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 	tags := make([]string, hashslot.Slots)
-	var buf [3]byte
-	for n, missing := 1, len(tags); missing > 0; n++ {
-		i := len(buf)
+	missing := len(tags)
+	var buf [3]byte // three characters reach all slots
+	for n := 1; missing > 0; n++ {
+		// Bijective numeration makes the n-th string, in the order of length and then of digits.
+		start := len(buf)
 		for rest := n; rest > 0; rest = (rest - 1) / len(digits) {
-			i--
-			buf[i] = digits[(rest-1)%len(digits)]
+			start--
+			buf[start] = digits[(rest-1)%len(digits)]
 		}
-		if slot := hashslot.Slot(buf[i:]); tags[slot] == "" {
-			tags[slot], missing = string(buf[i:]), missing-1
+		if slot := hashslot.Slot(buf[start:]); tags[slot] == "" {
+			tags[slot] = string(buf[start:])
+			missing--
 		}
 	}
 	return tags
@@ -45,100 +53,132 @@ func shortestTags() []string {
 
 // fingerprint stands for the order of keys in this process, which depends on hash-seed.
 func fingerprint() string {
+	const bitsPerChar = 6
 	var text [6]byte
 	h := dict.Hash([]byte("clusterscan"))
 	for i := range text {
-		text[i] = '0' + byte(h>>(6*i)&63)
+		text[i] = '0' + byte(h%(1<<bitsPerChar))
+		h >>= bitsPerChar
 	}
 	return string(text[:])
 }
 
-// cursor returns the cursor for a position in a slot, or "0" beyond the last slot.
-func (sc scanner) cursor(slot int, position uint64) string {
+// formatCursor returns the cursor for a position in a slot.
+func formatCursor(slot int, position uint64) string {
 	switch {
-	case slot == hashslot.Slots:
+	case slot == endOfScan:
 		return "0"
 	case position == 0:
-		return "0-{" + sc.tags()[slot] + "}-0"
+		return "0-{" + slotTags()[slot] + "}-0"
 	}
-	return fmt.Sprintf("%s-{%s}-%d", fingerprint(), sc.tags()[slot], position)
+	return fmt.Sprintf("%s-{%s}-%d", fingerprint(), slotTags()[slot], position)
 }
 
 // scanRequest is the arguments of CLUSTERSCAN.
 type scanRequest struct {
 	command.Scan
-	class          string
-	slot           int // of the cursor; anySlot for "0"
-	only, matching int // the slots of SLOT and of MATCH
+	typeName    string // "" for any
+	cursorSlot  int    // anySlot for "0"
+	optionSlot  int    // of SLOT
+	patternSlot int    // of MATCH
 }
 
 func parseScan(c *command.Ctx) (r scanRequest, err error) {
-	r = scanRequest{Scan: command.Scan{Count: 10}, slot: anySlot, only: anySlot, matching: anySlot}
+	r = scanRequest{cursorSlot: anySlot, optionSlot: anySlot, patternSlot: anySlot}
+	r.Count = defaultScanCount
 	a := c.Args(2)
 	for a.More() {
 		switch {
 		case a.Option("type"):
-			r.class = a.TypeName()
+			r.typeName = a.TypeName()
 		case !a.Option("slot"):
 			a.ScanOption(&r.Scan)
-		case r.only != anySlot:
+		case r.optionSlot != anySlot:
 			a.Fail(errorf("SLOT option can only be specified once"))
 		default:
-			r.only = a.Slot()
+			r.optionSlot = a.Slot()
 		}
 	}
-	if slot, ok := hashslot.PatternSlot(r.Pattern); ok && r.Pattern != nil {
-		r.matching = slot
-	}
-	if a.Err() != nil || string(c.Arg(1)) == "0" {
+	if a.Err() != nil {
 		return r, a.Err()
 	}
-	from, rest, _ := strings.Cut(string(c.Arg(1)), "-")
-	tag, position, _ := strings.Cut(rest, "-")
-	if r.Cursor, err = strconv.ParseUint(position, 10, 64); err != nil {
-		return r, errorf("Invalid cursor")
+	if slot, ok := hashslot.PatternSlot(r.Pattern); ok && r.Pattern != nil {
+		r.patternSlot = slot
 	}
-	r.slot = hashslot.Slot([]byte(tag))
-	if r.only != anySlot && r.only != r.slot {
-		return r, errorf("Cursor slot mismatch with SLOT argument")
-	}
-	if from != fingerprint() {
-		r.Cursor = 0
-	}
-	return r, nil
+	err = r.parseCursor(string(c.Arg(1)))
+	return r, err
 }
 
-// scan is CLUSTERSCAN cursor [MATCH pattern] [COUNT n] [TYPE name] [SLOT slot].
-func (sc scanner) scan(s *slots.Service, c *command.Ctx) error {
+func (r *scanRequest) parseCursor(cursor string) error {
+	if cursor == "0" {
+		return nil
+	}
+	origin, rest, _ := strings.Cut(cursor, "-")
+	tag, positionText, _ := strings.Cut(rest, "-")
+	position, err := strconv.ParseUint(positionText, 10, 64)
+	if err != nil {
+		return errorf("Invalid cursor")
+	}
+
+	r.cursorSlot = hashslot.Slot([]byte(tag))
+	if r.optionSlot != anySlot && r.optionSlot != r.cursorSlot {
+		return errorf("Cursor slot mismatch with SLOT argument")
+	}
+	if origin == fingerprint() {
+		r.Cursor = position
+	}
+	return nil
+}
+
+// clusterScan is CLUSTERSCAN cursor [MATCH pattern] [COUNT n] [TYPE name] [SLOT slot].
+func clusterScan(s *slots.Service, c *command.Ctx) error {
 	r, err := parseScan(c)
 	if err != nil {
 		return err
 	}
-	var keys [][]byte
-	next, position := hashslot.Slots, uint64(0)
-	switch wanted := max(r.only, r.matching); {
-	case r.only != r.matching && min(r.only, r.matching) != anySlot: // no key is in both
-	case r.slot == anySlot || r.slot < wanted:
-		next = max(wanted, 0)
-	case wanted == anySlot || wanted == r.slot:
-		last, v := r.slot, s.View()
-		for wanted == anySlot && last+1 < hashslot.Slots && v.Owner(last+1) == v.Owner(r.slot) {
-			last++
-		}
-		next, position = c.Tx.HashSlots().ScanRange(r.slot, last, r.Cursor, r.Count, func(o value.Object) {
-			if r.Matches(o.Rec.Key()) && (r.class == "" || r.class == o.TypeName()) && !c.Tx.Expiry().Hides(o) {
-				keys = append(keys, o.Rec.Key())
-			}
-		})
-		if wanted != anySlot && next > last {
-			next = hashslot.Slots
-		}
-	}
+	keys, cursor := r.run(c, s.View())
+
 	c.W.Array(2)
-	c.W.BulkString(sc.cursor(next, position))
+	c.W.BulkString(cursor)
 	c.W.Array(len(keys))
 	for _, key := range keys {
 		c.W.Bulk(key)
 	}
 	return nil
+}
+
+// run returns the next keys and the next cursor. The keys point into the keyspace.
+func (r *scanRequest) run(c *command.Ctx, v *topology.View) (keys [][]byte, cursor string) {
+	only := max(r.optionSlot, r.patternSlot) // the one slot to scan, or anySlot
+	contradicts := r.optionSlot != anySlot && r.patternSlot != anySlot && r.optionSlot != r.patternSlot
+	switch {
+	case contradicts, only != anySlot && r.cursorSlot > only:
+		return nil, formatCursor(endOfScan, 0)
+	case r.cursorSlot == anySlot, r.cursorSlot < only: // send the client to the owner of the first slot
+		return nil, formatCursor(max(only, 0), 0)
+	}
+
+	last := r.cursorSlot
+	if only == anySlot {
+		last = endOfRange(v, r.cursorSlot)
+	}
+	next, position := c.Tx.HashSlots().ScanRange(r.cursorSlot, last, r.Cursor, r.Count, func(o value.Object) {
+		matches := r.Matches(o.Rec.Key()) && (r.typeName == "" || r.typeName == o.TypeName())
+		if matches && !c.Tx.Expiry().Hides(o) {
+			keys = append(keys, o.Rec.Key())
+		}
+	})
+	if only != anySlot && next > last {
+		next = endOfScan
+	}
+	return keys, formatCursor(next, position)
+}
+
+// endOfRange returns the last slot up to which all from first on have the same owner.
+func endOfRange(v *topology.View, first int) int {
+	last := first
+	for last+1 < hashslot.Slots && v.Owner(last+1) == v.Owner(first) {
+		last++
+	}
+	return last
 }

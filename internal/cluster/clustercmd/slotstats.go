@@ -2,8 +2,8 @@ package clustercmd
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
+	"time"
 
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/base/num"
@@ -17,20 +17,25 @@ type metric struct {
 	of   func(slot int) int64
 }
 
+// metricsOf returns the metrics that the server has. All but the first need cluster-slot-stats-enabled.
 func metricsOf(s *slots.Service, c *command.Ctx) []metric {
 	all := []metric{{"key-count", func(slot int) int64 { return int64(c.Tx.HashSlots().Total(slot)) }}}
-	if use := s.Engine.Stats.Slots(); use != nil {
-		all = append(all,
-			metric{"cpu-usec", func(slot int) int64 { return use[slot].Nanos.Load() / 1000 }},
-			metric{"network-bytes-in", func(slot int) int64 { return use[slot].BytesIn.Load() }},
-			metric{"network-bytes-out", func(slot int) int64 { return use[slot].BytesOut.Load() }})
+	use := s.Engine.Stats.Slots()
+	if use == nil {
+		return all
 	}
-	return all
+	return append(all,
+		metric{"cpu-usec", func(slot int) int64 { return time.Duration(use[slot].Nanos.Load()).Microseconds() }},
+		metric{"network-bytes-in", func(slot int) int64 { return use[slot].BytesIn.Load() }},
+		metric{"network-bytes-out", func(slot int) int64 { return use[slot].BytesOut.Load() }},
+	)
 }
 
 // slotStats is CLUSTER SLOT-STATS SLOTSRANGE first last | ORDERBY metric [LIMIT n] [ASC | DESC].
 func slotStats(s *slots.Service, c *command.Ctx) error {
-	a, metrics, own := c.Args(2), metricsOf(s, c), s.View().ShardSlots()
+	metrics := metricsOf(s, c)
+	own := s.View().ShardSlots()
+	a := c.Args(2)
 	var chosen []int
 	switch {
 	case len(c.Argv) == 5 && a.Flag("slotsrange"):
@@ -43,6 +48,7 @@ func slotStats(s *slots.Service, c *command.Ctx) error {
 	if a.Err() != nil {
 		return a.Err()
 	}
+
 	c.W.Array(len(chosen))
 	for _, slot := range chosen {
 		c.W.Array(2)
@@ -56,8 +62,10 @@ func slotStats(s *slots.Service, c *command.Ctx) error {
 	return nil
 }
 
+// inRange reads first and last, and returns the own slots between them.
 func inRange(a *command.Args, own *hashslot.SlotSet) (chosen []int) {
-	first, last := a.Slot(), a.Slot()
+	first := a.Slot()
+	last := a.Slot()
 	if first > last {
 		a.Fail(errorf("Start slot number %d is greater than end slot number %d", first, last))
 	}
@@ -69,42 +77,56 @@ func inRange(a *command.Args, own *hashslot.SlotSet) (chosen []int) {
 	return chosen
 }
 
+// inOrder reads the arguments of ORDERBY, and returns the own slots that they select.
 func inOrder(a *command.Args, own *hashslot.SlotSet, metrics []metric) []int {
 	by := slices.IndexFunc(metrics, func(m metric) bool { return a.Flag(m.name) })
 	if by < 0 {
 		a.Fail(errorf("Unrecognized sort metric for ORDERBY."))
 	}
-	limit, sign := int64(hashslot.Slots), -1
-	for limits, orders := 0, 0; a.More(); {
-		switch {
-		case a.Option("limit"):
-			var ok bool
-			if limit, ok = num.ParseInt(a.Next()); !ok || limit < 1 || limit > hashslot.Slots {
-				a.Fail(errorf("Limit has to lie in between 1 and 16384 (maximum number of slots)."))
-			}
-			limits++
-		case a.Flag("asc"):
-			sign, orders = 1, orders+1
-		case a.Flag("desc"):
-			orders++
-		default:
-			a.Fail(command.ErrSyntax)
-		}
-		if limits > 1 || orders > 1 {
-			a.Fail(errorf("Multiple filters of the same type are disallowed."))
-		}
-	}
+	limit, ascending := parseOrder(a)
 	if a.Err() != nil {
 		return nil
 	}
-	chosen, values := slices.Collect(own.All()), make([]int64, hashslot.Slots)
+
+	chosen := slices.Collect(own.All())
+	values := make([]int64, hashslot.Slots)
 	for _, slot := range chosen {
 		values[slot] = metrics[by].of(slot)
 	}
-	slices.SortFunc(chosen, func(x, y int) int { return cmp.Or(sign*cmp.Compare(values[x], values[y]), x-y) })
-	return chosen[:min(int(limit), len(chosen))]
+	slices.SortFunc(chosen, func(x, y int) int {
+		order := cmp.Compare(values[x], values[y])
+		if !ascending {
+			order = -order
+		}
+		return cmp.Or(order, x-y) // equal slots are in ascending order either way
+	})
+	return chosen[:min(limit, len(chosen))]
 }
 
-func errorf(format string, args ...any) error {
-	return command.ReplyError("ERR " + fmt.Sprintf(format, args...))
+// parseOrder reads [LIMIT n] [ASC | DESC].
+func parseOrder(a *command.Args) (limit int, ascending bool) {
+	limit = hashslot.Slots
+	limits, directions := 0, 0
+	for a.More() {
+		switch {
+		case a.Option("limit"):
+			n, ok := num.ParseInt(a.Next())
+			if !ok || n < 1 || n > hashslot.Slots {
+				a.Fail(errorf("Limit has to lie in between 1 and 16384 (maximum number of slots)."))
+			}
+			limit = int(n)
+			limits++
+		case a.Flag("asc"):
+			ascending = true
+			directions++
+		case a.Flag("desc"):
+			directions++
+		default:
+			a.Fail(command.ErrSyntax)
+		}
+		if limits > 1 || directions > 1 {
+			a.Fail(errorf("Multiple filters of the same type are disallowed."))
+		}
+	}
+	return limit, ascending
 }

@@ -45,62 +45,73 @@ func parseName(a *command.Args) string {
 	return string(name)
 }
 
-// announcement is ESTABLISH [SOURCE id] NAME name SLOTSRANGE first last [first last ...], in any order.
-type announcement struct {
+// importRequest is ESTABLISH [SOURCE id] NAME name SLOTSRANGE first last [first last ...], in any order.
+type importRequest struct {
 	source, name string
 	ranges       migration.Ranges
 }
 
-// parseAnnouncement checks the source and the slots against v, unless that is nil.
-func parseAnnouncement(c *command.Ctx, v *topology.View) (an announcement, err error) {
+// parseEstablish checks the source and the slots against v, unless that is nil.
+func parseEstablish(c *command.Ctx, v *topology.View) (req importRequest, err error) {
 	a := c.Args(3)
 	for a.More() {
 		switch {
-		case an.source == "" && a.Option("source"):
-			an.source = parseName(&a)
-			if v != nil && v.Nodes[an.source] == nil {
-				a.Fail(errorf("Target node does not know the source node"))
-			} else if v != nil && an.source == v.Myself.ID {
-				a.Fail(errorf("Source node is target node itself"))
+		case req.source == "" && a.Option("source"):
+			req.source = parseName(&a)
+			if v != nil {
+				a.Fail(checkSource(v, req.source))
 			}
-		case an.name == "" && a.Option("name"):
-			an.name = parseName(&a)
-		case an.ranges == nil && a.Flag("slotsrange"):
-			an.ranges, _ = parseRanges(c, &a, v)
+		case req.name == "" && a.Option("name"):
+			req.name = parseName(&a)
+		case req.ranges == nil && a.Flag("slotsrange"):
+			req.ranges, _ = parseRanges(c, &a, v)
 		default:
 			a.Fail(command.ErrSyntax)
 		}
 	}
-	if an.name == "" || an.ranges == nil || v != nil && an.source == "" {
+
+	lacksSource := v != nil && req.source == ""
+	if lacksSource || req.name == "" || req.ranges == nil {
 		a.Fail(command.ErrSyntax)
 	}
-	return an, a.Err()
+	return req, a.Err()
 }
 
-func establish(s *slots.Service, c *command.Ctx) error {
-	if err := mayMigrate(s.View()); err != nil {
-		return err
+func checkSource(v *topology.View, id string) error {
+	switch v.Nodes[id] {
+	case nil:
+		return errorf("Target node does not know the source node")
+	case v.Myself:
+		return errorf("Source node is target node itself")
 	}
-	an, err := parseAnnouncement(c, s.View())
+	return nil
+}
+
+// establish is ESTABLISH from a source. Its connection belongs to the import from then on.
+func establish(s *slots.Service, c *command.Ctx) error {
+	if err := migration.CheckReady(s.View()); err != nil {
+		return asReply(err)
+	}
+	req, err := parseEstablish(c, s.View())
 	if err != nil {
 		return err
 	}
-	if err := s.CheckImport(an.source, an.ranges.Set()); err != nil {
+	if err := s.CheckImport(req.source, req.ranges.Set()); err != nil {
 		return asReply(err)
 	}
 	from := exec.SessionOf(c)
 	if c.Nested() || from.Link != nil || from.Is(session.Muted) {
 		return errorf("A slot migration needs a connection of its own")
 	}
-	s.Import(exec.WorkerOf(c), from, an.name, an.source, an.ranges)
+	s.Import(exec.WorkerOf(c), from, req.name, req.source, req.ranges)
 	return nil
 }
 
 // track is ESTABLISH from the primary or the AOF. The owners may have changed since then.
 func track(s *slots.Service, c *command.Ctx) error {
-	an, err := parseAnnouncement(c, nil)
+	req, err := parseEstablish(c, nil)
 	if err == nil {
-		s.Step(exec.WorkerOf(c), func(m *migration.Machine) { m.Track(an.name, an.ranges) })
+		s.Step(exec.WorkerOf(c), func(m *migration.Machine) { m.Track(req.name, req.ranges) })
 	}
 	return err
 }
@@ -122,8 +133,10 @@ func finish(s *slots.Service, c *command.Ctx) error {
 			a.Fail(command.ErrSyntax)
 		}
 	}
+
+	validResult := result == migration.Success || result == migration.Failed
 	switch {
-	case a.Err() != nil || name == "" || result != migration.Success && result != migration.Failed:
+	case a.Err() != nil || name == "" || !validResult:
 		return command.ErrSyntax
 	case !exec.SessionOf(c).Is(session.Internal):
 		return errorf("No such slot migration job")

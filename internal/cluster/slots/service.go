@@ -155,11 +155,6 @@ func (s *Service) ResetStats() {
 	s.exported.Store(0)
 }
 
-// Migrations reports whether atomic migrations are under way. The caller holds a gate.
-func (s *Service) Migrations() (importing, exporting bool) {
-	return !s.Moving(migration.Hidden).Empty(), !s.Moving(migration.Exported).Empty()
-}
-
 // Moving is migration.Machine.Slots. The caller holds a gate.
 func (s *Service) Moving(match func(*migration.Job) bool) *hashslot.SlotSet {
 	return s.stepper.Machine.Slots(match)
