@@ -16,7 +16,14 @@ import (
 	"sigrun/internal/testkit"
 )
 
-var packets = flag.Int("packets", 100_000, "how many packets TestHostilePackets sends")
+var packets = flag.Int("packets", defaultPackets(), "how many packets TestHostilePackets sends")
+
+func defaultPackets() int {
+	if testkit.All() {
+		return 100_000
+	}
+	return 30_000
+}
 
 // source makes random input about a few nodes and slots, so that it often collides.
 type source struct{ *rng.Source }

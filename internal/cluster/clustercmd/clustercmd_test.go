@@ -1,4 +1,4 @@
-package clustercmd
+package clustercmd_test
 
 import (
 	"regexp"
@@ -7,54 +7,93 @@ import (
 	"testing"
 
 	"sigrun/internal/testkit"
+	"sigrun/internal/testkit/scripttest"
+	"sigrun/test/harness"
 )
+
+// The commands that need several nodes are compared with Valkey in test/e2e/cluster.
+
+func TestStandalone(t *testing.T) { scripttest.Run(t, "testdata/standalone/*.txt") }
 
 var nodeID = regexp.MustCompile("[0-9a-f]{40}")
 
-// compare sends commands, separated by semicolons, to both servers in both protocols.
-func compare(t *testing.T, peer, ours *testkit.Server, commands string) {
-	for proto := 2; proto <= 3; proto++ {
-		p, o := peer.Dial(t), ours.Dial(t)
-		want, _ := p.Hello(proto).Get("mode")
-		if got, _ := o.Hello(proto).Get("mode"); got.Text != want.Text {
-			t.Errorf("HELLO has the mode %s, want %s", got, want)
-		}
-		for line := range strings.SplitSeq(commands, ";") {
-			args, err := testkit.SplitArgs(strings.TrimSpace(line))
-			testkit.NoError(t, err)
-			ask := func(c *testkit.Client) string { return nodeID.ReplaceAllString(string(c.Do(args...).Raw), "ID") }
-			if got, want := ask(o), ask(p); got != want {
-				t.Errorf("%s: got %q, want %q", line, got, want)
-			}
-		}
-	}
+var randomIDs = scripttest.Rule{
+	Commands: "CLUSTER",
+	Why:      "Each node draws its IDs.",
+	Same: func(_ []string, peer, ours testkit.Reply) bool {
+		return nodeID.ReplaceAllString(testkit.Show(peer), "ID") == nodeID.ReplaceAllString(testkit.Show(ours), "ID")
+	},
 }
 
-const questions = `readonly; readwrite; asking; cluster; cluster nope; cluster info; info cluster cluster_info;
-	cluster keyslot 123456789; cluster keyslot ""; cluster keyslot x{a}{b}; cluster keyslot {}{a}; cluster keyslot }{a;
-	cluster keyslot {{a}}; cluster keyslot "\xff\x80"; cluster myid; cluster myshardid; cluster nodes; cluster shards;
-	cluster slots; cluster links; cluster getslotmigrations; cluster slot-stats slotsrange 0 1; cluster replicas x;
-	cluster count-failure-reports x; cluster countkeysinslot 16383; cluster countkeysinslot 16384;
-	cluster countkeysinslot x; cluster getkeysinslot 1 1; cluster getkeysinslot 1 -1; cluster getkeysinslot 1 x;
-	set a 1; mget a b; mget {a}1 {a}2; spublish a b; publish a b; dbsize; select 1; select 0; swapdb 0 0;
-	multi; get a; exec; eval "return redis.call('get','a')" 0; eval "return 1" 1 a; eval "#!lua flags=no-cluster\nreturn 1" 0`
+func TestSingleNode(t *testing.T) {
+	args := harness.Options(t,
+		"cluster-enabled yes",
+		"cluster-port "+strconv.Itoa(testkit.FreePort(t)),
+		"cluster-announce-port 7000",
+		"cluster-announce-bus-port 17000",
+	)
+	scripttest.Suite{Args: args, Rules: []scripttest.Rule{randomIDs}}.Run(t, "testdata/node/*.txt")
+}
 
-func TestStandalone(t *testing.T) {
-	ours := testkit.StartSigrun(t)
-	compare(t, testkit.StartPeer(t), ours, questions+"; cluster help; cluster addslots 1; cluster reset; clusterscan 0")
-	c := ours.Dial(t)
+func TestReadOnlyIsAFlagOfTheClient(t *testing.T) {
+	n := harness.Sigrun.Start(t)
 	for _, step := range [][2]string{{"READONLY", "r"}, {"READWRITE", "N"}, {"READONLY", "r"}, {"RESET", "N"}} {
-		c.MustDo(step[0])
-		if info := c.MustDo("CLIENT", "INFO").Text; !strings.Contains(info, " flags="+step[1]+" ") {
+		n.Do(step[0])
+		if info := n.Do("CLIENT", "INFO").Text; !strings.Contains(info, " flags="+step[1]+" ") {
 			t.Errorf("after %s: %s", step[0], info)
 		}
 	}
 }
 
-func TestNodeWithoutSlots(t *testing.T) {
-	args := func() []string {
-		return []string{"--cluster-enabled", "yes", "--cluster-announce-port", "7000", "--cluster-announce-bus-port", "17000",
-			"--cluster-port", strconv.Itoa(testkit.FreePort(t))}
+// With SIGRUN_TESTS=all, Valkey has to pass this too.
+func TestKeysInSlots(t *testing.T) {
+	t.Parallel()
+	for _, kind := range []harness.Kind{harness.Sigrun, harness.Valkey} {
+		t.Run(kind.Name, func(t *testing.T) {
+			n := harness.StartCluster(t, 1, kind).Nodes[0]
+			if mode, _ := n.Do("HELLO").Get("mode"); mode.Text != "cluster" {
+				t.Errorf("HELLO has the mode %s", mode)
+			}
+			for i := range 50 {
+				n.Run("SET key:%d v", i)
+				n.Run("SADD {b}%d v", i) // in slot 3300, which no other key has
+			}
+			checkScans(t, n)
+
+			n.Expect(":50\r\n", "CLUSTER", "COUNTKEYSINSLOT", "3300")
+			n.Expect("*7\r\n", "CLUSTER", "GETKEYSINSLOT", "3300", "7")
+			fullest := testkit.Show(n.Run("CLUSTER SLOT-STATS ORDERBY key-count LIMIT 1"))
+			if want := `*[*[:3300 *["key-count" :50]]]`; fullest != want {
+				t.Errorf("the fullest slot is %s, want %s", fullest, want)
+			}
+			n.Expect("-ERR DB must be empty", "CLUSTER", "FLUSHSLOTS")
+			n.Expect("-ERR CLUSTER RESET can't", "CLUSTER", "RESET")
+			n.Run("CLUSTER FLUSHSLOT 3300")
+			n.Expect(":50\r\n", "DBSIZE")
+		})
 	}
-	compare(t, testkit.StartPeer(t, args()...), testkit.StartSigrun(t, args()...), questions+"; ssubscribe a")
+}
+
+func checkScans(t *testing.T, n *harness.Node) {
+	for options, want := range map[string]int{
+		"":                     100,
+		"TYPE set":             50,
+		"MATCH key:1*":         11,
+		"MATCH {b}1*":          11,
+		"SLOT 3300 COUNT 1":    50,
+		"SLOT 1 MATCH {b}*":    0,
+		"SLOT 3300 MATCH {b}7": 1,
+	} {
+		seen := map[string]bool{}
+		for cursor, more := "0", true; more; more = cursor != "0" {
+			reply := n.Run("CLUSTERSCAN %s %s", cursor, options)
+			cursor = reply.Elems[0].Text
+			for _, key := range reply.Elems[1].Texts() {
+				seen[key] = true
+			}
+		}
+		if len(seen) != want {
+			t.Errorf("CLUSTERSCAN with %q finds %d keys, want %d", options, len(seen), want)
+		}
+	}
 }

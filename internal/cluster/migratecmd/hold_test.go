@@ -12,14 +12,14 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// follower stands for a search index.
-type follower struct {
+// fakeIndex stands for a search index.
+type fakeIndex struct {
 	keyspace.Indexer
 	changed func()
 }
 
-func (follower) Covers(int, []byte) bool    { return true }
-func (f follower) Changed(keyspace.Changes) { f.changed() }
+func (fakeIndex) Covers(int, []byte) bool    { return true }
+func (f fakeIndex) Changed(keyspace.Changes) { f.changed() }
 
 // A query that finds the slot released trusts the index. So that must have dropped the key by then.
 func TestSlotIsHeldUntilIndexesHaveDroppedTheKey(t *testing.T) {
@@ -43,7 +43,7 @@ func TestSlotIsHeldUntilIndexesHaveDroppedTheKey(t *testing.T) {
 			s := r.Connect()
 			r.Run(s, "SET k v")
 			r.Tx.LockAll()
-			r.Tx.Global().SetIndexer(follower{changed: func() { steps = append(steps, "indexed") }})
+			r.Tx.Global().SetIndexer(fakeIndex{changed: func() { steps = append(steps, "indexed") }})
 			r.Tx.Unlock()
 
 			line := fmt.Sprintf("MIGRATE 127.0.0.1 %d k 0 60000 REPLACE", target.Port)

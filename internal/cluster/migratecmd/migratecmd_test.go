@@ -2,19 +2,22 @@ package migratecmd_test
 
 import (
 	"bufio"
+	"encoding/binary"
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"sigrun/internal/testkit"
+	"sigrun/internal/testkit/scripttest"
 )
 
-// conversation is what is said to the source; TARGET stands for the host and the port
-// of a server that wants the password "sec".
+// conversation is the commands for the source. TARGET stands for the host and the port of a
+// server that wants the password "sec".
 const conversation = `SET a 1
 SET b 2 PX 1000000
 RPUSH l x y
@@ -56,6 +59,8 @@ EXISTS a
 EXEC
 DBSIZE`
 
+func TestScripts(t *testing.T) { scripttest.Run(t, "testdata/*.txt") }
+
 // TestLikeValkey has a real server and ours send the same keys, and compares their
 // replies and what the targets then hold.
 func TestLikeValkey(t *testing.T) {
@@ -84,7 +89,7 @@ func TestLikeValkey(t *testing.T) {
 	}
 }
 
-// target is a server of the test's own: it hands over requests and sends what it is told.
+// target is a fake server. The test reads its requests and writes its replies.
 type target struct {
 	t    *testing.T
 	l    net.Listener
@@ -144,11 +149,11 @@ func (f *target) migrate(c *testkit.Client, key string, timeout time.Duration) {
 	f.t.Helper()
 	host, port, err := net.SplitHostPort(f.l.Addr().String())
 	testkit.NoError(f.t, err)
-	testkit.NoError(f.t, c.SendRaw([]byte(fmt.Sprintf("MIGRATE %s %s %s 0 %d\r\n", host, port, key, timeout.Milliseconds()))))
+	c.Send("MIGRATE", host, port, key, "0", fmt.Sprint(timeout.Milliseconds()))
 }
 
-// TestOthersGoOn: while a target takes its time all other clients are served, and
-// what they change is sent again.
+// TestOthersGoOn checks that other clients are served while a target takes its time, and that what
+// they change is sent again.
 func TestOthersGoOn(t *testing.T) {
 	source := testkit.StartSigrun(t, "--io-threads", "1")
 	f, c, other := newTarget(t), source.Dial(t), source.Dial(t)
@@ -183,7 +188,69 @@ func TestOthersGoOn(t *testing.T) {
 	}
 }
 
-// TestDeadTarget: what a target does not answer for stays.
+// TestOnlyAnOKDeletesTheKey answers SELECT and RESTORE in ways that must leave the key here.
+func TestOnlyAnOKDeletesTheKey(t *testing.T) {
+	const refused, unreadable = "ERR Target instance replied with error: ", "IOERR error or timeout reading"
+	c := testkit.StartSigrun(t).Dial(t)
+	c.MustDo("SET", "k", "v")
+	for _, test := range []struct{ replies, want string }{
+		{"+OK\r\n-BUSYKEY exists\r\n", refused + "BUSYKEY exists"},
+		{"-ERR no such database\r\n+OK\r\n", refused + "ERR no such database"},
+		{"+OK\r\n:1\r\n", unreadable},
+		{"+OK\r\n+" + strings.Repeat("x", 24<<10) + "\r\n", unreadable},
+	} {
+		f := newTarget(t)
+		f.migrate(c, "k", time.Minute)
+		f.accept()
+		f.next()
+		f.next()
+		_, _ = io.WriteString(f.conn, test.replies) // the source may hang up before the end
+
+		reply, err := c.Receive()
+		if err != nil || !strings.HasPrefix(reply.Text, test.want) || c.MustDo("EXISTS", "k").Int() != 1 {
+			t.Errorf("after %.40q: got %v and %v, or the key is gone", test.replies, reply, err)
+		}
+	}
+}
+
+// TestOlderVersionsAreTriedInTurn has a target that reads only RDB version 10, as Redis 7.0 does.
+func TestOlderVersionsAreTriedInTurn(t *testing.T) {
+	source := testkit.StartSigrun(t)
+	f, c := newTarget(t), source.Dial(t)
+	c.MustDo("MSET", "first", "v", "second", "v")
+
+	// versionsUntilStored plays the target for one key. A payload ends with its version and a checksum.
+	versionsUntilStored := func() (versions []uint16) {
+		for {
+			payload := []byte(f.next()[3])
+			version := binary.LittleEndian.Uint16(payload[len(payload)-10:])
+			versions = append(versions, version)
+			if version <= 10 {
+				f.say("+OK\r\n")
+				return versions
+			}
+			f.say("-ERR DUMP payload version or checksum are wrong\r\n")
+		}
+	}
+	for _, test := range []struct {
+		key  string
+		want []uint16
+	}{{"first", []uint16{80, 12, 11, 10}}, {"second", []uint16{10}}} {
+		f.migrate(c, test.key, time.Minute)
+		if f.conn == nil {
+			f.accept()
+			f.next()
+			f.say("+OK\r\n") // to SELECT
+		}
+		got := versionsUntilStored()
+		if reply, err := c.Receive(); err != nil || !reply.IsOK() || !slices.Equal(got, test.want) {
+			t.Fatalf("%s has come in the versions %v, with the reply %v and %v", test.key, got, reply, err)
+		}
+	}
+	source.WaitLog("reads only RDB version 10")
+}
+
+// TestDeadTarget checks that a key stays if the target never answers.
 func TestDeadTarget(t *testing.T) {
 	source := testkit.StartSigrun(t)
 	f, c := newTarget(t), source.Dial(t)
@@ -200,8 +267,8 @@ func TestDeadTarget(t *testing.T) {
 	}
 }
 
-// TestConnectionIsKept: the next request goes over the same connection, or over a new
-// one if the target has closed that.
+// TestConnectionIsKept checks that the next request uses the same connection, or a new one if the
+// target has closed that.
 func TestConnectionIsKept(t *testing.T) {
 	source := testkit.StartSigrun(t, "--appendonly", "yes")
 	f, c := newTarget(t), source.Dial(t)

@@ -33,7 +33,8 @@ func TestVersionFollowsTheTarget(t *testing.T) {
 			continue
 		}
 		left := c.MustDo("KEYS", "*").Texts()
-		if !strings.Contains(reply.Text, "too old for hash fields that expire") || len(left) != 1 || left[0] != "timed" {
+		refused := strings.Contains(reply.Text, "too old for hash fields that expire")
+		if !refused || len(left) != 1 || left[0] != "timed" {
 			t.Errorf("got %v, and %q are left", reply, left)
 		}
 		source.WaitLog("reads only RDB version 10")
@@ -41,6 +42,7 @@ func TestVersionFollowsTheTarget(t *testing.T) {
 }
 
 func TestValueAboveTheLimits(t *testing.T) {
+	testkit.NeedModule(t, "bloom")
 	limits := []string{"--proto-max-bulk-len", "1mb", "--client-query-buffer-limit", "1mb", "--rdbcompression", "no"}
 	c := testkit.StartSigrun(t, limits...).Dial(t)
 	target := testkit.StartSigrun(t, append(limits, "--requirepass", "sec")...)

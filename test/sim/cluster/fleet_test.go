@@ -61,7 +61,7 @@ type fleet struct {
 	flaws      flaws
 	newStore   func(s *server) *store // nil if the nodes have no keys
 	stormy     bool                   // faults are being injected
-	large      bool                   // to save memory, the nodes keep no nodes.conf and no view; none restarts or takes writes
+	large      bool                   // to save memory, the nodes keep no nodes.conf and no view
 
 	reached        map[string]int // how often the log had each of these texts
 	packets, bytes int

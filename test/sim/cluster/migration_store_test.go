@@ -332,8 +332,8 @@ func (p *pipe) read() {
 		p.receive(strings.TrimSpace(line))
 	}
 	p.input = p.input[whole:]
-	if st := p.store; err != nil && p.job != nil {
-		st.event(func() { st.jobs.Disconnected(p.job) })
+	if err != nil && p.job != nil {
+		p.store.event(func() { p.store.jobs.Disconnected(p.job) })
 	}
 }
 

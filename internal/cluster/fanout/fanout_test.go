@@ -1,0 +1,76 @@
+package fanout_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"sigrun/internal/testkit"
+	"sigrun/test/harness"
+)
+
+// The results of searches are compared with those of one server in test/e2e/cluster. This test is
+// about reaching the nodes.
+func TestQueriesReachAllPrimaries(t *testing.T) {
+	t.Parallel()
+	testkit.NeedModule(t, "search")
+	c := harness.StartCluster(t, 2, harness.Sigrun, harness.Sigrun)
+	here, there := c.Nodes[0], c.Nodes[1]
+	expectTags := func(when string) {
+		t.Helper()
+		got := here.Run("FT.TAGVALS index tag").Texts()
+		if !slices.Equal(got, []string{"a", "b", "c"}) {
+			t.Errorf("%s, the tags are %q", when, got)
+		}
+	}
+
+	here.Run("FT.CREATE index SCHEMA tag TAG")
+	here.Run("HSET b tag b") // in slot 3300
+	here.Run("HSET c tag c")
+	there.Run("HSET a tag a")
+	expectTags("at first")
+
+	there.Run("ACL SETUSER somebody") // it closes the links of other nodes
+	expectTags("after a change of the users")
+
+	added := harness.StartClusterNode(t, harness.Sigrun)
+	added.Run("CLUSTER SET-CONFIG-EPOCH 3")
+	c.Add(added)
+	c.Agree()
+	added.AwaitReply("FT._LIST", "index")
+
+	added.Run("CLUSTER SETSLOT 3300 IMPORTING %s", here.ID)
+	here.Run("CLUSTER SETSLOT 3300 MIGRATING %s", added.ID)
+	here.Run("MIGRATE %s %s b 0 60000", added.Host, added.Port)
+	expectTags("with a key on a node without slots")
+
+	there.Kill()
+	here.Expect("-CLUSTERDOWN Node "+there.ID+" did not answer", "FT.TAGVALS", "index", "tag")
+	if got := here.Ask("FT.CREATE second SCHEMA tag TAG").Text; !strings.HasSuffix(got, "to complete it") {
+		t.Errorf("a change that misses a node gets %q", got)
+	}
+}
+
+func TestActingForAnotherUser(t *testing.T) {
+	t.Parallel()
+	n := harness.StartClusterNode(t, harness.Sigrun)
+	n.Run("ACL SETUSER client on >unknown +@all")
+	n.Run("ACL SETUSER disabled off +@all")
+	n.Run("ACL SETUSER mighty on nopass +@all")
+	n.Run("ACL SETUSER limited on nopass +@all -acl|setuser")
+	for _, c := range []struct{ login, actFor, want string }{
+		{"mighty", "client", "client"},
+		{"mighty", "disabled", "mighty"},
+		{"mighty", "nobody", "mighty"},
+		{"limited", "limited", "limited"},
+		{"limited", "client", "limited"},
+	} {
+		conn := n.Dial()
+		conn.MustDo("AUTH", c.login, "any")
+		reply := conn.Do("FT._FANOUT", c.actFor)
+		user := conn.MustDo("ACL", "WHOAMI").Text
+		if user != c.want || reply.IsOK() != (c.want == c.actFor) {
+			t.Errorf("%s acts for %s: got %v, and is now %s", c.login, c.actFor, reply, user)
+		}
+	}
+}
