@@ -94,7 +94,7 @@ func newReplica(t *testing.T, cpus int) *rig {
 	return r
 }
 
-// global calls f with all shards entered.
+// global calls f with all shards locked.
 func (r *rig) global(f func()) {
 	r.worker.Do(func() {
 		r.worker.Tx.LockAll()
