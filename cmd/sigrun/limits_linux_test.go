@@ -5,7 +5,6 @@
 package main
 
 import (
-	"strconv"
 	"strings"
 	"testing"
 
@@ -19,8 +18,7 @@ func TestLimitedAddressSpace(t *testing.T) {
 	c.MustDo("DEBUG", "POPULATE", "10000", "key", "4000")
 	c.MustDo("SET", "large", strings.Repeat("x", 8<<20))
 	c.MustDo("DEBUG", "RELOAD")
-	_, rest, _ := strings.Cut(c.MustDo("INFO", "memory").Text, "total_system_memory:")
-	if total, _ := strconv.Atoi(strings.Fields(rest)[0]); total <= 0 || total > 2<<30 {
+	if total := c.InfoInt("total_system_memory"); total <= 0 || total > 2<<30 {
 		t.Errorf("total_system_memory is %d", total)
 	}
 }

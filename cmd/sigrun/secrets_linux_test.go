@@ -54,8 +54,7 @@ func TestToolsHidePasswords(t *testing.T) {
 
 func TestServerWithoutTitleHidesPasswords(t *testing.T) {
 	s := testkit.StartSigrun(t, "--set-proc-title", "no", "--primaryauth", "s3cret")
-	_, rest, _ := strings.Cut(s.Do("INFO", "server").Text, "process_id:")
-	if shown := commandLine(t, strings.Fields(rest)[0]); strings.Contains(shown, "s3cret") {
+	if shown := commandLine(t, s.Dial(t).Info("process_id")); strings.Contains(shown, "s3cret") {
 		t.Errorf("the server shows as %q", shown)
 	}
 	if got := s.Do("CONFIG", "GET", "primaryauth").Texts()[1]; got != "s3cret" {

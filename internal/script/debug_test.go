@@ -1,6 +1,7 @@
 package script_test
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 	"testing"
@@ -76,8 +77,7 @@ func compareWithRealRuns(t *testing.T, s *testkit.Server, commands string, scrip
 	c, r := s.Dial(t), rng.New(1)
 	c.MustDo("FLUSHALL")
 	traces := func() string {
-		_, changes, _ := strings.Cut(c.MustDo("INFO", "persistence").Text, "rdb_changes_since_last_save:")
-		return c.MustDo("DEBUG", "DIGEST").Text + strings.Fields(changes)[0]
+		return fmt.Sprint(c.MustDo("DEBUG", "DIGEST"), c.InfoInt("rdb_changes_since_last_save"))
 	}
 	for range scripts {
 		script, before := randomScript(r, commands), traces()

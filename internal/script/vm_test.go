@@ -2,7 +2,6 @@ package script_test
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -20,11 +19,7 @@ func memory(t *testing.T, c *testkit.Client, name string) int64 {
 			return stats[i+1].Int()
 		}
 	}
-	_, rest, _ := strings.Cut(c.MustDo("INFO", "memory").Text, "\n"+name+":")
-	text, _, _ := strings.Cut(rest, "\r")
-	n, err := strconv.ParseInt(text, 10, 64)
-	testkit.NoError(t, err)
-	return n
+	return int64(c.InfoInt(name))
 }
 
 func wantMemory(t *testing.T, c *testkit.Client, least, most int64, names ...string) {

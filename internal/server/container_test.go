@@ -2,7 +2,6 @@ package server
 
 import (
 	"encoding/json"
-	"fmt"
 	"strings"
 	"testing"
 
@@ -27,11 +26,7 @@ func TestEnvironment(t *testing.T) {
 			t.Errorf("%s is %q, want %q", name, got.Text, want)
 		}
 	}
-	info := map[string]string{}
-	for line := range strings.SplitSeq(s.Do("INFO", "memory").Text, "\r\n") {
-		name, value, _ := strings.Cut(line, ":")
-		info[name] = value
-	}
+	info := s.Dial(t).ReadInfo("memory")
 	total, limit := info["total_system_memory"], info["maxmemory"]
 	if len(limit) < len(total)-1 || limit == "0" {
 		t.Errorf("maxmemory is %s of %s", limit, total)
@@ -61,12 +56,7 @@ func TestEnvironment(t *testing.T) {
 
 // One loop, which is what Valkey's default says, is one only if somebody asks for it.
 func TestLoops(t *testing.T) {
-	loops := func(args ...string) (n int) {
-		_, after, _ := strings.Cut(testkit.StartSigrun(t, args...).Do("INFO", "sigrun").Text, "sigrun_loops:")
-		_, err := fmt.Sscan(after, &n)
-		testkit.NoError(t, err)
-		return n
-	}
+	loops := func(args ...string) int { return testkit.StartSigrun(t, args...).Dial(t).InfoInt("sigrun_loops") }
 	one := loops("--io-threads", "1")
 	if five, all := loops("--io-threads", "5"), loops(); five != one+4 || all != one+usableCPUs()-1 {
 		t.Errorf("%d loops with io-threads 1, %d with 5, %d by default", one, five, all)

@@ -12,15 +12,7 @@ import (
 // info is a number of INFO.
 func info(t *testing.T, c *testkit.Client, name string) int64 {
 	t.Helper()
-	for l := range strings.SplitSeq(c.MustDo("INFO", "everything").Text, "\r\n") {
-		if k, v, _ := strings.Cut(l, ":"); k == name {
-			n, err := strconv.ParseInt(v, 10, 64)
-			testkit.NoError(t, err)
-			return n
-		}
-	}
-	t.Fatalf("INFO does not tell %s", name)
-	return 0
+	return int64(c.InfoInt(name))
 }
 
 // limit leaves room for so many more bytes under a policy.

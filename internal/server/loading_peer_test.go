@@ -81,7 +81,7 @@ func TestLoadingAsThePeer(t *testing.T) {
 		}()
 		c = dialSoon(t, s.Addr)
 		testkit.Eventually(t, "the first bytes", func() bool {
-			_, percent, loading := strings.Cut(c.Do("INFO", "persistence").Text, "loading_loaded_perc:")
+			percent, loading := testkit.ParseInfo(c.Do("INFO", "persistence").Text)["loading_loaded_perc"]
 			return loading && !strings.HasPrefix(percent, "0.")
 		})
 		for n, w := range whileLoading {

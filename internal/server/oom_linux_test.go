@@ -14,7 +14,7 @@ import (
 func TestOOMScore(t *testing.T) {
 	s := testkit.StartSigrun(t, "--oom-score-adj", "relative", "--oom-score-adj-values", "7 8 9")
 	c := s.Dial(t)
-	path := "/proc/" + info(c, "process_id") + "/oom_score_adj"
+	path := "/proc/" + c.Info("process_id") + "/oom_score_adj"
 	score := func() int {
 		b, err := os.ReadFile(path)
 		testkit.NoError(t, err)

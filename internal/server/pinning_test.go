@@ -95,9 +95,8 @@ func TestPinnedValuesUnderLoad(t *testing.T) {
 			clients.Wait()
 			c := r.dial()
 			testkit.Eventually(t, "the end of the rewrite", func() bool {
-				info := c.MustDo("INFO", "persistence").Text
-				return strings.Contains(info, "aof_rewrite_in_progress:0") && strings.Contains(info,
-					"aof_rewrite_scheduled:0")
+				info := c.ReadInfo("persistence")
+				return info["aof_rewrite_in_progress"] == "0" && info["aof_rewrite_scheduled"] == "0"
 			})
 			back := startOn(t, r.fs.(*vfs.Mem).Clone(), clock.Real, "appendonly", "yes")
 			defer back.Close()

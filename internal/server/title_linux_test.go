@@ -15,12 +15,7 @@ func TestTitle(t *testing.T) {
 	s := testkit.StartSigrun(t, "--set-proc-title", "yes")
 	c := s.Dial(t)
 	settings := func() string { return string(c.MustDo("CONFIG", "GET", "*").Raw) }
-	var pid string
-	for line := range strings.SplitSeq(c.MustDo("INFO", "server").Text, "\r\n") {
-		if v, ok := strings.CutPrefix(line, "process_id:"); ok {
-			pid = v
-		}
-	}
+	pid := c.Info("process_id")
 	port := c.MustDo("CONFIG", "GET", "port").Elems[1].Text
 	shown := func() string {
 		b, err := os.ReadFile("/proc/" + pid + "/cmdline")

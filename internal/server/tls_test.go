@@ -118,13 +118,6 @@ func (s *secured) reaches(cfg *tls.Config) bool {
 	return err == nil
 }
 
-// info is a field of INFO, "" if there is none.
-func info(c *testkit.Client, name string) string {
-	_, rest, _ := strings.Cut(c.MustDo("INFO", "everything").Text, "\r\n"+name+":")
-	value, _, _ := strings.Cut(rest, "\r\n")
-	return value
-}
-
 const cannotUpdate = "Unable to update TLS configuration. Check server logs."
 
 // TestTLSSettings: settings change as a whole or not at all, and what can't be used
@@ -135,7 +128,7 @@ func TestTLSSettings(t *testing.T) {
 	usual, bare := s.usual(), s.ca.Client(nil)
 	s.pair("expired", testkit.Cert{Name: "old", From: -48 * time.Hour})
 	s.pair("other", testkit.Cert{Name: "other"})
-	first := info(c, "tls_server_cert_serial")
+	first := c.Info("tls_server_cert_serial")
 	for _, line := range []string{
 		"tls-cert-file /nix", "tls-cert-file /expired.crt tls-key-file /expired.key", "tls-cert-file /other.crt",
 		"tls-ca-cert-file /server.key",
@@ -148,7 +141,7 @@ func TestTLSSettings(t *testing.T) {
 		if r := c.Do(args...); !strings.HasSuffix(r.Text, cannotUpdate) {
 			t.Errorf("%s: %s", line, r)
 		}
-		if !s.reaches(usual) || info(c, "tls_server_cert_serial") != first {
+		if !s.reaches(usual) || c.Info("tls_server_cert_serial") != first {
 			t.Fatalf("after %s something else is in force", line)
 		}
 	}
@@ -156,7 +149,7 @@ func TestTLSSettings(t *testing.T) {
 		t.Errorf("tls-cert-file is %q", got)
 	}
 	c.MustDo("CONFIG", "SET", "tls-cert-file", "/other.crt", "tls-key-file", "/other.key")
-	if info(c, "tls_server_cert_serial") == first || !s.reaches(usual) {
+	if c.Info("tls_server_cert_serial") == first || !s.reaches(usual) {
 		t.Error("the other certificate is not in force")
 	}
 	if s.reaches(bare) {
@@ -168,11 +161,11 @@ func TestTLSSettings(t *testing.T) {
 			t.Errorf("with tls-auth-clients %s a client without certificate comes in: %v", auth, !want)
 		}
 	}
-	if left, _ := strconv.Atoi(info(c, "tls_server_cert_expires_in_seconds")); left < 80_000 || left > 24*3600 {
+	if left, _ := strconv.Atoi(c.Info("tls_server_cert_expires_in_seconds")); left < 80_000 || left > 24*3600 {
 		t.Errorf("%d seconds are left", left)
 	}
 	_, port, _ := net.SplitHostPort(s.addr)
-	if got := info(c, "listener1"); got != "name=tls,bind=127.0.0.1,port="+port {
+	if got := c.Info("listener1"); got != "name=tls,bind=127.0.0.1,port="+port {
 		t.Error(got)
 	}
 }
@@ -183,8 +176,8 @@ func TestTLSPorts(t *testing.T) {
 	c := testkit.Dial(t, s.plain)
 	_, port, _ := net.SplitHostPort(s.addr)
 	c.MustDo("CONFIG", "SET", "tls-port", "0")
-	if s.reaches(s.usual()) || info(c, "tls_server_cert_serial") != "none" ||
-		info(c, "tls_ca_cert_expires_in_seconds") != "0" {
+	if s.reaches(s.usual()) || c.Info("tls_server_cert_serial") != "none" ||
+		c.Info("tls_ca_cert_expires_in_seconds") != "0" {
 		t.Error("there still is TLS")
 	}
 	c.MustDo("CONFIG", "SET", "port", port)
@@ -204,7 +197,7 @@ func TestTLSPorts(t *testing.T) {
 	if !s.reaches(s.usual()) {
 		t.Error("there is no TLS")
 	}
-	if got := info(c, "tcp_port"); got != port {
+	if got := c.Info("tcp_port"); got != port {
 		t.Errorf("tcp_port is %s", got)
 	}
 	c.MustDo("CONFIG", "SET", "bind", "127.0.0.1 127.0.0.2")
@@ -260,15 +253,15 @@ func TestTLSReload(t *testing.T) {
 			}
 		}
 	})
-	serial := info(c, "tls_server_cert_serial")
+	serial := c.Info("tls_server_cert_serial")
 	cert, key := s.ca.Issue(testkit.Cert{Name: "new"})
 	s.write("server.crt", cert) // the key does not fit yet
 	testkit.Eventually(t, "a reload that fails", func() bool { return s.log.has("Background TLS reload failed") })
-	if got := info(c, "tls_server_cert_serial"); got != serial {
+	if got := c.Info("tls_server_cert_serial"); got != serial {
 		t.Errorf("serial %s, want %s", got, serial)
 	}
 	s.write("server.key", key)
-	testkit.Eventually(t, "a reload", func() bool { return info(c, "tls_server_cert_serial") != serial })
+	testkit.Eventually(t, "a reload", func() bool { return c.Info("tls_server_cert_serial") != serial })
 	if !s.log.has("TLS materials reloaded successfully") {
 		t.Error("the log does not tell of it")
 	}
@@ -295,7 +288,7 @@ func TestTLSUsers(t *testing.T) {
 	}
 	check(whoami(both), "alice")
 	check(whoami(testkit.Cert{Name: "bob"}), "NOAUTH")
-	if n := info(c, "acl_access_denied_tls_cert"); n != "1" {
+	if n := c.Info("acl_access_denied_tls_cert"); n != "1" {
 		t.Errorf("%s were denied", n)
 	}
 	entry := c.MustDo("ACL", "LOG").String()
@@ -357,7 +350,7 @@ func TestTLSLimits(t *testing.T) {
 	x = s.dial(usual)
 	testkit.NoError(t, x.SendRaw(gets))
 	testkit.Eventually(t, "the end of who does not read", func() bool {
-		return info(c, "client_output_buffer_limit_disconnections") == "1"
+		return c.Info("client_output_buffer_limit_disconnections") == "1"
 	})
 	ends("client-output-buffer-limit", x)
 
@@ -366,7 +359,7 @@ func TestTLSLimits(t *testing.T) {
 	testkit.NoError(t, x.SendRaw(gets))
 	evicted := func(want string) {
 		testkit.Eventually(t, "the eviction of the largest client", func() bool {
-			return info(c, "evicted_clients") == want
+			return c.Info("evicted_clients") == want
 		})
 		ends("maxmemory-clients", x)
 	}

@@ -117,7 +117,7 @@ func TestListShowsUnsentOutput(t *testing.T) {
 		return f["events"] == "rw" && f.number(t, "omem") > 1<<20 && f.number(t, "tot-mem") > f.number(t,
 			"omem") && f["oll"] != "0"
 	})
-	if n, err := strconv.Atoi(stat(t, me, "used_memory")); err != nil || n > 10<<20 {
+	if n, err := strconv.Atoi(me.Info("used_memory")); err != nil || n > 10<<20 {
 		t.Errorf("%d bytes are in use for a value of a megabyte and 20 replies that share a copy (%v)", n, err)
 	}
 	for range 20 {

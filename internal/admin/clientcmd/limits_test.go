@@ -12,18 +12,6 @@ import (
 // bigGet begins a GET of a key with size bytes.
 func bigGet(size int) []byte { return fmt.Appendf(nil, "*2\r\n$3\r\nGET\r\n$%d\r\n", size) }
 
-// stat is a line of INFO.
-func stat(t *testing.T, c *testkit.Client, name string) string {
-	t.Helper()
-	for line := range strings.Lines(c.MustDo("INFO", "everything").Text) {
-		if value, found := strings.CutPrefix(strings.TrimSpace(line), name+":"); found {
-			return value
-		}
-	}
-	t.Fatalf("INFO has no %s", name)
-	return ""
-}
-
 // pour sends chunks until the server closes the connection, and returns how many
 // bytes were sent; at most most.
 func pour(c *testkit.Client, chunk []byte, most int) (sent int) {
@@ -69,7 +57,7 @@ func TestQueryBufferLimit(t *testing.T) {
 		}
 	})
 	testkit.Eventually(t, "both are counted", func() bool {
-		return stat(t, me, "client_query_buffer_limit_disconnections") == "2"
+		return me.Info("client_query_buffer_limit_disconnections") == "2"
 	})
 	if n := strings.Count(s.Log(), "Closing client that reached max query buffer length: id="); n != 2 {
 		t.Errorf("%d lines in the log", n)
@@ -88,7 +76,7 @@ func TestOutputLimit(t *testing.T) {
 	pour(soft, get, 25*len(get)) // of which the kernel takes up to ten
 	// Nobody reads before both are over: who reads in time keeps within the soft limit.
 	testkit.Eventually(t, "both are closed", func() bool {
-		return stat(t, me, "client_output_buffer_limit_disconnections") == "2"
+		return me.Info("client_output_buffer_limit_disconnections") == "2"
 	})
 	for name, c := range map[string]*testkit.Client{"hard": hard, "soft": soft} {
 		if n := len(c.ReadAll()); n > 30<<20 {
@@ -96,7 +84,7 @@ func TestOutputLimit(t *testing.T) {
 		}
 	}
 	t.Logf("both are closed after %v", time.Since(began))
-	if n := stat(t, me, "client_output_buffer_limit_disconnections"); n == "0" {
+	if n := me.InfoInt("client_output_buffer_limit_disconnections"); n == 0 {
 		t.Error("nobody was counted")
 	}
 	s.WaitLog("closed for overcoming of output buffer limits.")
@@ -112,8 +100,8 @@ func TestBeforeAuthentication(t *testing.T) {
 		pour(c, []byte(strings.Repeat("PING\r\n", 1000)), 64<<20)
 		c.Close()
 	}
-	testkit.Eventually(t, "all are gone", func() bool { return stat(t, me, "connected_clients") == "1" })
-	if n := stat(t, me, "client_output_buffer_limit_disconnections"); n == "0" {
+	testkit.Eventually(t, "all are gone", func() bool { return me.Info("connected_clients") == "1" })
+	if n := me.InfoInt("client_output_buffer_limit_disconnections"); n == 0 {
 		t.Error("strangers may leave as much unread as they like")
 	}
 	for _, in := range []string{"*11\r\n", "*2\r\n$4\r\nAUTH\r\n$16385\r\n"} {
@@ -150,18 +138,18 @@ func TestMaxClients(t *testing.T) {
 	s := testkit.StartSigrun(t, "--maxclients", "3")
 	// The rig's own connection ends a moment after the server has answered it.
 	me := s.Dial(t)
-	testkit.Eventually(t, "alone", func() bool { return stat(t, me, "connected_clients") == "1" })
+	testkit.Eventually(t, "alone", func() bool { return me.Info("connected_clients") == "1" })
 	a, b := named(t, s, "a"), named(t, s, "b")
 	for range 5 {
 		if got := string(s.Dial(t).ReadAll()); got != "-ERR max number of clients reached\r\n" {
 			t.Errorf("%q", got)
 		}
 	}
-	if n := stat(t, me, "rejected_connections"); n != "5" {
+	if n := me.Info("rejected_connections"); n != "5" {
 		t.Errorf("%s were rejected", n)
 	}
 	a.Close()
-	testkit.Eventually(t, "a place", func() bool { return stat(t, me, "connected_clients") == "2" })
+	testkit.Eventually(t, "a place", func() bool { return me.Info("connected_clients") == "2" })
 	want(t, s.Dial(t), "PONG", "PING")
 	want(t, me, "OK", "CONFIG", "SET", "maxclients", "1")
 	want(t, b, "PONG", "PING")
@@ -188,7 +176,7 @@ func TestEviction(t *testing.T) {
 	if left := list(t, me); left["spared"] == nil || left["small"] == nil || left["fat"] != nil {
 		t.Errorf("left are %v", left)
 	}
-	if n := stat(t, me, "evicted_clients"); n != "1" {
+	if n := me.Info("evicted_clients"); n != "1" {
 		t.Errorf("%s were evicted", n)
 	}
 	s.WaitLog("Evicting client: id=")

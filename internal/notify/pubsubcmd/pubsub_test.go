@@ -27,17 +27,6 @@ func listener(t *testing.T, s *testkit.Server, proto int, channel string) *testk
 	return c
 }
 
-func info(t *testing.T, c *testkit.Client, name string) string {
-	t.Helper()
-	for line := range strings.Lines(c.MustDo("INFO", "everything").Text) {
-		if value, found := strings.CutPrefix(strings.TrimSpace(line), name+":"); found {
-			return value
-		}
-	}
-	t.Fatalf("INFO has no %s", name)
-	return ""
-}
-
 // TestSlowListener wants who doesn't read to be closed at the limit of its class,
 // hard or soft, while others hear everything.
 func TestSlowListener(t *testing.T) {
@@ -56,7 +45,7 @@ func TestSlowListener(t *testing.T) {
 		me.MustDo("PUBLISH", "some", text)
 	}
 	testkit.Eventually(t, "both are closed", func() bool {
-		return info(t, me, "client_output_buffer_limit_disconnections") == "2"
+		return me.Info("client_output_buffer_limit_disconnections") == "2"
 	})
 	for _, c := range []*testkit.Client{slow, soft} {
 		if n := len(c.ReadAll()); n > 30<<20 {
@@ -66,7 +55,7 @@ func TestSlowListener(t *testing.T) {
 	if n := me.Do("PUBLISH", "all", "x").Int(); n != 1 {
 		t.Errorf("%d listeners are left", n)
 	}
-	if n := info(t, me, "pubsub_clients"); n != "1" {
+	if n := me.Info("pubsub_clients"); n != "1" {
 		t.Errorf("INFO tells of %s", n)
 	}
 }
@@ -110,7 +99,7 @@ func TestManyListeners(t *testing.T) {
 		_, err = io.WriteString(c, "SUBSCRIBE all\r\n")
 		testkit.NoError(t, err)
 	}
-	testkit.Eventually(t, "all listen", func() bool { return info(t, me, "pubsub_clients") == fmt.Sprint(many) })
+	testkit.Eventually(t, "all listen", func() bool { return me.Info("pubsub_clients") == fmt.Sprint(many) })
 	want := confirmation
 	for i := range messages {
 		text := fmt.Sprint("message ", i)
@@ -128,7 +117,7 @@ func TestManyListeners(t *testing.T) {
 		testkit.NoError(t, c.Close())
 	}
 	testkit.Eventually(t, "nobody listens any more", func() bool {
-		return info(t, me, "pubsub_clients")+info(t, me, "pubsub_channels") == "00"
+		return me.Info("pubsub_clients")+me.Info("pubsub_channels") == "00"
 	})
 }
 
