@@ -193,6 +193,9 @@ func (g *SentinelGroup) AwaitSameData(primary *Node) {
 	primary.t.Helper()
 	for _, n := range g.Servers {
 		// A server that is loading answers with an error.
-		n.Await("the same data", func() bool { return n.Ask("DEBUG DIGEST").Text == primary.Digest() })
+		n.Await("the same data", func() bool {
+			got, want := n.Ask("DEBUG DIGEST"), primary.Ask("DEBUG DIGEST")
+			return !want.IsError() && got.Text == want.Text
+		})
 	}
 }

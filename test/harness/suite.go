@@ -4,6 +4,7 @@ import (
 	"flag"
 	"os"
 	"strconv"
+	"testing"
 
 	"sigrun/internal/testkit"
 )
@@ -11,6 +12,13 @@ import (
 // Exhaustive reports whether the long form of the suites runs, for which targets such as `make faults` set
 // SIGRUN_FAULTS=all.
 func Exhaustive() bool { return os.Getenv("SIGRUN_FAULTS") == "all" }
+
+// NotInSample leaves a test to `make test-all`. It needs only Go, but costs much and reaches little code that the
+// quick tests do not.
+func NotInSample(t testing.TB) {
+	t.Helper()
+	testkit.Long(t, "it is not in the quick sample")
+}
 
 // Repeats returns how much to do: quick in `make test`, sample in `make test-all`, and all if the run is Exhaustive.
 func Repeats(quick, sample, all int) int {

@@ -120,6 +120,7 @@ func TestStartWithoutNewFiles(t *testing.T) {
 }
 
 func TestReplayCostsNoSlot(t *testing.T) {
+	harness.NotInSample(t)
 	t.Parallel()
 	k := sigrun.With("cluster-slot-stats-enabled yes")
 	c := create(t, 1, k, k)
@@ -130,6 +131,7 @@ func TestReplayCostsNoSlot(t *testing.T) {
 }
 
 func TestMemoryOfAnImport(t *testing.T) {
+	harness.NotInSample(t)
 	t.Parallel()
 	k := withDatabases(sigrun)
 	c := create(t, 2, k, k)

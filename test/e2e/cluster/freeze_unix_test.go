@@ -72,6 +72,7 @@ func TestThawedPrimaryAcknowledgesNothing(t *testing.T) {
 
 // The script has written before the failover, and ends after it.
 func TestScriptThatOutlivesItsPrimary(t *testing.T) {
+	harness.NotInSample(t)
 	t.Parallel()
 	primary, replica := replaceable(t)
 	primary.Run("CONFIG SET busy-reply-threshold 1")
@@ -87,6 +88,7 @@ func TestScriptThatOutlivesItsPrimary(t *testing.T) {
 }
 
 func TestStalledPrimaryGoesOn(t *testing.T) {
+	harness.NotInSample(t)
 	t.Parallel()
 	c := create(t, 1, sigrun, sigrun)
 	primary := c.Nodes[0]

@@ -18,6 +18,9 @@ func TestRouting(t *testing.T) {
 	testkit.NoError(t, err)
 	for _, proto := range []int{2, 3} {
 		t.Run(fmt.Sprint("RESP", proto), func(t *testing.T) {
+			if proto == 2 {
+				harness.NotInSample(t)
+			}
 			t.Parallel()
 			recording := fmt.Sprintf("testdata/routing-resp%d.valkey.txt", proto)
 			harness.LikeValkey(t, recording, func(t *testing.T, k harness.Kind) []string {
@@ -100,6 +103,7 @@ func TestCrossSlot(t *testing.T) {
 
 // TestClusterScan follows a cursor through nodes of both kinds.
 func TestClusterScan(t *testing.T) {
+	harness.NotInSample(t)
 	t.Parallel()
 	c := create(t, 3, sigrun, peer, sigrun)
 	anywhere := func(args ...string) (reply testkit.Reply) {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
@@ -159,6 +160,7 @@ var countAll = strings.Fields("FT.SEARCH i * LIMIT 0 0")
 
 // counting keeps counting the documents on a node while move runs.
 func counting(n *harness.Node, move func()) {
+	pause := time.Duration(harness.Repeats(5, 0, 0)) * time.Millisecond // the quick tests must not burn the CPU
 	var stop atomic.Bool
 	c, done := n.Dial(), make(chan struct{})
 	defer func() { <-done }()
@@ -171,6 +173,7 @@ func counting(n *harness.Node, move func()) {
 				n.T().Errorf("counted %v, %v", r, err)
 				return
 			}
+			time.Sleep(pause)
 		}
 	}()
 	move()
@@ -311,6 +314,7 @@ func TestSearchIsCompleteOrFails(t *testing.T) {
 }
 
 func TestSearchOverTLS(t *testing.T) {
+	harness.NotInSample(t)
 	t.Parallel()
 	secure, _ := withTLS(t)
 	c := create(t, 2, secure(), secure())

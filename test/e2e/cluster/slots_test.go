@@ -82,11 +82,12 @@ func TestAtomicMigration(t *testing.T) {
 	ours, theirs := withDatabases(sigrun), withDatabases(peer)
 	c := create(t, 2, ours, theirs, theirs, ours)
 	load := workload.NewForSlot(t, "{b}")
-	for round := range 4 {
+	rounds := harness.Repeats(2, 4, 4)
+	for round := range rounds {
 		source, target := round%2, 1-round%2
 		from, to := c.Nodes[source], c.Nodes[target]
 		load.Write(from)
-		if round < 2 { // the writers end first, so that the result is known
+		if round < rounds/2 { // the writers end first, so that the result is known
 			load.WriteLarge(from)
 			load.During(from, func() { holdExport(from, to) })
 			load.Write(from)
@@ -221,6 +222,7 @@ func TestImportWaitsForTheAOF(t *testing.T) {
 
 // TestFullSyncDuringImport needs the import's record in the snapshot, written and read by each kind.
 func TestFullSyncDuringImport(t *testing.T) {
+	harness.NotInSample(t)
 	t.Parallel()
 	ours, theirs := withDatabases(sigrun), withDatabases(peer)
 	c := create(t, 2, ours, theirs, ours, theirs)
@@ -363,6 +365,7 @@ func TestKeysLeftBehind(t *testing.T) {
 
 // TestDirtySlots loses a slot with its keys, and then starts from a snapshot that still has them.
 func TestDirtySlots(t *testing.T) {
+	harness.NotInSample(t)
 	t.Parallel()
 	k := withDatabases(sigrun)
 	c := create(t, 2, k, k, k)
@@ -392,6 +395,7 @@ func (c *cluster) playSource(slot int) *testkit.Client {
 
 // TestOnlyTheSourceExpiresKeys plays a source whose PERSIST arrives after the key's time.
 func TestOnlyTheSourceExpiresKeys(t *testing.T) {
+	harness.NotInSample(t)
 	t.Parallel()
 	k := withDatabases(sigrun)
 	c := create(t, 2, k, k)

@@ -14,6 +14,7 @@ import (
 // Each index is used in one way, which reaches only one node. The index "unused" is the youngest,
 // so the others have outlived their time when that has gone.
 func TestTemporaryIndexLivesWhileAnyNodeUsesIt(t *testing.T) {
+	testkit.Long(t, "it waits for an index to be idle")
 	t.Parallel()
 	c := create(t, 2, searchNode, searchNode, searchNode)
 	first, second, replica := c.Nodes[0], c.Nodes[1], c.Nodes[2]
@@ -86,6 +87,7 @@ func TestUseBeforeTheFirstDropKeepsTheIndex(t *testing.T) {
 }
 
 func TestUseAfterTheFirstDropKeepsItsDocuments(t *testing.T) {
+	harness.NotInSample(t)
 	t.Parallel()
 	first, second, third := markedIndex(t)
 	first.Expect("+OK", "FT.DROPMARKED", "i")
@@ -99,6 +101,7 @@ func TestUseAfterTheFirstDropKeepsItsDocuments(t *testing.T) {
 }
 
 func TestIndexCreatedDuringItsExpiryStays(t *testing.T) {
+	harness.NotInSample(t)
 	t.Parallel()
 	first, second, third := markedIndex(t)
 	first.Expect("+OK", "FT.DROPMARKED", "i")
@@ -111,6 +114,7 @@ func TestIndexCreatedDuringItsExpiryStays(t *testing.T) {
 
 // The command may reach one node just before its mark, and another after its drop.
 func TestCreatingAnIndexAgainIsAUse(t *testing.T) {
+	testkit.Long(t, "it waits for an index to be idle")
 	t.Parallel()
 	c := create(t, 2, searchNode, searchNode)
 	first, second := c.Nodes[0], c.Nodes[1]
@@ -128,6 +132,7 @@ func TestCreatingAnIndexAgainIsAUse(t *testing.T) {
 
 // A primary that has restarted has lost its mark. Its replica must not report the same use for ever.
 func TestReplicaLeavesADisputeToItsPrimary(t *testing.T) {
+	harness.NotInSample(t)
 	t.Parallel()
 	c := create(t, 2, searchNode, searchNode, searchNode)
 	primary, other, replica := c.Nodes[0], c.Nodes[1], c.Nodes[2]

@@ -216,6 +216,9 @@ func TestStoppedAtEveryRequest(t *testing.T) {
 	for _, name := range []string{"interrupted", "disconnected", "interrupted scan", "disconnected scan"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			if name == "interrupted scan" || name == "disconnected" {
+				harness.NotInSample(t)
+			}
 			from, to := peer(t, "masterauth a"), sigrun(t, "masterauth b")
 			fromBefore, toBefore := settings(from), settings(to)
 			var left atomic.Int64
@@ -262,6 +265,7 @@ func TestStoppedAtEveryRequest(t *testing.T) {
 
 // The cut-over relies on this. Without it, writes would wait for the next periodic acknowledgement.
 func TestClientCanRequestAnAcknowledgement(t *testing.T) {
+	harness.NotInSample(t)
 	t.Parallel()
 	for _, replica := range []*harness.Node{peer(t), sigrun(t)} {
 		primary := peer(t)

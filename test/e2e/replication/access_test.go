@@ -24,6 +24,9 @@ func startTLS(t *testing.T, issuer, trusted *testkit.Authority, settings ...stri
 
 func TestTLS(t *testing.T) {
 	each(t, methods, func(t *testing.T, m method) {
+		if m.setting != dualChannel {
+			harness.NotInSample(t)
+		}
 		ca := testkit.NewAuthority(t, testkit.Cert{Name: "CA"})
 		primary, port := startTLS(t, ca, ca, m.setting)
 		replica, replicaPort := startTLS(t, ca, ca, m.setting)

@@ -16,6 +16,7 @@ type chain struct {
 }
 
 func TestChains(t *testing.T) {
+	harness.NotInSample(t)
 	t.Parallel()
 	const disk = "repl-diskless-sync no"
 	for _, c := range []struct {

@@ -14,6 +14,7 @@ import (
 // After a dual-channel sync a replica acknowledges while it is far behind, and works through its
 // own buffer. It may stop reading again, and the output limit must not drop it for that.
 func TestStreamSpillsUntilReplicaHasCaughtUp(t *testing.T) {
+	harness.NotInSample(t)
 	t.Parallel()
 	primary := start(t, smallBacklog, tightLimit)
 	c := request(t, primary.Node, "capa eof capa psync2 version 9.1.0", "PSYNC ? -1")

@@ -52,6 +52,7 @@ func TestFailoverBackAndForth(t *testing.T) {
 }
 
 func TestFailoverTakesReplicaThatCatchesUp(t *testing.T) {
+	harness.NotInSample(t)
 	t.Parallel()
 	p := syncedPair(t)
 	lagging := p.replica

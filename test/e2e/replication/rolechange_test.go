@@ -143,6 +143,7 @@ func (c roleChange) fateOf(w clientKind) fate {
 
 // Valkey runs the same table, so the table says what Valkey does.
 func TestWaitingClientsAtRoleChanges(t *testing.T) {
+	harness.NotInSample(t)
 	t.Parallel()
 	for _, k := range []harness.Kind{sigrun, valkey} {
 		for name, change := range roleChanges {

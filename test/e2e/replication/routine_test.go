@@ -35,6 +35,7 @@ func (p *pair) repoint(keys string) {
 
 // In each of these routines a primary gets a new history and fewer keys, and nobody misses the others.
 func TestSmallerPrimaryIsCopied(t *testing.T) {
+	harness.NotInSample(t)
 	each(t, map[string]func(p *pair){
 		"it follows a smaller server": func(p *pair) { p.repoint("1") },
 		"it follows an empty server":  func(p *pair) { p.repoint("0") },
@@ -82,6 +83,7 @@ func TestExpiredKeysAreNotMissed(t *testing.T) {
 }
 
 func TestRefusalEndsWhereItEndangersService(t *testing.T) {
+	testkit.Long(t, "the replica refuses its primary for ten seconds")
 	each(t, map[string]func(p *pair){
 		"min-replicas-to-write":        func(p *pair) { p.primary.set("min-replicas-to-write", "1") },
 		"Sentinels":                    func(p *pair) { p.primary.Dial().Do("SUBSCRIBE", "__sentinel__:hello") },
@@ -108,6 +110,7 @@ func TestRefusalEndsWhereItEndangersService(t *testing.T) {
 }
 
 func TestLastCopyIsSavedAfterARunningSave(t *testing.T) {
+	testkit.Long(t, "the replica refuses its primary for ten seconds")
 	t.Parallel()
 	p := syncedPair(t)
 	p.primary.Do("EVAL", "for i = 1, 9999 do redis.call('SET', i, 1) end", "0")
@@ -254,6 +257,7 @@ func TestOnlyOwnOldFilesOfUnreplicatedWritesGo(t *testing.T) {
 }
 
 func TestSmallSnapshotDisplacesNoLargeOne(t *testing.T) {
+	harness.NotInSample(t)
 	t.Parallel()
 	p := syncedPair(t)
 	var saved []string

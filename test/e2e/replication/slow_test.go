@@ -3,6 +3,7 @@ package replication
 import (
 	"testing"
 
+	"sigrun/test/harness"
 	"sigrun/test/harness/workload"
 )
 
@@ -16,6 +17,7 @@ const (
 // Two replicas share one snapshot. The quick one gets all of it while the other is stuck, and
 // then follows the stream while the other crawls.
 func TestSlowReplicaBesideQuickOne(t *testing.T) {
+	harness.NotInSample(t)
 	t.Parallel()
 	p := newPair(t, "repl-diskless-sync-delay 1000", "repl-diskless-sync-max-replicas 2")
 	quick := start(t)
@@ -57,6 +59,7 @@ func TestStreamSpillsDuringFullSync(t *testing.T) {
 // Without room on disk the stream stays in memory, where the output limit applies. The case
 // with a limit is also the control of TestStreamSpillsDuringFullSync.
 func TestNoRoomToSpill(t *testing.T) {
+	harness.NotInSample(t)
 	type room struct{ diskFull, limited bool }
 	each(t, map[string]room{
 		"spill limit": {}, "spill limit and output limit": {limited: true},

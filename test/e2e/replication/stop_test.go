@@ -6,6 +6,7 @@ import (
 	"go.uber.org/goleak"
 
 	"sigrun/internal/testkit"
+	"sigrun/test/harness"
 )
 
 const farewell = "ready to exit, bye bye"
@@ -130,6 +131,7 @@ var phases = map[string]func(p *pair){
 
 // The test is not parallel, because it counts goroutines.
 func TestCloseInEveryPhase(t *testing.T) {
+	harness.NotInSample(t)
 	for name, enter := range phases {
 		for _, side := range []string{"primary", "replica"} {
 			before := goleak.IgnoreCurrent()

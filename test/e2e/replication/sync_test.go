@@ -37,6 +37,7 @@ func TestFullSyncUnderLoad(t *testing.T) {
 }
 
 func TestBrokenFullSyncKeepsOldData(t *testing.T) {
+	harness.NotInSample(t)
 	each(t, methods, func(t *testing.T, m method) {
 		p := newPair(t, m.setting, "repl-diskless-load swapdb")
 		p.replica.Do("SET", "old", "v")
@@ -101,6 +102,7 @@ func TestPartialSyncNeedsBacklog(t *testing.T) {
 }
 
 func TestClientKillByType(t *testing.T) {
+	harness.NotInSample(t)
 	kinds := map[string]string{"replica": "replica", "slave": "slave", "primary": "primary", "master": "master"}
 	each(t, kinds, func(t *testing.T, kind string) {
 		p := syncedPair(t)
