@@ -44,7 +44,7 @@ func readLines(t *testing.T, name string) []string {
 // defaults, as the manual tells them.
 func oursAlone(t *testing.T) map[string]string {
 	t.Helper()
-	data, err := os.ReadFile("../../docs/settings.md")
+	data, err := os.ReadFile("../../docs/operating/settings.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,8 +2,8 @@
 // Package repl/link drives it in a server, and test/sim drives whole fleets of it from one seed. Both make their
 // steps with package repl/drive.
 //
-// The protocol is described in "Replication" (https://valkey.io/topics/replication/). docs/replication.md lists where
-// Sigrun differs.
+// The protocol is described in "Replication" (https://valkey.io/topics/replication/).
+// docs/operating/replication.md lists where Sigrun differs.
 //
 // # Terms
 //

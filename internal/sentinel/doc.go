@@ -2,7 +2,7 @@
 // Package sentinel/daemon drives it, both in a process and in the simulation test/sim/sentinel.
 //
 // The protocol is described in "High availability with Valkey Sentinel" (https://valkey.io/topics/sentinel/),
-// mostly in its part "Algorithms and internals". docs/high-availability.md lists where Sigrun differs.
+// mostly in its part "Algorithms and internals". docs/operating/high-availability.md lists where Sigrun differs.
 //
 // # Terms
 //

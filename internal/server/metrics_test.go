@@ -105,11 +105,11 @@ func TestReadiness(t *testing.T) {
 }
 
 func TestInfoSigrunIsDocumented(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs", "looking-inside.md"))
+	page, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs", "operating", "monitoring.md"))
 	testkit.NoError(t, err)
 	for line := range strings.Lines(testkit.StartSigrun(t).Do("INFO", "sigrun").Text) {
 		if field, _, ok := strings.Cut(line, ":"); ok && !strings.Contains(string(page), "`"+field+"`") {
-			t.Errorf("docs/looking-inside.md does not explain %s", field)
+			t.Errorf("docs/operating/monitoring.md does not explain %s", field)
 		}
 	}
 }

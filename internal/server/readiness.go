@@ -12,7 +12,7 @@ import (
 
 // notReady defines readiness. A server is ready if it answers reads, and answers them from its data
 // set. One that refuses only writes stays ready: taking it out of service would stop the reads too.
-// The first state that applies is the reason that a probe gets. docs/looking-inside.md has the
+// The first state that applies is the reason that a probe gets. docs/operating/monitoring.md has the
 // same table.
 var notReady = []struct {
 	reason  string

@@ -28,7 +28,7 @@ type difference struct {
 // grammars stay clear of them: Sigrun checks the range of every list index, and it searches
 // polygons anywhere on the globe.
 //
-// Differences that need a second server are listed in docs/replication.md. The main one: a
+// Differences that need a second server are listed in docs/operating/replication.md. The main one: a
 // replica does not copy a primary that has come back empty (replica-refuse-empty-primary).
 var differences = slices.Concat(
 	helpDifferences("ACL", "CLIENT", "COMMAND", "COMMANDLOG", "CONFIG", "DEBUG", "FUNCTION", "LATENCY", "MEMORY",

@@ -1,6 +1,6 @@
 # What the scripts that download real servers and tools share. They source it from the project's root.
 #
-# Every download is pinned in a folder named pins. Change a pin together with docs/dependencies.md.
+# Every download is pinned in a folder named pins. Change a pin together with docs/internals/dependencies.md.
 #
 #   NAME.pip     requirements with the hash of every file, from `uv pip compile --generate-hashes --universal`
 #   NAME.conda   the package from conda-forge on the first line, then "PLATFORM NAME VERSION SHA256" for it and for

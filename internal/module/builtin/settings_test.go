@@ -13,7 +13,7 @@ import (
 
 // manualDefaults returns the settings that the manual lists as Sigrun's own, with their defaults.
 func manualDefaults(t *testing.T) map[string]string {
-	page, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs", "settings.md"))
+	page, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs", "operating", "settings.md"))
 	testkit.NoError(t, err)
 	defaults := map[string]string{}
 	for line := range strings.Lines(string(page)) {

@@ -148,7 +148,7 @@ func TestAcksFollowAGetAckForAWhile(t *testing.T) {
 			acks++
 		}
 	}
-	if acks != 16 { // as docs/replication.md says
+	if acks != 16 { // as docs/operating/replication.md says
 		t.Errorf("%d reads are acknowledged", acks)
 	}
 }

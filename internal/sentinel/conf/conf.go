@@ -39,7 +39,7 @@ type Peer struct {
 	ID   string
 }
 
-// Settings apply to the whole Sentinel. docs/high-availability.md explains them.
+// Settings apply to the whole Sentinel. docs/operating/high-availability.md explains them.
 type Settings struct {
 	ResolveHostnames, AnnounceHostnames bool
 	AnnounceHost                        string // "" for the local address of each link

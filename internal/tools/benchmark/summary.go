@@ -9,7 +9,7 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// summary is a measurement in numbers, and the form of --json. docs/benchmark.md explains it.
+// summary is a measurement in numbers, and the form of --json. docs/tools/benchmark.md explains it.
 type summary struct {
 	Test      string             `json:"test"`
 	Server    string             `json:"server"`

@@ -270,7 +270,7 @@ func TestSearchContentSurvivesRestart(t *testing.T) {
 }
 
 func TestSearchExamplesInTheDocs(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs", "search.md"))
+	page, err := os.ReadFile(filepath.Join(testkit.Root(t), "docs", "using", "search.md"))
 	testkit.NoError(t, err)
 	c := dialSearch(t, testkit.StartSigrun(t, searchArgs()...))
 	for line := range strings.Lines(string(page)) {
