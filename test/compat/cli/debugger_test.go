@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"sigrun/internal/testkit"
+	"sigrun/internal/tools/cli/clitest"
 )
 
 const script = `local t = {1, 2, x = {true}}
@@ -41,30 +42,38 @@ func TestDebugger(t *testing.T) {
 		{"--ldb", script, strings.Repeat("s;", 34) + "get k"},
 		{"--ldb-sync-mode", script, "c;c;get k"},
 		{"--ldb-sync-mode", script, "b 4;c;a;get k"},
-		{"--ldb", script, "p;b;b 4;b 4;b 99;b x;b -3;b;c;p;p t;p KEYS;p none;t;l;l 20 1;w;b -4;b 0;c;nonsense;s 1;restart;v get k;a"},
-		{"--ldb", script, `e 1/3;e 1+;e error("x");e local a;e string.rep("x", 300);max;max 1;max x;e string.rep("x", 99);max 0`},
-		{"--ldb", script, "v hset h a b;v incr h;v mget 1 2 3 4 5 6 7 8 9 k 11;e server.setresp(3);r hgetall h;v get n;v zincrby z 1.5 a;v smembers s;v ping"},
+		{"--ldb", script, "p;b;b 4;b 4;b 99;b x;b -3;b;c;p;p t;p KEYS;p none;t;" +
+			"l;l 20 1;w;b -4;b 0;c;nonsense;s 1;restart;v get k;a"},
+		{"--ldb", script, `e 1/3;e 1+;e error("x");e local a;e string.rep("x", 300);` +
+			`max;max 1;max x;e string.rep("x", 99);max 0`},
+		{"--ldb", script, "v hset h a b;v incr h;v mget 1 2 3 4 5 6 7 8 9 k 11;" +
+			"e server.setresp(3);r hgetall h;v get n;v zincrby z 1.5 a;v smembers s;v ping"},
 		{"--ldb", "local a = {}\nreturn a.b.c", "c"},
 		{"--ldb", "return (", ""},
 		{"--ldb", "#!lua flags=no-writes\nreturn server.call('DEL', 'k')", "c"},
 	} {
-		with := call{args: c.mode + " --eval " + file(t, c.script) + " k , arg", stdin: strings.ReplaceAll(c.input, ";", "\n"), env: "TERM=xterm"}
+		with := call{
+			Args:  c.mode + " --eval " + file(t, c.script) + " k , arg",
+			Stdin: strings.ReplaceAll(c.input, ";", "\n"),
+			Env:   "TERM=xterm",
+		}
 		output := func(cli tool, s *testkit.Server) string {
 			prepare(t, s, "SET k 10")
-			return untimed(cli.run(t, s.Port, with))
+			return clitest.Untimed(cli.run(t, s.Port, with))
 		}
 		want := output(theirs(t), peer)
 		same(t, "server: "+c.input, output(theirs(t), sigrun), want)
 		same(t, "both: "+c.input, output(ours(t), sigrun), want)
 	}
-	refusals := call{stdin: "script debug x\nscript debug yes x\nscript debug yes lua x\nscript debug yes lua\nevalsha a 0\nevalsha " +
-		strings.Repeat("a", 40) + " 0\nscript debug no\neval 'return 1' 0\nmulti\nscript debug no\nexec\n"}
+	refusals := call{Stdin: "script debug x\nscript debug yes x\nscript debug yes lua x\nscript debug yes lua\n" +
+		"evalsha a 0\nevalsha " + strings.Repeat("a", 40) + " 0\n" +
+		"script debug no\neval 'return 1' 0\nmulti\nscript debug no\nexec\n"}
 	same(t, "refusals", ours(t).run(t, sigrun.Port, refusals), theirs(t).run(t, peer.Port, refusals))
 }
 
 func TestScriptDoesNotRunWithoutDebugger(t *testing.T) {
 	s := testkit.StartSigrun(t)
 	prepare(t, s, "ACL SETUSER default -script|debug")
-	contains(t, ours(t).run(t, s.Port, call{args: "--ldb --eval " + file(t, script) + " k"}), "NOPERM")
+	contains(t, ours(t).run(t, s.Port, call{Args: "--ldb --eval " + file(t, script) + " k"}), "NOPERM")
 	same(t, "keys", s.Do("DBSIZE").Text, "0")
 }

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -12,6 +13,8 @@ import (
 	"github.com/hinshun/vt10x"
 
 	"sigrun/internal/testkit"
+	"sigrun/internal/tools/cli/clitest"
+	"sigrun/test/harness"
 )
 
 const (
@@ -30,13 +33,14 @@ type screen struct {
 
 // open starts the cli and waits for its prompt.
 func open(t *testing.T, port int, with call) *screen {
-	with.args = "-t 120 " + with.args // its own questions must not time out on a slow machine
-	with.env = "TERM=xterm INPUTRC=/dev/null HOME=" + t.TempDir() + " " + with.env
-	s := &screen{t: t, cmd: ours(t).command(t, port, with), view: vt10x.New(vt10x.WithSize(screenWidth, screenHeight))}
+	with.Args = "-t 120 " + with.Args // its own questions must not time out on a slow machine
+	with.Env = "TERM=xterm INPUTRC=/dev/null HOME=" + t.TempDir() + " " + with.Env
+	s := &screen{t: t, cmd: ours(t).Command(t, port, with)}
+	s.view = vt10x.New(vt10x.WithSize(screenWidth, screenHeight))
 	var err error
 	s.tty, err = pty.StartWithSize(s.cmd, &pty.Winsize{Cols: screenWidth, Rows: screenHeight})
 	testkit.NoError(t, err)
-	t.Cleanup(func() { _, _, _ = s.cmd.Process.Kill(), s.cmd.Wait(), s.tty.Close() })
+	t.Cleanup(s.close)
 	go func() {
 		for in := bufio.NewReader(s.tty); s.view.Parse(in) == nil; {
 		}
@@ -45,9 +49,20 @@ func open(t *testing.T, port int, with call) *screen {
 	return s
 }
 
+func (s *screen) close() {
+	if testkit.Covering() && s.cmd.Process.Signal(syscall.SIGUSR2) == nil { // it writes its counters and exits
+		_ = s.cmd.Wait()
+	}
+	kill(s.cmd)
+	s.tty.Close()
+}
+
+// startPeer starts Valkey if peers are enabled, and otherwise Sigrun.
+func startPeer(t *testing.T) *testkit.Server { return harness.Peer().Start(t).Process }
+
 // text returns the screen without trailing space, and with HOST for each server's address.
 func (s *screen) text() string {
-	return mask(untimed(mask(s.view.String(), ` +\n`, "\n")), `127\.0\.0\.1:\d+`, "HOST")
+	return mask(clitest.Untimed(mask(s.view.String(), ` +\n`, "\n")), `127\.0\.0\.1:\d+`, "HOST")
 }
 
 // press types keys, and waits until the screen ends with the given rows.

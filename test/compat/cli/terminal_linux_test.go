@@ -1,7 +1,6 @@
 package cli_test
 
 import (
-	"fmt"
 	"os"
 	"strconv"
 	"strings"
@@ -10,6 +9,7 @@ import (
 	"github.com/hinshun/vt10x"
 
 	"sigrun/internal/testkit"
+	"sigrun/internal/tools/cli/clitest"
 )
 
 const (
@@ -18,7 +18,9 @@ const (
 )
 
 func TestHintsAndMistakes(t *testing.T) {
-	s := open(t, testkit.StartPeer(t).Port, call{})
+	server := startPeer(t)
+	summary, _ := server.Do("COMMAND", "DOCS", "strlen").Elems[1].Get("summary")
+	s := open(t, server.Port, call{})
 	s.press("hscan ", prompt+" hscan", "key cursor [MATCH pattern] [COUNT count] [NOVALUES]")
 	s.press("h 0 count ", prompt+" hscan h 0 count", "count [MATCH pattern] [NOVALUES]")
 	s.press("many", prompt+" hscan h 0 count many", "many: count must be a number")
@@ -26,7 +28,7 @@ func TestHintsAndMistakes(t *testing.T) {
 	s.press(ctrlU+"gett", prompt+" gett", "gett: unknown command")
 	s.press(ctrlU+"2 get a b", prompt+" 2 get a b", "b: too many arguments")
 	s.press(ctrlC, prompt)
-	s.enter("help strlen", "syntax:  STRLEN key", "summary: Returns the length of a string value.", "cost:    O(1)",
+	s.enter("help strlen", "syntax:  STRLEN key", "summary: "+summary.Text, "cost:    O(1)",
 		"example: STRLEN mykey", "since:   2.2.0", "group:   string", prompt)
 	s.press(ctrlD)
 	testkit.NoError(t, s.cmd.Wait())
@@ -34,7 +36,8 @@ func TestHintsAndMistakes(t *testing.T) {
 
 func TestCompletion(t *testing.T) {
 	server := testkit.StartSigrun(t)
-	prepare(t, server, "HSET user:1 name Ada born 1815", "MSET user:2 x cart:a x cart:b x", `SET "a* b" spaced`, "SET ab x")
+	prepare(t, server, "HSET user:1 name Ada born 1815",
+		"MSET user:2 x cart:a x cart:b x", `SET "a* b" spaced`, "SET ab x")
 	s := open(t, server.Port, call{})
 	s.press("hstr\tus\tn\t\r", prompt+" hstrlen user:1 name", "(integer) 3", prompt)
 	s.press("OBJECT ENC\tuser:2\r", prompt+" OBJECT ENCODING user:2", `"embstr"`, prompt)
@@ -59,20 +62,21 @@ func TestEditing(t *testing.T) {
 }
 
 func TestCommandsOfAnyServer(t *testing.T) {
-	port := fake(t, func(requests [][]string) string {
+	port := clitest.Fake(t, func(requests [][]string) string {
 		if requests[0][0] != "COMMAND" {
 			return "-ERR no\r\n"
 		}
-		return strings.ReplaceAll("%1 +tea.brew %1 +arguments *1 %3 +name +minutes +type +integer +token +FOR ", " ", "\r\n")
+		const docs = "%1 +tea.brew %1 +arguments *1 %3 +name +minutes +type +integer +token +FOR "
+		return strings.ReplaceAll(docs, " ", "\r\n")
 	})
 	open(t, port, call{}).press("tea\t\t", "HOST> tea.brew FOR", "minutes")
 }
 
 func TestReadableReplies(t *testing.T) {
 	server := testkit.StartSigrun(t)
-	prepare(t, server, `HSET h name Åse note "\x1b[2J"`, "XADD x 1 a 1 b 2", "XADD x 2 a 30 b 4", `SET j "{\"a\":[1]}"`,
-		"RPUSH l"+strings.Repeat(" e", 30))
-	s := open(t, server.Port, call{env: "PAGER=wc"})
+	prepare(t, server, `HSET h name Åse note "\x1b[2J"`, "XADD x 1 a 1 b 2", "XADD x 2 a 30 b 4",
+		`SET j "{\"a\":[1]}"`, "RPUSH l"+strings.Repeat(" e", 30))
+	s := open(t, server.Port, call{Env: "PAGER=wc"})
 	s.enter("hgetall h", "field  value", "name   Åse", `note   "\x1b[2J"`, prompt)
 	s.enter("xrange x - +", "id   a   b", "1-0  1   2", "2-0  30  4", prompt)
 	s.enter("get j", "{", `  "a": [`, "    1", "  ]", "}", prompt)
@@ -84,7 +88,7 @@ func TestReadableReplies(t *testing.T) {
 	s.enter(":set nopretty", prompt)
 	s.enter("hget h name", `"\xc3\x85se"`, prompt)
 
-	s = open(t, server.Port, call{env: "NO_COLOR=1"})
+	s = open(t, server.Port, call{Env: "NO_COLOR=1"})
 	s.enter("llen l", "(integer) 30", prompt)
 	s.coloured("(integer)", vt10x.DefaultFG)
 }
@@ -101,7 +105,7 @@ func TestLongInputAtTheBottom(t *testing.T) {
 
 func TestHistoryAndSeveralLines(t *testing.T) {
 	server, history := testkit.StartSigrun(t), file(t, "echo older\n")
-	with := call{env: "VALKEYCLI_HISTFILE=" + history}
+	with := call{Env: "VALKEYCLI_HISTFILE=" + history}
 	s := open(t, server.Port, with)
 	s.press("eval 'local a = 20 -- half\rreturn a * 2' 0\r", "(integer) 40", prompt)
 	s.press("\x1b[200~echo '\ta'\racl setuser ada on >secret +@all\recho b\x1b[201~")
@@ -111,7 +115,8 @@ func TestHistoryAndSeveralLines(t *testing.T) {
 	s.press(up, prompt+" echo b")
 	saved, err := os.ReadFile(history)
 	testkit.NoError(t, err)
-	same(t, "history", string(saved), "echo older\n"+`eval "local a = 20 -- half\nreturn a * 2" 0`+"\necho '\ta'\necho b\n")
+	const escaped = `eval "local a = 20 -- half\nreturn a * 2" 0`
+	same(t, "history", string(saved), "echo older\n"+escaped+"\necho '\ta'\necho b\n")
 
 	s = open(t, server.Port, with)
 	s.press(ctrlR+"half\r", "(integer) 40", prompt)
@@ -119,7 +124,7 @@ func TestHistoryAndSeveralLines(t *testing.T) {
 
 func TestConfirmations(t *testing.T) {
 	server := testkit.StartSigrun(t, "--enable-debug-command", "yes")
-	s := open(t, server.Port, call{env: "VALKEYCLI_RCFILE=" + file(t, ":set production 127.0.0.*\n")})
+	s := open(t, server.Port, call{Env: "VALKEYCLI_RCFILE=" + file(t, ":set production 127.0.0.*\n")})
 	const prompt = "HOST primary PRODUCTION>"
 	s.enter("keys *", "(empty array)", prompt)
 	prepare(t, server, "DEBUG POPULATE 10000")
@@ -142,16 +147,17 @@ func disconnect(t *testing.T, server *testkit.Server, user string) {
 }
 
 func TestReconnecting(t *testing.T) {
-	server := testkit.StartPeer(t)
+	server := startPeer(t)
 	prepare(t, server, "ACL SETUSER ada on >secret ~* &* +@all")
-	s := open(t, server.Port, call{args: "-n 2"})
+	s := open(t, server.Port, call{Args: "-n 2"})
 	const prompt = "HOST[2] primary>"
 	s.enter("auth ada secret", "OK", prompt)
 	disconnect(t, server, "ada")
 	s.enter("acl whoami", "-> Reconnected to HOST", `"ada"`, prompt)
 	s.enter("multi", "OK", "HOST[2](TX) primary>")
 	disconnect(t, server, "ada")
-	s.enter("set k v", "The connection was lost, and the transaction with it. The command was not sent.", "not connected>")
+	s.enter("set k v", "The connection was lost, and the transaction with it. The command was not sent.",
+		"not connected>")
 	s.enter("get k", "-> Reconnected to HOST", "(nil)", prompt)
 
 	s.press("blpop none 0\r")
@@ -171,15 +177,15 @@ func TestReconnecting(t *testing.T) {
 func TestRedirectionsAreVisible(t *testing.T) {
 	primary := testkit.StartSigrun(t)
 	replica := testkit.StartSigrun(t, "--replicaof", "127.0.0.1", strconv.Itoa(primary.Port))
-	s := open(t, replica.Port, call{args: "-c"})
+	s := open(t, replica.Port, call{Args: "-c"})
 	s.press("set k v\r", "HOST replica> set k v", "-> Redirected to the primary at HOST", "OK", prompt)
 
-	s = open(t, fake(t, func([][]string) string { return fmt.Sprintf("-MOVED 7629 %s\r\n", primary.Addr) }), call{})
+	s = open(t, clitest.Fake(t, clitest.Always("-MOVED 7629 "+primary.Addr+"\r\n")), call{})
 	s.enter("get k", "-> Redirected to slot [7629] located at HOST", `"v"`, prompt)
 }
 
 func TestDebuggerOnTerminal(t *testing.T) {
-	s := open(t, testkit.StartSigrun(t).Port, call{args: "--ldb --eval " + file(t, "return 7")})
+	s := open(t, testkit.StartSigrun(t).Port, call{Args: "--ldb --eval " + file(t, "return 7")})
 	s.press("", "lua debugger>")
 	s.enter(`e "it's"`, "<retval> it's", "lua debugger>")
 	s.enter("c", "", "(integer) 7", "", "(Lua debugging session ended -- dataset changes rolled back)", "", prompt)

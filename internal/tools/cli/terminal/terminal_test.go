@@ -32,7 +32,8 @@ get author`)
 func TestCompletedWordsReadBack(t *testing.T) {
 	for _, typed := range []string{"a", `"a`, "'a", `"a"`} {
 		for _, rest := range []string{"", "b", " b", "'", `"`, `\`, "\xff\n", "é"} {
-			if got, ok := syntax.Split(completeWord(typed, rest) + " "); !ok || !slices.Equal(got, []string{"a" + rest}) {
+			got, ok := syntax.Split(completeWord(typed, rest) + " ")
+			if !ok || !slices.Equal(got, []string{"a" + rest}) {
 				t.Errorf("%s and %q give %q", typed, rest, got)
 			}
 		}
