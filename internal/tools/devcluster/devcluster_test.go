@@ -1,0 +1,107 @@
+package devcluster
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"sigrun/internal/testkit"
+	"sigrun/test/harness"
+)
+
+func TestParse(t *testing.T) {
+	for args, want := range map[string]string{
+		"up --shards 1":                        "[{7001 17001} {7002 17002}]",
+		"up --shards 2 --replicas 0 --port 9":  "[{9 10009} {10 10010}]",
+		"up --shards 1 --port 1@2,5":           "[{1 2} {5 10005}]",
+		"up --port 1,2":                        "lists 2 ports for 6 nodes",
+		"up --port 55535":                      "must be from 1 to 65535",
+		"up --port x":                          "must be from 1 to 65535",
+		"up --shards 51":                       "1 to 100 nodes",
+		"up --shards 1073741824 --replicas 15": "1 to 100 nodes",
+		"up now":                               "unexpected argument",
+		"down":                                 "the only subcommand",
+		"--help":                               "help requested",
+	} {
+		o, err := Parse(strings.Fields(args))
+		if got := fmt.Sprint(o.ports, err); !strings.Contains(got, want) {
+			t.Errorf("%s: %s", args, got)
+		}
+	}
+}
+
+// onReady is the output of Up. It calls its function once the cluster is ready.
+type onReady func()
+
+func (f onReady) Write(p []byte) (int, error) {
+	if strings.HasPrefix(string(p), "The cluster is ready") {
+		f()
+	}
+	return len(p), nil
+}
+
+// up runs a cluster until use returns.
+func up(t *testing.T, args []string, use func()) error {
+	t.Helper()
+	patient := strings.Fields("--cluster-node-timeout 600000 --cluster-ping-interval 100")
+	o, err := Parse(append([]string{"up"}, args...))
+	testkit.NoError(t, err)
+	o.serverArgs = append(o.serverArgs, patient...)
+
+	binary := testkit.SigrunBinary(t)
+	launch := func(ctx context.Context, args []string) *exec.Cmd {
+		cmd := exec.CommandContext(ctx, binary, append([]string{"server"}, args...)...)
+		cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
+		return cmd
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	return Up(ctx, o, launch, onReady(func() {
+		use()
+		stop()
+	}))
+}
+
+func TestUpKeepsTheClusterAndItsData(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("a node cannot be asked to shut down by a signal")
+	}
+	var ports [2]int
+	var entries []string
+	for i := range ports {
+		ports[i] = testkit.FreePort(t)
+		entries = append(entries, fmt.Sprint(ports[i], "@", testkit.FreePort(t)))
+	}
+	login := func(i int) *harness.Node {
+		n := harness.Attach(t, "127.0.0.1:"+strconv.Itoa(ports[i]))
+		n.Expect("-NOAUTH", "PING")
+		n.Do("AUTH", "secret")
+		return n
+	}
+	common := []string{"--dir", t.TempDir(), "--password", "secret", "--shards", "1"}
+	both := slices.Concat(common, []string{"--port", strings.Join(entries, ",")})
+
+	testkit.NoError(t, up(t, both, func() {
+		primary, replica := login(0), login(1)
+		if !replica.Replicates(primary) {
+			t.Error("the second node does not follow the first")
+		}
+		primary.Do("SET", "k", "v")
+	}))
+	testkit.NoError(t, up(t, both, func() { login(0).Expect("$1\r\nv", "GET", "k") }))
+
+	alone := slices.Concat(common, []string{"--port", entries[0], "--replicas", "0"})
+	if err := up(t, alone, func() {}); !strings.Contains(fmt.Sprint(err), "holds a cluster with other nodes") {
+		t.Errorf("with fewer nodes: %v", err)
+	}
+	broken := slices.Concat(alone, []string{"--", "--nonsense", "1"})
+	if err := up(t, broken, func() {}); !strings.Contains(fmt.Sprint(err), "nonsense") {
+		t.Errorf("with a wrong setting: %v", err)
+	}
+}
