@@ -15,7 +15,9 @@ import (
 	"sigrun/internal/base/hashslot"
 	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
+	"sigrun/internal/testkit/scripttest"
 	"sigrun/internal/tools/loadgen"
+	"sigrun/test/harness"
 )
 
 type outcome struct {
@@ -25,6 +27,11 @@ type outcome struct {
 
 func against(s *testkit.Server, args string) []string {
 	return strings.Fields(fmt.Sprint("-p ", s.Port, " ", args))
+}
+
+// startPeer starts Valkey if peers are enabled, and otherwise Sigrun.
+func startPeer(t *testing.T, settings ...string) *testkit.Server {
+	return harness.Peer().Start(t, settings...).Process
 }
 
 func ours(s *testkit.Server, args string) outcome {
@@ -67,32 +74,66 @@ func seen(t *testing.T, s *testkit.Server, monitor *testkit.Client) (commands []
 	}
 }
 
-func TestLikeValkeyBenchmark(t *testing.T) {
-	s := testkit.StartPeer(t)
+// comparedRuns are the command lines of TestLikeValkeyBenchmark.
+var comparedRuns = []string{
+	"-n 2 -t ping,set",
+	"-n 2 -q",
+	"-n 2 --csv -d 40 --num-functions 3 --num-keys-in-fcall 2",
+	"-n 6 -q -P 3 -t Ping,lrange_300 -3 --dbnum 4 --enable-tracking",
+	"-n 5 -t zadd -r 3 --sequential --precision 2",
+	"-n 4 -t get --rps 1000",
+	"-n 2 -q -x -- set key",
+	"-n 12 -P 2 -r 100 --sequential mset __rand_int__ __data__ a__rand_int__ __rand_9th__ ; 2 get {tag}__rand_9th__",
+	"-n 3 -q multi ; incr key ; exec",
+	"-n 1 -t set ping",
+	"-n 1 nonsense",
+	"-n 1 -a wrong",
+	"-n 1 --duration 1",
+	"-p 1", "-s path --mptcp", "--rfr maybe", "--nonsense", "-n",
+}
+
+// transcript returns what a tool prints and sends for each of the comparedRuns.
+func transcript(t *testing.T, s *testkit.Server, tool func(args string) outcome) []string {
 	monitor := s.Dial(t)
+	defer monitor.Close()
 	monitor.MustDo("MONITOR")
-	for _, args := range []string{
-		"-n 2",
-		"-n 2 --csv -d 40 --num-functions 3 --num-keys-in-fcall 2",
-		"-n 6 -q -P 3 -t Ping,lrange_300 -3 --dbnum 4 --enable-tracking",
-		"-n 5 -t zadd -r 3 --sequential --precision 2",
-		"-n 4 -t get --rps 1000",
-		"-n 2 -q -x -- set key",
-		"-n 12 -P 2 -r 100 --sequential mset __rand_int__ __data__ a__rand_int__ __rand_9th__ ; 2 get {tag}__rand_9th__",
-		"-n 3 -q multi ; incr key ; exec",
-		"-n 1 -t set ping",
-		"-n 1 nonsense",
-		"-n 1 -a wrong",
-		"-n 1 --duration 1",
-		"-p 1", "-s path --mptcp", "--rfr maybe", "--nonsense", "-n",
-	} {
-		want, wantCommands := theirs(t, s, "-c 1 "+args).shape(), seen(t, s, monitor)
-		got, gotCommands := ours(s, "-c 1 "+args).shape(), seen(t, s, monitor)
-		if got != want {
-			t.Errorf("%s printed\n%#v, want\n%#v", args, got, want)
+	var runs []string
+	for _, args := range comparedRuns {
+		o := tool("-c 1 " + args).shape()
+		sent := strings.Join(seen(t, s, monitor), "\n")
+		text := fmt.Sprintf("$ %s\n%s<stderr>%s<status %d>\n%s\n", args, o.stdout, o.stderr, o.status, sent)
+		runs = append(runs, strings.ReplaceAll(text, s.Addr, "HOST"))
+	}
+	return runs
+}
+
+// TestLikeValkeyBenchmark compares with a recording of the real tool. SIGRUN_TESTS=all checks the recording too, and
+// -rewrite renews it.
+func TestLikeValkeyBenchmark(t *testing.T) {
+	const path, separator = "testdata/valkey-benchmark.txt", "--- next run ---\n"
+	s := startPeer(t)
+	transcripts := map[string][]string{
+		"sigrun benchmark": transcript(t, s, func(args string) outcome { return ours(s, args) }),
+	}
+	if testkit.All() {
+		live := transcript(t, s, func(args string) outcome { return theirs(t, s, args) })
+		transcripts["valkey-benchmark"] = live
+		if scripttest.Rewriting(t) {
+			testkit.NoError(t, os.WriteFile(path, []byte(strings.Join(live, separator)), 0o644))
 		}
-		if !slices.Equal(gotCommands, wantCommands) {
-			t.Errorf("%s sent\n%s, want\n%s", args, gotCommands, wantCommands)
+	}
+
+	text, err := os.ReadFile(path)
+	testkit.NoError(t, err)
+	recorded := strings.Split(string(text), separator)
+	if len(recorded) != len(comparedRuns) {
+		t.Fatalf("%s has %d of %d runs", path, len(recorded), len(comparedRuns))
+	}
+	for tool, runs := range transcripts {
+		for i, got := range runs {
+			if got != recorded[i] {
+				t.Errorf("%s gives\n%s\nbut the recording has\n%s", tool, got, recorded[i])
+			}
 		}
 	}
 }
@@ -101,7 +142,8 @@ func TestEveryOptionIsKnownAndDocumented(t *testing.T) {
 	help, err := exec.Command(testkit.Tool(t, "valkey-benchmark"), "--help").Output()
 	testkit.NoError(t, err)
 	for _, name := range regexp.MustCompile(`(?m)^ -\S+`).FindAllString(string(help), -1) {
-		if _, err := parseOptions([]string{name[1:], "1"}); err == invalidOption(name[1:]) || !strings.Contains(usage, name) {
+		_, err := parseOptions([]string{name[1:], "1"})
+		if err == invalidOption(name[1:]) || !strings.Contains(usage, name) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -116,20 +158,34 @@ func summaryOf(t *testing.T, o outcome) (s summary) {
 }
 
 func TestCompareSendsTheSameLoad(t *testing.T) {
-	a, b := testkit.StartPeer(t), testkit.StartPeer(t)
-	s := summaryOf(t, ours(a, "--json --rate 100000 -t set -n 50 -c 3 -r 1000000000 --seed 1 --rounds 2 --compare valkey://"+b.Addr))
-	if s.Requests != 100 || s.Other.Requests != 100 || s.Other.Server != b.Addr || s.Ratios["rps"] != s.RPS/s.Other.RPS || s.Latency.Max <= 0 {
+	a, b := startPeer(t), startPeer(t)
+	args := "--rate 100000 -t set -n 50 -c 3 -r 1000000000 --seed 1 --rounds 2 --compare valkey://" + b.Addr
+	s := summaryOf(t, ours(a, "--json "+args))
+	sameLoad := s.Requests == 100 && s.Other.Requests == 100
+	if !sameLoad || s.Other.Server != b.Addr || s.Ratios["rps"] != s.RPS/s.Other.RPS || s.Latency.Max <= 0 {
 		t.Errorf("%+v and %+v", s, s.Other)
 	}
 	if a.Do("DBSIZE").Int() != 100 || a.Do("DEBUG", "DIGEST").Text != b.Do("DEBUG", "DIGEST").Text {
 		t.Error("the servers should hold the same 100 keys")
 	}
+
+	for option, pattern := range map[string]string{
+		"-q ":    a.Addr + ` +` + b.Addr + ` +ratio\n +requests per second( +\d+\.\d+){3}\n`,
+		"--csv ": `^"test","figure","server","other","ratio"\n"SET","rps"(,"\d+\.\d+"){3}\n`,
+	} {
+		if got := ours(a, option+args); !regexp.MustCompile(pattern).MatchString(got.stdout) {
+			t.Errorf("%s: %+v", option, got)
+		}
+	}
 }
 
 func TestTLS(t *testing.T) {
-	authority, file, port := testkit.NewAuthority(t, testkit.Cert{Name: "ca"}), filepath.Join(t.TempDir(), "pem"), testkit.FreePort(t)
+	authority := testkit.NewAuthority(t, testkit.Cert{Name: "ca"})
+	file := filepath.Join(t.TempDir(), "pem")
+	port := testkit.FreePort(t)
 	testkit.NoError(t, os.WriteFile(file, slices.Concat(authority.Issue(testkit.Cert{Name: "server"})), 0o600))
-	s := testkit.StartSigrun(t, "--tls-port", strconv.Itoa(port), "--tls-cert-file", file, "--tls-key-file", file, "--tls-auth-clients", "no")
+	s := testkit.StartSigrun(t, "--tls-port", strconv.Itoa(port),
+		"--tls-cert-file", file, "--tls-key-file", file, "--tls-auth-clients", "no")
 	for _, mode := range []string{"-3", "-k 0", "--rate 100000"} {
 		args := fmt.Sprintf("-p %d --tls --insecure --json %s -c 2 -n 12 -d 300000 set k __data__ ; get k", port, mode)
 		if got := summaryOf(t, ours(s, args)); got.Requests != 12 {
@@ -139,7 +195,7 @@ func TestTLS(t *testing.T) {
 }
 
 func TestRefusals(t *testing.T) {
-	s := testkit.StartPeer(t, "--maxclients", "20")
+	s := startPeer(t, "maxclients 20")
 	for _, c := range [][2]string{
 		{"-t nothing", "No test"},
 		{"; 3", "No command"},
@@ -174,40 +230,49 @@ func TestEverySlotHasATag(t *testing.T) {
 }
 
 func TestCluster(t *testing.T) {
-	var nodes [2]*testkit.Server
-	var bus string
-	for i, slots := range [][2]string{{"0", "1"}, {"2", "16383"}} {
-		bus = strconv.Itoa(testkit.FreePort(t))
-		nodes[i] = testkit.StartPeer(t, "--cluster-enabled", "yes", "--cluster-port", bus, "--cluster-node-timeout", "600000")
-		nodes[i].Do("CLUSTER", "SET-CONFIG-EPOCH", strconv.Itoa(i+1))
-		nodes[i].Do("CLUSTER", "ADDSLOTSRANGE", slots[0], slots[1])
-	}
-	nodes[0].Do("CLUSTER", "MEET", "127.0.0.1", strconv.Itoa(nodes[1].Port), bus)
-	for _, n := range nodes {
-		testkit.Eventually(t, "the cluster", func() bool { return strings.Contains(n.Do("CLUSTER", "INFO").Text, "state:ok") })
-	}
-	if got := ours(nodes[0], "--cluster --threads 1 -c 2 -n 20 -r 9 --num-keys-in-fcall 3"); got.status != 0 || got.stderr != "" ||
-		!strings.Contains(got.stdout, "cluster mode: yes (2 primary)") || nodes[0].Do("DBSIZE").Int() == 0 || nodes[1].Do("DBSIZE").Int() == 0 {
+	t.Parallel()
+	c := harness.StartCluster(t, 2, harness.Peer(), harness.Peer())
+	entry := c.Nodes[0].Process
+	got := ours(entry, "--cluster --threads 1 -c 2 -n 20 -r 9 --num-keys-in-fcall 3")
+	if got.status != 0 || got.stderr != "" || !strings.Contains(got.stdout, "cluster mode: yes (2 primary)") {
 		t.Errorf("%+v", got)
 	}
-	if got := summaryOf(t, ours(nodes[0], "--cluster --threads 1 -c 2 -n 2 --json get untagged")); got.Unserved != 1 {
+	for _, n := range c.Nodes {
+		if n.Do("DBSIZE").Int() == 0 {
+			t.Errorf("the node on port %s got no keys", n.Port)
+		}
+	}
+	if got := summaryOf(t, ours(entry, "--cluster --threads 1 -c 2 -n 2 --json get untagged")); got.Unserved != 1 {
 		t.Errorf("one node should have redirected: %+v", got)
 	}
 
 	// A redirection corrects an outdated list of slots.
-	opts, _ := parseOptions(against(nodes[0], "--cluster --json"))
+	opts, _ := parseOptions(against(entry, "--cluster --json"))
 	targets, err := (&program{opts: opts}).findTargets()
 	testkit.NoError(t, err)
 	first := targets[0].nodes[0]
-	first.slots.Store(&[]uint16{0, 1, 2})
-	testkit.NoError(t, targets[0].checkErrorReply(0, loadgen.ReplyError{Text: "MOVED 2 " + nodes[1].Addr}))
-	if slots := *first.slots.Load(); len(slots) != 2 {
-		t.Errorf("the first node has the slots %v", slots)
+	first.slots.Store(&[]uint16{0, 1, 16383})
+	testkit.NoError(t, targets[0].checkErrorReply(0, loadgen.ReplyError{Text: "MOVED 16383 " + c.Nodes[1].Addr}))
+	if slots := *first.slots.Load(); len(slots) != hashslot.Slots/2 {
+		t.Errorf("the first node has %d slots", len(slots))
+	}
+}
+
+func TestWarmupIsNotMeasured(t *testing.T) {
+	t.Parallel()
+	s := startPeer(t)
+	got := ours(s, "--warmup 1 --rate 100 -c 1 -n 5 incr n")
+	if !strings.Contains(got.stdout, "  5 requests completed") || s.Do("GET", "n").Int() != 105 {
+		t.Errorf("the counter is %s after %+v", s.Do("GET", "n"), got)
 	}
 }
 
 func TestBatchesDoNotAllocate(t *testing.T) {
-	w := &workload{opts: &workOptions{pipeline: 2, keyspace: 9}, target: &target{seeds: rng.New(1)}, sequence: []byte("__rand_int__ __rand_1st__ __rand_1st__")}
+	w := &workload{
+		opts:     &workOptions{pipeline: 2, keyspace: 9},
+		target:   &target{seeds: rng.New(1)},
+		sequence: []byte("__rand_int__ __rand_1st__ __rand_1st__"),
+	}
 	next := w.source(0)
 	testkit.Allocs(t, 0, func() { next() })
 }
