@@ -30,7 +30,7 @@ func TestDaemonize(t *testing.T) {
 			testkit.NoError(t, vfs.WriteFileAtomic(vfs.OS(""), filepath.Join(dir, "x.conf"), []byte(text), 0o600))
 			args = []string{"server", "x.conf"}
 		case "arguments":
-			args = append([]string{"server"}, strings.Fields("--"+strings.ReplaceAll(strings.TrimSpace(text), "\n", " --"))...)
+			args = strings.Fields("server --" + strings.ReplaceAll(strings.TrimSpace(text), "\n", " --"))
 		}
 		c := exec.Command(called(t, testkit.SigrunBinary(t), "redis-server").path, args[1:]...)
 		c.Dir, c.Stdin = dir, strings.NewReader(text)
@@ -50,7 +50,8 @@ func TestDaemonize(t *testing.T) {
 		if pid == c.Process.Pid {
 			t.Errorf("%s: it is still the same process", by)
 		}
-		if name, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/comm"); runtime.GOOS == "linux" && string(name) != "redis-server\n" {
+		name, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/comm")
+		if runtime.GOOS == "linux" && string(name) != "redis-server\n" {
 			t.Errorf("%s: the process is called %q", by, name)
 		}
 		client := testkit.Dial(t, "127.0.0.1:"+strconv.Itoa(port))

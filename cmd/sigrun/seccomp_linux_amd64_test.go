@@ -58,7 +58,9 @@ func execFiltered(allowed [][2]uint32, argv []string) error {
 	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
 		return err
 	}
-	if _, _, errno := unix.Syscall(unix.SYS_PRCTL, unix.PR_SET_SECCOMP, unix.SECCOMP_MODE_FILTER, uintptr(unsafe.Pointer(&program))); errno != 0 {
+	_, _, errno := unix.Syscall(unix.SYS_PRCTL, unix.PR_SET_SECCOMP, unix.SECCOMP_MODE_FILTER,
+		uintptr(unsafe.Pointer(&program)))
+	if errno != 0 {
 		return errno
 	}
 	return unix.Exec(argv[0], argv, os.Environ())
@@ -73,8 +75,8 @@ func TestSystemdFilter(t *testing.T) {
 	}
 	tlsPort, metricsPort := strconv.Itoa(testkit.FreePort(t)), strconv.Itoa(testkit.FreePort(t))
 	s := testkit.StartSigrunUnder(t, underFilter(t, "systemd"), dir+"/conf", "--aclfile", dir+"/acl",
-		"--appendonly", "yes", "--save", "3600 1", "--pidfile", "pid", "--audit-file", "audit", "--oom-score-adj", "yes",
-		"--unixsocket", "socket", "--unixsocketperm", "770", "--metrics-port", metricsPort,
+		"--appendonly", "yes", "--save", "3600 1", "--pidfile", "pid", "--audit-file", "audit",
+		"--oom-score-adj", "yes", "--unixsocket", "socket", "--unixsocketperm", "770", "--metrics-port", metricsPort,
 		"--tls-port", tlsPort, "--tls-cert-file", dir+"/crt", "--tls-key-file", dir+"/key", "--tls-auth-clients", "no")
 	conn, err := tls.Dial("tcp", "127.0.0.1:"+tlsPort, ca.Client(nil))
 	testkit.NoError(t, err)

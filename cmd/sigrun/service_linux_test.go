@@ -27,7 +27,8 @@ func TestFailuresReachTheTerminal(t *testing.T) {
 		for _, hidden := range []string{"--logfile log", "--loglevel nothing", "--daemonize yes --pidfile pid"} {
 			dir := t.TempDir()
 			testkit.NoError(t, os.WriteFile(filepath.Join(dir, "text"), []byte("this is no snapshot"), 0o600))
-			_, got, status := sigrun.run(t, dir, strings.Fields("server --port 0 --unixsocket socket "+hidden+" "+mistake)...)
+			args := strings.Fields("server --port 0 --unixsocket socket " + hidden + " " + mistake)
+			_, got, status := sigrun.run(t, dir, args...)
 			if status != 1 || !strings.Contains(got, want) {
 				t.Errorf("%s %s: status %d, %q", hidden, mistake, status, got)
 			}

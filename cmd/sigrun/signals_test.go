@@ -27,9 +27,17 @@ const patience = 20 * time.Second
 // TestSignals: the first SIGTERM or SIGINT ends the server in order, a second SIGINT
 // at once, without a trace.
 func TestSignals(t *testing.T) {
-	lines := []string{"Received SIGTERM scheduling shutdown...", "User requested shutdown...", "Calling fsync() on the AOF file.",
-		"Saving the final RDB snapshot before exiting.", "Removing the pid file.", "Removing the unix socket file.", "Valkey is now ready to exit, bye bye..."}
-	s := testkit.StartSigrun(t, "--save", "3600 1", "--appendonly", "yes", "--pidfile", "pid", "--unixsocket", "socket", "--unixsocketperm", "700")
+	lines := []string{
+		"Received SIGTERM scheduling shutdown...",
+		"User requested shutdown...",
+		"Calling fsync() on the AOF file.",
+		"Saving the final RDB snapshot before exiting.",
+		"Removing the pid file.",
+		"Removing the unix socket file.",
+		"Valkey is now ready to exit, bye bye...",
+	}
+	s := testkit.StartSigrun(t, "--save", "3600 1", "--appendonly", "yes",
+		"--pidfile", "pid", "--unixsocket", "socket", "--unixsocketperm", "700")
 	s.Do("SET", "k", "v")
 	testkit.NoError(t, syscall.Kill(s.Pid, syscall.SIGTERM))
 	if status := s.WaitExit(patience); status != 0 {

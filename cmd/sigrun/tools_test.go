@@ -10,7 +10,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"sigrun/internal/base/rng"
 	"sigrun/internal/sys/vfs"
@@ -50,8 +49,11 @@ func fill(c *testkit.Client) {
 		for i := range n {
 			field, name := fmt.Sprint("field:", i), fmt.Sprint(":", n)
 			batch = append(batch,
-				[]string{"RPUSH", "list" + name, field}, []string{"SADD", "set" + name, field}, []string{"SADD", "ints" + name, fmt.Sprint(i)},
-				[]string{"HSET", "hash" + name, field, name}, []string{"XADD", "stream" + name, fmt.Sprint(i + 1), "a", field, "b", "c"})
+				[]string{"RPUSH", "list" + name, field},
+				[]string{"SADD", "set" + name, field},
+				[]string{"SADD", "ints" + name, fmt.Sprint(i)},
+				[]string{"HSET", "hash" + name, field, name},
+				[]string{"XADD", "stream" + name, fmt.Sprint(i + 1), "a", field, "b", "c"})
 		}
 		c.Pipeline(batch...)
 	}
@@ -85,13 +87,15 @@ func TestCheckRDB(t *testing.T) {
 		got, _, ourStatus := ours.run(t, dir, args...)
 		return got, logLine.ReplaceAllString(want, ""), ourStatus == status
 	}
-	for _, args := range [][]string{{"f"}, {"f", "--stats"}, {"f", "--stats", "--format", "csv"}, {"f", "--format", "info", "--stats"},
-		{"f", "--format", "table"}, {"missing"}, {}, {"f", "--stats", "--format"}, {"f", "--bogus"}} {
+	for _, args := range [][]string{
+		{"f"}, {"f", "--stats"}, {"f", "--stats", "--format", "csv"}, {"f", "--format", "info", "--stats"},
+		{"f", "--format", "table"}, {"missing"}, {}, {"f", "--stats", "--format"}, {"f", "--bogus"},
+	} {
 		if got, want, same := both(file, args...); got != want || !same {
 			t.Errorf("%q\n%s\nwant\n%s", args, got, want)
 		}
 	}
-	seed := uint64(time.Now().UnixNano())
+	const seed = 1
 	random := rng.New(seed)
 	for range 60 {
 		damaged, at := bytes.Clone(file), random.Uint64n(uint64(len(file)))
@@ -101,36 +105,107 @@ func TestCheckRDB(t *testing.T) {
 			damaged[at] ^= byte(1 + random.Uint64n(255))
 		}
 		const told = "--- RDB ERROR DETECTED ---\n" // in which words, and how early, may differ
-		if got, want, same := both(damaged, "f"); !same || !strings.Contains(got, told) || !strings.Contains(want, told) {
+		got, want, same := both(damaged, "f")
+		if !same || !strings.Contains(got, told) || !strings.Contains(want, told) {
 			t.Fatalf("seed %d, byte %d\n%s\nwant\n%s", seed, at, got, want)
 		}
 	}
 }
 
-// TestCheckRDBOutput wants figures in a file of their own, and a document.
+// TestCheckRDBOutput checks --output and --format json.
 func TestCheckRDBOutput(t *testing.T) {
 	s := testkit.StartSigrun(t)
 	s.Do("SET", "k", "v")
 	s.Do("SAVE")
 	ours := called(t, testkit.SigrunBinary(t), "valkey-check-rdb")
-	report, _, status := ours.run(t, s.Dir, "dump.rdb", "--stats", "--format", "csv", "--output", "figures", "--biggest", "1")
+	args := strings.Fields("dump.rdb --stats --format csv --output figures --biggest 1")
+	report, _, status := ours.run(t, s.Dir, args...)
 	figures, err := os.ReadFile(filepath.Join(s.Dir, "figures"))
-	if err != nil || status != 0 || strings.Contains(report, "db.0") || !strings.HasSuffix(string(figures), "biggest.1,0,string,2,1,\"k\"\n") {
+	complete := strings.HasSuffix(string(figures), "biggest.1,0,string,2,1,\"k\"\n")
+	if err != nil || status != 0 || strings.Contains(report, "db.0") || !complete {
 		t.Errorf("status %d, %v\n%s\n%s", status, err, report, figures)
 	}
-	if _, errs, status := ours.run(t, s.Dir, "dump.rdb", "--stats", "--output", "no/folder"); status != 1 || errs != "Cannot open output file: 'no/folder': No such file or directory\n" {
+	_, errs, status := ours.run(t, s.Dir, "dump.rdb", "--stats", "--output", "no/folder")
+	if status != 1 || errs != "Cannot open output file: 'no/folder': No such file or directory\n" {
 		t.Errorf("status %d, %s", status, errs)
 	}
 	document, _, status := ours.run(t, s.Dir, "dump.rdb", "--format", "json")
 	if status != 0 || !strings.HasPrefix(document, "{\n  \"file\": \"dump.rdb\",\n  \"ok\": true,") {
 		t.Errorf("status %d\n%s", status, document)
 	}
-	if _, errs, status := ours.run(t, s.Dir, "missing"); status != 1 || errs != "Cannot open file missing: No such file or directory\n" {
+	_, errs, status = ours.run(t, s.Dir, "missing")
+	if status != 1 || errs != "Cannot open file missing: No such file or directory\n" {
 		t.Errorf("status %d, %s", status, errs)
 	}
 }
 
-// TestProgress wants to be told how far a file has been read, once it is due.
+// expect runs the tool, and checks its exit status and that one of its outputs contains text.
+func (c tool) expect(t *testing.T, dir, args string, wantStatus int, text string) {
+	t.Helper()
+	stdout, stderr, status := c.run(t, dir, strings.Fields(args)...)
+	if status != wantStatus || !strings.Contains(stdout+stderr, text) {
+		t.Errorf("%s: status %d\n%s%s", args, status, stdout, stderr)
+	}
+}
+
+func TestUsageAndVersions(t *testing.T) {
+	sigrun := tool{testkit.SigrunBinary(t)}
+	for _, c := range []struct {
+		args   string
+		status int
+		text   string
+	}{
+		{"", 1, "Usage: sigrun APPLET"},
+		{"--help", 0, "Usage: sigrun APPLET"},
+		{"-v", 0, "Sigrun v=9.1."},
+		{"server --version", 0, "Valkey server v=9.1."},
+		{"sentinel -h", 0, "sentinel [FILE]"},
+		{"cli --version", 0, "valkey-cli 9.1."},
+		{"benchmark --version", 0, "valkey-benchmark 9.1."},
+		{"cluster --help", 0, "cluster up [OPTION]"},
+		{"cluster down", 1, "the only subcommand"},
+		{"check-rdb -v", 0, "valkey-check-rdb v=9.1."},
+		{"check-rdb f --biggest -1", 1, "Usage:"},
+		{"check-aof -v", 0, "valkey-check-aof v=9.1."},
+		{"check-aof", 1, "Usage:"},
+		{"check-aof --truncate-to-timestamp soon f", 1, "Invalid timestamp"},
+		{"entrypoint no-such-program", 127, "no-such-program"},
+		{"migrate --help", 0, "SOURCE TARGET"},
+		{"migrate a", exitTrouble, "expected two URLs"},
+	} {
+		sigrun.expect(t, "", c.args, c.status, c.text)
+	}
+}
+
+func TestCheckAOF(t *testing.T) {
+	sigrun := tool{testkit.SigrunBinary(t)}
+	dir := t.TempDir()
+	path := filepath.Join(dir, "f.aof")
+	first := "#TS:100\r\n" + string(testkit.AppendCommand(nil, "SET", "k", "1"))
+	whole := first + "#TS:200\r\n" + string(testkit.AppendCommand(nil, "SET", "k", "2"))
+	expectContent := func(want string) {
+		t.Helper()
+		if got, err := os.ReadFile(path); err != nil || string(got) != want {
+			t.Fatalf("the file holds %q: %v", got, err)
+		}
+	}
+
+	cutOff := whole + "*3\r\n$3\r\nSE"
+	testkit.NoError(t, os.WriteFile(path, []byte(cutOff), 0o600))
+	sigrun.expect(t, dir, "check-aof f.aof", 1, "Use the --fix option")
+	sigrun.expect(t, dir, "check-aof --fix f.aof", 1, "Aborting") // nobody answers the question
+	expectContent(cutOff)
+
+	fix := exec.Command(sigrun.path, "check-aof", "--fix", path)
+	fix.Stdin = strings.NewReader("Y\n")
+	testkit.NoError(t, fix.Run())
+	expectContent(whole)
+	sigrun.expect(t, dir, "check-aof f.aof", 0, "is valid")
+	sigrun.expect(t, dir, "check-aof --truncate-to-timestamp 150 f.aof", 0, "")
+	expectContent(first)
+}
+
+// TestProgress checks that a file reports how far it has been read, but only when a report is due.
 func TestProgress(t *testing.T) {
 	var out strings.Builder
 	fs := vfs.NewMem()

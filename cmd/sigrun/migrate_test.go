@@ -1,0 +1,53 @@
+package main
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"sigrun/internal/testkit"
+)
+
+func TestMigrateStatuses(t *testing.T) {
+	t.Setenv("XDG_STATE_HOME", t.TempDir())
+	t.Setenv("SIGRUN_TARGET_PASSWORD", "secret")
+	sigrun := tool{testkit.SigrunBinary(t)}
+	from, to := testkit.StartSigrun(t), testkit.StartSigrun(t, "--requirepass", "secret")
+	from.Do("SET", "k", "v")
+	urls := from.Addr + " redis://" + to.Addr
+
+	sigrun.expect(t, "", "migrate verify --json "+urls, exitDifferent, `"reason":"missing on the target"`)
+	sigrun.expect(t, "", "migrate "+urls+" --scan", exitUndecided, "Cut over now?") // nobody answers
+	sigrun.expect(t, "", "migrate --scan --yes "+urls, exitTrouble, "Pass --replace")
+	sigrun.expect(t, "", "migrate --scan --yes --replace "+urls, 0, to.Addr+" is in charge")
+	sigrun.expect(t, "", "migrate verify "+urls, 0, "No differences")
+}
+
+func TestMigrateCertificates(t *testing.T) {
+	authority := testkit.NewAuthority(t, testkit.Cert{Name: "ca"})
+	cert, key := authority.Issue(testkit.Cert{Name: "client"})
+	t.Chdir(t.TempDir())
+	testkit.NoError(t, os.WriteFile("ca", authority.PEM, 0o600))
+	testkit.NoError(t, os.WriteFile("key", key, 0o600))
+	testkit.NoError(t, os.WriteFile("both", append(cert, key...), 0o600))
+
+	var f migrateFlags
+	testkit.NoError(t, f.parse(strings.Fields("--target-cacert ca --target-cert both redis://a rediss://b")))
+	config := f.options.Target.TLS
+	trusts := config.RootCAs.Equal(authority.Client(nil).RootCAs)
+	if f.options.Source.TLS != nil || len(config.Certificates) != 1 || !trusts {
+		t.Errorf("got %+v", f.options)
+	}
+
+	for args, want := range map[string]string{
+		"--source-cacert ca redis://a b":         "need a rediss:// URL",
+		"--source-cacert key rediss://a b":       "key holds no certificate",
+		"--target-address redis://:secret@c a b": "must be host:port",
+		"--sample redis://:secret@a b":           "lacks its value",
+	} {
+		err := new(migrateFlags).parse(strings.Fields(args))
+		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
+			t.Errorf("%s: %v", args, err)
+		}
+	}
+}
