@@ -11,38 +11,46 @@ import (
 	"sigrun/internal/tools/migrate/remote"
 )
 
+// keyEvents is a subscription to the keyspace events of the source. It is optional: after a failure it has no events.
+type keyEvents struct {
+	job  *job
+	conn *remote.Conn // nil without a subscription
+}
+
 const eventPrefix = "__keyevent@"
 
-// subscribe turns keyspace events on if they are off. Any other choice belongs to an
-// application. Where CONFIG is forbidden the provider may have turned them on.
-func (s *scanner) subscribe(ctx context.Context) error {
+// subscribe turns keyspace events on if they are off. Any other choice belongs to an application. Where CONFIG is
+// forbidden, the provider may have turned them on.
+func (e *keyEvents) subscribe(ctx context.Context) error {
 	const name = "notify-keyspace-events"
-	classes, err := s.Source.Do(ctx, "CONFIG", "GET", name)
+	source := e.job.Source
+	classes, err := source.Do(ctx, "CONFIG", "GET", name)
 	if err == nil && classes.At(1).Text == "" {
-		err = s.sourceSettings.set(ctx, setting{name, "AE"}) // as CONFIG GET spells it
+		err = e.job.sourceSettings.set(ctx, setting{name, "AE"}) // as CONFIG GET spells it
 	}
 	if err != nil && !remote.Refused(err) {
 		return err
 	}
-	s.events = &remote.Conn{Endpoint: s.Source.Endpoint, Timeout: s.Source.Timeout}
-	if _, err := s.events.Do(ctx, "PSUBSCRIBE", eventPrefix+"*"); err != nil {
-		return s.dropEvents(ctx, err)
+
+	e.conn = &remote.Conn{Endpoint: source.Endpoint, Timeout: source.Timeout}
+	if _, err := e.conn.Do(ctx, "PSUBSCRIBE", eventPrefix+"*"); err != nil {
+		return e.giveUp(ctx, err)
 	}
 	return nil
 }
 
-func (s *scanner) unsubscribe() {
-	if s.events != nil {
-		s.events.Close()
+func (e *keyEvents) close() {
+	if e.conn != nil {
+		e.conn.Close()
+		e.conn = nil
 	}
 }
 
-// dropEvents gives up the subscription. It fails only if ctx has ended.
-func (s *scanner) dropEvents(ctx context.Context, reason error) error {
-	s.events.Close()
-	s.events = nil
+// giveUp ends the subscription and tells the user why. It fails only if ctx has ended.
+func (e *keyEvents) giveUp(ctx context.Context, reason error) error {
+	e.close()
 	if ctx.Err() == nil {
-		s.say(Copying, "Going on without keyspace events (%v).", reason)
+		e.job.say(Copying, "Going on without keyspace events (%v).", reason)
 	}
 	return context.Cause(ctx)
 }
@@ -51,34 +59,29 @@ func (s *scanner) dropEvents(ctx context.Context, reason error) error {
 // faster than we copy.
 const maxEvents = 50_000
 
-// followEvents copies the keys that events have named so far, and counts the clients' writes.
-func (s *scanner) followEvents(ctx context.Context) (writes int, err error) {
-	if s.events == nil {
-		return 0, nil
+// take returns the keys that were written since the last call, by database, and the number of writes. If it gives up
+// the subscription, it returns no keys and counts each event as a write.
+func (e *keyEvents) take(ctx context.Context) (changed map[int][]string, writes int, err error) {
+	if e.conn == nil {
+		return nil, 0, nil
 	}
 	isPong := func(reply client.Reply) bool { return reply.At(0).Text != "pmessage" }
-	messages, err := s.events.Flush(ctx, isPong)
+	messages, err := e.conn.Flush(ctx, isPong)
 	if len(messages) > maxEvents {
 		err = errors.New("there are too many")
 	}
 	if err != nil {
-		return len(messages), s.dropEvents(ctx, err)
+		return nil, len(messages), e.giveUp(ctx, err)
 	}
 
-	changed := map[int][]string{}
+	changed = map[int][]string{}
 	for _, message := range messages {
 		if written, ok := parseWrite(message); ok {
 			changed[written.db] = append(changed[written.db], written.key)
 			writes++
 		}
 	}
-	for db, keys := range changed {
-		slices.Sort(keys)
-		if err := s.copyKeys(ctx, db, slices.Compact(keys)); err != nil {
-			return 0, err
-		}
-	}
-	return writes, nil
+	return changed, writes, nil
 }
 
 // ignoredEvents are not caused by writes: the target expires keys by itself, and our own reads cause misses.

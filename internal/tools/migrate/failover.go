@@ -16,10 +16,13 @@ import (
 var errInDoubt = errors.New("the outcome of the failover is unknown; " +
 	"send the source FAILOVER ABORT, and ROLE to see who is in charge")
 
-// swapRoles cuts over with FAILOVER. The source pauses writes, waits until the target has them
-// all, and connects to it as a replica. Only that connection promotes the target. So the roles
-// cannot change unless the way back works, and no write depends on this process staying alive.
-func (r *replicator) swapRoles(ctx context.Context) error {
+// roleSwap cuts over with FAILOVER. The source pauses writes, waits until the target has them all, and connects to it
+// as a replica. Only that connection promotes the target. So the roles cannot change unless the way back works, and no
+// write depends on this process staying alive.
+type roleSwap struct{ *job }
+
+// run returns nil if the roles have changed.
+func (r roleSwap) run(ctx context.Context) error {
 	if err := r.sourceSettings.set(ctx, loginSettings(r.options.Target)...); err != nil {
 		return err
 	}
@@ -49,7 +52,7 @@ func (r *replicator) swapRoles(ctx context.Context) error {
 }
 
 // checkPromotion makes sure that the target is a primary exactly if the source has stepped down.
-func (r *replicator) checkPromotion(ctx context.Context, swapped bool) error {
+func (r roleSwap) checkPromotion(ctx context.Context, swapped bool) error {
 	info, err := r.Target.Info(ctx, "replication")
 	if err != nil {
 		return nil // without an answer, the source's word counts
@@ -72,7 +75,7 @@ func (r *replicator) checkPromotion(ctx context.Context, swapped bool) error {
 }
 
 // failover starts a failover and waits for its end, for at most MaxPause.
-func (r *replicator) failover(ctx context.Context) error {
+func (r roleSwap) failover(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
@@ -101,7 +104,7 @@ func (r *replicator) failover(ctx context.Context) error {
 
 // requestAck makes the target report its offset to the source now. The paused source would otherwise wait up to a
 // second for the next regular acknowledgement.
-func (r *replicator) requestAck(ctx context.Context) error {
+func (r roleSwap) requestAck(ctx context.Context) error {
 	isPong := func(reply client.Reply) bool { return reply.Text == "PONG" }
 	_, err := r.Target.Flush(ctx, isPong, remote.Command{"REPLCONF", "GETACK", "*"})
 	return err
@@ -109,7 +112,7 @@ func (r *replicator) requestAck(ctx context.Context) error {
 
 // endFailover aborts the failover if it is still running, and reports how it ended. It tries several times, because
 // the connection may have broken.
-func (r *replicator) endFailover(ctx context.Context) (swapped bool, err error) {
+func (r roleSwap) endFailover(ctx context.Context) (swapped bool, err error) {
 	const tries = 3
 	for range tries {
 		if swapped, err = r.abortFailover(ctx); err == nil {
@@ -119,7 +122,7 @@ func (r *replicator) endFailover(ctx context.Context) (swapped bool, err error) 
 	return false, err
 }
 
-func (r *replicator) abortFailover(ctx context.Context) (swapped bool, err error) {
+func (r roleSwap) abortFailover(ctx context.Context) (swapped bool, err error) {
 	replies, err := r.Source.Pipeline(ctx, remote.Command{"FAILOVER", "ABORT"}) // refused if the failover is over
 	if err != nil {
 		return false, err

@@ -86,7 +86,7 @@ func migrate(ctx context.Context, j *job, report *Report) error {
 	var m method = &replicator{job: j}
 	if report.Method == byScan {
 		s := newScanner(j)
-		defer s.unsubscribe()
+		defer s.events.close()
 		m = s
 	}
 

@@ -220,7 +220,7 @@ func (r *replicator) cutOver(ctx context.Context) error {
 	if r.options.NoWayBack {
 		return r.fenced(ctx, func() error { return r.promoteTarget(ctx) })
 	}
-	return r.swapRoles(ctx)
+	return roleSwap{r.job}.run(ctx)
 }
 
 // checkTargetMemory fails if the target is over its maxmemory. A replica ignores that limit, but a primary does not.

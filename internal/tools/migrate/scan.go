@@ -25,8 +25,8 @@ const (
 // The proof is a pass that finds nothing to copy after writes have stopped.
 type scanner struct {
 	*job
-	events *remote.Conn // nil without a subscription
-	bytes  int64        // copied so far
+	events keyEvents
+	bytes  int64 // copied so far
 
 	rules ruleCopier
 
@@ -41,11 +41,15 @@ type dbKey struct {
 }
 
 func newScanner(j *job) *scanner {
-	return &scanner{job: j, rules: ruleCopier{Pair: j.Pair, series: map[int]map[string]bool{}}}
+	return &scanner{
+		job:    j,
+		events: keyEvents{job: j},
+		rules:  ruleCopier{Pair: j.Pair, series: map[int]map[string]bool{}},
+	}
 }
 
 func (s *scanner) copy(ctx context.Context) error {
-	if err := s.subscribe(ctx); err != nil {
+	if err := s.events.subscribe(ctx); err != nil {
 		return err
 	}
 	_, err := s.converge(ctx, Copying, copyPasses)
@@ -276,6 +280,21 @@ func (s *scanner) dropUnknownTypes(ctx context.Context, db int, keys []string) (
 		}
 	}
 	return known, err
+}
+
+// followEvents copies the keys that events have named so far, and counts the clients' writes.
+func (s *scanner) followEvents(ctx context.Context) (writes int, err error) {
+	changed, writes, err := s.events.take(ctx)
+	if err != nil {
+		return writes, err
+	}
+	for db, keys := range changed {
+		slices.Sort(keys)
+		if err := s.copyKeys(ctx, db, slices.Compact(keys)); err != nil {
+			return 0, err
+		}
+	}
+	return writes, nil
 }
 
 func (s *scanner) keepUp(ctx context.Context) error {
