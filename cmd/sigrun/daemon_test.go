@@ -59,7 +59,13 @@ func TestDaemonize(t *testing.T) {
 			t.Errorf("%s: daemonize is %q", by, r.Text)
 		}
 		client.Send("SHUTDOWN")
-		testkit.Eventually(t, "its end", func() bool { return syscall.Kill(pid, 0) != nil })
+		testkit.Eventually(t, "its end", func() bool { return hasEnded(pid) })
 		release()
 	}
+}
+
+// hasEnded also counts a zombie, because the first process of a container may reap orphans late or never.
+func hasEnded(pid int) bool {
+	stat, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat") // only Linux has it
+	return syscall.Kill(pid, 0) != nil || strings.Contains(string(stat), ") Z ")
 }
