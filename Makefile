@@ -161,15 +161,18 @@ listing_skipped = mkdir -p .cache; rm -f $(NOT_RUN); echo "$(1)"; status=0; \
 test-unit: peers ## run all tests once, also those against real servers
 	@$(call with_server,-pgo=auto) $(call listing_skipped,$(GO_TEST) -timeout 30m $(WAITING_PKGS) ./...)
 
-test-invariants: peers ## run tests with all invariants checked
-	$(GO_TEST) -timeout 30m -tags invariants ./test/e2e/replication ./internal/...
+# The long runs of mixed fleets. The builds below leave them to test-unit.
+FLEET_TESTS := TestChains|TestWaitSurvivesFailover|TestKillAtAnyByteOfSync|TestFrozenReplica
 
-# The net.Conn driver is the only one outside Linux. The tests that are skipped do not depend on the
-# driver: they either start no Sigrun or send it one command at a time.
+test-invariants: peers ## run tests with all invariants checked
+	$(GO_TEST) -timeout 30m -tags invariants -skip '^($(FLEET_TESTS))$$' ./test/e2e/replication ./internal/...
+
+# The net.Conn driver is the only one outside Linux.
 PORTABLE_PKGS := ./test/compat ./test/e2e/replication $(addprefix ./internal/,server exec net/netio tools/loadgen)
-PORTABLE_SKIP := '^(TestPeerEqualsItself|TestFindsSeededDifference|TestEdges|TestReplay|TestStreamDumps)$$'
+# These do not depend on the driver: they either start no Sigrun or send it one command at a time.
+PORTABLE_SKIP := TestPeerEqualsItself|TestFindsSeededDifference|TestEdges|TestReplay|TestStreamDumps
 test-portable: peers ## run tests with the net.Conn driver
-	$(GO_TEST) -timeout 30m -tags portable -skip $(PORTABLE_SKIP) $(PORTABLE_PKGS)
+	$(GO_TEST) -timeout 30m -tags portable -skip '^($(PORTABLE_SKIP)|$(FLEET_TESTS))$$' $(PORTABLE_PKGS)
 
 # The concurrent packages, and the root package, which joins them all. The servers that their tests start
 # are built with the detector too.
@@ -178,16 +181,19 @@ RACE_PKGS := . $(addprefix ./test/e2e/,clients replication sentinel) $(addprefix
 	storage/keyspace storage/feed storage/rdb storage/aof config acl notify/pubsub notify/tracking \
 	telemetry/stats telemetry/audit telemetry/metrics persist persist/snapshot \
 	exec exec/state exec/blocking exec/messages exec/reply exec/scripting sentinel/notifier \
-	module/search/knn module/search/searchcmd server tools/loadgen tools/benchmark testkit)
+	module/search/knn server tools/loadgen tools/benchmark testkit)
 # Long tests of file contents and of recall, in which the detector has nothing to find.
-RACE_SKIP := '(GoBothWays|Flips|TestRecall)$$'
+RACE_SKIP := GoBothWays|Flips|TestRecall
 # Clusters of Sigrun alone, which cover the bus, failover, migration and searches.
 RACE_CLUSTERS := '^Test(TLS|FailedMigrations|Handover|KeysLeftBehind|DirtySlots|SearchAnswersLikeOneServer)$$'
+# The searches that run beside writes, in the test's own process.
+RACE_SEARCHES := '^Test(SearchesSeeWholeTransactions|NoAnswerDuringALoad)$$'
 race: export CGO_ENABLED = 1
 race: peers ## run tests under the race detector
 	@test/needs race
-	$(GO_TEST) -timeout 30m -race -skip $(RACE_SKIP) $(RACE_PKGS)
+	$(GO_TEST) -timeout 30m -race -skip '($(RACE_SKIP)|$(FLEET_TESTS))$$' $(RACE_PKGS)
 	$(GO_TEST) -timeout 30m -race -run $(RACE_CLUSTERS) ./test/e2e/cluster
+	$(GO_TEST) -timeout 30m -race -run $(RACE_SEARCHES) ./internal/module/search/searchcmd
 
 test-removal: ## type-check the tree without each removable module; THEN=test runs `make test` on it too
 	@$(build_typecheck)
