@@ -2,7 +2,6 @@ package timeseries
 
 import (
 	"bytes"
-	"encoding/binary"
 	"math"
 
 	"sigrun/internal/module/timeseries/chunk"
@@ -11,95 +10,134 @@ import (
 	"sigrun/internal/storage/value"
 )
 
+// load reads any version of the encoding. It adds the samples one by one, so that a damaged value cannot break their
+// order.
 func load(r *rdb.ModuleReader, b value.Builder) {
 	s := series.New(b.Heap(), series.Options{}, nil)
-	options := readHead(r, s) // set last, so that nothing is trimmed while loading
-	readLists(r, s)
-	add := func(x series.Sample) bool { return s.Put(x, series.Block) == series.Appended }
-	read := readCompressed
+	options := readHead(r, s)
+	s.SetLabels(readLabels(r))
+	s.SetLinks(readRules(r))
+
+	readChunk := readCompressed
 	if r.ID.Version() < withChunks {
-		read = readSample
+		readChunk = readSample
 	} else if options.Uncompressed {
-		read = readUncompressed
+		readChunk = readUncompressed
 	}
+	add := func(x series.Sample) bool { return s.Put(x, series.Block) == series.Appended }
 	beforeLastChunk := 0
 	for n := r.Uint(); n > 0 && r.Err() == nil; n-- {
 		beforeLastChunk = s.Stored()
-		if !read(r, add) {
+		if !readChunk(r, add) {
 			r.Corruptf("Invalid chunk in a time series")
 		}
 	}
-	if r.Err() == nil {
-		s.SetOptions(options)
-		s.SetUntrimmed(s.Stored() - beforeLastChunk)
-	}
+
+	// The options come last, so that the retention trims nothing during the load.
+	s.SetOptions(options)
+	s.SetUntrimmed(s.Stored() - beforeLastChunk)
 	value.FinishLoad(r, b, value.KindSeries, s.Ref)
 }
 
-func readHead(r *rdb.ModuleReader, s series.Series) series.Options {
+// readHead sets the source of s, and returns the options.
+func readHead(r *rdb.ModuleReader, s series.Series) (o series.Options) {
 	version := r.ID.Version()
 	_ = r.String() // the key
-	o := series.Options{Retention: nonNegative(r), ChunkSize: int32(atMost(r, math.MaxInt32))}
+	o.Retention = nonNegative(r)
+	o.ChunkSize = int32(atMost(r, math.MaxInt32))
 	o.Uncompressed = version < withOptions || r.Uint()&optionUncompressed != 0
-	if version < withChunks {
-		o.ChunkSize = min(o.ChunkSize, math.MaxInt32/sampleBytes) * sampleBytes
-	} else {
-		_, _, _ = r.Uint(), r.Double(), r.Uint() // the last sample and the count follow from the chunks
-		if version >= withPolicy {
-			o.Policy = series.Policy(atMost(r, uint64(series.KeepSum)))
-		}
-		if r.Uint() != 0 {
-			s.SetSource(r.String())
-		}
+	if version < withChunks { // the size was a number of samples then
+		o.ChunkSize = min(o.ChunkSize, math.MaxInt32/SampleBytes) * SampleBytes
+		return o
+	}
+
+	// The newest sample and the number of samples follow from the chunks.
+	r.Uint()
+	r.Double()
+	r.Uint()
+	if version >= withPolicy {
+		o.Policy = series.Policy(atMost(r, uint64(series.KeepSum)))
+	}
+	if readBool(r) {
+		s.SetSource(r.String())
 	}
 	if version >= withIgnore {
-		o.IgnoreTime, o.IgnoreValue = nonNegative(r), r.Double()
+		o.IgnoreTime = nonNegative(r)
+		o.IgnoreValue = r.Double()
 	}
 	return o
 }
 
-// readLists reads the labels and the rules. Of several rules for one destination, the last counts.
-func readLists(r *rdb.ModuleReader, s series.Series) {
-	var labels series.Labels
+func readLabels(r *rdb.ModuleReader) (labels series.Labels) {
 	for n := r.Uint(); n > 0 && r.Err() == nil; n-- {
-		labels = labels.With(bytes.Clone(r.String()), r.String())
+		name := bytes.Clone(r.String()) // the next read overwrites it
+		labels = labels.With(name, r.String())
 	}
-	s.SetLabels(labels)
-	var links []series.Link
+	return labels
+}
+
+// readRules keeps only the last of several rules for one destination.
+func readRules(r *rdb.ModuleReader) (links []series.Link) {
 	places := map[string]int{}
 	for n := r.Uint(); n > 0 && r.Err() == nil; n-- {
 		l := readRule(r)
-		if i, ok := places[string(l.Key)]; ok {
+		if i, repeated := places[string(l.Key)]; repeated {
 			links[i] = l
 		} else {
 			places[string(l.Key)] = len(links)
 			links = append(links, l)
 		}
 	}
-	s.SetLinks(links)
+	return links
 }
 
+// The three readers of a chunk pass its samples to add. They return false if the chunk is damaged, or if add does.
+
+// readSample is for the versions without chunks.
 func readSample(r *rdb.ModuleReader, add func(series.Sample) bool) bool {
 	return add(series.Sample{Time: r.Int(), Value: r.Double()})
 }
 
 func readUncompressed(r *rdb.ModuleReader, add func(series.Sample) bool) bool {
-	_, n, _, data := r.Uint(), r.Uint(), r.Uint(), r.String()
-	for ; n > 0 && len(data) >= sampleBytes; n, data = n-1, data[sampleBytes:] {
-		t, v := binary.LittleEndian.Uint64(data), binary.LittleEndian.Uint64(data[8:])
-		if !add(series.Sample{Time: int64(t), Value: math.Float64frombits(v)}) {
+	r.Uint() // the first time
+	n := r.Uint()
+	r.Uint() // the size of the data
+	data := r.String()
+	for ; n > 0 && len(data) >= SampleBytes; n-- {
+		if !add(SampleAt(data)) {
 			return false
 		}
+		data = data[SampleBytes:]
 	}
 	return n == 0
 }
 
 func readCompressed(r *rdb.ModuleReader, add func(series.Sample) bool) bool {
+	const encoderFields = 5 // its state, which a reader does not need
 	var g chunk.Gorilla
-	_, g.Count, g.Bits, g.First.Value, g.First.Time = r.Uint(), r.Uint(), r.Uint(), math.Float64frombits(r.Uint()), r.Int()
-	for range 5 { // the state of the encoder
+	r.Uint() // the size of the data
+	g.Count = r.Uint()
+	g.Bits = r.Uint()
+	g.First.Value = math.Float64frombits(r.Uint())
+	g.First.Time = r.Int()
+	for range encoderFields {
 		r.Uint()
 	}
 	g.Data = r.String()
 	return g.Decode(add)
+}
+
+func readBool(r *rdb.ModuleReader) bool { return r.Uint() != 0 }
+
+// nonNegative reads a number that fits an int64.
+func nonNegative(r *rdb.ModuleReader) int64 { return atMost(r, math.MaxInt64) }
+
+// atMost reads a number, and fails r if it exceeds limit.
+func atMost(r *rdb.ModuleReader, limit uint64) int64 {
+	n := r.Uint()
+	if n > limit {
+		r.Corruptf("Number %d out of range in a time series", n)
+		return 0
+	}
+	return int64(n)
 }

@@ -17,7 +17,7 @@ func encodeAndFree(s series.Series) []byte {
 	defer s.FreeSome(math.MaxInt)
 	e := &encoder{view: s.View(), uncompressed: s.Options().Uncompressed}
 	e.left = e.view.Len()
-	e.head = encodeHead(s, nil, e.left, e.chunks(), true)
+	e.head = e.encodeHead(s, nil, withLinks)
 	return e.appendAll(nil, nil)
 }
 

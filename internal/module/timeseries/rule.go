@@ -8,28 +8,27 @@ import (
 	"sigrun/internal/storage/rdb"
 )
 
-func writeBool(w *rdb.ModuleWriter, b bool) {
-	if b {
-		w.Uint(1)
-	} else {
-		w.Uint(0)
-	}
-}
+// A saved rule is its destination, its buckets, its aggregator and the start of its open bucket. The state of that
+// bucket follows, in a form that depends on the aggregator.
 
-// needsNaN reports whether r cannot be written in a version before withNaN.
+// needsNaN reports whether r cannot be written in a version before withNaN. An open bucket without a sample that
+// counts has seen only NaN.
 func needsNaN(r series.Rule) bool {
-	return r.State.Kind >= series.CountNaN || r.Open != series.NoBucket && r.State.N == 0
+	countsNaN := r.State.Kind == series.CountNaN || r.State.Kind == series.CountAll
+	return countsNaN || r.Open != series.NoBucket && r.State.N == 0
 }
 
-func writeRule(w *rdb.ModuleWriter, r *series.Rule, key []byte, version int) {
-	a := r.State
-	w.String(key)
-	for _, n := range []int64{r.Duration, r.Align, int64(a.Kind), r.Open} {
-		w.Int(n)
-	}
+func writeRule(w *rdb.ModuleWriter, r *series.Rule, destination []byte, version int) {
+	w.String(destination)
+	writeInts(w, r.Duration, r.Align, int64(r.State.Kind), r.Open)
 	if version >= withNaN {
-		writeBool(w, a.N > 0)
+		writeBool(w, r.State.N > 0)
 	}
+	writeState(w, r)
+}
+
+func writeState(w *rdb.ModuleWriter, r *series.Rule) {
+	a := r.State
 	switch a.Kind {
 	case series.Min, series.Max, series.Range:
 		if a.N == 0 {
@@ -53,13 +52,11 @@ func writeRule(w *rdb.ModuleWriter, r *series.Rule, key []byte, version int) {
 		w.Double(a.X)
 		w.Int(a.Previous.Time)
 		w.Double(a.Previous.Value)
-		for _, t := range []int64{first, last + 1, a.From, a.To} {
-			w.Int(t)
-		}
+		writeInts(w, first, last+1, a.From, a.To)
 		writeBool(w, !a.Preceded)
 		w.Int(a.N)
 		writeBool(w, false) // not in reverse
-	default:
+	default: // deviations and variances
 		w.Double(a.X)
 		w.Double(a.Y)
 		w.Int(a.N)
@@ -67,15 +64,20 @@ func writeRule(w *rdb.ModuleWriter, r *series.Rule, key []byte, version int) {
 }
 
 func readRule(r *rdb.ModuleReader) (l series.Link) {
-	l.Key, l.Duration = bytes.Clone(r.String()), nonNegative(r)
-	if r.ID.Version() >= withAlign {
+	version := r.ID.Version()
+	l.Key = bytes.Clone(r.String())
+	l.Duration = nonNegative(r)
+	if version >= withAlign {
 		l.Align = nonNegative(r)
 	}
-	l.State.Kind, l.Open = series.Aggregator(atMost(r, uint64(series.CountAll))), r.Int()
-	if l.Duration == 0 || l.State.Kind == 0 || l.Open < series.NoBucket {
+	l.State.Kind = series.Aggregator(atMost(r, uint64(series.CountAll)))
+	l.Open = r.Int()
+	if l.Duration == 0 || l.State.Kind == series.None || l.Open < series.NoBucket {
 		r.Corruptf("Invalid compaction rule")
 	}
-	if (r.ID.Version() < withNaN || r.Uint() != 0) && l.Open != series.NoBucket {
+
+	hasSamples := version < withNaN || readBool(r)
+	if hasSamples && l.Open != series.NoBucket {
 		l.State.N = 1 // enough for the aggregators that save no count
 	}
 	readState(r, &l.State)
@@ -89,7 +91,7 @@ func readState(r *rdb.ModuleReader, a *series.Accumulator) {
 	case series.Min, series.Max, series.Range:
 		a.Y = r.Double()
 		if version < withAlign {
-			_ = r.String()
+			_ = r.String() // a flag for an empty bucket
 		}
 	case series.Count, series.CountNaN, series.CountAll:
 		a.N = int64(a.X)
@@ -99,19 +101,30 @@ func readState(r *rdb.ModuleReader, a *series.Accumulator) {
 			r.Uint()
 		}
 	case series.First:
-		if version >= withPolicy && r.Uint() != 0 {
+		if empty := version >= withPolicy && readBool(r); empty {
 			a.N = 0
 		}
 	case series.Avg:
-		a.N, a.Mean = int64(r.Double()), version >= withMean && r.Uint() != 0
+		a.N = int64(r.Double())
+		a.Mean = version >= withMean && readBool(r)
 	case series.TWA:
-		a.Previous = series.Sample{Time: r.Int(), Value: r.Double()}
-		start, _ := r.Int(), r.Int()
-		a.From, a.To, a.Preceded, a.N, _ = r.Int(), r.Int(), r.Uint() == 0, r.Int(), r.Uint()
-		if a.Preceded {
-			a.From = start
-		}
-	default:
-		a.Y, a.N = r.Double(), r.Int()
+		readTWA(r, a)
+	default: // deviations and variances
+		a.Y = r.Double()
+		a.N = r.Int()
+	}
+}
+
+func readTWA(r *rdb.ModuleReader, a *series.Accumulator) {
+	a.Previous = series.Sample{Time: r.Int(), Value: r.Double()}
+	bucketStart := r.Int()
+	r.Int() // the end of the bucket
+	a.From = r.Int()
+	a.To = r.Int()
+	a.Preceded = !readBool(r)
+	a.N = r.Int()
+	r.Uint() // the direction
+	if a.Preceded {
+		a.From = bucketStart
 	}
 }

@@ -25,11 +25,11 @@ func RegisterModule(c *Class, kind dict.Kind) {
 
 func appendRestore(dst, key []byte, o Object) []byte {
 	encoded := o.Class().AppendRDB([]byte{rdb.TypeModule2}, o, nil)
-	return appendRestoreOf(dst, key, encoded)
+	return AppendRestore(dst, key, encoded)
 }
 
-// appendRestoreOf appends a RESTORE command. encoded is the value's RDB type followed by its RDB form.
-func appendRestoreOf(dst, key, encoded []byte) []byte {
+// AppendRestore appends a RESTORE command. encoded is the value's RDB type followed by its RDB form.
+func AppendRestore(dst, key, encoded []byte) []byte {
 	payload := rdb.AppendDumpFooter(encoded, 0)
 	return resp.AppendCommand(dst, []byte("RESTORE"), key, []byte("0"), payload, []byte("REPLACE"))
 }

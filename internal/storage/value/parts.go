@@ -65,7 +65,7 @@ func (s *partsSaving) AppendCommands(dst, key []byte) []byte {
 	if !s.done {
 		return dst
 	}
-	return appendRestoreOf(dst, key, s.payload)
+	return AppendRestore(dst, key, s.payload)
 }
 
 // Skip implements Saving.

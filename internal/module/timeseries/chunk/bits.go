@@ -2,11 +2,11 @@ package chunk
 
 import "encoding/binary"
 
-// bitWriter appends bits to buf, from the lowest up.
+// bitWriter appends bits to buf in little-endian words, from the lowest bit up.
 type bitWriter struct {
 	buf     []byte
-	pending uint64
-	used    int // bits of pending
+	pending uint64 // the bits that do not fill a word yet
+	used    int    // how many those are
 }
 
 // write appends x, which is below 2^width.
@@ -20,14 +20,16 @@ func (w *bitWriter) write(x uint64, width int) {
 	}
 }
 
-func (w *bitWriter) bytes() []byte {
-	return binary.LittleEndian.AppendUint64(w.buf, w.pending)[:len(w.buf)+(w.used+7)/8]
-}
+// words returns all that was written, padded with 1 to 64 zeros to a whole word.
+func (w *bitWriter) words() []byte { return binary.LittleEndian.AppendUint64(w.buf, w.pending) }
+
+// bytes returns all that was written, padded to a whole byte.
+func (w *bitWriter) bytes() []byte { return w.words()[:len(w.buf)+(w.used+7)/8] }
 
 // bitReader reads what bitWriter wrote. Beyond the last whole word it reads zeros.
 type bitReader struct {
 	buf []byte
-	at  uint64
+	at  uint64 // the number of bits read
 }
 
 func (r *bitReader) word(i uint64) uint64 {
@@ -37,8 +39,10 @@ func (r *bitReader) word(i uint64) uint64 {
 	return binary.LittleEndian.Uint64(r.buf[8*i:])
 }
 
+// read takes up to 64 bits.
 func (r *bitReader) read(width int) uint64 {
-	x := r.word(r.at/64)>>(r.at%64) | r.word(r.at/64+1)<<(64-r.at%64)
+	i, shift := r.at/64, r.at%64
+	x := r.word(i)>>shift | r.word(i+1)<<(64-shift)
 	r.at += uint64(width)
 	return x & (1<<width - 1)
 }

@@ -8,9 +8,10 @@ import (
 // Aggregator reduces samples to one value. The numbers are those of RDB files.
 type Aggregator uint8
 
-// The aggregators. All but the last two pass over NaN.
+// The aggregators. All but the last two skip NaN.
 const (
-	Min Aggregator = iota + 1
+	None Aggregator = iota // leaves the samples as they are
+	Min
 	Max
 	Sum
 	Avg
@@ -18,41 +19,44 @@ const (
 	First
 	Last
 	Range
-	StdP
-	StdS
+	StdP // the standard deviation of a population
+	StdS // that of a sample
 	VarP
 	VarS
-	TWA // time-weighted average, with straight lines between samples
+	TWA // the time-weighted average; see twa.go
 	CountNaN
 	CountAll
 )
 
-var aggregatorNames = [...]string{"", "min", "max", "sum", "avg", "count", "first", "last", "range",
-	"std.p", "std.s", "var.p", "var.s", "twa", "countnan", "countall"}
+var aggregatorNames = [...]string{
+	Min: "min", Max: "max", Sum: "sum", Avg: "avg", Count: "count", First: "first", Last: "last", Range: "range",
+	StdP: "std.p", StdS: "std.s", VarP: "var.p", VarS: "var.s", TWA: "twa", CountNaN: "countnan", CountAll: "countall",
+}
 
 // String is the name in lower case.
 func (a Aggregator) String() string { return aggregatorNames[a] }
 
-// AggregatorNamed ignores case. It returns 0 for an unknown name.
+// AggregatorNamed ignores case. It returns None for an unknown name.
 func AggregatorNamed(name string) Aggregator {
 	for a, known := range aggregatorNames {
 		if len(name) == len(known) && strings.EqualFold(name, known) {
 			return Aggregator(a)
 		}
 	}
-	return 0
+	return None
 }
 
-// OfNothing is the value of an empty bucket.
-func (a Aggregator) OfNothing() float64 {
-	if a == Sum || a == Count || a >= CountNaN {
+// EmptyValue is the value of an empty bucket.
+func (a Aggregator) EmptyValue() float64 {
+	switch a {
+	case Sum, Count, CountNaN, CountAll:
 		return 0
 	}
 	return math.NaN()
 }
 
-// Takes reports whether v counts for a.
-func (a Aggregator) Takes(v float64) bool { return a == CountAll || math.IsNaN(v) == (a == CountNaN) }
+// takes reports whether v counts for a.
+func (a Aggregator) takes(v float64) bool { return a == CountAll || math.IsNaN(v) == (a == CountNaN) }
 
 // Buckets divides time into spans of Duration > 0 milliseconds, one of which starts at Align ≥ 0.
 type Buckets struct{ Duration, Align int64 }
@@ -66,46 +70,59 @@ func (b Buckets) Around(t int64) (first, last int64) {
 	return max(0, t-offset), later(t, b.Duration-offset-1)
 }
 
-// later is t+d for t, d ≥ 0, or the end of time.
+// later is t+d for t, d ≥ 0, or the largest time if that overflows.
 func later(t, d int64) int64 { return t + min(d, math.MaxInt64-t) }
 
-// Accumulator is an aggregation in progress. It rounds as RedisTimeSeries does, so that both can
-// continue each other's open buckets. Conversions to float64 keep the compiler from fusing operations.
+// Accumulator is an aggregation in progress. It rounds as RedisTimeSeries does, so that each can continue the other's
+// open buckets. Conversions to float64 keep the compiler from fusing operations, which would round differently.
+//
+// The meaning of X and Y depends on the Kind:
+//
+//	Min, Max, Range          the maximum, and the minimum
+//	Sum, Avg                 the sum
+//	StdP, StdS, VarP, VarS   the sum, and the sum of the squares
+//	First, Last              the value
+//	TWA                      the area under the samples
 type Accumulator struct {
 	Kind     Aggregator
-	Mean     bool    // Avg: the sum has overflowed, and X is the mean
-	Preceded bool    // TWA: Previous is a sample before the bucket, which starts at From
-	N        int64   // samples that counted
-	X, Y     float64 // the sum and that of squares; the maximum and minimum; a value; an area
-	Previous Sample  // TWA
-	From, To int64   // TWA: the times between which X is the area
+	Mean     bool  // Avg: the sum has overflowed, and X is the mean
+	Preceded bool  // TWA: there is a sample before the bucket
+	N        int64 // the samples that counted
+	X, Y     float64
+	Previous Sample // TWA: the last sample, or the one before the bucket while N is 0
+	From, To int64  // TWA: the times between which X is the area
 }
 
-// Add takes further samples. All samples come in one order of time, rising or falling.
+// Add takes further samples. All samples must come in one order of time, rising or falling.
 func (a *Accumulator) Add(samples []Sample) {
+	// The most common aggregators first try without a check of each value.
 	if (a.Kind == Sum || a.Kind == Avg) && !a.Mean {
 		sum := a.X
 		for _, s := range samples {
 			sum += s.Value
 		}
-		if math.Abs(sum) <= math.MaxFloat64 { // so there was no NaN
-			a.X, a.N = sum, a.N+int64(len(samples))
+		if finite := math.Abs(sum) <= math.MaxFloat64; finite { // so there was no NaN
+			a.X = sum
+			a.N += int64(len(samples))
 			return
 		}
 	}
+
+	kind := a.Kind
 	for len(samples) > 0 {
-		n, kind := 0, a.Kind
-		for n < len(samples) && kind.Takes(samples[n].Value) {
+		n := 0
+		for n < len(samples) && kind.takes(samples[n].Value) {
 			n++
 		}
 		if n > 0 {
 			a.addValid(samples[:n])
 			a.N += int64(n)
 		}
-		samples = samples[min(n+1, len(samples)):]
+		samples = samples[min(n+1, len(samples)):] // sample n does not count
 	}
 }
 
+// addValid takes samples that all count. The caller then adds their number to N.
 func (a *Accumulator) addValid(samples []Sample) {
 	switch a.Kind {
 	case Min, Max, Range:
@@ -113,7 +130,8 @@ func (a *Accumulator) addValid(samples []Sample) {
 	case Sum, StdP, StdS, VarP, VarS:
 		sum, squares := a.X, a.Y
 		for _, s := range samples {
-			sum, squares = sum+s.Value, squares+float64(s.Value*s.Value)
+			sum += s.Value
+			squares += float64(s.Value * s.Value)
 		}
 		a.X, a.Y = sum, squares
 	case Avg:
@@ -153,53 +171,20 @@ func (a *Accumulator) addToMean(v, n float64) {
 	case a.Mean:
 		a.X = float64(a.X/n*(n-1)) + v/n
 	case math.IsInf(a.X+v, 0):
-		a.X, a.Mean = a.X/n+v/n, true
+		a.X = a.X/n + v/n
+		a.Mean = true
 	default:
 		a.X += v
 	}
 }
 
-// interpolate returns the point at time t on the line through p and q.
-func interpolate(p, q Sample, t int64) Sample {
-	if q.Time < p.Time {
-		p, q = q, p
-	}
-	return Sample{Time: t, Value: p.Value + float64(t-p.Time)*(q.Value-p.Value)/float64(q.Time-p.Time)}
-}
-
-func trapezoid(p, q Sample) float64 {
-	return float64((p.Value + q.Value) * math.Abs(float64(q.Time-p.Time)) / 2)
-}
-
-func (a *Accumulator) addArea(samples []Sample) {
-	area, p := a.X, a.Previous
-	if a.N == 0 && a.Preceded {
-		p = interpolate(p, samples[0], a.From)
-	} else if a.N == 0 {
-		p, a.From, samples = samples[0], samples[0].Time, samples[1:]
-	}
-	for _, s := range samples {
-		area, p = area+trapezoid(p, s), s
-	}
-	a.X, a.Previous, a.To = area, p, p.Time
-}
-
-// precede tells a TWA of the sample before its bucket, which starts at edge.
-func (a *Accumulator) precede(s Sample, edge int64) { a.Previous, a.From, a.Preceded = s, edge, true }
-
-// succeed tells a TWA of the sample after its bucket, which ends at edge.
-func (a *Accumulator) succeed(s Sample, edge int64) {
-	if a.Kind == TWA && !math.IsNaN(s.Value) {
-		a.X, a.To = a.X+trapezoid(a.Previous, interpolate(a.Previous, s, edge)), edge
-	}
-}
-
 // restart begins the next bucket, which starts at edge.
 func (a *Accumulator) restart(edge int64) {
-	previous, known := a.Previous, a.N > 0 || a.Preceded
-	*a = (Accumulator{Kind: a.Kind})
-	if known && a.Kind == TWA {
-		a.precede(previous, edge)
+	previous := a.Previous
+	hasPrevious := a.N > 0 || a.Preceded
+	*a = Accumulator{Kind: a.Kind}
+	if hasPrevious && a.Kind == TWA {
+		a.setSampleBefore(previous, edge)
 	}
 }
 
@@ -221,14 +206,12 @@ func (a *Accumulator) Value() float64 {
 			return a.X / float64(a.N)
 		}
 	case TWA:
-		if a.From == a.To {
-			return a.Previous.Value
-		}
-		return a.X / math.Abs(float64(a.To-a.From))
+		return a.timeWeightedAverage()
 	}
 	return a.X
 }
 
+// variance expands Σ(x - mean)² / n, in the order of operations that RedisTimeSeries has.
 func (a *Accumulator) variance() float64 {
 	n := float64(a.N)
 	mean := a.X / n
@@ -239,5 +222,5 @@ func (a *Accumulator) variance() float64 {
 	case a.N == 1:
 		return 0
 	}
-	return v * n / (n - 1)
+	return v * n / (n - 1) // Bessel's correction
 }

@@ -21,24 +21,33 @@ func (a *array[T]) all(h *offheap.Heap) []T {
 
 // replace puts items in the place of the elements [i, j). They must not be views of a.
 func (a *array[T]) replace(h *offheap.Heap, i, j int, items ...T) {
-	old, ref := a.all(h), a.ref
+	old, oldRef := a.all(h), a.ref
 	a.len += len(items) - (j - i)
 	if a.len == 0 {
 		*a = array[T]{}
 	} else if a.len > a.cap || a.len < a.cap/4 {
-		size, room := int(unsafe.Sizeof(old[0])), a.len
-		if a.len > a.cap {
-			room = max(a.len, a.cap+min(a.cap, 32+a.cap/8))
-		}
-		a.ref = h.Alloc(room*size, offheap.Values)
-		a.cap = h.Size(a.ref) / size
+		a.allocate(h)
 		copy(a.all(h), old[:i])
 	}
+
 	copy(a.all(h)[i+len(items):], old[j:])
 	copy(a.all(h)[i:], items)
-	if ref != a.ref && ref != 0 {
-		h.Free(ref, offheap.Values)
+	if oldRef != a.ref && oldRef != 0 {
+		h.Free(oldRef, offheap.Values)
 	}
+}
+
+// allocate gives a a new block for its length, and leaves the old one to the caller. A short array grows by doubling,
+// and a long one by about an eighth.
+func (a *array[T]) allocate(h *offheap.Heap) {
+	room := a.len
+	if a.len > a.cap {
+		room = max(a.len, a.cap+min(a.cap, 32+a.cap/8))
+	}
+	var element T
+	size := int(unsafe.Sizeof(element))
+	a.ref = h.Alloc(room*size, offheap.Values)
+	a.cap = h.Size(a.ref) / size
 }
 
 func (a *array[T]) set(h *offheap.Heap, items []T) { a.replace(h, 0, a.len, items...) }

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"sigrun/internal/module/timeseries/chunk"
-	"sigrun/internal/sys/offheap"
 )
 
 // Sizes in samples. A merge stays below fullChunk+smallChunk, which a chunk can hold.
@@ -18,82 +17,83 @@ const (
 // Outcome is what Put did.
 type Outcome uint8
 
-// The outcomes. Only the first two change the series.
+// The outcomes.
 const (
-	Appended Outcome = iota
-	Amended          // a late sample, or another value for a time
-	Unchanged
-	Refused // by the policy
-	Expired // before the retention
+	Appended  Outcome = iota // the sample is the newest
+	Amended                  // it is late, or gave its time another value
+	Unchanged                // the policy kept the old value
+	Refused                  // by the policy
+	Expired                  // its time is before the retention
 )
 
-// Ignores reports whether x is too close to the newest sample to be worth keeping.
+// Changed reports whether the series has changed.
+func (o Outcome) Changed() bool { return o <= Amended }
+
+// Ignores reports whether x is too close to the newest sample, in time and in value, to be worth keeping. The
+// destination of a rule ignores nothing.
 func (s Series) Ignores(x Sample) bool {
-	return x.Time >= s.last.Time && x.Time-s.last.Time <= s.options.IgnoreTime &&
-		math.Abs(x.Value-s.last.Value) <= s.options.IgnoreValue && s.stored > 0 && s.source.len == 0
+	soon := x.Time >= s.last.Time && x.Time-s.last.Time <= s.options.IgnoreTime
+	if !soon || s.stored == 0 || s.source.len > 0 {
+		return false
+	}
+	return math.Abs(x.Value-s.last.Value) <= s.options.IgnoreValue
 }
 
-// Put adds a sample. p decides if its time is taken. The rules are left to the caller.
+// Put adds a sample. If its time already has one, p decides. The caller has to feed the rules.
 func (s Series) Put(x Sample, p Policy) Outcome {
 	if x.Time < s.Floor() {
 		return Expired
 	}
 	if s.tail.len >= maxTail {
-		s.seal()
+		s.compressTail()
 	}
 	if x.Time <= s.last.Time && s.stored > 0 {
 		return s.amend(x, p)
 	}
-	countAppend(s)
+
+	s.trimIfDue()
 	if n := s.tail.len; n < s.tail.cap {
 		s.tail.len++
 		s.tail.all(s.heap)[n] = x
 	} else {
 		s.tail.replace(s.heap, n, n, x)
 	}
-	s.last, s.stored = x, s.stored+1
+	s.last = x
+	s.stored++
 	return Appended
 }
 
-// seal compresses the tail.
-func (s Series) seal() {
+// compressTail turns the tail into a chunk, together with the small chunks before it if they make a full one.
+func (s Series) compressTail() {
 	w := workspaces.Get().(*workspace)
 	defer workspaces.Put(w)
+
 	chunks := s.chunks.all(s.heap)
-	i, n := len(chunks), s.tail.len
+	first := firstToMerge(chunks, s.tail.len)
+	samples := w.samples[:0]
+	for _, c := range chunks[first:] {
+		samples = w.decode(s.heap.Space(), c, len(samples))
+	}
+	samples = append(samples, s.tail.all(s.heap)...)
+	s.stored -= s.tail.len
+	s.tail.len = 0
+
+	n := w.encodeToFit(samples)
+	s.splice(first, len(chunks), s.newChunk(w, samples[:n]))
+	s.rewrite(w, first+1, first+1, samples[n:])
+}
+
+// firstToMerge returns the first of the small chunks at the end that make a full chunk together with n more samples.
+// If they are too few, it returns len(chunks).
+func firstToMerge(chunks []Chunk, n int) int {
+	i := len(chunks)
 	for ; i > 0 && n < fullChunk && chunks[i-1].Len() < smallChunk; i-- {
 		n += chunks[i-1].Len()
 	}
 	if n < fullChunk {
-		i = len(chunks)
+		return len(chunks)
 	}
-	samples := w.samples[:0]
-	for _, c := range chunks[i:] {
-		samples = w.decode(s.heap.Space(), c, len(samples))
-	}
-	samples = append(samples, s.tail.all(s.heap)...)
-	s.stored, s.tail.len = s.stored-s.tail.len, 0
-	n = w.encodeSnugly(samples)
-	s.splice(i, len(chunks), s.newChunk(w, samples[:n]))
-	s.rewrite(w, i+1, i+1, samples[n:])
-}
-
-// encodeSnugly encodes the first n samples. It leaves some out if the others then fill a
-// smaller class of blocks. For values that hardly compress, that saves more than the encoding does.
-func (w *workspace) encodeSnugly(samples []Sample) (n int) {
-	const step = 32 // bytes
-	w.encoded = w.codec.Append(w.encoded[:0], samples)
-	size := len(w.encoded)
-	if size < 2048 || offheap.RoundUp(size)-size < 2*step {
-		return len(samples)
-	}
-	smaller := size
-	for offheap.RoundUp(smaller) > size {
-		smaller -= step
-	}
-	n = len(samples) * (offheap.RoundUp(smaller) - step/2) / size
-	w.encoded = w.codec.Append(w.encoded[:0], samples[:n])
-	return n
+	return i
 }
 
 // newChunk stores the samples that w has just encoded.
@@ -113,7 +113,8 @@ func (s Series) splice(i, j int, with ...Chunk) {
 	s.chunks.replace(s.heap, i, j, with...)
 }
 
-// rewrite replaces the chunks [i, j) by those of samples.
+// rewrite replaces the chunks [i, j) by a chunk of samples: by none if there are none, and by two if there are too
+// many.
 func (s Series) rewrite(w *workspace, i, j int, samples []Sample) {
 	switch n := len(samples); {
 	case n == 0:
@@ -122,7 +123,7 @@ func (s Series) rewrite(w *workspace, i, j int, samples []Sample) {
 		s.rewrite(w, i, j, samples[:n/2])
 		s.rewrite(w, i+1, i+1, samples[n/2:])
 	default:
-		w.encoded = w.codec.Append(w.encoded[:0], samples)
+		w.encode(samples)
 		s.splice(i, j, s.newChunk(w, samples))
 	}
 }
@@ -131,26 +132,33 @@ func (s Series) rewrite(w *workspace, i, j int, samples []Sample) {
 func (s Series) amend(x Sample, p Policy) Outcome {
 	w := workspaces.Get().(*workspace)
 	defer workspaces.Put(w)
-	chunks, samples := s.chunks.all(s.heap), s.tail.all(s.heap)
+
+	chunks := s.chunks.all(s.heap)
 	k, _ := overlapping(chunks, x.Time, x.Time)
-	if k < len(chunks) {
+	inTail := k == len(chunks)
+	samples := s.tail.all(s.heap)
+	if !inTail {
 		samples = w.decode(s.heap.Space(), chunks[k], 0)
 	}
-	i, j := before(samples, x.Time), upTo(samples, x.Time)
-	if i < j {
-		var ok bool
-		if x.Value, ok = p.resolve(samples[i].Value, x.Value); !ok {
+
+	i, j := within(samples, x.Time, x.Time)
+	if duplicate := i < j; duplicate {
+		old := samples[i].Value
+		kept, ok := p.resolve(old, x.Value)
+		if !ok {
 			return Refused
 		}
-		if math.Float64bits(x.Value) == math.Float64bits(samples[i].Value) {
+		if math.Float64bits(kept) == math.Float64bits(old) {
 			return Unchanged
 		}
+		x.Value = kept
 	}
-	if k < len(chunks) {
-		s.rewrite(w, k, k+1, slices.Replace(samples, i, j, x))
-	} else {
+
+	if inTail {
 		s.tail.replace(s.heap, i, j, x)
 		s.stored += 1 - (j - i)
+	} else {
+		s.rewrite(w, k, k+1, slices.Replace(samples, i, j, x))
 	}
 	if x.Time == s.last.Time {
 		s.last = x
@@ -160,37 +168,40 @@ func (s Series) amend(x Sample, p Policy) Outcome {
 
 // Delete removes the samples in [from, to] and returns their number, hidden ones included.
 func (s Series) Delete(from, to int64) int {
-	n := s.stored
+	had := s.stored
 	s.remove(from, to)
 	if from <= s.last.Time && s.last.Time <= to {
-		s.last = Sample{}
+		s.last = Sample{} // this also lowers the floor, so that the scan sees hidden samples
 		v := s.View()
 		v.Scan(0, math.MaxInt64, true, func(run []Sample) bool {
 			s.last = run[0]
 			return false
 		})
 	}
-	s.SetUntrimmed(s.untrimmed)
-	return n - s.stored
+	s.SetUntrimmed(s.untrimmed) // it must not exceed what is left
+	return had - s.stored
 }
 
+// remove is Delete without the update of s.last and s.untrimmed.
 func (s Series) remove(from, to int64) {
 	if from > to {
 		return
 	}
-	tail := s.tail.all(s.heap)
-	i, j := before(tail, from), upTo(tail, to)
+	i, j := within(s.tail.all(s.heap), from, to)
 	s.tail.replace(s.heap, i, j)
 	s.stored -= j - i
-	i, j = overlapping(s.chunks.all(s.heap), from, to)
-	if j-i > 2 {
-		s.splice(i+1, j-1)
-		j = i + 2
+
+	// Only the first and the last chunk can keep samples. Those between them need no decoding.
+	first, end := overlapping(s.chunks.all(s.heap), from, to)
+	if end-first > 2 {
+		s.splice(first+1, end-1)
+		end = first + 2
 	}
 	w := workspaces.Get().(*workspace)
 	defer workspaces.Put(w)
-	for ; j > i; j-- {
-		samples := w.decode(s.heap.Space(), s.chunks.all(s.heap)[j-1], 0)
-		s.rewrite(w, j-1, j, slices.Delete(samples, before(samples, from), upTo(samples, to)))
+	for k := end - 1; k >= first; k-- {
+		samples := w.decode(s.heap.Space(), s.chunks.all(s.heap)[k], 0)
+		i, j := within(samples, from, to)
+		s.rewrite(w, k, k+1, slices.Delete(samples, i, j))
 	}
 }

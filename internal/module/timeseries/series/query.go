@@ -8,48 +8,47 @@ import (
 	"sigrun/internal/sys/budget"
 )
 
-// Query selects samples and may aggregate them.
+// Query selects samples and may aggregate them. Its result is a list of rows, each a time and a value.
 type Query struct {
-	From, To int64 // both included
-	Reverse  bool
+	From, To int64   // both included
+	Reverse  bool    // the newest row comes first
 	Count    int     // the most rows; at least 1
-	Times    []int64 // sorted; nil for any
-	ByValue  bool
+	Times    []int64 // only samples at these times count; sorted, or nil for any time
+	ByValue  bool    // only values in [Min, Max] count
 	Min, Max float64
 
 	Buckets Buckets
 	Offset  int64 // from the start of a bucket to the time of its row
 	Empty   bool  // empty buckets between samples get rows too
 
-	// Budget pays for the rows, and for work that is not one pass over the samples. Once it is
-	// spent, results are incomplete. It may be nil.
+	// Budget pays for the rows, and for any work beyond one pass over the samples. Once it is spent, the result is
+	// incomplete. It may be nil.
 	Budget *budget.Budget
 	// Drain, unless nil, takes the rows in batches, and Run returns none. It must not keep them.
 	Drain func(rows []Sample)
 }
 
-const (
-	drainRows   = 1024
-	stepsPerRow = 10  // to make and print the row of an empty bucket
-	stepsPerGap = 400 // to find the samples on both sides of it
-)
+// drainRows is the size of a batch for Query.Drain.
+const drainRows = 1024
 
-// Run appends the rows for v to dst: its samples if kind is 0, or else one row per bucket.
-// latest is empty, or one more sample that is newer than all of v.
+// Run appends the rows for v to dst: its samples if kind is None, or else one row for each bucket. latest is empty, or
+// has one more sample, which is newer than all of v.
 func (q *Query) Run(dst []Sample, v View, latest []Sample, kind Aggregator) []Sample {
-	r := runner{Query: q, view: v, rows: dst, left: q.Count, state: Accumulator{Kind: kind}}
 	if q.From > q.To {
 		return dst
 	}
-	latest = slices.Clone(latest[before(latest, q.From):upTo(latest, q.To)])
-	r.viewEnd = math.MaxInt64
+	r := runner{Query: q, view: v, rows: dst, left: q.Count, state: Accumulator{Kind: kind}, viewEnd: math.MaxInt64}
+	i, j := within(latest, q.From, q.To)
+	latest = slices.Clone(latest[i:j]) // take overwrites its argument
 	if len(latest) > 0 {
 		r.viewEnd = latest[0].Time - 1
 	}
 	from, to := q.From, q.To
 	if q.Times != nil {
-		from, to = max(from, q.Times[0]), min(to, q.Times[len(q.Times)-1])
+		from = max(from, q.Times[0])
+		to = min(to, q.Times[len(q.Times)-1])
 	}
+
 	if q.Reverse {
 		r.take(latest)
 	}
@@ -57,41 +56,49 @@ func (q *Query) Run(dst []Sample, v View, latest []Sample, kind Aggregator) []Sa
 	if !q.Reverse {
 		r.take(latest)
 	}
-	if kind != 0 && r.wanted() {
+
+	if kind != None && r.wantsMore() {
 		r.finish()
 	}
 	r.drain()
 	return r.rows
 }
 
+func (q *Query) filters() bool { return q.Times != nil || q.ByValue }
+
+// rejects reports whether a filter leaves s out. That by value leaves out NaN.
 func (q *Query) rejects(s Sample) bool {
-	_, listed := slices.BinarySearch(q.Times, s.Time)
-	return q.Times != nil && !listed || q.ByValue && !(q.Min <= s.Value && s.Value <= q.Max)
+	if q.Times != nil {
+		if _, listed := slices.BinarySearch(q.Times, s.Time); !listed {
+			return true
+		}
+	}
+	inRange := q.Min <= s.Value && s.Value <= q.Max
+	return q.ByValue && !inRange
 }
 
-// gap is two samples with only NaN between them. The zero value covers no time.
-type gap struct{ left, right Sample }
-
-func (g gap) at(t int64) float64 { return interpolate(g.left, g.right, t).Value }
-
-// runner is one run of a query. "Next" and "previous" follow the query's direction.
+// runner is one run of a query. In its methods, "next" and "previous" follow the query's direction.
 type runner struct {
 	*Query
 	view View
 	rows []Sample
 	left int // rows that may still be added
 
-	state       Accumulator
-	started     bool
-	first, last int64   // the times of the current bucket
-	carried     float64 // the value of the last row
+	state       Accumulator // of the current bucket
+	started     bool        // there is a current bucket
+	first, last int64       // its times
+	carried     float64     // the value of the last row, which Last repeats in empty buckets
 
 	gap     gap   // the last one that the scan has crossed
 	viewEnd int64 // later samples are not in the view
 }
 
-func (r *runner) wanted() bool { return r.left > 0 && !r.Budget.Spent() }
+// direction is the one in which the query reads.
+func (r *runner) direction() direction { return direction(!r.Reverse) }
 
+func (r *runner) wantsMore() bool { return r.left > 0 && !r.Budget.Spent() }
+
+// add adds rows to the result, as far as Count and the budget allow.
 func (r *runner) add(rows ...Sample) {
 	rows = rows[:min(len(rows), r.left)]
 	room, ok := budget.Grow(r.Budget, r.rows, len(rows))
@@ -112,31 +119,36 @@ func (r *runner) drain() {
 	}
 }
 
+// take filters and aggregates the next samples. It overwrites run.
 func (r *runner) take(run []Sample) (more bool) {
-	if r.Times != nil || r.ByValue {
+	if r.filters() {
 		run = slices.DeleteFunc(run, r.rejects)
 	}
 	switch r.state.Kind {
-	case 0:
+	case None:
 		r.add(run...)
-		return r.wanted()
+		return r.wantsMore()
 	case TWA:
 		run = slices.DeleteFunc(run, func(s Sample) bool { return math.IsNaN(s.Value) })
 	}
-	for len(run) > 0 && r.wanted() {
-		if !r.started || r.outside(run[0]) {
-			r.advance(run[0])
+
+	for len(run) > 0 && r.wantsMore() {
+		if !r.started {
+			r.beginFirstBucket(run[0])
+		} else if r.outside(run[0]) {
+			r.beginNextBucket(run[0])
 		}
 		n := r.inBucket(run)
 		r.state.Add(run[:n])
 		run = run[n:]
 	}
-	return r.wanted()
+	return r.wantsMore()
 }
 
 func (r *runner) outside(s Sample) bool { return s.Time > r.last || s.Time < r.first }
 
-// inBucket counts the samples that are in the current bucket, by a galloping search.
+// inBucket counts the samples at the start of run that are in the current bucket. It uses a galloping search, because
+// a bucket may have one sample or all of them.
 func (r *runner) inBucket(run []Sample) int {
 	n := 1
 	for n < len(run) && !r.outside(run[n]) {
@@ -145,45 +157,59 @@ func (r *runner) inBucket(run []Sample) int {
 	return sort.Search(min(n, len(run)), func(i int) bool { return r.outside(run[i]) })
 }
 
-// edges returns the times at which the query enters and leaves a bucket.
+// edges returns the times at which the query enters and leaves the bucket [first, last].
 func (r *runner) edges(first, last int64) (in, out int64) {
-	in, out = max(first, r.From), min(later(last, 1), r.To)
+	in = max(first, r.From)
+	out = min(later(last, 1), r.To)
 	if r.Reverse {
 		return out, in
 	}
 	return in, out
 }
 
-// advance ends the current bucket and begins that of s.
-func (r *runner) advance(s Sample) {
-	first, last := r.Buckets.Around(s.Time)
-	in, _ := r.edges(first, last)
-	if r.started {
-		_, out := r.edges(r.first, r.last)
-		r.state.succeed(s, out)
-		r.emit()
-		r.noteGap(s)
-		r.fill(min(r.last, last), max(r.first, first)-1)
-		r.state.restart(in)
-	} else if r.carried = math.NaN(); r.state.Kind == TWA {
-		r.fillBeyond(first, last, r.Reverse)
-		if previous, ok := r.view.neighbor(s.Time, r.Reverse); ok {
-			r.state.precede(previous, in)
-		}
+// beginFirstBucket begins the bucket of s, the first sample that counts.
+func (r *runner) beginFirstBucket(s Sample) {
+	r.started = true
+	r.first, r.last = r.Buckets.Around(s.Time)
+	r.carried = math.NaN()
+	if r.state.Kind != TWA {
+		return
 	}
-	r.started, r.first, r.last = true, first, last
+
+	behind := !r.direction()
+	r.fillBeyondBucket(behind)
+	if previous, ok := r.view.neighbor(s.Time, behind); ok {
+		in, _ := r.edges(r.first, r.last)
+		r.state.setSampleBefore(previous, in)
+	}
+}
+
+// beginNextBucket ends the current bucket and begins that of s.
+func (r *runner) beginNextBucket(s Sample) {
+	_, out := r.edges(r.first, r.last)
+	r.state.setSampleAfter(s, out)
+	r.emit()
+
+	first, last := r.Buckets.Around(s.Time)
+	r.noteGap(s)
+	r.fill(min(r.last, last), max(r.first, first)-1) // between the two buckets, whichever is earlier
+
+	in, _ := r.edges(first, last)
+	r.state.restart(in)
+	r.first, r.last = first, last
 }
 
 // finish ends the last bucket. Only a TWA knows values beyond the samples in the range.
 func (r *runner) finish() {
-	switch weighted := r.state.Kind == TWA; {
+	weighted := r.state.Kind == TWA
+	switch {
 	case weighted && r.started:
-		if next, ok := r.view.neighbor(r.state.Previous.Time, !r.Reverse); ok {
+		if next, ok := r.view.neighbor(r.state.Previous.Time, r.direction()); ok {
 			_, out := r.edges(r.first, r.last)
-			r.state.succeed(next, out)
+			r.state.setSampleAfter(next, out)
 		}
 		r.emit()
-		r.fillBeyond(r.first, r.last, !r.Reverse)
+		r.fillBeyondBucket(r.direction())
 	case weighted:
 		r.fill(r.From-1, r.To)
 	case r.started:
@@ -191,6 +217,7 @@ func (r *runner) finish() {
 	}
 }
 
+// emit adds the row of the current bucket. A bucket in which no sample counted is empty.
 func (r *runner) emit() {
 	if r.state.N == 0 {
 		r.fill(r.first-1, r.last)
@@ -198,75 +225,4 @@ func (r *runner) emit() {
 	}
 	r.carried = r.state.Value()
 	r.add(Sample{Time: later(r.first, r.Offset), Value: r.carried})
-}
-
-// fillBeyond fills the part of the range that lies after or before a bucket.
-func (r *runner) fillBeyond(first, last int64, after bool) {
-	if after {
-		r.fill(last, r.To)
-	} else {
-		r.fill(r.From-1, first-1)
-	}
-}
-
-// noteGap remembers the gap of a TWA between the current bucket and next, which saves a search. A
-// filter may hide samples in it, and the latest sample of a compaction is not in the view.
-func (r *runner) noteGap(next Sample) {
-	if r.state.Kind != TWA || r.Times != nil || r.ByValue {
-		return
-	}
-	g := gap{r.state.Previous, next}
-	if r.Reverse {
-		g.left, g.right = g.right, g.left
-	}
-	if g.right.Time <= r.viewEnd {
-		r.gap = g
-	}
-}
-
-// gapAfter returns the last sample up to t and the first after it.
-func (r *runner) gapAfter(t int64) (g gap, found bool) {
-	if r.gap.left.Time <= t && t < r.gap.right.Time {
-		return r.gap, true
-	}
-	r.Budget.Work(stepsPerGap)
-	left, hasLeft := r.view.neighbor(t+1, false)
-	right, hasRight := r.view.neighbor(t, true)
-	return gap{left, right}, hasLeft && hasRight
-}
-
-// fill adds the rows of the empty buckets that cover the times (after, to].
-func (r *runner) fill(after, to int64) {
-	if !r.Empty || after >= to {
-		return
-	}
-	v := r.state.Kind.OfNothing()
-	var around gap
-	switch r.state.Kind {
-	case Last:
-		v = r.carried
-	case TWA:
-		var found bool
-		around, found = r.gapAfter(after)
-		if !found {
-			return
-		}
-	}
-	rows := min((to-after-1)/r.Buckets.Duration, int64(r.left)-1) + 1
-	r.Budget.Work(budget.Product(rows, stepsPerRow))
-	for after < to && r.wanted() {
-		var first, last int64
-		if r.Reverse {
-			first, last = r.Buckets.Around(to)
-			to = first - 1
-		} else {
-			first, last = r.Buckets.Around(after + 1)
-			after = last
-		}
-		if r.state.Kind == TWA {
-			in, out := r.edges(first, last)
-			v = (around.at(in) + around.at(out)) / 2
-		}
-		r.add(Sample{Time: later(first, r.Offset), Value: v})
-	}
 }

@@ -31,15 +31,16 @@ func (s Series) SetUntrimmed(n int) {
 	}
 }
 
-// countAppend precedes each new sample, and trims the series when that is due.
-func countAppend(s Series) {
+// trimIfDue counts a sample that is about to be appended. Every TrimEvery samples, it frees hidden ones.
+func (s Series) trimIfDue() {
 	if s.options.Retention == 0 {
 		return
 	}
 	if s.untrimmed == TrimEvery {
 		// Count from the oldest of these samples, for the later ones may have wrong times.
 		v := s.View()
-		s.remove(0, v.timeOfNewest(TrimEvery)-s.options.Retention-1)
+		floor := v.timeOfNewest(TrimEvery) - s.options.Retention
+		s.remove(0, floor-1)
 		s.untrimmed = 0
 	}
 	s.untrimmed++
@@ -51,6 +52,7 @@ func (v *View) timeOfNewest(n int) int64 {
 	if n <= len(tail) {
 		return tail[len(tail)-n].Time
 	}
+
 	n -= len(tail)
 	i := len(chunks) - 1
 	for ; n > chunks[i].Len(); i-- {

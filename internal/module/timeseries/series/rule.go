@@ -2,10 +2,15 @@ package series
 
 import "bytes"
 
-// Rule is a compaction: it aggregates the samples of its series for another one.
+// Rule is a compaction rule. It downsamples a series, the source, into another one, the destination: each bucket of
+// time becomes one sample, at the time of the bucket's start.
+//
+// The rule aggregates only the bucket of the newest sample, the open one, as its samples arrive. The first sample of a
+// later bucket closes it, and the caller then writes the result to the destination. A late sample or a deletion cannot
+// be folded into most aggregates, so the caller has their bucket recomputed from the source.
 type Rule struct {
 	Buckets
-	Open  int64 // the start of the bucket that is being filled, or NoBucket
+	Open  int64 // the start of the open bucket, or NoBucket
 	State Accumulator
 }
 
@@ -13,7 +18,9 @@ type Rule struct {
 const NoBucket = -1
 
 // NewRule returns a rule that has seen no sample.
-func NewRule(kind Aggregator, b Buckets) Rule { return Rule{b, NoBucket, Accumulator{Kind: kind}} }
+func NewRule(kind Aggregator, b Buckets) Rule {
+	return Rule{Buckets: b, Open: NoBucket, State: Accumulator{Kind: kind}}
+}
 
 // Holds reports whether time t is in the open bucket.
 func (r *Rule) Holds(t int64) bool {
@@ -29,12 +36,12 @@ func (r *Rule) Latest() (s Sample, ok bool) {
 	return Sample{Time: r.Open, Value: r.State.Value()}, true
 }
 
-// Feed takes the series' newest sample, and returns the bucket that it has closed, if any.
+// Feed takes the source's newest sample, and returns the bucket that it has closed, if any.
 func (r *Rule) Feed(s Sample) (closed Sample, ok bool) {
 	if start, _ := r.Around(s.Time); start > r.Open {
 		if r.Open != NoBucket {
 			_, last := r.Around(r.Open)
-			r.State.succeed(s, last+1)
+			r.State.setSampleAfter(s, last+1)
 			closed, ok = r.Latest()
 			r.State.restart(start)
 		}
@@ -44,13 +51,13 @@ func (r *Rule) Feed(s Sample) (closed Sample, ok bool) {
 	return closed, ok
 }
 
-// Recomputed returns r with the bucket of time t open, and filled from v.
+// Recomputed returns a copy of r that has the bucket of time t open, filled from v.
 func (r *Rule) Recomputed(v View, t int64) Rule {
 	first, last := r.Around(t)
 	a := Accumulator{Kind: r.State.Kind}
 	if a.Kind == TWA {
-		if s, ok := v.neighbor(first, false); ok {
-			a.precede(s, first)
+		if s, ok := v.neighbor(first, backward); ok {
+			a.setSampleBefore(s, first)
 		}
 	}
 	v.Scan(first, last, false, func(run []Sample) bool {
@@ -58,11 +65,11 @@ func (r *Rule) Recomputed(v View, t int64) Rule {
 		return true
 	})
 	if a.Kind == TWA {
-		if s, ok := v.neighbor(last, true); ok {
-			a.succeed(s, last+1)
+		if s, ok := v.neighbor(last, forward); ok {
+			a.setSampleAfter(s, last+1)
 		}
 	}
-	return Rule{r.Buckets, first, a}
+	return Rule{Buckets: r.Buckets, Open: first, State: a}
 }
 
 // Link is a rule with the key of its destination.
@@ -76,7 +83,8 @@ func (s Series) Rules() []Rule { return s.rules.all(s.heap) }
 
 // EachRule yields views of the rules and of the keys of their destinations.
 func (s Series) EachRule(yield func(r *Rule, key []byte) bool) {
-	rules, keys := s.Rules(), s.destinations.all(s.heap)
+	rules := s.Rules()
+	keys := s.destinations.all(s.heap)
 	for i := range rules {
 		var key []byte
 		key, keys = cutText(keys)
@@ -87,9 +95,9 @@ func (s Series) EachRule(yield func(r *Rule, key []byte) bool) {
 }
 
 // RuleFor returns a view of the rule with that destination, or nil.
-func (s Series) RuleFor(key []byte) *Rule {
-	for r, k := range s.EachRule {
-		if bytes.Equal(k, key) {
+func (s Series) RuleFor(destination []byte) *Rule {
+	for r, key := range s.EachRule {
+		if bytes.Equal(key, destination) {
 			return r
 		}
 	}
@@ -109,7 +117,8 @@ func (s Series) SetLinks(links []Link) {
 	var rules []Rule
 	var keys []byte
 	for _, l := range links {
-		rules, keys = append(rules, l.Rule), appendText(keys, l.Key)
+		rules = append(rules, l.Rule)
+		keys = appendText(keys, l.Key)
 	}
 	s.rules.set(s.heap, rules)
 	s.destinations.set(s.heap, keys)

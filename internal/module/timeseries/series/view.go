@@ -4,7 +4,6 @@ import (
 	"math"
 	"slices"
 	"sort"
-	"sync"
 
 	"sigrun/internal/module/timeseries/chunk"
 	"sigrun/internal/sys/offheap"
@@ -13,40 +12,8 @@ import (
 // Sample is a value at a time in milliseconds, which is never negative.
 type Sample = chunk.Sample
 
-// Chunk describes a block of compressed samples, which never changes.
-type Chunk struct {
-	First, Last int64
-	word        uint64 // the block (40 bits), its samples (10) and its bytes (14)
-}
-
-func (c Chunk) ref() offheap.Ref { return offheap.Ref(c.word & (1<<offheap.RefBits - 1)) }
-
-func (c *Chunk) setRef(r offheap.Ref) { c.word = c.word>>offheap.RefBits<<offheap.RefBits | uint64(r) }
-
-func describe(samples []Sample, size int) Chunk {
-	return Chunk{samples[0].Time, samples[len(samples)-1].Time, uint64(len(samples)|size<<10) << offheap.RefBits}
-}
-
-// Len is the number of samples.
-func (c Chunk) Len() int { return int(c.word >> offheap.RefBits & 1023) }
-
-// Size is the number of bytes.
-func (c Chunk) Size() int { return int(c.word >> (offheap.RefBits + 10)) }
-
-// workspace is the room for one chunk in both forms.
-type workspace struct {
-	codec   chunk.Codec
-	samples [chunk.MaxSamples + 1]Sample
-	encoded []byte
-}
-
-var workspaces = sync.Pool{New: func() any { return new(workspace) }}
-
-// decode puts the samples of c behind the first n of w, and returns them all.
-func (w *workspace) decode(space *offheap.Space, c Chunk, n int) []Sample {
-	w.codec.Decode(w.samples[n:n+c.Len()], space.Bytes(c.ref(), c.Size()))
-	return w.samples[:n+c.Len()]
-}
+// sampleBytes is the size of a Sample that is not compressed.
+const sampleBytes = 16
 
 // before is the number of samples before time t.
 func before(samples []Sample, t int64) int {
@@ -64,10 +31,9 @@ func upTo(samples []Sample, t int64) int {
 	return before(samples, t+1)
 }
 
-// overlapping returns the range of the chunks that may have samples in [from, to].
-func overlapping(chunks []Chunk, from, to int64) (i, j int) {
-	i = sort.Search(len(chunks), func(k int) bool { return chunks[k].Last >= from })
-	return i, i + sort.Search(len(chunks)-i, func(k int) bool { return chunks[i+k].First > to })
+// within returns the range [i, j) of the samples whose times are in [from, to].
+func within(samples []Sample, from, to int64) (i, j int) {
+	return before(samples, from), upTo(samples, to)
 }
 
 // View reads the samples of a series within its retention. It is valid until the series changes.
@@ -79,8 +45,8 @@ type View struct {
 	stored int   // samples, hidden ones included
 }
 
-// Scan visits the samples in [from, to] in runs, until visit returns false. A run is not empty.
-// visit may overwrite it but must not keep it.
+// Scan visits the samples in [from, to] in runs, until visit returns false. With reverse, the newest sample comes
+// first. A run is not empty. visit may overwrite it but must not keep it.
 func (v *View) Scan(from, to int64, reverse bool, visit func(run []Sample) bool) {
 	from = max(from, v.floor)
 	if from > to {
@@ -88,19 +54,24 @@ func (v *View) Scan(from, to int64, reverse bool, visit func(run []Sample) bool)
 	}
 	w := workspaces.Get().(*workspace)
 	defer workspaces.Put(w)
-	i, j := overlapping(v.chunks, from, to)
-	for step := 0; step <= j-i; step++ {
-		k, run := i+step, v.tail
+
+	// The runs are the chunks [first, end), and the tail in the place of chunk end.
+	first, end := overlapping(v.chunks, from, to)
+	for step := 0; step <= end-first; step++ {
+		k := first + step
 		if reverse {
-			k = j - step
+			k = end - step
 		}
-		if k < j {
+		run := v.tail
+		if k < end {
 			run = w.decode(v.space, v.chunks[k], 0)
 		}
-		run = run[before(run, from):upTo(run, to)]
-		if k == j {
-			run = append(w.samples[:0], run...)
+		i, j := within(run, from, to)
+		run = run[i:j]
+		if k == end {
+			run = append(w.samples[:0], run...) // visit must not overwrite the tail
 		}
+
 		if reverse {
 			slices.Reverse(run)
 		}
@@ -120,19 +91,30 @@ func (v *View) Append(dst []Sample, from int64, n int) []Sample {
 	return dst
 }
 
-// neighbor returns the nearest sample after or before t that is not NaN.
-func (v *View) neighbor(t int64, after bool) (s Sample, ok bool) {
+// direction is a direction in time.
+type direction bool
+
+const (
+	forward  direction = true
+	backward direction = false
+)
+
+// neighbor returns the nearest sample on one side of time t that is not NaN.
+func (v *View) neighbor(t int64, side direction) (nearest Sample, found bool) {
 	from, to := int64(0), t
-	if after {
+	if side == forward {
 		from, to = t, math.MaxInt64
 	}
-	v.Scan(from, to, !after, func(run []Sample) bool {
-		for i := 0; i < len(run) && !ok; i++ {
-			s, ok = run[i], run[i].Time != t && !math.IsNaN(run[i].Value)
+	v.Scan(from, to, side == backward, func(run []Sample) bool {
+		for _, s := range run {
+			if s.Time != t && !math.IsNaN(s.Value) {
+				nearest, found = s, true
+				break
+			}
 		}
-		return !ok
+		return !found
 	})
-	return s, ok
+	return nearest, found
 }
 
 // WithHidden returns a view of all samples in memory, also those before the retention.
@@ -141,14 +123,16 @@ func (v View) WithHidden() View {
 	return v
 }
 
-// Len is the number of samples.
+// Len is the number of samples, without the hidden ones. It decodes at most one chunk.
 func (v *View) Len() int {
-	n, from := v.stored, int64(0)
+	n := v.stored
+	var from int64 // the hidden samples from here on are not subtracted yet
 	for _, c := range v.chunks {
 		if c.Last >= v.floor {
 			break
 		}
-		n, from = n-c.Len(), c.Last+1
+		n -= c.Len()
+		from = c.Last + 1
 	}
 	all := v.WithHidden()
 	all.Scan(from, v.floor-1, false, func(run []Sample) bool {
@@ -180,7 +164,7 @@ func (v *View) Chunk(i int) Chunk {
 	case i < len(v.chunks):
 		return v.chunks[i]
 	case len(v.tail) > 0:
-		return describe(v.tail, 16*len(v.tail))
+		return describe(v.tail, sampleBytes*len(v.tail))
 	}
 	return Chunk{First: -1, Last: -1}
 }

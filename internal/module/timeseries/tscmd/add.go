@@ -19,26 +19,29 @@ const (
 	errIncrLate  = bareErr + "timestamp must be equal to or higher than the maximum existing timestamp"
 )
 
-// add puts a into s, which is open in m, and replies unless it fails.
-func (f family) add(c *command.Ctx, m *keyspace.Mutable, s named, a *addition) error {
-	a.policy = cmp.Or(a.policy, s.Options().Policy, series.Block+series.Policy(f.config.Int(settingDuplicatePolicy)))
+// add puts a into s, which is open in m, and feeds the rules. It replies unless it fails.
+func (in instance) add(c *command.Ctx, m *keyspace.Mutable, s keyed, a *addition) error {
+	serverPolicy := series.Block + series.Policy(in.config.Int(settingDuplicatePolicy))
+	a.policy = cmp.Or(a.policy, s.Options().Policy, serverPolicy)
 	a.near = s.Ignores(a.Sample)
 	if a.near && a.policy == series.KeepLast {
-		last, _ := s.Last()
 		a.outcome = series.Unchanged
+		last, _ := s.Last()
 		c.W.Int(last.Time)
 		return nil
 	}
-	k := cascade{c: c, origin: s.Ref}
+
+	rules := cascade{c: c, origin: s.Ref}
 	if len(s.Rules()) > 0 {
-		if !k.afford(s, a.Time) {
+		if !rules.charge(s, a.Time) {
 			return c.Budget().Err()
 		}
-		m.Open(c.Tx, s.key) // a destination may have expired
+		m.Open(c.Tx, s.key) // charge may have deleted an expired destination, which invalidates m
 	}
 	stored := s.Stored()
-	a.outcome = k.put(m, s, a.Sample, a.policy)
+	a.outcome = rules.put(m, s, a.Sample, a.policy)
 	a.inserted = a.outcome == series.Amended && s.Stored() > stored
+
 	switch a.outcome {
 	case series.Expired:
 		return errTooOld
@@ -49,91 +52,120 @@ func (f family) add(c *command.Ctx, m *keyspace.Mutable, s named, a *addition) e
 	return nil
 }
 
-// openOrCreate opens the command's series for a sample at time t, and enters the shards that this needs.
-func (f family) openOrCreate(c *command.Ctx, m *keyspace.Mutable, t int64, options words) (s named, created bool, err error) {
-	k, policy := c.Keys[0], f.config.String(settingCompactionPolicy)
+// openOrCreate opens the command's series for a sample at time t, and locks the shards that this needs. The definition
+// of a new series starts at the argument with the number options.
+func (in instance) openOrCreate(
+	c *command.Ctx, m *keyspace.Mutable, t int64, options int,
+) (s keyed, created bool, err error) {
+	k := c.Keys[0]
+	policy := in.config.String(settingCompactionPolicy)
 	if policy != "" {
-		if o, ok := c.Tx.LookupRaw(k); !ok || c.Tx.Expiry().Hides(o) {
-			widen(c)
+		if o, ok := c.Tx.LookupRaw(k); !ok || c.Tx.Expiry().Hides(o) { // the policy will create destinations
+			lockForRules(c)
 		}
 	}
-	if s, err = mutate(c, m, k); err == nil && !staysInSource(s.Series, t) {
-		widen(c)
+	s, err = mutate(c, m, k)
+	if err == nil && reachesDestination(s.Series, t) {
+		lockForRules(c)
 		s, err = mutate(c, m, k)
 	}
 	if err != errNoKey {
 		return s, false, err
 	}
-	d := f.defaults()
+
+	d := in.defaults()
 	if err := d.parse(c, options); err != nil {
 		return s, false, err
 	}
-	f.compact(c, d.store(c, k), policy)
+	s = d.create(c, k)
+	in.applyCompactionPolicy(c, s, policy)
 	s, err = mutate(c, m, k)
 	return s, true, err
 }
 
-// runAdd answers TS.ADD key time value [option ...]: the time.
-func (f family) runAdd(c *command.Ctx) error {
+// runAdd answers TS.ADD key time value [option ...] with the time.
+func (in instance) runAdd(c *command.Ctx) error {
+	const firstOption = 4
 	var a addition
 	if err := a.parse(c, c.Argv[1:]); err != nil {
 		return err
 	}
 	var m keyspace.Mutable
-	s, created, err := f.openOrCreate(c, &m, a.Time, c.Argv[4:])
+	s, created, err := in.openOrCreate(c, &m, a.Time, firstOption)
 	if err == errWrongType {
 		return errNotSeries
-	} else if err == nil && !created {
-		err = parsePolicy(c.Argv[4:], "on_duplicate", &a.policy)
 	}
 	if err != nil {
 		return err
 	}
-	if err := f.add(c, &m, s, &a); err != nil || a.outcome == series.Unchanged {
+	options := c.Args(firstOption)
+	if !created && options.Seek("on_duplicate") {
+		a.policy = takePolicy(&options)
+	}
+	if err := options.Err(); err != nil {
+		return err
+	}
+
+	if err := in.add(c, &m, s, &a); err != nil || a.outcome == series.Unchanged {
 		return err
 	}
 	if c.Propagating() && (created || !a.verbatim()) {
-		a.addEffect(c)
+		a.propagate(c)
 	}
 	c.Event(command.EventModule, "ts.add", s.key.B)
 	return nil
 }
 
-// runMAdd answers TS.MADD (key time value) ...: for each its time or its error.
-func (f family) runMAdd(c *command.Ctx) error {
+// runMAdd answers TS.MADD (key time value) ... with the time or the error of each sample.
+func (in instance) runMAdd(c *command.Ctx) error {
 	if len(c.Argv)%3 != 1 {
 		return command.ErrArity(c.Spec)
 	}
-	for i, k := range c.Keys {
-		if s, ok := peek(c, k); ok && len(s.Rules()) > 0 {
-			if t, _ := timeOrNow(c, c.Arg(3*i+2)); !staysInSource(s.Series, t) {
-				widen(c)
-				break
-			}
-		}
+	if anyReachesDestination(c) {
+		lockForRules(c)
 	}
-	c.W.Array(len(c.Keys))
-	done, verbatim := make([]addition, 0, 16), true
+
+	const usualSamples = 16 // so many need no allocation
+	done := make([]addition, 0, usualSamples)
+	verbatim := true
 	late := backfill{c: c}
+	c.W.Array(len(c.Keys))
 	for i, k := range c.Keys {
 		var a addition
-		if err := f.addToExisting(c, &late, k, c.Argv[3*i+1:], &a); err != nil {
+		if err := in.addToExisting(c, &late, k, c.Argv[3*i+1:], &a); err != nil {
 			c.W.Error(err.Error())
 		} else if a.outcome != series.Unchanged {
 			c.Event(command.EventModule, "ts.add", k.B)
 		}
 		if c.Propagating() {
-			done, verbatim = append(done, a), verbatim && a.verbatim()
+			done = append(done, a)
+			verbatim = verbatim && a.verbatim()
 		}
 	}
 	late.finish()
+
 	if !verbatim {
-		addEffects(c, done)
+		propagateAll(c, done)
 	}
 	return nil
 }
 
-func (f family) addToExisting(c *command.Ctx, late *backfill, k keyspace.Key, args words, a *addition) error {
+// anyReachesDestination is reachesDestination for the samples of TS.MADD.
+func anyReachesDestination(c *command.Ctx) bool {
+	for i, k := range c.Keys {
+		s, ok := peek(c, k)
+		if !ok || len(s.Rules()) == 0 {
+			continue
+		}
+		if t, _ := timeOrNow(c, c.Arg(3*i+2)); reachesDestination(s.Series, t) {
+			return true
+		}
+	}
+	return false
+}
+
+// addToExisting adds one sample of TS.MADD, and replies unless it fails. args begin with its key.
+func (in instance) addToExisting(c *command.Ctx, late *backfill, k keyspace.Key, args [][]byte, a *addition) error {
 	if err := a.parse(c, args); err != nil {
 		return err
 	}
@@ -146,32 +178,30 @@ func (f family) addToExisting(c *command.Ctx, late *backfill, k keyspace.Key, ar
 		c.W.Int(a.Time)
 		return nil
 	}
-	late.before(s)
-	err = f.add(c, &m, s, a)
-	late.after(s, a)
+
+	late.beforeAdd(s)
+	err = in.add(c, &m, s, a)
+	late.afterAdd(s, a)
 	return err
 }
 
-// runIncrBy answers TS.INCRBY and TS.DECRBY key amount [TIMESTAMP time] [option ...]: the time.
-func (f family) runIncrBy(c *command.Ctx) (err error) {
+// runIncrBy answers TS.INCRBY and TS.DECRBY key amount [TIMESTAMP time] [option ...] with the time.
+func (in instance) runIncrBy(c *command.Ctx) error {
+	const firstOption = 3
 	amount, ok := num.ParseFloat(c.Arg(2))
 	if !ok {
 		return errAmount
-	} else if c.Spec.Name == "ts.decrby" {
+	}
+	if c.Spec.Name == "ts.decrby" {
 		amount = -amount
 	}
-	t := c.Now()
-	if rest, ok := words(c.Argv[3:]).after("timestamp"); ok {
-		if t, err = timeOrNow(c, rest.at(0)); err != nil {
-			return err
-		}
+	t, err := incrementTime(c, c.Args(firstOption))
+	if err != nil {
+		return err
 	}
-	if s, ok := peek(c, c.Keys[0]); ok && c.Origin == command.FromReplay {
-		last, _ := s.Last()
-		t = max(t, last.Time) // an older primary sends no time, and its clock may be ahead
-	}
+
 	var m keyspace.Mutable
-	s, _, err := f.openOrCreate(c, &m, t, c.Argv[3:])
+	s, _, err := in.openOrCreate(c, &m, t, firstOption)
 	if err != nil {
 		return err
 	}
@@ -182,8 +212,9 @@ func (f family) runIncrBy(c *command.Ctx) (err error) {
 	case math.IsNaN(last.Value):
 		return errIncrNaN
 	}
+
 	a := addition{Sample: series.Sample{Time: t, Value: last.Value + amount}, policy: series.KeepLast}
-	if err := f.add(c, &m, s, &a); err != nil || a.outcome == series.Unchanged {
+	if err := in.add(c, &m, s, &a); err != nil || a.outcome == series.Unchanged {
 		return err
 	}
 	if c.Propagating() {
@@ -191,4 +222,23 @@ func (f family) runIncrBy(c *command.Ctx) (err error) {
 	}
 	c.Event(command.EventGeneric, c.Spec.Name, s.key.B)
 	return nil
+}
+
+// incrementTime is the time of the sample that TS.INCRBY or TS.DECRBY adds.
+func incrementTime(c *command.Ctx, options command.Args) (t int64, err error) {
+	t = c.Now()
+	if options.Seek("timestamp") {
+		if t, err = timeOrNow(c, options.Peek()); err != nil {
+			return 0, err
+		}
+	}
+	if c.Origin != command.FromReplay {
+		return t, nil
+	}
+	// An older primary sends no time, and its clock may be ahead of ours.
+	if s, ok := peek(c, c.Keys[0]); ok {
+		last, _ := s.Last()
+		t = max(t, last.Time)
+	}
+	return t, nil
 }

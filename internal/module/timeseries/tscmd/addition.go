@@ -26,41 +26,56 @@ func timeOrNow(c *command.Ctx, b []byte) (int64, error) {
 	}
 }
 
-// addition is one sample on its way into a series.
+// addition is one sample on its way into a series, and what became of it.
 type addition struct {
 	series.Sample
-	args     words         // key, time and value
-	policy   series.Policy // 0 for that of the series
+	args     [][]byte      // they begin with its key, time and value
+	policy   series.Policy // for a duplicate; 0 for that of the series
 	outcome  series.Outcome
-	near     bool // to the newest sample, so that the policy LAST ignores it
-	inserted bool // late, and at a time that had no sample
+	near     bool // it is so near to the newest sample that the policy LAST ignores it
+	inserted bool // it was late, and its time had no sample
 }
 
-func (a *addition) parse(c *command.Ctx, args words) (err error) {
+// The positions in addition.args.
+const (
+	keyArg = iota
+	timeArg
+	valueArg
+)
+
+func (a *addition) parse(c *command.Ctx, args [][]byte) (err error) {
+	a.args = args
+	a.outcome = series.Refused // until it is added
+
 	var ok bool
-	a.args, a.outcome = args, series.Refused
-	if a.Value, ok = parseValue(args[2], c.Origin == command.FromReplay); !ok {
+	if a.Value, ok = parseValue(args[valueArg], c.Origin == command.FromReplay); !ok {
 		return errValue
 	}
-	a.Time, err = timeOrNow(c, args[1])
+	a.Time, err = timeOrNow(c, args[timeArg])
 	return err
 }
 
-// verbatim reports whether the arguments do the same anywhere and at any time.
+// verbatim reports whether the arguments can be propagated as they are: they do the same on any server and at any time.
 func (a *addition) verbatim() bool {
-	return a.outcome == series.Appended && !a.near && string(a.args[1]) != "*"
+	return a.outcome == series.Appended && !a.near && string(a.args[timeArg]) != "*"
 }
 
-func (a *addition) changed() bool { return a.outcome <= series.Amended }
-
-// ignoresPolicy reports whether a was stored, and would be under any policy for duplicates.
-func (a *addition) ignoresPolicy() bool {
+// storedUnderAnyPolicy reports whether a was stored, and would be whatever the policy for duplicates.
+func (a *addition) storedUnderAnyPolicy() bool {
 	return a.inserted || a.outcome == series.Appended && !a.near
 }
 
-// addEffects propagates the samples of TS.MADD. They stay together where they can, so that a
-// replica saves the same work on a backfill.
-func addEffects(c *command.Ctx, done []addition) {
+// propagate spells out the time and the policy, because a replica has its own clock and its own default.
+func (a *addition) propagate(c *command.Ctx) {
+	if a.outcome.Changed() {
+		c.Effect([]byte("TS.ADD"), a.args[keyArg], decimal(a.Time), a.args[valueArg],
+			[]byte("ON_DUPLICATE"), []byte(a.policy.String()))
+	}
+}
+
+// propagateAll propagates the samples of TS.MADD. They stay in one command where they can, so that a replica saves the
+// same work on a backfill.
+func propagateAll(c *command.Ctx, done []addition) {
 	batch := [][]byte{[]byte("TS.MADD")}
 	flush := func() {
 		if len(batch) > 1 {
@@ -69,18 +84,12 @@ func addEffects(c *command.Ctx, done []addition) {
 		}
 	}
 	for i := range done {
-		if a := &done[i]; a.ignoresPolicy() {
-			batch = append(batch, a.args[0], decimal(a.Time), a.args[2])
-		} else if a.changed() {
+		if a := &done[i]; a.storedUnderAnyPolicy() {
+			batch = append(batch, a.args[keyArg], decimal(a.Time), a.args[valueArg])
+		} else if a.outcome.Changed() {
 			flush()
-			a.addEffect(c)
+			a.propagate(c)
 		}
 	}
 	flush()
-}
-
-func (a *addition) addEffect(c *command.Ctx) {
-	if a.changed() {
-		c.Effect([]byte("TS.ADD"), a.args[0], decimal(a.Time), a.args[2], []byte("ON_DUPLICATE"), []byte(a.policy.String()))
-	}
 }

@@ -14,13 +14,13 @@ import (
 // destination. That leaves the same data as adding the samples one by one.
 type backfill struct {
 	c     *command.Ctx
-	gaps  []*gap // in the order of the command
-	byRef map[offheap.Ref]*gap
+	gaps  []*gap               // in the order of the command
+	byRef map[offheap.Ref]*gap // the current gap of each series
 }
 
-// gap is where a series is being filled: in the bucket that each of its rules has around a time.
+// gap is the part of a series that is being filled: the times that share a bucket with time, under each rule.
 type gap struct {
-	s     named
+	s     keyed
 	time  int64
 	stale bool // the rules have not seen all samples
 }
@@ -38,7 +38,7 @@ func (g *gap) covers(t int64) bool {
 
 // insert stores a in s, which is open in m, if it is a new sample in the gap of s. It reports
 // whether it did.
-func (b *backfill) insert(m *keyspace.Mutable, s named, a *addition) bool {
+func (b *backfill) insert(m *keyspace.Mutable, s keyed, a *addition) bool {
 	g := b.byRef[s.Ref]
 	if g == nil || !g.covers(a.Time) || !b.c.Budget().Work(stepsPerRule*len(s.Rules())) {
 		return false
@@ -46,18 +46,20 @@ func (b *backfill) insert(m *keyspace.Mutable, s named, a *addition) bool {
 	if s.Put(a.Sample, series.Block) != series.Amended {
 		return false
 	}
+
 	m.Changed(1)
-	a.outcome, a.inserted = series.Amended, true
+	a.outcome = series.Amended
+	a.inserted = true
 	if !g.stale {
 		g.stale = true
 		// The rules have to catch up in any case, so a refusal stops only the next sample.
-		cascade{c: b.c, origin: s.Ref}.afford(s, a.Time)
+		cascade{c: b.c, origin: s.Ref}.charge(s, a.Time)
 	}
 	return true
 }
 
-// before ends the gaps that matter to a sample which goes into s in the usual way.
-func (b *backfill) before(s named) {
+// beforeAdd ends the gaps that matter to a sample that is about to go into s in the usual way.
+func (b *backfill) beforeAdd(s keyed) {
 	if len(b.gaps) == 0 {
 		return
 	}
@@ -69,10 +71,10 @@ func (b *backfill) before(s named) {
 	}
 }
 
-// after follows a sample that went into s in the usual way, and may begin a gap with it.
-func (b *backfill) after(s named, a *addition) {
+// afterAdd follows a sample that went into s in the usual way, and may begin a gap with it.
+func (b *backfill) afterAdd(s keyed, a *addition) {
 	switch {
-	case a.changed() && !a.ignoresPolicy():
+	case a.outcome.Changed() && !a.storedUnderAnyPolicy():
 		// Replicas get another command from here on. Their work must not exceed what was charged.
 		b.finish()
 	case a.inserted && b.mayPostpone(s, a.Time):
@@ -80,13 +82,14 @@ func (b *backfill) after(s named, a *addition) {
 			b.byRef = map[offheap.Ref]*gap{}
 		}
 		g := &gap{s: s, time: a.Time}
-		b.gaps, b.byRef[s.Ref] = append(b.gaps, g), g
+		b.gaps = append(b.gaps, g)
+		b.byRef[s.Ref] = g
 	}
 }
 
 // mayPostpone reports whether only the last result of each rule of s at time t matters. In a
 // chain, the results in between can leave a trace.
-func (b *backfill) mayPostpone(s named, t int64) bool {
+func (b *backfill) mayPostpone(s keyed, t int64) bool {
 	if _, isDestination := s.Source(); isDestination || len(s.Rules()) == 0 {
 		return false
 	}
@@ -94,17 +97,18 @@ func (b *backfill) mayPostpone(s named, t int64) bool {
 		if r.Holds(t) {
 			continue
 		}
-		if d, ok := s.destination(b.c, key); ok && len(d.Rules()) > 0 {
+		if d, ok := destinationOf(b.c, s, key); ok && len(d.Rules()) > 0 {
 			return false
 		}
 	}
 	return true
 }
 
+// catchUp has the rules compute the buckets of g again, if they have missed samples.
 func (b *backfill) catchUp(g *gap) {
 	if g.stale {
 		g.stale = false
-		cascade{c: b.c, origin: g.s.Ref, depth: 1}.feed(g.s, series.Sample{Time: g.time}, true)
+		cascade{c: b.c, origin: g.s.Ref, depth: 1}.afterAmend(g.s, g.time)
 	}
 }
 
@@ -113,5 +117,6 @@ func (b *backfill) finish() {
 	for _, g := range b.gaps {
 		b.catchUp(g)
 	}
-	b.gaps, b.byRef = nil, nil
+	b.gaps = nil
+	b.byRef = nil
 }

@@ -1,7 +1,6 @@
 package tscmd
 
 import (
-	"math"
 	"slices"
 
 	"sigrun/internal/command"
@@ -10,50 +9,48 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// staysInSource reports whether a sample at time t leaves all destinations of s alone.
-func staysInSource(s series.Series, t int64) bool {
-	return !slices.ContainsFunc(s.Rules(), func(r series.Rule) bool { return !r.Holds(t) })
+// reachesDestination reports whether a sample at time t may change a destination of s. A sample in the open bucket of
+// each rule does not.
+func reachesDestination(s series.Series, t int64) bool {
+	return slices.ContainsFunc(s.Rules(), func(r series.Rule) bool { return !r.Holds(t) })
 }
 
-// cascade carries a change of a series through its rules, and through theirs. TS.CREATERULE refuses
-// cycles and long chains, but RESTORE can bring them. Every cycle leads back to the origin, as
-// each series has one source.
+// cascade carries a change of a series through its rules, and through the rules of their destinations. It is passed by
+// value, so each level has its own depth.
+//
+// TS.CREATERULE refuses cycles and long chains, but RESTORE can bring them. So a cascade stops at maxChain, and at its
+// origin. Every cycle leads back there, because each series has only one source.
 type cascade struct {
 	c      *command.Ctx
-	origin offheap.Ref
-	depth  int
-}
-
-// open opens a destination of s into m.
-func (k cascade) open(m *keyspace.Mutable, s named, key []byte) (d named, ok bool) {
-	d, ok = s.destination(k.c, key)
-	return d, ok && d.Ref != k.origin && k.depth <= maxChain && m.Open(k.c.Tx, d.key)
+	origin offheap.Ref // the series that the command has changed
+	depth  int         // the number of rules that the change has passed
 }
 
 // stepsPerRule is the work of passing a sample to a rule, and perhaps on to its destination.
 const stepsPerRule = 20
 
-// afford charges the work that the rules of s have if its sample at time t changes, and reports
-// whether that may happen. Unless the sample is the newest, they compute its bucket again.
-func (k cascade) afford(s named, t int64) bool {
+// charge charges the budget for the work that the rules of s have if its sample at time t changes, and reports whether
+// that may happen. Unless the sample is the newest, each rule computes its bucket again.
+func (cs cascade) charge(s keyed, t int64) bool {
 	if len(s.Rules()) == 0 {
 		return true
 	}
-	b := k.c.Budget()
+	budget := cs.c.Budget()
 	if last, _ := s.Last(); t > last.Time {
-		return b.Work(stepsPerRule * len(s.Rules()))
+		return budget.Work(stepsPerRule * len(s.Rules()))
 	}
+
 	v := s.View()
-	k.depth++
+	cs.depth++
 	for r, key := range s.EachRule {
 		first, last := r.Around(t)
-		if !b.Work(stepsPerRule + v.Steps(first, last)) {
+		if !budget.Work(stepsPerRule + v.Steps(first, last)) {
 			return false
 		}
 		if r.Holds(t) {
 			continue
 		}
-		if d, ok := s.destination(k.c, key); ok && k.depth <= maxChain && !k.afford(d, first) {
+		if d, ok := destinationOf(cs.c, s, key); ok && cs.depth <= maxChain && !cs.charge(d, first) {
 			return false
 		}
 	}
@@ -61,130 +58,117 @@ func (k cascade) afford(s named, t int64) bool {
 }
 
 // put adds a sample to s, which is open in m.
-func (k cascade) put(m *keyspace.Mutable, s named, x series.Sample, p series.Policy) series.Outcome {
+func (cs cascade) put(m *keyspace.Mutable, s keyed, x series.Sample, p series.Policy) series.Outcome {
 	outcome := s.Put(x, p)
-	if outcome > series.Amended {
+	if !outcome.Changed() {
 		return outcome
 	}
 	m.Changed(1)
-	if len(s.Rules()) > 0 {
-		k.depth++
-		k.feed(s, x, outcome == series.Amended)
+	if len(s.Rules()) == 0 {
+		return outcome
+	}
+
+	cs.depth++
+	if outcome == series.Appended {
+		cs.afterAppend(s, x)
+	} else {
+		cs.afterAmend(s, x.Time)
 	}
 	return outcome
 }
 
-func (k cascade) feed(s named, x series.Sample, late bool) {
-	last, _ := s.Last()
+// afterAppend feeds the newest sample to the rules, and writes the buckets that it closes.
+func (cs cascade) afterAppend(s keyed, x series.Sample) {
 	for r, key := range s.EachRule {
-		if !late {
-			if closed, ok := r.Feed(x); ok && k.write(s, key, closed) {
-				k.c.Event(command.EventModule, "ts.add:dest", key)
-			}
-		} else if start, _ := r.Around(last.Time); x.Time >= start || r.Holds(x.Time) {
-			*r = r.Recomputed(s.View(), x.Time)
-		} else {
-			k.rewrite(s, r, key, x.Time)
+		if closed, ok := r.Feed(x); ok && cs.writeBucket(s, key, closed) {
+			cs.c.Event(command.EventModule, "ts.add:dest", key)
 		}
 	}
 }
 
-// write sets a bucket in a destination of s.
-func (k cascade) write(s named, key []byte, bucket series.Sample) bool {
-	var m keyspace.Mutable
-	d, ok := k.open(&m, s, key)
-	return ok && k.put(&m, d, bucket, series.Overwrite) <= series.Amended
-}
-
-// erase deletes buckets from a destination of s.
-func (k cascade) erase(s named, key []byte, from, to int64) {
-	var m keyspace.Mutable
-	if d, ok := k.open(&m, s, key); ok {
-		k.delete(&m, d, from, to)
+// afterAmend has each rule compute the bucket of a late sample again.
+func (cs cascade) afterAmend(s keyed, t int64) {
+	newest, _ := s.Last()
+	for r, key := range s.EachRule {
+		if newestBucket, _ := r.Around(newest.Time); t >= newestBucket || r.Holds(t) {
+			*r = r.Recomputed(s.View(), t)
+		} else {
+			cs.recomputeBucket(s, r, key, t)
+		}
 	}
 }
 
-// rewrite computes the closed bucket of time t again.
-func (k cascade) rewrite(s named, r *series.Rule, key []byte, t int64) {
-	again := r.Recomputed(s.View(), t)
-	if bucket, ok := again.Latest(); ok {
-		k.write(s, key, bucket)
-	} else {
-		k.erase(s, key, again.Open, again.Open)
-	}
-}
-
-// delete removes the samples in [from, to] from s, which is open in m.
-func (k cascade) delete(m *keyspace.Mutable, s named, from, to int64) int {
+// delete removes the samples in [from, to] from s, which is open in m, and returns their number.
+func (cs cascade) delete(m *keyspace.Mutable, s keyed, from, to int64) int {
 	n := s.Delete(from, to)
 	if n > 0 {
 		m.Changed(1)
-		k.depth++
+		cs.depth++
 		for r, key := range s.EachRule {
-			k.retract(s, r, key, from, to)
+			cs.afterDelete(s, r, key, from, to)
 		}
 	}
 	return n
 }
 
-// retract brings a rule up to date after a deletion. The bucket of the newest sample that is left
-// becomes the open one.
-func (k cascade) retract(s named, r *series.Rule, key []byte, from, to int64) {
-	first, _ := r.Around(from)
-	final, _ := r.Around(to)
-	last, filled := s.Last()
-	if !filled {
+// afterDelete brings a rule and its destination up to date. The bucket of the newest sample that is left becomes the
+// open one. Of the closed buckets in the range, the two at its ends may still have samples.
+func (cs cascade) afterDelete(s keyed, r *series.Rule, key []byte, from, to int64) {
+	firstBucket, _ := r.Around(from)
+	lastBucket, _ := r.Around(to)
+	newest, hasSamples := s.Last()
+	if !hasSamples {
 		*r = series.NewRule(r.State.Kind, r.Buckets)
-		k.erase(s, key, first, final)
+		cs.deleteBuckets(s, key, firstBucket, lastBucket)
 		return
 	}
-	open, _ := r.Around(last.Time)
-	if open < r.Open {
-		k.erase(s, key, open, r.Open)
+
+	open, _ := r.Around(newest.Time)
+	if open < r.Open { // a closed bucket opens again
+		cs.deleteBuckets(s, key, open, r.Open)
 	}
 	if to >= open {
 		*r = r.Recomputed(s.View(), open)
 	}
-	if first < open {
-		k.rewrite(s, r, key, first)
-		k.erase(s, key, first+1, min(final, open)-1)
+	if firstBucket < open {
+		cs.recomputeBucket(s, r, key, firstBucket)
+		cs.deleteBuckets(s, key, firstBucket+1, min(lastBucket, open)-1)
 	}
-	if first < final && final < open {
-		k.rewrite(s, r, key, final)
+	if firstBucket < lastBucket && lastBucket < open {
+		cs.recomputeBucket(s, r, key, lastBucket)
 	}
 }
 
-const errDelExpired = tsErr + "When a series has compactions, deleting samples or compaction buckets beyond the series retention period is not possible"
+// The other methods change the destination of s that has the given key.
 
-// runDel answers TS.DEL key from to: the number of samples deleted.
-func runDel(c *command.Ctx) error {
-	from, to, err := parseSpan(c.Argv[2:])
-	if err != nil {
-		return err
+// open opens the destination into m, unless the cascade has to stop here.
+func (cs cascade) open(m *keyspace.Mutable, s keyed, key []byte) (d keyed, ok bool) {
+	d, ok = destinationOf(cs.c, s, key)
+	if !ok || d.Ref == cs.origin || cs.depth > maxChain {
+		return d, false
 	}
-	widenIfLinked(c)
+	return d, m.Open(cs.c.Tx, d.key)
+}
+
+func (cs cascade) writeBucket(s keyed, key []byte, bucket series.Sample) (changed bool) {
 	var m keyspace.Mutable
-	s, err := mutate(c, &m, c.Keys[0])
-	if err != nil {
-		return err
+	d, ok := cs.open(&m, s, key)
+	return ok && cs.put(&m, d, bucket, series.Overwrite).Changed()
+}
+
+func (cs cascade) deleteBuckets(s keyed, key []byte, from, to int64) {
+	var m keyspace.Mutable
+	if d, ok := cs.open(&m, s, key); ok {
+		cs.delete(&m, d, from, to)
 	}
-	earliest := int64(math.MaxInt64)
-	for _, l := range s.liveLinks(c) {
-		start, _ := l.Around(from)
-		earliest = min(earliest, start)
+}
+
+// recomputeBucket computes the closed bucket of time t again.
+func (cs cascade) recomputeBucket(s keyed, r *series.Rule, key []byte, t int64) {
+	again := r.Recomputed(s.View(), t)
+	if bucket, ok := again.Latest(); ok {
+		cs.writeBucket(s, key, bucket)
+	} else {
+		cs.deleteBuckets(s, key, again.Open, again.Open)
 	}
-	if earliest < s.Floor() {
-		return errDelExpired
-	}
-	k := cascade{c: c, origin: s.Ref}
-	if last, _ := s.Last(); !k.afford(s, from) || !k.afford(s, min(to, last.Time)) {
-		return c.Budget().Err()
-	}
-	m.Open(c.Tx, s.key) // a destination may have expired
-	n := k.delete(&m, s, from, to)
-	c.W.Int(int64(n))
-	if n > 0 {
-		c.Event(command.EventModule, "ts.del", s.key.B)
-	}
-	return nil
 }

@@ -2,76 +2,101 @@ package tscmd
 
 import (
 	"cmp"
-	"encoding/binary"
-	"math"
 	"slices"
 	"strings"
 
 	"sigrun/internal/command"
 	"sigrun/internal/command/gather"
+	"sigrun/internal/module/timeseries"
 	"sigrun/internal/module/timeseries/series"
 	"sigrun/internal/net/client"
 )
 
-// Rules says how queries by labels work across a cluster.
-func Rules() map[string]gather.Rule {
-	samples, names := gather.Rule{Part: writePart, Merge: mergeParts}, gather.Rule{Merge: gather.Union}
-	return map[string]gather.Rule{
-		"ts.mget": samples, "ts.mrange": samples, "ts.mrevrange": samples, "ts.queryindex": names, "ts.querylabels": names,
-	}
+// gatherRules say how queries by labels work across a cluster.
+var gatherRules = map[string]gather.Rule{
+	"ts.mget":        {Part: writePart, Merge: mergeParts},
+	"ts.mrange":      {Part: writePart, Merge: mergeParts},
+	"ts.mrevrange":   {Part: writePart, Merge: mergeParts},
+	"ts.queryindex":  {Merge: gather.Union},
+	"ts.querylabels": {Merge: gather.Union},
 }
 
-const sampleBytes = 16
+// A primary's part of a selection has an entry for each series: [key, [name, value, …], column, …]. A column is a
+// string of plain samples. Grouping is left to mergeParts, so that sums round as they do on a single server.
+const (
+	entryKey = iota
+	entryLabels
+	entryColumns
+)
 
-// writePart writes [key, [name, value, …], column, …] for each series. A column is a string of
-// times and values, each in 8 bytes, little endian. Grouping is left to mergeParts, so that
-// sums round as they do on a single server.
 func writePart(c *command.Ctx) error {
 	s, err := parseSelection(c)
 	if err != nil {
 		return err
 	}
-	w, mark, n := c.W, c.W.Mark(), 0
+	mark := c.W.Mark()
+	entries := 0
 	err = s.each(c, func(key []byte, labels series.Labels, t *table) {
-		if !c.ChargeReply(len(labels) + sampleBytes*len(t.samples)) {
-			return
-		}
-		n++
-		w.Array(2 + len(t.columns))
-		w.Bulk(key)
-		w.Array(2 * labels.Len())
-		for name, value := range labels.All {
-			w.Bulk(name)
-			w.Bulk(value)
-		}
-		for _, col := range t.columns {
-			w.BulkHeader(sampleBytes * (col.end - col.start))
-			for _, x := range t.samples[col.start:col.end] {
-				w.Buf = binary.LittleEndian.AppendUint64(w.Buf, uint64(x.Time))
-				w.Buf = binary.LittleEndian.AppendUint64(w.Buf, math.Float64bits(x.Value))
-			}
-			w.BulkEnd()
+		if c.ChargeReply(len(labels) + timeseries.SampleBytes*len(t.samples)) {
+			writePartEntry(c, key, labels, t)
+			entries++
 		}
 	})
-	if err == nil {
-		w.PatchArray(mark, n)
+	if err != nil {
+		return err
 	}
-	return err
+	c.W.PatchArray(mark, entries)
+	return nil
 }
 
-// remoteSeries is an entry that writePart has written.
+func writePartEntry(c *command.Ctx, key []byte, labels series.Labels, t *table) {
+	w := c.W
+	w.Array(entryColumns + len(t.columns))
+	w.Bulk(key)
+	w.Array(2 * labels.Len())
+	for name, value := range labels.All {
+		w.Bulk(name)
+		w.Bulk(value)
+	}
+	for _, col := range t.columns {
+		w.BulkHeader(timeseries.SampleBytes * (col.end - col.start))
+		for _, x := range t.samples[col.start:col.end] {
+			w.Buf = timeseries.AppendSample(w.Buf, x)
+		}
+		w.BulkEnd()
+	}
+}
+
+// remoteSeries is an entry of a part.
 type remoteSeries struct {
-	client.Reply
+	entry  client.Reply
 	labels series.Labels
 }
 
-func labelsOf(entry client.Reply) (labels series.Labels) {
-	for l := entry.At(1).Elems; len(l) >= 2; l = l[2:] {
-		labels = labels.With([]byte(l[0].Text), []byte(l[1].Text))
+func newRemoteSeries(entry client.Reply) remoteSeries {
+	s := remoteSeries{entry: entry}
+	for pairs := entry.At(entryLabels).Elems; len(pairs) >= 2; pairs = pairs[2:] {
+		s.labels = s.labels.With([]byte(pairs[0].Text), []byte(pairs[1].Text))
 	}
-	return labels
+	return s
 }
 
+func (s *remoteSeries) key() string { return s.entry.At(entryKey).Text }
+
+// fill gives t the columns of s, one for each aggregator.
+func (s *remoteSeries) fill(t *table, kinds []series.Aggregator) {
+	t.reset()
+	for i, kind := range kinds {
+		start := len(t.samples)
+		column := []byte(s.entry.At(entryColumns + i).Text)
+		for ; len(column) >= timeseries.SampleBytes; column = column[timeseries.SampleBytes:] {
+			t.samples = append(t.samples, timeseries.SampleAt(column))
+		}
+		t.endColumn(start, kind)
+	}
+}
+
+// mergeParts writes the reply that a single server with the series of all parts would give.
 func mergeParts(c *command.Ctx, parts []client.Reply) error {
 	s, err := parseSelection(c)
 	if err != nil {
@@ -79,25 +104,19 @@ func mergeParts(c *command.Ctx, parts []client.Reply) error {
 	}
 	var all []remoteSeries
 	for _, part := range parts {
-		for _, one := range part.Elems {
-			all = append(all, remoteSeries{one, labelsOf(one)})
+		for _, entry := range part.Elems {
+			all = append(all, newRemoteSeries(entry))
 		}
 	}
 	slices.SortFunc(all, func(a, b remoteSeries) int {
-		return cmp.Or(s.compareGroups(a.labels, b.labels), strings.Compare(a.At(0).Text, b.At(0).Text))
+		return cmp.Or(s.compareGroups(a.labels, b.labels), strings.Compare(a.key(), b.key()))
 	})
-	r, t := newReport(c, s), new(table)
+
+	r := newReport(c, s)
+	var t table
 	for _, one := range all {
-		t.reset()
-		for i, kind := range s.kindsOf(0) {
-			start := len(t.samples)
-			for b := []byte(one.At(2 + i).Text); len(b) >= sampleBytes; b = b[sampleBytes:] {
-				time, bits := binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[8:])
-				t.samples = append(t.samples, series.Sample{Time: int64(time), Value: math.Float64frombits(bits)})
-			}
-			t.endColumn(start, kind)
-		}
-		r.add([]byte(one.At(0).Text), one.labels, t)
+		one.fill(&t, s.kindsOf(0))
+		r.add([]byte(one.key()), one.labels, &t)
 		if err := c.Budget().Err(); err != nil {
 			return err
 		}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
-	"maps"
 	"slices"
 
 	"sigrun/internal/command"
@@ -16,14 +15,15 @@ import (
 )
 
 const (
-	errMatcher      = tsErr + "failed parsing labels"
-	errNoMatcher    = tsErr + "please provide at least one matcher"
-	errSubtype      = tsErr + "unknown subtype, must be one of LABELS|VALUES"
-	errNotFilter    = tsErr + "unknown argument, expected FILTER"
-	errNoExpression = tsErr + "FILTER given with no filter expressions"
+	errMatcher   = tsErr + "failed parsing labels"
+	errNoMatcher = tsErr + "please provide at least one matcher"
 )
 
-// matcher is one expression about a label: l=v, l=(v,w), l!= and their opposites l!=v, l!=(v,w), l=.
+// matcher is one expression about a label. Each form has an opposite:
+//
+//	l=v      l!=v      the label has this value
+//	l=(v,w)  l!=(v,w)  it has one of these
+//	l!=      l=        it has any value
 type matcher struct {
 	name     []byte
 	values   [][]byte // sorted
@@ -31,23 +31,36 @@ type matcher struct {
 	negated  bool
 }
 
-func parseMatcher(b []byte) (m matcher, ok bool) {
-	name, text, ok := bytes.Cut(b, []byte("="))
+func parseMatcher(expression []byte) (m matcher, ok bool) {
+	name, text, found := bytes.Cut(expression, []byte("="))
 	m.name, m.negated = bytes.CutSuffix(name, []byte("!"))
+	if !found || len(m.name) == 0 {
+		return m, false
+	}
+
 	text = bytes.TrimLeft(text, "=")
 	switch {
 	case len(text) == 0:
-		m.anyValue, m.negated = true, !m.negated
-	case text[0] != '(':
+		m.anyValue = true
+		m.negated = !m.negated
+	case text[0] == '(':
+		m.values, ok = parseValueList(text)
+		return m, ok
+	default:
 		m.values = [][]byte{text}
-	case text[len(text)-1] != ')' || bytes.Contains(text, []byte(",,")):
-		return m, false
-	case len(text) > 2:
-		m.values = bytes.Split(text[1:len(text)-1], []byte(","))
-		slices.SortFunc(m.values, bytes.Compare)
-		m.values, ok = slices.CompactFunc(m.values, bytes.Equal), len(m.values[0]) > 0
 	}
-	return m, ok && len(m.name) > 0
+	return m, true
+}
+
+// parseValueList reads (v,w,…), and returns the different values in order. The list may be empty, but no value may.
+func parseValueList(text []byte) (values [][]byte, ok bool) {
+	inner, closed := bytes.CutSuffix(text[1:], []byte(")"))
+	if !closed || len(inner) == 0 {
+		return nil, closed
+	}
+	values = bytes.Split(inner, []byte(","))
+	slices.SortFunc(values, bytes.Compare)
+	return slices.CompactFunc(values, bytes.Equal), len(values[0]) > 0
 }
 
 func (m *matcher) matches(labels series.Labels) bool {
@@ -61,25 +74,22 @@ func (m *matcher) matches(labels series.Labels) bool {
 	return m.negated
 }
 
-// filter selects series by their labels. The zero value selects all that have a label.
+// filter selects the series for which all its matchers hold. The zero value selects all that have a label.
 type filter struct {
 	matchers []matcher
-	clauses  [][]uint64 // the tags of the matchers that the index can answer
+	clauses  [][]uint64 // for the keyspace's index: the tags of each matcher that asks for certain values
 }
 
-func parseFilter(w words) (f filter, err error) {
-	for _, word := range w {
-		m, ok := parseMatcher(word)
+// parseFilter needs at least one expression that asks for certain values.
+func parseFilter(expressions [][]byte) (f filter, err error) {
+	for _, expression := range expressions {
+		m, ok := parseMatcher(expression)
 		if !ok {
 			return f, errMatcher
 		}
 		f.matchers = append(f.matchers, m)
 		if !m.negated && !m.anyValue {
-			var tags []uint64
-			for _, value := range m.values {
-				tags = append(tags, timeseries.Tag(m.name, value))
-			}
-			f.clauses = append(f.clauses, tags)
+			f.clauses = append(f.clauses, m.tags())
 		}
 	}
 	if f.clauses == nil {
@@ -88,8 +98,16 @@ func parseFilter(w words) (f filter, err error) {
 	return f, nil
 }
 
-// The work of matchers: a usual filter is free, however many series it has to look at.
+func (m *matcher) tags() (tags []uint64) {
+	for _, value := range m.values {
+		tags = append(tags, timeseries.Tag(m.name, value))
+	}
+	return tags
+}
+
+// The work of matchers. A usual filter is free, however many series it has to look at.
 const (
+	stepsPerMatcher    = 2
 	labelBytesPerStep  = 16
 	freeStepsPerSeries = 256
 )
@@ -97,40 +115,70 @@ const (
 // matches returns false once the budget is spent.
 func (f *filter) matches(labels series.Labels, b *budget.Budget) bool {
 	b.Allow(freeStepsPerSeries)
+	steps := stepsPerMatcher + len(labels)/labelBytesPerStep
 	for i := range f.matchers {
-		if !b.Work(2+len(labels)/labelBytesPerStep) || !f.matchers[i].matches(labels) {
+		if !b.Work(steps) || !f.matchers[i].matches(labels) {
 			return false
 		}
 	}
 	return true
 }
 
+// withMatches locks each shard, and calls use with the matches that the user may read, in the order of their keys.
+// denied says that there are others.
+func (f *filter) withMatches(c *command.Ctx, use func(found []match, denied bool) error) error {
+	if !c.Tx.Locks.All() {
+		c.Tx.Locks.LockEachShard()
+		defer c.Tx.Unlock()
+	}
+	// Invariant builds check each access to a key through Used. This function checks the rights itself.
+	used := c.Tx.Used
+	c.Tx.Used = nil
+	defer func() { c.Tx.Used = used }()
+
+	var found []match
+	var denied bool
+	readsAll := c.ReadsAllKeys()
+	c.Tx.Tagged(f.clauses, func(o value.Object) {
+		if !f.matches(timeseries.Of(o).Labels(), c.Budget()) {
+			return
+		}
+		if !readsAll && !c.MayUseKey(o.Rec.Key(), false) {
+			denied = true
+			return
+		}
+		if room, ok := budget.Grow(c.Budget(), found, 1); ok {
+			found = append(room, match{Object: o})
+		}
+	})
+	if err := c.Budget().Err(); err != nil {
+		return err
+	}
+	return use(sortByKey(found), denied)
+}
+
 // match is a series that a filter has selected.
 type match struct {
 	value.Object
-	order uint64 // the first bytes of its key in which the matches differ
+	order uint64 // the first 8 bytes of its key after the prefix that all matches share
 }
 
-func (m match) series() named { return named{timeseries.Of(m.Object), keyspace.KeyOf(m.Rec.Key())} }
+func (m match) series() keyed { return keyed{timeseries.Of(m.Object), keyspace.KeyOf(m.Rec.Key())} }
 
-// sortByKey also removes repetitions. Most comparisons need not look at the keys.
+func (m match) labels() series.Labels { return timeseries.Of(m.Object).Labels() }
+
+// sortByKey also removes repetitions. With match.order, most comparisons need not load the keys.
 func sortByKey(all []match) []match {
 	if len(all) < 2 {
 		return all
 	}
-	common := all[0].Rec.Key()
-	for _, m := range all {
-		key, n := m.Rec.Key(), 0
-		for n < min(len(key), len(common)) && key[n] == common[n] {
-			n++
-		}
-		common = common[:n]
-	}
+	shared := commonPrefixLen(all)
 	for i := range all {
 		var b [8]byte
-		copy(b[:], all[i].Rec.Key()[len(common):])
+		copy(b[:], all[i].Rec.Key()[shared:])
 		all[i].order = binary.BigEndian.Uint64(b[:])
 	}
+
 	slices.SortFunc(all, func(a, b match) int {
 		if a.order != b.order {
 			return cmp.Compare(a.order, b.order)
@@ -140,106 +188,15 @@ func sortByKey(all []match) []match {
 	return slices.Compact(all)
 }
 
-// with enters each shard and calls use with the matches that the user may read, in the order of
-// their keys. denied says that there are others.
-func (f *filter) with(c *command.Ctx, use func(found []match, denied bool) error) error {
-	if !c.Tx.Locks.All() {
-		c.Tx.Locks.LockEachShard()
-		defer c.Tx.Unlock()
-	}
-	used := c.Tx.Used
-	c.Tx.Used = nil // the keys are checked here
-	defer func() { c.Tx.Used = used }()
-	var found []match
-	readsAll, denied := c.ReadsAllKeys(), false
-	c.Tx.Tagged(f.clauses, func(o value.Object) {
-		switch {
-		case !f.matches(timeseries.Of(o).Labels(), c.Budget()):
-		case readsAll || c.MayUseKey(o.Rec.Key(), false):
-			if room, ok := budget.Grow(c.Budget(), found, 1); ok {
-				found = append(room, match{Object: o})
-			}
-		default:
-			denied = true
+func commonPrefixLen(all []match) int {
+	prefix := all[0].Rec.Key()
+	for _, m := range all {
+		key := m.Rec.Key()
+		n := 0
+		for n < min(len(key), len(prefix)) && key[n] == prefix[n] {
+			n++
 		}
-	})
-	if err := c.Budget().Err(); err != nil {
-		return err
+		prefix = prefix[:n]
 	}
-	return use(sortByKey(found), denied)
-}
-
-// runQueryIndex answers TS.QUERYINDEX expression ...: the keys.
-func runQueryIndex(c *command.Ctx) error {
-	f, err := parseFilter(c.Argv[1:])
-	if err != nil {
-		return err
-	}
-	return f.with(c, func(found []match, _ bool) error {
-		c.W.Set(len(found))
-		for _, m := range found {
-			if !c.ChargeReply(len(m.Rec.Key())) {
-				break
-			}
-			c.W.Bulk(m.Rec.Key())
-		}
-		return c.Budget().Err()
-	})
-}
-
-func parseQueryLabels(c *command.Ctx) (f filter, values bool, err error) {
-	rest := words(c.Argv[2:])
-	values = is(c.Arg(1), "values")
-	switch {
-	case !values && !is(c.Arg(1), "labels"):
-		return f, false, errSubtype
-	case values && len(rest) == 0:
-		return f, false, command.ErrArity(c.Spec)
-	case values:
-		rest = rest[1:]
-	}
-	switch {
-	case len(rest) == 0:
-	case !is(rest[0], "filter"):
-		err = errNotFilter
-	case len(rest) == 1:
-		err = errNoExpression
-	default:
-		f, err = parseFilter(rest[1:])
-	}
-	return f, values, err
-}
-
-// runQueryLabels answers TS.QUERYLABELS (LABELS | VALUES label) [FILTER expression ...].
-func runQueryLabels(c *command.Ctx) error {
-	f, values, err := parseQueryLabels(c)
-	if err != nil {
-		return err
-	}
-	return f.with(c, func(found []match, _ bool) error {
-		texts := map[string]bool{}
-		note := func(text []byte) {
-			const overhead = 64                                                // in the map and the sorted list
-			if !texts[string(text)] && c.Budget().Take(overhead+2*len(text)) { // once more for the reply
-				texts[string(text)] = true
-			}
-		}
-		for _, m := range found {
-			for name, value := range timeseries.Of(m.Object).Labels().All {
-				if !values {
-					note(name)
-				} else if bytes.Equal(name, c.Arg(2)) {
-					note(value)
-				}
-			}
-		}
-		if err := c.Budget().Err(); err != nil {
-			return err
-		}
-		c.W.Set(len(texts))
-		for _, text := range slices.Sorted(maps.Keys(texts)) {
-			c.W.BulkString(text)
-		}
-		return nil
-	})
+	return len(prefix)
 }

@@ -19,20 +19,25 @@ func runInfo(c *command.Ctx) error {
 	if len(c.Argv) > 3 {
 		return command.ErrArity(c.Spec)
 	}
-	widenIfLinked(c)
+	lockIfLinked(c)
 	s, err := read(c, c.Keys[0])
 	if err != nil {
 		return err
 	}
-	w, v, o, debug := c.W, s.View(), s.Options(), words(c.Argv[2:]).has("debug")
-	if debug {
-		w.Map(16)
-	} else {
-		w.Map(14)
-	}
-	var first [1]series.Sample
+	options := c.Args(2)
+	debug := options.Has("debug")
+	v, o := s.View(), s.Options()
+	var first [1]series.Sample // zero if there is none
 	v.Append(first[:0], 0, 1)
 	last, _ := s.Last()
+
+	const fields, debugFields = 14, 2
+	w := c.W
+	if debug {
+		w.Map(fields + debugFields)
+	} else {
+		w.Map(fields)
+	}
 	field(w, "totalSamples").Int(int64(v.Len()))
 	field(w, "memoryUsage").Int(int64(s.Size()))
 	field(w, "firstTimestamp").Int(first[0].Time)
@@ -58,14 +63,16 @@ func runInfo(c *command.Ctx) error {
 	return nil
 }
 
-func writeLinks(c *command.Ctx, s named) {
+// writeLinks writes the fields sourceKey and rules.
+func writeLinks(c *command.Ctx, s keyed) {
 	w := field(c.W, "sourceKey")
-	if from, r := s.source(c); r == nil {
+	if from, r := sourceOf(c, s); r == nil {
 		w.Null()
 	} else {
 		w.Bulk(from.key.B)
 	}
-	links := s.liveLinks(c)
+
+	links := liveLinks(c, s)
 	beginEntries(field(w, "rules"), len(links))
 	for _, l := range links {
 		beginEntry(w, l.Key, 3, 0)

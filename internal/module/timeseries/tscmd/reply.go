@@ -1,76 +1,26 @@
 package tscmd
 
 import (
-	"bytes"
-	"math"
 	"slices"
-	"strconv"
 
-	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/module/timeseries/series"
 	"sigrun/internal/net/resp"
 )
 
-// appendShort is the fast way to print the usual values: from 1 up, with at most three decimals.
-func appendShort(dst []byte, v float64) (_ []byte, ok bool) {
-	size := math.Abs(v)
-	if !(size >= 1 && size < 1e7) {
-		return dst, false
-	}
-	n := uint64(int64(size*1000 + 0.5))
-	if float64(int64(n))/1000 != size {
-		return dst, false
-	}
-	if v < 0 {
-		dst = append(dst, '-')
-	}
-	dst = num.AppendUint(dst, n/1000)
-	if n%1000 != 0 {
-		dst = append(dst, '.')
-	}
-	for n %= 1000; n != 0; n = n % 100 * 10 {
-		dst = append(dst, byte('0'+n/100))
-	}
-	return dst, true
-}
-
-// appendValue prints the shortest digits that read back. An exponent stands for the zeros in
-// front of numbers below 1, and for those at the end of numbers from 2^52 on.
-func appendValue(dst []byte, v float64) []byte {
-	if dst, ok := appendShort(dst, v); ok {
-		return dst
-	}
-	switch size := math.Abs(v); {
-	case math.IsInf(v, 1):
-		return append(dst, "Infinity"...)
-	case math.IsInf(v, -1):
-		return append(dst, "-Infinity"...)
-	case size >= 1 && size < 1<<52, size == 0, math.IsNaN(v):
-		return strconv.AppendFloat(dst, v, 'f', -1, 64)
-	case size >= 1 && size < 1e17:
-		if plain := strconv.AppendFloat(dst, v, 'f', -1, 64); plain[len(plain)-1] != '0' {
-			return plain
-		}
-	}
-	dst = strconv.AppendFloat(dst, v, 'E', -1, 64)
-	i := bytes.LastIndexByte(dst, 'E') + 1
-	if dst[i] == '-' {
-		i++
-	}
-	return append(dst[:i], bytes.TrimLeft(dst[i:], "+0")...)
-}
-
+// writeValue writes a double in RESP3, and a simple string in RESP2.
 func writeValue(w *resp.Writer, v float64) {
 	if w.Proto3 {
 		w.Double(v)
-	} else {
-		w.Buf = append(appendValue(append(w.Buf, '+'), v), '\r', '\n')
+		return
 	}
+	b := append(w.Buf, '+')
+	b = appendValue(b, v)
+	w.Buf = append(b, '\r', '\n')
 }
 
 func writeSample(w *resp.Writer, s series.Sample) {
-	w.Buf = append(w.Buf, '*', '2', '\r', '\n')
+	w.Buf = append(w.Buf, '*', '2', '\r', '\n') // Array(2), without formatting the number
 	w.Int(s.Time)
 	writeValue(w, s.Value)
 }
@@ -121,7 +71,7 @@ func endEntries(w *resp.Writer, mark, n int) {
 	}
 }
 
-// beginEntry starts an entry with some fields. RESP3 has extra ones.
+// beginEntry starts an entry of such a map, whose value has that many fields. In RESP3 it has extra ones too.
 func beginEntry(w *resp.Writer, name []byte, fields, extra int) {
 	if w.Proto3 {
 		w.Bulk(name)
@@ -132,7 +82,7 @@ func beginEntry(w *resp.Writer, name []byte, fields, extra int) {
 	}
 }
 
-// writeLabel writes an entry whose value may be nil.
+// writeLabel writes an entry of a map of labels. A nil value is written as null.
 func writeLabel(w *resp.Writer, name, value []byte) {
 	if !w.Proto3 {
 		w.Array(2)
@@ -152,7 +102,7 @@ func writeLabels(w *resp.Writer, labels series.Labels) {
 	}
 }
 
-// writeList writes a map of one list, in RESP3 only.
+// writeList writes a map from name to the items in RESP3, and nothing in RESP2.
 func writeList(w *resp.Writer, name string, items ...string) {
 	if w.Proto3 {
 		w.Map(1)

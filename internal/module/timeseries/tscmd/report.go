@@ -12,18 +12,20 @@ import (
 
 // report writes the reply to a selection from the results for its series.
 type report struct {
-	asked         *selection
-	c             *command.Ctx
-	w             *resp.Writer
-	mark, entries int
-	aggregators   []string
-	group         *group // the one that is being filled, or nil
+	asked       *selection
+	c           *command.Ctx
+	w           *resp.Writer
+	mark        int // where the reply starts
+	entries     int
+	aggregators []string // the names of those that were asked for
+	group       *group   // the one that is being filled, or nil
 }
 
+// group is the series that have the same value of the label of GROUPBY.
 type group struct {
 	*series.Reduction
-	value   []byte // of its label
-	sources []string
+	value   []byte   // of its label
+	sources []string // their keys
 }
 
 func newReport(c *command.Ctx, s *selection) *report {
@@ -37,32 +39,34 @@ func newReport(c *command.Ctx, s *selection) *report {
 // add takes the series in the order of their groups and keys. It keeps none of its arguments.
 func (r *report) add(key []byte, labels series.Labels, t *table) {
 	switch {
-	case r.asked.reducer != 0:
+	case r.asked.grouped():
 		r.addToGroup(key, labels.Get(r.asked.groupBy), t.samples)
 	case r.asked.newestOnly:
-		r.begin(key, labels, 0)
+		r.beginEntry(key, labels, 0)
 		writeNewest(r.w, t.samples)
 	default:
-		r.begin(key, labels, 1)
+		r.beginEntry(key, labels, 1)
 		writeList(r.w, "aggregators", r.aggregators...)
 		r.asked.writeRows(r.c, t)
 	}
 }
 
+// addToGroup ignores a series that lacks the label, and so has a nil value.
 func (r *report) addToGroup(key, value []byte, samples []series.Sample) {
 	if value == nil {
 		return
 	}
 	if r.group == nil || !bytes.Equal(r.group.value, value) {
 		r.endGroup()
-		r.group = &group{Reduction: series.NewReduction(r.asked.reducer, r.c.Budget()), value: bytes.Clone(value)}
+		reduction := series.NewReduction(r.asked.reducer, r.c.Budget())
+		r.group = &group{Reduction: reduction, value: bytes.Clone(value)}
 	}
 	r.group.sources = append(r.group.sources, string(key))
 	r.group.Add(samples)
 }
 
-// begin writes an entry up to its labels. That many lists follow in RESP3, and then the samples.
-func (r *report) begin(name []byte, labels series.Labels, lists int) {
+// beginEntry writes an entry up to its labels. That many lists follow in RESP3, and then the samples.
+func (r *report) beginEntry(name []byte, labels series.Labels, lists int) {
 	r.entries++
 	beginEntry(r.w, name, 2, lists)
 	if r.asked.allLabels {
@@ -71,15 +75,19 @@ func (r *report) begin(name []byte, labels series.Labels, lists int) {
 	}
 	beginEntries(r.w, len(r.asked.someLabels))
 	for _, wanted := range r.asked.someLabels {
-		var found []byte
-		for name, value := range labels.All {
-			if bytes.EqualFold(name, wanted) {
-				wanted, found = name, value
-				break
-			}
-		}
-		writeLabel(r.w, wanted, found)
+		name, value := findLabel(labels, wanted)
+		writeLabel(r.w, name, value)
 	}
+}
+
+// findLabel ignores case, and returns the name as the series spells it. A missing label has a nil value.
+func findLabel(labels series.Labels, wanted []byte) (name, value []byte) {
+	for name, value := range labels.All {
+		if bytes.EqualFold(name, wanted) {
+			return name, value
+		}
+	}
+	return wanted, nil
 }
 
 // endGroup writes the group that is being filled, if there is one.
@@ -89,13 +97,17 @@ func (r *report) endGroup() {
 		return
 	}
 	defer g.Release()
+
 	labels := series.Labels{}.With(s.groupBy, g.value)
-	if !r.w.Proto3 || !s.allLabels {
-		labels = labels.With([]byte("__reducer__"), []byte(s.reducer.String())).With([]byte("__source__"), []byte(strings.Join(g.sources, ",")))
+	if !r.w.Proto3 || !s.allLabels { // RESP3 has lists for these two, and WITHLABELS does not repeat them
+		labels = labels.With([]byte("__reducer__"), []byte(s.reducer.String()))
+		labels = labels.With([]byte("__source__"), []byte(strings.Join(g.sources, ",")))
 	}
-	r.begin(slices.Concat(s.groupBy, []byte("="), g.value), labels, 2)
+	name := slices.Concat(s.groupBy, []byte("="), g.value)
+	r.beginEntry(name, labels, 2)
 	writeList(r.w, "reducers", s.reducer.String())
 	writeList(r.w, "sources", g.sources...)
+
 	samples := g.Samples()
 	if s.Reverse {
 		slices.Reverse(samples)

@@ -1,7 +1,6 @@
 package tscmd
 
 import (
-	"cmp"
 	"math"
 	"slices"
 	"strings"
@@ -36,169 +35,204 @@ const (
 	errTimeFilter  = tsErr + "FILTER_BY_TS one or more arguments are missing"
 )
 
+// maxKinds is the most aggregators for one key.
 const maxKinds = 16
 
 // request is the range and the options of TS.RANGE and its relatives.
 type request struct {
 	series.Query
-	latest bool
+	latest bool                  // the destination of a rule also shows the open bucket
 	kinds  [][]series.Aggregator // for each key; nil without AGGREGATION
 }
 
-// parseSpan reads from and to.
-func parseSpan(w words) (from, to int64, err error) {
-	to, ok := math.MaxInt64, true
-	if string(w[0]) != "-" {
-		if from, ok = parseTime(w[0]); !ok {
-			return 0, 0, errFrom
-		}
+var unaggregated = []series.Aggregator{series.None}
+
+// kindsOf returns an aggregator for each column of the request's key with that number.
+func (r *request) kindsOf(key int) []series.Aggregator {
+	if r.kinds == nil {
+		return unaggregated
 	}
-	if string(w[1]) != "+" {
-		if to, ok = parseTime(w[1]); !ok {
-			return 0, 0, errTo
-		}
-	}
-	return from, to, nil
+	return r.kinds[key]
 }
 
-// parse reads w, which begins with from and to. AGGREGATION has a list for each of that many keys.
-func (r *request) parse(c *command.Ctx, w words, keys int) (err error) {
-	r.Reverse, r.latest = strings.HasSuffix(c.Spec.Name, "revrange"), w.has("latest")
-	r.Count, r.Budget = math.MaxInt, c.Budget()
-	r.From, r.To, err = parseSpan(w)
-	return cmp.Or(err, r.parseCount(w, keys), r.parseAggregation(c, w, keys), r.parseAlign(c, w), r.parseFilters(w))
+// span is a range of times, both included.
+type span struct {
+	from, to           int64
+	openStart, openEnd bool // the client has written - or +
 }
 
-func (r *request) parseCount(w words, keys int) error {
-	for i := 0; i < len(w); i++ {
-		switch { // count is also an aggregator
-		case is(w[i], "aggregation"):
-			i += keys
-		case is(w[i], "reduce", "groupby"):
-			i++
-		case is(w[i], "count"):
-			n, ok := num.ParseInt(w.at(i + 1))
-			r.Count = int(min(n, math.MaxInt))
-			switch {
-			case i+1 == len(w):
-				return errNoCount
-			case !ok:
-				return errCount
-			case n < 1:
-				return errCountRange
+func takeSpan(a *command.Args) span {
+	s := span{to: math.MaxInt64}
+	s.openStart = a.Flag("-")
+	if !s.openStart {
+		s.from = takeTime(a, errFrom)
+	}
+	s.openEnd = a.Flag("+")
+	if !s.openEnd {
+		s.to = takeTime(a, errTo)
+	}
+	return s
+}
+
+// parse reads the arguments of a, which begin with the span. AGGREGATION has a list for each of that many keys. The
+// order of the steps decides which of several errors a gets.
+func (r *request) parse(c *command.Ctx, a *command.Args, keys int) {
+	r.Budget = c.Budget()
+	r.Reverse = strings.HasSuffix(c.Spec.Name, "revrange")
+	r.latest = a.Has("latest")
+
+	times := takeSpan(a)
+	r.From, r.To = times.from, times.to
+	r.Count = findCount(a, keys)
+	if a.Seek("aggregation") {
+		r.kinds, r.Buckets = takeAggregation(a, keys)
+		r.parseBucketOptions(c, a)
+	}
+	if a.Seek("align") {
+		r.parseAlign(c, a, times)
+	}
+	if a.Seek("filter_by_value") {
+		if a.Left() < 2 {
+			a.Fail(errValueFilter)
+		}
+		r.ByValue = true
+		r.Min = a.FloatOr(errMin)
+		r.Max = a.FloatOr(errMax)
+	}
+	if a.Seek("filter_by_ts") {
+		r.Times = takeTimes(a)
+	}
+}
+
+// findCount returns the value of the option COUNT. Seek would not do, because count may also be the name of an
+// aggregator or of a label.
+func findCount(a *command.Args, keys int) int {
+	for a.More() {
+		switch {
+		case a.Flag("aggregation"):
+			a.Take(min(keys, a.Left()))
+		case a.Option("reduce"), a.Option("groupby"):
+			a.Next()
+		case a.Flag("count"):
+			a.Need(errNoCount)
+			n := a.IntOr(errCount)
+			if n < 1 {
+				a.Fail(errCountRange)
 			}
-			return nil
+			return int(min(n, math.MaxInt))
+		default:
+			a.Next()
 		}
 	}
-	return nil
+	return math.MaxInt
 }
 
-// parseBuckets reads a list of aggregators for each key, and the duration of a bucket.
-func parseBuckets(w words, keys int) (kinds [][]series.Aggregator, b series.Buckets, err error) {
-	var ok bool
-	if b.Duration, ok = num.ParseInt(w.at(keys)); !ok && keys > 1 {
-		return nil, b, errKindsPerKey
-	} else if !ok {
-		return nil, b, errAggregation
+// takeAggregation takes a list of aggregators for each key, and the duration of a bucket.
+func takeAggregation(a *command.Args, keys int) (kinds [][]series.Aggregator, b series.Buckets) {
+	lists := a.Take(min(keys, a.Left()))
+	if keys > 1 {
+		b.Duration = a.IntOr(errKindsPerKey)
+	} else {
+		b.Duration = a.IntOr(errAggregation)
 	}
+
 	kinds = make([][]series.Aggregator, keys)
-	for i, list := range w[:keys] {
-		for name := range strings.SplitSeq(string(list), ",") {
-			kind := series.AggregatorNamed(name)
-			kinds[i] = append(kinds[i], kind)
-			switch {
-			case name == "" && len(list) > 0:
-				return nil, b, errEmptyKind
-			case kind == 0:
-				return nil, b, errKind
-			case len(kinds[i]) > maxKinds:
-				return nil, b, errManyKinds
-			}
+	for i, list := range lists {
+		var err error
+		if kinds[i], err = parseAggregators(string(list)); err != nil {
+			a.Fail(err)
 		}
 	}
 	if b.Duration <= 0 {
-		return nil, b, errDuration
+		a.Fail(errDuration)
 	}
-	return kinds, b, nil
+	return kinds, b
 }
 
-func (r *request) parseAggregation(c *command.Ctx, w words, keys int) (err error) {
-	at := w.index("aggregation")
-	if at < 0 {
-		return nil
+// parseAggregators reads names that commas separate.
+func parseAggregators(list string) (kinds []series.Aggregator, err error) {
+	for name := range strings.SplitSeq(list, ",") {
+		kind := series.AggregatorNamed(name)
+		switch {
+		case name == "" && list != "":
+			return nil, errEmptyKind
+		case kind == series.None:
+			return nil, errKind
+		case len(kinds) == maxKinds:
+			return nil, errManyKinds
+		}
+		kinds = append(kinds, kind)
 	}
-	if r.kinds, r.Buckets, err = parseBuckets(w[at+1:], keys); err != nil {
-		return err
-	}
-	end, empty, stamp := at+keys+2, w.index("empty"), w.index("buckettimestamp")
+	return kinds, nil
+}
+
+// parseBucketOptions reads EMPTY and BUCKETTIMESTAMP. They must follow the duration, which a has just taken, in either
+// order.
+func (r *request) parseBucketOptions(c *command.Ctx, a *command.Args) {
+	next := a.Pos()
+	empty, stamp := a.Index("empty"), a.Index("buckettimestamp")
 	r.Empty = empty >= 0
+	if r.Empty && empty != next && empty != next+2 {
+		a.Fail(errEmptyPlace)
+	}
+	if !a.Seek("buckettimestamp") {
+		return
+	}
+
 	switch {
-	case r.Empty && empty != end && empty != end+2:
-		return errEmptyPlace
-	case stamp < 0:
-	case stamp != end && stamp != end+1:
-		return errStampPlace
-	case stamp+1 == len(w):
-		return command.ErrArity(c.Spec)
-	case is(w[stamp+1], "mid", "~"):
+	case stamp != next && stamp != next+1:
+		a.Fail(errStampPlace)
+	case !a.More():
+		a.Fail(command.ErrArity(c.Spec))
+	case a.Flag("start"), a.Flag("-"):
+		r.Offset = 0
+	case a.Flag("mid"), a.Flag("~"):
 		r.Offset = r.Buckets.Duration / 2
-	case is(w[stamp+1], "end", "+"):
+	case a.Flag("end"), a.Flag("+"):
 		r.Offset = r.Buckets.Duration
-	case !is(w[stamp+1], "start", "-"):
-		return errStamp
+	default:
+		a.Fail(errStamp)
 	}
-	return nil
 }
 
-func (r *request) parseAlign(c *command.Ctx, w words) error {
-	rest, ok := w.after("align")
-	if !ok {
-		return nil
+// parseAlign takes the value of ALIGN: a time at which a bucket starts.
+func (r *request) parseAlign(c *command.Ctx, a *command.Args, times span) {
+	var atStart, atEnd bool
+	switch {
+	case !a.More():
+		a.Fail(command.ErrArity(c.Spec))
+	case a.Flag("start"), a.Flag("-"):
+		atStart = true
+		r.Buckets.Align = times.from
+	case a.Flag("end"), a.Flag("+"):
+		atEnd = true
+		r.Buckets.Align = times.to
+	default:
+		r.Buckets.Align = takeTime(a, errAlign)
 	}
-	start, end := is(rest.at(0), "start", "-"), is(rest.at(0), "end", "+")
-	switch r.Buckets.Align, ok = parseTime(rest.at(0)); {
-	case len(rest) == 0:
-		return command.ErrArity(c.Spec)
-	case !ok && !start && !end:
-		return errAlign
+
+	switch {
 	case r.kinds == nil:
-		return errAlignAlone
-	case start && is(w[0], "-"):
-		return errAlignStart
-	case end && is(w[1], "+"):
-		return errAlignEnd
-	case start:
-		r.Buckets.Align = r.From
-	case end:
-		r.Buckets.Align = r.To
+		a.Fail(errAlignAlone)
+	case atStart && times.openStart:
+		a.Fail(errAlignStart)
+	case atEnd && times.openEnd:
+		a.Fail(errAlignEnd)
 	}
-	return nil
 }
 
-func (r *request) parseFilters(w words) error {
-	if rest, ok := w.after("filter_by_value"); ok {
-		r.ByValue = true
-		if len(rest) < 2 {
-			return errValueFilter
-		}
-		if r.Min, ok = num.ParseFloat(rest[0]); !ok {
-			return errMin
-		}
-		if r.Max, ok = num.ParseFloat(rest[1]); !ok {
-			return errMax
-		}
-	}
-	rest, listed := w.after("filter_by_ts")
-	for _, word := range rest {
-		t, ok := parseTime(word)
-		if !ok {
+// takeTimes takes the list of FILTER_BY_TS, which ends at the first argument that is no time, and sorts it.
+func takeTimes(a *command.Args) (times []int64) {
+	for _, arg := range a.Rest() {
+		t, ok := num.ParseInt(arg)
+		if !ok || t < 0 {
 			break
 		}
-		r.Times = append(r.Times, t)
+		times = append(times, t)
 	}
-	slices.Sort(r.Times)
-	if listed && r.Times == nil {
-		return errTimeFilter
+	if times == nil {
+		a.Fail(errTimeFilter)
 	}
-	return nil
+	slices.Sort(times)
+	return times
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"sigrun/internal/command"
-	"sigrun/internal/module/timeseries"
 	"sigrun/internal/module/timeseries/series"
 )
 
@@ -20,123 +19,166 @@ const (
 	errGroupKinds   = tsErr + "GROUPBY is not allowed when multiple aggregators are specified"
 	errGroupExclude = tsErr + "EXCLUDEEMPTY is not allowed with GROUPBY"
 	errReducer      = tsErr + "Invalid reducer type"
-	errDenied       = "NOPERM " + bareErr + "current user doesn't have read permission to one or more keys that match the specified filter"
+	errDenied       = "NOPERM " + bareErr +
+		"current user doesn't have read permission to one or more keys that match the specified filter"
 )
 
+// maxSelected is the most names after SELECTED_LABELS.
 const maxSelected = 50
 
-// selection is a TS.MGET, TS.MRANGE or TS.MREVRANGE.
+// endsOfSelected are the keywords that end those names.
+var endsOfSelected = []string{
+	"aggregation", "limit", "groupby", "reduce", "filter", "filter_by_value", "filter_by_ts", "count", "excludeempty",
+}
+
+// selection is a TS.MGET, TS.MRANGE or TS.MREVRANGE: a request for all series that a filter selects.
 type selection struct {
 	request
 	filter       filter
-	newestOnly   bool // TS.MGET
-	allLabels    bool
-	someLabels   words
+	newestOnly   bool     // TS.MGET
+	allLabels    bool     // WITHLABELS
+	someLabels   [][]byte // SELECTED_LABELS
 	excludeEmpty bool
-	groupBy      []byte
-	reducer      series.Aggregator // 0 without GROUPBY
+	groupBy      []byte            // the name of a label
+	reducer      series.Aggregator // None without GROUPBY
 }
 
-func parseSelection(c *command.Ctx) (s *selection, err error) {
-	s = &selection{newestOnly: c.Spec.Name == "ts.mget"}
-	w := words(c.Argv[1:])
-	s.latest = w.has("latest")
-	if !s.newestOnly {
-		err = s.parse(c, w, 1)
-	}
-	expressions, filtered := w.after("filter")
-	switch {
-	case err != nil:
-		return nil, err
-	case !filtered && s.newestOnly:
-		return nil, command.ErrArity(c.Spec)
-	case !filtered:
-		return nil, errNoFilter
-	}
-	if err := s.parseLabels(w); err != nil {
-		return nil, err
-	}
+// parseSelection takes its steps in the order that decides which of several errors the client gets.
+func parseSelection(c *command.Ctx) (*selection, error) {
+	s := &selection{newestOnly: c.Spec.Name == "ts.mget"}
+	a := c.Args(1)
 	if s.newestOnly {
-		s.filter, err = parseFilter(expressions)
-		return s, err
+		s.parseMGet(c, &a)
+	} else {
+		s.parseMRange(c, &a)
 	}
-	expressions = expressions.until("groupby", "excludeempty")
-	if w.until("filter").has("groupby") {
-		return nil, errGroupPlace
-	} else if len(expressions) == 0 {
-		return nil, errEmptyFilter
+	return s, a.Err()
+}
+
+func (s *selection) parseMGet(c *command.Ctx, a *command.Args) {
+	s.latest = a.Has("latest")
+	if !a.Has("filter") {
+		a.Fail(command.ErrArity(c.Spec))
 	}
+	s.parseLabels(a)
+	if a.Seek("filter") {
+		s.setFilter(a, a.Rest())
+	}
+}
+
+func (s *selection) parseMRange(c *command.Ctx, a *command.Args) {
+	s.parse(c, a, 1)
+	if !a.Has("filter") {
+		a.Fail(errNoFilter)
+	}
+	s.parseLabels(a)
+	if groupBy := a.Index("groupby"); groupBy >= 0 && groupBy < a.Index("filter") {
+		a.Fail(errGroupPlace)
+	}
+	if a.Seek("filter") {
+		expressions := takeUntil(a, "groupby", "excludeempty")
+		if len(expressions) == 0 {
+			a.Fail(errEmptyFilter)
+		}
+		s.setFilter(a, expressions)
+	}
+	s.excludeEmpty = a.Has("excludeempty")
+	if a.Seek("groupby") {
+		s.parseGroupBy(c, a)
+	}
+}
+
+// takeUntil takes the rest of a, and returns the part before the first of the keywords.
+func takeUntil(a *command.Args, keywords ...string) [][]byte {
+	rest := a.Rest()
+	if end := command.NewArgs(rest).Index(keywords...); end >= 0 {
+		return rest[:end]
+	}
+	return rest
+}
+
+func (s *selection) setFilter(a *command.Args, expressions [][]byte) {
+	var err error
 	if s.filter, err = parseFilter(expressions); err != nil {
-		return nil, err
+		a.Fail(err)
 	}
-	s.excludeEmpty = w.has("excludeempty")
-	return s, s.parseGroups(c, w)
 }
 
-func (s *selection) parseLabels(w words) error {
-	rest, some := w.after("selected_labels")
-	s.allLabels = w.has("withlabels")
-	s.someLabels = rest.until("aggregation", "limit", "groupby", "reduce", "filter", "filter_by_value", "filter_by_ts", "count", "excludeempty")
+func (s *selection) parseLabels(a *command.Args) {
+	s.allLabels = a.Has("withlabels")
+	if !a.Seek("selected_labels") {
+		return
+	}
+	s.someLabels = takeUntil(a, endsOfSelected...)
 	switch {
-	case some && s.allLabels:
-		return errBothLabels
-	case some && len(s.someLabels) == 0:
-		return errNoSelected
+	case s.allLabels:
+		a.Fail(errBothLabels)
+	case len(s.someLabels) == 0:
+		a.Fail(errNoSelected)
 	case len(s.someLabels) > maxSelected:
-		return errManySelected
+		a.Fail(errManySelected)
 	}
-	return nil
 }
 
-func (s *selection) parseGroups(c *command.Ctx, w words) error {
-	rest, ok := w.after("groupby")
-	s.groupBy, s.reducer = rest.at(0), series.AggregatorNamed(string(rest.at(2)))
-	switch {
-	case !ok:
-	case s.excludeEmpty:
-		return errGroupExclude
-	case len(rest) != 3 || !is(rest[1], "reduce"):
-		return command.ErrArity(c.Spec)
-	case s.reducer == 0 || s.reducer == series.First || s.reducer == series.Last || s.reducer == series.TWA:
-		return errReducer
-	case len(s.kindsOf(0)) > 1:
-		return errGroupKinds
+// parseGroupBy takes "label REDUCE reducer", which must end the command.
+func (s *selection) parseGroupBy(c *command.Ctx, a *command.Args) {
+	if s.excludeEmpty {
+		a.Fail(errGroupExclude)
+		return
 	}
-	return nil
+	rest := a.Rest()
+	if len(rest) != 3 || !command.Is(rest[1], "reduce") {
+		a.Fail(command.ErrArity(c.Spec))
+		return
+	}
+
+	s.groupBy = rest[0]
+	s.reducer = series.AggregatorNamed(string(rest[2]))
+	switch s.reducer {
+	case series.None, series.First, series.Last, series.TWA: // the series of a group have no order in time
+		a.Fail(errReducer)
+	}
+	if len(s.kindsOf(0)) > 1 {
+		a.Fail(errGroupKinds)
+	}
 }
+
+func (s *selection) grouped() bool { return s.reducer != series.None }
 
 // compareGroups orders series by the group that they belong to. Without GROUPBY all are equal.
 func (s *selection) compareGroups(a, b series.Labels) int {
-	if s.reducer == 0 {
+	if !s.grouped() {
 		return 0
 	}
 	return bytes.Compare(a.Get(s.groupBy), b.Get(s.groupBy))
 }
 
-// each passes the result for each of this server's series to visit, in the order of their groups
-// and keys. It stops when the budget is spent.
+// each passes the result for each of this server's series to visit, in the order of their groups and keys. It stops
+// when the budget is spent.
 func (s *selection) each(c *command.Ctx, visit func(key []byte, labels series.Labels, t *table)) error {
-	r, t := s.request, tables.Get().(*table)
-	defer t.release()
-	if s.reducer != 0 && r.Reverse && r.kinds != nil { // the buckets of a group are filled forwards
-		r.Reverse, r.Count = false, math.MaxInt
+	r := s.request
+	if s.grouped() && r.Reverse && r.kinds != nil {
+		// The buckets of a group are filled forwards. The report reverses and cuts the group's rows.
+		r.Reverse = false
+		r.Count = math.MaxInt
 	}
-	return s.filter.with(c, func(found []match, denied bool) error {
+	t := newTable()
+	defer t.release()
+
+	return s.filter.withMatches(c, func(found []match, denied bool) error {
 		if denied {
 			return errDenied
 		}
-		if s.reducer != 0 {
-			slices.SortStableFunc(found, func(a, b match) int {
-				return s.compareGroups(timeseries.Of(a.Object).Labels(), timeseries.Of(b.Object).Labels())
-			})
+		if s.grouped() {
+			slices.SortStableFunc(found, func(a, b match) int { return s.compareGroups(a.labels(), b.labels()) })
 		}
 		for _, m := range found {
 			one := m.series()
 			t.reset()
 			if s.newestOnly {
-				t.samples = newest(c, one, t.samples, s.latest)
-				t.endColumn(0, 0)
-			} else if err := r.run(c, t, one, 0); err != nil {
+				t.samples = appendNewest(c, one, t.samples, s.latest)
+				t.endColumn(0, series.None)
+			} else if err := r.addColumns(c, t, one, 0); err != nil {
 				return err
 			}
 			if len(t.samples) > 0 || !s.excludeEmpty {

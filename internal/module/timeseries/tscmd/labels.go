@@ -1,0 +1,106 @@
+package tscmd
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+
+	"sigrun/internal/command"
+)
+
+const (
+	errSubtype      = tsErr + "unknown subtype, must be one of LABELS|VALUES"
+	errNotFilter    = tsErr + "unknown argument, expected FILTER"
+	errNoExpression = tsErr + "FILTER given with no filter expressions"
+)
+
+// runQueryIndex answers TS.QUERYINDEX expression ... with the keys.
+func runQueryIndex(c *command.Ctx) error {
+	f, err := parseFilter(c.Argv[1:])
+	if err != nil {
+		return err
+	}
+	return f.withMatches(c, func(found []match, _ bool) error {
+		c.W.Set(len(found))
+		for _, m := range found {
+			if !c.ChargeReply(len(m.Rec.Key())) {
+				break
+			}
+			c.W.Bulk(m.Rec.Key())
+		}
+		return c.Budget().Err()
+	})
+}
+
+// labelQuery is a TS.QUERYLABELS.
+type labelQuery struct {
+	filter filter
+	values bool // it asks for the values of label, and not for the names of all labels
+	label  []byte
+}
+
+func parseLabelQuery(c *command.Ctx) (q labelQuery, err error) {
+	a := c.Args(1)
+	switch {
+	case a.Flag("labels"):
+	case !a.Flag("values"):
+		return q, errSubtype
+	case !a.More():
+		return q, command.ErrArity(c.Spec)
+	default:
+		q.values = true
+		q.label = a.Next()
+	}
+
+	switch {
+	case !a.More():
+		return q, nil
+	case !a.Flag("filter"):
+		return q, errNotFilter
+	case !a.More():
+		return q, errNoExpression
+	}
+	q.filter, err = parseFilter(a.Rest())
+	return q, err
+}
+
+// runQueryLabels answers TS.QUERYLABELS (LABELS | VALUES label) [FILTER expression ...].
+func runQueryLabels(c *command.Ctx) error {
+	q, err := parseLabelQuery(c)
+	if err != nil {
+		return err
+	}
+	return q.filter.withMatches(c, func(found []match, _ bool) error {
+		texts := q.collect(c, found)
+		if err := c.Budget().Err(); err != nil {
+			return err
+		}
+		c.W.Set(len(texts))
+		for _, text := range slices.Sorted(maps.Keys(texts)) {
+			c.W.BulkString(text)
+		}
+		return nil
+	})
+}
+
+// collect returns the names or values that q asks for, as far as the budget allows.
+func (q *labelQuery) collect(c *command.Ctx, found []match) map[string]bool {
+	const overhead = 64 // bytes for a text in the map and in the sorted list
+	texts := map[string]bool{}
+	add := func(text []byte) {
+		size := overhead + 2*len(text) // the reply has it once more
+		if !texts[string(text)] && c.Budget().Take(size) {
+			texts[string(text)] = true
+		}
+	}
+	for _, m := range found {
+		for name, value := range m.labels().All {
+			if !q.values {
+				add(name)
+			} else if bytes.Equal(name, q.label) {
+				add(value)
+			}
+		}
+	}
+	return texts
+}
