@@ -6,11 +6,12 @@ import "encoding/binary"
 
 // Sum32 is MurmurHash2.
 func Sum32(b []byte, seed uint32) uint32 {
-	const m = 0x5bd1e995
+	const m, r = 0x5bd1e995, 24
 	h := seed ^ uint32(len(b))
 	for ; len(b) >= 4; b = b[4:] {
 		k := binary.LittleEndian.Uint32(b) * m
-		h = h*m ^ (k^k>>24)*m
+		k = (k ^ k>>r) * m
+		h = h*m ^ k
 	}
 	if len(b) > 0 {
 		h = (h ^ uint32(tail(b))) * m

@@ -5,23 +5,30 @@
 // costs O(1) per tag on average.
 package tagindex
 
-import "slices"
+import (
+	"math"
+	"slices"
+)
 
 // Estimates of the memory that a key, a tag and an element of a list take, in bytes.
-const keyBytes, tagBytes, postingBytes = 72, 56, 6
+const (
+	keyBytes     = 72
+	tagBytes     = 56
+	postingBytes = 6
+)
 
 type entry struct {
 	key  string
-	tags int // 0 if the key was removed
+	tags int // how many it has; 0 if the key was removed
 }
 
-// Index is not safe for concurrent use.
+// Index is an inverted index from tags to keys. It is not safe for concurrent use.
 type Index struct {
-	entries    []entry
-	numbers    map[string]int32
-	lists      map[uint64][]int32
-	live, dead int // elements of the lists
-	text       int // bytes in keys
+	entries    []entry            // by number
+	numbers    map[string]int32   // by key
+	lists      map[uint64][]int32 // by tag
+	live, dead int                // elements of the lists
+	text       int                // bytes in keys
 }
 
 // New returns an empty index.
@@ -35,37 +42,53 @@ func (x *Index) Size() int {
 // Set replaces the tags of key. Without tags it removes the key. It copies key and reorders tags.
 func (x *Index) Set(key []byte, tags []uint64) {
 	if n, ok := x.numbers[string(key)]; ok {
-		e := x.entries[n]
-		delete(x.numbers, e.key)
-		x.entries[n], x.live, x.dead, x.text = entry{}, x.live-e.tags, x.dead+e.tags, x.text-len(key)
-		if x.dead > x.live {
-			x.compact()
-		}
+		x.remove(n)
 	}
 	if len(tags) == 0 {
 		return
 	}
+
 	slices.Sort(tags)
 	tags = slices.Compact(tags)
-	n := x.add(entry{string(key), len(tags)})
+	n := x.add(entry{key: string(key), tags: len(tags)})
 	for _, tag := range tags {
 		x.lists[tag] = append(x.lists[tag], n)
 	}
 }
 
+// add gives a key the next number. The caller adds that to the lists.
 func (x *Index) add(e entry) (n int32) {
 	n = int32(len(x.entries))
-	x.entries, x.numbers[e.key], x.live, x.text = append(x.entries, e), n, x.live+e.tags, x.text+len(e.key)
+	x.entries = append(x.entries, e)
+	x.numbers[e.key] = n
+	x.live += e.tags
+	x.text += len(e.key)
 	return n
 }
 
+// remove marks number n as dead, and leaves it in the lists.
+func (x *Index) remove(n int32) {
+	e := x.entries[n]
+	x.entries[n] = entry{}
+	delete(x.numbers, e.key)
+	x.live -= e.tags
+	x.dead += e.tags
+	x.text -= len(e.key)
+	if x.dead > x.live {
+		x.compact()
+	}
+}
+
+// compact builds the index again from the live keys. New maps give back the memory that Go's maps keep.
 func (x *Index) compact() {
-	next, renumbered := New(), make([]int32, len(x.entries))
+	next := New()
+	renumbered := make([]int32, len(x.entries))
 	for n, e := range x.entries {
 		if e.tags > 0 {
 			renumbered[n] = next.add(e)
 		}
 	}
+
 	for tag, list := range x.lists {
 		var kept []int32
 		for _, n := range list {
@@ -89,21 +112,26 @@ func (x *Index) Candidates(clauses [][]uint64, visit func(key string)) {
 		}
 		return
 	}
-	best, least := 0, 0
-	for i, clause := range clauses {
-		n := 0
-		for _, tag := range clause {
-			n += len(x.lists[tag])
-		}
-		if i == 0 || n < least {
-			best, least = i, n
-		}
-	}
-	for _, tag := range clauses[best] {
+	for _, tag := range x.rarest(clauses) {
 		for _, n := range x.lists[tag] {
 			if e := x.entries[n]; e.tags > 0 {
 				visit(e.key)
 			}
 		}
 	}
+}
+
+// rarest returns the clause whose lists are the shortest.
+func (x *Index) rarest(clauses [][]uint64) (best []uint64) {
+	least := math.MaxInt
+	for _, clause := range clauses {
+		n := 0
+		for _, tag := range clause {
+			n += len(x.lists[tag])
+		}
+		if n < least {
+			best, least = clause, n
+		}
+	}
+	return best
 }

@@ -1,9 +1,10 @@
-// Package bloom is the data type of the structures in ds/sketch: its class, and the formats
-// in which RedisBloom and valkey-bloom save and send them.
+// Package bloom is the data type of sketches: its class, and the formats in which RedisBloom and valkey-bloom save and
+// send them. Package sketch has the structures, and package bloomcmd the commands.
+//
+// All sketches share one class and one kind of record. RDB files and TYPE know six types.
 package bloom
 
 import (
-	"encoding/binary"
 	"fmt"
 
 	"sigrun/internal/module/bloom/sketch"
@@ -12,12 +13,10 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-var le = binary.LittleEndian
-
 // format is a module type of RDB files.
 type format struct {
 	name    string // as TYPE answers
-	version int
+	version int    // the one that is written; older ones load too
 	encode  func(*encoder, sketch.Sketch)
 	// decode allocates only for bytes that it has read. With an error, it returns what it has
 	// built so far, or the zero Sketch.
@@ -37,13 +36,42 @@ func init() {
 	value.RegisterStructure(&value.Class{
 		Name:         "sketch",
 		NameOf:       func(o value.Object) string { return formats[Of(o).Type()].name },
-		AppendRDB:    func(dst []byte, o value.Object, p *rdb.Packer) []byte { return new(encoder).encode(dst, Of(o), p) },
+		AppendRDB:    appendRDB,
 		Digest:       digest,
 		StableDigest: stableDigest,
 		Freeze:       freeze,
 	}, value.KindSketch, sketch.At)
 	for _, f := range formats {
 		value.RegisterModuleLoader(f.name, f.version, f.load)
+	}
+}
+
+// Is reports whether o is a sketch of type t. Valkey's Bloom filters count as TypeBloom too.
+func Is(o value.Object, t sketch.Type) bool {
+	if o.Rec.Kind() != value.KindSketch {
+		return false
+	}
+	actual := Of(o).Type()
+	return actual == t || actual == sketch.TypeValkeyBloom && t == sketch.TypeBloom
+}
+
+// Of is the sketch that o is.
+func Of(o value.Object) sketch.Sketch {
+	return sketch.At(o.Heap, o.Root())
+}
+
+func appendRDB(dst []byte, o value.Object, p *rdb.Packer) []byte {
+	return new(encoder).encode(dst, Of(o), p)
+}
+
+// digest covers the RDB form, without a copy of the arrays.
+func digest(d value.Digester, o value.Object) {
+	s := Of(o)
+	for i, part := range outline(s) {
+		d.Part(part)
+		if i < s.Arrays() {
+			d.Part(s.Array(i))
+		}
 	}
 }
 
@@ -55,48 +83,4 @@ func stableDigest(d value.Digester, o value.Object) {
 	}
 	t := sketch.TDigest{Sketch: Of(o)}
 	d.Part(fmt.Append(nil, t.State().Compression, t.Centroids()))
-}
-
-// Is reports whether o is a sketch of type t. Valkey's Bloom filters count as TypeBloom too.
-func Is(o value.Object, t sketch.Type) bool {
-	if o.Rec.Kind() != value.KindSketch {
-		return false
-	}
-	has := Of(o).Type()
-	return has == t || has == sketch.TypeValkeyBloom && t == sketch.TypeBloom
-}
-
-// Of is the sketch that o is.
-func Of(o value.Object) sketch.Sketch {
-	return sketch.At(o.Heap, o.Root())
-}
-
-func digest(d value.Digester, o value.Object) {
-	s := Of(o)
-	for i, part := range outline(s) {
-		d.Part(part)
-		if i < s.Arrays() {
-			d.Part(s.Array(i))
-		}
-	}
-}
-
-func (f format) load(r *rdb.ModuleReader, b value.Builder) {
-	s, err := f.decode(r, b.Heap())
-	if err != nil {
-		r.Corruptf("Invalid value of the module type '%s'", f.name)
-	}
-	value.FinishLoad(r, b, value.KindSketch, s.Ref)
-}
-
-// quotaFor allows an array of at most the size of data.
-func quotaFor(data []byte) *sketch.Quota { return &sketch.Quota{Bytes: uint64(len(data))} }
-
-// fill copies data into the last array of s, unless err says that there is none.
-func fill(s sketch.Sketch, data []byte, err error) error {
-	if err != nil || len(s.Array(s.Arrays()-1)) != len(data) {
-		return sketch.ErrInvalid
-	}
-	s.Write(s.Arrays()-1, 0, data)
-	return nil
 }

@@ -6,6 +6,9 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
+// This file has the formats of valkey-bloom, Valkey's own module. Its RDB form has only the last layer's number of
+// items, because all others are full.
+
 // ValkeyVersion is the first byte of an argument of BF.LOAD.
 const ValkeyVersion = 1
 
@@ -29,21 +32,46 @@ type bitmapHeader struct {
 
 const bitmapVersion = 1
 
-// addLayer appends a bitmap to b. The first one creates b, since it has the seed.
-func (v *valkeyHeader) addLayer(b *sketch.Bloom, h *offheap.Heap, bitmap []byte) bool {
+// valkeyBuilder builds a filter from its layers.
+type valkeyBuilder struct {
+	valkeyHeader
+	heap   *offheap.Heap
+	filter sketch.Bloom // the first layer creates it, because its bitmap has the seed
+}
+
+// addBitmap adds a layer, which needs a call of SetLoad afterwards. It reports whether the bitmap is valid.
+func (v *valkeyBuilder) addBitmap(bitmap []byte) bool {
 	var head bitmapHeader
 	if !unpack(&bitmap, &head) || head.Version != bitmapVersion || !sketch.IsRate(v.Tightening) {
 		return false
 	}
-	if b.Ref == 0 {
-		config := sketch.BloomConfig{Valkey: true, Expansion: v.Expansion, Tightening: v.Tightening, RandomSeed: v.RandomSeed, Seed: head.Seed}
-		if v.Expansion == 0 {
-			config.Options = sketch.NonScaling
-		}
-		*b = sketch.NewBloom(h, config)
+	if !v.filter.Exists() {
+		v.filter = sketch.NewBloom(v.heap, v.config(head.Seed))
 	}
-	l := sketch.Layer{Bytes: head.Bytes, Bits: 8 * head.Bytes, Hashes: head.Hashes, Capacity: 1, Error: b.Config().Tightened(v.Error, b.Arrays())}
-	return head.Seed == b.Config().Seed && fill(b.Sketch, bitmap, b.AddLayer(l, quotaFor(bitmap))) == nil
+
+	config := v.filter.Config()
+	l := sketch.Layer{
+		Bytes:    head.Bytes,
+		Bits:     8 * head.Bytes,
+		Hashes:   head.Hashes,
+		Capacity: 1, // until SetLoad
+		Error:    config.Tightened(v.Error, v.filter.Arrays()),
+	}
+	return head.Seed == config.Seed && addLayerWith(v.filter, l, bitmap) == nil
+}
+
+func (v *valkeyHeader) config(seed [32]byte) sketch.BloomConfig {
+	c := sketch.BloomConfig{
+		Valkey:     true,
+		Expansion:  v.Expansion,
+		Tightening: v.Tightening,
+		RandomSeed: v.RandomSeed,
+		Seed:       seed,
+	}
+	if v.Expansion == 0 {
+		c.Options = sketch.NonScaling
+	}
+	return c
 }
 
 func encodeValkeyBloom(e *encoder, s sketch.Sketch) {
@@ -56,49 +84,71 @@ func encodeValkeyBloom(e *encoder, s sketch.Sketch) {
 	if c.RandomSeed {
 		random = 1
 	}
+
 	e.uints(uint64(len(layers)), expansion)
 	e.Double(b.ErrorRate())
 	e.Double(c.Tightening)
 	e.Uint(random)
 	for i, l := range layers {
-		e.array(pack(nil, bitmapHeader{bitmapVersion, l.Bytes, l.Hashes, c.Seed}), b.Array(i))
+		head := bitmapHeader{Version: bitmapVersion, Bytes: l.Bytes, Hashes: l.Hashes, Seed: c.Seed}
+		e.array(pack(nil, head), b.Array(i))
 		e.Uint(l.Capacity)
 	}
 	e.Uint(layers[len(layers)-1].Items)
 }
 
 func decodeValkeyBloom(r *rdb.ModuleReader, h *offheap.Heap) (sketch.Sketch, error) {
-	head := valkeyHeader{Layers: r.Uint(), Expansion: uint32(r.Uint()), Error: r.Double(), Tightening: r.Double(), RandomSeed: r.Uint() == 1}
-	var b sketch.Bloom
+	v := valkeyBuilder{heap: h}
+	v.Layers = r.Uint()
+	v.Expansion = uint32(r.Uint())
+	v.Error = r.Double()
+	v.Tightening = r.Double()
+	v.RandomSeed = r.Uint() == 1
+
 	var capacity uint64
-	ok := head.Layers > 0
-	for n := head.Layers; n > 0 && ok; n-- {
-		ok = head.addLayer(&b, h, r.String())
+	for range v.Layers {
+		valid := v.addBitmap(r.String())
 		capacity = r.Uint()
-		ok = ok && b.SetLoad(capacity, capacity)
+		if !valid || !v.filter.SetLoad(capacity, capacity) {
+			return v.filter.Sketch, sketch.ErrInvalid
+		}
 	}
-	if !ok || !b.SetLoad(r.Uint(), capacity) {
-		return b.Sketch, sketch.ErrInvalid
+	if v.Layers == 0 || !v.filter.SetLoad(r.Uint(), capacity) {
+		return v.filter.Sketch, sketch.ErrInvalid
 	}
-	return b.Sketch, nil
+	return v.filter.Sketch, nil
 }
 
 // ParseValkeyBloom decodes an argument of BF.LOAD, which may be hostile.
 func ParseValkeyBloom(h *offheap.Heap, src []byte) (_ sketch.Sketch, ok bool) {
-	var head valkeyHeader
-	var b sketch.Bloom
-	ok = unpack(&src, &head) && head.Version == ValkeyVersion && head.Layers > 0
-	for n := head.Layers; n > 0 && ok; n-- {
-		var size uint64
-		var load struct{ Items, Capacity uint64 }
-		if ok = unpack(&src, &size) && size <= uint64(len(src)) && head.addLayer(&b, h, src[:size]); ok {
-			src = src[size:]
-			// RDB files rely on all layers but the last being full.
-			ok = unpack(&src, &load) && b.SetLoad(load.Items, load.Capacity) && (n == 1 || load.Items == load.Capacity)
+	v := valkeyBuilder{heap: h}
+	if !unpack(&src, &v.valkeyHeader) || v.Version != ValkeyVersion || v.Layers == 0 {
+		return sketch.Sketch{}, false
+	}
+	for left := v.Layers; left > 0; left-- {
+		if !v.parseLayer(&src, left == 1) {
+			if v.filter.Exists() {
+				v.filter.Free()
+			}
+			return sketch.Sketch{}, false
 		}
 	}
-	if !ok && b.Ref != 0 {
-		b.Free()
+	return v.filter.Sketch, true
+}
+
+// parseLayer consumes a layer of such an argument. Only the last may have room left, because RDB files rely on that.
+func (v *valkeyBuilder) parseLayer(src *[]byte, last bool) bool {
+	var size uint64
+	if !unpack(src, &size) || size > uint64(len(*src)) {
+		return false
 	}
-	return b.Sketch, ok
+	bitmap := (*src)[:size]
+	*src = (*src)[size:]
+
+	var load struct{ Items, Capacity uint64 }
+	if !v.addBitmap(bitmap) || !unpack(src, &load) {
+		return false
+	}
+	full := load.Items == load.Capacity
+	return (last || full) && v.filter.SetLoad(load.Items, load.Capacity)
 }

@@ -11,7 +11,10 @@ import (
 // SCANDUMP and LOADCHUNK move a filter in chunks. The header has the cursor 1. The cursor of
 // any other chunk is 1 plus the position of its end in the concatenation of all arrays.
 
-const maxChunk = 16 << 20
+const (
+	headerCursor = 1
+	maxChunk     = 16 << 20 // bytes
+)
 
 const (
 	errBadData     = command.ReplyError("ERR received bad data")
@@ -21,7 +24,7 @@ const (
 
 // chunkAfter returns the next chunk and its cursor, or nil and 0 at the end.
 func chunkAfter(s sketch.Sketch, cursor int64) (next int64, chunk []byte) {
-	array, offset, ok := s.Locate(cursor - 1)
+	array, offset, ok := s.Locate(cursor - headerCursor)
 	if !ok {
 		return 0, nil
 	}
@@ -30,11 +33,12 @@ func chunkAfter(s sketch.Sketch, cursor int64) (next int64, chunk []byte) {
 	return cursor + int64(len(chunk)), chunk
 }
 
+// loadChunk writes the command's chunk into the filter that is open in m.
 func loadChunk(c *command.Ctx, m *keyspace.Mutable, cursor int64) error {
 	s, chunk := bloom.Of(m.Object), c.Arg(3)
-	array, offset, ok := s.Locate(cursor - 1 - int64(len(chunk)))
+	array, offset, ok := s.Locate(cursor - headerCursor - int64(len(chunk)))
 	switch {
-	case cursor < max(1, int64(len(chunk))):
+	case cursor < max(headerCursor, int64(len(chunk))):
 		return errBadData
 	case !ok:
 		return command.ReplyError("ERR invalid offset - no link found")
@@ -49,18 +53,20 @@ func loadChunk(c *command.Ctx, m *keyspace.Mutable, cursor int64) error {
 // BF.SCANDUMP key cursor
 func bloomScanDump(c *command.Ctx) error {
 	b, err := blooms.read(c, 0, errNotFound)
-	cursor, ok := num.ParseInt(c.Arg(2))
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case !ok:
+	}
+	cursor, ok := num.ParseInt(c.Arg(2))
+	if !ok {
 		return command.ReplyError("Second argument must be numeric")
-	case b.Config().Valkey:
+	}
+	if b.Config().Valkey {
 		return errNoChunks
 	}
+
 	next, chunk := chunkAfter(b.Sketch, cursor)
 	if cursor == 0 {
-		next, chunk = 1, bloom.BloomHeader(b)
+		next, chunk = headerCursor, bloom.BloomHeader(b)
 	}
 	c.W.Array(2)
 	c.W.Int(next)
@@ -69,7 +75,7 @@ func bloomScanDump(c *command.Ctx) error {
 }
 
 // BF.LOADCHUNK key cursor chunk
-func (f *family) bloomLoadChunk(c *command.Ctx) error {
+func (in *instance) bloomLoadChunk(c *command.Ctx) error {
 	cursor, ok := num.ParseInt(c.Arg(2))
 	if !ok {
 		return command.ReplyError("ERR Second argument must be numeric")
@@ -78,16 +84,17 @@ func (f *family) bloomLoadChunk(c *command.Ctx) error {
 	switch b, err := blooms.mutate(c, &m, nil); {
 	case err != nil:
 		return err
-	case b.Ref != 0 && b.Config().Valkey:
+	case b.Exists() && b.Config().Valkey:
 		return errNoChunks
-	case b.Ref != 0:
+	case b.Exists():
 		return loadChunk(c, &m, cursor)
-	case cursor != 1:
+	case cursor != headerCursor:
 		return errNotFound
 	}
-	s, err := bloom.BloomFromHeader(heap(c), c.Arg(3), new(f.quota(c)))
+
+	s, err := bloom.BloomFromHeader(heap(c), c.Arg(3), new(in.quota(c)))
 	if err != nil {
-		return tooLargeOr(err, errBadData)
+		return limitErrorOr(err, errBadData)
 	}
 	store(c, s)
 	return replyOK(c)
@@ -96,7 +103,7 @@ func (f *family) bloomLoadChunk(c *command.Ctx) error {
 // BF.LOAD key dump
 func bloomLoad(c *command.Ctx) error {
 	const failed = command.ReplyError("ERR bloom object decoding failed")
-	if err := blooms.vacant(c, command.ReplyError("BUSYKEY Target key name already exists.")); err != nil {
+	if err := blooms.checkAbsent(c, command.ErrBusyKey); err != nil {
 		return err
 	}
 	if dump := c.Arg(2); len(dump) > 0 && dump[0] != bloom.ValkeyVersion {
@@ -123,7 +130,7 @@ func cuckooScanDump(c *command.Ctx) error {
 	}
 	next, chunk := chunkAfter(filter.Sketch, cursor)
 	if cursor == 0 {
-		next, chunk = 1, bloom.CuckooHeader(filter)
+		next, chunk = headerCursor, bloom.CuckooHeader(filter)
 	}
 	c.W.Array(2)
 	if next == 0 || filter.State().Items == 0 {
@@ -137,28 +144,39 @@ func cuckooScanDump(c *command.Ctx) error {
 }
 
 // CF.LOADCHUNK key cursor chunk
-func (f *family) cuckooLoadChunk(c *command.Ctx) error {
+func (in *instance) cuckooLoadChunk(c *command.Ctx) error {
 	cursor, ok := num.ParseInt(c.Arg(2))
 	if !ok || cursor == 0 {
 		return errBadPosition
 	}
-	if cursor != 1 {
-		var m keyspace.Mutable
-		_, err := cuckoos.mutate(c, &m, errNotFound)
-		if err == nil && (len(c.Arg(3)) == 0 || loadChunk(c, &m, cursor) != nil) {
-			return command.ReplyError("Couldn't load chunk!")
-		}
+	if cursor == headerCursor {
+		return in.cuckooLoadHeader(c)
+	}
+
+	const failed = command.ReplyError("Couldn't load chunk!")
+	var m keyspace.Mutable
+	if _, err := cuckoos.mutate(c, &m, errNotFound); err != nil {
 		return err
 	}
-	if err := cuckoos.vacant(c, errExists); err != nil {
+	if len(c.Arg(3)) == 0 {
+		return failed
+	}
+	if err := loadChunk(c, &m, cursor); err != nil {
+		return failed
+	}
+	return nil
+}
+
+func (in *instance) cuckooLoadHeader(c *command.Ctx) error {
+	if err := cuckoos.checkAbsent(c, errExists); err != nil {
 		return err
 	}
 	if len(c.Arg(3)) != bloom.CuckooHeaderSize {
 		return command.ReplyError("Invalid header")
 	}
-	s, err := bloom.CuckooFromHeader(heap(c), c.Arg(3), new(f.quota(c)))
+	s, err := bloom.CuckooFromHeader(heap(c), c.Arg(3), new(in.quota(c)))
 	if err != nil {
-		return tooLargeOr(err, "Couldn't create filter!")
+		return limitErrorOr(err, "Couldn't create filter!")
 	}
 	store(c, s)
 	return replyOK(c)

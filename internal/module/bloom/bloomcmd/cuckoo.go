@@ -1,10 +1,8 @@
 package bloomcmd
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"strings"
 
 	"sigrun/internal/base/num"
 	"sigrun/internal/command"
@@ -15,107 +13,135 @@ import (
 
 const errSmallCapacity = command.ReplyError("Capacity must be at least (BucketSize * 2)")
 
-// cuckooArgs describes a new filter.
-type cuckooArgs struct {
+// The limits of the options.
+const (
+	maxBucketSize      = 255
+	maxIterations      = 65535
+	maxCuckooExpansion = 32768
+)
+
+// cuckooOptions describe a new cuckoo filter.
+type cuckooOptions struct {
 	capacity, bucketSize, maxIterations, expansion int64
 	noCreate                                       bool
 }
 
-func (f *family) cuckooDefaults() cuckooArgs {
-	size := f.config.Int(settingCFBucketSize)
-	return cuckooArgs{
-		capacity: max(f.config.Int(settingCFInitialSize), 2*size), bucketSize: size,
-		maxIterations: f.config.Int(settingCFMaxIterations), expansion: f.config.Int(settingCFExpansionFactor),
+func (in *instance) cuckooDefaults() cuckooOptions {
+	o := cuckooOptions{
+		bucketSize:    in.config.Int(settingCFBucketSize),
+		maxIterations: in.config.Int(settingCFMaxIterations),
+		expansion:     in.config.Int(settingCFExpansionFactor),
 	}
+	o.capacity = max(in.config.Int(settingCFInitialSize), o.minCapacity())
+	return o
 }
 
-func (o *cuckooArgs) create(c *command.Ctx, quota *sketch.Quota) error {
+// minCapacity is that of the two buckets that an item needs.
+func (o *cuckooOptions) minCapacity() int64 { return 2 * o.bucketSize }
+
+// create stores a new filter under the first key.
+func (o *cuckooOptions) create(c *command.Ctx, quota *sketch.Quota) error {
 	plan := sketch.PlanCuckoo(uint64(o.capacity), uint64(o.bucketSize), uint64(o.maxIterations), uint64(o.expansion))
 	filter, err := sketch.NewCuckoo(heap(c), plan, 1, quota)
 	if err != nil {
-		return tooLargeOr(err, errSmallCapacity)
+		return limitErrorOr(err, errSmallCapacity)
 	}
 	store(c, filter.Sketch)
 	if c.Propagating() {
-		effect(c, "CF.RESERVE", fmt.Sprintln(o.capacity, "BUCKETSIZE", o.bucketSize, "MAXITERATIONS", o.maxIterations, "EXPANSION", o.expansion))
+		propagate(c, "CF.RESERVE", fmt.Sprintf("%d BUCKETSIZE %d MAXITERATIONS %d EXPANSION %d",
+			o.capacity, o.bucketSize, o.maxIterations, o.expansion))
 	}
 	return nil
 }
 
 // CF.RESERVE key capacity [BUCKETSIZE n] [MAXITERATIONS n] [EXPANSION n]
-func (f *family) cuckooReserve(c *command.Ctx) error {
+func (in *instance) cuckooReserve(c *command.Ctx) error {
 	if len(c.Argv)%2 == 0 {
-		return errArity(c)
+		return command.ErrArity(c.Spec)
 	}
-	o, a := f.cuckooDefaults(), c.Args(2)
-	o.capacity = operand(c, &a, num.ParseInt, errBadCapacity)
-	for _, option := range []struct {
-		name      string
-		into      *int64
-		low, high int64
-	}{{"MAXITERATIONS", &o.maxIterations, 1, 65535}, {"BUCKETSIZE", &o.bucketSize, 1, 255}, {"EXPANSION", &o.expansion, 0, 32768}} {
-		at := keyword(c, 3, strings.ToLower(option.name))
-		if at == 0 || a.Err() != nil {
-			continue
+	o := in.cuckooDefaults()
+	a := c.Args(2)
+	o.capacity = a.IntOr(errBadCapacity)
+	option := func(name string, into *int64, low, high int64) {
+		if !a.Seek(name) {
+			return
 		}
-		a = c.Args(at + 1)
-		n := operand(c, &a, num.ParseInt, command.ReplyError("Couldn't parse "+option.name))
-		*option.into = n
-		if n < option.low || n > option.high {
-			a.Fail(command.ReplyError(fmt.Sprintf("%s: value must be an integer between %d and %d, inclusive.", option.name, option.low, option.high)))
+		*into = optionValue(c, &a, num.ParseInt, command.ReplyError("Couldn't parse "+name))
+		if *into < low || *into > high {
+			a.Failf("%s: value must be an integer between %d and %d, inclusive.", name, low, high)
 		}
 	}
-	if o.capacity < 2*o.bucketSize {
+	option("MAXITERATIONS", &o.maxIterations, 1, maxIterations)
+	option("BUCKETSIZE", &o.bucketSize, 1, maxBucketSize)
+	option("EXPANSION", &o.expansion, 0, maxCuckooExpansion)
+	if o.capacity < o.minCapacity() {
 		a.Fail(errSmallCapacity)
 	}
-	if err := cmp.Or(a.Err(), cuckoos.vacant(c, errExists)); err != nil {
+	if err := a.Err(); err != nil {
 		return err
 	}
-	if err := o.create(c, new(f.quota(c))); err != nil {
+
+	if err := cuckoos.checkAbsent(c, errExists); err != nil {
+		return err
+	}
+	if err := o.create(c, new(in.quota(c))); err != nil {
 		return err
 	}
 	return replyOK(c)
 }
 
-// openCuckoo returns the filter to add to.
-func (f *family) openCuckoo(c *command.Ctx, m *keyspace.Mutable, o cuckooArgs, quota *sketch.Quota) (_ sketch.Cuckoo, created bool, _ error) {
-	filter, err := cuckoos.mutate(c, m, nil)
-	switch {
-	case err != nil:
-	case filter.Ref != 0:
-		if int64(filter.Arrays()) >= f.config.Int(settingCFMaxExpansions) && !c.Replayed() {
-			err = command.ReplyError("Maximum expansions reached")
-		}
-	case o.noCreate:
-		err = errNotFound
-	default:
-		if err = o.create(c, quota); err == nil {
-			filter, err = cuckoos.mutate(c, m, nil)
-			created = true
-		}
+// openCuckoo opens the filter to add to into m. If there is none, it creates one as o says.
+func (in *instance) openCuckoo(
+	c *command.Ctx, m *keyspace.Mutable, o cuckooOptions, quota *sketch.Quota,
+) (filter sketch.Cuckoo, created bool, err error) {
+	filter, err = cuckoos.mutate(c, m, nil)
+	if err != nil {
+		return filter, false, err
 	}
-	return filter, created, err
+	if filter.Exists() {
+		if int64(filter.Arrays()) >= in.config.Int(settingCFMaxExpansions) && !c.Replayed() {
+			return filter, false, command.ReplyError("Maximum expansions reached")
+		}
+		return filter, false, nil
+	}
+
+	if o.noCreate {
+		return filter, false, errNotFound
+	}
+	if err := o.create(c, quota); err != nil {
+		return filter, false, err
+	}
+	filter, err = cuckoos.mutate(c, m, nil)
+	return filter, true, err
 }
+
+// addMode says whether to add an item that the filter seems to have already.
+type addMode uint8
+
+const (
+	always addMode = iota
+	onlyIfNew
+)
 
 // CF.ADD key item
 // CF.ADDNX key item
-func (f *family) cuckooAdd(unique bool) command.Handler {
+func (in *instance) cuckooAdd(mode addMode) command.Handler {
 	return func(c *command.Ctx) error {
 		var m keyspace.Mutable
-		quota := f.quota(c)
-		filter, created, err := f.openCuckoo(c, &m, f.cuckooDefaults(), &quota)
+		quota := in.quota(c)
+		filter, created, err := in.openCuckoo(c, &m, in.cuckooDefaults(), &quota)
 		if err != nil {
 			return err
 		}
-		if unique && filter.Count(c.Arg(2)) > 0 {
+		if mode == onlyIfNew && filter.Count(c.Arg(2)) > 0 {
 			c.W.Bool(false)
 			return nil
 		}
 		if err := filter.Add(c.Arg(2), &quota); err != nil {
-			return tooLargeOr(err, "Filter is full")
+			return limitErrorOr(err, "Filter is full")
 		}
 		m.Changed(1)
-		if created {
+		if created { // the effect of the creation has replaced the command
 			c.Effect(c.Argv...)
 		}
 		c.W.Bool(true)
@@ -123,70 +149,75 @@ func (f *family) cuckooAdd(unique bool) command.Handler {
 	}
 }
 
-func (f *family) parseCuckooInsert(c *command.Ctx) (_ cuckooArgs, items [][]byte, _ error) {
-	o, a := f.cuckooDefaults(), c.Args(2)
-	for a.More() && !abbreviated(c, &a, "items", 1) {
+// parseInsert accepts abbreviations, like that of bloomOptions.
+func (o *cuckooOptions) parseInsert(c *command.Ctx) (items [][]byte, err error) {
+	a := c.Args(2)
+	for a.More() && !a.Abbreviation("items", 1) {
 		switch {
-		case abbreviated(c, &a, "capacity", 1):
-			o.capacity = operand(c, &a, num.ParseInt, errBadCapacity)
-			if o.capacity < 2*o.bucketSize && !c.Replayed() {
+		case a.Abbreviation("capacity", 1):
+			o.capacity = optionValue(c, &a, num.ParseInt, errBadCapacity)
+			if o.capacity < o.minCapacity() && !c.Replayed() {
 				a.Fail(errSmallCapacity)
 			}
-		case abbreviated(c, &a, "nocreate", 1):
+		case a.Abbreviation("nocreate", 1):
 			o.noCreate = true
 		default:
 			a.Fail(errUnknownArg)
 		}
 	}
 	if !a.More() {
-		return o, nil, cmp.Or(a.Err(), errArity(c))
+		a.Fail(command.ErrArity(c.Spec))
 	}
-	return o, c.Argv[len(c.Argv)-a.Left():], nil
+	return a.Rest(), a.Err()
 }
 
 // CF.INSERT key [CAPACITY capacity] [NOCREATE] ITEMS item ...
 // CF.INSERTNX key [CAPACITY capacity] [NOCREATE] ITEMS item ...
-func (f *family) cuckooInsert(unique bool) command.Handler {
+func (in *instance) cuckooInsert(mode addMode) command.Handler {
 	return func(c *command.Ctx) error {
-		o, items, err := f.parseCuckooInsert(c)
+		o := in.cuckooDefaults()
+		items, err := o.parseInsert(c)
 		if err != nil {
 			return err
 		}
 		var m keyspace.Mutable
-		quota := f.quota(c)
-		filter, _, err := f.openCuckoo(c, &m, o, &quota)
+		quota := in.quota(c)
+		filter, _, err := in.openCuckoo(c, &m, o, &quota)
 		if err != nil {
 			return err
 		}
-		var added [][]byte
+
+		var added [][]byte // only for the feed
 		before := filter.State().Items
 		c.W.Array(len(items))
 		for _, item := range items {
-			if unique && c.Budget().Work(filter.Steps()) && filter.Count(item) > 0 {
+			if mode == onlyIfNew && c.Budget().Work(filter.Steps()) && filter.Count(item) > 0 {
 				c.W.Int(0)
 				continue
 			}
 			err := filter.Add(item, &quota)
-			replyInserted(c, unique, err)
+			replyInserted(c, mode, err)
 			if err == nil && c.Propagating() {
 				added = append(added, item)
 			}
 		}
+
 		if filter.State().Items != before {
 			m.Changed(1)
 		}
 		if len(added) > 0 {
-			effect(c, "CF.INSERT", "ITEMS", added...)
+			propagate(c, "CF.INSERT", "ITEMS", added...)
 		}
 		return nil
 	}
 }
 
-func replyInserted(c *command.Ctx, unique bool, err error) {
+// replyInserted writes the entry for an item that Cuckoo.Add has returned err for. -1 says that the filter is full.
+func replyInserted(c *command.Ctx, mode addMode, err error) {
 	switch {
 	case errors.Is(err, sketch.ErrTooLarge), overBudget(err):
-		c.W.Error(tooLargeOr(err, errTooLarge).Error())
-	case c.W.Proto3 && !unique:
+		c.W.Error(limitErrorOr(err, errTooLarge).Error())
+	case c.W.Proto3 && mode == always:
 		c.W.Bool(err == nil)
 	case err == nil:
 		c.W.Int(1)
@@ -202,13 +233,13 @@ func cuckooExists(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	if filter.Ref != 0 {
-		if err := charge(c, budget.Product(len(c.Argv)-2, filter.Steps())); err != nil {
+	if filter.Exists() {
+		if err := charge(c, stepsForItems(c, filter.Steps())); err != nil {
 			return err
 		}
 	}
-	for _, item := range items(c) {
-		c.W.Bool(filter.Ref != 0 && filter.Count(item) > 0)
+	for _, item := range beginItems(c) {
+		c.W.Bool(filter.Exists() && filter.Count(item) > 0)
 	}
 	return nil
 }
@@ -216,7 +247,7 @@ func cuckooExists(c *command.Ctx) error {
 // CF.COUNT key item
 func cuckooCount(c *command.Ctx) error {
 	filter, err := cuckoos.read(c, 0, nil)
-	if filter.Ref == 0 {
+	if !filter.Exists() {
 		return c.OrZero(err)
 	}
 	c.W.Int(int64(filter.Count(c.Arg(2))))
@@ -243,6 +274,7 @@ func cuckooDel(c *command.Ctx) error {
 			return err
 		}
 	}
+
 	deleted := filter.Delete(c.Arg(2))
 	c.W.Bool(deleted)
 	if deleted {
@@ -258,7 +290,8 @@ func cuckooCompact(c *command.Ctx) error {
 	if err != nil {
 		return command.ReplyError("Cuckoo filter was not found")
 	}
-	if err := chargeCompaction(c, filter, 4); err != nil {
+	const freeStepsPerSlot = 4
+	if err := chargeCompaction(c, filter, freeStepsPerSlot); err != nil {
 		return err
 	}
 	if filter.Compact(true) {
@@ -274,15 +307,16 @@ func cuckooInfo(c *command.Ctx) error {
 		return err
 	}
 	s := filter.State()
+	const filterBytes, tableBytes = 40, 16 // in RedisBloom, whose size this reports
 	c.W.Map(8)
-	field(c, "Size", 40+16*filter.Arrays()+filter.ArrayBytes()) // what RedisBloom would take
-	field(c, "Number of buckets", s.Buckets)
-	field(c, "Number of filters", filter.Arrays())
-	field(c, "Number of items inserted", s.Items)
-	field(c, "Number of items deleted", s.Deletes)
-	field(c, "Bucket size", s.BucketSize)
-	field(c, "Expansion rate", s.Expansion)
-	field(c, "Max iterations", s.MaxIterations)
+	writeField(c, "Size", filterBytes+tableBytes*filter.Arrays()+filter.ArrayBytes())
+	writeField(c, "Number of buckets", s.Buckets)
+	writeField(c, "Number of filters", filter.Arrays())
+	writeField(c, "Number of items inserted", s.Items)
+	writeField(c, "Number of items deleted", s.Deletes)
+	writeField(c, "Bucket size", s.BucketSize)
+	writeField(c, "Expansion rate", s.Expansion)
+	writeField(c, "Max iterations", s.MaxIterations)
 	return nil
 }
 

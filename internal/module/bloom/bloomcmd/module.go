@@ -1,6 +1,8 @@
 package bloomcmd
 
 import (
+	"slices"
+
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/module"
@@ -12,10 +14,72 @@ var Module = module.Register(module.Module{
 	Config: config.Module{
 		File: "bloom", Prefix: "bf-", Renamed: map[string]string{"cfmaxexpansions": "cf-max-expansions"},
 	},
-	Specs: rows(),
+	Specs: slices.Concat(bloomRows, cuckooRows, countMinRows, topKRows, digestRows),
 	Start: start,
 })
 
+// instance is the module in one server. Its methods are the handlers that depend on settings.
+type instance struct{ config *config.Store }
+
 func start(env *module.Env) *module.Instance {
-	return &module.Instance{Handlers: Handlers(env.Config)}
+	in := &instance{env.Config}
+	return &module.Instance{Handlers: map[string]command.Handler{
+		"bf.reserve":   in.bloomReserve,
+		"bf.add":       in.bloomAdd,
+		"bf.madd":      in.bloomAdd,
+		"bf.insert":    in.bloomInsert,
+		"bf.exists":    bloomExists,
+		"bf.mexists":   bloomExists,
+		"bf.card":      bloomCard,
+		"bf.info":      in.bloomInfo,
+		"bf.debug":     bloomDebug,
+		"bf.scandump":  bloomScanDump,
+		"bf.loadchunk": in.bloomLoadChunk,
+		"bf.load":      bloomLoad,
+
+		"cf.reserve":   in.cuckooReserve,
+		"cf.add":       in.cuckooAdd(always),
+		"cf.addnx":     in.cuckooAdd(onlyIfNew),
+		"cf.insert":    in.cuckooInsert(always),
+		"cf.insertnx":  in.cuckooInsert(onlyIfNew),
+		"cf.exists":    cuckooExists,
+		"cf.mexists":   cuckooExists,
+		"cf.count":     cuckooCount,
+		"cf.del":       cuckooDel,
+		"cf.compact":   cuckooCompact,
+		"cf.info":      cuckooInfo,
+		"cf.debug":     cuckooDebug,
+		"cf.scandump":  cuckooScanDump,
+		"cf.loadchunk": in.cuckooLoadChunk,
+
+		"cms.initbydim":  in.countMinInit(gridBySize),
+		"cms.initbyprob": in.countMinInit(gridByError),
+		"cms.incrby":     countMinIncrBy,
+		"cms.query":      countMinQuery,
+		"cms.merge":      countMinMerge,
+		"cms.info":       countMinInfo,
+
+		"topk.reserve": in.topKReserve,
+		"topk.add":     topKAdd,
+		"topk.incrby":  topKIncrBy,
+		"topk.query":   topKQuery,
+		"topk.count":   topKCount,
+		"topk.list":    topKList,
+		"topk.info":    topKInfo,
+
+		"tdigest.create":       digestCreate,
+		"tdigest.reset":        digestReset,
+		"tdigest.add":          digestAdd,
+		"tdigest.merge":        in.digestMerge,
+		"tdigest.info":         digestInfo,
+		"tdigest.min":          digestExtreme(writeByRank),
+		"tdigest.max":          digestExtreme(writeByReverseRank),
+		"tdigest.quantile":     digestQuery(parseQuantile, writeQuantile),
+		"tdigest.cdf":          digestQuery(numberNamed("cdf"), writeCDF),
+		"tdigest.rank":         digestQuery(numberNamed("value"), writeRank),
+		"tdigest.revrank":      digestQuery(numberNamed("value"), writeReverseRank),
+		"tdigest.byrank":       digestQuery(parseRank, writeByRank),
+		"tdigest.byrevrank":    digestQuery(parseRank, writeByReverseRank),
+		"tdigest.trimmed_mean": digestTrimmedMean,
+	}}
 }

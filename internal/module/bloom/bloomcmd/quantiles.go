@@ -14,7 +14,7 @@ import (
 // answer writes the reply to one argument of a query.
 type answer func(w *resp.Writer, t sketch.TDigest, x float64)
 
-// digestQuery makes a handler for TDIGEST.… key number ...
+// digestQuery makes the handler of a command that takes a key and numbers, and has an answer for each.
 func digestQuery(parse numberParser, write answer) command.Handler {
 	return func(c *command.Ctx) error {
 		t, err := digests.read(c, 0, errNoDigest)
@@ -45,14 +45,15 @@ func chargeQueries(c *command.Ctx, t sketch.TDigest, n int) error {
 	return charge(c, budget.Product(n-1, t.SummaryLen()/centroidsPerStep))
 }
 
-func parseValue(name command.ReplyError) numberParser {
+// numberNamed returns a parser of any number, whose error has the given name.
+func numberNamed(name command.ReplyError) numberParser {
 	return func(b []byte) (float64, error) { return parseNamed(b, name) }
 }
 
 func parseQuantile(b []byte) (float64, error) {
 	q, err := parseNamed(b, "quantile")
 	if q < 0 || q > 1 {
-		err = digestSays + "quantile should be in [0,1]"
+		err = digestErr + "quantile should be in [0,1]"
 	}
 	return q, err
 }
@@ -61,25 +62,25 @@ func parseRank(b []byte) (float64, error) {
 	n, ok := num.ParseInt(b)
 	switch {
 	case !ok:
-		return 0, digestSays + "error parsing rank"
+		return 0, digestErr + "error parsing rank"
 	case n < 0:
-		return 0, digestSays + "rank needs to be non negative"
+		return 0, digestErr + "rank needs to be non negative"
 	}
 	return float64(n), nil
 }
 
-func quantile(w *resp.Writer, t sketch.TDigest, q float64) { w.Double(t.Summary().Quantile(q)) }
+func writeQuantile(w *resp.Writer, t sketch.TDigest, q float64) { w.Double(t.Summary().Quantile(q)) }
 
-func cdf(w *resp.Writer, t sketch.TDigest, x float64) { w.Double(t.Summary().CDF(x)) }
+func writeCDF(w *resp.Writer, t sketch.TDigest, x float64) { w.Double(t.Summary().CDF(x)) }
 
 // Ranks that no value has.
 const (
-	rankInEmpty = -2
-	rankBefore  = -1
+	rankInEmpty = -2 // the digest has no values
+	rankBefore  = -1 // the value precedes all others
 )
 
-// rank rounds halves down, and so does reverseRank.
-func rank(w *resp.Writer, t sketch.TDigest, x float64) {
+// writeRank writes how many values are below x, plus half of those equal to it. It rounds a half down.
+func writeRank(w *resp.Writer, t sketch.TDigest, x float64) {
 	switch s := t.State(); {
 	case s.Weight == 0:
 		w.Int(rankInEmpty)
@@ -88,11 +89,13 @@ func rank(w *resp.Writer, t sketch.TDigest, x float64) {
 	case x > s.Max:
 		w.Int(int64(s.Weight))
 	default:
-		w.Int(int64(math.Ceil(float64(t.Summary().CDF(x)*s.Weight) - 0.5)))
+		below := float64(t.Summary().CDF(x) * s.Weight) // the conversion forbids a fused operation
+		w.Int(int64(math.Ceil(below - 0.5)))
 	}
 }
 
-func reverseRank(w *resp.Writer, t sketch.TDigest, x float64) {
+// writeReverseRank is writeRank for the values above x.
+func writeReverseRank(w *resp.Writer, t sketch.TDigest, x float64) {
 	switch s := t.State(); {
 	case s.Weight == 0:
 		w.Int(rankInEmpty)
@@ -101,40 +104,48 @@ func reverseRank(w *resp.Writer, t sketch.TDigest, x float64) {
 	case x < s.Min:
 		w.Int(int64(s.Weight))
 	default:
-		w.Int(int64(s.Weight - math.Round(t.Summary().CDF(x)*s.Weight)))
+		below := t.Summary().CDF(x) * s.Weight
+		w.Int(int64(s.Weight - math.Round(below)))
 	}
 }
 
-func byRank(reverse bool) answer {
-	return func(w *resp.Writer, t sketch.TDigest, n float64) {
-		s := t.State()
-		first, beyond, below := s.Min, math.Inf(1), n
-		if reverse {
-			first, beyond, below = s.Max, math.Inf(-1), s.Weight-n-1
-		}
-		switch {
-		case s.Weight == 0:
-			w.Double(math.NaN())
-		case n == 0:
-			w.Double(first)
-		case n >= s.Weight:
-			w.Double(beyond)
-		default:
-			quantile(w, t, below/s.Weight)
-		}
+// writeByRank writes the value that has n smaller ones.
+func writeByRank(w *resp.Writer, t sketch.TDigest, n float64) {
+	switch s := t.State(); {
+	case s.Weight == 0:
+		w.Double(math.NaN())
+	case n == 0:
+		w.Double(s.Min)
+	case n >= s.Weight:
+		w.Double(math.Inf(1))
+	default:
+		writeQuantile(w, t, n/s.Weight)
 	}
 }
 
-// TDIGEST.MIN key
-// TDIGEST.MAX key
-func digestEnd(largest bool) command.Handler {
-	write := byRank(largest)
+// writeByReverseRank writes the value that has n larger ones.
+func writeByReverseRank(w *resp.Writer, t sketch.TDigest, n float64) {
+	switch s := t.State(); {
+	case s.Weight == 0:
+		w.Double(math.NaN())
+	case n == 0:
+		w.Double(s.Max)
+	case n >= s.Weight:
+		w.Double(math.Inf(-1))
+	default:
+		writeQuantile(w, t, (s.Weight-n-1)/s.Weight)
+	}
+}
+
+// digestExtreme makes the handler of TDIGEST.MIN or TDIGEST.MAX, which ask for the value at rank 0.
+func digestExtreme(write answer) command.Handler {
 	return func(c *command.Ctx) error {
 		t, err := digests.read(c, 0, errNoDigest)
-		if err == nil {
-			write(c.W, t, 0)
+		if err != nil {
+			return err
 		}
-		return err
+		write(c.W, t, 0)
+		return nil
 	}
 }
 
@@ -147,9 +158,9 @@ func digestTrimmedMean(c *command.Ctx) error {
 	case err != nil:
 		return err
 	case min(low, high) < 0 || max(low, high) > 1:
-		return digestSays + "low_cut_percentile and high_cut_percentile should be in [0,1]"
+		return digestErr + "low_cut_percentile and high_cut_percentile should be in [0,1]"
 	case low >= high:
-		return digestSays + "low_cut_percentile should be lower than high_cut_percentile"
+		return digestErr + "low_cut_percentile should be lower than high_cut_percentile"
 	}
 	if err := chargeQueries(c, t, 1); err != nil {
 		return err

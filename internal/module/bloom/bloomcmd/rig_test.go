@@ -7,6 +7,7 @@ import (
 
 	"sigrun/internal/config"
 	"sigrun/internal/datatype/cmdtest"
+	"sigrun/internal/module"
 	"sigrun/internal/module/bloom/bloomcmd"
 	"sigrun/internal/testkit"
 )
@@ -16,7 +17,7 @@ import (
 func newRig(t *testing.T) *cmdtest.Rig {
 	settings := config.New(config.Options{})
 	testkit.NoError(t, settings.Set([]config.Pair{{Name: "sketch-max-allocation", Value: "1mb"}}, config.Caller{}))
-	return cmdtest.NewWithRows(t, bloomcmd.Module.Specs, bloomcmd.Handlers(settings))
+	return cmdtest.NewWithRows(t, bloomcmd.Module.Specs, bloomcmd.Module.Start(&module.Env{Config: settings}).Handlers)
 }
 
 func TestAllocs(t *testing.T) {

@@ -11,40 +11,47 @@ import (
 )
 
 const (
-	digestSays        = command.ReplyError("ERR T-Digest: ")
-	errNoDigest       = digestSays + "key does not exist"
-	errDigestKeyword  = digestSays + "wrong keyword"
-	errDigestOverflow = digestSays + "overflow detected"
+	digestErr         = command.ReplyError("ERR T-Digest: ")
+	errNoDigest       = digestErr + "key does not exist"
+	errDigestKeyword  = digestErr + "wrong keyword"
+	errDigestOverflow = digestErr + "overflow detected"
 )
 
-// parseCompression parses argument i.
-func parseCompression(c *command.Ctx, i int) (int64, error) {
-	a := c.Args(i)
-	n := operand(c, &a, num.ParseInt, digestSays+"error parsing compression parameter")
+const defaultCompression = 100
+
+func takeCompression(c *command.Ctx, a *command.Args) int64 {
+	n := optionValue(c, a, num.ParseInt, digestErr+"error parsing compression parameter")
 	if n < 1 {
-		a.Fail(digestSays + "compression parameter needs to be a positive integer")
+		a.Fail(digestErr + "compression parameter needs to be a positive integer")
 	} else if n > sketch.MaxCompression {
-		a.Fail(digestSays + "allocation failed")
+		a.Fail(digestErr + "allocation failed")
 	}
-	return n, a.Err()
+	return n
 }
 
 // TDIGEST.CREATE key [COMPRESSION compression]
 func digestCreate(c *command.Ctx) error {
 	if len(c.Argv) != 2 && len(c.Argv) != 4 {
-		return errArity(c)
+		return command.ErrArity(c.Spec)
 	}
-	compression, err := int64(100), digests.vacant(c, digestSays+"key already exists")
-	if err == nil && len(c.Argv) == 4 {
-		if keyword(c, 2, "compression") == 0 {
-			return errDigestKeyword
-		}
-		compression, err = parseCompression(c, 3)
-	}
-	if err != nil {
+	if err := digests.checkAbsent(c, digestErr+"key already exists"); err != nil {
 		return err
 	}
-	store(c, sketch.NewTDigest(heap(c), compression).Sketch)
+	compression := int64(defaultCompression)
+	a := c.Args(2)
+	if a.More() {
+		if !a.Has("compression") {
+			return errDigestKeyword
+		}
+		a.Next() // the value is the second argument, whichever is the keyword
+		compression = takeCompression(c, &a)
+	}
+	if err := a.Err(); err != nil {
+		return err
+	}
+
+	t := sketch.NewTDigest(heap(c), compression)
+	store(c, t.Sketch)
 	return replyOK(c)
 }
 
@@ -69,7 +76,7 @@ type numberParser func([]byte) (float64, error)
 
 // appendNumbers parses the arguments after the key.
 func appendNumbers(dst []float64, c *command.Ctx, parse numberParser) ([]float64, error) {
-	for _, arg := range c.Argv[2:] {
+	for _, arg := range c.Argv[firstItem:] {
 		x, err := parse(arg)
 		if err != nil {
 			return nil, err
@@ -79,10 +86,11 @@ func appendNumbers(dst []float64, c *command.Ctx, parse numberParser) ([]float64
 	return dst, nil
 }
 
+// parseNamed parses a number whose error has the given name.
 func parseNamed(b []byte, name command.ReplyError) (float64, error) {
 	x, ok := num.ParseFloat(b)
 	if !ok {
-		return 0, digestSays + "error parsing " + name
+		return 0, digestErr + "error parsing " + name
 	}
 	return x, nil
 }
@@ -90,7 +98,7 @@ func parseNamed(b []byte, name command.ReplyError) (float64, error) {
 func parseObservation(b []byte) (float64, error) {
 	x, err := parseNamed(b, "val parameter")
 	if math.IsInf(x, 0) {
-		err = digestSays + "val parameter needs to be a finite number"
+		err = digestErr + "val parameter needs to be a finite number"
 	}
 	return x, err
 }
@@ -112,6 +120,7 @@ func digestAdd(c *command.Ctx) error {
 	if !c.Budget().Keep(t.Growth(len(values))) {
 		return c.Budget().Err()
 	}
+
 	for _, x := range values {
 		t.Add(sketch.Centroid{Mean: x, Weight: 1})
 	}
@@ -119,61 +128,82 @@ func digestAdd(c *command.Ctx) error {
 	return replyOK(c)
 }
 
-type mergeArgs struct {
-	sources     int
+// mergeOptions are the arguments of TDIGEST.MERGE.
+type mergeOptions struct {
+	sources     int   // how many keys
 	compression int64 // 0 if not given
 	override    bool
 }
 
-func parseDigestMerge(c *command.Ctx) (o mergeArgs, err error) {
+func parseDigestMerge(c *command.Ctx) (o mergeOptions, err error) {
 	n, ok := num.ParseInt(c.Arg(2))
 	switch {
 	case !ok:
-		return o, digestSays + "error parsing numkeys"
+		return o, digestErr + "error parsing numkeys"
 	case n < 1:
-		return o, digestSays + "numkeys needs to be a positive integer"
+		return o, digestErr + "numkeys needs to be a positive integer"
 	case n > int64(len(c.Argv)-3):
-		return o, errArity(c)
+		return o, command.ErrArity(c.Spec)
 	}
-	options := 3 + int(n)
-	o.sources, o.override = int(n), keyword(c, options, "override") > 0
-	if at := keyword(c, options, "compression"); at > 0 {
-		o.compression, err = parseCompression(c, at+1)
-	} else if options < len(c.Argv) && !o.override {
-		err = errDigestKeyword
+	o.sources = int(n)
+
+	a := c.Args(3 + o.sources)
+	o.override = a.Has("override")
+	if a.Seek("compression") {
+		o.compression = takeCompression(c, &a)
+	} else if a.More() && !o.override {
+		a.Fail(errDigestKeyword)
 	}
-	return o, err
+	return o, a.Err()
+}
+
+// readSources returns the digests to merge, and the compression of the result. Without OVERRIDE, an existing
+// destination is the first source, and its compression is the default. Otherwise that is the sources' highest.
+func (o mergeOptions) readSources(c *command.Ctx) (sources []sketch.TDigest, compression int64, err error) {
+	compression = o.compression
+	destination, err := digests.read(c, 0, nil)
+	if err != nil {
+		return nil, 0, err
+	}
+	if destination.Exists() && !o.override {
+		sources = append(sources, destination)
+		compression = cmp.Or(compression, destination.State().Compression)
+	}
+
+	var highest int64
+	for i := range o.sources {
+		t, err := digests.read(c, 1+i, errNoDigest)
+		if err != nil {
+			return nil, 0, err
+		}
+		sources = append(sources, t)
+		highest = max(highest, t.State().Compression)
+	}
+	return sources, cmp.Or(compression, highest), nil
 }
 
 // TDIGEST.MERGE destination numkeys source ... [COMPRESSION compression] [OVERRIDE]
-func (f *family) digestMerge(c *command.Ctx) error {
+func (in *instance) digestMerge(c *command.Ctx) error {
 	o, err := parseDigestMerge(c)
 	if err != nil {
 		return err
 	}
-	old, err := digests.read(c, 0, nil)
+	sources, compression, err := o.readSources(c)
 	if err != nil {
 		return err
 	}
-	var sources []sketch.TDigest
-	weight, finest := 0.0, int64(0)
-	if old.Ref != 0 && !o.override {
-		sources, weight, o.compression = append(sources, old), old.State().Weight, cmp.Or(o.compression, old.State().Compression)
-	}
-	for i := range o.sources {
-		t, err := digests.read(c, 1+i, errNoDigest)
-		if err != nil {
-			return err
-		}
-		sources, weight, finest = append(sources, t), weight+t.State().Weight, max(finest, t.State().Compression)
+	var weight float64
+	for _, t := range sources {
+		weight += t.State().Weight
 	}
 	if weight > sketch.MaxWeight {
 		return errDigestOverflow
 	}
-	compression := cmp.Or(o.compression, finest)
-	if err := sketch.CheckMerge(compression, sources, new(f.quota(c))); err != nil { // a source may be named many times
-		return tooLargeOr(err, errTooLarge)
+	// A source may be named many times, so the result can be far larger than the data that exists.
+	if err := sketch.CheckMerge(compression, sources, new(in.quota(c))); err != nil {
+		return limitErrorOr(err, errTooLarge)
 	}
+
 	merged := sketch.NewTDigest(heap(c), compression)
 	for _, t := range sources {
 		merged.Merge(t)
@@ -189,15 +219,16 @@ func digestInfo(c *command.Ctx) error {
 		return err
 	}
 	s := t.State()
+	const digestBytes, centroidBytes = 8, 16 // in RedisBloom, whose size this reports
 	c.W.Map(9)
-	field(c, "Compression", s.Compression)
-	field(c, "Capacity", s.Capacity())
-	field(c, "Merged nodes", s.Merged)
-	field(c, "Unmerged nodes", s.Unmerged)
-	field(c, "Merged weight", s.Weight-s.UnmergedWeight)
-	field(c, "Unmerged weight", s.UnmergedWeight)
-	field(c, "Observations", s.Weight)
-	field(c, "Total compressions", s.Compressions+s.Summaries)
-	field(c, "Memory usage", 8+16*s.Capacity()) // what RedisBloom would take
+	writeField(c, "Compression", s.Compression)
+	writeField(c, "Capacity", s.Capacity())
+	writeField(c, "Merged nodes", s.Merged)
+	writeField(c, "Unmerged nodes", s.Unmerged)
+	writeField(c, "Merged weight", s.Weight-s.UnmergedWeight)
+	writeField(c, "Unmerged weight", s.UnmergedWeight)
+	writeField(c, "Observations", s.Weight)
+	writeField(c, "Total compressions", s.Compressions+s.Summaries)
+	writeField(c, "Memory usage", digestBytes+centroidBytes*s.Capacity())
 	return nil
 }

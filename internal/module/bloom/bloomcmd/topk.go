@@ -7,7 +7,6 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/module/bloom/sketch"
 	"sigrun/internal/storage/keyspace"
-	"sigrun/internal/sys/budget"
 	"sigrun/internal/sys/offheap"
 )
 
@@ -19,32 +18,42 @@ const (
 		"                            and smaller or equal to 100,000")
 )
 
+// The defaults of TOPK.RESERVE.
+const (
+	defaultTopKWidth = 8
+	defaultTopKDepth = 7
+	defaultDecay     = 0.9
+)
+
 func parseDecay(b []byte) (float64, bool) {
 	f, ok := num.ParseFloat(b)
 	return f, ok && f > 0 && f <= 1
 }
 
 // TOPK.RESERVE key k [width depth decay]
-func (f *family) topKReserve(c *command.Ctx) error {
+func (in *instance) topKReserve(c *command.Ctx) error {
 	if len(c.Argv) != 3 && len(c.Argv) != 6 {
-		return errArity(c)
+		return command.ErrArity(c.Spec)
 	}
 	if c.Tx.Exists(c.Keys[0]) {
 		return command.ReplyError("TopK: key already exists")
 	}
+
+	s := sketch.TopKState{Grid: sketch.Grid{Width: defaultTopKWidth, Depth: defaultTopKDepth}, Decay: defaultDecay}
 	a := c.Args(2)
-	s := sketch.TopKState{K: operand(c, &a, parsePositive, "TopK: invalid k"), Grid: sketch.Grid{Width: 8, Depth: 7}, Decay: 0.9}
+	s.K = command.Parse(&a, parsePositive, "TopK: invalid k")
 	if a.More() {
-		s.Width = operand(c, &a, parsePositive, "TopK: invalid width")
-		s.Depth = operand(c, &a, parsePositive, "TopK: invalid depth")
-		s.Decay = operand(c, &a, parseDecay, "TopK: invalid decay value. must be '<= 1' & '> 0'")
+		s.Width = command.Parse(&a, parsePositive, "TopK: invalid width")
+		s.Depth = command.Parse(&a, parsePositive, "TopK: invalid depth")
+		s.Decay = command.Parse(&a, parseDecay, "TopK: invalid decay value. must be '<= 1' & '> 0'")
 	}
 	if a.Err() != nil {
 		return a.Err()
 	}
-	t, err := sketch.NewTopK(heap(c), s, new(f.quota(c)))
+
+	t, err := sketch.NewTopK(heap(c), s, new(in.quota(c)))
 	if err != nil {
-		return tooLargeOr(err, errTooLarge)
+		return limitErrorOr(err, errTooLarge)
 	}
 	store(c, t.Sketch)
 	return replyOK(c)
@@ -56,27 +65,30 @@ func topKAdd(c *command.Ctx) error { return addToTopK(c, 1) }
 // TOPK.INCRBY key item increment [item increment ...]
 func topKIncrBy(c *command.Ctx) error {
 	if len(c.Argv)%2 != 0 {
-		return errArity(c)
+		return command.ErrArity(c.Spec)
 	}
 	return addToTopK(c, 2)
 }
 
 // addToTopK adds items that have that many arguments each. The error of a bad increment, or of
 // an item that is too much work, ends the reply. The items before it count.
-func addToTopK(c *command.Ctx, arguments int) error {
+func addToTopK(c *command.Ctx, argsPerItem int) error {
 	var m keyspace.Mutable
 	t, err := topKs.mutate(c, &m, errNoTopK)
 	if err != nil {
 		return err
 	}
-	if err := chargeGrid(c, t.State().Grid, arguments); err != nil {
+	if err := chargeGrid(c, t.State().Grid, argsPerItem); err != nil {
 		return err
 	}
-	mark, entries, end := c.W.Mark(), 0, 2
-	for ; end < len(c.Argv); end += arguments {
+
+	mark := c.W.Mark()
+	entries := 0
+	end := firstItem // of the items that were added
+	for ; end < len(c.Argv); end += argsPerItem {
 		entries++
-		err := addOneToTopK(c, t, c.Argv[end:end+arguments])
-		if overBudget(err) && end == 2 {
+		err := addOneToTopK(c, t, c.Argv[end:end+argsPerItem])
+		if overBudget(err) && end == firstItem {
 			return err
 		}
 		if err != nil {
@@ -85,28 +97,30 @@ func addToTopK(c *command.Ctx, arguments int) error {
 		}
 	}
 	c.W.PatchArray(mark, entries)
-	if end > 2 {
+
+	if end > firstItem {
 		m.Changed(1)
-	}
-	if end > 2 && end < len(c.Argv) {
-		c.Effect(c.Argv[:end]...)
+		if end < len(c.Argv) {
+			c.Effect(c.Argv[:end]...)
+		}
 	}
 	return nil
 }
 
 // addOneToTopK takes an item and perhaps its increment, and replies unless it fails.
 func addOneToTopK(c *command.Ctx, t sketch.TopK, args [][]byte) error {
-	n, ok := int64(1), true
+	item := args[0]
+	n := int64(1)
 	if len(args) > 1 {
-		n, ok = num.ParseInt(args[1])
+		var ok bool
+		if n, ok = num.ParseInt(args[1]); !ok || n < 0 || n > maxIncrement {
+			return errBadIncrement
+		}
 	}
-	if !ok || n < 0 || n > maxIncrement {
-		return errBadIncrement
-	}
-	if err := charge(c, t.AddSteps(args[0], uint32(n))); err != nil {
+	if err := charge(c, t.AddSteps(item, uint32(n))); err != nil {
 		return err
 	}
-	if !t.Add(args[0], uint32(n), c.W.Bulk) {
+	if expelled := t.Add(item, uint32(n), c.W.Bulk); !expelled {
 		c.W.Null()
 	}
 	return nil
@@ -118,10 +132,10 @@ func topKQuery(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	if err := charge(c, budget.Product(len(c.Argv)-2, t.FindSteps())); err != nil {
+	if err := charge(c, stepsForItems(c, t.FindSteps())); err != nil {
 		return err
 	}
-	for _, item := range items(c) {
+	for _, item := range beginItems(c) {
 		c.W.Bool(t.Has(item))
 	}
 	return nil
@@ -133,11 +147,11 @@ func topKCount(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	c.Budget().Work(budget.Product(len(c.Argv)-2, t.FindSteps()))
+	c.Budget().Work(stepsForItems(c, t.FindSteps()))
 	if err := chargeGrid(c, t.State().Grid, 1); err != nil {
 		return err
 	}
-	for _, item := range items(c) {
+	for _, item := range beginItems(c) {
 		c.W.Int(int64(t.Count(item)))
 	}
 	return nil
@@ -145,10 +159,10 @@ func topKCount(c *command.Ctx) error {
 
 // TOPK.LIST key [WITHCOUNT]
 func topKList(c *command.Ctx) error {
-	withCount := len(c.Argv) == 3
 	if len(c.Argv) > 3 {
-		return errArity(c)
+		return command.ErrArity(c.Spec)
 	}
+	withCount := len(c.Argv) == 3 // any abbreviation of the keyword will do
 	if withCount && !strings.HasPrefix("withcount", strings.ToLower(string(c.Arg(2)))) {
 		return command.ReplyError("WITHCOUNT keyword expected")
 	}
@@ -159,6 +173,7 @@ func topKList(c *command.Ctx) error {
 	if !c.Budget().Take(len(t.Leaders()) * offheap.SizeOf[sketch.Leader]()) {
 		return c.Budget().Err()
 	}
+
 	ranking := t.Ranking()
 	if withCount {
 		c.W.Array(2 * len(ranking))
@@ -185,10 +200,9 @@ func topKInfo(c *command.Ctx) error {
 	}
 	s := t.State()
 	c.W.Map(4)
-	field(c, "k", s.K)
-	field(c, "width", s.Width)
-	field(c, "depth", s.Depth)
-	c.W.SimpleString("decay")
-	c.W.Double(s.Decay)
+	writeField(c, "k", s.K)
+	writeField(c, "width", s.Width)
+	writeField(c, "depth", s.Depth)
+	writeDoubleField(c, "decay", s.Decay)
 	return nil
 }

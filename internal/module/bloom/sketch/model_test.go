@@ -108,7 +108,7 @@ func FuzzCuckoo(f *testing.F) {
 		// The model uses one item for each fingerprint, so its counts are exact.
 		items, counts := map[byte][]byte{}, map[byte]int{}
 		return c.Sketch, func(op byte, item []byte) {
-			id, before := tagOf(item).print, joined(c.Sketch)
+			id, before := candidateOf(item).fingerprint, joined(c.Sketch)
 			if items[id] == nil {
 				items[id] = item
 			}

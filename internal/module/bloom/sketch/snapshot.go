@@ -8,18 +8,19 @@ const pageSize = 4 << 10
 // Snapshot yields the arrays of a sketch as they were when it was frozen. A writer first
 // copies the pages that the snapshot has not yielded yet.
 type Snapshot struct {
-	ref   offheap.Ref
-	sizes []int // of the arrays
-	next  page
-	kept  map[page]offheap.Ref
+	ref    offheap.Ref
+	sizes  []int                // of the arrays
+	next   page                 // the first that was not yielded yet
+	copies map[page]offheap.Ref // the old content of pages that have changed
 }
 
+// page names a page by its array and its offset there, a multiple of pageSize.
 type page struct{ array, offset int }
 
 // Freeze takes a snapshot of s, which has an array. Until the snapshot is done, the heap's
 // Saving must map the address of s.Ref to it, and s must not be freed or frozen again.
 func (s Sketch) Freeze() *Snapshot {
-	p := &Snapshot{ref: s.Ref, kept: map[page]offheap.Ref{}}
+	p := &Snapshot{ref: s.Ref, copies: map[page]offheap.Ref{}}
 	for _, b := range s.table() {
 		p.sizes = append(p.sizes, b.len)
 	}
@@ -27,27 +28,29 @@ func (s Sketch) Freeze() *Snapshot {
 	return p
 }
 
-// changing must precede each change of n bytes of an array.
-func (s Sketch) changing(array, offset, n int) {
+// beforeChange must precede each change of n bytes of an array.
+func (s Sketch) beforeChange(array, offset, n int) {
 	if s.header().frozen {
-		s.keep(array, offset, n)
+		s.copyPages(array, offset, n)
 	}
 }
 
-func (s Sketch) keep(array, offset, n int) {
+// copyPages gives the snapshot a copy of each page in the range that it has neither yielded nor copied yet.
+func (s Sketch) copyPages(array, offset, n int) {
 	p := s.Heap.Saving(s.Heap.Ptr(s.Ref)).(*Snapshot)
 	if array < p.next.array || array >= len(p.sizes) {
 		return
 	}
+
 	at := page{array, offset &^ (pageSize - 1)}
 	if array == p.next.array {
 		at.offset = max(at.offset, p.next.offset)
 	}
 	for ; at.offset < min(offset+n, p.sizes[array]); at.offset += pageSize {
-		if p.kept[at] == 0 {
+		if p.copies[at] == 0 {
 			r := s.Heap.Alloc(p.sizeOf(at), offheap.Values)
 			copy(s.Heap.Space().Bytes(r, p.sizeOf(at)), s.Array(array)[at.offset:])
-			p.kept[at] = r
+			p.copies[at] = r
 		}
 	}
 }
@@ -62,13 +65,15 @@ func (p *Snapshot) Done() bool { return p.next.array == len(p.sizes) }
 func (p *Snapshot) Next(dst []byte, h *offheap.Heap, n int) (_ []byte, last bool) {
 	s := Sketch{h, p.ref}
 	for ; n > 0; n -= pageSize {
-		if r, size := p.kept[p.next], p.sizeOf(p.next); r != 0 {
+		size := p.sizeOf(p.next)
+		if r := p.copies[p.next]; r != 0 {
 			dst = append(dst, h.Space().Bytes(r, size)...)
 			h.Free(r, offheap.Values)
-			delete(p.kept, p.next)
+			delete(p.copies, p.next)
 		} else {
 			dst = append(dst, s.Array(p.next.array)[p.next.offset:][:size]...)
 		}
+
 		p.next.offset += pageSize
 		if p.next.offset >= p.sizes[p.next.array] {
 			p.next = page{array: p.next.array + 1}

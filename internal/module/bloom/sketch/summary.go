@@ -25,20 +25,25 @@ func (s Summary) Quantile(q float64) float64 {
 	if len(s.centroids) == 0 {
 		return math.NaN()
 	}
-	rank, left := float64(q*s.weight), s.centroids[0]
+	rank := float64(q * s.weight)
 	if rank < 1 {
 		return s.min
 	}
 	if rank >= s.weight-1 {
 		return s.max
 	}
+
+	// from and to are the ranks of the means of left and right.
+	left := s.centroids[0]
 	from := float64(left.Weight / 2)
 	if rank < from {
 		return blend(s.min, from-rank, left.Mean, rank-1)
 	}
 	for _, right := range s.centroids[1:] {
 		to := from + float64((left.Weight+right.Weight)/2)
-		switch past, short := rank-from-left.exact(), to-rank-right.exact(); {
+		past := rank - from - left.exact()
+		short := to - rank - right.exact()
+		switch {
 		case rank >= to:
 			left, from = right, to
 		case past < 0:
@@ -56,7 +61,7 @@ func (s Summary) Quantile(q float64) float64 {
 func blend(low, lowWeight, high, highWeight float64) float64 {
 	weight := lowWeight + highWeight
 	mean := (float64(low*lowWeight) + float64(high*highWeight)) / weight
-	if math.IsInf(mean, 0) || math.IsNaN(mean) {
+	if math.IsInf(mean, 0) || math.IsNaN(mean) { // a product has overflowed
 		mean = float64(lowWeight/weight*low) + float64(highWeight/weight*high)
 	}
 	return max(low, min(mean, high))
@@ -72,8 +77,9 @@ func (s Summary) CDF(x float64) float64 {
 	case x > s.max:
 		return 1
 	}
-	left, below, equal := Centroid{s.min, 0}, 0.0, 0.0
-	right := Centroid{s.max, 0}
+
+	left, right := Centroid{Mean: s.min}, Centroid{Mean: s.max} // the neighbors of x
+	var below, equal float64                                    // weights
 	for _, c := range s.centroids {
 		if c.Mean > x {
 			right = c
@@ -82,7 +88,8 @@ func (s Summary) CDF(x float64) float64 {
 		if c.Mean == x {
 			equal += c.Weight
 		} else {
-			left, below = c, below+c.Weight
+			left = c
+			below += c.Weight
 		}
 	}
 	switch {
@@ -91,9 +98,11 @@ func (s Summary) CDF(x float64) float64 {
 	case equal > 0:
 		return (below + equal/2) / s.weight
 	}
+
+	// Interpolate in the weight that is spread between the two means.
 	lower, upper := left.Weight/2-left.exact(), right.Weight/2-right.exact()
 	passed := (lower + upper) * (x - left.Mean) / (right.Mean - left.Mean)
-	if math.IsInf(passed, 0) || math.IsInf(right.Mean-left.Mean, 0) {
+	if math.IsInf(passed, 0) || math.IsInf(right.Mean-left.Mean, 0) { // halves do not overflow
 		passed = float64((x/2 - left.Mean/2) / (right.Mean/2 - left.Mean/2) * (lower + upper))
 	}
 	return (below - lower + passed) / s.weight
@@ -104,8 +113,10 @@ func (s Summary) TrimmedMean(low, high float64) float64 {
 	from, to := math.Floor(s.weight*low), math.Ceil(s.weight*high)
 	var before, sum, count float64
 	for _, c := range s.centroids {
-		if n := min(c.Weight-max(0, from-before), to-before); n > 0 {
-			sum, count = sum+float64(c.Mean*n), count+n
+		trimmed := max(0, from-before)
+		if n := min(c.Weight-trimmed, to-before); n > 0 {
+			sum += float64(c.Mean * n)
+			count += n
 		}
 		before += c.Weight
 	}

@@ -11,8 +11,12 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// TDigest is a merging t-digest (Dunning and Ertl, 2019). The main list has the centroids and
-// the values that came after them. It is compressed when it reaches its capacity.
+// TDigest is a merging t-digest (Dunning and Ertl, "Computing Extremely Accurate Quantiles Using t-Digests", 2019).
+//
+// It sums up sorted values by centroids, each the mean of some neighbors. A centroid in the middle of the distribution
+// may stand for many values, but one near either end for only a few. So the extreme quantiles, which matter most, are
+// the most accurate. New values are appended to the main list as centroids of weight 1. When the list reaches its
+// capacity, it is compressed: sorted, and its neighbors joined.
 //
 // Compressing loses information, so reads and saves must not do it: a replica would drift from
 // its primary. They only sort the list, stably, which changes no later result. Reads answer
@@ -29,11 +33,12 @@ type TDigestState struct {
 	Weight       float64 // of all centroids; nothing is added beyond MaxWeight
 	Compressions int64   // of the main list
 
-	// These are statistics of this copy. They count a read after a write as a compression.
+	// These are for TDIGEST.INFO, and differ between copies. Like RedisBloom's, they count a read after a write as a
+	// compression.
 	Merged, Unmerged, Summaries int64
 	UnmergedWeight              float64
 
-	sorted bool
+	sorted bool // the main list is
 }
 
 // Limits of a digest.
@@ -54,28 +59,32 @@ func NewTDigest(h *offheap.Heap, compression int64) TDigest {
 // Large weights round, so the total drifts from their sum. A wrong total is therefore corrected,
 // not refused: any digest that was accepted once must load again after further writes.
 func RestoreTDigest(h *offheap.Heap, s TDigestState, centroids []Centroid) (TDigest, error) {
-	invalid := func(c Centroid) bool { return !(c.Weight >= 1 && c.Weight <= 2*MaxWeight) }
-	sum := 0.0
-	for _, c := range centroids {
-		sum += c.Weight
-	}
-	if s.Compression < 1 || s.Compression > MaxCompression || slices.ContainsFunc(centroids, invalid) {
+	if s.Compression < 1 || s.Compression > MaxCompression {
 		return TDigest{}, ErrInvalid
 	}
+	var sum float64
+	for _, c := range centroids {
+		if valid := c.Weight >= 1 && c.Weight <= 2*MaxWeight; !valid { // NaN is not
+			return TDigest{}, ErrInvalid
+		}
+		sum += c.Weight
+	}
 	const rounding = 1e-6
-	if !(math.Abs(sum-s.Weight) <= sum*rounding) {
+	if agrees := math.Abs(sum-s.Weight) <= sum*rounding; !agrees {
 		s.Weight = sum
 	}
+
 	s.Merged = int64(len(centroids))
 	t := TDigest{create(h, TypeTDigest, s)}
-	copy(resize[Centroid](t.Sketch, &t.header().main, len(centroids)), centroids)
+	list := resize[Centroid](t.Sketch, &t.header().main, len(centroids))
+	copy(list, centroids)
 	return t, nil
 }
 
 // State is a read-only view of the state.
 func (t TDigest) State() *TDigestState { return stateOf[TDigestState](t.Sketch) }
 
-// Capacity bounds the length of the main list.
+// Capacity bounds the length of the main list. The formula is that of RedisBloom.
 func (s *TDigestState) Capacity() int64 { return 6*s.Compression + 10 }
 
 // Reset removes all values.
@@ -91,9 +100,13 @@ func (t TDigest) Add(c Centroid) {
 		t.compress()
 	}
 	push(t.Sketch, &h.main, c)
-	s.Min, s.Max, s.Weight = min(s.Min, c.Mean), max(s.Max, c.Mean), s.Weight+c.Weight
-	s.Unmerged, s.UnmergedWeight = s.Unmerged+1, s.UnmergedWeight+c.Weight
-	s.sorted, h.extra.len = false, 0
+	s.sorted = false
+	h.extra.len = 0 // the summary is out of date
+
+	s.Min, s.Max = min(s.Min, c.Mean), max(s.Max, c.Mean)
+	s.Weight += c.Weight
+	s.Unmerged++
+	s.UnmergedWeight += c.Weight
 }
 
 const centroidSize = int(unsafe.Sizeof(Centroid{}))
@@ -122,16 +135,18 @@ func (t TDigest) SummaryLen() int { return min(t.header().main.len, int(t.State(
 // CheckMerge charges for merging sources into a new digest, and fails if the quota is too small.
 func CheckMerge(compression int64, sources []TDigest, quota *Quota) error {
 	const stepsPerCentroid = 4
-	merged, centroids := TDigestState{Compression: compression}, int64(0)
+	var centroids int64
 	for _, t := range sources {
 		if !quota.Budget.Take(t.SummaryBytes()) {
 			return quota.Budget.Err()
 		}
-		// Each source has the result so far compressed, which leaves fewer centroids than its compression.
+		// The result is compressed before each source, which leaves fewer centroids than its compression.
 		visited := min(centroids, compression) + int64(t.SummaryLen())
 		quota.Budget.Work(budget.Product(visited, stepsPerCentroid))
 		centroids += int64(t.header().main.len)
 	}
+
+	merged := TDigestState{Compression: compression}
 	_, err := quota.take(uint64(min(centroids, merged.Capacity())), uint64(centroidSize))
 	return err
 }
@@ -159,11 +174,14 @@ func (t TDigest) Centroids() []Centroid {
 	return all
 }
 
-// sortStably sorts by means. A stable sort is slow for long lists. But most of a list are the
-// values at its end, and of those, equal ones cannot be told apart.
+// sortStably sorts by means. A stable sort is slow for long lists, unless they are nearly sorted. Most of a list is
+// new values at its end. Equal ones among them cannot be told apart, so a fast sort can put them in order first.
 func sortStably(all []Centroid) {
 	byMean := func(a, b Centroid) int { return cmp.Compare(a.Mean, b.Mean) }
-	plain := func(c Centroid) bool { return c.Weight == 1 && (c.Mean != 0 || !math.Signbit(c.Mean)) }
+	plain := func(c Centroid) bool {
+		negativeZero := c.Mean == 0 && math.Signbit(c.Mean) // it equals 0, but prints differently
+		return c.Weight == 1 && !negativeZero
+	}
 	start := len(all)
 	for start > 0 && plain(all[start-1]) {
 		start--
@@ -174,18 +192,24 @@ func sortStably(all []Centroid) {
 	}
 }
 
+// compress joins the centroids of the main list in place.
 func (t TDigest) compress() {
-	all, n := t.Centroids(), 0
-	t.State().cluster(all, func(c Centroid) { all[n], n = c, n+1 })
-	t.header().main.len = n
+	all := t.Centroids()
+	joined := all[:0]
+	t.State().cluster(all, func(c Centroid) { joined = append(joined, c) })
+	t.header().main.len = len(joined)
 	t.State().Compressions++
 }
 
-// cluster joins neighbours as far as the scale function k₂ allows, and emits the results in order.
+// cluster joins neighbors as far as the paper's scale function k₂ allows, and emits the results in order. At the
+// quantile q, the weight of a centroid may be at most proportional to q(1-q).
 func (s *TDigestState) cluster(sorted []Centroid, emit func(Centroid)) {
 	scale := float64(s.Compression) / (2 * math.Pi * s.Weight * num.Log(s.Weight))
-	open, before := sorted[0], 0.0
-	s.Merged, s.Unmerged, s.UnmergedWeight = 1, 0, 0
+	s.Merged = 1
+	s.Unmerged, s.UnmergedWeight = 0, 0
+
+	open := sorted[0]
+	var before float64 // the weight of the emitted centroids
 	for _, c := range sorted[1:] {
 		weight := open.Weight + c.Weight
 		from, to := before/s.Weight, (before+weight)/s.Weight
@@ -194,11 +218,14 @@ func (s *TDigestState) cluster(sorted []Centroid, emit func(Centroid)) {
 			continue
 		}
 		emit(open)
-		open, before, s.Merged = c, before+open.Weight, s.Merged+1
+		before += open.Weight
+		open = c
+		s.Merged++
 	}
 	emit(open)
 }
 
+// join returns the centroid of c and its upper neighbor. Rounding cannot take the mean beyond either.
 func (c Centroid) join(next Centroid) Centroid {
 	weight := c.Weight + next.Weight
 	mean := c.Mean + (next.Mean-c.Mean)*next.Weight/weight

@@ -11,16 +11,22 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// TopK finds the most frequent items by HeavyKeeper (Gong and others, 2018). Its one array is
-// a grid of buckets, each a fingerprint and a count of 32 bits. The main list is a min-heap of
-// the leaders, and the extra list has their names.
+// TopK finds the most frequent items by HeavyKeeper (Gong et al., "HeavyKeeper: An Accurate Algorithm for Finding Top-k
+// Elephant Flows", USENIX ATC 2018).
+//
+// An item has one bucket in each row of a grid. A bucket counts for a single item, its owner, which it knows by a
+// fingerprint. Another item that falls into the bucket lowers the count instead, with a probability that shrinks
+// exponentially as the count grows, and takes the bucket over at 0. So rare items are soon forgotten, while frequent
+// ones keep nearly their true counts. The k items with the highest estimates, the leaders, are kept by name.
+//
+// The one array is the grid. The main list is a min-heap of the leaders, and the extra list has their names.
 type TopK struct{ Sketch }
 
 // TopKState is the configuration of a list and the state of its random numbers.
 type TopKState struct {
 	K uint64
 	Grid
-	Decay float64 // an item lowers another's count n with the chance Decay to the n; in (0, 1]
+	Decay float64 // a count of n is lowered with the probability Decay to the n; in (0, 1]
 	Clock uint32  // counts the additions, and seeds their random numbers
 
 	namesEnd int // the bytes of the extra list from here on are free
@@ -28,29 +34,52 @@ type TopKState struct {
 
 // Leader is a place in the heap.
 type Leader struct {
-	Print, Count uint32
-	at, len      int // of the name
+	Fingerprint, Count uint32
+	at, len            int // of its name in the extra list
 }
 
-func (l Leader) vacant() bool { return l.Print == 0 && l.Count == 0 && l.len == 0 }
+func (l Leader) vacant() bool { return l.Fingerprint == 0 && l.Count == 0 && l.len == 0 }
 
-const (
-	bucketSize = 8
-	printSeed  = 1919
-)
+// bucket is a view of a cell of the grid: the owner's fingerprint and its count, both little-endian.
+type bucket []byte
+
+const bucketSize = 8 // bytes
+
+func (b bucket) owner() uint32 { return le.Uint32(b) }
+
+func (b bucket) count() uint32 { return le.Uint32(b[4:]) }
+
+func (b bucket) setOwner(fingerprint uint32) { le.PutUint32(b, fingerprint) }
+
+func (b bucket) setCount(n uint32) { le.PutUint32(b[4:], n) }
+
+// bucketOf returns item's bucket in a row, and its offset in the array.
+func (t TopK) bucketOf(item []byte, row uint64) (b bucket, offset int) {
+	offset = bucketSize * t.State().cell(item, row)
+	return t.Array(0)[offset:], offset
+}
+
+func fingerprintOf(item []byte) uint32 {
+	const seed = 1919 // RedisBloom's
+	return murmur.Sum32(item, seed)
+}
+
+// saturatingAdd stops at MaxCount.
+func saturatingAdd(count, n uint32) uint32 { return count + min(n, MaxCount-count) }
 
 // NewTopK returns an empty list. The state may be hostile.
 func NewTopK(h *offheap.Heap, s TopKState, quota *Quota) (TopK, error) {
-	if s.K < 1 || !IsRate(s.Decay) && s.Decay != 1 {
+	if validDecay := s.Decay > 0 && s.Decay <= 1; s.K < 1 || !validDecay {
 		return TopK{}, ErrInvalid
 	}
 	size, err := s.take(bucketSize, quota)
-	if err == nil {
-		_, err = quota.take(s.K, uint64(unsafe.Sizeof(Leader{})))
-	}
 	if err != nil {
 		return TopK{}, err
 	}
+	if _, err := quota.take(s.K, uint64(unsafe.Sizeof(Leader{}))); err != nil {
+		return TopK{}, err
+	}
+
 	t := TopK{create(h, TypeTopK, s)}
 	t.addArray(size)
 	resize[Leader](t.Sketch, &t.header().main, int(s.K))
@@ -66,10 +95,10 @@ func (t TopK) Leaders() []Leader { return view[Leader](t.Sketch, t.header().main
 // Name is a view of a leader's item, valid until the next change.
 func (t TopK) Name(l Leader) []byte { return view[byte](t.Sketch, t.header().extra)[l.at:][:l.len] }
 
-// Seat puts an item into place i of the heap, without restoring its order.
-func (t TopK) Seat(i int, item []byte, print, count uint32) {
+// SetLeader puts an item into place i of the heap, without restoring its order.
+func (t TopK) SetLeader(i int, item []byte, fingerprint, count uint32) {
 	s, l := t.State(), &t.Leaders()[i]
-	*l = (Leader{Print: print, Count: count})
+	*l = Leader{Fingerprint: fingerprint, Count: count}
 	if s.namesEnd+len(item) > t.header().extra.len {
 		t.repack(len(item))
 	}
@@ -84,18 +113,21 @@ func (t TopK) repack(n int) {
 		n += l.len
 	}
 	var fresh block
-	names, end := resize[byte](t.Sketch, &fresh, n+n/2+len(leaders)), 0
+	names := resize[byte](t.Sketch, &fresh, n+n/2+len(leaders))
+	end := 0
 	for i, l := range leaders {
 		leaders[i].at = end
 		end += copy(names[end:], t.Name(l))
 	}
 	t.release(&t.header().extra)
-	t.header().extra, t.State().namesEnd = fresh, end
+	t.header().extra = fresh
+	t.State().namesEnd = end
 }
 
-func (t TopK) find(item []byte, print uint32) int {
+// find returns the place of item in the heap, or -1.
+func (t TopK) find(item []byte, fingerprint uint32) int {
 	for i, l := range slices.Backward(t.Leaders()) {
-		if l.Print == print && bytes.Equal(t.Name(l), item) {
+		if l.Fingerprint == fingerprint && bytes.Equal(t.Name(l), item) {
 			return i
 		}
 	}
@@ -103,17 +135,17 @@ func (t TopK) find(item []byte, print uint32) int {
 }
 
 // Has reports whether item is a leader.
-func (t TopK) Has(item []byte) bool { return t.find(item, murmur.Sum32(item, printSeed)) >= 0 }
+func (t TopK) Has(item []byte) bool { return t.find(item, fingerprintOf(item)) >= 0 }
 
 // Count estimates how often item was added, usually from below.
 func (t TopK) Count(item []byte) (count uint32) {
-	s, print := t.State(), murmur.Sum32(item, printSeed)
-	for row := range s.Depth {
-		if bucket := t.Array(0)[bucketSize*s.cell(item, row):]; le.Uint32(bucket) == print {
-			count = max(count, le.Uint32(bucket[4:]))
+	fingerprint := fingerprintOf(item)
+	for row := range t.State().Depth {
+		if b, _ := t.bucketOf(item, row); b.owner() == fingerprint {
+			count = max(count, b.count())
 		}
 	}
-	if count < t.Leaders()[0].Count && t.find(item, print) >= 0 {
+	if count < t.Leaders()[0].Count && t.find(item, fingerprint) >= 0 {
 		return 0 // as RedisBloom answers for a leader whose buckets have decayed
 	}
 	return count
@@ -128,110 +160,129 @@ func (t TopK) Ranking() []Leader {
 
 // Add counts item n times. If that expels a leader, it calls expel with a view of its name.
 func (t TopK) Add(item []byte, n uint32, expel func(name []byte)) (expelled bool) {
-	s, print, best := t.State(), murmur.Sum32(item, printSeed), uint32(0)
+	s := t.State()
 	s.Clock++
-	chance := splitMix(s.Clock)<<32 | splitMix(print)
+	fingerprint := fingerprintOf(item)
+	random := splitMix(s.Clock)<<32 | splitMix(fingerprint)
+	var estimate uint32
 	for row := range s.Depth {
-		at := bucketSize * s.cell(item, row)
-		t.changing(0, at, bucketSize)
-		best = max(best, s.contest(t.Array(0)[at:], print, n, &chance))
+		b, offset := t.bucketOf(item, row)
+		t.beforeChange(0, offset, bucketSize)
+		estimate = max(estimate, b.add(fingerprint, n, s.Decay, &random))
 	}
+
 	leaders := t.Leaders()
-	if best < leaders[0].Count {
+	if estimate < leaders[0].Count {
 		return false
 	}
-	i := t.find(item, print)
-	if i < 0 {
-		i, expelled = 0, !leaders[0].vacant()
+	i := t.find(item, fingerprint)
+	if i < 0 { // it takes the place of the weakest leader
+		i = 0
+		expelled = !leaders[0].vacant()
 		if expelled {
 			expel(t.Name(leaders[0]))
 		}
-		t.Seat(0, item, print, best)
+		t.SetLeader(0, item, fingerprint, estimate)
 	}
-	leaders[i].Count = best
-	sink(leaders, i)
+	leaders[i].Count = estimate
+	siftDown(leaders, i)
 	return expelled
 }
 
-// FindSteps is the work of searching the leaders for an item.
-func (t TopK) FindSteps() int { return len(t.Leaders()) / 8 }
+// negligible is a probability that no draw can meet.
+const negligible = 0x1p-53
 
-// AddSteps is about the work of Add beyond Grid.Steps. Unless that is little, it takes as long as Count.
-func (t TopK) AddSteps(item []byte, n uint32) int {
-	const drawsPerStep = 4
-	s := t.State()
-	const cheap = 128 // steps
-	if most := budget.Product(s.Depth, uint64(n)) + t.FindSteps(); most <= cheap {
-		return most
+// add counts n occurrences of an item. If another item owns b, they first have to decay its count to 0. add returns the
+// item's count in b, which is 0 if the owner holds out.
+func (b bucket) add(fingerprint, n uint32, decay float64, random *splitMix) uint32 {
+	count := b.count()
+	if count > 0 && b.owner() != fingerprint {
+		for odds := power(decay, count); n > 0 && odds > negligible; n-- {
+			if random.float() < odds {
+				count--
+				if count == 0 {
+					break // this occurrence counts for the new owner
+				}
+				odds = power(decay, count)
+			}
+		}
+		if count > 0 {
+			b.setCount(count)
+			return 0
+		}
 	}
-	print := murmur.Sum32(item, printSeed)
-	draws, best := 0.0, n
+	count = saturatingAdd(count, n)
+	b.setOwner(fingerprint)
+	b.setCount(count)
+	return count
+}
+
+// FindSteps is the work of searching the leaders for an item.
+func (t TopK) FindSteps() int {
+	const leadersPerStep = 8
+	return len(t.Leaders()) / leadersPerStep
+}
+
+// AddSteps is about the work of Add beyond Grid.Steps. If the worst case is cheap, it returns that. Otherwise it looks
+// at the buckets, which takes as long as Count.
+func (t TopK) AddSteps(item []byte, n uint32) int {
+	const (
+		cheap        = 128 // steps
+		drawsPerStep = 4
+	)
+	s := t.State()
+	if worst := budget.Product(s.Depth, uint64(n)) + t.FindSteps(); worst <= cheap {
+		return worst
+	}
+
+	fingerprint := fingerprintOf(item)
+	estimate := n
+	var draws float64
 	for row := range s.Depth {
-		bucket := t.Array(0)[bucketSize*s.cell(item, row):]
-		count := le.Uint32(bucket[4:])
-		if count == 0 || le.Uint32(bucket) == print {
-			best = max(best, count+min(n, MaxCount-count))
+		b, _ := t.bucketOf(item, row)
+		count := b.count()
+		if count == 0 || b.owner() == fingerprint {
+			estimate = max(estimate, saturatingAdd(count, n))
 		} else if odds := power(s.Decay, count); odds > negligible {
-			// Each draw that succeeds computes new odds.
-			draws += min(float64(n), float64(count)/odds) + 2*drawsPerStep*min(float64(n)*odds, float64(count))
+			tries := min(float64(n), float64(count)/odds)
+			successes := min(float64(n)*odds, float64(count)) // each computes new odds, in two steps
+			draws += tries + 2*drawsPerStep*successes
 		}
 	}
 	steps := int(draws / drawsPerStep)
-	if best >= t.Leaders()[0].Count {
+	if estimate >= t.Leaders()[0].Count {
 		steps += t.FindSteps()
 	}
 	return steps
 }
 
-// negligible is a chance that no draw can meet.
-const negligible = 0x1p-53
-
-// contest lets n occurrences of an item wear down the owner of a bucket. It returns the item's
-// count there, which is 0 if the owner holds out.
-func (s *TopKState) contest(bucket []byte, print, n uint32, chance *splitMix) uint32 {
-	count := le.Uint32(bucket[4:])
-	if count > 0 && le.Uint32(bucket) != print {
-		for odds := power(s.Decay, count); n > 0 && odds > negligible; n-- {
-			if chance.float() < odds {
-				count--
-				if count == 0 {
-					break
-				}
-				odds = power(s.Decay, count)
-			}
-		}
-		if count > 0 {
-			le.PutUint32(bucket[4:], count)
-			return 0
-		}
-	}
-	count += min(n, MaxCount-count)
-	le.PutUint32(bucket, print)
-	le.PutUint32(bucket[4:], count)
-	return count
-}
-
-// sink moves a leader down the heap. Its first step passes an equal count too, so that the
-// older of two equal leaders is expelled first.
-func sink(heap []Leader, start int) {
-	for i, child := start, 2*start+1; child < len(heap); i, child = child, 2*child+1 {
+// siftDown moves a leader down the heap. Its first step passes an equal count too, so that the older of two equal
+// leaders is expelled first.
+func siftDown(heap []Leader, start int) {
+	for i := start; 2*i+1 < len(heap); {
+		child := 2*i + 1
 		if child+1 < len(heap) && heap[child+1].Count < heap[child].Count {
 			child++
 		}
-		if heap[child].Count > heap[i].Count || heap[child].Count == heap[i].Count && i != start {
+		passes := heap[child].Count < heap[i].Count || heap[child].Count == heap[i].Count && i == start
+		if !passes {
 			return
 		}
 		heap[i], heap[child] = heap[child], heap[i]
+		i = child
 	}
 }
 
-// splitMix is the generator SplitMix64. Replicas and AOFs rely on its exact sequence.
+// splitMix is the generator SplitMix64 (after Steele, Lea and Flood, "Fast Splittable Pseudorandom Number Generators",
+// OOPSLA 2014). Replicas and AOFs rely on its exact sequence.
 type splitMix uint64
 
 // float returns a number in [0, 1).
 func (s *splitMix) float() float64 {
 	*s += 0x9e3779b97f4a7c15
-	z := (*s ^ *s>>30) * 0xbf58476d1ce4e5b9
+	z := *s
+	z = (z ^ z>>30) * 0xbf58476d1ce4e5b9
 	z = (z ^ z>>27) * 0x94d049bb133111eb
-	return float64((z^z>>31)>>11) * 0x1p-53
+	z ^= z >> 31
+	return float64(z>>11) * 0x1p-53
 }

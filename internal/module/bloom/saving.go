@@ -1,0 +1,100 @@
+package bloom
+
+import (
+	"sigrun/internal/base/num"
+	"sigrun/internal/module/bloom/sketch"
+	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/rdb"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/offheap"
+)
+
+// saving saves a large sketch in parts, while writes go on. It takes the arrays chunk by chunk from a snapshot, and
+// puts the pieces of the outline around them. It does not compress: that would take two passes, and a filter in use is
+// nearly random.
+type saving struct {
+	snapshot *sketch.Snapshot
+	outline  [][]byte // what is left of it
+	chunk    []byte   // the bytes that were taken last
+	taken    int      // all bytes taken so far
+	last     bool     // chunk ends an array
+
+	loader  string // the command that loads chunks, if the type has one
+	header  []byte // its first chunk
+	payload []byte // of the RESTORE that the other types need, so far
+}
+
+func freeze(o value.Object) value.Saving {
+	s := Of(o)
+	if s.ArrayBytes() < value.FreezeFrom {
+		return nil
+	}
+	v := &saving{snapshot: s.Freeze(), outline: outline(s)}
+	switch s.Type() {
+	case sketch.TypeBloom:
+		v.loader = "BF.LOADCHUNK"
+		v.header = BloomHeader(sketch.Bloom{Sketch: s})
+	case sketch.TypeCuckoo:
+		v.loader = "CF.LOADCHUNK"
+		v.header = CuckooHeader(sketch.Cuckoo{Sketch: s})
+	default:
+		v.payload = []byte{rdb.TypeModule2}
+	}
+	return v
+}
+
+// State implements value.Saving.
+func (s *saving) State() any { return s.snapshot }
+
+// Gone implements value.Saving.
+func (s *saving) Gone() bool { return false }
+
+// Skip implements value.Saving.
+func (s *saving) Skip(h *offheap.Heap, _ int) bool {
+	const bytesPerCall = 256 << 10
+	return s.TakeRDB(h, bytesPerCall)
+}
+
+// TakeRDB implements value.Saving.
+func (s *saving) TakeRDB(h *offheap.Heap, n int) bool {
+	s.chunk, s.last = s.snapshot.Next(s.chunk[:0], h, n)
+	s.taken += len(s.chunk)
+	return s.snapshot.Done()
+}
+
+// TakeCommands implements value.Saving.
+func (s *saving) TakeCommands(_ []byte, h *offheap.Heap, n int) bool { return s.TakeRDB(h, n) }
+
+// first reports whether chunk is the first one.
+func (s *saving) first() bool { return s.taken == len(s.chunk) }
+
+// AppendRDB implements value.Saving.
+func (s *saving) AppendRDB(dst []byte, _ *rdb.Packer) []byte {
+	if s.first() {
+		dst = append(dst, s.outline[0]...)
+	}
+	dst = append(dst, s.chunk...)
+	if s.last {
+		s.outline = s.outline[1:]
+		dst = append(dst, s.outline[0]...)
+	}
+	return dst
+}
+
+// AppendCommands implements value.Saving.
+func (s *saving) AppendCommands(dst, key []byte) []byte {
+	if s.loader == "" {
+		s.payload = s.AppendRDB(s.payload, nil)
+		if !s.snapshot.Done() {
+			return dst
+		}
+		return value.AppendRestore(dst, key, s.payload)
+	}
+
+	// The cursors are those of SCANDUMP.
+	if s.first() {
+		dst = resp.AppendCommand(dst, []byte(s.loader), key, []byte("1"), s.header)
+	}
+	cursor := num.AppendInt(nil, int64(1+s.taken))
+	return resp.AppendCommand(dst, []byte(s.loader), key, cursor, s.chunk)
+}
