@@ -2,6 +2,7 @@ package tagindex
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"sigrun/internal/base/rng"
@@ -30,5 +31,20 @@ func TestAgainstModel(t *testing.T) {
 	}
 	if x.Size() != 0 {
 		t.Errorf("%d bytes without keys", x.Size())
+	}
+}
+
+func TestCandidatesFollowTheRarestClause(t *testing.T) {
+	const common, rare = 1, 2
+	x := New()
+	x.Set([]byte("a"), []uint64{common})
+	x.Set([]byte("b"), []uint64{common, rare})
+	for want, clauses := range map[string][][]uint64{"b": {{common}, {rare}}, "ab": nil, "": {{common}, {}}} {
+		var got []string
+		x.Candidates(clauses, func(key string) { got = append(got, key) })
+		slices.Sort(got)
+		if strings.Join(got, "") != want {
+			t.Errorf("%v: got %q, want %q", clauses, got, want)
+		}
 	}
 }

@@ -40,7 +40,8 @@ func valkeyDump() []byte {
 }
 
 func newBloom(h *offheap.Heap, valkey bool) sketch.Bloom {
-	c := sketch.BloomConfig{Options: sketch.ExactSize, Valkey: valkey, Expansion: 2, Tightening: 0.5, Seed: [32]byte([]byte(seed))}
+	c := sketch.BloomConfig{Options: sketch.ExactSize, Valkey: valkey, Expansion: 2, Tightening: 0.5}
+	copy(c.Seed[:], seed)
 	b := sketch.NewBloom(h, c)
 	must(0, b.AddLayer(must(c.First(10, 0.01)), &sketch.Quota{Bytes: sketch.MaxQuota}))
 	for i := range 20 {

@@ -44,7 +44,8 @@ func reencode(h *offheap.Heap, encoded []byte) ([]byte, error) {
 func TestDamage(t *testing.T) {
 	h := heaptest.New(t)
 	for kind := series.Min; kind <= series.CountAll; kind++ {
-		s := series.New(h, series.Options{Retention: 900, Uncompressed: kind%4 == 0}, series.Labels{}.With([]byte("a"), []byte("b")))
+		options := series.Options{Retention: 900, Uncompressed: kind%4 == 0}
+		s := series.New(h, options, series.Labels{}.With([]byte("a"), []byte("b")))
 		s.SetSource([]byte("source"))
 		s.SetLinks([]series.Link{{Rule: series.NewRule(kind, series.Buckets{Duration: 50}), Key: []byte("d")}})
 		for i := range int64(10) {

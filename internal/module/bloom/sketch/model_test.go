@@ -66,7 +66,11 @@ func newBloom(t *testing.T, h *offheap.Heap, c BloomConfig, capacity uint64) Blo
 	return b
 }
 
-var bloomConfigs = []BloomConfig{{Options: ExactSize | Hash64, Expansion: 2}, {Expansion: 3}, {Valkey: true, Tightening: 0.5, Expansion: 2, Seed: [32]byte{1}}}
+var bloomConfigs = []BloomConfig{
+	{Options: ExactSize | Hash64, Expansion: 2},
+	{Expansion: 3},
+	{Valkey: true, Tightening: 0.5, Expansion: 2, Seed: [32]byte{1}},
+}
 
 func FuzzBloom(f *testing.F) {
 	fuzzModel(f, func(t *testing.T, h *offheap.Heap, shape uint64) (Sketch, func(byte, []byte)) {
@@ -87,7 +91,8 @@ func TestBloomErrorRateIsAsExpected(t *testing.T) {
 	for _, c := range bloomConfigs {
 		b, wrong := newBloom(t, heaptest.New(t), c, 5000), 0.0
 		for i := range 2 * n {
-			if item := []byte(strconv.Itoa(i)); i < n {
+			item := []byte(strconv.Itoa(i))
+			if i < n {
 				_, err := b.Add(item, &Quota{Bytes: MaxQuota})
 				testkit.NoError(t, err)
 			} else if b.Has(item, nil) {
@@ -126,7 +131,9 @@ func FuzzCuckoo(f *testing.F) {
 				t.Fatal("a failed Add has changed the filter")
 			}
 			all := joined(c.Sketch)
-			if c.Count(item) < counts[id] || bytes.Count(all, []byte{id}) != counts[id] || len(all)-bytes.Count(all, []byte{0}) != int(c.State().Items) {
+			stored := bytes.Count(all, []byte{id})
+			used := len(all) - bytes.Count(all, []byte{freeSlot})
+			if c.Count(item) < counts[id] || stored != counts[id] || used != int(c.State().Items) {
 				t.Fatalf("%s: count %d, want %d; %+v", item, c.Count(item), counts[id], c.State())
 			}
 		}
@@ -159,7 +166,8 @@ func FuzzCountMin(f *testing.F) {
 
 func FuzzTopK(f *testing.F) {
 	fuzzModel(f, func(t *testing.T, h *offheap.Heap, shape uint64) (Sketch, func(byte, []byte)) {
-		top, err := NewTopK(h, TopKState{K: 1 + shape%9, Grid: Grid{1 + shape*shape%999, 3}, Decay: 0.9}, &Quota{Bytes: MaxQuota})
+		state := TopKState{K: 1 + shape%9, Grid: Grid{1 + shape*shape%999, 3}, Decay: 0.9}
+		top, err := NewTopK(h, state, &Quota{Bytes: MaxQuota})
 		testkit.NoError(t, err)
 		counts, leaders := map[string]uint32{}, map[string]bool{}
 		return top.Sketch, func(op byte, item []byte) {
@@ -169,7 +177,9 @@ func FuzzTopK(f *testing.F) {
 				leaders[string(item)] = true
 			}
 			for _, l := range top.Ranking() {
-				if name := string(top.Name(l)); !leaders[name] || max(l.Count, top.Count(top.Name(l))) > counts[name] || len(leaders) > len(top.Leaders()) {
+				name := string(top.Name(l))
+				tooHigh := max(l.Count, top.Count(top.Name(l))) > counts[name]
+				if !leaders[name] || tooHigh || len(leaders) > len(top.Leaders()) {
 					t.Fatalf("%s has the count %d of %d; leaders %v", name, l.Count, counts[name], leaders)
 				}
 			}
@@ -225,7 +235,9 @@ func FuzzTDigest(f *testing.F) {
 		exact := func(q float64) float64 { return values[max(0, min(int(q*float64(len(values))), int(n)))] }
 		for q := 0.0; q <= 1; q += 1.0 / 64 {
 			x := quiet.Summary().Quantile(q)
-			if share := quiet.Summary().CDF(x); !(x >= exact(q-tolerance) && x <= exact(q+tolerance) && math.Abs(share-q) <= 2*tolerance) {
+			share := quiet.Summary().CDF(x)
+			accurate := x >= exact(q-tolerance) && x <= exact(q+tolerance) && math.Abs(share-q) <= 2*tolerance
+			if !accurate {
 				t.Fatalf("quantile %v is %v with the CDF %v, want about %v", q, x, share, exact(q))
 			}
 		}

@@ -35,7 +35,9 @@ func same(a, b Sample) bool {
 
 func TestSizes(t *testing.T) {
 	for _, shape := range shapes {
-		r, samples, v := rng.New(1), make([]Sample, 512), 0.0
+		r := rng.New(1)
+		samples := make([]Sample, 512)
+		var v float64
 		for i := range samples {
 			v = shape.next(r, v)
 			samples[i] = Sample{1_700_000_000_000 + 1000*int64(i), v}
@@ -52,7 +54,10 @@ func FuzzRoundTrip(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, seed uint64) {
 		r := rng.New(seed)
-		want, s, shape, jitter := make([]Sample, 1+r.Uint64n(MaxSamples>>r.Uint64n(9))), Sample{}, shapes[0], r.Uint64n(53)
+		want := make([]Sample, 1+r.Uint64n(MaxSamples>>r.Uint64n(9)))
+		jitter := r.Uint64n(53) // bits of an occasional gap
+		shape := shapes[0]
+		var s Sample
 		for i := range want {
 			if i == 0 || r.Uint64n(300) == 0 {
 				shape = shapes[r.Uint64n(uint64(len(shapes)))]
@@ -66,8 +71,14 @@ func FuzzRoundTrip(f *testing.F) {
 		if !slices.EqualFunc(got, want, same) {
 			t.Fatalf("got %v, want %v", got, want)
 		}
-		g, got := EncodeGorilla(nil, want), got[:0]
-		if !g.Decode(func(s Sample) bool { got = append(got, s); return true }) || !slices.EqualFunc(got, want, same) {
+
+		g := EncodeGorilla(nil, want)
+		got = got[:0]
+		ok := g.Decode(func(s Sample) bool {
+			got = append(got, s)
+			return true
+		})
+		if !ok || !slices.EqualFunc(got, want, same) {
 			t.Fatalf("Gorilla: got %v, want %v", got, want)
 		}
 		g.Count++

@@ -8,6 +8,7 @@ import (
 
 	"sigrun/internal/base/rng"
 	"sigrun/internal/sys/budget"
+	"sigrun/internal/sys/offheap"
 	"sigrun/internal/testkit/heaptest"
 )
 
@@ -78,7 +79,7 @@ func (m *modeled) step(r *rng.Source, scale float64) {
 func expect(t *testing.T, v View, want []Sample) {
 	t.Helper()
 	q := Query{To: math.MaxInt64, Count: math.MaxInt, Reverse: true}
-	back := q.Run(nil, v, nil, 0)
+	back := q.Run(nil, v, nil, None)
 	slices.Reverse(back)
 	if v.Len() != len(want) || !slices.Equal(back, want) || !slices.Equal(v.Append(nil, 0, math.MaxInt), want) {
 		t.Fatalf("%d samples (%d counted) differ from the model's %d", len(back), v.Len(), len(want))
@@ -128,9 +129,50 @@ func TestRetentionFreesMemory(t *testing.T) {
 func TestEmptyBucketsAreLimited(t *testing.T) {
 	v := View{tail: []Sample{{Time: 0}, {Time: 1000}}}
 	for count, fits := range map[int]bool{50: true, 500: false} {
-		q := Query{To: math.MaxInt64, Count: count, Buckets: Buckets{Duration: 1}, Empty: true, Budget: budget.Steps(100 * stepsPerRow)}
+		q := Query{To: math.MaxInt64, Count: count, Buckets: Buckets{Duration: 1}, Empty: true}
+		q.Budget = budget.Steps(100 * stepsPerRow)
 		if rows := q.Run(nil, v, nil, Sum); q.Budget.Spent() == fits || len(rows) == count != fits {
 			t.Errorf("COUNT %d: %d rows, %v", count, len(rows), q.Budget.Err())
 		}
+	}
+}
+
+func TestDefragKeepsTheSamples(t *testing.T) {
+	h := heaptest.New(t)
+	all := make([]Series, 200)
+	for i := range all {
+		all[i] = New(h, Options{}, nil)
+	}
+	var want []Sample
+	for time := range int64(300) {
+		x := Sample{Time: time, Value: math.Sqrt(float64(time))}
+		want = append(want, x)
+		for _, s := range all {
+			s.Put(x, Block)
+		}
+	}
+	// This leaves the blocks of the survivors spread over memory that is mostly free.
+	var survivors []Series
+	for i, s := range all {
+		if i%10 == 0 {
+			survivors = append(survivors, s)
+		} else {
+			s.FreeSome(math.MaxInt)
+		}
+	}
+
+	m := offheap.Mover{Heap: h}
+	for _, s := range survivors {
+		for next, done := 0, false; !done; {
+			m.Budget = 2
+			next, done = s.Defrag(&m, next)
+		}
+	}
+	if m.Moved == 0 {
+		t.Error("no block has moved")
+	}
+	for _, s := range survivors {
+		expect(t, s.View(), want)
+		s.FreeSome(math.MaxInt)
 	}
 }

@@ -5,13 +5,12 @@ import (
 	"strconv"
 	"testing"
 
-	"sigrun/internal/testkit/moduletest"
-
 	"sigrun/internal/testkit"
+	"sigrun/internal/testkit/moduletest"
 )
 
-// TestSeriesBackfill fills half an hour of a day that has a sample per second, in two series at once.
-func TestSeriesBackfill(t *testing.T) {
+// TestBackfill fills half an hour of a day that has a sample per second, in two series at once.
+func TestBackfill(t *testing.T) {
 	c := testkit.StartSigrun(t).Dial(t)
 	for _, key := range []string{"a", "b"} {
 		moduletest.Converse(t, c, fmt.Sprintf(`TS.CREATE %[1]s; TS.CREATE %[1]s:day
@@ -36,9 +35,9 @@ func TestSeriesBackfill(t *testing.T) {
 	moduletest.Converse(t, c, "TS.GET a:day => *[:0 +86400]; TS.GET b:day LATEST => *[:0 +86400]")
 }
 
-// TestSeriesBackfillEqualsSingleSamples: TS.MADD has the replies and leaves the data of one TS.ADD for
+// TestBackfillEqualsSingleSamples: TS.MADD has the replies and leaves the data of one TS.ADD for
 // each sample, also on a replica with another default policy.
-func TestSeriesBackfillEqualsSingleSamples(t *testing.T) {
+func TestBackfillEqualsSingleSamples(t *testing.T) {
 	primary := testkit.StartSigrun(t, "--repl-diskless-sync-delay", "0", "--ts-duplicate-policy", "sum")
 	replica := testkit.StartSigrun(t, "--replicaof", "127.0.0.1", strconv.Itoa(primary.Port)).Dial(t)
 	batched, single := primary.Dial(t), testkit.StartSigrun(t, "--ts-duplicate-policy", "sum").Dial(t)
@@ -48,10 +47,10 @@ func TestSeriesBackfillEqualsSingleSamples(t *testing.T) {
 		return text + testkit.Show(c.MustDo("TS.MRANGE", "-", "+", "LATEST", "FILTER", "all=1"))
 	}
 	r := moduletest.NewRand(1)
-	for round := range 100 {
-		prepare := randomRules(r)
-		moduletest.Converse(t, batched, prepare)
-		moduletest.Converse(t, single, prepare)
+	for round := range testkit.Cases(40, 100) {
+		setUp := randomRules(r)
+		moduletest.Converse(t, batched, setUp)
+		moduletest.Converse(t, single, setUp)
 		samples := randomBackfill(r)
 		for i, got := range batched.MustDo(append([]string{"TS.MADD"}, samples...)...).Elems {
 			want := single.Do(append([]string{"TS.ADD"}, samples[3*i:3*i+3]...)...)
@@ -61,7 +60,7 @@ func TestSeriesBackfillEqualsSingleSamples(t *testing.T) {
 		}
 		want := state(single)
 		if got := state(batched); got != want {
-			t.Fatalf("%s; TS.MADD %s:\ngot  %s\nwant %s", prepare, samples, got, want)
+			t.Fatalf("%s; TS.MADD %s:\ngot  %s\nwant %s", setUp, samples, got, want)
 		}
 		batched.MustDo("WAIT", "1", "0")
 		if got := state(replica); got != want {
@@ -74,7 +73,8 @@ func TestSeriesBackfillEqualsSingleSamples(t *testing.T) {
 func randomRules(r moduletest.Rand) string {
 	script := "FLUSHALL SYNC"
 	for _, key := range []string{"a", "b", "c", "d", "e"} {
-		options := moduletest.Pick(r, "", "", "RETENTION 250", "DUPLICATE_POLICY block", "DUPLICATE_POLICY last IGNORE 5 5")
+		options := moduletest.Pick(r,
+			"", "", "RETENTION 250", "DUPLICATE_POLICY block", "DUPLICATE_POLICY last IGNORE 5 5")
 		script += fmt.Sprintf("; TS.CREATE %s %s LABELS all 1", key, options)
 	}
 	for _, link := range []string{"a c", "b d", moduletest.Pick(r, "a e", "c e")} {

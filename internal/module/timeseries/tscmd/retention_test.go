@@ -6,13 +6,12 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/testkit/moduletest"
-
 	"sigrun/internal/testkit"
+	"sigrun/internal/testkit/moduletest"
 )
 
-// TestSeriesMistakesCanBeUndone: a time in the wrong unit, or a mistyped retention, only hides samples.
-func TestSeriesMistakesCanBeUndone(t *testing.T) {
+// TestMistakesCanBeUndone: a time in the wrong unit, or a mistyped retention, only hides samples.
+func TestMistakesCanBeUndone(t *testing.T) {
 	const (
 		wrongUnit = "TS.ADD k 1700000002000000 3; TS.ADD k 1700000009000000 4"
 		repair    = "TS.DEL k 1700000002000000 +"
@@ -26,8 +25,8 @@ func TestSeriesMistakesCanBeUndone(t *testing.T) {
 			"TS.ALTER k RETENTION 1; TS.ADD k 1700000003000 3; TS.ALTER k RETENTION 86400000",
 			"TS.ALTER k RETENTION 1; DEBUG RELOAD; TS.ALTER k RETENTION 86400000",
 		} {
-			const prepare = "FLUSHALL; TS.CREATE k RETENTION 86400000; TS.MADD k 1700000000000 1 k 1700000001000 2;"
-			for line := range strings.SplitSeq(prepare+script, ";") {
+			const setUp = "FLUSHALL; TS.CREATE k RETENTION 86400000; TS.MADD k 1700000000000 1 k 1700000001000 2;"
+			for line := range strings.SplitSeq(setUp+script, ";") {
 				p.Do(strings.Fields(line)...)
 				p.Do("TS.RANGE", "k", "-", "+")
 			}
@@ -35,16 +34,16 @@ func TestSeriesMistakesCanBeUndone(t *testing.T) {
 	})
 }
 
-func TestSeriesMistakeIsUndoneInDestinations(t *testing.T) {
+func TestMistakeIsUndoneInDestinations(t *testing.T) {
 	moduletest.Converse(t, testkit.StartSigrun(t).Dial(t), `TS.CREATE k RETENTION 1000; TS.CREATE d RETENTION 1000
 		TS.CREATERULE k d AGGREGATION sum 10; TS.MADD k 1 1 k 11 2 k 21 3 k 500000 7 k 600000 8
 		TS.RANGE d - + => *[*[:500000 +7]]; TS.DEL k 599000 +; TS.DEL k 500000 +; TS.ADD k 22 4
 		TS.RANGE d - + LATEST => *[*[:0 +1] *[:10 +2] *[:20 +7]]`)
 }
 
-// TestSeriesCopiesTrimAlike: a series that was loaded frees its hidden samples with the same
+// TestCopiesTrimAlike: a series that was loaded frees its hidden samples with the same
 // sample as the original. Otherwise a longer retention would show others on a replica.
-func TestSeriesCopiesTrimAlike(t *testing.T) {
+func TestCopiesTrimAlike(t *testing.T) {
 	c := testkit.StartSigrun(t).Dial(t)
 	moduletest.Converse(t, c, "TS.CREATE a RETENTION 100")
 	now := 0

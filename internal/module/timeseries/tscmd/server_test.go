@@ -9,14 +9,13 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/testkit/moduletest"
-
-	"sigrun/internal/base/rng"
 	"sigrun/internal/testkit"
+	"sigrun/internal/testkit/moduletest"
 )
 
-func TestSeriesIndexFollowsKeys(t *testing.T) {
-	moduletest.Converse(t, testkit.StartSigrun(t).Dial(t), `TS.CREATE a LABELS l 1; COPY a b; COPY a c; COPY a d; COPY a e
+func TestIndexFollowsKeys(t *testing.T) {
+	moduletest.Converse(t, testkit.StartSigrun(t).Dial(t), `
+		TS.CREATE a LABELS l 1; COPY a b; COPY a c; COPY a d; COPY a e
 		EXPIRE a 100000; SET b x; MOVE c 1; RENAME b d; PEXPIREAT e 1; TS.QUERYINDEX l=1 => *["a"]
 		SWAPDB 0 1; TS.QUERYINDEX l=1 => *["c"]; DEBUG RELOAD; TS.QUERYINDEX l=1 => *["c"]
 		FLUSHDB ASYNC; TS.QUERYINDEX l=1 => *[]; SELECT 1
@@ -27,21 +26,24 @@ func TestSeriesIndexFollowsKeys(t *testing.T) {
 		TS.GET a => *[]; TS.ADD a 1 1 => -NOPERM; TS.NRANGE 2 a f - + => -NOPERM`)
 }
 
-func TestSeriesWatch(t *testing.T) {
-	moduletest.Converse(t, testkit.StartSigrun(t).Dial(t), `TS.CREATE s; TS.CREATE d; TS.CREATERULE s d AGGREGATION sum 10; TS.ADD s 1 1
+func TestWatch(t *testing.T) {
+	moduletest.Converse(t, testkit.StartSigrun(t).Dial(t), `
+		TS.CREATE s; TS.CREATE d; TS.CREATERULE s d AGGREGATION sum 10; TS.ADD s 1 1
 		WATCH s; TS.ADD s 1 0 ON_DUPLICATE max; TS.DEL s 5 6; TS.ALTER s RETENTION 0; MULTI; EXEC => *[]
 		WATCH d; TS.ADD s 2 1; MULTI; EXEC => *[]
 		WATCH d; TS.ADD s 10 1; MULTI; EXEC => *nil`)
 }
 
-func TestSeriesEvents(t *testing.T) {
+func TestEvents(t *testing.T) {
 	var heard [2][]string
 	for i, start := range []func(testing.TB, ...string) *testkit.Server{testkit.StartModulePeer, testkit.StartSigrun} {
 		s := start(t, "--notify-keyspace-events", "Edgn")
 		listener := s.Dial(t)
 		listener.MustDo("PSUBSCRIBE", "*")
-		moduletest.Converse(t, s.Dial(t), `TS.ADD s 1 1; TS.CREATE d; TS.CREATERULE s d AGGREGATION sum 10; TS.MADD s 2 1 s 3 1; TS.ADD s 10 1
-			TS.INCRBY s 1 TIMESTAMP 11; TS.DECRBY s 1 TIMESTAMP 12; TS.DEL s 2 2; TS.DELETERULE s d; TS.ALTER s RETENTION 9; PUBLISH end 1`)
+		moduletest.Converse(t, s.Dial(t), `
+			TS.ADD s 1 1; TS.CREATE d; TS.CREATERULE s d AGGREGATION sum 10; TS.MADD s 2 1 s 3 1; TS.ADD s 10 1
+			TS.INCRBY s 1 TIMESTAMP 11; TS.DECRBY s 1 TIMESTAMP 12; TS.DEL s 2 2
+			TS.DELETERULE s d; TS.ALTER s RETENTION 9; PUBLISH end 1`)
 		for !slices.Contains(heard[i], "end 1") {
 			message, err := listener.Receive()
 			testkit.NoError(t, err)
@@ -53,7 +55,7 @@ func TestSeriesEvents(t *testing.T) {
 	}
 }
 
-func TestSeriesBlockingRead(t *testing.T) {
+func TestBlockingRead(t *testing.T) {
 	s := testkit.StartSigrun(t)
 	c, reader := s.Dial(t), s.Dial(t)
 	for _, step := range [][3]string{
@@ -72,32 +74,12 @@ func TestSeriesBlockingRead(t *testing.T) {
 	moduletest.Converse(t, c, "MULTI; TS.READ s - BLOCK 0 1; EXEC => *[-\"TSDB: blocking")
 }
 
-// TestSeriesChains: each link of a chain equals a query on the one before.
-func TestSeriesChains(t *testing.T) {
-	c := testkit.StartSigrun(t).Dial(t)
-	for seed := range uint64(10) {
-		m := &seriesMaker{moduletest.Rand{rng.New(seed)}, 1000}
-		kind := m.reducer()
-		moduletest.Converse(t, c, fmt.Sprintf(`FLUSHALL; TS.CREATE a; TS.CREATE b; TS.CREATE c; TS.CREATERULE b c AGGREGATION %s 50
-			TS.CREATERULE a b AGGREGATION %[1]s 10; TS.CREATERULE c a AGGREGATION sum 1 => -ERR`, kind))
-		for range 60 {
-			args := moduletest.Pick(m.Rand, m.write("a"), m.write("a"), seriesLine("TS.DEL a %d %d", m.past(), m.past()+50))
-			got := c.Pipeline(args, seriesLine("TS.RANGE a - + AGGREGATION %s 10", kind), seriesLine("TS.RANGE b - + LATEST"),
-				seriesLine("TS.RANGE b - + AGGREGATION %s 50", kind), seriesLine("TS.RANGE c - + LATEST"))
-			for i := 1; i < len(got); i += 2 {
-				if testkit.Show(got[i]) != testkit.Show(got[i+1]) {
-					t.Fatalf("seed %d, after %s\nquery: %s\nrule:  %s", seed, args, testkit.Show(got[i]), testkit.Show(got[i+1]))
-				}
-			}
-		}
-	}
-}
-
 // addLongSeries makes k, which is saved in parts, with a rule for each aggregator.
 func addLongSeries(t *testing.T, c *testkit.Client) {
 	moduletest.Converse(t, c, "TS.CREATE k LABELS all 1; TS.CREATE empty UNCOMPRESSED LABELS all 1")
 	for _, kind := range strings.Fields("avg sum min max range count first last std.p std.s var.p var.s twa") {
-		moduletest.Converse(t, c, fmt.Sprintf("TS.CREATE to-%s LABELS all 1; TS.CREATERULE k to-%[1]s AGGREGATION %[1]s 700", kind))
+		moduletest.Converse(t, c, fmt.Sprintf(`TS.CREATE to-%s LABELS all 1
+			TS.CREATERULE k to-%[1]s AGGREGATION %[1]s 700`, kind))
 	}
 	args := []string{"TS.MADD"}
 	for i := range 6000 {
@@ -107,10 +89,10 @@ func addLongSeries(t *testing.T, c *testkit.Client) {
 }
 
 func allSeries(c *testkit.Client) string {
-	return testkit.Show(c.MustDo(seriesLine("TS.MRANGE - + LATEST WITHLABELS FILTER all=1")...))
+	return testkit.Show(c.MustDo(words("TS.MRANGE - + LATEST WITHLABELS FILTER all=1")...))
 }
 
-func TestSeriesFilesGoBothWays(t *testing.T) {
+func TestFilesGoBothWays(t *testing.T) {
 	from := testkit.StartModulePeer(t)
 	addLongSeries(t, from.Dial(t))
 	for i, start := range []func(testing.TB, ...string) *testkit.Server{testkit.StartSigrun, testkit.StartModulePeer} {
@@ -119,7 +101,8 @@ func TestSeriesFilesGoBothWays(t *testing.T) {
 		testkit.NoError(t, os.Rename(filepath.Join(from.Dir, "dump.rdb"), filepath.Join(to.Dir, "dump.rdb")))
 		to.Kill9()
 		to.Restart()
-		a, b, more := from.Dial(t), to.Dial(t), fmt.Sprintf("TS.MADD k %d001 7 k %d000 8 empty %d 1", 6+i, 7+i, i)
+		a, b := from.Dial(t), to.Dial(t)
+		more := fmt.Sprintf("TS.MADD k %d001 7 k %d000 8 empty %d 1", 6+i, 7+i, i)
 		moduletest.Converse(t, a, more)
 		moduletest.Converse(t, b, more)
 		if allSeries(a) != allSeries(b) {
@@ -129,7 +112,7 @@ func TestSeriesFilesGoBothWays(t *testing.T) {
 	}
 }
 
-func TestSeriesReplicas(t *testing.T) {
+func TestReplicas(t *testing.T) {
 	for _, oursLeads := range []bool{true, false} {
 		args := []string{"--repl-diskless-sync-delay", "0", "--repl-diskless-sync", "no"}
 		primary, replica := testkit.StartModulePeer(t, args...), testkit.StartSigrun(t, args...)
@@ -137,32 +120,36 @@ func TestSeriesReplicas(t *testing.T) {
 			primary, replica = replica, primary
 			moduletest.Converse(t, primary.Dial(t), "CONFIG SET ts-duplicate-policy sum ts-compaction-policy max:10m:0")
 		}
-		c, follower, m := primary.Dial(t), replica.Dial(t), &seriesMaker{moduletest.NewRand(1), 6000}
+		c, reader := primary.Dial(t), replica.Dial(t)
+		m := &maker{moduletest.NewRand(1), 6000}
 		addLongSeries(t, c)
-		follower.MustDo("REPLICAOF", "127.0.0.1", strconv.Itoa(primary.Port))
-		moduletest.AwaitInfo(t, follower, "master_link_status:up")
-		moduletest.Converse(t, c, "TS.ADD new 1 1 LABELS all 1; TS.ADD new * 2; MULTI; RENAME to-sum total; TS.ADD k 6500 1; EXEC")
+		moduletest.Replicate(t, primary, replica)
+		moduletest.Converse(t, c, `TS.ADD new 1 1 LABELS all 1; TS.ADD new * 2
+			MULTI; RENAME to-sum total; TS.ADD k 6500 1; EXEC`)
 		for range 40 {
 			c.Do(m.write("k")...)
 		}
 		moduletest.AwaitLastWrite(t, primary, replica)
-		if got := allSeries(follower); got != allSeries(c) || strings.Contains(got, "new_MAX_10") != oursLeads {
+		if got := allSeries(reader); got != allSeries(c) || strings.Contains(got, "new_MAX_10") != oursLeads {
 			t.Errorf("the replica differs; Sigrun is the primary: %v", oursLeads)
 		}
 	}
 }
 
-func TestSeriesRewriteUnderWrites(t *testing.T) {
+func TestRewriteUnderWrites(t *testing.T) {
 	for _, preamble := range []string{"yes", "no"} {
 		s := testkit.StartSigrun(t, "--appendonly", "yes", "--appendfsync", "no", "--aof-use-rdb-preamble", preamble)
 		c, others := s.Dial(t), []*testkit.Client{s.Dial(t), s.Dial(t), s.Dial(t)}
 		addLongSeries(t, c)
 		moduletest.Converse(t, c, "COPY k gone; MULTI; TS.INCRBY now 1 LABELS all 1; EXEC")
-		c.Pipeline(seriesLine("BGREWRITEAOF"), seriesLine("TS.DEL gone 9 2000"), seriesLine("COPY gone copy"), seriesLine("DEL gone"), seriesLine("TS.INCRBY now 1"))
+		c.Pipeline(
+			words("BGREWRITEAOF"),
+			words("TS.DEL gone 9 2000"), words("COPY gone copy"), words("DEL gone"), words("TS.INCRBY now 1"),
+		)
 		for i := range 100 {
-			others[0].Send(seriesLine("TS.ADD k %d 1 ON_DUPLICATE sum", 90*i)...)
-			others[1].Send(seriesLine("TS.ADD to-sum %d 1 ON_DUPLICATE sum", 90*i/700*700)...)
-			others[2].Send(seriesLine("RENAME %s", []string{"to-max moved", "moved to-max"}[i%2])...)
+			others[0].Send(words("TS.ADD k %d 1 ON_DUPLICATE sum", 90*i)...)
+			others[1].Send(words("TS.ADD to-sum %d 1 ON_DUPLICATE sum", 90*i/700*700)...)
+			others[2].Send(words("RENAME %s", []string{"to-max moved", "moved to-max"}[i%2])...)
 		}
 		for i := range 300 {
 			_, err := others[i%3].Receive()
@@ -176,26 +163,32 @@ func TestSeriesRewriteUnderWrites(t *testing.T) {
 			t.Errorf("preamble %s: the AOF holds other data", preamble)
 		}
 		c.MustDo("FLUSHALL", "SYNC")
-		testkit.Eventually(t, "all values to be freed", func() bool { return strings.Contains(c.Do("MEMORY", "MALLOC-STATS").Text, "values: 0\n") })
+		testkit.Eventually(t, "all values to be freed", func() bool {
+			return strings.Contains(c.Do("MEMORY", "MALLOC-STATS").Text, "values: 0\n")
+		})
 	}
 }
 
-func TestSeriesExtremeRules(t *testing.T) {
+func TestExtremeRules(t *testing.T) {
 	c, r := testkit.StartSigrun(t).Dial(t), moduletest.NewRand(1)
 	n := func() int64 { return moduletest.Pick[int64](r, 1, 2, 1<<62, 1<<63-2, 1<<63-1) }
 	for range 100 {
-		moduletest.Converse(t, c, fmt.Sprintf(`DEL s d; TS.CREATE s; TS.CREATE d; TS.CREATERULE s d AGGREGATION twa %d %d
-			TS.MADD s %d 1 s %d 2 s %d nan s 0 4; TS.DEL s %d %d; TS.RANGE d - + LATEST; TS.DEL s - +; TS.GET d LATEST => *[]`, n(), n(), n(), n(), n(), n(), n()))
+		moduletest.Converse(t, c, fmt.Sprintf(`
+			DEL s d; TS.CREATE s; TS.CREATE d; TS.CREATERULE s d AGGREGATION twa %d %d
+			TS.MADD s %d 1 s %d 2 s %d nan s 0 4; TS.DEL s %d %d; TS.RANGE d - + LATEST
+			TS.DEL s - +; TS.GET d LATEST => *[]`,
+			n(), n(), n(), n(), n(), n(), n()))
 	}
 }
 
-func TestSeriesReplayIgnoresTheDefaultPolicy(t *testing.T) {
+func TestReplayIgnoresTheDefaultPolicy(t *testing.T) {
 	c := testkit.StartSigrun(t, "--appendonly", "yes", "--appendfsync", "no").Dial(t)
 	moduletest.Converse(t, c, `TS.CREATE k IGNORE 9 9; TS.ADD k 1 1; TS.ADD k 2 2; TS.MADD k 3 3
 		CONFIG SET ts-duplicate-policy last; DEBUG LOADAOF; TS.RANGE k - + => *[*[:1 +1] *[:2 +2] *[:3 +3]]`)
 }
 
-func TestSeriesRulesSurviveIdleRenames(t *testing.T) {
-	moduletest.Converse(t, testkit.StartSigrun(t).Dial(t), `TS.CREATE s; TS.CREATE d; TS.CREATERULE s d AGGREGATION sum 10
+func TestRulesSurviveIdleRenames(t *testing.T) {
+	moduletest.Converse(t, testkit.StartSigrun(t).Dial(t), `
+		TS.CREATE s; TS.CREATE d; TS.CREATERULE s d AGGREGATION sum 10
 		MULTI; TS.ADD s 1 1; RENAME d d; RENAMENX s d; RENAMENX d s; EXEC; TS.ADD s 10 1; TS.GET d => *[:0 +1]`)
 }
