@@ -71,6 +71,9 @@ func TestReplayOfEmptiedJSON(t *testing.T) {
 		{old, "EVAL redis.call('set','k','v','nx') 0", "{} expires"},
 		{old, "JSON.CLEAR k $; SET j v; RENAMENX k j", "{} expires"},
 	} {
+		if !testkit.HasCommand(c.then) {
+			continue
+		}
 		fsys := vfs.NewMem()
 		writeAOF(t, fsys, append(snapshotOf(c.writer), commandsOf(emptyTheRoot+c.then)...))
 		s := startOn(t, fsys, clock.Real, "appendonly", "yes", "propagation-error-behavior", "panic")

@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -64,6 +65,9 @@ var misunderstood = []struct{ before, line string }{
 
 func TestMisunderstoodCommandStopsTheStart(t *testing.T) {
 	for i, c := range misunderstood {
+		if !testkit.HasCommand(c.line) {
+			continue
+		}
 		before, after := c.before+"; SET first 1;", "; SET last 1;"
 		if i%2 == 1 {
 			before, after = before+"MULTI;", after+"EXEC"
@@ -119,7 +123,11 @@ func TestOtherFailuresAreCounted(t *testing.T) {
 		"MOVE text 99", "JSON.SET missing $.a 1", "TS.ADD series 5 2", "BF.ADD text a",
 		"EVAL return(redis.call('set','k','v','NEWOPTION')) 0",
 	}
-	const before = "SET text a; HSET hash f a; XADD stream 5-5 f v; TS.ADD series 5 1;"
+	failing = slices.DeleteFunc(failing, func(line string) bool { return !testkit.HasCommand(line) })
+	before := "SET text a; HSET hash f a; XADD stream 5-5 f v;"
+	if testkit.HasModule("timeseries") {
+		before += "TS.ADD series 5 1;"
+	}
 	fsys := diskWith(t, before+strings.Join(failing, ";")+"; MULTI; LPUSH text a; EXEC")
 	if report, valid := checkAOF(t, fsys); !valid || !strings.Contains(report, "fail when they run") {
 		t.Errorf("check-aof says %s", report)

@@ -3,6 +3,7 @@ package testkit
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -23,4 +24,16 @@ func NeedModule(t testing.TB, folder string) {
 	if !HasModule(folder) {
 		t.Skipf("the tree has no internal/module/%s", folder)
 	}
+}
+
+// removableModules maps the prefix of a command to the folder of its module, if that may be missing from the tree.
+var removableModules = map[string]string{
+	"TS": "timeseries", "BF": "bloom", "CF": "bloom", "CMS": "bloom", "TOPK": "bloom", "TDIGEST": "bloom",
+}
+
+// HasCommand is [HasModule] for the command that a line begins with. It lets a table of cases skip some of them.
+func HasCommand(line string) bool {
+	prefix, _, _ := strings.Cut(strings.TrimSpace(line), ".")
+	folder, removable := removableModules[strings.ToUpper(prefix)]
+	return !removable || HasModule(folder)
 }

@@ -31,18 +31,9 @@ var (
 // bounds are those of a plain build.
 var peakIsComparable = runtime.GOOS == "linux" && !testkit.Race && !invariant.Enabled && !testkit.Covering()
 
-// removable maps the prefix of a command to the folder of its module, if that may be missing from the tree.
-var removable = map[string]string{
-	"TS": "timeseries", "BF": "bloom", "CF": "bloom", "CMS": "bloom", "TOPK": "bloom", "TDIGEST": "bloom",
-}
-
 // inTree returns the cases whose modules are in the tree.
 func inTree(cases []greedy) []greedy {
-	return slices.DeleteFunc(slices.Clone(cases), func(g greedy) bool {
-		prefix, _, _ := strings.Cut(g.command, ".")
-		folder, isRemovable := removable[prefix]
-		return isRemovable && !testkit.HasModule(folder)
-	})
+	return slices.DeleteFunc(slices.Clone(cases), func(g greedy) bool { return !testkit.HasCommand(g.command) })
 }
 
 // sameElement is a path that matches the first element n times.
