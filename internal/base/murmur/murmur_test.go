@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// verification is the check value of SMHasher, the test suite of the hashes' author. It hashes the prefixes of the bytes
-// 0 to 255, each with another seed, and then the concatenation of the results.
+// verification is the check value of SMHasher, the test suite of the hashes' author. It hashes the prefixes of the
+// bytes 0 to 255, each with another seed, and then the concatenation of the results.
 func verification(appendSum func(dst, b []byte, seed uint32) []byte) uint32 {
 	var input, sums []byte
 	for i := range 256 {

@@ -76,7 +76,8 @@ func randomRanges(p *moduletest.Pair, r moduletest.Rand) {
 			p.Do("TS.INFO", "k")
 			p.Do("TS.GET", "k")
 		case 2:
-			if from := m.past(); retention == "" {
+			if retention == "" {
+				from := m.past()
 				p.Do(words("TS.DEL k %d %d", from, from+r.IntN(300))...)
 			}
 		}

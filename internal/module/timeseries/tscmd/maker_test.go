@@ -91,7 +91,8 @@ func (m *maker) labels() string {
 }
 
 func (m *maker) filter() string {
-	return m.pick("a=1", "a=(1,2)", "c=(1,2,3)", "c=(3,1)") + " " + m.pick("", "", "b=", "b!=", "a!=2", "c!=(1,2)", "b=x")
+	required := m.pick("a=1", "a=(1,2)", "c=(1,2,3)", "c=(3,1)")
+	return required + " " + m.pick("", "", "b=", "b!=", "a!=2", "c!=(1,2)", "b=x")
 }
 
 func (m *maker) shownLabels() string {
