@@ -14,10 +14,9 @@ import (
 // maxFaults is how many calls fail in one life at most.
 const maxFaults = 2
 
-// unreached are lines whose calls come only if the append-only file is switched off
-// in the moment between the beginning of a rewrite and its cut: the tests of package
-// aof go there; and the last one if a second SIGINT comes during a save, when the
-// process has no time to mind its result.
+// unreached are calls that no life makes. The first three need the AOF to be switched off between the start of a
+// rewrite and its cut, which the tests of package aof do. The last needs a second SIGINT during a save, and its result
+// does not matter then.
 var unreached = []string{
 	"_ = w.out.next.file.Close()", "_ = r.next.file.Close()", "err = errors.Join(err, o.next.file.Close())",
 	"func (s *Saver) RemoveTemp() { _ = s.FS.Remove(s.tempPath()) }",
@@ -58,17 +57,16 @@ type target struct {
 type coverage struct {
 	t     *testing.T
 	sites map[site]bool   // all calls in the source; those that were made to fail are true
-	found map[string]bool // ways that led to a call
+	found map[string]bool // call paths
 	queue []target
 	tried int
 }
 
-// logFile is where all lines of the log are written: who has something to say makes no
-// difference.
+// logFile writes all lines of the log. Its callers make no difference, so a call path ends there.
 const logFile = "internal/sys/logs/logs.go"
 
-// note looks through the trace of a life for ways to calls that are new, and for
-// what was hit.
+// note looks through the trace of a life for new call paths, and for the calls
+// that were hit.
 func (c *coverage) note(life string, in *injection, faults ...fault) {
 	for _, line := range lines(in.trace) {
 		kind, rest, _ := strings.Cut(line, " ")
@@ -153,6 +151,6 @@ func TestFailingCalls(t *testing.T) {
 			}
 		}
 	}
-	t.Logf("%d of %d ways to a call have failed, and %d of %d calls in the source",
+	t.Logf("%d of %d call paths have failed, and %d of %d calls in the source",
 		c.tried, len(c.found), len(c.sites)-missed, len(c.sites))
 }

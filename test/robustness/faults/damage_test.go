@@ -167,8 +167,7 @@ func someKeys(from int) *madeAOF {
 	}
 }
 
-// TestFlips is P10: a bit that is not what it was is noticed wherever it changes
-// the form of a command; nothing panics.
+// TestFlips is P10: the loader notices every flipped bit that changes the structure of a command, and never panics.
 func TestFlips(t *testing.T) {
 	base, incr := someKeys(0), someKeys(keysBefore)
 	last := makeAOF(8<<10, 2*keysBefore)

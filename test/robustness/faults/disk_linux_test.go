@@ -23,11 +23,10 @@ const (
 	thawRequest   = 0xC0045878
 )
 
-// disk is an ext4 file system in a file, with a life of its own: its power can be
-// cut, it can be frozen, and it can be full.
+// disk is an ext4 file system in a file. It can lose power, freeze, and fill up.
 //
-// A file that is replaced by renaming another one over it is not written early
-// (noauto_da_alloc): ext4 can mend what a careless program does, others don't.
+// It is mounted with noauto_da_alloc. By default ext4 flushes a file that is renamed over another, which would hide a
+// missing sync that other file systems punish.
 type disk struct {
 	t     testing.TB
 	image string
@@ -55,8 +54,8 @@ func newDisk(t testing.TB, size int64) *disk {
 	return d
 }
 
-// quickDir is a folder in memory if there is one with that much room, or else on
-// the machine's disk: those of small machines make a sync wait for seconds at times.
+// quickDir returns a folder in memory if that has so much room, and otherwise one on the disk. On small machines a sync
+// to the disk can take seconds.
 func quickDir(t testing.TB, room int64) string {
 	const memory = "/dev/shm"
 	var s unix.Statfs_t
@@ -173,7 +172,7 @@ func (d *disk) restore() {
 	testkit.NoError(d.t, d.mount())
 }
 
-// freeze has everybody who writes wait, until thaw.
+// freeze blocks all writers until thaw.
 func (d *disk) freeze() { testkit.NoError(d.t, d.request(freezeRequest, 0)) }
 
 func (d *disk) thaw() { testkit.NoError(d.t, d.request(thawRequest, 0)) }

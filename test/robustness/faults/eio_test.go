@@ -25,8 +25,8 @@ const (
 	lifeBytes = 64 << 20
 )
 
-// life is what happens to a folder of data: some processes work on it, one after
-// the other, with faults; then a last one without.
+// life is a scenario on one folder of data. Several servers work on it in turn, under faults. A last one, without
+// faults, must then find all that they have promised.
 type life struct {
 	t        *testing.T
 	dir      string
@@ -35,7 +35,7 @@ type life struct {
 	written  int   // keys that may be there
 	acked    []int // keys whose writes were acknowledged
 	promised []int // those of them that have to survive
-	logged   bool  // what is acknowledged is promised
+	logged   bool  // the AOF works, so an acknowledgement is a promise
 }
 
 func (l *life) path(name string) string { return filepath.Join(l.dir, name) }
@@ -248,7 +248,7 @@ func guardedLife(l *life) error {
 	)
 }
 
-// torn is an append-only file whose end is missing.
+// The beginning of an AOF, and a last command that is incomplete.
 const (
 	tornHead = "*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n"
 	tornTail = "*3\r\n$3\r\nSET\r\n$3\r\nkey"
@@ -373,8 +373,7 @@ var lives = map[string]struct {
 	"tools":    {toolLife, mode("everysec")},
 }
 
-// live runs the life called name with faults, and a server without them on what
-// that left. The error says what must not have happened.
+// live runs the named life with faults, and then a server without them on its files. The error says what went wrong.
 func live(t *testing.T, name string, faults ...fault) (*injection, error) {
 	in := inject(t, faults...)
 	defer noInjection()
@@ -421,7 +420,7 @@ func (l *life) judge() error {
 	return nil
 }
 
-// report writes what there is to know of a life that went wrong.
+// report writes the faults and the logs of a life that went wrong.
 func (l *life) report(w io.Writer, in *injection) error {
 	for _, path := range []string{in.hits, l.path("stdout.log"), l.path("log")} {
 		text := strings.Join(lines(path), "\n")

@@ -66,11 +66,10 @@ type verdict struct {
 	first                          string // the first thing that must not happen
 	kills, present, refusedReplies int
 
-	// safe is up to when, since the round began, an acknowledged write has to have
-	// survived; forgets tells that there is such a limit: later ones and what has been
-	// read may be gone.
+	// If forgets is set, only the writes that were acknowledged up to the time safe must survive. Later ones may be
+	// gone, and so may values that were read.
 	forgets bool
-	blind   bool // what has been read may be gone, though nothing else
+	blind   bool // values that were read may be gone, but no acknowledged write
 	safe    time.Duration
 	ended   time.Duration   // when the fault came
 	losses  []time.Duration // of each round: from the oldest acknowledged write that is gone to the fault
@@ -147,9 +146,8 @@ func (v *verdict) count(s state) {
 	}
 }
 
-// judgeOrder compares the writes of all connections of a round: what is gone must
-// be an end of it. A write that was sent after the answer to one that is gone must
-// be gone, too. It notes how much is gone.
+// judgeOrder checks that the lost writes of all connections are a suffix of the round: a write that was sent after the
+// reply to a lost one must be lost too. It records how long that suffix is.
 func (v *verdict) judgeOrder(all []*history) {
 	oldest, name := v.ended, ""
 	for _, h := range all {

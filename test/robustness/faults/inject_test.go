@@ -12,7 +12,7 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// fault is what befalls a call of one kind from one place.
+// fault makes one kind of call from one place fail or wait.
 type fault struct {
 	kind string // as vfs.OpKind has it, * for any
 	// place is a function on the call path, or * for any. It may also be the end of that path, as
@@ -25,10 +25,10 @@ type fault struct {
 
 func (f fault) String() string { return f.kind + " " + f.place }
 
-// injection is what the next servers to be started suffer, and what they told.
+// injection names the files in which servers record their calls, and the faults that hit them.
 type injection struct{ trace, hits string }
 
-// inject has it happen to all servers that are started from now on.
+// inject applies the faults to all servers that start from now on.
 func inject(t *testing.T, faults ...fault) *injection {
 	dir := t.TempDir()
 	in := &injection{trace: filepath.Join(dir, "trace"), hits: filepath.Join(dir, "hits")}
@@ -43,14 +43,14 @@ func inject(t *testing.T, faults ...fault) *injection {
 	return in
 }
 
-// noInjection has nothing happen any more.
+// noInjection ends that.
 func noInjection() {
 	for _, name := range []string{"FAULTS", "TRACE", "HITS"} {
 		_ = os.Unsetenv("SIGRUN_INJECT_" + name)
 	}
 }
 
-// lines are those of a file, none if it is empty or not there.
+// lines returns the lines of a file, or none if it is missing.
 func lines(path string) []string {
 	b, err := os.ReadFile(path)
 	if err != nil || len(b) == 0 {

@@ -32,7 +32,7 @@ func source(t *testing.T) *rng.Source {
 	return rng.New(seed)
 }
 
-// mode is a policy of the append-only file.
+// mode returns the options for an AOF with an fsync policy.
 func mode(policy string) []string {
 	return []string{"--appendonly", "yes", "--appendfsync", policy}
 }

@@ -12,7 +12,7 @@ import (
 	"sigrun/test/robustness/variants"
 )
 
-// servers are the ones that tests need, each built once.
+// servers are the patched builds. Each is built once.
 var servers struct {
 	dir        string // removed by TestMain
 	injectable server
@@ -24,7 +24,7 @@ type server struct {
 	path string
 }
 
-// use has t start the server of that name with those edits.
+// use makes t start a server with the edits, which it builds under that name the first time.
 func (s *server) use(t *testing.T, name string, edits ...variants.Edit) {
 	t.Helper()
 	testkit.Long(t, "it builds a server of its own")
@@ -39,14 +39,13 @@ func (s *server) use(t *testing.T, name string, edits ...variants.Edit) {
 	variants.Start(t, s.path)
 }
 
-// mayFail has all servers that t starts from now on suffer what inject says.
+// mayFail makes the servers of t obey inject.
 func mayFail(t *testing.T) {
 	t.Helper()
 	servers.injectable.use(t, "injectable", variants.FileFaults...)
 }
 
-// lack has all servers that t starts from now on do without a defence, and suffer
-// what inject says.
+// lack is mayFail for servers that also do without a defence.
 func lack(t *testing.T, defence string) {
 	t.Helper()
 	servers.defective.use(t, "defective", slices.Concat(variants.FileFaults, variants.Defences)...)

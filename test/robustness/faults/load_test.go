@@ -45,25 +45,23 @@ func newLoad(addr string, round int) *load {
 	return l
 }
 
-// ending is how a round ends.
+// ending says when and how a round ends.
 type ending struct {
 	after   int64 // acknowledged writes
-	rewrite int64 // after that many a rewrite of the append-only file begins
+	rewrite int64 // after that many, a rewrite of the AOF begins
 	kill    func()
 	dump    func() // tells why the server stalls, before it is killed
 	dies    bool   // the server may also end by itself
 }
 
-// randomEnding is one after at most maxKillAfter writes. In every second round a
-// rewrite begins halfway.
+// randomEnding kills s after at most maxKillAfter writes. In half of the rounds a rewrite begins halfway.
 func randomEnding(random *rng.Source, s *testkit.Server, dump func()) ending {
 	e := ending{after: int64(1 + random.Uint64n(maxKillAfter)), kill: s.Kill9, dump: dump}
 	e.rewrite = e.after/2 + e.after*int64(random.Uint64n(2))
 	return e
 }
 
-// run lets all clients work until they lose the server, which end does to them
-// unless the round is over by itself.
+// run lets all clients work until end kills the server. Setting l.over ends the round early.
 func (l *load) run(random *rng.Source, end ending) error {
 	var all sync.WaitGroup
 	for _, h := range l.histories {
@@ -121,7 +119,7 @@ func (l *load) client(step func(c *conn) error) {
 	}
 }
 
-// startRewrite is a step of a client, its only one.
+// startRewrite is the only step of a client.
 func startRewrite(c *conn) error {
 	if _, err := c.do("BGREWRITEAOF"); err != nil {
 		return err
@@ -153,9 +151,8 @@ func (l *load) answered() []int64 {
 	return all
 }
 
-// silence has the clients hear nothing after now: a machine without power has no
-// network either. It has to come before the cut, which TestCut explains: whoever
-// still finds no silence has had his reply before the cut began.
+// silence makes the clients ignore later replies, because a machine without power has no network either. Call it
+// before the cut: a reply that still counts has then arrived before the cut began. TestCut explains why that matters.
 func (l *load) silence(now time.Duration) { l.silent.Store(int64(now)) }
 
 // hears reports whether a reply that comes at now is heard.
@@ -174,7 +171,7 @@ func (c *conn) do(args ...string) (testkit.Reply, error) {
 
 var errSilence = errors.New("the power is cut")
 
-// write sends a pipeline of 1 to 16 writes and books their replies.
+// write sends a pipeline of 1 to 16 writes and records their replies.
 func (l *load) write(c *conn, h *history, random *rng.Source) error {
 	c.out = c.out[:0]
 	first := len(h.writes)
@@ -234,9 +231,8 @@ func (c *conn) outcome(multi bool) (state, error) {
 	return refused, nil
 }
 
-// read looks for the newest key of some writer, and remembers it if it is there.
-// It asks for the first key of a writer that has sent nothing, as only a question
-// shows that the server is gone.
+// read looks for the newest key of a random writer, and remembers it if it is there. It also asks about a writer that
+// has sent nothing yet, because only a request shows that the server is gone.
 func (l *load) read(c *conn, reader int, random *rng.Source) error {
 	h := l.histories[random.Uint64n(writers)]
 	key := h.key(max(0, int(h.sent.Load())-1), 0)

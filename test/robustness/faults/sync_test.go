@@ -122,8 +122,7 @@ func TestSlowSync(t *testing.T) {
 	})
 }
 
-// slowSyncs has every sync take long, kills the server during one, and returns how
-// long requests of an unhurried client took at most.
+// slowSyncs makes every sync slow, and kills the server during one. It returns the longest reply time of one client.
 func slowSyncs(t *testing.T) (longest time.Duration, v *verdict) {
 	in := inject(t, fault{kind: "fdatasync", place: variants.SyncAOF, delay: slowSync()})
 	defer noInjection()

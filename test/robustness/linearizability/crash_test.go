@@ -162,7 +162,7 @@ func plain(r testkit.Reply) string {
 	return r.Text
 }
 
-// TestCrashes is L1 with kills inside of the histories, with appendfsync always.
+// TestCrashes kills the server in the middle of each history, with appendfsync always.
 func TestCrashes(t *testing.T) {
 	s := startCrashing(t)
 	first := firstSeed(t)
