@@ -206,7 +206,16 @@ func (a *Args) IntIn(low, high int64, invalid ReplyError) int64 {
 
 // FloatOr takes a number, which may be infinite but not NaN. It fails with invalid if the argument is missing or is
 // something else.
-func (a *Args) FloatOr(invalid ReplyError) float64 { return Parse(a, num.ParseFloat, invalid) }
+func (a *Args) FloatOr(invalid ReplyError) float64 {
+	// Not Parse: a call of that, once inlined into another package, moves the caller's Args to the heap.
+	a.Need(invalid)
+	f, ok := num.ParseFloat(a.Next())
+	if !ok {
+		a.Fail(invalid)
+		return 0
+	}
+	return f
+}
 
 // Cursor takes the cursor of a scan. If the argument is something else, it fails with ErrBadCursor. As in C, spaces
 // and a sign may precede the digits, and a NUL byte ends the text.
