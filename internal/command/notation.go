@@ -2,95 +2,141 @@ package command
 
 import "strings"
 
-// A row may give its arguments as Spec.Syntax, in the notation of manuals:
+// A row may describe its arguments in Spec.Syntax, in the notation of manuals, instead of spelling out Spec.Args:
 //
-//	KEYWORD  name  name:int  name:double  name:key  [optional]  (one | another)  repeated ...
+//	KEYWORD         that word; anything with an upper-case letter is one
+//	name            a string
+//	name:int        an integer; name:double is a float
+//	name:key        a key of the row's first KeySpec; name:key2 is one of its second
+//	(a b)           a block
+//	(a | b c)       one of several choices
+//	[a b], [a | b]  the same, but optional
+//	a ...           a, once or more
 //
-// name:key2 is a key of the row's second KeySpec.
+// COMMAND DOCS needs a name for each block and each choice. By default that is made from its first two parts, such as
+// "nx-xx". It also knows two ways to describe a keyword with a value: "[MAX count]" is a block of two arguments, but
+// the keyword can also be the token of a single one.
+//
+//	name:(a | b)    a group with a name of its own
+//	KEYWORD=a       a, with the keyword as its token; a is a name, with or without a type or a group
+//
+// For example: "key:key [condition:(NX | XX)] [FORMAT=format:(STRING | JSON)] [path ...]".
 
-var spacer = strings.NewReplacer("[", "[ ", "]", " ]", "(", "( ", ")", " )")
+// bracketSpacer makes each bracket end a word, or be one.
+var bracketSpacer = strings.NewReplacer("[", "[ ", "]", " ]", "(", "( ", ")", " )")
 
-// parseSyntax returns the arguments that syntax describes, and the arity that follows from them.
-func parseSyntax(syntax string) (args []Arg, arity int) {
-	words := notation(strings.Fields(spacer.Replace(syntax)))
-	args, _ = words.sequence()
-	arity = 1 + fewest(Arg{Type: ArgBlock, Sub: args})
-	if strings.Contains(syntax, "[") || strings.Contains(syntax, "...") {
-		arity = -arity
-	}
-	return args, arity
+// syntaxTypes has what may follow the colon after a name.
+var syntaxTypes = map[string]Arg{
+	"":       {Type: ArgString},
+	"int":    {Type: ArgInteger},
+	"double": {Type: ArgDouble},
+	"key":    {Type: ArgKey, KeySpec: 1},
+	"key2":   {Type: ArgKey, KeySpec: 2},
 }
 
-// fewest is the number of words that a needs. The choices of an argument are equally long.
-func fewest(a Arg) (n int) {
-	switch {
-	case a.Flags&Optional != 0:
+// parseSyntax returns the arguments that syntax describes. It also returns the least number of words that they take,
+// and whether they can take more.
+func parseSyntax(syntax string) (args []Arg, words int, variable bool) {
+	p := syntaxParser{words: strings.Fields(bracketSpacer.Replace(syntax))}
+	args, _ = p.sequence()
+	words = minWords(Arg{Type: ArgBlock, Sub: args})
+	variable = strings.Contains(syntax, "[") || strings.Contains(syntax, "...")
+	return args, words, variable
+}
+
+// minWords is the least number of words that a takes. Of several choices it measures the first, so a row has to list
+// the shortest one first, or give its arity.
+func minWords(a Arg) int {
+	if a.Flags&Optional != 0 {
 		return 0
-	case a.Type == ArgOneOf:
-		return fewest(a.Sub[0])
-	case a.Type != ArgBlock:
-		return 1
 	}
-	for _, sub := range a.Sub {
-		n += fewest(sub)
+
+	n := 0
+	if a.Token != "" {
+		n++
+	}
+	switch a.Type {
+	case ArgPureToken:
+	case ArgOneOf:
+		n += minWords(a.Sub[0])
+	case ArgBlock:
+		for _, sub := range a.Sub {
+			n += minWords(sub)
+		}
+	default:
+		n++
 	}
 	return n
 }
 
-// notation is the words of a syntax that are not read yet.
-type notation []string
+// syntaxParser parses the notation by recursive descent. Its input is a part of the program, so it checks very little.
+type syntaxParser struct {
+	words []string // that are not read yet
+}
 
-// sequence reads arguments up to a bar or a closing bracket, which it returns too.
-func (n *notation) sequence() (args []Arg, end string) {
-	for len(*n) > 0 {
-		word := (*n)[0]
-		*n = (*n)[1:]
+// sequence reads arguments up to a bar or a closing bracket, and returns that too. At the end of the input, end is "".
+func (p *syntaxParser) sequence() (args []Arg, end string) {
+	for len(p.words) > 0 {
+		word := p.words[0]
+		p.words = p.words[1:]
+
 		switch word {
 		case "|", ")", "]":
 			return args, word
 		case "...":
 			args[len(args)-1].Flags |= Multiple
 		case "(":
-			args = append(args, n.choices())
+			args = append(args, p.group())
 		case "[":
-			args = append(args, n.choices())
-			args[len(args)-1].Flags |= Optional
+			optional := p.group()
+			optional.Flags |= Optional
+			args = append(args, optional)
 		default:
-			args = append(args, singleArg(word))
+			args = append(args, p.argument(word))
 		}
 	}
 	return args, ""
 }
 
-func (n *notation) choices() Arg {
-	var all, args []Arg
-	for end := "|"; end == "|"; all = append(all, groupArgs(ArgBlock, args)) {
-		args, end = n.sequence()
+// group reads what follows an opening bracket, up to and including the closing one.
+func (p *syntaxParser) group() Arg {
+	var choices []Arg
+	for {
+		args, end := p.sequence()
+		choices = append(choices, combine(ArgBlock, args))
+		if end != "|" {
+			return combine(ArgOneOf, choices)
+		}
 	}
-	return groupArgs(ArgOneOf, all)
 }
 
-func groupArgs(t ArgType, args []Arg) Arg {
+// combine makes a block or a choice of args. A single argument stands for itself.
+func combine(t ArgType, args []Arg) Arg {
 	if len(args) == 1 {
 		return args[0]
 	}
 	return Arg{Name: args[0].Name + "-" + args[1].Name, Type: t, Sub: args}
 }
 
-func singleArg(word string) Arg {
-	name, kind, _ := strings.Cut(word, ":")
-	a := Arg{Name: strings.ToLower(name)}
-	switch {
-	case a.Name != name:
-		a.Type, a.Token = ArgPureToken, name
-	case kind == "int":
-		a.Type = ArgInteger
-	case kind == "double":
-		a.Type = ArgDouble
-	case kind == "key":
-		a.Type, a.KeySpec = ArgKey, 1
-	case kind == "key2":
-		a.Type, a.KeySpec = ArgKey, 2
+// argument reads the argument that starts with word.
+func (p *syntaxParser) argument(word string) Arg {
+	if token, rest, found := strings.Cut(word, "="); found {
+		a := p.argument(rest)
+		a.Token = token
+		return a
 	}
+
+	name, typ, _ := strings.Cut(word, ":")
+	if lower := strings.ToLower(name); lower != name {
+		return Arg{Name: lower, Type: ArgPureToken, Token: name}
+	}
+
+	a, known := syntaxTypes[typ]
+	if typ == "(" {
+		a = p.group()
+	} else if !known {
+		panic("BUG: unknown type of the argument " + word)
+	}
+	a.Name = name
 	return a
 }

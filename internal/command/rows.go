@@ -1,20 +1,42 @@
 package command
 
-import "cmp"
+import (
+	"cmp"
+	"strings"
+)
 
-// Complete fills in what rows, and those of their subcommands, may leave out: the group, the categories that follow
-// from the flags, and the arguments and the arity that follow from Syntax.
+// Complete fills in what rows, and the rows of their subcommands, may leave out:
+//
+//   - the group;
+//   - the ACL categories that follow from the flags;
+//   - Args, from Syntax (see notation.go). The arity follows from that too, unless the row gives one.
+//
+// It must be called before the rows go into a table.
 func Complete(group Group, rows []*Spec) {
 	for _, s := range rows {
 		s.Group = group
-		s.Categories |= implied(s)
+		s.Categories |= impliedCategories(s)
 		if s.Args == nil {
-			args, arity := parseSyntax(s.Syntax)
-			s.Args = args
-			s.Arity = cmp.Or(s.Arity, arity)
+			s.applySyntax()
 		}
 		Complete(group, s.Sub)
 	}
+}
+
+func (s *Spec) applySyntax() {
+	args, words, variable := parseSyntax(s.Syntax)
+	nameWords := 1 + strings.Count(s.Name, "|")
+	arity := nameWords + words
+	if variable {
+		arity = -arity
+	}
+	s.Args = args
+	s.Arity = cmp.Or(s.Arity, arity)
+}
+
+// KeyAt returns the key specifications of a command whose only key is argument number pos.
+func KeyAt(pos int, flags KeyFlag) []KeySpec {
+	return []KeySpec{{Flags: flags, Search: SearchIndex, Pos: pos, Find: FindRange, Step: 1}}
 }
 
 // OnFirstKey gives each row one key, as its first argument, and returns the rows. Readers need read access to the
@@ -25,7 +47,7 @@ func OnFirstKey(rows ...*Spec) []*Spec {
 		if s.Is(Write) {
 			flags = KeyRW | KeyUpdate
 		}
-		s.Keys = []KeySpec{{Flags: flags, Search: SearchIndex, Pos: 1, Find: FindRange, Step: 1}}
+		s.Keys = KeyAt(1, flags)
 	}
 	return rows
 }
@@ -40,17 +62,17 @@ func Names(rows []*Spec) []string {
 	return names
 }
 
-// implied are the categories that s has because of its flags. A script that
-// promises not to write isn't a read: what it reads, its own rows say.
-func implied(s *Spec) Category {
+// impliedCategories returns the categories that s has because of its flags.
+func impliedCategories(s *Spec) Category {
 	cats := CatSlow
 	if s.Is(Fast) {
 		cats = CatFast
 	}
+	// EVAL_RO and its like are not in @read. The commands that the script calls are checked one by one.
 	if s.Is(ReadOnly) && s.Categories&CatScripting == 0 {
 		cats |= CatRead
 	}
-	for _, rule := range impliedByFlag {
+	for _, rule := range categoriesByFlag {
 		if s.Is(rule.flag) {
 			cats |= rule.cats
 		}
@@ -58,7 +80,7 @@ func implied(s *Spec) Category {
 	return cats
 }
 
-var impliedByFlag = []struct {
+var categoriesByFlag = []struct {
 	flag Flag
 	cats Category
 }{
