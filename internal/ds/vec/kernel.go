@@ -5,37 +5,42 @@ import (
 	"unsafe"
 )
 
-// kernel sums over the components in the n bytes at a and at b.
+// kernel returns a sum over the components in the n bytes at a and at b.
 type kernel func(a, b *byte, n int) float64
 
-// batch is a kernel for a and each of some codes. It loads
-// the codes ahead of time, and is spared the cost of many calls.
-type batch func(sums []float64, a *byte, codes []Code, n int)
+// batchKernel runs a kernel on a and each of some codes, and puts the results into sums. It prefetches the codes, and
+// saves the cost of many calls.
+type batchKernel func(sums []float64, a *byte, codes []Code, n int)
 
-// ahead is how many codes are being loaded while one is measured. The assembly knows it too.
-const ahead = 8
+// The assembly for amd64 has these numbers too.
+const (
+	prefetchAhead = 8   // codes that are being loaded while one is measured
+	prefetchBytes = 512 // of each code; the processor's own prefetcher loads the rest
+)
 
-// kernels are those of one instruction set.
+// kernels are those of one instruction set, by the Type of the components.
 type kernels struct {
 	name   string
-	usable bool
-	block  int // n must be a positive multiple of it
-	dot    [types]kernel
-	l2     [Int8]kernel // for integers, it follows exactly from dot products
-	dots   [types]batch // optional
+	usable bool // on this processor
+	block  int  // n must be a positive multiple of it
+
+	dot  [numTypes]kernel
+	l2   [Int8]kernel          // only for floats; for integers it follows exactly from dot products
+	dots [numTypes]batchKernel // optional
 }
 
-// padding is what the size of a code's components is a multiple of.
+// padding is the number of bytes to which the components of a code are rounded up.
 const padding = 32
 
-// simdFrom is the least dimension for assembly. Shorter vectors gain nothing from it, and
-// adding in order gives the same last digit as Redis.
-const simdFrom = 16
+// minAssemblyDim is the least dimension for assembly. Shorter vectors gain nothing from it, and adding in order gives
+// the same last digit as Redis.
+const minAssemblyDim = 16
 
 // kernelsFor picks the fastest kernels for codes with so many components and bytes.
 func kernelsFor(dim, size int) *kernels {
 	for i := range assembly {
-		if k := &assembly[i]; k.usable && dim >= simdFrom && size%k.block == 0 {
+		k := &assembly[i]
+		if k.usable && dim >= minAssemblyDim && size%k.block == 0 {
 			return k
 		}
 	}
@@ -44,10 +49,20 @@ func kernelsFor(dim, size int) *kernels {
 
 var plain = kernels{
 	dot: [...]kernel{
-		dotOf[float32, float32], dotOf[float64, float64], dotHalf(fromBFloat16), dotHalf(fromFloat16),
-		dotOf[int8, int32], dotOf[uint8, int32], dotOf[int16, int32],
+		Float32:   dotOf[float32, float32],
+		Float64:   dotOf[float64, float64],
+		BFloat16:  dotHalf(fromBFloat16),
+		Float16:   dotHalf(fromFloat16),
+		Int8:      dotOf[int8, int32],
+		Uint8:     dotOf[uint8, int32],
+		int16Type: dotOf[int16, int32],
 	},
-	l2: [...]kernel{l2Of[float32], l2Of[float64], l2Half(fromBFloat16), l2Half(fromFloat16)},
+	l2: [...]kernel{
+		Float32:  l2Of[float32],
+		Float64:  l2Of[float64],
+		BFloat16: l2Half(fromBFloat16),
+		Float16:  l2Half(fromFloat16),
+	},
 }
 
 type number interface {
@@ -59,6 +74,7 @@ func view[T number](p *byte, n int) []T {
 	return unsafe.Slice((*T)(unsafe.Pointer(p)), n/int(unsafe.Sizeof(T(0))))
 }
 
+// dotOf is the dot product for components of type T, added up in type Sum.
 func dotOf[T, Sum number](a, b *byte, n int) float64 {
 	var sum Sum
 	y := view[T](b, n)
@@ -68,6 +84,7 @@ func dotOf[T, Sum number](a, b *byte, n int) float64 {
 	return float64(sum)
 }
 
+// l2Of is the squared Euclidean distance.
 func l2Of[T float32 | float64](a, b *byte, n int) float64 {
 	var sum T
 	y := view[T](b, n)
@@ -77,6 +94,7 @@ func l2Of[T float32 | float64](a, b *byte, n int) float64 {
 	return float64(sum)
 }
 
+// dotHalf returns the dot product for floats of 16 bits, which widen decodes.
 func dotHalf(widen func(uint16) float32) kernel {
 	return func(a, b *byte, n int) float64 {
 		var sum float32
@@ -88,6 +106,7 @@ func dotHalf(widen func(uint16) float32) kernel {
 	}
 }
 
+// l2Half is like dotHalf, for the squared Euclidean distance.
 func l2Half(widen func(uint16) float32) kernel {
 	return func(a, b *byte, n int) float64 {
 		var sum float32
@@ -100,9 +119,10 @@ func l2Half(widen func(uint16) float32) kernel {
 	}
 }
 
-// hamming counts the bits that differ. The compiler uses the processor's instruction.
+// hamming counts the bits that differ. It needs no assembly, because OnesCount64 compiles to one instruction.
 func hamming(a, b *byte, n int) float64 {
-	sum, y := 0, view[uint64](b, n)
+	sum := 0
+	y := view[uint64](b, n)
 	for i, x := range view[uint64](a, n) {
 		sum += bits.OnesCount64(x ^ y[i])
 	}

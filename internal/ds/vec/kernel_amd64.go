@@ -6,15 +6,19 @@ import "golang.org/x/sys/cpu"
 var assembly = []kernels{
 	{
 		name: "AVX512", usable: cpu.X86.HasAVX512F && cpu.X86.HasAVX512BW, block: 64,
-		dot:  [...]kernel{dotF32AVX512, dotF64AVX512, dotBF16AVX512, dotF16AVX512, dotI8AVX512, dotU8AVX512, dotI16AVX512},
+		dot: [...]kernel{
+			dotF32AVX512, dotF64AVX512, dotBF16AVX512, dotF16AVX512, dotI8AVX512, dotU8AVX512, dotI16AVX512,
+		},
 		l2:   [...]kernel{l2F32AVX512, l2F64AVX512, l2BF16AVX512, l2F16AVX512},
-		dots: [types]batch{Int8: dotsI8AVX512, int16Type: dotsI16AVX512},
+		dots: [numTypes]batchKernel{Int8: dotsI8AVX512, int16Type: dotsI16AVX512},
 	},
 	{
 		name: "AVX2", usable: cpu.X86.HasAVX2 && cpu.X86.HasFMA, block: 32,
-		dot:  [...]kernel{dotF32AVX2, dotF64AVX2, dotBF16AVX2, dotF16AVX2, dotI8AVX2, dotU8AVX2, dotI16AVX2},
+		dot: [...]kernel{
+			dotF32AVX2, dotF64AVX2, dotBF16AVX2, dotF16AVX2, dotI8AVX2, dotU8AVX2, dotI16AVX2,
+		},
 		l2:   [...]kernel{l2F32AVX2, l2F64AVX2, l2BF16AVX2, l2F16AVX2},
-		dots: [types]batch{Int8: dotsI8AVX2, int16Type: dotsI16AVX2},
+		dots: [numTypes]batchKernel{Int8: dotsI8AVX2, int16Type: dotsI16AVX2},
 	},
 }
 

@@ -11,15 +11,15 @@ import (
 // Code is the address of a code, a multiple of 8. Only its Space knows how long it is.
 type Code *byte
 
-// form says how a space stores vectors, and what its trailer holds.
+// form says how a space stores vectors.
 type form uint8
 
 const (
-	exact   form = iota // as given, or of length 1; the squared length as a float64
-	compact             // see Compact; a scaled
-	unit                // see Unit; a Scale
-	unitQ8
-	unitBits
+	exact    form = iota // see Exact; the trailer is the squared length, as a float64
+	compact              // see Compact; the trailer is a compactTrailer
+	unit                 // see Unit, with NoQuant; the trailer is a Scale
+	unitQ8               // the same with Q8
+	unitBits             // the same with Binary
 )
 
 const trailerSize = 8
@@ -27,26 +27,32 @@ const trailerSize = 8
 // Space is a way to store and compare vectors of one dimension. It never changes, so all
 // goroutines may share it.
 type Space struct {
-	sum, dot kernel // sum is the one that the metric needs
-	batch    batch  // of sum, or nil
-	size     int    // bytes of a code without its trailer
-	dim      int
-	form     form
-	typ      Type // of a code's components
-	metric   Metric
+	sum   kernel // the one that the metric needs
+	dot   kernel
+	batch batchKernel // of sum, or nil
+
+	size   int // bytes of a code without its trailer
+	dim    int
+	form   form
+	typ    Type // of a code's components
+	metric Metric
 }
 
 func newSpace(f form, t Type, m Metric, dim int) Space {
 	size := (dim*t.Size() + padding - 1) &^ (padding - 1)
 	k := kernelsFor(dim, size)
-	s := Space{sum: k.dot[t], dot: k.dot[t], batch: k.dots[t], size: size, dim: dim, form: f, typ: t, metric: m}
+	s := Space{
+		sum: k.dot[t], dot: k.dot[t], batch: k.dots[t],
+		size: size, dim: dim, form: f, typ: t, metric: m,
+	}
 	if m == L2 && !t.integer() {
 		s.sum = k.l2[t]
 	}
 	return s
 }
 
-// Exact is the space of vectors with 1 to MaxDim components of type t, stored in full.
+// Exact is the space of vectors with 1 to MaxDim components of type t, stored in full. For Cosine, floats are
+// normalized to length 1, so that the distance follows from one dot product.
 func Exact(t Type, m Metric, dim int) Space { return newSpace(exact, t, m, dim) }
 
 // Dim is the number of components.
@@ -58,6 +64,7 @@ func (s *Space) CodeSize() int { return s.size + trailerSize }
 // Bytes is a view of code c.
 func (s *Space) Bytes(c Code) []byte { return unsafe.Slice((*byte)(c), s.CodeSize()) }
 
+// trailer is a view of the last 8 bytes of c. T has to fit the form of s.
 func trailer[T any](s *Space, c Code) *T { return (*T)(unsafe.Add(unsafe.Pointer(c), s.size)) }
 
 // Buffer holds one code at a time. The zero value is ready.
@@ -65,12 +72,13 @@ type Buffer struct{ words []uint64 }
 
 // blank makes room for a code of zeros.
 func (b *Buffer) blank(s *Space) Code {
-	b.words = slices.Grow(b.words[:0], s.CodeSize()/8)[:s.CodeSize()/8]
+	n := s.CodeSize() / 8
+	b.words = slices.Grow(b.words[:0], n)[:n]
 	clear(b.words)
 	return Code(unsafe.Pointer(&b.words[0]))
 }
 
-// Encode returns the code of v, which has Dim components. It lies in b.
+// Encode returns the code of v, which has Dim components. The code is valid until b is used again.
 func (s *Space) Encode(b *Buffer, v []byte) Code {
 	c := b.blank(s)
 	switch s.form {
@@ -84,10 +92,10 @@ func (s *Space) Encode(b *Buffer, v []byte) Code {
 	return c
 }
 
-// lengthOf is the length of a vector of Float32.
+// lengthOf is the Euclidean length of a vector of Float32.
 func lengthOf(v []byte) float64 {
 	sum := 0.0
-	for i := range len(v) / 4 {
+	for i := range len(v) / float32Size {
 		x := float64(float32At(v, i))
 		sum += x * x
 	}
@@ -95,23 +103,29 @@ func lengthOf(v []byte) float64 {
 }
 
 func (s *Space) encodeExact(c Code, v []byte) {
-	dst := s.Bytes(c)
-	copy(dst, v)
-	switch {
-	case s.metric != Cosine || s.typ.integer():
-	case s.typ == Float32:
-		xs, length := view[float32](c, len(v)), float32(lengthOf(v))
-		for i := range xs {
-			xs[i] /= length
-		}
-	default:
-		length := math.Sqrt(s.dot(c, c, s.size))
-		dst = dst[:0]
-		for i := range s.dim {
-			dst = s.typ.Append(dst, s.typ.At(v, i)/length)
-		}
+	copy(s.Bytes(c), v)
+	if s.metric == Cosine && !s.typ.integer() {
+		s.normalize(c, v)
 	}
 	*trailer[float64](s, c) = s.dot(c, c, s.size)
+}
+
+// normalize scales the code c, which holds a copy of v, to length 1.
+func (s *Space) normalize(c Code, v []byte) {
+	if s.typ == Float32 {
+		length := float32(lengthOf(v))
+		components := view[float32](c, len(v))
+		for i := range components {
+			components[i] /= length
+		}
+		return
+	}
+
+	length := math.Sqrt(s.dot(c, c, s.size))
+	dst := s.Bytes(c)[:0]
+	for i := range s.dim {
+		dst = s.typ.Append(dst, s.typ.At(v, i)/length)
+	}
 }
 
 // Distance is the distance between two codes by the space's metric. Components that are
@@ -124,9 +138,13 @@ func (s *Space) sums(sums []float64, a Code, codes []Code) {
 		s.batch(sums, a, codes, s.size)
 		return
 	}
-	for i := -ahead; i < len(codes); i++ {
-		for off := 0; off <= min(s.size, 512) && i+ahead < len(codes); off += 128 {
-			offheap.PrefetchPair(unsafe.Add(unsafe.Pointer(codes[i+ahead]), off))
+
+	const pairOfCacheLines = 128
+	for i := -prefetchAhead; i < len(codes); i++ {
+		if next := i + prefetchAhead; next < len(codes) {
+			for offset := 0; offset <= min(s.size, prefetchBytes); offset += pairOfCacheLines {
+				offheap.PrefetchPair(unsafe.Add(unsafe.Pointer(codes[next]), offset))
+			}
 		}
 		if i >= 0 {
 			sums[i] = s.sum(a, codes[i], s.size)
@@ -134,17 +152,20 @@ func (s *Space) sums(sums []float64, a Code, codes []Code) {
 	}
 }
 
-// Distances appends the Distance of each code from a. Its loops are short, so the processor
-// works on several codes at once.
+// Distances appends the Distance of each code from a. It is faster than a call of Distance for each: its loops are
+// short, so the processor works on several codes at once.
 func (s *Space) Distances(dst []float64, a Code, codes []Code) []float64 {
 	old := len(dst)
 	dst = slices.Grow(dst, len(codes))[:old+len(codes)]
-	s.sums(dst[old:], a, codes)
-	switch sums := dst[old:]; s.form {
+	sums := dst[old:]
+	s.sums(sums, a, codes)
+
+	// This is finish, with the work for a taken out of the loop for the most common forms.
+	switch s.form {
 	case compact:
 		from := s.origin(a)
 		for i, b := range codes {
-			sums[i] = from.distance(sums[i], trailer[scaled](s, b))
+			sums[i] = from.distance(sums[i], trailer[compactTrailer](s, b))
 		}
 	case unitQ8:
 		from := trailer[Scale](s, a).step()
@@ -163,7 +184,7 @@ func (s *Space) Distances(dst []float64, a Code, codes []Code) []float64 {
 func (s *Space) finish(sum float64, a, b Code) float64 {
 	switch {
 	case s.form == compact:
-		return s.origin(a).distance(sum, trailer[scaled](s, b))
+		return s.origin(a).distance(sum, trailer[compactTrailer](s, b))
 	case s.form == unitQ8:
 		return q8Distance(sum, trailer[Scale](s, a).step(), trailer[Scale](s, b).step())
 	case s.form == unitBits:
@@ -178,7 +199,7 @@ func (s *Space) finish(sum float64, a, b Code) float64 {
 	return float64(1 - float32(sum))
 }
 
-// integerDistance takes the three dot products of two vectors.
+// integerDistance computes the distance of two vectors a and b from the dot products a·b, a·a and b·b.
 func (s *Space) integerDistance(ab, aa, bb float64) float32 {
 	switch s.metric {
 	case L2:
@@ -192,15 +213,16 @@ func (s *Space) integerDistance(ab, aa, bb float64) float32 {
 // square is the squared length of a code that is exact or compact.
 func (s *Space) square(c Code) float64 {
 	if s.form == compact {
-		return trailer[scaled](s, c).square()
+		return trailer[compactTrailer](s, c).square()
 	}
 	return *trailer[float64](s, c)
 }
 
-// Separation is the distance by which a graph should choose its links. That is Distance,
-// except for IP, by which all vectors are nearest to the few longest ones. Then it is the
-// squared distance after inversion in the unit sphere (Zhou et al., "Möbius Transformation
-// for Fast Inner Product Search on Graph", 2019).
+// Separation is the distance by which a graph should choose its links. For L2 and Cosine, that is Distance.
+//
+// By IP, all vectors are nearest to the few longest ones, so such links would lead nowhere else. Separation then maps
+// each vector x to x/|x|², and returns the squared Euclidean distance of the results (Zhou et al., "Möbius
+// Transformation for Fast Inner Product Search on Graph", 2019).
 func (s *Space) Separation(a, b Code) float64 {
 	d := s.Distance(a, b)
 	if s.metric == IP {
@@ -209,6 +231,7 @@ func (s *Space) Separation(a, b Code) float64 {
 	return d
 }
 
+// inverted turns a distance by IP, which is 1 - a·b, into |a/|a|² - b/|b|²|² = |a-b|² / (|a|² |b|²).
 func (s *Space) inverted(distance float64, a, b Code) float64 {
 	aa, bb := s.square(a), s.square(b)
 	return (aa + bb - 2*(1-distance)) / (aa * bb)

@@ -1,16 +1,3 @@
-// Package vec measures distances between vectors.
-//
-// A Space turns vectors into codes, and compares codes. A code is the vector as an index
-// stores it: normalised or quantised, padded with zeros so that no kernel needs a loop for
-// the remainder, and followed by 8 bytes that depend on the space, such as its length.
-//
-//	+------------+-------+---------+
-//	| components | zeros | trailer |   little endian
-//	+------------+-------+---------+
-//
-// The kernels exist in plain Go and in assembly for AVX2, AVX-512 and NEON. Integer
-// kernels give the same result everywhere. The others add in different orders, so their
-// last bits differ.
 package vec
 
 import (
@@ -35,8 +22,8 @@ const (
 	Float16
 	Int8
 	Uint8
-	int16Type // only in codes
-	types
+	int16Type // only in the codes of a Compact space
+	numTypes
 )
 
 // Metric is a kind of distance.
@@ -51,7 +38,7 @@ const (
 
 var (
 	typeNames   = []string{"FLOAT32", "FLOAT64", "BFLOAT16", "FLOAT16", "INT8", "UINT8"}
-	typeSizes   = [types]int{4, 8, 2, 2, 1, 1, 2}
+	typeSizes   = [numTypes]int{Float32: 4, Float64: 8, BFloat16: 2, Float16: 2, Int8: 1, Uint8: 1, int16Type: 2}
 	metricNames = []string{"L2", "IP", "COSINE"}
 
 	le = binary.LittleEndian
@@ -93,9 +80,11 @@ func (t Type) Append(dst []byte, x float64) []byte {
 	case Float16:
 		return le.AppendUint16(dst, toFloat16(x))
 	case Int8:
-		return append(dst, byte(int8(min(max(x, math.MinInt8), math.MaxInt8))))
+		x = min(max(x, math.MinInt8), math.MaxInt8)
+		return append(dst, byte(int8(x)))
 	}
-	return append(dst, byte(min(max(x, 0), math.MaxUint8)))
+	x = min(max(x, 0), math.MaxUint8)
+	return append(dst, byte(x))
 }
 
 // At is component i of vector v.
@@ -115,38 +104,6 @@ func (t Type) At(v []byte, i int) float64 {
 	return float64(v[i])
 }
 
-func float32At(v []byte, i int) float32 { return math.Float32frombits(le.Uint32(v[4*i:])) }
+const float32Size = 4
 
-func fromBFloat16(h uint16) float32 { return math.Float32frombits(uint32(h) << 16) }
-
-func toBFloat16(x float32) uint16 {
-	if x != x {
-		return 0x7fc0
-	}
-	b := math.Float32bits(x)
-	return uint16((b + 0x7fff + b>>16&1) >> 16)
-}
-
-const float16Inf = 0x7c00
-
-func fromFloat16(h uint16) float32 {
-	b := uint32(h&0x8000)<<16 | uint32(h&0x7fff)<<13
-	if h&float16Inf == float16Inf {
-		return math.Float32frombits(b | 0xff<<23)
-	}
-	return math.Float32frombits(b) * 0x1p112 // the difference of the exponents' biases
-}
-
-func toFloat16(x float64) uint16 {
-	sign := uint16(math.Float64bits(x)>>48) & 0x8000
-	x = math.Abs(x)
-	switch {
-	case x != x:
-		return float16Inf | 0x200
-	case x >= 0x1p16:
-		return sign | float16Inf
-	}
-	// The leading one of the mantissa, and a carry from rounding, add to the exponent.
-	e := max(math.Ilogb(x), -14)
-	return sign | (uint16(e+14)<<10 + uint16(math.RoundToEven(math.Ldexp(x, 10-e))))
-}
+func float32At(v []byte, i int) float32 { return math.Float32frombits(le.Uint32(v[float32Size*i:])) }

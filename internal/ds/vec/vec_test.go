@@ -29,7 +29,7 @@ func TestAssemblyAgainstPlainGo(t *testing.T) {
 			if !k.usable {
 				testkit.NotRun(t, errors.New("this processor lacks the instructions"))
 			}
-			for typ := range types {
+			for typ := range numTypes {
 				for n := k.block; n <= 20*k.block; n += k.block {
 					// A kernel that reads too far finds more numbers, and gets another sum.
 					a, b := &random(src, typ, n+256, 1)[8], &random(src, typ, n+256, 1)[0]
