@@ -2,40 +2,46 @@ package hnsw
 
 import "slices"
 
-// mendGroup is how many nodes are mended together. The work grows with its square.
-const mendGroup = 64
+// repairGroup is how many former neighbours of a node are repaired together. The work grows with its square.
+const repairGroup = 64
 
-// Unlink hides a linked node from searches, and closes the hole that it leaves. The node
-// keeps its own links for the readers that stand on it, so it can only be removed afterwards.
+// Unlink hides a linked node from searches, and links its former neighbours to each other instead.
+//
+// The node keeps its own links, because a reader may be standing on it. Remove it only when no such reader is left.
 func (g *Graph) Unlink(s *Scratch, id ID) {
 	g.slot(id).And(^uint64(isLinked))
 	if g.Entry() == id {
-		g.Header.entry.Store(uint32(g.heir(id)))
+		g.Header.entry.Store(uint32(g.nextEntry(id)))
 	}
+
 	for level := g.Level(id); level >= 0; level-- {
 		e := editor{g, s, level}
 		s.ids = g.Links(s.ids[:0], id, level)
-		for _, other := range s.ids {
-			e.forget(other, id)
+		for _, neighbour := range s.ids {
+			e.removeLink(neighbour, id)
 		}
-		for group := range slices.Chunk(s.ids, mendGroup) {
-			e.mend(group)
+		for group := range slices.Chunk(s.ids, repairGroup) {
+			e.repair(group)
 		}
 	}
-	for other := range g.list(id, 0).each {
-		g.Rescue(s, other)
+
+	for neighbour := range g.list(id, 0).each {
+		g.Reconnect(s, neighbour)
 	}
 }
 
-// Rescue finds new neighbours for a linked node if it has hardly any.
-func (g *Graph) Rescue(s *Scratch, id ID) {
-	if g.list(id, 0).degree() < min(max(g.M/4, 1), 4) {
-		g.Link(s, id, 4*minEF)
+// Reconnect finds new neighbours for a linked node if it has hardly any.
+func (g *Graph) Reconnect(s *Scratch, id ID) {
+	const ef = 4 * minEF
+	enough := min(max(g.M/4, 1), 4)
+	if g.list(id, 0).degree() < enough {
+		g.Link(s, id, ef)
 	}
 }
 
-// heir picks the next entry node.
-func (g *Graph) heir(entry ID) ID {
+// nextEntry picks the successor of the entry node: a neighbour on its highest level that has one, or else any linked
+// node. It returns 0 if there is none.
+func (g *Graph) nextEntry(entry ID) ID {
 	for level := g.Level(entry); level >= 0; level-- {
 		if id := g.list(entry, level)[0].Load(); id != 0 {
 			return ID(id)
@@ -49,48 +55,65 @@ func (g *Graph) heir(entry ID) ID {
 	return 0
 }
 
-// components tells which nodes of a group reach each other: they have the same number.
-type components [mendGroup]uint8
+// components gives each node of a group a label. Nodes with the same label reach each other within the group.
+type components [repairGroup]uint8
 
 func (c *components) merge(i, j int) {
-	if from, to := c[i], c[j]; from != to {
-		for k := range c {
-			if c[k] == from {
-				c[k] = to
+	from, to := c[i], c[j]
+	if from == to {
+		return
+	}
+	for k := range c {
+		if c[k] == from {
+			c[k] = to
+		}
+	}
+}
+
+// repair links nodes that have lost a common neighbour, nearest pairs first.
+//
+// The first pass connects the group by a minimum spanning tree (Kruskal's algorithm), as far as the nodes have room.
+// The second pass pairs off the nodes that have not got a link back.
+func (e editor) repair(group []ID) {
+	var parts components
+	pairs := e.unlinkedPairs(group, &parts)
+
+	var gotLink [repairGroup]bool
+	for _, secondPass := range []bool{false, true} {
+		for _, pair := range pairs {
+			i, j := int(pair.ID()/repairGroup), int(pair.ID()%repairGroup)
+			bothLackLink := !gotLink[i] && !gotLink[j]
+			wanted := parts[i] != parts[j] || secondPass && bothLackLink
+			if wanted && e.g.Connect(group[i], group[j], e.level) {
+				parts.merge(i, j)
+				gotLink[i], gotLink[j] = true, true
 			}
 		}
 	}
 }
 
-// mend links nodes that have lost a common neighbour, nearest pairs first. It connects the
-// group as Kruskal's algorithm does, as far as there is room. Then it pairs off the nodes
-// that have not got a link back.
-func (e editor) mend(group []ID) {
-	var parts components
+// unlinkedPairs returns the pairs in a group that have no link, nearest first. The ID of the pair of group[i] and
+// group[j] is i*repairGroup + j. It also fills parts from the links that exist.
+func (e editor) unlinkedPairs(group []ID, parts *components) []Match {
 	for i := range parts {
 		parts[i] = uint8(i)
 	}
-	e.s.spare, e.s.codes = e.s.spare[:0], e.g.Codes(e.s.codes[:0], group)
+	s := e.s
+	s.matches = s.matches[:0]
+	s.codes = e.g.Codes(s.codes[:0], group)
+
 	for i, a := range group {
-		e.s.seen.reset(e.g.Top())
-		e.s.seen.addAll(e.g.list(a, e.level))
+		s.seen.reset(e.g.Top())
+		s.seen.addAll(e.g.list(a, e.level))
 		for j, b := range group[:i] {
-			if e.s.seen.has(b) {
+			if s.seen.has(b) {
 				parts.merge(i, j)
-			} else {
-				e.s.spare = append(e.s.spare, match(ID(i*mendGroup+j), e.g.Space.Separation(e.s.codes[i], e.s.codes[j])))
+				continue
 			}
+			distance := e.g.Space.Separation(s.codes[i], s.codes[j])
+			s.matches = append(s.matches, newMatch(ID(i*repairGroup+j), distance))
 		}
 	}
-	slices.Sort(e.s.spare)
-	var served [mendGroup]bool
-	for _, pairing := range []bool{false, true} {
-		for _, pair := range e.s.spare {
-			i, j := int(pair.ID()/mendGroup), int(pair.ID()%mendGroup)
-			if (parts[i] != parts[j] || pairing && !served[i] && !served[j]) && e.g.Join(group[i], group[j], e.level) {
-				parts.merge(i, j)
-				served[i], served[j] = true, true
-			}
-		}
-	}
+	slices.Sort(s.matches)
+	return s.matches
 }

@@ -1,27 +1,3 @@
-// Package hnsw stores vectors off the Go heap and finds the nearest ones through a
-// hierarchical navigable small world (Malkov and Yashunin, 2016).
-//
-//	table: ID ─► ref, level, flags        node ┌──────┬───────┬──────────┬─────────┬───
-//	chunk k has the IDs from 2^k on            │ code │ words │ 2M links │ M links │ …
-//	                                           └──────┴───────┴─ level 0 ┴ level 1 ┴───
-//
-// A link is an ID of 4 bytes. A list of links ends with a zero unless it is full. The
-// words belong to the graph's owner.
-//
-// Unlike in the paper, every link goes both ways. So a node knows who refers to it, and can
-// leave without a tombstone or a sweep. The RDB format of vector sets demands that too.
-//
-// Invariants: (1) a links to b on a level exactly if b links to a there; (2) no list has an
-// ID twice, or its own; (3) links join linked nodes only; (4) there is an entry node
-// exactly if some node is linked.
-//
-// # Concurrency
-//
-// Three roles share a graph without a lock of its own. The owner adds and removes nodes,
-// and alone uses the heap. One builder links and unlinks them. Any number of readers
-// search. The owner and the readers must exclude each other, but the builder runs beside
-// both: nodes never move, and links and table entries change atomically. A reader may miss
-// a link that is changing, or meet a node that has just been unlinked.
 package hnsw
 
 import (
@@ -37,14 +13,15 @@ import (
 
 // Limits of a graph.
 const (
-	MaxM     = 4096
+	MaxM     = 4096 // links of a node on each level above 0
 	MaxLevel = 16
 )
 
 // ID names a node until it is removed. No node has the ID 0.
 type ID uint32
 
-// An entry of the table is a ref, a level and flags. That of a free ID is the next free ID.
+// The slot of a node in the table holds the ref of its block, its level and flags. The slot of a free ID holds the next
+// free ID.
 const (
 	refMask    = 1<<offheap.RefBits - 1
 	levelShift = offheap.RefBits
@@ -52,14 +29,21 @@ const (
 	isLinked   = 1 << 49
 )
 
+// Sizes in bytes.
+const (
+	slotSize = 8
+	wordSize = 8
+	linkSize = 4
+)
+
 // Header is the state of a graph, which is empty when zero. It holds no Go pointer.
 type Header struct {
-	chunks [32]offheap.Ref
-	bytes  int64
-	added  uint64 // nodes, ever
-	top    atomic.Uint32
-	entry  atomic.Uint32
-	free   ID
+	chunks [32]offheap.Ref // of the table; each is twice as large as the one before, so no slot ever moves
+	bytes  int64           // in all blocks
+	added  uint64          // nodes that were ever added
+	top    atomic.Uint32   // the highest ID in the table
+	entry  atomic.Uint32   // the ID of the entry node
+	free   ID              // the first in the list of free IDs
 	nodes  uint32
 }
 
@@ -90,14 +74,15 @@ func (g *Graph) Entry() ID { return ID(g.Header.entry.Load()) }
 // Bytes is the size of all blocks.
 func (g *Graph) Bytes() int64 { return g.Header.bytes }
 
+// slot is the place of an ID in the table. A Ref counts in units of 8 bytes, so it advances by one for each slot.
 func (g *Graph) slot(id ID) *atomic.Uint64 {
-	k := (bits.Len32(uint32(id)) - 1) & 31
+	k := (bits.Len32(uint32(id)) - 1) & 31 // the mask spares a bounds check
 	return (*atomic.Uint64)(g.Heap.Ptr(g.Header.chunks[k] + offheap.Ref(id-1<<k)))
 }
 
 func (g *Graph) ref(id ID) offheap.Ref { return offheap.Ref(g.slot(id).Load() & refMask) }
 
-// Has reports whether any number is the ID of a node.
+// Has reports whether there is a node with this ID, which may be any number. For 0, the subtraction wraps around.
 func (g *Graph) Has(id ID) bool { return id-1 < g.Top() && g.slot(id).Load()&isNode != 0 }
 
 // Linked reports whether searches can find a node.
@@ -111,7 +96,7 @@ func (g *Graph) Code(id ID) vec.Code { return vec.Code(g.Heap.Ptr(g.ref(id))) }
 
 // Word is the owner's word i in a node. It is zero at first.
 func (g *Graph) Word(id ID, i int) *uint64 {
-	return (*uint64)(unsafe.Add(unsafe.Pointer(g.Code(id)), g.Space.CodeSize()+8*i))
+	return (*uint64)(unsafe.Add(unsafe.Pointer(g.Code(id)), g.Space.CodeSize()+wordSize*i))
 }
 
 // All yields the nodes by ascending ID.
@@ -126,7 +111,9 @@ func (g *Graph) All() iter.Seq[ID] {
 }
 
 // NodeSize is the number of bytes of a node of some level.
-func (g *Graph) NodeSize(level int) int { return g.Space.CodeSize() + 8*g.Words + 4*g.M*(2+level) }
+func (g *Graph) NodeSize(level int) int {
+	return g.Space.CodeSize() + wordSize*g.Words + linkSize*g.M*(2+level)
+}
 
 // Block is a view of all bytes of a node.
 func (g *Graph) Block(id ID) []byte {
@@ -138,23 +125,26 @@ func (g *Graph) alloc(n int) offheap.Ref {
 	return g.Heap.Alloc(n, offheap.Values)
 }
 
-// mix is the finalizer of SplitMix64.
+// mix hashes an integer with the finalizer of SplitMix64.
 func mix(x uint64) uint64 {
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
 	x = (x ^ x>>27) * 0x94d049bb133111eb
 	return x ^ x>>31
 }
 
-// Add stores a copy of c in a new node, which is not linked yet. Its level is
-// pseudo-random, so the same calls build the same graph.
-func (g *Graph) Add(c vec.Code) ID {
-	level := 0
-	if m := uint64(g.M); m > 0 {
-		for x := mix(g.Header.added + 1); x < math.MaxUint64/m && level < MaxLevel; x *= m {
-			level++
-		}
+// Add stores a copy of c in a new node, which is not linked yet.
+func (g *Graph) Add(c vec.Code) ID { return g.AddAt(c, drawLevel(g.Header.added+1, uint64(g.M))) }
+
+// drawLevel picks the level of the nth node. Each further level has the probability 1/m. The choice is pseudo-random,
+// so the same calls build the same graph.
+func drawLevel(n, m uint64) (level int) {
+	if m == 0 {
+		return 0
 	}
-	return g.AddAt(c, level)
+	for x := mix(n); x < math.MaxUint64/m && level < MaxLevel; x *= m {
+		level++
+	}
+	return level
 }
 
 // AddAt is Add for a given level, up to MaxLevel.
@@ -165,25 +155,29 @@ func (g *Graph) AddAt(c vec.Code, level int) ID {
 	} else {
 		id = g.extend()
 	}
-	block := g.place(id, level)
-	clear(block[copy(block, g.Space.Bytes(c)):])
+
+	block := g.allocNode(id, level)
+	n := copy(block, g.Space.Bytes(c))
+	clear(block[n:])
 	return id
 }
 
 // extend adds an ID to the table.
 func (g *Graph) extend() ID {
 	id := g.Top() + 1
-	if id&(id-1) == 0 {
-		g.Header.chunks[bits.Len32(uint32(id))-1] = g.alloc(8 * int(id))
+	if id&(id-1) == 0 { // a power of two starts a chunk
+		k := bits.Len32(uint32(id)) - 1
+		g.Header.chunks[k] = g.alloc(slotSize * int(id))
 	}
 	g.slot(id).Store(0)
 	g.Header.top.Store(uint32(id))
 	return id
 }
 
-// place gives an ID a block with undefined contents.
-func (g *Graph) place(id ID, level int) []byte {
-	g.slot(id).Store(uint64(g.alloc(g.NodeSize(level))) | uint64(level)<<levelShift | isNode)
+// allocNode gives an ID a block with undefined contents, and returns a view of it.
+func (g *Graph) allocNode(id ID, level int) []byte {
+	ref := g.alloc(g.NodeSize(level))
+	g.slot(id).Store(uint64(ref) | uint64(level)<<levelShift | isNode)
 	g.Header.nodes++
 	g.Header.added++
 	return g.Block(id)
@@ -191,19 +185,21 @@ func (g *Graph) place(id ID, level int) []byte {
 
 // Remove frees a node that is not linked.
 func (g *Graph) Remove(id ID) {
-	g.Header.bytes -= int64(offheap.RoundUp(g.NodeSize(g.Level(id))))
+	size := g.NodeSize(g.Level(id))
+	g.Header.bytes -= int64(offheap.RoundUp(size))
 	g.Header.nodes--
 	g.Heap.Free(g.ref(id), offheap.Values)
 	g.release(id)
 }
 
+// release puts an ID on the free list.
 func (g *Graph) release(id ID) {
 	g.slot(id).Store(uint64(g.Header.free))
 	g.Header.free = id
 }
 
-// FreeSome frees up to n nodes, and reports whether the graph is empty then. Until it is,
-// the graph is good for nothing else.
+// FreeSome frees the nodes among the n highest IDs, and reports whether the graph is empty then. Until it is, FreeSome
+// is the only valid operation.
 func (g *Graph) FreeSome(n int) (done bool) {
 	id := g.Top()
 	for ; id > 0 && n > 0; id, n = id-1, n-1 {
@@ -215,6 +211,7 @@ func (g *Graph) FreeSome(n int) (done bool) {
 	if id > 0 {
 		return false
 	}
+
 	for _, chunk := range g.Header.chunks {
 		if chunk != 0 {
 			g.Heap.Free(chunk, offheap.Values)
@@ -226,5 +223,7 @@ func (g *Graph) FreeSome(n int) (done bool) {
 
 // Defrag offers the block of a node to m. No builder may be running.
 func (g *Graph) Defrag(m *offheap.Mover, id ID) {
-	g.slot(id).Store(g.slot(id).Load()&^refMask | uint64(m.Move(g.ref(id), offheap.Values)))
+	ref := m.Move(g.ref(id), offheap.Values)
+	slot := g.slot(id)
+	slot.Store(slot.Load()&^refMask | uint64(ref))
 }

@@ -88,7 +88,7 @@ func TestCheckFindsOneWayLink(t *testing.T) {
 	for i := range uint64(2) {
 		g.Link(new(Scratch), g.Add(point(g, i)), 10)
 	}
-	editor{g: g}.forget(1, 2)
+	editor{g: g}.removeLink(1, 2)
 	if g.Check() == nil {
 		t.Error("Check found nothing")
 	}

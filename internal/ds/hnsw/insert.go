@@ -4,125 +4,155 @@ import "slices"
 
 const minEF = 16
 
-// Link makes a new node searchable. It chooses the neighbours among the ef nearest nodes,
-// and at least among 16.
+// Link makes a new node searchable (algorithm 1 of the paper). On each level, it chooses the neighbours among the ef
+// nearest nodes, and at least among 16.
 func (g *Graph) Link(s *Scratch, id ID, ef int) {
 	if entry := g.Entry(); entry != 0 {
 		q := Query{Code: g.Code(id), EF: max(ef, minEF), linking: true}
 		top := min(g.Level(id), g.Level(entry))
 		s.descend(g, &q, entry, top)
 		for level := top; level >= 0; level-- {
-			s.explore(g, &q, level)
+			s.searchLevel(g, &q, level)
 			s.candidates[level] = append(s.candidates[level][:0], s.best...)
 		}
-		// Bottom up, so that a reader who descends through the node finds links below.
+
+		// Links are added from the bottom up, so that a reader who descends through the node finds links below.
+		isSelf := func(m Match) bool { return m.ID() == id } // Reconnect links a node that searches can find
 		for level, candidates := range s.candidates[:top+1] {
-			editor{g, s, level}.attach(id, slices.DeleteFunc(candidates, func(m Match) bool { return m.ID() == id }))
+			e := editor{g, s, level}
+			e.chooseNeighbours(id, slices.DeleteFunc(candidates, isSelf))
 		}
 	}
-	g.Adopt(id)
+	g.MarkLinked(id)
 }
 
-// between is node b as seen from node a.
+// between returns node b with its distance from node a.
 func (e editor) between(a, b ID) Match {
-	return match(b, e.g.Space.Separation(e.g.Code(a), e.g.Code(b)))
+	return newMatch(b, e.g.Space.Separation(e.g.Code(a), e.g.Code(b)))
 }
 
-// floor is the number of links that a node does not give up for the sake of others.
-func (e editor) floor() int { return min(max(e.g.Room(e.level)/4, 1), 32) }
+// minDegree is the number of links that a node does not give up for the sake of others.
+func (e editor) minDegree() int { return min(max(e.g.MaxLinks(e.level)/4, 1), 32) }
 
-// attach gives a node up to M links. It prefers candidates in different directions, as in
-// the paper's algorithm 4. The candidates are sorted.
-func (e editor) attach(id ID, candidates []Match) {
+// chooseNeighbours gives a node up to M links to candidates, which are sorted by their distance from it.
+//
+// It uses the heuristic of the paper's algorithm 4: take the nearest candidate, drop those that are better reached
+// through it, and repeat. The links then point in different directions, and so also connect separate clusters.
+func (e editor) chooseNeighbours(id ID, candidates []Match) {
 	own := e.g.list(id, e.level)
-	e.s.spare = append(e.s.spare[:0], candidates...)
-	for rest := e.s.spare; len(rest) > 0 && own.degree() < e.g.M; rest = rest[1:] {
-		if c := rest[0]; own.has(c.ID()) || e.makeRoom(c) && e.g.Join(id, c.ID(), e.level) {
-			rest = e.uncovered(rest)
+	e.s.matches = append(e.s.matches[:0], candidates...)
+	for rest := e.s.matches; len(rest) > 0 && own.degree() < e.g.M; rest = rest[1:] {
+		nearest := rest[0]
+		if own.has(nearest.ID()) || e.connectTo(id, nearest) {
+			rest = e.prune(rest)
 		}
 	}
+
+	// A node with too few links would be hard to find, so it also takes candidates that it has passed over.
 	for _, c := range candidates {
-		if own.degree() >= e.floor() {
+		if own.degree() >= e.minDegree() {
 			return
 		}
-		if !own.has(c.ID()) && !e.g.Join(id, c.ID(), e.level) {
-			e.splice(id, c.ID())
+		if own.has(c.ID()) {
+			continue
+		}
+		if !e.g.Connect(id, c.ID(), e.level) {
+			e.subdivide(id, c.ID())
 		}
 	}
 }
 
-// uncovered keeps the first candidate, a new neighbour, and drops those that it covers. They
-// are nearer to it than to the node, or have the same vector as it.
-func (e editor) uncovered(candidates []Match) []Match {
+// connectTo links a node to a candidate, which may have to give up another link. It reports whether that worked.
+func (e editor) connectTo(id ID, candidate Match) bool {
+	return e.makeRoom(candidate) && e.g.Connect(id, candidate.ID(), e.level)
+}
+
+// prune keeps the first candidate, which has just become a neighbour. Of the others, it drops those that are nearer to
+// that neighbour than to the node, and those with the same vector as the neighbour.
+func (e editor) prune(candidates []Match) []Match {
 	e.s.ids = e.s.ids[:0]
 	for _, c := range candidates {
 		e.s.ids = append(e.s.ids, c.ID())
 	}
-	fromFirst := e.s.measure(e.g, &Query{Code: e.g.Code(e.s.ids[0]), linking: true}, e.s.ids)
+	q := Query{Code: e.g.Code(e.s.ids[0]), linking: true}
+	fromNeighbour := e.s.measure(e.g, &q, e.s.ids)
+	toItself := fromNeighbour[0].Distance() // not always 0, because of rounding
+
 	kept := candidates[:1]
 	for i, c := range candidates {
-		if !fromFirst[i].nearer(c) && fromFirst[i].Distance() != fromFirst[0].Distance() {
+		if !fromNeighbour[i].nearer(c) && fromNeighbour[i].Distance() != toItself {
 			kept = append(kept, c)
 		}
 	}
 	return kept
 }
 
-// neighbours returns those of a node, sorted by how far they are from another. It leaves
-// them in s.seen too.
-func (e editor) neighbours(id, from ID) []Match {
+// neighbours returns the neighbours of node id, sorted by their distance from node origin. It also leaves them in
+// s.seen.
+func (e editor) neighbours(id, origin ID) []Match {
 	e.s.seen.reset(e.g.Top())
-	found := e.s.measure(e.g, &Query{Code: e.g.Code(from), linking: true}, e.s.seen.addAll(e.g.list(id, e.level)))
+	ids := e.s.seen.addAll(e.g.list(id, e.level))
+
+	q := Query{Code: e.g.Code(origin), linking: true}
+	found := e.s.measure(e.g, &q, ids)
 	slices.Sort(found)
 	return found
 }
 
-// makeRoom reports whether candidate c has room for a link, if need be in place of another.
-// The best to give up is the longest side of a triangle, because searches still get across
-// by the other two. The next best is the longest link, if the new one is shorter.
-func (e editor) makeRoom(c Match) bool {
-	if !e.g.list(c.ID(), e.level).full() {
+// makeRoom reports whether a candidate has room for one more link, and removes one of its links for that if need be.
+//
+// The best link to remove is the longest side of a triangle, because searches still get across by the other two sides.
+// The next best is the candidate's longest link, if the new one is shorter.
+func (e editor) makeRoom(candidate Match) bool {
+	id := candidate.ID()
+	if !e.g.list(id, e.level).full() {
 		return true
 	}
+
 	var victim ID
-	for _, m := range slices.Backward(e.neighbours(c.ID(), c.ID())) {
-		theirs := e.g.list(m.ID(), e.level)
-		if theirs[e.floor()].Load() == 0 {
+	for _, neighbour := range slices.Backward(e.neighbours(id, id)) {
+		theirs := e.g.list(neighbour.ID(), e.level)
+		if !theirs.longerThan(e.minDegree()) {
 			continue
 		}
-		if e.bypassed(c.ID(), m, theirs) {
-			victim = m.ID()
+		if e.hasDetour(id, neighbour, theirs) {
+			victim = neighbour.ID()
 			break
 		}
-		if victim == 0 && c.nearer(m) {
-			victim = m.ID()
+		if victim == 0 && candidate.nearer(neighbour) {
+			victim = neighbour.ID()
 		}
 	}
-	if victim != 0 {
-		e.part(c.ID(), victim)
+
+	if victim == 0 {
+		return false
 	}
-	return victim != 0
+	e.disconnect(id, victim)
+	return true
 }
 
-// bypassed reports whether two links that are no longer also lead from a node to its
-// neighbour m. The node's neighbours are in s.seen.
-func (e editor) bypassed(id ID, m Match, theirs list) bool {
+// hasDetour reports whether a node also reaches a neighbour by two links, neither of them longer than the direct one.
+// theirs is the neighbour's list. The node's own neighbours must be in s.seen.
+func (e editor) hasDetour(id ID, neighbour Match, theirs linkList) bool {
 	for via := range theirs.each {
-		if e.s.seen.has(via) && !m.nearer(e.between(m.ID(), via)) && !m.nearer(e.between(id, via)) {
+		if !e.s.seen.has(via) {
+			continue
+		}
+		if !neighbour.nearer(e.between(neighbour.ID(), via)) && !neighbour.nearer(e.between(id, via)) {
 			return true
 		}
 	}
 	return false
 }
 
-// splice puts a node, which has room for two links, into the middle of a link of a full
-// node. That takes no room from anybody and cuts no path.
-func (e editor) splice(id, full ID) {
+// subdivide puts a node, which has room for two links, into the middle of a link of a full node. That changes no other
+// node's degree, and cuts no path.
+func (e editor) subdivide(id, full ID) {
 	for _, m := range e.neighbours(full, id) {
 		if !e.g.list(id, e.level).has(m.ID()) {
-			e.part(full, m.ID())
-			e.g.Join(id, full, e.level)
-			e.g.Join(id, m.ID(), e.level)
+			e.disconnect(full, m.ID())
+			e.g.Connect(id, full, e.level)
+			e.g.Connect(id, m.ID(), e.level)
 			return
 		}
 	}

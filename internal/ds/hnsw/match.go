@@ -5,16 +5,25 @@ import (
 	"slices"
 )
 
-// Match is a node with its distance from something. Matches compare like their distances
-// as float32, and then like their IDs. NaN counts as infinity.
+// Match is a node with its distance from something, packed so that matches sort as integers: by their distance as a
+// float32, and then by their ID. NaN counts as infinity.
+//
+// The upper 32 bits are those of the distance. A positive one has its sign bit flipped, and a negative one all its
+// bits. That turns the order of floats into the order of unsigned integers.
 type Match uint64
 
-func match(id ID, distance float64) Match {
-	if distance != distance {
+const (
+	idBits  = 32
+	signBit = 1 << 31
+)
+
+func newMatch(id ID, distance float64) Match {
+	if distance != distance { // NaN
 		distance = math.Inf(1)
 	}
 	b := math.Float32bits(float32(distance))
-	return Match(b^(uint32(int32(b)>>31)|1<<31))<<32 | Match(id)
+	onesIfNegative := uint32(int32(b) >> 31)
+	return Match(b^(onesIfNegative|signBit))<<idBits | Match(id)
 }
 
 // ID is the node.
@@ -22,16 +31,19 @@ func (m Match) ID() ID { return ID(m) }
 
 // Distance is how far away the node is.
 func (m Match) Distance() float32 {
-	b := uint32(m >> 32)
-	return math.Float32frombits(b ^ (uint32(int32(^b)>>31) | 1<<31))
+	b := uint32(m >> idBits)
+	onesIfNegative := uint32(int32(^b) >> 31)
+	return math.Float32frombits(b ^ (onesIfNegative | signBit))
 }
 
 // nearer compares distances alone.
-func (m Match) nearer(than Match) bool { return m>>32 < than>>32 }
+func (m Match) nearer(than Match) bool { return m>>idBits < than>>idBits }
 
-// sortMatches sorts a short list without a branch that depends on the data.
+// sortMatches sorts a short list by insertion, without a branch that depends on the data. Such branches are mostly
+// mispredicted, which costs more than the extra comparisons.
 func sortMatches(matches []Match) {
-	if len(matches) > 48 {
+	const short = 48
+	if len(matches) > short {
 		slices.Sort(matches)
 		return
 	}
@@ -43,10 +55,12 @@ func sortMatches(matches []Match) {
 	}
 }
 
-// merge adds matches to a sorted list. It also returns the first place that has changed.
+// merge adds matches to a sorted list. It sorts them first, and then merges from the back. It also returns the first
+// index that has changed.
 func merge(sorted, matches []Match) (all []Match, first int) {
 	sortMatches(matches)
-	all, first = append(sorted, matches...), len(sorted)
+	all = append(sorted, matches...)
+	first = len(sorted)
 	for i := len(matches) - 1; i >= 0; i-- {
 		for ; first > 0 && all[first-1] > matches[i]; first-- {
 			all[first+i] = all[first-1]
@@ -54,43 +68,4 @@ func merge(sorted, matches []Match) (all []Match, first int) {
 		all[first+i] = matches[i]
 	}
 	return all, first
-}
-
-// set is a set of IDs that is cleared in time proportional to its members.
-type set struct {
-	bits    []uint64
-	members []ID
-}
-
-// reset empties s, and makes room for the IDs up to top.
-func (s *set) reset(top ID) {
-	for _, id := range s.members {
-		s.bits[id/64] = 0
-	}
-	s.members = s.members[:0]
-	if n := int(top/64) + 1; n > len(s.bits) {
-		s.bits = make([]uint64, n+n/4)
-	}
-}
-
-func (s *set) has(id ID) bool { return s.bits[id/64]>>(id%64)&1 != 0 }
-
-func (s *set) add(id ID) {
-	s.bits[id/64] |= 1 << (id % 64)
-	s.members = append(s.members, id)
-}
-
-// addAll adds the links of l, and returns a view of those that were new. Which ones are is
-// unpredictable, so it does not branch on that.
-func (s *set) addAll(l list) []ID {
-	old := len(s.members)
-	n, words := old, s.bits
-	members := slices.Grow(s.members, len(l))[:old+len(l)]
-	for id := range l.each {
-		word := words[id/64]
-		words[id/64], members[n] = word|1<<(id%64), id
-		n += int(^word >> (id % 64) & 1)
-	}
-	s.members = members[:n]
-	return members[old:n]
 }

@@ -13,8 +13,8 @@ import (
 // Query says what to search for.
 type Query struct {
 	Code vec.Code
-	// EF, at least 1, is how many of the nearest nodes to find. The more, the fewer of the
-	// very nearest are missed.
+	// EF, at least 1, is how many of the nearest nodes to find. A higher EF takes longer, and misses fewer of the very
+	// nearest.
 	EF int
 	// Accept, if set, picks the nodes that count. The search passes through the others.
 	Accept func(ID) bool
@@ -29,31 +29,38 @@ type Query struct {
 // Scratch is the memory that one goroutine needs to search or change any graph. The zero
 // value is ready.
 type Scratch struct {
-	best     []Match // sorted; the last one is accepted if there are EF such
-	accepted int     // of best
-	open     int     // all of best before it have been followed
+	// best has the nearest nodes that the search has seen, sorted. It holds up to EF accepted nodes, and the rejected
+	// ones that are nearer than the last of those. It is both the candidate queue and the result set of the paper.
+	best     []Match
+	accepted int // how many of best
+	next     int // the links of best[:next] have been followed
 
-	seen, followed, rejected set
+	seen     idSet // nodes that have been measured
+	followed idSet // nodes whose links have been followed
+	rejected idSet // by Query.Accept
 
-	lists     []list
+	// These hold one round of a search.
+	lists     []linkList
 	codes     []vec.Code
 	distances []float64
 	measured  []Match
 
+	// These are for linking and unlinking. Batches uses ids too.
 	candidates [MaxLevel + 1][]Match
 	ids        []ID
-	spare      []Match
+	matches    []Match
 }
 
 // Codes appends the codes of some nodes.
 func (g *Graph) Codes(dst []vec.Code, ids []ID) []vec.Code {
 	for _, id := range ids {
-		dst = append(dst, vec.Code(g.Heap.Ptr(offheap.Ref(g.slot(id).Load()&refMask)))) // Code, inlined
+		// This spells out Code in one expression, which is just small enough for Codes to be inlined.
+		dst = append(dst, vec.Code(g.Heap.Ptr(offheap.Ref(g.slot(id).Load()&refMask))))
 	}
 	return dst
 }
 
-// measure returns how far some nodes are from q, in s.measured.
+// measure returns some nodes with their distances from q, in s.measured.
 func (s *Scratch) measure(g *Graph, q *Query, ids []ID) []Match {
 	s.codes = g.Codes(s.codes[:0], ids)
 	if q.linking {
@@ -61,23 +68,19 @@ func (s *Scratch) measure(g *Graph, q *Query, ids []ID) []Match {
 	} else {
 		s.distances = g.Space.Distances(s.distances[:0], q.Code, s.codes)
 	}
+
 	measured := s.measured[:0]
 	for i, d := range s.distances {
-		measured = append(measured, match(ids[i], d))
+		measured = append(measured, newMatch(ids[i], d))
 	}
 	s.measured = measured
 	return measured
 }
 
-// keep merges the matches that are near enough into s.best. It overwrites found.
-func (s *Scratch) keep(q *Query, found []Match) {
-	if n := 0; s.accepted == q.EF {
-		bound := uint64(s.best[len(s.best)-1]) >> 32
-		for _, m := range found {
-			found[n] = m
-			n += int((uint64(m)>>32 - bound) >> 63)
-		}
-		found = found[:n]
+// offer merges the matches that are near enough into s.best, and drops what they push out. It overwrites found.
+func (s *Scratch) offer(q *Query, found []Match) {
+	if s.accepted == q.EF {
+		found = keepNearer(found, s.best[len(s.best)-1])
 	}
 	for _, m := range found {
 		if q.Accept == nil || q.Accept(m.ID()) {
@@ -86,30 +89,54 @@ func (s *Scratch) keep(q *Query, found []Match) {
 			s.rejected.add(m.ID())
 		}
 	}
-	all, first := merge(s.best, found)
-	for s.best, s.open = all, min(s.open, first); s.accepted >= q.EF; s.best = s.best[:len(s.best)-1] {
-		if !s.rejected.has(s.best[len(s.best)-1].ID()) {
+
+	best, firstChanged := merge(s.best, found)
+	s.best = best
+	s.next = min(s.next, firstChanged)
+
+	// Cut the list behind accepted node number EF.
+	for s.accepted >= q.EF {
+		last := len(s.best) - 1
+		if !s.rejected.has(s.best[last].ID()) {
 			if s.accepted == q.EF {
 				return
 			}
 			s.accepted--
 		}
+		s.best = s.best[:last]
 	}
 }
 
-// follow returns the unseen neighbours of the best nodes that it has not followed yet. It
-// takes several nodes at once, so that their cache misses overlap (Subramanya et al.,
-// "DiskANN", 2019). A search follows nearly all of its best nodes anyway.
+// keepNearer filters matches in place. The outcome is unpredictable, so it avoids a branch: the sign bit of the
+// difference is 1 for a match that stays.
+func keepNearer(matches []Match, than Match) []Match {
+	bound := uint64(than) >> idBits
+	n := 0
+	for _, m := range matches {
+		matches[n] = m
+		n += int((uint64(m)>>idBits - bound) >> 63)
+	}
+	return matches[:n]
+}
+
+// follow takes the nearest nodes of s.best whose links have not been followed yet, and returns their unseen
+// neighbours. more is false if there are no such nodes.
+//
+// It takes several nodes at once, so that their cache misses overlap. That is the beam search of DiskANN (Subramanya
+// et al., 2019). It wastes little, because a search follows nearly all of its best nodes anyway. The beam starts
+// narrow, while s.best still changes quickly.
 func (s *Scratch) follow(g *Graph, level int) (fresh []ID, more bool) {
 	width := 1 + min(len(s.followed.members)/2, len(s.best)/8)
-	for s.lists = s.lists[:0]; s.open < len(s.best) && len(s.lists) < width; s.open++ {
-		if id := s.best[s.open].ID(); !s.followed.has(id) {
+	s.lists = s.lists[:0]
+	for ; s.next < len(s.best) && len(s.lists) < width; s.next++ {
+		if id := s.best[s.next].ID(); !s.followed.has(id) {
 			l := g.list(id, level)
 			offheap.PrefetchPair(unsafe.Pointer(&l[0]))
 			s.followed.add(id)
 			s.lists = append(s.lists, l)
 		}
 	}
+
 	old := len(s.seen.members)
 	for _, l := range s.lists {
 		s.seen.addAll(l)
@@ -117,33 +144,56 @@ func (s *Scratch) follow(g *Graph, level int) (fresh []ID, more bool) {
 	return s.seen.members[old:], len(s.lists) > 0
 }
 
-// explore searches one level. It starts from s.best and leaves the result there. It
-// returns false if q ended it early.
-func (s *Scratch) explore(g *Graph, q *Query, level int) bool {
+// searchLevel searches one level (algorithm 2 of the paper). It starts from the nodes in s.best, and leaves the result
+// there. It returns false if q has ended the search early.
+func (s *Scratch) searchLevel(g *Graph, q *Query, level int) (complete bool) {
 	s.seen.reset(g.Top())
 	s.followed.reset(g.Top())
 	s.rejected.reset(g.Top())
-	s.measured, s.best, s.accepted, s.open = s.best, s.measured[:0], 0, 0
+	s.accepted = 0
+	s.next = 0
+
+	// The starting points enter an empty list, like any other nodes that have just been measured.
+	s.measured, s.best = s.best, s.measured[:0]
 	for _, m := range s.measured {
 		s.seen.add(m.ID())
 	}
-	for s.keep(q, s.measured); ; {
+	s.offer(q, s.measured)
+
+	for {
 		fresh, more := s.follow(g, level)
-		if n := len(s.seen.members); !more || q.Effort > 0 && n > q.Effort || n > 2048 && q.Stop != nil && q.Stop() {
-			return !more
+		if !more {
+			return true
 		}
-		s.keep(q, s.measure(g, q, fresh))
+		if q.givesUp(len(s.seen.members)) {
+			return false
+		}
+		s.offer(q, s.measure(g, q, fresh))
 	}
 }
 
-// descend leaves in s.best where to start on a level. It follows a few paths, because a
-// single one often ends in the wrong cluster.
+// givesUp reports whether a search should end early, after it has seen so many nodes.
+func (q *Query) givesUp(seen int) bool {
+	const quickSearch = 2048 // nodes; up to here, asking Stop is not worth it
+	if q.Effort > 0 && seen > q.Effort {
+		return true
+	}
+	return seen > quickSearch && q.Stop != nil && q.Stop()
+}
+
+// descend searches the levels above the given one, and leaves the starting points for that level in s.best.
+//
+// The paper follows a single path down. This follows a few, because a single one often ends in the wrong cluster. Their
+// number grows with EF, and is highest just above the given level.
 func (s *Scratch) descend(g *Graph, q *Query, entry ID, level int) {
-	wide := Query{Code: q.Code, linking: q.linking}
+	const minPaths, maxPaths, efPerPath = 2, 8, 25
+	paths := min(minPaths+q.EF/efPerPath, maxPaths)
+
 	s.best = append(s.best[:0], s.measure(g, q, []ID{entry})...)
+	upper := Query{Code: q.Code, linking: q.linking}
 	for l := g.Level(entry); l > level; l-- {
-		wide.EF = max(min(2+q.EF/25, 8)/(l-level), 2)
-		s.explore(g, &wide, l)
+		upper.EF = max(paths/(l-level), minPaths)
+		s.searchLevel(g, &upper, l)
 	}
 }
 
@@ -155,17 +205,19 @@ func (g *Graph) Search(s *Scratch, q *Query) (found []Match, complete bool) {
 		return nil, true
 	}
 	s.descend(g, q, entry, 0)
-	complete = s.explore(g, q, 0)
-	return slices.DeleteFunc(s.best, func(m Match) bool { return s.rejected.has(m.ID()) }), complete
+	complete = s.searchLevel(g, q, 0)
+	found = slices.DeleteFunc(s.best, func(m Match) bool { return s.rejected.has(m.ID()) })
+	return found, complete
 }
 
 // Batches yields ids in groups of a good size for vec.Space.Distances, in memory of s.
 func (s *Scratch) Batches(ids iter.Seq[ID]) iter.Seq[[]ID] {
+	const batchSize = 128
 	return func(yield func([]ID) bool) {
 		s.ids = s.ids[:0]
 		for id := range ids {
 			s.ids = append(s.ids, id)
-			if len(s.ids) == 128 {
+			if len(s.ids) == batchSize {
 				if !yield(s.ids) {
 					return
 				}
@@ -178,18 +230,21 @@ func (s *Scratch) Batches(ids iter.Seq[ID]) iter.Seq[[]ID] {
 
 // Scan is an exact Search. It measures every node, and ignores q.Stop and q.Effort.
 func (g *Graph) Scan(s *Scratch, q *Query) []Match {
-	best, bound := s.best[:0], Match(math.MaxUint64)
+	best := s.best[:0]
+	bound := Match(math.MaxUint64)
 	for ids := range s.Batches(g.All()) {
 		for _, m := range s.measure(g, q, ids) {
 			if m.nearer(bound) && (q.Accept == nil || q.Accept(m.ID())) {
 				best = append(best, m)
 			}
 		}
-		if len(best)/2 >= q.EF {
+		if len(best)/2 >= q.EF { // waiting for twice as many spreads the cost of sorting
 			slices.Sort(best)
-			best, bound = best[:q.EF], best[q.EF-1]
+			best = best[:q.EF]
+			bound = best[q.EF-1]
 		}
 	}
+
 	slices.Sort(best)
 	s.best = best
 	return best[:min(len(best), q.EF)]

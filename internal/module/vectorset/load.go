@@ -2,7 +2,6 @@ package vectorset
 
 import (
 	"cmp"
-	"math"
 
 	"sigrun/internal/ds/hnsw"
 	"sigrun/internal/ds/vec"
@@ -14,99 +13,148 @@ import (
 // DefaultM is the M of a set that was given none.
 const DefaultM = 16
 
-// maxGrowth is the memory in bytes that each byte or number of a set's RDB form explains.
-// Only a set with a large M and few links takes more.
+// maxGrowth is how many bytes of memory each byte or integer in the RDB form justifies. Only a set with a large M and
+// few links takes more.
 const maxGrowth = 256
 
-// loader trusts no link. It joins two nodes when it reads the later one, so the graph keeps
-// its invariants whatever the input says.
-type loader struct {
-	r                *rdb.ModuleReader
-	set              vset.Set
-	ids              map[uint64]hnsw.ID
-	explained, spare int64 // bytes
-
-	name, attributes, raw []byte
-	numbers               []uint64
-	code                  vec.Buffer
+// header is what precedes the elements of a set.
+type header struct {
+	vset.Options
+	count  uint64
+	flags  uint64
+	matrix []byte // a view into the reader
 }
 
-func load(r *rdb.ModuleReader, b value.Builder) {
-	dim, count, kind, flags := r.Uint(), r.Uint(), r.Uint(), r.Uint()
-	o := vset.Options{Dim: int(dim), Quantization: vec.Quantization(kind), M: cmp.Or(int(kind>>8), DefaultM)}
-	var matrix []byte
-	if flags&hasProjection != 0 {
-		o.InputDim, matrix = int(min(r.Uint(), vset.MaxMatrix)), r.String()
+// readHeader leaves an error in r.
+func readHeader(r *rdb.ModuleReader) (h header) {
+	dim := r.Uint()
+	h.count = r.Uint()
+	config := r.Uint()
+	h.flags = r.Uint()
+
+	h.Dim = int(dim)
+	h.Quantization = vec.Quantization(config)   // its low byte
+	h.M = cmp.Or(int(config>>mShift), DefaultM) // early versions of Redis did not save M
+	if h.flags&hasProjection != 0 {
+		h.InputDim = int(min(r.Uint(), vset.MaxMatrix))
+		h.matrix = r.String()
 	}
-	if dim == 0 || dim > vec.MaxUnitDim || count == 0 || o.Quantization > vec.Binary || o.M < 2 || o.M > hnsw.MaxM ||
-		len(matrix) != 4*o.Dim*o.InputDim {
+
+	validVectors := 0 < dim && dim <= vec.MaxUnitDim && h.Quantization <= vec.Binary
+	validM := 2 <= h.M && h.M <= hnsw.MaxM
+	if !validVectors || !validM || h.count == 0 || len(h.matrix) != h.MatrixBytes() {
 		r.Corruptf("Invalid header of a vector set")
 	}
+	return h
+}
+
+// loader rebuilds a set from its elements.
+//
+// It trusts no link. It connects two nodes, in both directions, when it reads the later one. So the graph keeps its
+// invariants whatever the input says.
+type loader struct {
+	r         *rdb.ModuleReader
+	set       vset.Set
+	ids       map[uint64]hnsw.ID // from the IDs in the input to ours
+	justified int64              // bytes of memory, by the input so far
+
+	// These hold the current element.
+	name, attributes, vector []byte
+	node                     []uint64
+	code                     vec.Buffer
+}
+
+// load reads a set. Errors are left in r.
+func load(r *rdb.ModuleReader, b value.Builder) {
+	h := readHeader(r)
 	if r.Err() != nil {
 		return
 	}
-	l := loader{r: r, ids: map[uint64]hnsw.ID{}, spare: value.Spare(b)}
-	l.set.Create(b.Heap(), o)
-	copy(l.set.Matrix(), matrix)
-	for ; count > 0 && r.Err() == nil; count-- {
-		l.read(flags)
-		if r.Err() == nil && !l.add() {
+	l := loader{r: r, ids: map[uint64]hnsw.ID{}}
+	l.set.Create(b.Heap(), h.Options)
+	copy(l.set.Matrix(), h.matrix)
+
+	spare := value.Spare(b)
+	for n := h.count; n > 0 && r.Err() == nil; n-- {
+		l.readElement(h.flags&hasAttributes != 0)
+		if r.Err() == nil && !l.addElement() {
 			r.Corruptf("Invalid element of a vector set")
 		}
-		if l.set.Graph.Bytes()-l.explained > l.spare {
+		if l.set.Graph.Bytes()-l.justified > spare {
 			r.Corruptf("Vector set takes far more memory than its payload (proto-max-bulk-len)")
 		}
 	}
-	if r.End() != nil {
-		value.Discard(b.Heap(), value.KindVectorSet, uint64(l.set.Ref()))
-		return
+
+	if r.Err() == nil {
+		// Redis lets a node have more links than we keep. Dropping the rest can leave its neighbours with too few.
+		var scratch hnsw.Scratch
+		for id := range l.set.Graph.All() {
+			l.set.Graph.Reconnect(&scratch, id)
+		}
 	}
-	var scratch hnsw.Scratch
-	for id := range l.set.Graph.All() {
-		l.set.Graph.Rescue(&scratch, id) // Redis lets a node have more links than we keep
-	}
-	b.Value(value.KindVectorSet, uint64(l.set.Ref()))
+	value.FinishLoad(r, b, value.KindVectorSet, l.set.Ref())
 }
 
-// read reads an element.
-func (l *loader) read(flags uint64) {
+// readElement copies the parts of the next element, because each read may overwrite the previous string.
+func (l *loader) readElement(withAttributes bool) {
 	l.name = append(l.name[:0], l.r.String()...)
-	if flags&hasAttributes != 0 {
+	if withAttributes {
 		l.attributes = append(l.attributes[:0], l.r.String()...)
 	}
-	l.raw, l.numbers = append(l.raw[:0], l.r.String()...), l.numbers[:0]
+	l.vector = append(l.vector[:0], l.r.String()...)
+
+	l.node = l.node[:0]
 	for n := l.r.Uint(); n > 0 && l.r.Err() == nil; n-- {
-		l.numbers = append(l.numbers, l.r.Uint())
+		l.node = append(l.node, l.r.Uint())
 	}
-	l.explained += maxGrowth * int64(len(l.raw)+len(l.numbers))
+	l.justified += maxGrowth * int64(len(l.vector)+len(l.node))
 }
 
-// add adds the element that was read, and reports whether it is valid.
-func (l *loader) add() bool {
-	g, n := &l.set.Graph, l.numbers
-	if len(n) < 3 || len(l.raw) != g.Space.RawSize() || l.set.Find(l.name) != 0 {
+// addElement adds the element that was read, and reports whether it is valid.
+func (l *loader) addElement() bool {
+	const fixedIntegers = 3 // the ID, the top level and the scale
+	g := &l.set.Graph
+	if len(l.node) < fixedIntegers || len(l.vector) != g.Space.RawSize() || l.set.Find(l.name) != 0 {
 		return false
 	}
-	top, version, last := int(uint8(n[1])), int(n[1]>>24), n[len(n)-1]
-	if top > hnsw.MaxLevel || version > 1 || l.ids[n[0]] != 0 {
+
+	last := len(l.node) - 1
+	inputID := l.node[0]
+	top := int(uint8(l.node[1]))
+	version := int(l.node[1] >> nodeVersionShift)
+	if top > hnsw.MaxLevel || version > maxNodeVersion || l.ids[inputID] != 0 {
 		return false
 	}
-	scale := vec.Scale{Length: math.Float32frombits(uint32(last)), Range: math.Float32frombits(uint32(last >> 32))}
-	id := g.AddAt(g.Space.Join(&l.code, l.raw, scale), top)
-	l.ids[n[0]], n = id, n[2:len(n)-1]
-	l.set.Enrol(id, l.name)
+
+	code := g.Space.Join(&l.code, l.vector, unpackScale(l.node[last]))
+	id := g.AddAt(code, top)
+	l.ids[inputID] = id
+	l.set.AddName(id, l.name)
 	l.set.SetAttributes(id, l.attributes)
-	g.Adopt(id)
-	for level := range top + 1 {
-		if len(n) < 2+version || n[0] > uint64(len(n)-2-version) {
+	g.MarkLinked(id)
+	return l.addLinks(id, l.node[2:last], version)
+}
+
+// addLinks connects a node to those of its neighbours that are loaded already. It reports whether the integers of its
+// levels are well-formed.
+func (l *loader) addLinks(id hnsw.ID, levels []uint64, version int) bool {
+	const before = 2 // integers before the links of a level: their number, and the room
+	after := version // version 1 adds the longest link
+
+	g := &l.set.Graph
+	for level := range g.Level(id) + 1 {
+		available := len(levels) - before - after
+		if available < 0 || levels[0] > uint64(available) {
 			return false
 		}
-		for _, link := range n[2:][:n[0]] {
-			if to := l.ids[link]; to != 0 && g.Level(to) >= level {
-				g.Join(id, to, level)
+		count := int(levels[0])
+
+		for _, inputID := range levels[before : before+count] {
+			if to := l.ids[inputID]; to != 0 && g.Level(to) >= level {
+				g.Connect(id, to, level)
 			}
 		}
-		n = n[2+int(n[0])+version:]
+		levels = levels[before+count+after:]
 	}
-	return len(n) == 0
+	return len(levels) == 0
 }

@@ -10,132 +10,142 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// A set in an RDB file, as Redis has it:
+// encoder writes a set as it was when the encoder was made. It goes through the elements by ascending ID.
 //
-//	set      dimension, count, quantization + M<<8, flags, [input dimension, matrix], element…
-//	element  name, [attributes], vector, the count of the numbers that follow,
-//	         ID, top level + version<<24, level…, range<<32 + length (bits of float32)
-//	level    count, room, ID…, [in version 1: the longest link]
-//
-// We write version 0, for which Redis finds the longest links itself.
-const (
-	hasProjection = 1
-	hasAttributes = 2
-)
-
-var moduleID = rdb.NewModuleID(typeName, 0)
-
-// encoder writes a set as it was when the encoder was made.
+// A large set is written in parts, and commands change it in between. Before an element that has not been written yet
+// changes, the set tells the encoder, which then encodes it ahead of time (copy on write).
 type encoder struct {
-	root       offheap.Ref
-	count      int
-	attributes bool
-	done, top  hnsw.ID
-	past       map[hnsw.ID][]byte // the elements above done that have changed; nil for new ones
-	links      []hnsw.ID
-	numbers    []uint64
+	// These describe the set as it was.
+	root          offheap.Ref
+	count         int
+	hasAttributes bool
+	top           hnsw.ID
+
+	done hnsw.ID // the elements up to this ID are written
+	// preserved has the old encoding of the elements that have changed. It has nil for an ID that was free.
+	preserved map[hnsw.ID][]byte
+
+	links []hnsw.ID // scratch
+	node  []uint64  // scratch
 }
 
 func newEncoder(s *vset.Set) *encoder {
-	return &encoder{root: s.Ref(), count: s.Len(), attributes: s.Attributed() > 0, top: s.Graph.Top(), past: map[hnsw.ID][]byte{}}
+	return &encoder{
+		root:          s.Ref(),
+		count:         s.Len(),
+		hasAttributes: s.AttributeCount() > 0,
+		top:           s.Graph.Top(),
+		preserved:     map[hnsw.ID][]byte{},
+	}
 }
 
+// appendRDB saves a set at once.
 func appendRDB(dst []byte, o value.Object, p *rdb.Packer) []byte {
-	w, s := rdb.BeginModule(dst, moduleID, p), of(o)
+	s := setOf(o)
+	w := rdb.BeginModule(dst, moduleID, p)
 	newEncoder(s).write(&w, s, math.MaxInt)
 	return w.End()
 }
 
+// freeze starts to save a set in parts. It returns nil for one that is small enough to be saved at once.
 func freeze(o value.Object) value.Saving {
-	s := of(o)
-	if s.Bytes() < value.FreezeFrom {
+	s := setOf(o)
+	if s.Size() < value.FreezeFrom {
 		return nil
 	}
 	s.SetFrozen(true)
 	return value.SaveInParts(moduleID, newEncoder(s))
 }
 
-// Take implements parts.Source.
+// Take writes about n more bytes, for value.SaveInParts. After the last part it thaws the set.
 func (e *encoder) Take(w *rdb.ModuleWriter, h *offheap.Heap, n int) (done bool) {
-	s := open(h, e.root)
+	s := setAt(h, e.root)
 	e.write(w, s, n)
-	s.SetFrozen(e.done < e.top)
-	return e.done == e.top
+	done = e.done == e.top
+	s.SetFrozen(!done)
+	return done
 }
 
-func (e *encoder) needs(id hnsw.ID) bool {
-	_, kept := e.past[id]
-	return !kept && e.done < id && id <= e.top
+// pending reports whether the encoder would still read this ID from the live set.
+func (e *encoder) pending(id hnsw.ID) bool {
+	_, preserved := e.preserved[id]
+	return !preserved && e.done < id && id <= e.top
 }
 
 // Changing implements vset.Watcher.
 func (e *encoder) Changing(s *vset.Set, id hnsw.ID) {
-	if e.needs(id) {
+	if e.pending(id) {
 		var w rdb.ModuleWriter
-		e.element(&w, s, id)
-		e.past[id] = w.Buf
+		e.writeElement(&w, s, id)
+		e.preserved[id] = w.Buf
 	}
 }
 
 // Added implements vset.Watcher.
 func (e *encoder) Added(id hnsw.ID) {
-	if e.needs(id) {
-		e.past[id] = nil
+	if e.pending(id) {
+		e.preserved[id] = nil
 	}
 }
 
-// write writes about n more bytes; n is positive.
+// write writes about n > 0 more bytes. Each ID counts as one more byte, so that a long run of free IDs ends a part too.
 func (e *encoder) write(w *rdb.ModuleWriter, s *vset.Set, n int) {
 	if e.done == 0 {
-		e.head(w, s)
+		e.writeHeader(w, s)
 	}
-	for start := len(w.Buf); e.done < e.top && len(w.Buf)-start < n; n-- {
+
+	start := len(w.Buf)
+	for ; e.done < e.top && len(w.Buf)-start < n; n-- {
 		e.done++
-		if old, kept := e.past[e.done]; kept {
+		if old, preserved := e.preserved[e.done]; preserved {
 			w.Buf = append(w.Buf, old...)
-			delete(e.past, e.done)
+			delete(e.preserved, e.done)
 		} else if s.Graph.Has(e.done) {
-			e.element(w, s, e.done)
+			e.writeElement(w, s, e.done)
 		}
 	}
 }
 
-func (e *encoder) head(w *rdb.ModuleWriter, s *vset.Set) {
+func (e *encoder) writeHeader(w *rdb.ModuleWriter, s *vset.Set) {
+	var flags uint64
+	if e.hasAttributes {
+		flags |= hasAttributes
+	}
+	if s.Projects() {
+		flags |= hasProjection
+	}
+
 	w.Uint(uint64(s.Dim))
 	w.Uint(uint64(e.count))
-	w.Uint(uint64(s.Quantization) | uint64(s.M)<<8)
-	var flags uint64
-	if e.attributes {
-		flags = hasAttributes
+	w.Uint(uint64(s.Quantization) | uint64(s.M)<<mShift)
+	w.Uint(flags)
+	if s.Projects() {
+		w.Uint(uint64(s.InputDim))
+		w.String(s.Matrix())
 	}
-	if s.InputDim == 0 {
-		w.Uint(flags)
-		return
-	}
-	w.Uint(flags | hasProjection)
-	w.Uint(uint64(s.InputDim))
-	w.String(s.Matrix())
 }
 
-func (e *encoder) element(w *rdb.ModuleWriter, s *vset.Set, id hnsw.ID) {
+func (e *encoder) writeElement(w *rdb.ModuleWriter, s *vset.Set, id hnsw.ID) {
 	g := &s.Graph
 	w.String(s.Name(id))
-	if e.attributes {
+	if e.hasAttributes {
 		w.String(s.Attributes(id))
 	}
-	raw, scale := g.Space.Split(g.Code(id))
-	w.String(raw)
-	numbers := append(e.numbers[:0], uint64(id), uint64(g.Level(id)))
+	vector, scale := g.Space.Split(g.Code(id))
+	w.String(vector)
+
+	e.node = append(e.node[:0], uint64(id), uint64(g.Level(id)))
 	for level := range g.Level(id) + 1 {
 		e.links = g.Links(e.links[:0], id, level)
-		numbers = append(numbers, uint64(len(e.links)), uint64(g.Room(level)))
+		e.node = append(e.node, uint64(len(e.links)), uint64(g.MaxLinks(level)))
 		for _, to := range e.links {
-			numbers = append(numbers, uint64(to))
+			e.node = append(e.node, uint64(to))
 		}
 	}
-	e.numbers = append(numbers, uint64(math.Float32bits(scale.Range))<<32|uint64(math.Float32bits(scale.Length)))
-	w.Uint(uint64(len(e.numbers)))
-	for _, n := range e.numbers {
+	e.node = append(e.node, packScale(scale))
+
+	w.Uint(uint64(len(e.node)))
+	for _, n := range e.node {
 		w.Uint(n)
 	}
 }

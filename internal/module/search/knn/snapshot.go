@@ -169,7 +169,7 @@ func (x *Index) loadNode(r io.Reader, id hnsw.ID, tag byte) error {
 		x.enqueue(id)
 		return nil
 	}
-	x.graph.Adopt(id)
+	x.graph.MarkLinked(id)
 	if x.doc(id) == deleted {
 		x.builder.toUnlink = append(x.builder.toUnlink, id)
 	} else {

@@ -1,111 +1,18 @@
-// Package filter is the language of VSIM's FILTER: conditions on the members of a JSON
-// object, such as
+// Package filter is the language of VSIM's FILTER: conditions on the members of a JSON object, such as
 //
 //	.year >= 1980 and .genre in ["drama", "comedy"]
 //
-// A filter is compiled to postfix form, so neither step recurses. An object matches only if
-// it has every member that the filter names.
+// A filter is compiled to postfix form and runs on a stack. So neither step recurses, however deeply it is nested.
+//
+// An object matches only if it has every member that the filter names, even one that could not change the result.
 package filter
 
 import (
-	"bytes"
-	"slices"
-
-	"sigrun/internal/base/num"
 	"sigrun/internal/module/json/jsondoc"
 	"sigrun/internal/sys/budget"
 )
 
-type kind uint8
-
-const (
-	number kind = iota
-	text
-	list
-	null
-	member // only in programs: the value of the member that text names
-)
-
-type operand struct {
-	kind     kind
-	number   float64
-	text     []byte
-	items    []operand // of a list in the attributes
-	literals *literals // of a list in the filter
-}
-
-// float takes whatever is no number and spells none for 0.
-func (v *operand) float() float64 {
-	if v.kind == text {
-		if f, ok := num.ParseBound(v.text); ok {
-			return f
-		}
-	}
-	return v.number
-}
-
-func (v *operand) truth() bool { return v.number != 0 || len(v.text) > 0 || v.kind == list }
-
-func equal(a, b *operand) bool {
-	switch {
-	case a.kind == text && b.kind == text:
-		return bytes.Equal(a.text, b.text)
-	case a.kind == null || b.kind == null:
-		return a.kind == b.kind
-	}
-	return a.float() == b.float()
-}
-
-func within(a, b *operand) bool {
-	if a.kind == text && b.kind == text {
-		return bytes.Contains(b.text, a.text)
-	}
-	if b.literals != nil {
-		return b.literals.has(a)
-	}
-	return slices.ContainsFunc(b.items, func(item operand) bool { return equal(a, &item) })
-}
-
-func bit(b bool) float64 {
-	if b {
-		return 1
-	}
-	return 0
-}
-
-type operator struct {
-	name, word string
-	binds      int
-	operands   int
-	apply      func(a, b *operand) float64
-}
-
-// bindsRight is the least binding power of the operators that group from the right.
-const bindsRight = 6
-
-// operators has each name before its prefixes.
-var operators = [...]operator{
-	{"||", "or", 1, 2, func(a, b *operand) float64 { return bit(a.truth() || b.truth()) }},
-	{"&&", "and", 2, 2, func(a, b *operand) float64 { return bit(a.truth() && b.truth()) }},
-	{"==", "", 3, 2, func(a, b *operand) float64 { return bit(equal(a, b)) }},
-	{"!=", "", 3, 2, func(a, b *operand) float64 { return bit(!equal(a, b)) }},
-	{"<=", "", 3, 2, func(a, b *operand) float64 { return bit(a.float() <= b.float()) }},
-	{">=", "", 3, 2, func(a, b *operand) float64 { return bit(a.float() >= b.float()) }},
-	{"<", "", 3, 2, func(a, b *operand) float64 { return bit(a.float() < b.float()) }},
-	{">", "", 3, 2, func(a, b *operand) float64 { return bit(a.float() > b.float()) }},
-	{"in", "", 3, 2, func(a, b *operand) float64 { return bit(within(a, b)) }},
-	{"+", "", 4, 2, func(a, b *operand) float64 { return a.float() + b.float() }},
-	{"-", "", 4, 2, func(a, b *operand) float64 { return a.float() - b.float() }},
-	{"**", "", 6, 2, func(a, b *operand) float64 { return num.Pow(a.float(), b.float()) }},
-	{"*", "", 5, 2, func(a, b *operand) float64 { return a.float() * b.float() }},
-	{"/", "", 5, 2, func(a, b *operand) float64 { return a.float() / b.float() }},
-	{"%", "", 5, 2, func(a, b *operand) float64 { return num.Mod(a.float(), b.float()) }},
-	{"!", "not", 7, 1, func(a, _ *operand) float64 { return bit(!a.truth()) }},
-	{name: "("},
-	{name: ")"},
-}
-
-// token is an operator, or else an operand.
+// token is an operator, or an operand if op is nil.
 type token struct {
 	op *operator
 	operand
@@ -113,71 +20,91 @@ type token struct {
 
 // Filter is a compiled filter. It is not safe for concurrent use.
 type Filter struct {
-	program []token
-	stack   []operand
-	items   []operand // of the lists on the stack
-	parser  jsondoc.Parser
+	program []token // in postfix order
 	budget  *budget.Budget
+
+	// Match reuses this memory.
+	stack  []operand
+	items  []operand // of the lists on the stack
+	parser jsondoc.Parser
 }
 
 const (
-	// freeSteps is the work for each element that is never refused, beyond one pass over its attributes.
-	freeSteps    = 256
+	// Each object allows this much work, so that a usual filter is never refused just because the set is large.
+	stepsPerObject = 256
+	stepsPerByte   = 2 // of its text
+
 	bytesPerStep = 8 // of texts that are compared or read as numbers
 )
 
-// steps is the most work that an operator has with these operands.
-func steps(a, b *operand) int {
-	return 2 + (1+len(a.text)/bytesPerStep)*(1+len(b.items)) + len(b.text)/bytesPerStep
+// cost is the most steps that any operator takes with these operands. That is "in", which reads a for each item of b.
+func cost(a, b *operand) int {
+	readA := 1 + len(a.text)/bytesPerStep
+	readB := len(b.text) / bytesPerStep
+	return 2 + readA*(1+len(b.items)) + readB
 }
 
-// Match reports whether the JSON text passes. An empty text never does, and none does once the
-// budget is spent.
+// Match reports whether the JSON text passes the filter. An empty text never does, and no text does once the budget is
+// spent. Invalid text passes only a filter that names no member.
 func (f *Filter) Match(json []byte) bool {
 	if len(json) == 0 || f.budget.Spent() {
 		return false
 	}
-	f.budget.Allow(freeSteps + 2*len(json))
-	doc, err := f.parser.Parse(json)
-	f.stack, f.items = f.stack[:0], f.items[:0]
+	f.budget.Allow(stepsPerObject + stepsPerByte*len(json))
+	object, err := f.parser.Parse(json)
+	isObject := err == nil && object.Kind() == jsondoc.Object
+
+	f.stack = f.stack[:0]
+	f.items = f.items[:0]
 	for i := range f.program {
-		switch t := &f.program[i]; {
+		t := &f.program[i]
+		switch {
 		case t.op != nil:
 			first := len(f.stack) - t.op.operands
 			a, b := &f.stack[first], &f.stack[len(f.stack)-1]
-			if !f.budget.Work(steps(a, b)) {
+			if !f.budget.Work(cost(a, b)) {
 				return false
 			}
-			f.stack = append(f.stack[:first], operand{number: t.op.apply(a, b)})
-		case t.kind != member:
+			result := operand{number: t.op.apply(a, b)}
+			f.stack = append(f.stack[:first], result)
+		case t.kind == member:
+			if !isObject || !f.pushMember(object, t.text) {
+				return false
+			}
+		default:
 			f.stack = append(f.stack, t.operand)
-		case err != nil || doc.Kind() != jsondoc.Object || !f.push(doc, t.text):
-			return false
 		}
 	}
-	return f.stack[0].truth()
+	return f.stack[0].isTrue()
 }
 
-// push pushes a member, if there is one that is a scalar or an array of scalars.
-func (f *Filter) push(doc jsondoc.Value, name []byte) bool {
-	v, found := doc.Member(name)
-	if !f.budget.Work(doc.Len() / 2) { // a parsed object has no index
+// pushMember pushes the value of a member. It fails unless that is a scalar or an array of scalars.
+func (f *Filter) pushMember(object jsondoc.Value, name []byte) bool {
+	v, found := object.Member(name)
+	scanned := object.Len() / 2 // a parsed object has no index
+	if !f.budget.Work(scanned) || !found {
 		return false
 	}
-	if !found || v.Kind() == jsondoc.Object {
+
+	switch v.Kind() {
+	case jsondoc.Object:
+		return false
+	case jsondoc.Array:
+		return f.pushList(v)
+	}
+	f.stack = append(f.stack, scalar(v))
+	return true
+}
+
+func (f *Filter) pushList(array jsondoc.Value) bool {
+	items, ok := budget.Grow(f.budget, f.items, array.Len())
+	if !ok || !f.budget.Work(array.Len()) {
 		return false
 	}
-	if v.Kind() != jsondoc.Array {
-		f.stack = append(f.stack, scalar(v))
-		return true
-	}
+	f.items = items
+
 	first := len(f.items)
-	room, ok := budget.Grow(f.budget, f.items, v.Len())
-	if !ok || !f.budget.Work(v.Len()) {
-		return false
-	}
-	f.items = room
-	for item := range v.Elements() {
+	for item := range array.Elements() {
 		if item.Kind().IsContainer() {
 			return false
 		}
@@ -192,7 +119,7 @@ func scalar(v jsondoc.Value) operand {
 	case jsondoc.Null:
 		return operand{kind: null}
 	case jsondoc.Bool:
-		return operand{number: bit(v.Bool())}
+		return operand{number: fromBool(v.Bool())}
 	case jsondoc.String:
 		return operand{kind: text, text: v.Bytes()}
 	}

@@ -4,7 +4,7 @@ import "testing"
 
 const document = `{"s":"a\"b","u":"\u00e9","yes":true,"n":0.002,"l":[1,"x"]}`
 
-// cases go beyond what Redis understands. test/compat/modules compares the rest with it.
+// cases go beyond what Redis understands. The tests of vsetcmd compare the rest with it.
 var cases = map[string]bool{
 	`.s == "a\"b"`:   true,
 	`.u == "é"`:      true,

@@ -5,17 +5,18 @@ import (
 	"slices"
 )
 
-// literals is a list that the filter spells out. It is sorted, so that a long one costs no more
-// for each element than a short one.
+// literals is a list that the filter spells out. It is sorted, so that searching a long one costs hardly more than
+// searching a short one.
 type literals struct {
-	numbers []float64
-	texts   [][]byte
-	spelled []float64 // what the texts are as numbers
+	numbers        []float64
+	texts          [][]byte
+	textsAsNumbers []float64
 }
 
 func (l *literals) add(item *operand) {
 	if item.kind == text {
-		l.texts, l.spelled = append(l.texts, item.text), append(l.spelled, item.float())
+		l.texts = append(l.texts, item.text)
+		l.textsAsNumbers = append(l.textsAsNumbers, item.float())
 	} else {
 		l.numbers = append(l.numbers, item.number)
 	}
@@ -24,19 +25,21 @@ func (l *literals) add(item *operand) {
 func (l *literals) sort() {
 	slices.Sort(l.numbers)
 	slices.SortFunc(l.texts, bytes.Compare)
-	slices.Sort(l.spelled)
+	slices.Sort(l.textsAsNumbers)
 }
 
-// has reports whether an item is equal to v.
+// has reports whether an item is equal to v, by the rules of equal.
 func (l *literals) has(v *operand) bool {
 	switch v.kind {
 	case null:
 		return false
 	case text:
-		_, found := slices.BinarySearchFunc(l.texts, v.text, bytes.Compare)
-		return found || len(l.numbers) > 0 && hasNumber(l.numbers, v.float())
+		if _, found := slices.BinarySearchFunc(l.texts, v.text, bytes.Compare); found {
+			return true
+		}
+		return len(l.numbers) > 0 && hasNumber(l.numbers, v.float()) // parses v only if that can matter
 	}
-	return hasNumber(l.numbers, v.number) || hasNumber(l.spelled, v.number)
+	return hasNumber(l.numbers, v.number) || hasNumber(l.textsAsNumbers, v.number)
 }
 
 func hasNumber(sorted []float64, x float64) bool {

@@ -6,47 +6,89 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Copy makes a deep copy in h, with the same graph, and returns its root.
+// Size is the number of bytes in all blocks.
+func (s *Set) Size() int {
+	h := s.root.Heap
+	names := s.root.Dict().TableBytes(h) + s.head.order.Bytes()
+	return h.Size(s.root.Ref) + s.root.Bytes() + names + int(s.Graph.Bytes())
+}
+
+// track adds a new record or matrix to the size of the set, and returns it.
+func (s *Set) track(r offheap.Ref) offheap.Ref {
+	s.root.AddBytes(s.root.Heap.Size(r))
+	return r
+}
+
+// free frees the tracked block that *r refers to, if any, and clears the reference.
+func (s *Set) free(r *offheap.Ref) {
+	if *r != 0 {
+		s.root.AddBytes(-s.root.Heap.Size(*r))
+		s.root.Heap.Free(*r, offheap.Values)
+		*r = 0
+	}
+}
+
+// Copy makes a deep copy in h, with the same IDs and links, and returns its root.
 func (s *Set) Copy(h *offheap.Heap) offheap.Ref {
-	var twin Set
-	twin.Create(h, s.Options)
-	copy(twin.Matrix(), s.Matrix())
-	s.Graph.CopyTo(&twin.Graph)
+	var clone Set
+	clone.Create(h, s.Options)
+	copy(clone.Matrix(), s.Matrix())
+	s.Graph.CopyTo(&clone.Graph)
 	for id := range s.Graph.All() {
-		twin.Enrol(id, s.Name(id))
-		twin.SetAttributes(id, s.Attributes(id))
+		clone.AddName(id, s.Name(id))
+		clone.SetAttributes(id, s.Attributes(id))
 	}
-	return twin.Ref()
+	return clone.Ref()
 }
 
-// FreeSome frees about n elements, and reports whether the whole set is gone. It is good
-// for nothing else from the first call on.
+// Effort estimates the work of freeing the set, in the units of FreeSome.
+func (s *Set) Effort() int { return s.Len() }
+
+// FreeSome frees about n elements, and reports whether the whole set is gone. After the first call, FreeSome is the
+// only valid operation.
 func (s *Set) FreeSome(n int) (done bool) {
-	s.drop(&s.head.matrix)
-	for top, i := s.Graph.Top(), 0; i < min(n, int(top)); i++ {
+	s.free(&s.head.matrix)
+
+	// Only the nodes refer to attributes, so those go first, for the IDs that the graph is about to free.
+	top := s.Graph.Top()
+	for i := range min(n, int(top)) {
 		if id := top - hnsw.ID(i); s.Graph.Has(id) {
-			s.drop(s.word(id, attributesWord))
+			s.free(s.word(id, attributesWord))
 		}
 	}
-	return s.Graph.FreeSome(n) && s.head.order.Drop(s.root.Heap, n) && s.root.FreeSome(n, nil)
+
+	if !s.Graph.FreeSome(n) {
+		return false
+	}
+	if !s.head.order.Drop(s.root.Heap, n) {
+		return false
+	}
+	return s.root.FreeSome(n, nil)
 }
 
-// Defrag offers the blocks of the elements to m, from a rank on, until m is spent. It
-// returns the rank to go on from, or 0 at the end.
-func (s *Set) Defrag(m *offheap.Mover, rank int) (next int) {
-	return s.head.order.Defrag(m, rank, func(r offheap.Ref) offheap.Ref {
-		id := s.idOf(r)
-		s.Graph.Defrag(m, id)
-		if word := s.word(id, attributesWord); *word != 0 {
-			*word = m.Move(*word, offheap.Values)
-		}
-		if m.Wants(r) {
-			var p dict.Pos
-			s.root.Dict().Find(m.Heap, dict.Hash(s.Name(id)), s.Name(id), &p)
-			r = m.Relocate(r, offheap.Values)
-			p.SetRef(r)
-			*s.word(id, nameWord) = r
-		}
-		return r
-	})
+// Defrag offers the blocks of the elements to m, until m is spent. It goes by name, starting at a rank, and returns the
+// rank to go on from.
+func (s *Set) Defrag(m *offheap.Mover, rank int) (next int, done bool) {
+	next = s.head.order.Defrag(m, rank, func(record offheap.Ref) offheap.Ref { return s.defragElement(m, record) })
+	return next, next == 0
+}
+
+// defragElement offers the blocks of one element to m. It returns where the record of its name is then, for the tree.
+func (s *Set) defragElement(m *offheap.Mover, record offheap.Ref) offheap.Ref {
+	id := s.idOf(record)
+	s.Graph.Defrag(m, id)
+	if attributes := s.word(id, attributesWord); *attributes != 0 {
+		*attributes = m.Move(*attributes, offheap.Values)
+	}
+	if !m.Wants(record) {
+		return record
+	}
+
+	var p dict.Pos
+	name := s.Name(id)
+	s.root.Dict().Find(m.Heap, dict.Hash(name), name, &p)
+	record = m.Relocate(record, offheap.Values)
+	p.SetRef(record)
+	*s.word(id, nameWord) = record
+	return record
 }

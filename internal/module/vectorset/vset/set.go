@@ -1,13 +1,16 @@
-// Package vset is a vector set: elements with a name, a vector and optional attributes,
-// searchable by cosine similarity. It lives off the Go heap.
+// Package vset is a vector set: elements with a name, a vector and optional attributes, which can be searched by cosine
+// similarity. It lives outside the Go heap.
 //
-//	root ─► dict (by name) ──► record: name, ID ◄──┐
-//	     ─► btree (in order) ─┘                    │
-//	     ─► hnsw graph ──► node: vector, links, name, attributes ─► record
+// Each element has a record with its name, and a node in an HNSW graph. They refer to each other:
+//
+//	root ─► dict (by name) ───► record: name, ID ◄──┐
+//	     ─► btree (in order) ─┘                     │
+//	     ─► graph ─► node: vector, links, name ─────┘
+//	                       attributes ─► record: JSON text
 //	     ─► projection matrix
 //
-// Invariant: the dict, the tree and the graph have the same elements, and all nodes are
-// linked. A set is not safe for concurrent use.
+// The dict, the tree and the graph always have the same elements, and all nodes are linked. A set is not safe for
+// concurrent use.
 package vset
 
 import (
@@ -32,30 +35,34 @@ type Options struct {
 	InputDim int
 }
 
-// LinkBytes is the memory for the links of an element, on the lowest level.
-func (o *Options) LinkBytes() int { return 4 * 2 * o.M }
+// Projects reports whether vectors are projected before they are stored.
+func (o *Options) Projects() bool { return o.InputDim > 0 }
+
+// LinkBytes is the memory for the links of an element on the lowest level, which has 2M of them.
+func (o *Options) LinkBytes() int { return 2 * o.M * offheap.SizeOf[hnsw.ID]() }
 
 // MatrixBytes is the memory for the projection.
-func (o *Options) MatrixBytes() int { return 4 * o.InputDim * o.Dim }
+func (o *Options) MatrixBytes() int { return float32Size * o.InputDim * o.Dim }
 
-// header follows the dict.Root.
+// header follows the dict.Root in the root block.
 type header struct {
 	options    Options
 	graph      hnsw.Header
-	order      btree.Tree
-	matrix     offheap.Ref
-	attributes int
-	frozen     bool
+	order      btree.Tree  // of the names
+	matrix     offheap.Ref // 0 without a projection
+	attributes int         // how many elements have them
+	frozen     bool        // a Watcher has to hear of changes
 }
 
-// The words of a node.
+// The words that a set keeps in each node. Both refer to records.
 const (
-	nameWord = iota
-	attributesWord
-	words
+	nameWord       = iota
+	attributesWord // 0 if there are none
+	numWords
 )
 
-// Watcher keeps the past of a frozen set. The heap's Saving answers it.
+// Watcher preserves the old state of a frozen set, so that it can be saved while it changes. The heap's Saving must map
+// the address of the set's root to it.
 type Watcher interface {
 	// Changing is called before an element changes or leaves.
 	Changing(s *Set, id hnsw.ID)
@@ -69,16 +76,17 @@ type Set struct {
 	Graph   hnsw.Graph
 	root    dict.Root
 	head    *header
-	watcher Watcher
+	watcher Watcher // nil until this view first changes a frozen set
 }
 
 // Create makes s an empty set in h, with a Hadamard projection if o asks for one.
 func (s *Set) Create(h *offheap.Heap, o Options) {
-	root := dict.NewRoot(h, int(unsafe.Sizeof(header{})))
+	root := dict.NewRoot(h, offheap.SizeOf[header]())
 	headerOf(root).options = o
 	s.Open(h, root.Ref)
-	if o.InputDim > 0 {
-		s.head.matrix = s.count(h.Alloc(o.MatrixBytes(), offheap.Values))
+	if o.Projects() {
+		matrix := h.Alloc(o.MatrixBytes(), offheap.Values)
+		s.head.matrix = s.track(matrix)
 		s.fillMatrix()
 	}
 }
@@ -91,8 +99,15 @@ func headerOf(root dict.Root) *header {
 func (s *Set) Open(h *offheap.Heap, r offheap.Ref) {
 	s.root = dict.Root{Heap: h, Ref: r}
 	s.head = headerOf(s.root)
-	s.Options, s.watcher = s.head.options, nil
-	s.Graph = hnsw.Graph{Header: &s.head.graph, Heap: h, Space: vec.Unit(s.Quantization, s.Dim), M: s.M, Words: words}
+	s.Options = s.head.options
+	s.watcher = nil
+	s.Graph = hnsw.Graph{
+		Header: &s.head.graph,
+		Heap:   h,
+		Space:  vec.Unit(s.Quantization, s.Dim),
+		M:      s.M,
+		Words:  numWords,
+	}
 }
 
 // Ref is the root block.
@@ -101,48 +116,33 @@ func (s *Set) Ref() offheap.Ref { return s.root.Ref }
 // Len is the number of elements.
 func (s *Set) Len() int { return s.Graph.Len() }
 
-// Attributed is the number of elements that have attributes.
-func (s *Set) Attributed() int { return s.head.attributes }
-
-// Bytes is the size of all blocks.
-func (s *Set) Bytes() int {
-	h := s.root.Heap
-	return h.Size(s.root.Ref) + s.root.Bytes() + s.root.Dict().TableBytes(h) + s.head.order.Bytes() + int(s.Graph.Bytes())
-}
+// AttributeCount is the number of elements that have attributes.
+func (s *Set) AttributeCount() int { return s.head.attributes }
 
 // SetFrozen says whether a Watcher is to be told of changes.
 func (s *Set) SetFrozen(frozen bool) { s.head.frozen = frozen }
 
-// changing begins a change of an element, or with 0 of the set.
-func (s *Set) changing(id hnsw.ID) {
-	if !s.head.frozen {
-		return
+// watch connects this view and its graph to the Watcher of a frozen set. It reports whether the set is frozen.
+func (s *Set) watch() (frozen bool) {
+	if s.head.frozen && s.watcher == nil {
+		h := s.root.Heap
+		s.watcher = h.Saving(h.Ptr(s.root.Ref)).(Watcher)
+		s.Graph.Changing = s.beforeChange
 	}
-	if h := s.root.Heap; s.watcher == nil {
-		s.watcher, s.Graph.Changing = h.Saving(h.Ptr(s.root.Ref)).(Watcher), s.changing
-	}
-	if id != 0 {
+	return s.head.frozen
+}
+
+// beforeChange has to be called before an element changes.
+func (s *Set) beforeChange(id hnsw.ID) {
+	if s.watch() {
 		s.watcher.Changing(s, id)
-	}
-}
-
-func (s *Set) count(r offheap.Ref) offheap.Ref {
-	s.root.AddBytes(s.root.Heap.Size(r))
-	return r
-}
-
-// drop frees the block that r names, if any.
-func (s *Set) drop(r *offheap.Ref) {
-	if *r != 0 {
-		s.root.AddBytes(-s.root.Heap.Size(*r))
-		s.root.Heap.Free(*r, offheap.Values)
-		*r = 0
 	}
 }
 
 func (s *Set) word(id hnsw.ID, i int) *offheap.Ref { return (*offheap.Ref)(s.Graph.Word(id, i)) }
 
-func (s *Set) idOf(name offheap.Ref) hnsw.ID { return hnsw.ID(dict.At(s.root.Heap, name).Word()) }
+// idOf reads the ID in the record of a name.
+func (s *Set) idOf(record offheap.Ref) hnsw.ID { return hnsw.ID(dict.At(s.root.Heap, record).Word()) }
 
 // Find returns the ID of an element, or 0.
 func (s *Set) Find(name []byte) hnsw.ID {
@@ -156,6 +156,9 @@ func (s *Set) Find(name []byte) hnsw.ID {
 // Name is a view of an element's name.
 func (s *Set) Name(id hnsw.ID) []byte { return dict.At(s.root.Heap, *s.word(id, nameWord)).Key() }
 
+// CodeBytes is a view of an element's vector as it is stored.
+func (s *Set) CodeBytes(id hnsw.ID) []byte { return s.Graph.Space.Bytes(s.Graph.Code(id)) }
+
 // Attributes is a view of an element's attributes, or nil.
 func (s *Set) Attributes(id hnsw.ID) []byte {
 	if r := *s.word(id, attributesWord); r != 0 {
@@ -164,86 +167,92 @@ func (s *Set) Attributes(id hnsw.ID) []byte {
 	return nil
 }
 
-// SetAttributes copies the attributes of an element. An empty text removes them.
+// SetAttributes gives an element a copy of text as its attributes. An empty text removes them.
 func (s *Set) SetAttributes(id hnsw.ID, text []byte) {
-	s.changing(id)
+	s.beforeChange(id)
 	word := s.word(id, attributesWord)
 	if *word != 0 {
-		s.drop(word)
+		s.free(word)
 		s.head.attributes--
 	}
 	if len(text) > 0 {
 		r, _ := dict.NewRecord(s.root.Heap, offheap.Values, dict.Shape{Kind: dict.KindKey, Expiry: -1}, text)
-		*word = s.count(r)
+		*word = s.track(r)
 		s.head.attributes++
 	}
 }
 
-// Enrol makes a node that the caller has added to the Graph an element, under a new name.
-func (s *Set) Enrol(id hnsw.ID, name []byte) {
+// AddName turns a node that the caller has added to the Graph into an element, without attributes. The name must be
+// new.
+func (s *Set) AddName(id hnsw.ID, name []byte) {
 	h := s.root.Heap
 	r, word := dict.NewRecord(h, offheap.Values, dict.Shape{Kind: dict.KindOther, Expiry: -1}, name)
 	dict.PutWord(word, uint64(id))
 	s.root.Dict().Insert(h, dict.Hash(name), r)
 	s.head.order.Insert(h, 0, r)
-	*s.word(id, nameWord), *s.word(id, attributesWord) = s.count(r), 0
+
+	*s.word(id, nameWord) = s.track(r)
+	*s.word(id, attributesWord) = 0 // a copied node still refers to those of the original
 }
 
-// Put adds an element, or replaces its vector and keeps its attributes. The links are
-// chosen among ef nodes, within reason. Nothing changes if the element has that vector already.
+// Put adds an element, or replaces its vector and keeps its attributes. Nothing changes if the element has that vector
+// already. The neighbours are chosen among ef candidates, up to a limit. code must not be a view of the set.
 func (s *Set) Put(scratch *hnsw.Scratch, name []byte, code vec.Code, ef int) (id hnsw.ID, changed bool) {
 	g := &s.Graph
 	var attributes []byte
-	id = s.Find(name)
-	if id != 0 {
-		if bytes.Equal(g.Space.Bytes(code), g.Space.Bytes(g.Code(id))) {
-			return id, false
+	if old := s.Find(name); old != 0 {
+		if bytes.Equal(g.Space.Bytes(code), s.CodeBytes(old)) {
+			return old, false
 		}
-		attributes = bytes.Clone(s.Attributes(id))
-		s.Remove(scratch, id)
+		attributes = bytes.Clone(s.Attributes(old))
+		s.Remove(scratch, old)
 	}
-	s.changing(0)
+
 	id = g.Add(code)
-	if s.head.frozen {
+	if s.watch() {
 		s.watcher.Added(id)
 	}
-	s.Enrol(id, name)
+	s.AddName(id, name)
 	s.SetAttributes(id, attributes)
 	g.Link(scratch, id, min(ef, s.maxEF()))
 	return id, true
 }
 
-// maxEF bounds the work of linking an element to about a quarter of a second. A link cannot be
-// refused halfway, and more candidates than this would hardly improve it.
+// maxEF limits the work of linking an element to about a quarter of a second. Linking cannot be refused halfway, and
+// more candidates than this would hardly improve the links.
 func (s *Set) maxEF() int {
 	const (
-		comparedBytes = 2e9
-		overhead      = 256 // of a comparison, in bytes
-		usualEF       = 200
+		maxComparedBytes = 2e9
+		overhead         = 256 // of a comparison, in bytes
+		usualEF          = 200
 	)
 	// Each candidate is compared with up to M neighbours.
-	return max(usualEF, comparedBytes/(s.M*(s.Graph.Space.CodeSize()+overhead)))
+	bytesPerCandidate := s.M * (s.Graph.Space.CodeSize() + overhead)
+	return max(usualEF, maxComparedBytes/bytesPerCandidate)
 }
 
 // Remove deletes an element.
 func (s *Set) Remove(scratch *hnsw.Scratch, id hnsw.ID) {
-	s.SetAttributes(id, nil)
+	s.SetAttributes(id, nil) // also tells the Watcher
 	s.Graph.Unlink(scratch, id)
+
 	var p dict.Pos
-	h, name := s.root.Heap, s.Name(id)
+	h := s.root.Heap
+	name := s.Name(id)
 	s.root.Dict().Find(h, dict.Hash(name), name, &p)
 	s.head.order.Delete(h, 0, p.Ref())
 	s.root.Dict().Delete(h, &p)
-	s.drop(s.word(id, nameWord))
+	s.free(s.word(id, nameWord))
+
 	s.Graph.Remove(id)
 }
 
-// Rank is the number of names before name, or with equal also up to it.
-func (s *Set) Rank(name []byte, equal bool) int {
-	return s.head.order.BelowMember(s.root.Heap, name, equal)
+// Rank is the number of names that sort before name. With inclusive, name itself counts too, if the set has it.
+func (s *Set) Rank(name []byte, inclusive bool) int {
+	return s.head.order.BelowMember(s.root.Heap, name, inclusive)
 }
 
-// Names yields views of n names in order, from a rank on. The set must have so many.
+// Names yields views of n names in order, from a rank on. The set must have that many.
 func (s *Set) Names(rank, n int) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		var c btree.Cursor

@@ -9,31 +9,48 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/testkit/moduletest"
-
+	"sigrun/internal/datatype/cmdtest"
+	"sigrun/internal/datatype/keycmd"
+	"sigrun/internal/datatype/stringcmd"
+	"sigrun/internal/module/vectorset/vsetcmd"
 	"sigrun/internal/testkit"
+	"sigrun/internal/testkit/moduletest"
+	"sigrun/internal/testkit/scripttest"
 )
 
 var vectorSets = moduletest.Suite{
 	Peer: func(t testing.TB, args ...string) *testkit.Server { return testkit.StartRedis(t, "8.8", args...) },
 	Rules: []moduletest.Rule{
-		{Commands: "", Why: "Redis spells these commands in upper case.", Same: func(_ []string, peer, ours testkit.Reply) bool {
-			return strings.HasPrefix(peer.Text, "ERR wrong number") && strings.EqualFold(peer.Text, ours.Text)
-		}},
-		{Commands: "VINFO", Why: "Levels and identifiers depend on chance.", Same: func(_ []string, peer, ours testkit.Reply) bool {
-			if len(peer.Elems) != 18 || len(ours.Elems) != 18 {
-				return false
-			}
-			for _, i := range []int{11, 15, 17} {
-				peer.Elems[i] = ours.Elems[i]
-			}
-			return testkit.Show(peer) == testkit.Show(ours)
-		}},
-		{Commands: "VLINKS", Why: "Levels depend on chance, and links have no order.", Same: func(_ []string, peer, ours testkit.Reply) bool {
-			return len(peer.Elems) > 0 && len(ours.Elems) > 0 && sameWords(peer.Elems[len(peer.Elems)-1], ours.Elems[len(ours.Elems)-1])
-		}},
-		{Commands: "VSIM", Why: "Equal scores have no order, and last digits depend on the processor.", Same: sameSimilar},
+		{Why: "Redis spells these commands in upper case.", Same: sameArityError},
+		{Commands: "VINFO", Why: "Levels and identifiers depend on chance.", Same: sameInfo},
+		{Commands: "VLINKS", Why: "Levels depend on chance, and links have no order.", Same: sameLowestLevel},
+		{
+			Commands: "VSIM", Same: sameSimilar,
+			Why: "Equal scores have no order, and last digits depend on the processor.",
+		},
 	},
+}
+
+func sameArityError(_ []string, peer, ours testkit.Reply) bool {
+	return strings.HasPrefix(peer.Text, "ERR wrong number") && strings.EqualFold(peer.Text, ours.Text)
+}
+
+func sameInfo(_ []string, peer, ours testkit.Reply) bool {
+	const elements, maxLevel, setID, maxNodeID = 18, 11, 15, 17
+	if len(peer.Elems) != elements || len(ours.Elems) != elements {
+		return false
+	}
+	for _, i := range []int{maxLevel, setID, maxNodeID} {
+		peer.Elems[i] = ours.Elems[i]
+	}
+	return testkit.Show(peer) == testkit.Show(ours)
+}
+
+func sameLowestLevel(_ []string, peer, ours testkit.Reply) bool {
+	if len(peer.Elems) == 0 || len(ours.Elems) == 0 {
+		return false
+	}
+	return sameWords(peer.Elems[len(peer.Elems)-1], ours.Elems[len(ours.Elems)-1])
 }
 
 // sameWords ignores the order of the elements of two replies.
@@ -72,7 +89,13 @@ func sameSimilar(args []string, peer, ours testkit.Reply) bool {
 	return len(scores) > 0
 }
 
-func TestVectorSetExchanges(t *testing.T) { vectorSets.Scripts(t, "testdata/vectorsets.txt") }
+func TestScripts(t *testing.T) {
+	newRig := func(t testing.TB) *cmdtest.Rig {
+		own := vsetcmd.Module.Start(nil).Handlers
+		return cmdtest.NewWithRows(t, vsetcmd.Module.Specs, own, keycmd.Handlers(), stringcmd.Handlers())
+	}
+	scripttest.Suite{Rig: cmdtest.Player(newRig), Rules: vectorSets.Rules}.Run(t, "testdata/*.txt")
+}
 
 func uniformBlob(r moduletest.Rand, dim int) string {
 	var b []byte
@@ -84,7 +107,8 @@ func uniformBlob(r moduletest.Rand, dim int) string {
 
 func vectorAttributes(r moduletest.Rand) string {
 	member := func() string {
-		return moduletest.Pick(r, "0", "1", "2.5", "-3", `"x"`, `"xy"`, `"1"`, `""`, "true", "null", `[1,"x"]`, "[]", "{}")
+		return moduletest.Pick(r, "0", "1", "2.5", "-3", `"x"`, `"xy"`, `"1"`, `""`, "true", "null",
+			`[1,"x"]`, "[]", "{}")
 	}
 	return fmt.Sprintf(`{"a":%s, %q: %s}`, member(), moduletest.Pick(r, "b", "b", "c"), member())
 }
@@ -103,25 +127,35 @@ func vectorFilter(r moduletest.Rand, depth int) string {
 // forRedis makes Sigrun write payloads that Redis accepts.
 func forRedis(p *moduletest.Pair) { p.Ours.MustDo("CONFIG", "SET", "rdb-version", "11") }
 
+// vectorCommand returns a random command on the set "v". add is the start of a VADD.
+func vectorCommand(r moduletest.Rand, add []string, dim int, quantization string) []string {
+	one := func(choices ...string) string { return moduletest.Pick(r, choices...) }
+	name, other := fmt.Sprint("e", r.IntN(25)), fmt.Sprint("e", r.IntN(25))
+	vadd := slices.Concat(add, []string{"FP32", uniformBlob(r, dim), name, quantization})
+	query := moduletest.Pick(r, []string{"ELE", name}, []string{"FP32", uniformBlob(r, dim)})
+	vsim := slices.Concat([]string{"VSIM", "v"}, query, []string{"COUNT", "50", "TRUTH"})
+
+	return moduletest.Pick(r,
+		vadd,
+		slices.Concat(vadd, []string{"SETATTR", vectorAttributes(r)}),
+		[]string{"VSETATTR", "v", name, one("", "junk", vectorAttributes(r), vectorAttributes(r))},
+		[]string{one("VREM", "VEMB", "VGETATTR", "VISMEMBER"), "v", name},
+		[]string{"VEMB", "v", name, "RAW"},
+		[]string{one("VCARD", "VDIM", "VINFO", "TYPE"), "v"},
+		[]string{"VRANGE", "v", one("-", "["+name, "("+name), one("+", "["+other, "("+other), one("-1", "0", "3")},
+		slices.Concat(vsim, []string{"WITHSCORES"}),
+		slices.Concat(vsim, []string{"FILTER", vectorFilter(r, r.IntN(4)), "WITHATTRIBS"}),
+	)
+}
+
 func TestVectorSetStreams(t *testing.T) {
 	vectorSets.Stream(t, 12, func(p *moduletest.Pair, r moduletest.Rand) {
 		forRedis(p)
-		dim, quantization := moduletest.Pick(r, 3, 5, 16, 70, 300), moduletest.Pick(r, "Q8", "BIN", "NOQUANT")
-		add := moduletest.Pick(r, []string{"VADD", "v"}, []string{"VADD", "v"}, []string{"VADD", "v", "REDUCE", "2"})
+		dim := moduletest.Pick(r, 3, 5, 16, 70, 300)
+		quantization := moduletest.Pick(r, "Q8", "BIN", "NOQUANT")
+		add := strings.Fields(moduletest.Pick(r, "VADD v", "VADD v", "VADD v REDUCE 2"))
 		for range 200 {
-			name, other := fmt.Sprint("e", r.IntN(25)), fmt.Sprint("e", r.IntN(25))
-			vadd := slices.Concat(add, []string{"FP32", uniformBlob(r, dim), name, quantization})
-			vsim := slices.Concat([]string{"VSIM", "v"}, moduletest.Pick(r, []string{"ELE", name}, []string{"FP32", uniformBlob(r, dim)}),
-				[]string{"COUNT", "50", "TRUTH"})
-			p.Do(moduletest.Pick(r, vadd, slices.Concat(vadd, []string{"SETATTR", vectorAttributes(r)}),
-				[]string{"VSETATTR", "v", name, moduletest.Pick(r, "", "junk", vectorAttributes(r), vectorAttributes(r))},
-				[]string{moduletest.Pick(r, "VREM", "VEMB", "VGETATTR", "VISMEMBER"), "v", name},
-				[]string{"VEMB", "v", name, "RAW"},
-				[]string{moduletest.Pick(r, "VCARD", "VDIM", "VINFO", "TYPE"), "v"},
-				[]string{"VRANGE", "v", moduletest.Pick(r, "-", "["+name, "("+name), moduletest.Pick(r, "+", "["+other, "("+other), moduletest.Pick(r, "-1", "0", "3")},
-				slices.Concat(vsim, []string{"WITHSCORES"}),
-				slices.Concat(vsim, []string{"FILTER", vectorFilter(r, r.IntN(4)), "WITHATTRIBS"}),
-			)...)
+			p.Do(vectorCommand(r, add, dim, quantization)...)
 			if r.IntN(50) == 0 {
 				p.CrossRestore("v")
 			}
@@ -155,31 +189,48 @@ func TestVectorSetGraphsCross(t *testing.T) {
 	})
 }
 
-// TestVectorSetsReachReplicasAndFiles changes a large set during a rewrite and a full sync.
 func TestVectorSetsReachReplicasAndFiles(t *testing.T) {
-	for _, preamble := range []string{"yes", "no"} {
-		s := testkit.StartSigrun(t, "--appendonly", "yes", "--aof-use-rdb-preamble", preamble, "--repl-diskless-sync-delay", "0")
-		start := map[string]func(testing.TB, ...string) *testkit.Server{"yes": vectorSets.Peer, "no": testkit.StartSigrun}[preamble]
-		c, replica, r := s.Dial(t), start(t).Dial(t), moduletest.NewRand(1)
-		for i := range 1000 {
-			c.MustDo("VADD", "v", "REDUCE", "20", "FP32", uniformBlob(r, 30), fmt.Sprint(r.IntN(900)), "SETATTR", vectorAttributes(r))
-			c.MustDo("VREM", "v", fmt.Sprint(r.IntN(3000)))
-			if i == 700 {
-				c.MustDo("BGREWRITEAOF")
-				replica.MustDo("REPLICAOF", "127.0.0.1", strconv.Itoa(s.Port))
-			}
+	t.Run("Sigrun", func(t *testing.T) { changeDuringSyncAndRewrite(t, testkit.StartSigrun(t), "no") })
+	t.Run("Redis", func(t *testing.T) { changeDuringSyncAndRewrite(t, vectorSets.Peer(t), "yes") })
+}
+
+// changeDuringSyncAndRewrite changes a large set while a new primary rewrites its AOF and sends a snapshot to replica.
+func changeDuringSyncAndRewrite(t *testing.T, replica *testkit.Server, preamble string) {
+	primary := testkit.StartSigrun(t,
+		"--appendonly", "yes", "--aof-use-rdb-preamble", preamble, "--repl-diskless-sync-delay", "0")
+	c := primary.Dial(t)
+	r := moduletest.NewRand(1)
+	change := func(rounds int) {
+		var commands [][]string
+		for range rounds {
+			vector, name := uniformBlob(r, 30), fmt.Sprint(r.IntN(900))
+			commands = append(commands,
+				[]string{"VADD", "v", "REDUCE", "20", "FP32", vector, name, "EF", "20", "SETATTR", vectorAttributes(r)},
+				[]string{"VREM", "v", fmt.Sprint(r.IntN(3000))})
 		}
-		c.MustDo("SET", "end", "1")
-		testkit.Eventually(t, "the last write to arrive", func() bool { return replica.Do("GET", "end").Text == "1" })
-		all := []string{"VSIM", "v", "FP32", uniformBlob(r, 30), "TRUTH", "COUNT", "1000", "WITHSCORES"}
-		if !sameSimilar(all, replica.Do(all...), c.Do(all...)) {
-			t.Errorf("preamble %s: the replica holds other data", preamble)
+		if i := slices.IndexFunc(c.Pipeline(commands...), testkit.Reply.IsError); i >= 0 {
+			t.Fatalf("%q failed", commands[i])
 		}
-		moduletest.AwaitInfo(t, c, "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0")
-		want := c.MustDo("DEBUG", "DIGEST").Text
-		c.MustDo("DEBUG", "LOADAOF")
-		if c.MustDo("DEBUG", "DIGEST").Text != want {
-			t.Errorf("preamble %s: the AOF holds other data", preamble)
-		}
+	}
+
+	change(700)
+	c.MustDo("BGREWRITEAOF")
+	replica.Do("REPLICAOF", "127.0.0.1", strconv.Itoa(primary.Port))
+	for range 30 {
+		change(10)
+	}
+
+	c.MustDo("SET", "end", "1")
+	testkit.Eventually(t, "the last write to arrive", func() bool { return replica.Do("GET", "end").Text == "1" })
+	all := []string{"VSIM", "v", "FP32", uniformBlob(r, 30), "TRUTH", "COUNT", "1000", "WITHSCORES"}
+	if !sameSimilar(all, replica.Do(all...), c.Do(all...)) {
+		t.Error("the replica holds other data")
+	}
+
+	moduletest.AwaitInfo(t, c, "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0")
+	want := c.MustDo("DEBUG", "DIGEST").Text
+	c.MustDo("DEBUG", "LOADAOF")
+	if c.MustDo("DEBUG", "DIGEST").Text != want {
+		t.Error("the AOF holds other data")
 	}
 }

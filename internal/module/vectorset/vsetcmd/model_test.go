@@ -29,7 +29,8 @@ type modelled struct {
 }
 
 func newModelled(t *testing.T, elements int) modelled {
-	m := modelled{cmdtest.NewWithRows(t, Module.Specs, Handlers(), keycmd.Handlers()), t, rng.New(1), map[string]string{}}
+	rig := cmdtest.NewWithRows(t, Module.Specs, handlers(), keycmd.Handlers())
+	m := modelled{Rig: rig, t: t, src: rng.New(1), model: map[string]string{}}
 	for i := range elements {
 		m.apply(0, i)
 		m.apply(1, i)
@@ -128,7 +129,11 @@ func TestRecallWithFilters(t *testing.T) {
 		for range 20 {
 			query := fmt.Sprintf("VSIM v %s FILTER .n%%%d==0", m.vector(), oneIn)
 			exact := m.ask(query + " TRUTH")
-			found += len(slices.DeleteFunc(m.ask(query), func(name string) bool { return !slices.Contains(exact, name) }))
+			for _, name := range m.ask(query) {
+				if slices.Contains(exact, name) {
+					found++
+				}
+			}
 		}
 		if found < 198 {
 			t.Errorf("1 in %d passes: found %d of 200", oneIn, found)
@@ -155,8 +160,13 @@ func TestRandomMembersAreDistinctAndFair(t *testing.T) {
 	}
 }
 
+func TestQueriesDoNotAllocate(t *testing.T) {
+	m := newModelled(t, 20)
+	cmdtest.Allocs(t, m.Rig, "VSIM v VALUES 4 1 2 3 4 EPSILON 0.5 WITHSCORES", "VSIM v ELE e1", "VEMB v e1")
+}
+
 func TestOnlyChangesHaveEffects(t *testing.T) {
-	r := cmdtest.NewWithRows(t, Module.Specs, Handlers())
+	r := cmdtest.NewWithRows(t, Module.Specs, handlers())
 	for _, step := range [][2]string{
 		{"VADD v VALUES 2 1 2 a", "vadd:v"},
 		{"VADD v VALUES 2 1 2 a", ""},

@@ -1,6 +1,8 @@
 package vsetcmd
 
 import (
+	"cmp"
+
 	"sigrun/internal/command"
 	"sigrun/internal/ds/hnsw"
 	"sigrun/internal/ds/vec"
@@ -9,6 +11,7 @@ import (
 
 var quantizationNames = [...]string{vec.NoQuant: "f32", vec.Q8: "int8", vec.Binary: "bin"}
 
+// orNull replies with null, unless there is an error.
 func orNull(c *command.Ctx, err error) error {
 	if err == nil {
 		c.W.Null()
@@ -16,6 +19,7 @@ func orNull(c *command.Ctx, err error) error {
 	return err
 }
 
+// orEmpty replies with an empty array, unless there is an error.
 func orEmpty(c *command.Ctx, err error) error {
 	if err == nil {
 		c.W.Array(0)
@@ -23,20 +27,15 @@ func orEmpty(c *command.Ctx, err error) error {
 	return err
 }
 
-// element finds the element that follows the key, or returns 0.
-func (w *work) element(c *command.Ctx) (hnsw.ID, error) {
-	if ok, err := w.read(c); !ok {
+// findElement opens the set and finds the element that follows the key. It returns 0 if either is missing.
+func (w *workspace) findElement(c *command.Ctx) (hnsw.ID, error) {
+	if found, err := w.read(c); !found {
 		return 0, err
 	}
 	return w.set.Find(c.Arg(2)), nil
 }
 
-func (w *work) decode(id hnsw.ID) []byte {
-	w.values = w.set.Graph.Space.Decode(w.values[:0], w.set.Graph.Code(id))
-	return w.values
-}
-
-func (w *work) replyAttributes(out *resp.Writer, id hnsw.ID) {
+func (w *workspace) writeAttributes(out *resp.Writer, id hnsw.ID) {
 	if text := w.set.Attributes(id); text != nil {
 		out.Bulk(text)
 	} else {
@@ -45,28 +44,26 @@ func (w *work) replyAttributes(out *resp.Writer, id hnsw.ID) {
 }
 
 // runCard answers VCARD key.
-func runCard(c *command.Ctx, w *work) error {
-	if ok, err := w.read(c); !ok {
+func runCard(c *command.Ctx, w *workspace) error {
+	if found, err := w.read(c); !found {
 		return c.OrZero(err)
 	}
 	c.W.Int(int64(w.set.Len()))
 	return nil
 }
 
-// runDim answers VDIM key: the dimension after any projection.
-func runDim(c *command.Ctx, w *work) error {
-	ok, err := w.read(c)
-	if ok {
-		c.W.Int(int64(w.set.Dim))
-	} else if err == nil {
-		err = command.ReplyError("ERR key does not exist")
+// runDim answers VDIM key with the dimension after any projection.
+func runDim(c *command.Ctx, w *workspace) error {
+	if found, err := w.read(c); !found {
+		return cmp.Or[error](err, command.ReplyError("ERR key does not exist"))
 	}
-	return err
+	c.W.Int(int64(w.set.Dim))
+	return nil
 }
 
 // runIsMember answers VISMEMBER key element.
-func runIsMember(c *command.Ctx, w *work) error {
-	id, err := w.element(c)
+func runIsMember(c *command.Ctx, w *workspace) error {
+	id, err := w.findElement(c)
 	if err == nil {
 		c.W.Bool(id != 0)
 	}
@@ -74,73 +71,85 @@ func runIsMember(c *command.Ctx, w *work) error {
 }
 
 // runGetAttr answers VGETATTR key element.
-func runGetAttr(c *command.Ctx, w *work) error {
-	id, err := w.element(c)
+func runGetAttr(c *command.Ctx, w *workspace) error {
+	id, err := w.findElement(c)
 	if id == 0 {
 		return orNull(c, err)
 	}
-	w.replyAttributes(c.W, id)
+	w.writeAttributes(c.W, id)
 	return nil
 }
 
-// runEmb answers VEMB key element [RAW]: what is left of the vector, or how it is stored.
-func runEmb(c *command.Ctx, w *work) error {
+// runEmb answers VEMB key element [RAW] with what quantization has left of the vector.
+func runEmb(c *command.Ctx, w *workspace) error {
 	for a := c.Args(3); a.More(); {
 		if !a.Flag("raw") {
 			return command.ReplyError("ERR invalid option")
 		}
 	}
-	id, err := w.element(c)
+	id, err := w.findElement(c)
 	if id == 0 {
 		return orNull(c, err)
 	}
-	s := &w.set
-	if len(c.Argv) == 3 {
-		v := w.decode(id)
-		c.W.Array(s.Dim)
-		for i := range s.Dim {
-			c.W.Double(vec.Float32.At(v, i))
-		}
+
+	if len(c.Argv) > 3 {
+		w.writeRaw(c.W, id)
 		return nil
 	}
-	raw, scale := s.Graph.Space.Split(s.Graph.Code(id))
-	factors := []float32{scale.Length, scale.Range}
-	if s.Quantization != vec.Q8 {
-		factors = factors[:1]
-	}
-	c.W.Array(2 + len(factors))
-	c.W.SimpleString(quantizationNames[s.Quantization])
-	c.W.Bulk(raw)
-	for _, f := range factors {
-		c.W.Double(float64(f))
+	v := w.decode(id)
+	c.W.Array(v.dim())
+	for i := range v.dim() {
+		c.W.Double(vec.Float32.At(v, i))
 	}
 	return nil
 }
 
-// runLinks answers VLINKS key element [WITHSCORES]: its neighbours, from the top level down.
-func runLinks(c *command.Ctx, w *work) error {
+// writeRaw writes a vector as it is stored: its quantization, its components, its length, and for Q8 its range.
+func (w *workspace) writeRaw(out *resp.Writer, id hnsw.ID) {
+	s := &w.set
+	components, scale := s.Graph.Space.Split(s.Graph.Code(id))
+	hasRange := s.Quantization == vec.Q8
+
+	if hasRange {
+		out.Array(4)
+	} else {
+		out.Array(3)
+	}
+	out.SimpleString(quantizationNames[s.Quantization])
+	out.Bulk(components)
+	out.Double(float64(scale.Length))
+	if hasRange {
+		out.Double(float64(scale.Range))
+	}
+}
+
+// runLinks answers VLINKS key element [WITHSCORES] with the neighbours on each level, from the top down.
+func runLinks(c *command.Ctx, w *workspace) error {
 	a := c.Args(3)
-	scores := a.Flag("withscores")
+	withScores := a.Flag("withscores")
 	if a.More() {
 		return command.ErrArity(c.Spec)
 	}
-	id, err := w.element(c)
+	id, err := w.findElement(c)
 	if id == 0 {
 		return orNull(c, err)
 	}
+
 	g := &w.set.Graph
 	c.W.Array(g.Level(id) + 1)
 	for level := g.Level(id); level >= 0; level-- {
 		links := g.Links(nil, id, level)
-		if scores {
+		if withScores {
 			c.W.Map(len(links))
 		} else {
 			c.W.Array(len(links))
 		}
 		for _, to := range links {
 			c.W.Bulk(w.set.Name(to))
-			if scores {
-				c.W.Double(float64(1 - dissimilarity(float32(g.Space.Distance(g.Code(id), g.Code(to))))))
+			if withScores {
+				distance := g.Space.Distance(g.Code(id), g.Code(to))
+				score := 1 - dissimilarity(float32(distance)) // in float32, unlike that of VSIM
+				c.W.Double(float64(score))
 			}
 		}
 	}
@@ -148,13 +157,16 @@ func runLinks(c *command.Ctx, w *work) error {
 }
 
 // runInfo answers VINFO key.
-func runInfo(c *command.Ctx, w *work) error {
-	if ok, err := w.read(c); err != nil {
+func runInfo(c *command.Ctx, w *workspace) error {
+	found, err := w.read(c)
+	if err != nil {
 		return err
-	} else if !ok {
+	}
+	if !found {
 		c.W.NullArray()
 		return nil
 	}
+
 	s := &w.set
 	numbers := []struct {
 		name  string
@@ -165,7 +177,7 @@ func runInfo(c *command.Ctx, w *work) error {
 		{"projection-input-dim", s.InputDim},
 		{"size", s.Len()},
 		{"max-level", s.Graph.Level(s.Graph.Entry())},
-		{"attributes-count", s.Attributed()},
+		{"attributes-count", s.AttributeCount()},
 		{"vset-uid", int(s.Ref())},
 		{"hnsw-max-node-uid", int(s.Graph.Added())},
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"math"
 
-	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/ds/hnsw"
 	"sigrun/internal/ds/vec"
@@ -12,141 +11,172 @@ import (
 	"sigrun/internal/sys/budget"
 )
 
-// simArgs are the options of VSIM.
-type simArgs struct {
-	scores, attributes, exact bool
-	count, ef, effort         int
-	epsilon                   float32
-	filter                    *filter.Filter
+// The defaults of VSIM.
+const (
+	defaultCount    = 10
+	defaultSearchEF = 100
+)
+
+// simOptions are the options of VSIM.
+type simOptions struct {
+	withScores     bool
+	withAttributes bool
+	exact          bool // TRUTH
+	count, ef      int
+	epsilon        float32 // the greatest dissimilarity in the reply
+	filter         *filter.Filter
+	filterEF       int // 0 if not given
 }
 
-func parseSim(a *command.Args, b *budget.Budget) simArgs {
-	p := simArgs{count: 10, ef: 100, epsilon: 1}
+// parseSimOptions leaves an error in a. b pays for the filter.
+func parseSimOptions(a *command.Args, b *budget.Budget) simOptions {
+	const errEpsilon = command.ReplyError("ERR invalid EPSILON")
+	o := simOptions{count: defaultCount, ef: defaultSearchEF, epsilon: 1}
 	for a.More() {
 		switch {
-		case a.Flag("nothread"):
+		case a.Flag("nothread"): // asks Redis not to use a thread
 		case a.Flag("withscores"):
-			p.scores = true
+			o.withScores = true
 		case a.Flag("withattribs"):
-			p.attributes = true
+			o.withAttributes = true
 		case a.Flag("truth"):
-			p.exact = true
+			o.exact = true
 		case a.Option("count"):
-			p.count = bounded(a, 1, math.MaxInt, "ERR invalid COUNT")
+			o.count = int(a.IntIn(1, math.MaxInt, "ERR invalid COUNT"))
 		case a.Option("ef"):
-			p.ef = bounded(a, 1, maxEF, errEF)
+			o.ef = int(a.IntIn(1, maxEF, errEF))
 		case a.Option("filter-ef"):
-			p.effort = bounded(a, 1, math.MaxInt, "ERR invalid FILTER-EF")
+			o.filterEF = int(a.IntIn(1, math.MaxInt, "ERR invalid FILTER-EF"))
 		case a.Option("epsilon"):
-			x, ok := num.ParseFloat(a.Next())
-			p.epsilon = float32(x)
-			if !ok || x <= 0 {
-				a.Fail(command.ReplyError("ERR invalid EPSILON"))
+			epsilon := a.FloatOr(errEpsilon)
+			if epsilon <= 0 {
+				a.Fail(errEpsilon)
 			}
+			o.epsilon = float32(epsilon)
 		case a.Option("filter"):
 			var near []byte
-			p.filter, near = filter.Compile(a.Next(), b)
-			if p.filter == nil {
-				a.Fail(errorf("ERR syntax error in FILTER expression near: %s", near))
+			o.filter, near = filter.Compile(a.Next(), b)
+			if o.filter == nil {
+				a.Failf("ERR syntax error in FILTER expression near: %s", near)
 			}
 		default:
 			a.Fail(command.ReplyError("ERR syntax error in VSIM command"))
 		}
 	}
-	return p
+	return o
 }
 
-// query takes "ELE element" or a vector. That may be projected already.
-func (w *work) query(a *command.Args) (vec.Code, error) {
+// parseQuery takes "ELE element" or a vector, and returns its code.
+func (w *workspace) parseQuery(a *command.Args) (vec.Code, error) {
 	s := &w.set
 	if a.Option("ele") {
 		id := s.Find(a.Next())
 		if id == 0 {
 			return nil, command.ReplyError("ERR element not found in set")
 		}
-		return w.encode(w.decode(id), false)
+		return w.encode(w.decode(id))
 	}
-	v := w.vector(a)
+
+	v := w.parseVector(a)
 	if err := a.Err(); err != nil {
 		return nil, err
 	}
-	return w.encode(v, s.InputDim > 0 && (len(v)/4 != s.Dim || s.Dim == s.InputDim))
+	// A client may send a vector that is projected already, such as one from VEMB. Only the dimension shows that.
+	alreadyProjected := v.dim() == s.Dim && s.Dim != s.InputDim
+	if s.Projects() && !alreadyProjected {
+		return w.encodeProjection(v)
+	}
+	return w.encode(v)
 }
 
-// runSim answers VSIM key vector [option…]: the most similar elements, best first.
-func runSim(c *command.Ctx, w *work) error {
-	if ok, err := w.read(c); !ok {
+// runSim answers VSIM key vector [option ...] with the most similar elements, best first.
+func runSim(c *command.Ctx, w *workspace) error {
+	if found, err := w.read(c); !found {
 		return orEmpty(c, err)
 	}
 	a := c.Args(2)
-	code, err := w.query(&a)
+	code, err := w.parseQuery(&a)
 	if err != nil {
 		return err
 	}
-	p := parseSim(&a, c.Budget())
-	if err := cmp.Or(c.Budget().Err(), a.Err()); err != nil {
+	o := parseSimOptions(&a, c.Budget())
+	if err := cmp.Or(c.Budget().Err(), a.Err()); err != nil { // a refused filter looks like a syntax error
 		return err
 	}
-	found, n := w.search(code, &p), 0
-	for n < min(len(found), p.count) && dissimilarity(found[n].Distance()) <= p.epsilon {
+
+	matches := w.search(code, &o)
+	n := 0
+	for n < min(len(matches), o.count) && dissimilarity(matches[n].Distance()) <= o.epsilon {
 		n++
 	}
-	w.replyMatches(c, found[:n], &p)
+	w.writeMatches(c, matches[:n], &o)
 	return c.Budget().Err()
 }
 
-// scanPerEF is how many elements a scan measures in the time that a search needs per unit
-// of EF.
-const scanPerEF = 8
+// scanSpeedup is about how many elements a scan measures in the time that a search of the graph needs for one.
+const scanSpeedup = 8
 
-// search finds p.count elements if so many pass the filter, unless FILTER-EF limits it.
-func (w *work) search(code vec.Code, p *simArgs) []hnsw.Match {
-	g, q := &w.set.Graph, hnsw.Query{Code: code, EF: max(p.ef, p.count)}
-	if filter := p.filter; filter != nil {
-		q.Accept = func(id hnsw.ID) bool { return filter.Match(w.set.Attributes(id)) }
-		q.Effort = g.Len() / 8
-		if p.effort > 0 { // Redis counts the nodes whose links it follows
-			q.Effort = min(p.effort, g.Len()) * g.Room(0)
+// search returns the nearest elements that pass the filter, nearest first. It finds at least o.count of them if there
+// are so many, unless FILTER-EF limits its work.
+//
+// It searches the graph if that promises to be faster than a scan of all elements. If too few pass the filter, the
+// search gives up when it has cost as much as a scan would, and the scan follows.
+func (w *workspace) search(code vec.Code, o *simOptions) []hnsw.Match {
+	g := &w.set.Graph
+	scanCost := g.Len() / scanSpeedup
+	q := hnsw.Query{Code: code, EF: max(o.ef, o.count)}
+	if f := o.filter; f != nil {
+		q.Accept = func(id hnsw.ID) bool { return f.Match(w.set.Attributes(id)) }
+		q.Effort = scanCost
+		if o.filterEF > 0 { // Redis counts the nodes whose links it follows, and Effort those that it sees
+			q.Effort = min(o.filterEF, g.Len()) * g.MaxLinks(0)
 		}
 	}
-	if !p.exact && q.EF < g.Len()/scanPerEF {
-		if found, complete := g.Search(&w.scratch, &q); complete && len(found) >= p.count || p.effort > 0 {
-			return found
+
+	if !o.exact && q.EF < scanCost {
+		matches, complete := g.Search(&w.scratch, &q)
+		enough := complete && len(matches) >= o.count
+		if enough || o.filterEF > 0 {
+			return matches
 		}
 	}
-	q.EF = p.count
+	q.EF = o.count
 	return g.Scan(&w.scratch, &q)
 }
 
-// replyMatches stops when the budget is spent.
-func (w *work) replyMatches(c *command.Ctx, found []hnsw.Match, p *simArgs) {
+// writeMatches writes an array of names, or a map from the names to their scores or attributes. With both, each value
+// is a pair in RESP3, and RESP2 gets a flat array of triples. It stops when the budget is spent.
+func (w *workspace) writeMatches(c *command.Ctx, matches []hnsw.Match, o *simOptions) {
 	out := c.W
-	both := p.scores && p.attributes
+	both := o.withScores && o.withAttributes
 	switch {
 	case both && !out.Proto3:
-		out.Array(3 * len(found))
-	case p.scores || p.attributes:
-		out.Map(len(found))
+		out.Array(3 * len(matches))
+	case o.withScores || o.withAttributes:
+		out.Map(len(matches))
 	default:
-		out.Array(len(found))
+		out.Array(len(matches))
 	}
-	for _, m := range found {
-		size := len(w.set.Name(m.ID()))
-		if p.attributes {
+
+	for _, m := range matches {
+		name := w.set.Name(m.ID())
+		size := len(name)
+		if o.withAttributes {
 			size += len(w.set.Attributes(m.ID()))
 		}
 		if !c.ChargeReply(size) {
 			return
 		}
-		out.Bulk(w.set.Name(m.ID()))
+
+		out.Bulk(name)
 		if both && out.Proto3 {
 			out.Array(2)
 		}
-		if p.scores {
+		if o.withScores {
 			out.Double(1 - float64(dissimilarity(m.Distance())))
 		}
-		if p.attributes {
-			w.replyAttributes(out, m.ID())
+		if o.withAttributes {
+			w.writeAttributes(out, m.ID())
 		}
 	}
 }

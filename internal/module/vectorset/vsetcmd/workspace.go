@@ -1,11 +1,6 @@
-// Package vsetcmd has the commands of vector sets, VADD to VSIM.
 package vsetcmd
 
 import (
-	"fmt"
-	"sync"
-
-	"sigrun/internal/base/num"
 	"sigrun/internal/command"
 	"sigrun/internal/ds/hnsw"
 	"sigrun/internal/ds/vec"
@@ -14,118 +9,97 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// Handlers returns the family's handlers by command name.
-func Handlers() map[string]command.Handler {
-	return map[string]command.Handler{
-		"vadd":        handler(runAdd),
-		"vcard":       handler(runCard),
-		"vdim":        handler(runDim),
-		"vemb":        handler(runEmb),
-		"vgetattr":    handler(runGetAttr),
-		"vinfo":       handler(runInfo),
-		"vismember":   handler(runIsMember),
-		"vlinks":      handler(runLinks),
-		"vrandmember": handler(runRandMember),
-		"vrange":      handler(runRange),
-		"vrem":        handler(runRem),
-		"vsetattr":    handler(runSetAttr),
-		"vsim":        handler(runSim),
-	}
-}
-
 const (
 	errVector = command.ReplyError("ERR invalid vector specification")
 	errEF     = command.ReplyError("ERR invalid EF")
-
-	maxEF = 1_000_000
 )
 
-// work is the set of a running command, and memory for it.
-type work struct {
-	set               vset.Set
-	scratch           hnsw.Scratch
-	code              vec.Buffer
-	values, projected []byte
-}
+const maxEF = 1_000_000
 
-var works = sync.Pool{New: func() any { return new(work) }}
+// vector holds components of type vec.Float32.
+type vector []byte
 
-func handler(run func(*command.Ctx, *work) error) command.Handler {
-	return func(c *command.Ctx) error {
-		w := works.Get().(*work)
-		defer works.Put(w)
-		return run(c, w)
-	}
+const componentSize = 4
+
+func (v vector) dim() int { return len(v) / componentSize }
+
+// workspace holds the view of a running command's set, and the memory that the command needs.
+type workspace struct {
+	set     vset.Set
+	scratch hnsw.Scratch
+
+	values    vector // parsed or decoded
+	projected vector
+	code      vec.Buffer
 }
 
 // read opens the command's set, if it exists.
-func (w *work) read(c *command.Ctx) (ok bool, err error) {
-	o, ok, err := c.Read(c.Keys[0], vectorset.Is)
-	if ok {
+func (w *workspace) read(c *command.Ctx) (found bool, err error) {
+	o, found, err := c.Read(c.Keys[0], vectorset.Is)
+	if found {
 		vectorset.Open(&w.set, o)
 	}
-	return ok, err
+	return found, err
 }
 
-// mutate is read for a command that may change the set.
-func (w *work) mutate(c *command.Ctx, m *keyspace.Mutable) (ok bool, err error) {
-	if ok, err = c.Mutate(m, c.Keys[0], vectorset.Is); ok {
+// mutate is like read, for a command that may change the set. It also opens m.
+func (w *workspace) mutate(c *command.Ctx, m *keyspace.Mutable) (found bool, err error) {
+	found, err = c.Mutate(m, c.Keys[0], vectorset.Is)
+	if found {
 		vectorset.Open(&w.set, m.Object)
 	}
-	return ok, err
+	return found, err
 }
 
-// bounded takes an integer from low to high.
-func bounded(a *command.Args, low, high int, invalid command.ReplyError) int {
-	n, ok := num.ParseInt(a.Next())
-	if !ok || n < int64(low) || n > int64(high) {
-		a.Fail(invalid)
-		return low
-	}
-	return int(n)
-}
-
-// vector takes "FP32 blob" or "VALUES n x…", and returns components of Float32.
-func (w *work) vector(a *command.Args) (v []byte) {
+// parseVector takes "FP32 blob" or "VALUES n x ...". The result is a view of the request or of w.values.
+func (w *workspace) parseVector(a *command.Args) (v vector) {
 	switch {
 	case a.Option("fp32"):
 		v = a.Next()
 	case a.Option("values"):
-		v = w.values[:0]
-		for range bounded(a, 1, min(a.Left()-1, vec.MaxUnitDim), errVector) {
-			x, ok := num.ParseFloat(a.Next())
-			if !ok {
-				a.Fail(errVector)
-			}
-			v = vec.Float32.Append(v, x)
+		maxDim := min(a.Left()-1, vec.MaxUnitDim)
+		w.values = w.values[:0]
+		for range a.IntIn(1, int64(maxDim), errVector) {
+			w.values = vec.Float32.Append(w.values, a.FloatOr(errVector))
 		}
-		w.values = v
+		v = w.values
 	}
-	if len(v) == 0 || len(v)%4 != 0 || len(v)/4 > vec.MaxUnitDim {
+
+	if len(v) == 0 || len(v)%componentSize != 0 || v.dim() > vec.MaxUnitDim {
 		a.Fail(errVector)
 	}
 	return v
 }
 
-func errorf(format string, a ...any) error { return command.ReplyError(fmt.Sprintf(format, a...)) }
-
-func (w *work) errDimension(v []byte) error {
-	return errorf("ERR Vector dimension mismatch - got %d but set has %d", len(v)/4, w.set.Dim)
+func (w *workspace) errDimension(v vector) error {
+	return command.Errorf("ERR Vector dimension mismatch - got %d but set has %d", v.dim(), w.set.Dim)
 }
 
-// encode returns the code of a vector, or of its projection.
-func (w *work) encode(v []byte, project bool) (vec.Code, error) {
-	switch s := &w.set; {
-	case project && len(v)/4 != s.InputDim:
-		return nil, errorf("ERR Input dimension mismatch for projection - got %d but projection expects %d", len(v)/4, s.InputDim)
-	case project:
-		w.projected = s.Project(w.projected[:0], v)
-		v = w.projected
-	case len(v)/4 != s.Dim:
+// encode returns the code of a vector that has the set's dimension. The code lies in w.code.
+func (w *workspace) encode(v vector) (vec.Code, error) {
+	if v.dim() != w.set.Dim {
 		return nil, w.errDimension(v)
 	}
 	return w.set.Graph.Space.Encode(&w.code, v), nil
 }
 
-// dissimilarity maps a distance to the range from 0 to 1. Quantization can overshoot it.
+// encodeProjection is like encode, for a vector that the set has to project first.
+func (w *workspace) encodeProjection(v vector) (vec.Code, error) {
+	if v.dim() != w.set.InputDim {
+		return nil, command.Errorf("ERR Input dimension mismatch for projection - got %d but projection expects %d",
+			v.dim(), w.set.InputDim)
+	}
+	w.projected = w.set.Project(w.projected[:0], v)
+	return w.encode(w.projected)
+}
+
+// decode returns what quantization has left of an element's vector, in w.values.
+func (w *workspace) decode(id hnsw.ID) vector {
+	g := &w.set.Graph
+	w.values = g.Space.Decode(w.values[:0], g.Code(id))
+	return w.values
+}
+
+// dissimilarity is 1 minus the score that clients see. It maps a cosine distance, which quantization can push a little
+// outside of 0 to 2, to the range from 0 to 1.
 func dissimilarity(distance float32) float32 { return min(max(distance, 0), 2) / 2 }

@@ -12,30 +12,49 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// addArgs is VADD parsed.
+const (
+	defaultLinkEF = 200
+	minM          = 4
+)
+
+// addArgs are the arguments of VADD. Its Options are those that a new set gets, and that an existing one must have.
 type addArgs struct {
 	vset.Options
-	vector, name, attributes []byte
-	setAttributes            bool
-	ef                       int
+	vector        vector
+	name          []byte
+	ef            int
+	attributes    []byte
+	setAttributes bool
 }
 
-func parseAdd(c *command.Ctx, w *work) (p addArgs, err error) {
-	a, reduce := c.Args(2), 0
+func parseAdd(c *command.Ctx, w *workspace) (addArgs, error) {
+	p := addArgs{Options: vset.Options{Quantization: vec.Q8, M: vectorset.DefaultM}, ef: defaultLinkEF}
+	a := c.Args(2)
+
+	reducedDim := 0
 	if a.Option("reduce") {
-		reduce = bounded(&a, 1, vec.MaxUnitDim, errVector)
+		reducedDim = int(a.IntIn(1, vec.MaxUnitDim, errVector))
 	}
-	p.vector, p.ef = w.vector(&a), 200
-	p.Options = vset.Options{Quantization: vec.Q8, M: vectorset.DefaultM, Dim: len(p.vector) / 4}
-	switch {
-	case reduce > p.Dim || reduce*p.Dim > vset.MaxMatrix:
-		a.Fail(errVector)
-	case !a.More():
+	p.vector = w.parseVector(&a)
+	p.Dim = p.vector.dim()
+	if reducedDim > 0 {
+		p.InputDim = p.Dim
+		p.Dim = reducedDim
+		if p.Dim > p.InputDim || p.Dim*p.InputDim > vset.MaxMatrix {
+			a.Fail(errVector)
+		}
+	}
+
+	if !a.More() {
 		a.Fail(command.ErrArity(c.Spec))
-	case reduce > 0:
-		p.InputDim, p.Dim = p.Dim, reduce
 	}
-	for p.name = a.Next(); a.More(); {
+	p.name = a.Next()
+	p.parseOptions(&a)
+	return p, a.Err()
+}
+
+func (p *addArgs) parseOptions(a *command.Args) {
+	for a.More() {
 		switch {
 		case a.Flag("cas"): // asks Redis to use a thread
 		case a.Flag("noquant"):
@@ -45,35 +64,43 @@ func parseAdd(c *command.Ctx, w *work) (p addArgs, err error) {
 		case a.Flag("bin"):
 			p.Quantization = vec.Binary
 		case a.Option("ef"):
-			p.ef = bounded(&a, 1, maxEF, errEF)
+			p.ef = int(a.IntIn(1, maxEF, errEF))
 		case a.Option("m"):
-			p.M = bounded(&a, 4, hnsw.MaxM, "ERR invalid M")
+			p.M = int(a.IntIn(minM, hnsw.MaxM, "ERR invalid M"))
 		case a.Option("setattr"):
-			p.attributes, p.setAttributes = a.Next(), true
+			p.attributes = a.Next()
+			p.setAttributes = true
 		default:
 			a.Fail(command.ReplyError("ERR invalid option after element"))
 		}
 	}
-	return p, a.Err()
 }
 
-// encode returns the code of p's vector, if p fits the set.
-func (p *addArgs) encode(w *work) (vec.Code, error) {
-	switch s := &w.set; {
+// encode returns the code of p's vector, if p fits the open set. The checks come in the order that gives the errors of
+// Redis.
+func (p *addArgs) encode(w *workspace) (vec.Code, error) {
+	s := &w.set
+	switch {
 	case p.Quantization != s.Quantization:
 		return nil, command.ReplyError("ERR asked quantization mismatch with existing vector set")
 	case p.M != s.M:
 		return nil, command.ReplyError("ERR asked M value mismatch with existing vector set")
-	case s.InputDim > 0 && (p.InputDim == 0 || p.Dim != s.Dim):
-		return nil, w.errDimension(p.vector)
-	case s.InputDim == 0 && p.InputDim == s.Dim:
+	}
+
+	if s.Projects() {
+		if !p.Projects() || p.Dim != s.Dim {
+			return nil, w.errDimension(p.vector)
+		}
+		return w.encodeProjection(p.vector)
+	}
+	if p.InputDim == s.Dim {
 		return nil, command.ReplyError("ERR cannot add projection to existing set without projection")
 	}
-	return w.encode(p.vector, w.set.InputDim > 0)
+	return w.encode(p.vector)
 }
 
-// runAdd answers VADD key [REDUCE dim] vector element [option…]: whether the element is new.
-func runAdd(c *command.Ctx, w *work) error {
+// runAdd answers VADD key [REDUCE dim] vector element [option ...] with whether the element is new.
+func runAdd(c *command.Ctx, w *workspace) error {
 	p, err := parseAdd(c, w)
 	if err != nil {
 		return err
@@ -83,7 +110,7 @@ func runAdd(c *command.Ctx, w *work) error {
 	if err != nil {
 		return err
 	}
-	s := &w.set
+
 	growth := p.LinkBytes() // the rest of an element is in proportion to the request
 	if !exists {
 		growth += p.MatrixBytes()
@@ -91,51 +118,56 @@ func runAdd(c *command.Ctx, w *work) error {
 	if !c.Budget().Keep(growth) {
 		return c.Budget().Err()
 	}
+
+	s := &w.set
 	if !exists {
 		s.Create(c.Tx.Heap(c.Keys[0]), p.Options)
 	}
-	code, err := p.encode(w) // a new set always fits
+	code, err := p.encode(w) // cannot fail for a new set, so that does not leak
 	if err != nil {
 		return err
 	}
-	before := s.Len()
+
+	oldLen := s.Len()
 	id, changed := s.Put(&w.scratch, p.name, code, p.ef)
 	if p.setAttributes && !bytes.Equal(p.attributes, s.Attributes(id)) {
 		s.SetAttributes(id, p.attributes)
 		changed = true
 	}
-	c.W.Bool(s.Len() > before)
-	switch {
-	case !exists:
-		c.Tx.Store(c.Keys[0], value.KindVectorSet, uint64(s.Ref()), keyspace.NoExpiry)
-	case changed:
-		m.Changed(1)
-	default:
+	c.W.Bool(s.Len() > oldLen)
+	if !changed {
 		return nil
+	}
+
+	if exists {
+		m.Changed(1)
+	} else {
+		c.Tx.Store(c.Keys[0], value.KindVectorSet, uint64(s.Ref()), keyspace.NoExpiry)
 	}
 	c.Event(command.EventModule, "vadd", c.Arg(1))
 	return nil
 }
 
-// target finds the element that a command is to change, and replies whether it exists.
-func (w *work) target(c *command.Ctx, m *keyspace.Mutable) (id hnsw.ID, err error) {
-	ok, err := w.mutate(c, m)
-	if ok {
-		id = w.set.Find(c.Arg(2))
+// findTarget is like findElement, for a command that may change the element. It also opens m.
+func (w *workspace) findTarget(c *command.Ctx, m *keyspace.Mutable) (hnsw.ID, error) {
+	if found, err := w.mutate(c, m); !found {
+		return 0, err
 	}
-	if err == nil {
-		c.W.Bool(id != 0)
-	}
-	return id, err
+	return w.set.Find(c.Arg(2)), nil
 }
 
-// runRem answers VREM key element. The key goes with its last element.
-func runRem(c *command.Ctx, w *work) error {
+// runRem answers VREM key element with whether the element existed. The key goes with its last element.
+func runRem(c *command.Ctx, w *workspace) error {
 	var m keyspace.Mutable
-	id, err := w.target(c, &m)
-	if id == 0 {
+	id, err := w.findTarget(c, &m)
+	if err != nil {
 		return err
 	}
+	c.W.Bool(id != 0)
+	if id == 0 {
+		return nil
+	}
+
 	w.set.Remove(&w.scratch, id)
 	m.Changed(1)
 	c.Event(command.EventModule, "vrem", c.Arg(1))
@@ -146,14 +178,20 @@ func runRem(c *command.Ctx, w *work) error {
 	return nil
 }
 
-// runSetAttr answers VSETATTR key element json.
-func runSetAttr(c *command.Ctx, w *work) error {
+// runSetAttr answers VSETATTR key element json with whether the element exists.
+func runSetAttr(c *command.Ctx, w *workspace) error {
 	var m keyspace.Mutable
-	id, err := w.target(c, &m)
-	if id != 0 && !bytes.Equal(c.Arg(3), w.set.Attributes(id)) {
-		w.set.SetAttributes(id, c.Arg(3))
+	id, err := w.findTarget(c, &m)
+	if err != nil {
+		return err
+	}
+	c.W.Bool(id != 0)
+
+	attributes := c.Arg(3)
+	if id != 0 && !bytes.Equal(attributes, w.set.Attributes(id)) {
+		w.set.SetAttributes(id, attributes)
 		m.Changed(1)
 		c.Event(command.EventModule, "vsetattr", c.Arg(1))
 	}
-	return err
+	return nil
 }
