@@ -9,75 +9,117 @@ import (
 	"sigrun/internal/module/json/jsondoc"
 )
 
-// Redis 8.8 saves a document as CBOR (RFC 8949) with definite lengths, and its arrays of
-// numbers as typed arrays (RFC 8746).
+// Redis 8.8 saves a document as CBOR (RFC 8949), a binary format with about the data model of JSON.
+//
+// Each item starts with a head. The top 3 bits of its first byte are the major type. The other 5 bits are the argument
+// if that is below 24. Otherwise they say that the argument follows in 1, 2, 4 or 8 bytes, big endian. The major type
+// decides what the argument means.
+//
+// Redis writes only definite lengths. It writes arrays of numbers as typed arrays (RFC 8746): a tag that names the type
+// of the elements, and then a byte string that holds them.
 
-// The major types.
+// The major types, with the meaning of their argument.
 const (
-	cborUint = iota
-	cborNegative
-	cborBytes
-	cborText
-	cborArray
-	cborMap
-	cborTag
-	cborSimple
+	cborUint     = iota // the number
+	cborNegative        // -1 minus the number
+	cborBytes           // the length
+	cborText            // the length in bytes
+	cborArray           // the number of elements
+	cborMap             // the number of members
+	cborTag             // says how to read the next item
+	cborSimple          // the bits of a float, or the number of a constant
 )
 
-// cborReader turns CBOR into text. After an error it has no input left.
+// The low 5 bits of a head.
+const (
+	cborArgumentBits   = 5
+	cborOneByteFollows = 24 // the next three values stand for 2, 4 and 8 bytes
+	cborFirstReserved  = 28 // from here on: reserved values, and indefinite lengths
+)
+
+// cborConstants are the simple values that JSON has, starting with number cborFalse.
+var cborConstants = [...]string{"false", "true", "null"}
+
+const cborFalse = 20
+
+// cborReader turns CBOR into JSON text. After an error it has no input left, so all its loops end.
 type cborReader struct {
-	in, out     []byte
-	bad         bool
-	size, spare int64 // out may have so many bytes together
+	in, out []byte
+	failed  bool
+	size    int64 // of the whole input
+	spare   int64 // bytes by which out may be longer than that
 }
 
-// cborToText fails if the text would be about spare bytes longer than in.
+// cborToText converts one item, which must be all of in. It also fails if the text would be more than about spare
+// bytes longer than in. The text may still be invalid, as for a NaN.
 func cborToText(in []byte, spare int64) (text []byte, ok bool) {
 	r := cborReader{in: in, size: int64(len(in)), spare: spare}
 	r.value(0)
-	return r.out, !r.bad && len(r.in) == 0
+	return r.out, !r.failed && len(r.in) == 0
 }
 
-// require fails unless ok holds and out has room left.
+func (r *cborReader) fail() {
+	r.in = nil
+	r.failed = true
+}
+
+// hasRoom fails if the text has become too long. It reports whether all is well so far.
+func (r *cborReader) hasRoom() bool {
+	if int64(len(r.out))-r.size > r.spare {
+		r.fail()
+	}
+	return !r.failed
+}
+
+// require fails unless ok holds. It reports whether all is well so far.
 func (r *cborReader) require(ok bool) bool {
-	if !ok || int64(len(r.out))-r.size > r.spare {
-		r.in, r.bad = nil, true
+	if !ok {
+		r.fail()
 	}
-	return !r.bad
+	return r.hasRoom()
 }
 
-func (r *cborReader) take(n uint64) (b []byte) {
-	if r.require(n <= uint64(len(r.in))) {
-		b, r.in = r.in[:n], r.in[n:]
+// take consumes n bytes. It returns nil after an error.
+func (r *cborReader) take(n uint64) []byte {
+	if !r.require(n <= uint64(len(r.in))) {
+		return nil
 	}
+	b := r.in[:n]
+	r.in = r.in[n:]
 	return b
 }
 
-// head reads a major type and its argument, which took size further bytes.
+// head reads a major type and its argument. size is the number of bytes after the first.
 func (r *cborReader) head() (major byte, arg uint64, size int) {
 	first := r.take(1)
-	if r.bad {
+	if r.failed {
 		return 0, 0, 0
 	}
-	major, arg = first[0]>>5, uint64(first[0]&31)
-	if arg >= 24 && r.require(arg < 28) {
-		size, arg = 1<<(arg-24), 0
-		for _, c := range r.take(uint64(size)) {
-			arg = arg<<8 | uint64(c)
-		}
+	major = first[0] >> cborArgumentBits
+	low := first[0] & (1<<cborArgumentBits - 1)
+	if low < cborOneByteFollows || !r.require(low < cborFirstReserved) {
+		return major, uint64(low), 0
+	}
+
+	size = 1 << (low - cborOneByteFollows)
+	for _, c := range r.take(uint64(size)) {
+		arg = arg<<8 | uint64(c)
 	}
 	return major, arg, size
 }
 
+// string reads an item that must have the major type want, cborBytes or cborText.
 func (r *cborReader) string(want byte) []byte {
 	major, n, _ := r.head()
 	r.require(major == want)
 	return r.take(n)
 }
 
+// value converts an item that is nested in depth containers.
 func (r *cborReader) value(depth int) {
 	r.require(depth <= jsondoc.MaxLenientDepth)
-	switch major, arg, size := r.head(); major {
+	major, arg, size := r.head()
+	switch major {
 	case cborUint:
 		r.out = strconv.AppendUint(r.out, arg, 10)
 	case cborNegative:
@@ -86,85 +128,122 @@ func (r *cborReader) value(depth int) {
 	case cborText:
 		r.out = jsondoc.AppendQuoted(r.out, r.take(arg))
 	case cborArray:
-		for r.out = append(r.out, '['); arg > 0 && !r.bad; arg-- {
-			r.value(depth + 1)
-			r.out = append(r.out, ',')
-		}
-		r.out = closeWith(r.out, ']')
+		r.array(arg, depth)
 	case cborMap:
-		for r.out = append(r.out, '{'); arg > 0 && !r.bad; arg-- {
-			r.out = append(jsondoc.AppendQuoted(r.out, r.string(cborText)), ':')
-			r.value(depth + 1)
-			r.out = append(r.out, ',')
-		}
-		r.out = closeWith(r.out, '}')
+		r.object(arg, depth)
 	case cborTag:
 		r.typedArray(arg)
 	case cborSimple:
-		const firstWord = 20
-		if words := [...]string{"false", "true", "null"}; size > 1 {
-			r.out = appendFloat(r.out, floatOf(arg, size))
-		} else if r.require(arg-firstWord < uint64(len(words))) {
-			r.out = append(r.out, words[arg-firstWord]...)
-		}
+		r.simple(arg, size)
 	default:
-		r.require(false)
+		r.fail()
 	}
 }
 
-// floatOf decodes an IEEE 754 number of 2, 4 or 8 bytes.
-func floatOf(bits uint64, size int) float64 {
-	switch {
-	case size == 8:
-		return math.Float64frombits(bits)
-	case size == 4:
-		return float64(math.Float32frombits(uint32(bits)))
-	case bits>>10&31 == 31:
-		return math.NaN()
+func (r *cborReader) array(elements uint64, depth int) {
+	r.out = append(r.out, '[')
+	for ; elements > 0 && !r.failed; elements-- {
+		r.value(depth + 1)
+		r.out = append(r.out, ',')
 	}
-	// The fields move to their places in a float32, and the factor corrects the exponent's bias.
-	return floatOf(bits>>15<<31|bits&0x7fff<<13, 4) * 0x1p112
+	r.out = closeWith(r.out, ']')
 }
 
+func (r *cborReader) object(members uint64, depth int) {
+	r.out = append(r.out, '{')
+	for ; members > 0 && !r.failed; members-- {
+		r.out = jsondoc.AppendQuoted(r.out, r.string(cborText))
+		r.out = append(r.out, ':')
+		r.value(depth + 1)
+		r.out = append(r.out, ',')
+	}
+	r.out = closeWith(r.out, '}')
+}
+
+// simple converts a float, whose argument has 2, 4 or 8 bytes, or a constant.
+func (r *cborReader) simple(arg uint64, size int) {
+	if size > 1 {
+		r.out = appendIEEE(r.out, arg, size)
+		return
+	}
+	if i := arg - cborFalse; r.require(i < uint64(len(cborConstants))) {
+		r.out = append(r.out, cborConstants[i]...)
+	}
+}
+
+// elementType is the type of the elements of a typed array. They are little endian.
 type elementType struct {
-	tag    uint64
-	size   int // bytes, little endian
+	size   int // in bytes
 	append func(dst []byte, bits uint64, size int) []byte
 }
 
-var elementTypes = []elementType{
-	{64, 1, appendUnsigned}, {69, 2, appendUnsigned}, {70, 4, appendUnsigned}, {71, 8, appendUnsigned},
-	{72, 1, appendSigned}, {77, 2, appendSigned}, {78, 4, appendSigned}, {79, 8, appendSigned},
-	{84, 2, appendIEEE}, {85, 4, appendIEEE}, {86, 8, appendIEEE}, {65536, 2, appendBFloat},
+// elementTypes is by tag. The last one is not in RFC 8746.
+var elementTypes = map[uint64]elementType{
+	64:    {1, appendUnsigned},
+	69:    {2, appendUnsigned},
+	70:    {4, appendUnsigned},
+	71:    {8, appendUnsigned},
+	72:    {1, appendSigned},
+	77:    {2, appendSigned},
+	78:    {4, appendSigned},
+	79:    {8, appendSigned},
+	84:    {2, appendIEEE},
+	85:    {4, appendIEEE},
+	86:    {8, appendIEEE},
+	65536: {2, appendBFloat16},
+}
+
+// typedArray converts the byte string that follows a tag.
+func (r *cborReader) typedArray(tag uint64) {
+	typ, known := elementTypes[tag]
+	data := r.string(cborBytes)
+	if !r.require(known && len(data)%typ.size == 0) {
+		return
+	}
+
+	r.out = append(r.out, '[')
+	for element := range slices.Chunk(data, typ.size) {
+		if !r.hasRoom() {
+			return
+		}
+		var wide [8]byte
+		copy(wide[:], element)
+		r.out = typ.append(r.out, binary.LittleEndian.Uint64(wide[:]), typ.size)
+		r.out = append(r.out, ',')
+	}
+	r.out = closeWith(r.out, ']')
 }
 
 func appendUnsigned(dst []byte, bits uint64, _ int) []byte { return strconv.AppendUint(dst, bits, 10) }
 
 func appendSigned(dst []byte, bits uint64, size int) []byte {
 	unused := 64 - 8*size
-	return strconv.AppendInt(dst, int64(bits<<unused)>>unused, 10)
+	signExtended := int64(bits<<unused) >> unused
+	return strconv.AppendInt(dst, signExtended, 10)
 }
 
+// appendIEEE appends an IEEE 754 number of 2, 4 or 8 bytes.
 func appendIEEE(dst []byte, bits uint64, size int) []byte {
-	return appendFloat(dst, floatOf(bits, size))
+	switch size {
+	case 2:
+		return appendFloat(dst, fromFloat16(uint32(bits)))
+	case 4:
+		return appendFloat(dst, float64(math.Float32frombits(uint32(bits))))
+	}
+	return appendFloat(dst, math.Float64frombits(bits))
 }
 
-func appendBFloat(dst []byte, bits uint64, _ int) []byte { return appendIEEE(dst, bits<<16, 4) }
+// appendBFloat16 appends a bfloat16, which is the upper half of a float32.
+func appendBFloat16(dst []byte, bits uint64, _ int) []byte { return appendIEEE(dst, bits<<16, 4) }
 
-func (r *cborReader) typedArray(tag uint64) {
-	i := slices.IndexFunc(elementTypes, func(t elementType) bool { return t.tag == tag })
-	data := r.string(cborBytes)
-	if !r.require(i >= 0 && len(data)%elementTypes[i].size == 0) {
-		return
+// fromFloat16 decodes a number of half precision. JSON has no infinity, so that becomes NaN too.
+func fromFloat16(bits uint32) float64 {
+	const signMask, exponentMask = 0x8000, 0x7c00
+	if bits&exponentMask == exponentMask {
+		return math.NaN()
 	}
-	r.out = append(r.out, '[')
-	for element := range slices.Chunk(data, elementTypes[i].size) {
-		if !r.require(true) {
-			return
-		}
-		var wide [8]byte
-		copy(wide[:], element)
-		r.out = append(elementTypes[i].append(r.out, binary.LittleEndian.Uint64(wide[:]), len(element)), ',')
-	}
-	r.out = closeWith(r.out, ']')
+	// The fields move to their places in a float32. The factor makes up for the different bias of the exponent.
+	sign := (bits & signMask) << 16
+	magnitude := (bits &^ signMask) << 13
+	return float64(math.Float32frombits(sign|magnitude)) * 0x1p112
 }

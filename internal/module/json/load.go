@@ -9,12 +9,12 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// The versions of the encoding. Sigrun writes encodingText, which all current servers read.
+// The versions of the encoding in RDB files. Sigrun writes encodingText, which all current servers read.
 const (
-	encodingNodes   = 1 // and 0: a part for each value
-	encodingIndexed = 2 // text, then perhaps the name and path of an index
-	encodingText    = 3
-	encodingCBOR    = 4
+	encodingNodes   = 1 // RedisJSON 1, also as version 0: a tree of nodes (see appendNode)
+	encodingIndexed = 2 // one string of text, then a flag, and if that is set the name and path of a search index
+	encodingText    = 3 // one string of text
+	encodingCBOR    = 4 // one string of CBOR (see cbor.go)
 )
 
 // workspace is the memory that loading or saving one document needs.
@@ -24,41 +24,52 @@ type workspace struct {
 	text   []byte
 }
 
-var workspaces = sync.Pool{New: func() any { return &workspace{parser: jsondoc.Parser{Lenient: true}} }}
+var workspaces = sync.Pool{
+	New: func() any { return &workspace{parser: jsondoc.Parser{Lenient: true}} },
+}
 
+// release puts w back into the pool, unless it has grown too large.
 func (w *workspace) release() {
 	w.parser.Reset()
-	if cap(w.text) <= wholeText {
+	if cap(w.text) <= maxWholeText {
 		workspaces.Put(w)
 	}
 }
 
-// load turns every encoding into text, so that one parser validates them all.
+// load reads a document in any encoding. Errors are left in r.
 func load(r *rdb.ModuleReader, b value.Builder) {
 	w := workspaces.Get().(*workspace)
 	defer w.release()
-	var text []byte
-	switch version := r.ID.Version(); {
-	case version <= encodingNodes:
-		text = appendNode(nil, r, 0)
-	case version == encodingCBOR:
-		var ok bool
-		if text, ok = cborToText(r.String(), value.Spare(b)); !ok {
-			r.Corruptf("Invalid or oversized CBOR in a JSON document")
-		}
-	default:
-		text = r.String()
-	}
-	root, err := w.parser.Parse(text)
+
+	root, err := w.parser.Parse(readText(r, b))
 	if err != nil {
 		r.Corruptf("Invalid JSON document: %v", err)
 	}
 	if r.ID.Version() == encodingIndexed && r.Uint() > 0 {
-		_, _ = r.String(), r.String()
+		_ = r.String() // the name of the index
+		_ = r.String() // its path
 	}
-	if r.End() == nil {
-		b.Value(value.KindJSON, uint64(w.editor.New(b.Heap(), root).Ref))
+	if r.End() != nil {
+		return
 	}
+
+	doc := w.editor.New(b.Heap(), root)
+	b.Value(value.KindJSON, uint64(doc.Ref))
+}
+
+// readText turns every encoding into text, so that one parser validates them all.
+func readText(r *rdb.ModuleReader, b value.Builder) []byte {
+	switch version := r.ID.Version(); {
+	case version <= encodingNodes:
+		return appendNode(nil, r, 0)
+	case version == encodingCBOR:
+		text, ok := cborToText(r.String(), value.Spare(b))
+		if !ok {
+			r.Corruptf("Invalid or oversized CBOR in a JSON document")
+		}
+		return text
+	}
+	return r.String()
 }
 
 // The types of nodes in encodingNodes.
@@ -73,12 +84,14 @@ const (
 	nodeMember
 )
 
-// appendNode reads a node and appends it as text.
+// appendNode reads a node and appends it as text. A node is its type and then its value. A container has the number of
+// its children, and then their nodes. A member has its name, and then the node of its value.
 func appendNode(dst []byte, r *rdb.ModuleReader, depth int) []byte {
 	if depth > jsondoc.MaxLenientDepth {
 		r.Corruptf("JSON document is nested too deeply")
 	}
-	switch typ := r.Uint(); typ {
+	typ := r.Uint()
+	switch typ {
 	case nodeNull:
 		return append(dst, "null"...)
 	case nodeString:
@@ -92,7 +105,8 @@ func appendNode(dst []byte, r *rdb.ModuleReader, depth int) []byte {
 	case nodeArray:
 		dst = append(dst, '[')
 		for n := r.Uint(); n > 0 && r.Err() == nil; n-- {
-			dst = append(appendNode(dst, r, depth+1), ',')
+			dst = appendNode(dst, r, depth+1)
+			dst = append(dst, ',')
 		}
 		return closeWith(dst, ']')
 	case nodeObject:
@@ -101,8 +115,10 @@ func appendNode(dst []byte, r *rdb.ModuleReader, depth int) []byte {
 			if r.Uint() != nodeMember {
 				r.Corruptf("JSON object holds something other than members")
 			}
-			dst = append(jsondoc.AppendQuoted(dst, r.String()), ':')
-			dst = append(appendNode(dst, r, depth+1), ',')
+			dst = jsondoc.AppendQuoted(dst, r.String())
+			dst = append(dst, ':')
+			dst = appendNode(dst, r, depth+1)
+			dst = append(dst, ',')
 		}
 		return closeWith(dst, '}')
 	default:
@@ -111,7 +127,8 @@ func appendNode(dst []byte, r *rdb.ModuleReader, depth int) []byte {
 	}
 }
 
-// appendFloat appends text that does not parse as an integer, and not at all unless f is finite.
+// appendFloat always writes an exponent, so that f does not come back as an integer. The parser refuses the text of an
+// infinity or a NaN.
 func appendFloat(dst []byte, f float64) []byte { return strconv.AppendFloat(dst, f, 'e', -1, 64) }
 
 // closeWith ends a container in which a comma follows each element.

@@ -9,90 +9,105 @@ import (
 	"sigrun/internal/storage/value"
 )
 
+// appendCommands appends the commands that recreate a document, for an AOF without an RDB preamble.
 func appendCommands(dst, key []byte, o value.Object) []byte {
 	r := rewriter{key: key}
-	for dst = r.start(dst, Root(o)); !r.done(); {
+	dst = r.start(dst, Root(o))
+	for !r.done() {
 		dst = r.next(dst)
 	}
 	return dst
 }
 
-// rewriter states a document as commands of moderate size. It creates a large container
-// empty and then fills it.
+// rewriter turns a document into commands of moderate size. It creates a large container empty, and then fills it with
+// JSON.ARRAPPEND or JSON.MSET, depth first.
 type rewriter struct {
 	key     []byte
-	open    []filling
+	open    []openContainer // outermost first
 	printer jsondoc.Printer
 	text    []byte
-	args    resp.Writer
+	args    resp.Writer // the arguments of the current command, whose number is not known yet
 }
 
-type filling struct {
+// openContainer is a container that has been created, but not filled completely.
+type openContainer struct {
 	path   []byte
 	object bool
-	cursor jsondoc.Cursor
+	rest   jsondoc.Cursor
 }
 
-// maxPath is the length of a path from which a container is stated whole, since each of its
-// members would repeat the path.
+// maxPath is the length of a path above which a container is written whole. Each member would repeat the path.
 const maxPath = 1024
 
 func (r *rewriter) done() bool { return len(r.open) == 0 }
 
+// start appends the command that creates the key.
 func (r *rewriter) start(dst []byte, root jsondoc.Value) []byte {
 	path := []byte("$")
-	return resp.AppendCommand(dst, []byte("JSON.SET"), r.key, path, r.textOf(root, path))
+	return resp.AppendCommand(dst, []byte("JSON.SET"), r.key, path, r.printOrOpen(root, path))
 }
 
-// textOf returns a view of v as text. For a large container it returns an empty one, and opens v.
-func (r *rewriter) textOf(v jsondoc.Value, path []byte) []byte {
-	whole := !v.Kind().IsContainer() || len(path) > maxPath
-	if whole {
+// printOrOpen returns a view of v as text. For a large container it returns an empty one instead, and opens v.
+func (r *rewriter) printOrOpen(v jsondoc.Value, path []byte) []byte {
+	if !v.Kind().IsContainer() || len(path) > maxPath {
 		r.text = v.AppendText(r.text[:0])
-	} else {
-		r.printer.Start(v, 0)
-		r.text, whole = r.printer.Append(r.text[:0], wholeText)
-	}
-	if whole {
 		return r.text
 	}
-	r.open = append(r.open, filling{slices.Clone(path), v.Kind() == jsondoc.Object, v.Cursor(0)})
-	if v.Kind() == jsondoc.Object {
+
+	var complete bool
+	r.printer.Start(v, 0)
+	r.text, complete = r.printer.Append(r.text[:0], maxWholeText)
+	if complete {
+		return r.text
+	}
+
+	object := v.Kind() == jsondoc.Object
+	r.open = append(r.open, openContainer{path: slices.Clone(path), object: object, rest: v.Cursor(0)})
+	if object {
 		return []byte("{}")
 	}
 	return []byte("[]")
 }
 
-// next appends a command that adds to the innermost open container, or closes that.
+// next appends a command that adds to the innermost open container, or closes that container.
 func (r *rewriter) next(dst []byte) []byte {
 	depth := len(r.open)
-	f, w := r.open[depth-1], &r.args
-	if !f.cursor.More() {
+	container := r.open[depth-1] // a copy, because r.open may grow
+	if !container.rest.More() {
 		r.open = r.open[:depth-1]
 		return dst
 	}
-	words, path := 1, slices.Concat(f.path, []byte("[-1]"))
+
+	w := &r.args
 	w.Buf = w.Buf[:0]
-	if f.object {
+	args := 1
+	if container.object {
 		w.BulkString("JSON.MSET")
 	} else {
 		w.BulkString("JSON.ARRAPPEND")
 		w.Bulk(r.key)
-		w.Bulk(f.path)
-		words += 2
+		w.Bulk(container.path)
+		args += 2
 	}
-	for start := len(w.Buf); f.cursor.More() && len(r.open) == depth && len(w.Buf)-start < partText; words++ {
-		if f.object {
-			path = jsonpath.AppendName(path[:len(f.path)], f.cursor.Next().Bytes())
+
+	// A child that is opened ends the command. So it is still the last element when it is filled.
+	childPath := slices.Concat(container.path, []byte("[-1]"))
+	limit := len(w.Buf) + partText
+	for container.rest.More() && len(r.open) == depth && len(w.Buf) < limit {
+		if container.object {
+			name := container.rest.Next().Bytes()
+			childPath = jsonpath.AppendName(childPath[:len(container.path)], name)
 			w.Bulk(r.key)
-			w.Bulk(path)
-			words += 2
+			w.Bulk(childPath)
+			args += 2
 		}
-		w.Bulk(r.textOf(f.cursor.Next(), path))
+		w.Bulk(r.printOrOpen(container.rest.Next(), childPath))
+		args++
 	}
-	r.open[depth-1] = f
+	r.open[depth-1] = container
+
 	out := resp.Writer{Buf: dst}
-	out.Array(words)
+	out.Array(args)
 	out.RawBytes(w.Buf)
 	return out.Buf
 }

@@ -8,13 +8,14 @@ import (
 )
 
 const (
-	wholeText     = 128 << 10 // bytes of text up to which a value is saved in one piece
-	partText      = 32 << 10  // bytes of text in a part of a larger one
-	releaseBlocks = 256       // that are freed while the shard is held once
+	maxWholeText  = 128 << 10 // bytes of text up to which a value is saved in one piece
+	partText      = 32 << 10  // bytes of text in each part of a larger value
+	releaseBlocks = 256       // blocks of a snapshot that are freed each time the shard is locked
 )
 
 var textID = rdb.NewModuleID(Name, encodingText)
 
+// appendRDB saves a document at once.
 func appendRDB(dst []byte, o value.Object, p *rdb.Packer) []byte {
 	w := workspaces.Get().(*workspace)
 	defer w.release()
@@ -22,26 +23,32 @@ func appendRDB(dst []byte, o value.Object, p *rdb.Packer) []byte {
 	return appendText(dst, w.text, p)
 }
 
+// appendText appends the module value that holds text.
 func appendText(dst, text []byte, p *rdb.Packer) []byte {
 	w := rdb.BeginModule(dst, textID, p)
 	w.String(text)
 	return w.End()
 }
 
-// saving implements value.Saving. Reading a snapshot needs no lock, so the Append methods do
-// all the work, and the Take methods only release the snapshot afterwards.
+// saving saves a large document in parts while commands change it. It implements value.Saving.
+//
+// Reading a snapshot needs no lock. So the Append methods, which run without the lock, do all the work. The Take
+// methods only release the snapshot at the end.
 type saving struct {
 	snapshot *jsondoc.Snapshot
 	phase    phase
-	rewriter *rewriter
 
-	printer      jsondoc.Printer
-	text         []byte
-	size, packed int // bytes of the whole text, and of it when compressed
+	rewriter *rewriter // for saving as commands
+
+	// These are for saving in the RDB format.
+	printer    jsondoc.Printer
+	text       []byte // the current part
+	size       int    // bytes of the whole text
+	packedSize int    // the same after compression
 }
 
-// phase says how far a saving is. The length of a string precedes it in an RDB file, so long
-// text is printed twice rather than kept.
+// phase says how far a saving has got. In an RDB file, the length of a string comes before the string. So a long text
+// is printed twice, first to measure it and then to write it. That takes less memory than keeping it.
 type phase uint8
 
 const (
@@ -51,11 +58,13 @@ const (
 	finished
 )
 
+// freeze returns nil for a document that is small enough to be saved at once.
 func freeze(o value.Object) value.Saving {
-	if Of(o).Size() < value.FreezeFrom {
+	doc := Of(o)
+	if doc.Size() < value.FreezeFrom {
 		return nil
 	}
-	return &saving{snapshot: Of(o).Freeze()}
+	return &saving{snapshot: doc.Freeze()}
 }
 
 // State implements value.Saving.
@@ -79,7 +88,8 @@ func (s *saving) TakeCommands(_ []byte, h *offheap.Heap, n int) bool { return s.
 func (s *saving) AppendCommands(dst, key []byte) []byte {
 	switch s.phase {
 	case starting:
-		s.rewriter, s.phase = &rewriter{key: key}, writing
+		s.phase = writing
+		s.rewriter = &rewriter{key: key}
 		dst = s.rewriter.start(dst, s.snapshot.Root)
 	case writing:
 		dst = s.rewriter.next(dst)
@@ -94,42 +104,60 @@ func (s *saving) AppendCommands(dst, key []byte) []byte {
 func (s *saving) AppendRDB(dst []byte, p *rdb.Packer) []byte {
 	switch s.phase {
 	case starting:
-		s.begin(starting)
-		if s.print(wholeText) {
-			s.phase = finished
-			return appendText(dst, s.text, p)
-		}
-		s.begin(measuring)
+		return s.tryWhole(dst, p)
 	case measuring:
-		last := s.print(partText)
-		w := rdb.ModuleWriter{Buf: dst, Packer: p}
-		w.Piece(s.text)
-		s.size, s.packed, dst = s.size+len(s.text), s.packed+len(w.Buf)-len(dst), w.Buf[:len(dst)]
-		if last {
-			s.begin(writing)
-			w = rdb.BeginModule(dst, textID, p)
-			w.PiecesHead(s.size, s.packed)
-			return w.Buf
-		}
+		return s.measurePart(dst, p)
 	case writing:
-		last := s.print(partText)
-		w := rdb.ModuleWriter{Buf: dst, Packer: p}
-		w.Piece(s.text)
-		if last {
-			s.phase = finished
-			return w.End()
-		}
-		return w.Buf
+		return s.writePart(dst, p)
 	}
 	return dst
 }
 
-func (s *saving) begin(p phase) {
-	s.phase = p
-	s.printer.Start(s.snapshot.Root, 0)
+// tryWhole saves the document at once if its text turns out to be short.
+func (s *saving) tryWhole(dst []byte, p *rdb.Packer) []byte {
+	s.rewind()
+	if s.print(maxWholeText) {
+		s.phase = finished
+		return appendText(dst, s.text, p)
+	}
+	s.phase = measuring
+	s.rewind()
+	return dst
 }
 
-// print puts about the next n bytes into text.
+// measurePart adds the next part to the sizes. It appends nothing until the last one, and then the head of the value.
+func (s *saving) measurePart(dst []byte, p *rdb.Packer) []byte {
+	last := s.print(partText)
+	w := rdb.ModuleWriter{Buf: dst, Packer: p}
+	w.Piece(s.text)
+	s.size += len(s.text)
+	s.packedSize += len(w.Buf) - len(dst)
+	dst = w.Buf[:len(dst)] // takes the part back, but keeps the memory
+	if !last {
+		return dst
+	}
+
+	s.phase = writing
+	s.rewind()
+	w = rdb.BeginModule(dst, textID, p)
+	w.PiecesHead(s.size, s.packedSize)
+	return w.Buf
+}
+
+func (s *saving) writePart(dst []byte, p *rdb.Packer) []byte {
+	last := s.print(partText)
+	w := rdb.ModuleWriter{Buf: dst, Packer: p}
+	w.Piece(s.text)
+	if !last {
+		return w.Buf
+	}
+	s.phase = finished
+	return w.End()
+}
+
+func (s *saving) rewind() { s.printer.Start(s.snapshot.Root, 0) }
+
+// print puts about the next n bytes of the document into s.text.
 func (s *saving) print(n int) (last bool) {
 	s.text, last = s.printer.Append(s.text[:0], n)
 	return last

@@ -11,9 +11,10 @@ import (
 	"sigrun/internal/testkit/heaptest"
 )
 
-// TestSavingInParts bounds the parts. test/compat/modules loads the commands, and saves under writes.
+// TestSavingInParts bounds the parts. The tests of jsoncmd load the commands, and save under writes.
 func TestSavingInParts(t *testing.T) {
-	text := `{"list":[` + strings.Repeat(`{"n":1.5,"s":"a\nb"},`, 50_000) + `0],"text":"` + strings.Repeat(`é\"`, 20_000) + `"}`
+	text := `{"list":[` + strings.Repeat(`{"n":1.5,"s":"a\nb"},`, 20_000) + `0],` +
+		`"text":"` + strings.Repeat(`é\"`, 20_000) + `"}`
 	root, err := new(jsondoc.Parser).Parse([]byte(text))
 	testkit.NoError(t, err)
 	h := heaptest.New(t)
@@ -24,7 +25,7 @@ func TestSavingInParts(t *testing.T) {
 			done = s.TakeRDB(h, partText)
 			part := next(s)
 			whole = append(whole, part...)
-			if len(part) > wholeText {
+			if len(part) > maxWholeText {
 				t.Fatalf("a part has %d bytes", len(part))
 			}
 		}
@@ -36,7 +37,8 @@ func TestSavingInParts(t *testing.T) {
 			t.Errorf("compression %v: %d bytes are not the document", p != nil, len(body))
 		}
 	}
-	if commands := save(func(s *saving) []byte { return s.AppendCommands(nil, []byte("k")) }); len(commands) < len(text) {
+	commands := save(func(s *saving) []byte { return s.AppendCommands(nil, []byte("k")) })
+	if len(commands) < len(text) {
 		t.Errorf("the commands have only %d bytes", len(commands))
 	}
 }

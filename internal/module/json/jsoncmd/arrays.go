@@ -10,164 +10,198 @@ import (
 	"sigrun/internal/net/resp"
 )
 
-// parseValues parses the arguments from number i on into values.
-func (c *call) parseValues(i int) error {
-	c.values = c.values[:0]
-	for _, text := range c.ctx.Argv[i:] {
-		v, err := c.parse(text, "")
+// arrAppend answers JSON.ARRAPPEND key path value [value ...].
+func arrAppend(w *writer) error {
+	path := w.ctx.Arg(2)
+	if err := w.parseElements(w.ctx.Argv[3:]); err != nil {
+		return err
+	}
+	if err := w.prepare(path, anArray); err != nil {
+		return err
+	}
+	if w.path.Legacy() && len(w.targets) == 0 {
+		return errNoMatch(string(path), anArray)
+	}
+	return w.insertElements(func(n int) int { return n })
+}
+
+// arrInsert answers JSON.ARRINSERT key path index value [value ...].
+func arrInsert(w *writer) error {
+	a := w.ctx.Args(2)
+	path := a.Next()
+	index := a.IntOr(errNotInteger)
+	if err := a.Err(); err != nil {
+		return err
+	}
+	if err := w.parseElements(a.Rest()); err != nil {
+		return err
+	}
+
+	if err := w.prepareStrictly(path, anArray); err != nil {
+		return err
+	}
+	for _, m := range w.targets {
+		if n := int64(m.value.Len()); index > n || index < -n {
+			return errOutOfBounds
+		}
+	}
+	return w.insertElements(func(n int) int { return clampIndex(index, n, n) })
+}
+
+// parseElements parses texts into w.values.
+func (w *writer) parseElements(texts [][]byte) error {
+	w.values = w.values[:0]
+	for _, text := range texts {
+		v, err := w.parseValue(text, withoutCode)
 		if err != nil {
 			return err
 		}
-		c.values = append(c.values, v)
+		w.values = append(w.values, v)
 	}
 	return nil
 }
 
-// insert puts the values into each target, where position says for its length.
-func insert(c *call, position func(n int) int) error {
-	size, depth := 0, 0
-	for _, v := range c.values {
-		size, depth = size+c.sizeAtTargets(v), max(depth, v.Depth())
+// insertElements puts w.values into each target, and replies with the new lengths. position says where they go in an
+// array of n elements.
+func (w *writer) insertElements(position func(n int) int) error {
+	var added addedValue
+	for _, v := range w.values {
+		added.size += w.targets.sizeAtEach(v)
+		added.depth = max(added.depth, 1+v.Depth())
 	}
-	if err := c.checkRoom(size, 1+depth, false); err != nil {
+	if err := w.checkLimits(added); err != nil {
 		return err
 	}
-	return c.editEach(func(w *resp.Writer, p jsondoc.Place, array jsondoc.Value) bool {
-		w.Int(int64(array.Len() + len(c.values)))
-		c.editor.Insert(p, position(array.Len()), c.values)
+
+	return w.editEach(func(out *resp.Writer, p jsondoc.Place, array jsondoc.Value) bool {
+		n := array.Len()
+		w.editor.Insert(p, position(n), w.values)
+		out.Int(int64(n + len(w.values)))
 		return true
 	})
 }
 
-// JSON.ARRAPPEND key path value [value ...]
-
-func arrAppend(c *call) error {
-	if err := c.parseValues(3); err != nil {
-		return err
-	}
-	if err := c.aim(c.ctx.Arg(2), arrays); err != nil {
-		return err
-	}
-	if c.path.Legacy() && len(c.targets) == 0 {
-		return errNoPath(string(c.ctx.Arg(2)), orNot[arrays])
-	}
-	return insert(c, func(n int) int { return n })
+// popArgs are the arguments of JSON.ARRPOP.
+type popArgs struct {
+	write     format
+	hasFormat bool
+	path      []byte
+	index     int64
 }
 
-// JSON.ARRINSERT key path index value [value ...]
+// afterPopFormat is the number of the first argument after the option FORMAT.
+const afterPopFormat = 4
 
-func arrInsert(c *call) error {
-	var index int64
-	if err := c.intArgs(3, &index); err != nil {
-		return err
-	}
-	if err := c.parseValues(4); err != nil {
-		return err
-	}
-	if err := c.aimAtSome(c.ctx.Arg(2), arrays); err != nil {
-		return err
-	}
-	for _, m := range c.targets {
-		if n := int64(m.value.Len()); index > n || index < -n {
-			return command.ReplyError("ERR index out of bounds")
+func parsePop(ctx *command.Ctx) (popArgs, error) {
+	p := popArgs{write: writeText, path: defaultPath, index: -1}
+	a := ctx.Args(2)
+
+	expands := false
+	if a.Option("format") {
+		p.hasFormat = true
+		name := a.Next()
+		if expand := expandedFormats[string(name)]; expand != nil {
+			p.write = expand
+			expands = true
+		} else if string(name) != "STRINGS" {
+			return p, errReplyFormat
+		}
+		if !ctx.W.Proto3 && !ctx.Replayed() {
+			return p, errFormatRESP2
 		}
 	}
-	return insert(c, func(n int) int { return clamp(index, n, n) })
+
+	if a.More() {
+		p.path = a.Next()
+	}
+	if expands && jsonpath.IsLegacy(p.path) {
+		return p, errFormatLegacy
+	}
+
+	if a.More() {
+		if index, ok := num.ParseInt(a.Next()); ok {
+			p.index = index
+		} else if !ctx.Replayed() { // RedisJSON ignores a malformed index
+			return p, errNotInteger
+		}
+	}
+	return p, nil
 }
 
-// JSON.ARRPOP key [FORMAT format] [path [index]]
-
-func arrPop(c *call) error {
-	write, at, err := parsePopFormat(c)
+// arrPop answers JSON.ARRPOP key [FORMAT format] [path [index]].
+func arrPop(w *writer) error {
+	args, err := parsePop(w.ctx)
 	if err != nil {
 		return err
 	}
-	index := int64(-1)
-	if at+1 < len(c.ctx.Argv) {
-		if n, ok := num.ParseInt(c.ctx.Arg(at + 1)); ok {
-			index = n
-		} else if !c.replayed() {
-			return errNotInteger
-		}
-	}
-	if err := c.aimAtSome(c.pathArg(at), arrays); err != nil {
+	if err := w.prepareStrictly(args.path, anArray); err != nil {
 		return err
 	}
-	if err := c.reserveReplies(c.poppedSize(index)); err != nil {
+	if err := w.reserveReplies(poppedSize(w.doc, w.targets, args.index)); err != nil {
 		return err
 	}
-	return c.editEach(func(w *resp.Writer, p jsondoc.Place, array jsondoc.Value) bool {
+
+	return w.editEach(func(out *resp.Writer, p jsondoc.Place, array jsondoc.Value) bool {
 		n := array.Len()
 		if n == 0 {
-			w.Null()
+			out.Null()
 			return false
 		}
-		if at > 2 && c.ctx.Outcome.Effects.Count() == 0 { // the feed is read as RESP2, which has no FORMAT
-			c.ctx.Effect(append(c.ctx.Argv[:2:2], c.ctx.Argv[at:]...)...)
+		if args.hasFormat && w.ctx.Outcome.Effects.Count() == 0 {
+			// Replicas read the feed in RESP2, where RedisJSON refuses FORMAT.
+			argv := w.ctx.Argv
+			w.ctx.Effect(slices.Concat(argv[:2], argv[afterPopFormat:])...)
 		}
-		i := clamp(index, n, n-1)
-		write(w, array.Child(i))
-		c.editor.Delete(p, i, i+1)
+
+		i := clampIndex(args.index, n, n-1)
+		args.write(out, array.Child(i))
+		w.editor.Delete(p, i, i+1)
 		return true
 	})
 }
 
-// poppedSize is about the most bytes that the reply of JSON.ARRPOP can have.
-func (c *call) poppedSize(index int64) (size int) {
-	if c.doc.Size() <= smallDocument {
+// poppedSize estimates from above how many bytes the reply of JSON.ARRPOP has. It is 0 for a small document.
+func poppedSize(doc jsondoc.Doc, targets targetList, index int64) (size int) {
+	if doc.Size() <= smallDocument {
 		return 0
 	}
-	sorted := slices.Clone(c.targets) // the order of the targets decides the reply to a legacy path
-	slices.SortFunc(sorted, func(a, b *match) int { return slices.Compare(a.place, b.place) })
-	for i, m := range sorted {
-		if i > 0 && sorted[i-1].contains(m) { // then one pop changes what another takes
-			return c.doc.Root().PrintedSize()
+
+	targets = slices.Clone(targets) // their order decides the reply to a legacy path
+	targets.sortByPlace()
+	for i, m := range targets {
+		if i > 0 && targets[i-1].contains(m) { // then one pop changes what another one takes
+			return doc.Root().PrintedSize()
 		}
 		if n := m.value.Len(); n > 0 {
-			size += m.value.Child(clamp(index, n, n-1)).PrintedSize()
+			popped := m.value.Child(clampIndex(index, n, n-1))
+			size += popped.PrintedSize()
 		}
 	}
 	return size
 }
 
-// parsePopFormat also returns the number of the argument after the option.
-func parsePopFormat(c *call) (write form, next int, err error) {
-	a := c.ctx.Args(2)
-	if !a.Option("format") {
-		return writeText, 2, nil
-	}
-	name := string(a.Next())
-	write = expansions[name]
-	switch {
-	case write == nil && name != "STRINGS":
-		err = errReplyFormat
-	case !c.w.Proto3 && !c.replayed():
-		err = errFormatRESP2
-	case write == nil:
-		write = writeText
-	case jsonpath.IsLegacy(c.pathArg(4)):
-		err = command.ReplyError("Legacy paths are supported only with FORMAT STRINGS")
-	}
-	return write, 4, err
-}
-
-// JSON.ARRTRIM key path start stop
-
-func arrTrim(c *call) error {
-	var start, stop int64
-	if err := c.intArgs(3, &start, &stop); err != nil {
+// arrTrim answers JSON.ARRTRIM key path start stop. The element at stop is kept.
+func arrTrim(w *writer) error {
+	a := w.ctx.Args(2)
+	path := a.Next()
+	start := a.IntOr(errNotInteger)
+	stop := a.IntOr(errNotInteger)
+	if err := a.Err(); err != nil {
 		return err
 	}
-	if err := c.aimAtSome(c.ctx.Arg(2), arrays); err != nil {
+	if err := w.prepareStrictly(path, anArray); err != nil {
 		return err
 	}
-	return c.editEach(func(w *resp.Writer, p jsondoc.Place, array jsondoc.Value) bool {
+
+	return w.editEach(func(out *resp.Writer, p jsondoc.Place, array jsondoc.Value) bool {
 		n := array.Len()
-		to := min(n, clamp(stop, n, n)+1)
-		from := clamp(start, n, to)
-		c.editor.Delete(p, to, n)
-		c.editor.Delete(p, 0, from)
-		w.Int(int64(to - from))
-		return to-from < n
+		to := min(n, clampIndex(stop, n, n)+1)
+		from := clampIndex(start, n, to)
+		w.editor.Delete(p, to, n)
+		w.editor.Delete(p, 0, from)
+
+		kept := to - from
+		out.Int(int64(kept))
+		return kept < n
 	})
 }

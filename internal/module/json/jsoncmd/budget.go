@@ -1,109 +1,109 @@
 package jsoncmd
 
 import (
+	"math"
+
+	"sigrun/internal/command"
 	"sigrun/internal/module/json/jsondoc"
 	"sigrun/internal/module/json/jsonpath"
-	"sigrun/internal/net/resp"
 	"sigrun/internal/sys/budget"
 )
 
-// All paths, keys and replies of a command share its budget. Each document that the command uses
-// adds the work of a few passes over it, so only repetition is refused, not size.
-
 const (
-	bytesPerStep = 8   // that are printed, compared or copied
-	stepsPerEdit = 100 // of one value
-	// smallDocument is the size in bytes up to which any form of a document is harmless, and so
-	// is charged only afterwards.
+	bytesPerStep = 8   // bytes that are printed, compared or copied in one step
+	stepsPerEdit = 100 // for changing one value
+
+	// smallDocument is the size in bytes up to which no form of a document can be dangerously long. Replies about such
+	// a document are charged after they are written, which saves measuring them first.
 	smallDocument = 4 << 10
+	// maxExpansion is how many bytes of a reply one byte of a document justifies.
+	maxExpansion = 8
 )
 
-// use makes doc, which is that of key number i, the open document.
-func (c *call) use(i int, doc jsondoc.Doc) {
-	const widestForm = 8 // bytes of a reply for a byte of a document
-	c.doc = doc
-	c.longest += widestForm * int64(doc.Size())
-	c.firstUse = true
-	if len(c.ctx.Keys) > 1 {
-		hash := c.ctx.Keys[i].Hash
-		c.firstUse = !c.usedKeys[hash]
-		c.usedKeys[hash] = true
+// meter charges a command's replies and edits to its budget.
+//
+// All paths, keys and replies of a command share that budget. Each document that the command uses adds the work of a
+// few passes over it. So a command is refused for repeating work, but never just because its document is large.
+type meter struct {
+	ctx    *command.Ctx
+	budget *budget.Budget // nil while the command does what it has already paid for
+
+	charged  int   // offset in ctx.W up to which the reply has been charged as work
+	maxReply int64 // offset in ctx.W beyond which the reply is too long
+
+	usedKeys map[uint64]bool // by hash; only for commands with several keys
+	firstUse bool            // the command has not used the current document before
+}
+
+func (m *meter) begin(ctx *command.Ctx) {
+	m.ctx = ctx
+	m.charged = ctx.W.Mark()
+	m.maxReply = int64(m.charged) + min(ctx.Settings.MaxBulk, math.MaxInt64/2)
+}
+
+// addDocument raises the limits for the document of key number i, which has size bytes. A key that the command repeats
+// allows a longer reply each time, but more work only once.
+func (m *meter) addDocument(i, size int) {
+	m.maxReply += maxExpansion * int64(size)
+
+	m.firstUse = true
+	if len(m.ctx.Keys) > 1 {
+		if m.usedKeys == nil {
+			m.usedKeys = map[uint64]bool{}
+		}
+		hash := m.ctx.Keys[i].Hash
+		m.firstUse = !m.usedKeys[hash]
+		m.usedKeys[hash] = true
 	}
-	if c.firstUse {
-		c.budget.Allow(jsonpath.StepsPerByte * doc.Size())
+	if m.firstUse {
+		m.budget.Allow(jsonpath.StepsPerByte * size)
 	}
 }
 
-// checkReply charges for what the reply has gained, and for more bytes that are about to follow.
-// It also stops a reply that repeats its documents by more than proto-max-bulk-len.
-func (c *call) checkReply(more int) error {
-	if int64(c.w.Mark()) > c.longest {
+// chargeReply charges for what the reply has gained since the last call, and for more bytes that are about to follow.
+// It also stops a reply that is longer than its documents justify by more than proto-max-bulk-len.
+func (m *meter) chargeReply(more int) error {
+	end := m.ctx.W.Mark()
+	if int64(end) > m.maxReply {
 		return errLongReply
 	}
-	steps := (c.w.Mark() - c.printed) / bytesPerStep
-	c.printed += steps * bytesPerStep
-	if c.budget.Work(steps) {
-		c.ctx.ChargeReply(more)
+
+	steps := (end - m.charged) / bytesPerStep
+	m.charged += steps * bytesPerStep
+	if m.budget.Work(steps) {
+		m.ctx.ChargeReply(more)
 	}
-	return c.budget.Err()
+	return m.budget.Err()
 }
 
-// copying is for a form that writes all of a value. It writes nothing once the budget is spent.
-func (c *call) copying(write form) form {
-	return func(w *resp.Writer, v jsondoc.Value) {
-		if c.doc.Size() <= smallDocument || c.checkReply(v.PrintedSize()) == nil {
-			write(w, v)
+// chargeEdits charges for changing a number of values at each target in doc. The first target is free, because its
+// work is in proportion to the request.
+func (m *meter) chargeEdits(doc jsondoc.Doc, targets, values int) error {
+	if targets < 2 {
+		return nil
+	}
+	steps := budget.Product(targets-1, values, stepsPerEdit)
+
+	// A command may change each value of its document once. Counting them takes a pass, which few edits do not merit.
+	if m.firstUse && steps > doc.Size() {
+		m.budget.Allow(budget.Product(doc.Root().Descendants(), stepsPerEdit))
+	}
+	m.budget.Work(steps)
+	return m.budget.Err()
+}
+
+// chargeGrowth charges for copying size bytes to each target, and for the growth of the document that results. As in
+// chargeEdits, the first target is free.
+func (m *meter) chargeGrowth(targets, size int, growth int64) error {
+	if targets < 2 {
+		return nil
+	}
+	if extra := int(growth) - size; extra > 0 {
+		overhead := extra / 4 // blocks are rounded up, and large objects get an index
+		if !m.budget.Keep(extra + overhead) {
+			return m.budget.Err()
 		}
 	}
-}
-
-// chargeEdits charges for changing that many values at each target. The first target is free,
-// because its work is in proportion to the request.
-func (c *call) chargeEdits(values int) error {
-	if len(c.targets) < 2 {
-		return nil
-	}
-	steps := budget.Product(len(c.targets)-1, values, stepsPerEdit)
-	if c.firstUse && steps > c.doc.Size() { // fewer do not justify the counting
-		c.budget.Allow(budget.Product(c.doc.Root().Descendants(), stepsPerEdit))
-	}
-	c.budget.Work(steps)
-	return c.budget.Err()
-}
-
-// chargeGrowth charges for putting size bytes at each target, and for the growth of the document
-// that results. As in chargeEdits, the first target is free.
-func (c *call) chargeGrowth(size int, growth int64) error {
-	if len(c.targets) < 2 {
-		return nil
-	}
-	// Blocks are rounded up, and large objects get an index.
-	if more := int(growth) - size; more <= 0 || c.budget.Keep(more+more/4) {
-		c.budget.Work(budget.Product(len(c.targets)-1, size/bytesPerStep))
-	}
-	return c.budget.Err()
-}
-
-// sizeAtTargets is the size in bytes that a parsed value counts for at each target.
-func (c *call) sizeAtTargets(v jsondoc.Value) int {
-	if len(c.targets) < 2 {
-		return v.Size()
-	}
-	return storedSize(v)
-}
-
-// storedSize is about how many bytes a parsed value takes in a document.
-func storedSize(v jsondoc.Value) int {
-	const largestInline, indexEntry = 1 << 10, 9
-	size := v.Size()
-	if size <= largestInline || !v.Kind().IsContainer() {
-		return size
-	}
-	for child := range v.Elements() {
-		size += storedSize(child) - child.Size()
-	}
-	if v.Kind() == jsondoc.Object {
-		size += indexEntry * v.Len()
-	}
-	return size
+	m.budget.Work(budget.Product(targets-1, size/bytesPerStep))
+	return m.budget.Err()
 }

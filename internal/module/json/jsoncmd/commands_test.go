@@ -1,49 +1,89 @@
-package jsoncmd_test
+package jsoncmd
 
 import (
+	"math"
+	"math/big"
+	"slices"
 	"strings"
 	"testing"
 
+	"sigrun/internal/command"
 	"sigrun/internal/datatype/cmdtest"
-	"sigrun/internal/module/json/jsoncmd"
+	"sigrun/internal/datatype/keycmd"
+	"sigrun/internal/datatype/stringcmd"
+	"sigrun/internal/testkit/moduletest"
 )
 
-// test/compat/modules compares replies, events and effects with RedisJSON.
-
+// newRig returns a rig with that json.max-document-size. It also has the commands of keys and strings.
 func newRig(t testing.TB, maxSize int64) *cmdtest.Rig {
-	return cmdtest.NewWithRows(t, jsoncmd.Module.Specs, jsoncmd.Handlers(func() int64 { return maxSize }))
+	own := handlers(func() int64 { return maxSize })
+	return cmdtest.NewWithRows(t, rows, own, keycmd.Handlers(), stringcmd.Handlers())
 }
+
+func wantDocument(t *testing.T, r *cmdtest.Rig, key, want string) {
+	t.Helper()
+	if got := r.Ask(t, "json.get", key).Text; got != want {
+		t.Fatalf("%s holds %.200s, want %.200s", key, got, want)
+	}
+}
+
+func nested(depth int) string { return strings.Repeat("[", depth) + strings.Repeat("]", depth) }
 
 const user = `{"id":12345,"name":"Alice","active":true,"score":98.5,"tags":["a","b"],"address":{"city":"Lisbon"}}`
 
 func TestAllocs(t *testing.T) {
 	r := newRig(t, 0)
-	r.Do("json.set", "large", "$", "["+strings.Repeat(user+",", 1000)+"0]")
-	cmdtest.Allocs(t, r, "json.set k $ '"+user+"'", "json.get k", "json.get k $.address.city", "json.get k $..city", "json.mget k k name",
-		`json.set k $.name '"Bob"'`, "json.numincrby k $.id 1", "json.toggle k active", "json.arrappend k $.tags 1", "json.arrpop k $.tags",
-		"json.type k $.*", "json.get k $[?(@>1)]", "json.objkeys k", "json.get large $[500].name", "json.arrappend large $[500].tags 1", "json.del large $[3]")
+	r.Do("json.set", "large", "$", moduletest.JSONArray(user, 1000))
+	cmdtest.Allocs(t, r,
+		"json.set k $ '"+user+"'",
+		"json.get k",
+		"json.get k $.address.city",
+		"json.get k $..city",
+		"json.mget k k name",
+		`json.set k $.name '"Bob"'`,
+		"json.numincrby k $.id 1",
+		"json.toggle k active",
+		"json.arrappend k $.tags 1",
+		"json.arrpop k $.tags",
+		"json.type k $.*",
+		"json.get k $[?(@>1)]",
+		"json.objkeys k",
+		"json.get large $[500].name",
+		"json.arrappend large $[500].tags 1",
+		"json.del large $[3]",
+	)
 }
-
-func nested(depth int) string { return strings.Repeat("[", depth) + strings.Repeat("]", depth) }
 
 func TestErrorsChangeNothing(t *testing.T) {
 	const doc = `{"a":[1,9223372036854775807],"b":[],"s":"x"}`
-	long := `"` + strings.Repeat("x", 2000) + `"`
+	long := moduletest.JSONString(2000)
 	r := newRig(t, 1000)
 	r.Do("json.set", "k", "$", doc)
+
 	for line, want := range map[string]string{
-		"json.numincrby k $.a[*] 1": "overflow", "json.nummultby k $.a[*] -2": "overflow", "json.numpowby k $.a[*] 2": "overflow",
-		"json.nummultby k $.a[*] 1e300": "not a number", "json.arrinsert k $.* 1 0": "out of bounds", "json.mset k s 1 none a 1": "at the root",
-		"json.set k $ " + long: "max-document-size", "json.set k s " + long: "max-document-size", "json.set k new " + long: "max-document-size",
-		"json.strappend k s " + long: "max-document-size", "json.arrappend k a " + long: "max-document-size",
-		"json.set k s " + nested(127): "recursion", "json.merge k new " + nested(127): "recursion", "json.arrappend k b " + nested(126): "recursion",
+		"json.numincrby k $.a[*] 1":                   "overflow",
+		"json.nummultby k $.a[*] -2":                  "overflow",
+		"json.numpowby k $.a[*] 2":                    "overflow",
+		"json.nummultby k $.a[*] 1e300":               "not a number",
+		"json.arrinsert k $.* 1 0":                    "out of bounds",
+		"json.mset k s 1 none a 1":                    "at the root",
+		"json.set k $ " + long:                        "max-document-size",
+		"json.set other $ " + long:                    "max-document-size",
+		"json.set k s " + long:                        "max-document-size",
+		"json.set k new " + long:                      "max-document-size",
+		"json.strappend k s " + long:                  "max-document-size",
+		"json.arrappend k a " + long:                  "max-document-size",
+		"json.set k s " + nested(127):                 "recursion",
+		"json.merge k new " + nested(127):             "recursion",
+		"json.arrappend k b " + nested(126):           "recursion",
+		"json.get k INDENT " + long + long + long:     "INDENT is too long",
+		"json.get k $" + strings.Repeat(".a", 20_000): "too complex",
 	} {
-		if got := r.Line(line); !strings.Contains(got, want) || len(r.Effects())+len(r.Events()) > 0 {
-			t.Errorf("%.40s: got %s, effects %.40q, events %q", line, got, r.Effects(), r.Events())
+		got := r.Line(line)
+		if !strings.Contains(got, want) || len(r.Effects())+len(r.Events()) > 0 {
+			t.Errorf("%.40s: got %.80s, effects %.40q, events %q", line, got, r.Effects(), r.Events())
 		}
-		if got := r.Ask(t, "json.get", "k").Text; got != doc {
-			t.Fatalf("%.40s left %.80s", line, got)
-		}
+		wantDocument(t, r, "k", doc)
 	}
 }
 
@@ -52,9 +92,118 @@ func TestKeysShareTheLimitOfAReply(t *testing.T) {
 	r.Do("json.set", "k", "$", "["+user+"]")
 	r.Ctx.Settings.MaxBulk = 2000
 	repeating := "$[0" + strings.Repeat(",0", 19) + "]"
-	for args, refused := range map[string]bool{"k " + repeating: false, "k k k k " + repeating: true, strings.Repeat("k ", 50) + "$": false} {
+
+	for args, refused := range map[string]bool{
+		"k " + repeating:               false,
+		"k k k k " + repeating:         true,
+		strings.Repeat("k ", 50) + "$": false,
+	} {
 		if got := r.Line("json.mget " + args); strings.Contains(got, "proto-max-bulk-len") != refused {
 			t.Errorf("%s: %.80s", args, got)
+		}
+	}
+}
+
+func TestValuesAreNotMultipliedBeyondTheLimit(t *testing.T) {
+	r := newRig(t, 0)
+	doc := moduletest.JSONArray("0", 21)
+	r.Do("json.set", "k", "$", doc)
+	r.Ctx.Settings.MaxBulk = 10_000
+
+	for _, args := range [][]string{
+		{"json.set", "k", "$.*", moduletest.JSONString(1000)},
+		{"json.get", "k", "NEWLINE", strings.Repeat(" ", 1000)},
+	} {
+		if reply := r.Ask(t, args...); !reply.IsError() || !strings.Contains(reply.Text, "proto-max-bulk-len") {
+			t.Errorf("%s: %.80s", args[0], reply.Text)
+		}
+	}
+	wantDocument(t, r, "k", doc)
+}
+
+// The document has more matches than a writer collects in one pass, and is too large to go uncharged.
+func TestWorkIsRefusedForRepetitionButNotForSize(t *testing.T) {
+	const n = 3000
+	r := newRig(t, 0)
+	r.Do("json.set", "k", "$", `{"a":`+moduletest.JSONArray("[1,2]", n)+"}")
+	r.Ctx.Settings.MaxSteps = 1
+	often := `$["a"` + strings.Repeat(`,"a"`, 200) + "]"
+
+	for _, line := range []string{
+		"json.get k " + often,
+		"json.resp k " + often,
+		"json.debug fields k " + often,
+		"json.numincrby k " + often + "[*][0] 1",
+		"json.mset k $.a[0][0] 1 k " + often + "[*][0] 5",
+	} {
+		if got := r.Line(line); !strings.Contains(got, "command-work-limit") {
+			t.Errorf("%.30s: got %.80s", line, got)
+		}
+	}
+	wantDocument(t, r, "k", `{"a":`+moduletest.JSONArray("[1,2]", n)+"}")
+
+	if got := r.Ask(t, "json.arrpop", "k", "$.a[*]").Texts(); !slices.Equal(got, slices.Repeat([]string{"2"}, n)) {
+		t.Errorf("popped %.80q", got)
+	}
+	wantDocument(t, r, "k", `{"a":`+moduletest.JSONArray("[1]", n)+"}")
+}
+
+func TestAssignmentsToOneKeyApplyInOrder(t *testing.T) {
+	r := newRig(t, 0)
+	r.Line(`json.set k $ {"a":[0]}`)
+
+	r.Line(`json.mset k $.a [1,2,3] new $ 1 k $.a[*] 7`)
+	wantDocument(t, r, "k", `{"a":[7,7,7]}`)
+	wantDocument(t, r, "new", "1")
+
+	// The second assignment has become impossible. Replicas must not try it.
+	r.Line(`json.mset k $.a [] k $.a[1] 8 k $.b 9`)
+	if got, want := r.Effects(), []string{"json.mset k $.a [] k $.b 9"}; !slices.Equal(got, want) {
+		t.Errorf("the effects are %q, want %q", got, want)
+	}
+	wantDocument(t, r, "k", `{"a":[],"b":9}`)
+}
+
+func TestPopPropagatesWithoutItsFormat(t *testing.T) {
+	r := newRig(t, 0)
+	r.Ctx.W.Proto3 = true
+	r.Line("json.set k $ [[1],[2]]")
+	r.Line("json.arrpop k FORMAT EXPAND $[*] 0")
+	if got, want := r.Effects(), []string{"json.arrpop k $[*] 0"}; !slices.Equal(got, want) {
+		t.Errorf("the effects are %q, want %q", got, want)
+	}
+}
+
+// RedisJSON 2.8 accepts all of these, so its replicas have to.
+func TestReplayAcceptsWhatOlderPrimariesDo(t *testing.T) {
+	r := newRig(t, 10)
+	r.Ctx.Origin = command.FromReplay
+	r.Line("json.set k $ [9223372036854775807,2,3,4]")
+	r.Line("json.numincrby k $[0] 1")
+	r.Do("json.set", "k", "$[1]", "5 trailing")
+	r.Line("json.arrpop k $ junk")
+	r.Line("json.set k $[2] " + nested(127))
+	wantDocument(t, r, "k", "[-9223372036854775808,5,"+nested(127)+"]")
+}
+
+func TestIntegerArithmeticAgainstBigInt(t *testing.T) {
+	check := func(name string, a, b int64, op func(a, b int64) (int64, bool), want *big.Int) {
+		t.Helper()
+		wrapped := new(big.Int).And(want, new(big.Int).SetUint64(math.MaxUint64))
+		if got, exact := op(a, b); uint64(got) != wrapped.Uint64() || exact != want.IsInt64() {
+			t.Errorf("%s(%d, %d) = %d, %v; the true result is %v", name, a, b, got, exact, want)
+		}
+	}
+
+	edges := []int64{0, 1, -1, 2, -2, 3, 1 << 31, 1 << 32, -1 << 32, 3037000500, math.MaxInt64, math.MinInt64}
+	for _, a := range edges {
+		x := big.NewInt(a)
+		for _, b := range edges {
+			check("add", a, b, add, new(big.Int).Add(x, big.NewInt(b)))
+			check("multiply", a, b, multiply, new(big.Int).Mul(x, big.NewInt(b)))
+		}
+		for b := range int64(66) {
+			check("raise", a, b, raise, new(big.Int).Exp(x, big.NewInt(b), nil))
 		}
 	}
 }

@@ -9,32 +9,55 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/testkit/moduletest"
-
+	"sigrun/internal/config"
+	"sigrun/internal/datatype/cmdtest"
+	"sigrun/internal/datatype/keycmd"
+	"sigrun/internal/datatype/stringcmd"
+	"sigrun/internal/module"
+	"sigrun/internal/module/json/jsoncmd"
 	"sigrun/internal/testkit"
+	"sigrun/internal/testkit/moduletest"
+	"sigrun/internal/testkit/scripttest"
 )
 
 var jsonSuite = moduletest.Suite{Rules: []moduletest.Rule{
 	{Commands: "JSON.GET", Why: "the peer lists several paths in the order of a hash table", Same: sameForSeveralPaths},
-	{Commands: "JSON.GET JSON.ARRPOP", Why: "so it does the members of expanded objects", Same: func(_ []string, peer, ours testkit.Reply) bool {
-		return testkit.Show(withSortedMembers(peer)) == testkit.Show(withSortedMembers(ours))
-	}},
-	{Commands: "JSON.DEBUG", Why: "sizes and help are Sigrun's own", Same: func(args []string, peer, ours testkit.Reply) bool {
-		return peer.Kind == ours.Kind && !peer.IsError() && (args[1] == "HELP" || len(peer.Elems) == len(ours.Elems) && ours.Int() <= peer.Int())
-	}},
-	{Why: "the peer writes its errors in Latin-1", Same: func(_ []string, peer, ours testkit.Reply) bool {
-		return peer.IsError() && testkit.Show(peer) == strings.ReplaceAll(testkit.Show(ours), "é", "\xe9")
-	}},
-	{Why: "the peer's parser backtracks, and so may blame an earlier part of a path", Same: func(_ []string, peer, ours testkit.Reply) bool {
-		const start = "Error occurred on position "
-		return strings.HasPrefix(peer.Text, start) && strings.HasPrefix(ours.Text, start)
-	}},
+	{Commands: "JSON.GET JSON.ARRPOP", Why: "so it does the members of expanded objects", Same: sameMembers},
+	{Commands: "JSON.DEBUG", Why: "sizes and help are Sigrun's own", Same: sameShapeAndNoLarger},
+	{Why: "the peer writes its errors in Latin-1", Same: sameErrorInLatin1},
+	{Why: "the peer's parser backtracks, and so may blame an earlier part of a path", Same: bothRefuseThePath},
 }}
 
 func sameForSeveralPaths(args []string, peer, ours testkit.Reply) bool {
 	var a, b map[string]json.RawMessage
-	return len(args) > 3 && len(peer.Text) == len(ours.Text) && json.Unmarshal([]byte(peer.Text), &a) == nil &&
-		json.Unmarshal([]byte(ours.Text), &b) == nil && a[args[len(args)-1]] != nil && reflect.DeepEqual(a, b)
+	if len(args) <= 3 || len(peer.Text) != len(ours.Text) {
+		return false
+	}
+	if json.Unmarshal([]byte(peer.Text), &a) != nil || json.Unmarshal([]byte(ours.Text), &b) != nil {
+		return false
+	}
+	lastPath := args[len(args)-1]
+	return a[lastPath] != nil && reflect.DeepEqual(a, b)
+}
+
+func sameMembers(_ []string, peer, ours testkit.Reply) bool {
+	return testkit.Show(withSortedMembers(peer)) == testkit.Show(withSortedMembers(ours))
+}
+
+func sameShapeAndNoLarger(args []string, peer, ours testkit.Reply) bool {
+	if peer.Kind != ours.Kind || peer.IsError() {
+		return false
+	}
+	return args[1] == "HELP" || len(peer.Elems) == len(ours.Elems) && ours.Int() <= peer.Int()
+}
+
+func sameErrorInLatin1(_ []string, peer, ours testkit.Reply) bool {
+	return peer.IsError() && testkit.Show(peer) == strings.ReplaceAll(testkit.Show(ours), "é", "\xe9")
+}
+
+func bothRefuseThePath(_ []string, peer, ours testkit.Reply) bool {
+	const start = "Error occurred on position "
+	return strings.HasPrefix(peer.Text, start) && strings.HasPrefix(ours.Text, start)
 }
 
 func withSortedMembers(r testkit.Reply) testkit.Reply {
@@ -49,9 +72,16 @@ func withSortedMembers(r testkit.Reply) testkit.Reply {
 	return r
 }
 
-func TestJSONExchanges(t *testing.T) {
-	jsonSuite.Scripts(t, "testdata/*.txt")
+func TestScripts(t *testing.T) {
+	newRig := func(t testing.TB) *cmdtest.Rig {
+		instance := jsoncmd.Module.Start(&module.Env{Config: config.New(config.Options{})})
+		return cmdtest.NewWithRows(t, jsoncmd.Module.Specs, instance.Handlers, keycmd.Handlers(), stringcmd.Handlers())
+	}
+	scripttest.Suite{Rig: cmdtest.Player(newRig), Rules: jsonSuite.Rules}.Run(t, "testdata/*.txt")
 }
+
+// These scripts need a whole server: transactions, Lua, ACL rules.
+func TestServerScripts(t *testing.T) { jsonSuite.Scripts(t, "testdata/server/*.txt") }
 
 // jsonMaker makes random documents, paths and commands from few names, so that paths match.
 type jsonMaker struct{ moduletest.Rand }
@@ -63,7 +93,8 @@ func (m jsonMaker) name() string { return m.one("a", "a", "b", "b", "c", "d-e") 
 func (m jsonMaker) index() string { return strconv.Itoa(m.IntN(9) - 4) }
 
 func (m jsonMaker) literal() string {
-	return m.one("0", "1", "2", "-3", "300", "1.0", "2.5", "-0.25", "true", "false", "null", `"x"`, `"xy"`, `""`, `"é"`)
+	return m.one("0", "1", "2", "-3", "300", "1.0", "2.5", "-0.25", "true", "false", "null",
+		`"x"`, `"xy"`, `""`, `"é"`)
 }
 
 func (m jsonMaker) list(n int, element func() string) string {
@@ -81,7 +112,8 @@ func (m jsonMaker) value(depth int) string {
 	case depth > 0 && n < 12:
 		return "[" + m.list(m.IntN(5), func() string { return m.value(depth - 1) }) + "]"
 	case n == 19:
-		return m.one("1e3", "-0", "5000000000", `"\n\u0001\"\\\/\ud83d\ude00"`, `"`+strings.Repeat("x", m.IntN(1500))+`"`)
+		long := moduletest.JSONString(m.IntN(1500))
+		return m.one("1e3", "-0", "5000000000", `"\n\u0001\"\\\/\ud83d\ude00"`, long)
 	}
 	return m.literal()
 }
@@ -105,16 +137,24 @@ func (m jsonMaker) test(depth int) string {
 	return term() + m.one("==", "!=", " < ", "<=", ">", ">=") + m.one(term(), m.literal())
 }
 
+func (m jsonMaker) slice() string {
+	return "[" + m.one("", m.index()) + ":" + m.one("", m.index()) + m.one("", ":2") + "]"
+}
+
 // path returns a path of either language. Only with overlap can a match repeat or contain another.
 func (m jsonMaker) path(overlap bool) string {
 	path := m.one("$", "$", "")
 	for i := range moduletest.Pick(m.Rand, 0, 1, 1, 1, 2, 2, 2, 3) {
-		steps := []string{"." + m.name(), "." + m.name(), `["` + m.name() + `"]`, ".*", "[*]", `['b',"a"]`, "[?(" + m.test(2) + ")]"}
+		steps := []string{
+			"." + m.name(), "." + m.name(), `["` + m.name() + `"]`,
+			".*", "[*]", `['b',"a"]`, "[?(" + m.test(2) + ")]",
+		}
 		if i > 0 {
-			steps = append(steps, "["+m.index()+"]", "[2,0]", "[?("+m.test(1)+")]", "["+m.one("", m.index())+":"+m.one("", m.index())+m.one("", ":2")+"]")
+			steps = append(steps, "["+m.index()+"]", "[2,0]", "[?("+m.test(1)+")]", m.slice())
 		}
 		if overlap {
-			steps = append(steps, ".."+m.name(), ".."+strings.TrimPrefix(m.one(steps...), "."), "["+m.index()+","+m.index()+"]")
+			steps = append(steps, ".."+m.name(), ".."+strings.TrimPrefix(m.one(steps...), "."))
+			steps = append(steps, "["+m.index()+","+m.index()+"]")
 		}
 		path += m.one(steps...)
 	}
@@ -134,18 +174,52 @@ func (m jsonMaker) below() string {
 }
 
 // jsonCommands are the forms of the commands. Words in lower case are replaced.
-var jsonCommands = strings.Split(`GET key any;GET key any;GET key any any;GET key INDENT blank NEWLINE blank SPACE blank any;`+
-	`GET key FORMAT format any;MGET key key any;TYPE key any;STRLEN key any;ARRLEN key any;OBJLEN key any;OBJKEYS key any;RESP key any;`+
-	`ARRINDEX key any value;ARRINDEX key any value index index;SET key $ object;SET key below value;SET key below value condition;`+
-	`MERGE key below value;MERGE key apart object;MSET k below value other $ object;DEL key below;FORGET key descent;CLEAR key below;`+
-	`NUMINCRBY key any number;NUMMULTBY key apart number;TOGGLE key any;STRAPPEND key any "é";ARRAPPEND key any value value;`+
-	`ARRINSERT key apart 0 value;ARRINSERT key member index value value;ARRPOP key apart;ARRPOP key apart index;ARRTRIM key apart index index`, ";")
+var jsonCommands = []string{
+	"GET key any",
+	"GET key any",
+	"GET key any any",
+	"GET key INDENT blank NEWLINE blank SPACE blank any",
+	"GET key FORMAT format any",
+	"MGET key key any",
+	"TYPE key any",
+	"STRLEN key any",
+	"ARRLEN key any",
+	"OBJLEN key any",
+	"OBJKEYS key any",
+	"RESP key any",
+	"ARRINDEX key any value",
+	"ARRINDEX key any value index index",
+	"SET key $ object",
+	"SET key below value",
+	"SET key below value condition",
+	"MERGE key below value",
+	"MERGE key apart object",
+	"MSET k below value other $ object",
+	"DEL key below",
+	"FORGET key descent",
+	"CLEAR key below",
+	"NUMINCRBY key any number",
+	"NUMMULTBY key apart number",
+	"TOGGLE key any",
+	`STRAPPEND key any "é"`,
+	"ARRAPPEND key any value value",
+	"ARRINSERT key apart 0 value",
+	"ARRINSERT key member index value value",
+	"ARRPOP key apart",
+	"ARRPOP key apart index",
+	"ARRTRIM key apart index index",
+}
 
 func (m jsonMaker) command() []string {
 	words := map[string]func() string{
-		"any": func() string { return m.path(true) }, "apart": func() string { return m.path(false) }, "below": m.below,
-		"descent": func() string { return "$.." + m.name() }, "member": func() string { return m.one("", "$.") + m.name() },
-		"value": func() string { return m.value(m.IntN(3)) }, "object": func() string { return m.object(3) }, "index": m.index,
+		"any":       func() string { return m.path(true) },
+		"apart":     func() string { return m.path(false) },
+		"below":     m.below,
+		"descent":   func() string { return "$.." + m.name() },
+		"member":    func() string { return m.one("", "$.") + m.name() },
+		"value":     func() string { return m.value(m.IntN(3)) },
+		"object":    func() string { return m.object(3) },
+		"index":     m.index,
 		"key":       func() string { return m.one("k", "k", "k", "k", "k", "k", "other") },
 		"blank":     func() string { return m.one("", " ", "\n\t") },
 		"format":    func() string { return m.one("STRING", "EXPAND", "EXPAND1") },
@@ -165,12 +239,16 @@ func (m jsonMaker) command() []string {
 // selects, which the peer gets wrong.
 func writesThroughMemberFilter(p *moduletest.Pair, args []string) bool {
 	path := args[2]
-	if !strings.Contains(path, "[?") || !strings.Contains(testkit.Show(p.Ours.Do("COMMAND", "INFO", args[0])), "+write") {
+	ask := func(args ...string) string { return testkit.Show(p.Ours.Do(args...)) }
+	if !strings.Contains(path, "[?") || !strings.Contains(ask("COMMAND", "INFO", args[0]), "+write") {
 		return false
 	}
 	path = "$" + strings.TrimPrefix(path, "$")
 	for i := range path {
-		if strings.HasPrefix(path[i:], "[?") && (path[i-1] == '.' || strings.Contains(testkit.Show(p.Ours.Do("JSON.TYPE", args[1], path[:i])), "object")) {
+		if !strings.HasPrefix(path[i:], "[?") {
+			continue
+		}
+		if path[i-1] == '.' || strings.Contains(ask("JSON.TYPE", args[1], path[:i]), "object") {
 			return true
 		}
 	}
@@ -199,7 +277,8 @@ func TestJSONSyntax(t *testing.T) {
 		for range 30 {
 			text := m.one(m.value(2), `[-12.5e+1,"\ud83d\ude00\t"]`)
 			at := r.IntN(len(text))
-			text = text[:at] + m.one("", ",", ":", `"`, `\`, "]", "}", "0", ".", "-", "x", "\n") + m.one("", text[at:], text[at+1:])
+			damage := m.one("", ",", ":", `"`, `\`, "]", "}", "0", ".", "-", "x", "\n")
+			text = text[:at] + damage + m.one("", text[at:], text[at+1:])
 			// Unlike JSON.SET, this command refuses trailing text on the peer too.
 			p.Do("JSON.ARRINDEX", "k", "$", text)
 		}

@@ -8,97 +8,116 @@ import (
 	"sigrun/internal/module/json/jsondoc"
 )
 
-// JSON.DEL key [path] | JSON.FORGET key [path]
+// delEvent is the keyspace event of JSON.DEL and of JSON.FORGET.
+const delEvent = "json.del"
 
-func del(c *call) error {
-	if found, err := c.open(0); !found {
-		return c.ctx.OrZero(err)
+// del answers JSON.DEL key [path] and JSON.FORGET key [path] with the number of deleted values.
+func del(w *writer) error {
+	if found, err := w.open(0); !found {
+		return w.ctx.OrZero(err)
 	}
-	if err := c.find(c.pathArg(2)); err != nil {
+	if err := w.findTargets(pathArg(w.ctx, 2), anyKind); err != nil {
 		return err
 	}
-	c.target(anyKind)
-	c.keepOutermost()
-	switch k := c.ctx.Keys[0]; {
-	case len(c.targets) == 0:
-	case len(c.targets[0].place) == 0:
-		c.ctx.Tx.Delete(k)
-		c.ctx.Event(command.EventModule, "json.del", k.B)
-		c.ctx.Event(command.EventGeneric, "del", k.B)
+	w.targets.keepOutermost()
+
+	switch {
+	case len(w.targets) == 0:
+	case len(w.targets[0].place) == 0: // the root
+		key := w.ctx.Keys[0]
+		w.ctx.Tx.Delete(key)
+		w.ctx.Event(command.EventModule, delEvent, key.B)
+		w.ctx.Event(command.EventGeneric, "del", key.B)
 	default:
-		c.deepestFirst()
-		for rest := c.targets; len(rest) > 0; {
-			n := 1
-			for n < len(rest) && slices.Equal(rest[n].parent(), rest[0].parent()) {
-				n++
-			}
-			removeSiblings(&c.editor, rest[:n])
-			rest = rest[n:]
-		}
-		c.commit(0, "json.del")
-		if isEmpty(c.editor.Doc.Root()) {
-			c.finishEmptied()
+		removeTargets(&w.editor, w.targets)
+		w.commit(0, delEvent)
+		if isEmptyContainer(w.editor.Doc.Root()) {
+			finishEmptied(w.ctx)
 		}
 	}
-	c.w.Int(int64(len(c.targets)))
+	w.out.Int(int64(len(w.targets)))
 	return nil
 }
 
-func (m *match) parent() jsondoc.Place { return m.place[:len(m.place)-1] }
-
-func (m *match) position() int { return int(m.place[len(m.place)-1]) }
+// removeTargets removes values that are in document order, and of which none contains another. Removing a value moves
+// its siblings, so the children of each container go together.
+func removeTargets(e *jsondoc.Editor, targets targetList) {
+	targets.sortDeepestFirst()
+	for len(targets) > 0 {
+		n := 1
+		for n < len(targets) && slices.Equal(targets[n].parent(), targets[0].parent()) {
+			n++
+		}
+		removeSiblings(e, targets[:n])
+		targets = targets[n:]
+	}
+}
 
 // removeSiblings removes children of one container, which are in document order.
-func removeSiblings(e *jsondoc.Editor, children []*match) {
+func removeSiblings(e *jsondoc.Editor, children targetList) {
 	place := children[0].parent()
-	switch parent := e.Doc.Root().At(place); {
+	parent := e.Doc.Root().At(place)
+	switch {
 	case parent.Len() == len(children):
 		e.Clear(place)
 	case parent.Kind() == jsondoc.Array:
-		last := len(children) - 1 // of the neighbours that go together
-		for i, m := range slices.Backward(children) {
-			if i == 0 || children[i-1].position()+1 < m.position() {
-				e.Delete(place, m.position(), children[last].position()+1)
-				last = i - 1
-			}
-		}
+		removeElements(e, place, children)
 	case len(children) == 1:
 		e.RemoveMember(place, children[0].position())
 	default:
-		// RedisJSON removes members by name, which decides the order of those that remain.
-		names := make([][]byte, len(children))
-		for i, m := range children {
-			names[i] = bytes.Clone(parent.Name(m.position()))
-		}
-		slices.SortFunc(names, bytes.Compare)
-		for _, name := range names {
-			_, i := e.Doc.Root().At(place).Find(name)
-			e.RemoveMember(place, i)
+		removeMembers(e, place, children)
+	}
+}
+
+// removeElements works from the end, so that the remaining positions stay valid. It deletes adjacent elements at once.
+func removeElements(e *jsondoc.Editor, array jsondoc.Place, elements targetList) {
+	last := len(elements) - 1 // of the current range
+	for i, m := range slices.Backward(elements) {
+		startsRange := i == 0 || elements[i-1].position()+1 < m.position()
+		if startsRange {
+			e.Delete(array, m.position(), elements[last].position()+1)
+			last = i - 1
 		}
 	}
 }
 
-// JSON.CLEAR key [path]
+// removeMembers works in the order of the names, as RedisJSON does. That decides the order of the remaining members.
+func removeMembers(e *jsondoc.Editor, object jsondoc.Place, members targetList) {
+	parent := e.Doc.Root().At(object)
+	names := make([][]byte, len(members))
+	for i, m := range members {
+		names[i] = bytes.Clone(parent.Name(m.position()))
+	}
+	slices.SortFunc(names, bytes.Compare)
 
-func clearValues(c *call) error {
-	if err := c.aim(c.pathArg(2), arrays|objects|numbers); err != nil {
+	for _, name := range names {
+		_, i := e.Doc.Root().At(object).Find(name)
+		e.RemoveMember(object, i)
+	}
+}
+
+// clearValues answers JSON.CLEAR key [path] with the number of values that were not empty or 0 already.
+func clearValues(w *writer) error {
+	if err := w.prepare(pathArg(w.ctx, 2), anArray|anObject|aNumber); err != nil {
 		return err
 	}
-	c.keepOutermost()
+	w.targets.keepOutermost()
+
 	var cleared int64
-	for _, m := range c.targets {
-		switch v := c.editor.Doc.Root().At(m.place); {
+	for _, m := range w.targets {
+		v := w.editor.Doc.Root().At(m.place)
+		switch {
 		case v.Len() > 0:
-			c.editor.Clear(m.place)
+			w.editor.Clear(m.place)
 			cleared++
-		case numbers.has(v) && v.Float() != 0:
-			c.editor.Replace(m.place, c.parser.Int(0))
+		case aNumber.has(v) && v.Float() != 0:
+			w.editor.Replace(m.place, w.parser.Int(0))
 			cleared++
 		}
 	}
 	if cleared > 0 {
-		c.commit(0, c.ctx.Spec.Name)
+		w.commit(0, w.ctx.Spec.Name)
 	}
-	c.w.Int(cleared)
+	w.out.Int(cleared)
 	return nil
 }

@@ -11,110 +11,125 @@ import (
 	"sigrun/internal/storage/keyspace"
 )
 
-// When JSON.DEL empties the root of a document, Redis 8 deletes the key. Earlier versions and
-// Sigrun keep it. All of them pass the command on as it is, so a replay has to know its writer:
+// When JSON.DEL empties the root of a document, Redis 8 deletes the key. Earlier versions and Sigrun keep it. Those
+// servers all propagate the command unchanged. So the right way to replay it depends on its origin, the server that
+// first ran it. There are three ways to tell:
 //
-//   - Sigrun writes JSON.CLEAR instead, which means the same everywhere.
-//   - The snapshot that the commands follow names its writer (Settings.DropsEmptyJSON).
-//   - That can be missing or outdated, as after an upgrade. But servers pass on only writes that
-//     have changed something. So a later write that does nothing here shows what became of the key.
+//   - Sigrun propagates JSON.CLEAR instead, which means the same everywhere.
+//   - The snapshot that precedes the commands names the origin's version (Settings.DropsEmptyJSON).
+//   - That snapshot can be missing or outdated, as after an upgrade. But servers propagate only writes that have
+//     changed something. So a later write that does nothing here shows what the origin did with the key (reconcile).
 
-// finishEmptied ends a JSON.DEL that has emptied the root of the open document.
-func (c *call) finishEmptied() {
-	k := c.ctx.Keys[0]
-	if c.replayed() && writerDropsEmpty(c.ctx) {
-		c.ctx.Tx.Delete(k)
-		c.ctx.Event(command.EventGeneric, "del", k.B)
-		c.ctx.Effect([]byte("DEL"), k.B)
+// finishEmptied ends a JSON.DEL that has emptied the root of its document.
+func finishEmptied(c *command.Ctx) {
+	key := c.Keys[0]
+	if c.Replayed() && originDropsEmpty(c) {
+		c.Tx.Delete(key)
+		c.Event(command.EventGeneric, "del", key.B)
+		c.Effect([]byte("DEL"), key.B)
 		return
 	}
-	c.ctx.Effect([]byte("JSON.CLEAR"), k.B, []byte("$"))
+	c.Effect([]byte("JSON.CLEAR"), key.B, []byte("$"))
 }
 
-func writerDropsEmpty(c *command.Ctx) bool {
+func originDropsEmpty(c *command.Ctx) bool {
 	return c.Settings.DropsEmptyJSON != nil && c.Settings.DropsEmptyJSON()
 }
 
-// Reconcile takes a replayed command that has changed nothing, and its error. If an emptied
-// document explains that, it makes the key what the writer had, and reports that the command
-// should run again.
-func Reconcile(c *command.Ctx, err error) (again bool) {
-	switch name := c.Spec.Name; {
+func isEmptyContainer(v jsondoc.Value) bool { return v.Kind().IsContainer() && v.Len() == 0 }
+
+var (
+	// conditionalCreators can do nothing, without an error, if one of their keys exists.
+	conditionalCreators = []string{"set", "setnx", "msetnx", "msetex"}
+	// conditionalMovers do the same if their last key exists in the database that they write to.
+	conditionalMovers = []string{"renamenx", "copy", "move"}
+)
+
+// emptyRootFor has the commands that can add to an emptied document, and the root that each one needs.
+var emptyRootFor = map[string]string{
+	"json.set":       "{}",
+	"json.mset":      "{}",
+	"json.merge":     "{}",
+	"json.arrappend": "[]",
+	"json.arrinsert": "[]",
+}
+
+// reconcile takes a replayed command that has changed nothing, and its error. If an emptied document explains that, it
+// deletes or restores the key as the origin had it. It reports whether the command should run again.
+func reconcile(c *command.Ctx, err error) (again bool) {
+	name := c.Spec.Name
+	switch {
 	case !c.Spec.Is(command.Write) || len(c.Keys) == 0:
 		return false
-	case c.Origin == command.FromScript: // a script is passed on whole, also with calls that do nothing
+	case c.Origin == command.FromScript: // a script can be propagated whole, with calls that did nothing there either
 		return false
 	case c.Spec.Categories&command.CatJSON != 0:
 		return reconcileJSON(c, err)
-	case err != nil: // such as WRONGTYPE, in the words of any module
+	case err != nil: // probably WRONGTYPE, which each module words differently
 		return !c.Spec.IsSyntaxError(err.Error()) && dropEmpty(c, c.Keys, c.Tx.DB())
-	case slices.Contains(creators, name):
+	case slices.Contains(conditionalCreators, name):
 		return dropEmpty(c, c.Keys, c.Tx.DB())
-	case name == "renamenx" || name == "copy" || name == "move":
+	case slices.Contains(conditionalMovers, name):
 		return dropEmpty(c, c.Keys[len(c.Keys)-1:], destinationDB(c))
 	}
 	return false
 }
 
-// creators can be told to do nothing, without an error, if one of their keys exists.
-var creators = []string{"set", "setnx", "msetnx", "msetex"}
-
-// fillers can add to an empty root. The value is the root that they need.
-var fillers = map[string]string{
-	"json.set": "{}", "json.mset": "{}", "json.merge": "{}", "json.arrappend": "[]", "json.arrinsert": "[]",
-}
-
+// reconcileJSON is reconcile for the commands of this package. Only they can also show that the origin has kept a key.
 func reconcileJSON(c *command.Ctx, err error) (again bool) {
+	// JSON.SET of the root does nothing only because of NX or XX.
 	unmetCondition := err == nil && c.Spec.Name == "json.set" && isRoot(c.Arg(2))
 	if unmetCondition && dropEmpty(c, c.Keys, c.Tx.DB()) {
 		return true
 	}
-	root, fills := fillers[c.Spec.Name]
+
+	root, canFill := emptyRootFor[c.Spec.Name]
 	lacksKey := unmetCondition || errors.Is(err, errNotAtRoot) || errors.Is(err, errNoKey)
-	return fills && lacksKey && writerDropsEmpty(c) && restoreEmpty(c, root)
+	mayHaveDropped := originDropsEmpty(c)
+	return canFill && lacksKey && mayHaveDropped && restoreEmpty(c, root)
 }
 
-// destinationDB is the database that RENAMENX, COPY or MOVE writes to. The command is well-formed.
+// destinationDB is the database that RENAMENX, COPY or MOVE writes to. The command must be well-formed.
 func destinationDB(c *command.Ctx) int {
 	db := int64(c.Tx.DB())
 	if c.Spec.Name == "move" {
 		db, _ = num.ParseInt(c.Arg(2))
 	}
-	for args := c.Args(3); args.More(); {
-		if args.Option("db") {
-			db = args.Int()
+	for a := c.Args(3); a.More(); {
+		if a.Option("db") {
+			db = a.Int()
 		} else {
-			args.Next()
+			a.Next()
 		}
 	}
 	return int(db)
 }
 
-// dropEmpty deletes those of the keys in database db that are empty documents, and reports
-// whether there were any.
+// dropEmpty deletes those of the keys in database db that are empty documents. It reports whether there were any.
 func dropEmpty(c *command.Ctx, keys []keyspace.Key, db int) (dropped bool) {
-	defer c.Tx.Select(c.Tx.DB())
+	selected := c.Tx.DB()
 	c.Tx.Select(db)
-	for _, k := range keys {
-		if o, found := c.Tx.LookupWrite(k); found && json.Is(o) && isEmpty(json.Of(o).Root()) {
-			c.Tx.Delete(k)
+	defer c.Tx.Select(selected)
+
+	for _, key := range keys {
+		o, found := c.Tx.LookupWrite(key)
+		if found && json.Is(o) && isEmptyContainer(json.Root(o)) {
+			c.Tx.Delete(key)
 			dropped = true
 		}
 	}
 	return dropped
 }
 
-func isEmpty(v jsondoc.Value) bool { return (arrays | objects).has(v) && v.Len() == 0 }
+// restoreEmpty stores the document root under each missing key of the command. It reports whether there were any.
+func restoreEmpty(c *command.Ctx, root string) (restored bool) {
+	var parser jsondoc.Parser
+	var editor jsondoc.Editor
+	v, _ := parser.Parse([]byte(root)) // the text is one of our constants
 
-// restoreEmpty stores the document root under each missing key of the command, and reports
-// whether there were any.
-func restoreEmpty(ctx *command.Ctx, root string) (restored bool) {
-	c := call{ctx: ctx}
-	v, _ := c.parser.Add([]byte(root)) // a constant
-	for i, k := range ctx.Keys {
-		if !ctx.Tx.Exists(k) {
-			a := assignment{key: i, value: v}
-			a.apply(&c, storeDocument)
+	for _, key := range c.Keys {
+		if !c.Tx.Exists(key) {
+			storeDocument(c, &editor, key, v)
 			restored = true
 		}
 	}

@@ -5,66 +5,42 @@ import (
 	"slices"
 
 	"sigrun/internal/command"
-	"sigrun/internal/module/json"
 	"sigrun/internal/module/json/jsondoc"
 	"sigrun/internal/module/json/jsonpath"
-	"sigrun/internal/net/resp"
 )
 
-const (
-	errFormatRESP2 = command.ReplyError("ERR FORMAT argument is not supported on RESP2")
-	errReplyFormat = command.ReplyError("ERR wrong reply format")
-)
-
-// form writes a value as a reply.
-type form func(w *resp.Writer, v jsondoc.Value)
-
-// expansions are the values of FORMAT that ask for the types of RESP3.
-var expansions = map[string]form{"EXPAND": json.WriteExpanded, "EXPAND1": writeShallow}
-
-func writeText(w *resp.Writer, v jsondoc.Value) {
-	mark := w.Mark()
-	w.Buf = v.AppendText(w.Buf)
-	w.PatchBulk(mark)
-}
-
-// writeShallow leaves strings and containers as text.
-func writeShallow(w *resp.Writer, v jsondoc.Value) {
-	if v.Kind().IsContainer() || v.Kind() == jsondoc.String {
-		writeText(w, v)
-	} else {
-		json.WriteExpanded(w, v)
-	}
-}
-
-// JSON.GET key [INDENT text] [NEWLINE text] [SPACE text] [FORMAT format] [NOESCAPE] [path ...]
-
-func get(c *call) error {
-	paths, expand, err := parseGet(c, make([][]byte, 0, 4))
+// get answers JSON.GET key [INDENT text] [NEWLINE text] [SPACE text] [FORMAT format] [NOESCAPE] [path ...].
+func get(r *reader) error {
+	const usualPaths = 4 // so many stay on the stack
+	paths, expand, err := parseGet(r.ctx, &r.printer.Style, make([][]byte, 0, usualPaths))
 	if err != nil {
 		return err
 	}
-	if found, err := c.read(0); !found {
-		return c.orNull(err)
+	if found, err := r.open(0); !found {
+		return orNull(r.ctx, err)
 	}
 	if len(paths) == 0 {
-		paths = append(paths, legacyRoot)
+		paths = append(paths, defaultPath)
 	}
+
 	switch {
 	case expand != nil:
-		return getExpanded(c, paths, c.copying(expand))
+		return r.getExpanded(paths, r.chargedFirst(expand))
 	case len(paths) > 1:
-		return getSeveral(c, paths)
+		return r.getSeveral(paths)
 	}
-	return getOne(c, paths[0])
+	return r.getOne(paths[0])
 }
 
-// maxIndent bounds what a line may repeat for each level, in bytes.
+// maxIndent is the length of the longest INDENT, in bytes. Each line repeats it for each level.
 const maxIndent = 4 << 10
 
-func parseGet(c *call, paths [][]byte) (_ [][]byte, expand form, err error) {
-	style, a := &c.printer.Style, c.ctx.Args(2)
-	for *style = (jsondoc.Style{}); a.More(); {
+// parseGet sets style, and appends to paths. Options and paths may come in any order. expand is nil unless the client
+// asks for the types of RESP3.
+func parseGet(ctx *command.Ctx, style *jsondoc.Style, paths [][]byte) (_ [][]byte, expand format, err error) {
+	*style = jsondoc.Style{}
+	a := ctx.Args(2)
+	for a.More() {
 		switch {
 		case a.Flag("indent"):
 			style.Indent = a.Next()
@@ -72,145 +48,167 @@ func parseGet(c *call, paths [][]byte) (_ [][]byte, expand form, err error) {
 			style.Newline = a.Next()
 		case a.Flag("space"):
 			style.Space = a.Next()
-		case a.Flag("noescape"):
+		case a.Flag("noescape"): // a relic of RedisJSON 1, without effect
 		case a.Flag("format"):
-			if !c.w.Proto3 {
+			if !ctx.W.Proto3 {
 				return nil, nil, errFormatRESP2
 			}
 			name := a.Next()
-			expand = expansions[string(name)]
-			if expand == nil && string(name) != "STRING" && a.Err() == nil {
+			expand = expandedFormats[string(name)]
+			if a.Err() == nil && expand == nil && string(name) != "STRING" {
 				return nil, nil, errReplyFormat
 			}
 		default:
 			paths = append(paths, a.Next())
 		}
 	}
+
 	switch {
-	case a.Err() != nil:
-		err = c.errArity()
+	case a.Err() != nil: // an option lacks its value
+		return nil, nil, command.ErrArity(ctx.Spec)
 	case len(style.Indent) > maxIndent:
-		err = command.ReplyError("ERR INDENT is too long")
+		return nil, nil, errLongIndent
 	}
-	return paths, expand, err
+	return paths, expand, nil
 }
 
-func getOne(c *call, path []byte) error {
-	if err := c.parsePath(path); err != nil {
+func (r *reader) getOne(path []byte) error {
+	if err := r.setPath(path); err != nil {
 		return err
 	}
-	mark := c.w.Mark()
-	found, err := printMatches(c, c.path.Legacy(), 0)
-	if err == nil && !found {
-		return errNoPath(c.path.String(), "")
+
+	mark := r.out.Mark()
+	found, err := r.printMatches(r.path.Legacy(), 0)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		c.w.PatchBulk(mark)
+	if !found {
+		return errNoMatch(r.path.String(), anyKind)
 	}
-	return err
+	r.out.PatchBulk(mark)
+	return nil
 }
 
-// getSeveral replies with an object that has a member for each path.
-func getSeveral(c *call, paths [][]byte) error {
-	legacy := !slices.ContainsFunc(paths, func(p []byte) bool { return !jsonpath.IsLegacy(p) })
-	w, mark, seen, before := c.w, c.w.Mark(), map[string]bool{}, byte('{')
+// getSeveral replies with the text of an object that has a member for each path. If one path is a JSONPath, all are
+// answered like one.
+func (r *reader) getSeveral(paths [][]byte) error {
+	allLegacy := !slices.ContainsFunc(paths, func(p []byte) bool { return !jsonpath.IsLegacy(p) })
+	out := r.out
+	mark := out.Mark()
+	out.Raw("{")
+
+	seen := map[string]bool{}
 	for _, path := range paths {
 		if seen[string(path)] {
 			continue
 		}
-		if err := c.parsePath(path); err != nil {
+		if err := r.setPath(path); err != nil {
 			return err
 		}
-		w.Buf = jsondoc.AppendQuoted(c.printer.AppendBreak(append(w.Buf, before), 1), path)
-		w.Buf = append(append(w.Buf, ':'), c.printer.Space...)
-		found, err := printMatches(c, legacy, 1)
+
+		if len(seen) > 0 {
+			out.Raw(",")
+		}
+		out.Buf = r.printer.AppendBreak(out.Buf, 1)
+		out.Buf = jsondoc.AppendQuoted(out.Buf, path)
+		out.Raw(":")
+		out.RawBytes(r.printer.Space)
+
+		found, err := r.printMatches(allLegacy, 1)
 		if err != nil {
 			return err
 		}
 		if !found {
-			return errNoPath(string(path), "")
+			return errNoMatch(string(path), anyKind)
 		}
-		seen[string(path)], before = true, ','
+		seen[string(path)] = true
 	}
-	w.Buf = append(c.printer.AppendBreak(w.Buf, 0), '}')
-	w.PatchBulk(mark)
+
+	out.Buf = r.printer.AppendBreak(out.Buf, 0)
+	out.Raw("}")
+	out.PatchBulk(mark)
 	return nil
 }
 
-func getExpanded(c *call, paths [][]byte, expand form) error {
-	c.w.Array(len(paths))
+// getExpanded replies with an array of matches for each path, even for a legacy path.
+func (r *reader) getExpanded(paths [][]byte, expand format) error {
+	r.out.Array(len(paths))
 	for _, path := range paths {
-		if err := c.parsePath(path); err != nil {
+		if err := r.setPath(path); err != nil {
 			return err
 		}
-		if err := c.writeMatches(anyKind, expand); err != nil {
+		if err := r.writeMatches(anyKind, expand); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// printMatches appends the text of the first match, or of an array of all, at a level of nesting.
-// found is false if it has written nothing, because there is no first match.
-func printMatches(c *call, first bool, level int) (found bool, err error) {
-	if first {
-		if err := c.collect(&c.path, true); err != nil || len(c.matches) == 0 {
-			return false, err
-		}
-		printValue(c, c.matches[0].value, level)
-		return true, c.checkReply(0)
-	}
-	w := c.w
-	w.Raw("[")
-	n, err := c.eachMatch(func(i int, v jsondoc.Value) {
-		if i > 0 {
-			w.Raw(",")
-		}
-		w.Buf = c.printer.AppendBreak(w.Buf, level+1)
-		printValue(c, v, level+1)
-	})
-	if n > 0 {
-		w.Buf = c.printer.AppendBreak(w.Buf, level)
-	}
-	w.Raw("]")
-	return true, cmp.Or(err, c.checkReply(0))
-}
+// mget answers JSON.MGET key [key ...] path. Like RedisJSON, it replies with null instead of an error for a key of
+// another type, and for a malformed path.
+func mget(r *reader) error {
+	keys := len(r.ctx.Argv) - 2
+	validPath := r.setPath(r.ctx.Arg(keys+1)) == nil
+	r.printer.Style = jsondoc.Style{}
 
-// printValue stops when the budget is spent.
-func printValue(c *call, v jsondoc.Value, level int) {
-	if c.printer.Compact() && c.doc.Size() <= smallDocument {
-		c.w.Buf = v.AppendText(c.w.Buf)
-		return
-	}
-	const checkEvery = 16 << 10
-	c.printer.Start(v, level)
-	for done := false; !done && c.checkReply(0) == nil; {
-		c.w.Buf, done = c.printer.Append(c.w.Buf, checkEvery)
-	}
-}
-
-// JSON.MGET key [key ...] path
-
-func mget(c *call) error {
-	keys := len(c.ctx.Argv) - 2
-	c.printer.Style = jsondoc.Style{}
-	c.w.Array(keys)
-	valid := c.path.Reset(c.ctx.Arg(keys+1)) == nil
+	r.out.Array(keys)
 	for i := range keys {
-		if found, _ := c.read(i); !found || !valid {
-			c.w.Null()
+		if found, _ := r.open(i); !found || !validPath {
+			r.out.Null()
 			continue
 		}
-		mark := c.w.Mark()
-		found, err := printMatches(c, c.path.Legacy(), 0)
+
+		mark := r.out.Mark()
+		found, err := r.printMatches(r.path.Legacy(), 0)
 		switch {
 		case err != nil:
 			return err
 		case found:
-			c.w.PatchBulk(mark)
+			r.out.PatchBulk(mark)
 		default:
-			c.w.Null()
+			r.out.Null()
 		}
 	}
 	return nil
+}
+
+// printMatches appends JSON text to the reply, indented for a level of nesting. That is an array of all matches of the
+// current path or, if legacy is set, the first match. If there is no first match, it writes nothing and found is false.
+func (r *reader) printMatches(legacy bool, level int) (found bool, err error) {
+	if legacy {
+		if found, err := r.findFirst(); !found {
+			return false, err
+		}
+		r.printValue(r.first, level)
+		return true, r.meter.chargeReply(0)
+	}
+
+	out := r.out
+	out.Raw("[")
+	n, err := r.eachMatch(func(i int, v jsondoc.Value) {
+		if i > 0 {
+			out.Raw(",")
+		}
+		out.Buf = r.printer.AppendBreak(out.Buf, level+1)
+		r.printValue(v, level+1)
+	})
+	if n > 0 {
+		out.Buf = r.printer.AppendBreak(out.Buf, level)
+	}
+	out.Raw("]")
+	return true, cmp.Or(err, r.meter.chargeReply(0))
+}
+
+// printValue appends the text of v to the reply. It stops early when the budget is spent.
+func (r *reader) printValue(v jsondoc.Value, level int) {
+	if r.printer.Compact() && r.doc.Size() <= smallDocument {
+		r.out.Buf = v.AppendText(r.out.Buf)
+		return
+	}
+
+	const bytesPerCharge = 16 << 10
+	r.printer.Start(v, level)
+	for done := false; !done && r.meter.chargeReply(0) == nil; {
+		r.out.Buf, done = r.printer.Append(r.out.Buf, bytesPerCharge)
+	}
 }

@@ -2,212 +2,183 @@ package jsoncmd
 
 import (
 	"cmp"
-	"strconv"
 
-	"sigrun/internal/module/json"
+	"sigrun/internal/command"
 	"sigrun/internal/module/json/jsondoc"
 	"sigrun/internal/module/json/jsonpath"
 	"sigrun/internal/net/resp"
 )
 
-// kinds is a set of kinds.
-type kinds uint8
-
-const (
-	strings  kinds = 1 << jsondoc.String
-	booleans kinds = 1 << jsondoc.Bool
-	numbers  kinds = 1<<jsondoc.Int | 1<<jsondoc.Float
-	arrays   kinds = 1 << jsondoc.Array
-	objects  kinds = 1 << jsondoc.Object
-	anyKind        = ^kinds(0)
-)
-
-func (k kinds) has(v jsondoc.Value) bool { return k>>v.Kind()&1 != 0 }
-
-// orNot ends the error about a legacy path that has no match of these kinds.
-var orNot = map[kinds]string{
-	strings: " or not a string", booleans: " or not a bool", numbers: " or does not contains a number",
-	arrays: " or not an array", objects: " or not an object",
-}
-
-// writeMatches replies with an array that has null for matches of other kinds.
-func (c *call) writeMatches(k kinds, write form) error {
-	mark := c.w.Mark()
-	n, err := c.eachMatch(func(_ int, v jsondoc.Value) {
-		if k.has(v) {
-			write(c.w, v)
-		} else {
-			c.w.Null()
-		}
-	})
-	if err == nil {
-		c.w.PatchArray(mark, n)
-	}
-	return err
-}
-
-// miss is a reason why a reader has no value to describe. Each command has its own replies to them.
+// miss is a reason why a command has no value to describe. RedisJSON's commands differ in how they answer each reason.
 type miss uint8
 
 const (
-	hit         miss = iota // or an error
-	noKey                   // with a JSONPath
-	noKeyLegacy             // this and the others with a legacy path
-	noMatch
-	wrongKind // of the first match
+	noMiss      miss = iota // the reply is written, or there is an error
+	noKey                   // the key is missing, and the path is a JSONPath
+	noKeyLegacy             // the key is missing, and the path is a legacy path
+	noMatch                 // a legacy path has no match
+	wrongKind               // the first match of a legacy path has another kind
 )
 
-// inspect describes the matches of a path, unless it returns a miss.
-func (c *call) inspect(path []byte, k kinds, describe form) (miss, error) {
-	switch found, err := c.read(0); {
+// inspect replies with a description of each match of a JSONPath, or of the first match of a legacy path. If it returns
+// a miss, the reply is left to the caller.
+func (r *reader) inspect(path []byte, wanted kindSet, describe format) (miss, error) {
+	found, err := r.open(0)
+	switch {
 	case err != nil:
-		return hit, err
+		return noMiss, err
 	case !found && jsonpath.IsLegacy(path):
 		return noKeyLegacy, nil
 	case !found:
 		return noKey, nil
 	}
-	if err := c.parsePath(path); err != nil {
-		return hit, err
+
+	if err := r.setPath(path); err != nil {
+		return noMiss, err
 	}
-	if !c.path.Legacy() {
-		return hit, c.writeMatches(k, describe)
+	if !r.path.Legacy() {
+		return noMiss, r.writeMatches(wanted, describe)
 	}
-	err := c.collect(&c.path, true)
+
+	found, err = r.findFirst()
 	switch {
 	case err != nil:
-		return hit, err
-	case len(c.matches) == 0:
+		return noMiss, err
+	case !found:
 		return noMatch, nil
-	case !k.has(c.matches[0].value):
+	case !wanted.has(r.first):
 		return wrongKind, nil
 	}
-	describe(c.w, c.matches[0].value)
-	return hit, c.checkReply(0)
+	describe(r.out, r.first)
+	return noMiss, r.meter.chargeReply(0)
 }
 
-// missed gives the most common reply to a result of inspect.
-func (c *call) missed(m miss, err error, want jsondoc.Kind) error {
+// finish takes the results of inspect, and answers a miss as most commands do. want is used only for wrongKind.
+func (r *reader) finish(m miss, err error, want jsondoc.Kind) error {
 	switch m {
 	case noKey:
 		return errNoKey
 	case noKeyLegacy:
-		return c.orNull(nil)
+		r.out.Null()
 	case noMatch:
-		return errNoPath(c.path.String(), "")
+		return errNoMatch(r.path.String(), anyKind)
 	case wrongKind:
-		return errWrongKind(want, c.matches[0].value.TypeName())
+		return errWrongKind(want, r.first.TypeName())
 	}
 	return err
 }
 
-func writeLen(w *resp.Writer, v jsondoc.Value) { w.Int(int64(v.Len())) }
-
-// JSON.TYPE key [path]
-
-func typeOf(c *call) error {
-	if c.w.Proto3 {
-		c.w.Array(1)
+// typeOf answers JSON.TYPE key [path].
+func typeOf(r *reader) error {
+	if r.out.Proto3 { // RedisJSON wraps the reply once more
+		r.out.Array(1)
 	}
-	m, err := c.inspect(c.pathArg(2), anyKind, func(w *resp.Writer, v jsondoc.Value) { w.BulkString(v.TypeName()) })
-	if m != hit {
-		c.w.Null()
+	m, err := r.inspect(pathArg(r.ctx, 2), anyKind, writeTypeName)
+	if m != noMiss {
+		r.out.Null()
 	}
 	return err
 }
 
-// JSON.STRLEN key [path]
-
-func strLen(c *call) error {
-	m, err := c.inspect(c.pathArg(2), strings, writeLen)
-	return c.missed(m, err, jsondoc.String)
+// strLen answers JSON.STRLEN key [path].
+func strLen(r *reader) error {
+	m, err := r.inspect(pathArg(r.ctx, 2), aString, writeLen)
+	return r.finish(m, err, jsondoc.String)
 }
 
-// JSON.ARRLEN key [path]
-
-func arrLen(c *call) error {
-	m, err := c.inspect(c.pathArg(2), arrays, writeLen)
+// arrLen answers JSON.ARRLEN key [path].
+func arrLen(r *reader) error {
+	path := pathArg(r.ctx, 2)
+	m, err := r.inspect(path, anArray, writeLen)
 	switch m {
 	case noMatch:
-		return errNoPath(string(c.pathArg(2)), "")
+		return errNoMatch(string(path), anyKind)
 	case wrongKind:
-		return errNoPath(string(c.pathArg(2)), orNot[arrays])
+		return errNoMatch(string(path), anArray)
 	}
-	return c.missed(m, err, jsondoc.Array)
+	return r.finish(m, err, jsondoc.Array)
 }
 
-// JSON.OBJLEN key [path]
-
-func objLen(c *call) error {
-	m, err := c.inspect(c.pathArg(2), objects, writeLen)
+// objLen answers JSON.OBJLEN key [path].
+func objLen(r *reader) error {
+	path := pathArg(r.ctx, 2)
+	m, err := r.inspect(path, anObject, writeLen)
 	switch m {
 	case noKey:
-		return errNoPath(string(c.pathArg(2)), orNot[objects])
+		return errNoMatch(string(path), anObject)
 	case noMatch:
-		return c.orNull(nil)
+		r.out.Null()
+		return nil
 	}
-	return c.missed(m, err, jsondoc.Object)
+	return r.finish(m, err, jsondoc.Object)
 }
 
-// JSON.OBJKEYS key [path]
-
-func objKeys(c *call) error {
-	m, err := c.inspect(c.pathArg(2), objects, func(w *resp.Writer, v jsondoc.Value) {
-		w.Array(v.Len())
-		for name := range v.Members() {
-			if c.checkReply(len(name)) != nil {
+// objKeys answers JSON.OBJKEYS key [path].
+func objKeys(r *reader) error {
+	m, err := r.inspect(pathArg(r.ctx, 2), anObject, func(out *resp.Writer, object jsondoc.Value) {
+		out.Array(object.Len())
+		for name := range object.Members() {
+			if r.meter.chargeReply(len(name)) != nil {
 				return
 			}
-			w.Bulk(name)
+			out.Bulk(name)
 		}
 	})
 	switch m {
 	case noMatch:
-		return c.orNull(nil)
+		r.out.Null()
+		return nil
 	case wrongKind:
-		return errNoPath(c.path.String(), orNot[objects])
+		return errNoMatch(r.path.String(), anObject)
 	}
-	return c.missed(m, err, jsondoc.Object)
+	return r.finish(m, err, jsondoc.Object)
 }
 
-// JSON.ARRINDEX key path value [start [stop]]
-
-func arrIndex(c *call) error {
-	var start, stop int64
-	wanted, err := c.parse(c.ctx.Arg(3), "ERR ")
-	if err = cmp.Or(err, c.intArgs(4, &start, &stop)); err != nil {
+// arrIndex answers JSON.ARRINDEX key path value [start [stop]].
+func arrIndex(r *reader) error {
+	a := r.ctx.Args(2)
+	path := a.Next()
+	wanted, err := r.parseValue(a.Next(), withCode)
+	if err != nil {
 		return err
 	}
-	if len(c.ctx.Argv) > 6 {
-		return c.errArity()
+	var start, stop int64
+	if a.More() {
+		start = a.IntOr(errNotInteger)
 	}
-	m, err := c.inspect(c.ctx.Arg(2), arrays, func(w *resp.Writer, v jsondoc.Value) {
-		index, compared := indexOf(v, wanted, start, stop)
-		c.budget.Work(compared)
-		w.Int(index)
+	if a.More() {
+		stop = a.IntOr(errNotInteger)
+	}
+	if a.More() {
+		return command.ErrArity(r.ctx.Spec)
+	}
+	if err := a.Err(); err != nil {
+		return err
+	}
+
+	m, err := r.inspect(path, anArray, func(out *resp.Writer, array jsondoc.Value) {
+		index, steps := indexOf(array, wanted, start, stop)
+		r.meter.budget.Work(steps)
+		out.Int(index)
 	})
 	if m == noKey || m == noKeyLegacy {
-		return errNoPath(string(c.ctx.Arg(2)), "")
+		return errNoMatch(string(path), anyKind)
 	}
-	return c.missed(m, err, jsondoc.Array)
+	return r.finish(m, err, jsondoc.Array)
 }
 
-// clamp turns an index into n elements, which may count from the end, into one from 0 to highest.
-func clamp(i int64, n, highest int) int {
-	if i < 0 {
-		i += int64(n)
-	}
-	return int(max(0, min(i, int64(highest))))
-}
-
-// indexOf also returns about how many steps it has taken.
+// indexOf returns the first position of wanted among the elements start..stop-1, or -1. Both bounds may count from the
+// end, and a stop of 0 is the end. It also estimates the work that it has done.
 func indexOf(array, wanted jsondoc.Value, start, stop int64) (index int64, steps int) {
 	n := array.Len()
-	i, end := clamp(start, n, n-1), clamp(cmp.Or(stop, int64(n)), n, n)
-	for c := array.Cursor(i); i < end; i++ {
-		element := c.Next()
+	from := clampIndex(start, n, n-1)
+	to := clampIndex(cmp.Or(stop, int64(n)), n, n)
+
+	elements := array.Cursor(from)
+	for i := from; i < to; i++ {
+		element := elements.Next()
 		steps++
-		if element.Len() == wanted.Len() {
+		if element.Len() == wanted.Len() { // otherwise Equal returns at once
 			steps += element.Size() / bytesPerStep
 		}
 		if element.Equal(wanted) {
@@ -217,74 +188,12 @@ func indexOf(array, wanted jsondoc.Value, start, stop int64) (index int64, steps
 	return -1, steps
 }
 
-// JSON.RESP key [path]
-
-func respForm(c *call) error {
-	m, err := c.inspect(c.pathArg(2), anyKind, c.copying(writeBracketed))
+// respForm answers JSON.RESP key [path].
+func respForm(r *reader) error {
+	m, err := r.inspect(pathArg(r.ctx, 2), anyKind, r.chargedFirst(writeBracketed))
 	if m == noKey {
-		m = noKeyLegacy
+		r.out.Null()
+		return nil
 	}
-	return c.missed(m, err, jsondoc.Null)
-}
-
-func writeBracketed(w *resp.Writer, v jsondoc.Value) {
-	switch v.Kind() {
-	case jsondoc.Bool:
-		w.SimpleString(strconv.FormatBool(v.Bool()))
-	case jsondoc.Array:
-		w.Array(1 + v.Len())
-		w.SimpleString("[")
-	case jsondoc.Object:
-		w.Array(1 + 2*v.Len())
-		w.SimpleString("{")
-	default:
-		json.WriteExpanded(w, v)
-	}
-	for c := v.Cursor(0); c.More(); {
-		writeBracketed(w, c.Next())
-	}
-}
-
-// JSON.DEBUG MEMORY key [path] | FIELDS key [path] | DEPTH key | HELP
-
-func debugMemory(c *call) error { return measure(c, jsondoc.Value.Size) }
-
-func debugFields(c *call) error {
-	return measure(c, func(v jsondoc.Value) int {
-		if v.Kind().IsContainer() {
-			return v.Descendants()
-		}
-		return 1
-	})
-}
-
-func debugDepth(c *call) error { return measure(c, jsondoc.Value.Depth) }
-
-func measure(c *call, of func(jsondoc.Value) int) error {
-	m, err := c.inspect(c.pathArg(3), anyKind, func(w *resp.Writer, v jsondoc.Value) {
-		if c.budget.Work(v.Size() / 2) { // each measure visits all values
-			w.Int(int64(of(v)))
-		}
-	})
-	switch m {
-	case noKey:
-		c.w.Array(0)
-	case noKeyLegacy:
-		c.w.Int(0)
-	default:
-		return c.missed(m, err, jsondoc.Null)
-	}
-	return nil
-}
-
-func debugHelp(c *call) error {
-	c.ctx.Help(
-		"MEMORY <key> [<path>]",
-		"    Return the size of a value in bytes.",
-		"FIELDS <key> [<path>]",
-		"    Return how many values a value contains, at any depth.",
-		"DEPTH <key>",
-		"    Return how deeply a document is nested.",
-	)
-	return nil
+	return r.finish(m, err, jsondoc.Null)
 }

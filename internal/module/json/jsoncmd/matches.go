@@ -1,71 +1,145 @@
 package jsoncmd
 
 import (
-	"cmp"
+	"slices"
 
 	"sigrun/internal/module/json/jsondoc"
 	"sigrun/internal/module/json/jsonpath"
+	"sigrun/internal/net/resp"
 	"sigrun/internal/sys/offheap"
 )
 
-// parsePath makes text the current path.
-func (c *call) parsePath(text []byte) error {
-	c.matches = c.matches[:0]
-	return pathError(c.path.Reset(text))
+// match is a value that the path of a writer has selected.
+type match struct {
+	value jsondoc.Value // valid until the first edit
+	place jsondoc.Place
+	reply []byte // about its edit; nil unless the match is a target
 }
 
-// find parses a path and collects its matches in doc.
-func (c *call) find(path []byte) error {
-	if err := c.parsePath(path); err != nil {
-		return err
-	}
-	return c.collect(&c.path, false)
+// contains reports whether other is m or lies inside it.
+func (m *match) contains(other *match) bool {
+	return len(m.place) <= len(other.place) && slices.Equal(m.place, other.place[:len(m.place)])
 }
 
-// collect fills matches, with one set only with the first. If there are many, it counts them
-// before it allocates their memory.
-func (c *call) collect(p *jsonpath.Path, one bool) error {
-	matches, depths, err := c.collectUpTo(p, one, maxKeptValues/2)
-	if err != nil || matches == len(c.matches) {
+// parent is the place of the container that holds m, which must not be the root.
+func (m *match) parent() jsondoc.Place { return m.place[:len(m.place)-1] }
+
+// position is that of m in its parent.
+func (m *match) position() int { return int(m.place[len(m.place)-1]) }
+
+// matchList holds all matches of a path, in the order of the reply.
+type matchList struct {
+	all    []match
+	places jsondoc.Place // the memory of their places
+}
+
+// collect fills l with the matches of p. If there are many, it first counts them, and charges the budget of f before it
+// allocates their memory.
+func (l *matchList) collect(f *jsonpath.Finder, p *jsonpath.Path, root jsondoc.Value) error {
+	const freeMatches = maxKeptValues / 2
+	count, depths, err := l.collectUpTo(freeMatches, f, p, root)
+	if err != nil || count == len(l.all) {
 		return err
 	}
-	perMatch, perLevel := offheap.SizeOf[match]()+offheap.SizeOf[*match](), offheap.SizeOf[int32]()
-	if matches > cap(c.matches) || depths > cap(c.places) {
-		if !c.budget.Take(matches*perMatch + depths*perLevel) {
-			return c.budget.Err()
+
+	b := f.Budget
+	if count > cap(l.all) || depths > cap(l.places) {
+		perMatch := offheap.SizeOf[match]() + offheap.SizeOf[*match]() // each may also become a target
+		perLevel := offheap.SizeOf[int32]()
+		if !b.Take(count*perMatch + depths*perLevel) {
+			return b.Err()
 		}
-		c.matches, c.targets = make([]match, 0, matches), make([]*match, 0, matches)
-		c.places = make(jsondoc.Place, 0, depths)
+		l.all = make([]match, 0, count)
+		l.places = make(jsondoc.Place, 0, depths)
 	}
-	c.finder.Budget = nil // this evaluation has been paid for
-	_, _, err = c.collectUpTo(p, one, matches)
-	c.finder.Budget = c.budget
+
+	f.Budget = nil // the first pass has paid for the work
+	_, _, err = l.collectUpTo(count, f, p, root)
+	f.Budget = b
 	return err
 }
 
-// collectUpTo keeps that many matches at most. It returns the number of all, and the sum of their depths.
-func (c *call) collectUpTo(p *jsonpath.Path, one bool, most int) (matches, depths int, err error) {
-	c.matches, c.places = c.matches[:0], c.places[:0]
-	err = c.finder.Each(p, c.doc.Root(), func(v jsondoc.Value) bool {
-		matches++
-		depths += len(c.finder.Place())
-		if matches <= most {
-			start := len(c.places)
-			c.places = append(c.places, c.finder.Place()...)
-			c.matches = append(c.matches, match{value: v, place: c.places[start:len(c.places):len(c.places)]})
+// collectUpTo keeps only the first limit matches. It returns the number of all, and the sum of their depths.
+func (l *matchList) collectUpTo(
+	limit int, f *jsonpath.Finder, p *jsonpath.Path, root jsondoc.Value,
+) (count, depths int, err error) {
+	l.all = l.all[:0]
+	l.places = l.places[:0]
+	err = f.Each(p, root, func(v jsondoc.Value) bool {
+		count++
+		depths += len(f.Place())
+		if count <= limit {
+			start := len(l.places)
+			l.places = append(l.places, f.Place()...)
+			place := slices.Clip(l.places[start:]) // Editor.Merge appends to it
+			l.all = append(l.all, match{value: v, place: place})
 		}
-		return !one
+		return true
 	})
-	return matches, depths, pathError(err)
+	return count, depths, pathError(err)
 }
 
-// eachMatch calls write for the matches of the current path, without keeping them, and charges
-// for the reply. It returns their number.
-func (c *call) eachMatch(write func(i int, v jsondoc.Value)) (n int, err error) {
-	err = c.finder.Each(&c.path, c.doc.Root(), func(v jsondoc.Value) bool {
-		write(n, v)
-		n++
-		return c.checkReply(0) == nil
-	})
-	return n, cmp.Or(c.checkReply(0), pathError(err))
+// ofKinds returns the matches of the wanted kinds, in the memory of old.
+func (l *matchList) ofKinds(wanted kindSet, old targetList) targetList {
+	targets := slices.Grow(old[:0], len(l.all))
+	for i := range l.all {
+		if m := &l.all[i]; wanted.has(m.value) {
+			targets = append(targets, m)
+		}
+	}
+	return targets
+}
+
+// writeReplies writes an array with the reply of each target, and null for each other match.
+func (l *matchList) writeReplies(out *resp.Writer) {
+	out.Array(len(l.all))
+	for i := range l.all {
+		if reply := l.all[i].reply; reply != nil {
+			out.RawBytes(reply)
+		} else {
+			out.Null()
+		}
+	}
+}
+
+// targetList holds the matches that a writer is going to change, in the order in which it changes them.
+//
+// A path can select a value twice, or select both a container and a value inside it. An edit may then move or remove a
+// later target. Each command prevents that by keepOutermost or by sortDeepestFirst.
+type targetList []*match
+
+// sortByPlace puts the targets into document order. A container comes before its content.
+func (t targetList) sortByPlace() {
+	slices.SortStableFunc(t, func(a, b *match) int { return slices.Compare(a.place, b.place) })
+}
+
+// sortDeepestFirst orders the targets so that no edit inside one of them moves a later one.
+func (t targetList) sortDeepestFirst() {
+	slices.SortStableFunc(t, func(a, b *match) int { return len(b.place) - len(a.place) })
+}
+
+// keepOutermost drops the targets that repeat another or lie inside it. The rest is in document order.
+func (t *targetList) keepOutermost() {
+	all := *t
+	if len(all) < 2 {
+		return
+	}
+	all.sortByPlace()
+
+	kept := all[:1]
+	for _, m := range all[1:] {
+		if !kept[len(kept)-1].contains(m) {
+			kept = append(kept, m)
+		}
+	}
+	*t = kept
+}
+
+// sizeAtEach is the size in bytes that a parsed value counts for at each target. For a single target, a cheap estimate
+// will do.
+func (t targetList) sizeAtEach(v jsondoc.Value) int {
+	if len(t) < 2 {
+		return v.Size()
+	}
+	return v.StoredSize()
 }

@@ -1,18 +1,22 @@
+// Package jsoncmd has the commands of JSON documents. Their replies and errors are those of RedisJSON 2.8.
+// docs/json.md lists the differences.
+//
+// Each command takes a path. To a JSONPath it replies with an array that has an entry for each match, and null for a
+// match of the wrong kind. To a legacy path it replies with one value or an error.
+//
+// A command that only reads runs on a [reader], which writes each match to the reply as it finds it. The other commands
+// run on a [writer], which collects and checks all matches before it changes the first.
 package jsoncmd
 
 import (
 	"math"
+	"sync"
 
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/module"
 	"sigrun/internal/sys/logs"
 )
-
-// settingMaxDocumentSize is in bytes, and 0 for no limit. It has the name that Valkey's JSON module gives it.
-var settingMaxDocumentSize = config.Define(config.Row{
-	Name: "json.max-document-size", Kind: config.Size(0, math.MaxInt64), Default: "0", Flags: config.Hidden,
-})
 
 // Module is the JSON commands, which other servers get from RedisJSON.
 var Module = module.Register(module.Module{
@@ -22,17 +26,90 @@ var Module = module.Register(module.Module{
 	Start:  start,
 })
 
+// settingMaxDocumentSize is in bytes, and 0 for no limit. It has the name that Valkey's JSON module gives it.
+var settingMaxDocumentSize = config.Define(config.Row{
+	Name: "json.max-document-size", Kind: config.Size(0, math.MaxInt64), Default: "0", Flags: config.Hidden,
+})
+
+var readCommands = map[string]func(*reader) error{
+	"json.arrindex":     arrIndex,
+	"json.arrlen":       arrLen,
+	"json.debug|depth":  debugDepth,
+	"json.debug|fields": debugFields,
+	"json.debug|help":   debugHelp,
+	"json.debug|memory": debugMemory,
+	"json.get":          get,
+	"json.mget":         mget,
+	"json.objkeys":      objKeys,
+	"json.objlen":       objLen,
+	"json.resp":         respForm,
+	"json.strlen":       strLen,
+	"json.type":         typeOf,
+}
+
+var writeCommands = map[string]func(*writer) error{
+	"json.arrappend": arrAppend,
+	"json.arrinsert": arrInsert,
+	"json.arrpop":    arrPop,
+	"json.arrtrim":   arrTrim,
+	"json.clear":     clearValues,
+	"json.del":       del,
+	"json.forget":    del,
+	"json.merge":     merge,
+	"json.mset":      mset,
+	"json.numincrby": addition.run,
+	"json.nummultby": multiplication.run,
+	"json.numpowby":  power.run,
+	"json.set":       set,
+	"json.strappend": strAppend,
+	"json.toggle":    toggle,
+}
+
 func start(env *module.Env) *module.Instance {
 	maxSize := func() int64 { return env.Config.Int(settingMaxDocumentSize) }
 	return &module.Instance{
-		Handlers: Handlers(maxSize),
+		Handlers: handlers(maxSize),
 		Reconcile: func(c *command.Ctx, err error) (again bool) {
-			again = Reconcile(c, err)
-			if again { // keys change by inference, so the operator should know
+			again = reconcile(c, err)
+			if again { // a key has been changed on a guess, so the operator should know
 				env.Engine().ClientLog.Logf(logs.Notice, "A replayed %s shows that its writer has treated an emptied "+
 					"JSON document differently. Adjusting the key to that.", c.Spec.Name)
 			}
 			return again
 		},
 	}
+}
+
+// handlers returns the handlers of one server. maxSize returns its json.max-document-size.
+//
+// Readers and writers are pooled with their buffers, so that usual commands allocate nothing.
+func handlers(maxSize func() int64) map[string]command.Handler {
+	all := map[string]command.Handler{}
+
+	readers := &sync.Pool{New: func() any { return new(reader) }}
+	for name, run := range readCommands {
+		all[name] = func(ctx *command.Ctx) error {
+			r := readers.Get().(*reader)
+			r.begin(ctx)
+			err := run(r)
+			if r.end(err) {
+				readers.Put(r)
+			}
+			return err
+		}
+	}
+
+	writers := &sync.Pool{New: func() any { return &writer{maxSize: maxSize} }}
+	for name, run := range writeCommands {
+		all[name] = func(ctx *command.Ctx) error {
+			w := writers.Get().(*writer)
+			w.begin(ctx)
+			err := run(w)
+			if w.end(err) && w.hasSmallBuffers() {
+				writers.Put(w)
+			}
+			return err
+		}
+	}
+	return all
 }

@@ -4,99 +4,118 @@ import (
 	"math"
 	"slices"
 
+	"sigrun/internal/command"
 	"sigrun/internal/module/json/jsondoc"
 )
 
-// JSON.MSET key path value [key path value ...]
+// An assignment of JSON.MSET is a triplet of arguments: key, path and value.
+const tripletSize = 3
 
-func mset(c *call) error {
-	if len(c.ctx.Argv)%3 != 1 {
-		return c.errArity()
+// triplet returns the arguments of assignment number i.
+func triplet(ctx *command.Ctx, i int) [][]byte { return ctx.Argv[1+tripletSize*i:][:tripletSize] }
+
+// mset answers JSON.MSET key path value [key path value ...]. It plans each assignment twice: first to check and pay
+// for them all, and again when it applies it.
+func mset(w *writer) error {
+	if (len(w.ctx.Argv)-1)%tripletSize != 0 {
+		return command.ErrArity(w.ctx.Spec)
 	}
-	if err := checkAssignments(c); err != nil {
+	if err := w.checkAssignments(); err != nil {
 		return err
 	}
-	c.setBudget(nil)
-	// If a key repeats, an assignment can make a later one impossible. That one is left
-	// out, like one whose parent is missing. Replicas have other limits, so they must not try it.
-	var applied [][]byte // nil while none was left out
-	for i := range c.values {
-		a := c.assignment(i)
-		what, err := a.plan(c)
-		if err == nil {
-			a.apply(c, what)
+	w.setBudget(nil)
+
+	// If a key repeats, an assignment can make a later one impossible. That one is skipped, like one whose parent is
+	// missing. It is also left out of the feed, because it might succeed under the limits of a replica.
+	var effect [][]byte // nil until an assignment has been skipped
+	for i := range w.values {
+		a := w.assignment(i)
+		todo, err := a.plan(w)
+		if err != nil {
+			if effect == nil {
+				effect = slices.Clone(w.ctx.Argv[:1+tripletSize*i])
+			}
+			continue
 		}
-		if err != nil && applied == nil {
-			applied = slices.Clone(c.ctx.Argv[:3*i+1])
-		} else if err == nil && applied != nil {
-			applied = append(applied, c.ctx.Argv[3*i+1:3*i+4]...)
+		a.apply(w, todo)
+		if effect != nil {
+			effect = append(effect, triplet(w.ctx, i)...)
 		}
 	}
-	if applied != nil {
-		c.ctx.Effect(applied...)
+
+	if effect != nil {
+		w.ctx.Effect(effect...)
 	}
-	c.w.OK()
+	w.out.OK()
 	return nil
 }
 
-// assignment is that of key number i, whose value has been parsed.
-func (c *call) assignment(i int) assignment {
-	return assignment{key: i, path: c.ctx.Arg(3*i + 2), value: c.values[i]}
+// assignment returns assignment number i, whose value must be in w.values.
+func (w *writer) assignment(i int) assignment {
+	return assignment{key: i, path: triplet(w.ctx, i)[1], value: w.values[i]}
 }
 
-// checkAssignments parses the values, and pays for all assignments before the first is applied.
-func checkAssignments(c *call) error {
-	c.values = c.values[:0]
-	unforeseeable := false
-	for i := range c.ctx.Keys {
-		v, err := c.parse(c.ctx.Arg(3*i+3), "")
+// checkAssignments parses the values into w.values, and plans each assignment against the unchanged documents.
+func (w *writer) checkAssignments() error {
+	w.values = w.values[:0]
+	unpredictable := false
+	for i := range w.ctx.Keys {
+		v, err := w.parseValue(triplet(w.ctx, i)[2], withoutCode)
 		if err != nil {
 			return err
 		}
-		c.values = append(c.values, v)
-		a := c.assignment(i)
-		if _, err := a.plan(c); err != nil {
+		w.values = append(w.values, v)
+
+		a := w.assignment(i)
+		if _, err := a.plan(w); err != nil {
 			return err
 		}
 		// An earlier assignment to the same key can give such a path any number of matches.
-		unforeseeable = unforeseeable || !isRoot(a.path) && !c.firstUse && !c.path.Static()
+		if !isRoot(a.path) && !w.meter.firstUse && !w.path.Static() {
+			unpredictable = true
+		}
 	}
-	if unforeseeable && !c.replayed() {
-		return rehearse(c)
+
+	if unpredictable && !w.ctx.Replayed() {
+		return w.dryRun()
 	}
 	return nil
 }
 
-// rehearse applies the assignments to copies of the documents, to learn whether the budget
-// allows them.
-func rehearse(c *call) error {
+// dryRun applies the assignments to copies of the documents, to learn whether the budget allows them.
+func (w *writer) dryRun() error {
 	copies := map[string]jsondoc.Doc{}
 	defer func() {
 		for _, doc := range copies {
 			doc.FreeSome(math.MaxInt)
 		}
 	}()
-	for i, k := range c.ctx.Keys {
-		a := c.assignment(i)
-		doc, copied := copies[string(k.B)]
+
+	b := w.meter.budget
+	for i, key := range w.ctx.Keys {
+		a := w.assignment(i)
+		doc, copied := copies[string(key.B)]
 		if !copied {
-			found, _ := c.open(i)
+			heap := w.ctx.Tx.Heap(key)
+			found, _ := w.open(i) // the type has been checked
 			switch {
 			case !found: // so this assignment is to the root
-				doc = c.editor.New(c.ctx.Tx.Heap(k), a.value)
-			case c.budget.Keep(c.doc.Size()):
-				doc = c.doc.Copy(c.ctx.Tx.Heap(k))
+				doc = w.editor.New(heap, a.value)
+			case b.Keep(w.doc.Size()):
+				doc = jsondoc.Doc{Heap: heap, Ref: w.doc.Copy(heap)}
 			default:
-				return c.budget.Err()
+				return b.Err()
 			}
 		}
-		c.doc, c.firstUse = doc, !copied
-		c.editor.Open(doc)
-		if what, err := a.planOpen(c, true); err == nil {
-			a.edit(c, what)
+
+		w.doc = doc
+		w.meter.firstUse = !copied
+		w.editor.Open(doc)
+		if todo, err := a.planChange(w); err == nil {
+			a.edit(w, todo)
 		}
-		copies[string(k.B)] = c.editor.Doc
-		if err := c.budget.Err(); err != nil {
+		copies[string(key.B)] = w.editor.Doc
+		if err := b.Err(); err != nil {
 			return err
 		}
 	}

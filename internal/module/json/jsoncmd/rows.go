@@ -1,75 +1,82 @@
 package jsoncmd
 
-import (
-	"bytes"
+import "sigrun/internal/command"
 
-	"sigrun/internal/command"
+// The flags of the commands that work on one document.
+const (
+	reads  = command.ReadOnly | command.OfValue
+	writes = command.Write | command.OfValue
+	grows  = writes | command.DenyOOM
+)
+
+// What commands do with their keys. Writers need read access too, because a filter in their path tests the content.
+const (
+	accessed = command.KeyRO | command.KeyAccess
+	updated  = command.KeyRW | command.KeyAccess | command.KeyUpdate
+	shrunk   = command.KeyRW | command.KeyAccess | command.KeyDelete
 )
 
 const (
-	jsonLookup   = "O(log N) per match in a document of size N"
-	jsonTransfer = "O(M + log N) per match for values of size M in a document of size N"
+	lookupCost   = "O(log N) per match in a document of size N"
+	transferCost = "O(M + log N) per match for values of size M in a document of size N"
 )
 
-// rows are the rows of the module ReJSON. Writers need read access too, because a filter
-// in their path tests the content.
 var rows = []*command.Spec{
 	{
-		Name: "json.arrappend", Arity: -4, Since: "1.0.0",
-		Flags: command.Write | command.DenyOOM | command.OfValue, Categories: command.CatJSON,
-		Keys:       keySpecs(keyAt(1, command.KeyRW|command.KeyAccess|command.KeyUpdate)),
+		Name: "json.arrappend", Since: "1.0.0", Flags: grows,
+		Categories: command.CatJSON,
+		Keys:       command.KeyAt(1, updated),
 		Summary:    "Appends values to arrays.",
-		Complexity: jsonTransfer,
-		Args:       argList(keyArg("key"), textArg("path"), textArg("value").many()),
+		Complexity: transferCost,
+		Syntax:     "key:key path value ...",
 	},
 	{
-		Name: "json.arrindex", Arity: -4, Since: "1.0.0",
-		Flags: command.ReadOnly | command.OfValue, Categories: command.CatJSON,
-		Keys:       keySpecs(keyAt(1, command.KeyRO|command.KeyAccess)),
+		Name: "json.arrindex", Since: "1.0.0", Flags: reads,
+		Categories: command.CatJSON,
+		Keys:       command.KeyAt(1, accessed),
 		Summary:    "Finds the first position of a value in arrays.",
 		Complexity: "O(N) per array of size N",
-		Args:       argList(keyArg("key"), textArg("path"), textArg("value"), blockArg("range", integerArg("start"), integerArg("stop").opt()).opt()),
+		Syntax:     "key:key path value [range:(start:int [stop:int])]",
 	},
 	{
-		Name: "json.arrinsert", Arity: -5, Since: "1.0.0",
-		Flags: command.Write | command.DenyOOM | command.OfValue, Categories: command.CatJSON,
-		Keys:       keySpecs(keyAt(1, command.KeyRW|command.KeyAccess|command.KeyUpdate)),
+		Name: "json.arrinsert", Since: "1.0.0", Flags: grows,
+		Categories: command.CatJSON,
+		Keys:       command.KeyAt(1, updated),
 		Summary:    "Inserts values into arrays.",
-		Complexity: jsonTransfer,
-		Args:       argList(keyArg("key"), textArg("path"), integerArg("index"), textArg("value").many()),
+		Complexity: transferCost,
+		Syntax:     "key:key path index:int value ...",
 	},
 	{
-		Name: "json.arrlen", Arity: -2, Since: "1.0.0",
-		Flags: command.ReadOnly | command.OfValue, Categories: command.CatJSON,
-		Keys:       keySpecs(keyAt(1, command.KeyRO|command.KeyAccess)),
+		Name: "json.arrlen", Since: "1.0.0", Flags: reads,
+		Categories: command.CatJSON,
+		Keys:       command.KeyAt(1, accessed),
 		Summary:    "Returns the lengths of arrays.",
-		Complexity: jsonLookup,
-		Args:       argList(keyArg("key"), textArg("path").opt()),
+		Complexity: lookupCost,
+		Syntax:     "key:key [path]",
 	},
 	{
-		Name: "json.arrpop", Arity: -2, Since: "1.0.0",
-		Flags: command.Write | command.OfValue, Categories: command.CatJSON,
-		Keys:       keySpecs(keyAt(1, command.KeyRW|command.KeyAccess|command.KeyDelete)),
+		Name: "json.arrpop", Since: "1.0.0", Flags: writes,
+		Categories: command.CatJSON,
+		Keys:       command.KeyAt(1, shrunk),
 		Summary:    "Removes and returns an element of arrays.",
-		Complexity: jsonTransfer,
-		Args: argList(keyArg("key"), oneOfArg("format", tokenArg("STRINGS"), tokenArg("EXPAND1"), tokenArg("EXPAND")).after("FORMAT").opt(),
-			blockArg("place", textArg("path"), integerArg("index").opt()).opt()),
+		Complexity: transferCost,
+		Syntax:     "key:key [FORMAT=format:(STRINGS | EXPAND1 | EXPAND)] [place:(path [index:int])]",
 	},
 	{
-		Name: "json.arrtrim", Arity: 5, Since: "1.0.0",
-		Flags: command.Write | command.OfValue, Categories: command.CatJSON,
-		Keys:       keySpecs(keyAt(1, command.KeyRW|command.KeyAccess|command.KeyDelete)),
+		Name: "json.arrtrim", Since: "1.0.0", Flags: writes,
+		Categories: command.CatJSON,
+		Keys:       command.KeyAt(1, shrunk),
 		Summary:    "Keeps only a range of the elements of arrays.",
-		Complexity: jsonTransfer,
-		Args:       argList(keyArg("key"), textArg("path"), integerArg("start"), integerArg("stop")),
+		Complexity: transferCost,
+		Syntax:     "key:key path start:int stop:int",
 	},
 	{
-		Name: "json.clear", Arity: -2, Since: "2.0.0",
-		Flags: command.Write | command.OfValue, Categories: command.CatJSON,
-		Keys:       keySpecs(keyAt(1, command.KeyRW|command.KeyAccess|command.KeyDelete)),
+		Name: "json.clear", Since: "2.0.0", Flags: writes,
+		Categories: command.CatJSON,
+		Keys:       command.KeyAt(1, shrunk),
 		Summary:    "Empties arrays and objects, and sets numbers to 0.",
-		Complexity: jsonTransfer,
-		Args:       argList(keyArg("key"), textArg("path").opt()),
+		Complexity: transferCost,
+		Syntax:     "key:key [path]",
 	},
 	{
 		Name: "json.debug", Arity: -2, Since: "1.0.0",
@@ -77,213 +84,179 @@ var rows = []*command.Spec{
 		Complexity: "Depends on the subcommand",
 		Sub: []*command.Spec{
 			{
-				Name: "json.debug|depth", Arity: 3, Since: "1.0.0",
-				Flags: command.ReadOnly, Categories: command.CatJSON,
-				Keys:       keySpecs(keyAt(2, command.KeyRO|command.KeyAccess)),
+				Name: "json.debug|depth", Since: "1.0.0", Flags: command.ReadOnly,
+				Categories: command.CatJSON,
+				Keys:       command.KeyAt(2, accessed),
 				Summary:    "Returns how deeply a document is nested.",
 				Complexity: "O(N) for a document of size N",
-				Args:       argList(keyArg("key")),
+				Syntax:     "key:key",
 			},
 			{
-				Name: "json.debug|fields", Arity: -3, Since: "1.0.0",
-				Flags: command.ReadOnly, Categories: command.CatJSON,
-				Keys:       keySpecs(keyAt(2, command.KeyRO|command.KeyAccess)),
+				Name: "json.debug|fields", Since: "1.0.0", Flags: command.ReadOnly,
+				Categories: command.CatJSON,
+				Keys:       command.KeyAt(2, accessed),
 				Summary:    "Counts the values inside values.",
-				Complexity: jsonTransfer,
-				Args:       argList(keyArg("key"), textArg("path").opt()),
+				Complexity: transferCost,
+				Syntax:     "key:key [path]",
 			},
 			{
-				Name: "json.debug|help", Arity: 2, Since: "1.0.0",
-				Flags: command.Loading | command.Stale, Categories: command.CatJSON,
+				Name: "json.debug|help", Since: "1.0.0", Flags: command.Loading | command.Stale,
+				Categories: command.CatJSON,
 				Summary:    "Shows help for JSON.DEBUG.",
 				Complexity: "O(1)",
 			},
 			{
-				Name: "json.debug|memory", Arity: -3, Since: "1.0.0",
-				Flags: command.ReadOnly, Categories: command.CatJSON,
-				Keys:       keySpecs(keyAt(2, command.KeyRO|command.KeyAccess)),
+				Name: "json.debug|memory", Since: "1.0.0", Flags: command.ReadOnly,
+				Categories: command.CatJSON,
+				Keys:       command.KeyAt(2, accessed),
 				Summary:    "Returns the sizes of values in bytes.",
-				Complexity: jsonTransfer,
-				Args:       argList(keyArg("key"), textArg("path").opt()),
+				Complexity: transferCost,
+				Syntax:     "key:key [path]",
 			},
 		},
 	},
 	{
-		Name: "json.del", Arity: -2, Since: "1.0.0",
-		Synonyms: []command.Synonym{{Of: "json.forget"}},
-		Flags:    command.Write | command.OfValue, Categories: command.CatJSON,
-		Keys:       keySpecs(keyAt(1, command.KeyRW|command.KeyAccess|command.KeyDelete)),
+		Name: "json.del", Since: "1.0.0", Flags: writes,
+		Categories: command.CatJSON,
+		Synonyms:   []command.Synonym{{Of: "json.forget"}},
+		Keys:       command.KeyAt(1, shrunk),
 		Summary:    "Deletes values, or the whole document.",
-		Complexity: jsonTransfer,
-		Args:       argList(keyArg("key"), textArg("path").opt()),
+		Complexity: transferCost,
+		Syntax:     "key:key [path]",
 	},
 	{
-		Name: "json.forget", Arity: -2, Since: "1.0.0",
-		Synonyms: []command.Synonym{{Of: "json.del"}},
-		Flags:    command.Write | command.OfValue, Categories: command.CatJSON,
-		Keys:       keySpecs(keyAt(1, command.KeyRW|command.KeyAccess|command.KeyDelete)),
+		Name: "json.forget", Since: "1.0.0", Flags: writes,
+		Categories: command.CatJSON,
+		Synonyms:   []command.Synonym{{Of: "json.del"}},
+		Keys:       command.KeyAt(1, shrunk),
 		Summary:    "Does the same as JSON.DEL.",
-		Complexity: jsonTransfer,
-		Args:       argList(keyArg("key"), textArg("path").opt()),
+		Complexity: transferCost,
+		Syntax:     "key:key [path]",
 	},
 	{
-		Name: "json.get", Arity: -2, Since: "1.0.0",
-		Flags: command.ReadOnly | command.OfValue, Categories: command.CatJSON,
-		Keys:       keySpecs(keyAt(1, command.KeyRO|command.KeyAccess)),
+		Name: "json.get", Since: "1.0.0", Flags: reads,
+		Categories: command.CatJSON,
+		Keys:       command.KeyAt(1, accessed),
 		Summary:    "Returns values of a document as JSON.",
-		Complexity: jsonTransfer,
-		Args: argList(keyArg("key"), textArg("indent").after("INDENT").opt(), textArg("newline").after("NEWLINE").opt(), textArg("space").after("SPACE").opt(),
-			oneOfArg("format", tokenArg("STRING"), tokenArg("EXPAND1"), tokenArg("EXPAND")).after("FORMAT").opt(), tokenArg("NOESCAPE").opt(), textArg("path").opt().many()),
+		Complexity: transferCost,
+		Syntax: "key:key [INDENT=indent] [NEWLINE=newline] [SPACE=space] " +
+			"[FORMAT=format:(STRING | EXPAND1 | EXPAND)] [NOESCAPE] [path ...]",
 	},
 	{
-		Name: "json.merge", Arity: -4, Since: "2.6.0",
-		Flags: command.Write | command.DenyOOM | command.OfValue, Categories: command.CatJSON,
-		Keys:       keySpecs(keyAt(1, command.KeyRW|command.KeyAccess|command.KeyUpdate)),
+		Name: "json.merge", Since: "2.6.0", Flags: grows,
+		Categories: command.CatJSON,
+		Keys:       command.KeyAt(1, updated),
 		Summary:    "Applies a JSON merge patch to values.",
-		Complexity: jsonTransfer,
-		Args:       argList(keyArg("key"), textArg("path"), textArg("value"), oneOfArg("format", tokenArg("STRING"), tokenArg("JSON")).after("FORMAT").opt()),
+		Complexity: transferCost,
+		Syntax:     "key:key path value [FORMAT=format:(STRING | JSON)]",
 	},
 	{
-		Name: "json.mget", Arity: -3, Since: "1.0.0",
-		Flags: command.ReadOnly, Categories: command.CatJSON,
-		Keys:       keySpecs(keySpan(1, -2, command.KeyRO|command.KeyAccess)),
+		Name: "json.mget", Since: "1.0.0", Flags: command.ReadOnly,
+		Categories: command.CatJSON,
+		Keys: []command.KeySpec{
+			{Flags: accessed, Search: command.SearchIndex, Pos: 1, Find: command.FindRange, Last: -2, Step: 1},
+		},
 		Summary:    "Returns the values at one path of several documents.",
-		Complexity: jsonTransfer,
-		Args:       argList(keyArg("key").many(), textArg("path")),
+		Complexity: transferCost,
+		Syntax:     "key:key ... path",
 	},
 	{
-		Name: "json.mset", Arity: -4, Since: "2.6.0",
-		Flags: command.Write | command.DenyOOM, Categories: command.CatJSON,
-		Keys:       keySpecs(keySpanEvery(1, -1, 3, command.KeyRW|command.KeyAccess|command.KeyUpdate)),
+		Name: "json.mset", Since: "2.6.0", Flags: command.Write | command.DenyOOM,
+		Categories: command.CatJSON,
+		Keys: []command.KeySpec{
+			{Flags: updated, Search: command.SearchIndex, Pos: 1, Find: command.FindRange, Last: -1, Step: 3},
+		},
 		Summary:    "Sets values in several documents at once.",
-		Complexity: jsonTransfer,
-		Args:       argList(blockArg("triplet", keyArg("key"), textArg("path"), textArg("value")).many()),
+		Complexity: transferCost,
+		Syntax:     "triplet:(key:key path value) ...",
 	},
 	{
-		Name: "json.numincrby", Arity: 4, Since: "1.0.0",
-		Flags: command.Write | command.OfValue, Categories: command.CatJSON,
-		Keys:       keySpecs(keyAt(1, command.KeyRW|command.KeyAccess|command.KeyUpdate)),
+		Name: "json.numincrby", Since: "1.0.0", Flags: writes,
+		Categories: command.CatJSON,
+		Keys:       command.KeyAt(1, updated),
 		Summary:    "Adds to numbers.",
-		Complexity: jsonLookup,
-		Args:       argList(keyArg("key"), textArg("path"), doubleArg("value")),
+		Complexity: lookupCost,
+		Syntax:     "key:key path value:double",
 	},
 	{
-		Name: "json.nummultby", Arity: 4, Since: "1.0.0",
-		Flags: command.Write | command.OfValue, Categories: command.CatJSON,
-		Keys:       keySpecs(keyAt(1, command.KeyRW|command.KeyAccess|command.KeyUpdate)),
+		Name: "json.nummultby", Since: "1.0.0", Flags: writes,
+		Categories: command.CatJSON,
+		Keys:       command.KeyAt(1, updated),
 		Summary:    "Multiplies numbers.",
-		Complexity: jsonLookup,
-		Args:       argList(keyArg("key"), textArg("path"), doubleArg("value")),
+		Complexity: lookupCost,
+		Syntax:     "key:key path value:double",
 	},
 	{
-		Name: "json.numpowby", Arity: 4, Since: "1.0.0",
-		Flags: command.Write | command.OfValue, Categories: command.CatJSON,
-		Keys:       keySpecs(keyAt(1, command.KeyRW|command.KeyAccess|command.KeyUpdate)),
+		Name: "json.numpowby", Since: "1.0.0", Flags: writes,
+		Categories: command.CatJSON,
+		Keys:       command.KeyAt(1, updated),
 		Summary:    "Raises numbers to a power.",
-		Complexity: jsonLookup,
-		Args:       argList(keyArg("key"), textArg("path"), doubleArg("value")),
+		Complexity: lookupCost,
+		Syntax:     "key:key path value:double",
 	},
 	{
-		Name: "json.objkeys", Arity: -2, Since: "1.0.0",
-		Flags: command.ReadOnly | command.OfValue, Categories: command.CatJSON,
-		Keys:       keySpecs(keyAt(1, command.KeyRO|command.KeyAccess)),
+		Name: "json.objkeys", Since: "1.0.0", Flags: reads,
+		Categories: command.CatJSON,
+		Keys:       command.KeyAt(1, accessed),
 		Summary:    "Returns the names of the members of objects.",
 		Complexity: "O(N) per object with N members",
-		Args:       argList(keyArg("key"), textArg("path").opt()),
+		Syntax:     "key:key [path]",
 	},
 	{
-		Name: "json.objlen", Arity: -2, Since: "1.0.0",
-		Flags: command.ReadOnly | command.OfValue, Categories: command.CatJSON,
-		Keys:       keySpecs(keyAt(1, command.KeyRO|command.KeyAccess)),
+		Name: "json.objlen", Since: "1.0.0", Flags: reads,
+		Categories: command.CatJSON,
+		Keys:       command.KeyAt(1, accessed),
 		Summary:    "Counts the members of objects.",
-		Complexity: jsonLookup,
-		Args:       argList(keyArg("key"), textArg("path").opt()),
+		Complexity: lookupCost,
+		Syntax:     "key:key [path]",
 	},
 	{
-		Name: "json.resp", Arity: -2, Since: "1.0.0",
-		Flags: command.ReadOnly | command.OfValue, Categories: command.CatJSON,
-		Keys:       keySpecs(keyAt(1, command.KeyRO|command.KeyAccess)),
+		Name: "json.resp", Since: "1.0.0", Flags: reads,
+		Categories: command.CatJSON,
+		Keys:       command.KeyAt(1, accessed),
 		Summary:    "Returns values as nested arrays of RESP.",
-		Complexity: jsonTransfer,
-		Args:       argList(keyArg("key"), textArg("path").opt()),
+		Complexity: transferCost,
+		Syntax:     "key:key [path]",
 	},
 	{
-		Name: "json.set", Arity: -4, Since: "1.0.0",
-		Flags: command.Write | command.DenyOOM | command.OfValue, Categories: command.CatJSON,
-		Keys:       keySpecs(keyAt(1, command.KeyRW|command.KeyAccess|command.KeyUpdate)),
+		Name: "json.set", Since: "1.0.0", Flags: grows,
+		Categories: command.CatJSON,
+		Keys:       command.KeyAt(1, updated),
 		Summary:    "Creates a document, or sets values in it.",
-		Complexity: jsonTransfer,
-		Args: argList(keyArg("key"), textArg("path"), textArg("value"), oneOfArg("condition", tokenArg("NX"), tokenArg("XX")).opt(),
-			oneOfArg("fpha", tokenArg("BF16"), tokenArg("FP16"), tokenArg("FP32"), tokenArg("FP64")).after("FPHA").opt(),
-			oneOfArg("format", tokenArg("STRING"), tokenArg("JSON")).after("FORMAT").opt()),
+		Complexity: transferCost,
+		Syntax: "key:key path value [condition:(NX | XX)] [FPHA=fpha:(BF16 | FP16 | FP32 | FP64)] " +
+			"[FORMAT=format:(STRING | JSON)]",
 	},
 	{
-		Name: "json.strappend", Arity: -3, Since: "1.0.0",
-		Flags: command.Write | command.DenyOOM | command.OfValue, Categories: command.CatJSON,
-		Keys:       keySpecs(keyAt(1, command.KeyRW|command.KeyAccess|command.KeyUpdate)),
+		Name: "json.strappend", Since: "1.0.0", Flags: grows,
+		Categories: command.CatJSON,
+		Keys:       command.KeyAt(1, updated),
 		Summary:    "Appends to strings.",
-		Complexity: jsonTransfer,
-		Args:       argList(keyArg("key"), textArg("path").opt(), textArg("value")),
+		Complexity: transferCost,
+		Syntax:     "key:key [path] value",
 	},
 	{
-		Name: "json.strlen", Arity: -2, Since: "1.0.0",
-		Flags: command.ReadOnly | command.OfValue, Categories: command.CatJSON,
-		Keys:       keySpecs(keyAt(1, command.KeyRO|command.KeyAccess)),
+		Name: "json.strlen", Since: "1.0.0", Flags: reads,
+		Categories: command.CatJSON,
+		Keys:       command.KeyAt(1, accessed),
 		Summary:    "Returns the lengths of strings in bytes.",
-		Complexity: jsonLookup,
-		Args:       argList(keyArg("key"), textArg("path").opt()),
+		Complexity: lookupCost,
+		Syntax:     "key:key [path]",
 	},
 	{
-		Name: "json.toggle", Arity: 3, Since: "2.0.0",
-		Flags: command.Write | command.OfValue, Categories: command.CatJSON,
-		Keys:       keySpecs(keyAt(1, command.KeyRW|command.KeyAccess|command.KeyUpdate)),
+		Name: "json.toggle", Since: "2.0.0", Flags: writes,
+		Categories: command.CatJSON,
+		Keys:       command.KeyAt(1, updated),
 		Summary:    "Negates booleans.",
-		Complexity: jsonLookup,
-		Args:       argList(keyArg("key"), textArg("path")),
+		Complexity: lookupCost,
+		Syntax:     "key:key path",
 	},
 	{
-		Name: "json.type", Arity: -2, Since: "1.0.0",
-		Flags: command.ReadOnly | command.OfValue, Categories: command.CatJSON,
-		Keys:       keySpecs(keyAt(1, command.KeyRO|command.KeyAccess)),
+		Name: "json.type", Since: "1.0.0", Flags: reads,
+		Categories: command.CatJSON,
+		Keys:       command.KeyAt(1, accessed),
 		Summary:    "Returns the types of values.",
-		Complexity: jsonLookup,
-		Args:       argList(keyArg("key"), textArg("path").opt()),
+		Complexity: lookupCost,
+		Syntax:     "key:key [path]",
 	},
 }
-
-func keySpecs(specs ...command.KeySpec) []command.KeySpec { return specs }
-
-func keyAt(pos int, f command.KeyFlag) command.KeySpec { return keySpan(pos, 0, f) }
-
-func keySpan(pos, last int, f command.KeyFlag) command.KeySpec { return keySpanEvery(pos, last, 1, f) }
-
-func keySpanEvery(pos, last, step int, f command.KeyFlag) command.KeySpec {
-	return command.KeySpec{Flags: f, Search: command.SearchIndex, Pos: pos, Find: command.FindRange, Last: last, Step: step}
-}
-
-type rowArg command.Arg
-
-func argList(list ...rowArg) (out []command.Arg) {
-	for _, a := range list {
-		out = append(out, command.Arg(a))
-	}
-	return out
-}
-
-func keyArg(name string) rowArg     { return rowArg{Name: name, Type: command.ArgKey, KeySpec: 1} }
-func textArg(name string) rowArg    { return rowArg{Name: name, Type: command.ArgString} }
-func integerArg(name string) rowArg { return rowArg{Name: name, Type: command.ArgInteger} }
-func doubleArg(name string) rowArg  { return rowArg{Name: name, Type: command.ArgDouble} }
-func tokenArg(token string) rowArg {
-	return rowArg{Name: string(bytes.ToLower([]byte(token))), Type: command.ArgPureToken, Token: token}
-}
-func oneOfArg(name string, list ...rowArg) rowArg {
-	return rowArg{Name: name, Type: command.ArgOneOf, Sub: argList(list...)}
-}
-func blockArg(name string, list ...rowArg) rowArg {
-	return rowArg{Name: name, Type: command.ArgBlock, Sub: argList(list...)}
-}
-
-func (a rowArg) after(token string) rowArg { a.Token = token; return a }
-func (a rowArg) opt() rowArg               { a.Flags |= command.Optional; return a }
-func (a rowArg) many() rowArg              { a.Flags |= command.Multiple; return a }

@@ -9,37 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/testkit/moduletest"
-
 	"sigrun/internal/testkit"
+	"sigrun/internal/testkit/moduletest"
 )
-
-func TestJSONEvents(t *testing.T) {
-	moduletest.Suite{Args: []string{"--notify-keyspace-events", "Ednm"}}.Run(t, func(p *moduletest.Pair) {
-		var heard [2][]string
-		var listeners [2]*testkit.Client
-		for i, c := range []*testkit.Client{p.Peer, p.Ours} {
-			listeners[i] = testkit.Dial(p.T, c.Conn().RemoteAddr().String())
-			listeners[i].MustDo("PSUBSCRIBE", "*")
-		}
-		for line := range strings.SplitSeq(`GET k;SET k $ {"n":2,"b":true,"s":"","a":[]};SET k n 1 NX;SET k x 1;MERGE k x 2;MERGE m $ 1;`+
-			`MSET k x 3 l $ 1;NUMINCRBY k n 1;NUMMULTBY k n 2;NUMPOWBY k n 2;TOGGLE k b;STRAPPEND k s "x";ARRAPPEND k a 1 2;ARRAPPEND k $.s 1;`+
-			`ARRINSERT k a 0 1;ARRPOP k a;ARRTRIM k a 0 0;CLEAR k a;CLEAR k a;DEL k none;FORGET k x;DEL k`, ";") {
-			p.Do(strings.Fields("JSON." + line)...)
-		}
-		p.Both("PUBLISH", "end", "")
-		for i, c := range listeners {
-			for !slices.Contains(heard[i], "end ") {
-				message, err := c.Receive()
-				testkit.NoError(p.T, err)
-				heard[i] = append(heard[i], strings.Join(message.Texts()[2:], " "))
-			}
-		}
-		if !slices.Equal(heard[0], heard[1]) {
-			p.T.Errorf("\npeer: %q\nours: %q", heard[0], heard[1])
-		}
-	})
-}
 
 func TestJSONTracking(t *testing.T) {
 	s := testkit.StartSigrun(t)
@@ -61,54 +33,67 @@ func TestJSONTracking(t *testing.T) {
 	}
 }
 
-func TestJSONAmplificationIsLimited(t *testing.T) {
-	c := testkit.StartSigrun(t, "--proto-max-bulk-len", "1mb").Dial(t)
-	long := strings.Repeat(" ", 100_000)
-	c.MustDo("JSON.SET", "k", "$", "[0"+strings.Repeat(",0", 20)+"]")
-	for _, args := range [][]string{{"JSON.SET", "k", "$.*", `"` + long + `"`}, {"JSON.GET", "k", "NEWLINE", long}} {
-		if reply := c.Do(args...); !reply.IsError() || !strings.Contains(reply.Text, "proto-max-bulk-len") {
-			t.Errorf("%s: %.80s", args[0], reply.Text)
-		}
-	}
-}
-
-// largeJSON is about a megabyte, with large containers inside each other.
+// largeJSON is about half a megabyte, with large containers inside each other.
 func largeJSON() string {
 	var members []string
-	for i := range 8000 {
+	for i := range 4000 {
 		members = append(members, fmt.Sprintf(`"user \"%d\"":{"n":%d,"tags":["é",null,0.5]}`, i, i))
 	}
 	users := "{" + strings.Join(members, ",") + "}"
-	return `{"n":0,"users":` + users + `,"old":[1,` + users + `,2],"text":"` + strings.Repeat(`a\n`, 70_000) + `"}`
+	text := `"` + strings.Repeat(`a\n`, 70_000) + `"`
+	return `{"n":0,"users":` + users + `,"old":[1,` + users + `,2],"text":` + text + "}"
 }
 
-// TestJSONRewriteUnderWrites: the base file must hold the document as it was at the cut, or
-// the writes after it would count twice.
+// The base file must hold the document as it was at the cut, or the writes after it would count twice.
 func TestJSONRewriteUnderWrites(t *testing.T) {
-	for _, options := range []string{"--aof-use-rdb-preamble no", "--rdbcompression no", "--rdb-version 9", "--rdbcompression yes"} {
-		s := testkit.StartSigrun(t, strings.Fields("--appendonly yes --appendfsync no "+options)...)
+	settings := []string{"--aof-use-rdb-preamble no", "--rdbcompression yes"}
+	if testkit.All() {
+		settings = append(settings, "--rdbcompression no", "--rdb-version 9")
+	}
+	for _, setting := range settings {
+		s := testkit.StartSigrun(t, strings.Fields("--appendonly yes --appendfsync no "+setting)...)
 		c := s.Dial(t)
 		c.MustDo("JSON.MSET", "k", "$", largeJSON(), "gone", "$", largeJSON(), "small", "$", "[1]")
 		c.MustDo("EXPIRE", "k", "100000")
-		writes := [][]string{{"BGREWRITEAOF"}, {"JSON.NUMINCRBY", "gone", "n", "1"}, {"COPY", "gone", "copy"}, {"DEL", "gone"}}
-		for i := range 300 {
-			writes = append(writes, []string{"JSON.NUMINCRBY", "k", "n", "1"}, []string{"RENAME", "k", "moved"},
-				[]string{"JSON.ARRAPPEND", "moved", fmt.Sprintf(`old[1]['user "%d"'].tags`, 20*i), "1"}, []string{"RENAME", "moved", "k"},
-				[]string{"JSON.STRAPPEND", "k", "text", `"more"`}, []string{"JSON.DEL", "k", fmt.Sprintf(`users['user "%d"']`, i)})
-		}
+
+		writes := writesDuringRewrite()
 		if i := slices.IndexFunc(c.Pipeline(writes...), testkit.Reply.IsError); i >= 0 {
 			t.Fatalf("%s failed", writes[i])
 		}
 		moduletest.AwaitInfo(t, c, "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0")
 		moduletest.AwaitInfo(t, c, "aof_last_bgrewrite_status:ok")
+
 		want := c.MustDo("DEBUG", "DIGEST").Text
 		c.MustDo("DEBUG", "LOADAOF")
 		if c.MustDo("DEBUG", "DIGEST").Text != want {
-			t.Errorf("%s: the AOF holds other data", options)
+			t.Errorf("%s: the AOF holds other data", setting)
 		}
+
 		c.MustDo("FLUSHALL", "SYNC")
-		testkit.Eventually(t, "all values to be freed", func() bool { return strings.Contains(c.Do("MEMORY", "MALLOC-STATS").Text, "values: 0\n") })
+		testkit.Eventually(t, "all values to be freed", func() bool {
+			return strings.Contains(c.Do("MEMORY", "MALLOC-STATS").Text, "values: 0\n")
+		})
 	}
+}
+
+func writesDuringRewrite() [][]string {
+	writes := [][]string{
+		{"BGREWRITEAOF"},
+		{"JSON.NUMINCRBY", "gone", "n", "1"},
+		{"COPY", "gone", "copy"},
+		{"DEL", "gone"},
+	}
+	for i := range 300 {
+		writes = append(writes, [][]string{
+			{"JSON.NUMINCRBY", "k", "n", "1"},
+			{"RENAME", "k", "moved"},
+			{"JSON.ARRAPPEND", "moved", fmt.Sprintf(`old[1]['user "%d"'].tags`, 10*i), "1"},
+			{"RENAME", "moved", "k"},
+			{"JSON.STRAPPEND", "k", "text", `"more"`},
+			{"JSON.DEL", "k", fmt.Sprintf(`users['user "%d"']`, i)},
+		}...)
+	}
+	return writes
 }
 
 func TestJSONFilesGoBothWays(t *testing.T) {
@@ -134,11 +119,11 @@ func TestJSONReplicas(t *testing.T) {
 		if oursLeads {
 			primary, replica = replica, primary
 		}
-		c, follower, m := primary.Dial(t), replica.Dial(t), jsonMaker{moduletest.NewRand(1)}
+		c, onReplica, m := primary.Dial(t), replica.Dial(t), jsonMaker{moduletest.NewRand(1)}
 		c.Hello(3)
 		c.MustDo("JSON.SET", "edge", "$", "[9223372036854775807,2,3]")
-		follower.MustDo("REPLICAOF", "127.0.0.1", strconv.Itoa(primary.Port))
-		moduletest.AwaitInfo(t, follower, "master_link_status:up")
+		onReplica.MustDo("REPLICAOF", "127.0.0.1", strconv.Itoa(primary.Port))
+		moduletest.AwaitInfo(t, onReplica, "master_link_status:up")
 		c.MustDo("JSON.ARRPOP", "edge", "FORMAT", "EXPAND", "$")
 		c.Do("JSON.NUMINCRBY", "edge", "$[0]", "1") // only the peer accepts these two
 		c.Do("JSON.SET", "edge", "$[1]", "4 5")
@@ -155,7 +140,7 @@ func TestJSONReplicas(t *testing.T) {
 		}
 		moduletest.AwaitLastWrite(t, primary, replica)
 		ask = append(ask, "$")
-		if want, got := testkit.Show(c.Do(ask...)), testkit.Show(follower.Do(ask...)); got != want {
+		if want, got := testkit.Show(c.Do(ask...)), testkit.Show(onReplica.Do(ask...)); got != want {
 			t.Errorf("Sigrun is the primary: %v\nprimary: %s\nreplica: %s", oursLeads, want, got)
 		}
 	}

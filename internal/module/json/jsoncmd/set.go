@@ -9,75 +9,80 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-const (
-	errNotAtRoot   = command.ReplyError("ERR new objects must be created at the root")
-	errNotStatic   = command.ReplyError("Err wrong static path")
-	errNoElement   = command.ReplyError("ERR array index out of range")
-	errValueFormat = command.ReplyError("ERR wrong format")
-)
-
-// assignment is one key, path and value of JSON.SET, JSON.MSET or JSON.MERGE.
+// assignment is one key, path and value of JSON.SET, JSON.MSET or JSON.MERGE. It is first planned, which can fail and
+// changes nothing, and then applied.
 type assignment struct {
-	key           int
-	path          []byte
-	value         jsondoc.Value
-	nx, xx, merge bool
+	key    int // its number among the command's keys
+	path   []byte
+	value  jsondoc.Value
+	nx, xx bool
+	merge  bool // value is a merge patch
 }
 
-// action is what an assignment comes to.
+// action is the plan for an assignment.
 type action uint8
 
 const (
 	doNothing     action = iota
-	storeDocument        // and leave freeing the old one to the keyspace
-	replaceRoot
-	changeTargets
-	addMember // to the one target
+	newDocument          // store a new document under the key; the keyspace frees an old one, which may be large
+	replaceRoot          // overwrite a packed document
+	changeTargets        // replace or patch existing values
+	addMember            // add a member to the only target
 )
 
-// JSON.SET key path value [NX | XX] [FPHA type] [FORMAT format]
+// set answers JSON.SET key path value [NX | XX] [FPHA type] [FORMAT format].
+func set(w *writer) error {
+	var a assignment
+	return a.run(w)
+}
 
-func set(c *call) error { return assignOne(c, &assignment{}) }
+// merge answers JSON.MERGE key path value [FORMAT format].
+func merge(w *writer) error {
+	a := assignment{merge: true}
+	return a.run(w)
+}
 
-// JSON.MERGE key path value [FORMAT format]
-
-func merge(c *call) error { return assignOne(c, &assignment{merge: true}) }
-
-func assignOne(c *call, a *assignment) (err error) {
-	if err = a.parseOptions(c); err != nil {
+// run runs a command that is a single assignment.
+func (a *assignment) run(w *writer) (err error) {
+	if err := a.parseOptions(w.ctx); err != nil {
 		return err
 	}
-	if a.value, err = c.parse(c.ctx.Arg(3), ""); err != nil {
+	a.path = w.ctx.Arg(2)
+	a.value, err = w.parseValue(w.ctx.Arg(3), withoutCode)
+	if err != nil {
 		return err
 	}
-	a.path = c.ctx.Arg(2)
-	what, err := a.plan(c)
-	if err != nil || what == doNothing {
-		return c.orNull(err)
+
+	todo, err := a.plan(w)
+	if err != nil || todo == doNothing {
+		return orNull(w.ctx, err)
 	}
-	a.apply(c, what)
-	c.w.OK()
+	a.apply(w, todo)
+	w.out.OK()
 	return nil
 }
 
+// floatTypes are the values of FPHA. The option allows a server to store floats with less precision. Sigrun never does.
 var floatTypes = []string{"bf16", "fp16", "fp32", "fp64"}
 
-func (a *assignment) parseOptions(c *call) error {
-	for args := c.ctx.Args(4); args.More(); {
-		switch free := !a.merge && !a.nx && !a.xx; {
-		case free && args.Flag("nx"):
+func (a *assignment) parseOptions(ctx *command.Ctx) error {
+	for args := ctx.Args(4); args.More(); {
+		takesCondition := !a.merge && !a.nx && !a.xx
+		switch {
+		case takesCondition && args.Flag("nx"):
 			a.nx = true
-		case free && args.Flag("xx"):
+		case takesCondition && args.Flag("xx"):
 			a.xx = true
-		case args.Option("format"):
-			if format := string(args.Next()); format != "JSON" && format != "STRING" {
+		case args.Flag("format"):
+			if !args.More() {
+				return command.ErrArity(ctx.Spec)
+			}
+			if name := string(args.Next()); name != "JSON" && name != "STRING" {
 				return errValueFormat
 			}
-		case args.Flag("format"):
-			return c.errArity()
-		case !a.merge && args.Option("fpha"): // allows less precision, but does not demand it
+		case !a.merge && args.Option("fpha"):
 			if !slices.ContainsFunc(floatTypes, args.Flag) {
-				return command.ReplyError("ERR invalid FPHA type")
+				return errFloatType
 			}
 		default:
 			return command.ErrSyntax
@@ -86,105 +91,129 @@ func (a *assignment) parseOptions(c *call) error {
 	return nil
 }
 
-// plan opens the document and finds the targets.
-func (a *assignment) plan(c *call) (action, error) {
-	found, err := c.open(a.key)
-	if err != nil {
-		return doNothing, err
-	}
-	return a.planOpen(c, found)
-}
-
-// planOpen is plan for the open document, or for none.
-func (a *assignment) planOpen(c *call, found bool) (action, error) {
-	root := isRoot(a.path)
-	switch {
-	case !found && a.xx || found && root && a.nx:
-		return doNothing, nil
-	case !found && !root:
-		return doNothing, errNotAtRoot
-	case !found || root && !a.merge:
-		if int64(a.value.Size()) > c.sizeLimit() {
-			return doNothing, errTooLarge
-		}
-		if found && c.doc.Packed() {
-			return replaceRoot, nil
-		}
-		return storeDocument, nil
-	}
-	if err := c.find(a.path); err != nil {
-		return doNothing, err
-	}
-	if len(c.matches) == 0 || a.nx {
-		return a.planMember(c)
-	}
-	c.target(anyKind)
-	patches := a.merge && a.value.Kind() == jsondoc.Object
-	values := 1
-	if patches {
-		c.deepestFirst()
-		values += a.value.Descendants()
-	} else {
-		c.keepOutermost()
-	}
-	if err := c.chargeEdits(values); err != nil {
-		return doNothing, err
-	}
-	return changeTargets, c.checkRoom(c.sizeAtTargets(a.value), a.value.Depth(), !patches)
-}
-
 func isRoot(path []byte) bool { return string(path) == "$" || string(path) == "." }
 
-// planMember is plan if there is no value to change.
-func (a *assignment) planMember(c *call) (action, error) {
-	parent, name, named := c.path.CutName()
+// plan opens the document, finds the targets and checks the limits.
+func (a *assignment) plan(w *writer) (action, error) {
+	found, err := w.open(a.key)
+	switch {
+	case err != nil:
+		return doNothing, err
+	case found:
+		return a.planChange(w)
+	case a.xx:
+		return doNothing, nil
+	case !isRoot(a.path):
+		return doNothing, errNotAtRoot
+	}
+	return newDocument, a.checkWholeSize(w)
+}
+
+// checkWholeSize checks the size of a value that becomes a whole document.
+func (a *assignment) checkWholeSize(w *writer) error {
+	if int64(a.value.Size()) > w.sizeLimit() {
+		return errTooLarge
+	}
+	return nil
+}
+
+// planChange is plan for the current document.
+func (a *assignment) planChange(w *writer) (action, error) {
+	if isRoot(a.path) && !a.merge {
+		switch {
+		case a.nx:
+			return doNothing, nil
+		case w.doc.Packed():
+			return replaceRoot, a.checkWholeSize(w)
+		}
+		return newDocument, a.checkWholeSize(w)
+	}
+
+	if err := w.findTargets(a.path, anyKind); err != nil {
+		return doNothing, err
+	}
+	if len(w.targets) == 0 || a.nx {
+		return a.planMember(w)
+	}
+
+	// A patch that is an object changes its targets in place. Any other value replaces them, with all that is inside.
+	patches := a.merge && a.value.Kind() == jsondoc.Object
+	editsPerTarget := 1
+	if patches {
+		w.targets.sortDeepestFirst()
+		editsPerTarget += a.value.Descendants()
+	} else {
+		w.targets.keepOutermost()
+	}
+	if err := w.meter.chargeEdits(w.doc, len(w.targets), editsPerTarget); err != nil {
+		return doNothing, err
+	}
+	added := addedValue{size: w.targets.sizeAtEach(a.value), depth: a.value.Depth(), replaces: !patches}
+	return changeTargets, w.checkLimits(added)
+}
+
+// planMember is planChange when no existing value is to change. The assignment can then only add a member to an
+// existing object.
+func (a *assignment) planMember(w *writer) (action, error) {
+	parent, name, endsInName := w.path.CutName()
 	switch {
 	case a.xx:
 		return doNothing, nil
-	case !c.path.Static():
+	case !w.path.Static():
 		return doNothing, errNotStatic
-	case len(c.matches) > 0:
+	case len(w.targets) > 0: // NX has found the value
 		return doNothing, nil
-	case !named:
+	case !endsInName:
 		return doNothing, errNoElement
 	}
-	err := c.collect(&parent, true)
-	c.target(objects)
-	if len(c.targets) == 0 {
+
+	if err := w.matches.collect(&w.finder, &parent, w.doc.Root()); err != nil {
 		return doNothing, err
 	}
-	return addMember, c.checkRoom(len(name)+a.value.Size(), 1+a.value.Depth(), false)
+	w.targets = w.matches.ofKinds(anObject, w.targets)
+	if len(w.targets) == 0 {
+		return doNothing, nil
+	}
+	added := addedValue{size: len(name) + a.value.Size(), depth: 1 + a.value.Depth()}
+	return addMember, w.checkLimits(added)
 }
 
-func (a *assignment) apply(c *call, what action) {
-	switch k := c.ctx.Keys[a.key]; what {
-	case storeDocument:
-		doc := c.editor.New(c.ctx.Tx.Heap(k), a.value)
-		if c.ctx.Tx.Store(k, value.KindJSON, uint64(doc.Ref), keyspace.KeepTTL) {
-			c.ctx.Event(command.EventNew, "new", k.B)
-		}
-		c.ctx.Event(command.EventModule, c.ctx.Spec.Name, k.B)
+// apply carries out a plan.
+func (a *assignment) apply(w *writer, todo action) {
+	switch todo {
+	case newDocument:
+		storeDocument(w.ctx, &w.editor, w.ctx.Keys[a.key], a.value)
 	case replaceRoot, changeTargets, addMember:
-		a.edit(c, what)
-		c.commit(a.key, c.ctx.Spec.Name)
+		a.edit(w, todo)
+		w.commit(a.key, w.ctx.Spec.Name)
 	}
 }
 
-// edit changes the open document.
-func (a *assignment) edit(c *call, what action) {
-	switch what {
-	case replaceRoot, storeDocument:
-		c.editor.Replace(nil, a.value)
+// edit carries out a plan on the editor's document, and leaves the keyspace alone.
+func (a *assignment) edit(w *writer, todo action) {
+	switch todo {
+	case replaceRoot, newDocument:
+		w.editor.Replace(nil, a.value)
 	case changeTargets:
-		for _, m := range c.targets {
+		for _, m := range w.targets {
 			if a.merge {
-				c.editor.Merge(m.place, a.value)
+				w.editor.Merge(m.place, a.value)
 			} else {
-				c.editor.Replace(m.place, a.value)
+				w.editor.Replace(m.place, a.value)
 			}
 		}
 	case addMember:
-		_, name, _ := c.path.CutName()
-		c.editor.AddMember(c.targets[0].place, name, a.value)
+		_, name, _ := w.path.CutName()
+		w.editor.AddMember(w.targets[0].place, name, a.value)
 	}
+}
+
+// storeDocument stores v as a new document under key, and raises the events. An expiry time stays.
+func storeDocument(ctx *command.Ctx, e *jsondoc.Editor, key keyspace.Key, v jsondoc.Value) {
+	doc := e.New(ctx.Tx.Heap(key), v)
+	created := ctx.Tx.Store(key, value.KindJSON, uint64(doc.Ref), keyspace.KeepTTL)
+	if created {
+		ctx.Event(command.EventNew, "new", key.B)
+	}
+	ctx.Event(command.EventModule, ctx.Spec.Name, key.B)
 }

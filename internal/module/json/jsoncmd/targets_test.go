@@ -8,17 +8,19 @@ import (
 )
 
 func TestOrderOfTargets(t *testing.T) {
-	for want, arrange := range map[string]func(*call){
-		"[0 2][1][2 0]":                  (*call).keepOutermost,
-		"[1 0 3][2 0][0 2][1 0][0 2][1]": (*call).deepestFirst,
+	for want, arrange := range map[string]func(*targetList){
+		"[0 2][1][2 0]":                  (*targetList).keepOutermost,
+		"[0 2][0 2][1][1 0][1 0 3][2 0]": (*targetList).sortByPlace,
+		"[1 0 3][2 0][0 2][1 0][0 2][1]": (*targetList).sortDeepestFirst,
 	} {
-		var c call
+		var targets targetList
 		for _, p := range []jsondoc.Place{{2, 0}, {1}, {0, 2}, {1, 0, 3}, {1, 0}, {0, 2}} {
-			c.targets = append(c.targets, &match{place: p})
+			targets = append(targets, &match{place: p})
 		}
-		arrange(&c)
+		arrange(&targets)
+
 		got := ""
-		for _, m := range c.targets {
+		for _, m := range targets {
 			got += fmt.Sprint(m.place)
 		}
 		if got != want {

@@ -2,185 +2,186 @@ package jsoncmd
 
 import (
 	"cmp"
-	"slices"
 
 	"sigrun/internal/command"
 	"sigrun/internal/module/json"
 	"sigrun/internal/module/json/jsondoc"
 	"sigrun/internal/net/resp"
+	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/storage/value"
 	"sigrun/internal/sys/budget"
 )
 
-// A writer finds its targets and checks them all before it changes the first. So an error
-// changes nothing.
+// writer runs a command that changes documents. Such a command has four stages:
+//
+//  1. It opens the document and collects the matches of its path. Those of the right kinds are its targets.
+//  2. It checks the limits and charges the budget, for all targets.
+//  3. It edits the targets.
+//  4. It commits the document to the keyspace, and replies.
+//
+// Only the first two stages can fail, so an error changes nothing.
+type writer struct {
+	call
+	maxSize func() int64 // returns json.max-document-size
 
-const (
-	errTooDeep  = command.ReplyError("ERR recursion limit exceeded")
-	errTooLarge = command.ReplyError("ERR document exceeds maximum allowed size (json.max-document-size)")
-	errTooMuch  = command.ReplyError("ERR added values exceed maximum allowed size (proto-max-bulk-len)")
-)
+	record  keyspace.Mutable // of the current document
+	editor  jsondoc.Editor
+	matches matchList
+	targets targetList
+	values  []jsondoc.Value // the parsed arguments of a command that takes several values
+	replies resp.Writer     // about the targets, in the order of the edits
+}
 
-// open is read for a writer.
-func (c *call) open(i int) (found bool, err error) {
-	if found, err = c.ctx.Mutate(&c.record, c.ctx.Keys[i], json.Is); err != nil {
+func (w *writer) hasSmallBuffers() bool {
+	return cap(w.matches.all)+cap(w.values) <= maxKeptValues && cap(w.replies.Buf) <= maxKeptBytes
+}
+
+// open makes the document of key number i the current one, if the key exists.
+func (w *writer) open(i int) (found bool, err error) {
+	found, err = w.ctx.Mutate(&w.record, w.ctx.Keys[i], json.Is)
+	if err != nil {
 		return false, errWrongType
 	}
 	if found {
-		c.use(i, json.Of(c.record.Object))
-		c.editor.Open(c.doc)
+		w.setDocument(i, json.Of(w.record.Object))
+		w.editor.Open(w.doc)
 	}
 	return found, nil
 }
 
-// commit ends the edits of the open document, which is that of key number i.
-func (c *call) commit(i int, event string) {
-	c.record.Set(value.KindJSON, uint64(c.editor.Doc.Ref))
-	c.record.Changed(1)
-	c.ctx.Event(command.EventModule, event, c.ctx.Keys[i].B)
-}
-
-// aim opens the document, which must exist, and targets the matches of these kinds.
-func (c *call) aim(path []byte, k kinds) error {
-	if found, err := c.open(0); !found {
-		return cmp.Or[error](err, errNoKey)
-	}
-	if err := c.find(path); err != nil {
+// findTargets collects the matches of path in the current document. Those of the wanted kinds become the targets.
+func (w *writer) findTargets(path []byte, wanted kindSet) error {
+	if err := w.setPath(path); err != nil {
 		return err
 	}
-	c.target(k)
-	return c.chargeEdits(1)
-}
-
-// aimAtSome is aim, but a legacy path must have a target.
-func (c *call) aimAtSome(path []byte, k kinds) error {
-	err := c.aim(path, k)
-	if err == nil && c.path.Legacy() && len(c.targets) == 0 {
-		return errNoPath(c.path.String(), orNot[k])
+	if err := w.matches.collect(&w.finder, &w.path, w.doc.Root()); err != nil {
+		return err
 	}
-	return err
+	w.targets = w.matches.ofKinds(wanted, w.targets)
+	return nil
 }
 
-func (c *call) target(k kinds) {
-	c.targets = c.targets[:0]
-	for i := range c.matches {
-		if k.has(c.matches[i].value) {
-			c.targets = append(c.targets, &c.matches[i])
-		}
+// prepare opens the command's document, which must exist. It finds the targets, and charges for one edit at each.
+func (w *writer) prepare(path []byte, wanted kindSet) error {
+	if found, err := w.open(0); !found {
+		return cmp.Or[error](err, errNoKey)
 	}
-}
-
-// sortTargets puts the targets into document order.
-func (c *call) sortTargets() {
-	slices.SortStableFunc(c.targets, func(a, b *match) int { return slices.Compare(a.place, b.place) })
-}
-
-// contains reports whether other is m or lies in it.
-func (m *match) contains(other *match) bool {
-	return len(m.place) <= len(other.place) && slices.Equal(m.place, other.place[:len(m.place)])
-}
-
-// keepOutermost drops the targets that repeat or lie in another, and sorts the rest.
-func (c *call) keepOutermost() {
-	if len(c.targets) < 2 {
-		return
+	if err := w.findTargets(path, wanted); err != nil {
+		return err
 	}
-	c.sortTargets()
-	kept := c.targets[:1]
-	for _, m := range c.targets[1:] {
-		if !kept[len(kept)-1].contains(m) {
-			kept = append(kept, m)
-		}
+	return w.meter.chargeEdits(w.doc, len(w.targets), 1)
+}
+
+// prepareStrictly is like prepare, but it is an error if a legacy path has no target.
+func (w *writer) prepareStrictly(path []byte, wanted kindSet) error {
+	if err := w.prepare(path, wanted); err != nil {
+		return err
 	}
-	c.targets = kept
+	if w.path.Legacy() && len(w.targets) == 0 {
+		return errNoMatch(w.path.String(), wanted)
+	}
+	return nil
 }
 
-// deepestFirst orders the targets so that no edit inside one moves a later one.
-func (c *call) deepestFirst() {
-	slices.SortStableFunc(c.targets, func(a, b *match) int { return len(b.place) - len(a.place) })
+// addedValue describes what a command puts at each of its targets.
+type addedValue struct {
+	size     int  // in bytes
+	depth    int  // containers that are nested below the place of the target
+	replaces bool // the old value of the target goes away
 }
 
-// checkRoom refuses to put size bytes that nest depth containers at each target, if the
-// document would become too large or too deep, or if the budget does not allow it.
-func (c *call) checkRoom(size, depth int, replaces bool) error {
-	for _, m := range c.targets {
-		if depth > 0 && len(m.place)+depth > c.parser.DepthLimit() {
+// checkLimits fails if the document would become too deep or too large, or if the budget does not allow its growth.
+func (w *writer) checkLimits(added addedValue) error {
+	for _, m := range w.targets {
+		if added.depth > 0 && len(m.place)+added.depth > w.parser.DepthLimit() {
 			return errTooDeep
 		}
 	}
-	growth := int64(size) * int64(len(c.targets))
-	repeated := growth - int64(size)
-	room := c.sizeLimit() - int64(c.doc.Size())
-	if replaces && (growth > room || len(c.targets) > 1) {
-		for _, m := range c.targets {
+
+	growth := int64(added.size) * int64(len(w.targets))
+	beyondRequest := growth - int64(added.size)
+	room := w.sizeLimit() - int64(w.doc.Size())
+	// Measuring an old value takes a pass over it, so a single target that fits anyway is not measured.
+	if added.replaces && (growth > room || len(w.targets) > 1) {
+		for _, m := range w.targets {
 			growth -= int64(m.value.Size())
 		}
 	}
-	if err := c.chargeGrowth(size, growth); err != nil {
+
+	if err := w.meter.chargeGrowth(len(w.targets), added.size, growth); err != nil {
 		return err
 	}
-	if repeated > c.ctx.Settings.MaxBulk && !c.replayed() {
+	if beyondRequest > w.ctx.Settings.MaxBulk && !w.ctx.Replayed() {
 		return errTooMuch
 	}
-	if growth > max(room, 0) {
+	if growth > max(room, 0) { // a document above the limit may still shrink
 		return errTooLarge
 	}
 	return nil
 }
 
-func (c *call) sizeLimit() int64 {
-	if c.replayed() {
-		return jsondoc.MaxSize * 3 / 2 // the same document may be packed less tightly here
+// sizeLimit is the size in bytes that a document may grow to.
+func (w *writer) sizeLimit() int64 {
+	if w.ctx.Replayed() {
+		return jsondoc.MaxSize * 3 / 2 // the same document may be packed less tightly here than on the primary
 	}
-	return min(cmp.Or(c.maxSize(), jsondoc.MaxSize), jsondoc.MaxSize)
+	configured := cmp.Or(w.maxSize(), jsondoc.MaxSize)
+	return min(configured, jsondoc.MaxSize)
 }
 
-// reserveReplies charges for size bytes of replies to edits. They are first kept, and then copied.
-func (c *call) reserveReplies(size int) error {
-	buf, ok := budget.Grow(c.budget, c.replies.Buf[:0], size)
+// reserveReplies charges for size bytes of replies about targets. They count twice: in w.replies, and in the output.
+func (w *writer) reserveReplies(size int) error {
+	buf, ok := budget.Grow(w.meter.budget, w.replies.Buf[:0], size)
 	if !ok {
-		return c.budget.Err()
+		return w.meter.budget.Err()
 	}
-	c.replies.Buf = buf
-	return c.checkReply(size)
+	w.replies.Buf = buf
+	return w.meter.chargeReply(size)
 }
 
-// editEach calls edit with the current value of each target, commits, and replies with what
-// edit has written to w: for a legacy path, that of the last target.
-func (c *call) editEach(edit func(w *resp.Writer, p jsondoc.Place, v jsondoc.Value) (changed bool)) error {
-	w, changed := &c.replies, false
-	w.Buf, w.Proto3 = w.Buf[:0], c.w.Proto3
-	const shortReply = 8 // bytes; most are small numbers
-	if err := c.reserveReplies(shortReply * len(c.matches)); err != nil {
+// editFunc changes the target at p, whose current value is v, and writes one reply to out.
+type editFunc func(out *resp.Writer, p jsondoc.Place, v jsondoc.Value) (changed bool)
+
+// editEach edits all targets, commits and replies. A legacy path must have a target, and gets the reply of the last.
+func (w *writer) editEach(edit editFunc) error {
+	const usualReply = 8 // bytes; most replies are small numbers
+	if err := w.reserveReplies(usualReply * len(w.matches.all)); err != nil {
 		return err
 	}
+	w.replies.Proto3 = w.out.Proto3
+
 	var last *match
-	if c.path.Legacy() {
-		last = c.targets[len(c.targets)-1]
+	if w.path.Legacy() {
+		last = w.targets[len(w.targets)-1]
 	}
-	c.deepestFirst()
-	for _, m := range c.targets {
-		if changed {
-			m.value = c.editor.Doc.Root().At(m.place)
+
+	w.targets.sortDeepestFirst()
+	changed := false
+	for _, m := range w.targets {
+		if changed { // the view from the search is no longer valid
+			m.value = w.editor.Doc.Root().At(m.place)
 		}
-		start := w.Mark()
-		changed = edit(w, m.place, m.value) || changed
-		m.reply = w.Buf[start:]
+		start := w.replies.Mark()
+		if edit(&w.replies, m.place, m.value) {
+			changed = true
+		}
+		m.reply = w.replies.Buf[start:]
 	}
 	if changed {
-		c.commit(0, c.ctx.Spec.Name)
+		w.commit(0, w.ctx.Spec.Name)
 	}
+
 	if last != nil {
-		c.w.RawBytes(last.reply)
-		return nil
-	}
-	c.w.Array(len(c.matches))
-	for i := range c.matches {
-		if reply := c.matches[i].reply; reply != nil {
-			c.w.RawBytes(reply)
-		} else {
-			c.w.Null()
-		}
+		w.out.RawBytes(last.reply)
+	} else {
+		w.matches.writeReplies(w.out)
 	}
 	return nil
+}
+
+// commit ends the edits of the current document, which is that of key number i, and raises a keyspace event.
+func (w *writer) commit(i int, event string) {
+	w.record.Set(value.KindJSON, uint64(w.editor.Doc.Ref))
+	w.record.Changed(1)
+	w.ctx.Event(command.EventModule, event, w.ctx.Keys[i].B)
 }

@@ -2,33 +2,35 @@ package jsondoc
 
 import "sigrun/internal/sys/offheap"
 
-// Doc is a document in a heap. Its first block is its root, as long as that has never held
-// a link. From then on it is a header, which edits do not move:
+// Doc is a document in a heap.
 //
-//	tagHeader:1 frozen:1 outside:8 tree
+// A document that has never held a link is packed: its only block is the root item. Otherwise the first block is a
+// header, which edits do not move:
 //
-// The tree has one item, the root. Outside is the number of bytes in all other blocks.
+//	tagHeader:1 frozen:1 linked:8 tree
+//
+// The tree has one item, the root. linked is the number of bytes in all other blocks. frozen is 1 while the document
+// has a [Snapshot].
 type Doc struct {
 	Heap *offheap.Heap
-	Ref  offheap.Ref
+	Ref  offheap.Ref // of the first block
 }
 
 // Offsets in a header.
 const (
 	atFrozen   = 1
-	atOutside  = 2
-	atTree     = 10
-	headerSize = atTree + linkSize
+	atLinked   = 2
+	atRootLink = 10
+	headerSize = atRootLink + linkSize
 )
 
-// MaxSize is the size in bytes above which callers must not let a document grow. It keeps
-// all counts within 32 bits.
+// MaxSize is the size in bytes above which callers must not let a document grow. It keeps all counts within 32 bits.
 const MaxSize = 1<<31 - 1
 
-// Packed reports whether the document is one block.
+// Packed reports whether the document is a single block.
 func (d Doc) Packed() bool { return d.header() == nil }
 
-// header is nil for a packed document.
+// header returns a view of the header, or nil for a packed document.
 func (d Doc) header() []byte {
 	if s := d.Heap.Space(); s.Bytes(d.Ref, 1)[0] == tagHeader {
 		return s.Bytes(d.Ref, headerSize)
@@ -36,50 +38,56 @@ func (d Doc) header() []byte {
 	return nil
 }
 
-// top is the run through which the first block links to all others.
-func (d Doc) top() link {
+// rootLink returns the link in the header, which leads to all other blocks. It is nil for a packed document.
+func (d Doc) rootLink() link {
 	if h := d.header(); h != nil {
-		return h[atTree:]
+		return h[atRootLink:]
 	}
 	return nil
 }
 
-// Root is the document's value.
+// Root returns a view of the document's value.
 func (d Doc) Root() Value {
 	s := d.Heap.Space()
-	if top := d.top(); top != nil {
-		return Value{top.run(s), s}
+	if l := d.rootLink(); l != nil {
+		return Value{l.run(s), s}
 	}
-	const smallestBlock = 8 // enough for sizeOf
-	return Value{s.Bytes(d.Ref, sizeOf(s.Bytes(d.Ref, smallestBlock))), s}
+
+	const smallestBlock = 8 // enough to hold the size of any item
+	size := itemSize(s.Bytes(d.Ref, smallestBlock))
+	return Value{s.Bytes(d.Ref, size), s}
 }
 
-// Size is the number of bytes in the document's blocks. It takes constant time.
-func (d Doc) Size() int { return d.Heap.Size(d.Ref) + d.outside() }
+// Size returns the number of bytes in the document's blocks. It takes constant time.
+func (d Doc) Size() int { return d.Heap.Size(d.Ref) + d.linkedBytes() }
 
-func (d Doc) outside() int {
+// linkedBytes is the size of all blocks but the first.
+func (d Doc) linkedBytes() int {
 	if h := d.header(); h != nil {
-		return int(le.Uint64(h[atOutside:]))
+		return int(le.Uint64(h[atLinked:]))
 	}
 	return 0
 }
 
-// nodeEffort is what the search for a node's links costs, in blocks freed or moved.
+// nodeEffort is the cost of freeing or moving a node, in plain blocks. It is higher because a node has to be searched
+// for links.
 const nodeEffort = 4
 
 // Effort estimates the work of freeing d, in the units of FreeSome.
-func (d Doc) Effort() int { return 1 + d.outside()/splitSize*nodeEffort }
+func (d Doc) Effort() int { return 1 + d.linkedBytes()/splitSize*nodeEffort }
 
-// FreeSome frees about n blocks and reports whether none is left. After the first call,
-// FreeSome is the only valid operation.
+// FreeSome frees about n blocks and reports whether none is left. After the first call, FreeSome is the only valid
+// operation.
 func (d Doc) FreeSome(n int) (done bool) {
-	done = freeLinks(d.Heap, d.top(), &n)
+	done = freeLinks(d.Heap, d.rootLink(), &n)
 	if done {
 		d.Heap.Free(d.Ref, offheap.Values)
 	}
 	return done
 }
 
+// freeLinks frees the blocks behind the links of a run, children first. It sets the references of freed blocks to 0,
+// so that the next call can skip them.
 func freeLinks(h *offheap.Heap, run []byte, budget *int) (done bool) {
 	for l := range linksIn(run) {
 		if l.ref() == 0 {
@@ -95,20 +103,24 @@ func freeLinks(h *offheap.Heap, run []byte, budget *int) (done bool) {
 	return true
 }
 
-// Copy returns a deep copy in h, a heap of the same space.
-func (d Doc) Copy(h *offheap.Heap) Doc {
+// Copy makes a deep copy in h, which must be a heap of the same space, and returns its first block. The copy is not
+// frozen.
+func (d Doc) Copy(h *offheap.Heap) offheap.Ref {
 	c := Doc{h, copyBlock(h, d.Ref)}
 	if header := c.header(); header != nil {
+		linked := copyLinks(h, c.rootLink())
+		le.PutUint64(header[atLinked:], uint64(linked))
 		header[atFrozen] = 0
-		le.PutUint64(header[atOutside:], uint64(copyLinks(h, c.top())))
 	}
-	return c
+	return c.Ref
 }
 
+// copyLinks points the links of a run to deep copies of their blocks, and returns the total size of the copies.
 func copyLinks(h *offheap.Heap, run []byte) (size int) {
 	for l := range linksIn(run) {
 		l.setRef(copyBlock(h, l.ref()))
-		size += h.Size(l.ref()) + copyLinks(h, l.run(h.Space()))
+		size += h.Size(l.ref())
+		size += copyLinks(h, l.run(h.Space()))
 	}
 	return size
 }
@@ -120,27 +132,35 @@ func copyBlock(h *offheap.Heap, from offheap.Ref) offheap.Ref {
 	return to
 }
 
-// DefragCursor says which link to follow in each block, the first block last.
+// DefragCursor says where Defrag resumes. It holds the number of the link to follow in each block, from the deepest
+// block up to the first.
 type DefragCursor []int
 
-// Defrag offers all blocks but the first to m, until m is spent. It starts at a cursor that
-// it returned earlier, or nil, and returns nil at the end. The document may change in
-// between, but must not be frozen.
-func (d Doc) Defrag(m *offheap.Mover, at DefragCursor) DefragCursor { return moveLinks(m, d.top(), at) }
+// Defrag offers all blocks but the first to m, until m is spent. It starts at a cursor that it returned earlier, or at
+// the beginning for nil. The document may change between calls, but must not be frozen.
+func (d Doc) Defrag(m *offheap.Mover, at DefragCursor) (next DefragCursor, done bool) {
+	next = moveLinks(m, d.rootLink(), at)
+	return next, next == nil
+}
 
+// moveLinks is Defrag for the blocks below a run. It returns nil when it has offered them all.
 func moveLinks(m *offheap.Mover, run []byte, at DefragCursor) DefragCursor {
-	first, i := 0, -1
-	if len(at) > 0 {
-		first, at = at[len(at)-1], at[:len(at)-1]
+	first := 0
+	if n := len(at); n > 0 {
+		first = at[n-1]
+		at = at[:n-1]
 	}
+
+	i := -1
 	for l := range linksIn(run) {
 		i++
 		if i < first {
 			continue
 		}
-		if i > first && m.Spent() {
+		if i > first && m.Spent() { // the first link is always taken, so every call makes progress
 			return DefragCursor{i}
 		}
+
 		l.setRef(m.Move(l.ref(), offheap.Values))
 		m.Budget -= nodeEffort
 		at = moveLinks(m, l.run(m.Heap.Space()), at)
@@ -149,38 +169,4 @@ func moveLinks(m *offheap.Mover, run []byte, at DefragCursor) DefragCursor {
 		}
 	}
 	return nil
-}
-
-// Snapshot is a document as it was when frozen.
-type Snapshot struct {
-	// Root stays as it is until Release. Reading it needs no lock.
-	Root Value
-
-	header  []byte
-	fresh   map[offheap.Ref]bool // the blocks of the document that Root does not share
-	retired []offheap.Ref        // the blocks of Root that the document has given up
-}
-
-// Freeze takes a snapshot in constant time; it returns nil for a document of one block.
-// Until Release, the heap's Saving must map the address of d.Ref to the snapshot, and the
-// document must not be freed or frozen again.
-func (d Doc) Freeze() *Snapshot {
-	header := d.header()
-	if header == nil {
-		return nil
-	}
-	header[atFrozen] = 1
-	return &Snapshot{Root: d.Root(), header: header, fresh: map[offheap.Ref]bool{}}
-}
-
-// Release ends the snapshot and frees up to n blocks that only it needed. Call it, with the
-// document's current heap, until it is done.
-func (s *Snapshot) Release(h *offheap.Heap, n int) (done bool) {
-	s.header[atFrozen] = 0
-	n = min(n, len(s.retired))
-	for _, r := range s.retired[:n] {
-		h.Free(r, offheap.Values)
-	}
-	s.retired = s.retired[n:]
-	return len(s.retired) == 0
 }

@@ -6,70 +6,95 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Editor makes and changes documents, one at a time. The zero value is ready for New or
-// Open. Each edit invalidates all views of the document, and may change Doc.Ref. Places must
-// exist, and values and names that are handed in must not be views of a Doc.
+// Editor creates and changes documents, one at a time. The zero value is ready for New or Open.
+//
+// Each edit invalidates all views of the document, and may change Doc.Ref. The places that are passed in must exist.
+// The values and names must not be views of a Doc.
 type Editor struct {
 	Doc Doc
 
 	space    *offheap.Space
 	snapshot *Snapshot // nil unless Doc is frozen
-	outside  int       // bytes, as in a header
-	scratch  []byte    // only grows during an edit, so views of it stay valid that long
+	linked   int       // bytes in all blocks but the first
+	// scratch holds the new items of an edit. It only grows until the edit ends, so views of it stay valid that long.
+	scratch []byte
 }
 
 // Open makes d the document to edit.
 func (e *Editor) Open(d Doc) {
-	e.Doc, e.space, e.snapshot, e.outside = d, d.Heap.Space(), nil, d.outside()
+	e.reset(d)
+	e.linked = d.linkedBytes()
 	if h := d.header(); h != nil && h[atFrozen] != 0 {
 		e.snapshot = d.Heap.Saving(d.Heap.Ptr(d.Ref)).(*Snapshot)
 	}
 }
 
-// New stores v as a document in h and opens that.
+// New stores v as a new document in h, and opens it.
 func (e *Editor) New(h *offheap.Heap, v Value) Doc {
-	e.Doc, e.space, e.snapshot, e.outside = Doc{Heap: h}, h.Space(), nil, 0
-	e.commit(e.adopt(v))
+	e.reset(Doc{Heap: h})
+	e.commit(e.spill(v))
 	return e.Doc
 }
 
-// edit replaces the value at a place by what f makes of it.
-func (e *Editor) edit(p Place, f func(Value) Value) { e.commit(e.rewrite(e.Doc.Root(), p, f)) }
+func (e *Editor) reset(d Doc) {
+	e.Doc = d
+	e.space = d.Heap.Space()
+	e.snapshot = nil
+	e.linked = 0
+}
 
+// edit replaces the value at p by what f returns for it.
+func (e *Editor) edit(p Place, f func(Value) Value) {
+	root := e.rewrite(e.Doc.Root(), p, f)
+	e.commit(root)
+}
+
+// rewrite returns v with f applied to the value at p. It descends to that value, and on the way back puts each changed
+// child into its parent.
 func (e *Editor) rewrite(v Value, p Place, f func(Value) Value) Value {
 	if len(p) == 0 {
 		return f(v)
 	}
-	old := v.Child(int(p[0]))
+	position := int(p[0])
+	old := v.Child(position)
 	child := e.rewrite(old, p[1:], f)
-	switch {
-	case e.snapshot == nil && len(child.item) == len(old.item):
+
+	if e.snapshot == nil && len(child.item) == len(old.item) {
 		copy(old.item, child.item)
-	case !bytes.Equal(child.item, old.item):
-		i := v.slot(int(p[0]))
-		return e.splice(v, change{i, i + 1, child.item, 1})
+		return v
 	}
-	return v
+	if bytes.Equal(child.item, old.item) {
+		return v
+	}
+	i := v.itemIndex(position)
+	return e.splice(v, change{from: i, to: i + 1, run: child.item, count: 1})
 }
 
-// commit ends an edit with its new root.
+// commit ends an edit by storing its new root.
 func (e *Editor) commit(root Value) {
-	switch d := &e.Doc; {
-	case e.outside == 0:
+	d := &e.Doc
+	switch {
+	case e.linked == 0:
 		e.setFirstBlock(root.item)
-	case d.Ref == 0 || d.Packed():
-		e.setFirstBlock(e.concat([]byte{0: tagHeader, atTree - 1: 0}, e.newTree(root.item, 1)))
+	case d.Ref == 0 || d.Packed(): // the document has got its first link, and needs a header
+		fields := [atRootLink]byte{tagHeader}
+		tree := e.newTree(root.item, 1)
+		e.setFirstBlock(e.concat(fields[:], tree))
 	case !bytes.Equal(root.item, d.Root().item):
-		copy(d.top(), e.spliceTree(d.top(), change{0, 1, root.item, 1}))
+		tree := e.spliceTree(d.rootLink(), change{from: 0, to: 1, run: root.item, count: 1})
+		copy(d.rootLink(), tree)
 	}
-	if e.outside > 0 {
-		le.PutUint64(e.Doc.header()[atOutside:], uint64(e.outside))
+
+	if e.linked > 0 {
+		le.PutUint64(d.header()[atLinked:], uint64(e.linked))
 	}
 	e.scratch = recycle(e.scratch)
 }
 
+// setFirstBlock stores content, which may be a view of the old first block.
 func (e *Editor) setFirstBlock(content []byte) {
-	d, old := &e.Doc, e.Doc.Ref
+	d := &e.Doc
+	old := d.Ref
 	if old == 0 || !e.reusable(old, len(content)) {
 		d.Ref = d.Heap.Alloc(len(content), offheap.Values)
 	}
@@ -79,89 +104,106 @@ func (e *Editor) setFirstBlock(content []byte) {
 	}
 }
 
-// splice changes the run of a container. A table's index is the caller's business.
+// splice applies c to the run of a container, and returns the new container. The caller has to update the index of a
+// table.
 func (e *Editor) splice(v Value, c change) Value {
-	switch {
-	case v.inline():
-		return e.container(v.Kind(), e.spliceRun(v.run(), v.items(), c), v.items()+c.growth())
-	case v.Kind() == Object:
-		return e.table(e.spliceTree(v.tree(), c), v.index())
+	if v.inline() {
+		run := e.spliceRun(v.run(), v.items(), c)
+		return e.container(v.Kind(), run, v.items()+c.growth())
 	}
-	return e.value(e.spliceTree(v.tree(), c))
+
+	tree := e.spliceTree(v.tree(), c)
+	if v.Kind() == Object {
+		return e.table(tree, v.index())
+	}
+	return e.view(tree)
 }
 
-// container makes an array or object of a run of count adopted items.
+// container makes an array or object from a run of count items, none of them larger than maxInline.
 func (e *Editor) container(kind Kind, run []byte, count int) Value {
-	switch {
-	case longHead+len(run) <= maxInline:
-		return e.value(append(appendHead(e.room(longHead+len(run)), kind, len(run), count), run...))
+	switch size := longHead + len(run); {
+	case size <= maxInline:
+		head := appendHead(e.reserve(size), kind, len(run), count)
+		return e.view(append(head, run...))
 	case kind == Object:
 		return e.newTable(run, count)
 	}
-	return e.value(e.newTree(run, count))
+	return e.view(e.newTree(run, count))
 }
 
-// adopt returns a parsed value as the document holds it, with its large parts linked.
-func (e *Editor) adopt(v Value) Value {
+// spill moves the large parts of a parsed value into blocks of their own. It returns the item that stands for the
+// value in the document.
+func (e *Editor) spill(v Value) Value {
 	switch {
 	case len(v.item) <= maxInline:
 		return v
 	case v.Kind() == String:
 		return e.newString(v.Bytes(), nil)
 	}
-	var adopted []byte
-	run, done := v.run(), 0
-	for at, size := 0, 0; at < len(run); at += size {
-		size = sizeOf(run[at:])
-		if size > maxInline {
-			adopted = append(append(adopted, run[done:at]...), e.adopt(v.first(run[at:])).item...)
-			done = at + size
+
+	// Most large containers have only small children. Their run is not copied.
+	run := v.run()
+	var rewritten []byte
+	copied := 0 // bytes of run that rewritten covers
+	for at := 0; at < len(run); {
+		child := v.firstOf(run[at:])
+		if len(child.item) > maxInline {
+			rewritten = append(rewritten, run[copied:at]...)
+			rewritten = append(rewritten, e.spill(child).item...)
+			copied = at + len(child.item)
 		}
+		at += len(child.item)
 	}
-	if done > 0 {
-		run = append(adopted, run[done:]...)
+	if copied > 0 {
+		run = append(rewritten, run[copied:]...)
 	}
 	return e.container(v.Kind(), run, v.items())
 }
 
-// newString makes a string of s and more. If there is more, a blob gets room to grow further.
-func (e *Editor) newString(s, more []byte) Value {
-	size := len(s) + len(more)
+// newString makes a string of s followed by suffix. A blob with a suffix gets spare room, because more appends are
+// likely to follow.
+func (e *Editor) newString(s, suffix []byte) Value {
+	size := len(s) + len(suffix)
 	if stringHead+size <= maxInline {
-		return e.value(appendString(e.room(stringHead+size), e.concat(s, more)))
+		text := e.concat(s, suffix)
+		return e.view(appendString(e.reserve(stringHead+size), text))
 	}
-	room := size
-	if len(more) > 0 {
-		room += size / 8
+
+	capacity := size
+	if len(suffix) > 0 {
+		capacity += size / 8
 	}
-	r := e.alloc(room)
+	r := e.alloc(capacity)
 	block := e.space.Bytes(r, size)
-	copy(block[copy(block, s):], more)
-	return e.value(appendLink(e.room(linkSize), tagBlob, r, size))
+	copy(block, s)
+	copy(block[len(s):], suffix)
+	return e.view(appendLink(e.reserve(linkSize), tagBlob, r, size))
 }
 
-// drop frees everything that a run links to.
-func (e *Editor) drop(run []byte) {
-	if e.outside == 0 {
+// freeLinked frees everything that a run links to.
+func (e *Editor) freeLinked(run []byte) {
+	if e.linked == 0 {
 		return
 	}
 	for l := range linksIn(run) {
-		e.drop(l.run(e.space))
+		e.freeLinked(l.run(e.space))
 		e.free(l.ref())
 	}
 }
 
+// alloc returns a new block for a blob or a node.
 func (e *Editor) alloc(size int) offheap.Ref {
 	r := e.Doc.Heap.Alloc(size, offheap.Values)
-	e.outside += e.Doc.Heap.Size(r)
+	e.linked += e.Doc.Heap.Size(r)
 	if e.snapshot != nil {
 		e.snapshot.fresh[r] = true
 	}
 	return r
 }
 
+// free takes a blob or a node out of the document. If a snapshot shares the block, the snapshot frees it later.
 func (e *Editor) free(r offheap.Ref) {
-	e.outside -= e.Doc.Heap.Size(r)
+	e.linked -= e.Doc.Heap.Size(r)
 	if s := e.snapshot; s != nil {
 		if !s.fresh[r] {
 			s.retired = append(s.retired, r)
@@ -172,16 +214,19 @@ func (e *Editor) free(r offheap.Ref) {
 	e.Doc.Heap.Free(r, offheap.Values)
 }
 
-// reusable reports whether block r may be overwritten with size bytes.
+// reusable reports whether block r may be overwritten with size bytes: it has the right size class, and no snapshot
+// shares it.
 func (e *Editor) reusable(r offheap.Ref, size int) bool {
 	return e.Doc.Heap.Size(r) == offheap.RoundUp(size) && (e.snapshot == nil || e.snapshot.fresh[r])
 }
 
-func (e *Editor) value(item []byte) Value { return Value{item, e.space} }
+// view wraps an item whose links lead into the document.
+func (e *Editor) view(item []byte) Value { return Value{item, e.space} }
 
-// room returns an empty part of scratch to which size bytes can be appended.
-func (e *Editor) room(size int) []byte {
+// reserve returns an empty part of scratch with a capacity of size bytes.
+func (e *Editor) reserve(size int) []byte {
 	if cap(e.scratch)-len(e.scratch) < size {
+		// The old buffer is not copied. Earlier views keep it alive.
 		e.scratch = make([]byte, 0, max(size, min(2*cap(e.scratch), maxKept)))
 	}
 	start := len(e.scratch)
@@ -189,12 +234,13 @@ func (e *Editor) room(size int) []byte {
 	return e.scratch[start : start : start+size]
 }
 
+// concat joins parts in scratch.
 func (e *Editor) concat(parts ...[]byte) []byte {
 	size := 0
 	for _, part := range parts {
 		size += len(part)
 	}
-	whole := e.room(size)
+	whole := e.reserve(size)
 	for _, part := range parts {
 		whole = append(whole, part...)
 	}
@@ -204,6 +250,7 @@ func (e *Editor) concat(parts ...[]byte) []byte {
 // maxKept is the capacity of the largest buffer that is kept for the next use.
 const maxKept = 256 << 10
 
+// recycle empties a buffer, or drops it if it is too large to keep.
 func recycle[T any](buf []T) []T {
 	if cap(buf) > maxKept {
 		return nil

@@ -1,18 +1,19 @@
 package jsondoc
 
-// Replace puts v in the place of another value.
+// Replace puts v in place of the value at p.
 func (e *Editor) Replace(p Place, v Value) {
 	e.edit(p, func(old Value) Value {
-		e.drop(old.item)
-		return e.adopt(v)
+		e.freeLinked(old.item)
+		return e.spill(v)
 	})
 }
 
 // Clear empties the array or object at p.
 func (e *Editor) Clear(p Place) { e.edit(p, e.emptied) }
 
+// emptied frees the content of a container, and returns an empty one of the same kind.
 func (e *Editor) emptied(v Value) Value {
-	e.drop(v.item)
+	e.freeLinked(v.item)
 	return e.container(v.Kind(), nil, 0)
 }
 
@@ -23,11 +24,11 @@ func (e *Editor) Insert(p Place, i int, values []Value) {
 		for _, v := range values {
 			size += min(len(v.item), maxInline)
 		}
-		run := e.room(size)
+		run := e.reserve(size)
 		for _, v := range values {
-			run = append(run, e.adopt(v).item...)
+			run = append(run, e.spill(v).item...)
 		}
-		return e.splice(array, change{i, i, run, len(values)})
+		return e.splice(array, change{from: i, to: i, run: run, count: len(values)})
 	})
 }
 
@@ -40,65 +41,83 @@ func (e *Editor) Delete(p Place, from, to int) {
 		if to-from == array.Len() {
 			return e.emptied(array)
 		}
-		for c := array.Cursor(from); c.next < to; {
-			e.drop(c.Next().item)
+		c := array.Cursor(from)
+		for range to - from {
+			e.freeLinked(c.Next().item)
 		}
 		return e.splice(array, change{from: from, to: to})
 	})
 }
 
-// AddMember appends a member to the object at p, which must have none of that name.
+// AddMember appends a member to the object at p, which must have no member of that name.
 func (e *Editor) AddMember(p Place, name []byte, v Value) {
 	e.edit(p, func(object Value) Value {
+		storedName := e.newString(name, nil)
+		storedValue := e.spill(v)
+		member := e.concat(storedName.item, storedValue.item)
+
 		n := object.Len()
-		member := e.concat(e.newString(name, nil).item, e.adopt(v).item)
-		return e.splice(e.addKey(object, name, n), change{2 * n, 2 * n, member, 2})
+		object = e.addKey(object, name, n)
+		return e.splice(object, change{from: 2 * n, to: 2 * n, run: member, count: 2})
 	})
 }
 
-// RemoveMember removes member i of the object at p. As in RedisJSON, the last member takes
-// its position.
+// RemoveMember removes member i of the object at p. As in RedisJSON, the last member takes its position.
 func (e *Editor) RemoveMember(p Place, i int) {
 	e.edit(p, func(object Value) Value {
 		last := object.Len() - 1
 		if last == 0 {
 			return e.emptied(object)
 		}
-		gone, moved := e.copyMember(object, i), e.copyMember(object, last)
-		object = e.removeKey(object, object.first(gone).Bytes(), i)
+		// The splices below overwrite both members.
+		removed := e.copyMember(object, i)
+		moved := e.copyMember(object, last)
+
+		object = e.removeKey(object, object.firstOf(removed).Bytes(), i)
 		object = e.splice(object, change{from: 2 * last, to: 2*last + 2})
 		if i < last {
-			name := object.first(moved).Bytes()
-			object = e.removeKey(e.addKey(object, name, i), name, last)
-			object = e.splice(object, change{2 * i, 2*i + 2, moved, 2})
+			name := object.firstOf(moved).Bytes()
+			object = e.addKey(object, name, i)
+			object = e.removeKey(object, name, last)
+			object = e.splice(object, change{from: 2 * i, to: 2*i + 2, run: moved, count: 2})
 		}
-		e.drop(gone)
+		e.freeLinked(removed)
 		return object
 	})
 }
 
+// copyMember returns the two items of member i in scratch.
 func (e *Editor) copyMember(object Value, i int) []byte {
 	c := object.Cursor(2 * i)
-	return e.concat(c.Next().item, c.Next().item)
+	name := c.Next()
+	value := c.Next()
+	return e.concat(name.item, value.item)
 }
 
 // AppendString appends UTF-8 text to the string at p.
-func (e *Editor) AppendString(p Place, more []byte) {
+func (e *Editor) AppendString(p Place, suffix []byte) {
 	e.edit(p, func(old Value) Value {
 		s := old.Bytes()
-		if l, size := link(old.item), len(s)+len(more); l[0] == tagBlob && size <= e.Doc.Heap.Size(l.ref()) {
-			copy(e.space.Bytes(l.ref(), size)[len(s):], more) // no snapshot reads that far
-			return e.value(appendLink(e.room(linkSize), tagBlob, l.ref(), size))
+		size := len(s) + len(suffix)
+
+		if l := link(old.item); l[0] == tagBlob && size <= e.Doc.Heap.Size(l.ref()) {
+			// The blob grows in place even under a snapshot, which reads only up to the old size.
+			copy(e.space.Bytes(l.ref(), size)[len(s):], suffix)
+			return e.view(appendLink(e.reserve(linkSize), tagBlob, l.ref(), size))
 		}
-		grown := e.newString(s, more)
-		e.drop(old.item)
+
+		grown := e.newString(s, suffix)
+		e.freeLinked(old.item)
 		return grown
 	})
 }
 
 var emptyObject = Value{item: []byte{tagObject8, 0, 0}}
 
-// Merge applies a merge patch (RFC 7396) to the value at p. It may append to p.
+// Merge applies a JSON Merge Patch (RFC 7396) to the value at p. It may append to p.
+//
+// A patch that is not an object replaces the value. An object is applied member by member: null removes the member of
+// that name, and anything else is merged into it. So arrays are always replaced whole.
 func (e *Editor) Merge(p Place, patch Value) {
 	if patch.Kind() != Object {
 		e.Replace(p, patch)
@@ -107,16 +126,19 @@ func (e *Editor) Merge(p Place, patch Value) {
 	if e.Doc.Root().At(p).Kind() != Object {
 		e.Replace(p, emptyObject)
 	}
+
 	for name, v := range patch.Members() {
-		object := e.Doc.Root().At(p)
-		switch _, i := object.Find(name); {
+		object := e.Doc.Root().At(p) // each edit invalidates the previous view
+		_, i := object.Find(name)
+		exists := i >= 0
+		switch {
 		case v.Kind() == Null:
-			if i >= 0 {
+			if exists {
 				e.RemoveMember(p, i)
 			}
-		case i >= 0:
+		case exists:
 			e.Merge(append(p, int32(i)), v)
-		case v.Kind() == Object: // its nulls must go
+		case v.Kind() == Object: // adding it as it is would keep its nulls
 			i = object.Len()
 			e.AddMember(p, name, emptyObject)
 			e.Merge(append(p, int32(i)), v)

@@ -1,21 +1,3 @@
-// Package jsondoc stores JSON documents off the heap in a packed form that is read in place.
-//
-// A value is an item: a tag and its payload. Numbers are little endian.
-//
-//	0..127             a string of that many bytes
-//	null, false, true  nothing
-//	integers, floats   1, 2, 4 or 8 bytes, the fewest that are exact
-//	string32           size:4 bytes
-//	array8, object8    size:1 items:1 run       a run is items in a row;
-//	array32, object32  size:4 items:4 run       in an object, names and values alternate
-//	blob               ref:5 size:4             a string in a block of its own
-//	tree               ref:5 items:4            an array as a counted B+ tree (tree.go)
-//	table              tree tree                an object: its run, and an index (table.go)
-//
-// Blobs and trees are links. A Parser writes none. In a Doc, every value that would take
-// more than maxInline bytes is linked. So a small document is one item in one block, and
-// an edit of a large one rewrites only the few small blocks on the way to its place. That
-// also makes a Snapshot cheap: while there is one, edits copy these blocks.
 package jsondoc
 
 import (
@@ -26,7 +8,11 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
+// The tags of items. A smaller tag is the length of a short string.
+//
+// The order matters: itemSize and Value.inline compare tags, and an object's tag follows that of an array.
 const (
+	// The tag alone determines the size of these.
 	tagNull = 128 + iota
 	tagFalse
 	tagTrue
@@ -34,46 +20,64 @@ const (
 	tagInt16
 	tagInt32
 	tagInt64
-	tagUint64 // above the range of int64, or a key of an index
+	tagUint64 // an integer above the range of int64, or a key in the index of a table
 	tagFloat32
 	tagFloat64
 	tagBlob
 	tagTree
 	tagTable
+
+	// These have a size of 1 byte.
 	tagArray8
 	tagObject8
+
+	// These have a size of 4 bytes.
 	tagString32
 	tagArray32
 	tagObject32
-	tagHeader // no item: the start of a large Doc
+
+	tagHeader // starts the header of a large Doc, which is not an item
 )
 
 // Sizes in bytes.
 const (
-	maxInline  = 1024
-	shortHead  = 3
-	longHead   = 9
-	stringHead = 5
+	maxInline = 1024 // the largest item in a Doc
+
+	shortHead  = 3 // tag, size and count of array8 and object8
+	longHead   = 9 // tag, size and count of array32 and object32
+	stringHead = 5 // tag and size of string32
 	linkSize   = 10
 )
 
-// tags describes the items: the bytes before any run or text, and the kind.
+// tags describes the item that each tag starts. Short strings have the zero entry, whose kind is String.
 var tags = [256]struct {
-	head uint8
+	head uint8 // bytes before the run or the text; the whole item if it has neither
 	kind Kind
 }{
-	tagNull: {1, Null}, tagFalse: {1, Bool}, tagTrue: {1, Bool},
-	tagInt8: {2, Int}, tagInt16: {3, Int}, tagInt32: {5, Int}, tagInt64: {9, Int},
-	tagUint64: {9, Float}, tagFloat32: {5, Float}, tagFloat64: {9, Float},
-	tagBlob: {linkSize, String}, tagTree: {linkSize, Array}, tagTable: {1 + 2*linkSize, Object},
-	tagArray8: {shortHead, Array}, tagObject8: {shortHead, Object},
-	tagString32: {stringHead, String}, tagArray32: {longHead, Array}, tagObject32: {longHead, Object},
+	tagNull:     {1, Null},
+	tagFalse:    {1, Bool},
+	tagTrue:     {1, Bool},
+	tagInt8:     {2, Int},
+	tagInt16:    {3, Int},
+	tagInt32:    {5, Int},
+	tagInt64:    {9, Int},
+	tagUint64:   {9, Float},
+	tagFloat32:  {5, Float},
+	tagFloat64:  {9, Float},
+	tagBlob:     {linkSize, String},
+	tagTree:     {linkSize, Array},
+	tagTable:    {1 + 2*linkSize, Object},
+	tagArray8:   {shortHead, Array},
+	tagObject8:  {shortHead, Object},
+	tagString32: {stringHead, String},
+	tagArray32:  {longHead, Array},
+	tagObject32: {longHead, Object},
 }
 
 var le = binary.LittleEndian
 
-// sizeOf is the size of the first item of a run.
-func sizeOf(run []byte) int {
+// itemSize returns the size of the first item of a run.
+func itemSize(run []byte) int {
 	tag := run[0]
 	if tag < tagNull {
 		return 1 + int(tag)
@@ -88,10 +92,10 @@ func sizeOf(run []byte) int {
 	return head + int(le.Uint32(run[1:]))
 }
 
-// offsetOf is the size of the first n items of a run.
+// offsetOf returns where item number n starts in a run.
 func offsetOf(run []byte, n int) (offset int) {
 	for range n {
-		offset += sizeOf(run[offset:])
+		offset += itemSize(run[offset:])
 	}
 	return offset
 }
@@ -110,8 +114,9 @@ func appendInt(dst []byte, n int64) []byte {
 
 func appendUint(dst []byte, n uint64) []byte { return le.AppendUint64(append(dst, tagUint64), n) }
 
+// appendFloat uses 4 bytes if they hold f exactly, as they do for the components of most embeddings.
 func appendFloat(dst []byte, f float64) []byte {
-	if float64(float32(f)) == f { // as are the components of most embeddings
+	if float64(float32(f)) == f {
 		return le.AppendUint32(append(dst, tagFloat32), math.Float32bits(float32(f)))
 	}
 	return le.AppendUint64(append(dst, tagFloat64), math.Float64bits(f))
@@ -119,42 +124,60 @@ func appendFloat(dst []byte, f float64) []byte {
 
 func appendString(dst, s []byte) []byte {
 	if len(s) < tagNull {
-		return append(append(dst, byte(len(s))), s...)
+		dst = append(dst, byte(len(s)))
+	} else {
+		dst = le.AppendUint32(append(dst, tagString32), uint32(len(s)))
 	}
-	return append(le.AppendUint32(append(dst, tagString32), uint32(len(s))), s...)
+	return append(dst, s...)
 }
 
-// appendHead appends what precedes the run of an array or object.
+// appendHead appends what precedes the run of an array or object. size is the length of the run in bytes.
 func appendHead(dst []byte, kind Kind, size, items int) []byte {
 	if size <= math.MaxUint8 {
 		return append(dst, tagArray8+byte(kind-Array), byte(size), byte(items))
 	}
 	dst = append(dst, tagArray32+byte(kind-Array))
-	return le.AppendUint32(le.AppendUint32(dst, uint32(size)), uint32(items))
+	dst = le.AppendUint32(dst, uint32(size))
+	return le.AppendUint32(dst, uint32(items))
 }
 
-// link is a run whose first item is a blob or a tree.
+// link is a run whose first item is a blob or a tree:
+//
+//	tag:1 ref:5 count:4
+//
+// Its methods look at that first item. The children of an inner node of a tree are a longer run of links.
 type link []byte
 
+const (
+	atLinkRef   = 1
+	atLinkCount = 6
+	refMask     = 1<<offheap.RefBits - 1
+)
+
 func appendLink(dst []byte, tag byte, r offheap.Ref, count int) link {
-	dst = append(le.AppendUint32(append(dst, tag), uint32(r)), byte(r>>32))
+	dst = le.AppendUint32(append(dst, tag), uint32(r))
+	dst = append(dst, byte(r>>32))
 	return le.AppendUint32(dst, uint32(count))
 }
 
-func (l link) ref() offheap.Ref { return offheap.Ref(le.Uint64(l[1:]) & (1<<offheap.RefBits - 1)) }
+// ref is the block that l refers to.
+func (l link) ref() offheap.Ref { return offheap.Ref(le.Uint64(l[atLinkRef:]) & refMask) }
 
-func (l link) count() int { return int(le.Uint32(l[6:])) }
+// count is the number of bytes in a blob, or of items in the leaves of a tree.
+func (l link) count() int { return int(le.Uint32(l[atLinkCount:])) }
 
+// setRef overwrites the reference in place.
 func (l link) setRef(r offheap.Ref) { appendLink(l[:0], l[0], r, l.count()) }
 
-// linksIn yields the links of a run, also those inside its arrays and objects.
+// linksIn yields views of the links in a run, including those in its inline arrays and objects. It does not follow
+// them.
 func linksIn(run []byte) iter.Seq[link] {
 	return func(yield func(link) bool) {
 		for i := 0; i < len(run); {
 			switch tag := run[i]; tag {
-			case tagTable:
+			case tagTable: // two trees follow the tag
 				i++
-			case tagArray8, tagObject8, tagArray32, tagObject32:
+			case tagArray8, tagObject8, tagArray32, tagObject32: // step into the run
 				i += int(tags[tag].head)
 			case tagBlob, tagTree:
 				if !yield(run[i : i+linkSize]) {
@@ -162,7 +185,7 @@ func linksIn(run []byte) iter.Seq[link] {
 				}
 				i += linkSize
 			default:
-				i += sizeOf(run[i:])
+				i += itemSize(run[i:])
 			}
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"sigrun/internal/base/rng"
 	"sigrun/internal/sys/offheap"
+	"sigrun/internal/testkit"
 	"sigrun/internal/testkit/heaptest"
 )
 
@@ -74,7 +75,8 @@ func (r *trial) make(size int) *model {
 		if r.below(4) == 0 {
 			return &model{kind: String, scalar: strings.Repeat("s", r.length())}
 		}
-		scalars := []string{"null", "true", "false", "0.1", "1.5", strconv.Itoa(r.below(100) << r.below(24)), "-5000000000"}
+		integer := strconv.Itoa(r.below(100) << r.below(24))
+		scalars := []string{"null", "true", "false", "0.1", "1.5", integer, "-5000000000"}
 		return &model{kind: Null, scalar: scalars[r.below(len(scalars))]}
 	}
 	m := &model{kind: Array + Kind(r.below(2))}
@@ -171,14 +173,14 @@ func free(d Doc) {
 // check compares everything, and then starts or ends a snapshot.
 func (r *trial) check() {
 	d, want := r.editor.Doc, string(r.root.appendText(nil))
-	copied := d.Copy(r.heap)
+	copied := Doc{Heap: r.heap, Ref: d.Copy(r.heap)}
 	if string(d.Root().AppendText(nil)) != want || !copied.Root().Equal(mustParse(r.t, want)) {
 		r.t.Fatal("the document or its copy differs from the model")
 	}
 	free(copied)
 	r.checkLookups(d.Root(), r.root)
 	if r.snapshot == nil {
-		r.cursor = d.Defrag(&offheap.Mover{Heap: r.heap, Budget: 200}, r.cursor)
+		r.cursor, _ = d.Defrag(&offheap.Mover{Heap: r.heap, Budget: 200}, r.cursor)
 		r.snapshot, r.frozen = d.Freeze(), want
 	} else {
 		r.thaw()
@@ -200,7 +202,9 @@ func (r *trial) thaw() {
 
 func FuzzEdits(f *testing.F) {
 	for seed := range uint64(12) {
-		f.Add(seed, uint8(seed*seed*2))
+		if testkit.All() || seed%3 == 2 || seed == 0 {
+			f.Add(seed, uint8(seed*seed*2))
+		}
 	}
 	f.Fuzz(func(t *testing.T, seed uint64, size uint8) {
 		r := &trial{t: t, chance: rng.New(seed), heap: heaptest.New(t)}
@@ -218,11 +222,11 @@ func FuzzEdits(f *testing.F) {
 	})
 }
 
-const manyMembers = 100_000 // enough for three levels of nodes, and for names with the same hash
+const manyMembers = 20_000 // enough for three levels of nodes
 
-func largeObject(t *testing.T) *Editor {
+func largeObject(t *testing.T, members int) *Editor {
 	var text []byte
-	for i := range manyMembers {
+	for i := range members {
 		text = fmt.Appendf(text, `,"member%d":[%d,"some text"]`, i, i)
 	}
 	e := &Editor{}
@@ -233,10 +237,10 @@ func largeObject(t *testing.T) *Editor {
 
 // Under a snapshot, every block that an edit writes is a new one, so they can be counted.
 func TestEditsTouchFewBlocks(t *testing.T) {
-	e, one := largeObject(t), mustParse(t, "1")
+	e, one := largeObject(t, manyMembers), mustParse(t, "1")
 	for name, edit := range map[string]func(){
 		"Replace":      func() { e.Replace(Place{500, 0}, one) },
-		"Insert":       func() { e.Insert(Place{60_000}, 1, []Value{one}) },
+		"Insert":       func() { e.Insert(Place{12_000}, 1, []Value{one}) },
 		"AddMember":    func() { e.AddMember(nil, []byte("new"), one) },
 		"RemoveMember": func() { e.RemoveMember(nil, 7) },
 	} {
@@ -251,9 +255,13 @@ func TestEditsTouchFewBlocks(t *testing.T) {
 }
 
 func TestLargeObjectShrinks(t *testing.T) {
-	e := largeObject(t)
-	for i := range manyMembers - 10 {
-		n := i * 7919 % manyMembers
+	members := manyMembers
+	if testkit.All() {
+		members = 100_000
+	}
+	e := largeObject(t, members)
+	for i := range members - 10 {
+		n := i * 7919 % members
 		v, at := e.Doc.Root().Find(fmt.Append(nil, "member", n))
 		if at < 0 || v.Child(0).Int() != int64(n) {
 			t.Fatalf("member %d is lost", n)
@@ -265,13 +273,70 @@ func TestLargeObjectShrinks(t *testing.T) {
 	}
 }
 
+func TestNamesWithTheSameHash(t *testing.T) {
+	var first, second []byte
+	seen := map[uint64]int{}
+	for i := 0; first == nil; i++ {
+		name := strconv.AppendInt(nil, int64(i), 10)
+		if earlier, ok := seen[keyOf(name, 0)]; ok {
+			first, second = []byte(strconv.Itoa(earlier)), name
+		}
+		seen[keyOf(name, 0)] = i
+	}
+	e := largeObject(t, 100)
+	wantAt := func(name []byte, want int) {
+		t.Helper()
+		if _, at := e.Doc.Root().Find(name); at != want {
+			t.Errorf("%s is at %d, want %d", name, at, want)
+		}
+	}
+
+	e.AddMember(nil, first, mustParse(t, "1"))
+	wantAt(second, -1)
+	e.AddMember(nil, second, mustParse(t, "2"))
+	wantAt(first, 100)
+	wantAt(second, 101)
+	e.RemoveMember(nil, 100)
+	wantAt(first, -1)
+	wantAt(second, 100)
+}
+
+// The cases follow the rules of RFC 7396.
+func TestMerge(t *testing.T) {
+	h := heaptest.New(t)
+	for _, c := range []struct{ target, patch, want string }{
+		{`{"x":1,"y":2}`, `{"x":null,"z":null,"y":3}`, `{"y":3}`},
+		{`{"x":[1,2]}`, `{"x":[null]}`, `{"x":[null]}`},
+		{`{"x":{"y":1}}`, `{"x":{"z":2},"w":4}`, `{"x":{"y":1,"z":2},"w":4}`},
+		{`[1]`, `{"x":{"y":null,"z":{"w":null}}}`, `{"x":{"z":{}}}`},
+		{`{"x":1}`, `null`, `null`},
+	} {
+		var e Editor
+		e.New(h, mustParse(t, c.target))
+		e.Merge(nil, mustParse(t, c.patch))
+		if got := string(e.Doc.Root().AppendText(nil)); got != c.want {
+			t.Errorf("%s with %s: got %s, want %s", c.target, c.patch, got, c.want)
+		}
+		free(e.Doc)
+	}
+}
+
+// This is the example in the package comment.
+func TestLayout(t *testing.T) {
+	want := []byte{tagObject8, 8, 2, 1, 'a', tagArray8, 3, 2, tagInt8, 1, tagTrue}
+	if got := mustParse(t, `{"a":[1,true]}`).item; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
 func TestDefragVisitsEveryBlock(t *testing.T) {
-	e := largeObject(t)
+	e := largeObject(t, manyMembers)
 	whole := offheap.Mover{Heap: e.Doc.Heap, Budget: 1 << 30}
 	e.Doc.Defrag(&whole, nil)
 	m, calls := offheap.Mover{Heap: e.Doc.Heap}, int64(1)
-	for at := e.Doc.Defrag(&m, nil); at != nil; at = e.Doc.Defrag(&m, at) {
-		m.Budget, calls = 500, calls+1
+	for at, done := e.Doc.Defrag(&m, nil); !done; at, done = e.Doc.Defrag(&m, at) {
+		m.Budget = 100
+		calls++
 	}
 	// Each call offers the blocks on the way to its cursor again.
 	if extra := m.Moved + m.Stayed - whole.Moved - whole.Stayed; calls < 10 || extra < 0 || extra > 4*calls {

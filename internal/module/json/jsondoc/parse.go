@@ -14,15 +14,15 @@ import (
 const (
 	// MaxDepth is how many containers may be nested in a value.
 	MaxDepth = 127
-	// MaxLenientDepth replaces it for what another server has accepted. Older ones limit
-	// each value that is added, but not the document.
+	// MaxLenientDepth is the limit for what another server has accepted. Older servers limit the depth of each value
+	// that is added, but not that of the document.
 	MaxLenientDepth = 4096
 )
 
 // ErrEncoding is the error for text that is not UTF-8.
 var ErrEncoding = errors.New("invalid UTF-8")
 
-// SyntaxError describes malformed text in the words of RedisJSON.
+// SyntaxError describes malformed text in the words of RedisJSON, which clients may depend on.
 type SyntaxError struct {
 	What         string
 	Line, Column int // from 1; the column counts bytes
@@ -33,26 +33,32 @@ func (e *SyntaxError) Error() string {
 	return fmt.Sprintf("%s at line %d column %d", e.What, e.Line, e.Column)
 }
 
-// Parser makes values on the Go heap, from text (RFC 8259) or from scalars. They are valid
-// until Reset or Parse. The zero value is ready for use.
+// Parser makes values on the Go heap, from JSON text (RFC 8259) or from scalars. They are valid until Reset or Parse.
+// The zero value is ready for use.
+//
+// It parses by recursive descent, and writes the packed items as it goes.
 type Parser struct {
 	// Lenient accepts MaxLenientDepth, and ignores text after the value.
 	Lenient bool
 
-	out       []byte
-	text      []byte
-	pos       int
-	err       error
-	hashes    []uint64 // of the names in the objects that are open
-	unescaped []byte
+	out []byte // the items of all values since the last Reset
+
+	text []byte
+	pos  int // in text
+	err  error
+
+	hashes    []uint64 // of the names in the objects that are open, to detect duplicates
+	unescaped []byte   // the content of the current string, if it has escapes
 }
 
 // Reset invalidates all values and reuses their memory.
 func (p *Parser) Reset() {
-	p.out, p.hashes, p.unescaped = recycle(p.out), recycle(p.hashes), recycle(p.unescaped)
+	p.out = recycle(p.out)
+	p.hashes = recycle(p.hashes)
+	p.unescaped = recycle(p.unescaped)
 }
 
-// Parse is Reset and Add.
+// Parse is Reset followed by Add.
 func (p *Parser) Parse(text []byte) (Value, error) {
 	p.Reset()
 	return p.Add(text)
@@ -66,16 +72,20 @@ func (p *Parser) DepthLimit() int {
 	return MaxDepth
 }
 
-// Add parses text, which it does not keep. Of members with the same name, the first gives
-// the position and the last the value. The error is ErrEncoding or a *SyntaxError.
+// Add parses text, and leaves the earlier values valid. It keeps no view of text. If an object has a name twice, the
+// first member gives the position and the last one the value. The error is ErrEncoding or a *SyntaxError.
 func (p *Parser) Add(text []byte) (Value, error) {
 	if !utf8.Valid(text) {
 		return Value{}, ErrEncoding
 	}
 	start := len(p.out)
-	p.out, p.text, p.pos, p.err = slices.Grow(p.out, len(text)), text, 0, nil
+	p.out = slices.Grow(p.out, len(text))
+	p.text = text
+	p.pos = 0
+	p.err = nil
+
 	if p.value(p.DepthLimit()) {
-		p.peek()
+		p.peek() // skips white space
 		switch {
 		case p.pos < len(text) && !p.Lenient:
 			p.fail("trailing characters")
@@ -83,6 +93,7 @@ func (p *Parser) Add(text []byte) (Value, error) {
 			p.fail("value too large")
 		}
 	}
+
 	p.text = nil
 	if p.err != nil {
 		return Value{}, p.err
@@ -107,22 +118,29 @@ func (p *Parser) Bool(b bool) Value {
 	return p.added(append(p.out, tagFalse))
 }
 
-func (p *Parser) added(out []byte) (v Value) {
-	v.item, p.out = out[len(p.out):], out
+// added takes p.out with one more item, and returns that item.
+func (p *Parser) added(out []byte) Value {
+	v := Value{item: out[len(p.out):]}
+	p.out = out
 	return v
 }
 
-// fail blames the byte at pos. It returns false, as all parsing methods do after an error.
+// fail records an error at the current byte. It returns false, as all parsing methods do after an error.
 func (p *Parser) fail(what string) bool {
 	read := p.text[:min(p.pos+1, len(p.text))]
-	p.err = &SyntaxError{what, 1 + bytes.Count(read, []byte{'\n'}), len(read) - 1 - bytes.LastIndexByte(read, '\n')}
+	lineStart := bytes.LastIndexByte(read, '\n') + 1
+	p.err = &SyntaxError{
+		What:   what,
+		Line:   1 + bytes.Count(read, []byte{'\n'}),
+		Column: len(read) - lineStart,
+	}
 	return false
 }
 
-// failIn is fail, unless the text has ended inside a part.
-func (p *Parser) failIn(part, what string) bool {
+// failIn is like fail. But at the end of the text, it reports instead which construct is unfinished.
+func (p *Parser) failIn(construct, what string) bool {
 	if p.pos >= len(p.text) {
-		what = "EOF while parsing " + part
+		what = "EOF while parsing " + construct
 	}
 	return p.fail(what)
 }
@@ -130,12 +148,15 @@ func (p *Parser) failIn(part, what string) bool {
 // peek skips white space and returns the next byte, or 0 at the end.
 func (p *Parser) peek() byte {
 	for ; p.pos < len(p.text); p.pos++ {
-		if c := p.text[p.pos]; c > ' ' || c != ' ' && c != '\n' && c != '\t' && c != '\r' {
+		if c := p.text[p.pos]; !isSpace(c) {
 			return c
 		}
 	}
 	return 0
 }
+
+// isSpace decides most bytes with its first comparison.
+func isSpace(c byte) bool { return c <= ' ' && (c == ' ' || c == '\n' || c == '\t' || c == '\r') }
 
 // take consumes the next byte if it is c.
 func (p *Parser) take(c byte) bool {
@@ -146,6 +167,7 @@ func (p *Parser) take(c byte) bool {
 	return false
 }
 
+// value parses a value in which depth containers may be nested.
 func (p *Parser) value(depth int) bool {
 	switch c := p.peek(); {
 	case c == '"':
@@ -177,10 +199,14 @@ func (p *Parser) word(word string, tag byte) bool {
 	return true
 }
 
+// containerSyntax is what distinguishes arrays from objects for the parser.
 type containerSyntax struct {
-	kind           Kind
-	end            byte
-	part, expected string
+	kind Kind
+	end  byte
+
+	// These are for errors.
+	construct string
+	expected  string
 }
 
 var (
@@ -188,41 +214,57 @@ var (
 	objectSyntax = containerSyntax{Object, '}', "an object", "expected `,` or `}`"}
 )
 
+const tooDeep = "recursion limit exceeded"
+
+// container parses the array or object that starts at pos.
 func (p *Parser) container(s *containerSyntax, depth int) bool {
 	if depth == 0 {
-		return p.fail("recursion limit exceeded")
+		return p.fail(tooDeep)
 	}
-	start, names, items := len(p.out), len(p.hashes), 0
-	p.out = append(p.out, make([]byte, longHead)...)
-	for p.pos++; p.peek() != s.end; items++ {
+	start := len(p.out)
+	firstHash := len(p.hashes)
+	p.out = append(p.out, make([]byte, longHead)...) // the head is not known yet
+	p.pos++
+
+	items := 0
+	for ; p.peek() != s.end; items++ {
 		if p.pos == len(p.text) || items > 0 && !p.take(',') {
-			return p.failIn(s.part, s.expected)
+			return p.failIn(s.construct, s.expected)
 		}
 		if p.peek() == s.end {
 			return p.fail("trailing comma")
 		}
-		if s.kind == Object && !p.name() || !p.value(depth-1) {
+		if s.kind == Object && !p.name() {
+			return false
+		}
+		if !p.value(depth - 1) {
 			return false
 		}
 	}
 	p.pos++
+
 	run := p.out[start+longHead:]
 	if s.kind == Object {
 		items *= 2
-		if repeats(p.hashes[names:]) {
-			// Each level copies all below it. No dump has repeats, and no command is this deep.
-			all := items
-			run, items = withoutRepeats(run)
-			if items < all && p.DepthLimit()-depth > MaxDepth {
-				return p.fail("recursion limit exceeded")
+		if hasDuplicate(p.hashes[firstHash:]) {
+			// Removing duplicates copies the whole object, so doing it on thousands of levels would take quadratic
+			// time. No dump has duplicates, and no command is nested that deeply.
+			parsed := items
+			run, items = withoutDuplicates(run)
+			if items < parsed && p.DepthLimit()-depth > MaxDepth {
+				return p.fail(tooDeep)
 			}
 		}
-		p.hashes = p.hashes[:names]
+		p.hashes = p.hashes[:firstHash]
 	}
-	p.out = append(appendHead(p.out[:start], s.kind, len(run), items), run...) // moves no long run
+
+	// A long run is in its place already. A short one moves up to its shorter head.
+	p.out = appendHead(p.out[:start], s.kind, len(run), items)
+	p.out = append(p.out, run...)
 	return true
 }
 
+// name parses the name of a member and the colon after it.
 func (p *Parser) name() bool {
 	if p.peek() != '"' {
 		return p.failIn("a value", "key must be a string")
@@ -232,32 +274,41 @@ func (p *Parser) name() bool {
 		return false
 	}
 	p.hashes = append(p.hashes, dict.Hash(name))
-	p.peek()
-	return p.take(':') || p.failIn("an object", "expected `:`")
+
+	if p.peek() != ':' {
+		return p.failIn("an object", "expected `:`")
+	}
+	p.pos++
+	return true
 }
 
-// repeats reports whether a hash occurs twice. It may overwrite them.
-func repeats(hashes []uint64) bool {
-	if len(hashes) > 64 {
+// hasDuplicate reports whether a hash occurs twice. It may overwrite the hashes.
+func hasDuplicate(hashes []uint64) bool {
+	const filterBits = 64
+	if len(hashes) > filterBits {
 		slices.Sort(hashes)
 		return len(slices.Compact(hashes)) < len(hashes)
 	}
-	var seen uint64
+
+	// A Bloom filter of one word spares most of the searches.
+	var filter uint64
 	for i, h := range hashes {
-		if seen>>(h%64)&1 != 0 && slices.Contains(hashes[:i], h) {
+		bit := uint64(1) << (h % filterBits)
+		if filter&bit != 0 && slices.Contains(hashes[:i], h) {
 			return true
 		}
-		seen |= 1 << (h % 64)
+		filter |= bit
 	}
 	return false
 }
 
-// withoutRepeats returns a copy of an object's run in which each name occurs once.
-func withoutRepeats(run []byte) (_ []byte, items int) {
+// withoutDuplicates returns a copy of an object's run in which each name occurs once.
+func withoutDuplicates(run []byte) (_ []byte, items int) {
 	var members [][]byte
 	positions := map[string]int{}
 	for len(run) > 0 {
-		name, member := run[:sizeOf(run)], run[:offsetOf(run, 2)]
+		name := run[:itemSize(run)]
+		member := run[:offsetOf(run, 2)]
 		if i, ok := positions[string(name)]; ok {
 			members[i] = member
 		} else {

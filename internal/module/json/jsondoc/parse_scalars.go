@@ -9,20 +9,32 @@ import (
 	"unicode/utf8"
 )
 
-// The characters that have short escapes, and the letters of these.
+// The characters that have a short escape, and the letter that follows the backslash for each.
 const (
 	escapedChars  = "\"\\\b\f\n\r\t/"
 	escapeLetters = `"\bfnrt/`
 )
 
-// plainPrefix is the number of bytes before the first quote, backslash or control character.
+const hexDigits = "0123456789abcdef"
+
+// plainPrefix returns the number of bytes before the first quote, backslash or control character.
+//
+// It tests eight bytes at a time. Subtracting n from an ASCII byte sets the high bit exactly if the byte is less than
+// n, and XOR turns a test for equality into one for "less than 1". A borrow can also mark later bytes, but only the
+// first mark is used.
 func plainPrefix(s []byte) int {
-	const ones, highs = 0x0101010101010101, 0x8080808080808080
+	const (
+		ones     = 0x0101010101010101
+		highBits = 0x8080808080808080
+	)
 	i := 0
 	for ; i+8 <= len(s); i += 8 {
-		// An ASCII byte borrows in one of the differences exactly if it is special.
 		w := le.Uint64(s[i:])
-		if found := ((w - ' '*ones) | ((w ^ '"'*ones) - ones) | ((w ^ '\\'*ones) - ones)) &^ w & highs; found != 0 {
+		controls := w - ' '*ones
+		quotes := (w ^ '"'*ones) - ones
+		backslashes := (w ^ '\\'*ones) - ones
+		ascii := ^w & highBits
+		if found := (controls | quotes | backslashes) & ascii; found != 0 {
 			return i + bits.TrailingZeros64(found)/8
 		}
 	}
@@ -32,15 +44,17 @@ func plainPrefix(s []byte) int {
 	return i
 }
 
-// string parses the string at pos and also returns a view of its content.
+// string parses the string at pos. It also returns a view of the content, which is valid until the next string.
 func (p *Parser) string() (s []byte, ok bool) {
 	p.pos++
 	s = p.plain()
 	if !p.take('"') {
-		for p.unescaped = append(p.unescaped[:0], s...); !p.take('"'); p.unescaped = append(p.unescaped, p.plain()...) {
+		p.unescaped = append(p.unescaped[:0], s...)
+		for !p.take('"') {
 			if !p.escape() {
 				return nil, false
 			}
+			p.unescaped = append(p.unescaped, p.plain()...)
 		}
 		s = p.unescaped
 	}
@@ -48,6 +62,7 @@ func (p *Parser) string() (s []byte, ok bool) {
 	return s, true
 }
 
+// plain consumes the bytes of a string that stand for themselves.
 func (p *Parser) plain() []byte {
 	rest := p.text[p.pos:]
 	n := plainPrefix(rest)
@@ -55,6 +70,7 @@ func (p *Parser) plain() []byte {
 	return rest[:n]
 }
 
+// escape parses an escape sequence, and appends its character to p.unescaped.
 func (p *Parser) escape() bool {
 	if !p.take('\\') {
 		return p.failIn("a string", `control character (\u0000-\u001F) found while parsing a string`)
@@ -71,96 +87,125 @@ func (p *Parser) escape() bool {
 	return p.failIn("a string", "invalid escape")
 }
 
+// unicodeEscape parses what follows `\u`. A character above U+FFFF takes two such escapes, a UTF-16 surrogate pair.
 func (p *Parser) unicodeEscape() bool {
-	const firstTrailing = 0xdc00
+	const firstTrailingSurrogate = 0xdc00
 	r, ok := p.hex()
-	if ok && utf16.IsSurrogate(r) {
+	if !ok {
+		return false
+	}
+
+	if utf16.IsSurrogate(r) {
 		var trailing rune
-		if r < firstTrailing {
+		if r < firstTrailingSurrogate {
 			if !p.take('\\') || !p.take('u') {
 				return p.failIn("a string", "unexpected end of hex escape")
 			}
-			trailing, ok = p.hex()
+			if trailing, ok = p.hex(); !ok {
+				return false
+			}
 		}
 		r = utf16.DecodeRune(r, trailing)
-		if ok && r == utf8.RuneError {
+		if r == utf8.RuneError {
 			p.pos--
 			return p.fail("lone leading surrogate in hex escape")
 		}
 	}
 	p.unescaped = utf8.AppendRune(p.unescaped, r)
-	return ok
+	return true
 }
 
-const hexDigits = "0123456789abcdef"
-
+// hex parses four hexadecimal digits.
 func (p *Parser) hex() (r rune, ok bool) {
-	if p.pos+4 > len(p.text) {
+	const (
+		length       = 4
+		lowerCaseBit = 0x20
+	)
+	if p.pos+length > len(p.text) {
 		p.pos = len(p.text)
 		return 0, p.fail("EOF while parsing a string")
 	}
-	for range 4 {
+	for range length {
 		c := p.text[p.pos]
-		digit := strings.IndexByte(hexDigits, c|0x20)
-		if digit < 0 || c < '0' {
+		digit := strings.IndexByte(hexDigits, c|lowerCaseBit)
+		if digit < 0 || c < '0' { // the bit also turns some control characters into digits
 			return 0, p.fail("invalid escape")
 		}
-		r, p.pos = r<<4|rune(digit), p.pos+1
+		r = r<<4 | rune(digit)
+		p.pos++
 	}
 	return r, true
 }
 
 func isDigit(c byte) bool { return c-'0' < 10 }
 
-// digits reads digits into n, which may wrap, and counts them.
+// digits consumes digits and counts them. It returns n with those digits appended, which may overflow.
 func (p *Parser) digits(n uint64) (_ uint64, count int) {
 	for _, c := range p.text[p.pos:] {
 		if !isDigit(c) {
 			break
 		}
-		n, count = n*10+uint64(c-'0'), count+1
+		n = n*10 + uint64(c-'0')
+		count++
 	}
 	p.pos += count
 	return n, count
 }
 
-// exactDigits is how many decimal digits always fit the mantissa of a float64.
+// exactDigits is how many decimal digits always fit into the mantissa of a float64.
 const exactDigits = 15
 
+// number parses the number at pos. It converts short numbers without an exponent itself.
 func (p *Parser) number() bool {
-	start, sign := p.pos, 1
+	const invalid = "invalid number"
+	start := p.pos
+	sign := 1
 	if p.take('-') {
 		sign = -1
 	}
-	n, whole := p.digits(0)
-	if whole > 1 && p.text[p.pos-whole] == '0' {
-		p.pos -= whole - 1
-		return p.fail("invalid number")
+
+	mantissa, wholeDigits := p.digits(0)
+	if wholeDigits == 0 {
+		return p.failIn("a value", invalid)
 	}
-	ok, decimals, exponent := whole > 0, 0, 0
-	if ok && p.take('.') {
-		n, decimals = p.digits(n)
-		ok = decimals > 0
+	if first := p.pos - wholeDigits; wholeDigits > 1 && p.text[first] == '0' {
+		p.pos = first + 1
+		return p.fail(invalid)
 	}
-	if ok && (p.take('e') || p.take('E')) {
-		_ = p.take('+') || p.take('-')
-		_, exponent = p.digits(0)
-		ok = exponent > 0
+
+	decimals := 0
+	if p.take('.') {
+		mantissa, decimals = p.digits(mantissa)
+		if decimals == 0 {
+			return p.failIn("a value", invalid)
+		}
 	}
+
+	hasExponent := p.take('e') || p.take('E')
+	if hasExponent {
+		if !p.take('+') {
+			p.take('-')
+		}
+		if _, count := p.digits(0); count == 0 {
+			return p.failIn("a value", invalid)
+		}
+	}
+
+	negativeZero := mantissa == 0 && sign < 0
 	switch {
-	case !ok:
-		return p.failIn("a value", "invalid number")
-	case exponent > 0 || whole+decimals > exactDigits:
-		return p.longNumber(p.text[start:p.pos], decimals+exponent == 0)
-	case decimals > 0 || n == 0 && sign < 0:
-		// Both operands are exact, so the quotient is rounded correctly.
-		p.out = appendFloat(p.out, float64(sign)*float64(n)/math.Pow10(decimals))
+	case hasExponent || wholeDigits+decimals > exactDigits:
+		return p.longNumber(p.text[start:p.pos], decimals == 0 && !hasExponent)
+	case decimals > 0 || negativeZero:
+		// Both operands are exact, so the quotient is rounded correctly (Clinger, "How to Read Floating Point Numbers
+		// Accurately", 1990).
+		p.out = appendFloat(p.out, float64(sign)*float64(mantissa)/math.Pow10(decimals))
 	default:
-		p.out = appendInt(p.out, int64(sign)*int64(n))
+		p.out = appendInt(p.out, int64(sign)*int64(mantissa))
 	}
 	return true
 }
 
+// longNumber converts a well-formed number with strconv. An integer that does not fit into 64 bits becomes a float.
 func (p *Parser) longNumber(text []byte, integer bool) bool {
 	if integer {
 		if n, err := strconv.ParseInt(string(text), 10, 64); err == nil {

@@ -15,8 +15,10 @@ import (
 // FuzzParse compares with encoding/json, which also accepts lone surrogates and deeper nesting.
 func FuzzParse(f *testing.F) {
 	for _, text := range []string{
-		`{"a":[1,-2.5e3,true,false,null],"b":{"a":1,"a":2}}`, `"\u00e9\ud83d\ude00\n\"\\\/ and more than eight bytes é"`,
-		`[18446744073709551615,-9223372036854775809,0.000001,-0]`, `[1,]`, `01`, `"\ud800"`, ` [ ] `, `{"a"`, "\"\x01\"",
+		`{"a":[1,-2.5e3,true,false,null],"b":{"a":1,"a":2}}`,
+		`"\u00e9\ud83d\ude00\n\"\\\/ and more than eight bytes é"`,
+		`[18446744073709551615,-9223372036854775809,0.000001,-0]`,
+		`[1,]`, `01`, `"\ud800"`, ` [ ] `, `{"a"`, "\"\x01\"",
 		"{" + strings.Repeat(`"k":1,`, 70) + `"k":2}`,
 	} {
 		f.Add([]byte(text))
@@ -32,7 +34,8 @@ func FuzzParse(f *testing.F) {
 			return
 		}
 		printed := v.AppendText(nil)
-		if !valid || json.Unmarshal(printed, &got) != nil || !reflect.DeepEqual(got, want) || printInParts(v) != string(printed) {
+		sameValue := json.Unmarshal(printed, &got) == nil && reflect.DeepEqual(got, want)
+		if !valid || !sameValue || printInParts(v) != string(printed) {
 			t.Fatalf("valid: %v; printed as %s", valid, printed)
 		}
 		if members, ok := want.(map[string]any); ok && len(members) != v.Len() {
@@ -69,7 +72,8 @@ func TestDepthIsLimited(t *testing.T) {
 func TestNamesRepeatOnlyAtTheDepthOfCommands(t *testing.T) {
 	p := Parser{Lenient: true}
 	for depth, want := range map[int]bool{MaxDepth: true, MaxDepth + 1: false} {
-		if _, err := p.Parse([]byte(strings.Repeat("[", depth) + `{"a":1,"a":2}` + strings.Repeat("]", depth))); (err == nil) != want {
+		text := strings.Repeat("[", depth) + `{"a":1,"a":2}` + strings.Repeat("]", depth)
+		if _, err := p.Parse([]byte(text)); (err == nil) != want {
 			t.Errorf("depth %d: %v", depth, err)
 		}
 	}

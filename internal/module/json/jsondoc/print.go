@@ -26,25 +26,34 @@ func (v Value) AppendText(dst []byte) []byte {
 		}
 		return appendFloatText(dst, v.Float())
 	}
+
 	marks := punctuation[v.Kind()]
 	dst = append(dst, marks.open)
 	for c := v.Cursor(0); c.More(); {
 		if c.next > 0 {
-			dst = append(dst, marks.before[c.next&1])
+			dst = append(dst, marks.separator[c.next&1])
 		}
 		dst = c.Next().AppendText(dst)
 	}
 	return append(dst, marks.close)
 }
 
+// punctuation has the marks of arrays and objects.
 var punctuation = [...]struct {
 	open, close byte
-	before      [2]byte // an even and an odd item
-}{Array: {'[', ']', [2]byte{',', ','}}, Object: {'{', '}', [2]byte{',', ':'}}}
+	separator   [2]byte // before an item with an even number, and before one with an odd number
+}{
+	Array:  {'[', ']', [2]byte{',', ','}},
+	Object: {'{', '}', [2]byte{',', ':'}},
+}
 
 // AppendQuoted appends s as a JSON string.
-func AppendQuoted(dst, s []byte) []byte { return append(appendEscaped(append(dst, '"'), s), '"') }
+func AppendQuoted(dst, s []byte) []byte {
+	dst = appendEscaped(append(dst, '"'), s)
+	return append(dst, '"')
+}
 
+// appendEscaped escapes only what JSON demands: quotes, backslashes and control characters.
 func appendEscaped(dst, s []byte) []byte {
 	for {
 		n := plainPrefix(s)
@@ -52,17 +61,19 @@ func appendEscaped(dst, s []byte) []byte {
 		if n == len(s) {
 			return dst
 		}
-		if i := strings.IndexByte(escapedChars, s[n]); i >= 0 {
+
+		c := s[n]
+		if i := strings.IndexByte(escapedChars, c); i >= 0 {
 			dst = append(dst, '\\', escapeLetters[i])
 		} else {
-			dst = append(dst, '\\', 'u', '0', '0', hexDigits[s[n]>>4], hexDigits[s[n]&15])
+			dst = append(dst, '\\', 'u', '0', '0', hexDigits[c>>4], hexDigits[c&0xf])
 		}
 		s = s[n+1:]
 	}
 }
 
-// appendFloatText appends the fewest digits that read back as f, and never as an integer:
-// 1.0, 0.00001, 1e-6, 1e16.
+// appendFloatText appends the fewest digits that read back as f. The text never looks like an integer, and has an
+// exponent where that of RedisJSON has one: 1.0, 0.00001, 1e-6, 1e16.
 func appendFloatText(dst []byte, f float64) []byte {
 	if abs := math.Abs(f); abs == 0 || abs >= 1e-5 && abs < 1e16 {
 		dst = strconv.AppendFloat(dst, f, 'f', -1, 64)
@@ -71,6 +82,8 @@ func appendFloatText(dst []byte, f float64) []byte {
 		}
 		return dst
 	}
+
+	// strconv writes 1e+16 and 1e-06. The plus and the leading zero have to go.
 	dst = strconv.AppendFloat(dst, f, 'e', -1, 64)
 	exponent := bytes.LastIndexByte(dst, 'e') + 1
 	if dst[exponent] == '-' {
@@ -98,35 +111,37 @@ func (s *Style) AppendBreak(dst []byte, level int) []byte {
 	return dst
 }
 
-// Printer prints a value in parts of bounded size.
+// Printer prints a value in parts of bounded size, so that a caller can send, save or charge each part before it asks
+// for the next. The value must not change meanwhile.
 type Printer struct {
 	Style
 
-	level int
-	next  Value    // to be started, if it has an item
-	text  []byte   // what is left of the blob that is being printed
-	open  []Cursor // the containers around that
+	level int      // of the whole value
+	root  Value    // the whole value, until it is begun; then the zero Value
+	blob  []byte   // what is left of the long string that is being printed
+	open  []Cursor // the containers that are begun and not closed, outermost first
 }
 
-// Start makes v the value to print, as if it were nested in level containers.
+// Start makes v the value to print, indented as if it were nested in level containers.
 func (p *Printer) Start(v Value, level int) {
-	p.level, p.next, p.text, p.open = level, v, nil, p.open[:0]
+	p.level = level
+	p.root = v
+	p.blob = nil
+	p.open = p.open[:0]
 }
 
 // Append appends about n further bytes and reports whether they were the last.
 func (p *Printer) Append(dst []byte, n int) (_ []byte, done bool) {
-	for start := len(dst); p.next.item != nil || len(p.text)+len(p.open) > 0; {
+	start := len(dst)
+	for p.root.item != nil || len(p.blob) > 0 || len(p.open) > 0 {
 		switch {
 		case len(dst)-start >= n:
 			return dst, false
-		case p.next.item != nil:
-			dst, p.next = p.begin(dst, p.next), Value{}
-		case len(p.text) > 0:
-			size := min(len(p.text), maxInline)
-			dst, p.text = appendEscaped(dst, p.text[:size]), p.text[size:]
-			if len(p.text) == 0 {
-				dst = append(dst, '"')
-			}
+		case p.root.item != nil:
+			dst = p.begin(dst, p.root)
+			p.root = Value{}
+		case len(p.blob) > 0:
+			dst = p.continueBlob(dst)
 		default:
 			dst = p.advance(dst)
 		}
@@ -134,10 +149,11 @@ func (p *Printer) Append(dst []byte, n int) (_ []byte, done bool) {
 	return dst, true
 }
 
+// begin opens a blob or a container with items. It prints any other value whole.
 func (p *Printer) begin(dst []byte, v Value) []byte {
 	switch {
 	case v.item[0] == tagBlob:
-		p.text = v.Bytes()
+		p.blob = v.Bytes()
 		return append(dst, '"')
 	case v.items() > 0:
 		p.open = append(p.open, v.Cursor(0))
@@ -146,34 +162,58 @@ func (p *Printer) begin(dst []byte, v Value) []byte {
 	return v.AppendText(dst)
 }
 
-// advance begins the next item of the innermost container, or closes that.
+// continueBlob prints the next part of the open blob, and closes it at its end.
+func (p *Printer) continueBlob(dst []byte) []byte {
+	size := min(len(p.blob), maxInline)
+	dst = appendEscaped(dst, p.blob[:size])
+	p.blob = p.blob[size:]
+	if len(p.blob) == 0 {
+		dst = append(dst, '"')
+	}
+	return dst
+}
+
+// advance begins the next item of the innermost container, or closes the container.
 func (p *Printer) advance(dst []byte) []byte {
-	c, level := &p.open[len(p.open)-1], p.level+len(p.open)
-	switch marks := punctuation[c.of.Kind()]; {
+	c := &p.open[len(p.open)-1]
+	level := p.level + len(p.open)
+	marks := punctuation[c.container.Kind()]
+
+	switch {
 	case !c.More():
 		p.open = p.open[:len(p.open)-1]
-		return append(p.AppendBreak(dst, level-1), marks.close)
+		dst = p.AppendBreak(dst, level-1)
+		return append(dst, marks.close)
 	case c.next == 0:
 		dst = p.AppendBreak(dst, level)
-	case marks.before[c.next&1] == ':':
-		dst = append(append(dst, ':'), p.Space...)
+	case marks.separator[c.next&1] == ':':
+		dst = append(dst, ':')
+		dst = append(dst, p.Space...)
 	default:
-		dst = p.AppendBreak(append(dst, ','), level)
+		dst = append(dst, ',')
+		dst = p.AppendBreak(dst, level)
 	}
 	return p.begin(dst, c.Next())
 }
 
-// PrintedSize is about the most bytes that v takes as text without white space, or in RESP.
+// PrintedSize estimates from above how many bytes v takes as text without white space, or in RESP.
 func (v Value) PrintedSize() int {
-	const frame = 5 // quotes or brackets and a comma, or a type and a line end
+	const (
+		frame         = 5 // quotes or brackets and a comma, or the type and line end of RESP
+		longestEscape = len(`\u0000`)
+		digitsPerByte = 3 // of a packed number
+	)
 	switch v.Kind() {
 	case String:
-		const longestEscape = len(`\u0000`)
-		size, rest := 2*frame, v.Bytes()
-		for n := plainPrefix(rest); n < len(rest); n = plainPrefix(rest) {
-			size, rest = size+n+longestEscape, rest[n+1:]
+		size := 2 * frame
+		for rest := v.Bytes(); ; {
+			n := plainPrefix(rest)
+			if n == len(rest) {
+				return size + n
+			}
+			size += n + longestEscape
+			rest = rest[n+1:]
 		}
-		return size + len(rest)
 	case Array, Object:
 		size := 2 * frame
 		for c := v.Cursor(0); c.More(); {
@@ -181,5 +221,5 @@ func (v Value) PrintedSize() int {
 		}
 		return size
 	}
-	return frame + 3*len(v.item)
+	return frame + digitsPerByte*len(v.item)
 }

@@ -9,81 +9,108 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// The index of a table is a tree of ascending keys, one for each member: 32 bits of the
-// name's hash, then the member's position. Positions hardly change, because the last
-// member takes the place of one that is removed.
+// A table is a large object. It consists of two trees. The first holds the members in their order. The second is an
+// index that finds them by name. It has one key for each member, in ascending order:
+//
+//	32 bits of the name's hash | 32 bits for the member's position
+//
+// Removing a member changes only one other position, because the last member fills the gap.
 
-const keySize = 9 // bytes of a key as an item
+const (
+	keySize      = 9 // bytes of a key as an item: tagUint64 and 8 bytes
+	positionBits = 32
+)
 
-func keyOf(name []byte, position int) uint64 { return dict.Hash(name)<<32 | uint64(position) }
+func keyOf(name []byte, position int) uint64 {
+	return dict.Hash(name)<<positionBits | uint64(position)
+}
 
+// firstKey returns the key at the start of a run of keys.
+func firstKey(run []byte) uint64 { return le.Uint64(run[1:]) }
+
+// index is the tree of keys of a table.
 func (v Value) index() link { return v.item[1+linkSize:] }
 
-// seek returns how many keys of an index are below key, and what follows them in their leaf.
+// seek returns how many keys of the index l are below key, and the keys that follow them in the same leaf.
 func (l link) seek(s *offheap.Space, key uint64) (rank int, rest []byte) {
 	for l.level(s) > 0 {
+		// Inner nodes store no separators, so the search reads the first key below each child.
 		l = l.run(s)
-		before := sort.Search(len(l)/linkSize-1, func(i int) bool {
-			return le.Uint64(l[(i+1)*linkSize:].from(s, 0)[1:]) > key
+		skip := sort.Search(len(l)/linkSize-1, func(i int) bool {
+			nextChild := l[(i+1)*linkSize:]
+			return firstKey(nextChild.itemsFrom(s, 0)) > key
 		})
-		for range before {
-			rank, l = rank+l.count(), l[linkSize:]
+		for range skip {
+			rank += l.count()
+			l = l[linkSize:]
 		}
 	}
+
 	run := l.run(s)
-	i := sort.Search(l.count(), func(i int) bool { return le.Uint64(run[i*keySize+1:]) >= key })
+	i := sort.Search(l.count(), func(i int) bool { return firstKey(run[i*keySize:]) >= key })
 	return rank + i, run[i*keySize:]
 }
 
-// lookUp is Find for a table.
-func (v Value) lookUp(name []byte) (Value, int) {
+// findInTable is Find for a table. It tries each member whose name has the same hash.
+func (v Value) findInTable(name []byte) (Value, int) {
 	lowest := keyOf(name, 0)
 	keys := Value{v.index(), v.space}.Cursor(0)
-	for keys.next, keys.run = v.index().seek(v.space, lowest); keys.More(); {
-		position := le.Uint64(keys.Next().item[1:]) - lowest
-		if position>>32 != 0 {
+	keys.next, keys.run = v.index().seek(v.space, lowest)
+
+	for keys.More() {
+		position := firstKey(keys.Next().item) - lowest
+		if position>>positionBits != 0 { // the key has another hash
 			break
 		}
-		if member := v.Cursor(2 * int(position)); bytes.Equal(member.Next().Bytes(), name) {
+		member := v.Cursor(2 * int(position))
+		if bytes.Equal(member.Next().Bytes(), name) {
 			return member.Next(), int(position)
 		}
 	}
 	return Value{}, -1
 }
 
+// table makes the item of a table from its two trees.
 func (e *Editor) table(members, index link) Value {
-	return e.value(e.concat([]byte{tagTable}, members, index))
+	return e.view(e.concat([]byte{tagTable}, members, index))
 }
 
-// newTable stores the run of an object, which has count items.
+// newTable stores the run of an object, which has count items, and builds its index.
 func (e *Editor) newTable(run []byte, count int) Value {
 	keys := make([]uint64, count/2)
-	for i, rest := 0, run; i < len(keys); i, rest = i+1, rest[offsetOf(rest, 2):] {
-		keys[i] = keyOf(e.value(rest[:sizeOf(rest)]).Bytes(), i)
+	rest := run
+	for i := range keys {
+		name := e.view(rest[:itemSize(rest)])
+		keys[i] = keyOf(name.Bytes(), i)
+		rest = rest[offsetOf(rest, 2):]
 	}
 	slices.Sort(keys)
-	index := e.room(len(keys) * keySize)
+
+	index := e.reserve(len(keys) * keySize)
 	for _, key := range keys {
 		index = appendUint(index, key)
 	}
 	return e.table(e.newTree(run, count), e.newTree(index, len(keys)))
 }
 
-// addKey enters a member into the index of an object, if it has one.
+// addKey enters a member into the index of an object, if that is a table. It returns the changed object.
 func (e *Editor) addKey(object Value, name []byte, position int) Value {
 	if object.inline() {
 		return object
 	}
 	key := keyOf(name, position)
+	item := appendUint(e.reserve(keySize), key)
 	at, _ := object.index().seek(e.space, key)
-	return e.table(object.tree(), e.spliceTree(object.index(), change{at, at, appendUint(e.room(keySize), key), 1}))
+	index := e.spliceTree(object.index(), change{from: at, to: at, run: item, count: 1})
+	return e.table(object.tree(), index)
 }
 
-// removeKey undoes addKey. Another key must remain.
+// removeKey undoes addKey. At least one other key must remain.
 func (e *Editor) removeKey(object Value, name []byte, position int) Value {
 	if object.inline() {
 		return object
 	}
 	at, _ := object.index().seek(e.space, keyOf(name, position))
-	return e.table(object.tree(), e.spliceTree(object.index(), change{from: at, to: at + 1}))
+	index := e.spliceTree(object.index(), change{from: at, to: at + 1})
+	return e.table(object.tree(), index)
 }

@@ -2,7 +2,6 @@ package jsondoc
 
 import (
 	"bytes"
-	"iter"
 	"math"
 
 	"sigrun/internal/sys/offheap"
@@ -11,8 +10,7 @@ import (
 // Kind is the type of a value.
 type Kind uint8
 
-// The kinds. An integer above the range of int64 counts as a Float. Up to 2^64-1, it still
-// prints exactly.
+// The kinds. An integer above the range of int64 counts as a Float, but up to 2^64-1 it still prints exactly.
 const (
 	String Kind = iota
 	Null
@@ -24,7 +22,13 @@ const (
 )
 
 var kindNames = [...]string{
-	String: "string", Null: "null", Bool: "boolean", Int: "integer", Float: "number", Array: "array", Object: "object",
+	String: "string",
+	Null:   "null",
+	Bool:   "boolean",
+	Int:    "integer",
+	Float:  "number",
+	Array:  "array",
+	Object: "object",
 }
 
 // String is the name that JSON.TYPE uses.
@@ -40,17 +44,17 @@ func (k Kind) IsContainer() bool { return k >= Array }
 // reset, and so are the views that its methods return.
 type Value struct {
 	item  []byte
-	space *offheap.Space // nil if the value is in no Doc
+	space *offheap.Space // resolves links; nil for a value of a Parser, which has none
 }
 
-// Place says where a value is in its document: its position in each array or object, from
-// the root down.
+// Place says where a value is in its document: its position in each array or object, from the root down. The root
+// has the empty Place.
 type Place []int32
 
 // Kind is the type of v.
 func (v Value) Kind() Kind { return tags[v.item[0]].kind }
 
-// TypeName is what JSON.TYPE calls v.
+// TypeName is what JSON.TYPE calls v. Unlike Kind, it counts a uint64 as an integer.
 func (v Value) TypeName() string {
 	if v.item[0] == tagUint64 {
 		return Int.String()
@@ -63,7 +67,8 @@ func (v Value) Bool() bool { return v.item[0] == tagTrue }
 
 // Int is the value of an Int.
 func (v Value) Int() int64 {
-	switch b := v.item[1:]; v.item[0] {
+	b := v.item[1:]
+	switch v.item[0] {
 	case tagInt8:
 		return int64(int8(b[0]))
 	case tagInt16:
@@ -77,7 +82,8 @@ func (v Value) Int() int64 {
 
 // Float is the value of a Float or an Int.
 func (v Value) Float() float64 {
-	switch b := v.item[1:]; v.item[0] {
+	b := v.item[1:]
+	switch v.item[0] {
 	case tagFloat32:
 		return float64(math.Float32frombits(le.Uint32(b)))
 	case tagFloat64:
@@ -88,7 +94,7 @@ func (v Value) Float() float64 {
 	return float64(v.Int())
 }
 
-// Bytes is the content of a String in UTF-8.
+// Bytes is a view of the content of a String, in UTF-8.
 func (v Value) Bytes() []byte {
 	switch v.item[0] {
 	case tagString32:
@@ -111,7 +117,7 @@ func (v Value) Len() int {
 	return v.items()
 }
 
-// items is the number of items in the run of v.
+// items is the number of items in the run of a container, and 0 for a scalar.
 func (v Value) items() int {
 	switch v.item[0] {
 	case tagArray8, tagObject8:
@@ -124,7 +130,7 @@ func (v Value) items() int {
 	return 0
 }
 
-// inline reports whether a container holds its run itself.
+// inline reports whether a container holds its run in its own item, and not in a tree.
 func (v Value) inline() bool { return v.item[0] > tagTable }
 
 // run is the run of an inline container.
@@ -138,20 +144,20 @@ func (v Value) tree() link {
 	return v.item
 }
 
-// from returns the items of a container from number i on, as far as they are contiguous.
-func (v Value) from(i int) []byte {
+// itemsFrom returns the items of a container from number i on, as far as they are contiguous in memory.
+func (v Value) itemsFrom(i int) []byte {
 	if v.inline() {
 		run := v.run()
 		return run[offsetOf(run, i):]
 	}
-	return v.tree().from(v.space, i)
+	return v.tree().itemsFrom(v.space, i)
 }
 
-// first is the first item of a run of v's document.
-func (v Value) first(run []byte) Value { return Value{run[:sizeOf(run)], v.space} }
+// firstOf returns the first item of a run that belongs to the same document as v.
+func (v Value) firstOf(run []byte) Value { return Value{run[:itemSize(run)], v.space} }
 
-// slot is the number of the item that holds element or member i.
-func (v Value) slot(i int) int {
+// itemIndex is the number of the item that holds element i, or the value of member i.
+func (v Value) itemIndex(i int) int {
 	if v.Kind() == Object {
 		return 2*i + 1
 	}
@@ -159,10 +165,16 @@ func (v Value) slot(i int) int {
 }
 
 // Child is element i of an Array, or the value of member i of an Object, for 0 ≤ i < Len.
-func (v Value) Child(i int) Value { return v.first(v.from(v.slot(i))) }
+func (v Value) Child(i int) Value {
+	run := v.itemsFrom(v.itemIndex(i))
+	return v.firstOf(run)
+}
 
 // Name is the name of member i of an Object, for 0 ≤ i < Len.
-func (v Value) Name(i int) []byte { return v.first(v.from(2 * i)).Bytes() }
+func (v Value) Name(i int) []byte {
+	run := v.itemsFrom(2 * i)
+	return v.firstOf(run).Bytes()
+}
 
 // At is the value at an existing place below v.
 func (v Value) At(p Place) Value {
@@ -172,19 +184,20 @@ func (v Value) At(p Place) Value {
 	return v
 }
 
-// Find returns a member's value and position. The position is -1 if v has no such member.
+// Find returns a member's value and position. The position is -1 if v has no such member, or is no Object.
 func (v Value) Find(name []byte) (Value, int) {
 	switch v.item[0] {
 	case tagTable:
-		return v.lookUp(name)
+		return v.findInTable(name)
 	case tagObject8, tagObject32:
-		for i, run := 0, v.run(); len(run) > 0; i++ {
-			own := v.first(run)
-			run = run[len(own.item):]
-			if bytes.Equal(own.Bytes(), name) {
-				return v.first(run), i
+		run := v.run()
+		for i := 0; len(run) > 0; i++ {
+			candidate := v.firstOf(run)
+			run = run[len(candidate.item):]
+			if bytes.Equal(candidate.Bytes(), name) {
+				return v.firstOf(run), i
 			}
-			run = run[sizeOf(run):]
+			run = run[itemSize(run):] // skip the value
 		}
 	}
 	return Value{}, -1
@@ -196,62 +209,13 @@ func (v Value) Member(name []byte) (Value, bool) {
 	return member, i >= 0
 }
 
-// Cursor reads a container in order. In an Object, names and values alternate.
-type Cursor struct {
-	of        Value
-	run       []byte
-	next, end int
-}
-
-// Cursor returns a cursor that skips the first n items. For a scalar it is at its end.
-func (v Value) Cursor(n int) Cursor { return Cursor{of: v, next: n, end: v.items()} }
-
-// More reports whether Next may be called.
-func (c *Cursor) More() bool { return c.next < c.end }
-
-// Next returns the next item.
-func (c *Cursor) Next() Value {
-	if len(c.run) == 0 {
-		c.run = c.of.from(c.next)
-	}
-	n := sizeOf(c.run)
-	item := c.run[:n]
-	c.run, c.next = c.run[n:], c.next+1
-	return Value{item, c.of.space}
-}
-
-// Elements yields the elements of an Array or the values of an Object.
-func (v Value) Elements() iter.Seq[Value] {
-	return func(yield func(Value) bool) {
-		for c := v.Cursor(0); c.More(); {
-			if v.Kind() == Object {
-				c.Next()
-			}
-			if !yield(c.Next()) {
-				return
-			}
-		}
-	}
-}
-
-// Members yields the names and values of an Object.
-func (v Value) Members() iter.Seq2[[]byte, Value] {
-	return func(yield func([]byte, Value) bool) {
-		for c := v.Cursor(0); v.Kind() == Object && c.More(); {
-			if !yield(c.Next().Bytes(), c.Next()) {
-				return
-			}
-		}
-	}
-}
-
-// Depth is how many containers are nested in v, itself included.
+// Depth is how many containers are nested in v, itself included. It is 0 for a scalar.
 func (v Value) Depth() (depth int) {
 	if !v.Kind().IsContainer() {
 		return 0
 	}
-	for e := range v.Elements() {
-		depth = max(depth, e.Depth())
+	for child := range v.Elements() {
+		depth = max(depth, child.Depth())
 	}
 	return depth + 1
 }
@@ -295,7 +259,8 @@ func (v Value) Equal(w Value) bool {
 	case Float:
 		return v.Float() == w.Float()
 	case Array:
-		for a, b := v.Cursor(0), w.Cursor(0); a.More(); {
+		a, b := v.Cursor(0), w.Cursor(0)
+		for a.More() {
 			if !a.Next().Equal(b.Next()) {
 				return false
 			}
@@ -306,11 +271,28 @@ func (v Value) Equal(w Value) bool {
 			v, w = w, v
 		}
 		for name, a := range w.Members() {
-			if b, ok := v.Member(name); !ok || !a.Equal(b) {
+			b, ok := v.Member(name)
+			if !ok || !a.Equal(b) {
 				return false
 			}
 		}
 		return true
 	}
-	return bytes.Equal(v.item, w.item)
+	return bytes.Equal(v.item, w.item) // each Null, Bool and Int has one encoding
+}
+
+// StoredSize estimates how many bytes a value of a Parser takes in a Doc, where large objects get an index.
+func (v Value) StoredSize() int {
+	size := v.Size()
+	if size <= maxInline || !v.Kind().IsContainer() {
+		return size
+	}
+
+	for child := range v.Elements() {
+		size += child.StoredSize() - child.Size()
+	}
+	if v.Kind() == Object {
+		size += keySize * v.Len()
+	}
+	return size
 }

@@ -3,28 +3,29 @@ package jsonpath
 import "sigrun/internal/module/json/jsondoc"
 
 const (
-	// sharedSteps is the work that the paths of an Allowance have together, beyond their passes.
+	// sharedSteps is the work that the paths of an Allowance have together, on top of their passes over the document.
 	sharedSteps = 1 << 20
-	// bytesPerValue is what a value weighs without its text.
+	// bytesPerValue is the weight of a value without its text.
 	bytesPerValue = 8
 )
 
-// Allowance limits the work of several paths in one document. Each path adds a few passes over the
-// document to it. It depends only on the paths and on the content of the document, so all servers
+// Allowance limits the work of several paths in one document. Each path adds a few passes over the document to it.
+//
+// The limit depends only on the paths and on the content of the document, not on how that is stored. So all servers
 // agree on when it is spent. The zero value is ready for use.
 type Allowance struct {
-	paths, steps int64 // so far
+	paths, steps int64 // evaluated and spent so far
 	stepsPerPath int64 // 0 until the document is measured
 	spent        bool
 }
 
-// Each is Path.Each at the expense of a. All calls must have the same root.
+// Each is like Path.Each, but charges a. All calls must have the same root.
 func (a *Allowance) Each(p *Path, root jsondoc.Value, visit func(jsondoc.Value) bool) error {
 	if a.spent {
 		return ErrTooComplex
 	}
 	a.paths++
-	f := Finder{placeless: true, allowance: a}
+	f := Finder{skipPlaces: true, allowance: a}
 	return f.Each(p, root, visit)
 }
 
@@ -43,21 +44,21 @@ func (a *Allowance) spend(n int, root jsondoc.Value) bool {
 		return true
 	}
 	if a.stepsPerPath == 0 {
-		a.stepsPerPath = StepsPerByte * weight(root) // few get this far, and have to measure
+		a.stepsPerPath = StepsPerByte * weight(root) // a pass over the document, which few callers ever need
 	}
 	a.spent = a.steps > sharedSteps+a.paths*a.stepsPerPath
 	return !a.spent
 }
 
-// sizeOf is the bytes of v that work is charged for.
-func (f *Finder) sizeOf(v jsondoc.Value) int {
+// chargedSize is the size of v in bytes, for the purpose of charging work.
+func (f *Finder) chargedSize(v jsondoc.Value) int {
 	if f.allowance != nil {
 		return int(weight(v))
 	}
 	return v.Size()
 }
 
-// weight is about the bytes of v. Unlike its size, it does not depend on how v is stored.
+// weight estimates the size of v in bytes. Unlike Value.Size, it does not depend on how v is stored.
 func weight(v jsondoc.Value) int64 {
 	n := int64(bytesPerValue)
 	switch v.Kind() {

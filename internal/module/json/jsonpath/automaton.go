@@ -7,12 +7,14 @@ import (
 )
 
 const (
-	instructionsPerStep = 4
-	skippedPerStep      = 8    // bytes that the search for a prefix passes over
-	instructionsPerBill = 4096 // between two calls that pay for them
+	instructionsPerStep   = 4
+	skippedPerStep        = 8    // bytes that the search for a prefix passes over in one step
+	instructionsPerCharge = 4096 // run between two calls of the function that pays for them
 )
 
-// automaton matches a regular expression by Thompson's simulation (CACM 11(6), 1968).
+// automaton matches a regular expression by simulating its nondeterministic automaton (Thompson, "Regular Expression
+// Search Algorithm", CACM 11(6), 1968). It keeps the set of all instructions that the text so far can lead to, and
+// advances them together, one character at a time. It never backtracks, so its work is linear in the text.
 //
 // Package regexp would do the same, but it cannot count its work or stop halfway. Nor does the size
 // of a program predict the work: ^.{1,255}$ runs 3 of its 512 instructions for each character.
@@ -21,11 +23,11 @@ type automaton struct {
 	prefix   []byte // with which every match begins
 	anchored bool   // every match begins at the start of the text
 
-	waiting []uint32 // the instructions that take the next character
-	todo    []uint32 // those that have been reached at this position
-	visited []uint64 // the round in which each instruction last ran
-	round   uint64   // one for each position in each text
-	ran     int      // instructions that are not paid for yet
+	waiting []uint32 // the instructions that wait for the next character
+	todo    []uint32 // the instructions that have been reached at this position, and have not run yet
+	visited []uint64 // for each instruction, the round in which it last ran
+	round   uint64   // goes up for each position in each text, so that visited never needs clearing
+	unpaid  int      // instructions that have run since the last charge
 }
 
 func newAutomaton(program *syntax.Prog) *automaton {
@@ -38,25 +40,26 @@ func newAutomaton(program *syntax.Prog) *automaton {
 	}
 }
 
-// match reports whether text contains a match. It calls pay with the steps of work that it has done,
-// and returns false as soon as pay does.
-func (a *automaton) match(text []byte, pay func(steps int) bool) bool {
+// match reports whether text contains a match. It calls spend with the steps of work that it has done,
+// and returns false as soon as spend does.
+func (a *automaton) match(text []byte, spend func(steps int) bool) bool {
 	a.todo = a.todo[:0]
 	for at := 0; ; {
 		if len(a.todo) == 0 {
 			at = a.nextStart(text, at)
 		}
 		if at < 0 {
-			a.settle(pay)
+			a.charge(spend)
 			return false
 		}
+
 		next, width := firstRune(text[at:])
-		a.todo = append(a.todo, uint32(a.program.Start))
+		a.todo = append(a.todo, uint32(a.program.Start)) // a match may begin at any position
 		matched := a.follow(lastRune(text[:at]), next)
 		if matched || width == 0 {
-			return a.settle(pay) && matched
+			return a.charge(spend) && matched
 		}
-		if a.ran >= instructionsPerBill && !a.settle(pay) {
+		if a.unpaid >= instructionsPerCharge && !a.charge(spend) {
 			return false
 		}
 		a.consume(next)
@@ -64,10 +67,11 @@ func (a *automaton) match(text []byte, pay func(steps int) bool) bool {
 	}
 }
 
-func (a *automaton) settle(pay func(steps int) bool) bool {
-	steps := a.ran / instructionsPerStep
-	a.ran %= instructionsPerStep
-	return pay(steps)
+// charge pays for the instructions that have run, and reports whether the match may go on.
+func (a *automaton) charge(spend func(steps int) bool) bool {
+	steps := a.unpaid / instructionsPerStep
+	a.unpaid %= instructionsPerStep
+	return spend(steps)
 }
 
 // nextStart returns the first offset from at on where a match can begin, or -1.
@@ -77,14 +81,14 @@ func (a *automaton) nextStart(text []byte, at int) int {
 	}
 	skipped := bytes.Index(text[at:], a.prefix)
 	if skipped < 0 {
-		a.ran += (len(text) - at) * instructionsPerStep / skippedPerStep
+		a.unpaid += (len(text) - at) * instructionsPerStep / skippedPerStep
 		return -1
 	}
-	a.ran += skipped * instructionsPerStep / skippedPerStep
+	a.unpaid += skipped * instructionsPerStep / skippedPerStep
 	return at + skipped
 }
 
-// follow runs the instructions that take no character, between the characters previous and next.
+// follow runs the instructions that consume no character, between the characters previous and next (the ε-closure).
 // It reports whether that completes a match.
 func (a *automaton) follow(previous, next rune) (matched bool) {
 	a.round++
@@ -96,7 +100,8 @@ func (a *automaton) follow(previous, next rune) (matched bool) {
 			continue
 		}
 		a.visited[pc] = a.round
-		a.ran++
+		a.unpaid++
+
 		switch inst := &a.program.Inst[pc]; inst.Op {
 		case syntax.InstMatch:
 			return true
@@ -118,7 +123,7 @@ func (a *automaton) follow(previous, next rune) (matched bool) {
 
 // consume advances the instructions that accept the character r.
 func (a *automaton) consume(r rune) {
-	a.ran += len(a.waiting)
+	a.unpaid += len(a.waiting)
 	for _, pc := range a.waiting {
 		if inst := &a.program.Inst[pc]; inst.MatchRune(r) {
 			a.todo = append(a.todo, inst.Out)

@@ -17,80 +17,109 @@ const (
 	opLess
 	opGreater
 	opMatches
-	opExists
+	opExists // an operand without an operator
 	opAnd
 	opOr
 )
 
-// comparisons are the tokens of the operators between terms. None follows its own prefix.
+// comparisons has the tokens of the operators between operands. The parser tries them in this order, so "<=" has to
+// come before "<".
 var comparisons = [...]string{
-	opEqual: "==", opUnequal: "!=", opAtMost: "<=", opAtLeast: ">=", opLess: "<", opGreater: ">", opMatches: "=~",
+	opEqual:   "==",
+	opUnequal: "!=",
+	opAtMost:  "<=",
+	opAtLeast: ">=",
+	opLess:    "<",
+	opGreater: ">",
+	opMatches: "=~",
 }
 
-// test is the condition of a filter.
-type test struct {
+// condition is a node in the expression of a filter.
+type condition struct {
 	op            operator
-	left, right   term
-	first, second *test // of opAnd and opOr
+	left, right   operand    // of a comparison; opExists has only left
+	first, second *condition // of opAnd and opOr
 }
 
-type term struct {
-	origin  byte // '@' or '$'; 0 for a literal
-	steps   []step
-	literal jsondoc.Value
+// operand is a literal or a path.
+type operand struct {
+	origin    byte // where a path starts: '@' at the tested value, '$' at the root; 0 for a literal
+	selectors []selector
+	literal   jsondoc.Value
 }
 
-// valueOf evaluates a term. A path has a value only if it has exactly one match.
-func (f *Finder) valueOf(t *term, current jsondoc.Value) (v jsondoc.Value, ok bool) {
-	switch t.origin {
-	case 0:
-		return t.literal, true
-	case '$':
+func (o *operand) isPath() bool { return o.origin != 0 }
+
+// evaluate returns the value of an operand. A path has a value only if it has exactly one match.
+func (f *Finder) evaluate(o *operand, current jsondoc.Value) (v jsondoc.Value, ok bool) {
+	if !o.isPath() {
+		return o.literal, true
+	}
+	if o.origin == '$' {
 		current = f.root
 	}
+
 	matches := 0
-	f.walk(current, t.steps, func(match jsondoc.Value) bool {
-		v, matches = match, matches+1
+	f.walk(current, o.selectors, func(match jsondoc.Value) bool {
+		v = match
+		matches++
 		return matches == 1
 	})
 	return v, matches == 1
 }
 
-func (f *Finder) holds(t *test, current jsondoc.Value) bool {
-	switch {
-	case !f.spend(1):
+// holds reports whether c is true for the value current. Its result means nothing once f.err is set.
+func (f *Finder) holds(c *condition, current jsondoc.Value) bool {
+	if !f.spend(1) {
 		return false
-	case t.op == opAnd:
-		return f.holds(t.first, current) && f.holds(t.second, current)
-	case t.op == opOr:
-		return f.holds(t.first, current) || f.holds(t.second, current)
 	}
-	a, hasA := f.valueOf(&t.left, current)
-	if t.op == opExists {
-		return hasA
+	switch c.op {
+	case opAnd:
+		return f.holds(c.first, current) && f.holds(c.second, current)
+	case opOr:
+		return f.holds(c.first, current) || f.holds(c.second, current)
 	}
-	b, hasB := f.valueOf(&t.right, current)
+
+	a, hasLeft := f.evaluate(&c.left, current)
+	if c.op == opExists {
+		return hasLeft
+	}
+	b, hasRight := f.evaluate(&c.right, current)
+	if !hasLeft || !hasRight || !haveSameType(a, b) {
+		return c.op == opUnequal
+	}
+
+	testsEquality := c.op == opEqual || c.op == opUnequal
 	switch {
-	case !hasA || !hasB || a.Kind() != b.Kind() && !(a.Kind().IsNumber() && b.Kind().IsNumber()):
-		return t.op == opUnequal
-	case t.op == opMatches:
+	case c.op == opMatches:
 		return a.Kind() == jsondoc.String && f.matches(a.Bytes(), b.Bytes())
-	case t.op <= opUnequal && t.left.origin != 0 && t.right.origin != 0:
-		// Two values of the document must be of the same kind, even if they are numbers.
-		equal := a.Len() == b.Len() && f.spend(f.sizeOf(a)/bytesPerVisit) && a.Equal(b)
-		return equal == (t.op == opEqual)
+	case testsEquality && c.left.isPath() && c.right.isPath():
+		// Two values of the document are compared deeply.
+		equal := a.Len() == b.Len() && f.spend(f.chargedSize(a)/bytesPerCompare) && a.Equal(b)
+		return equal == (c.op == opEqual)
+	case a.Kind().IsContainer(): // containers have no order
+		return false
 	}
-	return !a.Kind().IsContainer() && f.spend(min(a.Len(), b.Len())/bytesPerVisit) && accepts[t.op][compare(a, b)+1]
+	cost := min(a.Len(), b.Len()) / bytesPerCompare
+	return f.spend(cost) && truthTable[c.op][compare(a, b)+1]
 }
 
-// accepts says whether an operator holds if the left side is less, equal and greater.
-var accepts = [...][3]bool{
-	opEqual: {false, true, false}, opUnequal: {true, false, true},
-	opAtMost: {true, true, false}, opAtLeast: {false, true, true},
-	opLess: {true, false, false}, opGreater: {false, false, true},
+// haveSameType counts integers and floats as one type.
+func haveSameType(a, b jsondoc.Value) bool {
+	return a.Kind() == b.Kind() || a.Kind().IsNumber() && b.Kind().IsNumber()
 }
 
-// compare orders two numbers, or two scalars of the same kind.
+// truthTable says whether an operator holds if its left side is less than, equal to and greater than its right side.
+var truthTable = [...][3]bool{
+	opEqual:   {false, true, false},
+	opUnequal: {true, false, true},
+	opAtMost:  {true, true, false},
+	opAtLeast: {false, true, true},
+	opLess:    {true, false, false},
+	opGreater: {false, false, true},
+}
+
+// compare orders two scalars of the same type, and returns -1, 0 or 1. false is less than true.
 func compare(a, b jsondoc.Value) int {
 	switch {
 	case a.Kind() == jsondoc.String:
@@ -99,7 +128,7 @@ func compare(a, b jsondoc.Value) int {
 		return cmp.Compare(a.Int(), b.Int())
 	case a.Kind().IsNumber():
 		return cmp.Compare(a.Float(), b.Float())
-	case a.Bool() == b.Bool():
+	case a.Bool() == b.Bool(): // or both are null
 		return 0
 	case a.Bool():
 		return 1

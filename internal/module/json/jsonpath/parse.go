@@ -12,11 +12,11 @@ import (
 )
 
 // ErrTooComplex is the error for a path that has too many parts, or that needs far more work
-// than the size of the document explains.
+// than the size of the document justifies.
 var ErrTooComplex = errors.New("the path is too complex")
 
 const (
-	maxParts   = 1 << 14 // steps, choices and tests
+	maxParts   = 1 << 14 // selectors, choices of unions, and tests
 	maxNesting = 128     // of filters and parentheses
 )
 
@@ -33,22 +33,27 @@ func (e *SyntaxError) Error() string {
 	if e.Offset < len(e.Path) {
 		marked = e.Path[:e.Offset] + " ---->>>> " + e.Path[e.Offset:]
 	}
-	return fmt.Sprintf(`Error occurred on position %d, "%s", expected one of the following: %s.`, e.Offset, marked, e.Expected)
+	const format = `Error occurred on position %d, "%s", expected one of the following: %s.`
+	return fmt.Sprintf(format, e.Offset, marked, e.Expected)
 }
 
+// The values of SyntaxError.Expected.
 const (
 	wantEnd      = "EOI, '..'"
 	wantName     = "<string>, '*'"
 	wantSelector = "'<string>[,<string>,...]', '<number>', ['start:end:steps'], '*'"
 	wantStride   = "pos_number"
-	wantTerm     = "decimal, from_current, from_root, boolean_true, boolean_false, null"
+	wantOperand  = "decimal, from_current, from_root, boolean_true, boolean_false, null"
 )
 
-// parser keeps its first error, and is at the end of the text from then on.
+// parser parses by recursive descent, with a method for each rule of the grammar in the package comment.
+//
+// After an error it jumps to the end of the text, where every rule returns at once. So no method has to check for
+// errors, and the first one is kept.
 type parser struct {
 	text           []byte
 	pos            int
-	parts, nesting int
+	parts, nesting int // so far, to enforce the limits
 	err            error
 }
 
@@ -61,7 +66,7 @@ func (p *parser) stop(err error) {
 
 func (p *parser) fail(expected string) {
 	if p.err == nil {
-		p.stop(&SyntaxError{string(p.text), p.pos, expected})
+		p.stop(&SyntaxError{Path: string(p.text), Offset: p.pos, Expected: expected})
 	}
 }
 
@@ -72,7 +77,7 @@ func (p *parser) countPart() {
 	}
 }
 
-// peek skips blanks and returns the next byte, or 0 at the end.
+// peek skips spaces and returns the next byte, or 0 at the end.
 func (p *parser) peek() byte {
 	for ; p.pos < len(p.text); p.pos++ {
 		if c := p.text[p.pos]; c != ' ' {
@@ -82,6 +87,7 @@ func (p *parser) peek() byte {
 	return 0
 }
 
+// take skips spaces, and consumes token if it comes next.
 func (p *parser) take(token string) bool {
 	if p.peek() != token[0] || len(token) > 1 && !bytes.HasPrefix(p.text[p.pos:], []byte(token)) {
 		return false
@@ -96,60 +102,72 @@ func (p *parser) expect(token string) {
 	}
 }
 
-func (p *parser) steps(steps []step) []step {
-	for c := p.peek(); c == '.' || c == '['; c = p.peek() {
-		if c == '.' {
-			p.pos++
-			if p.pos < len(p.text) && p.text[p.pos] == '.' {
-				p.pos++
-				steps = append(steps, step{kind: descent})
-			}
-		}
-		steps = append(steps, p.step())
-	}
-	return steps
-}
+// at reports whether the byte at offset i is c.
+func (p *parser) at(i int, c byte) bool { return i < len(p.text) && p.text[i] == c }
+
+func (p *parser) digitAt(i int) bool { return i < len(p.text) && isDigit(p.text[i]) }
 
 func isDigit(c byte) bool { return c-'0' < 10 }
 
+func isLetter(c byte) bool { return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' }
+
 func isQuote(c byte) bool { return c == '"' || c == '\'' }
 
-func inName(c byte) bool {
-	return (c|0x20)-'a' < 26 || isDigit(c) || strings.IndexByte("_-`~+#%$^/:", c) >= 0
+// isNameChar reports whether c may occur in a name without quotes.
+func isNameChar(c byte) bool {
+	return isLetter(c) || isDigit(c) || strings.IndexByte("_-`~+#%$^/:", c) >= 0
 }
 
-func (p *parser) step() step {
+// selectors appends the selectors that come next.
+func (p *parser) selectors(dst []selector) []selector {
+	for c := p.peek(); c == '.' || c == '['; c = p.peek() {
+		if c == '.' {
+			p.pos++
+			if p.at(p.pos, '.') {
+				p.pos++
+				dst = append(dst, selector{kind: descendants})
+			}
+		}
+		dst = append(dst, p.selector())
+	}
+	return dst
+}
+
+// selector parses a name, a wildcard or brackets.
+func (p *parser) selector() selector {
 	p.countPart()
 	switch p.peek() {
 	case '*':
 		p.pos++
-		return step{kind: wildcard}
+		return selector{kind: wildcard}
 	case '[':
 		p.pos++
-		s := p.selector()
+		s := p.bracketed()
 		p.expect("]")
 		return s
 	}
+
 	start := p.pos
-	for p.pos < len(p.text) && inName(p.text[p.pos]) {
+	for p.pos < len(p.text) && isNameChar(p.text[p.pos]) {
 		p.pos++
 	}
 	if p.pos == start {
 		p.fail(wantName)
 	}
-	return step{kind: byName, name: p.text[start:p.pos]}
+	return selector{kind: byName, name: p.text[start:p.pos]}
 }
 
-// selector parses what stands between brackets.
-func (p *parser) selector() step {
+// bracketed parses what stands between brackets.
+func (p *parser) bracketed() selector {
 	switch {
 	case p.take("*"):
-		return step{kind: wildcard}
+		return selector{kind: wildcard}
 	case p.take("?"):
-		return step{kind: filter, test: p.or()}
+		return selector{kind: filter, condition: p.or()}
 	case p.take(":"):
 		return p.slice(0)
 	}
+
 	quoted := isQuote(p.peek())
 	first := p.choice(quoted)
 	if !quoted && p.take(":") {
@@ -158,7 +176,8 @@ func (p *parser) selector() step {
 	if p.peek() != ',' {
 		return first
 	}
-	s := step{kind: union, choices: []step{first}}
+
+	s := selector{kind: union, choices: []selector{first}}
 	for p.take(",") {
 		p.countPart()
 		s.choices = append(s.choices, p.choice(quoted))
@@ -166,19 +185,21 @@ func (p *parser) selector() step {
 	return s
 }
 
-func (p *parser) choice(quoted bool) step {
+// choice parses a quoted name, or else an index.
+func (p *parser) choice(quoted bool) selector {
 	if quoted {
-		return step{kind: byName, name: p.string(wantSelector)}
+		return selector{kind: byName, name: p.string(wantSelector)}
 	}
 	i, ok := p.integer()
 	if !ok {
 		p.fail(wantSelector)
 	}
-	return step{kind: byIndex, index: i}
+	return selector{kind: byIndex, index: i}
 }
 
-func (p *parser) slice(start int) step {
-	s := step{kind: slice, index: start, end: math.MaxInt32, stride: 1}
+// slice parses what follows the first colon of a slice.
+func (p *parser) slice(start int) selector {
+	s := selector{kind: slice, index: start, end: math.MaxInt32, stride: 1}
 	if end, ok := p.integer(); ok {
 		s.end = end
 	}
@@ -193,113 +214,146 @@ func (p *parser) slice(start int) step {
 	return s
 }
 
-// integer reads an integer, if there is one, and clamps it to 32 bits.
+// integer parses an integer, if one comes next, and clamps it to 32 bits.
 func (p *parser) integer() (_ int, ok bool) {
-	sign, n := 1, int64(0)
+	sign := 1
 	if p.peek() == '-' && p.digitAt(p.pos+1) {
-		sign, p.pos = -1, p.pos+1
+		sign = -1
+		p.pos++
 	}
-	for ; p.digitAt(p.pos) && (n > 0 || !ok); p.pos++ { // nothing follows a leading 0
-		n, ok = min(10*n+int64(p.text[p.pos]-'0'), math.MaxInt32), true
+	if p.at(p.pos, '0') { // a leading zero is the whole number
+		p.pos++
+		return 0, true
 	}
-	return sign * int(n), ok
+
+	start := p.pos
+	var n int64
+	for ; p.digitAt(p.pos); p.pos++ {
+		digit := int64(p.text[p.pos] - '0')
+		n = min(10*n+digit, math.MaxInt32)
+	}
+	return sign * int(n), p.pos > start
 }
 
-func (p *parser) digitAt(i int) bool { return i < len(p.text) && isDigit(p.text[i]) }
-
-// string reads a string in either kind of quotes. Only that quote and the backslash have escapes.
+// string parses a string in either kind of quotes. If there is no valid one, the error says what was expected.
 func (p *parser) string(expected string) []byte {
-	quote := p.peek()
-	var unescaped []byte
-	for i, from := p.pos+1, p.pos+1; isQuote(quote) && i < len(p.text); i++ {
-		if p.text[i] == quote {
-			if !utf8.Valid(p.text[p.pos:i]) {
-				break
-			}
-			p.pos = i + 1
-			if unescaped == nil {
-				return p.text[from:i]
-			}
-			return append(unescaped, p.text[from:i]...)
-		}
-		if p.text[i] == '\\' {
-			i++
-			if i == len(p.text) || p.text[i] != quote && p.text[i] != '\\' {
-				break
-			}
-			unescaped, from = append(unescaped, p.text[from:i-1]...), i
+	if isQuote(p.peek()) {
+		content, size := unquote(p.text[p.pos:])
+		if size > 0 {
+			p.pos += size
+			return content
 		}
 	}
 	p.fail(expected)
 	return nil
 }
 
-func (p *parser) or() *test {
+// unquote returns the content of the string that text starts with, and its size in text. The size is 0 if the string
+// is malformed. Only its own kind of quote and the backslash can be escaped. Without escapes, the content is a view.
+func unquote(text []byte) (content []byte, size int) {
+	quote := text[0]
+	var unescaped []byte
+	from := 1 // the first byte that is not in unescaped yet
+
+	for i := 1; i < len(text); i++ {
+		switch text[i] {
+		case quote:
+			if !utf8.Valid(text[:i]) {
+				return nil, 0
+			}
+			if unescaped == nil {
+				return text[from:i], i + 1
+			}
+			return append(unescaped, text[from:i]...), i + 1
+		case '\\':
+			if i+1 == len(text) || text[i+1] != quote && text[i+1] != '\\' {
+				return nil, 0
+			}
+			unescaped = append(unescaped, text[from:i]...)
+			i++
+			from = i
+		}
+	}
+	return nil, 0
+}
+
+func (p *parser) or() *condition {
 	p.nesting++
-	t := p.and()
+	c := p.and()
 	for p.take("||") {
-		t = &test{op: opOr, first: t, second: p.and()}
+		c = &condition{op: opOr, first: c, second: p.and()}
 	}
 	p.nesting--
-	return t
+	return c
 }
 
-func (p *parser) and() *test {
-	t := p.test()
+func (p *parser) and() *condition {
+	c := p.test()
 	for p.take("&&") {
-		t = &test{op: opAnd, first: t, second: p.test()}
+		c = &condition{op: opAnd, first: c, second: p.test()}
 	}
-	return t
+	return c
 }
 
-func (p *parser) test() *test {
+func (p *parser) test() *condition {
 	p.countPart()
 	if p.take("(") {
-		t := p.or()
+		c := p.or()
 		p.expect(")")
-		return t
+		return c
 	}
-	t := &test{op: opExists, left: p.term()}
+
+	c := &condition{op: opExists, left: p.operand()}
 	for op, token := range comparisons {
 		if p.take(token) {
-			t.op, t.right = operator(op), p.term()
+			c.op = operator(op)
+			c.right = p.operand()
 			break
 		}
 	}
-	return t
+	return c
 }
 
-func (p *parser) term() (t term) {
-	c := p.peek()
-	if c != '@' && c != '$' {
-		return term{literal: p.literal()}
+func (p *parser) operand() operand {
+	origin := p.peek()
+	if origin != '@' && origin != '$' {
+		return operand{literal: p.literal()}
 	}
-	t.origin, p.pos = c, p.pos+1
-	c = p.peek()
-	if c == '*' || inName(c) {
-		t.steps = append(t.steps, p.step())
+	p.pos++
+
+	var selectors []selector
+	if c := p.peek(); c == '*' || isNameChar(c) { // the first dot may be left out
+		selectors = append(selectors, p.selector())
 	}
-	t.steps = p.steps(t.steps)
-	return t
+	return operand{origin: origin, selectors: p.selectors(selectors)}
 }
 
 func (p *parser) literal() jsondoc.Value {
 	var values jsondoc.Parser
 	if isQuote(p.peek()) {
-		return values.String(p.string(wantTerm))
+		return values.String(p.string(wantOperand))
 	}
+
 	start := p.pos
-	if _, ok := p.integer(); !ok {
-		_ = p.take("true") || p.take("false") || p.take("null")
-	} else if p.digitAt(p.pos+1) && p.text[p.pos] == '.' {
-		for p.pos++; p.digitAt(p.pos); {
-			p.pos++
-		}
-	}
+	p.skipBareLiteral()
 	v, err := values.Parse(p.text[start:p.pos])
 	if err != nil {
 		p.pos = start
-		p.fail(wantTerm)
+		p.fail(wantOperand)
 	}
 	return v
+}
+
+// skipBareLiteral consumes true, false, null or a number without an exponent, if one comes next.
+func (p *parser) skipBareLiteral() {
+	if p.take("true") || p.take("false") || p.take("null") {
+		return
+	}
+	_, isNumber := p.integer()
+	if isNumber && p.at(p.pos, '.') && p.digitAt(p.pos+1) {
+		p.pos++
+		for p.digitAt(p.pos) {
+			p.pos++
+		}
+	}
 }

@@ -10,9 +10,10 @@ import (
 	"sigrun/internal/testkit"
 )
 
-// test/compat/modules compares random paths with RedisJSON.
+// The tests of package jsoncmd compare many more paths with RedisJSON.
 
-const shop = `{"name":"shop","limit":10,"items":[{"name":"pen","price":2.5,"tags":["a"]},{"name":"ink","price":12}],"a\"\\b":1}`
+const shop = `{"name":"shop","limit":10,"items":[{"name":"pen","price":2.5,"tags":["a"]},{"name":"ink","price":12}],` +
+	`"a\"\\b":1}`
 
 var examples = map[string]string{
 	`name`:                                `"shop"`,
@@ -76,10 +77,34 @@ func FuzzPaths(f *testing.F) {
 	})
 }
 
+func TestAllowanceIsSharedAndFinal(t *testing.T) {
+	root := document(t)
+	cheap, err := Parse([]byte("$..name"))
+	testkit.NoError(t, err)
+	costly, err := Parse([]byte("$..[?($..[?($..[?($..[?($..[?($.items == $.items && $.x)])])])])]"))
+	testkit.NoError(t, err)
+	visit := func(jsondoc.Value) bool { return true }
+
+	// Each path brings its own passes along, so any number of usual ones is allowed.
+	var a Allowance
+	for a.steps < 2*sharedSteps {
+		testkit.NoError(t, a.Each(cheap, root, visit))
+	}
+	testkit.NoError(t, a.Err())
+
+	a = Allowance{}
+	if err := a.Each(costly, root, visit); !errors.Is(err, ErrTooComplex) {
+		t.Errorf("the costly path ends with %v", err)
+	}
+	if a.Each(cheap, root, visit) == nil || a.Err() == nil {
+		t.Error("a spent allowance has recovered")
+	}
+}
+
 func TestLimitsOfTheParser(t *testing.T) {
 	for _, p := range []parser{{parts: maxParts - 1}, {nesting: maxNesting - 1}} {
 		p.text = []byte("[?(@.a)]")
-		p.steps(nil)
+		p.selectors(nil)
 		if !errors.Is(p.err, ErrTooComplex) {
 			t.Errorf("got %v", p.err)
 		}
@@ -88,11 +113,12 @@ func TestLimitsOfTheParser(t *testing.T) {
 
 func TestEveryKindOfStepIsCharged(t *testing.T) {
 	root := document(t)
-	for _, text := range []string{"$..x", "$.*.x", `$["w","x","y","z"]`, "$.items[:].x", "$[?(1==2)]", `$.name[?(@=~"x")]`} {
+	paths := []string{"$..x", "$.*.x", `$["w","x","y","z"]`, "$.items[:].x", "$[?(1==2)]", `$.name[?(@=~"x")]`}
+	for _, text := range paths {
 		p, err := Parse([]byte(text))
 		testkit.NoError(t, err)
 		f := Finder{root: root, Budget: budget.Steps(4)}
-		f.walk(root, p.steps, nil)
+		f.walk(root, p.selectors, nil)
 		if f.err == nil {
 			t.Errorf("%s is free", text)
 		}
@@ -101,7 +127,7 @@ func TestEveryKindOfStepIsCharged(t *testing.T) {
 
 func TestLongNamesAndRepetitionsAreCharged(t *testing.T) {
 	f := Finder{Budget: budget.Steps(4)}
-	if f.choose(document(t), &step{name: make([]byte, 5*bytesPerLookup)}, nil, nil) {
+	if f.selectOne(document(t), &selector{name: make([]byte, 5*bytesPerLookup)}, nil, nil) {
 		t.Error("a long name is free")
 	}
 	f = Finder{}
@@ -116,7 +142,7 @@ func TestLongNamesAndRepetitionsAreCharged(t *testing.T) {
 func TestPathsOutsideOfCommandsHaveALimit(t *testing.T) {
 	p, err := Parse([]byte("$..[?($..[?($..x)])]"))
 	testkit.NoError(t, err)
-	f := Finder{free: 100}
+	f := Finder{freeSteps: 100}
 	if err := f.Each(p, document(t), func(jsondoc.Value) bool { return true }); !errors.Is(err, budget.ErrWork) {
 		t.Errorf("got %v", err)
 	}

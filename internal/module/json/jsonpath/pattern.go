@@ -6,16 +6,15 @@ import (
 )
 
 const (
-	maxPatterns    = 16      // compiled ones that an evaluation keeps
+	maxPatterns    = 16      // compiled patterns that an evaluation keeps
 	maxProgramSize = 1 << 20 // in instructions
 
-	// What compiling takes for an instruction or a byte of the source, and for a Unicode class.
-	compileSteps = 32
-	compileBytes = 256
-	classBytes   = 16 << 10
+	compileSteps = 32       // the work of compiling one instruction, or one byte of the source
+	compileBytes = 256      // the memory for the same
+	classBytes   = 16 << 10 // the memory for a Unicode class such as \pL
 )
 
-// programSize is about how many instructions a parsed expression has.
+// programSize estimates how many instructions a parsed expression compiles to. Counted repetitions multiply.
 func programSize(re *syntax.Regexp) int {
 	size := 1
 	if re.Op == syntax.OpLiteral {
@@ -30,25 +29,26 @@ func programSize(re *syntax.Regexp) int {
 	return min(size, maxProgramSize+1)
 }
 
-// afford charges for compiling that many instructions, and for more bytes.
-func (f *Finder) afford(instructions, more int) bool {
-	size := instructions*compileBytes + more
+// chargeCompiling charges the work and the memory for compiling that many instructions, and for extraBytes.
+func (f *Finder) chargeCompiling(instructions, extraBytes int) bool {
+	size := instructions*compileBytes + extraBytes
+	steps := size / compileBytes * compileSteps
 	f.patternBytes += size
-	return f.within(instructions, maxProgramSize) && f.spend(size/compileBytes*compileSteps) &&
-		f.check(f.Budget.Take(size))
+	return f.checkLimit(instructions, maxProgramSize) && f.spend(steps) && f.checkGranted(f.Budget.Take(size))
 }
 
-// compile returns nil if the expression is invalid or too large.
+// compile returns nil if the expression is invalid or too expensive. It pays for each stage before it runs it.
 func (f *Finder) compile(source []byte) *automaton {
 	classes := bytes.Count(source, []byte(`\p`)) + bytes.Count(source, []byte(`\P`))
-	if !f.afford(len(source), classes*classBytes) {
+	if !f.chargeCompiling(len(source), classes*classBytes) {
 		return nil
 	}
 	tree, err := syntax.Parse(string(source), syntax.Perl)
 	if err != nil {
 		return nil
 	}
-	if !f.afford(programSize(tree), 0) {
+
+	if !f.chargeCompiling(programSize(tree), 0) {
 		return nil
 	}
 	program, err := syntax.Compile(tree.Simplify())
@@ -58,21 +58,27 @@ func (f *Finder) compile(source []byte) *automaton {
 	return newAutomaton(program)
 }
 
+// dropPatterns forgets the compiled patterns, and gives their memory back to the budget.
 func (f *Finder) dropPatterns() {
 	f.Budget.Release(f.patternBytes)
-	f.patterns, f.patternBytes = nil, 0
+	f.patterns = nil
+	f.patternBytes = 0
 }
 
 // matches reports whether s contains a match of a regular expression. An invalid one matches nothing.
 func (f *Finder) matches(s, source []byte) bool {
-	p, known := f.patterns[string(source)]
+	pattern, known := f.patterns[string(source)]
 	if !known {
 		if f.patterns == nil || len(f.patterns) == maxPatterns {
 			f.dropPatterns()
 			f.patterns = map[string]*automaton{}
 		}
-		p = f.compile(source)
-		f.patterns[string(source)] = p
+		pattern = f.compile(source)
+		f.patterns[string(source)] = pattern
 	}
-	return f.spend(1+len(source)/bytesPerLookup) && p != nil && p.match(s, f.spend)
+
+	if !f.spend(1+len(source)/bytesPerLookup) || pattern == nil {
+		return false
+	}
+	return pattern.match(s, f.spend)
 }
