@@ -57,7 +57,7 @@ func prepare(t *testing.T, r *cmdtest.Rig, commands string) {
 func TestAllocs(t *testing.T) {
 	r := newRig(t)
 	prepare(t, r, "TS.CREATE k DUPLICATE_POLICY last; TS.ADD k 1 1")
-	cmdtest.Allocs(t, r, "TS.GET k", "TS.GET k LATEST")
+	cmdtest.Allocs(t, r, "TS.ADD k 1 1", "TS.ADD k 1 0 ON_DUPLICATE max", "TS.GET k", "TS.GET k LATEST")
 }
 
 // A replica has its own clock and its own settings, so the feed must spell out whatever depends on them.
