@@ -4,13 +4,7 @@ import "math"
 
 // The time-weighted average (TWA) weighs each value by how long it held, so that a burst of samples counts no more
 // than a quiet stretch. It joins the samples by straight lines, and divides the area under them by its width. The
-// trapezoidal rule gives that area exactly:
-//
-//	         ●───●
-//	     ┆ ╱       ╲     ┆      ●  samples
-//	     ○           ●───○──●   ○  interpolated
-//	●  ╱ ┆               ┆
-//	    From             To
+// trapezoidal rule gives that area exactly.
 //
 // The lines continue to the samples on both sides of a bucket, so the area reaches the bucket's edges. On a side
 // without such a sample, it ends at the bucket's outermost sample.
