@@ -52,7 +52,7 @@ func sameShapeAndNoLarger(args []string, peer, ours testkit.Reply) bool {
 }
 
 func sameErrorInLatin1(_ []string, peer, ours testkit.Reply) bool {
-	return peer.IsError() && testkit.Show(peer) == strings.ReplaceAll(testkit.Show(ours), "é", "\xe9")
+	return peer.IsError() && ours.IsError() && peer.Text == strings.ReplaceAll(ours.Text, "é", "\xe9")
 }
 
 func bothRefuseThePath(_ []string, peer, ours testkit.Reply) bool {
