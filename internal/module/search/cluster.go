@@ -11,8 +11,8 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/command/gather"
 	"sigrun/internal/module/search/args"
-	"sigrun/internal/module/search/match"
 	"sigrun/internal/module/search/schema"
+	"sigrun/internal/module/search/searcher"
 	"sigrun/internal/net/client"
 	"sigrun/internal/net/resp"
 )
@@ -41,7 +41,7 @@ func outline(s *schema.Schema) int64 {
 // ReadPart is Read for one shard of a cluster. f writes one reply, which Merge hands on.
 func (s *Service) ReadPart(c *command.Ctx, ix *Index, r *Request, f func(*View) error) error {
 	if r.corpus == nil {
-		r.corpus = &match.Corpus{Terms: map[string]int{}}
+		r.corpus = &searcher.Corpus{Terms: map[string]int{}}
 	}
 	return s.Read(c, ix, r, func(v *View) error {
 		c.W.Array(elements)
@@ -73,7 +73,7 @@ func writeStrings(w *resp.Writer, all []string) {
 	}
 }
 
-func corpusWords(c *match.Corpus) []string {
+func corpusWords(c *searcher.Corpus) []string {
 	words := []string{strconv.Itoa(c.Documents), strconv.Itoa(c.Length), strconv.Itoa(len(c.Terms))}
 	for _, term := range slices.Sorted(maps.Keys(c.Terms)) {
 		words = append(words, term, strconv.Itoa(c.Terms[term]))

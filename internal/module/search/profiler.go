@@ -2,13 +2,13 @@ package search
 
 import (
 	"sigrun/internal/command"
-	"sigrun/internal/module/search/match"
+	"sigrun/internal/module/search/searcher"
 )
 
 // Profiler stands in for the Caller of a command, and collects what its queries have done.
 type Profiler struct {
 	command.Caller
-	Profiles          []match.Profile
+	Profiles          []searcher.Profile
 	Stages            []Stage
 	Warnings          []string
 	Parsing, Planning float64 // milliseconds; vector searches are part of planning

@@ -6,11 +6,11 @@ import (
 	"math"
 	"slices"
 
+	"sigrun/internal/module/search/analysis"
 	"sigrun/internal/module/search/args"
-	"sigrun/internal/module/search/match"
 	"sigrun/internal/module/search/query"
 	"sigrun/internal/module/search/schema"
-	"sigrun/internal/module/search/text"
+	"sigrun/internal/module/search/searcher"
 	"sigrun/internal/sys/budget"
 )
 
@@ -30,8 +30,8 @@ type Request struct {
 
 	keys, fields [][]byte
 	payload      []byte
-	schema       *schema.Schema // unless nil, the one by which the query is understood
-	corpus       *match.Corpus  // nil outside a cluster
+	schema       *schema.Schema   // unless nil, the one by which the query is understood
+	corpus       *searcher.Corpus // nil outside a cluster
 	slop         int
 	inOrder      bool
 	hasLanguage  bool
@@ -62,7 +62,7 @@ func (r *Request) Option(a *args.Reader) bool {
 	case a.Flag("SCORER"):
 		r.Scorer = string(a.Next("SCORER"))
 	case a.Flag("LANGUAGE"):
-		r.Language, r.hasLanguage = text.ParseLanguage(a.Next("LANGUAGE"))
+		r.Language, r.hasLanguage = analysis.ParseLanguage(a.Next("LANGUAGE"))
 		if !r.hasLanguage {
 			a.Failf("No such language")
 		}
@@ -173,7 +173,7 @@ const corpusOption = "_CORPUS"
 // addCorpus adds what corpusWords has written.
 func (r *Request) addCorpus(a *args.Reader) {
 	if r.corpus == nil {
-		r.corpus = &match.Corpus{Terms: map[string]int{}, Complete: true}
+		r.corpus = &searcher.Corpus{Terms: map[string]int{}, Complete: true}
 	}
 	count := func() int { return int(a.Int(corpusOption, 0, math.MaxInt>>16)) }
 	r.corpus.Documents += count()

@@ -10,9 +10,9 @@ import (
 	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/document"
 	"sigrun/internal/module/search/index"
-	"sigrun/internal/module/search/match"
 	"sigrun/internal/module/search/query"
 	"sigrun/internal/module/search/schema"
+	"sigrun/internal/module/search/searcher"
 	"sigrun/internal/storage/keyspace"
 	"sigrun/internal/sys/thread"
 )
@@ -29,7 +29,7 @@ type View struct {
 	index    *Index
 	request  *Request
 	tx       *keyspace.Txn
-	matches  []*match.Matches
+	matches  []*searcher.Matches
 	reported []string // the warnings of all shards, while their parts are merged
 	partial  bool     // the index lacks documents that the query depends on
 	narrow   bool     // its words may miss what only a new field has
@@ -143,8 +143,8 @@ func (v *View) refresh() {
 const ReportBytes = 1024
 
 // Match runs a query. The matches are valid as long as the view.
-func (v *View) Match(r *Request) (*match.Matches, error) {
-	scorer, ok := match.ParseScorer(r.Scorer)
+func (v *View) Match(r *Request) (*searcher.Matches, error) {
+	scorer, ok := searcher.ParseScorer(r.Scorer)
 	if !ok {
 		return nil, args.Errorf("No such scorer %s", r.Scorer)
 	}
@@ -165,7 +165,7 @@ func (v *View) Match(r *Request) (*match.Matches, error) {
 	if cfg.Bool(config.ClusterEnabled) {
 		hidden = func(key []byte) bool { return v.tx.Hidden(key) }
 	}
-	m, err := match.Run(root, &match.Options{
+	m, err := searcher.Run(root, &searcher.Options{
 		Index: v.index.Index, Keyspace: v, Time: &v.timer, Memory: v.Budget(), Batch: r.Chunk,
 		Now: v.tx.Now(), Hidden: hidden, Corpus: r.corpus,
 		Fields: r.mask(v.index.Schema()), Keys: r.keys, Slop: r.slop, InOrder: r.inOrder, Scorer: scorer, Payload: r.payload,
@@ -222,7 +222,7 @@ func (v *View) open(d index.Doc) bool {
 	return v.opened != 0
 }
 
-// Vectors implements match.Keyspace.
+// Vectors implements searcher.Keyspace.
 func (v *View) Vectors(d index.Doc, f *schema.Field) (blob []byte) {
 	if v.open(d) {
 		blob, _ = v.source.Vectors(f.Path, f.Vector.Type, f.Vector.Dim) // they fit when they were indexed

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"sigrun/internal/command"
-	"sigrun/internal/module/search/match"
+	"sigrun/internal/module/search/searcher"
 	"sigrun/internal/sys/budget"
 )
 
@@ -21,7 +21,7 @@ const (
 func (v *View) incomplete() (reasons []string) {
 	if v.timedOut() {
 		reasons = append(reasons, timedOut)
-	} else if slices.ContainsFunc(v.matches, func(m *match.Matches) bool { return m.Truncated }) {
+	} else if slices.ContainsFunc(v.matches, func(m *searcher.Matches) bool { return m.Truncated }) {
 		reasons = append(reasons, truncated)
 	}
 	if v.partial || v.narrow {

@@ -27,10 +27,10 @@ var Panics = []Edit{
 		if string(rn.args.argv[0]) == "panic" { panic("injected") }
 		rn.run.inServer = true
 	`},
-	{File: "internal/module/search/index/terms.go", Old: "term := a.count(t.Word, f, weight)", New: `
+	{File: "internal/module/search/index/analyzer.go", Old: "term := a.count(t.Word, f, weight)", New: `
 		if string(t.Word) == "poison" { panic("injected") }
 		term := a.count(t.Word, f, weight)`},
-	{File: "internal/module/search/index/write.go", Old: "	x.enlist(r)\n", New: `
+	{File: "internal/module/search/index/indexer.go", Old: "	x.enlist(r)\n", New: `
 		if string(key) == "fatal" { panic("injected") }
 		x.enlist(r)
 	`},

@@ -1,8 +1,8 @@
 package query
 
 import (
+	"sigrun/internal/module/search/analysis"
 	"sigrun/internal/module/search/schema"
-	"sigrun/internal/module/search/text"
 )
 
 // expand replaces words by the union of their forms. As in Redis Search, it leaves phrases
@@ -14,7 +14,7 @@ func (p *parser) expand(n *Node) *Node {
 			n.Children[i] = p.expand(c)
 		}
 	case n.Kind != Word || n.verbatim || n.Text == "":
-	case p.Language == text.Chinese:
+	case p.Language == analysis.Chinese:
 		phrase := p.phrase(n.Text)
 		phrase.restrict(n.Mask)
 		phrase.Weight = n.Weight
@@ -43,12 +43,12 @@ func (p *parser) forms(word *Node) *Node {
 		}
 	}
 	if phonetic := word.Mask.Meets(p.schema.MaskWith(schema.Phonetic)); phonetic && word.phonetic >= 0 {
-		add("PHONETIC", Word, string(text.SoundMark)+text.Sound(word.Text))
+		add("PHONETIC", Word, string(analysis.SoundMark)+analysis.Sound(word.Text))
 	} else if !phonetic && word.phonetic != 0 {
 		p.failf("field does not support phonetics")
 	}
 	stem := p.Language.Stem(word.Text)
-	add("SBSTEM", Word, string(text.StemMark)+stem)
+	add("SBSTEM", Word, string(analysis.StemMark)+stem)
 	if stem != word.Text {
 		add("SBSTEM", Word, stem)
 	}

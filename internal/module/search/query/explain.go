@@ -6,8 +6,8 @@ import (
 	"math"
 	"strings"
 
+	"sigrun/internal/module/search/analysis"
 	"sigrun/internal/module/search/schema"
-	"sigrun/internal/module/search/text"
 	"sigrun/internal/sys/budget"
 )
 
@@ -104,7 +104,7 @@ func (p *printer) children(n *Node, depth int) {
 
 func (p *printer) word(n *Node) {
 	if n.Kind == Synonyms {
-		p.WriteByte(text.SynonymMark)
+		p.WriteByte(analysis.SynonymMark)
 	}
 	p.WriteString(cmp.Or(n.Text, `""`))
 	if n.Expanded {

@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"sigrun/internal/datatype/geo"
+	"sigrun/internal/module/search/analysis"
 	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/schema"
 	"sigrun/internal/module/search/shape"
-	"sigrun/internal/module/search/text"
 )
 
 // fielded reads what begins with @name.
@@ -55,7 +55,7 @@ func (p *parser) tags(f *schema.Field) *Node {
 	for more := true; more; more = p.tok.kind == tOr {
 		tag := p.tag(p.take().end)
 		if f != nil && !f.Is(schema.CaseSensitive) {
-			tag.Text = text.Fold(tag.Text)
+			tag.Text = analysis.Fold(tag.Text)
 		}
 		n.Children = append(n.Children, tag)
 		for !p.modern && p.accept(tCloseBrace) { // in dialect 1, the list may go on behind the brace

@@ -3,9 +3,9 @@ package query
 import (
 	"cmp"
 
+	"sigrun/internal/module/search/analysis"
 	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/schema"
-	"sigrun/internal/module/search/text"
 	"sigrun/internal/sys/budget"
 )
 
@@ -30,7 +30,7 @@ type Options struct {
 	NoStopWords bool
 	Verbatim    bool   // no stems, sounds or synonyms
 	Expander    string // SBSTEM, PHONETIC or SYNONYM for only one of those
-	Language    text.Language
+	Language    analysis.Language
 }
 
 // grammar is what the dialects differ in. An operator's operand goes on for as long as the next
@@ -146,7 +146,7 @@ func (p *parser) expect(k tokenKind) token {
 
 func (p *parser) isStopWord(word string) bool {
 	var buf [32]byte
-	return !p.NoStopWords && p.schema.StopWords.Has(text.AppendFold(buf[:0], []byte(word)))
+	return !p.NoStopWords && p.schema.StopWords.Has(analysis.AppendFold(buf[:0], []byte(word)))
 }
 
 // star takes a lone *, which may stand in parentheses.
@@ -213,7 +213,7 @@ func (p *parser) primary() *Node {
 		return p.fuzzy()
 	case tAffix:
 		t := p.take()
-		return leaf(t.affix, text.Fold(p.value(t)))
+		return leaf(t.affix, analysis.Fold(p.value(t)))
 	case tQuoted:
 		return p.phrase(p.take().text)
 	case tQuote:
@@ -270,7 +270,7 @@ func (p *parser) value(t token) string {
 }
 
 func (p *parser) word(t token) *Node {
-	n := leaf(Word, text.Fold(p.value(t)))
+	n := leaf(Word, analysis.Fold(p.value(t)))
 	n.verbatim = p.modern && t.kind == tNumber
 	if t.param {
 		_, n.verbatim = args.ParseFloat([]byte(n.Text))
@@ -300,7 +300,7 @@ func (p *parser) fuzzy() *Node {
 	for n.Edits < 3 && p.accept(tPercent) {
 		n.Edits++
 	}
-	n.Text = text.Fold(p.value(p.term()))
+	n.Text = analysis.Fold(p.value(p.term()))
 	for range n.Edits {
 		p.expect(tPercent)
 	}
@@ -310,7 +310,7 @@ func (p *parser) fuzzy() *Node {
 // phrase splits s the way documents are split.
 func (p *parser) phrase(s string) *Node {
 	n := New(Phrase)
-	var t text.Tokenizer
+	var t analysis.Tokenizer
 	for t.Reset([]byte(s), p.Language); p.err == nil && t.Next(); p.count() {
 		n.Children = append(n.Children, leaf(Word, string(t.Word)))
 	}

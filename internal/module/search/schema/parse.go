@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"sigrun/internal/ds/vec"
+	"sigrun/internal/module/search/analysis"
 	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/document"
 	"sigrun/internal/module/search/expr"
-	"sigrun/internal/module/search/text"
 )
 
 const (
@@ -88,7 +88,7 @@ func (s *Schema) parseRule(a *args.Reader) bool {
 	case a.Flag("FILTER"):
 		s.Filter.Source = string(a.Next("FILTER"))
 	case a.Flag("LANGUAGE"):
-		if s.Language, ok = text.ParseLanguage(a.Next("LANGUAGE")); !ok {
+		if s.Language, ok = analysis.ParseLanguage(a.Next("LANGUAGE")); !ok {
 			a.Failf("Invalid language")
 		}
 	case a.Flag("SCORE"):
@@ -106,12 +106,12 @@ func (s *Schema) parseRule(a *args.Reader) bool {
 			s.Flags, s.Idle = s.Flags|Temporary, n*1000
 		}
 	case a.Flag("STOPWORDS"):
-		s.StopWords = text.StopWords{}
+		s.StopWords = analysis.StopWords{}
 		for _, w := range a.List("STOPWORDS") {
-			s.StopWords[text.Fold(string(w))] = true
+			s.StopWords[analysis.Fold(string(w))] = true
 		}
 	case a.Flag("NOSTOPWORDS"):
-		s.StopWords = text.StopWords{}
+		s.StopWords = analysis.StopWords{}
 	case a.Flag("INDEXALL"): // the table of documents always serves that purpose
 		if !a.Flag("ENABLE") && !a.Flag("DISABLE") {
 			a.Failf("Invalid argument for `INDEXALL`, use ENABLE/DISABLE")

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"sigrun/internal/ds/vec"
+	"sigrun/internal/module/search/analysis"
 	"sigrun/internal/module/search/document"
-	"sigrun/internal/module/search/text"
 	"sigrun/internal/storage/rdb"
 )
 
@@ -242,12 +242,12 @@ func Read(from *rdb.ModuleReader) (*Schema, error) {
 		s.Filter.Source = r.text()
 	}
 	s.LanguageField, s.ScoreField, s.PayloadField = r.path(), r.path(), r.path()
-	s.Score, s.Language = r.Double(), text.Language(r.between(0, text.Languages-1))
+	s.Score, s.Language = r.Double(), analysis.Language(r.between(0, analysis.Languages-1))
 	r.skipIf(r.since(versionIndexAll))
 	if flags&hasStopWords != 0 {
-		s.StopWords = text.StopWords{}
+		s.StopWords = analysis.StopWords{}
 		for range r.each {
-			s.StopWords[text.Fold(string(r.String()))] = true
+			s.StopWords[analysis.Fold(string(r.String()))] = true
 		}
 	}
 	if flags&hasSynonyms != 0 {

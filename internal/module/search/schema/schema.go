@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"sigrun/internal/ds/vec"
+	"sigrun/internal/module/search/analysis"
 	"sigrun/internal/module/search/document"
 	"sigrun/internal/module/search/expr"
-	"sigrun/internal/module/search/text"
 )
 
 // Type is the type of a field, with the number that RDB files use.
@@ -126,10 +126,10 @@ type Schema struct {
 	Prefixes  []string
 	Filter    Filter
 	Flags     Flag
-	Language  text.Language
+	Language  analysis.Language
 	Score     float64
 	Idle      int64 // milliseconds after which a Temporary index goes
-	StopWords text.StopWords
+	StopWords analysis.StopWords
 	Fields    []*Field
 	Synonyms  map[string][]string // the groups of each word
 	Groups    map[string][]string // the words of each group
@@ -201,7 +201,7 @@ func (s *Schema) Clone() *Schema {
 // query runs.
 func (s *Schema) AddSynonym(group, word string) {
 	s.synonymBytes += s.SynonymBytes(group, word)
-	word = text.Fold(word)
+	word = analysis.Fold(word)
 	if s.Synonyms == nil {
 		s.Synonyms, s.Groups = map[string][]string{}, map[string][]string{}
 	}

@@ -3,8 +3,8 @@ package schema
 import (
 	"slices"
 
+	"sigrun/internal/module/search/analysis"
 	"sigrun/internal/module/search/document"
-	"sigrun/internal/module/search/text"
 )
 
 // About how many bytes the parts of a definition take on the Go heap, with what an index and the
@@ -53,7 +53,7 @@ func (s *Schema) Bytes() int {
 
 // SynonymBytes is by how much AddSynonym would make Bytes grow.
 func (s *Schema) SynonymBytes(group, word string) int {
-	if slices.Contains(s.Synonyms[text.Fold(word)], group) {
+	if slices.Contains(s.Synonyms[analysis.Fold(word)], group) {
 		return 0
 	}
 	return s.entry(len(group) + len(word))

@@ -8,8 +8,8 @@ import (
 	"sigrun/internal/module/search/document"
 	"sigrun/internal/module/search/expr"
 	"sigrun/internal/module/search/index"
-	"sigrun/internal/module/search/match"
 	"sigrun/internal/module/search/schema"
+	"sigrun/internal/module/search/searcher"
 	"sigrun/internal/sys/budget"
 )
 
@@ -107,11 +107,11 @@ func (s *documents) Each(doc uint64, visit func(aggregate.Field)) {
 // matched is the documents of a running query, by their ids.
 type matched struct {
 	documents
-	matches       *match.Matches
+	matches       *searcher.Matches
 	scores, terms bool
 }
 
-func newMatched(ix *search.Index, v *search.View, m *match.Matches, scores, terms bool) *matched {
+func newMatched(ix *search.Index, v *search.View, m *searcher.Matches, scores, terms bool) *matched {
 	s := &matched{documents{ix, v, slices.Clone(m.Yields), ix.Doc}, m, scores, terms}
 	if scores {
 		s.properties = append(s.properties, scoreName)

@@ -15,8 +15,8 @@ import (
 	"sigrun/internal/module/search/aggregate"
 	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/expr"
-	"sigrun/internal/module/search/match"
 	"sigrun/internal/module/search/schema"
+	"sigrun/internal/module/search/searcher"
 )
 
 // runHybrid answers FT.HYBRID index SEARCH query VSIM @field vector [COMBINE …] [step…]. It
@@ -126,7 +126,7 @@ type ranked struct {
 func byScore(a, b ranked) int { return cmp.Or(cmp.Compare(b.score, a.score), cmp.Compare(a.id, b.id)) }
 
 // best returns the matches of a query that are within the window, best first.
-func (h *hybrid) best(v *search.View, r *search.Request, score func(*match.Matches) float64) (top []ranked, err error) {
+func (h *hybrid) best(v *search.View, r *search.Request, score func(*searcher.Matches) float64) (top []ranked, err error) {
 	m, err := v.Match(r)
 	for trimmed := false; err == nil && m.Next(); {
 		if next := (ranked{m.Doc().ID(), score(m)}); !trimmed || byScore(next, top[h.window-1]) < 0 {
@@ -154,10 +154,10 @@ func (h *hybrid) rank(ix *search.Index, v *search.View) (rankings [fusedScore][]
 	if err != nil {
 		return rankings, err
 	}
-	if rankings[textScore], err = h.best(v, h.request, (*match.Matches).Score); err != nil {
+	if rankings[textScore], err = h.best(v, h.request, (*searcher.Matches).Score); err != nil {
 		return rankings, err
 	}
-	rankings[vectorScore], err = h.best(v, r, func(m *match.Matches) float64 {
+	rankings[vectorScore], err = h.best(v, r, func(m *searcher.Matches) float64 {
 		if i := slices.Index(m.Yields, "__distance"); i >= 0 {
 			d, _ := m.Distance(i)
 			return similarity(field.Vector.Metric, d)

@@ -10,11 +10,11 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/module/search"
+	"sigrun/internal/module/search/analysis"
 	"sigrun/internal/module/search/document"
 	"sigrun/internal/module/search/index"
 	"sigrun/internal/module/search/postings"
 	"sigrun/internal/module/search/schema"
-	"sigrun/internal/module/search/text"
 	"sigrun/internal/storage/keyspace"
 )
 
@@ -143,7 +143,7 @@ func definition(s *schema.Schema) pairs {
 	if s.Filter.Source != "" {
 		d = append(d, "filter", s.Filter.Source)
 	}
-	if s.Language != text.English {
+	if s.Language != analysis.English {
 		d = append(d, "default_language", s.Language.String())
 	}
 	path("language_field", s.LanguageField)

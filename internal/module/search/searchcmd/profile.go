@@ -10,8 +10,8 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/module/search"
 	"sigrun/internal/module/search/args"
-	"sigrun/internal/module/search/match"
 	"sigrun/internal/module/search/query"
+	"sigrun/internal/module/search/searcher"
 	"sigrun/internal/net/resp"
 )
 
@@ -92,7 +92,7 @@ func (p profile) report(done *search.Profiler, total float64) any {
 
 // iterator describes a part of the query. Timing each would cost more than running it, so
 // its time is 0.
-func (p profile) iterator(part match.Profile) pairs {
+func (p profile) iterator(part searcher.Profile) pairs {
 	out := pairs{"Type", part.Type}
 	if part.Label != "" {
 		out = append(out, part.Label, part.Detail)

@@ -7,11 +7,11 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/module/search"
+	"sigrun/internal/module/search/analysis"
 	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/document"
-	"sigrun/internal/module/search/match"
 	"sigrun/internal/module/search/schema"
-	"sigrun/internal/module/search/text"
+	"sigrun/internal/module/search/searcher"
 	"sigrun/internal/net/resp"
 )
 
@@ -49,7 +49,7 @@ type results struct {
 	*searchArgs
 	schema  *schema.Schema
 	view    *search.View
-	matches *match.Matches
+	matches *searcher.Matches
 	w       *resp.Writer
 	limit   int // where in w the reply has to end
 
@@ -278,7 +278,7 @@ func (r *results) sortKey(v document.Value) []byte {
 	return append([]byte("$"), v.Bytes...)
 }
 
-func explanation(e match.Explanation) any {
+func explanation(e searcher.Explanation) any {
 	if e.Parts == nil {
 		return e.Text
 	}
@@ -329,10 +329,10 @@ func (r *results) treat(name, value []byte) []byte {
 		return value
 	}
 	b := r.view.Budget()
-	forms := text.Forms{Language: r.request.Language, Stop: r.schema.StopWords,
+	forms := analysis.Forms{Language: r.request.Language, Stop: r.schema.StopWords,
 		Stems: !f.Is(schema.NoStem), Sounds: f.Is(schema.Phonetic)}
 	hits := forms.Hits(value, r.matches.Rarities(), b)
-	defer b.Release(len(hits) * text.HitBytes)
+	defer b.Release(len(hits) * analysis.HitBytes)
 
 	const copies = 3 // while a summary is put together
 	size := copies * (len(value) + len(hits)*(len(tags.Open)+len(tags.Close)+len(summary.Separator)))

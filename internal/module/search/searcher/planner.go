@@ -1,4 +1,4 @@
-package match
+package searcher
 
 import (
 	"bytes"
@@ -7,11 +7,11 @@ import (
 	"math"
 	"slices"
 
+	"sigrun/internal/module/search/analysis"
 	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/postings"
 	"sigrun/internal/module/search/query"
 	"sigrun/internal/module/search/schema"
-	"sigrun/internal/module/search/text"
 )
 
 // planner turns the tree of a query into nodes. A nil node matches nothing.
@@ -219,7 +219,7 @@ func (p *planner) words(q *query.Node, in *postings.Lexicon, word string) *node 
 		if !bytes.HasPrefix(word, prefix) || !p.Time.Work(1+len(word)/16) {
 			break
 		}
-		if in == &p.Index.Terms && text.Derived(word) || !matches(word) {
+		if in == &p.Index.Terms && analysis.Derived(word) || !matches(word) {
 			continue
 		}
 		p.expanded++
@@ -244,13 +244,13 @@ func (p *planner) pattern(q *query.Node, part []byte) (prefix []byte, matches fu
 	case query.Infix:
 		return nil, func(word []byte) bool { return bytes.Contains(word, part) }
 	case query.Fuzzy:
-		return nil, text.NewSpeller(string(part), int(q.Edits)).Near
+		return nil, analysis.NewSpeller(string(part), int(q.Edits)).Near
 	}
 	pattern := string(part)
 	if i := bytes.IndexAny(part, `*?\`); i >= 0 {
 		part = part[:i]
 	}
-	return part, func(word []byte) bool { return text.Wildcard(pattern, word, p.late) }
+	return part, func(word []byte) bool { return analysis.Wildcard(pattern, word, p.late) }
 }
 
 // synonyms looks for all words of a group, which score as one term. So a new group needs no indexing.

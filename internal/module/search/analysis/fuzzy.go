@@ -1,4 +1,4 @@
-package text
+package analysis
 
 import "unicode/utf8"
 

@@ -1,4 +1,4 @@
-package match
+package searcher
 
 // The most common queries are a tag or a few words with their stems. Most of their matches are only
 // counted, and this file does that without going through the tree.

@@ -1,10 +1,10 @@
-// Package match runs a query on an index and scores what it finds.
+// Package searcher runs a query on an index and scores what it finds.
 //
 // The query becomes a tree of sets of ids, which is evaluated one document at a time. An
 // intersection goes through its smallest part and only asks the others about membership. The
 // graph search of a KNN query asks its filter in the same way, so a filter is never listed
 // just to be looked up.
-package match
+package searcher
 
 import (
 	"cmp"

@@ -8,10 +8,10 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/datatype/geo"
 	"sigrun/internal/module/search"
+	"sigrun/internal/module/search/analysis"
 	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/query"
 	"sigrun/internal/module/search/schema"
-	"sigrun/internal/module/search/text"
 )
 
 // searchArgs is FT.SEARCH parsed.
@@ -24,8 +24,8 @@ type searchArgs struct {
 
 	noContent, scores, payloads, sortKeys, explain bool
 
-	highlights []treatment[text.Tags]
-	summaries  []treatment[text.Summary]
+	highlights []treatment[analysis.Tags]
+	summaries  []treatment[analysis.Summary]
 }
 
 type returned struct{ path, name []byte }
@@ -198,15 +198,15 @@ func marker(a *args.Reader) []byte {
 	return a.Next("")
 }
 
-func parseTags(a *args.Reader) text.Tags {
+func parseTags(a *args.Reader) analysis.Tags {
 	if a.Flag("TAGS") {
-		return text.Tags{Open: marker(a), Close: marker(a)}
+		return analysis.Tags{Open: marker(a), Close: marker(a)}
 	}
-	return text.Tags{Open: []byte("<b>"), Close: []byte("</b>")}
+	return analysis.Tags{Open: []byte("<b>"), Close: []byte("</b>")}
 }
 
-func parseSummary(a *args.Reader) text.Summary {
-	s := text.Summary{Fragments: 3, Words: 20, Separator: []byte("... ")}
+func parseSummary(a *args.Reader) analysis.Summary {
+	s := analysis.Summary{Fragments: 3, Words: 20, Separator: []byte("... ")}
 	for {
 		switch {
 		case a.Flag("FRAGS"):

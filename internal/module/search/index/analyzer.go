@@ -7,9 +7,9 @@ import (
 	"math"
 
 	"sigrun/internal/base/invariant"
+	"sigrun/internal/module/search/analysis"
 	"sigrun/internal/module/search/postings"
 	"sigrun/internal/module/search/schema"
-	"sigrun/internal/module/search/text"
 )
 
 // Occurrence is the payload of a posting: how a term occurs in a document. That of a tag is
@@ -73,17 +73,17 @@ type tally struct {
 // analyzer collects the terms of a document.
 type analyzer struct {
 	x         *Index
-	language  text.Language
+	language  analysis.Language
 	tallies   []tally
 	position  int
 	length    uint64
 	maxFreq   uint64
 	footprint uint64
-	tokenizer text.Tokenizer
+	tokenizer analysis.Tokenizer
 	buf       []byte
 }
 
-func (a *analyzer) begin(x *Index, l text.Language) {
+func (a *analyzer) begin(x *Index, l analysis.Language) {
 	a.x, a.language, a.tallies, a.position, a.length, a.maxFreq = x, l, a.tallies[:0], 0, 0, 0
 	a.footprint = 0
 }
@@ -134,7 +134,7 @@ func (a *analyzer) addText(f *schema.Field, s []byte) {
 			a.count(a.buf, f, weigh(f.Weight*stemWeight))
 		}
 		if f.Is(schema.Phonetic) && len(t.Word) >= x.tuning.MinPhonetic {
-			a.buf = append(append(a.buf[:0], text.SoundMark), text.Sound(string(t.Word))...)
+			a.buf = append(append(a.buf[:0], analysis.SoundMark), analysis.Sound(string(t.Word))...)
 			if len(a.buf) > 1 {
 				a.count(a.buf, f, weight)
 			}
@@ -146,7 +146,7 @@ func (a *analyzer) addText(f *schema.Field, s []byte) {
 // Stemming costs more than all the rest, so the word's Memo keeps the usual result. Its bytes
 // are: the language plus 1, how many bytes to drop, and one byte to append, or 0.
 func (a *analyzer) stem(term *postings.Term, word []byte) bool {
-	a.buf = append(a.buf[:0], text.StemMark)
+	a.buf = append(a.buf[:0], analysis.StemMark)
 	if m := term.Memo; byte(m) == byte(a.language)+1 {
 		a.buf = append(a.buf, word[:len(word)-int(byte(m>>8))]...)
 		if m>>16 != 0 {
@@ -224,7 +224,7 @@ func (a *analyzer) tags(f *schema.Field, s []byte) iter.Seq[[]byte] {
 				tag = bytes.Trim(tag, " \t\r\n\v\f")
 			}
 			if !f.Is(schema.CaseSensitive) {
-				a.buf = text.AppendFold(a.buf[:0], tag)
+				a.buf = analysis.AppendFold(a.buf[:0], tag)
 				tag = a.buf
 			}
 			if (len(tag) > 0 || f.Is(schema.IndexEmpty)) && !yield(tag) {

@@ -7,12 +7,12 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/module/search"
+	"sigrun/internal/module/search/analysis"
 	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/index"
 	"sigrun/internal/module/search/postings"
 	"sigrun/internal/module/search/query"
 	"sigrun/internal/module/search/schema"
-	"sigrun/internal/module/search/text"
 	"sigrun/internal/storage/keyspace"
 )
 
@@ -269,13 +269,13 @@ func (s *spelling) afford(size int) bool { return s.view.Budget().Take(320 + 3*s
 
 // suggest returns the words near n, each with the share of the documents that have it.
 func (s *spelling) suggest(n *query.Node) map[string]float64 {
-	ix, speller, shares := s.index, text.NewSpeller(n.Text, s.distance), map[string]float64{}
+	ix, speller, shares := s.index, analysis.NewSpeller(n.Text, s.distance), map[string]float64{}
 	for _, dict := range s.include {
 		for word := range dict.Words() {
 			if s.view.Late() {
 				return nil
 			}
-			if speller.Near([]byte(text.Fold(word))) && s.afford(len(word)) {
+			if speller.Near([]byte(analysis.Fold(word))) && s.afford(len(word)) {
 				shares[word] = 0
 			}
 		}
@@ -284,7 +284,7 @@ func (s *spelling) suggest(n *query.Node) map[string]float64 {
 		if s.view.Late() {
 			return nil
 		}
-		if !text.Derived(word) && speller.Near(word) && occurs(s.tx, ix, t, n.Mask) && s.afford(len(word)) {
+		if !analysis.Derived(word) && speller.Near(word) && occurs(s.tx, ix, t, n.Mask) && s.afford(len(word)) {
 			shares[string(word)] = min(1, float64(t.Len())/float64(ix.Len()))
 		}
 	}

@@ -12,12 +12,12 @@ import (
 
 	"sigrun/internal/datatype/geo"
 	"sigrun/internal/module/json/jsondoc"
+	"sigrun/internal/module/search/analysis"
 	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/document"
 	"sigrun/internal/module/search/expr"
 	"sigrun/internal/module/search/schema"
 	"sigrun/internal/module/search/shape"
-	"sigrun/internal/module/search/text"
 )
 
 // draft is a document on its way into the index. All that can fail happens here, before the
@@ -29,7 +29,7 @@ type draft struct {
 	ends     []int // of each field's values
 	missing  []*schema.Field
 	score    float64
-	language text.Language
+	language analysis.Language
 	payload  document.Value
 	due      int64
 
@@ -112,7 +112,7 @@ func (d *draft) gather(s *schema.Schema) (*schema.Field, error) {
 		d.score = v.Number
 	}
 	if v := d.source.First(s.LanguageField); v.Kind == document.Text {
-		if l, ok := text.ParseLanguage(v.Bytes); ok {
+		if l, ok := analysis.ParseLanguage(v.Bytes); ok {
 			d.language = l
 		}
 	}
@@ -229,7 +229,7 @@ const shortTag = 24
 func (d *draft) encodeField(f *schema.Field, values []document.Value, json bool) error {
 	if column := values[0].Bytes; f.Is(schema.Sortable) && f.Type != schema.Numeric {
 		if !f.Is(schema.Unnormalized) {
-			d.scratch = text.AppendFold(d.scratch[:0], column)
+			d.scratch = analysis.AppendFold(d.scratch[:0], column)
 			column = d.scratch
 		}
 		d.record = appendCell(d.record, f.Number, cellColumn, column)

@@ -1,6 +1,6 @@
-// Package text turns text into the terms of an index: it splits, folds and stems words, and
+// Package analysis turns text into the terms of an index: it splits, folds and stems words, and
 // compares them by sound, pattern and edit distance.
-package text
+package analysis
 
 import (
 	"unicode"
