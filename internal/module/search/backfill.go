@@ -203,7 +203,7 @@ func (sc *scan) needs(s *schema.Schema, argv [][]byte, reads func(*schema.Field)
 // spares reports whether a command that needs the scan also has a meaning without the new fields. Its
 // words search all text fields, some of which are complete. So it finds at least what it found before.
 func (sc *scan) spares(s *schema.Schema, argv [][]byte, root *query.Node) bool {
-	return slices.ContainsFunc(s.Fields[:sc.known], root.Searches) && !sc.needs(s, argv, root.Names)
+	return slices.ContainsFunc(s.Fields[:sc.known], root.SearchesImplicitly) && !sc.needs(s, argv, root.NamesField)
 }
 
 // mentions reports whether the arguments name one of the fields, as SORTBY or GROUPBY would.

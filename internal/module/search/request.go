@@ -153,7 +153,7 @@ func (r *Request) Parse(s *schema.Schema, b *budget.Budget) (*query.Node, error)
 	if err != nil || len(r.Filters) == 0 {
 		return root, err
 	}
-	return root.Narrow(r.Filters), nil
+	return root.WithFilters(r.Filters), nil
 }
 
 // mask is the fields in which words may stand.

@@ -105,7 +105,7 @@ func (s *Service) attempt(limits *Limits, ix *Index, hasAll bool, f func(*View) 
 func (v *View) Ready(root *query.Node) error {
 	v.partial = v.partial || v.index.deferred.example.Load() != nil
 	sc, def, argv := v.index.scan.Load(), v.index.Schema(), v.ctx.Argv[2:]
-	if sc == nil || !sc.needs(def, argv, root.Reads) {
+	if sc == nil || !sc.needs(def, argv, root.DependsOn) {
 		return nil
 	}
 	halted := sc.halted(v.service.Memory) != nil

@@ -40,14 +40,14 @@ func TestGroupsAreChargedWhatTheyTake(t *testing.T) {
 		"COUNT_DISTINCT 1 n", "COUNT_DISTINCTISH 1 n", "FIRST_VALUE 1 n", "RANDOM_SAMPLE 2 n 1", "COLLECT 2 FIELDS *",
 	} {
 		plan := Plan{Limits: Limits{math.MaxInt, math.MaxInt, math.MaxInt}}
-		plan.Step(args.New(bytes.Fields([]byte("GROUPBY 1 @n REDUCE " + reduce))))
+		plan.ParseStep(args.New(bytes.Fields([]byte("GROUPBY 1 @n REDUCE " + reduce))))
 		source, before := new(longCounter), liveHeap()
 		p, err := plan.Start(source)
 		if err != nil {
 			t.Fatal(err)
 		}
 		p.Next()
-		taken, charged := (source.heap-before)/manyGroups, p.Rest()/manyGroups
+		taken, charged := (source.heap-before)/manyGroups, p.Suspend()/manyGroups
 		most := taken * 2
 		if reduce == "COUNT 0" {
 			most = taken + taken/8

@@ -28,8 +28,8 @@ type Source interface {
 	Pin(doc uint64) string
 	// Locate returns the present number of a document that Next gave, unless it is gone.
 	Locate(doc uint64, pin string) (now uint64, ok bool)
-	// Late counts a small piece of work, and reports whether the time is over.
-	Late() bool
+	// Expired counts a small piece of work, and reports whether the time is over.
+	Expired() bool
 	// Paused reports whether the time is over only for now, so that Next has not ended for good.
 	Paused() bool
 	// Budget pays for the memory and the work of the pipeline in the running command.
@@ -179,8 +179,8 @@ func (p *Pipeline) TakeTotal() (n int) {
 // Grouped reports whether the results are groups.
 func (p *Pipeline) Grouped() bool { return !p.scope.documents }
 
-// Rest lets go of the last result, and returns about how much memory the pipeline still holds.
-func (p *Pipeline) Rest() (bytes int) {
+// Suspend lets go of the last result, and returns about how much memory the pipeline still holds.
+func (p *Pipeline) Suspend() (bytes int) {
 	p.fields, p.key = nil, nil
 	return p.bytes
 }
@@ -305,7 +305,7 @@ func (p *Pipeline) gather(add func(*row), finish func() int, result func(i int) 
 		}
 		for r == nil {
 			// After a timeout, the first rows are still worth their time.
-			if next == count || p.err != nil || next >= lateRows && p.source.Late() {
+			if next == count || p.err != nil || next >= lateRows && p.source.Expired() {
 				return nil
 			}
 			r = result(next)

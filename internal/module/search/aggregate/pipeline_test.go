@@ -22,7 +22,7 @@ func (*counter) Properties() []string           { return nil }
 func (*counter) Pin(uint64) string              { return "" }
 func (*counter) Paused() bool                   { return false }
 func (*counter) Budget() *budget.Budget         { return nil }
-func (*counter) Late() bool                     { return false }
+func (*counter) Expired() bool                  { return false }
 func (*counter) Field(name string) (bool, bool) { return name != "unknown", true }
 func (*counter) Each(uint64, func(Field))       {}
 
@@ -50,7 +50,7 @@ func show(v expr.Value) string {
 
 func run(source Source, steps string) (out string) {
 	plan, a := Plan{Limits: Limits{math.MaxInt, math.MaxInt, 50}}, args.New(bytes.Fields([]byte(steps)))
-	for a.More() && plan.Step(a) {
+	for a.More() && plan.ParseStep(a) {
 	}
 	if a.Err() != nil {
 		return a.Err().Error()

@@ -28,8 +28,8 @@ type Plan struct {
 	firstAt     int          // its place among the steps
 }
 
-// Step takes a step if one is next, and reports whether it did. Errors go to a.
-func (plan *Plan) Step(a *args.Reader) bool {
+// ParseStep takes a step if one is next, and reports whether it did. Errors go to a.
+func (plan *Plan) ParseStep(a *args.Reader) bool {
 	switch {
 	case len(plan.steps) > maxSteps:
 		a.Failf("An aggregation cannot have more than %d steps", maxSteps)

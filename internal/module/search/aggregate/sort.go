@@ -27,8 +27,8 @@ type arrangement struct {
 	offset, count int
 }
 
-// Arrange makes sure that the results are limited, to ten unless a step says otherwise.
-func (plan *Plan) Arrange() {
+// LimitByDefault makes sure that the results are limited, to ten unless a step says otherwise.
+func (plan *Plan) LimitByDefault() {
 	if plan.arrangement == nil {
 		plan.arrangement = &arrangement{count: defaultRows}
 		if plan.first == nil {
@@ -43,7 +43,7 @@ func (plan *Plan) Sorted() bool { return plan.arrangement != nil && plan.arrange
 
 func (plan *Plan) parseLimit(a *args.Reader) {
 	const absent, bad = "LIMIT requires two arguments", "LIMIT needs two numeric arguments"
-	plan.Arrange()
+	plan.LimitByDefault()
 	if a.Left() < 2 {
 		a.Failf(absent)
 	}
@@ -77,7 +77,7 @@ func (plan *Plan) parseSort(a *args.Reader) {
 	if plan.Sorted() {
 		plan.arrangement = nil
 	}
-	plan.Arrange()
+	plan.LimitByDefault()
 	plan.arrangement.keys = parseSortKeys(a)
 	if a.Flag("max") {
 		plan.arrangement.count = min(cmp.Or(int(a.Int("MAX", 0, math.MaxUint32)), defaultRows), plan.Rows)

@@ -45,11 +45,11 @@ func TestSimilarWords(t *testing.T) {
 	r := rng.New(1)
 	for i := range 20000 {
 		a, b, edits := randomWord(r, "abé"), randomWord(r, "abé"), 1+i%4
-		if got := NewSpeller(string(a), edits).Near([]byte(string(b))); got != withinEdits(a, b, edits) {
+		if got := NewFuzzyMatcher(string(a), edits).Matches([]byte(string(b))); got != withinEdits(a, b, edits) {
 			t.Fatalf("%q and %q within %d edits: %t", a, b, edits, got)
 		}
 		pattern, word := string(randomWord(r, "ab*?")), string(randomWord(r, "ab"))
-		if want, _ := path.Match(pattern, word); Wildcard(pattern, []byte(word), func() bool { return false }) != want {
+		if want, _ := path.Match(pattern, word); MatchWildcard(pattern, []byte(word), func() bool { return false }) != want {
 			t.Fatalf("%q matches %q: want %t", pattern, word, want)
 		}
 	}
@@ -58,7 +58,7 @@ func TestSimilarWords(t *testing.T) {
 func TestSound(t *testing.T) {
 	for code, words := range map[string]string{"JN": "john jon", "SM0": "smith smyth", "NT": "knight nite", "K0RN": "catherine kathryn", "STFN": "stephen steven"} {
 		for word := range strings.FieldsSeq(words) {
-			if got := Sound(word); got != code {
+			if got := PhoneticCode(word); got != code {
 				t.Errorf("%s sounds like %s, want %s", word, got, code)
 			}
 		}

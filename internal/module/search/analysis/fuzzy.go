@@ -2,22 +2,22 @@ package analysis
 
 import "unicode/utf8"
 
-// Speller compares words with one word. It is not safe for concurrent use.
-type Speller struct {
+// FuzzyMatcher compares words with one word. It is not safe for concurrent use.
+type FuzzyMatcher struct {
 	word  []rune
 	limit int
 	row   []int
 }
 
-// NewSpeller returns a speller that allows limit edits of word.
-func NewSpeller(word string, limit int) *Speller {
+// NewFuzzyMatcher returns a speller that allows limit edits of word.
+func NewFuzzyMatcher(word string, limit int) *FuzzyMatcher {
 	runes := []rune(word)
-	return &Speller{runes, limit, make([]int, len(runes)+1)}
+	return &FuzzyMatcher{runes, limit, make([]int, len(runes)+1)}
 }
 
-// Near reports whether the Levenshtein distance to other, in characters, is within the limit.
+// Matches reports whether the Levenshtein distance to other, in characters, is within the limit.
 // It computes only the band around the diagonal (Ukkonen, 1985), in linear time.
-func (s *Speller) Near(other []byte) bool {
+func (s *FuzzyMatcher) Matches(other []byte) bool {
 	if d := utf8.RuneCount(other) - len(s.word); max(d, -d) > s.limit {
 		return false
 	}
@@ -44,9 +44,9 @@ func (s *Speller) Near(other []byte) bool {
 	return s.row[len(s.word)] <= s.limit
 }
 
-// Wildcard reports whether word matches pattern, in which ? is one character, * any number of
+// MatchWildcard reports whether word matches pattern, in which ? is one character, * any number of
 // them, and a backslash escapes. It asks giveUp whenever it backtracks.
-func Wildcard(pattern string, word []byte, giveUp func() bool) bool {
+func MatchWildcard(pattern string, word []byte, giveUp func() bool) bool {
 	p, w := 0, 0
 	star, resume := -1, 0
 	for w < len(word) || p < len(pattern) {

@@ -19,21 +19,21 @@ type Hit struct {
 // HitBytes is about what a hit takes, with its share of a growing list and of a summary.
 const HitBytes = 160
 
-// Forms says how the words of a text have become terms.
-type Forms struct {
-	Language      Language
-	Stop          StopWords
-	Stems, Sounds bool
+// Analyzer says how the words of a text have become terms.
+type Analyzer struct {
+	Language        Language
+	StopWords       StopWords
+	Stems, Phonetic bool
 }
 
 // Hits finds the words of s that are among terms, themselves or by one of their forms. It takes
 // HitBytes from b for each, and stops when b is spent.
-func (f Forms) Hits(s []byte, terms map[string]float64, b *budget.Budget) (hits []Hit) {
+func (f Analyzer) Hits(s []byte, terms map[string]float64, b *budget.Budget) (hits []Hit) {
 	const wordSteps = 16
 	var t Tokenizer
 	t.Reset(s, f.Language)
 	for position := 0; len(terms) > 0 && t.Next() && b.Work(wordSteps); {
-		if f.Stop.Has(t.Word) {
+		if f.StopWords.Has(t.Word) {
 			continue
 		}
 		position++
@@ -42,8 +42,8 @@ func (f Forms) Hits(s []byte, terms map[string]float64, b *budget.Budget) (hits 
 		if f.Stems {
 			forms = append(forms, string(StemMark)+f.Language.Stem(word))
 		}
-		if f.Sounds {
-			forms = append(forms, string(SoundMark)+Sound(word))
+		if f.Phonetic {
+			forms = append(forms, string(PhoneticMark)+PhoneticCode(word))
 		}
 		for _, form := range forms {
 			if rarity, ok := terms[form]; ok && b.Take(HitBytes) {

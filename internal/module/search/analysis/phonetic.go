@@ -52,8 +52,8 @@ func soundAt(word string, i int) (code string, n int) {
 	return strings.ToUpper(word[i : i+1]), 1
 }
 
-// Sound returns a code of up to four letters that folded words share if they sound alike.
-func Sound(word string) string {
+// PhoneticCode returns a code of up to four letters that folded words share if they sound alike.
+func PhoneticCode(word string) string {
 	const longest = 4
 	word = " " + word[:min(len(word), longestWord)] + " "
 	code := ""

@@ -9,13 +9,15 @@ import (
 
 // The first bytes of terms that are derived from a word.
 const (
-	StemMark    = '+'
-	SoundMark   = '<'
-	SynonymMark = '~'
+	StemMark     = '+'
+	PhoneticMark = '<'
+	SynonymMark  = '~'
 )
 
-// Derived reports whether term is a stem or a sound rather than a word.
-func Derived(term []byte) bool { return len(term) > 1 && (term[0] == StemMark || term[0] == SoundMark) }
+// IsDerived reports whether term is a stem or a sound rather than a word.
+func IsDerived(term []byte) bool {
+	return len(term) > 1 && (term[0] == StemMark || term[0] == PhoneticMark)
+}
 
 var separators = func() (set [256]bool) {
 	for _, c := range []byte(" \t\r\n,./(){}[]:;~!@#$%^&*-=+|'`\"<>?") {

@@ -35,7 +35,7 @@ func (s *Source) Vectors(p *Path, t vec.Type, dim int) (blob []byte, err error) 
 func appendVector(dst []byte, v jsondoc.Value, t vec.Type, dim int) ([]byte, error) {
 	switch {
 	case v.Kind() != jsondoc.Array:
-		return dst, Misfit(v.Kind())
+		return dst, TypeError(v.Kind())
 	case v.Len() == 0:
 		return dst, errors.New("Empty array for vector field on JSON document")
 	case v.Len() != dim:
@@ -51,8 +51,8 @@ func appendVector(dst []byte, v jsondoc.Value, t vec.Type, dim int) ([]byte, err
 	return out, nil
 }
 
-// Misfit is the error for a JSON value whose kind does not suit its field.
-func Misfit(k jsondoc.Kind) error {
+// TypeError is the error for a JSON value whose kind does not suit its field.
+func TypeError(k jsondoc.Kind) error {
 	return errors.New("Invalid JSON type: " + [...]string{
 		jsondoc.String: "String type can represent only TEXT, TAG, GEO or GEOMETRY field",
 		jsondoc.Int:    "Numeric type can represent only NUMERIC field",

@@ -134,7 +134,7 @@ func (a *analyzer) addText(f *schema.Field, s []byte) {
 			a.count(a.buf, f, weigh(f.Weight*stemWeight))
 		}
 		if f.Is(schema.Phonetic) && len(t.Word) >= x.tuning.MinPhonetic {
-			a.buf = append(append(a.buf[:0], analysis.SoundMark), analysis.Sound(string(t.Word))...)
+			a.buf = append(append(a.buf[:0], analysis.PhoneticMark), analysis.PhoneticCode(string(t.Word))...)
 			if len(a.buf) > 1 {
 				a.count(a.buf, f, weight)
 			}
@@ -147,7 +147,7 @@ func (a *analyzer) addText(f *schema.Field, s []byte) {
 // are: the language plus 1, how many bytes to drop, and one byte to append, or 0.
 func (a *analyzer) stem(term *postings.Term, word []byte) bool {
 	a.buf = append(a.buf[:0], analysis.StemMark)
-	if m := term.Memo; byte(m) == byte(a.language)+1 {
+	if m := term.StemCache; byte(m) == byte(a.language)+1 {
 		a.buf = append(a.buf, word[:len(word)-int(byte(m>>8))]...)
 		if m>>16 != 0 {
 			a.buf = append(a.buf, byte(m>>16))
@@ -160,7 +160,7 @@ func (a *analyzer) stem(term *postings.Term, word []byte) bool {
 		kept, added = kept[:len(kept)-1], kept[len(kept)-1]
 	}
 	if bytes.HasPrefix(word, kept) {
-		term.Memo = uint32(a.language+1) | uint32(len(word)-len(kept))<<8 | uint32(added)<<16
+		term.StemCache = uint32(a.language+1) | uint32(len(word)-len(kept))<<8 | uint32(added)<<16
 	}
 	return !bytes.Equal(word, a.buf[1:])
 }
@@ -252,7 +252,7 @@ func (a *analyzer) post(t *postings.Term, size int, id uint64, payload []byte) {
 	a.x.Health.changing = false
 }
 
-func (a *analyzer) intern(l *postings.Lexicon, text []byte) *postings.Term {
+func (a *analyzer) intern(l *postings.TermDict, text []byte) *postings.Term {
 	a.x.Health.changing = true
 	t := l.Intern(a.x.Heap, text)
 	a.x.Health.changing = false

@@ -94,12 +94,12 @@ type termCounter struct {
 }
 
 type fieldTerm struct {
-	lexicon *postings.Lexicon
+	lexicon *postings.TermDict
 	hash    uint64
 }
 
 // count adds an occurrence of a term with that many forms, and reports whether all still fits.
-func (c *termCounter) count(in *postings.Lexicon, term []byte, forms int) bool {
+func (c *termCounter) count(in *postings.TermDict, term []byte, forms int) bool {
 	key := fieldTerm{in, xxhash.Sum64(term)}
 	if _, known := c.seen[key]; !known {
 		c.seen[key] = struct{}{}

@@ -150,7 +150,7 @@ func (d *draft) gatherMatches(f *schema.Field) (found bool, err error) {
 		if v.Kind() == jsondoc.Array && f.Type != schema.Shape {
 			err = d.gatherElements(f, v)
 		} else if !d.gatherScalar(f, v) {
-			err = document.Misfit(v.Kind())
+			err = document.TypeError(v.Kind())
 		}
 		return err == nil && d.gathered() <= d.room.Peak
 	})

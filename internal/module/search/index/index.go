@@ -64,7 +64,7 @@ type Stats struct {
 
 // Part is the content of one field. Only the members for its type are used.
 type Part struct {
-	Tags     postings.Lexicon
+	Tags     postings.TermDict
 	Vectors  *knn.Index
 	Widest   float64 // no shape's box is wider
 	Failures Failures
@@ -76,9 +76,9 @@ type Part struct {
 type Index struct {
 	sync.RWMutex
 	Heap    *offheap.Heap
-	Terms   postings.Lexicon
-	Missing postings.Lexicon // by the name of the field
-	Parts   []*Part          // by the number of the field
+	Terms   postings.TermDict
+	Missing postings.TermDict // by the name of the field
+	Parts   []*Part           // by the number of the field
 	Stats   Stats
 	Health  Health
 
@@ -254,7 +254,7 @@ func (s Span) Docs(yield func(Doc) bool) {
 }
 
 // lexicon numbers the lexicons from 0. It returns nil behind the last.
-func (x *Index) lexicon(i int) *postings.Lexicon {
+func (x *Index) lexicon(i int) *postings.TermDict {
 	switch {
 	case i == 0:
 		return &x.Terms

@@ -142,7 +142,7 @@ func Shed(x *Index) {
 	x.Health.change(func() {
 		for _, p := range x.Parts {
 			if p.Vectors != nil {
-				p.Vectors.Shed()
+				p.Vectors.ForceReclaim()
 			}
 		}
 	})

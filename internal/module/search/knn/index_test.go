@@ -104,7 +104,7 @@ func FuzzIndex(f *testing.F) {
 				q.Range, q.Radius = true, []float64{450, -650, 0.25}[o.Metric]
 				m.compare(t, x, q)
 			case op == 13:
-				q.Among = maps.Values(handles)
+				q.Candidates = maps.Values(handles)
 				m.compare(t, x, q)
 			default:
 				q.Accept = func(doc uint64) bool { return doc%3 != 0 }

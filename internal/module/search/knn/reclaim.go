@@ -9,10 +9,10 @@ import (
 // deadShare is how many live vectors there are for each deleted one that Shed leaves to the builder.
 const deadShare = 16
 
-// Shed frees deleted vectors for which the builder has found no time, about twice as many as were
+// ForceReclaim frees deleted vectors for which the builder has found no time, about twice as many as were
 // deleted since the last call. A writer calls it when memory is short. Otherwise eviction, which is
 // faster than the builder, would remove all documents before their vectors give memory back.
-func (x *Index) Shed() {
+func (x *Index) ForceReclaim() {
 	tasks := 2 * x.deleted
 	x.deleted = 0
 	for ; tasks > 0 && deadShare*(x.graph.Len()-x.live) > x.live; tasks-- {

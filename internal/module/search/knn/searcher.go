@@ -27,8 +27,8 @@ type Query struct {
 	Radius, Epsilon float64
 	// Accept filters documents during the search, in no order.
 	Accept func(doc uint64) bool
-	// Among restricts the search to some documents, and makes it exact.
-	Among iter.Seq[Handle]
+	// Candidates restricts the search to some documents, and makes it exact.
+	Candidates iter.Seq[Handle]
 	// Original returns a document's vectors as Add got them, or nil to drop it. The view
 	// must last until the next call.
 	Original func(doc uint64) []byte
@@ -57,9 +57,9 @@ var searches = sync.Pool{New: func() any { return new(search) }}
 // visitsPerEF is about how many vectors a graph search measures for each that it keeps.
 const visitsPerEF = 24
 
-// PreferAmong reports whether Query.Among is the better way to apply a filter that so many
+// PreferPrefilter reports whether Query.Among is the better way to apply a filter that so many
 // documents pass. The cost of Query.Accept is inverse to the share that passes.
-func (x *Index) PreferAmong(passing, k, ef int) bool {
+func (x *Index) PreferPrefilter(passing, k, ef int) bool {
 	p := float64(passing)
 	return !x.hasGraph() || p*p <= visitsPerEF*float64(max(k, ef))*float64(x.live)
 }
@@ -76,8 +76,8 @@ func (x *Index) Search(dst []Hit, q *Query) []Hit {
 	s := searches.Get().(*search)
 	s.code = x.graph.Space.Encode(&s.query, q.Vector)
 	s.ranking.reset(q, x.options.Multi)
-	if q.Among != nil {
-		x.scan(s, q, x.nodesOf(q.Among))
+	if q.Candidates != nil {
+		x.scan(s, q, x.nodesOf(q.Candidates))
 	} else if x.graph.M == 0 || !x.walk(s, q) {
 		x.scan(s, q, x.graph.All())
 	}

@@ -9,7 +9,7 @@ import (
 
 // Check reports the first broken invariant of the lexicon or its lists, in which no id may exceed
 // lastID. It returns the number of their entries.
-func (x *Lexicon) Check(h *offheap.Heap, lastID uint64) (entries int, err error) {
+func (x *TermDict) Check(h *offheap.Heap, lastID uint64) (entries int, err error) {
 	if x.table.Len() != x.order.Len() {
 		return 0, fmt.Errorf("%d terms can be found, but %d listed", x.table.Len(), x.order.Len())
 	}
@@ -36,7 +36,7 @@ func (l *List) Check(h *offheap.Heap, lastID uint64) error {
 		if b.size == 0 {
 			return fmt.Errorf("block %d is empty", i)
 		}
-		for c := (Cursor{data: b.bytes(h)}); c.end < len(c.data); entries++ {
+		for c := (Iterator{data: b.bytes(h)}); c.end < len(c.data); entries++ {
 			c.skip(c.ID + 1)
 			if c.ID <= previous {
 				return fmt.Errorf("id %d follows %d", c.ID, previous)

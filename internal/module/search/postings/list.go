@@ -154,7 +154,7 @@ func (l *List) Block(h *offheap.Heap, id uint64) (data []byte, last uint64) {
 // has passed.
 func (l *List) AppendBlock(h *offheap.Heap, data []byte, limit uint64) {
 	if first, _ := binary.Uvarint(data); first>>2 <= l.tail.last { // a sweep has moved the borders between blocks
-		c := Cursor{data: data}
+		c := Iterator{data: data}
 		for c.end < len(c.data) {
 			c.skip(c.ID + 1)
 			if c.ID <= limit {
@@ -164,7 +164,7 @@ func (l *List) AppendBlock(h *offheap.Heap, data []byte, limit uint64) {
 		return
 	}
 	var b block
-	c := Cursor{data: data}
+	c := Iterator{data: data}
 	for ; c.end < len(c.data); l.count++ {
 		c.skip(c.ID + 1)
 		if c.ID > limit {
@@ -204,7 +204,7 @@ func (l *List) Sweep(h *offheap.Heap, id uint64, alive func(id uint64) bool) (ne
 	var kept List
 	for i := from; i < to; i++ {
 		b := l.at(h, i)
-		c := Cursor{data: b.bytes(h)}
+		c := Iterator{data: b.bytes(h)}
 		for ; c.end < len(c.data); seen++ {
 			c.skip(c.ID + 1)
 			if alive(c.ID) {
@@ -221,7 +221,7 @@ func (l *List) Sweep(h *offheap.Heap, id uint64, alive func(id uint64) bool) (ne
 // allAlive reports whether the blocks in [from, to) have nothing to remove, and then their entries.
 func (l *List) allAlive(h *offheap.Heap, from, to int, alive func(id uint64) bool) (entries int, all bool) {
 	for i := from; i < to; i++ {
-		c := Cursor{data: l.at(h, i).bytes(h)}
+		c := Iterator{data: l.at(h, i).bytes(h)}
 		for c.end < len(c.data) {
 			c.skip(c.ID + 1)
 			if !alive(c.ID) {
@@ -269,8 +269,8 @@ func (l *List) Free(h *offheap.Heap) {
 	*l = List{}
 }
 
-// Cursor reads a list forwards. A change of the list ends its life.
-type Cursor struct {
+// Iterator reads a list forwards. A change of the list ends its life.
+type Iterator struct {
 	ID uint64 // 0 before the first entry, End behind the last
 
 	data       []byte // the current block
@@ -280,14 +280,14 @@ type Cursor struct {
 	heap       *offheap.Heap
 }
 
-// Cursor returns a cursor before the first entry.
-func (l *List) Cursor(h *offheap.Heap) Cursor { return Cursor{list: l, heap: h} }
+// Iterator returns a cursor before the first entry.
+func (l *List) Iterator(h *offheap.Heap) Iterator { return Iterator{list: l, heap: h} }
 
 // Rewind moves back before the first entry.
-func (c *Cursor) Rewind() { c.ID, c.last = 0, 0 }
+func (c *Iterator) Rewind() { c.ID, c.last = 0, 0 }
 
 // Seek moves on to the first entry from id on, and returns its id.
-func (c *Cursor) Seek(id uint64) uint64 {
+func (c *Iterator) Seek(id uint64) uint64 {
 	if id > c.last {
 		c.ID, c.start, c.end = 0, 0, 0
 		c.data, c.last = c.list.Block(c.heap, id)
@@ -300,10 +300,10 @@ func (c *Cursor) Seek(id uint64) uint64 {
 }
 
 // Payload is a view of the current entry's.
-func (c *Cursor) Payload() []byte { return c.data[c.start:c.end] }
+func (c *Iterator) Payload() []byte { return c.data[c.start:c.end] }
 
 // skip is Seek within the block.
-func (c *Cursor) skip(to uint64) {
+func (c *Iterator) skip(to uint64) {
 	b, id, start, end := c.data, c.ID, c.start, c.end
 	for id < to {
 		var head uint64

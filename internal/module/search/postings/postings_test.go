@@ -44,7 +44,7 @@ func FuzzList(f *testing.F) {
 			if err := l.Check(h, last); err != nil {
 				t.Fatal(err)
 			}
-			c := l.Cursor(h)
+			c := l.Iterator(h)
 			for i := 1; i < len(want); i += 1 + int(r.Uint64n(9)) {
 				if c.Seek(want[i-1]+1) != want[i] || !bytes.Equal(c.Payload(), payloadOf(c.ID)) {
 					t.Fatalf("found %d, want %d", c.ID, want[i])
@@ -60,7 +60,7 @@ func FuzzList(f *testing.F) {
 
 func TestLexiconOrder(t *testing.T) {
 	h, r := heaptest.New(t), rng.New(1)
-	var x Lexicon
+	var x TermDict
 	want := map[string]bool{}
 	for range 3000 {
 		text := strconv.FormatUint(r.Uint64n(1<<r.Uint64n(14)), 2)[1:]

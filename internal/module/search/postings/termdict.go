@@ -13,11 +13,11 @@ import (
 // Term is an entry of a Lexicon. It lies off the heap and never moves.
 type Term struct {
 	List
-	Memo, Slot uint32 // for the owner; 0 at first
+	StemCache, Slot uint32 // for the owner; 0 at first
 }
 
-// Lexicon finds terms by their text and lists them in byte order. It is empty when zero.
-type Lexicon struct {
+// TermDict finds terms by their text and lists them in byte order. It is empty when zero.
+type TermDict struct {
 	table dict.Dict
 	order btree.Tree
 }
@@ -38,10 +38,10 @@ func orderKey(text []byte) uint64 {
 }
 
 // Len is the number of terms.
-func (x *Lexicon) Len() int { return x.table.Len() }
+func (x *TermDict) Len() int { return x.table.Len() }
 
 // Find returns the term with that text, or nil.
-func (x *Lexicon) Find(h *offheap.Heap, text []byte) *Term {
+func (x *TermDict) Find(h *offheap.Heap, text []byte) *Term {
 	var p dict.Pos
 	if !x.table.Find(h, dict.Hash(text), text, &p) {
 		return nil
@@ -50,7 +50,7 @@ func (x *Lexicon) Find(h *offheap.Heap, text []byte) *Term {
 }
 
 // Intern is Find, but adds a term that is missing.
-func (x *Lexicon) Intern(h *offheap.Heap, text []byte) *Term {
+func (x *TermDict) Intern(h *offheap.Heap, text []byte) *Term {
 	if t := x.Find(h, text); t != nil {
 		return t
 	}
@@ -64,7 +64,7 @@ func (x *Lexicon) Intern(h *offheap.Heap, text []byte) *Term {
 }
 
 // Delete frees the term with that text, which must exist, and its list.
-func (x *Lexicon) Delete(h *offheap.Heap, text []byte) {
+func (x *TermDict) Delete(h *offheap.Heap, text []byte) {
 	var p dict.Pos
 	x.table.Find(h, dict.Hash(text), text, &p)
 	r := p.Ref()
@@ -78,7 +78,7 @@ func (x *Lexicon) Delete(h *offheap.Heap, text []byte) {
 }
 
 // From lists the terms from text on, with views of their texts. No term may come or go meanwhile.
-func (x *Lexicon) From(h *offheap.Heap, text []byte) iter.Seq2[[]byte, *Term] {
+func (x *TermDict) From(h *offheap.Heap, text []byte) iter.Seq2[[]byte, *Term] {
 	return func(yield func([]byte, *Term) bool) {
 		var c btree.Cursor
 		var refs [16]offheap.Ref
@@ -95,7 +95,7 @@ func (x *Lexicon) From(h *offheap.Heap, text []byte) iter.Seq2[[]byte, *Term] {
 }
 
 // First returns the first term from text on, or nil.
-func (x *Lexicon) First(h *offheap.Heap, text []byte) ([]byte, *Term) {
+func (x *TermDict) First(h *offheap.Heap, text []byte) ([]byte, *Term) {
 	for text, t := range x.From(h, text) {
 		return text, t
 	}

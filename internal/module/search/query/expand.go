@@ -13,7 +13,7 @@ func (p *parser) expand(n *Node) *Node {
 		for i, c := range n.Children {
 			n.Children[i] = p.expand(c)
 		}
-	case n.Kind != Word || n.verbatim || n.Text == "":
+	case n.Kind != Term || n.verbatim || n.Text == "":
 	case p.Language == analysis.Chinese:
 		phrase := p.phrase(n.Text)
 		phrase.restrict(n.Mask)
@@ -42,15 +42,15 @@ func (p *parser) forms(word *Node) *Node {
 			add("SYNONYM", Synonyms, group)
 		}
 	}
-	if phonetic := word.Mask.Meets(p.schema.MaskWith(schema.Phonetic)); phonetic && word.phonetic >= 0 {
-		add("PHONETIC", Word, string(analysis.SoundMark)+analysis.Sound(word.Text))
+	if phonetic := word.Mask.Intersects(p.schema.MaskWith(schema.Phonetic)); phonetic && word.phonetic >= 0 {
+		add("PHONETIC", Term, string(analysis.PhoneticMark)+analysis.PhoneticCode(word.Text))
 	} else if !phonetic && word.phonetic != 0 {
 		p.failf("field does not support phonetics")
 	}
 	stem := p.Language.Stem(word.Text)
-	add("SBSTEM", Word, string(analysis.StemMark)+stem)
+	add("SBSTEM", Term, string(analysis.StemMark)+stem)
 	if stem != word.Text {
-		add("SBSTEM", Word, stem)
+		add("SBSTEM", Term, stem)
 	}
 	return union
 }

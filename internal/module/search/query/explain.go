@@ -31,8 +31,8 @@ func (p *printer) printf(format string, a ...any) { fmt.Fprintf(p, format, a...)
 func (p *printer) indent(depth int) { p.WriteString(strings.Repeat("  ", min(depth, 64))) }
 
 var labels = [...]string{
-	Nothing: "<empty>", Everything: "<WILDCARD>", And: "INTERSECT ", Phrase: "EXACT ", Or: "UNION ", Not: "NOT", Optional: "OPTIONAL",
-	Prefix: "PREFIX{%s*}", Suffix: "SUFFIX{*%s}", Infix: "INFIX{*%s*}", Pattern: "WILDCARD{%s}", Fuzzy: "FUZZY{%s}",
+	MatchNone: "<empty>", MatchAll: "<WILDCARD>", And: "INTERSECT ", Phrase: "EXACT ", Or: "UNION ", Not: "NOT", Optional: "OPTIONAL",
+	Prefix: "PREFIX{%s*}", Suffix: "SUFFIX{*%s}", Infix: "INFIX{*%s*}", Wildcard: "WILDCARD{%s}", Fuzzy: "FUZZY{%s}",
 }
 
 func (p *printer) node(n *Node, depth int) {
@@ -43,10 +43,10 @@ func (p *printer) node(n *Node, depth int) {
 	p.indent(depth)
 	p.fields(n)
 	switch n.Kind {
-	case Word, Synonyms:
+	case Term, Synonyms:
 		p.word(n)
 		return
-	case Nothing, Everything:
+	case MatchNone, MatchAll:
 		p.WriteString(labels[n.Kind])
 	case And, Phrase, Or, Not, Optional:
 		p.WriteString(labels[n.Kind])
@@ -56,15 +56,15 @@ func (p *printer) node(n *Node, depth int) {
 		p.children(n, depth)
 	case Missing:
 		p.printf("ISMISSING{%s}", n.Field)
-	case Between:
+	case NumericRange:
 		r, below := n.Range, map[bool]string{true: "<", false: "<="}
 		p.printf("NUMERIC {%s %s @%s %s %s}", fixed(r.Min), below[r.OpenMin], n.Field, below[r.OpenMax], fixed(r.Max))
-	case Near:
+	case GeoRadius:
 		c := n.Circle
 		p.printf("GEO %s:{%f,%f --> %s %s}", n.Field, c.Center.Lon, c.Center.Lat, fixed(c.Radius), c.Unit)
-	case Related:
+	case GeoShape:
 		p.printf("GEOSHAPE{%d %s}", n.Relation, n.Text)
-	case Nearest, Within:
+	case KNN, VectorRange:
 		p.vector(n, depth)
 	default:
 		p.printf(labels[n.Kind], n.Text)
@@ -81,12 +81,12 @@ func fixed(f float64) string {
 }
 
 func (p *printer) fields(n *Node) {
-	if n.Mask == schema.AllFields || (n.Kind == Between || n.Kind == Near) && n.Mask != (schema.Mask{}) {
+	if n.Mask == schema.AllFields || (n.Kind == NumericRange || n.Kind == GeoRadius) && n.Mask != (schema.Mask{}) {
 		return
 	}
 	var names []string
 	for _, f := range p.schema.Fields {
-		if f.Mask.Meets(n.Mask) {
+		if f.Mask.Intersects(n.Mask) {
 			names = append(names, f.Name)
 		}
 	}
@@ -123,7 +123,7 @@ func (p *printer) vector(n *Node, depth int) {
 		p.children(n, depth)
 		p.WriteString(" => ")
 	}
-	if n.Kind == Nearest {
+	if n.Kind == KNN {
 		p.printf("{K=%d nearest vectors to", v.K)
 	} else {
 		p.printf("{Vectors that are within %.6g distance radius from", v.Radius)
@@ -132,8 +132,8 @@ func (p *printer) vector(n *Node, depth int) {
 	for _, o := range v.Options {
 		p.printf(", %s = %s", o[0], o[1])
 	}
-	if v.Yield != "" {
-		p.printf(", yields distance as `%s`", v.Yield)
+	if v.DistanceName != "" {
+		p.printf(", yields distance as `%s`", v.DistanceName)
 	}
 	p.WriteByte('}')
 }

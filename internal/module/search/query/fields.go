@@ -42,7 +42,7 @@ func (p *parser) fielded() *Node {
 		if n != nil {
 			n.restrict(mask)
 			if p.schema.Field(name) == nil {
-				n.Unknown = name
+				n.UnknownField = name
 			}
 		}
 		p.inField = false
@@ -81,9 +81,9 @@ func (p *parser) tag(start int) *Node {
 		plain = plain && t.kind != tQuoted && t.kind != tParam && t.text != ""
 	}
 	if plain && p.tok.kind != tEnd {
-		return leaf(Word, unescape(squeeze(p.lexer.src[start:p.tok.pos])))
+		return leaf(Term, unescape(squeeze(p.lexer.src[start:p.tok.pos])))
 	}
-	return leaf(Word, strings.Join(words, " "))
+	return leaf(Term, strings.Join(words, " "))
 }
 
 // operand is a number in a query, before it is known what for.
@@ -133,7 +133,7 @@ func (p *parser) bound(o operand, side string) (f float64, open bool) {
 func (p *parser) comparison(field string) *Node {
 	t := p.take()
 	op, x := p.lexer.src[t.pos:t.end], p.number(p.numeric(false))
-	n := New(Between)
+	n := New(NumericRange)
 	n.Field, n.Range = field, Range{x, x, op == ">", op == "<"}
 	switch op[0] {
 	case '<':
@@ -151,7 +151,7 @@ func (p *parser) bracketed() *Node {
 	if p.modern && p.tok.kind == tWord {
 		return p.keyworded(p.take())
 	}
-	n := New(Between)
+	n := New(NumericRange)
 	first := p.numeric(true)
 	if p.modern && !first.open && p.tok.kind == tCloseBracket {
 		x := p.number(first)
@@ -165,7 +165,7 @@ func (p *parser) bracketed() *Node {
 		return n
 	}
 	center := geo.Point{Lon: p.number(first), Lat: p.number(second)}
-	n.Kind, n.Circle = Near, &Circle{center, p.number(p.numeric(!p.modern)), strings.ToLower(p.value(p.term()))}
+	n.Kind, n.Circle = GeoRadius, &Circle{center, p.number(p.numeric(!p.modern)), strings.ToLower(p.value(p.term()))}
 	p.paramErr = cmp.Or(p.paramErr, n.Circle.Check())
 	return n
 }
@@ -173,14 +173,14 @@ func (p *parser) bracketed() *Node {
 func (p *parser) keyworded(keyword token) *Node {
 	if p.tok.kind == tParam && p.lexer.after(p.tok).kind == tCloseBracket {
 		t := p.take()
-		n := leaf(Related, p.value(t))
+		n := leaf(GeoShape, p.value(t))
 		var ok bool
 		if n.Relation, ok = shape.ParseRelation(keyword.text); !ok {
 			p.failf("Syntax error: Expecting a geoshape predicate at offset %d", t.pos)
 		}
 		return n
 	}
-	n := New(Within)
+	n := New(VectorRange)
 	radius := p.number(p.numeric(false))
 	n.Vector = p.blob()
 	n.Vector.Radius = radius
@@ -197,8 +197,8 @@ func (p *parser) blob() *Vector {
 
 // nearest reads [KNN …] and its attributes.
 func (p *parser) nearest(filter *Node) *Node {
-	n := New(Nearest)
-	if filter != nil && filter.Kind != Everything {
+	n := New(KNN)
+	if filter != nil && filter.Kind != MatchAll {
 		n.Children = []*Node{filter}
 	}
 	p.expect(tOpenBracket)
@@ -218,7 +218,7 @@ func (p *parser) nearest(filter *Node) *Node {
 	}
 	for p.tok.kind == tWord {
 		if name, value := p.take().text, p.value(p.term()); strings.EqualFold(name, "AS") {
-			v.Yield = value
+			v.DistanceName = value
 		} else {
 			v.Options = append(v.Options, [2]string{name, value})
 		}
@@ -227,8 +227,8 @@ func (p *parser) nearest(filter *Node) *Node {
 	if p.accept(tArrow) {
 		p.attributes(n)
 	}
-	if v.Yield == "" {
-		v.Yield = "__" + n.Field + "_score"
+	if v.DistanceName == "" {
+		v.DistanceName = "__" + n.Field + "_score"
 	}
 	return n
 }
@@ -269,10 +269,10 @@ func (p *parser) attribute(n *Node, name, value string) (ok bool) {
 		}
 		return boolean
 	case v != nil && key == "yield_distance_as":
-		if v.Yield != "" {
-			p.failf("Distance field was specified twice for vector query: %s and %s", v.Yield, value)
+		if v.DistanceName != "" {
+			p.failf("Distance field was specified twice for vector query: %s and %s", v.DistanceName, value)
 		}
-		v.Yield = value
+		v.DistanceName = value
 	case v != nil && key == "shard_k_ratio":
 	case v != nil && (key == "ef_runtime" || key == "epsilon" || key == "hybrid_policy" || key == "batch_size" || key == "search_window_size"):
 		v.Options = append(v.Options, [2]string{name, value})

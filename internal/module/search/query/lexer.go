@@ -166,7 +166,7 @@ func (l *lexer) scan(i int, prev *token) token {
 	c := l.src[i]
 	switch {
 	case c == 'w' && l.quotedEnd(i+1, '\'') > i+3:
-		t := token{kind: tAffix, affix: Pattern, end: l.quotedEnd(i+1, '\'')}
+		t := token{kind: tAffix, affix: Wildcard, end: l.quotedEnd(i+1, '\'')}
 		t.text, t.param = strings.CutPrefix(l.src[i+2:t.end-1], "$")
 		return t
 	case c == '@' && l.wordEnd(i+1) > i+1:

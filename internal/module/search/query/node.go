@@ -17,48 +17,48 @@ type Kind uint8
 
 // The kinds. Those from Word to Fuzzy use Text, and those from Tags on use Field.
 const (
-	Nothing Kind = iota
-	Everything
+	MatchNone Kind = iota
+	MatchAll
 	And
 	Phrase
 	Or
 	Not
 	Optional
-	Word
+	Term
 	Synonyms // of the group in Text
 	Prefix
 	Suffix
 	Infix
-	Pattern
+	Wildcard
 	Fuzzy
 	Tags // any of the children
 	Missing
-	Between
-	Near
-	Related
-	Nearest // among the matches of the child, if there is one
-	Within
+	NumericRange
+	GeoRadius
+	GeoShape
+	KNN // among the matches of the child, if there is one
+	VectorRange
 )
 
 // Node is a part of a query.
 type Node struct {
-	Kind     Kind
-	InOrder  bool
-	Expanded bool // the user did not write it
-	verbatim bool
-	phonetic int8 // 1 on, -1 off, 0 as the fields say
-	Relation shape.Relation
-	Edits    uint8 // of Fuzzy
-	Slop     int   // -1 for any
-	Weight   float64
-	Mask     schema.Mask
-	Text     string // folded, except in Related and in case-sensitive tags
-	Field    string
-	Unknown  string // a text field that the query names and the schema lacks
-	Children []*Node
-	Range    Range
-	Circle   *Circle
-	Vector   *Vector
+	Kind         Kind
+	InOrder      bool
+	Expanded     bool // the user did not write it
+	verbatim     bool
+	phonetic     int8 // 1 on, -1 off, 0 as the fields say
+	Relation     shape.Relation
+	Edits        uint8 // of Fuzzy
+	Slop         int   // -1 for any
+	Weight       float64
+	Mask         schema.Mask
+	Text         string // folded, except in Related and in case-sensitive tags
+	Field        string
+	UnknownField string // a text field that the query names and the schema lacks
+	Children     []*Node
+	Range        Range
+	Circle       *Circle
+	Vector       *Vector
 }
 
 // New returns a node without attributes.
@@ -80,31 +80,31 @@ func (n *Node) restrict(m schema.Mask) {
 	}
 }
 
-// Reads reports whether the matches of n depend on a field.
-func (n *Node) Reads(f *schema.Field) bool { return n.Names(f) || n.Searches(f) }
+// DependsOn reports whether the matches of n depend on a field.
+func (n *Node) DependsOn(f *schema.Field) bool { return n.NamesField(f) || n.SearchesImplicitly(f) }
 
-// Names reports whether the query restricts one of its parts to f, alone or with other fields.
-func (n *Node) Names(f *schema.Field) bool {
+// NamesField reports whether the query restricts one of its parts to f, alone or with other fields.
+func (n *Node) NamesField(f *schema.Field) bool {
 	switch {
 	case n.Kind >= Tags && n.Field == f.Name:
 		return true
 	case n.Kind == Tags:
 		return false
-	case Word <= n.Kind && n.Kind <= Fuzzy:
-		return n.Mask != schema.AllFields && n.Mask.Meets(f.Mask)
+	case Term <= n.Kind && n.Kind <= Fuzzy:
+		return n.Mask != schema.AllFields && n.Mask.Intersects(f.Mask)
 	}
-	return slices.ContainsFunc(n.Children, func(c *Node) bool { return c.Names(f) })
+	return slices.ContainsFunc(n.Children, func(c *Node) bool { return c.NamesField(f) })
 }
 
-// Searches reports whether the query has a word without a field, and f is among those that it looks in.
-func (n *Node) Searches(f *schema.Field) bool {
+// SearchesImplicitly reports whether the query has a word without a field, and f is among those that it looks in.
+func (n *Node) SearchesImplicitly(f *schema.Field) bool {
 	switch {
 	case n.Kind == Tags:
 		return false
-	case Word <= n.Kind && n.Kind <= Fuzzy:
-		return n.Mask == schema.AllFields && n.Mask.Meets(f.Mask)
+	case Term <= n.Kind && n.Kind <= Fuzzy:
+		return n.Mask == schema.AllFields && n.Mask.Intersects(f.Mask)
 	}
-	return slices.ContainsFunc(n.Children, func(c *Node) bool { return c.Searches(f) })
+	return slices.ContainsFunc(n.Children, func(c *Node) bool { return c.SearchesImplicitly(f) })
 }
 
 // join combines two nodes with And or Or. Nil stands for a stop word and drops out.
@@ -121,10 +121,10 @@ func join(k Kind, left, right *Node) *Node {
 	return New(k, left, right)
 }
 
-// Narrow returns the root of a query that also asks for the conditions. It may change n.
-func (n *Node) Narrow(conditions []*Node) *Node {
+// WithFilters returns the root of a query that also asks for the conditions. It may change n.
+func (n *Node) WithFilters(conditions []*Node) *Node {
 	switch n.Kind {
-	case Nearest:
+	case KNN:
 		n.Children = []*Node{New(And, slices.Concat(conditions, n.Children)...)}
 	case And:
 		n.Children = slices.Concat(conditions, n.Children)
@@ -177,11 +177,11 @@ func (c *Circle) Check() error {
 
 // Vector is a search by distance.
 type Vector struct {
-	Blob    []byte // a view of the parameter
-	K       int
-	Radius  float64
-	Yield   string      // the name of the distance in results, if it has one
-	Options [][2]string // names and values
+	Blob         []byte // a view of the parameter
+	K            int
+	Radius       float64
+	DistanceName string      // the name of the distance in results, if it has one
+	Options      [][2]string // names and values
 
 	param string
 }

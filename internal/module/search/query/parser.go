@@ -75,7 +75,7 @@ func Parse(src string, s *schema.Schema, o *Options, b *budget.Budget) (*Node, e
 	p.take()
 	var root *Node
 	if p.star() {
-		root = New(Everything)
+		root = New(MatchAll)
 	} else if p.tok.kind != tEnd {
 		root = p.expression(0)
 	}
@@ -84,7 +84,7 @@ func Parse(src string, s *schema.Schema, o *Options, b *budget.Budget) (*Node, e
 	}
 	p.expect(tEnd)
 	if root == nil {
-		root = New(Nothing)
+		root = New(MatchNone)
 	}
 	if !o.Verbatim && p.err == nil {
 		root = p.expand(root)
@@ -263,14 +263,14 @@ func (p *parser) value(t token) string {
 	switch {
 	case t.param:
 		return string(p.param(t.text))
-	case t.affix == Pattern:
+	case t.affix == Wildcard:
 		return t.text
 	}
 	return unescape(t.text)
 }
 
 func (p *parser) word(t token) *Node {
-	n := leaf(Word, analysis.Fold(p.value(t)))
+	n := leaf(Term, analysis.Fold(p.value(t)))
 	n.verbatim = p.modern && t.kind == tNumber
 	if t.param {
 		_, n.verbatim = args.ParseFloat([]byte(n.Text))
@@ -289,7 +289,7 @@ func (p *parser) words() *Node {
 	case p.modern && t.kind == tWord && p.isStopWord(t.text):
 		return nil
 	}
-	for !p.modern && (p.tok.kind == tWord || p.tok.kind == tNumber && n.Kind == Word) {
+	for !p.modern && (p.tok.kind == tWord || p.tok.kind == tNumber && n.Kind == Term) {
 		n = join(And, n, p.word(p.take()))
 	}
 	return n
@@ -312,7 +312,7 @@ func (p *parser) phrase(s string) *Node {
 	n := New(Phrase)
 	var t analysis.Tokenizer
 	for t.Reset([]byte(s), p.Language); p.err == nil && t.Next(); p.count() {
-		n.Children = append(n.Children, leaf(Word, string(t.Word)))
+		n.Children = append(n.Children, leaf(Term, string(t.Word)))
 	}
 	return n
 }

@@ -72,8 +72,8 @@ func (m Mask) And(o Mask) Mask { return Mask{m[0] & o[0], m[1] & o[1]} }
 // Or is the union.
 func (m Mask) Or(o Mask) Mask { return Mask{m[0] | o[0], m[1] | o[1]} }
 
-// Meets reports whether the masks share a field.
-func (m Mask) Meets(o Mask) bool { return m[0]&o[0]|m[1]&o[1] != 0 }
+// Intersects reports whether the masks share a field.
+func (m Mask) Intersects(o Mask) bool { return m[0]&o[0]|m[1]&o[1] != 0 }
 
 // VectorOptions describe a vector field.
 type VectorOptions struct {

@@ -28,8 +28,8 @@ func (f Flag) Words() (words []string) {
 	return words
 }
 
-// System is the keyword of a shape field's coordinates.
-func (f *Field) System() string {
+// CoordSystem is the keyword of a shape field's coordinates.
+func (f *Field) CoordSystem() string {
 	if f.Is(Flat) {
 		return "FLAT"
 	}
@@ -72,7 +72,7 @@ func (f *Field) Words() []string {
 	case f.Separator != "":
 		w = append(w, "SEPARATOR", f.Separator)
 	case f.Type == Shape:
-		w = append(w, f.System())
+		w = append(w, f.CoordSystem())
 	case f.Type == Vector:
 		pairs := []string{"TYPE", v.Type.String(), "DIM", strconv.Itoa(v.Dim), "DISTANCE_METRIC", v.Metric.String()}
 		if v.Graph {

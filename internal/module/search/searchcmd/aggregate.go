@@ -42,7 +42,7 @@ func (f aggregator) openAggregate(c *command.Ctx) (*search.Index, *aggregation, 
 	q, a := &aggregation{request: f.svc.NewRequest(c.Arg(2)), plan: f.newPlan()}, args.New(c.Argv[3:])
 	for a.More() {
 		switch {
-		case q.plan.Step(a) || q.request.Option(a):
+		case q.plan.ParseStep(a) || q.request.Option(a):
 		case a.Flag("addscores"):
 			q.scores = true
 		case a.Flag("withcursor"):

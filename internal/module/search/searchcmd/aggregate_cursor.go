@@ -86,7 +86,7 @@ func (k *cursor) read(c *command.Ctx, v *search.View) (err error) {
 	c.W.Array(2)
 	k.done, err = replier{c.W, v, k.request.Expand}.chunk(k.pipeline, k.count)
 	held, failure := k.source.leave()
-	k.slot.Bytes = k.fixed + held + k.pipeline.Rest()
+	k.slot.Bytes = k.fixed + held + k.pipeline.Suspend()
 	return cmp.Or(failure, err)
 }
 

@@ -58,8 +58,8 @@ func (s *documents) Paused() bool { return s.view.Paused() }
 // Budget implements aggregate.Source.
 func (s *documents) Budget() *budget.Budget { return s.view.Budget() }
 
-// Late implements aggregate.Source.
-func (s *documents) Late() bool { return s.view.Late() }
+// Expired implements aggregate.Source.
+func (s *documents) Expired() bool { return s.view.Late() }
 
 // Field implements aggregate.Source.
 func (s *documents) Field(name string) (known, sortable bool) {
@@ -184,7 +184,7 @@ func (s *listed) Locate(doc uint64, _ string) (uint64, bool) { return doc, s.fin
 
 // Next implements aggregate.Source.
 func (s *listed) Next(values []expr.Value) (doc uint64, ok bool) {
-	for width := len(s.properties); int(s.next) < len(s.ends)-1 && !s.Late(); {
+	for width := len(s.properties); int(s.next) < len(s.ends)-1 && !s.Expired(); {
 		doc, s.next = s.next, s.next+1
 		if s.find(doc).Exists() {
 			copy(values[:width], s.values[int(doc)*width:])

@@ -164,7 +164,7 @@ func (s *received) row(text string) []expr.Value {
 
 // Next implements aggregate.Source.
 func (s *received) Next(values []expr.Value) (doc uint64, ok bool) {
-	if int(s.next) == len(s.rows) || s.Late() {
+	if int(s.next) == len(s.rows) || s.Expired() {
 		return 0, false
 	}
 	doc, s.next = s.next, s.next+1

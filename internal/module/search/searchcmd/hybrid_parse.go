@@ -148,12 +148,12 @@ func (f aggregator) parseHybrid(c *command.Ctx) (*hybrid, error) {
 			sorted = false
 		case a.Flag("dialect"):
 			a.Failf("DIALECT is not supported in FT.HYBRID or any of its subqueries")
-		case !h.plan.Step(a) && !h.request.Option(a):
+		case !h.plan.ParseStep(a) && !h.request.Option(a):
 			a.Failf("%s: Unknown argument", a.Peek())
 		}
 	}
 	if sorted {
-		h.plan.Arrange()
+		h.plan.LimitByDefault()
 	} else if h.plan.Sorted() {
 		a.Failf("NOSORT is not allowed with SORTBY")
 	}

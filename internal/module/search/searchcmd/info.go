@@ -163,7 +163,7 @@ func attribute(f *schema.Field, resp3 bool) pairs {
 	case schema.Tag:
 		a = append(a, "SEPARATOR", f.Separator)
 	case schema.Shape:
-		a = append(a, "coord_system", f.System())
+		a = append(a, "coord_system", f.CoordSystem())
 	case schema.Vector:
 		a = append(a, "algorithm", v.Algorithm(), "data_type", v.Type.String(), "dim", v.Dim, "distance_metric", v.Metric.String())
 		if v.Graph {

@@ -329,8 +329,8 @@ func (r *results) treat(name, value []byte) []byte {
 		return value
 	}
 	b := r.view.Budget()
-	forms := analysis.Forms{Language: r.request.Language, Stop: r.schema.StopWords,
-		Stems: !f.Is(schema.NoStem), Sounds: f.Is(schema.Phonetic)}
+	forms := analysis.Analyzer{Language: r.request.Language, StopWords: r.schema.StopWords,
+		Stems: !f.Is(schema.NoStem), Phonetic: f.Is(schema.Phonetic)}
 	hits := forms.Hits(value, r.matches.Rarities(), b)
 	defer b.Release(len(hits) * analysis.HitBytes)
 

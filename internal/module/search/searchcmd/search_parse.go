@@ -153,7 +153,7 @@ func parseFilter(a *args.Reader) *query.Node {
 		a.Fail(err)
 		return x, open
 	}
-	n := query.New(query.Between)
+	n := query.New(query.NumericRange)
 	n.Field = string(a.Next(""))
 	n.Range.Min, n.Range.OpenMin = bound("lower")
 	n.Range.Max, n.Range.OpenMax = bound("upper")
@@ -164,7 +164,7 @@ func parseGeoFilter(a *args.Reader) *query.Node {
 	if a.Left() < 5 {
 		a.Failf("GEOFILTER requires 5 arguments")
 	}
-	n := query.New(query.Near)
+	n := query.New(query.GeoRadius)
 	n.Field = string(a.Next(""))
 	n.Circle = &query.Circle{Center: geo.Point{Lon: a.Float("<lon>"), Lat: a.Float("<lat>")}, Radius: a.Float("<radius>")}
 	unit := a.Next("")

@@ -129,9 +129,9 @@ func occurs(tx *keyspace.Txn, ix *search.Index, t *postings.Term, in schema.Mask
 	if t == nil {
 		return false
 	}
-	for c := t.Cursor(ix.Heap); c.Seek(c.ID+1) != postings.End; {
+	for c := t.Iterator(ix.Heap); c.Seek(c.ID+1) != postings.End; {
 		fields, _ := index.Occurrence(c.Payload()).Fields()
-		if d := ix.Doc(c.ID); fields.Meets(in) && d.Exists() && ix.Figures(c.ID).Expiry >= tx.Now() && !tx.Hidden(d.Key()) {
+		if d := ix.Doc(c.ID); fields.Intersects(in) && d.Exists() && ix.Figures(c.ID).Expiry >= tx.Now() && !tx.Hidden(d.Key()) {
 			return true
 		}
 	}
@@ -154,7 +154,7 @@ func (f *family) tagVals(c *command.Ctx) error {
 	r := f.svc.NewRequest(nil)
 	r.Timeout, r.NoWarnings = 0, true
 	return f.svc.Read(c, ix, r, func(v *search.View) error {
-		if err := v.Ready(query.New(query.Nothing)); err != nil {
+		if err := v.Ready(query.New(query.MatchNone)); err != nil {
 			return err
 		}
 		mark, n := c.W.Mark(), 0
@@ -247,7 +247,7 @@ func (s *spelling) check(n *query.Node) {
 		s.check(c)
 	}
 	excluded := func(dict *search.Dictionary) bool { return s.view.Late() || dict.Has(n.Text) }
-	if ix := s.index; n.Kind != query.Word || slices.ContainsFunc(s.exclude, excluded) || occurs(s.tx, ix, ix.Terms.Find(ix.Heap, []byte(n.Text)), schema.AllFields) {
+	if ix := s.index; n.Kind != query.Term || slices.ContainsFunc(s.exclude, excluded) || occurs(s.tx, ix, ix.Terms.Find(ix.Heap, []byte(n.Text)), schema.AllFields) {
 		return
 	}
 	if s.afford(len(n.Text)) {
@@ -269,13 +269,13 @@ func (s *spelling) afford(size int) bool { return s.view.Budget().Take(320 + 3*s
 
 // suggest returns the words near n, each with the share of the documents that have it.
 func (s *spelling) suggest(n *query.Node) map[string]float64 {
-	ix, speller, shares := s.index, analysis.NewSpeller(n.Text, s.distance), map[string]float64{}
+	ix, speller, shares := s.index, analysis.NewFuzzyMatcher(n.Text, s.distance), map[string]float64{}
 	for _, dict := range s.include {
 		for word := range dict.Words() {
 			if s.view.Late() {
 				return nil
 			}
-			if speller.Near([]byte(analysis.Fold(word))) && s.afford(len(word)) {
+			if speller.Matches([]byte(analysis.Fold(word))) && s.afford(len(word)) {
 				shares[word] = 0
 			}
 		}
@@ -284,7 +284,7 @@ func (s *spelling) suggest(n *query.Node) map[string]float64 {
 		if s.view.Late() {
 			return nil
 		}
-		if !analysis.Derived(word) && speller.Near(word) && occurs(s.tx, ix, t, n.Mask) && s.afford(len(word)) {
+		if !analysis.IsDerived(word) && speller.Matches(word) && occurs(s.tx, ix, t, n.Mask) && s.afford(len(word)) {
 			shares[string(word)] = min(1, float64(t.Len())/float64(ix.Len()))
 		}
 	}

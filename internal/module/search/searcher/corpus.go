@@ -29,7 +29,7 @@ func (o *Options) size() (documents, length int) {
 
 // frequency returns in how many documents a term of a lexicon occurs, or without a lexicon a word
 // and its synonyms. own is that number for this index.
-func (o *Options) frequency(in *postings.Lexicon, term []byte, own int) int {
+func (o *Options) frequency(in *postings.TermDict, term []byte, own int) int {
 	c := o.Corpus
 	if c == nil {
 		return own

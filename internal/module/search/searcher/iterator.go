@@ -67,7 +67,7 @@ func (n *node) has(id uint64) bool {
 
 // term is the documents in one posting list.
 type term struct {
-	cursor      postings.Cursor
+	cursor      postings.Iterator
 	target      uint64
 	text        []byte
 	mask        schema.Mask
@@ -89,7 +89,7 @@ func (t *term) move(id uint64) uint64 {
 
 func (t *term) inFields() bool {
 	fields, _ := t.occurrence().Fields()
-	return fields.Meets(t.mask)
+	return fields.Intersects(t.mask)
 }
 
 func (t *term) seek(id uint64) uint64 {

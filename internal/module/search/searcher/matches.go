@@ -93,7 +93,7 @@ func Run(q *query.Node, o *Options) (*Matches, error) {
 	m.scoring = scoring{Options: o, best: 1, averageLength: float64(length) / float64(max(documents, 1))}
 	m.scoring.places.memory = o.Memory
 	p := planner{Options: o, out: m, schema: o.Index.Schema()}
-	if q.Kind == query.Nearest {
+	if q.Kind == query.KNN {
 		m.root = p.nearest(q)
 	} else {
 		m.root = p.planRoot(q)

@@ -57,13 +57,13 @@ func (p *planner) plan(q *query.Node) *node {
 	if p.err != nil || !p.Time.Work(1) || !p.addNode() {
 		return nil
 	}
-	if q.Unknown != "" {
-		p.unknown(q.Unknown)
+	if q.UnknownField != "" {
+		p.unknown(q.UnknownField)
 	}
 	switch q.Kind {
-	case query.Nothing:
+	case query.MatchNone:
 		return nil
-	case query.Everything:
+	case query.MatchAll:
 		return p.passing(q, func(uint64) bool { return true })
 	case query.And, query.Phrase:
 		return p.intersect(q, p.planAll(q))
@@ -77,16 +77,16 @@ func (p *planner) plan(q *query.Node) *node {
 		return p.tags(q)
 	case query.Missing:
 		return p.missing(q)
-	case query.Between:
+	case query.NumericRange:
 		return p.between(q)
-	case query.Near:
+	case query.GeoRadius:
 		return p.near(q)
-	case query.Related:
+	case query.GeoShape:
 		return p.related(q)
-	case query.Within:
+	case query.VectorRange:
 		return p.within(q)
 	}
-	if q.Kind == query.Word && q.Text == "" && q.Mask != (schema.Mask{}) && q.Mask != schema.AllFields && !q.Mask.Meets(p.schema.MaskWith(schema.IndexEmpty)) {
+	if q.Kind == query.Term && q.Text == "" && q.Mask != (schema.Mask{}) && q.Mask != schema.AllFields && !q.Mask.Intersects(p.schema.MaskWith(schema.IndexEmpty)) {
 		return p.failf(needsIndexEmpty)
 	}
 	return p.words(q, &p.Index.Terms, q.Text)
@@ -180,7 +180,7 @@ func (p *planner) unite(q *query.Node, kids []*node) *node {
 }
 
 // list returns the node of a term, which may be nil.
-func (p *planner) list(q *query.Node, in *postings.Lexicon, word []byte, t *postings.Term) *node {
+func (p *planner) list(q *query.Node, in *postings.TermDict, word []byte, t *postings.Term) *node {
 	mask, tag := q.Mask.And(p.Fields), in != &p.Index.Terms
 	if t == nil || !tag && mask == (schema.Mask{}) || !p.addNode() {
 		return nil
@@ -189,28 +189,28 @@ func (p *planner) list(q *query.Node, in *postings.Lexicon, word []byte, t *post
 		n node
 		t term
 	}{}
-	both.t = term{cursor: t.Cursor(p.Index.Heap), text: word, mask: mask, tag: tag, time: p.Time, documents: p.frequency(in, word, t.Len()),
+	both.t = term{cursor: t.Iterator(p.Index.Heap), text: word, mask: mask, tag: tag, time: p.Time, documents: p.frequency(in, word, t.Len()),
 		masked: !tag && mask != schema.AllFields && p.schema.Has(schema.FieldMasks)}
 	both.t.idf = p.out.scoring.idf(both.t.documents)
 	both.n = node{set: &both.t, term: &both.t, source: q, size: t.Len(), weight: 1}
 	return &both.n
 }
 
-func (p *planner) lookUp(q *query.Node, in *postings.Lexicon, word string) *node {
+func (p *planner) lookUp(q *query.Node, in *postings.TermDict, word string) *node {
 	b := []byte(word)
 	return p.list(q, in, b, in.Find(p.Index.Heap, b))
 }
 
 // words returns the node of a word, or of all words that a pattern matches.
-func (p *planner) words(q *query.Node, in *postings.Lexicon, word string) *node {
-	if q.Kind == query.Word {
+func (p *planner) words(q *query.Node, in *postings.TermDict, word string) *node {
+	if q.Kind == query.Term {
 		n := p.lookUp(q, in, word)
 		if n != nil {
 			n.weight = q.Weight
 		}
 		return n
 	}
-	if q.Kind != query.Pattern && q.Kind != query.Fuzzy && len(word) < p.MinPrefix {
+	if q.Kind != query.Wildcard && q.Kind != query.Fuzzy && len(word) < p.MinPrefix {
 		return nil
 	}
 	var kids []*node
@@ -219,7 +219,7 @@ func (p *planner) words(q *query.Node, in *postings.Lexicon, word string) *node 
 		if !bytes.HasPrefix(word, prefix) || !p.Time.Work(1+len(word)/16) {
 			break
 		}
-		if in == &p.Index.Terms && analysis.Derived(word) || !matches(word) {
+		if in == &p.Index.Terms && analysis.IsDerived(word) || !matches(word) {
 			continue
 		}
 		p.expanded++
@@ -244,13 +244,13 @@ func (p *planner) pattern(q *query.Node, part []byte) (prefix []byte, matches fu
 	case query.Infix:
 		return nil, func(word []byte) bool { return bytes.Contains(word, part) }
 	case query.Fuzzy:
-		return nil, analysis.NewSpeller(string(part), int(q.Edits)).Near
+		return nil, analysis.NewFuzzyMatcher(string(part), int(q.Edits)).Matches
 	}
 	pattern := string(part)
 	if i := bytes.IndexAny(part, `*?\`); i >= 0 {
 		part = part[:i]
 	}
-	return part, func(word []byte) bool { return analysis.Wildcard(pattern, word, p.late) }
+	return part, func(word []byte) bool { return analysis.MatchWildcard(pattern, word, p.late) }
 }
 
 // synonyms looks for all words of a group, which score as one term. So a new group needs no indexing.
@@ -312,6 +312,6 @@ func (p *planner) restrict(n *node) *node {
 			ids = append(ids, d.ID())
 		}
 	}
-	keys := &node{set: newListed(ids), source: query.New(query.Nothing), size: len(ids), weight: 1}
+	keys := &node{set: newListed(ids), source: query.New(query.MatchNone), size: len(ids), weight: 1}
 	return p.intersect(query.New(query.And), []*node{keys, n})
 }

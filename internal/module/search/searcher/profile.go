@@ -17,10 +17,10 @@ type Profile struct {
 }
 
 var profileTypes = [...]string{
-	query.Nothing: "ID-LIST", query.Everything: "WILDCARD", query.And: "INTERSECT", query.Phrase: "INTERSECT", query.Or: "UNION",
+	query.MatchNone: "ID-LIST", query.MatchAll: "WILDCARD", query.And: "INTERSECT", query.Phrase: "INTERSECT", query.Or: "UNION",
 	query.Not: "NOT", query.Optional: "OPTIONAL", query.Synonyms: "UNION", query.Prefix: "PREFIX", query.Suffix: "PREFIX",
-	query.Infix: "PREFIX", query.Pattern: "WILDCARD", query.Fuzzy: "FUZZY", query.Tags: "TAG", query.Missing: "MISSING",
-	query.Between: "NUMERIC", query.Near: "GEO", query.Related: "GEOSHAPE", query.Nearest: "VECTOR", query.Within: "METRIC - VECTOR DISTANCE",
+	query.Infix: "PREFIX", query.Wildcard: "WILDCARD", query.Fuzzy: "FUZZY", query.Tags: "TAG", query.Missing: "MISSING",
+	query.NumericRange: "NUMERIC", query.GeoRadius: "GEO", query.GeoShape: "GEOSHAPE", query.KNN: "VECTOR", query.VectorRange: "METRIC - VECTOR DISTANCE",
 }
 
 // Profile describes the work so far.
@@ -52,11 +52,11 @@ func (n *node) profile() Profile {
 		if q.Text != "" {
 			p.Detail += " - " + q.Text
 		}
-	case q.Kind == query.Between:
+	case q.Kind == query.NumericRange:
 		p.Label, p.Detail, p.Size = "Term", fmt.Sprintf("%g - %g", q.Range.Min, q.Range.Max), n.size
-	case q.Kind == query.Near:
+	case q.Kind == query.GeoRadius:
 		p.Label, p.Detail, p.Size = "Term", fmt.Sprintf("%g,%g", q.Circle.Center.Lon, q.Circle.Center.Lat), n.size
-	case q.Kind == query.Nearest:
+	case q.Kind == query.KNN:
 		p.Unary = true
 	case q.Kind == query.Not || q.Kind == query.Optional:
 		p.Unary = true

@@ -102,7 +102,7 @@ func (p *planner) related(q *query.Node) *node {
 	}
 	n := p.among(q, []index.Span{p.Index.Between(f, lo, hi)}, false, func(d index.Doc) bool {
 		around, encoded := d.Shape(f)
-		if encoded == nil || !around.Meets(box) {
+		if encoded == nil || !around.Intersects(box) {
 			return encoded != nil && q.Relation == shape.Disjoint
 		}
 		return p.Time.Check() && shape.Decode(encoded, f.Is(schema.Flat)).Is(q.Relation, asked)

@@ -93,7 +93,7 @@ func (n *node) factors() (freq, weight float64) {
 	switch n.source.Kind {
 	case query.Optional:
 		return 1, 0
-	case query.Everything, query.Between, query.Near, query.Missing:
+	case query.MatchAll, query.NumericRange, query.GeoRadius, query.Missing:
 		return 1, n.weight
 	}
 	return 0, n.weight
@@ -133,7 +133,7 @@ func (s *scoring) leaf(n *node) float64 {
 		return weight * f
 	case s.Scorer == BM25:
 		return weight * idf * f / (f + float64(k1*(0.5+0.5*s.averageLength)))
-	case n.term == nil && n.source.Kind != query.Everything:
+	case n.term == nil && n.source.Kind != query.MatchAll:
 		return 0
 	}
 	relative := 0.5 * float64(s.doc.Length) / max(s.averageLength, math.SmallestNonzeroFloat32)
@@ -257,7 +257,7 @@ func (s *scoring) explainLeaf(n *node) Explanation {
 		return because(nil, old, score, "Weight", weight, f, f, s.averageLength)
 	case s.Scorer == BM25:
 		return because(nil, "Frequency 0 -> value 0")
-	case n.source.Kind == query.Everything:
+	case n.source.Kind == query.MatchAll:
 		t = &term{text: []byte("*"), idf: 1}
 	case t == nil:
 		return because(nil, "Irrelevant token -> score is 0")

@@ -31,7 +31,7 @@ func (p *planner) vectorSearch(q *query.Node) *vectorSearch {
 		return nil
 	}
 	s := &vectorSearch{field: f, vectors: p.Index.Parts[f.Number].Vectors, Query: knn.Query{
-		Vector: v.Blob, K: v.K, EF: f.Vector.EFRuntime, Range: q.Kind == query.Within, Radius: v.Radius, Epsilon: f.Vector.Epsilon,
+		Vector: v.Blob, K: v.K, EF: f.Vector.EFRuntime, Range: q.Kind == query.VectorRange, Radius: v.Radius, Epsilon: f.Vector.Epsilon,
 		Stop: p.stopped, Original: func(id uint64) []byte { return p.Keyspace.Vectors(p.Index.Doc(id), f) },
 		Prefetch: func(hits []knn.Hit) { p.Keyspace.PrefetchVectors(hits, f) },
 	}}
@@ -42,10 +42,10 @@ func (p *planner) vectorSearch(q *query.Node) *vectorSearch {
 		p.failf("Error parsing vector similarity query: negative radius (%.6g) given in a range query", v.Radius)
 	case why != "":
 		p.failf("Error parsing vector similarity parameters: %s", why)
-	case v.Yield != "" && p.schema.Field(v.Yield) != nil:
-		p.failf("Property `%s` already exists in schema", v.Yield)
-	case slices.Contains(p.out.Yields, v.Yield):
-		p.failf("Property `%s` specified more than once", v.Yield)
+	case v.DistanceName != "" && p.schema.Field(v.DistanceName) != nil:
+		p.failf("Property `%s` already exists in schema", v.DistanceName)
+	case slices.Contains(p.out.Yields, v.DistanceName):
+		p.failf("Property `%s` specified more than once", v.DistanceName)
 	case s.Range || p.Memory.Take(min(s.K, s.vectors.Len())*hitBytes):
 		p.out.Costly = true
 		return s
@@ -113,8 +113,8 @@ func (p *planner) found(q *query.Node, hits []knn.Hit) *node {
 	for i, h := range hits {
 		ids[i] = h.Doc
 	}
-	if q.Vector.Yield != "" {
-		p.out.Yields, p.out.distances = append(p.out.Yields, q.Vector.Yield), append(p.out.distances, hits)
+	if q.Vector.DistanceName != "" {
+		p.out.Yields, p.out.distances = append(p.out.Yields, q.Vector.DistanceName), append(p.out.distances, hits)
 	}
 	return &node{set: &listed{ids: ids}, source: q, size: len(ids), weight: 1}
 }
@@ -135,7 +135,7 @@ func (p *planner) nearest(q *query.Node) *node {
 	if len(q.Children) > 0 {
 		filter = p.planRoot(q.Children[0])
 	} else if filtered {
-		filter = p.planRoot(query.New(query.Everything))
+		filter = p.planRoot(query.New(query.MatchAll))
 	}
 	s := p.vectorSearch(q)
 	if s == nil {
@@ -169,12 +169,12 @@ func (p *planner) searchVisible(s *vectorSearch, accept func(id uint64) bool) []
 
 // filtered either measures all documents that pass, or filters inside the graph search.
 func (p *planner) filtered(s *vectorSearch, filter *node) []knn.Hit {
-	if s.field.Vector.Graph && (s.policy == policyBatches || s.policy == "" && !s.vectors.PreferAmong(p.estimate(filter), s.K, s.EF)) {
+	if s.field.Vector.Graph && (s.policy == policyBatches || s.policy == "" && !s.vectors.PreferPrefilter(p.estimate(filter), s.K, s.EF)) {
 		p.out.knn.policy = "HYBRID_BATCHES"
 		return p.searchVisible(s, filter.has)
 	}
 	p.out.knn.policy = "HYBRID_ADHOC_BF"
-	s.Among = func(yield func(knn.Handle) bool) {
+	s.Candidates = func(yield func(knn.Handle) bool) {
 		for id := filter.seek(1); id != end && p.Time.Work(1); id = filter.seek(id + 1) {
 			if p.visible(id) && !yield(p.Index.Doc(id).Handle(s.field)) {
 				return

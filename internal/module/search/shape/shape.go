@@ -38,8 +38,10 @@ const maxPoints = 20_000
 // unit vectors, which have no seam at the poles or the date line.
 type Box [4]float64
 
-// Meets reports whether the boxes touch.
-func (b Box) Meets(o Box) bool { return b[0] <= o[1] && o[0] <= b[1] && b[2] <= o[3] && o[2] <= b[3] }
+// Intersects reports whether the boxes touch.
+func (b Box) Intersects(o Box) bool {
+	return b[0] <= o[1] && o[0] <= b[1] && b[2] <= o[3] && o[2] <= b[3]
+}
 
 // Shape is a valid point or polygon.
 type Shape struct {
