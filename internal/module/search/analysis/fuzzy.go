@@ -2,79 +2,54 @@ package analysis
 
 import "unicode/utf8"
 
-// FuzzyMatcher compares words with one word. It is not safe for concurrent use.
+// FuzzyMatcher finds the terms that are within a few edits of one word. It is not safe for concurrent use.
 type FuzzyMatcher struct {
-	word  []rune
-	limit int
-	row   []int
+	word     []rune
+	maxEdits int
+	row      []int
 }
 
-// NewFuzzyMatcher returns a speller that allows limit edits of word.
-func NewFuzzyMatcher(word string, limit int) *FuzzyMatcher {
+// NewFuzzyMatcher returns a matcher that allows maxEdits insertions, deletions or substitutions of characters.
+func NewFuzzyMatcher(word string, maxEdits int) *FuzzyMatcher {
 	runes := []rune(word)
-	return &FuzzyMatcher{runes, limit, make([]int, len(runes)+1)}
+	return &FuzzyMatcher{word: runes, maxEdits: maxEdits, row: make([]int, len(runes)+1)}
 }
 
-// Matches reports whether the Levenshtein distance to other, in characters, is within the limit.
-// It computes only the band around the diagonal (Ukkonen, 1985), in linear time.
-func (s *FuzzyMatcher) Matches(other []byte) bool {
-	if d := utf8.RuneCount(other) - len(s.word); max(d, -d) > s.limit {
+// Matches reports whether the Levenshtein distance between the word and term is within the limit.
+//
+// It fills the usual matrix row by row (Wagner and Fischer, 1974): after i characters of term, row[j] is their distance
+// from the first j characters of the word. A cell that is more than maxEdits off the diagonal exceeds the limit in any
+// case, so only the band around the diagonal is computed (Ukkonen, 1985). That takes linear time.
+func (m *FuzzyMatcher) Matches(term []byte) bool {
+	if longer := utf8.RuneCount(term) - len(m.word); max(longer, -longer) > m.maxEdits {
 		return false
 	}
-	for j := range s.row {
-		s.row[j] = j
-	}
-	for i := 1; len(other) > 0; i++ {
-		r, n := utf8.DecodeRune(other)
-		other = other[n:]
-		first := max(1, i-s.limit)
-		diagonal, best := s.row[first-1], i
-		s.row[first-1] = i
-		for j := first; j <= min(len(s.word), i+s.limit); j++ {
-			if s.word[j-1] != r {
-				diagonal++
-			}
-			diagonal, s.row[j] = s.row[j], min(diagonal, s.row[j]+1, s.row[j-1]+1)
-			best = min(best, s.row[j])
-		}
-		if best > s.limit {
-			return false
-		}
-	}
-	return s.row[len(s.word)] <= s.limit
-}
 
-// MatchWildcard reports whether word matches pattern, in which ? is one character, * any number of
-// them, and a backslash escapes. It asks giveUp whenever it backtracks.
-func MatchWildcard(pattern string, word []byte, giveUp func() bool) bool {
-	p, w := 0, 0
-	star, resume := -1, 0
-	for w < len(word) || p < len(pattern) {
-		if p < len(pattern) && pattern[p] == '*' {
-			p++
-			star, resume = p, w
-			continue
+	row := m.row
+	for j := range row {
+		row[j] = j
+	}
+	for i := 1; len(term) > 0; i++ {
+		r, size := utf8.DecodeRune(term)
+		term = term[size:]
+
+		first := max(1, i-m.maxEdits)
+		last := min(len(m.word), i+m.maxEdits)
+		diagonal := row[first-1]
+		row[first-1] = i
+		best := i
+		for j := first; j <= last; j++ {
+			substitution := diagonal
+			if m.word[j-1] != r {
+				substitution++
+			}
+			diagonal = row[j]
+			row[j] = min(substitution, row[j]+1, row[j-1]+1)
+			best = min(best, row[j])
 		}
-		if p < len(pattern) && w < len(word) {
-			if pattern[p] == '?' {
-				_, n := utf8.DecodeRune(word[w:])
-				p, w = p+1, w+n
-				continue
-			}
-			if pattern[p] == '\\' && p+1 < len(pattern) {
-				p++
-			}
-			if pattern[p] == word[w] {
-				p, w = p+1, w+1
-				continue
-			}
-		}
-		if star < 0 || resume == len(word) || giveUp() {
+		if best > m.maxEdits { // no later row can be lower
 			return false
 		}
-		_, n := utf8.DecodeRune(word[resume:])
-		resume += n
-		p, w = star, resume
 	}
-	return true
+	return row[len(m.word)] <= m.maxEdits
 }

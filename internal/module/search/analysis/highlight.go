@@ -8,12 +8,14 @@ import (
 	"sigrun/internal/sys/budget"
 )
 
+// The index keeps no byte offsets. To highlight a text, it is analyzed again and compared with the terms of the match.
+
 // Hit is a word of a text that a query has matched.
 type Hit struct {
-	start, end int // bytes
-	position   int // words
+	start, end int // byte offsets
+	position   int // in words, without stop words
 	term       string
-	rarity     float64
+	idf        float64 // the inverse document frequency of term
 }
 
 // HitBytes is about what a hit takes, with its share of a growing list and of a summary.
@@ -26,28 +28,27 @@ type Analyzer struct {
 	Stems, Phonetic bool
 }
 
-// Hits finds the words of s that are among terms, themselves or by one of their forms. It takes
-// HitBytes from b for each, and stops when b is spent.
-func (f Analyzer) Hits(s []byte, terms map[string]float64, b *budget.Budget) (hits []Hit) {
-	const wordSteps = 16
+// workPerWord is what analyzing a word costs, in the steps of a budget.
+const workPerWord = 16
+
+// Hits finds the words of text that have given one of the terms in idfs. It takes HitBytes from b for each, and stops
+// when b is spent.
+func (a Analyzer) Hits(text []byte, idfs map[string]float64, b *budget.Budget) (hits []Hit) {
+	if len(idfs) == 0 {
+		return nil
+	}
+
 	var t Tokenizer
-	t.Reset(s, f.Language)
-	for position := 0; len(terms) > 0 && t.Next() && b.Work(wordSteps); {
-		if f.StopWords.Has(t.Word) {
+	var buf [3]string
+	position := 0
+	for t.Reset(text, a.Language); t.Next() && b.Work(workPerWord); {
+		if a.StopWords.Has(t.Word) {
 			continue
 		}
 		position++
-		word := string(t.Word)
-		forms := append(make([]string, 0, 3), word)
-		if f.Stems {
-			forms = append(forms, string(StemMark)+f.Language.Stem(word))
-		}
-		if f.Phonetic {
-			forms = append(forms, string(PhoneticMark)+PhoneticCode(word))
-		}
-		for _, form := range forms {
-			if rarity, ok := terms[form]; ok && b.Take(HitBytes) {
-				hits = append(hits, Hit{t.Start, t.End, position, form, rarity})
+		for _, term := range a.appendTerms(buf[:0], string(t.Word)) {
+			if idf, ok := idfs[term]; ok && b.Take(HitBytes) {
+				hits = append(hits, Hit{start: t.Start, end: t.End, position: position, term: term, idf: idf})
 				break
 			}
 		}
@@ -55,110 +56,153 @@ func (f Analyzer) Hits(s []byte, terms map[string]float64, b *budget.Budget) (hi
 	return hits
 }
 
+// appendTerms appends the terms that a word gives.
+func (a Analyzer) appendTerms(terms []string, word string) []string {
+	terms = append(terms, word)
+	if a.Stems {
+		terms = append(terms, string(StemMark)+a.Language.Stem(word))
+	}
+	if a.Phonetic {
+		terms = append(terms, string(PhoneticMark)+PhoneticCode(word))
+	}
+	return terms
+}
+
 // Tags surround hits.
 type Tags struct{ Open, Close []byte }
 
-// Highlight returns s with its hits in tags.
-func (t Tags) Highlight(s []byte, hits []Hit) []byte { return t.mark(s, 0, len(s), hits) }
+// Highlight returns a copy of text with its hits in tags.
+func (t Tags) Highlight(text []byte, hits []Hit) []byte { return t.highlight(text, 0, len(text), hits) }
 
-func (t Tags) mark(s []byte, from, to int, hits []Hit) []byte {
+// highlight is Highlight for text[from:to], which has all the hits.
+func (t Tags) highlight(text []byte, from, to int, hits []Hit) []byte {
 	out := make([]byte, 0, to-from+len(hits)*(len(t.Open)+len(t.Close)))
 	for _, h := range hits {
-		out = append(append(out, s[from:h.start]...), t.Open...)
-		out, from = append(append(out, s[h.start:h.end]...), t.Close...), h.end
+		out = append(out, text[from:h.start]...)
+		out = append(out, t.Open...)
+		out = append(out, text[h.start:h.end]...)
+		out = append(out, t.Close...)
+		from = h.end
 	}
-	return append(out, s[from:to]...)
+	return append(out, text[from:to]...)
 }
 
 // Summary says how a text is shortened.
 type Summary struct {
-	Fragments int
-	Words     int // of context in each fragment
-	Separator []byte
+	Fragments int    // how many passages to show
+	Words     int    // of context in each
+	Separator []byte // follows each
 }
 
 const (
+	// bytesPerWord turns a number of words into a length of text.
 	bytesPerWord = 6
-	fragmentGap  = 8 // words between hits of one fragment
+	// maxHitDistance is how far apart two hits of one fragment may be, in words.
+	maxHitDistance = 8
 )
 
+// fragment is a run of hits that are close to each other.
 type fragment struct {
-	hits       []Hit
-	start, end int
-	score      float64
+	hits  []Hit
+	score float64 // the sum of the idfs of its distinct terms
 }
 
-// fragments groups hits that are close, and returns the n groups with the rarest terms in the
-// order of the text.
-func fragments(hits []Hit, n int) (all []fragment) {
+func (f fragment) start() int { return f.hits[0].start }
+func (f fragment) end() int   { return f.hits[len(f.hits)-1].end }
+
+// otherWords counts the words between the hits.
+func (f fragment) otherWords() int {
+	return f.hits[len(f.hits)-1].position - f.hits[0].position + 1 - len(f.hits)
+}
+
+// bestFragments returns the n fragments with the highest scores, in the order of the text.
+func bestFragments(hits []Hit, n int) []fragment {
+	var all []fragment
 	seen := map[string]bool{}
 	for i, h := range hits {
-		if i == 0 || h.position-hits[i-1].position > fragmentGap {
-			all = append(all, fragment{hits: hits[i:i], start: h.start})
+		if i == 0 || h.position-hits[i-1].position > maxHitDistance {
+			all = append(all, fragment{hits: hits[i:i]})
 			clear(seen)
 		}
 		f := &all[len(all)-1]
-		f.hits, f.end = f.hits[:len(f.hits)+1], h.end
+		f.hits = f.hits[:len(f.hits)+1]
 		if !seen[h.term] {
-			f.score, seen[h.term] = f.score+h.rarity, true
+			seen[h.term] = true
+			f.score += h.idf
 		}
 	}
+
 	slices.SortStableFunc(all, func(a, b fragment) int { return cmp.Compare(b.score, a.score) })
-	all = all[:min(n, len(all))]
-	slices.SortFunc(all, func(a, b fragment) int { return a.start - b.start })
-	return all
+	best := all[:min(n, len(all))]
+	slices.SortFunc(best, func(a, b fragment) int { return cmp.Compare(a.start(), b.start()) })
+	return best
 }
 
-// Summarize returns the best passages of s, or its beginning if there is no hit.
-func (o Summary) Summarize(s []byte, hits []Hit, tags Tags) (out []byte) {
+// Summarize returns the best passages of text with their hits in tags, or its beginning if there is no hit.
+func (s Summary) Summarize(text []byte, hits []Hit, tags Tags) (out []byte) {
 	if len(hits) == 0 {
-		if n := bytesPerWord * (min(o.Words*o.Fragments, len(s)) + 1); n < len(s) {
-			for s = s[:n]; len(s) > 1 && !separators[s[len(s)-1]]; {
-				s = s[:len(s)-1]
-			}
-		}
-		return oneLine(s)
+		return collapseSpace(s.beginning(text))
 	}
-	best := fragments(hits, o.Fragments)
-	for i, f := range best {
-		inside := f.hits[len(f.hits)-1].position - f.hits[0].position + 1 - len(f.hits)
-		reach := max(o.Words-inside, 0) / 2 * bytesPerWord
-		from, to := max(f.start-reach, 0), min(f.end+reach, len(s))
+
+	fragments := bestFragments(hits, s.Fragments)
+	for i, f := range fragments {
+		// The context is split between both sides, and stops at the hits of the neighbors.
+		context := max(s.Words-f.otherWords(), 0) / 2 * bytesPerWord
+		from := max(f.start()-context, 0)
 		if i > 0 {
-			from = max(from, best[i-1].end)
+			from = max(from, fragments[i-1].end())
 		}
-		if i+1 < len(best) {
-			to = min(to, best[i+1].start)
+		to := min(f.end()+context, len(text))
+		if i+1 < len(fragments) {
+			to = min(to, fragments[i+1].start())
 		}
-		passage := tags.mark(s, wordsStart(s, from, f.start), wordsEnd(s, f.end, to), f.hits)
-		out = append(append(out, oneLine(passage)...), o.Separator...)
+
+		from = firstWordStart(text, from, f.start())
+		to = lastWordEnd(text, f.end(), to)
+		passage := tags.highlight(text, from, to, f.hits)
+		out = append(out, collapseSpace(passage)...)
+		out = append(out, s.Separator...)
 	}
 	return out
 }
 
-// wordsStart returns where the first word begins that follows a separator in s[from:limit].
-func wordsStart(s []byte, from, limit int) int {
-	for i := from + 1; i < limit; i++ {
-		if separators[s[i-1]] && !separators[s[i]] {
+// beginning returns about as many whole words as all fragments together would have.
+func (s Summary) beginning(text []byte) []byte {
+	words := min(s.Words*s.Fragments, len(text)) + 1
+	end := words * bytesPerWord
+	if end >= len(text) {
+		return text
+	}
+	for end > 1 && !isSeparator[text[end-1]] {
+		end--
+	}
+	return text[:end]
+}
+
+// firstWordStart returns where the first word begins that follows a separator in text[from:to], or else to.
+func firstWordStart(text []byte, from, to int) int {
+	for i := from + 1; i < to; i++ {
+		if isSeparator[text[i-1]] && !isSeparator[text[i]] {
 			return i
 		}
 	}
-	return limit
+	return to
 }
 
-// wordsEnd returns where the last whole word of s[limit:to] ends.
-func wordsEnd(s []byte, limit, to int) int {
-	for ; to > limit; to-- {
-		if !separators[s[to-1]] && (to == len(s) || separators[s[to]]) {
+// lastWordEnd returns where the last word ends that ends in text[from:to], or else from.
+func lastWordEnd(text []byte, from, to int) int {
+	for ; to > from; to-- {
+		if !isSeparator[text[to-1]] && (to == len(text) || isSeparator[text[to]]) {
 			break
 		}
 	}
 	return to
 }
 
-func oneLine(s []byte) []byte {
-	out := make([]byte, 0, len(s))
-	for word := range bytes.FieldsSeq(s) {
+// collapseSpace trims text and turns each run of white space into one blank.
+func collapseSpace(text []byte) []byte {
+	out := make([]byte, 0, len(text))
+	for word := range bytes.FieldsSeq(text) {
 		if len(out) > 0 {
 			out = append(out, ' ')
 		}

@@ -34,17 +34,39 @@ const (
 	Chinese Language = 4
 )
 
+// languages is indexed by Language, so its order is part of the RDB format.
 var languages = [...]struct {
 	name string
 	stem func(*snowballstem.Env) bool // nil: words stay as they are
 }{
-	{"english", english.Stem}, {"arabic", arabic.Stem}, {"basque", nil}, {"catalan", nil},
-	{"chinese", nil}, {"danish", danish.Stem}, {"dutch", dutch.Stem}, {"finnish", finnish.Stem},
-	{"french", french.Stem}, {"german", german.Stem}, {"greek", nil}, {"hindi", nil},
-	{"hungarian", hungarian.Stem}, {"italian", italian.Stem}, {"indonesian", nil}, {"irish", irish.Stem},
-	{"lithuanian", nil}, {"nepali", nil}, {"norwegian", norwegian.Stem}, {"portuguese", portuguese.Stem},
-	{"romanian", romanian.Stem}, {"russian", russian.Stem}, {"spanish", spanish.Stem}, {"swedish", swedish.Stem},
-	{"tamil", tamil.Stem}, {"turkish", turkish.Stem}, {"armenian", nil}, {"serbian", nil},
+	{"english", english.Stem},
+	{"arabic", arabic.Stem},
+	{"basque", nil},
+	{"catalan", nil},
+	{"chinese", nil},
+	{"danish", danish.Stem},
+	{"dutch", dutch.Stem},
+	{"finnish", finnish.Stem},
+	{"french", french.Stem},
+	{"german", german.Stem},
+	{"greek", nil},
+	{"hindi", nil},
+	{"hungarian", hungarian.Stem},
+	{"italian", italian.Stem},
+	{"indonesian", nil},
+	{"irish", irish.Stem},
+	{"lithuanian", nil},
+	{"nepali", nil},
+	{"norwegian", norwegian.Stem},
+	{"portuguese", portuguese.Stem},
+	{"romanian", romanian.Stem},
+	{"russian", russian.Stem},
+	{"spanish", spanish.Stem},
+	{"swedish", swedish.Stem},
+	{"tamil", tamil.Stem},
+	{"turkish", turkish.Stem},
+	{"armenian", nil},
+	{"serbian", nil},
 	{"yiddish", nil},
 }
 
@@ -67,13 +89,14 @@ func (l Language) String() string { return languages[l].name }
 // LacksStemmer reports whether the language inflects its words, but Stem does not know how.
 func (l Language) LacksStemmer() bool { return languages[l].stem == nil && l != Chinese }
 
-// longestWord is the number of bytes above which a token is not taken for a word of a language.
-const longestWord = 128
+// maxWordBytes bounds the work on one token. A longer one is hardly a word of any language.
+const maxWordBytes = 128
 
-// Stem returns the Snowball stem of a folded word.
+// Stem returns the stem of a folded word, by the Snowball stemmer of the language (Porter, 2001). Without a stemmer
+// it returns the word.
 func (l Language) Stem(word string) string {
 	stem := languages[l].stem
-	if stem == nil || len(word) > longestWord || !utf8.ValidString(word) {
+	if stem == nil || len(word) > maxWordBytes || !utf8.ValidString(word) {
 		return word
 	}
 	env := snowballstem.NewEnv(word)

@@ -2,67 +2,141 @@ package analysis
 
 import "strings"
 
-// soundRule gives letters a code. In before and after, each byte is one allowed neighbour, and
-// a blank is the edge of the word. An empty set allows all.
-type soundRule struct{ before, letters, after, code string }
+// A phonetic code is the primary code of Double Metaphone (Lawrence Philips, "The Double Metaphone Search Algorithm",
+// C/C++ Users Journal, June 2000). It keeps the consonant sounds of a word, and A for a vowel at its start. X stands
+// for "sh" and 0 for "th". The table has the general rules of the algorithm, but not its exceptions for single names.
 
-const vowels = "aeiouy"
+// phoneticRule gives some letters a code. Each byte of before and after is one allowed neighbor of the letters.
+type phoneticRule struct{ before, letters, after, code string }
 
-// soundRules are the general rules for the primary code of Double Metaphone (Philips, 2000),
-// without its exceptions for single names. The first rule that fits applies.
-var soundRules = [...]soundRule{
-	{" ", "g", "n", ""}, {" ", "k", "n", ""}, {" ", "p", "ns", ""}, {" ", "x", "", "S"},
-	{" ", "w", vowels + "h", "A"}, {"", "w", "", ""},
-	{"u", "mb", " ", "M"}, {"", "b", "", "P"},
-	{"", "chae", "", "K"}, {" ", "chem", "", "KM"}, {" ", "chor", "", "KR"}, {" ", "chara", "", "KR"},
-	{"", "ch", "ts", "K"}, {" aoue", "ch", "lrnmbhfvw", "K"}, {"", "ch", "", "X"}, {"", "cz", "", "S"},
-	{"", "cia", "", "S"}, {"au", "cc", "ei", "KS"}, {"", "cc", "ei", "X"}, {"", "ck", "", "K"}, {"", "cq", "", "K"},
-	{"", "c", "eiy", "S"}, {"", "c", "", "K"}, {"", "ç", "", "S"},
-	{"", "dg", "eiy", "J"}, {"", "dt", "", "T"}, {"", "d", "", "T"},
-	{"h", "rough", "", "R"}, {"cglnrt", "ough", "", "F"},
-	{"cglrt", "augh", "", "F"}, {"iu", "gh", "", ""}, {"", "gh", "", "K"},
-	{"", "gn", "", "N"}, {" ", "ge", "spblyirt", "K"}, {" ", "gi", "blne", "K"}, {"", "ger", "", "KR"},
-	{"", "get", "", "KT"}, {"", "g", "eiy", "J"}, {"", "g", "", "K"},
-	{" " + vowels, "h", vowels, "H"}, {"", "h", "", ""}, {"", "ñ", "", "N"},
-	{"", "ph", "", "F"}, {"", "pb", "", "P"}, {"", "q", "", "K"},
-	{"iy", "s", "l", ""}, {"", "sh", "", "X"}, {"", "schoo", "", "SK"}, {"", "sche", "dm", "SK"}, {"", "sch", "", "X"}, {"", "sc", "eiy", "S"},
-	{"", "tion", "", "XN"}, {"", "tia", "", "X"}, {"", "tch", "", "X"}, {"", "thom", "", "TM"}, {"", "tham", "", "TM"},
-	{"", "tth", "", "0"}, {"", "th", "", "0"}, {"", "td", "", "T"},
-	{"", "v", "", "F"}, {"ao", "ux", " ", ""}, {"", "xc", "", "KS"}, {"", "x", "", "KS"}, {"", "zh", "", "J"}, {"", "z", "", "S"},
+// Sets of neighbors.
+const (
+	anything = ""
+	edge     = " " // the start or the end of the word
+	vowels   = "aeiouy"
+	front    = "eiy" // the vowels that soften c and g
+)
+
+// phoneticRules are tried in this order, and the first that fits applies. A consonant without a rule is its own code.
+var phoneticRules = [...]phoneticRule{
+	{edge, "g", "n", ""}, // gnome
+	{edge, "k", "n", ""}, // knight
+	{edge, "p", "ns", ""},
+	{edge, "x", anything, "S"},
+	{edge, "w", vowels + "h", "A"},
+	{anything, "w", anything, ""},
+
+	{"u", "mb", edge, "M"}, // dumb
+	{anything, "b", anything, "P"},
+
+	{anything, "chae", anything, "K"}, // Michael
+	{edge, "chem", anything, "KM"},
+	{edge, "chor", anything, "KR"},
+	{edge, "chara", anything, "KR"},
+	{anything, "ch", "ts", "K"},
+	{edge + "aoue", "ch", "lrnmbhfvw", "K"}, // chrome
+	{anything, "ch", anything, "X"},
+	{anything, "cz", anything, "S"},
+	{anything, "cia", anything, "S"},
+	{"au", "cc", "ei", "KS"}, // accident
+	{anything, "cc", "ei", "X"},
+	{anything, "ck", anything, "K"},
+	{anything, "cq", anything, "K"},
+	{anything, "c", front, "S"},
+	{anything, "c", anything, "K"},
+	{anything, "ç", anything, "S"},
+
+	{anything, "dg", front, "J"}, // edge
+	{anything, "dt", anything, "T"},
+	{anything, "d", anything, "T"},
+
+	{"h", "rough", anything, "R"},     // through
+	{"cglnrt", "ough", anything, "F"}, // cough
+	{"cglrt", "augh", anything, "F"},  // laugh
+	{"iu", "gh", anything, ""},        // night
+	{anything, "gh", anything, "K"},
+	{anything, "gn", anything, "N"},
+	{edge, "ge", "spblyirt", "K"},
+	{edge, "gi", "blne", "K"},
+	{anything, "ger", anything, "KR"},
+	{anything, "get", anything, "KT"},
+	{anything, "g", front, "J"},
+	{anything, "g", anything, "K"},
+
+	{edge + vowels, "h", vowels, "H"},
+	{anything, "h", anything, ""},
+	{anything, "ñ", anything, "N"},
+	{anything, "ph", anything, "F"},
+	{anything, "pb", anything, "P"}, // Campbell
+	{anything, "q", anything, "K"},
+
+	{"iy", "s", "l", ""}, // island
+	{anything, "sh", anything, "X"},
+	{anything, "schoo", anything, "SK"},
+	{anything, "sche", "dm", "SK"},
+	{anything, "sch", anything, "X"},
+	{anything, "sc", front, "S"},
+
+	{anything, "tion", anything, "XN"},
+	{anything, "tia", anything, "X"},
+	{anything, "tch", anything, "X"},
+	{anything, "thom", anything, "TM"}, // Thomas
+	{anything, "tham", anything, "TM"},
+	{anything, "tth", anything, "0"},
+	{anything, "th", anything, "0"},
+	{anything, "td", anything, "T"},
+
+	{anything, "v", anything, "F"},
+	{"ao", "ux", edge, ""}, // Bordeaux
+	{anything, "xc", anything, "KS"},
+	{anything, "x", anything, "KS"},
+	{anything, "zh", anything, "J"},
+	{anything, "z", anything, "S"},
 }
 
-func (r *soundRule) fits(word string, i int) bool {
-	allows := func(set string, c byte) bool { return set == "" || strings.IndexByte(set, c) >= 0 }
-	return strings.HasPrefix(word[i:], r.letters) && allows(r.before, word[i-1]) && allows(r.after, word[i+len(r.letters)])
+// fits reports whether r applies at byte i of a word that has an edge at each end.
+func (r *phoneticRule) fits(word string, i int) bool {
+	return strings.HasPrefix(word[i:], r.letters) &&
+		allows(r.before, word[i-1]) &&
+		allows(r.after, word[i+len(r.letters)])
 }
 
-// soundAt returns the code of the letters at i, and how many they are.
-func soundAt(word string, i int) (code string, n int) {
-	for j := range soundRules {
-		if r := &soundRules[j]; r.fits(word, i) {
+func allows(neighbors string, c byte) bool {
+	return neighbors == anything || strings.IndexByte(neighbors, c) >= 0
+}
+
+// codeAt returns the code of the letters at byte i of such a word, and how many bytes they take.
+func codeAt(word string, i int) (code string, size int) {
+	for j := range phoneticRules {
+		if r := &phoneticRules[j]; r.fits(word, i) {
 			return r.code, len(r.letters)
 		}
 	}
-	switch vowel := strings.IndexByte(vowels, word[i]) >= 0; {
-	case vowel && i == 1:
+
+	isVowel := strings.IndexByte(vowels, word[i]) >= 0
+	switch {
+	case isVowel && i == len(edge):
 		return "A", 1
-	case vowel || word[i]-'a' >= 26:
+	case isVowel || !isLower(word[i]):
 		return "", 1
 	}
 	return strings.ToUpper(word[i : i+1]), 1
 }
 
-// PhoneticCode returns a code of up to four letters that folded words share if they sound alike.
+// maxCodeLen is the length at which Double Metaphone cuts a code off.
+const maxCodeLen = 4
+
+// PhoneticCode returns a code that folded words share if they sound alike. It may be empty.
 func PhoneticCode(word string) string {
-	const longest = 4
-	word = " " + word[:min(len(word), longestWord)] + " "
+	word = edge + word[:min(len(word), maxWordBytes)] + edge
 	code := ""
-	for i := 1; i < len(word)-1 && len(code) < longest; {
-		part, n := soundAt(word, i)
-		if n == 1 && word[i+1] == word[i] {
-			n++
+	for i := len(edge); i < len(word)-len(edge) && len(code) < maxCodeLen; {
+		part, size := codeAt(word, i)
+		if size == 1 && word[i+1] == word[i] { // a double letter is one sound
+			size++
 		}
-		code, i = code+part, i+n
+		code += part
+		i += size
 	}
-	return code[:min(len(code), longest)]
+	return code[:min(len(code), maxCodeLen)]
 }

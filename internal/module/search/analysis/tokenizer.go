@@ -1,5 +1,9 @@
-// Package analysis turns text into the terms of an index: it splits, folds and stems words, and
-// compares them by sound, pattern and edit distance.
+// Package analysis turns text into the terms of an index, and compares terms.
+//
+// A Tokenizer splits a text into words and folds their case. Stop words are dropped. Any other word is a term, and may
+// give two more: its stem (language.go) and its phonetic code (phonetic.go). Those begin with a mark, so that all
+// three kinds can share one term dictionary. Queries compare terms by edit distance (fuzzy.go) and with patterns
+// (wildcard.go). Replies show where they occur (highlight.go).
 package analysis
 
 import (
@@ -7,41 +11,45 @@ import (
 	"unicode/utf8"
 )
 
-// The first bytes of terms that are derived from a word.
+// The first bytes of terms that are derived from a word. The tokenizer takes them for separators.
 const (
 	StemMark     = '+'
 	PhoneticMark = '<'
-	SynonymMark  = '~'
+	SynonymMark  = '~' // only FT.EXPLAIN shows such terms
 )
 
-// IsDerived reports whether term is a stem or a sound rather than a word.
+// IsDerived reports whether term is a stem or a phonetic code rather than a word.
 func IsDerived(term []byte) bool {
 	return len(term) > 1 && (term[0] == StemMark || term[0] == PhoneticMark)
 }
 
-var separators = func() (set [256]bool) {
+// isSeparator has the bytes that end a word: white space, and ASCII punctuation except for _ and the backslash.
+var isSeparator = func() (set [256]bool) {
 	for _, c := range []byte(" \t\r\n,./(){}[]:;~!@#$%^&*-=+|'`\"<>?") {
 		set[c] = true
 	}
 	return set
 }()
 
+func isLower(c byte) bool   { return c-'a' < 26 }
+func isDigit(c byte) bool   { return c-'0' < 10 }
+func isControl(c byte) bool { return c < ' ' || c == 0x7f }
+
 // AppendFold appends s in lower case. Bytes that are not UTF-8 stay as they are.
 func AppendFold(dst, s []byte) []byte {
 	for i := 0; i < len(s); {
-		c, n := s[i], 1
-		r := utf8.RuneError
+		c := s[i]
 		if c >= utf8.RuneSelf {
-			r, n = utf8.DecodeRune(s[i:])
+			if r, size := utf8.DecodeRune(s[i:]); size > 1 {
+				dst = utf8.AppendRune(dst, unicode.ToLower(r))
+				i += size
+				continue
+			}
 		} else if 'A' <= c && c <= 'Z' {
 			c += 'a' - 'A'
 		}
-		i += n
-		if n == 1 {
-			dst = append(dst, c)
-		} else {
-			dst = utf8.AppendRune(dst, unicode.ToLower(r))
-		}
+		dst = append(dst, c)
+		i++
 	}
 	return dst
 }
@@ -53,54 +61,67 @@ func Fold(s string) string {
 }
 
 // Tokenizer splits a text into words. A backslash makes the next separator part of the word.
+//
+//	for t.Reset(text, language); t.Next(); {
+//		use(t.Word)
+//	}
 type Tokenizer struct {
 	Word       []byte // folded and unescaped; valid until the next call
-	Start, End int    // where it stands in the text
+	Start, End int    // its byte offsets in the text
 
-	text []byte
-	han  bool
-	buf  []byte
+	text    []byte
+	chinese bool
+	buf     []byte
 }
 
 // Reset begins with another text. In Chinese, each ideograph is a word.
-func (t *Tokenizer) Reset(text []byte, l Language) { t.text, t.End, t.han = text, 0, l == Chinese }
+func (t *Tokenizer) Reset(text []byte, l Language) {
+	t.text = text
+	t.End = 0
+	t.chinese = l == Chinese
+}
 
 // Next moves to the next word and reports whether there is one.
 func (t *Tokenizer) Next() bool {
-	for s, i := t.text, t.End; i < len(s); {
-		if separators[s[i]] {
+	text := t.text
+	for i := t.End; i < len(text); {
+		if isSeparator[text[i]] {
 			i++
 			continue
 		}
-		plain := true
-		for t.Start = i; i < len(s) && !separators[s[i]]; i++ {
-			if c := s[i]; c-'a' < 26 || c-'0' < 10 {
+
+		t.Start = i
+		normal := true // most words need neither folding nor unescaping, and so no copy
+		for ; i < len(text) && !isSeparator[text[i]]; i++ {
+			if c := text[i]; isLower(c) || isDigit(c) {
 				continue
 			}
-			plain = false
-			if s[i] == '\\' && i+1 < len(s) {
+			normal = false
+			if text[i] == '\\' && i+1 < len(text) {
 				i++
-			} else if n := t.ideograph(i); n > 0 {
-				if i == t.Start {
-					i += n
+			} else if size := t.ideographAt(i); size > 0 {
+				if i == t.Start { // it is the word; otherwise it only ends the word
+					i += size
 				}
 				break
 			}
 		}
-		t.End, t.Word = i, s[t.Start:i]
-		if plain || t.normalize() {
+		t.End = i
+		t.Word = text[t.Start:i]
+		if normal || t.normalize() {
 			return true
 		}
 	}
 	return false
 }
 
-// ideograph returns the length of the character at i if it stands alone, and else 0.
-func (t *Tokenizer) ideograph(i int) int {
-	if t.han {
-		if r, n := utf8.DecodeRune(t.text[i:]); n > 1 && (unicode.Is(unicode.Han, r) || unicode.IsPunct(r)) {
-			return n
-		}
+// ideographAt returns the size of the character at i if that is a word by itself, and else 0.
+func (t *Tokenizer) ideographAt(i int) (size int) {
+	if !t.chinese {
+		return 0
+	}
+	if r, size := utf8.DecodeRune(t.text[i:]); size > 1 && (unicode.Is(unicode.Han, r) || unicode.IsPunct(r)) {
+		return size
 	}
 	return 0
 }
@@ -108,18 +129,18 @@ func (t *Tokenizer) ideograph(i int) int {
 // normalize folds the word, drops escapes and control characters, and reports whether anything is left.
 func (t *Tokenizer) normalize() bool {
 	t.buf = AppendFold(t.buf[:0], t.Word)
-	t.Word = t.buf[:0]
-	escaped := false
+	t.Word = t.buf[:0] // filtered in place
+	isEscape := false
 	for _, c := range t.buf {
-		escaped = c == '\\' && !escaped
-		if !escaped && c >= ' ' && c != 0x7f {
+		isEscape = c == '\\' && !isEscape
+		if !isEscape && !isControl(c) {
 			t.Word = append(t.Word, c)
 		}
 	}
 	return len(t.Word) > 0
 }
 
-// StopWords are folded words that are not indexed. Nil stands for the usual English ones.
+// StopWords are folded words that are not indexed. Nil stands for the default list, which is English.
 type StopWords map[string]bool
 
 // Has reports whether a folded word is a stop word.
@@ -127,9 +148,10 @@ func (s StopWords) Has(word []byte) bool {
 	if s != nil {
 		return s[string(word)]
 	}
-	switch string(word) {
-	case "a", "is", "the", "an", "and", "are", "as", "at", "be", "but", "by", "for", "if", "in", "into", "it", "no", "not",
-		"of", "on", "or", "such", "that", "their", "then", "there", "these", "they", "this", "to", "was", "will", "with":
+	switch string(word) { // faster than a map
+	case "a", "an", "and", "are", "as", "at", "be", "but", "by", "for", "if", "in", "into", "is", "it", "no", "not",
+		"of", "on", "or", "such", "that", "the", "their", "then", "there", "these", "they", "this", "to", "was",
+		"will", "with":
 		return true
 	}
 	return false

@@ -89,6 +89,8 @@ func (d Doc) Payload() []byte { return d.cell(0, cellPayload) }
 // Numbers is a list of floats.
 type Numbers []byte
 
+const floatBytes = 8
+
 func appendFloat(dst []byte, f float64) []byte { return le.AppendUint64(dst, math.Float64bits(f)) }
 
 // Len is the length of the list.
@@ -117,14 +119,17 @@ func (d Doc) Column(f *schema.Field) document.Value {
 
 // Shape returns the box of a shape field and the bytes for shape.Decode, which are nil without one.
 func (d Doc) Shape(f *schema.Field) (box shape.Box, encoded []byte) {
-	b := d.cell(f.Number, cellShape)
-	if b == nil {
+	cell := d.cell(f.Number, cellShape)
+	if cell == nil {
 		return box, nil
 	}
-	for i := range box {
-		box[i] = Numbers(b).At(i)
-	}
-	return box, b[8*len(box):]
+	return boxOf(cell), cell[boxBytes:]
+}
+
+const boxBytes = 4 * floatBytes
+
+func boxOf(cell Numbers) shape.Box {
+	return shape.Box{MinX: cell.At(0), MaxX: cell.At(1), MinY: cell.At(2), MaxY: cell.At(3)}
 }
 
 // Handle names the document's vectors in a vector field. It is 0 if there are none.

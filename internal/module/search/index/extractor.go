@@ -245,7 +245,8 @@ func (d *draft) encodeField(f *schema.Field, values []document.Value, json bool)
 			return fmt.Errorf("Error indexing geoshape: %w", err)
 		}
 		b := d.scratch[:0]
-		for _, x := range s.Box() {
+		box := s.Box()
+		for _, x := range [...]float64{box.MinX, box.MaxX, box.MinY, box.MaxY} {
 			b = appendFloat(b, x)
 		}
 		d.record = appendCell(d.record, f.Number, cellNumbers, b[:8])

@@ -10,83 +10,95 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Term is an entry of a Lexicon. It lies off the heap and never moves.
+// Term is an entry of a TermDict. It lies off the heap and never moves.
 type Term struct {
 	List
-	StemCache, Slot uint32 // for the owner; 0 at first
+	// StemCache and Slot belong to the analyzer of the index. They are 0 at first.
+	StemCache, Slot uint32
 }
 
-// TermDict finds terms by their text and lists them in byte order. It is empty when zero.
+// TermDict is a term dictionary. A hash table finds a term by its text, and a B+tree lists the terms in byte order.
+// Both point to the same records, whose keys are the texts and whose values are the Terms. The zero value is empty.
 type TermDict struct {
 	table dict.Dict
 	order btree.Tree
 }
 
-const termSize = int(unsafe.Sizeof(Term{}))
+const (
+	termSize  = int(unsafe.Sizeof(Term{}))
+	termAlign = 8
+)
 
-// termOf returns the term in the value of a record, which has room to align it.
+// termOf returns the term in the value of a record, which is padded so that the term can be aligned.
 func termOf(rec dict.Rec) *Term {
-	p := unsafe.Pointer(unsafe.SliceData(rec.Value()))
-	return (*Term)(unsafe.Add(p, -uintptr(p)&7))
+	value := unsafe.Pointer(unsafe.SliceData(rec.Value()))
+	padding := -uintptr(value) & (termAlign - 1)
+	return (*Term)(unsafe.Add(value, padding))
 }
 
-// orderKey is the beginning of text, so that the tree seldom has to read a record.
+// orderKey is the first seven bytes of text as a number, so that the tree seldom has to read a record.
 func orderKey(text []byte) uint64 {
-	var head [8]byte
-	copy(head[1:], text)
-	return binary.BigEndian.Uint64(head[:])
+	var key [8]byte
+	copy(key[1:], text)
+	return binary.BigEndian.Uint64(key[:])
 }
 
 // Len is the number of terms.
-func (x *TermDict) Len() int { return x.table.Len() }
+func (d *TermDict) Len() int { return d.table.Len() }
 
 // Find returns the term with that text, or nil.
-func (x *TermDict) Find(h *offheap.Heap, text []byte) *Term {
-	var p dict.Pos
-	if !x.table.Find(h, dict.Hash(text), text, &p) {
+func (d *TermDict) Find(h *offheap.Heap, text []byte) *Term {
+	var pos dict.Pos
+	if !d.table.Find(h, dict.Hash(text), text, &pos) {
 		return nil
 	}
-	return termOf(dict.At(h, p.Ref()))
+	return termOf(dict.At(h, pos.Ref()))
 }
 
 // Intern is Find, but adds a term that is missing.
-func (x *TermDict) Intern(h *offheap.Heap, text []byte) *Term {
-	if t := x.Find(h, text); t != nil {
+func (d *TermDict) Intern(h *offheap.Heap, text []byte) *Term {
+	if t := d.Find(h, text); t != nil {
 		return t
 	}
+
 	shape := dict.Shape{Kind: dict.KindRaw, Len: termSize, Expiry: -1}
-	shape.Len += -shape.Size(len(text)) & 7
-	r, value := dict.NewRecord(h, offheap.Values, shape, text)
+	padding := -shape.Size(len(text)) & (termAlign - 1)
+	shape.Len += padding
+	ref, value := dict.NewRecord(h, offheap.Values, shape, text)
 	clear(value)
-	x.table.Insert(h, dict.Hash(text), r)
-	x.order.Insert(h, orderKey(text), r)
-	return termOf(dict.At(h, r))
+
+	d.table.Insert(h, dict.Hash(text), ref)
+	d.order.Insert(h, orderKey(text), ref)
+	return termOf(dict.At(h, ref))
 }
 
-// Delete frees the term with that text, which must exist, and its list.
-func (x *TermDict) Delete(h *offheap.Heap, text []byte) {
-	var p dict.Pos
-	x.table.Find(h, dict.Hash(text), text, &p)
-	r := p.Ref()
-	termOf(dict.At(h, r)).Free(h)
-	x.order.Delete(h, orderKey(text), r)
-	x.table.Delete(h, &p)
-	h.Free(r, offheap.Values)
-	if x.Len() == 0 {
-		x.table.Clear(h)
+// Delete frees the term with that text, which must exist, and its posting list.
+func (d *TermDict) Delete(h *offheap.Heap, text []byte) {
+	var pos dict.Pos
+	d.table.Find(h, dict.Hash(text), text, &pos)
+	ref := pos.Ref()
+
+	termOf(dict.At(h, ref)).Free(h)
+	d.order.Delete(h, orderKey(text), ref)
+	d.table.Delete(h, &pos)
+	h.Free(ref, offheap.Values)
+	if d.Len() == 0 {
+		d.table.Clear(h)
 	}
 }
 
-// From lists the terms from text on, with views of their texts. No term may come or go meanwhile.
-func (x *TermDict) From(h *offheap.Heap, text []byte) iter.Seq2[[]byte, *Term] {
+// From yields the terms from text on, with views of their texts. No term may be added or deleted meanwhile.
+func (d *TermDict) From(h *offheap.Heap, text []byte) iter.Seq2[[]byte, *Term] {
 	return func(yield func([]byte, *Term) bool) {
-		var c btree.Cursor
-		var refs [16]offheap.Ref
-		c.Seek(h, &x.order, x.order.Rank(h, orderKey(text), text))
-		for n := len(refs); n == len(refs); {
-			n = c.Forward(h, refs[:])
-			for _, r := range refs[:n] {
-				if rec := dict.At(h, r); !yield(rec.Key(), termOf(rec)) {
+		var cursor btree.Cursor
+		rank := d.order.Rank(h, orderKey(text), text)
+		cursor.Seek(h, &d.order, rank)
+
+		var batch [16]offheap.Ref
+		for n := len(batch); n == len(batch); {
+			n = cursor.Forward(h, batch[:])
+			for _, ref := range batch[:n] {
+				if rec := dict.At(h, ref); !yield(rec.Key(), termOf(rec)) {
 					return
 				}
 			}
@@ -94,9 +106,9 @@ func (x *TermDict) From(h *offheap.Heap, text []byte) iter.Seq2[[]byte, *Term] {
 	}
 }
 
-// First returns the first term from text on, or nil.
-func (x *TermDict) First(h *offheap.Heap, text []byte) ([]byte, *Term) {
-	for text, t := range x.From(h, text) {
+// First returns the first term from text on and a view of its text, or nil.
+func (d *TermDict) First(h *offheap.Heap, text []byte) ([]byte, *Term) {
+	for text, t := range d.From(h, text) {
 		return text, t
 	}
 	return nil, nil

@@ -3,6 +3,7 @@
 package schema
 
 import (
+	"math/bits"
 	"slices"
 
 	"sigrun/internal/ds/vec"
@@ -14,7 +15,7 @@ import (
 // Type is the type of a field, with the number that RDB files use.
 type Type uint8
 
-// The types.
+// The types of fields. Each is one bit, so a Type can also be a set of them.
 const (
 	Text Type = 1 << iota
 	Numeric
@@ -22,9 +23,18 @@ const (
 	Tag
 	Vector
 	Shape
+
+	AnyType = ^Type(0)
 )
 
-var typeNames = [...]string{Text: "TEXT", Numeric: "NUMERIC", Geo: "GEO", Tag: "TAG", Vector: "VECTOR", Shape: "GEOSHAPE"}
+var typeNames = [...]string{
+	Text:    "TEXT",
+	Numeric: "NUMERIC",
+	Geo:     "GEO",
+	Tag:     "TAG",
+	Vector:  "VECTOR",
+	Shape:   "GEOSHAPE",
+}
 
 // String is the keyword of t.
 func (t Type) String() string { return typeNames[t] }
@@ -32,16 +42,16 @@ func (t Type) String() string { return typeNames[t] }
 // Option is a set of a field's options. The low 16 bits are those of RDB files.
 type Option uint32
 
-// The options.
+// The options of fields.
 const (
-	Sortable      Option = 0x01
+	Sortable      Option = 0x01 // the index keeps a copy of the value
 	NoStem        Option = 0x02
-	NoIndex       Option = 0x04
+	NoIndex       Option = 0x04 // queries cannot match the field
 	Phonetic      Option = 0x08
-	Unnormalized  Option = 0x20
-	SuffixTrie    Option = 0x40
-	IndexEmpty    Option = 0x100
-	IndexMissing  Option = 0x200
+	Unnormalized  Option = 0x20  // the sortable copy keeps its case
+	SuffixTrie    Option = 0x40  // accepted, but has no effect
+	IndexEmpty    Option = 0x100 // the empty string is a term
+	IndexMissing  Option = 0x200 // ismissing() finds the documents without the field
 	CaseSensitive Option = 1 << 16
 	Flat          Option = 1 << 17 // shapes lie in a plane
 )
@@ -49,19 +59,35 @@ const (
 // Flag is a set of an index's options, with the bits of RDB files.
 type Flag uint32
 
-// The flags.
+// The flags of indexes.
 const (
-	Offsets    Flag = 0x01
-	FieldMasks Flag = 0x02
-	Freqs      Flag = 0x10
-	Highlights Flag = 0x40
-	Wide       Flag = 0x80
-	Temporary  Flag = 0x200
-	SkipScan   Flag = 0x1000
+	Offsets    Flag = 0x01   // postings have the positions of a term
+	FieldMasks Flag = 0x02   // postings say in which fields it occurs
+	Freqs      Flag = 0x10   // postings say how often it occurs
+	Highlights Flag = 0x40   // HIGHLIGHT and SUMMARIZE are allowed
+	Wide       Flag = 0x80   // there may be more than 32 text fields
+	Temporary  Flag = 0x200  // the index is dropped once it has been idle for a time
+	SkipScan   Flag = 0x1000 // FT.CREATE has started no backfill
 )
 
-// Mask is a set of text fields.
+// Mask is a set of text fields. Bit i stands for the i-th indexed text field of a schema.
 type Mask [2]uint64
+
+func maskOfBit(i int) (m Mask) {
+	m[i/64] = 1 << (i % 64)
+	return m
+}
+
+// bit takes back maskOfBit. It returns -1 for the empty mask.
+func (m Mask) bit() int {
+	if m[1] != 0 {
+		return 64 + bits.Len64(m[1]) - 1
+	}
+	return bits.Len64(m[0]) - 1
+}
+
+// IsEmpty reports whether m has no field.
+func (m Mask) IsEmpty() bool { return m == Mask{} }
 
 // AllFields has every text field, also future ones.
 var AllFields = Mask{^uint64(0), ^uint64(0)}
@@ -77,12 +103,15 @@ func (m Mask) Intersects(o Mask) bool { return m[0]&o[0]|m[1]&o[1] != 0 }
 
 // VectorOptions describe a vector field.
 type VectorOptions struct {
-	Graph                        bool // HNSW rather than FLAT
-	Type                         vec.Type
-	Metric                       vec.Metric
-	Dim                          int
-	M, EFConstruction, EFRuntime int
-	Epsilon                      float64
+	Type   vec.Type
+	Metric vec.Metric
+	Dim    int
+
+	Graph          bool    // HNSW rather than FLAT; only then are the following set
+	M              int     // the links of a new node
+	EFConstruction int     // the candidates among which those are chosen
+	EFRuntime      int     // the candidates that a search keeps
+	Epsilon        float64 // by what share a range search looks beyond its radius
 }
 
 // Bytes is the size of one vector.
@@ -98,16 +127,19 @@ func (v *VectorOptions) Algorithm() string {
 
 // Field is an attribute of documents.
 type Field struct {
-	Name      string
-	Path      *document.Path
-	Number    int // its place in the schema
+	Name      string         // in queries
+	Path      *document.Path // where documents have it
+	Number    int            // its position in Schema.Fields
 	Type      Type
 	Options   Option
 	Weight    float64 // of a text
-	Mask      Mask    // of an indexed text
+	Mask      Mask    // of an indexed text; empty for other fields
 	Separator string  // of tags: one byte, or none
 	Vector    VectorOptions
 }
+
+// hasAlias reports whether queries know f by another name than its path.
+func (f *Field) hasAlias() bool { return f.Name != f.Path.Text }
 
 // Is reports whether f has any of the options.
 func (f *Field) Is(o Option) bool { return f.Options&o != 0 }
@@ -121,23 +153,27 @@ type Filter struct {
 
 // Schema is the definition of an index. Once an index has it, changes are made to a Clone.
 type Schema struct {
-	Name      string
-	JSON      bool
-	Prefixes  []string
-	Filter    Filter
-	Flags     Flag
-	Language  analysis.Language
-	Score     float64
-	Idle      int64 // milliseconds after which a Temporary index goes
+	Name    string
+	Aliases []string
+	Flags   Flag
+	Idle    int64 // milliseconds after which a Temporary index is dropped
+	Fields  []*Field
+
+	// Which keys are documents.
+	JSON     bool // JSON documents rather than hashes
+	Prefixes []string
+	Filter   Filter
+
+	// A document has this language and this score, unless it has its own at these paths. A path may be nil.
+	Language                                analysis.Language
+	Score                                   float64
+	LanguageField, ScoreField, PayloadField *document.Path
+
 	StopWords analysis.StopWords
-	Fields    []*Field
 	Synonyms  map[string][]string // the groups of each word
 	Groups    map[string][]string // the words of each group
-	Aliases   []string
 
-	LanguageField, ScoreField, PayloadField *document.Path // nil if there is none
-
-	texts        int // indexed text fields
+	textFields   int // that are indexed
 	synonymBytes int
 }
 
@@ -190,22 +226,25 @@ func (s *Schema) KeyType() string {
 	return "HASH"
 }
 
-// Clone returns a copy whose fields and aliases may be changed.
+// Clone returns a copy whose lists of fields and aliases may be changed. It shares everything else with s.
 func (s *Schema) Clone() *Schema {
 	c := *s
-	c.Fields, c.Aliases = slices.Clone(s.Fields), slices.Clone(s.Aliases)
+	c.Fields = slices.Clone(s.Fields)
+	c.Aliases = slices.Clone(s.Aliases)
 	return &c
 }
 
-// AddSynonym puts a word into a group. Unlike all other changes, it is made in place, while no
-// query runs.
+// AddSynonym puts a word into a group. Unlike all other changes, it is made in place, so no query may run meanwhile.
 func (s *Schema) AddSynonym(group, word string) {
 	s.synonymBytes += s.SynonymBytes(group, word)
-	word = analysis.Fold(word)
 	if s.Synonyms == nil {
-		s.Synonyms, s.Groups = map[string][]string{}, map[string][]string{}
+		s.Synonyms = map[string][]string{}
+		s.Groups = map[string][]string{}
 	}
+
+	word = analysis.Fold(word)
 	if !slices.Contains(s.Synonyms[word], group) {
-		s.Synonyms[word], s.Groups[group] = append(s.Synonyms[word], group), append(s.Groups[group], word)
+		s.Synonyms[word] = append(s.Synonyms[word], group)
+		s.Groups[group] = append(s.Groups[group], word)
 	}
 }

@@ -30,20 +30,22 @@ func pathBytes(p *document.Path) int {
 	return (1 + textCopies) * len(p.Text)
 }
 
-// entry is the size of an entry with that much text. Commands repeats the index's name for each.
-func (s *Schema) entry(size int) int { return entryBytes + textCopies*(len(s.Name)+size) }
+// entrySize is the size of an entry with that many bytes of text. Commands repeats the index's name for each entry.
+func (s *Schema) entrySize(text int) int { return entryBytes + textCopies*(len(s.Name)+text) }
 
 // Bytes is about how much memory s takes.
 func (s *Schema) Bytes() int {
-	size := indexBytes + s.synonymBytes + CompiledFactor*len(s.Filter.Source) + fieldBytes*len(s.Filter.Inputs)
+	size := indexBytes + s.synonymBytes
+	size += CompiledFactor*len(s.Filter.Source) + fieldBytes*len(s.Filter.Inputs)
 	size += pathBytes(s.LanguageField) + pathBytes(s.ScoreField) + pathBytes(s.PayloadField)
 	for _, f := range s.Fields {
-		size += fieldBytes + s.entry(len(f.Name)) + pathBytes(f.Path)
+		size += fieldBytes + s.entrySize(len(f.Name)) + pathBytes(f.Path)
 	}
-	for _, list := range [][]string{s.Prefixes, s.Aliases} {
-		for _, entry := range list {
-			size += s.entry(len(entry))
-		}
+	for _, prefix := range s.Prefixes {
+		size += s.entrySize(len(prefix))
+	}
+	for _, alias := range s.Aliases {
+		size += s.entrySize(len(alias))
 	}
 	for word := range s.StopWords {
 		size += entryBytes + textCopies*len(word)
@@ -56,5 +58,5 @@ func (s *Schema) SynonymBytes(group, word string) int {
 	if slices.Contains(s.Synonyms[analysis.Fold(word)], group) {
 		return 0
 	}
-	return s.entry(len(group) + len(word))
+	return s.entrySize(len(group) + len(word))
 }

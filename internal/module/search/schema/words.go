@@ -8,7 +8,7 @@ import (
 	"sigrun/internal/module/search/document"
 )
 
-// Words returns the keywords of the options in o.
+// Words returns the keywords of the options in o, in the order of FT.INFO.
 func (o Option) Words() (words []string) {
 	for _, w := range optionWords {
 		if o&w.option != 0 {
@@ -18,10 +18,13 @@ func (o Option) Words() (words []string) {
 	return words
 }
 
-// Words returns the keywords that lead to f, except for those about the first scan and idle time.
+// Words returns the keywords that lead to f, except for SKIPINITIALSCAN and TEMPORARY.
 func (f Flag) Words() (words []string) {
+	f &^= SkipScan
 	for _, w := range flagWords {
-		if f&w.set&^SkipScan != 0 || w.clear != 0 && f&w.clear == 0 {
+		isSet := f&w.set != 0
+		isCleared := w.clear != 0 && f&w.clear == 0
+		if isSet || isCleared {
 			words = append(words, w.word)
 		}
 	}
@@ -38,71 +41,102 @@ func (f *Field) CoordSystem() string {
 
 func decimal(f float64) string { return strconv.FormatFloat(f, 'g', -1, 64) }
 
+// appendList appends a keyword, the length of a list, and the list.
+func appendList(words []string, keyword string, list []string) []string {
+	words = append(words, keyword, strconv.Itoa(len(list)))
+	return append(words, list...)
+}
+
+// appendPath appends a keyword and a path, unless that is nil.
+func appendPath(words []string, keyword string, p *document.Path) []string {
+	if p == nil {
+		return words
+	}
+	return append(words, keyword, p.Text)
+}
+
 // Words returns the arguments from which Parse makes s again, without synonyms and aliases.
 func (s *Schema) Words() []string {
-	w := append([]string{"ON", s.KeyType(), "PREFIX", strconv.Itoa(len(s.Prefixes))}, s.Prefixes...)
-	w = append(w, "LANGUAGE", s.Language.String(), "SCORE", decimal(s.Score))
+	words := []string{"ON", s.KeyType()}
+	words = appendList(words, "PREFIX", s.Prefixes)
+	words = append(words, "LANGUAGE", s.Language.String(), "SCORE", decimal(s.Score))
 	if s.Filter.Source != "" {
-		w = append(w, "FILTER", s.Filter.Source)
+		words = append(words, "FILTER", s.Filter.Source)
 	}
-	for i, p := range []*document.Path{s.LanguageField, s.ScoreField, s.PayloadField} {
-		if p != nil {
-			w = append(w, []string{"LANGUAGE_FIELD", "SCORE_FIELD", "PAYLOAD_FIELD"}[i], p.Text)
-		}
-	}
+	words = appendPath(words, "LANGUAGE_FIELD", s.LanguageField)
+	words = appendPath(words, "SCORE_FIELD", s.ScoreField)
+	words = appendPath(words, "PAYLOAD_FIELD", s.PayloadField)
 	if s.Has(Temporary) {
-		w = append(w, "TEMPORARY", strconv.FormatInt(s.Idle/1000, 10))
+		words = append(words, "TEMPORARY", strconv.FormatInt(s.Idle/millisPerSecond, 10))
 	}
 	if s.StopWords != nil {
-		w = append(append(w, "STOPWORDS", strconv.Itoa(len(s.StopWords))), slices.Sorted(maps.Keys(s.StopWords))...)
+		words = appendList(words, "STOPWORDS", slices.Sorted(maps.Keys(s.StopWords)))
 	}
-	w = append(append(w, s.Flags.Words()...), "SCHEMA")
+	words = append(words, s.Flags.Words()...)
+
+	words = append(words, "SCHEMA")
 	for _, f := range s.Fields {
-		w = append(w, f.Words()...)
+		words = append(words, f.Words()...)
 	}
-	return w
+	return words
 }
 
 // Words returns the arguments that define f.
 func (f *Field) Words() []string {
-	w := []string{f.Path.Text, "AS", f.Name, f.Type.String()}
-	switch v := &f.Vector; {
+	words := []string{f.Path.Text, "AS", f.Name, f.Type.String()}
+	switch {
 	case f.Type == Text:
-		w = append(w, "WEIGHT", decimal(f.Weight))
+		words = append(words, "WEIGHT", decimal(f.Weight))
 	case f.Separator != "":
-		w = append(w, "SEPARATOR", f.Separator)
+		words = append(words, "SEPARATOR", f.Separator)
 	case f.Type == Shape:
-		w = append(w, f.CoordSystem())
+		words = append(words, f.CoordSystem())
 	case f.Type == Vector:
-		pairs := []string{"TYPE", v.Type.String(), "DIM", strconv.Itoa(v.Dim), "DISTANCE_METRIC", v.Metric.String()}
-		if v.Graph {
-			pairs = append(pairs, "M", strconv.Itoa(v.M), "EF_CONSTRUCTION", strconv.Itoa(v.EFConstruction),
-				"EF_RUNTIME", strconv.Itoa(v.EFRuntime), "EPSILON", decimal(v.Epsilon))
-		}
-		w = append(append(w, v.Algorithm(), strconv.Itoa(len(pairs))), pairs...)
+		words = appendList(words, f.Vector.Algorithm(), f.Vector.words())
 	}
 	if f.Is(Phonetic) {
-		w = append(w, "PHONETIC", "dm:en")
+		words = append(words, "PHONETIC", phoneticMatchers[0])
 	}
-	return slices.Concat(w, (f.Options &^ lateOptions).Words(), (f.Options & lateOptions).Words())
+	leading, trailing := f.Options&^trailingOptions, f.Options&trailingOptions
+	return slices.Concat(words, leading.Words(), trailing.Words())
+}
+
+// words returns the names and values of the options.
+func (v *VectorOptions) words() []string {
+	words := []string{
+		"TYPE", v.Type.String(),
+		"DIM", strconv.Itoa(v.Dim),
+		"DISTANCE_METRIC", v.Metric.String(),
+	}
+	if !v.Graph {
+		return words
+	}
+	return append(words,
+		"M", strconv.Itoa(v.M),
+		"EF_CONSTRUCTION", strconv.Itoa(v.EFConstruction),
+		"EF_RUNTIME", strconv.Itoa(v.EFRuntime),
+		"EPSILON", decimal(v.Epsilon),
+	)
 }
 
 // Commands returns the commands that create the index with its synonyms and aliases.
 func (s *Schema) Commands() [][]string {
-	// The other fields follow one by one, since a name such as "weight" would read as an option.
+	// FT.CREATE gets only the first field, and each other has its own FT.ALTER. In one command, a field with a name
+	// such as "weight" would read as an option of the field before it.
 	first := *s
 	first.Fields = s.Fields[:1]
-	all := [][]string{append([]string{"FT.CREATE", s.Name}, first.Words()...)}
+	commands := [][]string{append([]string{"FT.CREATE", s.Name}, first.Words()...)}
 	for _, f := range s.Fields[1:] {
-		all = append(all, append([]string{"FT.ALTER", s.Name, "SCHEMA", "ADD"}, f.Words()...))
+		commands = append(commands, append([]string{"FT.ALTER", s.Name, "SCHEMA", "ADD"}, f.Words()...))
 	}
+
 	for _, word := range slices.Sorted(maps.Keys(s.Synonyms)) {
 		for _, group := range s.Synonyms[word] {
-			all = append(all, []string{"FT.SYNUPDATE", s.Name, group, "SKIPINITIALSCAN", word})
+			commands = append(commands, []string{"FT.SYNUPDATE", s.Name, group, "SKIPINITIALSCAN", word})
 		}
 	}
 	for _, alias := range s.Aliases {
-		all = append(all, []string{"FT.ALIASADD", alias, s.Name})
+		commands = append(commands, []string{"FT.ALIASADD", alias, s.Name})
 	}
-	return all
+	return commands
 }

@@ -98,7 +98,7 @@ func (p *planner) related(q *query.Node) *node {
 	}
 	box, lo, hi := asked.Box(), math.Inf(-1), math.Inf(1)
 	if q.Relation != shape.Disjoint {
-		lo, hi = box[0]-1.001*p.Index.Parts[f.Number].Widest, box[1]
+		lo, hi = box.MinX-1.001*p.Index.Parts[f.Number].Widest, box.MaxX
 	}
 	n := p.among(q, []index.Span{p.Index.Between(f, lo, hi)}, false, func(d index.Doc) bool {
 		around, encoded := d.Shape(f)

@@ -1,8 +1,9 @@
-// Package shape reads points and polygons in WKT and relates them to each other.
+// Package shape reads points and polygons in WKT (well-known text) and relates them to each other, by the predicates of
+// the OGC's Simple Features.
 //
-// On the sphere, edges are arcs of great circles. A gnomonic projection turns those into straight
-// lines, so the planar predicates decide there too. It shows one hemisphere; shapes that do not
-// fit into one are related by their plain longitudes and latitudes.
+// On the sphere, edges are arcs of great circles. A gnomonic projection turns those into straight lines, so the planar
+// predicates decide there too. It shows one hemisphere; shapes that do not fit into one are related by their plain
+// longitudes and latitudes.
 package shape
 
 import (
@@ -25,22 +26,33 @@ const (
 	Intersects
 )
 
-// ParseRelation reads the keyword of a relation in any case.
-func ParseRelation(s string) (Relation, bool) {
-	i := slices.Index([]string{"contains", "within", "disjoint", "intersects"}, strings.ToLower(s))
-	return Relation(i + 1), i >= 0
+var relations = map[string]Relation{
+	"contains":   Contains,
+	"within":     Within,
+	"disjoint":   Disjoint,
+	"intersects": Intersects,
 }
 
-// maxPoints bounds the time of validation, which is quadratic at worst.
-const maxPoints = 20_000
+// ParseRelation reads the keyword of a relation in any case.
+func ParseRelation(keyword string) (Relation, bool) {
+	r, ok := relations[strings.ToLower(keyword)]
+	return r, ok
+}
 
-// Box encloses a shape: its lowest and highest x and y. On the sphere, these are coordinates of
-// unit vectors, which have no seam at the poles or the date line.
-type Box [4]float64
+const (
+	// maxPoints bounds the time of validation, which is quadratic at worst.
+	maxPoints = 20_000
+	// maxCoordinate keeps the products of coordinates finite.
+	maxCoordinate = 1e100
+)
 
-// Intersects reports whether the boxes touch.
+// Box is a bounding box. On the sphere, its x and y are two coordinates of unit vectors, which have no seam at the
+// poles or the date line.
+type Box struct{ MinX, MaxX, MinY, MaxY float64 }
+
+// Intersects reports whether the boxes overlap or touch.
 func (b Box) Intersects(o Box) bool {
-	return b[0] <= o[1] && o[0] <= b[1] && b[2] <= o[3] && o[2] <= b[3]
+	return b.MinX <= o.MaxX && o.MinX <= b.MaxX && b.MinY <= o.MaxY && o.MinY <= b.MaxY
 }
 
 // Shape is a valid point or polygon.
@@ -67,10 +79,11 @@ func Parse(wkt string, flat bool) (Shape, error) {
 	return s, nil
 }
 
-// bounded reports whether s has points, and products of their coordinates are finite.
+// bounded reports whether s has points, and none of them is NaN or too far out.
 func (s Shape) bounded() bool {
 	points := s.points()
-	return len(points) > 0 && !slices.ContainsFunc(points, func(p geom.XY) bool { return !(p.Length() < 1e100) })
+	tooFar := func(p geom.XY) bool { return !(p.Length() < maxCoordinate) }
+	return len(points) > 0 && !slices.ContainsFunc(points, tooFar)
 }
 
 // Append appends s in the form that Decode reads.
@@ -91,36 +104,49 @@ func (s Shape) points() []geom.XY {
 	return points
 }
 
-// Box returns a box around s.
+// Box returns a bounding box of s.
 func (s Shape) Box() Box {
 	if s.flat {
 		lo, hi, _ := s.g.Envelope().MinMaxXYs()
-		return Box{lo.X, hi.X, lo.Y, hi.Y}
+		return Box{MinX: lo.X, MaxX: hi.X, MinY: lo.Y, MaxY: hi.Y}
 	}
-	c, cos := enclose(s.points())
-	chord := 2.0
+
+	// No point of a spherical cap is farther from its center than the chord to its rim.
+	const diameter, roundingError = 2.0, 1e-7
+	center, cos := boundingCap(s.points())
+	chord := diameter
 	if cos > horizon {
-		chord = math.Sqrt(2-2*cos) + 1e-7
+		chord = math.Sqrt(2-2*cos) + roundingError
 	}
-	return Box{c[1] - chord, c[1] + chord, c[2] - chord, c[2] + chord}
+	return Box{MinX: center[1] - chord, MaxX: center[1] + chord, MinY: center[2] - chord, MaxY: center[2] + chord}
 }
 
 // Is reports whether s has relation r to other.
 func (s Shape) Is(r Relation, other Shape) bool {
-	a, b := s.g, other.g
-	if !s.flat {
-		if center, cos := enclose(append(s.points(), other.points()...)); cos > horizon {
-			project := gnomonic(center)
-			a, b = a.TransformXY(project), b.TransformXY(project)
-		}
+	a, b := s.inOnePlane(other)
+	intersects := geom.Intersects(a, b)
+	switch r {
+	case Disjoint:
+		return !intersects
+	case Intersects:
+		return intersects
+	case Contains:
+		return intersects && within(b, a)
 	}
-	if meet := geom.Intersects(a, b); !meet || r == Disjoint || r == Intersects {
-		return meet != (r == Disjoint)
+	return intersects && within(a, b)
+}
+
+// inOnePlane returns the geometries of two shapes such that their edges are straight lines.
+func (s Shape) inOnePlane(other Shape) (a, b geom.Geometry) {
+	if s.flat {
+		return s.g, other.g
 	}
-	if r == Contains {
-		a, b = b, a
+	center, cos := boundingCap(append(s.points(), other.points()...))
+	if cos <= horizon {
+		return s.g, other.g
 	}
-	return within(a, b)
+	project := gnomonic(center)
+	return s.g.TransformXY(project), other.g.TransformXY(project)
 }
 
 // within reports whether a, which intersects b, lies in it.
@@ -136,44 +162,4 @@ func within(a, b geom.Geometry) (inside bool) {
 	defer func() { _ = recover() }()
 	inside, _ = geom.Within(a, b)
 	return inside
-}
-
-type vector [3]float64
-
-func (v vector) dot(w vector) float64 { return v[0]*w[0] + v[1]*w[1] + v[2]*w[2] }
-
-func unit(p geom.XY) vector {
-	sinLon, cosLon := math.Sincos(p.X * math.Pi / 180)
-	sinLat, cosLat := math.Sincos(p.Y * math.Pi / 180)
-	return vector{cosLat * cosLon, cosLat * sinLon, sinLat}
-}
-
-// horizon is the cosine of the widest angle that the projection is used for.
-const horizon = 1e-3
-
-// enclose returns the center of a spherical cap around the points, and the cosine of its radius.
-func enclose(points []geom.XY) (center vector, cos float64) {
-	lo, hi := vector{1, 1, 1}, vector{-1, -1, -1}
-	for _, p := range points {
-		for i, x := range unit(p) {
-			lo[i], hi[i] = min(lo[i], x), max(hi[i], x)
-			center[i] = lo[i] + hi[i]
-		}
-	}
-	length := max(math.Sqrt(center.dot(center)), 1e-9)
-	center, cos = vector{center[0] / length, center[1] / length, center[2] / length}, 1
-	for _, p := range points {
-		cos = min(cos, center.dot(unit(p)))
-	}
-	return center, cos
-}
-
-// gnomonic returns the projection onto the plane that touches the sphere at center.
-func gnomonic(center vector) func(geom.XY) geom.XY {
-	sin, cos := math.Sincos(math.Atan2(center[1], center[0]))
-	east, north := vector{-sin, cos, 0}, vector{-center[2] * cos, -center[2] * sin, math.Hypot(center[0], center[1])}
-	return func(p geom.XY) geom.XY {
-		v := unit(p)
-		return geom.XY{X: v.dot(east), Y: v.dot(north)}.Scale(1 / v.dot(center))
-	}
 }
