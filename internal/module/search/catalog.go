@@ -5,7 +5,6 @@ import (
 
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/command"
-	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/schema"
 	"sigrun/internal/storage/keyspace"
 )
@@ -37,7 +36,7 @@ const ErrNoPermission = command.ReplyError("NOPERM User does not have the requir
 func (s *Service) Open(c *command.Ctx, name []byte) (*Index, error) {
 	ix := s.Find(c.Tx.DB(), name)
 	if ix == nil {
-		return nil, args.Errorf("%s: no such index", name)
+		return nil, command.Errorf("%s: no such index", name)
 	}
 	if !c.MayUsePrefixes(ix.Schema().Prefixes, false) {
 		return nil, ErrNoPermission

@@ -10,7 +10,6 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/command/gather"
-	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/schema"
 	"sigrun/internal/module/search/searcher"
 	"sigrun/internal/net/client"
@@ -96,10 +95,10 @@ func (s *Service) Merge(c *command.Ctx, ix *Index, r *Request, parts []client.Re
 	want := outline(ix.Schema())
 	for _, p := range parts {
 		if p.At(atOutline).Int() != want {
-			return args.Errorf("Index `%s` differs between the nodes. Repeat its last change, or drop it and create it again", c.Arg(1))
+			return command.Errorf("Index `%s` differs between the nodes. Repeat its last change, or drop it and create it again", c.Arg(1))
 		}
 		if corpus := p.At(atCorpus); !corpus.Nil {
-			sum.addCorpus(args.New(asArgs(corpus.Texts())))
+			sum.addCorpus(command.NewArgs(asArgs(corpus.Texts())))
 		}
 		contents, warnings = append(contents, p.At(atContent)), append(warnings, p.At(atWarnings).Texts()...)
 	}

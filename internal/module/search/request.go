@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"sigrun/internal/command"
 	"sigrun/internal/module/search/analysis"
 	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/query"
@@ -47,10 +48,10 @@ func (s *Service) NewRequest(q []byte) *Request {
 }
 
 // Option takes the next option if it is one of the shared ones.
-func (r *Request) Option(a *args.Reader) bool {
+func (r *Request) Option(a *command.Args) bool {
 	switch {
 	case a.Flag("DIALECT"):
-		r.Dialect, r.hasDialect = int(a.IntOr(1, 4, "Need an argument for DIALECT", "DIALECT requires a non negative integer >=1 and <= 4")), true
+		r.Dialect, r.hasDialect = int(args.IntOr(a, 1, 4, "Need an argument for DIALECT", "DIALECT requires a non negative integer >=1 and <= 4")), true
 	case a.Flag("PARAMS"):
 		r.parseParams(a)
 	case a.Flag("VERBATIM"):
@@ -58,28 +59,28 @@ func (r *Request) Option(a *args.Reader) bool {
 	case a.Flag("NOSTOPWORDS"):
 		r.NoStopWords = true
 	case a.Flag("TIMEOUT"):
-		r.Timeout = a.IntOr(0, math.MaxInt64, "Need argument for TIMEOUT", "TIMEOUT requires a non negative integer")
+		r.Timeout = args.IntOr(a, 0, math.MaxInt64, "Need argument for TIMEOUT", "TIMEOUT requires a non negative integer")
 	case a.Flag("SCORER"):
-		r.Scorer = string(a.Next("SCORER"))
+		r.Scorer = string(args.Value(a, "SCORER"))
 	case a.Flag("LANGUAGE"):
-		r.Language, r.hasLanguage = analysis.ParseLanguage(a.Next("LANGUAGE"))
+		r.Language, r.hasLanguage = analysis.ParseLanguage(args.Value(a, "LANGUAGE"))
 		if !r.hasLanguage {
 			a.Failf("No such language")
 		}
 	case a.Flag("SLOP"):
-		r.slop = int(a.Int("SLOP", math.MinInt32, math.MaxInt32))
+		r.slop = int(args.Int(a, "SLOP", math.MinInt32, math.MaxInt32))
 	case a.Flag("INORDER"):
 		r.inOrder = true
 	case a.Flag("INKEYS"):
-		r.keys = a.List("INKEYS")
+		r.keys = args.List(a, "INKEYS")
 	case a.Flag("INFIELDS"):
-		r.fields = a.List("INFIELDS")
+		r.fields = args.List(a, "INFIELDS")
 	case a.Flag("PAYLOAD"):
-		r.payload = a.Next("PAYLOAD")
+		r.payload = args.Value(a, "PAYLOAD")
 	case a.Flag(corpusOption):
 		r.addCorpus(a)
 	case a.Flag("EXPANDER"):
-		r.Expander = string(a.Next("EXPANDER"))
+		r.Expander = string(args.Value(a, "EXPANDER"))
 	case a.Flag("FORMAT"):
 		if !a.More() {
 			a.Failf("Need an argument for FORMAT")
@@ -92,8 +93,8 @@ func (r *Request) Option(a *args.Reader) bool {
 	return true
 }
 
-func (r *Request) parseParams(a *args.Reader) {
-	list := a.List("PARAMS")
+func (r *Request) parseParams(a *command.Args) {
+	list := args.List(a, "PARAMS")
 	if r.Params != nil {
 		a.Failf("Multiple PARAMS are not allowed. Parameters can be defined only once")
 	} else if len(list) == 0 || len(list)%2 != 0 {
@@ -131,11 +132,11 @@ func (r *Request) checkFormat(json, resp3 bool) error {
 	switch {
 	case !r.Expand:
 	case r.hasDialect && r.Dialect < 3:
-		return args.Errorf("EXPAND format requires dialect 3 or greater")
+		return command.Errorf("EXPAND format requires dialect 3 or greater")
 	case !resp3:
-		return args.Errorf("EXPAND format is only supported with RESP3")
+		return command.Errorf("EXPAND format is only supported with RESP3")
 	case !json:
-		return args.Errorf("EXPAND format is only supported with JSON")
+		return command.Errorf("EXPAND format is only supported with JSON")
 	}
 	return nil
 }
@@ -147,7 +148,7 @@ func (r *Request) Parse(s *schema.Schema, b *budget.Budget) (*query.Node, error)
 		r.Language = s.Language
 	}
 	if len(r.Query) > query.MaxBytes {
-		return nil, args.Errorf("The query is too long")
+		return nil, command.Errorf("The query is too long")
 	}
 	root, err := query.Parse(string(r.Query), s, &r.Options, b)
 	if err != nil || len(r.Filters) == 0 {
@@ -171,15 +172,15 @@ func (r *Request) mask(s *schema.Schema) (m schema.Mask) {
 const corpusOption = "_CORPUS"
 
 // addCorpus adds what corpusWords has written.
-func (r *Request) addCorpus(a *args.Reader) {
+func (r *Request) addCorpus(a *command.Args) {
 	if r.corpus == nil {
 		r.corpus = &searcher.Corpus{Terms: map[string]int{}, Complete: true}
 	}
-	count := func() int { return int(a.Int(corpusOption, 0, math.MaxInt>>16)) }
+	count := func() int { return int(args.Int(a, corpusOption, 0, math.MaxInt>>16)) }
 	r.corpus.Documents += count()
 	r.corpus.Length += count()
 	for n := count(); n > 0 && a.Err() == nil; n-- {
-		term := string(a.Next(corpusOption))
+		term := string(args.Value(a, corpusOption))
 		r.corpus.Terms[term] += count()
 	}
 }

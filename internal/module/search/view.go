@@ -7,7 +7,6 @@ import (
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
-	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/document"
 	"sigrun/internal/module/search/index"
 	"sigrun/internal/module/search/query"
@@ -146,7 +145,7 @@ const ReportBytes = 1024
 func (v *View) Match(r *Request) (*searcher.Matches, error) {
 	scorer, ok := searcher.ParseScorer(r.Scorer)
 	if !ok {
-		return nil, args.Errorf("No such scorer %s", r.Scorer)
+		return nil, command.Errorf("No such scorer %s", r.Scorer)
 	}
 	v.stuck = true
 	root, err := r.Parse(v.index.Schema(), v.Budget())

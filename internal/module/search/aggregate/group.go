@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"strings"
 
+	"sigrun/internal/command"
 	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/expr"
 )
@@ -21,11 +22,11 @@ type reduction struct {
 	half           func(call) maker // unless nil, it stands for the function in a cluster
 }
 
-func parseReduction(a *args.Reader) (r reduction) {
-	r.function = string(a.Next("REDUCE"))
-	r.args = a.List(r.function)
+func parseReduction(a *command.Args) (r reduction) {
+	r.function = string(args.Value(a, "REDUCE"))
+	r.args = args.List(a, r.function)
 	if a.Flag("as") {
-		r.name = string(a.Next("AS"))
+		r.name = string(args.Value(a, "AS"))
 		return r
 	}
 	var words []string
@@ -36,8 +37,8 @@ func parseReduction(a *args.Reader) (r reduction) {
 	return r
 }
 
-func (plan *Plan) parseGroup(a *args.Reader) {
-	by := a.List("GROUPBY")
+func (plan *Plan) parseGroup(a *command.Args) {
+	by := args.List(a, "GROUPBY")
 	for _, name := range by {
 		if !bytes.HasPrefix(name, []byte("@")) {
 			a.Failf("Bad arguments for GROUPBY: Unknown property `%s`. Did you mean `@%s`?", name, name)

@@ -6,7 +6,7 @@ import (
 	"runtime"
 	"testing"
 
-	"sigrun/internal/module/search/args"
+	"sigrun/internal/command"
 	"sigrun/internal/module/search/expr"
 )
 
@@ -40,7 +40,7 @@ func TestGroupsAreChargedWhatTheyTake(t *testing.T) {
 		"COUNT_DISTINCT 1 n", "COUNT_DISTINCTISH 1 n", "FIRST_VALUE 1 n", "RANDOM_SAMPLE 2 n 1", "COLLECT 2 FIELDS *",
 	} {
 		plan := Plan{Limits: Limits{math.MaxInt, math.MaxInt, math.MaxInt}}
-		plan.ParseStep(args.New(bytes.Fields([]byte("GROUPBY 1 @n REDUCE " + reduce))))
+		plan.ParseStep(command.NewArgs(bytes.Fields([]byte("GROUPBY 1 @n REDUCE " + reduce))))
 		source, before := new(longCounter), liveHeap()
 		p, err := plan.Start(source)
 		if err != nil {

@@ -12,7 +12,6 @@ import (
 	"slices"
 
 	"sigrun/internal/command"
-	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/expr"
 	"sigrun/internal/sys/budget"
 )
@@ -191,7 +190,7 @@ func (p *Pipeline) fail(err error) {
 	}
 }
 
-func (p *Pipeline) failf(format string, a ...any) { p.fail(args.Errorf(format, a...)) }
+func (p *Pipeline) failf(format string, a ...any) { p.fail(command.Errorf(format, a...)) }
 
 // padded is what n bytes of rows or collected values cost a budget. Their lists and maps leave more
 // garbage than other data while they grow.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/module/search/args"
+	"sigrun/internal/command"
 	"sigrun/internal/module/search/expr"
 	"sigrun/internal/sys/budget"
 )
@@ -49,7 +49,7 @@ func show(v expr.Value) string {
 }
 
 func run(source Source, steps string) (out string) {
-	plan, a := Plan{Limits: Limits{math.MaxInt, math.MaxInt, 50}}, args.New(bytes.Fields([]byte(steps)))
+	plan, a := Plan{Limits: Limits{math.MaxInt, math.MaxInt, 50}}, command.NewArgs(bytes.Fields([]byte(steps)))
 	for a.More() && plan.ParseStep(a) {
 	}
 	if a.Err() != nil {

@@ -3,6 +3,7 @@ package aggregate
 import (
 	"strings"
 
+	"sigrun/internal/command"
 	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/expr"
 )
@@ -29,7 +30,7 @@ type Plan struct {
 }
 
 // ParseStep takes a step if one is next, and reports whether it did. Errors go to a.
-func (plan *Plan) ParseStep(a *args.Reader) bool {
+func (plan *Plan) ParseStep(a *command.Args) bool {
 	switch {
 	case len(plan.steps) > maxSteps:
 		a.Failf("An aggregation cannot have more than %d steps", maxSteps)
@@ -55,12 +56,12 @@ func (plan *Plan) add(step func(*Pipeline)) { plan.steps = append(plan.steps, st
 
 func propertyName(arg []byte) string { return strings.TrimPrefix(string(arg), "@") }
 
-func (plan *Plan) parseLoad(a *args.Reader) {
+func (plan *Plan) parseLoad(a *command.Args) {
 	all := a.Flag("*")
 	var list [][]byte
 	plan.Loads = true
 	if !all {
-		list = a.List("LOAD")
+		list = args.List(a, "LOAD")
 	}
 	plan.add(func(p *Pipeline) {
 		if !p.scope.documents {
@@ -72,15 +73,15 @@ func (plan *Plan) parseLoad(a *args.Reader) {
 				p.scope.columns[i] = column{name: c.name, unread: p.source.Reader(c.name, true), raw: true}
 			}
 		}
-		for fields := args.New(list); fields.More() && p.err == nil; {
+		for fields := command.NewArgs(list); fields.More() && p.err == nil; {
 			p.load(fields)
 		}
 	})
 }
 
 // load takes "path [AS name]". It does not replace what a step has computed.
-func (p *Pipeline) load(a *args.Reader) {
-	path := propertyName(a.Next("LOAD"))
+func (p *Pipeline) load(a *command.Args) {
+	path := propertyName(args.Value(a, "LOAD"))
 	name := path
 	if a.Flag("as") {
 		if !a.More() {
@@ -88,7 +89,7 @@ func (p *Pipeline) load(a *args.Reader) {
 		} else if a.Flag("as") {
 			p.failf("Alias for LOAD cannot be `AS`")
 		}
-		name = string(a.Next("AS"))
+		name = string(args.Value(a, "AS"))
 	}
 	if i := p.scope.find(name); i < 0 || p.scope.columns[i].copied {
 		i = p.slot(name)
@@ -96,8 +97,8 @@ func (p *Pipeline) load(a *args.Reader) {
 	}
 }
 
-func (plan *Plan) parseExpression(a *args.Reader) string {
-	src := string(a.Next("APPLY/FILTER"))
+func (plan *Plan) parseExpression(a *command.Args) string {
+	src := string(args.Value(a, "APPLY/FILTER"))
 	plan.Terms = plan.Terms || strings.Contains(strings.ToLower(src), "matched_terms")
 	return src
 }
@@ -119,14 +120,14 @@ func (p *Pipeline) compile(src string) func(*row) expr.Value {
 	}
 }
 
-func (plan *Plan) parseApply(a *args.Reader) {
+func (plan *Plan) parseApply(a *command.Args) {
 	src := plan.parseExpression(a)
 	name := src
 	if a.Flag("as") {
 		if !a.More() {
 			a.Failf("AS needs argument")
 		}
-		name = string(a.Next("AS"))
+		name = string(args.Value(a, "AS"))
 	}
 	plan.add(func(p *Pipeline) {
 		eval := p.compile(src)
@@ -136,7 +137,7 @@ func (plan *Plan) parseApply(a *args.Reader) {
 	})
 }
 
-func (plan *Plan) parseFilter(a *args.Reader) {
+func (plan *Plan) parseFilter(a *command.Args) {
 	src := plan.parseExpression(a)
 	plan.add(func(p *Pipeline) {
 		eval := p.compile(src)

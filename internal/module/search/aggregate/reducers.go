@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"sigrun/internal/base/rng"
+	"sigrun/internal/command"
 	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/expr"
 )
@@ -22,7 +23,7 @@ type maker func() reducer
 
 // call is a REDUCE whose arguments are being read.
 type call struct {
-	*args.Reader
+	*command.Args
 	p        *Pipeline
 	function string
 }
@@ -71,7 +72,7 @@ func (r reduction) bind(p *Pipeline) maker {
 		p.failf("No such reducer: %s", r.function)
 		return nil
 	}
-	c := call{args.New(r.args), p, r.function}
+	c := call{command.NewArgs(r.args), p, r.function}
 	m := parse(c)
 	p.fail(c.Err())
 	return m
@@ -82,7 +83,7 @@ func (c call) property() int {
 	if !c.More() {
 		c.p.failf("Missing arguments for %s", c.function)
 	}
-	return c.p.use(propertyName(c.Next(c.function)), true, "Property `%s` not present in document or pipeline")
+	return c.p.use(propertyName(args.Value(c.Args, c.function)), true, "Property `%s` not present in document or pipeline")
 }
 
 func (c call) end() {
@@ -153,12 +154,12 @@ func deviation(c call) maker {
 // quantile is exact, by the nearest rank. So it has no use for the resolution.
 func quantile(c call) maker {
 	slot, p := c.property(), c.p
-	q := c.Float(c.function)
+	q := args.Float(c.Args, c.function)
 	if q < 0 || q > 1 {
 		c.Failf("Percentage must be between 0.0 and 1.0")
 	}
 	if c.More() {
-		if n := c.Int("<resolution>", 0, math.MaxUint32); n < 1 || n > maxSample {
+		if n := args.Int(c.Args, "<resolution>", 0, math.MaxUint32); n < 1 || n > maxSample {
 			c.Failf("Invalid resolution")
 		}
 	}
@@ -258,7 +259,7 @@ func firstValue(c call) maker {
 // randomSample keeps a reservoir (Vitter's algorithm R).
 func randomSample(c call) maker {
 	slot, p, src := c.property(), c.p, rng.NewRandom()
-	size := uint64(c.Int("<sample size>", 0, math.MaxUint32))
+	size := uint64(args.Int(c.Args, "<sample size>", 0, math.MaxUint32))
 	if size > maxSample {
 		c.Failf("Sample size too large")
 	}
@@ -285,7 +286,7 @@ func randomSample(c call) maker {
 // collectedSlots takes "FIELDS *" or "FIELDS n property…".
 func (c call) collectedSlots() (slots []int) {
 	if !c.Flag("fields") {
-		c.Bad(c.function, "FIELDS is required")
+		args.Bad(c.Args, c.function, "FIELDS is required")
 	}
 	if c.Flag("*") {
 		for i, column := range c.p.scope.columns {
@@ -296,7 +297,7 @@ func (c call) collectedSlots() (slots []int) {
 		}
 		return slots
 	}
-	for list := (call{args.New(c.List("FIELDS")), c.p, c.function}); list.More(); {
+	for list := (call{command.NewArgs(args.List(c.Args, "FIELDS")), c.p, c.function}); list.More(); {
 		slots = append(slots, list.property())
 	}
 	return slots
@@ -307,10 +308,10 @@ func collect(c call) maker {
 	slots, scope := c.collectedSlots(), c.p.scope
 	ar := arrangement{count: cmp.Or(c.p.limits.Rows, 1)}
 	if c.Flag("sortby") {
-		ar = arrangement{keys: parseSortKeys(c.Reader), count: defaultRows}
+		ar = arrangement{keys: parseSortKeys(c.Args), count: defaultRows}
 	}
 	if c.Flag("limit") {
-		ar.offset, ar.count = int(c.Int("LIMIT", 0, math.MaxInt32)), int(c.Int("LIMIT", 1, math.MaxInt32))
+		ar.offset, ar.count = int(args.Int(c.Args, "LIMIT", 0, math.MaxInt32)), int(args.Int(c.Args, "LIMIT", 1, math.MaxInt32))
 	}
 	c.end()
 	empty := ar.sorter(c.p)

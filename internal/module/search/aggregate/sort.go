@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"sigrun/internal/command"
 	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/expr"
 )
@@ -41,13 +42,13 @@ func (plan *Plan) LimitByDefault() {
 // Sorted reports whether a SORTBY orders the results.
 func (plan *Plan) Sorted() bool { return plan.arrangement != nil && plan.arrangement.keys != nil }
 
-func (plan *Plan) parseLimit(a *args.Reader) {
+func (plan *Plan) parseLimit(a *command.Args) {
 	const absent, bad = "LIMIT requires two arguments", "LIMIT needs two numeric arguments"
 	plan.LimitByDefault()
 	if a.Left() < 2 {
 		a.Failf(absent)
 	}
-	offset, count := int(a.IntOr(0, math.MaxInt64, absent, bad)), int(a.IntOr(0, math.MaxInt64, absent, bad))
+	offset, count := int(args.IntOr(a, 0, math.MaxInt64, absent, bad)), int(args.IntOr(a, 0, math.MaxInt64, absent, bad))
 	if count > plan.Rows {
 		a.Failf("LIMIT exceeds maximum of %d", plan.Rows)
 	} else if offset > plan.Offset && count > 0 {
@@ -56,9 +57,9 @@ func (plan *Plan) parseLimit(a *args.Reader) {
 	plan.arrangement.offset, plan.arrangement.count = offset, min(count, math.MaxInt-offset)
 }
 
-func parseSortKeys(a *args.Reader) (keys []sortKey) {
-	for list := args.New(a.List("SORTBY")); list.More() && a.Err() == nil; {
-		name := list.Next("SORTBY")
+func parseSortKeys(a *command.Args) (keys []sortKey) {
+	for list := command.NewArgs(args.List(a, "SORTBY")); list.More() && a.Err() == nil; {
+		name := args.Value(list, "SORTBY")
 		key := sortKey{name: propertyName(name), direction: 1}
 		if len(key.name) == len(name) {
 			a.Failf("MISSING ASC or DESC after sort field (%s)", name)
@@ -73,14 +74,14 @@ func parseSortKeys(a *args.Reader) (keys []sortKey) {
 	return keys
 }
 
-func (plan *Plan) parseSort(a *args.Reader) {
+func (plan *Plan) parseSort(a *command.Args) {
 	if plan.Sorted() {
 		plan.arrangement = nil
 	}
 	plan.LimitByDefault()
 	plan.arrangement.keys = parseSortKeys(a)
 	if a.Flag("max") {
-		plan.arrangement.count = min(cmp.Or(int(a.Int("MAX", 0, math.MaxUint32)), defaultRows), plan.Rows)
+		plan.arrangement.count = min(cmp.Or(int(args.Int(a, "MAX", 0, math.MaxUint32)), defaultRows), plan.Rows)
 	}
 }
 

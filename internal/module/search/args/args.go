@@ -1,8 +1,8 @@
-// Package args reads the arguments of search commands, with the errors of Redis Search.
+// Package args reads the values of options from a [command.Args], with the errors of Redis Search. In its functions,
+// what names the option in the error. After an error they return zero values.
 package args
 
 import (
-	"fmt"
 	"math"
 	"strconv"
 	"strings"
@@ -11,7 +11,7 @@ import (
 	"sigrun/internal/command"
 )
 
-// Why an argument is bad, for Reader.Bad.
+// Why an argument is bad, for Bad.
 const (
 	Absent      = "Expected an argument, but none provided"
 	Malformed   = "Could not convert argument to expected type"
@@ -19,85 +19,30 @@ const (
 	Unlisted    = "Unknown argument"
 )
 
-// Errorf returns a reply error.
-func Errorf(format string, a ...any) error { return command.ReplyError(fmt.Sprintf(format, a...)) }
-
-// Reader goes through arguments and keeps its first error. After that it returns zero values.
-// In its methods, what names the option in the error.
-type Reader struct {
-	argv [][]byte
-	pos  int
-	err  error
-}
-
-// New returns a reader of argv.
-func New(argv [][]byte) *Reader { return &Reader{argv: argv} }
-
-// More reports whether an argument is left and nothing has failed.
-func (r *Reader) More() bool { return r.err == nil && r.pos < len(r.argv) }
-
-// Left is the number of unread arguments.
-func (r *Reader) Left() int { return len(r.argv) - r.pos }
-
-// Pos is the number of arguments read.
-func (r *Reader) Pos() int { return r.pos }
-
-// Err is the first error.
-func (r *Reader) Err() error { return r.err }
-
-// Fail records err, unless something has failed before.
-func (r *Reader) Fail(err error) {
-	if r.err == nil {
-		r.err = err
-	}
-}
-
-// Failf is Fail with a new reply error.
-func (r *Reader) Failf(format string, a ...any) { r.Fail(Errorf(format, a...)) }
-
 // Bad fails because of an option's value.
-func (r *Reader) Bad(what, why string) { r.Failf("Bad arguments for %s: %s", what, why) }
+func Bad(a *command.Args, what, why string) { a.Failf("Bad arguments for %s: %s", what, why) }
 
 // Unknown fails because of the next argument, in a reader that began behind a query.
-func (r *Reader) Unknown() {
-	r.Failf("Unknown argument `%s` at position %d for <main>", r.Peek(), r.Pos()+1)
+func Unknown(a *command.Args) {
+	a.Failf("Unknown argument `%s` at position %d for <main>", a.Peek(), a.Pos()+1)
 }
 
-// Peek returns the next argument without taking it, or nil.
-func (r *Reader) Peek() []byte {
-	if !r.More() {
-		return nil
+// Value takes an argument.
+func Value(a *command.Args, what string) []byte {
+	if !a.More() {
+		Bad(a, what, Absent)
 	}
-	return r.argv[r.pos]
-}
-
-// Flag takes the next argument if it is word, in any case.
-func (r *Reader) Flag(word string) bool {
-	if b := r.Peek(); len(b) != len(word) || !strings.EqualFold(string(b), word) {
-		return false
-	}
-	r.pos++
-	return true
-}
-
-// Next takes an argument.
-func (r *Reader) Next(what string) []byte {
-	if !r.More() {
-		r.Bad(what, Absent)
-		return nil
-	}
-	r.pos++
-	return r.argv[r.pos-1]
+	return a.Next()
 }
 
 // Int takes an integer in [lo, hi].
-func (r *Reader) Int(what string, lo, hi int64) int64 {
-	n, ok := num.ParseInt(r.Next(what))
+func Int(a *command.Args, what string, lo, hi int64) int64 {
+	n, ok := num.ParseInt(Value(a, what))
 	switch {
 	case !ok:
-		r.Bad(what, Malformed)
+		Bad(a, what, Malformed)
 	case n < lo || n > hi:
-		r.Bad(what, OutOfBounds)
+		Bad(a, what, OutOfBounds)
 	default:
 		return n
 	}
@@ -105,34 +50,27 @@ func (r *Reader) Int(what string, lo, hi int64) int64 {
 }
 
 // IntOr is Int with the given errors for an argument that is absent or bad.
-func (r *Reader) IntOr(lo, hi int64, absent, bad string) int64 {
-	if !r.More() {
-		r.Fail(command.ReplyError(absent))
-	} else if n, ok := num.ParseInt(r.Next("")); ok && lo <= n && n <= hi {
-		return n
-	}
-	r.Fail(command.ReplyError(bad))
-	return 0
+func IntOr(a *command.Args, lo, hi int64, absent, bad command.ReplyError) int64 {
+	a.Need(absent)
+	return a.IntIn(lo, hi, bad)
 }
 
-// Float takes a number.
-func (r *Reader) Float(what string) float64 {
-	f, ok := ParseFloat(r.Next(what))
+// Float takes a number that ParseFloat accepts.
+func Float(a *command.Args, what string) float64 {
+	f, ok := ParseFloat(Value(a, what))
 	if !ok {
-		r.Bad(what, Malformed)
+		Bad(a, what, Malformed)
 	}
 	return f
 }
 
-// List takes a count and that many arguments.
-func (r *Reader) List(what string) [][]byte {
-	n := int(r.Int(what, 0, math.MaxUint32))
-	if n > r.Left() {
-		r.Bad(what, Absent)
-		return nil
+// List takes a count and that many arguments. After an error, the list is empty.
+func List(a *command.Args, what string) [][]byte {
+	n := int(Int(a, what, 0, math.MaxUint32))
+	if n > a.Left() {
+		Bad(a, what, Absent)
 	}
-	r.pos += n
-	return r.argv[r.pos-n : r.pos]
+	return a.Take(n)
 }
 
 // ParseFloat reads a decimal or hexadecimal number, or infinity.
@@ -140,6 +78,8 @@ func ParseFloat(b []byte) (float64, bool) {
 	if f, ok := num.ParseFloat(b); ok {
 		return f, true
 	}
+
+	// Unlike C, Go allows underscores in a hexadecimal number, and demands an exponent.
 	s := strings.ToLower(string(b))
 	if !strings.Contains(s, "0x") || strings.Contains(s, "_") {
 		return 0, false

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"sigrun/internal/command"
 	"sigrun/internal/datatype/geo"
 	"sigrun/internal/module/search/analysis"
 	"sigrun/internal/module/search/args"
@@ -106,7 +107,7 @@ func (p *parser) numeric(mayBeOpen bool) operand {
 }
 
 func (p *parser) badNumber(t token) {
-	p.paramErr = cmp.Or(p.paramErr, args.Errorf("Invalid numeric value (%s) for parameter `%s`", p.value(t), t.text))
+	p.paramErr = cmp.Or(p.paramErr, command.Errorf("Invalid numeric value (%s) for parameter `%s`", p.value(t), t.text))
 }
 
 func (p *parser) number(o operand) float64 {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"sigrun/internal/command"
 	"sigrun/internal/datatype/geo"
 	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/schema"
@@ -145,7 +146,7 @@ func ParseBound(s, side string) (f float64, open bool, err error) {
 	s, open = strings.CutPrefix(s, "(")
 	f, ok := args.ParseFloat([]byte(s))
 	if !ok {
-		err = args.Errorf("Bad %s range: %s", side, s)
+		err = command.Errorf("Bad %s range: %s", side, s)
 	}
 	return f, open, err
 }
@@ -166,11 +167,11 @@ func (c *Circle) Meters() float64 {
 func (c *Circle) Check() error {
 	switch p := c.Center; {
 	case c.Meters() == 0:
-		return args.Errorf("Invalid GeoFilter unit")
+		return command.Errorf("Invalid GeoFilter unit")
 	case max(p.Lat, -p.Lat) > 90 || max(p.Lon, -p.Lon) > 180:
-		return args.Errorf("Invalid GeoFilter lat/lon")
+		return command.Errorf("Invalid GeoFilter lat/lon")
 	case c.Radius <= 0:
-		return args.Errorf("Invalid GeoFilter radius")
+		return command.Errorf("Invalid GeoFilter radius")
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package query
 import (
 	"cmp"
 
+	"sigrun/internal/command"
 	"sigrun/internal/module/search/analysis"
 	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/schema"
@@ -92,7 +93,7 @@ func Parse(src string, s *schema.Schema, o *Options, b *budget.Budget) (*Node, e
 	return root, cmp.Or(p.err, p.paramErr)
 }
 
-func (p *parser) failf(format string, a ...any) { p.fail(args.Errorf(format, a...)) }
+func (p *parser) failf(format string, a ...any) { p.fail(command.Errorf(format, a...)) }
 
 func (p *parser) fail(err error) {
 	p.err = cmp.Or(p.err, err)
@@ -247,7 +248,7 @@ func (p *parser) term() token {
 func (p *parser) param(name string) []byte {
 	v, ok := p.Params[name]
 	if !ok && p.paramErr == nil {
-		p.paramErr = args.Errorf("No such parameter `%s`", name)
+		p.paramErr = command.Errorf("No such parameter `%s`", name)
 	}
 	p.copied += len(v)
 	if p.copied > MaxBytes {

@@ -4,6 +4,7 @@ import (
 	"math"
 	"strings"
 
+	"sigrun/internal/command"
 	"sigrun/internal/module/search/analysis"
 	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/document"
@@ -27,7 +28,7 @@ const KeyProperty = "__key"
 // Parse reads the arguments of FT.CREATE that follow the name. Errors are replies.
 func Parse(name string, argv [][]byte) (*Schema, error) {
 	s := &Schema{Name: name, Score: 1, Flags: defaultFlags}
-	a := args.New(argv)
+	a := command.NewArgs(argv)
 	for a.More() {
 		if !s.parseFlag(a) && !s.parseOption(a) {
 			break
@@ -55,7 +56,7 @@ func Parse(name string, argv [][]byte) (*Schema, error) {
 // Alter returns a copy of s with the further fields that argv defines. Errors are replies.
 func (s *Schema) Alter(argv [][]byte) (*Schema, error) {
 	altered := s.Clone()
-	a := args.New(argv)
+	a := command.NewArgs(argv)
 	altered.parseFields(a)
 	if altered.needsWide() && !altered.Has(Wide) {
 		a.Failf("Cannot add more fields. Declare index with wide fields to allow adding unlimited fields")
@@ -85,7 +86,7 @@ var flagWords = [...]struct {
 }
 
 // parseFlag takes the next argument if it is one of flagWords.
-func (s *Schema) parseFlag(a *args.Reader) bool {
+func (s *Schema) parseFlag(a *command.Args) bool {
 	for _, f := range flagWords {
 		if a.Flag(strings.ToLower(f.word)) {
 			s.Flags = s.Flags&^f.clear | f.set
@@ -96,14 +97,14 @@ func (s *Schema) parseFlag(a *args.Reader) bool {
 }
 
 // parseOption takes the next option of the index with its value, if there is one.
-func (s *Schema) parseOption(a *args.Reader) bool {
+func (s *Schema) parseOption(a *command.Args) bool {
 	switch {
 	case a.Flag("ON"):
 		s.parseKeyType(a)
 	case a.Flag("PREFIX"):
 		s.parsePrefixes(a)
 	case a.Flag("FILTER"):
-		s.Filter.Source = string(a.Next("FILTER"))
+		s.Filter.Source = string(args.Value(a, "FILTER"))
 	case a.Flag("LANGUAGE"):
 		s.parseLanguage(a)
 	case a.Flag("SCORE"):
@@ -130,34 +131,34 @@ func (s *Schema) parseOption(a *args.Reader) bool {
 	return true
 }
 
-func parsePath(a *args.Reader, option string) *document.Path {
-	return document.NewPath(string(a.Next(option)))
+func parsePath(a *command.Args, option string) *document.Path {
+	return document.NewPath(string(args.Value(a, option)))
 }
 
-func (s *Schema) parseKeyType(a *args.Reader) {
+func (s *Schema) parseKeyType(a *command.Args) {
 	s.JSON = a.Flag("JSON")
 	if !s.JSON && !a.Flag("HASH") {
-		a.Failf("Invalid rule type: %s", a.Next("ON"))
+		a.Failf("Invalid rule type: %s", args.Value(a, "ON"))
 	}
 }
 
-func (s *Schema) parsePrefixes(a *args.Reader) {
+func (s *Schema) parsePrefixes(a *command.Args) {
 	s.Prefixes = nil
-	for _, prefix := range a.List("PREFIX") {
+	for _, prefix := range args.List(a, "PREFIX") {
 		s.Prefixes = append(s.Prefixes, string(prefix))
 	}
 }
 
-func (s *Schema) parseLanguage(a *args.Reader) {
-	language, ok := analysis.ParseLanguage(a.Next("LANGUAGE"))
+func (s *Schema) parseLanguage(a *command.Args) {
+	language, ok := analysis.ParseLanguage(args.Value(a, "LANGUAGE"))
 	if !ok {
 		a.Failf("Invalid language")
 	}
 	s.Language = language
 }
 
-func (s *Schema) parseScore(a *args.Reader) {
-	score, ok := args.ParseFloat(a.Next("SCORE"))
+func (s *Schema) parseScore(a *command.Args) {
+	score, ok := args.ParseFloat(args.Value(a, "SCORE"))
 	if !ok || score < 0 || score > 1 {
 		a.Failf("Invalid score")
 	}
@@ -172,16 +173,16 @@ const (
 	maxIdleSeconds = math.MaxInt64 / (2 * millisPerSecond)
 )
 
-func (s *Schema) parseIdleTime(a *args.Reader) {
-	if seconds := a.Int("TEMPORARY", notTemporary, maxIdleSeconds); seconds != notTemporary {
+func (s *Schema) parseIdleTime(a *command.Args) {
+	if seconds := args.Int(a, "TEMPORARY", notTemporary, maxIdleSeconds); seconds != notTemporary {
 		s.Flags |= Temporary
 		s.Idle = seconds * millisPerSecond
 	}
 }
 
-func (s *Schema) parseStopWords(a *args.Reader) {
+func (s *Schema) parseStopWords(a *command.Args) {
 	s.StopWords = analysis.StopWords{}
-	for _, word := range a.List("STOPWORDS") {
+	for _, word := range args.List(a, "STOPWORDS") {
 		s.StopWords[analysis.Fold(string(word))] = true
 	}
 }
@@ -206,7 +207,7 @@ func (s *Schema) compileFilter() error {
 	var err error
 	s.Filter.Expr, err = expr.Compile(s.Filter.Source, slotOf)
 	if err != nil {
-		return args.Errorf("%v", err)
+		return command.Errorf("%v", err)
 	}
 	return nil
 }

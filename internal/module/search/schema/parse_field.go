@@ -4,12 +4,13 @@ import (
 	"slices"
 	"strings"
 
+	"sigrun/internal/command"
 	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/document"
 )
 
 // parseFields reads definitions of fields up to the last argument, and adds them to s.
-func (s *Schema) parseFields(a *args.Reader) {
+func (s *Schema) parseFields(a *command.Args) {
 	for a.More() {
 		f := s.parseField(a)
 		a.Fail(s.add(f))
@@ -20,11 +21,11 @@ func (s *Schema) parseFields(a *args.Reader) {
 // add makes f the last field. It gives f its number and, for an indexed text, its bit in masks.
 func (s *Schema) add(f *Field) error {
 	if len(s.Fields) == maxFields {
-		return args.Errorf("Schema is limited to %d fields", maxFields)
+		return command.Errorf("Schema is limited to %d fields", maxFields)
 	}
 	if f.Type == Text && !f.Is(NoIndex) {
 		if s.textFields == maxTextFields {
-			return args.Errorf("Schema is limited to %d TEXT fields", maxTextFields)
+			return command.Errorf("Schema is limited to %d TEXT fields", maxTextFields)
 		}
 		f.Mask = maskOfBit(s.textFields)
 		s.textFields++
@@ -35,8 +36,8 @@ func (s *Schema) add(f *Field) error {
 }
 
 // parseField reads "path [AS name] type [option ...]".
-func (s *Schema) parseField(a *args.Reader) *Field {
-	path := string(a.Next(""))
+func (s *Schema) parseField(a *command.Args) *Field {
+	path := string(args.Value(a, ""))
 	f := &Field{Name: path, Path: document.NewPath(path), Weight: 1}
 	if a.Flag("AS") {
 		f.Name = requiredValue(a, "AS")
@@ -64,19 +65,19 @@ func (s *Schema) parseField(a *args.Reader) *Field {
 	return f
 }
 
-func requiredValue(a *args.Reader, option string) string {
+func requiredValue(a *command.Args, option string) string {
 	if !a.More() {
 		a.Failf("%s requires an argument", option)
 	}
-	return string(a.Next(option))
+	return string(args.Value(a, option))
 }
 
 // parseFieldType reads the type of f, and the arguments that have to follow it at once.
-func (s *Schema) parseFieldType(a *args.Reader, f *Field) {
+func (s *Schema) parseFieldType(a *command.Args, f *Field) {
 	if !a.More() {
 		a.Failf("Field `%s` does not have a type", f.Name)
 	}
-	f.Type = typeNamed(string(a.Next("")))
+	f.Type = typeNamed(string(args.Value(a, "")))
 	switch f.Type {
 	case 0:
 		a.Failf("Invalid field type for field `%s`", f.Name)
@@ -122,13 +123,13 @@ const trailingOptions = Sortable | Unnormalized | NoIndex
 var phoneticMatchers = []string{"dm:en", "dm:fr", "dm:pt", "dm:es"}
 
 // parseOption takes the next option of f, if there is one.
-func (f *Field) parseOption(a *args.Reader) bool {
+func (f *Field) parseOption(a *command.Args) bool {
 	switch {
 	case f.parseFlag(a):
 	case f.Is(trailingOptions): // the next field may be called "weight"
 		return false
 	case f.Type == Text && a.Flag("WEIGHT"):
-		f.Weight = a.Float("weight")
+		f.Weight = args.Float(a, "weight")
 	case f.Type == Text && a.Flag("PHONETIC"):
 		f.Options |= Phonetic
 		if !slices.Contains(phoneticMatchers, requiredValue(a, "PHONETIC")) {
@@ -148,7 +149,7 @@ func (f *Field) parseOption(a *args.Reader) bool {
 }
 
 // parseFlag takes the next argument if it is one of optionWords and suits f.
-func (f *Field) parseFlag(a *args.Reader) bool {
+func (f *Field) parseFlag(a *command.Args) bool {
 	for _, o := range optionWords {
 		suits := f.Type&o.types != 0 && (o.option != Unnormalized || f.Is(Sortable))
 		if suits && a.Flag(strings.ToLower(o.word)) {

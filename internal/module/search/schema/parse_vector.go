@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"sigrun/internal/command"
 	"sigrun/internal/ds/vec"
 	"sigrun/internal/module/search/args"
 )
@@ -21,7 +22,7 @@ const (
 var mandatoryVectorOptions = []string{"TYPE", "DIM", "DISTANCE_METRIC"}
 
 // parse reads "algorithm count (name value)...", where count is the number of names and values.
-func (v *VectorOptions) parse(a *args.Reader) {
+func (v *VectorOptions) parse(a *command.Args) {
 	vamana := v.parseAlgorithm(a)
 	count := v.parseCount(a)
 
@@ -30,7 +31,7 @@ func (v *VectorOptions) parse(a *args.Reader) {
 		given = append(given, strings.ToUpper(string(a.Peek())))
 		known := v.parseOption(a) || vamana && v.parseVamanaOption(a)
 		if !known {
-			a.Bad("algorithm "+v.Algorithm(), string(a.Peek()))
+			args.Bad(a, "algorithm "+v.Algorithm(), string(a.Peek()))
 		}
 	}
 	if 2*len(given) < count {
@@ -46,7 +47,7 @@ func (v *VectorOptions) parse(a *args.Reader) {
 }
 
 // parseAlgorithm reports whether the algorithm is SVS-VAMANA, for which Sigrun builds an HNSW graph too.
-func (v *VectorOptions) parseAlgorithm(a *args.Reader) (vamana bool) {
+func (v *VectorOptions) parseAlgorithm(a *command.Args) (vamana bool) {
 	const what = "vector similarity algorithm"
 	vamana = a.Flag("SVS-VAMANA")
 	switch {
@@ -59,14 +60,14 @@ func (v *VectorOptions) parseAlgorithm(a *args.Reader) (vamana bool) {
 			Epsilon:        defaultEpsilon,
 		}
 	case !a.Flag("FLAT"):
-		a.Next(what)
-		a.Bad(what, args.Unlisted)
+		args.Value(a, what)
+		args.Bad(a, what, args.Unlisted)
 	}
 	return vamana
 }
 
-func (v *VectorOptions) parseCount(a *args.Reader) int {
-	count := int(a.Int("vector similarity number of parameters", 0, math.MaxInt64))
+func (v *VectorOptions) parseCount(a *command.Args) int {
+	count := int(args.Int(a, "vector similarity number of parameters", 0, math.MaxInt64))
 	if count%2 == 0 {
 		return count
 	}
@@ -81,23 +82,23 @@ func (v *VectorOptions) parseCount(a *args.Reader) int {
 }
 
 // parseOption takes the next option of FLAT or HNSW, if there is one.
-func (v *VectorOptions) parseOption(a *args.Reader) bool {
+func (v *VectorOptions) parseOption(a *command.Args) bool {
 	what := "vector similarity " + v.Algorithm() + " index "
-	positive := func(name string) int { return int(a.Int(what+name, 1, math.MaxInt32)) }
+	positive := func(name string) int { return int(args.Int(a, what+name, 1, math.MaxInt32)) }
 	var ok bool
 	switch {
 	case a.Flag("TYPE"):
-		if v.Type, ok = vec.ParseType(string(a.Next(what + "type"))); !ok {
-			a.Bad(what+"type", args.Unlisted)
+		if v.Type, ok = vec.ParseType(string(args.Value(a, what+"type"))); !ok {
+			args.Bad(a, what+"type", args.Unlisted)
 		}
 	case a.Flag("DISTANCE_METRIC"):
-		if v.Metric, ok = vec.ParseMetric(string(a.Next(what + "metric"))); !ok {
-			a.Bad(what+"metric", args.Unlisted)
+		if v.Metric, ok = vec.ParseMetric(string(args.Value(a, what+"metric"))); !ok {
+			args.Bad(a, what+"metric", args.Unlisted)
 		}
 	case a.Flag("DIM"):
-		v.Dim = int(a.Int(what+"dim", 1, vec.MaxDim))
+		v.Dim = int(args.Int(a, what+"dim", 1, vec.MaxDim))
 	case a.Flag("INITIAL_CAP"): // checked, but without effect
-		a.Int(what+"initial cap", 0, math.MaxInt64)
+		args.Int(a, what+"initial cap", 0, math.MaxInt64)
 	case !v.Graph && a.Flag("BLOCK_SIZE"): // likewise
 		positive("blocksize")
 	case v.Graph && a.Flag("M"):
@@ -107,9 +108,9 @@ func (v *VectorOptions) parseOption(a *args.Reader) bool {
 	case v.Graph && a.Flag("EF_RUNTIME"):
 		v.EFRuntime = positive("efRuntime")
 	case v.Graph && a.Flag("EPSILON"):
-		v.Epsilon = a.Float(what + "epsilon")
+		v.Epsilon = args.Float(a, what+"epsilon")
 		if v.Epsilon < 0 {
-			a.Bad(what+"epsilon", args.OutOfBounds)
+			args.Bad(a, what+"epsilon", args.OutOfBounds)
 		}
 	default:
 		return false
@@ -118,9 +119,9 @@ func (v *VectorOptions) parseOption(a *args.Reader) bool {
 }
 
 // parseVamanaOption takes the next option of SVS-VAMANA, if there is one, and translates it to HNSW.
-func (v *VectorOptions) parseVamanaOption(a *args.Reader) bool {
+func (v *VectorOptions) parseVamanaOption(a *command.Args) bool {
 	what := "vector similarity SVS-VAMANA index " + string(a.Peek())
-	positive := func() int { return int(a.Int(what, 1, math.MaxInt32)) }
+	positive := func() int { return int(args.Int(a, what, 1, math.MaxInt32)) }
 	switch {
 	case a.Flag("GRAPH_MAX_DEGREE"):
 		v.M = linksForDegree(positive())
@@ -129,7 +130,7 @@ func (v *VectorOptions) parseVamanaOption(a *args.Reader) bool {
 	case a.Flag("SEARCH_WINDOW_SIZE"):
 		v.EFRuntime = positive()
 	case a.Flag("COMPRESSION"), a.Flag("TRAINING_THRESHOLD"), a.Flag("REDUCE"):
-		a.Next(what)
+		args.Value(a, what)
 	default:
 		return false
 	}

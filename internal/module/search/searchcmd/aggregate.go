@@ -39,7 +39,7 @@ type aggregation struct {
 }
 
 func (f aggregator) openAggregate(c *command.Ctx) (*search.Index, *aggregation, error) {
-	q, a := &aggregation{request: f.svc.NewRequest(c.Arg(2)), plan: f.newPlan()}, args.New(c.Argv[3:])
+	q, a := &aggregation{request: f.svc.NewRequest(c.Arg(2)), plan: f.newPlan()}, command.NewArgs(c.Argv[3:])
 	for a.More() {
 		switch {
 		case q.plan.ParseStep(a) || q.request.Option(a):
@@ -48,7 +48,7 @@ func (f aggregator) openAggregate(c *command.Ctx) (*search.Index, *aggregation, 
 		case a.Flag("withcursor"):
 			q.cursor = f.parseCursor(a)
 		default:
-			a.Unknown()
+			args.Unknown(a)
 		}
 	}
 	if a.Err() != nil {

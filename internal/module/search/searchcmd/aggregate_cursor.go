@@ -31,15 +31,15 @@ type resumable interface {
 	leave() (bytes int, err error)
 }
 
-func (f aggregator) parseCursor(a *args.Reader) *cursor {
+func (f aggregator) parseCursor(a *command.Args) *cursor {
 	maxIdle := f.svc.Config.Int(search.SettingCursorMaxIdle)
 	k := &cursor{count: 1000}
 	for k.slot = (search.Cursor{MaxIdle: maxIdle, State: k}); ; {
 		switch {
 		case a.Flag("count"):
-			k.count = int(a.Int("COUNT", 1, math.MaxUint32))
+			k.count = int(args.Int(a, "COUNT", 1, math.MaxUint32))
 		case a.Flag("maxidle"):
-			k.slot.MaxIdle = min(a.Int("MAXIDLE", 1, math.MaxUint32), maxIdle)
+			k.slot.MaxIdle = min(args.Int(a, "MAXIDLE", 1, math.MaxUint32), maxIdle)
 		default:
 			return k
 		}
@@ -117,10 +117,10 @@ func (f aggregator) withCursor(c *command.Ctx, k *cursor, query func() error) er
 
 // runCursor answers FT.CURSOR READ|DEL|GC index id [COUNT n].
 func (f aggregator) runCursor(c *command.Ctx) error {
-	a, count := args.New(c.Argv[3:]), 0
-	id := a.IntOr(math.MinInt64, math.MaxInt64, "", "Bad cursor ID")
+	a, count := command.NewArgs(c.Argv[3:]), 0
+	id := args.IntOr(a, math.MinInt64, math.MaxInt64, "", "Bad cursor ID")
 	if a.Left() >= 2 && a.Flag("count") {
-		count = int(a.IntOr(0, math.MaxInt64, "", "Bad value for COUNT"))
+		count = int(args.IntOr(a, 0, math.MaxInt64, "", "Bad value for COUNT"))
 	}
 	ix, err := f.svc.Open(c, c.Arg(2))
 	switch sub := c.Args(1); {

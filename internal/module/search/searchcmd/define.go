@@ -125,7 +125,7 @@ func (f *family) alter(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	a := args.New(c.Argv[2:])
+	a := command.NewArgs(c.Argv[2:])
 	skipScan := a.Flag("SKIPINITIALSCAN")
 	switch {
 	case !a.Flag("SCHEMA"):
@@ -154,10 +154,10 @@ func (f *family) alter(c *command.Ctx) error {
 }
 
 // fieldName reads the name from the start of a field's definition.
-func fieldName(a *args.Reader) string {
-	name := a.Next("")
+func fieldName(a *command.Args) string {
+	name := args.Value(a, "")
 	if a.Flag("AS") {
-		name = a.Next("")
+		name = args.Value(a, "")
 	}
 	return string(name)
 }
@@ -172,7 +172,7 @@ func (f *family) drop(c *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	def, a := ix.Schema(), args.New(c.Argv[2:])
+	def, a := ix.Schema(), command.NewArgs(c.Argv[2:])
 	keep := a.Flag(KeepDocuments)
 	asked := !keep && a.Flag("DD")
 	if err := ix.Health.Err(); err != nil && asked && !replayed(c) {

@@ -4,7 +4,6 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/module/search"
-	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/schema"
 	"sigrun/internal/sys/logs"
 )
@@ -16,7 +15,7 @@ import (
 // temporary index, or with nil if there is none of that name. MARK begins the expiry of the index.
 // Only RESET counts as a use.
 func (f *family) idle(c *command.Ctx) error {
-	a := args.New(c.Argv[2:])
+	a := command.NewArgs(c.Argv[2:])
 	mark := a.Flag("MARK")
 	reset := !mark && a.Flag("RESET")
 	if a.More() {

@@ -13,7 +13,6 @@ import (
 	"sigrun/internal/ds/vec"
 	"sigrun/internal/module/search"
 	"sigrun/internal/module/search/aggregate"
-	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/expr"
 	"sigrun/internal/module/search/schema"
 	"sigrun/internal/module/search/searcher"
@@ -93,7 +92,7 @@ func (h *hybrid) vectorRequest(field *schema.Field) (*search.Request, error) {
 	if name, ok := bytes.CutPrefix(vector, []byte("$")); ok && r.Params[string(name)] != nil {
 		vector = r.Params[string(name)]
 	} else if ok && len(vector) != field.Vector.Bytes() {
-		return nil, args.Errorf("No such parameter `%s`", name)
+		return nil, command.Errorf("No such parameter `%s`", name)
 	}
 	r.Params = map[string][]byte{}
 	maps.Copy(r.Params, h.request.Params)
@@ -148,7 +147,7 @@ func (h *hybrid) best(v *search.View, r *search.Request, score func(*searcher.Ma
 func (h *hybrid) rank(ix *search.Index, v *search.View) (rankings [fusedScore][]ranked, err error) {
 	field := ix.Schema().Field(h.field)
 	if field == nil || field.Type != schema.Vector {
-		return rankings, args.Errorf("Expected a VECTOR field `%s`", h.field)
+		return rankings, command.Errorf("Expected a VECTOR field `%s`", h.field)
 	}
 	r, err := h.vectorRequest(field)
 	if err != nil {

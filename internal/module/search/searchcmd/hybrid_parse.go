@@ -44,16 +44,16 @@ type hybrid struct {
 
 // clause is a count followed by that many words: names and values in turn.
 type clause struct {
-	a      *args.Reader
+	a      *command.Args
 	values map[string]string
 }
 
-func parseClause(a *args.Reader, what string, names ...string) clause {
-	n := int(a.IntOr(0, math.MaxUint32, "Missing argument count", "Invalid argument count: expected an unsigned integer"))
+func parseClause(a *command.Args, what string, names ...string) clause {
+	n := int(args.IntOr(a, 0, math.MaxUint32, "Missing argument count", "Invalid argument count: expected an unsigned integer"))
 	return parsePairs(a, what, n, names)
 }
 
-func parsePairs(a *args.Reader, what string, n int, names []string) clause {
+func parsePairs(a *command.Args, what string, n int, names []string) clause {
 	if n%2 != 0 {
 		a.Failf("Invalid argument count: %d (must be a positive even number for key/value pairs)", n)
 	} else if n > a.Left() {
@@ -67,8 +67,8 @@ func parsePairs(a *args.Reader, what string, n int, names []string) clause {
 		} else if c.has(name) {
 			a.Failf("Duplicate %s argument", name)
 		}
-		a.Next(what)
-		c.values[name] = string(a.Next(name))
+		args.Value(a, what)
+		c.values[name] = string(args.Value(a, name))
 	}
 	return c
 }
@@ -111,27 +111,27 @@ func (h *hybrid) tune(attribute, value string) {
 }
 
 // yield takes the name of a score, if one is next.
-func (h *hybrid) yield(a *args.Reader, score int) bool {
+func (h *hybrid) yield(a *command.Args, score int) bool {
 	if !a.Flag(yieldAs) {
 		return false
 	}
-	h.names[score] = string(a.Next(yieldAs))
+	h.names[score] = string(args.Value(a, yieldAs))
 	return true
 }
 
 func (f aggregator) parseHybrid(c *command.Ctx) (*hybrid, error) {
-	a := args.New(c.Argv[2:])
+	a := command.NewArgs(c.Argv[2:])
 	a.Flag("2")
 	if !a.Flag("search") { // the number of queries is optional
 		a.Failf("SEARCH keyword is required")
 	}
-	h := &hybrid{request: f.svc.NewRequest(a.Next("SEARCH")), plan: f.newPlan(), filter: "*", k: 10, window: 20, constant: 60}
+	h := &hybrid{request: f.svc.NewRequest(args.Value(a, "SEARCH")), plan: f.newPlan(), filter: "*", k: 10, window: 20, constant: 60}
 	h.request.Dialect, h.request.Scorer = max(h.request.Dialect, 2), "BM25STD"
 	for a.Err() == nil && !a.Flag("vsim") {
 		switch {
 		case h.yield(a, textScore):
 		case a.Flag("scorer"):
-			h.request.Scorer = string(a.Next("SCORER"))
+			h.request.Scorer = string(args.Value(a, "SCORER"))
 		case a.More():
 			a.Failf("Unknown argument `%s` in SEARCH", a.Peek())
 		default:
@@ -160,12 +160,12 @@ func (f aggregator) parseHybrid(c *command.Ctx) (*hybrid, error) {
 	return h, a.Err()
 }
 
-func (h *hybrid) parseVector(a *args.Reader) {
-	field, ok := bytes.CutPrefix(a.Next("VSIM"), []byte("@"))
+func (h *hybrid) parseVector(a *command.Args) {
+	field, ok := bytes.CutPrefix(args.Value(a, "VSIM"), []byte("@"))
 	if !ok {
 		a.Failf("Missing @ prefix for vector field name")
 	}
-	h.field, h.vector = string(field), a.Next("VSIM")
+	h.field, h.vector = string(field), args.Value(a, "VSIM")
 	var c clause
 	if a.Flag("knn") {
 		c = parseClause(a, "KNN", "K", "EF_RUNTIME", "SHARD_K_RATIO", yieldAs)
@@ -185,12 +185,12 @@ func (h *hybrid) parseVector(a *args.Reader) {
 }
 
 // parseFilter takes "query" or "count query [POLICY p] [BATCH_SIZE n]".
-func (h *hybrid) parseFilter(a *args.Reader) {
+func (h *hybrid) parseFilter(a *command.Args) {
 	n := 1
 	if len(a.Peek()) > 0 && len(bytes.Trim(a.Peek(), "0123456789")) == 0 {
-		n = int(a.Int("FILTER", 1, math.MaxUint32))
+		n = int(args.Int(a, "FILTER", 1, math.MaxUint32))
 	}
-	h.filter = cmp.Or(strings.TrimSpace(string(a.Next("FILTER"))), "*")
+	h.filter = cmp.Or(strings.TrimSpace(string(args.Value(a, "FILTER"))), "*")
 	c := parsePairs(a, "FILTER", n-1, []string{"POLICY", "BATCH_SIZE"})
 	if strings.EqualFold(c.values["POLICY"], "adhoc") {
 		c.values["POLICY"] = "ADHOC_BF"
@@ -199,7 +199,7 @@ func (h *hybrid) parseFilter(a *args.Reader) {
 	h.tune("batch_size", c.values["BATCH_SIZE"])
 }
 
-func (h *hybrid) parseCombine(a *args.Reader) {
+func (h *hybrid) parseCombine(a *command.Args) {
 	var c clause
 	h.linear = a.Flag("linear")
 	switch {

@@ -9,7 +9,6 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/module/search"
-	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/query"
 	"sigrun/internal/module/search/searcher"
 	"sigrun/internal/net/resp"
@@ -41,7 +40,7 @@ func (f *family) explain(c *command.Ctx) error {
 // FT.PROFILE index SEARCH|AGGREGATE|HYBRID [LIMITED] QUERY query [options]
 
 func (f *family) profile(c *command.Ctx) error {
-	run, a := f.queries[strings.ToLower(string(c.Arg(2)))], args.New(c.Argv[3:])
+	run, a := f.queries[strings.ToLower(string(c.Arg(2)))], command.NewArgs(c.Argv[3:])
 	p := profile{limited: a.Flag("LIMITED"), resp3: c.W.Proto3}
 	switch {
 	case run == nil:

@@ -8,7 +8,6 @@ import (
 	"sigrun/internal/command"
 	"sigrun/internal/module/search"
 	"sigrun/internal/module/search/analysis"
-	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/document"
 	"sigrun/internal/module/search/schema"
 	"sigrun/internal/module/search/searcher"
@@ -35,7 +34,7 @@ func (f *family) search(c *command.Ctx) error {
 }
 
 func (f *family) parseSearch(c *command.Ctx) (*search.Index, *searchArgs, error) {
-	s, a := &searchArgs{request: f.svc.NewRequest(c.Arg(2))}, args.New(c.Argv[3:])
+	s, a := &searchArgs{request: f.svc.NewRequest(c.Arg(2))}, command.NewArgs(c.Argv[3:])
 	s.parse(a, int(f.svc.Config.Int(search.SettingMaxSearchResults)))
 	if a.Err() != nil {
 		return nil, nil, a.Err()
@@ -100,7 +99,7 @@ func (r *results) resolve() error {
 	if r.sortBy != nil {
 		r.order = r.output(r.sortBy, r.sortBy)
 		if r.order.yield < 0 && r.schema.Field(string(r.sortBy)) == nil {
-			return args.Errorf("Property `%s` not loaded nor in schema", r.sortBy)
+			return command.Errorf("Property `%s` not loaded nor in schema", r.sortBy)
 		}
 	}
 	if r.returned == nil && !r.noContent {

@@ -50,14 +50,14 @@ func checkFields[T any](all []treatment[T], s *schema.Schema) error {
 	for _, t := range all {
 		for _, name := range t.fields {
 			if s.Field(string(name)) == nil {
-				return args.Errorf("No such property `%s`", name)
+				return command.Errorf("No such property `%s`", name)
 			}
 		}
 	}
 	return nil
 }
 
-func (s *searchArgs) parse(a *args.Reader, maxResults int) {
+func (s *searchArgs) parse(a *command.Args, maxResults int) {
 	for s.count = min(10, maxResults); a.More(); {
 		switch {
 		case a.Flag("NOCONTENT"):
@@ -88,7 +88,7 @@ func (s *searchArgs) parse(a *args.Reader, maxResults int) {
 		case a.Flag("ADDSCORES"):
 			a.Failf("ADDSCORES is not supported on FT.SEARCH")
 		default:
-			a.Unknown()
+			args.Unknown(a)
 		}
 	}
 	if s.explain && !s.scores {
@@ -96,12 +96,12 @@ func (s *searchArgs) parse(a *args.Reader, maxResults int) {
 	}
 }
 
-func (s *searchArgs) parseLimit(a *args.Reader, maxResults int) {
+func (s *searchArgs) parseLimit(a *command.Args, maxResults int) {
 	const bad = "LIMIT needs two numeric arguments"
 	if a.Left() < 2 {
 		a.Failf("LIMIT requires two arguments")
 	}
-	s.offset, s.count = int(a.IntOr(0, math.MaxInt, bad, bad)), int(a.IntOr(0, math.MaxInt, bad, bad))
+	s.offset, s.count = int(args.IntOr(a, 0, math.MaxInt, bad, bad)), int(args.IntOr(a, 0, math.MaxInt, bad, bad))
 	switch {
 	case s.count == 0:
 		s.offset = 0
@@ -112,25 +112,25 @@ func (s *searchArgs) parseLimit(a *args.Reader, maxResults int) {
 	}
 }
 
-func (s *searchArgs) parseSortBy(a *args.Reader) {
+func (s *searchArgs) parseSortBy(a *command.Args) {
 	if s.sortBy != nil {
 		a.Failf("Multiple SORTBY steps are not allowed")
 	} else if !a.More() {
 		a.Failf("Bad SORTBY arguments")
 	}
-	s.sortBy, s.descending = a.Next(""), !a.Flag("ASC") && a.Flag("DESC")
+	s.sortBy, s.descending = args.Value(a, ""), !a.Flag("ASC") && a.Flag("DESC")
 	if a.Flag("MAX") {
 		a.Failf("SORTBY MAX is not supported by FT.SEARCH")
 	}
 }
 
-func (s *searchArgs) parseReturn(a *args.Reader) {
-	names, seen := args.New(a.List("RETURN")), map[string]bool{}
+func (s *searchArgs) parseReturn(a *command.Args) {
+	names, seen := command.NewArgs(args.List(a, "RETURN")), map[string]bool{}
 	for s.returned = make([]returned, 0, names.Left()); names.More(); {
-		path := names.Next("")
+		path := args.Value(names, "")
 		r := returned{path, path}
 		if names.Flag("AS") {
-			r.name = names.Next("")
+			r.name = args.Value(names, "")
 			if names.Err() != nil {
 				a.Failf("RETURN path AS name - must be accompanied with NAME")
 			} else if command.Is(r.name, "as") {
@@ -144,30 +144,30 @@ func (s *searchArgs) parseReturn(a *args.Reader) {
 	s.noContent = s.noContent || len(s.returned) == 0
 }
 
-func parseFilter(a *args.Reader) *query.Node {
+func parseFilter(a *command.Args) *query.Node {
 	if a.Left() < 3 {
 		a.Failf("FILTER requires 3 arguments")
 	}
 	bound := func(side string) (float64, bool) {
-		x, open, err := query.ParseBound(string(a.Next("")), side)
+		x, open, err := query.ParseBound(string(args.Value(a, "")), side)
 		a.Fail(err)
 		return x, open
 	}
 	n := query.New(query.NumericRange)
-	n.Field = string(a.Next(""))
+	n.Field = string(args.Value(a, ""))
 	n.Range.Min, n.Range.OpenMin = bound("lower")
 	n.Range.Max, n.Range.OpenMax = bound("upper")
 	return n
 }
 
-func parseGeoFilter(a *args.Reader) *query.Node {
+func parseGeoFilter(a *command.Args) *query.Node {
 	if a.Left() < 5 {
 		a.Failf("GEOFILTER requires 5 arguments")
 	}
 	n := query.New(query.GeoRadius)
-	n.Field = string(a.Next(""))
-	n.Circle = &query.Circle{Center: geo.Point{Lon: a.Float("<lon>"), Lat: a.Float("<lat>")}, Radius: a.Float("<radius>")}
-	unit := a.Next("")
+	n.Field = string(args.Value(a, ""))
+	n.Circle = &query.Circle{Center: geo.Point{Lon: args.Float(a, "<lon>"), Lat: args.Float(a, "<lat>")}, Radius: args.Float(a, "<radius>")}
+	unit := args.Value(a, "")
 	n.Circle.Unit = strings.ToLower(string(unit))
 	if n.Circle.Meters() == 0 {
 		a.Failf("Unknown distance unit %s", unit)
@@ -176,10 +176,10 @@ func parseGeoFilter(a *args.Reader) *query.Node {
 	return n
 }
 
-func parseTreatment[T any](a *args.Reader, keyword string, parse func(*args.Reader) T) (t treatment[T]) {
+func parseTreatment[T any](a *command.Args, keyword string, parse func(*command.Args) T) (t treatment[T]) {
 	trial := *a
 	if trial.Flag("FIELDS") {
-		t.fields = trial.List("")
+		t.fields = args.List(&trial, "")
 	}
 	t.how = parse(&trial)
 	if trial.Err() != nil {
@@ -191,28 +191,28 @@ func parseTreatment[T any](a *args.Reader, keyword string, parse func(*args.Read
 }
 
 // marker takes a tag or a separator. Replies repeat it for each word, so its size is bounded.
-func marker(a *args.Reader) []byte {
+func marker(a *command.Args) []byte {
 	if len(a.Peek()) > 256 {
-		a.Bad("", args.OutOfBounds)
+		args.Bad(a, "", args.OutOfBounds)
 	}
-	return a.Next("")
+	return args.Value(a, "")
 }
 
-func parseTags(a *args.Reader) analysis.Tags {
+func parseTags(a *command.Args) analysis.Tags {
 	if a.Flag("TAGS") {
 		return analysis.Tags{Open: marker(a), Close: marker(a)}
 	}
 	return analysis.Tags{Open: []byte("<b>"), Close: []byte("</b>")}
 }
 
-func parseSummary(a *args.Reader) analysis.Summary {
+func parseSummary(a *command.Args) analysis.Summary {
 	s := analysis.Summary{Fragments: 3, Words: 20, Separator: []byte("... ")}
 	for {
 		switch {
 		case a.Flag("FRAGS"):
-			s.Fragments = int(a.Int("", 0, math.MaxInt32))
+			s.Fragments = int(args.Int(a, "", 0, math.MaxInt32))
 		case a.Flag("LEN"):
-			s.Words = int(a.Int("", 0, math.MaxInt32))
+			s.Words = int(args.Int(a, "", 0, math.MaxInt32))
 		case a.Flag("SEPARATOR"):
 			s.Separator = marker(a)
 		default:

@@ -191,7 +191,7 @@ func (f *family) spellCheck(c *command.Ctx) error {
 		return err
 	}
 	s, r := spelling{tx: c.Tx, index: ix, distance: 1}, f.svc.NewRequest(c.Arg(2))
-	a := args.New(c.Argv[3:])
+	a := command.NewArgs(c.Argv[3:])
 	r.Verbatim, r.NoWarnings = true, true
 	for a.More() {
 		if !r.Option(a) {
@@ -215,10 +215,10 @@ func (f *family) spellCheck(c *command.Ctx) error {
 	})
 }
 
-func (s *spelling) parseOption(c *command.Ctx, a *args.Reader, dictionaries *search.Dictionaries) {
+func (s *spelling) parseOption(c *command.Ctx, a *command.Args, dictionaries *search.Dictionaries) {
 	switch {
 	case a.Flag("DISTANCE"):
-		s.distance = int(a.IntOr(1, 4, "DISTANCE arg is given but no DISTANCE comes after", "bad distance given, distance must be a natural number between 1 to 4"))
+		s.distance = int(args.IntOr(a, 1, 4, "DISTANCE arg is given but no DISTANCE comes after", "bad distance given, distance must be a natural number between 1 to 4"))
 	case a.Flag("TERMS"):
 		to := &s.include
 		if a.Left() < 2 {
@@ -228,7 +228,7 @@ func (s *spelling) parseOption(c *command.Ctx, a *args.Reader, dictionaries *sea
 		} else if !a.Flag("INCLUDE") {
 			a.Failf("bad format, exlude/include operation was not given")
 		}
-		name := a.Next("")
+		name := args.Value(a, "")
 		if !c.MayUseKey(name, false) {
 			a.Failf("%s", errNoDictionaryAccess)
 		}
@@ -238,7 +238,7 @@ func (s *spelling) parseOption(c *command.Ctx, a *args.Reader, dictionaries *sea
 			a.Failf("Dict does not exist: %s", name)
 		}
 	default:
-		a.Next("")
+		args.Value(a, "")
 	}
 }
 

@@ -34,9 +34,9 @@ func parseAdd(c *command.Ctx) (e suggest.Entry, incr bool, err error) {
 		case a.Option("payload"):
 			e.Payload = a.Next()
 		case a.Flag("payload"):
-			a.Fail(args.Errorf("Invalid payload: %s", args.Absent))
+			a.Fail(command.Errorf("Invalid payload: %s", args.Absent))
 		default:
-			a.Fail(args.Errorf("Unknown argument `%s`", a.Next()))
+			a.Fail(command.Errorf("Unknown argument `%s`", a.Next()))
 		}
 	}
 	score, ok := num.ParseFloat(c.Arg(3))
@@ -145,14 +145,14 @@ func parseGet(c *command.Ctx) (getArgs, error) {
 			n, ok := num.ParseFloat(a.Next())
 			p.most = int(n)
 			if !ok {
-				a.Fail(args.Errorf("MAX: %s", args.Malformed))
+				a.Fail(command.Errorf("MAX: %s", args.Malformed))
 			} else if n < 1 || n > math.MaxUint32 {
-				a.Fail(args.Errorf("MAX: %s", args.OutOfBounds))
+				a.Fail(command.Errorf("MAX: %s", args.OutOfBounds))
 			}
 		case a.Flag("max"):
-			a.Fail(args.Errorf("MAX: %s", args.Absent))
+			a.Fail(command.Errorf("MAX: %s", args.Absent))
 		default:
-			a.Fail(args.Errorf("Unrecognized argument: %s", a.Next()))
+			a.Fail(command.Errorf("Unrecognized argument: %s", a.Next()))
 		}
 	}
 	return p, a.Err()

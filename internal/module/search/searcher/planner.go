@@ -7,8 +7,8 @@ import (
 	"math"
 	"slices"
 
+	"sigrun/internal/command"
 	"sigrun/internal/module/search/analysis"
-	"sigrun/internal/module/search/args"
 	"sigrun/internal/module/search/postings"
 	"sigrun/internal/module/search/query"
 	"sigrun/internal/module/search/schema"
@@ -25,7 +25,7 @@ type planner struct {
 }
 
 func (p *planner) failf(format string, a ...any) *node {
-	p.err = cmp.Or(p.err, args.Errorf(format, a...))
+	p.err = cmp.Or(p.err, command.Errorf(format, a...))
 	return nil
 }
 
