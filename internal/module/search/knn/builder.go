@@ -12,14 +12,14 @@ import (
 )
 
 const (
-	// wakeFrom is how many tasks are worth a goroutine. Fewer add little to a search.
-	wakeFrom = 32
-	// reclaimInPassing and reclaimSlice are how many nodes a write and Reclaim free.
-	reclaimInPassing = 16
-	reclaimSlice     = 16 << 10
+	// minTasksToWake is how many tasks are worth a goroutine. Fewer add little to a search.
+	minTasksToWake = 32
+	// reclaimPerWrite and reclaimSlice are how many nodes a write and Reclaim free.
+	reclaimPerWrite = 16
+	reclaimSlice    = 16 << 10
 )
 
-// builder is what the writers and the goroutine that changes the graph tell each other.
+// builder is the state that writers share with the goroutine that changes the graph. A task links or unlinks one node.
 type builder struct {
 	done sync.WaitGroup
 	step sync.Mutex // held during a task
@@ -54,33 +54,35 @@ func (x *Index) queued() []hnsw.ID {
 	return x.builder.toLink
 }
 
-// Backlog is the number of vectors that wait for the graph. A few may wait for ever. It
-// needs no lock.
+// Backlog is the number of vectors that wait for the graph. It need not fall to 0, since a few tasks do not wake the
+// builder. It needs no lock.
 func (x *Index) Backlog() int { return len(x.queued()) }
 
-func (b *builder) halted() bool { return b.closed || b.snapshot != nil }
+func (b *builder) paused() bool { return b.closed || b.snapshot != nil }
 
 // wake starts the builder if it has at least so many tasks.
 func (x *Index) wake(tasks int) {
 	b := &x.builder
-	if b.running || b.halted() || len(b.toLink)+len(b.toUnlink) < tasks {
+	if b.running || b.paused() || len(b.toLink)+len(b.toUnlink) < tasks {
 		return
 	}
 	b.running = true
 	b.done.Go(x.run)
 }
 
-// run builds until nothing is left. Even when it insists on its share of a core, it takes
-// that in short turns, because an event loop may be waiting there.
+// run is the builder's goroutine. It yields its core at least once a millisecond, even when the pacer would let it go
+// on, because an event loop may be waiting for that core.
 func (x *Index) run() {
-	s := searches.Get().(*search)
-	defer searches.Put(s)
+	s := searchStates.Get().(*searchState)
+	defer searchStates.Put(s)
 	var pacer thread.Pacer
-	for turn := clock.Real.Mono(); x.build(&s.scratch); pacer.Yield() {
+	turn := clock.Real.Mono()
+	for x.build(&s.scratch) {
 		if !pacer.GivesWay() && clock.Real.Mono()-turn > int64(time.Millisecond) {
 			thread.Yield()
 			turn = clock.Real.Mono()
 		}
+		pacer.Yield()
 	}
 }
 
@@ -94,25 +96,25 @@ func (x *Index) build(s *hnsw.Scratch) bool {
 	defer b.mu.Unlock()
 	returned := true
 	switch {
-	case b.halted() || len(b.toLink)+len(b.toUnlink) == 0:
+	case b.paused() || len(b.toLink)+len(b.toUnlink) == 0:
 		b.running = false
 		return false
 	case len(b.toUnlink) > 0:
-		id := shift(&b.toUnlink)
+		id := popFront(&b.toUnlink)
 		returned = b.changeGraph(x.options.Panics, func() { x.graph.Unlink(s, id) })
 		b.unlinked = append(b.unlinked, id)
 	case x.doc(b.toLink[0]) == deleted:
-		b.unlinked = append(b.unlinked, shift(&b.toLink))
+		b.unlinked = append(b.unlinked, popFront(&b.toLink))
 	default:
 		b.linking = b.toLink[0]
 		returned = b.changeGraph(x.options.Panics, func() { x.graph.Link(s, b.linking, x.options.EFConstruction) })
 		b.linking = 0
-		if id := shift(&b.toLink); x.doc(id) == deleted {
+		if id := popFront(&b.toLink); x.doc(id) == deleted {
 			b.toUnlink = append(b.toUnlink, id)
 		}
 	}
 	if !returned {
-		x.giveUp()
+		x.abandonGraph()
 	}
 	return true
 }
@@ -125,8 +127,8 @@ func (b *builder) changeGraph(panics *contain.Panics, task func()) (returned boo
 	return panics.Try("building a vector graph", task)
 }
 
-// giveUp abandons the graph. The vectors themselves are intact, and searches go on with those.
-func (x *Index) giveUp() {
+// abandonGraph abandons the graph. The vectors themselves are intact, and searches go on with those.
+func (x *Index) abandonGraph() {
 	b := &x.builder
 	b.failed.Store(true)
 	for _, id := range b.toLink {
@@ -138,8 +140,8 @@ func (x *Index) giveUp() {
 	b.toLink, b.toUnlink = nil, nil
 }
 
-// shift takes the first of a queue. An empty queue keeps no memory.
-func shift(queue *[]hnsw.ID) hnsw.ID {
+// popFront takes the first of a queue. An empty queue keeps no memory.
+func popFront(queue *[]hnsw.ID) hnsw.ID {
 	id := (*queue)[0]
 	*queue = (*queue)[1:]
 	if len(*queue) == 0 {
@@ -152,7 +154,7 @@ func shift(queue *[]hnsw.ID) hnsw.ID {
 func (x *Index) Reclaimable() bool {
 	x.builder.mu.Lock()
 	defer x.builder.mu.Unlock()
-	return len(x.builder.unlinked) > 0 && !x.builder.halted()
+	return len(x.builder.unlinked) > 0 && !x.builder.paused()
 }
 
 // Reclaim frees deleted vectors that have left the graph, for about a millisecond at most.
@@ -163,7 +165,7 @@ func (x *Index) Reclaim() {
 }
 
 func (x *Index) reclaim(n int) {
-	for b := &x.builder; n > 0 && len(b.unlinked) > 0 && !b.halted(); n-- {
-		x.graph.Remove(shift(&b.unlinked))
+	for b := &x.builder; n > 0 && len(b.unlinked) > 0 && !b.paused(); n-- {
+		x.graph.Remove(popFront(&b.unlinked))
 	}
 }

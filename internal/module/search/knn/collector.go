@@ -6,67 +6,80 @@ import (
 	"slices"
 )
 
-// candidate is a document whose distance lies within bounds.
+// candidate is a document whose distance lies in [low, high]. The two differ if it was measured by a compact code.
 type candidate struct {
 	doc       uint64
 	low, high float64
 }
 
-// ranking collects the documents that may be among the k nearest within a radius.
-type ranking struct {
+// collector gathers the documents that may be among the k nearest, or within a radius. It appends candidates, and
+// trims them whenever their number has doubled.
+type collector struct {
 	candidates []candidate
 	k          int
-	ranged     bool    // NaN is out
+	ranged     bool    // a distance of NaN is out of range
 	multi      bool    // a document may come with different distances
 	bound      float64 // no farther document is wanted
-	settleAt   int
+	trimAt     int
 }
 
-func (r *ranking) reset(q *Query, multi bool) {
-	*r = ranking{candidates: r.candidates[:0], k: q.K, bound: math.Inf(1), multi: multi}
+func (c *collector) reset(q *Query, multi bool) {
+	*c = collector{candidates: c.candidates[:0], k: q.K, bound: math.Inf(1), multi: multi}
 	if q.Range {
-		r.k, r.ranged, r.bound = math.MaxInt, true, q.Radius
+		c.k = math.MaxInt
+		c.ranged = true
+		c.bound = q.Radius
 	}
 }
 
-func (r *ranking) wants(low float64) bool {
-	return low <= r.bound || !r.ranged && math.IsInf(r.bound, 1)
+// wants reports whether a candidate with that least distance can be in the result. NaN can, until there are k others.
+func (c *collector) wants(low float64) bool {
+	return low <= c.bound || !c.ranged && math.IsInf(c.bound, 1)
 }
 
 // add may get a document several times. The least distance counts.
-func (r *ranking) add(c candidate) {
-	r.candidates = append(r.candidates, c)
-	if len(r.candidates) >= max(r.settleAt, r.k) {
-		r.settle()
+func (c *collector) add(next candidate) {
+	c.candidates = append(c.candidates, next)
+	if len(c.candidates) >= max(c.trimAt, c.k) {
+		c.trim()
 	}
 }
 
 // byDistance sorts NaN last.
 func byDistance(a, b float64) int { return cmp.Compare(-b, -a) }
 
-// settle leaves each wanted document once, nearest first.
-func (r *ranking) settle() {
-	all, sameDoc := r.candidates, func(a, b candidate) bool { return a.doc == b.doc }
-	if r.multi {
-		slices.SortFunc(all, func(a, b candidate) int { return cmp.Or(cmp.Compare(a.doc, b.doc), byDistance(a.low, b.low)) })
+// trim leaves each wanted document once, nearest first: the k with the least upper bounds, and all that may still
+// turn out to be nearer than the last of those.
+func (c *collector) trim() {
+	all := c.candidates
+	sameDoc := func(a, b candidate) bool { return a.doc == b.doc }
+	if c.multi {
+		slices.SortFunc(all, func(a, b candidate) int {
+			return cmp.Or(cmp.Compare(a.doc, b.doc), byDistance(a.low, b.low))
+		})
 		all = slices.CompactFunc(all, sameDoc)
 	}
-	slices.SortFunc(all, func(a, b candidate) int { return cmp.Or(byDistance(a.high, b.high), cmp.Compare(a.doc, b.doc)) })
+	slices.SortFunc(all, func(a, b candidate) int {
+		return cmp.Or(byDistance(a.high, b.high), cmp.Compare(a.doc, b.doc))
+	})
 	all = slices.CompactFunc(all, sameDoc)
-	if len(all) >= r.k {
-		last := all[r.k-1].high
-		if last < r.bound {
-			r.bound = last
+
+	if len(all) >= c.k {
+		last := all[c.k-1].high
+		if last < c.bound {
+			c.bound = last
 		}
-		rivals := slices.DeleteFunc(all[r.k:], func(c candidate) bool { return !(c.low < last) })
-		all = all[:r.k+len(rivals)]
+		contenders := slices.DeleteFunc(all[c.k:], func(other candidate) bool { return !(other.low < last) })
+		all = all[:c.k+len(contenders)]
 	}
-	r.candidates, r.settleAt = all, 2*len(all)+16
+	const minGrowth = 16
+	c.candidates = all
+	c.trimAt = 2*len(all) + minGrowth
 }
 
-func (r *ranking) appendHits(dst []Hit) []Hit {
-	for _, c := range r.candidates {
-		dst = append(dst, Hit{c.doc, c.low})
+func (c *collector) appendHits(dst []Hit) []Hit {
+	for _, found := range c.candidates {
+		dst = append(dst, Hit{found.doc, found.low})
 	}
 	return dst
 }

@@ -1,5 +1,5 @@
 // Package knn is the index of a vector field. It finds the documents whose vectors are
-// nearest to a query, exactly (FLAT) or through a graph (HNSW).
+// nearest to a query, exactly (FLAT) or through a graph (HNSW; Malkov and Yashunin, 2018).
 //
 // A writer only stores a vector, or marks it as deleted, and queues it. A goroutine, the
 // builder, changes the graph. A search measures the queued vectors one by one, so it sees
@@ -10,7 +10,7 @@
 // The documents hold their vectors anyway. So a graph of long Float32 vectors stores
 // compact codes only, and the last few candidates are ranked by their originals.
 //
-// The caller locks an Index. Search, PreferAmong, Len and Bytes need a shared lock. The
+// The caller locks an Index. Search, PreferPrefilter, Len and Bytes need a shared lock. The
 // other methods need an exclusive one, unless they say otherwise, and only those use the
 // heap. The builder needs neither lock.
 package knn
@@ -54,8 +54,8 @@ const (
 
 const deleted = math.MaxUint64
 
-// compactFrom is the least dimension at which compact codes save enough to be worth it.
-const compactFrom = 32
+// minCompactDim is the least dimension at which compact codes save enough to be worth it.
+const minCompactDim = 32
 
 // Index holds the vectors of one field.
 type Index struct {
@@ -64,7 +64,7 @@ type Index struct {
 	exact   vec.Space
 	compact bool // the graph's space is not the exact one
 	live    int
-	deleted int // vectors since the last Shed, up to a bound
+	deleted int // vectors since the last ForceReclaim, up to a bound
 	buffer  vec.Buffer
 	builder builder
 }
@@ -78,7 +78,7 @@ func New(h *offheap.Heap, o Options) *Index {
 	}
 	if o.M != 0 {
 		x.graph.M = min(max(o.M, 2), hnsw.MaxM)
-		x.compact = o.Type == vec.Float32 && o.Dim >= compactFrom
+		x.compact = o.Type == vec.Float32 && o.Dim >= minCompactDim
 		if x.compact {
 			x.graph.Space = vec.Compact(o.Metric, o.Dim)
 		}
@@ -120,10 +120,12 @@ func (x *Index) next(id hnsw.ID) hnsw.ID {
 func (x *Index) Add(doc uint64, vectors []byte) Handle {
 	x.builder.mu.Lock()
 	defer x.builder.mu.Unlock()
-	x.reclaim(reclaimInPassing)
+	x.reclaim(reclaimPerWrite)
 	var first hnsw.ID
-	for end := len(vectors); end > 0; end -= x.options.vectorSize() {
-		id := x.graph.Add(x.graph.Space.Encode(&x.buffer, vectors[end-x.options.vectorSize():end]))
+	size := x.options.vectorSize()
+	for end := len(vectors); end > 0; end -= size { // backwards, so that each node can name the next
+		code := x.graph.Space.Encode(&x.buffer, vectors[end-size:end])
+		id := x.graph.Add(code)
 		x.builder.snapshot.remember(id, absent)
 		x.setDoc(id, doc)
 		if x.options.Multi {
@@ -132,7 +134,7 @@ func (x *Index) Add(doc uint64, vectors []byte) Handle {
 		x.enqueue(id)
 		first = id
 	}
-	x.wake(wakeFrom)
+	x.wake(minTasksToWake)
 	return Handle(first)
 }
 
@@ -152,8 +154,8 @@ func (x *Index) Delete(h Handle) {
 			x.builder.toUnlink = append(x.builder.toUnlink, id)
 		} // The builder finds any other in its queue.
 	}
-	x.reclaim(reclaimInPassing)
-	x.wake(min(wakeFrom, x.live+1))
+	x.reclaim(reclaimPerWrite)
+	x.wake(min(minTasksToWake, x.live+1)) // a small index must not stay mostly dead
 }
 
 // Relabel gives the vectors of a document to another.
@@ -175,6 +177,7 @@ func (x *Index) Update(h Handle, doc uint64, vectors []byte) Handle {
 	return x.Add(doc, vectors)
 }
 
+// holds reports whether the chain of nodes that begins at id has just these vectors.
 func (x *Index) holds(id hnsw.ID, vectors []byte) bool {
 	s := &x.graph.Space
 	for v := range slices.Chunk(vectors, x.options.vectorSize()) {

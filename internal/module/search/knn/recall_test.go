@@ -46,7 +46,7 @@ func work(x *Index, tasks int) {
 // itself, without the scans that Search falls back on.
 func recall(x, flat *Index, next func() []byte, q Query) (searched, walked float64) {
 	const queries = 30
-	var s search
+	var s searchState
 	for range queries {
 		q.Vector, q.K = next(), 10
 		got := x.Search(nil, &q)

@@ -6,7 +6,7 @@ import (
 	"sigrun/internal/ds/hnsw"
 )
 
-// deadShare is how many live vectors there are for each deleted one that Shed leaves to the builder.
+// deadShare is how many live vectors there are for each deleted one that ForceReclaim leaves to the builder.
 const deadShare = 16
 
 // ForceReclaim frees deleted vectors for which the builder has found no time, about twice as many as were
@@ -16,10 +16,10 @@ func (x *Index) ForceReclaim() {
 	tasks := 2 * x.deleted
 	x.deleted = 0
 	for ; tasks > 0 && deadShare*(x.graph.Len()-x.live) > x.live; tasks-- {
-		if discardQueued(x) {
-			s := searches.Get().(*search)
+		if x.discardQueued() {
+			s := searchStates.Get().(*searchState)
 			x.build(&s.scratch)
-			searches.Put(s)
+			searchStates.Put(s)
 		}
 		x.Reclaim()
 	}
@@ -27,11 +27,11 @@ func (x *Index) ForceReclaim() {
 
 // discardQueued takes the deleted nodes out of the queue for linking, if they are many. It reports
 // whether other deleted nodes wait to be unlinked.
-func discardQueued(x *Index) (unlink bool) {
+func (x *Index) discardQueued() (unlink bool) {
 	b := &x.builder
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.halted() {
+	if b.paused() {
 		return false
 	}
 	queuedDead := x.graph.Len() - x.live - len(b.toUnlink) - len(b.unlinked)

@@ -10,6 +10,16 @@ import (
 	"sigrun/internal/ds/vec"
 )
 
+// A query with a filter is answered in one of three ways:
+//
+//   - Pre-filtering measures just the documents that pass (Query.Candidates). It is exact, and best if they are few.
+//   - Post-filtering searches the graph without the filter, and drops the results that fail. It is tried first, for it
+//     is cheapest if most documents pass.
+//   - Otherwise the graph search applies the filter itself. It walks through the nodes that fail, but does not keep
+//     them, and is repeated with a larger EF until it has enough.
+//
+// If the graph does not lead to K documents, all vectors are measured. So a filter never starves a search.
+
 // Hit is a document, and the distance of its nearest vector.
 type Hit struct {
 	Doc      uint64
@@ -41,10 +51,10 @@ type Query struct {
 // PrefetchMax is the most hits that Query.Prefetch gets.
 const PrefetchMax = 16
 
-// search is the memory of one running query.
-type search struct {
+// searchState is the memory of one running query.
+type searchState struct {
 	scratch      hnsw.Scratch
-	ranking      ranking
+	collector    collector
 	query, other vec.Buffer
 	code         vec.Code
 	codes        []vec.Code
@@ -52,13 +62,14 @@ type search struct {
 	distances    []float64
 }
 
-var searches = sync.Pool{New: func() any { return new(search) }}
+var searchStates = sync.Pool{New: func() any { return new(searchState) }}
 
 // visitsPerEF is about how many vectors a graph search measures for each that it keeps.
 const visitsPerEF = 24
 
-// PreferPrefilter reports whether Query.Among is the better way to apply a filter that so many
-// documents pass. The cost of Query.Accept is inverse to the share that passes.
+// PreferPrefilter reports whether Query.Candidates is the better way to apply a filter that so many
+// documents pass. It measures p vectors, whereas a graph search with Query.Accept measures about
+// visitsPerEF × EF divided by the share p/n that passes.
 func (x *Index) PreferPrefilter(passing, k, ef int) bool {
 	p := float64(passing)
 	return !x.hasGraph() || p*p <= visitsPerEF*float64(max(k, ef))*float64(x.live)
@@ -73,17 +84,17 @@ func (x *Index) Search(dst []Hit, q *Query) []Hit {
 	if !q.Range && q.K <= 0 {
 		return dst
 	}
-	s := searches.Get().(*search)
+	s := searchStates.Get().(*searchState)
 	s.code = x.graph.Space.Encode(&s.query, q.Vector)
-	s.ranking.reset(q, x.options.Multi)
+	s.collector.reset(q, x.options.Multi)
 	if q.Candidates != nil {
 		x.scan(s, q, x.nodesOf(q.Candidates))
-	} else if x.graph.M == 0 || !x.walk(s, q) {
+	} else if x.graph.M == 0 || !x.searchGraph(s, q) {
 		x.scan(s, q, x.graph.All())
 	}
 	old := len(dst)
-	dst = s.ranking.appendHits(dst)
-	searches.Put(s)
+	dst = s.collector.appendHits(dst)
+	searchStates.Put(s)
 	if q.Original == nil {
 		return dst
 	}
@@ -102,34 +113,43 @@ func (x *Index) nodesOf(handles iter.Seq[Handle]) iter.Seq[hnsw.ID] {
 	}
 }
 
-func (q *Query) accepts(doc uint64) bool { return doc != deleted && (q.Accept == nil || q.Accept(doc)) }
+func (q *Query) accepts(doc uint64) bool {
+	return doc != deleted && (q.Accept == nil || q.Accept(doc))
+}
 
 func (q *Query) stopped() bool { return q.Stop != nil && q.Stop() }
 
-// scan adds nodes to the ranking, and settles it.
-func (x *Index) scan(s *search, q *Query, nodes iter.Seq[hnsw.ID]) {
-	space, batches := &x.graph.Space, 0
+// scan measures nodes, offers them to the collector, and trims that.
+func (x *Index) scan(s *searchState, q *Query, nodes iter.Seq[hnsw.ID]) {
+	const batchesPerCheck = 32
+	space := &x.graph.Space
+	batches := 0
 	for ids := range s.scratch.Batches(nodes) {
 		s.codes = x.graph.Codes(s.codes[:0], ids)
 		s.distances = space.Distances(s.distances[:0], s.code, s.codes)
 		for i, id := range ids {
-			if low, high := space.Bounds(s.distances[i], s.code, s.codes[i]); s.ranking.wants(low) && q.accepts(x.doc(id)) {
-				s.ranking.add(candidate{x.doc(id), low, high})
+			low, high := space.Bounds(s.distances[i], s.code, s.codes[i])
+			if s.collector.wants(low) && q.accepts(x.doc(id)) {
+				s.collector.add(candidate{x.doc(id), low, high})
 			}
 		}
 		batches++
-		if batches%32 == 0 && q.stopped() {
+		if batches%batchesPerCheck == 0 && q.stopped() {
 			break
 		}
 	}
-	s.ranking.settle()
+	s.collector.trim()
 }
 
-// rangeEF is the EF at which a search for a range begins.
-const rangeEF = 64
+const (
+	// rangeEF is the EF at which a search for a range begins.
+	rangeEF = 64
+	// efGrowth is the factor by which EF grows after a search that has found too little.
+	efGrowth = 4
+)
 
-// rank adds what the graph has found to the ranking.
-func (x *Index) rank(s *search, q *Query, found []hnsw.Match) {
+// collect adds what the graph has found to the collector.
+func (x *Index) collect(s *searchState, q *Query, found []hnsw.Match) {
 	s.ids = s.ids[:0]
 	for _, m := range found {
 		s.ids = append(s.ids, m.ID())
@@ -137,15 +157,15 @@ func (x *Index) rank(s *search, q *Query, found []hnsw.Match) {
 	x.scan(s, q, slices.Values(s.ids))
 }
 
-// walk ranks what the graph finds, and the vectors that wait for it. It returns false if a
+// searchGraph collects what the graph finds, and the vectors that wait for it. It returns false if a
 // scan is cheaper, or if the graph does not lead to enough nodes.
-func (x *Index) walk(s *search, q *Query) bool {
+func (x *Index) searchGraph(s *searchState, q *Query) bool {
 	queued := x.queued() // first, or a node that is linked meanwhile could be missed
 	if !x.hasGraph() {   // asked only now, because giving up empties the queue
 		return false
 	}
 	maxEF := (x.live - len(queued)) / visitsPerEF
-	if !x.probe(s, q, maxEF) && !x.widen(s, q, maxEF) {
+	if !x.postFilter(s, q, maxEF) && !x.filterInGraph(s, q, maxEF) {
 		return false
 	}
 	if len(queued) > 0 {
@@ -154,19 +174,20 @@ func (x *Index) walk(s *search, q *Query) bool {
 	return true
 }
 
-// probe searches without the filter, which costs less. It reports whether K documents pass
+// postFilter searches without the filter, which costs less. It reports whether K documents pass
 // among the nearer two thirds of what it finds. The rest is less reliable.
-func (x *Index) probe(s *search, q *Query, maxEF int) bool {
+func (x *Index) postFilter(s *searchState, q *Query, maxEF int) bool {
 	if q.Accept == nil || q.Range || q.EF/3 < q.K || q.EF >= maxEF {
 		return false
 	}
 	found, _ := x.graph.Search(&s.scratch, &hnsw.Query{Code: s.code, EF: q.EF, Stop: q.Stop})
-	x.rank(s, q, found[:len(found)*2/3])
-	return len(s.ranking.candidates) >= q.K
+	x.collect(s, q, found[:len(found)*2/3])
+	return len(s.collector.candidates) >= q.K
 }
 
-// widen filters inside the graph, with a growing EF until it has found enough.
-func (x *Index) widen(s *search, q *Query, maxEF int) (enough bool) {
+// filterInGraph searches with the filter, and with a growing EF until it has found enough. For a range, that is when
+// half of what it finds lies beyond the radius.
+func (x *Index) filterInGraph(s *searchState, q *Query, maxEF int) (enough bool) {
 	ask := hnsw.Query{Code: s.code, EF: max(q.K, q.EF), Stop: q.Stop, Effort: x.graph.Len() / 2}
 	if q.Accept != nil || x.live < x.graph.Len() {
 		ask.Accept = func(id hnsw.ID) bool { return q.accepts(x.doc(id)) }
@@ -174,16 +195,16 @@ func (x *Index) widen(s *search, q *Query, maxEF int) (enough bool) {
 	if q.Range {
 		ask.EF = max(q.EF, rangeEF)
 	}
-	for ; !enough && ask.EF < maxEF; ask.EF *= 4 {
+	for ; !enough && ask.EF < maxEF; ask.EF *= efGrowth {
 		found, complete := x.graph.Search(&s.scratch, &ask)
-		x.rank(s, q, found)
+		x.collect(s, q, found)
 		switch {
 		case !complete || len(found) < ask.EF:
 			return q.stopped()
 		case q.Range:
 			enough = float64(found[len(found)/2].Distance()) > q.Radius+math.Abs(q.Radius)*q.Epsilon
 		default:
-			enough = len(s.ranking.candidates) >= q.K
+			enough = len(s.collector.candidates) >= q.K
 		}
 	}
 	return enough
@@ -194,20 +215,21 @@ func (x *Index) Refine(hits []Hit, q *Query) []Hit {
 	if !x.compact || len(hits) == 0 {
 		return hits
 	}
-	s := searches.Get().(*search)
-	defer searches.Put(s)
-	code, size := x.exact.Encode(&s.query, q.Vector), x.options.vectorSize()
-	s.ranking.reset(q, x.options.Multi)
+	s := searchStates.Get().(*searchState)
+	defer searchStates.Put(s)
+	code := x.exact.Encode(&s.query, q.Vector)
+	size := x.options.vectorSize()
+	s.collector.reset(q, x.options.Multi)
 	for i, hit := range hits {
 		if i%PrefetchMax == 0 && q.Prefetch != nil {
 			q.Prefetch(hits[i:min(i+PrefetchMax, len(hits))])
 		}
 		for v := q.Original(hit.Doc); len(v) >= size; v = v[size:] {
-			if d := x.exact.Distance(code, x.exact.Encode(&s.other, v[:size])); s.ranking.wants(d) {
-				s.ranking.add(candidate{hit.Doc, d, d})
+			if d := x.exact.Distance(code, x.exact.Encode(&s.other, v[:size])); s.collector.wants(d) {
+				s.collector.add(candidate{hit.Doc, d, d})
 			}
 		}
 	}
-	s.ranking.settle()
-	return s.ranking.appendHits(hits[:0])
+	s.collector.trim()
+	return s.collector.appendHits(hits[:0])
 }

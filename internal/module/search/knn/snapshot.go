@@ -3,12 +3,10 @@ package knn
 import (
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"io"
 
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/ds/hnsw"
-	"sigrun/internal/sys/offheap"
 )
 
 // A saved index is a header, and then one tag byte for each ID. The tag of a node is its
@@ -28,8 +26,15 @@ type header struct {
 }
 
 func (x *Index) header(top hnsw.ID) header {
-	o, g := &x.options, &x.graph
-	return header{formatVersion, uint8(o.Type), uint8(o.Metric), uint8(g.Words), uint32(o.Dim), uint32(g.M), uint32(top)}
+	return header{
+		Version: formatVersion,
+		Type:    uint8(x.options.Type),
+		Metric:  uint8(x.options.Metric),
+		Words:   uint8(x.graph.Words),
+		Dim:     uint32(x.options.Dim),
+		M:       uint32(x.graph.M),
+		Top:     uint32(top),
+	}
 }
 
 // absent stands for the document of a node that was added after a snapshot began.
@@ -84,6 +89,9 @@ func (s *Snapshot) Save(w io.Writer) error {
 	return err
 }
 
+// saveSliceBytes is about how much is saved under one lock.
+const saveSliceBytes = 64 << 10
+
 // appendSome appends some IDs that follow id, and returns the last.
 func (s *Snapshot) appendSome(dst []byte, id hnsw.ID) ([]byte, hnsw.ID, error) {
 	b := &s.index.builder
@@ -94,7 +102,7 @@ func (s *Snapshot) appendSome(dst []byte, id hnsw.ID) ([]byte, hnsw.ID, error) {
 	if b.closed {
 		return nil, 0, errors.New("the vector index was dropped")
 	}
-	for id < s.top && len(dst) < 64<<10 {
+	for id < s.top && len(dst) < saveSliceBytes {
 		id++
 		dst = s.appendNode(dst, id)
 	}
@@ -121,73 +129,4 @@ func (s *Snapshot) appendNode(dst []byte, id hnsw.ID) []byte {
 	dst = append(dst, g.Block(id)...)
 	binary.LittleEndian.PutUint64(dst[words:], doc)
 	return dst
-}
-
-// Load reads just what Save wrote, into a new index with the same handles. It fails if the
-// options differ or the structure is damaged. It reads small pieces, so r should be buffered.
-func Load(h *offheap.Heap, o Options, r io.Reader) (*Index, error) {
-	x := New(h, o)
-	if err := x.load(r); err != nil {
-		x.Free()
-		return nil, fmt.Errorf("loading a vector index: %w", err)
-	}
-	x.builder.mu.Lock()
-	defer x.builder.mu.Unlock()
-	x.wake(1)
-	return x, nil
-}
-
-func (x *Index) load(r io.Reader) error {
-	var head header
-	if err := binary.Read(r, binary.LittleEndian, &head); err != nil {
-		return err
-	}
-	if head != x.header(hnsw.ID(head.Top)) {
-		return errors.New("it was saved with other options")
-	}
-	tag := make([]byte, 1)
-	for i := range hnsw.ID(head.Top) {
-		_, err := io.ReadFull(r, tag)
-		if err == nil && tag[0] != tagFree {
-			err = x.loadNode(r, i+1, tag[0])
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return errors.Join(x.checkChains(), x.graph.Check())
-}
-
-func (x *Index) loadNode(r io.Reader, id hnsw.ID, tag byte) error {
-	if tag&tagLevel > hnsw.MaxLevel {
-		return fmt.Errorf("node %d has too many levels", id)
-	}
-	if _, err := io.ReadFull(r, x.graph.Restore(id, int(tag&tagLevel))); err != nil {
-		return err
-	}
-	if tag&tagLinked == 0 {
-		x.enqueue(id)
-		return nil
-	}
-	x.graph.MarkLinked(id)
-	if x.doc(id) == deleted {
-		x.builder.toUnlink = append(x.builder.toUnlink, id)
-	} else {
-		x.live++
-	}
-	return nil
-}
-
-// checkChains verifies that each node follows one other at most, of the same document.
-func (x *Index) checkChains() error {
-	follows := make([]bool, int(x.graph.Top())+1)
-	for id := range x.graph.All() {
-		if next := x.next(id); next != 0 && x.doc(id) != deleted {
-			if !x.graph.Has(next) || follows[next] || x.doc(next) != x.doc(id) {
-				return fmt.Errorf("node %d has a bad successor", id)
-			}
-			follows[next] = true
-		}
-	}
-	return nil
 }
