@@ -15,14 +15,14 @@ const maxFanOut = 1 << 16
 // groupBytes is the most that a group takes in the map that finds it, besides the bytes of its key.
 const groupBytes = 72
 
-// reduction is a REDUCE as written.
-type reduction struct {
+// reduceStep is a REDUCE as written.
+type reduceStep struct {
 	function, name string
 	args           [][]byte
-	half           func(call) maker // unless nil, it stands for the function in a cluster
+	override       func(reducerArgs) newReducer // unless nil, it stands for the function in a cluster
 }
 
-func parseReduction(a *command.Args) (r reduction) {
+func parseReduction(a *command.Args) (r reduceStep) {
 	r.function = string(args.Value(a, "REDUCE"))
 	r.args = args.List(a, r.function)
 	if a.Flag("as") {
@@ -44,32 +44,38 @@ func (plan *Plan) parseGroup(a *command.Args) {
 			a.Failf("Bad arguments for GROUPBY: Unknown property `%s`. Did you mean `@%s`?", name, name)
 		}
 	}
-	var reductions []reduction
+	var reductions []reduceStep
 	for a.Flag("reduce") {
 		reductions = append(reductions, parseReduction(a))
 	}
-	step := &grouping{by, reductions}
-	plan.arrangement = nil
+	step := &groupStep{by, reductions}
+	plan.sortStep = nil
 	if plan.first == nil {
 		plan.first, plan.firstAt = step, len(plan.steps)
 	}
 	plan.add(step.build)
 }
 
-// grouping is a GROUPBY as written.
-type grouping struct {
+// groupStep is a GROUPBY as written.
+type groupStep struct {
 	by         [][]byte
-	reductions []reduction
+	reductions []reduceStep
 }
 
-func (step *grouping) build(p *Pipeline) {
+func (step *groupStep) build(p *Pipeline) {
 	by, reductions := step.by, step.reductions
-	g := &grouper{p: p, scope: new(scope), byKey: map[string]int{}, byText: map[string]int{}, current: make([]expr.Value, len(by))}
+	g := &grouper{
+		p:       p,
+		scope:   new(scope),
+		byKey:   map[string]int{},
+		byText:  map[string]int{},
+		current: make([]expr.Value, len(by)),
+	}
 	for _, name := range by {
 		g.slots = append(g.slots, p.use(propertyName(name), true, "No such property `%s`"))
 	}
 	for _, r := range reductions {
-		g.makers = append(g.makers, r.bind(p))
+		g.newReducers = append(g.newReducers, r.bind(p))
 		g.reducerBytes += r.bytes()
 	}
 	p.scope = g.scope
@@ -79,7 +85,7 @@ func (step *grouping) build(p *Pipeline) {
 	for _, r := range reductions {
 		p.declare(r.name)
 	}
-	p.gather(func(r *row) { g.spread(r, 0, 1) }, g.finish, g.result)
+	p.addBlockingStage(func(r *row) { g.spread(r, 0, 1) }, g.finish, g.result)
 }
 
 // blockGroups is how many groups share a block.
@@ -92,16 +98,16 @@ type block struct {
 	reducers []reducer
 }
 
-// grouper makes groups in the order of their first rows.
+// grouper finds the group of each row in a hash table, and gives the groups in the order of their first rows.
 type grouper struct {
-	p      *Pipeline
-	scope  *scope
-	slots  []int
-	makers []maker
-	byKey  map[string]int
-	byText map[string]int
-	blocks []block
-	count  int // of groups
+	p           *Pipeline
+	scope       *scope
+	slots       []int
+	newReducers []newReducer
+	byKey       map[string]int
+	byText      map[string]int
+	blocks      []block
+	count       int // of groups
 
 	reducerBytes int // of one new group
 
@@ -120,7 +126,7 @@ func (g *grouper) spread(r *row, i, fanOut int) {
 		return
 	}
 	if i == len(g.slots) {
-		if b := g.p.source.Budget(); !b.Work(1 + len(g.makers)) {
+		if b := g.p.source.Budget(); !b.Work(1 + len(g.newReducers)) {
 			g.p.fail(b.Err())
 		}
 		for _, reducer := range g.reducersOf(g.find()) {
@@ -166,14 +172,15 @@ func (g *grouper) add(index map[string]int, key string) int {
 		g.p.failf("Aggregate GROUPBY exceeded MAX_AGGREGATE_GROUPS limit of %d groups", g.p.limits.Groups)
 	}
 	if i%blockGroups == 0 {
-		room := min(i, blockGroups) // the first block grows, for most queries have few groups
-		values, reducers := make([]expr.Value, 0, room*len(g.slots)), make([]reducer, 0, room*len(g.makers))
+		capacity := min(i, blockGroups) // the first block grows, for most queries have few groups
+		values := make([]expr.Value, 0, capacity*len(g.slots))
+		reducers := make([]reducer, 0, capacity*len(g.newReducers))
 		g.blocks = append(g.blocks, block{values, reducers})
 	}
 	b := &g.blocks[i/blockGroups]
 	b.values = append(b.values, g.current...)
-	for _, maker := range g.makers {
-		b.reducers = append(b.reducers, maker())
+	for _, newReducer := range g.newReducers {
+		b.reducers = append(b.reducers, newReducer())
 	}
 	g.p.chargeUnpadded(groupBytes + g.reducerBytes + len(key) + expr.Size(g.current...))
 	index[key] = i
@@ -187,17 +194,18 @@ func (g *grouper) valuesOf(i int) []expr.Value {
 }
 
 func (g *grouper) reducersOf(i int) []reducer {
-	n := len(g.makers)
+	n := len(g.newReducers)
 	return g.blocks[i/blockGroups].reducers[i%blockGroups*n:][:n]
 }
 
 func (g *grouper) finish() int {
-	g.byKey, g.byText, g.p.total = nil, nil, g.count
+	g.byKey, g.byText = nil, nil
+	g.p.total = g.count
 	return g.count
 }
 
 func (g *grouper) result(i int) *row {
-	n := copy(g.scope.blank(&g.out).values, g.valuesOf(i))
+	n := copy(g.scope.reset(&g.out).values, g.valuesOf(i))
 	for j, reducer := range g.reducersOf(i) {
 		g.out.values[n+j] = reducer.result()
 	}

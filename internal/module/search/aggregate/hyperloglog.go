@@ -9,18 +9,19 @@ import (
 	"sigrun/internal/module/search/expr"
 )
 
-// sketch is a HyperLogLog (Flajolet et al., 2007) with a standard error of 6.5 %. Its hash
-// and its bytes are those of Redis Search, so that stored results of HLL can be merged.
-type sketch [256]uint8
+// hyperLogLog is a HyperLogLog (Flajolet, Fusy, Gandouet and Meunier, 2007) with a standard error of 6.5 %.
+// Each register has the highest rank among its hashes, which is the position of their first 1 bit. The hash and the
+// bytes are those of Redis Search, so that stored results of HLL can be merged.
+type hyperLogLog [256]uint8
 
-// sketchHead is four bytes of flags, and the logarithm of the number of registers.
-const sketchHead = "\x00\x00\x00\x00\x08"
+// hllHeader is four bytes of flags, and the logarithm of the number of registers.
+const hllHeader = "\x00\x00\x00\x00\x08"
 
-func sketching(add func(*sketch, expr.Value), result func(*sketch) expr.Value) func(call) maker {
-	return func(c call) maker {
+func withHLL(add func(*hyperLogLog, expr.Value), result func(*hyperLogLog) expr.Value) func(reducerArgs) newReducer {
+	return func(c reducerArgs) newReducer {
 		slot, p := c.property(), c.p
 		return func() reducer {
-			s := new(sketch)
+			s := new(hyperLogLog)
 			p.charge(len(s))
 			return reducer{func(r *row) { add(s, r.values[slot]) }, func() expr.Value { return result(s) }}
 		}
@@ -29,6 +30,7 @@ func sketching(add func(*sketch, expr.Value), result func(*sketch) expr.Value) f
 
 // fnv continues an FNV-1a hash. The standard library's takes no seed.
 func fnv(h uint64, v expr.Value) uint64 {
+	const prime = 0x100000001b3
 	var data []byte
 	if v.Kind() == expr.KindNumber {
 		x, _ := v.Float()
@@ -37,7 +39,7 @@ func fnv(h uint64, v expr.Value) uint64 {
 		data = []byte(v.Text())
 	}
 	for _, b := range data {
-		h = (h ^ uint64(b)) * 0x100000001b3
+		h = (h ^ uint64(b)) * prime
 	}
 	for _, item := range v.Items() {
 		h = fnv(h, item)
@@ -45,26 +47,37 @@ func fnv(h uint64, v expr.Value) uint64 {
 	return h
 }
 
-func (s *sketch) add(v expr.Value) {
-	if !isNull(v) {
-		wide := fnv(0x5f61767a, v)
-		h := uint32(wide ^ wide>>32)
-		s[h>>24] = max(s[h>>24], uint8(bits.TrailingZeros32(h|1<<24)+1))
+// The parameters of Redis Search's hash.
+const (
+	hllSeed     = 0x5f61767a
+	hllRankBits = 24 // the bits above them choose the register
+)
+
+func (s *hyperLogLog) add(v expr.Value) {
+	if isNull(v) {
+		return
 	}
+	wide := fnv(hllSeed, v)
+	hash := uint32(wide ^ wide>>32)
+	register := hash >> hllRankBits
+	rank := bits.TrailingZeros32(hash|1<<hllRankBits) + 1
+	s[register] = max(s[register], uint8(rank))
 }
 
-func (s *sketch) encode() expr.Value { return expr.String(sketchHead + string(s[:])) }
+func (s *hyperLogLog) encode() expr.Value { return expr.String(hllHeader + string(s[:])) }
 
 // merge ignores what encode has not made.
-func (s *sketch) merge(v expr.Value) {
-	if other, ok := strings.CutPrefix(v.Text(), sketchHead); ok && len(other) == len(s) {
+func (s *hyperLogLog) merge(v expr.Value) {
+	if other, ok := strings.CutPrefix(v.Text(), hllHeader); ok && len(other) == len(s) {
 		for i := range s {
 			s[i] = max(s[i], other[i])
 		}
 	}
 }
 
-func (s *sketch) estimate() expr.Value {
+// estimate is the paper's: a scaled harmonic mean of 2^rank, with linear counting for small numbers and a correction
+// for hash collisions for large ones.
+func (s *hyperLogLog) estimate() expr.Value {
 	const m, hashes = float64(len(s)), 1 << 32
 	var sum, empty float64
 	for _, rank := range s {

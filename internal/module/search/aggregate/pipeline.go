@@ -2,7 +2,8 @@
 // GROUPBY, SORTBY and LIMIT. It knows no index, and takes its documents from any Source.
 //
 // A Plan is the parsed steps. Starting it gives a Pipeline: a chain of stages, each of which
-// pulls rows from the one before. So a cursor can stop after any row and go on later.
+// pulls rows from the one before (the iterator model of Graefe's Volcano, 1994). So a cursor can stop after any row and
+// go on later.
 //
 // A field is read when the first step needs it. One that is only returned is read for the
 // rows that are left at the end.
@@ -54,8 +55,8 @@ const MaxBytes = 512 << 20
 // ErrTooLarge ends a pipeline that needs more than MaxBytes.
 const ErrTooLarge = command.ReplyError("The aggregation needs too much memory")
 
-// lateRows is how many sorted rows or groups a pipeline gives when its time is over.
-const lateRows = 100
+// rowsAfterTimeout is how many sorted rows or groups a pipeline gives when its time is over.
+const rowsAfterTimeout = 100
 
 // columnBytes is about what a column takes, with its reader and its stage.
 const columnBytes = 512
@@ -68,9 +69,8 @@ type row struct {
 	values []expr.Value
 }
 
-// stage returns the next row, or nil during a pause and from the end on.
-// The row is the caller's to change
-// until the next call.
+// stage returns the next row, or nil during a pause and from the end on. The row is the caller's to change until the
+// next call.
 type stage func() *row
 
 type column struct {
@@ -91,8 +91,8 @@ func (s *scope) find(name string) int {
 	return slices.IndexFunc(s.columns, func(c column) bool { return c.name == name })
 }
 
-// blank clears r, and makes it as wide as s has become.
-func (s *scope) blank(r *row) *row {
+// reset clears r, and makes it as wide as s has become.
+func (s *scope) reset(r *row) *row {
 	if len(r.values) != len(s.columns) {
 		r.values = make([]expr.Value, len(s.columns))
 	}
@@ -123,7 +123,7 @@ func (plan *Plan) Start(source Source) (*Pipeline, error) {
 	}
 	p.last = func() *row {
 		var ok bool
-		if r.doc, ok = source.Next(first.blank(r).values); !ok || p.err != nil {
+		if r.doc, ok = source.Next(first.reset(r).values); !ok || p.err != nil {
 			return nil
 		}
 		p.total++
@@ -140,8 +140,8 @@ func (plan *Plan) Start(source Source) (*Pipeline, error) {
 	return p, p.err
 }
 
-// Next returns the fields of the next result, valid until the next call. At the end, after
-// an error, and while the source has paused, ok is false.
+// Next returns the fields of the next result, valid until the next call. At the end, after an error, and while the
+// source has paused, ok is false.
 func (p *Pipeline) Next() (fields []Field, ok bool) {
 	r := p.last()
 	if r == nil || p.err != nil {
@@ -154,15 +154,22 @@ func (p *Pipeline) Next() (fields []Field, ok bool) {
 		}
 	}
 	if p.scope.loadAll {
-		p.source.Each(r.doc, func(f Field) {
-			if i := p.scope.find(f.Name); i < 0 {
-				p.fields = append(p.fields, f)
-			} else if at := slices.IndexFunc(p.fields, func(g Field) bool { return g.Name == f.Name }); at >= 0 && p.scope.columns[i].raw {
-				p.fields[at] = f
-			}
-		})
+		p.source.Each(r.doc, p.addLoaded)
 	}
 	return p.fields, true
+}
+
+// addLoaded adds a field of LOAD * to the result. It does not replace what a step has computed.
+func (p *Pipeline) addLoaded(f Field) {
+	i := p.scope.find(f.Name)
+	if i < 0 {
+		p.fields = append(p.fields, f)
+		return
+	}
+	at := slices.IndexFunc(p.fields, func(other Field) bool { return other.Name == f.Name })
+	if at >= 0 && p.scope.columns[i].raw {
+		p.fields[at] = f
+	}
 }
 
 // Err is what has ended the pipeline early, as a reply error.
@@ -252,7 +259,8 @@ func (p *Pipeline) use(name string, implicit bool, unknown string) int {
 			return 0
 		}
 		i := p.slot(name)
-		s.columns[i] = column{name, p.source.Reader(name, s.loadAll || !sortable), sortable, s.loadAll}
+		read := p.source.Reader(name, s.loadAll || !sortable)
+		s.columns[i] = column{name: name, unread: read, copied: sortable, raw: s.loadAll}
 	}
 	i := p.slot(name)
 	p.fill(i)
@@ -288,10 +296,11 @@ func (p *Pipeline) assign(i int, value func(*row) expr.Value) {
 	}
 }
 
-// gather adds a stage that sees all rows before it gives its own: as many as finish says. result may
+// addBlockingStage adds a stage that sees all rows before it gives its own: as many as finish says. result may
 // leave one out by returning nil.
-func (p *Pipeline) gather(add func(*row), finish func() int, result func(i int) *row) {
-	before, next, count := p.last, 0, -1
+func (p *Pipeline) addBlockingStage(add func(*row), finish func() int, result func(i int) *row) {
+	before := p.last
+	next, count := 0, -1 // count is known once all rows are in
 	p.last = func() (r *row) {
 		if count < 0 {
 			for r := before(); r != nil && p.err == nil; r = before() {
@@ -304,7 +313,7 @@ func (p *Pipeline) gather(add func(*row), finish func() int, result func(i int) 
 		}
 		for r == nil {
 			// After a timeout, the first rows are still worth their time.
-			if next == count || p.err != nil || next >= lateRows && p.source.Expired() {
+			if next == count || p.err != nil || next >= rowsAfterTimeout && p.source.Expired() {
 				return nil
 			}
 			r = result(next)

@@ -69,7 +69,7 @@ func run(source Source, steps string) (out string) {
 	return strings.TrimSpace(out)
 }
 
-// cases are those that Redis Stack 7.4 cannot decide. test/compat/modules compares the others.
+// cases are those that Redis Stack 7.4 cannot decide. The scripts of searchcmd compare the others.
 var cases = [][2]string{
 	{"SORTBY 2 @n DESC MAX 3 SORTBY 1 @n", "n=98 n=99 n=100"},
 	{"SORTBY 1 @n LIMIT 99 1000", "n=100"},
@@ -80,8 +80,14 @@ var cases = [][2]string{
 	{"GROUPBY 0 REDUCE RANDOM_SAMPLE 2 n 5 AS s GROUPBY 1 @s GROUPBY 0 REDUCE COUNT 0 AS c", "c=5"},
 	{"FILTER @n<50||@gone", "gone: has no value, consider using EXISTS if applicable"},
 	{"GROUPBY 1 @n", "Aggregate GROUPBY exceeded MAX_AGGREGATE_GROUPS limit of 50 groups"},
-	{"APPLY @big AS a APPLY @a AS b APPLY @a AS c APPLY @a AS d APPLY @a AS e SORTBY 1 @n MAX 100", string(ErrTooLarge)},
-	{"APPLY split('" + strings.Repeat("a,", 300) + "') AS a APPLY @a AS b GROUPBY 2 @a @b", "A row belongs to more than 65536 groups"},
+	{
+		"APPLY @big AS a APPLY @a AS b APPLY @a AS c APPLY @a AS d APPLY @a AS e SORTBY 1 @n MAX 100",
+		string(ErrTooLarge),
+	},
+	{
+		"APPLY split('" + strings.Repeat("a,", 300) + "') AS a APPLY @a AS b GROUPBY 2 @a @b",
+		"A row belongs to more than 65536 groups",
+	},
 }
 
 func TestCases(t *testing.T) {

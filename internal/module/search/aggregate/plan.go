@@ -23,10 +23,10 @@ type Plan struct {
 	Loads bool // there is a LOAD
 	Terms bool // a step reads expr.Terms
 
-	steps       []func(*Pipeline)
-	arrangement *arrangement // the last one since a GROUPBY
-	first       any          // the first *arrangement or *grouping, where the work of shards ends
-	firstAt     int          // its place among the steps
+	steps    []func(*Pipeline)
+	sortStep *sortStep // the last one since a GROUPBY
+	first    any       // the first *sortStep or *groupStep, where the work of shards ends
+	firstAt  int       // its place among the steps
 }
 
 // ParseStep takes a step if one is next, and reports whether it did. Errors go to a.

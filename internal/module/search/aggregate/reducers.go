@@ -18,30 +18,31 @@ type reducer struct {
 	result func() expr.Value
 }
 
-// maker makes the reducer of a new group.
-type maker func() reducer
+// newReducer makes the reducer of a new group.
+type newReducer func() reducer
 
-// call is a REDUCE whose arguments are being read.
-type call struct {
+// reducerArgs is a REDUCE whose arguments are being read.
+type reducerArgs struct {
 	*command.Args
 	p        *Pipeline
 	function string
 }
 
-var reducers = map[string]func(call) maker{
-	"AVG":               folding(plus, func(sum, n float64) float64 { return sum / n }),
+// reducers has a parser for the arguments of each function. It runs once, and what it returns runs for each group.
+var reducers = map[string]func(reducerArgs) newReducer{
+	"AVG":               folding(plus, mean),
 	"COLLECT":           collect,
 	"COUNT":             count,
 	"COUNT_DISTINCT":    countDistinct,
-	"COUNT_DISTINCTISH": sketching((*sketch).add, (*sketch).estimate),
+	"COUNT_DISTINCTISH": withHLL((*hyperLogLog).add, (*hyperLogLog).estimate),
 	"FIRST_VALUE":       firstValue,
-	"HLL":               sketching((*sketch).add, (*sketch).encode),
-	"HLL_SUM":           sketching((*sketch).merge, (*sketch).estimate),
+	"HLL":               withHLL((*hyperLogLog).add, (*hyperLogLog).encode),
+	"HLL_SUM":           withHLL((*hyperLogLog).merge, (*hyperLogLog).estimate),
 	"MAX":               folding(math.Max, asIs),
 	"MIN":               folding(math.Min, asIs),
 	"QUANTILE":          quantile,
 	"RANDOM_SAMPLE":     randomSample,
-	"STDDEV":            deviation,
+	"STDDEV":            stdDev,
 	"SUM":               folding(plus, asIs),
 	"TOLIST":            toList,
 }
@@ -53,8 +54,8 @@ const otherReducerBytes = 208
 var smallReducerBytes = map[string]int{"COUNT": 56, "AVG": 112, "MAX": 112, "MIN": 112, "SUM": 112}
 
 // bytes is what the reducer of a new group takes.
-func (r reduction) bytes() int {
-	if r.half != nil {
+func (r reduceStep) bytes() int {
+	if r.override != nil {
 		return otherReducerBytes
 	}
 	return cmp.Or(smallReducerBytes[strings.ToUpper(r.function)], otherReducerBytes)
@@ -64,29 +65,30 @@ func (r reduction) bytes() int {
 const maxSample = 1000
 
 // bind reads the arguments of r. Errors go to p.
-func (r reduction) bind(p *Pipeline) maker {
+func (r reduceStep) bind(p *Pipeline) newReducer {
 	parse := reducers[strings.ToUpper(r.function)]
-	if r.half != nil {
-		parse = r.half
+	if r.override != nil {
+		parse = r.override
 	} else if parse == nil {
 		p.failf("No such reducer: %s", r.function)
 		return nil
 	}
-	c := call{command.NewArgs(r.args), p, r.function}
+	c := reducerArgs{command.NewArgs(r.args), p, r.function}
 	m := parse(c)
 	p.fail(c.Err())
 	return m
 }
 
 // property takes a property and returns its slot.
-func (c call) property() int {
+func (c reducerArgs) property() int {
 	if !c.More() {
 		c.p.failf("Missing arguments for %s", c.function)
 	}
-	return c.p.use(propertyName(args.Value(c.Args, c.function)), true, "Property `%s` not present in document or pipeline")
+	name := propertyName(args.Value(c.Args, c.function))
+	return c.p.use(name, true, "Property `%s` not present in document or pipeline")
 }
 
-func (c call) end() {
+func (c reducerArgs) end() {
 	if c.More() {
 		c.Failf("Unknown argument `%s` at position %d for %s", c.Peek(), c.Pos(), c.function)
 	}
@@ -102,7 +104,7 @@ func (r *row) items(slot int) []expr.Value {
 
 func isNull(v expr.Value) bool { return v.OrNull().Kind() == expr.KindNull }
 
-func count(c call) maker {
+func count(c reducerArgs) newReducer {
 	if c.More() {
 		c.Failf("Count accepts 0 values only")
 	}
@@ -115,30 +117,45 @@ func count(c call) maker {
 func plus(x, y float64) float64 { return x + y }
 func asIs(x, _ float64) float64 { return x }
 
-// folding combines the numbers of a group, and finishes with their count. Without a number
-// the result is 0.
-func folding(combine, finish func(x, y float64) float64) func(call) maker {
-	return func(c call) maker {
+// fold is the combination of n numbers, such as their sum.
+type fold struct{ value, n float64 }
+
+func (f *fold) add(combine func(x, y float64) float64, other fold) {
+	if f.n == 0 {
+		*f = other
+	} else if other.n > 0 {
+		*f = fold{combine(f.value, other.value), f.n + other.n}
+	}
+}
+
+func mean(sum, n float64) float64 { return sum / n }
+
+// folding makes SUM, AVG, MIN and MAX. It combines the numbers of a group, and gives finish the result and their count.
+// Without a number the result is 0.
+func folding(combine, finish func(x, y float64) float64) func(reducerArgs) newReducer {
+	return func(c reducerArgs) newReducer {
 		slot := c.property()
 		return func() reducer {
-			var all, n float64
-			return reducer{func(r *row) {
-				if x, ok := r.values[slot].Float(); ok && n == 0 {
-					all, n = x, 1
-				} else if ok {
-					all, n = combine(all, x), n+1
-				}
-			}, func() expr.Value { return expr.Number(finish(all, max(n, 1))) }}
+			var f fold
+			return reducer{
+				add: func(r *row) {
+					if x, ok := r.values[slot].Float(); ok {
+						f.add(combine, fold{x, 1})
+					}
+				},
+				result: func() expr.Value { return expr.Number(finish(f.value, max(f.n, 1))) },
+			}
 		}
 	}
 }
 
-// deviation is that of a sample, by Welford's method.
-func deviation(c call) maker {
+// stdDev is the standard deviation of a sample. It updates the mean and the sum of squared deviations with each value,
+// which loses far less precision than a sum of squares would (Welford, 1962).
+func stdDev(c reducerArgs) newReducer {
 	slot := c.property()
 	return func() reducer {
 		var n, mean, squares float64
-		return reducer{func(r *row) {
+		add := func(r *row) {
 			for _, v := range r.items(slot) {
 				if x, ok := v.Float(); ok {
 					n++
@@ -147,12 +164,15 @@ func deviation(c call) maker {
 					squares += delta * (x - mean)
 				}
 			}
-		}, func() expr.Value { return expr.Number(math.Sqrt(squares / max(n-1, 1))) }}
+		}
+		result := func() expr.Value { return expr.Number(math.Sqrt(squares / max(n-1, 1))) }
+		return reducer{add, result}
 	}
 }
 
-// quantile is exact, by the nearest rank. So it has no use for the resolution.
-func quantile(c call) maker {
+// quantile takes "property q [resolution]". It keeps all n numbers and returns the ⌈q × n⌉-th (the nearest-rank
+// method). That is exact, so it has no use for the resolution.
+func quantile(c reducerArgs) newReducer {
 	slot, p := c.property(), c.p
 	q := args.Float(c.Args, c.function)
 	if q < 0 || q > 1 {
@@ -164,22 +184,27 @@ func quantile(c call) maker {
 		}
 	}
 	c.end()
+
+	const numberBytes = 16 // in a growing list
 	return func() reducer {
 		var all []float64
-		return reducer{func(r *row) {
+		add := func(r *row) {
 			for _, v := range r.items(slot) {
 				if x, ok := v.Float(); ok {
 					all = append(all, x)
-					p.charge(16) // with the room to grow
+					p.charge(numberBytes)
 				}
 			}
-		}, func() expr.Value {
-			slices.Sort(all)
+		}
+		result := func() expr.Value {
 			if len(all) == 0 {
 				return expr.Number(0)
 			}
-			return expr.Number(all[max(int(math.Ceil(q*float64(len(all)))), 1)-1])
-		}}
+			slices.Sort(all)
+			rank := max(int(math.Ceil(q*float64(len(all)))), 1)
+			return expr.Number(all[rank-1])
+		}
+		return reducer{add, result}
 	}
 }
 
@@ -203,70 +228,81 @@ func (s valueSet) add(p *Pipeline, v expr.Value) bool {
 	return true
 }
 
-func countDistinct(c call) maker {
+func countDistinct(c reducerArgs) newReducer {
 	slot, p := c.property(), c.p
 	return func() reducer {
 		seen := valueSet{}
-		return reducer{func(r *row) {
+		add := func(r *row) {
 			if !isNull(r.values[slot]) {
 				seen.add(p, r.values[slot])
 			}
-		}, func() expr.Value { return expr.Number(float64(len(seen))) }}
+		}
+		result := func() expr.Value { return expr.Number(float64(len(seen))) }
+		return reducer{add, result}
 	}
 }
 
-func toList(c call) maker {
+// toList gives the distinct values in the order of their first appearance.
+func toList(c reducerArgs) newReducer {
 	slot, p := c.property(), c.p
 	return func() reducer {
 		var list []expr.Value
 		seen := valueSet{}
-		return reducer{func(r *row) {
+		add := func(r *row) {
 			for _, v := range r.items(slot) {
 				if seen.add(p, v) {
 					list = append(list, v)
 				}
 			}
-		}, func() expr.Value { return expr.List(list) }}
+		}
+		result := func() expr.Value { return expr.List(list) }
+		return reducer{add, result}
 	}
 }
 
 // firstValue takes "property [BY property [ASC|DESC]]". Rows without the second come last.
-func firstValue(c call) maker {
+func firstValue(c reducerArgs) newReducer {
 	slot, p := c.property(), c.p
 	by, direction := slot, 0
 	if c.Flag("by") {
-		by, direction = c.property(), 1
-		if !c.Flag("asc") && c.Flag("desc") {
-			direction = -1
-		}
+		by = c.property()
+		direction = parseDirection(c.Args)
 	}
 	c.end()
-	beats := func(a, b expr.Value) bool {
+	precedes := func(a, b expr.Value) bool {
 		order, _ := expr.Compare(a, b)
 		return direction != 0 && !isNull(a) && (isNull(b) || order*direction < 0)
 	}
+
 	return func() reducer {
-		var first, rank expr.Value
-		return reducer{func(r *row) {
-			if first.Kind() == expr.KindMissing || beats(r.values[by], rank) {
-				p.charge(expr.Size(r.values[slot], r.values[by]) - expr.Size(first, rank))
-				first, rank = r.values[slot].OrNull(), r.values[by]
+		var first, key expr.Value
+		add := func(r *row) {
+			if first.Kind() == expr.KindMissing || precedes(r.values[by], key) {
+				p.charge(expr.Size(r.values[slot], r.values[by]) - expr.Size(first, key))
+				first = r.values[slot].OrNull()
+				key = r.values[by]
 			}
-		}, func() expr.Value { return first }}
+		}
+		result := func() expr.Value { return first }
+		return reducer{add, result}
 	}
 }
 
-// randomSample keeps a reservoir (Vitter's algorithm R).
-func randomSample(c call) maker {
-	slot, p, src := c.property(), c.p, rng.NewRandom()
+// randomSample takes "property size". It fills a reservoir with the first values. The n-th value then replaces a random
+// one with the probability size/n, so that each is equally likely to stay (Algorithm R in Vitter, "Random Sampling with
+// a Reservoir", 1985).
+func randomSample(c reducerArgs) newReducer {
+	slot, p := c.property(), c.p
 	size := uint64(args.Int(c.Args, "<sample size>", 0, math.MaxUint32))
 	if size > maxSample {
 		c.Failf("Sample size too large")
 	}
+
+	random := rng.NewRandom()
 	return func() reducer {
 		var sample []expr.Value
 		var seen uint64
-		return reducer{func(r *row) {
+		add := func(r *row) {
 			v := r.values[slot]
 			if v.Kind() == expr.KindMissing {
 				return
@@ -275,16 +311,18 @@ func randomSample(c call) maker {
 			if seen <= size {
 				p.charge(expr.Size(v))
 				sample = append(sample, v)
-			} else if i := src.Uint64n(seen); i < size {
+			} else if i := random.Uint64n(seen); i < size {
 				p.charge(expr.Size(v) - expr.Size(sample[i]))
 				sample[i] = v
 			}
-		}, func() expr.Value { return expr.List(sample) }}
+		}
+		result := func() expr.Value { return expr.List(sample) }
+		return reducer{add, result}
 	}
 }
 
 // collectedSlots takes "FIELDS *" or "FIELDS n property…".
-func (c call) collectedSlots() (slots []int) {
+func (c reducerArgs) collectedSlots() (slots []int) {
 	if !c.Flag("fields") {
 		args.Bad(c.Args, c.function, "FIELDS is required")
 	}
@@ -297,39 +335,47 @@ func (c call) collectedSlots() (slots []int) {
 		}
 		return slots
 	}
-	for list := (call{command.NewArgs(args.List(c.Args, "FIELDS")), c.p, c.function}); list.More(); {
+	for list := (reducerArgs{command.NewArgs(args.List(c.Args, "FIELDS")), c.p, c.function}); list.More(); {
 		slots = append(slots, list.property())
 	}
 	return slots
 }
 
 // collect gives some rows of a group, each as a map. It takes "FIELDS … [SORTBY …] [LIMIT …]".
-func collect(c call) maker {
+func collect(c reducerArgs) newReducer {
 	slots, scope := c.collectedSlots(), c.p.scope
-	ar := arrangement{count: cmp.Or(c.p.limits.Rows, 1)}
+	step := sortStep{count: cmp.Or(c.p.limits.Rows, 1)}
 	if c.Flag("sortby") {
-		ar = arrangement{keys: parseSortKeys(c.Args), count: defaultRows}
+		step = sortStep{keys: parseSortKeys(c.Args), count: defaultRows}
 	}
 	if c.Flag("limit") {
-		ar.offset, ar.count = int(args.Int(c.Args, "LIMIT", 0, math.MaxInt32)), int(args.Int(c.Args, "LIMIT", 1, math.MaxInt32))
+		step.offset = int(args.Int(c.Args, "LIMIT", 0, math.MaxInt32))
+		step.count = int(args.Int(c.Args, "LIMIT", 1, math.MaxInt32))
 	}
 	c.end()
-	empty := ar.sorter(c.p)
+
+	empty := step.sorter(c.p)
 	return func() reducer {
 		s := *empty
-		return reducer{s.add, func() expr.Value {
-			maps := make([]expr.Value, s.finish())
-			for i := 0; i < len(maps) && s.p.err == nil; i++ {
-				var pairs []expr.Value
-				for _, slot := range slots {
-					if v := s.rows[i].values[slot]; v.Kind() != expr.KindMissing {
-						pairs = append(pairs, expr.String(scope.columns[slot].name), v)
-					}
-				}
-				maps[i] = expr.Map(pairs)
-				s.p.charge(expr.Size(maps[i]))
+		result := func() expr.Value {
+			rows := make([]expr.Value, s.finish())
+			for i := 0; i < len(rows) && s.p.err == nil; i++ {
+				rows[i] = scope.asMap(&s.rows[i].row, slots)
+				s.p.charge(expr.Size(rows[i]))
 			}
-			return expr.List(maps)
-		}}
+			return expr.List(rows)
+		}
+		return reducer{s.add, result}
 	}
+}
+
+// asMap returns the names and values that r has in some slots.
+func (s *scope) asMap(r *row, slots []int) expr.Value {
+	var pairs []expr.Value
+	for _, slot := range slots {
+		if v := r.values[slot]; v.Kind() != expr.KindMissing {
+			pairs = append(pairs, expr.String(s.columns[slot].name), v)
+		}
+	}
+	return expr.Map(pairs)
 }

@@ -12,13 +12,14 @@ import (
 // ascending order. dropped is how many others count towards the total. If ok is false, the plan
 // needs all documents, and none has been read.
 func (plan *Plan) Candidates(source Source) (docs []uint64, dropped int, ok bool, err error) {
-	first, ok := plan.first.(*arrangement)
+	first, ok := plan.first.(*sortStep)
 	if !ok {
 		return nil, 0, false, nil
 	}
 	head, wider := *plan, *first
 	if wider.count > 0 {
-		wider.offset, wider.count = 0, wider.offset+wider.count
+		wider.count += wider.offset // any shard may have all the rows that are skipped
+		wider.offset = 0
 	}
 	var kept stage // later stages only load fields
 	head.steps = append(slices.Clone(plan.steps[:plan.firstAt]), wider.build, func(p *Pipeline) { kept = p.last })
@@ -42,78 +43,77 @@ func (p *Pipeline) AddDropped(n int) { p.total += n }
 // ReadsAll reports whether the pipeline calls Source.Each.
 func (p *Pipeline) ReadsAll() bool { return p.scope.loadAll }
 
-// halves are the reducers that shards can begin: what each of them does, and what merges that.
-var halves = map[string][2]func(call) maker{
-	"AVG":               {partial(plus), completing(plus, func(sum, n float64) float64 { return sum / n })},
+// splitReducers are those that shards can begin: what each shard does, and what merges their results.
+var splitReducers = map[string]struct{ shard, merge func(reducerArgs) newReducer }{
+	"AVG":               {partialFold(plus), mergeFolds(plus, mean)},
 	"COUNT":             {count, reducers["SUM"]},
 	"COUNT_DISTINCTISH": {reducers["HLL"], reducers["HLL_SUM"]},
-	"MAX":               {partial(math.Max), completing(math.Max, asIs)},
-	"MIN":               {partial(math.Min), completing(math.Min, asIs)},
+	"MAX":               {partialFold(math.Max), mergeFolds(math.Max, asIs)},
+	"MIN":               {partialFold(math.Min), mergeFolds(math.Min, asIs)},
 	"SUM":               {reducers["SUM"], reducers["SUM"]},
 	"TOLIST":            {toList, toList},
 }
 
-// fold is the combination of n numbers.
-type fold struct{ all, n float64 }
-
-func (f *fold) add(combine func(x, y float64) float64, other fold) {
-	if f.n == 0 {
-		*f = other
-	} else if other.n > 0 {
-		*f = fold{combine(f.all, other.all), f.n + other.n}
-	}
-}
-
-// partial gives a fold as a list.
-func partial(combine func(x, y float64) float64) func(call) maker {
-	return func(c call) maker {
+// partialFold is folding on a shard. Its result is the fold as a list of two numbers.
+func partialFold(combine func(x, y float64) float64) func(reducerArgs) newReducer {
+	return func(c reducerArgs) newReducer {
 		slot := c.property()
 		return func() reducer {
 			var f fold
-			return reducer{func(r *row) {
+			add := func(r *row) {
 				if x, ok := r.values[slot].Float(); ok {
 					f.add(combine, fold{x, 1})
 				}
-			}, func() expr.Value { return expr.List([]expr.Value{expr.Number(f.all), expr.Number(f.n)}) }}
+			}
+			result := func() expr.Value { return expr.List([]expr.Value{expr.Number(f.value), expr.Number(f.n)}) }
+			return reducer{add, result}
 		}
 	}
 }
 
-// completing is folding for the results of partial.
-func completing(combine, finish func(x, y float64) float64) func(call) maker {
-	return func(c call) maker {
+// mergeFolds is folding for the results of partialFold.
+func mergeFolds(combine, finish func(x, y float64) float64) func(reducerArgs) newReducer {
+	return func(c reducerArgs) newReducer {
 		slot := c.property()
 		return func() reducer {
 			var f fold
-			return reducer{func(r *row) {
+			add := func(r *row) {
 				if pair := r.items(slot); len(pair) == 2 {
-					all, _ := pair[0].Float()
+					value, _ := pair[0].Float()
 					n, _ := pair[1].Float()
-					f.add(combine, fold{all, n})
+					f.add(combine, fold{value, n})
 				}
-			}, func() expr.Value { return expr.Number(finish(f.all, max(f.n, 1))) }}
+			}
+			result := func() expr.Value { return expr.Number(finish(f.value, max(f.n, 1))) }
+			return reducer{add, result}
 		}
 	}
 }
 
-// Split divides a plan in the middle of its first GROUPBY. Each shard runs head, and tail takes
-// their results as properties. Both are nil if the plan cannot be divided so.
+// Split divides a plan in the middle of its first GROUPBY. Each shard runs head, and tail takes their results as
+// properties. Both are nil if the plan cannot be divided so.
 func (plan *Plan) Split() (head, tail *Plan) {
-	whole, ok := plan.first.(*grouping)
+	whole, ok := plan.first.(*groupStep)
 	if !ok {
 		return nil, nil
 	}
-	early, late := grouping{by: whole.by}, grouping{by: whole.by}
+	onShard, onMerge := groupStep{by: whole.by}, groupStep{by: whole.by}
 	for _, r := range whole.reductions {
-		pair, ok := halves[strings.ToUpper(r.function)]
+		halves, ok := splitReducers[strings.ToUpper(r.function)]
 		if !ok {
 			return nil, nil
 		}
-		early.reductions = append(early.reductions, reduction{r.function, r.name, r.args, pair[0]})
-		late.reductions = append(late.reductions, reduction{r.function, r.name, [][]byte{[]byte("@" + r.name)}, pair[1]})
+		r.override = halves.shard
+		onShard.reductions = append(onShard.reductions, r)
+		r.override = halves.merge
+		r.args = [][]byte{[]byte("@" + r.name)}
+		onMerge.reductions = append(onMerge.reductions, r)
 	}
-	steps := slices.Concat(plan.steps[:plan.firstAt], []func(*Pipeline){early.build, late.build}, plan.steps[plan.firstAt+1:])
-	return &Plan{Limits: plan.Limits, steps: steps[:plan.firstAt+1]}, &Plan{Limits: plan.Limits, steps: steps[plan.firstAt+1:]}
+
+	before, after := plan.steps[:plan.firstAt], plan.steps[plan.firstAt+1:]
+	head = &Plan{Limits: plan.Limits, steps: append(slices.Clone(before), onShard.build)}
+	tail = &Plan{Limits: plan.Limits, steps: slices.Insert(slices.Clone(after), 0, onMerge.build)}
+	return head, tail
 }
 
 // Columns names the values that Rows gives.

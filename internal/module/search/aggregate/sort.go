@@ -21,54 +21,62 @@ type sortKey struct {
 	direction int // 1 or -1
 }
 
-// arrangement is a SORTBY and a LIMIT. As in Redis Search, the two act together at the place
+// sortStep is a SORTBY and a LIMIT. As in Redis Search, the two act together at the place
 // of the first, unless a GROUPBY is between them.
-type arrangement struct {
+type sortStep struct {
 	keys          []sortKey
 	offset, count int
 }
 
 // LimitByDefault makes sure that the results are limited, to ten unless a step says otherwise.
 func (plan *Plan) LimitByDefault() {
-	if plan.arrangement == nil {
-		plan.arrangement = &arrangement{count: defaultRows}
+	if plan.sortStep == nil {
+		plan.sortStep = &sortStep{count: defaultRows}
 		if plan.first == nil {
-			plan.first, plan.firstAt = plan.arrangement, len(plan.steps)
+			plan.first, plan.firstAt = plan.sortStep, len(plan.steps)
 		}
-		plan.add(plan.arrangement.build)
+		plan.add(plan.sortStep.build)
 	}
 }
 
 // Sorted reports whether a SORTBY orders the results.
-func (plan *Plan) Sorted() bool { return plan.arrangement != nil && plan.arrangement.keys != nil }
+func (plan *Plan) Sorted() bool { return plan.sortStep != nil && plan.sortStep.keys != nil }
 
 func (plan *Plan) parseLimit(a *command.Args) {
-	const absent, bad = "LIMIT requires two arguments", "LIMIT needs two numeric arguments"
+	const bad = "LIMIT needs two numeric arguments"
 	plan.LimitByDefault()
 	if a.Left() < 2 {
-		a.Failf(absent)
+		a.Failf("LIMIT requires two arguments")
 	}
-	offset, count := int(args.IntOr(a, 0, math.MaxInt64, absent, bad)), int(args.IntOr(a, 0, math.MaxInt64, absent, bad))
+	offset := int(a.IntIn(0, math.MaxInt64, bad))
+	count := int(a.IntIn(0, math.MaxInt64, bad))
 	if count > plan.Rows {
 		a.Failf("LIMIT exceeds maximum of %d", plan.Rows)
 	} else if offset > plan.Offset && count > 0 {
 		a.Failf("OFFSET exceeds maximum of %d", plan.Offset)
 	}
-	plan.arrangement.offset, plan.arrangement.count = offset, min(count, math.MaxInt-offset)
+	plan.sortStep.offset = offset
+	plan.sortStep.count = min(count, math.MaxInt-offset)
+}
+
+// parseDirection takes an optional ASC or DESC, and returns 1 or -1.
+func parseDirection(a *command.Args) int {
+	if !a.Flag("asc") && a.Flag("desc") {
+		return -1
+	}
+	return 1
 }
 
 func parseSortKeys(a *command.Args) (keys []sortKey) {
 	for list := command.NewArgs(args.List(a, "SORTBY")); list.More() && a.Err() == nil; {
 		name := args.Value(list, "SORTBY")
-		key := sortKey{name: propertyName(name), direction: 1}
+		key := sortKey{name: propertyName(name)}
 		if len(key.name) == len(name) {
 			a.Failf("MISSING ASC or DESC after sort field (%s)", name)
 		} else if len(keys) == maxSortKeys {
 			a.Failf("Cannot sort by more than %d fields", maxSortKeys)
 		}
-		if !list.Flag("asc") && list.Flag("desc") {
-			key.direction = -1
-		}
+		key.direction = parseDirection(list)
 		keys = append(keys, key)
 	}
 	return keys
@@ -76,33 +84,34 @@ func parseSortKeys(a *command.Args) (keys []sortKey) {
 
 func (plan *Plan) parseSort(a *command.Args) {
 	if plan.Sorted() {
-		plan.arrangement = nil
+		plan.sortStep = nil
 	}
 	plan.LimitByDefault()
-	plan.arrangement.keys = parseSortKeys(a)
+	plan.sortStep.keys = parseSortKeys(a)
 	if a.Flag("max") {
-		plan.arrangement.count = min(cmp.Or(int(args.Int(a, "MAX", 0, math.MaxUint32)), defaultRows), plan.Rows)
+		rows := int(args.Int(a, "MAX", 0, math.MaxUint32))
+		plan.sortStep.count = min(cmp.Or(rows, defaultRows), plan.Rows)
 	}
 }
 
-func (ar *arrangement) build(p *Pipeline) {
+func (step *sortStep) build(p *Pipeline) {
 	switch {
-	case ar.count == 0: // only the total is wanted
-		p.gather(func(*row) {}, func() int { return 0 }, nil)
-	case len(ar.keys) > 0:
-		s := ar.sorter(p)
+	case step.count == 0: // only the total is wanted
+		p.addBlockingStage(func(*row) {}, func() int { return 0 }, nil)
+	case len(step.keys) > 0:
+		s := step.sorter(p)
 		s.documents = p.scope.documents
-		p.gather(s.add, s.finish, s.result)
+		p.addBlockingStage(s.add, s.finish, s.result)
 	default:
 		before, seen := p.last, 0
 		p.last = func() *row {
-			for seen-ar.offset < ar.count {
+			for seen-step.offset < step.count {
 				r := before()
 				if r == nil {
 					return nil
 				}
 				seen++
-				if seen > ar.offset {
+				if seen > step.offset {
 					return r
 				}
 			}
@@ -117,10 +126,10 @@ type numberedRow struct {
 	pin    string // see Source.Pin
 }
 
-// sorter finds the rows of an arrangement, whose count is positive. It holds about twice as
+// sorter finds the rows of a sortStep, whose count is positive. It holds about twice as
 // many as it needs, and then drops the worse half.
 type sorter struct {
-	arrangement
+	sortStep
 	documents bool // later stages may read the documents of the rows
 
 	p    *Pipeline
@@ -129,9 +138,9 @@ type sorter struct {
 	kept int // if not 0: so many sorted rows begin rows, and no worse one is needed
 }
 
-func (ar *arrangement) sorter(p *Pipeline) *sorter {
-	s := &sorter{arrangement: *ar, p: p}
-	s.keys = slices.Clone(ar.keys)
+func (step *sortStep) sorter(p *Pipeline) *sorter {
+	s := &sorter{sortStep: *step, p: p}
+	s.keys = slices.Clone(step.keys)
 	for i := range s.keys {
 		s.keys[i].slot = p.use(s.keys[i].name, true, "Property `%s` not loaded nor in schema")
 	}

@@ -15,13 +15,16 @@ const maxNesting = 8
 // Encode appends v in a form that only Decode reads.
 func (v Value) Encode(dst []byte) []byte {
 	if json := v.JSON(); json != "" {
-		dst = append(binary.AppendUvarint(append(dst, byte(withJSON)), uint64(len(json))), json...)
+		dst = append(dst, byte(withJSON))
+		dst = binary.AppendUvarint(dst, uint64(len(json)))
+		dst = append(dst, json...)
 	}
 	dst = append(dst, byte(v.Kind()))
 	if v.Kind() == KindNumber {
 		return binary.LittleEndian.AppendUint64(dst, math.Float64bits(v.number))
 	}
-	dst = append(binary.AppendUvarint(dst, uint64(len(v.text)+len(v.Items()))), v.text...)
+	dst = binary.AppendUvarint(dst, uint64(len(v.text)+len(v.Items()))) // one of the two is 0
+	dst = append(dst, v.text...)
 	for _, item := range v.Items() {
 		dst = item.Encode(dst)
 	}
@@ -35,9 +38,11 @@ func decode(src string, depth int) (v Value, rest string, ok bool) {
 	if src == "" || depth > maxNesting {
 		return v, "", false
 	}
-	kind, head := Kind(src[0]), []byte(src[1:min(len(src), 9)])
-	if kind == KindNumber && len(head) == 8 {
-		return Number(math.Float64frombits(binary.LittleEndian.Uint64(head))), src[9:], true
+	const numberBytes = 8
+	kind := Kind(src[0])
+	head := []byte(src[1:min(len(src), 1+numberBytes)])
+	if kind == KindNumber && len(head) == numberBytes {
+		return Number(math.Float64frombits(binary.LittleEndian.Uint64(head))), src[1+numberBytes:], true
 	}
 	n, size := binary.Uvarint(head)
 	if size <= 0 || n > uint64(len(src)-1-size) {

@@ -7,7 +7,10 @@ import (
 )
 
 func TestEncode(t *testing.T) {
-	v := List([]Value{{}, Null(), Number(math.Inf(-1)), String("\x00\xff"), Number(1).WithJSON("[1,2]"), Map([]Value{String("k"), String("")})})
+	v := List([]Value{
+		{}, Null(), Number(math.Inf(-1)), String("\x00\xff"),
+		Number(1).WithJSON("[1,2]"), Map([]Value{String("k"), String("")}),
+	})
 	text := string(v.Encode(nil))
 	if got, rest, ok := Decode(text + "rest"); !ok || rest != "rest" || !reflect.DeepEqual(got, v) {
 		t.Errorf("got %v, %q, %t", got, rest, ok)

@@ -9,11 +9,18 @@ import (
 )
 
 const (
-	// maxMade is how many bytes the functions of one evaluation may produce.
-	maxMade = 64 << 20
-	// Without a budget, they may produce freeMade bytes and rowFactor times the size of the row.
-	freeMade  = 4 << 20
-	rowFactor = 2
+	// maxProduced is how many bytes the functions of one evaluation may produce.
+	maxProduced = 64 << 20
+	// Without a budget, they may produce baseProduced bytes and rowFactor times the size of the row.
+	baseProduced = 4 << 20
+	rowFactor    = 2
+)
+
+const (
+	// bytesPerStep is how many bytes of values count as one step of a budget's work.
+	bytesPerStep = 16
+	// maxComparisons bounds the functions whose work can be quadratic.
+	maxComparisons = 16 * maxProduced
 )
 
 const (
@@ -36,18 +43,18 @@ type frame struct {
 	stack []Value // the arguments of functions
 	err   error
 
-	budget *budget.Budget
-	made   int // bytes
-	limit  int // of made
+	budget   *budget.Budget
+	produced int // bytes
+	limit    int // of produced
 }
 
 // produce reports whether a function may produce n more bytes.
 func (f *frame) produce(n int) bool {
-	f.made += n
+	f.produced += n
 	switch {
-	case f.made > f.limit:
+	case f.produced > f.limit:
 		f.fail(errTooLarge)
-	case !f.budget.Take(n) || !f.budget.Work(1+n/16):
+	case !f.budget.Take(n) || !f.budget.Work(1+n/bytesPerStep):
 		f.fail(f.budget.Err())
 	}
 	return f.err == nil
@@ -65,17 +72,17 @@ func (f *frame) value(e *Expr) Value { return e.eval(e, f) }
 // Eval computes e over a row that has all its slots. To use a missing value is an error,
 // except in exists().
 func (e *Expr) Eval(row []Value) (Value, error) {
-	return e.evaluate(frame{row: row, limit: min(freeMade+rowFactor*Size(row...), maxMade)})
+	return e.evaluate(frame{row: row, limit: min(baseProduced+rowFactor*Size(row...), maxProduced)})
 }
 
 // EvalWithin is Eval for a command, whose budget pays for the work and for temporary values.
 func (e *Expr) EvalWithin(row []Value, b *budget.Budget) (Value, error) {
-	return e.evaluate(frame{row: row, budget: b, limit: maxMade})
+	return e.evaluate(frame{row: row, budget: b, limit: maxProduced})
 }
 
 func (e *Expr) evaluate(f frame) (Value, error) {
 	v := f.value(e)
-	f.budget.Release(f.made)
+	f.budget.Release(f.produced)
 	if f.err == nil {
 		return v, nil
 	}
@@ -88,7 +95,7 @@ func property(e *Expr, f *frame) Value {
 	if v := f.row[e.slot]; v.Kind() != KindMissing {
 		return v
 	}
-	return f.fail(errorf("%s: has no value, consider using EXISTS if applicable", e.name))
+	return f.fail(command.Errorf("%s: has no value, consider using EXISTS if applicable", e.name))
 }
 
 func present(e *Expr, f *frame) Value { return boolean(f.row[e.slot].Kind() != KindMissing) }
@@ -124,7 +131,7 @@ func ordering(low, high int) func(*Expr, *frame) Value {
 		a, b := f.value(e.args[0]), f.value(e.args[1])
 		order, ok := Compare(a, b)
 		if !ok {
-			return f.fail(errorf("Error converting string '%s' to number", a.text+b.text))
+			return f.fail(command.Errorf("Error converting string '%s' to number", a.text+b.text))
 		}
 		return boolean((order == low || order == high) && !math.IsNaN(a.number) && !math.IsNaN(b.number))
 	}
@@ -150,30 +157,30 @@ func divide(x, y float64) float64 {
 
 // How tightly operators bind, as in Redis 8.
 const (
-	bindsOr = iota + 1
-	bindsAnd
-	bindsComparison
-	bindsSum
-	bindsProduct
-	bindsPower
+	precOr = iota + 1
+	precAnd
+	precComparison
+	precSum
+	precProduct
+	precPower
 )
 
 var operators = map[string]struct {
-	binds int
-	eval  func(*Expr, *frame) Value
+	precedence int
+	eval       func(*Expr, *frame) Value
 }{
-	"||": {bindsOr, or},
-	"&&": {bindsAnd, and},
-	"==": {bindsComparison, equality(true)},
-	"!=": {bindsComparison, equality(false)},
-	"<":  {bindsComparison, ordering(-1, -1)},
-	"<=": {bindsComparison, ordering(-1, 0)},
-	">=": {bindsComparison, ordering(0, 1)},
-	">":  {bindsComparison, ordering(1, 1)},
-	"+":  {bindsSum, arithmetic(func(x, y float64) float64 { return x + y })},
-	"-":  {bindsSum, arithmetic(func(x, y float64) float64 { return x - y })},
-	"*":  {bindsProduct, arithmetic(func(x, y float64) float64 { return x * y })},
-	"/":  {bindsProduct, arithmetic(divide)},
-	"%":  {bindsProduct, arithmetic(func(x, y float64) float64 { return num.Mod(math.Trunc(x), math.Trunc(y)) })},
-	"^":  {bindsPower, arithmetic(num.Pow)},
+	"||": {precOr, or},
+	"&&": {precAnd, and},
+	"==": {precComparison, equality(true)},
+	"!=": {precComparison, equality(false)},
+	"<":  {precComparison, ordering(-1, -1)},
+	"<=": {precComparison, ordering(-1, 0)},
+	">=": {precComparison, ordering(0, 1)},
+	">":  {precComparison, ordering(1, 1)},
+	"+":  {precSum, arithmetic(func(x, y float64) float64 { return x + y })},
+	"-":  {precSum, arithmetic(func(x, y float64) float64 { return x - y })},
+	"*":  {precProduct, arithmetic(func(x, y float64) float64 { return x * y })},
+	"/":  {precProduct, arithmetic(divide)},
+	"%":  {precProduct, arithmetic(func(x, y float64) float64 { return num.Mod(math.Trunc(x), math.Trunc(y)) })},
+	"^":  {precPower, arithmetic(num.Pow)},
 }

@@ -8,7 +8,8 @@ import (
 )
 
 func evaluate(src string) string {
-	e, err := Compile(src, func(name string) (int, error) { return slices.Index([]string{"n", "a-b", Terms}, name) + 1, nil })
+	slot := func(name string) (int, error) { return slices.Index([]string{"n", "a-b", Terms}, name) + 1, nil }
+	e, err := Compile(src, slot)
 	if err != nil {
 		return err.Error()
 	}
@@ -19,7 +20,7 @@ func evaluate(src string) string {
 	return v.Text()
 }
 
-// cases are those that Redis Stack 7.4 cannot decide. test/compat/modules compares the others.
+// cases are those that Redis Stack 7.4 cannot decide. The scripts of searchcmd compare the others.
 var cases = map[string]string{
 	"2*3^2":                                "18",
 	"2^3^2":                                "512",
@@ -91,7 +92,8 @@ func tryRows(t *testing.T, e *Expr, row []Value, i int) {
 func TestFunctionsAndOperatorsTakeAnyValues(t *testing.T) {
 	properties := []string{"@0", "@1", "@2", "@3"}
 	try := func(src string, width int) {
-		e, err := Compile(src, func(name string) (int, error) { return max(0, slices.Index(properties, "@"+name)), nil })
+		slot := func(name string) (int, error) { return max(0, slices.Index(properties, "@"+name)), nil }
+		e, err := Compile(src, slot)
 		if err == nil {
 			tryRows(t, e, make([]Value, max(width, 1)), 0)
 		}
@@ -110,7 +112,7 @@ func TestLimits(t *testing.T) {
 	for _, p := range []parser{{depth: maxDepth - 1}, {operands: maxOperands - 1}} {
 		p.src = "(1)"
 		p.next()
-		p.expression(bindsOr)
+		p.expression(precOr)
 		if p.err == nil {
 			t.Error("a parser goes beyond its limit")
 		}
@@ -122,7 +124,7 @@ func FuzzExpression(f *testing.F) {
 		f.Add(src)
 	}
 	for name, fn := range functions {
-		f.Add(name + "(" + strings.Repeat("@n,", min(fn.most, 4)-1) + "'1,2')")
+		f.Add(name + "(" + strings.Repeat("@n,", min(fn.maxArgs, 4)-1) + "'1,2')")
 	}
 	f.Add("timefmt(@n, '%a %-d %10Y %:z %s')")
 	f.Fuzz(func(t *testing.T, src string) {

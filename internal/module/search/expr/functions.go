@@ -7,15 +7,16 @@ import (
 	"time"
 
 	"sigrun/internal/base/num"
+	"sigrun/internal/command"
 )
 
 // body computes a function. It must not keep args.
 type body func(f *frame, args []Value) Value
 
 type function struct {
-	least, most int    // arguments
-	kinds       string // of the first arguments: s for a string, n for a number, . for any
-	body        body
+	minArgs, maxArgs int    // arguments
+	kinds            string // of the first arguments: s for a string, n for a number, . for any
+	body             body
 }
 
 var functions = map[string]function{
@@ -31,7 +32,7 @@ var functions = map[string]function{
 	"format":     {1, maxOperands, "s", format},
 	"lower":      {1, 1, "", recase(strings.ToLower)},
 	"split":      {1, 3, "sss", split},
-	"startswith": {2, 2, "ss", func(_ *frame, a []Value) Value { return boolean(strings.HasPrefix(a[0].text, a[1].text)) }},
+	"startswith": {2, 2, "ss", startsWith},
 	"strlen":     {1, 1, "s", func(_ *frame, a []Value) Value { return Number(float64(len(a[0].text))) }},
 	"substr":     {3, 3, ".nn", substr},
 	"to_number":  {1, 1, "", toNumber},
@@ -52,7 +53,7 @@ var functions = map[string]function{
 
 	"geodistance": {2, 4, "", geoDistance},
 
-	// The parser has a hand in these.
+	// The parser treats these specially.
 	"case":          {3, 3, "", nil},
 	"exists":        {1, 1, "", func(*frame, []Value) Value { return Number(1) }},
 	"matched_terms": {0, 1, "", matchedTerms},
@@ -60,6 +61,7 @@ var functions = map[string]function{
 
 const badKind = "Invalid type (%d) for argument %d in function '%s'. VALIDATE_ARG__%s was false."
 
+// call evaluates the arguments, checks their kinds, and runs the body.
 func (fn function) call(e *Expr, f *frame) Value {
 	base := len(f.stack)
 	for _, arg := range e.args {
@@ -70,20 +72,20 @@ func (fn function) call(e *Expr, f *frame) Value {
 	f.stack = f.stack[:base]
 	for i, arg := range args[:min(len(args), len(fn.kinds))] {
 		if fn.kinds[i] == 's' && arg.Kind() != KindString {
-			f.fail(errorf(badKind, arg.Kind(), i, e.name, "STRING(v, 0)"))
+			f.fail(command.Errorf(badKind, arg.Kind(), i, e.name, "STRING(v, 0)"))
 		} else if fn.kinds[i] == 'n' && arg.Kind() != KindNumber {
-			f.fail(errorf(badKind, arg.Kind(), i, e.name, "TYPE(v, RSValue_Number)"))
+			f.fail(command.Errorf(badKind, arg.Kind(), i, e.name, "TYPE(v, RSValue_Number)"))
 		}
 	}
 	if f.err != nil {
 		return Value{}
 	}
-	if !f.budget.Work(Size(args...) / 16) {
+	if !f.budget.Work(Size(args...) / bytesPerStep) {
 		return f.fail(f.budget.Err())
 	}
-	before := f.made
+	before := f.produced
 	v := fn.body(f, args)
-	f.produce(max(Size(v)-(f.made-before), 0)) // a body that can make much has told of it already
+	f.produce(max(Size(v)-(f.produced-before), 0)) // a body that can make much has told of it already
 	return v
 }
 
@@ -102,12 +104,14 @@ func toNumber(f *frame, a []Value) Value {
 	if x, ok := a[0].Float(); ok {
 		return Number(x)
 	}
-	return f.fail(errorf("to_number: cannot convert string '%s'", cmp.Or(a[0].text, "(null)")))
+	return f.fail(command.Errorf("to_number: cannot convert string '%s'", cmp.Or(a[0].text, "(null)")))
 }
 
 // matchedTerms gets the terms behind its optional limit.
 func matchedTerms(_ *frame, a []Value) Value {
-	terms, most := a[len(a)-1].Items(), 100.0
+	const maxTerms = 100.0
+	terms := a[len(a)-1].Items()
+	most := maxTerms
 	if len(terms) == 0 {
 		return Null()
 	}

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"strconv"
 	"strings"
+
+	"sigrun/internal/command"
 )
 
 // Limits of an expression. They bound the stack.
@@ -29,7 +31,7 @@ type parser struct {
 func Compile(src string, slot func(name string) (int, error)) (*Expr, error) {
 	p := parser{lexer: lexer{src: src}}
 	p.next()
-	e := p.expression(bindsOr)
+	e := p.expression(precOr)
 	p.expect("")
 	for _, prop := range p.properties {
 		if p.err == nil {
@@ -44,7 +46,7 @@ func Compile(src string, slot func(name string) (int, error)) (*Expr, error) {
 
 func (p *parser) failf(format string, a ...any) *Expr {
 	if p.err == nil {
-		p.err = errorf(format, a...)
+		p.err = command.Errorf(format, a...)
 	}
 	p.token, p.end = "", len(p.src)
 	return &Expr{}
@@ -68,16 +70,17 @@ func (p *parser) expect(token string) {
 	}
 }
 
-// expression parses operands joined by operators that bind at least so tightly.
-func (p *parser) expression(binds int) *Expr {
-	p.depth, p.operands = p.depth+1, p.operands+1
+// expression parses operands joined by operators of at least that precedence.
+func (p *parser) expression(minPrecedence int) *Expr {
+	p.depth++
+	p.operands++
 	if p.depth > maxDepth || p.operands > maxOperands {
 		return p.failf("The expression is too complex")
 	}
 	left := p.operand()
-	for op := operators[p.token]; op.binds >= binds; op = operators[p.token] {
+	for op := operators[p.token]; op.precedence >= minPrecedence; op = operators[p.token] {
 		p.next()
-		right := p.expression(min(op.binds+1, bindsPower)) // only powers group from the right
+		right := p.expression(min(op.precedence+1, precPower)) // only powers group from the right
 		left = &Expr{eval: op.eval, args: []*Expr{left, right}}
 	}
 	p.depth--
@@ -96,11 +99,11 @@ func (p *parser) operand() *Expr {
 	switch t := p.token; {
 	case p.take("("):
 		defer p.expect(")")
-		return p.expression(bindsOr)
+		return p.expression(precOr)
 	case p.take("!"):
-		return &Expr{eval: not, args: []*Expr{p.expression(bindsComparison)}}
+		return &Expr{eval: not, args: []*Expr{p.expression(precComparison)}}
 	case p.take("-") || p.take("+"):
-		return &Expr{eval: operators[t].eval, args: []*Expr{constant(Number(0)), p.expression(bindsPower + 1)}}
+		return &Expr{eval: operators[t].eval, args: []*Expr{constant(Number(0)), p.expression(precPower + 1)}}
 	case p.take("NULL"):
 		return constant(Null())
 	case len(t) > 1 && t[0] == '@':
@@ -127,7 +130,7 @@ func (p *parser) call(name string) *Expr {
 	}
 	e := &Expr{name: strings.ToLower(name)}
 	for more := p.token != ")"; more; more = p.take(",") {
-		e.args = append(e.args, p.expression(bindsOr))
+		e.args = append(e.args, p.expression(precOr))
 	}
 	p.expect(")")
 	fn, known := functions[e.name]
@@ -135,15 +138,20 @@ func (p *parser) call(name string) *Expr {
 	switch {
 	case !known:
 		return p.failf("Unknown function name '%s'", name)
-	case len(e.args) < fn.least || len(e.args) > fn.most:
+	case len(e.args) < fn.minArgs || len(e.args) > fn.maxArgs:
 		return p.failf("Invalid arguments for function '%s'", e.name)
 	case e.name == "case":
 		e.eval = choose
-	case e.name == "exists" && len(p.properties) > 0 && e.args[0] == p.properties[len(p.properties)-1]:
+	case e.name == "exists" && p.isLastProperty(e.args[0]):
+		// The wrapper keeps an outer exists() from taking the result for a property.
 		e.args[0].eval = present
 		return &Expr{eval: and, args: []*Expr{e.args[0], constant(Number(1))}}
 	case e.name == "matched_terms":
 		e.args = append(e.args, p.property(Terms, func(e *Expr, f *frame) Value { return f.row[e.slot] }))
 	}
 	return e
+}
+
+func (p *parser) isLastProperty(e *Expr) bool {
+	return len(p.properties) > 0 && e == p.properties[len(p.properties)-1]
 }

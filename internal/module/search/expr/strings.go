@@ -4,6 +4,8 @@ import (
 	"math"
 	"strings"
 	"unicode/utf8"
+
+	"sigrun/internal/command"
 )
 
 // recase leaves bytes that are no UTF-8 as they are.
@@ -19,23 +21,27 @@ func recase(convert func(string) string) body {
 	}
 }
 
+func startsWith(_ *frame, a []Value) Value { return boolean(strings.HasPrefix(a[0].text, a[1].text)) }
+
 // contains counts occurrences, overlapping ones too.
 func contains(f *frame, a []Value) Value {
-	n, text, part := 0, a[0].text, a[1].text
+	text, part := a[0].text, a[1].text
 	if part == "" {
 		return Number(float64(len(text) + 1))
 	}
+	n := 0
 	for i := strings.Index(text, part); i >= 0; i = strings.Index(text, part) {
-		n, text = n+1, text[i+1:]
-		if n*len(part) > 16*maxMade { // the work can be quadratic
+		n++
+		text = text[i+1:]
+		if n*len(part) > maxComparisons {
 			return f.fail(errTooLarge)
 		}
 	}
 	return Number(float64(n))
 }
 
-// place turns x into an offset from 0 to n. A negative x counts from n.
-func place(x float64, n int) int {
+// offset turns x into an offset from 0 to n. A negative x counts from n.
+func offset(x float64, n int) int {
 	x = math.Trunc(x)
 	if x < 0 {
 		x += float64(n)
@@ -48,10 +54,10 @@ func place(x float64, n int) int {
 
 func substr(f *frame, a []Value) Value {
 	if a[0].Kind() != KindString {
-		return f.fail(errorf("Invalid type for substr. Expected string"))
+		return f.fail(command.Errorf("Invalid type for substr. Expected string"))
 	}
-	rest := a[0].text[place(a[1].number, len(a[0].text)):]
-	return String(strings.Clone(rest[:place(a[2].number, len(rest))])) // so that Size is true
+	rest := a[0].text[offset(a[1].number, len(a[0].text)):]
+	return String(strings.Clone(rest[:offset(a[2].number, len(rest))])) // so that Size is true
 }
 
 // split takes a text, the separators, and the characters to trim.
@@ -60,12 +66,14 @@ func split(f *frame, a []Value) Value {
 	for i, set := range a[1:] {
 		sets[i] = set.text
 	}
-	if len(a[0].text)*(len(sets[0])+len(sets[1])) > 16*maxMade {
+	if len(a[0].text)*(len(sets[0])+len(sets[1])) > maxComparisons {
 		return f.fail(errTooLarge)
 	}
 	var items []Value
-	for part := range strings.FieldsFuncSeq(a[0].text, func(r rune) bool { return strings.ContainsRune(sets[0], r) }) {
-		part = strings.Trim(part, sets[1])
+	separators, trimmed := sets[0], sets[1]
+	isSeparator := func(r rune) bool { return strings.ContainsRune(separators, r) }
+	for part := range strings.FieldsFuncSeq(a[0].text, isSeparator) {
+		part = strings.Trim(part, trimmed)
 		if part != "" {
 			if !f.produce(Size(String(part))) {
 				return Value{}
@@ -90,13 +98,13 @@ func format(f *frame, a []Value) Value {
 		case !found:
 			return String(compact(out.String(), size))
 		case verb == "":
-			return f.fail(errorf("Bad format string!"))
+			return f.fail(command.Errorf("Bad format string!"))
 		case verb[0] == '%':
 			out.WriteByte('%')
 		case len(args) == 0:
-			return f.fail(errorf("Not enough arguments for format"))
+			return f.fail(command.Errorf("Not enough arguments for format"))
 		case verb[0] != 's':
-			return f.fail(errorf("Unknown format specifier passed"))
+			return f.fail(command.Errorf("Unknown format specifier passed"))
 		default:
 			out.WriteString(args[0].Text())
 			if args[0].Kind() == KindNull {

@@ -6,13 +6,11 @@ package expr
 import (
 	"cmp"
 	"encoding/binary"
-	"fmt"
 	"math"
 	"strconv"
 	"strings"
 
 	"sigrun/internal/base/num"
-	"sigrun/internal/command"
 )
 
 // Kind is the type of a value.
@@ -33,36 +31,40 @@ const (
 type Value struct {
 	number float64
 	text   string
-	rare   *rare
+	extra  *extra
 }
 
-// rare is the kind of a value, and what few values have. Plain values share theirs.
-type rare struct {
+// extra is the kind of a value, and what few values have. Plain values share theirs.
+type extra struct {
 	kind  Kind
 	items []Value
 	json  string
 	size  int
 }
 
-var plainNumber, plainString, plainNull = rare{kind: KindNumber}, rare{kind: KindString}, rare{kind: KindNull}
+var (
+	plainNumber = extra{kind: KindNumber}
+	plainString = extra{kind: KindString}
+	plainNull   = extra{kind: KindNull}
+)
 
 // Number makes a number.
-func Number(f float64) Value { return Value{number: f, rare: &plainNumber} }
+func Number(f float64) Value { return Value{number: f, extra: &plainNumber} }
 
 // String makes a string of any bytes.
-func String(s string) Value { return Value{text: s, rare: &plainString} }
+func String(s string) Value { return Value{text: s, extra: &plainString} }
 
 // Null makes the value NULL.
-func Null() Value { return Value{rare: &plainNull} }
+func Null() Value { return Value{extra: &plainNull} }
 
 // List makes a list, which keeps items.
 func List(items []Value) Value {
-	return Value{rare: &rare{kind: KindList, items: items, size: Size(items...)}}
+	return Value{extra: &extra{kind: KindList, items: items, size: Size(items...)}}
 }
 
 // Map makes a map, which keeps pairs: names and values in turn.
 func Map(pairs []Value) Value {
-	return Value{rare: &rare{kind: KindMap, items: pairs, size: Size(pairs...)}}
+	return Value{extra: &extra{kind: KindMap, items: pairs, size: Size(pairs...)}}
 }
 
 func boolean(b bool) Value {
@@ -75,37 +77,37 @@ func boolean(b bool) Value {
 // WithJSON returns a value that computes like v, which is no list, but that replies show as
 // the given JSON text.
 func (v Value) WithJSON(text string) Value {
-	v.rare = &rare{kind: v.Kind(), json: text, size: len(text)}
+	v.extra = &extra{kind: v.Kind(), json: text, size: len(text)}
 	return v
 }
 
 // JSON is what WithJSON got, or "".
 func (v Value) JSON() string {
-	if v.rare == nil {
+	if v.extra == nil {
 		return ""
 	}
-	return v.rare.json
+	return v.extra.json
 }
 
 // Kind is the type of v.
 func (v Value) Kind() Kind {
-	if v.rare == nil {
+	if v.extra == nil {
 		return KindMissing
 	}
-	return v.rare.kind
+	return v.extra.kind
 }
 
 // Items are those of a list or map, and nil for other values. The caller must not change them.
 func (v Value) Items() []Value {
-	if v.rare == nil {
+	if v.extra == nil {
 		return nil
 	}
-	return v.rare.items
+	return v.extra.items
 }
 
 // OrNull turns a missing value into NULL.
 func (v Value) OrNull() Value {
-	if v.rare == nil {
+	if v.extra == nil {
 		return Null()
 	}
 	return v
@@ -143,12 +145,14 @@ func AppendNumber(dst []byte, f float64) []byte {
 	return strconv.AppendFloat(dst, f, 'g', 12, 64)
 }
 
+const valueBytes = 32
+
 // Size is about how many bytes some values take.
 func Size(values ...Value) (n int) {
 	for i := range values {
-		n += 32 + len(values[i].text)
-		if values[i].rare != nil {
-			n += values[i].rare.size
+		n += valueBytes + len(values[i].text)
+		if values[i].extra != nil {
+			n += values[i].extra.size
 		}
 	}
 	return n
@@ -160,7 +164,8 @@ func (v Value) AppendKey(dst []byte) []byte {
 	if v.Kind() == KindNumber {
 		return binary.LittleEndian.AppendUint64(dst, math.Float64bits(v.number+0)) // -0 becomes 0
 	}
-	dst = append(binary.AppendUvarint(dst, uint64(len(v.text)+len(v.Items()))), v.text...)
+	dst = binary.AppendUvarint(dst, uint64(len(v.text)+len(v.Items()))) // one of the two is 0
+	dst = append(dst, v.text...)
 	for _, item := range v.Items() {
 		dst = item.AppendKey(dst)
 	}
@@ -172,7 +177,8 @@ func (v Value) AppendKey(dst []byte) []byte {
 func Compare(a, b Value) (order int, ok bool) {
 	switch {
 	case a.Kind() == KindNull || b.Kind() == KindNull:
-		return cmp.Compare(boolean(b.Kind() == KindNull).number, boolean(a.Kind() == KindNull).number), true
+		aHasValue, bHasValue := boolean(a.Kind() != KindNull), boolean(b.Kind() != KindNull)
+		return cmp.Compare(aHasValue.number, bHasValue.number), true
 	case a.Kind() == KindNumber || b.Kind() == KindNumber:
 		x, okA := a.Float()
 		y, okB := b.Float()
@@ -188,5 +194,3 @@ func Compare(a, b Value) (order int, ok bool) {
 	}
 	return strings.Compare(a.text, b.text), true
 }
-
-func errorf(format string, a ...any) error { return command.ReplyError(fmt.Sprintf(format, a...)) }

@@ -31,24 +31,25 @@ type search struct {
 // Equal scores come in the dictionary's order.
 func (d Dictionary) Complete(prefix []byte, fuzzy bool, most int) []Entry {
 	s := search{d: d, prefix: bytes.ToLower(prefix), most: most}
-	stems := [][]byte{s.prefix}
+	prefixes := [][]byte{s.prefix}
 	if fuzzy {
-		stems = s.variants()
+		prefixes = s.variants()
 	}
 	if e, ok := d.Get(s.prefix); ok {
 		e.Score = s.discount(math.MaxInt32, utf8.RuneCount(e.Text))
 		s.found = append(s.found, e)
 	}
-	for _, stem := range stems {
-		s.visit(d.head().top, stem)
+	for _, variant := range prefixes {
+		s.visit(d.head().top, variant)
 	}
-	s.settle()
+	s.trim()
 	return s.found
 }
 
 // variants lists the prefixes within one edit that may occur, in order. None begins with
-// another.
-func (s *search) variants() (stems [][]byte) {
+// another. At each character it tries a deletion, and a substitution and an insertion of each character that follows
+// the same beginning in the dictionary.
+func (s *search) variants() (prefixes [][]byte) {
 	all := [][]byte{s.prefix}
 	for i, typed := range string(s.prefix) {
 		head, tail := s.prefix[:i], s.prefix[i+utf8.RuneLen(typed):]
@@ -66,12 +67,12 @@ func (s *search) variants() (stems [][]byte) {
 		}
 	}
 	slices.SortFunc(all, bytes.Compare)
-	for _, stem := range all {
-		if len(stems) == 0 || !bytes.HasPrefix(stem, stems[len(stems)-1]) {
-			stems = append(stems, stem)
+	for _, variant := range all {
+		if len(prefixes) == 0 || !bytes.HasPrefix(variant, prefixes[len(prefixes)-1]) {
+			prefixes = append(prefixes, variant)
 		}
 	}
-	return stems
+	return prefixes
 }
 
 // discount measures the prefix in bytes and the entry in characters, as Redis Search does.
@@ -79,8 +80,9 @@ func (s *search) discount(score float32, runes int) float32 {
 	return float32(float64(score) / math.Sqrt(1+math.Abs(float64(runes-len(s.prefix)))))
 }
 
-// visit offers the entries of a subtree that begin with stem, in order.
-func (s *search) visit(r offheap.Ref, stem []byte) {
+// visit offers the entries of a subtree that begin with variant, in order. It skips a subtree whose best
+// possible score is too low (branch and bound).
+func (s *search) visit(r offheap.Ref, variant []byte) {
 	if r == 0 {
 		return
 	}
@@ -89,15 +91,15 @@ func (s *search) visit(r offheap.Ref, stem []byte) {
 		return
 	}
 	lower := n.key().lower
-	order := bytes.Compare(lower[:min(len(lower), len(stem))], stem)
+	order := bytes.Compare(lower[:min(len(lower), len(variant))], variant)
 	if order >= 0 {
-		s.visit(n.child[0], stem)
+		s.visit(n.child[0], variant)
 	}
 	if order == 0 {
 		s.offer(n)
 	}
 	if order <= 0 {
-		s.visit(n.child[1], stem)
+		s.visit(n.child[1], variant)
 	}
 }
 
@@ -112,13 +114,15 @@ func (s *search) offer(n *node) {
 	}
 	s.found = append(s.found, e)
 	if len(s.found)/2 >= s.most {
-		s.settle()
+		s.trim()
 	}
 }
 
-func (s *search) settle() {
+func (s *search) trim() {
 	slices.SortStableFunc(s.found, func(a, b Entry) int { return cmp.Compare(b.Score, a.Score) })
 	if len(s.found) >= s.most {
-		s.found, s.floor, s.full = s.found[:s.most], s.found[s.most-1].Score, true
+		s.found = s.found[:s.most]
+		s.floor = s.found[s.most-1].Score
+		s.full = true
 	}
 }

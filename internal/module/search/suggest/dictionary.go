@@ -1,5 +1,6 @@
-// Package suggest is a dictionary for completing what users type: texts with scores, of
-// which it finds the best for a prefix. It lives off the Go heap.
+// Package suggest is the data type of FT.SUGADD: a dictionary of texts with scores, of which it finds the best for a
+// prefix (complete.go). It lives off the Go heap. value.go registers the type and has its RDB format, and freeze.go
+// saves a large dictionary while it changes.
 //
 // It is a treap (Seidel and Aragon, 1996) in the order of the lower-case texts, with one
 // block for each entry:
@@ -32,7 +33,10 @@ type Entry struct {
 }
 
 // Fits reports whether a dictionary can hold a text.
-func Fits(text []byte) bool { return len(text) > 0 && len(text) <= 512 && utf8.RuneCount(text) < 256 }
+func Fits(text []byte) bool {
+	const maxBytes, maxRunes = 512, 255
+	return len(text) > 0 && len(text) <= maxBytes && utf8.RuneCount(text) <= maxRunes
+}
 
 type node struct {
 	child                [2]offheap.Ref
@@ -83,12 +87,6 @@ type Dictionary struct {
 	Ref  offheap.Ref
 }
 
-// Watcher keeps the past of a frozen dictionary. The heap's Saving answers it.
-type Watcher interface {
-	// Changing is called before the entry of a text comes, changes or goes.
-	Changing(d Dictionary, text []byte)
-}
-
 // New returns an empty dictionary in h.
 func New(h *offheap.Heap) Dictionary {
 	d := Dictionary{h, h.Alloc(int(unsafe.Sizeof(header{})), offheap.Values)}
@@ -105,14 +103,15 @@ func (d Dictionary) Len() int { return d.head().count }
 // Bytes is the size of all blocks.
 func (d Dictionary) Bytes() int { return d.head().bytes }
 
-// SetFrozen says whether a Watcher is to be told of changes.
-func (d Dictionary) SetFrozen(frozen bool) { d.head().frozen = frozen }
+// setFrozen says whether a snapshot is saving d, and has to be told of changes.
+func (d Dictionary) setFrozen(frozen bool) { d.head().frozen = frozen }
 
 // seek returns the link to the first node that compares with k as least or more, or nil.
 func (d Dictionary) seek(k key, least int) (found *offheap.Ref) {
 	for link := &d.head().top; *link != 0; {
 		if n := d.at(*link); n.key().compare(k) >= least {
-			found, link = link, &n.child[0]
+			found = link
+			link = &n.child[0]
 		} else {
 			link = &n.child[1]
 		}
@@ -139,10 +138,13 @@ func (d Dictionary) Next(text []byte) (e Entry, ok bool) {
 // adopt sets a child of node r, restores invariant 2 for r, and returns r.
 func (d Dictionary) adopt(r offheap.Ref, side int, child offheap.Ref) offheap.Ref {
 	n := d.at(r)
-	n.child[side], n.best, n.shortestRunes = child, n.score, n.runes
+	n.child[side] = child
+	n.best = n.score
+	n.shortestRunes = n.runes
 	for _, c := range n.child {
 		if c != 0 {
-			n.best, n.shortestRunes = max(n.best, d.at(c).best), min(n.shortestRunes, d.at(c).shortestRunes)
+			n.best = max(n.best, d.at(c).best)
+			n.shortestRunes = min(n.shortestRunes, d.at(c).shortestRunes)
 		}
 	}
 	return r
@@ -180,12 +182,13 @@ func (d Dictionary) split(r offheap.Ref, k key) (less, equal, greater offheap.Re
 func (d Dictionary) replace(k key, r offheap.Ref) bool {
 	head := d.head()
 	if head.frozen {
-		d.Heap.Saving(unsafe.Pointer(head)).(Watcher).Changing(d, k.text)
+		d.Heap.Saving(unsafe.Pointer(head)).(*frozen).changing(d, k.text)
 	}
 	less, old, greater := d.split(head.top, k)
 	head.top = d.merge(d.merge(less, r), greater)
 	if old != 0 {
-		head.count, head.bytes = head.count-1, head.bytes-d.Heap.Size(old)
+		head.count--
+		head.bytes -= d.Heap.Size(old)
 		d.Heap.Free(old, offheap.Values)
 	}
 	return old != 0
@@ -198,8 +201,14 @@ func (d Dictionary) Put(e Entry) {
 		text = nil
 	}
 	r := d.Heap.Alloc(nodeSize+len(k.lower)+len(text)+len(e.Payload), offheap.Values)
-	*d.at(r) = node{priority: uint32(dict.Hash(e.Text)), score: e.Score, runes: uint8(utf8.RuneCount(e.Text)),
-		lowerLen: uint16(len(k.lower)), textLen: uint16(len(text)), payloadLen: len(e.Payload)}
+	*d.at(r) = node{
+		priority:   uint32(dict.Hash(e.Text)),
+		score:      e.Score,
+		runes:      uint8(utf8.RuneCount(e.Text)),
+		lowerLen:   uint16(len(k.lower)),
+		textLen:    uint16(len(text)),
+		payloadLen: len(e.Payload),
+	}
 	tail := d.at(r).tail()
 	for _, part := range [][]byte{k.lower, text, e.Payload} {
 		tail = tail[copy(tail, part):]
@@ -219,7 +228,9 @@ func (d Dictionary) FreeSome(n int) (done bool) {
 	for ; *top != 0 && n > 0; n-- {
 		r, children := *top, &d.at(*top).child
 		if left := children[0]; left != 0 { // rotate until the top has one child
-			*top, children[0], d.at(left).child[1] = left, d.at(left).child[1], r
+			children[0] = d.at(left).child[1]
+			d.at(left).child[1] = r
+			*top = left
 		} else {
 			*top = children[1]
 			d.Heap.Free(r, offheap.Values)

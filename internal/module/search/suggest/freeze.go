@@ -20,14 +20,14 @@ func freeze(o value.Object) value.Saving {
 	if d.Bytes() < value.FreezeFrom {
 		return nil
 	}
-	d.SetFrozen(true)
+	d.setFrozen(true)
 	f := &frozen{root: d.Ref, changed: map[string]bool{}, left: d.Len()}
 	f.early.Uint(uint64(d.Len()))
 	return value.SaveInParts(moduleID, f)
 }
 
-// Changing implements suggest.Watcher.
-func (f *frozen) Changing(d Dictionary, text []byte) {
+// changing is called before the entry of a text comes, changes or goes.
+func (f *frozen) changing(d Dictionary, text []byte) {
 	if Compare(text, f.last) <= 0 || f.changed[string(text)] {
 		return
 	}
@@ -38,11 +38,12 @@ func (f *frozen) Changing(d Dictionary, text []byte) {
 	}
 }
 
-// Take implements parts.Source.
+// Take appends about n more bytes of entries, for value.SaveInParts.
 func (f *frozen) Take(w *rdb.ModuleWriter, h *offheap.Heap, n int) (done bool) {
 	const seekCost = 64 // in bytes that take as long
 	d := Dictionary{Heap: h, Ref: f.root}
-	w.Buf, f.early.Buf = append(w.Buf, f.early.Buf...), f.early.Buf[:0]
+	w.Buf = append(w.Buf, f.early.Buf...)
+	f.early.Buf = f.early.Buf[:0]
 	for f.left > 0 && n > 0 {
 		e, _ := d.Next(f.last)
 		if !f.changed[string(e.Text)] {
@@ -52,6 +53,6 @@ func (f *frozen) Take(w *rdb.ModuleWriter, h *offheap.Heap, n int) (done bool) {
 		f.last = append(f.last[:0], e.Text...)
 		n -= seekCost + len(e.Text) + len(e.Payload)
 	}
-	d.SetFrozen(f.left > 0)
+	d.setFrozen(f.left > 0)
 	return f.left == 0
 }

@@ -20,7 +20,9 @@ func begins(text, prefix []rune, edits int) bool {
 	case text[0] == prefix[0]:
 		return begins(text[1:], prefix[1:], edits)
 	}
-	return begins(text[1:], prefix, edits-1) || begins(text, prefix[1:], edits-1) || begins(text[1:], prefix[1:], edits-1)
+	return begins(text[1:], prefix, edits-1) ||
+		begins(text, prefix[1:], edits-1) ||
+		begins(text[1:], prefix[1:], edits-1)
 }
 
 func complete(model map[string]float32, prefix string, edits, most int) (all []Entry) {
@@ -34,7 +36,8 @@ func complete(model map[string]float32, prefix string, edits, most int) (all []E
 		case !begins(lower, []rune(prefix), 0):
 			score = float32(float64(score) * typoWeight)
 		}
-		all = append(all, Entry{Text: []byte(text), Score: (&search{prefix: []byte(prefix)}).discount(score, len([]rune(text)))})
+		score = (&search{prefix: []byte(prefix)}).discount(score, len([]rune(text)))
+		all = append(all, Entry{Text: []byte(text), Score: score})
 	}
 	slices.SortFunc(all, func(a, b Entry) int { return cmp.Or(cmp.Compare(b.Score, a.Score), Compare(a.Text, b.Text)) })
 	return all[:min(most, len(all))]

@@ -10,8 +10,7 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// This file makes the dictionaries of FT.SUGADD (ds/suggest) a type of value. In
-// an RDB file one is a count, and then the text, score and payload of each entry.
+// In an RDB file, a dictionary is a count, and then the text, score and payload of each entry.
 
 const typeName = "trietype0"
 
