@@ -1,37 +1,109 @@
 package search
 
 import (
+	"bytes"
+	"slices"
+	"unicode"
+	"unicode/utf8"
+
 	"sigrun/internal/command"
+	"sigrun/internal/module/search/query"
+	"sigrun/internal/module/search/schema"
 	"sigrun/internal/net/resp"
 )
 
-// AwaitBackfill makes a query, whose first argument is an index, wait for a scan that it depends on. In a
-// transaction or a script it does the rest of the scan itself. It does not wait for memory.
+// errBackfilling says that a query needs what a backfill has yet to deliver. AwaitBackfill waits instead.
+const errBackfilling = command.ReplyError("The index is still scanning existing keys. Try again later")
+
+// AwaitBackfill makes a query, whose first argument is an index, wait for a backfill that it depends on. In a
+// transaction or a script it finishes the backfill itself. It does not wait for memory.
 func (s *Service) AwaitBackfill(run command.Handler) command.Handler {
 	return func(c *command.Ctx) error {
 		if s.suspended { // a load began while the query waited
 			return command.ErrLoading
 		}
 		mark := c.W.Mark()
-		if err := run(c); err != errScanning {
+		if err := run(c); err != errBackfilling {
 			return err
 		}
 		c.W.Buf = c.W.Buf[:mark]
-		ix := s.Find(c.Tx.DB(), c.Arg(1))
+
+		ix := s.Catalog.Find(c.Tx.DB(), c.Arg(1))
 		switch {
 		case c.Tx.Locks.All():
-			s.finishScan(c.Tx, ix)
+			ix.backfill.finish(c.Tx)
 			return run(c)
 		case c.MayBlock():
-			s.janitor.wake()
+			s.background.wake()
 			return c.Block(command.Block{
 				Ready: func() bool {
-					sc := ix.scan.Load()
+					sc := ix.backfill.scan.Load()
 					return sc == nil || sc.halted(s.Memory) != nil
 				},
 				Timeout: func(w *resp.Writer) { w.Error(timedOut) },
 			})
 		}
-		return errScanning
+		return errBackfilling
+	}
+}
+
+// Ready must precede the use of the index for a query. If the query depends on a running backfill, it returns the
+// error that AwaitBackfill waits on.
+func (v *View) Ready(root *query.Node) error {
+	v.partial = v.partial || v.index.deferred.any()
+	sc := v.index.backfill.scan.Load()
+	def, argv := v.index.Schema(), v.ctx.Argv[2:]
+	if sc == nil || !sc.isNeeded(def, argv, root.DependsOn) {
+		return nil
+	}
+
+	halted := sc.halted(v.service.Memory) != nil
+	switch {
+	case halted && sc.isOptional(def, argv, root):
+		v.lacksNewFields = true
+	case halted:
+		v.partial = true
+	case !v.request.Resumed:
+		return errBackfilling
+	}
+	return nil
+}
+
+// isNeeded reports whether a command with these arguments after the index depends on the scan. dependsOn says the same
+// of its query and a field.
+func (sc *scan) isNeeded(s *schema.Schema, argv [][]byte, dependsOn func(*schema.Field) bool) bool {
+	pending := s.Fields[sc.completeFields:]
+	return sc.completeFields == 0 || mentions(argv, pending) || slices.ContainsFunc(pending, dependsOn)
+}
+
+// isOptional reports whether a command that needs the scan also has a meaning without the new fields. Its words search
+// all text fields, some of which are complete. So it finds at least what it found before.
+func (sc *scan) isOptional(s *schema.Schema, argv [][]byte, root *query.Node) bool {
+	complete := s.Fields[:sc.completeFields]
+	return slices.ContainsFunc(complete, root.SearchesImplicitly) && !sc.isNeeded(s, argv, root.NamesField)
+}
+
+// mentions reports whether the arguments name one of the fields, as SORTBY or GROUPBY would.
+func mentions(argv [][]byte, fields []*schema.Field) bool {
+	return slices.ContainsFunc(fields, func(f *schema.Field) bool {
+		return slices.ContainsFunc(argv, func(arg []byte) bool { return refersTo(arg, f.Name) })
+	})
+}
+
+// refersTo reports whether arg is the name, or has it behind an @ and not as the start of a longer one.
+func refersTo(arg []byte, name string) bool {
+	if string(arg) == name {
+		return true
+	}
+	for {
+		_, rest, found := bytes.Cut(arg, []byte("@"+name))
+		if !found {
+			return false
+		}
+		next, _ := utf8.DecodeRune(rest)
+		if next != '_' && !unicode.IsLetter(next) && !unicode.IsDigit(next) {
+			return true
+		}
+		arg = rest
 	}
 }

@@ -11,58 +11,71 @@ import (
 	"sigrun/internal/sys/thread"
 )
 
-// janitor is the goroutine for background work. It starts with the first index.
-type janitor struct {
-	*Service
+// background is the goroutine that advances backfills, indexes deferred keys, sweeps posting lists, frees dropped
+// indexes and closes idle cursors. It starts with the first index.
+type background struct {
+	service *Service
 	started atomic.Bool
 	running sync.WaitGroup
 	wakeups chan struct{}
 	closed  atomic.Bool
-	freeing []*Index // taken from trash
+	freeing []*Index // taken from dropped
 
-	mu    sync.Mutex
-	trash []*Index
+	mu      sync.Mutex
+	dropped []*Index
 }
 
-// sliceNanos is how long a scan keeps the gate.
-const sliceNanos = 200_000
+// maxGateTime is how long the work on one index keeps the gate.
+const maxGateTime = 200 * time.Microsecond
 
-func (j *janitor) wake() {
-	if !j.started.Swap(true) {
-		j.running.Go(j.run)
+func (b *background) wake() {
+	if !b.started.Swap(true) {
+		b.running.Go(b.run)
 	}
 	select {
-	case j.wakeups <- struct{}{}:
+	case b.wakeups <- struct{}{}:
 	default:
 	}
 }
 
-func (j *janitor) discard(ix *Index) {
-	ix.dropped.Store(true)
-	j.Account(-DefinitionBytes(ix.Schema()))
-	if ix.scan.Swap(nil) != nil {
-		j.Scanned()
-	}
-	j.mu.Lock()
-	j.trash = append(j.trash, ix)
-	j.mu.Unlock()
-	j.wake()
+// stop ends the goroutine for good, and returns the dropped indexes that it has not freed.
+func (b *background) stop() []*Index {
+	b.closed.Store(true)
+	b.started.Store(true)
+	b.wake()
+	b.running.Wait()
+	return slices.Concat(b.freeing, b.dropped)
 }
 
-func (j *janitor) run() {
-	gate := j.Keyspace.NewGate()
-	defer j.Keyspace.DropGate(gate)
-	t := j.Keyspace.NewTxn(gate, nil)
+// discard marks ix as dropped, and has it freed.
+func (b *background) discard(ix *Index) {
+	ix.dropped.Store(true)
+	b.service.Account(-DefinitionBytes(ix.Schema()))
+	if ix.backfill.scan.Swap(nil) != nil {
+		b.service.WakeQueries()
+	}
+	b.mu.Lock()
+	b.dropped = append(b.dropped, ix)
+	b.mu.Unlock()
+	b.wake()
+}
+
+func (b *background) run() {
+	s := b.service
+	gate := s.Keyspace.NewGate()
+	defer s.Keyspace.DropGate(gate)
+	t := s.Keyspace.NewTxn(gate, nil)
 	ticker := clock.NewTicker(time.Second)
 	defer ticker.Stop()
+
 	var pacer thread.Pacer
-	for !j.closed.Load() {
-		busy := j.free()
-		for i, more := 0, true; more; i++ {
-			gate.Lock()
-			more = i < len(j.indexes) && !j.suspended
-			if more {
-				busy = j.tend(t, j.indexes[i]) || busy
+	for !b.closed.Load() {
+		busy := b.freeSlice()
+		for i, exists := 0, true; exists; i++ {
+			gate.Lock() // the catalog may change between two indexes
+			exists = i < len(s.Catalog.indexes) && !s.suspended
+			if exists && b.maintain(t, s.Catalog.indexes[i]) {
+				busy = true
 			}
 			gate.Unlock()
 		}
@@ -70,59 +83,47 @@ func (j *janitor) run() {
 			pacer.Yield()
 			continue
 		}
+
 		select {
-		case <-j.wakeups:
+		case <-b.wakeups:
 		case <-ticker.C:
-			j.Cursors.Expire(clock.Millis(j.Clock))
+			s.Cursors.Expire(clock.Millis(s.Clock))
 		}
 	}
 }
 
-// free frees a slice of a dropped index and reports whether more is left.
-func (j *janitor) free() bool {
-	j.mu.Lock()
-	j.freeing, j.trash = append(j.freeing, j.trash...), nil
-	j.mu.Unlock()
-	if len(j.freeing) > 0 && freeSome(j.Service, j.freeing[0]) {
-		j.freeing[0], j.freeing = nil, j.freeing[1:]
+// freeSlice frees a slice of a dropped index and reports whether more is left.
+func (b *background) freeSlice() (more bool) {
+	b.mu.Lock()
+	b.freeing = append(b.freeing, b.dropped...)
+	b.dropped = nil
+	b.mu.Unlock()
+
+	if len(b.freeing) > 0 && b.freeing[0].freeSlice() {
+		b.freeing[0] = nil
+		b.freeing = b.freeing[1:]
 	}
-	return len(j.freeing) > 0
+	return len(b.freeing) > 0
 }
 
-func freeSome(s *Service, ix *Index) (done bool) {
-	ix.Lock()
-	defer ix.Unlock()
-	ix.deferred.clear(s)
-	return ix.Free()
-}
-
-// tend does a slice of work on ix and reports whether more is waiting.
-func (j *janitor) tend(t *keyspace.Txn, ix *Index) (more bool) {
-	t.SetNow(clock.Millis(j.Clock))
+// maintain does a slice of work on ix and reports whether more is waiting.
+func (b *background) maintain(t *keyspace.Txn, ix *Index) (more bool) {
+	t.SetNow(clock.Millis(b.service.Clock))
 	t.Select(ix.db)
-	for until := clock.Real.Mono() + sliceNanos; indexDeferred(j.Service, t, ix) || j.advance(t, ix); {
-		if clock.Real.Mono() > until {
+	deadline := clock.Real.Mono() + int64(maxGateTime)
+	for ix.deferred.indexOne(t) || ix.backfill.step(t) {
+		if clock.Real.Mono() > deadline {
 			return true
 		}
 	}
-	ix.log.noteScan(j.Service, ix, t.Now())
+	ix.log.noteBackfill(t.Now())
+
 	if !ix.TryLock() { // waiting for one long query would hold up all further ones
 		return false
 	}
-	more, failures := ix.Sweep(j.Memory().tight()), ix.Stats.Failures
+	more = ix.Sweep(b.service.Memory().tight())
+	failures := ix.Stats.Failures
 	ix.Unlock()
-	ix.log.noteFailures(j.Service, ix, failures, t.Now())
+	ix.log.noteFailures(failures, t.Now())
 	return more
-}
-
-// Close stops all goroutines. Nobody uses the service any more, and the keyspace is still open.
-func (s *Service) Close() {
-	j := &s.janitor
-	j.closed.Store(true)
-	j.started.Store(true)
-	j.wake()
-	j.running.Wait()
-	for _, ix := range slices.Concat(j.freeing, j.trash, s.indexes) {
-		freeSome(s, ix) // this stops the builders of graphs; the memory goes with the keyspace
-	}
 }

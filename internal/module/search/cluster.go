@@ -16,19 +16,23 @@ import (
 	"sigrun/internal/net/resp"
 )
 
+// Scores depend on how many documents have each term, in the whole cluster. So a query that needs scores takes two
+// rounds, like dfs_query_then_fetch of Elasticsearch: the first adds up the statistics of the shards, and the second
+// searches with the sums. "Shard" means a part of the cluster in this file.
+
 // The elements of a shard's part.
 const (
-	atOutline = iota
-	atContent // what the command has written, or nil
-	atCorpus  // nil, or the shard's statistics in place of the content
+	atSchemaHash = iota
+	atContent    // what the command has written, or nil
+	atCorpus     // nil, or the shard's statistics in place of the content
 	atWarnings
-	elements
+	partElements
 )
 
 var errNeedsCorpus = errors.New("the statistics of all shards are needed")
 
-// outline is a hash of what shards must agree on to merge their results.
-func outline(s *schema.Schema) int64 {
+// schemaHash is a hash of what shards must agree on to merge their results.
+func schemaHash(s *schema.Schema) int64 {
 	h := fnv.New64a()
 	fmt.Fprintf(h, "%q %t %q %q", s.Name, s.JSON, s.Prefixes, s.Filter.Source)
 	for _, f := range s.Fields {
@@ -43,10 +47,10 @@ func (s *Service) ReadPart(c *command.Ctx, ix *Index, r *Request, f func(*View) 
 		r.corpus = &searcher.Corpus{Terms: map[string]int{}}
 	}
 	return s.Read(c, ix, r, func(v *View) error {
-		c.W.Array(elements)
-		c.W.Int(outline(ix.Schema()))
+		c.W.Array(partElements)
+		c.W.Int(schemaHash(ix.Schema()))
 		err := f(v)
-		c.W.Null()
+		c.W.Null() // the content if f has written none, and else the corpus
 		if errors.Is(err, errNeedsCorpus) {
 			writeStrings(c.W, corpusWords(r.corpus))
 			err = nil
@@ -87,24 +91,32 @@ func asArgs(words []string) (argv [][]byte) {
 	return argv
 }
 
-// Merge is Read for the node that merges the results of ReadPart. The view has their warnings.
-func (s *Service) Merge(c *command.Ctx, ix *Index, r *Request, parts []client.Reply, f func(v *View, contents []client.Reply) error) error {
+// MergeFunc writes a reply from what f of ReadPart has written on each shard.
+type MergeFunc func(v *View, contents []client.Reply) error
+
+// Merge is Read for the node that merges the results of ReadPart. The view has their warnings. If the shards have sent
+// their statistics instead of results, Merge adds those up and has the query repeated with the sums.
+func (s *Service) Merge(c *command.Ctx, ix *Index, r *Request, parts []client.Reply, f MergeFunc) error {
 	var contents []client.Reply
 	var warnings []string
 	var sum Request
-	want := outline(ix.Schema())
-	for _, p := range parts {
-		if p.At(atOutline).Int() != want {
-			return command.Errorf("Index `%s` differs between the nodes. Repeat its last change, or drop it and create it again", c.Arg(1))
+	want := schemaHash(ix.Schema())
+	for _, part := range parts {
+		if part.At(atSchemaHash).Int() != want {
+			return command.Errorf("Index `%s` differs between the nodes. "+
+				"Repeat its last change, or drop it and create it again", c.Arg(1))
 		}
-		if corpus := p.At(atCorpus); !corpus.Nil {
+		if corpus := part.At(atCorpus); !corpus.Nil {
 			sum.addCorpus(command.NewArgs(asArgs(corpus.Texts())))
 		}
-		contents, warnings = append(contents, p.At(atContent)), append(warnings, p.At(atWarnings).Texts()...)
+		contents = append(contents, part.At(atContent))
+		warnings = append(warnings, part.At(atWarnings).Texts()...)
 	}
 	if sum.corpus != nil {
-		return gather.Again(asArgs(append([]string{corpusOption}, corpusWords(sum.corpus)...)))
+		option := append([]string{corpusOption}, corpusWords(sum.corpus)...)
+		return gather.Again(asArgs(option))
 	}
+
 	slices.Sort(warnings)
 	warnings = slices.Compact(warnings)
 	return s.Read(c, ix, r, func(v *View) error {

@@ -25,15 +25,16 @@ import (
 // Numbers have 64 bits, little endian. The file is a cache. Every document in it is compared with
 // its key after a load, so it need not be as old as the snapshot, and it serves an AOF too.
 type contentFile struct {
-	*Service
-	mu    sync.Mutex
-	saved []savedIndex // what the last save has written
-	path  string       // and where
+	service *Service
+	mu      sync.Mutex
+	saved   []savedIndex // what the last save has written
+	path    string       // and where
 }
 
 type savedIndex struct {
 	index             *Index
-	identity, changes uint64
+	db                int
+	identity, version uint64
 }
 
 // contentMagic changes with the format, and with the way that values become terms.
@@ -45,60 +46,60 @@ var (
 	errCancelled = errors.New("the save was cancelled")
 )
 
+// identity tells which index some saved content belongs to.
 func identity(db int, signature string) uint64 {
 	return xxhash.Sum64String(fmt.Sprint(db, " ", signature))
 }
 
 func (c *contentFile) configuredPath() string {
-	return filepath.Join(c.Config.String(config.Dir), c.Config.String(config.DBFilename)+".search")
+	settings := c.service.Config
+	return filepath.Join(settings.String(config.Dir), settings.String(config.DBFilename)+".search")
 }
 
-// SaveContent brings the content file up to date, or removes it if there is no index. It gives up
-// when cancelled says so. A failure costs only time at the next start, and is logged. The caller
-// holds no gate.
-func (s *Service) SaveContent(cancelled func() bool) {
-	if s == nil {
-		return
-	}
-	c := &s.content
+// save brings the file up to date, or removes it if there is no index. It gives up when cancelled says so. A failure
+// costs only time at the next start, and is logged. The caller holds no gate.
+func (c *contentFile) save(cancelled func() bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	now, dbs := c.survey()
-	path := c.configuredPath()
+	s, path := c.service, c.configuredPath()
+	current := c.indexesToSave()
+	exists := vfs.Exists(s.FS, path)
+	upToDate := exists && path == c.path && slices.Equal(current, c.saved)
+
 	var err error
-	switch exists := vfs.Exists(s.FS, path); {
-	case len(now) == 0 && exists:
+	switch {
+	case len(current) == 0 && exists:
 		err = s.FS.Remove(path)
-	case len(now) > 0 && !(exists && path == c.path && slices.Equal(now, c.saved)):
+	case len(current) > 0 && !upToDate:
 		err = vfs.ReplaceFile(s.FS, path, path+".temp", 0o600, func(w io.Writer) error {
 			if f, ok := w.(vfs.File); ok {
 				w = &vfs.Steady{File: f}
 			}
-			return writeContent(&summer{w: w, sum: xxhash.New(), cancelled: cancelled}, now, dbs)
+			return writeContent(&checksumWriter{w: w, sum: xxhash.New(), cancelled: cancelled}, current)
 		})
 	}
-	c.saved, c.path = now, path
+	c.saved, c.path = current, path
 	if err != nil {
 		c.saved = nil
 		s.Logf(logs.Warning, "Can't update %s: %v. No data are lost, but the next start may take longer.", path, err)
 	}
 }
 
-// survey lists the indexes to save, and their databases.
-func (c *contentFile) survey() (all []savedIndex, dbs []int) {
-	if !c.Used() || !c.Config.Bool(SettingSaveContent) {
-		return nil, nil
+func (c *contentFile) indexesToSave() (all []savedIndex) {
+	s := c.service
+	if !s.Used() || !s.Config.Bool(SettingSaveContent) {
+		return nil
 	}
-	c.exclusively(func() {
-		for _, ix := range enabled(c.indexes) {
-			all, dbs = append(all, savedIndex{ix, identity(ix.db, ix.Signature()), ix.Version()}), append(dbs, ix.db)
+	s.exclusively(func() {
+		for _, ix := range enabled(s.Catalog.indexes) {
+			all = append(all, savedIndex{ix, ix.db, identity(ix.db, ix.Signature()), ix.Version()})
 		}
 	})
-	return all, dbs
+	return all
 }
 
-// summer counts and hashes what it passes on.
-type summer struct {
+// checksumWriter counts and hashes what it passes on.
+type checksumWriter struct {
 	w         io.Writer
 	sum       *xxhash.Digest
 	size      uint64
@@ -106,7 +107,7 @@ type summer struct {
 	pacer     thread.Pacer
 }
 
-func (s *summer) Write(p []byte) (int, error) {
+func (s *checksumWriter) Write(p []byte) (int, error) {
 	s.pacer.Yield()
 	if s.cancelled() {
 		return 0, errCancelled
@@ -116,16 +117,17 @@ func (s *summer) Write(p []byte) (int, error) {
 	return s.w.Write(p)
 }
 
-func writeContent(w *summer, indexes []savedIndex, dbs []int) error {
+func writeContent(w *checksumWriter, indexes []savedIndex) error {
 	if _, err := io.WriteString(w, contentMagic); err != nil {
 		return err
 	}
 	var table []byte
-	for i, saved := range indexes {
+	for _, saved := range indexes {
 		offset := w.size
 		switch signature, err := saved.index.Save(w); {
 		case err == nil:
-			table = le.AppendUint64(le.AppendUint64(table, identity(dbs[i], signature)), offset)
+			table = le.AppendUint64(table, identity(saved.db, signature))
+			table = le.AppendUint64(table, offset)
 		case !saved.index.Dropped() && !saved.index.Health.Disabled():
 			return err
 		}
@@ -139,17 +141,17 @@ func writeContent(w *summer, indexes []savedIndex, dbs []int) error {
 
 // load fills the new indexes for which the file has content.
 func (c *contentFile) load(indexes []*Index) {
-	if !c.Config.Bool(SettingSaveContent) {
+	if !c.service.Config.Bool(SettingSaveContent) {
 		return
 	}
 	path := c.configuredPath()
-	f, err := vfs.OpenData(c.FS, path)
+	f, err := vfs.OpenData(c.service.FS, path)
 	if err == nil {
 		defer f.Close()
 		err = c.loadFrom(f, indexes)
 	}
 	if err != nil && !errors.Is(err, vfs.ErrNotExist) {
-		c.Logf(logs.Warning, "Ignoring %s: %v. The keys are indexed again.", path, err)
+		c.service.Logf(logs.Warning, "Ignoring %s: %v. The keys are indexed again.", path, err)
 	}
 }
 
@@ -175,21 +177,26 @@ func (c *contentFile) loadIndex(ix *Index, saved *io.SectionReader) error {
 	}
 	c.mu.Lock() // a save reads ix.Index without a gate
 	defer c.mu.Unlock()
-	broken := &Index{Index: ix.Index}
-	c.exclusively(func() { ix.Index = newContent(c.Service, ix.Schema()) })
-	c.janitor.discard(broken)
+	s := c.service
+	broken := s.wrap(ix.Index)
+	s.exclusively(func() { ix.Index = s.newContent(ix.Schema()) })
+	s.background.discard(broken)
 	return err
 }
 
+const (
+	wordBytes    = 8
+	entryBytes   = 2 * wordBytes // an identity and an offset
+	trailerBytes = 2 * wordBytes // the offset of the table and the checksum
+)
+
 // readTable verifies the whole file and returns where the content of each identity begins.
 func readTable(f vfs.File) (offsets map[uint64]int64, size int64, err error) {
-	var magic [len(contentMagic)]byte
-	var tail [16]byte
 	if size, err = f.Size(); err != nil {
 		return nil, 0, err
 	}
-	end, sum := size-int64(len(tail)), xxhash.New()
-	if end < int64(len(magic)) {
+	tableEnd := size - trailerBytes
+	if tableEnd < int64(len(contentMagic)) {
 		return nil, 0, errDamaged
 	}
 	read := func(p []byte, at int64) {
@@ -197,20 +204,27 @@ func readTable(f vfs.File) (offsets map[uint64]int64, size int64, err error) {
 			_, err = io.ReadFull(io.NewSectionReader(f, at, size), p)
 		}
 	}
-	_, err = io.Copy(sum, io.NewSectionReader(f, 0, size-8))
+
+	var magic [len(contentMagic)]byte
+	var trailer [trailerBytes]byte
+	sum := xxhash.New()
+	_, err = io.Copy(sum, io.NewSectionReader(f, 0, size-wordBytes))
 	read(magic[:], 0)
-	read(tail[:], end)
+	read(trailer[:], tableEnd)
 	if err != nil {
 		return nil, 0, err
 	}
-	start := le.Uint64(tail[:])
-	if string(magic[:]) != contentMagic || le.Uint64(tail[8:]) != sum.Sum64() || start > uint64(end) {
+	tableStart, checksum := le.Uint64(trailer[:]), le.Uint64(trailer[wordBytes:])
+	if string(magic[:]) != contentMagic || checksum != sum.Sum64() || tableStart > uint64(tableEnd) {
 		return nil, 0, errDamaged
 	}
-	table := make([]byte, end-int64(start))
+
+	table := make([]byte, tableEnd-int64(tableStart))
+	read(table, int64(tableStart))
 	offsets = map[uint64]int64{}
-	for read(table, int64(start)); len(table) >= 16; table = table[16:] {
-		offsets[le.Uint64(table)] = int64(min(le.Uint64(table[8:]), start))
+	for ; len(table) >= entryBytes; table = table[entryBytes:] {
+		identity, offset := le.Uint64(table), le.Uint64(table[wordBytes:])
+		offsets[identity] = int64(min(offset, tableStart))
 	}
 	return offsets, size, err
 }

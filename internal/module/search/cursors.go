@@ -10,10 +10,10 @@ import (
 )
 
 // The resident memory of all idle cursors together is bounded, so that no reader can push out the
-// keys. It may always be one part in cursorPart of maxmemory, and up to half of it while
+// keys. It may always be one part in cursorDivisor of maxmemory, and up to half of it while
 // that much is free.
 const (
-	cursorPart     = 8
+	cursorDivisor  = 8
 	minCursorBytes = 2 << 20
 	maxCursorBytes = 2 << 30
 )
@@ -22,11 +22,11 @@ const errCursorMemory = command.ReplyError("OOM The open cursors take too much m
 
 // Cursor is a query that waits for its client to read on.
 type Cursor struct {
-	Index    *Index
-	Bookmark *index.Bookmark // nil unless it goes through the index
-	State    any             // belongs to whoever has taken the cursor
-	Bytes    int             // that State holds
-	MaxIdle  int64           // milliseconds
+	Index       *Index
+	ResumePoint *index.ResumePoint // nil unless it goes through the index
+	State       any                // belongs to whoever has taken the cursor
+	Bytes       int                // that State holds
+	MaxIdle     int64              // milliseconds
 
 	id       int64
 	parked   int64 // Unix milliseconds
@@ -35,13 +35,14 @@ type Cursor struct {
 
 // Close ends a cursor that is not parked.
 func (k *Cursor) Close() {
-	if k.Bookmark != nil {
-		k.Bookmark.Close()
+	if k.ResumePoint != nil {
+		k.ResumePoint.Close()
 	}
 }
 
 func (k *Cursor) expired(now int64) bool {
-	return now-k.parked > k.MaxIdle || k.Index.Dropped() || k.Bookmark != nil && k.Bookmark.Closed()
+	lostPosition := k.ResumePoint != nil && k.ResumePoint.Closed()
+	return now-k.parked > k.MaxIdle || k.Index.Dropped() || lostPosition
 }
 
 // Cursors are the idle cursors of a server. They are safe for concurrent use. All times are in Unix
@@ -73,22 +74,24 @@ func (t *Cursors) Park(k *Cursor, now, limit int64) (id int64, err error) {
 	for k.id == 0 || t.idle[k.id] != nil {
 		k.id = int64(rng.NewRandom().Uint64n(math.MaxInt32))
 	}
-	t.idle[k.id], k.parked = k, now
+	t.idle[k.id] = k
+	k.parked = now
 	t.count(k, 1)
 	return k.id, nil
 }
 
 // admits reports whether the idle cursors may take so many more resident bytes.
 func (t *Cursors) admits(size int64) bool {
-	m, total := t.service.Memory(), t.bytes+size
-	share := max(m.MaxMemory/cursorPart, minCursorBytes)
+	m := t.service.Memory()
+	total := t.bytes + size
+	share := max(m.MaxMemory/cursorDivisor, minCursorBytes)
 	switch {
 	case total > maxCursorBytes:
 		return false
 	case m.MaxMemory == 0 || total <= share:
 		return true
 	}
-	return size <= m.free()-m.reserve() && total <= 4*share
+	return size <= m.free()-m.reserve() && total <= cursorDivisor/2*share
 }
 
 // count adds k to the totals, or takes it out with a sign of -1.

@@ -3,15 +3,15 @@ package search
 import (
 	"sync/atomic"
 
-	"sigrun/internal/module/search/index"
 	"sigrun/internal/storage/keyspace"
 )
 
-// deferred has the keys whose ordinary documents an index lacks, because their writes found no room.
-// The janitor indexes them when there is some. The index's lock guards it.
+// deferred has the keys whose ordinary documents an index lacks, because their writes found no memory.
+// The background worker indexes them when there is some. The index's lock guards it.
 type deferred struct {
-	keys map[string]struct{}
-	// overflowed says that more keys are missing than could be remembered. Only a scan or a load
+	index *Index
+	keys  map[string]struct{}
+	// overflowed says that more keys are missing than could be remembered. Only a backfill or a load
 	// finds them. A write must not start one: the index may be meant to lack older keys.
 	overflowed bool
 	// example names a key that was deferred. It is nil while none is missing, and needs no lock.
@@ -21,13 +21,14 @@ type deferred struct {
 // deferredBytes is about how many resident bytes it takes to remember a key.
 func deferredBytes(key string) int64 { return Resident(len(key) + 32) }
 
-func (d *deferred) add(s *Service, key string, m Memory) {
+func (d *deferred) add(key string, m Memory) {
+	s := d.index.service
 	d.example.Store(&key)
 	if _, known := d.keys[key]; known {
 		return
 	}
 	bytes := deferredBytes(key)
-	if s.deferredBytes.Load()+bytes > m.capacity()/deferredPart+minDeferred {
+	if s.deferredBytes.Load()+bytes > m.capacity()/deferredDivisor+minDeferred {
 		d.overflowed = true
 		return
 	}
@@ -39,11 +40,12 @@ func (d *deferred) add(s *Service, key string, m Memory) {
 	s.Account(bytes)
 }
 
-func (d *deferred) remove(s *Service, key []byte) {
+func (d *deferred) remove(key []byte) {
 	if _, known := d.keys[string(key)]; !known {
 		return
 	}
 	delete(d.keys, string(key))
+	s := d.index.service
 	bytes := deferredBytes(string(key))
 	s.deferredBytes.Add(-bytes)
 	s.Account(-bytes)
@@ -57,56 +59,61 @@ func (d *deferred) remove(s *Service, key []byte) {
 }
 
 // clear forgets all keys, and reports whether any were missing.
-func (d *deferred) clear(s *Service) (missing bool) {
+func (d *deferred) clear() (missing bool) {
 	for key := range d.keys {
-		d.remove(s, []byte(key))
+		d.remove([]byte(key))
 		missing = true
 	}
 	d.overflowed = false
 	return d.example.Swap(nil) != nil || missing
 }
 
-// anyDeferred returns one of the deferred keys of ix, which is not locked.
-func anyDeferred(ix *Index) (key []byte, ok bool) {
-	if ix.deferred.example.Load() == nil {
+// any reports whether the index lacks a document. It needs no lock.
+func (d *deferred) any() bool { return d.example.Load() != nil }
+
+// pick returns one of the keys. The index is not locked.
+func (d *deferred) pick() (key []byte, ok bool) {
+	if !d.any() {
 		return nil, false
 	}
-	ix.RLock()
-	defer ix.RUnlock()
-	for key := range ix.deferred.keys {
+	d.index.RLock()
+	defer d.index.RUnlock()
+	for key := range d.keys {
 		return []byte(key), true
 	}
 	return nil, false
 }
 
-// strandedBeside is the resident bytes that the other indexes hold without using them.
-func strandedBeside(s *Service, ix *Index) (bytes int64) {
-	for _, other := range s.indexes {
-		if other != ix {
-			bytes += index.Uncounted(other.Index)
+// strandedElsewhere is the resident bytes that the other indexes hold without using them.
+func (d *deferred) strandedElsewhere() (bytes int64) {
+	for _, other := range d.index.service.Catalog.indexes {
+		if other != d.index {
+			bytes += other.Uncounted()
 		}
 	}
 	return bytes
 }
 
-// indexDeferred indexes one deferred key, and reports whether it could. t has entered no shard, and
-// has selected the database of ix.
-func indexDeferred(s *Service, t *keyspace.Txn, ix *Index) bool {
-	key, ok := anyDeferred(ix)
+// indexOne indexes one of the keys, and reports whether it could. t has locked no shard, and has selected the index's
+// database.
+func (d *deferred) indexOne(t *keyspace.Txn) bool {
+	key, ok := d.pick()
 	if !ok {
 		return false
 	}
-	k := keyspace.KeyOf(key)
+	ix, k := d.index, keyspace.KeyOf(key)
 	t.Locks.LockOne(k.Hash)
 	defer t.Unlock()
 	ix.Lock()
 	defer ix.Unlock()
+
 	if o, stored := t.LookupRaw(k); stored {
-		m := s.Memory()
-		if _, done := place(ix, o, t.Now(), m.deferredRoom(strandedBeside(s, ix)), m); !done {
+		m := ix.service.Memory()
+		limit := m.deferredLimit(d.strandedElsewhere())
+		if _, done := ix.tryPut(o, t.Now(), limit, m); !done {
 			return false
 		}
 	}
-	ix.deferred.remove(s, key)
+	d.remove(key)
 	return true
 }

@@ -106,17 +106,19 @@ func (d *Definitions) skipIndexes(r *rdb.ModuleReader, what string) error {
 func (d *Definitions) readIndexes(r *rdb.ModuleReader, db int) error {
 	for left := r.Uint(); left > 0; left-- {
 		var def *schema.Schema
-		var unfit error
-		if !d.panics.Try("reading the definition of a search index", func() { def, unfit = schema.Read(r) }) {
+		var unsupported error
+		read := func() { def, unsupported = schema.Read(r) }
+		if !d.panics.Try("reading the definition of a search index", read) {
 			r.Corruptf("internal error")
 		}
 		switch {
 		case r.Err() != nil: // nothing says where the next one begins
-			d.leftOut = append(d.leftOut, fmt.Sprintf("the last %d search indexes of database %d: %v", left, db, r.Err()))
+			what := fmt.Sprintf("the last %d search indexes of database %d: %v", left, db, r.Err())
+			d.leftOut = append(d.leftOut, what)
 			_, err := r.Abandon()
 			return err
-		case unfit != nil:
-			d.leftOut = append(d.leftOut, fmt.Sprintf("the search index %q: %q", def.Name, unfit))
+		case unsupported != nil:
+			d.leftOut = append(d.leftOut, fmt.Sprintf("the search index %q: %q", def.Name, unsupported))
 		default:
 			d.schemas = append(d.schemas, def)
 			d.dbs = append(d.dbs, db)

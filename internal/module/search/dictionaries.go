@@ -4,6 +4,8 @@ import (
 	"iter"
 	"maps"
 	"slices"
+
+	"sigrun/internal/storage/keyspace"
 )
 
 // About how many bytes a dictionary takes besides its name, and a word besides its text.
@@ -48,7 +50,7 @@ func (d *Dictionary) Growth(words [][]byte) int {
 	return int(Resident(size))
 }
 
-// Dictionaries are those of a server. They change with all shards entered.
+// Dictionaries are those of a server. They change with all shards locked.
 type Dictionaries struct {
 	service *Service
 	byName  map[string]*Dictionary
@@ -73,7 +75,15 @@ func (ds *Dictionaries) count(bytes int) {
 	ds.service.Account(Resident(bytes))
 }
 
-// open returns a dictionary, and creates it if need be.
+// Open returns a dictionary for a change, and creates it if need be.
+func (ds *Dictionaries) Open(t *keyspace.Txn, name string) *Dictionary {
+	first := len(ds.byName) == 0
+	d := ds.open(name)
+	if first { // from now on, a flush matters
+		ds.service.Catalog.publish(t.Global())
+	}
+	return d
+}
 func (ds *Dictionaries) open(name string) *Dictionary {
 	if ds.byName == nil {
 		ds.byName = map[string]*Dictionary{}
@@ -111,7 +121,8 @@ func (ds *Dictionaries) Delete(d *Dictionary, words [][]byte) (deleted int) {
 		}
 	}
 	if len(d.words) < d.slots/2 {
-		d.words, d.slots = maps.Collect(maps.All(d.words)), len(d.words)
+		d.words = maps.Collect(maps.All(d.words))
+		d.slots = len(d.words)
 	}
 	ds.count(d.bytes() - before)
 	return deleted

@@ -26,13 +26,13 @@ type Limits struct {
 
 	arrived, began int64 // the command and its current attempt, in monotonic nanoseconds
 
-	conflict  bool // the attempt has met a busy shard, and is void
-	stuck     bool // a cursor that stopped now would have to do the same work again
-	concluded bool
-	late      bool // the time was over before Conclude
+	conflict    bool // the attempt has met a busy shard, and is void
+	cannotPause bool // a cursor that stopped now would have to do the same work again
+	searchEnded bool
+	late        bool // the time was over before EndSearch
 }
 
-func newLimits(s *Service, c *command.Ctx, r *Request) *Limits {
+func (s *Service) newLimits(c *command.Ctx, r *Request) *Limits {
 	l := &Limits{ctx: c, request: r, clock: s.Clock, ceiling: s.Config.Int(SettingMaxTimeout)}
 	l.arrived = s.Clock.Mono()
 	c.Budget().SetDeadline(func() bool {
@@ -44,14 +44,17 @@ func newLimits(s *Service, c *command.Ctx, r *Request) *Limits {
 
 // start begins an attempt.
 func (l *Limits) start() {
-	l.conflict, l.stuck, l.concluded, l.late = false, false, false, false
+	l.conflict = false
+	l.cannotPause = false
+	l.searchEnded = false
+	l.late = false
 	l.began = l.clock.Mono()
 	l.timer.SetDeadline(l.expired)
 }
 
 // over reports whether a limit in milliseconds, unless it is 0, has passed since a time.
 func (l *Limits) over(since, limit int64) bool {
-	return limit > 0 && (l.clock.Mono()-since)/1e6 >= limit
+	return limit > 0 && time.Duration(l.clock.Mono()-since).Milliseconds() >= limit
 }
 
 func (l *Limits) expired() bool {
@@ -59,11 +62,11 @@ func (l *Limits) expired() bool {
 	switch {
 	case l.conflict || l.Budget().Spent() || l.over(l.arrived, l.ceiling):
 		return true
-	case l.concluded:
+	case l.searchEnded:
 		return false
 	case l.request.Chunk == 0:
 		return l.over(l.began, timeout)
-	case l.stuck:
+	case l.cannotPause:
 		return l.over(l.began, timeout) && l.over(l.began, minChunkTime.Milliseconds())
 	}
 	return l.over(l.began, timeout) || l.over(l.arrived, (l.ceiling+1)/2) // pause before the ceiling ends it
@@ -72,28 +75,29 @@ func (l *Limits) expired() bool {
 // Budget is the command's. Once it is spent, the query fails.
 func (l *Limits) Budget() *budget.Budget { return l.ctx.Budget() }
 
-// Late counts a small piece of work and reports whether the query has to stop.
-func (l *Limits) Late() bool { return !l.timer.Work(1) }
+// Expired counts a small piece of work and reports whether the query has to stop.
+func (l *Limits) Expired() bool { return !l.timer.Work(1) }
 
-// Fits charges the reply so far and more bytes that follow, and reports whether the query may go on.
-func (l *Limits) Fits(more int) bool {
+// ChargeReply charges the reply so far and more bytes that follow, and reports whether the query may go on.
+func (l *Limits) ChargeReply(more int) bool {
 	const bytesPerStep = 64
 	return l.Budget().Work(1+more/bytesPerStep) && l.ctx.ChargeReply(more)
 }
 
-// Conclude stops the query's own clock, so that what has been found can be written.
-func (l *Limits) Conclude() {
-	l.late, l.concluded = l.timer.Spent(), true
+// EndSearch stops the query's own clock, so that what has been found can be written.
+func (l *Limits) EndSearch() {
+	l.late = l.timer.Spent()
+	l.searchEnded = true
 	l.timer.SetDeadline(l.expired)
 	l.timer.Check()
 }
 
-// Advanced says that a cursor has got further since Match, so that it can pause from now on.
-func (l *Limits) Advanced() { l.stuck = l.stuck && l.timer.Spent() }
+// NoteProgress says that a cursor has got further since Match, so that it can pause from now on.
+func (l *Limits) NoteProgress() { l.cannotPause = l.cannotPause && l.timer.Spent() }
 
 // Paused reports whether the time for a cursor's chunk is over, and nothing is lost by that.
 func (l *Limits) Paused() bool {
-	return l.request.Chunk > 0 && !l.stuck && !l.concluded && l.timer.Spent() && !l.Budget().Spent()
+	return l.request.Chunk > 0 && !l.cannotPause && !l.searchEnded && l.timer.Spent() && !l.Budget().Spent()
 }
 
 // timedOut reports whether the result lacks something because of a limit.
@@ -102,4 +106,4 @@ func (l *Limits) timedOut() bool {
 }
 
 // cutShort reports whether a limit has ended the writing of the reply.
-func (l *Limits) cutShort() bool { return l.concluded && l.timer.Spent() || l.Budget().Spent() }
+func (l *Limits) cutShort() bool { return l.searchEnded && l.timer.Spent() || l.Budget().Spent() }

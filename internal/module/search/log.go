@@ -8,37 +8,41 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// logged is what the log has said about an index. Times are in Unix milliseconds.
-type logged struct {
-	failures, failuresAt int64
-	haltedAt             int64 // 0 unless it has told of a halted scan that has not ended
+// indexLog warns of the documents that an index lacks, without flooding the log. Times are in Unix milliseconds.
+type indexLog struct {
+	index                *Index
+	failures, failuresAt int64 // how many it has reported, and when last
+	haltedAt             int64 // 0 unless it has reported a halt that has not ended
 }
 
-// noteFailures tells of documents that could not be indexed, once a minute at most.
-func (l *logged) noteFailures(s *Service, ix *Index, f index.Failures, now int64) {
+// noteFailures reports the documents that could not be indexed, once a minute at most.
+func (l *indexLog) noteFailures(f index.Failures, now int64) {
 	if f.Count <= l.failures || now-l.failuresAt < time.Minute.Milliseconds() {
 		return
 	}
 	const line = "Search index %q has left out %d documents whose values do not fit its schema or its memory."
-	if n := f.Count - l.failures; s.Config.Bool(config.HideUserDataFromLog) {
-		s.Logf(logs.Warning, line+" See FT.INFO.", ix.Schema().Name, n)
+	s, name := l.index.service, l.index.Schema().Name
+	count := f.Count - l.failures
+	if s.Config.Bool(config.HideUserDataFromLog) {
+		s.Logf(logs.Warning, line+" See FT.INFO.", name, count)
 	} else {
-		s.Logf(logs.Warning, line+" The last one is %q: %q", ix.Schema().Name, n, f.Key, f.Reason)
+		s.Logf(logs.Warning, line+" The last one is %q: %q", name, count, f.Key, f.Reason)
 	}
 	l.failures, l.failuresAt = f.Count, now
 }
 
-// noteScan tells when a scan has halted, again every ten minutes, and when it has got to its end.
-func (l *logged) noteScan(s *Service, ix *Index, now int64) {
-	const again = 10 * time.Minute
-	_, halted := s.Halted(ix)
+// noteBackfill reports when indexing has halted for lack of memory, again every ten minutes, and when it is complete.
+func (l *indexLog) noteBackfill(now int64) {
+	const repeatAfter = 10 * time.Minute
+	ix := l.index
+	_, halted := ix.Halted()
 	switch {
-	case halted && (l.haltedAt == 0 || now-l.haltedAt > again.Milliseconds()):
-		s.Logf(logs.Warning, "Search index %q lacks documents, because maxmemory leaves no room for them. "+
+	case halted && (l.haltedAt == 0 || now-l.haltedAt > repeatAfter.Milliseconds()):
+		ix.service.Logf(logs.Warning, "Search index %q lacks documents, because maxmemory leaves no room for them. "+
 			"It goes on when there is more memory. See FT.INFO.", ix.Schema().Name)
 		l.haltedAt = now
-	case l.haltedAt != 0 && !halted && ix.scan.Load() == nil:
-		s.Logf(logs.Notice, "Search index %q is complete now", ix.Schema().Name)
+	case l.haltedAt != 0 && !halted && !ix.backfill.running():
+		ix.service.Logf(logs.Notice, "Search index %q is complete now", ix.Schema().Name)
 		l.haltedAt = 0
 	}
 }

@@ -8,31 +8,32 @@ import (
 
 // An index takes memory in three ways, and each has its own bound.
 //
-//   - A scan stays below maxmemory. A full cache has nothing free, so there it may evict a small share.
+//   - A backfill stays below maxmemory. A full cache has nothing free, so there it may evict a small share.
 //   - A write may go as far beyond maxmemory as any command. Eviction then follows.
 //   - A load may go a little beyond it, so that a full cache gets its indexes back.
 //
 // If a large document does not fit, that is its own failure, like a value of the wrong type. If an
-// ordinary one does not, the server is out of memory. Then a scan halts and a write defers the
+// ordinary one does not, the server is out of memory. Then a backfill halts and a write defers the
 // document, and queries say that the index is incomplete.
 
+// A divisor d stands for the part 1/d.
 const (
-	// A scan leaves this part of maxmemory, and at least minReserve bytes, to the buffers of clients.
-	reservePart = 64
-	minReserve  = 256 << 10
-	// loadPart is the part of maxmemory by which a load may exceed it.
-	loadPart = 16
-	// minWriteRoom is what the documents of a transaction may take however full the server is.
-	minWriteRoom = 2 << 20
-	// evictionPart is the part of maxmemory, at least minReserve bytes, that a scan gets in a full cache.
-	evictionPart = 32
-	// An ordinary document keeps at most this part of the capacity, or minWriteRoom. While it is being
+	// A backfill leaves this part of maxmemory, and at least minReserve bytes, to the buffers of clients.
+	reserveDivisor = 64
+	minReserve     = 256 << 10
+	// loadDivisor is the part of maxmemory by which a load may exceed it.
+	loadDivisor = 16
+	// minWriteLimit is what the documents of a transaction may take however full the server is.
+	minWriteLimit = 2 << 20
+	// evictionDivisor is the part of maxmemory, at least minReserve bytes, that a backfill gets in a full cache.
+	evictionDivisor = 32
+	// An ordinary document keeps at most this part of the capacity, or minWriteLimit. While it is being
 	// indexed, it takes up to peakFactor times that.
-	ordinaryPart = 16
-	peakFactor   = 4
+	ordinaryDivisor = 16
+	peakFactor      = 4
 	// The names of all deferred keys may take this part of the capacity, and minDeferred bytes more.
-	deferredPart = 16
-	minDeferred  = 4 << 20
+	deferredDivisor = 16
+	minDeferred     = 4 << 20
 )
 
 // Resident is what n live bytes on the Go heap cost. The heap doubles between two collections.
@@ -49,7 +50,7 @@ type Memory struct {
 }
 
 func (m Memory) free() int64    { return m.MaxMemory - m.Used }
-func (m Memory) reserve() int64 { return max(m.MaxMemory/reservePart, minReserve) }
+func (m Memory) reserve() int64 { return max(m.MaxMemory/reserveDivisor, minReserve) }
 
 // tight reports whether the server is close to maxmemory.
 func (m Memory) tight() bool { return m.MaxMemory > 0 && m.free() < 2*m.reserve() }
@@ -62,60 +63,60 @@ func (m Memory) capacity() int64 {
 	return min(m.MaxMemory, m.Machine)
 }
 
-// ordinaryRoom tells ordinary documents from large ones. It does not depend on what is in use.
-func (m Memory) ordinaryRoom() index.Room {
-	kept := max(m.capacity()/ordinaryPart, minWriteRoom)
-	return index.Room{Kept: kept, Peak: peakFactor * kept}
+// ordinaryLimit tells ordinary documents from large ones. It does not depend on what is in use.
+func (m Memory) ordinaryLimit() index.MemoryLimit {
+	kept := max(m.capacity()/ordinaryDivisor, minWriteLimit)
+	return index.MemoryLimit{Kept: kept, Peak: peakFactor * kept}
 }
 
-// writeRoom is the room for the documents of one transaction. A replica takes whatever a primary
+// writeLimit is the limit for the documents of one transaction. A replica takes whatever a primary
 // with the same maxmemory can have taken.
-func (m Memory) writeRoom() index.Room {
-	room := max(m.Spare(), minWriteRoom)
+func (m Memory) writeLimit() index.MemoryLimit {
+	limit := max(m.Spare(), minWriteLimit)
 	if m.Ignored {
 		m.Used = 0
-		room = max(room, m.Spare())
+		limit = max(limit, m.Spare())
 	}
-	return index.Room{Kept: room, Peak: room}
+	return index.MemoryLimit{Kept: limit, Peak: limit}
 }
 
-// scanShare is by how many bytes a scan may make its index grow, however full the server is.
-func (m Memory) scanShare() int64 {
+// backfillShare is by how many bytes a backfill may make its index grow, however full the server is.
+func (m Memory) backfillShare() int64 {
 	if !m.Evicts && !m.Ignored {
 		return 0
 	}
-	return max(m.MaxMemory/evictionPart, minReserve)
+	return max(m.MaxMemory/evictionDivisor, minReserve)
 }
 
-// scanRoom is the room for the next document of a scan that has no share left.
-func (m Memory) scanRoom() index.Room {
-	room := m.writeRoom()
+// backfillLimit is the limit for the next document of a backfill that has no share left.
+func (m Memory) backfillLimit() index.MemoryLimit {
+	limit := m.writeLimit()
 	switch {
 	case m.MaxMemory == 0:
 	case !m.Ignored:
-		room.Kept = min(room.Kept, m.free()-m.reserve())
+		limit.Kept = min(limit.Kept, m.free()-m.reserve())
 	case -m.free() < m.MaxMemory/2: // beyond that, the primary evidently has a higher limit
-		room.Kept = min(room.Kept, m.free()+m.MaxMemory/loadPart)
+		limit.Kept = min(limit.Kept, m.free()+m.MaxMemory/loadDivisor)
 	}
-	return room
+	return limit
 }
 
-// deferredRoom is the room for the next document that a write has deferred. In a cache it reaches just
+// deferredLimit is the limit for the next document that a write has deferred. In a cache it reaches just
 // far enough beyond maxmemory for one document, and eviction makes room for the next. What that frees
 // in other indexes stays resident, so those stranded bytes count against the budget.
-func (m Memory) deferredRoom(stranded int64) index.Room {
-	room := m.scanRoom()
+func (m Memory) deferredLimit(stranded int64) index.MemoryLimit {
+	limit := m.backfillLimit()
 	if m.Evicts && m.MaxMemory > 0 {
-		room.Kept = max(room.Kept, min(m.free()+m.ordinaryRoom().Kept, m.Spare()-stranded))
+		limit.Kept = max(limit.Kept, min(m.free()+m.ordinaryLimit().Kept, m.Spare()-stranded))
 	}
-	return room
+	return limit
 }
 
-// loadRoom is the room for the next document of a load.
-func (m Memory) loadRoom() index.Room {
-	room := m.writeRoom()
+// loadLimit is the limit for the next document of a load.
+func (m Memory) loadLimit() index.MemoryLimit {
+	limit := m.writeLimit()
 	if m.MaxMemory > 0 && !m.Ignored {
-		room.Kept = min(room.Kept, m.free()+m.MaxMemory/loadPart)
+		limit.Kept = min(limit.Kept, m.free()+m.MaxMemory/loadDivisor)
 	}
-	return room
+	return limit
 }

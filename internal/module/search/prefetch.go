@@ -15,21 +15,22 @@ func (v *View) Prefetch(ids []uint64) { v.prefetch(ids, nil, 0) }
 
 // PrefetchVectors implements match.Keyspace.
 func (v *View) PrefetchVectors(hits []knn.Hit, f *schema.Field) {
+	const maxBytes = 1024 // the processor's own prefetcher takes over from there
 	var ids [PrefetchBatch]uint64
 	for i, h := range hits {
 		ids[i] = h.Doc
 	}
-	v.prefetch(ids[:len(hits)], []byte(f.Path.Text), min(f.Vector.Bytes(), 1024))
+	v.prefetch(ids[:len(hits)], []byte(f.Path.Text), min(f.Vector.Bytes(), maxBytes))
 }
 
 func (v *View) prefetch(ids []uint64, field []byte, size int) {
 	var keys [PrefetchBatch]keyspace.Key
-	v.leave()
+	v.closeKey()
 	for _, id := range ids {
-		v.index.Prefetch(id)
+		v.index.Docs.Prefetch(id)
 	}
 	for i, id := range ids {
-		keys[i] = keyspace.KeyOf(v.index.Doc(id).Key())
+		keys[i] = keyspace.KeyOf(v.index.Docs.ByID(id).Key())
 	}
 	v.tx.Keyspace().Prefetcher().Values(v.tx.DB(), keys[:len(ids)], field, size)
 }

@@ -1,59 +1,57 @@
 package search
 
 import (
-	"sigrun/internal/command"
+	"sigrun/internal/base/clock"
 	"sigrun/internal/module/search/searcher"
 )
 
-// Profiler stands in for the Caller of a command, and collects what its queries have done.
+// Profiler collects what a query has done, for FT.PROFILE. A query gets it as Request.Profiler.
 type Profiler struct {
-	command.Caller
-	Profiles          []searcher.Profile
+	Profiles          []searcher.Profile // of the iterators of each search
 	Stages            []Stage
 	Warnings          []string
 	Parsing, Planning float64 // milliseconds; vector searches are part of planning
 
-	last int64 // when the previous lap ended
-}
-
-// MayUsePrefixes allows for a command without a Caller.
-func (p *Profiler) MayUsePrefixes(prefixes []string, write bool) bool {
-	return p.Caller == nil || p.Caller.MayUsePrefixes(prefixes, write)
+	clock    clock.Clock
+	lapStart int64
 }
 
 // Stage is a step from matches to the reply.
 type Stage struct {
 	Name   string
 	Millis float64
-	Count  int
+	Count  int // its results
 }
 
 // lap returns the milliseconds since the last one.
-func (v *View) lap() float64 {
-	began := v.profiler.last
-	v.profiler.last = v.service.Clock.Mono()
-	return float64(v.profiler.last-began) / 1e6
+func (p *Profiler) lap() float64 {
+	began := p.lapStart
+	p.lapStart = p.clock.Mono()
+	return Millis(p.lapStart - began)
 }
 
-// Stage tells FT.PROFILE, if it runs, that a step has ended with that many results.
-func (v *View) Stage(name string, count int) {
-	p := v.profiler
-	if p == nil {
-		return
+func (p *Profiler) endStage(name string, count int) {
+	p.Stages = append(p.Stages, Stage{name, p.lap(), count})
+}
+
+// EndStage tells the profiler, if there is one, that a step has ended with that many results.
+func (v *View) EndStage(name string, count int) {
+	if p := v.request.Profiler; p != nil {
+		v.profileMatches()
+		p.endStage(name, count)
 	}
-	v.endMatching()
-	p.Stages = append(p.Stages, Stage{name, v.lap(), count})
 }
 
-// endMatching records the queries that are not recorded yet.
-func (v *View) endMatching() {
-	p := v.profiler
+// profileMatches records the searches that are not recorded yet.
+func (v *View) profileMatches() {
 	if v.Budget().Spent() {
 		return
 	}
+	p := v.request.Profiler
 	for _, m := range v.matches[len(p.Profiles):] {
 		root := m.Profile()
-		p.Profiles, p.Stages = append(p.Profiles, root), append(p.Stages, Stage{"Index", v.lap(), root.Visits})
+		p.Profiles = append(p.Profiles, root)
+		p.endStage("Index", root.Visits)
 	}
 	p.Warnings = v.Warnings()
 }

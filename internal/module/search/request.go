@@ -27,7 +27,9 @@ type Request struct {
 
 	NoWarnings bool // the reply has no place for them
 	Chunk      int  // the rows that a cursor returns at a time; 0 without one
-	Resumed    bool // a cursor goes on: Read must not start over, so it enters all shards first
+	Resumed    bool // a cursor goes on: Read must not start over, so it locks all shards first
+
+	Profiler *Profiler // nil outside FT.PROFILE
 
 	keys, fields [][]byte
 	payload      []byte
@@ -43,15 +45,26 @@ type Request struct {
 func (s *Service) NewRequest(q []byte) *Request {
 	return &Request{
 		Options: query.Options{Dialect: int(s.Config.Int(SettingDefaultDialect))},
-		Query:   q, Scorer: s.Config.Text(SettingDefaultScorer), Timeout: s.Config.Int(SettingTimeout), slop: -1,
+		Query:   q,
+		Scorer:  s.Config.Text(SettingDefaultScorer),
+		Timeout: s.Config.Int(SettingTimeout),
+		slop:    query.AnySlop,
 	}
 }
 
-// Option takes the next option if it is one of the shared ones.
-func (r *Request) Option(a *command.Args) bool {
+// MaxDialect is the highest version of the query language.
+const MaxDialect = 4
+
+// multiValueDialect is the first in which a JSON path gives all its matches.
+const multiValueDialect = 3
+
+// ParseOption takes the next option if it is one of the shared ones.
+func (r *Request) ParseOption(a *command.Args) bool {
 	switch {
 	case a.Flag("DIALECT"):
-		r.Dialect, r.hasDialect = int(args.IntOr(a, 1, 4, "Need an argument for DIALECT", "DIALECT requires a non negative integer >=1 and <= 4")), true
+		a.Need("Need an argument for DIALECT")
+		r.Dialect = int(a.IntIn(1, MaxDialect, "DIALECT requires a non negative integer >=1 and <= 4"))
+		r.hasDialect = true
 	case a.Flag("PARAMS"):
 		r.parseParams(a)
 	case a.Flag("VERBATIM"):
@@ -59,7 +72,8 @@ func (r *Request) Option(a *command.Args) bool {
 	case a.Flag("NOSTOPWORDS"):
 		r.NoStopWords = true
 	case a.Flag("TIMEOUT"):
-		r.Timeout = args.IntOr(a, 0, math.MaxInt64, "Need argument for TIMEOUT", "TIMEOUT requires a non negative integer")
+		a.Need("Need argument for TIMEOUT")
+		r.Timeout = a.IntIn(0, math.MaxInt64, "TIMEOUT requires a non negative integer")
 	case a.Flag("SCORER"):
 		r.Scorer = string(args.Value(a, "SCORER"))
 	case a.Flag("LANGUAGE"):
@@ -82,15 +96,19 @@ func (r *Request) Option(a *command.Args) bool {
 	case a.Flag("EXPANDER"):
 		r.Expander = string(args.Value(a, "EXPANDER"))
 	case a.Flag("FORMAT"):
-		if !a.More() {
-			a.Failf("Need an argument for FORMAT")
-		} else if r.Expand = a.Flag("EXPAND"); !r.Expand && !a.Flag("STRING") {
-			a.Failf("FORMAT %s is not supported", a.Peek())
-		}
+		r.parseFormat(a)
 	default:
 		return a.Flag("WITHCOUNT") || a.Flag("WITHOUTCOUNT") // totals are always exact
 	}
 	return true
+}
+
+func (r *Request) parseFormat(a *command.Args) {
+	a.Need("Need an argument for FORMAT")
+	r.Expand = a.Flag("EXPAND")
+	if !r.Expand && !a.Flag("STRING") {
+		a.Failf("FORMAT %s is not supported", a.Peek())
+	}
 }
 
 func (r *Request) parseParams(a *command.Args) {
@@ -100,18 +118,24 @@ func (r *Request) parseParams(a *command.Args) {
 	} else if len(list) == 0 || len(list)%2 != 0 {
 		a.Failf("Parameters must be specified in PARAM VALUE pairs")
 	}
-	for r.Params = map[string][]byte{}; len(list) > 1; list = list[2:] {
-		if _, twice := r.Params[string(list[0])]; twice {
-			a.Failf("Duplicate parameter `%s`", list[0])
+
+	r.Params = map[string][]byte{}
+	for ; len(list) > 1; list = list[2:] {
+		name, value := list[0], list[1]
+		if _, twice := r.Params[string(name)]; twice {
+			a.Failf("Duplicate parameter `%s`", name)
 		}
-		r.Params[string(list[0])] = list[1]
+		r.Params[string(name)] = value
 	}
 }
 
 // Keep makes r outlive its command, and keeps the meaning that it has with s.
 func (r *Request) Keep(s *schema.Schema) {
-	r.schema, r.Query, r.payload = s, bytes.Clone(r.Query), bytes.Clone(r.payload)
-	r.keys, r.fields = cloneAll(r.keys), cloneAll(r.fields)
+	r.schema = s
+	r.Query = bytes.Clone(r.Query)
+	r.payload = bytes.Clone(r.payload)
+	r.keys = cloneAll(r.keys)
+	r.fields = cloneAll(r.fields)
 	for name, value := range r.Params {
 		r.Params[name] = bytes.Clone(value)
 	}
@@ -126,12 +150,12 @@ func cloneAll(list [][]byte) [][]byte {
 }
 
 // allMatches reports whether a JSON path gives all its matches, not only the first.
-func (r *Request) allMatches() bool { return r.Dialect >= 3 || r.Expand }
+func (r *Request) allMatches() bool { return r.Dialect >= multiValueDialect || r.Expand }
 
 func (r *Request) checkFormat(json, resp3 bool) error {
 	switch {
 	case !r.Expand:
-	case r.hasDialect && r.Dialect < 3:
+	case r.hasDialect && r.Dialect < multiValueDialect:
 		return command.Errorf("EXPAND format requires dialect 3 or greater")
 	case !resp3:
 		return command.Errorf("EXPAND format is only supported with RESP3")

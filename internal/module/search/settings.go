@@ -6,156 +6,71 @@ import (
 	"sigrun/internal/config"
 )
 
-// The settings of search, with the names that Redis 8 gives them.
+// The kinds of most settings.
 var (
-	SettingTimeout = config.Define(config.Row{
-		Name: "search-timeout", Kind: config.Integer(0, math.MaxInt64),
-		Default: "500", Flags: config.Hidden,
-	})
-	SettingMaxTimeout = config.Define(config.Row{
-		Name: "search-max-timeout", Kind: config.Integer(0, math.MaxInt32),
-		Default: "0", Flags: config.Hidden,
-	})
-	SettingOnOOM = config.Define(config.Row{
-		Name: "search-on-oom", Kind: config.Enum("return", "fail", "ignore"),
-		Default: "return", Flags: config.Hidden,
-	})
-	SettingOnTimeout = config.Define(config.Row{
-		Name: "search-on-timeout", Kind: config.Enum("return", "fail"),
-		Default: "return", Flags: config.Hidden,
-	})
-	SettingDefaultDialect = config.Define(config.Row{
-		Name: "search-default-dialect", Kind: config.Integer(1, 4),
-		Default: "1", Flags: config.Hidden,
-	})
-	SettingDefaultScorer = config.Define(config.Row{
-		Name: "search-default-scorer", Kind: config.Enum("TFIDF", "TFIDF.DOCNORM", "BM25", "BM25STD", "BM25STD.NORM", "BM25STD.TANH", "DISMAX", "DOCSCORE", "HAMMING"),
-		Default: "TFIDF", Flags: config.Hidden,
-	})
-	SettingMaxSearchResults = config.Define(config.Row{
-		Name: "search-max-search-results", Kind: config.Integer(0, math.MaxInt32),
-		Default: "1000000", Flags: config.Hidden,
-	})
-	SettingMaxAggregateResults = config.Define(config.Row{
-		Name: "search-max-aggregate-results", Kind: config.Integer(0, math.MaxInt32),
-		Default: "2147483647", Flags: config.Hidden,
-	})
-	SettingMaxAggregateGroups = config.Define(config.Row{
-		Name: "search-max-aggregate-groups", Kind: config.Integer(0, math.MaxInt32),
-		Default: "1000000", Flags: config.Hidden,
-	})
-	SettingMaxPrefixExpansions = config.Define(config.Row{
-		Name: "search-max-prefix-expansions", Kind: config.Integer(0, math.MaxInt32),
-		Default: "250000", Flags: config.Hidden,
-	})
-	SettingMinPrefix = config.Define(config.Row{
-		Name: "search-min-prefix", Kind: config.Integer(0, math.MaxInt32),
-		Default: "2", Flags: config.Hidden,
-	})
-	SettingMinStemLen = config.Define(config.Row{
-		Name: "search-min-stem-len", Kind: config.Integer(0, math.MaxInt32),
-		Default: "4", Flags: config.Hidden,
-	})
-	SettingMinPhoneticTermLen = config.Define(config.Row{
-		Name: "search-min-phonetic-term-len", Kind: config.Integer(0, math.MaxInt32),
-		Default: "3", Flags: config.Hidden,
-	})
-	SettingMultiTextSlop = config.Define(config.Row{
-		Name: "search-multi-text-slop", Kind: config.Integer(0, math.MaxInt32),
-		Default: "100", Flags: config.Hidden | config.Immutable,
-	})
-	SettingCursorMaxIdle = config.Define(config.Row{
-		Name: "search-cursor-max-idle", Kind: config.Integer(0, math.MaxInt32),
-		Default: "300000", Flags: config.Hidden,
-	})
-	SettingIndexCursorLimit = config.Define(config.Row{
-		Name: "search-index-cursor-limit", Kind: config.Integer(0, math.MaxInt32),
-		Default: "128", Flags: config.Hidden,
-	})
-	SettingBM25StdTanhFactor = config.Define(config.Row{
-		Name: "search-bm25std-tanh-factor", Kind: config.Integer(1, 10000),
-		Default: "4", Flags: config.Hidden,
-	})
-	SettingIndexing = config.Define(config.Row{
-		Name: "search-indexing", Kind: config.YesOrNo,
-		Default: "yes", Flags: config.Hidden | config.Immutable,
-	})
-	SettingSaveContent = config.Define(config.Row{
-		Name: "search-save-content", Kind: config.YesOrNo,
-		Default: "yes", Flags: config.Hidden,
-	})
+	number  = config.Integer(0, math.MaxInt32)
+	yesOrNo = config.YesOrNo
+)
 
-	// These tune parts of Redis Search that Sigrun does not have.
-	_ = config.Define(config.Row{
-		Name: "search-workers", Kind: config.Integer(0, math.MaxInt32),
-		Default: "0", Flags: config.Hidden | config.NoEffect,
-	})
-	_ = config.Define(config.Row{
-		Name: "search-min-operation-workers", Kind: config.Integer(0, math.MaxInt32),
-		Default: "4", Flags: config.Hidden | config.NoEffect,
-	})
-	_ = config.Define(config.Row{
-		Name: "search-threads", Kind: config.Integer(0, math.MaxInt32),
-		Default: "20", Flags: config.Hidden | config.Immutable | config.NoEffect,
-	})
-	_ = config.Define(config.Row{
-		Name: "search-tiered-hnsw-buffer-limit", Kind: config.Integer(0, math.MaxInt32),
-		Default: "1024", Flags: config.Hidden | config.Immutable | config.NoEffect,
-	})
-	_ = config.Define(config.Row{
-		Name: "search-vss-max-resize", Kind: config.Integer(0, math.MaxInt32),
-		Default: "0", Flags: config.Hidden | config.NoEffect,
-	})
-	_ = config.Define(config.Row{
-		Name: "search-union-iterator-heap", Kind: config.Integer(0, math.MaxInt32),
-		Default: "20", Flags: config.Hidden | config.NoEffect,
-	})
-	SettingMaxDoctablesize = config.Define(config.Row{
-		Name: "search-max-doctablesize", Kind: config.Integer(0, math.MaxInt32),
-		Default: "1000000", Flags: config.Hidden | config.Immutable | config.NoEffect,
-	})
-	SettingGCScanSize = config.Define(config.Row{
-		Name: "search-gc-scan-size", Kind: config.Integer(0, math.MaxInt32),
-		Default: "100", Flags: config.Hidden | config.NoEffect,
-	})
-	_ = config.Define(config.Row{
-		Name: "search-fork-gc-run-interval", Kind: config.Integer(0, math.MaxInt32),
-		Default: "30", Flags: config.Hidden | config.NoEffect,
-	})
-	_ = config.Define(config.Row{
-		Name: "search-fork-gc-clean-threshold", Kind: config.Integer(0, math.MaxInt32),
-		Default: "100", Flags: config.Hidden | config.NoEffect,
-	})
-	_ = config.Define(config.Row{
-		Name: "search-fork-gc-retry-interval", Kind: config.Integer(0, math.MaxInt32),
-		Default: "5", Flags: config.Hidden | config.NoEffect,
-	})
-	_ = config.Define(config.Row{
-		Name: "search-fork-gc-sleep-before-exit", Kind: config.Integer(0, math.MaxInt32),
-		Default: "0", Flags: config.Hidden | config.NoEffect,
-	})
-	_ = config.Define(config.Row{
-		Name: "search-no-gc", Kind: config.YesOrNo,
-		Default: "no", Flags: config.Hidden | config.Immutable | config.NoEffect,
-	})
-	_ = config.Define(config.Row{
-		Name: "search-no-mem-pools", Kind: config.YesOrNo,
-		Default: "no", Flags: config.Hidden | config.Immutable | config.NoEffect,
-	})
-	_ = config.Define(config.Row{
-		Name: "search-bg-index-sleep-gap", Kind: config.Integer(0, math.MaxInt32),
-		Default: "100", Flags: config.Hidden | config.Immutable | config.NoEffect,
-	})
-	_ = config.Define(config.Row{
-		Name: "search-partial-indexed-docs", Kind: config.YesOrNo,
-		Default: "no", Flags: config.Hidden | config.Immutable | config.NoEffect,
-	})
-	_ = config.Define(config.Row{
-		Name: "search-raw-docid-encoding", Kind: config.YesOrNo,
-		Default: "no", Flags: config.Hidden | config.Immutable | config.NoEffect,
-	})
-	_ = config.Define(config.Row{
-		Name: "search-enable-unstable-features", Kind: config.YesOrNo,
-		Default: "no", Flags: config.Hidden | config.NoEffect,
-	})
+// define adds a setting. Like those of other servers' modules, it is hidden from CONFIG GET *.
+func define(name string, kind config.Kind, value string, flags config.Flags) config.ID {
+	return config.Define(config.Row{Name: name, Kind: kind, Default: value, Flags: config.Hidden | flags})
+}
+
+const (
+	mutable   config.Flags = 0
+	immutable              = config.Immutable
+	noEffect               = config.NoEffect
+)
+
+var scorers = config.Enum(
+	"TFIDF", "TFIDF.DOCNORM", "BM25", "BM25STD", "BM25STD.NORM", "BM25STD.TANH", "DISMAX", "DOCSCORE", "HAMMING",
+)
+
+// The settings of search, with the names that Redis 8 gives them. Times are in milliseconds.
+var (
+	SettingTimeout    = define("search-timeout", config.Integer(0, math.MaxInt64), "500", mutable)
+	SettingMaxTimeout = define("search-max-timeout", number, "0", mutable)
+	SettingOnOOM      = define("search-on-oom", config.Enum("return", "fail", "ignore"), "return", mutable)
+	SettingOnTimeout  = define("search-on-timeout", config.Enum("return", "fail"), "return", mutable)
+
+	SettingDefaultDialect = define("search-default-dialect", config.Integer(1, MaxDialect), "1", mutable)
+	SettingDefaultScorer  = define("search-default-scorer", scorers, "TFIDF", mutable)
+
+	SettingMaxSearchResults    = define("search-max-search-results", number, "1000000", mutable)
+	SettingMaxAggregateResults = define("search-max-aggregate-results", number, "2147483647", mutable)
+	SettingMaxAggregateGroups  = define("search-max-aggregate-groups", number, "1000000", mutable)
+	SettingMaxPrefixExpansions = define("search-max-prefix-expansions", number, "250000", mutable)
+
+	SettingMinPrefix          = define("search-min-prefix", number, "2", mutable)
+	SettingMinStemLen         = define("search-min-stem-len", number, "4", mutable)
+	SettingMinPhoneticTermLen = define("search-min-phonetic-term-len", number, "3", mutable)
+	SettingMultiTextSlop      = define("search-multi-text-slop", number, "100", immutable)
+
+	SettingCursorMaxIdle    = define("search-cursor-max-idle", number, "300000", mutable)
+	SettingIndexCursorLimit = define("search-index-cursor-limit", number, "128", mutable)
+
+	SettingBM25StdTanhFactor = define("search-bm25std-tanh-factor", config.Integer(1, 10000), "4", mutable)
+	SettingIndexing          = define("search-indexing", yesOrNo, "yes", immutable)
+	SettingSaveContent       = define("search-save-content", yesOrNo, "yes", mutable)
+
+	// These tune parts of Redis Search that Sigrun does not have. INFO shows the two that have a name.
+	_                      = define("search-workers", number, "0", noEffect)
+	_                      = define("search-min-operation-workers", number, "4", noEffect)
+	_                      = define("search-threads", number, "20", noEffect|immutable)
+	_                      = define("search-tiered-hnsw-buffer-limit", number, "1024", noEffect|immutable)
+	_                      = define("search-vss-max-resize", number, "0", noEffect)
+	_                      = define("search-union-iterator-heap", number, "20", noEffect)
+	SettingMaxDoctablesize = define("search-max-doctablesize", number, "1000000", noEffect|immutable)
+	SettingGCScanSize      = define("search-gc-scan-size", number, "100", noEffect)
+	_                      = define("search-fork-gc-run-interval", number, "30", noEffect)
+	_                      = define("search-fork-gc-clean-threshold", number, "100", noEffect)
+	_                      = define("search-fork-gc-retry-interval", number, "5", noEffect)
+	_                      = define("search-fork-gc-sleep-before-exit", number, "0", noEffect)
+	_                      = define("search-no-gc", yesOrNo, "no", noEffect|immutable)
+	_                      = define("search-no-mem-pools", yesOrNo, "no", noEffect|immutable)
+	_                      = define("search-bg-index-sleep-gap", number, "100", noEffect|immutable)
+	_                      = define("search-partial-indexed-docs", yesOrNo, "no", noEffect|immutable)
+	_                      = define("search-raw-docid-encoding", yesOrNo, "no", noEffect|immutable)
+	_                      = define("search-enable-unstable-features", yesOrNo, "no", noEffect)
 )

@@ -22,49 +22,55 @@ var _ persist.ModuleState = State{}
 func NewState(s *Service) State { return State{s} }
 
 // Records implements persist.ModuleState.
-func (st State) Records() []byte { return records(st.s, 0) }
+func (st State) Records() []byte { return st.s.records(0) }
 
 // SaveCache implements persist.ModuleState. The cache is the content file.
-func (st State) SaveCache(cancelled func() bool) { st.s.SaveContent(cancelled) }
+func (st State) SaveCache(cancelled func() bool) { st.s.content.save(cancelled) }
 
 // LeftOut implements persist.ModuleState.
 func (st State) LeftOut() int64 { return st.s.LeftOut.Count() }
 
 // Export returns an RDB file with all definitions and no keys. The caller holds a gate.
-func Export(s *Service) []byte {
+func (s *Service) Export() []byte {
 	var file bytes.Buffer // whose writes cannot fail
 	w, _ := rdb.NewWriter(&file, rdb.Header{Version: rdb.Version}, true)
-	_ = w.WriteChunk(records(s, schema.CompleteVersion))
+	_ = w.WriteChunk(s.records(schema.CompleteVersion))
 	_ = w.Finish()
 	return file.Bytes()
 }
 
-// records encodes the indexes in version, or in a later one if they need that.
-func records(s *Service, version int) (b []byte) {
+// records encodes the definitions as auxiliary records of an RDB file, in version or in a later one if they need that.
+func (s *Service) records(version int) (b []byte) {
 	byDB := map[int][]*schema.Schema{}
-	for _, ix := range s.indexes {
-		byDB[ix.db], version = append(byDB[ix.db], ix.Schema()), max(version, ix.Schema().Version())
+	for _, ix := range s.Catalog.indexes {
+		byDB[ix.db] = append(byDB[ix.db], ix.Schema())
+		version = max(version, ix.Schema().Version())
 	}
 	for _, db := range slices.Sorted(maps.Keys(byDB)) {
-		w := rdb.BeginModuleAux(rdb.AppendSelectDB(b, db), rdb.NewModuleID(indexRecord, version), rdb.BeforeKeys, nil)
+		b = rdb.AppendSelectDB(b, db)
+		w := rdb.BeginModuleAux(b, rdb.NewModuleID(indexRecord, version), rdb.BeforeKeys, nil)
 		w.Uint(uint64(len(byDB[db])))
 		for _, def := range byDB[db] {
 			def.Write(&w, version)
 		}
 		b = w.End()
 	}
-	if len(s.Dictionaries.byName) == 0 {
+	return s.Dictionaries.appendRecord(b)
+}
+
+func (ds *Dictionaries) appendRecord(b []byte) []byte {
+	if len(ds.byName) == 0 {
 		return b
 	}
-	b = slices.Grow(b, s.Dictionaries.encodedBytes())
+	b = slices.Grow(b, ds.encodedBytes())
 	w := rdb.BeginModuleAux(b, rdb.NewModuleID(dictionaryRecord, 1), rdb.AfterKeys, nil)
-	w.Uint(uint64(len(s.Dictionaries.byName)))
-	for name, d := range s.Dictionaries.byName {
+	w.Uint(uint64(len(ds.byName)))
+	for name, d := range ds.byName {
 		w.CString([]byte(name))
 		w.Uint(uint64(d.Len()))
 		for _, word := range d.sorted() {
 			w.CString([]byte(word))
-			w.Double(1)
+			w.Double(1) // its score
 		}
 	}
 	return w.End()
@@ -73,7 +79,7 @@ func records(s *Service, version int) (b []byte) {
 // Commands implements persist.ModuleState.
 func (st State) Commands() (b []byte) {
 	s := st.s
-	for _, ix := range s.indexes {
+	for _, ix := range s.Catalog.indexes {
 		b = resp.AppendCommand(b, "SELECT", strconv.Itoa(ix.db))
 		for _, words := range ix.Schema().Commands() {
 			b = resp.AppendCommand(b, words...)
@@ -106,12 +112,13 @@ func (l *load) Install(g keyspace.Global, replace bool) {
 	if replace {
 		s.Dictionaries.clear()
 	}
-	s.dropIf(g, func(*Index) bool { return replace })
+	s.Catalog.dropIf(g, func(*Index) bool { return replace })
 	for _, ix := range d.indexes(s) {
-		if n := (name{ix.db, ix.Schema().Name, false}); s.names[n] == nil {
-			s.names[n], s.indexes = ix, append(s.indexes, ix)
+		if n := (name{ix.db, ix.Schema().Name, false}); s.Catalog.names[n] == nil {
+			s.Catalog.names[n] = ix
+			s.Catalog.indexes = append(s.Catalog.indexes, ix)
 		} else {
-			s.janitor.discard(ix)
+			s.background.discard(ix)
 		}
 	}
 	for _, what := range d.leftOut {
@@ -121,16 +128,16 @@ func (l *load) Install(g keyspace.Global, replace bool) {
 		s.Dictionaries.replace(name, words)
 	}
 	*d = Definitions{}
-	s.publish(g)
+	s.Catalog.publish(g)
 }
 
 // Stage builds the indexes.
-func (l *load) Stage(keys *keyspace.Staging) { l.s.build(l.indexes(l.s), keys.Select) }
+func (l *load) Stage(keys *keyspace.Staging) { l.s.rebuild(l.indexes(l.s), keys.Select) }
 
 // Discard implements persist.ModuleLoad.
 func (l *load) Discard() {
 	for _, ix := range l.built {
-		l.s.janitor.discard(ix)
+		l.s.background.discard(ix)
 	}
 }
 
@@ -139,7 +146,7 @@ func (st State) Suspend() (resume func()) {
 	s := st.s
 	s.exclusively(func() { s.suspended = true })
 	return func() {
-		s.build(s.indexes, (*keyspace.Txn).Select)
+		s.rebuild(s.Catalog.indexes, (*keyspace.Txn).Select)
 		s.exclusively(func() { s.suspended = false })
 	}
 }

@@ -24,7 +24,7 @@ func (v *View) incomplete() (reasons []string) {
 	} else if slices.ContainsFunc(v.matches, func(m *searcher.Matches) bool { return m.Truncated }) {
 		reasons = append(reasons, truncated)
 	}
-	if v.partial || v.narrow {
+	if v.partial || v.lacksNewFields {
 		reasons = append(reasons, partial)
 	}
 	return reasons
@@ -44,8 +44,9 @@ func (v *View) Warnings() (all []string) {
 	return all
 }
 
-// verdict returns the error of a query that has ended with err, or nil if its reply stands.
-func (v *View) verdict(err error, canWarn bool) error {
+// finalError returns the error of a query that has ended with err, or nil if its reply stands. canWarn says that the
+// reply has a place for warnings.
+func (v *View) finalError(err error, canWarn bool) error {
 	if errors.Is(v.Budget().Err(), budget.ErrMemory) {
 		return v.Budget().Err()
 	}
@@ -53,17 +54,27 @@ func (v *View) verdict(err error, canWarn bool) error {
 	if len(reasons) > 0 {
 		v.index.Usage.Incomplete.Add(1)
 	}
-	cfg := v.service.Config
 	for _, why := range reasons {
-		if why == partial {
-			policy := cfg.Text(SettingOnOOM)
-			mustTell := v.partial && policy == "return" // a query that worked before FT.ALTER goes on working
-			if policy == "fail" || mustTell && !canWarn {
-				return cmp.Or[error](err, command.ReplyError("OOM "+partial))
-			}
-		} else if err != nil || v.cutShort() || !canWarn || cfg.Text(SettingOnTimeout) == "fail" {
+		switch {
+		case why == partial && v.refusesPartialIndex(canWarn):
+			return cmp.Or[error](err, command.ReplyError("OOM "+partial))
+		case why != partial && (err != nil || v.refusesPartialResult(canWarn)):
 			return command.ReplyError(why)
 		}
 	}
 	return err
+}
+
+func (v *View) refusesPartialIndex(canWarn bool) bool {
+	switch v.service.Config.Text(SettingOnOOM) {
+	case "fail":
+		return true
+	case "return": // lacksNewFields does not count: a query that worked before FT.ALTER goes on working
+		return v.partial && !canWarn
+	}
+	return false
+}
+
+func (v *View) refusesPartialResult(canWarn bool) bool {
+	return v.cutShort() || !canWarn || v.service.Config.Text(SettingOnTimeout) == "fail"
 }

@@ -9,13 +9,13 @@ import (
 // writer indexes the documents of one transaction.
 type writer struct {
 	service *Service
-	room    index.Room // what is left
-	memory  Memory     // at the start
+	limit   index.MemoryLimit // what is left
+	memory  Memory            // at the start
 }
 
 func newWriter(s *Service) writer {
 	m := s.Memory()
-	return writer{s, m.writeRoom(), m}
+	return writer{s, m.writeLimit(), m}
 }
 
 // apply locks ix, and makes it agree with the changed keys that it covers.
@@ -31,12 +31,12 @@ func (w *writer) apply(ix *Index, changes keyspace.Changes) {
 			w.put(ix, o, changes.Now())
 		} else {
 			ix.Delete(k.B)
-			ix.deferred.remove(w.service, k.B)
-			ix.scan.Load().changed(k.B)
+			ix.deferred.remove(k.B)
+			ix.backfill.changed(k.B)
 		}
 	}
 	if w.memory.tight() {
-		index.Shed(ix.Index)
+		ix.ForceReclaim()
 	}
 	ix.Usage.use(changes.Now())
 	ix.Usage.Nanos.Add(w.service.Clock.Mono() - began)
@@ -45,13 +45,14 @@ func (w *writer) apply(ix *Index, changes keyspace.Changes) {
 // put indexes o in a locked index, or defers that if the server is out of memory.
 func (w *writer) put(ix *Index, o value.Object, now int64) {
 	key := o.Rec.Key()
-	grown, done := place(ix, o, now, w.room, w.memory)
+	grown, done := ix.tryPut(o, now, w.limit, w.memory)
 	if !done {
 		ix.Delete(key)
-		ix.deferred.add(w.service, string(key), w.memory)
+		ix.deferred.add(string(key), w.memory)
 		return
 	}
-	w.room = index.Room{Kept: w.room.Kept - grown, Peak: w.room.Peak - grown}
-	ix.deferred.remove(w.service, key)
-	ix.scan.Load().changed(key)
+	w.limit.Kept -= grown
+	w.limit.Peak -= grown
+	ix.deferred.remove(key)
+	ix.backfill.changed(key)
 }

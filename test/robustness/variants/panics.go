@@ -30,9 +30,9 @@ var Panics = []Edit{
 	{File: "internal/module/search/index/analyzer.go", Old: "term := a.count(t.Word, f, weight)", New: `
 		if string(t.Word) == "poison" { panic("injected") }
 		term := a.count(t.Word, f, weight)`},
-	{File: "internal/module/search/index/indexer.go", Old: "	x.enlist(r)\n", New: `
+	{File: "internal/module/search/index/doctable.go", Old: "	t.mapID(ref)\n", New: `
 		if string(key) == "fatal" { panic("injected") }
-		x.enlist(r)
+		t.mapID(ref)
 	`},
 	{File: "internal/module/search/knn/builder.go", Old: "x.graph.Link(", New: `
 		if b.linking == 40 { panic("injected") }

@@ -10,7 +10,10 @@ import (
 
 func TestTokenizer(t *testing.T) {
 	for text, want := range map[string]string{
-		"Foo-bar baz_qux 3.14": "foo|bar|baz_qux|3|14", `a\-b c\\ d\`: `a-b|c\|d`, "ÜBER\n\xffX \x01": "über|\xffx", "Go语言x": "go|语|言|x",
+		"Foo-bar baz_qux 3.14": "foo|bar|baz_qux|3|14",
+		`a\-b c\\ d\`:          `a-b|c\|d`,
+		"ÜBER\n\xffX \x01":     "über|\xffx",
+		"Go语言x":                "go|语|言|x",
 	} {
 		var words []string
 		var tk Tokenizer
@@ -49,14 +52,21 @@ func TestSimilarWords(t *testing.T) {
 			t.Fatalf("%q and %q within %d edits: %t", a, b, edits, got)
 		}
 		pattern, word := string(randomWord(r, "ab*?")), string(randomWord(r, "ab"))
-		if want, _ := path.Match(pattern, word); MatchWildcard(pattern, []byte(word), func() bool { return false }) != want {
+		want, _ := path.Match(pattern, word)
+		if MatchWildcard(pattern, []byte(word), func() bool { return false }) != want {
 			t.Fatalf("%q matches %q: want %t", pattern, word, want)
 		}
 	}
 }
 
-func TestSound(t *testing.T) {
-	for code, words := range map[string]string{"JN": "john jon", "SM0": "smith smyth", "NT": "knight nite", "K0RN": "catherine kathryn", "STFN": "stephen steven"} {
+func TestPhoneticCode(t *testing.T) {
+	for code, words := range map[string]string{
+		"JN":   "john jon",
+		"SM0":  "smith smyth",
+		"NT":   "knight nite",
+		"K0RN": "catherine kathryn",
+		"STFN": "stephen steven",
+	} {
 		for word := range strings.FieldsSeq(words) {
 			if got := PhoneticCode(word); got != code {
 				t.Errorf("%s sounds like %s, want %s", word, got, code)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"iter"
-	"math"
 
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/module/search/analysis"
@@ -54,46 +53,43 @@ func (o Occurrence) AppendPositions(dst []int) []int {
 	for at := 0; len(b) > 0 && (at > 0 || b[0] != 0); {
 		gap, n := binary.Uvarint(b)
 		invariant.Assert(n > 0, "the positions of a term are cut off")
-		at, b = at+int(gap), b[n:]
+		at += int(gap)
+		b = b[n:]
 		dst = append(dst, at)
 	}
 	return dst
 }
 
-// tally is one term of the document that is being analyzed. The term's Slot leads to it.
-type tally struct {
-	term      *postings.Term
-	size      int // of its text
-	freq      uint64
-	mask      schema.Mask
-	last      int
-	positions []byte
+// docTerm is one term of the document that is being analyzed. Term.Slot is its position in analyzer.terms, which
+// spares a hash table for each document. A Slot that is left from an earlier document leads to another term, or none.
+type docTerm struct {
+	term         *postings.Term
+	size         int // of its text
+	freq         uint64
+	mask         schema.Mask
+	lastPosition int
+	positions    []byte // the gaps between them
 }
 
-// analyzer collects the terms of a document.
+// analyzer turns the values of a document into postings. Tags are posted at once. The terms of text fields are
+// collected first, because each gets one posting for all its occurrences.
 type analyzer struct {
 	x         *Index
 	language  analysis.Language
-	tallies   []tally
+	terms     []docTerm
 	position  int
-	length    uint64
-	maxFreq   uint64
-	footprint uint64
 	tokenizer analysis.Tokenizer
 	buf       []byte
+
+	length, maxFreq uint64 // see Metadata
+	footprint       uint64 // see Doc.footprint
 }
 
-func (a *analyzer) begin(x *Index, l analysis.Language) {
-	a.x, a.language, a.tallies, a.position, a.length, a.maxFreq = x, l, a.tallies[:0], 0, 0, 0
-	a.footprint = 0
-}
-
-// addDraft posts the terms of x's draft under id. It returns the figures that scorers need.
-func (a *analyzer) addDraft(x *Index, id uint64) (length, maxFreq uint32) {
-	d := &x.work.draft
-	a.begin(x, d.language)
+// analyze writes the postings of the extracted document, under id.
+func (a *analyzer) analyze(x *Index, e *extractor, id uint64) {
+	*a = analyzer{x: x, language: e.language, terms: a.terms[:0], tokenizer: a.tokenizer, buf: a.buf}
 	for _, f := range x.schema.Fields {
-		for i, v := range d.valuesOf(f) {
+		for i, v := range e.valuesOf(f) {
 			switch {
 			case f.Is(schema.NoIndex):
 			case f.Type == schema.Vector:
@@ -101,40 +97,50 @@ func (a *analyzer) addDraft(x *Index, id uint64) (length, maxFreq uint32) {
 			case f.Type == schema.Tag:
 				a.addTags(f, v.Bytes, id)
 			case f.Type == schema.Text:
-				a.position += min(i, 1) * max(x.tuning.Gap-1, 0)
+				if i > 0 { // no phrase may span two texts of an array
+					a.position += max(x.options.Gap-1, 0)
+				}
 				a.addText(f, v.Bytes)
 			}
 		}
 	}
-	for _, f := range d.missing {
+	for _, f := range e.missing {
 		a.post(a.intern(&x.Missing, []byte(f.Name)), len(f.Name), id, nil)
 	}
-	return a.finish(id)
+	for i := range a.terms {
+		t := &a.terms[i]
+		a.buf = t.appendOccurrence(a.buf[:0], x.schema)
+		a.post(t.term, t.size, id, a.buf)
+	}
 }
 
-// weigh is what one occurrence counts for.
+// weigh is what one occurrence adds to a frequency. Frequencies are integers, as in Redis Search.
 func weigh(weight float64) uint64 { return uint64(min(max(weight, 1), 1<<24)) }
 
 // stemWeight is the share of a word's weight that its stem gets.
 const stemWeight = 0.2
 
 func (a *analyzer) addText(f *schema.Field, s []byte) {
-	x, t, weight := a.x, &a.tokenizer, weigh(f.Weight)
+	x, t := a.x, &a.tokenizer
+	weight := weigh(f.Weight)
 	if len(s) == 0 && f.Is(schema.IndexEmpty) {
-		a.position, a.length = a.position+1, a.length+weight
+		a.position++
+		a.length += weight
 		a.count(nil, f, weight)
 	}
 	for t.Reset(s, a.language); t.Next(); {
 		if x.schema.StopWords.Has(t.Word) {
 			continue
 		}
-		a.position, a.length = a.position+1, a.length+weight
+		a.position++
+		a.length += weight
 		term := a.count(t.Word, f, weight)
-		if !f.Is(schema.NoStem) && len(t.Word) >= x.tuning.MinStem && a.stem(term, t.Word) {
+		if !f.Is(schema.NoStem) && len(t.Word) >= x.options.MinStem && a.stem(term, t.Word) {
 			a.count(a.buf, f, weigh(f.Weight*stemWeight))
 		}
-		if f.Is(schema.Phonetic) && len(t.Word) >= x.tuning.MinPhonetic {
-			a.buf = append(append(a.buf[:0], analysis.PhoneticMark), analysis.PhoneticCode(string(t.Word))...)
+		if f.Is(schema.Phonetic) && len(t.Word) >= x.options.MinPhonetic {
+			a.buf = append(a.buf[:0], analysis.PhoneticMark)
+			a.buf = append(a.buf, analysis.PhoneticCode(string(t.Word))...)
 			if len(a.buf) > 1 {
 				a.count(a.buf, f, weight)
 			}
@@ -142,75 +148,82 @@ func (a *analyzer) addText(f *schema.Field, s []byte) {
 	}
 }
 
-// stem puts the term for the stem of word into buf, and reports whether it differs from word.
-// Stemming costs more than all the rest, so the word's Memo keeps the usual result. Its bytes
-// are: the language plus 1, how many bytes to drop, and one byte to append, or 0.
+// stem puts the term for the stem of word into buf, and reports whether the stem differs from word.
+//
+// Stemming costs more than all the rest, so the word's StemCache keeps the result if that has the usual form. From the
+// lowest, its bytes are: the language plus 1, how many bytes to drop from the word, and one byte to append, or 0.
 func (a *analyzer) stem(term *postings.Term, word []byte) bool {
 	a.buf = append(a.buf[:0], analysis.StemMark)
-	if m := term.StemCache; byte(m) == byte(a.language)+1 {
-		a.buf = append(a.buf, word[:len(word)-int(byte(m>>8))]...)
-		if m>>16 != 0 {
-			a.buf = append(a.buf, byte(m>>16))
+	language := byte(a.language) + 1
+	if cache := term.StemCache; byte(cache) == language {
+		dropped, added := byte(cache>>8), byte(cache>>16)
+		a.buf = append(a.buf, word[:len(word)-int(dropped)]...)
+		if added != 0 {
+			a.buf = append(a.buf, added)
 		}
-		return m>>8 != 0
+		return dropped != 0 || added != 0
 	}
+
 	a.buf = append(a.buf, a.language.Stem(string(word))...)
-	kept, added := a.buf[1:], byte(0)
-	if !bytes.HasPrefix(word, kept) {
-		kept, added = kept[:len(kept)-1], kept[len(kept)-1]
+	stem := a.buf[1:]
+	kept, added := stem, byte(0)
+	if !bytes.HasPrefix(word, stem) {
+		kept, added = stem[:len(stem)-1], stem[len(stem)-1]
 	}
 	if bytes.HasPrefix(word, kept) {
-		term.StemCache = uint32(a.language+1) | uint32(len(word)-len(kept))<<8 | uint32(added)<<16
+		term.StemCache = uint32(language) | uint32(len(word)-len(kept))<<8 | uint32(added)<<16
 	}
-	return !bytes.Equal(word, a.buf[1:])
+	return !bytes.Equal(word, stem)
 }
 
+// count notes an occurrence of a term at the current position.
 func (a *analyzer) count(word []byte, f *schema.Field, weight uint64) *postings.Term {
 	term := a.intern(&a.x.Terms, word)
-	if n := len(a.tallies); int(term.Slot) >= n || a.tallies[term.Slot].term != term {
-		if n == cap(a.tallies) {
-			a.tallies = append(a.tallies, tally{})
+	if n := len(a.terms); int(term.Slot) >= n || a.terms[term.Slot].term != term {
+		if n == cap(a.terms) {
+			a.terms = append(a.terms, docTerm{})
 		}
-		a.tallies, term.Slot = a.tallies[:n+1], uint32(n)
-		a.tallies[n] = tally{term: term, size: len(word), positions: a.tallies[n].positions[:0]}
+		a.terms = a.terms[:n+1] // the old element's buffer is used again
+		a.terms[n] = docTerm{term: term, size: len(word), positions: a.terms[n].positions[:0]}
+		term.Slot = uint32(n)
 		term.Prefetch(a.x.Heap)
 	}
-	t := &a.tallies[term.Slot]
-	t.freq, t.mask = t.freq+weight, t.mask.Or(f.Mask)
+
+	t := &a.terms[term.Slot]
+	t.freq += weight
+	t.mask = t.mask.Or(f.Mask)
 	a.maxFreq = max(a.maxFreq, t.freq)
 	if a.x.schema.Has(schema.Offsets) {
-		t.positions, t.last = binary.AppendUvarint(t.positions, uint64(a.position-t.last)), a.position
+		t.positions = binary.AppendUvarint(t.positions, uint64(a.position-t.lastPosition))
+		t.lastPosition = a.position
 	}
 	return term
 }
 
-// finish writes the postings of the text fields. It returns the figures that scorers need.
-func (a *analyzer) finish(id uint64) (length, maxFreq uint32) {
-	s := a.x.schema
-	for i := range a.tallies {
-		t := &a.tallies[i]
-		if !s.Has(schema.Freqs) {
-			t.freq = 1
-		}
-		mask := t.mask[:]
-		if t.mask == (schema.Mask{1}) || !s.Has(schema.FieldMasks) {
-			mask = nil
-		} else if mask[1] == 0 {
-			mask = mask[:1]
-		}
-		b := binary.AppendUvarint(a.buf[:0], t.freq<<2|uint64(len(mask)))
-		for _, word := range mask {
-			b = binary.AppendUvarint(b, word)
-		}
-		if t.freq == 1 && mask == nil && len(t.positions) < 2 {
-			b = b[:0]
-		} else if len(t.positions) == 0 {
-			b = append(b, 0)
-		}
-		a.buf = append(b, t.positions...)
-		a.post(t.term, t.size, id, a.buf)
+// appendOccurrence encodes t as an Occurrence, without the parts that s turns off.
+func (t *docTerm) appendOccurrence(dst []byte, s *schema.Schema) []byte {
+	freq := t.freq
+	if !s.Has(schema.Freqs) {
+		freq = 1
 	}
-	return uint32(min(a.length, math.MaxUint32)), uint32(min(a.maxFreq, math.MaxUint32))
+	mask := t.mask[:]
+	if onlyFirstField := (schema.Mask{1}); t.mask == onlyFirstField || !s.Has(schema.FieldMasks) {
+		mask = nil
+	} else if mask[1] == 0 {
+		mask = mask[:1]
+	}
+	if freq == 1 && mask == nil && len(t.positions) < 2 {
+		return append(dst, t.positions...)
+	}
+
+	dst = binary.AppendUvarint(dst, freq<<2|uint64(len(mask)))
+	for _, word := range mask {
+		dst = binary.AppendUvarint(dst, word)
+	}
+	if len(t.positions) == 0 {
+		return append(dst, 0) // so that it is longer than the short form
+	}
+	return append(dst, t.positions...)
 }
 
 // tags yields the tags in one value of a tag field. Each is valid until the next.
@@ -237,7 +250,7 @@ func (a *analyzer) tags(f *schema.Field, s []byte) iter.Seq[[]byte] {
 // addTags writes the postings of one value of a tag field.
 func (a *analyzer) addTags(f *schema.Field, s []byte, id uint64) {
 	for tag := range a.tags(f, s) {
-		a.post(a.intern(&a.x.Parts[f.Number].Tags, tag), len(tag), id, nil)
+		a.post(a.intern(&a.x.Fields[f.Number].Tags, tag), len(tag), id, nil)
 	}
 }
 

@@ -9,31 +9,37 @@ import (
 	"sigrun/internal/base/invariant"
 	"sigrun/internal/ds/btree"
 	"sigrun/internal/module/search/knn"
-	"sigrun/internal/module/search/postings"
 	"sigrun/internal/module/search/schema"
 	"sigrun/internal/sys/offheap"
 )
 
-// assertConsistent runs Check in builds with invariants.
-func assertConsistent(x *Index) {
+// Check reads the whole index and reports the first broken invariant. The caller holds a lock.
+func (x *Index) Check() error { return checker{x}.all() }
+
+// checker verifies that the structures of an index agree with each other.
+type checker struct{ x *Index }
+
+// assert runs all checks in builds with invariants.
+func (c checker) assert() {
 	if !invariant.Enabled {
 		return
 	}
-	if err := Check(x); err != nil {
-		invariant.Failf("%s: %v", x.Health.label, err)
+	if err := c.all(); err != nil {
+		invariant.Failf("%s: %v", c.x.Health.label, err)
 	}
 }
 
-// Check reads the whole index and reports the first broken invariant. The caller holds a lock.
-func Check(x *Index) error {
-	if err := cmp.Or(x.byKey.Check(x.Heap), checkDocuments(x), checkVectors(x)); err != nil {
+func (c checker) all() error {
+	x := c.x
+	if err := cmp.Or(x.Docs.byKey.Check(x.Heap), c.documents(), c.vectors()); err != nil {
 		return err
 	}
+
 	records := 0
-	for i := 0; x.lexicon(i) != nil; i++ {
-		entries, err := x.lexicon(i).Check(x.Heap, x.Stats.LastID)
+	for i := 0; x.termDict(i) != nil; i++ {
+		entries, err := x.termDict(i).Check(x.Heap, x.Stats.LastID)
 		if err != nil {
-			return fmt.Errorf("lexicon %d: %w", i, err)
+			return fmt.Errorf("term dictionary %d: %w", i, err)
 		}
 		records += entries
 	}
@@ -41,8 +47,8 @@ func Check(x *Index) error {
 		if f.Is(schema.NoIndex) {
 			continue
 		}
-		tree := &x.Parts[f.Number].tree
-		if err := checkTree(x, tree, func(d Doc) Numbers { return d.Numbers(f) }); err != nil {
+		tree := &x.Fields[f.Number].tree
+		if err := c.tree(tree, func(d Doc) Numbers { return d.Numbers(f) }); err != nil {
 			return fmt.Errorf("field %q: %w", f.Name, err)
 		}
 		records += tree.Len()
@@ -50,46 +56,39 @@ func Check(x *Index) error {
 	if int64(records) != x.Stats.Records {
 		return fmt.Errorf("there are %d records, but %d are counted", records, x.Stats.Records)
 	}
-	return checkTree(x, &x.due, func(d Doc) Numbers { return d.cell(0, cellDue) })
+	return c.tree(&x.byFieldExpiry, func(d Doc) Numbers { return d.cell(0, cellFieldExpiry) })
 }
 
-// documents yields all documents by ascending id.
-func documents(x *Index) iter.Seq[Doc] {
-	return func(yield func(Doc) bool) {
-		for id := x.Next(1); id != postings.End; id = x.Next(id + 1) {
-			if !yield(x.Doc(id)) {
-				return
-			}
-		}
-	}
-}
-
-// checkDocuments verifies that keys and ids lead to the same documents, and that Stats sums them.
-func checkDocuments(x *Index) error {
-	count, length, size := 0, uint64(0), int64(0)
-	for d := range documents(x) {
-		byKey := x.Find(d.Key())
+// documents verifies that keys and ids lead to the same documents, and that Stats sums them.
+func (c checker) documents() error {
+	x := c.x
+	var count int
+	var length uint64
+	var size int64
+	for d := range x.Docs.All {
+		byKey := x.Docs.ByKey(d.Key())
 		if d.ID() > x.Stats.LastID || !byKey.Exists() || byKey.ID() != d.ID() {
 			return fmt.Errorf("the key of document %d does not lead to it", d.ID())
 		}
 		count++
-		length += uint64(d.figures().Length)
+		length += uint64(d.metadata().Length)
 		size += int64(d.rec.Size())
 	}
-	if count != x.Len() || length != x.Stats.Length || size != x.Stats.DocBytes {
+	if count != x.Docs.Len() || length != x.Stats.Length || size != x.Stats.DocBytes {
 		return errors.New("the statistics do not match the documents")
 	}
 	return nil
 }
 
-// checkVectors verifies that the documents' handles lead to their vectors, and to all there are.
-func checkVectors(x *Index) error {
+// vectors verifies that the documents' handles lead to their vectors, and to all there are.
+func (c checker) vectors() error {
+	x := c.x
 	for _, f := range x.schema.Fields {
-		vectors := x.Parts[f.Number].Vectors
+		vectors := x.Fields[f.Number].Vectors
 		if vectors == nil {
 			continue
 		}
-		if err := vectors.Check(handles(x, f)); err != nil {
+		if err := vectors.Check(c.handles(f)); err != nil {
 			return fmt.Errorf("field %q: %w", f.Name, err)
 		}
 	}
@@ -97,9 +96,10 @@ func checkVectors(x *Index) error {
 }
 
 // handles yields the id and the handle of each document that has vectors in a field.
-func handles(x *Index, f *schema.Field) iter.Seq2[uint64, knn.Handle] {
+func (c checker) handles(f *schema.Field) iter.Seq2[uint64, knn.Handle] {
+	x := c.x
 	return func(yield func(uint64, knn.Handle) bool) {
-		for d := range documents(x) {
+		for d := range x.Docs.All {
 			if h := d.Handle(f); h != 0 && !yield(d.ID(), h) {
 				return
 			}
@@ -107,8 +107,9 @@ func handles(x *Index, f *schema.Field) iter.Seq2[uint64, knn.Handle] {
 	}
 }
 
-// checkTree verifies that t has one entry for each number of each document, and no others.
-func checkTree(x *Index, t *btree.Tree, numbersOf func(Doc) Numbers) error {
+// tree verifies that t has one entry for each number of each document, and no others.
+func (c checker) tree(t *btree.Tree, numbersOf func(Doc) Numbers) error {
+	x := c.x
 	entries := map[offheap.Ref]int{}
 	err := t.Check(x.Heap, func(_ uint64, r offheap.Ref) error {
 		entries[r]++
@@ -117,8 +118,8 @@ func checkTree(x *Index, t *btree.Tree, numbersOf func(Doc) Numbers) error {
 	if err != nil {
 		return err
 	}
-	for d := range documents(x) {
-		r := x.ref(d.ID())
+	for d := range x.Docs.All {
+		r := x.Docs.ref(d.ID())
 		if entries[r] != numbersOf(d).Len() {
 			return fmt.Errorf("document %d has %d entries in a tree", d.ID(), entries[r])
 		}

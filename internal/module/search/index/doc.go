@@ -9,7 +9,6 @@ import (
 	"sigrun/internal/module/search/knn"
 	"sigrun/internal/module/search/schema"
 	"sigrun/internal/module/search/shape"
-	"sigrun/internal/sys/offheap"
 )
 
 // Doc is a view of an indexed document, valid while the index is locked. It is a record whose key
@@ -23,6 +22,7 @@ type Doc struct {
 	b   []byte
 }
 
+// Offsets in the value of a record.
 const (
 	atFingerprint = 8
 	atExpiry      = 16
@@ -35,17 +35,19 @@ const (
 
 var le = binary.LittleEndian
 
+// cellKind says what a cell holds. A document has at most one cell of a kind for each field.
 type cellKind uint64
 
 const (
-	cellNumbers cellKind = iota // the document's distinct keys in the field's tree, as f64
-	cellColumn                  // the text of a sortable field or a short tag
-	cellShape                   // a box of four f64, and the shape
-	cellHandle                  // of the vectors, u32
-	cellPayload                 // of field 0
-	cellDue                     // of field 0: when the first indexed field expires, f64
-	kindBits    = 3
+	cellNumbers     cellKind = iota // the document's distinct keys in the field's tree, as f64
+	cellColumn                      // the text of a sortable field or a short tag
+	cellShape                       // a box of four f64, and the shape
+	cellHandle                      // of the vectors, u32
+	cellPayload                     // of field 0
+	cellFieldExpiry                 // of field 0: when the first indexed field expires, f64
 )
+
+const kindBits = 3
 
 func appendCell(dst []byte, field int, kind cellKind, b []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(field)<<kindBits|uint64(kind))
@@ -94,10 +96,10 @@ const floatBytes = 8
 func appendFloat(dst []byte, f float64) []byte { return le.AppendUint64(dst, math.Float64bits(f)) }
 
 // Len is the length of the list.
-func (n Numbers) Len() int { return len(n) / 8 }
+func (n Numbers) Len() int { return len(n) / floatBytes }
 
 // At is element i.
-func (n Numbers) At(i int) float64 { return math.Float64frombits(le.Uint64(n[8*i:])) }
+func (n Numbers) At(i int) float64 { return math.Float64frombits(le.Uint64(n[floatBytes*i:])) }
 
 // Numbers returns the values of a numeric field, or the geohashes of a geo field.
 func (d Doc) Numbers(f *schema.Field) Numbers { return d.cell(f.Number, cellNumbers) }
@@ -109,10 +111,10 @@ func (d Doc) Text(f *schema.Field) []byte { return d.cell(f.Number, cellColumn) 
 func (d Doc) Column(f *schema.Field) document.Value {
 	if f.Type == schema.Numeric {
 		if n := d.Numbers(f); n != nil {
-			return document.Value{Kind: document.Number, Number: n.At(0)}
+			return document.NumberValue(n.At(0))
 		}
 	} else if b := d.Text(f); b != nil {
-		return document.Value{Kind: document.Text, Bytes: b}
+		return document.TextValue(b)
 	}
 	return document.Value{}
 }
@@ -138,12 +140,4 @@ func (d Doc) Handle(f *schema.Field) knn.Handle {
 		return knn.Handle(le.Uint32(b))
 	}
 	return 0
-}
-
-func (x *Index) doc(r offheap.Ref) Doc {
-	if r == 0 {
-		return Doc{}
-	}
-	rec := dict.At(x.Heap, r)
-	return Doc{rec, rec.Value()}
 }

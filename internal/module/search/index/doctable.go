@@ -2,14 +2,106 @@ package index
 
 import (
 	"math"
+	"sync"
 
+	"sigrun/internal/base/invariant"
+	"sigrun/internal/ds/dict"
 	"sigrun/internal/module/search/document"
+	"sigrun/internal/module/search/postings"
 	"sigrun/internal/sys/offheap"
 )
 
-// Figures are what is needed to count and score a document. For most documents they fit beside the
-// reference in the map of ids. A query then reads that map in order, and no records.
-type Figures struct {
+// DocTable finds the documents of an index by key and by id.
+type DocTable struct {
+	heap  *offheap.Heap
+	lock  *sync.RWMutex // the index's; only for assertions
+	byKey dict.Dict
+	byID  idMap // see Metadata for its words
+}
+
+// Len is the number of documents.
+func (t *DocTable) Len() int { return t.byKey.Len() }
+
+// ByID returns the document with that id, or the zero Doc.
+func (t *DocTable) ByID(id uint64) Doc { return t.at(t.ref(id)) }
+
+// ByKey returns the document of a key, or the zero Doc.
+func (t *DocTable) ByKey(key []byte) Doc {
+	assertReadable(t.lock)
+	var pos dict.Pos
+	if !t.byKey.Find(t.heap, dict.Hash(key), key, &pos) {
+		return Doc{}
+	}
+	return t.at(pos.Ref())
+}
+
+// Next returns the id of the first document from id on, or postings.End.
+func (t *DocTable) Next(id uint64) uint64 {
+	if id, word := t.byID.Next(t.heap, id); word != 0 {
+		return id
+	}
+	return postings.End
+}
+
+// All yields the documents by ascending id. The caller may remove the current one.
+func (t *DocTable) All(yield func(Doc) bool) {
+	for id := t.Next(1); id != postings.End; id = t.Next(id + 1) {
+		if !yield(t.ByID(id)) {
+			return
+		}
+	}
+}
+
+// Prefetch starts loading the record of a document.
+func (t *DocTable) Prefetch(id uint64) { dict.PrefetchRef(t.heap, t.ref(id)) }
+
+func (t *DocTable) ref(id uint64) offheap.Ref {
+	return offheap.Ref(t.byID.Get(t.heap, id) % (1 << offheap.RefBits))
+}
+
+func (t *DocTable) at(ref offheap.Ref) Doc {
+	if ref == 0 {
+		return Doc{}
+	}
+	rec := dict.At(t.heap, ref)
+	return Doc{rec, rec.Value()}
+}
+
+// add stores a copy of a record, whose key and id are new.
+func (t *DocTable) add(key, record []byte) offheap.Ref {
+	shape := dict.Shape{Kind: dict.KindRaw, Len: len(record), Expiry: -1}
+	ref, value := dict.NewRecord(t.heap, offheap.Records, shape, key)
+	copy(value, record)
+	invariant.Assert(t.ref(t.at(ref).ID()) == 0, "a document's id is not its own")
+	t.byKey.Insert(t.heap, dict.Hash(key), ref)
+	t.mapID(ref)
+	return ref
+}
+
+// remove frees the record of d.
+func (t *DocTable) remove(d Doc) {
+	var pos dict.Pos
+	found := t.byKey.Find(t.heap, dict.Hash(d.Key()), d.Key(), &pos)
+	invariant.Assert(found && pos.Ref() == t.ref(d.ID()), "a document's key and id lead to different records")
+	ref := pos.Ref()
+	t.byKey.Delete(t.heap, &pos)
+	t.byID.Set(t.heap, d.ID(), 0)
+	t.heap.Free(ref, offheap.Records)
+}
+
+func (t *DocTable) setExpiry(d Doc, expiry int64) {
+	if d.metadata().Expiry != expiry {
+		le.PutUint64(d.b[atExpiry:], uint64(expiry))
+		t.mapID(t.ref(d.ID()))
+	}
+}
+
+// Metadata is what it takes to count and to score a document. Most documents have no expiry, a score of 1 and small
+// counts. Their metadata fits beside the reference in the map of ids, so a query reads that map in order and touches
+// no record:
+//
+//	| packed: 1 bit | length | highest frequency: 9 bits | reference |
+type Metadata struct {
 	Expiry  int64   // of the key in Unix milliseconds, or document.Never
 	Score   float64 // the document's own weight
 	Length  uint32  // the weighted number of words
@@ -22,36 +114,42 @@ const (
 	packedBit   = 63
 )
 
-func (d Doc) figures() Figures {
-	return Figures{int64(le.Uint64(d.b[atExpiry:])), float64(math.Float32frombits(le.Uint32(d.b[atScore:]))), le.Uint32(d.b[atLength:]), le.Uint32(d.b[atMaxFreq:])}
-}
-
-func unpack(word uint64) Figures {
-	return Figures{document.Never, 1, uint32(word % (1 << packedBit) >> lengthShift), uint32(word % (1 << lengthShift) >> freqShift)}
-}
-
-// enlist puts document r into the map of ids.
-func (x *Index) enlist(r offheap.Ref) {
-	d := x.doc(r)
-	f := d.figures()
-	word := uint64(r) | uint64(f.MaxFreq)<<freqShift | uint64(f.Length)<<lengthShift | 1<<packedBit
-	if unpack(word) != f {
-		word = uint64(r)
+func (d Doc) metadata() Metadata {
+	return Metadata{
+		Expiry:  int64(le.Uint64(d.b[atExpiry:])),
+		Score:   float64(math.Float32frombits(le.Uint32(d.b[atScore:]))),
+		Length:  le.Uint32(d.b[atLength:]),
+		MaxFreq: le.Uint32(d.b[atMaxFreq:]),
 	}
-	x.byID.Set(x.Heap, d.ID(), word)
 }
 
-func (x *Index) ref(id uint64) offheap.Ref {
-	return offheap.Ref(x.byID.Get(x.Heap, id) % (1 << offheap.RefBits))
+func unpack(word uint64) Metadata {
+	return Metadata{
+		Expiry:  document.Never,
+		Score:   1,
+		Length:  uint32(word % (1 << packedBit) >> lengthShift),
+		MaxFreq: uint32(word % (1 << lengthShift) >> freqShift),
+	}
 }
 
-// Figures returns those of a document. If there is none, its expiry lies before all times.
-func (x *Index) Figures(id uint64) Figures {
-	switch word := x.byID.Get(x.Heap, id); {
+// mapID puts a document into the map of ids, with its metadata if that fits.
+func (t *DocTable) mapID(ref offheap.Ref) {
+	d := t.at(ref)
+	m := d.metadata()
+	word := uint64(ref) | uint64(m.MaxFreq)<<freqShift | uint64(m.Length)<<lengthShift | 1<<packedBit
+	if unpack(word) != m {
+		word = uint64(ref)
+	}
+	t.byID.Set(t.heap, d.ID(), word)
+}
+
+// Metadata returns that of a document. If there is none with that id, the expiry lies before all times.
+func (t *DocTable) Metadata(id uint64) Metadata {
+	switch word := t.byID.Get(t.heap, id); {
 	case word>>packedBit != 0:
 		return unpack(word)
 	case word != 0:
-		return x.doc(offheap.Ref(word)).figures()
+		return t.at(offheap.Ref(word)).metadata()
 	}
-	return Figures{Expiry: math.MinInt64}
+	return Metadata{Expiry: math.MinInt64}
 }

@@ -7,9 +7,9 @@ import (
 	"sigrun/internal/module/search/schema"
 )
 
-// Room is the memory that indexing a document may take, in bytes. A document can need a thousand
+// MemoryLimit is the memory that indexing a document may take, in bytes. A document can need a thousand
 // times its own size, so Put estimates that before it changes anything.
-type Room struct {
+type MemoryLimit struct {
 	Kept int64 // in the index
 	Peak int64 // together with the scratch space on the Go heap
 }
@@ -18,27 +18,28 @@ type Room struct {
 const (
 	recordBytes     = 128 // of a document, in its tables
 	numberBytes     = 40  // in the record and in a tree
-	tallyScratch    = scratchFactor * 72
+	docTermScratch  = scratchFactor * 72
 	positionBytes   = 2
 	shapeFactor     = 4 // the bytes of a shape for each byte of its text
-	wordForms       = 3 // a word, its stem and its sound
-	mostPerTextByte = wordForms * (termBytes + tallyScratch)
+	wordForms       = 3 // a word, its stem and its phonetic code
+	mostPerTextByte = wordForms * (termBytes + docTermScratch)
 )
 
-// need is an estimate of the memory for a document.
-type need struct{ kept, scratch int64 }
+// estimate is an estimate of the memory for a document.
+type estimate struct{ kept, scratch int64 }
 
-func (n *need) add(kept, scratch int) {
+func (n *estimate) add(kept, scratch int) {
 	n.kept += int64(kept)
 	n.scratch += int64(scratch)
 }
 
-func (n need) fits(r Room) bool { return n.kept <= r.Kept && n.kept+n.scratch <= r.Peak }
+func (n estimate) fits(l MemoryLimit) bool { return n.kept <= l.Kept && n.kept+n.scratch <= l.Peak }
 
-// draftFits reports whether there is room to index the values that the draft has gathered.
-func draftFits(x *Index, key []byte) bool {
-	d := &x.work.draft
-	n := need{scratch: d.gathered()}
+// withinLimit reports whether the extracted values can be indexed within the memory limit. For most documents, even
+// the worst case for their text fits, so that their terms need not be counted.
+func (w *indexer) withinLimit(key []byte) bool {
+	x, d := w.index, &w.extractor
+	n := estimate{scratch: d.scratchBytes()}
 	record, text := len(key)+len(d.payload.Bytes), 0
 	for _, f := range x.schema.Fields {
 		values := d.valuesOf(f)
@@ -51,7 +52,7 @@ func draftFits(x *Index, key []byte) bool {
 		}
 		switch f.Type {
 		case schema.Vector:
-			n.add(x.Parts[f.Number].Vectors.BytesFor(first), 0)
+			n.add(x.Fields[f.Number].Vectors.BytesFor(first), 0)
 		case schema.Shape:
 			record += shapeFactor * first
 		case schema.Numeric, schema.Geo:
@@ -66,19 +67,23 @@ func draftFits(x *Index, key []byte) bool {
 
 	worst := n
 	worst.kept += mostPerTextByte * int64(text)
-	return worst.fits(d.room) || n.fits(d.room) && termsFit(x, n)
+	return worst.fits(d.limit) || n.fits(d.limit) && w.termsFit(n)
 }
 
-// termsFit reports whether the words and tags of the draft fit beside n. It costs a pass over the
+// termsFit reports whether the words and tags of the document fit beside n. It costs a pass over the
 // text, so it is for documents that are large or come close to the limit.
-func termsFit(x *Index, n need) bool {
-	c := termCounter{need: n, index: x, seen: map[fieldTerm]struct{}{}}
+func (w *indexer) termsFit(n estimate) bool {
+	x := w.index
+	c := termCounter{estimate: n, index: x, w: w, seen: map[fieldTerm]struct{}{}}
 	for _, f := range x.schema.Fields {
 		if f.Is(schema.NoIndex) {
 			continue
 		}
-		for _, v := range x.work.draft.valuesOf(f) {
-			if f.Type == schema.Text && !c.countWords(f, v.Bytes) || f.Type == schema.Tag && !c.countTags(f, v.Bytes) {
+		for _, v := range w.extractor.valuesOf(f) {
+			if f.Type == schema.Text && !c.countWords(f, v.Bytes) {
+				return false
+			}
+			if f.Type == schema.Tag && !c.countTags(f, v.Bytes) {
 				return false
 			}
 		}
@@ -88,14 +93,15 @@ func termsFit(x *Index, n need) bool {
 
 // termCounter adds up what the terms of a document need.
 type termCounter struct {
-	need
+	estimate
 	index *Index
+	w     *indexer
 	seen  map[fieldTerm]struct{}
 }
 
 type fieldTerm struct {
-	lexicon *postings.TermDict
-	hash    uint64
+	dict *postings.TermDict
+	hash uint64
 }
 
 // count adds an occurrence of a term with that many forms, and reports whether all still fits.
@@ -103,12 +109,12 @@ func (c *termCounter) count(in *postings.TermDict, term []byte, forms int) bool 
 	key := fieldTerm{in, xxhash.Sum64(term)}
 	if _, known := c.seen[key]; !known {
 		c.seen[key] = struct{}{}
-		c.add(forms*postingBytes, forms*(tallyScratch+len(term)))
+		c.add(forms*postingBytes, forms*(docTermScratch+len(term)))
 		if in.Find(c.index.Heap, term) == nil {
 			c.add(forms*(termBytes+len(term)), 0)
 		}
 	}
-	return c.fits(c.index.work.draft.room)
+	return c.fits(c.w.extractor.limit)
 }
 
 func (c *termCounter) countWords(f *schema.Field, s []byte) bool {
@@ -119,8 +125,8 @@ func (c *termCounter) countWords(f *schema.Field, s []byte) bool {
 	if f.Is(schema.Phonetic) {
 		forms++
 	}
-	t := &c.index.work.words.tokenizer
-	t.Reset(s, c.index.work.draft.language)
+	t := &c.w.analyzer.tokenizer
+	t.Reset(s, c.w.extractor.language)
 	for t.Next() {
 		c.add(forms*positionBytes, forms*positionBytes*scratchFactor)
 		if !c.count(&c.index.Terms, t.Word, forms) {
@@ -131,8 +137,8 @@ func (c *termCounter) countWords(f *schema.Field, s []byte) bool {
 }
 
 func (c *termCounter) countTags(f *schema.Field, s []byte) bool {
-	for tag := range c.index.work.words.tags(f, s) {
-		if !c.count(&c.index.Parts[f.Number].Tags, tag, 1) {
+	for tag := range c.w.analyzer.tags(f, s) {
+		if !c.count(&c.index.Fields[f.Number].Tags, tag, 1) {
 			return false
 		}
 	}

@@ -20,149 +20,184 @@ import (
 	"sigrun/internal/module/search/shape"
 )
 
-// draft is a document on its way into the index. All that can fail happens here, before the
-// index changes.
-type draft struct {
-	source   document.Source
-	room     Room
-	values   []document.Value
-	ends     []int // of each field's values
-	missing  []*schema.Field
-	score    float64
-	language analysis.Language
-	payload  document.Value
-	due      int64
+// extractor reads the values of a document and encodes its record. All that can fail happens here, before the index
+// changes.
+type extractor struct {
+	source document.Source
+	limit  MemoryLimit
+
+	values      []document.Value
+	ends        []int           // of each field's values
+	missing     []*schema.Field // with INDEXMISSING
+	score       float64
+	language    analysis.Language
+	payload     document.Value
+	fieldExpiry int64 // when the first hash field expires that the index depends on
 
 	record  []byte // the value of the Doc
 	scratch []byte
 	numbers []float64
-	row     []expr.Value
-	copied  int // bytes in row
+	row     []expr.Value // the inputs of the filter
+	copied  int          // bytes in row
 }
 
 // admits reports whether the document passes the filter of s. If the filter's inputs need too much
-// room or work, it leaves the refusal to gather.
-func (d *draft) admits(s *schema.Schema, key []byte) bool {
-	d.row, d.copied = d.row[:0], 0
+// memory or work, it leaves the refusal to extract.
+func (e *extractor) admits(s *schema.Schema, key []byte) bool {
+	e.row, e.copied = e.row[:0], 0
 	if s.Filter.Expr == nil {
 		return true
 	}
-	defer func() { clear(d.row) }() // the copies may be large
+	defer func() { clear(e.row) }() // the copies may be large
 	for _, f := range s.Filter.Inputs {
-		v := document.Value{Kind: document.Text, Bytes: key}
+		v := document.TextValue(key)
 		if f != nil {
-			v = Typed(f, d.source.First(f.Path))
+			v = Typed(f, e.source.First(f.Path))
 		}
-		d.copied += len(v.Bytes)
-		if scratchFactor*int64(d.copied) > d.room.Peak || d.source.Err() != nil {
+		e.copied += len(v.Bytes)
+		if scratchFactor*int64(e.copied) > e.limit.Peak || e.source.Err() != nil {
 			return true
 		}
-		d.row = append(d.row, [...]expr.Value{
-			document.Number: expr.Number(v.Number), document.Text: expr.String(string(v.Bytes)),
-		}[v.Kind])
+		e.row = append(e.row, filterValue(v))
 	}
-	result, err := s.Filter.Expr.Eval(d.row)
+	result, err := s.Filter.Expr.Eval(e.row)
 	return err == nil && result.True()
 }
 
 // Typed turns the text of a numeric field into a number, if it is one.
 func Typed(f *schema.Field, v document.Value) document.Value {
-	if f.Type == schema.Numeric && v.Kind == document.Text {
+	if f.Type == schema.Numeric {
+		return asNumber(v)
+	}
+	return v
+}
+
+func asNumber(v document.Value) document.Value {
+	if v.Kind == document.Text {
 		if n, ok := args.ParseFloat(v.Bytes); ok {
-			return document.Value{Kind: document.Number, Number: n}
+			return document.NumberValue(n)
 		}
 	}
 	return v
 }
 
-func (d *draft) valuesOf(f *schema.Field) []document.Value {
-	if f.Number == 0 {
-		return d.values[:d.ends[0]]
+// filterValue converts an input of the filter.
+func filterValue(v document.Value) expr.Value {
+	switch v.Kind {
+	case document.Number:
+		return expr.Number(v.Number)
+	case document.Text:
+		return expr.String(string(v.Bytes))
 	}
-	return d.values[d.ends[f.Number-1]:d.ends[f.Number]]
+	return expr.Value{}
 }
 
-// gather reads the values of all fields. With an error it returns the field at fault, if it is one.
-func (d *draft) gather(s *schema.Schema) (*schema.Field, error) {
-	d.values, d.ends, d.missing, d.due = d.values[:0], d.ends[:0], d.missing[:0], document.Never
-	if err := d.source.Err(); err != nil {
+func (e *extractor) valuesOf(f *schema.Field) []document.Value {
+	if f.Number == 0 {
+		return e.values[:e.ends[0]]
+	}
+	return e.values[e.ends[f.Number-1]:e.ends[f.Number]]
+}
+
+// extract reads the values of all fields. With an error it returns the field at fault, if it is one.
+func (e *extractor) extract(s *schema.Schema) (*schema.Field, error) {
+	e.values, e.ends, e.missing = e.values[:0], e.ends[:0], e.missing[:0]
+	e.fieldExpiry = document.Never
+	if err := e.source.Err(); err != nil {
 		return nil, err
 	}
+
 	for _, f := range s.Fields {
-		found, err := d.gatherField(f, s.JSON)
+		found, err := e.extractField(f, s.JSON)
 		if err != nil {
 			return f, err
 		}
-		if d.gathered() > d.room.Peak {
-			return f, errNoRoom
+		if e.scratchBytes() > e.limit.Peak {
+			return f, errOverLimit
 		}
 		if !found && f.Is(schema.IndexMissing) {
-			d.missing = append(d.missing, f)
+			e.missing = append(e.missing, f)
 		}
-		d.ends, d.due = append(d.ends, len(d.values)), min(d.due, d.source.Expiry(f.Path))
+		e.ends = append(e.ends, len(e.values))
+		e.dependOn(f.Path)
 	}
-	d.due = min(d.due, d.source.Expiry(s.ScoreField), d.source.Expiry(s.LanguageField), d.source.Expiry(s.PayloadField))
 	for _, f := range s.Filter.Inputs {
 		if f != nil {
-			d.due = min(d.due, d.source.Expiry(f.Path))
+			e.dependOn(f.Path)
 		}
 	}
-	d.score, d.language, d.payload = s.Score, s.Language, d.source.First(s.PayloadField)
-	if v := Typed(&schema.Field{Type: schema.Numeric}, d.source.First(s.ScoreField)); v.Kind == document.Number {
-		d.score = v.Number
+	e.extractProperties(s)
+	return nil, e.source.Err()
+}
+
+// dependOn notes that the document has to be indexed again when the hash field at p, which may be nil, expires.
+func (e *extractor) dependOn(p *document.Path) {
+	e.fieldExpiry = min(e.fieldExpiry, e.source.Expiry(p))
+}
+
+// extractProperties reads the document's own payload, score and language.
+func (e *extractor) extractProperties(s *schema.Schema) {
+	e.dependOn(s.ScoreField)
+	e.dependOn(s.LanguageField)
+	e.dependOn(s.PayloadField)
+
+	e.payload = e.source.First(s.PayloadField)
+	e.score = s.Score
+	if v := asNumber(e.source.First(s.ScoreField)); v.Kind == document.Number {
+		e.score = v.Number
 	}
-	if v := d.source.First(s.LanguageField); v.Kind == document.Text {
-		if l, ok := analysis.ParseLanguage(v.Bytes); ok {
-			d.language = l
+	e.language = s.Language
+	if v := e.source.First(s.LanguageField); v.Kind == document.Text {
+		if language, ok := analysis.ParseLanguage(v.Bytes); ok {
+			e.language = language
 		}
 	}
-	return nil, d.source.Err()
 }
 
-func (d *draft) addText(b []byte) {
-	d.values = append(d.values, document.Value{Kind: document.Text, Bytes: b})
+func (e *extractor) addText(b []byte) {
+	e.values = append(e.values, document.TextValue(b))
 }
 
-func (d *draft) gatherField(f *schema.Field, json bool) (found bool, err error) {
+func (e *extractor) extractField(f *schema.Field, json bool) (found bool, err error) {
 	switch {
 	case f.Is(schema.NoIndex) && !f.Is(schema.Sortable):
 	case f.Type == schema.Vector:
 		var blob []byte
-		blob, err = d.source.Vectors(f.Path, f.Vector.Type, f.Vector.Dim)
+		blob, err = e.source.Vectors(f.Path, f.Vector.Type, f.Vector.Dim)
 		if blob != nil {
-			d.addText(blob)
+			e.addText(blob)
 		}
 		return blob != nil, err
 	case json:
-		return d.gatherMatches(f)
+		return e.extractMatches(f)
 	default:
-		if v := d.source.First(f.Path); v.Kind != document.Missing {
-			d.addText(v.Bytes)
+		if v := e.source.First(f.Path); v.Kind != document.Missing {
+			e.addText(v.Bytes)
 			return true, nil
 		}
 	}
 	return false, nil
 }
 
-func (d *draft) gatherMatches(f *schema.Field) (found bool, err error) {
-	tooComplex := d.source.Matches(f.Path, func(v jsondoc.Value) bool {
+func (e *extractor) extractMatches(f *schema.Field) (found bool, err error) {
+	tooComplex := e.source.Matches(f.Path, func(v jsondoc.Value) bool {
 		found = true
 		if v.Kind() == jsondoc.Array && f.Type != schema.Shape {
-			err = d.gatherElements(f, v)
-		} else if !d.gatherScalar(f, v) {
+			err = e.extractElements(f, v)
+		} else if !e.extractScalar(f, v) {
 			err = document.TypeError(v.Kind())
 		}
-		return err == nil && d.gathered() <= d.room.Peak
+		return err == nil && e.scratchBytes() <= e.limit.Peak
 	})
 	return found, cmp.Or(err, tooComplex)
 }
 
-func (d *draft) gatherElements(f *schema.Field, array jsondoc.Value) error {
-	for e := range array.Elements() {
+func (e *extractor) extractElements(f *schema.Field, array jsondoc.Value) error {
+	for element := range array.Elements() {
 		switch {
-		case d.gathered() > d.room.Peak:
-			return errNoRoom
-		case d.gatherScalar(f, e):
+		case e.scratchBytes() > e.limit.Peak:
+			return errOverLimit
+		case e.extractScalar(f, element):
 		case f.Type == schema.Numeric:
 			return errors.New("NUMERIC fields can only contain numeric or nulls")
 		default:
@@ -172,52 +207,55 @@ func (d *draft) gatherElements(f *schema.Field, array jsondoc.Value) error {
 	return nil
 }
 
-func (d *draft) gatherScalar(f *schema.Field, v jsondoc.Value) (fits bool) {
+func (e *extractor) extractScalar(f *schema.Field, v jsondoc.Value) (fits bool) {
 	switch k := v.Kind(); {
 	case k == jsondoc.String && f.Type != schema.Numeric:
-		d.addText(v.Bytes())
+		e.addText(v.Bytes())
 	case k == jsondoc.Bool && f.Type == schema.Tag:
-		d.addText(v.AppendText(nil))
+		e.addText(v.AppendText(nil))
 	case (k == jsondoc.Int || k == jsondoc.Float) && f.Type == schema.Numeric:
-		d.values = append(d.values, document.Value{Kind: document.Number, Number: v.Float()})
+		e.values = append(e.values, document.NumberValue(v.Float()))
 	default:
 		return k == jsondoc.Null
 	}
 	return true
 }
 
-// fingerprint hashes all that gather has found. It is the same in every process, and a field
-// that the document lacks does not change it.
-func (d *draft) fingerprint(s *schema.Schema) uint64 {
-	b := append(appendFloat(d.scratch[:0], d.score), byte(d.language), byte(d.payload.Kind))
-	b = le.AppendUint64(le.AppendUint64(b, uint64(d.due)), xxhash.Sum64(d.payload.Bytes))
+// fingerprint hashes all that extract has found. It is the same in every process, and a field that the document lacks
+// does not change it.
+func (e *extractor) fingerprint(s *schema.Schema) uint64 {
+	b := appendFloat(e.scratch[:0], e.score)
+	b = append(b, byte(e.language), byte(e.payload.Kind))
+	b = le.AppendUint64(b, uint64(e.fieldExpiry))
+	b = le.AppendUint64(b, xxhash.Sum64(e.payload.Bytes))
 	for _, f := range s.Fields {
-		for _, v := range d.valuesOf(f) {
-			b = le.AppendUint64(le.AppendUint16(b, uint16(f.Number)), xxhash.Sum64(v.Bytes)^math.Float64bits(v.Number))
+		for _, v := range e.valuesOf(f) {
+			b = le.AppendUint16(b, uint16(f.Number))
+			b = le.AppendUint64(b, xxhash.Sum64(v.Bytes)^math.Float64bits(v.Number))
 		}
 	}
-	for _, f := range d.missing {
+	for _, f := range e.missing {
 		b = le.AppendUint16(b, ^uint16(f.Number))
 	}
-	d.scratch = b
+	e.scratch = b
 	return xxhash.Sum64(b)
 }
 
 // encode checks the values and writes their cells, except for those of vectors.
-func (d *draft) encode(s *schema.Schema) (*schema.Field, error) {
-	d.record = append(d.record[:0], make([]byte, atCells)...)
+func (e *extractor) encode(s *schema.Schema) (*schema.Field, error) {
+	e.record = append(e.record[:0], make([]byte, atCells)...)
 	for _, f := range s.Fields {
-		if values := d.valuesOf(f); len(values) > 0 {
-			if err := d.encodeField(f, values, s.JSON); err != nil {
+		if values := e.valuesOf(f); len(values) > 0 {
+			if err := e.encodeField(f, values, s.JSON); err != nil {
 				return f, err
 			}
 		}
 	}
-	if d.payload.Kind == document.Text {
-		d.record = appendCell(d.record, 0, cellPayload, d.payload.Bytes)
+	if e.payload.Kind == document.Text {
+		e.record = appendCell(e.record, 0, cellPayload, e.payload.Bytes)
 	}
-	if d.due != document.Never {
-		d.record = appendCell(d.record, 0, cellDue, appendFloat(d.scratch[:0], float64(d.due)))
+	if e.fieldExpiry != document.Never {
+		e.record = appendCell(e.record, 0, cellFieldExpiry, appendFloat(e.scratch[:0], float64(e.fieldExpiry)))
 	}
 	return nil, nil
 }
@@ -226,38 +264,46 @@ func (d *draft) encode(s *schema.Schema) (*schema.Field, error) {
 // People group by such tags, and reading each key would take most of the time.
 const shortTag = 24
 
-func (d *draft) encodeField(f *schema.Field, values []document.Value, json bool) error {
-	if column := values[0].Bytes; f.Is(schema.Sortable) && f.Type != schema.Numeric {
-		if !f.Is(schema.Unnormalized) {
-			d.scratch = analysis.AppendFold(d.scratch[:0], column)
-			column = d.scratch
-		}
-		d.record = appendCell(d.record, f.Number, cellColumn, column)
-	} else if f.Type == schema.Tag && !json && len(column) <= shortTag {
-		d.record = appendCell(d.record, f.Number, cellColumn, column)
+func (e *extractor) encodeField(f *schema.Field, values []document.Value, json bool) error {
+	first := values[0].Bytes
+	isSortableText := f.Is(schema.Sortable) && f.Type != schema.Numeric
+	isShortTag := f.Type == schema.Tag && !json && len(first) <= shortTag
+	switch {
+	case isSortableText && !f.Is(schema.Unnormalized):
+		e.scratch = analysis.AppendFold(e.scratch[:0], first)
+		e.record = appendCell(e.record, f.Number, cellColumn, e.scratch)
+	case isSortableText || isShortTag:
+		e.record = appendCell(e.record, f.Number, cellColumn, first)
 	}
+
 	switch f.Type {
 	case schema.Numeric, schema.Geo:
-		return d.encodeNumbers(f, values)
+		return e.encodeNumbers(f, values)
 	case schema.Shape:
-		s, err := shape.Parse(string(values[0].Bytes), f.Is(schema.Flat))
-		if err != nil {
-			return fmt.Errorf("Error indexing geoshape: %w", err)
-		}
-		b := d.scratch[:0]
-		box := s.Box()
-		for _, x := range [...]float64{box.MinX, box.MaxX, box.MinY, box.MaxY} {
-			b = appendFloat(b, x)
-		}
-		d.record = appendCell(d.record, f.Number, cellNumbers, b[:8])
-		d.record = appendCell(d.record, f.Number, cellShape, s.Append(b))
+		return e.encodeShape(f, first)
 	}
 	return nil
 }
 
+// encodeShape makes the lowest x of the shape's box its key in the field's tree.
+func (e *extractor) encodeShape(f *schema.Field, wkt []byte) error {
+	s, err := shape.Parse(string(wkt), f.Is(schema.Flat))
+	if err != nil {
+		return fmt.Errorf("Error indexing geoshape: %w", err)
+	}
+	box := s.Box()
+	b := e.scratch[:0]
+	for _, x := range [...]float64{box.MinX, box.MaxX, box.MinY, box.MaxY} {
+		b = appendFloat(b, x)
+	}
+	e.record = appendCell(e.record, f.Number, cellNumbers, b[:floatBytes])
+	e.record = appendCell(e.record, f.Number, cellShape, s.Append(b))
+	return nil
+}
+
 // encodeNumbers keeps the first number in its place, for sorting, and drops repetitions.
-func (d *draft) encodeNumbers(f *schema.Field, values []document.Value) (err error) {
-	d.numbers = d.numbers[:0]
+func (e *extractor) encodeNumbers(f *schema.Field, values []document.Value) (err error) {
+	e.numbers = e.numbers[:0]
 	for _, v := range values {
 		v = Typed(f, v)
 		if f.Type == schema.Geo {
@@ -268,20 +314,21 @@ func (d *draft) encodeNumbers(f *schema.Field, values []document.Value) (err err
 		if err != nil {
 			return err
 		}
-		d.numbers = append(d.numbers, v.Number)
+		e.numbers = append(e.numbers, v.Number)
 	}
-	first, rest := d.numbers[0], d.numbers[1:]
-	d.scratch = appendFloat(d.scratch[:0], first)
+	first, rest := e.numbers[0], e.numbers[1:]
+	e.scratch = appendFloat(e.scratch[:0], first)
 	slices.Sort(rest)
 	for _, n := range slices.Compact(rest) {
 		if n != first {
-			d.scratch = appendFloat(d.scratch, n)
+			e.scratch = appendFloat(e.scratch, n)
 		}
 	}
-	d.record = appendCell(d.record, f.Number, cellNumbers, d.scratch)
+	e.record = appendCell(e.record, f.Number, cellNumbers, e.scratch)
 	return nil
 }
 
+// geohash reads "longitude,latitude", and returns the 52-bit geohash that GEOADD would give it.
 func geohash(b []byte) (float64, error) {
 	i := bytes.IndexAny(b, ", ")
 	lon, okLon := args.ParseFloat(b[:max(i, 0)])
@@ -296,15 +343,13 @@ func geohash(b []byte) (float64, error) {
 	}
 }
 
-var errNoRoom = errors.New("the document needs too much memory")
-
 // Scratch space counts with the garbage that it leaves behind while it grows.
 const (
 	scratchFactor = 4
 	valueScratch  = scratchFactor * 40 // bytes
 )
 
-// gathered is the scratch space that the values of the draft take so far.
-func (d *draft) gathered() int64 {
-	return int64(valueScratch*len(d.values) + scratchFactor*(d.source.Buffered()+d.copied))
+// scratchBytes is the memory that the extracted values take so far.
+func (e *extractor) scratchBytes() int64 {
+	return int64(valueScratch*len(e.values) + scratchFactor*(e.source.Buffered()+e.copied))
 }

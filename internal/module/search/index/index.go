@@ -1,22 +1,22 @@
 // Package index holds the content of one search index, off the Go heap.
 //
-//	documents  records (Doc), found by key and by id
-//	text       one lexicon for all text fields; see Occurrence for its entries
-//	tags       a lexicon for each field
+//	documents  a DocTable of records (Doc), found by key and by id
+//	text       one term dictionary for all text fields; Occurrence is the payload of its postings
+//	tags       a term dictionary for each field
 //	numbers    a B+tree of documents for each field; geohashes and shapes use one too
 //	vectors    a knn.Index for each field
 //
-// A changed document gets a new id, so posting lists only grow at their end. Deleted ids
-// stay in them until a sweep comes by (sweep.go). Everything else forgets a document at once.
+// Put takes a document through three steps: the extractor reads and checks its values, the analyzer writes its
+// postings, and the indexer stores its record. A fingerprint of the values spares the last two if they have not
+// changed. It also lets saved content be checked against any data set (save.go).
 //
-// Each document has a fingerprint of its indexed values. A write that leaves them alone costs
-// no indexing, and saved content can be checked against any data set (file.go).
+// A changed document gets a new id, so posting lists only grow at their end. Deleted ids stay in them until a sweep
+// comes by (sweep.go). Everything else forgets a document at once.
 //
-// Readers hold RLock, and methods that change anything need Lock. Nobody may wait for a shard
-// while holding either.
+// Readers hold RLock, and methods that change anything need Lock. Nobody may wait for a shard while holding either.
 //
-// Builds with invariants check the locks, and the whole content after a load and before it is
-// freed (check.go). Health says what a panic does to an index.
+// Builds with invariants check the locks, and the whole content after a load and before it is freed (check.go). Health
+// says what a panic does to an index.
 package index
 
 import (
@@ -35,9 +35,9 @@ import (
 	"sigrun/internal/sys/offheap"
 )
 
-// Tuning is the settings that decide which terms a text has.
-type Tuning struct {
-	MinStem, MinPhonetic int // bytes of the shortest word that gets a stem, or a sound
+// AnalyzerOptions are the settings that decide which terms a text has.
+type AnalyzerOptions struct {
+	MinStem, MinPhonetic int // bytes of the shortest word that gets a stem, or a phonetic code
 	Gap                  int // positions between the texts of a JSON array
 }
 
@@ -62,39 +62,36 @@ type Stats struct {
 	Failures    Failures
 }
 
-// Part is the content of one field. Only the members for its type are used.
-type Part struct {
-	Tags     postings.TermDict
-	Vectors  *knn.Index
-	Widest   float64 // no shape's box is wider
-	Failures Failures
+// FieldIndex is the content of one field. Only the members for its type are used.
+type FieldIndex struct {
+	Tags        postings.TermDict
+	Vectors     *knn.Index
+	MaxBoxWidth float64 // of the shapes
+	Failures    Failures
 
 	tree btree.Tree
 }
 
-// Index is the content of an index. Users only read its fields.
+// Index is the content of an index. Other packages only read its fields.
 type Index struct {
 	sync.RWMutex
 	Heap    *offheap.Heap
+	Docs    DocTable
 	Terms   postings.TermDict
-	Missing postings.TermDict // by the name of the field
-	Parts   []*Part           // by the number of the field
+	Missing postings.TermDict // the documents that lack a field, by its name
+	Fields  []*FieldIndex     // by the number of the field
 	Stats   Stats
 	Health  Health
 
-	schema  *schema.Schema
-	tuning  Tuning
-	byKey   dict.Dict
-	byID    idMap      // see Figures
-	due     btree.Tree // documents by their cellDue
-	epoch   uint8      // of the documents that Put has seen since Doubt
-	sweeper sweeper
-	saving  *saving // nil unless Save runs
-	freeing bool
-	meter   meter
-
-	bookmarks bookmarks
-	work      *workspace // only during Put
+	schema        *schema.Schema
+	options       AnalyzerOptions
+	byFieldExpiry btree.Tree // the documents that have a cellFieldExpiry
+	epoch         uint8      // of the documents that Put has seen since BeginReconcile
+	sweeper       sweeper
+	saver         *saver // nil unless Save runs
+	freeing       bool
+	meter         meter
+	resumePoints  resumePoints
 }
 
 // meter reports each change of an index's size, in bytes.
@@ -111,9 +108,12 @@ func (m *meter) update(used int64) {
 	}
 }
 
-// New returns an empty index. It reports each change of its size to account. panics may be nil.
-func New(space *offheap.Space, s *schema.Schema, t Tuning, account func(bytes int64), panics *contain.Panics) *Index {
-	x := &Index{Heap: offheap.NewPrivateHeap(space), tuning: t, meter: meter{account: account}}
+// New returns an empty index. It reports each change of its size to account, in bytes. panics may be nil.
+func New(
+	space *offheap.Space, s *schema.Schema, o AnalyzerOptions, account func(bytes int64), panics *contain.Panics,
+) *Index {
+	x := &Index{Heap: offheap.NewPrivateHeap(space), options: o, meter: meter{account: account}}
+	x.Docs = DocTable{heap: x.Heap, lock: &x.RWMutex}
 	x.Health.panics = panics
 	x.Health.label = fmt.Sprintf("the search index %q", s.Name)
 	x.SetSchema(s)
@@ -125,15 +125,15 @@ func New(space *offheap.Space, s *schema.Schema, t Tuning, account func(bytes in
 const maxSlack = 1 << 20
 
 // Size is the bytes of a locked index that count towards maxmemory.
-func Size(x *Index) int64 { return x.Heap.Used() + min(x.Heap.Slack(), maxSlack) }
+func (x *Index) Size() int64 { return x.Heap.Used() + min(x.Heap.Slack(), maxSlack) }
 
 // Uncounted is the free bytes in the pages of x that Size leaves out. They are resident, and only x
 // can use them. It needs no lock.
-func Uncounted(x *Index) int64 { return x.meter.uncounted.Load() }
+func (x *Index) Uncounted() int64 { return x.meter.uncounted.Load() }
 
 // Unlock ends a Lock.
 func (x *Index) Unlock() {
-	x.meter.update(Size(x))
+	x.meter.update(x.Size())
 	x.meter.uncounted.Store(max(x.Heap.Slack()-maxSlack, 0))
 	x.RWMutex.Unlock()
 }
@@ -143,94 +143,76 @@ func (x *Index) Schema() *schema.Schema { return x.schema }
 
 // SetSchema replaces the definition by one that has the same fields, and perhaps more.
 func (x *Index) SetSchema(s *schema.Schema) {
-	invariant.Assert(len(s.Fields) >= len(x.Parts), "an index loses fields")
+	invariant.Assert(len(s.Fields) >= len(x.Fields), "an index loses fields")
 	x.schema = s
-	for _, f := range s.Fields[len(x.Parts):] {
-		p := &Part{}
+	for _, f := range s.Fields[len(x.Fields):] {
+		p := &FieldIndex{}
 		if f.Type == schema.Vector {
-			p.Vectors = knn.New(x.Heap, vectorOptions(x, f))
+			p.Vectors = knn.New(x.Heap, vectorOptions(s, f, x.Health.panics))
 		}
-		x.Parts = append(x.Parts, p)
+		x.Fields = append(x.Fields, p)
 	}
 }
 
-func vectorOptions(x *Index, f *schema.Field) knn.Options {
-	v := &f.Vector
+func vectorOptions(s *schema.Schema, f *schema.Field, panics *contain.Panics) knn.Options {
 	return knn.Options{
-		Type: v.Type, Metric: v.Metric, Dim: v.Dim, Multi: x.schema.JSON && f.Path.Multiple(),
-		M: v.M, EFConstruction: v.EFConstruction, Panics: x.Health.panics,
+		Type:           f.Vector.Type,
+		Metric:         f.Vector.Metric,
+		Dim:            f.Vector.Dim,
+		Multi:          s.JSON && f.Path.Multiple(),
+		M:              f.Vector.M,
+		EFConstruction: f.Vector.EFConstruction,
+		Panics:         panics,
 	}
 }
 
-// Len is the number of documents.
-func (x *Index) Len() int { return x.byKey.Len() }
-
-// ReadStats returns the statistics to a caller without the lock.
-func (x *Index) ReadStats() Stats {
-	x.RLock()
-	defer x.RUnlock()
-	return x.Stats
+// vectorIndexes yields those of all vector fields.
+func (x *Index) vectorIndexes(yield func(*knn.Index) bool) {
+	for _, f := range x.Fields {
+		if f.Vectors != nil && !yield(f.Vectors) {
+			return
+		}
+	}
 }
 
 // Backlog is the number of vectors that wait for their place in a graph.
 func (x *Index) Backlog() (n int) {
-	for _, p := range x.Parts {
-		if p.Vectors != nil {
-			n += p.Vectors.Backlog()
-		}
+	for vectors := range x.vectorIndexes {
+		n += vectors.Backlog()
 	}
 	return n
-}
-
-// Doc returns the document with that id, or the zero Doc.
-func (x *Index) Doc(id uint64) Doc { return x.doc(x.ref(id)) }
-
-// Prefetch starts loading the record of a document.
-func (x *Index) Prefetch(id uint64) { dict.PrefetchRef(x.Heap, x.ref(id)) }
-
-// Next returns the id of the first document from id on, or postings.End.
-func (x *Index) Next(id uint64) uint64 {
-	if id, r := x.byID.Next(x.Heap, id); r != 0 {
-		return id
-	}
-	return postings.End
-}
-
-// Find returns the document of a key, or the zero Doc.
-func (x *Index) Find(key []byte) Doc {
-	assertReadable(x)
-	var p dict.Pos
-	if !x.byKey.Find(x.Heap, dict.Hash(key), key, &p) {
-		return Doc{}
-	}
-	return x.doc(p.Ref())
 }
 
 // Span is a run of the entries of a tree. A document occurs once for each of its numbers.
 type Span struct {
 	Len int
 
-	index *Index
-	tree  *btree.Tree
-	rank  int
+	docs *DocTable
+	tree *btree.Tree
+	rank int // of the first entry
 }
 
-func (x *Index) span(t *btree.Tree, lo, hi float64) Span {
-	assertReadable(x)
+// spanOf returns the entries of t whose numbers lie in [lo, hi].
+func spanOf(t *btree.Tree, docs *DocTable, lo, hi float64) Span {
 	if t.Len() == 0 {
 		return Span{}
 	}
-	first := t.Below(x.Heap, btree.Key(lo))
-	return Span{max(0, t.Below(x.Heap, btree.Key(hi)+1)-first), x, t, first}
+	first := t.Below(docs.heap, btree.Key(lo))
+	end := t.Below(docs.heap, btree.Key(hi)+1)
+	return Span{Len: max(0, end-first), docs: docs, tree: t, rank: first}
 }
 
 // Between returns the documents with a number in [lo, hi]. That of a shape is its box's lowest x.
 func (x *Index) Between(f *schema.Field, lo, hi float64) Span {
-	return x.span(&x.Parts[f.Number].tree, lo, hi)
+	assertReadable(&x.RWMutex)
+	return spanOf(&x.Fields[f.Number].tree, &x.Docs, lo, hi)
 }
 
 // Stale returns the documents of which an indexed field expired before now, in Unix milliseconds.
-func (x *Index) Stale(now int64) Span { return x.span(&x.due, math.Inf(-1), float64(now-1)) }
+func (x *Index) Stale(now int64) Span {
+	assertReadable(&x.RWMutex)
+	return spanOf(&x.byFieldExpiry, &x.Docs, math.Inf(-1), float64(now-1))
+}
 
 // Docs yields the documents in the order of their numbers.
 func (s Span) Docs(yield func(Doc) bool) {
@@ -239,43 +221,46 @@ func (s Span) Docs(yield func(Doc) bool) {
 	}
 	var c btree.Cursor
 	var refs [32]offheap.Ref
-	h := s.index.Heap
+	h := s.docs.heap
 	for c.Seek(h, s.tree, s.rank); s.Len > 0; s.Len -= len(refs) {
 		batch := refs[:c.Forward(h, refs[:min(s.Len, len(refs))])]
 		for _, r := range batch {
 			dict.PrefetchRef(h, r)
 		}
 		for _, r := range batch {
-			if !yield(s.index.doc(r)) {
+			if !yield(s.docs.at(r)) {
 				return
 			}
 		}
 	}
 }
 
-// lexicon numbers the lexicons from 0. It returns nil behind the last.
-func (x *Index) lexicon(i int) *postings.TermDict {
+// fixedTermDicts is how many term dictionaries an index has besides those of its fields.
+const fixedTermDicts = 2
+
+// termDict numbers the term dictionaries from 0. It returns nil behind the last.
+func (x *Index) termDict(i int) *postings.TermDict {
 	switch {
 	case i == 0:
 		return &x.Terms
 	case i == 1:
 		return &x.Missing
-	case i-2 < len(x.Parts):
-		return &x.Parts[i-2].Tags
+	case i-fixedTermDicts < len(x.Fields):
+		return &x.Fields[i-fixedTermDicts].Tags
 	}
 	return nil
 }
 
 // assertLocked checks, in builds with invariants, that somebody holds Lock.
-func assertLocked(x *Index) {
+func assertLocked(mu *sync.RWMutex) {
 	if invariant.Enabled {
-		invariant.Assert(!x.TryRLock(), "an index changes without its lock")
+		invariant.Assert(!mu.TryRLock(), "an index changes without its lock")
 	}
 }
 
 // assertReadable is assertLocked for either lock.
-func assertReadable(x *Index) {
+func assertReadable(mu *sync.RWMutex) {
 	if invariant.Enabled {
-		invariant.Assert(!x.TryLock(), "an index is read without its lock")
+		invariant.Assert(!mu.TryLock(), "an index is read without its lock")
 	}
 }

@@ -9,14 +9,14 @@ import (
 	"sigrun/internal/module/search/postings"
 )
 
-// Bookmark is the place of a reader that goes through the documents by their ids, over many locks.
+// ResumePoint is where a cursor goes on, which reads the documents by their ids and unlocks the index in between.
 // Each document that was there at the start is ahead of it until it has passed that once.
 //
-// A changed document gets a new id, beyond those of the start. So the bookmark hears of each change,
+// A changed document gets a new id, beyond those of the start. So the resume point hears of each change,
 // and keeps one bit for the new id if the old one was ahead. Without changes it takes no memory.
 //
-// Only one goroutine at a time uses a bookmark, and it holds at least the index's read lock.
-type Bookmark struct {
+// Only one goroutine at a time uses a resume point, and it holds at least the index's read lock.
+type ResumePoint struct {
 	index  *Index
 	passed uint64 // no id up to this one is ahead
 	last   uint64 // the highest id at the start
@@ -24,97 +24,98 @@ type Bookmark struct {
 	closed atomic.Bool
 }
 
-// bookmarks are those of an index. The index's write lock, or its read lock and mu, guard them.
-type bookmarks struct {
+// resumePoints are those of an index. The index's write lock, or its read lock and mu, guard them.
+type resumePoints struct {
 	mu  sync.Mutex
-	all []*Bookmark
+	all []*ResumePoint
 }
 
-// NewBookmark returns a bookmark before all documents of x. The caller holds the read lock, and has to
-// close the bookmark.
-func NewBookmark(x *Index) *Bookmark {
-	b, marks := &Bookmark{index: x, last: x.Stats.LastID}, &x.bookmarks
-	marks.mu.Lock()
-	defer marks.mu.Unlock()
+// NewResumePoint returns a resume point before all documents of x.
+// The caller holds the read lock, and has to close it.
+func (x *Index) NewResumePoint() *ResumePoint {
+	p := &ResumePoint{index: x, last: x.Stats.LastID}
+	points := &x.resumePoints
+	points.mu.Lock()
+	defer points.mu.Unlock()
 	// Only a writer may free bits, but there may be none for a long time.
-	marks.all = slices.DeleteFunc(marks.all, func(old *Bookmark) bool {
+	points.all = slices.DeleteFunc(points.all, func(old *ResumePoint) bool {
 		return old.Closed() && old.nextMoved(0) == postings.End
 	})
-	marks.all = append(marks.all, b)
-	return b
+	points.all = append(points.all, p)
+	return p
 }
 
-// Close ends the use of b. It needs no lock.
-func (b *Bookmark) Close() { b.closed.Store(true) }
+// Close ends the use of p. It needs no lock.
+func (p *ResumePoint) Close() { p.closed.Store(true) }
 
-// Closed reports whether b was closed, or has lost its meaning because the index was emptied. It
+// Closed reports whether p was closed, or has lost its meaning because the index was emptied. It
 // needs no lock.
-func (b *Bookmark) Closed() bool { return b.closed.Load() }
+func (p *ResumePoint) Closed() bool { return p.closed.Load() }
 
 // Ahead reports whether the reader has yet to see the document with that id.
-func (b *Bookmark) Ahead(id uint64) bool {
-	return id > b.passed && (id <= b.last || b.moved.Get(b.index.Heap, id/64)>>(id%64)&1 != 0)
+func (p *ResumePoint) Ahead(id uint64) bool {
+	return id > p.passed && (id <= p.last || p.moved.Get(p.index.Heap, id/64)>>(id%64)&1 != 0)
 }
 
-// Pass moves b behind id.
-func (b *Bookmark) Pass(id uint64) { b.passed = id }
+// Pass moves p behind id.
+func (p *ResumePoint) Pass(id uint64) { p.passed = id }
 
 // Next returns the first id that is ahead, or postings.End.
-func (b *Bookmark) Next() uint64 {
-	if b.passed < b.last {
-		return b.passed + 1
+func (p *ResumePoint) Next() uint64 {
+	if p.passed < p.last {
+		return p.passed + 1
 	}
-	return b.nextMoved(b.passed + 1)
+	return p.nextMoved(p.passed + 1)
 }
 
-func (b *Bookmark) nextMoved(from uint64) uint64 {
-	h := b.index.Heap
-	if rest := b.moved.Get(h, from/64) >> (from % 64); rest != 0 {
+func (p *ResumePoint) nextMoved(from uint64) uint64 {
+	h := p.index.Heap
+	if rest := p.moved.Get(h, from/64) >> (from % 64); rest != 0 {
 		return from + uint64(bits.TrailingZeros64(rest))
 	}
-	if i, word := b.moved.Next(h, from/64+1); word != 0 {
+	if i, word := p.moved.Next(h, from/64+1); word != 0 {
 		return 64*i + uint64(bits.TrailingZeros64(word))
 	}
 	return postings.End
 }
 
 // flip sets or clears the bit of an id.
-func (b *Bookmark) flip(id uint64) {
-	h := b.index.Heap
-	b.moved.Set(h, id/64, b.moved.Get(h, id/64)^1<<(id%64))
+func (p *ResumePoint) flip(id uint64) {
+	h := p.index.Heap
+	p.moved.Set(h, id/64, p.moved.Get(h, id/64)^1<<(id%64))
 }
 
-// renumber tells the bookmarks that a document has got a new id.
-func (marks *bookmarks) renumber(old, id uint64) {
-	marks.prune()
-	for _, b := range marks.all {
-		if !b.Ahead(old) {
+// renumber tells the resumePoints that a document has got a new id.
+func (points *resumePoints) renumber(old, id uint64) {
+	points.prune()
+	for _, p := range points.all {
+		if !p.Ahead(old) {
 			continue
 		}
-		b.flip(id)
-		if old > b.last {
-			b.flip(old)
+		p.flip(id)
+		if old > p.last {
+			p.flip(old)
 		}
 	}
 }
 
-// prune frees the closed bookmarks.
-func (marks *bookmarks) prune() {
-	marks.all = slices.DeleteFunc(marks.all, func(b *Bookmark) bool {
-		if !b.Closed() {
+// prune frees the closed resumePoints.
+func (points *resumePoints) prune() {
+	points.all = slices.DeleteFunc(points.all, func(p *ResumePoint) bool {
+		if !p.Closed() {
 			return false
 		}
-		for id := b.nextMoved(0); id != postings.End; id = b.nextMoved(id) {
-			b.moved.Set(b.index.Heap, id/64, 0)
+		for id := p.nextMoved(0); id != postings.End; id = p.nextMoved(id) {
+			p.moved.Set(p.index.Heap, id/64, 0)
 		}
 		return true
 	})
 }
 
-// clear closes and frees all bookmarks.
-func (marks *bookmarks) clear() {
-	for _, b := range marks.all {
-		b.Close()
+// clear closes and frees all resumePoints.
+func (points *resumePoints) clear() {
+	for _, p := range points.all {
+		p.Close()
 	}
-	marks.prune()
+	points.prune()
 }

@@ -9,18 +9,19 @@ import (
 	"slices"
 
 	"sigrun/internal/module/search/knn"
+	"sigrun/internal/module/search/schema"
 )
 
 // Saved content is, in uvarints and strings with their lengths:
 //
-//	last id | vector fields | for each lexicon: (block, term)…, "" | (record, key)…, "" | orphans, 0
+//	last id | vector fields | for each term dictionary: (block, term)…, "" | (record, key)…, "" | orphans, 0
 //
 // Save locks the index for one slice at a time, and still needs no copy. It writes the documents
 // last, and only those that are older than its start. Such a document was there all the time, so
 // all its postings and vectors are in the file. Postings of other documents count as deleted.
 
-// saving is the state of a running Save.
-type saving struct {
+// saver is the state of a running Save.
+type saver struct {
 	x       *Index
 	w       io.Writer
 	lastID  uint64
@@ -38,40 +39,42 @@ func (x *Index) Signature() string {
 		plain.Vector.Epsilon = 0 // it only concerns queries, and RDB files may lack it
 		s.Fields[i] = &plain
 	}
-	return fmt.Sprintf("%q %v %q", s.Name, x.tuning, s.Words())
+	return fmt.Sprintf("%q %v %q", s.Name, x.options, s.Words())
 }
 
-// Version grows whenever Save has something new to write.
+// Version grows whenever Save has something new to write: a changed document, or a vector that has joined its graph.
 func (x *Index) Version() uint64 { return x.Stats.Changes<<24 - uint64(x.Backlog()) }
 
-// Save writes the content while the index stays in use, and returns its signature. The caller
-// holds no lock. Only one Save may run at a time.
+// Save writes the content while the index stays in use, and returns its signature. The caller holds no lock. Only one
+// Save may run at a time.
 func (x *Index) Save(w io.Writer) (signature string, err error) {
 	x.Lock()
-	s, fields := &saving{x: x, w: w, lastID: x.Stats.LastID}, len(x.Parts)
-	x.saving, signature = s, x.Signature()
-	var frozen []*knn.Snapshot
-	for _, p := range x.Parts {
-		if p.Vectors != nil {
-			frozen = append(frozen, p.Vectors.Freeze())
-		}
+	s := &saver{x: x, w: w, lastID: x.Stats.LastID}
+	x.saver = s
+	signature = x.Signature()
+	termDicts := fixedTermDicts + len(x.Fields)
+	var snapshots []*knn.Snapshot
+	for vectors := range x.vectorIndexes {
+		snapshots = append(snapshots, vectors.Freeze())
 	}
 	x.Unlock()
+
 	_, err = w.Write(binary.AppendUvarint(nil, s.lastID))
-	for _, f := range frozen {
+	for _, snapshot := range snapshots {
 		if err == nil {
-			err = f.Save(w)
+			err = snapshot.Save(w)
 		}
-		f.Release()
+		snapshot.Release()
 	}
-	for i := 0; i < fields+2 && err == nil; i++ {
-		err = s.lexicon(i)
+	for i := 0; i < termDicts && err == nil; i++ {
+		err = s.terms(i)
 	}
 	if err == nil {
 		err = s.documents()
 	}
+
 	x.Lock()
-	x.saving = nil
+	x.saver = nil
 	x.Unlock()
 	if err == nil {
 		_, err = w.Write(append(s.orphans, 0))
@@ -79,15 +82,33 @@ func (x *Index) Save(w io.Writer) (signature string, err error) {
 	return signature, err
 }
 
+// release returns the handle that d, which may be zero, is about to give up. A running Save notes it as an orphan.
+// s may be nil.
+func (s *saver) release(d Doc, f *schema.Field) knn.Handle {
+	if !d.Exists() {
+		return 0
+	}
+	handle := d.Handle(f)
+	if s != nil && handle != 0 && d.ID() <= s.lastID {
+		s.orphans = binary.AppendUvarint(s.orphans, d.ID())
+		s.orphans = binary.AppendUvarint(s.orphans, uint64(f.Number))
+		s.orphans = binary.AppendUvarint(s.orphans, uint64(handle))
+	}
+	return handle
+}
+
+// saveSliceBytes is about how much is saved under one lock.
+const saveSliceBytes = 64 << 10
+
 // pair appends two strings and reports whether the slice is full.
-func (s *saving) pair(a, b []byte) (full bool) {
+func (s *saver) pair(a, b []byte) (full bool) {
 	s.buf = append(binary.AppendUvarint(s.buf, uint64(len(a))), a...)
 	s.buf = append(binary.AppendUvarint(s.buf, uint64(len(b))), b...)
-	return len(s.buf) >= 64<<10
+	return len(s.buf) >= saveSliceBytes
 }
 
 // section calls fill under the lock until it is done, and writes its pairs without the lock.
-func (s *saving) section(fill func() (done bool)) (err error) {
+func (s *saver) section(fill func() (done bool)) (err error) {
 	for done := false; !done && err == nil; s.buf = s.buf[:0] {
 		done, err = s.slice(fill)
 		if err != nil {
@@ -101,7 +122,7 @@ func (s *saving) section(fill func() (done bool)) (err error) {
 	return err
 }
 
-func (s *saving) slice(fill func() (done bool)) (done bool, err error) {
+func (s *saver) slice(fill func() (done bool)) (done bool, err error) {
 	s.x.RLock()
 	defer s.x.RUnlock()
 	if s.x.freeing || s.x.Health.Disabled() {
@@ -113,11 +134,11 @@ func (s *saving) slice(fill func() (done bool)) (done bool, err error) {
 	return done, nil
 }
 
-func (s *saving) lexicon(i int) error {
+func (s *saver) terms(i int) error {
 	var term []byte
 	var saved uint64 // the last id of term that is written
 	return s.section(func() bool {
-		for text, t := range s.x.lexicon(i).From(s.x.Heap, term) {
+		for text, t := range s.x.termDict(i).From(s.x.Heap, term) {
 			if !slices.Equal(text, term) {
 				term, saved = append(term[:0], text...), 0
 			}
@@ -136,11 +157,11 @@ func (s *saving) lexicon(i int) error {
 	})
 }
 
-func (s *saving) documents() error {
+func (s *saver) documents() error {
 	id := uint64(0)
 	return s.section(func() bool {
-		for id = s.x.Next(id + 1); id <= s.lastID; id = s.x.Next(id + 1) {
-			if d := s.x.Doc(id); s.pair(d.b, d.Key()) {
+		for id = s.x.Docs.Next(id + 1); id <= s.lastID; id = s.x.Docs.Next(id + 1) {
+			if d := s.x.Docs.ByID(id); s.pair(d.b, d.Key()) {
 				return false
 			}
 		}
@@ -154,22 +175,22 @@ const maxSavedID = 1 << 36
 
 var errUnusable = errors.New("the content of an index cannot be used")
 
-// loading reads saved content and keeps its first error.
-type loading struct {
+// loader reads saved content and keeps its first error.
+type loader struct {
 	r    *bufio.Reader
 	size int64 // no string is longer
 	a, b []byte
 	err  error
 }
 
-func (l *loading) uint() (n uint64) {
+func (l *loader) uint() (n uint64) {
 	if l.err == nil {
 		n, l.err = binary.ReadUvarint(l.r)
 	}
 	return n
 }
 
-func (l *loading) bytes(dst []byte) []byte {
+func (l *loader) bytes(dst []byte) []byte {
 	n := l.uint()
 	if n > uint64(l.size) {
 		l.err = io.ErrUnexpectedEOF
@@ -182,7 +203,7 @@ func (l *loading) bytes(dst []byte) []byte {
 }
 
 // pair reads the next strings into a and b, unless the section ends.
-func (l *loading) pair() bool {
+func (l *loader) pair() bool {
 	l.a = l.bytes(l.a)
 	if len(l.a) == 0 {
 		return false
@@ -197,48 +218,51 @@ func (l *loading) pair() bool {
 func (x *Index) Load(r *bufio.Reader, size int64) (err error) {
 	x.Lock()
 	defer x.Unlock()
-	if !x.Health.change(func() { err = (&loading{r: r, size: size}).fill(x) }) {
+	if !x.Health.change(func() { err = (&loader{r: r, size: size}).fill(x) }) {
 		err = errPanicked
 	}
 	x.freeing = err != nil
 	return err
 }
 
-func (l *loading) fill(x *Index) error {
+func (l *loader) fill(x *Index) error {
 	x.Stats.LastID = l.uint()
 	if x.Stats.LastID > maxSavedID {
 		return errUnusable
 	}
-	for i, p := range x.Parts {
+	for i, p := range x.Fields {
 		if p.Vectors != nil && l.err == nil {
 			p.Vectors.Free()
-			p.Vectors, l.err = knn.Load(x.Heap, vectorOptions(x, x.schema.Fields[i]), l.r)
+			options := vectorOptions(x.schema, x.schema.Fields[i], x.Health.panics)
+			p.Vectors, l.err = knn.Load(x.Heap, options, l.r)
 		}
 	}
-	for i := 0; x.lexicon(i) != nil; i++ {
+	for i := 0; x.termDict(i) != nil; i++ {
 		for l.pair() {
-			t := x.lexicon(i).Intern(x.Heap, l.b)
+			t := x.termDict(i).Intern(x.Heap, l.b)
 			x.Stats.Records -= int64(t.Len())
 			t.AppendBlock(x.Heap, l.a, x.Stats.LastID)
 			x.Stats.Records += int64(t.Len())
 		}
 	}
 	for l.pair() {
-		if x.Find(l.b).Exists() {
+		if x.Docs.ByKey(l.b).Exists() {
 			return errUnusable
 		}
 		x.insert(l.b, l.a)
 	}
 	for id := l.uint(); id != 0 && l.err == nil; id = l.uint() {
-		if field, handle := l.uint(), l.uint(); l.err == nil && !x.Doc(id).Exists() {
-			x.Parts[field].Vectors.Delete(knn.Handle(handle))
+		field := l.uint()
+		handle := l.uint()
+		if l.err == nil && !x.Docs.ByID(id).Exists() {
+			x.Fields[field].Vectors.Delete(knn.Handle(handle))
 		}
 	}
-	if x.Stats.LastID > uint64(x.Len()) {
+	if x.Stats.LastID > uint64(x.Docs.Len()) {
 		x.sweeper.dead = x.Stats.Footprint + 1 // the file does not say how much, so a round is due
 	}
 	if l.err != nil {
 		return l.err
 	}
-	return checkVectors(x)
+	return checker{x}.vectors()
 }

@@ -31,14 +31,17 @@ const (
 	postingBytes = 3
 )
 
-// sweeper goes through all posting lists in rounds, and removes deleted documents and empty terms.
+// sweeper is the garbage collector of an index. It goes through all posting lists in rounds, and removes
+// deleted documents and empty terms. Writers do a share of the work, and the background worker does the rest.
 type sweeper struct {
-	dead    int64 // the footprint of the documents deleted since the last round began
-	active  bool
-	credit  int
-	lexicon int
-	term    []byte
-	id      uint64
+	dead   int64 // the footprint of the documents deleted since the last round began
+	active bool
+	credit int // the work that it may still do
+
+	// Where it goes on.
+	dict int
+	term []byte
+	id   uint64
 }
 
 // beginAt begins a round if there is a dead byte for so many live ones.
@@ -52,13 +55,13 @@ func (s *sweeper) beginAt(share, live int64) {
 // tight, even a little garbage makes a round due. It also frees some of the vectors that have left
 // their graph.
 func (x *Index) Sweep(tight bool) (more bool) {
-	assertLocked(x)
+	assertLocked(&x.RWMutex)
 	x.Health.change(func() {
-		x.bookmarks.prune()
+		x.resumePoints.prune()
 		more = x.sweeper.slice(x, tight)
-		for _, p := range x.Parts {
-			if p.Vectors != nil && p.Vectors.Reclaimable() {
-				p.Vectors.Reclaim()
+		for vectors := range x.vectorIndexes {
+			if vectors.Reclaimable() {
+				vectors.Reclaim()
 			}
 		}
 	})
@@ -92,8 +95,8 @@ func (s *sweeper) payFor(x *Index, footprint int64) {
 		return
 	}
 	round := x.Stats.Records
-	for i := 0; x.lexicon(i) != nil; i++ {
-		round += termWork * int64(x.lexicon(i).Len()+1)
+	for i := 0; x.termDict(i) != nil; i++ {
+		round += termWork * int64(x.termDict(i).Len()+1)
 	}
 	share := float64(footprint) / float64(x.Stats.Footprint+footprint)
 	s.run(x, 1+int(sweepRate*share*float64(round)))
@@ -101,7 +104,7 @@ func (s *sweeper) payFor(x *Index, footprint int64) {
 
 // step sweeps terms until the credit is used up, or until it has removed one.
 func (s *sweeper) step(x *Index) {
-	l := x.lexicon(s.lexicon)
+	l := x.termDict(s.dict)
 	if l == nil {
 		s.active = false
 		x.Stats.Sweeps++
@@ -121,12 +124,13 @@ func (s *sweeper) step(x *Index) {
 			return
 		}
 	}
-	s.lexicon, s.term, s.id = s.lexicon+1, nil, 0
+	s.dict++
+	s.term, s.id = nil, 0
 }
 
 // sweepList goes on in a list for as long as the credit lasts.
 func (s *sweeper) sweepList(x *Index, list *postings.List) {
-	alive := func(id uint64) bool { return x.byID.Get(x.Heap, id) != 0 }
+	alive := func(id uint64) bool { return x.Docs.byID.Get(x.Heap, id) != 0 }
 	before := list.Len()
 	for s.id != postings.End && s.credit > 0 {
 		next, seen := list.Sweep(x.Heap, s.id, alive)
@@ -136,14 +140,11 @@ func (s *sweeper) sweepList(x *Index, list *postings.List) {
 	x.Stats.Records -= int64(before - list.Len())
 }
 
-// Shed frees deleted vectors of a locked index at the caller's expense. It is for writers when
-// memory is short.
-func Shed(x *Index) {
+// ForceReclaim frees deleted vectors at the caller's expense. It is for writers when memory is short.
+func (x *Index) ForceReclaim() {
 	x.Health.change(func() {
-		for _, p := range x.Parts {
-			if p.Vectors != nil {
-				p.Vectors.ForceReclaim()
-			}
+		for vectors := range x.vectorIndexes {
+			vectors.ForceReclaim()
 		}
 	})
 }

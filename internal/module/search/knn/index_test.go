@@ -30,7 +30,9 @@ func (m model) search(x *Index, q *Query) (hits []Hit) {
 			hits = append(hits, Hit{doc, d})
 		}
 	}
-	slices.SortFunc(hits, func(a, b Hit) int { return cmp.Or(byDistance(a.Distance, b.Distance), cmp.Compare(a.Doc, b.Doc)) })
+	slices.SortFunc(hits, func(a, b Hit) int {
+		return cmp.Or(byDistance(a.Distance, b.Distance), cmp.Compare(a.Doc, b.Doc))
+	})
 	if q.Range {
 		return hits
 	}
@@ -74,7 +76,13 @@ func FuzzIndex(f *testing.F) {
 		f.Add(byte(kind), ops)
 	}
 	f.Fuzz(func(t *testing.T, kind byte, ops []byte) {
-		o := Options{Type: vec.Type(kind % 6), Metric: vec.Metric(kind / 6 % 3), Dim: 33, Multi: kind/18%2 == 1, M: int(kind/36%2) * 3}
+		o := Options{
+			Type:   vec.Type(kind % 6),
+			Metric: vec.Metric(kind / 6 % 3),
+			Dim:    33,
+			Multi:  kind/18%2 == 1,
+			M:      int(kind/36%2) * 3,
+		}
 		x, m, handles := manual(t, o), model{}, map[uint64]Handle{}
 		snapshot, past := x.Freeze(), model{}
 		for ; len(ops) >= 3; ops = ops[3:] {
@@ -179,7 +187,8 @@ func TestReadersBesideTheBuilder(t *testing.T) {
 				mu.Unlock()
 				mu.RLock()
 				hits := x.Search(nil, &Query{Vector: v, K: 5})
-				if len(hits) < min(5, len(handles)) || slices.ContainsFunc(hits, func(h Hit) bool { return handles[h.Doc] == 0 }) {
+				unknown := func(h Hit) bool { return handles[h.Doc] == 0 }
+				if len(hits) < min(5, len(handles)) || slices.ContainsFunc(hits, unknown) {
 					t.Errorf("hits %v", hits)
 				}
 				mu.RUnlock()

@@ -82,7 +82,8 @@ func TestRecall(t *testing.T) {
 				q := q
 				q.Accept = func(doc uint64) bool { return doc%oneIn == 0 }
 				if searched, walked := recall(x, flat, next, q); min(searched, walked) < 0.99 {
-					t.Errorf("%v, %s, 1 in %d passes: recall %v, of the graph %v", metric, stage, oneIn, searched, walked)
+					t.Errorf("%v, %s, 1 in %d passes: recall %v, of the graph %v",
+						metric, stage, oneIn, searched, walked)
 				}
 			}
 			for _, n := range []int{5, 100} {

@@ -25,6 +25,7 @@ func (p *parser) expand(n *Node) *Node {
 	return n
 }
 
+// forms returns the union of a word with its synonyms, its phonetic code and its stem.
 func (p *parser) forms(word *Node) *Node {
 	union := New(Or, word)
 	union.Mask = word.Mask
@@ -33,20 +34,26 @@ func (p *parser) forms(word *Node) *Node {
 			return
 		}
 		n := leaf(k, term)
-		n.Expanded, n.Mask = true, word.Mask
+		n.Expanded = true
+		n.Mask = word.Mask
 		union.Children = append(union.Children, n)
 	}
+
 	for _, group := range p.schema.Synonyms[word.Text] {
-		p.count()
+		p.countToken()
 		if p.err == nil {
 			add("SYNONYM", Synonyms, group)
 		}
 	}
-	if phonetic := word.Mask.Intersects(p.schema.MaskWith(schema.Phonetic)); phonetic && word.phonetic >= 0 {
+
+	inPhoneticField := word.Mask.Intersects(p.schema.MaskWith(schema.Phonetic))
+	if inPhoneticField && word.phonetic != phoneticOff {
 		add("PHONETIC", Term, string(analysis.PhoneticMark)+analysis.PhoneticCode(word.Text))
-	} else if !phonetic && word.phonetic != 0 {
+	} else if !inPhoneticField && word.phonetic != phoneticAsDefined {
 		p.failf("field does not support phonetics")
 	}
+
+	// A word that is its own stem is indexed without the mark.
 	stem := p.Language.Stem(word.Text)
 	add("SBSTEM", Term, string(analysis.StemMark)+stem)
 	if stem != word.Text {

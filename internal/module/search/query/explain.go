@@ -30,9 +30,20 @@ func (p *printer) printf(format string, a ...any) { fmt.Fprintf(p, format, a...)
 // indent stops at some depth, so that the text stays proportional to the query.
 func (p *printer) indent(depth int) { p.WriteString(strings.Repeat("  ", min(depth, 64))) }
 
+// labels are the words of Redis Search. That of a pattern is a format for its text.
 var labels = [...]string{
-	MatchNone: "<empty>", MatchAll: "<WILDCARD>", And: "INTERSECT ", Phrase: "EXACT ", Or: "UNION ", Not: "NOT", Optional: "OPTIONAL",
-	Prefix: "PREFIX{%s*}", Suffix: "SUFFIX{*%s}", Infix: "INFIX{*%s*}", Wildcard: "WILDCARD{%s}", Fuzzy: "FUZZY{%s}",
+	MatchNone: "<empty>",
+	MatchAll:  "<WILDCARD>",
+	And:       "INTERSECT ",
+	Phrase:    "EXACT ",
+	Or:        "UNION ",
+	Not:       "NOT",
+	Optional:  "OPTIONAL",
+	Prefix:    "PREFIX{%s*}",
+	Suffix:    "SUFFIX{*%s}",
+	Infix:     "INFIX{*%s*}",
+	Wildcard:  "WILDCARD{%s}",
+	Fuzzy:     "FUZZY{%s}",
 }
 
 func (p *printer) node(n *Node, depth int) {
@@ -57,8 +68,8 @@ func (p *printer) node(n *Node, depth int) {
 	case Missing:
 		p.printf("ISMISSING{%s}", n.Field)
 	case NumericRange:
-		r, below := n.Range, map[bool]string{true: "<", false: "<="}
-		p.printf("NUMERIC {%s %s @%s %s %s}", fixed(r.Min), below[r.OpenMin], n.Field, below[r.OpenMax], fixed(r.Max))
+		r := n.Range
+		p.printf("NUMERIC {%s %s @%s %s %s}", fixed(r.Min), less(r.OpenMin), n.Field, less(r.OpenMax), fixed(r.Max))
 	case GeoRadius:
 		c := n.Circle
 		p.printf("GEO %s:{%f,%f --> %s %s}", n.Field, c.Center.Lon, c.Center.Lat, fixed(c.Radius), c.Unit)
@@ -73,6 +84,14 @@ func (p *printer) node(n *Node, depth int) {
 	p.WriteByte('\n')
 }
 
+func less(open bool) string {
+	if open {
+		return "<"
+	}
+	return "<="
+}
+
+// fixed formats a number like C's %f.
 func fixed(f float64) string {
 	if math.IsInf(f, 0) {
 		return strings.TrimPrefix(strings.ToLower(fmt.Sprint(f)), "+")
@@ -80,8 +99,10 @@ func fixed(f float64) string {
 	return fmt.Sprintf("%f", f)
 }
 
+// fields prints the text fields to which n is restricted.
 func (p *printer) fields(n *Node) {
-	if n.Mask == schema.AllFields || (n.Kind == NumericRange || n.Kind == GeoRadius) && n.Mask != (schema.Mask{}) {
+	isRange := n.Kind == NumericRange || n.Kind == GeoRadius
+	if n.Mask == schema.AllFields || isRange && !n.Mask.IsEmpty() {
 		return
 	}
 	var names []string
@@ -130,7 +151,7 @@ func (p *printer) vector(n *Node, depth int) {
 	}
 	p.printf(" `$%s` in vector index associated with field @%s", v.param, n.Field)
 	for _, o := range v.Options {
-		p.printf(", %s = %s", o[0], o[1])
+		p.printf(", %s = %s", o.Name, o.Value)
 	}
 	if v.DistanceName != "" {
 		p.printf(", yields distance as `%s`", v.DistanceName)

@@ -3,6 +3,7 @@ package query
 import (
 	"cmp"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -14,56 +15,63 @@ import (
 	"sigrun/internal/module/search/shape"
 )
 
-// fielded reads what begins with @name.
-func (p *parser) fielded() *Node {
+// fieldClause reads what begins with @name.
+func (p *parser) fieldClause() *Node {
 	if p.inField && p.modern {
 		p.unexpected()
 	}
 	name := p.value(p.take())
-	if p.tok.kind == tCompare {
+	if p.tok.kind == tokCompare {
 		return p.comparison(name)
 	}
-	mask, single := p.schema.MaskOf(name), true
-	for p.accept(tOr) {
-		mask, single = mask.Or(p.schema.MaskOf(p.value(p.term()))), false
+	mask := p.schema.MaskOf(name)
+	single := true
+	for p.accept(tokOr) {
+		other := p.value(p.term())
+		mask = mask.Or(p.schema.MaskOf(other))
+		single = false
 	}
-	p.expect(tColon)
-	var n *Node
+	p.expect(tokColon)
+
 	switch {
-	case single && p.tok.kind == tOpenBrace:
-		n = p.tags(p.schema.Field(name))
+	case single && p.tok.kind == tokOpenBrace:
+		n := p.tags(p.schema.Field(name))
 		n.Field = name
-	case single && p.accept(tOpenBracket):
-		n = p.bracketed()
+		return n
+	case single && p.accept(tokOpenBracket):
+		n := p.bracketed()
 		n.Field = name
-		p.expect(tCloseBracket)
-	default:
-		p.inField = true
-		n = p.expression(p.field)
-		if n != nil {
-			n.restrict(mask)
-			if p.schema.Field(name) == nil {
-				n.UnknownField = name
-			}
+		p.expect(tokCloseBracket)
+		return n
+	}
+
+	p.inField = true
+	n := p.expression(p.field)
+	p.inField = false
+	if n != nil {
+		n.restrict(mask)
+		if p.schema.Field(name) == nil {
+			n.UnknownField = name
 		}
-		p.inField = false
 	}
 	return n
 }
 
+// tags reads {a | b | …} for a field, which may be nil.
 func (p *parser) tags(f *schema.Field) *Node {
 	n := New(Tags)
-	for more := true; more; more = p.tok.kind == tOr {
-		tag := p.tag(p.take().end)
+	for more := true; more; more = p.tok.kind == tokOr {
+		opener := p.take() // the brace or a bar
+		tag := p.tag(opener.end)
 		if f != nil && !f.Is(schema.CaseSensitive) {
 			tag.Text = analysis.Fold(tag.Text)
 		}
 		n.Children = append(n.Children, tag)
-		for !p.modern && p.accept(tCloseBrace) { // in dialect 1, the list may go on behind the brace
+		for !p.modern && p.accept(tokCloseBrace) { // in dialect 1, the list may go on behind the brace
 		}
 	}
 	if p.modern {
-		p.expect(tCloseBrace)
+		p.expect(tokCloseBrace)
 	}
 	return n
 }
@@ -71,7 +79,8 @@ func (p *parser) tags(f *schema.Field) *Node {
 // tag reads one tag that begins at start. Plain words are taken as written, with the
 // punctuation around them.
 func (p *parser) tag(start int) *Node {
-	if t := p.tok; p.accept(tAffix) {
+	if p.tok.kind == tokAffix {
+		t := p.take()
 		return leaf(t.affix, p.value(t))
 	}
 	var words []string
@@ -79,10 +88,11 @@ func (p *parser) tag(start int) *Node {
 	for more := true; more; more = p.atTerm() {
 		t := p.term()
 		words = append(words, p.value(t))
-		plain = plain && t.kind != tQuoted && t.kind != tParam && t.text != ""
+		plain = plain && t.kind != tokQuoted && t.kind != tokParam && t.text != ""
 	}
-	if plain && p.tok.kind != tEnd {
-		return leaf(Term, unescape(squeeze(p.lexer.src[start:p.tok.pos])))
+	if plain && p.tok.kind != tokEnd {
+		written := collapseSpace(p.lexer.src[start:p.tok.pos])
+		return leaf(Term, unescape(written))
 	}
 	return leaf(Term, strings.Join(words, " "))
 }
@@ -94,12 +104,13 @@ type operand struct {
 	sign float64
 }
 
+// numeric reads a number or a parameter. With mayBeOpen, a parenthesis before it excludes it from a range.
 func (p *parser) numeric(mayBeOpen bool) operand {
-	o := operand{open: mayBeOpen && p.accept(tOpen), sign: 1}
-	for p.accept(tMinus) {
+	o := operand{open: mayBeOpen && p.accept(tokOpen), sign: 1}
+	for p.accept(tokMinus) {
 		o.sign = -o.sign
 	}
-	if p.tok.kind != tNumber && (p.tok.kind != tParam || !p.modern) {
+	if p.tok.kind != tokNumber && (p.tok.kind != tokParam || !p.modern) {
 		p.unexpected()
 	}
 	o.token = p.take()
@@ -107,7 +118,8 @@ func (p *parser) numeric(mayBeOpen bool) operand {
 }
 
 func (p *parser) badNumber(t token) {
-	p.paramErr = cmp.Or(p.paramErr, command.Errorf("Invalid numeric value (%s) for parameter `%s`", p.value(t), t.text))
+	earlier := p.paramErr
+	p.paramErr = cmp.Or(earlier, command.Errorf("Invalid numeric value (%s) for parameter `%s`", p.value(t), t.text))
 }
 
 func (p *parser) number(o operand) float64 {
@@ -131,17 +143,21 @@ func (p *parser) bound(o operand, side string) (f float64, open bool) {
 	return o.sign * f, open || o.open
 }
 
+// comparison reads an operator and a number, as in @year>=2000.
 func (p *parser) comparison(field string) *Node {
 	t := p.take()
-	op, x := p.lexer.src[t.pos:t.end], p.number(p.numeric(false))
+	op := p.lexer.src[t.pos:t.end]
+	x := p.number(p.numeric(false))
+
 	n := New(NumericRange)
-	n.Field, n.Range = field, Range{x, x, op == ">", op == "<"}
-	switch op[0] {
-	case '<':
+	n.Field = field
+	n.Range = Range{Min: x, Max: x, OpenMin: op == ">", OpenMax: op == "<"}
+	switch op {
+	case "<", "<=":
 		n.Range.Min = math.Inf(-1)
-	case '>':
+	case ">", ">=":
 		n.Range.Max = math.Inf(1)
-	case '!':
+	case "!=":
 		return New(Not, n)
 	}
 	return n
@@ -149,30 +165,34 @@ func (p *parser) comparison(field string) *Node {
 
 // bracketed reads a range, a circle, or something that begins with a keyword.
 func (p *parser) bracketed() *Node {
-	if p.modern && p.tok.kind == tWord {
-		return p.keyworded(p.take())
+	if p.modern && p.tok.kind == tokWord {
+		return p.keywordClause(p.take())
 	}
 	n := New(NumericRange)
 	first := p.numeric(true)
-	if p.modern && !first.open && p.tok.kind == tCloseBracket {
+	if p.modern && !first.open && p.tok.kind == tokCloseBracket {
 		x := p.number(first)
 		n.Range = Range{Min: x, Max: x}
 		return n
 	}
 	second := p.numeric(true)
-	if p.tok.kind == tCloseBracket || p.modern && (first.open || second.open) {
+	if p.tok.kind == tokCloseBracket || p.modern && (first.open || second.open) {
 		n.Range.Min, n.Range.OpenMin = p.bound(first, "lower")
 		n.Range.Max, n.Range.OpenMax = p.bound(second, "upper")
 		return n
 	}
 	center := geo.Point{Lon: p.number(first), Lat: p.number(second)}
-	n.Kind, n.Circle = GeoRadius, &Circle{center, p.number(p.numeric(!p.modern)), strings.ToLower(p.value(p.term()))}
+	radius := p.number(p.numeric(!p.modern))
+	unit := strings.ToLower(p.value(p.term()))
+	n.Kind = GeoRadius
+	n.Circle = &Circle{Center: center, Radius: radius, Unit: unit}
 	p.paramErr = cmp.Or(p.paramErr, n.Circle.Check())
 	return n
 }
 
-func (p *parser) keyworded(keyword token) *Node {
-	if p.tok.kind == tParam && p.lexer.after(p.tok).kind == tCloseBracket {
+// keywordClause reads the rest of [WITHIN $shape] or of [VECTOR_RANGE radius $vector].
+func (p *parser) keywordClause(keyword token) *Node {
+	if p.tok.kind == tokParam && p.lexer.after(p.tok).kind == tokCloseBracket {
 		t := p.take()
 		n := leaf(GeoShape, p.value(t))
 		var ok bool
@@ -192,18 +212,18 @@ func (p *parser) keyworded(keyword token) *Node {
 }
 
 func (p *parser) blob() *Vector {
-	name := p.expect(tParam).text
+	name := p.expect(tokParam).text
 	return &Vector{Blob: p.param(name), param: name}
 }
 
-// nearest reads [KNN …] and its attributes.
-func (p *parser) nearest(filter *Node) *Node {
+// knn reads [KNN …] and its attributes.
+func (p *parser) knn(filter *Node) *Node {
 	n := New(KNN)
 	if filter != nil && filter.Kind != MatchAll {
 		n.Children = []*Node{filter}
 	}
-	p.expect(tOpenBracket)
-	keyword := p.expect(tWord)
+	p.expect(tokOpenBracket)
+	keyword := p.expect(tokWord)
 	count := p.term()
 	k, err := strconv.ParseUint(p.value(count), 10, 63)
 	if err != nil && count.param {
@@ -211,21 +231,24 @@ func (p *parser) nearest(filter *Node) *Node {
 	} else if err != nil {
 		p.failAt(count, "Syntax error")
 	}
-	n.Field = p.value(p.expect(tField))
+	n.Field = p.value(p.expect(tokField))
 	v := p.blob()
-	n.Vector, v.K = v, int(min(k, math.MaxInt32))
+	v.K = int(min(k, math.MaxInt32))
+	n.Vector = v
 	if !strings.EqualFold(keyword.text, "KNN") {
 		p.failAt(keyword, "Syntax error: Expecting Vector Similarity command")
 	}
-	for p.tok.kind == tWord {
-		if name, value := p.take().text, p.value(p.term()); strings.EqualFold(name, "AS") {
+	for p.tok.kind == tokWord {
+		name := p.take().text
+		value := p.value(p.term())
+		if strings.EqualFold(name, "AS") {
 			v.DistanceName = value
 		} else {
-			v.Options = append(v.Options, [2]string{name, value})
+			v.Options = append(v.Options, Attribute{name, value})
 		}
 	}
-	p.expect(tCloseBracket)
-	if p.accept(tArrow) {
+	p.expect(tokCloseBracket)
+	if p.accept(tokArrow) {
 		p.attributes(n)
 	}
 	if v.DistanceName == "" {
@@ -236,22 +259,31 @@ func (p *parser) nearest(filter *Node) *Node {
 
 // attributes reads {$name: value; …} for n, which may be nil.
 func (p *parser) attributes(n *Node) {
-	p.expect(tOpenBrace)
-	for more := true; more; more = p.accept(tSemicolon) {
-		if name := p.tok.text; p.accept(tParam) {
-			p.expect(tColon)
-			if value := p.value(p.term()); n != nil && p.paramErr == nil && !p.attribute(n, name, value) {
-				p.failf("Invalid value (%s) for `%s`", value, name)
-			}
+	p.expect(tokOpenBrace)
+	for more := true; more; more = p.accept(tokSemicolon) {
+		name := p.tok.text
+		if !p.accept(tokParam) {
+			continue
+		}
+		p.expect(tokColon)
+		value := p.value(p.term())
+		if n != nil && p.paramErr == nil && !p.setAttribute(n, name, value) {
+			p.failf("Invalid value (%s) for `%s`", value, name)
 		}
 	}
-	p.expect(tCloseBrace)
+	p.expect(tokCloseBrace)
 }
 
-// attribute sets one attribute and reports whether its value is valid.
-func (p *parser) attribute(n *Node, name, value string) (ok bool) {
-	yes := value == "1" || strings.EqualFold(value, "true")
-	boolean := yes || value == "0" || strings.EqualFold(value, "false")
+// vectorOptions are the attributes that go to the vector search, which checks them.
+var vectorOptions = []string{"ef_runtime", "epsilon", "hybrid_policy", "batch_size", "search_window_size"}
+
+func parseBool(s string) (yes, ok bool) {
+	yes = s == "1" || strings.EqualFold(s, "true")
+	return yes, yes || s == "0" || strings.EqualFold(s, "false")
+}
+
+// setAttribute sets one attribute and reports whether its value is valid.
+func (p *parser) setAttribute(n *Node, name, value string) (ok bool) {
 	switch key, v := strings.ToLower(name), n.Vector; {
 	case key == "weight":
 		n.Weight, ok = args.ParseFloat([]byte(value))
@@ -259,24 +291,25 @@ func (p *parser) attribute(n *Node, name, value string) (ok bool) {
 	case key == "slop":
 		slop, err := strconv.Atoi(value)
 		n.Slop = slop
-		return err == nil && slop >= -1
+		return err == nil && slop >= AnySlop
 	case key == "inorder":
-		n.InOrder = yes
-		return boolean
+		n.InOrder, ok = parseBool(value)
+		return ok
 	case key == "phonetic":
-		n.phonetic = -1
-		if yes {
-			n.phonetic = 1
+		on, ok := parseBool(value)
+		n.phonetic = phoneticOff
+		if on {
+			n.phonetic = phoneticOn
 		}
-		return boolean
+		return ok
 	case v != nil && key == "yield_distance_as":
 		if v.DistanceName != "" {
 			p.failf("Distance field was specified twice for vector query: %s and %s", v.DistanceName, value)
 		}
 		v.DistanceName = value
-	case v != nil && key == "shard_k_ratio":
-	case v != nil && (key == "ef_runtime" || key == "epsilon" || key == "hybrid_policy" || key == "batch_size" || key == "search_window_size"):
-		v.Options = append(v.Options, [2]string{name, value})
+	case v != nil && key == "shard_k_ratio": // no effect: each shard sends K
+	case v != nil && slices.Contains(vectorOptions, key):
+		v.Options = append(v.Options, Attribute{name, value})
 	default:
 		p.failf("Invalid attribute %s", name)
 	}

@@ -1,47 +1,50 @@
 package query
 
-import "strings"
+import (
+	"strings"
+	"unicode/utf8"
+)
 
 type tokenKind uint8
 
 const (
-	tEnd tokenKind = iota
-	tOr
-	tOpen
-	tClose
-	tOpenBrace
-	tCloseBrace
-	tOpenBracket
-	tCloseBracket
-	tColon
-	tSemicolon
-	tMinus
-	tTilde
-	tStar
-	tPercent
-	tQuote
-	tArrow
-	tCompare
-	tWord
-	tStopWord // dialect 1 only
-	tNumber
-	tQuoted
-	tField
-	tParam
-	tAffix
+	tokEnd tokenKind = iota
+	tokOr
+	tokOpen
+	tokClose
+	tokOpenBrace
+	tokCloseBrace
+	tokOpenBracket
+	tokCloseBracket
+	tokColon
+	tokSemicolon
+	tokMinus
+	tokTilde
+	tokStar
+	tokPercent
+	tokQuote
+	tokArrow
+	tokCompare
+	tokWord
+	tokStopWord // dialect 1 only
+	tokNumber
+	tokQuoted
+	tokField
+	tokParam
+	tokAffix
 	tokenKinds
 )
 
-// signs are the tokens from tOr to tQuote.
-const signs = `|(){}[]:;-~*%"`
+// punctuation has the bytes of the tokens from tokOr to tokQuote.
+const punctuation = `|(){}[]:;-~*%"`
 
 type token struct {
 	kind     tokenKind
-	affix    Kind // of a tAffix
+	affix    Kind // of a tokAffix
 	param    bool // text names a parameter
 	pos, end int
-	// text is without quotes, stars and other marks. Signs keep the text of the token before
-	// them, because that is what syntax errors show.
+	// text is without quotes, stars and other marks. Punctuation keeps the text of the token before
+	// it, because that is what syntax errors show.
 	text string
 }
 
@@ -51,9 +54,18 @@ type lexer struct {
 	modern bool // dialect 2 or later
 }
 
-func isWordByte(c byte) bool { return c|0x20-'a' < 26 || c-'0' < 10 || c == '_' || c >= 0x80 }
-func isSpace(c byte) bool    { return c == ' ' || c-'\t' < 5 }
-func escapable(c byte) bool  { return isSpace(c) || c == '_' || c > ' ' && c != 0x7f && !isWordByte(c) }
+func isDigit(c byte) bool  { return '0' <= c && c <= '9' }
+func isLetter(c byte) bool { return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' }
+func isSpace(c byte) bool  { return c == ' ' || '\t' <= c && c <= '\r' }
+
+func isWordByte(c byte) bool { return isLetter(c) || isDigit(c) || c == '_' || c >= utf8.RuneSelf }
+
+// isEscapable reports whether a backslash before c is an escape: before anything but ASCII letters, digits and control
+// characters.
+func isEscapable(c byte) bool {
+	const del = 0x7f
+	return isSpace(c) || c > ' ' && c != del && !isLetter(c) && !isDigit(c)
+}
 
 func (l *lexer) at(i int) byte {
 	if i < len(l.src) {
@@ -65,7 +77,7 @@ func (l *lexer) at(i int) byte {
 // wordEnd and the following methods return the end of what begins at i, or i if nothing does.
 func (l *lexer) wordEnd(i int) int {
 	for {
-		if l.at(i) == '\\' && (escapable(l.at(i+1)) || l.at(i+1) >= 0x80) {
+		if l.at(i) == '\\' && isEscapable(l.at(i+1)) {
 			i++
 		} else if !isWordByte(l.at(i)) {
 			return i
@@ -75,7 +87,7 @@ func (l *lexer) wordEnd(i int) int {
 }
 
 func (l *lexer) digitsEnd(i int) int {
-	for l.at(i)-'0' < 10 {
+	for isDigit(l.at(i)) {
 		i++
 	}
 	return i
@@ -90,8 +102,9 @@ func (l *lexer) signEnd(i int) int {
 
 func (l *lexer) numberEnd(i int) int {
 	first := l.signEnd(i)
-	if strings.EqualFold(l.src[first:min(first+3, len(l.src))], "inf") && !isWordByte(l.at(first+3)) {
-		return first + 3
+	infEnd := first + len("inf")
+	if strings.EqualFold(l.src[first:min(infEnd, len(l.src))], "inf") && !isWordByte(l.at(infEnd)) {
+		return infEnd
 	}
 	end := l.digitsEnd(first)
 	if end == first || !l.modern && l.at(i) == '+' {
@@ -100,14 +113,16 @@ func (l *lexer) numberEnd(i int) int {
 	if l.at(end) == '.' && l.digitsEnd(end+1) > end+1 {
 		end = l.digitsEnd(end + 1)
 	}
-	if exp := l.signEnd(end + 1); l.at(end)|0x20 == 'e' && l.digitsEnd(exp) > exp {
+	hasE := l.at(end) == 'e' || l.at(end) == 'E'
+	if exp := l.signEnd(end + 1); hasE && l.digitsEnd(exp) > exp {
 		end = l.digitsEnd(exp)
 	}
 	return end
 }
 
 func (l *lexer) quotedEnd(i int, quote byte) int {
-	if !l.modern || l.at(i) != quote || quote == '\'' && i > 0 && l.at(i-1) == '\\' {
+	escaped := quote == '\'' && i > 0 && l.at(i-1) == '\\'
+	if !l.modern || l.at(i) != quote || escaped {
 		return i
 	}
 	for j := i + 1; j < len(l.src); j++ {
@@ -120,7 +135,7 @@ func (l *lexer) quotedEnd(i int, quote byte) int {
 	return i
 }
 
-// operand reads a word, a number, a parameter or a quoted text. Otherwise the kind is tEnd.
+// operand reads a word, a number, a parameter or a quoted text. Otherwise the kind is tokEnd.
 func (l *lexer) operand(i int) token {
 	word, number := l.wordEnd(i), l.numberEnd(i)
 	quoted := l.quotedEnd(i, '"')
@@ -128,74 +143,88 @@ func (l *lexer) operand(i int) token {
 		quoted = max(quoted, l.quotedEnd(i, '\''))
 	}
 	switch {
-	case quoted == i+2:
-		return token{kind: tWord, end: quoted}
+	case quoted == i+len(`""`):
+		return token{kind: tokWord, end: quoted}
 	case quoted > i:
-		return token{kind: tQuoted, end: quoted, text: l.src[i+1 : quoted-1]}
+		return token{kind: tokQuoted, end: quoted, text: l.src[i+1 : quoted-1]}
 	case number > i && number >= word:
-		return token{kind: tNumber, end: number, text: l.src[i:number]}
+		return token{kind: tokNumber, end: number, text: l.src[i:number]}
 	case word > i:
-		return token{kind: tWord, end: word, text: l.src[i:word]}
+		return token{kind: tokWord, end: word, text: l.src[i:word]}
 	case l.at(i) == '$' && l.wordEnd(i+1) > i+1:
 		end := l.wordEnd(i + 1)
-		return token{kind: tParam, param: true, end: end, text: l.src[i+1 : end]}
+		return token{kind: tokParam, param: true, end: end, text: l.src[i+1 : end]}
 	}
 	return token{}
 }
 
-// starred reads an operand with the stars around it.
-func (l *lexer) starred(i int) token {
+// affixed reads an operand with the stars around it.
+func (l *lexer) affixed(i int) token {
 	before := l.at(i) == '*'
 	if before {
 		i++
 	}
 	t := l.operand(i)
-	switch after := l.at(t.end) == '*'; {
-	case t.kind == tEnd || t.param && !l.modern:
+	after := l.at(t.end) == '*'
+	if t.kind == tokEnd || t.param && !l.modern || !before && !after {
+		return t
+	}
+
+	t.kind = tokAffix
+	switch {
 	case before && after:
-		t.kind, t.affix, t.end = tAffix, Infix, t.end+1
+		t.affix = Infix
 	case after:
-		t.kind, t.affix, t.end = tAffix, Prefix, t.end+1
-	case before:
-		t.kind, t.affix = tAffix, Suffix
+		t.affix = Prefix
+	default:
+		t.affix = Suffix
+	}
+	if after {
+		t.end++
 	}
 	return t
 }
 
+// scan reads the token at i. Its kind is tokEnd if the byte there means nothing.
 func (l *lexer) scan(i int, prev *token) token {
 	c := l.src[i]
 	switch {
-	case c == 'w' && l.quotedEnd(i+1, '\'') > i+3:
-		t := token{kind: tAffix, affix: Wildcard, end: l.quotedEnd(i+1, '\'')}
+	case c == 'w' && l.quotedEnd(i+1, '\'') > i+len("w''"):
+		t := token{kind: tokAffix, affix: Wildcard, end: l.quotedEnd(i+1, '\'')}
 		t.text, t.param = strings.CutPrefix(l.src[i+2:t.end-1], "$")
 		return t
 	case c == '@' && l.wordEnd(i+1) > i+1:
 		end := l.wordEnd(i + 1)
-		return token{kind: tField, end: end, text: l.src[i+1 : end]}
+		return token{kind: tokField, end: end, text: l.src[i+1 : end]}
 	case c == '=' && l.at(i+1) == '>':
-		return token{kind: tArrow, end: i + 2, text: l.src[i+1 : min(i+3, len(l.src))]}
-	case l.modern && prev.kind == tField:
+		return token{kind: tokArrow, end: i + 2, text: l.src[i+1 : min(i+3, len(l.src))]}
+	case l.modern && prev.kind == tokField:
 		for _, op := range []string{"==", "!=", "<=", ">=", "<", ">"} {
 			if strings.HasPrefix(l.src[i:], op) {
-				return token{kind: tCompare, end: i + len(op), text: prev.text}
+				return token{kind: tokCompare, end: i + len(op), text: prev.text}
 			}
 		}
 	}
-	if t := l.starred(i); t.kind != tEnd {
+	if t := l.affixed(i); t.kind != tokEnd {
 		return t
 	}
-	return token{kind: tokenKind(strings.IndexByte(signs, c) + 1), end: i + 1, text: prev.text}
+	kind := tokEnd
+	if n := strings.IndexByte(punctuation, c); n >= 0 {
+		kind = tokOr + tokenKind(n)
+	}
+	return token{kind: kind, end: i + 1, text: prev.text}
 }
 
 // after returns the token that follows prev. The end has the place and the text of the last one.
 func (l *lexer) after(prev token) token {
 	for i := prev.end; i < len(l.src); i++ {
-		if t := l.scan(i, &prev); t.kind != tEnd {
+		if t := l.scan(i, &prev); t.kind != tokEnd {
 			t.pos = i
 			return t
 		}
 	}
-	prev.kind, prev.end = tEnd, len(l.src)
+	prev.kind = tokEnd
+	prev.end = len(l.src)
 	return prev
 }
 
@@ -206,7 +235,7 @@ func unescape(s string) string {
 	}
 	b := make([]byte, 0, len(s))
 	for i := 0; i < len(s); i++ {
-		if s[i] == '\\' && i+1 < len(s) && (escapable(s[i+1]) || s[i+1] >= 0x80) {
+		if s[i] == '\\' && i+1 < len(s) && isEscapable(s[i+1]) {
 			i++
 		}
 		b = append(b, s[i])
@@ -214,8 +243,8 @@ func unescape(s string) string {
 	return string(b)
 }
 
-// squeeze trims s and turns each run of unescaped white space into one blank.
-func squeeze(s string) string {
+// collapseSpace trims s and turns each run of unescaped white space into one blank.
+func collapseSpace(s string) string {
 	b := make([]byte, 0, len(s))
 	gap := false
 	for i := 0; i < len(s); i++ {
@@ -224,7 +253,8 @@ func squeeze(s string) string {
 			continue
 		}
 		if gap {
-			b, gap = append(b, ' '), false
+			b = append(b, ' ')
+			gap = false
 		}
 		b = append(b, s[i])
 		if s[i] == '\\' && i+1 < len(s) {

@@ -1,5 +1,5 @@
 // Package query parses the query language of FT.SEARCH, in all dialects, into a tree. It also
-// adds stems, sounds and synonyms to the tree, and prints it for FT.EXPLAIN.
+// adds stems, phonetic codes and synonyms to the tree, and prints it for FT.EXPLAIN.
 package query
 
 import (
@@ -16,29 +16,48 @@ import (
 // Kind says what a node matches.
 type Kind uint8
 
-// The kinds. Those from Word to Fuzzy use Text, and those from Tags on use Field.
+// The kinds of nodes. Those from Term to Fuzzy use Text, and those from Tags on use Field.
 const (
 	MatchNone Kind = iota
-	MatchAll
-	And
-	Phrase
-	Or
-	Not
-	Optional
-	Term
-	Synonyms // of the group in Text
-	Prefix
-	Suffix
-	Infix
-	Wildcard
-	Fuzzy
-	Tags // any of the children
-	Missing
-	NumericRange
-	GeoRadius
-	GeoShape
-	KNN // among the matches of the child, if there is one
-	VectorRange
+	MatchAll       // *
+	And            // a b
+	Phrase         // "a b"
+	Or             // a | b
+	Not            // -a
+	Optional       // ~a
+
+	Term     // a
+	Synonyms // any word of the group in Text
+	Prefix   // a*
+	Suffix   // *a
+	Infix    // *a*
+	Wildcard // w'a?b*'
+	Fuzzy    // %a%
+
+	Tags         // @f:{a | b}, with a child for each tag
+	Missing      // ismissing(@f)
+	NumericRange // @f:[1 2]
+	GeoRadius    // @f:[lon lat radius unit]
+	GeoShape     // @f:[WITHIN $wkt], with the shape in Text
+	KNN          // filter=>[KNN k @f $vector], with the filter as its child if there is one
+	VectorRange  // @f:[VECTOR_RANGE radius $vector]
+)
+
+func (k Kind) isText() bool { return Term <= k && k <= Fuzzy }
+
+// IsPattern reports whether a node of that kind stands for all terms that match its text.
+func (k Kind) IsPattern() bool { return Prefix <= k && k <= Fuzzy }
+
+// AnySlop is the slop of terms that may be any distance apart.
+const AnySlop = -1
+
+// phoneticMode is the attribute $phonetic.
+type phoneticMode int8
+
+const (
+	phoneticAsDefined phoneticMode = iota // as the fields say
+	phoneticOn
+	phoneticOff
 )
 
 // Node is a part of a query.
@@ -46,14 +65,14 @@ type Node struct {
 	Kind         Kind
 	InOrder      bool
 	Expanded     bool // the user did not write it
-	verbatim     bool
-	phonetic     int8 // 1 on, -1 off, 0 as the fields say
+	verbatim     bool // it is not to be expanded
+	phonetic     phoneticMode
 	Relation     shape.Relation
 	Edits        uint8 // of Fuzzy
-	Slop         int   // -1 for any
+	Slop         int   // how many other words may stand between the children, or AnySlop
 	Weight       float64
 	Mask         schema.Mask
-	Text         string // folded, except in Related and in case-sensitive tags
+	Text         string // folded, except in GeoShape and in case-sensitive tags
 	Field        string
 	UnknownField string // a text field that the query names and the schema lacks
 	Children     []*Node
@@ -64,7 +83,7 @@ type Node struct {
 
 // New returns a node without attributes.
 func New(k Kind, children ...*Node) *Node {
-	return &Node{Kind: k, Slop: -1, Weight: 1, Mask: schema.AllFields, Children: children}
+	return &Node{Kind: k, Slop: AnySlop, Weight: 1, Mask: schema.AllFields, Children: children}
 }
 
 func leaf(k Kind, text string) *Node {
@@ -91,7 +110,7 @@ func (n *Node) NamesField(f *schema.Field) bool {
 		return true
 	case n.Kind == Tags:
 		return false
-	case Term <= n.Kind && n.Kind <= Fuzzy:
+	case n.Kind.isText():
 		return n.Mask != schema.AllFields && n.Mask.Intersects(f.Mask)
 	}
 	return slices.ContainsFunc(n.Children, func(c *Node) bool { return c.NamesField(f) })
@@ -102,7 +121,7 @@ func (n *Node) SearchesImplicitly(f *schema.Field) bool {
 	switch {
 	case n.Kind == Tags:
 		return false
-	case Term <= n.Kind && n.Kind <= Fuzzy:
+	case n.Kind.isText():
 		return n.Mask == schema.AllFields && n.Mask.Intersects(f.Mask)
 	}
 	return slices.ContainsFunc(n.Children, func(c *Node) bool { return c.SearchesImplicitly(f) })
@@ -160,8 +179,10 @@ type Circle struct {
 
 // Meters is the length of the unit, or 0 if it is unknown.
 func (c *Circle) Meters() float64 {
-	return map[string]float64{"m": 1, "km": 1000, "mi": 1609.34, "ft": 0.3048}[c.Unit]
+	return metersPer[c.Unit]
 }
+
+var metersPer = map[string]float64{"m": 1, "km": 1000, "mi": 1609.34, "ft": 0.3048}
 
 // Check returns the reply error for an impossible circle.
 func (c *Circle) Check() error {
@@ -181,8 +202,11 @@ type Vector struct {
 	Blob         []byte // a view of the parameter
 	K            int
 	Radius       float64
-	DistanceName string      // the name of the distance in results, if it has one
-	Options      [][2]string // names and values
+	DistanceName string // the name of the distance in results, if it has one
+	Options      []Attribute
 
-	param string
+	param string // the name of the parameter, for FT.EXPLAIN
 }
+
+// Attribute is an option of a vector search, as it was written.
+type Attribute struct{ Name, Value string }

@@ -29,27 +29,48 @@ type Options struct {
 	Dialect     int
 	Params      map[string][]byte
 	NoStopWords bool
-	Verbatim    bool   // no stems, sounds or synonyms
+	Verbatim    bool   // no stems, phonetic codes or synonyms
 	Expander    string // SBSTEM, PHONETIC or SYNONYM for only one of those
 	Language    analysis.Language
 }
 
-// grammar is what the dialects differ in. An operator's operand goes on for as long as the next
-// token binds more tightly than the operator.
+// grammar has the precedences of a dialect, which reproduce the trees that Redis Search builds. An operator's operand
+// goes on for as long as the next token has a higher precedence than the operator. A token that begins an operand
+// stands for an implicit AND.
 type grammar struct {
-	binds      [tokenKinds]int // 0 for a token that ends an expression
-	and, field int
+	precedence [tokenKinds]int // 0 for a token that ends an expression
+	and, field int             // of the implicit AND, and of @field:
 }
 
-var (
-	legacyGrammar = grammar{and: 10, field: 9, binds: [tokenKinds]int{
-		tTilde: 1, tQuote: 2, tMinus: 3, tNumber: 4, tStopWord: 4, tWord: 4, tAffix: 4, tPercent: 4, tOpen: 4, tField: 4, tOr: 11, tArrow: 12,
-	}}
-	modernGrammar = grammar{and: 4, field: 6, binds: [tokenKinds]int{
-		tOr: 1, tField: 2, tQuoted: 2, tWord: 2, tQuote: 2, tOpen: 2, tTilde: 3, tMinus: 3, tArrow: 5, tNumber: 7, tAffix: 7, tPercent: 7, tParam: 7,
-	}}
-)
+// legacyGrammar is that of dialect 1, where | binds more tightly than AND.
+var legacyGrammar = grammar{
+	precedence: [tokenKinds]int{
+		tokTilde:  1,
+		tokQuote:  2,
+		tokMinus:  3,
+		tokNumber: 4, tokStopWord: 4, tokWord: 4, tokAffix: 4, tokPercent: 4, tokOpen: 4, tokField: 4,
+		tokOr:    11,
+		tokArrow: 12,
+	},
+	field: 9,
+	and:   10,
+}
 
+// modernGrammar is that of dialect 2 and later.
+var modernGrammar = grammar{
+	precedence: [tokenKinds]int{
+		tokOr:    1,
+		tokField: 2, tokQuoted: 2, tokWord: 2, tokQuote: 2, tokOpen: 2,
+		tokTilde: 3, tokMinus: 3,
+		tokArrow:  5,
+		tokNumber: 7, tokAffix: 7, tokPercent: 7, tokParam: 7,
+	},
+	and:   4,
+	field: 6,
+}
+
+// parser works by precedence climbing. Its methods return nil for a clause that has only stop words.
+// After the first error it sees no more tokens, so they need not check for one.
 type parser struct {
 	lexer  lexer
 	tok    token
@@ -59,31 +80,34 @@ type parser struct {
 	schema *schema.Schema
 	budget *budget.Budget
 
-	depth, tokens, copied int
-	inField               bool
-	err                   error // it ends the input
-	paramErr              error // it counts only if the syntax is right
+	depth, tokens int
+	copied        int   // bytes of parameters
+	inField       bool  // behind @field:
+	err           error // it ends the input
+	paramErr      error // it counts only if the syntax is right
 }
 
 // Parse returns the tree of a query, and charges b for its memory. Errors are replies.
 func Parse(src string, s *schema.Schema, o *Options, b *budget.Budget) (*Node, error) {
-	p := parser{lexer: lexer{src: src, modern: o.Dialect > 1}, modern: o.Dialect > 1, grammar: &legacyGrammar, Options: o, schema: s}
-	p.budget = b
+	p := parser{modern: o.Dialect > 1, grammar: &legacyGrammar, Options: o, schema: s, budget: b}
+	p.lexer = lexer{src: src, modern: p.modern}
 	if p.modern {
 		p.grammar = &modernGrammar
 	}
 	p.charge(textFactor * len(src))
 	p.take()
+
 	var root *Node
-	if p.star() {
+	if p.acceptStar() {
 		root = New(MatchAll)
-	} else if p.tok.kind != tEnd {
+	} else if p.tok.kind != tokEnd {
 		root = p.expression(0)
 	}
-	if p.modern && p.accept(tArrow) {
-		root = p.nearest(root)
+	if p.modern && p.accept(tokArrow) {
+		root = p.knn(root)
 	}
-	p.expect(tEnd)
+	p.expect(tokEnd)
+
 	if root == nil {
 		root = New(MatchNone)
 	}
@@ -97,7 +121,8 @@ func (p *parser) failf(format string, a ...any) { p.fail(command.Errorf(format, 
 
 func (p *parser) fail(err error) {
 	p.err = cmp.Or(p.err, err)
-	p.tok.kind, p.tok.end = tEnd, len(p.lexer.src)
+	p.tok.kind = tokEnd
+	p.tok.end = len(p.lexer.src)
 }
 
 func (p *parser) failAt(t token, what string) {
@@ -105,8 +130,8 @@ func (p *parser) failAt(t token, what string) {
 }
 func (p *parser) unexpected() { p.failAt(p.tok, "Syntax error") }
 
-// count notes one more token or word.
-func (p *parser) count() {
+// countToken notes one more token or word.
+func (p *parser) countToken() {
 	p.tokens++
 	if p.tokens > maxTokens {
 		p.failf("The query is too long")
@@ -122,10 +147,10 @@ func (p *parser) charge(bytes int) {
 
 func (p *parser) take() token {
 	t := p.tok
-	p.count()
+	p.countToken()
 	p.tok = p.lexer.after(p.tok)
-	if !p.modern && p.tok.kind == tWord && p.isStopWord(p.tok.text) {
-		p.tok.kind = tStopWord
+	if !p.modern && p.tok.kind == tokWord && p.isStopWord(p.tok.text) {
+		p.tok.kind = tokStopWord
 	}
 	return t
 }
@@ -150,18 +175,18 @@ func (p *parser) isStopWord(word string) bool {
 	return !p.NoStopWords && p.schema.StopWords.Has(analysis.AppendFold(buf[:0], []byte(word)))
 }
 
-// star takes a lone *, which may stand in parentheses.
-func (p *parser) star() bool {
+// acceptStar takes a lone *, which may stand in parentheses.
+func (p *parser) acceptStar() bool {
 	start, open := p.tok, 0
-	for p.modern && open < maxDepth && p.accept(tOpen) {
+	for p.modern && open < maxDepth && p.accept(tokOpen) {
 		open++
 	}
-	if !p.accept(tStar) {
+	if !p.accept(tokStar) {
 		p.tok = start
 		return false
 	}
 	for range open {
-		p.expect(tClose)
+		p.expect(tokClose)
 	}
 	return true
 }
@@ -179,15 +204,15 @@ func (p *parser) expression(floor int) *Node {
 	defer func(depth int) { p.depth = depth }(p.depth)
 	p.descend()
 	n := p.primary()
-	for p.binds[p.tok.kind] > floor {
+	for p.precedence[p.tok.kind] > floor {
 		left := n
 		switch {
-		case p.tok.kind == tArrow && p.modern && p.lexer.after(p.tok).kind == tOpenBracket:
-			return n
-		case p.accept(tArrow):
+		case p.tok.kind == tokArrow && p.modern && p.lexer.after(p.tok).kind == tokOpenBracket:
+			return n // a KNN clause, which only Parse takes
+		case p.accept(tokArrow):
 			p.attributes(n)
-		case p.accept(tOr):
-			n = join(Or, n, p.expression(p.binds[tOr]))
+		case p.accept(tokOr):
+			n = join(Or, n, p.expression(p.precedence[tokOr]))
 		default:
 			n = join(And, n, p.expression(p.and))
 		}
@@ -200,26 +225,26 @@ func (p *parser) expression(floor int) *Node {
 
 func (p *parser) primary() *Node {
 	switch p.tok.kind {
-	case tOpen:
+	case tokOpen:
 		p.take()
-		defer p.expect(tClose)
+		defer p.expect(tokClose)
 		return p.expression(0)
-	case tMinus:
+	case tokMinus:
 		return p.unary(Not)
-	case tTilde:
+	case tokTilde:
 		return p.unary(Optional)
-	case tField:
-		return p.fielded()
-	case tPercent:
+	case tokField:
+		return p.fieldClause()
+	case tokPercent:
 		return p.fuzzy()
-	case tAffix:
+	case tokAffix:
 		t := p.take()
 		return leaf(t.affix, analysis.Fold(p.value(t)))
-	case tQuoted:
+	case tokQuoted:
 		return p.phrase(p.take().text)
-	case tQuote:
+	case tokQuote:
 		return p.legacyPhrase()
-	case tStopWord:
+	case tokStopWord:
 		p.take()
 		return nil
 	}
@@ -227,7 +252,8 @@ func (p *parser) primary() *Node {
 }
 
 func (p *parser) unary(k Kind) *Node {
-	if n := p.expression(p.binds[p.take().kind]); n != nil {
+	operator := p.take()
+	if n := p.expression(p.precedence[operator.kind]); n != nil {
 		return New(k, n)
 	}
 	return nil
@@ -235,7 +261,7 @@ func (p *parser) unary(k Kind) *Node {
 
 func (p *parser) atTerm() bool {
 	k := p.tok.kind
-	return k == tWord || k == tNumber || k == tStopWord || k == tQuoted || k == tParam && p.modern
+	return k == tokWord || k == tokNumber || k == tokStopWord || k == tokQuoted || k == tokParam && p.modern
 }
 
 func (p *parser) term() token {
@@ -270,9 +296,10 @@ func (p *parser) value(t token) string {
 	return unescape(t.text)
 }
 
+// word returns the node of a term. Numbers are not stemmed.
 func (p *parser) word(t token) *Node {
 	n := leaf(Term, analysis.Fold(p.value(t)))
-	n.verbatim = p.modern && t.kind == tNumber
+	n.verbatim = p.modern && t.kind == tokNumber
 	if t.param {
 		_, n.verbatim = args.ParseFloat([]byte(n.Text))
 	}
@@ -284,26 +311,29 @@ func (p *parser) words() *Node {
 	t := p.term()
 	n := p.word(t)
 	switch {
-	case p.modern && t.kind == tWord && n.Text == "ismissing" && !p.inField && p.accept(tOpen):
-		n.Kind, n.Field = Missing, p.value(p.expect(tField))
-		p.expect(tClose)
-	case p.modern && t.kind == tWord && p.isStopWord(t.text):
+	case p.modern && t.kind == tokWord && n.Text == "ismissing" && !p.inField && p.accept(tokOpen):
+		n.Kind = Missing
+		n.Field = p.value(p.expect(tokField))
+		p.expect(tokClose)
+	case p.modern && t.kind == tokWord && p.isStopWord(t.text):
 		return nil
 	}
-	for !p.modern && (p.tok.kind == tWord || p.tok.kind == tNumber && n.Kind == Term) {
+	for !p.modern && (p.tok.kind == tokWord || p.tok.kind == tokNumber && n.Kind == Term) {
 		n = join(And, n, p.word(p.take()))
 	}
 	return n
 }
 
+// fuzzy reads %word%, with one pair of percent signs for each edit.
 func (p *parser) fuzzy() *Node {
+	const maxEdits = 3
 	n := New(Fuzzy)
-	for n.Edits < 3 && p.accept(tPercent) {
+	for n.Edits < maxEdits && p.accept(tokPercent) {
 		n.Edits++
 	}
 	n.Text = analysis.Fold(p.value(p.term()))
 	for range n.Edits {
-		p.expect(tPercent)
+		p.expect(tokPercent)
 	}
 	return n
 }
@@ -312,22 +342,23 @@ func (p *parser) fuzzy() *Node {
 func (p *parser) phrase(s string) *Node {
 	n := New(Phrase)
 	var t analysis.Tokenizer
-	for t.Reset([]byte(s), p.Language); p.err == nil && t.Next(); p.count() {
+	for t.Reset([]byte(s), p.Language); p.err == nil && t.Next(); p.countToken() {
 		n.Children = append(n.Children, leaf(Term, string(t.Word)))
 	}
 	return n
 }
 
+// legacyPhrase reads a phrase of dialect 1, in which the quotes are tokens of their own.
 func (p *parser) legacyPhrase() *Node {
 	p.take()
 	if p.modern {
 		p.unexpected()
 	}
 	n := New(Phrase)
-	for p.err == nil && (len(n.Children) == 0 || !p.accept(tQuote)) {
-		if p.tok.kind == tStopWord && len(n.Children) < 2 {
+	for p.err == nil && (len(n.Children) == 0 || !p.accept(tokQuote)) {
+		if p.tok.kind == tokStopWord && len(n.Children) < 2 {
 			p.unexpected()
-		} else if !p.accept(tStopWord) {
+		} else if !p.accept(tokStopWord) {
 			n.Children = append(n.Children, p.word(p.term()))
 		}
 	}

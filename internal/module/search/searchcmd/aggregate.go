@@ -10,18 +10,7 @@ import (
 	"sigrun/internal/module/search/args"
 )
 
-// This file has the search commands that run a pipeline (search/aggregate):
-// FT.AGGREGATE with its cursors, and FT.HYBRID.
-
-type aggregator struct{ svc *search.Service }
-
-// AggregateHandlers returns the family's handlers by command name.
-func AggregateHandlers(s *search.Service) map[string]command.Handler {
-	f := aggregator{s}
-	return map[string]command.Handler{"ft.aggregate": f.runAggregate, "ft.cursor": f.runCursor, "ft.hybrid": f.runHybrid}
-}
-
-func (f aggregator) newPlan() aggregate.Plan {
+func (f queryCommands) newPlan() aggregate.Plan {
 	limit := func(id config.ID) int { return int(f.svc.Config.Int(id)) }
 	return aggregate.Plan{Limits: aggregate.Limits{
 		Rows:   limit(search.SettingMaxAggregateResults),
@@ -38,11 +27,13 @@ type aggregation struct {
 	cursor  *cursor // nil without WITHCURSOR
 }
 
-func (f aggregator) openAggregate(c *command.Ctx) (*search.Index, *aggregation, error) {
-	q, a := &aggregation{request: f.svc.NewRequest(c.Arg(2)), plan: f.newPlan()}, command.NewArgs(c.Argv[3:])
+func (f queryCommands) parseAggregate(c *command.Ctx, profiler *search.Profiler) (*search.Index, *aggregation, error) {
+	q := &aggregation{request: f.svc.NewRequest(c.Arg(2)), plan: f.newPlan()}
+	q.request.Profiler = profiler
+	a := command.NewArgs(c.Argv[3:])
 	for a.More() {
 		switch {
-		case q.plan.ParseStep(a) || q.request.Option(a):
+		case q.plan.ParseStep(a) || q.request.ParseOption(a):
 		case a.Flag("addscores"):
 			q.scores = true
 		case a.Flag("withcursor"):
@@ -54,16 +45,16 @@ func (f aggregator) openAggregate(c *command.Ctx) (*search.Index, *aggregation, 
 	if a.Err() != nil {
 		return nil, nil, a.Err()
 	}
-	ix, err := f.svc.Open(c, c.Arg(1))
+	ix, err := f.svc.Catalog.Open(c, c.Arg(1))
 	if err == nil && q.cursor != nil {
 		q.cursor.adopt(c, ix, q.request)
 	}
 	return ix, q, err
 }
 
-// runAggregate answers FT.AGGREGATE index query [step | option…].
-func (f aggregator) runAggregate(c *command.Ctx) error {
-	ix, q, err := f.openAggregate(c)
+// aggregate is FT.AGGREGATE index query [step | option…].
+func (f queryCommands) aggregate(c *command.Ctx, profiler *search.Profiler) error {
+	ix, q, err := f.parseAggregate(c, profiler)
 	if err != nil {
 		return err
 	}
@@ -72,13 +63,13 @@ func (f aggregator) runAggregate(c *command.Ctx) error {
 		if err != nil {
 			return err
 		}
-		found := newMatched(ix, v, m, q.scores, q.plan.Terms)
+		found := newMatchSource(ix, v, m, q.scores, q.plan.Terms)
 		if q.cursor != nil {
 			return q.cursor.start(c, &q.plan, found)
 		}
 		p, err := q.plan.Start(found)
 		if err == nil {
-			_, err = replier{c.W, v, q.request.Expand}.chunk(p, math.MaxInt)
+			_, err = rowWriter{c.W, v, q.request.Expand}.chunk(p, math.MaxInt)
 		}
 		return err
 	}

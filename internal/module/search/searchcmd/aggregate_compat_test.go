@@ -6,18 +6,25 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/testkit/moduletest"
-
 	"sigrun/internal/testkit"
+	"sigrun/internal/testkit/moduletest"
 )
 
 var aggregations = moduletest.Suite{Rules: []moduletest.Rule{
-	{Commands: "FT.AGGREGATE", Why: "Cursors have random ids.", Same: func(args []string, peer, ours testkit.Reply) bool {
-		return slices.Contains(args, "WITHCURSOR") && sameChunk(peer, ours)
-	}},
-	{Commands: "FT.AGGREGATE", Why: "The sign of NaN depends on the processor.", Same: func(_ []string, peer, ours testkit.Reply) bool {
-		return strings.ReplaceAll(testkit.Show(peer), "-nan", "nan") == testkit.Show(ours)
-	}},
+	{
+		Commands: "FT.AGGREGATE",
+		Why:      "Cursors have random ids.",
+		Same: func(args []string, peer, ours testkit.Reply) bool {
+			return slices.Contains(args, "WITHCURSOR") && sameChunk(peer, ours)
+		},
+	},
+	{
+		Commands: "FT.AGGREGATE",
+		Why:      "The sign of NaN depends on the processor.",
+		Same: func(_ []string, peer, ours testkit.Reply) bool {
+			return strings.ReplaceAll(testkit.Show(peer), "-nan", "nan") == testkit.Show(ours)
+		},
+	},
 }}
 
 func sameChunk(peer, ours testkit.Reply) bool {
@@ -40,7 +47,10 @@ func (m aggregateMaker) pick(words string) string {
 
 func (m aggregateMaker) fill(p *moduletest.Pair) {
 	json := m.IntN(2) == 0
-	create := map[bool]string{false: "FT.CREATE i SKIPINITIALSCAN SCHEMA", true: "FT.CREATE i ON JSON SKIPINITIALSCAN SCHEMA"}[json]
+	create := "FT.CREATE i SKIPINITIALSCAN SCHEMA"
+	if json {
+		create = "FT.CREATE i ON JSON SKIPINITIALSCAN SCHEMA"
+	}
 	for _, f := range [][2]string{{"n", "NUMERIC"}, {"t", "TEXT"}, {"g", "TAG"}, {"some", "NUMERIC"}} {
 		if json {
 			create += " $." + f[0] + " AS"
@@ -49,7 +59,10 @@ func (m aggregateMaker) fill(p *moduletest.Pair) {
 	}
 	p.Do(strings.Fields(create)...)
 	for i := range 30 {
-		n, t, g, some := fmt.Sprint(float64(m.IntN(40)-10)/4), m.pick("Red fox;red hen;blue Fox;owl"), m.pick("a;B;a, c;c,B"), m.pick("some;other")
+		n := fmt.Sprint(float64(m.IntN(40)-10) / 4)
+		t := m.pick("Red fox;red hen;blue Fox;owl")
+		g := m.pick("a;B;a, c;c,B")
+		some := m.pick("some;other")
 		if json {
 			p.Do("JSON.SET", fmt.Sprint("d", i), "$", fmt.Sprintf(`{"n":%s,"t":%q,"g":%q,%q:%d}`, n, t, g, some, i%4))
 		} else {
@@ -57,6 +70,13 @@ func (m aggregateMaker) fill(p *moduletest.Pair) {
 		}
 	}
 }
+
+const (
+	numberForms = "N + N;N - N;N * N;N / 4;(N % 3);((N) ^ 2);(N < N);(N >= N);(N == N);(S != S);(S <= S);" +
+		"(N && N);(N || N);(!N);abs(N);floor(N);ceil(N);sqrt(abs(N));strlen(S);contains(S, 'o');startswith(S, S);" +
+		"to_number(to_str(N))"
+	stringForms = "upper(S);lower(S);substr(S, 1, 3);substr(S, 0, -1);to_str(N);format('%s%%%s', S, N);timefmt(N)"
+)
 
 // expression replaces N by a number and S by a string.
 func (m aggregateMaker) expression(form string, depth int) (src string) {
@@ -67,10 +87,9 @@ func (m aggregateMaker) expression(form string, depth int) (src string) {
 		case c == 'S' && depth == 0:
 			src += m.pick(`@t;@g;'o';"red"`)
 		case c == 'N':
-			src += m.expression(m.pick("N + N;N - N;N * N;N / 4;(N % 3);((N) ^ 2);(N < N);(N >= N);(N == N);(S != S);(S <= S);(N && N);(N || N);(!N);"+
-				"abs(N);floor(N);ceil(N);sqrt(abs(N));strlen(S);contains(S, 'o');startswith(S, S);to_number(to_str(N))"), depth-1)
+			src += m.expression(m.pick(numberForms), depth-1)
 		case c == 'S':
-			src += m.expression(m.pick("upper(S);lower(S);substr(S, 1, 3);substr(S, 0, -1);to_str(N);format('%s%%%s', S, N);timefmt(N)"), depth-1)
+			src += m.expression(m.pick(stringForms), depth-1)
 		default:
 			src += string(c)
 		}
@@ -84,7 +103,8 @@ func (m aggregateMaker) command(limits string) []string {
 	if m.IntN(3) > 0 {
 		add("LOAD 4 @n @t @g @some;LOAD 8 some g t n @__key @t AS u")
 		for range m.IntN(3) {
-			args = append(args, moduletest.Pick(m.Rand, []string{"APPLY", m.expression(m.pick("N;S"), m.IntN(4)), "AS", m.pick("x;y")},
+			args = append(args, moduletest.Pick(m.Rand,
+				[]string{"APPLY", m.expression(m.pick("N;S"), m.IntN(4)), "AS", m.pick("x;y")},
 				[]string{"FILTER", m.expression("N", 2)})...)
 		}
 		add(";;APPLY split(@g) AS g")
@@ -95,7 +115,8 @@ func (m aggregateMaker) command(limits string) []string {
 		by := m.pick("1 @g;1 @some;2 @t @g;2 @n @some")
 		add("GROUPBY " + by)
 		for i := range m.IntN(4) {
-			add("REDUCE " + m.pick("COUNT 0;SUM 1 @some;AVG 1 n;MIN 1 @n;MAX 1 @some;STDDEV 1 @n;COUNT_DISTINCT 1 @t;COUNT_DISTINCTISH 1 @n;"+
+			add("REDUCE " + m.pick("COUNT 0;SUM 1 @some;AVG 1 n;MIN 1 @n;MAX 1 @some;STDDEV 1 @n;"+
+				"COUNT_DISTINCT 1 @t;COUNT_DISTINCTISH 1 @n;"+
 				"HLL 1 @t;FIRST_VALUE 1 @some;FIRST_VALUE 4 @t BY @n DESC") + fmt.Sprint(" AS r", i))
 		}
 		add("SORTBY " + by) // groups have no order of their own
@@ -178,7 +199,9 @@ func TestCursorLife(t *testing.T) {
 	c.expect("FT.CURSOR READ i "+id, "-Cursor not found")
 
 	c.say(start + " MAXIDLE 1")
-	testkit.Eventually(t, "the cursor to expire", func() bool { return strings.Contains(testkit.Show(c.say("FT.INFO i")), "index_total :0") })
+	testkit.Eventually(t, "the cursor to expire", func() bool {
+		return strings.Contains(testkit.Show(c.say("FT.INFO i")), "index_total :0")
+	})
 	for range 128 {
 		id = c.say(start).Elems[1].Text
 	}
@@ -194,26 +217,40 @@ func TestCursorLife(t *testing.T) {
 // c (0), b (1), a (4), d (9).
 func TestHybrid(t *testing.T) {
 	c := newTalk(t, "FT.CREATE i SCHEMA t TEXT g TAG my-v VECTOR HNSW 6 TYPE UINT8 DIM 1 DISTANCE_METRIC L2",
-		"HSET a t 'fox fox' g x my-v C", "HSET b t 'fox hen' g y my-v B", "HSET c t owl g x my-v A", "HSET d t owl g x my-v D")
-	for options, want := range map[string]string{
-		"":                                  "[+total_results :4 +results [[__key a __score 0.032266458496] [__key b __score 0.0322580645161] [",
-		"COMBINE RRF 4 CONSTANT 1 WINDOW 1": ":2 +results [[__key a __score 0.5] [__key c __score 0.5]] +warnings [] +execution_time",
-		"KNN 4 K 2 EF_RUNTIME 5 YIELD_SCORE_AS s COMBINE LINEAR 6 ALPHA 1 BETA 4 YIELD_SCORE_AS f": "[[__key c s 1 f 4] [__key b s 0.5 f 3] [__key a f 2]]",
-		"RANGE 4 RADIUS 1 EPSILON 0.1 FILTER @g:{x} LOAD 1 @__key":                                 "[[__key a] [__key c] [__key b]]",
-		"FILTER 3 @g:{y} POLICY ADHOC LOAD 1 @g":                                                   "[[g y] [g x]]",
-		"GROUPBY 1 @g REDUCE COUNT 0 AS n":                                                         ":2 +results [[g x n 3] [g y n 1]]",
-		"LOAD 1 t APPLY 1/@__score AS r FILTER @r>50 SORTBY 2 @r DESC LIMIT 0 1":                   "[[t owl __score 0.015625 r 64]]",
-		"KNN 2 K 0":              "-Invalid K value",
-		"KNN 2 EF_RUNTIME 1":     "-Missing required argument K",
-		"KNN 4 K 1 EF_RUNTIME x": "-Error parsing vector similarity",
-		"COMBINE MAX 0":          "-Unknown COMBINE method",
-		"COMBINE RRF 2 ALPHA 1":  "-Unknown argument `ALPHA` in RRF",
-		"NOSORT SORTBY 1 @g":     "-NOSORT is not allowed",
+		"HSET a t 'fox fox' g x my-v C", "HSET b t 'fox hen' g y my-v B",
+		"HSET c t owl g x my-v A", "HSET d t owl g x my-v D")
+	for _, test := range []struct{ options, want string }{
+		{
+			"",
+			"[+total_results :4 +results [[__key a __score 0.032266458496] [__key b __score 0.0322580645161] [",
+		},
+		{
+			"COMBINE RRF 4 CONSTANT 1 WINDOW 1",
+			":2 +results [[__key a __score 0.5] [__key c __score 0.5]] +warnings [] +execution_time",
+		},
+		{
+			"KNN 4 K 2 EF_RUNTIME 5 YIELD_SCORE_AS s COMBINE LINEAR 6 ALPHA 1 BETA 4 YIELD_SCORE_AS f",
+			"[[__key c s 1 f 4] [__key b s 0.5 f 3] [__key a f 2]]",
+		},
+		{"RANGE 4 RADIUS 1 EPSILON 0.1 FILTER @g:{x} LOAD 1 @__key", "[[__key a] [__key c] [__key b]]"},
+		{"FILTER 3 @g:{y} POLICY ADHOC LOAD 1 @g", "[[g y] [g x]]"},
+		{"GROUPBY 1 @g REDUCE COUNT 0 AS n", ":2 +results [[g x n 3] [g y n 1]]"},
+		{
+			"LOAD 1 t APPLY 1/@__score AS r FILTER @r>50 SORTBY 2 @r DESC LIMIT 0 1",
+			"[[t owl __score 0.015625 r 64]]",
+		},
+		{"KNN 2 K 0", "-Invalid K value"},
+		{"KNN 2 EF_RUNTIME 1", "-Missing required argument K"},
+		{"KNN 4 K 1 EF_RUNTIME x", "-Error parsing vector similarity"},
+		{"COMBINE MAX 0", "-Unknown COMBINE method"},
+		{"COMBINE RRF 2 ALPHA 1", "-Unknown argument `ALPHA` in RRF"},
+		{"NOSORT SORTBY 1 @g", "-NOSORT is not allowed"},
 	} {
-		c.expect("FT.HYBRID i SEARCH fox SCORER DISMAX VSIM @my-v $q "+options+" PARAMS 2 q A", want)
+		c.expect("FT.HYBRID i SEARCH fox SCORER DISMAX VSIM @my-v $q "+test.options+" PARAMS 2 q A", test.want)
 	}
 	c.expect("FT.HYBRID i SEARCH fox VSIM @t A", "-Expected a VECTOR field")
 	c.expect("FT.HYBRID i SEARCH fox VSIM @my-v $q", "-No such parameter")
 	c.Hello(3)
-	c.expect("FT.HYBRID i SEARCH hen SCORER DISMAX YIELD_SCORE_AS s VSIM @my-v B KNN 2 K 1 LOAD 1 g", "%[+total_results :1 +results [%[s 1 g y]]")
+	c.expect("FT.HYBRID i SEARCH hen SCORER DISMAX YIELD_SCORE_AS s VSIM @my-v B KNN 2 K 1 LOAD 1 g",
+		"%[+total_results :1 +results [%[s 1 g y]]")
 }

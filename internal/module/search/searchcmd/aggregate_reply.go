@@ -8,8 +8,8 @@ import (
 	"sigrun/internal/net/resp"
 )
 
-// replier writes the results of a pipeline.
-type replier struct {
+// rowWriter writes the results of a pipeline.
+type rowWriter struct {
 	w      *resp.Writer
 	view   *search.View
 	expand bool // FORMAT EXPAND
@@ -17,7 +17,7 @@ type replier struct {
 
 // chunk writes a reply of FT.AGGREGATE with up to count rows, and reports whether the
 // pipeline has ended. As in Redis Search, the total is what was read for the first row.
-func (r replier) chunk(p *aggregate.Pipeline, count int) (done bool, err error) {
+func (r rowWriter) chunk(p *aggregate.Pipeline, count int) (done bool, err error) {
 	fields, more := p.Next()
 	total := 0
 	if more || !r.view.Paused() {
@@ -47,37 +47,26 @@ func (r replier) chunk(p *aggregate.Pipeline, count int) (done bool, err error) 
 }
 
 // fits reports whether a reply that began at mark has room for one more row.
-func (r replier) fits(fields []aggregate.Field, mark int) bool {
+func (r rowWriter) fits(fields []aggregate.Field, mark int) bool {
 	size := 0
 	for _, f := range fields {
 		size += len(f.Name) + expr.Size(f.Value)
 	}
-	return r.view.Fits(size) && len(r.w.Buf)-mark+size <= 2*aggregate.MaxBytes
+	return r.view.ChargeReply(size) && len(r.w.Buf)-mark+size <= 2*aggregate.MaxBytes
 }
 
 // begin returns the mark of the array that has the rows.
-func (r replier) begin(total int) (mark int) {
-	if !r.w.Proto3 {
-		mark = r.w.Mark()
-		r.w.Int(int64(total))
-		return mark
+func (r rowWriter) begin(total int) (mark int) {
+	if r.w.Proto3 {
+		writeResultsHeader(r.w, total, r.expand)
+		return r.w.Mark()
 	}
-	r.w.Map(5)
-	r.w.SimpleString("attributes")
-	r.w.Array(0)
-	r.w.SimpleString("total_results")
+	mark = r.w.Mark()
 	r.w.Int(int64(total))
-	r.w.SimpleString("format")
-	if r.expand {
-		r.w.SimpleString("EXPAND")
-	} else {
-		r.w.SimpleString("STRING")
-	}
-	r.w.SimpleString("results")
-	return r.w.Mark()
+	return mark
 }
 
-func (r replier) warnings(name string) {
+func (r rowWriter) warnings(name string) {
 	all := r.view.Warnings()
 	r.w.SimpleString(name)
 	r.w.Array(len(all))
@@ -86,7 +75,7 @@ func (r replier) warnings(name string) {
 	}
 }
 
-func (r replier) row(fields []aggregate.Field) {
+func (r rowWriter) row(fields []aggregate.Field) {
 	if !r.w.Proto3 {
 		r.fields(fields)
 		return
@@ -98,7 +87,7 @@ func (r replier) row(fields []aggregate.Field) {
 	r.w.Array(0)
 }
 
-func (r replier) fields(fields []aggregate.Field) {
+func (r rowWriter) fields(fields []aggregate.Field) {
 	r.w.Map(len(fields))
 	for _, f := range fields {
 		r.w.BulkString(f.Name)
@@ -106,7 +95,7 @@ func (r replier) fields(fields []aggregate.Field) {
 	}
 }
 
-func (r replier) value(v expr.Value) {
+func (r rowWriter) value(v expr.Value) {
 	switch kind := v.Kind(); {
 	case v.JSON() != "":
 		document.Value{Kind: document.JSON, Bytes: []byte(v.JSON())}.Write(r.w, r.expand)
@@ -127,7 +116,7 @@ func (r replier) value(v expr.Value) {
 	}
 }
 
-func (r replier) number(x float64) {
+func (r rowWriter) number(x float64) {
 	switch {
 	case !r.expand:
 		r.w.Bulk(expr.AppendNumber(make([]byte, 0, 24), x))

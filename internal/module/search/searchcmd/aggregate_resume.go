@@ -8,41 +8,41 @@ import (
 	"sigrun/internal/module/search/postings"
 )
 
-// followed is the documents of a query that is planned anew in each view, and goes on behind a
-// bookmark. So it takes the same memory however many there are.
-type followed struct {
-	*matched // its matches are nil until a view needs them
-	request  *search.Request
-	bookmark *index.Bookmark
-	ended    bool
-	err      error
+// replanned is the documents of a query that is planned anew in each view, and goes on at a
+// resume point. So it takes the same memory however many there are.
+type replanned struct {
+	*matchSource // its matches are nil until a view needs them
+	request      *search.Request
+	resumePoint  *index.ResumePoint
+	ended        bool
+	err          error
 }
 
-func (s *followed) enter(v *search.View) { s.view = v }
+func (s *replanned) attach(v *search.View) { s.view = v }
 
-func (s *followed) leave() (int, error) {
+func (s *replanned) detach() (int, error) {
 	s.view, s.matches = nil, nil
 	return 0, s.err
 }
 
 // Next implements aggregate.Source.
-func (s *followed) Next(values []expr.Value) (doc uint64, ok bool) {
+func (s *replanned) Next(values []expr.Value) (doc uint64, ok bool) {
 	if s.matches == nil && !s.ended {
 		s.matches, s.err = s.view.Match(s.request)
 	}
 	for s.err == nil && !s.ended {
 		found := s.seek(values)
-		if s.view.Late() { // what the matches have said since means nothing
+		if s.view.Expired() { // what the matches have said since means nothing
 			return 0, false
 		}
-		s.view.Advanced()
+		s.view.NoteProgress()
 		if !found {
 			s.ended = true
 			break
 		}
 		doc = s.matches.ID()
-		ok = s.bookmark.Ahead(doc)
-		s.bookmark.Pass(doc)
+		ok = s.resumePoint.Ahead(doc)
+		s.resumePoint.Pass(doc)
 		if ok {
 			return doc, true
 		}
@@ -51,22 +51,22 @@ func (s *followed) Next(values []expr.Value) (doc uint64, ok bool) {
 	return 0, false
 }
 
-// seek finds the first match behind the bookmark, which may be a new document.
-func (s *followed) seek(values []expr.Value) (found bool) {
-	from := s.bookmark.Next()
+// seek finds the first match from the resume point on, which may be a new document.
+func (s *replanned) seek(values []expr.Value) (found bool) {
+	from := s.resumePoint.Next()
 	if from == postings.End {
 		return false
 	}
 	s.matches.SkipTo(from)
-	_, found = s.matched.Next(values)
+	_, found = s.matchSource.Next(values)
 	return found
 }
 
 // Pin implements aggregate.Source.
-func (s *followed) Pin(doc uint64) string { return string(s.index.Doc(doc).Key()) }
+func (s *replanned) Pin(doc uint64) string { return string(s.index.Docs.ByID(doc).Key()) }
 
 // Locate implements aggregate.Source.
-func (s *followed) Locate(_ uint64, key string) (doc uint64, ok bool) {
+func (s *replanned) Locate(_ uint64, key string) (doc uint64, ok bool) {
 	if d := s.view.Find([]byte(key)); d.Exists() {
 		return d.ID(), true
 	}
@@ -74,8 +74,8 @@ func (s *followed) Locate(_ uint64, key string) (doc uint64, ok bool) {
 }
 
 // listRemaining returns all further matches as a list of keys.
-func listRemaining(found *matched) (*listed, error) {
-	s := newListed(found.index, found.view, found.properties)
+func listRemaining(found *matchSource) (*keyList, error) {
+	s := newKeyList(found.index, found.view, found.properties)
 	values := make([]expr.Value, len(found.properties))
 	for doc, ok := found.Next(values); ok; doc, ok = found.Next(values) {
 		s.add(found.find(doc).Key(), values)
@@ -84,13 +84,13 @@ func listRemaining(found *matched) (*listed, error) {
 		}
 		clear(values)
 	}
-	found.view.Advanced()
+	found.view.NoteProgress()
 	return s, nil
 }
 
-func (s *listed) enter(v *search.View) { s.view = v }
+func (s *keyList) attach(v *search.View) { s.view = v }
 
-func (s *listed) leave() (int, error) {
+func (s *keyList) detach() (int, error) {
 	s.view = nil
 	return s.bytes, nil
 }

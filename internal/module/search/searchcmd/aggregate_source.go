@@ -13,11 +13,8 @@ import (
 	"sigrun/internal/sys/budget"
 )
 
-// Properties that no key holds.
-const (
-	keyName   = "__key"
-	scoreName = "__score"
-)
+// scoreProperty is the name of a row's score.
+const scoreProperty = "__score"
 
 // documents is the part of an aggregate.Source that reads fields.
 type documents struct {
@@ -59,7 +56,7 @@ func (s *documents) Paused() bool { return s.view.Paused() }
 func (s *documents) Budget() *budget.Budget { return s.view.Budget() }
 
 // Expired implements aggregate.Source.
-func (s *documents) Expired() bool { return s.view.Late() }
+func (s *documents) Expired() bool { return s.view.Expired() }
 
 // Field implements aggregate.Source.
 func (s *documents) Field(name string) (known, sortable bool) {
@@ -72,17 +69,18 @@ func (s *documents) Reader(path string, original bool) func(uint64) expr.Value {
 	first := s.view.Column(path)
 	column := first
 	column.Original = original
-	field, kept := s.index.Schema().Field(path), s.view.Kept(&column)
+	field := s.index.Schema().Field(path)
+	inIndex := s.view.InIndex(&column)
 	return func(doc uint64) expr.Value {
 		d := s.find(doc)
 		switch { // these shortcuts take a fifth off a GROUPBY
 		case !d.Exists():
 			return expr.Value{}
-		case kept && field.Type == schema.Numeric:
+		case inIndex && field.Type == schema.Numeric:
 			if n := d.Numbers(field); n != nil {
 				return expr.Number(n.At(0))
 			}
-		case kept:
+		case inIndex:
 			if text := d.Text(field); text != nil {
 				return expr.String(string(text))
 			}
@@ -104,17 +102,18 @@ func (s *documents) Each(doc uint64, visit func(aggregate.Field)) {
 	})
 }
 
-// matched is the documents of a running query, by their ids.
-type matched struct {
+// matchSource is the documents of a running query, by their ids.
+type matchSource struct {
 	documents
 	matches       *searcher.Matches
 	scores, terms bool
 }
 
-func newMatched(ix *search.Index, v *search.View, m *searcher.Matches, scores, terms bool) *matched {
-	s := &matched{documents{ix, v, slices.Clone(m.Yields), ix.Doc}, m, scores, terms}
+func newMatchSource(ix *search.Index, v *search.View, m *searcher.Matches, scores, terms bool) *matchSource {
+	s := &matchSource{matches: m, scores: scores, terms: terms}
+	s.documents = documents{index: ix, view: v, properties: slices.Clone(m.DistanceNames), find: ix.Docs.ByID}
 	if scores {
-		s.properties = append(s.properties, scoreName)
+		s.properties = append(s.properties, scoreProperty)
 	}
 	if terms {
 		s.properties = append(s.properties, expr.Terms)
@@ -123,7 +122,7 @@ func newMatched(ix *search.Index, v *search.View, m *searcher.Matches, scores, t
 }
 
 // Next implements aggregate.Source.
-func (s *matched) Next(values []expr.Value) (doc uint64, ok bool) {
+func (s *matchSource) Next(values []expr.Value) (doc uint64, ok bool) {
 	m := s.matches
 	if !m.Next() {
 		return 0, false
@@ -133,15 +132,15 @@ func (s *matched) Next(values []expr.Value) (doc uint64, ok bool) {
 }
 
 // describe stores the properties of the current document.
-func (s *matched) describe(values []expr.Value) {
+func (s *matchSource) describe(values []expr.Value) {
 	m := s.matches
-	for i := range m.Yields {
+	for i := range m.DistanceNames {
 		if d, ok := m.Distance(i); ok {
 			values[i] = expr.Number(d)
 		}
 	}
 	if s.scores {
-		values[len(m.Yields)] = expr.Number(m.Score())
+		values[len(m.DistanceNames)] = expr.Number(m.Score())
 	}
 	if s.terms {
 		var terms []expr.Value
@@ -152,9 +151,9 @@ func (s *matched) describe(values []expr.Value) {
 	}
 }
 
-// listed is a list of keys with their properties. It can go on in a later view, where it
+// keyList is a list of keys with their properties. It can go on in a later view, where it
 // skips the keys that have left the index.
-type listed struct {
+type keyList struct {
 	documents
 	keys   []byte
 	ends   []int // key i lies between ends[i] and ends[i+1]
@@ -163,29 +162,33 @@ type listed struct {
 	next   uint64
 }
 
-func newListed(ix *search.Index, v *search.View, properties []string) *listed {
-	s := &listed{ends: []int{0}}
+func newKeyList(ix *search.Index, v *search.View, properties []string) *keyList {
+	s := &keyList{ends: []int{0}}
 	s.documents = documents{ix, v, properties, func(i uint64) index.Doc {
 		return s.view.Find(s.keys[s.ends[i]:s.ends[i+1]])
 	}}
 	return s
 }
 
-func (s *listed) add(key []byte, values []expr.Value) {
-	s.keys, s.values = append(s.keys, key...), append(s.values, values...)
+func (s *keyList) add(key []byte, values []expr.Value) {
+	s.keys = append(s.keys, key...)
+	s.values = append(s.values, values...)
 	s.ends = append(s.ends, len(s.keys))
-	size := 8 + len(key) + expr.Size(values...)
+	const endBytes = 8
+	size := endBytes + len(key) + expr.Size(values...)
 	s.bytes += size
 	s.Budget().Take(size) // a refusal ends the matches
 }
 
 // Locate implements aggregate.Source.
-func (s *listed) Locate(doc uint64, _ string) (uint64, bool) { return doc, s.find(doc).Exists() }
+func (s *keyList) Locate(doc uint64, _ string) (uint64, bool) { return doc, s.find(doc).Exists() }
 
 // Next implements aggregate.Source.
-func (s *listed) Next(values []expr.Value) (doc uint64, ok bool) {
-	for width := len(s.properties); int(s.next) < len(s.ends)-1 && !s.Expired(); {
-		doc, s.next = s.next, s.next+1
+func (s *keyList) Next(values []expr.Value) (doc uint64, ok bool) {
+	width := len(s.properties)
+	for int(s.next) < len(s.ends)-1 && !s.Expired() {
+		doc = s.next
+		s.next++
 		if s.find(doc).Exists() {
 			copy(values[:width], s.values[int(doc)*width:])
 			return doc, true

@@ -26,8 +26,8 @@ const errBadTable = command.ReplyError("ERR A node has sent rows that do not fit
 
 func columnName(path string, original bool) string { return strconv.FormatBool(original) + path }
 
-// sender writes the rows of a shard. It learns which fields a plan reads by being its source.
-type sender struct {
+// tableWriter writes the rows of a shard. It learns which fields a plan reads by being its source.
+type tableWriter struct {
 	aggregate.Source
 	columns []string
 	readers []func(uint64) expr.Value
@@ -37,9 +37,11 @@ type sender struct {
 	mark    int
 }
 
-// newSender begins a table with the given properties.
-func newSender(out replier, plan *aggregate.Plan, source aggregate.Source, properties []string) (*sender, error) {
-	s := &sender{Source: source, view: out.view, w: out.w}
+// newTableWriter begins a table with the given properties.
+func newTableWriter(
+	out rowWriter, plan *aggregate.Plan, source aggregate.Source, properties []string,
+) (*tableWriter, error) {
+	s := &tableWriter{Source: source, view: out.view, w: out.w}
 	p, err := plan.Start(s)
 	if err != nil {
 		return nil, err
@@ -49,7 +51,7 @@ func newSender(out replier, plan *aggregate.Plan, source aggregate.Source, prope
 	return s, nil
 }
 
-func (s *sender) begin(properties []string) {
+func (s *tableWriter) begin(properties []string) {
 	w := s.w
 	w.Array(tableElements)
 	for _, names := range [][]string{properties, s.columns} {
@@ -62,16 +64,17 @@ func (s *sender) begin(properties []string) {
 }
 
 // Reader implements aggregate.Source.
-func (s *sender) Reader(path string, original bool) func(uint64) expr.Value {
+func (s *tableWriter) Reader(path string, original bool) func(uint64) expr.Value {
 	read := s.Source.Reader(path, original)
 	if name := columnName(path, original); !slices.Contains(s.columns, name) {
-		s.columns, s.readers = append(s.columns, name), append(s.readers, read)
+		s.columns = append(s.columns, name)
+		s.readers = append(s.readers, read)
 	}
 	return read
 }
 
 // send writes a row, and reports whether there is room for more.
-func (s *sender) send(doc uint64, properties ...expr.Value) bool {
+func (s *tableWriter) send(doc uint64, properties ...expr.Value) bool {
 	for _, v := range properties {
 		s.w.Buf = v.Encode(s.w.Buf)
 	}
@@ -91,9 +94,9 @@ func (s *sender) send(doc uint64, properties ...expr.Value) bool {
 // maxTable bounds the rows of one shard, in bytes.
 const maxTable = aggregate.MaxBytes / 4
 
-func (s *sender) fits() bool { return len(s.w.Buf)-s.mark <= maxTable && s.view.Fits(0) }
+func (s *tableWriter) fits() bool { return len(s.w.Buf)-s.mark <= maxTable && s.view.ChargeReply(0) }
 
-func (s *sender) finish(extra ...int) error {
+func (s *tableWriter) finish(extra ...int) error {
 	if !s.fits() {
 		return aggregate.ErrTooLarge
 	}
@@ -105,12 +108,12 @@ func (s *sender) finish(extra ...int) error {
 	return nil
 }
 
-// received is the rows of all shards as an aggregate.Source. They stay encoded until they are read.
-type received struct {
-	*listed // for the schema, the clock and the size; it has no keys
-	columns []string
-	rows    []string
-	shown   func(doc uint64) []expr.Value // the properties
+// tableSource is the rows of all shards as an aggregate.Source. They stay encoded until they are read.
+type tableSource struct {
+	*keyList // for the schema, the clock and the size; it has no keys
+	columns  []string
+	rows     []string
+	shown    func(doc uint64) []expr.Value // the properties
 
 	sent    int // how many properties a row has
 	decoded string
@@ -120,32 +123,48 @@ type received struct {
 // rowBytes is about what a received row takes besides its text, in lists and rankings.
 const rowBytes = 48
 
-func receive(ix *search.Index, v *search.View, tables []client.Reply) (*received, error) {
-	s := &received{listed: newListed(ix, v, tables[0].At(atProperties).Texts()), columns: tables[0].At(atColumns).Texts()}
-	s.sent, s.cells = len(s.properties), make([]expr.Value, len(s.properties)+len(s.columns)+1)
+// receive reads the tables of all shards.
+func receive(ix *search.Index, v *search.View, tables []client.Reply) (*tableSource, error) {
+	properties, columns := tables[0].At(atProperties).Texts(), tables[0].At(atColumns).Texts()
+	s := &tableSource{
+		keyList: newKeyList(ix, v, properties),
+		columns: columns,
+		sent:    len(properties),
+		cells:   make([]expr.Value, len(properties)+len(columns)+1),
+	}
 	s.shown = func(doc uint64) []expr.Value { return s.row(s.rows[doc])[:len(s.properties)] }
+
 	for _, t := range tables {
-		if !slices.Equal(t.At(atProperties).Texts(), s.properties) || !slices.Equal(t.At(atColumns).Texts(), s.columns) {
+		if !slices.Equal(t.At(atProperties).Texts(), properties) || !slices.Equal(t.At(atColumns).Texts(), columns) {
 			return nil, errBadTable
 		}
-		for rest := t.At(atRows).Text; rest != ""; rest = rest[len(s.decoded):] {
-			if !s.decode(rest) {
-				return nil, errBadTable
-			}
-			s.rows, s.bytes = append(s.rows, s.decoded), s.bytes+16+len(s.decoded)
-			if s.bytes > aggregate.MaxBytes {
-				return nil, aggregate.ErrTooLarge
-			}
-			if !v.Budget().Take(rowBytes) {
-				return nil, v.Budget().Err()
-			}
+		if err := s.addRows(t.At(atRows).Text); err != nil {
+			return nil, err
 		}
 	}
 	return s, nil
 }
 
+func (s *tableSource) addRows(encoded string) error {
+	const stringBytes = 16
+	for ; encoded != ""; encoded = encoded[len(s.decoded):] {
+		if !s.decode(encoded) {
+			return errBadTable
+		}
+		s.rows = append(s.rows, s.decoded)
+		s.bytes += stringBytes + len(s.decoded)
+		if s.bytes > aggregate.MaxBytes {
+			return aggregate.ErrTooLarge
+		}
+		if !s.Budget().Take(rowBytes) {
+			return s.Budget().Err()
+		}
+	}
+	return nil
+}
+
 // decode reads the row with which text begins.
-func (s *received) decode(text string) (ok bool) {
+func (s *tableSource) decode(text string) (ok bool) {
 	rest := text
 	for i := range s.cells {
 		s.cells[i], rest, ok = expr.Decode(rest)
@@ -155,7 +174,7 @@ func (s *received) decode(text string) (ok bool) {
 }
 
 // row returns the values of a row, valid until the next call.
-func (s *received) row(text string) []expr.Value {
+func (s *tableSource) row(text string) []expr.Value {
 	if text != s.decoded {
 		s.decode(text)
 	}
@@ -163,20 +182,21 @@ func (s *received) row(text string) []expr.Value {
 }
 
 // Next implements aggregate.Source.
-func (s *received) Next(values []expr.Value) (doc uint64, ok bool) {
+func (s *tableSource) Next(values []expr.Value) (doc uint64, ok bool) {
 	if int(s.next) == len(s.rows) || s.Expired() {
 		return 0, false
 	}
-	doc, s.next = s.next, s.next+1
+	doc = s.next
+	s.next++
 	copy(values, s.shown(doc))
 	return doc, true
 }
 
 // Locate implements aggregate.Source.
-func (s *received) Locate(doc uint64, _ string) (uint64, bool) { return doc, true }
+func (s *tableSource) Locate(doc uint64, _ string) (uint64, bool) { return doc, true }
 
 // Reader implements aggregate.Source.
-func (s *received) Reader(path string, original bool) func(uint64) expr.Value {
+func (s *tableSource) Reader(path string, original bool) func(uint64) expr.Value {
 	i := slices.Index(s.columns, columnName(path, original))
 	return func(doc uint64) (v expr.Value) {
 		if i >= 0 {
@@ -187,7 +207,7 @@ func (s *received) Reader(path string, original bool) func(uint64) expr.Value {
 }
 
 // Each implements aggregate.Source.
-func (s *received) Each(doc uint64, visit func(aggregate.Field)) {
+func (s *tableSource) Each(doc uint64, visit func(aggregate.Field)) {
 	for pairs := s.row(s.rows[doc])[len(s.cells)-1].Items(); len(pairs) > 1; pairs = pairs[2:] {
 		visit(aggregate.Field{Name: pairs[0].Text(), Value: pairs[1]})
 	}

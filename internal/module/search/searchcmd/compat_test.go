@@ -10,9 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/testkit/moduletest"
-
 	"sigrun/internal/testkit"
+	"sigrun/internal/testkit/moduletest"
 )
 
 // outline shows a reply without the values that follow the names for which varies holds.
@@ -29,7 +28,10 @@ func outline(r testkit.Reply, varies func(name string) bool) string {
 
 func sameExcept(parts string) func([]string, testkit.Reply, testkit.Reply) bool {
 	varies := func(name string) bool {
-		return slices.ContainsFunc(strings.Fields(parts), func(part string) bool { return strings.Contains(strings.ToLower(name)+"$", part) })
+		name = strings.ToLower(name) + "$"
+		return slices.ContainsFunc(strings.Fields(parts), func(part string) bool {
+			return strings.Contains(name, part)
+		})
 	}
 	return func(_ []string, peer, ours testkit.Reply) bool { return outline(peer, varies) == outline(ours, varies) }
 }
@@ -58,19 +60,40 @@ func sameFields(_ []string, peer, ours testkit.Reply) bool {
 var patient = []string{"FT.CONFIG", "SET", "TIMEOUT", "0"}
 
 var searchSuite = moduletest.Suite{Rules: []moduletest.Rule{
-	{Commands: "FT.INFO", Why: "Sizes, times and counters describe each server's own structures.",
-		Same: sameExcept("_mb _avg time blocks num_records num_terms max_doc_id uses indexing$ percent total_ collected cleaning dialect_")},
-	{Commands: "FT.PROFILE", Why: "Times vary, and so does the peer's background scan.", Same: sameExcept("time size")},
-	{Commands: "FT.SEARCH", Why: "The peer lists fields in the order of the first result, and adds scores in another order.", Same: sameFields},
-	{Commands: "FT.SYNDUMP", Why: "The peer's order is that of a hash table.", Same: func(_ []string, peer, ours testkit.Reply) bool {
-		return sameFields(nil, testkit.Reply{Elems: []testkit.Reply{peer}}, testkit.Reply{Elems: []testkit.Reply{ours}})
-	}},
-	{Commands: "FT.CREATE", Why: "Errors name commands in lower case.", Same: func(_ []string, peer, ours testkit.Reply) bool {
-		return strings.HasPrefix(peer.Text, "ERR wrong number") && strings.EqualFold(peer.Text, ours.Text)
-	}},
+	{
+		Commands: "FT.INFO",
+		Why:      "Sizes, times and counters describe each server's own structures.",
+		Same: sameExcept("_mb _avg time blocks num_records num_terms max_doc_id uses indexing$ percent total_ " +
+			"collected cleaning dialect_"),
+	},
+	{
+		Commands: "FT.PROFILE",
+		Why:      "Times vary, and so does the peer's background scan.",
+		Same:     sameExcept("time size"),
+	},
+	{
+		Commands: "FT.SEARCH",
+		Why:      "The peer lists fields in the order of the first result, and adds scores in another order.",
+		Same:     sameFields,
+	},
+	{
+		Commands: "FT.SYNDUMP",
+		Why:      "The peer's order is that of a hash table.",
+		Same: func(_ []string, peer, ours testkit.Reply) bool {
+			wrap := func(r testkit.Reply) testkit.Reply { return testkit.Reply{Elems: []testkit.Reply{r}} }
+			return sameFields(nil, wrap(peer), wrap(ours))
+		},
+	},
+	{
+		Commands: "FT.CREATE",
+		Why:      "Errors name commands in lower case.",
+		Same: func(_ []string, peer, ours testkit.Reply) bool {
+			return strings.HasPrefix(peer.Text, "ERR wrong number") && strings.EqualFold(peer.Text, ours.Text)
+		},
+	},
 }}
 
-func TestSearchScript(t *testing.T) { searchSuite.Scripts(t, "testdata/search.txt") }
+func TestSearchScript(t *testing.T) { searchSuite.Scripts(t, "testdata/search*.txt") }
 
 // corpus makes a random schema, documents and queries.
 type corpus struct {
@@ -79,11 +102,14 @@ type corpus struct {
 	dialect int
 }
 
-var vocabulary = strings.Fields("run runs running runner walk walked walking house houses mouse hello help world word city cities blue x9")
+var vocabulary = strings.Fields(`run runs running runner walk walked walking house houses mouse hello help world word
+	city cities blue x9`)
+
+func (c corpus) pick(choices ...string) string { return moduletest.Pick(c.Rand, choices...) }
 
 func (c corpus) word() string { return moduletest.Pick(c.Rand, vocabulary...) }
 func (c corpus) tag() string {
-	return moduletest.Pick(c.Rand, "red", "Red", "green", "grey", "blue", "t1")
+	return c.pick("red", "Red", "green", "grey", "blue", "t1")
 }
 
 // twoWords are different, also in their stems.
@@ -101,15 +127,20 @@ func (c corpus) some(most int, one func() string) []string {
 }
 
 func (c corpus) sentence() string {
-	return c.word() + strings.Join(c.some(7, func() string { return moduletest.Pick(c.Rand, " ", " ", ", ", " the ", "-") + c.word() }), "")
+	next := func() string { return c.pick(" ", " ", ", ", " the ", "-") + c.word() }
+	return c.word() + strings.Join(c.some(7, next), "")
 }
 
 func (c corpus) create() []string {
 	line := "FT.CREATE i ON HASH SKIPINITIALSCAN SCHEMA"
 	for _, field := range []string{
-		"t TEXT" + moduletest.Pick(c.Rand, "", " WEIGHT 3", " SORTABLE"), "u TEXT" + moduletest.Pick(c.Rand, "", " NOSTEM"),
-		"g TAG INDEXMISSING" + moduletest.Pick(c.Rand, "", " CASESENSITIVE", " SORTABLE"), "n NUMERIC" + moduletest.Pick(c.Rand, "", " SORTABLE"), "l GEO",
-		"k NUMERIC", "v VECTOR " + moduletest.Pick(c.Rand, "FLAT 6", "HNSW 8 EF_RUNTIME 100") + " TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2",
+		"t TEXT" + c.pick("", " WEIGHT 3", " SORTABLE"),
+		"u TEXT" + c.pick("", " NOSTEM"),
+		"g TAG INDEXMISSING" + c.pick("", " CASESENSITIVE", " SORTABLE"),
+		"n NUMERIC" + c.pick("", " SORTABLE"),
+		"l GEO",
+		"k NUMERIC",
+		"v VECTOR " + c.pick("FLAT 6", "HNSW 8 EF_RUNTIME 100") + " TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2",
 	} {
 		if c.json {
 			line = strings.Replace(line, "HASH", "JSON", 1) + " $." + field[:1] + " AS"
@@ -130,13 +161,21 @@ func floats(v ...float32) string {
 // put writes document k. No two vectors are equally far from the origin.
 func (c corpus) put(k int) []string {
 	key, tags, x := fmt.Sprint("d", k), c.some(3, c.tag), float32(k*7%31)
-	doc := map[string]any{"t": c.sentence(), "u": c.sentence(), "g": strings.Join(tags, ", "), "n": float64(c.IntN(20)-5) / 2,
-		"l": fmt.Sprintf("%d,%d", c.IntN(4), c.IntN(4)), "k": k, "v": floats(x, 1)}
+	doc := map[string]any{
+		"t": c.sentence(),
+		"u": c.sentence(),
+		"g": strings.Join(tags, ", "),
+		"n": float64(c.IntN(20)-5) / 2,
+		"l": fmt.Sprintf("%d,%d", c.IntN(4), c.IntN(4)),
+		"k": k,
+		"v": floats(x, 1),
+	}
 	if c.json {
 		doc["g"], doc["u"], doc["v"] = tags, c.some(2, c.sentence), []float32{x, 1}
 	}
-	delete(doc, moduletest.Pick(c.Rand, "u", "g", "n", "l", "v", "", ""))
-	if text, _ := json.Marshal(doc); c.json {
+	delete(doc, c.pick("u", "g", "n", "l", "v", "", ""))
+	if c.json {
+		text, _ := json.Marshal(doc)
 		return []string{"JSON.SET", key, "$", string(text)}
 	}
 	args := []string{"HSET", key}
@@ -150,24 +189,36 @@ func (c corpus) put(k int) []string {
 
 func (c corpus) text() string {
 	w := c.word()
-	return moduletest.Pick(c.Rand, w, w, w, c.twoWords(), "("+w+"|"+c.word()+")", `"`+w+`"`, `"`+c.twoWords()+`"`, w[:2]+"*", "*"+moduletest.Pick(c.Rand, "ing", "orl*"),
-		"%"+moduletest.Pick(c.Rand, "helo", "wold", "blu")+"%")
+	return c.pick(w, w, w, c.twoWords(), "("+w+"|"+c.word()+")",
+		`"`+w+`"`, `"`+c.twoWords()+`"`,
+		w[:2]+"*", "*"+c.pick("ing", "orl*"),
+		"%"+c.pick("helo", "wold", "blu")+"%")
 }
 
 func (c corpus) clause() string {
 	lo := c.IntN(8) - 3
-	all := []string{c.text(), c.text(), moduletest.Pick(c.Rand, "@t:", "@u:", "@t|u:") + c.text(), "(@g:{" + strings.Join(c.some(3, c.tag), " | ") + "})", "(@g:{gr*})",
-		fmt.Sprintf("@n:[%s%d %s]", moduletest.Pick(c.Rand, "", "("), lo, moduletest.Pick(c.Rand, "+inf", fmt.Sprint(lo+1), fmt.Sprint("(", lo+3))),
-		fmt.Sprintf("@t:(%s)=>{$slop:%d;$inorder:%d}", moduletest.Pick(c.Rand, "hello world", "blue help", "word runner x9"), c.IntN(3), c.IntN(2)),
-		fmt.Sprintf("@l:[%d 1 %d km]", c.IntN(4), 50+90*c.IntN(3))}
+	all := []string{
+		c.text(), c.text(),
+		c.pick("@t:", "@u:", "@t|u:") + c.text(),
+		"(@g:{" + strings.Join(c.some(3, c.tag), " | ") + "})",
+		"(@g:{gr*})",
+		fmt.Sprintf("@n:[%s%d %s]", c.pick("", "("), lo, c.pick("+inf", fmt.Sprint(lo+1), fmt.Sprint("(", lo+3))),
+		fmt.Sprintf("@t:(%s)=>{$slop:%d;$inorder:%d}",
+			c.pick("hello world", "blue help", "word runner x9"), c.IntN(3), c.IntN(2)),
+		fmt.Sprintf("@l:[%d 1 %d km]", c.IntN(4), 50+90*c.IntN(3)),
+	}
 	if c.dialect > 1 {
-		all = append(all, "(@k:[0 99] ismissing(@g))", "w'h?l*'", fmt.Sprint("@n", moduletest.Pick(c.Rand, "==", "!=", "<", ">="), lo), "$w", "@v:[VECTOR_RANGE 99 $b]")
+		all = append(all, "(@k:[0 99] ismissing(@g))", "w'h?l*'",
+			fmt.Sprint("@n", c.pick("==", "!=", "<", ">="), lo),
+			"$w", "@v:[VECTOR_RANGE 99 $b]")
 	}
 	return moduletest.Pick(c.Rand, all...)
 }
 
 func (c corpus) args(command, query, options string) []string {
-	return append([]string{command, "i", query, "DIALECT", strconv.Itoa(c.dialect), "PARAMS", "4", "w", "Houses", "b", floats(0, 0)}, strings.Fields(options)...)
+	args := []string{command, "i", query, "DIALECT", strconv.Itoa(c.dialect)}
+	args = append(args, "PARAMS", "4", "w", "Houses", "b", floats(0, 0))
+	return append(args, strings.Fields(options)...)
 }
 
 func (c corpus) ask(p *moduletest.Pair, command, query, options string) {
@@ -196,7 +247,8 @@ func (c corpus) combine(p *moduletest.Pair, depth int) (query string, want uint3
 	a, inA := c.combine(p, c.IntN(depth))
 	b, inB := c.combine(p, depth-1)
 	op := c.IntN(3)
-	query, want = fmt.Sprintf("(%s) %s(%s)", a, []string{"", "| ", "-"}[op], b), []uint32{inA & inB, inA | inB, inA &^ inB}[op]
+	query = fmt.Sprintf("(%s) %s(%s)", a, []string{"", "| ", "-"}[op], b)
+	want = []uint32{inA & inB, inA | inB, inA &^ inB}[op]
 	if got := found(p.Ours.MustDo(c.args("FT.SEARCH", query, options)...)); got != want {
 		p.T.Fatalf("%s in dialect %d finds %b, want %b", query, c.dialect, got, want)
 	}
@@ -213,11 +265,14 @@ func TestSearchStream(t *testing.T) {
 		}
 		for range 20 {
 			c.dialect = 1 + c.IntN(3)
-			c.ask(p, "FT.EXPLAIN", moduletest.Pick(r, "", "-", "~")+c.clause()+moduletest.Pick(r, " ", " | ", " -")+c.clause()+moduletest.Pick(r, "", " "+c.word()), "")
-			scored := "NOCONTENT WITHSCORES SCORER " + moduletest.Pick(r, "TFIDF", "TFIDF.DOCNORM", "BM25 SORTBY k", "BM25STD SORTBY k", "DISMAX")
+			twoClauses := c.pick("", "-", "~") + c.clause() + c.pick(" ", " | ", " -") + c.clause()
+			c.ask(p, "FT.EXPLAIN", twoClauses+c.pick("", " "+c.word()), "")
+			scored := "NOCONTENT WITHSCORES SCORER " +
+				c.pick("TFIDF", "TFIDF.DOCNORM", "BM25 SORTBY k", "BM25STD SORTBY k", "DISMAX")
 			c.ask(p, "FT.SEARCH", c.word(), scored)
 			// In an intersection, the peer overlooks some forms of a word. Hence VERBATIM.
-			c.ask(p, "FT.SEARCH", moduletest.Pick(r, "*", c.twoWords(), `"`+c.twoWords()+`"`, c.word()+" ~"+c.word(), "@g:{red} "+c.word(), "help|mouse"),
+			c.ask(p, "FT.SEARCH", c.pick("*", c.twoWords(), `"`+c.twoWords()+`"`,
+				c.word()+" ~"+c.word(), "@g:{red} "+c.word(), "help|mouse"),
 				"VERBATIM "+scored)
 		}
 		for range 40 {
@@ -225,9 +280,11 @@ func TestSearchStream(t *testing.T) {
 			k := c.IntN(30)
 			p.Do(moduletest.Pick(r, c.put(k), c.put(k), []string{"DEL", fmt.Sprint("d", k)})...)
 			c.combine(p, 2)
-			c.ask(p, "FT.SEARCH", c.word(), "SORTBY k NOCONTENT "+moduletest.Pick(r, "FILTER n 0 (4", "GEOFILTER l 1 1 90 mi"))
-			c.ask(p, "FT.SEARCH", c.clause(), "SORTBY k NOCONTENT LIMIT 0 99 "+moduletest.Pick(r, "", "INFIELDS 1 u", "INKEYS 3 d1 d2 d3"))
-			c.ask(p, "FT.SEARCH", c.clause(), "SORTBY "+moduletest.Pick(r, "n", "t DESC", "n DESC", "k")+" LIMIT 1 3 "+moduletest.Pick(r, "", "RETURN 3 g n t", "WITHSORTKEYS NOCONTENT"))
+			c.ask(p, "FT.SEARCH", c.word(), "SORTBY k NOCONTENT "+c.pick("FILTER n 0 (4", "GEOFILTER l 1 1 90 mi"))
+			c.ask(p, "FT.SEARCH", c.clause(),
+				"SORTBY k NOCONTENT LIMIT 0 99 "+c.pick("", "INFIELDS 1 u", "INKEYS 3 d1 d2 d3"))
+			c.ask(p, "FT.SEARCH", c.clause(), "SORTBY "+c.pick("n", "t DESC", "n DESC", "k")+" LIMIT 1 3 "+
+				c.pick("", "RETURN 3 g n t", "WITHSORTKEYS NOCONTENT"))
 			c.dialect = 2
 			c.ask(p, "FT.SEARCH", "("+c.clause()+")=>[KNN 3 @v $b AS d]", "SORTBY d RETURN 1 d")
 		}

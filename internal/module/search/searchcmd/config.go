@@ -42,15 +42,15 @@ var options = [...]struct{ name, help string }{
 	{"BG_INDEX_SLEEP_GAP", noEffect},
 }
 
+// unlimited is the value of a limit on results that FT.CONFIG shows as "unlimited", and sets for -1.
 const unlimited = "2147483647"
 
 func isResultLimit(id config.ID) bool {
 	return id == search.SettingMaxSearchResults || id == search.SettingMaxAggregateResults
 }
 
-// FT.CONFIG GET|HELP option, FT.CONFIG SET option value
-
-func (f *family) config(c *command.Ctx) error {
+// config is FT.CONFIG GET|HELP option, FT.CONFIG SET option value.
+func (f indexCommands) config(c *command.Ctx) error {
 	help := command.Is(c.Arg(1), "help")
 	switch {
 	case command.Is(c.Arg(1), "set"):
@@ -64,25 +64,21 @@ func (f *family) config(c *command.Ctx) error {
 		if asked := string(c.Arg(2)); asked != "*" && !strings.EqualFold(asked, o.name) {
 			continue
 		}
-		if value := f.optionText(o.name); help {
+		value := f.optionText(o.name)
+		if help {
 			about := pairs{"Description", o.help, "Value", value}
-			rows, byName = append(rows, append(list{o.name}, about...)), append(byName, o.name, about)
+			rows = append(rows, append(list{o.name}, about...))
+			byName = append(byName, o.name, about)
 		} else {
-			rows, byName = append(rows, list{o.name, value}), append(byName, o.name, value)
+			rows = append(rows, list{o.name, value})
+			byName = append(byName, o.name, value)
 		}
 	}
 	write(c.W, byProtocol(c, rows, byName))
 	return nil
 }
 
-func byProtocol(c *command.Ctx, resp2, resp3 any) any {
-	if c.W.Proto3 {
-		return resp3
-	}
-	return resp2
-}
-
-func (f *family) optionText(name string) bulk {
+func (f indexCommands) optionText(name string) bulk {
 	id, _ := moduleConfig.Setting(name)
 	switch text := f.svc.Config.Text(id); {
 	case text == unlimited && isResultLimit(id):
@@ -96,7 +92,7 @@ func (f *family) optionText(name string) bulk {
 	}
 }
 
-func (f *family) setOption(c *command.Ctx) error {
+func (f indexCommands) setOption(c *command.Ctx) error {
 	id, ok := moduleConfig.Setting(string(c.Arg(2)))
 	switch {
 	case !ok || id == search.SettingMaxTimeout: // that one is for those who may run CONFIG SET

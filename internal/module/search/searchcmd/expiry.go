@@ -32,7 +32,7 @@ func (e *expirer) cron(w *exec.Worker) {
 		switch {
 		case e.env.Fanout() != nil:
 			e.expireAll(overdue)
-			e.settleAll(search.DisputedIndexes(e.svc))
+			e.settleAll(e.svc.Catalog.Disputed())
 		case len(overdue) > 0:
 			e.drop(w, overdue[0], search.Unmarked)
 		}
@@ -44,7 +44,7 @@ const keepsIndexes = state.Replica | state.Loading | state.Paused | state.Writes
 
 // overdue returns the temporary indexes whose time is over. w holds its gate.
 func (e *expirer) overdue(w *exec.Worker) []*search.Index {
-	return e.svc.Overdue(w.Tx.Now(), !w.Engine().State.Any(keepsIndexes))
+	return e.svc.Catalog.Overdue(w.Tx.Now(), !w.Engine().State.Any(keepsIndexes))
 }
 
 // drop drops ix if its expiry is still at that stage, and reports that. A disputed index leaves its documents behind.
@@ -62,12 +62,12 @@ func (e *expirer) drop(w *exec.Worker, ix *search.Index, stage search.Expiry) bo
 	case stage == search.Disputed:
 		e.env.Logf(logs.Warning, "The temporary search index %q was used while it expired on other nodes. "+
 			"Dropping it, but keeping its documents on this node", name)
-		argv = append(argv, []byte(KeepDocuments))
+		argv = append(argv, []byte(keepDocuments))
 	case slices.Contains(e.overdue(w), ix):
 		e.env.Logf(logs.Notice, "Dropping the temporary search index %q and its documents", name)
 	default:
 		return false
 	}
-	w.Run(search.DatabaseOf(ix), argv...)
+	w.Run(ix.DB(), argv...)
 	return true
 }

@@ -60,7 +60,7 @@ func (e *expirer) newInquiry(ix *search.Index) (q inquiry, ok bool) {
 	q = inquiry{ix: ix, name: ix.Schema().Name}
 	cluster := e.env.Fanout()
 	cluster.WithWorker(func(*exec.Worker) {
-		q.db = search.DatabaseOf(ix)
+		q.db = ix.DB()
 		q.me, q.others = cluster.Nodes()
 	})
 	return q, q.me != nil
@@ -103,7 +103,9 @@ func (e *expirer) markAndDrop(q inquiry, holders []*topology.Node) (decided bool
 
 // askForUse sends a form of FT._IDLE to nodes, and returns those that have the index. If one of them has used it
 // lately, that use is recorded here. ok is false, after a warning, if a node does not answer.
-func (e *expirer) askForUse(q inquiry, nodes []*topology.Node, words ...string) (holders []*topology.Node, inUse, ok bool) {
+func (e *expirer) askForUse(
+	q inquiry, nodes []*topology.Node, words ...string,
+) (holders []*topology.Node, inUse, ok bool) {
 	answers, err := fromHolders(e.env.Fanout().Ask(nodes, q.db, words...))
 	if err != nil {
 		e.warn(q.name, err)

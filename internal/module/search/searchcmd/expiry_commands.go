@@ -8,20 +8,20 @@ import (
 	"sigrun/internal/sys/logs"
 )
 
-// With these commands, the nodes of a cluster agree on the end of a temporary index. Package fanout
-// sends them, and explains their order.
+// With these commands, the nodes of a cluster agree on the end of a temporary index. The expirer
+// sends them, and expiry_cluster.go explains their order.
 
 // idle is FT._IDLE index [MARK | RESET]. It replies with the milliseconds since this node has used a
 // temporary index, or with nil if there is none of that name. MARK begins the expiry of the index.
 // Only RESET counts as a use.
-func (f *family) idle(c *command.Ctx) error {
+func (f indexCommands) idle(c *command.Ctx) error {
 	a := command.NewArgs(c.Argv[2:])
 	mark := a.Flag("MARK")
 	reset := !mark && a.Flag("RESET")
 	if a.More() {
 		return command.ErrSyntax
 	}
-	ix := f.svc.Named(c.Tx.DB(), c.Arg(1))
+	ix := f.svc.Catalog.Named(c.Tx.DB(), c.Arg(1))
 	if ix != nil && !c.MayUsePrefixes(ix.Schema().Prefixes, false) {
 		return search.ErrNoPermission
 	}
@@ -30,7 +30,7 @@ func (f *family) idle(c *command.Ctx) error {
 		return nil
 	}
 	if reset {
-		if _, err := f.svc.Open(c, c.Arg(1)); err != nil {
+		if _, err := f.svc.Catalog.Open(c, c.Arg(1)); err != nil {
 			return err
 		}
 	}
@@ -47,8 +47,8 @@ func (f *family) idle(c *command.Ctx) error {
 
 // dropMarked is FT.DROPMARKED index. It drops a marked index with its documents, unless that has been
 // used since. It replies OK if it has, and nil otherwise.
-func (f *family) dropMarked(c *command.Ctx) error {
-	ix := f.svc.Named(c.Tx.DB(), c.Arg(1))
+func (f indexCommands) dropMarked(c *command.Ctx) error {
+	ix := f.svc.Catalog.Named(c.Tx.DB(), c.Arg(1))
 	if ix == nil {
 		c.W.Null()
 		return nil

@@ -1,57 +1,97 @@
-// Package searchcmd has the FT commands that define, inspect and search indexes.
 package searchcmd
 
 import (
 	"maps"
 
+	"sigrun/internal/cluster/fanout"
 	"sigrun/internal/command"
+	"sigrun/internal/command/gather"
 	"sigrun/internal/module/search"
 )
 
-// family is the receiver of the handlers.
-type family struct {
-	svc     *search.Service
-	queries map[string]command.Handler // those that FT.PROFILE can run
-}
+// indexCommands has the handlers that define and describe indexes, and those for dictionaries and settings.
+type indexCommands struct{ svc *search.Service }
 
-// Handlers are the commands of this package, together with others of the search module. Among
-// those, FT.AGGREGATE and FT.HYBRID become available to FT.PROFILE and wait for scans.
-func Handlers(s *search.Service, others map[string]command.Handler) map[string]command.Handler {
-	f := &family{svc: s}
-	f.queries = map[string]command.Handler{"search": f.search, "aggregate": others["ft.aggregate"], "hybrid": others["ft.hybrid"]}
+// queryCommands has the handlers that search.
+type queryCommands struct{ svc *search.Service }
+
+func handlers(svc *search.Service) map[string]command.Handler {
+	x, q := indexCommands{svc}, queryCommands{svc}
 	all := map[string]command.Handler{
-		"ft.create": f.create, "ft._createifnx": unless(errExists, f.create),
-		"ft.alter": f.alter, "ft._alterifnx": f.alter,
-		"ft.dropindex": f.drop, "ft._dropindexifx": unless(errUnknownIndex, f.drop), "ft._dropifx": unless(errUnknownIndex, f.drop),
-		"ft.aliasadd": f.aliasAdd, "ft._aliasaddifnx": unless(errAliasExists, f.aliasAdd), "ft.aliasupdate": f.aliasAdd,
-		"ft.aliasdel": f.aliasDel, "ft._aliasdelifx": unless(errNoAlias, f.aliasDel), "ft.aliaslist": f.aliasList,
-		"ft._list": f.list, "ft.info": f.info, "ft.config": f.config,
-		"ft._definitions": f.definitions, "ft._idle": f.idle, "ft.dropmarked": f.dropMarked,
-		"ft.explain": f.explain, "ft.explaincli": f.explain, "ft.profile": s.AwaitBackfill(f.profile),
-		"ft.synupdate": f.synUpdate, "ft.syndump": f.synDump,
-		"ft.dictadd": f.dictAdd, "ft.dictdel": f.dictDel, "ft.dictdump": f.dictDump,
-		"ft.tagvals": s.AwaitBackfill(f.tagVals), "ft.spellcheck": s.AwaitBackfill(f.spellCheck),
+		"ft.create":       x.skipIfReplayed(x.create),
+		"ft.alter":        x.skipIfReplayed(x.alter),
+		"ft.dropindex":    x.skipIfReplayed(x.drop),
+		"ft.info":         x.info,
+		"ft._list":        x.list,
+		"ft._definitions": x.definitions,
+		"ft.config":       x.config,
+
+		"ft.search":     svc.AwaitBackfill(unprofiled(q.search)),
+		"ft.aggregate":  svc.AwaitBackfill(unprofiled(q.aggregate)),
+		"ft.hybrid":     svc.AwaitBackfill(unprofiled(q.hybrid)),
+		"ft.profile":    svc.AwaitBackfill(q.profile),
+		"ft.tagvals":    svc.AwaitBackfill(q.tagVals),
+		"ft.spellcheck": svc.AwaitBackfill(q.spellCheck),
+		"ft.cursor":     q.cursor,
+		"ft.explain":    q.explain,
+		"ft.explaincli": q.explain,
+
+		"ft.aliasadd":    x.skipIfReplayed(x.aliasAdd),
+		"ft.aliasupdate": x.skipIfReplayed(x.aliasAdd),
+		"ft.aliasdel":    x.skipIfReplayed(x.aliasDel),
+		"ft.aliaslist":   x.aliasList,
+
+		"ft.synupdate": x.skipIfReplayed(x.synUpdate),
+		"ft.syndump":   x.synDump,
+		"ft.dictadd":   x.dictAdd,
+		"ft.dictdel":   x.dictDel,
+		"ft.dictdump":  x.dictDump,
+
+		"ft._idle":      x.idle,
+		"ft.dropmarked": x.dropMarked,
+
+		"ft._createifnx":   x.skipIfReplayed(ignoring(errExists, x.create)),
+		"ft._alterifnx":    x.skipIfReplayed(x.alter),
+		"ft._dropindexifx": ignoring(errUnknownIndex, x.drop),
+		"ft._dropifx":      ignoring(errUnknownIndex, x.drop),
+		"ft._aliasaddifnx": x.skipIfReplayed(ignoring(errAliasExists, x.aliasAdd)),
+		"ft._aliasdelifx":  ignoring(errNoAlias, x.aliasDel),
+
+		"ft.sugadd": sugAdd,
+		"ft.sugdel": sugDel,
+		"ft.sugget": sugGet,
+		"ft.suglen": sugLen,
 	}
-	for _, name := range definers {
-		all[name] = f.dispensable(all[name])
-	}
-	maps.Copy(all, others)
-	for name, run := range f.queries {
-		if run != nil {
-			all["ft."+name] = s.AwaitBackfill(run)
-		}
-	}
+	maps.Copy(all, fanout.Handlers())
 	return all
 }
 
-// definers are the commands that change the definition of an index.
-var definers = []string{
-	"ft.create", "ft._createifnx", "ft.alter", "ft._alterifnx", "ft.dropindex", "ft.synupdate",
-	"ft.aliasadd", "ft._aliasaddifnx", "ft.aliasupdate", "ft.aliasdel",
+// gatherRules says how the commands work across the shards of a cluster.
+func gatherRules(svc *search.Service) map[string]gather.Rule {
+	q := queryCommands{svc}
+	return map[string]gather.Rule{
+		"ft.create":      {Already: errExists.Error()},
+		"ft.alter":       {Already: "Duplicate field"},
+		"ft.dropindex":   {Already: errUnknownIndex.Error()},
+		"ft.aliasadd":    {Already: errAliasExists.Error()},
+		"ft.aliasdel":    {Already: errNoAlias.Error()},
+		"ft.aliasupdate": {},
+		"ft.synupdate":   {},
+		"ft.dictadd":     {},
+		"ft.dictdel":     {},
+
+		"ft.search":     {Part: svc.AwaitBackfill(unprofiled(q.searchPart)), Merge: q.mergeSearch},
+		"ft.aggregate":  {Part: svc.AwaitBackfill(unprofiled(q.aggregatePart)), Merge: q.mergeAggregate},
+		"ft.hybrid":     {Part: svc.AwaitBackfill(unprofiled(q.hybridPart)), Merge: q.mergeHybrid},
+		"ft.profile":    {Part: svc.AwaitBackfill(q.profilePart), Merge: q.mergeProfile},
+		"ft.spellcheck": {Part: svc.AwaitBackfill(q.spellCheckPart), Merge: mergeSpellCheck},
+		"ft.tagvals":    {Merge: gather.Union},
+		"ft.info":       {Merge: mergeInfo},
+	}
 }
 
-// unless makes the form of a command for replicas, to which one error is a success.
-func unless(harmless error, run command.Handler) command.Handler {
+// ignoring makes the form of a command for replicas, to which one error is a success.
+func ignoring(harmless error, run command.Handler) command.Handler {
 	return func(c *command.Ctx) error {
 		if err := run(c); err != harmless {
 			return err
@@ -59,4 +99,18 @@ func unless(harmless error, run command.Handler) command.Handler {
 		c.W.OK()
 		return nil
 	}
+}
+
+// Programs look for these words, in these two spellings.
+const (
+	errUnknownIndex = command.ReplyError("Unknown Index name")
+	errUnknownName  = command.ReplyError("Unknown index name")
+)
+
+// openIndex opens the index in the first argument. If there is none, it fails with unknown.
+func openIndex(svc *search.Service, c *command.Ctx, unknown error) (*search.Index, error) {
+	if svc.Catalog.Find(c.Tx.DB(), c.Arg(1)) == nil {
+		return nil, unknown
+	}
+	return svc.Catalog.Open(c, c.Arg(1))
 }

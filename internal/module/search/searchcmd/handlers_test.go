@@ -32,15 +32,20 @@ type rig struct {
 func newRig(t testing.TB) *rig {
 	ks, err := keyspace.New(keyspace.Options{Databases: 1, Shards: 4})
 	testkit.NoError(t, err)
-	s := search.New(search.Options{Keyspace: ks, Config: config.New(config.Options{}), Clock: clock.NewManual(0), Scanned: func() {},
-		Logf: func(logs.Level, string, ...any) {}})
+	s := search.New(search.Options{
+		Keyspace:    ks,
+		Config:      config.New(config.Options{}),
+		Clock:       clock.NewManual(0),
+		WakeQueries: func() {},
+		Logf:        func(logs.Level, string, ...any) {},
+	})
 	t.Cleanup(func() {
 		s.Close()
 		testkit.NoError(t, ks.Close())
 	})
-	handlers := Handlers(s, nil)
-	maps.Copy(handlers, hashcmd.Handlers())
-	table, err := command.NewTable(slices.Concat(catalog.Specs(), Module.Specs), handlers)
+	all := handlers(s)
+	maps.Copy(all, hashcmd.Handlers())
+	table, err := command.NewTable(slices.Concat(catalog.Specs(), Module.Specs), all)
 	testkit.NoError(t, err)
 	return &rig{s, table}
 }
@@ -48,7 +53,11 @@ func newRig(t testing.TB) *rig {
 // loop returns a function that runs its lines as one transaction, and returns their replies.
 func (r *rig) loop() func(lines ...string) string {
 	gate := r.Keyspace.NewGate()
-	c := &command.Ctx{Tx: r.Keyspace.NewTxn(gate, nil), W: &resp.Writer{}, Settings: &command.Settings{MaxBulk: 1 << 20, Limits: r.Config.Limits()}}
+	c := &command.Ctx{
+		Tx:       r.Keyspace.NewTxn(gate, nil),
+		W:        &resp.Writer{},
+		Settings: &command.Settings{MaxBulk: 1 << 20, Limits: r.Config.Limits()},
+	}
 	begin := func(line string) {
 		argv := bytes.Fields([]byte(line))
 		c.Begin(r.table.LookupReplayed(argv[0]), argv)
@@ -96,7 +105,8 @@ func TestSearchesSeeWholeTransactions(t *testing.T) {
 		})
 		running.Go(func() {
 			for i := 0; i < 2000 && !t.Failed(); i++ {
-				if got := read("FT.SEARCH i @g:{token}"); !strings.HasPrefix(got, "*5\r\n:2\r\n") || strings.Count(got, "token") != 2 {
+				got := read("FT.SEARCH i @g:{token}")
+				if !strings.HasPrefix(got, "*5\r\n:2\r\n") || strings.Count(got, "token") != 2 {
 					t.Errorf("found %q", got)
 				}
 			}
@@ -104,7 +114,9 @@ func TestSearchesSeeWholeTransactions(t *testing.T) {
 	}
 	running.Wait()
 	do("FT.DROPINDEX i DD")
-	testkit.Eventually(t, "the memory to be freed", func() bool { return r.Keyspace.Used() == r.Keyspace.UsedFor(offheap.Tables) })
+	testkit.Eventually(t, "the memory to be freed", func() bool {
+		return r.Keyspace.Used() == r.Keyspace.UsedFor(offheap.Tables)
+	})
 }
 
 // Every command survives the loss of any argument, and an odd value in its place.
@@ -123,7 +135,8 @@ func TestDamagedCommands(t *testing.T) {
 		for i := 2; i < len(words); i++ {
 			for _, odd := range []string{"", "0", "-1", "0.5", "x", "inf", "2147483647", "9223372036854775807"} {
 				got := do(strings.Join(slices.Concat(words[:i], []string{odd}, words[i+1:]), " "))
-				if reply, err := testkit.ReadReply(bufio.NewReader(strings.NewReader(got))); err != nil || len(reply.Raw) != len(got) {
+				reply, err := testkit.ReadReply(bufio.NewReader(strings.NewReader(got)))
+				if err != nil || len(reply.Raw) != len(got) {
 					t.Fatalf("%s with %q as argument %d: %q", line, odd, i, got)
 				}
 				if words[0] == "FT.CREATE" {
@@ -140,7 +153,7 @@ func TestDamagedCommands(t *testing.T) {
 func TestFilterReadsEachFieldOnce(t *testing.T) {
 	r := newRig(t)
 	r.loop()("FT.CREATE i FILTER @a==@b||@a==@a||@b SCHEMA a TEXT")
-	if n := len(r.Named(0, []byte("i")).Schema().Filter.Inputs); n != 2 {
+	if n := len(r.Catalog.Named(0, []byte("i")).Schema().Filter.Inputs); n != 2 {
 		t.Errorf("%d inputs", n)
 	}
 }

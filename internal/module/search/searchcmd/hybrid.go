@@ -18,11 +18,11 @@ import (
 	"sigrun/internal/module/search/searcher"
 )
 
-// runHybrid answers FT.HYBRID index SEARCH query VSIM @field vector [COMBINE …] [step…]. It
+// hybrid is FT.HYBRID index SEARCH query VSIM @field vector [COMBINE …] [step…]. It
 // fuses the best documents of a text query and of a vector query, and runs the steps on them.
-func (f aggregator) runHybrid(c *command.Ctx) error {
+func (f queryCommands) hybrid(c *command.Ctx, profiler *search.Profiler) error {
 	began := f.svc.Clock.Mono()
-	ix, h, err := f.openHybrid(c)
+	ix, h, err := f.openHybrid(c, profiler)
 	if err != nil {
 		return err
 	}
@@ -35,24 +35,27 @@ func (f aggregator) runHybrid(c *command.Ctx) error {
 	})
 }
 
-func (f aggregator) openHybrid(c *command.Ctx) (ix *search.Index, h *hybrid, err error) {
-	if ix, err = f.svc.Open(c, c.Arg(1)); err == nil {
-		h, err = f.parseHybrid(c)
+func (f queryCommands) openHybrid(c *command.Ctx, profiler *search.Profiler) (*search.Index, *hybrid, error) {
+	ix, err := f.svc.Catalog.Open(c, c.Arg(1))
+	if err != nil {
+		return nil, nil, err
 	}
+	h, err := f.parseHybrid(c)
+	h.request.Profiler = profiler
 	return ix, h, err
 }
 
-func (f aggregator) replyHybrid(c *command.Ctx, v *search.View, h *hybrid, source fused, began int64) error {
+func (f queryCommands) replyHybrid(c *command.Ctx, v *search.View, h *hybrid, source fused, began int64) error {
 	p, err := h.plan.Start(source)
 	if err == nil {
-		err = replier{c.W, v, h.request.Expand}.hybrid(p, len(source.docs))
-		c.W.Double(float64(f.svc.Clock.Mono()-began) / 1e6)
+		err = rowWriter{c.W, v, h.request.Expand}.hybrid(p, len(source.docs))
+		c.W.Double(search.Millis(f.svc.Clock.Mono() - began))
 	}
 	return err
 }
 
 // hybrid writes a reply of FT.HYBRID, but for the milliseconds at its end.
-func (r replier) hybrid(p *aggregate.Pipeline, total int) error {
+func (r rowWriter) hybrid(p *aggregate.Pipeline, total int) error {
 	fields, more := p.Next()
 	if p.Grouped() {
 		total = p.TakeTotal()
@@ -75,6 +78,7 @@ func (r replier) hybrid(p *aggregate.Pipeline, total int) error {
 	return p.Err()
 }
 
+// escaped returns the name of a field as a query has to spell it.
 func escaped(name string) string {
 	var b strings.Builder
 	for _, c := range []byte(name) {
@@ -86,30 +90,40 @@ func escaped(name string) string {
 	return b.String()
 }
 
+// distanceName is the name under which the vector query yields its distance.
+const distanceName = "__distance"
+
 // vectorRequest writes the VSIM clause in the query language. Its values go as parameters.
 func (h *hybrid) vectorRequest(field *schema.Field) (*search.Request, error) {
-	r, vector := *h.request, h.vector
-	if name, ok := bytes.CutPrefix(vector, []byte("$")); ok && r.Params[string(name)] != nil {
-		vector = r.Params[string(name)]
-	} else if ok && len(vector) != field.Vector.Bytes() {
+	vector := h.vector
+	name, isParam := bytes.CutPrefix(vector, []byte("$"))
+	if value := h.request.Params[string(name)]; isParam && value != nil {
+		vector = value
+	} else if isParam && len(vector) != field.Vector.Bytes() { // a vector may begin with that byte
 		return nil, command.Errorf("No such parameter `%s`", name)
 	}
+
+	r := *h.request
 	r.Params = map[string][]byte{}
 	maps.Copy(r.Params, h.request.Params)
-	r.Params["__vector"], r.Params["__radius"] = vector, fmt.Append(nil, h.radius)
-	attributes := "$yield_distance_as: __distance"
-	for _, t := range h.tuning {
-		attributes += fmt.Sprintf("; $%s: $__%[1]s", t[0])
-		r.Params["__"+t[0]] = []byte(t[1])
+	r.Params["__vector"] = vector
+	r.Params["__radius"] = fmt.Append(nil, h.radius)
+	attributes := "$yield_distance_as: " + distanceName
+	for _, option := range h.tuning {
+		attributes += fmt.Sprintf("; $%s: $__%[1]s", option.Name)
+		r.Params["__"+option.Name] = []byte(option.Value)
 	}
+
 	filter := ""
 	if h.filter != "*" {
 		filter = "(" + h.filter + ")"
 	}
+	fieldName := escaped(h.field)
 	if h.ranged {
-		r.Query = fmt.Appendf(nil, "@%s:[VECTOR_RANGE $__radius $__vector]=>{%s} %s", escaped(h.field), attributes, filter)
+		r.Query = fmt.Appendf(nil, "@%s:[VECTOR_RANGE $__radius $__vector]=>{%s} %s", fieldName, attributes, filter)
 	} else {
-		r.Query = fmt.Appendf(nil, "%s=>[KNN %d @%s $__vector]=>{%s}", cmp.Or(filter, "*"), min(h.k, h.window), escaped(h.field), attributes)
+		k := min(h.k, h.window)
+		r.Query = fmt.Appendf(nil, "%s=>[KNN %d @%s $__vector]=>{%s}", cmp.Or(filter, "*"), k, fieldName, attributes)
 	}
 	return &r, nil
 }
@@ -124,46 +138,57 @@ type ranked struct {
 
 func byScore(a, b ranked) int { return cmp.Or(cmp.Compare(b.score, a.score), cmp.Compare(a.id, b.id)) }
 
+// rankings are the results of the text query and of the vector query, each with the best first.
+type rankings [fusedScore][]ranked
+
 // best returns the matches of a query that are within the window, best first.
-func (h *hybrid) best(v *search.View, r *search.Request, score func(*searcher.Matches) float64) (top []ranked, err error) {
+func (h *hybrid) best(v *search.View, r *search.Request, score func(*searcher.Matches) float64) ([]ranked, error) {
 	m, err := v.Match(r)
-	for trimmed := false; err == nil && m.Next(); {
-		if next := (ranked{m.Doc().ID(), score(m)}); !trimmed || byScore(next, top[h.window-1]) < 0 {
-			top = append(top, next)
-			if !trimmed && len(top) <= h.window {
-				v.Budget().Take(fusedBytes) // a refusal ends the matches
-			}
+	if err != nil {
+		return nil, err
+	}
+	var top []ranked
+	trimmed := false
+	for m.Next() {
+		next := ranked{m.ID(), score(m)}
+		if trimmed && byScore(next, top[h.window-1]) >= 0 {
+			continue
+		}
+		top = append(top, next)
+		if len(top) <= h.window {
+			v.Budget().Take(fusedBytes) // a refusal ends the matches
 		}
 		if len(top) == 2*h.window {
 			slices.SortFunc(top, byScore)
-			top, trimmed = top[:h.window], true
+			top = top[:h.window]
+			trimmed = true
 		}
 	}
 	slices.SortFunc(top, byScore)
-	return top[:min(len(top), h.window)], err
+	return top[:min(len(top), h.window)], nil
 }
 
 // rank runs the two queries.
-func (h *hybrid) rank(ix *search.Index, v *search.View) (rankings [fusedScore][]ranked, err error) {
+func (h *hybrid) rank(ix *search.Index, v *search.View) (both rankings, err error) {
 	field := ix.Schema().Field(h.field)
 	if field == nil || field.Type != schema.Vector {
-		return rankings, command.Errorf("Expected a VECTOR field `%s`", h.field)
+		return both, command.Errorf("Expected a VECTOR field `%s`", h.field)
 	}
 	r, err := h.vectorRequest(field)
 	if err != nil {
-		return rankings, err
+		return both, err
 	}
-	if rankings[textScore], err = h.best(v, h.request, (*searcher.Matches).Score); err != nil {
-		return rankings, err
+	if both[textScore], err = h.best(v, h.request, (*searcher.Matches).Score); err != nil {
+		return both, err
 	}
-	rankings[vectorScore], err = h.best(v, r, func(m *searcher.Matches) float64 {
-		if i := slices.Index(m.Yields, "__distance"); i >= 0 {
+	both[vectorScore], err = h.best(v, r, func(m *searcher.Matches) float64 {
+		if i := slices.Index(m.DistanceNames, distanceName); i >= 0 {
 			d, _ := m.Distance(i)
 			return similarity(field.Vector.Metric, d)
 		}
 		return 0
 	})
-	return rankings, err
+	return both, err
 }
 
 // similarity is 1 for equal vectors of length 1, and falls towards 0.
@@ -183,20 +208,25 @@ type fusedDoc struct {
 	scores [scores]expr.Value
 }
 
-// fuse merges the rankings, by a weighted sum or by reciprocal rank fusion (Cormack, Clarke
-// and Büttcher, 2009).
-func (h *hybrid) fuse(rankings [fusedScore][]ranked) []*fusedDoc {
+// fuse merges the rankings, best first. LINEAR adds up a document's weighted scores. Reciprocal rank fusion adds up
+// 1 / (constant + rank), so it does not matter that the scores of text and of vectors have different scales (Cormack,
+// Clarke and Büttcher, "Reciprocal Rank Fusion outperforms Condorcet and individual Rank Learning Methods", 2009).
+func (h *hybrid) fuse(both rankings) []*fusedDoc {
 	docs := map[uint64]*fusedDoc{}
-	for side, ranking := range rankings {
+	for side, ranking := range both {
 		for i, r := range ranking {
-			d := cmp.Or(docs[r.id], &fusedDoc{ranked: ranked{id: r.id}})
-			docs[r.id] = d
+			d := docs[r.id]
+			if d == nil {
+				d = &fusedDoc{ranked: ranked{id: r.id}}
+				docs[r.id] = d
+			}
 			if h.linear {
 				d.score += h.weights[side] * r.score
 			} else {
 				d.score += 1 / (h.constant + float64(i+1))
 			}
-			d.scores[side], d.scores[fusedScore] = expr.Number(r.score), expr.Number(d.score)
+			d.scores[side] = expr.Number(r.score)
+			d.scores[fusedScore] = expr.Number(d.score)
 		}
 	}
 	return slices.SortedFunc(maps.Values(docs), func(a, b *fusedDoc) int { return byScore(a.ranked, b.ranked) })
@@ -211,9 +241,10 @@ type fused struct {
 // shown returns the properties of the results: the scores that have a name, and without a LOAD
 // __key and __score too.
 func (h *hybrid) shown() (properties []string, values func(key string, d *fusedDoc) []expr.Value) {
-	names := append([]string{""}, h.names[:]...)
+	names := append([]string{""}, h.names[:]...) // of the key and of each score; "" if it is not shown
 	if !h.plan.Loads {
-		names[0], names[1+fusedScore] = keyName, cmp.Or(h.names[fusedScore], scoreName)
+		names[0] = schema.KeyProperty
+		names[1+fusedScore] = cmp.Or(h.names[fusedScore], scoreProperty)
 	}
 	properties = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "" })
 	return properties, func(key string, d *fusedDoc) (shown []expr.Value) {
@@ -228,9 +259,9 @@ func (h *hybrid) shown() (properties []string, values func(key string, d *fusedD
 
 func (h *hybrid) source(ix *search.Index, v *search.View, docs []*fusedDoc) fused {
 	properties, values := h.shown()
-	s := newListed(ix, v, properties)
+	s := newKeyList(ix, v, properties)
 	for _, d := range docs {
-		key := ix.Doc(d.id).Key()
+		key := ix.Docs.ByID(d.id).Key()
 		s.add(key, values(string(key), d))
 	}
 	return fused{s, docs}
@@ -238,7 +269,7 @@ func (h *hybrid) source(ix *search.Index, v *search.View, docs []*fusedDoc) fuse
 
 // Field implements aggregate.Source.
 func (s fused) Field(name string) (known, sortable bool) {
-	if name == keyName || name == scoreName {
+	if name == schema.KeyProperty || name == scoreProperty {
 		return true, true
 	}
 	return s.Source.Field(name)
@@ -246,7 +277,7 @@ func (s fused) Field(name string) (known, sortable bool) {
 
 // Reader implements aggregate.Source.
 func (s fused) Reader(path string, original bool) func(uint64) expr.Value {
-	if path == scoreName {
+	if path == scoreProperty {
 		return func(doc uint64) expr.Value { return s.docs[doc].scores[fusedScore] }
 	}
 	return s.Source.Reader(path, original)

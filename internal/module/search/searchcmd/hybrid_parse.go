@@ -11,6 +11,7 @@ import (
 	"sigrun/internal/module/search"
 	"sigrun/internal/module/search/aggregate"
 	"sigrun/internal/module/search/args"
+	"sigrun/internal/module/search/query"
 )
 
 // The scores of a hybrid query.
@@ -23,6 +24,15 @@ const (
 
 const yieldAs = "YIELD_SCORE_AS"
 
+// The defaults of FT.HYBRID, as in Redis 8.4.
+const (
+	defaultHybridK      = 10
+	defaultWindow       = 20
+	defaultRRFConstant  = 60
+	defaultTextWeight   = 0.3
+	defaultVectorWeight = 0.7
+)
+
 // hybrid is FT.HYBRID parsed.
 type hybrid struct {
 	request *search.Request // the text query, and the options of both
@@ -34,7 +44,7 @@ type hybrid struct {
 	ranged        bool
 	k             int
 	radius        float64
-	tuning        [][2]string // attributes of the vector query
+	tuning        []query.Attribute // attributes of the vector query
 
 	linear   bool
 	window   int
@@ -49,7 +59,8 @@ type clause struct {
 }
 
 func parseClause(a *command.Args, what string, names ...string) clause {
-	n := int(args.IntOr(a, 0, math.MaxUint32, "Missing argument count", "Invalid argument count: expected an unsigned integer"))
+	a.Need("Missing argument count")
+	n := int(a.IntIn(0, math.MaxUint32, "Invalid argument count: expected an unsigned integer"))
 	return parsePairs(a, what, n, names)
 }
 
@@ -106,7 +117,7 @@ func (c clause) count(name string, otherwise int) int {
 // tune hands an option on to the vector query, which checks it.
 func (h *hybrid) tune(attribute, value string) {
 	if value != "" {
-		h.tuning = append(h.tuning, [2]string{attribute, value})
+		h.tuning = append(h.tuning, query.Attribute{Name: attribute, Value: value})
 	}
 }
 
@@ -119,14 +130,23 @@ func (h *hybrid) yield(a *command.Args, score int) bool {
 	return true
 }
 
-func (f aggregator) parseHybrid(c *command.Ctx) (*hybrid, error) {
+func (f queryCommands) parseHybrid(c *command.Ctx) (*hybrid, error) {
 	a := command.NewArgs(c.Argv[2:])
-	a.Flag("2")
-	if !a.Flag("search") { // the number of queries is optional
+	a.Flag("2") // the number of queries is optional
+	if !a.Flag("search") {
 		a.Failf("SEARCH keyword is required")
 	}
-	h := &hybrid{request: f.svc.NewRequest(args.Value(a, "SEARCH")), plan: f.newPlan(), filter: "*", k: 10, window: 20, constant: 60}
-	h.request.Dialect, h.request.Scorer = max(h.request.Dialect, 2), "BM25STD"
+	h := &hybrid{
+		request:  f.svc.NewRequest(args.Value(a, "SEARCH")),
+		plan:     f.newPlan(),
+		filter:   "*",
+		k:        defaultHybridK,
+		window:   defaultWindow,
+		constant: defaultRRFConstant,
+	}
+	h.request.Dialect = max(h.request.Dialect, 2)
+	h.request.Scorer = "BM25STD"
+
 	for a.Err() == nil && !a.Flag("vsim") {
 		switch {
 		case h.yield(a, textScore):
@@ -148,7 +168,7 @@ func (f aggregator) parseHybrid(c *command.Ctx) (*hybrid, error) {
 			sorted = false
 		case a.Flag("dialect"):
 			a.Failf("DIALECT is not supported in FT.HYBRID or any of its subqueries")
-		case !h.plan.ParseStep(a) && !h.request.Option(a):
+		case !h.plan.ParseStep(a) && !h.request.ParseOption(a):
 			a.Failf("%s: Unknown argument", a.Peek())
 		}
 	}
@@ -165,16 +185,21 @@ func (h *hybrid) parseVector(a *command.Args) {
 	if !ok {
 		a.Failf("Missing @ prefix for vector field name")
 	}
-	h.field, h.vector = string(field), args.Value(a, "VSIM")
+	h.field = string(field)
+	h.vector = args.Value(a, "VSIM")
+
 	var c clause
 	if a.Flag("knn") {
 		c = parseClause(a, "KNN", "K", "EF_RUNTIME", "SHARD_K_RATIO", yieldAs)
 		c.require("K")
-	} else if h.ranged = a.Flag("range"); h.ranged {
+	} else if a.Flag("range") {
+		h.ranged = true
 		c = parseClause(a, "RANGE", "RADIUS", "EPSILON", yieldAs)
 		c.require("RADIUS")
 	}
-	h.k, h.radius, h.names[vectorScore] = c.count("K", h.k), c.number("RADIUS", 0, 0), c.values[yieldAs]
+	h.k = c.count("K", h.k)
+	h.radius = c.number("RADIUS", 0, 0)
+	h.names[vectorScore] = c.values[yieldAs]
 	h.tune("ef_runtime", c.values["EF_RUNTIME"])
 	h.tune("epsilon", c.values["EPSILON"])
 	h.yield(a, vectorScore)
@@ -187,7 +212,7 @@ func (h *hybrid) parseVector(a *command.Args) {
 // parseFilter takes "query" or "count query [POLICY p] [BATCH_SIZE n]".
 func (h *hybrid) parseFilter(a *command.Args) {
 	n := 1
-	if len(a.Peek()) > 0 && len(bytes.Trim(a.Peek(), "0123456789")) == 0 {
+	if isCount := len(a.Peek()) > 0 && len(bytes.Trim(a.Peek(), "0123456789")) == 0; isCount {
 		n = int(args.Int(a, "FILTER", 1, math.MaxUint32))
 	}
 	h.filter = cmp.Or(strings.TrimSpace(string(args.Value(a, "FILTER"))), "*")
@@ -214,7 +239,10 @@ func (h *hybrid) parseCombine(a *command.Args) {
 	default:
 		a.Failf("Unknown COMBINE method `%s`", a.Peek())
 	}
-	h.weights = [...]float64{c.number("ALPHA", math.Inf(-1), 0.3), c.number("BETA", math.Inf(-1), 0.7)}
-	h.window, h.constant, h.names[fusedScore] = c.count("WINDOW", h.window), c.number("CONSTANT", 0, h.constant), c.values[yieldAs]
+	h.weights[textScore] = c.number("ALPHA", math.Inf(-1), defaultTextWeight)
+	h.weights[vectorScore] = c.number("BETA", math.Inf(-1), defaultVectorWeight)
+	h.window = c.count("WINDOW", h.window)
+	h.constant = c.number("CONSTANT", 0, h.constant)
+	h.names[fusedScore] = c.values[yieldAs]
 	h.yield(a, fusedScore)
 }

@@ -9,9 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/testkit/moduletest"
-
 	"sigrun/internal/testkit"
+	"sigrun/internal/testkit/moduletest"
 )
 
 const (
@@ -192,7 +191,11 @@ func TestSearchDefinitionsCountTowardsMaxmemory(t *testing.T) {
 	} {
 		c.run("FT.CREATE i SCHEMA t TEXT")
 		c.leaveRoom(2 << 20)
-		for i := 0; !strings.HasPrefix(testkit.Show(c.run("%s", strings.Replace(line, "#", strconv.Itoa(i), 1))), "-OOM"); i++ {
+		refused := func(i int) bool {
+			reply := c.run("%s", strings.Replace(line, "#", strconv.Itoa(i), 1))
+			return strings.HasPrefix(testkit.Show(reply), "-OOM")
+		}
+		for i := 0; !refused(i); i++ {
 			if i*len(long) > 3<<20 {
 				t.Fatalf("%.30s never fills the memory", line)
 			}

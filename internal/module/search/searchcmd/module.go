@@ -1,10 +1,18 @@
+// Package searchcmd has the FT commands. Its only entry point is [Module].
+//
+//	rows.go, handlers.go       the commands, their handlers, and how they work across a cluster
+//	define*.go, aliases.go     creating, changing and dropping indexes
+//	search*.go                 FT.SEARCH
+//	aggregate*.go, hybrid*.go  FT.AGGREGATE with its cursors, and FT.HYBRID; both run a pipeline of package aggregate
+//	expiry*.go                 the end of temporary indexes
+//	suggestions.go             completion dictionaries, which are keys and need no index
+//
+// The other files are named after their commands. In a cluster, a query has a part, which each primary runs, and a
+// merge, which the client's node runs. Those are in the files that end in _cluster.
 package searchcmd
 
 import (
-	"maps"
-
 	"sigrun/internal/admin/infocmd"
-	"sigrun/internal/cluster/fanout"
 	"sigrun/internal/command"
 	"sigrun/internal/config"
 	"sigrun/internal/module"
@@ -12,37 +20,43 @@ import (
 )
 
 var moduleConfig = config.Module{
-	File: "search", Prefix: "search-", Renamed: map[string]string{"maxexpansions": "search-max-prefix-expansions"},
+	File:    "search",
+	Prefix:  "search-",
+	Renamed: map[string]string{"maxexpansions": "search-max-prefix-expansions"},
 }
 
 // Module is the FT commands, which other servers get from RediSearch.
 var Module = module.Register(module.Module{
 	Info:   command.ModuleInfo{Name: "search", Version: 21005},
 	Config: moduleConfig,
-	Specs:  append(indexRows(), suggestionRows()...),
+	Specs:  specs(),
 	Start:  start,
 })
 
 func start(env *module.Env) *module.Instance {
 	svc := search.New(search.Options{
-		Keyspace: env.Keyspace, Config: env.Config, FS: env.FS, Clock: env.Clock, Logf: env.Logf, Panics: env.Panics,
-		Scanned: func() { env.Engine().PollBlocked() },
-		Memory:  func() search.Memory { return search.Memory(env.Memory()) },
-		Account: env.Account,
+		Keyspace:    env.Keyspace,
+		Config:      env.Config,
+		FS:          env.FS,
+		Clock:       env.Clock,
+		Logf:        env.Logf,
+		Panics:      env.Panics,
+		WakeQueries: func() { env.Engine().PollBlocked() },
+		Memory:      func() search.Memory { return search.Memory(env.Memory()) },
+		Account:     env.Account,
 	})
-	handlers := Handlers(svc, AggregateHandlers(svc))
-	maps.Copy(handlers, SuggestionHandlers())
-	maps.Copy(handlers, fanout.Handlers())
+	info := infocmd.Section{
+		Name:   "search",
+		Title:  "search_version",
+		Append: func(dst []byte) []byte { return appendInfo(dst, svc) },
+	}
 	expirer := &expirer{env: env, svc: svc}
 	return &module.Instance{
-		Handlers: handlers,
-		Gather:   Rules(svc, AggregateRules(svc)),
+		Handlers: handlers(svc),
+		Gather:   gatherRules(svc),
 		State:    search.NewState(svc),
-		Info: []infocmd.Section{{
-			Name: "search", Title: "search_version",
-			Append: func(dst []byte) []byte { return appendInfo(dst, svc) },
-		}},
-		Cron:  expirer.cron,
-		Close: svc.Close,
+		Info:     []infocmd.Section{info},
+		Cron:     expirer.cron,
+		Close:    svc.Close,
 	}
 }

@@ -3,9 +3,8 @@ package searchcmd_test
 import (
 	"testing"
 
-	"sigrun/internal/testkit/moduletest"
-
 	"sigrun/internal/testkit"
+	"sigrun/internal/testkit/moduletest"
 )
 
 // quadraticPath goes through an array of numbers once for each element, and matches nothing.
@@ -48,6 +47,7 @@ func TestSearchJSONPathsOutsideFields(t *testing.T) {
 // TestSearchJSONPassesAreFree: ordinary paths fit however many they are, and however large the document.
 func TestSearchJSONPassesAreFree(t *testing.T) {
 	c := testkit.StartSigrun(t, searchArgs()...).Dial(t)
-	moduletest.Converse(t, c, "FT.CREATE i ON JSON SCHEMA"+moduletest.Counting(" $..[?(@.a==%[1]d)].b AS x%[1]d NUMERIC", 20)+
+	fields := moduletest.Counting(" $..[?(@.a==%[1]d)].b AS x%[1]d NUMERIC", 20)
+	moduletest.Converse(t, c, "FT.CREATE i ON JSON SCHEMA"+fields+
 		"; JSON.SET k $ "+moduletest.JSONArray(`{"a":1,"b":2}`, 10_000)+"; FT.SEARCH i * LIMIT 0 0 => *[:1]")
 }

@@ -9,110 +9,178 @@ import (
 
 	"sigrun/internal/command"
 	"sigrun/internal/module/search"
-	"sigrun/internal/module/search/query"
 	"sigrun/internal/module/search/searcher"
+	"sigrun/internal/net/client"
 	"sigrun/internal/net/resp"
 )
 
-// FT.EXPLAIN index query [options], FT.EXPLAINCLI index query [options]
+// queryHandler is the handler of a command that FT.PROFILE can run. profiler may be nil.
+type queryHandler func(c *command.Ctx, profiler *search.Profiler) error
 
-func (f *family) explain(c *command.Ctx) error {
-	ix, s, err := f.parseSearch(c)
-	if err != nil {
-		return err
-	}
-	root, err := s.request.Parse(ix.Schema(), c.Budget())
-	if err != nil {
-		return err
-	}
-	tree := query.Explain(root, ix.Schema(), c.Budget())
-	if !c.ChargeReply(2 * len(tree)) {
-		return c.Budget().Err()
-	}
-	if c.Spec.Name == "ft.explain" {
-		c.W.BulkString(tree)
-	} else {
-		write(c.W, words(strings.Split(tree, "\n")))
-	}
-	return nil
+func unprofiled(run queryHandler) command.Handler {
+	return func(c *command.Ctx) error { return run(c, nil) }
 }
 
-// FT.PROFILE index SEARCH|AGGREGATE|HYBRID [LIMITED] QUERY query [options]
+// profiledQuery is the command that FT.PROFILE is asked to run.
+type profiledQuery struct {
+	run, part queryHandler
+	merge     func(c *command.Ctx, parts []client.Reply) error
+	argv      [][]byte // as if the client had sent that command, except for its name
+	limited   bool
+}
 
-func (f *family) profile(c *command.Ctx) error {
-	run, a := f.queries[strings.ToLower(string(c.Arg(2)))], command.NewArgs(c.Argv[3:])
-	p := profile{limited: a.Flag("LIMITED"), resp3: c.W.Proto3}
+func (f queryCommands) parseProfile(c *command.Ctx) (q profiledQuery, err error) {
+	a := c.Args(2)
 	switch {
-	case run == nil:
-		return command.ReplyError("No `SEARCH` or `AGGREGATE` provided")
-	case !a.Flag("QUERY") || !a.More():
-		return command.ReplyError("The QUERY keyword is expected")
+	case a.Flag("SEARCH"):
+		q = profiledQuery{run: f.search, part: f.searchPart, merge: f.mergeSearch}
+	case a.Flag("AGGREGATE"):
+		q = profiledQuery{run: f.aggregate, part: f.aggregatePart, merge: f.mergeAggregate}
+	case a.Flag("HYBRID"):
+		q = profiledQuery{run: f.hybrid, part: f.hybridPart, merge: f.mergeHybrid}
+	default:
+		return q, command.ReplyError("No `SEARCH` or `AGGREGATE` provided")
 	}
-	caller, argv, profiler := c.Caller, c.Argv, &search.Profiler{Caller: c.Caller}
-	c.Caller, c.Argv = profiler, slices.Concat(argv[:2], argv[3+a.Pos():])
-	defer func() { c.Caller, c.Argv = caller, argv }()
-	mark, began := c.W.Mark(), f.svc.Clock.Mono()
-	if err := run(c); err != nil {
+	q.limited = a.Flag("LIMITED")
+	if !a.Flag("QUERY") || !a.More() {
+		return q, command.ReplyError("The QUERY keyword is expected")
+	}
+	q.argv = slices.Concat(c.Argv[:2], a.Rest())
+	return q, nil
+}
+
+// useArguments gives c other arguments, until the caller calls restore.
+func useArguments(c *command.Ctx, argv [][]byte) (restore func()) {
+	own := c.Argv
+	c.Argv = argv
+	return func() { c.Argv = own }
+}
+
+// profile is FT.PROFILE index SEARCH|AGGREGATE|HYBRID [LIMITED] QUERY query [option ...].
+func (f queryCommands) profile(c *command.Ctx) error {
+	q, err := f.parseProfile(c)
+	if err != nil {
 		return err
 	}
-	report := p.report(profiler, float64(f.svc.Clock.Mono()-began)/1e6)
-	attach(c.W, mark, report)
+	return f.runProfiled(c, q, q.run)
+}
+
+func (f queryCommands) profilePart(c *command.Ctx) error {
+	q, err := f.parseProfile(c)
+	if err != nil {
+		return err
+	}
+	return f.runProfiled(c, q, q.part)
+}
+
+func (f queryCommands) runProfiled(c *command.Ctx, q profiledQuery, run queryHandler) error {
+	restore := useArguments(c, q.argv)
+	defer restore()
+
+	var profiler search.Profiler
+	mark := c.W.Mark()
+	began := f.svc.Clock.Mono()
+	if err := run(c, &profiler); err != nil {
+		return err
+	}
+	total := search.Millis(f.svc.Clock.Mono() - began)
+	format := profileFormat{limited: q.limited, resp3: c.W.Proto3}
+	appendProfile(c.W, mark, format.report(&profiler, total))
 	return nil
 }
 
-// attach adds a profile to the reply that begins at mark.
-func attach(w *resp.Writer, mark int, report any) {
-	if bytes.HasPrefix(w.Buf[mark:], []byte("%")) { // a map of less than nine pairs gets one more
-		w.Buf[mark+1]++
-		write(w, "profile", report)
-	} else {
-		write(w, report)
-		w.PatchArray(mark, 2)
+// mergeProfile gives the merged result, and the profile of each shard.
+func (f queryCommands) mergeProfile(c *command.Ctx, parts []client.Reply) error {
+	q, err := f.parseProfile(c)
+	if err != nil {
+		return err
 	}
+	restore := useArguments(c, q.argv)
+	defer restore()
+
+	var results, reports []client.Reply
+	for _, part := range parts {
+		results = append(results, part.At(0))
+		reports = append(reports, part.At(1))
+	}
+	mark := c.W.Mark()
+	if err := q.merge(c, results); err != nil {
+		return err
+	}
+	appendProfile(c.W, mark, pairs{"Shards", client.Reply{Kind: resp.Array, Elems: reports}})
+	return nil
 }
 
-type profile struct{ limited, resp3 bool }
-
-func (p profile) report(done *search.Profiler, total float64) any {
-	var iterators, processors list
-	for _, root := range done.Profiles {
-		iterators = append(iterators, p.iterator(root))
+// appendProfile adds a profile to the reply that begins at mark. A map gets one more pair, and any other reply becomes
+// the first of two elements.
+func appendProfile(w *resp.Writer, mark int, report any) {
+	if bytes.HasPrefix(w.Buf[mark:], []byte("%")) {
+		w.Buf[mark+1]++ // the length is a single digit below 9
+		write(w, "profile", report)
+		return
 	}
-	for _, s := range done.Stages {
+	write(w, report)
+	w.PatchArray(mark, 2)
+}
+
+// profileFormat lays out a profile as Redis Search does.
+type profileFormat struct{ limited, resp3 bool }
+
+func (f profileFormat) report(p *search.Profiler, total float64) any {
+	var iterators, processors list
+	for _, root := range p.Profiles {
+		iterators = append(iterators, f.iterator(root))
+	}
+	for _, s := range p.Stages {
 		processors = append(processors, pairs{"Type", s.Name, "Time", s.Millis, "Counter", s.Count})
 	}
-	head := pairs{"Total profile time", total, "Parsing time", done.Parsing, "Pipeline creation time", done.Planning}
-	if p.resp3 {
-		return append(head, "Warning", cmp.Or(strings.Join(done.Warnings, "; "), "None"), "Iterators profile", iterators, "Result processors profile", processors)
+
+	if f.resp3 {
+		return pairs{
+			"Total profile time", total,
+			"Parsing time", p.Parsing,
+			"Pipeline creation time", p.Planning,
+			"Warning", cmp.Or(strings.Join(p.Warnings, "; "), "None"),
+			"Iterators profile", iterators,
+			"Result processors profile", processors,
+		}
 	}
-	return list{head[:2], head[2:4], head[4:], append(list{"Warning"}, words(done.Warnings)...),
-		append(list{"Iterators profile"}, iterators...), append(list{"Result processors profile"}, processors...)}
+	return list{
+		list{"Total profile time", total},
+		list{"Parsing time", p.Parsing},
+		list{"Pipeline creation time", p.Planning},
+		append(list{"Warning"}, simpleStrings(p.Warnings)...),
+		append(list{"Iterators profile"}, iterators...),
+		append(list{"Result processors profile"}, processors...),
+	}
 }
 
-// iterator describes a part of the query. Timing each would cost more than running it, so
-// its time is 0.
-func (p profile) iterator(part searcher.Profile) pairs {
-	out := pairs{"Type", part.Type}
-	if part.Label != "" {
-		out = append(out, part.Label, part.Detail)
+// iterator describes a clause of the query. Timing each would cost more than running it, so its time is 0.
+func (f profileFormat) iterator(p searcher.Profile) pairs {
+	out := pairs{"Type", p.Type}
+	if p.Label != "" {
+		out = append(out, p.Label, p.Detail)
 	}
-	out = append(out, "Time", 0.0, "Counter", part.Visits)
-	if part.Size >= 0 {
-		out = append(out, "Size", part.Size)
+	out = append(out, "Time", 0.0, "Counter", p.Visits)
+	if p.Size != searcher.NoSize {
+		out = append(out, "Size", p.Size)
 	}
+
 	var children list
-	for _, child := range part.Parts {
-		children = append(children, p.iterator(child))
+	for _, child := range p.Children {
+		children = append(children, f.iterator(child))
 	}
+	isExpansion := p.Type == "UNION" && p.Detail != "UNION"
 	switch {
 	case children == nil:
 		return out
-	case part.Unary:
+	case p.Unary:
 		return append(out, "Child iterator", children[0])
-	case p.limited && part.Type == "UNION" && part.Detail != "UNION":
+	case f.limited && isExpansion:
 		return append(out, "Child iterators", "The number of iterators in the union is "+strconv.Itoa(len(children)))
-	case p.resp3:
+	case f.resp3:
 		return append(out, "Child iterators", children)
 	}
-	return append(append(out, "Child iterators"), children...)
+	out = append(out, "Child iterators")
+	return append(out, children...)
 }

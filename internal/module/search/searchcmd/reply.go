@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"sigrun/internal/base/invariant"
+	"sigrun/internal/command"
 	"sigrun/internal/command/gather"
 	"sigrun/internal/net/client"
 	"sigrun/internal/net/resp"
@@ -18,20 +19,21 @@ type (
 	bulk  string
 )
 
-func bulks(all []string) (l list) {
+func bulkStrings(all []string) (l list) {
 	for _, s := range all {
 		l = append(l, bulk(s))
 	}
 	return l
 }
 
-func words(all []string) (l list) {
+func simpleStrings(all []string) (l list) {
 	for _, s := range all {
 		l = append(l, s)
 	}
 	return l
 }
 
+// write writes trees, one after another.
 func write(w *resp.Writer, nodes ...any) {
 	for _, node := range nodes {
 		switch v := node.(type) {
@@ -70,4 +72,12 @@ func write(w *resp.Writer, nodes ...any) {
 			invariant.Failf("a %T in a reply", v)
 		}
 	}
+}
+
+// byProtocol picks one of two forms of a reply.
+func byProtocol(c *command.Ctx, resp2, resp3 any) any {
+	if c.W.Proto3 {
+		return resp3
+	}
+	return resp2
 }

@@ -1,259 +1,338 @@
 package searchcmd
 
-import "sigrun/internal/command"
+import (
+	"slices"
 
-const (
-	schemaFields = "(identifier [AS attribute] (TEXT | TAG | NUMERIC | GEO | GEOSHAPE | VECTOR) [option ...]) ..."
-	createSyntax = `index [ON (HASH | JSON)] [PREFIX count:int text ...] [FILTER expression] [LANGUAGE name] [LANGUAGE_FIELD field]
-		[SCORE weight:double] [SCORE_FIELD field] [PAYLOAD_FIELD field] [MAXTEXTFIELDS] [TEMPORARY seconds:int] [NOOFFSETS] [NOHL]
-		[NOFIELDS] [NOFREQS] [STOPWORDS count:int [word ...]] [SKIPINITIALSCAN] SCHEMA ` + schemaFields
-	alterSyntax  = "index [SKIPINITIALSCAN] SCHEMA ADD " + schemaFields
-	dialect      = " [DIALECT version:int]"
-	queryOptions = " [LIMIT offset:int count:int] [TIMEOUT milliseconds:int] [PARAMS count:int (name value) ...]"
-	searchSyntax = `index query [NOCONTENT] [VERBATIM] [NOSTOPWORDS] [WITHSCORES] [EXPLAINSCORE] [WITHPAYLOADS] [WITHSORTKEYS]
-		[FILTER field min:double max:double] [GEOFILTER field lon:double lat:double radius:double unit] [INKEYS count:int name ...]
-		[INFIELDS count:int field ...] [RETURN count:int (identifier [AS name]) ...]
-		[SUMMARIZE [FIELDS count:int field ...] [FRAGS count:int] [LEN words:int] [SEPARATOR text]]
-		[HIGHLIGHT [FIELDS count:int field ...] [TAGS open close]] [SLOP words:int] [INORDER] [LANGUAGE name] [SCORER name]
-		[PAYLOAD bytes] [SORTBY field [ASC | DESC]]` + queryOptions + dialect
-	steps = ` [LOAD count:int field ...] [GROUPBY count:int property ... [REDUCE function count:int [argument ...] [AS name]] ...]
-		[SORTBY count:int (property [ASC | DESC]) ... [MAX rows:int]] [APPLY expression AS name] [FILTER expression]` + queryOptions
+	"sigrun/internal/command"
 )
 
-// indexRows returns the commands about indexes. The name of an index is no key.
-func indexRows() []*command.Spec {
-	const (
-		reads, removes    = command.ReadOnly, command.Write | command.AllShards
-		adds              = removes | command.DenyOOM
-		replayed          = command.ReplayOnly
-		search, dangerous = command.CatSearch, command.CatSearch | command.CatDangerous
-
-		constant, perWord, inReply = "O(1)", "O(1) per word", "O(N) in the size of the reply"
-		scans, matches, drops      = "O(N) in the keys, in the background", "O(N) in the matches", "O(1), or O(N) with DD"
-	)
-	rows := []*command.Spec{
-		{
-			Name: "ft.create", Since: "1.0.0", Flags: adds, Categories: search,
-			Summary:    "Creates an index.",
-			Complexity: scans,
-			Syntax:     createSyntax,
-		},
-		{
-			Name: "ft.alter", Since: "1.0.0", Flags: adds, Categories: search,
-			Summary:    "Adds fields to an index.",
-			Complexity: scans,
-			Syntax:     alterSyntax,
-		},
-		{
-			Name: "ft.dropindex", Since: "2.0.0", Flags: removes, Categories: dangerous,
-			Summary:    "Deletes an index, and with DD its documents.",
-			Complexity: drops,
-			Syntax:     "index [DD]",
-		},
-		{
-			Name: "ft.info", Since: "1.0.0", Flags: reads, Categories: search,
-			Summary:    "Describes an index.",
-			Complexity: constant,
-			Syntax:     "index",
-		},
-		{
-			Name: "ft._list", Since: "2.0.0", Flags: reads, Categories: search,
-			Summary:    "Lists the indexes of the database.",
-			Complexity: inReply,
-		},
-		{
-			Name: "ft._definitions", Since: "1.0.0", Flags: reads | command.AllDBs, Categories: dangerous | command.CatAdmin,
-			Summary:    "Returns the indexes and dictionaries of all databases as an RDB file.",
-			Complexity: inReply,
-		},
-		{
-			Name: "ft.config", Since: "1.0.0", Flags: command.AllShards | command.SideEffects, Categories: dangerous | command.CatAdmin,
-			Summary:    "Reads or changes a setting of search.",
-			Complexity: constant,
-			Syntax:     "(GET | SET | HELP) option [value]",
-			Synonyms: []command.Synonym{
-				{Of: "config|get", Arg: 1, Word: "get"},
-				{Of: "config|get", Arg: 1, Word: "help"},
-				{Of: "config|set", Arg: 1, Word: "set"},
-			},
-		},
-
-		{
-			Name: "ft.search", Since: "1.0.0", Flags: reads, Categories: search,
-			Summary:    "Returns the documents that match a query.",
-			Complexity: matches,
-			Syntax:     searchSyntax,
-		},
-		{
-			Name: "ft.aggregate", Since: "1.1.0", Flags: reads, Categories: search,
-			Summary:    "Groups, transforms and sorts the matches of a query.",
-			Complexity: matches,
-			Syntax:     "index query [VERBATIM] [ADDSCORES]" + steps + " [WITHCURSOR [COUNT rows:int] [MAXIDLE milliseconds:int]]" + dialect,
-		},
-		{
-			Name: "ft.hybrid", Since: "8.4.0", Flags: reads, Categories: search,
-			Summary:    "Combines a text search with a vector search.",
-			Complexity: matches,
-			Syntax:     "index SEARCH query VSIM field vector [(KNN | RANGE) count:int option ...] [COMBINE (RRF | LINEAR) count:int option ...]" + steps,
-		},
-		{
-			Name: "ft.cursor", Since: "1.1.0", Flags: reads | command.SideEffects, Categories: search,
-			Summary:    "Reads from the cursor of an aggregation, or deletes it.",
-			Complexity: inReply,
-			Syntax:     "(READ | DEL | GC) index cursor:int [COUNT rows:int]",
-		},
-		{
-			Name: "ft.profile", Since: "2.2.0", Flags: reads, Categories: search,
-			Summary:    "Runs a query and reports the work that it took.",
-			Complexity: matches,
-			Syntax:     "index (SEARCH | AGGREGATE | HYBRID) [LIMITED] QUERY text [option ...]",
-			Synonyms: []command.Synonym{
-				{Of: "ft.search", Arg: 2, Word: "search"},
-				{Of: "ft.aggregate", Arg: 2, Word: "aggregate"},
-				{Of: "ft.hybrid", Arg: 2, Word: "hybrid"},
-			},
-		},
-		{
-			Name: "ft.explain", Since: "1.0.0", Flags: reads, Categories: search,
-			Summary:    "Shows how a query is understood.",
-			Complexity: constant,
-			Syntax:     "index query" + dialect,
-			Synonyms:   []command.Synonym{{Of: "ft.explaincli"}},
-		},
-		{
-			Name: "ft.explaincli", Since: "1.0.0", Flags: reads, Categories: search,
-			Summary:    "Shows how a query is understood, line by line.",
-			Complexity: constant,
-			Syntax:     "index query" + dialect,
-			Synonyms:   []command.Synonym{{Of: "ft.explain"}},
-		},
-		{
-			Name: "ft.tagvals", Since: "1.0.0", Flags: reads, Categories: dangerous,
-			Summary:    "Lists the tags of a field.",
-			Complexity: inReply,
-			Syntax:     "index field",
-		},
-
-		{
-			Name: "ft.aliasadd", Since: "1.0.0", Flags: adds, Categories: search,
-			Summary:    "Gives an index another name.",
-			Complexity: constant,
-			Syntax:     "alias index",
-		},
-		{
-			Name: "ft.aliasupdate", Since: "1.0.0", Flags: adds, Categories: search,
-			Summary:    "Points an alias to an index.",
-			Complexity: constant,
-			Syntax:     "alias index",
-			Synonyms:   []command.Synonym{{Of: "ft.aliasadd"}, {Of: "ft.aliasdel"}},
-		},
-		{
-			Name: "ft.aliasdel", Since: "1.0.0", Flags: removes, Categories: search,
-			Summary:    "Removes an alias.",
-			Complexity: constant,
-			Syntax:     "alias",
-		},
-		{
-			Name: "ft.aliaslist", Since: "8.10.0", Flags: reads, Categories: search,
-			Summary:    "Lists the aliases of an index.",
-			Complexity: inReply,
-			Syntax:     "index",
-		},
-
-		{
-			Name: "ft.synupdate", Since: "1.2.0", Flags: adds, Categories: search,
-			Summary:    "Adds words to a group of synonyms.",
-			Complexity: perWord,
-			Syntax:     "index group [SKIPINITIALSCAN] term ...",
-		},
-		{
-			Name: "ft.syndump", Since: "1.2.0", Flags: reads, Categories: search,
-			Summary:    "Lists the synonyms of an index.",
-			Complexity: inReply,
-			Syntax:     "index",
-		},
-		{
-			Name: "ft.spellcheck", Since: "1.4.0", Flags: reads, Categories: search,
-			Summary:    "Suggests corrections for the words of a query.",
-			Complexity: "O(N) in the terms of the index",
-			Syntax:     "index query [DISTANCE edits:int] [TERMS (INCLUDE | EXCLUDE) dictionary] ..." + dialect,
-		},
-		{
-			Name: "ft.dictadd", Since: "1.4.0", Flags: adds, Categories: search,
-			Summary:    "Adds words to a dictionary.",
-			Complexity: perWord,
-			Syntax:     "dictionary term ...",
-		},
-		{
-			Name: "ft.dictdel", Since: "1.4.0", Flags: removes, Categories: search,
-			Summary:    "Removes words from a dictionary.",
-			Complexity: perWord,
-			Syntax:     "dictionary term ...",
-		},
-		{
-			Name: "ft.dictdump", Since: "1.4.0", Flags: reads, Categories: search,
-			Summary:    "Lists the words of a dictionary.",
-			Complexity: inReply,
-			Syntax:     "dictionary",
-		},
-
-		{
-			Name: "ft._fanout", Since: "1.0.0", Flags: command.NoScript | command.NoMulti, Categories: dangerous | command.CatAdmin,
-			Summary:    "Lets another node of the cluster ask this one on behalf of a user.",
-			Complexity: constant,
-			Syntax:     "user",
-		},
-		{
-			Name: "ft._idle", Since: "1.0.0", Flags: reads | command.Stale, Categories: dangerous | command.CatAdmin,
-			Summary:    "Tells another node of the cluster how long a temporary index has been idle here.",
-			Complexity: constant,
-			Syntax:     "index [MARK | RESET]",
-		},
-		{
-			Name: "ft.dropmarked", Since: "1.0.0", Flags: removes, Categories: dangerous | command.CatAdmin,
-			Summary:    "Lets another node of the cluster drop a temporary index that it has marked.",
-			Complexity: "O(N) in the documents",
-			Syntax:     "index",
-		},
-		{
-			Name: "ft._createifnx", Since: "1.0.0", Flags: adds | replayed, Categories: search,
-			Summary:    "Replicates FT.CREATE.",
-			Complexity: scans,
-			Syntax:     createSyntax,
-		},
-		{
-			Name: "ft._alterifnx", Since: "1.0.0", Flags: adds | replayed, Categories: search,
-			Summary:    "Replicates FT.ALTER.",
-			Complexity: scans,
-			Syntax:     alterSyntax,
-		},
-		{
-			Name: "ft._dropindexifx", Since: "2.0.0", Flags: removes | replayed, Categories: dangerous,
-			Summary:    "Replicates FT.DROPINDEX.",
-			Complexity: drops,
-			Syntax:     "index [DD]",
-		},
-		{
-			Name: "ft._dropifx", Since: "1.0.0", Flags: removes | replayed, Categories: dangerous,
-			Summary:    "Replicates FT.DROP of older servers.",
-			Complexity: drops,
-			Syntax:     "index [DD]",
-		},
-		{
-			Name: "ft._aliasaddifnx", Since: "1.0.0", Flags: adds | replayed, Categories: search,
-			Summary:    "Replicates FT.ALIASADD.",
-			Complexity: constant,
-			Syntax:     "alias index",
-		},
-		{
-			Name: "ft._aliasdelifx", Since: "1.0.0", Flags: removes | replayed, Categories: search,
-			Summary:    "Replicates FT.ALIASDEL.",
-			Complexity: constant,
-			Syntax:     "alias",
-		},
-	}
+// specs returns the rows of all commands of the module.
+func specs() []*command.Spec {
+	rows := slices.Concat(indexRows, queryRows, aliasRows, wordRows, clusterRows, replicationRows)
 	for _, row := range rows {
-		row.Flags |= command.IndexedKeys
+		row.Flags |= command.IndexedKeys // the name of an index is no key
 	}
-	return rows
+	return append(rows, suggestionRows...)
 }
+
+// Flags and categories that many rows have.
+const (
+	reads   = command.ReadOnly
+	removes = command.Write | command.AllShards
+	adds    = removes | command.DenyOOM
+
+	dangerous      = command.CatSearch | command.CatDangerous
+	administrative = dangerous | command.CatAdmin
+)
+
+// Complexities that many rows have.
+const (
+	constant    = "O(1)"
+	perWord     = "O(1) per word"
+	inReply     = "O(N) in the size of the reply"
+	scans       = "O(N) in the keys, in the background"
+	matches     = "O(N) in the matches"
+	drops       = "O(1), or O(N) with DD"
+	logarithmic = "O(log N) for N strings"
+)
+
+// The syntax of the longer commands, and its shared parts.
+const (
+	schemaFields = "(identifier [AS attribute] (TEXT | TAG | NUMERIC | GEO | GEOSHAPE | VECTOR) [option ...]) ..."
+	dialect      = " [DIALECT version:int]"
+	queryOptions = " [LIMIT offset:int count:int] [TIMEOUT milliseconds:int] [PARAMS count:int (name value) ...]"
+	steps        = ` [LOAD count:int field ...]
+		[GROUPBY count:int property ... [REDUCE function count:int [argument ...] [AS name]] ...]
+		[SORTBY count:int (property [ASC | DESC]) ... [MAX rows:int]]
+		[APPLY expression AS name] [FILTER expression]` + queryOptions
+
+	createSyntax = `index [ON (HASH | JSON)] [PREFIX count:int text ...] [FILTER expression]
+		[LANGUAGE name] [LANGUAGE_FIELD field] [SCORE weight:double] [SCORE_FIELD field] [PAYLOAD_FIELD field]
+		[MAXTEXTFIELDS] [TEMPORARY seconds:int] [NOOFFSETS] [NOHL] [NOFIELDS] [NOFREQS]
+		[STOPWORDS count:int [word ...]] [SKIPINITIALSCAN] SCHEMA ` + schemaFields
+
+	alterSyntax = "index [SKIPINITIALSCAN] SCHEMA ADD " + schemaFields
+
+	searchSyntax = `index query [NOCONTENT] [VERBATIM] [NOSTOPWORDS]
+		[WITHSCORES] [EXPLAINSCORE] [WITHPAYLOADS] [WITHSORTKEYS]
+		[FILTER field min:double max:double] [GEOFILTER field lon:double lat:double radius:double unit]
+		[INKEYS count:int name ...] [INFIELDS count:int field ...] [RETURN count:int (identifier [AS name]) ...]
+		[SUMMARIZE [FIELDS count:int field ...] [FRAGS count:int] [LEN words:int] [SEPARATOR text]]
+		[HIGHLIGHT [FIELDS count:int field ...] [TAGS open close]]
+		[SLOP words:int] [INORDER] [LANGUAGE name] [SCORER name]
+		[PAYLOAD bytes] [SORTBY field [ASC | DESC]]` + queryOptions + dialect
+
+	aggregateSyntax = "index query [VERBATIM] [ADDSCORES]" + steps +
+		" [WITHCURSOR [COUNT rows:int] [MAXIDLE milliseconds:int]]" + dialect
+
+	hybridSyntax = `index SEARCH query VSIM field vector [(KNN | RANGE) count:int option ...]
+		[COMBINE (RRF | LINEAR) count:int option ...]` + steps
+)
+
+// indexRows define and describe indexes.
+var indexRows = []*command.Spec{
+	{
+		Name: "ft.create", Since: "1.0.0", Flags: adds, Categories: command.CatSearch,
+		Summary:    "Creates an index.",
+		Complexity: scans,
+		Syntax:     createSyntax,
+	},
+	{
+		Name: "ft.alter", Since: "1.0.0", Flags: adds, Categories: command.CatSearch,
+		Summary:    "Adds fields to an index.",
+		Complexity: scans,
+		Syntax:     alterSyntax,
+	},
+	{
+		Name: "ft.dropindex", Since: "2.0.0", Flags: removes, Categories: dangerous,
+		Summary:    "Deletes an index, and with DD its documents.",
+		Complexity: drops,
+		Syntax:     "index [DD]",
+	},
+	{
+		Name: "ft.info", Since: "1.0.0", Flags: reads, Categories: command.CatSearch,
+		Summary:    "Describes an index.",
+		Complexity: constant,
+		Syntax:     "index",
+	},
+	{
+		Name: "ft._list", Since: "2.0.0", Flags: reads, Categories: command.CatSearch,
+		Summary:    "Lists the indexes of the database.",
+		Complexity: inReply,
+	},
+	{
+		Name: "ft._definitions", Since: "1.0.0", Flags: reads | command.AllDBs, Categories: administrative,
+		Summary:    "Returns the indexes and dictionaries of all databases as an RDB file.",
+		Complexity: inReply,
+	},
+	{
+		Name: "ft.config", Since: "1.0.0", Categories: administrative,
+		Flags:      command.AllShards | command.SideEffects,
+		Summary:    "Reads or changes a setting of search.",
+		Complexity: constant,
+		Syntax:     "(GET | SET | HELP) option [value]",
+		Synonyms: []command.Synonym{
+			{Of: "config|get", Arg: 1, Word: "get"},
+			{Of: "config|get", Arg: 1, Word: "help"},
+			{Of: "config|set", Arg: 1, Word: "set"},
+		},
+	},
+}
+
+// queryRows search an index.
+var queryRows = []*command.Spec{
+	{
+		Name: "ft.search", Since: "1.0.0", Flags: reads, Categories: command.CatSearch,
+		Summary:    "Returns the documents that match a query.",
+		Complexity: matches,
+		Syntax:     searchSyntax,
+	},
+	{
+		Name: "ft.aggregate", Since: "1.1.0", Flags: reads, Categories: command.CatSearch,
+		Summary:    "Groups, transforms and sorts the matches of a query.",
+		Complexity: matches,
+		Syntax:     aggregateSyntax,
+	},
+	{
+		Name: "ft.hybrid", Since: "8.4.0", Flags: reads, Categories: command.CatSearch,
+		Summary:    "Combines a text search with a vector search.",
+		Complexity: matches,
+		Syntax:     hybridSyntax,
+	},
+	{
+		Name: "ft.cursor", Since: "1.1.0", Flags: reads | command.SideEffects, Categories: command.CatSearch,
+		Summary:    "Reads from the cursor of an aggregation, or deletes it.",
+		Complexity: inReply,
+		Syntax:     "(READ | DEL | GC) index cursor:int [COUNT rows:int]",
+	},
+	{
+		Name: "ft.profile", Since: "2.2.0", Flags: reads, Categories: command.CatSearch,
+		Summary:    "Runs a query and reports the work that it took.",
+		Complexity: matches,
+		Syntax:     "index (SEARCH | AGGREGATE | HYBRID) [LIMITED] QUERY text [option ...]",
+		Synonyms: []command.Synonym{
+			{Of: "ft.search", Arg: 2, Word: "search"},
+			{Of: "ft.aggregate", Arg: 2, Word: "aggregate"},
+			{Of: "ft.hybrid", Arg: 2, Word: "hybrid"},
+		},
+	},
+	{
+		Name: "ft.explain", Since: "1.0.0", Flags: reads, Categories: command.CatSearch,
+		Summary:    "Shows how a query is understood.",
+		Complexity: constant,
+		Syntax:     "index query" + dialect,
+		Synonyms:   []command.Synonym{{Of: "ft.explaincli"}},
+	},
+	{
+		Name: "ft.explaincli", Since: "1.0.0", Flags: reads, Categories: command.CatSearch,
+		Summary:    "Shows how a query is understood, line by line.",
+		Complexity: constant,
+		Syntax:     "index query" + dialect,
+		Synonyms:   []command.Synonym{{Of: "ft.explain"}},
+	},
+	{
+		Name: "ft.tagvals", Since: "1.0.0", Flags: reads, Categories: dangerous,
+		Summary:    "Lists the tags of a field.",
+		Complexity: inReply,
+		Syntax:     "index field",
+	},
+}
+
+// aliasRows give indexes further names.
+var aliasRows = []*command.Spec{
+	{
+		Name: "ft.aliasadd", Since: "1.0.0", Flags: adds, Categories: command.CatSearch,
+		Summary:    "Gives an index another name.",
+		Complexity: constant,
+		Syntax:     "alias index",
+	},
+	{
+		Name: "ft.aliasupdate", Since: "1.0.0", Flags: adds, Categories: command.CatSearch,
+		Summary:    "Points an alias to an index.",
+		Complexity: constant,
+		Syntax:     "alias index",
+		Synonyms:   []command.Synonym{{Of: "ft.aliasadd"}, {Of: "ft.aliasdel"}},
+	},
+	{
+		Name: "ft.aliasdel", Since: "1.0.0", Flags: removes, Categories: command.CatSearch,
+		Summary:    "Removes an alias.",
+		Complexity: constant,
+		Syntax:     "alias",
+	},
+	{
+		Name: "ft.aliaslist", Since: "8.10.0", Flags: reads, Categories: command.CatSearch,
+		Summary:    "Lists the aliases of an index.",
+		Complexity: inReply,
+		Syntax:     "index",
+	},
+}
+
+// wordRows deal with synonyms, spelling and dictionaries.
+var wordRows = []*command.Spec{
+	{
+		Name: "ft.synupdate", Since: "1.2.0", Flags: adds, Categories: command.CatSearch,
+		Summary:    "Adds words to a group of synonyms.",
+		Complexity: perWord,
+		Syntax:     "index group [SKIPINITIALSCAN] term ...",
+	},
+	{
+		Name: "ft.syndump", Since: "1.2.0", Flags: reads, Categories: command.CatSearch,
+		Summary:    "Lists the synonyms of an index.",
+		Complexity: inReply,
+		Syntax:     "index",
+	},
+	{
+		Name: "ft.spellcheck", Since: "1.4.0", Flags: reads, Categories: command.CatSearch,
+		Summary:    "Suggests corrections for the words of a query.",
+		Complexity: "O(N) in the terms of the index",
+		Syntax:     "index query [DISTANCE edits:int] [TERMS (INCLUDE | EXCLUDE) dictionary] ..." + dialect,
+	},
+	{
+		Name: "ft.dictadd", Since: "1.4.0", Flags: adds, Categories: command.CatSearch,
+		Summary:    "Adds words to a dictionary.",
+		Complexity: perWord,
+		Syntax:     "dictionary term ...",
+	},
+	{
+		Name: "ft.dictdel", Since: "1.4.0", Flags: removes, Categories: command.CatSearch,
+		Summary:    "Removes words from a dictionary.",
+		Complexity: perWord,
+		Syntax:     "dictionary term ...",
+	},
+	{
+		Name: "ft.dictdump", Since: "1.4.0", Flags: reads, Categories: command.CatSearch,
+		Summary:    "Lists the words of a dictionary.",
+		Complexity: inReply,
+		Syntax:     "dictionary",
+	},
+}
+
+// clusterRows are what the nodes of a cluster send to each other.
+var clusterRows = []*command.Spec{
+	{
+		Name: "ft._fanout", Since: "1.0.0", Flags: command.NoScript | command.NoMulti, Categories: administrative,
+		Summary:    "Lets another node of the cluster ask this one on behalf of a user.",
+		Complexity: constant,
+		Syntax:     "user",
+	},
+	{
+		Name: "ft._idle", Since: "1.0.0", Flags: reads | command.Stale, Categories: administrative,
+		Summary:    "Tells another node of the cluster how long a temporary index has been idle here.",
+		Complexity: constant,
+		Syntax:     "index [MARK | RESET]",
+	},
+	{
+		Name: "ft.dropmarked", Since: "1.0.0", Flags: removes, Categories: administrative,
+		Summary:    "Lets another node of the cluster drop a temporary index that it has marked.",
+		Complexity: "O(N) in the documents",
+		Syntax:     "index",
+	},
+}
+
+// replicationRows are what Redis Search sends to its replicas and writes into its AOF.
+var replicationRows = []*command.Spec{
+	{
+		Name: "ft._createifnx", Since: "1.0.0", Flags: adds | command.ReplayOnly, Categories: command.CatSearch,
+		Summary:    "Replicates FT.CREATE.",
+		Complexity: scans,
+		Syntax:     createSyntax,
+	},
+	{
+		Name: "ft._alterifnx", Since: "1.0.0", Flags: adds | command.ReplayOnly, Categories: command.CatSearch,
+		Summary:    "Replicates FT.ALTER.",
+		Complexity: scans,
+		Syntax:     alterSyntax,
+	},
+	{
+		Name: "ft._dropindexifx", Since: "2.0.0", Flags: removes | command.ReplayOnly, Categories: dangerous,
+		Summary:    "Replicates FT.DROPINDEX.",
+		Complexity: drops,
+		Syntax:     "index [DD]",
+	},
+	{
+		Name: "ft._dropifx", Since: "1.0.0", Flags: removes | command.ReplayOnly, Categories: dangerous,
+		Summary:    "Replicates FT.DROP of older servers.",
+		Complexity: drops,
+		Syntax:     "index [DD]",
+	},
+	{
+		Name: "ft._aliasaddifnx", Since: "1.0.0", Flags: adds | command.ReplayOnly, Categories: command.CatSearch,
+		Summary:    "Replicates FT.ALIASADD.",
+		Complexity: constant,
+		Syntax:     "alias index",
+	},
+	{
+		Name: "ft._aliasdelifx", Since: "1.0.0", Flags: removes | command.ReplayOnly, Categories: command.CatSearch,
+		Summary:    "Replicates FT.ALIASDEL.",
+		Complexity: constant,
+		Syntax:     "alias",
+	},
+}
+
+// suggestionRows work on completion dictionaries, which are keys.
+var suggestionRows = command.OnFirstKey(
+	&command.Spec{
+		Name: "ft.sugadd", Since: "1.0.0", Flags: command.Write | command.DenyOOM, Categories: command.CatSearch,
+		Summary:    "Adds a string to a completion dictionary.",
+		Complexity: logarithmic,
+		Syntax:     "key:key string score:double [INCR] [PAYLOAD bytes]",
+	},
+	&command.Spec{
+		Name: "ft.sugdel", Since: "1.0.0", Flags: command.Write, Categories: command.CatSearch,
+		Summary:    "Removes a string from a completion dictionary.",
+		Complexity: logarithmic,
+		Syntax:     "key:key string",
+	},
+	&command.Spec{
+		Name: "ft.sugget", Since: "1.0.0", Flags: command.ReadOnly, Categories: command.CatSearch,
+		Summary:    "Returns the best completions of a prefix.",
+		Complexity: "O(M + log N) at worst, if M of N strings have the prefix",
+		Syntax:     "key:key prefix [FUZZY] [WITHSCORES] [WITHPAYLOADS] [MAX count:int]",
+	},
+	&command.Spec{
+		Name: "ft.suglen", Since: "1.0.0", Flags: command.ReadOnly, Categories: command.CatSearch,
+		Summary:    "Counts the strings of a completion dictionary.",
+		Complexity: "O(1)",
+		Syntax:     "key:key",
+	},
+)

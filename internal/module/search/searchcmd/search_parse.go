@@ -1,15 +1,16 @@
 package searchcmd
 
 import (
+	"bytes"
 	"math"
 	"slices"
 	"strings"
 
 	"sigrun/internal/command"
-	"sigrun/internal/datatype/geo"
 	"sigrun/internal/module/search"
 	"sigrun/internal/module/search/analysis"
 	"sigrun/internal/module/search/args"
+	"sigrun/internal/module/search/collector"
 	"sigrun/internal/module/search/query"
 	"sigrun/internal/module/search/schema"
 )
@@ -19,34 +20,38 @@ type searchArgs struct {
 	request       *search.Request
 	offset, count int
 	sortBy        []byte // nil: by score
-	descending    bool
+	order         collector.Order
 	returned      []returned // nil: the whole document
 
 	noContent, scores, payloads, sortKeys, explain bool
 
-	highlights []treatment[analysis.Tags]
-	summaries  []treatment[analysis.Summary]
+	highlights []markup[analysis.Tags]
+	summaries  []markup[analysis.Summary]
 }
 
+func (s *searchArgs) hasMarkup() bool { return len(s.highlights)+len(s.summaries) > 0 }
+
+// returned is an item of RETURN.
 type returned struct{ path, name []byte }
 
-// treatment is a HIGHLIGHT or SUMMARIZE clause.
-type treatment[T any] struct {
+// markup is a HIGHLIGHT or SUMMARIZE clause.
+type markup[T any] struct {
 	fields [][]byte // none: all
 	how    T
 }
 
-// treatmentOf returns what the last clause says that covers a field.
-func treatmentOf[T any](all []treatment[T], field []byte) (how T, ok bool) {
+// markupOf returns what the last clause says that covers a field.
+func markupOf[T any](all []markup[T], field []byte) (how T, ok bool) {
 	for _, t := range all {
-		if len(t.fields) == 0 || slices.ContainsFunc(t.fields, func(f []byte) bool { return string(f) == string(field) }) {
+		named := slices.ContainsFunc(t.fields, func(f []byte) bool { return bytes.Equal(f, field) })
+		if named || len(t.fields) == 0 {
 			how, ok = t.how, true
 		}
 	}
 	return how, ok
 }
 
-func checkFields[T any](all []treatment[T], s *schema.Schema) error {
+func checkFields[T any](all []markup[T], s *schema.Schema) error {
 	for _, t := range all {
 		for _, name := range t.fields {
 			if s.Field(string(name)) == nil {
@@ -58,7 +63,9 @@ func checkFields[T any](all []treatment[T], s *schema.Schema) error {
 }
 
 func (s *searchArgs) parse(a *command.Args, maxResults int) {
-	for s.count = min(10, maxResults); a.More(); {
+	const defaultCount = 10
+	s.count = min(defaultCount, maxResults)
+	for a.More() {
 		switch {
 		case a.Flag("NOCONTENT"):
 			s.noContent = true
@@ -68,7 +75,7 @@ func (s *searchArgs) parse(a *command.Args, maxResults int) {
 			s.parseReturn(a)
 		case a.Flag("SORTBY"):
 			s.parseSortBy(a)
-		case s.request.Option(a):
+		case s.request.ParseOption(a):
 		case a.Flag("WITHSCORES"):
 			s.scores = true
 		case a.Flag("WITHPAYLOADS"):
@@ -82,9 +89,9 @@ func (s *searchArgs) parse(a *command.Args, maxResults int) {
 		case a.Flag("GEOFILTER"):
 			s.request.Filters = append(s.request.Filters, parseGeoFilter(a))
 		case a.Flag("HIGHLIGHT"):
-			s.highlights = append(s.highlights, parseTreatment(a, "HIGHLIGHT", parseTags))
+			s.highlights = append(s.highlights, parseMarkup(a, "HIGHLIGHT", parseTags))
 		case a.Flag("SUMMARIZE"):
-			s.summaries = append(s.summaries, parseTreatment(a, "SUMMARIZE", parseSummary))
+			s.summaries = append(s.summaries, parseMarkup(a, "SUMMARIZE", parseSummary))
 		case a.Flag("ADDSCORES"):
 			a.Failf("ADDSCORES is not supported on FT.SEARCH")
 		default:
@@ -101,7 +108,8 @@ func (s *searchArgs) parseLimit(a *command.Args, maxResults int) {
 	if a.Left() < 2 {
 		a.Failf("LIMIT requires two arguments")
 	}
-	s.offset, s.count = int(args.IntOr(a, 0, math.MaxInt, bad, bad)), int(args.IntOr(a, 0, math.MaxInt, bad, bad))
+	s.offset = int(a.IntIn(0, math.MaxInt, bad))
+	s.count = int(a.IntIn(0, math.MaxInt, bad))
 	switch {
 	case s.count == 0:
 		s.offset = 0
@@ -118,19 +126,22 @@ func (s *searchArgs) parseSortBy(a *command.Args) {
 	} else if !a.More() {
 		a.Failf("Bad SORTBY arguments")
 	}
-	s.sortBy, s.descending = args.Value(a, ""), !a.Flag("ASC") && a.Flag("DESC")
+	s.sortBy = a.Next()
+	s.order.Descending = !a.Flag("ASC") && a.Flag("DESC")
 	if a.Flag("MAX") {
 		a.Failf("SORTBY MAX is not supported by FT.SEARCH")
 	}
 }
 
 func (s *searchArgs) parseReturn(a *command.Args) {
-	names, seen := command.NewArgs(args.List(a, "RETURN")), map[string]bool{}
-	for s.returned = make([]returned, 0, names.Left()); names.More(); {
-		path := args.Value(names, "")
+	names := command.NewArgs(args.List(a, "RETURN"))
+	seen := map[string]bool{}
+	s.returned = make([]returned, 0, names.Left())
+	for names.More() {
+		path := names.Next()
 		r := returned{path, path}
 		if names.Flag("AS") {
-			r.name = args.Value(names, "")
+			r.name = names.Next()
 			if names.Err() != nil {
 				a.Failf("RETURN path AS name - must be accompanied with NAME")
 			} else if command.Is(r.name, "as") {
@@ -138,7 +149,8 @@ func (s *searchArgs) parseReturn(a *command.Args) {
 			}
 		}
 		if !seen[string(r.name)] {
-			s.returned, seen[string(r.name)] = append(s.returned, r), true
+			seen[string(r.name)] = true
+			s.returned = append(s.returned, r)
 		}
 	}
 	s.noContent = s.noContent || len(s.returned) == 0
@@ -149,12 +161,12 @@ func parseFilter(a *command.Args) *query.Node {
 		a.Failf("FILTER requires 3 arguments")
 	}
 	bound := func(side string) (float64, bool) {
-		x, open, err := query.ParseBound(string(args.Value(a, "")), side)
+		x, open, err := query.ParseBound(string(a.Next()), side)
 		a.Fail(err)
 		return x, open
 	}
 	n := query.New(query.NumericRange)
-	n.Field = string(args.Value(a, ""))
+	n.Field = string(a.Next())
 	n.Range.Min, n.Range.OpenMin = bound("lower")
 	n.Range.Max, n.Range.OpenMax = bound("upper")
 	return n
@@ -165,9 +177,12 @@ func parseGeoFilter(a *command.Args) *query.Node {
 		a.Failf("GEOFILTER requires 5 arguments")
 	}
 	n := query.New(query.GeoRadius)
-	n.Field = string(args.Value(a, ""))
-	n.Circle = &query.Circle{Center: geo.Point{Lon: args.Float(a, "<lon>"), Lat: args.Float(a, "<lat>")}, Radius: args.Float(a, "<radius>")}
-	unit := args.Value(a, "")
+	n.Field = string(a.Next())
+	n.Circle = &query.Circle{}
+	n.Circle.Center.Lon = args.Float(a, "<lon>")
+	n.Circle.Center.Lat = args.Float(a, "<lat>")
+	n.Circle.Radius = args.Float(a, "<radius>")
+	unit := a.Next()
 	n.Circle.Unit = strings.ToLower(string(unit))
 	if n.Circle.Meters() == 0 {
 		a.Failf("Unknown distance unit %s", unit)
@@ -176,8 +191,8 @@ func parseGeoFilter(a *command.Args) *query.Node {
 	return n
 }
 
-func parseTreatment[T any](a *command.Args, keyword string, parse func(*command.Args) T) (t treatment[T]) {
-	trial := *a
+func parseMarkup[T any](a *command.Args, keyword string, parse func(*command.Args) T) (t markup[T]) {
+	trial := *a // any error inside the clause gives the same reply
 	if trial.Flag("FIELDS") {
 		t.fields = args.List(&trial, "")
 	}
@@ -192,10 +207,11 @@ func parseTreatment[T any](a *command.Args, keyword string, parse func(*command.
 
 // marker takes a tag or a separator. Replies repeat it for each word, so its size is bounded.
 func marker(a *command.Args) []byte {
-	if len(a.Peek()) > 256 {
+	const maxBytes = 256
+	if len(a.Peek()) > maxBytes {
 		args.Bad(a, "", args.OutOfBounds)
 	}
-	return args.Value(a, "")
+	return a.Next()
 }
 
 func parseTags(a *command.Args) analysis.Tags {

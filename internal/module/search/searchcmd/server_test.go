@@ -9,9 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"sigrun/internal/testkit/moduletest"
-
 	"sigrun/internal/testkit"
+	"sigrun/internal/testkit/moduletest"
 )
 
 // searcher is a client that takes command lines.
@@ -21,7 +20,8 @@ type searcher struct {
 }
 
 func searchArgs(more ...string) []string {
-	return append([]string{"--search-timeout", "0", "--enable-debug-command", "yes", "--repl-diskless-sync-delay", "0"}, more...)
+	usual := []string{"--search-timeout", "0", "--enable-debug-command", "yes", "--repl-diskless-sync-delay", "0"}
+	return append(usual, more...)
 }
 
 func dialSearch(t *testing.T, s *testkit.Server) searcher { return searcher{s.Dial(t), t} }
@@ -46,11 +46,16 @@ func (c searcher) expect(lines, want string) {
 
 func (c searcher) await(lines, want string) {
 	c.t.Helper()
-	testkit.Eventually(c.t, lines+" to give "+want, func() bool { return strings.Contains(testkit.Show(c.run("%s", lines)), want) })
+	testkit.Eventually(c.t, lines+" to give "+want, func() bool {
+		return strings.Contains(testkit.Show(c.run("%s", lines)), want)
+	})
 }
 
 func (c searcher) fill(n int) {
-	c.MustDo("EVAL", "for i = 1, ARGV[1] do server.call('HSET', 'd'..i, 'n', i, 't', 'words w'..i, 'v', struct.pack('<f', i)) end", "0", strconv.Itoa(n))
+	const script = `for i = 1, ARGV[1] do
+		server.call('HSET', 'd'..i, 'n', i, 't', 'words w'..i, 'v', struct.pack('<f', i))
+	end`
+	c.MustDo("EVAL", script, "0", strconv.Itoa(n))
 }
 
 // agree compares the index of a database with its keys.
@@ -70,21 +75,25 @@ func (c searcher) agree(db int, after string) {
 	}
 }
 
-const createNumbers = "FT.CREATE i PREFIX 1 d SCHEMA n NUMERIC t TEXT v VECTOR HNSW 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2"
+const createNumbers = "FT.CREATE i PREFIX 1 d SCHEMA n NUMERIC t TEXT " +
+	"v VECTOR HNSW 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2"
 
 func TestSearchFollowsEveryChange(t *testing.T) {
 	primary := testkit.StartSigrun(t, searchArgs("--appendonly", "yes")...)
 	c, replica := dialSearch(t, primary), dialSearch(t, testkit.StartSigrun(t, searchArgs()...))
 	c.run("%s; SELECT 1; %[1]s; HSET d1 n 5", createNumbers)
 	dump, r := c.Do("DUMP", "d1").Text, moduletest.NewRand(1)
-	changes := strings.Split("HSET ka n #|HSET ka n #|HSET ka n # t a|HSET ka n x|HSETNX ka n #|HINCRBY ka n #|HINCRBYFLOAT ka n #|HDEL ka n|DEL ka kb|UNLINK ka|"+
+	changes := strings.Split("HSET ka n #|HSET ka n #|HSET ka n # t a|HSET ka n x|HSETNX ka n #|"+
+		"HINCRBY ka n #|HINCRBYFLOAT ka n #|HDEL ka n|DEL ka kb|UNLINK ka|"+
 		"SET ka 1|RENAME ka kb|RENAME ka other|RENAME other ka|COPY ka kb REPLACE|COPY ka kb DB 1 REPLACE|MOVE ka 0|MOVE ka 1|SWAPDB 0 1|PEXPIREAT ka 1|"+
 		"EXPIRE ka 99999|HPEXPIREAT ka 1 FIELDS 1 n|HSETEX ka EX 99999 FIELDS 1 n #|HGETDEL ka FIELDS 1 n|SUNIONSTORE ka none|"+
-		"MULTI; HSET ka n #; SWAPDB 0 1; HSET kb n #; SELECT 0; DEL ka; EXEC|MULTI; HSET ka n #; FLUSHDB; HSET kb n #; "+createNumbers+"; EXEC|"+
+		"MULTI; HSET ka n #; SWAPDB 0 1; HSET kb n #; SELECT 0; DEL ka; EXEC|"+
+		"MULTI; HSET ka n #; FLUSHDB; HSET kb n #; "+createNumbers+"; EXEC|"+
 		`EVAL "server.call('HSET', 'ka', 'n', #) server.call('RENAME', 'ka', 'kb')" 0`, "|")
 	for step := range 600 {
 		key := fmt.Sprint("d", r.IntN(5))
-		change := strings.NewReplacer("ka", key, "kb", fmt.Sprint("d", r.IntN(5)), "#", fmt.Sprint(r.IntN(9))).Replace(moduletest.Pick(r, changes...))
+		fill := strings.NewReplacer("ka", key, "kb", fmt.Sprint("d", r.IntN(5)), "#", fmt.Sprint(r.IntN(9)))
+		change := fill.Replace(moduletest.Pick(r, changes...))
 		c.run("SELECT %d; %s", r.IntN(2), change)
 		switch {
 		case step == 150:
@@ -128,7 +137,10 @@ func TestSearchLeavesOutWhatHasGone(t *testing.T) {
 func TestSearchIsCompleteOrSaysSo(t *testing.T) {
 	c := dialSearch(t, testkit.StartSigrun(t, searchArgs()...))
 	c.fill(3000)
-	for _, lines := range [][2]string{{"FT.CREATE i SCHEMA t TEXT", "FT.SEARCH i word LIMIT 0 0"}, {"FT.ALTER i SCHEMA ADD n NUMERIC", "FT.SEARCH i @n>0 LIMIT 0 0 DIALECT 2"}} {
+	for _, lines := range [][2]string{
+		{"FT.CREATE i SCHEMA t TEXT", "FT.SEARCH i word LIMIT 0 0"},
+		{"FT.ALTER i SCHEMA ADD n NUMERIC", "FT.SEARCH i @n>0 LIMIT 0 0 DIALECT 2"},
+	} {
 		if got := testkit.Show(c.Pipeline(strings.Fields(lines[0]), strings.Fields(lines[1]))[1]); got != "*[:3000]" {
 			t.Errorf("right after %s: %s", lines[0], got)
 		}
@@ -141,7 +153,9 @@ func TestSearchIsCompleteOrSaysSo(t *testing.T) {
 	c.expect(slow, `+warning *[+"Timeout limit was reached"]`)
 	c.expect("FT.SEARCH i w1*", `+warning *[+"Max prefix expansions`)
 	c.expect("FT.CONFIG SET ON_TIMEOUT FAIL; "+slow, "-Timeout limit was reached")
-	c.expect("SETRANGE big 1100000 x; CONFIG SET proto-max-bulk-len 1mb; EVAL \"server.call('HSET', 'd7', 'big', server.call('GET', 'big'))\" 0; FT.SEARCH i w7", "-The reply would exceed")
+	c.run("SETRANGE big 1100000 x; CONFIG SET proto-max-bulk-len 1mb")
+	c.run(`EVAL "server.call('HSET', 'd7', 'big', server.call('GET', 'big'))" 0`)
+	c.expect("FT.SEARCH i w7", "-The reply would exceed")
 	c.expect("INFO search", "search_incomplete_queries:5")
 }
 
@@ -168,7 +182,8 @@ func TestSearchWaitsForNewFields(t *testing.T) {
 
 func TestSearchForgetsExpiredValuesBeforeTheyAreDeleted(t *testing.T) {
 	c := dialSearch(t, testkit.StartSigrun(t, searchArgs()...))
-	c.run("DEBUG SET-ACTIVE-EXPIRE 0; FT.CREATE i FILTER exists(@shown) SCHEMA g TAG; HSET a g x shown 1; HSET b g y shown 1")
+	c.run("DEBUG SET-ACTIVE-EXPIRE 0; FT.CREATE i FILTER exists(@shown) SCHEMA g TAG")
+	c.run("HSET a g x shown 1; HSET b g y shown 1")
 	c.run("PEXPIRE a 1")
 	c.await("FT.TAGVALS i g", `*["y"]`)
 	c.run("HPEXPIRE b 1 FIELDS 1 shown")
@@ -185,10 +200,12 @@ func TestSearchPermissions(t *testing.T) {
 	c := dialSearch(t, testkit.StartSigrun(t, searchArgs()...))
 	c.run("FT.CREATE i PREFIX 2 a: b: SCHEMA g TAG; FT.ALIASADD alias i; HSET a:1 g x")
 	for patterns, allowed := range map[string]bool{
-		"~*": true, "%R~a* %R~b:*": true, "~?:*": true, "~a:*": false, "~a: ~b:": false, "~a:1* ~b:*": false, "%W~*": false, "~*:": false,
+		"~*": true, "%R~a* %R~b:*": true, "~?:*": true,
+		"~a:*": false, "~a: ~b:": false, "~a:1* ~b:*": false, "%W~*": false, "~*:": false,
 	} {
 		c.run("ACL SETUSER u reset on nopass +@all %s; AUTH u x", patterns)
-		for _, line := range []string{"FT.SEARCH alias *", "FT.TAGVALS i g", "FT.INFO i", "FT.SPELLCHECK i x", "FT.PROFILE i SEARCH QUERY *",
+		for _, line := range []string{"FT.SEARCH alias *", "FT.TAGVALS i g", "FT.INFO i",
+			"FT.SPELLCHECK i x", "FT.PROFILE i SEARCH QUERY *",
 			"MULTI; FT.SEARCH i *; EXEC", `EVAL "return server.call('FT.SEARCH', 'i', '*')" 0`} {
 			if got := testkit.Show(c.run("%s", line)); strings.Contains(got, "NOPERM") == allowed {
 				t.Errorf("%s with %s: %s", line, patterns, got)
@@ -200,7 +217,8 @@ func TestSearchPermissions(t *testing.T) {
 	c.expect("ACL SETUSER u -@all +@read; FT.SEARCH i *", `"a:1"`)
 }
 
-const definitions = `FT.CREATE all PREFIX 2 x y FILTER @n>0 LANGUAGE french SCORE 0.5 SCORE_FIELD s PAYLOAD_FIELD p STOPWORDS 1 le NOHL SKIPINITIALSCAN
+const definitions = `FT.CREATE all PREFIX 2 x y FILTER @n>0 LANGUAGE french SCORE 0.5
+	SCORE_FIELD s PAYLOAD_FIELD p STOPWORDS 1 le NOHL SKIPINITIALSCAN
 	SCHEMA t AS text TEXT WEIGHT 2 NOSTEM PHONETIC dm:fr SORTABLE u TEXT NOINDEX g TAG SEPARATOR / CASESENSITIVE INDEXMISSING n NUMERIC SORTABLE l GEO
 	f GEOSHAPE FLAT v VECTOR FLAT 6 TYPE FLOAT64 DIM 3 DISTANCE_METRIC IP;
 	FT.CREATE json ON JSON SKIPINITIALSCAN SCHEMA $.g AS g TAG $.v[*] AS v VECTOR HNSW 8 TYPE FLOAT32 DIM 2 DISTANCE_METRIC COSINE M 7;
@@ -213,7 +231,8 @@ func (c searcher) definitions() (all string) {
 		all += testkit.Show(testkit.Reply{Kind: testkit.Array, Elems: c.MustDo("FT.INFO", name).Elems[:10]})
 	}
 	all += fmt.Sprint(slices.Sorted(slices.Values(c.run("FT.DICTDUMP dict").Texts())))
-	return all + testkit.Show(c.run("FT.SEARCH all 'le minou @g:{B}' TIMEOUT 0")) + testkit.Show(c.run("FT.TAGVALS json g"))
+	all += testkit.Show(c.run("FT.SEARCH all 'le minou @g:{B}' TIMEOUT 0"))
+	return all + testkit.Show(c.run("FT.TAGVALS json g"))
 }
 
 func TestSearchDefinitionsTravel(t *testing.T) {

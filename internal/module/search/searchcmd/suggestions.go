@@ -13,16 +13,9 @@ import (
 	"sigrun/internal/storage/value"
 )
 
-// This file has the commands of completion dictionaries, FT.SUGADD to FT.SUGLEN.
+const errSuggestionScore = command.ReplyError("ERR invalid score")
 
-// SuggestionHandlers returns the family's handlers by command name.
-func SuggestionHandlers() map[string]command.Handler {
-	return map[string]command.Handler{"ft.sugadd": runAdd, "ft.sugdel": runDel, "ft.sugget": runGet, "ft.suglen": runLen}
-}
-
-const errScore = command.ReplyError("ERR invalid score")
-
-func parseAdd(c *command.Ctx) (e suggest.Entry, incr bool, err error) {
+func parseSugAdd(c *command.Ctx) (e suggest.Entry, incr bool, err error) {
 	a := c.Args(4)
 	if a.Left() > 3 {
 		a.Fail(command.ErrArity(c.Spec))
@@ -34,23 +27,23 @@ func parseAdd(c *command.Ctx) (e suggest.Entry, incr bool, err error) {
 		case a.Option("payload"):
 			e.Payload = a.Next()
 		case a.Flag("payload"):
-			a.Fail(command.Errorf("Invalid payload: %s", args.Absent))
+			a.Failf("Invalid payload: %s", args.Absent)
 		default:
 			a.Fail(command.Errorf("Unknown argument `%s`", a.Next()))
 		}
 	}
 	score, ok := num.ParseFloat(c.Arg(3))
 	if !ok {
-		a.Fail(errScore)
+		a.Fail(errSuggestionScore)
 	}
 	e.Text, e.Score = c.Arg(2), float32(score)
 	return e, incr, a.Err()
 }
 
-// runAdd answers FT.SUGADD key string score [INCR] [PAYLOAD payload]: the number of entries.
+// sugAdd is FT.SUGADD key string score [INCR] [PAYLOAD payload]: the number of entries.
 // Like Redis Search, it ignores a score of 0 and a string that does not fit.
-func runAdd(c *command.Ctx) error {
-	e, incr, err := parseAdd(c)
+func sugAdd(c *command.Ctx) error {
+	e, incr, err := parseSugAdd(c)
 	if err != nil {
 		return err
 	}
@@ -58,7 +51,8 @@ func runAdd(c *command.Ctx) error {
 	if ok, err := c.Mutate(&m, c.Keys[0], suggest.Is); err != nil {
 		return err
 	} else if !ok {
-		c.Tx.Store(c.Keys[0], value.KindSuggestions, uint64(suggest.New(c.Tx.Heap(c.Keys[0])).Ref), keyspace.NoExpiry)
+		empty := suggest.New(c.Tx.Heap(c.Keys[0]))
+		c.Tx.Store(c.Keys[0], value.KindSuggestions, uint64(empty.Ref), keyspace.NoExpiry)
 		m.Open(c.Tx, c.Keys[0])
 	}
 	d := suggest.Of(m.Object)
@@ -71,7 +65,7 @@ func runAdd(c *command.Ctx) error {
 			e.Payload = old.Payload
 		}
 		if math.IsNaN(float64(e.Score)) {
-			return errScore
+			return errSuggestionScore
 		}
 		if e.Score != old.Score || !bytes.Equal(e.Payload, old.Payload) {
 			d.Put(e)
@@ -82,8 +76,8 @@ func runAdd(c *command.Ctx) error {
 	return nil
 }
 
-// runDel answers FT.SUGDEL key string: 1 if it was there. The key goes with its last entry.
-func runDel(c *command.Ctx) error {
+// sugDel is FT.SUGDEL key string: 1 if it was there. The key goes with its last entry.
+func sugDel(c *command.Ctx) error {
 	var m keyspace.Mutable
 	if ok, err := c.Mutate(&m, c.Keys[0], suggest.Is); !ok || !suggest.Of(m.Object).Delete(c.Arg(2)) {
 		return c.OrZero(err)
@@ -97,8 +91,8 @@ func runDel(c *command.Ctx) error {
 	return nil
 }
 
-// runLen answers FT.SUGLEN key.
-func runLen(c *command.Ctx) error {
+// sugLen is FT.SUGLEN key.
+func sugLen(c *command.Ctx) error {
 	o, ok, err := c.Read(c.Keys[0], suggest.Is)
 	if !ok {
 		return c.OrZero(err)
@@ -113,20 +107,22 @@ const (
 	trimFactor = 10  // TRIM drops the entries that are so much worse than the best
 )
 
-type getArgs struct {
+type sugGetArgs struct {
 	fuzzy, trim, scores, payloads bool
 	most                          int
 }
 
-func (p getArgs) replySize(e suggest.Entry) int {
+func (p sugGetArgs) replySize(e suggest.Entry) int {
 	if p.payloads {
 		return len(e.Text) + len(e.Payload)
 	}
 	return len(e.Text)
 }
 
-func parseGet(c *command.Ctx) (getArgs, error) {
-	p, a := getArgs{most: 5}, c.Args(3)
+func parseSugGet(c *command.Ctx) (sugGetArgs, error) {
+	const defaultMax = 5
+	p := sugGetArgs{most: defaultMax}
+	a := c.Args(3)
 	if len(c.Arg(2)) >= 2*maxPrefix {
 		a.Fail(command.ReplyError("Invalid query length"))
 	}
@@ -158,9 +154,9 @@ func parseGet(c *command.Ctx) (getArgs, error) {
 	return p, a.Err()
 }
 
-// runGet answers FT.SUGGET key prefix [option…]: the best completions, or nil without the key.
-func runGet(c *command.Ctx) error {
-	p, err := parseGet(c)
+// sugGet is FT.SUGGET key prefix [option…]: the best completions, or nil without the key.
+func sugGet(c *command.Ctx) error {
+	p, err := parseSugGet(c)
 	if err != nil {
 		return err
 	}
@@ -182,13 +178,12 @@ func runGet(c *command.Ctx) error {
 	for p.trim && len(found) > 1 && found[len(found)-1].Score < found[0].Score/trimFactor {
 		found = found[:len(found)-1]
 	}
-	n := len(found)
-	for _, with := range []bool{p.scores, p.payloads} {
-		if with {
-			n += len(found)
-		}
-	}
-	c.W.Array(n)
+	return p.reply(c, found)
+}
+
+func (p sugGetArgs) reply(c *command.Ctx, found []suggest.Entry) error {
+	perEntry := 1 + zeroOrOne(p.scores) + zeroOrOne(p.payloads)
+	c.W.Array(perEntry * len(found))
 	for _, e := range found {
 		if !c.ChargeReply(p.replySize(e)) {
 			return c.Budget().Err()

@@ -5,16 +5,20 @@ import (
 	"slices"
 	"testing"
 
-	"sigrun/internal/testkit/moduletest"
-
 	"sigrun/internal/testkit"
+	"sigrun/internal/testkit/moduletest"
 )
 
 var suggestionSuite = moduletest.Suite{Rules: []moduletest.Rule{
-	{Commands: "FT.SUGGET", Why: "The peer misses some fuzzy matches, and does not always count the edit.", Same: func(args []string, peer, ours testkit.Reply) bool {
-		missed := func(text string) bool { return !slices.Contains(ours.Texts(), text) }
-		return slices.Contains(args, "FUZZY") && peer.Kind == ours.Kind && !slices.ContainsFunc(peer.Texts(), missed)
-	}},
+	{
+		Commands: "FT.SUGGET",
+		Why:      "The peer misses some fuzzy matches, and does not always count the edit.",
+		Same: func(args []string, peer, ours testkit.Reply) bool {
+			missed := func(text string) bool { return !slices.Contains(ours.Texts(), text) }
+			return slices.Contains(args, "FUZZY") && peer.Kind == ours.Kind &&
+				!slices.ContainsFunc(peer.Texts(), missed)
+		},
+	},
 }}
 
 func TestSuggestionExchanges(t *testing.T) { suggestionSuite.Scripts(t, "testdata/suggestions.txt") }

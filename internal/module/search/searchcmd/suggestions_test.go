@@ -7,10 +7,11 @@ import (
 	"sigrun/internal/base/rng"
 	"sigrun/internal/datatype/cmdtest"
 	"sigrun/internal/datatype/keycmd"
+	"sigrun/internal/module/search"
 )
 
 func TestLifeOfALargeDictionary(t *testing.T) {
-	r, src := cmdtest.NewWithRows(t, Module.Specs, SuggestionHandlers(), keycmd.Handlers()), rng.New(1)
+	r, src := newSuggestionRig(t), rng.New(1)
 	for i := range 4000 {
 		r.Line(fmt.Sprintf("FT.SUGADD s Word%d 1 PAYLOAD %[1]d", i))
 	}
@@ -27,8 +28,13 @@ func TestLifeOfALargeDictionary(t *testing.T) {
 }
 
 func TestDamagedPayloads(t *testing.T) {
-	r := cmdtest.NewWithRows(t, Module.Specs, SuggestionHandlers(), keycmd.Handlers())
+	r := newSuggestionRig(t)
 	r.Line("FT.SUGADD s Über 1 PAYLOAD p")
 	r.Line("FT.SUGADD s übel inf")
 	cmdtest.SurvivesDamage(t, r, "s", func() { r.Line("FT.SUGGET s üb FUZZY WITHSCORES") })
+}
+
+func newSuggestionRig(t *testing.T) *cmdtest.Rig {
+	unused := search.New(search.Options{})
+	return cmdtest.NewWithRows(t, Module.Specs, handlers(unused), keycmd.Handlers())
 }

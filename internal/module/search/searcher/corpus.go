@@ -3,6 +3,7 @@ package searcher
 import (
 	"strconv"
 
+	"sigrun/internal/module/search/index"
 	"sigrun/internal/module/search/postings"
 )
 
@@ -14,54 +15,73 @@ type Corpus struct {
 	Complete          bool           // it is the sum; otherwise a query fills it in
 }
 
+// statistics answers from the corpus where that is complete. Otherwise it answers from the index, and notes the
+// answers in the corpus.
+type statistics struct {
+	index  *index.Index
+	corpus *Corpus // nil outside a cluster
+}
+
 // size returns the number of documents, and their length in words.
-func (o *Options) size() (documents, length int) {
-	c := o.Corpus
+func (s statistics) size() (documents, length int) {
+	c := s.corpus
 	if c != nil && c.Complete {
 		return c.Documents, c.Length
 	}
-	documents, length = o.Index.Len(), int(o.Index.Stats.Length)
+	documents, length = s.index.Docs.Len(), int(s.index.Stats.Length)
 	if c != nil {
 		c.Documents, c.Length = documents, length
 	}
 	return documents, length
 }
 
-// frequency returns in how many documents a term of a lexicon occurs, or without a lexicon a word
-// and its synonyms. own is that number for this index.
-func (o *Options) frequency(in *postings.TermDict, term []byte, own int) int {
-	c := o.Corpus
+// documentFrequency returns in how many documents a term of a dictionary occurs, or without a dictionary the words of
+// a group of synonyms. own is that number for this index.
+func (s statistics) documentFrequency(terms *postings.TermDict, term []byte, own int) int {
+	c := s.corpus
 	if c == nil {
 		return own
 	}
-	kind := "text"
-	if in == nil {
-		kind = "synonyms"
-	}
-	for i := range o.Index.Parts {
-		if in == &o.Index.Parts[i].Tags {
-			kind = strconv.Itoa(i)
-		}
-	}
-	key := kind + ":" + string(term)
+	key := s.dictName(terms) + ":" + string(term)
 	if !c.Complete {
 		c.Terms[key] = own
 	}
 	return max(own, c.Terms[key])
 }
 
-// extent is the size of n, in all shards as far as the corpus knows it.
-func (o *Options) extent(n *node) (size int) {
-	switch _, either := n.set.(*union); {
-	case o.Corpus == nil:
+// dictName names a dictionary in the same way on all shards.
+func (s statistics) dictName(terms *postings.TermDict) string {
+	if terms == nil {
+		return "synonyms"
+	}
+	for i, f := range s.index.Fields {
+		if terms == &f.Tags {
+			return strconv.Itoa(i)
+		}
+	}
+	return "text"
+}
+
+// clusterSize is the size of n in all shards, as far as the corpus knows it.
+func (s statistics) clusterSize(n *node) (size int) {
+	switch {
+	case s.corpus == nil:
 		return n.size
 	case n.term != nil:
 		return n.term.documents
-	case !either:
-		return n.size * (o.Corpus.Documents / max(o.Index.Len(), 1))
+	case !n.isDisjunction():
+		return n.size * (s.corpus.Documents / max(s.index.Docs.Len(), 1))
 	}
-	for _, k := range n.kids {
-		size += o.extent(k)
+	for _, child := range n.children {
+		size += s.clusterSize(child)
 	}
 	return size
+}
+
+// scoringRank orders the children of a conjunction as Redis Search does. Scores depend on which of them are neighbors.
+func (s statistics) scoringRank(n *node) int {
+	if _, nested := n.iter.(*conjunction); nested {
+		return 0
+	}
+	return s.clusterSize(n)
 }

@@ -1,7 +1,6 @@
 package searcher
 
 import (
-	"math"
 	"math/bits"
 	"slices"
 
@@ -12,41 +11,42 @@ import (
 	"sigrun/internal/sys/budget"
 )
 
+// end is the id behind all documents.
 const end = postings.End
 
 // About how many bytes a query takes for its parts.
 const (
 	idBytes   = 8
-	nodeBytes = 384 // with its places in the lists of its parent
+	nodeBytes = 384 // with its entries in the lists of its parent
 	hitBytes  = 128 // a vector, from candidate to result
 )
 
-// set is a set of ids. It may contain those of deleted documents. Both methods may go backwards.
-// After the time is over, their results mean nothing.
-type set interface {
+// iterator is a set of ids, which may contain those of deleted documents. Both methods may go backwards, but are
+// fastest if they go forwards. After the time is over, their results mean nothing.
+type iterator interface {
 	// seek returns the first member from id on, or end.
 	seek(id uint64) uint64
 	// has reports whether id is a member. It looks no further than it must.
 	has(id uint64) bool
 }
 
-// node is a part of a running query. After it has found a document, it describes that match.
+// node is a clause of a running query. It remembers the last answer of its iterator, and describes that match.
 type node struct {
-	set    set
-	source *query.Node
-	size   int // at least the number of members
-	weight float64
-	kids   []*node
-	active []*node // the kids that take part in the match
-	term   *term   // unless nil, the same as set
+	iter     iterator
+	source   *query.Node
+	size     int // an upper bound on the number of members
+	weight   float64
+	children []*node
+	active   []*node       // the children that take part in the current match
+	term     *termIterator // unless nil, the same as iter
 
-	from, id uint64 // the first member from from on is id
-	visits   int
+	from, id uint64 // seek(from) is id
+	visits   int    // for FT.PROFILE
 }
 
 func (n *node) seek(id uint64) uint64 {
 	if id < n.from || id > n.id {
-		n.from, n.id = id, n.set.seek(id)
+		n.from, n.id = id, n.iter.seek(id)
 		if n.id != end {
 			n.visits++
 		}
@@ -57,7 +57,7 @@ func (n *node) seek(id uint64) uint64 {
 func (n *node) has(id uint64) bool {
 	if id < n.from || id > n.id {
 		n.from, n.id = 0, 0
-		if n.set.has(id) {
+		if n.iter.has(id) {
 			n.from, n.id = id, id
 			n.visits++
 		}
@@ -65,61 +65,93 @@ func (n *node) has(id uint64) bool {
 	return n.id == id
 }
 
-// term is the documents in one posting list.
-type term struct {
-	cursor      postings.Iterator
-	target      uint64
-	text        []byte
-	mask        schema.Mask
-	masked, tag bool
-	time        *budget.Budget
-	idf         float64 // for the scorer in use
-	documents   int     // that have it, in all shards
+func (n *node) isDisjunction() bool {
+	_, ok := n.iter.(*disjunction)
+	return ok
 }
 
-func (t *term) occurrence() index.Occurrence { return t.cursor.Payload() }
+// reset drops what the nodes remember. SkipUpTo and the end of the time make it unreliable.
+func (n *node) reset() {
+	if d, ok := n.iter.(*disjunction); ok {
+		d.heap = nil
+	}
+	n.from, n.id = 0, 0
+	for _, child := range n.children {
+		child.reset()
+	}
+}
 
-func (t *term) move(id uint64) uint64 {
+// eachTerm visits the terms that take part in the current match.
+func (n *node) eachTerm(visit func(*termIterator)) {
+	if n.term != nil {
+		visit(n.term)
+	}
+	for _, child := range n.active {
+		child.eachTerm(visit)
+	}
+}
+
+// termIterator is the documents in one posting list.
+type termIterator struct {
+	postings  postings.Iterator
+	target    uint64 // of the last move
+	text      []byte
+	mask      schema.Mask
+	masked    bool // only the occurrences in the fields of mask count
+	tag       bool // it is no term of a text field, and has no positions
+	time      *budget.Budget
+	idf       float64 // for the scorer in use
+	documents int     // that have it, in all shards of a cluster
+}
+
+func (t *termIterator) occurrence() index.Occurrence { return t.postings.Payload() }
+
+func (t *termIterator) move(id uint64) uint64 {
 	if id < t.target {
-		t.cursor.Rewind()
+		t.postings.Rewind()
 	}
 	t.target = id
-	return t.cursor.Seek(id)
+	return t.postings.Seek(id)
 }
 
-func (t *term) inFields() bool {
+func (t *termIterator) inFields() bool {
 	fields, _ := t.occurrence().Fields()
 	return fields.Intersects(t.mask)
 }
 
-func (t *term) seek(id uint64) uint64 {
-	for id = t.move(id); t.masked && id != end && !t.inFields() && t.time.Work(1); {
+func (t *termIterator) seek(id uint64) uint64 {
+	id = t.move(id)
+	for t.masked && id != end && !t.inFields() && t.time.Work(1) {
 		id = t.move(id + 1)
 	}
 	return id
 }
 
-func (t *term) has(id uint64) bool { return t.move(id) == id && (!t.masked || t.inFields()) }
+func (t *termIterator) has(id uint64) bool { return t.move(id) == id && (!t.masked || t.inFields()) }
 
-// listed is a sorted list of ids.
-type listed struct {
+// idList is a sorted list of ids.
+type idList struct {
 	ids []uint64
 	at  int
 }
 
-func newListed(ids []uint64) *listed {
-	if len(ids) > 16 {
-		if lo, hi := slices.Min(ids), slices.Max(ids); (hi-lo)/64 < 4*uint64(len(ids)) {
-			return &listed{ids: sortDense(ids, lo, hi)}
+// newIDList sorts ids in place, and drops repetitions.
+func newIDList(ids []uint64) *idList {
+	const few, maxWordsPerID = 16, 4
+	if len(ids) > few {
+		lo, hi := slices.Min(ids), slices.Max(ids)
+		if (hi-lo)/64 < maxWordsPerID*uint64(len(ids)) {
+			return &idList{ids: sortDense(ids, lo, hi)}
 		}
 	}
 	slices.Sort(ids)
-	return &listed{ids: slices.Compact(ids)}
+	return &idList{ids: slices.Compact(ids)}
 }
 
-// sortDense sorts ids from [lo, hi] in place by way of a bitmap, and drops repetitions.
+// sortDense sorts ids from [lo, hi] by way of a bitmap.
 func sortDense(ids []uint64, lo, hi uint64) []uint64 {
-	bitmap := append(make([]uint64, 0, 512), make([]uint64, (hi-lo)/64+1)...)
+	const wordsOnStack = 512
+	bitmap := append(make([]uint64, 0, wordsOnStack), make([]uint64, (hi-lo)/64+1)...)
 	for _, id := range ids {
 		bitmap[(id-lo)/64] |= 1 << ((id - lo) % 64)
 	}
@@ -132,7 +164,7 @@ func sortDense(ids []uint64, lo, hi uint64) []uint64 {
 	return ids
 }
 
-func (l *listed) seek(id uint64) uint64 {
+func (l *idList) seek(id uint64) uint64 {
 	if l.at < len(l.ids) && l.ids[l.at]+1 == id {
 		l.at++
 	} else {
@@ -144,257 +176,179 @@ func (l *listed) seek(id uint64) uint64 {
 	return l.ids[l.at]
 }
 
-func (l *listed) has(id uint64) bool { return l.seek(id) == id }
+func (l *idList) has(id uint64) bool { return l.seek(id) == id }
 
-// tested is the documents that pass a test. If few can pass, spans holds them. They are listed
-// only if somebody seeks, so a range costs next to nothing beside a more selective clause.
-type tested struct {
+// filterIterator is the documents that pass a test. If few can pass, spans has those. They are listed only if somebody
+// seeks, so a range costs next to nothing beside a more selective clause. Lucene's IndexOrDocValuesQuery makes the
+// same choice.
+type filterIterator struct {
 	*Options
 	test  func(id uint64) bool
 	spans []index.Span
 	exact bool // all in spans pass
-	list  *listed
+	list  *idList
 }
 
-func (t *tested) has(id uint64) bool { return t.test(id) }
+func (f *filterIterator) has(id uint64) bool { return f.test(id) }
 
-func (t *tested) seek(id uint64) uint64 {
-	if t.spans != nil {
-		t.collect()
+func (f *filterIterator) seek(id uint64) uint64 {
+	if f.spans != nil {
+		f.listSpans()
 	}
-	if t.list != nil {
-		return t.list.seek(id)
+	if f.list != nil {
+		return f.list.seek(id)
 	}
-	for id = t.Index.Next(id); id != end && !t.test(id) && t.Time.Work(1); {
-		id = t.Index.Next(id + 1)
+	id = f.Index.Docs.Next(id)
+	for id != end && !f.test(id) && f.Time.Work(1) {
+		id = f.Index.Docs.Next(id + 1)
 	}
 	return id
 }
 
-func (t *tested) collect() {
+func (f *filterIterator) listSpans() {
 	var ids []uint64
-	for _, span := range t.spans {
-		if !t.Memory.Take(2 * span.Len * idBytes) {
+	for _, span := range f.spans {
+		if !f.Memory.Take(2 * span.Len * idBytes) {
 			break
 		}
 		ids = slices.Grow(ids, span.Len)
 		for d := range span.Docs {
-			if !t.Time.Work(1) {
+			if !f.Time.Work(1) {
 				break
 			}
-			if t.exact || t.test(d.ID()) {
+			if f.exact || f.test(d.ID()) {
 				ids = append(ids, d.ID())
 			}
 		}
 	}
-	t.spans, t.list = nil, newListed(ids)
+	f.spans = nil
+	f.list = newIDList(ids)
 }
 
-// intersection goes through its smallest part and asks the others.
-type intersection struct {
-	time    *budget.Budget
-	bySize  []*node
-	written []*node // in the order of the query
-	slop    int     // -1 if positions do not matter
-	inOrder bool
-	places  *places
+// conjunction is the intersection of its children. The smallest one leads, and the others are only asked about its
+// documents, rarest first (Manning, Raghavan and Schütze, "Introduction to Information Retrieval", section 1.3).
+// Positions are read last, for the documents that have all terms.
+type conjunction struct {
+	time      *budget.Budget
+	bySize    []*node
+	children  []*node // in the order of the query, if that matters
+	slop      int     // query.AnySlop if positions do not matter
+	inOrder   bool
+	positions *positionBuffer
 }
 
-func (x *intersection) seek(id uint64) uint64 {
-	for id = x.bySize[0].seek(id); id != end && !x.has(id) && x.time.Work(1); {
-		id = x.bySize[0].seek(id + 1)
+func (c *conjunction) seek(id uint64) uint64 {
+	lead := c.bySize[0]
+	id = lead.seek(id)
+	for id != end && !c.has(id) && c.time.Work(1) {
+		id = lead.seek(id + 1)
 	}
 	return id
 }
 
-func (x *intersection) has(id uint64) bool {
-	for _, k := range x.bySize {
-		if !k.has(id) || !x.time.Work(1) {
+func (c *conjunction) has(id uint64) bool {
+	for _, child := range c.bySize {
+		if !child.has(id) || !c.time.Work(1) {
 			return false
 		}
 	}
-	if x.slop < 0 {
+	if c.slop < 0 {
 		return true
 	}
-	lists := x.places.of(x.written, x.time)
-	if x.inOrder {
-		return len(lists) < 2 || follow(lists, x.slop, x.time)
+
+	lists := c.positions.of(c.children, c.time)
+	switch {
+	case len(lists) < 2:
+		return true
+	case c.inOrder:
+		return nearInOrder(lists, c.slop, c.time)
 	}
-	return len(lists) < 2 || cluster(lists, x.slop, x.time)
+	return nearInAnyOrder(lists, c.slop, c.time)
 }
 
-// union asks few parts one by one. It keeps many in a binary heap by their next ids.
-type union struct {
+// disjunction is the union of the children of its node. It asks a few of them one by one. If there are many, it merges
+// them with a binary min-heap by their next ids.
+type disjunction struct {
 	*node
 	time   *budget.Budget
 	heap   []*node
-	target uint64
+	target uint64 // of the last seek with the heap
 }
 
-const fewParts = 8
+// maxLinearChildren is the most children that a disjunction asks one by one.
+const maxLinearChildren = 8
 
-func (u *union) has(id uint64) bool {
-	if len(u.kids) > fewParts {
-		return u.seek(id) == id
+func (d *disjunction) has(id uint64) bool {
+	if len(d.children) > maxLinearChildren {
+		return d.seek(id) == id
 	}
-	u.active = u.active[:0]
-	for _, k := range u.kids {
-		if u.time.Work(1) && k.has(id) {
-			u.active = append(u.active, k)
+	d.active = d.active[:0]
+	for _, child := range d.children {
+		if d.time.Work(1) && child.has(id) {
+			d.active = append(d.active, child)
 		}
 	}
-	return len(u.active) > 0
+	return len(d.active) > 0
 }
 
-func (u *union) seek(id uint64) uint64 {
-	if len(u.kids) > fewParts {
-		return u.seekMany(id)
+func (d *disjunction) seek(id uint64) uint64 {
+	if len(d.children) > maxLinearChildren {
+		return d.seekWithHeap(id)
 	}
 	first := uint64(end)
-	for _, k := range u.kids {
-		u.time.Work(1)
-		if k.seek(id) < first {
-			first, u.active = k.id, append(u.active[:0], k)
-		} else if k.id == first && first != end {
-			u.active = append(u.active, k)
+	for _, child := range d.children {
+		d.time.Work(1)
+		if child.seek(id) < first {
+			first = child.id
+			d.active = append(d.active[:0], child)
+		} else if child.id == first && first != end {
+			d.active = append(d.active, child)
 		}
 	}
 	return first
 }
 
-func (u *union) seekMany(id uint64) uint64 {
-	if u.heap == nil || id < u.target {
-		u.heap = append(u.heap[:0], u.kids...)
-		for i := len(u.heap) - 1; i >= 0 && u.time.Work(1); i-- {
-			u.heap[i].seek(id)
-			u.sink(i)
+func (d *disjunction) seekWithHeap(id uint64) uint64 {
+	if d.heap == nil || id < d.target {
+		d.heap = append(d.heap[:0], d.children...)
+		for i := len(d.heap) - 1; i >= 0 && d.time.Work(1); i-- {
+			d.heap[i].seek(id)
+			d.siftDown(i)
 		}
 	}
-	for u.target = id; u.heap[0].id < id && u.time.Work(1); u.sink(0) {
-		u.heap[0].seek(id)
+	d.target = id
+	for d.heap[0].id < id && d.time.Work(1) {
+		d.heap[0].seek(id)
+		d.siftDown(0)
 	}
-	u.active = u.active[:0]
-	if u.time.Spent() || u.heap[0].id == end {
+
+	d.active = d.active[:0]
+	if d.time.Spent() || d.heap[0].id == end {
 		return end
 	}
-	u.gather(0)
-	return u.heap[0].id
+	d.activate(0)
+	return d.heap[0].id
 }
 
-func (u *union) sink(i int) {
-	h := u.heap
-	for c := 2*i + 1; c < len(h); i, c = c, 2*c+1 {
-		if c+1 < len(h) && h[c+1].id < h[c].id {
-			c++
+func (d *disjunction) siftDown(i int) {
+	h := d.heap
+	for child := 2*i + 1; child < len(h); child = 2*i + 1 {
+		if child+1 < len(h) && h[child+1].id < h[child].id {
+			child++
 		}
-		if h[i].id <= h[c].id {
+		if h[i].id <= h[child].id {
 			return
 		}
-		h[i], h[c] = h[c], h[i]
+		h[i], h[child] = h[child], h[i]
+		i = child
 	}
 }
 
-// gather activates the parts at and below place i that are on the first id.
-func (u *union) gather(i int) {
-	if i < len(u.heap) && u.heap[i].id == u.heap[0].id {
-		u.active = append(u.active, u.heap[i])
-		u.gather(2*i + 1)
-		u.gather(2*i + 2)
+// activate adds the children at and below heap[i] to the match, if they stand on the lowest id.
+func (d *disjunction) activate(i int) {
+	if i < len(d.heap) && d.heap[i].id == d.heap[0].id {
+		d.active = append(d.active, d.heap[i])
+		d.activate(2*i + 1)
+		d.activate(2*i + 2)
 	}
-}
-
-// places is room for the positions of words.
-type places struct {
-	memory  *budget.Budget
-	charged int // positions
-	all     []int
-	lists   [][]int
-}
-
-// of returns the sorted positions of each node that has some. They are valid until the next call.
-func (p *places) of(nodes []*node, b *budget.Budget) [][]int {
-	p.all, p.lists = p.all[:0], p.lists[:0]
-	for _, n := range nodes {
-		start := len(p.all)
-		p.add(n, b)
-		if len(p.all) > start {
-			slices.Sort(p.all[start:])
-			p.lists = append(p.lists, p.all[start:])
-		}
-	}
-	return p.lists
-}
-
-func (p *places) add(n *node, b *budget.Budget) {
-	if n.term != nil && !n.term.tag {
-		o := n.term.occurrence() // it has at least a byte for each position
-		if b.Work(1+len(o)) && p.reserve(len(p.all)+len(o)) {
-			p.all = o.AppendPositions(p.all)
-		}
-	}
-	for _, k := range n.active {
-		p.add(k, b)
-	}
-}
-
-// reserve reports whether there is memory for n positions. The lists keep outgrown arrays alive.
-func (p *places) reserve(n int) bool {
-	more := max(n-p.charged, 0)
-	p.charged += more
-	return p.memory.Take(more * 5 * idBytes)
-}
-
-// follow reports whether the lists have positions in their order, with at most slop words between
-// them in all. It consumes the lists.
-func follow(lists [][]int, slop int, b *budget.Budget) bool {
-	for _, first := range lists[0] {
-		at := first
-		for i := 1; i < len(lists); i++ {
-			for len(lists[i]) > 0 && lists[i][0] <= at {
-				lists[i] = lists[i][1:]
-			}
-			if len(lists[i]) == 0 || !b.Work(1) {
-				return false
-			}
-			at = lists[i][0]
-		}
-		if at-first-(len(lists)-1) <= slop {
-			return true
-		}
-	}
-	return false
-}
-
-// cluster is follow for any order. It slides a window that has one position of each list.
-func cluster(lists [][]int, slop int, b *budget.Budget) bool {
-	for !b.Spent() {
-		lowest, high := 0, 0
-		for i, l := range lists {
-			high = max(high, l[0])
-			if b.Work(1) && l[0] < lists[lowest][0] {
-				lowest = i
-			}
-		}
-		if width := high - lists[lowest][0]; width > 0 && width-(len(lists)-1) <= slop {
-			return true
-		}
-		lists[lowest] = lists[lowest][1:]
-		if len(lists[lowest]) == 0 {
-			break
-		}
-	}
-	return false
-}
-
-// gap is the shortest distance between two sorted lists. It is content with 1.
-func gap(a, b []int) int {
-	best := math.MaxInt
-	for len(a) > 0 && len(b) > 0 && best > 1 {
-		if a[0] < b[0] {
-			best, a = min(best, b[0]-a[0]), a[1:]
-		} else {
-			best, b = min(best, a[0]-b[0]), b[1:]
-		}
-	}
-	return best
 }

@@ -1,9 +1,9 @@
 // Package searcher runs a query on an index and scores what it finds.
 //
-// The query becomes a tree of sets of ids, which is evaluated one document at a time. An
-// intersection goes through its smallest part and only asks the others about membership. The
-// graph search of a KNN query asks its filter in the same way, so a filter is never listed
-// just to be looked up.
+// The planner turns the query into a tree of iterators over document ids, which is evaluated one document at a time.
+// A conjunction goes through its smallest child and only asks the others about membership. The graph search of a KNN
+// query asks its filter in the same way, so a filter is never listed just to be looked up. The scorer then reads the
+// terms of the current match from the tree. Collecting the best matches is up to the caller.
 package searcher
 
 import (
@@ -49,72 +49,80 @@ type Options struct {
 	MaxExpansions int // terms for all patterns together
 }
 
-func (o *Options) late() bool    { return !o.Time.Work(1) }
+func (o *Options) expired() bool { return !o.Time.Work(1) }
 func (o *Options) stopped() bool { return o.Memory.Spent() || !o.Time.Check() }
 
+// visible reports whether a document exists, has not expired, and is not hidden.
 func (o *Options) visible(id uint64) bool {
-	return o.Index.Figures(id).Expiry >= o.Now && (o.Hidden == nil || o.shown(id))
+	return o.Index.Docs.Metadata(id).Expiry >= o.Now && (o.Hidden == nil || !o.isHidden(id))
 }
-func (o *Options) shown(id uint64) bool { return !o.Hidden(o.Index.Doc(id).Key()) }
+
+func (o *Options) isHidden(id uint64) bool { return o.Hidden(o.Index.Docs.ByID(id).Key()) }
 
 // Matches goes through the documents that a query finds.
 type Matches struct {
-	Yields     []string // the names of the distances
-	ByDistance bool     // the nearest comes first; otherwise the oldest does
-	Truncated  bool     // patterns matched more than MaxExpansions
-	Costly     bool     // Run has searched vectors, or gone through all matches
-	Nodes      int      // the size of the plan
-	Warnings   []string
+	DistanceNames []string // the names of the distances
+	ByDistance    bool     // the nearest comes first; otherwise the oldest does
+	Truncated     bool     // patterns matched more than MaxExpansions
+	Expensive     bool     // Run has searched vectors, or gone through all matches
+	Nodes         int      // the size of the plan
+	Warnings      []string
 
 	options   *Options
 	root      *node
-	next      uint64      // an id minus 1, or a place in ranked
-	knn       neighbours  // if ByDistance
-	distances [][]knn.Hit // for each of Yields, by id
-	plain     []*node     // see plainTerms
+	next      uint64      // the last id that Next has passed; if ByDistance, how many neighbors
+	knn       neighbors   // if ByDistance
+	distances [][]knn.Hit // for each of DistanceNames, by id
+	union     []*node     // see unionTerms
 	scoring   scoring
 }
 
-// neighbours is the result of a KNN query.
-type neighbours struct {
-	k          int
-	ranked     []knn.Hit
-	remoteness map[uint64]float64 // by id, once it is needed
-	policy     string
+// neighbors is the result of a KNN query.
+type neighbors struct {
+	k      int
+	ranked []knn.Hit
+	byID   map[uint64]float64 // by id, once it is needed
+	policy string
 }
 
-// K is how many neighbours a KNN query asks for.
+// K is how many neighbors a KNN query asks for.
 func (m *Matches) K() int { return m.knn.k }
 
 // Run plans a query and does its vector searches. Errors are replies.
 func Run(q *query.Node, o *Options) (*Matches, error) {
+	stats := statistics{o.Index, o.Corpus}
+	documents, length := stats.size()
 	m := &Matches{options: o}
-	documents, length := o.size()
-	m.scoring = scoring{Options: o, best: 1, averageLength: float64(length) / float64(max(documents, 1))}
-	m.scoring.places.memory = o.Memory
-	p := planner{Options: o, out: m, schema: o.Index.Schema()}
+	m.scoring = scoring{
+		Options:       o,
+		stats:         stats,
+		best:          1,
+		averageLength: float64(length) / float64(max(documents, 1)),
+		positions:     positionBuffer{memory: o.Memory},
+	}
+
+	p := planner{Options: o, out: m, schema: o.Index.Schema(), stats: stats}
 	if q.Kind == query.KNN {
-		m.root = p.nearest(q)
+		m.root = p.knn(q)
 	} else {
 		m.root = p.planRoot(q)
-		m.plain = m.plainTerms()
+		m.union = m.unionTerms()
 	}
 	if o.Scorer == BM25StdNorm && p.err == nil {
-		m.Costly = true
-		best := 0.0
-		for m.Next() {
-			best = max(best, m.Score())
-		}
-		m.next, m.scoring.best = 0, best
+		m.findBestScore()
 	}
 	return m, p.err
 }
 
-func (p *planner) planRoot(q *query.Node) *node {
-	if p.Keys != nil {
-		return p.restrict(p.plan(q))
+// findBestScore goes through all matches once, so that scores can be divided by the best.
+func (m *Matches) findBestScore() {
+	m.Expensive = true
+	best := 0.0
+	for m.Next() {
+		best = max(best, m.Score())
 	}
-	return p.plan(q)
+	m.scoring.best = best
+	m.next = 0
 }
 
 // Next moves to the next document. It returns false after the last, and when the time is over.
@@ -123,50 +131,47 @@ func (m *Matches) Next() bool {
 		return false
 	}
 	if m.ByDistance {
-		m.next++
-		if m.next > uint64(len(m.knn.ranked)) {
-			return false
-		}
-		m.Revisit(m.knn.ranked[m.next-1].Doc, true)
-		return m.options.Time.Work(1)
+		return m.nextNeighbor()
 	}
+
+	o := m.options
 	for {
 		id := m.root.seek(m.next + 1)
-		if id == end || !m.options.Time.Work(1) {
-			m.root.forget()
+		if id == end || !o.Time.Work(1) {
+			m.root.reset()
 			return false
 		}
-		m.next, m.scoring.id, m.scoring.doc = id, id, m.options.Index.Figures(id)
-		if m.scoring.doc.Expiry >= m.options.Now && (m.options.Hidden == nil || m.options.shown(id)) {
+		m.next = id
+		m.scoring.id = id
+		m.scoring.doc = o.Index.Docs.Metadata(id)
+		if m.scoring.doc.Expiry >= o.Now && (o.Hidden == nil || !o.isHidden(id)) {
 			return true
 		}
 	}
 }
 
+func (m *Matches) nextNeighbor() bool {
+	m.next++
+	if m.next > uint64(len(m.knn.ranked)) {
+		return false
+	}
+	m.Revisit(m.knn.ranked[m.next-1].Doc, true)
+	return m.options.Time.Work(1)
+}
+
 // SkipTo makes Next go on at id, which lies ahead. It is not for matches by distance.
 func (m *Matches) SkipTo(id uint64) { m.next = id - 1 }
 
-// Revisit returns to a document that Next has found. Its score and terms need rematch.
+// Revisit returns to a document that Next has found. Its score and its terms are valid only with rematch.
 func (m *Matches) Revisit(id uint64, rematch bool) {
-	m.scoring.id, m.scoring.doc = id, m.options.Index.Figures(id)
+	m.scoring.id, m.scoring.doc = id, m.options.Index.Docs.Metadata(id)
 	if rematch {
 		m.root.has(id)
 	}
 }
 
-// forget drops what the nodes know. SkipUpTo and the end of the time make it unreliable.
-func (n *node) forget() {
-	if u, ok := n.set.(*union); ok {
-		u.heap = nil
-	}
-	n.from, n.id = 0, 0
-	for _, k := range n.kids {
-		k.forget()
-	}
-}
-
 // Doc is the current document.
-func (m *Matches) Doc() index.Doc { return m.options.Index.Doc(m.ID()) }
+func (m *Matches) Doc() index.Doc { return m.options.Index.Docs.ByID(m.ID()) }
 
 // ID is that of Doc, but costs no look at its record.
 func (m *Matches) ID() uint64 { return m.scoring.id }
@@ -182,7 +187,7 @@ func (m *Matches) Score() float64 {
 // Explain says how Score comes about.
 func (m *Matches) Explain() Explanation { return m.scoring.explainTotal(m.root) }
 
-// Distance returns Yields[i] of the current document, if its clause has matched.
+// Distance returns DistanceNames[i] of the current document, if its clause has matched.
 func (m *Matches) Distance(i int) (float64, bool) {
 	hits := m.distances[i]
 	at, ok := slices.BinarySearchFunc(hits, m.ID(), func(h knn.Hit, id uint64) int { return cmp.Compare(h.Doc, id) })
@@ -192,40 +197,31 @@ func (m *Matches) Distance(i int) (float64, bool) {
 	return hits[at].Distance, true
 }
 
-// Remoteness is the distance by which a KNN query ranks the current document. It is 0 for other
+// KNNDistance is the distance by which a KNN query ranks the current document. It is 0 for other
 // queries, and never NaN.
-func (m *Matches) Remoteness() float64 {
-	if m.knn.remoteness == nil && m.ByDistance {
-		m.knn.remoteness = make(map[uint64]float64, len(m.knn.ranked))
+func (m *Matches) KNNDistance() float64 {
+	if m.knn.byID == nil && m.ByDistance {
+		m.knn.byID = make(map[uint64]float64, len(m.knn.ranked))
 		for _, h := range m.knn.ranked {
-			m.knn.remoteness[h.Doc] = h.Distance
+			m.knn.byID[h.Doc] = h.Distance
 		}
 	}
-	if d := m.knn.remoteness[m.Doc().ID()]; !math.IsNaN(d) {
+	if d := m.knn.byID[m.Doc().ID()]; !math.IsNaN(d) {
 		return d
 	}
 	return math.Inf(1)
 }
 
-func (n *node) eachTerm(visit func(*term)) {
-	if n.term != nil {
-		visit(n.term)
-	}
-	for _, k := range n.active {
-		k.eachTerm(visit)
-	}
-}
-
 // Terms returns the words, stems and tags by which the current document was found.
 func (m *Matches) Terms() (terms []string) {
-	m.root.eachTerm(func(t *term) { terms = append(terms, string(t.text)) })
+	m.root.eachTerm(func(t *termIterator) { terms = append(terms, string(t.text)) })
 	return terms
 }
 
-// Rarities returns the inverse document frequencies of the terms that were found in text fields.
-func (m *Matches) Rarities() map[string]float64 {
+// IDFs returns the inverse document frequencies of the terms that were found in text fields.
+func (m *Matches) IDFs() map[string]float64 {
 	terms := map[string]float64{}
-	m.root.eachTerm(func(t *term) {
+	m.root.eachTerm(func(t *termIterator) {
 		if !t.tag {
 			terms[string(t.text)] = t.idf
 		}

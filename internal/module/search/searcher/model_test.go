@@ -52,10 +52,11 @@ func newModel(t testing.TB, seed uint64) *model {
 
 // renew makes an empty index, which must give back all of its memory in the end.
 func (m *model) renew() {
-	s, err := schema.Parse("i", bytes.Fields([]byte("SCHEMA t TEXT PHONETIC dm:en u TEXT g TAG INDEXMISSING n NUMERIC l GEO s GEOSHAPE "+
-		"v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2")))
+	const definition = `SCHEMA t TEXT PHONETIC dm:en u TEXT g TAG INDEXMISSING n NUMERIC l GEO s GEOSHAPE
+		v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2`
+	s, err := schema.Parse("i", bytes.Fields([]byte(definition)))
 	testkit.NoError(m, err)
-	x := index.New(m.heap.Space(), s, index.Tuning{MinStem: 4, MinPhonetic: 9}, func(int64) {}, nil)
+	x := index.New(m.heap.Space(), s, index.AnalyzerOptions{MinStem: 4, MinPhonetic: 9}, func(int64) {}, nil)
 	m.index = x
 	m.Cleanup(func() {
 		x.Lock()
@@ -74,7 +75,11 @@ func (m *model) word() string   { return fmt.Sprint("w", m.intN(1<<m.intN(9))) }
 func (m *model) put(k int) {
 	d, h := m.docs[k], hash.New(m.heap)
 	for name, text := range map[string]string{
-		"t": strings.Join(d.t, " "), "u": strings.Join(d.u, " "), "g": d.tag, "n": fmt.Sprint(d.n), "v": string(vec.Float32.Append(nil, float64(k))),
+		"t": strings.Join(d.t, " "),
+		"u": strings.Join(d.u, " "),
+		"g": d.tag,
+		"n": fmt.Sprint(d.n),
+		"v": string(vec.Float32.Append(nil, float64(k))),
 	} {
 		if text != "" {
 			h.Set(&value.Limits{}, []byte(name), []byte(text), hash.NoExpiry)
@@ -84,7 +89,8 @@ func (m *model) put(k int) {
 	dict.PutWord(word, h.Word)
 	m.index.Lock()
 	defer m.index.Unlock()
-	m.index.Put(value.Object{Heap: m.heap, Rec: dict.At(m.heap, ref)}, 0, index.Room{Kept: 1 << 20, Peak: 1 << 20})
+	o := value.Object{Heap: m.heap, Rec: dict.At(m.heap, ref)}
+	m.index.Put(o, 0, index.MemoryLimit{Kept: 1 << 20, Peak: 1 << 20})
 	h.Free()
 }
 
@@ -97,7 +103,12 @@ func (m *model) change() {
 		m.index.Delete(fmt.Append(nil, k))
 		return
 	}
-	m.docs[k] = record{[]string{m.word(), m.word(), m.word()}, []string{m.word()}, []string{"", m.word()}[m.intN(2)], m.intN(100)}
+	m.docs[k] = record{
+		t:   []string{m.word(), m.word(), m.word()},
+		u:   []string{m.word()},
+		tag: []string{"", m.word()}[m.intN(2)],
+		n:   m.intN(100),
+	}
 	m.put(k)
 }
 
@@ -179,7 +190,14 @@ func (m *model) run(text string, dialect int, expired func() bool) (*Matches, er
 	query.Explain(q, m.index.Schema(), nil)
 	time := new(budget.Budget)
 	time.SetDeadline(expired)
-	return Run(q, &Options{Index: m.index, Time: time, Fields: schema.AllFields, Slop: -1, MaxExpansions: 1e4, Scorer: Scorer(len(text) % 8)})
+	return Run(q, &Options{
+		Index:         m.index,
+		Time:          time,
+		Fields:        schema.AllFields,
+		Slop:          query.AnySlop,
+		MaxExpansions: 1e4,
+		Scorer:        Scorer(len(text) % 8),
+	})
 }
 
 func never() bool { return false }
@@ -227,12 +245,16 @@ func (m *model) checkSkipping(text string) {
 func (m *model) check() {
 	m.index.RLock()
 	defer m.index.RUnlock()
-	testkit.NoError(m, index.Check(m.index))
+	testkit.NoError(m, m.index.Check())
 	m.checkSkipping(fmt.Sprintf("%-*s", 24+6*m.intN(2), "@u:"+m.word()+"|"+m.word()+"*")) // the length picks the scorer
 	text, matches := m.clause(m.intN(4))
 	all := slices.Sorted(maps.Keys(m.docs))
 	want := slices.DeleteFunc(slices.Clone(all), func(k int) bool { return !matches(m.docs[k]) })
-	for text, want := range map[string][]int{text: want, "(" + text + ")=>[KNN 5 @v $b]": want[:min(5, len(want))], "*=>[KNN 999 @v $b]": all} {
+	for text, want := range map[string][]int{
+		text:                            want,
+		"(" + text + ")=>[KNN 5 @v $b]": want[:min(5, len(want))],
+		"*=>[KNN 999 @v $b]":            all,
+	} {
 		if got := m.find(text, never); !slices.Equal(got, want) {
 			m.Fatalf("%s finds\n%v, want\n%v", text, got, want)
 		}
@@ -267,7 +289,8 @@ func FuzzModel(f *testing.F) {
 // Any series of tokens gives an error or a result.
 func FuzzQueries(f *testing.F) {
 	f.Add(uint64(1))
-	pieces := strings.Split(`w0,w1, ,the,1,-2.5,inf,(,),{,},[,],|,-,~,*,%,",',w',\,:,;,=>,>=,$b,$n,$s,$weight,$slop,@t,@t:,@g:{,@n,@n:[,@l:[1 1 ,km],`+
+	pieces := strings.Split(`w0,w1, ,the,1,-2.5,inf,(,),{,},[,],|,-,~,*,%,",',w',\,:,;,=>,>=,$b,$n,$s,`+
+		`$weight,$slop,@t,@t:,@g:{,@n,@n:[,@l:[1 1 ,km],`+
 		`@s:[WITHIN ,@v:[VECTOR_RANGE $n $b],=>[KNN 2 @v $b,AS,=>{$slop:1},ismissing(,é`, ",")
 	f.Fuzz(func(t *testing.T, seed uint64) {
 		m := newModel(t, seed)
@@ -289,7 +312,8 @@ func FuzzQueries(f *testing.F) {
 // Any text gives an error, or matches that can be scored and explained.
 func FuzzQueryText(f *testing.F) {
 	for _, text := range []string{
-		`w1 -w2|~(w3* *1 *w* %%w4%%) "w0 w1" w'?1*'`, `@t|u:(w0 w1)=>{$slop: 1; $inorder: true; $weight: 2; $phonetic: true}`,
+		`w1 -w2|~(w3* *1 *w* %%w4%%) "w0 w1" w'?1*'`,
+		`@t|u:(w0 w1)=>{$slop: 1; $inorder: true; $weight: 2; $phonetic: true}`,
 		`@g:{w0|w1*|"a b"} ismissing(@g)`, `@n:[(1 +inf] | @n<=$n | @l:[1 1 9 km] | @s:[WITHIN $s]`,
 		`(@n:[0 50])=>[KNN $n @v $b HYBRID_POLICY BATCHES AS d]`, `@v:[VECTOR_RANGE 9 $b]=>{$yield_distance_as: d}`,
 	} {
@@ -314,7 +338,7 @@ func TestCheckNoticesDamage(t *testing.T) {
 	x := newModel(t, 1).index
 	x.Lock()
 	defer x.Unlock()
-	testkit.NoError(t, index.Check(x))
+	testkit.NoError(t, x.Check())
 	intact := x.Stats
 	for name, damage := range map[string]func(){
 		"an id that was never given": func() { x.Stats.LastID /= 2 },
@@ -322,14 +346,14 @@ func TestCheckNoticesDamage(t *testing.T) {
 		"a wrong length":             func() { x.Stats.Length++ },
 	} {
 		damage()
-		if index.Check(x) == nil {
+		if x.Check() == nil {
 			t.Errorf("%s goes unnoticed", name)
 		}
 		x.Stats = intact
 	}
-	vectors := x.Parts[x.Schema().Field("v").Number].Vectors
+	vectors := x.Fields[x.Schema().Field("v").Number].Vectors
 	orphan := vectors.Add(1, make([]byte, 4))
-	if index.Check(x) == nil {
+	if x.Check() == nil {
 		t.Error("a vector without a document goes unnoticed")
 	}
 	vectors.Delete(orphan)

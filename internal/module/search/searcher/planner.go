@@ -1,15 +1,12 @@
 package searcher
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"math"
 	"slices"
 
 	"sigrun/internal/command"
-	"sigrun/internal/module/search/analysis"
-	"sigrun/internal/module/search/postings"
 	"sigrun/internal/module/search/query"
 	"sigrun/internal/module/search/schema"
 )
@@ -19,7 +16,8 @@ type planner struct {
 	*Options
 	out      *Matches
 	schema   *schema.Schema
-	expanded int // terms that patterns have added
+	stats    statistics
+	expanded int // terms that patterns and synonyms have added
 	listed   int // ids that lists may take
 	err      error
 }
@@ -33,7 +31,7 @@ func (p *planner) failf(format string, a ...any) *node {
 func (p *planner) field(q *query.Node, types schema.Type) *schema.Field {
 	f := p.schema.Field(q.Field)
 	if f == nil {
-		p.unknown(q.Field)
+		p.warnUnknown(q.Field)
 	}
 	if f == nil || f.Type&types == 0 || f.Is(schema.NoIndex) {
 		return nil
@@ -41,34 +39,52 @@ func (p *planner) field(q *query.Node, types schema.Type) *schema.Field {
 	return f
 }
 
-func (p *planner) unknown(field string) {
-	if w := fmt.Sprintf("Unknown field `%.128s`", field); len(p.out.Warnings) < 16 && !slices.Contains(p.out.Warnings, w) {
-		p.out.Warnings = append(p.out.Warnings, w)
+func (p *planner) warnUnknown(field string) {
+	const maxWarnings = 16
+	warning := fmt.Sprintf("Unknown field `%.128s`", field)
+	if len(p.out.Warnings) < maxWarnings && !slices.Contains(p.out.Warnings, warning) {
+		p.out.Warnings = append(p.out.Warnings, warning)
 	}
 }
 
-// addNode reports whether there is memory for one more node.
-func (p *planner) addNode() bool {
+// countNode reports whether there is memory for one more node.
+func (p *planner) countNode() bool {
 	p.out.Nodes++
 	return p.Memory.Take(nodeBytes)
 }
 
+// planRoot is plan for a whole query, which it restricts to Keys.
+func (p *planner) planRoot(q *query.Node) *node {
+	root := p.plan(q)
+	if p.Keys == nil {
+		return root
+	}
+	var ids []uint64
+	for _, key := range p.Keys {
+		if d := p.Index.Docs.ByKey(key); d.Exists() {
+			ids = append(ids, d.ID())
+		}
+	}
+	keys := &node{iter: newIDList(ids), source: query.New(query.MatchNone), size: len(ids), weight: 1}
+	return p.intersect(query.New(query.And), []*node{keys, root})
+}
+
 func (p *planner) plan(q *query.Node) *node {
-	if p.err != nil || !p.Time.Work(1) || !p.addNode() {
+	if p.err != nil || !p.Time.Work(1) || !p.countNode() {
 		return nil
 	}
 	if q.UnknownField != "" {
-		p.unknown(q.UnknownField)
+		p.warnUnknown(q.UnknownField)
 	}
 	switch q.Kind {
 	case query.MatchNone:
 		return nil
 	case query.MatchAll:
-		return p.passing(q, func(uint64) bool { return true })
+		return p.tryAll(q, func(uint64) bool { return true })
 	case query.And, query.Phrase:
-		return p.intersect(q, p.planAll(q))
+		return p.intersect(q, p.planChildren(q))
 	case query.Or:
-		return p.either(q, p.planAll(q))
+		return p.uniteOrSingle(q, p.planChildren(q))
 	case query.Not, query.Optional:
 		return p.unary(q)
 	case query.Synonyms:
@@ -78,240 +94,114 @@ func (p *planner) plan(q *query.Node) *node {
 	case query.Missing:
 		return p.missing(q)
 	case query.NumericRange:
-		return p.between(q)
+		return p.numericRange(q)
 	case query.GeoRadius:
-		return p.near(q)
+		return p.geoRadius(q)
 	case query.GeoShape:
-		return p.related(q)
+		return p.geoShape(q)
 	case query.VectorRange:
-		return p.within(q)
+		return p.vectorRange(q)
 	}
-	if q.Kind == query.Term && q.Text == "" && q.Mask != (schema.Mask{}) && q.Mask != schema.AllFields && !q.Mask.Intersects(p.schema.MaskWith(schema.IndexEmpty)) {
-		return p.failf(needsIndexEmpty)
-	}
-	return p.words(q, &p.Index.Terms, q.Text)
+	return p.text(q)
 }
 
-const needsIndexEmpty = "Use `INDEXEMPTY` in field creation in order to index and query for empty strings"
-
-func (p *planner) planAll(q *query.Node) []*node {
-	kids := make([]*node, len(q.Children))
-	for i, c := range q.Children {
-		kids[i] = p.plan(c)
+func (p *planner) planChildren(q *query.Node) []*node {
+	children := make([]*node, len(q.Children))
+	for i, child := range q.Children {
+		children[i] = p.plan(child)
 	}
-	return kids
+	return children
 }
 
-// passing returns a node that tries all documents.
-func (p *planner) passing(q *query.Node, test func(id uint64) bool) *node {
-	return &node{set: &tested{Options: p.Options, test: test}, source: q, size: p.Index.Len(), weight: q.Weight}
+// tryAll returns a node that tests each document.
+func (p *planner) tryAll(q *query.Node, test func(id uint64) bool) *node {
+	iter := &filterIterator{Options: p.Options, test: test}
+	return &node{iter: iter, source: q, size: p.Index.Docs.Len(), weight: q.Weight}
 }
 
+// unary plans a negated or an optional clause. The latter matches all documents, and only adds to their scores.
 func (p *planner) unary(q *query.Node) *node {
-	kid := p.plan(q.Children[0])
+	child := p.plan(q.Children[0])
 	var n *node
-	n = p.passing(q, func(id uint64) bool {
-		found := kid != nil && p.Time.Work(1) && kid.has(id)
+	n = p.tryAll(q, func(id uint64) bool {
+		found := child != nil && p.Time.Work(1) && child.has(id)
 		n.active = nil
 		if found {
-			n.active = n.kids
+			n.active = n.children
 		}
 		return !found || q.Kind == query.Optional
 	})
 	n.size = int(p.Index.Stats.LastID)
-	if kid != nil {
-		n.kids = []*node{kid}
+	if child != nil {
+		n.children = []*node{child}
 		if q.Kind == query.Optional {
-			kid.weight *= q.Weight
+			child.weight *= q.Weight
 		}
 	}
 	return n
 }
 
-func (p *planner) intersect(q *query.Node, kids []*node) *node {
+func (p *planner) intersect(q *query.Node, children []*node) *node {
 	switch {
-	case len(kids) == 0 || slices.Contains(kids, nil):
+	case len(children) == 0 || slices.Contains(children, nil):
 		return nil
-	case len(kids) == 1:
-		return kids[0]
+	case len(children) == 1:
+		return children[0]
 	}
-	x := &intersection{time: p.Time, written: kids, bySize: slices.Clone(kids), slop: q.Slop, inOrder: q.InOrder || p.InOrder, places: &p.out.scoring.places}
+
+	c := &conjunction{
+		time:      p.Time,
+		children:  children,
+		bySize:    slices.Clone(children),
+		positions: &p.out.scoring.positions,
+	}
+	c.slop, c.inOrder = p.proximity(q)
+	slices.SortStableFunc(c.bySize, func(a, b *node) int { return cmp.Compare(a.size, b.size) })
+	if !c.inOrder {
+		rank := p.stats.scoringRank
+		slices.SortStableFunc(children, func(a, b *node) int { return cmp.Compare(rank(a), rank(b)) })
+	}
+	return &node{iter: c, source: q, size: c.bySize[0].size, weight: q.Weight, children: children, active: children}
+}
+
+// proximity returns how close the terms of a conjunction have to be. Its own attributes override the query's options.
+func (p *planner) proximity(q *query.Node) (slop int, inOrder bool) {
 	if q.Kind == query.Phrase {
-		x.slop, x.inOrder = 0, true
-	} else if x.slop < 0 {
-		x.slop = p.Slop
+		return 0, true
 	}
-	if x.inOrder && x.slop < 0 {
-		x.slop = math.MaxInt
+	slop = q.Slop
+	if slop < 0 {
+		slop = p.Slop
 	}
-	slices.SortStableFunc(x.bySize, func(a, b *node) int { return cmp.Compare(a.size, b.size) })
-	if !x.inOrder { // scores depend on which parts are neighbours, so this is the order of Redis Search
-		rank := func(n *node) int {
-			if _, nested := n.set.(*intersection); nested {
-				return 0
-			}
-			return p.extent(n)
-		}
-		slices.SortStableFunc(kids, func(a, b *node) int { return cmp.Compare(rank(a), rank(b)) })
+	inOrder = q.InOrder || p.InOrder
+	if inOrder && slop < 0 {
+		slop = math.MaxInt
 	}
-	return &node{set: x, source: q, size: x.bySize[0].size, weight: q.Weight, kids: kids, active: kids}
+	return slop, inOrder
 }
 
-// either is unite, but a single part stands for itself.
-func (p *planner) either(q *query.Node, kids []*node) *node {
-	kids = slices.DeleteFunc(kids, func(n *node) bool { return n == nil })
-	if len(kids) == 1 {
-		kids[0].weight *= q.Weight
-		return kids[0]
-	}
-	return p.unite(q, kids)
+func withoutNil(nodes []*node) []*node {
+	return slices.DeleteFunc(nodes, func(n *node) bool { return n == nil })
 }
 
-func (p *planner) unite(q *query.Node, kids []*node) *node {
-	if len(kids) == 0 {
+// uniteOrSingle is unite, but a single child stands for itself.
+func (p *planner) uniteOrSingle(q *query.Node, children []*node) *node {
+	children = withoutNil(children)
+	if len(children) == 1 {
+		children[0].weight *= q.Weight
+		return children[0]
+	}
+	return p.unite(q, children)
+}
+
+func (p *planner) unite(q *query.Node, children []*node) *node {
+	if len(children) == 0 {
 		return nil
 	}
-	n := &node{source: q, weight: q.Weight, kids: kids}
-	n.set = &union{node: n, time: p.Time}
-	for _, k := range kids {
-		n.size += k.size
+	n := &node{source: q, weight: q.Weight, children: children}
+	n.iter = &disjunction{node: n, time: p.Time}
+	for _, child := range children {
+		n.size += child.size
 	}
 	return n
-}
-
-// list returns the node of a term, which may be nil.
-func (p *planner) list(q *query.Node, in *postings.TermDict, word []byte, t *postings.Term) *node {
-	mask, tag := q.Mask.And(p.Fields), in != &p.Index.Terms
-	if t == nil || !tag && mask == (schema.Mask{}) || !p.addNode() {
-		return nil
-	}
-	both := &struct {
-		n node
-		t term
-	}{}
-	both.t = term{cursor: t.Iterator(p.Index.Heap), text: word, mask: mask, tag: tag, time: p.Time, documents: p.frequency(in, word, t.Len()),
-		masked: !tag && mask != schema.AllFields && p.schema.Has(schema.FieldMasks)}
-	both.t.idf = p.out.scoring.idf(both.t.documents)
-	both.n = node{set: &both.t, term: &both.t, source: q, size: t.Len(), weight: 1}
-	return &both.n
-}
-
-func (p *planner) lookUp(q *query.Node, in *postings.TermDict, word string) *node {
-	b := []byte(word)
-	return p.list(q, in, b, in.Find(p.Index.Heap, b))
-}
-
-// words returns the node of a word, or of all words that a pattern matches.
-func (p *planner) words(q *query.Node, in *postings.TermDict, word string) *node {
-	if q.Kind == query.Term {
-		n := p.lookUp(q, in, word)
-		if n != nil {
-			n.weight = q.Weight
-		}
-		return n
-	}
-	if q.Kind != query.Wildcard && q.Kind != query.Fuzzy && len(word) < p.MinPrefix {
-		return nil
-	}
-	var kids []*node
-	prefix, matches := p.pattern(q, []byte(word))
-	for word, t := range in.From(p.Index.Heap, prefix) {
-		if !bytes.HasPrefix(word, prefix) || !p.Time.Work(1+len(word)/16) {
-			break
-		}
-		if in == &p.Index.Terms && analysis.IsDerived(word) || !matches(word) {
-			continue
-		}
-		p.expanded++
-		if p.expanded > p.MaxExpansions {
-			p.out.Truncated = true
-			break
-		}
-		if n := p.list(q, in, word, t); n != nil {
-			kids = append(kids, n)
-		}
-	}
-	return p.unite(q, kids)
-}
-
-// pattern returns what all matching words begin with, and the test for them.
-func (p *planner) pattern(q *query.Node, part []byte) (prefix []byte, matches func([]byte) bool) {
-	switch q.Kind {
-	case query.Prefix:
-		return part, func([]byte) bool { return true }
-	case query.Suffix:
-		return nil, func(word []byte) bool { return bytes.HasSuffix(word, part) }
-	case query.Infix:
-		return nil, func(word []byte) bool { return bytes.Contains(word, part) }
-	case query.Fuzzy:
-		return nil, analysis.NewFuzzyMatcher(string(part), int(q.Edits)).Matches
-	}
-	pattern := string(part)
-	if i := bytes.IndexAny(part, `*?\`); i >= 0 {
-		part = part[:i]
-	}
-	return part, func(word []byte) bool { return analysis.MatchWildcard(pattern, word, p.late) }
-}
-
-// synonyms looks for all words of a group, which score as one term. So a new group needs no indexing.
-func (p *planner) synonyms(q *query.Node) *node {
-	var kids []*node
-	documents := 0
-	for _, word := range p.schema.Groups[q.Text] {
-		p.expanded++
-		if p.expanded > p.MaxExpansions {
-			p.out.Truncated = true
-			break
-		}
-		if n := p.lookUp(q, &p.Index.Terms, word); n != nil {
-			kids, documents = append(kids, n), documents+n.size
-		}
-	}
-	for _, k := range kids {
-		k.term.idf = p.out.scoring.idf(p.frequency(nil, []byte(q.Text), documents))
-	}
-	return p.either(q, kids)
-}
-
-func (p *planner) tags(q *query.Node) *node {
-	f := p.field(q, schema.Tag)
-	if f == nil {
-		return nil
-	}
-	kids := make([]*node, len(q.Children))
-	for i, c := range q.Children {
-		if c.Text == "" && !f.Is(schema.IndexEmpty) {
-			return p.failf(needsIndexEmpty)
-		}
-		kids[i] = p.words(c, &p.Index.Parts[f.Number].Tags, c.Text)
-	}
-	kids = slices.DeleteFunc(kids, func(n *node) bool { return n == nil })
-	if len(q.Children) == 1 {
-		return p.either(q, kids)
-	}
-	return p.unite(q, kids)
-}
-
-func (p *planner) missing(q *query.Node) *node {
-	f := p.field(q, ^schema.Type(0))
-	if f != nil && !f.Is(schema.IndexMissing) {
-		return p.failf("'ismissing' requires field '%s' to be defined with 'INDEXMISSING'", f.Name)
-	}
-	n := p.lookUp(q, &p.Index.Missing, q.Field)
-	if n != nil {
-		n.term, n.weight = nil, 0
-	}
-	return n
-}
-
-// restrict limits n to the documents of Keys.
-func (p *planner) restrict(n *node) *node {
-	var ids []uint64
-	for _, key := range p.Keys {
-		if d := p.Index.Find(key); d.Exists() {
-			ids = append(ids, d.ID())
-		}
-	}
-	keys := &node{set: newListed(ids), source: query.New(query.MatchNone), size: len(ids), weight: 1}
-	return p.intersect(query.New(query.And), []*node{keys, n})
 }

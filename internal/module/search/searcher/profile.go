@@ -6,21 +6,43 @@ import (
 	"sigrun/internal/module/search/query"
 )
 
-// Profile is what a part of a query has done.
+// Profile is what an iterator has done, for FT.PROFILE.
 type Profile struct {
 	Type          string
-	Label, Detail string // a further pair, unless empty
+	Label, Detail string // a further name and its value, unless empty
 	Visits        int    // documents that it has matched
-	Size          int    // of a leaf; otherwise -1
-	Unary         bool
-	Parts         []Profile
+	Size          int    // of a leaf; otherwise NoSize
+	Unary         bool   // it can have only one child
+	Children      []Profile
 }
 
+// NoSize is the Size of a Profile that shows none.
+const NoSize = -1
+
+var emptyProfile = Profile{Type: "EMPTY", Size: NoSize}
+
+// profileTypes are the names that Redis Search gives to its iterators.
 var profileTypes = [...]string{
-	query.MatchNone: "ID-LIST", query.MatchAll: "WILDCARD", query.And: "INTERSECT", query.Phrase: "INTERSECT", query.Or: "UNION",
-	query.Not: "NOT", query.Optional: "OPTIONAL", query.Synonyms: "UNION", query.Prefix: "PREFIX", query.Suffix: "PREFIX",
-	query.Infix: "PREFIX", query.Wildcard: "WILDCARD", query.Fuzzy: "FUZZY", query.Tags: "TAG", query.Missing: "MISSING",
-	query.NumericRange: "NUMERIC", query.GeoRadius: "GEO", query.GeoShape: "GEOSHAPE", query.KNN: "VECTOR", query.VectorRange: "METRIC - VECTOR DISTANCE",
+	query.MatchNone:    "ID-LIST",
+	query.MatchAll:     "WILDCARD",
+	query.And:          "INTERSECT",
+	query.Phrase:       "INTERSECT",
+	query.Or:           "UNION",
+	query.Not:          "NOT",
+	query.Optional:     "OPTIONAL",
+	query.Synonyms:     "UNION",
+	query.Prefix:       "PREFIX",
+	query.Suffix:       "PREFIX",
+	query.Infix:        "PREFIX",
+	query.Wildcard:     "WILDCARD",
+	query.Fuzzy:        "FUZZY",
+	query.Tags:         "TAG",
+	query.Missing:      "MISSING",
+	query.NumericRange: "NUMERIC",
+	query.GeoRadius:    "GEO",
+	query.GeoShape:     "GEOSHAPE",
+	query.KNN:          "VECTOR",
+	query.VectorRange:  "METRIC - VECTOR DISTANCE",
 }
 
 // Profile describes the work so far.
@@ -34,34 +56,41 @@ func (m *Matches) Profile() Profile {
 
 func (n *node) profile() Profile {
 	if n == nil {
-		return Profile{Type: "EMPTY", Size: -1}
+		return emptyProfile
 	}
 	q := n.source
-	p := Profile{Type: profileTypes[q.Kind], Visits: n.visits, Size: -1}
-	for _, k := range n.kids {
-		p.Parts = append(p.Parts, k.profile())
+	p := Profile{Type: profileTypes[q.Kind], Visits: n.visits, Size: NoSize}
+	for _, child := range n.children {
+		p.Children = append(p.Children, child.profile())
 	}
-	switch _, either := n.set.(*union); {
+	leaf := func(term string) {
+		p.Label, p.Detail = "Term", term
+		p.Size = n.size
+	}
+
+	switch {
 	case n.term != nil:
-		p.Type, p.Label, p.Detail, p.Size = "TEXT", "Term", string(n.term.text), n.size
+		leaf(string(n.term.text))
+		p.Type = "TEXT"
 		if n.term.tag {
 			p.Type = "TAG"
 		}
-	case either:
-		p.Type, p.Label, p.Detail = "UNION", "Query type", p.Type
+	case n.isDisjunction():
+		p.Label, p.Detail = "Query type", p.Type
+		p.Type = "UNION"
 		if q.Text != "" {
 			p.Detail += " - " + q.Text
 		}
 	case q.Kind == query.NumericRange:
-		p.Label, p.Detail, p.Size = "Term", fmt.Sprintf("%g - %g", q.Range.Min, q.Range.Max), n.size
+		leaf(fmt.Sprintf("%g - %g", q.Range.Min, q.Range.Max))
 	case q.Kind == query.GeoRadius:
-		p.Label, p.Detail, p.Size = "Term", fmt.Sprintf("%g,%g", q.Circle.Center.Lon, q.Circle.Center.Lat), n.size
+		leaf(fmt.Sprintf("%g,%g", q.Circle.Center.Lon, q.Circle.Center.Lat))
 	case q.Kind == query.KNN:
 		p.Unary = true
 	case q.Kind == query.Not || q.Kind == query.Optional:
 		p.Unary = true
-		if p.Parts == nil {
-			p.Parts = []Profile{(*node).profile(nil)}
+		if p.Children == nil {
+			p.Children = []Profile{emptyProfile}
 		}
 	}
 	return p

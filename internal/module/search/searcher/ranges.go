@@ -13,22 +13,23 @@ import (
 const (
 	// maxListed bounds the ids that one query keeps in lists.
 	maxListed = 1 << 22
-	// listShare is how many documents can be tried in the time that listing and sorting one takes.
-	listShare = 4
+	// listingCost is how many documents can be tried in the time that listing and sorting one takes.
+	listingCost = 4
 )
 
-// among returns the documents that pass test, all of which are in spans.
-func (p *planner) among(q *query.Node, spans []index.Span, exact bool, test func(index.Doc) bool) *node {
-	t := &tested{Options: p.Options, exact: exact, test: func(id uint64) bool {
-		d := p.Index.Doc(id)
+// inSpans returns the documents that pass test, all of which are in spans.
+func (p *planner) inSpans(q *query.Node, spans []index.Span, exact bool, test func(index.Doc) bool) *node {
+	t := &filterIterator{Options: p.Options, exact: exact, test: func(id uint64) bool {
+		d := p.Index.Docs.ByID(id)
 		return d.Exists() && test(d)
 	}}
-	n := &node{set: t, source: q, weight: 1}
+	n := &node{iter: t, source: q, weight: 1}
 	for _, s := range spans {
 		n.size += s.Len
 	}
-	if n.size*listShare <= p.tries(n.size) && p.listed+n.size <= maxListed {
-		t.spans, p.listed = spans, p.listed+n.size
+	if n.size*listingCost <= p.tries(n.size) && p.listed+n.size <= maxListed {
+		t.spans = spans
+		p.listed += n.size
 	}
 	return n
 }
@@ -36,9 +37,9 @@ func (p *planner) among(q *query.Node, spans []index.Span, exact bool, test func
 // tries is how many documents a query has to try instead of listing a range of that size.
 func (p *planner) tries(size int) int {
 	if p.Batch == 0 || p.Batch >= size {
-		return p.Index.Len()
+		return p.Index.Docs.Len()
 	}
-	return int(float64(p.Index.Len()) * float64(p.Batch) / float64(size))
+	return int(float64(p.Index.Docs.Len()) * float64(p.Batch) / float64(size))
 }
 
 func anyNumber(f *schema.Field, test func(float64) bool) func(index.Doc) bool {
@@ -53,7 +54,7 @@ func anyNumber(f *schema.Field, test func(float64) bool) func(index.Doc) bool {
 	}
 }
 
-func (p *planner) between(q *query.Node) *node {
+func (p *planner) numericRange(q *query.Node) *node {
 	f, r := p.field(q, schema.Numeric), q.Range
 	if f == nil || r.Min == r.Max && (r.OpenMin || r.OpenMax) {
 		return nil
@@ -65,10 +66,11 @@ func (p *planner) between(q *query.Node) *node {
 		r.Max = math.Nextafter(r.Max, math.Inf(-1))
 	}
 	inside := func(x float64) bool { return r.Min <= x && x <= r.Max }
-	return p.among(q, []index.Span{p.Index.Between(f, r.Min, r.Max)}, true, anyNumber(f, inside))
+	return p.inSpans(q, []index.Span{p.Index.Between(f, r.Min, r.Max)}, true, anyNumber(f, inside))
 }
 
-func (p *planner) near(q *query.Node) *node {
+// geoRadius looks in the ranges of geohashes that cover the circle, as GEOSEARCH does.
+func (p *planner) geoRadius(q *query.Node) *node {
 	f, c := p.field(q, schema.Geo), q.Circle
 	if f == nil {
 		return nil
@@ -84,10 +86,12 @@ func (p *planner) near(q *query.Node) *node {
 		spans = append(spans, p.Index.Between(f, cell.Low, cell.High-1))
 	}
 	inside := func(hash float64) bool { return geo.Distance(c.Center, geo.PointOf(hash)) <= meters }
-	return p.among(q, spans, false, anyNumber(f, inside))
+	return p.inSpans(q, spans, false, anyNumber(f, inside))
 }
 
-func (p *planner) related(q *query.Node) *node {
+// geoShape sweeps the x axis: a box can only touch the query's if its lowest x, by which the tree orders it, lies at
+// most the width of the widest box before that. Boxes decide most candidates, and the exact predicate the rest.
+func (p *planner) geoShape(q *query.Node) *node {
 	f := p.field(q, schema.Shape)
 	if f == nil || !p.Time.Check() {
 		return nil
@@ -96,11 +100,13 @@ func (p *planner) related(q *query.Node) *node {
 	if err != nil {
 		return p.failf("Error querying geoshape index: %v", err)
 	}
-	box, lo, hi := asked.Box(), math.Inf(-1), math.Inf(1)
+	box := asked.Box()
+	lo, hi := math.Inf(-1), math.Inf(1)
 	if q.Relation != shape.Disjoint {
-		lo, hi = box.MinX-1.001*p.Index.Parts[f.Number].Widest, box.MaxX
+		const roundingMargin = 1.001
+		lo, hi = box.MinX-roundingMargin*p.Index.Fields[f.Number].MaxBoxWidth, box.MaxX
 	}
-	n := p.among(q, []index.Span{p.Index.Between(f, lo, hi)}, false, func(d index.Doc) bool {
+	n := p.inSpans(q, []index.Span{p.Index.Between(f, lo, hi)}, false, func(d index.Doc) bool {
 		around, encoded := d.Shape(f)
 		if encoded == nil || !around.Intersects(box) {
 			return encoded != nil && q.Relation == shape.Disjoint

@@ -2,7 +2,6 @@ package searcher
 
 import (
 	"bytes"
-	"fmt"
 	"math"
 	"math/bits"
 	"slices"
@@ -11,10 +10,24 @@ import (
 	"sigrun/internal/module/search/query"
 )
 
-// Scorer is a formula for relevance.
+// Scorer is a formula for relevance. Its constants and its rounding are those of Redis Search 2.10.
+//
+// Most scorers add up a value for each term of the match, times the weights of the term and of the clauses around it.
+// f is the term's weighted frequency in the document, N the number of documents, and n that of those with the term.
+//
+//	TFIDF    f × idf, where idf = ⌊log2(1 + (N+1)/n)⌋ (Spärck Jones, 1972). The sum is divided by the frequency of
+//	         the document's most frequent term, or with DOCNORM by the document's length.
+//	BM25STD  idf × f × (k1+1) / (f + k1 × (1 − b + b × length/average length)), where
+//	         idf = ln(1 + (N − n + 0.5)/(n + 0.5)). This is Okapi BM25 (Robertson and Zaragoza, "The Probabilistic
+//	         Relevance Framework: BM25 and Beyond", 2009) with Lucene's idf, which is never negative.
+//	BM25     idf × f / (f + k1 × (1 − b + b × average length)), with the idf of TFIDF. It ignores the document's length.
+//	DISMAX   f, but a union counts only its best child.
+//
+// All but DISMAX multiply the sum by the document's own score. TFIDF and BM25 also divide it by how far apart the terms
+// are. DOCSCORE is just the document's score, and HAMMING is 1 / (1 + the bits in which two payloads differ).
 type Scorer uint8
 
-// The scorers. Their constants and their rounding are those of Redis Search 2.10.
+// The scorers.
 const (
 	TFIDF Scorer = iota
 	TFIDFDocNorm
@@ -24,61 +37,75 @@ const (
 	Hamming
 	BM25Std
 	BM25StdNorm // divided by the best score
-	BM25StdTanh
+	BM25StdTanh // squeezed into (0, 1)
 )
 
-// ParseScorer reads the name of a scorer.
+var scorerNames = [...]string{
+	TFIDF:        "TFIDF",
+	TFIDFDocNorm: "TFIDF.DOCNORM",
+	BM25:         "BM25",
+	DisMax:       "DISMAX",
+	DocScore:     "DOCSCORE",
+	Hamming:      "HAMMING",
+	BM25Std:      "BM25STD",
+	BM25StdNorm:  "BM25STD.NORM",
+	BM25StdTanh:  "BM25STD.TANH",
+}
+
+// ParseScorer reads the name of a scorer, which is in upper case.
 func ParseScorer(name string) (Scorer, bool) {
-	i := slices.Index([]string{"TFIDF", "TFIDF.DOCNORM", "BM25", "DISMAX", "DOCSCORE", "HAMMING", "BM25STD", "BM25STD.NORM", "BM25STD.TANH"}, name)
+	i := slices.Index(scorerNames[:], name)
 	return Scorer(i), i >= 0
 }
 
+func (s Scorer) isTFIDF() bool   { return s <= TFIDFDocNorm }
+func (s Scorer) isBM25Std() bool { return s >= BM25Std }
+
+// The parameters of BM25. Redis Search has them in single precision.
 const (
 	k1        = float64(float32(1.2))
 	k1PlusOne = float64(float32(k1 + 1))
+	bm25B     = 0.5
 )
 
-// Explanation is how a score came about.
-type Explanation struct {
-	Text  string
-	Parts []Explanation
-}
-
+// scoring scores the current document.
 type scoring struct {
 	*Options
+	stats         statistics
 	id            uint64
-	doc           index.Figures
+	doc           index.Metadata
 	averageLength float64
-	best          float64
-	places        places
+	best          float64 // what BM25STD is divided by
+	positions     positionBuffer
 }
 
 // idf is the inverse document frequency of a term in n documents.
 func (s *scoring) idf(n int) float64 {
-	all, _ := s.size()
+	all, _ := s.stats.size()
 	n = max(1, min(n, all))
-	if s.Scorer >= BM25Std {
+	if s.Scorer.isBM25Std() {
 		return math.Log(float64(1 + (float32(all-n)+0.5)/(float32(n)+0.5)))
 	}
 	return math.Logb(1 + float64(all+1)/float64(n))
 }
 
-// counted returns the kids whose scores count. Of the words that a pattern has matched, that is the first.
-func (n *node) counted() []*node {
-	if k := n.source.Kind; len(n.active) < 2 || k < query.Prefix || k > query.Fuzzy {
+// scoredChildren returns the children whose scores count. Of the terms that a pattern has matched, that is only the
+// first in byte order.
+func (n *node) scoredChildren() []*node {
+	if len(n.active) < 2 || !n.source.Kind.IsPattern() {
 		return n.active
 	}
 	first := 0
-	for i, k := range n.active {
-		if bytes.Compare(k.term.text, n.active[first].term.text) < 0 {
+	for i, child := range n.active {
+		if bytes.Compare(child.term.text, n.active[first].term.text) < 0 {
 			first = i
 		}
 	}
 	return n.active[first : first+1]
 }
 
-// resolved looks through optional clauses that have matched.
-func (n *node) resolved() *node {
+// unwrapOptional looks through optional clauses that have matched.
+func (n *node) unwrapOptional() *node {
 	for len(n.active) > 0 && n.source.Kind == query.Optional {
 		n = n.active[0]
 	}
@@ -99,27 +126,29 @@ func (n *node) factors() (freq, weight float64) {
 	return 0, n.weight
 }
 
-// words is the score of the match below n.
-func (s *scoring) words(n *node) float64 {
-	n = n.resolved()
+// clause is the weighted score of the match below n.
+func (s *scoring) clause(n *node) float64 {
+	n = n.unwrapOptional()
 	if len(n.active) == 0 {
 		return s.leaf(n)
 	}
-	return n.weight * s.sum(n)
+	return n.weight * s.children(n)
 }
 
-func (s *scoring) sum(n *node) (sum float64) {
-	_, either := n.set.(*union)
-	for _, k := range n.counted() {
-		if either && s.Scorer == DisMax {
-			sum = max(sum, s.words(k))
+func (s *scoring) children(n *node) (score float64) {
+	bestOnly := s.Scorer == DisMax && n.isDisjunction()
+	for _, child := range n.scoredChildren() {
+		if bestOnly {
+			score = max(score, s.clause(child))
 		} else {
-			sum += s.words(k)
+			score += s.clause(child)
 		}
 	}
-	return sum
+	return score
 }
 
+// leaf is the value of one term. The conversions to float64 keep the compiler from fusing operations, which would round
+// differently on some processors.
 func (s *scoring) leaf(n *node) float64 {
 	f, weight := n.factors()
 	idf := 1.0
@@ -127,36 +156,38 @@ func (s *scoring) leaf(n *node) float64 {
 		idf = n.term.idf
 	}
 	switch {
-	case s.Scorer <= TFIDFDocNorm:
+	case s.Scorer.isTFIDF():
 		return weight * f * idf
 	case s.Scorer == DisMax:
 		return weight * f
 	case s.Scorer == BM25:
-		return weight * idf * f / (f + float64(k1*(0.5+0.5*s.averageLength)))
+		return weight * idf * f / (f + float64(k1*(1-bm25B+bm25B*s.averageLength)))
 	case n.term == nil && n.source.Kind != query.MatchAll:
 		return 0
 	}
-	relative := 0.5 * float64(s.doc.Length) / max(s.averageLength, math.SmallestNonzeroFloat32)
-	return weight * idf * f * k1PlusOne / (f + float64(k1*(0.5+relative)))
+	lengthTerm := bm25B * float64(s.doc.Length) / max(s.averageLength, math.SmallestNonzeroFloat32)
+	return weight * idf * f * k1PlusOne / (f + float64(k1*(1-bm25B+lengthTerm)))
 }
 
-// slop is how far apart the parts of a match are: the Euclidean norm of the gaps between neighbours.
+// slop is how far apart the clauses of a match are: the Euclidean norm of the distances between neighbors.
 func (s *scoring) slop(root *node) float64 {
-	parts := root.resolved().counted()
-	if len(parts) < 2 {
+	clauses := root.unwrapOptional().scoredChildren()
+	if len(clauses) < 2 {
 		return 1
 	}
-	squares, lists := 0.0, s.places.of(parts, s.Time)
+	lists := s.positions.of(clauses, s.Time)
+	squares := 0.0
 	for i := 1; i < len(lists); i++ {
-		g := float64(gap(lists[i-1], lists[i]))
-		squares += g * g
+		distance := float64(minDistance(lists[i-1], lists[i]))
+		squares += distance * distance
 	}
 	if squares == 0 {
-		return float64(len(parts) - 1)
+		return float64(len(clauses) - 1)
 	}
 	return math.Floor(math.Sqrt(squares))
 }
 
+// norm is what TFIDF divides by.
 func (s *scoring) norm() uint32 {
 	if s.Scorer == TFIDF {
 		return s.doc.MaxFreq
@@ -164,104 +195,35 @@ func (s *scoring) norm() uint32 {
 	return s.doc.Length
 }
 
-// differingBits compares the payloads. It is -1 if their lengths differ.
-func (s *scoring) differingBits() (n int) {
-	own := s.Index.Doc(s.id).Payload()
+// hammingDistance compares the payloads of the document and the query, if they have the same length.
+func (s *scoring) hammingDistance() (distance int, ok bool) {
+	own := s.Index.Docs.ByID(s.id).Payload()
 	if len(own) == 0 || len(own) != len(s.Payload) {
-		return -1
+		return 0, false
 	}
 	for i, b := range own {
-		n += bits.OnesCount8(b ^ s.Payload[i])
+		distance += bits.OnesCount8(b ^ s.Payload[i])
 	}
-	return n
+	return distance, true
 }
 
 func (s *scoring) total(root *node) float64 {
 	switch s.Scorer {
 	case TFIDF, TFIDFDocNorm:
-		return s.doc.Score * s.words(root) / float64(s.norm()) / s.slop(root)
+		return s.doc.Score * s.clause(root) / float64(s.norm()) / s.slop(root)
 	case BM25:
-		return s.doc.Score * s.words(root) / s.slop(root)
+		return s.doc.Score * s.clause(root) / s.slop(root)
 	case DisMax:
-		return s.words(root)
+		return s.clause(root)
 	case DocScore:
 		return s.doc.Score
 	case Hamming:
-		if n := s.differingBits(); n >= 0 {
-			return 1 / float64(n+1)
+		if distance, ok := s.hammingDistance(); ok {
+			return 1 / float64(distance+1)
 		}
 		return 0
 	case BM25StdTanh:
-		return math.Tanh(s.doc.Score * s.words(root) / s.TanhFactor)
+		return math.Tanh(s.doc.Score * s.clause(root) / s.TanhFactor)
 	}
-	return s.doc.Score * s.words(root) / s.best
-}
-
-func because(parts []Explanation, format string, a ...any) Explanation {
-	return Explanation{fmt.Sprintf(format, a...), parts}
-}
-
-func (s *scoring) explainTotal(root *node) Explanation {
-	parts, words, own := []Explanation{s.explain(root)}, s.words(root), s.doc.Score
-	switch {
-	case s.Scorer <= TFIDFDocNorm && own == 0:
-		return because(nil, "Document score is 0")
-	case s.Scorer <= TFIDFDocNorm:
-		return because(parts, "Final TFIDF : words TFIDF %.2f * document score %.2f / norm %d / slop %.0f", words, own, s.norm(), s.slop(root))
-	case s.Scorer == BM25:
-		return because(parts, "Final BM25 : words BM25 %.2f * document score %.2f / slop %.0f", words, own, s.slop(root))
-	case s.Scorer == DisMax:
-		return parts[0]
-	case s.Scorer == DocScore:
-		return because(nil, "Document's score is %.2f", own)
-	case s.Scorer == Hamming && s.differingBits() < 0:
-		return because(nil, "Payloads provided to scorer vary in length")
-	case s.Scorer == Hamming:
-		return because(nil, "String length is %d. Bit count is %d. Result is (1 / count + 1) = %.2f", len(s.Payload), s.differingBits(), s.total(root))
-	}
-	return because(parts, "Final BM25 : words BM25 %.2f * document score %.2f", words, own)
-}
-
-func (s *scoring) explain(n *node) Explanation {
-	n = n.resolved()
-	if len(n.active) == 0 {
-		return s.explainLeaf(n)
-	}
-	var parts []Explanation
-	for _, k := range n.counted() {
-		parts = append(parts, s.explain(k))
-	}
-	switch s.Scorer {
-	case TFIDF, TFIDFDocNorm:
-		return because(parts, "(Weight %.2f * total children TFIDF %.2f)", n.weight, s.sum(n))
-	case DisMax:
-		return because(parts, "%.2f = Weight %.2f * children DISMAX %.2f", s.words(n), n.weight, s.sum(n))
-	}
-	return because(parts, "(Weight %.2f * children BM25 %.2f)", n.weight, s.sum(n))
-}
-
-func (s *scoring) explainLeaf(n *node) Explanation {
-	const old = "(%.2f = %s %.2f * F %.0f / (F %.0f + k1 1.2 * (1 - b 0.5 + b 0.5 * Average Len %.2f)))"
-	f, weight := n.factors()
-	score, t := s.leaf(n), n.term
-	switch {
-	case s.Scorer <= TFIDFDocNorm && t != nil:
-		return because(nil, "(TFIDF %.2f = Weight %.2f * TF %.0f * IDF %.2f)", score, weight, f, t.idf)
-	case s.Scorer <= TFIDFDocNorm:
-		return because(nil, "(TFIDF %.2f = Weight %.2f * Frequency %.0f)", score, weight, f)
-	case s.Scorer == DisMax:
-		return because(nil, "DISMAX %.2f = Weight %.2f * Frequency %.0f", score, weight, f)
-	case s.Scorer == BM25 && t != nil:
-		return because(nil, old, score, "IDF", t.idf, f, f, s.averageLength)
-	case s.Scorer == BM25 && f > 0:
-		return because(nil, old, score, "Weight", weight, f, f, s.averageLength)
-	case s.Scorer == BM25:
-		return because(nil, "Frequency 0 -> value 0")
-	case n.source.Kind == query.MatchAll:
-		t = &term{text: []byte("*"), idf: 1}
-	case t == nil:
-		return because(nil, "Irrelevant token -> score is 0")
-	}
-	return because(nil, "%s: (%.2f = IDF %.2f * (F %.2f * (k1 1.2 + 1)) / (F %.2f + k1 1.2 * (1 - b 0.5 + b 0.5 * Doc Len %d / Average Doc Len %.2f)))",
-		t.text, score, t.idf, f, f, s.doc.Length, s.averageLength)
+	return s.doc.Score * s.clause(root) / s.best
 }

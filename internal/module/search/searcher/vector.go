@@ -20,49 +20,62 @@ type vectorSearch struct {
 	policy  string // HYBRID_POLICY in upper case
 }
 
+// The values of HYBRID_POLICY. The first asks for pre-filtering, and the second for filtering in the graph.
 const (
 	policyAdHoc   = "ADHOC_BF"
 	policyBatches = "BATCHES"
 )
 
+// vectorSearch checks a vector clause. It returns nil if that is invalid or names no vector field.
 func (p *planner) vectorSearch(q *query.Node) *vectorSearch {
 	f, v := p.field(q, schema.Vector), q.Vector
 	if f == nil {
 		return nil
 	}
-	s := &vectorSearch{field: f, vectors: p.Index.Parts[f.Number].Vectors, Query: knn.Query{
-		Vector: v.Blob, K: v.K, EF: f.Vector.EFRuntime, Range: q.Kind == query.VectorRange, Radius: v.Radius, Epsilon: f.Vector.Epsilon,
-		Stop: p.stopped, Original: func(id uint64) []byte { return p.Keyspace.Vectors(p.Index.Doc(id), f) },
+	s := &vectorSearch{field: f, vectors: p.Index.Fields[f.Number].Vectors}
+	s.Query = knn.Query{
+		Vector:   v.Blob,
+		K:        v.K,
+		EF:       f.Vector.EFRuntime,
+		Range:    q.Kind == query.VectorRange,
+		Radius:   v.Radius,
+		Epsilon:  f.Vector.Epsilon,
+		Stop:     p.stopped,
+		Original: func(id uint64) []byte { return p.Keyspace.Vectors(p.Index.Docs.ByID(id), f) },
 		Prefetch: func(hits []knn.Hit) { p.Keyspace.PrefetchVectors(hits, f) },
-	}}
-	switch why := s.setOptions(v.Options, len(q.Children) > 0); {
+	}
+	problem := s.setOptions(v.Options, len(q.Children) > 0)
+
+	const badQuery = "Error parsing vector similarity query: "
+	switch {
 	case len(v.Blob) != f.Vector.Bytes():
-		p.failf("Error parsing vector similarity query: query vector blob size (%d) does not match index's expected size (%d).", len(v.Blob), f.Vector.Bytes())
+		p.failf(badQuery+"query vector blob size (%d) does not match index's expected size (%d).",
+			len(v.Blob), f.Vector.Bytes())
 	case v.Radius < 0:
-		p.failf("Error parsing vector similarity query: negative radius (%.6g) given in a range query", v.Radius)
-	case why != "":
-		p.failf("Error parsing vector similarity parameters: %s", why)
+		p.failf(badQuery+"negative radius (%.6g) given in a range query", v.Radius)
+	case problem != "":
+		p.failf("Error parsing vector similarity parameters: %s", problem)
 	case v.DistanceName != "" && p.schema.Field(v.DistanceName) != nil:
 		p.failf("Property `%s` already exists in schema", v.DistanceName)
-	case slices.Contains(p.out.Yields, v.DistanceName):
+	case slices.Contains(p.out.DistanceNames, v.DistanceName):
 		p.failf("Property `%s` specified more than once", v.DistanceName)
 	case s.Range || p.Memory.Take(min(s.K, s.vectors.Len())*hitBytes):
-		p.out.Costly = true
+		p.out.Expensive = true
 		return s
 	}
 	return nil
 }
 
 // setOptions returns what is wrong with the options, if anything.
-func (s *vectorSearch) setOptions(options [][2]string, filtered bool) (why string) {
+func (s *vectorSearch) setOptions(options []query.Attribute, filtered bool) (why string) {
 	var seen []string
 	for _, o := range options {
-		name := strings.ToUpper(o[0])
+		name := strings.ToUpper(o.Name)
 		if slices.Contains(seen, name) {
 			return "Parameter was specified twice"
 		}
-		why, seen = s.setOption(name, o[1]), append(seen, name)
-		if why != "" {
+		seen = append(seen, name)
+		if why := s.setOption(name, o.Value); why != "" {
 			return why
 		}
 	}
@@ -86,7 +99,8 @@ func (s *vectorSearch) setOption(name, value string) (why string) {
 	case name == "EPSILON" && graph && !s.Range:
 		return "range query attributes were sent for a non-range query"
 	case name == "EPSILON" && graph:
-		s.Epsilon, valid = x, x > 0
+		s.Epsilon = x
+		valid = x > 0
 	case name == "HYBRID_POLICY":
 		s.policy = strings.ToUpper(value)
 		if s.policy != policyAdHoc && s.policy != policyBatches {
@@ -102,10 +116,10 @@ func (s *vectorSearch) setOption(name, value string) (why string) {
 	return ""
 }
 
-// found makes a node of hits, which it sorts by id, and publishes their distances.
-func (p *planner) found(q *query.Node, hits []knn.Hit) *node {
+// hitsNode makes a node of hits, which it sorts by id, and publishes their distances.
+func (p *planner) hitsNode(q *query.Node, hits []knn.Hit) *node {
 	p.listed += len(hits)
-	if p.listed > 2*maxListed+p.Index.Len() {
+	if p.listed > 2*maxListed+p.Index.Docs.Len() {
 		return p.failf("The vector ranges of the query match too many documents")
 	}
 	slices.SortFunc(hits, func(a, b knn.Hit) int { return cmp.Compare(a.Doc, b.Doc) })
@@ -114,22 +128,23 @@ func (p *planner) found(q *query.Node, hits []knn.Hit) *node {
 		ids[i] = h.Doc
 	}
 	if q.Vector.DistanceName != "" {
-		p.out.Yields, p.out.distances = append(p.out.Yields, q.Vector.DistanceName), append(p.out.distances, hits)
+		p.out.DistanceNames = append(p.out.DistanceNames, q.Vector.DistanceName)
+		p.out.distances = append(p.out.distances, hits)
 	}
-	return &node{set: &listed{ids: ids}, source: q, size: len(ids), weight: 1}
+	return &node{iter: &idList{ids: ids}, source: q, size: len(ids), weight: 1}
 }
 
-func (p *planner) within(q *query.Node) *node {
+func (p *planner) vectorRange(q *query.Node) *node {
 	s := p.vectorSearch(q)
 	if s == nil || !p.Time.Check() {
 		return nil
 	}
 	s.Accept = func(uint64) bool { return p.Memory.Take(hitBytes) } // nobody knows before how many there are
-	return p.found(q, s.vectors.Search(nil, &s.Query))
+	return p.hitsNode(q, s.vectors.Search(nil, &s.Query))
 }
 
-// nearest plans a KNN query, which is always the root.
-func (p *planner) nearest(q *query.Node) *node {
+// knn plans a KNN query, which is always the root.
+func (p *planner) knn(q *query.Node) *node {
 	var filter *node
 	filtered := len(q.Children) > 0 || p.Keys != nil
 	if len(q.Children) > 0 {
@@ -141,18 +156,22 @@ func (p *planner) nearest(q *query.Node) *node {
 	if s == nil {
 		return nil
 	}
-	p.out.ByDistance, p.out.knn.k = true, s.K
+	p.out.ByDistance = true
+	p.out.knn.k = s.K
 	if s.K > 0 && filter != nil {
-		p.out.knn.ranked = p.filtered(s, filter)
+		p.out.knn.ranked = p.searchFiltered(s, filter)
 	} else if s.K > 0 && !filtered {
 		p.out.knn.ranked = p.searchVisible(s, nil)
 	}
-	n := p.found(q, slices.Clone(p.out.knn.ranked))
+	n := p.hitsNode(q, slices.Clone(p.out.knn.ranked))
 	if filter == nil || n == nil {
 		return n
 	}
+
+	// The filter stays in the tree, because the scores of the neighbors come from it.
 	both := []*node{n, filter}
-	return &node{set: &intersection{time: p.Time, bySize: both, slop: -1}, source: q, size: n.size, weight: 1, kids: both[1:], active: both}
+	iter := &conjunction{time: p.Time, bySize: both, slop: query.AnySlop}
+	return &node{iter: iter, source: q, size: n.size, weight: 1, children: both[1:], active: both}
 }
 
 // searchVisible searches the whole index for what accept, which may be nil, lets through. Hidden
@@ -167,16 +186,16 @@ func (p *planner) searchVisible(s *vectorSearch, accept func(id uint64) bool) []
 	return s.vectors.Search(hits[:0], &s.Query)
 }
 
-// filtered either measures all documents that pass, or filters inside the graph search.
-func (p *planner) filtered(s *vectorSearch, filter *node) []knn.Hit {
-	if s.field.Vector.Graph && (s.policy == policyBatches || s.policy == "" && !s.vectors.PreferPrefilter(p.estimate(filter), s.K, s.EF)) {
+// searchFiltered either measures all documents that pass the filter, or applies it inside the graph search.
+func (p *planner) searchFiltered(s *vectorSearch, filter *node) []knn.Hit {
+	if p.filtersInGraph(s, filter) {
 		p.out.knn.policy = "HYBRID_BATCHES"
 		return p.searchVisible(s, filter.has)
 	}
 	p.out.knn.policy = "HYBRID_ADHOC_BF"
 	s.Candidates = func(yield func(knn.Handle) bool) {
 		for id := filter.seek(1); id != end && p.Time.Work(1); id = filter.seek(id + 1) {
-			if p.visible(id) && !yield(p.Index.Doc(id).Handle(s.field)) {
+			if p.visible(id) && !yield(p.Index.Docs.ByID(id).Handle(s.field)) {
 				return
 			}
 		}
@@ -184,19 +203,32 @@ func (p *planner) filtered(s *vectorSearch, filter *node) []knn.Hit {
 	return s.vectors.Search(nil, &s.Query)
 }
 
-// estimate guesses how many documents n matches. The size of a compound node is only a bound, so
-// it tries documents that are spread by the golden ratio.
+func (p *planner) filtersInGraph(s *vectorSearch, filter *node) bool {
+	switch {
+	case !s.field.Vector.Graph:
+		return false
+	case s.policy != "":
+		return s.policy == policyBatches
+	}
+	return !s.vectors.PreferPrefilter(p.estimate(filter), s.K, s.EF)
+}
+
+// estimate guesses how many documents n matches. The size of a compound node is only a bound, so it samples documents.
+// Multiples of the golden ratio spread them evenly, however early the sampling stops.
 func (p *planner) estimate(n *node) int {
-	const tries, enough = 128, 8
-	if len(n.kids) == 0 || n.size < 16*tries {
+	const maxSamples, enoughPassed, minSize = 128, 8, 2048
+	if len(n.children) == 0 || n.size < minSize {
 		return n.size
 	}
-	first, tried, passed := p.Index.Next(1), 0, 0
-	for ; tried < tries && passed < enough && first != end; tried++ {
-		_, share := math.Modf(float64(tried) * math.Phi)
-		if id := p.Index.Next(first + uint64(share*float64(p.Index.Stats.LastID-first))); id != end && n.has(id) {
+	docs := &p.Index.Docs
+	first := docs.Next(1)
+	samples, passed := 0, 0
+	for ; samples < maxSamples && passed < enoughPassed && first != end; samples++ {
+		_, fraction := math.Modf(float64(samples) * math.Phi)
+		id := docs.Next(first + uint64(fraction*float64(p.Index.Stats.LastID-first)))
+		if id != end && n.has(id) {
 			passed++
 		}
 	}
-	return min(n.size, p.Index.Len()*passed/max(tried, 1))
+	return min(n.size, docs.Len()*passed/max(samples, 1))
 }

@@ -6,9 +6,9 @@ import (
 	"sigrun/internal/module/search/schema"
 )
 
-// affordParsing charges the budget for reading a definition from the arguments of c. Any of them
+// chargeParsing charges the budget for reading a definition from the arguments of c. Any of them
 // may be a JSON path or a filter, but only a long one makes much of a difference.
-func affordParsing(c *command.Ctx) error {
+func chargeParsing(c *command.Ctx) error {
 	const short, argumentBytes = 64, 128
 	for _, arg := range c.Argv {
 		if !c.Budget().Take(argumentBytes + schema.CompiledFactor*max(len(arg)-short, 0)) {
@@ -18,8 +18,8 @@ func affordParsing(c *command.Ctx) error {
 	return c.Budget().Err()
 }
 
-// affordDefinition charges the budget for keeping def in place of old, which may be nil.
-func affordDefinition(c *command.Ctx, old, def *schema.Schema) error {
+// chargeDefinition charges the budget for keeping def in place of old, which may be nil.
+func chargeDefinition(c *command.Ctx, old, def *schema.Schema) error {
 	growth := search.DefinitionBytes(def)
 	if old != nil {
 		growth -= search.DefinitionBytes(old)

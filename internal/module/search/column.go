@@ -1,0 +1,108 @@
+package search
+
+import (
+	"bytes"
+	"strings"
+
+	"sigrun/internal/module/search/document"
+	"sigrun/internal/module/search/index"
+	"sigrun/internal/module/search/schema"
+)
+
+// Column says where the values of a name come from.
+type Column struct {
+	// Original asks for the key's own value, where the index keeps one for sorting that differs.
+	Original bool
+
+	field *schema.Field // nil outside the schema
+	path  *document.Path
+}
+
+// Column resolves the name of an attribute, a hash field or a JSON path.
+func (v *View) Column(name string) Column {
+	s := v.index.Schema()
+	if f := s.Field(name); f != nil {
+		return Column{field: f, path: f.Path}
+	}
+	if s.JSON && strings.HasPrefix(name, "$") && v.Budget().Take(schema.CompiledFactor*len(name)) {
+		return Column{path: document.NewPath(name)}
+	}
+	return Column{path: document.FieldPath(name)}
+}
+
+// Untyped returns a column that shows the numbers of hashes as they were written.
+func (v *View) Untyped(c Column) Column {
+	if !v.index.Schema().JSON {
+		c.field = nil
+	}
+	return c
+}
+
+// InIndex reports whether the index has the values of c, so that no key needs to be read.
+func (v *View) InIndex(c *Column) bool {
+	switch f := c.field; {
+	case f == nil || c.Original && v.index.Schema().JSON:
+		return false
+	case f.Type == schema.Tag && !f.Is(schema.Sortable):
+		return true // if it is short
+	case f.Is(schema.Sortable):
+		return !c.Original || f.Is(schema.Unnormalized)
+	default:
+		return f.Type == schema.Numeric && !f.Is(schema.NoIndex)
+	}
+}
+
+// Value returns a value of d. Its bytes are valid until the view turns to another document.
+func (v *View) Value(d index.Doc, c *Column) document.Value {
+	if v.InIndex(c) {
+		if value := d.Column(c.field); value.Kind != document.Missing {
+			return value
+		}
+	}
+	switch {
+	case c.field == nil && c.path.Text == schema.KeyProperty:
+		return document.TextValue(d.Key())
+	case !v.openKey(d):
+		return document.Value{}
+	case v.index.Schema().JSON && v.request.allMatches() && c.Original:
+		return v.allMatches(d, c)
+	case c.field != nil:
+		return index.Typed(c.field, v.source.First(c.path))
+	}
+	return v.source.First(c.path)
+}
+
+// allMatches returns an array, except for the single value of a sortable field.
+func (v *View) allMatches(d index.Doc, c *Column) document.Value {
+	isSingleSortable := c.field != nil && c.field.Is(schema.Sortable) && !c.path.Multiple()
+	if isSingleSortable && !v.request.Expand {
+		first, indexed := v.source.First(c.path), d.Column(c.field)
+		if !first.Null && first.Kind == indexed.Kind && bytes.Equal(first.Bytes, indexed.Bytes) {
+			return first
+		}
+	}
+	return v.source.All(c.path)
+}
+
+var rootName = []byte("$")
+
+// Each visits the content of d: the fields of a hash, or a JSON document under the name $. It leaves out the fields
+// that hold the document's language, score and payload.
+func (v *View) Each(d index.Doc, visit func(name []byte, value document.Value)) {
+	if !v.openKey(d) {
+		return
+	}
+	s := v.index.Schema()
+	if s.JSON {
+		visit(rootName, v.source.Whole(v.request.allMatches()))
+		return
+	}
+	v.source.Fields(func(name, text []byte) {
+		for _, special := range [...]*document.Path{s.LanguageField, s.ScoreField, s.PayloadField} {
+			if special != nil && special.Text == string(name) {
+				return
+			}
+		}
+		visit(name, document.TextValue(text))
+	})
+}

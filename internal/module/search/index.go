@@ -1,0 +1,150 @@
+package search
+
+import (
+	"bytes"
+	"math"
+	"slices"
+	"sync/atomic"
+
+	"sigrun/internal/base/clock"
+	"sigrun/internal/command"
+	"sigrun/internal/module/search/index"
+	"sigrun/internal/module/search/schema"
+	"sigrun/internal/storage/keyspace"
+	"sigrun/internal/storage/value"
+	"sigrun/internal/sys/logs"
+)
+
+// Index is an index of one database: its content, and the state of keeping that up to date.
+type Index struct {
+	*index.Index
+	Usage Usage
+
+	service  *Service
+	db       int
+	dropped  atomic.Bool
+	backfill backfill
+	deferred deferred
+	log      indexLog
+}
+
+func (s *Service) newIndex(db int, def *schema.Schema) *Index {
+	if def.Language.LacksStemmer() {
+		s.Logf(logs.Warning, "Search index %q finds words only as they are written: there is no stemmer for %v",
+			def.Name, def.Language)
+	}
+	ix := s.wrap(s.newContent(def))
+	ix.db = db
+	ix.Usage.use(clock.Millis(s.Clock))
+	return ix
+}
+
+func (s *Service) wrap(content *index.Index) *Index {
+	ix := &Index{Index: content, service: s}
+	ix.backfill.index = ix
+	ix.deferred.index = ix
+	ix.log.index = ix
+	return ix
+}
+
+const errIndexingOff = command.ReplyError("The index is not built, because the server runs with search-indexing no")
+
+func (s *Service) newContent(def *schema.Schema) *index.Index {
+	options := index.AnalyzerOptions{
+		MinStem:     int(s.Config.Int(SettingMinStemLen)),
+		MinPhonetic: int(s.Config.Int(SettingMinPhoneticTermLen)),
+		Gap:         int(s.Config.Int(SettingMultiTextSlop)),
+	}
+	content := index.New(s.Keyspace.Space(), def, options, s.Keyspace.AddUsed, s.Panics)
+	if !s.Config.Bool(SettingIndexing) {
+		content.Health.Disable(errIndexingOff)
+	}
+	s.Account(DefinitionBytes(def)) // until it is discarded
+	return content
+}
+
+// enabled returns the indexes that are not disabled.
+func enabled(indexes []*Index) []*Index {
+	return slices.DeleteFunc(slices.Clone(indexes), func(ix *Index) bool { return ix.Health.Disabled() })
+}
+
+// DB returns the database of ix. The caller holds a gate.
+func (ix *Index) DB() int { return ix.db }
+
+// Dropped reports whether the index is gone.
+func (ix *Index) Dropped() bool { return ix.dropped.Load() }
+
+// Progress is the share of the keys that a running backfill has seen, or 1.
+func (ix *Index) Progress() float64 {
+	if sc := ix.backfill.scan.Load(); sc != nil {
+		return math.Float64frombits(sc.done.Load())
+	}
+	return 1
+}
+
+// Halted reports whether ix lacks documents until there is more memory, and names the key of one.
+func (ix *Index) Halted() (key string, halted bool) {
+	if why := ix.backfill.scan.Load().halted(ix.service.Memory); why != nil {
+		return why.key, true
+	}
+	if example := ix.deferred.example.Load(); example != nil {
+		return *example, true
+	}
+	return "", false
+}
+
+// Unindexed returns the keys that ix has yet to index: those of an unfinished backfill, or else the deferred ones.
+// t has locked all shards and selected the database of ix.
+func (ix *Index) Unindexed(t *keyspace.Txn) (keys [][]byte) {
+	ix.Lock()
+	defer ix.Unlock()
+	limit := ix.service.Memory().ordinaryLimit() // a large document might never get in
+	consider := func(o value.Object) {
+		key := o.Rec.Key()
+		if ix.Schema().Covers(key) && !ix.Docs.ByKey(key).Exists() && ix.Accepts(o, t.Now(), limit) {
+			keys = append(keys, bytes.Clone(key))
+		}
+	}
+
+	if ix.backfill.running() {
+		var pass keyspace.Pass
+		for done := 0.0; done < 1; {
+			done = pass.Next(t, consider)
+		}
+		return keys
+	}
+	for key := range ix.deferred.keys {
+		if o, ok := t.LookupRaw(keyspace.KeyOf([]byte(key))); ok {
+			consider(o)
+		}
+	}
+	return keys
+}
+
+// tryPut indexes o in the locked index, and returns by how many bytes that has grown. A large document that exceeds
+// limit counts as an indexing failure. If an ordinary one does, tryPut changes nothing and reports that it is not done.
+func (ix *Index) tryPut(o value.Object, now int64, limit index.MemoryLimit, m Memory) (grown int64, done bool) {
+	before := ix.Size()
+	if !ix.Put(o, now, limit) {
+		if ix.Fits(o, now, m.ordinaryLimit()) {
+			return 0, false
+		}
+		ix.RejectTooLarge(o.Rec.Key())
+	}
+	return ix.Size() - before, true
+}
+
+// lockAndTryPut is tryPut for a caller without the lock.
+func (ix *Index) lockAndTryPut(o value.Object, now int64, limit index.MemoryLimit, m Memory) (grown int64, done bool) {
+	ix.Lock()
+	defer ix.Unlock()
+	return ix.tryPut(o, now, limit, m)
+}
+
+// freeSlice frees a part of a dropped index, and reports whether nothing is left.
+func (ix *Index) freeSlice() (done bool) {
+	ix.Lock()
+	defer ix.Unlock()
+	ix.deferred.clear()
+	return ix.Free()
+}

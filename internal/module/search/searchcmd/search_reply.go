@@ -1,0 +1,231 @@
+package searchcmd
+
+import (
+	"slices"
+
+	"sigrun/internal/command"
+	"sigrun/internal/module/search"
+	"sigrun/internal/module/search/analysis"
+	"sigrun/internal/module/search/collector"
+	"sigrun/internal/module/search/document"
+	"sigrun/internal/module/search/schema"
+	"sigrun/internal/module/search/searcher"
+	"sigrun/internal/net/resp"
+)
+
+func (r *results) writePage(total int, page []collector.Hit) {
+	r.writeReply(total, len(page), func(i int) {
+		if i%search.PrefetchBatch == 0 && r.readsKeys() {
+			r.prefetch(page[i:])
+		}
+		r.writeResult(&page[i])
+	})
+}
+
+// writeReply writes a reply around n results.
+func (r *results) writeReply(total, n int, writeResult func(i int)) {
+	w := r.w
+	r.view.EndSearch()
+	if w.Proto3 {
+		writeResultsHeader(w, total, r.request.Expand)
+		w.Array(n)
+	} else {
+		w.Array(1 + n*r.partsPerResult())
+		w.Int(int64(total))
+	}
+
+	for i := 0; i < n && !r.stopped(); i++ {
+		writeResult(i)
+	}
+	if !r.noContent {
+		r.view.EndStage("Loader", n)
+	}
+	if w.Proto3 {
+		write(w, "warning", simpleStrings(r.view.Warnings()))
+	}
+}
+
+// writeResultsHeader begins a reply of FT.SEARCH or FT.AGGREGATE in RESP3. The results follow, and then the warnings
+// with their name.
+func writeResultsHeader(w *resp.Writer, total int, expand bool) {
+	w.Raw("%5\r\n+attributes\r\n*0\r\n+total_results\r\n")
+	w.Int(int64(total))
+	if expand {
+		w.Raw("+format\r\n+EXPAND\r\n+results\r\n")
+	} else {
+		w.Raw("+format\r\n+STRING\r\n+results\r\n")
+	}
+}
+
+// stopped reports whether the reply is going to be thrown away.
+func (r *results) stopped() bool {
+	return r.view.Expired() || !r.view.ChargeReply(0) || r.w.Mark() > r.limit
+}
+
+func (r *results) overflow() error {
+	if r.w.Mark() > r.limit {
+		return command.ReplyError("The reply would exceed proto-max-bulk-len. Use LIMIT or RETURN to ask for less")
+	}
+	return nil
+}
+
+// readsKeys reports whether the results show more than distances, which come first among the outputs.
+func (r *results) readsKeys() bool {
+	return !r.noContent && (r.returned == nil || r.outputs[len(r.outputs)-1].distance == notDistance)
+}
+
+func (r *results) prefetch(page []collector.Hit) {
+	ids := make([]uint64, 0, search.PrefetchBatch)
+	for _, h := range page[:min(len(page), cap(ids))] {
+		ids = append(ids, h.ID)
+	}
+	r.view.Prefetch(ids)
+}
+
+// partsPerResult is the number of things that the reply says about each document.
+func (r *results) partsPerResult() int {
+	n := 1 // its key
+	for _, sent := range [...]bool{r.scores, r.payloads, r.sortKeys, !r.noContent} {
+		if sent {
+			n++
+		}
+	}
+	return n
+}
+
+// label names the next part of a result in RESP3. In RESP2, its position does that.
+func (r *results) label(name string) {
+	if r.w.Proto3 {
+		r.w.SimpleString(name)
+	}
+}
+
+func (r *results) writeResult(h *collector.Hit) {
+	w, m := r.w, r.matches
+	m.Revisit(h.ID, r.scores || r.hasMarkup())
+	if w.Proto3 {
+		w.Map(r.partsPerResult() + 1)
+	}
+	r.label("id")
+	w.Bulk(m.Doc().Key())
+
+	if r.explain {
+		r.label("score")
+		write(w, list{m.Score(), explanation(m.Explain())})
+	} else if r.scores {
+		r.label("score")
+		w.Double(m.Score())
+	}
+	if r.payloads {
+		r.label("payload")
+		bulkOrNull(w, m.Doc().Payload())
+	}
+	if r.sortKeys {
+		r.label("sortkey")
+		bulkOrNull(w, r.sortKey(h.Key))
+	}
+	if !r.noContent {
+		r.label("extra_attributes")
+		r.writeContent()
+	}
+	if w.Proto3 {
+		r.label("values")
+		w.Array(0)
+	}
+}
+
+func bulkOrNull(w *resp.Writer, b []byte) {
+	if b == nil {
+		w.Null()
+	} else {
+		w.Bulk(b)
+	}
+}
+
+// sortKey is a value for WITHSORTKEYS: a number behind #, or a text behind $.
+func (r *results) sortKey(v document.Value) []byte {
+	const allDigits = 17
+	switch {
+	case r.sortBy == nil || v.Kind == document.Missing:
+		return nil
+	case v.Kind == document.Number:
+		return document.AppendNumber([]byte("#"), v.Number, allDigits)
+	}
+	return append([]byte("$"), v.Bytes...)
+}
+
+func explanation(e searcher.Explanation) any {
+	if e.Children == nil {
+		return e.Text
+	}
+	var children list
+	for _, child := range e.Children {
+		children = append(children, explanation(child))
+	}
+	return list{e.Text, children}
+}
+
+// writeContent writes the attributes of the current document.
+func (r *results) writeContent() {
+	mark := r.w.Mark()
+	r.written = 0
+	for i := 0; i < len(r.outputs) && !r.stopped(); i++ {
+		r.writeAttribute(r.outputs[i].name, r.value(&r.outputs[i]))
+	}
+	if r.returned == nil {
+		r.view.Each(r.matches.Doc(), func(name []byte, v document.Value) {
+			isWritten := slices.ContainsFunc(r.outputs, func(o output) bool { return slices.Equal(o.name, name) })
+			if !isWritten {
+				r.writeAttribute(name, v)
+			}
+		})
+	}
+	r.w.PatchMap(mark, r.written)
+}
+
+func (r *results) writeAttribute(name []byte, v document.Value) {
+	if v.Kind == document.Missing && !v.Null {
+		return
+	}
+	if v.Kind == document.Text && r.hasMarkup() {
+		v.Bytes = r.markUp(name, v.Bytes)
+	}
+	if !r.view.ChargeReply(len(name) + len(v.Bytes)) {
+		return
+	}
+	r.written++
+	r.w.Bulk(name)
+	v.Write(r.w, r.request.Expand)
+}
+
+// markUp highlights and summarizes the value of a text field.
+func (r *results) markUp(name, text []byte) []byte {
+	tags, highlight := markupOf(r.highlights, name)
+	summary, summarize := markupOf(r.summaries, name)
+	f := r.schema.Field(string(name))
+	if f == nil || f.Type != schema.Text || !highlight && !summarize {
+		return text
+	}
+
+	b := r.view.Budget()
+	analyzer := analysis.Analyzer{
+		Language:  r.request.Language,
+		StopWords: r.schema.StopWords,
+		Stems:     !f.Is(schema.NoStem),
+		Phonetic:  f.Is(schema.Phonetic),
+	}
+	hits := analyzer.Hits(text, r.matches.IDFs(), b)
+	defer b.Release(len(hits) * analysis.HitBytes)
+
+	const copies = 3 // while a summary is put together
+	perHit := len(tags.Open) + len(tags.Close) + len(summary.Separator)
+	size := copies * (len(text) + len(hits)*perHit)
+	if !b.Take(size) {
+		return nil
+	}
+	defer b.Release(size)
+	if summarize {
+		return summary.Summarize(text, hits, tags)
+	}
+	return tags.Highlight(text, hits)
+}

@@ -1,0 +1,76 @@
+package searchcmd
+
+import (
+	"math"
+
+	"sigrun/internal/command"
+	"sigrun/internal/command/gather"
+	"sigrun/internal/net/client"
+)
+
+// spellCheckPart writes the number of documents, and the shard's reply in RESP2.
+func (f queryCommands) spellCheckPart(c *command.Ctx) error {
+	ix, err := openIndex(f.svc, c, errUnknownIndex)
+	if err != nil {
+		return err
+	}
+	defer func(was bool) { c.W.Proto3 = was }(c.W.Proto3)
+	c.W.Proto3 = false
+
+	ix.RLock()
+	documents := ix.Docs.Len()
+	ix.RUnlock()
+	c.W.Array(2)
+	write(c.W, documents)
+	return f.spellCheck(c)
+}
+
+// shardCorrections is what spellCheckPart has written.
+type shardCorrections struct {
+	documents   float64
+	terms       []string
+	suggestions map[string][]client.Reply // by term; each is a score and a word
+}
+
+func readCorrections(part client.Reply) shardCorrections {
+	s := shardCorrections{documents: gather.Float(part.At(0)), suggestions: map[string][]client.Reply{}}
+	for _, row := range part.At(1).Elems {
+		term := row.At(1).Text
+		s.terms = append(s.terms, term)
+		s.suggestions[term] = row.At(2).Elems
+	}
+	return s
+}
+
+// mergeSpellCheck corrects the terms that no shard has.
+func mergeSpellCheck(c *command.Ctx, parts []client.Reply) error {
+	var shards []shardCorrections
+	documents := 0.0
+	for _, part := range parts {
+		shard := readCorrections(part)
+		shards = append(shards, shard)
+		documents += shard.documents
+	}
+
+	var reply corrections
+	for _, term := range shards[0].terms {
+		misspelled := true
+		scores := map[string]float64{} // counts of documents at first
+		for _, shard := range shards {
+			suggestions, listed := shard.suggestions[term]
+			misspelled = misspelled && listed
+			for _, s := range suggestions {
+				share, word := gather.Float(s.At(0)), s.At(1).Text
+				scores[word] += math.Round(share * shard.documents)
+			}
+		}
+		for word := range scores {
+			scores[word] /= max(documents, 1)
+		}
+		if misspelled {
+			reply.add(term, scores)
+		}
+	}
+	reply.write(c)
+	return nil
+}

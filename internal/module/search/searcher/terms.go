@@ -1,0 +1,173 @@
+package searcher
+
+import (
+	"bytes"
+
+	"sigrun/internal/module/search/analysis"
+	"sigrun/internal/module/search/postings"
+	"sigrun/internal/module/search/query"
+	"sigrun/internal/module/search/schema"
+)
+
+const needsIndexEmpty = "Use `INDEXEMPTY` in field creation in order to index and query for empty strings"
+
+// text plans a term or a pattern in text fields.
+func (p *planner) text(q *query.Node) *node {
+	isEmptyTerm := q.Kind == query.Term && q.Text == ""
+	namesFields := !q.Mask.IsEmpty() && q.Mask != schema.AllFields
+	if isEmptyTerm && namesFields && !q.Mask.Intersects(p.schema.MaskWith(schema.IndexEmpty)) {
+		return p.failf(needsIndexEmpty)
+	}
+	return p.termOrPattern(q, &p.Index.Terms)
+}
+
+// termNode returns the node of a term of a dictionary. t may be nil.
+func (p *planner) termNode(q *query.Node, terms *postings.TermDict, text []byte, t *postings.Term) *node {
+	mask := q.Mask.And(p.Fields)
+	isText := terms == &p.Index.Terms
+	if t == nil || isText && mask.IsEmpty() || !p.countNode() {
+		return nil
+	}
+
+	both := new(struct { // one allocation instead of two
+		node node
+		iter termIterator
+	})
+	documents := p.stats.documentFrequency(terms, text, t.Len())
+	both.iter = termIterator{
+		postings:  t.Iterator(p.Index.Heap),
+		text:      text,
+		mask:      mask,
+		masked:    isText && mask != schema.AllFields && p.schema.Has(schema.FieldMasks),
+		tag:       !isText,
+		time:      p.Time,
+		documents: documents,
+		idf:       p.out.scoring.idf(documents),
+	}
+	both.node = node{iter: &both.iter, term: &both.iter, source: q, size: t.Len(), weight: 1}
+	return &both.node
+}
+
+func (p *planner) lookUp(q *query.Node, terms *postings.TermDict, term string) *node {
+	text := []byte(term)
+	return p.termNode(q, terms, text, terms.Find(p.Index.Heap, text))
+}
+
+func (p *planner) termOrPattern(q *query.Node, terms *postings.TermDict) *node {
+	if q.Kind != query.Term {
+		return p.expand(q, terms)
+	}
+	n := p.lookUp(q, terms, q.Text)
+	if n != nil {
+		n.weight = q.Weight
+	}
+	return n
+}
+
+// expand returns the union of all terms that a pattern matches. It scans the range of the dictionary that begins with
+// the pattern's literal prefix. For a suffix, an infix or a fuzzy term, that is all of it.
+func (p *planner) expand(q *query.Node, terms *postings.TermDict) *node {
+	const bytesPerStep = 16
+	isAffix := q.Kind != query.Wildcard && q.Kind != query.Fuzzy
+	if isAffix && len(q.Text) < p.MinPrefix {
+		return nil
+	}
+
+	var children []*node
+	prefix, matches := p.matcher(q)
+	for text, t := range terms.From(p.Index.Heap, prefix) {
+		if !bytes.HasPrefix(text, prefix) || !p.Time.Work(1+len(text)/bytesPerStep) {
+			break
+		}
+		if terms == &p.Index.Terms && analysis.IsDerived(text) || !matches(text) {
+			continue
+		}
+		if !p.countExpansion() {
+			break
+		}
+		if n := p.termNode(q, terms, text, t); n != nil {
+			children = append(children, n)
+		}
+	}
+	return p.unite(q, children)
+}
+
+// countExpansion reports whether the query may add one more term.
+func (p *planner) countExpansion() bool {
+	p.expanded++
+	if p.expanded > p.MaxExpansions {
+		p.out.Truncated = true
+		return false
+	}
+	return true
+}
+
+// matcher returns what all terms that match a pattern begin with, and the test for them.
+func (p *planner) matcher(q *query.Node) (prefix []byte, matches func(term []byte) bool) {
+	pattern := []byte(q.Text)
+	switch q.Kind {
+	case query.Prefix:
+		return pattern, func([]byte) bool { return true }
+	case query.Suffix:
+		return nil, func(term []byte) bool { return bytes.HasSuffix(term, pattern) }
+	case query.Infix:
+		return nil, func(term []byte) bool { return bytes.Contains(term, pattern) }
+	case query.Fuzzy:
+		return nil, analysis.NewFuzzyMatcher(q.Text, int(q.Edits)).Matches
+	}
+	prefix = pattern
+	if i := bytes.IndexAny(pattern, `*?\`); i >= 0 {
+		prefix = pattern[:i]
+	}
+	return prefix, func(term []byte) bool { return analysis.MatchWildcard(q.Text, term, p.expired) }
+}
+
+// synonyms looks for all words of a group, which score as one term. So a new group needs no indexing.
+func (p *planner) synonyms(q *query.Node) *node {
+	var children []*node
+	documents := 0
+	for _, word := range p.schema.Groups[q.Text] {
+		if !p.countExpansion() {
+			break
+		}
+		if n := p.lookUp(q, &p.Index.Terms, word); n != nil {
+			children = append(children, n)
+			documents += n.size
+		}
+	}
+	for _, child := range children {
+		child.term.idf = p.out.scoring.idf(p.stats.documentFrequency(nil, []byte(q.Text), documents))
+	}
+	return p.uniteOrSingle(q, children)
+}
+
+func (p *planner) tags(q *query.Node) *node {
+	f := p.field(q, schema.Tag)
+	if f == nil {
+		return nil
+	}
+	children := make([]*node, len(q.Children))
+	for i, tag := range q.Children {
+		if tag.Text == "" && !f.Is(schema.IndexEmpty) {
+			return p.failf(needsIndexEmpty)
+		}
+		children[i] = p.termOrPattern(tag, &p.Index.Fields[f.Number].Tags)
+	}
+	if len(q.Children) == 1 {
+		return p.uniteOrSingle(q, children)
+	}
+	return p.unite(q, withoutNil(children))
+}
+
+func (p *planner) missing(q *query.Node) *node {
+	f := p.field(q, schema.AnyType)
+	if f != nil && !f.Is(schema.IndexMissing) {
+		return p.failf("'ismissing' requires field '%s' to be defined with 'INDEXMISSING'", f.Name)
+	}
+	n := p.lookUp(q, &p.Index.Missing, q.Field)
+	if n != nil { // it does not score as a term
+		n.term = nil
+		n.weight = 0
+	}
+	return n
+}
